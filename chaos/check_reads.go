@@ -156,8 +156,8 @@ const rememberedAfter = 4 * time.Second
 
 // explainRegression reports whether a crash of the node accounts for a non-monotonic read. Revisions served just before a crash may be
 // missing until the node hears from a leader; older revisions may not.
-func (c markTimes) explainRegression(before, op Op) bool {
-	for _, at := range c[op.Node] {
+func (t markTimes) explainRegression(before, op Op) bool {
+	for _, at := range t[op.Node] {
 		if at >= before.Call && at <= op.Return && before.Return >= at-int64(rememberedAfter) {
 			return true
 		}

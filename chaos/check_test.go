@@ -42,44 +42,44 @@ func newHistoryFixture(t *testing.T) *historyFixture {
 }
 
 // applyProposal appends an entry and applies it.
-func (x *historyFixture) applyProposal(term uint64, p *fsm.Proposal) fsm.Outcome {
-	x.now += nanosPerSecond
-	p.At = x.now / 1e6
-	e := fsm.Entry{Index: uint64(len(x.dump.Entries) + 1), Term: term, Data: p.Encode()}
-	x.dump.Entries = append(x.dump.Entries, chaos.Entry{Entry: e, Applied: x.now})
-	return x.store.Apply([]fsm.Entry{e})[0]
+func (f *historyFixture) applyProposal(term uint64, p *fsm.Proposal) fsm.Outcome {
+	f.now += nanosPerSecond
+	p.At = f.now / 1e6
+	e := fsm.Entry{Index: uint64(len(f.dump.Entries) + 1), Term: term, Data: p.Encode()}
+	f.dump.Entries = append(f.dump.Entries, chaos.Entry{Entry: e, Applied: f.now})
+	return f.store.Apply([]fsm.Entry{e})[0]
 }
 
-func (x *historyFixture) applySystemCommand(term uint64, c fsm.Command) {
+func (f *historyFixture) applySystemCommand(term uint64, c fsm.Command) {
 	command, err := fsm.EncodeCommand(c)
-	require.NoError(x.t, err)
-	require.NoError(x.t, x.applyProposal(term, &fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem, ID: "cluster"}, Command: command}).Err)
+	require.NoError(f.t, err)
+	require.NoError(f.t, f.applyProposal(term, &fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem, ID: "cluster"}, Command: command}).Err)
 }
 
 // recordPut applies a write and records its acknowledgement.
-func (x *historyFixture) recordPut(key, value string) chaos.Op {
+func (f *historyFixture) recordPut(key, value string) chaos.Op {
 	in := chaos.Input{Kind: chaos.Put, Environment: chaos.Registers, Key: key, Value: value}
 	command, err := chaos.Encoded(in)
-	require.NoError(x.t, err)
-	request := fmt.Sprint("r", len(x.dump.Entries))
-	call := x.now
-	o := x.applyProposal(1, &fsm.Proposal{RequestID: request, Actor: model.Actor{Kind: "user", ID: "chaos"}, Command: command})
-	require.NoError(x.t, o.Err)
-	op := chaos.Op{Client: 1, Request: request, Node: "n1", Call: call, Return: x.now, Input: in, Outcome: chaos.OK, Epoch: "e", Revision: o.Receipt.Revision,
+	require.NoError(f.t, err)
+	request := fmt.Sprint("r", len(f.dump.Entries))
+	call := f.now
+	o := f.applyProposal(1, &fsm.Proposal{RequestID: request, Actor: model.Actor{Kind: "user", ID: "chaos"}, Command: command})
+	require.NoError(f.t, o.Err)
+	op := chaos.Op{Client: 1, Request: request, Node: "n1", Call: call, Return: f.now, Input: in, Outcome: chaos.OK, Epoch: "e", Revision: o.Receipt.Revision,
 		Result: chaos.Result{Object: o.Receipt.Object, Changed: true}}
-	x.history.Add(op)
+	f.history.Add(op)
 	return op
 }
 
 // recordRead records the result of a read.
-func (x *historyFixture) recordRead(kind chaos.Kind, revision, object uint64, value string) {
-	x.now += nanosPerSecond
-	x.history.Add(chaos.Op{Client: 2, Node: "n1", Call: x.now - nanosPerSecond/2, Return: x.now, Outcome: chaos.OK, Epoch: "e", Revision: revision,
+func (f *historyFixture) recordRead(kind chaos.Kind, revision, object uint64, value string) {
+	f.now += nanosPerSecond
+	f.history.Add(chaos.Op{Client: 2, Node: "n1", Call: f.now - nanosPerSecond/2, Return: f.now, Outcome: chaos.OK, Epoch: "e", Revision: revision,
 		Input: chaos.Input{Kind: kind, Environment: chaos.Registers, Key: "a"}, Result: chaos.Result{Found: true, Object: object, Value: value}})
 }
 
-func (x *historyFixture) violatedInvariants() (numbers []int) {
-	for _, v := range chaos.Check(chaos.Evidence{History: x.history, Dump: x.dump}) {
+func (f *historyFixture) violatedInvariants() (numbers []int) {
+	for _, v := range chaos.Check(chaos.Evidence{History: f.history, Dump: f.dump}) {
 		if !slices.Contains(numbers, v.Invariant) {
 			numbers = append(numbers, v.Invariant)
 		}

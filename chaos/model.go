@@ -266,8 +266,8 @@ func isRegister(f *evaluator.Flag) bool {
 }
 
 // mismatch describes how the state machine's outcome differs from the prediction. It returns "" if they agree.
-func (a prediction) mismatch(o fsm.Outcome) string {
-	if !a.known {
+func (p prediction) mismatch(o fsm.Outcome) string {
+	if !p.known {
 		return ""
 	}
 	code, object := "", o.Receipt.Object
@@ -278,29 +278,29 @@ func (a prediction) mismatch(o fsm.Outcome) string {
 		code = "LAW"
 	}
 	switch {
-	case code != a.code:
-		return fmt.Sprintf("the state machine returned %q, but the model expects %q (%v)", code, a.code, o.Err)
+	case code != p.code:
+		return fmt.Sprintf("the state machine returned %q, but the model expects %q (%v)", code, p.code, o.Err)
 	// These errors carry no revision.
 	case code == string(model.KindFenced) || code == string(model.KindInvalid) || code == string(model.KindRequestExpired) || code == "LAW":
 		return ""
-	case object != a.object:
-		return fmt.Sprintf("object at revision %d, but the model expects %d", object, a.object)
+	case object != p.object:
+		return fmt.Sprintf("object at revision %d, but the model expects %d", object, p.object)
 	case code != "":
 		return ""
-	case o.Receipt.Revision != a.revision:
-		return fmt.Sprintf("revision %d, but the model expects %d", o.Receipt.Revision, a.revision)
-	case o.Receipt.Changed != a.changed || o.Receipt.Replayed != a.replayed:
-		return fmt.Sprintf("changed %v and replayed %v, but the model expects %v and %v", o.Receipt.Changed, o.Receipt.Replayed, a.changed, a.replayed)
+	case o.Receipt.Revision != p.revision:
+		return fmt.Sprintf("revision %d, but the model expects %d", o.Receipt.Revision, p.revision)
+	case o.Receipt.Changed != p.changed || o.Receipt.Replayed != p.replayed:
+		return fmt.Sprintf("changed %v and replayed %v, but the model expects %v and %v", o.Receipt.Changed, o.Receipt.Replayed, p.changed, p.replayed)
 	}
 	return ""
 }
 
 // invariant returns the invariant that a mismatch violates.
-func (a prediction) invariant() int {
+func (p prediction) invariant() int {
 	switch {
-	case a.code == string(model.KindFenced):
+	case p.code == string(model.KindFenced):
 		return OneController
-	case a.replayed || a.code == string(model.KindRequestExpired) || a.code == string(model.KindRequestReused):
+	case p.replayed || p.code == string(model.KindRequestExpired) || p.code == string(model.KindRequestReused):
 		return Idempotent
 	}
 	return ResponsesMatchLog

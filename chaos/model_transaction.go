@@ -9,8 +9,8 @@ import (
 )
 
 // newest returns the current version of a flag.
-func (p *modelEnv) newest(key string) flagAt {
-	versions := p.flags[key]
+func (e *modelEnv) newest(key string) flagAt {
+	versions := e.flags[key]
 	if len(versions) == 0 {
 		return flagAt{}
 	}
@@ -18,8 +18,8 @@ func (p *modelEnv) newest(key string) flagAt {
 }
 
 // at returns the version of a flag that was current after an index.
-func (p *modelEnv) at(key string, index uint64) flagAt {
-	versions := p.flags[key]
+func (e *modelEnv) at(key string, index uint64) flagAt {
+	versions := e.flags[key]
 	after, _ := slices.BinarySearchFunc(versions, index+1, func(f flagAt, index uint64) int {
 		if f.from < index {
 			return -1
@@ -40,21 +40,21 @@ type transaction struct {
 }
 
 // flag returns a flag including the uncommitted changes.
-func (w *transaction) flag(key string) flagAt {
-	if f, ok := w.flags[key]; ok {
+func (t *transaction) flag(key string) flagAt {
+	if f, ok := t.flags[key]; ok {
 		return f
 	}
-	return w.env.newest(key)
+	return t.env.newest(key)
 }
 
 // expect checks the expected revision against the flag, also for a batch of one command, and otherwise against the environment.
-func (w *transaction) expect(c fsm.Command, expected uint64) (code string, current uint64) {
+func (t *transaction) expect(c fsm.Command, expected uint64) (code string, current uint64) {
 	if b, ok := c.(fsm.Batch); ok && len(b.Commands) == 1 {
 		c = b.Commands[0]
 	}
-	current = w.env.revision
+	current = t.env.revision
 	if _, key, _ := modelled(c); key != "" {
-		current = w.env.newest(key).revision
+		current = t.env.newest(key).revision
 	}
 	switch {
 	case current == expected:
@@ -67,20 +67,20 @@ func (w *transaction) expect(c fsm.Command, expected uint64) (code string, curre
 }
 
 // do applies one command or a whole batch. If it returns an error kind, the caller discards the transaction.
-func (w *transaction) do(c fsm.Command) (code string) {
+func (t *transaction) do(c fsm.Command) (code string) {
 	if b, ok := c.(fsm.Batch); ok {
 		for _, inner := range b.Commands {
-			if code := w.do(inner); code != "" {
+			if code := t.do(inner); code != "" {
 				return code
 			}
 		}
 		return ""
 	}
 	_, key, _ := modelled(c)
-	f := w.flag(key)
+	f := t.flag(key)
 	if put, ok := c.(fsm.PutFlag); ok {
 		f.exists, f.enabled, f.value = true, put.Flag.Enabled, valueOf(put.Flag)
-		w.flags[key] = f
+		t.flags[key] = f
 		return ""
 	}
 	if !f.exists {
@@ -96,31 +96,31 @@ func (w *transaction) do(c fsm.Command) (code string) {
 	case fsm.Unkill:
 		f.killed = false
 	}
-	w.flags[key] = f
+	t.flags[key] = f
 	return ""
 }
 
 // commit stores the changes and returns the number of audit events: one per changed definition and one per kill or unkill.
-func (w *transaction) commit() (rows int) {
-	for _, key := range slices.Sorted(maps.Keys(w.flags)) {
-		old, f := w.env.newest(key), w.flags[key]
+func (t *transaction) commit() (rows int) {
+	for _, key := range slices.Sorted(maps.Keys(t.flags)) {
+		old, f := t.env.newest(key), t.flags[key]
 		declared := old.exists != f.exists || old.value != f.value || old.enabled != f.enabled
 		switched := old.killed != f.killed
 		if !declared && !switched {
 			continue
 		}
-		f.from = w.index
+		f.from = t.index
 		if declared {
 			rows++
 			if f.exists {
-				f.revision = w.index
+				f.revision = t.index
 			}
 		}
 		if switched && f.exists {
 			rows++
 		}
-		w.env.flags[key] = append(w.env.flags[key], f)
-		w.env.revision = w.index
+		t.env.flags[key] = append(t.env.flags[key], f)
+		t.env.revision = t.index
 	}
 	return rows
 }

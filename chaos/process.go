@@ -91,51 +91,51 @@ func StartProcesses(ctx context.Context, h *History, c ProcessConfig) (*Processe
 	return w, nil
 }
 
-func (w *Processes) acceptsWrites(ctx context.Context) bool {
+func (ps *Processes) acceptsWrites(ctx context.Context) bool {
 	op := Op{Request: "first", Input: Input{Kind: Put, Environment: Registers, Key: "alive", Value: "first"}}
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	w.Client(w.nodes[0].name).Do(ctx, &op)
+	ps.Client(ps.nodes[0].name).Do(ctx, &op)
 	return op.Outcome == OK
 }
 
 // actorTransport sets the actor on every request, by which the checkers find the request in the log.
 type actorTransport struct{ next http.RoundTripper }
 
-func (n *actorTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+func (t *actorTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	r = r.Clone(r.Context())
 	r.Header.Set("X-User-Id", Input{}.Actor().ID)
-	return n.next.RoundTrip(r)
+	return t.next.RoundTrip(r)
 }
 
 // add creates a machine with free ports. Its process is not started.
-func (w *Processes) add(founder bool) error {
+func (ps *Processes) add(founder bool) error {
 	addresses, err := freeport.Addresses(3)
 	if err != nil {
 		return err
 	}
-	name := fmt.Sprintf("n%d", len(w.nodes)+1)
+	name := fmt.Sprintf("n%d", len(ps.nodes)+1)
 	m := &machine{name: name, http: addresses[0], peer: addresses[1], gossip: addresses[2], bootstraps: founder,
-		data: filepath.Join(w.config.Dir, name, "data"), log: filepath.Join(w.config.Dir, name, "log")}
-	if w.config.Data != nil && w.config.Data(name) != "" {
-		m.data = w.config.Data(name)
+		data: filepath.Join(ps.config.Dir, name, "data"), log: filepath.Join(ps.config.Dir, name, "log")}
+	if ps.config.Data != nil && ps.config.Data(name) != "" {
+		m.data = ps.config.Data(name)
 	}
-	w.nodes = append(w.nodes, m)
+	ps.nodes = append(ps.nodes, m)
 	return os.MkdirAll(filepath.Dir(m.log), 0o700)
 }
 
 // connectAll creates the missing proxies, one pair for each direction between two machines.
-func (w *Processes) connectAll() error {
-	for _, a := range w.nodes {
-		for _, b := range w.nodes {
+func (ps *Processes) connectAll() error {
+	for _, a := range ps.nodes {
+		for _, b := range ps.nodes {
 			if a == b || slices.ContainsFunc(a.proxies, func(p *proxy) bool { return p.to == b.name }) {
 				continue
 			}
-			peer, err := openProxy(w.lines, a.name, b.name, clustertest.Raft, b.peer, false)
+			peer, err := openProxy(ps.lines, a.name, b.name, clustertest.Raft, b.peer, false)
 			if err != nil {
 				return err
 			}
-			gossip, err := openProxy(w.lines, a.name, b.name, clustertest.Gossip, b.gossip, true)
+			gossip, err := openProxy(ps.lines, a.name, b.name, clustertest.Gossip, b.gossip, true)
 			if err != nil {
 				return errors.Join(err, peer.Close())
 			}
@@ -147,19 +147,19 @@ func (w *Processes) connectAll() error {
 }
 
 // machine returns the named machine, or nil.
-func (w *Processes) machine(node string) *machine {
-	i := slices.IndexFunc(w.nodes, func(m *machine) bool { return m.name == node })
+func (ps *Processes) machine(node string) *machine {
+	i := slices.IndexFunc(ps.nodes, func(m *machine) bool { return m.name == node })
 	if i < 0 {
 		return nil
 	}
-	return w.nodes[i]
+	return ps.nodes[i]
 }
 
 // Nodes implements World.
-func (w *Processes) Nodes() (names []string) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	for _, m := range w.nodes {
+func (ps *Processes) Nodes() (names []string) {
+	ps.mu.Lock()
+	defer ps.mu.Unlock()
+	for _, m := range ps.nodes {
 		if !m.removed {
 			names = append(names, m.name)
 		}
@@ -168,28 +168,28 @@ func (w *Processes) Nodes() (names []string) {
 }
 
 // Up implements World.
-func (w *Processes) Up(node string) bool {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	m := w.machine(node)
+func (ps *Processes) Up(node string) bool {
+	ps.mu.Lock()
+	defer ps.mu.Unlock()
+	m := ps.machine(node)
 	return m != nil && m.shouldRun && !m.removed
 }
 
 // Address implements World.
-func (w *Processes) Address(node string) string {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return "http://" + w.machine(node).http
+func (ps *Processes) Address(node string) string {
+	ps.mu.Lock()
+	defer ps.mu.Unlock()
+	return "http://" + ps.machine(node).http
 }
 
 // HTTP implements World.
-func (w *Processes) HTTP(int) connect.HTTPClient { return w.http }
+func (ps *Processes) HTTP(int) connect.HTTPClient { return ps.http }
 
 // status returns a node's status, or nil if it does not respond. A healthy node takes a second while one of its peers is paused.
-func (w *Processes) status(node string) *hoistv1.ClusterStatusResponse {
+func (ps *Processes) status(node string) *hoistv1.ClusterStatusResponse {
 	ctx, cancel := context.WithTimeout(context.Background(), 1500*time.Millisecond)
 	defer cancel()
-	s, err := hoistv1connect.NewClusterServiceClient(w.http, w.Address(node)).Status(ctx, &hoistv1.ClusterStatusRequest{})
+	s, err := hoistv1connect.NewClusterServiceClient(ps.http, ps.Address(node)).Status(ctx, &hoistv1.ClusterStatusRequest{})
 	if err != nil {
 		return nil
 	}
@@ -197,30 +197,30 @@ func (w *Processes) status(node string) *hoistv1.ClusterStatusResponse {
 }
 
 // Leader implements World.
-func (w *Processes) Leader() string {
+func (ps *Processes) Leader() string {
 	leader, term := "", uint64(0)
-	for _, node := range w.Nodes() {
-		if !w.Up(node) || w.isPaused(node) {
+	for _, node := range ps.Nodes() {
+		if !ps.Up(node) || ps.isPaused(node) {
 			continue
 		}
-		if s := w.status(node); s.GetRole() == "leader" && s.GetTerm() > term {
+		if s := ps.status(node); s.GetRole() == "leader" && s.GetTerm() > term {
 			leader, term = node, s.GetTerm()
 		}
 	}
 	return leader
 }
 
-func (w *Processes) isPaused(node string) bool {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.machine(node).paused
+func (ps *Processes) isPaused(node string) bool {
+	ps.mu.Lock()
+	defer ps.mu.Unlock()
+	return ps.machine(node).paused
 }
 
 // lifecycleEvents returns the number of lifecycle events of a node, or -1 while it is down or paused.
-func (w *Processes) lifecycleEvents(node string) int {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	m := w.machine(node)
+func (ps *Processes) lifecycleEvents(node string) int {
+	ps.mu.Lock()
+	defer ps.mu.Unlock()
+	m := ps.machine(node)
 	if !m.shouldRun || m.paused {
 		return -1
 	}
@@ -228,92 +228,92 @@ func (w *Processes) lifecycleEvents(node string) int {
 }
 
 // Line implements World.
-func (w *Processes) Line(from, to string, l Line) error {
-	w.lines.set(from, to, l)
+func (ps *Processes) Line(from, to string, l Line) error {
+	ps.lines.set(from, to, l)
 	return nil
 }
 
 // Disk implements World. It is unsupported: disk faults need a tracer or a small file system, and have their own tests.
-func (w *Processes) Disk(string, Disk) error { return errors.ErrUnsupported }
+func (ps *Processes) Disk(string, Disk) error { return errors.ErrUnsupported }
 
 // Clock implements World; processes share the machine's clock.
-func (w *Processes) Clock(string, time.Duration, float64) error { return errors.ErrUnsupported }
+func (ps *Processes) Clock(string, time.Duration, float64) error { return errors.ErrUnsupported }
 
 // Metrics implements World.
-func (w *Processes) Metrics(Metric) error { return errors.ErrUnsupported }
+func (ps *Processes) Metrics(Metric) error { return errors.ErrUnsupported }
 
 // Join implements World. Existing nodes dial the new node directly, because they were started without proxies for it.
-func (w *Processes) Join(context.Context) (string, error) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if err := w.add(false); err != nil {
+func (ps *Processes) Join(context.Context) (string, error) {
+	ps.mu.Lock()
+	defer ps.mu.Unlock()
+	if err := ps.add(false); err != nil {
 		return "", err
 	}
-	m := w.nodes[len(w.nodes)-1]
-	if err := w.connectAll(); err != nil {
+	m := ps.nodes[len(ps.nodes)-1]
+	if err := ps.connectAll(); err != nil {
 		return "", err
 	}
-	return m.name, w.start(m)
+	return m.name, ps.start(m)
 }
 
 // Remove implements World.
-func (w *Processes) Remove(ctx context.Context, node string) error {
-	for _, other := range w.Nodes() {
-		if other == node || !w.Up(other) {
+func (ps *Processes) Remove(ctx context.Context, node string) error {
+	for _, other := range ps.Nodes() {
+		if other == node || !ps.Up(other) {
 			continue
 		}
-		c := hoistv1connect.NewClusterServiceClient(w.http, w.Address(other))
+		c := hoistv1connect.NewClusterServiceClient(ps.http, ps.Address(other))
 		if _, err := c.Remove(ctx, &hoistv1.RemoveRequest{Id: node}); err != nil {
 			return fmt.Errorf("remove %s: %w", node, err)
 		}
-		w.mu.Lock()
-		w.machine(node).removed = true
-		w.mu.Unlock()
+		ps.mu.Lock()
+		ps.machine(node).removed = true
+		ps.mu.Unlock()
 		return nil
 	}
 	return errors.New("no other node is running")
 }
 
 // Heal implements World.
-func (w *Processes) Heal() {
-	w.lines.heal()
-	for _, node := range w.Nodes() {
-		if err := errors.Join(w.Resume(node), w.Restart(node)); err != nil {
-			w.history.Mark("failed", node, err.Error())
+func (ps *Processes) Heal() {
+	ps.lines.heal()
+	for _, node := range ps.Nodes() {
+		if err := errors.Join(ps.Resume(node), ps.Restart(node)); err != nil {
+			ps.history.Mark("failed", node, err.Error())
 		}
 	}
 }
 
 // Client implements World.
-func (w *Processes) Client(node string) Client { return processClient{w, node} }
+func (ps *Processes) Client(node string) Client { return processClient{ps, node} }
 
 // Logs returns the last lines of every node's log.
-func (w *Processes) Logs() string {
+func (ps *Processes) Logs() string {
 	var b strings.Builder
-	for _, m := range w.nodes {
+	for _, m := range ps.nodes {
 		fmt.Fprintf(&b, "%s:\n%s\n", m.name, launcher.LogTail(m.log, 10))
 	}
 	return b.String()
 }
 
 // Close stops all processes and proxies.
-func (w *Processes) Close() error {
-	w.mu.Lock()
-	w.ended = true
+func (ps *Processes) Close() error {
+	ps.mu.Lock()
+	ps.ended = true
 	var errs []error
-	for _, m := range w.nodes {
+	for _, m := range ps.nodes {
 		if m.process != nil && m.shouldRun {
 			m.shouldRun = false
 			errs = append(errs, m.process.Signal(syscall.SIGKILL))
 		}
 	}
-	w.mu.Unlock()
-	w.wg.Wait()
-	for _, m := range w.nodes {
+	ps.mu.Unlock()
+	ps.wg.Wait()
+	for _, m := range ps.nodes {
 		for _, p := range m.proxies {
 			errs = append(errs, p.Close())
 		}
 	}
-	w.http.CloseIdleConnections()
+	ps.http.CloseIdleConnections()
 	return errors.Join(errs...)
 }

@@ -10,16 +10,16 @@ import (
 )
 
 // Dump implements World. While processes run, it returns only their positions. After Finish it also contains the log.
-func (w *Processes) Dump() Dump {
-	w.mu.Lock()
-	finished := w.final
-	w.mu.Unlock()
+func (ps *Processes) Dump() Dump {
+	ps.mu.Lock()
+	finished := ps.final
+	ps.mu.Unlock()
 	if finished != nil {
 		return *finished
 	}
 	var d Dump
-	for _, node := range w.Nodes() {
-		if s := w.status(node); s != nil {
+	for _, node := range ps.Nodes() {
+		if s := ps.status(node); s != nil {
 			d.Nodes = append(d.Nodes, FinalState{Node: node, ServerID: s.GetNodeId(), Epoch: s.GetPosition().GetEpoch(), Index: s.GetApplied(), Domain: s.GetDomainHash()})
 		}
 	}
@@ -31,21 +31,21 @@ func (w *Processes) Dump() Dump {
 //
 // All processes are suspended before the first is killed. Otherwise the survivors would elect a leader, whose first entry the killed nodes
 // would lack.
-func (w *Processes) Finish() error {
+func (ps *Processes) Finish() error {
 	var d Dump
 	entries := map[uint64]*raft.Log{}
-	for _, node := range w.Nodes() {
-		if err := w.Pause(node); err != nil {
+	for _, node := range ps.Nodes() {
+		if err := ps.Pause(node); err != nil {
 			return err
 		}
 	}
-	for _, node := range w.Nodes() {
-		if err := w.Crash(node); err != nil {
+	for _, node := range ps.Nodes() {
+		if err := ps.Crash(node); err != nil {
 			return err
 		}
 	}
-	for _, node := range w.Nodes() {
-		dir := w.machine(node).data
+	for _, node := range ps.Nodes() {
+		dir := ps.machine(node).data
 		seen, err := cluster.Inspect(dir)
 		if err != nil {
 			return fmt.Errorf("%s: %w", node, err)
@@ -73,9 +73,9 @@ func (w *Processes) Finish() error {
 	if d.Entries, err = wholeLog(entries); err != nil {
 		return err
 	}
-	w.mu.Lock()
-	w.final = &d
-	w.mu.Unlock()
+	ps.mu.Lock()
+	ps.final = &d
+	ps.mu.Unlock()
 	return nil
 }
 

@@ -22,9 +22,9 @@ func Rolling() Nemesis {
 }
 
 // RollingRestart restarts the nodes one at a time, and waits at most patience for each to catch up.
-func (w *Processes) RollingRestart(ctx context.Context, patience time.Duration) error {
-	leader := w.Leader()
-	order := slices.DeleteFunc(w.Nodes(), func(n string) bool { return n == leader })
+func (ps *Processes) RollingRestart(ctx context.Context, patience time.Duration) error {
+	leader := ps.Leader()
+	order := slices.DeleteFunc(ps.Nodes(), func(n string) bool { return n == leader })
 	if leader != "" {
 		order = append(order, leader)
 	}
@@ -32,10 +32,10 @@ func (w *Processes) RollingRestart(ctx context.Context, patience time.Duration) 
 		if ctx.Err() != nil {
 			return nil
 		}
-		if err := errors.Join(w.Stop(node), w.Restart(node)); err != nil {
+		if err := errors.Join(ps.Stop(node), ps.Restart(node)); err != nil {
 			return err
 		}
-		for end := time.Now().Add(patience); time.Now().Before(end) && !w.current(node); {
+		for end := time.Now().Add(patience); time.Now().Before(end) && !ps.current(node); {
 			if !pause(ctx, 20*time.Millisecond) {
 				return nil
 			}
@@ -45,8 +45,8 @@ func (w *Processes) RollingRestart(ctx context.Context, patience time.Duration) 
 }
 
 // current reports whether a node knows a leader and has applied everything that is committed.
-func (w *Processes) current(node string) bool {
-	s := w.status(node)
+func (ps *Processes) current(node string) bool {
+	s := ps.status(node)
 	if s == nil || s.GetLeader() == "" || s.GetPosition().GetAgeMs() > 1000 {
 		return false
 	}
@@ -54,18 +54,18 @@ func (w *Processes) current(node string) bool {
 }
 
 // Pid returns the process ID of a running node.
-func (w *Processes) Pid(node string) int {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.machine(node).process.Pid()
+func (ps *Processes) Pid(node string) int {
+	ps.mu.Lock()
+	defer ps.mu.Unlock()
+	return ps.machine(node).process.Pid()
 }
 
 // MoveAll gives every machine new addresses; all of them must be down.
-func (w *Processes) MoveAll() error {
-	w.mu.Lock()
-	defer w.mu.Unlock()
+func (ps *Processes) MoveAll() error {
+	ps.mu.Lock()
+	defer ps.mu.Unlock()
 	var errs []error
-	for _, m := range w.nodes {
+	for _, m := range ps.nodes {
 		if m.shouldRun {
 			return errors.New("all machines must be down before their addresses change")
 		}
@@ -79,5 +79,5 @@ func (w *Processes) MoveAll() error {
 		}
 		m.http, m.peer, m.gossip = addresses[0], addresses[1], addresses[2]
 	}
-	return errors.Join(append(errs, w.connectAll())...)
+	return errors.Join(append(errs, ps.connectAll())...)
 }

@@ -78,7 +78,7 @@ func restoreUnderLoad(t *testing.T, seed uint64) *restoreEvidence {
 }
 
 // sampleNodes samples every node for the given duration.
-func (x *restoreEvidence) sampleNodes(w *chaos.Virtual, d time.Duration) {
+func (e *restoreEvidence) sampleNodes(w *chaos.Virtual, d time.Duration) {
 	for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(5 * time.Millisecond) {
 		for _, m := range w.Cluster().Up() {
 			_, store := m.Running()
@@ -88,44 +88,44 @@ func (x *restoreEvidence) sampleNodes(w *chaos.Virtual, d time.Duration) {
 			s := store.State()
 			for _, environment := range []string{chaos.Registers, chaos.Rollouts, chaos.Production} {
 				if env, ok := s.Environment(fsm.DefaultTenant, environment); ok {
-					x.servedDigests[servedPosition{s.Epoch(), environment, s.Index()}] = chaos.Digest(env.Snapshot())
+					e.servedDigests[servedPosition{s.Epoch(), environment, s.Index()}] = chaos.Digest(env.Snapshot())
 				}
 			}
 		}
 	}
 }
 
-func (x *restoreEvidence) requireEpochsSeparate(t *testing.T) {
+func (e *restoreEvidence) requireEpochsSeparate(t *testing.T) {
 	followers := map[int]string{}
 	compared := 0
-	for _, f := range x.history.Frames() {
-		require.Contains(t, []string{x.oldEpoch, x.newEpoch}, f.Epoch)
-		if followers[f.Client] == x.newEpoch {
-			require.Equal(t, x.newEpoch, f.Epoch, "follower %d goes back into the old epoch", f.Client)
+	for _, f := range e.history.Frames() {
+		require.Contains(t, []string{e.oldEpoch, e.newEpoch}, f.Epoch)
+		if followers[f.Client] == e.newEpoch {
+			require.Equal(t, e.newEpoch, f.Epoch, "follower %d goes back into the old epoch", f.Client)
 		}
 		followers[f.Client] = f.Epoch
-		if digest, ok := x.servedDigests[servedPosition{f.Epoch, f.Environment, f.Revision}]; ok && f.Epoch == x.newEpoch {
+		if digest, ok := e.servedDigests[servedPosition{f.Epoch, f.Environment, f.Revision}]; ok && f.Epoch == e.newEpoch {
 			compared++
 			require.Equal(t, digest, f.Digest, "follower %d holds something else at revision %d of the new epoch than the nodes", f.Client, f.Revision)
 		}
 	}
 	require.Len(t, followers, 6)
 	for client, epoch := range followers {
-		require.Equal(t, x.newEpoch, epoch, "follower %d never came over", client)
+		require.Equal(t, e.newEpoch, epoch, "follower %d never came over", client)
 	}
 	require.Greater(t, compared, 20, "too little was compared")
-	x.requireLostWritesNotRead(t)
+	e.requireLostWritesNotRead(t)
 }
 
 // requireLostWritesNotRead verifies that writes made after the backup disappear with their epoch, unless they were written again.
-func (x *restoreEvidence) requireLostWritesNotRead(t *testing.T) {
+func (e *restoreEvidence) requireLostWritesNotRead(t *testing.T) {
 	lost := map[string]bool{}
 	again := map[string]bool{}
-	for _, op := range x.history.Ops() {
+	for _, op := range e.history.Ops() {
 		if op.Input.Kind != chaos.Put && op.Input.Kind != chaos.CAS {
 			continue
 		}
-		if op.Outcome == chaos.OK && op.Epoch == x.oldEpoch && op.Revision > x.backupRevision {
+		if op.Outcome == chaos.OK && op.Epoch == e.oldEpoch && op.Revision > e.backupRevision {
 			lost[op.Input.Value] = true
 		} else if op.Outcome != chaos.Fail {
 			again[op.Input.Value] = true
@@ -133,12 +133,12 @@ func (x *restoreEvidence) requireLostWritesNotRead(t *testing.T) {
 	}
 	came := map[string]bool{} // by client and node: the new epoch was observed
 	reads := 0
-	for _, op := range x.history.Ops() {
+	for _, op := range e.history.Ops() {
 		if !op.Input.Kind.Reads() || op.Outcome != chaos.OK {
 			continue
 		}
 		view := strings.Join([]string{op.Node, fmt.Sprint(op.Client)}, "/")
-		if op.Epoch != x.newEpoch {
+		if op.Epoch != e.newEpoch {
 			require.False(t, came[view] && op.Input.Kind == chaos.Read, "a linearizable read on %s goes back into the old epoch", op.Node)
 			continue
 		}

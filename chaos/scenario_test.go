@@ -163,15 +163,15 @@ func (s *scenarioEnv) applyRolloutAction(id string, m model.RolloutAction) {
 }
 
 // playAndCheck plays a scenario and checks its history.
-func (d scenario) playAndCheck(t *testing.T) *chaos.Report {
+func (s scenario) playAndCheck(t *testing.T) *chaos.Report {
 	report := &chaos.Report{Trial: chaos.Trial{Seed: 1}}
 	synctest.Test(t, func(t *testing.T) {
 		h := chaos.NewHistory(time.Now())
-		w := chaos.NewVirtual(t, h, d.options)
+		w := chaos.NewVirtual(t, h, s.options)
 		defer w.Close()
 		w.Cluster().WaitLeader()
 		time.Sleep(time.Second)
-		d.play(&scenarioEnv{T: t, Virtual: w, history: h})
+		s.play(&scenarioEnv{T: t, Virtual: w, history: h})
 		w.Heal()
 		report.Violations = append(chaos.Settle(w, h), w.ExitViolations()...)
 		report.Evidence = chaos.Evidence{History: h, Dump: w.Dump()}

@@ -16,17 +16,17 @@ type inMemoryHTTP struct{ world *Virtual }
 var errConnectionRefused = errors.New("chaos: connection refused")
 
 // Do implements connect.HTTPClient.
-func (w inMemoryHTTP) Do(r *http.Request) (*http.Response, error) {
+func (h inMemoryHTTP) Do(r *http.Request) (*http.Response, error) {
 	node := r.URL.Host
 	// A paused process accepts the connection but does not respond.
-	if gate := w.world.cluster.Network.Gate(node); gate != nil {
+	if gate := h.world.cluster.Network.Gate(node); gate != nil {
 		select {
 		case <-gate:
 		case <-r.Context().Done():
 			return nil, r.Context().Err()
 		}
 	}
-	l := w.world.process(node)
+	l := h.world.process(node)
 	if l == nil {
 		pause(r.Context(), 10*time.Millisecond)
 		return nil, errConnectionRefused
@@ -41,7 +41,7 @@ func (w inMemoryHTTP) Do(r *http.Request) (*http.Response, error) {
 	if in.Body == nil {
 		in.Body = http.NoBody
 	}
-	w.world.running.Go(func() {
+	h.world.running.Go(func() {
 		defer cancel()
 		defer unblocks()
 		defer breaks()
@@ -69,22 +69,22 @@ type reply struct {
 	sent   http.Header // a copy, since the handler may still change header
 }
 
-func (a *reply) Header() http.Header { return a.header }
+func (r *reply) Header() http.Header { return r.header }
 
-func (a *reply) WriteHeader(status int) {
-	a.once.Do(func() {
-		a.status, a.sent = status, a.header.Clone()
-		close(a.begun)
+func (r *reply) WriteHeader(status int) {
+	r.once.Do(func() {
+		r.status, r.sent = status, r.header.Clone()
+		close(r.begun)
 	})
 }
 
-func (a *reply) Write(b []byte) (int, error) {
-	a.WriteHeader(http.StatusOK)
-	return a.body.Write(b)
+func (r *reply) Write(b []byte) (int, error) {
+	r.WriteHeader(http.StatusOK)
+	return r.body.Write(b)
 }
 
 // Flush implements http.Flusher. The pipe is unbuffered.
-func (a *reply) Flush() { a.WriteHeader(http.StatusOK) }
+func (r *reply) Flush() { r.WriteHeader(http.StatusOK) }
 
 // cancelOnClose cancels the request when the client closes the body.
 type cancelOnClose struct {
@@ -92,7 +92,7 @@ type cancelOnClose struct {
 	cancel context.CancelFunc
 }
 
-func (h *cancelOnClose) Close() error {
-	h.cancel()
-	return h.Reader.(io.Closer).Close()
+func (c *cancelOnClose) Close() error {
+	c.cancel()
+	return c.Reader.(io.Closer).Close()
 }

@@ -21,24 +21,24 @@ type bootstrapSet struct {
 	ids []string // sorted; nil until a set is agreed
 }
 
-func (f *bootstrapSet) chosen() []string {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return f.ids
+func (s *bootstrapSet) chosen() []string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.ids
 }
 
 // choose agrees to set, unless an earlier agreement still holds or a server of set is not a candidate. It returns the agreed set.
-func (f *bootstrapSet) choose(set, candidates []string) []string {
-	f.mu.Lock()
-	defer f.mu.Unlock()
+func (s *bootstrapSet) choose(set, candidates []string) []string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	missing := func(id string) bool { return !slices.Contains(candidates, id) }
-	if slices.ContainsFunc(f.ids, missing) {
-		f.ids = nil
+	if slices.ContainsFunc(s.ids, missing) {
+		s.ids = nil
 	}
-	if f.ids == nil && !slices.ContainsFunc(set, missing) {
-		f.ids = set
+	if s.ids == nil && !slices.ContainsFunc(set, missing) {
+		s.ids = set
 	}
-	return f.ids
+	return s.ids
 }
 
 // candidates returns the sorted IDs and the peer addresses of the live servers that are waiting to bootstrap, including this one.

@@ -46,20 +46,20 @@ func (c *Config) diskLimits(size uint64) (low, full, ballast uint64) {
 }
 
 // watch checks the disk once a second, and immediately after a write fails for lack of space.
-func (sp *diskMonitor) watch() {
-	if sp.node.stores.Room == nil {
+func (m *diskMonitor) watch() {
+	if m.node.stores.Room == nil {
 		return
 	}
 	tick := time.NewTicker(diskCheckInterval)
 	defer tick.Stop()
 	for {
-		if err := sp.check(); err != nil {
-			sp.node.log.Warn("cannot read the free disk space; a full disk is detected only when a write fails", "error", err)
+		if err := m.check(); err != nil {
+			m.node.log.Warn("cannot read the free disk space; a full disk is detected only when a write fails", "error", err)
 		}
 		select {
 		case <-tick.C:
-		case <-sp.writeFailed:
-		case <-sp.node.ctx.Done():
+		case <-m.writeFailed:
+		case <-m.node.ctx.Done():
 			return
 		}
 	}
@@ -67,98 +67,98 @@ func (sp *diskMonitor) watch() {
 
 // check compares the free space with the thresholds and acts on the result. The ballast counts as used even while the file is deleted,
 // because that space is for recovery and not for new writes.
-func (sp *diskMonitor) check() error {
-	free, size, err := sp.node.stores.Room.Space()
+func (m *diskMonitor) check() error {
+	free, size, err := m.node.stores.Room.Space()
 	if err != nil {
 		return err
 	}
-	sp.free.Store(free)
-	sp.size.Store(size)
-	low, full, ballast := sp.node.cfg.diskLimits(size)
-	missing := ballast - min(ballast, uint64(sp.node.stores.Room.Ballast()))
+	m.free.Store(free)
+	m.size.Store(size)
+	low, full, ballast := m.node.cfg.diskLimits(size)
+	missing := ballast - min(ballast, uint64(m.node.stores.Room.Ballast()))
 	usable := free - min(free, missing)
-	switch was := sp.full.Load(); {
+	switch was := m.full.Load(); {
 	case !was && usable < full:
-		sp.node.log.Error("the disk is almost full: this server rejects writes and transfers leadership until space is free again",
+		m.node.log.Error("the disk is almost full: this server rejects writes and transfers leadership until space is free again",
 			"free_bytes", free, "needed_bytes", full, "fix", "free space on the disk of the data directory, or make it larger; no restart is needed")
-		sp.full.Store(true)
+		m.full.Store(true)
 	// Resume only at 10 % above the threshold, so that small files do not make the state flap.
 	case was && usable >= full+full/10:
-		sp.node.log.Info("the disk has space again: this server accepts writes", "free_bytes", free)
-		sp.full.Store(false)
-		sp.node.changed.raise()
+		m.node.log.Info("the disk has space again: this server accepts writes", "free_bytes", free)
+		m.full.Store(false)
+		m.node.changed.raise()
 	}
-	if isLow := usable < low; isLow != sp.low {
-		sp.low = isLow
+	if isLow := usable < low; isLow != m.low {
+		m.low = isLow
 		if isLow {
-			sp.node.log.Warn("the disk is filling up", "free_bytes", free, "size_bytes", size, "no_writes_below_bytes", full)
+			m.node.log.Warn("the disk is filling up", "free_bytes", free, "size_bytes", size, "no_writes_below_bytes", full)
 		}
 	}
-	if sp.full.Load() { // set above or by outOfSpace
-		if !sp.compacted {
-			sp.compacted = sp.node.spawn(func() { sp.compactLog(fullDiskTrailingLogs) })
+	if m.full.Load() { // set above or by outOfSpace
+		if !m.compacted {
+			m.compacted = m.node.spawn(func() { m.compactLog(fullDiskTrailingLogs) })
 		}
-		sp.node.spawn(sp.yieldLeadership)
+		m.node.spawn(m.yieldLeadership)
 		return nil
 	}
-	sp.compacted = false
+	m.compacted = false
 	if missing > 0 && usable >= full+full/10 {
-		return sp.node.stores.Room.SetBallast(int64(ballast))
+		return m.node.stores.Room.SetBallast(int64(ballast))
 	}
 	return nil
 }
 
 // outOfSpace is called when a write fails because the disk is full. It reports whether it freed space by deleting the ballast file.
-func (sp *diskMonitor) outOfSpace() bool {
+func (m *diskMonitor) outOfSpace() bool {
 	select {
-	case sp.writeFailed <- struct{}{}:
+	case m.writeFailed <- struct{}{}:
 	default:
 	}
-	if sp.node.stores.Room == nil {
+	if m.node.stores.Room == nil {
 		return false
 	}
-	if !sp.full.Swap(true) {
-		sp.node.log.Error("the disk is full: this server rejects writes and transfers leadership until space is free again",
+	if !m.full.Swap(true) {
+		m.node.log.Error("the disk is full: this server rejects writes and transfers leadership until space is free again",
 			"fix", "free space on the disk of the data directory, or make it larger; no restart is needed")
 	}
-	if sp.node.stores.Room.Ballast() == 0 {
+	if m.node.stores.Room.Ballast() == 0 {
 		return false
 	}
-	if err := sp.node.stores.Room.SetBallast(0); err != nil {
-		sp.node.log.Error("the reserve file \"ballast\" could not be deleted, so the disk stays full", "error", err)
+	if err := m.node.stores.Room.SetBallast(0); err != nil {
+		m.node.log.Error("the reserve file \"ballast\" could not be deleted, so the disk stays full", "error", err)
 		return false
 	}
-	sp.node.log.Warn("the reserve file \"ballast\" was deleted to free space for recovery")
+	m.node.log.Warn("the reserve file \"ballast\" was deleted to free space for recovery")
 	return true
 }
 
 // compactLog takes a snapshot and truncates the log, keeping the given number of trailing entries. The log file does not shrink, but its
 // pages are reused.
-func (sp *diskMonitor) compactLog(rest uint64) {
+func (m *diskMonitor) compactLog(rest uint64) {
 	trail := func(logs uint64) error {
-		c := sp.node.raft().ReloadableConfig()
+		c := m.node.raft().ReloadableConfig()
 		c.TrailingLogs = logs
-		return sp.node.raft().ReloadConfig(c)
+		return m.node.raft().ReloadConfig(c)
 	}
-	err := trail(min(sp.node.cfg.TrailingLogs, rest))
+	err := trail(min(m.node.cfg.TrailingLogs, rest))
 	if err == nil {
-		_, err = sp.node.Snapshot(sp.node.ctx)
-		err = errors.Join(err, trail(sp.node.cfg.TrailingLogs)) // restore the configured value: Raft's may have been changed by a concurrent call
+		_, err = m.node.Snapshot(m.node.ctx)
+		err = errors.Join(err, trail(m.node.cfg.TrailingLogs)) // restore the configured value: Raft's may have been changed by a concurrent call
 	}
-	if err != nil && sp.node.ctx.Err() == nil {
-		sp.node.log.Warn("cannot compact the log to save disk space; retrying", "error", err)
+	if err != nil && m.node.ctx.Err() == nil {
+		m.node.log.Warn("cannot compact the log to save disk space; retrying", "error", err)
 	}
 }
 
 // pickSuccessor returns the healthy voter with the longest log whose disk is not full.
-func (sp *diskMonitor) pickSuccessor() (best raft.Server, ok bool) {
-	if sp.node.network == nil {
+func (m *diskMonitor) pickSuccessor() (best raft.Server, ok bool) {
+	if m.node.network == nil {
 		return best, false
 	}
 	var last uint64
-	for _, s := range sp.node.servers() {
-		r := sp.node.peers.reports.get(string(s.ID))
-		if s.Suffrage != raft.Voter || string(s.ID) == sp.node.id() || !r.healthy(time.Now()) || r.state.DiskFull {
+	for _, s := range m.node.servers() {
+		r := m.node.peers.reports.get(string(s.ID))
+		if s.Suffrage != raft.Voter || string(s.ID) == m.node.id() || !r.healthy(time.Now()) || r.state.DiskFull {
 			continue
 		}
 		if !ok || r.state.Last > last {
@@ -169,31 +169,31 @@ func (sp *diskMonitor) pickSuccessor() (best raft.Server, ok bool) {
 }
 
 // yieldLeadership transfers leadership to a server with free space, if this node leads and such a server exists.
-func (sp *diskMonitor) yieldLeadership() {
-	if sp.node.raft().State() != raft.Leader || !sp.handingOver.TryLock() {
+func (m *diskMonitor) yieldLeadership() {
+	if m.node.raft().State() != raft.Leader || !m.handingOver.TryLock() {
 		return
 	}
-	defer sp.handingOver.Unlock()
-	if to, ok := sp.pickSuccessor(); ok {
-		ctx, cancel := context.WithTimeout(sp.node.ctx, adminTimeout)
+	defer m.handingOver.Unlock()
+	if to, ok := m.pickSuccessor(); ok {
+		ctx, cancel := context.WithTimeout(m.node.ctx, adminTimeout)
 		defer cancel()
-		if err := sp.node.await(ctx, sp.node.raft().LeadershipTransferToServer(to.ID, to.Address)); err != nil {
-			sp.node.log.Warn("cannot transfer leadership to a server with free disk space; retrying", "server", to.ID, "error", err)
+		if err := m.node.await(ctx, m.node.raft().LeadershipTransferToServer(to.ID, to.Address)); err != nil {
+			m.node.log.Warn("cannot transfer leadership to a server with free disk space; retrying", "server", to.ID, "error", err)
 		}
 	}
 }
 
 // writable reports whether this leader's disk can take a write. If not, the returned attempt is retryable while another voter could take
 // over, and a final error otherwise.
-func (sp *diskMonitor) writable() (a attempt, ok bool) {
-	if !sp.full.Load() {
+func (m *diskMonitor) writable() (a attempt, ok bool) {
+	if !m.full.Load() {
 		return attempt{}, true
 	}
-	if _, ok := sp.pickSuccessor(); ok {
+	if _, ok := m.pickSuccessor(); ok {
 		return attempt{status: notLogged, err: errDiskFull}, false
 	}
 	return attempt{err: &model.Error{Kind: model.KindReadOnlyDisk, Op: "propose", Detail: fmt.Sprintf(
-		"the disk of the leader (%s) is almost full and no other voter has space, so writes are rejected; evaluations keep working: free disk space on %[1]s, no restart is needed", sp.node.cfg.NodeName)}}, false
+		"the disk of the leader (%s) is almost full and no other voter has space, so writes are rejected; evaluations keep working: free disk space on %[1]s, no restart is needed", m.node.cfg.NodeName)}}, false
 }
 
 var errDiskFull = errors.New("the leader's disk is full; another server is taking over")

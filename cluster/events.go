@@ -30,9 +30,9 @@ func (n *Node) DiskSpare() int64 {
 }
 
 // otherServers returns the ids of the other servers.
-func (ps *peerMonitor) otherServers() (ids []string) {
-	if ps.node.network != nil {
-		for id := range ps.ids() {
+func (m *peerMonitor) otherServers() (ids []string) {
+	if m.node.network != nil {
+		for id := range m.ids() {
 			ids = append(ids, id)
 		}
 	}
@@ -40,8 +40,8 @@ func (ps *peerMonitor) otherServers() (ids []string) {
 }
 
 // requester returns a function that sends requests of one kind to a peer.
-func (ps *peerMonitor) requester(kind byte) func(ctx context.Context, server string, request []byte) ([]byte, error) {
+func (m *peerMonitor) requester(kind byte) func(ctx context.Context, server string, request []byte) ([]byte, error) {
 	return func(ctx context.Context, server string, request []byte) ([]byte, error) {
-		return ps.node.network.Request(ctx, server, ps.addressOf(server), kind, request)
+		return m.node.network.Request(ctx, server, m.addressOf(server), kind, request)
 	}
 }

@@ -10,7 +10,7 @@ import (
 type gossipLog struct{ slog.Handler }
 
 // Handle implements slog.Handler.
-func (h gossipLog) Handle(ctx context.Context, r slog.Record) error {
+func (l gossipLog) Handle(ctx context.Context, r slog.Record) error {
 	at, text := slog.LevelDebug, r.Message
 	if strings.HasPrefix(text, "[") {
 		name, rest, _ := strings.Cut(text[1:], "] ")
@@ -30,7 +30,7 @@ func (h gossipLog) Handle(ctx context.Context, r slog.Record) error {
 		text += "; " + advice
 	}
 	line := slog.NewRecord(r.Time, at, "gossip: "+text, 0)
-	return h.Handler.Handle(ctx, line)
+	return l.Handler.Handle(ctx, line)
 }
 
 // keyAdvice returns a remedy if a memberlist message indicates a gossip key mismatch, and "" otherwise. memberlist logs only text.

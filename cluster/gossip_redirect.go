@@ -30,23 +30,23 @@ func newRedirectTransport(c *memberlist.Config, v peer.Redirects) (*redirectTran
 }
 
 // WriteTo implements memberlist.Transport.
-func (g *redirectTransport) WriteTo(b []byte, addr string) (time.Time, error) {
-	return g.NetTransport.WriteTo(b, g.via.Of(addr))
+func (t *redirectTransport) WriteTo(b []byte, addr string) (time.Time, error) {
+	return t.NetTransport.WriteTo(b, t.via.Of(addr))
 }
 
 // WriteToAddress implements memberlist.NodeAwareTransport.
-func (g *redirectTransport) WriteToAddress(b []byte, addr memberlist.Address) (time.Time, error) {
-	addr.Addr = g.via.Of(addr.Addr)
-	return g.NetTransport.WriteToAddress(b, addr)
+func (t *redirectTransport) WriteToAddress(b []byte, addr memberlist.Address) (time.Time, error) {
+	addr.Addr = t.via.Of(addr.Addr)
+	return t.NetTransport.WriteToAddress(b, addr)
 }
 
 // DialTimeout implements memberlist.Transport.
-func (g *redirectTransport) DialTimeout(addr string, timeout time.Duration) (net.Conn, error) {
-	return g.NetTransport.DialTimeout(g.via.Of(addr), timeout)
+func (t *redirectTransport) DialTimeout(addr string, timeout time.Duration) (net.Conn, error) {
+	return t.NetTransport.DialTimeout(t.via.Of(addr), timeout)
 }
 
 // DialAddressTimeout implements memberlist.NodeAwareTransport.
-func (g *redirectTransport) DialAddressTimeout(addr memberlist.Address, timeout time.Duration) (net.Conn, error) {
-	addr.Addr = g.via.Of(addr.Addr)
-	return g.NetTransport.DialAddressTimeout(addr, timeout)
+func (t *redirectTransport) DialAddressTimeout(addr memberlist.Address, timeout time.Duration) (net.Conn, error) {
+	addr.Addr = t.via.Of(addr.Addr)
+	return t.NetTransport.DialAddressTimeout(addr, timeout)
 }

@@ -22,28 +22,28 @@ type inflightLimiter struct {
 }
 
 // acquire admits one proposal of the given size, or rejects it with OVERLOADED.
-func (w *inflightLimiter) acquire(size int) error {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if w.entries >= maxInflightWrites || w.bytes+size > maxInflightBytes {
+func (l *inflightLimiter) acquire(size int) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.entries >= maxInflightWrites || l.bytes+size > maxInflightBytes {
 		return &model.Error{Kind: model.KindOverloaded, Op: "propose",
-			Detail: fmt.Sprintf("%d writes (%d bytes) are in flight already: try again in a moment", w.entries, w.bytes)}
+			Detail: fmt.Sprintf("%d writes (%d bytes) are in flight already: try again in a moment", l.entries, l.bytes)}
 	}
-	w.entries++
-	w.bytes += size
+	l.entries++
+	l.bytes += size
 	return nil
 }
 
-func (w *inflightLimiter) release(size int) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.entries--
-	w.bytes -= size
+func (l *inflightLimiter) release(size int) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.entries--
+	l.bytes -= size
 }
 
 // idle reports whether no write is in flight.
-func (w *inflightLimiter) idle() bool {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.entries == 0
+func (l *inflightLimiter) idle() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.entries == 0
 }

@@ -14,27 +14,27 @@ type seedStatus struct {
 	silent map[string]string // address to display string, which includes a remedy if one is known
 }
 
-func (g *seedStatus) record(address string, err error) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if g.silent == nil {
-		g.silent = map[string]string{}
+func (s *seedStatus) record(address string, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.silent == nil {
+		s.silent = map[string]string{}
 	}
-	delete(g.silent, address)
+	delete(s.silent, address)
 	if err != nil {
-		g.silent[address] = address
+		s.silent[address] = address
 		if advice := keyAdvice(err.Error()); advice != "" {
-			g.silent[address] += " (" + advice + ")"
+			s.silent[address] += " (" + advice + ")"
 		}
 	}
 }
 
 // unresponsive returns the display strings of those addresses that did not respond.
-func (g *seedStatus) unresponsive(addresses []string) (silent []string) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
+func (s *seedStatus) unresponsive(addresses []string) (silent []string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	for _, a := range addresses {
-		if text := g.silent[a]; text != "" {
+		if text := s.silent[a]; text != "" {
 			silent = append(silent, text)
 		}
 	}

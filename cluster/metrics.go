@@ -43,7 +43,7 @@ func newMetrics() *metrics {
 }
 
 // registerMetrics adds all metrics to r. If r is nil, they are still updated but not exported.
-func (n startup) registerMetrics(r prometheus.Registerer) error {
+func (s startup) registerMetrics(r prometheus.Registerer) error {
 	if r == nil {
 		return nil
 	}
@@ -56,51 +56,51 @@ func (n startup) registerMetrics(r prometheus.Registerer) error {
 		}
 		return 0
 	}
-	n.collectors = []prometheus.Collector{
-		newMemberMetrics(n.Node),
-		n.metrics.fsync, n.metrics.apply, n.metrics.unknown, n.metrics.fenced, n.metrics.abandoned, n.metrics.offset, n.metrics.restarts,
+	s.collectors = []prometheus.Collector{
+		newMemberMetrics(s.Node),
+		s.metrics.fsync, s.metrics.apply, s.metrics.unknown, s.metrics.fenced, s.metrics.abandoned, s.metrics.offset, s.metrics.restarts,
 		gauge("hoist_raft_term",
 			"Current Raft term, which grows with each election. If it keeps growing, check the network between servers and their load.",
-			func() float64 { return float64(n.raft().CurrentTerm()) }),
+			func() float64 { return float64(s.raft().CurrentTerm()) }),
 		gauge("hoist_raft_commit_index",
 			"Highest index known to be committed. Compare it with hoist_raft_applied_index: the difference is not served yet.",
-			func() float64 { return float64(n.raft().CommitIndex()) }),
+			func() float64 { return float64(s.raft().CommitIndex()) }),
 		gauge("hoist_raft_applied_index",
 			"Revision of the local state. If it stalls while it grows on other servers, this server is partitioned or overloaded.",
-			func() float64 { return float64(n.cfg.Store.State().Index()) }),
+			func() float64 { return float64(s.cfg.Store.State().Index()) }),
 		gauge("hoist_raft_is_leader",
 			"1 while this server leads. Exactly one server should.",
-			func() float64 { return truth(n.leadership.Load() != nil) }),
+			func() float64 { return truth(s.leadership.Load() != nil) }),
 		gauge("hoist_raft_has_leader",
 			"1 while this server knows a leader. If it is 0 on every server, writes fail: start the missing servers.",
-			func() float64 { _, id := n.raft().LeaderWithID(); return truth(id != "") }),
+			func() float64 { _, id := s.raft().LeaderWithID(); return truth(id != "") }),
 		gauge("hoist_disk_free_bytes",
 			"Free space on the disk of the data directory. Free more before it falls below disk_reserve or 5 %, where the server rejects writes.",
-			func() float64 { return float64(n.diskMonitor.free.Load()) }),
+			func() float64 { return float64(s.diskMonitor.free.Load()) }),
 		gauge("hoist_disk_size_bytes",
 			"Size of the disk of the data directory, or 0 if unknown. Compare hoist_disk_free_bytes with it.",
-			func() float64 { return float64(n.diskMonitor.size.Load()) }),
+			func() float64 { return float64(s.diskMonitor.size.Load()) }),
 		gauge("hoist_disk_full",
 			"1 while the disk is too full to take writes. Free some space; no restart is needed.",
-			func() float64 { return truth(n.diskMonitor.full.Load()) }),
+			func() float64 { return truth(s.diskMonitor.full.Load()) }),
 		gauge("hoist_event_files_bytes",
 			"Size of the events that experiments and rollouts still need. Near the limit of 4 GiB, end the oldest unneeded ones so that new events can be stored.",
 			func() float64 {
-				if j := n.events.Load(); j != nil {
+				if j := s.events.Load(); j != nil {
 					return float64(j.Size())
 				}
 				return 0
 			}),
 		gauge("hoist_state_age_seconds",
 			"Time since this server knew that its state was current. Above 30 s it serves stale flags: check its connection to the leader.",
-			func() float64 { return n.Age().Seconds() }),
+			func() float64 { return s.Age().Seconds() }),
 		gauge("hoist_snapshot_age_seconds",
 			"Time since the newest snapshot. A high value is normal with few writes; with many writes it means a slow restart.",
-			func() float64 { return n.machine.snapshotAge().Seconds() }),
+			func() float64 { return s.machine.snapshotAge().Seconds() }),
 	}
-	for _, c := range n.collectors {
+	for _, c := range s.collectors {
 		if err := r.Register(c); err != nil {
-			n.unregisterMetrics(r)
+			s.unregisterMetrics(r)
 			return errors.Join(errors.New("the metrics of another server are already registered: use one registry per server"), err)
 		}
 	}

@@ -62,23 +62,23 @@ type peerState struct {
 }
 
 // localState returns this server's response to a status poll.
-func (ps *peerMonitor) localState() peerState {
-	servers := ps.node.servers() // read first: a failed change ends the term, which the checks below then detect
-	settled := ps.node.membership.changes.Load() == 0
-	l := ps.node.leadership.Load()
-	leads := l != nil && ps.node.raft().State() == raft.Leader && ps.node.raft().CurrentTerm() == l.term
-	state := ps.node.cfg.Store.State()
+func (m *peerMonitor) localState() peerState {
+	servers := m.node.servers() // read first: a failed change ends the term, which the checks below then detect
+	settled := m.node.membership.changes.Load() == 0
+	l := m.node.leadership.Load()
+	leads := l != nil && m.node.raft().State() == raft.Leader && m.node.raft().CurrentTerm() == l.term
+	state := m.node.cfg.Store.State()
 	var raisesIn time.Duration
-	if u := ps.upgradeStatus(); leads && u.Next > u.Version {
-		raisesIn = ps.node.terms.downgradeTimeLeft(l, u.Next)
+	if u := m.upgradeStatus(); leads && u.Next > u.Version {
+		raisesIn = m.node.terms.downgradeTimeLeft(l, u.Next)
 	}
 	return peerState{
-		ServerID: ps.node.id(), ClusterID: ps.node.clusterID(), OldestVersion: fsm.OldestStateVersion, NewestVersion: fsm.StateVersion,
-		Term: ps.node.raft().CurrentTerm(), Last: ps.node.raft().LastIndex(), Applied: state.Index(), Epoch: state.Epoch(), Domain: state.DomainHash(), Age: ps.node.Age().Milliseconds(),
-		Leader: leads, Settled: leads && settled, Servers: servers, BootstrapSet: ps.node.joining.bootstrapSet.chosen(),
-		Wall:     ps.node.cfg.Hooks.Wall().UnixMicro(),
-		DiskFree: ps.node.diskMonitor.free.Load(), DiskSize: ps.node.diskMonitor.size.Load(), DiskFull: ps.node.diskMonitor.full.Load(),
-		Upgraded: ps.node.progress.sinceUpgrade().Milliseconds(), RaisesIn: raisesIn.Milliseconds(), Archiving: ps.node.archives.catchingUp(state.Epoch()),
+		ServerID: m.node.id(), ClusterID: m.node.clusterID(), OldestVersion: fsm.OldestStateVersion, NewestVersion: fsm.StateVersion,
+		Term: m.node.raft().CurrentTerm(), Last: m.node.raft().LastIndex(), Applied: state.Index(), Epoch: state.Epoch(), Domain: state.DomainHash(), Age: m.node.Age().Milliseconds(),
+		Leader: leads, Settled: leads && settled, Servers: servers, BootstrapSet: m.node.joining.bootstrapSet.chosen(),
+		Wall:     m.node.cfg.Hooks.Wall().UnixMicro(),
+		DiskFree: m.node.diskMonitor.free.Load(), DiskSize: m.node.diskMonitor.size.Load(), DiskFull: m.node.diskMonitor.full.Load(),
+		Upgraded: m.node.progress.sinceUpgrade().Milliseconds(), RaisesIn: raisesIn.Milliseconds(), Archiving: m.node.archives.catchingUp(state.Epoch()),
 		Queries: true, Precomputes: true,
 	}
 }
@@ -148,21 +148,21 @@ func (r *peerReports) departed(members []string, since time.Time) (ids []string)
 
 // watch polls every other server once a second. The responses provide health, lag, clock offsets and supported state versions. They also
 // inform a server that it was removed while it was down.
-func (ps *peerMonitor) watch() {
+func (m *peerMonitor) watch() {
 	tick := time.NewTicker(pollEvery)
 	defer tick.Stop()
 	for { // poll immediately, so that a leader that is waiting for this node notices that it is back
 		var round sync.WaitGroup
-		for id := range ps.ids() {
-			round.Go(func() { ps.poll(id) })
+		for id := range m.ids() {
+			round.Go(func() { m.poll(id) })
 		}
 		round.Wait()
-		ps.node.metrics.offset.Set(ps.clockCorrection().Seconds())
-		ps.node.gossip.publishMeta()
-		ps.node.keyring.reconnectAfterRemoval()
+		m.node.metrics.offset.Set(m.clockCorrection().Seconds())
+		m.node.gossip.publishMeta()
+		m.node.keyring.reconnectAfterRemoval()
 		select {
 		case <-tick.C:
-		case <-ps.node.ctx.Done():
+		case <-m.node.ctx.Done():
 			return
 		}
 	}
@@ -181,43 +181,43 @@ func (n *Node) PollServers() {
 }
 
 // ids returns the other servers that are in the Raft configuration or alive in gossip.
-func (ps *peerMonitor) ids() map[string]bool {
+func (m *peerMonitor) ids() map[string]bool {
 	ids := map[string]bool{}
-	for _, s := range ps.node.servers() {
+	for _, s := range m.node.servers() {
 		ids[string(s.ID)] = true
 	}
-	for _, s := range ps.node.gossip.all() {
+	for _, s := range m.node.gossip.all() {
 		if s.alive {
 			ids[s.id] = true
 		}
 	}
-	delete(ids, ps.node.id())
+	delete(ids, m.node.id())
 	return ids
 }
 
 // poll requests one server's state and passes it to the components that depend on it.
-func (ps *peerMonitor) poll(id string) (s peerState, ok bool) {
-	ctx, cancel := context.WithTimeout(ps.node.ctx, pollTimeout)
+func (m *peerMonitor) poll(id string) (s peerState, ok bool) {
+	ctx, cancel := context.WithTimeout(m.node.ctx, pollTimeout)
 	defer cancel()
 	start := time.Now()
-	commit := ps.node.raft().CommitIndex()
-	s, err := ps.requestState(ctx, id)
+	commit := m.node.raft().CommitIndex()
+	s, err := m.requestState(ctx, id)
 	if err != nil {
-		ps.reports.recordFailure(id)
+		m.reports.recordFailure(id)
 		return s, false // its last report ages until it is unhealthy
 	}
-	ps.catchUp.observe(s)
-	ps.node.transport.RecordContact(id)
+	m.catchUp.observe(s)
+	m.node.transport.RecordContact(id)
 	// The peer's clock advanced by about half the round trip while the response was in transit.
 	trip := time.Since(start)
-	ps.reports.recordResponse(id, s, time.UnixMicro(s.Wall).Add(trip/2), commit, time.Now())
-	ps.checkMembership(s)
-	ps.node.ready.onLeaderSeen(s)
+	m.reports.recordResponse(id, s, time.UnixMicro(s.Wall).Add(trip/2), commit, time.Now())
+	m.checkMembership(s)
+	m.node.ready.onLeaderSeen(s)
 	return s, true
 }
 
-func (ps *peerMonitor) requestState(ctx context.Context, id string) (s peerState, err error) {
-	body, err := ps.node.network.Request(ctx, id, ps.addressOf(id), kindPeers, nil)
+func (m *peerMonitor) requestState(ctx context.Context, id string) (s peerState, err error) {
+	body, err := m.node.network.Request(ctx, id, m.addressOf(id), kindPeers, nil)
 	if err != nil {
 		return s, err
 	}
@@ -226,17 +226,17 @@ func (ps *peerMonitor) requestState(ctx context.Context, id string) (s peerState
 
 // checkMembership determines from an established leader's state whether this server is a member. The local log is not conclusive: an old
 // configuration may lack this server, and the entry that added it may never have been committed.
-func (ps *peerMonitor) checkMembership(s peerState) {
-	if !s.Leader || !s.Settled || s.ClusterID == "" || s.ClusterID != ps.node.clusterID() || s.Term < ps.node.raft().CurrentTerm() {
+func (m *peerMonitor) checkMembership(s peerState) {
+	if !s.Leader || !s.Settled || s.ClusterID == "" || s.ClusterID != m.node.clusterID() || s.Term < m.node.raft().CurrentTerm() {
 		return
 	}
 	switch {
-	case includes(s.Servers, ps.node.id()):
-		ps.node.joining.member.Store(true)
-	case ps.node.joining.member.Load():
-		ps.stopRemoved(s)
+	case includes(s.Servers, m.node.id()):
+		m.node.joining.member.Store(true)
+	case m.node.joining.member.Load():
+		m.stopRemoved(s)
 	default:
-		ps.node.joining.notMember.Store(true)
+		m.node.joining.notMember.Store(true)
 	}
 }
 
@@ -245,74 +245,74 @@ func includes(servers []raft.Server, id string) bool {
 }
 
 // stopRemoved persists that this server was removed from the cluster, and fails the node.
-func (ps *peerMonitor) stopRemoved(s peerState) {
-	removal := storage.Removal{ClusterID: s.ClusterID, ServerID: ps.node.id(), Revision: s.Last}
-	if err := removal.Save(ps.node.stores.Files); err != nil {
-		ps.node.log.Error("cannot save the removal; this server checks with its cluster again at the next start", "error", err)
+func (m *peerMonitor) stopRemoved(s peerState) {
+	removal := storage.Removal{ClusterID: s.ClusterID, ServerID: m.node.id(), Revision: s.Last}
+	if err := removal.Save(m.node.stores.Files); err != nil {
+		m.node.log.Error("cannot save the removal; this server checks with its cluster again at the next start", "error", err)
 	}
-	ps.node.failf(storage.ExitRemoved, "server %s was removed from cluster %s; to join again, start it with an empty data directory", ps.node.id(), s.ClusterID)
+	m.node.failf(storage.ExitRemoved, "server %s was removed from cluster %s; to join again, start it with an empty data directory", m.node.id(), s.ClusterID)
 }
 
 // clockCorrection returns the median offset of the voters' clocks from the local clock. Their last readings are advanced by monotonic time,
 // so a jump of the local clock shows immediately.
-func (ps *peerMonitor) clockCorrection() time.Duration {
-	if ps.node.network == nil {
+func (m *peerMonitor) clockCorrection() time.Duration {
+	if m.node.network == nil {
 		return 0
 	}
 	now := time.Now()
 	var offsets []time.Duration
 	voters := 0
-	for _, s := range ps.node.servers() {
+	for _, s := range m.node.servers() {
 		if s.Suffrage != raft.Voter {
 			continue
 		}
 		voters++
-		if r := ps.reports.get(string(s.ID)); r.healthy(now) {
-			offsets = append(offsets, r.wall.Add(now.Sub(r.at)).Sub(ps.node.cfg.Hooks.Wall()))
+		if r := m.reports.get(string(s.ID)); r.healthy(now) {
+			offsets = append(offsets, r.wall.Add(now.Sub(r.at)).Sub(m.node.cfg.Hooks.Wall()))
 		}
 	}
 	return medianOffset(offsets, voters)
 }
 
 // handleRequest dispatches a peer's request. It returns nil for a malformed or unknown request.
-func (ps *peerMonitor) handleRequest(ctx context.Context, kind byte, body []byte) []byte {
+func (m *peerMonitor) handleRequest(ctx context.Context, kind byte, body []byte) []byte {
 	switch kind {
 	case kindForward:
-		return ps.handleForward(ctx, body)
+		return m.handleForward(ctx, body)
 	case kindReadIndex:
-		return ps.handleReadIndex(ctx, body)
+		return m.handleReadIndex(ctx, body)
 	case kindPeers:
 		var bootstrapServers []string // a bootstrapping server sends its proposed set with the poll
 		if json.Unmarshal(body, &bootstrapServers) == nil {
-			ps.node.joining.agreeTo(bootstrapServers)
+			m.node.joining.agreeTo(bootstrapServers)
 		}
-		return encodeResponse(ps.localState())
+		return encodeResponse(m.localState())
 	case kindJoin:
 		var r joinRequest
 		if json.Unmarshal(body, &r) != nil {
 			return nil
 		}
-		return encodeResponse(ps.node.membership.admit(ctx, r))
+		return encodeResponse(m.node.membership.admit(ctx, r))
 	case kindAdmin:
 		var o adminRequest
 		if json.Unmarshal(body, &o) != nil {
 			return nil
 		}
-		return encodeResponse(packResult(ps.node.membership.execute(ctx, o)))
+		return encodeResponse(packResult(m.node.membership.execute(ctx, o)))
 	case kindKeyring:
 		var o keyRequest
 		if json.Unmarshal(body, &o) != nil {
 			return nil
 		}
-		return encodeResponse(ps.node.keyring.execute(o))
+		return encodeResponse(m.node.keyring.execute(o))
 	case kindAudit, kindRollouts:
-		return ps.node.archives.handleFetch(kind, body)
+		return m.node.archives.handleFetch(kind, body)
 	case kindQuery:
-		return ps.node.queries.handle(ctx, body)
+		return m.node.queries.handle(ctx, body)
 	case kindPrecompute:
-		return ps.node.precompute.handle(ctx, body)
+		return m.node.precompute.handle(ctx, body)
 	case kindEvents:
-		if j := ps.node.events.Load(); j != nil {
+		if j := m.node.events.Load(); j != nil {
 			return j.Respond(body, peer.MaxFrame-64)
 		}
 	}
@@ -336,7 +336,7 @@ func packResult(err error) packedError {
 }
 
 // handleForward commits a forwarded write if this node leads. It never forwards the write again.
-func (ps *peerMonitor) handleForward(ctx context.Context, body []byte) []byte {
+func (m *peerMonitor) handleForward(ctx context.Context, body []byte) []byte {
 	left, data, err := parseTimeout(body)
 	if err != nil {
 		return nil
@@ -345,27 +345,27 @@ func (ps *peerMonitor) handleForward(ctx context.Context, body []byte) []byte {
 	if err != nil {
 		return attempt{err: &model.Error{Kind: model.KindMalformed, Op: "propose", Detail: "the leader cannot read the write that this server forwarded: do all servers run compatible releases?", Err: err}}.encode()
 	}
-	l := ps.node.leadership.Load()
+	l := m.node.leadership.Load()
 	if l == nil {
 		return attempt{status: notLogged}.encode()
 	}
 	ctx, cancel := context.WithTimeout(ctx, left)
 	defer cancel()
-	return ps.node.proposer.applyLocally(ctx, l, p).encode()
+	return m.node.proposer.applyLocally(ctx, l, p).encode()
 }
 
 // handleReadIndex returns the commit index if this node still leads. Concurrent requests share one confirmation round.
-func (ps *peerMonitor) handleReadIndex(ctx context.Context, body []byte) []byte {
+func (m *peerMonitor) handleReadIndex(ctx context.Context, body []byte) []byte {
 	left, _, err := parseTimeout(body)
 	if err != nil {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, left)
 	defer cancel()
-	if ps.node.leadership.Load() == nil {
+	if m.node.leadership.Load() == nil {
 		return encodeResponse(readIndexResponse{Error: errNoLeader.Error()})
 	}
-	round, err := ps.node.reads.joinRound(ctx)
+	round, err := m.node.reads.joinRound(ctx)
 	if err != nil {
 		return encodeResponse(readIndexResponse{Error: err.Error()})
 	}
@@ -380,9 +380,9 @@ type readIndexResponse struct {
 }
 
 // requestReadIndex requests a read index from the leader.
-func (ps *peerMonitor) requestReadIndex(ctx context.Context, leader string) (index uint64, epoch string, err error) {
+func (m *peerMonitor) requestReadIndex(ctx context.Context, leader string) (index uint64, epoch string, err error) {
 	deadline, _ := ctx.Deadline() // runRounds always sets a deadline
-	body, err := ps.node.network.RequestUntil(ctx, ps.node.runner.leaderGone(leader), leader, kindReadIndex, appendTimeout(nil, time.Until(deadline)))
+	body, err := m.node.network.RequestUntil(ctx, m.node.runner.leaderGone(leader), leader, kindReadIndex, appendTimeout(nil, time.Until(deadline)))
 	if err != nil {
 		return 0, "", err
 	}
@@ -408,36 +408,36 @@ type catchUpTarget struct {
 }
 
 // observe records the applied index of the first leader that responds.
-func (a *catchUpTarget) observe(s peerState) {
-	if s.Leader && !a.known.Load() {
-		a.until.Store(s.Applied)
-		a.known.Store(true)
+func (t *catchUpTarget) observe(s peerState) {
+	if s.Leader && !t.known.Load() {
+		t.until.Store(s.Applied)
+		t.known.Store(true)
 	}
 }
 
 // missedEntries returns how many entries this node lacks up to its catchUpTarget. It polls the leader if the target is not set yet. known
 // is false if the leader did not respond.
-func (ps *peerMonitor) missedEntries(ctx context.Context, leader string) (entries uint64, known bool) {
-	if !ps.catchUp.known.Load() {
+func (m *peerMonitor) missedEntries(ctx context.Context, leader string) (entries uint64, known bool) {
+	if !m.catchUp.known.Load() {
 		ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 		defer cancel()
-		if s, err := ps.requestState(ctx, leader); err == nil {
-			ps.catchUp.observe(s)
+		if s, err := m.requestState(ctx, leader); err == nil {
+			m.catchUp.observe(s)
 		}
 	}
-	until := ps.catchUp.until.Load()
-	return until - min(until, ps.node.cfg.Store.State().Index()), ps.catchUp.known.Load()
+	until := m.catchUp.until.Load()
+	return until - min(until, m.node.cfg.Store.State().Index()), m.catchUp.known.Load()
 }
 
 // addressOf returns a server's peer address from gossip, or else from the Raft configuration. It returns "" if the address is unknown.
-func (ps *peerMonitor) addressOf(id string) string {
-	if id == ps.node.id() {
-		return ps.node.network.Address()
+func (m *peerMonitor) addressOf(id string) string {
+	if id == m.node.id() {
+		return m.node.network.Address()
 	}
-	if a := ps.node.gossip.peerAddress(id); a != "" {
+	if a := m.node.gossip.peerAddress(id); a != "" {
 		return a
 	}
-	r := ps.node.raft()
+	r := m.node.raft()
 	if r == nil {
 		return ""
 	}

@@ -93,20 +93,20 @@ func (n *Node) Propose(ctx context.Context, p *fsm.Proposal) (fsm.Receipt, error
 }
 
 // proposeWithRetry retries until an attempt is final, the deadline expires, or there has been no leader for too long.
-func (w *proposer) proposeWithRetry(ctx context.Context, p *fsm.Proposal) (fsm.Receipt, error) {
-	timeout := w.leaderWait()
+func (pr *proposer) proposeWithRetry(ctx context.Context, p *fsm.Proposal) (fsm.Receipt, error) {
+	timeout := pr.leaderWait()
 	var leaderless time.Time
 	maybe := false // an earlier attempt may be in the log
 	for {
 		// Get the channel before the attempt, so that an election during the attempt ends the backoff below.
-		changed := w.node.changed.wait()
-		a := w.tryOnce(ctx, p)
+		changed := pr.node.changed.wait()
+		a := pr.tryOnce(ctx, p)
 		switch {
 		// This rejection applies only to the last attempt. An earlier one may still take effect.
 		case a.status == finalOutcome && maybe && !a.coversEarlierAttempts():
-			return fsm.Receipt{}, w.giveUp(a, maybe)
+			return fsm.Receipt{}, pr.giveUp(a, maybe)
 		case a.status == finalOutcome:
-			return w.finish(ctx, a)
+			return pr.finish(ctx, a)
 		case a.status == maybeLogged:
 			maybe = true
 		}
@@ -117,8 +117,8 @@ func (w *proposer) proposeWithRetry(ctx context.Context, p *fsm.Proposal) (fsm.R
 		}
 		// A server that is catching up fails immediately, so that the caller tries another. Without a leader, wait long enough for an
 		// election.
-		if a.status == catchingUp || ctx.Err() != nil || w.node.ctx.Err() != nil || !leaderless.IsZero() && time.Since(leaderless) >= timeout {
-			return fsm.Receipt{}, w.giveUp(a, maybe)
+		if a.status == catchingUp || ctx.Err() != nil || pr.node.ctx.Err() != nil || !leaderless.IsZero() && time.Since(leaderless) >= timeout {
+			return fsm.Receipt{}, pr.giveUp(a, maybe)
 		}
 		wait := time.NewTimer(retryPause)
 		select {
@@ -131,58 +131,58 @@ func (w *proposer) proposeWithRetry(ctx context.Context, p *fsm.Proposal) (fsm.R
 }
 
 // leaderWait returns how long a write waits for a leader. It exceeds the duration of an election.
-func (w *proposer) leaderWait() time.Duration { return w.node.timings.heartbeat + time.Second }
+func (pr *proposer) leaderWait() time.Duration { return pr.node.timings.heartbeat + time.Second }
 
 // tryOnce makes one attempt, locally on the leader or by forwarding.
-func (w *proposer) tryOnce(ctx context.Context, p *fsm.Proposal) attempt {
-	if w.node.ctx.Err() != nil { // until n.ctx is canceled, a closing node still forwards accepted writes to the next leader
+func (pr *proposer) tryOnce(ctx context.Context, p *fsm.Proposal) attempt {
+	if pr.node.ctx.Err() != nil { // until n.ctx is canceled, a closing node still forwards accepted writes to the next leader
 		return attempt{status: notLogged, err: peer.ErrClosing}
 	}
-	if l := w.node.leadership.Load(); l != nil {
-		return w.applyLocally(ctx, l, p)
+	if l := pr.node.leadership.Load(); l != nil {
+		return pr.applyLocally(ctx, l, p)
 	}
-	switch _, id := w.node.raft().LeaderWithID(); string(id) {
+	switch _, id := pr.node.raft().LeaderWithID(); string(id) {
 	case "":
 		return attempt{status: noLeader}
-	case w.node.id():
+	case pr.node.id():
 		return attempt{status: notLogged} // elected, but the term is not established yet
 	default:
 		// After a restart, the write would block until this server has caught up; see maxRestartLag.
-		if w.node.hadState {
-			switch missed, known := w.node.peers.missedEntries(ctx, string(id)); {
+		if pr.node.hadState {
+			switch missed, known := pr.node.peers.missedEntries(ctx, string(id)); {
 			case !known: // the leader has not reported its applied index yet
 				return attempt{status: notLogged}
 			case missed > maxRestartLag:
 				return attempt{status: catchingUp}
 			}
 		}
-		return w.forward(ctx, string(id), p)
+		return pr.forward(ctx, string(id), p)
 	}
 }
 
 // finish returns the final outcome once the local state reflects it: the write's revision, or the revision that a conflict refers to.
-func (w *proposer) finish(ctx context.Context, a attempt) (fsm.Receipt, error) {
+func (pr *proposer) finish(ctx context.Context, a attempt) (fsm.Receipt, error) {
 	revision := a.receipt.Revision
 	var known *model.Error
 	if errors.As(a.err, &known) {
 		revision = known.Revision
 		if known.Kind == model.KindFenced {
-			w.node.metrics.fenced.Inc()
+			pr.node.metrics.fenced.Inc()
 		}
 	}
-	if err := w.node.awaitApplied(ctx, revision); err != nil && a.err == nil {
-		return a.receipt, &model.Error{Kind: model.KindBehind, Op: "propose", Revision: w.node.cfg.Store.State().Index(),
+	if err := pr.node.awaitApplied(ctx, revision); err != nil && a.err == nil {
+		return a.receipt, &model.Error{Kind: model.KindBehind, Op: "propose", Revision: pr.node.cfg.Store.State().Index(),
 			Detail: "the write is committed, but this server did not apply it before the deadline: read with min_revision to wait for it", Err: err}
 	}
 	return a.receipt, a.err
 }
 
 // giveUp returns the error for a write that has no final outcome. maybe means that an attempt may have reached the log.
-func (w *proposer) giveUp(last attempt, maybe bool) error {
+func (pr *proposer) giveUp(last attempt, maybe bool) error {
 	e := &model.Error{Op: "propose", Err: last.err}
 	switch {
 	case maybe:
-		w.node.metrics.unknown.Inc()
+		pr.node.metrics.unknown.Inc()
 		e.Kind, e.Detail = model.KindUnknownOutcome, "the write was sent, but no response arrived: it may or may not take effect; repeat it with the same request id to find out"
 	case errors.Is(last.err, peer.ErrClosing):
 		e.Kind, e.Detail = model.KindNotLeader, "this server is stopping: repeat the write on another server"
@@ -198,32 +198,32 @@ func (w *proposer) giveUp(last attempt, maybe bool) error {
 
 // applyLocally timestamps a proposal, appends it to this leader's log and waits for the outcome. All checks come first, because an appended
 // entry cannot be withdrawn.
-func (w *proposer) applyLocally(ctx context.Context, l *leadership, p *fsm.Proposal) attempt {
+func (pr *proposer) applyLocally(ctx context.Context, l *leadership, p *fsm.Proposal) attempt {
 	stamped := *p
 	stamped.At = l.clock.now()
 	// Validate before appending: one undecodable entry would stop every node.
-	state := w.node.cfg.Store.State()
+	state := pr.node.cfg.Store.State()
 	if err := state.Admit(&stamped); err != nil {
 		return attempt{err: err}
 	}
-	if release := w.node.precompute.prepare(ctx, &stamped); release != nil {
+	if release := pr.node.precompute.prepare(ctx, &stamped); release != nil {
 		defer release()
-		if w.node.leadership.Load() != l || w.node.cfg.Store.State().Epoch() != state.Epoch() { // the admission is outdated
+		if pr.node.leadership.Load() != l || pr.node.cfg.Store.State().Epoch() != state.Epoch() { // the admission is outdated
 			return attempt{status: notLogged}
 		}
 		stamped.At = l.clock.now()
 	}
-	w.node.restores.writing.Add(1) // before the check, so that a restore sees every write that passes it
-	defer w.node.restores.writing.Add(-1)
-	if err := w.node.restores.checkNotRestoring(); err != nil {
+	pr.node.restores.writing.Add(1) // before the check, so that a restore sees every write that passes it
+	defer pr.node.restores.writing.Add(-1)
+	if err := pr.node.restores.checkNotRestoring(); err != nil {
 		return attempt{err: err}
 	}
-	if a, ok := w.node.diskMonitor.writable(); !ok {
+	if a, ok := pr.node.diskMonitor.writable(); !ok {
 		return a
 	}
 	var last attempt
-	err := w.node.cfg.Store.State().SubmitValidated(&stamped, valueschema.Compiler(ctx), func(validated *fsm.Proposal) error {
-		last = w.appendAndWait(ctx, validated.Encode())
+	err := pr.node.cfg.Store.State().SubmitValidated(&stamped, valueschema.Compiler(ctx), func(validated *fsm.Proposal) error {
+		last = pr.appendAndWait(ctx, validated.Encode())
 		return last.err
 	})
 	if !errors.Is(last.err, err) { // a value is invalid
@@ -233,17 +233,17 @@ func (w *proposer) applyLocally(ctx context.Context, l *leadership, p *fsm.Propo
 }
 
 // appendAndWait appends an entry to this leader's log and waits for its outcome.
-func (w *proposer) appendAndWait(ctx context.Context, data []byte) attempt {
-	if err := w.appends.acquire(len(data)); err != nil {
+func (pr *proposer) appendAndWait(ctx context.Context, data []byte) attempt {
+	if err := pr.appends.acquire(len(data)); err != nil {
 		return attempt{err: err}
 	}
 	timeout := enqueueTimeout
 	if d, ok := ctx.Deadline(); ok {
 		timeout = max(min(timeout, time.Until(d)), time.Nanosecond) // Raft treats 0 as no timeout
 	}
-	future := w.node.raft().Apply(data, timeout)
-	err := w.node.await(ctx, releasingFuture{future, func() { w.appends.release(len(data)) }})
-	if errors.Is(err, raft.ErrAbortedByRestore) && w.node.restores.restoreCommitted(ctx) {
+	future := pr.node.raft().Apply(data, timeout)
+	err := pr.node.await(ctx, releasingFuture{future, func() { pr.appends.release(len(data)) }})
+	if errors.Is(err, raft.ErrAbortedByRestore) && pr.node.restores.restoreCommitted(ctx) {
 		return attempt{err: &model.Error{Kind: model.KindRestored, Op: "propose", Detail: "the cluster was restored from a backup meanwhile and the write did not happen: read the current state before retrying", Err: err}}
 	}
 	if err != nil {
@@ -265,15 +265,15 @@ func (w *proposer) appendAndWait(ctx context.Context, data []byte) attempt {
 }
 
 // forward sends a proposal to the leader, with the caller's identity, request ID and remaining time.
-func (w *proposer) forward(ctx context.Context, leader string, p *fsm.Proposal) attempt {
+func (pr *proposer) forward(ctx context.Context, leader string, p *fsm.Proposal) attempt {
 	data := p.Encode()
 	// The leader would reject it too, but an oversized frame would close the connection and fail all requests on it.
 	if err := p.Fits(len(data)); err != nil {
 		return attempt{err: err}
 	}
 	deadline, _ := ctx.Deadline() // Propose guarantees a deadline
-	gone := w.node.runner.leaderGone(leader)
-	body, err := w.node.network.RequestUntil(ctx, gone, leader, kindForward, append(appendTimeout(nil, time.Until(deadline)), data...))
+	gone := pr.node.runner.leaderGone(leader)
+	body, err := pr.node.network.RequestUntil(ctx, gone, leader, kindForward, append(appendTimeout(nil, time.Until(deadline)), data...))
 	switch {
 	case errors.Is(err, peer.ErrNotSent):
 		return attempt{status: notLogged, err: err}
@@ -310,9 +310,9 @@ func classifyRaftError(err error) attemptStatus {
 }
 
 // drain waits up to 5 s for in-flight writes to finish.
-func (w *proposer) drain() {
+func (pr *proposer) drain() {
 	deadline := time.Now().Add(drainTimeout)
-	for !(w.callers.idle() && w.appends.idle()) && time.Now().Before(deadline) {
+	for !(pr.callers.idle() && pr.appends.idle()) && time.Now().Before(deadline) {
 		time.Sleep(5 * time.Millisecond)
 	}
 }

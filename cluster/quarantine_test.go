@@ -214,10 +214,10 @@ type restartableNode struct {
 }
 
 // open starts the member with a fresh store.
-func (m *restartableNode) open(t *testing.T) {
-	m.config.Store = fsm.NewStore()
+func (n *restartableNode) open(t *testing.T) {
+	n.config.Store = fsm.NewStore()
 	var err error
-	m.node, err = cluster.Open(t.Context(), m.config)
+	n.node, err = cluster.Open(t.Context(), n.config)
 	require.NoError(t, err)
 }
 

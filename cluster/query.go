@@ -86,21 +86,21 @@ func (n *Node) QueryServers(ctx context.Context, topic string, request []byte) (
 }
 
 // nameOf returns a server's name, or its ID if gossip does not know it.
-func (ps *peerMonitor) nameOf(id string) string {
-	known, _ := ps.node.gossip.find(id)
+func (m *peerMonitor) nameOf(id string) string {
+	known, _ := m.node.gossip.find(id)
 	return cmp.Or(known.Name, id)
 }
 
 var errNoQueryResponse = errors.New("does not respond")
 
 // query sends a request to one server and assembles its response.
-func (ps *peerMonitor) query(ctx context.Context, id, topic string, request []byte) ([]byte, error) {
-	report := ps.reports.get(id)
+func (m *peerMonitor) query(ctx context.Context, id, topic string, request []byte) ([]byte, error) {
+	report := m.reports.get(id)
 	if !report.healthy(time.Now()) { // it may have come back since the last poll
 		short, cancel := context.WithTimeout(ctx, pollTimeout/4)
 		defer cancel()
 		var err error
-		if report.state, err = ps.requestState(short, id); err != nil {
+		if report.state, err = m.requestState(short, id); err != nil {
 			return nil, errNoQueryResponse
 		}
 	}
@@ -109,7 +109,7 @@ func (ps *peerMonitor) query(ctx context.Context, id, topic string, request []by
 	}
 	message := append(append(append([]byte{queryStart}, topic...), 0), request...)
 	for body := []byte(nil); len(body) <= maxQueryResponse; {
-		part, err := ps.node.network.Request(ctx, id, ps.addressOf(id), kindQuery, message)
+		part, err := m.node.network.Request(ctx, id, m.addressOf(id), kindQuery, message)
 		switch {
 		case err != nil || len(part) == 0:
 			return nil, errNoQueryResponse

@@ -47,16 +47,16 @@ func newRaftLogger(out *slog.Logger) *raftLogger {
 }
 
 // suppress reports whether to drop a line, because it was written recently or the node is closing.
-func (c *logLimiter) suppress(line string) bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.quiet || !c.last[line].IsZero() && time.Since(c.last[line]) < logRepeatInterval {
+func (l *logLimiter) suppress(line string) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.quiet || !l.last[line].IsZero() && time.Since(l.last[line]) < logRepeatInterval {
 		return true
 	}
-	if len(c.last) > 1000 { // rarely reached: lines differ only by server
-		clear(c.last)
+	if len(l.last) > 1000 { // rarely reached: lines differ only by server
+		clear(l.last)
 	}
-	c.last[line] = time.Now()
+	l.last[line] = time.Now()
 	return false
 }
 

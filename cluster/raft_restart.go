@@ -28,15 +28,15 @@ func newRaftInstance(r *raft.Raft) *raftInstance {
 }
 
 // stop shuts the instance down permanently.
-func (e *raftInstance) stop() error {
-	defer e.markEnded()
-	return e.Shutdown().Error()
+func (i *raftInstance) stop() error {
+	defer i.markEnded()
+	return i.Shutdown().Error()
 }
 
 // failOnShutdown makes a future fail when this instance shuts down. Raft never completes calls that it had enqueued but not processed at
 // shutdown (hashicorp/raft#498). Some futures have a ShutdownCh for that purpose, but Raft sets it only on its internal ones, so it is set
 // here by reflection.
-func (e *raftInstance) failOnShutdown(f raft.Future) {
+func (i *raftInstance) failOnShutdown(f raft.Future) {
 	if r, ok := f.(releasingFuture); ok {
 		f = r.Future
 	}
@@ -45,7 +45,7 @@ func (e *raftInstance) failOnShutdown(f raft.Future) {
 		return // an error future, which is already complete
 	}
 	if way := future.Elem().FieldByName("ShutdownCh"); way.IsValid() && way.CanSet() && way.IsNil() {
-		way.Set(reflect.ValueOf(e.ended))
+		way.Set(reflect.ValueOf(i.ended))
 	}
 }
 

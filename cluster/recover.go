@@ -107,6 +107,6 @@ type recoveredMachine struct {
 }
 
 // Snapshot captures the state with its new id and epoch.
-func (b recoveredMachine) Snapshot() (raft.FSMSnapshot, error) {
-	return &snapshot{state: b.store.State().WithNewEpoch(b.recovery.Epoch, b.recovery.ClusterID), done: func() {}}, nil
+func (m recoveredMachine) Snapshot() (raft.FSMSnapshot, error) {
+	return &snapshot{state: m.store.State().WithNewEpoch(m.recovery.Epoch, m.recovery.ClusterID), done: func() {}}, nil
 }

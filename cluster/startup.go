@@ -19,65 +19,65 @@ import (
 type startup struct{ *Node }
 
 // open loads the data, starts the network and Raft, and finally joins the cluster.
-func (n startup) open() error {
-	if err := n.openLocal(); err != nil {
+func (s startup) open() error {
+	if err := s.openLocal(); err != nil {
 		return err
 	}
-	if err := n.stores.RemoveUnfinishedSnapshots(); err != nil {
-		n.log.Warn("cannot remove an unfinished snapshot; it only takes space", "error", err)
+	if err := s.stores.RemoveUnfinishedSnapshots(); err != nil {
+		s.log.Warn("cannot remove an unfinished snapshot; it only takes space", "error", err)
 	}
-	if err := n.keyring.open(); err != nil {
+	if err := s.keyring.open(); err != nil {
 		return err
 	}
-	if err := n.openNetwork(); err != nil {
+	if err := s.openNetwork(); err != nil {
 		return err
 	}
-	if err := n.runner.startRaft(); err != nil {
+	if err := s.runner.startRaft(); err != nil {
 		return err
 	}
-	if err := n.registerMetrics(n.cfg.Registerer); err != nil {
+	if err := s.registerMetrics(s.cfg.Registerer); err != nil {
 		return err
 	}
 	// This reads the list of servers from raft, so raft must be running.
-	if n.ready.othersMayBeAhead() {
-		n.ready.markBehind(time.Now())
+	if s.ready.othersMayBeAhead() {
+		s.ready.markBehind(time.Now())
 	}
-	n.runBackground(n.runner.watchRaft)
-	n.runBackground(n.ready.runCatchUpLoop)
-	n.runBackground(n.progress.runSaveLoop)
-	n.runBackground(n.progress.runSnapshotLoop)
-	n.archives.run()
-	n.runBackground(n.diskMonitor.watch)
-	n.runBackground(n.watchFiles)
-	return n.joining.start()
+	s.runBackground(s.runner.watchRaft)
+	s.runBackground(s.ready.runCatchUpLoop)
+	s.runBackground(s.progress.runSaveLoop)
+	s.runBackground(s.progress.runSnapshotLoop)
+	s.archives.run()
+	s.runBackground(s.diskMonitor.watch)
+	s.runBackground(s.watchFiles)
+	return s.joining.start()
 }
 
 // openLocal opens the data directory and loads its state. Corrupt data is quarantined, and the node then starts as a new server.
-func (n startup) openLocal() error {
-	if err := n.joining.resumeQuarantine(); err != nil {
+func (s startup) openLocal() error {
+	if err := s.joining.resumeQuarantine(); err != nil {
 		return err
 	}
 	attempt := func() error {
-		if err := n.openStores(); err != nil {
+		if err := s.openStores(); err != nil {
 			return err
 		}
-		return n.loadState()
+		return s.loadState()
 	}
 	err := attempt()
 	var corrupt *storage.CorruptError
-	if !errors.As(err, &corrupt) || n.cfg.DataDir == "" || n.cfg.Hooks.Stores != nil {
+	if !errors.As(err, &corrupt) || s.cfg.DataDir == "" || s.cfg.Hooks.Stores != nil {
 		return err
 	}
 	err = nil
-	if n.stores != nil {
-		err = n.stores.Close()
-		n.stores, n.disk, n.machine = nil, nil, nil
+	if s.stores != nil {
+		err = s.stores.Close()
+		s.stores, s.disk, s.machine = nil, nil, nil
 	}
-	if err := errors.Join(err, n.joining.quarantine(corrupt), emptyStore(n.cfg.Store)); err != nil {
+	if err := errors.Join(err, s.joining.quarantine(corrupt), emptyStore(s.cfg.Store)); err != nil {
 		return err
 	}
-	n.joining.rejoining = true
-	n.joining.member.Store(false) // replay may have set it, but for the old server id
+	s.joining.rejoining = true
+	s.joining.member.Store(false) // replay may have set it, but for the old server id
 	return attempt()
 }
 
@@ -91,15 +91,15 @@ func emptyStore(store *fsm.Store) error {
 }
 
 // openStores opens the persistent stores. Raft accesses the log through GuardedLog, which fails the node when the disk fails.
-func (n startup) openStores() (err error) {
+func (s startup) openStores() (err error) {
 	var log storage.LogKind
 	switch {
-	case n.cfg.Hooks.Stores != nil:
-		n.stores = n.cfg.Hooks.Stores
-	case n.cfg.DataDir == "":
-		n.stores = storage.MemoryStores()
+	case s.cfg.Hooks.Stores != nil:
+		s.stores = s.cfg.Hooks.Stores
+	case s.cfg.DataDir == "":
+		s.stores = storage.MemoryStores()
 	default:
-		if n.stores, log, err = storage.Open(n.cfg.DataDir, n.cfg.LogStore, n.raftLog); err != nil {
+		if s.stores, log, err = storage.Open(s.cfg.DataDir, s.cfg.LogStore, s.raftLog); err != nil {
 			var other *storage.OtherLogError
 			if errors.As(err, &other) {
 				return fmt.Errorf("%w: %w", ErrConfig, err)
@@ -107,19 +107,19 @@ func (n startup) openStores() (err error) {
 			return err
 		}
 	}
-	if err := n.archives.open(); err != nil {
+	if err := s.archives.open(); err != nil {
 		return err
 	}
 	// Create the identity after the log: a directory with an identity but no log is treated as corrupt.
-	id, err := storage.LoadIdentity(n.stores.Files, log)
+	id, err := storage.LoadIdentity(s.stores.Files, log)
 	if err != nil {
 		return err
 	}
-	n.identity.Store(&id)
-	n.disk = &storage.GuardedLog{LogStore: n.stores.Log, Stable: n.stores.Stable, Duration: n.metrics.fsync, Fail: n.fail, Isolate: n.isolate,
-		MakeRoom: n.diskMonitor.outOfSpace, Absent: func() { n.terms.endTerm(); n.changed.raise() }, End: runtime.Goexit, Covered: n.stores.Covered}
+	s.identity.Store(&id)
+	s.disk = &storage.GuardedLog{LogStore: s.stores.Log, Stable: s.stores.Stable, Duration: s.metrics.fsync, Fail: s.fail, Isolate: s.isolate,
+		MakeRoom: s.diskMonitor.outOfSpace, Absent: func() { s.terms.endTerm(); s.changed.raise() }, End: runtime.Goexit, Covered: s.stores.Covered}
 	// Followers that keep up get their entries from this cache, not from the disk.
-	n.logs, err = raft.NewLogCache(128, n.disk) // two AppendEntries batches; after a large write, each entry holds 64 KiB
+	s.logs, err = raft.NewLogCache(128, s.disk) // two AppendEntries batches; after a large write, each entry holds 64 KiB
 	return err
 }
 
@@ -127,75 +127,75 @@ func (n startup) openStores() (err error) {
 //
 // Two files record the applied index. applied.json is synced but up to a second old; applied.mark is current but may be lost in a power
 // failure. The higher index is used, because all entries up to it are committed.
-func (n startup) loadState() error {
-	n.machine = offlineMachine()
-	n.machine.store, n.machine.fail, n.machine.duration = n.cfg.Store, n.fail, n.metrics.apply
-	p, err := storage.LoadProgress(n.stores.Files)
+func (s startup) loadState() error {
+	s.machine = offlineMachine()
+	s.machine.store, s.machine.fail, s.machine.duration = s.cfg.Store, s.fail, s.metrics.apply
+	p, err := storage.LoadProgress(s.stores.Files)
 	if err != nil {
 		return err
 	}
-	n.progress.saved = p.Index
-	n.freshness.start(time.Now(), n.timings.heartbeat)
+	s.progress.saved = p.Index
+	s.freshness.start(time.Now(), s.timings.heartbeat)
 	if p.Current > 0 {
-		n.freshness.prove(n.freshness.startedAt.Add(-max(time.Since(time.UnixMilli(p.Current)), 0)))
+		s.freshness.prove(s.freshness.startedAt.Add(-max(time.Since(time.UnixMilli(p.Current)), 0)))
 	}
-	n.progress.savedAge = p.Current
-	n.machine.configuration, n.machine.flushArchives = n.onConfiguration, n.archives.flush
+	s.progress.savedAge = p.Current
+	s.machine.configuration, s.machine.flushArchives = s.onConfiguration, s.archives.flush
 	start := time.Now()
-	broken, err := replay(n.stores, n.machine, max(p.Index, n.stores.Marked))
+	broken, err := replay(s.stores, s.machine, max(p.Index, s.stores.Marked))
 	if err != nil {
 		return err
 	}
-	aside, err := n.stores.SetSnapshotsAside(n.cfg.DataDir, broken)
+	aside, err := s.stores.SetSnapshotsAside(s.cfg.DataDir, broken)
 	if err != nil {
 		return err
 	}
 	if aside != "" {
-		n.log.Error("corrupt snapshots were quarantined; nothing is lost, because an older snapshot and the log hold the same data", "snapshots", broken, "directory", aside)
+		s.log.Error("corrupt snapshots were quarantined; nothing is lost, because an older snapshot and the log hold the same data", "snapshots", broken, "directory", aside)
 	}
-	if i := n.cfg.Store.State().Index(); i > 0 {
-		n.log.Info("serving the data of the last run", "revision", i, "took", time.Since(start))
+	if i := s.cfg.Store.State().Index(); i > 0 {
+		s.log.Info("serving the data of the last run", "revision", i, "took", time.Since(start))
 	}
-	if err := n.progress.recordRelease(p); err != nil {
+	if err := s.progress.recordRelease(p); err != nil {
 		return err
 	}
 	// Install these hooks only now: the replayed entries were marked before they were first served.
-	n.machine.mark, n.machine.applied = n.stores.Mark, func(index, term uint64) {
-		n.terms.announcer.recordApplied(index, term)
-		n.freshness.observeApplied(index)
+	s.machine.mark, s.machine.applied = s.stores.Mark, func(index, term uint64) {
+		s.terms.announcer.recordApplied(index, term)
+		s.freshness.observeApplied(index)
 	}
-	return n.progress.syncIdentityLocked()
+	return s.progress.syncIdentityLocked()
 }
 
 // openNetwork opens the peer port and gossip. A standalone node has neither.
-func (n startup) openNetwork() error {
-	if n.cfg.standalone() {
+func (s startup) openNetwork() error {
+	if s.cfg.standalone() {
 		// Raft needs a transport even without other servers.
-		_, inner := raft.NewInmemTransport(raft.ServerAddress(n.id()))
-		n.transport = peer.NewTransport(inner, n.ready.onLeaderMessage)
+		_, inner := raft.NewInmemTransport(raft.ServerAddress(s.id()))
+		s.transport = peer.NewTransport(inner, s.ready.onLeaderMessage)
 		return nil
 	}
 	// Heard is a closure because n.transport is created below.
-	cfg := peer.Config{Cluster: n.cfg.ClusterName, ClusterID: n.clusterID, ServerID: n.id(), Advertise: n.cfg.PeerAdvertise, Address: n.peers.addressOf,
-		Heard: func(id string) { n.transport.RecordContact(id) }, Answer: n.peers.handleRequest, Log: n.log}
-	hooks := n.cfg.Hooks.Network
+	cfg := peer.Config{Cluster: s.cfg.ClusterName, ClusterID: s.clusterID, ServerID: s.id(), Advertise: s.cfg.PeerAdvertise, Address: s.peers.addressOf,
+		Heard: func(id string) { s.transport.RecordContact(id) }, Answer: s.peers.handleRequest, Log: s.log}
+	hooks := s.cfg.Hooks.Network
 	if hooks != nil {
 		cfg.Listener, cfg.Dial = hooks.Listener, hooks.Dial
 	} else {
 		var err error
-		if cfg.Listener, cfg.Dial, err = peer.Listen(n.cfg.PeerAddr, n.keyring.peers, n.cfg.DialVia); err != nil {
+		if cfg.Listener, cfg.Dial, err = peer.Listen(s.cfg.PeerAddr, s.keyring.peers, s.cfg.DialVia); err != nil {
 			return err
 		}
 	}
-	n.network = peer.NewPort(n.ctx, cfg)
+	s.network = peer.NewPort(s.ctx, cfg)
 	var inner peer.RaftTransport
 	if hooks != nil && hooks.Raft != nil {
-		inner = hooks.Raft(n.network)
+		inner = hooks.Raft(s.network)
 	} else {
-		inner = n.network.RaftTransport(n.raftLog)
+		inner = s.network.RaftTransport(s.raftLog)
 	}
-	n.transport = peer.NewTransport(inner, n.ready.onLeaderMessage)
+	s.transport = peer.NewTransport(inner, s.ready.onLeaderMessage)
 	// LongestPause is half a heartbeat timeout, so that a returning server hears from the leader before it starts an election.
-	n.transport.Behind, n.transport.Followed, n.transport.LongestPause = n.terms.announcer.recheck, n.ready.onFollowerResponse, n.timings.heartbeat/2
-	return openGossip(n.Node)
+	s.transport.Behind, s.transport.Followed, s.transport.LongestPause = s.terms.announcer.recheck, s.ready.onFollowerResponse, s.timings.heartbeat/2
+	return openGossip(s.Node)
 }

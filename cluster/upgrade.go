@@ -36,18 +36,18 @@ func (u Upgrade) Description() string {
 }
 
 // upgradeStatus compares the state versions that the servers support. It does not set At.
-func (ps *peerMonitor) upgradeStatus() Upgrade {
-	u := Upgrade{Version: ps.node.cfg.Store.State().ClusterVersion()}
+func (m *peerMonitor) upgradeStatus() Upgrade {
+	u := Upgrade{Version: m.node.cfg.Store.State().ClusterVersion()}
 	u.Next = u.Version
 	known, silent := []versionRange{{fsm.OldestStateVersion, fsm.StateVersion}}, false
-	for _, s := range ps.node.servers() {
+	for _, s := range m.node.servers() {
 		id := string(s.ID)
-		if id == ps.node.id() {
+		if id == m.node.id() {
 			continue
 		}
-		r := ps.reports.get(id)
+		r := m.reports.get(id)
 		if r.state.NewestVersion < fsm.StateVersion { // 0 until the server responds
-			u.Lacking = append(u.Lacking, cmp.Or(ps.node.membership.nameOf(id), id))
+			u.Lacking = append(u.Lacking, cmp.Or(m.node.membership.nameOf(id), id))
 		}
 		silent = silent || r.at.IsZero()
 		known = append(known, versionRange{r.state.OldestVersion, r.state.NewestVersion})

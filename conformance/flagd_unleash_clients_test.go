@@ -42,13 +42,13 @@ func startThirdPartyClient(t *testing.T, language, mode string, s server) thirdP
 }
 
 // waitForValues waits until the client returns the given values.
-func (ask thirdPartyClient) waitForValues(t *testing.T, flags, want object) {
+func (c thirdPartyClient) waitForValues(t *testing.T, flags, want object) {
 	t.Helper()
 	who, tick := object{"targetingKey": "user-1"}, time.Tick(50*time.Millisecond)
-	for end := time.Now().Add(time.Minute); time.Now().Before(end) && !assert.ObjectsAreEqual(want, ask(flags, who)); {
+	for end := time.Now().Add(time.Minute); time.Now().Before(end) && !assert.ObjectsAreEqual(want, c(flags, who)); {
 		<-tick
 	}
-	require.Equal(t, want, ask(flags, who))
+	require.Equal(t, want, c(flags, who))
 }
 
 func writeManifest(t *testing.T, text string) string {

@@ -202,19 +202,19 @@ func (c *guardCase) run(t *testing.T, s server, want guardResult) {
 	t.Fatalf("want %+v, got %s %s %s (%v): %v", want, r.GetPhase(), r.GetReason(), r.GetCause(), updates.Err(), r.GetRuns())
 }
 
-func (want guardResult) reachedBy(r *hoistv1.Rollout) bool {
-	if want.timesOut && r.GetPhase() == "rolled_back" {
+func (g guardResult) reachedBy(r *hoistv1.Rollout) bool {
+	if g.timesOut && r.GetPhase() == "rolled_back" {
 		return true
 	}
-	if r.GetPhase() != want.phase || len(r.GetRuns()) == 0 {
+	if r.GetPhase() != g.phase || len(r.GetRuns()) == 0 {
 		return false
 	}
 	metric := r.GetRuns()[0].GetMetrics()[0]
 	newest := metric.GetMeasurements()[len(metric.GetMeasurements())-1]
-	if want.phase == "paused" && (metric.GetSuccessful() > 0 || !newest.GetAt().AsTime().After(r.GetHoldEnd().AsTime())) {
+	if g.phase == "paused" && (metric.GetSuccessful() > 0 || !newest.GetAt().AsTime().After(r.GetHoldEnd().AsTime())) {
 		return false
 	}
-	return regexp.MustCompile(want.detail).MatchString(newest.GetDetail())
+	return regexp.MustCompile(g.detail).MatchString(newest.GetDetail())
 }
 
 // adminClient sends the server's admin token with every request.
@@ -222,7 +222,7 @@ func (s server) adminClient() connect.HTTPClient { return bearerClient(s.adminTo
 
 type bearerClient string
 
-func (token bearerClient) Do(r *http.Request) (*http.Response, error) {
-	r.Header.Set("Authorization", "Bearer "+string(token))
+func (c bearerClient) Do(r *http.Request) (*http.Response, error) {
+	r.Header.Set("Authorization", "Bearer "+string(c))
 	return http.DefaultClient.Do(r)
 }

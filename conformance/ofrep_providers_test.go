@@ -46,8 +46,8 @@ func sdkDrivers() map[string]sdkDriver {
 // installations holds, by language, a function that installs once and caches its error.
 var installations sync.Map
 
-func (p sdkDriver) installIn(folder string) error {
-	for _, step := range p.install {
+func (d sdkDriver) installIn(folder string) error {
+	for _, step := range d.install {
 		command := exec.Command(step[0], step[1:]...)
 		command.Dir = folder
 		if out, err := command.CombinedOutput(); err != nil {

@@ -109,78 +109,78 @@ func newProxyFixture(t *testing.T, proxy realProxy) *proxyFixture {
 	return r
 }
 
-func (r *proxyFixture) runCLI(args ...string) string { return r.server.runCLI(r.t, args...) }
+func (f *proxyFixture) runCLI(args ...string) string { return f.server.runCLI(f.t, args...) }
 
-func (r *proxyFixture) createRoute(to string, options ...string) {
-	r.runCLI(append([]string{"route", "create", "shop", "--flag", "checkout", "--user", "cookie:uid", "--to", to}, options...)...)
+func (f *proxyFixture) createRoute(to string, options ...string) {
+	f.runCLI(append([]string{"route", "create", "shop", "--flag", "checkout", "--user", "cookie:uid", "--to", to}, options...)...)
 }
 
-func (r *proxyFixture) readFile(name string) string {
-	text, err := os.ReadFile(filepath.Join(r.folder, name))
-	require.NoError(r.t, err)
+func (f *proxyFixture) readFile(name string) string {
+	text, err := os.ReadFile(filepath.Join(f.folder, name))
+	require.NoError(f.t, err)
 	return string(text)
 }
 
-func (r *proxyFixture) writeFile(name, text string) {
-	require.NoError(r.t, os.WriteFile(filepath.Join(r.folder, name), []byte(text), 0o600))
+func (f *proxyFixture) writeFile(name, text string) {
+	require.NoError(f.t, os.WriteFile(filepath.Join(f.folder, name), []byte(text), 0o600))
 }
 
-func (r *proxyFixture) replaceInFile(name, old, with string) {
-	require.Contains(r.t, r.readFile(name), old)
-	r.writeFile(name, strings.Replace(r.readFile(name), old, with, 1))
+func (f *proxyFixture) replaceInFile(name, old, with string) {
+	require.Contains(f.t, f.readFile(name), old)
+	f.writeFile(name, strings.Replace(f.readFile(name), old, with, 1))
 }
 
 // startEdgeAndProxy starts the edge and the proxy.
-func (r *proxyFixture) startEdgeAndProxy() {
-	r.edgeToken = r.runCLI("token", "create", "--kind", "edge", "-e", "dev", "--name", "edge")
-	r.startEdge()
-	r.startProxy()
-	r.t.Cleanup(func() {
-		if r.stopProxy(); r.t.Failed() {
-			r.t.Log(r.proxyOutput.String())
+func (f *proxyFixture) startEdgeAndProxy() {
+	f.edgeToken = f.runCLI("token", "create", "--kind", "edge", "-e", "dev", "--name", "edge")
+	f.startEdge()
+	f.startProxy()
+	f.t.Cleanup(func() {
+		if f.stopProxy(); f.t.Failed() {
+			f.t.Log(f.proxyOutput.String())
 		}
 	})
 }
 
 // startProxy starts the proxy.
-func (r *proxyFixture) startProxy() {
-	r.proxyProcess = exec.Command(r.command[0], r.command[1:]...)
-	r.proxyProcess.Dir, r.proxyProcess.Stdout, r.proxyProcess.Stderr = r.folder, &r.proxyOutput, &r.proxyOutput
-	require.NoError(r.t, r.proxyProcess.Start())
+func (f *proxyFixture) startProxy() {
+	f.proxyProcess = exec.Command(f.command[0], f.command[1:]...)
+	f.proxyProcess.Dir, f.proxyProcess.Stdout, f.proxyProcess.Stderr = f.folder, &f.proxyOutput, &f.proxyOutput
+	require.NoError(f.t, f.proxyProcess.Start())
 }
 
-func (r *proxyFixture) stopProxy() {
-	_ = r.proxyProcess.Process.Signal(syscall.SIGTERM) // SIGKILL would orphan nginx's workers
-	_ = r.proxyProcess.Wait()                          // the exit status is known
+func (f *proxyFixture) stopProxy() {
+	_ = f.proxyProcess.Process.Signal(syscall.SIGTERM) // SIGKILL would orphan nginx's workers
+	_ = f.proxyProcess.Wait()                          // the exit status is known
 }
 
 // waitForRouteStatus waits until the output of `hoist route status` contains the words, and returns the output.
-func (r *proxyFixture) waitForRouteStatus(words string) string {
-	r.t.Helper()
+func (f *proxyFixture) waitForRouteStatus(words string) string {
+	f.t.Helper()
 	for end := time.Now().Add(time.Minute); ; time.Sleep(200 * time.Millisecond) {
-		if status := r.runCLI("route", "status", "shop"); strings.Contains(status, words) || time.Now().After(end) {
-			require.Contains(r.t, status, words)
+		if status := f.runCLI("route", "status", "shop"); strings.Contains(status, words) || time.Now().After(end) {
+			require.Contains(f.t, status, words)
 			return status
 		}
 	}
 }
 
 // setCanaryPercent sets the canary's percentage, and waits until the proxy serves it.
-func (r *proxyFixture) setCanaryPercent(percent int) {
-	r.t.Helper()
-	r.runCLI("route", "set-split", "shop", fmt.Sprintf("stable=%d%%,canary=%d%%", 100-percent, percent))
-	r.waitForRouteStatus("in effect")
-	waitFor(r.t, "the proxy serves", func() bool { return r.requestBackend() == "stable" || r.requestBackend() == "canary" })
+func (f *proxyFixture) setCanaryPercent(percent int) {
+	f.t.Helper()
+	f.runCLI("route", "set-split", "shop", fmt.Sprintf("stable=%d%%,canary=%d%%", 100-percent, percent))
+	f.waitForRouteStatus("in effect")
+	waitFor(f.t, "the proxy serves", func() bool { return f.requestBackend() == "stable" || f.requestBackend() == "canary" })
 }
 
 // requestBackend returns the backend that a request with these headers reaches, or an error message.
-func (r *proxyFixture) requestBackend(headers ...string) string {
-	request, _ := http.NewRequest(http.MethodGet, "http://"+r.listenAddress+"/cart?item=1", nil)
+func (f *proxyFixture) requestBackend(headers ...string) string {
+	request, _ := http.NewRequest(http.MethodGet, "http://"+f.listenAddress+"/cart?item=1", nil)
 	for _, header := range headers {
 		name, value, _ := strings.Cut(header, ": ")
 		request.Header.Add(name, value)
 	}
-	response, err := r.client.Do(request)
+	response, err := f.client.Do(request)
 	if err != nil {
 		return err.Error()
 	}
@@ -190,14 +190,14 @@ func (r *proxyFixture) requestBackend(headers ...string) string {
 }
 
 // startEdge runs `hoist edge` in the folder of the proxy until stopEdge is called.
-func (r *proxyFixture) startEdge() {
-	t := r.t
+func (f *proxyFixture) startEdge() {
+	t := f.t
 	t.Helper()
 	path, err := hoistBinary()
 	require.NoError(t, err)
-	process := exec.Command(path, "edge", "--upstream", r.server.url, "--http", "127.0.0.1:0", "--stop-with-stdin", "--proxies-file", r.proxiesFile)
-	process.Dir = r.folder
-	process.Env = append(os.Environ(), "HOIST_TOKEN="+r.edgeToken)
+	process := exec.Command(path, "edge", "--upstream", f.server.url, "--http", "127.0.0.1:0", "--stop-with-stdin", "--proxies-file", f.proxiesFile)
+	process.Dir = f.folder
+	process.Env = append(os.Environ(), "HOIST_TOKEN="+f.edgeToken)
 	stdin, err := process.StdinPipe()
 	require.NoError(t, err)
 	stdout, err := process.StdoutPipe()
@@ -207,7 +207,7 @@ func (r *proxyFixture) startEdge() {
 	require.NoError(t, process.Start())
 	require.True(t, bufio.NewScanner(stdout).Scan(), "hoist edge printed no address")
 	stopped := false
-	r.stopEdge = func() {
+	f.stopEdge = func() {
 		if stopped {
 			return
 		}
@@ -218,5 +218,5 @@ func (r *proxyFixture) startEdge() {
 			t.Log(log.String())
 		}
 	}
-	t.Cleanup(r.stopEdge)
+	t.Cleanup(f.stopEdge)
 }

@@ -61,14 +61,14 @@ func cookieHeaders(template, name, value string) (headers []string) {
 }
 
 // decisionVariant returns the variant that /decision gives a request with these headers. Proxies treat no variant as stable.
-func (r *proxyFixture) decisionVariant(headers []string) string {
-	request, _ := http.NewRequest(http.MethodGet, r.server.url+"/decision/checkout", nil)
-	request.Header = http.Header{"Authorization": {"Bearer " + r.server.serverToken}, "Hoist-Attributes": {"targetingKey=cookie:uid"}}
+func (f *proxyFixture) decisionVariant(headers []string) string {
+	request, _ := http.NewRequest(http.MethodGet, f.server.url+"/decision/checkout", nil)
+	request.Header = http.Header{"Authorization": {"Bearer " + f.server.serverToken}, "Hoist-Attributes": {"targetingKey=cookie:uid"}}
 	for _, header := range headers {
 		request.Header.Add("Cookie", strings.TrimPrefix(header, "Cookie: "))
 	}
-	response, err := r.client.Do(request)
-	require.NoError(r.t, err)
+	response, err := f.client.Do(request)
+	require.NoError(f.t, err)
 	response.Body.Close()
 	return cmp.Or(response.Header.Get("Hoist-Variant"), "stable")
 }

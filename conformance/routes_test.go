@@ -48,13 +48,13 @@ func (s server) variantsFromSDK(t *testing.T) []string {
 }
 
 // backendsOfUsers returns the backend that each user reaches.
-func (r *proxyFixture) backendsOfUsers() []string {
+func (f *proxyFixture) backendsOfUsers() []string {
 	sides := make([]string, userCount)
 	var visitors sync.WaitGroup
 	for first := range 16 {
 		visitors.Go(func() {
 			for i := first; i < len(sides); i += 16 {
-				sides[i] = r.requestBackend(userCookieHeader(i))
+				sides[i] = f.requestBackend(userCookieHeader(i))
 			}
 		})
 	}
@@ -63,14 +63,14 @@ func (r *proxyFixture) backendsOfUsers() []string {
 }
 
 // startLoad sends up to 1,000 requests a second until stop is called. stop returns the number that reached no backend.
-func (r *proxyFixture) startLoad() (stop func() (sent, failed int64)) {
-	ctx, cancel := context.WithCancel(r.t.Context())
+func (f *proxyFixture) startLoad() (stop func() (sent, failed int64)) {
+	ctx, cancel := context.WithCancel(f.t.Context())
 	var sent, failed atomic.Int64
 	var visitors sync.WaitGroup
 	for range 20 {
 		visitors.Go(func() {
 			for pace := time.Tick(20 * time.Millisecond); ctx.Err() == nil; <-pace {
-				if got := r.requestBackend(userCookieHeader(int(sent.Add(1)))); got != "stable" && got != "canary" {
+				if got := f.requestBackend(userCookieHeader(int(sent.Add(1)))); got != "stable" && got != "canary" {
 					failed.Add(1)
 				}
 			}

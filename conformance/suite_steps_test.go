@@ -33,41 +33,41 @@ type evaluationDetails struct {
 }
 
 // registerCommonSteps registers the steps that both suites use.
-func (w *scenarioState) registerCommonSteps(s *godog.ScenarioContext) {
+func (ss *scenarioState) registerCommonSteps(s *godog.ScenarioContext) {
 	s.Step(`^a stable provider$`, func() error { return nil }) // the provider is set before the suite starts
 }
 
 // evaluate calls the OpenFeature client's method for the flag's type.
-func (w *scenarioState) evaluate(ctx context.Context) error {
-	about := openfeature.NewTargetlessEvaluationContext(w.attributes)
+func (ss *scenarioState) evaluate(ctx context.Context) error {
+	about := openfeature.NewTargetlessEvaluationContext(ss.attributes)
 	var err error // the scenarios check the error in the details
 	var d openfeature.EvaluationDetails
-	switch fallback := w.defaultValue.(type) {
+	switch fallback := ss.defaultValue.(type) {
 	case bool:
 		var r openfeature.BooleanEvaluationDetails
-		r, err = w.client.BooleanValueDetails(ctx, w.key, fallback, about)
-		w.got.value, d = r.Value, r.EvaluationDetails
+		r, err = ss.client.BooleanValueDetails(ctx, ss.key, fallback, about)
+		ss.got.value, d = r.Value, r.EvaluationDetails
 	case string:
 		var r openfeature.StringEvaluationDetails
-		r, err = w.client.StringValueDetails(ctx, w.key, fallback, about)
-		w.got.value, d = r.Value, r.EvaluationDetails
+		r, err = ss.client.StringValueDetails(ctx, ss.key, fallback, about)
+		ss.got.value, d = r.Value, r.EvaluationDetails
 	case int64:
 		var r openfeature.IntEvaluationDetails
-		r, err = w.client.IntValueDetails(ctx, w.key, fallback, about)
-		w.got.value, d = r.Value, r.EvaluationDetails
+		r, err = ss.client.IntValueDetails(ctx, ss.key, fallback, about)
+		ss.got.value, d = r.Value, r.EvaluationDetails
 	case float64:
 		var r openfeature.FloatEvaluationDetails
-		r, err = w.client.FloatValueDetails(ctx, w.key, fallback, about)
-		w.got.value, d = r.Value, r.EvaluationDetails
+		r, err = ss.client.FloatValueDetails(ctx, ss.key, fallback, about)
+		ss.got.value, d = r.Value, r.EvaluationDetails
 	default:
 		var r openfeature.InterfaceEvaluationDetails
-		r, err = w.client.ObjectValueDetails(ctx, w.key, fallback, about)
-		w.got.value, d = r.Value, r.EvaluationDetails
+		r, err = ss.client.ObjectValueDetails(ctx, ss.key, fallback, about)
+		ss.got.value, d = r.Value, r.EvaluationDetails
 	}
-	w.got.variant, w.got.reason, w.got.code = d.Variant, string(d.Reason), string(d.ErrorCode)
-	w.got.flagKey, w.got.metadata = d.FlagKey, d.FlagMetadata
-	if (err != nil) != (w.got.code != "") {
-		return fmt.Errorf("error %w, but error code %q", err, w.got.code)
+	ss.got.variant, ss.got.reason, ss.got.code = d.Variant, string(d.Reason), string(d.ErrorCode)
+	ss.got.flagKey, ss.got.metadata = d.FlagKey, d.FlagMetadata
+	if (err != nil) != (ss.got.code != "") {
+		return fmt.Errorf("error %w, but error code %q", err, ss.got.code)
 	}
 	return nil
 }
@@ -100,34 +100,34 @@ func checkEqual[T any](what string, want, got T) error {
 }
 
 // registerV2Steps registers the steps of evaluation_v2.feature.
-func (w *scenarioState) registerV2Steps(s *godog.ScenarioContext) {
-	w.registerCommonSteps(s)
+func (ss *scenarioState) registerV2Steps(s *godog.ScenarioContext) {
+	ss.registerCommonSteps(s)
 	s.Step(`^an? (\w+)-flag with key "([^"]*)" and a fallback value "(.*)"$`, func(kind, key, fallback string) (err error) {
-		w.flagType, w.key, w.attributes = kind, key, map[string]any{}
-		w.defaultValue, err = parseCell(kind, fallback)
+		ss.flagType, ss.key, ss.attributes = kind, key, map[string]any{}
+		ss.defaultValue, err = parseCell(kind, fallback)
 		return err
 	})
 	s.Step(`^a context containing a key "([^"]*)", with type "(\w+)" and with value "(.*)"$`, func(name, kind, text string) (err error) {
-		w.attributes[name], err = parseCell(kind, text)
+		ss.attributes[name], err = parseCell(kind, text)
 		return err
 	})
-	s.Step(`^a context containing a key "([^"]*)" with null value$`, func(name string) { w.attributes[name] = nil })
-	s.Step(`^the flag was evaluated with details$`, w.evaluate)
+	s.Step(`^a context containing a key "([^"]*)" with null value$`, func(name string) { ss.attributes[name] = nil })
+	s.Step(`^the flag was evaluated with details$`, ss.evaluate)
 	s.Step(`^the resolved details value should be "(.*)"$`, func(text string) error {
-		want, err := parseCell(w.flagType, text)
+		want, err := parseCell(ss.flagType, text)
 		if err != nil {
 			return err
 		}
-		return checkEqual("the value", want, w.got.value)
+		return checkEqual("the value", want, ss.got.value)
 	})
-	s.Step(`^the reason should be "(\w+)"$`, func(want string) error { return checkEqual("the reason", want, w.got.reason) })
-	s.Step(`^the error-code should be "(\w+)"$`, func(want string) error { return checkEqual("the error code", want, w.got.code) })
-	s.Step(`^the flag key should be "(.*)"$`, func(want string) error { return checkEqual("the flag key", want, w.got.flagKey) })
-	s.Step(`^the variant should be "(.*)"$`, func(want string) error { return checkEqual("the variant", want, w.got.variant) })
-	s.Step(`^the resolved metadata should contain$`, w.checkMetadata)
+	s.Step(`^the reason should be "(\w+)"$`, func(want string) error { return checkEqual("the reason", want, ss.got.reason) })
+	s.Step(`^the error-code should be "(\w+)"$`, func(want string) error { return checkEqual("the error code", want, ss.got.code) })
+	s.Step(`^the flag key should be "(.*)"$`, func(want string) error { return checkEqual("the flag key", want, ss.got.flagKey) })
+	s.Step(`^the variant should be "(.*)"$`, func(want string) error { return checkEqual("the variant", want, ss.got.variant) })
+	s.Step(`^the resolved metadata should contain$`, ss.checkMetadata)
 }
 
-func (w *scenarioState) checkMetadata(table *godog.Table) error {
+func (ss *scenarioState) checkMetadata(table *godog.Table) error {
 	for _, row := range table.Rows[1:] {
 		name, kind, text := row.Cells[0].Value, row.Cells[1].Value, row.Cells[2].Value
 		want, err := parseCell(kind, text)
@@ -139,17 +139,17 @@ func (w *scenarioState) checkMetadata(table *godog.Table) error {
 		case "Integer":
 			// JSON has one number type, which the provider always returns as a float64.
 			var number float64
-			number, err = w.got.metadata.GetFloat(name)
+			number, err = ss.got.metadata.GetFloat(name)
 			got = int64(number)
 			if float64(int64(number)) != number {
 				err = fmt.Errorf("metadata %s is %v, not a whole number", name, number)
 			}
 		case "Float":
-			got, err = w.got.metadata.GetFloat(name)
+			got, err = ss.got.metadata.GetFloat(name)
 		case "Boolean":
-			got, err = w.got.metadata.GetBool(name)
+			got, err = ss.got.metadata.GetBool(name)
 		default:
-			got, err = w.got.metadata.GetString(name)
+			got, err = ss.got.metadata.GetString(name)
 		}
 		if err != nil {
 			return err

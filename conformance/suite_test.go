@@ -155,11 +155,11 @@ type failureLogWriter struct {
 	text strings.Builder
 }
 
-func (q *failureLogWriter) Write(p []byte) (int, error) { return q.text.Write(p) }
+func (w *failureLogWriter) Write(p []byte) (int, error) { return w.text.Write(p) }
 
-func (q *failureLogWriter) Close() error {
-	if q.t.Failed() {
-		q.t.Log(q.text.String())
+func (w *failureLogWriter) Close() error {
+	if w.t.Failed() {
+		w.t.Log(w.text.String())
 	}
 	return nil
 }

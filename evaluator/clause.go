@@ -62,16 +62,16 @@ type matcher interface {
 type selectors map[string]*selector
 
 // get returns the selector for a reference. It prefers an interned selector, so that common attributes are stored once for all flags.
-func (names selectors) get(reference string) *selector {
-	if names[reference] == nil {
+func (s selectors) get(reference string) *selector {
+	if s[reference] == nil {
 		if common := internSelector(reference); common != nil {
-			names[reference] = common
+			s[reference] = common
 			return common
 		}
 		sel, _ := parseSelector(reference) // validated by Check
-		names[reference] = &sel
+		s[reference] = &sel
 	}
-	return names[reference]
+	return s[reference]
 }
 
 func compileClauses(from []Clause, names selectors) []clause {

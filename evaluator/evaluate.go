@@ -72,47 +72,47 @@ type evaluation struct {
 }
 
 // find returns the attribute sel selects, nil when it is absent or null.
-func (q *evaluation) find(sel *selector) *Value {
-	if sel == q.last {
-		return q.found
+func (ev *evaluation) find(sel *selector) *Value {
+	if sel == ev.last {
+		return ev.found
 	}
-	return q.lookup(sel)
+	return ev.lookup(sel)
 }
 
-// lookup is the slow path of find. It does not cache the targeting key: q.key is a field of q, and storing a pointer to it in q would make
+// lookup is the slow path of find. It does not cache the targeting key: ev.key is a field of ev, and storing a pointer to it in ev would make
 // every evaluation escape to the heap.
-func (q *evaluation) lookup(sel *selector) *Value {
-	if sel.key && q.key.text != "" {
-		return &q.key
+func (ev *evaluation) lookup(sel *selector) *Value {
+	if sel.key && ev.key.text != "" {
+		return &ev.key
 	}
-	q.last, q.found = sel, sel.find(q.context)
-	return q.found
+	ev.last, ev.found = sel, sel.find(ev.context)
+	return ev.found
 }
 
 // evaluateFlag evaluates the prerequisites, the rules and the default of a flag that is not archived. depth is the number of enclosing
 // flags.
-func (q *evaluation) evaluateFlag(f *Compiled, depth int) *Result {
+func (ev *evaluation) evaluateFlag(f *Compiled, depth int) *Result {
 	if f.constant != nil {
-		if q.trace != nil {
-			q.trace.recordConstant(f)
+		if ev.trace != nil {
+			ev.trace.recordConstant(f)
 		}
 		return f.constant
 	}
-	if len(f.prerequisites) > 0 && !q.prerequisitesMet(f, depth) {
+	if len(f.prerequisites) > 0 && !ev.prerequisitesMet(f, depth) {
 		return f.failed
 	}
-	if result := q.firstMatchingRule(f, depth); result != nil {
+	if result := ev.firstMatchingRule(f, depth); result != nil {
 		return result
 	}
-	return q.serveDefault(&f.fallback)
+	return ev.serveDefault(&f.fallback)
 }
 
 // prerequisitesMet reports whether every prerequisite is met. It stops at the first unmet one.
-func (q *evaluation) prerequisitesMet(f *Compiled, depth int) bool {
+func (ev *evaluation) prerequisitesMet(f *Compiled, depth int) bool {
 	for i := range f.prerequisites {
-		met := q.prerequisiteMet(&f.prerequisites[i], depth)
-		if q.trace != nil {
-			q.trace.recordPrerequisite(q, i, f, met)
+		met := ev.prerequisiteMet(&f.prerequisites[i], depth)
+		if ev.trace != nil {
+			ev.trace.recordPrerequisite(ev, i, f, met)
 		}
 		if !met {
 			return false
@@ -122,34 +122,34 @@ func (q *evaluation) prerequisitesMet(f *Compiled, depth int) bool {
 }
 
 // prerequisiteMet reports whether the prerequisite flag is enabled and serves one of the required variants.
-func (q *evaluation) prerequisiteMet(p *prerequisite, depth int) bool {
-	r := q.otherFlag(p.flag, depth)
+func (ev *evaluation) prerequisiteMet(p *prerequisite, depth int) bool {
+	r := ev.otherFlag(p.flag, depth)
 	return r != nil && r.ErrorCode == "" && slices.Contains(p.variants, r.Variant)
 }
 
 // firstMatchingRule returns the result of the first matching rule, or nil if no rule matches.
-func (q *evaluation) firstMatchingRule(f *Compiled, depth int) *Result {
+func (ev *evaluation) firstMatchingRule(f *Compiled, depth int) *Result {
 	for i := 0; i < len(f.rules); i++ {
 		r := &f.rules[i]
 		matched := false
 		// A rule table finds the first match among several rules with one lookup. Explain reports every rule, so it ignores the table.
-		if q.trace != nil {
-			q.trace.openRule()
+		if ev.trace != nil {
+			ev.trace.openRule()
 		} else if r.table != nil {
-			ruleIndex, known := r.table.first(q.find(r.table.by))
+			ruleIndex, known := r.table.first(ev.find(r.table.by))
 			if i += ruleIndex; ruleIndex == r.table.length {
 				i-- // continue with the first rule after the table
 				continue
 			}
 			r, matched = &f.rules[i], known
 		}
-		matched = matched || q.clausesMatch(r.clauses, depth, 0)
-		if !matched && q.trace == nil {
+		matched = matched || ev.clausesMatch(r.clauses, depth, 0)
+		if !matched && ev.trace == nil {
 			continue
 		}
-		if result := q.serveRule(r, matched); result != nil {
-			if q.trace != nil {
-				q.trace.notReached(f, i+1)
+		if result := ev.serveRule(r, matched); result != nil {
+			if ev.trace != nil {
+				ev.trace.notReached(f, i+1)
 			}
 			return result
 		}
@@ -159,74 +159,74 @@ func (q *evaluation) firstMatchingRule(f *Compiled, depth int) *Result {
 
 // serveRule returns the rule's result if its clauses matched, and otherwise nil. It also returns nil if the rule's split assigns no variant
 // to the context.
-func (q *evaluation) serveRule(r *rule, matched bool) *Result {
+func (ev *evaluation) serveRule(r *rule, matched bool) *Result {
 	var result *Result
 	if matched {
 		if result = r.then.result; r.then.split != nil {
-			result = r.then.split.assign(q.find(r.then.split.by))
+			result = r.then.split.assign(ev.find(r.then.split.by))
 		}
 	}
-	if q.trace != nil {
-		q.trace.closeRule(r, q, matched, result)
+	if ev.trace != nil {
+		ev.trace.closeRule(r, ev, matched, result)
 	}
 	return result
 }
 
 // serveDefault serves the default of the flag.
-func (q *evaluation) serveDefault(t *target) *Result {
+func (ev *evaluation) serveDefault(t *target) *Result {
 	result := t.result
 	if t.split != nil {
-		if result = t.split.assign(q.find(t.split.by)); result == nil {
+		if result = t.split.assign(ev.find(t.split.by)); result == nil {
 			result = t.split.missingKeyError
 		}
 	}
-	if q.trace != nil {
-		q.trace.recordDefault(t, q, result)
+	if ev.trace != nil {
+		ev.trace.recordDefault(t, ev, result)
 	}
 	return result
 }
 
 // otherFlag evaluates a referenced flag. It returns nil if the flag is unknown, archived or not enabled, or if a limit is exceeded.
-func (q *evaluation) otherFlag(flag reference, depth int) *Result {
-	e := q.snapshot.flags.find(flag.key, flag.hash)
-	if e == nil || !e.value.enabled || e.value.archived || depth >= maxFlagDepth || !q.visit() {
+func (ev *evaluation) otherFlag(flag reference, depth int) *Result {
+	e := ev.snapshot.flags.find(flag.key, flag.hash)
+	if e == nil || !e.value.enabled || e.value.archived || depth >= maxFlagDepth || !ev.visit() {
 		return nil
 	}
 	// The referenced flag is evaluated without the trace, because an explanation covers one flag. The visit count carries over, because its
 	// limit applies to the whole evaluation.
-	inner := evaluation{snapshot: q.snapshot, context: q.context, key: q.key, visits: q.visits, onPrerequisite: q.onPrerequisite}
+	inner := evaluation{snapshot: ev.snapshot, context: ev.context, key: ev.key, visits: ev.visits, onPrerequisite: ev.onPrerequisite}
 	r := inner.evaluateFlag(e.value, depth+1)
-	q.visits = inner.visits
-	if q.onPrerequisite != nil {
-		q.onPrerequisite(e.value, r)
+	ev.visits = inner.visits
+	if ev.onPrerequisite != nil {
+		ev.onPrerequisite(e.value, r)
 	}
 	return r
 }
 
 // visit counts a visit to a flag or segment and reports whether the count is within maxVisits.
-func (q *evaluation) visit() bool {
-	q.visits++
-	return q.visits <= maxVisits
+func (ev *evaluation) visit() bool {
+	ev.visits++
+	return ev.visits <= maxVisits
 }
 
 // clausesMatch reports whether every clause is true. It stops at the first false clause unless it is tracing.
-func (q *evaluation) clausesMatch(clauses []clause, depth, level int) bool {
+func (ev *evaluation) clausesMatch(clauses []clause, depth, level int) bool {
 	matched := true
 	for i := range clauses {
 		c := &clauses[i]
 		var s clauseState
 		if c.matcher != nil {
-			if v := q.find(c.by); c.texts != nil && v != nil && v.kind == KindString {
+			if v := ev.find(c.by); c.texts != nil && v != nil && v.kind == KindString {
 				s = hitIf(c.texts.has(v.text)) // the most common case; avoids the interface call
 			} else {
 				s = c.compare(v)
 			}
 		} else {
-			s = q.relationHolds(c, depth, level)
+			s = ev.relationHolds(c, depth, level)
 		}
 		result := c.result(s)
-		if q.trace != nil {
-			q.trace.recordClause(i, c, q, s, result)
+		if ev.trace != nil {
+			ev.trace.recordClause(i, c, ev, s, result)
 		} else if !result {
 			return false
 		}
@@ -236,27 +236,27 @@ func (q *evaluation) clausesMatch(clauses []clause, depth, level int) bool {
 }
 
 // relationHolds evaluates a clause that has no matcher, such as segment or exists. level is the number of enclosing segments.
-func (q *evaluation) relationHolds(c *clause, depth, level int) clauseState {
+func (ev *evaluation) relationHolds(c *clause, depth, level int) clauseState {
 	switch c.operator {
 	case OpSegment:
-		return hitIf(q.inSegments(c.relation.segments, depth, level))
+		return hitIf(ev.inSegments(c.relation.segments, depth, level))
 	case OpPrerequisite:
-		r := q.otherFlag(c.relation.flag, depth)
+		r := ev.otherFlag(c.relation.flag, depth)
 		if r == nil || !r.HasValue {
 			return stateMissing
 		}
 		return hitIf(slices.Contains(c.relation.variants, r.Variant))
 	case OpAny, OpAll:
-		return hitIf(q.groupHolds(c, depth, level))
+		return hitIf(ev.groupHolds(c, depth, level))
 	}
-	return c.evaluateAttribute(q.find(c.by))
+	return c.evaluateAttribute(ev.find(c.by))
 }
 
 // inSegments reports whether the context belongs to one of the segments. An unknown segment has no members.
-func (q *evaluation) inSegments(segments []reference, depth, level int) bool {
+func (ev *evaluation) inSegments(segments []reference, depth, level int) bool {
 	for i := range segments {
-		e := q.snapshot.segments.find(segments[i].key, segments[i].hash)
-		if e != nil && level < maxSegmentDepth && q.visit() && q.inSegment(e.value, depth, level) {
+		e := ev.snapshot.segments.find(segments[i].key, segments[i].hash)
+		if e != nil && level < maxSegmentDepth && ev.visit() && ev.inSegment(e.value, depth, level) {
 			return true
 		}
 	}
@@ -264,9 +264,9 @@ func (q *evaluation) inSegments(segments []reference, depth, level int) bool {
 }
 
 // inSegment reports whether the context belongs to s. The include and exclude lists take precedence over the rules.
-func (q *evaluation) inSegment(s *CompiledSegment, depth, level int) bool {
+func (ev *evaluation) inSegment(s *CompiledSegment, depth, level int) bool {
 	var buf [numberBufferSize]byte
-	if key, ok := keyText(q.find(s.by), &buf); ok {
+	if key, ok := keyText(ev.find(s.by), &buf); ok {
 		if s.includes(key) {
 			return true
 		}
@@ -278,11 +278,11 @@ func (q *evaluation) inSegment(s *CompiledSegment, depth, level int) bool {
 		return false
 	}
 	// An explanation does not list the clauses of segments, so they are evaluated without the trace.
-	inner := evaluation{snapshot: q.snapshot, context: q.context, key: q.key, visits: q.visits, onPrerequisite: q.onPrerequisite}
+	inner := evaluation{snapshot: ev.snapshot, context: ev.context, key: ev.key, visits: ev.visits, onPrerequisite: ev.onPrerequisite}
 	found := false
 	for i := 0; i < len(s.rules) && !found; i++ {
 		found = inner.clausesMatch(s.rules[i], depth, level+1)
 	}
-	q.visits = inner.visits
+	ev.visits = inner.visits
 	return found
 }

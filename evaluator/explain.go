@@ -222,8 +222,8 @@ func (t *trace) recordPrerequisite(q *evaluation, i int, f *Compiled, met bool) 
 }
 
 // unmetReason returns why a prerequisite is not met.
-func (q *evaluation) unmetReason(p *prerequisite) string {
-	f, _, ok := q.snapshot.Flag(p.flag.key)
+func (ev *evaluation) unmetReason(p *prerequisite) string {
+	f, _, ok := ev.snapshot.Flag(p.flag.key)
 	switch {
 	case !ok || f.archived:
 		return "flag not found"
@@ -232,7 +232,7 @@ func (q *evaluation) unmetReason(p *prerequisite) string {
 	case !f.enabled:
 		return "the flag is not enabled"
 	}
-	again := evaluation{snapshot: q.snapshot, context: q.context, key: q.key}
+	again := evaluation{snapshot: ev.snapshot, context: ev.context, key: ev.key}
 	r := again.otherFlag(p.flag, 0)
 	switch {
 	case r == nil:

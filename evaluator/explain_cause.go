@@ -11,24 +11,24 @@ const maxDiagnosedSegment = 1 << 20
 
 // diagnose returns a likely cause of an unintended clause result, or "". It detects differences in type, case and white space, misspelled
 // attribute names, and timestamps in the wrong unit. It works by evaluating the clause again with one option changed at a time.
-func (q *evaluation) diagnose(c *Clause) string {
+func (ev *evaluation) diagnose(c *Clause) string {
 	switch c.Operator {
 	case OpPrerequisite:
 		return ""
 	case OpAny, OpAll:
 		for i := range c.Clauses {
-			if why := q.diagnose(&c.Clauses[i]); why != "" {
+			if why := ev.diagnose(&c.Clauses[i]); why != "" {
 				return why
 			}
 		}
 		return ""
 	case OpSegment:
-		return q.diagnoseSegments(c)
+		return ev.diagnoseSegments(c)
 	}
 	sel, _ := parseSelector(c.Attribute)
-	v := q.find(&sel)
+	v := ev.find(&sel)
 	if v == nil {
-		return q.suggestAttribute(c.Attribute)
+		return ev.suggestAttribute(c.Attribute)
 	}
 	if c.Operator == OpExists || c.Operator == OpType {
 		return ""
@@ -85,9 +85,9 @@ func (q *evaluation) diagnose(c *Clause) string {
 }
 
 // diagnoseSegments diagnoses the clauses of the segments that c refers to.
-func (q *evaluation) diagnoseSegments(c *Clause) string {
+func (ev *evaluation) diagnoseSegments(c *Clause) string {
 	for _, key := range c.Values {
-		compiled, _, ok := q.snapshot.Segment(key.text)
+		compiled, _, ok := ev.snapshot.Segment(key.text)
 		if !ok {
 			return "segment not found: " + key.text
 		}
@@ -101,7 +101,7 @@ func (q *evaluation) diagnoseSegments(c *Clause) string {
 		for _, r := range segment.Rules {
 			for inner := range AllClauses(r.If) {
 				if inner.Attribute != "" { // nested segments are not followed
-					if why := q.diagnose(inner); why != "" {
+					if why := ev.diagnose(inner); why != "" {
 						return "in segment " + key.text + ", " + inner.Attribute + " " + inner.Operator + ": " + why
 					}
 				}
@@ -115,17 +115,17 @@ func (q *evaluation) diagnoseSegments(c *Clause) string {
 //
 //	user.plan   there is an object user; write /user/plan
 //	userPlan    the context has "user_plan"; use the same spelling
-func (q *evaluation) suggestAttribute(reference string) string {
+func (ev *evaluation) suggestAttribute(reference string) string {
 	if object, _, dotted := strings.Cut(reference, "."); dotted && !strings.HasPrefix(reference, "/") {
 		pointer := "/" + strings.ReplaceAll(reference, ".", "/")
-		if sel, ok := parseSelector(pointer); ok && q.find(&sel) != nil {
+		if sel, ok := parseSelector(pointer); ok && ev.find(&sel) != nil {
 			return "there is an object " + object + "; write " + pointer
 		}
 	}
 	plain := func(name string) string {
 		return strings.NewReplacer("_", "", "-", "", " ", "").Replace(strings.ToLower(name))
 	}
-	for _, a := range q.context.Attributes {
+	for _, a := range ev.context.Attributes {
 		if plain(a.Name) == plain(reference) && a.Value.kind != KindNull {
 			return "the context has " + string(String(a.Name).AppendJSON(nil)) + "; use the same spelling"
 		}

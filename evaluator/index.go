@@ -46,28 +46,28 @@ type entry[T any] struct {
 }
 
 // Len returns the number of entries.
-func (x *Index[T]) Len() int { return x.len }
+func (i *Index[T]) Len() int { return i.len }
 
 // Get returns the value stored under key.
-func (x *Index[T]) Get(key string) (value T, ok bool) {
-	if e := x.find(key, hashText(key)); e != nil {
+func (i *Index[T]) Get(key string) (value T, ok bool) {
+	if e := i.find(key, hashText(key)); e != nil {
 		return e.value, true
 	}
 	return value, false
 }
 
 // find returns the entry of key, whose hash is given, or nil.
-func (x *Index[T]) find(key string, hash uint64) *entry[T] {
-	if len(x.directory) == 0 {
+func (i *Index[T]) find(key string, hash uint64) *entry[T] {
+	if len(i.directory) == 0 {
 		return nil
 	}
-	return x.page(hash).find(key, hash)
+	return i.page(hash).find(key, hash)
 }
 
 // page returns the page for hash. The index must not be empty.
-func (x *Index[T]) page(hash uint64) *page[T] {
-	slot := hash >> (64 - x.depth)
-	return x.directory[slot>>sheetBits][slot&(1<<sheetBits-1)]
+func (i *Index[T]) page(hash uint64) *page[T] {
+	slot := hash >> (64 - i.depth)
+	return i.directory[slot>>sheetBits][slot&(1<<sheetBits-1)]
 }
 
 func (p *page[T]) find(key string, hash uint64) *entry[T] {
@@ -85,19 +85,19 @@ func (p *page[T]) find(key string, hash uint64) *entry[T] {
 }
 
 // All calls yield for every entry in no particular order until it returns false.
-func (x *Index[T]) All(yield func(key string, value T, revision uint64) bool) {
-	x.walk(0, true, yield)
+func (i *Index[T]) All(yield func(key string, value T, revision uint64) bool) {
+	i.walk(0, true, yield)
 }
 
 // Since calls yield for every entry whose revision is higher than the given one, in no particular order, until it
 // returns false. Its cost grows with the pages that changed, not with the entries.
-func (x *Index[T]) Since(revision uint64, yield func(key string, value T, revision uint64) bool) {
-	x.walk(revision, false, yield)
+func (i *Index[T]) Since(revision uint64, yield func(key string, value T, revision uint64) bool) {
+	i.walk(revision, false, yield)
 }
 
-func (x *Index[T]) walk(revision uint64, all bool, yield func(string, T, uint64) bool) {
+func (i *Index[T]) walk(revision uint64, all bool, yield func(string, T, uint64) bool) {
 	var last *page[T]
-	for _, sheet := range x.directory {
+	for _, sheet := range i.directory {
 		for _, p := range sheet {
 			// The directory slots of one page are adjacent, so comparing with the previous page skips repeats.
 			if p == last || (!all && p.highest <= revision) {
@@ -122,18 +122,18 @@ func (p *page[T]) walk(revision uint64, all bool, yield func(string, T, uint64) 
 }
 
 // With returns an index that holds value under key and is otherwise the same. The receiver does not change.
-func (x *Index[T]) With(key string, value T, revision uint64) *Index[T] {
-	e := x.Edit()
+func (i *Index[T]) With(key string, value T, revision uint64) *Index[T] {
+	e := i.Edit()
 	e.Put(key, value, revision)
 	return e.Done()
 }
 
 // Without returns an index without key. It is the receiver itself when key is not there.
-func (x *Index[T]) Without(key string) *Index[T] {
-	if x.find(key, hashText(key)) == nil {
-		return x
+func (i *Index[T]) Without(key string) *Index[T] {
+	if i.find(key, hashText(key)) == nil {
+		return i
 	}
-	e := x.Edit()
+	e := i.Edit()
 	e.Delete(key)
 	return e.Done()
 }

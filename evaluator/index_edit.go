@@ -18,16 +18,16 @@ type Edit[T any] struct {
 type Owner struct{ _ byte }
 
 // Edit starts an edit. The receiver does not change.
-func (x *Index[T]) Edit() *Edit[T] { return x.EditAs(nil) }
+func (i *Index[T]) Edit() *Edit[T] { return i.EditAs(nil) }
 
 // EditAs starts an edit for an owner; a nil owner is equivalent to Edit. If an edit of the same owner produced the receiver, the receiver
 // is modified.
-func (x *Index[T]) EditAs(owner *Owner) *Edit[T] {
-	e := &Edit[T]{next: *x, owner: owner}
+func (i *Index[T]) EditAs(owner *Owner) *Edit[T] {
+	e := &Edit[T]{next: *i, owner: owner}
 	if owner == nil {
 		e.owner = &e.defaultOwner
 	}
-	if len(x.directory) == 0 {
+	if len(i.directory) == 0 {
 		e.next.directory, e.privateSheets = []sheet[T]{{newPage[T](0, 1, e.owner)}}, []bool{true}
 	}
 	return e

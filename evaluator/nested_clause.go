@@ -36,14 +36,14 @@ func (c Clause) Equal(o Clause) bool {
 }
 
 // groupHolds evaluates any and all. any stops at the first true clause, and all at the first false one.
-func (q *evaluation) groupHolds(c *clause, depth, level int) bool {
-	inner := evaluation{snapshot: q.snapshot, context: q.context, key: q.key, visits: q.visits, onPrerequisite: q.onPrerequisite}
+func (ev *evaluation) groupHolds(c *clause, depth, level int) bool {
+	inner := evaluation{snapshot: ev.snapshot, context: ev.context, key: ev.key, visits: ev.visits, onPrerequisite: ev.onPrerequisite}
 	decisive := c.operator == OpAny
 	holds := !decisive
 	for i := 0; i < len(c.relation.clauses) && holds != decisive; i++ {
 		holds = inner.clausesMatch(c.relation.clauses[i:i+1], depth, level)
 	}
-	q.visits = inner.visits
+	ev.visits = inner.visits
 	return holds
 }
 

@@ -36,30 +36,30 @@ func (s *Snapshot) addReissued(d *Difference) {
 }
 
 // putOwner replaces a flag with one that has the same record, and keeps its revision.
-func (st *snapshotBuilder) putOwner(f *Compiled) {
-	if _, revision, known := st.old.Flag(f.key); known {
-		st.editFlags().Put(f.key, f, revision)
-		st.reissue(f.key)
-		st.next.ancestorOrder = nil // Since does not list the flag, so a merged order would keep the old owner
+func (sb *snapshotBuilder) putOwner(f *Compiled) {
+	if _, revision, known := sb.old.Flag(f.key); known {
+		sb.editFlags().Put(f.key, f, revision)
+		sb.reissue(f.key)
+		sb.next.ancestorOrder = nil // Since does not list the flag, so a merged order would keep the old owner
 	}
 }
 
 // reissue records that an item must be sent again although its own revision did not advance.
-func (st *snapshotBuilder) reissue(name string) {
-	st.editReissued().Put(name, struct{}{}, st.changes.Revision)
-	st.changed = true
+func (sb *snapshotBuilder) reissue(name string) {
+	sb.editReissued().Put(name, struct{}{}, sb.changes.Revision)
+	sb.changed = true
 }
 
 // forgetReissue drops the entry of a removed item.
-func (st *snapshotBuilder) forgetReissue(name string) {
-	if _, ok := st.old.reissued.Get(name); ok {
-		st.editReissued().Delete(name)
+func (sb *snapshotBuilder) forgetReissue(name string) {
+	if _, ok := sb.old.reissued.Get(name); ok {
+		sb.editReissued().Delete(name)
 	}
 }
 
-func (st *snapshotBuilder) editReissued() *Edit[struct{}] {
-	if st.reissued == nil {
-		st.reissued = st.old.reissued.Edit()
+func (sb *snapshotBuilder) editReissued() *Edit[struct{}] {
+	if sb.reissued == nil {
+		sb.reissued = sb.old.reissued.Edit()
 	}
-	return st.reissued
+	return sb.reissued
 }

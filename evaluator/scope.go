@@ -31,59 +31,59 @@ func (c *CompiledSegment) flagReferences() []FlagReference {
 }
 
 // trackChange records that a flag changed from old to new; either may be nil.
-func (st *snapshotBuilder) trackChange(old, new *Compiled) {
+func (sb *snapshotBuilder) trackChange(old, new *Compiled) {
 	one := cmp.Or(new, old)
-	st.updateReferrers(one.key, old.flagReferences(), new.flagReferences())
+	sb.updateReferrers(one.key, old.flagReferences(), new.flagReferences())
 	if (old == nil || old.archived) && (new == nil || new.archived) {
 		return // not served before or after the change
 	}
-	st.touched = append(st.touched, one)
+	sb.touched = append(sb.touched, one)
 	// Clients that could see the flag must be notified, even if the change hides it from them.
 	if old != nil && new != nil && old.clientVisible {
-		st.touched = append(st.touched, old)
+		sb.touched = append(sb.touched, old)
 	}
 }
 
 // updateReferrers updates the reverse index after the references of the flag or segment who changed from old to new.
-func (st *snapshotBuilder) updateReferrers(evalContext string, old, new []FlagReference) {
+func (sb *snapshotBuilder) updateReferrers(evalContext string, old, new []FlagReference) {
 	same := func(a, b FlagReference) bool { return a.Flag == b.Flag }
 	if slices.EqualFunc(old, new, same) {
 		return
 	}
-	if st.refs == nil {
-		st.refs = st.old.referrers.Edit()
+	if sb.refs == nil {
+		sb.refs = sb.old.referrers.Edit()
 	}
 	for _, r := range old {
-		if set, ok := st.refs.next.Get(r.Flag); ok {
-			st.refs.Put(r.Flag, set.Without(evalContext), 0)
+		if set, ok := sb.refs.next.Get(r.Flag); ok {
+			sb.refs.Put(r.Flag, set.Without(evalContext), 0)
 		}
 	}
 	for _, r := range new {
-		set, ok := st.refs.next.Get(r.Flag)
+		set, ok := sb.refs.next.Get(r.Flag)
 		if !ok {
 			set = &referrers{}
 		}
-		st.refs.Put(r.Flag, set.With(evalContext, struct{}{}, 0), 0)
+		sb.refs.Put(r.Flag, set.With(evalContext, struct{}{}, 0), 0)
 	}
 }
 
 // advanceScopes advances the revisions of the scopes that the changes affect. It runs on the publish path, so it inspects only the changed
 // flags and, for those that are not client-visible, their referrers.
-func (st *snapshotBuilder) advanceScopes() {
-	n := st.next
+func (sb *snapshotBuilder) advanceScopes() {
+	n := sb.next
 	// Segment usage is not tracked, so a change to any segment affects both scopes.
-	if n.segmentRevision == st.changes.Revision && n.segmentRevision > st.old.segmentRevision {
-		n.scopeRevision, n.clientRevision = st.changes.Revision, st.changes.Revision
+	if n.segmentRevision == sb.changes.Revision && n.segmentRevision > sb.old.segmentRevision {
+		n.scopeRevision, n.clientRevision = sb.changes.Revision, sb.changes.Revision
 		return
 	}
-	if len(st.touched) == 0 {
+	if len(sb.touched) == 0 {
 		return
 	}
-	n.scopeRevision = st.changes.Revision
+	n.scopeRevision = sb.changes.Revision
 	budget := maxReferrers
-	for _, f := range st.touched {
+	for _, f := range sb.touched {
 		if f.clientVisible || n.concernsClients(f.key, &budget) {
-			n.clientRevision = st.changes.Revision
+			n.clientRevision = sb.changes.Revision
 			return
 		}
 	}

@@ -163,122 +163,122 @@ func newSnapshotBuilder(s *Snapshot, c Changes) *snapshotBuilder {
 	return &snapshotBuilder{old: s, next: next, changes: c, touched: make([]*Compiled, 0, len(c.Flags))}
 }
 
-func (st *snapshotBuilder) editFlags() *Edit[*Compiled] {
-	if st.flags == nil {
-		st.flags = st.old.flags.EditAs(st.changes.Owner)
-		st.flags.Reserve(len(st.changes.Flags))
+func (sb *snapshotBuilder) editFlags() *Edit[*Compiled] {
+	if sb.flags == nil {
+		sb.flags = sb.old.flags.EditAs(sb.changes.Owner)
+		sb.flags.Reserve(len(sb.changes.Flags))
 	}
-	return st.flags
+	return sb.flags
 }
 
-func (st *snapshotBuilder) editSegments() *Edit[*CompiledSegment] {
-	if st.segs == nil {
-		st.segs = st.old.segments.Edit()
+func (sb *snapshotBuilder) editSegments() *Edit[*CompiledSegment] {
+	if sb.segs == nil {
+		sb.segs = sb.old.segments.Edit()
 	}
-	return st.segs
+	return sb.segs
 }
 
-func (st *snapshotBuilder) putFlag(f *Compiled) {
-	old, _, known := st.old.Flag(f.key)
+func (sb *snapshotBuilder) putFlag(f *Compiled) {
+	old, _, known := sb.old.Flag(f.key)
 	// Records omit descriptive fields, so editing a description notifies no clients.
 	if known && bytes.Equal(old.record, f.record) {
 		if old.owner != f.owner {
-			st.putOwner(f)
+			sb.putOwner(f)
 		}
 		return
 	}
-	st.editFlags().Put(f.key, f, st.changes.Revision)
-	st.changed = true
-	st.trackChange(old, f)
+	sb.editFlags().Put(f.key, f, sb.changes.Revision)
+	sb.changed = true
+	sb.trackChange(old, f)
 }
 
-func (st *snapshotBuilder) removeFlag(key string) {
-	old, _, known := st.old.Flag(key)
-	if !known || !st.editFlags().Delete(key) {
+func (sb *snapshotBuilder) removeFlag(key string) {
+	old, _, known := sb.old.Flag(key)
+	if !known || !sb.editFlags().Delete(key) {
 		// A downstream subscriber may still have the flag; see Origin.
-		if st.changes.Origin != nil {
-			st.addTombstone(Tombstone{Key: key})
+		if sb.changes.Origin != nil {
+			sb.addTombstone(Tombstone{Key: key})
 		}
 		return
 	}
-	st.addTombstone(Tombstone{Key: key})
-	st.forgetReissue(key)
-	st.trackChange(old, nil)
+	sb.addTombstone(Tombstone{Key: key})
+	sb.forgetReissue(key)
+	sb.trackChange(old, nil)
 }
 
 // putSegment does not advance the revisions of flags that use the segment. Readers of such flags also compare segmentRevision.
-func (st *snapshotBuilder) putSegment(s *CompiledSegment) {
-	old, _, known := st.old.Segment(s.key)
+func (sb *snapshotBuilder) putSegment(s *CompiledSegment) {
+	old, _, known := sb.old.Segment(s.key)
 	if known && bytes.Equal(old.Record(), s.Record()) {
 		return
 	}
-	st.editSegments().Put(s.key, s.flatten(), st.changes.Revision)
-	st.changed = true
-	st.next.segmentRevision = st.changes.Revision
-	st.updateReferrers(segmentReferrer(s.key), old.flagReferences(), s.flagReferences())
+	sb.editSegments().Put(s.key, s.flatten(), sb.changes.Revision)
+	sb.changed = true
+	sb.next.segmentRevision = sb.changes.Revision
+	sb.updateReferrers(segmentReferrer(s.key), old.flagReferences(), s.flagReferences())
 }
 
-func (st *snapshotBuilder) editMembers(e MemberEdit) {
-	old, before, _ := st.old.Segment(e.Segment)
-	st.editSegments().Put(old.key, old.withEdit(e, before, st.changes.Revision), st.changes.Revision)
-	st.changed = true
-	st.next.segmentRevision = st.changes.Revision
+func (sb *snapshotBuilder) editMembers(e MemberEdit) {
+	old, before, _ := sb.old.Segment(e.Segment)
+	sb.editSegments().Put(old.key, old.withEdit(e, before, sb.changes.Revision), sb.changes.Revision)
+	sb.changed = true
+	sb.next.segmentRevision = sb.changes.Revision
 }
 
-func (st *snapshotBuilder) removeSegment(key string) {
-	old, _, known := st.old.Segment(key)
-	if !known || !st.editSegments().Delete(key) {
-		if st.changes.Origin != nil {
-			st.addTombstone(Tombstone{Segment: true, Key: key})
+func (sb *snapshotBuilder) removeSegment(key string) {
+	old, _, known := sb.old.Segment(key)
+	if !known || !sb.editSegments().Delete(key) {
+		if sb.changes.Origin != nil {
+			sb.addTombstone(Tombstone{Segment: true, Key: key})
 		}
 		return
 	}
-	st.addTombstone(Tombstone{Segment: true, Key: key})
-	st.forgetReissue(segmentReferrer(key))
-	st.next.segmentRevision = st.changes.Revision
-	st.updateReferrers(segmentReferrer(key), old.flagReferences(), nil)
+	sb.addTombstone(Tombstone{Segment: true, Key: key})
+	sb.forgetReissue(segmentReferrer(key))
+	sb.next.segmentRevision = sb.changes.Revision
+	sb.updateReferrers(segmentReferrer(key), old.flagReferences(), nil)
 }
 
 // addTombstone records a removal, so that Since can report it.
-func (st *snapshotBuilder) addTombstone(t Tombstone) {
-	t.Revision, t.At = st.changes.Revision, st.changes.At
-	st.removed = append(st.removed, t)
-	st.changed = true
+func (sb *snapshotBuilder) addTombstone(t Tombstone) {
+	t.Revision, t.At = sb.changes.Revision, sb.changes.At
+	sb.removed = append(sb.removed, t)
+	sb.changed = true
 }
 
 // done finishes the edits, advances the dependent revisions and returns the new snapshot.
-func (st *snapshotBuilder) done() *Snapshot {
-	if !st.changed && !st.originAhead() {
-		return st.old
+func (sb *snapshotBuilder) done() *Snapshot {
+	if !sb.changed && !sb.originAhead() {
+		return sb.old
 	}
-	if st.flags != nil {
-		st.next.flags = st.flags.Done()
+	if sb.flags != nil {
+		sb.next.flags = sb.flags.Done()
 	}
-	if st.segs != nil {
-		st.next.segments = st.segs.Done()
+	if sb.segs != nil {
+		sb.next.segments = sb.segs.Done()
 	}
-	if st.refs != nil {
-		st.next.referrers = st.refs.Done()
+	if sb.refs != nil {
+		sb.next.referrers = sb.refs.Done()
 	}
-	if st.reissued != nil {
-		st.next.reissued = st.reissued.Done()
+	if sb.reissued != nil {
+		sb.next.reissued = sb.reissued.Done()
 	}
-	st.next.tombstones = st.next.tombstones.with(st.removed, st.next.changedAt)
-	st.next.history = st.old.history.with(st.next.revision, st.next.changedAt)
+	sb.next.tombstones = sb.next.tombstones.with(sb.removed, sb.next.changedAt)
+	sb.next.history = sb.old.history.with(sb.next.revision, sb.next.changedAt)
 	// This must follow the edits, because it reads the new flags and referrers.
-	st.advanceScopes()
+	sb.advanceScopes()
 	// The upstream revisions may be ahead, because changes that cancelled out between two upstream snapshots advanced them too.
-	if from := st.changes.Origin; from != nil {
-		st.next.scopeRevision = max(st.next.scopeRevision, from.ScopeRevision)
-		st.next.clientRevision = max(st.next.clientRevision, from.ClientRevision)
-		st.next.segmentRevision = max(st.next.segmentRevision, from.SegmentRevision)
+	if from := sb.changes.Origin; from != nil {
+		sb.next.scopeRevision = max(sb.next.scopeRevision, from.ScopeRevision)
+		sb.next.clientRevision = max(sb.next.clientRevision, from.ClientRevision)
+		sb.next.segmentRevision = max(sb.next.segmentRevision, from.SegmentRevision)
 	}
-	return st.next
+	return sb.next
 }
 
 // originAhead reports whether any upstream revision is ahead of the local one, or the upstream has stopped sending owners.
-func (st *snapshotBuilder) originAhead() bool {
-	from := st.changes.Origin
-	return from != nil && (from.ScopeRevision > st.old.scopeRevision || from.ClientRevision > st.old.clientRevision ||
-		from.SegmentRevision > st.old.segmentRevision || st.next.revision > st.old.revision || st.next.withoutOwners != st.old.withoutOwners)
+func (sb *snapshotBuilder) originAhead() bool {
+	from := sb.changes.Origin
+	return from != nil && (from.ScopeRevision > sb.old.scopeRevision || from.ClientRevision > sb.old.clientRevision ||
+		from.SegmentRevision > sb.old.segmentRevision || sb.next.revision > sb.old.revision || sb.next.withoutOwners != sb.old.withoutOwners)
 }

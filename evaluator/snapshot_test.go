@@ -97,8 +97,8 @@ type referenceModel struct {
 	segments map[string]string
 }
 
-func (w referenceModel) clone() referenceModel {
-	return referenceModel{maps.Clone(w.flags), maps.Clone(w.segments)}
+func (m referenceModel) clone() referenceModel {
+	return referenceModel{maps.Clone(m.flags), maps.Clone(m.segments)}
 }
 
 func referenceModelOf(s *evaluator.Snapshot) referenceModel {
@@ -112,8 +112,8 @@ func referenceModelOf(s *evaluator.Snapshot) referenceModel {
 	return w
 }
 
-func (w referenceModel) apply(d evaluator.Difference) referenceModel {
-	next := w.clone()
+func (m referenceModel) apply(d evaluator.Difference) referenceModel {
+	next := m.clone()
 	for _, f := range d.Flags {
 		next.flags[f.Key()] = string(f.Record())
 	}

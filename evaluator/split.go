@@ -115,10 +115,10 @@ func (v Value) Key() (string, bool) {
 }
 
 // SplitsBy returns the bucketing attributes of the flag's splits whose label has the given prefix.
-func (f *Compiled) SplitsBy(label string) (names []string) {
-	targets := []*target{&f.fallback}
-	for i := range f.rules {
-		targets = append(targets, &f.rules[i].then)
+func (c *Compiled) SplitsBy(label string) (names []string) {
+	targets := []*target{&c.fallback}
+	for i := range c.rules {
+		targets = append(targets, &c.rules[i].then)
 	}
 	for _, t := range targets {
 		labelled := func(s splitRange) bool { return s.result != nil && strings.HasPrefix(s.result.Label, label) }

@@ -34,39 +34,39 @@ func newDistinctStringSet(texts []string) *stringSet {
 }
 
 // fill initialises an empty set with the given strings. It may retain the slice.
-func (t *stringSet) fill(texts []string) {
-	t.texts = texts
+func (s *stringSet) fill(texts []string) {
+	s.texts = texts
 	if len(texts) <= smallSet {
 		return
 	}
-	t.slots = make([]uint64, slotsFor(len(texts)))
+	s.slots = make([]uint64, slotsFor(len(texts)))
 	kept := make([]string, 0, len(texts))
 	for _, text := range texts {
-		if t.lookup(kept, text) >= 0 {
+		if s.lookup(kept, text) >= 0 {
 			continue
 		}
 		kept = append(kept, text)
 		h := hashText(text)
-		i := h & uint64(len(t.slots)-1)
-		for t.slots[i] != 0 {
-			i = (i + 1) & uint64(len(t.slots)-1)
+		i := h & uint64(len(s.slots)-1)
+		for s.slots[i] != 0 {
+			i = (i + 1) & uint64(len(s.slots)-1)
 		}
-		t.slots[i] = h&^0xffffffff | uint64(len(kept))
+		s.slots[i] = h&^0xffffffff | uint64(len(kept))
 	}
-	t.texts = slices.Clip(kept)
+	s.texts = slices.Clip(kept)
 }
 
-func (t *stringSet) has(text string) bool { return t.index(text) >= 0 }
+func (s *stringSet) has(text string) bool { return s.index(text) >= 0 }
 
-// index returns the position of text in t.texts, or -1.
-func (t *stringSet) index(text string) int {
-	if t.slots != nil {
-		return t.lookup(t.texts, text)
+// index returns the position of text in s.texts, or -1.
+func (s *stringSet) index(text string) int {
+	if s.slots != nil {
+		return s.lookup(s.texts, text)
 	}
 	n := len(text)
-	for i := range t.texts {
+	for i := range s.texts {
 		// The values of one list often share a prefix (user-1, user-2), so compare the last byte first.
-		one := t.texts[i]
+		one := s.texts[i]
 		if len(one) == n && (n == 0 || (one[n-1] == text[n-1] && sameText(one, text))) {
 			return i
 		}
@@ -75,11 +75,11 @@ func (t *stringSet) index(text string) int {
 }
 
 // lookup returns the position of text using the hash table, or -1. It must not be called on a small set, which has no table.
-func (t *stringSet) lookup(texts []string, text string) int {
+func (s *stringSet) lookup(texts []string, text string) int {
 	h := hashText(text)
-	mask := uint64(len(t.slots) - 1)
+	mask := uint64(len(s.slots) - 1)
 	for i := h & mask; ; i = (i + 1) & mask {
-		slot := t.slots[i]
+		slot := s.slots[i]
 		if slot == 0 {
 			return -1
 		}

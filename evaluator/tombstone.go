@@ -24,42 +24,42 @@ type tombstones struct {
 }
 
 // with returns the list with more appended. It prunes tombstones that exceed both the age limit at time now and the count limit.
-func (g tombstones) with(more []Tombstone, now int64) tombstones {
+func (t tombstones) with(more []Tombstone, now int64) tombstones {
 	if len(more) == 0 {
-		return g
+		return t
 	}
-	chunks := make([][]Tombstone, len(g.chunks), len(g.chunks)+1+len(more)/tombstoneChunk)
-	copy(chunks, g.chunks)
-	g.chunks = chunks
-	g.len += len(more)
+	chunks := make([][]Tombstone, len(t.chunks), len(t.chunks)+1+len(more)/tombstoneChunk)
+	copy(chunks, t.chunks)
+	t.chunks = chunks
+	t.len += len(more)
 	for len(more) > 0 {
-		last := len(g.chunks) - 1
-		if last < 0 || len(g.chunks[last]) >= tombstoneChunk {
-			g.chunks = append(g.chunks, nil)
+		last := len(t.chunks) - 1
+		if last < 0 || len(t.chunks[last]) >= tombstoneChunk {
+			t.chunks = append(t.chunks, nil)
 			last++
 		}
-		n := min(len(more), tombstoneChunk-len(g.chunks[last]))
+		n := min(len(more), tombstoneChunk-len(t.chunks[last]))
 		// Older snapshots share the last chunk, so it is copied before anything is added.
-		g.chunks[last] = append(append(make([]Tombstone, 0, len(g.chunks[last])+n), g.chunks[last]...), more[:n]...)
+		t.chunks[last] = append(append(make([]Tombstone, 0, len(t.chunks[last])+n), t.chunks[last]...), more[:n]...)
 		more = more[n:]
 	}
 	// Prune whole chunks, oldest first, while enough newer tombstones remain and the chunk is older than the age limit.
-	for len(g.chunks) > 1 {
-		first := g.chunks[0]
+	for len(t.chunks) > 1 {
+		first := t.chunks[0]
 		newest := first[len(first)-1]
-		if g.len-len(first) < tombstoneCount || now-newest.At < tombstoneMillis {
+		if t.len-len(first) < tombstoneCount || now-newest.At < tombstoneMillis {
 			break
 		}
-		g.floor = newest.Revision
-		g.len -= len(first)
-		g.chunks = g.chunks[1:]
+		t.floor = newest.Revision
+		t.len -= len(first)
+		t.chunks = t.chunks[1:]
 	}
-	return g
+	return t
 }
 
 // since calls yield for every tombstone above revision, the oldest first.
-func (g tombstones) since(revision uint64, yield func(*Tombstone)) {
-	for _, chunk := range g.chunks {
+func (t tombstones) since(revision uint64, yield func(*Tombstone)) {
+	for _, chunk := range t.chunks {
 		if chunk[len(chunk)-1].Revision <= revision {
 			continue
 		}

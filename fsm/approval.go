@@ -15,22 +15,22 @@ import (
 
 // checkAuthorPermission checks that the author still has the permissions for the change, with the token that opened it or one used on it
 // since.
-func (m *changeTransition) checkAuthorPermission() error {
-	err := m.authorizeContent(m.change.Author)
+func (ct *changeTransition) checkAuthorPermission() error {
+	err := ct.authorizeContent(ct.change.Author)
 	again := func(a model.Actor) bool {
-		return a.Kind != model.ActorSystem && a.ID == m.change.Author.ID && m.authorizeContent(a) == nil
+		return a.Kind != model.ActorSystem && a.ID == ct.change.Author.ID && ct.authorizeContent(a) == nil
 	}
-	if err != nil && !again(m.actor()) && !slices.ContainsFunc(m.change.Events, func(e ChangeEvent) bool { return again(e.Actor) }) {
-		return m.newError(model.KindDenied, "its author no longer has the permission: %s", errorText(err))
+	if err != nil && !again(ct.actor()) && !slices.ContainsFunc(ct.change.Events, func(e ChangeEvent) bool { return again(e.Actor) }) {
+		return ct.newError(model.KindDenied, "its author no longer has the permission: %s", errorText(err))
 	}
 	return nil
 }
 
 // countValidApprovals returns the number of distinct approvers who approved the current diff and still have the permission to.
-func (m *changeTransition) countValidApprovals() int {
-	counted := *m.change
-	counted.Approvals = slices.DeleteFunc(slices.Clone(m.change.Approvals), func(a ChangeApproval) bool { return !m.approvalValid(a) })
-	return counted.countValidApprovals(m.draft.state.sameApprover)
+func (ct *changeTransition) countValidApprovals() int {
+	counted := *ct.change
+	counted.Approvals = slices.DeleteFunc(slices.Clone(ct.change.Approvals), func(a ChangeApproval) bool { return !ct.approvalValid(a) })
+	return counted.countValidApprovals(ct.draft.state.sameApprover)
 }
 
 // ApprovalLapsed reports whether an approval of an open request no longer counts, because the approver's token was revoked or has expired,
@@ -40,10 +40,10 @@ func (s *State) ApprovalLapsed(e *Environment, c *Change, a ChangeApproval) bool
 }
 
 // nameLapsedApprovals adds the approvers whose approvals no longer count to a blocker about missing approvals.
-func (m *changeTransition) nameLapsedApprovals(err error) error {
+func (ct *changeTransition) nameLapsedApprovals(err error) error {
 	var names []string
-	for _, a := range m.change.Approvals {
-		if !m.approvalValid(a) {
+	for _, a := range ct.change.Approvals {
+		if !ct.approvalValid(a) {
 			names = append(names, cmp.Or(a.By.ID, a.By.Email, a.By.Kind))
 		}
 	}
@@ -51,64 +51,64 @@ func (m *changeTransition) nameLapsedApprovals(err error) error {
 	if !ok || len(names) == 0 {
 		return err
 	}
-	return m.newError(blocker.Kind, "%s; approvals by %s no longer count (token revoked or expired, or no longer an approver)",
+	return ct.newError(blocker.Kind, "%s; approvals by %s no longer count (token revoked or expired, or no longer an approver)",
 		blocker.Detail, strings.Join(names, ", "))
 }
 
 // checkApprovalCount checks that the required number of approvals still count.
-func (m *changeTransition) checkApprovalCount() error {
-	if err := m.checkScopedApprovals(); err != nil {
+func (ct *changeTransition) checkApprovalCount() error {
+	if err := ct.checkScopedApprovals(); err != nil {
 		return err
 	}
-	if n := m.countValidApprovals(); n < m.change.Required {
-		return m.newError(model.KindState, "%s requires %d approvals, and only %d of those given are still valid; request more", m.draft.env.key, m.change.Required, n)
+	if n := ct.countValidApprovals(); n < ct.change.Required {
+		return ct.newError(model.KindState, "%s requires %d approvals, and only %d of those given are still valid; request more", ct.draft.env.key, ct.change.Required, n)
 	}
 	return nil
 }
 
 // authorizeContent checks that an actor may open the change request and run each of its commands.
-func (m *changeTransition) authorizeContent(actor model.Actor) error {
+func (ct *changeTransition) authorizeContent(actor model.Actor) error {
 	verb := verbOpenPromotion
-	if m.change.Kind != ChangePromotion {
+	if ct.change.Kind != ChangePromotion {
 		verb = verbOpenChange
 	}
-	err := Can(m.draft.state, actor, verb, m.command.target())
-	for _, inner := range m.change.Commands() {
-		err = cmp.Or(err, Can(m.draft.state, actor, inner.Verb(), inner.target()))
+	err := Can(ct.draft.state, actor, verb, ct.command.target())
+	for _, inner := range ct.change.Commands() {
+		err = cmp.Or(err, Can(ct.draft.state, actor, inner.Verb(), inner.target()))
 	}
-	return cmp.Or(err, m.checkScope(actor, ""))
+	return cmp.Or(err, ct.checkScope(actor, ""))
 }
 
 // approvalValid reports whether the approver still has permission to approve.
-func (m *changeTransition) approvalValid(a ChangeApproval) bool {
-	return Can(m.draft.state, a.By, changeVerb(ChangeActionApprove), m.command.target()) == nil && m.draft.state.Eligible(a.By, m.draft.policies().governance().Approvers)
+func (ct *changeTransition) approvalValid(a ChangeApproval) bool {
+	return Can(ct.draft.state, a.By, changeVerb(ChangeActionApprove), ct.command.target()) == nil && ct.draft.state.Eligible(a.By, ct.draft.policies().governance().Approvers)
 }
 
 // collectRollbackApproval records a rollback request and reports whether the rollback may run now. An operator may roll back alone.
 // Otherwise, if the policy requires n approvals, n+1 distinct actors must request it, and n of them must be approvers. A request counts
 // only if its actor still has the permission and the items have not changed since.
-func (m *changeTransition) collectRollbackApproval(c TransitionChange) bool {
-	s, needed := m.draft.state, m.draft.policies().governance().RequiredApprovals
-	if needed == 0 || canBypassApprovals(s, m.actor(), model.Scope{Tenant: m.draft.env.tenant, Environment: m.draft.env.key}) && m.checkScope(m.actor(), verbOverride) == nil {
+func (ct *changeTransition) collectRollbackApproval(c TransitionChange) bool {
+	s, needed := ct.draft.state, ct.draft.policies().governance().RequiredApprovals
+	if needed == 0 || canBypassApprovals(s, ct.actor(), model.Scope{Tenant: ct.draft.env.tenant, Environment: ct.draft.env.key}) && ct.checkScope(ct.actor(), verbOverride) == nil {
 		return true
 	}
-	currentHash := m.change.itemsHash(m.draft.env)
+	currentHash := ct.change.itemsHash(ct.draft.env)
 	may := func(a ChangeApproval) bool {
-		return Can(s, a.By, c.Verb(), c.target()) == nil && m.checkScope(a.By, c.Verb()) == nil
+		return Can(s, a.By, c.Verb(), c.target()) == nil && ct.checkScope(a.By, c.Verb()) == nil
 	}
-	same := func(a ChangeApproval) bool { return a.Hash == currentHash && s.sameApprover(a.By, m.actor()) }
-	if m.noop = slices.ContainsFunc(m.change.Undo, func(a ChangeApproval) bool { return a.Hash == currentHash && a.By == m.actor() }); !m.noop {
-		m.change.Undo = append(slices.DeleteFunc(slices.Clone(m.change.Undo), same), ChangeApproval{By: m.actor(), At: s.now, Comment: c.Comment, Hash: currentHash})
+	same := func(a ChangeApproval) bool { return a.Hash == currentHash && s.sameApprover(a.By, ct.actor()) }
+	if ct.noop = slices.ContainsFunc(ct.change.Undo, func(a ChangeApproval) bool { return a.Hash == currentHash && a.By == ct.actor() }); !ct.noop {
+		ct.change.Undo = append(slices.DeleteFunc(slices.Clone(ct.change.Undo), same), ChangeApproval{By: ct.actor(), At: s.now, Comment: c.Comment, Hash: currentHash})
 	}
 	count := func(counts func(ChangeApproval) bool) int {
-		rollback := Change{Hash: currentHash, Approvals: slices.DeleteFunc(slices.Clone(m.change.Undo), func(a ChangeApproval) bool { return !may(a) || !counts(a) })}
+		rollback := Change{Hash: currentHash, Approvals: slices.DeleteFunc(slices.Clone(ct.change.Undo), func(a ChangeApproval) bool { return !may(a) || !counts(a) })}
 		return rollback.countValidApprovals(s.sameApprover)
 	}
-	if count(may) <= needed || count(func(a ChangeApproval) bool { return m.approvalValid(a) && m.coversAll(a.By) }) < needed {
-		m.verb = "promotion.rollback-requested"
+	if count(may) <= needed || count(func(a ChangeApproval) bool { return ct.approvalValid(a) && ct.coversAll(a.By) }) < needed {
+		ct.verb = "promotion.rollback-requested"
 		return false
 	}
-	m.noop = false
+	ct.noop = false
 	return true
 }
 

@@ -71,12 +71,12 @@ func (a *auditTail) attachedTo(seq uint64) auditAttachment {
 
 // attachOverrideChanges attaches each change of a flag's overrides to the audit event that caused it: that of the flag, or else that of the
 // rollout or experiment. If the entry has no such event, it writes one.
-func (d editRecorder) attachOverrideChanges(c Command) {
-	if d.state.version < stateversion.History {
+func (r editRecorder) attachOverrideChanges(c Command) {
+	if r.state.version < stateversion.History {
 		return
 	}
 	var byTarget map[string]int // index in entryEvents of the last event of each target
-	for _, t := range d.changedEdits {
+	for _, t := range r.changedEdits {
 		if !t.overridesChanged() {
 			continue
 		}
@@ -86,8 +86,8 @@ func (d editRecorder) attachOverrideChanges(c Command) {
 		}
 		if byTarget == nil {
 			byTarget = map[string]int{}
-			for i, w := range d.state.entryEvents() {
-				if w.MayChangeOverrides() && w.Overrides == nil && w.Tenant == d.env.tenant && w.Environment == d.env.key {
+			for i, w := range r.state.entryEvents() {
+				if w.MayChangeOverrides() && w.Overrides == nil && w.Tenant == r.env.tenant && w.Environment == r.env.key {
 					byTarget[w.Target] = i
 				}
 			}
@@ -99,10 +99,10 @@ func (d editRecorder) attachOverrideChanges(c Command) {
 			}
 		}
 		if !found {
-			d.audit(t, c.Verb(), t.after, t.after, "")
-			at = len(d.state.entryEvents()) - 1
+			r.audit(t, c.Verb(), t.after, t.after, "")
+			at = len(r.state.entryEvents()) - 1
 		}
-		d.state.entryEvents()[at].Overrides = mustEncode(change)
+		r.state.entryEvents()[at].Overrides = mustEncode(change)
 	}
 }
 

@@ -30,29 +30,31 @@ var batchDescriptor = commandDescriptor{number: 15, decode: decodeBatch, permiss
 // Verb returns the name of the command in audit events and permissions.
 func (Batch) Verb() string { return verbBatch }
 
-func (Batch) descriptor() *commandDescriptor    { return &batchDescriptor }
-func (c Batch) target() model.Target            { return c.Target(model.ObjectEnvironment, c.Environment) }
-func (c Batch) nestedCommands(*State) []Command { return c.Commands }
-func (c Batch) minStateVersion() int {
-	return max(minVersionForFiles(c.Files), minVersionForNested(c.Commands))
+func (Batch) descriptor() *commandDescriptor { return &batchDescriptor }
+func (batch Batch) target() model.Target {
+	return batch.Target(model.ObjectEnvironment, batch.Environment)
 }
-func (c Batch) check() evaluator.Problems { return checkCommands(c.Scope, c.Commands) }
+func (batch Batch) nestedCommands(*State) []Command { return batch.Commands }
+func (batch Batch) minStateVersion() int {
+	return max(minVersionForFiles(batch.Files), minVersionForNested(batch.Commands))
+}
+func (batch Batch) check() evaluator.Problems { return checkCommands(batch.Scope, batch.Commands) }
 
-func (c Batch) encode() ([]byte, error) { return encodeHolder(c, c.Commands) }
+func (batch Batch) encode() ([]byte, error) { return encodeHolder(batch, batch.Commands) }
 
 var decodeBatch = decodeHolder(func(c Batch, inside []Command) Command { c.Commands = inside; return c })
 
-func (c Batch) apply(d *draft) error {
-	d.baseRevision, d.fromFiles = c.Since, c.Files
-	return d.applyBatch(c.Commands)
+func (batch Batch) apply(d *draft) error {
+	d.baseRevision, d.fromFiles = batch.Since, batch.Files
+	return d.applyBatch(batch.Commands)
 }
 
 // reason returns the reason of a batch that only kills, and otherwise "".
-func (c Batch) reason() string {
-	if !allKillFlags(c.Commands) {
+func (batch Batch) reason() string {
+	if !allKillFlags(batch.Commands) {
 		return ""
 	}
-	return reasonOf(c.Commands[0])
+	return reasonOf(batch.Commands[0])
 }
 
 // allKillFlags reports whether there are commands, and all of them kill a flag.

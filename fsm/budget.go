@@ -31,24 +31,26 @@ var putBudgetDescriptor = commandDescriptor{number: 31, decode: decode[PutBudget
 func (PutBudget) Verb() string { return verbPutBudget }
 
 func (PutBudget) descriptor() *commandDescriptor { return &putBudgetDescriptor }
-func (c PutBudget) target() model.Target         { return c.Target(model.ObjectEnvironment, c.Environment) }
-func (c PutBudget) apply(d *draft) error         { return d.budgets().put(c) }
+func (put PutBudget) target() model.Target {
+	return put.Target(model.ObjectEnvironment, put.Environment)
+}
+func (put PutBudget) apply(d *draft) error { return d.budgets().put(put) }
 
-func (c PutBudget) minStateVersion() int {
-	if c.IfSettings != "" {
+func (put PutBudget) minStateVersion() int {
+	if put.IfSettings != "" {
 		return stateversion.SettingsHash
 	}
-	if c.Budget != nil && c.Budget.Source != "" {
+	if put.Budget != nil && put.Budget.Source != "" {
 		return stateversion.MetricSources
 	}
 	return OldestStateVersion
 }
 
-func (c PutBudget) check() evaluator.Problems {
-	if c.Budget == nil {
+func (put PutBudget) check() evaluator.Problems {
+	if put.Budget == nil {
 		return nil
 	}
-	return c.Budget.Check()
+	return put.Budget.Check()
 }
 
 // BudgetMeasured reports the burn rate of an error budget. Only the cluster sends it. An exhausted budget freezes the environment in the
@@ -65,17 +67,17 @@ var budgetMeasuredDescriptor = commandDescriptor{number: 32, decode: decode[Budg
 func (BudgetMeasured) Verb() string { return verbBudgetMeasured }
 
 func (BudgetMeasured) descriptor() *commandDescriptor { return &budgetMeasuredDescriptor }
-func (c BudgetMeasured) target() model.Target {
-	return c.Target(model.ObjectEnvironment, c.Environment)
+func (measured BudgetMeasured) target() model.Target {
+	return measured.Target(model.ObjectEnvironment, measured.Environment)
 }
-func (c BudgetMeasured) apply(d *draft) error { return d.budgets().storeMeasurement(c) }
+func (measured BudgetMeasured) apply(d *draft) error { return d.budgets().storeMeasurement(measured) }
 
-func (c BudgetMeasured) check() evaluator.Problems {
-	switch c.Burn.Tier {
+func (measured BudgetMeasured) check() evaluator.Problems {
+	switch measured.Burn.Tier {
 	case model.BurnNone, model.BurnTicket, model.BurnPage, model.BurnExhausted:
-		return append(checkText("/burn/numbers", c.Burn.Numbers, maxReason/2), checkText("/burn/failing", c.Burn.Failing, maxReason)...)
+		return append(checkText("/burn/numbers", measured.Burn.Numbers, maxReason/2), checkText("/burn/failing", measured.Burn.Failing, maxReason)...)
 	}
-	return problem("/burn/tier", "budget.tier", textf("invalid burn tier %q", c.Burn.Tier))
+	return problem("/burn/tier", "budget.tier", textf("invalid burn tier %q", measured.Burn.Tier))
 }
 
 // budgetState is an error budget with its latest measurement.

@@ -225,12 +225,12 @@ func newDetail(commands []Command, encoded []byte, images []undoImage) *changeDe
 	return &changeDetail{commands: commands, encoded: encoded, images: images, bytes: bytes, digest: digest(h.Sum(nil))}
 }
 
-func (m *undoImage) appendLeaf(b []byte) []byte {
-	b = appendString(appendString(appendString(b, string(m.kind)), m.key), string(m.change))
-	if m.before != nil {
-		b = append(b, m.before.digest[:]...)
+func (i *undoImage) appendLeaf(b []byte) []byte {
+	b = appendString(appendString(appendString(b, string(i.kind)), i.key), string(i.change))
+	if i.before != nil {
+		b = append(b, i.before.digest[:]...)
 	}
-	return append(append(b, m.after[:]...), m.origin.encode()...)
+	return append(append(b, i.after[:]...), i.origin.encode()...)
 }
 
 // Commands returns the commands of an edit. It returns nil for a promotion, and for an old ended request whose commands were dropped.

@@ -145,20 +145,20 @@ func (s *State) trialTransition(e *Environment, c *Change, caller model.Actor, a
 }
 
 // tryContent returns the error with which the content of the change would fail, regardless of approvals and conflicts.
-func (m *changeTransition) tryContent() error {
-	if m.change.Kind == ChangePromotion {
-		if err := cmp.Or(m.checkPromotionAllowed(), m.checkNotStale()); err != nil {
+func (ct *changeTransition) tryContent() error {
+	if ct.change.Kind == ChangePromotion {
+		if err := cmp.Or(ct.checkPromotionAllowed(), ct.checkNotStale()); err != nil {
 			return err
 		}
 	}
-	_, err := m.draft.dryRun(func(t *draft) error {
+	_, err := ct.draft.dryRun(func(t *draft) error {
 		t.proposal = &Proposal{Actor: model.Actor{Kind: model.ActorSystem}} // the result must not depend on the caller
-		if m.change.Kind == ChangePromotion {
-			own := *m.change
-			return (&changeTransition{draft: t, command: m.command, previous: m.previous, change: &own, action: m.action}).executePromotion()
+		if ct.change.Kind == ChangePromotion {
+			own := *ct.change
+			return (&changeTransition{draft: t, command: ct.command, previous: ct.previous, change: &own, action: ct.action}).executePromotion()
 		}
-		t.appliedChange = m.change
-		return t.applyBatch(m.change.Commands())
+		t.appliedChange = ct.change
+		return t.applyBatch(ct.change.Commands())
 	})
 	return err
 }

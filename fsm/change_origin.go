@@ -43,11 +43,11 @@ func (c *Change) origin() *ChangeOrigin {
 }
 
 // recordOrigin makes the request the origin of the versions that this entry writes.
-func (m *changeTransition) recordOrigin() {
-	if m.draft.state.version >= stateversion.ChangeOrigins {
-		o := m.change.origin()
+func (ct *changeTransition) recordOrigin() {
+	if ct.draft.state.version >= stateversion.ChangeOrigins {
+		o := ct.change.origin()
 		o.digest = digestOf(mustEncode(o))
-		m.draft.changeOrigin = o
+		ct.draft.changeOrigin = o
 	}
 }
 
@@ -55,14 +55,14 @@ func (m *changeTransition) recordOrigin() {
 const maxEditors = 100
 
 // recordEditor adds the actor to the editors of the request. The events cannot replace that list, because old ones are evicted.
-func (m *changeTransition) recordEditor() error {
-	if m.draft.state.version < stateversion.ChangeOrigins || slices.Contains(m.change.Authors(), m.actor()) {
+func (ct *changeTransition) recordEditor() error {
+	if ct.draft.state.version < stateversion.ChangeOrigins || slices.Contains(ct.change.Authors(), ct.actor()) {
 		return nil
 	}
-	if len(m.change.Editors) == maxEditors {
-		return limitError(m.command, textf("the request already has %d editors; open a new one", maxEditors))
+	if len(ct.change.Editors) == maxEditors {
+		return limitError(ct.command, textf("the request already has %d editors; open a new one", maxEditors))
 	}
-	m.change.Editors = append(slices.Clip(m.change.Editors), m.actor())
+	ct.change.Editors = append(slices.Clip(ct.change.Editors), ct.actor())
 	return nil
 }
 

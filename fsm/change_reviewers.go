@@ -37,14 +37,16 @@ func (RequestReview) Verb() string { return verbRequestReview }
 
 func (RequestReview) descriptor() *commandDescriptor { return &requestReviewDescriptor }
 func (RequestReview) minStateVersion() int           { return stateversion.ReviewRequests }
-func (c RequestReview) target() model.Target         { return c.Target(model.ObjectChange, c.ID) }
+func (request RequestReview) target() model.Target {
+	return request.Target(model.ObjectChange, request.ID)
+}
 
-func (c RequestReview) check() evaluator.Problems {
-	problems := append(checkKey("/id", c.ID), checkText("/comment", c.Comment, maxName)...)
-	if len(c.Reviewers) > maxReviewers {
+func (request RequestReview) check() evaluator.Problems {
+	problems := append(checkKey("/id", request.ID), checkText("/comment", request.Comment, maxName)...)
+	if len(request.Reviewers) > maxReviewers {
 		return append(problems, problem("/reviewers", "change.reviewers", textf("at most %d reviewers; name an approver group instead", maxReviewers))...)
 	}
-	for i, name := range c.Reviewers {
+	for i, name := range request.Reviewers {
 		field := "/reviewers/" + strconv.Itoa(i)
 		problems = append(problems, checkText(field, name, maxName)...)
 		if strings.TrimSpace(model.NormalizeUser(name)) == "" {
@@ -54,18 +56,18 @@ func (c RequestReview) check() evaluator.Problems {
 	return problems
 }
 
-func (c RequestReview) apply(d *draft) error {
+func (request RequestReview) apply(d *draft) error {
 	var reviewers []string
-	for _, name := range c.Reviewers {
+	for _, name := range request.Reviewers {
 		if !slices.ContainsFunc(reviewers, func(known string) bool { return model.NormalizeUser(known) == model.NormalizeUser(name) }) {
 			reviewers = append(reviewers, name)
 		}
 	}
 	reason := recordf("reviewers: %s", cmp.Or(strings.Join(reviewers, ", "), "none"))
-	if c.Comment != "" {
-		reason += "; " + c.Comment
+	if request.Comment != "" {
+		reason += "; " + request.Comment
 	}
-	m, err := beginChange(d, c, c.ID, ChangeActionRequestReview, reason)
+	m, err := beginChange(d, request, request.ID, ChangeActionRequestReview, reason)
 	if err != nil {
 		return err
 	}

@@ -43,23 +43,23 @@ func newChange(d *draft, c Command, change *Change) (*changeTransition, error) {
 }
 
 // setCommands sets the content of a change request. It dry-runs the commands, so that approvers never see a request that cannot be applied.
-func (m *changeTransition) setCommands(commands []Command, baseRevision uint64) error {
-	scope := model.Scope{Tenant: m.draft.env.tenant, Environment: m.draft.env.key}
+func (ct *changeTransition) setCommands(commands []Command, baseRevision uint64) error {
+	scope := model.Scope{Tenant: ct.draft.env.tenant, Environment: ct.draft.env.key}
 	type encodingKey struct{ commands sliceID[Command] } // a cache belongs to one command, and so to one scope
-	encoded, err := memoizedOrError(m.draft.state.precomputeCache, encodingKey{idOf(commands)}, func() ([]byte, error) { return encodeAsBatch(scope, commands) })
+	encoded, err := memoizedOrError(ct.draft.state.precomputeCache, encodingKey{idOf(commands)}, func() ([]byte, error) { return encodeAsBatch(scope, commands) })
 	if err != nil {
 		return err
 	}
-	if m.draft.state.version >= stateversion.LargeSegmentChanges && onlySegmentWrites(commands) {
+	if ct.draft.state.version >= stateversion.LargeSegmentChanges && onlySegmentWrites(commands) {
 		if len(encoded) > maxSegmentChangeBytes {
-			return limitError(m.command, textf("a change request holds at most %d MiB of commands", maxSegmentChangeBytes>>20))
+			return limitError(ct.command, textf("a change request holds at most %d MiB of commands", maxSegmentChangeBytes>>20))
 		}
 	} else if len(encoded) > maxChangeBytes {
-		return limitError(m.command, textf("a change request holds at most %d MiB of commands", maxChangeBytes>>20))
+		return limitError(ct.command, textf("a change request holds at most %d MiB of commands", maxChangeBytes>>20))
 	}
 	// Decode the encoding again, so that this server holds the same commands as one that loads a snapshot.
 	type detailKey struct{ encoded sliceID[byte] }
-	detail, err := memoizedOrError(m.draft.state.precomputeCache, detailKey{idOf(encoded)}, func() (*changeDetail, error) {
+	detail, err := memoizedOrError(ct.draft.state.precomputeCache, detailKey{idOf(encoded)}, func() (*changeDetail, error) {
 		batch, err := DecodeCommand(encoded)
 		if err != nil {
 			return nil, err
@@ -69,23 +69,23 @@ func (m *changeTransition) setCommands(commands []Command, baseRevision uint64) 
 	if err != nil {
 		return err
 	}
-	m.change.Base = m.draft.state.index
+	ct.change.Base = ct.draft.state.index
 	// The hash includes the base revision, because the same commands may overwrite something else at another revision.
 	hash := sha256.New()
-	hash.Write(binary.BigEndian.AppendUint64(nil, m.change.Base))
+	hash.Write(binary.BigEndian.AppendUint64(nil, ct.change.Base))
 	hash.Write(encoded)
-	m.change.Hash = digest(hash.Sum(nil)).Hex()
-	m.change.detail = detail
-	m.change.Status, m.change.Approvals, m.change.Dependencies = ChangePending, nil, nil
-	if err := m.draft.policies().checkLaunchOrder(m.change.detail.commands); err != nil {
+	ct.change.Hash = digest(hash.Sum(nil)).Hex()
+	ct.change.detail = detail
+	ct.change.Status, ct.change.Approvals, ct.change.Dependencies = ChangePending, nil, nil
+	if err := ct.draft.policies().checkLaunchOrder(ct.change.detail.commands); err != nil {
 		return err
 	}
-	_, err = m.draft.dryRun(func(t *draft) error {
-		t.baseRevision, t.proposedChange = baseRevision, m.change
-		return t.applyBatch(m.change.detail.commands)
+	_, err = ct.draft.dryRun(func(t *draft) error {
+		t.baseRevision, t.proposedChange = baseRevision, ct.change
+		return t.applyBatch(ct.change.detail.commands)
 	})
-	if err == nil && m.change.Required == 0 && m.checkScopedApprovals() == nil {
-		m.change.Status = ChangeApproved
+	if err == nil && ct.change.Required == 0 && ct.checkScopedApprovals() == nil {
+		ct.change.Status = ChangeApproved
 	}
 	return err
 }
@@ -127,26 +127,26 @@ func (d *draft) scratchCopy() *draft {
 }
 
 // commit appends the ChangeEvent, stores the updated request and writes the audit event.
-func (m *changeTransition) commit() {
-	if o := m.draft.proposal.Guard; o != nil && m.change.Kind != ChangeReview && (m.change.Guard == nil || *m.change.Guard != *o) {
-		m.change.Guard, m.noop = o, false
+func (ct *changeTransition) commit() {
+	if o := ct.draft.proposal.Guard; o != nil && ct.change.Kind != ChangeReview && (ct.change.Guard == nil || *ct.change.Guard != *o) {
+		ct.change.Guard, ct.noop = o, false
 	}
-	if m.noop {
+	if ct.noop {
 		return
 	}
-	d, s, c := m.draft, m.draft.state, m.change
+	d, s, c := ct.draft, ct.draft.state, ct.change
 	from := ChangeStatus("")
 	before, previous := "", (*ChangePrevious)(nil)
-	if m.previous != nil {
-		from, before, previous = m.previous.Status, m.previous.digest.Hex(), replacedValues(m.previous, c)
+	if ct.previous != nil {
+		from, before, previous = ct.previous.Status, ct.previous.digest.Hex(), replacedValues(ct.previous, c)
 	}
 	c.Events = append(slices.Clone(c.Events[max(0, len(c.Events)-maxChangeEvents+1):]), ChangeEvent{Revision: s.index, At: s.now,
-		Actor: m.actor(), Move: m.action, From: from, To: c.Status, Comment: m.reason, Was: previous})
-	putChange(s, d.env, m.previous, c)
+		Actor: ct.actor(), Move: ct.action, From: from, To: c.Status, Comment: ct.reason, Was: previous})
+	putChange(s, d.env, ct.previous, c)
 	d.otherDataChanged = true
-	row := model.Audit{Index: s.index, At: s.now, Actor: m.actor(), RequestID: d.proposal.RequestID, Correlation: c.Correlation,
-		Tenant: d.env.tenant, Environment: d.env.key, Verb: cmp.Or(m.verb, c.verbOf(m.action)), Target: nodeName(model.ObjectChange, c.ID),
-		Before: before, After: c.digest.Hex(), Reason: cmp.Or(m.auditCode, m.reason, d.proposal.Comment), Approvals: d.approverNames}
+	row := model.Audit{Index: s.index, At: s.now, Actor: ct.actor(), RequestID: d.proposal.RequestID, Correlation: c.Correlation,
+		Tenant: d.env.tenant, Environment: d.env.key, Verb: cmp.Or(ct.verb, c.verbOf(ct.action)), Target: nodeName(model.ObjectChange, c.ID),
+		Before: before, After: c.digest.Hex(), Reason: cmp.Or(ct.auditCode, ct.reason, d.proposal.Comment), Approvals: d.approverNames}
 	row.Reason = row.Reason[:min(len(row.Reason), maxNotes)]
 	s.audit.append(row)
 	d.objectRevision = s.index

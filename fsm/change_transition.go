@@ -145,30 +145,30 @@ func minApprovals(c *Change) int {
 	return 0
 }
 
-func (m *changeTransition) actor() model.Actor { return m.draft.proposal.Actor }
+func (ct *changeTransition) actor() model.Actor { return ct.draft.proposal.Actor }
 
 // newError returns an error whose operation and target name the change request or promotion instead of the underlying command.
-func (m *changeTransition) newError(kind model.Kind, format string, args ...any) *model.Error {
-	target := m.command.target()
+func (ct *changeTransition) newError(kind model.Kind, format string, args ...any) *model.Error {
+	target := ct.command.target()
 	if target.Object == model.ObjectChange {
-		target.Object = model.ObjectKind(m.change.displayName())
+		target.Object = model.ObjectKind(ct.change.displayName())
 	}
-	return withDetail(&model.Error{Kind: kind, Op: m.change.displayName() + "." + m.change.actionName(m.action), Target: target.String(), Revision: m.change.Revision}, textf(format, args...))
+	return withDetail(&model.Error{Kind: kind, Op: ct.change.displayName() + "." + ct.change.actionName(ct.action), Target: target.String(), Revision: ct.change.Revision}, textf(format, args...))
 }
 
 // illegalActionError lists the available actions and, for a premature apply, the number of approvals.
-func (m *changeTransition) illegalActionError() error {
-	names := m.change.ActionNames()
+func (ct *changeTransition) illegalActionError() error {
+	names := ct.change.ActionNames()
 	detail := textf("it has ended")
 	if len(names) > 0 {
 		detail = textf("possible now: %s", strings.Join(names, ", "))
 	}
-	if m.action == ChangeActionApply && (m.change.Status == ChangeValidated || m.change.Status == ChangePending) {
-		detail = textf("it has %d of %d approvals; %s", m.change.ValidApprovals(), m.change.Required, detail)
+	if ct.action == ChangeActionApply && (ct.change.Status == ChangeValidated || ct.change.Status == ChangePending) {
+		detail = textf("it has %d of %d approvals; %s", ct.change.ValidApprovals(), ct.change.Required, detail)
 	}
-	e := m.newError(model.KindState, "the %s is %s, so %s is not possible; %s", m.change.displayName(), m.change.Status, m.change.actionName(m.action), detail)
-	e.State, e.Allowed = string(m.change.Status), names
-	e.Hint = fmt.Sprintf("hoist %s get %s shows its status and the available actions", m.change.displayName(), m.change.ID)
+	e := ct.newError(model.KindState, "the %s is %s, so %s is not possible; %s", ct.change.displayName(), ct.change.Status, ct.change.actionName(ct.action), detail)
+	e.State, e.Allowed = string(ct.change.Status), names
+	e.Hint = fmt.Sprintf("hoist %s get %s shows its status and the available actions", ct.change.displayName(), ct.change.ID)
 	return e
 }
 
@@ -180,57 +180,57 @@ func (c *Change) displayName() string {
 }
 
 // perform executes the action. beginChange has already checked that the status allows it.
-func (m *changeTransition) perform(c TransitionChange) error {
+func (ct *changeTransition) perform(c TransitionChange) error {
 	switch c.Move {
 	case ChangeActionValidate:
-		return m.validatePromotion()
+		return ct.validatePromotion()
 	case ChangeActionApprove:
-		return m.approve(c)
+		return ct.approve(c)
 	case ChangeActionReturn, ChangeActionReject:
-		if err := m.checkApprover(); err != nil {
+		if err := ct.checkApprover(); err != nil {
 			return err
 		}
-		m.change.Status, m.change.Cause = ChangeRejected, c.Comment
+		ct.change.Status, ct.change.Cause = ChangeRejected, c.Comment
 		if c.Move == ChangeActionReturn {
 			// The edited request will have a different diff, which needs its own approvals.
-			m.change.Status, m.change.Approvals = ChangeRequested, nil
+			ct.change.Status, ct.change.Approvals = ChangeRequested, nil
 		}
 	case ChangeActionApply:
-		return m.apply()
+		return ct.apply()
 	case ChangeActionDue:
-		if m.draft.state.now < m.change.NotBefore {
-			return m.newError(model.KindState, "its scheduled time has not come yet")
+		if ct.draft.state.now < ct.change.NotBefore {
+			return ct.newError(model.KindState, "its scheduled time has not come yet")
 		}
-		return m.apply()
+		return ct.apply()
 	case ChangeActionSchedule:
-		return m.schedule(c)
+		return ct.schedule(c)
 	case ChangeActionCancel:
-		m.noop = m.change.Status == ChangeCancelled
-		m.change.Status, m.change.NotBefore = ChangeCancelled, 0
+		ct.noop = ct.change.Status == ChangeCancelled
+		ct.change.Status, ct.change.NotBefore = ChangeCancelled, 0
 	case ChangeActionRollback:
-		return m.rollBackPromotion(c)
+		return ct.rollBackPromotion(c)
 	}
 	return nil
 }
 
 // approve records an approval of the current diff. Each approver counts once, and authors cannot approve.
-func (m *changeTransition) approve(c TransitionChange) error {
-	if err := m.checkApprover(); err != nil {
+func (ct *changeTransition) approve(c TransitionChange) error {
+	if err := ct.checkApprover(); err != nil {
 		return err
 	}
 	same := func(a ChangeApproval) bool {
-		return a.Hash == m.change.Hash && m.draft.state.sameApprover(a.By, m.actor())
+		return a.Hash == ct.change.Hash && ct.draft.state.sameApprover(a.By, ct.actor())
 	}
-	if slices.ContainsFunc(m.change.Approvals, func(a ChangeApproval) bool {
-		return same(a) && m.approvalValid(a) && (a.By == m.actor() || !m.limitsApprovals(a.By, m.actor()))
+	if slices.ContainsFunc(ct.change.Approvals, func(a ChangeApproval) bool {
+		return same(a) && ct.approvalValid(a) && (a.By == ct.actor() || !ct.limitsApprovals(a.By, ct.actor()))
 	}) {
-		m.noop = true
+		ct.noop = true
 		return nil
 	}
-	m.change.Approvals = slices.DeleteFunc(slices.Clone(m.change.Approvals), same) // drop an earlier approval by the same approver that is no longer valid
-	m.change.Approvals = append(slices.Clip(m.change.Approvals), ChangeApproval{By: m.actor(), At: m.draft.state.now, Comment: c.Comment, Hash: m.change.Hash})
-	if (m.change.Status == ChangeValidated || m.change.Status == ChangePending) && m.change.countValidApprovals(m.draft.state.sameApprover) >= m.change.Required && m.checkScopedApprovals() == nil {
-		m.change.Status = ChangeApproved
+	ct.change.Approvals = slices.DeleteFunc(slices.Clone(ct.change.Approvals), same) // drop an earlier approval by the same approver that is no longer valid
+	ct.change.Approvals = append(slices.Clip(ct.change.Approvals), ChangeApproval{By: ct.actor(), At: ct.draft.state.now, Comment: c.Comment, Hash: ct.change.Hash})
+	if (ct.change.Status == ChangeValidated || ct.change.Status == ChangePending) && ct.change.countValidApprovals(ct.draft.state.sameApprover) >= ct.change.Required && ct.checkScopedApprovals() == nil {
+		ct.change.Status = ChangeApproved
 	}
 	return nil
 }
@@ -250,69 +250,69 @@ func (c *Change) isAuthor(a model.Actor, same func(a, b model.Actor) bool) bool 
 }
 
 // checkApprover rejects the request's authors, and actors outside the policy's approver groups unless their team must approve.
-func (m *changeTransition) checkApprover() error {
-	if m.change.isAuthor(m.actor(), m.draft.state.sameApprover) {
-		return m.newError(model.KindSelfApproval, "you cannot approve or reject your own request, not even with another token; ask another approver")
+func (ct *changeTransition) checkApprover() error {
+	if ct.change.isAuthor(ct.actor(), ct.draft.state.sameApprover) {
+		return ct.newError(model.KindSelfApproval, "you cannot approve or reject your own request, not even with another token; ask another approver")
 	}
-	if m.representsDependent(m.actor()) {
+	if ct.representsDependent(ct.actor()) {
 		return nil
 	}
-	if m.draft.state.Eligible(m.actor(), m.draft.policies().governance().Approvers) {
-		return m.checkApproverScope()
+	if ct.draft.state.Eligible(ct.actor(), ct.draft.policies().governance().Approvers) {
+		return ct.checkApproverScope()
 	}
-	return m.newError(model.KindDenied, "the policy of %s allows only members of %s to approve", m.draft.env.key, strings.Join(m.draft.policies().governance().Approvers, ", "))
+	return ct.newError(model.KindDenied, "the policy of %s allows only members of %s to approve", ct.draft.env.key, strings.Join(ct.draft.policies().governance().Approvers, ", "))
 }
 
 // schedule runs the checks of apply immediately, so that the caller learns of problems now and not at the scheduled time.
-func (m *changeTransition) schedule(c TransitionChange) error {
-	if c.At <= m.draft.state.now {
-		e := m.newError(model.KindInvalid, "the time has passed; choose a time in the future")
-		e.Problems = problem("/scheduledAt", "change.past", textf("is not after %s", time.UnixMilli(m.draft.state.now).UTC().Format(time.RFC3339)))
+func (ct *changeTransition) schedule(c TransitionChange) error {
+	if c.At <= ct.draft.state.now {
+		e := ct.newError(model.KindInvalid, "the time has passed; choose a time in the future")
+		e.Problems = problem("/scheduledAt", "change.past", textf("is not after %s", time.UnixMilli(ct.draft.state.now).UTC().Format(time.RFC3339)))
 		return e
 	}
-	if err := m.checkReady(); err != nil {
+	if err := ct.checkReady(); err != nil {
 		return err
 	}
-	if m.draft.state.version >= stateversion.BlockedScheduling {
-		if err := m.draft.before.checkConflicts(m.draft.state.version, m.command, m.change); err != nil {
+	if ct.draft.state.version >= stateversion.BlockedScheduling {
+		if err := ct.draft.before.checkConflicts(ct.draft.state.version, ct.command, ct.change); err != nil {
 			return err
 		}
-		trial := m.draft.state.trialTransition(m.draft.before, m.change, m.actor(), c.At)
+		trial := ct.draft.state.trialTransition(ct.draft.before, ct.change, ct.actor(), c.At)
 		if err := trial.tryContent(); err != nil {
 			return err
 		}
-		m.draft.newValues = trial.draft.newValues
+		ct.draft.newValues = trial.draft.newValues
 	}
-	m.noop = m.change.Status == ChangeScheduled && m.change.NotBefore == c.At && m.change.Zone == c.Zone
-	m.change.Status, m.change.NotBefore, m.change.Zone = ChangeScheduled, c.At, c.Zone
+	ct.noop = ct.change.Status == ChangeScheduled && ct.change.NotBefore == c.At && ct.change.Zone == c.Zone
+	ct.change.Status, ct.change.NotBefore, ct.change.Zone = ChangeScheduled, c.At, c.Zone
 	return nil
 }
 
 // checkReady repeats the checks before a request is applied: the author and the approvers still have their permissions and, for a
 // promotion, the diff is the approved one and the target is not frozen.
-func (m *changeTransition) checkReady() error {
-	if err := cmp.Or(m.checkAuthorPermission(), m.checkApprovalCount()); err != nil {
+func (ct *changeTransition) checkReady() error {
+	if err := cmp.Or(ct.checkAuthorPermission(), ct.checkApprovalCount()); err != nil {
 		return err
 	}
-	if m.change.Kind != ChangePromotion {
+	if ct.change.Kind != ChangePromotion {
 		return nil
 	}
-	return cmp.Or(m.checkPromotionAllowed(), m.checkIndependentExecutor(), m.checkNotStale())
+	return cmp.Or(ct.checkPromotionAllowed(), ct.checkIndependentExecutor(), ct.checkNotStale())
 }
 
 // checkPromotionAllowed checks that the target environment is not frozen and accepts promotions from the source.
-func (m *changeTransition) checkPromotionAllowed() error {
-	if f := m.draft.env.Frozen(); f != nil {
-		return m.frozenError(f)
+func (ct *changeTransition) checkPromotionAllowed() error {
+	if f := ct.draft.env.Frozen(); f != nil {
+		return ct.frozenError(f)
 	}
-	if g := m.draft.policies().governance(); !slices.Contains(g.AllowFrom, m.change.Promotion.Source) {
-		return m.newError(model.KindPipeline, "%s", pipelineText(g, m.change.Promotion.Source, m.draft.env.key))
+	if g := ct.draft.policies().governance(); !slices.Contains(g.AllowFrom, ct.change.Promotion.Source) {
+		return ct.newError(model.KindPipeline, "%s", pipelineText(g, ct.change.Promotion.Source, ct.draft.env.key))
 	}
 	return nil
 }
 
-func (m *changeTransition) frozenError(f *model.Frozen) *model.Error {
-	e, named := frozenError(m.command, f), m.newError(model.KindFrozen, "")
+func (ct *changeTransition) frozenError(f *model.Frozen) *model.Error {
+	e, named := frozenError(ct.command, f), ct.newError(model.KindFrozen, "")
 	e.Op, e.Target = named.Op, named.Target
 	return e
 }
@@ -320,15 +320,17 @@ func (m *changeTransition) frozenError(f *model.Frozen) *model.Error {
 // checkIndependentExecutor enforces the two-person rule for revalidated promotions. An editor of the source could otherwise change it,
 // revalidate a colleague's promotion, approve the new diff and execute it, although the author asked for a different diff. In that case a
 // non-approver must execute it, or one more approval is needed.
-func (m *changeTransition) checkIndependentExecutor() error {
-	by, ok := m.change.revalidatedBy()
+func (ct *changeTransition) checkIndependentExecutor() error {
+	by, ok := ct.change.revalidatedBy()
 	hasApproved := func(actor model.Actor) bool {
-		return slices.ContainsFunc(m.change.Approvals, func(a ChangeApproval) bool { return a.Hash == m.change.Hash && m.draft.state.sameApprover(a.By, actor) })
+		return slices.ContainsFunc(ct.change.Approvals, func(a ChangeApproval) bool {
+			return a.Hash == ct.change.Hash && ct.draft.state.sameApprover(a.By, actor)
+		})
 	}
-	if !ok || m.actor().Kind == model.ActorSystem || m.change.countValidApprovals(m.draft.state.sameApprover) > m.change.Required || !hasApproved(by) || !hasApproved(m.actor()) {
+	if !ok || ct.actor().Kind == model.ActorSystem || ct.change.countValidApprovals(ct.draft.state.sameApprover) > ct.change.Required || !hasApproved(by) || !hasApproved(ct.actor()) {
 		return nil
 	}
-	return m.newError(model.KindSelfApproval, "the diff changed after its author validated it; a user who has not approved it must execute it, or it needs one more approval")
+	return ct.newError(model.KindSelfApproval, "the diff changed after its author validated it; a user who has not approved it must execute it, or it needs one more approval")
 }
 
 // revalidatedBy returns the actor whose revalidation produced the current diff. ok is false if the diff is that of the first validation.
@@ -346,42 +348,42 @@ func (c *Change) revalidatedBy() (by model.Actor, ok bool) {
 }
 
 // apply applies the commands or executes the promotion, in the current entry.
-func (m *changeTransition) apply() error {
-	if err := m.checkReady(); err != nil {
+func (ct *changeTransition) apply() error {
+	if err := ct.checkReady(); err != nil {
 		return err
 	}
-	m.tagAuditEvents()
-	m.recordOrigin()
+	ct.tagAuditEvents()
+	ct.recordOrigin()
 	var err error
-	if m.change.Kind == ChangePromotion {
-		m.change.Status = ChangeCompleted
-		err = m.executePromotion()
+	if ct.change.Kind == ChangePromotion {
+		ct.change.Status = ChangeCompleted
+		err = ct.executePromotion()
 	} else {
-		m.change.Status = ChangeApplied
-		if err = m.draft.before.checkConflicts(m.draft.state.version, m.command, m.change); err == nil {
-			m.draft.fromFiles = m.change.Files
-			if m.draft.state.version >= stateversion.LaunchApproval {
-				m.draft.appliedChange = m.change
+		ct.change.Status = ChangeApplied
+		if err = ct.draft.before.checkConflicts(ct.draft.state.version, ct.command, ct.change); err == nil {
+			ct.draft.fromFiles = ct.change.Files
+			if ct.draft.state.version >= stateversion.LaunchApproval {
+				ct.draft.appliedChange = ct.change
 			}
-			err = m.draft.applyBatch(m.change.Commands())
+			err = ct.draft.applyBatch(ct.change.Commands())
 		}
 	}
-	m.change.Executed, m.change.ExecutedAt = m.draft.state.index, m.draft.state.now
+	ct.change.Executed, ct.change.ExecutedAt = ct.draft.state.index, ct.draft.state.now
 	return err
 }
 
 // tagAuditEvents makes all audit events of this entry carry the request's correlation ID and approvers.
-func (m *changeTransition) tagAuditEvents() {
+func (ct *changeTransition) tagAuditEvents() {
 	var names []string
-	for _, a := range m.change.Approvals {
-		if a.Hash == m.change.Hash {
+	for _, a := range ct.change.Approvals {
+		if a.Hash == ct.change.Hash {
 			names = append(names, cmp.Or(a.By.ID, a.By.Email, a.By.Kind))
 		}
 	}
-	m.draft.approverNames = strings.Join(names, ",")
-	p := *m.draft.proposal
-	p.Correlation = m.change.Correlation
-	m.draft.proposal = &p
+	ct.draft.approverNames = strings.Join(names, ",")
+	p := *ct.draft.proposal
+	p.Correlation = ct.change.Correlation
+	ct.draft.proposal = &p
 }
 
 // applyDue applies a change request at its scheduled time. A failure is final: no caller is waiting to retry, and the change may be wrong

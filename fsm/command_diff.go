@@ -73,30 +73,30 @@ func (d *CommandDiff) setSchedule(flag, rule string) {
 	}
 }
 
-func (c PutFlag) diff(_ *Environment, d *CommandDiff) {
-	d.put(Content{Flags: []*evaluator.Flag{c.Flag}})
+func (put PutFlag) diff(_ *Environment, d *CommandDiff) {
+	d.put(Content{Flags: []*evaluator.Flag{put.Flag}})
 }
 
-func (c PutSegment) diff(_ *Environment, d *CommandDiff) {
-	d.put(Content{Segments: []*evaluator.Segment{c.Segment}})
+func (put PutSegment) diff(_ *Environment, d *CommandDiff) {
+	d.put(Content{Segments: []*evaluator.Segment{put.Segment}})
 }
 
 func (DeleteFlag) diff(_ *Environment, d *CommandDiff)    { d.Action = actionDelete }
 func (DeleteSegment) diff(_ *Environment, d *CommandDiff) { d.Action = actionDelete }
-func (c Kill) diff(_ *Environment, d *CommandDiff)        { d.Lines = []string{"killed: " + c.Reason} }
+func (kill Kill) diff(_ *Environment, d *CommandDiff)     { d.Lines = []string{"killed: " + kill.Reason} }
 func (Unkill) diff(_ *Environment, d *CommandDiff)        { d.Lines = []string{"no longer killed"} }
 
-func (c SetEnabled) diff(_ *Environment, d *CommandDiff) {
-	d.setSwitch("enabled", c.Enabled, func(f *evaluator.Flag) { f.Enabled = c.Enabled })
+func (set SetEnabled) diff(_ *Environment, d *CommandDiff) {
+	d.setSwitch("enabled", set.Enabled, func(f *evaluator.Flag) { f.Enabled = set.Enabled })
 }
 
-func (c SetArchived) diff(_ *Environment, d *CommandDiff) {
-	d.setSwitch("archived", c.Archived, func(f *evaluator.Flag) { f.Archived = c.Archived })
+func (set SetArchived) diff(_ *Environment, d *CommandDiff) {
+	d.setSwitch("archived", set.Archived, func(f *evaluator.Flag) { f.Archived = set.Archived })
 }
 
-func (c Restore) diff(env *Environment, d *CommandDiff) {
+func (restore Restore) diff(env *Environment, d *CommandDiff) {
 	var after Content
-	switch put := c.write(env, nil).(type) {
+	switch put := restore.write(env, nil).(type) {
 	case PutSegment:
 		after.Segments = []*evaluator.Segment{put.Segment}
 	case PutFlag:
@@ -105,10 +105,10 @@ func (c Restore) diff(env *Environment, d *CommandDiff) {
 	d.put(after)
 }
 
-func (c EditMembers) diff(_ *Environment, d *CommandDiff) {
-	d.Lines = append(keyLines("adds", c.Add), keyLines("removes", c.Remove)...)
+func (em EditMembers) diff(_ *Environment, d *CommandDiff) {
+	d.Lines = append(keyLines("adds", em.Add), keyLines("removes", em.Remove)...)
 	if d.Before != nil { // otherwise an earlier command of the same batch creates the segment
-		d.After.Segments = []*evaluator.Segment{c.On((&SegmentRecord{Record: d.Before}).Segment())}
+		d.After.Segments = []*evaluator.Segment{em.On((&SegmentRecord{Record: d.Before}).Segment())}
 	}
 }
 
@@ -125,8 +125,8 @@ func keyLines(verb string, keys []string) []string {
 }
 
 // A schedule from a file has levels and replaces the one that controls the same target. A schedule with an action is always new.
-func (c PutSchedule) diff(env *Environment, d *CommandDiff) {
-	s := c.Schedule
+func (put PutSchedule) diff(env *Environment, d *CommandDiff) {
+	s := put.Schedule
 	d.setSchedule(s.Flag, s.Rule)
 	d.put(Content{Schedules: []*model.Schedule{s}})
 	if s.Action != "" {
@@ -168,45 +168,45 @@ func scheduleText(s *model.Schedule) string {
 	return what
 }
 
-func (c DropSchedule) diff(_ *Environment, d *CommandDiff) {
-	d.setSchedule(c.Flag, c.Rule)
+func (drop DropSchedule) diff(_ *Environment, d *CommandDiff) {
+	d.setSchedule(drop.Flag, drop.Rule)
 	d.Action = actionDelete
 }
 
-func (c SwitchSchedule) diff(_ *Environment, d *CommandDiff) {
-	d.setSchedule(c.Flag, c.Rule)
-	d.Lines = []string{c.ID + ifElse(c.Running, " resumes", " pauses")}
+func (sw SwitchSchedule) diff(_ *Environment, d *CommandDiff) {
+	d.setSchedule(sw.Flag, sw.Rule)
+	d.Lines = []string{sw.ID + ifElse(sw.Running, " resumes", " pauses")}
 }
 
-func (c PutRoute) diff(_ *Environment, d *CommandDiff) {
-	d.Lines = []string{"by flag " + c.Plan.Flag + ", users by " + c.Plan.User}
-	for _, t := range c.Plan.Targets {
+func (put PutRoute) diff(_ *Environment, d *CommandDiff) {
+	d.Lines = []string{"by flag " + put.Plan.Flag + ", users by " + put.Plan.User}
+	for _, t := range put.Plan.Targets {
 		d.Lines = append(d.Lines, t.Variant+" to "+t.Target)
 	}
-	for _, match := range c.Plan.Matches {
+	for _, match := range put.Plan.Matches {
 		d.Lines = append(d.Lines, match.On+"="+match.Value+" gets "+match.Variant)
 	}
 }
 
-func (c DeleteRoute) diff(_ *Environment, d *CommandDiff) {
-	if c.Output == "" {
+func (del DeleteRoute) diff(_ *Environment, d *CommandDiff) {
+	if del.Output == "" {
 		d.Action = actionDelete
 		return
 	}
-	d.Lines = []string{"removes the proxy " + c.Output}
+	d.Lines = []string{"removes the proxy " + del.Output}
 }
 
-func (c StartRollout) diff(_ *Environment, d *CommandDiff) {
-	d.Object, d.Key, d.Before, d.Action = model.ObjectRollout, c.Plan.Name, nil, actionCreate
-	d.Lines = []string{ifElse(c.Supersede, "start, and replace a live rollout", "start")}
+func (start StartRollout) diff(_ *Environment, d *CommandDiff) {
+	d.Object, d.Key, d.Before, d.Action = model.ObjectRollout, start.Plan.Name, nil, actionCreate
+	d.Lines = []string{ifElse(start.Supersede, "start, and replace a live rollout", "start")}
 }
 
-func (c TransitionRollout) diff(_ *Environment, d *CommandDiff) {
-	d.Lines = []string{withReason(string(c.Move), c.Reason)}
+func (transition TransitionRollout) diff(_ *Environment, d *CommandDiff) {
+	d.Lines = []string{withReason(string(transition.Move), transition.Reason)}
 }
 
-func (c TransitionExperiment) diff(_ *Environment, d *CommandDiff) {
-	d.Lines = []string{withReason(strings.TrimSpace(string(c.Move)+" "+c.Variant), c.Reason)}
+func (transition TransitionExperiment) diff(_ *Environment, d *CommandDiff) {
+	d.Lines = []string{withReason(strings.TrimSpace(string(transition.Move)+" "+transition.Variant), transition.Reason)}
 }
 
 func withReason(action, reason string) string {

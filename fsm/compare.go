@@ -248,8 +248,8 @@ func withoutRanges(f *evaluator.Flag) *evaluator.Flag {
 }
 
 // Meaning returns a record as a comparison displays it, without the derived bucket ranges.
-func (e ItemDiff) Meaning(record []byte) []byte {
-	if record == nil || e.Kind == ItemSegment {
+func (d ItemDiff) Meaning(record []byte) []byte {
+	if record == nil || d.Kind == ItemSegment {
 		return record
 	}
 	if !hasRanges(record) {

@@ -38,35 +38,35 @@ func Diff(scope model.Scope, from *Environment, to Content, prune bool) []Comman
 
 // diffSchedules compares the schedules of the flags in to. A schedule must change in the same write as its flag, because either change
 // alone may be inconsistent.
-func (x *contentDiffer) diffSchedules(to Content) (drops, puts []Command) {
+func (cd *contentDiffer) diffSchedules(to Content) (drops, puts []Command) {
 	kept := map[string]map[string]bool{} // owners by flag
 	for _, s := range to.Schedules {
 		if kept[s.Flag] == nil {
 			kept[s.Flag] = map[string]bool{}
 		}
 		kept[s.Flag][s.Owner()] = true
-		if old := x.schedule(s); old == nil || !old.Equal(s) {
-			puts = append(puts, PutSchedule{Scope: x.scope, Schedule: s})
+		if old := cd.schedule(s); old == nil || !old.Equal(s) {
+			puts = append(puts, PutSchedule{Scope: cd.scope, Schedule: s})
 		}
 	}
-	if !to.StatesSchedules || x.from == nil {
+	if !to.StatesSchedules || cd.from == nil {
 		return nil, puts
 	}
 	for _, f := range to.Flags {
-		for _, override := range x.from.Overrides(f.Key) {
+		for _, override := range cd.from.Overrides(f.Key) {
 			if override.Schedule != nil && override.Schedule.Declared() && !kept[f.Key][override.Owner] {
-				drops = append(drops, DropSchedule{Scope: x.scope, Flag: f.Key, Rule: override.Schedule.Rule})
+				drops = append(drops, DropSchedule{Scope: cd.scope, Flag: f.Key, Rule: override.Schedule.Rule})
 			}
 		}
 	}
 	return drops, puts
 }
 
-func (x *contentDiffer) schedule(s *model.Schedule) *model.Schedule {
-	if x.from == nil {
+func (cd *contentDiffer) schedule(s *model.Schedule) *model.Schedule {
+	if cd.from == nil {
 		return nil
 	}
-	for _, override := range x.from.Overrides(s.Flag) {
+	for _, override := range cd.from.Overrides(s.Flag) {
 		if override.Owner == s.Owner() {
 			return override.Schedule
 		}
@@ -83,20 +83,20 @@ type contentDiffer struct {
 	names []string
 }
 
-func (x *contentDiffer) diffSegment(s *evaluator.Segment) {
-	if old, ok := x.storedItem(model.ObjectSegment, s.Key); ok && old.digest() == digestOf(s.Canonical()) {
+func (cd *contentDiffer) diffSegment(s *evaluator.Segment) {
+	if old, ok := cd.storedItem(model.ObjectSegment, s.Key); ok && old.digest() == digestOf(s.Canonical()) {
 		return
 	}
-	x.addPut(nodeName(model.ObjectSegment, s.Key), PutSegment{Scope: x.scope, Segment: s}, s.References())
+	cd.addPut(nodeName(model.ObjectSegment, s.Key), PutSegment{Scope: cd.scope, Segment: s}, s.References())
 }
 
 // diffFlag compares a flag as it would be stored, with inherited salts and ranges. If only the enabled state differs, it emits SetEnabled,
 // which gives a more precise audit event.
-func (x *contentDiffer) diffFlag(f *evaluator.Flag) {
+func (cd *contentDiffer) diffFlag(f *evaluator.Flag) {
 	node := nodeName(model.ObjectFlag, f.Key)
-	it, ok := x.storedItem(model.ObjectFlag, f.Key)
+	it, ok := cd.storedItem(model.ObjectFlag, f.Key)
 	if !ok {
-		x.addPut(node, PutFlag{Scope: x.scope, Flag: f}, f.References())
+		cd.addPut(node, PutFlag{Scope: cd.scope, Flag: f}, f.References())
 		return
 	}
 	old := it.Flag()
@@ -108,43 +108,43 @@ func (x *contentDiffer) diffFlag(f *evaluator.Flag) {
 	flipped := *old
 	flipped.Enabled = settled.Enabled
 	if old.Enabled != settled.Enabled && bytes.Equal(flipped.Canonical(), record) {
-		x.addPut(node, SetEnabled{Scope: x.scope, Key: f.Key, Enabled: f.Enabled}, f.References())
+		cd.addPut(node, SetEnabled{Scope: cd.scope, Key: f.Key, Enabled: f.Enabled}, f.References())
 		return
 	}
-	x.addPut(node, PutFlag{Scope: x.scope, Flag: f}, f.References())
+	cd.addPut(node, PutFlag{Scope: cd.scope, Flag: f}, f.References())
 }
 
-func (x *contentDiffer) storedItem(kind model.ObjectKind, key string) (*item, bool) {
-	if x.from == nil {
+func (cd *contentDiffer) storedItem(kind model.ObjectKind, key string) (*item, bool) {
+	if cd.from == nil {
 		return nil, false
 	}
-	return x.from.item(kind, key)
+	return cd.from.item(kind, key)
 }
 
-func (x *contentDiffer) addPut(node string, c Command, refs evaluator.References) {
-	x.names = append(x.names, node)
-	if x.puts[node] = c; len(refs.Flags)+len(refs.Segments) > 0 {
-		x.refs[node] = refs
+func (cd *contentDiffer) addPut(node string, c Command, refs evaluator.References) {
+	cd.names = append(cd.names, node)
+	if cd.puts[node] = c; len(refs.Flags)+len(refs.Segments) > 0 {
+		cd.refs[node] = refs
 	}
 }
 
 // orderedPuts sorts the puts topologically by their dependencies. In a cycle, the first node visited comes last.
-func (x *contentDiffer) orderedPuts() []Command {
-	slices.Sort(x.names)
-	done := make(map[string]bool, len(x.names))
+func (cd *contentDiffer) orderedPuts() []Command {
+	slices.Sort(cd.names)
+	done := make(map[string]bool, len(cd.names))
 	var out []Command
 	var visit func(node string)
 	visit = func(node string) {
-		if _, changes := x.puts[node]; !changes || done[node] {
+		if _, changes := cd.puts[node]; !changes || done[node] {
 			return
 		}
 		done[node] = true
-		for _, before := range x.predecessors(node) {
+		for _, before := range cd.predecessors(node) {
 			visit(before)
 		}
-		out = append(out, x.puts[node])
+		out = append(out, cd.puts[node])
 	}
-	for _, node := range x.names {
+	for _, node := range cd.names {
 		visit(node)
 	}
 	return out
@@ -152,21 +152,21 @@ func (x *contentDiffer) orderedPuts() []Command {
 
 // predecessors returns the nodes that must change before node: its referrers if it loses something, then the nodes that it refers to. For
 // example, if checkout loses the variant blue, a flag that requires checkout to serve blue changes first.
-func (x *contentDiffer) predecessors(node string) []string {
+func (cd *contentDiffer) predecessors(node string) []string {
 	var out []string
-	if x.from != nil {
-		if it, ok := x.from.itemByNode(node); ok && x.narrowsFlag(node, it) {
-			out = append(out, x.referrers(node)...)
+	if cd.from != nil {
+		if it, ok := cd.from.itemByNode(node); ok && cd.narrowsFlag(node, it) {
+			out = append(out, cd.referrers(node)...)
 		}
 	}
 	now := item{refs: new(evaluator.References)}
-	*now.refs = x.refs[node]
+	*now.refs = cd.refs[node]
 	return append(out, now.referencedNodes()...)
 }
 
 // narrowsFlag reports whether the put removes a variant from the flag or archives it.
-func (x *contentDiffer) narrowsFlag(node string, it *item) bool {
-	put, ok := x.puts[node].(PutFlag)
+func (cd *contentDiffer) narrowsFlag(node string, it *item) bool {
+	put, ok := cd.puts[node].(PutFlag)
 	if !ok {
 		return false
 	}
@@ -176,8 +176,8 @@ func (x *contentDiffer) narrowsFlag(node string, it *item) bool {
 }
 
 // referrers returns the nodes that currently refer to node, sorted.
-func (x *contentDiffer) referrers(node string) []string {
-	set, ok := x.from.referrers.Get(node)
+func (cd *contentDiffer) referrers(node string) []string {
+	set, ok := cd.from.referrers.Get(node)
 	if !ok {
 		return nil
 	}
@@ -192,7 +192,7 @@ func (x *contentDiffer) referrers(node string) []string {
 
 // deletions returns the commands that prune the items that to lacks. first holds deletions that free a key for a flag that differs only in
 // case, and last holds the rest. Referrers precede the items that they refer to.
-func (x *contentDiffer) deletions(to Content, prune bool) (first, last []Command) {
+func (cd *contentDiffer) deletions(to Content, prune bool) (first, last []Command) {
 	if !prune {
 		return nil, nil
 	}
@@ -200,7 +200,7 @@ func (x *contentDiffer) deletions(to Content, prune bool) (first, last []Command
 	for _, f := range to.Flags {
 		folded[indexKey(model.ObjectFlag, f.Key)] = true
 	}
-	deleted, names := x.prunedNodes(to)
+	deleted, names := cd.prunedNodes(to)
 	done := map[string]bool{}
 	var visit func(node string)
 	visit = func(node string) {
@@ -209,7 +209,7 @@ func (x *contentDiffer) deletions(to Content, prune bool) (first, last []Command
 			return
 		}
 		done[node] = true
-		for _, referrer := range x.referrers(node) {
+		for _, referrer := range cd.referrers(node) {
 			visit(referrer)
 		}
 		// The files have a flag whose key differs only in case. It can be stored only after this one is deleted.
@@ -226,7 +226,7 @@ func (x *contentDiffer) deletions(to Content, prune bool) (first, last []Command
 }
 
 // prunedNodes returns the delete command for each node that to lacks, and the node names in order.
-func (x *contentDiffer) prunedNodes(to Content) (map[string]Command, []string) {
+func (cd *contentDiffer) prunedNodes(to Content) (map[string]Command, []string) {
 	kept := map[string]bool{}
 	for _, f := range to.Flags {
 		kept[nodeName(model.ObjectFlag, f.Key)] = true
@@ -236,14 +236,14 @@ func (x *contentDiffer) prunedNodes(to Content) (map[string]Command, []string) {
 	}
 	deleted := map[string]Command{}
 	var names []string
-	for _, r := range x.from.Flags() {
+	for _, r := range cd.from.Flags() {
 		if node := nodeName(model.ObjectFlag, r.Key); !kept[node] {
-			deleted[node], names = DeleteFlag{Scope: x.scope, Key: r.Key}, append(names, node)
+			deleted[node], names = DeleteFlag{Scope: cd.scope, Key: r.Key}, append(names, node)
 		}
 	}
-	for _, r := range x.from.Segments() {
+	for _, r := range cd.from.Segments() {
 		if node := nodeName(model.ObjectSegment, r.Key); !kept[node] {
-			deleted[node], names = DeleteSegment{Scope: x.scope, Key: r.Key}, append(names, node)
+			deleted[node], names = DeleteSegment{Scope: cd.scope, Key: r.Key}, append(names, node)
 		}
 	}
 	return deleted, names

@@ -328,47 +328,47 @@ func (d *draft) newEdit(kind model.ObjectKind, key, node string, it *item) *item
 }
 
 // overridesChanged reports whether the command changed the flag's overrides.
-func (t *itemEdit) overridesChanged() bool { return !slices.Equal(t.overrides, t.oldOverrides) }
+func (ie *itemEdit) overridesChanged() bool { return !slices.Equal(ie.overrides, ie.oldOverrides) }
 
 // recordInfo returns the cached facts about the current record.
-func (t *itemEdit) recordInfo() *recordInfo {
-	if t.after == t.before {
-		return t.before.recordInfo()
+func (ie *itemEdit) recordInfo() *recordInfo {
+	if ie.after == ie.before {
+		return ie.before.recordInfo()
 	}
-	if t.precomputed.digest == (digest{}) {
+	if ie.precomputed.digest == (digest{}) {
 		type key struct{ record sliceID[byte] }
-		record := t.after.Record
-		t.precomputed.recordInfo = memoized(t.precomputeCache, key{idOf(record)}, func() recordInfo { return recordInfoOf(record) })
+		record := ie.after.Record
+		ie.precomputed.recordInfo = memoized(ie.precomputeCache, key{idOf(record)}, func() recordInfo { return recordInfoOf(record) })
 	}
-	return &t.precomputed.recordInfo
+	return &ie.precomputed.recordInfo
 }
 
-func (t *itemEdit) digest() digest { return t.recordInfo().digest }
+func (ie *itemEdit) digest() digest { return ie.recordInfo().digest }
 
 // flagDefinition returns the current flag definition, decoded once. Callers must copy it before modifying it.
-func (t *itemEdit) flagDefinition() *evaluator.Flag {
-	if t.flag == nil {
-		t.flag, t.exactlyDecoded = t.after.Flag(), true
+func (ie *itemEdit) flagDefinition() *evaluator.Flag {
+	if ie.flag == nil {
+		ie.flag, ie.exactlyDecoded = ie.after.Flag(), true
 	}
-	return t.flag
+	return ie.flag
 }
 
 // segmentDefinition returns the current segment definition, decoded once. Callers must copy it before modifying it.
-func (t *itemEdit) segmentDefinition() *evaluator.Segment {
+func (ie *itemEdit) segmentDefinition() *evaluator.Segment {
 	switch {
-	case t.segment != nil:
-	case t.after == t.before:
-		t.segment = t.before.fullVersion().decodeSegment(t.precomputeCache)
+	case ie.segment != nil:
+	case ie.after == ie.before:
+		ie.segment = ie.before.fullVersion().decodeSegment(ie.precomputeCache)
 	default:
-		now := itemVersion{Version: Version{Record: t.after.Record}, delta: t.precomputed.delta}
-		t.segment = now.decodeSegment(t.precomputeCache)
+		now := itemVersion{Version: Version{Record: ie.after.Record}, delta: ie.precomputed.delta}
+		ie.segment = now.decodeSegment(ie.precomputeCache)
 	}
-	return t.segment
+	return ie.segment
 }
 
 // compileSegment compiles the current segment definition.
-func (t *itemEdit) compileSegment() (*evaluator.CompiledSegment, error) {
+func (ie *itemEdit) compileSegment() (*evaluator.CompiledSegment, error) {
 	type key struct{ segment *evaluator.Segment }
-	s := t.segmentDefinition()
-	return memoizedOrError(t.precomputeCache, key{s}, func() (*evaluator.CompiledSegment, error) { return evaluator.CompileSegment(s) })
+	s := ie.segmentDefinition()
+	return memoizedOrError(ie.precomputeCache, key{s}, func() (*evaluator.CompiledSegment, error) { return evaluator.CompileSegment(s) })
 }

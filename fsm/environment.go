@@ -127,27 +127,27 @@ func (DeleteEnvironment) check() evaluator.Problems      { return nil }
 func (DeleteEnvironment) spansEnvironments() bool        { return true }
 func (DeleteEnvironment) minStateVersion() int           { return stateversion.Deletion }
 
-func (c DeleteEnvironment) target() model.Target {
-	return model.Scope{Tenant: c.Tenant, Environment: c.Environment}.Target(model.ObjectEnvironment, c.Environment)
+func (del DeleteEnvironment) target() model.Target {
+	return model.Scope{Tenant: del.Tenant, Environment: del.Environment}.Target(model.ObjectEnvironment, del.Environment)
 }
 
-func (c DeleteEnvironment) apply(d *draft) error {
+func (del DeleteEnvironment) apply(d *draft) error {
 	s := d.state
-	e, ok := s.Environment(c.Tenant, c.Environment)
+	e, ok := s.Environment(del.Tenant, del.Environment)
 	if !ok {
-		return notFoundError(c, textf("environment %q not found in tenant %q; it may already be deleted", c.Environment, c.Tenant))
+		return notFoundError(del, textf("environment %q not found in tenant %q; it may already be deleted", del.Environment, del.Tenant))
 	}
-	if err := d.checkSpanningRevision(c, max(1, e.revision)); err != nil {
+	if err := d.checkSpanningRevision(del, max(1, e.revision)); err != nil {
 		return err
 	}
 	if reasons := deletionBlockers(s, e); len(reasons) > 0 {
-		return withDetail(&model.Error{Kind: model.KindConflict, Op: c.Verb(), Target: c.target().String(), Revision: e.revision},
+		return withDetail(&model.Error{Kind: model.KindConflict, Op: del.Verb(), Target: del.target().String(), Revision: e.revision},
 			textf("it cannot be deleted: %s", message.Join(reasons, "; ")))
 	}
 	if err := dropEnvironment(s, e); err != nil {
 		return err
 	}
-	d.auditTenantChange(c, c.Tenant, c.Environment, "environment/"+c.Environment)
+	d.auditTenantChange(del, del.Tenant, del.Environment, "environment/"+del.Environment)
 	return nil
 }
 

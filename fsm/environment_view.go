@@ -106,14 +106,14 @@ func isWholeHistory(versions []*itemVersion) bool {
 }
 
 // editedVersion returns the item after the edit as a version without revision or author, or nil if it is deleted.
-func (t *itemEdit) editedVersion() *itemVersion {
-	switch t.after {
+func (ie *itemEdit) editedVersion() *itemVersion {
+	switch ie.after {
 	case nil:
 		return nil
-	case t.before:
-		return t.before.newestVersion()
+	case ie.before:
+		return ie.before.newestVersion()
 	}
-	return &itemVersion{Version: Version{Record: t.after.Record}, recordInfo: *t.recordInfo(), delta: t.precomputed.delta}
+	return &itemVersion{Version: Version{Record: ie.after.Record}, recordInfo: *ie.recordInfo(), delta: ie.precomputed.delta}
 }
 
 func (v *EnvironmentView) overrides(flag string) (overrides []model.Override, known bool) {

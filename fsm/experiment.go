@@ -176,30 +176,30 @@ var putMetricDescriptor = commandDescriptor{number: 46, decode: decode[PutMetric
 func (PutMetric) Verb() string { return verbPutMetric }
 
 func (PutMetric) descriptor() *commandDescriptor { return &putMetricDescriptor }
-func (c PutMetric) apply(d *draft) error         { return d.experiments().putMetric(c) }
+func (put PutMetric) apply(d *draft) error       { return d.experiments().putMetric(put) }
 
-func (c PutMetric) minStateVersion() int {
-	if c.Metric != nil && c.Metric.Prometheus.Source != "" {
+func (put PutMetric) minStateVersion() int {
+	if put.Metric != nil && put.Metric.Prometheus.Source != "" {
 		return stateversion.MetricSources
 	}
-	if c.Metric != nil && (c.Metric.Cap != 0 || c.Metric.IsRatio() || c.Metric.Grace != 0) {
+	if put.Metric != nil && (put.Metric.Cap != 0 || put.Metric.IsRatio() || put.Metric.Grace != 0) {
 		return stateversion.Totals
 	}
 	return stateversion.Experiments
 }
 
-func (c PutMetric) target() model.Target {
-	if c.Metric == nil {
-		return c.Target(model.ObjectMetric, "")
+func (put PutMetric) target() model.Target {
+	if put.Metric == nil {
+		return put.Target(model.ObjectMetric, "")
 	}
-	return c.Target(model.ObjectMetric, c.Metric.Key)
+	return put.Target(model.ObjectMetric, put.Metric.Key)
 }
 
-func (c PutMetric) check() evaluator.Problems {
-	if c.Metric == nil {
+func (put PutMetric) check() evaluator.Problems {
+	if put.Metric == nil {
 		return problem("/metric", "command.required", "a metric is required")
 	}
-	return c.Metric.Check()
+	return put.Metric.Check()
 }
 
 // DeleteMetric deletes a metric. It fails if a draft experiment uses the metric.
@@ -215,9 +215,9 @@ func (DeleteMetric) Verb() string { return verbDeleteMetric }
 
 func (DeleteMetric) descriptor() *commandDescriptor { return &deleteMetricDescriptor }
 func (DeleteMetric) minStateVersion() int           { return stateversion.Experiments }
-func (c DeleteMetric) target() model.Target         { return c.Target(model.ObjectMetric, c.Key) }
-func (c DeleteMetric) check() evaluator.Problems    { return checkKey("/key", c.Key) }
-func (c DeleteMetric) apply(d *draft) error         { return d.experiments().deleteMetric(c) }
+func (del DeleteMetric) target() model.Target       { return del.Target(model.ObjectMetric, del.Key) }
+func (del DeleteMetric) check() evaluator.Problems  { return checkKey("/key", del.Key) }
+func (del DeleteMetric) apply(d *draft) error       { return d.experiments().deleteMetric(del) }
 
 // PutExperiment creates an experiment, or replaces one that has not started.
 type PutExperiment struct {
@@ -231,30 +231,30 @@ var putExperimentDescriptor = commandDescriptor{number: 48, decode: decode[PutEx
 func (PutExperiment) Verb() string { return verbPutExperiment }
 
 func (PutExperiment) descriptor() *commandDescriptor { return &putExperimentDescriptor }
-func (c PutExperiment) apply(d *draft) error         { return d.experiments().put(c) }
+func (put PutExperiment) apply(d *draft) error       { return d.experiments().put(put) }
 
-func (c PutExperiment) minStateVersion() int {
-	if c.Plan != nil && c.Plan.MinDuration != 0 {
+func (put PutExperiment) minStateVersion() int {
+	if put.Plan != nil && put.Plan.MinDuration != 0 {
 		return stateversion.MinDuration
 	}
-	if c.Plan != nil && (c.Plan.PlannedUsers != 0 || c.Plan.PlannedEnd || c.Plan.PauseOnGuardrail || len(c.Plan.Attributes()) > 0) {
+	if put.Plan != nil && (put.Plan.PlannedUsers != 0 || put.Plan.PlannedEnd || put.Plan.PauseOnGuardrail || len(put.Plan.Attributes()) > 0) {
 		return stateversion.Totals
 	}
 	return stateversion.Experiments
 }
 
-func (c PutExperiment) target() model.Target {
-	if c.Plan == nil {
-		return c.Target(model.ObjectExperiment, "")
+func (put PutExperiment) target() model.Target {
+	if put.Plan == nil {
+		return put.Target(model.ObjectExperiment, "")
 	}
-	return c.Target(model.ObjectExperiment, c.Plan.Key)
+	return put.Target(model.ObjectExperiment, put.Plan.Key)
 }
 
-func (c PutExperiment) check() evaluator.Problems {
-	if c.Plan == nil {
+func (put PutExperiment) check() evaluator.Problems {
+	if put.Plan == nil {
 		return problem("/plan", "command.required", "an experiment plan is required")
 	}
-	return c.Plan.Check()
+	return put.Plan.Check()
 }
 
 // TransitionExperiment performs a lifecycle action on an experiment. Variant is the variant that ship serves to all users.
@@ -278,27 +278,36 @@ var transitionExperimentDescriptor = commandDescriptor{number: 49, decode: decod
 func experimentVerb(m model.ExperimentAction) string { return "experiment." + string(m) }
 
 // Verb returns the name of the command in audit events and permissions.
-func (c TransitionExperiment) Verb() string { return experimentVerb(c.Move) }
+func (transition TransitionExperiment) Verb() string { return experimentVerb(transition.Move) }
 
-func (TransitionExperiment) descriptor() *commandDescriptor     { return &transitionExperimentDescriptor }
-func (TransitionExperiment) minStateVersion() int               { return stateversion.Experiments }
-func (c TransitionExperiment) target() model.Target             { return c.Target(model.ObjectExperiment, c.Key) }
-func (c TransitionExperiment) scopedTo(s model.Scope) batchable { c.Scope = s; return c }
-func (c TransitionExperiment) reason() string                   { return c.Reason }
-func (c TransitionExperiment) apply(d *draft) error             { return d.experiments().transition(c) }
+func (TransitionExperiment) descriptor() *commandDescriptor { return &transitionExperimentDescriptor }
+func (TransitionExperiment) minStateVersion() int           { return stateversion.Experiments }
+func (transition TransitionExperiment) target() model.Target {
+	return transition.Target(model.ObjectExperiment, transition.Key)
+}
+func (transition TransitionExperiment) scopedTo(s model.Scope) batchable {
+	transition.Scope = s
+	return transition
+}
+func (transition TransitionExperiment) reason() string { return transition.Reason }
+func (transition TransitionExperiment) apply(d *draft) error {
+	return d.experiments().transition(transition)
+}
 
 // editsEnvironment is true for actions that end the experiment. They decide permanently what all users get, so protection applies as for
 // any edit.
-func (c TransitionExperiment) editsEnvironment(model.Governance) bool { return c.Move.Ends() }
+func (transition TransitionExperiment) editsEnvironment(model.Governance) bool {
+	return transition.Move.Ends()
+}
 
-func (c TransitionExperiment) check() evaluator.Problems {
-	problems := append(checkKey("/key", c.Key), checkText("/reason", c.Reason, maxReason)...)
+func (transition TransitionExperiment) check() evaluator.Problems {
+	problems := append(checkKey("/key", transition.Key), checkText("/reason", transition.Reason, maxReason)...)
 	switch {
-	case !slices.Contains(model.ExperimentActions(), c.Move):
-		problems = append(problems, problem("/move", "experiment.move", textf("invalid action %q: expected start, pause, resume, ship, keep or archive", c.Move))...)
-	case c.Move == model.ExperimentShip && c.Variant == "":
+	case !slices.Contains(model.ExperimentActions(), transition.Move):
+		problems = append(problems, problem("/move", "experiment.move", textf("invalid action %q: expected start, pause, resume, ship, keep or archive", transition.Move))...)
+	case transition.Move == model.ExperimentShip && transition.Variant == "":
 		problems = append(problems, problem("/variant", "command.required", "the variant to ship is required")...)
-	case c.Move != model.ExperimentShip && c.Variant != "":
+	case transition.Move != model.ExperimentShip && transition.Variant != "":
 		problems = append(problems, problem("/variant", "experiment.variant", "only ship takes a variant")...)
 	}
 	return problems
@@ -317,9 +326,9 @@ func (DeleteExperiment) Verb() string { return verbDeleteExperiment }
 
 func (DeleteExperiment) descriptor() *commandDescriptor { return &deleteExperimentDescriptor }
 func (DeleteExperiment) minStateVersion() int           { return stateversion.Experiments }
-func (c DeleteExperiment) target() model.Target         { return c.Target(model.ObjectExperiment, c.Key) }
-func (c DeleteExperiment) check() evaluator.Problems    { return checkKey("/key", c.Key) }
-func (c DeleteExperiment) apply(d *draft) error         { return d.experiments().remove(c) }
+func (del DeleteExperiment) target() model.Target       { return del.Target(model.ObjectExperiment, del.Key) }
+func (del DeleteExperiment) check() evaluator.Problems  { return checkKey("/key", del.Key) }
+func (del DeleteExperiment) apply(d *draft) error       { return d.experiments().remove(del) }
 
 // RecordOutcomes adds aggregated outcomes to an experiment or a rollout. Only the cluster sends it. The blocks of a metric are numbered. A
 // duplicate block is ignored. A gap rejects the whole command, which must be sent again after the missing block.
@@ -356,56 +365,56 @@ func (RecordOutcomes) Verb() string { return verbRecordOutcomes }
 
 func (RecordOutcomes) descriptor() *commandDescriptor { return &recordOutcomesDescriptor }
 
-func (c RecordOutcomes) minStateVersion() int {
+func (record RecordOutcomes) minStateVersion() int {
 	hasWeightCounts := func(o model.OutcomeIntake) bool {
 		return o.LateControl != 0 || o.LateTreatment != 0 || o.MatchedAtWeight != 0 || o.Returning != 0
 	}
-	if c.Weight != nil || c.Intake != nil && slices.ContainsFunc(c.Intake.Outcomes, hasWeightCounts) {
+	if record.Weight != nil || record.Intake != nil && slices.ContainsFunc(record.Intake.Outcomes, hasWeightCounts) {
 		return stateversion.WeightTests
 	}
-	if len(c.Accepted) > 0 || c.Intake != nil || slices.ContainsFunc(c.Blocks, func(b model.OutcomeBlock) bool { return b.NeedsVersionTotals() }) {
+	if len(record.Accepted) > 0 || record.Intake != nil || slices.ContainsFunc(record.Blocks, func(b model.OutcomeBlock) bool { return b.NeedsVersionTotals() }) {
 		return stateversion.Totals
 	}
 	return stateversion.Experiments
 }
 
-func (c RecordOutcomes) target() model.Target {
-	if c.Rollout != "" {
-		return c.Target(model.ObjectRollout, c.Rollout)
+func (record RecordOutcomes) target() model.Target {
+	if record.Rollout != "" {
+		return record.Target(model.ObjectRollout, record.Rollout)
 	}
-	return c.Target(model.ObjectExperiment, c.Experiment)
+	return record.Target(model.ObjectExperiment, record.Experiment)
 }
 
-func (c RecordOutcomes) apply(d *draft) error {
-	if len(c.Accepted) > 0 {
-		d.experiments().acceptEvents(c.Accepted)
+func (record RecordOutcomes) apply(d *draft) error {
+	if len(record.Accepted) > 0 {
+		d.experiments().acceptEvents(record.Accepted)
 		return nil
 	}
-	if c.Rollout != "" {
-		return d.rollouts().recordOutcomes(c)
+	if record.Rollout != "" {
+		return d.rollouts().recordOutcomes(record)
 	}
-	return d.experiments().recordOutcomes(c)
+	return d.experiments().recordOutcomes(record)
 }
 
-func (c RecordOutcomes) check() evaluator.Problems {
-	if len(c.Accepted) > 0 {
-		if c.Experiment+c.Rollout != "" || slices.Contains(c.Accepted, "") {
+func (record RecordOutcomes) check() evaluator.Problems {
+	if len(record.Accepted) > 0 {
+		if record.Experiment+record.Rollout != "" || slices.Contains(record.Accepted, "") {
 			return problem("/accepted", "outcomes.accepted", "expected event names, and no experiment or rollout")
 		}
 		return nil
 	}
-	problems := checkKey("/experiment", cmp.Or(c.Experiment, c.Rollout))
-	if c.Intake != nil {
-		problems = append(problems, c.Intake.Check("/intake")...)
+	problems := checkKey("/experiment", cmp.Or(record.Experiment, record.Rollout))
+	if record.Intake != nil {
+		problems = append(problems, record.Intake.Check("/intake")...)
 	}
-	if c.Weight != nil {
-		problems = append(problems, c.Weight.Check("/weight")...)
+	if record.Weight != nil {
+		problems = append(problems, record.Weight.Check("/weight")...)
 	}
-	for i, p := range c.Problems {
+	for i, p := range record.Problems {
 		problems = append(problems, checkText(fmt.Sprintf("/problems/%d", i), p.Problem, maxReason)...)
 	}
-	for i := range c.Blocks {
-		problems = append(problems, c.Blocks[i].Check(fmt.Sprintf("/blocks/%d", i))...)
+	for i := range record.Blocks {
+		problems = append(problems, record.Blocks[i].Check(fmt.Sprintf("/blocks/%d", i))...)
 	}
 	return problems
 }

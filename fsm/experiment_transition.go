@@ -380,29 +380,29 @@ func (d experimentDraft) recordOutcomes(c RecordOutcomes) error {
 
 // metricForBlock returns the index of the block's metric, or -1 for a duplicate block. It fails for a gap in the sequence or a malformed
 // block.
-func (c RecordOutcomes) metricForBlock(metrics []model.MetricOutcomes, b *model.OutcomeBlock, revision uint64) (at int, err error) {
+func (record RecordOutcomes) metricForBlock(metrics []model.MetricOutcomes, b *model.OutcomeBlock, revision uint64) (at int, err error) {
 	at = slices.IndexFunc(metrics, func(m model.MetricOutcomes) bool { return m.Metric.Key == b.Metric })
 	if at < 0 {
-		return -1, c.errorf(model.KindInvalid, revision, "it has no metric %q", b.Metric)
+		return -1, record.errorf(model.KindInvalid, revision, "it has no metric %q", b.Metric)
 	}
 	m := &metrics[at]
 	switch {
 	case b.Seq <= m.Seq:
 		return -1, nil
 	case b.Seq > m.Seq+1:
-		return -1, c.errorf(model.KindConflict, revision, "block %d of metric %q is missing before block %d", m.Seq+1, b.Metric, b.Seq)
+		return -1, record.errorf(model.KindConflict, revision, "block %d of metric %q is missing before block %d", m.Seq+1, b.Metric, b.Seq)
 	case len(b.Arms) != len(m.Arms), len(b.Evidence) > 0 && len(b.Evidence) != len(m.Evidence):
-		return -1, c.errorf(model.KindInvalid, revision, "a block has a count for each of the %d variants, and evidence for each treatment or for none", len(m.Arms))
+		return -1, record.errorf(model.KindInvalid, revision, "a block has a count for each of the %d variants, and evidence for each treatment or for none", len(m.Arms))
 	}
 	return at, nil
 }
 
-func (c RecordOutcomes) overflowError(b *model.OutcomeBlock, revision uint64) error {
-	return c.errorf(model.KindInvalid, revision, "the sums of metric %q overflow; report its values in a larger unit", b.Metric)
+func (record RecordOutcomes) overflowError(b *model.OutcomeBlock, revision uint64) error {
+	return record.errorf(model.KindInvalid, revision, "the sums of metric %q overflow; report its values in a larger unit", b.Metric)
 }
 
-func (c RecordOutcomes) errorf(kind model.Kind, revision uint64, format string, args ...any) error {
-	return withDetail(&model.Error{Kind: kind, Op: c.Verb(), Target: c.target().String(), Revision: revision}, textf(format, args...))
+func (record RecordOutcomes) errorf(kind model.Kind, revision uint64, format string, args ...any) error {
+	return withDetail(&model.Error{Kind: kind, Op: record.Verb(), Target: record.target().String(), Revision: revision}, textf(format, args...))
 }
 
 // experimentControls returns the conflict error for an override that belongs to an experiment, and otherwise nil.

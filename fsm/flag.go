@@ -44,39 +44,39 @@ var putFlagDescriptor = commandDescriptor{number: 6, editsEnvironment: true, dec
 // Verb returns the name of the command in audit events and permissions.
 func (PutFlag) Verb() string { return verbPutFlag }
 
-func (PutFlag) descriptor() *commandDescriptor     { return &putFlagDescriptor }
-func (c PutFlag) scopedTo(s model.Scope) batchable { c.Scope = s; return c }
+func (PutFlag) descriptor() *commandDescriptor       { return &putFlagDescriptor }
+func (put PutFlag) scopedTo(s model.Scope) batchable { put.Scope = s; return put }
 
-func (c PutFlag) apply(d *draft) error {
-	err := d.putFlag(c, c.Flag)
-	if err == nil && c.Kept != "" && d.fromFiles {
-		d.editOf(model.ObjectFlag, c.Flag.Key).keptWrites = strings.Fields(c.Kept)
+func (put PutFlag) apply(d *draft) error {
+	err := d.putFlag(put, put.Flag)
+	if err == nil && put.Kept != "" && d.fromFiles {
+		d.editOf(model.ObjectFlag, put.Flag.Key).keptWrites = strings.Fields(put.Kept)
 	}
 	return err
 }
 
-func (c PutFlag) target() model.Target {
-	if c.Flag == nil {
-		return c.Target(model.ObjectFlag, "")
+func (put PutFlag) target() model.Target {
+	if put.Flag == nil {
+		return put.Target(model.ObjectFlag, "")
 	}
-	return c.Target(model.ObjectFlag, c.Flag.Key)
+	return put.Target(model.ObjectFlag, put.Flag.Key)
 }
 
-func (c PutFlag) check() evaluator.Problems {
-	if c.Flag == nil {
+func (put PutFlag) check() evaluator.Problems {
+	if put.Flag == nil {
 		return problem("/flag", "command.required", "a flag is required")
 	}
-	return c.Flag.Check()
+	return put.Flag.Check()
 }
 
-func (c PutFlag) encode() ([]byte, error) {
-	if c.Flag == nil {
+func (put PutFlag) encode() ([]byte, error) {
+	if put.Flag == nil {
 		return nil, errors.New("flag.put without a flag")
 	}
-	if c.Kept != "" {
-		return encodeDefinition(putFlagHead{c.Scope, c.Kept}, "flag", c.Flag.Canonical())
+	if put.Kept != "" {
+		return encodeDefinition(putFlagHead{put.Scope, put.Kept}, "flag", put.Flag.Canonical())
 	}
-	return encodeDefinition(c.Scope, "flag", c.Flag.Canonical())
+	return encodeDefinition(put.Scope, "flag", put.Flag.Canonical())
 }
 
 // putFlagHead has the encoded fields of a PutFlag that precede the flag.
@@ -115,17 +115,17 @@ func decodePutFlagSlow(body []byte) (Command, error) {
 }
 
 // minStateVersion returns the first state version that supports all features of the flag.
-func (c PutFlag) minStateVersion() int {
-	if c.Flag == nil {
+func (put PutFlag) minStateVersion() int {
+	if put.Flag == nil {
 		return OldestStateVersion
 	}
-	if c.Kept != "" {
-		return max(stateversion.Undo, c.Flag.SchemaVersion())
+	if put.Kept != "" {
+		return max(stateversion.Undo, put.Flag.SchemaVersion())
 	}
-	if c.Flag.Schema != nil {
-		return max(stateversion.ValueSchemas, c.Flag.SchemaVersion())
+	if put.Flag.Schema != nil {
+		return max(stateversion.ValueSchemas, put.Flag.SchemaVersion())
 	}
-	return c.Flag.SchemaVersion()
+	return put.Flag.SchemaVersion()
 }
 
 // DeleteFlag deletes a flag and its overrides. It fails if other items refer to the flag.
@@ -139,11 +139,11 @@ var deleteFlagDescriptor = commandDescriptor{number: 7, editsEnvironment: true, 
 // Verb returns the name of the command in audit events and permissions.
 func (DeleteFlag) Verb() string { return verbDeleteFlag }
 
-func (DeleteFlag) descriptor() *commandDescriptor     { return &deleteFlagDescriptor }
-func (c DeleteFlag) target() model.Target             { return c.Target(model.ObjectFlag, c.Key) }
-func (c DeleteFlag) check() evaluator.Problems        { return checkKey("/key", c.Key) }
-func (c DeleteFlag) scopedTo(s model.Scope) batchable { c.Scope = s; return c }
-func (c DeleteFlag) apply(d *draft) error             { return d.recorder().remove(c) }
+func (DeleteFlag) descriptor() *commandDescriptor       { return &deleteFlagDescriptor }
+func (del DeleteFlag) target() model.Target             { return del.Target(model.ObjectFlag, del.Key) }
+func (del DeleteFlag) check() evaluator.Problems        { return checkKey("/key", del.Key) }
+func (del DeleteFlag) scopedTo(s model.Scope) batchable { del.Scope = s; return del }
+func (del DeleteFlag) apply(d *draft) error             { return d.recorder().remove(del) }
 
 // SetEnabled turns targeting on or off.
 type SetEnabled struct {
@@ -158,20 +158,20 @@ var setEnabledDescriptor = commandDescriptor{number: 8, editsEnvironment: true, 
 }}
 
 // Verb returns the name of the command in audit events and permissions.
-func (c SetEnabled) Verb() string { return ifElse(c.Enabled, verbEnable, verbDisable) }
+func (set SetEnabled) Verb() string { return ifElse(set.Enabled, verbEnable, verbDisable) }
 
-func (SetEnabled) descriptor() *commandDescriptor     { return &setEnabledDescriptor }
-func (c SetEnabled) target() model.Target             { return c.Target(model.ObjectFlag, c.Key) }
-func (c SetEnabled) check() evaluator.Problems        { return checkKey("/key", c.Key) }
-func (c SetEnabled) scopedTo(s model.Scope) batchable { c.Scope = s; return c }
+func (SetEnabled) descriptor() *commandDescriptor       { return &setEnabledDescriptor }
+func (set SetEnabled) target() model.Target             { return set.Target(model.ObjectFlag, set.Key) }
+func (set SetEnabled) check() evaluator.Problems        { return checkKey("/key", set.Key) }
+func (set SetEnabled) scopedTo(s model.Scope) batchable { set.Scope = s; return set }
 
-func (c SetEnabled) apply(d *draft) error {
-	return d.updateFlag(c, c.Key, func(f *evaluator.Flag) error {
+func (set SetEnabled) apply(d *draft) error {
+	return d.updateFlag(set, set.Key, func(f *evaluator.Flag) error {
 		if f.Kind == evaluator.KindConfig {
-			return withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb(), Target: c.target().String()},
+			return withDetail(&model.Error{Kind: model.KindInvalid, Op: set.Verb(), Target: set.target().String()},
 				"a config always serves its value and cannot be switched; change the value or archive it")
 		}
-		f.Enabled = c.Enabled
+		f.Enabled = set.Enabled
 		return nil
 	})
 }
@@ -189,16 +189,16 @@ var setArchivedDescriptor = commandDescriptor{number: 9, editsEnvironment: true,
 }}
 
 // Verb returns the name of the command in audit events and permissions.
-func (c SetArchived) Verb() string { return ifElse(c.Archived, verbArchive, verbUnarchive) }
+func (set SetArchived) Verb() string { return ifElse(set.Archived, verbArchive, verbUnarchive) }
 
-func (SetArchived) descriptor() *commandDescriptor     { return &setArchivedDescriptor }
-func (c SetArchived) target() model.Target             { return c.Target(model.ObjectFlag, c.Key) }
-func (c SetArchived) check() evaluator.Problems        { return checkKey("/key", c.Key) }
-func (c SetArchived) scopedTo(s model.Scope) batchable { c.Scope = s; return c }
+func (SetArchived) descriptor() *commandDescriptor       { return &setArchivedDescriptor }
+func (set SetArchived) target() model.Target             { return set.Target(model.ObjectFlag, set.Key) }
+func (set SetArchived) check() evaluator.Problems        { return checkKey("/key", set.Key) }
+func (set SetArchived) scopedTo(s model.Scope) batchable { set.Scope = s; return set }
 
-func (c SetArchived) apply(d *draft) error {
-	return d.updateFlag(c, c.Key, func(f *evaluator.Flag) error {
-		f.Archived = c.Archived
+func (set SetArchived) apply(d *draft) error {
+	return d.updateFlag(set, set.Key, func(f *evaluator.Flag) error {
+		f.Archived = set.Archived
 		return nil
 	})
 }
@@ -217,28 +217,28 @@ var killDescriptor = commandDescriptor{number: 10, decode: decode[Kill], permiss
 // Verb returns the name of the command in audit events and permissions.
 func (Kill) Verb() string { return verbKill }
 
-func (Kill) descriptor() *commandDescriptor     { return &killDescriptor }
-func (c Kill) target() model.Target             { return c.Target(model.ObjectFlag, c.Key) }
-func (c Kill) reason() string                   { return c.Reason }
-func (c Kill) scopedTo(s model.Scope) batchable { c.Scope = s; return c }
+func (Kill) descriptor() *commandDescriptor        { return &killDescriptor }
+func (kill Kill) target() model.Target             { return kill.Target(model.ObjectFlag, kill.Key) }
+func (kill Kill) reason() string                   { return kill.Reason }
+func (kill Kill) scopedTo(s model.Scope) batchable { kill.Scope = s; return kill }
 
 // apply adds the kill override. It also aborts the flag's rollouts, suspends its schedules and pauses its experiments, so that no variant
 // returns automatically after the unkill.
-func (c Kill) apply(d *draft) error {
-	t := d.editOf(model.ObjectFlag, c.Key)
+func (kill Kill) apply(d *draft) error {
+	t := d.editOf(model.ObjectFlag, kill.Key)
 	switch {
 	case t.after == nil:
-		return missingItemError(c)
+		return missingItemError(kill)
 	case model.Killed(t.overrides):
 		return nil
 	case t.flagDefinition().Kind == evaluator.KindConfig:
-		if d.rollouts().killConfig(c) {
+		if d.rollouts().killConfig(kill) {
 			return nil
 		}
-		return withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb(), Target: c.target().String()},
+		return withDetail(&model.Error{Kind: model.KindInvalid, Op: kill.Verb(), Target: kill.target().String()},
 			"a config has no off variant and cannot be killed; change its value instead")
 	}
-	d.killFlag(t, c)
+	d.killFlag(t, kill)
 	return nil
 }
 
@@ -251,8 +251,8 @@ func (d *draft) killFlag(t *itemEdit, c Kill) {
 		Flag: c.Key, Owner: model.OwnerKill, Revision: d.state.index, At: d.state.now, By: d.proposal.Actor, Reason: c.Reason}))
 }
 
-func (c Kill) check() evaluator.Problems {
-	return append(checkKey("/key", c.Key), checkText("/reason", c.Reason, maxReason)...)
+func (kill Kill) check() evaluator.Problems {
+	return append(checkKey("/key", kill.Key), checkText("/reason", kill.Reason, maxReason)...)
 }
 
 // Unkill removes the kill override, so that the flag serves its definition again.
@@ -266,19 +266,19 @@ var unkillDescriptor = commandDescriptor{number: 11, editsEnvironment: true, dec
 // Verb returns the name of the command in audit events and permissions.
 func (Unkill) Verb() string { return verbUnkill }
 
-func (Unkill) descriptor() *commandDescriptor     { return &unkillDescriptor }
-func (c Unkill) target() model.Target             { return c.Target(model.ObjectFlag, c.Key) }
-func (c Unkill) check() evaluator.Problems        { return checkKey("/key", c.Key) }
-func (c Unkill) scopedTo(s model.Scope) batchable { c.Scope = s; return c }
+func (Unkill) descriptor() *commandDescriptor          { return &unkillDescriptor }
+func (unkill Unkill) target() model.Target             { return unkill.Target(model.ObjectFlag, unkill.Key) }
+func (unkill Unkill) check() evaluator.Problems        { return checkKey("/key", unkill.Key) }
+func (unkill Unkill) scopedTo(s model.Scope) batchable { unkill.Scope = s; return unkill }
 
 // apply is idempotent: unkilling a flag that is not killed succeeds.
-func (c Unkill) apply(d *draft) error {
-	t := d.editOf(model.ObjectFlag, c.Key)
+func (unkill Unkill) apply(d *draft) error {
+	t := d.editOf(model.ObjectFlag, unkill.Key)
 	if t.after == nil {
-		return missingItemError(c)
+		return missingItemError(unkill)
 	}
 	if model.Killed(t.overrides) {
-		t.setOverrides(c, "", slices.DeleteFunc(slices.Clone(t.overrides), func(x model.Override) bool { return x.Owner == model.OwnerKill }))
+		t.setOverrides(unkill, "", slices.DeleteFunc(slices.Clone(t.overrides), func(x model.Override) bool { return x.Owner == model.OwnerKill }))
 	}
 	return nil
 }
@@ -294,29 +294,29 @@ var putSegmentDescriptor = commandDescriptor{number: 12, editsEnvironment: true,
 // Verb returns the name of the command in audit events and permissions.
 func (PutSegment) Verb() string { return verbPutSegment }
 
-func (PutSegment) descriptor() *commandDescriptor     { return &putSegmentDescriptor }
-func (c PutSegment) scopedTo(s model.Scope) batchable { c.Scope = s; return c }
-func (c PutSegment) apply(d *draft) error             { return d.putSegment(c, c.Segment) }
+func (PutSegment) descriptor() *commandDescriptor       { return &putSegmentDescriptor }
+func (put PutSegment) scopedTo(s model.Scope) batchable { put.Scope = s; return put }
+func (put PutSegment) apply(d *draft) error             { return d.putSegment(put, put.Segment) }
 
-func (c PutSegment) target() model.Target {
-	if c.Segment == nil {
-		return c.Target(model.ObjectSegment, "")
+func (put PutSegment) target() model.Target {
+	if put.Segment == nil {
+		return put.Target(model.ObjectSegment, "")
 	}
-	return c.Target(model.ObjectSegment, c.Segment.Key)
+	return put.Target(model.ObjectSegment, put.Segment.Key)
 }
 
-func (c PutSegment) check() evaluator.Problems {
-	if c.Segment == nil {
+func (put PutSegment) check() evaluator.Problems {
+	if put.Segment == nil {
 		return problem("/segment", "command.required", "a segment is required")
 	}
-	return c.Segment.Check()
+	return put.Segment.Check()
 }
 
-func (c PutSegment) encode() ([]byte, error) {
-	if c.Segment == nil {
+func (put PutSegment) encode() ([]byte, error) {
+	if put.Segment == nil {
 		return nil, errors.New("segment.put without a segment")
 	}
-	return encodeDefinition(c.Scope, "segment", c.Segment.Canonical())
+	return encodeDefinition(put.Scope, "segment", put.Segment.Canonical())
 }
 
 func decodePutSegment(body []byte) (Command, error) {
@@ -335,14 +335,14 @@ func decodePutSegment(body []byte) (Command, error) {
 }
 
 // minStateVersion returns the first state version that supports all features of the segment.
-func (c PutSegment) minStateVersion() int {
-	if c.Segment == nil {
+func (put PutSegment) minStateVersion() int {
+	if put.Segment == nil {
 		return OldestStateVersion
 	}
-	if c.Segment.Owner != "" { // subscribers never receive the owner, so it does not affect the form
-		return max(stateversion.Scopes, c.Segment.SchemaVersion())
+	if put.Segment.Owner != "" { // subscribers never receive the owner, so it does not affect the form
+		return max(stateversion.Scopes, put.Segment.SchemaVersion())
 	}
-	return c.Segment.SchemaVersion()
+	return put.Segment.SchemaVersion()
 }
 
 // DeleteSegment deletes a segment. It fails if other items refer to the segment.
@@ -356,11 +356,11 @@ var deleteSegmentDescriptor = commandDescriptor{number: 13, editsEnvironment: tr
 // Verb returns the name of the command in audit events and permissions.
 func (DeleteSegment) Verb() string { return verbDeleteSegment }
 
-func (DeleteSegment) descriptor() *commandDescriptor     { return &deleteSegmentDescriptor }
-func (c DeleteSegment) target() model.Target             { return c.Target(model.ObjectSegment, c.Key) }
-func (c DeleteSegment) check() evaluator.Problems        { return checkKey("/key", c.Key) }
-func (c DeleteSegment) scopedTo(s model.Scope) batchable { c.Scope = s; return c }
-func (c DeleteSegment) apply(d *draft) error             { return d.recorder().remove(c) }
+func (DeleteSegment) descriptor() *commandDescriptor       { return &deleteSegmentDescriptor }
+func (del DeleteSegment) target() model.Target             { return del.Target(model.ObjectSegment, del.Key) }
+func (del DeleteSegment) check() evaluator.Problems        { return checkKey("/key", del.Key) }
+func (del DeleteSegment) scopedTo(s model.Scope) batchable { del.Scope = s; return del }
+func (del DeleteSegment) apply(d *draft) error             { return d.recorder().remove(del) }
 
 // maxFlags is the maximum number of flags per environment, including archived ones.
 const maxFlags = 100_000
@@ -380,9 +380,9 @@ func (d *draft) putFlag(c Command, f *evaluator.Flag) error {
 }
 
 // setFlag sets the definition of a touched flag. f must already have its salts and ranges.
-func (t *itemEdit) setFlag(c Command, f *evaluator.Flag) {
-	t.setRecord(c, f.Canonical(), f.References())
-	t.flag = f
+func (ie *itemEdit) setFlag(c Command, f *evaluator.Flag) {
+	ie.setRecord(c, f.Canonical(), f.References())
+	ie.flag = f
 }
 
 // checkPutFlag rejects a flag whose key differs from another only in case, that exceeds maxFlags, or whose type or kind has changed. old is

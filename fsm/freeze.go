@@ -40,8 +40,8 @@ func (s *State) freezeTable() freezeTable { return freezeTable{s} }
 
 // replaces reports whether a new freeze replaces an old one. Since state version 2 the actor and the kind must match, so that a one-hour
 // freeze cannot end another operator's indefinite freeze.
-func (s freezeTable) replaces(f, old *model.Frozen) bool {
-	return f.Same(old) && (s.version < stateversion.Waits || f.Kind == old.Kind && model.SameApprover(f.By, old.By))
+func (ft freezeTable) replaces(f, old *model.Frozen) bool {
+	return f.Same(old) && (ft.version < stateversion.Waits || f.Kind == old.Kind && model.SameApprover(f.By, old.By))
 }
 
 // frozenError returns the error for a command that a freeze blocks. It names the actor, the reason and the end of the freeze.
@@ -142,11 +142,11 @@ func (d freezeDraft) resolveTenant(c Command, of model.FreezeOf, tenant string) 
 
 // put adds a freeze to an unpublished environment and reports whether anything changed. A replacing freeze keeps the start time of the old
 // one, so that holds are later extended by the total duration.
-func (s freezeTable) put(e *Environment, f *model.Frozen, p *Proposal, verb string) bool {
-	at := slices.IndexFunc(e.freezes, func(old *model.Frozen) bool { return s.replaces(f, old) })
+func (ft freezeTable) put(e *Environment, f *model.Frozen, p *Proposal, verb string) bool {
+	at := slices.IndexFunc(e.freezes, func(old *model.Frozen) bool { return ft.replaces(f, old) })
 	list := slices.Clone(e.freezes)
 	if at < 0 {
-		s.rolloutTable().notifyFrozen(e, f)
+		ft.rolloutTable().notifyFrozen(e, f)
 	} else {
 		old, next := list[at], *f
 		next.Since = old.Since
@@ -154,43 +154,43 @@ func (s freezeTable) put(e *Environment, f *model.Frozen, p *Proposal, verb stri
 			return false
 		}
 		f = &next
-		s.domainSum.remove(freezeLeaf(e, old))
+		ft.domainSum.remove(freezeLeaf(e, old))
 		list = slices.Delete(list, at, at+1)
 	}
 	list = append(list, f)
 	slices.SortFunc(list, model.OrderFreezes)
 	e.freezes = list
-	s.trackExpiry(f)
-	s.domainSum.add(freezeLeaf(e, f))
-	s.auditEnvironment(e, p, verb, f.Reason)
+	ft.trackExpiry(f)
+	ft.domainSum.add(freezeLeaf(e, f))
+	ft.auditEnvironment(e, p, verb, f.Reason)
 	return true
 }
 
 // end ends every freeze with the same scope as like, and reports whether there was one.
-func (s freezeTable) end(e *Environment, like *model.Frozen, p *Proposal, verb string) bool {
+func (ft freezeTable) end(e *Environment, like *model.Frozen, p *Proposal, verb string) bool {
 	active := e.freezes
 	for _, f := range active {
 		if like.Same(f) {
-			s.removeFreeze(e, f, s.now, p)
+			ft.removeFreeze(e, f, ft.now, p)
 		}
 	}
 	if len(e.freezes) == len(active) {
 		return false
 	}
-	s.auditEnvironment(e, p, verb, p.Comment)
+	ft.auditEnvironment(e, p, verb, p.Comment)
 	return true
 }
 
 // inheritFreezes gives a new environment the freezes of its tenant or of the cluster. Every covered environment has a copy of those, so it
 // is enough to read from[0].
-func (s freezeTable) inheritFreezes(e *Environment, from []*Environment, of ...model.FreezeOf) {
+func (ft freezeTable) inheritFreezes(e *Environment, from []*Environment, of ...model.FreezeOf) {
 	if len(from) == 0 {
 		return
 	}
 	for _, f := range from[0].freezes {
 		if slices.Contains(of, f.Of) {
 			e.freezes = append(slices.Clip(e.freezes), f)
-			s.domainSum.add(freezeLeaf(e, f))
+			ft.domainSum.add(freezeLeaf(e, f))
 		}
 	}
 }
@@ -216,15 +216,15 @@ func (l *snapshotLoader) loadFreeze(r *recordReader) error {
 }
 
 // endExpired ends all freezes that have expired at the time of the current entry.
-func (s freezeTable) endExpired() {
-	if s.unfreezeAt == 0 || s.now < s.unfreezeAt {
+func (ft freezeTable) endExpired() {
+	if ft.unfreezeAt == 0 || ft.now < ft.unfreezeAt {
 		return
 	}
-	s.unfreezeAt = 0
-	for _, t := range s.tenantList {
+	ft.unfreezeAt = 0
+	for _, t := range ft.tenantList {
 		for _, old := range t.environments {
 			if len(old.freezes) > 0 {
-				s.endExpiredIn(old)
+				ft.endExpiredIn(old)
 			}
 		}
 	}
@@ -232,32 +232,32 @@ func (s freezeTable) endExpired() {
 
 // endExpiredIn ends the expired freezes of one environment in chronological order, and tracks when the others expire. The audit events have
 // the actor "clock", because no command caused them.
-func (s freezeTable) endExpiredIn(old *Environment) {
+func (ft freezeTable) endExpiredIn(old *Environment) {
 	e := old
 	// The list is sorted latest first, so iterating backward is chronological.
 	for _, f := range slices.Backward(old.freezes) {
 		switch {
 		case f.Until == 0:
-		case s.now < f.Until:
-			s.trackExpiry(f)
+		case ft.now < f.Until:
+			ft.trackExpiry(f)
 		default:
 			if e == old {
 				e = old.clone()
 			}
 			p := &Proposal{Actor: model.Actor{Kind: model.ActorSystem, ID: "clock"}}
-			s.removeFreeze(e, f, f.Until, p)
-			s.auditEnvironment(e, p, verbUnfreeze, recordf("its time was over"))
+			ft.removeFreeze(e, f, f.Until, p)
+			ft.auditEnvironment(e, p, verbUnfreeze, recordf("its time was over"))
 		}
 	}
 	if e != old {
-		s.replaceEnvironment(e)
+		ft.replaceEnvironment(e)
 	}
 }
 
 // trackExpiry keeps the earliest expiry in unfreezeAt, so that entries need not scan every environment.
-func (s freezeTable) trackExpiry(f *model.Frozen) {
-	if f.Until > 0 && (s.unfreezeAt == 0 || f.Until < s.unfreezeAt) {
-		s.unfreezeAt = f.Until
+func (ft freezeTable) trackExpiry(f *model.Frozen) {
+	if f.Until > 0 && (ft.unfreezeAt == 0 || f.Until < ft.unfreezeAt) {
+		ft.unfreezeAt = f.Until
 	}
 }
 
@@ -277,14 +277,14 @@ func (l *freezeList) NextUnfreeze() (at int64) {
 // A hold from 10:00 to 11:00 that was frozen from 10:20 to 10:50 ends at 11:30.
 //
 // end is the time at which the freeze ended. For an expired freeze it precedes the current entry.
-func (s freezeTable) removeFreeze(e *Environment, f *model.Frozen, end int64, p *Proposal) {
-	s.domainSum.remove(freezeLeaf(e, f))
+func (ft freezeTable) removeFreeze(e *Environment, f *model.Frozen, end int64, p *Proposal) {
+	ft.domainSum.remove(freezeLeaf(e, f))
 	e.freezes = slices.DeleteFunc(slices.Clone(e.freezes), func(other *model.Frozen) bool { return other == f })
 	for _, old := range e.LiveRollouts() {
 		holds := old.HoldEnd > f.Since
 		// A paused rollout gets this time back on resume, together with the pause. The timer of a rollout that waits for data keeps
 		// running.
-		if !f.Covers(old.Flag) || old.Phase == model.PhasePaused && old.Reason != model.ReasonNoData || !holds && s.version < stateversion.Waits {
+		if !f.Covers(old.Flag) || old.Phase == model.PhasePaused && old.Reason != model.ReasonNoData || !holds && ft.version < stateversion.Waits {
 			continue
 		}
 		// Leave the time that another freeze also covers to that freeze.
@@ -299,18 +299,18 @@ func (s freezeTable) removeFreeze(e *Environment, f *model.Frozen, end int64, p 
 			continue
 		}
 		r := *old
-		if s.version >= stateversion.Waits { // the progress deadline restarts here
+		if ft.version >= stateversion.Waits { // the progress deadline restarts here
 			r.ClockFrom = upTo
 		}
 		if !holds {
-			s.rolloutTable().put(e, old, &r)
+			ft.rolloutTable().put(e, old, &r)
 			continue
 		}
 		r.HoldEnd += shift
-		s.rolloutTable().recordEvent(e, &r, model.Event{Kind: model.EventCatchUp, Move: model.RolloutActionUnfreeze, Revision: s.index, At: s.now, Actor: p.Actor, Attempt: r.Attempt, Step: r.Step,
+		ft.rolloutTable().recordEvent(e, &r, model.Event{Kind: model.EventCatchUp, Move: model.RolloutActionUnfreeze, Revision: ft.index, At: ft.now, Actor: p.Actor, Attempt: r.Attempt, Step: r.Step,
 			From: r.Step, Weight: r.Weight, Phase: r.Phase, Pause: r.Reason,
 			Why: recordf("the %s was frozen (%s); the hold ends %s later", f.ScopeText(), f.Reason, model.Duration(shift))})
-		s.rolloutTable().put(e, old, &r)
+		ft.rolloutTable().put(e, old, &r)
 	}
 }
 

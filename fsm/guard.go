@@ -53,8 +53,8 @@ func guardRecords(list []*storedGuard) []*model.Guard {
 }
 
 // Guard finds a guard by ID in any environment of the tenant.
-func (all tenantList) Guard(tenant, id string) (*Environment, *model.Guard, bool) {
-	for _, e := range all.Environments(tenant) {
+func (l tenantList) Guard(tenant, id string) (*Environment, *model.Guard, bool) {
+	for _, e := range l.Environments(tenant) {
 		if g, ok := e.Guard(id); ok {
 			return e, g, true
 		}

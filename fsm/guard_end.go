@@ -30,13 +30,13 @@ var endGuardDescriptor = commandDescriptor{number: 75, decode: decode[EndGuard],
 }}
 
 // Verb returns the name of the command in audit events and permissions.
-func (c EndGuard) Verb() string { return ifElse(c.Cancel, verbCancelGuard, verbEndGuard) }
+func (end EndGuard) Verb() string { return ifElse(end.Cancel, verbCancelGuard, verbEndGuard) }
 
 func (EndGuard) descriptor() *commandDescriptor { return &endGuardDescriptor }
 func (EndGuard) minStateVersion() int           { return stateversion.Guards }
-func (c EndGuard) target() model.Target         { return c.Target(model.ObjectGuard, c.ID) }
-func (c EndGuard) check() evaluator.Problems    { return checkKey("/id", c.ID) }
-func (c EndGuard) apply(d *draft) error         { return d.guards().end(c) }
+func (end EndGuard) target() model.Target       { return end.Target(model.ObjectGuard, end.ID) }
+func (end EndGuard) check() evaluator.Problems  { return checkKey("/id", end.ID) }
+func (end EndGuard) apply(d *draft) error       { return d.guards().end(end) }
 
 func (d guardDraft) end(c EndGuard) error {
 	old, ok := d.env.guards.get(c.ID)

@@ -61,8 +61,8 @@ func (u *guardUndo) overlaps(other *guardUndo) bool {
 }
 
 // changesOverridesRevertibly reports whether the command removed the flag's kill or changed its schedules.
-func (t *itemEdit) changesOverridesRevertibly() bool {
-	return model.Killed(t.oldOverrides) && !model.Killed(t.overrides) || !sameSchedules(t.oldOverrides, t.overrides)
+func (ie *itemEdit) changesOverridesRevertibly() bool {
+	return model.Killed(ie.oldOverrides) && !model.Killed(ie.overrides) || !sameSchedules(ie.oldOverrides, ie.overrides)
 }
 
 func findKill(overrides []model.Override) *model.Override {

@@ -172,8 +172,8 @@ func (d guardDraft) prepare(c Command) (*storedGuard, error) {
 }
 
 // killsFlag reports whether the command killed the flag.
-func (t *itemEdit) killsFlag() bool {
-	return model.Killed(t.overrides) && !model.Killed(t.oldOverrides)
+func (ie *itemEdit) killsFlag() bool {
+	return model.Killed(ie.overrides) && !model.Killed(ie.oldOverrides)
 }
 
 // isMitigation reports whether the write is an emergency write, an undo, or only reduces exposure. The policy's default does not apply to it:

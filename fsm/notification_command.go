@@ -39,58 +39,60 @@ var putNotificationTargetDescriptor = commandDescriptor{number: 100, decode: dec
 	permissions: verbPermissions{verbCreateNotificationTarget: manageTargets, verbUpdateNotificationTarget: manageTargets}}
 
 // Verb returns the name of the command in audit events and permissions.
-func (c PutNotificationTarget) Verb() string {
-	return ifElse(c.Create, verbCreateNotificationTarget, verbUpdateNotificationTarget)
+func (put PutNotificationTarget) Verb() string {
+	return ifElse(put.Create, verbCreateNotificationTarget, verbUpdateNotificationTarget)
 }
 
 func (PutNotificationTarget) descriptor() *commandDescriptor { return &putNotificationTargetDescriptor }
 func (PutNotificationTarget) minStateVersion() int           { return stateversion.NotificationTargets }
 func (PutNotificationTarget) spansEnvironments() bool        { return true }
-func (c PutNotificationTarget) target() model.Target         { return notificationTargetOf(c.Tenant, c.Key) }
+func (put PutNotificationTarget) target() model.Target {
+	return notificationTargetOf(put.Tenant, put.Key)
+}
 
-func (c PutNotificationTarget) check() evaluator.Problems {
-	problems := checkKey("/key", c.Key)
-	if c.Create && (c.Settings == nil || c.URL == nil) {
+func (put PutNotificationTarget) check() evaluator.Problems {
+	problems := checkKey("/key", put.Key)
+	if put.Create && (put.Settings == nil || put.URL == nil) {
 		problems = append(problems, problem("", "command.required", textf("a new target needs settings and a URL"))...)
 	}
-	if c.Settings != nil {
-		problems = append(problems, c.Settings.check()...)
+	if put.Settings != nil {
+		problems = append(problems, put.Settings.check()...)
 	}
-	if c.URL != nil {
-		problems = append(problems, c.URL.check("/url")...)
+	if put.URL != nil {
+		problems = append(problems, put.URL.check("/url")...)
 	}
-	if c.Secret != nil && *c.Secret != (Encrypted{}) {
-		problems = append(problems, c.Secret.check("/secret")...)
+	if put.Secret != nil && *put.Secret != (Encrypted{}) {
+		problems = append(problems, put.Secret.check("/secret")...)
 	}
 	return problems
 }
 
-func (c PutNotificationTarget) apply(d *draft) error {
+func (put PutNotificationTarget) apply(d *draft) error {
 	s := d.state
-	old, err := c.findOld(d)
+	old, err := put.findOld(d)
 	if err != nil {
 		return err
 	}
-	t := NotificationTarget{Tenant: c.Tenant, Key: c.Key, Created: s.index}
+	t := NotificationTarget{Tenant: put.Tenant, Key: put.Key, Created: s.index}
 	if old != nil {
 		t = *old
 	}
-	if c.Settings != nil {
-		if err := c.checkEnvironments(s, t.Settings.Environments); err != nil {
+	if put.Settings != nil {
+		if err := put.checkEnvironments(s, t.Settings.Environments); err != nil {
 			return err
 		}
-		t.Settings = *c.Settings
+		t.Settings = *put.Settings
 	}
-	if c.URL != nil {
-		t.URL, t.URLRevision = *c.URL, s.index
+	if put.URL != nil {
+		t.URL, t.URLRevision = *put.URL, s.index
 	}
-	if c.Secret != nil {
-		if t.Secret, t.SecretRevision = *c.Secret, s.index; t.Secret == (Encrypted{}) {
+	if put.Secret != nil {
+		if t.Secret, t.SecretRevision = *put.Secret, s.index; t.Secret == (Encrypted{}) {
 			t.SecretRevision = 0
 		}
 	}
 	if t.Settings.Format == "json" && t.SecretRevision == 0 {
-		return c.invalid("/secret", "notification.secret", textf("the format json needs a signing secret; generate one with `openssl rand -hex 32`"))
+		return put.invalid("/secret", "notification.secret", textf("the format json needs a signing secret; generate one with `openssl rand -hex 32`"))
 	}
 	if old != nil && t.digest() == old.digest() {
 		d.objectRevision = old.Revision
@@ -106,7 +108,7 @@ func (c PutNotificationTarget) apply(d *draft) error {
 		}
 	}
 	s.putNotificationTarget(&t)
-	auditNotificationTarget(d, c, old, &t)
+	auditNotificationTarget(d, put, old, &t)
 	if s.outbox.nextToNotify == 0 { // the leader would start the cursor later, and miss the writes until then
 		s.outbox.nextToNotify = s.audit.seq + 1
 	}
@@ -114,42 +116,42 @@ func (c PutNotificationTarget) apply(d *draft) error {
 }
 
 // findOld returns the target to update, or nil if a target can be created.
-func (c PutNotificationTarget) findOld(d *draft) (*NotificationTarget, error) {
-	if !c.Create {
-		return findNotificationTarget(d, c)
+func (put PutNotificationTarget) findOld(d *draft) (*NotificationTarget, error) {
+	if !put.Create {
+		return findNotificationTarget(d, put)
 	}
 	s := d.state
-	if _, ok := s.tenantAt(c.Tenant); !ok {
-		return nil, notFoundError(c, textf("tenant %q not found; correct --tenant or X-Tenant-ID", c.Tenant))
+	if _, ok := s.tenantAt(put.Tenant); !ok {
+		return nil, notFoundError(put, textf("tenant %q not found; correct --tenant or X-Tenant-ID", put.Tenant))
 	}
-	others := s.NotificationTargets(c.Tenant)
-	if at := slices.IndexFunc(others, func(t *NotificationTarget) bool { return strings.EqualFold(t.Key, c.Key) }); at >= 0 {
-		if others[at].Key != c.Key {
-			return nil, keyCaseError(c.target(), c.Key, others[at].Key)
+	others := s.NotificationTargets(put.Tenant)
+	if at := slices.IndexFunc(others, func(t *NotificationTarget) bool { return strings.EqualFold(t.Key, put.Key) }); at >= 0 {
+		if others[at].Key != put.Key {
+			return nil, keyCaseError(put.target(), put.Key, others[at].Key)
 		}
-		return nil, withDetail(&model.Error{Kind: model.KindExists, Op: c.Verb(), Target: c.target().String(), Revision: others[at].Revision},
+		return nil, withDetail(&model.Error{Kind: model.KindExists, Op: put.Verb(), Target: put.target().String(), Revision: others[at].Revision},
 			textf("it already exists; choose another key, or change it with `hoist notification update`"))
 	}
 	if len(others) >= maxNotificationTargets {
-		return nil, limitError(c, textf("the tenant has %d notification targets; delete some", maxNotificationTargets))
+		return nil, limitError(put, textf("the tenant has %d notification targets; delete some", maxNotificationTargets))
 	}
-	return nil, d.checkSpanningRevision(c, 0)
+	return nil, d.checkSpanningRevision(put, 0)
 }
 
 // checkEnvironments rejects a filter that names an unknown environment, because a typo would silence the target. Patterns may match
 // future environments, and stored entries may name deleted ones.
-func (c PutNotificationTarget) checkEnvironments(s *State, stored []string) error {
-	for i, key := range c.Settings.Environments {
-		if _, ok := s.Environment(c.Tenant, key); !ok && !strings.ContainsAny(key, "*?") && !slices.Contains(stored, key) {
-			return c.invalid(fmt.Sprintf("/settings/environments/%d", i), "notification.environment",
-				textf("environment %q not found in tenant %q; create it or name another", key, c.Tenant))
+func (put PutNotificationTarget) checkEnvironments(s *State, stored []string) error {
+	for i, key := range put.Settings.Environments {
+		if _, ok := s.Environment(put.Tenant, key); !ok && !strings.ContainsAny(key, "*?") && !slices.Contains(stored, key) {
+			return put.invalid(fmt.Sprintf("/settings/environments/%d", i), "notification.environment",
+				textf("environment %q not found in tenant %q; create it or name another", key, put.Tenant))
 		}
 	}
 	return nil
 }
 
-func (c PutNotificationTarget) invalid(field, code string, detail messageText) error {
-	return withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb(), Target: c.target().String(), Problems: problem(field, code, detail)}, detail)
+func (put PutNotificationTarget) invalid(field, code string, detail messageText) error {
+	return withDetail(&model.Error{Kind: model.KindInvalid, Op: put.Verb(), Target: put.target().String(), Problems: problem(field, code, detail)}, detail)
 }
 
 // findNotificationTarget returns the target of a command, after checking the expected revision.
@@ -192,18 +194,20 @@ func (DeleteNotificationTarget) Verb() string { return verbDeleteNotificationTar
 func (DeleteNotificationTarget) descriptor() *commandDescriptor {
 	return &deleteNotificationTargetDescriptor
 }
-func (DeleteNotificationTarget) minStateVersion() int        { return stateversion.NotificationTargets }
-func (DeleteNotificationTarget) spansEnvironments() bool     { return true }
-func (c DeleteNotificationTarget) target() model.Target      { return notificationTargetOf(c.Tenant, c.Key) }
-func (c DeleteNotificationTarget) check() evaluator.Problems { return checkKey("/key", c.Key) }
+func (DeleteNotificationTarget) minStateVersion() int    { return stateversion.NotificationTargets }
+func (DeleteNotificationTarget) spansEnvironments() bool { return true }
+func (del DeleteNotificationTarget) target() model.Target {
+	return notificationTargetOf(del.Tenant, del.Key)
+}
+func (del DeleteNotificationTarget) check() evaluator.Problems { return checkKey("/key", del.Key) }
 
-func (c DeleteNotificationTarget) apply(d *draft) error {
-	t, err := findNotificationTarget(d, c)
+func (del DeleteNotificationTarget) apply(d *draft) error {
+	t, err := findNotificationTarget(d, del)
 	if err != nil {
 		return err
 	}
 	d.state.dropNotificationTarget(t)
-	auditNotificationTarget(d, c, t, nil)
+	auditNotificationTarget(d, del, t, nil)
 	return nil
 }
 
@@ -224,22 +228,24 @@ func (TestNotificationTarget) Verb() string { return verbTestNotificationTarget 
 func (TestNotificationTarget) descriptor() *commandDescriptor {
 	return &testNotificationTargetDescriptor
 }
-func (TestNotificationTarget) minStateVersion() int        { return stateversion.NotificationTargets }
-func (TestNotificationTarget) spansEnvironments() bool     { return true }
-func (c TestNotificationTarget) target() model.Target      { return notificationTargetOf(c.Tenant, c.Key) }
-func (c TestNotificationTarget) check() evaluator.Problems { return checkKey("/key", c.Key) }
+func (TestNotificationTarget) minStateVersion() int    { return stateversion.NotificationTargets }
+func (TestNotificationTarget) spansEnvironments() bool { return true }
+func (test TestNotificationTarget) target() model.Target {
+	return notificationTargetOf(test.Tenant, test.Key)
+}
+func (test TestNotificationTarget) check() evaluator.Problems { return checkKey("/key", test.Key) }
 
-func (c TestNotificationTarget) apply(d *draft) error {
-	t, err := findNotificationTarget(d, c)
+func (test TestNotificationTarget) apply(d *draft) error {
+	t, err := findNotificationTarget(d, test)
 	if err != nil {
 		return err
 	}
 	if r, ok := d.state.Receiver(t.TestQueue()); ok && len(r.queue) >= maxQueuedTests {
-		return limitError(c, textf("%d tests of this target have no result yet; try again in a minute", maxQueuedTests))
+		return limitError(test, textf("%d tests of this target have no result yet; try again in a minute", maxQueuedTests))
 	}
-	d.state.enqueueNotification(Notification{Kind: c.Verb(), Tenant: t.Tenant, Subject: nodeName(model.ObjectNotification, t.Key), Actor: d.proposal.Actor},
+	d.state.enqueueNotification(Notification{Kind: test.Verb(), Tenant: t.Tenant, Subject: nodeName(model.ObjectNotification, t.Key), Actor: d.proposal.Actor},
 		[]string{t.TestQueue()})
-	auditNotificationTarget(d, c, t, t)
+	auditNotificationTarget(d, test, t, t)
 	return nil
 }
 
@@ -271,8 +277,8 @@ func (ReencryptNotificationTargets) minStateVersion() int    { return stateversi
 func (ReencryptNotificationTargets) spansEnvironments() bool { return true }
 func (ReencryptNotificationTargets) target() model.Target    { return model.Target{} }
 
-func (c ReencryptNotificationTargets) check() (problems evaluator.Problems) {
-	for i, x := range c.Targets {
+func (reencrypt ReencryptNotificationTargets) check() (problems evaluator.Problems) {
+	for i, x := range reencrypt.Targets {
 		problems = append(problems, x.URL.check(fmt.Sprintf("/targets/%d/url", i))...)
 		if x.Secret != (Encrypted{}) {
 			problems = append(problems, x.Secret.check(fmt.Sprintf("/targets/%d/secret", i))...)
@@ -281,11 +287,11 @@ func (c ReencryptNotificationTargets) check() (problems evaluator.Problems) {
 	return problems
 }
 
-func (c ReencryptNotificationTargets) apply(d *draft) error {
-	if err := d.checkSpanningRevision(c, 0); err != nil {
+func (reencrypt ReencryptNotificationTargets) apply(d *draft) error {
+	if err := d.checkSpanningRevision(reencrypt, 0); err != nil {
 		return err
 	}
-	for _, x := range c.Targets {
+	for _, x := range reencrypt.Targets {
 		old, ok := d.state.NotificationTarget(x.Tenant, x.Key)
 		if !ok || old.Revision != x.Revision {
 			continue
@@ -293,7 +299,7 @@ func (c ReencryptNotificationTargets) apply(d *draft) error {
 		t := *old
 		t.URL, t.Secret = x.URL, x.Secret
 		d.state.putNotificationTarget(&t)
-		auditNotificationTarget(d, c, old, &t)
+		auditNotificationTarget(d, reencrypt, old, &t)
 	}
 	d.objectRevision = 0
 	return nil

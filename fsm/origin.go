@@ -55,14 +55,14 @@ func (d *draft) newOrigin(t *itemEdit) *definitionOrigin {
 
 // keptOrigin returns the origin of a flag that an apply has changed while it kept automatic writes, or nil. The files had the new definition
 // with the previously applied values in the kept parts.
-func (t *itemEdit) keptOrigin(revision uint64) *definitionOrigin {
-	if len(t.keptWrites) == 0 || t.before == nil || t.after == nil {
+func (ie *itemEdit) keptOrigin(revision uint64) *definitionOrigin {
+	if len(ie.keptWrites) == 0 || ie.before == nil || ie.after == nil {
 		return nil
 	}
-	old, previousFlag, files := originOf(t.kind, t.before.versions), t.before.Flag(), t.flagDefinition()
+	old, previousFlag, files := originOf(ie.kind, ie.before.versions), ie.before.Flag(), ie.flagDefinition()
 	o := &definitionOrigin{revision: revision}
 	for _, w := range old.automaticWrites {
-		if slices.Contains(t.keptWrites, w.rolloutTarget) && rolloutTargetText(previousFlag, w.rolloutTarget) == rolloutTargetText(files, w.rolloutTarget) {
+		if slices.Contains(ie.keptWrites, w.rolloutTarget) && rolloutTargetText(previousFlag, w.rolloutTarget) == rolloutTargetText(files, w.rolloutTarget) {
 			files, o.automaticWrites = withTargetServe(files, mustDecode(evaluator.FlagOf(old.appliedDefinition)), w.rolloutTarget), append(o.automaticWrites, w)
 		}
 	}

@@ -336,20 +336,20 @@ func (RecordDeliveries) target() model.Target { return model.Target{} }
 
 func (RecordDeliveries) spansEnvironments() bool { return true }
 
-func (c RecordDeliveries) minStateVersion() int {
-	if slices.ContainsFunc(c.Settled, func(x DeliveryResult) bool { return isTargetQueue(x.To) || x.Attempt != Attempt{} }) {
+func (record RecordDeliveries) minStateVersion() int {
+	if slices.ContainsFunc(record.Settled, func(x DeliveryResult) bool { return isTargetQueue(x.To) || x.Attempt != Attempt{} }) {
 		return stateversion.NotificationTargets
 	}
 	return OldestStateVersion
 }
 
 // apply removes delivered and abandoned notifications from the outbox. It is idempotent.
-func (c RecordDeliveries) apply(d *draft) error {
+func (record RecordDeliveries) apply(d *draft) error {
 	if d.proposal.ControllerTerm == 0 {
-		return withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb()}, "delivery results must include the leader's term")
+		return withDetail(&model.Error{Kind: model.KindInvalid, Op: record.Verb()}, "delivery results must include the leader's term")
 	}
 	s := d.state
-	for _, x := range c.Settled {
+	for _, x := range record.Settled {
 		old, ok := s.Receiver(x.To)
 		if !ok {
 			continue
@@ -364,8 +364,8 @@ func (c RecordDeliveries) apply(d *draft) error {
 	return nil
 }
 
-func (c RecordDeliveries) check() (problems evaluator.Problems) {
-	for _, x := range c.Settled {
+func (record RecordDeliveries) check() (problems evaluator.Problems) {
+	for _, x := range record.Settled {
 		problems = append(problems, checkQueueName("/settled/to", x.To)...)
 		problems = append(problems, checkText("/settled/why", x.Why, maxReason)...)
 	}
@@ -414,8 +414,8 @@ func (EnqueueNotifications) Verb() string { return verbEnqueueNotifications }
 
 func (EnqueueNotifications) descriptor() *commandDescriptor { return &enqueueNotificationsDescriptor }
 
-func (c EnqueueNotifications) minStateVersion() int {
-	if c.Partial || slices.ContainsFunc(c.Notices, func(n AddressedNotification) bool { return slices.ContainsFunc(n.To, isTargetQueue) }) {
+func (enqueue EnqueueNotifications) minStateVersion() int {
+	if enqueue.Partial || slices.ContainsFunc(enqueue.Notices, func(n AddressedNotification) bool { return slices.ContainsFunc(n.To, isTargetQueue) }) {
 		return stateversion.NotificationTargets
 	}
 	return stateversion.ChangeNotifications
@@ -425,11 +425,11 @@ func (EnqueueNotifications) target() model.Target { return model.Target{} }
 
 func (EnqueueNotifications) spansEnvironments() bool { return true }
 
-func (c EnqueueNotifications) check() (problems evaluator.Problems) {
-	if c.Next != 0 && c.Next < c.From {
+func (enqueue EnqueueNotifications) check() (problems evaluator.Problems) {
+	if enqueue.Next != 0 && enqueue.Next < enqueue.From {
 		problems = append(problems, problem("/next", "command.order", "must not be less than from")...)
 	}
-	for i, n := range c.Notices {
+	for i, n := range enqueue.Notices {
 		for _, to := range n.To {
 			problems = append(problems, checkQueueName(fmt.Sprintf("/notices/%d/to", i), to)...)
 		}
@@ -437,21 +437,21 @@ func (c EnqueueNotifications) check() (problems evaluator.Problems) {
 	return problems
 }
 
-func (c EnqueueNotifications) apply(d *draft) error {
+func (enqueue EnqueueNotifications) apply(d *draft) error {
 	s := d.state
 	if d.proposal.ControllerTerm == 0 {
-		return withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb()}, "notifications must include the leader's term")
+		return withDetail(&model.Error{Kind: model.KindInvalid, Op: enqueue.Verb()}, "notifications must include the leader's term")
 	}
 	// The cursor must not stop if a target was created after the leader saw no subscriptions.
-	if c.From != s.outbox.nextToNotify || c.Next == 0 && len(s.notificationTargets) > 0 || c.Partial && s.repeatsPartial(c) {
-		return withDetail(&model.Error{Kind: model.KindConflict, Op: c.Verb()}, textf("the next audit event to notify about is %d", s.outbox.nextToNotify))
+	if enqueue.From != s.outbox.nextToNotify || enqueue.Next == 0 && len(s.notificationTargets) > 0 || enqueue.Partial && s.repeatsPartial(enqueue) {
+		return withDetail(&model.Error{Kind: model.KindConflict, Op: enqueue.Verb()}, textf("the next audit event to notify about is %d", s.outbox.nextToNotify))
 	}
-	for _, n := range c.Notices {
+	for _, n := range enqueue.Notices {
 		s.enqueueNotification(n.Notice, n.To)
 	}
-	if c.Partial {
-		s.markPartial(c)
+	if enqueue.Partial {
+		s.markPartial(enqueue)
 	}
-	s.outbox.nextToNotify, d.changed = c.Next, true
+	s.outbox.nextToNotify, d.changed = enqueue.Next, true
 	return nil
 }

@@ -24,8 +24,8 @@ func (l *overrideList) Overrides(flag string) []model.Override {
 }
 
 // setOverrides replaces a flag's overrides. The definition and its revision do not change.
-func (t *itemEdit) setOverrides(c Command, reason string, list []model.Override) {
-	t.overrides, t.overrideVerb, t.reason = list, c.Verb(), reason
+func (ie *itemEdit) setOverrides(c Command, reason string, list []model.Override) {
+	ie.overrides, ie.overrideVerb, ie.reason = list, c.Verb(), reason
 }
 
 // overrideLeaf returns an override's leaf in the domain hash. It covers the owner, the reason and the effect, but not the time or the
@@ -75,32 +75,32 @@ func newOverrideSet(from uint64, overrides []model.Override) *overrideSet {
 }
 
 // dropOverrideHistory deletes the override history of a deleted flag, even if the flag has no current overrides.
-func (d editRecorder) dropOverrideHistory(flag string) {
-	past, _ := d.before.overrideHistory.Get(flag)
+func (r editRecorder) dropOverrideHistory(flag string) {
+	past, _ := r.before.overrideHistory.Get(flag)
 	for _, s := range past {
-		d.state.restSum.remove(overrideSetLeaf(d.env, flag, s))
+		r.state.restSum.remove(overrideSetLeaf(r.env, flag, s))
 	}
-	d.env.overrideHistory = d.env.overrideHistory.Without(flag)
+	r.env.overrideHistory = r.env.overrideHistory.Without(flag)
 }
 
 // appendOverrideHistory adds the flag's new overrides to its history. The first call also records an empty set since the flag's creation,
 // to distinguish a revision without overrides from one that was evicted.
-func (d editRecorder) appendOverrideHistory(t *itemEdit) {
-	past, _ := d.before.overrideHistory.Get(t.key)
+func (r editRecorder) appendOverrideHistory(t *itemEdit) {
+	past, _ := r.before.overrideHistory.Get(t.key)
 	var added []*overrideSet
-	if len(past) == 0 && t.after.Created < d.state.index {
+	if len(past) == 0 && t.after.Created < r.state.index {
 		added = append(added, newOverrideSet(t.after.Created, nil)) // there were no overrides until now
 	}
-	added = append(added, newOverrideSet(d.state.index, t.overrides))
+	added = append(added, newOverrideSet(r.state.index, t.overrides))
 	for _, s := range added {
-		d.state.restSum.add(overrideSetLeaf(d.env, t.key, s))
+		r.state.restSum.add(overrideSetLeaf(r.env, t.key, s))
 	}
 	past = append(slices.Clone(past), added...)
 	for len(past) > maxVersions {
-		d.state.restSum.remove(overrideSetLeaf(d.env, t.key, past[0]))
+		r.state.restSum.remove(overrideSetLeaf(r.env, t.key, past[0]))
 		past = past[1:]
 	}
-	d.env.overrideHistory = d.env.overrideHistory.With(t.key, past, d.state.index)
+	r.env.overrideHistory = r.env.overrideHistory.With(t.key, past, r.state.index)
 }
 
 func overrideSetLeaf(e *Environment, flag string, s *overrideSet) hashSum {
@@ -184,89 +184,89 @@ type historicalSnapshotBuilder struct {
 }
 
 // collectFlag collects a flag with its overrides and dependencies.
-func (p *historicalSnapshotBuilder) collectFlag(key string) error {
-	record, err := p.takeRecord(model.ObjectFlag, key)
+func (b *historicalSnapshotBuilder) collectFlag(key string) error {
+	record, err := b.takeRecord(model.ObjectFlag, key)
 	if record == nil || err != nil {
 		return err
 	}
-	overrides, err := p.overridesOf(key)
+	overrides, err := b.overridesOf(key)
 	if err != nil {
 		return err
 	}
 	f := model.Effective(mustDecode(evaluator.FlagOf(record)), overrides)
 	compiled, err := evaluator.Compile(f)
 	if err != nil {
-		return fmt.Errorf("flag %q as of revision %d: %w", key, p.revision, err)
+		return fmt.Errorf("flag %q as of revision %d: %w", key, b.revision, err)
 	}
-	p.changes.Flags = append(p.changes.Flags, compiled)
-	return p.collectReferences(f.References())
+	b.changes.Flags = append(b.changes.Flags, compiled)
+	return b.collectReferences(f.References())
 }
 
 // collectReferences collects the referenced flags and segments as of the same revision.
-func (p *historicalSnapshotBuilder) collectReferences(refs evaluator.References) error {
+func (b *historicalSnapshotBuilder) collectReferences(refs evaluator.References) error {
 	for _, r := range refs.Flags {
-		if err := p.collectFlag(r.Flag); err != nil {
+		if err := b.collectFlag(r.Flag); err != nil {
 			return err
 		}
 	}
 	for _, r := range refs.Segments {
-		if err := p.collectSegment(r.Segment); err != nil {
+		if err := b.collectSegment(r.Segment); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (p *historicalSnapshotBuilder) collectSegment(key string) error {
-	record, err := p.takeRecord(model.ObjectSegment, key)
+func (b *historicalSnapshotBuilder) collectSegment(key string) error {
+	record, err := b.takeRecord(model.ObjectSegment, key)
 	if record == nil || err != nil {
 		return err
 	}
 	s := mustDecode(evaluator.SegmentOf(record))
 	compiled, err := evaluator.CompileSegment(s)
 	if err != nil {
-		return fmt.Errorf("segment %q as of revision %d: %w", key, p.revision, err)
+		return fmt.Errorf("segment %q as of revision %d: %w", key, b.revision, err)
 	}
-	p.changes.Segments = append(p.changes.Segments, compiled)
-	return p.collectReferences(s.References())
+	b.changes.Segments = append(b.changes.Segments, compiled)
+	return b.collectReferences(s.References())
 }
 
 // takeRecord returns an item's record at the revision, or nil if the item was already collected.
-func (p *historicalSnapshotBuilder) takeRecord(kind model.ObjectKind, key string) ([]byte, error) {
-	if node := nodeName(kind, key); p.seen[node] {
+func (b *historicalSnapshotBuilder) takeRecord(kind model.ObjectKind, key string) ([]byte, error) {
+	if node := nodeName(kind, key); b.seen[node] {
 		return nil, nil
 	} else {
-		p.seen[node] = true
+		b.seen[node] = true
 	}
-	versions := p.env.versions(kind, key)
+	versions := b.env.versions(kind, key)
 	for _, v := range slices.Backward(versions) {
 		switch {
-		case v.Revision > p.revision:
+		case v.Revision > b.revision:
 		case v.Record == nil:
-			return nil, p.missingError(kind, key, "it had been deleted")
+			return nil, b.missingError(kind, key, "it had been deleted")
 		default:
 			return v.fullVersion().Record, nil
 		}
 	}
 	if len(versions) == 0 {
-		return nil, p.missingError(kind, key, "the key does not exist")
+		return nil, b.missingError(kind, key, "the key does not exist")
 	}
-	return nil, p.missingError(kind, key, fmt.Sprintf("the oldest retained version is from revision %d", versions[0].Revision))
+	return nil, b.missingError(kind, key, fmt.Sprintf("the oldest retained version is from revision %d", versions[0].Revision))
 }
 
 // overridesOf returns a flag's overrides at the revision.
-func (p *historicalSnapshotBuilder) overridesOf(key string) ([]model.Override, error) {
-	if overrides, known := p.env.OverridesAt(key, p.revision); known {
+func (b *historicalSnapshotBuilder) overridesOf(key string) ([]model.Override, error) {
+	if overrides, known := b.env.OverridesAt(key, b.revision); known {
 		return overrides, nil
 	}
-	if it, ok := p.env.item(model.ObjectFlag, key); !ok || it.Created > p.revision {
-		return nil, p.missingError(model.ObjectFlag, key, "it was deleted since, and its kills, rollouts and schedules are no longer kept")
+	if it, ok := b.env.item(model.ObjectFlag, key); !ok || it.Created > b.revision {
+		return nil, b.missingError(model.ObjectFlag, key, "it was deleted since, and its kills, rollouts and schedules are no longer kept")
 	}
-	past, _ := p.env.overrideHistory.Get(key)
-	return nil, p.missingError(model.ObjectFlag, key, fmt.Sprintf("its kills, rollouts and schedules are kept from revision %d", past[0].from))
+	past, _ := b.env.overrideHistory.Get(key)
+	return nil, b.missingError(model.ObjectFlag, key, fmt.Sprintf("its kills, rollouts and schedules are kept from revision %d", past[0].from))
 }
 
-func (p *historicalSnapshotBuilder) missingError(kind model.ObjectKind, key, reason string) error {
-	return withDetail(&model.Error{Kind: model.KindNotFound, Target: model.Scope{Tenant: p.env.tenant, Environment: p.env.key}.Target(kind, key).String(), Revision: p.env.revision},
-		textf("its definition at revision %d is not available: %s", p.revision, reason))
+func (b *historicalSnapshotBuilder) missingError(kind model.ObjectKind, key, reason string) error {
+	return withDetail(&model.Error{Kind: model.KindNotFound, Target: model.Scope{Tenant: b.env.tenant, Environment: b.env.key}.Target(kind, key).String(), Revision: b.env.revision},
+		textf("its definition at revision %d is not available: %s", b.revision, reason))
 }

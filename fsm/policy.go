@@ -33,15 +33,17 @@ var setPolicyDescriptor = commandDescriptor{number: 40, decode: decode[SetPolicy
 func (SetPolicy) Verb() string { return verbSetPolicy }
 
 func (SetPolicy) descriptor() *commandDescriptor { return &setPolicyDescriptor }
-func (c SetPolicy) target() model.Target         { return c.Target(model.ObjectEnvironment, c.Environment) }
-func (c SetPolicy) check() evaluator.Problems    { return c.Policy.Check() }
-func (c SetPolicy) apply(d *draft) error         { return d.policies().set(c) }
+func (set SetPolicy) target() model.Target {
+	return set.Target(model.ObjectEnvironment, set.Environment)
+}
+func (set SetPolicy) check() evaluator.Problems { return set.Policy.Check() }
+func (set SetPolicy) apply(d *draft) error      { return d.policies().set(set) }
 
-func (c SetPolicy) minStateVersion() int {
-	if c.IfSettings != "" {
-		return max(stateversion.SettingsHash, c.Policy.MinStateVersion())
+func (set SetPolicy) minStateVersion() int {
+	if set.IfSettings != "" {
+		return max(stateversion.SettingsHash, set.Policy.MinStateVersion())
 	}
-	return c.Policy.MinStateVersion()
+	return set.Policy.MinStateVersion()
 }
 
 // OrderEnvironments sets the promotion order of a tenant's environments. It must list each environment exactly once.
@@ -56,14 +58,14 @@ var orderEnvironmentsDescriptor = commandDescriptor{number: 41, decode: decode[O
 func (OrderEnvironments) Verb() string { return verbOrder }
 
 func (OrderEnvironments) descriptor() *commandDescriptor { return &orderEnvironmentsDescriptor }
-func (c OrderEnvironments) target() model.Target {
-	return model.Target{Tenant: c.Tenant, Object: model.ObjectTenant, Key: c.Tenant}
+func (order OrderEnvironments) target() model.Target {
+	return model.Target{Tenant: order.Tenant, Object: model.ObjectTenant, Key: order.Tenant}
 }
-func (OrderEnvironments) spansEnvironments() bool { return true }
-func (c OrderEnvironments) apply(d *draft) error  { return d.policies().orderEnvironments(c) }
+func (OrderEnvironments) spansEnvironments() bool    { return true }
+func (order OrderEnvironments) apply(d *draft) error { return d.policies().orderEnvironments(order) }
 
-func (c OrderEnvironments) check() (problems evaluator.Problems) {
-	for i, key := range c.Environments {
+func (order OrderEnvironments) check() (problems evaluator.Problems) {
+	for i, key := range order.Environments {
 		problems = append(problems, checkKey(fmt.Sprintf("/environments/%d", i), key)...)
 	}
 	return problems

@@ -117,7 +117,7 @@ type preparedPut struct {
 	prepared *preparedFlag
 }
 
-func (c preparedPut) target() model.Target { return c.Target(model.ObjectFlag, c.prepared.item.Key) }
+func (p preparedPut) target() model.Target { return p.Target(model.ObjectFlag, p.prepared.item.Key) }
 
 // applyPrepared stores a prepared flag. It returns false if the preparation is outdated, and the caller must apply the original command.
 func (d *draft) applyPrepared(c preparedPut) bool {

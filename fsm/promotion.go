@@ -31,45 +31,47 @@ var openPromotionDescriptor = commandDescriptor{number: 44, decode: decode[OpenP
 func (OpenPromotion) Verb() string { return verbOpenPromotion }
 
 func (OpenPromotion) descriptor() *commandDescriptor { return &openPromotionDescriptor }
-func (c OpenPromotion) target() model.Target         { return c.Target(model.ObjectEnvironment, c.Environment) }
+func (open OpenPromotion) target() model.Target {
+	return open.Target(model.ObjectEnvironment, open.Environment)
+}
 
-func (c OpenPromotion) check() evaluator.Problems {
-	problems := append(checkKey("/sourceEnvironment", c.Source), checkText("/notes", c.Notes, maxNotes)...)
-	if c.Source == c.Environment {
+func (open OpenPromotion) check() evaluator.Problems {
+	problems := append(checkKey("/sourceEnvironment", open.Source), checkText("/notes", open.Notes, maxNotes)...)
+	if open.Source == open.Environment {
 		problems = append(problems, problem("/targetEnvironment", "promotion.same", "source and target are the same environment")...)
 	}
-	if !slices.Contains([]PromotionType{PromotionFull, PromotionSelective, PromotionPattern}, c.Type) {
-		problems = append(problems, problem("/promotionType", "promotion.type", textf("invalid promotion type %q: expected FULL, SELECTIVE or PATTERN", c.Type))...)
+	if !slices.Contains([]PromotionType{PromotionFull, PromotionSelective, PromotionPattern}, open.Type) {
+		problems = append(problems, problem("/promotionType", "promotion.type", textf("invalid promotion type %q: expected FULL, SELECTIVE or PATTERN", open.Type))...)
 	}
-	if c.Type == PromotionSelective && len(c.ConfigIDs)+len(c.FlagIDs) == 0 {
+	if open.Type == PromotionSelective && len(open.ConfigIDs)+len(open.FlagIDs) == 0 {
 		problems = append(problems, problem("/flagIds", "promotion.empty", "SELECTIVE needs at least one key in flagIds or configIds")...)
 	}
-	if c.Type == PromotionPattern && len(c.KeyPatterns) == 0 {
+	if open.Type == PromotionPattern && len(open.KeyPatterns) == 0 {
 		problems = append(problems, problem("/keyPatterns", "promotion.empty", "PATTERN needs at least one pattern, such as query.*")...)
 	}
-	if len(c.ConfigIDs)+len(c.FlagIDs) > maxIDs || len(c.KeyPatterns) > maxPatterns {
+	if len(open.ConfigIDs)+len(open.FlagIDs) > maxIDs || len(open.KeyPatterns) > maxPatterns {
 		return append(problems, problem("", "promotion.size", textf("at most %d ids and %d patterns; use FULL", maxIDs, maxPatterns))...)
 	}
-	return append(problems, checkLists(c)...)
+	return append(problems, checkLists(open)...)
 }
 
 // apply only opens the promotion. The validate action compares the environments, and can be repeated.
-func (c OpenPromotion) apply(d *draft) error {
-	source, ok := d.state.Environment(c.Tenant, c.Source)
+func (open OpenPromotion) apply(d *draft) error {
+	source, ok := d.state.Environment(open.Tenant, open.Source)
 	if !ok {
-		return promotionError(c, model.KindInvalid, "/sourceEnvironment", "promotion.source",
-			textf("environment %q not found in tenant %s", c.Source, c.Tenant))
+		return promotionError(open, model.KindInvalid, "/sourceEnvironment", "promotion.source",
+			textf("environment %q not found in tenant %s", open.Source, open.Tenant))
 	}
-	if g := d.policies().governance(); !slices.Contains(g.AllowFrom, c.Source) {
-		return promotionError(c, model.KindPipeline, "/sourceEnvironment", "promotion.pipeline", pipelineText(g, c.Source, c.Environment))
+	if g := d.policies().governance(); !slices.Contains(g.AllowFrom, open.Source) {
+		return promotionError(open, model.KindPipeline, "/sourceEnvironment", "promotion.pipeline", pipelineText(g, open.Source, open.Environment))
 	}
-	if problems := checkItemKinds(source, c); c.Type == PromotionSelective && len(problems) > 0 {
-		return withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb(), Target: c.target().String(), Problems: problems},
+	if problems := checkItemKinds(source, open); open.Type == PromotionSelective && len(problems) > 0 {
+		return withDetail(&model.Error{Kind: model.KindInvalid, Op: open.Verb(), Target: open.target().String(), Problems: problems},
 			"the promotion lists a flag as a config, or a config as a flag; correct the named fields")
 	}
-	m, err := newChange(d, c, &Change{Kind: ChangePromotion, Status: ChangeDraft, Notes: d.notesWithComment(c.Notes), Author: d.proposal.Actor,
-		Title: recordf("%s promotion from %s to %s", strings.ToLower(string(c.Type)), c.Source, c.Environment),
-		Promotion: &Promotion{Source: c.Source, Type: c.Type, ConfigIDs: c.ConfigIDs, FlagIDs: c.FlagIDs, KeyPatterns: c.KeyPatterns,
+	m, err := newChange(d, open, &Change{Kind: ChangePromotion, Status: ChangeDraft, Notes: d.notesWithComment(open.Notes), Author: d.proposal.Actor,
+		Title: recordf("%s promotion from %s to %s", strings.ToLower(string(open.Type)), open.Source, open.Environment),
+		Promotion: &Promotion{Source: open.Source, Type: open.Type, ConfigIDs: open.ConfigIDs, FlagIDs: open.FlagIDs, KeyPatterns: open.KeyPatterns,
 			Scope: d.state.scopeFor(d.proposal.Actor, verbOpenPromotion, d.env.key)}})
 	if err != nil {
 		return err
@@ -291,32 +293,32 @@ func (p *promotionPlan) hash() string {
 }
 
 // executePromotion writes the items to the target and keeps their previous versions for a rollback.
-func (m *changeTransition) executePromotion() error {
-	d := m.draft
-	p, ok := planPromotion(d.state, d.env, m.change)
+func (ct *changeTransition) executePromotion() error {
+	d := ct.draft
+	p, ok := planPromotion(d.state, d.env, ct.change)
 	if !ok {
-		return m.newError(model.KindNotFound, "environment %q no longer exists", m.change.Promotion.Source)
+		return ct.newError(model.KindNotFound, "environment %q no longer exists", ct.change.Promotion.Source)
 	}
 	if f := p.flagFreeze(); f != nil {
-		return m.frozenError(f)
+		return ct.frozenError(f)
 	}
-	images, err := m.promoteAll(p)
+	images, err := ct.promoteAll(p)
 	if err != nil {
 		return err
 	}
-	m.change.detail = newDetail(nil, nil, images)
+	ct.change.detail = newDetail(nil, nil, images)
 	return nil
 }
 
 // promoteAll writes all items to the draft and returns their images. Validation also calls it, in a dry run.
-func (m *changeTransition) promoteAll(p *promotionPlan) ([]undoImage, error) {
+func (ct *changeTransition) promoteAll(p *promotionPlan) ([]undoImage, error) {
 	if keys := p.controlledKeys(); len(keys) > 0 {
-		return nil, m.newError(model.KindConflict, "%s: a rollout or an experiment controls it in %s; finish, abort or dismiss that first", strings.Join(keys[:min(5, len(keys))], ", "), m.draft.env.key)
+		return nil, ct.newError(model.KindConflict, "%s: a rollout or an experiment controls it in %s; finish, abort or dismiss that first", strings.Join(keys[:min(5, len(keys))], ", "), ct.draft.env.key)
 	}
-	m.draft.reserveEdits(len(p.steps))
+	ct.draft.reserveEdits(len(p.steps))
 	images := make([]undoImage, 0, len(p.steps))
 	for i := range p.steps {
-		image, err := m.promoteItem(p, &p.steps[i])
+		image, err := ct.promoteItem(p, &p.steps[i])
 		if err != nil {
 			return nil, err
 		}
@@ -326,18 +328,18 @@ func (m *changeTransition) promoteAll(p *promotionPlan) ([]undoImage, error) {
 }
 
 // promoteItem writes one item. It reuses the source's record and compiled form, unless the flag keeps the target's ranges.
-func (m *changeTransition) promoteItem(p *promotionPlan, s *promotionStep) (undoImage, error) {
+func (ct *changeTransition) promoteItem(p *promotionPlan, s *promotionStep) (undoImage, error) {
 	node := nodeName(s.kind, s.key)
-	t, ok := m.draft.editsByNode[node]
+	t, ok := ct.draft.editsByNode[node]
 	if !ok {
 		// The step already has the item, so avoid the lookup in draft.editOf.
-		t = m.draft.newEdit(s.kind, s.key, node, s.target)
+		t = ct.draft.newEdit(s.kind, s.key, node, s.target)
 	}
-	out := m.draft.imageBefore(t)
+	out := ct.draft.imageBefore(t)
 	if out.change = s.change; s.change == ChangeRemoved {
-		return out, m.removeItem(s, t, &out)
+		return out, ct.removeItem(s, t, &out)
 	}
-	if err := m.checkPromotable(s, t); err != nil {
+	if err := ct.checkPromotable(s, t); err != nil {
 		return out, err
 	}
 	t.after = &item{FlagRecord: FlagRecord{Key: s.key, Record: s.source.fullVersion().Record}, refs: s.source.refs}
@@ -353,40 +355,40 @@ func (m *changeTransition) promoteItem(p *promotionPlan, s *promotionStep) (undo
 }
 
 // removeItem archives a flag, or deletes a segment, that the source lacks.
-func (m *changeTransition) removeItem(s *promotionStep, t *itemEdit, out *undoImage) error {
+func (ct *changeTransition) removeItem(s *promotionStep, t *itemEdit, out *undoImage) error {
 	if s.kind == model.ObjectSegment {
 		t.after, t.segment, t.verb = nil, nil, auditPromotionExecute
 		return nil
 	}
 	f := *t.flagDefinition()
 	f.Archived = true
-	t.setFlag(m.command, &f)
+	t.setFlag(ct.command, &f)
 	t.verb, out.after = auditPromotionExecute, t.digest()
 	return nil
 }
 
 // checkPromotable is checkPutFlag on records, so that a large promotion need not decode its flags.
-func (m *changeTransition) checkPromotable(s *promotionStep, t *itemEdit) error {
+func (ct *changeTransition) checkPromotable(s *promotionStep, t *itemEdit) error {
 	if s.kind == model.ObjectSegment {
 		return nil
 	}
 	var problems evaluator.Problems
 	if t.before == nil {
-		if other := m.draft.caseCollision(s.key); other != "" {
-			problems = problem("/key", "flag.key.case", textf("%q differs only in case from %q, which %s has", s.key, other, m.draft.env.key))
-		} else if m.draft.before.flags.Len()+len(m.draft.newFlagsByFoldedKey) > maxFlags {
+		if other := ct.draft.caseCollision(s.key); other != "" {
+			problems = problem("/key", "flag.key.case", textf("%q differs only in case from %q, which %s has", s.key, other, ct.draft.env.key))
+		} else if ct.draft.before.flags.Len()+len(ct.draft.newFlagsByFoldedKey) > maxFlags {
 			problems = problem("/key", "flag.limit", textf("the environment would hold more than %d flags", maxFlags))
 		}
 	} else if !sameKindAndValueType(t.before.Record, s.source.Record) {
 		kind, valueType := kindAndValueType(t.before.Record)
 		k, v := kindAndValueType(s.source.Record)
 		problems = problem("/type", "flag.type.fixed", textf("it is a %s of type %s in %s and a %s of type %s here; neither ever changes",
-			k, v, m.change.Promotion.Source, kind, valueType))
+			k, v, ct.change.Promotion.Source, kind, valueType))
 	}
 	if len(problems) == 0 {
 		return nil
 	}
-	return withDetail(&model.Error{Kind: model.KindInvalid, Op: m.command.Verb(), Target: m.draft.targetName(t), Problems: problems}, textf("it cannot be promoted: %s", problemText(problems[0])))
+	return withDetail(&model.Error{Kind: model.KindInvalid, Op: ct.command.Verb(), Target: ct.draft.targetName(t), Problems: problems}, textf("it cannot be promoted: %s", problemText(problems[0])))
 }
 
 // precomputedFor returns the source's compiled form of an item. It omits a flag with overrides, because the source compiled those in.

@@ -14,16 +14,16 @@ import (
 const maxFindings = 200
 
 // validatePromotion evaluates the promotion against the current environments and stores the result. An identical result is a no-op.
-func (m *changeTransition) validatePromotion() error {
-	s, d := m.draft.state, m.draft
-	stale := s.Stale(d.env, m.change)
-	if m.change.Status == ChangeApproved && !stale {
-		m.noop = true
+func (ct *changeTransition) validatePromotion() error {
+	s, d := ct.draft.state, ct.draft
+	stale := s.Stale(d.env, ct.change)
+	if ct.change.Status == ChangeApproved && !stale {
+		ct.noop = true
 		return nil
 	}
-	p, ok := planPromotion(s, d.env, m.change)
+	p, ok := planPromotion(s, d.env, ct.change)
 	if !ok {
-		return m.newError(model.KindNotFound, "environment %q no longer exists", m.change.Promotion.Source)
+		return ct.newError(model.KindNotFound, "environment %q no longer exists", ct.change.Promotion.Source)
 	}
 	v := &Validation{At: s.now, SourceRevision: p.source.declaredAt, TargetRevision: p.target.declaredAt, Hash: p.hash()}
 	for i := range p.steps {
@@ -36,57 +36,57 @@ func (m *changeTransition) validatePromotion() error {
 			v.Removed++
 		}
 	}
-	m.collectFindings(p)
+	ct.collectFindings(p)
 	p.checkRemovals() // last, so that they displace no error
 	v.Findings = p.findings[:min(maxFindings, len(p.findings))]
 	v.Valid = !p.hasErrors()
-	old := m.change.Promotion.Validation
+	old := ct.change.Promotion.Validation
 	if old != nil && !stale && old.Valid == v.Valid && old.Hash == v.Hash && old.SourceRevision == v.SourceRevision && old.TargetRevision == v.TargetRevision &&
-		m.sameFindings(old, v) {
-		m.noop = true
+		ct.sameFindings(old, v) {
+		ct.noop = true
 		return nil
 	}
 	if old == nil || stale || old.Hash != v.Hash {
-		m.change.Approvals = nil
+		ct.change.Approvals = nil
 	}
 	if old != nil && old.Hash != v.Hash {
-		if err := m.recordEditor(); err != nil {
+		if err := ct.recordEditor(); err != nil {
 			return err
 		}
 	}
 	if s.version >= stateversion.Dependencies {
-		m.change.Dependencies = p.target.dependenciesOf(p.edits())
+		ct.change.Dependencies = p.target.dependenciesOf(p.edits())
 	}
-	promotion := *m.change.Promotion
+	promotion := *ct.change.Promotion
 	promotion.Validation = v
-	m.change.Promotion, m.change.Hash, m.change.Base = &promotion, v.Hash, s.index
-	m.change.Status = ChangeInvalid
+	ct.change.Promotion, ct.change.Hash, ct.change.Base = &promotion, v.Hash, s.index
+	ct.change.Status = ChangeInvalid
 	if v.Valid {
-		m.change.Status = ChangeValidated
+		ct.change.Status = ChangeValidated
 	}
 	return nil
 }
 
 // sameFindings reports whether a repeated validation found nothing new. Since state version 4 messages may differ between servers, so
 // they cannot decide that. Any later write to the environment, such as a freeze, might have changed one, and counts as a difference.
-func (m *changeTransition) sameFindings(old, now *Validation) bool {
-	s, e := m.draft.state, m.draft.env
+func (ct *changeTransition) sameFindings(old, now *Validation) bool {
+	s, e := ct.draft.state, ct.draft.env
 	if s.version < stateversion.UnhashedErrors {
 		return slices.Equal(old.Findings, now.Findings)
 	}
 	return slices.Equal(old.withoutMessages().Findings, now.withoutMessages().Findings) &&
-		(len(now.Findings) == 0 || s.UnchangedSince(e.tenant, e.key, m.change.Revision))
+		(len(now.Findings) == 0 || s.UnchangedSince(e.tenant, e.key, ct.change.Revision))
 }
 
 // collectFindings adds to p the errors that block the promotion and the warnings for its approvers.
-func (m *changeTransition) collectFindings(p *promotionPlan) {
-	if f := m.draft.env.Frozen(); f != nil {
+func (ct *changeTransition) collectFindings(p *promotionPlan) {
+	if f := ct.draft.env.Frozen(); f != nil {
 		p.addFinding(SeverityWarning, "freeze", "", "", "%s is frozen (%s): the promotion waits until that ends", p.target.key, f.Reason)
 	}
 	if f := p.flagFreeze(); f != nil {
 		p.addFinding(SeverityWarning, "freeze", ItemFlag, f.Flag, "%s is frozen in %s (%s): the promotion waits until that ends; other flags can be promoted separately", f.Flag, p.target.key, f.Reason)
 	}
-	if g := m.draft.policies().governance(); !slices.Contains(g.AllowFrom, p.source.key) {
+	if g := ct.draft.policies().governance(); !slices.Contains(g.AllowFrom, p.source.key) {
 		p.addFinding(SeverityError, "pipeline", "", "", "%s", pipelineText(g, p.source.key, p.target.key))
 	}
 	p.checkDependencies()
@@ -97,16 +97,16 @@ func (m *changeTransition) collectFindings(p *promotionPlan) {
 	if p.hasErrors() {
 		return // the dry run would only repeat the first of these errors
 	}
-	_, err := m.draft.dryRun(func(t *draft) error {
-		c := *m.change
-		_, err := (&changeTransition{draft: t, command: m.command, previous: m.previous, change: &c}).promoteAll(p)
+	_, err := ct.draft.dryRun(func(t *draft) error {
+		c := *ct.change
+		_, err := (&changeTransition{draft: t, command: ct.command, previous: ct.previous, change: &c}).promoteAll(p)
 		return err
 	})
 	if e := (*model.Error)(nil); errors.As(err, &e) {
 		p.addFinding(SeverityError, codeOf(e), "", "", "%s: %s", e.Target, causeText(e))
 	} else if err != nil {
 		p.addFinding(SeverityError, "refused", "", "", "%s", errorText(err))
-	} else if v := m.draft.matchingVerdict(); v != nil && v.violation != "" {
+	} else if v := ct.draft.matchingVerdict(); v != nil && v.violation != "" {
 		p.addFinding(SeverityError, codeSchemaViolation, "", "", "%s", v.violation)
 	}
 }
@@ -186,13 +186,13 @@ func digestAt(e *Environment, kind model.ObjectKind, key string) (d digest) {
 }
 
 // checkNotStale rejects a promotion that is not validated, or is stale.
-func (m *changeTransition) checkNotStale() error {
-	s, v := m.draft.state, m.change.Promotion.Validation
+func (ct *changeTransition) checkNotStale() error {
+	s, v := ct.draft.state, ct.change.Promotion.Validation
 	if v == nil || !v.Valid {
-		return m.newError(model.KindState, "it is not validated")
+		return ct.newError(model.KindState, "it is not validated")
 	}
-	if reason := s.staleReason(m.draft.env, m.change); reason != (messageText{}) {
-		return m.newError(model.KindStale, "%s", reason)
+	if reason := s.staleReason(ct.draft.env, ct.change); reason != (messageText{}) {
+		return ct.newError(model.KindStale, "%s", reason)
 	}
 	return nil
 }
@@ -230,14 +230,14 @@ func (d *definitions) recordOf(m *undoImage) []byte {
 }
 
 // itemKind returns the kind of a promoted item. The item may have been deleted, so the kind is read from the image or the history.
-func (m *undoImage) itemKind(e *Environment) ItemKind {
-	if m.kind == model.ObjectSegment {
+func (i *undoImage) itemKind(e *Environment) ItemKind {
+	if i.kind == model.ObjectSegment {
 		return ItemSegment
 	}
 	record := []byte(nil)
-	if m.before != nil {
-		record = m.before.Record
-	} else if versions := e.versions(m.kind, m.key); len(versions) > 0 {
+	if i.before != nil {
+		record = i.before.Record
+	} else if versions := e.versions(i.kind, i.key); len(versions) > 0 {
 		record = versions[0].Record
 	}
 	if len(record) == 0 {
@@ -281,50 +281,50 @@ func (s *State) Items(e *Environment, c *Change) []ChangeItem {
 
 // rollBackPromotion restores the items that the promotion overwrote. Unless forced, it fails if any of them was edited since. It is
 // idempotent.
-func (m *changeTransition) rollBackPromotion(c TransitionChange) error {
-	if m.change.Status == ChangeRolledBack {
-		m.noop = true
+func (ct *changeTransition) rollBackPromotion(c TransitionChange) error {
+	if ct.change.Status == ChangeRolledBack {
+		ct.noop = true
 		return nil
 	}
-	d := m.draft
-	if m.change.detail == nil {
-		return m.newError(model.KindState, "it is too old: the previous versions are no longer kept; restore the items one by one from their histories")
+	d := ct.draft
+	if ct.change.detail == nil {
+		return ct.newError(model.KindState, "it is too old: the previous versions are no longer kept; restore the items one by one from their histories")
 	}
-	drifted, _ := d.env.Drift(m.change)
+	drifted, _ := d.env.Drift(ct.change)
 	if len(drifted) > 0 && !c.Force {
-		e := m.newError(model.KindDrift, "%d of its items were edited since; look at them, then repeat with force to lose those edits", len(drifted))
+		e := ct.newError(model.KindDrift, "%d of its items were edited since; look at them, then repeat with force to lose those edits", len(drifted))
 		for _, item := range drifted[:min(maxFindings, len(drifted))] {
 			e.Problems = append(e.Problems, problem("/"+string(item.Kind)+"/"+item.Key, "drift", textf("%s %s was edited after the promotion", item.Kind, item.Key))...)
 		}
 		return e
 	}
 	// More approvals are needed, so only this request is recorded.
-	if !m.collectRollbackApproval(c) {
+	if !ct.collectRollbackApproval(c) {
 		return nil
 	}
-	for i := range m.change.detail.images {
-		if err := m.restoreImage(&m.change.detail.images[i]); err != nil {
+	for i := range ct.change.detail.images {
+		if err := ct.restoreImage(&ct.change.detail.images[i]); err != nil {
 			return err
 		}
 	}
-	m.tagAuditEvents()
-	m.change.Status, m.change.Undone = ChangeRolledBack, d.state.index
+	ct.tagAuditEvents()
+	ct.change.Status, ct.change.Undone = ChangeRolledBack, d.state.index
 	return nil
 }
 
 // restoreImage restores an item's previous version, or deletes an item that the promotion added. It fails for a flag that was recreated
 // with another kind or type.
-func (m *changeTransition) restoreImage(i *undoImage) error {
-	t := m.draft.editOf(i.kind, i.key)
+func (ct *changeTransition) restoreImage(i *undoImage) error {
+	t := ct.draft.editOf(i.kind, i.key)
 	if t.before != nil && i.before != nil && i.kind == model.ObjectFlag {
 		if !sameKindAndValueType(t.before.Record, i.before.Record) {
 			kind, valueType := kindAndValueType(i.before.Record)
 			k, v := kindAndValueType(t.before.Record)
-			return m.newError(model.KindConflict, "%s was recreated as a %s of type %s; it was a %s of type %s, and neither can change: delete it first",
+			return ct.newError(model.KindConflict, "%s was recreated as a %s of type %s; it was a %s of type %s, and neither can change: delete it first",
 				i.key, k, v, kind, valueType)
 		}
 	}
-	m.draft.restoreImage(t, i, auditPromotionRollback)
-	m.draft.restoreKill(t)
+	ct.draft.restoreImage(t, i, auditPromotionRollback)
+	ct.draft.restoreKill(t)
 	return nil
 }

@@ -119,19 +119,19 @@ func (d policyDraft) reduceOnlyError(c Command) error {
 }
 
 // definitionUnchanged reports whether the command left the definition as it was. Overrides are not compared.
-func (t *itemEdit) definitionUnchanged() bool {
-	return t.before == t.after || t.before != nil && t.after != nil && t.precomputed.delta == nil && t.before.digest() == t.digest()
+func (ie *itemEdit) definitionUnchanged() bool {
+	return ie.before == ie.after || ie.before != nil && ie.after != nil && ie.precomputed.delta == nil && ie.before.digest() == ie.digest()
 }
 
 // onlyReducesExposure reports whether every change to the flag reduces exposure: it was disabled, or its default and rules changed only as
 // reducesExposure allows.
 //
 // It copies each such change into the old flag. Any remaining difference is another kind of change.
-func (t *itemEdit) onlyReducesExposure() bool {
-	if t.kind != model.ObjectFlag || t.before == nil || t.after == nil {
+func (ie *itemEdit) onlyReducesExposure() bool {
+	if ie.kind != model.ObjectFlag || ie.before == nil || ie.after == nil {
 		return false
 	}
-	previous, is := *t.before.Flag(), t.flagDefinition()
+	previous, is := *ie.before.Flag(), ie.flagDefinition()
 	if !is.Enabled {
 		previous.Enabled = false
 	}

@@ -71,72 +71,72 @@ func (d *draft) references() referenceChecker { return referenceChecker{d} }
 
 // checkChanges validates all changed items against their references, overrides and the policy. It runs after the whole command, so the
 // order in a batch is irrelevant: a flag may precede the segment that it refers to.
-func (d referenceChecker) checkChanges() error {
-	for _, t := range d.changedEdits {
-		if err := d.recorder().checkBaseRevision(t); err != nil {
+func (c referenceChecker) checkChanges() error {
+	for _, t := range c.changedEdits {
+		if err := c.recorder().checkBaseRevision(t); err != nil {
 			return err
 		}
 		if t.after == nil {
-			if err := d.checkUnreferenced(t, "deleted"); err != nil {
+			if err := c.checkUnreferenced(t, "deleted"); err != nil {
 				return err
 			}
-			if err := d.rollouts().checkFlagDeletion(t); err != nil {
+			if err := c.rollouts().checkFlagDeletion(t); err != nil {
 				return err
 			}
 			continue
 		}
-		if err := d.checkEdges(t); err != nil {
+		if err := c.checkEdges(t); err != nil {
 			return err
 		}
-		if err := d.rollouts().checkFlagEdit(t); err != nil {
+		if err := c.rollouts().checkFlagEdit(t); err != nil {
 			return err
 		}
-		if err := d.experiments().checkComparedValues(t); err != nil {
+		if err := c.experiments().checkComparedValues(t); err != nil {
 			return err
 		}
-		if err := d.schedules().checkFlagEdit(t); err != nil {
+		if err := c.schedules().checkFlagEdit(t); err != nil {
 			return err
 		}
-		if err := d.policies().checkFlag(t); err != nil {
+		if err := c.policies().checkFlag(t); err != nil {
 			return err
 		}
 		if t.before != nil && t.before != t.after && t.kind == model.ObjectFlag {
-			if err := d.checkNarrowedFlag(t); err != nil {
+			if err := c.checkNarrowedFlag(t); err != nil {
 				return err
 			}
 		}
 	}
-	return d.checkSegmentCase()
+	return c.checkSegmentCase()
 }
 
 // checkSegmentCase rejects a new segment whose key differs from another only in case, since state version 2. Flags need no scan, because
 // such keys collide in their index.
-func (d referenceChecker) checkSegmentCase() error {
+func (c referenceChecker) checkSegmentCase() error {
 	newSegments := map[string]string{}
-	for _, t := range d.changedEdits {
+	for _, t := range c.changedEdits {
 		if t.kind == model.ObjectSegment && t.before == nil && t.after != nil {
 			newSegments[strings.ToLower(t.key)] = t.key
 		}
 	}
-	if len(newSegments) == 0 || d.state.version < stateversion.KeyCase {
+	if len(newSegments) == 0 || c.state.version < stateversion.KeyCase {
 		return nil
 	}
 	others := map[string]string{}
-	d.env.segments.All(func(key string, _ *item, _ uint64) bool {
+	c.env.segments.All(func(key string, _ *item, _ uint64) bool {
 		if created, ok := newSegments[strings.ToLower(key)]; ok && created != key {
 			others[created] = max(key, others[created]) // index order varies, so pick a deterministic key
 		}
 		return true
 	})
 	for _, created := range slices.Sorted(maps.Keys(others)) {
-		return keyCaseError(model.Scope{Tenant: d.env.tenant, Environment: d.env.key}.Target(model.ObjectSegment, created), created, others[created])
+		return keyCaseError(model.Scope{Tenant: c.env.tenant, Environment: c.env.key}.Target(model.ObjectSegment, created), created, others[created])
 	}
 	return nil
 }
 
 // checkUnreferenced rejects deleting or archiving an item that others still refer to.
-func (d referenceChecker) checkUnreferenced(t *itemEdit, done string) error {
-	names := slices.DeleteFunc(d.env.Referrers(t.kind, t.key), d.isArchived)
+func (c referenceChecker) checkUnreferenced(t *itemEdit, done string) error {
+	names := slices.DeleteFunc(c.env.Referrers(t.kind, t.key), c.isArchived)
 	if len(names) == 0 {
 		return nil
 	}
@@ -144,7 +144,7 @@ func (d referenceChecker) checkUnreferenced(t *itemEdit, done string) error {
 	if more := len(names) - 5; more > 0 {
 		shown += fmt.Sprintf(" and %d more", more)
 	}
-	e := withDetail(&model.Error{Kind: model.KindConflict, Target: d.targetName(t)}, textf("it cannot be %s: %s refer to it; change them first", done, shown))
+	e := withDetail(&model.Error{Kind: model.KindConflict, Target: c.targetName(t)}, textf("it cannot be %s: %s refer to it; change them first", done, shown))
 	if t.before != nil {
 		e.Revision = t.before.Revision
 	}
@@ -153,14 +153,14 @@ func (d referenceChecker) checkUnreferenced(t *itemEdit, done string) error {
 
 // isArchived reports whether a node is an archived flag. Items that it refers to may be deleted, because its references are validated again
 // when it is unarchived.
-func (d referenceChecker) isArchived(node string) bool {
-	it, ok := d.env.itemByNode(node)
+func (c referenceChecker) isArchived(node string) bool {
+	it, ok := c.env.itemByNode(node)
 	return ok && strings.HasPrefix(node, string(model.ObjectFlag)+"/") && archivedRecord(it.Record)
 }
 
 // checkEdges checks that a definition's references exist, have no cycle and are within the limits. Unchanged references were validated
 // earlier, and a change to their target is validated at the target.
-func (d referenceChecker) checkEdges(t *itemEdit) error {
+func (c referenceChecker) checkEdges(t *itemEdit) error {
 	old, now := t.before, t.after
 	if now.refs == nil || t.kind == model.ObjectFlag && archivedRecord(now.Record) {
 		return nil
@@ -170,21 +170,21 @@ func (d referenceChecker) checkEdges(t *itemEdit) error {
 	}
 	var problems evaluator.Problems
 	for _, ref := range now.refs.Flags {
-		if code, message := d.checkFlagReference(ref); code != "" {
+		if code, message := c.checkFlagReference(ref); code != "" {
 			problems = append(problems, problem(t.referencePointer(model.ObjectFlag, ref.Flag), code, message)...)
 		}
 	}
 	for _, ref := range now.refs.Segments {
 		key := ref.Segment
-		if _, ok := d.env.item(model.ObjectSegment, key); !ok {
+		if _, ok := c.env.item(model.ObjectSegment, key); !ok {
 			problems = append(problems, problem(t.referencePointer(model.ObjectSegment, key), "reference.segment.missing",
 				textf("segment %q does not exist; create it first", key))...)
 		}
 	}
 	if len(problems) > 0 {
-		return withDetail(&model.Error{Kind: model.KindInvalid, Target: d.targetName(t), Problems: problems}, "it refers to items that do not exist; correct the named fields")
+		return withDetail(&model.Error{Kind: model.KindInvalid, Target: c.targetName(t), Problems: problems}, "it refers to items that do not exist; correct the named fields")
 	}
-	return d.checkPaths(t)
+	return c.checkPaths(t)
 }
 
 func sameReferences(a, b *evaluator.References) bool {
@@ -194,12 +194,12 @@ func sameReferences(a, b *evaluator.References) bool {
 }
 
 // checkFlagReference returns the problem with a reference to a flag. code is empty if the reference is valid.
-func (d referenceChecker) checkFlagReference(ref evaluator.FlagReference) (code string, text messageText) {
-	it, ok := d.env.item(model.ObjectFlag, ref.Flag)
+func (c referenceChecker) checkFlagReference(ref evaluator.FlagReference) (code string, text messageText) {
+	it, ok := c.env.item(model.ObjectFlag, ref.Flag)
 	if !ok {
 		return "reference.flag.missing", textf("flag %q does not exist; create it first", ref.Flag)
 	}
-	target := d.flagDefinition(it)
+	target := c.flagDefinition(it)
 	if target.Archived {
 		return "reference.flag.archived", textf("flag %q is archived; unarchive it or refer to another", ref.Flag)
 	}
@@ -216,34 +216,34 @@ func hasVariant(f *evaluator.Flag, key string) bool {
 }
 
 // flagDefinition returns an item's definition. If the command touched the item, it is decoded only once.
-func (d referenceChecker) flagDefinition(it *item) *evaluator.Flag {
-	if t, ok := d.editsByNode[nodeName(model.ObjectFlag, it.Key)]; ok {
+func (c referenceChecker) flagDefinition(it *item) *evaluator.Flag {
+	if t, ok := c.editsByNode[nodeName(model.ObjectFlag, it.Key)]; ok {
 		return t.flagDefinition()
 	}
 	return it.Flag()
 }
 
 // checkNarrowedFlag rejects archiving a referenced flag, or removing a variant that a referrer needs.
-func (d referenceChecker) checkNarrowedFlag(t *itemEdit) error {
-	if _, named := d.env.referrers.Get(nodeName(t.kind, t.key)); !named {
+func (c referenceChecker) checkNarrowedFlag(t *itemEdit) error {
+	if _, named := c.env.referrers.Get(nodeName(t.kind, t.key)); !named {
 		return nil
 	}
 	previous, is := t.before.Flag(), t.flagDefinition()
 	if is.Archived && !previous.Archived {
-		return d.checkUnreferenced(t, "archived")
+		return c.checkUnreferenced(t, "archived")
 	}
 	lost := slices.ContainsFunc(previous.Variants, func(v evaluator.Variant) bool { return !hasVariant(is, v.Key) })
 	if !lost {
 		return nil
 	}
-	for _, name := range slices.DeleteFunc(d.env.Referrers(t.kind, t.key), d.isArchived) {
-		referrer, _ := d.env.itemByNode(name)
+	for _, name := range slices.DeleteFunc(c.env.Referrers(t.kind, t.key), c.isArchived) {
+		referrer, _ := c.env.itemByNode(name)
 		for _, ref := range referrer.refs.Flags {
 			if ref.Flag != t.key {
 				continue
 			}
-			if _, message := d.checkFlagReference(ref); message != (messageText{}) {
-				return withDetail(&model.Error{Kind: model.KindConflict, Target: d.targetName(t), Revision: t.before.Revision},
+			if _, message := c.checkFlagReference(ref); message != (messageText{}) {
+				return withDetail(&model.Error{Kind: model.KindConflict, Target: c.targetName(t), Revision: t.before.Revision},
 					textf("%s still refers to a removed variant: %s; change that first", name, message))
 			}
 		}
@@ -253,16 +253,16 @@ func (d referenceChecker) checkNarrowedFlag(t *itemEdit) error {
 
 // referencePointer returns the JSON pointer of a reference in the definition. For example, /rules/0/if/1/values/0 is a segment in the
 // second clause of the first rule.
-func (t *itemEdit) referencePointer(kind model.ObjectKind, key string) string {
-	if t.kind == model.ObjectSegment {
-		for i, r := range t.segmentDefinition().Rules {
+func (ie *itemEdit) referencePointer(kind model.ObjectKind, key string) string {
+	if ie.kind == model.ObjectSegment {
+		for i, r := range ie.segmentDefinition().Rules {
 			if at := clausePointer(r.If, kind, key); at != "" {
 				return fmt.Sprintf("/rules/%d/if%s", i, at)
 			}
 		}
 		return ""
 	}
-	f := t.flagDefinition()
+	f := ie.flagDefinition()
 	for i, p := range f.Prerequisites {
 		if kind == model.ObjectFlag && p.Flag == key {
 			return fmt.Sprintf("/prerequisites/%d/flag", i)
@@ -316,8 +316,8 @@ type referenceDepth struct{ flags, segments, visits int }
 
 // combine combines two edges of the same node: the maximum of the depths and the sum of the visits. Visits saturate at
 // maxEvaluationVisits+1.
-func (a referenceDepth) combine(b referenceDepth) referenceDepth {
-	return referenceDepth{max(a.flags, b.flags), max(a.segments, b.segments), min(a.visits+b.visits, maxEvaluationVisits+1)}
+func (d referenceDepth) combine(b referenceDepth) referenceDepth {
+	return referenceDepth{max(d.flags, b.flags), max(d.segments, b.segments), min(d.visits+b.visits, maxEvaluationVisits+1)}
 }
 
 // edgeDepth returns what an edge adds to a path. An edge to a flag adds a flag level, and an edge between segments adds a segment level. An
@@ -333,50 +333,50 @@ func edgeDepth(from, to string) referenceDepth {
 }
 
 // extend extends a path by b. It keeps the visits of a, because walk.depthBelow counts those.
-func (a referenceDepth) extend(b referenceDepth) referenceDepth {
-	return referenceDepth{a.flags + b.flags, a.segments + b.segments, a.visits}
+func (d referenceDepth) extend(b referenceDepth) referenceDepth {
+	return referenceDepth{d.flags + b.flags, d.segments + b.segments, d.visits}
 }
 
 // checkPaths rejects cycles and paths that exceed the limits. Referrers are walked only if the node became deeper or more expensive. A new
 // node's referrers need no check: they are archived, or were written by the same command and are checked themselves.
-func (d referenceChecker) checkPaths(t *itemEdit) error {
+func (c referenceChecker) checkPaths(t *itemEdit) error {
 	name := nodeName(t.kind, t.key)
-	down := graphWalk{env: d.env, seen: map[string]referenceDepth{}}
+	down := graphWalk{env: c.env, seen: map[string]referenceDepth{}}
 	below, cycle := down.depthBelow(name)
 	if cycle != nil {
-		return withDetail(&model.Error{Kind: model.KindInvalid, Target: d.targetName(t),
+		return withDetail(&model.Error{Kind: model.KindInvalid, Target: c.targetName(t),
 			Problems: problem("", "reference.cycle", strings.Join(cycle, " -> "))}, textf("the references form a cycle: %s", strings.Join(cycle, " -> ")))
 	}
 	total := below
 	if t.before != nil {
-		before := graphWalk{env: d.before, seen: map[string]referenceDepth{}}
+		before := graphWalk{env: c.before, seen: map[string]referenceDepth{}}
 		previous, _ := before.depthBelow(name)
 		if below.flags > previous.flags || below.segments > previous.segments {
-			above := graphWalk{env: d.env, seen: map[string]referenceDepth{}}
+			above := graphWalk{env: c.env, seen: map[string]referenceDepth{}}
 			total = below.extend(above.depthAbove(name))
 		}
 		if below.visits > previous.visits {
-			if err := d.checkVisits(t, name, down); err != nil {
+			if err := c.checkVisits(t, name, down); err != nil {
 				return err
 			}
 		}
 	}
 	if below.visits > maxEvaluationVisits {
-		return d.tooManyVisits(t, name)
+		return c.tooManyVisits(t, name)
 	}
 	if total.flags > maxFlagDepth || total.segments > maxSegmentDepth {
 		message := textf("references are nested %d flags and %d segments deep, %d and %d are allowed",
 			total.flags, total.segments, maxFlagDepth, maxSegmentDepth)
-		return withDetail(&model.Error{Kind: model.KindInvalid, Target: d.targetName(t), Problems: problem("", "reference.depth", message)}, textf("%s; use fewer references", message))
+		return withDetail(&model.Error{Kind: model.KindInvalid, Target: c.targetName(t), Problems: problem("", "reference.depth", message)}, textf("%s; use fewer references", message))
 	}
 	return nil
 }
 
 // checkVisits checks that all transitive referrers of a node stay within maxEvaluationVisits after the node's cost has grown.
-func (d referenceChecker) checkVisits(t *itemEdit, name string, down graphWalk) error {
+func (c referenceChecker) checkVisits(t *itemEdit, name string, down graphWalk) error {
 	seen := map[string]bool{name: true}
 	for queue := []string{name}; len(queue) > 0; queue = queue[1:] {
-		set, ok := d.env.referrers.Get(queue[0])
+		set, ok := c.env.referrers.Get(queue[0])
 		if !ok {
 			continue
 		}
@@ -392,15 +392,15 @@ func (d referenceChecker) checkVisits(t *itemEdit, name string, down graphWalk) 
 			return true
 		})
 		if over != "" {
-			return d.tooManyVisits(t, over)
+			return c.tooManyVisits(t, over)
 		}
 	}
 	return nil
 }
 
-func (d referenceChecker) tooManyVisits(t *itemEdit, name string) error {
+func (c referenceChecker) tooManyVisits(t *itemEdit, name string) error {
 	message := textf("an evaluation of %s would look at more than %d flags and segments: each counts once per path to it", name, maxEvaluationVisits)
-	return withDetail(&model.Error{Kind: model.KindInvalid, Target: d.targetName(t), Problems: problem("", "reference.visits", message)}, textf("%s; use fewer references", message))
+	return withDetail(&model.Error{Kind: model.KindInvalid, Target: c.targetName(t), Problems: problem("", "reference.visits", message)}, textf("%s; use fewer references", message))
 }
 
 // graphWalk is a memoized traversal of the graph. Use one walk for either below or above, because they share seen.

@@ -328,10 +328,10 @@ var recordRejectionDescriptor = commandDescriptor{number: 35, decode: decode[Rec
 func (RecordRejection) Verb() string { return verbRecordRejection }
 
 func (RecordRejection) descriptor() *commandDescriptor { return &recordRejectionDescriptor }
-func (c RecordRejection) target() model.Target         { return model.Target{Tenant: c.Tenant} }
+func (record RecordRejection) target() model.Target    { return model.Target{Tenant: record.Tenant} }
 func (RecordRejection) spansEnvironments() bool        { return true }
-func (c RecordRejection) reason() string               { return c.Detail }
-func (c RecordRejection) apply(d *draft) error         { return c.toError() }
+func (record RecordRejection) reason() string          { return record.Detail }
+func (record RecordRejection) apply(d *draft) error    { return record.toError() }
 
 // maxRejectionProblems limits the problems in a Refuse command.
 const maxRejectionProblems = 100
@@ -356,15 +356,15 @@ func isStoredKind(k model.Kind) bool {
 	return false
 }
 
-func (c RecordRejection) check() evaluator.Problems {
-	if !isStoredKind(c.Kind) {
-		return problem("/kind", "command.kind", textf("errors of kind %q cannot be stored", c.Kind))
+func (record RecordRejection) check() evaluator.Problems {
+	if !isStoredKind(record.Kind) {
+		return problem("/kind", "command.kind", textf("errors of kind %q cannot be stored", record.Kind))
 	}
 	return nil
 }
 
-func (c RecordRejection) toError() *model.Error {
-	return &model.Error{Kind: c.Kind, Op: c.Op, Target: c.Target, Detail: c.Detail, Problems: c.Problems, Revision: c.Revision, State: c.State, Allowed: c.Allowed}
+func (record RecordRejection) toError() *model.Error {
+	return &model.Error{Kind: record.Kind, Op: record.Op, Target: record.Target, Detail: record.Detail, Problems: record.Problems, Revision: record.Revision, State: record.State, Allowed: record.Allowed}
 }
 
 // encodeError encodes an error for a request row as length-prefixed fields, with the problems last.

@@ -26,14 +26,16 @@ var revertDescriptor = commandDescriptor{number: 85, editsEnvironment: true, dec
 // Verb returns the name of the command in audit events and permissions.
 func (Revert) Verb() string { return verbRevert }
 
-func (Revert) descriptor() *commandDescriptor     { return &revertDescriptor }
-func (c Revert) target() model.Target             { return c.Target(model.ObjectEnvironment, c.Environment) }
-func (c Revert) scopedTo(s model.Scope) batchable { c.Scope = s; return c }
-func (Revert) check() evaluator.Problems          { return nil }
-func (Revert) minStateVersion() int               { return stateversion.History }
+func (Revert) descriptor() *commandDescriptor { return &revertDescriptor }
+func (revert Revert) target() model.Target {
+	return revert.Target(model.ObjectEnvironment, revert.Environment)
+}
+func (revert Revert) scopedTo(s model.Scope) batchable { revert.Scope = s; return revert }
+func (Revert) check() evaluator.Problems               { return nil }
+func (Revert) minStateVersion() int                    { return stateversion.History }
 
-func (c Revert) apply(d *draft) error {
-	conflict := &model.Error{Kind: model.KindConflict, Op: c.Verb(), Target: c.target().String(), Revision: d.before.revision}
+func (revert Revert) apply(d *draft) error {
+	conflict := &model.Error{Kind: model.KindConflict, Op: revert.Verb(), Target: revert.target().String(), Revision: d.before.revision}
 	if d.proposedChange != nil && d.state.version >= stateversion.Dependencies {
 		d.proposedChange.Dependencies = d.before.dependenciesOf(d.edits)
 	}
@@ -41,18 +43,18 @@ func (c Revert) apply(d *draft) error {
 		if changed := d.before.dependenciesOf(d.edits).changedSince(request.Dependencies); changed != (messageText{}) {
 			return withDetail(conflict, textf("%s after the diff was computed; run hoist env revert again", changed))
 		}
-	} else if d.before.declaredAt > c.Base {
+	} else if d.before.declaredAt > revert.Base {
 		return withDetail(conflict, textf("its definitions changed at revision %d, after the diff was computed; run hoist env revert again", d.before.declaredAt))
 	}
 	for _, t := range d.edits {
 		if model.Killed(t.oldOverrides) && !model.Killed(t.overrides) {
 			return withDetail(conflict, textf("flag %q was killed after the diff was computed, and the revert would remove the kill; run hoist env revert again", t.key))
 		}
-		d.markRestoredAsOf(t, c.To)
+		d.markRestoredAsOf(t, revert.To)
 	}
-	reason := recordf("reverted to revision %d", c.To)
+	reason := recordf("reverted to revision %d", revert.To)
 	if d.proposal.Comment != "" {
-		reason = recordf("reverted to revision %d: %s", c.To, d.proposal.Comment)
+		reason = recordf("reverted to revision %d: %s", revert.To, d.proposal.Comment)
 	}
 	d.otherDataChanged = true
 	d.state.audit.append(model.Audit{Index: d.state.index, At: d.state.now, Actor: d.proposal.Actor, RequestID: d.proposal.RequestID, Correlation: d.proposal.Correlation,
@@ -60,10 +62,10 @@ func (c Revert) apply(d *draft) error {
 	return nil
 }
 
-func (c Revert) diff(_ *Environment, d *CommandDiff) {
-	line := fmt.Sprintf("revert to revision %d", c.To)
-	if c.At != 0 {
-		line += ", as of " + time.UnixMilli(c.At).UTC().Format(time.RFC3339)
+func (revert Revert) diff(_ *Environment, d *CommandDiff) {
+	line := fmt.Sprintf("revert to revision %d", revert.To)
+	if revert.At != 0 {
+		line += ", as of " + time.UnixMilli(revert.At).UTC().Format(time.RFC3339)
 	}
 	d.Lines = []string{line}
 }

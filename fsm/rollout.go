@@ -38,16 +38,16 @@ func (s *State) rolloutTable() rolloutTable { return rolloutTable{s} }
 const maxEndedRollouts = 1000
 
 // put stores a new or updated rollout in an unpublished environment.
-func (s rolloutTable) put(e *Environment, old, r *model.Rollout) {
-	r.UpdatedAt, r.Revision = s.now, s.index
+func (t rolloutTable) put(e *Environment, old, r *model.Rollout) {
+	r.UpdatedAt, r.Revision = t.now, t.index
 	if old != nil {
-		s.restSum.remove(rolloutLeaf(e, old))
+		t.restSum.remove(rolloutLeaf(e, old))
 	}
 	r.Seal()
-	s.restSum.add(rolloutLeaf(e, r))
-	e.rollouts.put(r.ID, r, hasOverride(r), s.index)
+	t.restSum.add(rolloutLeaf(e, r))
+	e.rollouts.put(r.ID, r, hasOverride(r), t.index)
 	for _, ended := range e.rollouts.evictEnded(maxEndedRollouts) {
-		s.restSum.remove(rolloutLeaf(e, ended))
+		t.restSum.remove(rolloutLeaf(e, ended))
 	}
 }
 
@@ -91,11 +91,11 @@ func (l *snapshotLoader) loadRollout(r *recordReader) error {
 
 // updateAllVisibility checks the visibility of every rollout's candidate. It runs when a state version that changes this check takes
 // effect. After that, each draft checks the rollouts that it may affect.
-func (s rolloutTable) updateAllVisibility() {
-	for _, e := range s.Moving() {
-		d := &draft{state: s.State, proposal: &Proposal{Actor: model.Actor{Kind: model.ActorSystem}}, before: e, env: e.clone()}
+func (t rolloutTable) updateAllVisibility() {
+	for _, e := range t.Moving() {
+		d := &draft{state: t.State, proposal: &Proposal{Actor: model.Actor{Kind: model.ActorSystem}}, before: e, env: e.clone()}
 		d.rollouts().updateVisibilityOf(e.rollouts.openIDs)
-		s.replaceEnvironment(d.env)
+		t.replaceEnvironment(d.env)
 	}
 }
 

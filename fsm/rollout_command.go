@@ -37,27 +37,27 @@ var startRolloutDescriptor = commandDescriptor{number: 18, decode: decode[StartR
 // Verb returns the name of the command in audit events and permissions.
 func (StartRollout) Verb() string { return verbStartRollout }
 
-func (StartRollout) descriptor() *commandDescriptor     { return &startRolloutDescriptor }
-func (c StartRollout) scopedTo(s model.Scope) batchable { c.Scope = s; return c }
-func (c StartRollout) apply(d *draft) error             { return d.rollouts().start(c) }
+func (StartRollout) descriptor() *commandDescriptor         { return &startRolloutDescriptor }
+func (start StartRollout) scopedTo(s model.Scope) batchable { start.Scope = s; return start }
+func (start StartRollout) apply(d *draft) error             { return d.rollouts().start(start) }
 
 // minStateVersion returns the first state version that accepts the command's fields and the plan's gates and metric providers.
-func (c StartRollout) minStateVersion() int {
+func (start StartRollout) minStateVersion() int {
 	version := OldestStateVersion
-	if c.Plan == nil {
+	if start.Plan == nil {
 		return version
 	}
-	if c.Plan.HasGates() {
+	if start.Plan.HasGates() {
 		version = stateversion.GateSteps
 	}
-	if c.Template != "" || c.Plan.Target.Value != nil {
+	if start.Template != "" || start.Plan.Target.Value != nil {
 		version = stateversion.Templates
 	}
-	version = max(version, c.Plan.SourcesSince())
-	if c.Plan.RequiresDelivery() {
+	version = max(version, start.Plan.SourcesSince())
+	if start.Plan.RequiresDelivery() {
 		version = max(version, stateversion.DeliveryGates)
 	}
-	for _, m := range c.Plan.Metrics() {
+	for _, m := range start.Plan.Metrics() {
 		if m.Outcomes != nil && (m.NoData != "" || m.NoDataTimeout != 0) {
 			version = max(version, stateversion.Totals)
 		}
@@ -68,21 +68,21 @@ func (c StartRollout) minStateVersion() int {
 	return version
 }
 
-func (c StartRollout) target() model.Target {
-	if c.Plan == nil {
-		return c.Target(model.ObjectFlag, "")
+func (start StartRollout) target() model.Target {
+	if start.Plan == nil {
+		return start.Target(model.ObjectFlag, "")
 	}
-	return c.Target(model.ObjectFlag, c.Plan.Flag)
+	return start.Target(model.ObjectFlag, start.Plan.Flag)
 }
 
-func (c StartRollout) check() evaluator.Problems {
-	if c.Plan == nil {
+func (start StartRollout) check() evaluator.Problems {
+	if start.Plan == nil {
 		return problem("/plan", "command.required", "a plan is required")
 	}
-	problems := c.Plan.Check()
-	if c.Plan.Environment != "" && c.Plan.Environment != c.Environment {
+	problems := start.Plan.Check()
+	if start.Plan.Environment != "" && start.Plan.Environment != start.Environment {
 		problems = append(problems, problem("/environment", "plan.environment",
-			textf("the plan is for %s, not for %s", c.Plan.Environment, c.Environment))...)
+			textf("the plan is for %s, not for %s", start.Plan.Environment, start.Environment))...)
 	}
 	return problems
 }
@@ -117,23 +117,30 @@ var transitionRolloutDescriptor = commandDescriptor{number: 19, decode: decode[T
 	rolloutActionVerb(model.RolloutActionStall):       {Reach: model.ReachSystem},
 }}
 
-func (TransitionRollout) descriptor() *commandDescriptor     { return &transitionRolloutDescriptor }
-func (c TransitionRollout) target() model.Target             { return c.Target(model.ObjectRollout, c.ID) }
-func (c TransitionRollout) scopedTo(s model.Scope) batchable { c.Scope = s; return c }
-func (c TransitionRollout) reason() string                   { return c.Reason }
-func (c TransitionRollout) apply(d *draft) error             { return d.rollouts().performAction(c) }
+func (TransitionRollout) descriptor() *commandDescriptor { return &transitionRolloutDescriptor }
+func (transition TransitionRollout) target() model.Target {
+	return transition.Target(model.ObjectRollout, transition.ID)
+}
+func (transition TransitionRollout) scopedTo(s model.Scope) batchable {
+	transition.Scope = s
+	return transition
+}
+func (transition TransitionRollout) reason() string { return transition.Reason }
+func (transition TransitionRollout) apply(d *draft) error {
+	return d.rollouts().performAction(transition)
+}
 
 // Verb returns the name of the command in audit events and permissions.
-func (c TransitionRollout) Verb() string { return rolloutActionVerb(c.Move) }
+func (transition TransitionRollout) Verb() string { return rolloutActionVerb(transition.Move) }
 
 func rolloutActionVerb(m model.RolloutAction) string { return "rollout." + string(m) }
 
-func (c TransitionRollout) check() evaluator.Problems {
-	problems := append(checkKey("/id", c.ID), checkText("/reason", c.Reason, maxReason)...)
-	if !c.Move.Known() {
-		problems = append(problems, problem("/move", "rollout.move", textf("invalid rollout action %q", c.Move))...)
+func (transition TransitionRollout) check() evaluator.Problems {
+	problems := append(checkKey("/id", transition.ID), checkText("/reason", transition.Reason, maxReason)...)
+	if !transition.Move.Known() {
+		problems = append(problems, problem("/move", "rollout.move", textf("invalid rollout action %q", transition.Move))...)
 	}
-	if c.Move.Overrides() && c.Reason == "" {
+	if transition.Move.Overrides() && transition.Reason == "" {
 		problems = append(problems, problem("/reason", "command.required", "this skips what was planned: give a reason")...)
 	}
 	return problems
@@ -154,22 +161,24 @@ func (EvaluateGates) Verb() string { return rolloutActionVerb(model.RolloutActio
 
 func (EvaluateGates) descriptor() *commandDescriptor { return &evaluateGatesDescriptor }
 func (EvaluateGates) minStateVersion() int           { return stateversion.GateSteps }
-func (c EvaluateGates) target() model.Target         { return c.Target(model.ObjectRollout, c.ID) }
-func (c EvaluateGates) apply(d *draft) error         { return d.rollouts().evaluateGates(c) }
+func (evaluate EvaluateGates) target() model.Target {
+	return evaluate.Target(model.ObjectRollout, evaluate.ID)
+}
+func (evaluate EvaluateGates) apply(d *draft) error { return d.rollouts().evaluateGates(evaluate) }
 
-func (c EvaluateGates) check() evaluator.Problems {
-	problems := checkKey("/id", c.ID)
-	for i, o := range c.Observed {
+func (evaluate EvaluateGates) check() evaluator.Problems {
+	problems := checkKey("/id", evaluate.ID)
+	for i, o := range evaluate.Observed {
 		problems = append(problems, checkText(fmt.Sprintf("/observed/%d/why", i), o.Why, maxReason)...)
 	}
 	return problems
 }
 
 // Verdicts returns the verdicts that the command would store in s, or nil if the rollout is not at a gate step.
-func (c EvaluateGates) Verdicts(s *State) model.GateVerdicts {
-	if env, ok := s.Environment(c.Tenant, c.Environment); ok {
-		if r, ok := env.Rollout(c.ID); ok {
-			return model.EvaluateGates(r, stateGateFacts{s, env, r.Flag}, c.Observed)
+func (evaluate EvaluateGates) Verdicts(s *State) model.GateVerdicts {
+	if env, ok := s.Environment(evaluate.Tenant, evaluate.Environment); ok {
+		if r, ok := env.Rollout(evaluate.ID); ok {
+			return model.EvaluateGates(r, stateGateFacts{s, env, r.Flag}, evaluate.Observed)
 		}
 	}
 	return nil
@@ -191,20 +200,20 @@ func (Measured) Verb() string { return verbMeasured }
 func (Measured) descriptor() *commandDescriptor { return &measuredDescriptor }
 func (Measured) target() model.Target           { return model.Target{} }
 func (Measured) spansEnvironments() bool        { return true }
-func (c Measured) apply(d *draft) error         { return d.rollouts().storeMeasurements(c) }
+func (measured Measured) apply(d *draft) error  { return d.rollouts().storeMeasurements(measured) }
 
-func (c Measured) minStateVersion() int {
-	if len(c.Observations) > 0 {
+func (measured Measured) minStateVersion() int {
+	if len(measured.Observations) > 0 {
 		return stateversion.GuardExposure
 	}
-	if len(c.Guards) > 0 {
+	if len(measured.Guards) > 0 {
 		return stateversion.Guards
 	}
 	return OldestStateVersion
 }
 
-func (c Measured) check() evaluator.Problems {
-	for i, x := range c.Rollouts {
+func (measured Measured) check() evaluator.Problems {
+	for i, x := range measured.Rollouts {
 		for j, m := range x.Metrics {
 			names := []string{"raw", "stableRaw"}
 			for k, raw := range []*model.RawResponse{m.Raw, m.StableRaw} {
@@ -236,12 +245,14 @@ var freezeDescriptor = commandDescriptor{number: 22, decode: decode[Freeze], per
 }}
 
 func (Freeze) descriptor() *commandDescriptor { return &freezeDescriptor }
-func (c Freeze) target() model.Target         { return c.FrozenTarget(c.Of, c.Flag) }
-func (c Freeze) spansEnvironments() bool      { return c.Of == model.OfTenant || c.Of == model.OfCluster }
+func (freeze Freeze) target() model.Target    { return freeze.FrozenTarget(freeze.Of, freeze.Flag) }
+func (freeze Freeze) spansEnvironments() bool {
+	return freeze.Of == model.OfTenant || freeze.Of == model.OfCluster
+}
 
 // Verb returns the name of the command in audit events and permissions.
-func (c Freeze) Verb() string {
-	switch c.Of {
+func (freeze Freeze) Verb() string {
+	switch freeze.Of {
 	case model.OfFlag:
 		return verbFreezeFlag
 	case model.OfTenant:
@@ -252,21 +263,21 @@ func (c Freeze) Verb() string {
 	return verbFreeze
 }
 
-func (c Freeze) apply(d *draft) error {
-	if c.spansEnvironments() {
-		return d.freezes().putAcrossEnvironments(c)
+func (freeze Freeze) apply(d *draft) error {
+	if freeze.spansEnvironments() {
+		return d.freezes().putAcrossEnvironments(freeze)
 	}
-	return d.freezes().put(c)
+	return d.freezes().put(freeze)
 }
 
-func (c Freeze) check() evaluator.Problems {
-	if c.Reason == "" {
+func (freeze Freeze) check() evaluator.Problems {
+	if freeze.Reason == "" {
 		return problem("/reason", "command.required", "a reason is required; it is shown to callers that the freeze blocks")
 	}
-	if c.Kind != model.FreezeIncident && c.Kind != model.FreezeWindow {
-		return problem("/kind", "freeze.kind", textf("invalid freeze kind %q: expected window, or none for an incident; error budgets freeze automatically", c.Kind))
+	if freeze.Kind != model.FreezeIncident && freeze.Kind != model.FreezeWindow {
+		return problem("/kind", "freeze.kind", textf("invalid freeze kind %q: expected window, or none for an incident; error budgets freeze automatically", freeze.Kind))
 	}
-	return append(checkFreezeScope(c.Of, c.Flag), checkText("/reason", c.Reason, maxReason)...)
+	return append(checkFreezeScope(freeze.Of, freeze.Flag), checkText("/reason", freeze.Reason, maxReason)...)
 }
 
 // Unfreeze ends the freezes with the given scope. Each hold that they covered is extended by the frozen time. With Expired, the entry only
@@ -286,13 +297,19 @@ var unfreezeDescriptor = commandDescriptor{number: 23, decode: decode[Unfreeze],
 }}
 
 func (Unfreeze) descriptor() *commandDescriptor { return &unfreezeDescriptor }
-func (c Unfreeze) target() model.Target         { return c.FrozenTarget(c.Of, c.Flag) }
-func (c Unfreeze) check() evaluator.Problems    { return checkFreezeScope(c.Of, c.Flag) }
-func (c Unfreeze) spansEnvironments() bool      { return c.Of == model.OfTenant || c.Of == model.OfCluster }
+func (unfreeze Unfreeze) target() model.Target {
+	return unfreeze.FrozenTarget(unfreeze.Of, unfreeze.Flag)
+}
+func (unfreeze Unfreeze) check() evaluator.Problems {
+	return checkFreezeScope(unfreeze.Of, unfreeze.Flag)
+}
+func (unfreeze Unfreeze) spansEnvironments() bool {
+	return unfreeze.Of == model.OfTenant || unfreeze.Of == model.OfCluster
+}
 
 // Verb returns the name of the command in audit events and permissions.
-func (c Unfreeze) Verb() string {
-	switch c.Of {
+func (unfreeze Unfreeze) Verb() string {
+	switch unfreeze.Of {
 	case model.OfFlag:
 		return verbUnfreezeFlag
 	case model.OfTenant:
@@ -303,11 +320,11 @@ func (c Unfreeze) Verb() string {
 	return verbUnfreeze
 }
 
-func (c Unfreeze) apply(d *draft) error {
-	if c.spansEnvironments() {
-		return d.freezes().endAcrossEnvironments(c)
+func (unfreeze Unfreeze) apply(d *draft) error {
+	if unfreeze.spansEnvironments() {
+		return d.freezes().endAcrossEnvironments(unfreeze)
 	}
-	return d.freezes().end(c)
+	return d.freezes().end(unfreeze)
 }
 
 // KillRollouts aborts all rollouts of an environment, pauses its experiments and suspends its schedules, so that each flag serves its
@@ -323,10 +340,14 @@ var killRolloutsDescriptor = commandDescriptor{number: 21, decode: decode[KillRo
 func (KillRollouts) Verb() string { return verbKillRollouts }
 
 func (KillRollouts) descriptor() *commandDescriptor { return &killRolloutsDescriptor }
-func (c KillRollouts) target() model.Target         { return c.Target(model.ObjectEnvironment, c.Environment) }
-func (c KillRollouts) check() evaluator.Problems    { return checkText("/reason", c.Reason, maxReason) }
-func (c KillRollouts) reason() string               { return c.Reason }
-func (c KillRollouts) apply(d *draft) error         { return d.rollouts().killAll(c) }
+func (kill KillRollouts) target() model.Target {
+	return kill.Target(model.ObjectEnvironment, kill.Environment)
+}
+func (kill KillRollouts) check() evaluator.Problems {
+	return checkText("/reason", kill.Reason, maxReason)
+}
+func (kill KillRollouts) reason() string       { return kill.Reason }
+func (kill KillRollouts) apply(d *draft) error { return d.rollouts().killAll(kill) }
 
 // RolloutMeasured holds the measurements for one rollout or guard.
 type RolloutMeasured struct {

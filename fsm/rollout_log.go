@@ -42,41 +42,41 @@ func (l RolloutLog) Written(after uint64, limit int) []model.Written {
 }
 
 // logEvent appends an event to the rollout log. A rollout's first event includes its plan, so the log is readable without the state.
-func (s rolloutTable) logEvent(e *Environment, r *model.Rollout, event *model.Event) {
+func (t rolloutTable) logEvent(e *Environment, r *model.Rollout, event *model.Event) {
 	x := model.RolloutRecord{Event: event}
 	if event.Seq == 1 {
 		x.Plan = r.Plan()
 	}
-	s.logRecord(e, r, model.Audit{Actor: event.Actor, Verb: "rollout." + string(event.Move), Reason: event.Why}, x)
+	t.logRecord(e, r, model.Audit{Actor: event.Actor, Verb: "rollout." + string(event.Move), Reason: event.Why}, x)
 }
 
 // logMeasurements appends measurements to the rollout log.
-func (s rolloutTable) logMeasurements(e *Environment, r *model.Rollout, taken []model.MeasuredRecord, p *Proposal) {
-	s.logRecord(e, r, model.Audit{Actor: p.Actor, Verb: verbMeasured}, model.RolloutRecord{Measured: taken})
+func (t rolloutTable) logMeasurements(e *Environment, r *model.Rollout, taken []model.MeasuredRecord, p *Proposal) {
+	t.logRecord(e, r, model.Audit{Actor: p.Actor, Verb: verbMeasured}, model.RolloutRecord{Measured: taken})
 }
 
-func (s rolloutTable) logRecord(e *Environment, r *model.Rollout, row model.Audit, x model.RolloutRecord) {
+func (t rolloutTable) logRecord(e *Environment, r *model.Rollout, row model.Audit, x model.RolloutRecord) {
 	record := mustEncode(x)
-	row.Index, row.At, row.Tenant, row.Environment = s.index, s.now, e.tenant, e.key
+	row.Index, row.At, row.Tenant, row.Environment = t.index, t.now, e.tenant, e.key
 	row.Target, row.After = nodeName(model.ObjectRollout, r.ID), model.RecordHash(record)
-	s.rolloutLog.write(&row, record)
+	t.rolloutLog.write(&row, record)
 }
 
-func (s rolloutTable) saveLog(w *snapshotWriter) {
-	if s.rolloutLog.seq == 0 {
+func (t rolloutTable) saveLog(w *snapshotWriter) {
+	if t.rolloutLog.seq == 0 {
 		return
 	}
-	w.writeNumbers(s.rolloutLog.seq).writeBytes(s.rolloutLog.head[:]).writeBytes(s.rolloutLog.previousHash[:]).endRecord(recordRolloutLog)
-	for _, r := range s.rolloutLog.events {
+	w.writeNumbers(t.rolloutLog.seq).writeBytes(t.rolloutLog.head[:]).writeBytes(t.rolloutLog.previousHash[:]).endRecord(recordRolloutLog)
+	for _, r := range t.rolloutLog.events {
 		w.body = r.AppendFields(w.body)
 		w.writeStrings(r.Hash).endRecord(recordRolloutLogEvent)
 	}
 }
 
-func (s rolloutTable) loadLog(r *recordReader) {
-	s.rolloutLog.seq = r.Uvarint()
-	copy(s.rolloutLog.head[:], r.Bytes())
-	copy(s.rolloutLog.previousHash[:], r.Bytes())
+func (t rolloutTable) loadLog(r *recordReader) {
+	t.rolloutLog.seq = r.Uvarint()
+	copy(t.rolloutLog.head[:], r.Bytes())
+	copy(t.rolloutLog.previousHash[:], r.Bytes())
 }
 
 // Kinds of rollout notifications. Each event produces one notification.
@@ -110,17 +110,17 @@ type rolloutNotificationData struct {
 }
 
 // recordEvent appends an event to the rollout's history and the rollout log, and notifies the plan's receivers.
-func (s rolloutTable) recordEvent(e *Environment, r *model.Rollout, event model.Event) {
+func (t rolloutTable) recordEvent(e *Environment, r *model.Rollout, event model.Event) {
 	r.Note(event)
 	event.Seq = r.Events
-	s.logEvent(e, r, &event)
-	s.notify(e, r, notificationKind(&event), event)
+	t.logEvent(e, r, &event)
+	t.notify(e, r, notificationKind(&event), event)
 }
 
 // notify enqueues a notification for each receiver in the rollout's plan.
-func (s rolloutTable) notify(e *Environment, r *model.Rollout, kind string, event model.Event) {
+func (t rolloutTable) notify(e *Environment, r *model.Rollout, kind string, event model.Event) {
 	if to := r.Plan().Receivers(); len(to) > 0 {
-		s.enqueueNotification(rolloutNotificationOf(e, r, kind, &event), to)
+		t.enqueueNotification(rolloutNotificationOf(e, r, kind, &event), to)
 	}
 }
 
@@ -164,10 +164,10 @@ func notificationKind(e *model.Event) string {
 }
 
 // notifyFrozen notifies the receivers of each live rollout about a freeze. It is not a rollout event, so it has no event number.
-func (s rolloutTable) notifyFrozen(e *Environment, f *model.Frozen) {
+func (t rolloutTable) notifyFrozen(e *Environment, f *model.Frozen) {
 	for _, r := range e.LiveRollouts() {
 		if r.Phase.Live() {
-			s.notify(e, r, NotificationFrozen, model.Event{Attempt: r.Attempt, Step: r.Step, Weight: r.Weight, Phase: r.Phase, Pause: r.Reason,
+			t.notify(e, r, NotificationFrozen, model.Event{Attempt: r.Attempt, Step: r.Step, Weight: r.Weight, Phase: r.Phase, Pause: r.Reason,
 				Actor: f.By, Why: f.Reason})
 		}
 	}

@@ -30,23 +30,23 @@ var putRouteDescriptor = commandDescriptor{number: 56, decode: decode[PutRoute],
 // Verb returns the name of the command in audit events and permissions.
 func (PutRoute) Verb() string { return verbPutRoute }
 
-func (PutRoute) descriptor() *commandDescriptor     { return &putRouteDescriptor }
-func (PutRoute) minStateVersion() int               { return stateversion.Routes }
-func (c PutRoute) scopedTo(s model.Scope) batchable { c.Scope = s; return c }
-func (c PutRoute) apply(d *draft) error             { return d.routes().put(c) }
+func (PutRoute) descriptor() *commandDescriptor       { return &putRouteDescriptor }
+func (PutRoute) minStateVersion() int                 { return stateversion.Routes }
+func (put PutRoute) scopedTo(s model.Scope) batchable { put.Scope = s; return put }
+func (put PutRoute) apply(d *draft) error             { return d.routes().put(put) }
 
-func (c PutRoute) target() model.Target {
-	if c.Plan == nil {
-		return c.Target(model.ObjectRoute, "")
+func (put PutRoute) target() model.Target {
+	if put.Plan == nil {
+		return put.Target(model.ObjectRoute, "")
 	}
-	return c.Target(model.ObjectRoute, c.Plan.Key)
+	return put.Target(model.ObjectRoute, put.Plan.Key)
 }
 
-func (c PutRoute) check() evaluator.Problems {
-	if c.Plan == nil {
+func (put PutRoute) check() evaluator.Problems {
+	if put.Plan == nil {
 		return problem("/plan", "command.required", "a route plan is required")
 	}
-	return c.Plan.Check()
+	return put.Plan.Check()
 }
 
 // DeleteRoute deletes a route; its proxies keep their last split. With Output it removes only the status of that proxy, for example after
@@ -62,12 +62,12 @@ var deleteRouteDescriptor = commandDescriptor{number: 57, decode: decode[DeleteR
 // Verb returns the name of the command in audit events and permissions.
 func (DeleteRoute) Verb() string { return verbDeleteRoute }
 
-func (DeleteRoute) descriptor() *commandDescriptor     { return &deleteRouteDescriptor }
-func (DeleteRoute) minStateVersion() int               { return stateversion.Routes }
-func (c DeleteRoute) scopedTo(s model.Scope) batchable { c.Scope = s; return c }
-func (c DeleteRoute) target() model.Target             { return c.Target(model.ObjectRoute, c.Key) }
-func (c DeleteRoute) check() evaluator.Problems        { return checkKey("/key", c.Key) }
-func (c DeleteRoute) apply(d *draft) error             { return d.routes().remove(c) }
+func (DeleteRoute) descriptor() *commandDescriptor       { return &deleteRouteDescriptor }
+func (DeleteRoute) minStateVersion() int                 { return stateversion.Routes }
+func (del DeleteRoute) scopedTo(s model.Scope) batchable { del.Scope = s; return del }
+func (del DeleteRoute) target() model.Target             { return del.Target(model.ObjectRoute, del.Key) }
+func (del DeleteRoute) check() evaluator.Problems        { return checkKey("/key", del.Key) }
+func (del DeleteRoute) apply(d *draft) error             { return d.routes().remove(del) }
 
 // ReportRoutes stores the status that proxies report for routes. Edges send it.
 type ReportRoutes struct {
@@ -88,14 +88,16 @@ func (ReportRoutes) Verb() string { return verbReportRoutes }
 
 func (ReportRoutes) descriptor() *commandDescriptor { return &reportRoutesDescriptor }
 func (ReportRoutes) minStateVersion() int           { return stateversion.Routes }
-func (c ReportRoutes) target() model.Target         { return c.Target(model.ObjectEnvironment, c.Environment) }
-func (c ReportRoutes) apply(d *draft) error         { return d.routes().storeReports(c) }
+func (report ReportRoutes) target() model.Target {
+	return report.Target(model.ObjectEnvironment, report.Environment)
+}
+func (report ReportRoutes) apply(d *draft) error { return d.routes().storeReports(report) }
 
-func (c ReportRoutes) check() evaluator.Problems {
+func (report ReportRoutes) check() evaluator.Problems {
 	var problems evaluator.Problems
-	for i := range c.Reports {
+	for i := range report.Reports {
 		at := fmt.Sprintf("/reports/%d", i)
-		problems = slices.Concat(problems, checkKey(at+"/route", c.Reports[i].Route), c.Reports[i].Check(at))
+		problems = slices.Concat(problems, checkKey(at+"/route", report.Reports[i].Route), report.Reports[i].Check(at))
 	}
 	return problems
 }

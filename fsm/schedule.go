@@ -128,23 +128,23 @@ var putScheduleDescriptor = commandDescriptor{number: 24, editsEnvironment: true
 func (PutSchedule) Verb() string { return verbPutSchedule }
 
 // minStateVersion returns the state version that introduced the schedule's hash function.
-func (c PutSchedule) minStateVersion() int {
-	if c.Schedule == nil {
+func (put PutSchedule) minStateVersion() int {
+	if put.Schedule == nil {
 		return OldestStateVersion
 	}
-	return evaluator.HashSchemaVersion(c.Schedule.Hash)
+	return evaluator.HashSchemaVersion(put.Schedule.Hash)
 }
 
-func (PutSchedule) descriptor() *commandDescriptor     { return &putScheduleDescriptor }
-func (c PutSchedule) check() evaluator.Problems        { return model.CheckSchedule(c.Schedule) }
-func (c PutSchedule) scopedTo(s model.Scope) batchable { c.Scope = s; return c }
-func (c PutSchedule) apply(d *draft) error             { return d.schedules().put(c) }
+func (PutSchedule) descriptor() *commandDescriptor       { return &putScheduleDescriptor }
+func (put PutSchedule) check() evaluator.Problems        { return model.CheckSchedule(put.Schedule) }
+func (put PutSchedule) scopedTo(s model.Scope) batchable { put.Scope = s; return put }
+func (put PutSchedule) apply(d *draft) error             { return d.schedules().put(put) }
 
-func (c PutSchedule) target() model.Target {
-	if c.Schedule == nil {
-		return c.Target(model.ObjectFlag, "")
+func (put PutSchedule) target() model.Target {
+	if put.Schedule == nil {
+		return put.Target(model.ObjectFlag, "")
 	}
-	return c.Target(model.ObjectFlag, c.Schedule.Flag)
+	return put.Target(model.ObjectFlag, put.Schedule.Flag)
 }
 
 // DropSchedule deletes a schedule, so that the flag serves its definition again. Deleting a missing schedule is a no-op.
@@ -160,11 +160,11 @@ var dropScheduleDescriptor = commandDescriptor{number: 25, editsEnvironment: tru
 // Verb returns the name of the command in audit events and permissions.
 func (DropSchedule) Verb() string { return verbDropSchedule }
 
-func (DropSchedule) descriptor() *commandDescriptor     { return &dropScheduleDescriptor }
-func (c DropSchedule) target() model.Target             { return c.Target(model.ObjectFlag, c.Flag) }
-func (c DropSchedule) check() evaluator.Problems        { return checkKey("/flag", c.Flag) }
-func (c DropSchedule) scopedTo(s model.Scope) batchable { c.Scope = s; return c }
-func (c DropSchedule) apply(d *draft) error             { return d.schedules().drop(c) }
+func (DropSchedule) descriptor() *commandDescriptor        { return &dropScheduleDescriptor }
+func (drop DropSchedule) target() model.Target             { return drop.Target(model.ObjectFlag, drop.Flag) }
+func (drop DropSchedule) check() evaluator.Problems        { return checkKey("/flag", drop.Flag) }
+func (drop DropSchedule) scopedTo(s model.Scope) batchable { drop.Scope = s; return drop }
+func (drop DropSchedule) apply(d *draft) error             { return d.schedules().drop(drop) }
 
 // SwitchSchedule pauses a schedule, or resumes a paused or suspended one. A paused schedule keeps its current effect. On resume, the latest
 // missed run takes effect.
@@ -181,15 +181,15 @@ var switchScheduleDescriptor = commandDescriptor{number: 33, editsEnvironment: t
 	verbResumeSchedule: {Role: model.RoleEditor, Reach: model.ReachEnvironment},
 }}
 
-func (SwitchSchedule) descriptor() *commandDescriptor     { return &switchScheduleDescriptor }
-func (c SwitchSchedule) target() model.Target             { return c.Target(model.ObjectFlag, c.Flag) }
-func (c SwitchSchedule) check() evaluator.Problems        { return checkKey("/flag", c.Flag) }
-func (c SwitchSchedule) scopedTo(s model.Scope) batchable { c.Scope = s; return c }
-func (c SwitchSchedule) apply(d *draft) error             { return d.schedules().setPaused(c) }
+func (SwitchSchedule) descriptor() *commandDescriptor      { return &switchScheduleDescriptor }
+func (sw SwitchSchedule) target() model.Target             { return sw.Target(model.ObjectFlag, sw.Flag) }
+func (sw SwitchSchedule) check() evaluator.Problems        { return checkKey("/flag", sw.Flag) }
+func (sw SwitchSchedule) scopedTo(s model.Scope) batchable { sw.Scope = s; return sw }
+func (sw SwitchSchedule) apply(d *draft) error             { return d.schedules().setPaused(sw) }
 
 // Verb returns the name of the command in audit events and permissions.
-func (c SwitchSchedule) Verb() string {
-	return ifElse(c.Running, verbResumeSchedule, verbPauseSchedule)
+func (sw SwitchSchedule) Verb() string {
+	return ifElse(sw.Running, verbResumeSchedule, verbPauseSchedule)
 }
 
 // AdvanceSchedule advances a schedule whose next time has come.
@@ -214,9 +214,11 @@ var advanceScheduleDescriptor = commandDescriptor{number: 26, decode: decode[Adv
 func (AdvanceSchedule) Verb() string { return verbAdvanceSchedule }
 
 func (AdvanceSchedule) descriptor() *commandDescriptor { return &advanceScheduleDescriptor }
-func (c AdvanceSchedule) target() model.Target         { return c.Target(model.ObjectFlag, c.Flag) }
-func (c AdvanceSchedule) check() evaluator.Problems    { return checkKey("/flag", c.Flag) }
-func (c AdvanceSchedule) apply(d *draft) error         { return d.schedules().advanceToNow(c) }
+func (advance AdvanceSchedule) target() model.Target {
+	return advance.Target(model.ObjectFlag, advance.Flag)
+}
+func (advance AdvanceSchedule) check() evaluator.Problems { return checkKey("/flag", advance.Flag) }
+func (advance AdvanceSchedule) apply(d *draft) error      { return d.schedules().advanceToNow(advance) }
 
 // scheduleOwner returns the override owner of the schedule with the given rule or ID.
 func scheduleOwner(rule, id string) string {

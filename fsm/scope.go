@@ -24,36 +24,36 @@ type scopeSubject struct {
 }
 
 // inScope reports whether the subject is in scope. Objects that have no owner match by key, except those that affect all teams.
-func (x scopeSubject) inScope(scope model.Selector) bool {
-	if kindNamed(x.kind).matchesScope {
-		return scope.Matches(x.key, x.owner)
+func (s scopeSubject) inScope(scope model.Selector) bool {
+	if kindNamed(s.kind).matchesScope {
+		return scope.Matches(s.key, s.owner)
 	}
 	return len(scope) == 0
 }
 
 // describe names the subject and its owner.
-func (x scopeSubject) describe() messageText {
-	if x.owner == "" {
-		return textf("%s %q (no owner)", x.kind, x.key)
+func (s scopeSubject) describe() messageText {
+	if s.owner == "" {
+		return textf("%s %q (no owner)", s.kind, s.key)
 	}
-	return textf("%s %q (owner %s)", x.kind, x.key, x.owner)
+	return textf("%s %q (owner %s)", s.kind, s.key, s.owner)
 }
 
 // outOfScopeText explains why the subject is not in scope, and the remedy.
-func (x scopeSubject) outOfScopeText(scope model.Selector) messageText {
-	switch kind := kindNamed(x.kind); {
+func (s scopeSubject) outOfScopeText(scope model.Selector) messageText {
+	switch kind := kindNamed(s.kind); {
 	case kind.matchesScope && !kind.isItem:
 		return textf("%s %q is outside your scope (%s): templates and metrics have no owner, so only a key: term matches them; "+
-			"choose a matching key, or ask an unrestricted editor", x.kind, x.key, scope.String())
+			"choose a matching key, or ask an unrestricted editor", s.kind, s.key, scope.String())
 	case !kind.isItem:
 		return needsUnscopedText(scope)
-	case x.isNewOwner:
+	case s.isNewOwner:
 		return textf("after this write, %s would be outside your scope (%s); give it a key or an owner in your scope, "+
-			"or ask an editor whose scope has both the old and the new owner", x.describe(), scope.String())
-	case x.owner == "":
-		return textf("%s is outside your scope (%s); ask an unrestricted editor to make the change, or to make your team its owner", x.describe(), scope.String())
+			"or ask an editor whose scope has both the old and the new owner", s.describe(), scope.String())
+	case s.owner == "":
+		return textf("%s is outside your scope (%s); ask an unrestricted editor to make the change, or to make your team its owner", s.describe(), scope.String())
 	}
-	return textf("%s is outside your scope (%s); ask %s to make the change, or an admin for a wider scope", x.describe(), scope.String(), x.owner)
+	return textf("%s is outside your scope (%s); ask %s to make the change, or an admin for a wider scope", s.describe(), scope.String(), s.owner)
 }
 
 // scopeSubjectList collects the subjects of commands in one environment.

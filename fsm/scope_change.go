@@ -10,9 +10,9 @@ import (
 // This file applies scopes to change requests and promotions: who may act on a request, and whose approvals count for which of its items.
 
 // scopeSubjects returns the objects that the request changes, or that a rollback of the executed promotion would change.
-func (m *changeTransition) scopeSubjects() []scopeSubject {
-	l := scopeSubjectList{state: m.draft.state, env: m.draft.before}
-	switch c := m.change; {
+func (ct *changeTransition) scopeSubjects() []scopeSubject {
+	l := scopeSubjectList{state: ct.draft.state, env: ct.draft.before}
+	switch c := ct.change; {
 	case c.Kind != ChangePromotion:
 		for _, inner := range c.Commands() {
 			l.addCommand(inner)
@@ -34,14 +34,14 @@ func (m *changeTransition) scopeSubjects() []scopeSubject {
 }
 
 // checkScope returns an error unless the actor may use verb on all items of the request. An empty verb selects that of each item's command.
-func (m *changeTransition) checkScope(actor model.Actor, verb string) error {
-	t := m.draft.state.scopedToken(actor)
+func (ct *changeTransition) checkScope(actor model.Actor, verb string) error {
+	t := ct.draft.state.scopedToken(actor)
 	if t == nil {
 		return nil
 	}
-	for _, x := range m.scopeSubjects() {
-		if scope := t.scopeFor(ifElse(verb == "", x.verb, verb), m.draft.env.key); !x.inScope(scope) {
-			return m.newError(model.KindDenied, "%s", x.outOfScopeText(scope))
+	for _, x := range ct.scopeSubjects() {
+		if scope := t.scopeFor(ifElse(verb == "", x.verb, verb), ct.draft.env.key); !x.inScope(scope) {
+			return ct.newError(model.KindDenied, "%s", x.outOfScopeText(scope))
 		}
 	}
 	return nil
@@ -49,14 +49,14 @@ func (m *changeTransition) checkScope(actor model.Actor, verb string) error {
 
 // checkActorScope checks the actor of an action on an existing request. Approvers need only a part of the request; see checkApproverScope.
 // Authors can always cancel, even after an item has left their scope.
-func (m *changeTransition) checkActorScope() error {
+func (ct *changeTransition) checkActorScope() error {
 	switch {
-	case m.action == ChangeActionApprove || m.action == ChangeActionReturn || m.action == ChangeActionReject:
+	case ct.action == ChangeActionApprove || ct.action == ChangeActionReturn || ct.action == ChangeActionReject:
 		return nil
-	case m.action == ChangeActionCancel && m.actor().Token == m.change.Author.Token:
+	case ct.action == ChangeActionCancel && ct.actor().Token == ct.change.Author.Token:
 		return nil
 	}
-	return m.checkScope(m.actor(), m.command.Verb())
+	return ct.checkScope(ct.actor(), ct.command.Verb())
 }
 
 // approverCoverage describes the items for which an actor's approval counts.
@@ -109,40 +109,40 @@ func (a approverCoverage) represents(e *Environment, flag scopeSubject) bool {
 	})
 }
 
-func (m *changeTransition) approverOf(by model.Actor) approverCoverage {
-	return m.draft.state.approverOf(m.draft.before, by, changeVerb(ChangeActionApprove), m.draft.policies().governance().Approvers)
+func (ct *changeTransition) approverOf(by model.Actor) approverCoverage {
+	return ct.draft.state.approverOf(ct.draft.before, by, changeVerb(ChangeActionApprove), ct.draft.policies().governance().Approvers)
 }
 
 // limitsApprovals reports whether a scope can limit the approval of any of the actors.
-func (m *changeTransition) limitsApprovals(by ...model.Actor) bool {
-	return len(m.draft.env.approverScopes()) > 0 || m.draft.env.needsTeamApproval() ||
-		slices.ContainsFunc(by, func(a model.Actor) bool { return m.draft.state.scopedToken(a) != nil })
+func (ct *changeTransition) limitsApprovals(by ...model.Actor) bool {
+	return len(ct.draft.env.approverScopes()) > 0 || ct.draft.env.needsTeamApproval() ||
+		slices.ContainsFunc(by, func(a model.Actor) bool { return ct.draft.state.scopedToken(a) != nil })
 }
 
 // representsDependent reports whether the policy requires the approval of the actor's team for the request.
-func (m *changeTransition) representsDependent(by model.Actor) bool {
-	if !m.draft.env.needsTeamApproval() {
+func (ct *changeTransition) representsDependent(by model.Actor) bool {
+	if !ct.draft.env.needsTeamApproval() {
 		return false
 	}
-	a := m.approverOf(by)
-	return slices.ContainsFunc(m.otherTeams(m.scopeSubjects()), func(u teamDependency) bool { return a.represents(m.draft.before, u.flag) })
+	a := ct.approverOf(by)
+	return slices.ContainsFunc(ct.otherTeams(ct.scopeSubjects()), func(u teamDependency) bool { return a.represents(ct.draft.before, u.flag) })
 }
 
 // checkApproverScope rejects an eligible approver whose approval would count for no item of the request. The review of an emergency write
 // does not record its items, so it needs an approver whose scope covers that of the author.
-func (m *changeTransition) checkApproverScope() error {
-	if !m.limitsApprovals(m.actor()) {
+func (ct *changeTransition) checkApproverScope() error {
+	if !ct.limitsApprovals(ct.actor()) {
 		return nil
 	}
-	a := m.approverOf(m.actor())
-	if m.change.Kind == ChangeReview {
-		author := m.draft.state.scopeFor(m.change.Author, verbBreakGlass, m.draft.env.key)
+	a := ct.approverOf(ct.actor())
+	if ct.change.Kind == ChangeReview {
+		author := ct.draft.state.scopeFor(ct.change.Author, verbBreakGlass, ct.draft.env.key)
 		if a.scope.Covers(author) && slices.ContainsFunc(a.groups, func(s model.Selector) bool { return s.Covers(author) }) {
 			return nil
 		}
-		return m.newError(model.KindDenied, "the author of this emergency write has permissions outside your scope; ask an unrestricted approver")
+		return ct.newError(model.KindDenied, "the author of this emergency write has permissions outside your scope; ask an unrestricted approver")
 	}
-	subjects := m.scopeSubjects()
+	subjects := ct.scopeSubjects()
 	if len(subjects) == 0 || slices.ContainsFunc(subjects, a.covers) {
 		return nil
 	}
@@ -150,27 +150,27 @@ func (m *changeTransition) checkApproverScope() error {
 	if subjects[0].inScope(scope) {
 		scope = slices.Concat(a.groups...)
 	}
-	return m.newError(model.KindDenied, "%s is outside your scope as an approver (%s), as is the rest of the request; ask an approver of that team",
+	return ct.newError(model.KindDenied, "%s is outside your scope as an approver (%s), as is the rest of the request; ask an approver of that team",
 		subjects[0].describe(), scope.String())
 }
 
 // checkScopedApprovals returns an error unless each item has the required approvals from approvers who cover it, and, if the policy requires
 // that, each other team that uses an item has approved.
-func (m *changeTransition) checkScopedApprovals() error {
+func (ct *changeTransition) checkScopedApprovals() error {
 	var actors []model.Actor
-	for _, a := range m.change.Approvals {
-		if a.Hash == m.change.Hash && Can(m.draft.state, a.By, changeVerb(ChangeActionApprove), m.command.target()) == nil {
+	for _, a := range ct.change.Approvals {
+		if a.Hash == ct.change.Hash && Can(ct.draft.state, a.By, changeVerb(ChangeActionApprove), ct.command.target()) == nil {
 			actors = append(actors, a.By)
 		}
 	}
-	if m.change.Kind == ChangeReview || !m.limitsApprovals(actors...) {
+	if ct.change.Kind == ChangeReview || !ct.limitsApprovals(actors...) {
 		return nil
 	}
 	approvers := make([]approverCoverage, len(actors))
 	for i, by := range actors { // approve keeps one approval per user
-		approvers[i] = m.approverOf(by)
+		approvers[i] = ct.approverOf(by)
 	}
-	subjects := m.scopeSubjects()
+	subjects := ct.scopeSubjects()
 	for _, x := range subjects {
 		n := 0
 		for _, a := range approvers {
@@ -178,21 +178,21 @@ func (m *changeTransition) checkScopedApprovals() error {
 				n++
 			}
 		}
-		if n < m.change.Required {
-			return m.newError(model.KindState, "%s has %d of %d approvals from approvers whose scope includes it; request more", x.describe(), n, m.change.Required)
+		if n < ct.change.Required {
+			return ct.newError(model.KindState, "%s has %d of %d approvals from approvers whose scope includes it; request more", x.describe(), n, ct.change.Required)
 		}
 	}
-	if !m.draft.env.needsTeamApproval() {
+	if !ct.draft.env.needsTeamApproval() {
 		return nil
 	}
-	for _, u := range m.otherTeams(subjects) {
+	for _, u := range ct.otherTeams(subjects) {
 		switch {
-		case slices.ContainsFunc(approvers, func(a approverCoverage) bool { return a.represents(m.draft.before, u.flag) }):
+		case slices.ContainsFunc(approvers, func(a approverCoverage) bool { return a.represents(ct.draft.before, u.flag) }):
 		case u.flag.owner == "":
-			return m.newError(model.KindState, "%s uses %s %q and needs an approval of its own; give that flag an owner and ask that team, "+
+			return ct.newError(model.KindState, "%s uses %s %q and needs an approval of its own; give that flag an owner and ask that team, "+
 				"or ask an approver whose scope matches its key, such as key:%s", u.flag.describe(), u.item.kind, u.item.key, u.flag.key)
 		default:
-			return m.newError(model.KindState, "%s uses %s %q, so its team must approve; ask an approver who has a scope that matches that flag, "+
+			return ct.newError(model.KindState, "%s uses %s %q, so its team must approve; ask an approver who has a scope that matches that flag, "+
 				"or a group named like its owner", u.flag.describe(), u.item.kind, u.item.key)
 		}
 	}
@@ -200,12 +200,12 @@ func (m *changeTransition) checkScopedApprovals() error {
 }
 
 // coversAll reports whether an approval counts for every item of the request.
-func (m *changeTransition) coversAll(by model.Actor) bool {
-	if !m.limitsApprovals(by) {
+func (ct *changeTransition) coversAll(by model.Actor) bool {
+	if !ct.limitsApprovals(by) {
 		return true
 	}
-	a := m.approverOf(by)
-	return !slices.ContainsFunc(m.scopeSubjects(), func(x scopeSubject) bool { return !a.covers(x) })
+	a := ct.approverOf(by)
+	return !slices.ContainsFunc(ct.scopeSubjects(), func(x scopeSubject) bool { return !a.covers(x) })
 }
 
 // narrowToScope removes the steps that are outside the scope of the promotion's author, and reports them. A flag that the promotion lists

@@ -125,8 +125,8 @@ func (d *draft) teamFinder(authors []model.Actor, effect func() *WriteEffect) fu
 }
 
 // otherTeams returns the flags of other teams that the request affects.
-func (m *changeTransition) otherTeams(subjects []scopeSubject) (found []teamDependency) {
-	find := m.draft.teamFinder(m.change.Authors(), m.effect)
+func (ct *changeTransition) otherTeams(subjects []scopeSubject) (found []teamDependency) {
+	find := ct.draft.teamFinder(ct.change.Authors(), ct.effect)
 	for _, x := range subjects {
 		if x.affectsDependents && !x.isNewOwner {
 			found = append(found, find(x.kind, x.key)...)
@@ -136,19 +136,19 @@ func (m *changeTransition) otherTeams(subjects []scopeSubject) (found []teamDepe
 }
 
 // effect returns what applying the request would change now. It returns nil if the request cannot be applied, or takes too long to try.
-func (m *changeTransition) effect() *WriteEffect {
-	if m.change.Kind == ChangePromotion {
-		if p, ok := planPromotion(m.draft.state, m.draft.before, m.change); ok {
+func (ct *changeTransition) effect() *WriteEffect {
+	if ct.change.Kind == ChangePromotion {
+		if p, ok := planPromotion(ct.draft.state, ct.draft.before, ct.change); ok {
 			return p.target.effectOfEdits(p.edits())
 		}
 		return nil
 	}
-	if m.change.Oversized() {
+	if ct.change.Oversized() {
 		return nil
 	}
-	t := m.draft.scratchCopy()
-	t.proposal, t.appliedChange = &Proposal{Actor: model.Actor{Kind: model.ActorSystem}}, m.change
-	if t.applyBatch(m.change.Commands()) != nil {
+	t := ct.draft.scratchCopy()
+	t.proposal, t.appliedChange = &Proposal{Actor: model.Actor{Kind: model.ActorSystem}}, ct.change
+	if t.applyBatch(ct.change.Commands()) != nil {
 		return nil
 	}
 	t.recorder().flush()

@@ -61,17 +61,17 @@ func (s *State) SegmentLoad(encoded []byte) SegmentLoad {
 }
 
 // staysIncremental reports whether the edit is small, and neither recompiles the list nor stores it in full.
-func (c EditMembers) staysIncremental(e *Environment) bool {
-	it, stored := e.item(model.ObjectSegment, c.Key)
-	served, _, ok := e.snapshot.Segment(c.Key)
-	if !stored || !ok || len(c.Add)+len(c.Remove) > lightEditKeys {
+func (em EditMembers) staysIncremental(e *Environment) bool {
+	it, stored := e.item(model.ObjectSegment, em.Key)
+	served, _, ok := e.snapshot.Segment(em.Key)
+	if !stored || !ok || len(em.Add)+len(em.Remove) > lightEditKeys {
 		return false
 	}
 	const pendingKeys = MaxLightSegmentWrites * lightEditKeys
 	if delta := it.newestVersion().delta; delta != nil && (delta.Number+MaxLightSegmentWrites > maxMemberDeltas || delta.deltaBytes > delta.baseBytes/8*7) {
 		return false
 	}
-	return served.EditCapacity() >= pendingKeys && served.CanApplyIncrementally(evaluator.MemberEdit{Remove: c.Remove, Append: c.Add})
+	return served.EditCapacity() >= pendingKeys && served.CanApplyIncrementally(evaluator.MemberEdit{Remove: em.Remove, Append: em.Add})
 }
 
 // segmentBytes estimates the size of the segments that a command reads and writes. It is positive for every segment write.

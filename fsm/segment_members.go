@@ -30,18 +30,18 @@ var editMembersDescriptor = commandDescriptor{number: 59, editsEnvironment: true
 // Verb returns the name of the command in audit events and permissions.
 func (EditMembers) Verb() string { return verbEditMembers }
 
-func (EditMembers) descriptor() *commandDescriptor     { return &editMembersDescriptor }
-func (c EditMembers) target() model.Target             { return c.Target(model.ObjectSegment, c.Key) }
-func (c EditMembers) scopedTo(s model.Scope) batchable { c.Scope = s; return c }
-func (EditMembers) minStateVersion() int               { return stateversion.MemberEdits }
+func (EditMembers) descriptor() *commandDescriptor      { return &editMembersDescriptor }
+func (em EditMembers) target() model.Target             { return em.Target(model.ObjectSegment, em.Key) }
+func (em EditMembers) scopedTo(s model.Scope) batchable { em.Scope = s; return em }
+func (EditMembers) minStateVersion() int                { return stateversion.MemberEdits }
 
-func (c EditMembers) check() evaluator.Problems {
-	problems := checkKey("/key", c.Key)
-	if len(c.Add)+len(c.Remove) == 0 {
+func (em EditMembers) check() evaluator.Problems {
+	problems := checkKey("/key", em.Key)
+	if len(em.Add)+len(em.Remove) == 0 {
 		problems = append(problems, problem("/add", "command.required", "name at least one key to add or remove")...)
 	}
-	added := commonKeys(c.Add, c.Remove)
-	for i, key := range c.Remove {
+	added := commonKeys(em.Add, em.Remove)
+	for i, key := range em.Remove {
 		if added[key] && len(problems) < evaluator.MaxProblems {
 			problems = append(problems, problem(fmt.Sprintf("/remove/%d", i), "members.both", textf("%.80q is in both add and remove; list it once", key))...)
 		}
@@ -67,16 +67,16 @@ func commonKeys(a, b []string) map[string]bool {
 }
 
 // apply validates the result as if the whole segment had been written.
-func (c EditMembers) apply(d *draft) error {
-	t := d.editOf(model.ObjectSegment, c.Key)
+func (em EditMembers) apply(d *draft) error {
+	t := d.editOf(model.ObjectSegment, em.Key)
 	if t.after == nil {
-		return missingItemError(c)
+		return missingItemError(em)
 	}
-	served, _, ok := d.env.snapshot.Segment(c.Key)
+	served, _, ok := d.env.snapshot.Segment(em.Key)
 	if !ok || t.after != t.before {
-		return d.putSegment(c, c.applyToEdit(t))
+		return d.putSegment(em, em.applyToEdit(t))
 	}
-	plan := c.plan(t.precomputeCache, served)
+	plan := em.plan(t.precomputeCache, served)
 	if len(plan.edit.Append)+len(plan.edit.Remove) == 0 {
 		return nil
 	}
@@ -84,7 +84,7 @@ func (c EditMembers) apply(d *draft) error {
 	var ready precomputedItem
 	if plan.incremental {
 		ready.members, t.segment = &plan.edit, nil
-	} else if err := d.putSegment(c, c.applyToEdit(t)); err != nil || !plan.staysLong {
+	} else if err := d.putSegment(em, em.applyToEdit(t)); err != nil || !plan.staysLong {
 		return err
 	}
 	type key struct {
@@ -94,7 +94,7 @@ func (c EditMembers) apply(d *draft) error {
 	base := t.before.newestVersion()
 	next := memoized(t.precomputeCache, key{base, plan}, func() *itemVersion { return base.withDelta(plan.edit) })
 	ready.recordInfo, ready.delta = next.recordInfo, next.delta
-	t.after, t.verb, t.precomputed = newItem(t.key, next.Record, served.References()), c.Verb(), ready
+	t.after, t.verb, t.precomputed = newItem(t.key, next.Record, served.References()), em.Verb(), ready
 	return nil
 }
 
@@ -112,13 +112,13 @@ const (
 	maxIncrementalBytes = 1 << 20
 )
 
-func (c EditMembers) plan(m *precomputeCache, served *evaluator.CompiledSegment) *memberEditPlan {
+func (em EditMembers) plan(m *precomputeCache, served *evaluator.CompiledSegment) *memberEditPlan {
 	type key struct {
 		served      *evaluator.CompiledSegment
 		add, remove sliceID[string]
 	}
-	return memoized(m, key{served, idOf(c.Add), idOf(c.Remove)}, func() *memberEditPlan {
-		p := &memberEditPlan{edit: served.Plan(c.Add, c.Remove)}
+	return memoized(m, key{served, idOf(em.Add), idOf(em.Remove)}, func() *memberEditPlan {
+		p := &memberEditPlan{edit: served.Plan(em.Add, em.Remove)}
 		p.incremental = len(p.edit.Append)+len(p.edit.Remove) <= maxIncrementalKeys &&
 			keyBytes(p.edit.Append)+keyBytes(p.edit.Remove) <= maxIncrementalBytes && served.CanApplyIncrementally(p.edit)
 		p.staysLong = p.incremental || served.StaysLong(p.edit)
@@ -127,33 +127,33 @@ func (c EditMembers) plan(m *precomputeCache, served *evaluator.CompiledSegment)
 }
 
 // applyToEdit is On for the current definition of a touched segment.
-func (c EditMembers) applyToEdit(t *itemEdit) *evaluator.Segment {
+func (em EditMembers) applyToEdit(t *itemEdit) *evaluator.Segment {
 	type key struct {
 		segment     *evaluator.Segment
 		add, remove sliceID[string]
 	}
 	s := t.segmentDefinition()
-	return memoized(t.precomputeCache, key{s, idOf(c.Add), idOf(c.Remove)}, func() *evaluator.Segment { return c.On(s) })
+	return memoized(t.precomputeCache, key{s, idOf(em.Add), idOf(em.Remove)}, func() *evaluator.Segment { return em.On(s) })
 }
 
 // On returns a copy of the segment with the edit applied. New keys are appended to the list.
-func (c EditMembers) On(s *evaluator.Segment) *evaluator.Segment {
-	gone, missing := make(map[string]bool, len(c.Remove)), make(map[string]bool, len(c.Add))
-	for _, key := range c.Remove {
+func (em EditMembers) On(s *evaluator.Segment) *evaluator.Segment {
+	gone, missing := make(map[string]bool, len(em.Remove)), make(map[string]bool, len(em.Add))
+	for _, key := range em.Remove {
 		gone[key] = true
 	}
-	for _, key := range c.Add {
+	for _, key := range em.Add {
 		missing[key] = true
 	}
 	next := *s
-	next.Include = make([]string, 0, len(s.Include)+len(c.Add))
+	next.Include = make([]string, 0, len(s.Include)+len(em.Add))
 	for _, key := range s.Include {
 		if !gone[key] {
 			next.Include = append(next.Include, key)
 			delete(missing, key)
 		}
 	}
-	for _, key := range c.Add {
+	for _, key := range em.Add {
 		if missing[key] {
 			next.Include = append(next.Include, key)
 			delete(missing, key)

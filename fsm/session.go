@@ -56,35 +56,35 @@ func (OpenSession) Verb() string { return verbOpenSession }
 func (OpenSession) descriptor() *commandDescriptor { return &openSessionDescriptor }
 func (OpenSession) spansEnvironments() bool        { return true }
 func (OpenSession) minStateVersion() int           { return stateversion.Sessions }
-func (c OpenSession) target() model.Target {
-	return model.Target{Tenant: c.Tenant, Object: model.ObjectToken, Key: c.Token}
+func (open OpenSession) target() model.Target {
+	return model.Target{Tenant: open.Tenant, Object: model.ObjectToken, Key: open.Token}
 }
 
-func (c OpenSession) check() evaluator.Problems {
-	problems := append(model.CheckSecretOf(c.ID, c.Digest), checkText("/name", c.Name, maxName)...)
-	if c.For <= 0 || c.For > SessionLifetime {
+func (open OpenSession) check() evaluator.Problems {
+	problems := append(model.CheckSecretOf(open.ID, open.Digest), checkText("/name", open.Name, maxName)...)
+	if open.For <= 0 || open.For > SessionLifetime {
 		problems = append(problems, problem("/for", "session.for", "a session lasts 12 hours at most")...)
 	}
 	return problems
 }
 
-func (c OpenSession) apply(d *draft) error {
-	t, err := d.ownToken(c, c.Token)
+func (open OpenSession) apply(d *draft) error {
+	t, err := d.ownToken(open, open.Token)
 	if err != nil {
 		return err
 	}
-	if c.Instead != "" && !t.endSession(c.Instead, d.state.now) {
-		return notFoundError(c, "this link was used already, or is too old; type `hoist ui` again")
+	if open.Instead != "" && !t.endSession(open.Instead, d.state.now) {
+		return notFoundError(open, "this link was used already, or is too old; type `hoist ui` again")
 	}
-	expires := d.state.now + int64(c.For)
-	if c.Until != 0 {
-		expires = min(expires, c.Until)
+	expires := d.state.now + int64(open.For)
+	if open.Until != 0 {
+		expires = min(expires, open.Until)
 	}
 	if expires <= d.state.now {
-		return notFoundError(c, "the session that this one continues has ended; sign in again")
+		return notFoundError(open, "the session that this one continues has ended; sign in again")
 	}
-	t.addSession(Session{ID: c.ID, Digest: c.Digest, Name: c.Name, OpenedAt: d.state.now, Expires: expires, Once: c.Once, Until: c.Until}, d.state.now)
-	d.replaceToken(c, t, "")
+	t.addSession(Session{ID: open.ID, Digest: open.Digest, Name: open.Name, OpenedAt: d.state.now, Expires: expires, Once: open.Once, Until: open.Until}, d.state.now)
+	d.replaceToken(open, t, "")
 	return nil
 }
 
@@ -186,69 +186,69 @@ func (SignIn) Verb() string { return verbSignIn }
 
 func (SignIn) descriptor() *commandDescriptor { return &signInDescriptor }
 func (SignIn) spansEnvironments() bool        { return true }
-func (c SignIn) target() model.Target {
-	return model.Target{Tenant: c.Tenant, Object: model.ObjectToken, Key: c.ID}
+func (sign SignIn) target() model.Target {
+	return model.Target{Tenant: sign.Tenant, Object: model.ObjectToken, Key: sign.ID}
 }
 
-func (c SignIn) minStateVersion() int {
-	if len(c.ScopedRoles) > 0 {
+func (sign SignIn) minStateVersion() int {
+	if len(sign.ScopedRoles) > 0 {
 		return stateversion.Scopes
 	}
-	return minVersionForGrant(&c.Grant, stateversion.Sessions)
+	return minVersionForGrant(&sign.Grant, stateversion.Sessions)
 }
 
-func (c SignIn) check() evaluator.Problems {
-	problems := append(model.CheckSecretOf(c.ID, c.Digest), c.Grant.Check()...)
-	problems = append(problems, checkText("/issuer", c.Issuer, maxName)...)
-	problems = append(problems, checkText("/subject", c.Subject, maxName)...)
-	if c.Kind != model.TokenAdmin || c.Everywhere || c.ActAs || c.Issuer == "" || c.Subject == "" {
+func (sign SignIn) check() evaluator.Problems {
+	problems := append(model.CheckSecretOf(sign.ID, sign.Digest), sign.Grant.Check()...)
+	problems = append(problems, checkText("/issuer", sign.Issuer, maxName)...)
+	problems = append(problems, checkText("/subject", sign.Subject, maxName)...)
+	if sign.Kind != model.TokenAdmin || sign.Everywhere || sign.ActAs || sign.Issuer == "" || sign.Subject == "" {
 		problems = append(problems, problem("/kind", "person.grant", "an SSO user needs a token of kind admin in one tenant, without act-as")...)
 	}
-	for _, key := range slices.Sorted(maps.Keys(c.Roles)) {
-		if problems = append(problems, checkKey("/roles", key)...); !slices.Contains(model.Roles(), c.Roles[key]) {
-			problems = append(problems, problem("/roles", "token.role", textf("invalid role %q", c.Roles[key]))...)
+	for _, key := range slices.Sorted(maps.Keys(sign.Roles)) {
+		if problems = append(problems, checkKey("/roles", key)...); !slices.Contains(model.Roles(), sign.Roles[key]) {
+			problems = append(problems, problem("/roles", "token.role", textf("invalid role %q", sign.Roles[key]))...)
 		}
 	}
-	for _, r := range c.ScopedRoles {
+	for _, r := range sign.ScopedRoles {
 		problems = append(problems, r.Check("/scopedRoles")...)
 	}
-	return append(problems, OpenSession{ID: c.Session.ID, Digest: c.Session.Digest, Name: c.Session.Name, For: c.For}.check()...)
+	return append(problems, OpenSession{ID: sign.Session.ID, Digest: sign.Session.Digest, Name: sign.Session.Name, For: sign.For}.check()...)
 }
 
-func (c SignIn) apply(d *draft) error {
+func (sign SignIn) apply(d *draft) error {
 	s := d.state
-	if _, exists := s.tenantAt(c.Tenant); !exists {
-		return notFoundError(c, textf("tenant %q not found; correct tenant in oidc_file", c.Tenant))
+	if _, exists := s.tenantAt(sign.Tenant); !exists {
+		return notFoundError(sign, textf("tenant %q not found; correct tenant in oidc_file", sign.Tenant))
 	}
-	t := Token{ID: c.ID, Digest: c.Digest, Created: s.index, CreatedAt: s.now}
-	old, again := s.Token(c.ID)
+	t := Token{ID: sign.ID, Digest: sign.Digest, Created: s.index, CreatedAt: s.now}
+	old, again := s.Token(sign.ID)
 	switch {
 	case again && old.RevokedAt > 0:
-		return deniedError(c.Verb(), c.target(), textf("the access of %s was revoked by %s; an admin can give them a token of their own", old.Owner, old.RevokedBy.ID))
-	case again && (old.Issuer != c.Issuer || old.Subject != c.Subject):
-		return deniedError(c.Verb(), c.target(), "the id belongs to another token")
+		return deniedError(sign.Verb(), sign.target(), textf("the access of %s was revoked by %s; an admin can give them a token of their own", old.Owner, old.RevokedBy.ID))
+	case again && (old.Issuer != sign.Issuer || old.Subject != sign.Subject):
+		return deniedError(sign.Verb(), sign.target(), "the id belongs to another token")
 	case again:
 		t = *old
 		t.Sessions = slices.Clone(old.Sessions)
-	case !reserveTokenSlot(s, c.Tenant):
-		return limitError(c, textf("the tenant has %d tokens; revoke some", maxTokens))
+	case !reserveTokenSlot(s, sign.Tenant):
+		return limitError(sign, textf("the tenant has %d tokens; revoke some", maxTokens))
 	}
-	if other := conflictingAccount(s, c); other != nil {
-		return deniedError(c.Verb(), c.target(), textf("another account of the issuer signed in as %s before; if it is gone, an admin revokes token %s", c.Owner, other.ID))
+	if other := conflictingAccount(s, sign); other != nil {
+		return deniedError(sign.Verb(), sign.target(), textf("another account of the issuer signed in as %s before; if it is gone, an admin revokes token %s", sign.Owner, other.ID))
 	}
-	t.Grant, t.Roles, t.Issuer, t.Subject, t.Revision = c.Grant, c.Roles, c.Issuer, c.Subject, s.index
-	t.ScopedRoles = c.ScopedRoles
+	t.Grant, t.Roles, t.Issuer, t.Subject, t.Revision = sign.Grant, sign.Roles, sign.Issuer, sign.Subject, s.index
+	t.ScopedRoles = sign.ScopedRoles
 	signIn := *d.proposal // the audit event names the user who signed in, not the server
 	signIn.Actor = t.Actor("", "")
 	d.proposal = &signIn
 	if !again {
 		t.CreatedBy = signIn.Actor
 	}
-	session := c.Session
-	session.OpenedAt, session.Expires = s.now, s.now+int64(c.For)
+	session := sign.Session
+	session.OpenedAt, session.Expires = s.now, s.now+int64(sign.For)
 	t.addSession(session, s.now)
 	s.tokenTable.put(&t, &s.restSum)
-	auditToken(d, c, old, &t, "")
+	auditToken(d, sign, old, &t, "")
 	return nil
 }
 

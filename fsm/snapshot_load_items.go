@@ -108,26 +108,26 @@ func (l *snapshotLoader) drainItems() error {
 
 // finish links, compiles and hashes the item. It runs concurrently, and reads only immutable fields of e. The definition is decoded once,
 // for both its references and its compiled form.
-func (o *pendingItem) finish(e *Environment) {
-	it := o.item
+func (i *pendingItem) finish(e *Environment) {
+	it := i.item
 	history, err := linkVersions(it.versions)
-	if o.err = err; err != nil {
+	if i.err = err; err != nil {
 		return
 	}
 	it.setVersions(history)
-	if o.err = o.compile(); o.err == nil {
-		o.computeSums(e)
+	if i.err = i.compile(); i.err == nil {
+		i.computeSums(e)
 	}
 }
 
-func (o *pendingItem) computeSums(e *Environment) {
-	it := o.item
+func (i *pendingItem) computeSums(e *Environment) {
+	it := i.item
 	for _, v := range it.versions {
-		o.restSum.add(versionLeaf(e, nodeName(o.kind, it.Key), v))
+		i.restSum.add(versionLeaf(e, nodeName(i.kind, it.Key), v))
 	}
-	o.declaredSum = declaredLeaf(o.kind, it.Key, it.newestVersion())
-	o.domainSum = objectLeaf(e, o.kind, it)
-	o.restSum.add(itemRevisionLeaf(e, o.kind, it))
+	i.declaredSum = declaredLeaf(i.kind, it.Key, it.newestVersion())
+	i.domainSum = objectLeaf(e, i.kind, it)
+	i.restSum.add(itemRevisionLeaf(e, i.kind, it))
 }
 
 // storeItem adds a finished item to its table and to the hash sums.
@@ -165,55 +165,55 @@ func newItemIndexes() itemIndexes {
 }
 
 // put adds an item and its references. The reverse index is not saved, so it is rebuilt here.
-func (t *itemIndexes) put(kind model.ObjectKind, it *item) {
-	edit := t.flags
+func (i *itemIndexes) put(kind model.ObjectKind, it *item) {
+	edit := i.flags
 	if kind == model.ObjectSegment {
-		edit = t.segments
+		edit = i.segments
 	}
 	edit.Put(indexKey(kind, it.Key), it, it.Revision)
 	for _, target := range it.referencedNodes() {
-		set, ok := t.referrers[target]
+		set, ok := i.referrers[target]
 		if !ok {
 			set = new(referrerSet).Edit()
-			t.referrers[target] = set
+			i.referrers[target] = set
 		}
 		set.Put(nodeName(kind, it.Key), struct{}{}, 0)
 	}
 }
 
-func (t *itemIndexes) storeIn(e *Environment) {
-	e.flags, e.segments = t.flags.Done(), t.segments.Done()
+func (i *itemIndexes) storeIn(e *Environment) {
+	e.flags, e.segments = i.flags.Done(), i.segments.Done()
 	referrers := e.referrers.Edit()
-	for target, set := range t.referrers {
+	for target, set := range i.referrers {
 		referrers.Put(target, set.Done(), 0)
 	}
 	e.referrers = referrers.Done()
 }
 
 // compile decodes and compiles a definition and sets its references.
-func (o *pendingItem) compile() error {
+func (i *pendingItem) compile() error {
 	var refs evaluator.References
-	if o.kind == model.ObjectSegment {
-		s, err := evaluator.SegmentOf(o.item.fullVersion().Record)
+	if i.kind == model.ObjectSegment {
+		s, err := evaluator.SegmentOf(i.item.fullVersion().Record)
 		if err != nil {
 			return err
 		}
-		if o.segment, err = evaluator.CompileSegment(s); err != nil {
+		if i.segment, err = evaluator.CompileSegment(s); err != nil {
 			return err
 		}
 		refs = s.References()
 	} else {
-		f, err := evaluator.FlagOf(o.item.Record)
+		f, err := evaluator.FlagOf(i.item.Record)
 		if err != nil {
 			return err
 		}
-		if o.flag, err = evaluator.CompileOf(f, o.item.Record); err != nil {
+		if i.flag, err = evaluator.CompileOf(f, i.item.Record); err != nil {
 			return err
 		}
 		refs = f.References()
 	}
 	if len(refs.Flags)+len(refs.Segments) > 0 {
-		o.item.refs = &refs
+		i.item.refs = &refs
 	}
 	return nil
 }

@@ -143,58 +143,60 @@ var stageDescriptor = commandDescriptor{number: 16, decode: decodeStage, permiss
 // Verb returns the name of the command in audit events and permissions.
 func (Stage) Verb() string { return verbStage }
 
-func (Stage) descriptor() *commandDescriptor    { return &stageDescriptor }
-func (c Stage) target() model.Target            { return c.Target(model.ObjectEnvironment, c.Environment) }
-func (c Stage) nestedCommands(*State) []Command { return c.Commands }
+func (Stage) descriptor() *commandDescriptor { return &stageDescriptor }
+func (stage Stage) target() model.Target {
+	return stage.Target(model.ObjectEnvironment, stage.Environment)
+}
+func (stage Stage) nestedCommands(*State) []Command { return stage.Commands }
 
-func (c Stage) minStateVersion() int {
-	if c.uncompressedSize > 0 {
-		return max(stateversion.CompressedStages, minVersionForNested(c.Commands))
+func (stage Stage) minStateVersion() int {
+	if stage.uncompressedSize > 0 {
+		return max(stateversion.CompressedStages, minVersionForNested(stage.Commands))
 	}
-	return minVersionForNested(c.Commands)
+	return minVersionForNested(stage.Commands)
 }
 
-func (c Stage) encode() ([]byte, error) {
-	if len(c.Commands) == 0 {
-		return json.Marshal(c, json.Deterministic(true))
+func (stage Stage) encode() ([]byte, error) {
+	if len(stage.Commands) == 0 {
+		return json.Marshal(stage, json.Deterministic(true))
 	}
-	return encodeHolder(c, c.Commands)
+	return encodeHolder(stage, stage.Commands)
 }
 
 var decodeStage = decodeHolder(func(c Stage, inside []Command) Command { c.Commands = inside; return c })
 
-func (c Stage) check() evaluator.Problems {
-	if c.checked {
+func (stage Stage) check() evaluator.Problems {
+	if stage.checked {
 		return nil
 	}
-	problems := checkChangeID(c.Change)
-	if c.Part < 0 {
+	problems := checkChangeID(stage.Change)
+	if stage.Part < 0 {
 		problems = append(problems, problem("/part", "command.range", "parts count from 0")...)
 	}
-	return append(problems, checkCommands(c.Scope, c.Commands)...)
+	return append(problems, checkCommands(stage.Scope, stage.Commands)...)
 }
 
 // apply stores one part. Parts must arrive in order, and a repeated part is a no-op. Nothing is served before the Commit.
-func (c Stage) apply(d *draft) error {
+func (stage Stage) apply(d *draft) error {
 	s, part := d.state, d.proposal.Command
-	i := s.stagedWrites.index(c.Scope, c.Change)
-	old := &stagedWrite{scope: c.Scope, id: c.Change}
+	i := s.stagedWrites.index(stage.Scope, stage.Change)
+	old := &stagedWrite{scope: stage.Scope, id: stage.Change}
 	if i >= 0 {
 		old = s.stagedWrites[i]
 	}
-	if c.Part < len(old.parts) && bytes.Equal(old.parts[c.Part].encoded, part) {
+	if stage.Part < len(old.parts) && bytes.Equal(old.parts[stage.Part].encoded, part) {
 		return nil
 	}
-	if c.Part != len(old.parts) {
-		return withDetail(&model.Error{Kind: model.KindConflict, Op: c.Verb(), Target: c.target().String()},
-			textf("change %q expects part %d, not %d; send the change again under a new id", c.Change, len(old.parts), c.Part))
+	if stage.Part != len(old.parts) {
+		return withDetail(&model.Error{Kind: model.KindConflict, Op: stage.Verb(), Target: stage.target().String()},
+			textf("change %q expects part %d, not %d; send the change again under a new id", stage.Change, len(old.parts), stage.Part))
 	}
-	if !s.stagedWrites.hasCapacity(i, max(len(part), c.uncompressedSize)) {
-		return withDetail(&model.Error{Kind: model.KindConflict, Op: c.Verb(), Target: c.target().String()},
+	if !s.stagedWrites.hasCapacity(i, max(len(part), stage.uncompressedSize)) {
+		return withDetail(&model.Error{Kind: model.KindConflict, Op: stage.Verb(), Target: stage.target().String()},
 			textf("too many large writes are in progress (at most %d, with %d MiB in total); try again later or write less at once",
 				maxStagedWrites, maxStagedBytes>>20))
 	}
-	next, err := old.withPart(c, part, s.now, d.before, s.version, s.precomputeCache)
+	next, err := old.withPart(stage, part, s.now, d.before, s.version, s.precomputeCache)
 	if err != nil {
 		return err
 	}
@@ -204,7 +206,7 @@ func (c Stage) apply(d *draft) error {
 	} else {
 		s.stagedWrites = append(s.stagedWrites, next)
 	}
-	s.restSum.add(stageLeaf(next, c.Part, part))
+	s.restSum.add(stageLeaf(next, stage.Part, part))
 	d.changed = true
 	return nil
 }
@@ -238,16 +240,16 @@ func (s *stagedWrite) withPart(c Stage, part []byte, now int64, e *Environment, 
 	return &next, nil
 }
 
-// reassemble decodes and validates the command whose last fragment is in c.
-func (c Stage) reassemble(fragments [][]byte, version int) (Command, error) {
+// reassemble decodes and validates the command whose last fragment is in stage.
+func (stage Stage) reassemble(fragments [][]byte, version int) (Command, error) {
 	whole, err := DecodeCommand(bytes.Join(fragments, nil))
 	if err != nil {
-		return nil, withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb(), Target: c.target().String(), Err: err},
-			textf("the fragments of change %q do not decode as a command: %s", c.Change, errorText(err)))
+		return nil, withDetail(&model.Error{Kind: model.KindInvalid, Op: stage.Verb(), Target: stage.target().String(), Err: err},
+			textf("the fragments of change %q do not decode as a command: %s", stage.Change, errorText(err)))
 	}
-	whole = withDefaultScope(whole, c.Scope)
-	if problems := checkReassembled(c.Scope, whole, version); len(problems) > 0 {
-		return nil, withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb(), Target: whole.target().String(), Problems: problems},
+	whole = withDefaultScope(whole, stage.Scope)
+	if problems := checkReassembled(stage.Scope, whole, version); len(problems) > 0 {
+		return nil, withDetail(&model.Error{Kind: model.KindInvalid, Op: stage.Verb(), Target: whole.target().String(), Problems: problems},
 			"the write is invalid; correct the named fields")
 	}
 	return whole, nil

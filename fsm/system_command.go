@@ -38,19 +38,19 @@ func (LeaderEstablished) check() evaluator.Problems      { return nil }
 func (LeaderEstablished) spansEnvironments() bool        { return true }
 
 // apply rejects a leader that does not support the active state version. For the first leader, it sets the cluster ID and the epoch.
-func (c LeaderEstablished) apply(d *draft) error {
+func (leader LeaderEstablished) apply(d *draft) error {
 	s := d.state
-	if s.version < c.LawLow || s.version > c.LawHigh {
-		return withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb()}, textf(
-			"server %s knows state versions %d to %d, but the cluster is at version %d; it cannot lead", c.ServerID, c.LawLow, c.LawHigh, s.version))
+	if s.version < leader.LawLow || s.version > leader.LawHigh {
+		return withDetail(&model.Error{Kind: model.KindInvalid, Op: leader.Verb()}, textf(
+			"server %s knows state versions %d to %d, but the cluster is at version %d; it cannot lead", leader.ServerID, leader.LawLow, leader.LawHigh, s.version))
 	}
-	if s.epoch == "" && (c.Epoch == "" || c.ClusterID == "") {
-		return withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb()}, "the first leader must name the cluster and the epoch")
+	if s.epoch == "" && (leader.Epoch == "" || leader.ClusterID == "") {
+		return withDetail(&model.Error{Kind: model.KindInvalid, Op: leader.Verb()}, "the first leader must name the cluster and the epoch")
 	}
 	if s.epoch == "" {
-		s.setEpoch(c.Epoch, c.ClusterID)
+		s.setEpoch(leader.Epoch, leader.ClusterID)
 	}
-	s.term, d.changed = max(s.term, c.Term), true
+	s.term, d.changed = max(s.term, leader.Term), true
 	return nil
 }
 
@@ -70,14 +70,14 @@ func (RaiseVersion) check() evaluator.Problems      { return nil }
 func (RaiseVersion) spansEnvironments() bool        { return true }
 
 // apply activates the version. A server that does not support it must stop, because it would diverge under the old rules.
-func (c RaiseVersion) apply(d *draft) error {
-	if c.Version > StateVersion {
+func (raise RaiseVersion) apply(d *draft) error {
+	if raise.Version > StateVersion {
 		return &model.UnsupportedEntryError{ExitCode: model.ExitUnknownVersion, Detail: fmt.Sprintf(
-			"the cluster moves to state version %d, and this binary knows versions up to %d; start a newer release on this server", c.Version, StateVersion)}
+			"the cluster moves to state version %d, and this binary knows versions up to %d; start a newer release on this server", raise.Version, StateVersion)}
 	}
 	previous := d.state.version
-	d.changed = c.Version > previous
-	d.state.version = max(previous, c.Version)
+	d.changed = raise.Version > previous
+	d.state.version = max(previous, raise.Version)
 	begins := func(version int) bool { return previous < version && d.state.version >= version }
 	if begins(stateversion.Waits) || begins(stateversion.Keyless) {
 		d.state.rolloutTable().updateAllVisibility()

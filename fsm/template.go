@@ -31,23 +31,23 @@ var putTemplateDescriptor = commandDescriptor{number: 70, decode: decode[PutTemp
 // Verb returns the name of the command in audit events and permissions.
 func (PutTemplate) Verb() string { return verbPutTemplate }
 
-func (PutTemplate) descriptor() *commandDescriptor     { return &putTemplateDescriptor }
-func (PutTemplate) minStateVersion() int               { return stateversion.Templates }
-func (c PutTemplate) scopedTo(s model.Scope) batchable { c.Scope = s; return c }
-func (c PutTemplate) apply(d *draft) error             { return d.templates().put(c) }
+func (PutTemplate) descriptor() *commandDescriptor       { return &putTemplateDescriptor }
+func (PutTemplate) minStateVersion() int                 { return stateversion.Templates }
+func (put PutTemplate) scopedTo(s model.Scope) batchable { put.Scope = s; return put }
+func (put PutTemplate) apply(d *draft) error             { return d.templates().put(put) }
 
-func (c PutTemplate) target() model.Target {
-	if c.Template == nil {
-		return c.Target(model.ObjectTemplate, "")
+func (put PutTemplate) target() model.Target {
+	if put.Template == nil {
+		return put.Target(model.ObjectTemplate, "")
 	}
-	return c.Target(model.ObjectTemplate, c.Template.Key)
+	return put.Target(model.ObjectTemplate, put.Template.Key)
 }
 
-func (c PutTemplate) check() evaluator.Problems {
-	if c.Template == nil {
+func (put PutTemplate) check() evaluator.Problems {
+	if put.Template == nil {
 		return problem("/template", "command.required", "a template is required")
 	}
-	return c.Template.Check()
+	return put.Template.Check()
 }
 
 // DeleteTemplate deletes a plan template. Rollouts that were started from it keep their copy of the plan.
@@ -61,12 +61,12 @@ var deleteTemplateDescriptor = commandDescriptor{number: 71, decode: decode[Dele
 // Verb returns the name of the command in audit events and permissions.
 func (DeleteTemplate) Verb() string { return verbDeleteTemplate }
 
-func (DeleteTemplate) descriptor() *commandDescriptor     { return &deleteTemplateDescriptor }
-func (DeleteTemplate) minStateVersion() int               { return stateversion.Templates }
-func (c DeleteTemplate) scopedTo(s model.Scope) batchable { c.Scope = s; return c }
-func (c DeleteTemplate) target() model.Target             { return c.Target(model.ObjectTemplate, c.Key) }
-func (c DeleteTemplate) check() evaluator.Problems        { return checkKey("/key", c.Key) }
-func (c DeleteTemplate) apply(d *draft) error             { return d.templates().remove(c) }
+func (DeleteTemplate) descriptor() *commandDescriptor       { return &deleteTemplateDescriptor }
+func (DeleteTemplate) minStateVersion() int                 { return stateversion.Templates }
+func (del DeleteTemplate) scopedTo(s model.Scope) batchable { del.Scope = s; return del }
+func (del DeleteTemplate) target() model.Target             { return del.Target(model.ObjectTemplate, del.Key) }
+func (del DeleteTemplate) check() evaluator.Problems        { return checkKey("/key", del.Key) }
+func (del DeleteTemplate) apply(d *draft) error             { return d.templates().remove(del) }
 
 // TemplateRecord is a stored template with its last edit. It is immutable.
 type TemplateRecord struct {

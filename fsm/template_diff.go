@@ -34,16 +34,16 @@ func diffTemplates(scope model.Scope, from *Environment, to Content, prune bool)
 }
 
 // diff compares with the current template, because templates have no history.
-func (c PutTemplate) diff(env *Environment, d *CommandDiff) {
-	d.After.Templates = []*model.PlanTemplate{c.Template}
-	if old, ok := env.Template(c.Template.Key); ok {
-		d.Lines = changedFields("", old.Record(), c.Template.Record())
+func (put PutTemplate) diff(env *Environment, d *CommandDiff) {
+	d.After.Templates = []*model.PlanTemplate{put.Template}
+	if old, ok := env.Template(put.Template.Key); ok {
+		d.Lines = changedFields("", old.Record(), put.Template.Record())
 	} else {
 		d.Action = actionCreate
 	}
-	if previous, ok := env.DefaultTemplate(); ok && c.Template.Default && previous.Key != c.Template.Key {
+	if previous, ok := env.DefaultTemplate(); ok && put.Template.Default && previous.Key != put.Template.Key {
 		d.Lines = append(d.Lines, "replaces "+previous.Key+" as the default")
-	} else if c.Template.Default && d.Action == actionCreate {
+	} else if put.Template.Default && d.Action == actionCreate {
 		d.Lines = append(d.Lines, "becomes the default")
 	}
 }

@@ -91,22 +91,22 @@ func (DeleteTenant) check() evaluator.Problems      { return nil }
 func (DeleteTenant) spansEnvironments() bool        { return true }
 func (DeleteTenant) minStateVersion() int           { return stateversion.Deletion }
 
-func (c DeleteTenant) target() model.Target {
-	return model.Target{Tenant: c.Tenant, Object: model.ObjectTenant, Key: c.Tenant}
+func (del DeleteTenant) target() model.Target {
+	return model.Target{Tenant: del.Tenant, Object: model.ObjectTenant, Key: del.Tenant}
 }
 
-func (c DeleteTenant) apply(d *draft) error {
+func (del DeleteTenant) apply(d *draft) error {
 	s := d.state
-	at, ok := s.tenantAt(c.Tenant)
+	at, ok := s.tenantAt(del.Tenant)
 	if !ok {
-		return notFoundError(c, textf("tenant %q not found; it may already be deleted", c.Tenant))
+		return notFoundError(del, textf("tenant %q not found; it may already be deleted", del.Tenant))
 	}
-	old, tokens := s.tenantList[at], s.Tokens(c.Tenant)
-	if err := d.checkSpanningRevision(c, old.revision()); err != nil {
+	old, tokens := s.tenantList[at], s.Tokens(del.Tenant)
+	if err := d.checkSpanningRevision(del, old.revision()); err != nil {
 		return err
 	}
 	if reasons := old.deletionBlockers(tokens, s.now); len(reasons) > 0 {
-		return withDetail(&model.Error{Kind: model.KindConflict, Op: c.Verb(), Target: c.target().String(), Revision: old.revision()},
+		return withDetail(&model.Error{Kind: model.KindConflict, Op: del.Verb(), Target: del.target().String(), Revision: old.revision()},
 			textf("it cannot be deleted: %s", message.Join(reasons, "; ")))
 	}
 	for _, e := range old.environments {
@@ -115,7 +115,7 @@ func (c DeleteTenant) apply(d *draft) error {
 		}
 	}
 	dropTokens(d, tokens)
-	for _, t := range s.NotificationTargets(c.Tenant) {
+	for _, t := range s.NotificationTargets(del.Tenant) {
 		s.dropNotificationTarget(t)
 	}
 	tombstone := &tenant{key: old.key, created: old.created}
@@ -125,7 +125,7 @@ func (c DeleteTenant) apply(d *draft) error {
 	s.domainSum.add(orderLeaf(tombstone))
 	s.tenantList = slices.Clone(s.tenantList)
 	s.tenantList[at] = tombstone
-	d.auditTenantChange(c, c.Tenant, "", "tenant/"+c.Tenant)
+	d.auditTenantChange(del, del.Tenant, "", "tenant/"+del.Tenant)
 	return nil
 }
 
@@ -313,51 +313,51 @@ func (t *tenant) revision() uint64 {
 // tenantList holds all tenants, including tombstones, sorted by key. It is persistent and embedded in State.
 type tenantList []*tenant
 
-func (all tenantList) tenantAt(key string) (int, bool) {
-	at, ok := slices.BinarySearchFunc(all, key, func(t *tenant, key string) int { return cmp.Compare(t.key, key) })
-	return at, ok && !all[at].deleted()
+func (l tenantList) tenantAt(key string) (int, bool) {
+	at, ok := slices.BinarySearchFunc(l, key, func(t *tenant, key string) int { return cmp.Compare(t.key, key) })
+	return at, ok && !l[at].deleted()
 }
 
 // Environment returns an environment of a tenant.
-func (all tenantList) Environment(tenant, env string) (*Environment, bool) {
-	t, i, ok := all.find(tenant, env)
+func (l tenantList) Environment(tenant, env string) (*Environment, bool) {
+	t, i, ok := l.find(tenant, env)
 	if !ok {
 		return nil, false
 	}
-	return all[t].environments[i], true
+	return l[t].environments[i], true
 }
 
-func (all tenantList) find(tenant, env string) (t, i int, ok bool) {
-	t, ok = all.tenantAt(tenant)
+func (l tenantList) find(tenant, env string) (t, i int, ok bool) {
+	t, ok = l.tenantAt(tenant)
 	if !ok {
 		return t, 0, false
 	}
-	i = slices.IndexFunc(all[t].environments, func(e *Environment) bool { return e.key == env })
+	i = slices.IndexFunc(l[t].environments, func(e *Environment) bool { return e.key == env })
 	return t, i, i >= 0
 }
 
 // Environments returns a tenant's environments in promotion order.
-func (all tenantList) Environments(tenant string) []*Environment {
-	t, ok := all.tenantAt(tenant)
+func (l tenantList) Environments(tenant string) []*Environment {
+	t, ok := l.tenantAt(tenant)
 	if !ok {
 		return nil
 	}
-	return slices.Clone(all[t].environments)
+	return slices.Clone(l[t].environments)
 }
 
 // TenantName returns a tenant's display name. ok is false if the tenant does not exist.
-func (all tenantList) TenantName(key string) (name string, ok bool) {
-	at, ok := all.tenantAt(key)
+func (l tenantList) TenantName(key string) (name string, ok bool) {
+	at, ok := l.tenantAt(key)
 	if !ok {
 		return "", false
 	}
-	return all[at].name, true
+	return l[at].name, true
 }
 
 // Tenants lists the tenants' keys, sorted.
-func (all tenantList) Tenants() []string {
-	keys := make([]string, 0, len(all))
-	for _, t := range all {
+func (l tenantList) Tenants() []string {
+	keys := make([]string, 0, len(l))
+	for _, t := range l {
 		if !t.deleted() {
 			keys = append(keys, t.key)
 		}
@@ -366,22 +366,22 @@ func (all tenantList) Tenants() []string {
 }
 
 // replaceEnvironment stores a changed environment. It copies the slices that older states share.
-func (all *tenantList) replaceEnvironment(e *Environment) {
-	t, i, _ := all.find(e.tenant, e.key)
-	owner := *(*all)[t]
+func (l *tenantList) replaceEnvironment(e *Environment) {
+	t, i, _ := l.find(e.tenant, e.key)
+	owner := *(*l)[t]
 	owner.environments = slices.Clone(owner.environments)
 	owner.environments[i] = e
-	*all = slices.Clone(*all)
-	(*all)[t] = &owner
+	*l = slices.Clone(*l)
+	(*l)[t] = &owner
 }
 
 // Governance returns an environment's effective policy. The defaults depend on the preceding environment.
-func (all tenantList) Governance(tenant, env string) (model.Governance, bool) {
-	t, i, ok := all.find(tenant, env)
+func (l tenantList) Governance(tenant, env string) (model.Governance, bool) {
+	t, i, ok := l.find(tenant, env)
 	if !ok {
 		return model.Governance{}, false
 	}
-	order, before := all[t].environments, ""
+	order, before := l[t].environments, ""
 	if i > 0 {
 		before = order[i-1].key
 	}
@@ -390,8 +390,8 @@ func (all tenantList) Governance(tenant, env string) (model.Governance, bool) {
 
 // Moving returns the environments that may have work for the controller: a rollout, a schedule, a change request, an error budget, a
 // freeze or a guard.
-func (all tenantList) Moving() (out []*Environment) {
-	for _, t := range all {
+func (l tenantList) Moving() (out []*Environment) {
+	for _, t := range l {
 		for _, e := range t.environments {
 			if len(e.rollouts.openIDs) > 0 || len(e.freezes) > 0 || e.budget != nil || e.overrides.Len() > 0 || len(e.changes.openIDs) > 0 || len(e.guards.openIDs) > 0 ||
 				e.defaultGuard() != nil {
@@ -403,8 +403,8 @@ func (all tenantList) Moving() (out []*Environment) {
 }
 
 // Change finds a change request by ID in any environment of the tenant.
-func (all tenantList) Change(tenant, id string) (*Environment, *Change, bool) {
-	for _, e := range all.Environments(tenant) {
+func (l tenantList) Change(tenant, id string) (*Environment, *Change, bool) {
+	for _, e := range l.Environments(tenant) {
 		if c, ok := e.Change(id); ok {
 			return e, c, true
 		}

@@ -127,26 +127,26 @@ func (OffboardMember) descriptor() *commandDescriptor { return &offboardMemberDe
 func (OffboardMember) spansEnvironments() bool        { return true }
 func (OffboardMember) minStateVersion() int           { return stateversion.Offboarding }
 
-func (c OffboardMember) target() model.Target {
-	return model.Target{Tenant: c.Tenant, Object: model.ObjectTenant, Key: c.Tenant}
+func (offboard OffboardMember) target() model.Target {
+	return model.Target{Tenant: offboard.Tenant, Object: model.ObjectTenant, Key: offboard.Tenant}
 }
 
-func (c OffboardMember) check() evaluator.Problems {
-	if c.User == "" {
+func (offboard OffboardMember) check() evaluator.Problems {
+	if offboard.User == "" {
 		return problem("/user", "command.required", textf("name the user to offboard"))
 	}
-	return append(checkText("/user", c.User, maxActor), checkText("/reason", c.Reason, maxReason)...)
+	return append(checkText("/user", offboard.User, maxActor), checkText("/reason", offboard.Reason, maxReason)...)
 }
 
 // Match returns the members that the command offboards: the one with that name, and the one with that email address. These differ if the
 // user both signs in by email and owns tokens under a name. An address that several members share selects none of them.
-func (c OffboardMember) Match(members []*Member) ([]*Member, error) {
+func (offboard OffboardMember) Match(members []*Member) ([]*Member, error) {
 	var named, byEmail []*Member
 	var sharing []string
 	for _, m := range members {
-		if sameUser(m.Name, c.User) {
+		if sameUser(m.Name, offboard.User) {
 			named = append(named, m)
-		} else if m.hasEmail(c.User) {
+		} else if m.hasEmail(offboard.User) {
 			byEmail, sharing = append(byEmail, m), append(sharing, m.Name)
 		}
 	}
@@ -156,18 +156,18 @@ func (c OffboardMember) Match(members []*Member) ([]*Member, error) {
 	case len(named) > 0:
 		return named, nil
 	case len(byEmail) == 0:
-		return nil, notFoundError(c, textf("user %q not found", c.User))
+		return nil, notFoundError(offboard, textf("user %q not found", offboard.User))
 	}
-	return nil, withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb(), Target: c.target().String()},
-		textf("%q is the email address of several users: %s; offboard each by name", c.User, strings.Join(sharing, ", ")))
+	return nil, withDetail(&model.Error{Kind: model.KindInvalid, Op: offboard.Verb(), Target: offboard.target().String()},
+		textf("%q is the email address of several users: %s; offboard each by name", offboard.User, strings.Join(sharing, ", ")))
 }
 
-func (c OffboardMember) apply(d *draft) error {
+func (offboard OffboardMember) apply(d *draft) error {
 	s := d.state
 	if d.proposal.ExpectedRevision != nil {
-		return withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb(), Target: c.target().String()}, textf("a member has no revision; omit the expected revision"))
+		return withDetail(&model.Error{Kind: model.KindInvalid, Op: offboard.Verb(), Target: offboard.target().String()}, textf("a member has no revision; omit the expected revision"))
 	}
-	members, err := c.Match(s.Members(c.Tenant))
+	members, err := offboard.Match(s.Members(offboard.Tenant))
 	if err != nil {
 		return err
 	}
@@ -179,17 +179,17 @@ func (c OffboardMember) apply(d *draft) error {
 			}
 		}
 	}
-	if err := c.checkRevocations(d, ownTokens); err != nil {
+	if err := offboard.checkRevocations(d, ownTokens); err != nil {
 		return err
 	}
 	for _, t := range ownTokens {
-		revokeToken(d, RevokeToken{Tenant: c.Tenant, ID: t.ID, Reason: c.Reason}, t)
+		revokeToken(d, RevokeToken{Tenant: offboard.Tenant, ID: t.ID, Reason: offboard.Reason}, t)
 	}
 	for _, m := range members {
 		for _, work := range m.Pending {
 			// A revoked token invalidates its approvals, but a gateway's token stays valid.
 			if t, ok := s.Token(work.By.Token); work.Approved && (!ok || !t.RevokedOrExpired(s.now)) {
-				withdrawApproval(s, c.Tenant, work)
+				withdrawApproval(s, offboard.Tenant, work)
 				d.changed = true
 			}
 		}
@@ -199,37 +199,39 @@ func (c OffboardMember) apply(d *draft) error {
 	}
 	for _, m := range members {
 		s.audit.append(model.Audit{Index: s.index, At: s.now, Actor: d.proposal.Actor, RequestID: d.proposal.RequestID, Correlation: d.proposal.Correlation,
-			Tenant: c.Tenant, Verb: c.Verb(), Target: nodeName("member", m.Name), Reason: cmp.Or(c.Reason, d.proposal.Comment)})
+			Tenant: offboard.Tenant, Verb: offboard.Verb(), Target: nodeName("member", m.Name), Reason: cmp.Or(offboard.Reason, d.proposal.Comment)})
 	}
 	d.objectRevision = s.index
 	return nil
 }
 
 // checkRevocations rejects revoking a token for all tenants without such a token, and revoking the last admin of the tenant or the cluster.
-func (c OffboardMember) checkRevocations(d *draft, revoked []*Token) error {
+func (offboard OffboardMember) checkRevocations(d *draft, revoked []*Token) error {
 	s := d.state
 	by, limited := s.Token(d.proposal.Actor.Token)
 	limited = limited && !by.Everywhere
 	if at := slices.IndexFunc(revoked, func(t *Token) bool { return t.Everywhere }); at >= 0 && limited {
-		return deniedError(c.Verb(), c.target(), textf("token %s of %s is valid for all tenants, so nothing was revoked; offboard with a token for all tenants", revoked[at].ID, revoked[at].Owner))
+		return deniedError(offboard.Verb(), offboard.target(), textf("token %s of %s is valid for all tenants, so nothing was revoked; offboard with a token for all tenants", revoked[at].ID, revoked[at].Owner))
 	}
 	administers := func(t *Token) bool {
 		return t.Role == model.RoleAdmin && len(t.Environments) == 0 && len(t.Scope) == 0 && !t.RevokedOrExpired(s.now)
 	}
 	// A tenant's admins cannot count on a token of another tenant, which they do not know.
-	tenantAdmin := func(t *Token) bool { return administers(t) && (t.Tenant == c.Tenant || t.Everywhere && !limited) }
+	tenantAdmin := func(t *Token) bool {
+		return administers(t) && (t.Tenant == offboard.Tenant || t.Everywhere && !limited)
+	}
 	clusterAdmin := func(t *Token) bool { return administers(t) && t.Everywhere }
 	isLast := func(admin func(*Token) bool) bool {
 		last := slices.ContainsFunc(revoked, admin)
 		s.EachToken(func(t *Token) { last = last && (!admin(t) || slices.Contains(revoked, t)) })
 		return last
 	}
-	e := &model.Error{Kind: model.KindState, Op: c.Verb(), Target: c.target().String()}
+	e := &model.Error{Kind: model.KindState, Op: offboard.Verb(), Target: offboard.target().String()}
 	switch {
 	case isLast(clusterAdmin):
-		return withDetail(e, textf("%s is the last admin of the cluster; first run hoist token create --kind admin --role admin --everywhere --owner NAME", c.User))
+		return withDetail(e, textf("%s is the last admin of the cluster; first run hoist token create --kind admin --role admin --everywhere --owner NAME", offboard.User))
 	case isLast(tenantAdmin):
-		return withDetail(e, textf("%s is the last admin of the tenant; first run hoist token create --kind admin --role admin --owner NAME", c.User))
+		return withDetail(e, textf("%s is the last admin of the tenant; first run hoist token create --kind admin --role admin --owner NAME", offboard.User))
 	}
 	return nil
 }

@@ -218,22 +218,22 @@ func (BootstrapToken) Verb() string { return verbBootstrapToken }
 func (BootstrapToken) descriptor() *commandDescriptor { return &bootstrapTokenDescriptor }
 func (BootstrapToken) spansEnvironments() bool        { return true }
 
-func (c BootstrapToken) target() model.Target {
-	return model.Target{Tenant: DefaultTenant, Object: model.ObjectToken, Key: c.ID}
+func (bootstrap BootstrapToken) target() model.Target {
+	return model.Target{Tenant: DefaultTenant, Object: model.ObjectToken, Key: bootstrap.ID}
 }
 
-func (c BootstrapToken) check() evaluator.Problems {
-	return append(model.CheckSecretOf(c.ID, c.Digest), model.CheckOwner(c.Owner)...)
+func (bootstrap BootstrapToken) check() evaluator.Problems {
+	return append(model.CheckSecretOf(bootstrap.ID, bootstrap.Digest), model.CheckOwner(bootstrap.Owner)...)
 }
 
 // apply creates the first token. A second attempt fails with recovery instructions.
-func (c BootstrapToken) apply(d *draft) error {
+func (bootstrap BootstrapToken) apply(d *draft) error {
 	if d.state.Bootstrapped() {
-		return withDetail(&model.Error{Kind: model.KindExists, Op: c.Verb(), Target: "the cluster"},
+		return withDetail(&model.Error{Kind: model.KindExists, Op: bootstrap.Verb(), Target: "the cluster"},
 			"the first token was made already; use it to create others, or, if it is lost, start one server on loopback with --insecure-no-auth and create one there")
 	}
-	return addToken(d, c, c.Digest, 0, model.Grant{Tenant: DefaultTenant, Kind: model.TokenAdmin, Name: "bootstrap", Everywhere: true,
-		Role: model.RoleAdmin, Owner: c.Owner, ActAs: true})
+	return addToken(d, bootstrap, bootstrap.Digest, 0, model.Grant{Tenant: DefaultTenant, Kind: model.TokenAdmin, Name: "bootstrap", Everywhere: true,
+		Role: model.RoleAdmin, Owner: bootstrap.Owner, ActAs: true})
 }
 
 // CreateToken creates a token.
@@ -329,38 +329,38 @@ func (RevokeToken) Verb() string { return verbRevokeToken }
 
 func (RevokeToken) descriptor() *commandDescriptor { return &revokeTokenDescriptor }
 func (RevokeToken) spansEnvironments() bool        { return true }
-func (c RevokeToken) target() model.Target {
-	return model.Target{Tenant: c.Tenant, Object: model.ObjectToken, Key: c.ID}
+func (revoke RevokeToken) target() model.Target {
+	return model.Target{Tenant: revoke.Tenant, Object: model.ObjectToken, Key: revoke.ID}
 }
 
-func (c RevokeToken) check() evaluator.Problems {
-	return append(model.CheckTokenID(c.ID), checkText("/reason", c.Reason, maxReason)...)
+func (revoke RevokeToken) check() evaluator.Problems {
+	return append(model.CheckTokenID(revoke.ID), checkText("/reason", revoke.Reason, maxReason)...)
 }
 
-func (c RevokeToken) apply(d *draft) error {
+func (revoke RevokeToken) apply(d *draft) error {
 	s := d.state
-	if err := d.checkSpanningRevision(c, tokenRevision(s, c.ID)); err != nil {
+	if err := d.checkSpanningRevision(revoke, tokenRevision(s, revoke.ID)); err != nil {
 		return err
 	}
-	old, ok := s.Token(c.ID)
+	old, ok := s.Token(revoke.ID)
 	by, limited := s.Token(d.proposal.Actor.Token)
 	limited = limited && !by.Everywhere
 	switch {
-	case !ok || old.Tenant != c.Tenant && limited:
-		return notFoundError(c, "token not found; `hoist token list` shows those of the tenant")
-	case old.Tenant != c.Tenant: // the caller may revoke it, and it may have leaked, so name its tenant
-		return notFoundError(c, textf("it is a token of tenant %s; pass --tenant %s", old.Tenant, old.Tenant))
+	case !ok || old.Tenant != revoke.Tenant && limited:
+		return notFoundError(revoke, "token not found; `hoist token list` shows those of the tenant")
+	case old.Tenant != revoke.Tenant: // the caller may revoke it, and it may have leaked, so name its tenant
+		return notFoundError(revoke, textf("it is a token of tenant %s; pass --tenant %s", old.Tenant, old.Tenant))
 	case old.Everywhere && limited:
-		return deniedError(c.Verb(), c.target(), "only a token for all tenants can revoke a token for all tenants")
+		return deniedError(revoke.Verb(), revoke.target(), "only a token for all tenants can revoke a token for all tenants")
 	}
-	if err := d.checkRevokeScope(c, old); err != nil {
+	if err := d.checkRevokeScope(revoke, old); err != nil {
 		return err
 	}
 	if old.RevokedAt > 0 {
 		d.objectRevision = old.Revision
 		return nil
 	}
-	revokeToken(d, c, old)
+	revokeToken(d, revoke, old)
 	return nil
 }
 

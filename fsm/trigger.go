@@ -28,15 +28,17 @@ func (FireTrigger) Verb() string { return verbFireTrigger }
 
 func (FireTrigger) descriptor() *commandDescriptor { return &fireTriggerDescriptor }
 func (FireTrigger) minStateVersion() int           { return stateversion.Triggers }
-func (c FireTrigger) target() model.Target         { return c.Target(model.ObjectEnvironment, c.Environment) }
+func (fire FireTrigger) target() model.Target {
+	return fire.Target(model.ObjectEnvironment, fire.Environment)
+}
 
-func (c FireTrigger) check() evaluator.Problems {
+func (fire FireTrigger) check() evaluator.Problems {
 	// One alert more than the history holds raises its floor above all older alerts of the notification.
-	if len(c.Alerts) == 0 || len(c.Alerts) > model.MaxAlerts+1 {
+	if len(fire.Alerts) == 0 || len(fire.Alerts) > model.MaxAlerts+1 {
 		return problem("/alerts", "command.size", textf("expected 1 to %d alerts", model.MaxAlerts+1))
 	}
 	var problems evaluator.Problems
-	for i, a := range c.Alerts {
+	for i, a := range fire.Alerts {
 		problems = append(problems, a.Check(fmt.Sprintf("/alerts/%d", i))...)
 	}
 	return problems
@@ -44,17 +46,17 @@ func (c FireTrigger) check() evaluator.Problems {
 
 // apply remembers new alerts even if there is nothing to act on. An alert that starts while the flag is already killed must not undo a later
 // unkill either.
-func (c FireTrigger) apply(d *draft) error {
+func (fire FireTrigger) apply(d *draft) error {
 	token, ok := d.state.Token(d.proposal.Actor.Token)
 	if !ok || token.Kind != model.TokenTrigger {
-		return deniedError(c.Verb(), c.target(), "this needs a trigger token, even if authentication is disabled")
+		return deniedError(fire.Verb(), fire.target(), "this needs a trigger token, even if authentication is disabled")
 	}
-	unseen := slices.DeleteFunc(slices.Clone(c.Alerts), func(a model.Alert) bool { return token.Received.Contains(a.AlertID) })
+	unseen := slices.DeleteFunc(slices.Clone(fire.Alerts), func(a model.Alert) bool { return token.Received.Contains(a.AlertID) })
 	if len(unseen) == 0 {
 		return nil
 	}
 	reason := alertReason(unseen)
-	if err := d.performTrigger(c, token, reason); err != nil {
+	if err := d.performTrigger(fire, token, reason); err != nil {
 		return err
 	}
 	if slices.ContainsFunc(unseen, func(a model.Alert) bool { return a.Fingerprint != "" }) {
@@ -67,7 +69,7 @@ func (c FireTrigger) apply(d *draft) error {
 	if d.otherDataChanged || slices.ContainsFunc(d.edits, (*itemEdit).overridesChanged) {
 		p := d.proposal
 		d.state.audit.append(model.Audit{Index: d.state.index, At: d.state.now, Actor: p.Actor, RequestID: p.RequestID, Correlation: p.Correlation,
-			Tenant: c.Tenant, Environment: c.Environment, Verb: c.Verb(), Target: nodeName(model.ObjectToken, token.ID), Reason: reason})
+			Tenant: fire.Tenant, Environment: fire.Environment, Verb: fire.Verb(), Target: nodeName(model.ObjectToken, token.ID), Reason: reason})
 	}
 	return nil
 }

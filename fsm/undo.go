@@ -94,16 +94,16 @@ func historyUpTo(history []*itemVersion, revision uint64) []*itemVersion {
 }
 
 // isRestored reports whether an undo wrote the item edit, and no later command of the same batch has changed the definition.
-func (t *itemEdit) isRestored() bool {
-	return t.restoration != nil && (t.restoration.item == t.after || t.before == t.after)
+func (ie *itemEdit) isRestored() bool {
+	return ie.restoration != nil && (ie.restoration.item == ie.after || ie.before == ie.after)
 }
 
 // restoredOrigin returns the origin for the item edit's new version, or nil.
-func (t *itemEdit) restoredOrigin() *definitionOrigin {
-	if !t.isRestored() {
+func (ie *itemEdit) restoredOrigin() *definitionOrigin {
+	if !ie.isRestored() {
 		return nil
 	}
-	return t.restoration.origin
+	return ie.restoration.origin
 }
 
 // hasDefinition reports whether an item has the definition of an image, or is absent like it.

@@ -58,11 +58,11 @@ func (g *killGraph) flag(key string) *evaluator.Flag {
 }
 
 // flag returns the earlier definition of a flag, or nil if it did not exist.
-func (m *undoImage) flag() *evaluator.Flag {
-	if m.before == nil {
+func (i *undoImage) flag() *evaluator.Flag {
+	if i.before == nil {
 		return nil
 	}
-	return mustDecode(evaluator.FlagOf(m.before.Record))
+	return mustDecode(evaluator.FlagOf(i.before.Record))
 }
 
 // killedDependencies returns the sorted keys of the killed flags that an evaluation of a node can reach in env, including the node itself.

@@ -29,90 +29,90 @@ var restoreDescriptor = commandDescriptor{number: 14, editsEnvironment: true, de
 }}
 
 // Verb returns the name of the command in audit events and permissions.
-func (c Restore) Verb() string {
-	return ifElse(c.Object == model.ObjectSegment, verbRestoreSegment, verbRestoreFlag)
+func (restore Restore) Verb() string {
+	return ifElse(restore.Object == model.ObjectSegment, verbRestoreSegment, verbRestoreFlag)
 }
 
-func (Restore) descriptor() *commandDescriptor     { return &restoreDescriptor }
-func (c Restore) target() model.Target             { return c.Target(c.Object, c.Key) }
-func (c Restore) scopedTo(s model.Scope) batchable { c.Scope = s; return c }
+func (Restore) descriptor() *commandDescriptor           { return &restoreDescriptor }
+func (restore Restore) target() model.Target             { return restore.Target(restore.Object, restore.Key) }
+func (restore Restore) scopedTo(s model.Scope) batchable { restore.Scope = s; return restore }
 
-func (c Restore) minStateVersion() int {
-	if c.Record != "" {
+func (restore Restore) minStateVersion() int {
+	if restore.Record != "" {
 		return stateversion.Undo
 	}
 	return OldestStateVersion
 }
 
-func (c Restore) check() evaluator.Problems {
-	problems := checkKey("/key", c.Key)
-	if !kindNamed(c.Object).isItem {
+func (restore Restore) check() evaluator.Problems {
+	problems := checkKey("/key", restore.Key)
+	if !kindNamed(restore.Object).isItem {
 		problems = append(problems, problem("/object", "command.object", `must be "flag" or "segment"`)...)
 	}
-	if c.Revision == 0 {
+	if restore.Revision == 0 {
 		problems = append(problems, problem("/revision", "command.required", "the revision of the version to restore is required")...)
 	}
-	if c.Record == "" || len(problems) > 0 {
+	if restore.Record == "" || len(problems) > 0 {
 		return problems
 	}
-	put := c.suppliedWrite()
-	if put == nil || put.target().Key != c.Key {
-		return problem("/record", "command.record", textf("invalid record: expected the definition of %s %q", c.Object, c.Key))
+	put := restore.suppliedWrite()
+	if put == nil || put.target().Key != restore.Key {
+		return problem("/record", "command.record", textf("invalid record: expected the definition of %s %q", restore.Object, restore.Key))
 	}
 	return put.check()
 }
 
 // suppliedWrite returns Record as a PutFlag or a PutSegment, or nil if it is empty or invalid.
-func (c Restore) suppliedWrite() Command {
-	if c.Object == model.ObjectSegment {
-		if s, err := evaluator.DecodeSegment([]byte(c.Record)); err == nil {
-			return PutSegment{Scope: c.Scope, Segment: s}
+func (restore Restore) suppliedWrite() Command {
+	if restore.Object == model.ObjectSegment {
+		if s, err := evaluator.DecodeSegment([]byte(restore.Record)); err == nil {
+			return PutSegment{Scope: restore.Scope, Segment: s}
 		}
-	} else if f, err := evaluator.DecodeFlag([]byte(c.Record)); err == nil {
-		return PutFlag{Scope: c.Scope, Flag: f}
+	} else if f, err := evaluator.DecodeFlag([]byte(restore.Record)); err == nil {
+		return PutFlag{Scope: restore.Scope, Flag: f}
 	}
 	return nil
 }
 
 // keptVersion returns the version to restore, or nil if the history does not have it.
-func (c Restore) keptVersion(e *Environment) *itemVersion {
-	history := e.versions(c.Object, c.Key)
-	if at := slices.IndexFunc(history, func(v *itemVersion) bool { return v.Revision == c.Revision }); at >= 0 {
+func (restore Restore) keptVersion(e *Environment) *itemVersion {
+	history := e.versions(restore.Object, restore.Key)
+	if at := slices.IndexFunc(history, func(v *itemVersion) bool { return v.Revision == restore.Revision }); at >= 0 {
 		return history[at]
 	}
 	return nil
 }
 
 // write returns the earlier definition as a PutFlag or a PutSegment, or nil if there is none. m may be nil.
-func (c Restore) write(e *Environment, m *precomputeCache) Command {
-	switch v := c.keptVersion(e); {
+func (restore Restore) write(e *Environment, m *precomputeCache) Command {
+	switch v := restore.keptVersion(e); {
 	case v == nil:
-		return memoized(m, c, c.suppliedWrite)
+		return memoized(m, restore, restore.suppliedWrite)
 	case v.Record == nil:
 		return nil
-	case c.Object == model.ObjectSegment:
-		return PutSegment{Scope: c.Scope, Segment: v.decodeSegment(m)}
+	case restore.Object == model.ObjectSegment:
+		return PutSegment{Scope: restore.Scope, Segment: v.decodeSegment(m)}
 	default:
-		return PutFlag{Scope: c.Scope, Flag: mustDecode(evaluator.FlagOf(v.Record))}
+		return PutFlag{Scope: restore.Scope, Flag: mustDecode(evaluator.FlagOf(v.Record))}
 	}
 }
 
 // apply restores the version with its salts and ranges, so users get the same variants as they did then.
-func (c Restore) apply(d *draft) (err error) {
-	switch put := c.write(d.before, d.state.precomputeCache).(type) {
+func (restore Restore) apply(d *draft) (err error) {
+	switch put := restore.write(d.before, d.state.precomputeCache).(type) {
 	case PutSegment:
-		err = d.putSegment(c, put.Segment)
+		err = d.putSegment(restore, put.Segment)
 	case PutFlag:
-		err = d.putFlag(c, put.Flag)
+		err = d.putFlag(restore, put.Flag)
 	default:
-		if c.keptVersion(d.before) == nil {
-			return notFoundError(c, textf("no version is kept for revision %d; the history lists the available versions", c.Revision))
+		if restore.keptVersion(d.before) == nil {
+			return notFoundError(restore, textf("no version is kept for revision %d; the history lists the available versions", restore.Revision))
 		}
-		return withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb(), Target: c.target().String()},
-			textf("revision %d deleted it; restore an older revision", c.Revision))
+		return withDetail(&model.Error{Kind: model.KindInvalid, Op: restore.Verb(), Target: restore.target().String()},
+			textf("revision %d deleted it; restore an older revision", restore.Revision))
 	}
 	if err == nil {
-		d.markRestoredAsOf(d.editOf(c.Object, c.Key), c.Revision)
+		d.markRestoredAsOf(d.editOf(restore.Object, restore.Key), restore.Revision)
 	}
 	return err
 }

@@ -26,11 +26,13 @@ var recordUseDescriptor = commandDescriptor{number: 34, decode: decode[RecordUse
 func (RecordUse) Verb() string { return verbRecordUse }
 
 func (RecordUse) descriptor() *commandDescriptor { return &recordUseDescriptor }
-func (c RecordUse) target() model.Target         { return c.Target(model.ObjectEnvironment, c.Environment) }
-func (RecordUse) check() evaluator.Problems      { return nil }
+func (record RecordUse) target() model.Target {
+	return record.Target(model.ObjectEnvironment, record.Environment)
+}
+func (RecordUse) check() evaluator.Problems { return nil }
 
 // apply records the day. It ignores unknown flags and days that are already recorded.
-func (c RecordUse) apply(d *draft) error {
+func (record RecordUse) apply(d *draft) error {
 	day := d.state.now / dayMillis
 	note := func(key string) {
 		old, noted := d.env.lastUsedDay.Get(key)
@@ -44,12 +46,12 @@ func (c RecordUse) apply(d *draft) error {
 		d.state.restSum.add(flagUsageLeaf(d.env, key, day))
 		d.otherDataChanged = true
 	}
-	for _, key := range c.Flags {
+	for _, key := range record.Flags {
 		if _, ok := d.before.Flag(key); ok {
 			note(key)
 		}
 	}
-	if c.Whole {
+	if record.Whole {
 		note(environmentUsageKey)
 	}
 	return nil
@@ -66,10 +68,10 @@ const environmentUsageKey = "*"
 const dayMillis = int64(24 * time.Hour / time.Millisecond)
 
 // dropFlagUsage deletes the usage record of a deleted flag.
-func (d editRecorder) dropFlagUsage(key string) {
-	if day, noted := d.env.lastUsedDay.Get(key); noted {
-		d.state.restSum.remove(flagUsageLeaf(d.env, key, day))
-		d.env.lastUsedDay = d.env.lastUsedDay.Without(key)
+func (r editRecorder) dropFlagUsage(key string) {
+	if day, noted := r.env.lastUsedDay.Get(key); noted {
+		r.state.restSum.remove(flagUsageLeaf(r.env, key, day))
+		r.env.lastUsedDay = r.env.lastUsedDay.Without(key)
 	}
 }
 

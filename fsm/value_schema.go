@@ -99,27 +99,27 @@ func overrideValue(x model.Override) *evaluator.Value {
 
 // newValues returns what the item edit requires to be validated: every value if the schema is new or changed, and otherwise the values that
 // the flag did not have. A kill, a disable or a step of a rollout or schedule adds no value, so no schema can block it.
-func (t *itemEdit) newValues(e *Environment) (flagValues, bool) {
-	if known := t.precomputed.staged; known != nil && known.noSchema {
+func (ie *itemEdit) newValues(e *Environment) (flagValues, bool) {
+	if known := ie.precomputed.staged; known != nil && known.noSchema {
 		return flagValues{}, false
 	}
-	if t.kind != model.ObjectFlag || t.after == nil || !mayHaveSchema(t.after.Record) || t.flagDefinition().Schema == nil {
+	if ie.kind != model.ObjectFlag || ie.after == nil || !mayHaveSchema(ie.after.Record) || ie.flagDefinition().Schema == nil {
 		return flagValues{}, false
 	}
-	now := t.flagDefinition()
-	out := flagValues{target: model.Scope{Tenant: e.tenant, Environment: e.key}.Target(t.kind, t.key).String(),
-		schema: *now.Schema, values: servedValues(now, t.overrides, t.oldOverrides)}
-	if t.before == nil {
+	now := ie.flagDefinition()
+	out := flagValues{target: model.Scope{Tenant: e.tenant, Environment: e.key}.Target(ie.kind, ie.key).String(),
+		schema: *now.Schema, values: servedValues(now, ie.overrides, ie.oldOverrides)}
+	if ie.before == nil {
 		return out, true
 	}
 	old := now
-	if t.before != t.after {
-		old = t.before.Flag()
+	if ie.before != ie.after {
+		old = ie.before.Flag()
 	}
 	if old.Schema == nil || !old.Schema.Equal(out.schema) {
 		return out, true
 	}
-	known := servedValues(old, t.oldOverrides, nil)
+	known := servedValues(old, ie.oldOverrides, nil)
 	out.values = slices.DeleteFunc(out.values, func(v servedValue) bool {
 		return slices.ContainsFunc(known, func(k servedValue) bool { return k.value.Equal(v.value) })
 	})

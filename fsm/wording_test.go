@@ -65,19 +65,19 @@ func releasedRejections(t *testing.T) (logs []releasedLog) {
 type editedTextCounts struct{ errors, causes, findings int }
 
 // replay applies a log, and checks that a snapshot of the result loads.
-func (seen *editedTextCounts) replay(t *testing.T, log []fsm.Entry) *fsm.State {
+func (e *editedTextCounts) replay(t *testing.T, log []fsm.Entry) *fsm.State {
 	store := fsm.NewStore()
 	for _, out := range store.Apply(log) {
 		if out.Err != nil && strings.Contains(out.Err.Error(), editMark) {
-			seen.errors++
+			e.errors++
 		}
 	}
 	state := store.State()
 	for _, env := range state.Environments(fsm.DefaultTenant) {
 		for _, c := range env.Changes() {
-			seen.causes += strings.Count(c.Cause, editMark)
+			e.causes += strings.Count(c.Cause, editMark)
 			if c.Promotion != nil && c.Promotion.Validation != nil {
-				seen.findings += strings.Count(fmt.Sprint(c.Promotion.Validation.Findings), editMark)
+				e.findings += strings.Count(fmt.Sprint(c.Promotion.Validation.Findings), editMark)
 			}
 		}
 	}

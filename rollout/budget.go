@@ -61,8 +61,8 @@ func formatDays(d time.Duration) string {
 
 // coverageNote returns a suffix that states how much of the period has data, or "" if all of it has. The provider's retention or the age of
 // the service may be shorter than the period.
-func (r *burnQuerier) coverageNote(ctx context.Context, period time.Duration) string {
-	total := r.args.Replace(r.gate.Total)
+func (q *burnQuerier) coverageNote(ctx context.Context, period time.Duration) string {
+	total := q.args.Replace(q.gate.Total)
 	if returnsScalar(total) {
 		return ""
 	}
@@ -71,7 +71,7 @@ func (r *burnQuerier) coverageNote(ctx context.Context, period time.Duration) st
 	// returns its age.
 	query := fmt.Sprintf("time() - min_over_time((0 * sum(%s\n) + time())[%ds:%ds])", total, int64(period.Seconds()), max(1, int64(step.Seconds())))
 	window := fmt.Sprintf("%ds", max(1, int64(min(step, time.Hour).Seconds())))
-	reply := r.runQuery(ctx, strings.ReplaceAll(query, "{{window}}", window))
+	reply := q.runQuery(ctx, strings.ReplaceAll(query, "{{window}}", window))
 	if reply.err != nil {
 		return fmt.Sprintf(" (the period with data is unknown: %v)", reply.err)
 	}

@@ -47,43 +47,43 @@ type burnQuerier struct {
 }
 
 // rateOver returns the burn rate over a window. It queries each window once, because tiers and the whole period may share one.
-func (r *burnQuerier) rateOver(ctx context.Context, window string) (float64, error) {
-	if rate, known := r.cache[window]; known {
+func (q *burnQuerier) rateOver(ctx context.Context, window string) (float64, error) {
+	if rate, known := q.cache[window]; known {
 		return rate, nil
 	}
-	ratio := strings.ReplaceAll(errorRatio(r.args.Replace(r.gate.Bad), r.args.Replace(r.gate.Total)), "{{window}}", window)
-	reply := r.runQuery(ctx, ratio)
-	if r.query == "" {
-		r.query = reply.text
+	ratio := strings.ReplaceAll(errorRatio(q.args.Replace(q.gate.Bad), q.args.Replace(q.gate.Total)), "{{window}}", window)
+	reply := q.runQuery(ctx, ratio)
+	if q.query == "" {
+		q.query = reply.text
 	}
 	if reply.err != nil {
 		return 0, reply.err
 	}
-	r.partial = cmp.Or(r.partial, reply.Partial)
+	q.partial = cmp.Or(q.partial, reply.Partial)
 	_, found := firstNumber(reply.Value)
-	r.hasSeries = r.hasSeries || found
-	r.cache[window] = burnRate(reply.Value, r.gate.Objective)
-	if r.empty == "" && math.IsNaN(r.cache[window]) {
-		r.empty = window
+	q.hasSeries = q.hasSeries || found
+	q.cache[window] = burnRate(reply.Value, q.gate.Objective)
+	if q.empty == "" && math.IsNaN(q.cache[window]) {
+		q.empty = window
 	}
-	r.raw = fmt.Appendf(r.raw, "%s %s\n", window, reply.Raw)
-	return r.cache[window], nil
+	q.raw = fmt.Appendf(q.raw, "%s %s\n", window, reply.Raw)
+	return q.cache[window], nil
 }
 
-func (r *burnQuerier) runQuery(ctx context.Context, query string) queryResult {
-	return r.sources.query(ctx, r.args, &model.Metric{Prometheus: &model.Prometheus{Address: r.gate.Address, Source: r.gate.Source, Query: query, Timeout: r.gate.Timeout}})
+func (q *burnQuerier) runQuery(ctx context.Context, query string) queryResult {
+	return q.sources.query(ctx, q.args, &model.Metric{Prometheus: &model.Prometheus{Address: q.gate.Address, Source: q.gate.Source, Query: query, Timeout: q.gate.Timeout}})
 }
 
 // firstBurningTier returns the first tier whose two windows both exceed its rate, or nil, and a summary of the rates that it checked.
-func (r *burnQuerier) firstBurningTier(ctx context.Context, tiers []burnTier) (found *burnTier, summary string, err error) {
+func (q *burnQuerier) firstBurningTier(ctx context.Context, tiers []burnTier) (found *burnTier, summary string, err error) {
 	var all []string
 	for i := range tiers {
 		tier := &tiers[i]
-		long, err := r.rateOver(ctx, tier.long)
+		long, err := q.rateOver(ctx, tier.long)
 		if err != nil {
 			return nil, "", err
 		}
-		short, err := r.rateOver(ctx, tier.short)
+		short, err := q.rateOver(ctx, tier.short)
 		if err != nil {
 			return nil, "", err
 		}

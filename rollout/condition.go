@@ -61,7 +61,7 @@ type costChecker struct {
 }
 
 // Visit implements ast.Visitor.
-func (b *costChecker) Visit(node *ast.Node) {
+func (c *costChecker) Visit(node *ast.Node) {
 	var err error
 	switch n := (*node).(type) {
 	case *ast.VariableDeclaratorNode:
@@ -75,11 +75,11 @@ func (b *costChecker) Visit(node *ast.Node) {
 			err = errors.New("matches requires a quoted pattern without counts in braces")
 		}
 	case *ast.IdentifierNode:
-		if b.loop && (n.Value == "result" || n.Value == "stable" || n.Value == "$env") {
+		if c.loop && (n.Value == "result" || n.Value == "stable" || n.Value == "$env") {
 			err = errVariableInLoop
 		}
 	}
-	b.err = cmp.Or(b.err, err)
+	c.err = cmp.Or(c.err, err)
 }
 
 // predicates returns the bodies of all loops below a node.

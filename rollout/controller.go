@@ -55,17 +55,17 @@ const (
 )
 
 // Run drives rollouts until ctx is done, and then returns nil. It returns an error only if a required field is unset.
-func (p *Controller) Run(ctx context.Context) error {
-	if p.Store == nil || p.Cluster == nil {
+func (ctl *Controller) Run(ctx context.Context) error {
+	if ctl.Store == nil || ctl.Cluster == nil {
 		return errors.New("rollout: Controller.Store and Controller.Cluster are required")
 	}
-	if p.Logger == nil {
-		p.Logger = slog.New(slog.DiscardHandler)
+	if ctl.Logger == nil {
+		ctl.Logger = slog.New(slog.DiscardHandler)
 	}
 	for ctx.Err() == nil {
-		changed := p.Cluster.Changed()
-		if term, ok := p.Cluster.Leading(); ok {
-			p.runTerm(ctx, term, changed)
+		changed := ctl.Cluster.Changed()
+		if term, ok := ctl.Cluster.Leading(); ok {
+			ctl.runTerm(ctx, term, changed)
 			continue
 		}
 		select {
@@ -78,15 +78,15 @@ func (p *Controller) Run(ctx context.Context) error {
 
 // runTerm runs the controller loop for one term. It returns, after its goroutines have ended, when leadership changes or a backup is
 // restored. A restore invalidates the revisions and sequence numbers that the session has cached.
-func (p *Controller) runTerm(ctx context.Context, term uint64, changed <-chan struct{}) {
+func (ctl *Controller) runTerm(ctx context.Context, term uint64, changed <-chan struct{}) {
 	ctx, cancel := context.WithCancel(ctx)
-	work := newSession(ctx, p, term)
+	work := newSession(ctx, ctl, term)
 	defer work.wait()
 	defer cancel()
 	for {
 		// Get the channel before the pass, so that a change during the pass wakes the loop.
-		storeChanged := p.Store.Changed()
-		if p.Store.State().Epoch() != work.epoch {
+		storeChanged := ctl.Store.Changed()
+		if ctl.Store.State().Epoch() != work.epoch {
 			return
 		}
 		wake := work.runPass()
@@ -97,9 +97,9 @@ func (p *Controller) runTerm(ctx context.Context, term uint64, changed <-chan st
 		case <-timer.C:
 		case <-changed:
 			timer.Stop()
-			changed = p.Cluster.Changed()
+			changed = ctl.Cluster.Changed()
 			// Leadership may have been lost and regained. Proposals of this term would be rejected in a later one, so the session must end.
-			if now, ok := p.Cluster.Leading(); !ok || now != term {
+			if now, ok := ctl.Cluster.Leading(); !ok || now != term {
 				return
 			}
 			continue
@@ -120,8 +120,8 @@ func (p *Controller) runTerm(ctx context.Context, term uint64, changed <-chan st
 func systemActor() model.Actor { return model.Actor{Kind: model.ActorSystem, ID: "pilot"} }
 
 // propose submits a command that is fenced by the term and, unless revision is nil, by that revision.
-func (p *Controller) propose(ctx context.Context, term uint64, revision *uint64, c fsm.Command) error {
-	_, err := p.proposeWithID(ctx, "", term, revision, c)
+func (ctl *Controller) propose(ctx context.Context, term uint64, revision *uint64, c fsm.Command) error {
+	_, err := ctl.proposeWithID(ctx, "", term, revision, c)
 	return err
 }
 

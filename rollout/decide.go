@@ -95,56 +95,56 @@ func progressDeadline(p *model.Plan) int64 {
 	return (10 * time.Minute).Milliseconds()
 }
 
-func (c *decider) addCondition(name, format string, args ...any) {
-	c.conditions = append(c.conditions, Condition{name, fmt.Sprintf(format, args...)})
+func (dec *decider) addCondition(name, format string, args ...any) {
+	dec.conditions = append(dec.conditions, Condition{name, fmt.Sprintf(format, args...)})
 }
 
 // collectConditions sets the status conditions and the start of the progress deadline.
 //
 // The deadline runs from the end of a hold while a metric has no success, and in an analysis step from the time when all its measurements
 // could have finished. It does not run during a pause, a freeze or a fast burn of the error budget.
-func (c *decider) collectConditions() {
-	r := c.r
+func (dec *decider) collectConditions() {
+	r := dec.r
 	for _, run := range r.OpenRuns() {
 		for i := range run.Metrics {
 			if last := run.Metrics[i].Newest(); last != nil && last.Verdict == model.VerdictError || isThrottled(last) {
-				c.addCondition(ProviderDown, "%s: %s", run.Metrics[i].Name, last.Detail)
+				dec.addCondition(ProviderDown, "%s: %s", run.Metrics[i].Name, last.Detail)
 			}
 		}
 	}
-	if f := c.frozen(); f != nil {
-		c.addCondition(Frozen, "by %s: %s", actorName(f.By), f.Reason)
+	if f := dec.frozen(); f != nil {
+		dec.addCondition(Frozen, "by %s: %s", actorName(f.By), f.Reason)
 	}
-	if c.burning() {
-		c.addCondition(BudgetBurning, "%s", c.gates.Burn.Numbers)
+	if dec.burning() {
+		dec.addCondition(BudgetBurning, "%s", dec.gates.Burn.Numbers)
 	}
-	if c.gates.Proxies != "" {
-		c.addCondition(ProxiesBehind, "%s", c.gates.Proxies)
+	if dec.gates.Proxies != "" {
+		dec.addCondition(ProxiesBehind, "%s", dec.gates.Proxies)
 	}
-	if r.Phase == model.PhasePaused || c.frozen() != nil || c.burning() {
+	if r.Phase == model.PhasePaused || dec.frozen() != nil || dec.burning() {
 		return
 	}
-	if s := r.Current(); s != nil && s.Hold != nil && r.StepDone(c.now) {
-		if missing := c.missingEvidence(); len(missing) > 0 {
-			c.addCondition(EvidenceMissing, "no success since the last raise: %s", strings.Join(missing, ", "))
-			c.stuckSince = c.deadlineStart(r.HoldEnd)
+	if s := r.Current(); s != nil && s.Hold != nil && r.StepDone(dec.now) {
+		if missing := dec.missingEvidence(); len(missing) > 0 {
+			dec.addCondition(EvidenceMissing, "no success since the last raise: %s", strings.Join(missing, ", "))
+			dec.stuckSince = dec.deadlineStart(r.HoldEnd)
 		}
-	} else if s != nil && s.Analysis != nil && !r.StepDone(c.now) {
-		c.stuckSince = c.deadlineStart(r.Since) + expectedAnalysisTime(s.Analysis.Metrics)
+	} else if s != nil && s.Analysis != nil && !r.StepDone(dec.now) {
+		dec.stuckSince = dec.deadlineStart(r.Since) + expectedAnalysisTime(s.Analysis.Metrics)
 	}
-	if c.stuckSince > 0 && c.now-c.stuckSince > c.deadline {
-		c.addCondition(Stalled, "it has made no progress for %s", model.Duration(c.now-c.stuckSince))
+	if dec.stuckSince > 0 && dec.now-dec.stuckSince > dec.deadline {
+		dec.addCondition(Stalled, "it has made no progress for %s", model.Duration(dec.now-dec.stuckSince))
 	} else if r.Stalled {
-		c.addCondition(Stalled, "the progress deadline passed in this step")
+		dec.addCondition(Stalled, "the progress deadline passed in this step")
 	}
 }
 
 // deadlineStart returns began, or the end of the latest pause or freeze if that is later. State version 1 always uses began.
-func (c *decider) deadlineStart(began int64) int64 {
-	if c.gates.Version < 2 {
+func (dec *decider) deadlineStart(began int64) int64 {
+	if dec.gates.Version < 2 {
 		return began
 	}
-	return max(began, c.r.ClockFrom)
+	return max(began, dec.r.ClockFrom)
 }
 
 // expectedAnalysisTime returns the duration of an inline analysis in milliseconds, assuming instant responses.
@@ -156,31 +156,31 @@ func expectedAnalysisTime(metrics []model.Metric) (longest int64) {
 	return longest
 }
 
-func (c *decider) frozen() *model.Frozen {
-	if f := c.gates.Frozen; f != nil && (f.Until == 0 || c.now < f.Until) {
+func (dec *decider) frozen() *model.Frozen {
+	if f := dec.gates.Frozen; f != nil && (f.Until == 0 || dec.now < f.Until) {
 		return f
 	}
 	return nil
 }
 
 // burning reports whether the error budget's tier prevents rollouts from advancing.
-func (c *decider) burning() bool {
-	return c.gates.Burn.Tier == model.BurnPage || c.gates.Burn.Tier == model.BurnExhausted
+func (dec *decider) burning() bool {
+	return dec.gates.Burn.Tier == model.BurnPage || dec.gates.Burn.Tier == model.BurnExhausted
 }
 
 // suspectedOfBurn reports whether a burning error budget is attributed to this rollout: its weight increased within the burning window, and
 // it has no metrics or no stable cohort that could rule it out.
-func (c *decider) suspectedOfBurn() bool {
-	b, r := c.gates.Burn, c.r
-	return c.burning() && b.Long > 0 && r.RaisedAt > 0 && b.At-r.RaisedAt < int64(b.Long) && r.RaisedAt <= b.At &&
+func (dec *decider) suspectedOfBurn() bool {
+	b, r := dec.gates.Burn, dec.r
+	return dec.burning() && b.Long > 0 && r.RaisedAt > 0 && b.At-r.RaisedAt < int64(b.Long) && r.RaisedAt <= b.At &&
 		(len(r.Plan().Metrics()) == 0 || r.Weight == model.All)
 }
 
 // findRun returns the latest inline or background run that is in one of the phases, and the deciding metric that put it there. It returns
 // nil if there is none.
-func (c *decider) findRun(phases ...model.RunPhase) (*model.Run, *model.MetricState) {
+func (dec *decider) findRun(phases ...model.RunPhase) (*model.Run, *model.MetricState) {
 	for _, kind := range []model.RunKind{model.RunInline, model.RunBackground} {
-		run := c.r.LastRun(kind)
+		run := dec.r.LastRun(kind)
 		if run == nil {
 			continue
 		}
@@ -199,37 +199,37 @@ func (c *decider) findRun(phases ...model.RunPhase) (*model.Run, *model.MetricSt
 }
 
 // checkFailure implements D2. It applies in every live phase, including paused.
-func (c *decider) checkFailure() (Decision, bool) {
-	run, m := c.findRun(model.RunFailed, model.RunError)
-	if run == nil && c.suspectedOfBurn() {
+func (dec *decider) checkFailure() (Decision, bool) {
+	run, m := dec.findRun(model.RunFailed, model.RunError)
+	if run == nil && dec.suspectedOfBurn() {
 		return Decision{Move: model.RolloutActionRollback, Rule: rolloutrule.Failure, Why: "the error budget is burning since the last raise, and no metric can rule this rollout out as the cause: " +
-			c.gates.Burn.Numbers}, true
+			dec.gates.Burn.Numbers}, true
 	}
 	if run == nil {
 		return Decision{}, false
 	}
-	why := c.describeMetric(run, m)
-	if c.r.Plan().OnFailure != model.OnPause {
+	why := dec.describeMetric(run, m)
+	if dec.r.Plan().OnFailure != model.OnPause {
 		return Decision{Move: model.RolloutActionRollback, Rule: rolloutrule.Failure, Why: why}, true
 	}
-	if c.r.WaitsFor(model.ReasonFailed) {
+	if dec.r.WaitsFor(model.ReasonFailed) {
 		return Decision{Rule: rolloutrule.Failure, Why: why}, true
 	}
 	return Decision{Move: model.RolloutActionHold, Pause: model.ReasonFailed, Rule: rolloutrule.Failure, Why: why}, true
 }
 
 // describeMetric returns a metric's result as a human-readable reason.
-func (c *decider) describeMetric(run *model.Run, m *model.MetricState) string {
-	if last := m.Newest(); last != nil && c.r.Metric(run, m).Outcomes != nil {
+func (dec *decider) describeMetric(run *model.Run, m *model.MetricState) string {
+	if last := m.Newest(); last != nil && dec.r.Metric(run, m).Outcomes != nil {
 		return last.Detail
 	}
-	_, because := m.Evaluate(c.r.Metric(run, m), c.now)
+	_, because := m.Evaluate(dec.r.Metric(run, m), dec.now)
 	text := fmt.Sprintf("metric %s is %s: %s", m.Name, m.Phase, because)
 	if last := m.Newest(); last != nil {
 		text += fmt.Sprintf("; it measured %s", formatMeasurement(last))
-		if rule := c.r.Metric(run, m).FailureCondition; rule != "" && last.Verdict == model.VerdictFailed {
+		if rule := dec.r.Metric(run, m).FailureCondition; rule != "" && last.Verdict == model.VerdictFailed {
 			text += " against failureCondition " + rule
-		} else if rule := c.r.Metric(run, m).SuccessCondition; rule != "" && last.Verdict != model.VerdictSuccessful {
+		} else if rule := dec.r.Metric(run, m).SuccessCondition; rule != "" && last.Verdict != model.VerdictSuccessful {
 			text += " against successCondition " + rule
 		}
 	}
@@ -250,18 +250,18 @@ func formatMeasurement(m *model.Measurement) string {
 }
 
 // checkDeadline applies the plan's onDeadline setting. It implements D3, and D4 if the setting is pause.
-func (c *decider) checkDeadline() (Decision, bool) {
-	if c.stuckSince == 0 || c.now-c.stuckSince <= c.deadline {
+func (dec *decider) checkDeadline() (Decision, bool) {
+	if dec.stuckSince == 0 || dec.now-dec.stuckSince <= dec.deadline {
 		return Decision{}, false
 	}
-	why := fmt.Sprintf("it has made no progress for %s, longer than the progress deadline of %s", model.Duration(c.now-c.stuckSince), model.Duration(c.deadline))
-	switch c.r.Plan().OnDeadline {
+	why := fmt.Sprintf("it has made no progress for %s, longer than the progress deadline of %s", model.Duration(dec.now-dec.stuckSince), model.Duration(dec.deadline))
+	switch dec.r.Plan().OnDeadline {
 	case model.OnRollback:
 		return Decision{Move: model.RolloutActionRollback, Rule: rolloutrule.Deadline, Why: why}, true
 	case model.OnPause:
 		return Decision{Move: model.RolloutActionHold, Pause: model.ReasonDeadline, Rule: rolloutrule.Inconclusive, Why: why}, true
 	}
-	if !c.r.Stalled {
+	if !dec.r.Stalled {
 		return Decision{Move: model.RolloutActionStall, Rule: rolloutrule.Deadline, Why: why}, true
 	}
 	return Decision{}, false
@@ -269,12 +269,12 @@ func (c *decider) checkDeadline() (Decision, bool) {
 
 // checkInconclusive implements D4. A missing or inconclusive result neither passes nor fails: the rollout pauses until data returns or an
 // operator acts.
-func (c *decider) checkInconclusive() (Decision, bool) {
+func (dec *decider) checkInconclusive() (Decision, bool) {
 	hold := func(reason model.Reason, why string) (Decision, bool) {
-		return Decision{Move: model.RolloutActionHold, Pause: reason, Rule: rolloutrule.Inconclusive, Why: why}, !c.alreadyPausedFor(reason)
+		return Decision{Move: model.RolloutActionHold, Pause: reason, Rule: rolloutrule.Inconclusive, Why: why}, !dec.alreadyPausedFor(reason)
 	}
-	if run, m := c.findRun(model.RunInconclusive); run != nil {
-		reason, why := model.ReasonInconclusive, c.describeMetric(run, m)
+	if run, m := dec.findRun(model.RunInconclusive); run != nil {
+		reason, why := model.ReasonInconclusive, dec.describeMetric(run, m)
 		if last := m.Newest(); last != nil && last.StableUnhealthy {
 			reason, why = model.ReasonStableUnhealthy, "the stable cohort fails as well: "+why
 		}
@@ -282,19 +282,19 @@ func (c *decider) checkInconclusive() (Decision, bool) {
 			return d, true
 		}
 	}
-	if run, m := c.findRun(model.RunNoData); run != nil {
-		if d, ok := hold(model.ReasonNoDataTimeout, c.describeMetric(run, m)); ok {
+	if run, m := dec.findRun(model.RunNoData); run != nil {
+		if d, ok := hold(model.ReasonNoDataTimeout, dec.describeMetric(run, m)); ok {
 			return d, true
 		}
 	}
-	if silent := c.r.MetricsWithoutData(); len(silent) > 0 {
-		why, starting := c.describeMissingData(silent)
+	if silent := dec.r.MetricsWithoutData(); len(silent) > 0 {
+		why, starting := dec.describeMissingData(silent)
 		if starting {
-			return Decision{Rule: rolloutrule.Inconclusive, Why: why + " yet", Wake: c.nextMeasurement()}, c.r.Phase != model.PhasePaused
+			return Decision{Rule: rolloutrule.Inconclusive, Why: why + " yet", Wake: dec.nextMeasurement()}, dec.r.Phase != model.PhasePaused
 		}
 		return hold(model.ReasonNoData, why)
 	}
-	if c.r.WaitsFor(model.ReasonNoData) {
+	if dec.r.WaitsFor(model.ReasonNoData) {
 		return Decision{Move: model.RolloutActionContinue, Rule: rolloutrule.Inconclusive, Why: "there is data again"}, true
 	}
 	return Decision{}, false
@@ -307,17 +307,17 @@ const versionStartGrace = 5
 // describeMissingData returns the pause reason for the silent metrics, and whether each has had only its first measurement. That one is
 // taken when the run starts, before the candidate's cohort can have data. The second must be due within the progress deadline, which only a
 // pause stops.
-func (c *decider) describeMissingData(silent []string) (why string, starting bool) {
-	why, starting = "no data for "+strings.Join(silent, ", "), c.gates.Version >= versionStartGrace
+func (dec *decider) describeMissingData(silent []string) (why string, starting bool) {
+	why, starting = "no data for "+strings.Join(silent, ", "), dec.gates.Version >= versionStartGrace
 	details := ""
-	for _, run := range c.r.OpenRuns() {
+	for _, run := range dec.r.OpenRuns() {
 		for i := range run.Metrics {
 			m := &run.Metrics[i]
-			last, spec := m.Newest(), c.r.Metric(run, m)
+			last, spec := m.Newest(), dec.r.Metric(run, m)
 			if m.DryRun || last == nil || last.Verdict != model.VerdictNoData {
 				continue
 			}
-			starting = starting && spec.Outcomes == nil && m.Total() == 1 && int64(spec.InitialDelay+spec.Interval) < c.deadline
+			starting = starting && spec.Outcomes == nil && m.Total() == 1 && int64(spec.InitialDelay+spec.Interval) < dec.deadline
 			if last.Detail != "" {
 				details += "; " + last.Detail
 			}
@@ -330,38 +330,38 @@ func (c *decider) describeMissingData(silent []string) (why string, starting boo
 }
 
 // alreadyPausedFor reports whether pausing for the reason would change nothing.
-func (c *decider) alreadyPausedFor(reason model.Reason) bool {
-	if c.gates.Version < 2 {
-		return c.r.Phase == model.PhasePaused && c.r.Reason.Rank() >= reason.Rank()
+func (dec *decider) alreadyPausedFor(reason model.Reason) bool {
+	if dec.gates.Version < 2 {
+		return dec.r.Phase == model.PhasePaused && dec.r.Reason.Rank() >= reason.Rank()
 	}
-	return c.r.WaitsFor(reason)
+	return dec.r.WaitsFor(reason)
 }
 
 // checkPaused implements D5. A paused rollout is still measured, because new data may end the pause.
-func (c *decider) checkPaused() (Decision, bool) {
-	if c.r.Phase != model.PhasePaused {
+func (dec *decider) checkPaused() (Decision, bool) {
+	if dec.r.Phase != model.PhasePaused {
 		return Decision{}, false
 	}
 	var all []string
-	for _, w := range c.r.Waiting() {
+	for _, w := range dec.r.Waiting() {
 		all = append(all, string(w.Reason))
 	}
-	return Decision{Rule: rolloutrule.Paused, Why: "the rollout is paused: " + strings.Join(all, ", "), Wake: c.nextMeasurement()}, true
+	return Decision{Rule: rolloutrule.Paused, Why: "the rollout is paused: " + strings.Join(all, ", "), Wake: dec.nextMeasurement()}, true
 }
 
 // checkBlocked implements D6. A freeze always blocks. A burning error budget and out-of-sync proxies block only once the step is done.
-func (c *decider) checkBlocked() (Decision, bool) {
-	f := c.frozen()
-	if f == nil && c.burning() && c.r.StepDone(c.now) {
-		return Decision{Rule: rolloutrule.Blocked, Why: "the environment's error budget is burning: " + c.gates.Burn.Numbers, Wake: c.nextMeasurement()}, true
+func (dec *decider) checkBlocked() (Decision, bool) {
+	f := dec.frozen()
+	if f == nil && dec.burning() && dec.r.StepDone(dec.now) {
+		return Decision{Rule: rolloutrule.Blocked, Why: "the environment's error budget is burning: " + dec.gates.Burn.Numbers, Wake: dec.nextMeasurement()}, true
 	}
-	if f == nil && c.gates.Proxies != "" && (c.r.StepDone(c.now) || c.r.CanPromoteEarly()) {
-		return Decision{Rule: rolloutrule.Blocked, Why: "proxies do not follow its flag yet: " + c.gates.Proxies, Wake: c.nextMeasurement()}, true
+	if f == nil && dec.gates.Proxies != "" && (dec.r.StepDone(dec.now) || dec.r.CanPromoteEarly()) {
+		return Decision{Rule: rolloutrule.Blocked, Why: "proxies do not follow its flag yet: " + dec.gates.Proxies, Wake: dec.nextMeasurement()}, true
 	}
 	if f == nil {
 		return Decision{}, false
 	}
-	d := Decision{Rule: rolloutrule.Blocked, Why: "its environment is frozen: " + f.Reason, Wake: c.nextMeasurement()}
+	d := Decision{Rule: rolloutrule.Blocked, Why: "its environment is frozen: " + f.Reason, Wake: dec.nextMeasurement()}
 	if f.Until > 0 {
 		d.Wake = earliest(d.Wake, time.UnixMilli(f.Until))
 	}
@@ -369,64 +369,64 @@ func (c *decider) checkBlocked() (Decision, bool) {
 }
 
 // checkEarlyAdvance implements D9: complete evidence ends a hold early if the plan allows it.
-func (c *decider) checkEarlyAdvance() (Decision, bool) {
-	if c.r.StepDone(c.now) || !c.r.CanPromoteEarly() || len(c.errorProneMetrics()) > 0 {
+func (dec *decider) checkEarlyAdvance() (Decision, bool) {
+	if dec.r.StepDone(dec.now) || !dec.r.CanPromoteEarly() || len(dec.errorProneMetrics()) > 0 {
 		return Decision{}, false
 	}
-	d := c.advance()
-	d.Rule, d.Why = rolloutrule.EarlyAdvance, fmt.Sprintf("the evidence is complete: the last %s of the hold are skipped", model.Duration(c.r.HoldEnd-c.now))
+	d := dec.advance()
+	d.Rule, d.Why = rolloutrule.EarlyAdvance, fmt.Sprintf("the evidence is complete: the last %s of the hold are skipped", model.Duration(dec.r.HoldEnd-dec.now))
 	return d, true
 }
 
 // checkStepPending implements D7: the step's hold, analysis or gates have not finished.
-func (c *decider) checkStepPending() (Decision, bool) {
-	if c.r.StepDone(c.now) && !c.gates.Unconfirmed {
+func (dec *decider) checkStepPending() (Decision, bool) {
+	if dec.r.StepDone(dec.now) && !dec.gates.Unconfirmed {
 		return Decision{}, false
 	}
-	d := Decision{Rule: rolloutrule.StepPending, Why: "the step is not done", Wake: c.nextMeasurement()}
-	switch s := c.r.Current(); {
+	d := Decision{Rule: rolloutrule.StepPending, Why: "the step is not done", Wake: dec.nextMeasurement()}
+	switch s := dec.r.Current(); {
 	case s.Hold != nil:
-		d.Why = fmt.Sprintf("the hold has %s left", model.Duration(c.r.HoldEnd-c.now))
-		d.Wake = earliest(d.Wake, time.UnixMilli(c.r.HoldEnd))
+		d.Why = fmt.Sprintf("the hold has %s left", model.Duration(dec.r.HoldEnd-dec.now))
+		d.Wake = earliest(d.Wake, time.UnixMilli(dec.r.HoldEnd))
 	case s.Analysis != nil:
 		d.Why = "the analysis of this step has not finished"
-		d.Wake = earliest(d.Wake, c.deadlineExpiry())
+		d.Wake = earliest(d.Wake, dec.deadlineExpiry())
 	}
 	return d, true
 }
 
 // deadlineExpiry returns when the progress deadline passes, or the zero time while it is not running, as during a freeze.
-func (c *decider) deadlineExpiry() time.Time {
-	if c.stuckSince == 0 {
+func (dec *decider) deadlineExpiry() time.Time {
+	if dec.stuckSince == 0 {
 		return time.Time{}
 	}
-	return time.UnixMilli(c.stuckSince + c.deadline + 1)
+	return time.UnixMilli(dec.stuckSince + dec.deadline + 1)
 }
 
 // errorProneMetrics returns the metrics with more errors than successes. An operator must decide whether to advance despite them.
-func (c *decider) errorProneMetrics() []string {
-	if c.gates.Version < 2 {
+func (dec *decider) errorProneMetrics() []string {
+	if dec.gates.Version < 2 {
 		return nil
 	}
-	return c.r.MetricsWithErrors()
+	return dec.r.MetricsWithErrors()
 }
 
 // checkEvidence implements D8: an elapsed hold does not advance without evidence.
-func (c *decider) checkEvidence() (Decision, bool) {
-	s := c.r.Current()
+func (dec *decider) checkEvidence() (Decision, bool) {
+	s := dec.r.Current()
 	if s == nil || s.Hold == nil {
 		return Decision{}, false
 	}
-	if missing := c.missingEvidence(); len(missing) > 0 {
+	if missing := dec.missingEvidence(); len(missing) > 0 {
 		return Decision{Rule: rolloutrule.EvidenceMissing, Why: "the hold has elapsed, but there is no success since the last raise: " + strings.Join(missing, ", "),
-			Wake: earliest(c.nextMeasurement(), c.deadlineExpiry())}, true
+			Wake: earliest(dec.nextMeasurement(), dec.deadlineExpiry())}, true
 	}
-	if doubtful := c.errorProneMetrics(); len(doubtful) > 0 {
+	if doubtful := dec.errorProneMetrics(); len(doubtful) > 0 {
 		return Decision{Move: model.RolloutActionHold, Pause: model.ReasonInconclusive, Rule: rolloutrule.EvidenceMissing,
 			Why: "the hold has elapsed, but more measurements ended in errors than in successes: " + strings.Join(doubtful, ", ")}, true
 	}
-	if stale := c.staleMetrics(); len(stale) > 0 {
-		return Decision{Rule: rolloutrule.EvidenceMissing, Why: "the hold has elapsed, but its end is not measured yet: " + strings.Join(stale, ", "), Wake: c.nextMeasurement()}, true
+	if stale := dec.staleMetrics(); len(stale) > 0 {
+		return Decision{Rule: rolloutrule.EvidenceMissing, Why: "the hold has elapsed, but its end is not measured yet: " + strings.Join(stale, ", "), Wake: dec.nextMeasurement()}, true
 	}
 	return Decision{}, false
 }
@@ -439,12 +439,12 @@ const versionFreshEvidence = 4
 const versionUndecidedHolds = 5
 
 // missingEvidence returns the deciding metrics that have no success since the last weight increase, or have become undecided again.
-func (c *decider) missingEvidence() []string {
-	names := c.r.EvidenceMissing()
-	if c.gates.Version < versionUndecidedHolds {
+func (dec *decider) missingEvidence() []string {
+	names := dec.r.EvidenceMissing()
+	if dec.gates.Version < versionUndecidedHolds {
 		return names
 	}
-	for _, run := range c.r.OpenRuns() {
+	for _, run := range dec.r.OpenRuns() {
 		for i := range run.Metrics {
 			m := &run.Metrics[i]
 			if last := m.Newest(); !m.DryRun && last != nil && last.Verdict == model.VerdictUndecided && !slices.Contains(names, m.Name) {
@@ -457,15 +457,15 @@ func (c *decider) missingEvidence() []string {
 
 // staleMetrics returns the deciding metrics whose evidence does not cover the end of the hold. Otherwise one early success would pass a
 // hold during which the provider hung or went down, or the leader stalled. It does not depend on the current time, so it replays exactly.
-func (c *decider) staleMetrics() (names []string) {
-	if c.gates.Version < versionFreshEvidence {
+func (dec *decider) staleMetrics() (names []string) {
+	if dec.gates.Version < versionFreshEvidence {
 		return nil
 	}
-	for _, run := range c.r.OpenRuns() {
+	for _, run := range dec.r.OpenRuns() {
 		for i := range run.Metrics {
 			m := &run.Metrics[i]
-			due, open := Due(c.r, run, m)
-			if last := m.Newest(); open && !m.DryRun && last != nil && (last.Verdict == model.VerdictError || due.UnixMilli() < c.r.HoldEnd) {
+			due, open := Due(dec.r, run, m)
+			if last := m.Newest(); open && !m.DryRun && last != nil && (last.Verdict == model.VerdictError || due.UnixMilli() < dec.r.HoldEnd) {
 				names = append(names, m.Name)
 			}
 		}
@@ -474,12 +474,12 @@ func (c *decider) staleMetrics() (names []string) {
 }
 
 // advance implements D10 and D11: it completes the rollout after its last step, and otherwise starts the next step.
-func (c *decider) advance() Decision {
+func (dec *decider) advance() Decision {
 	why := "its weight is live"
-	switch s := c.r.Current(); {
+	switch s := dec.r.Current(); {
 	case s.Hold != nil:
 		why = "the hold has elapsed"
-		if len(c.r.OpenRuns()) > 0 {
+		if len(dec.r.OpenRuns()) > 0 {
 			why += " and the evidence is there"
 		}
 	case s.Analysis != nil:
@@ -487,19 +487,19 @@ func (c *decider) advance() Decision {
 	case s.Approval != nil:
 		why = "it is approved"
 	case s.Gates != nil:
-		why = c.r.Gates.String()
+		why = dec.r.Gates.String()
 	}
-	if c.r.Step >= len(c.r.Steps())-1 {
-		return Decision{Move: model.RolloutActionComplete, Rule: rolloutrule.Complete, Why: "the last step is done: " + why, Conditions: c.conditions}
+	if dec.r.Step >= len(dec.r.Steps())-1 {
+		return Decision{Move: model.RolloutActionComplete, Rule: rolloutrule.Complete, Why: "the last step is done: " + why, Conditions: dec.conditions}
 	}
-	return Decision{Move: model.RolloutActionAdvance, Rule: rolloutrule.Advance, Why: fmt.Sprintf("step %d is done: %s", c.r.Step, why), Conditions: c.conditions}
+	return Decision{Move: model.RolloutActionAdvance, Rule: rolloutrule.Advance, Why: fmt.Sprintf("step %d is done: %s", dec.r.Step, why), Conditions: dec.conditions}
 }
 
 // nextMeasurement returns when the next measurement of any open run is due, or the zero time.
-func (c *decider) nextMeasurement() (next time.Time) {
-	for _, run := range c.r.OpenRuns() {
+func (dec *decider) nextMeasurement() (next time.Time) {
+	for _, run := range dec.r.OpenRuns() {
 		for i := range run.Metrics {
-			if due, ok := Due(c.r, run, &run.Metrics[i]); ok {
+			if due, ok := Due(dec.r, run, &run.Metrics[i]); ok {
 				next = earliest(next, due)
 			}
 		}

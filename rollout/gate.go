@@ -94,19 +94,19 @@ func (s *session) pollGate(now time.Time, p *gateProbe, at objectKey, r *model.R
 
 // queryGate sends a gate's request or query once. Only a success opens the gate; an error, an empty result or a partial result keeps it
 // closed.
-func (p *Controller) queryGate(ctx context.Context, environment string, r *model.Rollout, g *model.Gate) model.GateObservation {
+func (ctl *Controller) queryGate(ctx context.Context, environment string, r *model.Rollout, g *model.Gate) model.GateObservation {
 	spec := g.Metric()
-	response := p.Sources.query(ctx, argumentReplacer(environment, r, r.Candidate), spec)
+	response := ctl.Sources.query(ctx, argumentReplacer(environment, r, r.Candidate), spec)
 	if spec.SuccessCondition == "" && response.err == nil {
 		return model.GateObservation{Name: g.Name, Open: true, Why: clip(response.text + " responds")}
 	}
 	var stable queryResult
 	if comparesStable(spec) {
-		stable = p.Sources.query(ctx, argumentReplacer(environment, r, r.Stable), spec)
+		stable = ctl.Sources.query(ctx, argumentReplacer(environment, r, r.Stable), spec)
 	}
 	m := evaluateMetric(spec, response, stable)
-	if p.Meters != nil && ctx.Err() == nil {
-		p.Meters.Queried(spec.Provider().Name, m.Verdict == model.VerdictError)
+	if ctl.Meters != nil && ctx.Err() == nil {
+		ctl.Meters.Queried(spec.Provider().Name, m.Verdict == model.VerdictError)
 	}
 	why := m.Detail
 	if m.Verdict == model.VerdictSuccessful || m.Verdict == model.VerdictFailed {

@@ -22,11 +22,11 @@ const (
 )
 
 // checkDelivery evaluates a delivery gate once.
-func (p *Controller) checkDelivery(ctx context.Context, at objectKey, r *model.Rollout, g *model.Gate, now time.Time) model.GateObservation {
-	if p.Clients == nil {
+func (ctl *Controller) checkDelivery(ctx context.Context, at objectKey, r *model.Rollout, g *model.Gate, now time.Time) model.GateObservation {
+	if ctl.Clients == nil {
 		return model.GateObservation{Name: g.Name, Why: "this server does not track clients"}
 	}
 	waited := min(max(now.Sub(time.UnixMilli(r.Since)), 0), maxDeliveryPatience)
-	confirmed, why := p.Clients.AwaitFlag(ctx, model.Scope{Tenant: at.tenant, Environment: at.environment}, r.Flag, waited)
+	confirmed, why := ctl.Clients.AwaitFlag(ctx, model.Scope{Tenant: at.tenant, Environment: at.environment}, r.Flag, waited)
 	return model.GateObservation{Name: g.Name, Open: confirmed, Why: sanitize(why, 900)}
 }

@@ -111,8 +111,8 @@ func (s Sources) measureGuard(ctx context.Context, environment string, g *model.
 }
 
 // failsGuard reports whether the measurement may revert a write. It is committed without waiting for others.
-func (a pendingMeasurement) failsGuard() bool {
-	return a.run == guardRun && a.measured.Measurement.Verdict == model.VerdictFailed
+func (p pendingMeasurement) failsGuard() bool {
+	return p.run == guardRun && p.measured.Measurement.Verdict == model.VerdictFailed
 }
 
 // guardProbeTimeout limits how long ProbeGuard delays a write.

@@ -32,10 +32,10 @@ type RetryAfterError struct {
 }
 
 // Error returns the cause and the requested delay.
-func (b *RetryAfterError) Error() string { return fmt.Sprintf("%v and asks to wait %s", b.Err, b.For) }
+func (e *RetryAfterError) Error() string { return fmt.Sprintf("%v and asks to wait %s", e.Err, e.For) }
 
 // Unwrap returns the cause.
-func (b *RetryAfterError) Unwrap() error { return b.Err }
+func (e *RetryAfterError) Unwrap() error { return e.Err }
 
 // Timing of deliveries. The first attempt is immediate. Retries use exponential backoff with jitter, so that a recovering receiver does not
 // get all requests at once.

@@ -34,31 +34,31 @@ type fakeReceiver struct {
 	respond  func(n *fsm.Notification) error // nil: accepts everything
 }
 
-func (b *fakeReceiver) Deliver(_ context.Context, n *fsm.Notification) error {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.times = append(b.times, time.Now())
-	if b.respond != nil {
-		if err := b.respond(n); err != nil {
+func (r *fakeReceiver) Deliver(_ context.Context, n *fsm.Notification) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.times = append(r.times, time.Now())
+	if r.respond != nil {
+		if err := r.respond(n); err != nil {
 			return err
 		}
 	}
-	b.received = append(b.received, *n)
+	r.received = append(r.received, *n)
 	return nil
 }
 
-func (b *fakeReceiver) respondWith(respond func(n *fsm.Notification) error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.respond = respond
+func (r *fakeReceiver) respondWith(respond func(n *fsm.Notification) error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.respond = respond
 }
 
 // receivedKinds returns the types of the received notifications, deduplicated by ID in order of first arrival, and the number of duplicates.
-func (b *fakeReceiver) receivedKinds() (kinds []string, repeats int) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
+func (r *fakeReceiver) receivedKinds() (kinds []string, repeats int) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
 	seen := map[string]bool{}
-	for _, n := range b.received {
+	for _, n := range r.received {
 		if seen[n.ID] {
 			repeats++
 			continue

@@ -19,13 +19,13 @@ type notificationData struct {
 }
 
 // newestNotification returns the data of the last notification of a kind.
-func (c *subscriber) newestNotification(t *testing.T, kind string) (data notificationData) {
+func (s *subscriber) newestNotification(t *testing.T, kind string) (data notificationData) {
 	t.Helper()
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for i := len(c.received) - 1; i >= 0; i-- {
-		if c.received[i].Kind == kind {
-			require.NoError(t, json.Unmarshal(c.received[i].Data, &data))
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for i := len(s.received) - 1; i >= 0; i-- {
+		if s.received[i].Kind == kind {
+			require.NoError(t, json.Unmarshal(s.received[i].Data, &data))
 			return data
 		}
 	}

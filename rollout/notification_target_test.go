@@ -18,7 +18,7 @@ import (
 // fakeTargetReceiver is a fake messenger for notification targets. A target's stored URL selects the behaviour of its receiver.
 type fakeTargetReceiver struct{ fakeReceiver }
 
-func (b *fakeTargetReceiver) DeliverTo(ctx context.Context, to *fsm.NotificationTarget, n *fsm.Notification) (int, error) {
+func (r *fakeTargetReceiver) DeliverTo(ctx context.Context, to *fsm.NotificationTarget, n *fsm.Notification) (int, error) {
 	switch to.URL.Data {
 	case "hangs":
 		<-ctx.Done()
@@ -26,32 +26,32 @@ func (b *fakeTargetReceiver) DeliverTo(ctx context.Context, to *fsm.Notification
 	case "fails":
 		return 503, errors.New("the receiver returned 503")
 	}
-	if err := b.Deliver(ctx, n); err != nil {
+	if err := r.Deliver(ctx, n); err != nil {
 		return 0, err
 	}
 	return 200, nil
 }
 
 // takeNotifications returns and forgets the notifications of a queue, without duplicates.
-func (b *fakeTargetReceiver) takeNotifications(queue string) (taken []fsm.Notification) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
+func (r *fakeTargetReceiver) takeNotifications(queue string) (taken []fsm.Notification) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
 	var rest []fsm.Notification
 	seen := map[string]bool{}
-	for _, n := range b.received {
+	for _, n := range r.received {
 		if n.To != queue {
 			rest = append(rest, n)
 		} else if !seen[n.ID] {
 			taken, seen[n.ID] = append(taken, n), true
 		}
 	}
-	b.received = rest
+	r.received = rest
 	return taken
 }
 
-func (b *fakeTargetReceiver) takeKinds(queue string) string {
+func (r *fakeTargetReceiver) takeKinds(queue string) string {
 	var kinds []string
-	for _, n := range b.takeNotifications(queue) {
+	for _, n := range r.takeNotifications(queue) {
 		kinds = append(kinds, n.Kind)
 	}
 	return strings.Join(kinds, " ")

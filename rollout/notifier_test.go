@@ -21,25 +21,25 @@ type subscriber struct {
 	wants func(e *rollout.Event) bool // nil: no events
 }
 
-func (c *subscriber) Listens() bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.wants != nil
+func (s *subscriber) Listens() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.wants != nil
 }
 
-func (c *subscriber) Listeners(e *rollout.Event) []string {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.wants != nil && c.wants(e) {
+func (s *subscriber) Listeners(e *rollout.Event) []string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.wants != nil && s.wants(e) {
 		return []string{"news"}
 	}
 	return nil
 }
 
-func (c *subscriber) subscribeTo(f func(e *rollout.Event) bool) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.wants = f
+func (s *subscriber) subscribeTo(f func(e *rollout.Event) bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.wants = f
 }
 
 func allEvents(*rollout.Event) bool { return true }

@@ -53,12 +53,12 @@ func rolloutBeforeWithPlan(other, plan *model.Plan, e *model.Event) (*model.Roll
 	return model.RolloutBefore(other, e)
 }
 
-func (x *Replayed) addDiscrepancy(format string, args ...any) {
-	x.Doubts = append(x.Doubts, fmt.Sprintf(format, args...))
+func (rp *Replayed) addDiscrepancy(format string, args ...any) {
+	rp.Doubts = append(rp.Doubts, fmt.Sprintf(format, args...))
 }
 
 // checkVerdicts recomputes the verdict of every stored measurement and the phase of every metric.
-func (x *Replayed) checkVerdicts(r *model.Rollout) {
+func (rp *Replayed) checkVerdicts(r *model.Rollout) {
 	for i := range r.Runs {
 		run := &r.Runs[i]
 		for j := range run.Metrics {
@@ -66,9 +66,9 @@ func (x *Replayed) checkVerdicts(r *model.Rollout) {
 			spec := r.Metric(run, m)
 			for _, one := range m.Last {
 				if again, ok := reevaluateRecorded(spec, &one); ok {
-					x.Judged++
+					rp.Judged++
 					if again.Verdict != one.Verdict {
-						x.addDiscrepancy("metric %s measured %s, which is %s by its conditions, but %s was recorded", m.Name, formatMeasurement(&one), again.Verdict, one.Verdict)
+						rp.addDiscrepancy("metric %s measured %s, which is %s by its conditions, but %s was recorded", m.Name, formatMeasurement(&one), again.Verdict, one.Verdict)
 					}
 				}
 			}
@@ -76,24 +76,24 @@ func (x *Replayed) checkVerdicts(r *model.Rollout) {
 			case model.RunCancelled, model.RunOverridden, model.RunNoData: // these phases are not derived from the counters
 				continue
 			}
-			x.Judged++
-			if again, why := m.Evaluate(spec, x.Event.At); again != m.Phase {
-				x.addDiscrepancy("metric %s is %s by its counters (%s), but %s was recorded", m.Name, again, why, m.Phase)
+			rp.Judged++
+			if again, why := m.Evaluate(spec, rp.Event.At); again != m.Phase {
+				rp.addDiscrepancy("metric %s is %s by its counters (%s), but %s was recorded", m.Name, again, why, m.Phase)
 			}
 		}
 	}
 }
 
 // checkDecision runs Decide again and compares its result with the recorded transition.
-func (x *Replayed) checkDecision(r *model.Rollout) {
-	e := x.Event
+func (rp *Replayed) checkDecision(r *model.Rollout) {
+	e := rp.Event
 	if e.Rule == "" {
 		return
 	}
 	d := Decide(time.UnixMilli(e.At), r, gatesOf(e))
-	x.Again = &d
+	rp.Again = &d
 	if d.Move != e.Move || d.Rule != e.Rule || d.Pause != pauseReasonOf(e) {
-		x.addDiscrepancy("the controller would decide %s by rule %s, but %s by rule %s was recorded", actionOrNothing(d.Move), d.Rule, e.Move.Text(), e.Rule)
+		rp.addDiscrepancy("the controller would decide %s by rule %s, but %s by rule %s was recorded", actionOrNothing(d.Move), d.Rule, e.Move.Text(), e.Rule)
 	}
 }
 
@@ -144,8 +144,8 @@ func collectMeasurements(events []*model.Event) map[seriesKey][]model.Measuremen
 }
 
 // decideWithOtherPlan sets Other to the decision of the alternative plan on the same measurements.
-func (x *Replayed) decideWithOtherPlan(r *model.Rollout, known map[seriesKey][]model.Measurement) {
-	e := x.Event
+func (rp *Replayed) decideWithOtherPlan(r *model.Rollout, known map[seriesKey][]model.Measurement) {
+	e := rp.Event
 	for i := range r.Runs {
 		run := &r.Runs[i]
 		for j := range run.Metrics {
@@ -154,7 +154,7 @@ func (x *Replayed) decideWithOtherPlan(r *model.Rollout, known map[seriesKey][]m
 			list := slices.Clone(known[seriesKey{run.ID, m.Name}])
 			list = slices.DeleteFunc(list, func(one model.Measurement) bool { return one.At > e.At })
 			if total := m.Total(); len(list) < total {
-				x.Notes = append(x.Notes, fmt.Sprintf("the record contains %d of the %d measurements of metric %s", len(list), total, m.Name))
+				rp.Notes = append(rp.Notes, fmt.Sprintf("the record contains %d of the %d measurements of metric %s", len(list), total, m.Name))
 			}
 			for k := range list {
 				if again, ok := reevaluateRecorded(spec, &list[k]); ok {
@@ -166,7 +166,7 @@ func (x *Replayed) decideWithOtherPlan(r *model.Rollout, known map[seriesKey][]m
 	}
 	r.RecomputePhases(e.At)
 	d := Decide(time.UnixMilli(e.At), r, gatesOf(e))
-	x.Other = &d
+	rp.Other = &d
 }
 
 // reevaluateRecorded evaluates the stored value of a measurement again. It returns false if the record lacks the full value, because the

@@ -89,7 +89,7 @@ func withOccurrences(c fsm.AdvanceSchedule, now time.Time, due fsm.DueSchedule) 
 }
 
 // proposeWithID is propose with an explicit request ID. An empty ID is generated.
-func (p *Controller) proposeWithID(ctx context.Context, id string, term uint64, revision *uint64, c fsm.Command) (fsm.Receipt, error) {
+func (ctl *Controller) proposeWithID(ctx context.Context, id string, term uint64, revision *uint64, c fsm.Command) (fsm.Receipt, error) {
 	command, err := fsm.EncodeCommand(c)
 	if err != nil {
 		return fsm.Receipt{}, err
@@ -97,9 +97,9 @@ func (p *Controller) proposeWithID(ctx context.Context, id string, term uint64, 
 	ctx, cancel := context.WithTimeout(ctx, proposeTimeout)
 	defer cancel()
 	if id == "" {
-		id = fmt.Sprintf("pilot-%d-%d", term, p.sent.Add(1)) // unique because each term has one leader
+		id = fmt.Sprintf("pilot-%d-%d", term, ctl.sent.Add(1)) // unique because each term has one leader
 	}
-	return p.Cluster.Propose(ctx, &fsm.Proposal{RequestID: id, Actor: systemActor(), ControllerTerm: term, ExpectedRevision: revision, Command: command})
+	return ctl.Cluster.Propose(ctx, &fsm.Proposal{RequestID: id, Actor: systemActor(), ControllerTerm: term, ExpectedRevision: revision, Command: command})
 }
 
 // runScheduledChanges applies the environment's earliest scheduled change request if it is due, and returns when to check again. The

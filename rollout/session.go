@@ -322,10 +322,10 @@ func countFitting(list []pendingMeasurement) int {
 }
 
 // size estimates the encoded size of the measurement in bytes, including its raw responses in base64.
-func (a *pendingMeasurement) size() int {
-	m := a.measured.Measurement
-	n := 300 + len(a.tenant) + len(a.environment) + len(a.id) + len(a.measured.Query) + len(m.Value) + len(m.Stable) + len(m.Detail)
-	for _, raw := range []*model.RawResponse{a.measured.Raw, a.measured.StableRaw} {
+func (p *pendingMeasurement) size() int {
+	m := p.measured.Measurement
+	n := 300 + len(p.tenant) + len(p.environment) + len(p.id) + len(p.measured.Query) + len(m.Value) + len(m.Stable) + len(m.Detail)
+	for _, raw := range []*model.RawResponse{p.measured.Raw, p.measured.StableRaw} {
 		if raw != nil {
 			n += 40 + len(raw.Bytes)*4/3
 		}

@@ -23,9 +23,9 @@ type slowReader struct {
 	pause     time.Duration
 }
 
-func (l slowReader) Read(b []byte) (int, error) {
-	time.Sleep(l.pause)
-	n, err := io.ReadFull(l.Reader, b[:min(len(b), l.chunkSize)])
+func (r slowReader) Read(b []byte) (int, error) {
+	time.Sleep(r.pause)
+	n, err := io.ReadFull(r.Reader, b[:min(len(b), r.chunkSize)])
 	if errors.Is(err, io.ErrUnexpectedEOF) {
 		err = io.EOF
 	}

@@ -27,25 +27,25 @@ func (s *Server) canDetach(r *http.Request, follow *hoistv1.FollowRequest) bool 
 // goroutine and no buffers. Nothing reads the connection, so a client that has left is noticed when a progress mark fails, within 4 s.
 //
 // If detach returns false, the stream is still attached to its request.
-func (p *fastSubscriber) detach() bool {
-	if !p.server.detached.add() {
+func (s *fastSubscriber) detach() bool {
+	if !s.server.detached.add() {
 		return false
 	}
-	p.sent.Header().Set("Connection", "close")
-	p.sent.WriteHeader(http.StatusOK)
-	control := http.NewResponseController(p.sent.ResponseWriter)
+	s.sent.Header().Set("Connection", "close")
+	s.sent.WriteHeader(http.StatusOK)
+	control := http.NewResponseController(s.sent.ResponseWriter)
 	_ = control.Flush() // a failed connection fails the first frame too
 	conn, _, err := control.Hijack()
 	if err != nil {
-		p.server.detached.open.Done()
+		s.server.detached.open.Done()
 		return false
 	}
-	d := &detachedSubscriber{fastSubscriber: p, conn: chunkedConn{Conn: conn}}
+	d := &detachedSubscriber{fastSubscriber: s, conn: chunkedConn{Conn: conn}}
 	d.out = limit.NewStreamWriter(&d.conn)
-	d.out.Heartbeat, p.sent.ResponseWriter = true, d.out
-	d.stopAbort = context.AfterFunc(p.server.detached.aborted, func() { _ = conn.Close() })
-	d.ctx, d.unguard = p.server.auth.Streams.Guard(context.Background(), p.caller.Token)
-	p.subscription.cursor.OnReady(d.ctx, d.resume)
+	d.out.Heartbeat, s.sent.ResponseWriter = true, d.out
+	d.stopAbort = context.AfterFunc(s.server.detached.aborted, func() { _ = conn.Close() })
+	d.ctx, d.unguard = s.server.auth.Streams.Guard(context.Background(), s.caller.Token)
+	s.subscription.cursor.OnReady(d.ctx, d.resume)
 	go d.resume()
 	return true
 }

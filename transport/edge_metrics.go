@@ -21,16 +21,16 @@ func newEdgeCollector(e *edge) *edgeCollector {
 }
 
 // Describe implements prometheus.Collector.
-func (m *edgeCollector) Describe(out chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{m.age, m.revision, m.connected} {
+func (c *edgeCollector) Describe(out chan<- *prometheus.Desc) {
+	for _, d := range []*prometheus.Desc{c.age, c.revision, c.connected} {
 		out <- d
 	}
 }
 
 // Collect implements prometheus.Collector.
-func (m *edgeCollector) Collect(out chan<- prometheus.Metric) {
-	for _, scope := range m.edge.order {
-		s := m.edge.replicas[scope].Status()
+func (c *edgeCollector) Collect(out chan<- prometheus.Metric) {
+	for _, scope := range c.edge.order {
+		s := c.edge.replicas[scope].Status()
 		connected := 0.0
 		if s.Connected {
 			connected = 1
@@ -38,8 +38,8 @@ func (m *edgeCollector) Collect(out chan<- prometheus.Metric) {
 		gauge := func(d *prometheus.Desc, value float64) {
 			out <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, value, scope.Tenant, scope.Environment)
 		}
-		gauge(m.age, s.Age().Seconds())
-		gauge(m.revision, float64(s.Revision))
-		gauge(m.connected, connected)
+		gauge(c.age, s.Age().Seconds())
+		gauge(c.revision, float64(s.Revision))
+		gauge(c.connected, connected)
 	}
 }

@@ -98,20 +98,20 @@ func newMemoryNetwork() *memoryNetwork {
 }
 
 // serverStarter returns a function that adds a cluster server to the network.
-func (s *memoryNetwork) serverStarter(t *testing.T, noAuth bool) func(name string, n *apitest.Node) (remove func()) {
+func (m *memoryNetwork) serverStarter(t *testing.T, noAuth bool) func(name string, n *apitest.Node) (remove func()) {
 	return func(name string, n *apitest.Node) func() {
 		server, err := transport.NewCore(transport.Config{Store: n.Store, Node: n, NoAuth: noAuth})
 		require.NoError(t, err)
-		return s.serveAs(t, name, server)
+		return m.serveAs(t, name, server)
 	}
 }
 
 // serveAs serves server under name until the returned function is called.
-func (s *memoryNetwork) serveAs(t *testing.T, name string, server *transport.Server) func() {
+func (m *memoryNetwork) serveAs(t *testing.T, name string, server *transport.Server) func() {
 	p := apitest.NewPipeListener()
-	s.mu.Lock()
-	s.servers[name] = p
-	s.mu.Unlock()
+	m.mu.Lock()
+	m.servers[name] = p
+	m.mu.Unlock()
 	done := make(chan error, 1)
 	go func() { done <- server.Serve(p) }()
 	return func() {
@@ -121,12 +121,12 @@ func (s *memoryNetwork) serveAs(t *testing.T, name string, server *transport.Ser
 }
 
 // startEdgeWithoutAuth starts a named edge for dev.
-func (s *memoryNetwork) startEdgeWithoutAuth(t *testing.T, name, file string, upstreams ...string) (replica *client.Replica, leave func()) {
-	replica, err := client.OpenReplica(client.ReplicaConfig{Addresses: upstreams, HTTPClient: s.httpClient, Environment: "dev", CacheFile: file, ReportUse: true})
+func (m *memoryNetwork) startEdgeWithoutAuth(t *testing.T, name, file string, upstreams ...string) (replica *client.Replica, leave func()) {
+	replica, err := client.OpenReplica(client.ReplicaConfig{Addresses: upstreams, HTTPClient: m.httpClient, Environment: "dev", CacheFile: file, ReportUse: true})
 	require.NoError(t, err)
 	server, err := transport.NewEdge(transport.EdgeConfig{Followed: []transport.Followed{{Environment: "dev", Replica: replica}}, NoAuth: true})
 	require.NoError(t, err)
-	out := s.serveAs(t, name, server)
+	out := m.serveAs(t, name, server)
 	return replica, func() { out(); require.NoError(t, replica.Close()) }
 }
 

@@ -26,33 +26,33 @@ func newUpstreamHead(r *client.Replica) *upstreamRevision {
 }
 
 // get returns a revision that is at least as high as every revision committed before the call.
-func (h *upstreamRevision) get(ctx context.Context) (uint64, error) {
+func (r *upstreamRevision) get(ctx context.Context) (uint64, error) {
 	called := time.Now()
 	select {
-	case h.lock <- struct{}{}:
-		defer func() { <-h.lock }()
+	case r.lock <- struct{}{}:
+		defer func() { <-r.lock }()
 	case <-ctx.Done():
 		return 0, ctx.Err()
 	}
-	if !h.queriedAt.After(called) {
+	if !r.queriedAt.After(called) {
 		began := time.Now()
-		revision, err := h.query(ctx)
+		revision, err := r.query(ctx)
 		if err != nil {
 			return 0, err
 		}
-		h.queriedAt, h.revision = began, revision
+		r.queriedAt, r.revision = began, revision
 	}
-	return h.revision, nil
+	return r.revision, nil
 }
 
-func (h *upstreamRevision) query(ctx context.Context) (uint64, error) {
-	status := h.replica.Status()
+func (r *upstreamRevision) query(ctx context.Context) (uint64, error) {
+	status := r.replica.Status()
 	if !status.Connected {
 		return 0, errors.New("the edge is not connected to an upstream")
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	frames, err := h.replica.Upstream().Sync.Follow(ctx, &hoistv1.FollowRequest{Epoch: status.Epoch, Revision: stream.HeadRevision, ReportsUse: true})
+	frames, err := r.replica.Upstream().Sync.Follow(ctx, &hoistv1.FollowRequest{Epoch: status.Epoch, Revision: stream.HeadRevision, ReportsUse: true})
 	if err != nil {
 		return 0, err
 	}

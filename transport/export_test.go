@@ -48,9 +48,9 @@ type hookedSource struct {
 	beforeRead func()
 }
 
-func (m hookedSource) At(scope model.Scope) (epoch string, revision uint64) {
-	m.beforeRead()
-	return m.Source.At(scope)
+func (s hookedSource) At(scope model.Scope) (epoch string, revision uint64) {
+	s.beforeRead()
+	return s.Source.At(scope)
 }
 
 // RecentContexts returns the contexts that the server keeps in memory for previews.

@@ -81,46 +81,46 @@ func newFastEvaluation(s *Server) *fastEvaluation {
 }
 
 // serve reports whether it handled the call. If not, it has written nothing and has restored the request body.
-func (p *fastEvaluation) serve(w http.ResponseWriter, r *http.Request) bool {
+func (e *fastEvaluation) serve(w http.ResponseWriter, r *http.Request) bool {
 	began := time.Now()
 	format, ok := formatOf(r)
 	if !ok {
 		return false
 	}
-	caller, err := p.server.auth.CallerOf(r.Header)
+	caller, err := e.server.auth.CallerOf(r.Header)
 	if err != nil {
 		return false
 	}
-	j := p.jobs.Get(newFastJob)
-	defer p.jobs.Put(j)
+	j := e.jobs.Get(newFastJob)
+	defer e.jobs.Put(j)
 	original := r.Body
 	var unread error
-	if j.body, unread = limit.ReadInto(j.body, original, maxFastCall); unread != nil || !p.encodeResponse(j, r, caller, format) {
+	if j.body, unread = limit.ReadInto(j.body, original, maxFastCall); unread != nil || !e.encodeResponse(j, r, caller, format) {
 		// Copy the body, because the job returns to the pool before the fallback handler reads it.
 		r.Body = &restoredBody{io.MultiReader(bytes.NewReader(bytes.Clone(j.body)), original), original}
 		return false
 	}
-	p.setHeader(w.Header(), r, format, len(j.out))
+	e.setHeader(w.Header(), r, format, len(j.out))
 	w.Write(j.out) //nolint:errcheck // the client has disconnected
 	took := time.Since(began)
-	p.server.meters.EvaluateLatency.Observe(took.Seconds())
-	interceptor{p.server}.finish(r.Context(), evaluateProcedure, caller, nil, nil, nil, took)
+	e.server.meters.EvaluateLatency.Observe(took.Seconds())
+	interceptor{e.server}.finish(r.Context(), evaluateProcedure, caller, nil, nil, nil, took)
 	return true
 }
 
 // setHeader sets the headers and trailers that the Connect handler would send with a body of this size.
-func (p *fastEvaluation) setHeader(h http.Header, r *http.Request, format callFormat, size int) {
+func (e *fastEvaluation) setHeader(h http.Header, r *http.Request, format callFormat, size int) {
 	if format == grpcProto {
-		h["Content-Type"], h["Grpc-Accept-Encoding"], h[http.TrailerPrefix+"Grpc-Status"] = r.Header["Content-Type"], p.gzip, p.grpcOK
+		h["Content-Type"], h["Grpc-Accept-Encoding"], h[http.TrailerPrefix+"Grpc-Status"] = r.Header["Content-Type"], e.gzip, e.grpcOK
 		h["Content-Length"] = nil // a proxy might end the response at that length, before the trailer
 		if grpcAcceptsGzip(r) {
-			h["Grpc-Encoding"] = p.gzip // each message still has its own compression flag
+			h["Grpc-Encoding"] = e.gzip // each message still has its own compression flag
 		}
 		return
 	}
-	h["Accept-Encoding"], h["Content-Type"] = p.gzip, p.proto
+	h["Accept-Encoding"], h["Content-Type"] = e.gzip, e.proto
 	if format == connectJSON {
-		h["Content-Type"] = p.json
+		h["Content-Type"] = e.json
 	}
 	if size > ofrep.Chunked {
 		h["Content-Length"] = []string{strconv.Itoa(size)}
@@ -156,10 +156,10 @@ type restoredBody struct {
 
 // encodeResponse evaluates the call and encodes the response into j.out. It returns false, without recording metrics, if the Connect
 // handler must take over: for example for an unknown flag, an evaluation error or a missing permission.
-func (p *fastEvaluation) encodeResponse(j *fastJob, r *http.Request, caller auth.Caller, format callFormat) (ok bool) {
+func (e *fastEvaluation) encodeResponse(j *fastJob, r *http.Request, caller auth.Caller, format callFormat) (ok bool) {
 	defer func() {
 		if caught := recover(); caught != nil {
-			p.server.logger.Error("panic while serving", slog.String("path", r.URL.Path), slog.Any("panic", caught))
+			e.server.logger.Error("panic while serving", slog.String("path", r.URL.Path), slog.Any("panic", caught))
 			ok = false
 		}
 	}()
@@ -171,11 +171,11 @@ func (p *fastEvaluation) encodeResponse(j *fastJob, r *http.Request, caller auth
 		return false
 	}
 	view := caller.View()
-	env, err := p.server.environments.For(caller.Scope(environment), view.Filter)
-	if err != nil || p.server.environments.Others[env.Scope] != nil {
+	env, err := e.server.environments.For(caller.Scope(environment), view.Filter)
+	if err != nil || e.server.environments.Others[env.Scope] != nil {
 		return false
 	}
-	snapshot, at := p.server.environments.Snapshot(env)
+	snapshot, at := e.server.environments.Snapshot(env)
 	flag, revision, ok := snapshot.Flag(string(j.call.Key))
 	if !ok || !view.Sees(flag) {
 		return false
@@ -203,11 +203,11 @@ func (p *fastEvaluation) encodeResponse(j *fastJob, r *http.Request, caller auth
 		return false
 	}
 	env.Count(metrics.Connect, flag.Key(), &whole)
-	p.server.environments.Traces.Done(r.Header, env.Scope, flag.Key(), revision, &whole)
+	e.server.environments.Traces.Done(r.Header, env.Scope, flag.Key(), revision, &whole)
 	if !caller.IsOperator() {
 		env.Clients.Evaluated(clients.Connect, caller.Record())
 		env.RecordUse(usage.ApplicationOf(caller.Record(), r.Header), flag, &whole, &j.call.Context)
-		p.server.environments.Exposed(env, flag.Key(), &whole, &j.call.Context)
+		e.server.environments.Exposed(env, flag.Key(), &whole, &j.call.Context)
 	}
 	return true
 }

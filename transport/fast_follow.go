@@ -57,16 +57,16 @@ type fastSubscriber struct {
 var streamingRequest = &http.Request{Method: http.MethodPost, Header: http.Header{"Content-Type": {frameContentType}}}
 
 // finish ends the stream, with err if it is not nil, and counts and logs the call.
-func (p *fastSubscriber) finish(ctx context.Context, err error) {
+func (s *fastSubscriber) finish(ctx context.Context, err error) {
 	var failed *connect.Error
 	if err != nil {
-		failed = p.server.connectError(err)
+		failed = s.server.connectError(err)
 		// The error is the last message of the stream. The client may have disconnected already.
-		_ = connect.NewErrorWriter().Write(apierror.Unfailing{ResponseWriter: &p.sent}, streamingRequest, failed)
+		_ = connect.NewErrorWriter().Write(apierror.Unfailing{ResponseWriter: &s.sent}, streamingRequest, failed)
 	} else {
-		_ = p.sent.send(endOfStream, false) // the client may have disconnected
+		_ = s.sent.send(endOfStream, false) // the client may have disconnected
 	}
-	interceptor{p.server}.finish(ctx, hoistv1connect.SyncServiceFollowProcedure, p.caller, nil, err, failed, time.Since(p.startedAt))
+	interceptor{s.server}.finish(ctx, hoistv1connect.SyncServiceFollowProcedure, s.caller, nil, err, failed, time.Since(s.startedAt))
 }
 
 // isFastFollow reports whether the request uses no Connect feature other than message envelopes.
@@ -80,33 +80,33 @@ func isFastFollow(r *http.Request) bool {
 var endOfStream = append([]byte{2, 0, 0, 0, 2}, "{}"...)
 
 // serve sends frames through net/http until the stream ends.
-func (p *fastSubscriber) serve(ctx context.Context) error {
-	defer p.subscription.close()
-	ctx, leave := p.server.auth.Streams.Guard(ctx, p.caller.Token)
+func (s *fastSubscriber) serve(ctx context.Context) error {
+	defer s.subscription.close()
+	ctx, leave := s.server.auth.Streams.Guard(ctx, s.caller.Token)
 	defer leave()
-	_, err := p.subscription.sendFrames(ctx, (*stream.Cursor).Next, p.send)
+	_, err := s.subscription.sendFrames(ctx, (*stream.Cursor).Next, s.send)
 	return streamError(ctx, err)
 }
 
 // begin authenticates the subscriber, reads and authorizes its request, and subscribes it.
-func (p *fastSubscriber) begin(r *http.Request) (detachable bool, err error) {
-	if p.caller, err = p.server.auth.CallerOf(r.Header); err != nil {
+func (s *fastSubscriber) begin(r *http.Request) (detachable bool, err error) {
+	if s.caller, err = s.server.auth.CallerOf(r.Header); err != nil {
 		return false, err
 	}
 	var follow hoistv1.FollowRequest
 	if err := readEnvelope(r.Body, &follow); err != nil {
 		return false, err
 	}
-	if err := p.caller.May(auth.Procedures[hoistv1connect.SyncServiceFollowProcedure], follow.GetEnvironment()); err != nil {
+	if err := s.caller.May(auth.Procedures[hoistv1connect.SyncServiceFollowProcedure], follow.GetEnvironment()); err != nil {
 		return false, err
 	}
-	p.sent.Header()["Content-Type"] = []string{frameContentType}
-	p.subscription, err = p.server.subscribe(r.Context(), p.caller, r.RemoteAddr, &follow)
-	return p.server.canDetach(r, &follow), err
+	s.sent.Header()["Content-Type"] = []string{frameContentType}
+	s.subscription, err = s.server.subscribe(r.Context(), s.caller, r.RemoteAddr, &follow)
+	return s.server.canDetach(r, &follow), err
 }
 
-func (p *fastSubscriber) send(f *stream.Frame, more bool) error {
-	return p.sent.send(f.Envelope(), more)
+func (s *fastSubscriber) send(f *stream.Frame, more bool) error {
+	return s.sent.send(f.Envelope(), more)
 }
 
 // readEnvelope decodes the single enveloped message that body must contain.
@@ -142,18 +142,18 @@ type frameStream struct {
 }
 
 // WriteHeader does nothing after the first message, so that an error can follow messages on the same stream.
-func (p *frameStream) WriteHeader(status int) {
-	if !p.started {
-		p.started = true
-		p.ResponseWriter.WriteHeader(status)
+func (s *frameStream) WriteHeader(status int) {
+	if !s.started {
+		s.started = true
+		s.ResponseWriter.WriteHeader(status)
 	}
 }
 
 // send writes one message and flushes it, unless more follow immediately.
-func (p *frameStream) send(envelope []byte, more bool) error {
-	p.started = true
-	if _, err := p.Write(envelope); err != nil || more {
+func (s *frameStream) send(envelope []byte, more bool) error {
+	s.started = true
+	if _, err := s.Write(envelope); err != nil || more {
 		return err
 	}
-	return http.NewResponseController(p.ResponseWriter).Flush()
+	return http.NewResponseController(s.ResponseWriter).Flush()
 }

@@ -67,58 +67,58 @@ func newNodePair(t *testing.T) *nodePair {
 }
 
 // Propose applies the entry on both nodes and returns the result of this one.
-func (h pairedNode) Propose(_ context.Context, p *fsm.Proposal) (fsm.Receipt, error) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if h.held {
-		if h.waitingProposals++; h.waitingProposals == 2 {
-			h.waitingProposals = 0
-			h.pairedProposals++
-			h.partnerArrived.Broadcast()
+func (n pairedNode) Propose(_ context.Context, p *fsm.Proposal) (fsm.Receipt, error) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.held {
+		if n.waitingProposals++; n.waitingProposals == 2 {
+			n.waitingProposals = 0
+			n.pairedProposals++
+			n.partnerArrived.Broadcast()
 		} else {
-			for pairs := h.pairedProposals; h.pairedProposals == pairs && h.held; {
-				h.partnerArrived.Wait()
+			for pairs := n.pairedProposals; n.pairedProposals == pairs && n.held; {
+				n.partnerArrived.Wait()
 			}
 		}
 	}
-	if h.commitsBeforeLeaderLoss > 0 {
-		if h.commitsBeforeLeaderLoss--; h.commitsBeforeLeaderLoss == 0 {
+	if n.commitsBeforeLeaderLoss > 0 {
+		if n.commitsBeforeLeaderLoss--; n.commitsBeforeLeaderLoss == 0 {
 			return fsm.Receipt{}, &model.Error{Kind: model.KindUnknownOutcome, Op: "propose", Detail: "the leader is gone"}
 		}
 	}
 	stamped := *p
 	stamped.At = time.Now().UnixMilli()
-	h.index++
+	n.index++
 	var out fsm.Outcome
-	for _, store := range h.stores {
-		o := store.Apply([]fsm.Entry{{Index: h.index, Term: 1, Data: stamped.Encode()}})[0]
-		if store == h.store {
+	for _, store := range n.stores {
+		o := store.Apply([]fsm.Entry{{Index: n.index, Term: 1, Data: stamped.Encode()}})[0]
+		if store == n.store {
 			out = o
 		}
 	}
 	return out.Receipt, out.Err
 }
 
-func (h pairedNode) ReadIndex(context.Context) (uint64, error) { return h.store.State().Index(), nil }
+func (n pairedNode) ReadIndex(context.Context) (uint64, error) { return n.store.State().Index(), nil }
 
-func (h pairedNode) Age() time.Duration { return 0 }
+func (n pairedNode) Age() time.Duration { return 0 }
 
-func (w *nodePair) holdProposals(held bool) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.held, w.waitingProposals = held, 0
-	w.partnerArrived.Broadcast()
+func (p *nodePair) holdProposals(held bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.held, p.waitingProposals = held, 0
+	p.partnerArrived.Broadcast()
 }
 
 // send calls one node, as the operator ann unless the headers specify another.
-func (w *nodePair) send(node int, method, path, body string, headers ...string) apitest.Response {
-	return apitest.Do(w.t, method, w.urls[node]+"/api/v1"+path, body, append([]string{"X-Tenant-ID", "default", "X-User-ID", "ann"}, headers...)...)
+func (p *nodePair) send(node int, method, path, body string, headers ...string) apitest.Response {
+	return apitest.Do(p.t, method, p.urls[node]+"/api/v1"+path, body, append([]string{"X-Tenant-ID", "default", "X-User-ID", "ann"}, headers...)...)
 }
 
 // callConcurrently makes two concurrent calls to the given nodes.
-func (w *nodePair) callConcurrently(nodes [2]int, call func(node, which int)) {
-	w.holdProposals(true)
-	defer w.holdProposals(false)
+func (p *nodePair) callConcurrently(nodes [2]int, call func(node, which int)) {
+	p.holdProposals(true)
+	defer p.holdProposals(false)
 	var both sync.WaitGroup
 	for which, node := range nodes {
 		both.Go(func() { call(node, which) })
@@ -126,25 +126,25 @@ func (w *nodePair) callConcurrently(nodes [2]int, call func(node, which int)) {
 	both.Wait()
 }
 
-func (w *nodePair) createFlagsAndSegment() {
+func (p *nodePair) createFlagsAndSegment() {
 	for _, f := range []string{apitest.CheckoutFlagJSON, strings.ReplaceAll(apitest.CheckoutFlagJSON, "checkout", "spare")} {
-		require.Equal(w.t, 201, w.send(0, "POST", "/config/feature-flags?environment=dev", f).Status)
+		require.Equal(p.t, 201, p.send(0, "POST", "/config/feature-flags?environment=dev", f).Status)
 	}
-	require.Equal(w.t, 201, w.send(0, "POST", "/config/segments?environment=dev", `{"key":"staff","include":["u1"]}`).Status)
+	require.Equal(p.t, 201, p.send(0, "POST", "/config/segments?environment=dev", `{"key":"staff","include":["u1"]}`).Status)
 }
 
 // createPromotion creates a promotion, performs the given actions on it and returns its path.
-func (w *nodePair) createPromotion(actions ...string) string {
-	made := w.send(0, "POST", "/config/promotions", apitest.PromotionBody("dev", "staging", "FULL", ""))
-	require.Equal(w.t, 201, made.Status, made.Body)
-	at := "/config/promotions/" + apitest.JSONField(w.t, made.Body, "promotionId").(string)
+func (p *nodePair) createPromotion(actions ...string) string {
+	made := p.send(0, "POST", "/config/promotions", apitest.PromotionBody("dev", "staging", "FULL", ""))
+	require.Equal(p.t, 201, made.Status, made.Body)
+	at := "/config/promotions/" + apitest.JSONField(p.t, made.Body, "promotionId").(string)
 	for _, action := range actions {
 		user := "ann"
 		if action == "approve" {
 			user = "bob"
 		}
-		done := w.send(0, "POST", at+"/"+action, "", "X-User-ID", user)
-		require.Equal(w.t, 200, done.Status, done.Body)
+		done := p.send(0, "POST", at+"/"+action, "", "X-User-ID", user)
+		require.Equal(p.t, 200, done.Status, done.Body)
 	}
 	return at
 }

@@ -30,25 +30,25 @@ func newRouteTable(s *Server) *routeTable {
 }
 
 // mountService mounts a Connect service. Every procedure must have an entry in auth.Procedures.
-func (d *routeTable) mountService(path string, h http.Handler) {
+func (t *routeTable) mountService(path string, h http.Handler) {
 	name := protoreflect.FullName(strings.Trim(path, "/"))
 	found, err := protoregistry.GlobalFiles.FindDescriptorByName(name)
 	described, ok := found.(protoreflect.ServiceDescriptor)
 	if err != nil || !ok {
-		d.errs = append(d.errs, fmt.Errorf("transport: service %s not found in the schema", path))
+		t.errs = append(t.errs, fmt.Errorf("transport: service %s not found in the schema", path))
 		return
 	}
 	for i := range described.Methods().Len() {
 		procedure := path + string(described.Methods().Get(i).Name())
-		d.record(procedure, auth.Procedures[procedure])
+		t.record(procedure, auth.Procedures[procedure])
 	}
-	d.mux.Handle(path, d.server.preauthorize(h))
+	t.mux.Handle(path, t.server.preauthorize(h))
 }
 
 // mountProcedure mounts a separate handler for one procedure of a service.
-func (d *routeTable) mountProcedure(procedure string, h http.Handler) {
-	d.record(procedure, auth.Procedures[procedure])
-	d.mux.Handle(procedure, d.server.preauthorize(h))
+func (t *routeTable) mountProcedure(procedure string, h http.Handler) {
+	t.record(procedure, auth.Procedures[procedure])
+	t.mux.Handle(procedure, t.server.preauthorize(h))
 }
 
 // preauthorize rejects callers whose token is invalid, or lacks the permission in every environment, before the body is read. A manifest
@@ -77,19 +77,19 @@ func (s *Server) preauthorize(h http.Handler) http.Handler {
 }
 
 // mountPublic mounts a handler that requires no token.
-func (d *routeTable) mountPublic(pattern string, h http.Handler) {
-	d.record(pattern, auth.Permission{Verb: auth.Public})
-	d.mux.Handle(pattern, h)
+func (t *routeTable) mountPublic(pattern string, h http.Handler) {
+	t.record(pattern, auth.Permission{Verb: auth.Public})
+	t.mux.Handle(pattern, h)
 }
 
 // mountAuthorized mounts a plain HTTP handler behind a permission check.
-func (d *routeTable) mountAuthorized(pattern string, permission auth.Permission, h http.Handler) {
-	d.record(pattern, permission)
-	d.mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
-		caller, err := d.server.auth.Authorize(r.Header, permission, "")
+func (t *routeTable) mountAuthorized(pattern string, permission auth.Permission, h http.Handler) {
+	t.record(pattern, permission)
+	t.mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
+		caller, err := t.server.auth.Authorize(r.Header, permission, "")
 		if err != nil {
-			d.server.auth.Denied(caller, r.URL.Path, err)
-			d.server.writeProblem(w, r, apierror.From(err))
+			t.server.auth.Denied(caller, r.URL.Path, err)
+			t.server.writeProblem(w, r, apierror.From(err))
 			return
 		}
 		h.ServeHTTP(w, r)
@@ -97,14 +97,14 @@ func (d *routeTable) mountAuthorized(pattern string, permission auth.Permission,
 }
 
 // mountREST mounts a REST route.
-func (d *routeTable) mountREST(by *rest.Adapter, r rest.Route) {
-	d.record(r.Pattern, r.Asks)
+func (t *routeTable) mountREST(by *rest.Adapter, r rest.Route) {
+	t.record(r.Pattern, r.Asks)
 	h := by.Handle(r)
 	if r.Pattern == "POST "+service.EventsPath { // the only REST route that allows cross-origin requests
-		h = d.server.ofrep.WithCORS(d.server.countRejections(*by).Handle(r))
-		d.mux.HandleFunc("OPTIONS "+service.EventsPath, d.server.ofrep.Preflight)
+		h = t.server.ofrep.WithCORS(t.server.countRejections(*by).Handle(r))
+		t.mux.HandleFunc("OPTIONS "+service.EventsPath, t.server.ofrep.Preflight)
 	}
-	d.mux.HandleFunc(r.Pattern, h)
+	t.mux.HandleFunc(r.Pattern, h)
 }
 
 // countRejections returns a copy of the adapter that counts rejected event batches. Applications rarely check those responses, so the loss
@@ -118,12 +118,12 @@ func (s *Server) countRejections(by rest.Adapter) *rest.Adapter {
 	return &by
 }
 
-func (d *routeTable) record(pattern string, permission auth.Permission) {
+func (t *routeTable) record(pattern string, permission auth.Permission) {
 	if _, known := fsm.PermissionOf(permission.Verb); !known && permission.Verb != auth.Public {
-		d.errs = append(d.errs, fmt.Errorf("transport: %s declares no permission", pattern))
+		t.errs = append(t.errs, fmt.Errorf("transport: %s declares no permission", pattern))
 	}
-	d.routes[pattern] = permission
+	t.routes[pattern] = permission
 }
 
 // build returns the mux and all registration errors.
-func (d *routeTable) build() (*http.ServeMux, error) { return d.mux, errors.Join(d.errs...) }
+func (t *routeTable) build() (*http.ServeMux, error) { return t.mux, errors.Join(t.errs...) }

@@ -22,7 +22,7 @@ func newPermissiveTargetConfig(t *testing.T) permissiveTargetConfig {
 	return permissiveTargetConfig{keys}
 }
 
-func (a permissiveTargetConfig) SecretsKeys() *secrets.Keyring { return a.keys }
+func (c permissiveTargetConfig) SecretsKeys() *secrets.Keyring { return c.keys }
 
 func (permissiveTargetConfig) CheckTarget(*fsm.NotificationSettings, *string, *string) evaluator.Problems {
 	return nil

@@ -93,8 +93,8 @@ func oneTimeScheduleBody(action string) string {
 	return `{"flagId":"checkout","environment":"dev","name":"x","action":"` + action + `","startTime":"2190-12-24T18:00:00Z"}`
 }
 
-func (w *nodePair) revisionOf(path string) string {
-	revision, _, _ := strings.Cut(strings.Trim(w.send(0, "GET", path, "").Header.Get("ETag"), `"`), "-")
+func (p *nodePair) revisionOf(path string) string {
+	revision, _, _ := strings.Cut(strings.Trim(p.send(0, "GET", path, "").Header.Get("ETag"), `"`), "-")
 	return revision
 }
 

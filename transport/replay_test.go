@@ -36,43 +36,43 @@ func connectCall(procedure, body string) writeRequest {
 	return requestAs("ann", "POST", "/hoist.v1."+procedure, body)
 }
 
-func (e writeRequest) isConnect() bool { return strings.HasPrefix(e.path, "/hoist.v1.") }
+func (r writeRequest) isConnect() bool { return strings.HasPrefix(r.path, "/hoist.v1.") }
 
 // sendWithIdempotencyKey sends an operation with an idempotency key.
-func (w *nodePair) sendWithIdempotencyKey(node int, e writeRequest, key string) apitest.Response {
+func (p *nodePair) sendWithIdempotencyKey(node int, e writeRequest, key string) apitest.Response {
 	headers := []string{"X-Tenant-ID", "default", "X-User-ID", e.user, "Idempotency-Key", key}
 	if e.isConnect() {
 		headers = append(headers[:4:4], "Content-Type", "application/json")
 		e.body = strings.TrimSuffix(e.body, "}") + `,"write":{"requestId":"` + key + `"}}`
 		e.body = strings.Replace(e.body, "{,", "{", 1)
 	}
-	return apitest.Do(w.t, e.method, w.urls[node]+e.path, e.body, headers...)
+	return apitest.Do(p.t, e.method, p.urls[node]+e.path, e.body, headers...)
 }
 
 // mustSend sends an operation that must succeed.
-func (w *nodePair) mustSend(e writeRequest) apitest.Response {
-	w.t.Helper()
-	w.keyCounter++
-	got := w.sendWithIdempotencyKey(0, e, fmt.Sprintf("setup-%d", w.keyCounter))
-	require.Less(w.t, got.Status, 300, "%v: %s", e, got.Body)
+func (p *nodePair) mustSend(e writeRequest) apitest.Response {
+	p.t.Helper()
+	p.keyCounter++
+	got := p.sendWithIdempotencyKey(0, e, fmt.Sprintf("setup-%d", p.keyCounter))
+	require.Less(p.t, got.Status, 300, "%v: %s", e, got.Body)
 	return got
 }
 
 // createReplayObjects creates the objects that the replay cases need.
-func (w *nodePair) createReplayObjects() {
+func (p *nodePair) createReplayObjects() {
 	for _, e := range []writeRequest{
 		restCall("POST", flagsPath, apitest.CheckoutFlagJSON), restCall("POST", flagsPath, strings.ReplaceAll(apitest.CheckoutFlagJSON, "checkout", "spare")),
 		restCall("POST", configsPath, configJSON("c1", "one")), restCall("POST", segmentsPath, segmentJSON("staff", "u1")),
 	} {
-		w.mustSend(e)
+		p.mustSend(e)
 	}
 }
 
 // editAllObjects simulates other operators by changing every object that a write may have touched.
-func (w *nodePair) editAllObjects() {
+func (p *nodePair) editAllObjects() {
 	try := func(e writeRequest) {
-		w.keyCounter++
-		w.sendWithIdempotencyKey(0, e, fmt.Sprintf("edit-%d", w.keyCounter))
+		p.keyCounter++
+		p.sendWithIdempotencyKey(0, e, fmt.Sprintf("edit-%d", p.keyCounter))
 	}
 	for _, key := range []string{"checkout", "spare", "fresh"} {
 		try(restCall("PUT", flagsPath+"/"+key, strings.ReplaceAll(editedCheckoutFlagJSON, "checkout", key)))
@@ -85,7 +85,7 @@ func (w *nodePair) editAllObjects() {
 	for _, key := range []string{"staff", "crew"} {
 		try(restCall("PUT", segmentsPath+"/"+key, segmentJSON(key, "edited")))
 	}
-	for _, c := range w.changeRequests() {
+	for _, c := range p.changeRequests() {
 		at := "/config/promotions/" + c.ID
 		for _, action := range []string{"validate", "approve", "execute", "rollback"} {
 			try(requestAs("eve", "POST", "/api/v1"+at+"/"+action, ""))
@@ -93,61 +93,61 @@ func (w *nodePair) editAllObjects() {
 		try(requestAs("eve", "POST", "/api/v1/config/approvals/"+c.ID+"/approve", ""))
 		try(requestAs("eve", "POST", "/api/v1/config/approvals/"+c.ID+"/apply", ""))
 	}
-	for _, s := range w.scheduleIDs() {
+	for _, s := range p.scheduleIDs() {
 		try(restCall("POST", "/config/schedules/"+s+"/pause", ""))
 	}
 	try(restCall("PUT", "/config/environments/dev/policy", `{"maxStep":50000}`))
 	try(restCall("POST", "/config/environments", `{"key":"zoo"}`))
 	try(connectCall("RolloutService/Freeze", `{"reason":"edit"}`))
 	try(connectCall("RolloutService/SetBudget", `{}`))
-	for _, r := range w.devEnvironment().LiveRollouts() {
+	for _, r := range p.devEnvironment().LiveRollouts() {
 		try(restCall("POST", "/rollouts/"+r.ID+"/abort", `{}`))
 	}
 	try(connectCall("RolloutService/Unfreeze", `{}`))
 }
 
 // deleteAllObjects deletes everything.
-func (w *nodePair) deleteAllObjects() {
+func (p *nodePair) deleteAllObjects() {
 	try := func(e writeRequest) {
-		w.keyCounter++
-		w.sendWithIdempotencyKey(0, e, fmt.Sprintf("clear-%d", w.keyCounter))
+		p.keyCounter++
+		p.sendWithIdempotencyKey(0, e, fmt.Sprintf("clear-%d", p.keyCounter))
 	}
-	for _, c := range w.changeRequests() {
+	for _, c := range p.changeRequests() {
 		try(restCall("DELETE", "/config/promotions/"+c.ID, ""))
 		try(restCall("POST", "/config/approvals/"+c.ID+"/cancel", ""))
 	}
-	for _, s := range w.scheduleIDs() {
+	for _, s := range p.scheduleIDs() {
 		try(restCall("DELETE", "/config/schedules/"+s, ""))
 	}
-	for _, x := range w.devEnvironment().Experiments() {
+	for _, x := range p.devEnvironment().Experiments() {
 		try(restCall("POST", "/experiments/"+x.Key+"/keep", ""))
 	}
-	for _, f := range w.devEnvironment().Flags() {
+	for _, f := range p.devEnvironment().Flags() {
 		path := flagsPath
 		if strings.HasPrefix(f.Key, "c") && f.Key != "checkout" {
 			path = configsPath
 		}
 		try(restCall("DELETE", path+"/"+f.Key, ""))
 	}
-	for _, s := range w.devEnvironment().Segments() {
+	for _, s := range p.devEnvironment().Segments() {
 		try(restCall("DELETE", segmentsPath+"/"+s.Key, ""))
 	}
 }
 
-func (w *nodePair) devEnvironment() *fsm.Environment {
-	e, _ := w.stores[0].State().Environment("default", "dev")
+func (p *nodePair) devEnvironment() *fsm.Environment {
+	e, _ := p.stores[0].State().Environment("default", "dev")
 	return e
 }
 
-func (w *nodePair) changeRequests() (all []*fsm.Change) {
-	for _, e := range w.stores[0].State().Environments("default") {
+func (p *nodePair) changeRequests() (all []*fsm.Change) {
+	for _, e := range p.stores[0].State().Environments("default") {
 		all = append(all, e.Changes()...)
 	}
 	return all
 }
 
-func (w *nodePair) scheduleIDs() (ids []string) {
-	for _, x := range w.devEnvironment().Scheduled() {
+func (p *nodePair) scheduleIDs() (ids []string) {
+	for _, x := range p.devEnvironment().Scheduled() {
 		ids = append(ids, x.Schedule.ID)
 	}
 	return ids
@@ -231,37 +231,37 @@ func newPopulatedNodePair(t *testing.T) *nodePair {
 
 // requireReplay repeats an operation on the other node. It checks that nothing is written, and that the status and the object, or with
 // mayBeBare only the position, match the first response.
-func (w *nodePair) requireReplay(e writeRequest, key string, first apitest.Response, mayBeBare bool, why string) {
-	w.t.Helper()
-	domain, head := w.stores[0].State().DomainHash(), w.auditHead()
-	got := w.sendWithIdempotencyKey(1, e, key)
-	require.Equal(w.t, first.Status, got.Status, "%s: first %s\nthen %s", why, first.Body, got.Body)
-	was, wasBare := normalizeResponse(w.t, e, first)
-	is, _ := normalizeResponse(w.t, e, got)
+func (p *nodePair) requireReplay(e writeRequest, key string, first apitest.Response, mayBeBare bool, why string) {
+	p.t.Helper()
+	domain, head := p.stores[0].State().DomainHash(), p.auditHead()
+	got := p.sendWithIdempotencyKey(1, e, key)
+	require.Equal(p.t, first.Status, got.Status, "%s: first %s\nthen %s", why, first.Body, got.Body)
+	was, wasBare := normalizeResponse(p.t, e, first)
+	is, _ := normalizeResponse(p.t, e, got)
 	if mayBeBare && len(is) <= len(wasBare) {
 		was = wasBare
 		if _, connect := was["receipt"]; connect && is["receipt"] == nil {
 			was = map[string]any{}
 		}
 	}
-	require.Equal(w.t, was, is, why)
+	require.Equal(p.t, was, is, why)
 	names := []string{"Location", "Idempotency-Key"}
 	if first.Status < 300 {
 		names = append(names, "Hoist-Epoch", "Hoist-Revision")
 		if !e.isConnect() {
-			require.Equal(w.t, "true", got.Header.Get("Idempotent-Replay"), why)
+			require.Equal(p.t, "true", got.Header.Get("Idempotent-Replay"), why)
 		}
 	}
 	for _, name := range names {
-		require.Equal(w.t, first.Header.Get(name), got.Header.Get(name), "%s: %s", why, name)
+		require.Equal(p.t, first.Header.Get(name), got.Header.Get(name), "%s: %s", why, name)
 	}
-	require.Equal(w.t, domain, w.stores[0].State().DomainHash(), "%s: it happened again", why)
-	require.Equal(w.t, head, w.auditHead(), why)
-	require.Equal(w.t, w.stores[0].State().FullHash(), w.stores[1].State().FullHash())
+	require.Equal(p.t, domain, p.stores[0].State().DomainHash(), "%s: it happened again", why)
+	require.Equal(p.t, head, p.auditHead(), why)
+	require.Equal(p.t, p.stores[0].State().FullHash(), p.stores[1].State().FullHash())
 }
 
-func (w *nodePair) auditHead() uint64 {
-	seq, _ := w.stores[0].State().AuditHead()
+func (p *nodePair) auditHead() uint64 {
+	seq, _ := p.stores[0].State().AuditHead()
 	return seq
 }
 

@@ -140,7 +140,7 @@ func startDisconnectableServer(t *testing.T, n *apitest.Node) (web *http.Client,
 // roundTripFunc adapts a function to http.RoundTripper.
 type roundTripFunc func(*http.Request) (*http.Response, error)
 
-func (v roundTripFunc) RoundTrip(r *http.Request) (*http.Response, error) { return v(r) }
+func (f roundTripFunc) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }
 
 // truncatedSnapshot returns a stream with a two-part snapshot whose only flag is truncated.
 func truncatedSnapshot(t *testing.T) io.ReadCloser {

@@ -91,7 +91,7 @@ type headerHookWriter struct {
 	onHeader func()
 }
 
-func (s headerHookWriter) Header() http.Header { s.onHeader(); return s.ResponseRecorder.Header() }
+func (w headerHookWriter) Header() http.Header { w.onHeader(); return w.ResponseRecorder.Header() }
 
 func TestOFREP_HeaderAndBodyHaveSameRevision(t *testing.T) {
 	n := apitest.NewNode(t)

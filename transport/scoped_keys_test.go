@@ -518,9 +518,9 @@ type exposureRecorder struct{ flags chan string }
 
 func (exposureRecorder) Exposed(model.Scope, string, *evaluator.Result, *evaluator.Context) {}
 
-func (l exposureRecorder) Record(_ context.Context, _ model.Scope, r *hoistv1.RecordEventsRequest) (*hoistv1.RecordEventsResponse, error) {
+func (er exposureRecorder) Record(_ context.Context, _ model.Scope, r *hoistv1.RecordEventsRequest) (*hoistv1.RecordEventsResponse, error) {
 	for _, e := range r.GetExposures() {
-		l.flags <- e.GetFlag()
+		er.flags <- e.GetFlag()
 	}
 	return &hoistv1.RecordEventsResponse{}, nil
 }

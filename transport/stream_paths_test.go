@@ -98,23 +98,23 @@ func makeCertificate(t *testing.T, name string) (reloader *certificate.Reloader,
 	return reloader, &tls.Config{RootCAs: roots}, caFile
 }
 
-func (r *streamFixture) close() { r.closeOnce.Do(func() { require.NoError(r.t, r.server.Close()) }) }
+func (f *streamFixture) close() { f.closeOnce.Do(func() { require.NoError(f.t, f.server.Close()) }) }
 
 // publishChange makes every kind of stream send a message, and waits until nothing else happens without time passing.
-func (r *streamFixture) publishChange() {
-	r.changes++
-	r.node.PutFlagJSON(r.t, apitest.BoolFlagServing("checkout", []string{"on", "off"}[r.changes%2]))
-	if r.kind.name == "tokens" {
-		r.node.CreateToken(r.t, fmt.Sprintf("t%04d", r.changes), apitest.ServerGrant())
+func (f *streamFixture) publishChange() {
+	f.changes++
+	f.node.PutFlagJSON(f.t, apitest.BoolFlagServing("checkout", []string{"on", "off"}[f.changes%2]))
+	if f.kind.name == "tokens" {
+		f.node.CreateToken(f.t, fmt.Sprintf("t%04d", f.changes), apitest.ServerGrant())
 	}
 	synctest.Wait()
 }
 
 // openStreamCount returns the value of the gauge of open streams.
-func (r *streamFixture) openStreamCount() (open int) {
+func (f *streamFixture) openStreamCount() (open int) {
 	synctest.Wait()
-	families, err := r.metrics.Gather()
-	require.NoError(r.t, err)
+	families, err := f.metrics.Gather()
+	require.NoError(f.t, err)
 	for _, family := range families {
 		for _, m := range family.GetMetric() {
 			if family.GetName() == "hoist_streams" {
@@ -152,22 +152,22 @@ func (c unreadStreamConn) Read(p []byte) (int, error) {
 }
 
 // newStreamClient returns a stream with only its HTTP client.
-func (r *streamFixture) newStreamClient() *testStream {
+func (f *streamFixture) newStreamClient() *testStream {
 	s := &testStream{gone: make(chan struct{}), base: "http://node"}
-	carrier := &http.Transport{TLSClientConfig: r.tls.Clone(), Protocols: new(http.Protocols), DisableCompression: true,
+	carrier := &http.Transport{TLSClientConfig: f.tls.Clone(), Protocols: new(http.Protocols), DisableCompression: true,
 		HTTP2: &http.HTTP2Config{MaxReceiveBufferPerStream: 1 << 10}}
-	carrier.Protocols.SetHTTP1(!r.http2)
-	carrier.Protocols.SetHTTP2(r.http2)
-	carrier.Protocols.SetUnencryptedHTTP2(r.http2)
-	if r.tls != nil {
+	carrier.Protocols.SetHTTP1(!f.http2)
+	carrier.Protocols.SetHTTP2(f.http2)
+	carrier.Protocols.SetUnencryptedHTTP2(f.http2)
+	if f.tls != nil {
 		s.base = "https://node"
 	}
-	conn, err := r.listener.Dial(context.Background(), "", "")
-	require.NoError(r.t, err)
+	conn, err := f.listener.Dial(context.Background(), "", "")
+	require.NoError(f.t, err)
 	carrier.DialContext = func(context.Context, string, string) (net.Conn, error) { return unreadStreamConn{conn, s}, nil }
 	s.httpClient = &http.Client{Transport: carrier}
 	s.disconnect = sync.OnceFunc(func() { conn.Close(); close(s.gone) })
-	r.t.Cleanup(s.disconnect)
+	f.t.Cleanup(s.disconnect)
 	return s
 }
 
@@ -195,19 +195,19 @@ func withEnvelope(message string) string {
 }
 
 // openStream opens a stream with a new token of this name, and reads it in the background.
-func (r *streamFixture) openStream(name string) *testStream {
+func (f *streamFixture) openStream(name string) *testStream {
 	grant := apitest.ServerGrant()
-	if r.kind.name == "tokens" {
+	if f.kind.name == "tokens" {
 		grant = model.Grant{Role: model.RoleAdmin}
 	}
-	s, token := r.newStreamClient(), r.node.CreateToken(r.t, name, grant)
-	method, path, body := "POST", r.kind.path, withEnvelope(r.kind.message)
+	s, token := f.newStreamClient(), f.node.CreateToken(f.t, name, grant)
+	method, path, body := "POST", f.kind.path, withEnvelope(f.kind.message)
 	if path == "" {
-		uri := apitest.StreamURI(r.t, apitest.Response{Body: s.fetchBody(r.t, "POST", "/ofrep/v1/evaluate/flags", "{}", token)})
+		uri := apitest.StreamURI(f.t, apitest.Response{Body: s.fetchBody(f.t, "POST", "/ofrep/v1/evaluate/flags", "{}", token)})
 		method, path, body = "GET", strings.TrimPrefix(uri, "http://node"), ""
 	}
-	response := s.sendRequest(r.t, method, path, r.kind.contentType, body, token)
-	require.Equal(r.t, r.http2, response.ProtoMajor == 2)
+	response := s.sendRequest(f.t, method, path, f.kind.contentType, body, token)
+	require.Equal(f.t, f.http2, response.ProtoMajor == 2)
 	go s.readUntilEnd(response)
 	synctest.Wait()
 	return s
@@ -242,26 +242,26 @@ func (s *testStream) takeReceived() (string, error) {
 }
 
 // requireDelivery checks that a change reaches the stream without any time passing.
-func (r *streamFixture) requireDelivery(s *testStream) {
-	r.t.Helper()
+func (f *streamFixture) requireDelivery(s *testStream) {
+	f.t.Helper()
 	_, _ = s.takeReceived()
-	r.publishChange()
+	f.publishChange()
 	body, err := s.takeReceived()
-	require.NoError(r.t, err)
-	require.NotEmpty(r.t, body)
+	require.NoError(f.t, err)
+	require.NotEmpty(f.t, body)
 }
 
 // requireStalledStreamIsClosed stalls one of two streams. The other one must get every change on time.
-func (r *streamFixture) requireStalledStreamIsClosed(stall func(*testStream)) {
-	stalled, healthy := r.openStream("stalled"), r.openStream("healthy")
+func (f *streamFixture) requireStalledStreamIsClosed(stall func(*testStream)) {
+	stalled, healthy := f.openStream("stalled"), f.openStream("healthy")
 	stall(stalled)
 	for range 80 {
-		r.requireDelivery(healthy)
+		f.requireDelivery(healthy)
 	}
-	require.Equal(r.t, 2, r.openStreamCount())
+	require.Equal(f.t, 2, f.openStreamCount())
 	time.Sleep(16 * time.Second) // 10 s for the write, and 5 s for closing a TLS connection
-	require.Equal(r.t, 1, r.openStreamCount())
-	r.requireDelivery(healthy)
+	require.Equal(f.t, 1, f.openStreamCount())
+	f.requireDelivery(healthy)
 }
 
 var streamScenarios = map[string]func(*testing.T, *streamFixture){

@@ -141,27 +141,27 @@ func TestStreams_EndWhenTokenExpires(t *testing.T) {
 }
 
 // startEdgeWithAuth starts an edge for dev that authenticates clients with its upstream's tokens.
-func (s *memoryNetwork) startEdgeWithAuth(t *testing.T, name, dir, token string, upstreams ...string) (leave func()) {
+func (m *memoryNetwork) startEdgeWithAuth(t *testing.T, name, dir, token string, upstreams ...string) (leave func()) {
 	t.Helper()
-	replica, err := client.OpenReplica(client.ReplicaConfig{Addresses: upstreams, HTTPClient: s.httpClient, Environment: "dev", Token: token,
+	replica, err := client.OpenReplica(client.ReplicaConfig{Addresses: upstreams, HTTPClient: m.httpClient, Environment: "dev", Token: token,
 		CacheFile: filepath.Join(dir, name+".flags")})
 	require.NoError(t, err)
-	keyring, err := auth.OpenKeyring(auth.KeyringConfig{Addresses: upstreams, HTTPClient: s.httpClient, Environments: []string{"dev"}, Token: token,
+	keyring, err := auth.OpenKeyring(auth.KeyringConfig{Addresses: upstreams, HTTPClient: m.httpClient, Environments: []string{"dev"}, Token: token,
 		CacheFile: filepath.Join(dir, name+".tokens")})
 	require.NoError(t, err)
 	server, err := transport.NewEdge(transport.EdgeConfig{Followed: []transport.Followed{{Environment: "dev", Replica: replica}}, Keyring: keyring})
 	require.NoError(t, err)
-	out := s.serveAs(t, name, server)
+	out := m.serveAs(t, name, server)
 	return func() { out(); require.NoError(t, replica.Close()); require.NoError(t, keyring.Close()) }
 }
 
-func (s *memoryNetwork) evaluationStatus(t *testing.T, host, token string) int {
+func (m *memoryNetwork) evaluationStatus(t *testing.T, host, token string) int {
 	t.Helper()
 	req, err := http.NewRequestWithContext(context.Background(), "POST", "http://"+host+"/ofrep/v1/evaluate/flags/banner", strings.NewReader(apitest.OFREPRequestBody))
 	require.NoError(t, err)
 	req.Header.Set("Content-Type", "application/json")
 	req.Header.Set("Authorization", "Bearer "+token)
-	res, err := s.httpClient.Do(req)
+	res, err := m.httpClient.Do(req)
 	require.NoError(t, err)
 	require.NoError(t, res.Body.Close())
 	return res.StatusCode

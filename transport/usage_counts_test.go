@@ -176,9 +176,9 @@ type responseDroppingTransport struct {
 	reports atomic.Int64
 }
 
-func (l *responseDroppingTransport) RoundTrip(r *http.Request) (*http.Response, error) {
-	response, err := l.RoundTripper.RoundTrip(r)
-	if err == nil && strings.HasSuffix(r.URL.Path, "/ReportUse") && l.reports.Add(1)%2 == 0 {
+func (rdt *responseDroppingTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	response, err := rdt.RoundTripper.RoundTrip(r)
+	if err == nil && strings.HasSuffix(r.URL.Path, "/ReportUse") && rdt.reports.Add(1)%2 == 0 {
 		return nil, errors.Join(errors.New("connection reset"), response.Body.Close())
 	}
 	return response, err

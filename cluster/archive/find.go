@@ -155,13 +155,13 @@ func findCandidates(terms segmentIndex, events int, want model.AuditFilter) (eve
 }
 
 // markMatches implements segmentIndex. Terms are sorted, so those with a common prefix are adjacent.
-func (x *index) markMatches(set eventSet, prefix string, exact bool, accept func(string) bool) error {
+func (idx *index) markMatches(set eventSet, prefix string, exact bool, accept func(string) bool) error {
 	// A prefix visits many terms, an exact search only one.
 	chunk := 512
 	if exact {
 		chunk = 1
 	}
-	return x.visitTerms(prefix, chunk, func(text string, list func() ([]byte, error)) (bool, error) {
+	return idx.visitTerms(prefix, chunk, func(text string, list func() ([]byte, error)) (bool, error) {
 		rest, ok := strings.CutPrefix(text, prefix)
 		if !ok || exact && rest != "" {
 			return false, nil
@@ -175,7 +175,7 @@ func (x *index) markMatches(set eventSet, prefix string, exact bool, accept func
 			// The list is delta-encoded.
 			step, n := binary.Uvarint(b)
 			if n <= 0 {
-				return false, errors.New("archive: " + x.f.Name() + " contains a malformed posting list")
+				return false, errors.New("archive: " + idx.f.Name() + " contains a malformed posting list")
 			}
 			event += step
 			set.put(event)

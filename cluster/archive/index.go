@@ -168,16 +168,16 @@ func openIndex(path string) (*index, segment, error) {
 }
 
 // verifyChecksum verifies the checksum of the whole index.
-func (x *index) verifyChecksum() error {
-	if !x.hasChecksum {
+func (idx *index) verifyChecksum() error {
+	if !idx.hasChecksum {
 		return nil
 	}
 	sum := crc32.New(castagnoli)
-	if _, err := io.Copy(sum, io.NewSectionReader(x.f, x.offsets, x.listsOffset+int64(x.listsSize)-x.offsets)); err != nil {
+	if _, err := io.Copy(sum, io.NewSectionReader(idx.f, idx.offsets, idx.listsOffset+int64(idx.listsSize)-idx.offsets)); err != nil {
 		return err
 	}
 	var kept [crc32.Size]byte
-	if _, err := x.f.ReadAt(kept[:], x.listsOffset+int64(x.listsSize)); err != nil {
+	if _, err := idx.f.ReadAt(kept[:], idx.listsOffset+int64(idx.listsSize)); err != nil {
 		return err
 	}
 	if sum.Sum32() != binary.BigEndian.Uint32(kept[:]) {
@@ -228,39 +228,39 @@ func readSummary(path string) (segment, error) {
 }
 
 // offset returns the offset of an event in the segment.
-func (x *index) offset(event int) (int64, error) {
+func (idx *index) offset(event int) (int64, error) {
 	var b [4]byte
-	_, err := x.f.ReadAt(b[:], x.offsets+4*int64(event))
+	_, err := idx.f.ReadAt(b[:], idx.offsets+4*int64(event))
 	return int64(binary.BigEndian.Uint32(b[:])), err
 }
 
 // termSpan returns the start and end of a term in the text section.
-func (x *index) termSpan(term int) (text [2]int64, err error) {
+func (idx *index) termSpan(term int) (text [2]int64, err error) {
 	var b [12]byte
-	_, err = x.f.ReadAt(b[:], x.directory+8*int64(term))
+	_, err = idx.f.ReadAt(b[:], idx.directory+8*int64(term))
 	return [2]int64{int64(binary.BigEndian.Uint32(b[:])), int64(binary.BigEndian.Uint32(b[8:]))}, err
 }
 
 // readSpan reads a span of the text or lists section. An out-of-range span means that the index is corrupt.
-func (x *index) readSpan(begins int64, span [2]int64, most int) ([]byte, error) {
+func (idx *index) readSpan(begins int64, span [2]int64, most int) ([]byte, error) {
 	if span[0] > span[1] || span[1] > int64(most) {
-		return nil, fmt.Errorf("archive: index %s is inconsistent", x.f.Name())
+		return nil, fmt.Errorf("archive: index %s is inconsistent", idx.f.Name())
 	}
 	b := make([]byte, span[1]-span[0])
-	_, err := x.f.ReadAt(b, begins+span[0])
+	_, err := idx.f.ReadAt(b, begins+span[0])
 	return b, err
 }
 
 // seek returns the position of the first term that is greater than or equal to want.
-func (x *index) seek(want string) (int, error) {
-	lo, hi := 0, x.termCount
+func (idx *index) seek(want string) (int, error) {
+	lo, hi := 0, idx.termCount
 	for lo < hi {
 		mid := (lo + hi) / 2
-		span, err := x.termSpan(mid)
+		span, err := idx.termSpan(mid)
 		if err != nil {
 			return 0, err
 		}
-		text, err := x.readSpan(x.textOffset, span, x.textSize)
+		text, err := idx.readSpan(idx.textOffset, span, idx.textSize)
 		if err != nil {
 			return 0, err
 		}
@@ -274,30 +274,30 @@ func (x *index) seek(want string) (int, error) {
 }
 
 // visitTerms calls visit for each term from want onwards, until visit returns false. It reads chunk terms at a time.
-func (x *index) visitTerms(want string, chunk int, visit func(text string, list func() ([]byte, error)) (bool, error)) error {
-	from, err := x.seek(want)
+func (idx *index) visitTerms(want string, chunk int, visit func(text string, list func() ([]byte, error)) (bool, error)) error {
+	from, err := idx.seek(want)
 	if err != nil {
 		return err
 	}
-	for ; from < x.termCount; from += chunk {
-		n := min(chunk, x.termCount-from)
+	for ; from < idx.termCount; from += chunk {
+		n := min(chunk, idx.termCount-from)
 		b := make([]byte, 8*(n+1))
-		if _, err := x.f.ReadAt(b, x.directory+8*int64(from)); err != nil {
+		if _, err := idx.f.ReadAt(b, idx.directory+8*int64(from)); err != nil {
 			return err
 		}
 		// The directory has two offsets per term, for its text and its list. Each span ends where the next term's begins.
 		at := func(i int) int64 { return int64(binary.BigEndian.Uint32(b[4*i:])) }
-		text, err := x.readSpan(x.textOffset, [2]int64{at(0), at(2 * n)}, x.textSize)
+		text, err := idx.readSpan(idx.textOffset, [2]int64{at(0), at(2 * n)}, idx.textSize)
 		if err != nil {
 			return err
 		}
 		for i := range n {
 			begin, end := at(2*i)-at(0), at(2*i+2)-at(0)
 			if begin < 0 || begin > end || end > int64(len(text)) {
-				return fmt.Errorf("archive: index %s is inconsistent", x.f.Name())
+				return fmt.Errorf("archive: index %s is inconsistent", idx.f.Name())
 			}
 			list := func() ([]byte, error) {
-				return x.readSpan(x.listsOffset, [2]int64{at(2*i + 1), at(2*i + 3)}, x.listsSize)
+				return idx.readSpan(idx.listsOffset, [2]int64{at(2*i + 1), at(2*i + 3)}, idx.listsSize)
 			}
 			if more, err := visit(string(text[begin:end]), list); err != nil || !more {
 				return err

@@ -114,32 +114,32 @@ type recordingFSM struct {
 }
 
 // ApplyBatch implements raft.BatchingFSM.
-func (m *recordingFSM) ApplyBatch(logs []*raft.Log) []any {
-	m.cluster.Network.waitUnpaused(m.name)
-	out := m.inner.(raft.BatchingFSM).ApplyBatch(logs)
-	if tape := m.cluster.options.Tape; tape != nil {
-		tape.record(m.name, m.last, logs, m.store.State())
+func (f *recordingFSM) ApplyBatch(logs []*raft.Log) []any {
+	f.cluster.Network.waitUnpaused(f.name)
+	out := f.inner.(raft.BatchingFSM).ApplyBatch(logs)
+	if tape := f.cluster.options.Tape; tape != nil {
+		tape.record(f.name, f.last, logs, f.store.State())
 	}
-	m.last = logs[len(logs)-1].Index
+	f.last = logs[len(logs)-1].Index
 	for _, l := range logs {
-		m.around(HasApplied, l)
+		f.around(HasApplied, l)
 	}
 	return out
 }
 
 // Apply implements raft.FSM.
-func (m *recordingFSM) Apply(l *raft.Log) any { return m.ApplyBatch([]*raft.Log{l})[0] }
+func (f *recordingFSM) Apply(l *raft.Log) any { return f.ApplyBatch([]*raft.Log{l})[0] }
 
 // Snapshot implements raft.FSM.
-func (m *recordingFSM) Snapshot() (raft.FSMSnapshot, error) { return m.inner.Snapshot() }
+func (f *recordingFSM) Snapshot() (raft.FSMSnapshot, error) { return f.inner.Snapshot() }
 
 // Restore implements raft.FSM.
-func (m *recordingFSM) Restore(r io.ReadCloser) error {
-	if tape := m.cluster.options.Tape; tape != nil {
+func (f *recordingFSM) Restore(r io.ReadCloser) error {
+	if tape := f.cluster.options.Tape; tape != nil {
 		tape.mu.Lock()
-		tape.installs[m.name] = append(tape.installs[m.name], time.Now())
+		tape.installs[f.name] = append(tape.installs[f.name], time.Now())
 		tape.mu.Unlock()
 	}
-	m.last = 0
-	return m.inner.Restore(r)
+	f.last = 0
+	return f.inner.Restore(r)
 }

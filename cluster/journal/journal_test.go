@@ -43,40 +43,40 @@ func newJournalCluster(t *testing.T, names ...string) *journalCluster {
 	return s
 }
 
-func (s *journalCluster) start(name string) *journal.Journal {
+func (c *journalCluster) start(name string) *journal.Journal {
 	j, err := journal.Open(journal.Config{
-		Dir: s.dirs[name], Server: name, Log: slog.New(slog.DiscardHandler), Every: time.Millisecond,
+		Dir: c.dirs[name], Server: name, Log: slog.New(slog.DiscardHandler), Every: time.Millisecond,
 		Peers: func() []string {
-			return slices.DeleteFunc(slices.Sorted(maps.Keys(s.dirs)), func(other string) bool { return other == name })
+			return slices.DeleteFunc(slices.Sorted(maps.Keys(c.dirs)), func(other string) bool { return other == name })
 		},
 		Ask: func(_ context.Context, server string, question []byte) ([]byte, error) {
-			s.mu.Lock()
-			other := s.journals[server]
-			s.mu.Unlock()
+			c.mu.Lock()
+			other := c.journals[server]
+			c.mu.Unlock()
 			if other == nil {
 				return nil, errors.New("it is down")
 			}
 			return other.Respond(question, 400<<10), nil
 		},
 		Received: func(records []byte) {
-			s.mu.Lock()
-			defer s.mu.Unlock()
-			s.received[name] = append(s.received[name], string(records))
+			c.mu.Lock()
+			defer c.mu.Unlock()
+			c.received[name] = append(c.received[name], string(records))
 		},
 	})
-	require.NoError(s.t, err)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.journals[name] = j
+	require.NoError(c.t, err)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.journals[name] = j
 	return j
 }
 
-func (s *journalCluster) stop(name string) {
-	s.mu.Lock()
-	j := s.journals[name]
-	delete(s.journals, name)
-	s.mu.Unlock()
-	require.NoError(s.t, j.Close())
+func (c *journalCluster) stop(name string) {
+	c.mu.Lock()
+	j := c.journals[name]
+	delete(c.journals, name)
+	c.mu.Unlock()
+	require.NoError(c.t, j.Close())
 }
 
 func sortedRecords(t *testing.T, j *journal.Journal) (text string) {

@@ -16,7 +16,7 @@ type heartbeatTransport struct {
 	handler func(raft.RPC)
 }
 
-func (b *heartbeatTransport) SetHeartbeatHandler(f func(raft.RPC)) { b.handler = f }
+func (h *heartbeatTransport) SetHeartbeatHandler(f func(raft.RPC)) { h.handler = f }
 
 type noopFSM struct{}
 

@@ -14,8 +14,8 @@ const (
 
 // AppendEntries retries an RPC to an unreachable server. Raft's own exponential backoff grows to ten seconds, so a returning server would
 // get no entries for about as long as it was down. The backoff here is short, and ends as soon as the server is seen again.
-func (s retryingTransport) AppendEntries(id raft.ServerID, target raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
-	t := s.transport
+func (r retryingTransport) AppendEntries(id raft.ServerID, target raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+	t := r.transport
 	pause := initialBackoff
 	for began := time.Now(); ; {
 		back := t.waiters.wait(id) // get the channel before the call, so that no contact is missed
@@ -53,32 +53,32 @@ type contactWaiters struct {
 }
 
 // wait returns a channel that is closed at the next contact with the server.
-func (r *contactWaiters) wait(id raft.ServerID) <-chan struct{} {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.waiting[id] == nil {
-		r.waiting[id] = make(chan struct{})
+func (w *contactWaiters) wait(id raft.ServerID) <-chan struct{} {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.waiting[id] == nil {
+		w.waiting[id] = make(chan struct{})
 	}
-	return r.waiting[id]
+	return w.waiting[id]
 }
 
 // wake wakes the RPCs that are waiting for one server.
-func (r *contactWaiters) wake(id raft.ServerID) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if c := r.waiting[id]; c != nil {
+func (w *contactWaiters) wake(id raft.ServerID) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if c := w.waiting[id]; c != nil {
 		close(c)
-		delete(r.waiting, id)
+		delete(w.waiting, id)
 	}
 }
 
 // wakeAll wakes every waiting RPC.
-func (r *contactWaiters) wakeAll() {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for id, c := range r.waiting {
+func (w *contactWaiters) wakeAll() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for id, c := range w.waiting {
 		close(c)
-		delete(r.waiting, id)
+		delete(w.waiting, id)
 	}
 }
 

@@ -51,29 +51,29 @@ func prefill(log raft.LogStore, path string) (_ raft.LogStore, closeFile func() 
 	return s, file.Close, nil
 }
 
-func (s *prefilledLog) StoreLog(log *raft.Log) error { return s.StoreLogs([]*raft.Log{log}) }
+func (p *prefilledLog) StoreLog(log *raft.Log) error { return p.StoreLogs([]*raft.Log{log}) }
 
-func (s *prefilledLog) StoreLogs(logs []*raft.Log) error {
-	needed := s.pageSize
+func (p *prefilledLog) StoreLogs(logs []*raft.Log) error {
+	needed := p.pageSize
 	for _, l := range logs {
 		needed += 2 * int64(entryOverhead+len(l.Data)) // bbolt fills half of each page
 	}
-	if s.grown.Add(needed) >= prefillMargin/2 {
-		s.grown.Store(0)
-		if err := s.extend(needed); err != nil && !IsFull(err) { // on a full disk, the entries may still fit into free pages
+	if p.grown.Add(needed) >= prefillMargin/2 {
+		p.grown.Store(0)
+		if err := p.extend(needed); err != nil && !IsFull(err) { // on a full disk, the entries may still fit into free pages
 			return fmt.Errorf("extend raft.db: %w", err)
 		}
 	}
-	return s.LogStore.StoreLogs(logs)
+	return p.LogStore.StoreLogs(logs)
 }
 
 // extend makes the file long enough for the given number of further bytes and the margin.
-func (s *prefilledLog) extend(needed int64) error {
-	used, err := s.usedBytes()
+func (p *prefilledLog) extend(needed int64) error {
+	used, err := p.usedBytes()
 	if err != nil {
 		return err
 	}
-	info, err := s.file.Stat()
+	info, err := p.file.Stat()
 	if err != nil {
 		return err
 	}
@@ -82,23 +82,23 @@ func (s *prefilledLog) extend(needed int64) error {
 		return nil
 	}
 	// Larger writes would create large folios in the page cache, which are then written back in full for each changed page.
-	page := make([]byte, s.pageSize)
-	for range min(missing+prefillMargin, maxPrefill) / s.pageSize {
-		if _, err := s.file.Write(page); err != nil {
+	page := make([]byte, p.pageSize)
+	for range min(missing+prefillMargin, maxPrefill) / p.pageSize {
+		if _, err := p.file.Write(page); err != nil {
 			return err
 		}
 	}
-	return s.file.Sync()
+	return p.file.Sync()
 }
 
 // usedBytes returns the high-water mark of the file. A concurrent transaction can make it outdated, which only delays the extension.
-func (s *prefilledLog) usedBytes() (used int64, err error) {
+func (p *prefilledLog) usedBytes() (used int64, err error) {
 	var end [8]byte
 	for meta := range int64(2) {
-		if _, err := s.file.ReadAt(end[:], meta*s.pageSize+pageHeader+metaEndOffset); err != nil {
+		if _, err := p.file.ReadAt(end[:], meta*p.pageSize+pageHeader+metaEndOffset); err != nil {
 			return 0, err
 		}
-		used = max(used, int64(binary.NativeEndian.Uint64(end[:]))*s.pageSize)
+		used = max(used, int64(binary.NativeEndian.Uint64(end[:]))*p.pageSize)
 	}
 	return used, nil
 }

@@ -20,9 +20,9 @@ var ErrChecksum = errors.New("the checksum does not match the content")
 // checksummedLog stores a checksum in the Extensions field of each log entry.
 type checksummedLog struct{ raft.LogStore }
 
-func (s checksummedLog) StoreLog(log *raft.Log) error { return s.StoreLogs([]*raft.Log{log}) }
+func (c checksummedLog) StoreLog(log *raft.Log) error { return c.StoreLogs([]*raft.Log{log}) }
 
-func (s checksummedLog) StoreLogs(logs []*raft.Log) error {
+func (c checksummedLog) StoreLogs(logs []*raft.Log) error {
 	summed := make([]raft.Log, len(logs)) // copies, since raft still uses the originals
 	all := make([]*raft.Log, len(logs))
 	for i, l := range logs {
@@ -30,12 +30,12 @@ func (s checksummedLog) StoreLogs(logs []*raft.Log) error {
 		summed[i].Extensions = binary.BigEndian.AppendUint32(slices.Clone(l.Extensions), entrySum(l))
 		all[i] = &summed[i]
 	}
-	return s.LogStore.StoreLogs(all)
+	return c.LogStore.StoreLogs(all)
 }
 
 // GetLog reads an entry. It returns a CorruptError if the entry is corrupt.
-func (s checksummedLog) GetLog(index uint64, log *raft.Log) error {
-	err := CatchPanic("the log", func() error { return s.LogStore.GetLog(index, log) })
+func (c checksummedLog) GetLog(index uint64, log *raft.Log) error {
+	err := CatchPanic("the log", func() error { return c.LogStore.GetLog(index, log) })
 	if err == nil {
 		err = checkEntry(index, log)
 	}

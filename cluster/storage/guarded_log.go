@@ -52,186 +52,186 @@ type GuardedLog struct {
 
 // IsMonotonic makes raft delete the whole log when it installs a snapshot. Otherwise a follower whose log differs would get the
 // same snapshot again and again.
-func (s *GuardedLog) IsMonotonic() bool { return true }
+func (l *GuardedLog) IsMonotonic() bool { return true }
 
 // enter counts a call, so that Close can wait for it.
-func (s *GuardedLog) enter() error {
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	if s.closed {
+func (l *GuardedLog) enter() error {
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	if l.closed {
 		return errStoreClosed
 	}
-	s.users.Add(1)
+	l.users.Add(1)
 	return nil
 }
 
 // Close rejects further calls and waits for those in progress. The wrapped stores can be closed afterwards.
-func (s *GuardedLog) Close() {
-	s.mu.Lock()
-	s.closed = true
-	s.mu.Unlock()
-	s.users.Wait()
+func (l *GuardedLog) Close() {
+	l.mu.Lock()
+	l.closed = true
+	l.mu.Unlock()
+	l.users.Wait()
 }
 
 // write runs a durable write under the watchdog.
-func (s *GuardedLog) write(op string, do func() error) error {
-	if err := s.enter(); err != nil {
+func (l *GuardedLog) write(op string, do func() error) error {
+	if err := l.enter(); err != nil {
 		return err
 	}
-	defer s.users.Done()
-	err := s.writeWatched(op, func() error { return CatchPanic("the log", do) })
+	defer l.users.Done()
+	err := l.writeWatched(op, func() error { return CatchPanic("the log", do) })
 	if IsFull(err) {
-		return s.handleFullDisk(op, do, err)
+		return l.handleFullDisk(op, do, err)
 	}
 	if err != nil {
-		s.recordFailure(op, err)
+		l.recordFailure(op, err)
 	}
 	return err
 }
 
 // writeTerm writes a term or a vote. Raft panics if that fails, so the node shuts down cleanly instead of returning the error.
-func (s *GuardedLog) writeTerm(do func() error) error {
-	err := s.write(opSet, do)
-	if err == nil || s.End == nil || errors.Is(err, errStoreClosed) {
+func (l *GuardedLog) writeTerm(do func() error) error {
+	err := l.write(opSet, do)
+	if err == nil || l.End == nil || errors.Is(err, errStoreClosed) {
 		return err
 	}
-	s.Fail(&ExitError{Code: ExitDisk, Detail: fmt.Sprintf("a term or a vote cannot be written (%v); check the disk of the data directory, then start again", err)})
-	s.Isolate()
-	s.End()
+	l.Fail(&ExitError{Code: ExitDisk, Detail: fmt.Sprintf("a term or a vote cannot be written (%v); check the disk of the data directory, then start again", err)})
+	l.Isolate()
+	l.End()
 	return err
 }
 
 // writeWatched runs a write under the watchdog and records its latency.
-func (s *GuardedLog) writeWatched(op string, do func() error) error {
+func (l *GuardedLog) writeWatched(op string, do func() error) error {
 	start := time.Now()
 	watched := startWatchdog(func() {
-		s.Fail(&ExitError{Code: ExitDisk, Detail: fmt.Sprintf("the disk hangs: %s takes longer than %s; check the disk of the data directory, then start again", op, hangAfter)})
-		s.Isolate()
+		l.Fail(&ExitError{Code: ExitDisk, Detail: fmt.Sprintf("the disk hangs: %s takes longer than %s; check the disk of the data directory, then start again", op, hangAfter)})
+		l.Isolate()
 	})
 	err := do()
 	watched.stop()
-	s.Duration.WithLabelValues(op).Observe(time.Since(start).Seconds())
+	l.Duration.WithLabelValues(op).Observe(time.Since(start).Seconds())
 	return err
 }
 
 // handleFullDisk handles a write that failed for lack of space, which is not fatal. A failed append makes a leader step down, and the
 // entries are resent later. Raft panics if a term or vote cannot be written, so those writes block until there is space, and the node does
 // not participate meanwhile.
-func (s *GuardedLog) handleFullDisk(op string, do func() error, err error) error {
-	if s.MakeRoom() {
-		err = s.writeWatched(op, do)
+func (l *GuardedLog) handleFullDisk(op string, do func() error, err error) error {
+	if l.MakeRoom() {
+		err = l.writeWatched(op, do)
 	}
-	for op == opSet && IsFull(err) && !s.isClosed() {
-		s.Absent()
+	for op == opSet && IsFull(err) && !l.isClosed() {
+		l.Absent()
 		time.Sleep(fullPause)
-		err = s.writeWatched(op, do)
+		err = l.writeWatched(op, do)
 	}
 	if err != nil && !IsFull(err) {
-		s.recordFailure(op, err)
+		l.recordFailure(op, err)
 	}
 	return err
 }
 
-func (s *GuardedLog) isClosed() bool {
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	return s.closed
+func (l *GuardedLog) isClosed() bool {
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	return l.closed
 }
 
 // recordFailure fails the node on the second write error within a minute. After one error Raft only steps down, and a node that keeps
 // failing could be elected again.
-func (s *GuardedLog) recordFailure(op string, err error) {
-	s.mu.Lock()
-	again := !s.failedAt.IsZero() && time.Since(s.failedAt) < failureWindow
-	s.failedAt = time.Now()
-	s.mu.Unlock()
+func (l *GuardedLog) recordFailure(op string, err error) {
+	l.mu.Lock()
+	again := !l.failedAt.IsZero() && time.Since(l.failedAt) < failureWindow
+	l.failedAt = time.Now()
+	l.mu.Unlock()
 	if again {
-		s.Fail(&ExitError{Code: ExitDisk, Detail: fmt.Sprintf("the log cannot be written (%s: %v), twice within a minute; check the disk of the data directory, then start again", op, err)})
-		s.Isolate()
+		l.Fail(&ExitError{Code: ExitDisk, Detail: fmt.Sprintf("the log cannot be written (%s: %v), twice within a minute; check the disk of the data directory, then start again", op, err)})
+		l.Isolate()
 	}
 }
 
 // FirstIndex implements raft.LogStore. It and the methods below fail once the log is closed.
-func (s *GuardedLog) FirstIndex() (uint64, error) {
-	if err := s.enter(); err != nil {
+func (l *GuardedLog) FirstIndex() (uint64, error) {
+	if err := l.enter(); err != nil {
 		return 0, err
 	}
-	defer s.users.Done()
-	return s.LogStore.FirstIndex()
+	defer l.users.Done()
+	return l.LogStore.FirstIndex()
 }
 
-func (s *GuardedLog) LastIndex() (uint64, error) {
-	if err := s.enter(); err != nil {
+func (l *GuardedLog) LastIndex() (uint64, error) {
+	if err := l.enter(); err != nil {
 		return 0, err
 	}
-	defer s.users.Done()
-	return s.LogStore.LastIndex()
+	defer l.users.Done()
+	return l.LogStore.LastIndex()
 }
 
 // GetLog reads an entry. Raft panics on any error for an entry that it needs, so corruption is never returned to a running Raft. A corrupt
 // entry that a snapshot covers is reported as deleted; any other shuts the node down cleanly.
-func (s *GuardedLog) GetLog(index uint64, log *raft.Log) error {
-	if err := s.enter(); err != nil {
+func (l *GuardedLog) GetLog(index uint64, log *raft.Log) error {
+	if err := l.enter(); err != nil {
 		return err
 	}
-	defer s.users.Done()
-	err := s.LogStore.GetLog(index, log)
+	defer l.users.Done()
+	err := l.LogStore.GetLog(index, log)
 	// The entry may be missing only because raft is replacing it, so it is read once more.
-	if errors.Is(err, raft.ErrLogNotFound) && s.inRange(index) {
-		if err = s.LogStore.GetLog(index, log); errors.Is(err, raft.ErrLogNotFound) { // the entry is really lost
+	if errors.Is(err, raft.ErrLogNotFound) && l.inRange(index) {
+		if err = l.LogStore.GetLog(index, log); errors.Is(err, raft.ErrLogNotFound) { // the entry is really lost
 			err = Corrupted("the log", fmt.Errorf("entry %d is missing", index))
 		}
 	}
 	var corrupt *CorruptError
 	switch {
-	case !errors.As(err, &corrupt) || !s.Running.Load():
+	case !errors.As(err, &corrupt) || !l.Running.Load():
 		return err
-	case index <= s.Covered():
+	case index <= l.Covered():
 		return raft.ErrLogNotFound
 	}
-	s.Fail(&ExitError{Code: ExitDisk, Detail: err.Error() + "; restart the server: it quarantines the data and copies it from the other servers"})
-	s.Isolate()
-	s.End()
+	l.Fail(&ExitError{Code: ExitDisk, Detail: err.Error() + "; restart the server: it quarantines the data and copies it from the other servers"})
+	l.Isolate()
+	l.End()
 	return err
 }
 
 // inRange reports whether index lies between the log's first and last index.
-func (s *GuardedLog) inRange(index uint64) bool {
-	first, err := s.LogStore.FirstIndex()
-	last, err2 := s.LogStore.LastIndex()
+func (l *GuardedLog) inRange(index uint64) bool {
+	first, err := l.LogStore.FirstIndex()
+	last, err2 := l.LogStore.LastIndex()
 	return err == nil && err2 == nil && first > 0 && first <= index && index <= last
 }
 
-func (s *GuardedLog) StoreLog(log *raft.Log) error { return s.StoreLogs([]*raft.Log{log}) }
+func (l *GuardedLog) StoreLog(log *raft.Log) error { return l.StoreLogs([]*raft.Log{log}) }
 
-func (s *GuardedLog) StoreLogs(logs []*raft.Log) error {
-	return s.write("store_logs", func() error { return s.LogStore.StoreLogs(logs) })
+func (l *GuardedLog) StoreLogs(logs []*raft.Log) error {
+	return l.write("store_logs", func() error { return l.LogStore.StoreLogs(logs) })
 }
 
-func (s *GuardedLog) DeleteRange(low, high uint64) error {
-	return s.write("delete_range", func() error { return s.LogStore.DeleteRange(low, high) })
+func (l *GuardedLog) DeleteRange(low, high uint64) error {
+	return l.write("delete_range", func() error { return l.LogStore.DeleteRange(low, high) })
 }
 
-func (s *GuardedLog) Set(key, value []byte) error {
-	return s.writeTerm(func() error { return s.Stable.Set(key, value) })
+func (l *GuardedLog) Set(key, value []byte) error {
+	return l.writeTerm(func() error { return l.Stable.Set(key, value) })
 }
 
-func (s *GuardedLog) SetUint64(key []byte, value uint64) error {
-	return s.writeTerm(func() error { return s.Stable.SetUint64(key, value) })
+func (l *GuardedLog) SetUint64(key []byte, value uint64) error {
+	return l.writeTerm(func() error { return l.Stable.SetUint64(key, value) })
 }
 
-func (s *GuardedLog) Get(key []byte) ([]byte, error) {
-	if err := s.enter(); err != nil {
+func (l *GuardedLog) Get(key []byte) ([]byte, error) {
+	if err := l.enter(); err != nil {
 		return nil, err
 	}
-	defer s.users.Done()
-	return s.Stable.Get(key)
+	defer l.users.Done()
+	return l.Stable.Get(key)
 }
 
-func (s *GuardedLog) GetUint64(key []byte) (uint64, error) {
-	if err := s.enter(); err != nil {
+func (l *GuardedLog) GetUint64(key []byte) (uint64, error) {
+	if err := l.enter(); err != nil {
 		return 0, err
 	}
-	defer s.users.Done()
-	return s.Stable.GetUint64(key)
+	defer l.users.Done()
+	return l.Stable.GetUint64(key)
 }

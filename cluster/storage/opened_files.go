@@ -35,8 +35,8 @@ func statFiles(dir string, names ...string) (openedFiles, error) {
 }
 
 // check returns an error if a recorded path was deleted or replaced. Other stat errors are ignored.
-func (h openedFiles) check() error {
-	for _, f := range h {
+func (o openedFiles) check() error {
+	for _, f := range o {
 		switch now, err := os.Stat(f.path); {
 		case errors.Is(err, fs.ErrNotExist):
 			return fmt.Errorf("%s was deleted while this server ran", f.path)

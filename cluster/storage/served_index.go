@@ -40,34 +40,34 @@ func openServedIndex(dir string) (m *ServedIndex, index uint64, err error) {
 }
 
 // Note writes index if it is the highest so far. It must be called from a single goroutine. Err returns any write error.
-func (m *ServedIndex) Note(index uint64) {
-	if m == nil || index <= m.highest {
+func (i *ServedIndex) Note(index uint64) {
+	if i == nil || index <= i.highest {
 		return
 	}
-	m.highest = index
+	i.highest = index
 	var b [12]byte
 	binary.LittleEndian.PutUint64(b[:], index)
 	binary.LittleEndian.PutUint32(b[8:], crc32.ChecksumIEEE(b[:8]))
-	if _, err := m.file.WriteAt(b[:], 0); err != nil {
+	if _, err := i.file.WriteAt(b[:], 0); err != nil {
 		err = fmt.Errorf("write %s: %w", markFile, err)
-		m.failure.Store(&err)
+		i.failure.Store(&err)
 		return
 	}
-	if m.failure.Load() != nil {
-		m.failure.Store(nil)
+	if i.failure.Load() != nil {
+		i.failure.Store(nil)
 	}
 }
 
 // Err returns the error of the last write.
-func (m *ServedIndex) Err() error {
-	if m == nil {
+func (i *ServedIndex) Err() error {
+	if i == nil {
 		return nil
 	}
-	if failure := m.failure.Load(); failure != nil {
+	if failure := i.failure.Load(); failure != nil {
 		return *failure
 	}
 	return nil
 }
 
 // Close closes the file.
-func (m *ServedIndex) Close() error { return m.file.Close() }
+func (i *ServedIndex) Close() error { return i.file.Close() }

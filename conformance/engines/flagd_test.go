@@ -58,55 +58,55 @@ func randomFlagdInput(plain generator) engineInput {
 }
 
 // typedValue avoids short versions for the first JavaScript engine, which cannot parse them although flagd can.
-func (d flagdGenerator) typedValue(name string) any {
-	if name == "version" && d.dialect == "v1" {
-		return pick(d.generator, "2.1.0", "v2.1.0", "2.1.0-rc.1", "2.10.3+b", "3.0.0", "2.1.0.7")
+func (g flagdGenerator) typedValue(name string) any {
+	if name == "version" && g.dialect == "v1" {
+		return pick(g.generator, "2.1.0", "v2.1.0", "2.1.0-rc.1", "2.10.3+b", "3.0.0", "2.1.0.7")
 	}
-	return d.generator.typedValue(name)
+	return g.generator.typedValue(name)
 }
 
 // comparison gives the attribute a default where the JavaScript engines, unlike flagd, would treat a missing value as 0.
-func (d flagdGenerator) comparison(operator, name string) object {
-	v := d.typedValue(name)
-	if d.dialect != "v3" && (v == 0 || v == false || v == "") {
-		return object{operator: list{object{"var": list{name, d.typedValue(name)}}, v}}
+func (g flagdGenerator) comparison(operator, name string) object {
+	v := g.typedValue(name)
+	if g.dialect != "v3" && (v == 0 || v == false || v == "") {
+		return object{operator: list{object{"var": list{name, g.typedValue(name)}}, v}}
 	}
 	return object{operator: list{jsonLogicVar(name), v}}
 }
 
 func jsonLogicVar(name string) object { return object{"var": name} }
 
-func (d flagdGenerator) result(depth int) any {
-	switch n := d.IntN(4); {
+func (g flagdGenerator) result(depth int) any {
+	switch n := g.IntN(4); {
 	case depth == 0 || n == 0:
-		return pick[any](d.generator, "a", "b", "c", nil)
+		return pick[any](g.generator, "a", "b", "c", nil)
 	case n == 1:
-		return object{"if": list{d.condition(1), d.result(depth - 1), d.condition(1), d.result(depth - 1)}}
+		return object{"if": list{g.condition(1), g.result(depth - 1), g.condition(1), g.result(depth - 1)}}
 	}
-	args := pick(d.generator, list{}, list{jsonLogicVar("account.id")}, list{object{"cat": list{jsonLogicVar("$flagd.flagKey"), jsonLogicVar("account.id"), "x"}}})
-	if d.dialect != "v1" && d.oneIn(4) {
-		return object{"fractional": append(args, list{object{"if": list{d.condition(0), "a", "b"}}, 25}, list{d.result(depth - 1), 75})}
+	args := pick(g.generator, list{}, list{jsonLogicVar("account.id")}, list{object{"cat": list{jsonLogicVar("$flagd.flagKey"), jsonLogicVar("account.id"), "x"}}})
+	if g.dialect != "v1" && g.oneIn(4) {
+		return object{"fractional": append(args, list{object{"if": list{g.condition(0), "a", "b"}}, 25}, list{g.result(depth - 1), 75})}
 	}
-	weight := pick[any](d.generator, d.IntN(100), object{"if": list{d.condition(0), 0, 70}})
-	return object{"fractional": append(args, list{"a", weight}, list{"b"}, list{"c", d.IntN(50)})}
+	weight := pick[any](g.generator, g.IntN(100), object{"if": list{g.condition(0), 0, 70}})
+	return object{"fractional": append(args, list{"a", weight}, list{"b"}, list{"c", g.IntN(50)})}
 }
 
-func (d flagdGenerator) condition(depth int) object {
-	if depth > 0 && d.oneIn(2) {
-		return pick(d.generator, object{"!": list{d.condition(depth - 1)}}, object{pick(d.generator, "and", "or"): list{d.condition(depth - 1), d.condition(depth - 1)}})
+func (g flagdGenerator) condition(depth int) object {
+	if depth > 0 && g.oneIn(2) {
+		return pick(g.generator, object{"!": list{g.condition(depth - 1)}}, object{pick(g.generator, "and", "or"): list{g.condition(depth - 1), g.condition(depth - 1)}})
 	}
-	name, order := pick(d.generator, "text", "number", "truth"), pick(d.generator, "<", "<=", ">", ">=")
-	return pick(d.generator,
-		d.comparison(pick(d.generator, "==", "!=", "===", "!=="), name),
-		d.comparison(order, "number"),
+	name, order := pick(g.generator, "text", "number", "truth"), pick(g.generator, "<", "<=", ">", ">=")
+	return pick(g.generator,
+		g.comparison(pick(g.generator, "==", "!=", "===", "!=="), name),
+		g.comparison(order, "number"),
 		object{"<=": list{1, object{"var": list{"number", 3}}, 18}},
-		object{"==": list{object{"%": list{object{"var": list{"number", 3}}, 3}}, d.IntN(3)}},
+		object{"==": list{object{"%": list{object{"var": list{"number", 3}}, 3}}, g.IntN(3)}},
 		object{order: list{jsonLogicVar("$flagd.timestamp"), 1_600_000_000}},
 		object{"!!": list{jsonLogicVar(name)}},
-		object{"in": list{jsonLogicVar("text"), list{d.typedValue("text"), d.typedValue("text")}}},
-		object{"in": list{pick(d.generator, "an", "pro"), jsonLogicVar(pick(d.generator, "roles", "text"))}},
-		object{pick(d.generator, "some", "all", "none"): list{jsonLogicVar("roles"), object{"==": list{jsonLogicVar(""), d.typedValue("text")}}}},
-		object{pick(d.generator, "starts_with", "ends_with"): list{jsonLogicVar("text"), d.typedValue("text")}},
-		object{"sem_ver": list{jsonLogicVar("version"), pick(d.generator, order, "=", "!=", "^", "~"), d.typedValue("version")}},
+		object{"in": list{jsonLogicVar("text"), list{g.typedValue("text"), g.typedValue("text")}}},
+		object{"in": list{pick(g.generator, "an", "pro"), jsonLogicVar(pick(g.generator, "roles", "text"))}},
+		object{pick(g.generator, "some", "all", "none"): list{jsonLogicVar("roles"), object{"==": list{jsonLogicVar(""), g.typedValue("text")}}}},
+		object{pick(g.generator, "starts_with", "ends_with"): list{jsonLogicVar("text"), g.typedValue("text")}},
+		object{"sem_ver": list{jsonLogicVar("version"), pick(g.generator, order, "=", "!=", "^", "~"), g.typedValue("version")}},
 		object{"$ref": "paying"})
 }

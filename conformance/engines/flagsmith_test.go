@@ -25,36 +25,36 @@ func randomFlagsmithInput(plain generator) engineInput {
 }
 
 // trait avoids the two number spellings that the importer documents as a difference.
-func (d flagsmithGenerator) trait(name string) any {
-	if v := d.value(name); v != "05" && v != "1e2" {
+func (g flagsmithGenerator) trait(name string) any {
+	if v := g.value(name); v != "05" && v != "1e2" {
 		return v
 	}
 	return "3.0"
 }
 
-func (d flagsmithGenerator) featureState(i int) object {
-	s := object{"feature": object{"id": i, "name": flagKey(i)}, "enabled": d.oneIn(2), "feature_state_value": pick[any](d.generator, "a", "b", nil), "featurestate_uuid": d.userKey()}
-	d.maybeSet(s, "django_id", 1+d.IntN(1000))
-	d.maybeSet(s, "feature_segment", object{"priority": d.IntN(3)})
-	d.maybeSet(s, "multivariate_feature_state_values", randomSlice(d.generator, 0, 2, func() object {
-		return object{"id": 1 + d.IntN(100), "percentage_allocation": pick(d.generator, 0, 10, 33.3, 50), "multivariate_feature_option": object{"value": d.typedValue("text")}}
+func (g flagsmithGenerator) featureState(i int) object {
+	s := object{"feature": object{"id": i, "name": flagKey(i)}, "enabled": g.oneIn(2), "feature_state_value": pick[any](g.generator, "a", "b", nil), "featurestate_uuid": g.userKey()}
+	g.maybeSet(s, "django_id", 1+g.IntN(1000))
+	g.maybeSet(s, "feature_segment", object{"priority": g.IntN(3)})
+	g.maybeSet(s, "multivariate_feature_state_values", randomSlice(g.generator, 0, 2, func() object {
+		return object{"id": 1 + g.IntN(100), "percentage_allocation": pick(g.generator, 0, 10, 33.3, 50), "multivariate_feature_option": object{"value": g.typedValue("text")}}
 	}))
 	return s
 }
 
-func (d flagsmithGenerator) rule(depth int) object {
-	return object{"type": pick(d.generator, "ALL", "ANY", "NONE"), "conditions": randomSlice(d.generator, 1-depth, 2, d.condition),
-		"rules": randomSlice(d.generator, 0, depth, func() object { return d.rule(depth - 1) })}
+func (g flagsmithGenerator) rule(depth int) object {
+	return object{"type": pick(g.generator, "ALL", "ANY", "NONE"), "conditions": randomSlice(g.generator, 1-depth, 2, g.condition),
+		"rules": randomSlice(g.generator, 0, depth, func() object { return g.rule(depth - 1) })}
 }
 
-func (d flagsmithGenerator) condition() object {
-	name := pick(d.generator, attributes...)
-	text, order := fmt.Sprint(d.value(name)), pick(d.generator, "EQUAL", "NOT_EQUAL", "LESS_THAN", "LESS_THAN_INCLUSIVE", "GREATER_THAN", "GREATER_THAN_INCLUSIVE")
-	c := pick(d.generator, [3]string{name, order, text}, [3]string{pick(d.generator, name, "$.identity.traits."+name, "$.environment.name"), order, text},
-		[3]string{"version", order, fmt.Sprint(d.typedValue("version"), ":semver")},
-		[3]string{name, pick(d.generator, "CONTAINS", "NOT_CONTAINS", "IS_SET", "IS_NOT_SET"), text},
-		[3]string{name, "IN", pick(d.generator, text+",5,true", `["pro", 18]`)}, [3]string{name, "REGEX", d.pattern()},
-		[3]string{"number", "MODULO", pick(d.generator, "2|0", "3|2", "2|0.5", "2")},
-		[3]string{pick(d.generator, "", "$.identity.key", "$.identity.identifier", name), "PERCENTAGE_SPLIT", fmt.Sprint(d.IntN(101))})
+func (g flagsmithGenerator) condition() object {
+	name := pick(g.generator, attributes...)
+	text, order := fmt.Sprint(g.value(name)), pick(g.generator, "EQUAL", "NOT_EQUAL", "LESS_THAN", "LESS_THAN_INCLUSIVE", "GREATER_THAN", "GREATER_THAN_INCLUSIVE")
+	c := pick(g.generator, [3]string{name, order, text}, [3]string{pick(g.generator, name, "$.identity.traits."+name, "$.environment.name"), order, text},
+		[3]string{"version", order, fmt.Sprint(g.typedValue("version"), ":semver")},
+		[3]string{name, pick(g.generator, "CONTAINS", "NOT_CONTAINS", "IS_SET", "IS_NOT_SET"), text},
+		[3]string{name, "IN", pick(g.generator, text+",5,true", `["pro", 18]`)}, [3]string{name, "REGEX", g.pattern()},
+		[3]string{"number", "MODULO", pick(g.generator, "2|0", "3|2", "2|0.5", "2")},
+		[3]string{pick(g.generator, "", "$.identity.key", "$.identity.identifier", name), "PERCENTAGE_SPLIT", fmt.Sprint(g.IntN(101))})
 	return object{"property_": c[0], "operator": c[1], "value": c[2]}
 }

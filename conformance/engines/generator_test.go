@@ -25,7 +25,7 @@ var attributes = []string{"text", "number", "digits", "version", "time", "truth"
 
 func pick[T any](d generator, among ...T) T { return among[d.IntN(len(among))] }
 
-func (d generator) oneIn(n int) bool { return d.IntN(n) == 0 }
+func (g generator) oneIn(n int) bool { return g.IntN(n) == 0 }
 
 // randomSlice returns between least and most elements.
 func randomSlice[T any](d generator, least, most int, one func() T) []T {
@@ -37,32 +37,32 @@ func randomSlice[T any](d generator, least, most int, one func() T) []T {
 }
 
 // typedValue returns a value of the attribute's own type.
-func (d generator) typedValue(attribute string) any { return pick(d, valuesByAttribute[attribute]...) }
+func (g generator) typedValue(attribute string) any { return pick(g, valuesByAttribute[attribute]...) }
 
 // value occasionally returns a value of another type.
-func (d generator) value(attribute string) any {
-	if d.oneIn(4) {
-		attribute = pick(d, attributes...)
+func (g generator) value(attribute string) any {
+	if g.oneIn(4) {
+		attribute = pick(g, attributes...)
 	}
-	return d.typedValue(attribute)
+	return g.typedValue(attribute)
 }
 
-func (d generator) values(attribute string) list {
-	return randomSlice(d, 0, 4, func() any { return d.value(attribute) })
+func (g generator) values(attribute string) list {
+	return randomSlice(g, 0, 4, func() any { return g.value(attribute) })
 }
 
-func (d generator) pattern() string {
-	return pick(d, "^p", "o$", `\d+`, "^[A-Z]", "n.*@", "ee|ul", "rue")
+func (g generator) pattern() string {
+	return pick(g, "^p", "o$", `\d+`, "^[A-Z]", "n.*@", "ee|ul", "rue")
 }
 
 // userKey returns one of the few keys that flags list, or a random key.
-func (d generator) userKey() string { return fmt.Sprint("user-", d.IntN(pick(d, 4, 1_000_000))) }
+func (g generator) userKey() string { return fmt.Sprint("user-", g.IntN(pick(g, 4, 1_000_000))) }
 
 // attributeValues omits some attributes.
-func (d generator) attributeValues(value func(attribute string) any) object {
+func (g generator) attributeValues(value func(attribute string) any) object {
 	traits := object{}
 	for _, name := range attributes {
-		if !d.oneIn(5) {
+		if !g.oneIn(5) {
 			traits[name] = value(name)
 		}
 	}
@@ -70,8 +70,8 @@ func (d generator) attributeValues(value func(attribute string) any) object {
 }
 
 // maybeSet adds a field with probability one half.
-func (d generator) maybeSet(to object, name string, value any) {
-	if d.oneIn(2) {
+func (g generator) maybeSet(to object, name string, value any) {
+	if g.oneIn(2) {
 		to[name] = value
 	}
 }
@@ -79,8 +79,8 @@ func (d generator) maybeSet(to object, name string, value any) {
 func flagKey(i int) string { return fmt.Sprint("f", i) }
 
 // earlierFlagKey returns the key of a flag before the i-th, or of a missing flag.
-func (d generator) earlierFlagKey(i int) string { return flagKey(d.IntN(i+1) - 1) }
+func (g generator) earlierFlagKey(i int) string { return flagKey(g.IntN(i+1) - 1) }
 
-func (d generator) contexts(one func() object) []object {
-	return randomSlice(d, *contextCount, *contextCount, one)
+func (g generator) contexts(one func() object) []object {
+	return randomSlice(g, *contextCount, *contextCount, one)
 }

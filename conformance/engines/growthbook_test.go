@@ -21,65 +21,65 @@ func randomGrowthBookInput(plain generator) engineInput {
 	})}
 }
 
-func (d growthBookGenerator) servedValue() any { return pick[any](d.generator, 0, 1, 5, 18, nil) }
+func (g growthBookGenerator) servedValue() any { return pick[any](g.generator, 0, 1, 5, 18, nil) }
 
-func (d growthBookGenerator) bucketRange() list {
-	return list{float64(d.IntN(50)) / 100, float64(30+d.IntN(71)) / 100}
+func (g growthBookGenerator) bucketRange() list {
+	return list{float64(g.IntN(50)) / 100, float64(30+g.IntN(71)) / 100}
 }
 
-func (d growthBookGenerator) rule(i int) object {
-	r := object{"force": d.servedValue()}
-	switch d.IntN(3) {
+func (g growthBookGenerator) rule(i int) object {
+	r := object{"force": g.servedValue()}
+	switch g.IntN(3) {
 	case 0:
 		r = object{"variations": list{1, 2, 3}}
-		d.maybeSet(r, "weights", pick(d.generator, list{0.1, 0.2, 0.7}, list{0.3334, 0.3333, 0.3333}, list{0.5, 0.5}, list{0.5, 0.1, 0.1}))
-		d.maybeSet(r, "key", "experiment")
-		d.maybeSet(r, "meta", list{object{}, object{"passthrough": true}, object{}})
-		d.maybeSet(r, "ranges", list{d.bucketRange(), d.bucketRange(), d.bucketRange()})
-		d.maybeSet(r, "namespace", append(list{"space"}, d.bucketRange()...))
+		g.maybeSet(r, "weights", pick(g.generator, list{0.1, 0.2, 0.7}, list{0.3334, 0.3333, 0.3333}, list{0.5, 0.5}, list{0.5, 0.1, 0.1}))
+		g.maybeSet(r, "key", "experiment")
+		g.maybeSet(r, "meta", list{object{}, object{"passthrough": true}, object{}})
+		g.maybeSet(r, "ranges", list{g.bucketRange(), g.bucketRange(), g.bucketRange()})
+		g.maybeSet(r, "namespace", append(list{"space"}, g.bucketRange()...))
 		fallthrough
 	case 1:
-		d.maybeSet(r, "coverage", float64(d.IntN(11))/10)
-		d.maybeSet(r, "range", d.bucketRange())
-		d.maybeSet(r, "seed", d.userKey())
-		d.maybeSet(r, "hashVersion", 2)
-		d.maybeSet(r, "hashAttribute", pick(d.generator, "id", "text", "number"))
-		d.maybeSet(r, "filters", randomSlice(d.generator, 0, 1, func() object { return object{"seed": "filter", "ranges": list{d.bucketRange(), d.bucketRange()}} }))
+		g.maybeSet(r, "coverage", float64(g.IntN(11))/10)
+		g.maybeSet(r, "range", g.bucketRange())
+		g.maybeSet(r, "seed", g.userKey())
+		g.maybeSet(r, "hashVersion", 2)
+		g.maybeSet(r, "hashAttribute", pick(g.generator, "id", "text", "number"))
+		g.maybeSet(r, "filters", randomSlice(g.generator, 0, 1, func() object { return object{"seed": "filter", "ranges": list{g.bucketRange(), g.bucketRange()}} }))
 	default:
-		r["condition"] = d.condition(2)
+		r["condition"] = g.condition(2)
 	}
-	if d.oneIn(8) {
-		r["parentConditions"] = list{object{"id": d.earlierFlagKey(i), "gate": d.oneIn(2), "condition": object{"value": d.attributeCondition("number")}}}
+	if g.oneIn(8) {
+		r["parentConditions"] = list{object{"id": g.earlierFlagKey(i), "gate": g.oneIn(2), "condition": object{"value": g.attributeCondition("number")}}}
 	}
 	return r
 }
 
-func (d growthBookGenerator) condition(depth int) object {
-	name := pick(d.generator, attributes...)
-	switch n := d.IntN(8); {
+func (g growthBookGenerator) condition(depth int) object {
+	name := pick(g.generator, attributes...)
+	switch n := g.IntN(8); {
 	case n == 0 && depth > 0:
-		return object{pick(d.generator, "$and", "$or", "$nor"): randomSlice(d.generator, 0, 3, func() object { return d.condition(depth - 1) })}
+		return object{pick(g.generator, "$and", "$or", "$nor"): randomSlice(g.generator, 0, 3, func() object { return g.condition(depth - 1) })}
 	case n == 1 && depth > 0:
-		return object{"$not": d.condition(depth - 1)}
+		return object{"$not": g.condition(depth - 1)}
 	case n == 2:
-		return object{"list": pick(d.generator, object{"$size": d.IntN(3)}, object{"$size": object{"$gt": 1}}, object{"$elemMatch": d.operator("number")},
-			object{pick(d.generator, "$all", "$alli", "$in", "$nin"): d.values("number")})}
-	case n == 3 && d.dialect == "v2":
-		return object{"$savedGroup": object{"id": pick(d.generator, "listed", "asked", "unknown")}}
+		return object{"list": pick(g.generator, object{"$size": g.IntN(3)}, object{"$size": object{"$gt": 1}}, object{"$elemMatch": g.operator("number")},
+			object{pick(g.generator, "$all", "$alli", "$in", "$nin"): g.values("number")})}
+	case n == 3 && g.dialect == "v2":
+		return object{"$savedGroup": object{"id": pick(g.generator, "listed", "asked", "unknown")}}
 	case n == 4:
-		return object{"objects": object{"$elemMatch": object{name: d.attributeCondition(name)}}}
+		return object{"objects": object{"$elemMatch": object{name: g.attributeCondition(name)}}}
 	}
-	return object{pick(d.generator, name, "nested."+name): d.attributeCondition(name)}
+	return object{pick(g.generator, name, "nested."+name): g.attributeCondition(name)}
 }
 
-func (d growthBookGenerator) attributeCondition(name string) any {
-	return pick[any](d.generator, d.value(name), d.operator(name), d.operator(name), object{"$not": d.operator(name)})
+func (g growthBookGenerator) attributeCondition(name string) any {
+	return pick[any](g.generator, g.value(name), g.operator(name), g.operator(name), object{"$not": g.operator(name)})
 }
 
-func (d growthBookGenerator) operator(name string) object {
-	order := pick(d.generator, "eq", "ne", "lt", "lte", "gt", "gte")
-	return pick(d.generator, object{"$" + order: d.value(name)}, object{"$" + order: pick(d.generator, d.value(name), nil)}, object{"$v" + order: d.value("version")},
-		object{pick(d.generator, "$in", "$nin", "$ini", "$nini"): d.values(name)}, object{"$exists": d.oneIn(2)},
-		object{pick(d.generator, "$inGroup", "$notInGroup"): pick(d.generator, "some", "unknown")}, object{pick(d.generator, "$regex", "$regexi"): d.pattern()},
-		object{"$type": pick(d.generator, "string", "number", "null", "array")})
+func (g growthBookGenerator) operator(name string) object {
+	order := pick(g.generator, "eq", "ne", "lt", "lte", "gt", "gte")
+	return pick(g.generator, object{"$" + order: g.value(name)}, object{"$" + order: pick(g.generator, g.value(name), nil)}, object{"$v" + order: g.value("version")},
+		object{pick(g.generator, "$in", "$nin", "$ini", "$nini"): g.values(name)}, object{"$exists": g.oneIn(2)},
+		object{pick(g.generator, "$inGroup", "$notInGroup"): pick(g.generator, "some", "unknown")}, object{pick(g.generator, "$regex", "$regexi"): g.pattern()},
+		object{"$type": pick(g.generator, "string", "number", "null", "array")})
 }

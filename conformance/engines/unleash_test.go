@@ -34,44 +34,44 @@ func randomUnleashInput(plain generator) engineInput {
 	})}
 }
 
-func (d unleashGenerator) stringValue(name string) string { return fmt.Sprint(d.value(name)) }
+func (g unleashGenerator) stringValue(name string) string { return fmt.Sprint(g.value(name)) }
 
-func (d unleashGenerator) strategy() object {
-	percent := fmt.Sprint(pick(d.generator, 0, 100, d.IntN(100), d.IntN(100)))
+func (g unleashGenerator) strategy() object {
+	percent := fmt.Sprint(pick(g.generator, 0, 100, g.IntN(100), g.IntN(100)))
 	return object{
-		"name": pick(d.generator, "default", "flexibleRollout", "flexibleRollout", "gradualRolloutUserId", "gradualRolloutSessionId", "userWithId", "remoteAddress"),
-		"parameters": object{"rollout": percent, "percentage": percent, "groupId": d.userKey(), "stickiness": pick(d.generator, "default", "account"),
-			"userIds": strings.Join(randomSlice(d.generator, 0, 3, d.userKey), ", "), "IPs": pick(d.generator, "10.0.0.0/8", "192.0.2.1, x")},
-		"constraints": randomSlice(d.generator, 0, 2, d.constraint), "variants": d.variants(),
-		"segments": randomSlice(d.generator, 0, d.IntN(2), func() int { return d.IntN(11) }),
+		"name": pick(g.generator, "default", "flexibleRollout", "flexibleRollout", "gradualRolloutUserId", "gradualRolloutSessionId", "userWithId", "remoteAddress"),
+		"parameters": object{"rollout": percent, "percentage": percent, "groupId": g.userKey(), "stickiness": pick(g.generator, "default", "account"),
+			"userIds": strings.Join(randomSlice(g.generator, 0, 3, g.userKey), ", "), "IPs": pick(g.generator, "10.0.0.0/8", "192.0.2.1, x")},
+		"constraints": randomSlice(g.generator, 0, 2, g.constraint), "variants": g.variants(),
+		"segments": randomSlice(g.generator, 0, g.IntN(2), func() int { return g.IntN(11) }),
 	}
 }
 
-func (d unleashGenerator) variants() list {
+func (g unleashGenerator) variants() list {
 	all := list{}
-	for _, name := range []string{"a", "b", "c"}[:d.IntN(2)*d.IntN(4)] {
-		v := object{"name": name, "weight": pick(d.generator, 0, 1, 333, 500)}
+	for _, name := range []string{"a", "b", "c"}[:g.IntN(2)*g.IntN(4)] {
+		v := object{"name": name, "weight": pick(g.generator, 0, 1, 333, 500)}
 		if name != "a" {
 			v["payload"] = object{"type": "string", "value": "payload " + name}
 		}
-		d.maybeSet(v, "stickiness", pick(d.generator, "default", "account"))
-		d.maybeSet(v, "overrides", list{object{"contextName": "userId", "values": list{d.userKey()}}})
+		g.maybeSet(v, "stickiness", pick(g.generator, "default", "account"))
+		g.maybeSet(v, "overrides", list{object{"contextName": "userId", "values": list{g.userKey()}}})
 		all = append(all, v)
 	}
 	return all
 }
 
-func (d unleashGenerator) constraint() object {
-	order := pick(d.generator, "EQ", "LT", "LTE", "GT", "GTE")
-	c := pick(d.generator,
-		object{"contextName": "text", "operator": pick(d.generator, "IN", "NOT_IN", "STR_STARTS_WITH", "STR_ENDS_WITH", "STR_CONTAINS"),
-			"values": randomSlice(d.generator, 0, 3, func() string { return d.stringValue("text") })},
-		object{"contextName": "digits", "operator": "NUM_" + order, "value": d.stringValue("number")},
-		object{"contextName": "version", "operator": "SEMVER_" + order, "value": pick(d.generator, "2.1.0", "2.1.0-rc.2", "2.1")},
-		object{"contextName": "currentTime", "operator": pick(d.generator, "DATE_BEFORE", "DATE_AFTER"), "value": d.typedValue("time")},
-		object{"contextName": "text", "operator": pick(d.generator, "REGEX", "REGEX", "UNKNOWN"), "value": d.pattern()},
-		object{"contextName": "remoteAddress", "operator": "IN_CIDR", "values": list{"x", pick(d.generator, "10.0.0.0/8", "2001:db8::/32")}})
-	d.maybeSet(c, "inverted", true)
-	d.maybeSet(c, "caseInsensitive", true)
+func (g unleashGenerator) constraint() object {
+	order := pick(g.generator, "EQ", "LT", "LTE", "GT", "GTE")
+	c := pick(g.generator,
+		object{"contextName": "text", "operator": pick(g.generator, "IN", "NOT_IN", "STR_STARTS_WITH", "STR_ENDS_WITH", "STR_CONTAINS"),
+			"values": randomSlice(g.generator, 0, 3, func() string { return g.stringValue("text") })},
+		object{"contextName": "digits", "operator": "NUM_" + order, "value": g.stringValue("number")},
+		object{"contextName": "version", "operator": "SEMVER_" + order, "value": pick(g.generator, "2.1.0", "2.1.0-rc.2", "2.1")},
+		object{"contextName": "currentTime", "operator": pick(g.generator, "DATE_BEFORE", "DATE_AFTER"), "value": g.typedValue("time")},
+		object{"contextName": "text", "operator": pick(g.generator, "REGEX", "REGEX", "UNKNOWN"), "value": g.pattern()},
+		object{"contextName": "remoteAddress", "operator": "IN_CIDR", "values": list{"x", pick(g.generator, "10.0.0.0/8", "2001:db8::/32")}})
+	g.maybeSet(c, "inverted", true)
+	g.maybeSet(c, "caseInsensitive", true)
 	return c
 }

@@ -116,10 +116,10 @@ func (r *Rollout) UnseenBy(from *evaluator.Snapshot, version int) string {
 func (r *Rollout) Proven() bool { return r.CanPromoteEarly() }
 
 // Deprecated: use Execute.
-func (m *Transition) Make(c ActionRequest) error { return m.Execute(c) }
+func (t *Transition) Make(c ActionRequest) error { return t.Execute(c) }
 
 // Deprecated: use PendingEvent.
-func (m *Transition) Noted() Event { return m.PendingEvent() }
+func (t *Transition) Noted() Event { return t.PendingEvent() }
 
 // Deprecated: use DisplayName.
 func (k TokenKind) Word() string { return k.DisplayName() }

@@ -152,12 +152,12 @@ func ExperimentActions() []ExperimentAction {
 }
 
 // Raises reports whether the action can give a treatment to more users. A freeze blocks such actions.
-func (m ExperimentAction) Raises() bool {
-	return m == ExperimentStart || m == ExperimentResume || m == ExperimentShip
+func (a ExperimentAction) Raises() bool {
+	return a == ExperimentStart || a == ExperimentResume || a == ExperimentShip
 }
 
 // Ends reports whether the action completes the experiment.
-func (m ExperimentAction) Ends() bool { return m == ExperimentShip || m == ExperimentKeep }
+func (a ExperimentAction) Ends() bool { return a == ExperimentShip || a == ExperimentKeep }
 
 // After returns the state that an action leads to, or false if the action is not allowed in s.
 func (s ExperimentState) After(m ExperimentAction) (ExperimentState, bool) {
@@ -224,14 +224,14 @@ type ExperimentRound struct {
 }
 
 // Owner is the owner of the experiment's override.
-func (x *Experiment) Owner() string { return OwnerExperiment + x.Key }
+func (e *Experiment) Owner() string { return OwnerExperiment + e.Key }
 
 // Control is the variant that the treatments are compared with.
-func (x *Experiment) Control() string { return x.Arms[0].Variant }
+func (e *Experiment) Control() string { return e.Arms[0].Variant }
 
 // Weight returns the planned weight of a variant, or 0 if it is not an arm.
-func (x *Experiment) Weight(variant string) Percent {
-	for _, arm := range x.Arms {
+func (e *Experiment) Weight(variant string) Percent {
+	for _, arm := range e.Arms {
 		if arm.Variant == variant {
 			return arm.Weight
 		}
@@ -240,17 +240,17 @@ func (x *Experiment) Weight(variant string) Percent {
 }
 
 // Share returns the percentage of the controlled rule's or default's users that get a variant in the current state.
-func (x *Experiment) Share(variant string) Percent {
-	only := x.Control()
+func (e *Experiment) Share(variant string) Percent {
+	only := e.Control()
 	switch {
-	case x.State == ExperimentRunning && x.Group != "" && variant != only:
-		return x.Weight(variant) * x.GroupShare / All
-	case x.State == ExperimentRunning && x.Group != "":
-		return All - (All-x.Weight(only))*x.GroupShare/All
-	case x.State == ExperimentRunning:
-		return x.Weight(variant)
-	case x.Winner != "":
-		only = x.Winner
+	case e.State == ExperimentRunning && e.Group != "" && variant != only:
+		return e.Weight(variant) * e.GroupShare / All
+	case e.State == ExperimentRunning && e.Group != "":
+		return All - (All-e.Weight(only))*e.GroupShare/All
+	case e.State == ExperimentRunning:
+		return e.Weight(variant)
+	case e.Winner != "":
+		only = e.Winner
 	}
 	if variant == only {
 		return All
@@ -259,24 +259,24 @@ func (x *Experiment) Share(variant string) Percent {
 }
 
 // Variants lists the variants of the arms, the control first.
-func (x *Experiment) Variants() []string {
-	keys := make([]string, len(x.Arms))
-	for i, arm := range x.Arms {
+func (e *Experiment) Variants() []string {
+	keys := make([]string, len(e.Arms))
+	for i, arm := range e.Arms {
 		keys[i] = arm.Variant
 	}
 	return keys
 }
 
 // BeginRound appends a round with the arms' weights. The rest of the minimum duration starts with it.
-func (x *Experiment) BeginRound(now int64) {
-	if left := int64(x.MinDuration) - x.Ran; left > 0 {
-		x.MinDurationEndsAt = now + left
+func (e *Experiment) BeginRound(now int64) {
+	if left := int64(e.MinDuration) - e.Ran; left > 0 {
+		e.MinDurationEndsAt = now + left
 	}
-	r := ExperimentRound{At: now, People: make([]int64, len(x.Arms))}
-	for _, arm := range x.Arms {
+	r := ExperimentRound{At: now, People: make([]int64, len(e.Arms))}
+	for _, arm := range e.Arms {
 		r.Shares = append(r.Shares, arm.Weight)
 	}
-	x.Rounds = append(slices.Clip(x.Rounds), r)
+	e.Rounds = append(slices.Clip(e.Rounds), r)
 }
 
 // With returns the round with the users of a block added.
@@ -289,29 +289,29 @@ func (r ExperimentRound) With(arms []OutcomeCount) ExperimentRound {
 }
 
 // RanFor is how long the experiment has been running at a time, in ms, without its pauses.
-func (x *Experiment) RanFor(now int64) int64 {
-	if x.State == ExperimentRunning {
-		return x.Ran + now - x.Since
+func (e *Experiment) RanFor(now int64) int64 {
+	if e.State == ExperimentRunning {
+		return e.Ran + now - e.Since
 	}
-	return x.Ran
+	return e.Ran
 }
 
 // Effect returns what the experiment serves: the split while it runs, and the control while it is paused. Each experiment has its own salt,
 // so assignments are independent between experiments and stable across a pause.
-func (x *Experiment) Effect() *Effect {
-	if x.State != ExperimentRunning {
-		return &Effect{Serve: evaluator.Serve{Variant: x.Control(), Label: x.Owner()}}
+func (e *Experiment) Effect() *Effect {
+	if e.State != ExperimentRunning {
+		return &Effect{Serve: evaluator.Serve{Variant: e.Control(), Label: e.Owner()}}
 	}
-	weights := make([]evaluator.Weight, len(x.Arms))
-	for i, arm := range x.Arms {
+	weights := make([]evaluator.Weight, len(e.Arms))
+	for i, arm := range e.Arms {
 		weights[i] = evaluator.Weight{Variant: arm.Variant, Weight: int(arm.Weight)}
 	}
 	// Users without the bucketing attribute get the control.
-	split := evaluator.Serve{Label: x.Owner(), Split: &evaluator.Split{By: x.SplitBy, Salt: fmt.Sprintf("%s.%d", x.Key, x.Created),
-		Missing: x.Control(), Weights: weights, Ranges: evaluator.Reallocate(nil, weights)}}
-	if x.Group == "" {
+	split := evaluator.Serve{Label: e.Owner(), Split: &evaluator.Split{By: e.SplitBy, Salt: fmt.Sprintf("%s.%d", e.Key, e.Created),
+		Missing: e.Control(), Weights: weights, Ranges: evaluator.Reallocate(nil, weights)}}
+	if e.Group == "" {
 		return &Effect{Serve: split}
 	}
 	// Users outside the experiment's part of the group get the control without the label, so they are not counted.
-	return &Effect{Serve: evaluator.Serve{Variant: x.Control()}, Rings: []Ring{{Name: x.Key, If: x.audienceClause(), Serve: split}}}
+	return &Effect{Serve: evaluator.Serve{Variant: e.Control()}, Rings: []Ring{{Name: e.Key, If: e.audienceClause(), Serve: split}}}
 }

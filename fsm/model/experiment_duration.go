@@ -21,9 +21,9 @@ func (p *ExperimentPlan) checkMinDuration() evaluator.Problems {
 
 // MinDurationEnd returns the time, in unix ms, at which the experiment has run for its minimum duration. It returns 0 if there is no
 // minimum duration, and math.MaxInt64 if the experiment stopped running before that time.
-func (x *Experiment) MinDurationEnd() int64 {
-	if x.State != ExperimentRunning && x.Ran < int64(x.MinDuration) {
+func (e *Experiment) MinDurationEnd() int64 {
+	if e.State != ExperimentRunning && e.Ran < int64(e.MinDuration) {
 		return math.MaxInt64
 	}
-	return x.MinDurationEndsAt
+	return e.MinDurationEndsAt
 }

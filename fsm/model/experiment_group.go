@@ -17,7 +17,7 @@ type BucketRange struct {
 }
 
 // String formats the range as a value for the operator share.
-func (p BucketRange) String() string { return p.From.number() + "-" + p.To.String() }
+func (r BucketRange) String() string { return r.From.number() + "-" + r.To.String() }
 
 // FreeBuckets returns the ranges that taken does not cover, in ascending order.
 func FreeBuckets(taken []BucketRange) (free []BucketRange) {
@@ -52,9 +52,9 @@ func FirstBuckets(ranges []BucketRange, share Percent) (first []BucketRange) {
 }
 
 // audienceClause returns the clause that matches the users in the experiment's ranges of its group.
-func (x *Experiment) audienceClause() *evaluator.Clause {
-	c := &evaluator.Clause{Attribute: cmp.Or(x.SplitBy, "targetingKey"), Operator: evaluator.OpShare, Salt: x.Group}
-	for _, p := range x.Places {
+func (e *Experiment) audienceClause() *evaluator.Clause {
+	c := &evaluator.Clause{Attribute: cmp.Or(e.SplitBy, "targetingKey"), Operator: evaluator.OpShare, Salt: e.Group}
+	for _, p := range e.Places {
 		c.Values = append(c.Values, evaluator.String(p.String()))
 	}
 	return c

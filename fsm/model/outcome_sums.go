@@ -26,8 +26,8 @@ type DenominatorSums struct {
 	Products float64 `json:"products,omitzero"` // Σyd
 }
 
-func (c DenominatorSums) add(more DenominatorSums) DenominatorSums {
-	return DenominatorSums{Users: c.Users + more.Users, Sum: c.Sum + more.Sum, Squares: c.Squares + more.Squares, Products: c.Products + more.Products}
+func (s DenominatorSums) add(more DenominatorSums) DenominatorSums {
+	return DenominatorSums{Users: s.Users + more.Users, Sum: s.Sum + more.Sum, Squares: s.Squares + more.Squares, Products: s.Products + more.Products}
 }
 
 // NeedsVersionTotals reports whether the block sets a field that earlier state versions lack.

@@ -24,16 +24,16 @@ const (
 )
 
 // Text returns the display name of the action. The log, the API and metrics use the stored name.
-func (m RolloutAction) Text() string {
-	if m == RolloutActionComplete {
+func (a RolloutAction) Text() string {
+	if a == RolloutActionComplete {
 		return "complete"
 	}
-	return string(m)
+	return string(a)
 }
 
 // ByController reports whether the action is reserved for the controller.
-func (m RolloutAction) ByController() bool {
-	switch m {
+func (a RolloutAction) ByController() bool {
+	switch a {
 	case RolloutActionAdvance, RolloutActionRollback, RolloutActionHold, RolloutActionContinue, RolloutActionComplete, RolloutActionStall:
 		return true
 	}
@@ -41,17 +41,17 @@ func (m RolloutAction) ByController() bool {
 }
 
 // Known reports whether a command may request the action.
-func (m RolloutAction) Known() bool {
-	switch m {
+func (a RolloutAction) Known() bool {
+	switch a {
 	case RolloutActionPause, RolloutActionResume, RolloutActionPromote, RolloutActionPromoteFull, RolloutActionSkip, RolloutActionApprove, RolloutActionAbort, RolloutActionDismiss, RolloutActionRetry:
 		return true
 	}
-	return m.ByController()
+	return a.ByController()
 }
 
 // Overrides reports whether the action bypasses the plan, and so needs a reason.
-func (m RolloutAction) Overrides() bool {
-	return m == RolloutActionPromoteFull || m == RolloutActionSkip
+func (a RolloutAction) Overrides() bool {
+	return a == RolloutActionPromoteFull || a == RolloutActionSkip
 }
 
 // RolloutActionStart is the first transition of a rollout, made by StartRollout. RolloutActionSupersede ends a rollout that another one
@@ -72,8 +72,8 @@ const RolloutActionUnfreeze RolloutAction = "thaw"
 
 // BlockedByFreeze reports whether a freeze blocks the action. A freeze blocks actions that can lead to a larger audience, and never those
 // that reduce it.
-func (m RolloutAction) BlockedByFreeze() bool {
-	switch m {
+func (a RolloutAction) BlockedByFreeze() bool {
+	switch a {
 	case RolloutActionPromote, RolloutActionPromoteFull, RolloutActionSkip, RolloutActionRetry, RolloutActionAdvance, RolloutActionComplete, RolloutActionApprove:
 		return true
 	}

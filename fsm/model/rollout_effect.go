@@ -51,20 +51,20 @@ func newBucketing(r *Rollout) bucketing {
 }
 
 // split serves the candidate to weight of the users and the stable variant to the rest. old holds the current ranges, or is nil.
-func (d bucketing) split(weight Percent, old []evaluator.Range) evaluator.Serve {
+func (b bucketing) split(weight Percent, old []evaluator.Range) evaluator.Serve {
 	at := func(w Percent) []evaluator.Weight {
-		return []evaluator.Weight{{Variant: d.candidate, Weight: int(w)}, {Variant: d.stable, Weight: int(All - w)}}
+		return []evaluator.Weight{{Variant: b.candidate, Weight: int(w)}, {Variant: b.stable, Weight: int(All - w)}}
 	}
 	// Start from a split with a weight of 0, so that the first raise allocates ranges like every later one.
 	if old == nil {
 		old = evaluator.Reallocate(nil, at(0))
 	}
 	// Configs are often read without a context. Such callers join at 100%, where the analysis can still roll them back.
-	missing := d.stable
-	if d.isConfig && weight == All {
-		missing = d.candidate
+	missing := b.stable
+	if b.isConfig && weight == All {
+		missing = b.candidate
 	}
-	return evaluator.Serve{Label: d.label, Split: &evaluator.Split{By: d.attribute, Salt: d.salt,
+	return evaluator.Serve{Label: b.label, Split: &evaluator.Split{By: b.attribute, Salt: b.salt,
 		Missing: missing, Weights: at(weight), Ranges: evaluator.Reallocate(old, at(weight))}}
 }
 

@@ -30,14 +30,14 @@ type GateVerdict struct {
 type GateVerdicts []GateVerdict
 
 // Open reports whether every gate is open.
-func (l GateVerdicts) Open() bool {
-	return !slices.ContainsFunc(l, func(v GateVerdict) bool { return v.State != GateOpen })
+func (g GateVerdicts) Open() bool {
+	return !slices.ContainsFunc(g, func(v GateVerdict) bool { return v.State != GateOpen })
 }
 
 // String names the gates that are not open.
-func (l GateVerdicts) String() string {
+func (g GateVerdicts) String() string {
 	var parts []string
-	for _, v := range l {
+	for _, v := range g {
 		switch v.State {
 		case GateClosed:
 			parts = append(parts, v.Name)
@@ -53,8 +53,8 @@ func (l GateVerdicts) String() string {
 
 // pauseReason returns the reason for which the gates pause a rollout, or "". A pending gate does not pause it, because its result is
 // expected shortly.
-func (l GateVerdicts) pauseReason() (reason Reason) {
-	for _, v := range l {
+func (g GateVerdicts) pauseReason() (reason Reason) {
+	for _, v := range g {
 		if v.NeedsApproval {
 			return ReasonApproval
 		}
@@ -128,28 +128,28 @@ type gateEvaluator struct {
 
 // acceptsApprover reports whether a gate accepts the actor's approval. It checks the permission every time, because it may have been
 // revoked.
-func (j gateEvaluator) acceptsApprover(a *ApprovalGate, by Actor) bool {
+func (e gateEvaluator) acceptsApprover(a *ApprovalGate, by Actor) bool {
 	if containsName(a.Of, by.ID) {
-		return j.facts.Approves(by, nil)
+		return e.facts.Approves(by, nil)
 	}
-	return (len(a.Of) == 0 || len(a.Groups) > 0) && j.facts.Approves(by, a.Groups)
+	return (len(a.Of) == 0 || len(a.Groups) > 0) && e.facts.Approves(by, a.Groups)
 }
 
 // anyGateAccepts reports whether any gate of the step accepts the actor's approval.
-func (j gateEvaluator) anyGateAccepts(by Actor) bool {
-	return slices.ContainsFunc(*j.rollout.Current().Gates, func(g Gate) bool {
+func (e gateEvaluator) anyGateAccepts(by Actor) bool {
+	return slices.ContainsFunc(*e.rollout.Current().Gates, func(g Gate) bool {
 		a := g.Approval
 		if g.Policy != nil {
-			a = j.requiredApprovals()
+			a = e.requiredApprovals()
 		}
-		return a != nil && j.acceptsApprover(a, by)
+		return a != nil && e.acceptsApprover(a, by)
 	})
 }
 
-func (j gateEvaluator) evaluateApproval(a *ApprovalGate) GateVerdict {
+func (e gateEvaluator) evaluateApproval(a *ApprovalGate) GateVerdict {
 	var given []string
-	for _, by := range j.rollout.Approvals {
-		if j.acceptsApprover(a, by) {
+	for _, by := range e.rollout.Approvals {
+		if e.acceptsApprover(a, by) {
 			given = append(given, by.ID)
 		}
 	}
@@ -160,7 +160,7 @@ func (j gateEvaluator) evaluateApproval(a *ApprovalGate) GateVerdict {
 	v := openIf(false, "%d of %d approvals", len(given), needed)
 	v.NeedsApproval = true
 	left := slices.DeleteFunc(slices.Clone(a.Of), func(name string) bool {
-		return containsName(append(given, j.rollout.By.ID, j.rollout.RetriedBy.ID), name)
+		return containsName(append(given, e.rollout.By.ID, e.rollout.RetriedBy.ID), name)
 	})
 	for _, group := range a.Groups {
 		left = append(left, "group "+group)
@@ -172,31 +172,31 @@ func (j gateEvaluator) evaluateApproval(a *ApprovalGate) GateVerdict {
 }
 
 // requiredApprovals returns the approvals that the policy requires, or nil.
-func (j gateEvaluator) requiredApprovals() *ApprovalGate {
-	if g := j.facts.Governance(); g.RequiredApprovals > 0 {
+func (e gateEvaluator) requiredApprovals() *ApprovalGate {
+	if g := e.facts.Governance(); g.RequiredApprovals > 0 {
 		return &ApprovalGate{Count: g.RequiredApprovals, Groups: g.Approvers}
 	}
 	return nil
 }
 
 // evaluatePolicy evaluates a policy gate against the current policy, which may be stricter than at the start.
-func (j gateEvaluator) evaluatePolicy() GateVerdict {
+func (e gateEvaluator) evaluatePolicy() GateVerdict {
 	v := openIf(true, "the environment requires no approval")
-	if a := j.requiredApprovals(); a != nil {
-		v = j.evaluateApproval(a)
+	if a := e.requiredApprovals(); a != nil {
+		v = e.evaluateApproval(a)
 	}
-	if to, limit := j.nextWeight(), Percent(j.facts.Governance().MaxStep); to-j.rollout.Weight > limit {
-		v.State, v.Why = GateClosed, recordf("the raise from %s to %s is larger than the %s that are allowed; %s", j.rollout.Weight, to, limit, v.Why)
+	if to, limit := e.nextWeight(), Percent(e.facts.Governance().MaxStep); to-e.rollout.Weight > limit {
+		v.State, v.Why = GateClosed, recordf("the raise from %s to %s is larger than the %s that are allowed; %s", e.rollout.Weight, to, limit, v.Why)
 	}
-	if why := j.facts.Halted(j.rollout.Flag); why != "" {
+	if why := e.facts.Halted(e.rollout.Flag); why != "" {
 		v.State, v.Why = GateClosed, why+"; "+v.Why
 	}
 	return v
 }
 
 // nextWeight returns the first weight that is set after the gates, or All if only the completion follows.
-func (j gateEvaluator) nextWeight() Percent {
-	for _, s := range j.rollout.Steps()[j.rollout.Step:] {
+func (e gateEvaluator) nextWeight() Percent {
+	for _, s := range e.rollout.Steps()[e.rollout.Step:] {
 		if s.SetWeight != nil {
 			return *s.SetWeight
 		}
@@ -204,8 +204,8 @@ func (j gateEvaluator) nextWeight() Percent {
 	return All
 }
 
-func (j gateEvaluator) evaluateDependency(g *RolloutGate) GateVerdict {
-	other, missing := j.facts.Dependency(g)
+func (e gateEvaluator) evaluateDependency(g *RolloutGate) GateVerdict {
+	other, missing := e.facts.Dependency(g)
 	switch {
 	case other == nil:
 		return openIf(false, "%s", missing)
@@ -227,29 +227,29 @@ func (j gateEvaluator) evaluateDependency(g *RolloutGate) GateVerdict {
 }
 
 // updateGates re-evaluates the gates and updates the phase. It reports whether the step's pause reason changed.
-func (m *Transition) updateGates(observed []GateObservation) bool {
-	before := m.Rollout.Gates.pauseReason()
-	m.Rollout.Gates = EvaluateGates(m.Rollout, m.context.Facts, observed)
-	m.syncPhase()
-	return m.Rollout.Gates.pauseReason() != before
+func (t *Transition) updateGates(observed []GateObservation) bool {
+	before := t.Rollout.Gates.pauseReason()
+	t.Rollout.Gates = EvaluateGates(t.Rollout, t.context.Facts, observed)
+	t.syncPhase()
+	return t.Rollout.Gates.pauseReason() != before
 }
 
 // ObserveGates re-evaluates the gates with the leader's observations. It reports whether the pause reason changed, which warrants an event.
 // Other changes, such as new wording or a different closed gate, are stored without a notification.
-func (m *Transition) ObserveGates(observed []GateObservation) bool {
-	changed := m.updateGates(observed)
-	m.setEventKind()
-	m.Event.Why = m.Rollout.Gates.String()
+func (t *Transition) ObserveGates(observed []GateObservation) bool {
+	changed := t.updateGates(observed)
+	t.setEventKind()
+	t.Event.Why = t.Rollout.Gates.String()
 	return changed
 }
 
 // approveGates applies the newest approval to every gate that accepts it. It does not end the step; the controller does, because only it
 // knows whether the other gates are still open.
-func (m *Transition) approveGates() error {
-	if !(gateEvaluator{m.Rollout, m.context.Facts}).anyGateAccepts(m.context.Actor) {
-		lacks := m.Rollout.Gates[slices.IndexFunc(m.Rollout.Gates, func(v GateVerdict) bool { return v.NeedsApproval })]
+func (t *Transition) approveGates() error {
+	if !(gateEvaluator{t.Rollout, t.context.Facts}).anyGateAccepts(t.context.Actor) {
+		lacks := t.Rollout.Gates[slices.IndexFunc(t.Rollout.Gates, func(v GateVerdict) bool { return v.NeedsApproval })]
 		return withDetail(&Error{Kind: KindDenied}, textf("no gate of this step accepts your approval; gate %s: %s", lacks.Name, message.Recorded(lacks.Why)))
 	}
-	m.updateGates(nil)
+	t.updateGates(nil)
 	return nil
 }

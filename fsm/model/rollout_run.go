@@ -338,7 +338,7 @@ func NewRawResponse(response []byte) *RawResponse {
 }
 
 // Whole reports whether the response is complete.
-func (a *RawResponse) Whole() bool { return a != nil && len(a.Bytes) == a.Size }
+func (r *RawResponse) Whole() bool { return r != nil && len(r.Bytes) == r.Size }
 
 // Measured returns a copy of the rollout with the measurements added, and the records of those that were accepted. Measurements for ended
 // runs are dropped.

@@ -7,10 +7,10 @@ import (
 
 // enterStep starts a step and applies it. A hold starts in its own log entry, after the weight is live, so it always lasts its full
 // duration.
-func (m *Transition) enterStep(step int) {
-	r, now := m.Rollout, m.context.Now
+func (t *Transition) enterStep(step int) {
+	r, now := t.Rollout, t.context.Now
 	r.Step, r.Since, r.ClockFrom, r.HoldEnd, r.Approvals, r.Stalled = step, now, now, 0, nil, false
-	r.Phase, r.Gates, m.Event.Kind = PhaseProgressing, nil, EventStep
+	r.Phase, r.Gates, t.Event.Kind = PhaseProgressing, nil, EventStep
 	raised := false
 	if s := r.Current(); s != nil {
 		switch {
@@ -24,13 +24,13 @@ func (m *Transition) enterStep(step int) {
 				r.Rings = append(slices.Clip(r.Rings), s.SetRing)
 			}
 		case s.Analysis != nil:
-			m.startRun(RunInline, s.Analysis.Metrics)
+			t.startRun(RunInline, s.Analysis.Metrics)
 		case s.Gates != nil:
-			if m.updateGates(nil) {
-				m.Event.Kind, m.Event.Why = EventPaused, strings.TrimPrefix(m.Event.Why+"; "+r.Gates.String(), "; ")
+			if t.updateGates(nil) {
+				t.Event.Kind, t.Event.Why = EventPaused, strings.TrimPrefix(t.Event.Why+"; "+r.Gates.String(), "; ")
 			}
 		default:
-			m.beginWait(now)
+			t.beginWait(now)
 		}
 	}
 	if raised {
@@ -39,38 +39,38 @@ func (m *Transition) enterStep(step int) {
 			r.Runs[i].resetEvidence()
 		}
 	}
-	m.ensureBackgroundRun(raised)
-	if m.allowsMultipleWaits() {
-		m.syncPhase()
+	t.ensureBackgroundRun(raised)
+	if t.allowsMultipleWaits() {
+		t.syncPhase()
 	}
 }
 
 // beginWait sets the phase for a hold or approval step.
-func (m *Transition) beginWait(now int64) {
-	r, s := m.Rollout, m.Rollout.Current()
+func (t *Transition) beginWait(now int64) {
+	r, s := t.Rollout, t.Rollout.Current()
 	switch {
 	case s.Hold != nil && s.Hold.Forever():
-		m.pauseForStep(ReasonHold, now)
+		t.pauseForStep(ReasonHold, now)
 	case s.Approval != nil:
-		m.pauseForStep(ReasonApproval, now)
+		t.pauseForStep(ReasonApproval, now)
 	case s.Hold.FromRaise:
 		// An analysis since the raise may have used some or all of the time.
 		r.HoldEnd = max(now, r.RaisedAt+int64(s.Hold.For))
-		r.Phase, m.Event.Kind = PhaseHolding, EventHolding
+		r.Phase, t.Event.Kind = PhaseHolding, EventHolding
 	default:
 		r.HoldEnd = now + int64(s.Hold.For)
-		r.Phase, m.Event.Kind = PhaseHolding, EventHolding
+		r.Phase, t.Event.Kind = PhaseHolding, EventHolding
 	}
 }
 
 // pauseForStep pauses the rollout for a step that needs an operator.
-func (m *Transition) pauseForStep(why Reason, now int64) {
-	m.Rollout.Phase, m.Rollout.Reason, m.Rollout.PausedAt, m.Event.Kind = PhasePaused, why, now, EventPaused
+func (t *Transition) pauseForStep(why Reason, now int64) {
+	t.Rollout.Phase, t.Rollout.Reason, t.Rollout.PausedAt, t.Event.Kind = PhasePaused, why, now, EventPaused
 }
 
 // ensureBackgroundRun starts a background run if the plan requires one and none is open. An ended run restarts at a raise.
-func (m *Transition) ensureBackgroundRun(raised bool) {
-	r, b := m.Rollout, m.Rollout.plan.plan.Analysis.Background
+func (t *Transition) ensureBackgroundRun(raised bool) {
+	r, b := t.Rollout, t.Rollout.plan.plan.Analysis.Background
 	if b == nil || r.Current() == nil || r.Step < b.StartingStep || r.openRun(RunBackground) != nil {
 		return
 	}
@@ -79,26 +79,26 @@ func (m *Transition) ensureBackgroundRun(raised bool) {
 	}
 	last := r.lastRun(RunBackground, -1)
 	if last == nil || last.Phase == RunOverridden || raised && r.plan.plan.Repeats() {
-		m.startRun(RunBackground, b.Metrics)
+		t.startRun(RunBackground, b.Metrics)
 	}
 }
 
 // pauseV1 pauses the rollout under state version 1, which has a single pause reason. The hold timer stops unless the reason is missing
 // data. Later versions use addWait.
-func (m *Transition) pauseV1(why Reason) {
-	m.Event.Kind = EventPaused
-	if m.Rollout.Phase != PhasePaused || m.Rollout.Reason == ReasonNoData { // the timer was running, unless a freeze had stopped it
-		m.Rollout.PausedAt = m.context.Now
-		if since := m.context.FrozenSince; since > 0 {
-			m.Rollout.PausedAt = max(since, m.Rollout.ClockFrom)
+func (t *Transition) pauseV1(why Reason) {
+	t.Event.Kind = EventPaused
+	if t.Rollout.Phase != PhasePaused || t.Rollout.Reason == ReasonNoData { // the timer was running, unless a freeze had stopped it
+		t.Rollout.PausedAt = t.context.Now
+		if since := t.context.FrozenSince; since > 0 {
+			t.Rollout.PausedAt = max(since, t.Rollout.ClockFrom)
 		}
 	}
-	m.Rollout.Phase, m.Rollout.Reason = PhasePaused, why
+	t.Rollout.Phase, t.Rollout.Reason = PhasePaused, why
 }
 
 // resumeV1 resumes the rollout under state version 1. After a pause caused by measurements, it starts new runs. Later versions use resume.
-func (m *Transition) resumeV1() {
-	r, now, previous := m.Rollout, m.context.Now, m.Rollout.Reason
+func (t *Transition) resumeV1() {
+	r, now, previous := t.Rollout, t.context.Now, t.Rollout.Reason
 	if r.HoldEnd > 0 && previous != ReasonNoData {
 		r.HoldEnd += now - r.PausedAt
 	}
@@ -106,38 +106,38 @@ func (m *Transition) resumeV1() {
 		r.ClockFrom = now
 	}
 	r.Phase, r.Reason, r.PausedAt, r.Stalled = PhaseProgressing, "", 0, false
-	m.Event.Kind = EventResumed
+	t.Event.Kind = EventResumed
 	s := r.Current()
 	switch {
 	case s == nil:
 	case s.Hold != nil && s.Hold.Forever():
-		m.pauseForStep(ReasonHold, now)
+		t.pauseForStep(ReasonHold, now)
 	case s.Approval != nil:
-		m.pauseForStep(ReasonApproval, now)
+		t.pauseForStep(ReasonApproval, now)
 	case s.Hold != nil:
 		r.Phase = PhaseHolding
 	}
-	m.Event.Kind = EventResumed
+	t.Event.Kind = EventResumed
 	if previous.Evidence() && previous != ReasonNoData {
-		m.restartRuns()
+		t.restartRuns()
 	}
 }
 
 // restartRuns replaces the runs that paused the rollout with new ones, whose counts start at zero.
-func (m *Transition) restartRuns() {
-	r := m.Rollout
+func (t *Transition) restartRuns() {
+	r := t.Rollout
 	if s := r.Current(); s != nil && s.Analysis != nil && r.openRun(RunInline) == nil {
-		m.startRun(RunInline, s.Analysis.Metrics)
+		t.startRun(RunInline, s.Analysis.Metrics)
 	}
 	b := r.plan.plan.Analysis.Background
 	if last := r.lastRun(RunBackground, -1); b != nil && last != nil && !last.Phase.isOpen() && last.Phase != RunSuccessful {
-		m.startRun(RunBackground, b.Metrics)
+		t.startRun(RunBackground, b.Metrics)
 	}
 }
 
 // startRun starts an analysis run.
-func (m *Transition) startRun(kind RunKind, metrics []Metric) {
-	r, now := m.Rollout, m.context.Now
+func (t *Transition) startRun(kind RunKind, metrics []Metric) {
+	r, now := t.Rollout, t.context.Now
 	r.RunCount++
 	run := Run{ID: r.RunCount, Kind: kind, Step: r.Step, Attempt: r.Attempt, Started: now, Phase: RunPending}
 	for i := range metrics {

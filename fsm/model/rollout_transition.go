@@ -82,73 +82,73 @@ func BeginRollout(in TransitionContext, r *Rollout, atOnce string) (*Transition,
 
 // Execute executes the action, or returns why it is not allowed. The rules of state version 1 remain next to those guarded by
 // allowsMultipleWaits, because old log entries are replayed.
-func (m *Transition) Execute(c ActionRequest) error {
+func (t *Transition) Execute(c ActionRequest) error {
 	switch c.Move {
 	case RolloutActionAdvance:
-		return m.advance(c)
+		return t.advance(c)
 	case RolloutActionPromote, RolloutActionSkip:
-		return m.promote(c)
+		return t.promote(c)
 	case RolloutActionApprove:
-		return m.approve(c)
+		return t.approve(c)
 	case RolloutActionPromoteFull:
-		return m.promoteFull(c)
+		return t.promoteFull(c)
 	case RolloutActionComplete:
-		if m.Rollout.Step < len(m.Rollout.plan.steps)-1 {
-			return m.Rollout.Illegal(c.Move, "its last step is not done")
+		if t.Rollout.Step < len(t.Rollout.plan.steps)-1 {
+			return t.Rollout.Illegal(c.Move, "its last step is not done")
 		}
-		if err := m.checkStepDone(c); err != nil {
+		if err := t.checkStepDone(c); err != nil {
 			return err
 		}
-		return m.complete()
+		return t.complete()
 	case RolloutActionPause:
-		if m.allowsMultipleWaits() {
-			m.addWait(ReasonManual, c.Reason)
+		if t.allowsMultipleWaits() {
+			t.addWait(ReasonManual, c.Reason)
 			return nil
 		}
-		m.pauseV1(ReasonManual)
+		t.pauseV1(ReasonManual)
 	case RolloutActionHold:
 		if c.Pause.Rank() < ReasonNoData.Rank() {
-			return m.Rollout.illegalActionError(c.Move, textf("invalid pause reason %q", c.Pause))
+			return t.Rollout.illegalActionError(c.Move, textf("invalid pause reason %q", c.Pause))
 		}
-		if m.allowsMultipleWaits() {
-			return m.pauseForEvidence(c)
+		if t.allowsMultipleWaits() {
+			return t.pauseForEvidence(c)
 		}
-		if m.Rollout.Phase == PhasePaused && c.Pause.Rank() <= m.Rollout.Reason.Rank() {
-			return m.Rollout.Illegal(c.Move, "it is paused for that already, or for a more serious reason")
+		if t.Rollout.Phase == PhasePaused && c.Pause.Rank() <= t.Rollout.Reason.Rank() {
+			return t.Rollout.Illegal(c.Move, "it is paused for that already, or for a more serious reason")
 		}
-		m.pauseV1(c.Pause)
+		t.pauseV1(c.Pause)
 	case RolloutActionContinue:
-		if m.allowsMultipleWaits() {
-			m.endNoDataWait()
+		if t.allowsMultipleWaits() {
+			t.endNoDataWait()
 			return nil
 		}
-		m.resumeV1()
+		t.resumeV1()
 	case RolloutActionResume:
-		if m.allowsMultipleWaits() {
-			m.resume()
+		if t.allowsMultipleWaits() {
+			t.resume()
 			return nil
 		}
-		m.resumeV1()
+		t.resumeV1()
 	case RolloutActionAbort:
-		m.stop(PhaseAborted, RunCancelled, c.Reason)
-		m.Event.Kind = EventAborted
+		t.stop(PhaseAborted, RunCancelled, c.Reason)
+		t.Event.Kind = EventAborted
 	case RolloutActionRollback:
-		m.stop(PhaseRolledBack, RunCancelled, c.Reason)
-		m.Event.Kind = EventRolledBack
+		t.stop(PhaseRolledBack, RunCancelled, c.Reason)
+		t.Event.Kind = EventRolledBack
 	case RolloutActionSupersede:
-		m.stop(PhaseSuperseded, RunCancelled, c.Reason)
-		m.Event.Kind = EventSuperseded
+		t.stop(PhaseSuperseded, RunCancelled, c.Reason)
+		t.Event.Kind = EventSuperseded
 	case RolloutActionDismiss:
-		m.DropPreview()
-		m.Event.Kind = EventDismissed
+		t.DropPreview()
+		t.Event.Kind = EventDismissed
 	case RolloutActionHidden:
-		m.addWait(ReasonUnseen, c.Reason)
+		t.addWait(ReasonUnseen, c.Reason)
 	case RolloutActionSeen:
-		m.endUnreachableWait()
+		t.endUnreachableWait()
 	case RolloutActionStall:
-		m.Rollout.Stalled, m.Event.Kind = true, EventStalled
+		t.Rollout.Stalled, t.Event.Kind = true, EventStalled
 	case RolloutActionRetry:
-		return m.retry()
+		return t.retry()
 	}
 	return nil
 }
@@ -163,208 +163,208 @@ func cloneRuns(runs []Run) []Run {
 }
 
 // DropPreview removes the candidate from the preview audience.
-func (m *Transition) DropPreview() { m.Rollout.Previewed, m.Rollout.Rings = false, nil }
+func (t *Transition) DropPreview() { t.Rollout.Previewed, t.Rollout.Rings = false, nil }
 
 // advance enters the next step for the controller, provided that checkStepDone passes.
-func (m *Transition) advance(c ActionRequest) error {
-	if m.Rollout.Step >= len(m.Rollout.plan.steps)-1 {
-		return m.Rollout.Illegal(c.Move, "it is the last step; after it the rollout completes")
+func (t *Transition) advance(c ActionRequest) error {
+	if t.Rollout.Step >= len(t.Rollout.plan.steps)-1 {
+		return t.Rollout.Illegal(c.Move, "it is the last step; after it the rollout completes")
 	}
-	if err := m.checkStepDone(c); err != nil {
+	if err := t.checkStepDone(c); err != nil {
 		return err
 	}
-	m.enterStep(m.Rollout.Step + 1)
+	t.enterStep(t.Rollout.Step + 1)
 	return nil
 }
 
 // checkStepDone returns an error if the step is unfinished, or if a hold has elapsed without enough successful measurements.
-func (m *Transition) checkStepDone(c ActionRequest) error {
-	if !m.Rollout.StepDone(m.context.Now) && !m.Rollout.CanPromoteEarly() {
-		return m.Rollout.Illegal(c.Move, "the step is not done")
+func (t *Transition) checkStepDone(c ActionRequest) error {
+	if !t.Rollout.StepDone(t.context.Now) && !t.Rollout.CanPromoteEarly() {
+		return t.Rollout.Illegal(c.Move, "the step is not done")
 	}
 	// Evaluate the gates again: their inputs may have changed without changing this rollout's revision.
-	if gates := EvaluateGates(m.Rollout, m.context.Facts, nil); !gates.Open() {
-		return m.Rollout.Illegal(c.Move, gates.String())
+	if gates := EvaluateGates(t.Rollout, t.context.Facts, nil); !gates.Open() {
+		return t.Rollout.Illegal(c.Move, gates.String())
 	}
-	if s := m.Rollout.Current(); s != nil && s.Hold != nil {
-		if missing := m.Rollout.EvidenceMissing(); len(missing) > 0 {
-			return m.Rollout.illegalActionError(c.Move, textf("%v has not succeeded since the last raise", missing))
+	if s := t.Rollout.Current(); s != nil && s.Hold != nil {
+		if missing := t.Rollout.EvidenceMissing(); len(missing) > 0 {
+			return t.Rollout.illegalActionError(c.Move, textf("%v has not succeeded since the last raise", missing))
 		}
-		if withErrors := m.Rollout.MetricsWithErrors(); m.allowsMultipleWaits() && len(withErrors) > 0 {
-			return m.Rollout.illegalActionError(c.Move, textf("%v had more errors than successes", withErrors))
+		if withErrors := t.Rollout.MetricsWithErrors(); t.allowsMultipleWaits() && len(withErrors) > 0 {
+			return t.Rollout.illegalActionError(c.Move, textf("%v had more errors than successes", withErrors))
 		}
 	}
 	return nil
 }
 
 // goToStep enters a step, or completes the rollout if the step is past the last one.
-func (m *Transition) goToStep(step int) error {
-	m.releaseWaits()
-	m.Rollout.Reason, m.Rollout.PausedAt = "", 0
-	if step >= len(m.Rollout.plan.steps) {
-		return m.complete()
+func (t *Transition) goToStep(step int) error {
+	t.releaseWaits()
+	t.Rollout.Reason, t.Rollout.PausedAt = "", 0
+	if step >= len(t.Rollout.plan.steps) {
+		return t.complete()
 	}
-	m.enterStep(step)
+	t.enterStep(step)
 	return nil
 }
 
 // promote ends the current step at an operator's request. RolloutActionSkip also omits the next step.
-func (m *Transition) promote(c ActionRequest) error {
-	by := m.context.Actor
-	if run := m.Rollout.openRun(RunInline); run != nil {
-		run.end(m.context.Now, RunOverridden)
-		run.By, m.Event.Override = &by, true
+func (t *Transition) promote(c ActionRequest) error {
+	by := t.context.Actor
+	if run := t.Rollout.openRun(RunInline); run != nil {
+		run.end(t.context.Now, RunOverridden)
+		run.By, t.Event.Override = &by, true
 	}
-	if m.Rollout.Reason.Evidence() {
-		m.overrideFailedRuns(by)
-		if m.allowsMultipleWaits() {
-			m.overrideRunsWithErrors()
+	if t.Rollout.Reason.Evidence() {
+		t.overrideFailedRuns(by)
+		if t.allowsMultipleWaits() {
+			t.overrideRunsWithErrors()
 		}
 	}
-	if h := m.Rollout.Current().Hold; h != nil && !h.Forever() || len(m.Rollout.Gates) > 0 || c.Move == RolloutActionSkip {
-		m.Event.Override = true
+	if h := t.Rollout.Current().Hold; h != nil && !h.Forever() || len(t.Rollout.Gates) > 0 || c.Move == RolloutActionSkip {
+		t.Event.Override = true
 	}
 	if c.Move == RolloutActionSkip { // omit the next step
-		return m.goToStep(m.Rollout.Step + 2)
+		return t.goToStep(t.Rollout.Step + 2)
 	}
-	return m.goToStep(m.Rollout.Step + 1)
+	return t.goToStep(t.Rollout.Step + 1)
 }
 
 // overrideFailedRuns marks the runs that paused the rollout as overridden, so that new runs start.
-func (m *Transition) overrideFailedRuns(by Actor) {
-	m.Event.Override = true
-	for i := range m.Rollout.Runs {
-		run := &m.Rollout.Runs[i]
-		if run.Attempt == m.Rollout.Attempt && run.Phase.severity() >= RunInconclusive.severity() {
+func (t *Transition) overrideFailedRuns(by Actor) {
+	t.Event.Override = true
+	for i := range t.Rollout.Runs {
+		run := &t.Rollout.Runs[i]
+		if run.Attempt == t.Rollout.Attempt && run.Phase.severity() >= RunInconclusive.severity() {
 			run.Phase, run.By = RunOverridden, &by
 		}
 	}
 }
 
 // approve records an approval. Approvers must be distinct, have the permission, and not have started or retried the rollout.
-func (m *Transition) approve(c ActionRequest) error {
-	by := m.context.Actor
-	same := func(a Actor) bool { return SameApproverIn(m.context.Version, a, by) }
+func (t *Transition) approve(c ActionRequest) error {
+	by := t.context.Actor
+	same := func(a Actor) bool { return SameApproverIn(t.context.Version, a, by) }
 	retried := func(e Event) bool {
-		return e.Move == RolloutActionRetry && e.Attempt == m.Rollout.Attempt && same(e.Actor)
+		return e.Move == RolloutActionRetry && e.Attempt == t.Rollout.Attempt && same(e.Actor)
 	}
-	if same(m.Rollout.By) || m.Rollout.RetriedBy != (Actor{}) && same(m.Rollout.RetriedBy) || slices.ContainsFunc(m.Rollout.events, retried) {
+	if same(t.Rollout.By) || t.Rollout.RetriedBy != (Actor{}) && same(t.Rollout.RetriedBy) || slices.ContainsFunc(t.Rollout.events, retried) {
 		return withDetail(&Error{Kind: KindDenied}, "you cannot approve a rollout that you started; ask another approver, or promote it, which is recorded as a promotion")
 	}
 	// Earlier approvers may have lost the permission.
-	m.Rollout.Approvals = slices.DeleteFunc(slices.Clone(m.Rollout.Approvals), func(a Actor) bool { return !m.context.MayApprove(a) })
-	if slices.ContainsFunc(m.Rollout.Approvals, same) {
-		return m.Rollout.Illegal(c.Move, "you have approved it already")
+	t.Rollout.Approvals = slices.DeleteFunc(slices.Clone(t.Rollout.Approvals), func(a Actor) bool { return !t.context.MayApprove(a) })
+	if slices.ContainsFunc(t.Rollout.Approvals, same) {
+		return t.Rollout.Illegal(c.Move, "you have approved it already")
 	}
-	m.Rollout.Approvals = append(m.Rollout.Approvals, by)
-	m.Event.Kind = EventApproved
-	if len(m.Rollout.Gates) > 0 {
-		return m.approveGates()
+	t.Rollout.Approvals = append(t.Rollout.Approvals, by)
+	t.Event.Kind = EventApproved
+	if len(t.Rollout.Gates) > 0 {
+		return t.approveGates()
 	}
-	if len(m.Rollout.Approvals) < m.Rollout.Current().Approval.Needed() {
+	if len(t.Rollout.Approvals) < t.Rollout.Current().Approval.Needed() {
 		return nil
 	}
-	if len(m.Rollout.Waits) > 0 { // the step is done, but other pause reasons remain
-		m.syncPhase()
+	if len(t.Rollout.Waits) > 0 { // the step is done, but other pause reasons remain
+		t.syncPhase()
 		return nil
 	}
-	return m.goToStep(m.Rollout.Step + 1)
+	return t.goToStep(t.Rollout.Step + 1)
 }
 
 // promoteFull completes at once, whatever was still planned, and is recorded as an override.
-func (m *Transition) promoteFull(c ActionRequest) error {
-	by := m.context.Actor
-	if !m.Rollout.Phase.Live() { // the flag may have been killed or recreated since the rollout ended
-		if _, err := m.context.Fits(m.Rollout.plan.plan); err != nil {
+func (t *Transition) promoteFull(c ActionRequest) error {
+	by := t.context.Actor
+	if !t.Rollout.Phase.Live() { // the flag may have been killed or recreated since the rollout ended
+		if _, err := t.context.Fits(t.Rollout.plan.plan); err != nil {
 			return err
 		}
-		if err := m.context.Free(m.Rollout); err != nil { // its preview may still control that part of the flag
+		if err := t.context.Free(t.Rollout); err != nil { // its preview may still control that part of the flag
 			return err
 		}
 	}
-	m.Event.Override = true
-	for i := range m.Rollout.Runs {
-		if run := &m.Rollout.Runs[i]; run.Phase.isOpen() {
-			run.end(m.context.Now, RunOverridden)
+	t.Event.Override = true
+	for i := range t.Rollout.Runs {
+		if run := &t.Rollout.Runs[i]; run.Phase.isOpen() {
+			run.end(t.context.Now, RunOverridden)
 			run.By = &by
 		}
 	}
-	return m.complete()
+	return t.complete()
 }
 
 // complete ends the rollout. In the same log entry, the caller writes the candidate into the flag's definition and removes the override.
-func (m *Transition) complete() error {
-	if err := m.context.Completable(m.Rollout); err != nil {
+func (t *Transition) complete() error {
+	if err := t.context.Completable(t.Rollout); err != nil {
 		return err
 	}
-	for i := range m.Rollout.Runs {
-		if run := &m.Rollout.Runs[i]; run.Phase.isOpen() {
-			run.finish(m.context.Now)
+	for i := range t.Rollout.Runs {
+		if run := &t.Rollout.Runs[i]; run.Phase.isOpen() {
+			run.finish(t.context.Now)
 		}
 	}
 	// Record two events: the step to 100%, then the completion.
-	last := m.PendingEvent()
+	last := t.PendingEvent()
 	last.Kind, last.Weight, last.Phase = EventStep, All, PhaseProgressing
-	m.Earlier = append(m.Earlier, last)
-	m.Rollout.Phase, m.Rollout.Reason, m.Rollout.Waits, m.Rollout.PausedAt, m.Rollout.HoldEnd, m.Rollout.EndedAt = PhaseCompleted, "", nil, 0, 0, m.context.Now
-	m.Rollout.Step, m.Rollout.Weight, m.Rollout.Rings, m.Rollout.Previewed, m.Rollout.Cause = len(m.Rollout.plan.steps), All, nil, false, ""
-	m.Rollout.Gates, m.Event.Kind, m.Completes = nil, EventCompleted, true
+	t.Earlier = append(t.Earlier, last)
+	t.Rollout.Phase, t.Rollout.Reason, t.Rollout.Waits, t.Rollout.PausedAt, t.Rollout.HoldEnd, t.Rollout.EndedAt = PhaseCompleted, "", nil, 0, 0, t.context.Now
+	t.Rollout.Step, t.Rollout.Weight, t.Rollout.Rings, t.Rollout.Previewed, t.Rollout.Cause = len(t.Rollout.plan.steps), All, nil, false, ""
+	t.Rollout.Gates, t.Event.Kind, t.Completes = nil, EventCompleted, true
 	return nil
 }
 
 // stop ends the rollout without completing it. The flag's definition, which is the last known good state, takes effect again.
-func (m *Transition) stop(phase Phase, runs RunPhase, cause string) {
-	for i := range m.Rollout.Runs {
-		if run := &m.Rollout.Runs[i]; run.Phase.isOpen() {
-			run.end(m.context.Now, runs)
+func (t *Transition) stop(phase Phase, runs RunPhase, cause string) {
+	for i := range t.Rollout.Runs {
+		if run := &t.Rollout.Runs[i]; run.Phase.isOpen() {
+			run.end(t.context.Now, runs)
 		}
 	}
 	// A blue-green plan may keep serving the candidate to its preview audience, unless another rollout supersedes it.
-	keep := m.Rollout.plan.plan.KeepsPreview() && slices.Contains(m.Rollout.Rings, RingPreview) && phase != PhaseSuperseded
-	m.Rollout.Phase, m.Rollout.Reason, m.Rollout.Waits, m.Rollout.PausedAt, m.Rollout.HoldEnd, m.Rollout.EndedAt = phase, "", nil, 0, 0, m.context.Now
-	m.Rollout.Weight, m.Rollout.Rings, m.Rollout.Previewed, m.Rollout.Cause, m.Rollout.Gates = 0, nil, keep, cause, nil
+	keep := t.Rollout.plan.plan.KeepsPreview() && slices.Contains(t.Rollout.Rings, RingPreview) && phase != PhaseSuperseded
+	t.Rollout.Phase, t.Rollout.Reason, t.Rollout.Waits, t.Rollout.PausedAt, t.Rollout.HoldEnd, t.Rollout.EndedAt = phase, "", nil, 0, 0, t.context.Now
+	t.Rollout.Weight, t.Rollout.Rings, t.Rollout.Previewed, t.Rollout.Cause, t.Rollout.Gates = 0, nil, keep, cause, nil
 	if keep {
-		m.Rollout.Rings = []string{RingPreview}
+		t.Rollout.Rings = []string{RingPreview}
 	}
 }
 
 // retry starts a new attempt at step 0. It keeps the salt, so the same users come first, unless the plan sets resalt.
-func (m *Transition) retry() error {
-	stable, err := m.context.Fits(m.Rollout.plan.plan)
+func (t *Transition) retry() error {
+	stable, err := t.context.Fits(t.Rollout.plan.plan)
 	if err != nil {
 		return err
 	}
-	if err := m.context.Free(m.Rollout); err != nil {
+	if err := t.context.Free(t.Rollout); err != nil {
 		return err
 	}
 	// The stable variant may have changed since the rollout started.
-	m.Rollout.Stable = stable
-	m.Rollout.Attempt++
-	if m.context.Version >= stateversion.RetriedBy {
-		m.Rollout.RetriedBy = m.context.Actor
+	t.Rollout.Stable = stable
+	t.Rollout.Attempt++
+	if t.context.Version >= stateversion.RetriedBy {
+		t.Rollout.RetriedBy = t.context.Actor
 	}
-	m.restart()
+	t.restart()
 	return nil
 }
 
 // PendingEvent returns the event for the transition so far. The caller adds the actor, time and revision.
-func (m *Transition) PendingEvent() Event {
-	e, r := m.Event, m.Rollout
+func (t *Transition) PendingEvent() Event {
+	e, r := t.Event, t.Rollout
 	e.Attempt, e.Step, e.Weight, e.Phase, e.Pause = r.Attempt, r.Step, r.Weight, r.Phase, r.Reason
 	if e.Added == e.Pause {
 		e.Added = ""
 	}
-	if m.Old != nil {
-		e.From = m.Old.Step
-		e.Was, e.Evidence = newPreviousState(m.Old, &m.context), evidenceOf(m.Old)
+	if t.Old != nil {
+		e.From = t.Old.Step
+		e.Was, e.Evidence = newPreviousState(t.Old, &t.context), evidenceOf(t.Old)
 	}
 	return e
 }
 
 // restart sets an attempt to its first step.
-func (m *Transition) restart() {
-	m.Rollout.Cause, m.Rollout.Reason, m.Rollout.Stalled, m.Rollout.Previewed, m.Rollout.EndedAt, m.Rollout.PausedAt = "", "", false, false, 0, 0
-	m.Rollout.Weight, m.Rollout.Rings, m.Rollout.Phase, m.Rollout.RaisedAt, m.Rollout.Waits = 0, nil, PhaseProgressing, 0, nil
-	m.Rollout.resetCounts()
-	m.enterStep(0)
+func (t *Transition) restart() {
+	t.Rollout.Cause, t.Rollout.Reason, t.Rollout.Stalled, t.Rollout.Previewed, t.Rollout.EndedAt, t.Rollout.PausedAt = "", "", false, false, 0, 0
+	t.Rollout.Weight, t.Rollout.Rings, t.Rollout.Phase, t.Rollout.RaisedAt, t.Rollout.Waits = 0, nil, PhaseProgressing, 0, nil
+	t.Rollout.resetCounts()
+	t.enterStep(0)
 }

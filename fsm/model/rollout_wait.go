@@ -80,50 +80,50 @@ func (r *Rollout) MetricsWithoutData() (names []string) {
 }
 
 // allowsMultipleWaits reports whether the state version allows several pause reasons at once.
-func (m *Transition) allowsMultipleWaits() bool { return m.context.Version >= stateversion.Waits }
+func (t *Transition) allowsMultipleWaits() bool { return t.context.Version >= stateversion.Waits }
 
 // resumable reports whether an operator can end the wait. ReasonUnseen ends only when a user can be served the candidate.
 func (w Wait) resumable() bool { return w.Reason != ReasonUnseen }
 
 // addWait adds or updates a pause reason. Each operator has a separate manual pause.
-func (m *Transition) addWait(reason Reason, why string) {
-	m.Event.Kind, m.Event.Added = EventPaused, reason
-	w := Wait{Reason: reason, Since: m.context.Now, By: m.context.Actor, Why: why}
-	m.Rollout.Waits = slices.DeleteFunc(m.Rollout.Waits, func(old Wait) bool {
+func (t *Transition) addWait(reason Reason, why string) {
+	t.Event.Kind, t.Event.Added = EventPaused, reason
+	w := Wait{Reason: reason, Since: t.context.Now, By: t.context.Actor, Why: why}
+	t.Rollout.Waits = slices.DeleteFunc(t.Rollout.Waits, func(old Wait) bool {
 		same := old.Reason == reason && (reason != ReasonManual || SameApprover(old.By, w.By))
 		if same {
 			w.Since = old.Since
 		}
 		return same
 	})
-	m.Rollout.Waits = append(m.Rollout.Waits, w)
-	if reason != ReasonNoData && reason.Evidence() && len(m.Rollout.MetricsWithoutData()) == 0 { // the run without data has ended, and the new reason replaces its wait
-		m.removeWait(ReasonNoData)
+	t.Rollout.Waits = append(t.Rollout.Waits, w)
+	if reason != ReasonNoData && reason.Evidence() && len(t.Rollout.MetricsWithoutData()) == 0 { // the run without data has ended, and the new reason replaces its wait
+		t.removeWait(ReasonNoData)
 	}
-	m.syncPhase()
+	t.syncPhase()
 }
 
-func (m *Transition) removeWait(reason Reason) {
-	m.Rollout.Waits = slices.DeleteFunc(m.Rollout.Waits, func(w Wait) bool { return w.Reason == reason })
+func (t *Transition) removeWait(reason Reason) {
+	t.Rollout.Waits = slices.DeleteFunc(t.Rollout.Waits, func(w Wait) bool { return w.Reason == reason })
 }
 
 // releaseWaits ends every resumable wait, except that the wait for data remains while a metric has none. If the action is not a resume, the
 // event is marked as an override.
-func (m *Transition) releaseWaits() {
-	m.Event.Override = m.Event.Override || m.Event.Move != RolloutActionResume && len(m.Rollout.Waits) > 0
-	lacksData := len(m.Rollout.MetricsWithoutData()) > 0
-	m.Rollout.Waits = slices.DeleteFunc(m.Rollout.Waits, func(w Wait) bool { return w.resumable() && !(lacksData && w.Reason == ReasonNoData) })
+func (t *Transition) releaseWaits() {
+	t.Event.Override = t.Event.Override || t.Event.Move != RolloutActionResume && len(t.Rollout.Waits) > 0
+	lacksData := len(t.Rollout.MetricsWithoutData()) > 0
+	t.Rollout.Waits = slices.DeleteFunc(t.Rollout.Waits, func(w Wait) bool { return w.resumable() && !(lacksData && w.Reason == ReasonNoData) })
 }
 
 // syncPhase derives the phase and reason from the waits, and stops or restarts the hold timer. The timer keeps running if missing data is
 // the only reason: such gaps are brief, and the step cannot end without measurements anyway.
-func (m *Transition) syncPhase() {
-	r, now := m.Rollout, m.context.Now
+func (t *Transition) syncPhase() {
+	r, now := t.Rollout, t.context.Now
 	r.Reason = r.mostSeriousReason()
 	switch hasOtherReason := r.Reason != "" && r.Reason != ReasonNoData; {
 	case hasOtherReason && r.PausedAt == 0:
 		r.PausedAt = now
-		if since := m.context.FrozenSince; since > 0 { // a freeze had already stopped the timer
+		if since := t.context.FrozenSince; since > 0 { // a freeze had already stopped the timer
 			r.PausedAt = max(since, r.ClockFrom)
 		}
 	case !hasOtherReason && r.PausedAt > 0:
@@ -154,50 +154,50 @@ func (r *Rollout) mostSeriousReason() Reason {
 }
 
 // setEventKind sets the event's kind after a wait ended automatically: resumed, or paused if other reasons remain.
-func (m *Transition) setEventKind() {
-	m.Event.Kind = EventResumed
-	if m.Rollout.Phase == PhasePaused {
-		m.Event.Kind = EventPaused
+func (t *Transition) setEventKind() {
+	t.Event.Kind = EventResumed
+	if t.Rollout.Phase == PhasePaused {
+		t.Event.Kind = EventPaused
 	}
 }
 
 // pauseForEvidence pauses the rollout because of measurements.
-func (m *Transition) pauseForEvidence(c ActionRequest) error {
-	if m.Rollout.WaitsFor(c.Pause) {
-		return m.Rollout.Illegal(c.Move, "it is already paused for that reason")
+func (t *Transition) pauseForEvidence(c ActionRequest) error {
+	if t.Rollout.WaitsFor(c.Pause) {
+		return t.Rollout.Illegal(c.Move, "it is already paused for that reason")
 	}
-	m.addWait(c.Pause, c.Reason)
+	t.addWait(c.Pause, c.Reason)
 	return nil
 }
 
 // endNoDataWait ends the wait for data. Other pause reasons remain.
-func (m *Transition) endNoDataWait() {
-	m.removeWait(ReasonNoData)
-	if m.context.FrozenSince == 0 { // restart the progress deadline; during a freeze, the unfreeze adjusts the timers instead
-		m.Rollout.ClockFrom = m.context.Now
+func (t *Transition) endNoDataWait() {
+	t.removeWait(ReasonNoData)
+	if t.context.FrozenSince == 0 { // restart the progress deadline; during a freeze, the unfreeze adjusts the timers instead
+		t.Rollout.ClockFrom = t.context.Now
 	}
-	m.syncPhase()
-	m.setEventKind()
+	t.syncPhase()
+	t.setEventKind()
 }
 
 // resume resumes the rollout at an operator's request. After a pause caused by measurements, it starts new runs.
-func (m *Transition) resume() {
-	measured := slices.ContainsFunc(m.Rollout.Waits, func(w Wait) bool { return w.Reason.Evidence() && w.Reason != ReasonNoData })
-	m.releaseWaits()
-	m.Rollout.Stalled, m.Event.Kind = false, EventResumed
-	m.syncPhase()
+func (t *Transition) resume() {
+	measured := slices.ContainsFunc(t.Rollout.Waits, func(w Wait) bool { return w.Reason.Evidence() && w.Reason != ReasonNoData })
+	t.releaseWaits()
+	t.Rollout.Stalled, t.Event.Kind = false, EventResumed
+	t.syncPhase()
 	if measured {
-		m.overrideRunsWithErrors()
-		m.restartRuns()
+		t.overrideRunsWithErrors()
+		t.restartRuns()
 	}
 }
 
 // overrideRunsWithErrors ends the runs that had more errors than successes, so that new runs start.
-func (m *Transition) overrideRunsWithErrors() {
-	by := m.context.Actor
-	for i := range m.Rollout.Runs {
-		if run := &m.Rollout.Runs[i]; run.Attempt == m.Rollout.Attempt && len(run.metricsWithErrors()) > 0 {
-			run.end(m.context.Now, RunOverridden)
+func (t *Transition) overrideRunsWithErrors() {
+	by := t.context.Actor
+	for i := range t.Rollout.Runs {
+		if run := &t.Rollout.Runs[i]; run.Attempt == t.Rollout.Attempt && len(run.metricsWithErrors()) > 0 {
+			run.end(t.context.Now, RunOverridden)
 			run.By = &by
 		}
 	}
@@ -213,18 +213,18 @@ func (r *Rollout) MetricsWithErrors() []string {
 }
 
 // endUnreachableWait ends the wait for a reachable candidate. The time spent waiting does not count towards noDataTimeout.
-func (m *Transition) endUnreachableWait() {
-	hidden := m.context.Now - m.Old.HiddenSince().Since
-	for i := range m.Rollout.Runs {
-		for j := range m.Rollout.Runs[i].Metrics {
-			if x := &m.Rollout.Runs[i].Metrics[j]; x.NoDataSince > 0 {
+func (t *Transition) endUnreachableWait() {
+	hidden := t.context.Now - t.Old.HiddenSince().Since
+	for i := range t.Rollout.Runs {
+		for j := range t.Rollout.Runs[i].Metrics {
+			if x := &t.Rollout.Runs[i].Metrics[j]; x.NoDataSince > 0 {
 				x.NoDataSince += hidden
 			}
 		}
 	}
-	m.removeWait(ReasonUnseen)
-	m.syncPhase()
-	m.setEventKind()
+	t.removeWait(ReasonUnseen)
+	t.syncPhase()
+	t.setEventKind()
 }
 
 // HiddenSince returns the wait with ReasonUnseen, or nil if there is none.

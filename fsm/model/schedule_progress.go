@@ -53,8 +53,8 @@ func ScheduleID(revision uint64, nth int) string {
 
 // NextTime returns when the schedule next acts, or "" if it is stopped or finished. unknown reports that the leader has not computed the
 // time yet.
-func (x *Override) NextTime() (at string, unknown bool) {
-	s, p := x.Schedule, x.Progress
+func (o *Override) NextTime() (at string, unknown bool) {
+	s, p := o.Schedule, o.Progress
 	switch list := s.Instants(); {
 	case p.State != "" || p.Over:
 	case s.Cron != "":
@@ -66,8 +66,8 @@ func (x *Override) NextTime() (at string, unknown bool) {
 }
 
 // Next returns when the schedule next acts, as InstantLayout, or "" if it will not or the time is unknown.
-func (x *Override) Next() string {
-	at, _ := x.NextTime()
+func (o *Override) Next() string {
+	at, _ := o.NextTime()
 	return at
 }
 
@@ -75,12 +75,12 @@ func (x *Override) Next() string {
 var ScheduleStatuses = []string{"waiting", "active", string(SchedulePaused), string(ScheduleSuspended), "ended"}
 
 // ScheduleStatus returns the status of a schedule for display.
-func (x *Override) ScheduleStatus() string {
-	at, unknown := x.NextTime()
+func (o *Override) ScheduleStatus() string {
+	at, unknown := o.NextTime()
 	switch {
-	case x.Progress.State != "":
-		return string(x.Progress.State)
-	case x.Progress.On:
+	case o.Progress.State != "":
+		return string(o.Progress.State)
+	case o.Progress.On:
 		return "active"
 	case at != "" || unknown:
 		return "waiting"
@@ -89,7 +89,7 @@ func (x *Override) ScheduleStatus() string {
 }
 
 // Done reports whether the schedule has no upcoming run.
-func (x *Override) Done() bool {
-	at, unknown := x.NextTime()
+func (o *Override) Done() bool {
+	at, unknown := o.NextTime()
 	return at == "" && !unknown
 }

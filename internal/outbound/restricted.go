@@ -33,13 +33,13 @@ func newRestricted(allowed Allowlist, proxy func(*http.Request) (*url.URL, error
 }
 
 // RoundTrip implements http.RoundTripper.
-func (t *restricted) RoundTrip(r *http.Request) (*http.Response, error) {
-	through, err := t.proxy(r)
+func (rt *restricted) RoundTrip(r *http.Request) (*http.Response, error) {
+	through, err := rt.proxy(r)
 	if err == nil && through == nil {
-		return t.direct.RoundTrip(r)
+		return rt.direct.RoundTrip(r)
 	}
 	if err == nil {
-		err = t.checkProxied(r.Context(), r.URL.Hostname())
+		err = rt.checkProxied(r.Context(), r.URL.Hostname())
 	}
 	if err != nil {
 		if r.Body != nil {
@@ -47,11 +47,11 @@ func (t *restricted) RoundTrip(r *http.Request) (*http.Response, error) {
 		}
 		return nil, err
 	}
-	return t.proxied.RoundTrip(r)
+	return rt.proxied.RoundTrip(r)
 }
 
 // dial checks each resolved address just before it connects, so a DNS record cannot change between the check and its use.
-func (t *restricted) dial(ctx context.Context, network, hostPort string) (net.Conn, error) {
+func (rt *restricted) dial(ctx context.Context, network, hostPort string) (net.Conn, error) {
 	host, _, err := net.SplitHostPort(hostPort)
 	if err != nil {
 		return nil, err
@@ -62,26 +62,26 @@ func (t *restricted) dial(ctx context.Context, network, hostPort string) (net.Co
 		if err != nil {
 			return err
 		}
-		return t.allowed.Check(host, at.Addr())
+		return rt.allowed.Check(host, at.Addr())
 	}
 	return dialer.DialContext(ctx, network, hostPort)
 }
 
 // checkProxied checks a destination that the proxy will dial. The proxy may choose any of the host's addresses, so all must pass. A name
 // that this machine cannot resolve must be on the allowlist.
-func (t *restricted) checkProxied(ctx context.Context, host string) error {
+func (rt *restricted) checkProxied(ctx context.Context, host string) error {
 	if address, err := netip.ParseAddr(host); err == nil {
-		return t.allowed.Check(host, address)
+		return rt.allowed.Check(host, address)
 	}
 	if !hostName.MatchString(normalizeHost(host)) {
 		return &BlockedError{Reason: "neither a standard IP address nor an ASCII host name"}
 	}
-	addresses, err := t.lookup(ctx, "ip", host)
-	if (err != nil || len(addresses) == 0) && !t.allowed.namesHost(host) {
+	addresses, err := rt.lookup(ctx, "ip", host)
+	if (err != nil || len(addresses) == 0) && !rt.allowed.namesHost(host) {
 		return &BlockedError{Reason: "a host name that the server cannot resolve, and so cannot check before it uses the proxy"}
 	}
 	for _, address := range addresses {
-		if err := t.allowed.Check(host, address); err != nil {
+		if err := rt.allowed.Check(host, address); err != nil {
 			return err
 		}
 	}

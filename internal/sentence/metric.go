@@ -17,11 +17,11 @@ type metric struct {
 
 type metrics []metric
 
-func (list metrics) with(spec *model.Metric, state *model.MetricState) metrics {
+func (ms metrics) with(spec *model.Metric, state *model.MetricState) metrics {
 	if state.DryRun {
-		return list
+		return ms
 	}
-	return append(list, metric{spec, state})
+	return append(ms, metric{spec, state})
 }
 
 func (m metric) newest() *model.Measurement { return cmp.Or(m.Newest(), &model.Measurement{}) }
@@ -44,7 +44,7 @@ func (m metric) verdict() model.Verdict {
 
 // worst returns the metric that matters most: first one that has ended badly, then one whose newest measurement is bad. The list must
 // not be empty.
-func (list metrics) worst() metric {
+func (ms metrics) worst() metric {
 	rank := func(m metric) int {
 		at := slices.Index(verdictsBySeverity, m.verdict())
 		if m.endedBadly() {
@@ -52,23 +52,23 @@ func (list metrics) worst() metric {
 		}
 		return at
 	}
-	return slices.MinFunc(list, func(a, b metric) int { return rank(a) - rank(b) })
+	return slices.MinFunc(ms, func(a, b metric) int { return rank(a) - rank(b) })
 }
 
-func (list metrics) allPassed() bool {
-	return len(list) > 0 && list.worst().verdict() == model.VerdictSuccessful
+func (ms metrics) allPassed() bool {
+	return len(ms) > 0 && ms.worst().verdict() == model.VerdictSuccessful
 }
 
-func (list metrics) anyFailed() bool {
-	return slices.ContainsFunc(list, func(m metric) bool { return m.Phase == model.RunFailed || m.Phase == model.RunError })
+func (ms metrics) anyFailed() bool {
+	return slices.ContainsFunc(ms, func(m metric) bool { return m.Phase == model.RunFailed || m.Phase == model.RunError })
 }
 
 // describe describes the worst metric. It returns "" if all are healthy.
-func (list metrics) describe() string {
-	if len(list) == 0 {
+func (ms metrics) describe() string {
+	if len(ms) == 0 {
 		return ""
 	}
-	switch m := list.worst(); m.verdict() {
+	switch m := ms.worst(); m.verdict() {
 	case model.VerdictFailed:
 		return cmp.Or(Failure(m.spec, m.newest()), m.Name+" did not pass often enough.")
 	case model.VerdictError:
@@ -96,9 +96,9 @@ func (list metrics) describe() string {
 }
 
 // withoutData returns the names of the metrics that have no data, and the quoted explanations of the outcome metrics among them.
-func (list metrics) withoutData() (names, explanations string) {
+func (ms metrics) withoutData() (names, explanations string) {
 	var silent []string
-	for _, m := range list {
+	for _, m := range ms {
 		if m.verdict() != model.VerdictNoData {
 			continue
 		}

@@ -52,43 +52,43 @@ func Parse(document []byte) (*Registry, error) {
 }
 
 // Names returns the sorted names of the entries.
-func (b *Registry) Names() []string { return slices.Sorted(maps.Keys(b.providers)) }
+func (reg *Registry) Names() []string { return slices.Sorted(maps.Keys(reg.providers)) }
 
 // Covers returns an error if an address may not be queried. An address that contains {{arguments}} is checked only at query time, except
 // for the name of its source.
-func (b *Registry) Covers(address string) error {
-	return b.Allows(model.MetricProvider{Address: address})
+func (reg *Registry) Covers(address string) error {
+	return reg.Allows(model.MetricProvider{Address: address})
 }
 
 // Allows is like Covers, and also returns an error for a POST request that the file does not allow.
-func (b *Registry) Allows(request model.MetricProvider) error {
+func (reg *Registry) Allows(request model.MetricProvider) error {
 	address := request.Address
 	if strings.HasPrefix(address, model.SourceScheme+"://") {
 		address, _, _ = strings.Cut(address, "{{")
 	}
 	at, err := url.Parse(address)
 	if err != nil || strings.Contains(address, "{{") {
-		if request.Post && len(b.providers) == 0 {
+		if request.Post && len(reg.providers) == 0 {
 			return errPostWithoutFile
 		}
 		return nil // plan validation checks the syntax
 	}
-	_, _, err = b.resolve(at, request.Post)
+	_, _, err = reg.resolve(at, request.Post)
 	return err
 }
 
 var errPostWithoutFile = errors.New("a POST request needs an entry with allow_post: true in the servers' metrics_file")
 
 // resolve returns the entry for an address and the URL to request. The entry is nil if there is no metrics_file.
-func (b *Registry) resolve(address *url.URL, post bool) (p *provider, target *url.URL, err error) {
+func (reg *Registry) resolve(address *url.URL, post bool) (p *provider, target *url.URL, err error) {
 	target = address
 	switch {
 	case address.Scheme == model.SourceScheme:
-		if p, err = b.findByName(address.Host); err == nil {
+		if p, err = reg.findByName(address.Host); err == nil {
 			target, err = p.below(address)
 		}
-	case len(b.providers) > 0:
-		p, err = b.findByURL(address)
+	case len(reg.providers) > 0:
+		p, err = reg.findByURL(address)
 	}
 	switch {
 	case err != nil:
@@ -101,21 +101,21 @@ func (b *Registry) resolve(address *url.URL, post bool) (p *provider, target *ur
 	return p, target, nil
 }
 
-func (b *Registry) findByName(name string) (*provider, error) {
-	switch p, ok := b.providers[name]; {
+func (reg *Registry) findByName(name string) (*provider, error) {
+	switch p, ok := reg.providers[name]; {
 	case ok:
 		return p, nil
-	case len(b.providers) == 0:
+	case len(reg.providers) == 0:
 		return nil, fmt.Errorf("source %q not found: this server has no metrics_file", name)
 	}
-	return nil, fmt.Errorf("source %q not found in the servers' metrics_file, which has %s", name, strings.Join(b.Names(), ", "))
+	return nil, fmt.Errorf("source %q not found in the servers' metrics_file, which has %s", name, strings.Join(reg.Names(), ", "))
 }
 
 // findByURL returns the entry with the longest URL that covers the address.
-func (b *Registry) findByURL(address *url.URL) (*provider, error) {
+func (reg *Registry) findByURL(address *url.URL) (*provider, error) {
 	var found []*provider
-	for _, name := range b.Names() {
-		switch p := b.providers[name]; {
+	for _, name := range reg.Names() {
+		switch p := reg.providers[name]; {
 		case !p.covers(address):
 		case len(found) == 0 || len(p.basePath()) > len(found[0].basePath()):
 			found = []*provider{p}
@@ -133,17 +133,17 @@ func (b *Registry) findByURL(address *url.URL) (*provider, error) {
 }
 
 // RoundTrip implements http.RoundTripper.
-func (b *Registry) RoundTrip(r *http.Request) (*http.Response, error) {
-	p, target, err := b.resolve(r.URL, r.Method != http.MethodGet && !isPrometheusQuery(r))
+func (reg *Registry) RoundTrip(r *http.Request) (*http.Response, error) {
+	p, target, err := reg.resolve(r.URL, r.Method != http.MethodGet && !isPrometheusQuery(r))
 	switch {
 	case err != nil && r.Body != nil: // a RoundTripper must close the request body, even on errors
 		return nil, errors.Join(err, r.Body.Close())
 	case err != nil:
 		return nil, err
 	case p == nil:
-		return b.guarded.RoundTrip(r)
+		return reg.guarded.RoundTrip(r)
 	case r.URL.Scheme != model.SourceScheme && p.basic():
-		return p.send(r, target, b.unguarded)
+		return p.send(r, target, reg.unguarded)
 	}
 	return p.send(r, target, p.transport)
 }

@@ -20,20 +20,20 @@ type FieldError struct {
 	Reason string
 }
 
-func (r FieldError) String() string {
-	if r.Field == "" {
-		return fmt.Sprintf("%s:%d: %s", r.File, r.Line, r.Reason)
+func (e FieldError) String() string {
+	if e.Field == "" {
+		return fmt.Sprintf("%s:%d: %s", e.File, e.Line, e.Reason)
 	}
-	return fmt.Sprintf("%s:%d: %s: %s", r.File, r.Line, r.Field, r.Reason)
+	return fmt.Sprintf("%s:%d: %s: %s", e.File, e.Line, e.Field, e.Reason)
 }
 
 // FieldErrors lists all errors of a conversion, in the order in which they were found.
 type FieldErrors []FieldError
 
 // Error returns one line per error.
-func (r FieldErrors) Error() string {
-	lines := make([]string, len(r))
-	for i, one := range r {
+func (e FieldErrors) Error() string {
+	lines := make([]string, len(e))
+	for i, one := range e {
 		lines[i] = one.String()
 	}
 	return strings.Join(lines, "\n")

@@ -10,9 +10,9 @@ import (
 )
 
 // accept notes that a metric can use an outcome. An outcome without a value does not show that a quantile is instrumented.
-func (t *ingestion) accept(m *model.OutcomeMetric, o *Outcome) {
-	if o.Event == m.Event && (m.Kind != model.OutcomeQuantile || o.Value > 0) && !slices.Contains(t.accepted, m.Event) {
-		t.accepted = append(t.accepted, m.Event)
+func (in *ingestion) accept(m *model.OutcomeMetric, o *Outcome) {
+	if o.Event == m.Event && (m.Kind != model.OutcomeQuantile || o.Value > 0) && !slices.Contains(in.accepted, m.Event) {
+		in.accepted = append(in.accepted, m.Event)
 	}
 }
 

@@ -48,11 +48,11 @@ func (s *subject) readAttributes(lookup func(name string) string) (_ *outcomes.A
 }
 
 // attributes returns the declared attributes of a reported exposure, and reports unusable ones.
-func (t *ingestion) attributes(s *subject, e *Exposure) *outcomes.Attributes {
+func (in *ingestion) attributes(s *subject, e *Exposure) *outcomes.Attributes {
 	a, problem := s.readAttributes(func(name string) string { return e.Attributes[name] })
 	if problem != "" {
-		t.reject(s, BadAttribute)
-		t.addFinding(BadAttribute, 1, "%s; the exposure counts without it", problem)
+		in.reject(s, BadAttribute)
+		in.addFinding(BadAttribute, 1, "%s; the exposure counts without it", problem)
 	}
 	return a
 }

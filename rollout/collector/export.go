@@ -15,12 +15,12 @@ import (
 // the batches that a client sends again.
 
 // exportExposure queues a valid exposure for the export.
-func (t *ingestion) exportExposure(s *subject, e *Exposure, at time.Time) {
-	if t.c.cfg.Export == nil {
+func (in *ingestion) exportExposure(s *subject, e *Exposure, at time.Time) {
+	if in.c.cfg.Export == nil {
 		return
 	}
 	attributes, _ := s.readAttributes(func(name string) string { return e.Attributes[name] }) // ingestion.attributes reports the problem
-	t.exported.Exposures = append(t.exported.Exposures, s.exportedExposure(s.unit(e.Units), e.Variant, at, attributes))
+	in.exported.Exposures = append(in.exported.Exposures, s.exportedExposure(s.unit(e.Units), e.Variant, at, attributes))
 }
 
 // exportedExposure returns an exposure that has only the subject's unit and declared attributes.
@@ -43,8 +43,8 @@ func (s *subject) exportedExposure(unit, variant string, at time.Time, a *outcom
 
 // exportOutcome queues a valid outcome for the export. Clients may send a whole context as units, so it keeps only the targeting key and
 // the IDs that an experiment or rollout splits by.
-func (t *ingestion) exportOutcome(o *Outcome, at time.Time) {
-	if t.c.cfg.Export == nil {
+func (in *ingestion) exportOutcome(o *Outcome, at time.Time) {
+	if in.c.cfg.Export == nil {
 		return
 	}
 	row := *o
@@ -52,13 +52,13 @@ func (t *ingestion) exportOutcome(o *Outcome, at time.Time) {
 	if id := o.Units["targetingKey"]; id != "" {
 		row.Units["targetingKey"] = id
 	}
-	for _, s := range t.running.byScope[t.scope] {
+	for _, s := range in.running.byScope[in.scope] {
 		if id := s.unit(o.Units); id != "" {
 			row.Units[s.attribute()] = id
 		}
 	}
 	if len(row.Units) > 0 {
-		t.exported.Outcomes = append(t.exported.Outcomes, row)
+		in.exported.Outcomes = append(in.exported.Outcomes, row)
 	}
 }
 
@@ -73,9 +73,9 @@ func (o *Outcome) exportID() string {
 	return "auto:" + rand.Text()
 }
 
-func (t *ingestion) export() {
-	if len(t.exported.Exposures)+len(t.exported.Outcomes) > 0 {
-		t.c.cfg.Export(t.scope, t.now, &t.exported)
+func (in *ingestion) export() {
+	if len(in.exported.Exposures)+len(in.exported.Outcomes) > 0 {
+		in.c.cfg.Export(in.scope, in.now, &in.exported)
 	}
 }
 

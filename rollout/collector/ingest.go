@@ -144,74 +144,74 @@ type ingestion struct {
 }
 
 // addFinding adds events to a result. Only the first detail of each result is kept.
-func (t *ingestion) addFinding(r Result, events int, detail string, args ...any) {
-	for i := range t.findings {
-		if t.findings[i].Result == r {
-			t.findings[i].Events += events
+func (in *ingestion) addFinding(r Result, events int, detail string, args ...any) {
+	for i := range in.findings {
+		if in.findings[i].Result == r {
+			in.findings[i].Events += events
 			return
 		}
 	}
 	if len(args) > 0 {
 		detail = fmt.Sprintf(detail, args...)
 	}
-	t.findings = append(t.findings, Finding{r, events, detail})
+	in.findings = append(in.findings, Finding{r, events, detail})
 }
 
 // addExposure validates an exposure, finds its subject and adds it to the batch.
-func (t *ingestion) addExposure(e *Exposure) {
-	s := t.running.labelled[labelKey{t.scope, e.Label}]
-	at, rejected := t.correctTime(e.At)
+func (in *ingestion) addExposure(e *Exposure) {
+	s := in.running.labelled[labelKey{in.scope, e.Label}]
+	at, rejected := in.correctTime(e.At)
 	if rejected != "" {
 		if s != nil {
-			t.reject(s, rejected)
+			in.reject(s, rejected)
 		}
 		return
 	}
 	if s == nil || s.flag != e.Flag {
-		t.classifyUnusedExposure(e)
+		in.classifyUnusedExposure(e)
 		return
 	}
 	arm := s.arm(e.Variant)
 	id := s.unit(e.Units)
 	switch {
 	case arm < 0:
-		t.reject(s, UnknownVariant)
-		t.addFinding(UnknownVariant, 1, "%s compares %s, and not %q", s.name, strings.Join(s.arms, ", "), e.Variant)
+		in.reject(s, UnknownVariant)
+		in.addFinding(UnknownVariant, 1, "%s compares %s, and not %q", s.name, strings.Join(s.arms, ", "), e.Variant)
 	case id == "":
-		t.reject(s, NoUnit)
-		t.addFinding(NoUnit, 1, "%s identifies users by %s; send it in units", s.name, s.attribute())
+		in.reject(s, NoUnit)
+		in.addFinding(NoUnit, 1, "%s identifies users by %s; send it in units", s.name, s.attribute())
 	case !s.ranAt(at):
-		t.addFinding(NotCompared, 1, "")
-	case t.tooOld(at, s.openFor):
-		t.reject(s, TooOld)
-	case !t.c.skipAssignmentCheck && !s.assignment(id, arm):
-		t.reject(s, WrongVariant)
-		t.addFinding(WrongVariant, 1, "%s does not assign variant %q to this user; report the variant and the %s of the same evaluation", s.name, e.Variant, s.attribute())
-		t.batch.wrongArms = append(t.batch.wrongArms, exposure{subject: s, Exposure: outcomes.Exposure{Person: s.hashUser(id), Arm: wrongArm, At: at}})
+		in.addFinding(NotCompared, 1, "")
+	case in.tooOld(at, s.openFor):
+		in.reject(s, TooOld)
+	case !in.c.skipAssignmentCheck && !s.assignment(id, arm):
+		in.reject(s, WrongVariant)
+		in.addFinding(WrongVariant, 1, "%s does not assign variant %q to this user; report the variant and the %s of the same evaluation", s.name, e.Variant, s.attribute())
+		in.batch.wrongArms = append(in.batch.wrongArms, exposure{subject: s, Exposure: outcomes.Exposure{Person: s.hashUser(id), Arm: wrongArm, At: at}})
 	default:
-		t.batch.exposures = append(t.batch.exposures, exposure{subject: s, Exposure: outcomes.Exposure{Person: s.hashUser(id), Arm: arm, At: at},
-			attributes: t.attributes(s, e), deduplicated: t.deduplicated, assigned: s.assignedAtWeight(id, arm) || t.c.skipAssignmentCheck && s.weight != nil})
-		t.exportExposure(s, e, at)
+		in.batch.exposures = append(in.batch.exposures, exposure{subject: s, Exposure: outcomes.Exposure{Person: s.hashUser(id), Arm: arm, At: at},
+			attributes: in.attributes(s, e), deduplicated: in.deduplicated, assigned: s.assignedAtWeight(id, arm) || in.c.skipAssignmentCheck && s.weight != nil})
+		in.exportExposure(s, e, at)
 	}
 }
 
 // classifyUnusedExposure adds the finding for an exposure without a subject. That is usually not an error, because SDKs report exposures of
 // every flag.
-func (t *ingestion) classifyUnusedExposure(e *Exposure) {
-	env, ok := t.c.cfg.Store.State().Environment(t.scope.Tenant, t.scope.Environment)
+func (in *ingestion) classifyUnusedExposure(e *Exposure) {
+	env, ok := in.c.cfg.Store.State().Environment(in.scope.Tenant, in.scope.Environment)
 	if !ok {
-		t.addFinding(NotCompared, 1, "")
+		in.addFinding(NotCompared, 1, "")
 		return
 	}
 	if _, ok := env.Flag(e.Flag); !ok {
-		t.addFinding(UnknownFlag, 1, "flag %q not found", e.Flag)
+		in.addFinding(UnknownFlag, 1, "flag %q not found", e.Flag)
 		return
 	}
 	if key, ok := strings.CutPrefix(e.Label, model.OwnerExperiment); ok && !subjectExists(env, key, e.Flag) {
-		t.addFinding(UnknownExperiment, 1, "experiment %q not found on flag %q", key, e.Flag)
+		in.addFinding(UnknownExperiment, 1, "experiment %q not found on flag %q", key, e.Flag)
 		return
 	}
-	t.addFinding(NotCompared, 1, "")
+	in.addFinding(NotCompared, 1, "")
 }
 
 // subjectExists reports whether key names an experiment on the flag or, with the rollout prefix, a rollout of the flag.
@@ -225,95 +225,95 @@ func subjectExists(env *fsm.Environment, key, flag string) bool {
 }
 
 // addOutcome validates an outcome and adds it for every metric of every subject that counts its event.
-func (t *ingestion) addOutcome(o *Outcome) {
-	at, rejected := t.correctTime(o.At)
+func (in *ingestion) addOutcome(o *Outcome) {
+	at, rejected := in.correctTime(o.At)
 	if rejected != "" {
-		t.rejectOutcome(o, rejected)
+		in.rejectOutcome(o, rejected)
 		return
 	}
 	if math.IsNaN(o.Value) || math.Abs(o.Value) > maxValue {
-		t.rejectOutcome(o, BadValue)
-		t.addFinding(BadValue, 1, "%v is out of range; send a number between -1e9 and 1e9", o.Value)
+		in.rejectOutcome(o, BadValue)
+		in.addFinding(BadValue, 1, "%v is out of range; send a number between -1e9 and 1e9", o.Value)
 		return
 	}
 	found := false
-	for _, s := range t.running.byScope[t.scope] {
+	for _, s := range in.running.byScope[in.scope] {
 		for i := range s.metrics {
 			if m := &s.metrics[i].Metric; m.CountsEvent(o.Event) {
 				found = true
-				t.addOutcomeForMetric(s, i, m, o, at)
+				in.addOutcomeForMetric(s, i, m, o, at)
 			}
 		}
 	}
 	if !found {
-		t.classifyUnusedOutcome(o, at)
+		in.classifyUnusedOutcome(o, at)
 		return
 	}
-	t.exportOutcome(o, at)
+	in.exportOutcome(o, at)
 }
 
 // addOutcomeForMetric validates an outcome for one metric of a subject, and adds it to the batch.
-func (t *ingestion) addOutcomeForMetric(s *subject, index int, m *model.OutcomeMetric, o *Outcome, at time.Time) {
+func (in *ingestion) addOutcomeForMetric(s *subject, index int, m *model.OutcomeMetric, o *Outcome, at time.Time) {
 	id, value := s.unit(o.Units), o.Value
 	switch {
 	case id == "":
-		t.rejectFor(s, index, NoUnit)
-		t.addFinding(NoUnit, 1, "%s identifies users by %s; send it in units", s.name, s.attribute())
+		in.rejectFor(s, index, NoUnit)
+		in.addFinding(NoUnit, 1, "%s identifies users by %s; send it in units", s.name, s.attribute())
 		return
-	case t.tooOld(at, timing(m).OpenFor()+tolerance):
-		t.rejectFor(s, index, TooOld)
+	case in.tooOld(at, timing(m).OpenFor()+tolerance):
+		in.rejectFor(s, index, TooOld)
 		return
 	case at.Add(tolerance).Before(s.startedAt()):
-		t.rejectFor(s, index, BeforeExposure)
-		t.addFinding(BeforeExposure, 1, "")
+		in.rejectFor(s, index, BeforeExposure)
+		in.addFinding(BeforeExposure, 1, "")
 		return
 	case o.Event != m.Event: // the denominator of a ratio; it may have the same ID as a numerator event
-		t.appendOutcome(s, o, outcomes.Outcome{Person: s.hashUser(id), Metric: index, At: at, Value: outcomes.DenominatorValue, Event: ^o.dedupKey()})
+		in.appendOutcome(s, o, outcomes.Outcome{Person: s.hashUser(id), Metric: index, At: at, Value: outcomes.DenominatorValue, Event: ^o.dedupKey()})
 		return
 	case o.Value < 0 && m.Kind != model.OutcomeMean:
-		t.rejectFor(s, index, BadValue)
-		t.addFinding(BadValue, 1, "%v is negative, but metric %q accepts only counts or durations", o.Value, m.Key)
+		in.rejectFor(s, index, BadValue)
+		in.addFinding(BadValue, 1, "%v is negative, but metric %q accepts only counts or durations", o.Value, m.Key)
 		return
 	}
-	t.accept(m, o)
+	in.accept(m, o)
 	switch {
 	case m.Kind == model.OutcomeQuantile && o.Value <= m.Threshold:
-		increment(&t.intake.belowThreshold, subjectMetric{s, index})
-		t.addFinding(Counted, 1, "") // within the threshold, so it is not an event of this metric
+		increment(&in.intake.belowThreshold, subjectMetric{s, index})
+		in.addFinding(Counted, 1, "") // within the threshold, so it is not an event of this metric
 		return
 	case m.Kind == model.OutcomeTally:
 		value = 1
 	}
-	t.appendOutcome(s, o, outcomes.Outcome{Person: s.hashUser(id), Metric: index, At: at, Value: int64(math.Round(value * 1e6)), Event: o.dedupKey()})
+	in.appendOutcome(s, o, outcomes.Outcome{Person: s.hashUser(id), Metric: index, At: at, Value: int64(math.Round(value * 1e6)), Event: o.dedupKey()})
 }
 
 // appendOutcome adds an outcome for one metric to the batch. sent is the outcome as it arrived.
-func (t *ingestion) appendOutcome(s *subject, sent *Outcome, o outcomes.Outcome) {
+func (in *ingestion) appendOutcome(s *subject, sent *Outcome, o outcomes.Outcome) {
 	added := outcome{subject: s, Outcome: o}
-	if t.correction > time.Second {
+	if in.correction > time.Second {
 		added.uncorrectedAt = sent.At
 	}
-	t.batch.outcomes = append(t.batch.outcomes, added)
+	in.batch.outcomes = append(in.batch.outcomes, added)
 }
 
 // classifyUnusedOutcome adds the finding for an outcome that no subject counts.
-func (t *ingestion) classifyUnusedOutcome(o *Outcome, at time.Time) {
-	if env, ok := t.c.cfg.Store.State().Environment(t.scope.Tenant, t.scope.Environment); ok {
+func (in *ingestion) classifyUnusedOutcome(o *Outcome, at time.Time) {
+	if env, ok := in.c.cfg.Store.State().Environment(in.scope.Tenant, in.scope.Environment); ok {
 		known := false
 		for _, m := range env.Metrics() {
 			if m.CountsEvent(o.Event) {
-				if known = true; t.now.Sub(at) <= timing(m).OpenFor() {
-					t.accept(m, o)
+				if known = true; in.now.Sub(at) <= timing(m).OpenFor() {
+					in.accept(m, o)
 				}
 			}
 		}
 		if !known {
-			increment(&t.intake.unknown, o.Event)
-			t.addFinding(UnknownEvent, 1, "no metric counts the event %q", o.Event)
+			increment(&in.intake.unknown, o.Event)
+			in.addFinding(UnknownEvent, 1, "no metric counts the event %q", o.Event)
 			return
 		}
 	}
-	t.addFinding(NotCompared, 1, "")
+	in.addFinding(NotCompared, 1, "")
 }
 
 // dedupKey distinguishes an outcome from the user's other outcomes. Without an ID, outcomes with the same time and value are duplicates.

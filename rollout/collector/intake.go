@@ -135,32 +135,34 @@ func increment[K comparable](counts *map[K]int64, key K) {
 }
 
 // reject counts an exposure that a subject could not use.
-func (t *ingestion) reject(s *subject, r Result) { increment(&t.intake.rejected, subjectResult{s, r}) }
+func (in *ingestion) reject(s *subject, r Result) {
+	increment(&in.intake.rejected, subjectResult{s, r})
+}
 
 // rejectFor counts an outcome that a metric could not use.
-func (t *ingestion) rejectFor(s *subject, metric int, r Result) {
-	increment(&t.intake.rejectedFor, metricResult{subjectMetric{s, metric}, r})
+func (in *ingestion) rejectFor(s *subject, metric int, r Result) {
+	increment(&in.intake.rejectedFor, metricResult{subjectMetric{s, metric}, r})
 }
 
 // rejectOutcome counts an outcome for every metric of its event.
-func (t *ingestion) rejectOutcome(o *Outcome, r Result) {
-	for _, s := range t.running.byScope[t.scope] {
+func (in *ingestion) rejectOutcome(o *Outcome, r Result) {
+	for _, s := range in.running.byScope[in.scope] {
 		for i := range s.metrics {
 			if s.metrics[i].Metric.CountsEvent(o.Event) {
-				t.rejectFor(s, i, r)
+				in.rejectFor(s, i, r)
 			}
 		}
 	}
 }
 
 // storeIntake adds the counts of the batch to those of its subjects.
-func (t *ingestion) storeIntake() {
-	b := &t.intake
+func (in *ingestion) storeIntake() {
+	b := &in.intake
 	if len(b.rejected)+len(b.rejectedFor)+len(b.belowThreshold)+len(b.unknown) == 0 {
 		return
 	}
-	t.c.mu.Lock()
-	defer t.c.mu.Unlock()
+	in.c.mu.Lock()
+	defer in.c.mu.Unlock()
 	for key, n := range b.rejected {
 		key.subject.intake.rejected[key.result] += n
 	}
@@ -170,7 +172,7 @@ func (t *ingestion) storeIntake() {
 	for key, n := range b.belowThreshold {
 		key.subject.intake.outcomes[key.metric].BelowThreshold += n
 	}
-	for _, s := range t.running.byScope[t.scope] {
+	for _, s := range in.running.byScope[in.scope] {
 		for name, n := range b.unknown {
 			s.intake.rejected[UnknownEvent] += n
 			if len(s.intake.unknown) < maxUnknownEvents {

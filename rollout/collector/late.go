@@ -32,30 +32,30 @@ func exposuresOpenFor(metrics []model.MetricOutcomes) (shortest time.Duration) {
 }
 
 // correctTime converts the time of an event to this server's clock, or returns the reason for rejecting it.
-func (t *ingestion) correctTime(at time.Time) (_ time.Time, rejected Result) {
+func (in *ingestion) correctTime(at time.Time) (_ time.Time, rejected Result) {
 	switch {
 	case at.IsZero():
-		return t.now, ""
+		return in.now, ""
 	case at.Unix() < 0:
-		t.addFinding(BadTime, 1, "invalid time %s: expected a time after 1970", at.Format(time.RFC3339))
+		in.addFinding(BadTime, 1, "invalid time %s: expected a time after 1970", at.Format(time.RFC3339))
 		return at, BadTime
 	}
-	at = at.Add(t.correction)
+	at = at.Add(in.correction)
 	switch {
-	case at.After(t.now.Add(maxClockSkew)):
-		t.addFinding(InFuture, 1, "it happened %s in the future; send sentAt, the time by the same clock, and the server corrects it", at.Sub(t.now).Round(time.Second))
+	case at.After(in.now.Add(maxClockSkew)):
+		in.addFinding(InFuture, 1, "it happened %s in the future; send sentAt, the time by the same clock, and the server corrects it", at.Sub(in.now).Round(time.Second))
 		return at, InFuture
-	case at.After(t.now):
-		return t.now, ""
+	case at.After(in.now):
+		return in.now, ""
 	}
 	return at, ""
 }
 
 // tooOld reports whether an event is older than limit, and adds the finding if so.
-func (t *ingestion) tooOld(at time.Time, limit time.Duration) bool {
-	age := t.now.Sub(at)
+func (in *ingestion) tooOld(at time.Time, limit time.Duration) bool {
+	age := in.now.Sub(at)
 	if age > limit {
-		t.addFinding(TooOld, 1, tooOldEvent, age.Round(time.Second), limit)
+		in.addFinding(TooOld, 1, tooOldEvent, age.Round(time.Second), limit)
 	}
 	return age > limit
 }

@@ -35,9 +35,9 @@ func (s *subject) halvings() (most int) {
 }
 
 // usage returns the estimated heap of all subjects, and the largest subject. The caller holds Collector.mu.
-func (all *subjects) usage() (total int64, largest *subject) {
+func (subs *subjects) usage() (total int64, largest *subject) {
 	var most int64
-	for _, s := range all.byID {
+	for _, s := range subs.byID {
 		n := s.bytes()
 		if total += n; n > most {
 			most, largest = n, s

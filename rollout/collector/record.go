@@ -225,11 +225,11 @@ func (o outcome) count(now time.Time, kept *recordChunks) Result {
 type recordChunks [][]byte
 
 // last returns the chunk to append the next record to, and starts a new chunk if necessary.
-func (p *recordChunks) last() *[]byte {
-	if n := len(*p); n == 0 || len((*p)[n-1]) > chunkSize {
-		*p = append(*p, nil)
+func (c *recordChunks) last() *[]byte {
+	if n := len(*c); n == 0 || len((*c)[n-1]) > chunkSize {
+		*c = append(*c, nil)
 	}
-	return &(*p)[len(*p)-1]
+	return &(*c)[len(*c)-1]
 }
 
 // resultOf maps an account's effect to a result. It runs for every event and must not allocate.

@@ -12,7 +12,7 @@ func Places(numbers ...float64) int { return DecimalPlaces(numbers...) }
 type Question = SampleSizeInput
 
 // Deprecated: use UsersPerVariant.
-func (q SampleSizeInput) PeoplePerVariant() (int64, error) { return q.UsersPerVariant() }
+func (i SampleSizeInput) PeoplePerVariant() (int64, error) { return i.UsersPerVariant() }
 
 // Deprecated: use RolloutResult.
 type Watched = RolloutResult

@@ -30,11 +30,11 @@ type RolloutResult struct {
 }
 
 // ExpectingNoEvents returns the result for a plan that declares zero events to be a valid measurement.
-func (w RolloutResult) ExpectingNoEvents() RolloutResult {
-	if w.NoData {
-		w.NoData, w.Verdict, w.Words = false, w.measuredVerdict, w.measuredSummary
+func (rr RolloutResult) ExpectingNoEvents() RolloutResult {
+	if rr.NoData {
+		rr.NoData, rr.Verdict, rr.Words = false, rr.measuredVerdict, rr.measuredSummary
 	}
-	return w
+	return rr
 }
 
 // Harmless is the verdict on a rollout whose candidate is shown to be within the metric's margin. Without a margin that cannot be shown, so
@@ -112,48 +112,48 @@ func harmText(r *model.Rollout, metric int) string {
 }
 
 // compare sets the verdict of a metric without significant harm. A rollout that tests each weight alone must prove its margin at each.
-func (w *RolloutResult) compare(r *model.Rollout, metric int, stable, candidate model.OutcomeCount) {
+func (rr *RolloutResult) compare(r *model.Rollout, metric int, stable, candidate model.OutcomeCount) {
 	m, test := &r.Compared[metric], sequential.ForRollout(r, metric)
 	if r.AtWeight != nil {
 		m, test = &r.AtWeight.Metrics[metric], sequential.ForWeight(r, metric)
 	}
 	result, tested := test.Compare(sequential.Strata(m.Strata, m.Arms, 1)...)
-	w.Verdict = Undecided
-	if w.Alone || m.Metric.Margin == 0 || test.MarginLatched(m.Evidence[0].Safe) || tested && result.WithinMargin() {
-		w.Verdict = Harmless
+	rr.Verdict = Undecided
+	if rr.Alone || m.Metric.Margin == 0 || test.MarginLatched(m.Evidence[0].Safe) || tested && result.WithinMargin() {
+		rr.Verdict = Harmless
 	}
-	if w.Alone || !w.Enough {
-		w.Words = w.withoutComparison(&m.Metric, stable, candidate)
-	} else if w.Words = ratioText(result.Ratio(), test.Confidence()); w.Verdict == Undecided {
-		w.Words += "; not decided yet"
+	if rr.Alone || !rr.Enough {
+		rr.Words = rr.withoutComparison(&m.Metric, stable, candidate)
+	} else if rr.Words = ratioText(result.Ratio(), test.Confidence()); rr.Verdict == Undecided {
+		rr.Words += "; not decided yet"
 	}
 }
 
 // applyGaps withdraws the verdict of a metric that is not ready. Missing events are reported only once there are enough users.
-func (w *RolloutResult) applyGaps(r *model.Rollout, gaps []evidenceGap) {
+func (rr *RolloutResult) applyGaps(r *model.Rollout, gaps []evidenceGap) {
 	if i := slices.IndexFunc(gaps, func(gap evidenceGap) bool { return gap.kind == gapReturningUsers }); i >= 0 {
-		w.Verdict, w.Words = Undecided, w.Words+"; "+gaps[i].text // the wait is bounded and expected, so it is not missing data
+		rr.Verdict, rr.Words = Undecided, rr.Words+"; "+gaps[i].text // the wait is bounded and expected, so it is not missing data
 	}
 	gaps = slices.DeleteFunc(gaps, func(gap evidenceGap) bool {
 		return gap.kind == gapNoResult || gap.kind == gapReturningUsers ||
-			gap.kind != gapSampleRatio && (r.StartVersion < model.VersionTotals || !w.Enough && !w.Alone)
+			gap.kind != gapSampleRatio && (r.StartVersion < model.VersionTotals || !rr.Enough && !rr.Alone)
 	})
 	switch {
 	case len(gaps) == 0:
 	case gaps[0].kind == gapSampleRatio:
-		w.ExposureMismatch, w.Verdict, w.Words = true, Undecided, joinGaps(gaps)
+		rr.ExposureMismatch, rr.Verdict, rr.Words = true, Undecided, joinGaps(gaps)
 	default:
-		w.measuredVerdict, w.measuredSummary = w.Verdict, w.Words
-		w.NoData, w.Verdict, w.Words = true, Undecided, "no data: "+joinGaps(gaps)+"; if that is expected, set noData: pass"
+		rr.measuredVerdict, rr.measuredSummary = rr.Verdict, rr.Words
+		rr.NoData, rr.Verdict, rr.Words = true, Undecided, "no data: "+joinGaps(gaps)+"; if that is expected, set noData: pass"
 	}
 }
 
 // withoutComparison explains why the users of the current weight cannot be compared.
-func (w *RolloutResult) withoutComparison(m *model.OutcomeMetric, stable, candidate model.OutcomeCount) string {
+func (rr *RolloutResult) withoutComparison(m *model.OutcomeMetric, stable, candidate model.OutcomeCount) string {
 	switch {
-	case w.Alone && w.Enough:
-		return fmt.Sprintf("%s of %d users; no control group is left", percent(w.Candidate), candidate.People)
-	case w.Alone:
+	case rr.Alone && rr.Enough:
+		return fmt.Sprintf("%s of %d users; no control group is left", percent(rr.Candidate), candidate.People)
+	case rr.Alone:
 		return "no control group is left"
 	case stable.People+candidate.People == 0:
 		return fmt.Sprintf("no users were counted since the weight changed; users are counted %s after their first exposure, "+

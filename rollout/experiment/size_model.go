@@ -16,27 +16,27 @@ import (
 type distribution struct{ mean, variance float64 }
 
 // distribution returns the value per user after a relative change. The change scales a rate, or every value before the cap.
-func (q SampleSizeInput) distribution(change float64) distribution {
+func (i SampleSizeInput) distribution(change float64) distribution {
 	factor := 1 + change
 	switch {
-	case q.isRate():
-		return distribution{q.Rate * factor, q.Rate * factor * (1 - q.Rate*factor)}
-	case q.Cap == 0:
-		return distribution{q.Mean * factor, math.Pow(q.StdDev*factor, 2)}
+	case i.isRate():
+		return distribution{i.Rate * factor, i.Rate * factor * (1 - i.Rate*factor)}
+	case i.Cap == 0:
+		return distribution{i.Mean * factor, math.Pow(i.StdDev*factor, 2)}
 	}
 	// The values other than 0 are lognormal, whose capped moments have a closed form.
-	active, variance := cmp.Or(q.Rate, 1), q.logVariance()
-	mu := math.Log(q.Mean*factor/active) - variance/2
-	below := func(shift float64) float64 { return math.Erfc((mu+shift-math.Log(q.Cap))/math.Sqrt(2*variance)) / 2 }
+	active, variance := cmp.Or(i.Rate, 1), i.logVariance()
+	mu := math.Log(i.Mean*factor/active) - variance/2
+	below := func(shift float64) float64 { return math.Erfc((mu+shift-math.Log(i.Cap))/math.Sqrt(2*variance)) / 2 }
 	moment := func(k float64) float64 {
-		return active * (math.Exp(k*mu+k*k*variance/2)*below(k*variance) + math.Pow(q.Cap, k)*(1-below(0)))
+		return active * (math.Exp(k*mu+k*k*variance/2)*below(k*variance) + math.Pow(i.Cap, k)*(1-below(0)))
 	}
 	return distribution{moment(1), max(moment(2)-moment(1)*moment(1), 0)}
 }
 
 // logVariance returns σ² of the lognormal distribution that gives the question's mean and standard deviation.
-func (q SampleSizeInput) logVariance() float64 {
-	return math.Log(cmp.Or(q.Rate, 1) * (1 + math.Pow(q.StdDev/q.Mean, 2)))
+func (i SampleSizeInput) logVariance() float64 {
+	return math.Log(cmp.Or(i.Rate, 1) * (1 + math.Pow(i.StdDev/i.Mean, 2)))
 }
 
 // simulatedArm draws the totals of one variant, look by look.
@@ -50,11 +50,11 @@ type simulatedArm struct {
 	sum, noise float64 // of the values, and of the part of the covariate that is independent of them
 }
 
-func (q SampleSizeInput) newArm(change float64, users, looks int64) *simulatedArm {
-	a := &simulatedArm{distribution: q.distribution(change), correlation: q.Correlation}
+func (i SampleSizeInput) newArm(change float64, users, looks int64) *simulatedArm {
+	a := &simulatedArm{distribution: i.distribution(change), correlation: i.Correlation}
 	for look := range looks {
 		size := users*(look+1)/looks - users*look/looks
-		if a.sizes = append(a.sizes, size); q.isRate() {
+		if a.sizes = append(a.sizes, size); i.isRate() {
 			a.events = append(a.events, newBinomial(size, a.mean))
 		}
 	}

@@ -111,8 +111,8 @@ func newUserState(first uint32, arm uint8, outcomes uint32) userState {
 	return userState{first, uint32(arm)<<24 | outcomes}
 }
 
-func (p userState) arm() uint8       { return uint8(p.armAndOutcome >> 24) }
-func (p userState) outcomes() uint32 { return p.armAndOutcome & maxOutcomes }
+func (s userState) arm() uint8       { return uint8(s.armAndOutcome >> 24) }
+func (s userState) outcomes() uint32 { return s.armAndOutcome & maxOutcomes }
 
 // outcome is one event of one user. A user's outcomes form a list, newest first, that is linked by indexes into Account.outcomes.
 type outcome struct {

@@ -95,13 +95,13 @@ func (a *Account) firstExposed(from, until uint32) iter.Seq2[uint64, userState] 
 //
 //	control      3   1 | 0   2
 //	treatment    0   2 | 1   1
-func (s TimeRange) mergeSlots(arms int, slots map[time.Time][]sums) []Block {
+func (r TimeRange) mergeSlots(arms int, slots map[time.Time][]sums) []Block {
 	var blocks []Block
 	var open []sums              // totals of the open block; nil if there is none
 	var from, deadline time.Time // of the open block; the deadline is a slot boundary, because slots are added whole
 	end := func(until time.Time) {
-		if until.After(s.Until) {
-			until = s.Until
+		if until.After(r.Until) {
+			until = r.Until
 		}
 		blocks = append(blocks, Block{From: from, Until: until, Arms: counts(open)})
 		open = nil
@@ -112,18 +112,18 @@ func (s TimeRange) mergeSlots(arms int, slots map[time.Time][]sums) []Block {
 		}
 		if open == nil {
 			open, from, deadline = make([]sums, arms), start, start.Add(maxBlockDuration)
-			if from.Before(s.From) { // the stretch starts within the slot
-				from = s.From
+			if from.Before(r.From) { // the stretch starts within the slot
+				from = r.From
 			}
 		}
 		for i := range open {
 			open[i].merge(&slots[start][i])
 		}
-		if s.Single || !slices.ContainsFunc(open, func(arm sums) bool { return arm.users == 0 }) {
+		if r.Single || !slices.ContainsFunc(open, func(arm sums) bool { return arm.users == 0 }) {
 			end(start.Add(slot))
 		}
 	}
-	if open != nil && (s.Ends || !s.Until.Before(deadline)) {
+	if open != nil && (r.Ends || !r.Until.Before(deadline)) {
 		end(deadline)
 	}
 	return blocks

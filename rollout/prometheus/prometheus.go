@@ -39,8 +39,8 @@ func New(next http.RoundTripper) *Source {
 // noRedirects turns redirects into errors, because the Prometheus API client would follow them.
 type noRedirects struct{ next http.RoundTripper }
 
-func (d noRedirects) RoundTrip(r *http.Request) (*http.Response, error) {
-	response, err := d.next.RoundTrip(r)
+func (n noRedirects) RoundTrip(r *http.Request) (*http.Response, error) {
+	response, err := n.next.RoundTrip(r)
 	if err == nil && response.StatusCode/100 == 3 {
 		closed := response.Body.Close()
 		return nil, errors.Join(fmt.Errorf("the server redirects to %q; use the final address", response.Header.Get("Location")), closed)
@@ -99,12 +99,12 @@ type partialDetector struct {
 }
 
 // Do implements api.Client.
-func (l *partialDetector) Do(ctx context.Context, r *http.Request) (*http.Response, []byte, error) {
-	response, body, err := l.Client.Do(ctx, r)
+func (d *partialDetector) Do(ctx context.Context, r *http.Request) (*http.Response, []byte, error) {
+	response, body, err := d.Client.Do(ctx, r)
 	var extra struct {
 		IsPartial bool `json:"isPartial"`
 	}
-	l.partial = err == nil && json.Unmarshal(body, &extra) == nil && extra.IsPartial
+	d.partial = err == nil && json.Unmarshal(body, &extra) == nil && extra.IsPartial
 	return response, body, err
 }
 

@@ -54,8 +54,8 @@ func openSplitClients(s Settings) (Output, error) {
 }
 
 // Read returns the splits that the running nginx has loaded.
-func (n *splitClients) Read(ctx context.Context) (map[string]State, error) {
-	lines, err := n.loadedSplits(ctx)
+func (c *splitClients) Read(ctx context.Context) (map[string]State, error) {
+	lines, err := c.loadedSplits(ctx)
 	return statesOf(lines, model.KeepsShare), err
 }
 
@@ -63,7 +63,7 @@ func (n *splitClients) Read(ctx context.Context) (map[string]State, error) {
 var logStamp = regexp.MustCompile(`\d{4}/\d\d/\d\d \d\d:\d\d:\d\d |\d+#\d+: `)
 
 // Write updates the file and reloads nginx. If the reload fails, it restores the file, so that nginx can still start.
-func (n *splitClients) Write(ctx context.Context, split *Split) error {
+func (c *splitClients) Write(ctx context.Context, split *Split) error {
 	sources := []string{split.User}
 	for _, m := range split.Matches {
 		sources = append(sources, m.On)
@@ -73,22 +73,22 @@ func (n *splitClients) Write(ctx context.Context, split *Split) error {
 			return fmt.Errorf("nginx has no variable for %s; rename it, or use kind nginx", source)
 		}
 	}
-	before := maps.Clone(n.lines)
-	n.lines[split.Route] = split.Line()
-	if err := writeProxyFile(n.include, n.config()); err != nil {
+	before := maps.Clone(c.lines)
+	c.lines[split.Route] = split.Line()
+	if err := writeProxyFile(c.include, c.config()); err != nil {
 		return err
 	}
-	reload := exec.CommandContext(ctx, n.Reload[0], n.Reload[1:]...)
+	reload := exec.CommandContext(ctx, c.Reload[0], c.Reload[1:]...)
 	reload.WaitDelay = time.Second
 	if output, err := reload.CombinedOutput(); err != nil {
-		n.lines = before
-		return errors.Join(fmt.Errorf("the reload failed: %w: %s", err, logStamp.ReplaceAll(output, nil)), writeProxyFile(n.include, n.config()))
+		c.lines = before
+		return errors.Join(fmt.Errorf("the reload failed: %w: %s", err, logStamp.ReplaceAll(output, nil)), writeProxyFile(c.include, c.config()))
 	}
-	return n.awaitReload(ctx, split)
+	return c.awaitReload(ctx, split)
 }
 
 // awaitReload blocks until only new workers respond. Old workers accept connections for another 100 ms after a reload.
-func (n *splitClients) awaitReload(ctx context.Context, split *Split) error {
+func (c *splitClients) awaitReload(ctx context.Context, split *Split) error {
 	for inRow := 0; inRow < 20; {
 		select {
 		case <-ctx.Done():
@@ -96,7 +96,7 @@ func (n *splitClients) awaitReload(ctx context.Context, split *Split) error {
 		case <-time.After(10 * time.Millisecond):
 		}
 		inRow++
-		if lines, err := n.loadedSplits(ctx); err != nil || lines[split.Route] != split.Line() {
+		if lines, err := c.loadedSplits(ctx); err != nil || lines[split.Route] != split.Line() {
 			inRow = 0
 		}
 	}
@@ -104,12 +104,12 @@ func (n *splitClients) awaitReload(ctx context.Context, split *Split) error {
 }
 
 // config returns the content of the configuration file.
-func (n *splitClients) config() string {
+func (c *splitClients) config() string {
 	var b strings.Builder
 	b.WriteString("# Written by hoist. Include it under http: $hoist_ROUTE is the target of a request, or empty until there is a split.\n")
 	loaded := []byte(statusGreeting)
-	states := statesOf(n.lines, "")
-	for i, route := range n.Routes {
+	states := statesOf(c.lines, "")
+	for i, route := range c.Routes {
 		split := states[route].Split
 		if split == nil {
 			fmt.Fprintf(&b, "\nmap $host $hoist_%s { default \"\"; }\n", variable(route))
@@ -122,7 +122,7 @@ func (n *splitClients) config() string {
 		writeRoute(&b, split, fmt.Sprintf("$hoist%d_", i))
 		loaded = append(loaded, route+" "+split.Line()+"\n"...)
 	}
-	fmt.Fprintf(&b, "\nserver {\n\tlisten %s;\n\taccess_log off;\n\tset $hoist \"\";\n", n.Status)
+	fmt.Fprintf(&b, "\nserver {\n\tlisten %s;\n\taccess_log off;\n\tset $hoist \"\";\n", c.Status)
 	for part := range slices.Chunk(loaded, maxToken) {
 		fmt.Fprintf(&b, "\tset $hoist %q;\n", "${hoist}"+string(part))
 	}

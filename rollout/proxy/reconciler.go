@@ -50,47 +50,47 @@ type Reconciler struct {
 }
 
 // Run reconciles the proxies until ctx is done. They keep their last splits afterwards.
-func (k *Reconciler) Run(ctx context.Context) {
-	k.changed, k.reportChanged, k.reports = make(chan struct{}), make(chan struct{}, 1), map[reportKey]report{}
+func (rec *Reconciler) Run(ctx context.Context) {
+	rec.changed, rec.reportChanged, rec.reports = make(chan struct{}), make(chan struct{}, 1), map[reportKey]report{}
 	var working sync.WaitGroup
-	for _, p := range k.Proxies {
-		working.Go(func() { k.runProxy(ctx, p) })
+	for _, p := range rec.Proxies {
+		working.Go(func() { rec.runProxy(ctx, p) })
 	}
-	(&exchanger{Reconciler: k, conflicts: map[reportKey]time.Time{}}).run(ctx)
+	(&exchanger{Reconciler: rec, conflicts: map[reportKey]time.Time{}}).run(ctx)
 	working.Wait()
 }
 
 // setRoutes stores the routes and wakes the reconcilers if any route has changed.
-func (k *Reconciler) setRoutes(routes []Route) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if slices.EqualFunc(routes, k.routes, func(a, b Route) bool {
+func (rec *Reconciler) setRoutes(routes []Route) {
+	rec.mu.Lock()
+	defer rec.mu.Unlock()
+	if slices.EqualFunc(routes, rec.routes, func(a, b Route) bool {
 		return a.Key == b.Key && a.Revision == b.Revision && a.CountEvery == b.CountEvery
 	}) {
 		return
 	}
-	k.routes = routes
-	close(k.changed)
-	k.changed = make(chan struct{})
+	rec.routes = routes
+	close(rec.changed)
+	rec.changed = make(chan struct{})
 }
 
 // runProxy reconciles one proxy until ctx is done.
-func (k *Reconciler) runProxy(ctx context.Context, p Proxy) {
-	r := newReconciler(k, p)
+func (rec *Reconciler) runProxy(ctx context.Context, p Proxy) {
+	r := newReconciler(rec, p)
 	for ctx.Err() == nil {
-		k.mu.Lock()
-		routes, changed := k.routes, k.changed
-		k.mu.Unlock()
-		now := k.Live.Snapshot()
+		rec.mu.Lock()
+		routes, changed := rec.routes, rec.changed
+		rec.mu.Unlock()
+		now := rec.Live.Snapshot()
 		if now.Epoch() != "" {
 			r.runPass(ctx, routes, now)
 		}
-		k.wait(ctx, now, changed)
+		rec.wait(ctx, now, changed)
 	}
 }
 
 // wait blocks until the flags or the routes change, or for at most pollInterval.
-func (k *Reconciler) wait(ctx context.Context, seen *evaluator.Snapshot, changed <-chan struct{}) {
+func (rec *Reconciler) wait(ctx context.Context, seen *evaluator.Snapshot, changed <-chan struct{}) {
 	ctx, stop := context.WithTimeout(ctx, pollInterval)
 	defer stop()
 	go func() {
@@ -100,24 +100,24 @@ func (k *Reconciler) wait(ctx context.Context, seen *evaluator.Snapshot, changed
 		case <-ctx.Done():
 		}
 	}()
-	_, _ = k.Live.Wait(ctx, seen) // the only error is the end of ctx
+	_, _ = rec.Live.Wait(ctx, seen) // the only error is the end of ctx
 }
 
 // report stores the status of a route on a proxy, and wakes the exchanger if it changed.
-func (k *Reconciler) report(r report) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
+func (rec *Reconciler) report(r report) {
+	rec.mu.Lock()
+	defer rec.mu.Unlock()
 	at := reportKey{r.Name, r.Route}
-	old, known := k.reports[at]
+	old, known := rec.reports[at]
 	if known && old.routeRevision == r.routeRevision && old.Same(r.RouteOutput) {
 		return
 	}
 	if r.Problem != "" && old.Problem != r.Problem {
-		k.Logger.Warn("a proxy is out of sync with its route", "proxy", r.Name, "route", r.Route, "problem", r.Problem)
+		rec.Logger.Warn("a proxy is out of sync with its route", "proxy", r.Name, "route", r.Route, "problem", r.Problem)
 	}
-	k.reports[at] = r
+	rec.reports[at] = r
 	select {
-	case k.reportChanged <- struct{}{}:
+	case rec.reportChanged <- struct{}{}:
 	default: // a wake-up is already pending
 	}
 }

@@ -25,19 +25,19 @@ type memoryOutput struct {
 	failure error
 }
 
-func (s *memoryOutput) Read(context.Context) (map[string]State, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return statesOf(s.lines, model.KeepsUsers), nil
+func (o *memoryOutput) Read(context.Context) (map[string]State, error) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return statesOf(o.lines, model.KeepsUsers), nil
 }
 
-func (s *memoryOutput) Write(_ context.Context, split *Split) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.failure == nil {
-		s.lines[split.Route] = split.Line()
+func (o *memoryOutput) Write(_ context.Context, split *Split) error {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.failure == nil {
+		o.lines[split.Route] = split.Line()
 	}
-	return s.failure
+	return o.failure
 }
 
 // snapshotServing returns a snapshot in which all users get one variant of the flag checkout.

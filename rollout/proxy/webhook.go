@@ -22,11 +22,11 @@ func openWebhook(s Settings) (Output, error) {
 }
 
 // Read treats a split that the receiver accepted as active.
-func (h *webhookOutput) Read(ctx context.Context) (map[string]State, error) {
-	states, err := h.sent.Read(ctx)
+func (o *webhookOutput) Read(ctx context.Context) (map[string]State, error) {
+	states, err := o.sent.Read(ctx)
 	for route, sent := range states {
 		state := State{Split: sent.Split, Rewrite: true}
-		if accepted := h.accepted[route]; accepted != nil {
+		if accepted := o.accepted[route]; accepted != nil {
 			state.Shares, state.Rewrite = accepted.Shares(), accepted.Line() != sent.Split.Line()
 		}
 		states[route] = state
@@ -35,19 +35,19 @@ func (h *webhookOutput) Read(ctx context.Context) (map[string]State, error) {
 }
 
 // Write stores the split before sending it, because a receiver may act on a request whose response is lost.
-func (h *webhookOutput) Write(ctx context.Context, split *Split) error {
+func (o *webhookOutput) Write(ctx context.Context, split *Split) error {
 	data, err := split.JSON()
 	if err != nil {
 		return err
 	}
-	if err := h.sent.Write(ctx, split); err != nil {
+	if err := o.sent.Write(ctx, split); err != nil {
 		return err
 	}
 	// Receivers deduplicate by ID, and an edit of the route can produce two splits with one revision, so the ID includes a checksum.
 	id := fmt.Sprintf("%s-%d-%s-%08x", split.Epoch, split.Revision, split.Route, crc32.ChecksumIEEE(data))
-	if err := h.receiver.Post(ctx, id, data); err != nil {
+	if err := o.receiver.Post(ctx, id, data); err != nil {
 		return fmt.Errorf("the webhook failed: %w", err)
 	}
-	h.accepted[split.Route] = split
+	o.accepted[split.Route] = split
 	return nil
 }

@@ -50,25 +50,25 @@ type Confidence struct {
 }
 
 // Absolute returns the treatment's mean minus the control's.
-func (l Confidence) Absolute(control, treatment Sample) Effect {
+func (conf Confidence) Absolute(control, treatment Sample) Effect {
 	c := cupedSlope(control, treatment)
-	return l.effect(adjustedMean(treatment, c)-adjustedMean(control, c),
+	return conf.effect(adjustedMean(treatment, c)-adjustedMean(control, c),
 		math.Sqrt(adjustedVariance(control, c)/control.People+adjustedVariance(treatment, c)/treatment.People),
 		control.People+treatment.People)
 }
 
 // Relative returns the difference as a fraction of the control's mean: 0.021 means "2.1 % more".
-func (l Confidence) Relative(control, treatment Sample) Effect {
+func (conf Confidence) Relative(control, treatment Sample) Effect {
 	c := cupedSlope(control, treatment)
 	mean, other := control.mean(), treatment.mean()
 	difference := adjustedMean(treatment, c) - adjustedMean(control, c)
 	square := adjustedVariance(treatment, c)/(treatment.People*mean*mean) +
 		adjustedVariance(control, c)*other*other/(control.People*mean*mean*mean*mean)
-	return l.effect(difference/mean, math.Sqrt(square), control.People+treatment.People)
+	return conf.effect(difference/mean, math.Sqrt(square), control.People+treatment.People)
 }
 
-func (l Confidence) effect(estimate, standardError, users float64) Effect {
-	half := standardError * math.Sqrt(users) * l.width(users)
+func (conf Confidence) effect(estimate, standardError, users float64) Effect {
+	half := standardError * math.Sqrt(users) * conf.width(users)
 	return Effect{Estimate: estimate, Error: standardError, Low: estimate - half, High: estimate + half}
 }
 
@@ -76,14 +76,14 @@ func (l Confidence) effect(estimate, standardError, users float64) Effect {
 const tunedUsers = 5000
 
 // width returns the half-width of the interval in per-user standard deviations (Waudby-Smith et al., arXiv 2103.06476).
-func (l Confidence) width(users float64) float64 {
-	alpha := l.Alpha
-	if l.OneSided {
+func (conf Confidence) width(users float64) float64 {
+	alpha := conf.Alpha
+	if conf.OneSided {
 		alpha *= 2
 	}
 	v := users * spread(alpha)
 	reach := math.Sqrt(v+1) / alpha
-	if l.OneSided {
+	if conf.OneSided {
 		reach++
 	}
 	return math.Sqrt(2 * (v + 1) / (users * v) * math.Log(reach))

@@ -57,14 +57,14 @@ func (r receiver) check(name string) error {
 }
 
 // Serves reports whether a tenant may use a receiver.
-func (b *Registry) Serves(name, tenant string) bool {
-	tenants := b.receivers[name].Tenants
+func (reg *Registry) Serves(name, tenant string) bool {
+	tenants := reg.receivers[name].Tenants
 	return len(tenants) == 0 || slices.Contains(tenants, tenant)
 }
 
 // Listens reports whether any receiver subscribes to events.
-func (b *Registry) Listens() bool {
-	for _, r := range b.receivers {
+func (reg *Registry) Listens() bool {
+	for _, r := range reg.receivers {
 		if len(r.Events) > 0 {
 			return true
 		}
@@ -73,9 +73,9 @@ func (b *Registry) Listens() bool {
 }
 
 // Listeners returns the sorted names of the receivers that subscribe to an event.
-func (b *Registry) Listeners(e *rollout.Event) (names []string) {
-	for _, name := range b.Names() {
-		if b.receivers[name].subscribesTo(e) {
+func (reg *Registry) Listeners(e *rollout.Event) (names []string) {
+	for _, name := range reg.Names() {
+		if reg.receivers[name].subscribesTo(e) {
 			names = append(names, name)
 		}
 	}

@@ -53,12 +53,12 @@ func Parse(document []byte) (*Registry, error) {
 }
 
 // Names returns the sorted names of the receivers. It returns nil for a nil Registry.
-func (b *Registry) Names() []string {
+func (reg *Registry) Names() []string {
 	var names []string
-	if b == nil {
+	if reg == nil {
 		return nil
 	}
-	for name := range b.receivers {
+	for name := range reg.receivers {
 		names = append(names, name)
 	}
 	slices.Sort(names)
@@ -66,23 +66,23 @@ func (b *Registry) Names() []string {
 }
 
 // Deliver posts the notification to its receiver. The deadline of ctx is the only timeout.
-func (b *Registry) Deliver(ctx context.Context, n *fsm.Notification) error {
-	r, ok := b.receivers[n.To]
+func (reg *Registry) Deliver(ctx context.Context, n *fsm.Notification) error {
+	r, ok := reg.receivers[n.To]
 	if !ok {
 		return errors.New("the leader's webhooks_file does not name the receiver")
 	}
-	if !b.Serves(n.To, n.Tenant) {
+	if !reg.Serves(n.To, n.Tenant) {
 		return fmt.Errorf("webhooks_file does not let tenant %s use it: %w", n.Tenant, rollout.ErrRejected)
 	}
 	body, err := formats[cmp.Or(r.Format, formatJSON)](n)
 	if err != nil {
 		return err
 	}
-	return b.send(ctx, r, n.ID, body)
+	return reg.send(ctx, r, n.ID, body)
 }
 
 // send signs a body, if the receiver has a secret, and posts it.
-func (b *Registry) send(ctx context.Context, r receiver, id string, body []byte) (err error) {
+func (reg *Registry) send(ctx context.Context, r receiver, id string, body []byte) (err error) {
 	var keys [][]byte
 	if r.signs() {
 		if keys, err = r.secrets(); err != nil {
@@ -93,7 +93,7 @@ func (b *Registry) send(ctx context.Context, r receiver, id string, body []byte)
 	if err != nil {
 		return err
 	}
-	_, err = post(b.client, request)
+	_, err = post(reg.client, request)
 	return err
 }
 

@@ -331,8 +331,8 @@ func WithCause(err error) error {
 // disconnects.
 type Unfailing struct{ http.ResponseWriter }
 
-func (l Unfailing) Write(b []byte) (int, error) {
-	_, _ = l.ResponseWriter.Write(b)
+func (u Unfailing) Write(b []byte) (int, error) {
+	_, _ = u.ResponseWriter.Write(b)
 	return len(b), nil
 }
 

@@ -54,15 +54,15 @@ type Caller struct {
 //
 // The token determines the identity. X-User-ID and X-User-Email may name another user only if the token has act-as. Otherwise they must
 // match its owner or the call is rejected, because ignoring them would record the wrong name in the audit log.
-func (g *Authenticator) CallerOf(h http.Header) (Caller, error) {
-	if g.NoAuth {
-		return g.Anonymous(h)
+func (a *Authenticator) CallerOf(h http.Header) (Caller, error) {
+	if a.NoAuth {
+		return a.Anonymous(h)
 	}
-	p, err := g.Authenticate(h)
+	p, err := a.Authenticate(h)
 	if err != nil {
 		return Caller{}, err
 	}
-	c := Caller{Token: p, Tenant: Header(h, HeaderTenant, p.Record.Tenant), env: Header(h, HeaderEnvironment, g.defaultEnvironment(p)),
+	c := Caller{Token: p, Tenant: Header(h, HeaderTenant, p.Record.Tenant), env: Header(h, HeaderEnvironment, a.defaultEnvironment(p)),
 		Correlation: Header(h, headerCorrelation, "")}
 	id, email := Header(h, headerUserID, ""), Header(h, headerUserEmail, "")
 	if err := validateHeaders(id, email, c); err != nil {
@@ -76,18 +76,18 @@ func (g *Authenticator) CallerOf(h http.Header) (Caller, error) {
 }
 
 // defaultEnvironment returns the environment for requests that do not specify one.
-func (g *Authenticator) defaultEnvironment(p *Token) string {
+func (a *Authenticator) defaultEnvironment(p *Token) string {
 	switch {
 	case p.Scope.Environment != "":
 		return p.Scope.Environment
-	case g.Defaults != nil:
-		return g.Defaults.Environment[0]
+	case a.Defaults != nil:
+		return a.Defaults.Environment[0]
 	}
 	return DefaultEnvironment
 }
 
 // Anonymous returns the caller for a request without a token. The identity headers are trusted only if authentication is disabled.
-func (g *Authenticator) Anonymous(h http.Header) (Caller, error) {
+func (a *Authenticator) Anonymous(h http.Header) (Caller, error) {
 	c := Caller{
 		Actor:  model.Actor{Kind: model.ActorAnonymous},
 		Tenant: Header(h, HeaderTenant, fsm.DefaultTenant),
@@ -100,7 +100,7 @@ func (g *Authenticator) Anonymous(h http.Header) (Caller, error) {
 		return Caller{}, err
 	}
 	// With authentication enabled, this is reached by calls that need no token (model.ReachOpen). Their identity headers are unverified.
-	if g.NoAuth && (id != "" || email != "") {
+	if a.NoAuth && (id != "" || email != "") {
 		c.Actor = model.Actor{Kind: model.ActorUser, ID: id, Email: email}
 	}
 	return c, nil
@@ -124,7 +124,7 @@ func validateHeaders(id, email string, c Caller) error {
 }
 
 // CallerFrom returns the caller of a Connect call. The call has already been authorized.
-func (g *Authenticator) CallerFrom(ctx context.Context) (Caller, error) {
+func (a *Authenticator) CallerFrom(ctx context.Context) (Caller, error) {
 	if c, ok := ctx.Value(Call{}).(*Call); ok {
 		return c.Caller, nil
 	}
@@ -132,7 +132,7 @@ func (g *Authenticator) CallerFrom(ctx context.Context) (Caller, error) {
 	if !ok {
 		return Caller{}, &model.Error{Kind: model.KindInternal, Detail: "the call has no headers"}
 	}
-	return g.CallerOf(info.RequestHeader())
+	return a.CallerOf(info.RequestHeader())
 }
 
 // Client reports whether the caller is restricted to the results of client-visible flags.
@@ -194,12 +194,12 @@ func Presentable(text string, limit int) bool {
 type Defaults struct{ Tenant, Environment []string }
 
 // Apply adds the missing headers to a request. All requests share these slices, so they must not be modified.
-func (h *Defaults) Apply(r *http.Request) {
+func (d *Defaults) Apply(r *http.Request) {
 	if len(r.Header[HeaderEnvironment]) == 0 {
-		r.Header[HeaderEnvironment] = h.Environment
+		r.Header[HeaderEnvironment] = d.Environment
 	}
 	if len(r.Header[HeaderTenant]) == 0 {
-		r.Header[HeaderTenant] = h.Tenant
+		r.Header[HeaderTenant] = d.Tenant
 	}
 }
 

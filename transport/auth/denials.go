@@ -33,13 +33,13 @@ func (d *denials) allow() (skipped uint64, ok bool) {
 }
 
 // Denied logs a request that failed authentication or authorization.
-func (g *Authenticator) Denied(caller Caller, what string, why error) {
-	skipped, ok := g.denials.allow()
+func (a *Authenticator) Denied(caller Caller, what string, why error) {
+	skipped, ok := a.denials.allow()
 	if !ok {
 		return
 	}
 	attrs := append(caller.Attrs(), slog.String("what", what), slog.Any("error", why), slog.Uint64("more", skipped))
-	g.logger.LogAttrs(context.Background(), slog.LevelWarn, "denied", attrs...)
+	a.logger.LogAttrs(context.Background(), slog.LevelWarn, "denied", attrs...)
 }
 
 // Attrs returns log attributes that identify the caller. They never include a token's secret.

@@ -185,11 +185,11 @@ var Procedures = map[string]Permission{
 
 // Authorize authenticates the caller and checks its permission in the given environment. If only the permission check fails, the caller is
 // returned with the error, for logging.
-func (g *Authenticator) Authorize(h http.Header, required Permission, environment string) (Caller, error) {
+func (a *Authenticator) Authorize(h http.Header, required Permission, environment string) (Caller, error) {
 	if p, _ := fsm.PermissionOf(required.Verb); p.Reach == model.ReachOpen {
-		return g.Anonymous(h)
+		return a.Anonymous(h)
 	}
-	caller, err := g.CallerOf(h)
+	caller, err := a.CallerOf(h)
 	if err != nil {
 		return Caller{}, err
 	}

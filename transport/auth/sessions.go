@@ -8,19 +8,19 @@ import (
 )
 
 // addSessions creates a Token for each session. Sessions share the token's permissions and rate limiter.
-func (p *Token) addSessions() {
-	for i := range p.Record.Sessions {
-		shown := *p
-		shown.Session, shown.sessions = &p.Record.Sessions[i], nil
+func (t *Token) addSessions() {
+	for i := range t.Record.Sessions {
+		shown := *t
+		shown.Session, shown.sessions = &t.Record.Sessions[i], nil
 		if n, err := hex.Decode(shown.Digest[:], []byte(shown.Session.Digest)); err == nil && n == len(shown.Digest) {
-			p.sessions = append(p.sessions, &shown)
+			t.sessions = append(t.sessions, &shown)
 		}
 	}
 }
 
 // findSession returns the first session that satisfies fits, or nil.
-func (p *Token) findSession(fits func(*Token) bool) *Token {
-	for _, s := range p.sessions {
+func (t *Token) findSession(fits func(*Token) bool) *Token {
+	for _, s := range t.sessions {
 		if fits(s) {
 			return s
 		}
@@ -29,16 +29,16 @@ func (p *Token) findSession(fits func(*Token) bool) *Token {
 }
 
 // key returns the key under which streams are registered. Sessions have their own keys because they expire before their token.
-func (p *Token) key() string {
-	if p.Session == nil {
-		return p.Record.ID
+func (t *Token) key() string {
+	if t.Session == nil {
+		return t.Record.ID
 	}
-	return p.Record.ID + "/" + p.Session.ID
+	return t.Record.ID + "/" + t.Session.ID
 }
 
 // OwnerOf authenticates an operator token, one of its sessions, or a one-time link code. It checks no permissions.
-func (g *Authenticator) OwnerOf(h http.Header) (Caller, error) {
-	p, err := g.AuthenticateOnce(h)
+func (a *Authenticator) OwnerOf(h http.Header) (Caller, error) {
+	p, err := a.AuthenticateOnce(h)
 	if err != nil {
 		return Caller{}, err
 	}

@@ -52,18 +52,18 @@ type TokenSet struct {
 }
 
 // Unread reports whether no tokens have been loaded yet.
-func (b *TokenSet) Unread() bool { return b.epoch == "" && b.revision == 0 }
+func (s *TokenSet) Unread() bool { return s.epoch == "" && s.revision == 0 }
 
 // HasScopedServers reports whether an environment has a scoped server token, even one that has ended.
-func (b *TokenSet) HasScopedServers(environment model.Scope) bool {
-	return b.scopedServers[environment]
+func (s *TokenSet) HasScopedServers(environment model.Scope) bool {
+	return s.scopedServers[environment]
 }
 
 // NoTokensYet returns the NOT_READY error for requests that arrive before tokens are loaded. Clients retry after it, whereas they give up
 // after an authentication error.
-func (g *Authenticator) NoTokensYet() *model.Error {
+func (a *Authenticator) NoTokensYet() *model.Error {
 	return &model.Error{Kind: apierror.KindNotReady, Op: "read", Target: "token",
-		Detail: "tokens have not been loaded yet: " + cmp.Or(g.from.Waiting(), "no cluster has been reached since startup")}
+		Detail: "tokens have not been loaded yet: " + cmp.Or(a.from.Waiting(), "no cluster has been reached since startup")}
 }
 
 // Token is a stored token record together with data precomputed for authenticating requests.
@@ -100,20 +100,20 @@ func New(k TokenSource, from source.Source, noAuth bool, logger *slog.Logger) *A
 }
 
 // Current returns the latest token set. The first call after a change rebuilds it.
-func (g *Authenticator) Current() *TokenSet {
-	b := g.tokenSet.Load()
-	if epoch, revision := g.keys.Version(); b.revision == revision && b.epoch == epoch && b.ByID != nil {
+func (a *Authenticator) Current() *TokenSet {
+	b := a.tokenSet.Load()
+	if epoch, revision := a.keys.Version(); b.revision == revision && b.epoch == epoch && b.ByID != nil {
 		return b
 	}
-	return g.rebuild()
+	return a.rebuild()
 }
 
 // rebuild builds the set for the latest version. Unchanged tokens keep their *Token and thus their rate limiter.
-func (g *Authenticator) rebuild() *TokenSet {
-	g.renew.Lock()
-	defer g.renew.Unlock()
-	old := g.tokenSet.Load()
-	epoch, revision, all := g.keys.Tokens()
+func (a *Authenticator) rebuild() *TokenSet {
+	a.renew.Lock()
+	defer a.renew.Unlock()
+	old := a.tokenSet.Load()
+	epoch, revision, all := a.keys.Tokens()
 	if old.epoch == epoch && old.revision == revision && old.ByID != nil {
 		return old
 	}
@@ -133,7 +133,7 @@ func (g *Authenticator) rebuild() *TokenSet {
 			maps.Copy(next.Origins, p.Pages)
 		}
 	}
-	g.tokenSet.Store(next)
+	a.tokenSet.Store(next)
 	return next
 }
 
@@ -161,19 +161,19 @@ func newToken(t *fsm.Token, before *Token) *Token {
 
 // Check returns an error if the token or its session is revoked or expired. It uses the local clock, because the replicated time does not
 // advance while nothing is written.
-func (p *Token) Check(now time.Time) error {
+func (t *Token) Check(now time.Time) error {
 	detail := ""
 	switch {
-	case p.Record.RevokedAt > 0:
+	case t.Record.RevokedAt > 0:
 		detail = "the token was revoked; ask for a new one"
-	case p.Record.RevokedOrExpired(now.UnixMilli()):
+	case t.Record.RevokedOrExpired(now.UnixMilli()):
 		detail = "the token has expired; ask for a new one"
-	case p.Session != nil && !p.Session.ValidAt(now.UnixMilli()):
+	case t.Session != nil && !t.Session.ValidAt(now.UnixMilli()):
 		detail = "your session has ended; sign in again"
 	default:
 		return nil
 	}
-	return &model.Error{Kind: model.KindUnknownToken, Op: "read", Target: "token " + p.Record.ID, Detail: detail}
+	return &model.Error{Kind: model.KindUnknownToken, Op: "read", Target: "token " + t.Record.ID, Detail: detail}
 }
 
 func unknownToken() *model.Error {
@@ -184,8 +184,8 @@ func unknownToken() *model.Error {
 //
 // An unknown token is rejected only if this server's tokens are current. While it has none yet or is catching up, the error is NOT_READY,
 // which clients retry; they give up after an authentication error.
-func (g *Authenticator) Authenticate(h http.Header) (*Token, error) {
-	p, err := g.AuthenticateOnce(h)
+func (a *Authenticator) Authenticate(h http.Header) (*Token, error) {
+	p, err := a.AuthenticateOnce(h)
 	if err == nil && p.Session != nil && p.Session.Once {
 		return nil, &model.Error{Kind: model.KindDenied, Op: "read", Target: "token", Detail: "this is a one-time link code, which can only be used to sign in to the web UI"}
 	}
@@ -193,15 +193,15 @@ func (g *Authenticator) Authenticate(h http.Header) (*Token, error) {
 }
 
 // AuthenticateOnce is like Authenticate but also accepts a one-time link code, which may only be exchanged for a session.
-func (g *Authenticator) AuthenticateOnce(h http.Header) (*Token, error) {
+func (a *Authenticator) AuthenticateOnce(h http.Header) (*Token, error) {
 	text, err := credential(h)
 	if err != nil {
-		if g.from.Waiting() != "" && g.Current().Unread() {
-			return nil, g.NoTokensYet() // no token can exist yet
+		if a.from.Waiting() != "" && a.Current().Unread() {
+			return nil, a.NoTokensYet() // no token can exist yet
 		}
 		return nil, err
 	}
-	b := g.Current()
+	b := a.Current()
 	p, ok := b.ByID[model.CredentialID(text)]
 	// Digests are compared in constant time, so that timing does not reveal a partial match.
 	digest := model.CredentialDigest(text)
@@ -214,13 +214,13 @@ func (g *Authenticator) AuthenticateOnce(h http.Header) (*Token, error) {
 		if err != nil {
 			return nil, &model.Error{Kind: apierror.KindMalformedToken, Op: "read", Target: "token", Detail: err.Error()}
 		}
-		if kind == model.CredentialSession && !b.Unread() && !g.from.Behind() {
+		if kind == model.CredentialSession && !b.Unread() && !a.from.Behind() {
 			return nil, &model.Error{Kind: model.KindUnknownToken, Op: "read", Target: "session", Detail: "your session has ended; sign in again"}
 		}
 		if b.Unread() { // clients retry NOT_READY but not an authentication error
-			return nil, g.NoTokensYet()
+			return nil, a.NoTokensYet()
 		}
-		if g.from.Behind() {
+		if a.from.Behind() {
 			return nil, &model.Error{Kind: apierror.KindNotReady, Op: "read", Target: "token", Detail: "the token is not known here yet: this server is catching up with its cluster"}
 		}
 		return nil, unknownToken()
@@ -262,22 +262,22 @@ func credential(h http.Header) (string, error) {
 type StateTokens struct{ Store *fsm.Store }
 
 // Version implements TokenSource.
-func (k StateTokens) Version() (epoch string, revision uint64) {
-	state := k.Store.State()
+func (s StateTokens) Version() (epoch string, revision uint64) {
+	state := s.Store.State()
 	return state.Epoch(), state.TokensRevision()
 }
 
 // Tokens implements TokenSource.
-func (k StateTokens) Tokens() (epoch string, revision uint64, all []*fsm.Token) {
-	state := k.Store.State()
+func (s StateTokens) Tokens() (epoch string, revision uint64, all []*fsm.Token) {
+	state := s.Store.State()
 	state.EachToken(func(t *fsm.Token) { all = append(all, t) })
 	return state.Epoch(), state.TokensRevision(), all
 }
 
 // Changed returns a channel that closes on the next state change, which may have changed the tokens.
-func (k StateTokens) Changed() <-chan struct{} { return k.Store.Changed() }
+func (s StateTokens) Changed() <-chan struct{} { return s.Store.Changed() }
 
 // Position returns the cluster position of the last token change.
-func (k StateTokens) Position(b *TokenSet) (epoch string, revision uint64) {
+func (s StateTokens) Position(b *TokenSet) (epoch string, revision uint64) {
 	return b.epoch, b.revision
 }

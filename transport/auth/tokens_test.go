@@ -21,15 +21,15 @@ type fakeTokenSource struct {
 	tokens   []*fsm.Token
 }
 
-func (k *fakeTokenSource) Version() (string, uint64)              { return "e", k.revision }
-func (k *fakeTokenSource) Tokens() (string, uint64, []*fsm.Token) { return "e", k.revision, k.tokens }
+func (s *fakeTokenSource) Version() (string, uint64)              { return "e", s.revision }
+func (s *fakeTokenSource) Tokens() (string, uint64, []*fsm.Token) { return "e", s.revision, s.tokens }
 
-func (k *fakeTokenSource) addToken(name string, g model.Grant) http.Header {
-	k.revision++
+func (s *fakeTokenSource) addToken(name string, g model.Grant) http.Header {
+	s.revision++
 	id := (name + "000000000000")[:12]
 	text := model.FormatCredential(g.Kind, id, (name + strings.Repeat("s", 43))[:43])
 	digest := model.CredentialDigest(text)
-	k.tokens = append(k.tokens, &fsm.Token{ID: id, Digest: hex.EncodeToString(digest[:]), Grant: g, Revision: k.revision})
+	s.tokens = append(s.tokens, &fsm.Token{ID: id, Digest: hex.EncodeToString(digest[:]), Grant: g, Revision: s.revision})
 	return http.Header{"Authorization": {"Bearer " + text}}
 }
 

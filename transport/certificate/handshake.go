@@ -41,12 +41,12 @@ type handshakeFailures struct {
 
 // HandshakeFailures returns the number of rejected handshakes by reason. Every reason is present. Connections that were only closed or
 // left idle, as by a TCP health check, are not counted.
-func (k *Reloader) HandshakeFailures() map[string]uint64 {
-	k.failures.mu.Lock()
-	defer k.failures.mu.Unlock()
+func (r *Reloader) HandshakeFailures() map[string]uint64 {
+	r.failures.mu.Lock()
+	defer r.failures.mu.Unlock()
 	counts := make(map[string]uint64, len(remedies))
 	for reason := range remedies {
-		counts[reason] = k.failures.counts[reason]
+		counts[reason] = r.failures.counts[reason]
 	}
 	return counts
 }

@@ -13,8 +13,8 @@ import (
 )
 
 // Listen wraps the connections of inner in TLS. The handshake runs on the first read, so Accept never waits for a client.
-func (k *Reloader) Listen(inner net.Listener) net.Listener {
-	return &listener{Listener: inner, reloader: k, config: &tls.Config{MinVersion: tls.VersionTLS13, GetConfigForClient: k.config}}
+func (r *Reloader) Listen(inner net.Listener) net.Listener {
+	return &listener{Listener: inner, reloader: r, config: &tls.Config{MinVersion: tls.VersionTLS13, GetConfigForClient: r.config}}
 }
 
 type listener struct {

@@ -37,7 +37,7 @@ type Subject struct {
 }
 
 // file returns the base name of the holder's files. It replaces * and :, which some file systems do not allow.
-func (h Subject) file() string { return strings.NewReplacer("*", "_", ":", "_").Replace(h.Names[0]) }
+func (s Subject) file() string { return strings.NewReplacer("*", "_", ":", "_").Replace(s.Names[0]) }
 
 // Make writes a certificate and key for each holder into dir. They are signed by the CA in dir, which is created if it is missing. Make
 // never overwrites: if any of the files exists, it writes none.
@@ -98,14 +98,14 @@ func openCA(cert, key string) (*tls.Certificate, error) {
 }
 
 // template returns the certificate template. Extended key usages prevent a client certificate from being used as a server certificate.
-func (h Subject) template() *x509.Certificate {
-	t := &x509.Certificate{Subject: pkix.Name{CommonName: h.Names[0]}, NotAfter: time.Now().Add(certificateLifetime), KeyUsage: x509.KeyUsageDigitalSignature}
-	if h.Client {
+func (s Subject) template() *x509.Certificate {
+	t := &x509.Certificate{Subject: pkix.Name{CommonName: s.Names[0]}, NotAfter: time.Now().Add(certificateLifetime), KeyUsage: x509.KeyUsageDigitalSignature}
+	if s.Client {
 		t.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}
 		return t
 	}
 	t.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}
-	for _, name := range append([]string{"localhost", "127.0.0.1", "::1"}, h.Names...) { // so that local CLI commands can connect
+	for _, name := range append([]string{"localhost", "127.0.0.1", "::1"}, s.Names...) { // so that local CLI commands can connect
 		if ip := net.ParseIP(name); ip != nil {
 			t.IPAddresses = append(t.IPAddresses, ip)
 		} else {

@@ -43,14 +43,14 @@ func Open(files Files, logger *slog.Logger) (*Reloader, error) {
 
 // Prepare loads files, whose paths may differ from the current ones. The new configuration takes effect when use is called, which reports
 // whether it differs. The caller must not call use after an error.
-func (k *Reloader) Prepare(files Files) (use func() (changed bool), err error) {
+func (r *Reloader) Prepare(files Files) (use func() (changed bool), err error) {
 	seen := files.stat() // stat before reading, so that a file replaced in between is reloaded
 	fresh, err := files.read()
 	return func() bool {
-		k.mu.Lock()
-		defer k.mu.Unlock()
-		changed := k.current == nil || !equal(k.current, fresh)
-		k.files, k.stamps, k.current = files, seen, fresh
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		changed := r.current == nil || !equal(r.current, fresh)
+		r.files, r.stamps, r.current = files, seen, fresh
 		return changed
 	}, err
 }
@@ -62,22 +62,22 @@ func equal(a, b *tls.Config) bool {
 
 // config returns the configuration for a new connection, reloading changed files first. If they are invalid, it keeps the previous
 // configuration and logs the error once.
-func (k *Reloader) config(*tls.ClientHelloInfo) (*tls.Config, error) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	seen := k.files.stat()
-	if seen.Same(k.stamps) {
-		return k.current, nil
+func (r *Reloader) config(*tls.ClientHelloInfo) (*tls.Config, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	seen := r.files.stat()
+	if seen.Same(r.stamps) {
+		return r.current, nil
 	}
-	k.stamps = seen
-	fresh, err := k.files.read()
+	r.stamps = seen
+	fresh, err := r.files.read()
 	if err != nil {
-		k.logger.Error("cannot reload the certificate; continuing with the current one", "error", err, "valid_until", expiry(k.current))
-		return k.current, nil
+		r.logger.Error("cannot reload the certificate; continuing with the current one", "error", err, "valid_until", expiry(r.current))
+		return r.current, nil
 	}
-	k.current = fresh
-	k.logger.Info("the certificate was reloaded", "tls_cert_file", k.files.Cert, "valid_until", expiry(fresh))
-	return k.current, nil
+	r.current = fresh
+	r.logger.Info("the certificate was reloaded", "tls_cert_file", r.files.Cert, "valid_until", expiry(fresh))
+	return r.current, nil
 }
 
 // renewBefore is the remaining validity at which renewal is overdue. For short-lived certificates the threshold is a quarter of their
@@ -85,8 +85,8 @@ func (k *Reloader) config(*tls.ClientHelloInfo) (*tls.Config, error) {
 const renewBefore = 30 * 24 * time.Hour
 
 // Expiry returns when the current certificate expires, and whether its renewal is overdue.
-func (k *Reloader) Expiry(now time.Time) (end time.Time, due bool) {
-	config, _ := k.config(nil) // it never fails
+func (r *Reloader) Expiry(now time.Time) (end time.Time, due bool) {
+	config, _ := r.config(nil) // it never fails
 	leaf := config.Certificates[0].Leaf
 	return leaf.NotAfter, leaf.NotAfter.Sub(now) < min(renewBefore, leaf.NotAfter.Sub(leaf.NotBefore)/4)
 }

@@ -26,12 +26,12 @@ func checkExposureAttributes(names []string) error {
 }
 
 // allowedAttributes returns copies of the context's attributes that the application has allowed, or nil. Lists and objects are omitted.
-func (p *Reporter) allowedAttributes(about *evaluator.Context) (values map[string]string) {
-	if len(p.allowed) == 0 {
+func (rep *Reporter) allowedAttributes(about *evaluator.Context) (values map[string]string) {
+	if len(rep.allowed) == 0 {
 		return nil
 	}
 	for _, a := range about.Attributes {
-		if !slices.Contains(p.allowed, a.Name) {
+		if !slices.Contains(rep.allowed, a.Name) {
 			continue
 		}
 		var text string
@@ -68,7 +68,7 @@ func keepDeclared(batch *hoistv1.RecordEventsRequest, declared []*hoistv1.Declar
 
 // record sends a batch. If its exposures have attributes, it first sends an empty batch to learn which of them are declared. Servers of
 // earlier releases declare none, and so never receive the field.
-func (p *Reporter) record(ctx context.Context, server *Services, batch *hoistv1.RecordEventsRequest) (*hoistv1.RecordEventsResponse, error) {
+func (rep *Reporter) record(ctx context.Context, server *Services, batch *hoistv1.RecordEventsRequest) (*hoistv1.RecordEventsResponse, error) {
 	if hasAttributes(batch) {
 		response, err := server.Events.Record(ctx, &hoistv1.RecordEventsRequest{})
 		if err != nil {

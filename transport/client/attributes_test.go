@@ -21,14 +21,14 @@ type exposureRecorder struct {
 	accepted []map[string]string
 }
 
-func (s *exposureRecorder) Record(_ context.Context, r *hoistv1.RecordEventsRequest) (*hoistv1.RecordEventsResponse, error) {
-	if s.down {
+func (er *exposureRecorder) Record(_ context.Context, r *hoistv1.RecordEventsRequest) (*hoistv1.RecordEventsResponse, error) {
+	if er.down {
 		return nil, connect.NewError(connect.CodeUnavailable, errors.New("down"))
 	}
 	for _, e := range r.GetExposures() {
-		s.accepted = append(s.accepted, e.GetAttributes())
+		er.accepted = append(er.accepted, e.GetAttributes())
 	}
-	return &hoistv1.RecordEventsResponse{DeclaredAttributes: s.declared}, nil
+	return &hoistv1.RecordEventsResponse{DeclaredAttributes: er.declared}, nil
 }
 
 func TestReporter_SendsOnlyAllowedAndDeclaredAttributes(t *testing.T) {

@@ -64,39 +64,39 @@ type eventCursor struct {
 }
 
 // poll returns the events that have occurred since the previous call.
-func (o *eventCursor) poll() []Event {
+func (c *eventCursor) poll() []Event {
 	var out []Event
-	status := o.client.Status()
-	now := o.client.live.Snapshot()
-	if status.Err == nil && o.failed != "" {
-		o.failed = ""
-		if o.reported == EventReady {
-			o.reported = "" // repeat READY after an ERROR
+	status := c.client.Status()
+	now := c.client.live.Snapshot()
+	if status.Err == nil && c.failed != "" {
+		c.failed = ""
+		if c.reported == EventReady {
+			c.reported = "" // repeat READY after an ERROR
 		}
 	}
-	if kind := failureKind(status.Err); kind != "" && kind != o.failed && (o.failed == "" || kind != outage) {
-		o.failed = kind
+	if kind := failureKind(status.Err); kind != "" && kind != c.failed && (c.failed == "" || kind != outage) {
+		c.failed = kind
 		out = append(out, Event{Kind: EventError, Revision: now.Revision(), Err: status.Err})
 	}
 	if now.Epoch() == "" || status.KnownAt.IsZero() {
 		return out
 	}
 	// Changes come first, so that a consumer that receives READY has seen all earlier changes.
-	if o.seen != nil && o.seen != now {
-		if flags := changedFlags(o.seen, now); len(flags) > 0 {
+	if c.seen != nil && c.seen != now {
+		if flags := changedFlags(c.seen, now); len(flags) > 0 {
 			out = append(out, Event{Kind: EventChanged, Flags: flags, Revision: now.Revision()})
 		}
 	}
-	o.seen = now
-	if r := o.client.replica; r != nil && !r.start.ready.isOpen() {
+	c.seen = now
+	if r := c.client.replica; r != nil && !r.start.ready.isOpen() {
 		return out
 	}
 	kind := EventReady
-	if o.client.stale(status) {
+	if c.client.stale(status) {
 		kind = EventStale
 	}
-	if kind != o.reported {
-		o.reported = kind
+	if kind != c.reported {
+		c.reported = kind
 		out = append(out, Event{Kind: kind, Revision: now.Revision()})
 	}
 	return out
@@ -117,26 +117,26 @@ func failureKind(err error) string {
 }
 
 // wait blocks until the status or snapshot changes, the data becomes stale, or ctx ends.
-func (o *eventCursor) wait(ctx context.Context, wake <-chan struct{}) {
+func (c *eventCursor) wait(ctx context.Context, wake <-chan struct{}) {
 	if wake == nil {
-		if _, err := o.client.live.Wait(ctx, o.seen); err != nil {
+		if _, err := c.client.live.Wait(ctx, c.seen); err != nil {
 			return // ctx has ended, which the caller checks
 		}
 		return
 	}
 	var stale <-chan time.Time
-	if o.reported == EventReady && o.client.staleAfter > 0 {
-		timer := time.NewTimer(o.client.staleAfter - o.client.Status().Age() + time.Millisecond)
+	if c.reported == EventReady && c.client.staleAfter > 0 {
+		timer := time.NewTimer(c.client.staleAfter - c.client.Status().Age() + time.Millisecond)
 		defer timer.Stop()
 		stale = timer.C
 	}
 	var started <-chan struct{}
-	if o.reported == "" && !o.started {
-		started = o.client.replica.start.ready.c
+	if c.reported == "" && !c.started {
+		started = c.client.replica.start.ready.c
 	}
 	select {
 	case <-started:
-		o.started = true
+		c.started = true
 	case <-wake:
 	// Becoming stale triggers no notification, so it needs a timer.
 	case <-stale:

@@ -30,7 +30,7 @@ type readAhead struct {
 
 // frames yields each frame with the time of its arrival. If the loop ends early, it calls cancel, which must end the stream, and waits for
 // the reader.
-func (q *readAhead) frames(stream frameStream, cancel func()) iter.Seq2[*hoistv1.FollowResponse, time.Time] {
+func (r *readAhead) frames(stream frameStream, cancel func()) iter.Seq2[*hoistv1.FollowResponse, time.Time] {
 	type arrival struct {
 		frame *hoistv1.FollowResponse
 		at    time.Time
@@ -41,7 +41,7 @@ func (q *readAhead) frames(stream frameStream, cancel func()) iter.Seq2[*hoistv1
 			defer close(arrivals)
 			for stream.Receive() {
 				a := arrival{stream.Msg(), time.Now()}
-				q.observe(a.frame)
+				r.observe(a.frame)
 				arrivals <- a
 				if a.frame.GetGoAway() != nil {
 					return
@@ -50,7 +50,7 @@ func (q *readAhead) frames(stream frameStream, cancel func()) iter.Seq2[*hoistv1
 		}()
 		for a := range arrivals {
 			if a.frame.GetReset_() != nil {
-				q.taken++
+				r.taken++
 			}
 			if !yield(a.frame, a.at) {
 				if a.frame.GetGoAway() == nil { // the connection of a poll is used again
@@ -60,36 +60,36 @@ func (q *readAhead) frames(stream frameStream, cancel func()) iter.Seq2[*hoistv1
 				}
 				return
 			}
-			q.pending.Add(-1)
+			r.pending.Add(-1)
 		}
 	}
 }
 
 // published records that the result of the current frame is served.
-func (q *readAhead) published() {
-	q.resets.Add(-q.taken)
-	q.taken = 0
+func (r *readAhead) published() {
+	r.resets.Add(-r.taken)
+	r.taken = 0
 }
 
 // observe serves the kills of a difference that has several parts, or that has to wait for earlier frames.
-func (q *readAhead) observe(m *hoistv1.FollowResponse) {
-	waits := q.pending.Add(1) > 1
+func (r *readAhead) observe(m *hoistv1.FollowResponse) {
+	waits := r.pending.Add(1) > 1
 	if m.GetReset_() != nil {
-		q.resets.Add(1)
+		r.resets.Add(1)
 	}
 	d := m.GetDifference()
-	if d == nil || q.finder == nil && !waits && !d.GetMore() {
+	if d == nil || r.finder == nil && !waits && !d.GetMore() {
 		return
 	}
-	if q.finder == nil {
-		q.finder = &killFinder{others: map[uint64]bool{}}
+	if r.finder == nil {
+		r.finder = &killFinder{others: map[uint64]bool{}}
 	}
-	q.finder.add(d)
+	r.finder.add(d)
 	if d.GetMore() {
 		return
 	}
-	if q.resets.Load() == 0 {
-		q.kills.add(d, q.finder.kills(d))
+	if r.resets.Load() == 0 {
+		r.kills.add(d, r.finder.kills(d))
 	}
-	q.finder = nil
+	r.finder = nil
 }

@@ -95,28 +95,28 @@ func newReporter(live *evaluator.Live, servers func() []*Services, logger *slog.
 }
 
 // Exposed queues an exposure for the flag, and for each prerequisite that its evaluation reached, if an experiment decided the variant.
-func (p *Reporter) Exposed(flag *evaluator.Compiled, r *evaluator.Result, about *evaluator.Context) {
-	if p == nil || r.ErrorCode != "" {
+func (rep *Reporter) Exposed(flag *evaluator.Compiled, r *evaluator.Result, about *evaluator.Context) {
+	if rep == nil || r.ErrorCode != "" {
 		return
 	}
-	p.queueExposure(flag, r, about)
-	p.live.Snapshot().VisitPrerequisites(flag, about, func(prerequisite *evaluator.Compiled, r *evaluator.Result) { p.queueExposure(prerequisite, r, about) })
+	rep.queueExposure(flag, r, about)
+	rep.live.Snapshot().VisitPrerequisites(flag, about, func(prerequisite *evaluator.Compiled, r *evaluator.Result) { rep.queueExposure(prerequisite, r, about) })
 }
 
-func (p *Reporter) queueExposure(flag *evaluator.Compiled, r *evaluator.Result, about *evaluator.Context) {
+func (rep *Reporter) queueExposure(flag *evaluator.Compiled, r *evaluator.Result, about *evaluator.Context) {
 	if r.Variant == "" || !strings.HasPrefix(r.Label, experimentLabelPrefix) {
 		return
 	}
 	for _, name := range flag.SplitsBy(r.Label) {
 		key, ok := about.Key(name)
 		sum := exposureHash(r.Label, r.Variant, key)
-		if !ok || p.recentlyQueued(sum) {
+		if !ok || rep.recentlyQueued(sum) {
 			continue
 		}
 		e := &hoistv1.ExposureEvent{Flag: flag.Key(), Variant: r.Variant, Label: r.Label, Units: map[string]string{name: sendable(key)}, At: timestamppb.Now(),
-			Attributes: p.allowedAttributes(about)}
-		if p.enqueue(e, nil) { // a dropped exposure is reported by the user's next evaluation
-			p.markQueued(sum)
+			Attributes: rep.allowedAttributes(about)}
+		if rep.enqueue(e, nil) { // a dropped exposure is reported by the user's next evaluation
+			rep.markQueued(sum)
 		}
 	}
 }
@@ -132,43 +132,43 @@ func exposureHash(label, variant, key string) uint64 {
 }
 
 // recentlyQueued reports whether the exposure with this hash was queued recently.
-func (p *Reporter) recentlyQueued(sum uint64) bool {
-	now := p.generation.Load()
-	if _, ok := p.seen[now].Load(sum); ok {
+func (rep *Reporter) recentlyQueued(sum uint64) bool {
+	now := rep.generation.Load()
+	if _, ok := rep.seen[now].Load(sum); ok {
 		return true
 	}
-	_, ok := p.seen[1-now].Load(sum)
+	_, ok := rep.seen[1-now].Load(sum)
 	return ok
 }
 
-func (p *Reporter) markQueued(sum uint64) {
-	if p.seen[p.generation.Load()].Store(sum, struct{}{}); p.entries.Add(1) > maxSeenExposures {
-		p.rotateSeen()
+func (rep *Reporter) markQueued(sum uint64) {
+	if rep.seen[rep.generation.Load()].Store(sum, struct{}{}); rep.entries.Add(1) > maxSeenExposures {
+		rep.rotateSeen()
 	}
 }
 
 // rotateSeen starts a new generation of the deduplication set and discards the oldest.
-func (p *Reporter) rotateSeen() {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	next := 1 - p.generation.Load()
-	p.seen[next].Clear()
-	p.entries.Store(0)
-	p.generation.Store(next)
+func (rep *Reporter) rotateSeen() {
+	rep.mu.Lock()
+	defer rep.mu.Unlock()
+	next := 1 - rep.generation.Load()
+	rep.seen[next].Clear()
+	rep.entries.Store(0)
+	rep.generation.Store(next)
 }
 
 // Track queues an outcome event. See Client.Track.
-func (p *Reporter) Track(event string, about *evaluator.Context, value float64) {
-	if p == nil || about == nil {
+func (rep *Reporter) Track(event string, about *evaluator.Context, value float64) {
+	if rep == nil || about == nil {
 		return
 	}
 	units := map[string]string{}
-	for _, name := range p.unitNames() {
+	for _, name := range rep.unitNames() {
 		if key, ok := about.Key(name); ok {
 			units[name] = sendable(key)
 		}
 	}
-	p.enqueue(nil, &hoistv1.OutcomeEvent{Event: sendable(event), Units: units, Value: value, At: timestamppb.Now(), Id: rand.Text()})
+	rep.enqueue(nil, &hoistv1.OutcomeEvent{Event: sendable(event), Units: units, Value: value, At: timestamppb.Now(), Id: rand.Text()})
 }
 
 // unitNames caches the attributes by which the experiments of one snapshot identify units. Outcomes carry no other context attributes.
@@ -177,9 +177,9 @@ type unitNames struct {
 	names []string
 }
 
-func (p *Reporter) unitNames() []string {
-	s := p.live.Snapshot()
-	if known := p.units.Load(); known != nil && known.of == s {
+func (rep *Reporter) unitNames() []string {
+	s := rep.live.Snapshot()
+	if known := rep.units.Load(); known != nil && known.of == s {
 		return known.names
 	}
 	names := []string{"targetingKey"}
@@ -188,7 +188,7 @@ func (p *Reporter) unitNames() []string {
 	}
 	slices.Sort(names)
 	found := &unitNames{s, slices.Compact(names)}
-	p.units.Store(found)
+	rep.units.Store(found)
 	return found.names
 }
 
@@ -226,22 +226,22 @@ func countFitting[E interface{ GetUnits() map[string]string }](events []E, left,
 }
 
 // enqueue queues one event of either kind, and reports false if it was dropped.
-func (p *Reporter) enqueue(e *hoistv1.ExposureEvent, o *hoistv1.OutcomeEvent) bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	n := len(p.exposures) + len(p.outcomes)
+func (rep *Reporter) enqueue(e *hoistv1.ExposureEvent, o *hoistv1.OutcomeEvent) bool {
+	rep.mu.Lock()
+	defer rep.mu.Unlock()
+	n := len(rep.exposures) + len(rep.outcomes)
 	switch {
 	case n >= maxQueuedEvents, tooLong(e.GetUnits()), tooLong(o.GetUnits()):
-		p.dropped++
+		rep.dropped++
 		return false
 	case e != nil:
-		p.exposures = append(p.exposures, e)
+		rep.exposures = append(rep.exposures, e)
 	default:
-		p.outcomes = append(p.outcomes, o)
+		rep.outcomes = append(rep.outcomes, o)
 	}
 	if n+1 == maxBatchEvents {
 		select {
-		case p.full <- struct{}{}:
+		case rep.full <- struct{}{}:
 		default:
 		}
 	}
@@ -250,59 +250,59 @@ func (p *Reporter) enqueue(e *hoistv1.ExposureEvent, o *hoistv1.OutcomeEvent) bo
 
 // nextBatch removes a batch from the queue and reports whether events remain. Exposures go first, because an outcome counts only after an
 // exposure.
-func (p *Reporter) nextBatch() (r *hoistv1.RecordEventsRequest, more bool) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
+func (rep *Reporter) nextBatch() (r *hoistv1.RecordEventsRequest, more bool) {
+	rep.mu.Lock()
+	defer rep.mu.Unlock()
 	r = &hoistv1.RecordEventsRequest{}
 	left, bytes := maxBatchEvents, maxBatchBytes
-	n := countFitting(p.exposures, &left, &bytes)
-	r.Exposures, p.exposures = p.exposures[:n:n], p.exposures[n:]
-	n = countFitting(p.outcomes, &left, &bytes)
-	r.Outcomes, p.outcomes = p.outcomes[:n:n], p.outcomes[n:]
-	if p.dropped > 0 {
-		p.logger.Warn("experiment events were dropped: no server accepted them in time, or an ID was too long", slog.Int("events", p.dropped))
-		p.dropped = 0
+	n := countFitting(rep.exposures, &left, &bytes)
+	r.Exposures, rep.exposures = rep.exposures[:n:n], rep.exposures[n:]
+	n = countFitting(rep.outcomes, &left, &bytes)
+	r.Outcomes, rep.outcomes = rep.outcomes[:n:n], rep.outcomes[n:]
+	if rep.dropped > 0 {
+		rep.logger.Warn("experiment events were dropped: no server accepted them in time, or an ID was too long", slog.Int("events", rep.dropped))
+		rep.dropped = 0
 	}
-	return r, len(p.exposures)+len(p.outcomes) > 0
+	return r, len(rep.exposures)+len(rep.outcomes) > 0
 }
 
 // run sends queued events until ctx ends, and then flushes the queue.
-func (p *Reporter) run(ctx context.Context) {
+func (rep *Reporter) run(ctx context.Context) {
 	tick := time.NewTicker(sendEvery)
 	defer tick.Stop()
 	for rotated := time.Now(); ctx.Err() == nil; {
 		select {
 		case <-tick.C:
-		case <-p.full:
+		case <-rep.full:
 		case <-ctx.Done():
 			continue
 		}
 		if time.Since(rotated) >= seenRotation {
-			p.rotateSeen()
+			rep.rotateSeen()
 			rotated = time.Now()
 		}
-		if err := p.send(ctx, p.servers()[0]); err != nil {
-			p.logger.Debug("experiment events were not accepted", slog.Any("error", err))
+		if err := rep.send(ctx, rep.servers()[0]); err != nil {
+			rep.logger.Debug("experiment events were not accepted", slog.Any("error", err))
 		}
 	}
 	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), lastSend)
 	defer cancel()
-	if err := p.flush(last); err != nil && p.pending() > 0 {
-		p.logger.Warn("experiment events were dropped: no server accepted them before the client was closed",
-			slog.Int("events", p.pending()), slog.Any("error", err))
+	if err := rep.flush(last); err != nil && rep.pending() > 0 {
+		rep.logger.Warn("experiment events were dropped: no server accepted them before the client was closed",
+			slog.Int("events", rep.pending()), slog.Any("error", err))
 	}
 }
 
-func (p *Reporter) pending() int {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return len(p.exposures) + len(p.outcomes)
+func (rep *Reporter) pending() int {
+	rep.mu.Lock()
+	defer rep.mu.Unlock()
+	return len(rep.exposures) + len(rep.outcomes)
 }
 
 // flush drains the queue, trying each upstream in turn.
-func (p *Reporter) flush(ctx context.Context) (err error) {
-	for _, server := range p.servers() {
-		if err = p.send(ctx, server); err == nil || !isRetryable(err) || ctx.Err() != nil {
+func (rep *Reporter) flush(ctx context.Context) (err error) {
+	for _, server := range rep.servers() {
+		if err = rep.send(ctx, server); err == nil || !isRetryable(err) || ctx.Err() != nil {
 			break
 		}
 	}
@@ -311,33 +311,33 @@ func (p *Reporter) flush(ctx context.Context) (err error) {
 
 // send drains the queue. Events that arrive during the last batch wait for the next call, so that a busy application does not send a stream
 // of tiny batches. A batch that fails with a retryable error is requeued; the server deduplicates it by IDs and times.
-func (p *Reporter) send(ctx context.Context, server *Services) error {
+func (rep *Reporter) send(ctx context.Context, server *Services) error {
 	select {
-	case p.sending <- struct{}{}:
-		defer func() { <-p.sending }()
+	case rep.sending <- struct{}{}:
+		defer func() { <-rep.sending }()
 	case <-ctx.Done():
 		return ctx.Err()
 	}
 	for more := true; more; {
 		var batch *hoistv1.RecordEventsRequest
-		if batch, more = p.nextBatch(); len(batch.GetExposures())+len(batch.GetOutcomes()) == 0 {
+		if batch, more = rep.nextBatch(); len(batch.GetExposures())+len(batch.GetOutcomes()) == 0 {
 			break
 		}
 		sending, cancel := context.WithTimeout(ctx, sendWait)
-		response, err := p.record(sending, server, batch)
+		response, err := rep.record(sending, server, batch)
 		cancel()
 		if err != nil {
 			if isRetryable(err) {
-				p.requeue(batch)
-			} else if !p.rejected.Swap(true) { // warn once, or experiments would stay empty without explanation
-				p.logger.Warn("experiment events were not accepted; sending them requires a token of kind server",
+				rep.requeue(batch)
+			} else if !rep.rejected.Swap(true) { // warn once, or experiments would stay empty without explanation
+				rep.logger.Warn("experiment events were not accepted; sending them requires a token of kind server",
 					slog.String("upstream", server.address), slog.Any("error", err))
 			}
 			return fmt.Errorf("sending events to %s: %w", server.address, err)
 		}
 		for _, r := range response.GetResults() {
 			if r.GetDetail() != "" {
-				p.logger.Warn("the server reported a problem with experiment events", slog.Int("events", int(r.GetEvents())), slog.String("why", r.GetDetail()))
+				rep.logger.Warn("the server reported a problem with experiment events", slog.Int("events", int(r.GetEvents())), slog.String("why", r.GetDetail()))
 			}
 		}
 	}
@@ -353,9 +353,9 @@ func isRetryable(err error) bool {
 	return true
 }
 
-func (p *Reporter) requeue(batch *hoistv1.RecordEventsRequest) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.exposures = append(batch.GetExposures(), p.exposures...)
-	p.outcomes = append(batch.GetOutcomes(), p.outcomes...)
+func (rep *Reporter) requeue(batch *hoistv1.RecordEventsRequest) {
+	rep.mu.Lock()
+	defer rep.mu.Unlock()
+	rep.exposures = append(batch.GetExposures(), rep.exposures...)
+	rep.outcomes = append(batch.GetOutcomes(), rep.outcomes...)
 }

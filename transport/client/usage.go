@@ -58,8 +58,8 @@ func (r *Replica) newUsageReporter(cfg ReplicaConfig) *report.Reporter {
 	})
 }
 
-func (cfg ReplicaConfig) identity() report.Identity {
-	return report.Identity{Application: cfg.Application, ApplicationVersion: cfg.ApplicationVersion, Instance: cfg.Instance, Edge: cfg.Edge}
+func (c ReplicaConfig) identity() report.Identity {
+	return report.Identity{Application: c.Application, ApplicationVersion: c.ApplicationVersion, Instance: c.Instance, Edge: c.Edge}
 }
 
 // upstreams returns all upstreams, starting with the current or most recent one. It returns nil before the first connection attempt.

@@ -59,58 +59,58 @@ func NewStreamWriter(w http.ResponseWriter) *Writer {
 }
 
 // extend renews the write deadline at most once per second, because setting it is a large part of the cost of sending a frame.
-func (p *Writer) extend() {
-	p.Begun = true
-	if now := time.Now(); p.by.Sub(now) < p.timeout-time.Second {
-		p.by = now.Add(p.timeout)
-		_ = p.control.SetWriteDeadline(p.by)
+func (w *Writer) extend() {
+	w.Begun = true
+	if now := time.Now(); w.by.Sub(now) < w.timeout-time.Second {
+		w.by = now.Add(w.timeout)
+		_ = w.control.SetWriteDeadline(w.by)
 	}
 }
 
 // WriteHeader renews the deadline and writes the status.
-func (p *Writer) WriteHeader(status int) {
-	p.extend()
-	p.ResponseWriter.WriteHeader(status)
+func (w *Writer) WriteHeader(status int) {
+	w.extend()
+	w.ResponseWriter.WriteHeader(status)
 }
 
 // Write writes b in parts, renewing the deadline for each.
-func (p *Writer) Write(b []byte) (written int, err error) {
+func (w *Writer) Write(b []byte) (written int, err error) {
 	for first := true; err == nil && (first || len(b) > 0); first = false {
 		part := b[:min(len(b), writePart)]
-		p.extend()
+		w.extend()
 		var n int
-		n, err = p.ResponseWriter.Write(part)
+		n, err = w.ResponseWriter.Write(part)
 		written, b = written+n, b[len(part):]
 	}
 	if err != nil {
-		p.Failed.Store(true)
+		w.Failed.Store(true)
 	}
 	return written, err
 }
 
 // Flush sends buffered data and sets Failed on error.
-func (p *Writer) Flush() { _ = p.FlushError() }
+func (w *Writer) Flush() { _ = w.FlushError() }
 
 // FlushError is Flush with its error, which http.ResponseController prefers.
-func (p *Writer) FlushError() error {
-	p.extend()
-	err := p.control.Flush()
+func (w *Writer) FlushError() error {
+	w.extend()
+	err := w.control.Flush()
 	if err != nil {
-		p.Failed.Store(true)
-	} else if p.stream && !p.Heartbeat {
+		w.Failed.Store(true)
+	} else if w.stream && !w.Heartbeat {
 		// HTTP/2 resets a stream at its deadline, even if no write is pending.
-		p.by = time.Time{}
-		_ = p.control.SetWriteDeadline(p.by)
+		w.by = time.Time{}
+		_ = w.control.SetWriteDeadline(w.by)
 	}
 	return err
 }
 
 // End renews the deadline for the final bytes that net/http writes after the handler returns. On an idle stream, the previous deadline has
 // long expired.
-func (p *Writer) End() { _ = p.control.SetWriteDeadline(time.Now().Add(WriteDeadline)) }
+func (w *Writer) End() { _ = w.control.SetWriteDeadline(time.Now().Add(WriteDeadline)) }
 
 // Unwrap lets http.ResponseController reach the connection.
-func (p *Writer) Unwrap() http.ResponseWriter { return p.ResponseWriter }
+func (w *Writer) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
 // timedBody is a request body whose read deadline advances while data arrives.
 type timedBody struct {

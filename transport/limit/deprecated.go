@@ -3,4 +3,4 @@ package limit
 import "time"
 
 // Deprecated: use Lifetime.
-func (a *Streams) Life() time.Duration { return a.Lifetime() }
+func (s *Streams) Life() time.Duration { return s.Lifetime() }

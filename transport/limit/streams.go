@@ -39,38 +39,38 @@ func NewStreams(limit int, age time.Duration, m *metrics.Set) *Streams {
 
 // Open admits a stream or rejects it with OVERLOADED. The caller must call leave when the stream ends. Client tokens are public, so browser
 // streams (page) may use only three quarters of the limit; the rest is reserved for edges and backends.
-func (a *Streams) Open(name string, page bool) (leave func(), err error) {
-	limit := a.limit
+func (s *Streams) Open(name string, page bool) (leave func(), err error) {
+	limit := s.limit
 	if page {
 		limit -= limit / 4
 	}
 	// Increment before comparing, so that concurrent callers cannot both take the last slot.
-	if a.open.Add(1) > limit || !a.pace.Allow() {
-		a.open.Add(-1)
+	if s.open.Add(1) > limit || !s.pace.Allow() {
+		s.open.Add(-1)
 		return nil, &model.Error{Kind: model.KindOverloaded, Op: "open stream", Target: name,
 			Detail: "this server has reached its stream limit (" + strconv.FormatInt(limit, 10) + " open, 2000 new per second); retry later or on another server"}
 	}
-	gauge := a.meters.Streams.WithLabelValues(name)
+	gauge := s.meters.Streams.WithLabelValues(name)
 	gauge.Inc()
-	return func() { a.open.Add(-1); gauge.Dec() }, nil
+	return func() { s.open.Add(-1); gauge.Dec() }, nil
 }
 
 // Lifetime returns a stream lifetime with ±20 % jitter, so that streams opened together do not end together.
-func (a *Streams) Lifetime() time.Duration {
-	return time.Duration(float64(a.age) * (0.8 + 0.4*rand.Float64()))
+func (s *Streams) Lifetime() time.Duration {
+	return time.Duration(float64(s.age) * (0.8 + 0.4*rand.Float64()))
 }
 
 // Bound returns a context that is cancelled when the stream's lifetime ends or the server shuts down.
-func (a *Streams) Bound(ctx context.Context) (context.Context, context.CancelFunc) {
-	ctx, cancel := context.WithTimeoutCause(ctx, a.Lifetime(), errLifetimeOver)
-	ctx, end := a.UntilClose(ctx)
+func (s *Streams) Bound(ctx context.Context) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithTimeoutCause(ctx, s.Lifetime(), errLifetimeOver)
+	ctx, end := s.UntilClose(ctx)
 	return ctx, func() { end(); cancel() }
 }
 
 // UntilClose returns a context that is cancelled when the server shuts down.
-func (a *Streams) UntilClose(ctx context.Context) (context.Context, context.CancelFunc) {
+func (s *Streams) UntilClose(ctx context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(ctx)
-	stop := context.AfterFunc(a.closing, cancel)
+	stop := context.AfterFunc(s.closing, cancel)
 	return ctx, func() { stop(); cancel() }
 }
 
@@ -78,13 +78,13 @@ func (a *Streams) UntilClose(ctx context.Context) (context.Context, context.Canc
 var errLifetimeOver = errors.New("the stream has reached its maximum age")
 
 // Planned reports whether the stream ended because of its lifetime or a shutdown, rather than because of the client.
-func (a *Streams) Planned(ctx context.Context) bool {
-	return a.closing.Err() != nil || errors.Is(context.Cause(ctx), errLifetimeOver)
+func (s *Streams) Planned(ctx context.Context) bool {
+	return s.closing.Err() != nil || errors.Is(context.Cause(ctx), errLifetimeOver)
 }
 
 // End returns the result for a stream whose context has ended: nil if the end was planned, and otherwise the context's error.
-func (a *Streams) End(ctx context.Context) error {
-	if a.Planned(ctx) {
+func (s *Streams) End(ctx context.Context) error {
+	if s.Planned(ctx) {
 		return nil
 	}
 	return ctx.Err()

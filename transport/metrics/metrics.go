@@ -25,7 +25,7 @@ const (
 	APIs // number of APIs
 )
 
-func (d API) String() string { return [...]string{"ofrep", "connect", "watch", "decision", "flagd"}[d] }
+func (a API) String() string { return [...]string{"ofrep", "connect", "watch", "decision", "flagd"}[a] }
 
 // Set holds all metrics of a server. The label for the API is named "door", which is kept for compatibility with dashboards and alerts.
 type Set struct {
@@ -97,28 +97,28 @@ var reasons = [countReasons]evaluator.Reason{
 }
 
 // Reasons returns the evaluation counters of one API in one environment.
-func (m *Set) Reasons(scope model.Scope, d API) (c Counters) {
+func (s *Set) Reasons(scope model.Scope, d API) (c Counters) {
 	for i, r := range reasons {
-		c[i] = m.evaluations.WithLabelValues(scope.Tenant, scope.Environment, string(r), d.String())
+		c[i] = s.evaluations.WithLabelValues(scope.Tenant, scope.Environment, string(r), d.String())
 	}
 	return c
 }
 
 // Forget removes the series of a deleted environment.
-func (m *Set) Forget(scope model.Scope) {
+func (s *Set) Forget(scope model.Scope) {
 	for api := range APIs {
 		for _, r := range reasons { // delete individually, because a partial match scans the series of all environments
-			m.evaluations.DeleteLabelValues(scope.Tenant, scope.Environment, string(r), api.String())
+			s.evaluations.DeleteLabelValues(scope.Tenant, scope.Environment, string(r), api.String())
 		}
 	}
-	m.LeftOut.DeletePartialMatch(prometheus.Labels{"tenant": scope.Tenant, "environment": scope.Environment})
+	s.LeftOut.DeletePartialMatch(prometheus.Labels{"tenant": scope.Tenant, "environment": scope.Environment})
 }
 
 // Published implements stream.Observer.
-func (m *Set) Published(since time.Duration) { m.published.Observe(since.Seconds()) }
+func (s *Set) Published(since time.Duration) { s.published.Observe(since.Seconds()) }
 
 // Sent implements stream.Observer.
-func (m *Set) Sent(lag uint64) { m.lag.Observe(float64(lag)) }
+func (s *Set) Sent(lag uint64) { s.lag.Observe(float64(lag)) }
 
 // Indexes into Counters and Tally.
 const (

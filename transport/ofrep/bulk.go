@@ -21,60 +21,60 @@ const configWait = 5 * time.Second
 
 // serveBulk evaluates all flags of the environment. It computes the ETag before evaluating, because most clients poll and can get a 304 for
 // the cost of one hash.
-func (o *Handler) serveBulk(w http.ResponseWriter, r *http.Request, v caller) {
-	j := o.jobs.Get(newJob)
-	defer o.jobs.Put(j)
+func (hd *Handler) serveBulk(w http.ResponseWriter, r *http.Request, v caller) {
+	j := hd.jobs.Get(newJob)
+	defer hd.jobs.Put(j)
 	scope := v.scope
 	if err := j.read(r, MaxBulkBody); err != nil {
-		o.rejectRequest(w, scope, "", err)
+		hd.rejectRequest(w, scope, "", err)
 		return
 	}
 	if r.URL.RawQuery != "" {
-		if err := o.awaitEvent(r, scope); err != nil {
-			o.unavailable(w, scope, "", err)
+		if err := hd.awaitEvent(r, scope); err != nil {
+			hd.unavailable(w, scope, "", err)
 			return
 		}
 	}
-	p, err := o.awaitEnvironment(r, v)
+	p, err := hd.awaitEnvironment(r, v)
 	if err != nil {
-		o.unavailable(w, scope, "", err)
+		hd.unavailable(w, scope, "", err)
 		return
 	}
-	o.stampHeaders(w.Header(), scope)
+	hd.stampHeaders(w.Header(), scope)
 	p.RecordBulkRead(v.application(r), bulkReadOf(r), &j.context) // also before a 304, after which the client keeps using its results
 	snapshot := p.Live.Snapshot()
 	token := streamTokenOf(v, time.Now())
-	if others := o.Places.Others[scope]; others != nil {
-		o.serveFederatedBulk(others, w, r, v, p, token, j)
+	if others := hd.Places.Others[scope]; others != nil {
+		hd.serveFederatedBulk(others, w, r, v, p, token, j)
 		return
 	}
-	tag := o.computeETag(j, token, versionOf(p, snapshot, v.Client))
+	tag := hd.computeETag(j, token, versionOf(p, snapshot, v.Client))
 	w.Header()["Etag"] = []string{tag}
 	if Matches(r.Header["If-None-Match"], tag) {
 		w.WriteHeader(http.StatusNotModified)
 		return
 	}
-	j.out = o.appendBulk(j, p, snapshot, v, token)
+	j.out = hd.appendBulk(j, p, snapshot, v, token)
 	if t, ok := w.(bodyTaker); ok { // avoid copying a large body
-		o.setJSONHeaders(w.Header(), scope, j.out)
+		hd.setJSONHeaders(w.Header(), scope, j.out)
 		j.out = t.Take(j.out)
 		return
 	}
-	o.writeJSON(w, scope, http.StatusOK, j.out)
+	hd.writeJSON(w, scope, http.StatusOK, j.out)
 }
 
 // awaitEvent waits until this server has applied the revision of the event that triggered the request. It ignores an invalid value or a
 // different epoch.
-func (o *Handler) awaitEvent(r *http.Request, scope model.Scope) error {
+func (hd *Handler) awaitEvent(r *http.Request, scope model.Scope) error {
 	query, err := url.ParseQuery(r.URL.RawQuery)
 	if err != nil {
 		return nil // the query is optional
 	}
 	epoch, revision, ok := source.ParsePosition(strings.Trim(query.Get("flagConfigEtag"), `"`))
-	if now, _ := o.Places.Source.At(scope); !ok || epoch != now {
+	if now, _ := hd.Places.Source.At(scope); !ok || epoch != now {
 		return nil
 	}
-	return source.AwaitRevision(r.Context(), o.Places.Source, scope, revision, configWait)
+	return source.AwaitRevision(r.Context(), hd.Places.Source, scope, revision, configWait)
 }
 
 // tagVersion is hashed into every ETag. Increment it when the body format changes.
@@ -82,7 +82,7 @@ const tagVersion = 3
 
 // computeETag hashes all inputs of the bulk response, without evaluating any flag. Equal ETags imply equal bodies, apart from
 // the overall revision that a scoped token gets.
-func (o *Handler) computeETag(j *job, token streamToken, version *contentVersion) string {
+func (hd *Handler) computeETag(j *job, token streamToken, version *contentVersion) string {
 	b := append(j.scratch[:0], tagVersion)
 	b = appendSized(b, version.id)
 	b = appendSized(b, token.scope.Tenant)
@@ -115,18 +115,18 @@ func Matches(header []string, tag string) bool {
 }
 
 // appendBulk appends {"flags","metadata","eventStreams"}. A failed evaluation does not affect the other flags.
-func (o *Handler) appendBulk(j *job, p *source.ServedEnvironment, s *evaluator.Snapshot, v caller, token streamToken) []byte {
+func (hd *Handler) appendBulk(j *job, p *source.ServedEnvironment, s *evaluator.Snapshot, v caller, token streamToken) []byte {
 	dst := append(j.out[:0], `{"flags":[`...)
-	if page := o.bulkPageFor(p, s, v); page != nil {
+	if page := hd.bulkPageFor(p, s, v); page != nil {
 		dst = page.append(dst, p, &j.context)
 	} else {
 		dst = appendOneByOne(dst, p, s, v, &j.context)
 	}
-	return o.appendBulkEnd(dst, p, s, v, token, "")
+	return hd.appendBulkEnd(dst, p, s, v, token, "")
 }
 
 // appendBulkEnd appends everything after the last flag. unavailable names the edge's sources that failed.
-func (o *Handler) appendBulkEnd(dst []byte, p *source.ServedEnvironment, s *evaluator.Snapshot, v caller, token streamToken, unavailable string) []byte {
+func (hd *Handler) appendBulkEnd(dst []byte, p *source.ServedEnvironment, s *evaluator.Snapshot, v caller, token streamToken, unavailable string) []byte {
 	revision := s.ScopeRevision(v.Client)
 	if p.Filtered() { // its scope revisions differ between servers
 		revision = s.Revision()
@@ -138,7 +138,7 @@ func (o *Handler) appendBulkEnd(dst []byte, p *source.ServedEnvironment, s *eval
 	}
 	dst = append(dst, `},"eventStreams":[{"type":"sse","endpoint":{"requestUri":`...)
 	// since carries this response's version, so the stream starts with an event if anything changes before it opens.
-	uri := o.Prefix + Prefix + streamPath + "?st=" + o.signStreamToken(v, token, s.Epoch()) +
+	uri := hd.Prefix + Prefix + streamPath + "?st=" + hd.signStreamToken(v, token, s.Epoch()) +
 		"&since=" + versionOf(p, s, v.Client).id
 	dst = evaluator.String(uri).AppendJSON(dst)
 	return append(dst, `},"inactivityDelaySec":120}]}`...)
@@ -151,11 +151,11 @@ type signedToken struct {
 	epoch, text string
 }
 
-func (o *Handler) signStreamToken(v caller, token streamToken, epoch string) string {
-	if last := o.lastSigned.Load(); last != nil && last.credential == v.token && last.token == token && last.epoch == epoch {
+func (hd *Handler) signStreamToken(v caller, token streamToken, epoch string) string {
+	if last := hd.lastSigned.Load(); last != nil && last.credential == v.token && last.token == token && last.epoch == epoch {
 		return last.text
 	}
-	made := &signedToken{v.token, token, epoch, token.sign(o.signingKey(v.token, token.scope, epoch))}
-	o.lastSigned.Store(made)
+	made := &signedToken{v.token, token, epoch, token.sign(hd.signingKey(v.token, token.scope, epoch))}
+	hd.lastSigned.Store(made)
 	return made.text
 }

@@ -132,10 +132,10 @@ type bulkPages struct {
 }
 
 // bulkPageFor returns the page of s for v, or nil if it is not built yet or is too large.
-func (o *Handler) bulkPageFor(p *source.ServedEnvironment, s *evaluator.Snapshot, v caller) *bulkPage {
-	held, ok := p.Cache.Load(o)
+func (hd *Handler) bulkPageFor(p *source.ServedEnvironment, s *evaluator.Snapshot, v caller) *bulkPage {
+	held, ok := p.Cache.Load(hd)
 	if !ok {
-		held, _ = p.Cache.LoadOrStore(o, new([2]bulkPages)) // one for server tokens and one for client tokens
+		held, _ = p.Cache.LoadOrStore(hd, new([2]bulkPages)) // one for server tokens and one for client tokens
 	}
 	both := held.(*[2]bulkPages)
 	if v.Client {

@@ -25,35 +25,35 @@ type caller struct {
 
 // authenticate returns the caller, or writes an error response and returns false. The exact cause of a 401 or 403 appears only in the
 // server log. The environment comes from the token; headers select it only if authentication is disabled.
-func (o *Handler) authenticate(w http.ResponseWriter, r *http.Request, key string) (caller, bool) {
-	if o.Auth.NoAuth {
+func (hd *Handler) authenticate(w http.ResponseWriter, r *http.Request, key string) (caller, bool) {
+	if hd.Auth.NoAuth {
 		return caller{scope: model.Scope{
 			Tenant:      auth.Header(r.Header, auth.HeaderTenant, fsm.DefaultTenant),
 			Environment: auth.Header(r.Header, auth.HeaderEnvironment, auth.DefaultEnvironment),
 		}}, true
 	}
-	p, err := o.Auth.Authenticate(r.Header)
+	p, err := hd.Auth.Authenticate(r.Header)
 	if err != nil {
-		o.Auth.Denied(auth.Caller{}, "OFREP", err)
+		hd.Auth.Denied(auth.Caller{}, "OFREP", err)
 		if e := (*model.Error)(nil); errors.As(err, &e) && e.Kind == apierror.KindNotReady {
-			o.fail(w, model.Scope{}, http.StatusServiceUnavailable, key, evaluator.ErrorGeneral, e.Detail)
+			hd.fail(w, model.Scope{}, http.StatusServiceUnavailable, key, evaluator.ErrorGeneral, e.Detail)
 			return caller{}, false
 		}
-		o.unauthorized(w, key)
+		hd.unauthorized(w, key)
 		return caller{}, false
 	}
 	// From here on, the token's own origin list decides who may read the response, including errors.
 	restrictOrigin(w.Header(), p)
 	if p.Record.Kind != model.TokenServer && p.Record.Kind != model.TokenClient {
-		o.Auth.Denied(auth.Caller{Actor: p.Record.Actor("", "")}, "OFREP", &model.Error{Kind: model.KindDenied, Op: fsm.VerbEvaluate,
+		hd.Auth.Denied(auth.Caller{Actor: p.Record.Actor("", "")}, "OFREP", &model.Error{Kind: model.KindDenied, Op: fsm.VerbEvaluate,
 			Target: "OFREP", Detail: p.Record.Kind.DisplayName() + " tokens do not evaluate here; server and client tokens do"})
-		o.fail(w, model.Scope{}, http.StatusForbidden, key, evaluator.ErrorGeneral, "this token may not evaluate; server and client tokens may")
+		hd.fail(w, model.Scope{}, http.StatusForbidden, key, evaluator.ErrorGeneral, "this token may not evaluate; server and client tokens may")
 		return caller{}, false
 	}
 	if p.Rate != nil {
 		if wait, ok := p.Rate.Take(time.Now()); !ok {
 			w.Header()["Retry-After"] = []string{strconv.Itoa(wait)}
-			o.fail(w, p.Scope, http.StatusTooManyRequests, key, evaluator.ErrorGeneral, "this token has exceeded its evaluation rate limit; wait "+strconv.Itoa(wait)+" s")
+			hd.fail(w, p.Scope, http.StatusTooManyRequests, key, evaluator.ErrorGeneral, "this token has exceeded its evaluation rate limit; wait "+strconv.Itoa(wait)+" s")
 			return caller{}, false
 		}
 	}
@@ -61,18 +61,18 @@ func (o *Handler) authenticate(w http.ResponseWriter, r *http.Request, key strin
 }
 
 // application returns the application under which the caller's evaluations are counted.
-func (v caller) application(r *http.Request) usage.Application {
-	return usage.ApplicationOf(auth.Caller{Token: v.token}.Record(), r.Header)
+func (c caller) application(r *http.Request) usage.Application {
+	return usage.ApplicationOf(auth.Caller{Token: c.token}.Record(), r.Header)
 }
 
 // recordClient lists the caller among the environment's clients.
-func (o *Handler) recordClient(v caller) {
-	if p := o.Places.Find(v.scope); p != nil {
+func (hd *Handler) recordClient(v caller) {
+	if p := hd.Places.Find(v.scope); p != nil {
 		p.Clients.Evaluated(clients.OFREP, auth.Caller{Token: v.token}.Record())
 	}
 }
 
-func (o *Handler) unauthorized(w http.ResponseWriter, key string) {
-	w.Header()["Www-Authenticate"] = o.fixed.bearer
-	o.fail(w, model.Scope{}, http.StatusUnauthorized, key, evaluator.ErrorGeneral, "the request has no valid token; create one with `hoist token create`")
+func (hd *Handler) unauthorized(w http.ResponseWriter, key string) {
+	w.Header()["Www-Authenticate"] = hd.fixed.bearer
+	hd.fail(w, model.Scope{}, http.StatusUnauthorized, key, evaluator.ErrorGeneral, "the request has no valid token; create one with `hoist token create`")
 }

@@ -8,10 +8,10 @@ import (
 )
 
 // Preflight handles a CORS preflight request. It does not authenticate, because browsers send no credentials with it.
-func (o *Handler) Preflight(w http.ResponseWriter, r *http.Request) {
+func (hd *Handler) Preflight(w http.ResponseWriter, r *http.Request) {
 	h := w.Header()
-	h["Vary"] = o.fixed.origin
-	if o.allowOrigin(h, r) {
+	h["Vary"] = hd.fixed.origin
+	if hd.allowOrigin(h, r) {
 		h.Set("Access-Control-Allow-Methods", "POST, GET, OPTIONS")
 		h.Set("Access-Control-Allow-Headers",
 			"Content-Type, Authorization, X-API-Key, If-None-Match, Last-Event-ID, Cache-Control, Hoist-Min-Revision, X-Hoist-Environment, X-Tenant-ID")
@@ -22,13 +22,13 @@ func (o *Handler) Preflight(w http.ResponseWriter, r *http.Request) {
 
 // allowOrigin sets the CORS headers if any client token of the cluster lists the request's origin. restrictOrigin narrows this once the
 // token is known. With authentication disabled, all loopback origins are allowed.
-func (o *Handler) allowOrigin(h http.Header, r *http.Request) bool {
+func (hd *Handler) allowOrigin(h http.Header, r *http.Request) bool {
 	origin := r.Header["Origin"]
-	if len(origin) != 1 || !o.knowsOrigin(origin[0]) {
+	if len(origin) != 1 || !hd.knowsOrigin(origin[0]) {
 		return false
 	}
 	h["Access-Control-Allow-Origin"] = origin
-	h["Access-Control-Expose-Headers"] = o.fixed.expose
+	h["Access-Control-Expose-Headers"] = hd.fixed.expose
 	return true
 }
 
@@ -41,22 +41,22 @@ func restrictOrigin(h http.Header, p *auth.Token) {
 }
 
 // WithCORS wraps next with the same CORS policy as evaluations.
-func (o *Handler) WithCORS(next http.HandlerFunc) http.HandlerFunc {
+func (hd *Handler) WithCORS(next http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		w.Header()["Vary"] = o.fixed.origin
-		if o.allowOrigin(w.Header(), r) {
-			caller, _ := o.Auth.CallerOf(r.Header) // next rejects an invalid token
+		w.Header()["Vary"] = hd.fixed.origin
+		if hd.allowOrigin(w.Header(), r) {
+			caller, _ := hd.Auth.CallerOf(r.Header) // next rejects an invalid token
 			restrictOrigin(w.Header(), caller.Token)
 		}
 		next(w, r)
 	}
 }
 
-func (o *Handler) knowsOrigin(origin string) bool {
-	if o.Auth.NoAuth {
+func (hd *Handler) knowsOrigin(origin string) bool {
+	if hd.Auth.NoAuth {
 		return auth.IsLoopback(origin)
 	}
-	return listsOrigin(o.Auth.Current().Origins, origin)
+	return listsOrigin(hd.Auth.Current().Origins, origin)
 }
 
 // listsOrigin reports whether list contains origin. Only loopback origins may use a wildcard port, as in http://localhost:*.

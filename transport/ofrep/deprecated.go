@@ -6,4 +6,4 @@ import "net/http"
 func ContextMember(body []byte) (context []byte, err error) { return ContextField(body) }
 
 // Deprecated: use WithCORS.
-func (o *Handler) Pages(next http.HandlerFunc) http.HandlerFunc { return o.WithCORS(next) }
+func (hd *Handler) Pages(next http.HandlerFunc) http.HandlerFunc { return hd.WithCORS(next) }

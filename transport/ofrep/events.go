@@ -29,29 +29,29 @@ const disconnectAfter = time.Minute
 // A browser's EventSource reconnects when a stream ends, but gives up permanently on any status other than 200. A temporary error is
 // therefore sent as a stream that ends immediately. OpenFeature's web provider treats every end of stream as an error, so a healthy stream
 // stays open for as long as its token is valid.
-func (o *Handler) serveEvents(w http.ResponseWriter, r *http.Request) {
+func (hd *Handler) serveEvents(w http.ResponseWriter, r *http.Request) {
 	paced := limit.NewStreamWriter(w)
 	defer paced.End()
 	query := r.URL.Query()
-	v, err := o.admitListener(r.Context(), query)
+	v, err := hd.admitListener(r.Context(), query)
 	if err != nil {
 		if known := apierror.From(err); known != nil && isRetryable(known.Kind) {
-			o.retryLater(paced, r)
+			hd.retryLater(paced, r)
 		} else {
-			o.unauthorized(w, "")
+			hd.unauthorized(w, "")
 		}
 		return
 	}
 	defer v.leave()
 	restrictOrigin(w.Header(), v.token)
-	ctx, end := o.Auth.Streams.Guard(r.Context(), v.token)
+	ctx, end := hd.Auth.Streams.Guard(r.Context(), v.token)
 	defer end()
-	ctx, cancel := o.Streams.UntilClose(ctx)
+	ctx, cancel := hd.Streams.UntilClose(ctx)
 	defer cancel()
 	start := auth.Header(r.Header, "Last-Event-Id", query.Get("since"))
-	o.openStream(paced, v.env.Scope, retrySoonMs)
-	s := eventStream{out: paced, env: v.env, client: v.client, notified: o.Meters.Notified.Observe, polls: o.Places.Others[v.env.Scope] != nil,
-		cutOff: func() bool { return o.Places.Source.Age(v.env.Scope) > disconnectAfter }}
+	hd.openStream(paced, v.env.Scope, retrySoonMs)
+	s := eventStream{out: paced, env: v.env, client: v.client, notified: hd.Meters.Notified.Observe, polls: hd.Places.Others[v.env.Scope] != nil,
+		cutOff: func() bool { return hd.Places.Source.Age(v.env.Scope) > disconnectAfter }}
 	s.run(ctx, v.env.Live, start)
 }
 
@@ -64,30 +64,30 @@ type listener struct {
 }
 
 // admitListener authenticates and admits an event stream from its URL parameters.
-func (o *Handler) admitListener(ctx context.Context, query url.Values) (l listener, err error) {
-	if err := source.CaughtUp(ctx, o.Places.Source); err != nil {
+func (hd *Handler) admitListener(ctx context.Context, query url.Values) (l listener, err error) {
+	if err := source.CaughtUp(ctx, hd.Places.Source); err != nil {
 		return l, err
 	}
-	token, pass, err := o.verify(query.Get("st"), query.Get("since"), time.Now())
+	token, pass, err := hd.verify(query.Get("st"), query.Get("since"), time.Now())
 	if err != nil {
 		return l, err
 	}
 	l.token, l.client = pass, token.client()
-	if l.env, err = o.Places.For(token.scope, auth.Caller{Token: pass}.View().Filter); err != nil {
+	if l.env, err = hd.Places.For(token.scope, auth.Caller{Token: pass}.View().Filter); err != nil {
 		return l, err
 	}
-	l.leave, err = o.Streams.Open("sse", l.client)
+	l.leave, err = hd.Streams.Open("sse", l.client)
 	return l, err
 }
 
 // retryLater sends an empty stream with a retry delay. It allows every origin, which is safe because the stream has no data. A server that
 // has not loaded its tokens knows no origins, and a browser gives up on a response that fails CORS.
-func (o *Handler) retryLater(w *limit.Writer, r *http.Request) {
+func (hd *Handler) retryLater(w *limit.Writer, r *http.Request) {
 	if origin := r.Header["Origin"]; len(origin) == 1 {
 		w.Header()["Access-Control-Allow-Origin"] = origin
 		delete(w.Header(), "Access-Control-Expose-Headers")
 	}
-	o.openStream(w, model.Scope{}, retryLaterMs)
+	hd.openStream(w, model.Scope{}, retryLaterMs)
 }
 
 // Minimum EventSource retry delays in milliseconds, after a broken stream and after a temporary rejection. The actual delay is jittered up
@@ -104,9 +104,9 @@ func isRetryable(kind model.Kind) bool {
 }
 
 // openStream flushes the header and first bytes, so that the client sees the connection as open.
-func (o *Handler) openStream(w *limit.Writer, scope model.Scope, retry int) {
+func (hd *Handler) openStream(w *limit.Writer, scope model.Scope, retry int) {
 	h := w.Header()
-	o.stampHeaders(h, scope)
+	hd.stampHeaders(h, scope)
 	h["Content-Type"] = []string{"text/event-stream"}
 	h["Cache-Control"] = []string{"no-store, no-transform"}
 	h["X-Accel-Buffering"] = []string{"no"}

@@ -13,10 +13,10 @@ import (
 )
 
 // serveFederatedSingle evaluates a flag that an edge gets from a source other than its upstream.
-func (o *Handler) serveFederatedSingle(from *source.FederatedSource, w http.ResponseWriter, r *http.Request, v caller, key string, j *job) {
+func (hd *Handler) serveFederatedSingle(from *source.FederatedSource, w http.ResponseWriter, r *http.Request, v caller, key string, j *job) {
 	a, err := from.Evaluate(r.Context(), v.View, key, &j.context)
 	if err != nil {
-		o.unavailable(w, v.scope, key, err)
+		hd.unavailable(w, v.scope, key, err)
 		return
 	}
 	status := http.StatusBadRequest
@@ -27,12 +27,12 @@ func (o *Handler) serveFederatedSingle(from *source.FederatedSource, w http.Resp
 		status = http.StatusNotFound
 	}
 	j.out = appendFederatedResult(j.out[:0], &a)
-	o.writeJSON(w, v.scope, status, j.out)
+	hd.writeJSON(w, v.scope, status, j.out)
 }
 
 // serveFederatedBulk evaluates all flags on an edge with several sources. No revision covers all of them, so the ETag is a hash of the
 // response.
-func (o *Handler) serveFederatedBulk(others *source.FederatedSources, w http.ResponseWriter, r *http.Request, v caller, p *source.ServedEnvironment, token streamToken, j *job) {
+func (hd *Handler) serveFederatedBulk(others *source.FederatedSources, w http.ResponseWriter, r *http.Request, v caller, p *source.ServedEnvironment, token streamToken, j *job) {
 	responses, unavailable := others.EvaluateAll(r.Context(), v.View, &j.context)
 	s := p.Live.Snapshot() // load after the other sources, which may have been slow
 	dst, first := append(j.out[:0], `{"flags":[`...), true
@@ -49,7 +49,7 @@ func (o *Handler) serveFederatedBulk(others *source.FederatedSources, w http.Res
 		}
 		dst, first = appendFederatedResult(dst, &responses[i]), false
 	}
-	j.out = o.appendBulkEnd(dst, p, s, v, token, strings.Join(unavailable, ","))
+	j.out = hd.appendBulkEnd(dst, p, s, v, token, strings.Join(unavailable, ","))
 	sum := sha256.Sum256(j.out)
 	tag := `"` + base64.RawURLEncoding.EncodeToString(sum[:16]) + `"`
 	w.Header()["Etag"] = []string{tag}
@@ -57,7 +57,7 @@ func (o *Handler) serveFederatedBulk(others *source.FederatedSources, w http.Res
 		w.WriteHeader(http.StatusNotModified)
 		return
 	}
-	o.writeJSON(w, v.scope, http.StatusOK, j.out)
+	hd.writeJSON(w, v.scope, http.StatusOK, j.out)
 }
 
 // appendFederatedResult is like appendEvaluation for a result from another source, whose strings may need escaping.

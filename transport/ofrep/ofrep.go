@@ -96,47 +96,47 @@ func New(cfg Config) *Handler {
 
 // ServeHTTP routes on the decoded path without cleaning it. It sets CORS headers before validating the request, because browsers can read
 // an error only if it has them.
-func (o *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	defer o.recoverPanic(w, r)
+func (hd *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	defer hd.recoverPanic(w, r)
 	path := r.URL.Path[len(Prefix):]
 	methods := "POST, OPTIONS"
 	if path == streamPath {
 		methods = "GET, OPTIONS"
 	} else if rest, ok := strings.CutPrefix(path, FlagsPath); path != usagePath && (!ok || rest != "" && rest[0] != '/') {
-		o.NotFound(w, r)
+		hd.NotFound(w, r)
 		return
 	}
 	if r.Method == http.MethodOptions {
-		o.Preflight(w, r)
+		hd.Preflight(w, r)
 		return
 	}
-	o.allowOrigin(w.Header(), r)
+	hd.allowOrigin(w.Header(), r)
 	key := keyOf(path)
 	if takes := methods[:len(methods)-len(", OPTIONS")]; r.Method != takes { // POST or GET
 		w.Header().Set("Allow", methods)
-		o.fail(w, model.Scope{}, http.StatusMethodNotAllowed, key, evaluator.ErrorGeneral, r.Method+" is not possible here; send "+takes)
+		hd.fail(w, model.Scope{}, http.StatusMethodNotAllowed, key, evaluator.ErrorGeneral, r.Method+" is not possible here; send "+takes)
 		return
 	}
 	if path == streamPath {
-		o.serveEvents(w, r)
+		hd.serveEvents(w, r)
 		return
 	}
-	if err := source.CaughtUp(r.Context(), o.Places.Source); err != nil {
-		o.unavailable(w, model.Scope{}, key, err)
+	if err := source.CaughtUp(r.Context(), hd.Places.Source); err != nil {
+		hd.unavailable(w, model.Scope{}, key, err)
 		return
 	}
-	v, ok := o.authenticate(w, r, key)
+	v, ok := hd.authenticate(w, r, key)
 	if !ok {
 		return
 	}
-	o.recordClient(v)
+	hd.recordClient(v)
 	switch {
 	case path == usagePath:
-		o.serveUsage(w, r, v)
+		hd.serveUsage(w, r, v)
 	case key == "":
-		o.serveBulk(w, r, v)
+		hd.serveBulk(w, r, v)
 	default:
-		o.serveSingle(w, r, v, key)
+		hd.serveSingle(w, r, v, key)
 	}
 }
 
@@ -147,7 +147,7 @@ func keyOf(path string) string {
 }
 
 // recoverPanic logs a panic in a request and responds with 500.
-func (o *Handler) recoverPanic(w http.ResponseWriter, r *http.Request) {
+func (hd *Handler) recoverPanic(w http.ResponseWriter, r *http.Request) {
 	caught := recover()
 	if caught == nil {
 		return
@@ -156,41 +156,41 @@ func (o *Handler) recoverPanic(w http.ResponseWriter, r *http.Request) {
 		panic(caught)
 	}
 	// The query can hold a stream token and is never logged.
-	o.Logger.Error("panic while serving", slog.String("path", r.URL.Path), slog.Any("panic", caught))
-	o.fail(w, model.Scope{}, http.StatusInternalServerError, keyOf(r.URL.Path[len(Prefix):]), evaluator.ErrorGeneral, "internal error")
+	hd.Logger.Error("panic while serving", slog.String("path", r.URL.Path), slog.Any("panic", caught))
+	hd.fail(w, model.Scope{}, http.StatusInternalServerError, keyOf(r.URL.Path[len(Prefix):]), evaluator.ErrorGeneral, "internal error")
 }
 
 // stampHeaders sets the headers common to all responses, and is idempotent. Evaluations call it before loading their snapshot, so the
 // snapshot is at least as new as the revision in the header.
-func (o *Handler) stampHeaders(h http.Header, scope model.Scope) {
+func (hd *Handler) stampHeaders(h http.Header, scope model.Scope) {
 	if h["Hoist-Epoch"] != nil {
 		return
 	}
-	epoch, revision := o.Places.Source.At(scope)
-	s := o.stamp.Load()
+	epoch, revision := hd.Places.Source.At(scope)
+	s := hd.stamp.Load()
 	if s == nil || s.number != revision || s.epochText != epoch {
 		s = &stamp{epochText: epoch, number: revision, epoch: []string{epoch}, revision: []string{source.FormatRevision(revision)}}
-		o.stamp.Store(s)
+		hd.stamp.Store(s)
 	}
 	h["Hoist-Epoch"] = s.epoch
 	h["Hoist-Revision"] = s.revision
-	h["Hoist-Age-Ms"] = o.age(scope)
-	h["Cache-Control"] = o.fixed.noStore
-	h["Vary"] = o.fixed.origin
-	h["X-Content-Type-Options"] = o.fixed.nosniff
+	h["Hoist-Age-Ms"] = hd.age(scope)
+	h["Cache-Control"] = hd.fixed.noStore
+	h["Vary"] = hd.fixed.origin
+	h["X-Content-Type-Options"] = hd.fixed.nosniff
 }
 
-func (o *Handler) age(scope model.Scope) []string {
-	ms := o.Places.Source.Age(scope) / time.Millisecond
+func (hd *Handler) age(scope model.Scope) []string {
+	ms := hd.Places.Source.Age(scope) / time.Millisecond
 	if ms >= 0 && ms < agesKept {
-		return o.ages[ms]
+		return hd.ages[ms]
 	}
 	return []string{strconv.FormatInt(int64(ms), 10)}
 }
 
 // writeJSON sends a JSON response.
-func (o *Handler) writeJSON(w http.ResponseWriter, scope model.Scope, status int, body []byte) {
-	o.setJSONHeaders(w.Header(), scope, body)
+func (hd *Handler) writeJSON(w http.ResponseWriter, scope model.Scope, status int, body []byte) {
+	hd.setJSONHeaders(w.Header(), scope, body)
 	if status != http.StatusOK {
 		w.WriteHeader(status)
 	}
@@ -198,9 +198,9 @@ func (o *Handler) writeJSON(w http.ResponseWriter, scope model.Scope, status int
 }
 
 // setJSONHeaders sets the headers for a JSON body.
-func (o *Handler) setJSONHeaders(h http.Header, scope model.Scope, body []byte) {
-	o.stampHeaders(h, scope)
-	h["Content-Type"] = o.fixed.json
+func (hd *Handler) setJSONHeaders(h http.Header, scope model.Scope, body []byte) {
+	hd.stampHeaders(h, scope)
+	h["Content-Type"] = hd.fixed.json
 	if len(body) > Chunked {
 		h["Content-Length"] = []string{strconv.Itoa(len(body))}
 	}
@@ -213,11 +213,11 @@ type bodyTaker interface {
 
 // fail sends an error response. Every error needs a body: the Java provider parses it before checking the status, and the JavaScript
 // provider needs its key. key is empty for bulk requests. code must be an OFREP error code, which typed clients parse as an enum.
-func (o *Handler) fail(w http.ResponseWriter, scope model.Scope, status int, key string, code evaluator.ErrorCode, detail string) {
+func (hd *Handler) fail(w http.ResponseWriter, scope model.Scope, status int, key string, code evaluator.ErrorCode, detail string) {
 	if (status == http.StatusServiceUnavailable || status == http.StatusTooManyRequests) && w.Header()["Retry-After"] == nil {
 		w.Header()["Retry-After"] = []string{"1"}
 	}
-	o.writeJSON(w, scope, status, appendFailure(nil, key, code, detail))
+	hd.writeJSON(w, scope, status, appendFailure(nil, key, code, detail))
 }
 
 // appendFailure appends {"key","errorCode","errorDetails"}, omitting an empty key.

@@ -17,90 +17,90 @@ import (
 )
 
 // serveSingle evaluates one flag. A flag that is not visible to the caller is reported as not found.
-func (o *Handler) serveSingle(w http.ResponseWriter, r *http.Request, v caller, key string) {
-	j := o.jobs.Get(newJob)
-	defer o.jobs.Put(j)
+func (hd *Handler) serveSingle(w http.ResponseWriter, r *http.Request, v caller, key string) {
+	j := hd.jobs.Get(newJob)
+	defer hd.jobs.Put(j)
 	scope := v.scope
 	if err := j.read(r, maxSingleBody); err != nil {
-		o.rejectRequest(w, scope, key, err)
+		hd.rejectRequest(w, scope, key, err)
 		return
 	}
-	if other := o.Places.Others[scope].Of(key); other != nil {
-		o.serveFederatedSingle(other, w, r, v, key, j)
+	if other := hd.Places.Others[scope].Of(key); other != nil {
+		hd.serveFederatedSingle(other, w, r, v, key, j)
 		return
 	}
-	p, err := o.awaitEnvironment(r, v)
+	p, err := hd.awaitEnvironment(r, v)
 	if err != nil {
-		o.unavailable(w, scope, key, err)
+		hd.unavailable(w, scope, key, err)
 		return
 	}
-	o.stampHeaders(w.Header(), scope)
+	hd.stampHeaders(w.Header(), scope)
 	snapshot := p.SnapshotWithEarlyKills()
 	flag, revision, ok := snapshot.Flag(key)
 	if !ok || !v.Sees(flag) {
 		p.Usage.NotFound(v.application(r), key, flag, &j.context)
 		p.Counts[metrics.OFREP].Count("", evaluator.ErrorFlagNotFound)
-		o.fail(w, scope, http.StatusNotFound, key, evaluator.ErrorFlagNotFound, "flag not found")
+		hd.fail(w, scope, http.StatusNotFound, key, evaluator.ErrorFlagNotFound, "flag not found")
 		return
 	}
-	result := o.evaluate(snapshot, flag, &j.context)
+	result := hd.evaluate(snapshot, flag, &j.context)
 	p.RecordUse(v.application(r), flag, &result, &j.context)
 	p.Count(metrics.OFREP, key, &result) // count before Shown removes the rollout label
-	o.Places.Exposed(p, key, &result, &j.context)
-	o.Places.Traces.Done(r.Header, scope, key, revision, &result)
+	hd.Places.Exposed(p, key, &result, &j.context)
+	hd.Places.Traces.Done(r.Header, scope, key, revision, &result)
 	result = v.Shown(result)
 	if result.ErrorCode != "" {
-		o.fail(w, scope, http.StatusBadRequest, key, result.ErrorCode, source.EvaluationDetail(result))
+		hd.fail(w, scope, http.StatusBadRequest, key, result.ErrorCode, source.EvaluationDetail(result))
 		return
 	}
 	j.out = appendEvaluation(j.out[:0], flag, &result, revision)
-	o.writeJSON(w, scope, http.StatusOK, j.out)
+	hd.writeJSON(w, scope, http.StatusOK, j.out)
 }
 
 // evaluate evaluates a flag, timing one call in metrics.SampleEvery.
-func (o *Handler) evaluate(s *evaluator.Snapshot, flag *evaluator.Compiled, c *evaluator.Context) evaluator.Result {
+func (hd *Handler) evaluate(s *evaluator.Snapshot, flag *evaluator.Compiled, c *evaluator.Context) evaluator.Result {
 	if rand.Uint32()%metrics.SampleEvery != 0 {
 		return s.EvaluateCompiled(flag, c)
 	}
 	began := time.Now()
 	result := s.EvaluateCompiled(flag, c)
-	o.Meters.OFREPDuration.Observe(time.Since(began).Seconds())
+	hd.Meters.OFREPDuration.Observe(time.Since(began).Seconds())
 	return result
 }
 
 // rejectRequest sends the error response for an invalid request body.
-func (o *Handler) rejectRequest(w http.ResponseWriter, scope model.Scope, key string, err error) {
+func (hd *Handler) rejectRequest(w http.ResponseWriter, scope model.Scope, key string, err error) {
 	var known *requestError
 	if !errors.As(err, &known) {
 		known = &requestError{http.StatusInternalServerError, evaluator.ErrorGeneral, "internal error"}
 	}
-	o.fail(w, scope, known.status, key, known.code, known.detail)
+	hd.fail(w, scope, known.status, key, known.code, known.detail)
 }
 
 // awaitEnvironment waits for the request's minimum revision and returns the caller's part of its environment.
-func (o *Handler) awaitEnvironment(r *http.Request, v caller) (*source.ServedEnvironment, error) {
+func (hd *Handler) awaitEnvironment(r *http.Request, v caller) (*source.ServedEnvironment, error) {
 	if demanded := r.Header["Hoist-Min-Revision"]; len(demanded) > 0 {
-		if err := o.awaitMinRevision(r, v.scope, demanded[0]); err != nil {
+		if err := hd.awaitMinRevision(r, v.scope, demanded[0]); err != nil {
 			return nil, err
 		}
 	}
-	return o.Places.For(v.scope, v.Filter)
+	return hd.Places.For(v.scope, v.Filter)
 }
 
-func (o *Handler) awaitMinRevision(r *http.Request, scope model.Scope, demanded string) error {
+func (hd *Handler) awaitMinRevision(r *http.Request, scope model.Scope, demanded string) error {
 	epoch, revision, ok := source.ParsePosition(demanded)
-	now, applied := o.Places.Source.At(scope)
+	now, applied := hd.Places.Source.At(scope)
 	switch {
 	case !ok:
 		return &model.Error{Kind: model.KindMalformed, Detail: "Hoist-Min-Revision must be <epoch>.<revision>"}
 	case epoch != now:
 		return source.RestoredError(epoch, now, applied)
 	}
-	return source.AwaitRevision(r.Context(), o.Places.Source, scope, revision, source.MinRevisionWait)
+	return source.AwaitRevision(r.Context(), hd.Places.Source, scope, revision, source.MinRevisionWait)
 }
 
 // unavailable sends the error response for a request that this server cannot evaluate now, or whose environment does not exist.
-func (o *Handler) unavailable(w http.ResponseWriter, scope model.Scope, key string, err error) {
+func (hd *Handler) unavailable(w http.ResponseWriter, scope model.Scope, key string, err error) {
 	known := apierror.From(err)
 	if known == nil { // the client left
 		known = &model.Error{Kind: model.KindBehind, Detail: "the client disconnected, or the request timed out"}
@@ -108,11 +108,11 @@ func (o *Handler) unavailable(w http.ResponseWriter, scope model.Scope, key stri
 	status := apierror.Status(known.Kind)
 	switch known.Kind {
 	case model.KindNotFound:
-		o.fail(w, scope, http.StatusNotFound, key, evaluator.ErrorFlagNotFound, known.Detail)
+		hd.fail(w, scope, http.StatusNotFound, key, evaluator.ErrorFlagNotFound, known.Detail)
 	case model.KindMalformed:
-		o.fail(w, scope, status, key, evaluator.ErrorInvalidContext, known.Detail)
+		hd.fail(w, scope, status, key, evaluator.ErrorInvalidContext, known.Detail)
 	default:
-		o.fail(w, scope, status, key, evaluator.ErrorGeneral, known.Detail)
+		hd.fail(w, scope, status, key, evaluator.ErrorGeneral, known.Detail)
 	}
 }
 

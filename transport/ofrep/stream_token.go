@@ -65,7 +65,7 @@ func (t streamToken) sign(key []byte) string {
 
 // verify parses a stream token and checks its signature and its parent token. since is the position in the stream URL. Its epoch is the one
 // in which the token was signed, which differs from the current epoch after a restore.
-func (o *Handler) verify(text, since string, now time.Time) (streamToken, *auth.Token, error) {
+func (hd *Handler) verify(text, since string, now time.Time) (streamToken, *auth.Token, error) {
 	invalid := &model.Error{Kind: model.KindUnknownToken, Op: "open stream", Target: "stream token", Detail: "it is no longer valid; evaluate all flags to get a new one"}
 	head, _, ok := strings.Cut(text, ".")
 	payload, err := base64.RawURLEncoding.DecodeString(head)
@@ -82,19 +82,19 @@ func (o *Handler) verify(text, since string, now time.Time) (streamToken, *auth.
 	}
 	t := streamToken{id: parts[1], scope: model.Scope{Tenant: parts[2], Environment: parts[3]}, visibility: parts[4], slot: slot}
 	var p *auth.Token
-	if !o.Auth.NoAuth {
-		b := o.Auth.Current()
+	if !hd.Auth.NoAuth {
+		b := hd.Auth.Current()
 		if b.Unread() {
-			return streamToken{}, nil, o.Auth.NoTokensYet()
+			return streamToken{}, nil, hd.Auth.NoTokensYet()
 		}
 		if p = b.ByID[t.id]; p == nil || p.Check(now) != nil || p.Scope != t.scope || string(p.Record.Kind) != t.visibility {
 			return streamToken{}, nil, invalid
 		}
 	}
 	// Re-sign and compare the whole string rather than only the MAC, so that non-canonical encodings are rejected.
-	epoch, _ := o.Places.Source.At(t.scope)
+	epoch, _ := hd.Places.Source.At(t.scope)
 	for _, epoch := range []string{epoch, epochOf(since)} {
-		if hmac.Equal([]byte(t.sign(o.signingKey(p, t.scope, epoch))), []byte(text)) {
+		if hmac.Equal([]byte(t.sign(hd.signingKey(p, t.scope, epoch))), []byte(text)) {
 			return t, p, nil
 		}
 	}
@@ -103,7 +103,7 @@ func (o *Handler) verify(text, since string, now time.Time) (streamToken, *auth.
 
 // signingKey returns the key for the stream tokens of p. It is derived from p's digest, so all servers and edges agree on it. With
 // authentication disabled it is derived only from the public epoch, which is safe because the stream reveals no more than any request does.
-func (o *Handler) signingKey(p *auth.Token, scope model.Scope, epoch string) []byte {
+func (hd *Handler) signingKey(p *auth.Token, scope model.Scope, epoch string) []byte {
 	secret := []byte(epoch)
 	if p != nil {
 		secret = append(secret, p.Digest[:]...)

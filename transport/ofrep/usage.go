@@ -30,26 +30,26 @@ func bulkReadOf(r *http.Request) usage.BulkRead {
 }
 
 // serveUsage counts each reported read as one evaluation. Client tokens are public, so a report can count only what an evaluation could.
-func (o *Handler) serveUsage(w http.ResponseWriter, r *http.Request, v caller) {
+func (hd *Handler) serveUsage(w http.ResponseWriter, r *http.Request, v caller) {
 	var report struct {
 		Reads []struct{ Flag, Variant string }
 	}
 	body, err := limit.ReadInto(nil, r.Body, MaxBulkBody)
 	if err != nil || json.Unmarshal(body, &report) != nil || len(report.Reads) == 0 || len(report.Reads) > maxReportedReads {
-		o.fail(w, v.scope, http.StatusBadRequest, "", evaluator.ErrorParse,
+		hd.fail(w, v.scope, http.StatusBadRequest, "", evaluator.ErrorParse,
 			`invalid report: expected {"reads":[{"flag":KEY,"variant":KEY}]} with 1 to 1,000 reads and at most `+formatKiB(MaxBulkBody))
 		return
 	}
-	p, err := o.awaitEnvironment(r, v)
+	p, err := hd.awaitEnvironment(r, v)
 	if err != nil {
-		o.unavailable(w, v.scope, "", err)
+		hd.unavailable(w, v.scope, "", err)
 		return
 	}
 	snapshot, application := p.Live.Snapshot(), v.application(r)
 	for _, read := range report.Reads {
 		flag, _, ok := snapshot.Flag(read.Flag)
 		switch {
-		case o.Places.Others[v.scope].Of(read.Flag) != nil: // its source has counted the bulk request
+		case hd.Places.Others[v.scope].Of(read.Flag) != nil: // its source has counted the bulk request
 		case !ok || !v.Sees(flag):
 			p.Usage.NotFound(application, read.Flag, flag, nil)
 		default:
@@ -61,5 +61,5 @@ func (o *Handler) serveUsage(w http.ResponseWriter, r *http.Request, v caller) {
 		}
 	}
 	p.Usage.Reported(application)
-	o.writeJSON(w, v.scope, http.StatusOK, []byte("{}"))
+	hd.writeJSON(w, v.scope, http.StatusOK, []byte("{}"))
 }

@@ -27,17 +27,17 @@ type fakeServer struct {
 	events atomic.Pointer[hoistv1.RecordEventsRequest] // the last reported batch
 }
 
-func (u *fakeServer) RoundTrip(r *http.Request) (*http.Response, error) {
+func (s *fakeServer) RoundTrip(r *http.Request) (*http.Response, error) {
 	if strings.HasSuffix(r.URL.Path, "EventService/Record") {
 		body, err := io.ReadAll(r.Body)
 		batch := &hoistv1.RecordEventsRequest{}
 		if err := errors.Join(err, proto.Unmarshal(body, batch)); err != nil {
 			return nil, err
 		}
-		u.events.Store(batch)
+		s.events.Store(batch)
 		return &http.Response{StatusCode: http.StatusOK, Header: http.Header{"Content-Type": {"application/proto"}}, Body: http.NoBody}, nil
 	}
-	if u.down.Load() || !strings.HasSuffix(r.URL.Path, "/Follow") {
+	if s.down.Load() || !strings.HasSuffix(r.URL.Path, "/Follow") {
 		return nil, errors.New("down")
 	}
 	reader, writer := io.Pipe()
@@ -61,8 +61,8 @@ func (u *fakeServer) RoundTrip(r *http.Request) (*http.Response, error) {
 	return &http.Response{StatusCode: http.StatusOK, Header: http.Header{"Content-Type": {"application/connect+proto"}}, Body: reader}, nil
 }
 
-func (u *fakeServer) newProvider(cfg client.Config) *Provider {
-	cfg.Addr, cfg.HTTPClient, cfg.NoUseReport = "http://node", &http.Client{Transport: u}, true
+func (s *fakeServer) newProvider(cfg client.Config) *Provider {
+	cfg.Addr, cfg.HTTPClient, cfg.NoUseReport = "http://node", &http.Client{Transport: s}, true
 	return NewProvider(cfg)
 }
 

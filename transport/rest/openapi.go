@@ -44,9 +44,9 @@ type operation struct {
 }
 
 // schemas returns components.schemas.
-func (s *Adapter) schemas(all catalog) (any, error) {
-	if s.Schemas != nil {
-		data, err := s.Schemas()
+func (a *Adapter) schemas(all catalog) (any, error) {
+	if a.Schemas != nil {
+		data, err := a.Schemas()
 		return jsontext.Value(data), err
 	}
 	untyped := document{"Problem": document{}, "Position": document{}}
@@ -68,12 +68,12 @@ func ref(section, name string) document {
 
 // describeAPI builds the OpenAPI document. It fails if operations.json describes an operation that has no route. A test checks the
 // converse.
-func (s *Adapter) describeAPI(routes []Route, version string) ([]byte, error) {
+func (a *Adapter) describeAPI(routes []Route, version string) ([]byte, error) {
 	var all catalog
 	if err := json.Unmarshal(operationsJSON, &all, json.RejectUnknownMembers(true)); err != nil {
 		return nil, fmt.Errorf("transport: operations.json: %w", err)
 	}
-	schemas, err := s.schemas(all)
+	schemas, err := a.schemas(all)
 	if err != nil {
 		return nil, err
 	}
@@ -103,7 +103,7 @@ func (s *Adapter) describeAPI(routes []Route, version string) ([]byte, error) {
 	return json.Marshal(document{
 		"openapi":  "3.1.0",
 		"info":     document{"title": "hoist", "version": cmp.Or(version, "dev"), "description": "Feature flags, configs and rollouts over REST."},
-		"servers":  []document{{"url": cmp.Or(s.Prefix, "/")}},
+		"servers":  []document{{"url": cmp.Or(a.Prefix, "/")}},
 		"security": []document{{"token": []string{}}},
 		"paths":    paths,
 		"components": document{
@@ -226,12 +226,12 @@ func tagOf(path string) string {
 }
 
 // OpenAPI returns a handler that serves the OpenAPI document of routes. The document is built on the first request.
-func (s *Adapter) OpenAPI(routes []Route, version string) http.HandlerFunc {
-	described := sync.OnceValues(func() ([]byte, error) { return s.describeAPI(routes, version) })
+func (a *Adapter) OpenAPI(routes []Route, version string) http.HandlerFunc {
+	described := sync.OnceValues(func() ([]byte, error) { return a.describeAPI(routes, version) })
 	return func(w http.ResponseWriter, r *http.Request) {
 		body, err := described()
 		if err != nil {
-			s.Fail(w, r, apierror.From(err))
+			a.Fail(w, r, apierror.From(err))
 			return
 		}
 		w.Header().Set("Content-Type", "application/json")

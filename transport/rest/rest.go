@@ -88,10 +88,10 @@ type Reply struct {
 }
 
 // Handle returns the HTTP handler of a route.
-func (s *Adapter) Handle(one Route) http.HandlerFunc {
+func (a *Adapter) Handle(one Route) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		r = withQueryToken(r)
-		c, err := s.newCall(w, r, one.Asks)
+		c, err := a.newCall(w, r, one.Asks)
 		var out *Reply
 		if err == nil {
 			out, err = one.Serve(r.Context(), c)
@@ -100,17 +100,17 @@ func (s *Adapter) Handle(one Route) http.HandlerFunc {
 			out.Body, err = json.Marshal(out.Value, json.Deterministic(true))
 		}
 		if err != nil {
-			s.writeError(w, r, err)
+			a.writeError(w, r, err)
 			return
 		}
-		s.writeReply(w, r, c.State, out)
+		a.writeReply(w, r, c.State, out)
 	}
 }
 
 // newCall parses a request. It authorizes the caller before reading the body. It loads the state last, after waiting for the requested
 // revision, so that the route sees one consistent state.
-func (s *Adapter) newCall(w http.ResponseWriter, r *http.Request, permission auth.Permission) (*Call, error) {
-	caller, err := s.Auth.Authorize(r.Header, permission, r.URL.Query().Get("environment"))
+func (a *Adapter) newCall(w http.ResponseWriter, r *http.Request, permission auth.Permission) (*Call, error) {
+	caller, err := a.Auth.Authorize(r.Header, permission, r.URL.Query().Get("environment"))
 	if err != nil {
 		return nil, err
 	}
@@ -128,14 +128,14 @@ func (s *Adapter) newCall(w http.ResponseWriter, r *http.Request, permission aut
 			return nil, err
 		}
 	}
-	minimum, err := s.minRevision(r, c.Scope)
+	minimum, err := a.minRevision(r, c.Scope)
 	if err != nil {
 		return nil, err
 	}
-	if err := source.AwaitRevision(r.Context(), s.Source, c.Scope, minimum, source.MinRevisionWait); err != nil {
+	if err := source.AwaitRevision(r.Context(), a.Source, c.Scope, minimum, source.MinRevisionWait); err != nil {
 		return nil, err
 	}
-	c.State = s.Store.State()
+	c.State = a.Store.State()
 	return c, nil
 }
 
@@ -153,12 +153,12 @@ func readBody(w http.ResponseWriter, r *http.Request, limit int64) ([]byte, erro
 
 // minRevision returns the minimum revision that the caller requested, or 0. The header can also specify the epoch, as it does for
 // evaluations.
-func (s *Adapter) minRevision(r *http.Request, scope model.Scope) (uint64, error) {
+func (a *Adapter) minRevision(r *http.Request, scope model.Scope) (uint64, error) {
 	text := r.URL.Query().Get("minRevision")
 	if text == "" {
 		text = r.Header.Get("Hoist-Min-Revision")
 		if epoch, revision, ok := source.ParsePosition(text); ok {
-			if now, applied := s.Source.At(scope); epoch != now {
+			if now, applied := a.Source.At(scope); epoch != now {
 				return 0, source.RestoredError(epoch, now, applied)
 			}
 			return revision, nil
@@ -221,19 +221,19 @@ func parseWriteOptions(w http.ResponseWriter, r *http.Request) (*hoistv1.WriteOp
 // tag returns the ETag of a response: the object's revision and a hash of the body. The revision alone does not identify content,
 // because a cluster whose disks were rolled back uses revisions again. at is left out of the hash unless the response is volatile, so
 // that writes to other objects do not change the tag.
-func (out *Reply) tag(at Position) string {
-	if out.Revision == 0 {
+func (r *Reply) tag(at Position) string {
+	if r.Revision == 0 {
 		return ""
 	}
-	before, after := out.Body, []byte(nil)
+	before, after := r.Body, []byte(nil)
 	position := fmt.Appendf(nil, `"epoch":%q,"revision":%d`, at.Epoch, at.Revision)
-	if i := bytes.LastIndex(out.Body, position); i >= 0 && !out.Volatile {
-		before, after = out.Body[:i], out.Body[i+len(position):]
+	if i := bytes.LastIndex(r.Body, position); i >= 0 && !r.Volatile {
+		before, after = r.Body[:i], r.Body[i+len(position):]
 	}
 	h := sha256.New()
 	h.Write(before)
 	h.Write(after)
-	return fmt.Sprintf(`"%d-%x"`, out.Revision, h.Sum(nil)[:8])
+	return fmt.Sprintf(`"%d-%x"`, r.Revision, h.Sum(nil)[:8])
 }
 
 // parseETagRevision returns the revision in an ETag. It ignores the rest, which writes do not depend on and compressing proxies modify.
@@ -243,7 +243,7 @@ func parseETagRevision(tag string) (uint64, error) {
 }
 
 // writeReply sends a route's reply. state is the state that the route read.
-func (s *Adapter) writeReply(w http.ResponseWriter, r *http.Request, state *fsm.State, out *Reply) {
+func (a *Adapter) writeReply(w http.ResponseWriter, r *http.Request, state *fsm.State, out *Reply) {
 	h := w.Header()
 	h.Set("Cache-Control", "no-store")
 	// A read reports the state's position. A write reports its own, which stays the same when the request is replayed.
@@ -277,7 +277,7 @@ func (s *Adapter) writeReply(w http.ResponseWriter, r *http.Request, state *fsm.
 	}
 	h.Set("Content-Type", "application/json")
 	if out.Location != "" {
-		h.Set("Location", s.Prefix+out.Location)
+		h.Set("Location", a.Prefix+out.Location)
 	}
 	if out.Status == 0 {
 		out.Status = http.StatusOK
@@ -296,13 +296,13 @@ func effectHeader(summary string) string {
 }
 
 // writeError sends err as a problem. A conflict is 412 if the request has a precondition header, and otherwise 409.
-func (s *Adapter) writeError(w http.ResponseWriter, r *http.Request, err error) {
+func (a *Adapter) writeError(w http.ResponseWriter, r *http.Request, err error) {
 	known := apierror.From(err)
 	if known == nil { // the client disconnected, or the deadline passed
 		known = &model.Error{Kind: model.KindUnknownOutcome, Detail: "the request was canceled or timed out; read the object to see whether it changed"}
 	}
 	if known.Kind == model.KindInternal {
-		s.Logger.Error("request", slog.String("method", r.Method), slog.String("path", r.URL.Path), slog.Any("error", apierror.WithCause(err)))
+		a.Logger.Error("request", slog.String("method", r.Method), slog.String("path", r.URL.Path), slog.Any("error", apierror.WithCause(err)))
 	}
 	// fsm reports a revision mismatch as an ordinary conflict, but HTTP has a separate status for it.
 	conditional := r.Header.Get("If-Match") != "" || r.Header.Get("If-None-Match") != ""
@@ -311,7 +311,7 @@ func (s *Adapter) writeError(w http.ResponseWriter, r *http.Request, err error) 
 		copied.Kind = apierror.KindPrecondition
 		known = &copied
 	}
-	s.Fail(w, r, known)
+	a.Fail(w, r, known)
 }
 
 // isRead reports whether the method is GET or HEAD.

@@ -19,36 +19,36 @@ import (
 // memoryLedger is an in-memory service.Ledger. Tests choose which audit events it has.
 type memoryLedger struct{ events []model.Written }
 
-func (k *memoryLedger) Head() (uint64, string) {
-	if len(k.events) == 0 {
+func (l *memoryLedger) Head() (uint64, string) {
+	if len(l.events) == 0 {
 		return 0, ""
 	}
-	last := k.events[len(k.events)-1]
+	last := l.events[len(l.events)-1]
 	return last.Seq, last.Hash
 }
 
-func (k *memoryLedger) Find(want model.AuditFilter, before uint64, limit int) (out []model.Written, err error) {
-	for i := len(k.events) - 1; i >= 0 && len(out) < limit; i-- {
-		if (before == 0 || k.events[i].Seq < before) && want.Matches(&k.events[i].Audit) {
-			out = append(out, k.events[i])
+func (l *memoryLedger) Find(want model.AuditFilter, before uint64, limit int) (out []model.Written, err error) {
+	for i := len(l.events) - 1; i >= 0 && len(out) < limit; i-- {
+		if (before == 0 || l.events[i].Seq < before) && want.Matches(&l.events[i].Audit) {
+			out = append(out, l.events[i])
 		}
 	}
 	return out, nil
 }
 
-func (k *memoryLedger) Rows(after uint64, limit, _ int) ([]model.Written, error) {
-	return k.events[min(int(after), len(k.events)):min(int(after)+limit, len(k.events))], nil
+func (l *memoryLedger) Rows(after uint64, limit, _ int) ([]model.Written, error) {
+	return l.events[min(int(after), len(l.events)):min(int(after)+limit, len(l.events))], nil
 }
 
-func (k *memoryLedger) Verify() (model.AuditReport, error) {
-	seq, hash := k.Head()
+func (l *memoryLedger) Verify() (model.AuditReport, error) {
+	seq, hash := l.Head()
 	return model.AuditReport{Rows: seq, First: 1, Last: seq, Hash: hash}, nil
 }
 
 // copyEventsFrom copies all of the node's current audit events into the ledger.
-func (k *memoryLedger) copyEventsFrom(n *apitest.Node) {
-	seq, _ := k.Head()
-	k.events = append(k.events, n.Store.State().Written(seq, 1<<20)...)
+func (l *memoryLedger) copyEventsFrom(n *apitest.Node) {
+	seq, _ := l.Head()
+	l.events = append(l.events, n.Store.State().Written(seq, 1<<20)...)
 }
 
 func withLedger(k *memoryLedger) func(*transport.Config) {

@@ -139,8 +139,8 @@ func (s EvaluationService) EvaluateAll(ctx context.Context, r *hoistv1.EvaluateA
 }
 
 // servesFromSnapshot reports whether the caller may see the flag and no federated source overrides its key.
-func (s *evaluationInput) servesFromSnapshot(flag *evaluator.Compiled) bool {
-	return s.Sees(flag) && s.federated.Of(flag.Key()) == nil
+func (i *evaluationInput) servesFromSnapshot(flag *evaluator.Compiled) bool {
+	return i.Sees(flag) && i.federated.Of(flag.Key()) == nil
 }
 
 // federatedEvaluationMessage is like EvaluationMessage, for a result from a federated source.

@@ -29,25 +29,25 @@ type eventRecorder struct {
 	err       error
 }
 
-func (c *eventRecorder) Exposed(_ model.Scope, flag string, r *evaluator.Result, about *evaluator.Context) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
+func (e *eventRecorder) Exposed(_ model.Scope, flag string, r *evaluator.Result, about *evaluator.Context) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
 	key, _ := about.Key("")
-	c.exposures = append(c.exposures, strings.Join([]string{key, flag, r.Variant, r.Label}, " "))
+	e.exposures = append(e.exposures, strings.Join([]string{key, flag, r.Variant, r.Label}, " "))
 }
 
-func (c *eventRecorder) Record(_ context.Context, _ model.Scope, r *hoistv1.RecordEventsRequest) (*hoistv1.RecordEventsResponse, error) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.batches = append(c.batches, r)
-	return &hoistv1.RecordEventsResponse{Results: c.results}, c.err
+func (e *eventRecorder) Record(_ context.Context, _ model.Scope, r *hoistv1.RecordEventsRequest) (*hoistv1.RecordEventsResponse, error) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.batches = append(e.batches, r)
+	return &hoistv1.RecordEventsResponse{Results: e.results}, e.err
 }
 
-func (c *eventRecorder) takeExposures() []string {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	shown := c.exposures
-	c.exposures = nil
+func (e *eventRecorder) takeExposures() []string {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	shown := e.exposures
+	e.exposures = nil
 	return shown
 }
 
@@ -161,17 +161,17 @@ type requeueingRecorder struct {
 	sdk atomic.Pointer[client.Client]
 }
 
-func (c *requeueingRecorder) Record(ctx context.Context, scope model.Scope, r *hoistv1.RecordEventsRequest) (*hoistv1.RecordEventsResponse, error) {
-	if c.batchCount() < 50 {
-		c.sdk.Load().Track("purchase", evaluator.NewContext("ann"), 1)
+func (rr *requeueingRecorder) Record(ctx context.Context, scope model.Scope, r *hoistv1.RecordEventsRequest) (*hoistv1.RecordEventsResponse, error) {
+	if rr.batchCount() < 50 {
+		rr.sdk.Load().Track("purchase", evaluator.NewContext("ann"), 1)
 	}
-	return c.eventRecorder.Record(ctx, scope, r)
+	return rr.eventRecorder.Record(ctx, scope, r)
 }
 
-func (c *requeueingRecorder) batchCount() int {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return len(c.batches)
+func (rr *requeueingRecorder) batchCount() int {
+	rr.mu.Lock()
+	defer rr.mu.Unlock()
+	return len(rr.batches)
 }
 
 func TestSDK_BatchesSteadyEventsOncePerSecond(t *testing.T) {

@@ -21,35 +21,35 @@ type handler struct {
 }
 
 // callerFrom returns the caller of a Connect call.
-func (s handler) callerFrom(ctx context.Context) (auth.Caller, error) { return s.auth.CallerFrom(ctx) }
+func (h handler) callerFrom(ctx context.Context) (auth.Caller, error) { return h.auth.CallerFrom(ctx) }
 
 // position returns the position of the state that a response was built from.
-func (s handler) position(state *fsm.State) *hoistv1.Position { return s.reader.Position(state) }
+func (h handler) position(state *fsm.State) *hoistv1.Position { return h.reader.Position(state) }
 
 // beginRead returns the caller once this server meets the consistency that opts requests.
-func (s handler) beginRead(ctx context.Context, opts *hoistv1.ReadOptions) (auth.Caller, error) {
-	caller, err := s.callerFrom(ctx)
+func (h handler) beginRead(ctx context.Context, opts *hoistv1.ReadOptions) (auth.Caller, error) {
+	caller, err := h.callerFrom(ctx)
 	if err != nil {
 		return caller, err
 	}
-	return caller, s.reader.Await(ctx, opts)
+	return caller, h.reader.Await(ctx, opts)
 }
 
 // readEnvironment waits for the requested consistency and returns the state and the named environment. It checks no permission, because the
 // interceptor has already authorized the call for that environment (see auth.Procedures).
-func (s handler) readEnvironment(ctx context.Context, name string, opts *hoistv1.ReadOptions) (*fsm.State, *fsm.Environment, error) {
-	caller, err := s.beginRead(ctx, opts)
+func (h handler) readEnvironment(ctx context.Context, name string, opts *hoistv1.ReadOptions) (*fsm.State, *fsm.Environment, error) {
+	caller, err := h.beginRead(ctx, opts)
 	if err != nil {
 		return nil, nil, err
 	}
-	state := s.store.State()
+	state := h.store.State()
 	env, err := source.FindEnvironment(state, caller.Scope(name))
 	return state, env, err
 }
 
 // request returns the request of a write.
-func (s handler) request(ctx context.Context, r WriteRequest) (operations.Request, error) {
-	caller, err := s.callerFrom(ctx)
+func (h handler) request(ctx context.Context, r WriteRequest) (operations.Request, error) {
+	caller, err := h.callerFrom(ctx)
 	if err != nil {
 		return operations.Request{}, err
 	}
@@ -67,8 +67,8 @@ type scopedWrite interface {
 }
 
 // scopedRequest returns the request of a write, and the scope of its environment.
-func (s handler) scopedRequest(ctx context.Context, r scopedWrite) (operations.Request, model.Scope, error) {
-	req, err := s.request(ctx, r)
+func (h handler) scopedRequest(ctx context.Context, r scopedWrite) (operations.Request, model.Scope, error) {
+	req, err := h.request(ctx, r)
 	return req, req.Caller.Scope(r.GetEnvironment()), err
 }
 

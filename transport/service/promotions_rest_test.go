@@ -31,36 +31,36 @@ func newPromotionClient(t *testing.T) *promotionClient {
 }
 
 // sendAs sends a request as the given operator of the default tenant.
-func (d *promotionClient) sendAs(who, method, path, body string, headers ...string) apitest.Response {
-	d.t.Helper()
-	return apitest.Do(d.t, method, d.url+path, body, append([]string{"X-Tenant-ID", "default", "X-User-ID", who, "X-User-Email", who + "@example.com"}, headers...)...)
+func (c *promotionClient) sendAs(who, method, path, body string, headers ...string) apitest.Response {
+	c.t.Helper()
+	return apitest.Do(c.t, method, c.url+path, body, append([]string{"X-Tenant-ID", "default", "X-User-ID", who, "X-User-Email", who + "@example.com"}, headers...)...)
 }
 
 // requireStatus sends a request, checks the status and returns the decoded body.
-func (d *promotionClient) requireStatus(status int, who, method, path, body string, headers ...string) map[string]any {
-	d.t.Helper()
-	got := d.sendAs(who, method, path, body, headers...)
-	require.Equal(d.t, status, got.Status, "%s %s: %s", method, path, got.Body)
+func (c *promotionClient) requireStatus(status int, who, method, path, body string, headers ...string) map[string]any {
+	c.t.Helper()
+	got := c.sendAs(who, method, path, body, headers...)
+	require.Equal(c.t, status, got.Status, "%s %s: %s", method, path, got.Body)
 	var out map[string]any
-	require.NoError(d.t, json.Unmarshal([]byte(got.Body), &out), got.Body)
+	require.NoError(c.t, json.Unmarshal([]byte(got.Body), &out), got.Body)
 	if status >= 400 {
-		require.Equal(d.t, "application/problem+json", got.Header.Get("Content-Type"))
-		require.NotEmpty(d.t, out["detail"])
+		require.Equal(c.t, "application/problem+json", got.Header.Get("Content-Type"))
+		require.NotEmpty(c.t, out["detail"])
 	}
 	return out
 }
 
-func (d *promotionClient) putFlag(scope model.Scope, definition string) {
-	d.t.Helper()
+func (c *promotionClient) putFlag(scope model.Scope, definition string) {
+	c.t.Helper()
 	f, err := evaluator.DecodeFlag([]byte(definition))
-	require.NoError(d.t, err)
-	d.node.Write(d.t, fsm.PutFlag{Scope: scope, Flag: f})
+	require.NoError(c.t, err)
+	c.node.Write(c.t, fsm.PutFlag{Scope: scope, Flag: f})
 }
 
 // createPromotion creates a promotion as ann and returns its path.
-func (d *promotionClient) createPromotion(body string) string {
-	d.t.Helper()
-	return "/promotions/" + d.requireStatus(201, "ann", "POST", "/promotions", body)["promotionId"].(string)
+func (c *promotionClient) createPromotion(body string) string {
+	c.t.Helper()
+	return "/promotions/" + c.requireStatus(201, "ann", "POST", "/promotions", body)["promotionId"].(string)
 }
 
 // An empty list would suggest that nothing matches.

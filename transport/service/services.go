@@ -84,10 +84,10 @@ func newMounted(path string, h http.Handler) Mounted {
 	return Mounted{Path: path, Handler: h}
 }
 
-// withStreams returns a copy of c with its streaming procedures set.
-func (c Mounted) withStreams(procedures ...string) Mounted {
-	c.Streams = procedures
-	return c
+// withStreams returns a copy of m with its streaming procedures set.
+func (m Mounted) withStreams(procedures ...string) Mounted {
+	m.Streams = procedures
+	return m
 }
 
 // maxManifestBody is the size limit of manifest and segment requests, in bytes.

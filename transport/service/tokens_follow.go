@@ -40,21 +40,21 @@ type TokenFeed struct {
 
 // follow sends the valid tokens of the requested environments, initially and after every change. An edge authenticates its clients with
 // them locally, so it keeps serving when its upstream is unreachable.
-func (s TokenFeed) follow(ctx context.Context, r *hoistv1.FollowTokensRequest, out *connect.ServerStream[hoistv1.FollowTokensResponse], from tokenPublisher,
+func (f TokenFeed) follow(ctx context.Context, r *hoistv1.FollowTokensRequest, out *connect.ServerStream[hoistv1.FollowTokensResponse], from tokenPublisher,
 	confirm func(context.Context) error) error {
-	caller, err := s.Auth.CallerFrom(ctx)
+	caller, err := f.Auth.CallerFrom(ctx)
 	if err != nil {
 		return err
 	}
 	if err := mayFollowTokens(caller, r.GetEnvironments()); err != nil {
 		return err
 	}
-	leave, err := s.Streams.Open("tokens", false)
+	leave, err := f.Streams.Open("tokens", false)
 	if err != nil {
 		return err
 	}
 	defer leave()
-	ctx, cancel := s.Streams.Bound(ctx)
+	ctx, cancel := f.Streams.Bound(ctx)
 	defer cancel()
 	bounded, stop := context.WithTimeout(ctx, tokensConfirm)
 	confirmed := confirm(bounded) == nil // without a leader the tokens are still sent, and subscribers compare revisions
@@ -64,8 +64,8 @@ func (s TokenFeed) follow(ctx context.Context, r *hoistv1.FollowTokensRequest, o
 	for last, alive := (*auth.TokenSet)(nil), false; ; { // alive: the next message is a heartbeat
 		// Subscribe before reading the tokens, so that no revocation is missed.
 		changed := from.Changed()
-		if now := s.Auth.Current(); now != last || alive {
-			m := s.tokensMessage(caller, r.GetEnvironments(), now, now != last)
+		if now := f.Auth.Current(); now != last || alive {
+			m := f.tokensMessage(caller, r.GetEnvironments(), now, now != last)
 			epoch, revision := from.Position(now)
 			if m.Epoch = epoch; confirmed {
 				// After a disk rollback the subscriber may hold a higher revision, and would reject these tokens. It accepts revision 0.
@@ -84,14 +84,14 @@ func (s TokenFeed) follow(ctx context.Context, r *hoistv1.FollowTokensRequest, o
 		case <-changed:
 			alive = false
 		case <-beat.C:
-			if s.Source.Age(caller.Scope(r.GetEnvironments()[0])) > tokensMaxAge {
+			if f.Source.Age(caller.Scope(r.GetEnvironments()[0])) > tokensMaxAge {
 				return nil
 			}
 			alive = true
 		case <-ctx.Done():
 		}
 		if ctx.Err() != nil { // select may have chosen another ready case
-			return s.Streams.End(ctx)
+			return f.Streams.End(ctx)
 		}
 	}
 }
@@ -109,8 +109,8 @@ func mayFollowTokens(c auth.Caller, environments []string) error {
 }
 
 // tokensMessage returns the full token list if complete is set, and otherwise a heartbeat.
-func (s TokenFeed) tokensMessage(caller auth.Caller, environments []string, b *auth.TokenSet, complete bool) *hoistv1.FollowTokensResponse {
-	m := &hoistv1.FollowTokensResponse{Complete: complete, Open: s.Auth.NoAuth}
+func (f TokenFeed) tokensMessage(caller auth.Caller, environments []string, b *auth.TokenSet, complete bool) *hoistv1.FollowTokensResponse {
+	m := &hoistv1.FollowTokensResponse{Complete: complete, Open: f.Auth.NoAuth}
 	if !complete {
 		return m
 	}

@@ -185,11 +185,11 @@ func (w *watch) updateFlag(s *evaluator.Snapshot, flag *evaluator.Compiled, m *h
 }
 
 // equal compares all fields that the client receives.
-func (a sentResult) equal(b sentResult) bool {
-	x, y := a.result, b.result
+func (r sentResult) equal(b sentResult) bool {
+	x, y := r.result, b.result
 	return x.HasValue == y.HasValue && x.Variant == y.Variant && x.Reason == y.Reason && x.RuleID == y.RuleID &&
 		x.Label == y.Label && x.ErrorCode == y.ErrorCode && x.Detail == y.Detail && x.Value.Equal(y.Value) &&
-		slices.EqualFunc(a.metadata, b.metadata, func(m, n evaluator.Attribute) bool {
+		slices.EqualFunc(r.metadata, b.metadata, func(m, n evaluator.Attribute) bool {
 			return m.Name == n.Name && m.Value.Equal(n.Value)
 		})
 }

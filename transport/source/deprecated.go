@@ -31,7 +31,7 @@ func NewOthers(patterns map[string]*FederatedSource) *FederatedSources {
 }
 
 // Deprecated: use NoDefinitionError.
-func (o *FederatedSource) Refusal(op, key string) error { return o.NoDefinitionError(op, key) }
+func (s *FederatedSource) Refusal(op, key string) error { return s.NoDefinitionError(op, key) }
 
 // Deprecated: use Problems.
-func (o *FederatedSources) Troubles() (all []string) { return o.Problems() }
+func (s *FederatedSources) Troubles() (all []string) { return s.Problems() }

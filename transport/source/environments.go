@@ -37,8 +37,8 @@ type ServedEnvironment struct {
 
 // SnapshotWithEarlyKills returns the snapshot on which to evaluate a single flag. On an edge it may have kills that its revision does not
 // reflect, so a response with an ETag or a position needs the snapshot of Live.
-func (p *ServedEnvironment) SnapshotWithEarlyKills() *evaluator.Snapshot {
-	return cmp.Or(p.withEarlyKills, p.Live).Snapshot()
+func (e *ServedEnvironment) SnapshotWithEarlyKills() *evaluator.Snapshot {
+	return cmp.Or(e.withEarlyKills, e.Live).Snapshot()
 }
 
 // earlyKillSource is a Source on which a kill can overtake a large change.
@@ -47,37 +47,37 @@ type earlyKillSource interface {
 }
 
 // Count records one evaluation of a flag in the metrics.
-func (p *ServedEnvironment) Count(d metrics.API, flag string, r *evaluator.Result) {
-	p.Counts[d].Count(r.Reason, r.ErrorCode)
-	p.Cohort.Count(p.Scope, flag, r)
+func (e *ServedEnvironment) Count(d metrics.API, flag string, r *evaluator.Result) {
+	e.Counts[d].Count(r.Reason, r.ErrorCode)
+	e.Cohort.Count(e.Scope, flag, r)
 }
 
 // RecordUse records that an application evaluated a flag by its key.
-func (p *ServedEnvironment) RecordUse(a usage.Application, flag *evaluator.Compiled, r *evaluator.Result, c *evaluator.Context) {
-	p.Use.Named(flag)
-	p.Usage.Evaluated(a, flag, r.Variant, c)
-	p.People.Record(originOf(a), c)
+func (e *ServedEnvironment) RecordUse(a usage.Application, flag *evaluator.Compiled, r *evaluator.Result, c *evaluator.Context) {
+	e.Use.Named(flag)
+	e.Usage.Evaluated(a, flag, r.Variant, c)
+	e.People.Record(originOf(a), c)
 }
 
 // RecordBulkUse records that an application evaluated all flags in one request.
-func (p *ServedEnvironment) RecordBulkUse(a usage.Application, c *evaluator.Context) {
-	p.RecordBulkRead(a, usage.Request, c)
+func (e *ServedEnvironment) RecordBulkUse(a usage.Application, c *evaluator.Context) {
+	e.RecordBulkRead(a, usage.Request, c)
 }
 
 // RecordSubscription records that an application receives flags and may use any of them without reporting it. c may be nil.
-func (p *ServedEnvironment) RecordSubscription(a usage.Application, c *evaluator.Context) {
-	p.RecordBulkRead(a, usage.Subscription, c)
+func (e *ServedEnvironment) RecordSubscription(a usage.Application, c *evaluator.Context) {
+	e.RecordBulkRead(a, usage.Subscription, c)
 }
 
 // RecordBulkRead records that an application received all flags that its token can read. c may be nil.
-func (p *ServedEnvironment) RecordBulkRead(a usage.Application, read usage.BulkRead, c *evaluator.Context) {
+func (e *ServedEnvironment) RecordBulkRead(a usage.Application, read usage.BulkRead, c *evaluator.Context) {
 	// The log's record concerns every flag. Only the counts can limit a read to some flags, or match it with reports.
-	if p.Usage == nil || !a.ClientToken && !p.isFiltered && (read == usage.Request || read == usage.Subscription) {
-		p.Use.Whole()
+	if e.Usage == nil || !a.ClientToken && !e.isFiltered && (read == usage.Request || read == usage.Subscription) {
+		e.Use.Whole()
 	}
-	p.Usage.Bulk(a, read, p.scopeTag, c)
+	e.Usage.Bulk(a, read, e.scopeTag, c)
 	if c != nil {
-		p.People.Record(originOf(a), c)
+		e.People.Record(originOf(a), c)
 	}
 }
 

@@ -44,32 +44,32 @@ type FederatedSource struct {
 }
 
 // Evaluate evaluates one flag. The error is NOT_READY and names the source.
-func (o *FederatedSource) Evaluate(ctx context.Context, v View, key string, c *evaluator.Context) (Result, error) {
+func (s *FederatedSource) Evaluate(ctx context.Context, v View, key string, c *evaluator.Context) (Result, error) {
 	if !v.Filter.selectsFederated(key) {
 		return NotFound(key), nil
 	}
-	a, err := o.Provider.Evaluate(ctx, v, key, c)
+	a, err := s.Provider.Evaluate(ctx, v, key, c)
 	if err != nil {
-		return Result{}, o.unavailable(err)
+		return Result{}, s.unavailable(err)
 	}
-	return o.withSourceMetadata(a), nil
+	return s.withSourceMetadata(a), nil
 }
 
-func (o *FederatedSource) unavailable(err error) *model.Error {
-	return &model.Error{Kind: apierror.KindNotReady, Detail: `source "` + o.Name + `" of this edge is unavailable: ` + err.Error()}
+func (s *FederatedSource) unavailable(err error) *model.Error {
+	return &model.Error{Kind: apierror.KindNotReady, Detail: `source "` + s.Name + `" of this edge is unavailable: ` + err.Error()}
 }
 
 // withSourceMetadata adds the source's name to the metadata. It drops hoist.* entries, which describe another cluster.
-func (o *FederatedSource) withSourceMetadata(a Result) Result {
+func (s *FederatedSource) withSourceMetadata(a Result) Result {
 	own := slices.DeleteFunc(slices.Clone(a.Metadata), func(m evaluator.Attribute) bool { return strings.HasPrefix(m.Name, "hoist.") })
-	a.Metadata = append(own, evaluator.Attribute{Name: "hoist.source", Value: evaluator.String(o.Name)})
+	a.Metadata = append(own, evaluator.Attribute{Name: "hoist.source", Value: evaluator.String(s.Name)})
 	return a
 }
 
 // NoDefinitionError returns the error for a call that needs the definition of one of this source's flags.
-func (o *FederatedSource) NoDefinitionError(op, key string) error {
+func (s *FederatedSource) NoDefinitionError(op, key string) error {
 	return &model.Error{Kind: apierror.KindUnimplemented, Op: op, Target: key,
-		Detail: `this edge takes the flag from its source "` + o.Name + `" and can only evaluate it; send this request to that source`}
+		Detail: `this edge takes the flag from its source "` + s.Name + `" and can only evaluate it; send this request to that source`}
 }
 
 // FederatedSources routes the flag keys of one environment to sources. Every key has exactly one source and there is no fallback, because a
@@ -104,14 +104,14 @@ func NewFederatedSources(patterns map[string]*FederatedSource) *FederatedSources
 }
 
 // Of returns the source of a key, by exact match or else by longest prefix. It returns nil for the upstream.
-func (o *FederatedSources) Of(key string) *FederatedSource {
-	if o == nil {
+func (s *FederatedSources) Of(key string) *FederatedSource {
+	if s == nil {
 		return nil
 	}
-	if to, ok := o.keys[key]; ok {
+	if to, ok := s.keys[key]; ok {
 		return to
 	}
-	for _, p := range o.prefixes {
+	for _, p := range s.prefixes {
 		if strings.HasPrefix(key, p.prefix) {
 			return p.to
 		}
@@ -121,22 +121,22 @@ func (o *FederatedSources) Of(key string) *FederatedSource {
 
 // EvaluateAll queries all sources concurrently and returns each source's results for its own keys, sorted by key. If a source fails, each
 // of its known keys gets an error result, and its name is added to unavailable.
-func (o *FederatedSources) EvaluateAll(ctx context.Context, v View, c *evaluator.Context) (responses []Result, unavailable []string) {
-	if o == nil {
+func (s *FederatedSources) EvaluateAll(ctx context.Context, v View, c *evaluator.Context) (responses []Result, unavailable []string) {
+	if s == nil {
 		return nil, nil
 	}
-	got, errs := make([][]Result, len(o.all)), make([]error, len(o.all))
+	got, errs := make([][]Result, len(s.all)), make([]error, len(s.all))
 	var wg sync.WaitGroup
-	for i, other := range o.all {
+	for i, other := range s.all {
 		wg.Go(func() { got[i], errs[i] = other.Provider.EvaluateAll(ctx, v, c) })
 	}
 	wg.Wait()
-	for i, other := range o.all {
+	for i, other := range s.all {
 		if errs[i] != nil {
 			unavailable = append(unavailable, other.Name)
 		}
 		for _, a := range got[i] {
-			if o.Of(a.Key) != other || !v.Filter.selectsFederated(a.Key) {
+			if s.Of(a.Key) != other || !v.Filter.selectsFederated(a.Key) {
 				continue
 			}
 			if errs[i] != nil {
@@ -150,11 +150,11 @@ func (o *FederatedSources) EvaluateAll(ctx context.Context, v View, c *evaluator
 }
 
 // Problems returns one message for each unhealthy source.
-func (o *FederatedSources) Problems() (all []string) {
-	if o == nil {
+func (s *FederatedSources) Problems() (all []string) {
+	if s == nil {
 		return nil
 	}
-	for _, other := range o.all {
+	for _, other := range s.all {
 		if problem := other.Provider.Trouble(); problem != "" {
 			all = append(all, "source "+other.Name+": "+problem)
 		}

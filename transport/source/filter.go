@@ -47,12 +47,12 @@ func (s *ServedEnvironments) For(scope model.Scope, f *Filter) (*ServedEnvironme
 	return p, nil
 }
 
-// Filtered reports whether p holds only the flags of a scope.
-func (p *ServedEnvironment) Filtered() bool { return p.isFiltered }
+// Filtered reports whether e holds only the flags of a scope.
+func (e *ServedEnvironment) Filtered() bool { return e.isFiltered }
 
-// NotReady returns the error for a snapshot of p without an epoch. Only a filtered ServedEnvironment loses its epoch, on an edge that fails
+// NotReady returns the error for a snapshot of e without an epoch. Only a filtered ServedEnvironment loses its epoch, on an edge that fails
 // over to an upstream that sends no owners.
-func (p *ServedEnvironment) NotReady() error {
+func (e *ServedEnvironment) NotReady() error {
 	return NotReadyError("this edge does not know the owners of flags yet, which the token's scope needs; it must reach an upstream of this release or a later one")
 }
 
@@ -74,11 +74,11 @@ type filteredEnvironment struct {
 }
 
 // of returns the ServedEnvironment that has the flags of all for a filter.
-func (c *filteredEnvironments) of(all *ServedEnvironment, f *Filter) *ServedEnvironment {
-	found, ok := c.byID.Load(f.id)
+func (e *filteredEnvironments) of(all *ServedEnvironment, f *Filter) *ServedEnvironment {
+	found, ok := e.byID.Load(f.id)
 	if !ok {
-		c.sweep()
-		found, _ = c.byID.LoadOrStore(f.id, &filteredEnvironment{ServedEnvironment: ServedEnvironment{
+		e.sweep()
+		found, _ = e.byID.LoadOrStore(f.id, &filteredEnvironment{ServedEnvironment: ServedEnvironment{
 			Use: all.Use, People: all.People, Clients: all.Clients, Usage: all.Usage, Scope: all.Scope, Counts: all.Counts, Cohort: all.Cohort,
 			Live: all.Live.Filter(f.selector.Matches, f.readsOwners()), isFiltered: true, scopeTag: usage.ScopeTag(f.selector),
 		}})
@@ -91,16 +91,16 @@ func (c *filteredEnvironments) of(all *ServedEnvironment, f *Filter) *ServedEnvi
 }
 
 // sweep drops the ServedEnvironments that no request has used since the previous sweep. A stream that still holds one keeps working.
-func (c *filteredEnvironments) sweep() {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if time.Since(c.sweptAt) < keepFilteredFor {
+func (e *filteredEnvironments) sweep() {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if time.Since(e.sweptAt) < keepFilteredFor {
 		return
 	}
-	c.sweptAt = time.Now()
-	for id, p := range c.byID.Range {
+	e.sweptAt = time.Now()
+	for id, p := range e.byID.Range {
 		if !p.(*filteredEnvironment).used.Swap(false) {
-			c.byID.Delete(id)
+			e.byID.Delete(id)
 		}
 	}
 }

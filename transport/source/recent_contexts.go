@@ -78,29 +78,29 @@ func newRecentContexts(budget int) *RecentContexts {
 	return p
 }
 
-func (p *RecentContexts) lists() []*contextList {
-	if p == nil {
+func (r *RecentContexts) lists() []*contextList {
+	if r == nil {
 		return nil
 	}
-	return []*contextList{&p.trusted, &p.public}
+	return []*contextList{&r.trusted, &r.public}
 }
 
-func (p *RecentContexts) listOf(from Origin) *contextList {
+func (r *RecentContexts) listOf(from Origin) *contextList {
 	if from.ClientToken {
-		return &p.public
+		return &r.public
 	}
-	return &p.trusted
+	return &r.trusted
 }
 
 // Saw is Record for an unknown application.
-func (p *RecentContexts) Saw(c *evaluator.Context) { p.Record(Origin{}, c) }
+func (r *RecentContexts) Saw(c *evaluator.Context) { r.Record(Origin{}, c) }
 
 // Record samples a context that an application evaluated here. It retains no reference to its arguments.
-func (p *RecentContexts) Record(from Origin, c *evaluator.Context) {
-	if p == nil || p.reportedOnly {
+func (r *RecentContexts) Record(from Origin, c *evaluator.Context) {
+	if r == nil || r.reportedOnly {
 		return
 	}
-	l := p.listOf(from)
+	l := r.listOf(from)
 	if l.left.Load() <= 0 {
 		return
 	}
@@ -181,8 +181,8 @@ func (l *contextList) expire() {
 }
 
 // setBudget changes the memory budget, evicting entries if necessary. Each list gets half.
-func (p *RecentContexts) setBudget(budget int) {
-	for _, l := range p.lists() {
+func (r *RecentContexts) setBudget(budget int) {
+	for _, l := range r.lists() {
 		l.mu.Lock()
 		l.budget = budget / 2
 		l.evict()
@@ -192,8 +192,8 @@ func (p *RecentContexts) setBudget(budget int) {
 
 // Recent returns the recorded contexts, most recent first and those of client tokens last. skipped reports whether a context was invalid or
 // too large within the last hour.
-func (p *RecentContexts) Recent() (contexts []RecentContext, skipped bool) {
-	for _, l := range p.lists() {
+func (r *RecentContexts) Recent() (contexts []RecentContext, skipped bool) {
+	for _, l := range r.lists() {
 		l.mu.Lock()
 		for e := l.last.Back(); e != nil; e = e.Prev() {
 			contexts = append(contexts, *e.Value.(*RecentContext))
@@ -205,8 +205,8 @@ func (p *RecentContexts) Recent() (contexts []RecentContext, skipped bool) {
 }
 
 // Contexts returns the JSON of the contexts that Recent returns. The caller must not modify them.
-func (p *RecentContexts) Contexts() (all [][]byte) {
-	contexts, _ := p.Recent()
+func (r *RecentContexts) Contexts() (all [][]byte) {
+	contexts, _ := r.Recent()
 	for _, c := range contexts {
 		all = append(all, c.JSON)
 	}

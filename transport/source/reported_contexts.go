@@ -16,8 +16,8 @@ const (
 
 // AddReported records the sampled contexts in a batch from an SDK or edge. clientToken reports whether the sender used a client token.
 // Adding a batch again is harmless.
-func (p *RecentContexts) AddReported(batch *hoistv1.UsageBatch, clientToken bool) {
-	if p == nil || batch.GetAgeMs() > maxReportAge.Milliseconds() {
+func (r *RecentContexts) AddReported(batch *hoistv1.UsageBatch, clientToken bool) {
+	if r == nil || batch.GetAgeMs() > maxReportAge.Milliseconds() {
 		return
 	}
 	remaining := maxReportedContexts
@@ -27,7 +27,7 @@ func (p *RecentContexts) AddReported(batch *hoistv1.UsageBatch, clientToken bool
 		contexts = contexts[:min(len(contexts), remaining)]
 		remaining -= len(contexts)
 		for _, text := range contexts {
-			p.listOf(from).addJSON(from, text)
+			r.listOf(from).addJSON(from, text)
 		}
 	}
 }
@@ -45,9 +45,9 @@ func (l *contextList) addJSON(from Origin, text []byte) {
 }
 
 // TakeForUpstream removes all contexts from an edge, and returns the most recent of them for its next batch.
-func (p *RecentContexts) TakeForUpstream() (reports []*hoistv1.ApplicationUsage) {
+func (r *RecentContexts) TakeForUpstream() (reports []*hoistv1.ApplicationUsage) {
 	byOrigin := map[Origin]*hoistv1.ApplicationUsage{}
-	for _, l := range p.lists() {
+	for _, l := range r.lists() {
 		l.mu.Lock()
 		for size := 0; l.last.Len() > 0; {
 			c := l.forget(l.last.Back())

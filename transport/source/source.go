@@ -80,38 +80,38 @@ func NewLocal(store *fsm.Store, node Node) Local {
 }
 
 // Live implements Source.
-func (c Local) Live(tenant, environment string) (*evaluator.Live, bool) {
-	return c.Store.Live(tenant, environment)
+func (l Local) Live(tenant, environment string) (*evaluator.Live, bool) {
+	return l.Store.Live(tenant, environment)
 }
 
 // At implements Source. A node has one position for all environments.
-func (c Local) At(model.Scope) (epoch string, revision uint64) {
-	state := c.Store.State()
+func (l Local) At(model.Scope) (epoch string, revision uint64) {
+	state := l.Store.State()
 	return state.Epoch(), state.Index()
 }
 
 // Await implements Source.
-func (c Local) Await(ctx context.Context, _ model.Scope, revision uint64) error {
-	return c.Store.Wait(ctx, revision)
+func (l Local) Await(ctx context.Context, _ model.Scope, revision uint64) error {
+	return l.Store.Wait(ctx, revision)
 }
 
 // Use implements Source.
-func (c Local) Use(model.Scope) *client.Use { return &client.Use{} }
+func (l Local) Use(model.Scope) *client.Use { return &client.Use{} }
 
 // Age implements Source.
-func (c Local) Age(model.Scope) time.Duration { return c.node.Age() }
+func (l Local) Age(model.Scope) time.Duration { return l.node.Age() }
 
 // Current implements Source.
-func (c Local) Current(ctx context.Context) error {
-	_, err := c.node.ReadIndex(ctx)
+func (l Local) Current(ctx context.Context) error {
+	_, err := l.node.ReadIndex(ctx)
 	return err
 }
 
 // Missing implements Source.
-func (c Local) Missing(scope model.Scope) error {
-	state := c.Store.State()
+func (l Local) Missing(scope model.Scope) error {
+	state := l.Store.State()
 	if state.Epoch() == "" {
-		return NotReadyError(c.Waiting())
+		return NotReadyError(l.Waiting())
 	}
 	if _, err := FindEnvironment(state, scope); err != nil {
 		return err
@@ -120,8 +120,8 @@ func (c Local) Missing(scope model.Scope) error {
 }
 
 // Past implements Source.
-func (c Local) Past(scope model.Scope, flag string, revision uint64) (*evaluator.Snapshot, error) {
-	state := c.Store.State()
+func (l Local) Past(scope model.Scope, flag string, revision uint64) (*evaluator.Snapshot, error) {
+	state := l.Store.State()
 	e, err := FindEnvironment(state, scope)
 	if err != nil {
 		return nil, err
@@ -143,8 +143,8 @@ type Draft struct {
 }
 
 // Preview implements Source.
-func (c Local) Preview(scope model.Scope, draft Draft) (before, after *evaluator.Snapshot, err error) {
-	state := c.Store.State()
+func (l Local) Preview(scope model.Scope, draft Draft) (before, after *evaluator.Snapshot, err error) {
+	state := l.Store.State()
 	e, err := FindEnvironment(state, scope)
 	if err != nil {
 		return nil, nil, err
@@ -158,31 +158,31 @@ func (c Local) Preview(scope model.Scope, draft Draft) (before, after *evaluator
 }
 
 // Health implements Source.
-func (c Local) Health() (ok bool, detail string, age time.Duration) {
-	state := c.Store.State()
-	if state.Epoch() == "" || c.Behind() {
-		return false, NotReadyError(c.Waiting()).Detail, c.node.Age()
+func (l Local) Health() (ok bool, detail string, age time.Duration) {
+	state := l.Store.State()
+	if state.Epoch() == "" || l.Behind() {
+		return false, NotReadyError(l.Waiting()).Detail, l.node.Age()
 	}
-	return true, "epoch " + state.Epoch() + ", revision " + FormatRevision(state.Index()), c.node.Age()
+	return true, "epoch " + state.Epoch() + ", revision " + FormatRevision(state.Index()), l.node.Age()
 }
 
 // Behind implements Source.
-func (c Local) Behind() bool { return c.follower != nil && c.follower.Behind() }
+func (l Local) Behind() bool { return l.follower != nil && l.follower.Behind() }
 
 // CaughtUp implements Source.
-func (c Local) CaughtUp(ctx context.Context) error {
-	if c.follower == nil {
+func (l Local) CaughtUp(ctx context.Context) error {
+	if l.follower == nil {
 		return nil
 	}
-	return c.follower.CaughtUp(ctx)
+	return l.follower.CaughtUp(ctx)
 }
 
 // Waiting implements Source.
-func (c Local) Waiting() string {
-	if c.follower == nil {
+func (l Local) Waiting() string {
+	if l.follower == nil {
 		return ""
 	}
-	return c.follower.Waiting()
+	return l.follower.Waiting()
 }
 
 // NotReadyError returns a NOT_READY error that describes what the server is waiting for, by default its first leader.

@@ -30,25 +30,25 @@ func newFakeEnvironment() *fakeEnvironment {
 	return &fakeEnvironment{live: evaluator.NewLive(evaluator.EmptySnapshot("epoch"))}
 }
 
-func (s *fakeEnvironment) newHub() *stream.Hub {
+func (e *fakeEnvironment) newHub() *stream.Hub {
 	return stream.NewHub(stream.Config{
-		Live: func(_, environment string) (*evaluator.Live, bool) { return s.live, environment == "dev" },
+		Live: func(_, environment string) (*evaluator.Live, bool) { return e.live, environment == "dev" },
 		Applied: func(string, string) uint64 {
-			return s.live.Snapshot().Revision()
+			return e.live.Snapshot().Revision()
 		},
 		Await:   func(ctx context.Context, _, _ string, _ uint64) error { <-ctx.Done(); return ctx.Err() },
 		Age:     func(string, string) time.Duration { return 0 },
-		Observe: s,
+		Observe: e,
 	})
 }
 
 // Published and Sent implement stream.Observer.
-func (s *fakeEnvironment) Published(since time.Duration) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.propagationDelays = append(s.propagationDelays, since)
+func (e *fakeEnvironment) Published(since time.Duration) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.propagationDelays = append(e.propagationDelays, since)
 }
-func (s *fakeEnvironment) Sent(uint64) {}
+func (e *fakeEnvironment) Sent(uint64) {}
 
 func compileFlag(t *testing.T, key, text string) *evaluator.Compiled {
 	t.Helper()
@@ -60,10 +60,10 @@ func compileFlag(t *testing.T, key, text string) *evaluator.Compiled {
 }
 
 // publishFlag publishes the next revision, in which one flag changes.
-func (s *fakeEnvironment) publishFlag(t *testing.T, key, text string) uint64 {
+func (e *fakeEnvironment) publishFlag(t *testing.T, key, text string) uint64 {
 	t.Helper()
-	now := s.live.Snapshot()
-	s.live.Publish(now.With(evaluator.Changes{Revision: now.Revision() + 1, At: time.Now().UnixMilli(), Flags: []*evaluator.Compiled{compileFlag(t, key, text)}}))
+	now := e.live.Snapshot()
+	e.live.Publish(now.With(evaluator.Changes{Revision: now.Revision() + 1, At: time.Now().UnixMilli(), Flags: []*evaluator.Compiled{compileFlag(t, key, text)}}))
 	return now.Revision() + 1
 }
 

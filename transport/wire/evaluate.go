@@ -227,35 +227,35 @@ type plainJSON struct {
 }
 
 // peek returns the next non-whitespace byte, or 0 at the end.
-func (r *plainJSON) peek() byte {
-	for len(r.rest) > 0 && (r.rest[0] == ' ' || r.rest[0] == '\n' || r.rest[0] == '\t' || r.rest[0] == '\r') {
-		r.rest = r.rest[1:]
+func (j *plainJSON) peek() byte {
+	for len(j.rest) > 0 && (j.rest[0] == ' ' || j.rest[0] == '\n' || j.rest[0] == '\t' || j.rest[0] == '\r') {
+		j.rest = j.rest[1:]
 	}
-	if len(r.rest) == 0 {
+	if len(j.rest) == 0 {
 		return 0
 	}
-	return r.rest[0]
+	return j.rest[0]
 }
 
 // take consumes b if it is the next byte, and reports whether it did.
-func (r *plainJSON) take(b byte) bool {
-	if r.peek() != b || len(r.rest) == 0 {
+func (j *plainJSON) take(b byte) bool {
+	if j.peek() != b || len(j.rest) == 0 {
 		return false
 	}
-	r.rest, r.last = r.rest[1:], b
+	j.rest, j.last = j.rest[1:], b
 	return true
 }
 
 // text reads a string without escapes. It is never nil when ok.
-func (r *plainJSON) text() (text []byte, ok bool) {
-	if !r.take('"') {
+func (j *plainJSON) text() (text []byte, ok bool) {
+	if !j.take('"') {
 		return nil, false
 	}
-	end := bytes.IndexByte(r.rest, '"')
+	end := bytes.IndexByte(j.rest, '"')
 	if end < 0 {
 		return nil, false
 	}
-	text, r.rest = r.rest[:end:end], r.rest[end+1:]
+	text, j.rest = j.rest[:end:end], j.rest[end+1:]
 	for _, b := range text {
 		if b < ' ' || b == '\\' {
 			return nil, false
@@ -266,13 +266,13 @@ func (r *plainJSON) text() (text []byte, ok bool) {
 
 // object finds the end of an object without validating it. It gives up on what protojson and evaluator.ParseContext might read
 // differently: escapes, exponents, long numbers, a negative zero.
-func (r *plainJSON) object() (object []byte, ok bool) {
-	if r.peek() != '{' {
+func (j *plainJSON) object() (object []byte, ok bool) {
+	if j.peek() != '{' {
 		return nil, false
 	}
 	// digits counts the digits of the current number. It distinguishes an exponent from the e in true or false.
 	depth, digits, quoted := 0, 0, false
-	for i, b := range r.rest {
+	for i, b := range j.rest {
 		switch {
 		case b == '\\':
 			return nil, false
@@ -287,7 +287,7 @@ func (r *plainJSON) object() (object []byte, ok bool) {
 		case b == '}' || b == ']':
 			depth--
 		case b >= '0' && b <= '9':
-			if digits++; digits > maxDigits || b == '0' && r.rest[i-1] == '-' {
+			if digits++; digits > maxDigits || b == '0' && j.rest[i-1] == '-' {
 				return nil, false
 			}
 			continue
@@ -298,7 +298,7 @@ func (r *plainJSON) object() (object []byte, ok bool) {
 		}
 		digits = 0
 		if depth == 0 {
-			object, r.rest = r.rest[:i+1], r.rest[i+1:]
+			object, j.rest = j.rest[:i+1], j.rest[i+1:]
 			return object, true
 		}
 	}

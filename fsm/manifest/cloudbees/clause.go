@@ -148,8 +148,8 @@ func (b *flagBuilder) resolveDependency(dep *dependency) (key string, variants [
 }
 
 // variantsOf returns the keys that declareVariants gives to the variants with this value.
-func (x *experiment) variantsOf(text string) []evaluator.Value {
-	probe := &flagBuilder{experiment: x, variants: map[string]string{}, flag: &evaluator.Flag{Annotations: map[string]string{}}}
+func (e *experiment) variantsOf(text string) []evaluator.Value {
+	probe := &flagBuilder{experiment: e, variants: map[string]string{}, flag: &evaluator.Flag{Annotations: map[string]string{}}}
 	probe.declareVariants()
 	var out []evaluator.Value
 	for _, v := range probe.flag.Variants {

@@ -276,29 +276,29 @@ func (d *document) parsePlatforms(x *experiment, n node) {
 }
 
 // visitValues visits every value of the flag, platforms first.
-func (x *experiment) visitValues(visit func(*value)) {
+func (e *experiment) visitValues(visit func(*value)) {
 	walk := func(b *branch) {
 		for i := range b.conditions {
 			visit(&b.conditions[i].value)
 		}
 		visit(&b.value)
 	}
-	for i := range x.platforms {
-		walk(&x.platforms[i].branch)
+	for i := range e.platforms {
+		walk(&e.platforms[i].branch)
 	}
-	walk(&x.root)
+	walk(&e.root)
 }
 
 // visitConditions visits every condition of the flag, platforms first.
-func (x *experiment) visitConditions(visit func(*condition)) {
+func (e *experiment) visitConditions(visit func(*condition)) {
 	walk := func(b *branch) {
 		for i := range b.conditions {
 			visit(&b.conditions[i])
 			b.conditions[i].formula.visitTests(visit)
 		}
 	}
-	for i := range x.platforms {
-		walk(&x.platforms[i].branch)
+	for i := range e.platforms {
+		walk(&e.platforms[i].branch)
 	}
-	walk(&x.root)
+	walk(&e.root)
 }

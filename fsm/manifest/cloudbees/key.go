@@ -56,12 +56,12 @@ func newKeyAllocator(names []string) *keyAllocator {
 }
 
 // reserve claims key, or the first unused key with a numeric suffix.
-func (n *keyAllocator) reserve(key string) string {
+func (a *keyAllocator) reserve(key string) string {
 	out := key
-	for i := 2; n.taken[out]; i++ {
+	for i := 2; a.taken[out]; i++ {
 		suffix := "-" + strconv.Itoa(i)
 		out = key[:min(len(key), maxKey-len(suffix))] + suffix
 	}
-	n.taken[out] = true
+	a.taken[out] = true
 	return out
 }

@@ -268,11 +268,11 @@ func (p predicate) oracleText() string {
 	return head + sign[p.operator] + " " + all
 }
 
-func (x *experiment) oracleText(v value) []string {
+func (e *experiment) oracleText(v value) []string {
 	a := audience{}
 	switch v.kind {
 	case noValue:
-		if x.kind == evaluator.TypeBoolean {
+		if e.kind == evaluator.TypeBoolean {
 			a.add("100", "false")
 		} else {
 			a.add("100", "in code")
@@ -283,7 +283,7 @@ func (x *experiment) oracleText(v value) []string {
 		for _, s := range v.splitEntries {
 			a.add(formatPercent(s.percentage), s.option.text)
 		}
-		if x.kind == evaluator.TypeBoolean && len(v.splitEntries) == 1 {
+		if e.kind == evaluator.TypeBoolean && len(v.splitEntries) == 1 {
 			a.add(formatPercent(v.remainder), strconv.FormatBool(!v.splitEntries[0].option.isTrue()))
 		}
 	case levelValue:

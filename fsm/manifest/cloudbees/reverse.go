@@ -65,7 +65,7 @@ type flagReverseConverter struct {
 }
 
 // convertFlag converts a flag. It first rejects features that CloudBees lacks, naming the field.
-func (l *reverseConverter) convertFlag(f *evaluator.Flag) (*experiment, error) {
+func (c *reverseConverter) convertFlag(f *evaluator.Flag) (*experiment, error) {
 	switch {
 	case f.Kind == evaluator.KindConfig:
 		return nil, newInexpressibleError("/kind", "CloudBees has no configs")
@@ -78,7 +78,7 @@ func (l *reverseConverter) convertFlag(f *evaluator.Flag) (*experiment, error) {
 	case f.Default == nil:
 		return nil, newInexpressibleError("/default", "it has no default")
 	}
-	w := &flagReverseConverter{reverseConverter: l, flag: f, experiment: &experiment{flag: flagName(f), name: f.Name, description: f.Description, labels: f.Tags,
+	w := &flagReverseConverter{reverseConverter: c, flag: f, experiment: &experiment{flag: flagName(f), name: f.Name, description: f.Description, labels: f.Tags,
 		enabled: f.Enabled, archived: f.Archived, kind: f.Type, stickiness: f.Annotations[annotationSticky], seed: f.Annotations[annotationSeed]}}
 	w.availableValues()
 	if err := w.convertRules(); err != nil {
@@ -100,17 +100,17 @@ func (l *reverseConverter) convertFlag(f *evaluator.Flag) (*experiment, error) {
 }
 
 // availableValues lists the values of a flag that is not boolean.
-func (w *flagReverseConverter) availableValues() {
-	for _, v := range w.flag.Variants {
-		if v.Value != nil && w.experiment.kind != evaluator.TypeBoolean {
-			w.experiment.availableValues = append(w.experiment.availableValues, w.convertScalar(v))
+func (f *flagReverseConverter) availableValues() {
+	for _, v := range f.flag.Variants {
+		if v.Value != nil && f.experiment.kind != evaluator.TypeBoolean {
+			f.experiment.availableValues = append(f.experiment.availableValues, f.convertScalar(v))
 		}
 	}
 }
 
-func (w *flagReverseConverter) convertScalar(v evaluator.Variant) scalar {
-	text := variantText(w.flag, v)
-	switch w.experiment.kind {
+func (f *flagReverseConverter) convertScalar(v evaluator.Variant) scalar {
+	text := variantText(f.flag, v)
+	switch f.experiment.kind {
 	case evaluator.TypeBoolean:
 		return scalar{kind: boolScalar, text: text}
 	case evaluator.TypeNumber:
@@ -123,8 +123,8 @@ func (w *flagReverseConverter) convertScalar(v evaluator.Variant) scalar {
 var ruleID = regexp.MustCompile(`^(?:(.+)\.)?(?:c([1-9][0-9]*)(?:\.([1-9][0-9]*))?|(value))$`)
 
 // convertRules groups the rules into platforms and conditions by their IDs, which reverses the expansion.
-func (w *flagReverseConverter) convertRules() error {
-	list := w.flag.Rules
+func (f *flagReverseConverter) convertRules() error {
+	list := f.flag.Rules
 	for len(list) > 0 {
 		first := list[0]
 		id := ruleID.FindStringSubmatch(first.ID)
@@ -136,7 +136,7 @@ func (w *flagReverseConverter) convertRules() error {
 		for id[2] != "" && n < len(list) && strings.HasPrefix(list[n].ID, prefixOf(id)+"c"+id[2]+".") {
 			n++
 		}
-		if err := w.convertRule(id, list[:n]); err != nil {
+		if err := f.convertRule(id, list[:n]); err != nil {
 			return err
 		}
 		list = list[n:]
@@ -153,11 +153,11 @@ func prefixOf(id []string) string {
 
 // convertRule adds the rules of one condition, or a platform's catch-all, to its branch. id is the ruleID match for the first rule: id[1]
 // is the platform prefix, and id[4] is set for a catch-all.
-func (w *flagReverseConverter) convertRule(id []string, rules []evaluator.Rule) error {
+func (f *flagReverseConverter) convertRule(id []string, rules []evaluator.Rule) error {
 	at := "/rules/" + rules[0].ID
-	to, skip := &w.experiment.root, 0
+	to, skip := &f.experiment.root, 0
 	if id[1] != "" {
-		p, err := w.findOrAddPlatform(id[1], rules[0])
+		p, err := f.findOrAddPlatform(id[1], rules[0])
 		if err != nil {
 			return err
 		}
@@ -165,7 +165,7 @@ func (w *flagReverseConverter) convertRule(id []string, rules []evaluator.Rule) 
 	} else if id[4] != "" {
 		return newInexpressibleError(at, "CloudBees has no rule ids; name the rules c1, c2 and so on")
 	}
-	value, err := w.convertValue(at+"/then", rules[0].ID, rules[0].Then)
+	value, err := f.convertValue(at+"/then", rules[0].ID, rules[0].Then)
 	if err != nil {
 		return err
 	}
@@ -173,7 +173,7 @@ func (w *flagReverseConverter) convertRule(id []string, rules []evaluator.Rule) 
 		to.value = value
 		return nil
 	}
-	c, err := w.convertCondition(rules, skip)
+	c, err := f.convertCondition(rules, skip)
 	if err != nil {
 		return err
 	}
@@ -183,27 +183,27 @@ func (w *flagReverseConverter) convertRule(id []string, rules []evaluator.Rule) 
 }
 
 // findOrAddPlatform finds or adds the platform whose rules have the prefix.
-func (w *flagReverseConverter) findOrAddPlatform(prefix string, r evaluator.Rule) (*platform, error) {
-	if len(r.If) == 0 || r.If[0].Operator != evaluator.OpIn || w.propertyName(r.If[0].Attribute) != platformName || len(r.If[0].Values) != 1 {
+func (f *flagReverseConverter) findOrAddPlatform(prefix string, r evaluator.Rule) (*platform, error) {
+	if len(r.If) == 0 || r.If[0].Operator != evaluator.OpIn || f.propertyName(r.If[0].Attribute) != platformName || len(r.If[0].Values) != 1 {
 		return nil, newInexpressibleError("/rules/"+r.ID+"/if", "a rule whose id has a platform prefix must test the platform first")
 	}
 	name := r.If[0].Values[0].AsString()
-	if n := len(w.experiment.platforms); n > 0 && w.experiment.platforms[n-1].name == name {
-		return &w.experiment.platforms[n-1], nil
+	if n := len(f.experiment.platforms); n > 0 && f.experiment.platforms[n-1].name == name {
+		return &f.experiment.platforms[n-1], nil
 	}
-	w.experiment.platforms = append(w.experiment.platforms, platform{name: name, flag: w.flag.Annotations[annotationPlatform+prefix]})
-	return &w.experiment.platforms[len(w.experiment.platforms)-1], nil
+	f.experiment.platforms = append(f.experiment.platforms, platform{name: name, flag: f.flag.Annotations[annotationPlatform+prefix]})
+	return &f.experiment.platforms[len(f.experiment.platforms)-1], nil
 }
 
 // convertValue converts a serve together with its schedule, if it has one.
-func (w *flagReverseConverter) convertValue(at, rule string, s evaluator.Serve) (value, error) {
-	if levels := w.schedules[w.flag.Key][rule]; levels != nil {
-		return w.convertLevels(at, s, levels)
+func (f *flagReverseConverter) convertValue(at, rule string, s evaluator.Serve) (value, error) {
+	if levels := f.schedules[f.flag.Key][rule]; levels != nil {
+		return f.convertLevels(at, s, levels)
 	}
 	if s.Split != nil {
-		return w.convertSplit(at, s.Split)
+		return f.convertSplit(at, s.Split)
 	}
-	option, ok := w.variantValue(s.Variant)
+	option, ok := f.variantValue(s.Variant)
 	if !ok {
 		return value{}, nil
 	}
@@ -211,33 +211,33 @@ func (w *flagReverseConverter) convertValue(at, rule string, s evaluator.Serve) 
 }
 
 // variantValue returns a variant's value. It returns false for the default in code.
-func (w *flagReverseConverter) variantValue(key string) (scalar, bool) {
-	for _, v := range w.flag.Variants {
+func (f *flagReverseConverter) variantValue(key string) (scalar, bool) {
+	for _, v := range f.flag.Variants {
 		if v.Key == key && v.Value != nil {
-			return w.convertScalar(v), true
+			return f.convertScalar(v), true
 		}
 	}
 	return scalar{}, false
 }
 
 // setBucketing records the stickiness property and the salt. CloudBees has one of each per flag, so it rejects a different second pair.
-func (w *flagReverseConverter) setBucketing(at, by, salt string) error {
+func (f *flagReverseConverter) setBucketing(at, by, salt string) error {
 	if by == "" {
 		by = targetingKey
 	}
-	if w.hasSplit && (w.stickyAttribute != by || w.salt != salt) {
+	if f.hasSplit && (f.stickyAttribute != by || f.salt != salt) {
 		return newInexpressibleError(at, "in CloudBees all splits of a flag have the same stickiness property and seed")
 	}
-	w.hasSplit, w.stickyAttribute, w.salt = true, by, salt
+	f.hasSplit, f.stickyAttribute, f.salt = true, by, salt
 	return nil
 }
 
 // convertSplit converts a split. The default in code has no entry, because it receives the remainder.
-func (w *flagReverseConverter) convertSplit(at string, s *evaluator.Split) (value, error) {
+func (f *flagReverseConverter) convertSplit(at string, s *evaluator.Split) (value, error) {
 	if s.Missing != "" {
 		return value{}, newInexpressibleError(at+"/split/missing", "CloudBees has no value for users without the stickiness property")
 	}
-	if err := w.setBucketing(at+"/split", s.By, s.Salt); err != nil {
+	if err := f.setBucketing(at+"/split", s.By, s.Salt); err != nil {
 		return value{}, err
 	}
 	v := value{kind: splitValue}
@@ -245,14 +245,14 @@ func (w *flagReverseConverter) convertSplit(at string, s *evaluator.Split) (valu
 		if weight.Variant == "" {
 			return value{}, newInexpressibleError(at+"/split", "in CloudBees a split cannot fall through to the next rule")
 		}
-		option, ok := w.variantValue(weight.Variant)
+		option, ok := f.variantValue(weight.Variant)
 		if !ok {
 			v.remainder += weight.Weight
 			continue
 		}
 		v.splitEntries = append(v.splitEntries, splitEntry{percentage: weight.Weight, option: option})
 	}
-	if w.experiment.kind == evaluator.TypeBoolean && len(v.splitEntries) == 2 {
+	if f.experiment.kind == evaluator.TypeBoolean && len(v.splitEntries) == 2 {
 		v.remainder, v.splitEntries = v.splitEntries[1].percentage, v.splitEntries[:1]
 	}
 	if len(v.splitEntries) == 0 {
@@ -262,15 +262,15 @@ func (w *flagReverseConverter) convertSplit(at string, s *evaluator.Split) (valu
 }
 
 // convertLevels converts a schedule. CloudBees has no separate base value, so the flag must serve the schedule's base variant.
-func (w *flagReverseConverter) convertLevels(at string, s evaluator.Serve, from *model.Schedule) (value, error) {
+func (f *flagReverseConverter) convertLevels(at string, s evaluator.Serve, from *model.Schedule) (value, error) {
 	if s.Variant != from.Base {
 		return value{}, newInexpressibleError(at, "in CloudBees the flag must serve %s before its schedule starts", from.Base)
 	}
-	if err := w.setBucketing(at, from.By, from.Salt); err != nil {
+	if err := f.setBucketing(at, from.By, from.Salt); err != nil {
 		return value{}, err
 	}
 	v := value{kind: levelValue}
-	v.option, _ = w.variantValue(from.Variant)
+	v.option, _ = f.variantValue(from.Variant)
 	for _, l := range from.Levels {
 		moment, ok := parseDate(scalar{kind: textScalar, text: l.At})
 		if !ok {
@@ -282,8 +282,8 @@ func (w *flagReverseConverter) convertLevels(at string, s evaluator.Serve, from 
 }
 
 // propertyName returns the CloudBees name of an attribute.
-func (l *reverseConverter) propertyName(attribute string) string {
-	if from, ok := l.attributes[attribute]; ok {
+func (c *reverseConverter) propertyName(attribute string) string {
+	if from, ok := c.attributes[attribute]; ok {
 		return from
 	}
 	if attribute == targetingKey {
@@ -296,7 +296,7 @@ func (l *reverseConverter) propertyName(attribute string) string {
 }
 
 // convertSegment converts a segment. It rejects member lists, because a target group has only tests.
-func (l *reverseConverter) convertSegment(s *evaluator.Segment) (*targetGroup, error) {
+func (c *reverseConverter) convertSegment(s *evaluator.Segment) (*targetGroup, error) {
 	switch {
 	case len(s.Include)+len(s.Exclude) > 0:
 		return nil, newInexpressibleError("/include", "CloudBees has no member lists; use a rule instead")
@@ -308,7 +308,7 @@ func (l *reverseConverter) convertSegment(s *evaluator.Segment) (*targetGroup, e
 	g := &targetGroup{name: groupName(s), description: s.Description, matchAny: len(s.Rules) > 1}
 	for i, r := range s.Rules {
 		at := "/rules/" + strconv.Itoa(i)
-		w := &clauseReader{reverseConverter: l, at: at, rule: "r" + strconv.Itoa(i+1), notes: s.Annotations}
+		w := &clauseReader{reverseConverter: c, at: at, rule: "r" + strconv.Itoa(i+1), notes: s.Annotations}
 		tests, err := w.convertTests(r.If)
 		if err != nil {
 			return nil, err

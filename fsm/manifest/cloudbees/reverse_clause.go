@@ -18,10 +18,10 @@ type clauseReader struct {
 }
 
 // convertCondition converts the rules of one condition. skip is the number of leading platform clauses.
-func (w *flagReverseConverter) convertCondition(rules []evaluator.Rule, skip int) (condition, error) {
+func (f *flagReverseConverter) convertCondition(rules []evaluator.Rule, skip int) (condition, error) {
 	var alternatives []condition
 	for _, r := range rules {
-		c, err := w.convertAlternative(r, skip)
+		c, err := f.convertAlternative(r, skip)
 		if err != nil {
 			return c, err
 		}
@@ -88,9 +88,9 @@ func foldTypes(alternatives []condition) (condition, bool) {
 }
 
 // convertAlternative converts one rule to a condition whose tests must all match.
-func (w *flagReverseConverter) convertAlternative(r evaluator.Rule, skip int) (condition, error) {
+func (f *flagReverseConverter) convertAlternative(r evaluator.Rule, skip int) (condition, error) {
 	var c condition
-	u, err := decodeUnknownAnnotation(w.flag.Annotations[annotationUnknown+r.ID])
+	u, err := decodeUnknownAnnotation(f.flag.Annotations[annotationUnknown+r.ID])
 	if err != nil {
 		return c, newInexpressibleError("/annotations/"+annotationUnknown+r.ID, "%v", err)
 	}
@@ -100,12 +100,12 @@ func (w *flagReverseConverter) convertAlternative(r evaluator.Rule, skip int) (c
 	if u.Group != nil {
 		c.group = &membership{gate: u.Group.Operator, names: u.Group.Names}
 	}
-	reader := &clauseReader{reverseConverter: w.reverseConverter, at: "/rules/" + r.ID, rule: r.ID, notes: w.flag.Annotations}
+	reader := &clauseReader{reverseConverter: f.reverseConverter, at: "/rules/" + r.ID, rule: r.ID, notes: f.flag.Annotations}
 	for i := skip; i < len(r.If); i++ {
 		clause := r.If[i]
 		switch {
 		case clause.Operator == evaluator.OpPrerequisite:
-			err = w.dependsOn(&c, clause, reader.clausePath(i))
+			err = f.dependsOn(&c, clause, reader.clausePath(i))
 		case clause.Operator == evaluator.OpSegment && u.Group == nil:
 			err = reader.addGroupTest(&c, clause, i)
 		case clause.Operator == evaluator.OpSegment:
@@ -128,11 +128,11 @@ func (r *clauseReader) clausePath(i int) string { return r.at + "/if/" + strconv
 
 // dependsOn converts a prerequisite clause. CloudBees compares with one value, so only the first variant is used. If the others have
 // different values, the round-trip check rejects the file.
-func (w *flagReverseConverter) dependsOn(c *condition, clause evaluator.Clause, at string) error {
+func (f *flagReverseConverter) dependsOn(c *condition, clause evaluator.Clause, at string) error {
 	if c.dependency != nil {
 		return newInexpressibleError(at, "a CloudBees condition depends on one flag at most")
 	}
-	to := w.flags[clause.Attribute]
+	to := f.flags[clause.Attribute]
 	if to == nil || len(clause.Values) == 0 {
 		return newInexpressibleError(at, "flag %s is not in the export", clause.Attribute)
 	}

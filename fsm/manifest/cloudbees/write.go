@@ -71,55 +71,55 @@ func encodeMapping(m mapping) ([]byte, error) {
 }
 
 // write encodes the flag's file.
-func (x *experiment) write() ([]byte, error) {
+func (e *experiment) write() ([]byte, error) {
 	m := newMapping()
 	m.add("type", plainNode("experiment"))
-	m.addString("flag", x.flag)
-	if len(x.availableValues) > 0 || x.kind != evaluator.TypeBoolean {
+	m.addString("flag", e.flag)
+	if len(e.availableValues) > 0 || e.kind != evaluator.TypeBoolean {
 		list := sequenceNodeOf()
-		for _, s := range x.availableValues {
+		for _, s := range e.availableValues {
 			list.Content = append(list.Content, writeScalar(s))
 		}
 		m.add("availableValues", list)
 	}
-	m.addString("name", x.name)
-	m.addString("description", x.description)
-	if !x.enabled {
+	m.addString("name", e.name)
+	m.addString("description", e.description)
+	if !e.enabled {
 		m.add("enabled", plainNode("false"))
 	}
-	if len(x.labels) > 0 {
-		m.add("labels", stringSequence(x.labels))
+	if len(e.labels) > 0 {
+		m.add("labels", stringSequence(e.labels))
 	}
-	m.addString("stickinessProperty", x.stickiness)
-	m.addString("seed", x.seed)
-	if len(x.platforms) > 0 {
+	m.addString("stickinessProperty", e.stickiness)
+	m.addString("seed", e.seed)
+	if len(e.platforms) > 0 {
 		list := sequenceNodeOf()
-		for _, p := range x.platforms {
+		for _, p := range e.platforms {
 			one := newMapping()
 			one.addString("name", p.name)
 			one.addString("flag", p.flag)
-			x.writeBranch(one, p.branch)
+			e.writeBranch(one, p.branch)
 			list.Content = append(list.Content, one.node)
 		}
 		m.add("platforms", list)
 	}
-	x.writeBranch(m, x.root)
+	e.writeBranch(m, e.root)
 	return encodeMapping(m)
 }
 
-func (x *experiment) writeBranch(m mapping, b branch) {
+func (e *experiment) writeBranch(m mapping, b branch) {
 	if len(b.conditions) > 0 {
 		list := sequenceNodeOf()
 		for _, c := range b.conditions {
-			list.Content = append(list.Content, x.writeCondition(c))
+			list.Content = append(list.Content, e.writeCondition(c))
 		}
 		m.add("conditions", list)
 	}
-	x.writeValue(m, b.value)
+	e.writeValue(m, b.value)
 }
 
 // writeCondition encodes a condition's tests and its value.
-func (x *experiment) writeCondition(c condition) *yaml.Node {
+func (e *experiment) writeCondition(c condition) *yaml.Node {
 	m := newMapping()
 	if c.dependency != nil {
 		one := newMapping()
@@ -142,14 +142,14 @@ func (x *experiment) writeCondition(c condition) *yaml.Node {
 	if c.matchAny {
 		m.add("acrossTypesLogicGate", plainNode("or"))
 	}
-	x.writeValue(m, c.value)
+	e.writeValue(m, c.value)
 	if len(m.node.Content) == 0 { // a condition that always matches and serves the default in code
 		m.add("value", plainNode("null"))
 	}
 	return m.node
 }
 
-func (x *experiment) writeValue(m mapping, v value) {
+func (e *experiment) writeValue(m mapping, v value) {
 	switch v.kind {
 	case oneValue:
 		m.add("value", writeScalar(v.single))

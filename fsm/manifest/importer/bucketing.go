@@ -41,7 +41,7 @@ func OnGrid(position uint64) bool { return Fraction(nearestUnit(position), weigh
 func nearestUnit(position uint64) int { return int((position*weightUnits + Space/2) / Space) }
 
 // Share matches the positions [from, to).
-func (d Bucketing) Share(from, to uint64) Condition {
+func (b Bucketing) Share(from, to uint64) Condition {
 	percent := func(position uint64) string {
 		return strconv.FormatFloat(float64(nearestUnit(position))/1000, 'f', -1, 64)
 	}
@@ -50,12 +50,12 @@ func (d Bucketing) Share(from, to uint64) Condition {
 		text = percent(from) + "-" + text
 	}
 	return And(Bool(nearestUnit(from) < nearestUnit(to)),
-		Condition{Attribute: d.By, Operator: evaluator.OpShare, Values: Strings(text), Salt: d.Salt, Hash: d.Hash, Scalar: d.By != TargetingKey})
+		Condition{Attribute: b.By, Operator: evaluator.OpShare, Values: Strings(text), Salt: b.Salt, Hash: b.Hash, Scalar: b.By != TargetingKey})
 }
 
 // Split serves the pieces, and serves missing to contexts without a key. Positions after the last piece fall through to the next rule.
-func (d Bucketing) Split(missing string, pieces ...Piece) evaluator.Serve {
-	s := &evaluator.Split{By: d.By, Hash: d.Hash, Salt: d.Salt, Missing: missing}
+func (b Bucketing) Split(missing string, pieces ...Piece) evaluator.Serve {
+	s := &evaluator.Split{By: b.By, Hash: b.Hash, Salt: b.Salt, Missing: missing}
 	var from uint64
 	sizes := map[string]uint64{}
 	for _, p := range append(slices.Clip(pieces), Piece{End: Space}) {

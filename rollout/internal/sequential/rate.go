@@ -32,9 +32,9 @@ func deviance(c *model.OutcomeCount, p float64) (sum float64) {
 }
 
 // ratioDeviance returns the deviance of the best fit in which treatment rate = ratio × control rate.
-func (m rates) ratioDeviance(ratio float64) (sum float64) {
-	for i := range m {
-		s := &m[i]
+func (r rates) ratioDeviance(ratio float64) (sum float64) {
+	for i := range r {
+		s := &r[i]
 		// The constrained control rate is the smaller root of a p² − b p + c, in the form that avoids cancellation.
 		a := ratio * float64(s.Control.People+s.Treatment.People)
 		b := ratio*float64(s.Treatment.People+s.Control.Events) + float64(s.Control.People+s.Treatment.Events)
@@ -46,10 +46,10 @@ func (m rates) ratioDeviance(ratio float64) (sum float64) {
 }
 
 // differenceDeviance returns the deviance of the best fit in which treatment rate = control rate + difference.
-func (m rates) differenceDeviance(difference float64) (sum float64) {
+func (r rates) differenceDeviance(difference float64) (sum float64) {
 	const edge = 1e-14 // keeps both rates strictly between 0 and 1
-	for i := range m {
-		s := &m[i]
+	for i := range r {
+		s := &r[i]
 		a, b, usersA, usersB := rate(&s.Control), rate(&s.Treatment), float64(s.Control.People), float64(s.Treatment.People)
 		p := bisect(max(0, -difference)+edge, min(1, 1-difference)-edge, func(p float64) bool {
 			q := p + difference
@@ -61,10 +61,10 @@ func (m rates) differenceDeviance(difference float64) (sum float64) {
 }
 
 // fitRatio returns the maximum likelihood estimate of the ratio and its deviance. Without any event the estimate is 1.
-func (m rates) fitRatio() (ratio, best float64) {
+func (r rates) fitRatio() (ratio, best float64) {
 	var control, treatment int64
-	for i := range m {
-		s := &m[i]
+	for i := range r {
+		s := &r[i]
 		control, treatment = control+s.Control.Events, treatment+s.Treatment.Events
 	}
 	switch {
@@ -74,38 +74,38 @@ func (m rates) fitRatio() (ratio, best float64) {
 		return math.Inf(1), 0
 	case treatment == 0:
 		return 0, 0
-	case len(m) == 1:
-		return rate(&m[0].Treatment) / rate(&m[0].Control), 0
+	case len(r) == 1:
+		return rate(&r[0].Treatment) / rate(&r[0].Control), 0
 	}
-	ratio = math.Exp(minimize(-maxLogRatio, maxLogRatio, func(x float64) float64 { return m.ratioDeviance(math.Exp(x)) }))
-	return ratio, m.ratioDeviance(ratio)
+	ratio = math.Exp(minimize(-maxLogRatio, maxLogRatio, func(x float64) float64 { return r.ratioDeviance(math.Exp(x)) }))
+	return ratio, r.ratioDeviance(ratio)
 }
 
 // fitDifference returns the maximum likelihood estimate of the difference and its deviance.
-func (m rates) fitDifference() (difference, best float64) {
-	if len(m) == 1 {
-		return rate(&m[0].Treatment) - rate(&m[0].Control), 0
+func (r rates) fitDifference() (difference, best float64) {
+	if len(r) == 1 {
+		return rate(&r[0].Treatment) - rate(&r[0].Control), 0
 	}
-	difference = minimize(-1, 1, m.differenceDeviance)
-	return difference, m.differenceDeviance(difference)
+	difference = minimize(-1, 1, r.differenceDeviance)
+	return difference, r.differenceDeviance(difference)
 }
 
-func (m rates) testRatio(ratio float64) statistic {
-	estimate, best := m.fitRatio()
-	return statistic{g: max(m.ratioDeviance(ratio)-best, 0), above: estimate > ratio}
+func (r rates) testRatio(ratio float64) statistic {
+	estimate, best := r.fitRatio()
+	return statistic{g: max(r.ratioDeviance(ratio)-best, 0), above: estimate > ratio}
 }
 
-func (m rates) testDifference(difference float64) statistic {
-	estimate, best := m.fitDifference()
-	return statistic{g: max(m.differenceDeviance(difference)-best, 0), above: estimate > difference}
+func (r rates) testDifference(difference float64) statistic {
+	estimate, best := r.fitDifference()
+	return statistic{g: max(r.differenceDeviance(difference)-best, 0), above: estimate > difference}
 }
 
 // testMargin treats the margin as a difference of rates.
-func (m rates) testMargin(margin float64) statistic { return m.testDifference(margin) }
+func (r rates) testMargin(margin float64) statistic { return r.testDifference(margin) }
 
-func (m rates) ratioInterval(threshold float64) Interval {
-	estimate, best := m.fitRatio()
-	accepts := func(x float64) bool { return m.ratioDeviance(math.Exp(x))-best < threshold }
+func (r rates) ratioInterval(threshold float64) Interval {
+	estimate, best := r.fitRatio()
+	accepts := func(x float64) bool { return r.ratioDeviance(math.Exp(x))-best < threshold }
 	center, limit := min(max(math.Log(estimate), -maxLogRatio), maxLogRatio), math.Log(maxRatio)
 	out := Interval{Estimate: estimate, Low: 0, High: math.Inf(1)}
 	if center > -limit && !accepts(-limit) {
@@ -117,8 +117,8 @@ func (m rates) ratioInterval(threshold float64) Interval {
 	return out
 }
 
-func (m rates) differenceInterval(threshold float64) Interval {
-	estimate, best := m.fitDifference()
-	accepts := func(d float64) bool { return m.differenceDeviance(d)-best < threshold }
+func (r rates) differenceInterval(threshold float64) Interval {
+	estimate, best := r.fitDifference()
+	accepts := func(d float64) bool { return r.differenceDeviance(d)-best < threshold }
 	return Interval{Estimate: estimate, Low: bisect(estimate, -1, accepts), High: bisect(estimate, 1, accepts)}
 }

@@ -98,10 +98,10 @@ func (r *payloadReader) Read(p []byte) (int, error) {
 // newestAlerts holds the model.MaxAlerts+1 distinct alerts that started last, the newest first.
 type newestAlerts []model.Alert
 
-func (list *newestAlerts) add(alert model.Alert) {
-	i, found := slices.BinarySearchFunc(*list, alert, func(a, b model.Alert) int { return cmp.Or(b.Compare(a.AlertID), cmp.Compare(a.Name, b.Name)) })
+func (n *newestAlerts) add(alert model.Alert) {
+	i, found := slices.BinarySearchFunc(*n, alert, func(a, b model.Alert) int { return cmp.Or(b.Compare(a.AlertID), cmp.Compare(a.Name, b.Name)) })
 	if !found && i <= model.MaxAlerts {
-		*list = slices.Insert((*list)[:min(len(*list), model.MaxAlerts)], i, alert)
+		*n = slices.Insert((*n)[:min(len(*n), model.MaxAlerts)], i, alert)
 	}
 }
 

@@ -21,20 +21,20 @@ type CatchingUpNode struct {
 	Ended   chan error
 }
 
-func (r *CatchingUpNode) Behind() bool { return r.Lagging.Load() }
+func (n *CatchingUpNode) Behind() bool { return n.Lagging.Load() }
 
-func (r *CatchingUpNode) Waiting() string { return "catching up" }
+func (n *CatchingUpNode) Waiting() string { return "catching up" }
 
-func (r *CatchingUpNode) CaughtUp(context.Context) error { return <-r.Ended }
+func (n *CatchingUpNode) CaughtUp(context.Context) error { return <-n.Ended }
 
 // DiscardWriter is a ResponseWriter for benchmarks that discards the body.
 type DiscardWriter struct{ Headers http.Header }
 
-func (s *DiscardWriter) Header() http.Header { return s.Headers }
+func (w *DiscardWriter) Header() http.Header { return w.Headers }
 
-func (s *DiscardWriter) Write(b []byte) (int, error) { return len(b), nil }
+func (w *DiscardWriter) Write(b []byte) (int, error) { return len(b), nil }
 
-func (s *DiscardWriter) WriteHeader(int) {}
+func (w *DiscardWriter) WriteHeader(int) {}
 
 // JSONPlans reads plans and budgets as plain JSON.
 type JSONPlans struct{}

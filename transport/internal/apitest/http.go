@@ -73,7 +73,7 @@ func EvaluateOverOFREP(t *testing.T, url, key, token string, headers ...string) 
 	return Post(t, url+"/ofrep/v1/evaluate/flags/"+key, OFREPRequestBody, append(BearerHeader(token), headers...)...)
 }
 
-func (a Response) StatusText() string { return strconv.Itoa(a.Status) }
+func (r Response) StatusText() string { return strconv.Itoa(r.Status) }
 
 // OpenBrowserSession opens a session with a token and returns the headers that the web UI then sends.
 func OpenBrowserSession(t *testing.T, web *httptest.Server, token string) []string {

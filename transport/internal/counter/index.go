@@ -32,13 +32,13 @@ func hash(flag, variant string) int {
 	return int(h * 0x9e3779b97f4a7c15 >> 40)
 }
 
-// find returns the entry for a variant of the flag whose key is at the address of flag, or nil. x may be nil.
-func (x *index) find(flag, variant string) *indexEntry {
-	if x == nil {
+// find returns the entry for a variant of the flag whose key is at the address of flag, or nil. idx may be nil.
+func (idx *index) find(flag, variant string) *indexEntry {
+	if idx == nil {
 		return nil
 	}
 	for i := hash(flag, variant); ; i++ {
-		e := x.slots[i&(len(x.slots)-1)].Load()
+		e := idx.slots[i&(len(idx.slots)-1)].Load()
 		if e == nil || identical(e.flag, flag) && (identical(e.variant, variant) || e.variant == variant) {
 			return e
 		}
@@ -51,13 +51,13 @@ func identical(a, b string) bool {
 }
 
 // insert adds an entry, and reports false if the index is nil or full.
-func (x *index) insert(e *indexEntry) bool {
-	if x == nil || 2*x.used >= len(x.slots) {
+func (idx *index) insert(e *indexEntry) bool {
+	if idx == nil || 2*idx.used >= len(idx.slots) {
 		return false
 	}
-	x.used++
+	idx.used++
 	for i := hash(e.flag, e.variant); ; i++ {
-		if x.slots[i&(len(x.slots)-1)].CompareAndSwap(nil, e) {
+		if idx.slots[i&(len(idx.slots)-1)].CompareAndSwap(nil, e) {
 			return true
 		}
 	}

@@ -55,12 +55,12 @@ func newWorkspace(l *Listener) *workspace {
 }
 
 // Poison implements pool.Buffers. It spares the bytes of pipelined requests that are not served yet.
-func (s *workspace) Poison() {
-	pool.Overwrite(s.data[len(s.data):cap(s.data)])
-	for i := range s.request.values {
-		s.request.values[i] = "#"
+func (w *workspace) Poison() {
+	pool.Overwrite(w.data[len(w.data):cap(w.data)])
+	for i := range w.request.values {
+		w.request.values[i] = "#"
 	}
-	s.request.url.Path, s.request.url.RawQuery = "#", "#"
+	w.request.url.Path, w.request.url.RawQuery = "#", "#"
 }
 
 // maxWorkspace is the largest read buffer that is returned to the pool.

@@ -22,69 +22,69 @@ type response struct {
 }
 
 // Header returns the header to be sent.
-func (w *response) Header() http.Header { return w.header }
+func (r *response) Header() http.Header { return r.header }
 
 // WriteHeader sets the status. Only the first call has an effect.
-func (w *response) WriteHeader(status int) {
-	if w.status == 0 {
-		w.status = status
+func (r *response) WriteHeader(status int) {
+	if r.status == 0 {
+		r.status = status
 	}
 }
 
 // Write adds to the body.
-func (w *response) Write(b []byte) (int, error) {
-	w.WriteHeader(http.StatusOK)
-	w.body = append(w.body, b...)
+func (r *response) Write(b []byte) (int, error) {
+	r.WriteHeader(http.StatusOK)
+	r.body = append(r.body, b...)
 	return len(b), nil
 }
 
 // Take sets the whole body without copying. The response takes ownership of body and returns its previous buffer in exchange.
-func (w *response) Take(body []byte) (buffer []byte) {
-	w.WriteHeader(http.StatusOK)
-	buffer, w.body = w.body[:0], body
+func (r *response) Take(body []byte) (buffer []byte) {
+	r.WriteHeader(http.StatusOK)
+	buffer, r.body = r.body[:0], body
 	return buffer
 }
 
-func (w *response) reset() {
-	clear(w.header)
-	w.status, w.body = 0, w.body[:0]
+func (r *response) reset() {
+	clear(r.header)
+	r.status, r.body = 0, r.body[:0]
 }
 
 // send writes the response with one system call, because extra packets cost more than copying a short body.
-func (w *response) send(to net.Conn, clock *clock, last bool) error {
-	if w.status == 0 {
-		w.status = http.StatusOK
+func (r *response) send(to net.Conn, clock *clock, last bool) error {
+	if r.status == 0 {
+		r.status = http.StatusOK
 	}
-	w.out = w.appendHead(w.out[:0], clock, last)
-	if len(w.body) <= maxInlineBody {
-		w.out = append(w.out, w.body...)
-		_, err := to.Write(w.out)
+	r.out = r.appendHead(r.out[:0], clock, last)
+	if len(r.body) <= maxInlineBody {
+		r.out = append(r.out, r.body...)
+		_, err := to.Write(r.out)
 		return err
 	}
-	w.pieces = [2][]byte{w.out, w.body}
-	both := net.Buffers(w.pieces[:])
+	r.pieces = [2][]byte{r.out, r.body}
+	both := net.Buffers(r.pieces[:])
 	_, err := both.WriteTo(to)
 	return err
 }
 
 // appendHead appends the status line and header. It generates Content-Length, Date and Connection itself and ignores the handler's values.
-func (w *response) appendHead(b []byte, clock *clock, last bool) []byte {
+func (r *response) appendHead(b []byte, clock *clock, last bool) []byte {
 	b = append(b, "HTTP/1.1 "...)
-	b = strconv.AppendInt(b, int64(w.status), 10)
+	b = strconv.AppendInt(b, int64(r.status), 10)
 	b = append(b, ' ')
-	b = append(b, http.StatusText(w.status)...)
+	b = append(b, http.StatusText(r.status)...)
 	b = append(b, "\r\nDate: "...)
 	b = append(b, clock.date()...)
-	if w.status != http.StatusNotModified && w.status != http.StatusNoContent {
+	if r.status != http.StatusNotModified && r.status != http.StatusNoContent {
 		b = append(b, "\r\nContent-Length: "...)
-		b = strconv.AppendInt(b, int64(len(w.body)), 10)
+		b = strconv.AppendInt(b, int64(len(r.body)), 10)
 	} else {
-		w.body = w.body[:0] // these statuses have no body
+		r.body = r.body[:0] // these statuses have no body
 	}
 	if last {
 		b = append(b, "\r\nConnection: close"...)
 	}
-	for name, values := range w.header {
+	for name, values := range r.header {
 		if name == "Content-Length" || name == "Date" || name == "Connection" {
 			continue // written above
 		}

@@ -75,25 +75,25 @@ func (p *Past) Revert(ctx context.Context, by model.Actor) (*Plan, error) {
 }
 
 // skipOutOfScope skips the objects that the actor may not change.
-func (r *planner) skipOutOfScope(by model.Actor) {
-	for _, c := range r.commands() {
-		if denied, ok := errors.AsType[*model.Error](r.log.state.CheckScope(r.env, by, c)); ok {
+func (pl *planner) skipOutOfScope(by model.Actor) {
+	for _, c := range pl.commands() {
+		if denied, ok := errors.AsType[*model.Error](pl.log.state.CheckScope(pl.env, by, c)); ok {
 			t := fsm.TargetOf(c)
-			r.skipped[node{kind: t.Object, key: t.Key}] = denied.Detail
+			pl.skipped[node{kind: t.Object, key: t.Key}] = denied.Detail
 		}
 	}
 }
 
-func (r *planner) decode() (err error) {
-	for _, n := range sortedNodes(r.objects) {
-		switch o := r.objects[n]; {
+func (pl *planner) decode() (err error) {
+	for _, n := range sortedNodes(pl.objects) {
+		switch o := pl.objects[n]; {
 		case o.recordLost:
-			return unavailable(r.point, "the definition that %s %q had then is no longer retained; choose a later point", n.kind, n.key)
+			return unavailable(pl.point, "the definition that %s %q had then is no longer retained; choose a later point", n.kind, n.key)
 		case o.record == nil:
 		case n.kind == model.ObjectFlag:
-			r.flags[n], err = evaluator.FlagOf(o.record)
+			pl.flags[n], err = evaluator.FlagOf(o.record)
 		default:
-			r.segments[n], err = evaluator.SegmentOf(o.record)
+			pl.segments[n], err = evaluator.SegmentOf(o.record)
 		}
 		if err != nil {
 			return err
@@ -103,8 +103,8 @@ func (r *planner) decode() (err error) {
 }
 
 // currentFlag returns the current definition of a flag, or nil.
-func (r *planner) currentFlag(n node) *evaluator.Flag {
-	if f, ok := r.env.Flag(n.key); ok && n.kind == model.ObjectFlag {
+func (pl *planner) currentFlag(n node) *evaluator.Flag {
+	if f, ok := pl.env.Flag(n.key); ok && n.kind == model.ObjectFlag {
 		return f.Flag()
 	}
 	return nil
@@ -116,60 +116,60 @@ func needsRecreation(then, now *evaluator.Flag) bool {
 }
 
 // recreationEndsOverride reports whether a flag can be restored only by a deletion that would end one of its overrides.
-func (r *planner) recreationEndsOverride(n node) bool {
+func (pl *planner) recreationEndsOverride(n node) bool {
 	return n.kind == model.ObjectFlag &&
-		slices.ContainsFunc(r.env.Overrides(n.key), func(x model.Override) bool { return x.Schedule == nil || !x.Schedule.Declared() }) &&
-		needsRecreation(r.flags[n], r.currentFlag(n))
+		slices.ContainsFunc(pl.env.Overrides(n.key), func(x model.Override) bool { return x.Schedule == nil || !x.Schedule.Declared() }) &&
+		needsRecreation(pl.flags[n], pl.currentFlag(n))
 }
 
 // risks returns how restoring the objects that are not skipped would weaken kills.
-func (r *planner) risks() []fsm.UndoRisk {
+func (pl *planner) risks() []fsm.UndoRisk {
 	var earlier []fsm.EarlierDefinition
-	for n, o := range r.objects {
-		if r.skipped[n] == "" {
+	for n, o := range pl.objects {
+		if pl.skipped[n] == "" {
 			earlier = append(earlier, fsm.EarlierDefinition{Object: n.kind, Key: n.key, Record: o.record})
 		}
 	}
-	return r.env.UndoRisks(earlier, r.Revision)
+	return pl.env.UndoRisks(earlier, pl.Revision)
 }
 
 // commands returns the commands for all objects that are not skipped.
-func (r *planner) commands() []fsm.Command {
+func (pl *planner) commands() []fsm.Command {
 	var deletions, kills []fsm.Command
 	updated, recreated := fsm.Content{StatesSchedules: true}, fsm.Content{}
-	for _, n := range sortedNodes(r.objects) {
-		if r.skipped[n] != "" {
+	for _, n := range sortedNodes(pl.objects) {
+		if pl.skipped[n] != "" {
 			continue
 		}
 		if n.kind == model.ObjectSegment {
-			if then := r.segments[n]; then != nil {
+			if then := pl.segments[n]; then != nil {
 				updated.Segments = append(updated.Segments, then)
-			} else if r.currentRecord(n) != nil {
-				deletions = append(deletions, fsm.DeleteSegment{Scope: r.scope, Key: n.key})
+			} else if pl.currentRecord(n) != nil {
+				deletions = append(deletions, fsm.DeleteSegment{Scope: pl.scope, Key: n.key})
 			}
 			continue
 		}
-		then, now, content := r.flags[n], r.currentFlag(n), &updated
+		then, now, content := pl.flags[n], pl.currentFlag(n), &updated
 		if now != nil && (then == nil || needsRecreation(then, now)) {
-			deletions, content = append(deletions, fsm.DeleteFlag{Scope: r.scope, Key: n.key}), &recreated
+			deletions, content = append(deletions, fsm.DeleteFlag{Scope: pl.scope, Key: n.key}), &recreated
 		}
 		if then == nil {
 			continue
 		}
-		content.Flags, content.Schedules = append(content.Flags, then), append(content.Schedules, r.fileSchedules(n)...)
-		if r.killsAgain(n) {
-			kills = append(kills, fsm.Kill{Scope: r.scope, Key: n.key, Reason: "re-created by a revert; it may have been killed when it was deleted"})
+		content.Flags, content.Schedules = append(content.Flags, then), append(content.Schedules, pl.fileSchedules(n)...)
+		if pl.killsAgain(n) {
+			kills = append(kills, fsm.Kill{Scope: pl.scope, Key: n.key, Reason: "re-created by a revert; it may have been killed when it was deleted"})
 		}
 	}
 	// Deletions come first, because they free keys that differ only in case.
-	return slices.Concat(deletions, fsm.Diff(r.scope, r.env, updated, false), fsm.Diff(r.scope, nil, recreated, false), kills)
+	return slices.Concat(deletions, fsm.Diff(pl.scope, pl.env, updated, false), fsm.Diff(pl.scope, nil, recreated, false), kills)
 }
 
 // fileSchedules returns the file-defined schedules that a flag had at the point, or its current ones if those are unknown.
-func (r *planner) fileSchedules(n node) (out []*model.Schedule) {
-	overrides := r.objects[n].overrides
-	if r.objects[n].overridesLost {
-		overrides = r.env.Overrides(n.key)
+func (pl *planner) fileSchedules(n node) (out []*model.Schedule) {
+	overrides := pl.objects[n].overrides
+	if pl.objects[n].overridesLost {
+		overrides = pl.env.Overrides(n.key)
 	}
 	for _, x := range overrides {
 		if x.Schedule != nil && x.Schedule.Declared() {
@@ -180,14 +180,14 @@ func (r *planner) fileSchedules(n node) (out []*model.Schedule) {
 }
 
 // killsAgain reports whether the revert re-creates a flag that was, or may have been, killed when it was deleted.
-func (r *planner) killsAgain(n node) bool {
-	then, later := r.flags[n], r.changes[n]
-	return then != nil && then.Kind != evaluator.KindConfig && r.currentRecord(n) == nil && (later.killedAtEnd || later.unknownAtEnd)
+func (pl *planner) killsAgain(n node) bool {
+	then, later := pl.flags[n], pl.changes[n]
+	return then != nil && then.Kind != evaluator.KindConfig && pl.currentRecord(n) == nil && (later.killedAtEnd || later.unknownAtEnd)
 }
 
 // skipRejected skips the object that err names, if the cause is an override, a freeze or another skipped object. Other errors, such as a
 // violation of the policy, fail the revert.
-func (r *planner) skipRejected(err error) bool {
+func (pl *planner) skipRejected(err error) bool {
 	rejection, ok := errors.AsType[*model.Error](err)
 	if !ok {
 		return false
@@ -206,9 +206,9 @@ func (r *planner) skipRejected(err error) bool {
 	default:
 		return false
 	}
-	for n := range r.objects {
-		if r.skipped[n] == "" && r.scope.Target(n.kind, n.key).String() == rejection.Target {
-			r.skipped[n] = reason
+	for n := range pl.objects {
+		if pl.skipped[n] == "" && pl.scope.Target(n.kind, n.key).String() == rejection.Target {
+			pl.skipped[n] = reason
 			return true
 		}
 	}

@@ -27,25 +27,25 @@ const (
 )
 
 // notes lists the weakened kills, the skipped objects, and then the overrides of each flag.
-func (r *planner) notes() []Note {
+func (pl *planner) notes() []Note {
 	var out []Note
-	for _, risk := range r.risks() {
+	for _, risk := range pl.risks() {
 		out = append(out, Note{NoteDependency, risk.Object, risk.Key, risk.String()})
 	}
-	for _, n := range sortedNodes(r.skipped) {
-		out = append(out, Note{NoteSkipped, n.kind, n.key, fmt.Sprintf("%s %s is not reverted: %s", n.kind, n.key, r.skipped[n])})
+	for _, n := range sortedNodes(pl.skipped) {
+		out = append(out, Note{NoteSkipped, n.kind, n.key, fmt.Sprintf("%s %s is not reverted: %s", n.kind, n.key, pl.skipped[n])})
 	}
 	flags := map[node]bool{}
-	for n := range r.flags {
+	for n := range pl.flags {
 		flags[n] = true
 	}
-	for _, f := range r.env.Flags() {
-		if len(r.env.Overrides(f.Key)) > 0 {
+	for _, f := range pl.env.Flags() {
+		if len(pl.env.Overrides(f.Key)) > 0 {
 			flags[flagNode(f.Key)] = true
 		}
 	}
 	for _, n := range sortedNodes(flags) {
-		for _, text := range slices.Concat(r.currentOverrideNotes(n), r.pastOverrideNotes(n)) {
+		for _, text := range slices.Concat(pl.currentOverrideNotes(n), pl.pastOverrideNotes(n)) {
 			out = append(out, Note{NoteOverride, n.kind, n.key, fmt.Sprintf("flag %s: %s", n.key, text)})
 		}
 	}
@@ -64,10 +64,10 @@ func nameRollout(detail string) string {
 	return "rollout " + strings.Replace(rest, phrase.OwnerFirst, " the rollout first", 1)
 }
 
-func (r *planner) currentOverrideNotes(n node) (out []string) {
-	then, changed := r.objects[n]
-	deleted := changed && !then.exists() && r.skipped[n] == ""
-	for _, x := range r.env.Overrides(n.key) {
+func (pl *planner) currentOverrideNotes(n node) (out []string) {
+	then, changed := pl.objects[n]
+	deleted := changed && !then.exists() && pl.skipped[n] == ""
+	for _, x := range pl.env.Overrides(n.key) {
 		switch {
 		case x.Owner == model.OwnerKill:
 			out = append(out, "it stays killed")
@@ -84,10 +84,10 @@ func (r *planner) currentOverrideNotes(n node) (out []string) {
 	return out
 }
 
-func (r *planner) pastOverrideNotes(n node) (out []string) {
-	then, killsAgain := r.objects[n], r.skipped[n] == "" && r.killsAgain(n)
+func (pl *planner) pastOverrideNotes(n node) (out []string) {
+	then, killsAgain := pl.objects[n], pl.skipped[n] == "" && pl.killsAgain(n)
 	switch {
-	case killsAgain && r.changes[n].killedAtEnd:
+	case killsAgain && pl.changes[n].killedAtEnd:
 		out = append(out, "it was killed when it was deleted, so it is re-created killed")
 	case killsAgain:
 		out = append(out, "the audit log does not show whether it was killed when it was deleted, so it is re-created killed")
@@ -97,7 +97,7 @@ func (r *planner) pastOverrideNotes(n node) (out []string) {
 	}
 	for _, x := range model.RecordedOverrides(then.overrides) {
 		switch {
-		case x.Schedule != nil, slices.ContainsFunc(r.env.Overrides(n.key), func(now model.Override) bool {
+		case x.Schedule != nil, slices.ContainsFunc(pl.env.Overrides(n.key), func(now model.Override) bool {
 			return now.Owner == x.Owner && (now.Effect != nil || now.Schedule == nil)
 		}):
 		case x.Owner != model.OwnerKill:

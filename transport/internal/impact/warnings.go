@@ -47,19 +47,19 @@ type Checker struct {
 }
 
 // Review returns the warnings for a write that has not happened, from fresh data.
-func (k *Checker) Review(ctx context.Context, state *fsm.State, w Write) []string {
-	return k.check(ctx, state, w, false)
+func (checker *Checker) Review(ctx context.Context, state *fsm.State, w Write) []string {
+	return checker.check(ctx, state, w, false)
 }
 
 // Written returns the warnings for a committed write. It waits only briefly, and may reuse the data of a recent write.
-func (k *Checker) Written(ctx context.Context, state *fsm.State, w Write) []string {
-	return k.check(ctx, state, w, true)
+func (checker *Checker) Written(ctx context.Context, state *fsm.State, w Write) []string {
+	return checker.check(ctx, state, w, true)
 }
 
 // check checks a write against the clients, the trigger tokens and the flags of other teams.
-func (k *Checker) check(ctx context.Context, state *fsm.State, w Write, committed bool) []string {
+func (checker *Checker) check(ctx context.Context, state *fsm.State, w Write, committed bool) []string {
 	c := w.changes()
-	return slices.Concat(omissionWarnings(w), k.checkClients(ctx, w, &c, committed), triggerWarnings(state, w, &c), templateWarnings(w), teamWarnings(state, w))
+	return slices.Concat(omissionWarnings(w), checker.checkClients(ctx, w, &c, committed), triggerWarnings(state, w, &c), templateWarnings(w), teamWarnings(state, w))
 }
 
 // findings is the result of one check.
@@ -69,23 +69,23 @@ type findings struct {
 	caveat   string   // a warning that is exempt from maxPerCheck
 }
 
-func (k *Checker) checkClients(ctx context.Context, w Write, c *changes, committed bool) []string {
+func (checker *Checker) checkClients(ctx context.Context, w Write, c *changes, committed bool) []string {
 	scope := model.Scope{Tenant: w.Before.Tenant(), Environment: w.Before.Key()}
 	var checks []func(context.Context) findings
 	if removals := c.removals(); len(removals) > 0 {
 		checks = append(checks, func(ctx context.Context) findings {
-			return checkRemovals(w.Before, removals, k.Usage(ctx, w.Before, usage.Query{Window: window, Flags: true, Keys: keysOf(removals)}))
+			return checkRemovals(w.Before, removals, checker.Usage(ctx, w.Before, usage.Query{Window: window, Flags: true, Keys: keysOf(removals)}))
 		})
 	}
 	connected := func(ctx context.Context) audience {
-		return k.readers.get(scope, committed, func() audience { return audienceOf(k.Clients(ctx, scope)) })
+		return checker.readers.get(scope, committed, func() audience { return audienceOf(checker.Clients(ctx, scope)) })
 	}
 	written := w.After.FlagsWrittenAt(w.Revision)
 	uses := sync.OnceValue(func() []attributeUse { return newAttributeUses(w, written, c) })
 	if len(written) > maxPrechecked || len(uses()) > 0 {
 		checks = append(checks, func(ctx context.Context) findings {
-			return checkAttributes(uses, k.attributes.get(scope, committed, func() *hoistv1.ListUsageResponse {
-				return k.Usage(ctx, w.Before, usage.Query{Window: window, Attributes: true})
+			return checkAttributes(uses, checker.attributes.get(scope, committed, func() *hoistv1.ListUsageResponse {
+				return checker.Usage(ctx, w.Before, usage.Query{Window: window, Attributes: true})
 			}), sync.OnceValue(func() audience { return connected(ctx) }))
 		})
 	}

@@ -12,12 +12,12 @@ import (
 
 // approverWarnings returns a warning if a write saved a policy, or opened or edited a change request or promotion, whose approvals the
 // known users cannot give. Without authentication any caller can approve, so there is none.
-func (s *writer) approverWarnings(req Request, receipt *hoistv1.Receipt) []string {
-	if s.auth.NoAuth || receipt.GetReplayed() {
+func (wr *writer) approverWarnings(req Request, receipt *hoistv1.Receipt) []string {
+	if wr.auth.NoAuth || receipt.GetReplayed() {
 		return nil
 	}
 	w := req.checked
-	state := cmp.Or(w.simulated, s.store.State())
+	state := cmp.Or(w.simulated, wr.store.State())
 	env, ok := state.Environment(w.target.Tenant, w.target.Environment)
 	if !ok {
 		return nil

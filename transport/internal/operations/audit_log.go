@@ -28,8 +28,8 @@ const (
 )
 
 // NewestEvents returns up to limit matching events, newest first, without their records.
-func (s *AuditLog) NewestEvents(ctx context.Context, state *fsm.State, filter model.AuditFilter, before uint64, limit int) ([]model.Written, error) {
-	kept := s.ledgerHead(state)
+func (l *AuditLog) NewestEvents(ctx context.Context, state *fsm.State, filter model.AuditFilter, before uint64, limit int) ([]model.Written, error) {
+	kept := l.ledgerHead(state)
 	var out []model.Written
 	if before == 0 {
 		before = math.MaxUint64
@@ -44,14 +44,14 @@ func (s *AuditLog) NewestEvents(ctx context.Context, state *fsm.State, filter mo
 	}
 	// Continue in the ledger, below the events taken from the state.
 	next := min(before-1, max(kept, lastDroppedEvent(state)))
-	if s.ledger == nil || next == 0 || len(out) == limit {
+	if l.ledger == nil || next == 0 || len(out) == limit {
 		return out, nil
 	}
-	if err := s.awaitArchived(ctx, next); err != nil {
+	if err := l.awaitArchived(ctx, next); err != nil {
 		return nil, err
 	}
 	filter.Bare = true
-	older, err := s.ledger.Find(filter, next+1, limit-len(out))
+	older, err := l.ledger.Find(filter, next+1, limit-len(out))
 	return append(out, older...), err
 }
 
@@ -63,20 +63,20 @@ func EncodeAuditEvent(state *fsm.State, row model.Audit) *hoistv1.AuditRow {
 }
 
 // ledgerHead returns the sequence number up to which both the ledger and the state are complete, or 0 if there is no ledger.
-func (s *AuditLog) ledgerHead(state *fsm.State) uint64 {
-	if s.ledger == nil {
+func (l *AuditLog) ledgerHead(state *fsm.State) uint64 {
+	if l.ledger == nil {
 		return 0
 	}
-	seq, _ := s.ledger.Head()
+	seq, _ := l.ledger.Head()
 	head, _ := state.AuditHead()
 	return min(seq, head)
 }
 
 // EventsAfter returns up to limit matching events, oldest first. scanned is the last sequence number examined, which can be beyond the last
 // match. The caller continues from there.
-func (s *AuditLog) EventsAfter(ctx context.Context, state *fsm.State, filter model.AuditFilter, after uint64, limit int) (out []model.Audit, scanned uint64, err error) {
-	if dropped := lastDroppedEvent(state); s.ledger != nil && after < dropped {
-		if err := s.awaitArchived(ctx, dropped); err != nil {
+func (l *AuditLog) EventsAfter(ctx context.Context, state *fsm.State, filter model.AuditFilter, after uint64, limit int) (out []model.Audit, scanned uint64, err error) {
+	if dropped := lastDroppedEvent(state); l.ledger != nil && after < dropped {
+		if err := l.awaitArchived(ctx, dropped); err != nil {
 			return nil, 0, err
 		}
 	}
@@ -90,8 +90,8 @@ func (s *AuditLog) EventsAfter(ctx context.Context, state *fsm.State, filter mod
 		}
 		return true
 	}
-	if kept := s.ledgerHead(state); scanned < kept {
-		rows, err := s.ledger.Rows(scanned, maxScannedEvents, maxScannedBytes)
+	if kept := l.ledgerHead(state); scanned < kept {
+		rows, err := l.ledger.Rows(scanned, maxScannedEvents, maxScannedBytes)
 		if err != nil {
 			return nil, 0, err
 		}
@@ -115,20 +115,20 @@ func (s *AuditLog) EventsAfter(ctx context.Context, state *fsm.State, filter mod
 
 // Verify checks the hash chains of the ledger, the state and the rollout ledger, and that the ledger and the state agree. It reads
 // every file and any viewer can request it, so only one verification runs at a time.
-func (s *AuditLog) Verify(ctx context.Context, state *fsm.State) (model.AuditReport, error) {
+func (l *AuditLog) Verify(ctx context.Context, state *fsm.State) (model.AuditReport, error) {
 	var report model.AuditReport
-	if err := s.verifying.acquire(ctx); err != nil {
+	if err := l.verifying.acquire(ctx); err != nil {
 		return report, err
 	}
-	defer s.verifying.release()
-	if s.ledger != nil {
+	defer l.verifying.release()
+	if l.ledger != nil {
 		// A ledger that stalls is verified anyway, and its gap becomes a finding.
-		if !awaitLedger(ctx, s.ledger, lastDroppedEvent(state)) && ctx.Err() != nil {
+		if !awaitLedger(ctx, l.ledger, lastDroppedEvent(state)) && ctx.Err() != nil {
 			return report, ctx.Err()
 		}
 		var err error
 		// Start with the ledger, which has the oldest events.
-		if report, err = s.ledger.Verify(); err != nil {
+		if report, err = l.ledger.Verify(); err != nil {
 			return report, err
 		}
 	}
@@ -142,7 +142,7 @@ func (s *AuditLog) Verify(ctx context.Context, state *fsm.State) (model.AuditRep
 		report.Findings = append(report.Findings, model.AuditFinding{Seq: first, Where: "state", Why: err.Error()})
 	}
 	// There must be no gap between the ledger and the state, and their overlap must match.
-	if s.ledger != nil && len(held) > 0 {
+	if l.ledger != nil && len(held) > 0 {
 		report.Complete(held[0].Seq, "files")
 	}
 	for _, row := range held {
@@ -157,14 +157,14 @@ func (s *AuditLog) Verify(ctx context.Context, state *fsm.State) (model.AuditRep
 		}
 	}
 	// Rollout events have a separate log and hash chain.
-	if s.rollouts == nil {
+	if l.rollouts == nil {
 		return report, nil
 	}
 	kept := state.RolloutLog().Audit(0, 1)
-	if len(kept) > 0 && !awaitLedger(ctx, s.rollouts, kept[0].Seq-1) && ctx.Err() != nil {
+	if len(kept) > 0 && !awaitLedger(ctx, l.rollouts, kept[0].Seq-1) && ctx.Err() != nil {
 		return report, ctx.Err()
 	}
-	rollouts, err := s.rollouts.Verify()
+	rollouts, err := l.rollouts.Verify()
 	if len(kept) > 0 {
 		rollouts.Complete(kept[0].Seq, "files of rollouts")
 	}
@@ -174,7 +174,7 @@ func (s *AuditLog) Verify(ctx context.Context, state *fsm.State) (model.AuditRep
 
 // Versions returns the versions of an item, newest first, from the state and then from the ledger. If before is not 0, only older revisions
 // are returned.
-func (s *AuditLog) Versions(env *fsm.Environment, object model.ObjectKind, key string, before uint64, limit int) ([]fsm.Version, error) {
+func (l *AuditLog) Versions(env *fsm.Environment, object model.ObjectKind, key string, before uint64, limit int) ([]fsm.Version, error) {
 	var out []fsm.Version
 	oldest := before
 	for _, v := range env.History(object, key) {
@@ -186,7 +186,7 @@ func (s *AuditLog) Versions(env *fsm.Environment, object model.ObjectKind, key s
 		}
 		out, oldest = append(out, v), v.Revision
 	}
-	if s.ledger == nil {
+	if l.ledger == nil {
 		return out, nil
 	}
 	filter := model.AuditFilter{Tenant: env.Tenant(), Environment: env.Key(), Target: string(object) + "/" + key, Below: oldest}
@@ -196,7 +196,7 @@ func (s *AuditLog) Versions(env *fsm.Environment, object model.ObjectKind, key s
 	}
 	// Events that only change an override are not versions, so one page of events may not be enough.
 	for page := uint64(0); len(out) < limit && !ExceedsVersionBytes(out); {
-		rows, err := s.ledger.Find(filter, page, together)
+		rows, err := l.ledger.Find(filter, page, together)
 		if err != nil {
 			return nil, err
 		}
@@ -207,7 +207,7 @@ func (s *AuditLog) Versions(env *fsm.Environment, object model.ObjectKind, key s
 			if page = row.Seq; row.Before == row.After || len(out) == limit { // the definition did not change
 				continue
 			}
-			record, err := fsm.WholeRecord(row, func(rows int) ([]model.Written, error) { return s.ledger.Find(filter, row.Seq, rows) })
+			record, err := fsm.WholeRecord(row, func(rows int) ([]model.Written, error) { return l.ledger.Find(filter, row.Seq, rows) })
 			if err != nil {
 				return nil, err
 			}
@@ -232,8 +232,8 @@ func ExceedsVersionBytes(versions []fsm.Version) bool {
 }
 
 // version returns one version of an item from the state or the ledger.
-func (s *AuditLog) version(env *fsm.Environment, object model.ObjectKind, key string, revision uint64) (fsm.Version, error) {
-	found, err := s.Versions(env, object, key, revision+1, 1)
+func (l *AuditLog) version(env *fsm.Environment, object model.ObjectKind, key string, revision uint64) (fsm.Version, error) {
+	found, err := l.Versions(env, object, key, revision+1, 1)
 	if err == nil && (len(found) == 0 || found[0].Revision != revision) {
 		err = &model.Error{Kind: model.KindNotFound, Op: "read version", Target: source.FormatRevision(revision),
 			Detail: key + " has no such version on this server; version numbers are the revisions in its history"}

@@ -27,9 +27,9 @@ type Changes struct {
 // Move performs an action on a change request or promotion. move needs no scope, because the ID identifies the environment. An approval
 // without a hash is bound to the diff that this server has now, so that an edit that commits first makes it fail. The comment is
 // also the default audit comment.
-func (s Changes) Move(ctx context.Context, req Request, find ChangeFinder, move fsm.TransitionChange) (*hoistv1.Receipt, error) {
+func (changes Changes) Move(ctx context.Context, req Request, find ChangeFinder, move fsm.TransitionChange) (*hoistv1.Receipt, error) {
 	req.setDefaultComment(move.Comment)
-	receipt, err := s.write(ctx, req, computedCommand(func(state *fsm.State) (fsm.Command, error) {
+	receipt, err := changes.write(ctx, req, computedCommand(func(state *fsm.State) (fsm.Command, error) {
 		env, change, err := find(state, req.Caller, move.ID)
 		if err != nil {
 			return nil, err
@@ -50,8 +50,8 @@ func (s Changes) Move(ctx context.Context, req Request, find ChangeFinder, move 
 }
 
 // RequestReview asks reviewers to review a change request.
-func (s Changes) RequestReview(ctx context.Context, req Request, id string, reviewers []string, comment string) (*hoistv1.Receipt, error) {
-	return s.write(ctx, req, computedCommand(func(state *fsm.State) (fsm.Command, error) {
+func (changes Changes) RequestReview(ctx context.Context, req Request, id string, reviewers []string, comment string) (*hoistv1.Receipt, error) {
+	return changes.write(ctx, req, computedCommand(func(state *fsm.State) (fsm.Command, error) {
 		env, _, err := FindChange(state, req.Caller, id)
 		if err != nil {
 			return nil, err
@@ -61,11 +61,11 @@ func (s Changes) RequestReview(ctx context.Context, req Request, id string, revi
 }
 
 // ProposeValue opens a change request for a new value of a config.
-func (s Changes) ProposeValue(ctx context.Context, req Request, scope model.Scope, key string, value evaluator.Value, notes string) (*hoistv1.Receipt, error) {
+func (changes Changes) ProposeValue(ctx context.Context, req Request, scope model.Scope, key string, value evaluator.Value, notes string) (*hoistv1.Receipt, error) {
 	if err := req.Caller.May(auth.Permission{Verb: fsm.OpenChange{}.Verb()}, scope.Environment); err != nil {
 		return nil, err
 	}
-	return s.write(ctx, req, computedCommand(func(state *fsm.State) (fsm.Command, error) {
+	return changes.write(ctx, req, computedCommand(func(state *fsm.State) (fsm.Command, error) {
 		env, record, err := FindItem(state, ItemRef{scope, model.ObjectFlag, key, evaluator.KindConfig})
 		if err != nil {
 			return nil, err
@@ -77,8 +77,8 @@ func (s Changes) ProposeValue(ctx context.Context, req Request, scope model.Scop
 }
 
 // ProposeToggle opens a change request that inverts a flag's enabled state. The target state is fixed now, not at approval.
-func (s Changes) ProposeToggle(ctx context.Context, req Request, scope model.Scope, key, notes string) (*hoistv1.Receipt, error) {
-	return s.write(ctx, req, computedCommand(func(state *fsm.State) (fsm.Command, error) {
+func (changes Changes) ProposeToggle(ctx context.Context, req Request, scope model.Scope, key, notes string) (*hoistv1.Receipt, error) {
+	return changes.write(ctx, req, computedCommand(func(state *fsm.State) (fsm.Command, error) {
 		toggle, err := toggleCommand(state, ItemRef{scope, model.ObjectFlag, key, evaluator.KindFlag})
 		title := "disable " + key
 		if toggle.Enabled {
@@ -89,8 +89,8 @@ func (s Changes) ProposeToggle(ctx context.Context, req Request, scope model.Sco
 }
 
 // ParseTime parses an RFC 3339 time, or a local time in the named time zone.
-func (s Changes) ParseTime(text, zone string) (time.Time, error) {
-	return parseTime(s.calendars, text, zone)
+func (changes Changes) ParseTime(text, zone string) (time.Time, error) {
+	return parseTime(changes.calendars, text, zone)
 }
 
 // ChangeView is a change request or promotion as one caller sees it, now or as of a write.
@@ -105,8 +105,8 @@ type ChangeView struct {
 
 // View returns a change request or promotion as of the receipt's revision, or its current state if receipt is nil. It returns nil if that
 // earlier state is no longer available.
-func (s Changes) View(caller auth.Caller, id string, find ChangeFinder, receipt *hoistv1.Receipt) (*ChangeView, error) {
-	state := s.store.State()
+func (changes Changes) View(caller auth.Caller, id string, find ChangeFinder, receipt *hoistv1.Receipt) (*ChangeView, error) {
+	state := changes.store.State()
 	env, c, err := find(state, caller, id)
 	if e := apierror.From(err); receipt != nil && e != nil && e.Kind == model.KindNotFound {
 		return nil, nil
@@ -187,10 +187,10 @@ func statusNames(all ...fsm.ChangeStatus) (words []string) {
 }
 
 // Impact reports which recently evaluated users would get another result from an open change request or promotion.
-func (s Changes) Impact(ctx context.Context, state *fsm.State, caller auth.Caller, find ChangeFinder, id string) (*hoistv1.PreviewResponse, error) {
+func (changes Changes) Impact(ctx context.Context, state *fsm.State, caller auth.Caller, find ChangeFinder, id string) (*hoistv1.PreviewResponse, error) {
 	env, c, err := find(state, caller, id)
 	if err != nil {
 		return nil, err
 	}
-	return s.previews.RunDraft(ctx, caller, caller.Scope(env.Key()), source.Draft{Change: c.ID})
+	return changes.previews.RunDraft(ctx, caller, caller.Scope(env.Key()), source.Draft{Change: c.ID})
 }

@@ -99,16 +99,16 @@ func yieldToDelivery(ctx context.Context, items int) {
 
 // clientWarnings checks a successful write or dry run against what clients report. If the write leaves a change request or promotion open,
 // the content of that is checked instead.
-func (s *writer) clientWarnings(ctx context.Context, w *checkedWrite, receipt *hoistv1.Receipt) []string {
+func (wr *writer) clientWarnings(ctx context.Context, w *checkedWrite, receipt *hoistv1.Receipt) []string {
 	if receipt.GetReplayed() || !receipt.GetChanged() {
 		return nil
 	}
 	if w.before == nil {
 		return w.urgent
 	}
-	state, check := w.simulated, s.checker.Review
+	state, check := w.simulated, wr.checker.Review
 	if state == nil {
-		state, check = s.store.State(), s.checker.Written
+		state, check = wr.store.State(), wr.checker.Written
 	}
 	before, existed := w.environmentBefore()
 	after, exists := state.Environment(w.target.Tenant, w.target.Environment)
@@ -117,13 +117,13 @@ func (s *writer) clientWarnings(ctx context.Context, w *checkedWrite, receipt *h
 	}
 	c, ok := w.changeRequest(after, receipt)
 	if ok && isPending(c) {
-		return slices.Concat(duplicateWarnings(after, c, receipt), s.shipWarnings(state, after, c), w.preview.of(state, after, c).warnings(ctx, check, state))
+		return slices.Concat(duplicateWarnings(after, c, receipt), wr.shipWarnings(state, after, c), w.preview.of(state, after, c).warnings(ctx, check, state))
 	}
 	authors := []model.Actor{w.actor}
 	var shipped []string
 	if ok {
 		if authors = c.Authors(); c.Executed > 0 && c.Executed == c.Revision { // this write applied it
-			shipped = s.shipWarnings(state, after, c)
+			shipped = wr.shipWarnings(state, after, c)
 		}
 	}
 	return append(shipped, check(ctx, state, impact.Write{Before: before, After: after, Revision: receipt.GetRevision(), Authors: authors})...)
@@ -146,7 +146,7 @@ func duplicateWarnings(env *fsm.Environment, opened *fsm.Change, receipt *hoistv
 func isPending(c *fsm.Change) bool { return c.Open() && c.Kind != fsm.ChangeReview }
 
 // Review returns the effect of a change request or promotion, and the warnings that applying it would cause now.
-func (s Changes) Review(ctx context.Context, v *ChangeView) (effect *hoistv1.Effect, warnings []string) {
+func (changes Changes) Review(ctx context.Context, v *ChangeView) (effect *hoistv1.Effect, warnings []string) {
 	state, env, c := v.State, v.Environment, v.Change
 	preview := new(changePreview).of(state, env, c)
 	if !isPending(c) {
@@ -156,7 +156,7 @@ func (s Changes) Review(ctx context.Context, v *ChangeView) (effect *hoistv1.Eff
 		apply := fsm.TransitionChange{Scope: model.Scope{Tenant: env.Tenant(), Environment: env.Key()}, ID: c.ID, Move: fsm.ChangeActionApply}
 		warnings = undoWarnings(state.UndoRisksOf(apply))
 	}
-	return preview.effect(), slices.Concat(warnings, s.shipWarnings(state, env, c), preview.warnings(ctx, s.checker.Review, state))
+	return preview.effect(), slices.Concat(warnings, changes.shipWarnings(state, env, c), preview.warnings(ctx, changes.checker.Review, state))
 }
 
 // warnings checks a pending request against clients.

@@ -25,16 +25,16 @@ const (
 )
 
 // ListClients lists the clients of an environment in the whole cluster.
-func (s Delivery) ListClients(ctx context.Context, scope model.Scope, limit uint32) (*hoistv1.ListClientsResponse, error) {
-	state := s.store.State()
+func (delivery Delivery) ListClients(ctx context.Context, scope model.Scope, limit uint32) (*hoistv1.ListClientsResponse, error) {
+	state := delivery.store.State()
 	if _, err := source.FindEnvironment(state, scope); err != nil {
 		return nil, err
 	}
-	d, err := s.directory.List(ctx, scope)
+	d, err := delivery.directory.List(ctx, scope)
 	if err != nil {
 		return nil, err
 	}
-	out := &hoistv1.ListClientsResponse{Counts: clientCountsMessage(d), Partial: d.Partial, Position: s.Position(state)}
+	out := &hoistv1.ListClientsResponse{Counts: clientCountsMessage(d), Partial: d.Partial, Position: delivery.Position(state)}
 	for _, c := range d.Clients[:min(uint32(len(d.Clients)), cmp.Or(limit, defaultListedClients))] {
 		out.Clients = append(out.Clients, clientMessage(c))
 	}
@@ -42,7 +42,7 @@ func (s Delivery) ListClients(ctx context.Context, scope model.Scope, limit uint
 }
 
 // Wait waits until the clients of an environment have applied a revision.
-func (s Delivery) Wait(ctx context.Context, scope model.Scope, r *hoistv1.WaitForDeliveryRequest) (*hoistv1.WaitForDeliveryResponse, error) {
+func (delivery Delivery) Wait(ctx context.Context, scope model.Scope, r *hoistv1.WaitForDeliveryRequest) (*hoistv1.WaitForDeliveryResponse, error) {
 	timeout := time.Duration(r.GetTimeoutMs()) * time.Millisecond
 	switch {
 	case r.GetEpoch() == "":
@@ -52,15 +52,15 @@ func (s Delivery) Wait(ctx context.Context, scope model.Scope, r *hoistv1.WaitFo
 	case timeout > maxDeliveryWait:
 		return nil, rest.Malformed("timeoutMs", "at most 30000; to wait longer, repeat the call with waitedMs")
 	}
-	if err := s.Await(ctx, &hoistv1.ReadOptions{Epoch: r.GetEpoch(), MinRevision: r.GetRevision()}); err != nil {
+	if err := delivery.Await(ctx, &hoistv1.ReadOptions{Epoch: r.GetEpoch(), MinRevision: r.GetRevision()}); err != nil {
 		return nil, err
 	}
-	d, err := s.directory.Wait(ctx, clients.Target{Scope: scope, Epoch: r.GetEpoch(), Revision: r.GetRevision(), Flags: r.GetFlags(),
+	d, err := delivery.directory.Wait(ctx, clients.Target{Scope: scope, Epoch: r.GetEpoch(), Revision: r.GetRevision(), Flags: r.GetFlags(),
 		Waited: time.Duration(r.GetWaitedMs()) * time.Millisecond}, timeout)
 	if err != nil {
 		return nil, err
 	}
-	out := &hoistv1.WaitForDeliveryResponse{Confirmed: d.Confirmed(), Counts: clientCountsMessage(d), Partial: d.Partial, Position: s.Position(s.store.State())}
+	out := &hoistv1.WaitForDeliveryResponse{Confirmed: d.Confirmed(), Counts: clientCountsMessage(d), Partial: d.Partial, Position: delivery.Position(delivery.store.State())}
 	listed := map[string]int{}
 	for _, c := range d.Clients {
 		if listed[c.State]++; c.State != clients.Current && listed[c.State] <= maxClientsPerState {

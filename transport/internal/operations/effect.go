@@ -30,13 +30,13 @@ func describeEffect(write *fsm.WriteEffect) *hoistv1.Effect {
 }
 
 // receiptEffect returns the effect of a write that changed flags, segments or routes, or of the change request that it leaves pending.
-func (s *writer) receiptEffect(caller auth.Caller, w *checkedWrite, receipt *hoistv1.Receipt) *hoistv1.Effect {
+func (wr *writer) receiptEffect(caller auth.Caller, w *checkedWrite, receipt *hoistv1.Receipt) *hoistv1.Effect {
 	if receipt.GetReplayed() {
 		return nil // it is not stored, and the histories may have moved on
 	}
 	t, state := w.target, w.simulated
 	if state == nil {
-		state = s.store.State()
+		state = wr.store.State()
 	}
 	env, ok := state.Environment(t.Tenant, t.Environment)
 	if !ok || !receipt.GetChanged() || caller.May(auth.Permission{Verb: fsm.VerbReadConfig}, env.Key()) != nil {

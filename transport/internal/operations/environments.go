@@ -15,36 +15,36 @@ import (
 type Environments struct{ *writer }
 
 // Create adds an environment at the end of the tenant's promotion order.
-func (s Environments) Create(ctx context.Context, req Request, key, name string) (*hoistv1.Receipt, error) {
-	return s.write(ctx, req, fixedCommand(fsm.CreateEnvironment{Tenant: req.Caller.Tenant, Environment: key, Name: name}))
+func (e Environments) Create(ctx context.Context, req Request, key, name string) (*hoistv1.Receipt, error) {
+	return e.write(ctx, req, fixedCommand(fsm.CreateEnvironment{Tenant: req.Caller.Tenant, Environment: key, Name: name}))
 }
 
 // Delete removes an environment with everything in it.
-func (s Environments) Delete(ctx context.Context, req Request, key string) (*hoistv1.Receipt, error) {
-	return s.write(ctx, req, fixedCommand(fsm.DeleteEnvironment{Tenant: req.Caller.Tenant, Environment: key}))
+func (e Environments) Delete(ctx context.Context, req Request, key string) (*hoistv1.Receipt, error) {
+	return e.write(ctx, req, fixedCommand(fsm.DeleteEnvironment{Tenant: req.Caller.Tenant, Environment: key}))
 }
 
 // Order sets the promotion order.
-func (s Environments) Order(ctx context.Context, req Request, keys []string) (*hoistv1.Receipt, error) {
-	return s.write(ctx, req, fixedCommand(fsm.OrderEnvironments{Tenant: req.Caller.Tenant, Environments: keys}))
+func (e Environments) Order(ctx context.Context, req Request, keys []string) (*hoistv1.Receipt, error) {
+	return e.write(ctx, req, fixedCommand(fsm.OrderEnvironments{Tenant: req.Caller.Tenant, Environments: keys}))
 }
 
 // SetPolicy updates the fields that are set in policy. With reset, the other fields get their defaults. If expected is not nil, the
 // environment must have that policy.
-func (s Environments) SetPolicy(ctx context.Context, req Request, scope model.Scope, policy model.Policy, reset bool,
+func (e Environments) SetPolicy(ctx context.Context, req Request, scope model.Scope, policy model.Policy, reset bool,
 	expected *hoistv1.EnvironmentPolicy) (*hoistv1.Receipt, error) {
-	receipt, err := s.write(ctx, req, ifPolicy(fsm.SetPolicy{Scope: scope, Policy: policy, Reset: reset}, expected))
+	receipt, err := e.write(ctx, req, ifPolicy(fsm.SetPolicy{Scope: scope, Policy: policy, Reset: reset}, expected))
 	if err == nil && policy.ApproverScopes != nil {
 		terms := slices.Concat(slices.Collect(maps.Values(*policy.ApproverScopes))...)
-		addEffectWarnings(receipt, scopeWarnings(s.store.State(), scope.Tenant, []string{scope.Environment}, terms))
+		addEffectWarnings(receipt, scopeWarnings(e.store.State(), scope.Tenant, []string{scope.Environment}, terms))
 	}
 	return receipt, err
 }
 
 // EnvironmentAfter returns an environment as of the receipt's write. Environments have no history, so for a replayed write the result is
 // nil if the environment has changed since.
-func (s *Reader) EnvironmentAfter(scope model.Scope, receipt *hoistv1.Receipt) (*fsm.State, *fsm.Environment) {
-	state := s.store.State()
+func (r *Reader) EnvironmentAfter(scope model.Scope, receipt *hoistv1.Receipt) (*fsm.State, *fsm.Environment) {
+	state := r.store.State()
 	env, ok := state.Environment(scope.Tenant, scope.Environment)
 	if !ok || receipt.GetReplayed() && !state.UnchangedSince(scope.Tenant, scope.Environment, receipt.GetRevision()) {
 		return state, nil
@@ -53,8 +53,8 @@ func (s *Reader) EnvironmentAfter(scope model.Scope, receipt *hoistv1.Receipt) (
 }
 
 // EnvironmentsAfter is like EnvironmentAfter, for all environments that the caller's token covers.
-func (s *Reader) EnvironmentsAfter(caller auth.Caller, receipt *hoistv1.Receipt) (*fsm.State, []*fsm.Environment) {
-	state := s.store.State()
+func (r *Reader) EnvironmentsAfter(caller auth.Caller, receipt *hoistv1.Receipt) (*fsm.State, []*fsm.Environment) {
+	state := r.store.State()
 	if receipt.GetReplayed() && !state.UnchangedSince(caller.Tenant, "", receipt.GetRevision()) {
 		return state, nil
 	}

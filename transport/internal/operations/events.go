@@ -25,8 +25,8 @@ type EventRecorder struct {
 const MaxEvents = 1000
 
 // Record records a batch of events in a scope. The response reveals nothing that the caller's token may not see.
-func (s EventRecorder) Record(ctx context.Context, caller auth.Caller, scope model.Scope, r *hoistv1.RecordEventsRequest) (*hoistv1.RecordEventsResponse, error) {
-	if s.Events == nil {
+func (er EventRecorder) Record(ctx context.Context, caller auth.Caller, scope model.Scope, r *hoistv1.RecordEventsRequest) (*hoistv1.RecordEventsResponse, error) {
+	if er.Events == nil {
 		return nil, &model.Error{Kind: apierror.KindUnimplemented, Op: "record events", Detail: "this server does not record events; send them to another server"}
 	}
 	if n := len(r.GetExposures()) + len(r.GetOutcomes()); n > MaxEvents {
@@ -37,13 +37,13 @@ func (s EventRecorder) Record(ctx context.Context, caller auth.Caller, scope mod
 	}
 	view := caller.View()
 	if !view.Client && view.Filter == nil {
-		return s.Events.Record(ctx, scope, r)
+		return er.Events.Record(ctx, scope, r)
 	}
-	hidden, err := s.dropHiddenExposures(view, scope, r)
+	hidden, err := er.dropHiddenExposures(view, scope, r)
 	if err != nil {
 		return nil, err
 	}
-	out, err := s.Events.Record(ctx, scope, r)
+	out, err := er.Events.Record(ctx, scope, r)
 	if err != nil {
 		return nil, err
 	}
@@ -55,8 +55,8 @@ func (s EventRecorder) Record(ctx context.Context, caller auth.Caller, scope mod
 
 // dropHiddenExposures removes the exposures of flags that a client token or a scoped token cannot see, so that it cannot affect their
 // experiments.
-func (s EventRecorder) dropHiddenExposures(view source.View, scope model.Scope, r *hoistv1.RecordEventsRequest) (hidden int, err error) {
-	place, err := s.Places.For(scope, view.Filter)
+func (er EventRecorder) dropHiddenExposures(view source.View, scope model.Scope, r *hoistv1.RecordEventsRequest) (hidden int, err error) {
+	place, err := er.Places.For(scope, view.Filter)
 	if err != nil {
 		return 0, err
 	}

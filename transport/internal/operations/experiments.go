@@ -13,24 +13,24 @@ import (
 type Experiments struct{ *writer }
 
 // Put creates an experiment or updates a draft.
-func (s Experiments) Put(ctx context.Context, req Request, scope model.Scope, plan *model.ExperimentPlan) (*hoistv1.Receipt, error) {
-	return s.write(ctx, req, fixedCommand(fsm.PutExperiment{Scope: scope, Plan: plan}))
+func (e Experiments) Put(ctx context.Context, req Request, scope model.Scope, plan *model.ExperimentPlan) (*hoistv1.Receipt, error) {
+	return e.write(ctx, req, fixedCommand(fsm.PutExperiment{Scope: scope, Plan: plan}))
 }
 
 // Move performs an action: start, pause, resume, ship, keep or archive. fsm checks that the current state permits it.
-func (s Experiments) Move(ctx context.Context, req Request, scope model.Scope, key, move, variant, reason string) (*hoistv1.Receipt, error) {
-	return s.write(ctx, req, fixedCommand(fsm.TransitionExperiment{Scope: scope, Key: key, Move: model.ExperimentAction(move), Variant: variant, Reason: reason}))
+func (e Experiments) Move(ctx context.Context, req Request, scope model.Scope, key, move, variant, reason string) (*hoistv1.Receipt, error) {
+	return e.write(ctx, req, fixedCommand(fsm.TransitionExperiment{Scope: scope, Key: key, Move: model.ExperimentAction(move), Variant: variant, Reason: reason}))
 }
 
 // Delete deletes a draft.
-func (s Experiments) Delete(ctx context.Context, req Request, scope model.Scope, key string) (*hoistv1.Receipt, error) {
-	return s.write(ctx, req, fixedCommand(fsm.DeleteExperiment{Scope: scope, Key: key}))
+func (e Experiments) Delete(ctx context.Context, req Request, scope model.Scope, key string) (*hoistv1.Receipt, error) {
+	return e.write(ctx, req, fixedCommand(fsm.DeleteExperiment{Scope: scope, Key: key}))
 }
 
 // After returns an experiment as of the receipt's write. It is nil after a dry run, while the write awaits approval, or if the experiment
 // has changed again.
-func (s Experiments) After(scope model.Scope, key string, receipt *hoistv1.Receipt) (*fsm.State, *fsm.Environment, *model.Experiment) {
-	if state, env := s.writtenEnvironment(scope, receipt); env != nil {
+func (e Experiments) After(scope model.Scope, key string, receipt *hoistv1.Receipt) (*fsm.State, *fsm.Environment, *model.Experiment) {
+	if state, env := e.writtenEnvironment(scope, receipt); env != nil {
 		if x, ok := env.Experiment(key); ok && x.Revision == receipt.GetObjectRevision() {
 			return state, env, x
 		}
@@ -39,11 +39,11 @@ func (s Experiments) After(scope model.Scope, key string, receipt *hoistv1.Recei
 }
 
 // Results analyzes an experiment. With history it includes earlier data points. It returns nil on a server without an Analyzer.
-func (s Experiments) Results(state *fsm.State, env *fsm.Environment, x *model.Experiment, history bool) *hoistv1.ExperimentResults {
-	if s.analyzer == nil {
+func (e Experiments) Results(state *fsm.State, env *fsm.Environment, x *model.Experiment, history bool) *hoistv1.ExperimentResults {
+	if e.analyzer == nil {
 		return nil
 	}
-	results := s.analyzer.Results(x, state.Now(), history)
+	results := e.analyzer.Results(x, state.Now(), history)
 	if cause := unreachableCause(env, x); cause != "" {
 		warning := "no users can enter the experiment: " + cause
 		if results.Notes = append(results.Notes, warning); results.GetVerdict() != "nobody" {
@@ -65,10 +65,10 @@ func ListExperiments(env *fsm.Environment, flag, state string) (out []*model.Exp
 }
 
 // PutMetric creates or replaces a metric. It rejects a Prometheus address that this server may not query, and leaves other problems to fsm.
-func (s Experiments) PutMetric(ctx context.Context, req Request, scope model.Scope, m *model.OutcomeMetric) (*hoistv1.Receipt, error) {
-	return s.write(ctx, req, computedCommand(func(*fsm.State) (fsm.Command, error) {
-		if s.analyzer != nil && !m.PerUser() && len(m.Check()) == 0 {
-			if err := s.analyzer.Reaches(m.Prometheus.Endpoint()); err != nil {
+func (e Experiments) PutMetric(ctx context.Context, req Request, scope model.Scope, m *model.OutcomeMetric) (*hoistv1.Receipt, error) {
+	return e.write(ctx, req, computedCommand(func(*fsm.State) (fsm.Command, error) {
+		if e.analyzer != nil && !m.PerUser() && len(m.Check()) == 0 {
+			if err := e.analyzer.Reaches(m.Prometheus.Endpoint()); err != nil {
 				return nil, FieldProblem("/prometheus/address", "metric.address", err.Error())
 			}
 		}
@@ -77,8 +77,8 @@ func (s Experiments) PutMetric(ctx context.Context, req Request, scope model.Sco
 }
 
 // DeleteMetric deletes a metric.
-func (s Experiments) DeleteMetric(ctx context.Context, req Request, scope model.Scope, key string) (*hoistv1.Receipt, error) {
-	return s.write(ctx, req, fixedCommand(fsm.DeleteMetric{Scope: scope, Key: key}))
+func (e Experiments) DeleteMetric(ctx context.Context, req Request, scope model.Scope, key string) (*hoistv1.Receipt, error) {
+	return e.write(ctx, req, fixedCommand(fsm.DeleteMetric{Scope: scope, Key: key}))
 }
 
 // unreachableCause returns why no user can get a treatment of a running experiment, or "". It uses the check that makes a rollout wait.
@@ -104,8 +104,8 @@ var ExperimentStates = []string{string(model.ExperimentDraft), string(model.Expe
 	string(model.ExperimentArchived)}
 
 // Plan computes the sample size of an experiment.
-func (s Experiments) Plan(ctx context.Context, r *hoistv1.PlanExperimentRequest) (*hoistv1.PlanExperimentResponse, error) {
-	p, ok := s.analyzer.(planner)
+func (e Experiments) Plan(ctx context.Context, r *hoistv1.PlanExperimentRequest) (*hoistv1.PlanExperimentResponse, error) {
+	p, ok := e.analyzer.(planner)
 	if !ok {
 		return nil, &model.Error{Kind: model.KindIllegal, Op: "plan experiment", Detail: "this server does not analyze experiments; use hoist experiment plan"}
 	}

@@ -14,11 +14,11 @@ import (
 
 // SetEnabled enables or disables a flag by editing its definition. If enabled is nil, it inverts the current state; a retry then returns
 // the stored result and does not invert it again.
-func (s Items) SetEnabled(ctx context.Context, req Request, item ItemRef, enabled *bool) (*hoistv1.Receipt, error) {
+func (items Items) SetEnabled(ctx context.Context, req Request, item ItemRef, enabled *bool) (*hoistv1.Receipt, error) {
 	if enabled != nil {
-		return s.write(ctx, req, ifKind(item, fsm.SetEnabled{Scope: item.Scope, Key: item.Key, Enabled: *enabled}))
+		return items.write(ctx, req, ifKind(item, fsm.SetEnabled{Scope: item.Scope, Key: item.Key, Enabled: *enabled}))
 	}
-	return s.write(ctx, req, computedCommand(func(state *fsm.State) (fsm.Command, error) { return toggleCommand(state, item) }))
+	return items.write(ctx, req, computedCommand(func(state *fsm.State) (fsm.Command, error) { return toggleCommand(state, item) }))
 }
 
 // toggleCommand returns the command that inverts the enabled state of a flag.
@@ -31,12 +31,12 @@ func toggleCommand(state *fsm.State, item ItemRef) (fsm.SetEnabled, error) {
 }
 
 // SetArchived archives or unarchives a flag. An archived flag is stored but not served.
-func (s Items) SetArchived(ctx context.Context, req Request, scope model.Scope, key string, archived bool) (*hoistv1.Receipt, error) {
-	return s.write(ctx, req, fixedCommand(fsm.SetArchived{Scope: scope, Key: key, Archived: archived}))
+func (items Items) SetArchived(ctx context.Context, req Request, scope model.Scope, key string, archived bool) (*hoistv1.Receipt, error) {
+	return items.write(ctx, req, fixedCommand(fsm.SetArchived{Scope: scope, Key: key, Archived: archived}))
 }
 
 // ImportConfigs writes several configs atomically. Configs that are not in the list are left unchanged.
-func (s Items) ImportConfigs(ctx context.Context, req Request, scope model.Scope, configs []*evaluator.Flag) (*hoistv1.Receipt, error) {
+func (items Items) ImportConfigs(ctx context.Context, req Request, scope model.Scope, configs []*evaluator.Flag) (*hoistv1.Receipt, error) {
 	problems := findDuplicates("/items", configs, flagKey)
 	for i, config := range configs { // the batch would report paths into its commands
 		if found := config.Check(); len(found) > 0 && len(problems) < evaluator.MaxProblems {
@@ -46,7 +46,7 @@ func (s Items) ImportConfigs(ctx context.Context, req Request, scope model.Scope
 	if len(problems) > 0 {
 		return nil, problems
 	}
-	return s.write(ctx, req, computedCommand(func(state *fsm.State) (fsm.Command, error) {
+	return items.write(ctx, req, computedCommand(func(state *fsm.State) (fsm.Command, error) {
 		env, err := source.FindEnvironment(state, scope)
 		if err != nil {
 			return nil, err
@@ -56,7 +56,7 @@ func (s Items) ImportConfigs(ctx context.Context, req Request, scope model.Scope
 }
 
 // EditTags adds tags to and removes tags from several flags atomically. It fails with a conflict if one of them changes meanwhile.
-func (s Items) EditTags(ctx context.Context, req Request, r *hoistv1.EditTagsRequest) (*hoistv1.FlagReceipt, error) {
+func (items Items) EditTags(ctx context.Context, req Request, r *hoistv1.EditTagsRequest) (*hoistv1.FlagReceipt, error) {
 	isRemoved := func(tag string) bool { return slices.Contains(r.GetRemove(), tag) }
 	switch {
 	case len(r.GetKeys()) == 0:
@@ -67,7 +67,7 @@ func (s Items) EditTags(ctx context.Context, req Request, r *hoistv1.EditTagsReq
 		return nil, &model.Error{Kind: model.KindMalformed, Op: "read", Target: "remove", Detail: "a tag cannot be both added and removed"}
 	}
 	scope, keys := req.Caller.Scope(r.GetEnvironment()), slices.Compact(slices.Sorted(slices.Values(r.GetKeys())))
-	receipt, err := s.write(ctx, req, computedCommand(func(state *fsm.State) (fsm.Command, error) {
+	receipt, err := items.write(ctx, req, computedCommand(func(state *fsm.State) (fsm.Command, error) {
 		env, err := source.FindEnvironment(state, scope)
 		if err != nil {
 			return nil, err

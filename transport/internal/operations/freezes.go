@@ -13,29 +13,29 @@ import (
 
 // Freeze prevents rollouts from starting, advancing or completing within a scope: a flag, an environment, a tenant or the cluster.
 // Rollbacks and aborts remain possible.
-func (s Rollouts) Freeze(ctx context.Context, req Request, r *hoistv1.FreezeRequest) (*hoistv1.FreezeResponse, error) {
+func (rollouts Rollouts) Freeze(ctx context.Context, req Request, r *hoistv1.FreezeRequest) (*hoistv1.FreezeResponse, error) {
 	c := fsm.Freeze{Scope: req.Caller.Scope(r.GetEnvironment()), Reason: r.GetReason(), Of: model.FreezeOf(r.GetOf()), Flag: r.GetFlag(), Kind: model.FreezeKind(r.GetKind())}
 	if text := strings.TrimSpace(r.GetFor()); text != "" {
 		if err := c.For.UnmarshalText([]byte(text)); err != nil {
 			return nil, model.Problems{{Field: "/for", Code: "decode.duration", Message: err.Error()}}
 		}
 	}
-	return s.writeFreeze(ctx, req, c.Scope, c)
+	return rollouts.writeFreeze(ctx, req, c.Scope, c)
 }
 
 // Unfreeze removes the freeze of one scope. A freeze of a wider scope still applies and is returned in the response.
-func (s Rollouts) Unfreeze(ctx context.Context, req Request, r *hoistv1.UnfreezeRequest) (*hoistv1.FreezeResponse, error) {
+func (rollouts Rollouts) Unfreeze(ctx context.Context, req Request, r *hoistv1.UnfreezeRequest) (*hoistv1.FreezeResponse, error) {
 	c := fsm.Unfreeze{Scope: req.Caller.Scope(r.GetEnvironment()), Of: model.FreezeOf(r.GetOf()), Flag: r.GetFlag()}
-	return s.writeFreeze(ctx, req, c.Scope, c)
+	return rollouts.writeFreeze(ctx, req, c.Scope, c)
 }
 
-func (s Rollouts) writeFreeze(ctx context.Context, req Request, scope model.Scope, c fsm.Command) (*hoistv1.FreezeResponse, error) {
-	receipt, err := s.write(ctx, req, fixedCommand(c))
+func (rollouts Rollouts) writeFreeze(ctx context.Context, req Request, scope model.Scope, c fsm.Command) (*hoistv1.FreezeResponse, error) {
+	receipt, err := rollouts.write(ctx, req, fixedCommand(c))
 	if err != nil {
 		return nil, err
 	}
 	out := &hoistv1.FreezeResponse{Receipt: receipt}
-	if _, env := s.EnvironmentAfter(scope, receipt); env != nil {
+	if _, env := rollouts.EnvironmentAfter(scope, receipt); env != nil {
 		out.Freeze = wire.EncodeFreeze(effectiveFreeze(env, c))
 	}
 	return out, nil
@@ -58,23 +58,23 @@ func effectiveFreeze(env *fsm.Environment, c fsm.Command) *model.Frozen {
 }
 
 // SetBudget sets the error budget of an environment, or removes it if the document is empty. An exhausted budget freezes the environment.
-func (s Rollouts) SetBudget(ctx context.Context, req Request, r *hoistv1.SetBudgetRequest) (*hoistv1.SetBudgetResponse, error) {
+func (rollouts Rollouts) SetBudget(ctx context.Context, req Request, r *hoistv1.SetBudgetRequest) (*hoistv1.SetBudgetResponse, error) {
 	c := fsm.PutBudget{Scope: req.Caller.Scope(r.GetEnvironment())}
 	if strings.TrimSpace(r.GetBudget()) != "" {
-		if s.plans == nil {
+		if rollouts.plans == nil {
 			return nil, &model.Error{Kind: apierror.KindUnimplemented, Op: "environment.budget", Detail: "this server does not support error budgets"}
 		}
 		var err error
-		if c.Budget, err = s.plans.ParseBudget([]byte(r.GetBudget())); err != nil {
+		if c.Budget, err = rollouts.plans.ParseBudget([]byte(r.GetBudget())); err != nil {
 			return nil, err
 		}
 	}
-	receipt, err := s.write(ctx, req, ifBudget(c, r.GetExpected()))
+	receipt, err := rollouts.write(ctx, req, ifBudget(c, r.GetExpected()))
 	if err != nil {
 		return nil, err
 	}
 	out := &hoistv1.SetBudgetResponse{Receipt: receipt}
-	if _, env := s.EnvironmentAfter(c.Scope, receipt); env != nil {
+	if _, env := rollouts.EnvironmentAfter(c.Scope, receipt); env != nil {
 		out.Budget = wire.EncodeBudget(env)
 	}
 	return out, nil

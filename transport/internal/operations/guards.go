@@ -28,7 +28,7 @@ func FindGuard(state *fsm.State, caller auth.Caller, id string) (*hoistv1.Guard,
 }
 
 // List returns the guards of an environment that have a status, or all if it is empty.
-func (s Guards) List(state *fsm.State, scope model.Scope, status string) (*hoistv1.ListGuardsResponse, error) {
+func (guards Guards) List(state *fsm.State, scope model.Scope, status string) (*hoistv1.ListGuardsResponse, error) {
 	var known []string
 	for _, one := range model.GuardStatuses() {
 		known = append(known, string(one))
@@ -40,7 +40,7 @@ func (s Guards) List(state *fsm.State, scope model.Scope, status string) (*hoist
 	if err != nil {
 		return nil, err
 	}
-	out := &hoistv1.ListGuardsResponse{Position: s.Position(state)}
+	out := &hoistv1.ListGuardsResponse{Position: guards.Position(state)}
 	for _, g := range env.Guards() {
 		if status == "" || strings.EqualFold(status, string(g.Status)) {
 			out.Guards = append(out.Guards, wire.EncodeGuard(env, g, false))
@@ -50,8 +50,8 @@ func (s Guards) List(state *fsm.State, scope model.Scope, status string) (*hoist
 }
 
 // Cancel ends a running guard and keeps its write.
-func (s Guards) Cancel(ctx context.Context, req Request, id string) (*hoistv1.CancelGuardResponse, error) {
-	receipt, err := s.write(ctx, req, computedCommand(func(state *fsm.State) (fsm.Command, error) {
+func (guards Guards) Cancel(ctx context.Context, req Request, id string) (*hoistv1.CancelGuardResponse, error) {
+	receipt, err := guards.write(ctx, req, computedCommand(func(state *fsm.State) (fsm.Command, error) {
 		g, err := FindGuard(state, req.Caller, id)
 		return fsm.EndGuard{Scope: req.Caller.Scope(g.GetEnvironment()), ID: id, Cancel: true}, err
 	}))
@@ -59,7 +59,7 @@ func (s Guards) Cancel(ctx context.Context, req Request, id string) (*hoistv1.Ca
 		return nil, err
 	}
 	out := &hoistv1.CancelGuardResponse{Receipt: receipt}
-	if env, g, ok := s.store.State().Guard(req.Caller.Tenant, id); ok { // a replayed request can outlive the guard
+	if env, g, ok := guards.store.State().Guard(req.Caller.Tenant, id); ok { // a replayed request can outlive the guard
 		out.Guard = wire.EncodeGuard(env, g, true)
 	}
 	return out, nil

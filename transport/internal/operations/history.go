@@ -31,17 +31,17 @@ const (
 )
 
 // EvaluateAt evaluates one flag or all flags as of an earlier point. It counts neither as usage nor as an exposure.
-func (s History) EvaluateAt(ctx context.Context, scope model.Scope, r *hoistv1.EvaluateAtRequest) (*hoistv1.EvaluateAtResponse, error) {
-	at, subject, err := s.parseQuery("at", r.GetAt(), r.GetContext())
+func (h History) EvaluateAt(ctx context.Context, scope model.Scope, r *hoistv1.EvaluateAtRequest) (*hoistv1.EvaluateAtResponse, error) {
+	at, subject, err := h.parseQuery("at", r.GetAt(), r.GetContext())
 	if err != nil {
 		return nil, err
 	}
-	state, err := s.stateAt(ctx, at)
+	state, err := h.stateAt(ctx, at)
 	if err != nil {
 		return nil, err
 	}
-	out := &hoistv1.EvaluateAtResponse{Position: s.Position(state)}
-	return out, s.withPast(ctx, state, scope, at, history.Load, func(_ *fsm.Environment, past *history.Past) error {
+	out := &hoistv1.EvaluateAtResponse{Position: h.Position(state)}
+	return out, h.withPast(ctx, state, scope, at, history.Load, func(_ *fsm.Environment, past *history.Past) error {
 		view, err := past.View()
 		if err != nil {
 			return err
@@ -69,8 +69,8 @@ func (s History) EvaluateAt(ctx context.Context, scope model.Scope, r *hoistv1.E
 }
 
 // Changes lists the flags whose result for a context has changed between a point and the response's position.
-func (s History) Changes(ctx context.Context, scope model.Scope, r *hoistv1.ResultChangesRequest) (*hoistv1.ResultChangesResponse, error) {
-	since, subject, err := s.parseQuery("since", r.GetSince(), r.GetContext())
+func (h History) Changes(ctx context.Context, scope model.Scope, r *hoistv1.ResultChangesRequest) (*hoistv1.ResultChangesResponse, error) {
+	since, subject, err := h.parseQuery("since", r.GetSince(), r.GetContext())
 	if err != nil {
 		return nil, err
 	}
@@ -78,12 +78,12 @@ func (s History) Changes(ctx context.Context, scope model.Scope, r *hoistv1.Resu
 	if err != nil {
 		return nil, err
 	}
-	state, err := s.stateAt(ctx, since)
+	state, err := h.stateAt(ctx, since)
 	if err != nil {
 		return nil, err
 	}
-	out := &hoistv1.ResultChangesResponse{Position: s.Position(state)}
-	return out, s.withPast(ctx, state, scope, since, history.LoadSince, func(_ *fsm.Environment, past *history.Past) error {
+	out := &hoistv1.ResultChangesResponse{Position: h.Position(state)}
+	return out, h.withPast(ctx, state, scope, since, history.LoadSince, func(_ *fsm.Environment, past *history.Past) error {
 		changed, unknown, err := past.Changes(ctx, subject, r.GetKey(), limit)
 		out.SelectedRevision, out.Notes = past.Revision, past.Notes
 		for _, f := range changed {
@@ -97,22 +97,22 @@ func (s History) Changes(ctx context.Context, scope model.Scope, r *hoistv1.Resu
 }
 
 // DiffRevert returns the changes that Revert would make now.
-func (s History) DiffRevert(ctx context.Context, by model.Actor, scope model.Scope, point string) (*hoistv1.DiffRevertResponse, error) {
-	at, err := s.parsePoint("at", point)
+func (h History) DiffRevert(ctx context.Context, by model.Actor, scope model.Scope, point string) (*hoistv1.DiffRevertResponse, error) {
+	at, err := h.parsePoint("at", point)
 	if err != nil {
 		return nil, err
 	}
-	state, err := s.stateAt(ctx, at)
+	state, err := h.stateAt(ctx, at)
 	if err != nil {
 		return nil, err
 	}
-	diff, plan, err := s.planRevert(ctx, state, by, scope, at)
+	diff, plan, err := h.planRevert(ctx, state, by, scope, at)
 	if err != nil || len(plan.Commands) == 0 {
 		return diff, err
 	}
-	claim := s.memory.Claim()
+	claim := h.memory.Claim()
 	defer claim.Release()
-	if err := s.reserve(ctx, claim, plan.Batch); err != nil {
+	if err := h.reserve(ctx, claim, plan.Batch); err != nil {
 		return nil, err
 	}
 	env, _ := state.Environment(scope.Tenant, scope.Environment)
@@ -123,16 +123,16 @@ func (s History) DiffRevert(ctx context.Context, by model.Actor, scope model.Sco
 }
 
 // Revert restores the definitions of an earlier point in one batch.
-func (s History) Revert(ctx context.Context, req Request, scope model.Scope, point string) (*hoistv1.RevertResponse, error) {
-	at, err := s.parsePoint("at", point)
+func (h History) Revert(ctx context.Context, req Request, scope model.Scope, point string) (*hoistv1.RevertResponse, error) {
+	at, err := h.parsePoint("at", point)
 	if err != nil {
 		return nil, err
 	}
 	req.replaceChangeContent()
 	req.changeNotes, req.objects = new(string), allObjects
 	var diff *hoistv1.DiffRevertResponse
-	receipt, err := s.write(ctx, req, computedCommand(func(state *fsm.State) (fsm.Command, error) {
-		described, plan, err := s.planRevert(ctx, state, req.Caller.Actor, scope, at)
+	receipt, err := h.write(ctx, req, computedCommand(func(state *fsm.State) (fsm.Command, error) {
+		described, plan, err := h.planRevert(ctx, state, req.Caller.Actor, scope, at)
 		if err != nil {
 			return fsm.Batch{}, err
 		}
@@ -146,10 +146,10 @@ func (s History) Revert(ctx context.Context, req Request, scope model.Scope, poi
 }
 
 // planRevert returns the description of a revert and its plan.
-func (s History) planRevert(ctx context.Context, state *fsm.State, by model.Actor, scope model.Scope, at history.Point) (*hoistv1.DiffRevertResponse, *history.Plan, error) {
-	out := &hoistv1.DiffRevertResponse{Position: s.Position(state)}
+func (h History) planRevert(ctx context.Context, state *fsm.State, by model.Actor, scope model.Scope, at history.Point) (*hoistv1.DiffRevertResponse, *history.Plan, error) {
+	out := &hoistv1.DiffRevertResponse{Position: h.Position(state)}
 	var plan *history.Plan
-	err := s.withPast(ctx, state, scope, at, history.Load, func(env *fsm.Environment, past *history.Past) (err error) {
+	err := h.withPast(ctx, state, scope, at, history.Load, func(env *fsm.Environment, past *history.Past) (err error) {
 		if plan, err = past.Revert(ctx, by); err != nil {
 			return err
 		}
@@ -163,48 +163,48 @@ func (s History) planRevert(ctx context.Context, state *fsm.State, by model.Acto
 }
 
 // parsePoint parses a time or a revision, and rejects a time in the future.
-func (s History) parsePoint(field, text string) (history.Point, error) {
+func (h History) parsePoint(field, text string) (history.Point, error) {
 	p, err := history.ParsePoint(field, text)
-	if now := max(time.Now().UnixMilli(), s.store.State().Now()); err == nil && p.Time.After(time.UnixMilli(now).Add(clockSkew)) {
+	if now := max(time.Now().UnixMilli(), h.store.State().Now()); err == nil && p.Time.After(time.UnixMilli(now).Add(clockSkew)) {
 		err = rest.Malformed(field, fmt.Sprintf("%s is in the future; choose an earlier time, and check its time zone", p))
 	}
 	return p, err
 }
 
-func (s History) parseQuery(field, point string, attributes *structpb.Struct) (history.Point, *evaluator.Context, error) {
-	at, err := s.parsePoint(field, point)
+func (h History) parseQuery(field, point string, attributes *structpb.Struct) (history.Point, *evaluator.Context, error) {
+	at, err := h.parsePoint(field, point)
 	subject := &evaluator.Context{}
 	return at, subject, cmp.Or(err, wire.DecodeContext(attributes, subject))
 }
 
 // stateAt returns a state that contains every write up to a point. A server that may have missed such a write asks the leader first.
-func (s History) stateAt(ctx context.Context, at history.Point) (*fsm.State, error) {
-	state := s.store.State()
-	if at.Revision <= state.Index() && at.Time.UnixMilli() < state.Now() || at.Revision == 0 && time.Since(at.Time) > s.source.Age(model.Scope{})+clockSkew {
+func (h History) stateAt(ctx context.Context, at history.Point) (*fsm.State, error) {
+	state := h.store.State()
+	if at.Revision <= state.Index() && at.Time.UnixMilli() < state.Now() || at.Revision == 0 && time.Since(at.Time) > h.source.Age(model.Scope{})+clockSkew {
 		return state, nil
 	}
-	err := s.Await(ctx, &hoistv1.ReadOptions{Consistency: hoistv1.Consistency_CONSISTENCY_LINEARIZABLE})
-	return s.store.State(), err
+	err := h.Await(ctx, &hoistv1.ReadOptions{Consistency: hoistv1.Consistency_CONSISTENCY_LINEARIZABLE})
+	return h.store.State(), err
 }
 
 // loadFunc is the type of history.Load and history.LoadSince.
 type loadFunc func(context.Context, *fsm.State, *fsm.Environment, history.Archive, history.Point) (*history.Past, error)
 
 // withPast reconstructs an environment of state at a point and calls use with it. It limits how many calls do so at once.
-func (s History) withPast(ctx context.Context, state *fsm.State, scope model.Scope, at history.Point, load loadFunc,
+func (h History) withPast(ctx context.Context, state *fsm.State, scope model.Scope, at history.Point, load loadFunc,
 	use func(*fsm.Environment, *history.Past) error) error {
 	env, err := source.FindEnvironment(state, scope)
 	if err != nil {
 		return err
 	}
-	if head, _ := state.AuditHead(); s.audit.ledger != nil {
-		awaitLedger(ctx, s.audit.ledger, head) // load reports missing events
+	if head, _ := state.AuditHead(); h.audit.ledger != nil {
+		awaitLedger(ctx, h.audit.ledger, head) // load reports missing events
 	}
-	if err := s.audit.replays.acquire(ctx); err != nil {
+	if err := h.audit.replays.acquire(ctx); err != nil {
 		return err
 	}
-	defer s.audit.replays.release()
-	past, err := load(ctx, state, env, s.audit.ledger, at)
+	defer h.audit.replays.release()
+	past, err := load(ctx, state, env, h.audit.ledger, at)
 	if err != nil {
 		return err
 	}

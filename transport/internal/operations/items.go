@@ -58,20 +58,20 @@ func ifKind(item ItemRef, c fsm.Command) commandBuilder {
 }
 
 // PutFlag creates or replaces the definition of a flag or config.
-func (s Items) PutFlag(ctx context.Context, req Request, scope model.Scope, flag *evaluator.Flag) (*hoistv1.Receipt, error) {
-	return s.put(ctx, req, ItemRef{scope, model.ObjectFlag, flag.Key, KindOf(flag)}, fsm.PutFlag{Scope: scope, Flag: flag})
+func (items Items) PutFlag(ctx context.Context, req Request, scope model.Scope, flag *evaluator.Flag) (*hoistv1.Receipt, error) {
+	return items.put(ctx, req, ItemRef{scope, model.ObjectFlag, flag.Key, KindOf(flag)}, fsm.PutFlag{Scope: scope, Flag: flag})
 }
 
 // PutSegment creates or replaces a segment.
-func (s Items) PutSegment(ctx context.Context, req Request, scope model.Scope, segment *evaluator.Segment) (*hoistv1.Receipt, error) {
-	return s.put(ctx, req, ItemRef{scope, model.ObjectSegment, segment.Key, ""}, fsm.PutSegment{Scope: scope, Segment: segment})
+func (items Items) PutSegment(ctx context.Context, req Request, scope model.Scope, segment *evaluator.Segment) (*hoistv1.Receipt, error) {
+	return items.put(ctx, req, ItemRef{scope, model.ObjectSegment, segment.Key, ""}, fsm.PutSegment{Scope: scope, Segment: segment})
 }
 
-func (s Items) put(ctx context.Context, req Request, item ItemRef, c fsm.Command) (*hoistv1.Receipt, error) {
+func (items Items) put(ctx context.Context, req Request, item ItemRef, c fsm.Command) (*hoistv1.Receipt, error) {
 	if !req.MustExist {
-		return s.writeDefinition(ctx, req, item.Scope, c, fixedCommand(c))
+		return items.writeDefinition(ctx, req, item.Scope, c, fixedCommand(c))
 	}
-	return s.writeDefinition(ctx, req, item.Scope, c, computedCommand(func(state *fsm.State) (fsm.Command, error) {
+	return items.writeDefinition(ctx, req, item.Scope, c, computedCommand(func(state *fsm.State) (fsm.Command, error) {
 		if _, _, err := FindItem(state, item); err != nil {
 			return nil, &model.Error{Kind: model.KindConflict, Op: "put", Target: item.Key, Detail: "the item does not exist, but If-Match: * requires that it does"}
 		}
@@ -80,9 +80,9 @@ func (s Items) put(ctx context.Context, req Request, item ItemRef, c fsm.Command
 }
 
 // writeDefinition is write with the warnings about the definition in c.
-func (s Items) writeDefinition(ctx context.Context, req Request, scope model.Scope, c fsm.Command, builder commandBuilder) (*hoistv1.Receipt, error) {
-	warnings := segmentWarnings(s.store.State(), scope, c)
-	receipt, err := s.write(ctx, req, builder)
+func (items Items) writeDefinition(ctx context.Context, req Request, scope model.Scope, c fsm.Command, builder commandBuilder) (*hoistv1.Receipt, error) {
+	warnings := segmentWarnings(items.store.State(), scope, c)
+	receipt, err := items.write(ctx, req, builder)
 	if err != nil {
 		return nil, err
 	}
@@ -92,21 +92,21 @@ func (s Items) writeDefinition(ctx context.Context, req Request, scope model.Sco
 }
 
 // Delete deletes an item, and the overrides of a flag. It fails if another object refers to the item.
-func (s Items) Delete(ctx context.Context, req Request, item ItemRef) (*hoistv1.Receipt, error) {
+func (items Items) Delete(ctx context.Context, req Request, item ItemRef) (*hoistv1.Receipt, error) {
 	if item.Object == model.ObjectSegment {
-		return s.write(ctx, req, fixedCommand(fsm.DeleteSegment{Scope: item.Scope, Key: item.Key}))
+		return items.write(ctx, req, fixedCommand(fsm.DeleteSegment{Scope: item.Scope, Key: item.Key}))
 	}
-	return s.write(ctx, req, ifKind(item, fsm.DeleteFlag{Scope: item.Scope, Key: item.Key}))
+	return items.write(ctx, req, ifKind(item, fsm.DeleteFlag{Scope: item.Scope, Key: item.Key}))
 }
 
 // EditMembers edits the include list of a segment. A cluster that is still being upgraded gets the whole segment, guarded against edits in
 // between.
-func (s Items) EditMembers(ctx context.Context, req Request, scope model.Scope, key string, add, remove []string) (*hoistv1.Receipt, error) {
+func (items Items) EditMembers(ctx context.Context, req Request, scope model.Scope, key string, add, remove []string) (*hoistv1.Receipt, error) {
 	edit := fsm.EditMembers{Scope: scope, Key: key, Add: add, Remove: remove}
-	if s.store.State().CheckSupported(edit) == nil {
-		return s.writeDefinition(ctx, req, scope, edit, fixedCommand(edit))
+	if items.store.State().CheckSupported(edit) == nil {
+		return items.writeDefinition(ctx, req, scope, edit, fixedCommand(edit))
 	}
-	return s.writeDefinition(ctx, req, scope, edit, computedCommand(func(state *fsm.State) (fsm.Command, error) {
+	return items.writeDefinition(ctx, req, scope, edit, computedCommand(func(state *fsm.State) (fsm.Command, error) {
 		if state.CheckSupported(edit) == nil {
 			return edit, nil
 		}
@@ -135,8 +135,8 @@ type WrittenItem struct {
 }
 
 // After returns an item as of the receipt's write.
-func (s Items) After(item ItemRef, receipt *hoistv1.Receipt) WrittenItem {
-	out := WrittenItem{State: s.store.State()}
+func (items Items) After(item ItemRef, receipt *hoistv1.Receipt) WrittenItem {
+	out := WrittenItem{State: items.store.State()}
 	env, ok := out.State.Environment(item.Scope.Tenant, item.Scope.Environment)
 	if !ok || receipt.GetDryRun() {
 		return out

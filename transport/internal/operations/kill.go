@@ -25,20 +25,20 @@ func (s Selection) IsBulk() bool { return len(s.Keys) > 0 || s.Tag != "" || s.Al
 
 // Kill makes flags serve their off variant immediately, overriding rollouts and schedules, without changing their definitions. For a bulk
 // selection, the response lists the keys.
-func (s Items) Kill(ctx context.Context, req Request, scope model.Scope, flags Selection, reason string) (*hoistv1.FlagReceipt, error) {
-	return s.writeSelection(ctx, req, scope, flags, false, func(key string) fsm.Command { return fsm.Kill{Scope: scope, Key: key, Reason: reason} })
+func (items Items) Kill(ctx context.Context, req Request, scope model.Scope, flags Selection, reason string) (*hoistv1.FlagReceipt, error) {
+	return items.writeSelection(ctx, req, scope, flags, false, func(key string) fsm.Command { return fsm.Kill{Scope: scope, Key: key, Reason: reason} })
 }
 
 // Unkill removes the kill override of the selected flags.
-func (s Items) Unkill(ctx context.Context, req Request, scope model.Scope, flags Selection) (*hoistv1.FlagReceipt, error) {
-	return s.writeSelection(ctx, req, scope, flags, true, func(key string) fsm.Command { return fsm.Unkill{Scope: scope, Key: key} })
+func (items Items) Unkill(ctx context.Context, req Request, scope model.Scope, flags Selection) (*hoistv1.FlagReceipt, error) {
+	return items.writeSelection(ctx, req, scope, flags, true, func(key string) fsm.Command { return fsm.Unkill{Scope: scope, Key: key} })
 }
 
 // writeSelection kills or unkills the selected flags atomically. A selection by tag or all includes only the flags whose kill state equals
 // killed, so killed is false for a kill.
 //
 // The batch does not set Since, because a kill must not conflict with a concurrent edit.
-func (s Items) writeSelection(ctx context.Context, req Request, scope model.Scope, flags Selection, killed bool,
+func (items Items) writeSelection(ctx context.Context, req Request, scope model.Scope, flags Selection, killed bool,
 	command func(key string) fsm.Command) (out *hoistv1.FlagReceipt, err error) {
 	out = &hoistv1.FlagReceipt{}
 	batchOf := func(keys []string) fsm.Batch {
@@ -72,7 +72,7 @@ func (s Items) writeSelection(ctx context.Context, req Request, scope model.Scop
 			return batchOf(alreadyKilled), err
 		})
 	}
-	if out.Receipt, err = s.write(ctx, req, builder); err != nil {
+	if out.Receipt, err = items.write(ctx, req, builder); err != nil {
 		return nil, err
 	}
 	if out.GetReceipt().GetReplayed() {

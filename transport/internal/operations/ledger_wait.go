@@ -37,11 +37,11 @@ func awaitLedger(ctx context.Context, ledger Ledger, seq uint64) bool {
 }
 
 // awaitArchived waits until the ledger has an audit event. It returns an error rather than let a query skip events.
-func (s *AuditLog) awaitArchived(ctx context.Context, seq uint64) error {
-	if awaitLedger(ctx, s.ledger, seq) {
+func (l *AuditLog) awaitArchived(ctx context.Context, seq uint64) error {
+	if awaitLedger(ctx, l.ledger, seq) {
 		return nil
 	}
-	stored, _ := s.ledger.Head()
+	stored, _ := l.ledger.Head()
 	return &model.Error{Kind: model.KindBehind, Op: "read audit log",
 		Detail: fmt.Sprintf("this server has archived audit events up to %d, and the query needs those up to %d; try again or ask another server", stored, seq)}
 }

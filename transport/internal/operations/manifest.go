@@ -24,7 +24,7 @@ type Manifests struct{ *writer }
 //
 // The diff is computed from the current state while the command is built. Since makes fsm reject the batch if the same objects change
 // before it is applied.
-func (s Manifests) Apply(ctx context.Context, req Request, r *hoistv1.ApplyRequest) (*hoistv1.ApplyResponse, error) {
+func (m Manifests) Apply(ctx context.Context, req Request, r *hoistv1.ApplyRequest) (*hoistv1.ApplyResponse, error) {
 	content, err := decodeManifest(ctx, r.GetManifest())
 	if err != nil {
 		return nil, err
@@ -35,14 +35,14 @@ func (s Manifests) Apply(ctx context.Context, req Request, r *hoistv1.ApplyReque
 		req.objects = withPruned(req.objects)
 	}
 	out := &hoistv1.ApplyResponse{}
-	out.Receipt, err = s.write(ctx, req, computedCommand(func(state *fsm.State) (fsm.Command, error) {
+	out.Receipt, err = m.write(ctx, req, computedCommand(func(state *fsm.State) (fsm.Command, error) {
 		scope := req.Caller.Scope(r.GetEnvironment())
 		env, err := source.FindEnvironment(state, scope)
 		if err != nil {
 			return nil, err
 		}
 		merged, overtaken := env.Merge(content, r.GetForce())
-		commands, err := s.manifestCommands(scope, env, merged, r.GetPrune())
+		commands, err := m.manifestCommands(scope, env, merged, r.GetPrune())
 		if err != nil {
 			return nil, err
 		}
@@ -70,7 +70,7 @@ func (s Manifests) Apply(ctx context.Context, req Request, r *hoistv1.ApplyReque
 }
 
 // Diff returns the changes that Apply would make now.
-func (s Manifests) Diff(ctx context.Context, state *fsm.State, caller auth.Caller, r *hoistv1.DiffRequest) (*hoistv1.DiffResponse, error) {
+func (m Manifests) Diff(ctx context.Context, state *fsm.State, caller auth.Caller, r *hoistv1.DiffRequest) (*hoistv1.DiffResponse, error) {
 	scope := caller.Scope(r.GetEnvironment())
 	env, err := source.FindEnvironment(state, scope)
 	if err != nil {
@@ -81,22 +81,22 @@ func (s Manifests) Diff(ctx context.Context, state *fsm.State, caller auth.Calle
 		return nil, err
 	}
 	merged, overtaken := env.Merge(content, r.GetForce())
-	commands, err := s.manifestCommands(scope, env, merged, r.GetPrune())
+	commands, err := m.manifestCommands(scope, env, merged, r.GetPrune())
 	if err != nil {
 		return nil, err
 	}
 	commands, unpruned := limitPruning(state, env, caller.Actor, commands)
 	out := &hoistv1.DiffResponse{
 		Changes: describeCommands(env, commands), Warnings: append(manifestWarnings(env, overtaken), unpruned...),
-		EnvironmentRevision: env.Revision(), Position: s.Position(state),
+		EnvironmentRevision: env.Revision(), Position: m.Position(state),
 	}
-	return out, s.reviewDiff(ctx, caller, state, env, fsm.Batch{Scope: scope, Commands: commands}, r.GetImpact(), out)
+	return out, m.reviewDiff(ctx, caller, state, env, fsm.Batch{Scope: scope, Commands: commands}, r.GetImpact(), out)
 }
 
 // reviewDiff adds the effect and the warnings that applying a diff would cause, and its impact if the caller asked for it.
-func (s Manifests) reviewDiff(ctx context.Context, caller auth.Caller, state *fsm.State, env *fsm.Environment, batch fsm.Batch, withImpact bool, out *hoistv1.DiffResponse) error {
+func (m Manifests) reviewDiff(ctx context.Context, caller auth.Caller, state *fsm.State, env *fsm.Environment, batch fsm.Batch, withImpact bool, out *hoistv1.DiffResponse) error {
 	var err error
-	claim := s.memory.Claim()
+	claim := m.memory.Claim()
 	defer claim.Release()
 	after := env
 	var warnings []string
@@ -105,7 +105,7 @@ func (s Manifests) reviewDiff(ctx context.Context, caller auth.Caller, state *fs
 			if denied := state.CheckScope(env, caller.Actor, batch); denied != nil {
 				out.Warnings = append(out.Warnings, &hoistv1.ManifestWarning{Kind: "scope", Message: "you could not apply these changes: " + errorText(denied)})
 			}
-			err = s.reserve(ctx, claim, batch)
+			err = m.reserve(ctx, claim, batch)
 		}
 		if err == nil {
 			after, err = state.AfterCommands(env, caller.Actor, batch.Commands)
@@ -117,7 +117,7 @@ func (s Manifests) reviewDiff(ctx context.Context, caller auth.Caller, state *fs
 		}
 		if err == nil {
 			out.Effect = describeEffect(fsm.EffectBetween(env, after))
-			warnings = s.checker.Review(ctx, state, impact.Write{Before: env, After: after, Revision: state.Index() + 1, Authors: []model.Actor{caller.Actor}})
+			warnings = m.checker.Review(ctx, state, impact.Write{Before: env, After: after, Revision: state.Index() + 1, Authors: []model.Actor{caller.Actor}})
 		} else {
 			warnings = []string{phrase.PartialData + "the changes were not checked against clients, because applying them would fail: " + errorText(err)}
 		}
@@ -132,18 +132,18 @@ func (s Manifests) reviewDiff(ctx context.Context, caller auth.Caller, state *fs
 		out.Impact = &hoistv1.PreviewResponse{Gaps: []string{"nothing was compared, because applying the changes would fail"}}
 		return nil
 	}
-	out.Impact, err = s.previews.run(ctx, caller, batch.Scope, func() (impact.Comparison, error) { return impact.NewComparison(env, after) })
+	out.Impact, err = m.previews.run(ctx, caller, batch.Scope, func() (impact.Comparison, error) { return impact.NewComparison(env, after) })
 	return err
 }
 
 // manifestCommands returns the commands that make env match the content, after the checks that its templates need.
-func (s Manifests) manifestCommands(scope model.Scope, env *fsm.Environment, content fsm.Content, prune bool) ([]fsm.Command, error) {
+func (m Manifests) manifestCommands(scope model.Scope, env *fsm.Environment, content fsm.Content, prune bool) ([]fsm.Command, error) {
 	if flags, segments := env.Len(); prune && content.StatesTemplates && len(content.Flags)+len(content.Segments) == 0 && flags+segments > 0 {
 		return nil, FieldProblem("/prune", "manifest.prune", "the files declare only templates, so pruning would delete every flag and segment; "+
 			"apply them together with the flag files, or delete a template with `hoist template delete`")
 	}
 	commands := fsm.Diff(scope, env, content, prune)
-	if err := patternlimit.Check(s.store.State(), commands...); err != nil { // a diff compiles them too
+	if err := patternlimit.Check(m.store.State(), commands...); err != nil { // a diff compiles them too
 		return nil, err
 	}
 	for _, c := range commands {
@@ -151,7 +151,7 @@ func (s Manifests) manifestCommands(scope model.Scope, env *fsm.Environment, con
 		if !ok {
 			continue
 		}
-		_, err := s.checkTemplate(scope.Tenant, put.Template)
+		_, err := m.checkTemplate(scope.Tenant, put.Template)
 		if problems, ok := errors.AsType[evaluator.Problems](err); ok {
 			return nil, PrefixProblems("/templates/"+put.Template.Key, problems)
 		} else if err != nil {

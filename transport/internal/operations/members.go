@@ -25,8 +25,8 @@ type Members struct {
 }
 
 // List returns the members of a tenant. Those whose tokens have all expired or been revoked are included only with all.
-func (s Members) List(ctx context.Context, state *fsm.State, tenant string, all bool) (*hoistv1.ListTenantMembersResponse, error) {
-	out := &hoistv1.ListTenantMembersResponse{Position: s.Position(state)}
+func (ms Members) List(ctx context.Context, state *fsm.State, tenant string, all bool) (*hoistv1.ListTenantMembersResponse, error) {
+	out := &hoistv1.ListTenantMembersResponse{Position: ms.Position(state)}
 	recent := map[string]int64{} // by normalized user
 	for _, row := range state.Audit(0, math.MaxInt) {
 		if row.Tenant == tenant && row.Actor.Kind != model.ActorSystem {
@@ -41,7 +41,7 @@ func (s Members) List(ctx context.Context, state *fsm.State, tenant string, all 
 		at, ok := recent[model.NormalizeUser(m.Name)]
 		if !ok {
 			var err error
-			if at, err = s.archivedActivity(ctx, state, tenant, m); err != nil {
+			if at, err = ms.archivedActivity(ctx, state, tenant, m); err != nil {
 				return nil, err
 			}
 		}
@@ -54,12 +54,12 @@ func (s Members) List(ctx context.Context, state *fsm.State, tenant string, all 
 }
 
 // archivedActivity returns the time of a member's newest audit event among those that the state has dropped, in unix ms, or 0.
-func (s Members) archivedActivity(ctx context.Context, state *fsm.State, tenant string, m *fsm.Member) (at int64, err error) {
+func (ms Members) archivedActivity(ctx context.Context, state *fsm.State, tenant string, m *fsm.Member) (at int64, err error) {
 	dropped := lastDroppedEvent(state)
-	if s.audit.ledger == nil || dropped == 0 {
+	if ms.audit.ledger == nil || dropped == 0 {
 		return 0, nil
 	}
-	if err := s.audit.awaitArchived(ctx, dropped); err != nil {
+	if err := ms.audit.awaitArchived(ctx, dropped); err != nil {
 		return 0, err
 	}
 	spellings := map[string]bool{m.Name: true} // the archive's index is case-sensitive
@@ -67,7 +67,7 @@ func (s Members) archivedActivity(ctx context.Context, state *fsm.State, tenant 
 		spellings[t.Owner] = true
 	}
 	for name := range spellings {
-		rows, err := s.audit.ledger.Find(model.AuditFilter{Tenant: tenant, User: name, Bare: true}, dropped+1, 1)
+		rows, err := ms.audit.ledger.Find(model.AuditFilter{Tenant: tenant, User: name, Bare: true}, dropped+1, 1)
 		if err != nil {
 			return 0, err
 		}
@@ -121,14 +121,14 @@ func encodeMember(m *fsm.Member) *hoistv1.TenantMember {
 
 // Offboard reports on the state before the write. The command finds the tokens again when it is applied, so it also revokes a token that
 // was created in between.
-func (s Members) Offboard(ctx context.Context, req Request, user, reason string) (*hoistv1.OffboardMemberResponse, error) {
+func (ms Members) Offboard(ctx context.Context, req Request, user, reason string) (*hoistv1.OffboardMemberResponse, error) {
 	c := fsm.OffboardMember{Tenant: req.Caller.Tenant, User: user, Reason: reason}
 	if err := fsm.Check(fsm.OffboardMember{Tenant: c.Tenant, User: user}); err != nil { // write normalizes the reason
 		return nil, err
 	}
 	out := &hoistv1.OffboardMemberResponse{}
 	var err error
-	out.Receipt, err = s.write(ctx, req, computedCommand(func(state *fsm.State) (fsm.Command, error) {
+	out.Receipt, err = ms.write(ctx, req, computedCommand(func(state *fsm.State) (fsm.Command, error) {
 		members := state.Members(c.Tenant)
 		matched, err := c.Match(members)
 		if e, ok := errors.AsType[*model.Error](err); ok && e.Kind == model.KindNotFound {

@@ -109,11 +109,11 @@ func promotedSize(state *fsm.State, command fsm.Command) (bytes int64) {
 }
 
 // reserve reserves the memory for a write: in claim for a promotion, and otherwise in the request's upload.
-func (s *writer) reserve(ctx context.Context, claim *limit.Claim, command fsm.Command) error {
-	if !s.memory.Limited() {
+func (wr *writer) reserve(ctx context.Context, claim *limit.Claim, command fsm.Command) error {
+	if !wr.memory.Limited() {
 		return nil
 	}
-	state := s.store.State()
+	state := wr.store.State()
 	if err := claim.Need(promotedSize(state, command)); err != nil {
 		return MemoryError(err)
 	}

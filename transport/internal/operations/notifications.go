@@ -31,13 +31,13 @@ type TargetEdit struct {
 }
 
 // Put creates or changes a target.
-func (s NotificationTargets) Put(ctx context.Context, req Request, edit TargetEdit) (*hoistv1.NotificationTargetReceipt, error) {
-	keys := s.keys()
+func (n NotificationTargets) Put(ctx context.Context, req Request, edit TargetEdit) (*hoistv1.NotificationTargetReceipt, error) {
+	keys := n.keys()
 	encrypts := edit.URL != nil || edit.Secret != nil && *edit.Secret != ""
-	if s.config == nil || encrypts && keys == nil {
+	if n.config == nil || encrypts && keys == nil {
 		return nil, missingKeyError()
 	}
-	if problems := s.config.CheckTarget(edit.Settings, edit.URL, edit.Secret); len(problems) > 0 {
+	if problems := n.config.CheckTarget(edit.Settings, edit.URL, edit.Secret); len(problems) > 0 {
 		return nil, AsInvalid(problems)
 	}
 	c := fsm.PutNotificationTarget{Tenant: req.Caller.Tenant, Key: edit.Key, Create: edit.Create, Settings: edit.Settings}
@@ -46,14 +46,14 @@ func (s NotificationTargets) Put(ctx context.Context, req Request, edit TargetEd
 	builder := fixedCommand(c)
 	if encrypts {
 		req.fingerprint = keys.Blind(req.fingerprint) // it covers the URL and the secret, and is stored in the log
-		builder.build = func(*fsm.State) (fsm.Command, error) { return c, s.requireKeyEverywhere(ctx, keys) }
+		builder.build = func(*fsm.State) (fsm.Command, error) { return c, n.requireKeyEverywhere(ctx, keys) }
 	}
-	receipt, err := s.write(ctx, req, builder)
+	receipt, err := n.write(ctx, req, builder)
 	if err != nil {
 		return nil, err
 	}
 	out := &hoistv1.NotificationTargetReceipt{Receipt: receipt}
-	state := s.store.State()
+	state := n.store.State()
 	if c.Settings != nil {
 		for _, owner := range state.UnknownOwners(c.Tenant, c.Settings.Owners) {
 			receipt.Warnings = append(receipt.Warnings, fmt.Sprintf("no flag or segment has the owner %q yet; owners are case-sensitive", owner))
@@ -81,8 +81,8 @@ func encryptField(keys *secrets.Keyring, value *string, binding string) *fsm.Enc
 const testWait = 20 * time.Second
 
 // Test queues a test notification and waits for its result.
-func (s NotificationTargets) Test(ctx context.Context, req Request, key string) (*hoistv1.TestNotificationTargetResponse, error) {
-	receipt, err := s.write(ctx, req, fixedCommand(fsm.TestNotificationTarget{Tenant: req.Caller.Tenant, Key: key}))
+func (n NotificationTargets) Test(ctx context.Context, req Request, key string) (*hoistv1.TestNotificationTargetResponse, error) {
+	receipt, err := n.write(ctx, req, fixedCommand(fsm.TestNotificationTarget{Tenant: req.Caller.Tenant, Key: key}))
 	if err != nil {
 		return nil, err
 	}
@@ -97,8 +97,8 @@ func (s NotificationTargets) Test(ctx context.Context, req Request, key string) 
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
 	for {
-		changed := s.store.Changed()
-		state := s.store.State()
+		changed := n.store.Changed()
+		state := n.store.State()
 		out.Delivery = findTestDelivery(state, req.Caller.Tenant, key, receipt.GetRevision())
 		if state.Index() >= receipt.GetRevision() && out.GetDelivery().GetResult() != deliveryQueued {
 			return out, nil
@@ -133,13 +133,13 @@ func findTestDelivery(state *fsm.State, tenant, key string, revision uint64) *ho
 }
 
 // Get returns a target and its last deliveries.
-func (s NotificationTargets) Get(ctx context.Context, state *fsm.State, tenant, key string) (*hoistv1.GetNotificationTargetResponse, error) {
+func (n NotificationTargets) Get(ctx context.Context, state *fsm.State, tenant, key string) (*hoistv1.GetNotificationTargetResponse, error) {
 	t, ok := state.NotificationTarget(tenant, key)
 	if !ok {
 		return nil, &model.Error{Kind: model.KindNotFound, Op: "get", Target: model.Target{Tenant: tenant, Object: model.ObjectNotification, Key: key}.String(),
 			Detail: "notification target not found; `hoist notification list` shows those of the tenant"}
 	}
-	out := &hoistv1.GetNotificationTargetResponse{Target: encodeNotificationTarget(state, t, s.serverKeys(ctx)), Position: s.Position(state)}
+	out := &hoistv1.GetNotificationTargetResponse{Target: encodeNotificationTarget(state, t, n.serverKeys(ctx)), Position: n.Position(state)}
 	for _, d := range state.Deliveries(t) {
 		out.Deliveries = append(out.Deliveries, encodeDelivery(&d))
 	}
@@ -147,13 +147,13 @@ func (s NotificationTargets) Get(ctx context.Context, state *fsm.State, tenant, 
 }
 
 // List returns the targets of a tenant.
-func (s NotificationTargets) List(ctx context.Context, state *fsm.State, tenant string) (*hoistv1.ListNotificationTargetsResponse, error) {
+func (n NotificationTargets) List(ctx context.Context, state *fsm.State, tenant string) (*hoistv1.ListNotificationTargetsResponse, error) {
 	if _, ok := state.TenantName(tenant); !ok {
 		return nil, &model.Error{Kind: model.KindNotFound, Op: "list", Target: model.Target{Tenant: tenant}.String(), Detail: "tenant not found; correct --tenant or X-Tenant-ID"}
 	}
-	out := &hoistv1.ListNotificationTargetsResponse{SecretsKeyMissing: s.keys() == nil, Position: s.Position(state)}
+	out := &hoistv1.ListNotificationTargetsResponse{SecretsKeyMissing: n.keys() == nil, Position: n.Position(state)}
 	if targets := state.NotificationTargets(tenant); len(targets) > 0 {
-		servers := s.serverKeys(ctx)
+		servers := n.serverKeys(ctx)
 		for _, t := range targets {
 			out.Targets = append(out.Targets, encodeNotificationTarget(state, t, servers))
 		}
@@ -208,6 +208,6 @@ func encodeDelivery(d *fsm.Delivery) *hoistv1.NotificationDelivery {
 }
 
 // Delete deletes a target.
-func (s NotificationTargets) Delete(ctx context.Context, req Request, key string) (*hoistv1.Receipt, error) {
-	return s.write(ctx, req, fixedCommand(fsm.DeleteNotificationTarget{Tenant: req.Caller.Tenant, Key: key}))
+func (n NotificationTargets) Delete(ctx context.Context, req Request, key string) (*hoistv1.Receipt, error) {
+	return n.write(ctx, req, fixedCommand(fsm.DeleteNotificationTarget{Tenant: req.Caller.Tenant, Key: key}))
 }

@@ -20,20 +20,20 @@ const keysTopic = "secrets-keys"
 const reencryptBatch = 20
 
 // keys returns this server's keys, or nil if it has none.
-func (s NotificationTargets) keys() *secrets.Keyring {
-	if s.config == nil {
+func (n NotificationTargets) keys() *secrets.Keyring {
+	if n.config == nil {
 		return nil
 	}
-	return s.config.SecretsKeys()
+	return n.config.SecretsKeys()
 }
 
-func (s NotificationTargets) serveKeyIDs(context.Context, []byte) ([]byte, error) {
-	return []byte(strings.Join(s.keys().IDs(), " ")), nil
+func (n NotificationTargets) serveKeyIDs(context.Context, []byte) ([]byte, error) {
+	return []byte(strings.Join(n.keys().IDs(), " ")), nil
 }
 
 // serverKeys returns the key IDs of all servers, sorted by server name.
-func (s NotificationTargets) serverKeys(ctx context.Context) (servers []*hoistv1.ServerSecretsKeys) {
-	responses, missing := s.peers.QueryServers(ctx, keysTopic, nil)
+func (n NotificationTargets) serverKeys(ctx context.Context) (servers []*hoistv1.ServerSecretsKeys) {
+	responses, missing := n.peers.QueryServers(ctx, keysTopic, nil)
 	for name, ids := range responses {
 		servers = append(servers, &hoistv1.ServerSecretsKeys{Name: name, KeyIds: strings.Fields(string(ids))})
 	}
@@ -59,8 +59,8 @@ func describeMissingKey(servers []*hoistv1.ServerSecretsKeys, id string) string 
 }
 
 // requireKeyEverywhere fails if a server could not decrypt what keys encrypt. Deliveries would stop whenever that server leads.
-func (s NotificationTargets) requireKeyEverywhere(ctx context.Context, keys *secrets.Keyring) error {
-	problem := describeMissingKey(s.serverKeys(ctx), keys.IDs()[0])
+func (n NotificationTargets) requireKeyEverywhere(ctx context.Context, keys *secrets.Keyring) error {
+	problem := describeMissingKey(n.serverKeys(ctx), keys.IDs()[0])
 	if problem == "" {
 		return nil
 	}
@@ -83,19 +83,19 @@ func keyIDsOf(t *fsm.NotificationTarget) []string {
 }
 
 // Reencrypt encrypts a batch of targets with this server's first key.
-func (s NotificationTargets) Reencrypt(ctx context.Context, req Request, r *hoistv1.ReencryptNotificationTargetsRequest) (*hoistv1.ReencryptNotificationTargetsResponse, error) {
-	keys := s.keys()
+func (n NotificationTargets) Reencrypt(ctx context.Context, req Request, r *hoistv1.ReencryptNotificationTargetsRequest) (*hoistv1.ReencryptNotificationTargetsResponse, error) {
+	keys := n.keys()
 	if keys == nil {
 		return nil, missingKeyError()
 	}
-	receipt, err := s.write(ctx, req, computedCommand(func(state *fsm.State) (fsm.Command, error) {
+	receipt, err := n.write(ctx, req, computedCommand(func(state *fsm.State) (fsm.Command, error) {
 		targets, _ := reencryptAll(state, keys)
-		return fsm.ReencryptNotificationTargets{Targets: targets[:min(len(targets), reencryptBatch)]}, s.requireKeyEverywhere(ctx, keys)
+		return fsm.ReencryptNotificationTargets{Targets: targets[:min(len(targets), reencryptBatch)]}, n.requireKeyEverywhere(ctx, keys)
 	}))
 	if err != nil {
 		return nil, err
 	}
-	remaining, undecryptable := reencryptAll(s.store.State(), keys)
+	remaining, undecryptable := reencryptAll(n.store.State(), keys)
 	return &hoistv1.ReencryptNotificationTargetsResponse{KeyId: keys.IDs()[0], Remaining: uint32(len(remaining)), Undecryptable: undecryptable, Receipt: receipt}, nil
 }
 
@@ -129,9 +129,9 @@ func reencrypt(keys *secrets.Keyring, old fsm.Encrypted, binding string) (fsm.En
 }
 
 // Health returns what `hoist doctor` needs to check the keys and the targets.
-func (s NotificationTargets) Health(ctx context.Context) *hoistv1.NotificationHealthResponse {
-	state := s.store.State()
-	out := &hoistv1.NotificationHealthResponse{Servers: s.serverKeys(ctx), TargetsByKey: map[string]uint32{}, Position: s.Position(state)}
+func (n NotificationTargets) Health(ctx context.Context) *hoistv1.NotificationHealthResponse {
+	state := n.store.State()
+	out := &hoistv1.NotificationHealthResponse{Servers: n.serverKeys(ctx), TargetsByKey: map[string]uint32{}, Position: n.Position(state)}
 	for _, t := range state.AllNotificationTargets() {
 		for _, id := range keyIDsOf(t) {
 			out.TargetsByKey[id]++

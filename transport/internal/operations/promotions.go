@@ -13,15 +13,15 @@ import (
 
 // OpenPromotion creates a promotion, and validates it if r asks for that. The view is nil after a dry run, or if the state no longer holds
 // the promotion.
-func (s Changes) OpenPromotion(ctx context.Context, req Request, r *hoistv1.CreatePromotionRequest) (*hoistv1.Receipt, *ChangeView, error) {
+func (changes Changes) OpenPromotion(ctx context.Context, req Request, r *hoistv1.CreatePromotionRequest) (*hoistv1.Receipt, *ChangeView, error) {
 	c := fsm.OpenPromotion{Scope: model.Scope{Tenant: req.Caller.Tenant, Environment: r.GetTargetEnvironment()}, Source: r.GetSourceEnvironment(),
 		Type: fsm.PromotionType(strings.ToUpper(r.GetPromotionType())), ConfigIDs: r.GetConfigIds(), FlagIDs: r.GetFlagIds(),
 		KeyPatterns: r.GetKeyPatterns(), Notes: r.GetNotes()}
-	receipt, err := s.write(ctx, req, computedCommand(func(state *fsm.State) (fsm.Command, error) { return c, validateEndpoints(state, req.Caller, c) }))
+	receipt, err := changes.write(ctx, req, computedCommand(func(state *fsm.State) (fsm.Command, error) { return c, validateEndpoints(state, req.Caller, c) }))
 	if err != nil || receipt.GetDryRun() {
 		return receipt, nil, err
 	}
-	env, ok := s.store.State().Environment(c.Tenant, c.Environment)
+	env, ok := changes.store.State().Environment(c.Tenant, c.Environment)
 	if !ok {
 		return receipt, nil, nil
 	}
@@ -32,11 +32,11 @@ func (s Changes) OpenPromotion(ctx context.Context, req Request, r *hoistv1.Crea
 	if r.GetValidate() {
 		// Validation is a separate write. Its request ID is derived from the first, so a retry of the call repeats neither.
 		req.Options = &hoistv1.WriteOptions{RequestId: partID(receipt.GetRequestId(), 0), Comment: req.Options.GetComment()}
-		if receipt, err = s.Move(ctx, req, FindPromotion, fsm.TransitionChange{ID: opened.ID, Move: fsm.ChangeActionValidate}); err != nil {
+		if receipt, err = changes.Move(ctx, req, FindPromotion, fsm.TransitionChange{ID: opened.ID, Move: fsm.ChangeActionValidate}); err != nil {
 			return nil, nil, err
 		}
 	}
-	v, err := s.View(req.Caller, opened.ID, FindPromotion, receipt)
+	v, err := changes.View(req.Caller, opened.ID, FindPromotion, receipt)
 	return receipt, v, err
 }
 
@@ -60,7 +60,7 @@ func ListPromotions(state *fsm.State, caller auth.Caller, r *hoistv1.ListPromoti
 
 // Compare compares two environments, if the caller may read both. It returns the entries of a kind and a key pattern, which may be empty,
 // and reserves memory for showing them.
-func (s Changes) Compare(ctx context.Context, state *fsm.State, caller auth.Caller, source, target, kind, pattern string) (*fsm.Comparison, error) {
+func (changes Changes) Compare(ctx context.Context, state *fsm.State, caller auth.Caller, source, target, kind, pattern string) (*fsm.Comparison, error) {
 	from, err := FindReadableEnvironment(state, caller, source)
 	if err != nil {
 		return nil, err
@@ -69,7 +69,7 @@ func (s Changes) Compare(ctx context.Context, state *fsm.State, caller auth.Call
 	if err != nil {
 		return nil, err
 	}
-	c, budget := fsm.Compare(from, to), s.NewResponseBudget(ctx)
+	c, budget := fsm.Compare(from, to), changes.NewResponseBudget(ctx)
 	c.Entries = slices.DeleteFunc(c.Entries, func(e fsm.ItemDiff) bool {
 		return kind != "" && kind != string(e.Kind) || pattern != "" && !model.MatchKey(pattern, e.Key)
 	})

@@ -23,13 +23,13 @@ type Reader struct {
 }
 
 // Await blocks until this server meets the consistency that opts requests, or returns an error with its position.
-func (s *Reader) Await(ctx context.Context, opts *hoistv1.ReadOptions) error {
-	return source.Await(ctx, s.source, model.Scope{}, opts)
+func (r *Reader) Await(ctx context.Context, opts *hoistv1.ReadOptions) error {
+	return source.Await(ctx, r.source, model.Scope{}, opts)
 }
 
 // Position returns the position of state. Pass the state that the response was built from, not a later one.
-func (s *Reader) Position(state *fsm.State) *hoistv1.Position {
-	return &hoistv1.Position{Epoch: state.Epoch(), Revision: state.Index(), AgeMs: s.source.Age(model.Scope{}).Milliseconds()}
+func (r *Reader) Position(state *fsm.State) *hoistv1.Position {
+	return &hoistv1.Position{Epoch: state.Epoch(), Revision: state.Index(), AgeMs: r.source.Age(model.Scope{}).Milliseconds()}
 }
 
 // FindReadableEnvironment returns an environment that the interceptor has not authorized. It checks the permission first, so that an error
@@ -43,8 +43,8 @@ func FindReadableEnvironment(state *fsm.State, caller auth.Caller, key string) (
 
 // writtenEnvironment returns the current state of the environment that a write has changed. The environment is nil after a dry run, while
 // the write awaits approval, or if it was deleted since.
-func (s *Reader) writtenEnvironment(scope model.Scope, receipt *hoistv1.Receipt) (*fsm.State, *fsm.Environment) {
-	state := s.store.State()
+func (r *Reader) writtenEnvironment(scope model.Scope, receipt *hoistv1.Receipt) (*fsm.State, *fsm.Environment) {
+	state := r.store.State()
 	env, ok := state.Environment(scope.Tenant, scope.Environment)
 	if !ok || receipt.GetDryRun() || receipt.GetChangeId() != "" {
 		return state, nil

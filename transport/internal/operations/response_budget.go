@@ -16,10 +16,10 @@ type responseBudget struct {
 }
 
 // NewResponseBudget returns a budget whose memory is released when ctx ends.
-func (s *Reader) NewResponseBudget(ctx context.Context) *responseBudget {
+func (r *Reader) NewResponseBudget(ctx context.Context) *responseBudget {
 	a := &responseBudget{}
-	if s.memory.Limited() {
-		a.claim = s.memory.Claim()
+	if r.memory.Limited() {
+		a.claim = r.memory.Claim()
 		context.AfterFunc(ctx, func() {
 			a.mu.Lock()
 			defer a.mu.Unlock()
@@ -31,18 +31,18 @@ func (s *Reader) NewResponseBudget(ctx context.Context) *responseBudget {
 }
 
 // Reserve reserves memory for records. size is the estimate to use: decodedSize, SentSize or ShownSize.
-func (a *responseBudget) Reserve(size func(record []byte) int, records ...[]byte) error {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if a.claim == nil || a.ended != nil {
-		return a.ended
+func (b *responseBudget) Reserve(size func(record []byte) int, records ...[]byte) error {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.claim == nil || b.ended != nil {
+		return b.ended
 	}
 	for _, record := range records {
 		if record != nil {
-			a.bytes += int64(size(record))
+			b.bytes += int64(size(record))
 		}
 	}
-	return MemoryError(a.claim.Need(a.bytes))
+	return MemoryError(b.claim.Need(b.bytes))
 }
 
 // SentSize estimates the memory for sending a record unchanged: the encoded response, an outgrown buffer and a compressed copy.

@@ -20,8 +20,8 @@ type Rollouts struct {
 }
 
 // Get returns one rollout from the current state.
-func (s Rollouts) Get(scope model.Scope, id string) (*hoistv1.Rollout, error) {
-	state := s.store.State()
+func (rollouts Rollouts) Get(scope model.Scope, id string) (*hoistv1.Rollout, error) {
+	state := rollouts.store.State()
 	env, err := source.FindEnvironment(state, scope)
 	if err != nil {
 		return nil, err
@@ -40,8 +40,8 @@ func (s Rollouts) Get(scope model.Scope, id string) (*hoistv1.Rollout, error) {
 
 // rolloutAfter returns the rollout for the response to a write. Rollouts advance on their own, so it returns the current state even for a
 // replayed write, or nil if the rollout has since been dropped.
-func (s Rollouts) rolloutAfter(scope model.Scope, id string, receipt *hoistv1.Receipt) (*hoistv1.Rollout, error) {
-	m, err := s.Get(scope, id)
+func (rollouts Rollouts) rolloutAfter(scope model.Scope, id string, receipt *hoistv1.Receipt) (*hoistv1.Rollout, error) {
+	m, err := rollouts.Get(scope, id)
 	if e := apierror.From(err); err != nil && receipt.GetReplayed() && e != nil && e.Kind == model.KindNotFound {
 		return nil, nil
 	}
@@ -54,13 +54,13 @@ func rolloutNotFound(env *fsm.Environment, id string) error {
 }
 
 // List returns the rollouts of an environment, without their plans and events.
-func (s Rollouts) List(caller auth.Caller, r *hoistv1.ListRolloutsRequest) (*hoistv1.ListRolloutsResponse, error) {
-	state := s.store.State()
+func (rollouts Rollouts) List(caller auth.Caller, r *hoistv1.ListRolloutsRequest) (*hoistv1.ListRolloutsResponse, error) {
+	state := rollouts.store.State()
 	env, err := source.FindEnvironment(state, caller.Scope(r.GetEnvironment()))
 	if err != nil {
 		return nil, err
 	}
-	out := &hoistv1.ListRolloutsResponse{Position: s.Position(state)}
+	out := &hoistv1.ListRolloutsResponse{Position: rollouts.Position(state)}
 	for _, one := range env.Rollouts() {
 		if r.GetFlag() != "" && one.Flag != r.GetFlag() || r.GetLive() && !one.Phase.Live() {
 			continue
@@ -76,24 +76,24 @@ func (s Rollouts) List(caller auth.Caller, r *hoistv1.ListRolloutsRequest) (*hoi
 
 // Move performs an operator action such as pause, promote or abort. fsm checks that the current phase permits it. The reason is also the
 // default comment.
-func (s Rollouts) Move(ctx context.Context, req Request, r *hoistv1.MoveRolloutRequest) (*hoistv1.MoveRolloutResponse, error) {
+func (rollouts Rollouts) Move(ctx context.Context, req Request, r *hoistv1.MoveRolloutRequest) (*hoistv1.MoveRolloutResponse, error) {
 	req.setDefaultComment(r.GetReason())
 	scope := req.Caller.Scope(r.GetEnvironment())
-	receipt, err := s.write(ctx, req, fixedCommand(fsm.TransitionRollout{Scope: scope, ID: r.GetId(), Move: model.RolloutAction(r.GetMove()), Reason: r.GetReason()}))
+	receipt, err := rollouts.write(ctx, req, fixedCommand(fsm.TransitionRollout{Scope: scope, ID: r.GetId(), Move: model.RolloutAction(r.GetMove()), Reason: r.GetReason()}))
 	if err != nil {
 		return nil, err
 	}
 	if receipt.GetChangeId() != "" {
 		return &hoistv1.MoveRolloutResponse{Receipt: receipt}, nil
 	}
-	m, err := s.rolloutAfter(scope, r.GetId(), receipt)
+	m, err := rollouts.rolloutAfter(scope, r.GetId(), receipt)
 	return &hoistv1.MoveRolloutResponse{Rollout: m, Receipt: receipt}, err
 }
 
 // MetricSources returns the names of the server's metric sources. URLs and credentials stay in the server's file.
-func (s Rollouts) MetricSources() *hoistv1.ListMetricSourcesResponse {
+func (rollouts Rollouts) MetricSources() *hoistv1.ListMetricSourcesResponse {
 	out := &hoistv1.ListMetricSourcesResponse{}
-	if p, ok := s.plans.(sourcePlans); ok {
+	if p, ok := rollouts.plans.(sourcePlans); ok {
 		out.Names = p.MetricSources()
 	}
 	return out
@@ -101,13 +101,13 @@ func (s Rollouts) MetricSources() *hoistv1.ListMetricSourcesResponse {
 
 // KillAll ends all live rollouts of an environment in one log entry. The affected rollouts are read from their history afterwards, because
 // one may have started or ended while the write was in flight.
-func (s Rollouts) KillAll(ctx context.Context, req Request, r *hoistv1.KillRolloutsRequest) (*hoistv1.KillRolloutsResponse, error) {
+func (rollouts Rollouts) KillAll(ctx context.Context, req Request, r *hoistv1.KillRolloutsRequest) (*hoistv1.KillRolloutsResponse, error) {
 	scope, out := req.Caller.Scope(r.GetEnvironment()), &hoistv1.KillRolloutsResponse{}
 	var err error
-	if out.Receipt, err = s.write(ctx, req, fixedCommand(fsm.KillRollouts{Scope: scope, Reason: r.GetReason()})); err != nil {
+	if out.Receipt, err = rollouts.write(ctx, req, fixedCommand(fsm.KillRollouts{Scope: scope, Reason: r.GetReason()})); err != nil {
 		return nil, err
 	}
-	switch env, ok := s.store.State().Environment(scope.Tenant, scope.Environment); {
+	switch env, ok := rollouts.store.State().Environment(scope.Tenant, scope.Environment); {
 	case ok && out.GetReceipt().GetDryRun():
 		for _, one := range env.LiveRollouts() {
 			out.Ended = append(out.Ended, one.ID)

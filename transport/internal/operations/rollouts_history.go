@@ -21,8 +21,8 @@ const (
 )
 
 // History reads the events of a rollout from the ledger, newest first. The state keeps only the most recent ones.
-func (s Rollouts) History(ctx context.Context, caller auth.Caller, r *hoistv1.RolloutHistoryRequest) (*hoistv1.RolloutHistoryResponse, error) {
-	state, scope := s.store.State(), caller.Scope(r.GetEnvironment())
+func (rollouts Rollouts) History(ctx context.Context, caller auth.Caller, r *hoistv1.RolloutHistoryRequest) (*hoistv1.RolloutHistoryResponse, error) {
+	state, scope := rollouts.store.State(), caller.Scope(r.GetEnvironment())
 	env, err := source.FindEnvironment(state, scope)
 	if err != nil {
 		return nil, err
@@ -31,17 +31,17 @@ func (s Rollouts) History(ctx context.Context, caller auth.Caller, r *hoistv1.Ro
 	if err != nil {
 		return nil, err
 	}
-	if s.ledger == nil {
+	if rollouts.ledger == nil {
 		return nil, &model.Error{Kind: apierror.KindUnimplemented, Op: "rollout.history", Target: r.GetId(),
 			Detail: "this server has no data directory and therefore no rollout history; the rollout itself has its most recent events"}
 	}
 	head, _ := state.RolloutLog().AuditHead()
-	awaitLedger(ctx, s.ledger, head) // a caller that has just seen a transition expects to find it
-	out := &hoistv1.RolloutHistoryResponse{Position: s.Position(state)}
+	awaitLedger(ctx, rollouts.ledger, head) // a caller that has just seen a transition expects to find it
+	out := &hoistv1.RolloutHistoryResponse{Position: rollouts.Position(state)}
 	filter := model.AuditFilter{Tenant: scope.Tenant, Environment: env.Key(), Target: string(model.ObjectRollout) + "/" + r.GetId()}
 	for before, size := r.GetBefore(), 0; ; {
 		chunk := min(historyEventsPerQuery, limit-len(out.Rows))
-		rows, err := s.ledger.Find(filter, before, chunk)
+		rows, err := rollouts.ledger.Find(filter, before, chunk)
 		if err != nil {
 			return nil, err
 		}
@@ -58,13 +58,13 @@ func (s Rollouts) History(ctx context.Context, caller auth.Caller, r *hoistv1.Ro
 		}
 		// A full chunk may have been the last one. Then the next page is empty.
 		if out.More = len(rows) == chunk; !out.More || len(out.Rows) == limit {
-			return out, s.checkRolloutExists(env, r, out)
+			return out, rollouts.checkRolloutExists(env, r, out)
 		}
 	}
 }
 
 // checkRolloutExists distinguishes an unknown rollout, which is an error, from the empty last page of a history.
-func (s Rollouts) checkRolloutExists(env *fsm.Environment, r *hoistv1.RolloutHistoryRequest, out *hoistv1.RolloutHistoryResponse) error {
+func (rollouts Rollouts) checkRolloutExists(env *fsm.Environment, r *hoistv1.RolloutHistoryRequest, out *hoistv1.RolloutHistoryResponse) error {
 	if _, ok := env.Rollout(r.GetId()); ok || len(out.Rows) > 0 || r.GetBefore() > 0 {
 		return nil
 	}

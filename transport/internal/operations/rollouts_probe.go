@@ -23,16 +23,16 @@ const probeTimeout = 5 * time.Second
 //
 // The queries use the server's credentials, so they run only for a caller who could start this very plan now, and who would then see the
 // same results in the rollout. Being allowed to open a change request is not enough.
-func (s Rollouts) addProbes(ctx context.Context, req Request, c rolloutStart, out *hoistv1.StartRolloutResponse) {
+func (rollouts Rollouts) addProbes(ctx context.Context, req Request, c rolloutStart, out *hoistv1.StartRolloutResponse) {
 	names, metrics, uncounted := queriedMetrics(c.Plan)
 	for _, name := range uncounted {
 		out.Warnings = append(out.Warnings, "metric "+name+" was not measured: hoist counts it only while the rollout runs")
 	}
-	prober, ok := s.plans.(planProber)
+	prober, ok := rollouts.plans.(planProber)
 	if !ok || len(metrics) == 0 {
 		return
 	}
-	r, err := s.trialRollout(ctx, req, c, metrics)
+	r, err := rollouts.trialRollout(ctx, req, c, metrics)
 	if err != nil {
 		out.Warnings = append(out.Warnings, "no query was run, because you could not start this plan directly: "+apierror.From(err).Detail)
 		return
@@ -82,10 +82,10 @@ func queriedMetrics(p *model.Plan) (names []string, metrics []*model.Metric, unc
 //
 // The exception is a start that needs approval only because it enables a protected flag. Its queries may go to named sources, which the
 // caller could query through a rollout of any enabled flag.
-func (s Rollouts) trialRollout(ctx context.Context, req Request, c rolloutStart, metrics []*model.Metric) (*model.Rollout, error) {
-	receipt, err := s.simulate(ctx, fsm.Proposal{RequestID: "probe", Actor: req.Caller.Actor}, c.command(), &checkedWrite{})
+func (rollouts Rollouts) trialRollout(ctx context.Context, req Request, c rolloutStart, metrics []*model.Metric) (*model.Rollout, error) {
+	receipt, err := rollouts.simulate(ctx, fsm.Proposal{RequestID: "probe", Actor: req.Caller.Actor}, c.command(), &checkedWrite{})
 	if known, ok := errors.AsType[*model.Error](err); ok && known.Kind == model.KindProtected && c.enabled != nil && !slices.ContainsFunc(metrics, hasOwnAddress) {
-		if g, _ := s.store.State().Governance(c.Tenant, c.Environment); g.Rollouts == model.RolloutsDirect {
+		if g, _ := rollouts.store.State().Governance(c.Tenant, c.Environment); g.Rollouts == model.RolloutsDirect {
 			receipt, err = fsm.Receipt{Changed: true, Revision: c.since + 1}, nil // the dry run of the request has validated c
 		}
 	}
@@ -98,7 +98,7 @@ func (s Rollouts) trialRollout(ctx context.Context, req Request, c rolloutStart,
 	place, stable := cmp.Or(c.Plan.Seat, model.TargetDefault), model.ConfigStable
 	if c.enabled != nil {
 		stable = c.enabled.Off
-	} else if env, ok := s.store.State().Environment(c.Tenant, c.Environment); ok {
+	} else if env, ok := rollouts.store.State().Environment(c.Tenant, c.Environment); ok {
 		if record, ok := env.Flag(c.Plan.Flag); ok {
 			if serve := model.ServeAt(record.Flag(), place); serve != nil {
 				stable = serve.Variant

@@ -20,19 +20,19 @@ import (
 var errNoPlans = &model.Error{Kind: apierror.KindUnimplemented, Op: "rollout.start", Detail: "this server cannot start rollouts"}
 
 // Start starts a rollout from a plan. If the flag already serves the candidate, nothing starts and the receipt reports no change.
-func (s Rollouts) Start(ctx context.Context, req Request, r *hoistv1.StartRolloutRequest) (*hoistv1.StartRolloutResponse, error) {
-	if s.plans == nil {
+func (rollouts Rollouts) Start(ctx context.Context, req Request, r *hoistv1.StartRolloutRequest) (*hoistv1.StartRolloutResponse, error) {
+	if rollouts.plans == nil {
 		return nil, errNoPlans
 	}
 	if err := req.Caller.MayAnywhere(auth.Permission{Verb: fsm.StartRollout{}.Verb()}); err != nil { // authorize first, because parsing a plan is expensive
 		return nil, err
 	}
-	plan, warnings, err := s.plans.Parse([]byte(r.GetPlan()))
+	plan, warnings, err := rollouts.plans.Parse([]byte(r.GetPlan()))
 	if err != nil {
 		return nil, err
 	}
 	c := fsm.StartRollout{Scope: req.Caller.Scope(cmp.Or(r.GetEnvironment(), plan.Environment)), Plan: plan, Supersede: r.GetSupersede()}
-	if err := s.checkTenant(c.Tenant, plan); err != nil {
+	if err := rollouts.checkTenant(c.Tenant, plan); err != nil {
 		return nil, err
 	}
 	start := rolloutStart{StartRollout: c}
@@ -40,11 +40,11 @@ func (s Rollouts) Start(ctx context.Context, req Request, r *hoistv1.StartRollou
 	if r.GetEnable() {
 		builder = computedCommand(func(state *fsm.State) (fsm.Command, error) { return start.enabling(state, req.Caller) })
 	}
-	receipt, err := s.write(ctx, req, builder)
+	receipt, err := rollouts.write(ctx, req, builder)
 	if err != nil {
 		return nil, err
 	}
-	return s.startResponse(ctx, req, start, plan.Name, warnings, receipt)
+	return rollouts.startResponse(ctx, req, start, plan.Name, warnings, receipt)
 }
 
 // rolloutStart is the start of a rollout, with the write that enables its flag first, if any.
@@ -56,39 +56,39 @@ type rolloutStart struct {
 
 // enabling returns the command that starts the rollout, and first enables the flag if it is disabled. The default then serves the off
 // variant, which all users had. The state machine reports a flag that is missing, archived or a config.
-func (c *rolloutStart) enabling(state *fsm.State, caller auth.Caller) (fsm.Command, error) {
-	if err := caller.May(auth.Permission{Verb: c.Verb()}, c.Environment); err != nil { // errors reveal the flag
+func (s *rolloutStart) enabling(state *fsm.State, caller auth.Caller) (fsm.Command, error) {
+	if err := caller.May(auth.Permission{Verb: s.Verb()}, s.Environment); err != nil { // errors reveal the flag
 		return nil, err
 	}
-	env, err := source.FindEnvironment(state, c.Scope)
+	env, err := source.FindEnvironment(state, s.Scope)
 	if err != nil {
 		return nil, err
 	}
-	record, ok := env.Flag(c.Plan.Flag)
+	record, ok := env.Flag(s.Plan.Flag)
 	if !ok {
-		return c.command(), nil
+		return s.command(), nil
 	}
 	flag := record.Flag()
 	switch {
 	case flag.Enabled || flag.Archived || flag.Kind == evaluator.KindConfig:
-		return c.command(), nil
-	case cmp.Or(c.Plan.Seat, model.TargetDefault) != model.TargetDefault:
+		return s.command(), nil
+	case cmp.Or(s.Plan.Seat, model.TargetDefault) != model.TargetDefault:
 		return nil, FieldProblem("/enable", "rollout.enable", "requires a plan that controls the default; enable the flag first to roll out a rule")
 	case flag.Off == "":
 		return nil, FieldProblem("/enable", "rollout.enable", "the flag has no off variant for the users outside the rollout; set one first")
-	case flag.Off == c.Plan.Target.Variant:
+	case flag.Off == s.Plan.Target.Variant:
 		return nil, FieldProblem("/enable", "rollout.enable", "all users already get this variant, because it is the off variant; roll out another one")
 	}
 	flag.Enabled, flag.Default = true, &evaluator.Serve{Variant: flag.Off}
-	c.enabled, c.since = flag, state.Index()
-	return c.command(), nil
+	s.enabled, s.since = flag, state.Index()
+	return s.command(), nil
 }
 
-func (c rolloutStart) command() fsm.Command {
-	if c.enabled == nil {
-		return c.StartRollout
+func (s rolloutStart) command() fsm.Command {
+	if s.enabled == nil {
+		return s.StartRollout
 	}
-	return fsm.Batch{Scope: c.Scope, Since: c.since, Commands: []fsm.Command{fsm.PutFlag{Scope: c.Scope, Flag: c.enabled}, c.StartRollout}}
+	return fsm.Batch{Scope: s.Scope, Since: s.since, Commands: []fsm.Command{fsm.PutFlag{Scope: s.Scope, Flag: s.enabled}, s.StartRollout}}
 }
 
 // StartOptions are the options of a start from a template. See hoistv1.StartRolloutRequest.
@@ -106,7 +106,7 @@ type TemplateStart struct {
 }
 
 // StartFromTemplate builds the plan from the stored template. The state machine decides whether the template's approval covers that plan.
-func (s Rollouts) StartFromTemplate(ctx context.Context, req Request, scope model.Scope, in TemplateStart, opts StartOptions) (*hoistv1.StartRolloutResponse, error) {
+func (rollouts Rollouts) StartFromTemplate(ctx context.Context, req Request, scope model.Scope, in TemplateStart, opts StartOptions) (*hoistv1.StartRolloutResponse, error) {
 	if err := req.Caller.May(auth.Permission{Verb: fsm.StartRollout{}.Verb()}, scope.Environment); err != nil { // errors reveal the templates
 		return nil, err
 	}
@@ -114,7 +114,7 @@ func (s Rollouts) StartFromTemplate(ctx context.Context, req Request, scope mode
 		return nil, problems
 	}
 	c, warnings := rolloutStart{StartRollout: fsm.StartRollout{Scope: scope, Supersede: opts.Supersede}}, []string(nil)
-	receipt, err := s.write(ctx, req, computedCommand(func(state *fsm.State) (fsm.Command, error) {
+	receipt, err := rollouts.write(ctx, req, computedCommand(func(state *fsm.State) (fsm.Command, error) {
 		env, err := source.FindEnvironment(state, scope)
 		if err != nil {
 			return nil, err
@@ -127,7 +127,7 @@ func (s Rollouts) StartFromTemplate(ctx context.Context, req Request, scope mode
 			return nil, err
 		}
 		c.Template = t.Key
-		warnings, err = s.checkPlan(scope.Tenant, c.Plan) // the server's settings may have changed since the template was written
+		warnings, err = rollouts.checkPlan(scope.Tenant, c.Plan) // the server's settings may have changed since the template was written
 		if err != nil || !opts.Enable {
 			return c.command(), err
 		}
@@ -136,14 +136,14 @@ func (s Rollouts) StartFromTemplate(ctx context.Context, req Request, scope mode
 	if err != nil {
 		return nil, err
 	}
-	return s.startResponse(ctx, req, c, model.TemplatePlanName(in.Flag), warnings, receipt)
+	return rollouts.startResponse(ctx, req, c, model.TemplatePlanName(in.Flag), warnings, receipt)
 }
 
 // startResponse completes the response to a successful start of the named plan. c has no plan if a start from a template was replayed.
-func (s Rollouts) startResponse(ctx context.Context, req Request, c rolloutStart, name string, warnings []string, receipt *hoistv1.Receipt) (*hoistv1.StartRolloutResponse, error) {
+func (rollouts Rollouts) startResponse(ctx context.Context, req Request, c rolloutStart, name string, warnings []string, receipt *hoistv1.Receipt) (*hoistv1.StartRolloutResponse, error) {
 	out := &hoistv1.StartRolloutResponse{Warnings: warnings, Receipt: receipt}
-	if p, ok := s.plans.(deadlinePlans); ok && c.Plan != nil {
-		if env, found := s.store.State().Environment(c.Tenant, c.Environment); found {
+	if p, ok := rollouts.plans.(deadlinePlans); ok && c.Plan != nil {
+		if env, found := rollouts.store.State().Environment(c.Tenant, c.Environment); found {
 			out.Warnings = append(out.Warnings, p.DeadlineWarnings(c.Plan, env.Metric)...)
 		}
 	}
@@ -151,44 +151,44 @@ func (s Rollouts) startResponse(ctx context.Context, req Request, c rolloutStart
 	switch {
 	case !receipt.GetChanged():
 	case receipt.GetDryRun():
-		s.addProbes(ctx, req, c, out)
+		rollouts.addProbes(ctx, req, c, out)
 	case receipt.GetChangeId() == "":
-		out.Rollout, err = s.rolloutAfter(c.Scope, model.RolloutID(name, receipt.GetRevision()), receipt)
+		out.Rollout, err = rollouts.rolloutAfter(c.Scope, model.RolloutID(name, receipt.GetRevision()), receipt)
 	}
 	return out, err
 }
 
 // plan returns the template's plan with the request's changes.
-func (in TemplateStart) plan(t *model.PlanTemplate) (*model.Plan, error) {
-	if (in.Variant == "") == (in.Value == nil) {
+func (s TemplateStart) plan(t *model.PlanTemplate) (*model.Plan, error) {
+	if (s.Variant == "") == (s.Value == nil) {
 		return nil, FieldProblem("/variant", "rollout.target", "give either the variant of a flag or the value of a config")
 	}
-	p := t.PlanFor(in.Flag, in.Controls, model.PlanTarget{Variant: in.Variant, Value: in.Value, By: in.By})
-	for _, name := range slices.Sorted(maps.Keys(in.Args)) {
+	p := t.PlanFor(s.Flag, s.Controls, model.PlanTarget{Variant: s.Variant, Value: s.Value, By: s.By})
+	for _, name := range slices.Sorted(maps.Keys(s.Args)) {
 		if _, ok := p.Analysis.Args[name]; !ok {
 			return nil, FieldProblem("/args", "template.argument", fmt.Sprintf("template %s has no argument %.64q; its analysis.args has: %s",
 				t.Key, name, cmp.Or(strings.Join(slices.Sorted(maps.Keys(p.Analysis.Args)), ", "), "none")))
 		}
-		p.Analysis.Args[name] = in.Args[name]
+		p.Analysis.Args[name] = s.Args[name]
 	}
 	return p, nil
 }
 
 // checkPlan validates a decoded plan as Plans.Parse validates a document, and returns its warnings.
-func (s *writer) checkPlan(tenant string, plan *model.Plan) ([]string, error) {
-	if s.plans == nil {
+func (wr *writer) checkPlan(tenant string, plan *model.Plan) ([]string, error) {
+	if wr.plans == nil {
 		return nil, errNoPlans
 	}
-	_, warnings, err := s.plans.Parse(planJSON(plan))
+	_, warnings, err := wr.plans.Parse(planJSON(plan))
 	if err != nil {
 		return nil, err
 	}
-	return warnings, s.checkTenant(tenant, plan)
+	return warnings, wr.checkTenant(tenant, plan)
 }
 
 // checkTenant rejects a plan that names something which the server's settings reserve for other tenants.
-func (s *writer) checkTenant(tenant string, plan *model.Plan) error {
-	if p, ok := s.plans.(tenantPlans); ok {
+func (wr *writer) checkTenant(tenant string, plan *model.Plan) error {
+	if p, ok := wr.plans.(tenantPlans); ok {
 		return p.Allows(tenant, plan)
 	}
 	return nil

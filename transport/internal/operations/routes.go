@@ -13,31 +13,31 @@ import (
 type Routes struct{ *writer }
 
 // Put creates or replaces a route.
-func (s Routes) Put(ctx context.Context, req Request, scope model.Scope, plan *model.RoutePlan) (*hoistv1.Receipt, error) {
-	return s.write(ctx, req, fixedCommand(fsm.PutRoute{Scope: scope, Plan: plan}))
+func (routes Routes) Put(ctx context.Context, req Request, scope model.Scope, plan *model.RoutePlan) (*hoistv1.Receipt, error) {
+	return routes.write(ctx, req, fixedCommand(fsm.PutRoute{Scope: scope, Plan: plan}))
 }
 
 // Delete deletes a route, or the status of one of its outputs if output is not empty.
-func (s Routes) Delete(ctx context.Context, req Request, scope model.Scope, key, output string) (*hoistv1.Receipt, error) {
-	return s.write(ctx, req, fixedCommand(fsm.DeleteRoute{Scope: scope, Key: key, Output: output}))
+func (routes Routes) Delete(ctx context.Context, req Request, scope model.Scope, key, output string) (*hoistv1.Receipt, error) {
+	return routes.write(ctx, req, fixedCommand(fsm.DeleteRoute{Scope: scope, Key: key, Output: output}))
 }
 
 // Report records the status of an edge's proxies. It writes only if the status changed, so edges can call it often.
-func (s Routes) Report(ctx context.Context, caller auth.Caller, scope model.Scope, reports []fsm.RouteReport) error {
-	if env, ok := s.store.State().Environment(scope.Tenant, scope.Environment); ok {
+func (routes Routes) Report(ctx context.Context, caller auth.Caller, scope model.Scope, reports []fsm.RouteReport) error {
+	if env, ok := routes.store.State().Environment(scope.Tenant, scope.Environment); ok {
 		reports = env.ChangedReports(reports)
 	}
 	if len(reports) == 0 {
 		return nil
 	}
-	_, err := s.write(ctx, Request{Caller: caller}, fixedCommand(fsm.ReportRoutes{Scope: scope, Reports: reports}))
+	_, err := routes.write(ctx, Request{Caller: caller}, fixedCommand(fsm.ReportRoutes{Scope: scope, Reports: reports}))
 	return err
 }
 
 // After returns a route as of the receipt's write. It is nil after a dry run, while the write awaits approval, or if the route has changed
 // since.
-func (s Routes) After(scope model.Scope, key string, receipt *hoistv1.Receipt) (*fsm.Environment, *model.Route) {
-	if _, env := s.writtenEnvironment(scope, receipt); env != nil {
+func (routes Routes) After(scope model.Scope, key string, receipt *hoistv1.Receipt) (*fsm.Environment, *model.Route) {
+	if _, env := routes.writtenEnvironment(scope, receipt); env != nil {
 		if r, ok := env.Route(key); ok && r.Revision == receipt.GetObjectRevision() {
 			return env, r
 		}

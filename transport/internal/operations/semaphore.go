@@ -8,13 +8,13 @@ import (
 type Semaphore chan struct{}
 
 // acquire blocks until a slot is free or ctx ends.
-func (t Semaphore) acquire(ctx context.Context) error {
+func (s Semaphore) acquire(ctx context.Context) error {
 	select {
-	case t <- struct{}{}:
+	case s <- struct{}{}:
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()
 	}
 }
 
-func (t Semaphore) release() { <-t }
+func (s Semaphore) release() { <-s }

@@ -14,8 +14,8 @@ import (
 
 // SetSplit sets the percentages of a flag's default. It keeps the rest of the flag, including the split attribute, and moves as few users
 // as possible.
-func (s Items) SetSplit(ctx context.Context, req Request, scope model.Scope, key string, weights map[string]model.Percent) (*hoistv1.Receipt, error) {
-	return s.write(ctx, req, computedCommand(func(state *fsm.State) (fsm.Command, error) {
+func (items Items) SetSplit(ctx context.Context, req Request, scope model.Scope, key string, weights map[string]model.Percent) (*hoistv1.Receipt, error) {
+	return items.write(ctx, req, computedCommand(func(state *fsm.State) (fsm.Command, error) {
 		_, record, err := FindSplitFlag(state, scope, key)
 		if err != nil {
 			return nil, err

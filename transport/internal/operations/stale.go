@@ -29,7 +29,7 @@ const (
 )
 
 // Stale returns the cleanup verdicts of the stale flags, or of all flags.
-func (s Items) Stale(ctx context.Context, state *fsm.State, env *fsm.Environment, r *hoistv1.StaleRequest) (*hoistv1.StaleResponse, error) {
+func (items Items) Stale(ctx context.Context, state *fsm.State, env *fsm.Environment, r *hoistv1.StaleRequest) (*hoistv1.StaleResponse, error) {
 	days := r.GetDays()
 	if days == 0 {
 		days = staleDays
@@ -38,7 +38,7 @@ func (s Items) Stale(ctx context.Context, state *fsm.State, env *fsm.Environment
 		return nil, rest.Malformed("days", "must be between 1 and 3650")
 	}
 	period := time.Duration(days) * day
-	counts := s.usage.List(ctx, env, usage.Query{Window: period, Flags: true})
+	counts := items.usage.List(ctx, env, usage.Query{Window: period, Flags: true})
 	evidence := usage.Evidence(env, counts, max(state.Now(), time.Now().UnixMilli()), period) // the state's time advances only with writes
 	if r.GetIncludeRecent() {
 		evidence.SettledSince = evidence.Now
@@ -53,7 +53,7 @@ func (s Items) Stale(ctx context.Context, state *fsm.State, env *fsm.Environment
 		verdicts = append(verdicts, advisor.Verdict(flag.Key))
 	}
 	slices.SortFunc(verdicts, cleanup.Compare)
-	out := &hoistv1.StaleResponse{Position: s.Position(state), ReadWhole: advisor.AllPossiblyUsed(), Warnings: describeDoubts(verdicts),
+	out := &hoistv1.StaleResponse{Position: items.Position(state), ReadWhole: advisor.AllPossiblyUsed(), Warnings: describeDoubts(verdicts),
 		CountedDays: int32(min(period, usage.MaxWindow) / day)}
 	for _, v := range verdicts {
 		if !v.Stale() && !r.GetAll() {

@@ -14,12 +14,12 @@ import (
 type Templates struct{ *writer }
 
 // Put creates or replaces a template.
-func (s Templates) Put(ctx context.Context, req Request, scope model.Scope, t *model.PlanTemplate) (*hoistv1.TemplateReceipt, error) {
-	warnings, err := s.checkTemplate(scope.Tenant, t)
+func (templates Templates) Put(ctx context.Context, req Request, scope model.Scope, t *model.PlanTemplate) (*hoistv1.TemplateReceipt, error) {
+	warnings, err := templates.checkTemplate(scope.Tenant, t)
 	if err != nil {
 		return nil, err
 	}
-	receipt, err := s.write(ctx, req, fixedCommand(fsm.PutTemplate{Scope: scope, Template: t}))
+	receipt, err := templates.write(ctx, req, fixedCommand(fsm.PutTemplate{Scope: scope, Template: t}))
 	if err != nil {
 		return nil, err
 	}
@@ -27,8 +27,8 @@ func (s Templates) Put(ctx context.Context, req Request, scope model.Scope, t *m
 }
 
 // Delete deletes a template.
-func (s Templates) Delete(ctx context.Context, req Request, scope model.Scope, key string) (*hoistv1.Receipt, error) {
-	return s.write(ctx, req, fixedCommand(fsm.DeleteTemplate{Scope: scope, Key: key}))
+func (templates Templates) Delete(ctx context.Context, req Request, scope model.Scope, key string) (*hoistv1.Receipt, error) {
+	return templates.write(ctx, req, fixedCommand(fsm.DeleteTemplate{Scope: scope, Key: key}))
 }
 
 // FindTemplate returns a template, or the default template for an empty key.
@@ -43,11 +43,11 @@ func FindTemplate(env *fsm.Environment, key string) (*fsm.TemplateRecord, error)
 
 // checkTemplate validates a template like a plan that is started now: its conditions, metric addresses and webhooks. A template that
 // cannot start is then rejected when it is written, and not when a release needs it.
-func (s *writer) checkTemplate(tenant string, t *model.PlanTemplate) (warnings []string, err error) {
+func (wr *writer) checkTemplate(tenant string, t *model.PlanTemplate) (warnings []string, err error) {
 	if t.Plan == nil {
 		return nil, t.Check()
 	}
-	warnings, err = s.checkPlan(tenant, t.Example())
+	warnings, err = wr.checkPlan(tenant, t.Example())
 	if problems, ok := errors.AsType[evaluator.Problems](err); ok {
 		return nil, PrefixProblems("/plan", problems)
 	}

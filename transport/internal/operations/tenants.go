@@ -13,13 +13,13 @@ import (
 type Tenants struct{ *writer }
 
 // Create creates a tenant with the default environments.
-func (s Tenants) Create(ctx context.Context, req Request, key, name string) (*hoistv1.Receipt, error) {
-	return s.write(ctx, req, fixedCommand(fsm.CreateTenant{Tenant: key, Name: name}))
+func (t Tenants) Create(ctx context.Context, req Request, key, name string) (*hoistv1.Receipt, error) {
+	return t.write(ctx, req, fixedCommand(fsm.CreateTenant{Tenant: key, Name: name}))
 }
 
 // Delete removes a tenant with its environments and tokens.
-func (s Tenants) Delete(ctx context.Context, req Request, key string) (*hoistv1.Receipt, error) {
-	return s.write(ctx, req, fixedCommand(fsm.DeleteTenant{Tenant: key}))
+func (t Tenants) Delete(ctx context.Context, req Request, key string) (*hoistv1.Receipt, error) {
+	return t.write(ctx, req, fixedCommand(fsm.DeleteTenant{Tenant: key}))
 }
 
 // VisibleTenants returns all tenants for a cluster-wide token, and otherwise the token's own tenant.

@@ -14,21 +14,21 @@ import (
 type Tokens struct{ *writer }
 
 // Bootstrap creates the first token. It needs no token, so the protocol must check that the caller is local.
-func (s Tokens) Bootstrap(ctx context.Context, req Request, r *hoistv1.BootstrapTokenRequest) (*hoistv1.TokenSecret, error) {
+func (tokens Tokens) Bootstrap(ctx context.Context, req Request, r *hoistv1.BootstrapTokenRequest) (*hoistv1.TokenSecret, error) {
 	req.anonymous = true
 	text, id, digest, err := newSecret(model.TokenAdmin, r.GetSeed())
 	if err != nil {
 		return nil, err
 	}
-	state := s.store.State()
+	state := tokens.store.State()
 	if _, again := state.Token(id); state.Bootstrapped() && !again { // the call will fail; a dry run keeps unauthenticated callers out of the log
 		req.Options = &hoistv1.WriteOptions{RequestId: req.Options.GetRequestId(), DryRun: true}
 	}
-	return s.issueToken(ctx, req, text, fsm.BootstrapToken{ID: id, Digest: digest, Owner: cmp.Or(r.GetOwner(), "admin")})
+	return tokens.issueToken(ctx, req, text, fsm.BootstrapToken{ID: id, Digest: digest, Owner: cmp.Or(r.GetOwner(), "admin")})
 }
 
 // Create creates a token. The secret is returned in the response and is never stored.
-func (s Tokens) Create(ctx context.Context, req Request, r *hoistv1.CreateTokenRequest) (*hoistv1.TokenSecret, error) {
+func (tokens Tokens) Create(ctx context.Context, req Request, r *hoistv1.CreateTokenRequest) (*hoistv1.TokenSecret, error) {
 	text, id, digest, err := newSecret(model.TokenKind(r.GetKind()), r.GetSeed())
 	if err != nil {
 		return nil, err
@@ -37,7 +37,7 @@ func (s Tokens) Create(ctx context.Context, req Request, r *hoistv1.CreateTokenR
 	if model.TokenKind(r.GetKind()) == model.TokenTrigger { // audit events must not attribute an alert's kill to the token's creator
 		owner = cmp.Or(r.GetName(), id)
 	}
-	out, err := s.issueToken(ctx, req, text, fsm.CreateToken{ID: id, Digest: digest, For: model.Duration(r.GetExpiresInMs()), Grant: model.Grant{
+	out, err := tokens.issueToken(ctx, req, text, fsm.CreateToken{ID: id, Digest: digest, For: model.Duration(r.GetExpiresInMs()), Grant: model.Grant{
 		Tenant: req.Caller.Tenant, Kind: model.TokenKind(r.GetKind()), Name: r.GetName(), Environments: r.GetEnvironments(), Everywhere: r.GetEverywhere(),
 		Role: model.Role(r.GetRole()), Groups: r.GetGroups(), Owner: cmp.Or(r.GetOwner(), owner), Email: r.GetEmail(),
 		ActAs: r.GetActAs(), Origins: r.GetOrigins(), Rate: r.GetRate(), Action: model.TriggerAction(r.GetAction()), Flags: r.GetFlags(),
@@ -46,26 +46,26 @@ func (s Tokens) Create(ctx context.Context, req Request, r *hoistv1.CreateTokenR
 	if err != nil {
 		return nil, err
 	}
-	addEffectWarnings(out.GetReceipt(), scopeWarnings(s.store.State(), req.Caller.Tenant, r.GetEnvironments(), r.GetScope()))
+	addEffectWarnings(out.GetReceipt(), scopeWarnings(tokens.store.State(), req.Caller.Tenant, r.GetEnvironments(), r.GetScope()))
 	return out, nil
 }
 
 // Revoke revokes a token. Its open streams end within seconds, on servers and edges.
-func (s Tokens) Revoke(ctx context.Context, req Request, r *hoistv1.RevokeTokenRequest) (*hoistv1.RevokeTokenResponse, error) {
-	receipt, err := s.write(ctx, req, fixedCommand(fsm.RevokeToken{Tenant: req.Caller.Tenant, ID: r.GetId(), Reason: r.GetReason()}))
+func (tokens Tokens) Revoke(ctx context.Context, req Request, r *hoistv1.RevokeTokenRequest) (*hoistv1.RevokeTokenResponse, error) {
+	receipt, err := tokens.write(ctx, req, fixedCommand(fsm.RevokeToken{Tenant: req.Caller.Tenant, ID: r.GetId(), Reason: r.GetReason()}))
 	if err != nil {
 		return nil, err
 	}
 	out := &hoistv1.RevokeTokenResponse{Receipt: receipt}
-	if t, ok := s.store.State().Token(r.GetId()); ok {
+	if t, ok := tokens.store.State().Token(r.GetId()); ok {
 		out.Token = tokenAfter(t, receipt)
 	}
 	return out, nil
 }
 
 // issueToken proposes the token and returns its secret. A retry with the same seed returns the same secret.
-func (s Tokens) issueToken(ctx context.Context, req Request, text string, c fsm.Command) (*hoistv1.TokenSecret, error) {
-	receipt, err := s.write(ctx, req, fixedCommand(c))
+func (tokens Tokens) issueToken(ctx context.Context, req Request, text string, c fsm.Command) (*hoistv1.TokenSecret, error) {
+	receipt, err := tokens.write(ctx, req, fixedCommand(c))
 	if err != nil {
 		return nil, err
 	}
@@ -74,7 +74,7 @@ func (s Tokens) issueToken(ctx context.Context, req Request, text string, c fsm.
 	if err != nil {
 		return nil, err
 	}
-	if t, ok := s.store.State().Token(id); ok && !receipt.GetDryRun() {
+	if t, ok := tokens.store.State().Token(id); ok && !receipt.GetDryRun() {
 		out.Secret, out.Token = text, tokenAfter(t, receipt)
 	}
 	return out, nil

@@ -32,13 +32,13 @@ const (
 
 // Token returns the current record of the request's trigger token. The token is needed even if authentication is disabled, because
 // it defines the action.
-func (s Triggers) Token(h http.Header) (*fsm.Token, error) {
-	caller, err := s.auth.Authenticate(h)
+func (t Triggers) Token(h http.Header) (*fsm.Token, error) {
+	caller, err := t.auth.Authenticate(h)
 	if err != nil {
 		return nil, err
 	}
 	// The authenticator's copy of the record is not refreshed when alerts are added.
-	token, ok := s.store.State().Token(caller.Record.ID)
+	token, ok := t.store.State().Token(caller.Record.ID)
 	if !ok || token.Kind != model.TokenTrigger || len(token.Environments) != 1 {
 		return nil, &model.Error{Kind: model.KindDenied, Op: fsm.FireTrigger{}.Verb(), Target: "token " + caller.Record.ID,
 			Detail: "this needs a trigger token: hoist token create --kind trigger"}
@@ -47,15 +47,15 @@ func (s Triggers) Token(h http.Header) (*fsm.Token, error) {
 }
 
 // ReadNotification reads a notification within the server's memory budget.
-func (s Triggers) ReadNotification(r io.Reader) (alerts.Notification, error) {
-	claim := s.memory.Claim()
+func (t Triggers) ReadNotification(r io.Reader) (alerts.Notification, error) {
+	claim := t.memory.Claim()
 	defer claim.Release()
 	return alerts.Read(r, claim.Need)
 }
 
 // Fire performs a trigger's action for a notification. Like a kill, it does not wait for this server to catch up.
-func (s Triggers) Fire(ctx context.Context, req Request, token *fsm.Token, n alerts.Notification) (*hoistv1.FireTriggerResponse, error) {
-	out, err := s.fireAlerts(ctx, req, token, n.Firing)
+func (t Triggers) Fire(ctx context.Context, req Request, token *fsm.Token, n alerts.Notification) (*hoistv1.FireTriggerResponse, error) {
+	out, err := t.fireAlerts(ctx, req, token, n.Firing)
 	if err != nil {
 		return nil, err
 	}
@@ -69,7 +69,7 @@ func (s Triggers) Fire(ctx context.Context, req Request, token *fsm.Token, n ale
 	if incomplete == nil {
 		return out, nil
 	}
-	s.logger.Warn("a trigger received an incomplete notification", "trigger", token.ID, "name", token.Name, "fired", out.GetResult() == triggerFired,
+	t.logger.Warn("a trigger received an incomplete notification", "trigger", token.ID, "name", token.Name, "fired", out.GetResult() == triggerFired,
 		"problem", incomplete.Detail)
 	// The missing part may have a new firing alert. Firing on that guess would undo an unkill with every repeat and every recovery, so the
 	// sender gets an error instead, which it counts as a failed notification.
@@ -96,7 +96,7 @@ func incompleteError(n alerts.Notification) *model.Error {
 }
 
 // fireAlerts performs the trigger's action if one of the firing alerts is new.
-func (s Triggers) fireAlerts(ctx context.Context, req Request, token *fsm.Token, firing []model.Alert) (*hoistv1.FireTriggerResponse, error) {
+func (t Triggers) fireAlerts(ctx context.Context, req Request, token *fsm.Token, firing []model.Alert) (*hoistv1.FireTriggerResponse, error) {
 	if o := req.Options; o != nil && !proto.Equal(o, &hoistv1.WriteOptions{RequestId: o.GetRequestId(), Comment: o.GetComment(), DryRun: o.GetDryRun()}) {
 		return nil, rest.Malformed("write options", "a trigger acts immediately and unconditionally; send only a request ID, a comment or the dry-run option")
 	}
@@ -112,13 +112,13 @@ func (s Triggers) fireAlerts(ctx context.Context, req Request, token *fsm.Token,
 		return out, nil
 	}
 	var err error
-	if out.Receipt, err = s.write(ctx, req, fixedCommand(fsm.FireTrigger{Scope: scope, Alerts: firing})); err != nil {
+	if out.Receipt, err = t.write(ctx, req, fixedCommand(fsm.FireTrigger{Scope: scope, Alerts: firing})); err != nil {
 		return nil, err
 	}
 	if out.Receipt.GetChanged() || slices.ContainsFunc(firing, func(a model.Alert) bool { return a.Fingerprint == "" }) {
 		out.Result = triggerFired
 	}
-	if env, ok := s.store.State().Environment(scope.Tenant, scope.Environment); ok {
+	if env, ok := t.store.State().Environment(scope.Tenant, scope.Environment); ok {
 		for _, key := range env.UnusableFlags(&token.Grant) {
 			cause := " no longer exists"
 			if f, exists := env.Flag(key); exists && !token.Scope.Matches(key, f.Flag().Owner) {

@@ -24,7 +24,7 @@ const (
 )
 
 // Get returns the evaluations of one flag over time.
-func (s Usage) Get(ctx context.Context, state *fsm.State, env *fsm.Environment, r *hoistv1.GetUsageRequest) (*hoistv1.GetUsageResponse, error) {
+func (u Usage) Get(ctx context.Context, state *fsm.State, env *fsm.Environment, r *hoistv1.GetUsageRequest) (*hoistv1.GetUsageResponse, error) {
 	window, err := parseUsageWindow(r.GetWindow())
 	if err != nil {
 		return nil, err
@@ -37,13 +37,13 @@ func (s Usage) Get(ctx context.Context, state *fsm.State, env *fsm.Environment, 
 	if !ok {
 		return nil, KeyNotFound("read usage", r.GetKey(), env)
 	}
-	out := s.usage.Get(ctx, env, flag, window, step)
-	out.Position = s.Position(state)
+	out := u.usage.Get(ctx, env, flag, window, step)
+	out.Position = u.Position(state)
 	return out, nil
 }
 
 // List returns the totals of many flags, the unknown keys and the context attributes.
-func (s Usage) List(ctx context.Context, state *fsm.State, env *fsm.Environment, r *hoistv1.ListUsageRequest) (*hoistv1.ListUsageResponse, error) {
+func (u Usage) List(ctx context.Context, state *fsm.State, env *fsm.Environment, r *hoistv1.ListUsageRequest) (*hoistv1.ListUsageResponse, error) {
 	window, err := parseUsageWindow(r.GetWindow())
 	if err != nil {
 		return nil, err
@@ -65,9 +65,9 @@ func (s Usage) List(ctx context.Context, state *fsm.State, env *fsm.Environment,
 			return nil, KeyNotFound("read usage", key, env)
 		}
 	}
-	out := s.usage.List(ctx, env, usage.Query{Window: window, Keys: r.GetKeys(), Flags: includes(includeFlags),
+	out := u.usage.List(ctx, env, usage.Query{Window: window, Keys: r.GetKeys(), Flags: includes(includeFlags),
 		UnknownKeys: includes(includeUnknownKeys), Attributes: includes(includeAttributes)})
-	out.Position = s.Position(state)
+	out.Position = u.Position(state)
 	return out, nil
 }
 

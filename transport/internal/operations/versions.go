@@ -14,29 +14,29 @@ import (
 )
 
 // Restore writes an earlier version of an item as a new version. History is append-only, so the replaced version stays in it.
-func (s Items) Restore(ctx context.Context, req Request, item ItemRef, revision uint64) (*hoistv1.Receipt, error) {
-	return s.write(ctx, req, computedCommand(func(state *fsm.State) (fsm.Command, error) {
+func (items Items) Restore(ctx context.Context, req Request, item ItemRef, revision uint64) (*hoistv1.Receipt, error) {
+	return items.write(ctx, req, computedCommand(func(state *fsm.State) (fsm.Command, error) {
 		env, err := source.FindEnvironment(state, item.Scope)
 		if err != nil {
 			return nil, err
 		}
 		if item.Kind != "" {
-			if v, err := s.audit.version(env, item.Object, item.Key, revision); err == nil && !item.HasKindOf(v) {
+			if v, err := items.audit.version(env, item.Object, item.Key, revision); err == nil && !item.HasKindOf(v) {
 				return nil, KeyNotFound("restore", item.Key, env)
 			}
 		}
-		return s.restoreCommand(state, env, fsm.Restore{Scope: item.Scope, Object: item.Object, Key: item.Key, Revision: revision})
+		return items.restoreCommand(state, env, fsm.Restore{Scope: item.Scope, Object: item.Object, Key: item.Key, Revision: revision})
 	}))
 }
 
 // restoreCommand adds the record to restore if the state no longer keeps that version and the ledger does. Before state version 5, it
 // returns an ordinary edit instead. If no such version exists, it returns restore unchanged, so that fsm reports the error.
-func (s Items) restoreCommand(state *fsm.State, env *fsm.Environment, restore fsm.Restore) (fsm.Command, error) {
+func (items Items) restoreCommand(state *fsm.State, env *fsm.Environment, restore fsm.Restore) (fsm.Command, error) {
 	inState := func(v fsm.Version) bool { return v.Revision <= restore.Revision }
-	if s.audit.ledger == nil || slices.ContainsFunc(env.History(restore.Object, restore.Key), inState) {
+	if items.audit.ledger == nil || slices.ContainsFunc(env.History(restore.Object, restore.Key), inState) {
 		return restore, nil
 	}
-	v, err := s.audit.version(env, restore.Object, restore.Key, restore.Revision)
+	v, err := items.audit.version(env, restore.Object, restore.Key, restore.Revision)
 	if rejection, ok := errors.AsType[*model.Error](err); ok && rejection.Kind == model.KindNotFound {
 		return restore, nil
 	}
@@ -64,8 +64,8 @@ func (item ItemRef) HasKindOf(v fsm.Version) bool {
 }
 
 // Version returns one version of an item.
-func (s Items) Version(env *fsm.Environment, item ItemRef, revision uint64) (fsm.Version, error) {
-	v, err := s.audit.version(env, item.Object, item.Key, revision)
+func (items Items) Version(env *fsm.Environment, item ItemRef, revision uint64) (fsm.Version, error) {
+	v, err := items.audit.version(env, item.Object, item.Key, revision)
 	if err == nil && !item.HasKindOf(v) {
 		err = KeyNotFound("read history", item.Key, env)
 	}
@@ -77,9 +77,9 @@ const DefaultVersions = 20
 
 // VersionPage reads versions for a response and reserves memory for them, for a segment already before reading. Set mayEndEarly only if the
 // response has a cursor. Otherwise, fewer than limit versions must mean that there are no more.
-func (s Items) VersionPage(ctx context.Context, env *fsm.Environment, object model.ObjectKind, key string, before uint64, limit int,
+func (items Items) VersionPage(ctx context.Context, env *fsm.Environment, object model.ObjectKind, key string, before uint64, limit int,
 	mayEndEarly bool) ([]fsm.Version, error) {
-	budget := s.NewResponseBudget(ctx)
+	budget := items.NewResponseBudget(ctx)
 	if now, ok := env.Segment(key); ok && object == model.ObjectSegment {
 		if err := budget.Reserve(ShownSize, now.Record); err != nil {
 			return nil, err
@@ -87,7 +87,7 @@ func (s Items) VersionPage(ctx context.Context, env *fsm.Environment, object mod
 	}
 	var found []fsm.Version
 	for {
-		part, err := s.audit.Versions(env, object, key, before, limit-len(found))
+		part, err := items.audit.Versions(env, object, key, before, limit-len(found))
 		for _, v := range part {
 			if err := budget.Reserve(SentSize, v.Record); err != nil {
 				return nil, err

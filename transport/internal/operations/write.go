@@ -46,12 +46,12 @@ type writer struct {
 //	proposeParts     proposes the command, in several entries if it is too large for one
 //	receiptEffect    states what the write does to users
 //	clientWarnings   checks the result against what clients report
-func (s *writer) write(ctx context.Context, req Request, builder commandBuilder) (*hoistv1.Receipt, error) {
+func (wr *writer) write(ctx context.Context, req Request, builder commandBuilder) (*hoistv1.Receipt, error) {
 	id, err := requestID(req.Options)
 	if err != nil {
 		return nil, err
 	}
-	if req.Caller.Token == nil && !s.auth.NoAuth && !req.anonymous {
+	if req.Caller.Token == nil && !wr.auth.NoAuth && !req.anonymous {
 		return nil, &model.Error{Kind: apierror.KindNoToken, Op: "write", Detail: "a write requires a token"} // a safeguard in case a handler omits authentication
 	}
 	var text textNormalizer
@@ -81,26 +81,26 @@ func (s *writer) write(ctx context.Context, req Request, builder commandBuilder)
 		}
 		return made, err
 	}
-	receipt, err := s.executeOnce(ctx, req, p, builder)
+	receipt, err := wr.executeOnce(ctx, req, p, builder)
 	if err != nil {
 		return nil, &apierror.WriteError{RequestID: id, Err: err}
 	}
 	m := receiptMessage(receipt, id)
 	if m.DryRun = req.Options.GetDryRun(); !m.GetDryRun() {
-		m.ChangeId = s.changeRequestID(req, receipt.Revision)
+		m.ChangeId = wr.changeRequestID(req, receipt.Revision)
 		if before != nil && receipt.Changed && !receipt.Replayed {
-			m.Warnings = newlyBlocked(before, s.store.State(), req.Caller, launch)
+			m.Warnings = newlyBlocked(before, wr.store.State(), req.Caller, launch)
 		}
 	}
 	if !m.GetDryRun() && !receipt.Replayed {
 		yieldToDelivery(ctx, receipt.Items)
 	}
-	m.Effect = s.receiptEffect(req.Caller, req.checked, m)
+	m.Effect = wr.receiptEffect(req.Caller, req.checked, m)
 	addEffectWarnings(m, unprotected)
 	m.Warnings = append(m.Warnings, undoWarnings(undoRisks)...)
-	m.Warnings = append(m.Warnings, s.clientWarnings(ctx, req.checked, m)...)
-	m.Warnings = append(m.Warnings, s.approverWarnings(req, m)...)
-	s.reportGuard(req, builder, m)
+	m.Warnings = append(m.Warnings, wr.clientWarnings(ctx, req.checked, m)...)
+	m.Warnings = append(m.Warnings, wr.approverWarnings(req, m)...)
+	wr.reportGuard(req, builder, m)
 	if !receipt.Replayed {
 		m.Warnings = append(m.Warnings, text.warnings...)
 	}
@@ -109,17 +109,17 @@ func (s *writer) write(ctx context.Context, req Request, builder commandBuilder)
 
 // executeOnce returns the stored result if the request ID was already applied, and otherwise executes the request. If this server has not
 // applied the first attempt yet, fsm.Apply detects the duplicate, because the proposal carries the request ID and fingerprint.
-func (s *writer) executeOnce(ctx context.Context, req Request, p fsm.Proposal, builder commandBuilder) (fsm.Receipt, error) {
-	state, dryRun := s.store.State(), req.Options.GetDryRun()
+func (wr *writer) executeOnce(ctx context.Context, req Request, p fsm.Proposal, builder commandBuilder) (fsm.Receipt, error) {
+	state, dryRun := wr.store.State(), req.Options.GetDryRun()
 	if out, known := state.StoredOutcome(&p); known && !dryRun {
 		return out.Receipt, out.Err
 	}
 	// A dry run is evaluated locally, and an edit of a change request is merged with its stored content.
 	if builder.readsState || dryRun || req.Options.GetChangeId() != "" {
-		if err := s.awaitAcknowledged(ctx); err != nil {
+		if err := wr.awaitAcknowledged(ctx); err != nil {
 			return fsm.Receipt{}, err
 		}
-		state = s.store.State()
+		state = wr.store.State()
 		if out, known := state.StoredOutcome(&p); known && !dryRun {
 			return out.Receipt, out.Err
 		}
@@ -134,15 +134,15 @@ func (s *writer) executeOnce(ctx context.Context, req Request, p fsm.Proposal, b
 		cmd, err = asChange(state, cmd, req)
 	}
 	if err != nil && !dryRun {
-		return s.recordRejection(ctx, req, p, err)
+		return wr.recordRejection(ctx, req, p, err)
 	}
 	if err != nil {
 		return fsm.Receipt{}, err
 	}
-	if err := s.prepareGuard(ctx, req, &p, cmd); err != nil {
+	if err := wr.prepareGuard(ctx, req, &p, cmd); err != nil {
 		return fsm.Receipt{}, err
 	}
-	return s.submit(ctx, req, p, cmd)
+	return wr.submit(ctx, req, p, cmd)
 }
 
 // catchUpTimeout limits how long a write waits for this server to apply earlier writes. It leaves the client time to try another server.
@@ -150,18 +150,18 @@ const catchUpTimeout = 5 * time.Second
 
 // awaitAcknowledged returns when the local state contains every write that was acknowledged before the call. Its errors mean that
 // nothing was written, and are not stored under the request ID.
-func (s *writer) awaitAcknowledged(ctx context.Context) error {
-	if err := source.CaughtUp(ctx, s.source); err != nil && s.store.State().Epoch() != "" {
+func (wr *writer) awaitAcknowledged(ctx context.Context) error {
+	if err := source.CaughtUp(ctx, wr.source); err != nil && wr.store.State().Epoch() != "" {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
 	defer cancel()
-	err := s.source.Current(ctx)
+	err := wr.source.Current(ctx)
 	if err == nil {
 		return nil
 	}
-	if s.store.State().Epoch() == "" {
-		return source.NotReadyError(s.source.Waiting())
+	if wr.store.State().Epoch() == "" {
+		return source.NotReadyError(wr.source.Waiting())
 	}
 	// For a write, BEHIND would mean that it was committed.
 	if cause, ok := errors.AsType[*model.Error](err); ok && cause.Kind == model.KindBehind {
@@ -172,7 +172,7 @@ func (s *writer) awaitAcknowledged(ctx context.Context) error {
 
 // recordRejection proposes err as the result of the request, so that retries get the same error. If this server was lagging, the log may
 // already have a different result, which is then returned.
-func (s *writer) recordRejection(ctx context.Context, req Request, p fsm.Proposal, err error) (fsm.Receipt, error) {
+func (wr *writer) recordRejection(ctx context.Context, req Request, p fsm.Proposal, err error) (fsm.Receipt, error) {
 	known := apierror.From(err)
 	if known == nil || req.Options.GetRequestId() == "" { // a request without an ID cannot be retried
 		return fsm.Receipt{}, err
@@ -184,16 +184,16 @@ func (s *writer) recordRejection(ctx context.Context, req Request, p fsm.Proposa
 	if p.Command, err = fsm.EncodeCommand(c); err != nil {
 		return fsm.Receipt{}, err
 	}
-	return s.propose(ctx, &p)
+	return wr.propose(ctx, &p)
 }
 
 // propose calls Node.Propose. While the server is still waiting to join its first cluster, it replaces NO_QUORUM with the more specific
 // reason.
-func (s *writer) propose(ctx context.Context, p *fsm.Proposal) (fsm.Receipt, error) {
-	receipt, err := s.node.Propose(ctx, p)
+func (wr *writer) propose(ctx context.Context, p *fsm.Proposal) (fsm.Receipt, error) {
+	receipt, err := wr.node.Propose(ctx, p)
 	var rejection *model.Error
-	if errors.As(err, &rejection) && rejection.Kind == model.KindNoQuorum && s.store.State().Epoch() == "" {
-		return receipt, source.NotReadyError(s.source.Waiting())
+	if errors.As(err, &rejection) && rejection.Kind == model.KindNoQuorum && wr.store.State().Epoch() == "" {
+		return receipt, source.NotReadyError(wr.source.Waiting())
 	}
 	return receipt, err
 }
@@ -205,34 +205,34 @@ func receiptMessage(r fsm.Receipt, id string) *hoistv1.Receipt {
 
 // submit validates the command, checks that the cluster's state version supports it and reserves memory. It then proposes the command, or
 // simulates it for a dry run.
-func (s *writer) submit(ctx context.Context, req Request, p fsm.Proposal, cmd fsm.Command) (fsm.Receipt, error) {
+func (wr *writer) submit(ctx context.Context, req Request, p fsm.Proposal, cmd fsm.Command) (fsm.Receipt, error) {
 	if err := fsm.Check(cmd); err != nil {
 		return fsm.Receipt{}, err
 	}
-	if err := s.store.State().CheckSupported(cmd); err != nil {
+	if err := wr.store.State().CheckSupported(cmd); err != nil {
 		return fsm.Receipt{}, err
 	}
-	if err := patternlimit.Check(s.store.State(), cmd); err != nil {
+	if err := patternlimit.Check(wr.store.State(), cmd); err != nil {
 		return fsm.Receipt{}, err
 	}
-	claim := s.memory.Claim()
+	claim := wr.memory.Claim()
 	defer claim.Release()
-	if err := s.reserve(ctx, claim, cmd); err != nil {
+	if err := wr.reserve(ctx, claim, cmd); err != nil {
 		return fsm.Receipt{}, err
 	}
 	if req.Options.GetDryRun() {
-		return s.simulate(ctx, p, cmd, req.checked)
+		return wr.simulate(ctx, p, cmd, req.checked)
 	}
 	ctx, end := trace.Write(ctx, cmd, &p)
-	receipt, err := s.proposeParts(ctx, p, cmd)
+	receipt, err := wr.proposeParts(ctx, p, cmd)
 	end(receipt, err)
 	return receipt, err
 }
 
 // proposeParts proposes a command, split into several entries if it is too large for one. All parts but the last are staged without effect,
 // and the last applies the whole write at one revision.
-func (s *writer) proposeParts(ctx context.Context, p fsm.Proposal, cmd fsm.Command) (fsm.Receipt, error) {
-	name, version := partsName(&p, cmd), s.store.State().ClusterVersion()
+func (wr *writer) proposeParts(ctx context.Context, p fsm.Proposal, cmd fsm.Command) (fsm.Receipt, error) {
+	name, version := partsName(&p, cmd), wr.store.State().ClusterVersion()
 	if version >= 3 { // a retry must not reuse parts that were split for an older state version
 		name += "-" + strconv.Itoa(version)
 	}
@@ -247,7 +247,7 @@ func (s *writer) proposeParts(ctx context.Context, p fsm.Proposal, cmd fsm.Comma
 			sent.RequestID, sent.ExpectedRevision, sent.Guard = partID(name, i), nil, nil
 		}
 		sent.Command, parts[i] = part, nil // release the part; the state will hold a copy
-		if receipt, err = s.propose(ctx, &sent); err != nil {
+		if receipt, err = wr.propose(ctx, &sent); err != nil {
 			return fsm.Receipt{}, err
 		}
 	}
@@ -265,13 +265,13 @@ func invalidValues(ctx context.Context, before, after *fsm.Environment) *model.E
 }
 
 // simulate runs a write against the local state without applying it. Large writes are not split, because only the log limits entry size.
-func (s *writer) simulate(ctx context.Context, p fsm.Proposal, cmd fsm.Command, checked *checkedWrite) (receipt fsm.Receipt, err error) {
+func (wr *writer) simulate(ctx context.Context, p fsm.Proposal, cmd fsm.Command, checked *checkedWrite) (receipt fsm.Receipt, err error) {
 	if p.Command, err = fsm.EncodeCommand(cmd); err != nil {
 		return fsm.Receipt{}, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, validationTimeout)
 	defer cancel()
-	state := s.store.State()
+	state := wr.store.State()
 	err = state.SubmitValidated(&p, valueschema.Compiler(ctx), func(validated *fsm.Proposal) (err error) {
 		checked.simulated, receipt, err = state.Simulate(validated)
 		return err

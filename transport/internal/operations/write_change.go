@@ -44,11 +44,11 @@ func asChange(state *fsm.State, cmd fsm.Command, req Request) (fsm.Command, erro
 }
 
 // changeRequestID returns the ID of the change request that a write opened or extended, or "".
-func (s *writer) changeRequestID(req Request, revision uint64) string {
+func (wr *writer) changeRequestID(req Request, revision uint64) string {
 	if id := req.Options.GetChangeId(); id != "" {
 		return id
 	}
-	for _, env := range s.store.State().Environments(req.Caller.Tenant) {
+	for _, env := range wr.store.State().Environments(req.Caller.Tenant) {
 		if c, ok := env.Opened(revision); ok && c.Kind == fsm.ChangeEdit {
 			return c.ID
 		}

@@ -24,7 +24,7 @@ type guardNotes struct {
 
 // prepareGuard sets the guard options of a proposal, and tests the metrics of a requested guard. The policy's default is not tested, so a
 // provider outage does not block writes. Errors are not stored under the request ID, because a retry may succeed.
-func (s *writer) prepareGuard(ctx context.Context, req Request, p *fsm.Proposal, cmd fsm.Command) error {
+func (wr *writer) prepareGuard(ctx context.Context, req Request, p *fsm.Proposal, cmd fsm.Command) error {
 	text, template := req.Options.GetGuard(), req.Options.GetGuardTemplate()
 	if _, mayStoreGuard := cmd.(fsm.TransitionChange); text == "" && template == "" && !mayStoreGuard {
 		return nil
@@ -39,23 +39,23 @@ func (s *writer) prepareGuard(ctx context.Context, req Request, p *fsm.Proposal,
 	if err != nil {
 		return err
 	}
-	unsupported := s.store.State().CheckGuardsSupported()
+	unsupported := wr.store.State().CheckGuardsSupported()
 	switch {
 	case options == nil:
 	case options.For == 0 && (unsupported != nil || !fsm.Guardable(cmd)):
 		return nil // there is no default to override
 	case options.For > 0:
-		if err := s.awaitAcknowledged(ctx); err != nil { // the template may be new
+		if err := wr.awaitAcknowledged(ctx); err != nil { // the template may be new
 			return err
 		}
-		if err := s.store.State().CheckGuardsSupported(); err != nil {
+		if err := wr.store.State().CheckGuardsSupported(); err != nil {
 			return err
 		}
 	}
 	if p.Guard = options; !fsm.Guardable(cmd) {
 		return nil // the state machine rejects the options
 	}
-	state, target := s.store.State(), fsm.TargetOf(cmd)
+	state, target := wr.store.State(), fsm.TargetOf(cmd)
 	if fsm.Can(state, p.Actor, cmd.Verb(), target) != nil {
 		return nil // it also rejects the caller, who must not learn about templates or cause queries
 	}
@@ -63,7 +63,7 @@ func (s *writer) prepareGuard(ctx context.Context, req Request, p *fsm.Proposal,
 	if g == nil {
 		return err
 	}
-	prober, ok := s.plans.(guardProber)
+	prober, ok := wr.plans.(guardProber)
 	if !ok {
 		return &model.Error{Kind: apierror.KindUnimplemented, Op: cmd.Verb(), Detail: "this server cannot guard writes"}
 	}
@@ -118,17 +118,17 @@ func ParseGuardDuration(field, text string) (model.Duration, error) {
 }
 
 // reportGuard adds the guard that a write started to its receipt, or else what became of the requested guard.
-func (s *writer) reportGuard(req Request, builder commandBuilder, m *hoistv1.Receipt) {
+func (wr *writer) reportGuard(req Request, builder commandBuilder, m *hoistv1.Receipt) {
 	m.Warnings = append(m.Warnings, req.guard.warnings...)
 	if m.GetDryRun() {
 		return
 	}
-	if _, g, ok := s.store.State().Guard(req.Caller.Tenant, model.GuardID(m.GetRevision())); ok {
+	if _, g, ok := wr.store.State().Guard(req.Caller.Tenant, model.GuardID(m.GetRevision())); ok {
 		m.GuardId = g.ID
 		return
 	}
 	if m.GetItems() == 0 && m.GetChangeId() == "" {
-		s.reportEarlierGuards(req, builder, m)
+		wr.reportEarlierGuards(req, builder, m)
 	}
 	if req.guard.expected && m.GetChanged() && len(m.GetEarlierGuardIds()) == 0 {
 		m.Warnings = append(m.Warnings, "no guard was started: the write changed no flag, config or segment")

@@ -128,8 +128,8 @@ func isUnsettled(g *model.Guard) bool {
 
 // reportEarlierGuards adds the guards that have not passed to the receipt of a write that changed nothing. Guards that have ended matter
 // only if the write would have been guarded.
-func (s *writer) reportEarlierGuards(req Request, builder commandBuilder, m *hoistv1.Receipt) {
-	state := s.store.State()
+func (wr *writer) reportEarlierGuards(req Request, builder commandBuilder, m *hoistv1.Receipt) {
+	state := wr.store.State()
 	if m.GetReplayed() && req.guard.environment == "" {
 		if !slices.ContainsFunc(state.Environments(req.Caller.Tenant), func(e *fsm.Environment) bool { return slices.ContainsFunc(e.Guards(), isUnsettled) }) {
 			return

@@ -97,16 +97,16 @@ func startReporter(t *testing.T, cfg Config, mark *hoistv1.Progress) *reporterFi
 	return s
 }
 
-func (s *reporterFixture) receiveFrame(revision uint64, m *hoistv1.FollowResponse) {
-	s.Negotiate(m)
-	s.servedMu.Lock()
-	s.served = revision
-	s.servedMu.Unlock()
-	s.stream.Observe(m, true)
+func (f *reporterFixture) receiveFrame(revision uint64, m *hoistv1.FollowResponse) {
+	f.Negotiate(m)
+	f.servedMu.Lock()
+	f.served = revision
+	f.servedMu.Unlock()
+	f.stream.Observe(m, true)
 }
 
-func (s *reporterFixture) requestConfirmation(revision uint64) {
-	s.stream.Observe(&hoistv1.FollowResponse{Frame: &hoistv1.FollowResponse_Confirm{Confirm: &hoistv1.ConfirmRequest{Revision: revision}}}, false)
+func (f *reporterFixture) requestConfirmation(revision uint64) {
+	f.stream.Observe(&hoistv1.FollowResponse{Frame: &hoistv1.FollowResponse_Confirm{Confirm: &hoistv1.ConfirmRequest{Revision: revision}}}, false)
 }
 
 func progressAcceptingReports() *hoistv1.Progress { return &hoistv1.Progress{AcceptsReports: true} }

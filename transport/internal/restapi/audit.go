@@ -26,10 +26,10 @@ const maxSkip = 10_000
 type auditAPI struct{ ops *operations.Operations }
 
 // routes returns the routes of the audit log and of item versions. Most are the same list with a filter taken from the path.
-func (s auditAPI) routes() []rest.Route {
+func (a auditAPI) routes() []rest.Route {
 	read, config := auth.Permission{Verb: fsm.VerbReadAudit}, auth.Permission{Verb: fsm.VerbReadConfig}
 	about := func(set func(*model.AuditFilter, *rest.Call)) func(context.Context, *rest.Call) (*rest.Reply, error) {
-		return func(_ context.Context, c *rest.Call) (*rest.Reply, error) { return s.listEvents(c, set) }
+		return func(_ context.Context, c *rest.Call) (*rest.Reply, error) { return a.listEvents(c, set) }
 	}
 	item := about(func(w *model.AuditFilter, c *rest.Call) { w.Target = auditTarget(model.ObjectFlag, c.Key) })
 	return []rest.Route{
@@ -39,9 +39,9 @@ func (s auditAPI) routes() []rest.Route {
 		rest.On("GET "+auditPath+"/config/{key}", read, item),
 		rest.On("GET "+auditPath+"/flags/{key}", read, item),
 		rest.On("GET "+auditPath+"/user/{id}", read, about(func(w *model.AuditFilter, c *rest.Call) { w.User = c.HTTP.PathValue("id") })),
-		rest.On("GET "+auditPath+"/versions/{key}", config, s.auditVersions),
-		rest.On("GET "+auditPath+"/versions/{key}/diff", config, s.auditDiff),
-		rest.On("GET "+auditPath+"/verify", read, s.auditVerify),
+		rest.On("GET "+auditPath+"/versions/{key}", config, a.auditVersions),
+		rest.On("GET "+auditPath+"/versions/{key}/diff", config, a.auditDiff),
+		rest.On("GET "+auditPath+"/verify", read, a.auditVerify),
 	}
 }
 
@@ -105,7 +105,7 @@ func auditPage(q url.Values) (before uint64, skip, limit int, err error) {
 }
 
 // listEvents returns one page of audit events. It fetches one extra event to detect whether there is a next page.
-func (s auditAPI) listEvents(r *rest.Call, set func(*model.AuditFilter, *rest.Call)) (*rest.Reply, error) {
+func (a auditAPI) listEvents(r *rest.Call, set func(*model.AuditFilter, *rest.Call)) (*rest.Reply, error) {
 	q := r.HTTP.URL.Query()
 	want, err := auditQuery(r.Caller.Tenant, q)
 	if err != nil {
@@ -118,7 +118,7 @@ func (s auditAPI) listEvents(r *rest.Call, set func(*model.AuditFilter, *rest.Ca
 	if err != nil {
 		return nil, err
 	}
-	rows, err := s.ops.Audit.NewestEvents(r.HTTP.Context(), r.State, want, before, skip+limit+1)
+	rows, err := a.ops.Audit.NewestEvents(r.HTTP.Context(), r.State, want, before, skip+limit+1)
 	if err != nil {
 		return nil, err
 	}
@@ -184,28 +184,28 @@ func auditBodyOf(row *model.Audit) auditBody {
 
 // auditItem returns the collection of the key in the path, which can name a flag, config or segment. A flag takes precedence, even a
 // deleted one, because its versions are kept.
-func (s auditAPI) auditItem(r *rest.Call) (collection, *fsm.Environment, error) {
+func (a auditAPI) auditItem(r *rest.Call) (collection, *fsm.Environment, error) {
 	env, err := source.FindEnvironment(r.State, r.Scope)
 	if err != nil {
 		return collection{}, nil, err
 	}
-	c := collection{ops: s.ops.Items, object: model.ObjectFlag}
-	if found, err := s.ops.Audit.Versions(env, model.ObjectFlag, r.Key, 0, 1); err != nil || len(found) == 0 {
+	c := collection{ops: a.ops.Items, object: model.ObjectFlag}
+	if found, err := a.ops.Audit.Versions(env, model.ObjectFlag, r.Key, 0, 1); err != nil || len(found) == 0 {
 		c.object = model.ObjectSegment
 	}
 	return c, env, nil
 }
 
-func (s auditAPI) auditVersions(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
-	c, _, err := s.auditItem(r)
+func (a auditAPI) auditVersions(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
+	c, _, err := a.auditItem(r)
 	if err != nil {
 		return nil, err
 	}
 	return c.versions(ctx, r)
 }
 
-func (s auditAPI) auditDiff(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
-	c, env, err := s.auditItem(r)
+func (a auditAPI) auditDiff(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
+	c, env, err := a.auditItem(r)
 	if err != nil {
 		return nil, err
 	}
@@ -232,8 +232,8 @@ type auditReport struct {
 	rest.Position
 }
 
-func (s auditAPI) auditVerify(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
-	report, err := s.ops.Audit.Verify(ctx, r.State)
+func (a auditAPI) auditVerify(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
+	report, err := a.ops.Audit.Verify(ctx, r.State)
 	if err != nil {
 		return nil, err
 	}

@@ -14,23 +14,23 @@ import (
 // deliveryAPI serves the clients of an environment and their progress.
 type deliveryAPI struct{ ops operations.Delivery }
 
-func (s deliveryAPI) routes() []rest.Route {
+func (a deliveryAPI) routes() []rest.Route {
 	read := auth.Permission{Verb: fsm.VerbReadConfig}
 	return []rest.Route{
-		rest.On("GET /api/v1/clients", read, s.list),
-		rest.On("GET /api/v1/delivery", read, s.get),
+		rest.On("GET /api/v1/clients", read, a.list),
+		rest.On("GET /api/v1/delivery", read, a.get),
 	}
 }
 
-func (s deliveryAPI) list(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
+func (a deliveryAPI) list(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
 	limit, err := unsignedParameter(r, "limit", 32)
 	if err != nil {
 		return nil, err
 	}
-	return replyMessage(s.ops.ListClients(ctx, r.Scope, uint32(limit)))
+	return replyMessage(a.ops.ListClients(ctx, r.Scope, uint32(limit)))
 }
 
-func (s deliveryAPI) get(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
+func (a deliveryAPI) get(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
 	revision, badRevision := unsignedParameter(r, "revision", 64)
 	timeout, badTimeout := unsignedParameter(r, "timeoutMs", 32)
 	waited, badWaited := unsignedParameter(r, "waitedMs", 32)
@@ -38,7 +38,7 @@ func (s deliveryAPI) get(ctx context.Context, r *rest.Call) (*rest.Reply, error)
 		return nil, err
 	}
 	query := r.HTTP.URL.Query()
-	delivery, err := s.ops.Wait(ctx, r.Scope, &hoistv1.WaitForDeliveryRequest{Epoch: query.Get("epoch"), Revision: revision, Flags: query["flag"],
+	delivery, err := a.ops.Wait(ctx, r.Scope, &hoistv1.WaitForDeliveryRequest{Epoch: query.Get("epoch"), Revision: revision, Flags: query["flag"],
 		TimeoutMs: uint32(timeout), WaitedMs: uint32(waited)})
 	if err != nil {
 		return nil, err

@@ -13,16 +13,16 @@ import (
 // environmentAPI serves environments, their promotion order and their policies.
 type environmentAPI struct{ ops operations.Environments }
 
-func (s environmentAPI) routes() []rest.Route {
+func (a environmentAPI) routes() []rest.Route {
 	const path = configPath + "/environments"
 	read := auth.Permission{Verb: fsm.VerbReadTenant}
 	return []rest.Route{
-		rest.On("GET "+path, read, s.environments),
-		rest.On("POST "+path, auth.Permission{Verb: fsm.CreateEnvironment{}.Verb()}, s.createEnvironment),
-		rest.On("PUT "+path, auth.Permission{Verb: fsm.OrderEnvironments{}.Verb()}, s.orderEnvironments),
-		rest.On("GET "+path+"/{key}", read, s.environment),
-		rest.On("DELETE "+path+"/{key}", auth.Permission{Verb: fsm.DeleteEnvironment{}.Verb()}, s.deleteEnvironment),
-		rest.On("PUT "+path+"/{key}/policy", auth.Permission{Verb: fsm.SetPolicy{}.Verb(), ByApply: true}, s.setPolicy),
+		rest.On("GET "+path, read, a.environments),
+		rest.On("POST "+path, auth.Permission{Verb: fsm.CreateEnvironment{}.Verb()}, a.createEnvironment),
+		rest.On("PUT "+path, auth.Permission{Verb: fsm.OrderEnvironments{}.Verb()}, a.orderEnvironments),
+		rest.On("GET "+path+"/{key}", read, a.environment),
+		rest.On("DELETE "+path+"/{key}", auth.Permission{Verb: fsm.DeleteEnvironment{}.Verb()}, a.deleteEnvironment),
+		rest.On("PUT "+path+"/{key}/policy", auth.Permission{Verb: fsm.SetPolicy{}.Verb(), ByApply: true}, a.setPolicy),
 	}
 }
 
@@ -71,11 +71,11 @@ func environmentList(state *fsm.State, all []*fsm.Environment, at rest.Position)
 	return out
 }
 
-func (s environmentAPI) environments(_ context.Context, r *rest.Call) (*rest.Reply, error) {
+func (a environmentAPI) environments(_ context.Context, r *rest.Call) (*rest.Reply, error) {
 	return &rest.Reply{Value: environmentList(r.State, r.Caller.Environments(r.State), rest.At(r.State))}, nil
 }
 
-func (s environmentAPI) environment(_ context.Context, r *rest.Call) (*rest.Reply, error) {
+func (a environmentAPI) environment(_ context.Context, r *rest.Call) (*rest.Reply, error) {
 	env, err := operations.FindReadableEnvironment(r.State, r.Caller, r.Key)
 	if err != nil {
 		return nil, err
@@ -90,29 +90,29 @@ type environmentRequest struct {
 	Name string `json:"name,omitempty"`
 }
 
-func (s environmentAPI) createEnvironment(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
+func (a environmentAPI) createEnvironment(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
 	var in environmentRequest
 	if err := rest.DecodeBody(r.Body, &in); err != nil {
 		return nil, err
 	}
-	receipt, err := s.ops.Create(ctx, newRequest(r), in.Key, in.Name)
+	receipt, err := a.ops.Create(ctx, newRequest(r), in.Key, in.Name)
 	if err != nil {
 		return nil, err
 	}
 	out := markCreated(receiptOnly(receipt), configPath+"/environments/"+in.Key)
-	if state, env := s.ops.EnvironmentAfter(model.Scope{Tenant: r.Caller.Tenant, Environment: in.Key}, receipt); env != nil {
+	if state, env := a.ops.EnvironmentAfter(model.Scope{Tenant: r.Caller.Tenant, Environment: in.Key}, receipt); env != nil {
 		at := receiptPosition(receipt)
 		out.Value = environmentBodyOf(state, env, &at)
 	}
 	return out, nil
 }
 
-func (s environmentAPI) deleteEnvironment(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
-	return replyReceipt(s.ops.Delete(ctx, newDeleteRequest(r), r.Key))
+func (a environmentAPI) deleteEnvironment(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
+	return replyReceipt(a.ops.Delete(ctx, newDeleteRequest(r), r.Key))
 }
 
 // setPolicy updates the fields that are present in the body. With ?defaults=true the other fields are reset.
-func (s environmentAPI) setPolicy(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
+func (a environmentAPI) setPolicy(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
 	var policy model.Policy
 	if err := rest.DecodeBody(r.Body, &policy); err != nil {
 		return nil, err
@@ -122,12 +122,12 @@ func (s environmentAPI) setPolicy(ctx context.Context, r *rest.Call) (*rest.Repl
 		return nil, err
 	}
 	scope := model.Scope{Tenant: r.Caller.Tenant, Environment: r.Key}
-	receipt, err := s.ops.SetPolicy(ctx, newRequest(r), scope, policy, reset, nil)
+	receipt, err := a.ops.SetPolicy(ctx, newRequest(r), scope, policy, reset, nil)
 	if err != nil {
 		return nil, err
 	}
 	out := receiptOnly(receipt)
-	if state, env := s.ops.EnvironmentAfter(scope, receipt); env != nil {
+	if state, env := a.ops.EnvironmentAfter(scope, receipt); env != nil {
 		at := receiptPosition(receipt)
 		out.Value, out.Revision = environmentBodyOf(state, env, &at), env.Revision()
 	}
@@ -140,16 +140,16 @@ type environmentOrder struct {
 }
 
 // orderEnvironments sets the promotion order.
-func (s environmentAPI) orderEnvironments(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
+func (a environmentAPI) orderEnvironments(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
 	var in environmentOrder
 	if err := rest.DecodeBody(r.Body, &in); err != nil {
 		return nil, err
 	}
-	receipt, err := s.ops.Order(ctx, newRequest(r), in.Environments)
+	receipt, err := a.ops.Order(ctx, newRequest(r), in.Environments)
 	if err != nil {
 		return nil, err
 	}
-	state, all := s.ops.EnvironmentsAfter(r.Caller, receipt)
+	state, all := a.ops.EnvironmentsAfter(r.Caller, receipt)
 	if len(all) == 0 {
 		return receiptOnly(receipt), nil
 	}

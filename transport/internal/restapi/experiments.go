@@ -22,22 +22,22 @@ const experimentPath = "/api/v1/experiments"
 // experimentAPI serves experiments.
 type experimentAPI struct{ ops operations.Experiments }
 
-func (s experimentAPI) routes() []rest.Route {
+func (a experimentAPI) routes() []rest.Route {
 	experiments := resource[model.ExperimentPlan, experimentBody]{
 		path: experimentPath, putVerb: fsm.PutExperiment{}.Verb(), deleteVerb: fsm.DeleteExperiment{}.Verb(),
 		key:  func(p *model.ExperimentPlan) *string { return &p.Key },
-		list: s.listBodies, get: s.getBody,
+		list: a.listBodies, get: a.getBody,
 		put: func(ctx context.Context, req operations.Request, scope model.Scope, plan *model.ExperimentPlan) (*rest.Reply, error) {
-			receipt, err := s.ops.Put(ctx, req, scope, plan)
-			return s.replyExperiment(scope, plan.Key, receipt, err)
+			receipt, err := a.ops.Put(ctx, req, scope, plan)
+			return a.replyExperiment(scope, plan.Key, receipt, err)
 		},
 		remove: func(ctx context.Context, req operations.Request, r *rest.Call) (*hoistv1.Receipt, error) {
-			return s.ops.Delete(ctx, req, r.Scope, r.Key)
+			return a.ops.Delete(ctx, req, r.Scope, r.Key)
 		},
 	}
 	return append(experiments.routes(), experiments.createRoute(),
 		// The route requires only the permission to pause, which is the weakest. fsm checks the permission for the actual action.
-		rest.On("POST "+experimentPath+"/{key}/{move}", auth.Permission{Verb: fsm.TransitionExperiment{Move: model.ExperimentPause}.Verb()}, s.act))
+		rest.On("POST "+experimentPath+"/{key}/{move}", auth.Permission{Verb: fsm.TransitionExperiment{Move: model.ExperimentPause}.Verb()}, a.act))
 }
 
 // experimentBody is an experiment. Times are RFC 3339 in UTC, and are omitted until they occur.
@@ -57,11 +57,11 @@ type experimentBody struct {
 	*rest.Position                       // nil in a list
 }
 
-func (s experimentAPI) body(state *fsm.State, env *fsm.Environment, x *model.Experiment, at *rest.Position) (experimentBody, error) {
+func (a experimentAPI) body(state *fsm.State, env *fsm.Environment, x *model.Experiment, at *rest.Position) (experimentBody, error) {
 	out := experimentBody{ExperimentPlan: x.ExperimentPlan, Environment: env.Key(), State: x.State, Winner: x.Winner, Reason: x.Why, CreatedBy: actorBodyOf(x.By),
 		CreatedAt: operations.TimeText(x.CreatedAt), StartedAt: operations.TimeText(x.StartedAt), Since: operations.TimeText(x.Since), ObjectRevision: x.Revision, Moves: x.State.Allowed(), Position: at}
 	var err error
-	if results := s.ops.Results(state, env, x, at != nil); results != nil { // lists omit the history
+	if results := a.ops.Results(state, env, x, at != nil); results != nil { // lists omit the history
 		out.Results, err = protojson.MarshalOptions{EmitDefaultValues: true}.Marshal(results)
 	}
 	return out, err
@@ -74,7 +74,7 @@ type experimentActionRequest struct {
 }
 
 // act performs an action. promote and rollback are aliases of ship and keep.
-func (s experimentAPI) act(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
+func (a experimentAPI) act(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
 	move := r.HTTP.PathValue("move")
 	if other, ok := map[string]string{"promote": "ship", "rollback": "keep"}[move]; ok {
 		move = other
@@ -86,18 +86,18 @@ func (s experimentAPI) act(ctx context.Context, r *rest.Call) (*rest.Reply, erro
 	if err := rest.DecodeBody(r.Body, &in); err != nil {
 		return nil, err
 	}
-	receipt, err := s.ops.Move(ctx, newRequest(r), r.Scope, r.Key, move, in.Variant, in.Reason)
-	return s.replyExperiment(r.Scope, r.Key, receipt, err)
+	receipt, err := a.ops.Move(ctx, newRequest(r), r.Scope, r.Key, move, in.Variant, in.Reason)
+	return a.replyExperiment(r.Scope, r.Key, receipt, err)
 }
 
-func (s experimentAPI) listBodies(r *rest.Call, env *fsm.Environment) (bodies []experimentBody, err error) {
+func (a experimentAPI) listBodies(r *rest.Call, env *fsm.Environment) (bodies []experimentBody, err error) {
 	q := r.HTTP.URL.Query()
 	found, err := operations.ListExperiments(env, q.Get("flag"), q.Get("state"))
 	if err != nil {
 		return nil, err
 	}
 	for _, x := range found {
-		body, err := s.body(r.State, env, x, nil)
+		body, err := a.body(r.State, env, x, nil)
 		if err != nil {
 			return nil, err
 		}
@@ -106,23 +106,23 @@ func (s experimentAPI) listBodies(r *rest.Call, env *fsm.Environment) (bodies []
 	return bodies, nil
 }
 
-func (s experimentAPI) getBody(r *rest.Call, env *fsm.Environment, at *rest.Position) (*rest.Reply, error) {
+func (a experimentAPI) getBody(r *rest.Call, env *fsm.Environment, at *rest.Position) (*rest.Reply, error) {
 	x, err := operations.FindExperiment(env, r.Key)
 	if err != nil {
 		return nil, err
 	}
-	body, err := s.body(r.State, env, x, at)
+	body, err := a.body(r.State, env, x, at)
 	return &rest.Reply{Value: body, Revision: x.Revision, Volatile: true}, err
 }
 
 // replyExperiment returns the experiment as of the receipt's write, or only the position if the experiment has changed since.
-func (s experimentAPI) replyExperiment(scope model.Scope, key string, receipt *hoistv1.Receipt, err error) (*rest.Reply, error) {
+func (a experimentAPI) replyExperiment(scope model.Scope, key string, receipt *hoistv1.Receipt, err error) (*rest.Reply, error) {
 	if err != nil {
 		return nil, err
 	}
 	out := receiptOnly(receipt)
-	if state, env, x := s.ops.After(scope, key, receipt); x != nil {
-		out.Value, err = s.body(state, env, x, new(receiptPosition(receipt)))
+	if state, env, x := a.ops.After(scope, key, receipt); x != nil {
+		out.Value, err = a.body(state, env, x, new(receiptPosition(receipt)))
 	}
 	return out, err
 }

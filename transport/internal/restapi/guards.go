@@ -14,27 +14,27 @@ const guardPath = "/api/v1/guards"
 // guardAPI serves guards.
 type guardAPI struct{ ops operations.Guards }
 
-func (s guardAPI) routes() []rest.Route {
+func (a guardAPI) routes() []rest.Route {
 	return []rest.Route{
-		rest.On("GET "+guardPath, auth.Permission{Verb: fsm.VerbReadConfig}, s.list),
-		rest.On("GET "+guardPath+"/{id}", auth.Permission{Verb: fsm.VerbReadConfig, ByApply: true}, s.get),
-		rest.On("POST "+guardPath+"/{id}/cancel", auth.Permission{Verb: fsm.EndGuard{Cancel: true}.Verb(), ByApply: true}, s.cancel),
+		rest.On("GET "+guardPath, auth.Permission{Verb: fsm.VerbReadConfig}, a.list),
+		rest.On("GET "+guardPath+"/{id}", auth.Permission{Verb: fsm.VerbReadConfig, ByApply: true}, a.get),
+		rest.On("POST "+guardPath+"/{id}/cancel", auth.Permission{Verb: fsm.EndGuard{Cancel: true}.Verb(), ByApply: true}, a.cancel),
 	}
 }
 
-func (s guardAPI) list(_ context.Context, r *rest.Call) (*rest.Reply, error) {
-	return replyMessage(s.ops.List(r.State, r.Scope, r.HTTP.URL.Query().Get("status")))
+func (a guardAPI) list(_ context.Context, r *rest.Call) (*rest.Reply, error) {
+	return replyMessage(a.ops.List(r.State, r.Scope, r.HTTP.URL.Query().Get("status")))
 }
 
-func (s guardAPI) get(_ context.Context, r *rest.Call) (*rest.Reply, error) {
+func (a guardAPI) get(_ context.Context, r *rest.Call) (*rest.Reply, error) {
 	return replyMessage(operations.FindGuard(r.State, r.Caller, r.HTTP.PathValue("id")))
 }
 
-func (s guardAPI) cancel(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
+func (a guardAPI) cancel(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
 	if err := r.OnlyReason(); err != nil {
 		return nil, err
 	}
-	out, err := s.ops.Cancel(ctx, newRequest(r), r.HTTP.PathValue("id"))
+	out, err := a.ops.Cancel(ctx, newRequest(r), r.HTTP.PathValue("id"))
 	if err != nil {
 		return nil, err
 	}

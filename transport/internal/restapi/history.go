@@ -15,14 +15,14 @@ import (
 // historyAPI serves past evaluations and reverts, with the responses of HistoryService.
 type historyAPI struct{ ops operations.History }
 
-func (s historyAPI) routes() []rest.Route {
+func (a historyAPI) routes() []rest.Route {
 	const path = configPath + "/history"
 	audit := auth.Permission{Verb: fsm.VerbReadAudit}
 	return []rest.Route{
-		rest.On("POST "+path+"/evaluate", audit, s.postEvaluate),
-		rest.On("POST "+path+"/changes", audit, s.postChanges),
-		rest.On("GET "+path+"/revert", auth.Permission{Verb: fsm.VerbReadConfig}, s.getRevert),
-		rest.On("POST "+path+"/revert", auth.Permission{Verb: fsm.Revert{}.Verb()}, s.postRevert),
+		rest.On("POST "+path+"/evaluate", audit, a.postEvaluate),
+		rest.On("POST "+path+"/changes", audit, a.postChanges),
+		rest.On("GET "+path+"/revert", auth.Permission{Verb: fsm.VerbReadConfig}, a.getRevert),
+		rest.On("POST "+path+"/revert", auth.Permission{Verb: fsm.Revert{}.Verb()}, a.postRevert),
 	}
 }
 
@@ -46,7 +46,7 @@ type revertBody struct {
 	At string `json:"at"` // An RFC 3339 time, or a revision.
 }
 
-func (s historyAPI) postEvaluate(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
+func (a historyAPI) postEvaluate(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
 	var in evaluateAtBody
 	if err := rest.DecodeBody(r.Body, &in); err != nil {
 		return nil, err
@@ -55,10 +55,10 @@ func (s historyAPI) postEvaluate(ctx context.Context, r *rest.Call) (*rest.Reply
 	if err != nil {
 		return nil, rest.Malformed("context", err.Error())
 	}
-	return replyMessage(s.ops.EvaluateAt(ctx, r.Scope, &hoistv1.EvaluateAtRequest{At: in.At, Context: attributes, Key: in.Key}))
+	return replyMessage(a.ops.EvaluateAt(ctx, r.Scope, &hoistv1.EvaluateAtRequest{At: in.At, Context: attributes, Key: in.Key}))
 }
 
-func (s historyAPI) postChanges(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
+func (a historyAPI) postChanges(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
 	var in changesBody
 	if err := rest.DecodeBody(r.Body, &in); err != nil {
 		return nil, err
@@ -67,24 +67,24 @@ func (s historyAPI) postChanges(ctx context.Context, r *rest.Call) (*rest.Reply,
 	if err != nil {
 		return nil, rest.Malformed("context", err.Error())
 	}
-	return replyMessage(s.ops.Changes(ctx, r.Scope, &hoistv1.ResultChangesRequest{Since: in.Since, Context: attributes, Key: in.Key, Limit: in.Limit}))
+	return replyMessage(a.ops.Changes(ctx, r.Scope, &hoistv1.ResultChangesRequest{Since: in.Since, Context: attributes, Key: in.Key, Limit: in.Limit}))
 }
 
 // getRevert returns the diff. Its ETag is the environment's revision, for the If-Match of the revert.
-func (s historyAPI) getRevert(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
-	out, err := s.ops.DiffRevert(ctx, r.Caller.Actor, r.Scope, r.HTTP.URL.Query().Get("at"))
+func (a historyAPI) getRevert(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
+	out, err := a.ops.DiffRevert(ctx, r.Caller.Actor, r.Scope, r.HTTP.URL.Query().Get("at"))
 	if err != nil {
 		return nil, err
 	}
 	return replyProto(out, &rest.Reply{Revision: out.GetEnvironmentRevision(), Volatile: true})
 }
 
-func (s historyAPI) postRevert(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
+func (a historyAPI) postRevert(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
 	var in revertBody
 	if err := rest.DecodeBody(r.Body, &in); err != nil {
 		return nil, err
 	}
-	out, err := s.ops.Revert(ctx, newRequest(r), r.Scope, in.At)
+	out, err := a.ops.Revert(ctx, newRequest(r), r.Scope, in.At)
 	if err != nil {
 		return nil, err
 	}

@@ -12,20 +12,20 @@ import (
 // memberAPI serves the members of a tenant.
 type memberAPI struct{ ops operations.Members }
 
-func (s memberAPI) routes() []rest.Route {
+func (a memberAPI) routes() []rest.Route {
 	const path = "/api/v1/members"
 	return []rest.Route{
-		rest.On("GET "+path, auth.Permission{Verb: fsm.VerbReadTokens}, s.list),
-		rest.On("POST "+path+"/offboard", auth.Permission{Verb: fsm.OffboardMember{}.Verb()}, s.offboard),
+		rest.On("GET "+path, auth.Permission{Verb: fsm.VerbReadTokens}, a.list),
+		rest.On("POST "+path+"/offboard", auth.Permission{Verb: fsm.OffboardMember{}.Verb()}, a.offboard),
 	}
 }
 
-func (s memberAPI) list(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
+func (a memberAPI) list(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
 	all, err := rest.Bool(r.HTTP, "all")
 	if err != nil {
 		return nil, err
 	}
-	return replyMessage(s.ops.List(ctx, r.State, r.Caller.Tenant, all))
+	return replyMessage(a.ops.List(ctx, r.State, r.Caller.Tenant, all))
 }
 
 // offboardRequest names the user in the body, because a name can contain any character.
@@ -34,12 +34,12 @@ type offboardRequest struct {
 	Reason string `json:"reason,omitempty"` // Recorded with the tokens and in the audit log.
 }
 
-func (s memberAPI) offboard(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
+func (a memberAPI) offboard(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
 	var in offboardRequest
 	if err := rest.DecodeBody(r.Body, &in); err != nil {
 		return nil, err
 	}
-	out, err := s.ops.Offboard(ctx, newRequest(r), in.User, in.Reason)
+	out, err := a.ops.Offboard(ctx, newRequest(r), in.User, in.Reason)
 	if err != nil {
 		return nil, err
 	}

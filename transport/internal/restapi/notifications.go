@@ -16,15 +16,15 @@ type notificationAPI struct {
 	ops operations.NotificationTargets
 }
 
-func (s notificationAPI) routes() []rest.Route {
+func (a notificationAPI) routes() []rest.Route {
 	read := auth.Permission{Verb: fsm.VerbReadNotifications}
 	return []rest.Route{
-		rest.On("GET "+notificationPath, read, s.list),
-		rest.On("POST "+notificationPath, auth.Permission{Verb: fsm.PutNotificationTarget{Create: true}.Verb()}, s.create),
-		rest.On("GET "+notificationPath+"/{key}", read, s.get),
-		rest.On("PATCH "+notificationPath+"/{key}", auth.Permission{Verb: fsm.PutNotificationTarget{}.Verb()}, s.update),
-		rest.On("DELETE "+notificationPath+"/{key}", auth.Permission{Verb: fsm.DeleteNotificationTarget{}.Verb()}, s.remove),
-		rest.On("POST "+notificationPath+"/{key}/test", auth.Permission{Verb: fsm.TestNotificationTarget{}.Verb()}, s.test),
+		rest.On("GET "+notificationPath, read, a.list),
+		rest.On("POST "+notificationPath, auth.Permission{Verb: fsm.PutNotificationTarget{Create: true}.Verb()}, a.create),
+		rest.On("GET "+notificationPath+"/{key}", read, a.get),
+		rest.On("PATCH "+notificationPath+"/{key}", auth.Permission{Verb: fsm.PutNotificationTarget{}.Verb()}, a.update),
+		rest.On("DELETE "+notificationPath+"/{key}", auth.Permission{Verb: fsm.DeleteNotificationTarget{}.Verb()}, a.remove),
+		rest.On("POST "+notificationPath+"/{key}/test", auth.Permission{Verb: fsm.TestNotificationTarget{}.Verb()}, a.test),
 	}
 }
 
@@ -43,24 +43,24 @@ type targetUpdateRequest struct {
 	Secret   *string                   `json:"secret,omitzero"` // An empty string removes the secret.
 }
 
-func (s notificationAPI) list(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
-	return replyMessage(s.ops.List(ctx, r.State, r.Scope.Tenant))
+func (a notificationAPI) list(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
+	return replyMessage(a.ops.List(ctx, r.State, r.Scope.Tenant))
 }
 
-func (s notificationAPI) get(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
-	out, err := s.ops.Get(ctx, r.State, r.Scope.Tenant, r.Key)
+func (a notificationAPI) get(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
+	out, err := a.ops.Get(ctx, r.State, r.Scope.Tenant, r.Key)
 	if err != nil {
 		return nil, err
 	}
 	return replyProto(out, &rest.Reply{Revision: out.GetTarget().GetRevision(), Volatile: true})
 }
 
-func (s notificationAPI) create(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
+func (a notificationAPI) create(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
 	var in newTargetRequest
 	if err := rest.DecodeBody(r.Body, &in); err != nil {
 		return nil, err
 	}
-	out, err := s.ops.Put(ctx, newRequest(r), operations.TargetEdit{Key: in.Key, Create: true, Settings: &in.Settings, URL: &in.URL, Secret: &in.Secret})
+	out, err := a.ops.Put(ctx, newRequest(r), operations.TargetEdit{Key: in.Key, Create: true, Settings: &in.Settings, URL: &in.URL, Secret: &in.Secret})
 	if err != nil {
 		return nil, err
 	}
@@ -68,30 +68,30 @@ func (s notificationAPI) create(ctx context.Context, r *rest.Call) (*rest.Reply,
 	return replyProto(out, markCreated(reply, notificationPath+"/"+in.Key))
 }
 
-func (s notificationAPI) update(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
+func (a notificationAPI) update(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
 	var in targetUpdateRequest
 	if err := rest.DecodeBody(r.Body, &in); err != nil {
 		return nil, err
 	}
-	out, err := s.ops.Put(ctx, newRequest(r), operations.TargetEdit{Key: r.Key, Settings: in.Settings, URL: in.URL, Secret: in.Secret})
+	out, err := a.ops.Put(ctx, newRequest(r), operations.TargetEdit{Key: r.Key, Settings: in.Settings, URL: in.URL, Secret: in.Secret})
 	if err != nil {
 		return nil, err
 	}
 	return replyProto(out, &rest.Reply{Receipt: out.GetReceipt(), Revision: out.GetReceipt().GetObjectRevision()})
 }
 
-func (s notificationAPI) remove(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
+func (a notificationAPI) remove(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
 	if err := r.OnlyReason(); err != nil {
 		return nil, err
 	}
-	return replyReceipt(s.ops.Delete(ctx, newRequest(r), r.Key))
+	return replyReceipt(a.ops.Delete(ctx, newRequest(r), r.Key))
 }
 
-func (s notificationAPI) test(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
+func (a notificationAPI) test(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
 	if err := r.OnlyReason(); err != nil {
 		return nil, err
 	}
-	out, err := s.ops.Test(ctx, newRequest(r), r.Key)
+	out, err := a.ops.Test(ctx, newRequest(r), r.Key)
 	if err != nil {
 		return nil, err
 	}

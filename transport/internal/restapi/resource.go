@@ -28,73 +28,73 @@ type resource[D, B any] struct {
 }
 
 // routes returns the routes that list, read, replace and delete the objects.
-func (s resource[D, B]) routes() []rest.Route {
+func (res resource[D, B]) routes() []rest.Route {
 	read := auth.Permission{Verb: fsm.VerbReadConfig}
 	return []rest.Route{
-		rest.On("GET "+s.path, read, s.serveList),
-		rest.On("GET "+s.path+"/{key}", read, s.serveGet),
-		rest.On("PUT "+s.path+"/{key}", auth.Permission{Verb: s.putVerb}, s.servePut),
-		rest.On("DELETE "+s.path+"/{key}", auth.Permission{Verb: s.deleteVerb}, s.serveDelete),
+		rest.On("GET "+res.path, read, res.serveList),
+		rest.On("GET "+res.path+"/{key}", read, res.serveGet),
+		rest.On("PUT "+res.path+"/{key}", auth.Permission{Verb: res.putVerb}, res.servePut),
+		rest.On("DELETE "+res.path+"/{key}", auth.Permission{Verb: res.deleteVerb}, res.serveDelete),
 	}
 }
 
 // createRoute returns the route that creates an object, and for which an existing key is a conflict.
-func (s resource[D, B]) createRoute() rest.Route {
-	return rest.On("POST "+s.path, auth.Permission{Verb: s.putVerb}, s.serveCreate)
+func (res resource[D, B]) createRoute() rest.Route {
+	return rest.On("POST "+res.path, auth.Permission{Verb: res.putVerb}, res.serveCreate)
 }
 
-func (s resource[D, B]) serveList(_ context.Context, r *rest.Call) (*rest.Reply, error) {
+func (res resource[D, B]) serveList(_ context.Context, r *rest.Call) (*rest.Reply, error) {
 	env, err := source.FindEnvironment(r.State, r.Scope)
 	if err != nil {
 		return nil, err
 	}
-	bodies, err := s.list(r, env)
+	bodies, err := res.list(r, env)
 	return &rest.Reply{Value: rest.List[B]{Items: bodies, Place: rest.At(r.State)}}, err
 }
 
-func (s resource[D, B]) serveGet(_ context.Context, r *rest.Call) (*rest.Reply, error) {
+func (res resource[D, B]) serveGet(_ context.Context, r *rest.Call) (*rest.Reply, error) {
 	env, err := source.FindEnvironment(r.State, r.Scope)
 	if err != nil {
 		return nil, err
 	}
-	return s.get(r, env, new(rest.At(r.State)))
+	return res.get(r, env, new(rest.At(r.State)))
 }
 
-func (s resource[D, B]) serveCreate(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
-	definition, err := s.decodeBody(r.Body)
+func (res resource[D, B]) serveCreate(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
+	definition, err := res.decodeBody(r.Body)
 	if err != nil {
 		return nil, err
 	}
 	r.Options.ExpectedRevision = new(uint64) // revision 0: the object must not exist
-	out, err := s.put(ctx, newRequest(r), r.Scope, definition)
+	out, err := res.put(ctx, newRequest(r), r.Scope, definition)
 	if err != nil {
 		return nil, err
 	}
-	return markCreated(out, s.path+"/"+*s.key(definition)), nil
+	return markCreated(out, res.path+"/"+*res.key(definition)), nil
 }
 
-func (s resource[D, B]) servePut(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
-	definition, err := s.decodeBody(r.Body)
+func (res resource[D, B]) servePut(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
+	definition, err := res.decodeBody(r.Body)
 	if err != nil {
 		return nil, err
 	}
-	key := s.key(definition)
+	key := res.key(definition)
 	if *key = cmp.Or(*key, r.Key); *key != r.Key {
 		return nil, operations.FieldProblem("/key", "key.path", "differs from the key in the path; omit it")
 	}
-	return s.put(ctx, newRequest(r), r.Scope, definition)
+	return res.put(ctx, newRequest(r), r.Scope, definition)
 }
 
-func (s resource[D, B]) serveDelete(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
+func (res resource[D, B]) serveDelete(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
 	if err := r.OnlyReason(); err != nil {
 		return nil, err
 	}
-	return replyReceipt(s.remove(ctx, newRequest(r), r))
+	return replyReceipt(res.remove(ctx, newRequest(r), r))
 }
 
-func (s resource[D, B]) decodeBody(body []byte) (*D, error) {
-	if s.decode != nil {
-		return s.decode(body)
+func (res resource[D, B]) decodeBody(body []byte) (*D, error) {
+	if res.decode != nil {
+		return res.decode(body)
 	}
 	definition := new(D)
 	return definition, rest.DecodeObject(body, definition)

@@ -17,27 +17,27 @@ const rolloutPath = "/api/v1/rollouts"
 // rolloutAPI serves rollouts.
 type rolloutAPI struct{ ops operations.Rollouts }
 
-func (s rolloutAPI) routes() []rest.Route {
+func (a rolloutAPI) routes() []rest.Route {
 	read := auth.Permission{Verb: fsm.VerbReadConfig}
 	return []rest.Route{
-		rest.On("POST "+rolloutPath, auth.Permission{Verb: fsm.StartRollout{}.Verb(), ByApply: true}, s.create),
-		rest.On("POST "+rolloutPath+"/from-template", auth.Permission{Verb: fsm.StartRollout{}.Verb()}, s.createFromTemplate),
-		rest.On("GET "+rolloutPath, read, s.list),
-		rest.On("GET "+rolloutPath+"/{id}", read, s.get),
-		rest.On("POST "+rolloutPath+"/{id}/{move}", auth.Permission{Verb: fsm.TransitionRollout{Move: model.RolloutActionAbort}.Verb()}, s.act),
+		rest.On("POST "+rolloutPath, auth.Permission{Verb: fsm.StartRollout{}.Verb(), ByApply: true}, a.create),
+		rest.On("POST "+rolloutPath+"/from-template", auth.Permission{Verb: fsm.StartRollout{}.Verb()}, a.createFromTemplate),
+		rest.On("GET "+rolloutPath, read, a.list),
+		rest.On("GET "+rolloutPath+"/{id}", read, a.get),
+		rest.On("POST "+rolloutPath+"/{id}/{move}", auth.Permission{Verb: fsm.TransitionRollout{Move: model.RolloutActionAbort}.Verb()}, a.act),
 		rest.On("GET /api/v1/metric-sources", auth.Permission{Verb: fsm.VerbReadTenant}, func(context.Context, *rest.Call) (*rest.Reply, error) {
-			return replyProto(s.ops.MetricSources(), &rest.Reply{})
+			return replyProto(a.ops.MetricSources(), &rest.Reply{})
 		}),
 	}
 }
 
 // create returns 201 with the rollout, or 200 without one if the candidate is already served.
-func (s rolloutAPI) create(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
+func (a rolloutAPI) create(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
 	opts, err := startOptions(r)
 	if err != nil {
 		return nil, err
 	}
-	out, err := s.ops.Start(ctx, newRequest(r), &hoistv1.StartRolloutRequest{Environment: r.HTTP.URL.Query().Get("environment"), Plan: string(r.Body),
+	out, err := a.ops.Start(ctx, newRequest(r), &hoistv1.StartRolloutRequest{Environment: r.HTTP.URL.Query().Get("environment"), Plan: string(r.Body),
 		Supersede: opts.Supersede, Enable: opts.Enable})
 	if err != nil {
 		return nil, operations.AsInvalid(err)
@@ -46,7 +46,7 @@ func (s rolloutAPI) create(ctx context.Context, r *rest.Call) (*rest.Reply, erro
 }
 
 // createFromTemplate is like create, with the plan of a template.
-func (s rolloutAPI) createFromTemplate(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
+func (a rolloutAPI) createFromTemplate(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
 	opts, err := startOptions(r)
 	if err != nil {
 		return nil, err
@@ -55,7 +55,7 @@ func (s rolloutAPI) createFromTemplate(ctx context.Context, r *rest.Call) (*rest
 	if err := rest.DecodeObject(r.Body, &in); err != nil {
 		return nil, err
 	}
-	out, err := s.ops.StartFromTemplate(ctx, newRequest(r), r.Scope, in, opts)
+	out, err := a.ops.StartFromTemplate(ctx, newRequest(r), r.Scope, in, opts)
 	if err != nil {
 		return nil, err
 	}
@@ -84,17 +84,17 @@ func startReply(out *hoistv1.StartRolloutResponse) (*rest.Reply, error) {
 	return replyProto(out, reply)
 }
 
-func (s rolloutAPI) list(_ context.Context, r *rest.Call) (*rest.Reply, error) {
+func (a rolloutAPI) list(_ context.Context, r *rest.Call) (*rest.Reply, error) {
 	live, err := rest.Bool(r.HTTP, "live")
 	if err != nil {
 		return nil, err
 	}
 	q := r.HTTP.URL.Query()
-	return replyMessage(s.ops.List(r.Caller, &hoistv1.ListRolloutsRequest{Environment: q.Get("environment"), Flag: q.Get("flag"), Live: live}))
+	return replyMessage(a.ops.List(r.Caller, &hoistv1.ListRolloutsRequest{Environment: q.Get("environment"), Flag: q.Get("flag"), Live: live}))
 }
 
-func (s rolloutAPI) get(_ context.Context, r *rest.Call) (*rest.Reply, error) {
-	m, err := s.ops.Get(r.Scope, r.HTTP.PathValue("id"))
+func (a rolloutAPI) get(_ context.Context, r *rest.Call) (*rest.Reply, error) {
+	m, err := a.ops.Get(r.Scope, r.HTTP.PathValue("id"))
 	if err != nil {
 		return nil, err
 	}
@@ -108,7 +108,7 @@ type rolloutActionRequest struct {
 }
 
 // act performs an action. The body can have a reason, and for promote `"full": true`.
-func (s rolloutAPI) act(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
+func (a rolloutAPI) act(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
 	move := r.HTTP.PathValue("move")
 	if !slices.Contains([]string{"pause", "resume", "promote", "skip", "approve", "abort", "dismiss", "retry"}, move) {
 		return nil, &model.Error{Kind: model.KindNotFound, Detail: "unknown action; use pause, resume, promote, skip, approve, abort, dismiss or retry"}
@@ -120,7 +120,7 @@ func (s rolloutAPI) act(ctx context.Context, r *rest.Call) (*rest.Reply, error) 
 	if in.Full && move == "promote" {
 		move = string(model.RolloutActionPromoteFull)
 	}
-	out, err := s.ops.Move(ctx, newRequest(r), &hoistv1.MoveRolloutRequest{Environment: r.HTTP.URL.Query().Get("environment"), Id: r.HTTP.PathValue("id"),
+	out, err := a.ops.Move(ctx, newRequest(r), &hoistv1.MoveRolloutRequest{Environment: r.HTTP.URL.Query().Get("environment"), Id: r.HTTP.PathValue("id"),
 		Move: move, Reason: in.Reason})
 	if err != nil {
 		return nil, err

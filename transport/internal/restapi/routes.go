@@ -19,7 +19,7 @@ const routePath = "/api/v1/routes"
 // routeAPI serves traffic routes.
 type routeAPI struct{ ops operations.Routes }
 
-func (s routeAPI) routes() []rest.Route {
+func (a routeAPI) routes() []rest.Route {
 	routes := resource[model.RoutePlan, routeBody]{
 		path: routePath, putVerb: fsm.PutRoute{}.Verb(), deleteVerb: fsm.DeleteRoute{}.Verb(),
 		key: func(p *model.RoutePlan) *string { return &p.Key },
@@ -37,15 +37,15 @@ func (s routeAPI) routes() []rest.Route {
 			return &rest.Reply{Value: routeStatusOf(env, route, at), Revision: route.Revision, Volatile: true}, nil
 		},
 		put: func(ctx context.Context, req operations.Request, scope model.Scope, plan *model.RoutePlan) (*rest.Reply, error) {
-			receipt, err := s.ops.Put(ctx, req, scope, plan)
-			return s.replyRoute(scope, plan.Key, receipt, err)
+			receipt, err := a.ops.Put(ctx, req, scope, plan)
+			return a.replyRoute(scope, plan.Key, receipt, err)
 		},
 		remove: func(ctx context.Context, req operations.Request, r *rest.Call) (*hoistv1.Receipt, error) {
-			return s.ops.Delete(ctx, req, r.Scope, r.Key, "")
+			return a.ops.Delete(ctx, req, r.Scope, r.Key, "")
 		},
 	}
 	return append(routes.routes(), routes.createRoute(),
-		rest.On("DELETE "+routePath+"/{key}/outputs/{output}", auth.Permission{Verb: routes.deleteVerb}, s.deleteOutput))
+		rest.On("DELETE "+routePath+"/{key}/outputs/{output}", auth.Permission{Verb: routes.deleteVerb}, a.deleteOutput))
 }
 
 // routeBody is a traffic route.
@@ -97,21 +97,21 @@ func routeStatusOf(env *fsm.Environment, r *model.Route, at *rest.Position) rout
 }
 
 // deleteOutput deletes the status that one proxy reported.
-func (s routeAPI) deleteOutput(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
+func (a routeAPI) deleteOutput(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
 	if err := r.OnlyReason(); err != nil {
 		return nil, err
 	}
-	receipt, err := s.ops.Delete(ctx, newRequest(r), r.Scope, r.Key, r.HTTP.PathValue("output"))
-	return s.replyRoute(r.Scope, r.Key, receipt, err)
+	receipt, err := a.ops.Delete(ctx, newRequest(r), r.Scope, r.Key, r.HTTP.PathValue("output"))
+	return a.replyRoute(r.Scope, r.Key, receipt, err)
 }
 
 // replyRoute returns the route as of the receipt's write, or only the position if the route has changed since.
-func (s routeAPI) replyRoute(scope model.Scope, key string, receipt *hoistv1.Receipt, err error) (*rest.Reply, error) {
+func (a routeAPI) replyRoute(scope model.Scope, key string, receipt *hoistv1.Receipt, err error) (*rest.Reply, error) {
 	if err != nil {
 		return nil, err
 	}
 	out := receiptOnly(receipt)
-	if env, route := s.ops.After(scope, key, receipt); route != nil {
+	if env, route := a.ops.After(scope, key, receipt); route != nil {
 		out.Value = routeBodyOf(env, route, new(receiptPosition(receipt)))
 	}
 	return out, nil

@@ -12,12 +12,12 @@ import (
 // tenantAPI serves tenants.
 type tenantAPI struct{ ops operations.Tenants }
 
-func (s tenantAPI) routes() []rest.Route {
+func (a tenantAPI) routes() []rest.Route {
 	const path = configPath + "/tenants"
 	return []rest.Route{
-		rest.On("GET "+path, auth.Permission{Verb: fsm.VerbReadTenant}, s.tenants),
-		rest.On("POST "+path, auth.Permission{Verb: fsm.CreateTenant{}.Verb()}, s.createTenant),
-		rest.On("DELETE "+path+"/{key}", auth.Permission{Verb: fsm.DeleteTenant{}.Verb()}, s.deleteTenant),
+		rest.On("GET "+path, auth.Permission{Verb: fsm.VerbReadTenant}, a.tenants),
+		rest.On("POST "+path, auth.Permission{Verb: fsm.CreateTenant{}.Verb()}, a.createTenant),
+		rest.On("DELETE "+path+"/{key}", auth.Permission{Verb: fsm.DeleteTenant{}.Verb()}, a.deleteTenant),
 	}
 }
 
@@ -27,7 +27,7 @@ type tenantBody struct {
 	Name string `json:"name"`
 }
 
-func (s tenantAPI) tenants(_ context.Context, r *rest.Call) (*rest.Reply, error) {
+func (a tenantAPI) tenants(_ context.Context, r *rest.Call) (*rest.Reply, error) {
 	out := rest.List[tenantBody]{Place: rest.At(r.State)}
 	for _, key := range operations.VisibleTenants(r.State, r.Caller) {
 		name, _ := r.State.TenantName(key)
@@ -36,18 +36,18 @@ func (s tenantAPI) tenants(_ context.Context, r *rest.Call) (*rest.Reply, error)
 	return &rest.Reply{Value: out}, nil
 }
 
-func (s tenantAPI) createTenant(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
+func (a tenantAPI) createTenant(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
 	var in tenantBody
 	if err := rest.DecodeBody(r.Body, &in); err != nil {
 		return nil, err
 	}
-	receipt, err := s.ops.Create(ctx, newRequest(r), in.Key, in.Name)
+	receipt, err := a.ops.Create(ctx, newRequest(r), in.Key, in.Name)
 	if err != nil {
 		return nil, err
 	}
 	return markCreated(receiptOnly(receipt), ""), nil // a tenant has no URL that can be read
 }
 
-func (s tenantAPI) deleteTenant(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
-	return replyReceipt(s.ops.Delete(ctx, newDeleteRequest(r), r.Key))
+func (a tenantAPI) deleteTenant(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
+	return replyReceipt(a.ops.Delete(ctx, newDeleteRequest(r), r.Key))
 }

@@ -21,17 +21,17 @@ const maxFingerprintedBody = 64 << 10
 type triggerAPI struct{ ops operations.Triggers }
 
 // route returns the URL of all triggers. The token selects the trigger.
-func (s triggerAPI) route() rest.Route {
+func (a triggerAPI) route() rest.Route {
 	return rest.On("POST "+rest.TriggerPath, auth.Permission{Verb: fsm.FireTrigger{}.Verb()}, func(ctx context.Context, c *rest.Call) (*rest.Reply, error) {
-		token, err := s.ops.Token(c.HTTP.Header)
+		token, err := a.ops.Token(c.HTTP.Header)
 		if err != nil {
 			return nil, err
 		}
-		n, err := s.readNotification(c)
+		n, err := a.readNotification(c)
 		if err != nil {
 			return nil, &model.Error{Kind: model.KindMalformed, Op: "read", Target: "body", Detail: "the body is truncated", Err: err}
 		}
-		out, err := s.ops.Fire(ctx, newRequest(c), token, n)
+		out, err := a.ops.Fire(ctx, newRequest(c), token, n)
 		if err != nil {
 			return nil, err
 		}
@@ -40,11 +40,11 @@ func (s triggerAPI) route() rest.Route {
 }
 
 // readNotification streams the body of a call, and sets c.Body to the bytes that identify the request.
-func (s triggerAPI) readNotification(c *rest.Call) (n alerts.Notification, err error) {
+func (a triggerAPI) readNotification(c *rest.Call) (n alerts.Notification, err error) {
 	if c.Body, err = io.ReadAll(io.LimitReader(c.HTTP.Body, maxFingerprintedBody+1)); err != nil {
 		return n, err
 	}
-	n, err = s.ops.ReadNotification(io.MultiReader(bytes.NewReader(c.Body), c.HTTP.Body))
+	n, err = a.ops.ReadNotification(io.MultiReader(bytes.NewReader(c.Body), c.HTTP.Body))
 	if len(c.Body) > maxFingerprintedBody {
 		c.Body = fmt.Append(nil, n.Firing)
 	}

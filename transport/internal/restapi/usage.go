@@ -16,28 +16,28 @@ const usagePath = "/api/v1/usage"
 // usageAPI serves evaluation counts.
 type usageAPI struct{ ops operations.Usage }
 
-func (s usageAPI) routes() []rest.Route {
+func (a usageAPI) routes() []rest.Route {
 	read := auth.Permission{Verb: fsm.VerbReadConfig}
 	return []rest.Route{
-		rest.On("GET "+usagePath, read, s.list),
-		rest.On("GET "+usagePath+"/{key}", read, s.get),
+		rest.On("GET "+usagePath, read, a.list),
+		rest.On("GET "+usagePath+"/{key}", read, a.get),
 	}
 }
 
-func (s usageAPI) list(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
+func (a usageAPI) list(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
 	env, err := source.FindEnvironment(r.State, r.Scope)
 	if err != nil {
 		return nil, err
 	}
 	query := r.HTTP.URL.Query()
-	return replyMessage(s.ops.List(ctx, r.State, env, &hoistv1.ListUsageRequest{Window: query.Get("window"), Keys: query["flag"], Include: query["include"]}))
+	return replyMessage(a.ops.List(ctx, r.State, env, &hoistv1.ListUsageRequest{Window: query.Get("window"), Keys: query["flag"], Include: query["include"]}))
 }
 
-func (s usageAPI) get(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
+func (a usageAPI) get(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
 	env, err := source.FindEnvironment(r.State, r.Scope)
 	if err != nil {
 		return nil, err
 	}
 	query := r.HTTP.URL.Query()
-	return replyMessage(s.ops.Get(ctx, r.State, env, &hoistv1.GetUsageRequest{Key: r.Key, Window: query.Get("window"), Step: query.Get("step")}))
+	return replyMessage(a.ops.Get(ctx, r.State, env, &hoistv1.GetUsageRequest{Key: r.Key, Window: query.Get("window"), Step: query.Get("step")}))
 }

@@ -36,14 +36,14 @@ func newFuzzFixture(f *testing.F) fuzzFixture {
 	return fuzzFixture{n, env}
 }
 
-func (x fuzzFixture) openStore(files map[string][]byte) *usage.Store {
-	return usage.OpenWithFiles(usage.Config{State: x.node.Store.State, Peers: &peers.Local{}, Logger: slog.New(slog.DiscardHandler)}, files)
+func (f fuzzFixture) openStore(files map[string][]byte) *usage.Store {
+	return usage.OpenWithFiles(usage.Config{State: f.node.Store.State, Peers: &peers.Local{}, Logger: slog.New(slog.DiscardHandler)}, files)
 }
 
 // listUsage returns all usage, and requires that it can be sent to a client.
-func (x fuzzFixture) listUsage(t *testing.T, s *usage.Store) *hoistv1.ListUsageResponse {
+func (f fuzzFixture) listUsage(t *testing.T, s *usage.Store) *hoistv1.ListUsageResponse {
 	t.Helper()
-	response := s.List(t.Context(), x.env, usage.Query{Window: 3 * day, Flags: true, Keys: []string{"checkout"}, UnknownKeys: true, Attributes: true})
+	response := s.List(t.Context(), f.env, usage.Query{Window: 3 * day, Flags: true, Keys: []string{"checkout"}, UnknownKeys: true, Attributes: true})
 	_, err := protojson.Marshal(response)
 	require.NoError(t, err)
 	return response

@@ -40,14 +40,14 @@ func NewRelay(live *evaluator.Live, forward func(context.Context, *hoistv1.Usage
 type Relays map[model.Scope]*Relay
 
 // Meter implements Sink.
-func (all Relays) Meter(scope model.Scope) *Meter { return &all[scope].meter }
+func (relays Relays) Meter(scope model.Scope) *Meter { return &relays[scope].meter }
 
 // Forget implements Sink. An edge's environments are fixed.
 func (Relays) Forget(model.Scope) {}
 
 // Accept implements Sink. Only the servers can find out whether a retry was counted elsewhere, so the edge forwards it.
-func (all Relays) Accept(ctx context.Context, scope model.Scope, batch *hoistv1.UsageBatch) error {
-	r := all[scope]
+func (relays Relays) Accept(ctx context.Context, scope model.Scope, batch *hoistv1.UsageBatch) error {
+	r := relays[scope]
 	if r.aggregate(scope, batch) {
 		return nil
 	}

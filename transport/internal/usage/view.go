@@ -188,11 +188,11 @@ func appendThrough(keys []string, key string) []string {
 type users map[Application]*hoistv1.FlagUser
 
 // add returns the row of an application, after updating its last use.
-func (all users) add(a Application, c cell) *hoistv1.FlagUser {
-	if all[a] == nil {
-		all[a] = &hoistv1.FlagUser{Application: a.Name, ClientToken: a.ClientToken}
+func (us users) add(a Application, c cell) *hoistv1.FlagUser {
+	if us[a] == nil {
+		us[a] = &hoistv1.FlagUser{Application: a.Name, ClientToken: a.ClientToken}
 	}
-	u := all[a]
+	u := us[a]
 	u.LastUsed, u.Uncounted = later(u.LastUsed, c), u.Uncounted || c.uncounted
 	return u
 }

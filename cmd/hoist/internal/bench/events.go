@@ -69,36 +69,36 @@ event was counted.`,
 	return a.Printing(c, "table", "json", "yaml")
 }
 
-func (f *eventsResult) show(a *command.App) error {
+func (r *eventsResult) show(a *command.App) error {
 	if a.Output != "table" {
-		return a.ShowJSON(f)
+		return a.ShowJSON(r)
 	}
 	return a.Show(output.View{Header: []string{"WHAT", "MEASURED"}, Rows: [][]string{
-		{"maximum events per second", fmt.Sprintf("%.0f", f.MaxPerSecond)},
-		{"live heap per user", fmt.Sprintf("%.0f bytes", f.BytesPerUser)},
-		{"evaluation p99 alone", fmt.Sprintf("%.3f ms", f.IdleP99)},
-		{fmt.Sprintf("with %.0f events per second", f.PerSecond), fmt.Sprintf("%.3f ms", f.P99WithEvents)},
-		{fmt.Sprintf("with a busy loop that uses the same %.2f cores", f.Cores), fmt.Sprintf("%.3f ms", f.P99WithCPULoad)},
+		{"maximum events per second", fmt.Sprintf("%.0f", r.MaxPerSecond)},
+		{"live heap per user", fmt.Sprintf("%.0f bytes", r.BytesPerUser)},
+		{"evaluation p99 alone", fmt.Sprintf("%.3f ms", r.IdleP99)},
+		{fmt.Sprintf("with %.0f events per second", r.PerSecond), fmt.Sprintf("%.3f ms", r.P99WithEvents)},
+		{fmt.Sprintf("with a busy loop that uses the same %.2f cores", r.Cores), fmt.Sprintf("%.3f ms", r.P99WithCPULoad)},
 	}})
 }
 
-func (q *eventOptions) measure(ctx context.Context, a *command.App) (_ *eventsResult, err error) {
+func (o *eventOptions) measure(ctx context.Context, a *command.App) (_ *eventsResult, err error) {
 	s, stop, err := startEventServer(ctx, a)
 	if err != nil {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, stop()) }()
-	a.Notef("%d users …", q.users)
+	a.Notef("%d users …", o.users)
 	out := &eventsResult{}
-	if out.MaxPerSecond, out.BytesPerUser, err = s.fill(ctx, q.users); err != nil {
+	if out.MaxPerSecond, out.BytesPerUser, err = s.fill(ctx, o.users); err != nil {
 		return nil, err
 	}
 	// Give the busy loops their own threads, so that they compete with the evaluating clients as another process would.
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(runtime.GOMAXPROCS(0) + eventSenders))
-	rounds := make([]eventsResult, q.rounds)
+	rounds := make([]eventsResult, o.rounds)
 	for i := range rounds {
-		a.Notef("round %d of %d …", i+1, q.rounds)
-		if rounds[i], err = q.round(ctx, s); err != nil {
+		a.Notef("round %d of %d …", i+1, o.rounds)
+		if rounds[i], err = o.round(ctx, s); err != nil {
 			return nil, err
 		}
 	}
@@ -111,23 +111,23 @@ func (q *eventOptions) measure(ctx context.Context, a *command.App) (_ *eventsRe
 }
 
 // round measures evaluations alone, with events, and with a busy loop that runs on the same schedule as the batches.
-func (q *eventOptions) round(ctx context.Context, s *eventServer) (r eventsResult, err error) {
+func (o *eventOptions) round(ctx context.Context, s *eventServer) (r eventsResult, err error) {
 	var idle, busy float64
-	if r.IdleP99, idle, err = q.evaluate(ctx, s, func() error { return nil }); err != nil {
+	if r.IdleP99, idle, err = o.evaluate(ctx, s, func() error { return nil }); err != nil {
 		return r, err
 	}
-	interval := time.Second * batchEvents / time.Duration(q.events)
-	batches := s.batches(max(1, int(q.duration/interval)))
-	r.P99WithEvents, busy, err = q.evaluate(ctx, s, func() error {
+	interval := time.Second * batchEvents / time.Duration(o.events)
+	batches := s.batches(max(1, int(o.duration/interval)))
+	r.P99WithEvents, busy, err = o.evaluate(ctx, s, func() error {
 		elapsed, err := s.send(ctx, batches, interval)
-		r.PerSecond = float64(len(batches)*batchEvents) / max(elapsed, q.duration).Seconds()
+		r.PerSecond = float64(len(batches)*batchEvents) / max(elapsed, o.duration).Seconds()
 		return err
 	})
 	if err != nil {
 		return r, err
 	}
-	r.Cores = max(0, busy-idle) / q.duration.Seconds()
-	r.P99WithCPULoad, _, err = q.evaluate(ctx, s, func() error {
+	r.Cores = max(0, busy-idle) / o.duration.Seconds()
+	r.P99WithCPULoad, _, err = o.evaluate(ctx, s, func() error {
 		return runOnSchedule(ctx, len(batches), interval, func(_, _ int) error {
 			for began := time.Now(); time.Since(began).Seconds() < r.Cores*interval.Seconds(); {
 			}
@@ -138,7 +138,7 @@ func (q *eventOptions) round(ctx context.Context, s *eventServer) (r eventsResul
 }
 
 // evaluate returns the p99 evaluation latency while background runs, and the CPU seconds that the server used meanwhile.
-func (q *eventOptions) evaluate(ctx context.Context, s *eventServer, background func() error) (p99, cpu float64, err error) {
+func (o *eventOptions) evaluate(ctx context.Context, s *eventServer, background func() error) (p99, cpu float64, err error) {
 	const cpuMetric, connections = "process_cpu_seconds_total", 16
 	before, err := s.metric(ctx, cpuMetric)
 	if err != nil {
@@ -146,7 +146,7 @@ func (q *eventOptions) evaluate(ctx context.Context, s *eventServer, background 
 	}
 	done := make(chan error, 1)
 	go func() { done <- background() }()
-	evaluated, err := s.evaluations.runLoad(ctx, connections, q.duration, q.rate)
+	evaluated, err := s.evaluations.runLoad(ctx, connections, o.duration, o.rate)
 	if err := errors.Join(err, <-done); err != nil {
 		return 0, 0, err
 	}

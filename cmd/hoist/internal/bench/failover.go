@@ -111,7 +111,7 @@ type configWriter struct {
 }
 
 // write returns when the write is acknowledged, or after ten seconds.
-func (s *configWriter) write(ctx context.Context, key string, first int) {
+func (w *configWriter) write(ctx context.Context, key string, first int) {
 	request := &hoistv1.PutFlagRequest{Environment: remote.DefaultEnvironment,
 		Flag:  &hoistv1.Flag{Key: key, Kind: "config", Type: "number", Value: structpb.NewNumberValue(float64(time.Now().UnixNano() % 1e9))},
 		Write: &hoistv1.WriteOptions{RequestId: fsm.NewRequestID(time.Now().UnixMilli(), uuid.New())}}
@@ -119,7 +119,7 @@ func (s *configWriter) write(ctx context.Context, key string, first int) {
 	writeCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 10*time.Second)
 	defer cancel()
 	for attempt := first; writeCtx.Err() == nil; attempt++ {
-		c := s.children[attempt%len(s.children)]
+		c := w.children[attempt%len(w.children)]
 		if !c.Serves.Load() {
 			continue
 		}
@@ -127,33 +127,33 @@ func (s *configWriter) write(ctx context.Context, key string, first int) {
 		_, err := c.Node.Flags.Put(attemptCtx, request)
 		done()
 		if err == nil {
-			s.recordAck()
+			w.recordAck()
 			return
 		}
 		timing.SleepUntil(writeCtx, time.Now().Add(5*time.Millisecond))
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.failed++
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.failed++
 }
 
-func (s *configWriter) recordAck() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+func (w *configWriter) recordAck() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
 	now := time.Now()
-	if !s.lastAck.IsZero() {
-		s.longestGap = max(s.longestGap, now.Sub(s.lastAck))
+	if !w.lastAck.IsZero() {
+		w.longestGap = max(w.longestGap, now.Sub(w.lastAck))
 	}
-	s.lastAck = now
-	s.acknowledged++
+	w.lastAck = now
+	w.acknowledged++
 }
 
 // reset starts a new measurement and returns the longest gap of the previous one.
-func (s *configWriter) reset() time.Duration {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	longest := s.longestGap
-	s.longestGap = 0
+func (w *configWriter) reset() time.Duration {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	longest := w.longestGap
+	w.longestGap = 0
 	return longest
 }
 

@@ -198,14 +198,14 @@ func readUsage(ctx context.Context, c *processes.Server) (resourceUsage, error) 
 }
 
 // measure toggles the flag rounds times and waits for all subscribers each time.
-func (c *subscriberPool) measure(ctx context.Context, server *processes.Server, rounds int) (fanoutResult, error) {
+func (p *subscriberPool) measure(ctx context.Context, server *processes.Server, rounds int) (fanoutResult, error) {
 	before, err := readUsage(ctx, server)
 	if err != nil {
 		return fanoutResult{}, err
 	}
 	var times, last []time.Duration
 	for range rounds {
-		_, arrived, err := c.toggleFlag(ctx, server)
+		_, arrived, err := p.toggleFlag(ctx, server)
 		if err != nil {
 			return fanoutResult{}, err
 		}
@@ -216,6 +216,6 @@ func (c *subscriberPool) measure(ctx context.Context, server *processes.Server, 
 		return fanoutResult{}, err
 	}
 	overall, slowest := timing.QuantilesOf(times), timing.QuantilesOf(last)
-	return fanoutResult{Subscribers: c.size(), P50: overall.P50, P99: overall.P99, LastP50: slowest.P50, LastP99: slowest.P99,
-		CPU: (after.cpu - before.cpu) * 1e6 / float64(rounds*c.size())}, nil
+	return fanoutResult{Subscribers: p.size(), P50: overall.P50, P99: overall.P99, LastP50: slowest.P50, LastP99: slowest.P99,
+		CPU: (after.cpu - before.cpu) * 1e6 / float64(rounds*p.size())}, nil
 }

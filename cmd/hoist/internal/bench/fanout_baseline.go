@@ -46,17 +46,17 @@ type fanoutSide struct {
 	idleUsage   resourceUsage // without subscribers
 }
 
-func (o fanoutComparison) run(ctx context.Context, a *command.App, sizes []int, cert testCertificate) (err error) {
+func (c fanoutComparison) run(ctx context.Context, a *command.App, sizes []int, cert testCertificate) (err error) {
 	children, stop, err := processes.Start(1, "", cert.configure)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, stop()) }()
-	key, err := loadGeneratedFlags(ctx, a, children[0].Node, o.flags)
+	key, err := loadGeneratedFlags(ctx, a, children[0].Node, c.flags)
 	if err != nil {
 		return err
 	}
-	hoist, err := o.startSide(ctx, children[0], cert, key)
+	hoist, err := c.startSide(ctx, children[0], cert, key)
 	if err != nil {
 		return err
 	}
@@ -70,7 +70,7 @@ func (o fanoutComparison) run(ctx context.Context, a *command.App, sizes []int, 
 		return err
 	}
 	defer stopLoop()
-	bare, err := o.startSide(ctx, loop, cert, key)
+	bare, err := c.startSide(ctx, loop, cert, key)
 	if err != nil {
 		return err
 	}
@@ -78,7 +78,7 @@ func (o fanoutComparison) run(ctx context.Context, a *command.App, sizes []int, 
 	var all []comparisonResult
 	for _, size := range sizes {
 		a.Notef("%d subscriber(s) on each side …", size)
-		result, err := o.measure(ctx, [2]*fanoutSide{hoist, bare}, size)
+		result, err := c.measure(ctx, [2]*fanoutSide{hoist, bare}, size)
 		if err != nil {
 			return err
 		}
@@ -87,12 +87,12 @@ func (o fanoutComparison) run(ctx context.Context, a *command.App, sizes []int, 
 	return showComparison(a, all)
 }
 
-func (o fanoutComparison) startSide(ctx context.Context, server *processes.Server, cert testCertificate, key string) (*fanoutSide, error) {
+func (c fanoutComparison) startSide(ctx context.Context, server *processes.Server, cert testCertificate, key string) (*fanoutSide, error) {
 	idle, err := readUsage(ctx, server)
 	if err != nil {
 		return nil, err
 	}
-	subscribers, err := startHelper(ctx, roleSubscribers, server.HTTP, cert, "--flag", key, fmt.Sprint("--sdk=", o.sdk), fmt.Sprint("--reports=", o.reports))
+	subscribers, err := startHelper(ctx, roleSubscribers, server.HTTP, cert, "--flag", key, fmt.Sprint("--sdk=", c.sdk), fmt.Sprint("--reports=", c.reports))
 	return &fanoutSide{server, subscribers, idle}, err
 }
 
@@ -114,7 +114,7 @@ func startBareLoop(ctx context.Context, cert testCertificate, deltaBytes int) (*
 }
 
 // measure alternates between the sides, of which the first is hoist.
-func (o fanoutComparison) measure(ctx context.Context, sides [2]*fanoutSide, size int) (r comparisonResult, err error) {
+func (c fanoutComparison) measure(ctx context.Context, sides [2]*fanoutSide, size int) (r comparisonResult, err error) {
 	var before [2]resourceUsage
 	for _, side := range []*fanoutSide{sides[1], sides[0]} {
 		if _, err := side.subscribers.call(helperRequest{Subscribers: size}); err != nil {
@@ -126,7 +126,7 @@ func (o fanoutComparison) measure(ctx context.Context, sides [2]*fanoutSide, siz
 			return r, err
 		}
 	}
-	rounds := make([][2]float64, o.rounds)
+	rounds := make([][2]float64, c.rounds)
 	for round := range rounds {
 		for turn := range sides {
 			i := (round + turn) % len(sides)
@@ -144,7 +144,7 @@ func (o fanoutComparison) measure(ctx context.Context, sides [2]*fanoutSide, siz
 			return r, err
 		}
 		last[i] = median(rounds, func(ms [2]float64) float64 { return ms[i] })
-		cpu[i], memory[i] = (usage.cpu-before[i].cpu)*1e6/float64(o.rounds*size), (usage.memory-side.idleUsage.memory)/1e3/float64(size)
+		cpu[i], memory[i] = (usage.cpu-before[i].cpu)*1e6/float64(c.rounds*size), (usage.memory-side.idleUsage.memory)/1e3/float64(size)
 	}
 	return comparisonResult{size, last[0], last[1], median(rounds, func(ms [2]float64) float64 { return ms[0] / ms[1] }),
 		cpu[0], cpu[1], memory[0], memory[1]}, nil

@@ -38,25 +38,25 @@ type delivery struct {
 }
 
 // grow adds subscribers until there are size, and waits until all have caught up.
-func (c *subscriberPool) grow(ctx context.Context, size int) error {
-	if c.subscribe != nil {
-		return c.start(ctx, size, c.subscribe)
+func (p *subscriberPool) grow(ctx context.Context, size int) error {
+	if p.subscribe != nil {
+		return p.start(ctx, size, p.subscribe)
 	}
-	return c.start(ctx, size, c.subscribeRaw)
+	return p.start(ctx, size, p.subscribeRaw)
 }
 
 // subscribeRaw opens subscriber i without an HTTP client.
-func (c *subscriberPool) subscribeRaw(ctx context.Context, i int) (streamReader, error) {
-	s := newSubscriber(target{addr: c.addr, tls: c.tls}, decodeNone)
-	if len(c.headers) > 0 {
-		s.header = c.headers[i%len(c.headers)]
+func (p *subscriberPool) subscribeRaw(ctx context.Context, i int) (streamReader, error) {
+	s := newSubscriber(target{addr: p.addr, tls: p.tls}, decodeNone)
+	if len(p.headers) > 0 {
+		s.header = p.headers[i%len(p.headers)]
 	}
 	return func(ready func()) error {
 		return s.read(func(f frame) (bool, error) {
 			if f.kind == tagProgress {
 				ready()
 			} else if f.kind == tagDifference && f.size > maxEmptyDifference {
-				c.recordArrival(i, f.size)
+				p.recordArrival(i, f.size)
 			}
 			return false, nil
 		})
@@ -64,29 +64,29 @@ func (c *subscriberPool) subscribeRaw(ctx context.Context, i int) (streamReader,
 }
 
 // recordArrival records that subscriber i has received the current change. The last arrival unblocks toggleFlag.
-func (c *subscriberPool) recordArrival(i, size int) {
-	change := c.current.Load()
+func (p *subscriberPool) recordArrival(i, size int) {
+	change := p.current.Load()
 	if change == nil || change.times[i] != 0 {
 		return // a new subscriber is catching up
 	}
 	change.times[i] = time.Since(change.sentAt)
 	if change.pending.Add(-1) == 0 {
-		c.deltaBytes.Store(int64(size))
+		p.deltaBytes.Store(int64(size))
 		close(change.arrived)
 	}
 }
 
 // toggleFlag toggles the flag through server and waits until all subscribers have received the change. It returns the write latency and
 // each subscriber's latency, both measured from when the write was sent.
-func (c *subscriberPool) toggleFlag(ctx context.Context, server *processes.Server) (writeLatency time.Duration, arrived []time.Duration, err error) {
-	c.enabled = !c.enabled
-	return c.deliver(ctx, server.Node, c.key, c.enabled, func(int) bool { return true })
+func (p *subscriberPool) toggleFlag(ctx context.Context, server *processes.Server) (writeLatency time.Duration, arrived []time.Duration, err error) {
+	p.enabled = !p.enabled
+	return p.deliver(ctx, server.Node, p.key, p.enabled, func(int) bool { return true })
 }
 
 // deliver enables or disables a flag, and waits for the subscribers that receive it. The others get an arrival time of -1.
-func (c *subscriberPool) deliver(ctx context.Context, writer *remote.Node, key string, enabled bool, receives func(subscriber int) bool) (
+func (p *subscriberPool) deliver(ctx context.Context, writer *remote.Node, key string, enabled bool, receives func(subscriber int) bool) (
 	writeLatency time.Duration, arrived []time.Duration, err error) {
-	change := &delivery{times: make([]time.Duration, c.size()), arrived: make(chan struct{})}
+	change := &delivery{times: make([]time.Duration, p.size()), arrived: make(chan struct{})}
 	for i := range change.times {
 		if receives(i) {
 			change.pending.Add(1)
@@ -95,8 +95,8 @@ func (c *subscriberPool) deliver(ctx context.Context, writer *remote.Node, key s
 		}
 	}
 	change.sentAt = time.Now()
-	c.current.Store(change)
-	defer c.current.Store(nil)
+	p.current.Store(change)
+	defer p.current.Store(nil)
 	_, err = writer.Flags.SetEnabled(ctx, &hoistv1.SetEnabledRequest{Environment: remote.DefaultEnvironment, Key: key, Enabled: enabled})
 	if err != nil {
 		return 0, nil, err
@@ -105,7 +105,7 @@ func (c *subscriberPool) deliver(ctx context.Context, writer *remote.Node, key s
 	select {
 	case <-change.arrived:
 	case <-time.After(30 * time.Second):
-		return 0, nil, fmt.Errorf("%d of %d subscribers did not receive a change within 30 s", change.pending.Load(), c.size())
+		return 0, nil, fmt.Errorf("%d of %d subscribers did not receive a change within 30 s", change.pending.Load(), p.size())
 	case <-ctx.Done():
 		return 0, nil, ctx.Err()
 	}

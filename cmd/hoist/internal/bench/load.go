@@ -131,13 +131,13 @@ type requestSchedule struct {
 }
 
 // due waits until request number turn is due and returns that time. It returns false when the round is over.
-func (p *requestSchedule) due(sequence int) (time.Time, bool) {
-	if p.interval == 0 {
+func (s *requestSchedule) due(sequence int) (time.Time, bool) {
+	if s.interval == 0 {
 		now := time.Now()
-		return now, sequence == 0 || now.Before(p.end) // a client that starts late still measures one request
+		return now, sequence == 0 || now.Before(s.end) // a client that starts late still measures one request
 	}
-	at := p.start.Add(p.interval * time.Duration(sequence))
-	if !at.Before(p.end) {
+	at := s.start.Add(s.interval * time.Duration(sequence))
+	if !at.Before(s.end) {
 		return at, false
 	}
 	if wait := time.Until(at); wait > 0 {

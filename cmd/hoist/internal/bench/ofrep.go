@@ -40,48 +40,48 @@ type evaluationOptions struct {
 	cert                    testCertificate // set by run
 }
 
-func (q *evaluationOptions) register(c *cobra.Command, size int) {
-	q.benchmark.flags(c, "two bare net/http handlers")
+func (o *evaluationOptions) register(c *cobra.Command, size int) {
+	o.benchmark.flags(c, "two bare net/http handlers")
 	f := c.Flags()
-	f.StringVar(&q.url, "url", "", "benchmark this server instead of an in-process, in-memory server")
-	f.StringVar(&q.token, "token", "", "credential for --url, sent as a bearer token (HOIST_TOKEN)")
-	f.StringVarP(&q.environment, "env", "e", "", "environment on the --url server, sent in X-Hoist-Environment")
-	f.StringVar(&q.context, "context-json", `{"plan":"pro","country":"NL"}`, "context attributes; a targetingKey is added for each user")
-	f.IntVar(&q.users, "users", 1000, "number of distinct users")
-	f.IntVar(&q.connections, "connections", 64, "keep-alive connections")
-	f.IntVar(&q.flags, "flags", size, "number of flags on the in-memory server")
-	f.BoolVar(&q.tls, "tls", false, "use TLS for the in-process server and the baselines")
-	f.IntVar(&q.rate, "rate", 0, "fixed request rate per second; 0 for unlimited")
+	f.StringVar(&o.url, "url", "", "benchmark this server instead of an in-process, in-memory server")
+	f.StringVar(&o.token, "token", "", "credential for --url, sent as a bearer token (HOIST_TOKEN)")
+	f.StringVarP(&o.environment, "env", "e", "", "environment on the --url server, sent in X-Hoist-Environment")
+	f.StringVar(&o.context, "context-json", `{"plan":"pro","country":"NL"}`, "context attributes; a targetingKey is added for each user")
+	f.IntVar(&o.users, "users", 1000, "number of distinct users")
+	f.IntVar(&o.connections, "connections", 64, "keep-alive connections")
+	f.IntVar(&o.flags, "flags", size, "number of flags on the in-memory server")
+	f.BoolVar(&o.tls, "tls", false, "use TLS for the in-process server and the baselines")
+	f.IntVar(&o.rate, "rate", 0, "fixed request rate per second; 0 for unlimited")
 }
 
-func (q *evaluationOptions) check(cmd *cobra.Command) error {
-	if q.connections < 1 || q.users < 1 || q.flags < len(workloads()) || q.rate < 0 {
+func (o *evaluationOptions) check(cmd *cobra.Command) error {
+	if o.connections < 1 || o.users < 1 || o.flags < len(workloads()) || o.rate < 0 {
 		return failure.Usage(cmd, "--connections and --users must be at least 1, --flags at least %d and --rate not negative", len(workloads()))
 	}
 	var attributes map[string]any
-	if err := json.Unmarshal([]byte(q.context), &attributes); err != nil {
+	if err := json.Unmarshal([]byte(o.context), &attributes); err != nil {
 		return failure.Usage(cmd, "--context-json must be a JSON object: %v", err)
 	}
-	return q.benchmark.check(cmd)
+	return o.benchmark.check(cmd)
 }
 
 // run calls measure with the certificate of --tls.
-func (q *evaluationOptions) run(ctx context.Context, a *command.App, measure func(context.Context, *command.App, *evaluationOptions) error) error {
-	return withCertificate(q.tls, func(cert testCertificate) error {
-		q.cert = cert
-		return measure(ctx, a, q)
+func (o *evaluationOptions) run(ctx context.Context, a *command.App, measure func(context.Context, *command.App, *evaluationOptions) error) error {
+	return withCertificate(o.tls, func(cert testCertificate) error {
+		o.cert = cert
+		return measure(ctx, a, o)
 	})
 }
 
 // bodies returns one request body per user. The first user, user-9999, is in the key list of the list workload.
-func (q *evaluationOptions) bodies() [][]byte {
+func (o *evaluationOptions) bodies() [][]byte {
 	var all [][]byte
 	var attributes map[string]any
-	_ = json.Unmarshal([]byte(q.context), &attributes) // validated by check
+	_ = json.Unmarshal([]byte(o.context), &attributes) // validated by check
 	if attributes == nil {
 		attributes = map[string]any{}
 	}
-	for user := range q.users {
+	for user := range o.users {
 		attributes["targetingKey"] = fmt.Sprint("user-", (9999+user)%10_000)
 		body, _ := json.Marshal(map[string]any{"context": attributes}) // decoded JSON always encodes
 		all = append(all, body)
@@ -97,24 +97,24 @@ type endpoint struct {
 }
 
 // open starts an in-memory server with the workloads, or returns the endpoint of --url.
-func (q *evaluationOptions) open(ctx context.Context, a *command.App) (endpoint, func() error, error) {
-	if q.url != "" {
-		p, err := q.remote(a.Variables)
+func (o *evaluationOptions) open(ctx context.Context, a *command.App) (endpoint, func() error, error) {
+	if o.url != "" {
+		p, err := o.remote(a.Variables)
 		return p, func() error { return nil }, err
 	}
-	reloader, reloaderErr := q.cert.reloader()
-	trust, trustErr := q.cert.clientConfig()
+	reloader, reloaderErr := o.cert.reloader()
+	trust, trustErr := o.cert.clientConfig()
 	if err := errors.Join(reloaderErr, trustErr); err != nil {
 		return endpoint{}, nil, err
 	}
-	running, err := server.Start(ctx, server.Config{HTTP: "127.0.0.1:0", Certificate: reloader, NoCounts: q.noCounts,
+	running, err := server.Start(ctx, server.Config{HTTP: "127.0.0.1:0", Certificate: reloader, NoCounts: o.noCounts,
 		Cluster: cluster.Config{NodeName: "bench", BootstrapExpect: 1, Logger: slog.New(slog.DiscardHandler)}})
 	if err != nil {
 		return endpoint{}, nil, err
 	}
-	content := generateFlags(q.flags - len(workloads()))
+	content := generateFlags(o.flags - len(workloads()))
 	content.Flags = append(workloads(), content.Flags...)
-	w := remote.Target{Addr: q.cert.url(running.Address()), Trust: q.cert.trust(), Tenant: remote.DefaultTenant, Environment: remote.DefaultEnvironment}
+	w := remote.Target{Addr: o.cert.url(running.Address()), Trust: o.cert.trust(), Tenant: remote.DefaultTenant, Environment: remote.DefaultEnvironment}
 	created, err := command.MakeTokens(ctx, w, command.NewSeed()) // requests carry a token, so authentication is included in the measurement
 	var n *remote.Node
 	if err == nil {
@@ -133,8 +133,8 @@ func (q *evaluationOptions) open(ctx context.Context, a *command.App) (endpoint,
 func bearerLine(token string) string { return "Authorization: Bearer " + token + "\r\n" }
 
 // remote parses --url. The benchmark writes raw HTTP, so it must derive the port, path prefix and headers itself.
-func (q *evaluationOptions) remote(vars input.Variables) (endpoint, error) {
-	base, err := remote.BaseURL(q.url)
+func (o *evaluationOptions) remote(vars input.Variables) (endpoint, error) {
+	base, err := remote.BaseURL(o.url)
 	if err != nil {
 		return endpoint{}, failure.New("--url http://127.0.0.1:7700", "invalid --url: %v", err)
 	}
@@ -150,28 +150,28 @@ func (q *evaluationOptions) remote(vars input.Variables) (endpoint, error) {
 	if u.Port() == "" {
 		p.addr = net.JoinHostPort(u.Hostname(), port)
 	}
-	if token := cmp.Or(q.token, vars.Get("HOIST_TOKEN")); token != "" {
+	if token := cmp.Or(o.token, vars.Get("HOIST_TOKEN")); token != "" {
 		p.header += bearerLine(token)
 	}
-	if q.environment != "" {
-		p.header += "X-Hoist-Environment: " + q.environment + "\r\n"
+	if o.environment != "" {
+		p.header += "X-Hoist-Environment: " + o.environment + "\r\n"
 	}
 	return p, nil
 }
 
 // target returns a target that posts the bodies to one path.
-func (p endpoint) target(name, path, contentType, header string, bodies [][]byte) target {
+func (e endpoint) target(name, path, contentType, header string, bodies [][]byte) target {
 	requests := make([][]byte, len(bodies))
 	for i, body := range bodies {
-		requests[i] = rawPostWithHeader(p.header+header, p.prefix+path, contentType, body)
+		requests[i] = rawPostWithHeader(e.header+header, e.prefix+path, contentType, body)
 	}
-	return p.cycle(name, requests)
+	return e.cycle(name, requests)
 }
 
 // cycle returns a target that cycles through the requests. Each client starts at a different offset, so that they do not all evaluate the
 // same user at once.
-func (p endpoint) cycle(name string, requests [][]byte) target {
-	return target{name: name, addr: p.addr, tls: p.tls, requests: func(client int) [][]byte {
+func (e endpoint) cycle(name string, requests [][]byte) target {
+	return target{name: name, addr: e.addr, tls: e.tls, requests: func(client int) [][]byte {
 		at := client * 37 % len(requests)
 		return append(requests[at:len(requests):len(requests)], requests[:at]...)
 	}}

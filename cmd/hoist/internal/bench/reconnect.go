@@ -134,56 +134,56 @@ func showReconnect(a *command.App, all []reconnectResult) error {
 
 // restart measures one restart. It changes a flag as soon as the server accepts writes. A subscriber counts as reconnected when it has that
 // change, since an open stream alone does not prove that it has caught up.
-func (h *reconnectGroup) restart(ctx context.Context, r *reconnectOptions) (reconnectResult, error) {
+func (g *reconnectGroup) restart(ctx context.Context, r *reconnectOptions) (reconnectResult, error) {
 	result := reconnectResult{Subscribers: r.subscribers, Flags: r.flags, Killed: r.kill}
-	before, err := readUsage(ctx, h.server)
+	before, err := readUsage(ctx, g.server)
 	if err != nil {
 		return result, err
 	}
-	h.snapshots.Store(0)
-	h.rejected.Store(0)
+	g.snapshots.Store(0)
+	g.rejected.Store(0)
 	began := time.Now()
 	if r.kill {
-		err = h.server.Kill()
+		err = g.server.Kill()
 	} else {
-		err = h.server.Stop()
+		err = g.server.Stop()
 	}
 	if err == nil {
-		err = h.server.Start()
+		err = g.server.Start()
 	}
 	if err == nil {
-		err = remote.AwaitLeader(ctx, h.server.Node)
+		err = remote.AwaitLeader(ctx, g.server.Node)
 	}
 	if err != nil {
 		return result, err
 	}
-	peak, stop := h.watchMemory(ctx)
-	acknowledged, times, err := h.toggleFlag(ctx, r.timeout)
+	peak, stop := g.watchMemory(ctx)
+	acknowledged, times, err := g.toggleFlag(ctx, r.timeout)
 	stop()
 	if err != nil {
 		return result, err
 	}
-	after, err := readUsage(ctx, h.server)
+	after, err := readUsage(ctx, g.server)
 	if err != nil {
 		return result, err
 	}
 	quantiles := timing.QuantilesOf(times)
 	result.Down, result.P50, result.P99, result.Last = timing.Milliseconds(acknowledged.Sub(began)), quantiles.P50, quantiles.P99, timing.Milliseconds(slices.Max(times))
-	result.Snapshots, result.Rejected = h.snapshots.Load(), h.rejected.Load()
+	result.Snapshots, result.Rejected = g.snapshots.Load(), g.rejected.Load()
 	const mib = 1 << 20
 	result.Before, result.Peak, result.After = before.memory/mib, max(float64(peak.Load()), after.memory)/mib, after.memory/mib
 	return result, nil
 }
 
 // watchMemory tracks the server's peak memory until done is called.
-func (h *reconnectGroup) watchMemory(ctx context.Context) (peak *atomic.Int64, stop func()) {
+func (g *reconnectGroup) watchMemory(ctx context.Context) (peak *atomic.Int64, stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	peak = new(atomic.Int64)
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
 		for timing.SleepUntil(ctx, time.Now().Add(100*time.Millisecond)) {
-			if usage, err := readUsage(ctx, h.server); err == nil { // a failed scrape is retried on the next tick
+			if usage, err := readUsage(ctx, g.server); err == nil { // a failed scrape is retried on the next tick
 				peak.Store(max(peak.Load(), int64(usage.memory)))
 			}
 		}
@@ -193,14 +193,14 @@ func (h *reconnectGroup) watchMemory(ctx context.Context) (peak *atomic.Int64, s
 
 // toggleFlag toggles the flag and waits until every subscriber has the change. times are measured from the write's response, and are 0 for
 // subscribers that received the change earlier.
-func (h *reconnectGroup) toggleFlag(ctx context.Context, timeout time.Duration) (acknowledged time.Time, times []time.Duration, err error) {
-	h.enabled = !h.enabled
-	written, err := h.server.Node.Flags.SetEnabled(ctx, &hoistv1.SetEnabledRequest{Environment: remote.DefaultEnvironment, Key: h.key, Enabled: h.enabled})
+func (g *reconnectGroup) toggleFlag(ctx context.Context, timeout time.Duration) (acknowledged time.Time, times []time.Duration, err error) {
+	g.enabled = !g.enabled
+	written, err := g.server.Node.Flags.SetEnabled(ctx, &hoistv1.SetEnabledRequest{Environment: remote.DefaultEnvironment, Key: g.key, Enabled: g.enabled})
 	if err != nil {
 		return acknowledged, nil, err
 	}
 	acknowledged = time.Now()
-	for _, s := range h.subscribers {
+	for _, s := range g.subscribers {
 		for {
 			at := s.reached(written.GetReceipt().GetRevision())
 			if !at.IsZero() {

@@ -25,42 +25,42 @@ type reconnectGroup struct {
 }
 
 // startSubscribers starts the subscribers from a position that an initial subscription obtains. All have caught up when it returns.
-func (h *reconnectGroup) startSubscribers(ctx context.Context, r *reconnectOptions) error {
-	first := newSubscriber(target{addr: h.server.HTTP}, decodeUpdates)
+func (g *reconnectGroup) startSubscribers(ctx context.Context, r *reconnectOptions) error {
+	first := newSubscriber(target{addr: g.server.HTTP}, decodeUpdates)
 	if err := first.connect(ctx); err != nil {
 		return err
 	}
 	if err := first.read(func(f frame) (bool, error) { return f.kind == tagProgress, nil }); err != nil {
 		return err
 	}
-	err := h.start(ctx, r.subscribers, func(ctx context.Context, _ int) (streamReader, error) {
+	err := g.start(ctx, r.subscribers, func(ctx context.Context, _ int) (streamReader, error) {
 		s := newSubscriber(first.server, decodeUpdates)
 		s.position = first.position
-		h.subscribers = append(h.subscribers, s)
+		g.subscribers = append(g.subscribers, s)
 		return func(ready func()) error {
 			ready() // toggleFlag waits for the subscriber
-			return h.followWithRetries(ctx, s)
+			return g.followWithRetries(ctx, s)
 		}, nil
 	})
 	if err != nil {
 		return err
 	}
-	_, _, err = h.toggleFlag(ctx, r.timeout)
+	_, _, err = g.toggleFlag(ctx, r.timeout)
 	return err
 }
 
 // followWithRetries subscribes until ctx ends, with the same backoff as the Go client.
-func (h *reconnectGroup) followWithRetries(ctx context.Context, s *subscriber) error {
+func (g *reconnectGroup) followWithRetries(ctx context.Context, s *subscriber) error {
 	for failures := 0; ctx.Err() == nil; {
-		progressed, pause, err := h.follow(ctx, s)
+		progressed, pause, err := g.follow(ctx, s)
 		if progressed {
 			failures = 0
 		}
 		switch {
 		case errors.Is(err, errStreamGap):
-			h.fail(err)
+			g.fail(err)
 		case errors.Is(err, errStreamRejected):
-			h.rejected.Add(1)
+			g.rejected.Add(1)
 		}
 		if err != nil {
 			pause = client.Backoff(failures)
@@ -72,7 +72,7 @@ func (h *reconnectGroup) followWithRetries(ctx context.Context, s *subscriber) e
 }
 
 // follow reads one stream to its end. A nil error means that the server sent a go-away, and pause is the delay before reconnecting.
-func (h *reconnectGroup) follow(ctx context.Context, s *subscriber) (progressed bool, pause time.Duration, err error) {
+func (g *reconnectGroup) follow(ctx context.Context, s *subscriber) (progressed bool, pause time.Duration, err error) {
 	if err := s.connect(ctx); err != nil {
 		return false, 0, err
 	}
@@ -83,7 +83,7 @@ func (h *reconnectGroup) follow(ctx context.Context, s *subscriber) (progressed 
 			return true, nil
 		}
 		if f.kind == tagSnapshot && previous.kind != tagSnapshot { // a snapshot may have several parts
-			h.snapshots.Add(1)
+			g.snapshots.Add(1)
 		}
 		progressed, previous = true, f
 		return false, nil

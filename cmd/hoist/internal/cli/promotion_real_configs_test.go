@@ -64,9 +64,9 @@ type diffItems []struct {
 }
 
 // namesOfKind returns the names of the items of one kind, as they appear in their files.
-func (n diffItems) namesOfKind(kind string) []string {
+func (i diffItems) namesOfKind(kind string) []string {
 	out := []string{}
-	for _, item := range n {
+	for _, item := range i {
 		if (item.Kind == "segment") == (kind == "segment") {
 			name := func(a map[string]string) string { return a["cloudbees.name"] }
 			out = append(out, cmp.Or(name(item.Value.Annotations), name(item.SourceValue.Annotations), name(item.TargetValue.Annotations), item.Key))

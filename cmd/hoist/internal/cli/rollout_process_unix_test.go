@@ -63,12 +63,12 @@ analysis: {background: {startingStep: 1, metrics: [{name: errors, interval: 1s, 
 }
 
 // queryAnyServer tries the servers in turn until one responds.
-func (x *rolloutCluster) queryAnyServer(question func(ctx context.Context, n *remote.Node) error) {
-	x.t.Helper()
+func (r *rolloutCluster) queryAnyServer(question func(ctx context.Context, n *remote.Node) error) {
+	r.t.Helper()
 	var last error
-	require.Eventually(x.t, func() bool {
-		for _, c := range x.servers {
-			ctx, cancel := context.WithTimeout(x.t.Context(), 3*time.Second)
+	require.Eventually(r.t, func() bool {
+		for _, c := range r.servers {
+			ctx, cancel := context.WithTimeout(r.t.Context(), 3*time.Second)
 			last = question(ctx, c.Node)
 			cancel()
 			if last == nil {
@@ -79,18 +79,18 @@ func (x *rolloutCluster) queryAnyServer(question func(ctx context.Context, n *re
 	}, time.Minute, 50*time.Millisecond, "%v", last)
 }
 
-func (x *rolloutCluster) waitForLeader() (leader *processes.Server) {
-	x.t.Helper()
-	require.Eventually(x.t, func() bool {
-		leader = processes.LeaderOf(x.t.Context(), x.servers)
+func (r *rolloutCluster) waitForLeader() (leader *processes.Server) {
+	r.t.Helper()
+	require.Eventually(r.t, func() bool {
+		leader = processes.LeaderOf(r.t.Context(), r.servers)
 		return leader != nil
 	}, time.Minute, 50*time.Millisecond)
 	return leader
 }
 
 // countActiveRollouts counts the rollouts that have not ended.
-func (x *rolloutCluster) countActiveRollouts() (n int) {
-	x.queryAnyServer(func(ctx context.Context, one *remote.Node) error {
+func (r *rolloutCluster) countActiveRollouts() (n int) {
+	r.queryAnyServer(func(ctx context.Context, one *remote.Node) error {
 		all, err := one.Rollouts.List(ctx, &hoistv1.ListRolloutsRequest{Environment: remote.DefaultEnvironment, Live: true})
 		n = len(all.GetRollouts())
 		return err
@@ -99,38 +99,38 @@ func (x *rolloutCluster) countActiveRollouts() (n int) {
 }
 
 // requireFaultFreeHistory checks on every server that the events match a fault-free run: each weight is set once, and no hold is shortened.
-func (x *rolloutCluster) requireFaultFreeHistory(hold time.Duration) {
-	x.t.Helper()
-	require.NoError(x.t, processes.AwaitCurrent(x.t.Context(), x.servers))
-	for flag, id := range x.rolloutIDs {
+func (r *rolloutCluster) requireFaultFreeHistory(hold time.Duration) {
+	r.t.Helper()
+	require.NoError(r.t, processes.AwaitCurrent(r.t.Context(), r.servers))
+	for flag, id := range r.rolloutIDs {
 		want := []string{"step", "holding", "step", "holding", "step", "holding", "step", "completed"}
 		if strings.HasPrefix(flag, "bad") {
 			want = []string{"step", "holding", "rolled_back"}
 		}
-		for _, c := range x.servers {
-			got, err := c.Node.Rollouts.Get(x.t.Context(), &hoistv1.GetRolloutRequest{Environment: remote.DefaultEnvironment, Id: id})
-			require.NoError(x.t, err)
+		for _, c := range r.servers {
+			got, err := c.Node.Rollouts.Get(r.t.Context(), &hoistv1.GetRolloutRequest{Environment: remote.DefaultEnvironment, Id: id})
+			require.NoError(r.t, err)
 			var kinds []string
 			weights := map[float64]int{}
 			for i, e := range got.GetRollout().GetEvents() {
 				kinds = append(kinds, e.GetKind())
-				require.EqualValues(x.t, i+1, e.GetSeq())
+				require.EqualValues(r.t, i+1, e.GetSeq())
 				if e.GetKind() == "step" {
 					weights[e.GetWeight()]++
 				}
 				if i > 0 && kinds[i-1] == "holding" && e.GetKind() == "step" {
-					require.GreaterOrEqual(x.t, e.GetAt().AsTime().Sub(got.GetRollout().GetEvents()[i-1].GetAt().AsTime()), hold, "a hold is served in full")
+					require.GreaterOrEqual(r.t, e.GetAt().AsTime().Sub(got.GetRollout().GetEvents()[i-1].GetAt().AsTime()), hold, "a hold is served in full")
 				}
 			}
-			require.Equal(x.t, want, kinds, "%s on %s", flag, c.Name)
+			require.Equal(r.t, want, kinds, "%s on %s", flag, c.Name)
 			if strings.HasPrefix(flag, "bad") {
-				require.Equal(x.t, map[float64]int{10: 1}, weights, "each weight is set once")
+				require.Equal(r.t, map[float64]int{10: 1}, weights, "each weight is set once")
 			} else {
-				require.Equal(x.t, map[float64]int{10: 1, 50: 1, 100: 2}, weights, "each weight is set once; completing is the second step at 100")
+				require.Equal(r.t, map[float64]int{10: 1, 50: 1, 100: 2}, weights, "each weight is set once; completing is the second step at 100")
 			}
-			told := mustRun(x.t, "rollout", "explain", id, "--all", "--addr", c.HTTP, "-e", remote.DefaultEnvironment)
-			require.NotContains(x.t, told, "not retained", "%s on %s", flag, c.Name)
-			require.Contains(x.t, told, "from raw provider responses")
+			told := mustRun(r.t, "rollout", "explain", id, "--all", "--addr", c.HTTP, "-e", remote.DefaultEnvironment)
+			require.NotContains(r.t, told, "not retained", "%s on %s", flag, c.Name)
+			require.Contains(r.t, told, "from raw provider responses")
 		}
 	}
 }

@@ -39,7 +39,7 @@ type constant struct {
 type constants map[string][]constant
 
 // add records the name to which the literal key w is assigned.
-func (all constants) add(w word, file string) {
+func (consts constants) add(w word, file string) {
 	for _, pattern := range declarations {
 		match := pattern.FindSubmatch(w.before)
 		if match == nil || slices.Contains(genericNames, string(fold(nil, match[1]))) {
@@ -47,16 +47,16 @@ func (all constants) add(w word, file string) {
 		}
 		name := string(match[1])
 		distinctive := strings.ContainsFunc(name[1:], func(r rune) bool { return r == '_' || unicode.IsUpper(r) })
-		if c := (constant{string(w.text), file, distinctive}); !slices.Contains(all[name], c) {
-			all[name] = append(all[name], c)
+		if c := (constant{string(w.text), file, distinctive}); !slices.Contains(consts[name], c) {
+			consts[name] = append(consts[name], c)
 		}
 		return
 	}
 }
 
 // match calls found for each key that the identifier w holds. The use is certain if the name is distinctive and holds only that key.
-func (all constants) match(w word, file string, found func(key string, certain bool)) {
-	declared := all[string(w.text)]
+func (consts constants) match(w word, file string, found func(key string, certain bool)) {
+	declared := consts[string(w.text)]
 	qualified := w.previous(1) == '.' || w.previous(1) == ':' && w.previous(2) == ':' || w.previous(1) == '>' && w.previous(2) == '-'
 	local := slices.ContainsFunc(declared, func(c constant) bool { return c.file == file })
 	for _, c := range declared {

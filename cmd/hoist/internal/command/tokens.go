@@ -26,7 +26,7 @@ type Tokens struct {
 }
 
 // Lines returns the tokens, one per line. The second part of each token shows its kind.
-func (e *Tokens) Lines() string { return e.Admin + "\n" + e.Server + "\n" + e.Client + "\n" }
+func (t *Tokens) Lines() string { return t.Admin + "\n" + t.Server + "\n" + t.Client + "\n" }
 
 // MakeTokens waits for a leader, bootstraps the first token of a new cluster, and uses it to create the others. The same seed yields the
 // same tokens, so an in-memory server can recreate them after a restart.

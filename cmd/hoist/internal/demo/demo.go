@@ -215,48 +215,48 @@ func awaitStateVersion(ctx context.Context, children []*processes.Server) error 
 }
 
 // openShop installs the shop, starts its long rollout and its experiments, and prepares its canaries.
-func (r *demonstration) openShop(ctx context.Context) (err error) {
+func (d *demonstration) openShop(ctx context.Context) (err error) {
 	var addresses []string
-	for _, c := range r.children {
+	for _, c := range d.children {
 		addresses = append(addresses, c.Node.Base)
 	}
-	admin, hold := r.children[0].Node.Target, canaryHold(r.duration)
+	admin, hold := d.children[0].Node.Target, canaryHold(d.duration)
 	admin.Addr, admin.Tenant = strings.Join(addresses, ","), remote.DefaultTenant
-	if r.shop, err = installShop(ctx, admin, r.metrics.address(), hold); err != nil {
+	if d.shop, err = installShop(ctx, admin, d.metrics.address(), hold); err != nil {
 		return err
 	}
-	storefront, errStorefront := r.shop.dialAs("storefront", addresses)
-	checkout, errCheckout := r.shop.dialAs("checkout-service", addresses)
+	storefront, errStorefront := d.shop.dialAs("storefront", addresses)
+	checkout, errCheckout := d.shop.dialAs("checkout-service", addresses)
 	if err := cmp.Or(errStorefront, errCheckout); err != nil {
 		return err
 	}
-	r.healthy = &canary{flag: healthyFlag, hold: hold, shop: r.shop, servers: storefront, metrics: r.metrics}
-	r.poisoned = &canary{flag: brokenFlag, hold: hold, shop: r.shop, servers: checkout, metrics: r.metrics}
-	r.effect, r.none = newExperiments()
-	for _, e := range []*demoExperiment{r.none, r.effect} {
-		e.shop, e.servers = r.shop, storefront
+	d.healthy = &canary{flag: healthyFlag, hold: hold, shop: d.shop, servers: storefront, metrics: d.metrics}
+	d.poisoned = &canary{flag: brokenFlag, hold: hold, shop: d.shop, servers: checkout, metrics: d.metrics}
+	d.effect, d.none = newExperiments()
+	for _, e := range []*demoExperiment{d.none, d.effect} {
+		e.shop, e.servers = d.shop, storefront
 		if err := e.start(ctx); err != nil {
 			return err
 		}
 	}
-	_, err = r.shop.startRollout(ctx, longRolloutFlag, "standard")
+	_, err = d.shop.startRollout(ctx, longRolloutFlag, "standard")
 	return err
 }
 
 // pace returns the current length of an interval between writes or experiment users.
-func (r *demonstration) pace(interval time.Duration) time.Duration {
-	if r.chaos || time.Since(r.startedAt) < defaultDuration {
+func (d *demonstration) pace(interval time.Duration) time.Duration {
+	if d.chaos || time.Since(d.startedAt) < defaultDuration {
 		return interval
 	}
 	return interval * idleSlowdown
 }
 
 // endMessage describes when the demo ends.
-func (r *demonstration) endMessage() string {
-	if r.duration == 0 {
+func (d *demonstration) endMessage() string {
+	if d.duration == 0 {
 		return "Ctrl-C ends the demo and checks that nothing was lost"
 	}
-	return fmt.Sprintf("the demo ends at %s or on Ctrl-C, and checks that nothing was lost", r.startedAt.Add(r.duration).Format(time.TimeOnly))
+	return fmt.Sprintf("the demo ends at %s or on Ctrl-C, and checks that nothing was lost", d.startedAt.Add(d.duration).Format(time.TimeOnly))
 }
 
 // runLoad runs the load and the leader kills until the duration has passed or Ctrl-C. The canaries may run longer, because their rollouts

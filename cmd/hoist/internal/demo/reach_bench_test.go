@@ -54,31 +54,31 @@ func newFollowedCluster(b *testing.B) *followedCluster {
 }
 
 // start starts a rollout of the flag and returns its ID once every subscriber has received it.
-func (x *followedCluster) start() string {
-	started, err := x.n.Rollouts.Start(x.ctx, &hoistv1.StartRolloutRequest{Environment: writesEnvironment,
+func (c *followedCluster) start() string {
+	started, err := c.n.Rollouts.Start(c.ctx, &hoistv1.StartRolloutRequest{Environment: writesEnvironment,
 		Plan: "name: p\nflag: f\ntarget: {variant: \"on\"}\nsteps: [{setWeight: 50}, {hold: {}}]\nanalysis: none\n"})
-	require.NoError(x.b, err)
+	require.NoError(c.b, err)
 	time.Sleep(60 * time.Millisecond)
 	return started.GetRollout().GetId()
 }
 
 // measure records the propagation latency of change.
-func (x *followedCluster) measure(change func() error) {
-	x.followers.mu.Lock()
-	x.followers.times = nil
-	x.followers.mu.Unlock()
-	require.NoError(x.b, change())
+func (c *followedCluster) measure(change func() error) {
+	c.followers.mu.Lock()
+	c.followers.times = nil
+	c.followers.mu.Unlock()
+	require.NoError(c.b, change())
 	time.Sleep(60 * time.Millisecond)
-	x.followers.mu.Lock()
-	defer x.followers.mu.Unlock()
-	x.times = append(x.times, x.followers.times...)
+	c.followers.mu.Lock()
+	defer c.followers.mu.Unlock()
+	c.times = append(c.times, c.followers.times...)
 }
 
-func (x *followedCluster) report() {
-	q := timing.QuantilesOf(x.times)
-	x.b.ReportMetric(q.P50, "p50-ms")
-	x.b.ReportMetric(q.P99, "p99-ms")
-	x.b.ReportMetric(float64(len(x.times)), "samples")
+func (c *followedCluster) report() {
+	q := timing.QuantilesOf(c.times)
+	c.b.ReportMetric(q.P50, "p50-ms")
+	c.b.ReportMetric(q.P99, "p99-ms")
+	c.b.ReportMetric(float64(len(c.times)), "samples")
 }
 
 // BenchmarkAbortReachesEveryFollower measures the latency of an abort from the leader's timestamp to a subscriber of each server.

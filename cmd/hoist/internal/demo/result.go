@@ -39,40 +39,40 @@ type result struct {
 
 // verify runs after the load has stopped. It waits for all servers to catch up, compares their states, and checks that each has every
 // acknowledged write.
-func (r *demonstration) verify(ctx context.Context) (result, error) {
+func (d *demonstration) verify(ctx context.Context) (result, error) {
 	res := result{
-		Evaluations: r.traffic.done.Load(), FailedEvaluations: r.traffic.failed.Load(),
-		BackwardReads:      r.traffic.backward.Load() + r.writes.backward.Load(),
-		AcknowledgedWrites: int(r.writes.acknowledged.Load()) + r.flipper.acknowledged,
-		UnknownWrites:      int(r.writes.unknown.Load()) + r.flipper.unknown,
-		LeaderKills:        r.killer.kills,
-		FailoverMs:         timing.QuantilesOf(r.killer.failovers),
-		PropagationMs:      timing.QuantilesOf(r.subscribers.times),
-		firstError:         r.traffic.first,
-		Healthy:            r.healthy.result(), Poisoned: r.poisoned.result(), canariesFinished: r.canariesFinished,
-		Effect: r.effect.summary, NoEffect: r.none.summary,
+		Evaluations: d.traffic.done.Load(), FailedEvaluations: d.traffic.failed.Load(),
+		BackwardReads:      d.traffic.backward.Load() + d.writes.backward.Load(),
+		AcknowledgedWrites: int(d.writes.acknowledged.Load()) + d.flipper.acknowledged,
+		UnknownWrites:      int(d.writes.unknown.Load()) + d.flipper.unknown,
+		LeaderKills:        d.killer.kills,
+		FailoverMs:         timing.QuantilesOf(d.killer.failovers),
+		PropagationMs:      timing.QuantilesOf(d.subscribers.times),
+		firstError:         d.traffic.first,
+		Healthy:            d.healthy.result(), Poisoned: d.poisoned.result(), canariesFinished: d.canariesFinished,
+		Effect: d.effect.summary, NoEffect: d.none.summary,
 	}
-	if err := processes.AwaitCurrent(ctx, r.children); err != nil {
+	if err := processes.AwaitCurrent(ctx, d.children); err != nil {
 		return res, err
 	}
-	equal, err := sameHash(ctx, r.children)
+	equal, err := sameHash(ctx, d.children)
 	if err != nil {
 		return res, err
 	}
 	res.StateHashesEqual = equal
 	if res.canariesFinished && res.canaryViolations() != "" {
 		var errHealthy, errPoisoned error
-		res.Healthy.disturbed, errHealthy = r.healthy.disturbedByVisitor(ctx, r.startedAt)
-		res.Poisoned.disturbed, errPoisoned = r.poisoned.disturbedByVisitor(ctx, r.startedAt)
+		res.Healthy.disturbed, errHealthy = d.healthy.disturbedByVisitor(ctx, d.startedAt)
+		res.Poisoned.disturbed, errPoisoned = d.poisoned.disturbedByVisitor(ctx, d.startedAt)
 		if err := cmp.Or(errHealthy, errPoisoned); err != nil {
 			return res, err
 		}
 	}
-	lost, err := r.writes.lost(ctx)
+	lost, err := d.writes.lost(ctx)
 	if err != nil {
 		return res, err
 	}
-	flips, err := r.flipper.lost(ctx)
+	flips, err := d.flipper.lost(ctx)
 	res.LostWrites = lost + flips
 	return res, err
 }

@@ -26,12 +26,12 @@ func newSubscribers(children []*processes.Server) *subscribers {
 }
 
 // run subscribes to every server until ctx ends, and resumes broken streams from their last position.
-func (f *subscribers) run(ctx context.Context) {
+func (s *subscribers) run(ctx context.Context) {
 	var all sync.WaitGroup
-	for index := range f.children {
+	for index := range s.children {
 		all.Go(func() {
 			for at := (&hoistv1.FollowRequest{Environment: writesEnvironment}); ; {
-				f.follow(ctx, index, at)
+				s.follow(ctx, index, at)
 				if !timing.SleepUntil(ctx, time.Now().Add(100*time.Millisecond)) {
 					return
 				}
@@ -42,8 +42,8 @@ func (f *subscribers) run(ctx context.Context) {
 }
 
 // follow reads one stream until it ends, and stores the position to resume from in at.
-func (f *subscribers) follow(ctx context.Context, index int, at *hoistv1.FollowRequest) {
-	stream, err := f.children[index].Node.Sync.Follow(ctx, at)
+func (s *subscribers) follow(ctx context.Context, index int, at *hoistv1.FollowRequest) {
+	stream, err := s.children[index].Node.Sync.Follow(ctx, at)
 	if err != nil {
 		return // the server is down; the caller retries
 	}
@@ -60,14 +60,14 @@ func (f *subscribers) follow(ctx context.Context, index int, at *hoistv1.FollowR
 		}
 		at.Epoch, at.Revision = change.GetEpoch(), change.GetTo()
 		if stamped := time.UnixMilli(change.GetChangedAt()); stamped.After(opened) {
-			f.record(index, max(0, time.Since(stamped)))
+			s.record(index, max(0, time.Since(stamped)))
 		}
 	}
 }
 
-func (f *subscribers) record(index int, took time.Duration) {
-	f.seen[index].Store(took.Milliseconds())
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.times = appendSample(f.times, took)
+func (s *subscribers) record(index int, took time.Duration) {
+	s.seen[index].Store(took.Milliseconds())
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.times = appendSample(s.times, took)
 }

@@ -47,9 +47,9 @@ type Error struct {
 	Cause   error // set if a call got no response, for Lost and Refused; nil otherwise
 }
 
-func (f *Error) Error() string { return f.Message }
+func (e *Error) Error() string { return e.Message }
 
-func (f *Error) Unwrap() error { return f.Cause }
+func (e *Error) Unwrap() error { return e.Cause }
 
 // Usage returns a usage error that points to the command's help.
 func Usage(cmd *cobra.Command, format string, args ...any) error {
@@ -132,24 +132,24 @@ var advice = map[string]struct {
 
 // applyConnectCode sets the exit code and hint from the Connect code. It handles errors whose hoist code is not in advice, or that have
 // none, such as those of a proxy.
-func (f *Error) applyConnectCode(err *connect.Error) {
+func (e *Error) applyConnectCode(err *connect.Error) {
 	switch err.Code() {
 	case connect.CodeNotFound:
-		f.Code = ExitNotFound // program.Run adds the matching list command as the hint
+		e.Code = ExitNotFound // program.Run adds the matching list command as the hint
 	case connect.CodePermissionDenied, connect.CodeUnauthenticated:
-		f.Code, f.Try = ExitDenied, "another environment with -e, another --token, or ask an administrator for the permission"
+		e.Code, e.Try = ExitDenied, "another environment with -e, another --token, or ask an administrator for the permission"
 	case connect.CodeAborted, connect.CodeAlreadyExists, connect.CodeFailedPrecondition:
-		f.Code, f.Try = ExitConflict, "check the current state, then repeat the command"
+		e.Code, e.Try = ExitConflict, "check the current state, then repeat the command"
 	case connect.CodeInvalidArgument:
 		if len(client.Info(err).GetProblems()) > 0 {
-			f.Try = "correct the fields named above"
+			e.Try = "correct the fields named above"
 		}
 	case connect.CodeDeadlineExceeded:
-		f.Code, f.Try = ExitTimeout, "a longer --timeout, or hoist health"
+		e.Code, e.Try = ExitTimeout, "a longer --timeout, or hoist health"
 	case connect.CodeUnavailable:
-		f.Code, f.Try = ExitUnavailable, "hoist health, another --addr, or start a server with: hoist dev"
+		e.Code, e.Try = ExitUnavailable, "hoist health, another --addr, or start a server with: hoist dev"
 	case connect.CodeCanceled:
-		f.Message = "interrupted"
+		e.Message = "interrupted"
 	}
 }
 

@@ -270,12 +270,12 @@ func (c *comparison) printSummary() (err error) {
 	return err
 }
 
-func (a evalResult) text() string {
-	if a.Value.Kind() == evaluator.KindNull {
+func (r evalResult) text() string {
+	if r.Value.Kind() == evaluator.KindNull {
 		return "the default in your code"
 	}
-	if a.Variant == "" {
-		return string(a.Value.AppendJSON(nil))
+	if r.Variant == "" {
+		return string(r.Value.AppendJSON(nil))
 	}
-	return fmt.Sprintf("%s (%s)", a.Value.AppendJSON(nil), a.Variant)
+	return fmt.Sprintf("%s (%s)", r.Value.AppendJSON(nil), r.Variant)
 }

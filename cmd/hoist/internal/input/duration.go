@@ -25,23 +25,23 @@ func DurationFlag(f *pflag.FlagSet, to *time.Duration, name string, least, usual
 	}
 }
 
-func (s *durationValue) String() string {
-	if s.to == nil {
+func (v *durationValue) String() string {
+	if v.to == nil {
 		return ""
 	}
-	return s.to.String()
+	return v.to.String()
 }
 
-func (s *durationValue) Type() string { return "duration" }
+func (v *durationValue) Type() string { return "duration" }
 
-func (s *durationValue) Set(text string) error {
+func (v *durationValue) Set(text string) error {
 	d, err := duration.Parse(Trim(text))
 	switch {
 	case err != nil:
 		return err
-	case d < s.least:
-		return fmt.Errorf("the minimum is %s", s.least)
+	case d < v.least:
+		return fmt.Errorf("the minimum is %s", v.least)
 	}
-	*s.to = d
+	*v.to = d
 	return nil
 }

@@ -15,20 +15,20 @@ type percent struct{ to *float64 }
 // PercentFlag adds a percentage option.
 func PercentFlag(f *pflag.FlagSet, to *float64, name, help string) { f.Var(percent{to}, name, help) }
 
-func (s percent) String() string {
-	if s.to == nil || *s.to == 0 {
+func (p percent) String() string {
+	if p.to == nil || *p.to == 0 {
 		return ""
 	}
-	return strconv.FormatFloat(*s.to, 'f', -1, 64)
+	return strconv.FormatFloat(*p.to, 'f', -1, 64)
 }
 
-func (s percent) Type() string { return "percent" }
+func (p percent) Type() string { return "percent" }
 
-func (s percent) Set(text string) error {
+func (p percent) Set(text string) error {
 	n, err := strconv.ParseFloat(strings.TrimSuffix(text, "%"), 64)
 	if err != nil || math.IsNaN(n) || math.IsInf(n, 0) {
 		return errors.New("expected a percentage such as 2.5")
 	}
-	*s.to = n
+	*p.to = n
 	return nil
 }

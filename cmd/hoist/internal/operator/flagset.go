@@ -57,7 +57,7 @@ func (o object) among(list []object) bool {
 // notReady is an error that sets the reason and message of a FlagSet's Ready condition.
 type notReady struct{ reason, message string }
 
-func (e notReady) Error() string { return e.message }
+func (r notReady) Error() string { return r.message }
 
 const conditionReady = "Ready"
 

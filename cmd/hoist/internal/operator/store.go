@@ -34,10 +34,10 @@ type store struct {
 }
 
 // list returns all FlagSets, oldest first, and the resource version from which to watch.
-func (k store) list(ctx context.Context) (sets []*flagSet, version string, err error) {
-	ctx, cancel := context.WithTimeout(ctx, k.timeout)
+func (s store) list(ctx context.Context) (sets []*flagSet, version string, err error) {
+	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()
-	list, err := k.api.Namespace(k.namespace).List(ctx, metav1.ListOptions{})
+	list, err := s.api.Namespace(s.namespace).List(ctx, metav1.ListOptions{})
 	switch {
 	case apierrors.IsNotFound(err):
 		return nil, "", failure.New("kubectl apply -f deploy/kubernetes/flagset-crd.yaml", "the FlagSet CRD is not installed in this Kubernetes cluster")
@@ -71,13 +71,13 @@ var errWatchEnded = errors.New("the watch ended")
 
 // awaitEdit returns nil when a FlagSet is created, edited or deleted after a version of the list, and an error when ctx or the watch ends
 // first. It ignores status updates, or the operator would wake itself.
-func (k store) awaitEdit(ctx context.Context, version string) (err error) {
+func (s store) awaitEdit(ctx context.Context, version string) (err error) {
 	defer func() {
 		if apierrors.IsResourceExpired(err) || apierrors.IsGone(err) {
 			err = errWatchEnded
 		}
 	}()
-	events, err := k.api.Namespace(k.namespace).Watch(ctx, metav1.ListOptions{ResourceVersion: version})
+	events, err := s.api.Namespace(s.namespace).Watch(ctx, metav1.ListOptions{ResourceVersion: version})
 	if err != nil {
 		return err
 	}
@@ -98,7 +98,7 @@ func (k store) awaitEdit(ctx context.Context, version string) (err error) {
 }
 
 // setFinalizer adds or removes the finalizer. Other controllers share the list, so the write is conditional on the resource version.
-func (k store) setFinalizer(ctx context.Context, set *flagSet, present bool) error {
+func (s store) setFinalizer(ctx context.Context, set *flagSet, present bool) error {
 	if slices.Contains(set.Finalizers, finalizer) == present {
 		return nil
 	}
@@ -106,12 +106,12 @@ func (k store) setFinalizer(ctx context.Context, set *flagSet, present bool) err
 	if present {
 		list = append(list, finalizer)
 	}
-	return k.patch(ctx, set, []operation{{"replace", "/metadata/resourceVersion", set.ResourceVersion}, {"add", "/metadata/finalizers", list}})
+	return s.patch(ctx, set, []operation{{"replace", "/metadata/resourceVersion", set.ResourceVersion}, {"add", "/metadata/finalizers", list}})
 }
 
 // saveStatus succeeds even if the spec was edited meanwhile, because the record of what was written to hoist must not be lost.
-func (k store) saveStatus(ctx context.Context, set *flagSet) error {
-	return k.patch(ctx, set, []operation{{"test", "/metadata/uid", set.UID}, {"add", "/status", set.Status}}, "status")
+func (s store) saveStatus(ctx context.Context, set *flagSet) error {
+	return s.patch(ctx, set, []operation{{"test", "/metadata/uid", set.UID}, {"add", "/status", set.Status}}, "status")
 }
 
 // operation is one step of a JSON patch.
@@ -121,13 +121,13 @@ type operation struct {
 	Value any    `json:"value"`
 }
 
-func (k store) patch(ctx context.Context, set *flagSet, operations []operation, subresource ...string) error {
+func (s store) patch(ctx context.Context, set *flagSet, operations []operation, subresource ...string) error {
 	data, err := json.Marshal(operations)
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, k.timeout)
+	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()
-	_, err = k.api.Namespace(set.Namespace).Patch(ctx, set.Name, types.JSONPatchType, data, metav1.PatchOptions{FieldManager: kube.FieldManager}, subresource...)
+	_, err = s.api.Namespace(set.Namespace).Patch(ctx, set.Name, types.JSONPatchType, data, metav1.PatchOptions{FieldManager: kube.FieldManager}, subresource...)
 	return err
 }

@@ -18,15 +18,15 @@ type Edge struct {
 	HTTP string // host and port
 }
 
-// StartEdge starts an edge for the default environment with c as its upstream, and returns when it listens. name is its instance.
+// StartEdge starts an edge for the default environment with s as its upstream, and returns when it listens. name is its instance.
 // token is for the upstream, and may be empty.
-func (c *Server) StartEdge(name, token string) (*Edge, error) {
+func (s *Server) StartEdge(name, token string) (*Edge, error) {
 	self, err := os.Executable()
 	if err != nil {
 		return nil, fmt.Errorf("locating the hoist executable: %w", err)
 	}
-	cmd := exec.Command(self, "edge", "--stop-with-stdin", "--insecure-no-auth", "--upstream", c.HTTP, "--http", "127.0.0.1:0",
-		"--data-dir", filepath.Join(c.Dir, name))
+	cmd := exec.Command(self, "edge", "--stop-with-stdin", "--insecure-no-auth", "--upstream", s.HTTP, "--http", "127.0.0.1:0",
+		"--data-dir", filepath.Join(s.Dir, name))
 	cmd.Env = []string{"HOIST_INSTANCE=" + name, "HOIST_TOKEN=" + token}
 	stdout, err := cmd.StdoutPipe()
 	if err != nil {

@@ -67,69 +67,69 @@ func New(dir string, count int) ([]*Server, error) {
 }
 
 // UseTLS makes the server's API require TLS from its next start, and its client use it.
-func (c *Server) UseTLS(files certificate.Files, trust client.TLSFiles) (err error) {
-	c.Variables = append(c.Variables, "HOIST_SERVER__TLS_CERT_FILE="+files.Cert, "HOIST_SERVER__TLS_KEY_FILE="+files.Key)
-	target := c.Node.Target
-	target.Addr, target.Trust = "https://"+c.HTTP, trust
-	c.Node, err = remote.Dial(target)
+func (s *Server) UseTLS(files certificate.Files, trust client.TLSFiles) (err error) {
+	s.Variables = append(s.Variables, "HOIST_SERVER__TLS_CERT_FILE="+files.Cert, "HOIST_SERVER__TLS_KEY_FILE="+files.Key)
+	target := s.Node.Target
+	target.Addr, target.Trust = "https://"+s.HTTP, trust
+	s.Node, err = remote.Dial(target)
 	return err
 }
 
 // Start runs the server process.
-func (c *Server) Start() error {
+func (s *Server) Start() error {
 	self, err := os.Executable()
 	if err != nil {
 		return fmt.Errorf("locating the hoist executable: %w", err)
 	}
-	args := launcher.Server{Name: c.Name, Cluster: "hoist-demo", HTTP: c.HTTP, Peer: c.peer, Gossip: c.gossip,
-		DataDir: filepath.Join(c.Dir, "data"), Join: c.Join, BootstrapExpect: len(c.Join), NoAuth: !c.NeedsTokens}.Args()
-	cmd := exec.Command(self, append(args, "--log-store", c.Log)...)
-	if c.Cgroup != "" { // join it first, because the server reads its limits at startup
-		cmd = exec.Command("sh", append([]string{"-c", `echo $$ > "$0/cgroup.procs" && exec "$@"`, c.Cgroup}, cmd.Args...)...)
+	args := launcher.Server{Name: s.Name, Cluster: "hoist-demo", HTTP: s.HTTP, Peer: s.peer, Gossip: s.gossip,
+		DataDir: filepath.Join(s.Dir, "data"), Join: s.Join, BootstrapExpect: len(s.Join), NoAuth: !s.NeedsTokens}.Args()
+	cmd := exec.Command(self, append(args, "--log-store", s.Log)...)
+	if s.Cgroup != "" { // join it first, because the server reads its limits at startup
+		cmd = exec.Command("sh", append([]string{"-c", `echo $$ > "$0/cgroup.procs" && exec "$@"`, s.Cgroup}, cmd.Args...)...)
 	}
-	cmd.Env = c.Variables
-	process, err := launcher.Start(cmd, c.logPath())
+	cmd.Env = s.Variables
+	process, err := launcher.Start(cmd, s.logPath())
 	if err != nil {
-		return fmt.Errorf("starting %s: %w", c.Name, err)
+		return fmt.Errorf("starting %s: %w", s.Name, err)
 	}
-	c.process.Store(process)
-	c.Highest.Store(0)
-	c.Lives.Add(1)
-	c.Serves.Store(true)
+	s.process.Store(process)
+	s.Highest.Store(0)
+	s.Lives.Add(1)
+	s.Serves.Store(true)
 	return nil
 }
 
-func (c *Server) logPath() string { return filepath.Join(c.Dir, "log") }
+func (s *Server) logPath() string { return filepath.Join(s.Dir, "log") }
 
 // Process returns the server's latest process, or nil before the first start.
-func (c *Server) Process() *launcher.Process { return c.process.Load() }
+func (s *Server) Process() *launcher.Process { return s.process.Load() }
 
 // Kill sends SIGKILL and waits for the process to exit.
-func (c *Server) Kill() error {
-	c.Serves.Store(false)
-	if err := c.Process().Kill(); err != nil {
-		return fmt.Errorf("killing %s: %w", c.Name, err)
+func (s *Server) Kill() error {
+	s.Serves.Store(false)
+	if err := s.Process().Kill(); err != nil {
+		return fmt.Errorf("killing %s: %w", s.Name, err)
 	}
 	return nil
 }
 
 // Stop shuts the process down gracefully, and kills it after 10 seconds.
-func (c *Server) Stop() error {
-	process := c.Process()
+func (s *Server) Stop() error {
+	process := s.Process()
 	if process == nil {
 		return nil
 	}
-	c.Serves.Store(false)
+	s.Serves.Store(false)
 	if err := process.Stop(10 * time.Second); err != nil {
-		return fmt.Errorf("stopping %s: %w", c.Name, err)
+		return fmt.Errorf("stopping %s: %w", s.Name, err)
 	}
 	return nil
 }
 
 // Alive returns an error with the last lines of the log if the process has exited.
-func (c *Server) Alive() error {
-	if process := c.Process(); process != nil && process.Exited() {
-		return failure.New("", "%s exited unexpectedly; end of its log:\n%s", c.Name, launcher.LogTail(c.logPath(), 5))
+func (s *Server) Alive() error {
+	if process := s.Process(); process != nil && process.Exited() {
+		return failure.New("", "%s exited unexpectedly; end of its log:\n%s", s.Name, launcher.LogTail(s.logPath(), 5))
 	}
 	return nil
 }
@@ -138,8 +138,8 @@ func (c *Server) Alive() error {
 const statusTimeout = 3 * time.Second
 
 // Status returns the server's cluster status.
-func (c *Server) Status(ctx context.Context) (*hoistv1.ClusterStatusResponse, error) {
+func (s *Server) Status(ctx context.Context) (*hoistv1.ClusterStatusResponse, error) {
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
-	return c.Node.Cluster.Status(ctx, &hoistv1.ClusterStatusRequest{})
+	return s.Node.Cluster.Status(ctx, &hoistv1.ClusterStatusRequest{})
 }

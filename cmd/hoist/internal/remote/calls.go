@@ -169,10 +169,10 @@ type ageCheckingConn struct {
 	calls *calls
 }
 
-func (s ageCheckingConn) Receive(message any) error {
-	err := s.StreamingClientConn.Receive(message)
+func (c ageCheckingConn) Receive(message any) error {
+	err := c.StreamingClientConn.Receive(message)
 	if age, ok := messageAge(message); ok && err == nil {
-		s.calls.noteAge(age)
+		c.calls.noteAge(age)
 	}
 	return err
 }

@@ -73,20 +73,20 @@ type SavedContext struct {
 
 // Resolve fills the fields that options did not set. A token saved by "hoist login", "hoist dev" or the demo is the last fallback, and is
 // looked up by address.
-func (w *Target) Resolve(vars input.Variables) error {
-	for _, o := range []struct{ name, value string }{{"--context", w.Context}, {"--addr", strings.Join(Addresses(w.Addr), ",")}, {"--tenant", w.Tenant}} {
+func (t *Target) Resolve(vars input.Variables) error {
+	for _, o := range []struct{ name, value string }{{"--context", t.Context}, {"--addr", strings.Join(Addresses(t.Addr), ",")}, {"--tenant", t.Tenant}} {
 		if o.value != "" {
-			w.Options += " " + o.name + " " + o.value
+			t.Options += " " + o.name + " " + o.value
 		}
 	}
-	saved, err := loadContext(vars, w.Context)
+	saved, err := loadContext(vars, t.Context)
 	if err != nil {
 		return err
 	}
-	if w.Trust, err = TrustOr(vars, w.Trust, saved); err != nil {
+	if t.Trust, err = TrustOr(vars, t.Trust, saved); err != nil {
 		return err
 	}
-	token := cmp.Or(w.Token, vars.Get("HOIST_TOKEN"))
+	token := cmp.Or(t.Token, vars.Get("HOIST_TOKEN"))
 	if token == "" && saved.TokenFile != "" {
 		data, err := os.ReadFile(saved.TokenFile)
 		if err != nil {
@@ -94,11 +94,11 @@ func (w *Target) Resolve(vars input.Variables) error {
 		}
 		token = input.Trim(string(data))
 	}
-	w.Addr = cmp.Or(w.Addr, vars.Get("HOIST_ADDR"), input.Trim(saved.Addr), DefaultAddr)
-	w.Token = cmp.Or(token, SavedToken(vars, w.Addr))
-	w.Tenant = cmp.Or(w.Tenant, vars.Get("HOIST_TENANT"), input.Trim(saved.Tenant))
-	w.Environment = cmp.Or(w.Environment, vars.Get("HOIST_ENV"), input.Trim(saved.Env), DefaultEnvironment)
-	return cmp.Or(input.CheckLine("the token", w.Token), input.CheckLine("the address", w.Addr), input.CheckLine("the tenant", w.Tenant), input.CheckLine("the environment", w.Environment))
+	t.Addr = cmp.Or(t.Addr, vars.Get("HOIST_ADDR"), input.Trim(saved.Addr), DefaultAddr)
+	t.Token = cmp.Or(token, SavedToken(vars, t.Addr))
+	t.Tenant = cmp.Or(t.Tenant, vars.Get("HOIST_TENANT"), input.Trim(saved.Tenant))
+	t.Environment = cmp.Or(t.Environment, vars.Get("HOIST_ENV"), input.Trim(saved.Env), DefaultEnvironment)
+	return cmp.Or(input.CheckLine("the token", t.Token), input.CheckLine("the address", t.Addr), input.CheckLine("the tenant", t.Tenant), input.CheckLine("the environment", t.Environment))
 }
 
 // ContextsPath returns the path of the configuration file, or "" if there is no home directory.
@@ -236,17 +236,17 @@ type headerTransport struct {
 	next   http.RoundTripper
 }
 
-func (i *headerTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+func (t *headerTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	r = r.Clone(r.Context())
 	r.Header.Set("User-Agent", "hoist/"+build.Version)
-	if i.target.Tenant != "" { // otherwise the server uses the token's tenant
-		r.Header.Set("X-Tenant-ID", i.target.Tenant)
+	if t.target.Tenant != "" { // otherwise the server uses the token's tenant
+		r.Header.Set("X-Tenant-ID", t.target.Tenant)
 	}
-	r.Header.Set("X-Hoist-Environment", i.target.Environment)
-	if i.target.Token != "" {
-		r.Header.Set("Authorization", "Bearer "+i.target.Token)
+	r.Header.Set("X-Hoist-Environment", t.target.Environment)
+	if t.target.Token != "" {
+		r.Header.Set("Authorization", "Bearer "+t.target.Token)
 	}
-	return i.next.RoundTrip(r)
+	return t.next.RoundTrip(r)
 }
 
 // Get sends a plain HTTP GET request for path.

@@ -216,9 +216,9 @@ type cancelOnClose struct {
 	cancel context.CancelFunc
 }
 
-func (b cancelOnClose) Close() error {
-	defer b.cancel()
-	return b.ReadCloser.Close()
+func (c cancelOnClose) Close() error {
+	defer c.cancel()
+	return c.ReadCloser.Close()
 }
 
 // Servers returns the number of distinct servers in the address list.

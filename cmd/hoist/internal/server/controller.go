@@ -133,21 +133,21 @@ func loadIntegrations(webhooksFile, metricsFile string) (*loadedIntegrations, er
 }
 
 // Deliver sends a notification to its webhook. It implements rollout.Notifier.
-func (c *integrations) Deliver(ctx context.Context, n *fsm.Notification) error {
-	return c.current.Load().receivers.Deliver(ctx, n)
+func (i *integrations) Deliver(ctx context.Context, n *fsm.Notification) error {
+	return i.current.Load().receivers.Deliver(ctx, n)
 }
 
 // Listens reports whether any webhook subscribes to change events. With Listeners it implements rollout.Audience.
-func (c *integrations) Listens() bool { return c.current.Load().receivers.Listens() }
+func (i *integrations) Listens() bool { return i.current.Load().receivers.Listens() }
 
 // Listeners returns the names of the webhooks that subscribe to the event.
-func (c *integrations) Listeners(e *rollout.Event) []string {
-	return c.current.Load().receivers.Listeners(e)
+func (i *integrations) Listeners(e *rollout.Event) []string {
+	return i.current.Load().receivers.Listeners(e)
 }
 
 // RoundTrip sends a metric query. It implements http.RoundTripper for the metric providers' clients.
-func (c *integrations) RoundTrip(r *http.Request) (*http.Response, error) {
-	return c.current.Load().providers.RoundTrip(r)
+func (i *integrations) RoundTrip(r *http.Request) (*http.Response, error) {
+	return i.current.Load().providers.RoundTrip(r)
 }
 
 // manualPages maps each file setting to the manual page that documents it.

@@ -34,35 +34,35 @@ type controllerCluster struct {
 }
 
 // startController starts the rollout controller of a member that has just been started.
-func (f *controllerCluster) startController(m *clustertest.Member) {
+func (cc *controllerCluster) startController(m *clustertest.Member) {
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan struct{})
-	p := &rollout.Controller{Store: m.Store(), Cluster: m.Node(), Sources: rollout.Sources{Prometheus: f.source}}
+	p := &rollout.Controller{Store: m.Store(), Cluster: m.Node(), Sources: rollout.Sources{Prometheus: cc.source}}
 	go func() { defer close(done); _ = p.Run(ctx) }()
-	f.stopController[m] = func() { cancel(); <-done }
+	cc.stopController[m] = func() { cancel(); <-done }
 }
 
-func (f *controllerCluster) propose(c fsm.Command) fsm.Receipt {
-	f.t.Helper()
+func (cc *controllerCluster) propose(c fsm.Command) fsm.Receipt {
+	cc.t.Helper()
 	command, err := fsm.EncodeCommand(c)
-	require.NoError(f.t, err)
-	f.requestCount++ // an opaque ID: a UUIDv7 could use real time, which is far ahead of the synctest clock
-	receipt, err := f.cluster.WaitLeader().Node().Propose(context.Background(), &fsm.Proposal{RequestID: fmt.Sprintf("ada-%d", f.requestCount),
+	require.NoError(cc.t, err)
+	cc.requestCount++ // an opaque ID: a UUIDv7 could use real time, which is far ahead of the synctest clock
+	receipt, err := cc.cluster.WaitLeader().Node().Propose(context.Background(), &fsm.Proposal{RequestID: fmt.Sprintf("ada-%d", cc.requestCount),
 		Actor: model.Actor{Kind: "user", ID: "ada"}, Command: command})
-	require.NoError(f.t, err)
+	require.NoError(cc.t, err)
 	return receipt
 }
 
-func (f *controllerCluster) rolloutOnMember(m *clustertest.Member, id string) *model.Rollout {
+func (cc *controllerCluster) rolloutOnMember(m *clustertest.Member, id string) *model.Rollout {
 	env, _ := m.State().Environment(fsm.DefaultTenant, "dev")
 	r, ok := env.Rollout(id)
-	require.True(f.t, ok)
+	require.True(cc.t, ok)
 	return r
 }
 
 // isRolloutActive reports whether the rollout is active. A leader that has just restarted may not have applied its creation yet.
-func (f *controllerCluster) isRolloutActive(id string) bool {
-	env, ok := f.cluster.WaitLeader().State().Environment(fsm.DefaultTenant, "dev")
+func (cc *controllerCluster) isRolloutActive(id string) bool {
+	env, ok := cc.cluster.WaitLeader().State().Environment(fsm.DefaultTenant, "dev")
 	if !ok {
 		return true
 	}

@@ -16,8 +16,8 @@ import (
 type experimentAnalyzer struct{ *integrations }
 
 // Reaches returns an error if the metric address is not allowed.
-func (j experimentAnalyzer) Reaches(address string) error {
-	return j.current.Load().providers.Covers(address)
+func (a experimentAnalyzer) Reaches(address string) error {
+	return a.current.Load().providers.Covers(address)
 }
 
 // Results analyzes an experiment's totals. history adds the time series and the breakdowns.

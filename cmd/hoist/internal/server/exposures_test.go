@@ -36,7 +36,7 @@ type attributeRecorder struct {
 
 func (*attributeRecorder) String() string { return "memory" }
 
-func (e *attributeRecorder) Upload(_ context.Context, name string, content []byte) error {
+func (a *attributeRecorder) Upload(_ context.Context, name string, content []byte) error {
 	if !strings.HasPrefix(name, "exposures/") {
 		return nil
 	}
@@ -44,22 +44,22 @@ func (e *attributeRecorder) Upload(_ context.Context, name string, content []byt
 	if err != nil {
 		return err
 	}
-	e.mu.Lock()
-	defer e.mu.Unlock()
+	a.mu.Lock()
+	defer a.mu.Unlock()
 	for rows := json.NewDecoder(r); rows.More(); {
 		var row struct{ Units, Attributes map[string]string }
 		if err := rows.Decode(&row); err != nil {
 			return err
 		}
-		e.byUser[row.Units["targetingKey"]] = row.Attributes
+		a.byUser[row.Units["targetingKey"]] = row.Attributes
 	}
 	return nil
 }
 
-func (e *attributeRecorder) snapshot() map[string]map[string]string {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	return maps.Clone(e.byUser)
+func (a *attributeRecorder) snapshot() map[string]map[string]string {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return maps.Clone(a.byUser)
 }
 
 // Every client evaluates only a flag that depends on the experiment's flag.

@@ -81,14 +81,14 @@ func (d *devOptions) secretsKeys() (*secrets.Keyring, error) {
 }
 
 // SecretsKeys returns the current keys. With CheckTarget it implements service.Notifications.
-func (c *integrations) SecretsKeys() *secrets.Keyring { return c.targets.Load().keys }
+func (i *integrations) SecretsKeys() *secrets.Keyring { return i.targets.Load().keys }
 
 // CheckTarget validates a write of a notification target.
-func (c *integrations) CheckTarget(settings *fsm.NotificationSettings, url, secret *string) evaluator.Problems {
-	return c.targets.Load().sender.Check(settings, url, secret)
+func (i *integrations) CheckTarget(settings *fsm.NotificationSettings, url, secret *string) evaluator.Problems {
+	return i.targets.Load().sender.Check(settings, url, secret)
 }
 
 // DeliverTo sends a notification to a notification target. It implements rollout.TargetNotifier.
-func (c *integrations) DeliverTo(ctx context.Context, to *fsm.NotificationTarget, n *fsm.Notification) (int, error) {
-	return c.targets.Load().sender.DeliverTo(ctx, to, n)
+func (i *integrations) DeliverTo(ctx context.Context, to *fsm.NotificationTarget, n *fsm.Notification) (int, error) {
+	return i.targets.Load().sender.DeliverTo(ctx, to, n)
 }

@@ -91,26 +91,26 @@ func newPromotionRun(t *testing.T, kill *leaderKillPlan) *promotionRun {
 
 // proposeAs proposes a command as an actor through a follower. A leader kill loses the response, so it retries with the same request ID until the
 // outcome is known.
-func (v *promotionRun) proposeAs(user, id string, c fsm.Command) fsm.Receipt {
-	v.t.Helper()
+func (r *promotionRun) proposeAs(user, id string, c fsm.Command) fsm.Receipt {
+	r.t.Helper()
 	command, err := fsm.EncodeCommand(c)
-	require.NoError(v.t, err)
+	require.NoError(r.t, err)
 	for {
-		receipt, err := v.proposeOnce(&fsm.Proposal{RequestID: id, Actor: model.Actor{Kind: model.ActorUser, ID: user}, Command: command})
+		receipt, err := r.proposeOnce(&fsm.Proposal{RequestID: id, Actor: model.Actor{Kind: model.ActorUser, ID: user}, Command: command})
 		var e *model.Error
 		if !errors.As(err, &e) || e.Kind != model.KindUnknownOutcome && e.Kind != model.KindNoQuorum && e.Kind != model.KindNotLeader {
-			require.NoError(v.t, err)
+			require.NoError(r.t, err)
 			return receipt
 		}
 		time.Sleep(50 * time.Millisecond)
 	}
 }
 
-func (v *promotionRun) proposeOnce(p *fsm.Proposal) (fsm.Receipt, error) {
+func (r *promotionRun) proposeOnce(p *fsm.Proposal) (fsm.Receipt, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
-	leader := v.cluster.Leader()
-	for _, m := range v.cluster.Up() {
+	leader := r.cluster.Leader()
+	for _, m := range r.cluster.Up() {
 		if node := m.Node(); m != leader && node != nil {
 			return node.Propose(ctx, p)
 		}
@@ -135,40 +135,40 @@ func largeFlag(t *testing.T, key, note string) *evaluator.Flag {
 }
 
 // writeSourceFlags fills dev with a staged write: first the parts, then the commit.
-func (v *promotionRun) writeSourceFlags() {
+func (r *promotionRun) writeSourceFlags() {
 	batch := fsm.Batch{Scope: devScope}
 	for i := range flagCount {
-		batch.Commands = append(batch.Commands, fsm.PutFlag{Scope: devScope, Flag: largeFlag(v.t, fmt.Sprintf("f%d", i), "new")})
+		batch.Commands = append(batch.Commands, fsm.PutFlag{Scope: devScope, Flag: largeFlag(r.t, fmt.Sprintf("f%d", i), "new")})
 	}
 	parts, err := fsm.Split(batch, "load")
-	require.NoError(v.t, err)
-	require.Greater(v.t, len(parts), flagCount/2, "large enough to be staged")
+	require.NoError(r.t, err)
+	require.Greater(r.t, len(parts), flagCount/2, "large enough to be staged")
 	for i, part := range parts {
-		v.proposeAs("ann", fmt.Sprintf("load-%d", i), part)
+		r.proposeAs("ann", fmt.Sprintf("load-%d", i), part)
 	}
 }
 
 // openApprovedPromotion opens a full promotion of dev into staging and gets it approved.
-func (v *promotionRun) openApprovedPromotion() string {
-	opened := v.proposeAs("ann", "open", fsm.OpenPromotion{Scope: stagingScope, Source: "dev", Type: fsm.PromotionFull})
-	_, leads := v.cluster.WaitLeader().Running()
-	require.NoError(v.t, leads.Wait(context.Background(), opened.Revision))
+func (r *promotionRun) openApprovedPromotion() string {
+	opened := r.proposeAs("ann", "open", fsm.OpenPromotion{Scope: stagingScope, Source: "dev", Type: fsm.PromotionFull})
+	_, leads := r.cluster.WaitLeader().Running()
+	require.NoError(r.t, leads.Wait(context.Background(), opened.Revision))
 	env, _ := leads.State().Environment(stagingScope.Tenant, stagingScope.Environment)
 	change, ok := env.Opened(opened.Revision)
-	require.True(v.t, ok)
-	v.proposeAs("ann", "validate", fsm.TransitionChange{Scope: stagingScope, ID: change.ID, Move: fsm.ChangeActionValidate})
-	v.proposeAs("bob", "approve", fsm.TransitionChange{Scope: stagingScope, ID: change.ID, Move: fsm.ChangeActionApprove})
+	require.True(r.t, ok)
+	r.proposeAs("ann", "validate", fsm.TransitionChange{Scope: stagingScope, ID: change.ID, Move: fsm.ChangeActionValidate})
+	r.proposeAs("bob", "approve", fsm.TransitionChange{Scope: stagingScope, ID: change.ID, Move: fsm.ChangeActionApprove})
 	return change.ID
 }
 
 // recordServedStates records every state that an environment serves on each member until the member is first killed.
-func (v *promotionRun) recordServedStates(scope model.Scope) (seen func() map[string][]string) {
+func (r *promotionRun) recordServedStates(scope model.Scope) (seen func() map[string][]string) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var watching sync.WaitGroup
-	out := make([][]string, len(v.cluster.Members()))
-	for i, m := range v.cluster.Members() {
+	out := make([][]string, len(r.cluster.Members()))
+	for i, m := range r.cluster.Members() {
 		live, ok := m.Store().Live(scope.Tenant, scope.Environment)
-		require.True(v.t, ok)
+		require.True(r.t, ok)
 		watching.Go(func() {
 			for {
 				s := live.Snapshot()
@@ -185,7 +185,7 @@ func (v *promotionRun) recordServedStates(scope model.Scope) (seen func() map[st
 		cancel()
 		watching.Wait()
 		lines := map[string][]string{}
-		for i, m := range v.cluster.Members() {
+		for i, m := range r.cluster.Members() {
 			lines[m.Name] = out[i]
 		}
 		return lines
@@ -214,25 +214,25 @@ type promotionOutcome struct {
 }
 
 // waitForOutcome restarts the killed member, waits until all nodes converge, and returns their state.
-func (v *promotionRun) waitForOutcome(id string) (promotionOutcome, int) {
-	entries, victim := v.kill.disarm()
+func (r *promotionRun) waitForOutcome(id string) (promotionOutcome, int) {
+	entries, victim := r.kill.disarm()
 	if victim != nil {
-		v.stopController[victim]()
-		v.cluster.Restart(victim)
-		v.startController(victim)
+		r.stopController[victim]()
+		r.cluster.Restart(victim)
+		r.startController(victim)
 	}
-	v.cluster.WaitQuiet()
-	for _, stopController := range v.stopController {
+	r.cluster.WaitQuiet()
+	for _, stopController := range r.stopController {
 		stopController()
 	}
-	v.cluster.WaitQuiet()
+	r.cluster.WaitQuiet()
 	var first promotionOutcome
-	for i, m := range v.cluster.Members() {
-		got := promotionOutcomeOf(v.t, m.State(), id)
+	for i, m := range r.cluster.Members() {
+		got := promotionOutcomeOf(r.t, m.State(), id)
 		if i == 0 {
 			first = got
 		}
-		require.Equal(v.t, first, got, "%s differs", m.Name)
+		require.Equal(r.t, first, got, "%s differs", m.Name)
 	}
 	return first, entries
 }
@@ -303,10 +303,10 @@ func requireAtomicSwitch(t *testing.T, v *promotionRun, seen map[string][]string
 }
 
 // writeTargetFlags gives staging a flag that the promotion changes and one that it archives.
-func (v *promotionRun) writeTargetFlags() {
-	v.proposeAs("ann", "standing", fsm.Batch{Scope: stagingScope, Commands: []fsm.Command{
-		fsm.PutFlag{Scope: stagingScope, Flag: largeFlag(v.t, "f0", "old")}, fsm.PutFlag{Scope: stagingScope, Flag: largeFlag(v.t, "old", "")}}})
-	v.cluster.WaitQuiet()
+func (r *promotionRun) writeTargetFlags() {
+	r.proposeAs("ann", "standing", fsm.Batch{Scope: stagingScope, Commands: []fsm.Command{
+		fsm.PutFlag{Scope: stagingScope, Flag: largeFlag(r.t, "f0", "old")}, fsm.PutFlag{Scope: stagingScope, Flag: largeFlag(r.t, "old", "")}}})
+	r.cluster.WaitQuiet()
 }
 
 func TestPromotion_ExecutionSurvivesLeaderKills_Long(t *testing.T) {

@@ -279,18 +279,18 @@ func (t *translator) newBucketing(attribute, seed string, version int) bucketing
 
 // bucketBoundary returns the boundary before the first bucket for which beyond is true. It uses GrowthBook's floating-point arithmetic, in
 // which 0.1 + 0.2 exceeds 0.3.
-func (d bucketing) bucketBoundary(beyond func(n float64) bool) uint64 {
-	return importer.Border(sort.Search(d.buckets, func(k int) bool { return beyond(float64(k) / float64(d.buckets)) }), max(d.buckets, 1))
+func (b bucketing) bucketBoundary(beyond func(n float64) bool) uint64 {
+	return importer.Border(sort.Search(b.buckets, func(k int) bool { return beyond(float64(k) / float64(b.buckets)) }), max(b.buckets, 1))
 }
 
-func (d bucketing) firstBucketFrom(x float64) uint64 {
-	return d.bucketBoundary(func(n float64) bool { return n >= x })
+func (b bucketing) firstBucketFrom(x float64) uint64 {
+	return b.bucketBoundary(func(n float64) bool { return n >= x })
 }
 
-func (d bucketing) withinRanges(spans ...hashRange) importer.Condition {
+func (b bucketing) withinRanges(spans ...hashRange) importer.Condition {
 	var shares []importer.Condition
 	for _, s := range spans {
-		shares = append(shares, d.Share(d.firstBucketFrom(s[0]), d.firstBucketFrom(s[1])))
+		shares = append(shares, b.Share(b.firstBucketFrom(s[0]), b.firstBucketFrom(s[1])))
 	}
-	return importer.And(d.hashable, importer.Or(shares...))
+	return importer.And(b.hashable, importer.Or(shares...))
 }

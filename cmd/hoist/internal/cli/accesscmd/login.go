@@ -118,16 +118,16 @@ func newCallbackServer(ctx context.Context) (*callbackServer, error) {
 	return t, nil
 }
 
-func (t *callbackServer) close() {
+func (s *callbackServer) close() {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second) // let the browser finish loading the response
 	defer cancel()
-	_ = t.server.Shutdown(ctx)
+	_ = s.server.Shutdown(ctx)
 }
 
 // ServeHTTP accepts the first callback for this sign-in. Any local process or page can send requests to the port.
-func (t *callbackServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (s *callbackServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
-	if !t.accept(r.URL) {
+	if !s.accept(r.URL) {
 		http.Error(w, "this request does not belong to the current sign-in; run hoist login again", http.StatusNotFound)
 		return
 	}
@@ -139,34 +139,34 @@ func (t *callbackServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 // accept reports whether a URL is the callback of this sign-in, and if so delivers its query to wait.
-func (t *callbackServer) accept(address *url.URL) bool {
+func (s *callbackServer) accept(address *url.URL) bool {
 	reply := address.Query()
-	if address.Path != "/" || reply.Get("state") != t.state {
+	if address.Path != "/" || reply.Get("state") != s.state {
 		return false
 	}
 	select {
-	case t.callbacks <- reply:
+	case s.callbacks <- reply:
 	default: // the page was reloaded
 	}
 	return true
 }
 
 // readPastedURL reads lines from in until one is the callback URL.
-func (t *callbackServer) readPastedURL(a *command.App, in io.Reader) {
+func (s *callbackServer) readPastedURL(a *command.App, in io.Reader) {
 	for lines := bufio.NewScanner(in); lines.Scan(); {
 		text := strings.TrimSpace(lines.Text())
-		if address, err := url.Parse(text); err == nil && t.accept(address) {
+		if address, err := url.Parse(text); err == nil && s.accept(address) {
 			return
 		}
 		if text != "" {
-			a.Notef("invalid URL: expected one that begins with http://127.0.0.1:%s/?", t.port)
+			a.Notef("invalid URL: expected one that begins with http://127.0.0.1:%s/?", s.port)
 		}
 	}
 }
 
-func (t *callbackServer) wait(ctx context.Context) (code string, err error) {
+func (s *callbackServer) wait(ctx context.Context) (code string, err error) {
 	select {
-	case reply := <-t.callbacks:
+	case reply := <-s.callbacks:
 		if code = reply.Get("code"); code == "" {
 			return "", &failure.Error{Code: failure.ExitDenied, Message: cmp.Or(reply.Get("error"), "the browser returned no code")}
 		}

@@ -108,14 +108,14 @@ func roundedMillis(ms int64) string {
 const maxDoctorClients = 5
 
 // checkClients reports the clients of an environment that lag or are silent.
-func (e *diagnosis) checkClients(ctx context.Context, n *remote.Node, environment string) {
+func (d *diagnosis) checkClients(ctx context.Context, n *remote.Node, environment string) {
 	fix := "hoist clients -e " + environment
 	response, err := n.Delivery.ListClients(ctx, &hoistv1.ListClientsRequest{Environment: environment, Limit: maxDoctorClients})
 	if connect.CodeOf(err) == connect.CodeUnimplemented {
 		return // an earlier release, to which no client reports
 	}
 	if err != nil {
-		e.add(cluster.SeverityWarning, fix, "the clients of %s were not checked: %s", environment, failure.From(err).Message)
+		d.add(cluster.SeverityWarning, fix, "the clients of %s were not checked: %s", environment, failure.From(err).Message)
 		return
 	}
 	counts := response.GetCounts()
@@ -128,11 +128,11 @@ func (e *diagnosis) checkClients(ctx context.Context, n *remote.Node, environmen
 				severity = cluster.SeverityProblem
 			}
 		}
-		e.add(severity, "check their processes and their network; "+fix+" lists all", "clients of %s: %d lagging and %d silent, so a kill may not reach them: %s",
+		d.add(severity, "check their processes and their network; "+fix+" lists all", "clients of %s: %d lagging and %d silent, so a kill may not reach them: %s",
 			environment, counts.GetLagging(), counts.GetSilent(), strings.Join(names, "; "))
 	} else if len(response.GetClients()) > 0 && len(response.GetPartial()) > 0 {
-		e.add(cluster.SeverityWarning, fix, "the list of the clients of %s is partial: %s", environment, strings.Join(response.GetPartial(), "; "))
+		d.add(cluster.SeverityWarning, fix, "the list of the clients of %s is partial: %s", environment, strings.Join(response.GetPartial(), "; "))
 	} else if counts.GetCurrent() > 0 {
-		e.add(cluster.SeverityOK, "", "clients of %s: %d current, and %d that cannot confirm a revision", environment, counts.GetCurrent(), counts.GetUnconfirmed())
+		d.add(cluster.SeverityOK, "", "clients of %s: %d current, and %d that cannot confirm a revision", environment, counts.GetCurrent(), counts.GetUnconfirmed())
 	}
 }

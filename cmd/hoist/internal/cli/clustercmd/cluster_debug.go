@@ -88,8 +88,8 @@ type debugBundle struct {
 	err    error    // why the bundle is incomplete
 }
 
-func (c *debugBundle) add(name string, data []byte) {
-	c.names, c.files[name] = append(c.names, name), data
+func (b *debugBundle) add(name string, data []byte) {
+	b.names, b.files[name] = append(b.names, name), data
 }
 
 // collectBundle fetches the status, metrics and debug bundle of one server. connected means that n already addresses it. Any other server's
@@ -130,8 +130,8 @@ func fetchMetrics(ctx context.Context, n *remote.Node) ([]byte, error) {
 	return text, err
 }
 
-// fetchFiles downloads a server's debug archive and adds its files to c.
-func (c *debugBundle) fetchFiles(ctx context.Context, n *remote.Node, seconds int) error {
+// fetchFiles downloads a server's debug archive and adds its files to b.
+func (b *debugBundle) fetchFiles(ctx context.Context, n *remote.Node, seconds int) error {
 	response, err := n.Get(ctx, fmt.Sprintf("/debug/bundle?seconds=%d", seconds))
 	if err != nil {
 		return err
@@ -160,7 +160,7 @@ func (c *debugBundle) fetchFiles(ctx context.Context, n *remote.Node, seconds in
 		if err != nil {
 			return err
 		}
-		c.add(path.Base(head.Name), data)
+		b.add(path.Base(head.Name), data)
 	}
 }
 

@@ -89,8 +89,8 @@ func showFindings(a *command.App, all []cluster.Finding) error {
 // diagnosis collects findings about a running cluster.
 type diagnosis struct{ findings []cluster.Finding }
 
-func (e *diagnosis) add(severity, fix, format string, args ...any) {
-	e.findings = append(e.findings, cluster.Finding{Severity: severity, What: fmt.Sprintf(format, args...), Fix: fix})
+func (d *diagnosis) add(severity, fix, format string, args ...any) {
+	d.findings = append(d.findings, cluster.Finding{Severity: severity, What: fmt.Sprintf(format, args...), Fix: fix})
 }
 
 // diagnose checks the cluster as seen by the addressed server and by each member.
@@ -118,10 +118,10 @@ func diagnose(ctx context.Context, a *command.App, n *remote.Node) ([]cluster.Fi
 }
 
 // checkEnvironments reports the gaps in the policies of the tenant's environments, their missing metric sources, and their lagging clients.
-func (e *diagnosis) checkEnvironments(ctx context.Context, n *remote.Node, sources serverSources) {
+func (d *diagnosis) checkEnvironments(ctx context.Context, n *remote.Node, sources serverSources) {
 	all, err := n.Envs.List(ctx, &hoistv1.ListEnvironmentsRequest{})
 	if err != nil {
-		e.add(cluster.SeverityWarning, "hoist env list", "the policies and clients of the environments were not checked: %s", failure.From(err).Message)
+		d.add(cluster.SeverityWarning, "hoist env list", "the policies and clients of the environments were not checked: %s", failure.From(err).Message)
 		return
 	}
 	perEnvironment := make([]diagnosis, len(all.GetEnvironments()))
@@ -140,25 +140,25 @@ func (e *diagnosis) checkEnvironments(ctx context.Context, n *remote.Node, sourc
 	}
 	checks.Wait()
 	for _, result := range perEnvironment {
-		e.findings = append(e.findings, result.findings...)
+		d.findings = append(d.findings, result.findings...)
 	}
 }
 
 // checkQuorum checks how many servers may fail. It warns about an even number of voters, because the last one adds no failure tolerance.
-func (e *diagnosis) checkQuorum(s *hoistv1.ClusterStatusResponse) {
+func (d *diagnosis) checkQuorum(s *hoistv1.ClusterStatusResponse) {
 	total := countVoters(s.GetMembers())
 	switch {
 	case s.GetLeader() == "":
-		e.add(cluster.SeverityProblem, "wait a few seconds for an election, then start any missing servers; if a majority is permanently lost: hoist cluster recover --help", "there is no leader: writes fail, evaluations keep working (%s)", s.GetMargin())
+		d.add(cluster.SeverityProblem, "wait a few seconds for an election, then start any missing servers; if a majority is permanently lost: hoist cluster recover --help", "there is no leader: writes fail, evaluations keep working (%s)", s.GetMargin())
 	case total > 1 && s.GetCanLose() == 0:
-		e.add(cluster.SeverityWarning, "start or replace the server that is missing", "%s", s.GetMargin())
+		d.add(cluster.SeverityWarning, "start or replace the server that is missing", "%s", s.GetMargin())
 	case total == 1:
-		e.add(cluster.SeverityWarning, "add two servers with --join", "%s", s.GetMargin())
+		d.add(cluster.SeverityWarning, "add two servers with --join", "%s", s.GetMargin())
 	default:
-		e.add(cluster.SeverityOK, "", "%d servers: %s", total, s.GetMargin())
+		d.add(cluster.SeverityOK, "", "%d servers: %s", total, s.GetMargin())
 	}
 	if total > 0 && total%2 == 0 {
-		e.add(cluster.SeverityWarning, "add one server, or remove one", "%d servers tolerate no more failures than %d", total, total-1)
+		d.add(cluster.SeverityWarning, "add one server, or remove one", "%d servers tolerate no more failures than %d", total, total-1)
 	}
 }
 
@@ -166,52 +166,52 @@ func (e *diagnosis) checkQuorum(s *hoistv1.ClusterStatusResponse) {
 const maxDoctorLag = 1000
 
 // checkMember checks a server's health, lag and disk space, as reported by the addressed server.
-func (e *diagnosis) checkMember(m *hoistv1.Member) {
+func (d *diagnosis) checkMember(m *hoistv1.Member) {
 	name := cmp.Or(m.GetName(), m.GetId())
 	switch {
 	case m.GetRole() == "gossip-only":
-		e.add(cluster.SeverityWarning, "wait until it is admitted, or stop it", "%s is in the gossip pool but is not a member of the cluster", name)
+		d.add(cluster.SeverityWarning, "wait until it is admitted, or stop it", "%s is in the gossip pool but is not a member of the cluster", name)
 	case m.GetHealth() == "dead":
-		e.add(cluster.SeverityProblem, "start it; if it never returns: hoist cluster remove "+m.GetId(), "%s (%s) is dead", name, m.GetRole())
+		d.add(cluster.SeverityProblem, "start it; if it never returns: hoist cluster remove "+m.GetId(), "%s (%s) is dead", name, m.GetRole())
 	case m.GetHealth() == "unknown":
-		e.add(cluster.SeverityProblem, "start it; if it never returns: hoist cluster remove "+m.GetId(), "%s (%s) was not seen since this server started", name, m.GetRole())
+		d.add(cluster.SeverityProblem, "start it; if it never returns: hoist cluster remove "+m.GetId(), "%s (%s) was not seen since this server started", name, m.GetRole())
 	case m.GetHealth() == "suspect":
-		e.add(cluster.SeverityProblem, "start it if it is down; otherwise check its log and network", "%s does not respond to the other servers at %s", name, m.GetPeerAddr())
+		d.add(cluster.SeverityProblem, "start it if it is down; otherwise check its log and network", "%s does not respond to the other servers at %s", name, m.GetPeerAddr())
 	case m.GetRole() == "non-voter":
-		e.add(cluster.SeverityWarning, "wait until it has caught up", "%s does not count towards the quorum yet", name)
+		d.add(cluster.SeverityWarning, "wait until it has caught up", "%s does not count towards the quorum yet", name)
 	}
 	if m.GetLag() > maxDoctorLag {
-		e.add(cluster.SeverityWarning, "check its disk and network; it catches up automatically", "%s is %d entries behind", name, m.GetLag())
+		d.add(cluster.SeverityWarning, "check its disk and network; it catches up automatically", "%s is %d entries behind", name, m.GetLag())
 	}
 	free, size := m.GetDiskFree(), m.GetDiskSize()
 	switch {
 	case m.GetDiskFull():
-		e.add(cluster.SeverityProblem, "free up space or enlarge the disk; no restart is needed", "the disk of %s is full (%d MiB free): it accepts no writes", name, free>>20)
+		d.add(cluster.SeverityProblem, "free up space or enlarge the disk; no restart is needed", "the disk of %s is full (%d MiB free): it accepts no writes", name, free>>20)
 	case size > 0 && free < size/10:
-		e.add(cluster.SeverityWarning, "free up space or enlarge the disk", "the disk of %s has %d MiB free of %d MiB", name, free>>20, size>>20)
+		d.add(cluster.SeverityWarning, "free up space or enlarge the disk", "the disk of %s has %d MiB free of %d MiB", name, free>>20, size>>20)
 	}
 }
 
 // compareServers reports stale servers, and servers whose state hashes differ at the same revision. It queries each server directly if it
 // can. For one that is unreachable from here, such as an API on loopback, it uses the status last reported to the addressed server.
-func (e *diagnosis) compareServers(ctx context.Context, n *remote.Node, s *hoistv1.ClusterStatusResponse) {
+func (d *diagnosis) compareServers(ctx context.Context, n *remote.Node, s *hoistv1.ClusterStatusResponse) {
 	hashes := map[uint64]map[string]string{} // revision → hash → server name
 	versions := map[string]string{}
 	compared := 0
-	e.checkTLS(s)
-	e.checkEventExport(s)
+	d.checkTLS(s)
+	d.checkEventExport(s)
 	for _, m := range s.GetMembers() {
 		if m.GetHealth() == "dead" || m.GetApiAddr() == "" {
 			continue
 		}
 		status, err := remote.FetchMemberStatus(ctx, n.Target, m)
 		if err != nil && !remote.Loopback(m.GetApiAddr()) {
-			e.add(cluster.SeverityWarning, "check --http-advertise of that server, and the network from here", "the API of %s at %s cannot be reached from here: %v", m.GetName(), m.GetApiAddr(), err)
+			d.add(cluster.SeverityWarning, "check --http-advertise of that server, and the network from here", "the API of %s at %s cannot be reached from here: %v", m.GetName(), m.GetApiAddr(), err)
 		}
 		if err == nil {
 			if status.GetNodeId() != s.GetNodeId() {
-				e.checkTLS(status)
-				e.checkEventExport(status)
+				d.checkTLS(status)
+				d.checkEventExport(status)
 			}
 			m = &hoistv1.Member{Name: m.GetName(), Version: status.GetVersion(), Applied: status.GetApplied(), DomainHash: status.GetDomainHash(), AgeMs: status.GetPosition().GetAgeMs()}
 		}
@@ -221,7 +221,7 @@ func (e *diagnosis) compareServers(ctx context.Context, n *remote.Node, s *hoist
 		compared++
 		versions[m.GetVersion()] = m.GetName()
 		if age := time.Duration(m.GetAgeMs()) * time.Millisecond; age > remote.StaleAfter {
-			e.add(cluster.SeverityProblem, "check its log and its connection to the leader; meanwhile it serves its current data", "%s is stale: it last heard from the leader %s ago", m.GetName(), age.Round(time.Second))
+			d.add(cluster.SeverityProblem, "check its log and its connection to the leader; meanwhile it serves its current data", "%s is stale: it last heard from the leader %s ago", m.GetName(), age.Round(time.Second))
 		}
 		at := m.GetApplied()
 		if hashes[at] == nil {
@@ -233,36 +233,36 @@ func (e *diagnosis) compareServers(ctx context.Context, n *remote.Node, s *hoist
 	for at, servers := range hashes {
 		if len(servers) > 1 {
 			consistent = false
-			e.add(cluster.SeverityProblem, "stop the server that differs from the others, empty its data directory and start it with --join", "the states differ at revision %d: %v", at, servers)
+			d.add(cluster.SeverityProblem, "stop the server that differs from the others, empty its data directory and start it with --join", "the states differ at revision %d: %v", at, servers)
 		}
 	}
 	if len(versions) > 1 {
-		e.add(cluster.SeverityWarning, "finish the upgrade: new features become available once all servers support them", "%d releases are running: %v", len(versions), slices.Sorted(maps.Keys(versions)))
+		d.add(cluster.SeverityWarning, "finish the upgrade: new features become available once all servers support them", "%d releases are running: %v", len(versions), slices.Sorted(maps.Keys(versions)))
 	}
 	if consistent {
-		e.add(cluster.SeverityOK, "", "%d servers responded and show no difference at equal revisions", compared)
+		d.add(cluster.SeverityOK, "", "%d servers responded and show no difference at equal revisions", compared)
 	}
 }
 
 // checkTLS reports an API without TLS, and a certificate that has expired or expires soon.
-func (e *diagnosis) checkTLS(s *hoistv1.ClusterStatusResponse) {
+func (d *diagnosis) checkTLS(s *hoistv1.ClusterStatusResponse) {
 	if end := time.UnixMilli(s.GetCertificateExpiresMs()).UTC(); s.GetCertificateDue() {
 		severity, verb := cluster.SeverityWarning, "expires"
 		if !end.After(time.Now()) {
 			severity, verb = cluster.SeverityProblem, "has expired"
 		}
-		e.add(severity, "replace its files, for example with hoist certificate create; no restart is needed",
+		d.add(severity, "replace its files, for example with hoist certificate create; no restart is needed",
 			"the certificate of %s %s: it is valid until %s", s.GetNodeName(), verb, end.Format(time.RFC3339))
 	}
 	if s.GetInClear() {
-		e.add(cluster.SeverityWarning, "set --tls-cert-file and --tls-key-file (see hoist certificate create), or --behind-proxy if a proxy terminates TLS",
+		d.add(cluster.SeverityWarning, "set --tls-cert-file and --tls-key-file (see hoist certificate create), or --behind-proxy if a proxy terminates TLS",
 			"tokens travel to %s unencrypted: its API has no TLS and can be reached from other machines", s.GetNodeName())
 	}
 }
 
 // checkEventExport reports failing uploads and recent drops of a server's event export.
-func (e *diagnosis) checkEventExport(s *hoistv1.ClusterStatusResponse) {
+func (d *diagnosis) checkEventExport(s *hoistv1.ClusterStatusResponse) {
 	if problem := s.GetExportProblem(); problem != "" {
-		e.add(cluster.SeverityWarning, "its log has the cause; repair the destination, free disk space, or raise --export-buffer", "event export of %s: %s", s.GetNodeName(), problem)
+		d.add(cluster.SeverityWarning, "its log has the cause; repair the destination, free disk space, or raise --export-buffer", "event export of %s: %s", s.GetNodeName(), problem)
 	}
 }

@@ -21,7 +21,7 @@ type serverSources map[string][]string
 
 // listSources returns the metric sources of the addressed server and of the others that can be reached. Any of them may become the leader,
 // which takes the measurements. compareServers reports those that cannot be reached.
-func (e *diagnosis) listSources(ctx context.Context, n *remote.Node, s *hoistv1.ClusterStatusResponse) serverSources {
+func (d *diagnosis) listSources(ctx context.Context, n *remote.Node, s *hoistv1.ClusterStatusResponse) serverSources {
 	sources := serverSources{}
 	list := func(server string, peer *remote.Node) {
 		ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
@@ -29,7 +29,7 @@ func (e *diagnosis) listSources(ctx context.Context, n *remote.Node, s *hoistv1.
 		if response, err := peer.Rollouts.ListMetricSources(ctx, &hoistv1.ListMetricSourcesRequest{}); err == nil {
 			sources[server] = response.GetNames()
 		} else {
-			e.add(cluster.SeverityWarning, "hoist metric sources", "the metric sources of %s were not checked: %s", server, failure.From(err).Message)
+			d.add(cluster.SeverityWarning, "hoist metric sources", "the metric sources of %s were not checked: %s", server, failure.From(err).Message)
 		}
 	}
 	list(s.GetNodeName(), n)
@@ -51,20 +51,20 @@ func (e *diagnosis) listSources(ctx context.Context, n *remote.Node, s *hoistv1.
 
 // checkSources reports the templates, live rollouts and error budget of an environment that name a source which a server lacks. That is a
 // problem if they are measuring or guard every write, and otherwise a warning.
-func (e *diagnosis) checkSources(ctx context.Context, n *remote.Node, env *hoistv1.Environment, sources serverSources) {
+func (d *diagnosis) checkSources(ctx context.Context, n *remote.Node, env *hoistv1.Environment, sources serverSources) {
 	key := env.GetKey()
 	check := func(severity, object string, names []string) {
 		for _, name := range names {
 			missingOn := slices.DeleteFunc(slices.Sorted(maps.Keys(sources)), func(server string) bool { return slices.Contains(sources[server], name) })
 			if len(missingOn) > 0 {
-				e.add(severity, "add the source to the metrics_file of every server", "%s in %s cannot measure: the metric source %q is missing on %s",
+				d.add(severity, "add the source to the metrics_file of every server", "%s in %s cannot measure: the metric source %q is missing on %s",
 					object, key, name, strings.Join(missingOn, ", "))
 			}
 		}
 	}
 	unchecked := func(subject string, err error) {
 		if err != nil {
-			e.add(cluster.SeverityWarning, "hoist doctor, with a token that may read "+key, "the metric sources of the %s of %s were not checked: %s", subject, key, failure.From(err).Message)
+			d.add(cluster.SeverityWarning, "hoist doctor, with a token that may read "+key, "the metric sources of the %s of %s were not checked: %s", subject, key, failure.From(err).Message)
 		}
 	}
 	templates, err := n.Templates.List(ctx, &hoistv1.ListTemplatesRequest{Environment: key})

@@ -61,30 +61,30 @@ func reportReencryption(a *command.App, response *hoistv1.ReencryptNotificationT
 }
 
 // checkNotifications reports failing notification targets, and servers that lack a key or disagree about it.
-func (e *diagnosis) checkNotifications(ctx context.Context, n *remote.Node) {
+func (d *diagnosis) checkNotifications(ctx context.Context, n *remote.Node) {
 	health, err := n.Notifications.Health(ctx, &hoistv1.NotificationHealthRequest{})
 	if err != nil {
 		if connect.CodeOf(err) != connect.CodeUnimplemented { // earlier releases have no targets
-			e.add(cluster.SeverityWarning, "hoist notification list", "the notification targets were not checked: %s", failure.From(err).Message)
+			d.add(cluster.SeverityWarning, "hoist notification list", "the notification targets were not checked: %s", failure.From(err).Message)
 		}
 		return
 	}
-	e.checkSecretsKeys(health)
+	d.checkSecretsKeys(health)
 	if failing := health.GetFailing(); len(failing) > 0 {
 		tenant, key, _ := strings.Cut(failing[0], "/")
-		e.add(cluster.SeverityWarning, "hoist notification get "+key+" --tenant "+tenant, "deliveries to %d notification target(s) fail, including %s",
+		d.add(cluster.SeverityWarning, "hoist notification get "+key+" --tenant "+tenant, "deliveries to %d notification target(s) fail, including %s",
 			len(failing), strings.Join(failing[:min(len(failing), 5)], ", "))
 	}
 }
 
-func (e *diagnosis) checkSecretsKeys(health *hoistv1.NotificationHealthResponse) {
+func (d *diagnosis) checkSecretsKeys(health *hoistv1.NotificationHealthResponse) {
 	needed := slices.Sorted(maps.Keys(health.GetTargetsByKey()))
 	var firstKeys, described, keyed, keyless []string
-	before := len(e.findings)
+	before := len(d.findings)
 	for _, server := range health.GetServers() {
 		if server.GetError() != "" {
 			if len(needed) > 0 {
-				e.add(cluster.SeverityWarning, "repeat the check when it responds", "the secrets_key_file of %s was not checked: it %s", server.GetName(), server.GetError())
+				d.add(cluster.SeverityWarning, "repeat the check when it responds", "the secrets_key_file of %s was not checked: it %s", server.GetName(), server.GetError())
 			}
 			continue
 		}
@@ -97,24 +97,24 @@ func (e *diagnosis) checkSecretsKeys(health *hoistv1.NotificationHealthResponse)
 		}
 		for _, id := range needed {
 			if !slices.Contains(server.GetKeyIds(), id) {
-				e.add(cluster.SeverityProblem, "add the key and send SIGHUP; if it is lost, set the URLs and secrets again with hoist notification update",
+				d.add(cluster.SeverityProblem, "add the key and send SIGHUP; if it is lost, set the URLs and secrets again with hoist notification update",
 					"key %s is not in the secrets_key_file of %s: while it leads, %d notification target(s) receive nothing", id, server.GetName(), health.GetTargetsByKey()[id])
 			}
 		}
 	}
 	switch firstKeys = slices.Compact(firstKeys); {
 	case len(keyless) > 0 && len(keyed) > 0:
-		e.add(cluster.SeverityWarning, "copy the key file of "+keyed[0]+" (secrets_key_file, or secrets.key in its data_dir) to the same place there, and send SIGHUP",
+		d.add(cluster.SeverityWarning, "copy the key file of "+keyed[0]+" (secrets_key_file, or secrets.key in its data_dir) to the same place there, and send SIGHUP",
 			"%s: no secrets key, so notification targets cannot be added", strings.Join(keyless, ", "))
 	case len(keyless) > 0 && len(needed) == 0:
 		// Notification targets are optional, so this is no warning.
-		e.add(cluster.SeverityOK, "", "no server has a secrets key; to add notification targets, give all the same secrets_key_file (openssl rand -hex 32)")
+		d.add(cluster.SeverityOK, "", "no server has a secrets key; to add notification targets, give all the same secrets_key_file (openssl rand -hex 32)")
 	case len(firstKeys) > 1:
-		e.add(cluster.SeverityWarning, "give every server the same secrets_key_file and send SIGHUP", "the servers encrypt with different keys (%s)", strings.Join(described, ", "))
-	case len(needed) == 0 || len(e.findings) > before:
+		d.add(cluster.SeverityWarning, "give every server the same secrets_key_file and send SIGHUP", "the servers encrypt with different keys (%s)", strings.Join(described, ", "))
+	case len(needed) == 0 || len(d.findings) > before:
 	case !slices.Equal(needed, firstKeys):
-		e.add(cluster.SeverityWarning, "hoist notification reencrypt", "some notification targets are still encrypted with an older key")
+		d.add(cluster.SeverityWarning, "hoist notification reencrypt", "some notification targets are still encrypted with an older key")
 	default:
-		e.add(cluster.SeverityOK, "", "every server has key %s, which encrypts all notification targets", needed[0])
+		d.add(cluster.SeverityOK, "", "every server has key %s, which encrypts all notification targets", needed[0])
 	}
 }

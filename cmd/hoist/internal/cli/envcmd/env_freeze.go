@@ -73,34 +73,34 @@ measured. The freeze ends after --for or with "hoist env unfreeze". Every hold i
 // freezeScope is what a freeze covers: one flag, the whole "tenant" or "cluster", or, if both fields are empty, the environment.
 type freezeScope struct{ flag, whole string }
 
-func (r *freezeScope) addFlags(c *cobra.Command) {
-	c.Flags().StringVar(&r.flag, "flag", "", "only this flag")
-	c.Flags().StringVar(&r.whole, "whole", "", "cover all environments of the tenant or of the cluster: tenant or cluster")
+func (s *freezeScope) addFlags(c *cobra.Command) {
+	c.Flags().StringVar(&s.flag, "flag", "", "only this flag")
+	c.Flags().StringVar(&s.whole, "whole", "", "cover all environments of the tenant or of the cluster: tenant or cluster")
 }
 
-func (r *freezeScope) check(cmd *cobra.Command) error {
+func (s *freezeScope) check(cmd *cobra.Command) error {
 	switch {
-	case r.flag != "" && r.whole != "":
+	case s.flag != "" && s.whole != "":
 		return failure.Usage(cmd, "--flag and --whole are mutually exclusive")
-	case r.whole != "" && r.whole != string(model.OfTenant) && r.whole != string(model.OfCluster):
+	case s.whole != "" && s.whole != string(model.OfTenant) && s.whole != string(model.OfCluster):
 		return failure.Usage(cmd, "invalid --whole: expected tenant or cluster")
 	}
 	return nil
 }
 
-func (r *freezeScope) level() string {
-	if r.flag != "" {
+func (s *freezeScope) level() string {
+	if s.flag != "" {
 		return string(model.OfFlag)
 	}
-	return r.whole
+	return s.whole
 }
 
-func (r *freezeScope) describe(n *remote.Node) string {
+func (s *freezeScope) describe(n *remote.Node) string {
 	switch {
-	case r.flag != "":
-		return "flag " + r.flag + " in " + n.Environment
-	case r.whole != "":
-		return "the whole " + r.whole
+	case s.flag != "":
+		return "flag " + s.flag + " in " + n.Environment
+	case s.whole != "":
+		return "the whole " + s.whole
 	}
 	return "environment " + n.Environment
 }

@@ -202,7 +202,7 @@ func newLiveTable(a *command.App) *liveTable {
 }
 
 // redraw clears the terminal and prints title and table.
-func (s *liveTable) redraw(title string, header []string, rows [][]string) {
-	fmt.Fprintf(s.app.Stdout, output.ClearScreen+"%s  %s\n\n", output.TimeOfDay(time.Now()), title)
-	output.Table(s.app.Stdout, header, rows)
+func (t *liveTable) redraw(title string, header []string, rows [][]string) {
+	fmt.Fprintf(t.app.Stdout, output.ClearScreen+"%s  %s\n\n", output.TimeOfDay(time.Now()), title)
+	output.Table(t.app.Stdout, header, rows)
 }

@@ -129,69 +129,69 @@ func explainRolloutLog(ctx context.Context, a *command.App, n *remote.Node, id s
 }
 
 // reportMismatch prints a record that does not match its replay. The command continues, and fails in finish.
-func (x *logVerifier) reportMismatch(format string, args ...any) {
-	x.mismatches++
-	fmt.Fprintf(x.out, "    mismatch: "+format+"\n", args...)
+func (v *logVerifier) reportMismatch(format string, args ...any) {
+	v.mismatches++
+	fmt.Fprintf(v.out, "    mismatch: "+format+"\n", args...)
 }
 
 // verifyEvent prints a transition, and recomputes it if it was automatic. The start record contains the plan against which all later
 // records are checked.
-func (x *logVerifier) verifyEvent(record *model.RolloutRecord) {
+func (v *logVerifier) verifyEvent(record *model.RolloutRecord) {
 	e := record.Event
 	if record.Plan != nil {
-		x.verifier = &rollout.Verifier{Plan: record.Plan, Read: providers.Parse}
+		v.verifier = &rollout.Verifier{Plan: record.Plan, Read: providers.Parse}
 	}
-	fmt.Fprintf(x.out, "\n%s  %s  step %d → %d, %s, attempt %d, %s", output.LocalTime(time.UnixMilli(e.At)), e.Kind, e.From, e.Step, e.Weight, e.Attempt,
+	fmt.Fprintf(v.out, "\n%s  %s  step %d → %d, %s, attempt %d, %s", output.LocalTime(time.UnixMilli(e.At)), e.Kind, e.From, e.Step, e.Weight, e.Attempt,
 		output.ByActor(&hoistv1.Actor{Kind: string(e.Actor.Kind), Id: e.Actor.ID}))
 	if e.Rule != "" {
-		fmt.Fprintf(x.out, ", rule %s", e.Rule)
+		fmt.Fprintf(v.out, ", rule %s", e.Rule)
 	}
 	if e.Why != "" {
-		fmt.Fprintf(x.out, ": %s", fsm.Reword(e.Why))
+		fmt.Fprintf(v.out, ": %s", fsm.Reword(e.Why))
 	}
-	fmt.Fprintln(x.out)
-	if x.verifier == nil {
+	fmt.Fprintln(v.out)
+	if v.verifier == nil {
 		return
 	}
-	for _, mismatch := range x.verifier.Event(e) {
-		x.reportMismatch("%s", mismatch)
+	for _, mismatch := range v.verifier.Event(e) {
+		v.reportMismatch("%s", mismatch)
 	}
-	for _, recomputed := range rollout.Replay(x.verifier.Plan, nil, []*model.Event{e}) {
+	for _, recomputed := range rollout.Replay(v.verifier.Plan, nil, []*model.Event{e}) {
 		if recomputed.Again != nil && len(recomputed.Doubts) == 0 {
-			x.transitions++
-			fmt.Fprintf(x.out, "    recomputed: %s by rule %s\n", recomputed.Again.Move.Text(), recomputed.Again.Rule)
+			v.transitions++
+			fmt.Fprintf(v.out, "    recomputed: %s by rule %s\n", recomputed.Again.Move.Text(), recomputed.Again.Rule)
 		}
 		for _, mismatch := range recomputed.Doubts {
-			x.reportMismatch("%s", mismatch)
+			v.reportMismatch("%s", mismatch)
 		}
 	}
 }
 
 // verifyMeasurement prints one measurement and recomputes its verdict, from the raw response if it was retained and otherwise from the
 // value.
-func (x *logVerifier) verifyMeasurement(m *model.MeasuredRecord) {
-	if x.queries[m.Metric] != m.Query {
-		x.queries[m.Metric] = m.Query
-		fmt.Fprintf(x.out, "  %s query: %s\n", m.Metric, strings.Join(strings.Fields(m.Query), " "))
+func (v *logVerifier) verifyMeasurement(m *model.MeasuredRecord) {
+	if v.queries[m.Metric] != m.Query {
+		v.queries[m.Metric] = m.Query
+		fmt.Fprintf(v.out, "  %s query: %s\n", m.Metric, strings.Join(strings.Fields(m.Query), " "))
 	}
-	fmt.Fprintf(x.out, "  %s  run %d, %s at %s: %s %s\n", output.LocalTime(time.UnixMilli(m.Measurement.At)), m.Run, m.Metric, m.Weight, measurementValueText(&m.Measurement), m.Measurement.Verdict)
+	fmt.Fprintf(v.out, "  %s  run %d, %s at %s: %s %s\n", output.LocalTime(time.UnixMilli(m.Measurement.At)), m.Run, m.Metric, m.Weight, measurementValueText(&m.Measurement), m.Measurement.Verdict)
 	if m.Raw != nil {
-		fmt.Fprintf(x.out, "    response: %s\n", rawResponseText(m.Raw))
+		fmt.Fprintf(v.out, "    response: %s\n", rawResponseText(m.Raw))
 	}
 	if m.StableRaw != nil {
-		fmt.Fprintf(x.out, "    stable: %s\n", rawResponseText(m.StableRaw))
+		fmt.Fprintf(v.out, "    stable: %s\n", rawResponseText(m.StableRaw))
 	}
-	if x.verifier == nil {
+	if v.verifier == nil {
 		return
 	}
-	recomputed := x.verifier.Measured(m)
+	recomputed := v.verifier.Measured(m)
 	switch {
 	case recomputed.Doubt != "":
-		x.reportMismatch("%s", recomputed.Doubt)
+		v.reportMismatch("%s", recomputed.Doubt)
 	case recomputed.Verdict != "":
-		x.verdicts++
+		v.verdicts++
 		if recomputed.FromRaw {
-			x.raw++
+			v.raw++
 		}
 	}
 }
@@ -206,16 +206,16 @@ func rawResponseText(raw *model.RawResponse) string {
 }
 
 // finish prints the totals. It returns an error if there were mismatches, or if the log lacks the start record with the plan.
-func (x *logVerifier) finish(id string) error {
-	fmt.Fprintf(x.out, "\n%d verdict(s) recomputed, %d of them from raw provider responses; %d automatic transition(s) recomputed\n", x.verdicts, x.raw, x.transitions)
-	if x.missing > 0 {
-		fmt.Fprintf(x.out, "%d record(s) are not retained on this server; another server may have them (--addr)\n", x.missing)
+func (v *logVerifier) finish(id string) error {
+	fmt.Fprintf(v.out, "\n%d verdict(s) recomputed, %d of them from raw provider responses; %d automatic transition(s) recomputed\n", v.verdicts, v.raw, v.transitions)
+	if v.missing > 0 {
+		fmt.Fprintf(v.out, "%d record(s) are not retained on this server; another server may have them (--addr)\n", v.missing)
 	}
-	if x.verifier == nil {
+	if v.verifier == nil {
 		return failure.New("another server with --addr", "the log of this server does not reach back to the start of %s, so its plan is unavailable", id)
 	}
-	if x.mismatches > 0 {
-		return failure.New("hoist audit verify", "%d record(s) do not match the decisions that were made", x.mismatches)
+	if v.mismatches > 0 {
+		return failure.New("hoist audit verify", "%d record(s) do not match the decisions that were made", v.mismatches)
 	}
 	return nil
 }

@@ -51,7 +51,10 @@ func workloads() []workload {
 	var rules []evaluator.Rule
 	for i := range 5 {
 		rules = append(rules, evaluator.Rule{ID: fmt.Sprint("r", i), Then: evaluator.Serve{Variant: "on"}, If: []evaluator.Clause{
-			{Attribute: "country", Operator: evaluator.OpIn, Values: []evaluator.Value{evaluator.String([]string{"DE", "FR", "ES", "IT", "NL"}[i])}}}})
+			{
+				Attribute: "country", Operator: evaluator.OpIn,
+				Values: []evaluator.Value{evaluator.String([]string{"DE", "FR", "ES", "IT", "NL"}[i])},
+			}}})
 	}
 	return []workload{
 		{"static", withOnOffVariants(evaluator.Flag{Default: &evaluator.Serve{Variant: "on"}}),
@@ -61,14 +64,22 @@ func workloads() []workload {
 		{"five-rules", withOnOffVariants(evaluator.Flag{Rules: rules}), func(key string) ldmodel.FeatureFlag {
 			b := launchDarklyFlagBuilder(key)
 			for i, country := range []string{"DE", "FR", "ES", "IT", "NL"} {
-				b.AddRule(ldbuilders.NewRuleBuilder().ID(fmt.Sprint("r", i)).Variation(0).Clauses(ldbuilders.Clause("country", ldmodel.OperatorIn, ldvalue.String(country))))
+				b.AddRule(ldbuilders.NewRuleBuilder().ID(fmt.Sprint("r", i)).Variation(0).
+					Clauses(ldbuilders.Clause("country", ldmodel.OperatorIn, ldvalue.String(country))))
 			}
 			return b.Build()
 		}, &yes},
-		{"split", withOnOffVariants(evaluator.Flag{Default: &evaluator.Serve{Split: &evaluator.Split{Weights: []evaluator.Weight{{Variant: "on", Weight: 50_000}, {Variant: "off", Weight: 50_000}}}}}),
+		{
+			"split", withOnOffVariants(evaluator.Flag{
+				Default: &evaluator.Serve{
+					Split: &evaluator.Split{Weights: []evaluator.Weight{{Variant: "on", Weight: 50_000}, {Variant: "off", Weight: 50_000}}},
+				},
+			}),
 			func(key string) ldmodel.FeatureFlag {
-				return launchDarklyFlagBuilder(key).Fallthrough(ldbuilders.Rollout(ldbuilders.Bucket(0, 50_000), ldbuilders.Bucket(1, 50_000))).Build()
-			}, nil},
+				return launchDarklyFlagBuilder(key).
+					Fallthrough(ldbuilders.Rollout(ldbuilders.Bucket(0, 50_000), ldbuilders.Bucket(1, 50_000))).Build()
+			}, nil,
+		},
 		{"list-of-10000", withOnOffVariants(evaluator.Flag{Rules: []evaluator.Rule{{ID: "listed", Then: evaluator.Serve{Variant: "on"},
 			If: []evaluator.Clause{{Attribute: "targetingKey", Operator: evaluator.OpIn, Values: stringValues(keys)}}}}}),
 			func(key string) ldmodel.FeatureFlag {

@@ -43,7 +43,9 @@ func runGrowthBookStatistics(t *testing.T, python string, blocks []statistics.Bl
 	t.Helper()
 	var in bytes.Buffer
 	for _, b := range blocks {
-		if err := json.NewEncoder(&in).Encode([]int64{b.Control.People, b.Control.Events, b.Treatment.People, b.Treatment.Events}); err != nil {
+		if err := json.NewEncoder(&in).Encode([]int64{
+			b.Control.People, b.Control.Events, b.Treatment.People, b.Treatment.Events,
+		}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -77,8 +79,11 @@ func withRandomUsers(r *rand.Rand, b statistics.Block, people int, control, trea
 // hoistDifference returns the result of an experiment with these totals. gbstats tunes its test for 5,000 users.
 func hoistDifference(b statistics.Block) *experiment.Difference {
 	x := &model.Experiment{Metrics: []model.MetricOutcomes{{
-		Metric:   model.OutcomeMetric{Kind: model.OutcomeRate, Good: model.GoodUp},
-		Arms:     []model.OutcomeCount{{People: b.Control.People, Events: b.Control.Events}, {People: b.Treatment.People, Events: b.Treatment.Events}},
+		Metric: model.OutcomeMetric{Kind: model.OutcomeRate, Good: model.GoodUp},
+		Arms: []model.OutcomeCount{
+			{People: b.Control.People, Events: b.Control.Events},
+			{People: b.Treatment.People, Events: b.Treatment.Events},
+		},
 		Evidence: make([]model.OutcomeProofs, 1),
 	}}}
 	x.Arms, x.PlannedUsers = []model.ExperimentArm{{Variant: "a", Weight: model.All / 2}, {Variant: "b", Weight: model.All / 2}}, 5000
@@ -137,8 +142,14 @@ func compareFalseAlarmRates(t *testing.T, python string) {
 		}
 	}
 	share := func(n int) float64 { return float64(n) / runs }
-	t.Logf("equal arms, %d looks: a difference is called proven in %.1f %% of %d runs by hoist, %.1f %% by gbstats' sequential test, %.1f %% by its classic one",
-		looks, 100*share(ours), runs, 100*share(sequential), 100*share(classic))
+	t.Logf(
+		"equal arms, %d looks: a difference is called proven in %.1f %% of %d runs by hoist, %.1f %% by gbstats' sequential test, %.1f %% by its classic one",
+		looks,
+		100*share(ours),
+		runs,
+		100*share(sequential),
+		100*share(classic),
+	)
 	if share(ours) > 0.05 || share(classic) < 0.2 {
 		t.Error("hoist is to be wrong in 5 % at most, and the classic test in far more")
 	}

@@ -34,7 +34,12 @@ const maxGuardDelay = 2 * time.Minute
 type reportFunc func(invariant int, format string, args ...any)
 
 func newGuardCheck(timed bool) *guardCheck {
-	return &guardCheck{writes: map[string][]uint64{}, unreverted: map[uint64]uint64{}, watched: map[string]*guardWatch{}, checksDeadlines: timed}
+	return &guardCheck{
+		writes:          map[string][]uint64{},
+		unreverted:      map[uint64]uint64{},
+		watched:         map[string]*guardWatch{},
+		checksDeadlines: timed,
+	}
 }
 
 // step compares the state before an entry with the one after it.

@@ -21,22 +21,26 @@ func checkReads(e Evidence, r *replayed) (out []Violation) {
 		}
 		if op.Outcome != OK {
 			if op.Input.Kind == Stale && op.Outcome == Fail && op.Result.Code != codeDown && !mayRejectRead(ops, starts, op) {
-				out = append(out, newViolation(EvaluationsSucceed, op.Return, "a local read of %q on %s failed: %s", op.Input.Key, op.Node, op.Result.Detail))
+				out = append(out, newViolation(EvaluationsSucceed, op.Return,
+					"a local read of %q on %s failed: %s", op.Input.Key, op.Node, op.Result.Detail))
 			}
 			continue
 		}
 		out = append(out, r.checkRead(op)...)
 		switch {
 		case op.Input.Kind == Read && op.Revision < newest(op.Call, op.Epoch):
-			out = append(out, newViolation(Linearizable, op.Return, "a linearizable read on %s that began after revision %d was acknowledged shows revision %d",
+			out = append(out, newViolation(Linearizable, op.Return,
+				"a linearizable read on %s that began after revision %d was acknowledged shows revision %d",
 				op.Node, newest(op.Call, op.Epoch), op.Revision))
 		case op.Input.Kind == Bounded && op.Epoch == op.Input.Epoch && op.Revision < op.Input.Min:
-			out = append(out, newViolation(ReadYourWrites, op.Return, "a read on %s asked for revision %d and shows %d", op.Node, op.Input.Min, op.Revision))
+			out = append(out, newViolation(ReadYourWrites, op.Return,
+				"a read on %s asked for revision %d and shows %d", op.Node, op.Input.Min, op.Revision))
 		}
 		if op.Age != nil {
 			// A response that reports its age must include every write that was acknowledged before that time.
 			if known := newest(op.Call-*op.Age-int64(maxMessageDelay), op.Epoch); op.Revision < known {
-				out = append(out, newViolation(BoundedStaleness, op.Return, "a response of %s reports an age of %s and revision %d, but revision %d was acknowledged %s before that",
+				out = append(out, newViolation(BoundedStaleness, op.Return,
+					"a response of %s reports an age of %s and revision %d, but revision %d was acknowledged %s before that",
 					op.Node, time.Duration(*op.Age), op.Revision, known, maxMessageDelay))
 			}
 		}
@@ -44,7 +48,8 @@ func checkReads(e Evidence, r *replayed) (out []Violation) {
 		v := view{op.Client, op.Node, op.Epoch}
 		last, before := seen[v]
 		if before && op.Revision < last.Revision && !crashes.explainRegression(last, op) {
-			out = append(out, newViolation(MonotonicReads, op.Return, "client %d read revision %d on %s and later %d", op.Client, last.Revision, op.Node, op.Revision))
+			out = append(out, newViolation(MonotonicReads, op.Return,
+				"client %d read revision %d on %s and later %d", op.Client, last.Revision, op.Node, op.Revision))
 		}
 		if !before || op.Revision >= last.Revision {
 			seen[v] = op
@@ -66,7 +71,9 @@ func mayRejectRead(ops []Op, starts markTimes, rejected Op) bool {
 	if rejected.Result.Code != string(model.KindBehind) && rejected.Result.Code != string(apierror.KindNotReady) {
 		return false
 	}
-	if rejected.Call < int64(soloStartDelay) || slices.ContainsFunc(starts[rejected.Node], func(at int64) bool { return at <= rejected.Return && rejected.Call-at < int64(soloStartDelay) }) {
+	if rejected.Call < int64(soloStartDelay) || slices.ContainsFunc(starts[rejected.Node], func(at int64) bool {
+		return at <= rejected.Return && rejected.Call-at < int64(soloStartDelay)
+	}) {
 		return true
 	}
 	return slices.ContainsFunc(ops, func(op Op) bool {
@@ -95,11 +102,16 @@ func (r *replayed) checkRead(op Op) []Violation {
 	}
 	want := r.model.environment(op.Input.Environment).at(op.Input.Key, op.Revision)
 	got := op.Result
-	if got.Found == want.exists && got.Killed == (want.killed && want.exists && want.enabled) && (!want.exists || got.Object == want.revision && got.Value == want.served()) {
+	if got.Found == want.exists && got.Killed == (want.killed && want.exists && want.enabled) &&
+		(!want.exists || got.Object == want.revision && got.Value == want.served()) {
 		return nil
 	}
-	return []Violation{newViolation(readInvariant(op.Input.Kind), op.Return, "a %s read of %q on %s at revision %d shows (found %v, revision %d, %q, killed %v), but the log has (%v, %d, %q, %v)",
-		op.Input.Kind, op.Input.Key, op.Node, op.Revision, got.Found, got.Object, got.Value, got.Killed, want.exists, want.revision, want.served(), want.killed)}
+	return []Violation{
+		newViolation(readInvariant(op.Input.Kind), op.Return,
+			"a %s read of %q on %s at revision %d shows (found %v, revision %d, %q, killed %v), but the log has (%v, %d, %q, %v)",
+			op.Input.Kind, op.Input.Key, op.Node, op.Revision, got.Found, got.Object, got.Value, got.Killed,
+			want.exists, want.revision, want.served(), want.killed),
+	}
 }
 
 func readInvariant(k Kind) int {
@@ -175,14 +187,16 @@ func checkFrames(e Evidence, r *replayed) (out []Violation) {
 	for _, f := range e.History.Frames() {
 		at := location{f.Client, f.Epoch}
 		if f.Revision < last[at] {
-			out = append(out, newViolation(StreamedState, f.At, "subscriber %d regresses from revision %d to %d", f.Client, last[at], f.Revision))
+			out = append(out,
+				newViolation(StreamedState, f.At, "subscriber %d regresses from revision %d to %d", f.Client, last[at], f.Revision))
 		}
 		last[at] = max(last[at], f.Revision)
 		if s := r.at(f.Revision); s == nil || s.epoch != f.Epoch {
 			continue
 		}
 		if want := r.digests[envRevision{f.Environment, f.Revision}]; want != "" && want != f.Digest {
-			out = append(out, newViolation(StreamedState, f.At, "subscriber %d of %s differs from the state at revision %d", f.Client, f.Environment, f.Revision))
+			out = append(out, newViolation(StreamedState, f.At,
+				"subscriber %d of %s differs from the state at revision %d", f.Client, f.Environment, f.Revision))
 		}
 	}
 	return out

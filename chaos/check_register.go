@@ -42,7 +42,8 @@ func checkRegisters(ops []Op) (out []Violation) {
 	register := loose.ToModel()
 	for key, history := range registers {
 		if porcupine.CheckOperationsTimeout(register, history, checkTimeout) != porcupine.Ok {
-			out = append(out, newViolation(Linearizable, history[len(history)-1].Call, "the %d operations on flag %s are not linearizable", len(history), key))
+			out = append(out, newViolation(Linearizable, history[len(history)-1].Call,
+				"the %d operations on flag %s are not linearizable", len(history), key))
 		}
 	}
 	return out

@@ -60,7 +60,8 @@ func checkSingleOwner(e Entry, env *fsm.Environment) (out []Violation) {
 				continue
 			}
 			if other, taken := owners[x.Seat]; taken {
-				out = append(out, newViolation(OneController, e.Applied, "entry %d: target %s of flag %s has two owners, %s and %s", e.Index, x.Seat, f.Key, other, x.Owner))
+				out = append(out, newViolation(OneController, e.Applied,
+					"entry %d: target %s of flag %s has two owners, %s and %s", e.Index, x.Seat, f.Key, other, x.Owner))
 			}
 			owners[x.Seat] = x.Owner
 		}

@@ -32,19 +32,23 @@ func checkCurrent(e Evidence, r *replayed) (out []Violation) {
 			continue
 		}
 		if acknowledged := newest(f.KnownAt-int64(maxMessageDelay), f.Epoch); f.Revision < acknowledged {
-			out = append(out, newViolation(CurrentSubscribers, f.At, "subscriber %d reports itself current at revision %d, but revision %d was acknowledged earlier",
+			out = append(out, newViolation(CurrentSubscribers, f.At,
+				"subscriber %d reports itself current at revision %d, but revision %d was acknowledged earlier",
 				f.Client, f.Revision, acknowledged))
 		}
 		// Without a rollback, checkFrames compares the content of every frame.
-		if want := r.digests[envRevision{f.Environment, f.Revision}]; rollback > 0 && want != f.Digest && (want != "" || len(e.Dump.Nodes) > 0) {
-			out = append(out, newViolation(CurrentSubscribers, f.At, "subscriber %d of %s reports itself current at revision %d, but the servers have other content there",
+		if want := r.digests[envRevision{f.Environment, f.Revision}]; rollback > 0 &&
+			want != f.Digest && (want != "" || len(e.Dump.Nodes) > 0) {
+			out = append(out, newViolation(CurrentSubscribers, f.At,
+				"subscriber %d of %s reports itself current at revision %d, but the servers have other content there",
 				f.Client, f.Environment, f.Revision))
 		}
 	}
 	if end := lastTimestamp(e.History); rollback > 0 && end-rollback > int64(adoptWithin) {
 		for _, client := range slices.Sorted(maps.Keys(current)) {
 			if !current[client] {
-				out = append(out, newViolation(Recovery, end, "subscriber %d is not current %s after the disks were rolled back", client, adoptWithin))
+				out = append(out,
+					newViolation(Recovery, end, "subscriber %d is not current %s after the disks were rolled back", client, adoptWithin))
 			}
 		}
 	}

@@ -53,7 +53,8 @@ func (f *historyFixture) applyProposal(term uint64, p *fsm.Proposal) fsm.Outcome
 func (f *historyFixture) applySystemCommand(term uint64, c fsm.Command) {
 	command, err := fsm.EncodeCommand(c)
 	require.NoError(f.t, err)
-	require.NoError(f.t, f.applyProposal(term, &fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem, ID: "cluster"}, Command: command}).Err)
+	require.NoError(f.t,
+		f.applyProposal(term, &fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem, ID: "cluster"}, Command: command}).Err)
 }
 
 // recordPut applies a write and records its acknowledgement.
@@ -65,8 +66,11 @@ func (f *historyFixture) recordPut(key, value string) chaos.Op {
 	call := f.now
 	o := f.applyProposal(1, &fsm.Proposal{RequestID: request, Actor: model.Actor{Kind: "user", ID: "chaos"}, Command: command})
 	require.NoError(f.t, o.Err)
-	op := chaos.Op{Client: 1, Request: request, Node: "n1", Call: call, Return: f.now, Input: in, Outcome: chaos.OK, Epoch: "e", Revision: o.Receipt.Revision,
-		Result: chaos.Result{Object: o.Receipt.Object, Changed: true}}
+	op := chaos.Op{
+		Client: 1, Request: request, Node: "n1", Call: call, Return: f.now, Input: in,
+		Outcome: chaos.OK, Epoch: "e", Revision: o.Receipt.Revision,
+		Result: chaos.Result{Object: o.Receipt.Object, Changed: true},
+	}
 	f.history.Add(op)
 	return op
 }
@@ -74,8 +78,11 @@ func (f *historyFixture) recordPut(key, value string) chaos.Op {
 // recordRead records the result of a read.
 func (f *historyFixture) recordRead(kind chaos.Kind, revision, object uint64, value string) {
 	f.now += nanosPerSecond
-	f.history.Add(chaos.Op{Client: 2, Node: "n1", Call: f.now - nanosPerSecond/2, Return: f.now, Outcome: chaos.OK, Epoch: "e", Revision: revision,
-		Input: chaos.Input{Kind: kind, Environment: chaos.Registers, Key: "a"}, Result: chaos.Result{Found: true, Object: object, Value: value}})
+	f.history.Add(chaos.Op{
+		Client: 2, Node: "n1", Call: f.now - nanosPerSecond/2, Return: f.now, Outcome: chaos.OK, Epoch: "e", Revision: revision,
+		Input:  chaos.Input{Kind: kind, Environment: chaos.Registers, Key: "a"},
+		Result: chaos.Result{Found: true, Object: object, Value: value},
+	})
 }
 
 func (f *historyFixture) violatedInvariants() (numbers []int) {
@@ -92,7 +99,9 @@ func TestCheck_AcceptsValidHistory(t *testing.T) {
 	x.recordRead(chaos.Read, secondPutRevision, secondPutRevision, "two")
 	x.recordRead(chaos.Stale, secondPutRevision, secondPutRevision, "two")
 	env, _ := x.store.State().Environment(fsm.DefaultTenant, chaos.Registers)
-	x.history.AddFrame(chaos.Frame{Environment: chaos.Registers, Epoch: "e", Revision: secondPutRevision, Digest: chaos.Digest(env.Snapshot()), At: x.now})
+	x.history.AddFrame(chaos.Frame{
+		Environment: chaos.Registers, Epoch: "e", Revision: secondPutRevision, Digest: chaos.Digest(env.Snapshot()), At: x.now,
+	})
 	require.Empty(t, x.violatedInvariants())
 }
 
@@ -100,14 +109,20 @@ func TestCheck_AcceptsValidHistory(t *testing.T) {
 func TestCheck_DetectsEachViolation(t *testing.T) {
 	voters := func(x *historyFixture, ids ...string) {
 		x.now += nanosPerSecond
-		x.dump.Entries = append(x.dump.Entries, chaos.Entry{Entry: fsm.Entry{Index: uint64(len(x.dump.Entries) + 1), Term: 1}, Applied: x.now, Config: true, Voters: ids, Members: ids})
+		x.dump.Entries = append(x.dump.Entries, chaos.Entry{
+			Entry: fsm.Entry{Index: uint64(len(x.dump.Entries) + 1), Term: 1}, Applied: x.now, Config: true, Voters: ids, Members: ids,
+		})
 	}
 	for name, c := range map[string]struct {
 		breaks int
 		spoil  func(x *historyFixture)
 	}{
-		"a linearizable read shows what was replaced":   {chaos.Linearizable, func(x *historyFixture) { x.recordRead(chaos.Read, firstPutRevision, firstPutRevision, "one") }},
-		"a read returns a value that was never written": {chaos.Linearizable, func(x *historyFixture) { x.recordRead(chaos.Read, secondPutRevision, secondPutRevision, "three") }},
+		"a linearizable read shows what was replaced": {chaos.Linearizable, func(x *historyFixture) {
+			x.recordRead(chaos.Read, firstPutRevision, firstPutRevision, "one")
+		}},
+		"a read returns a value that was never written": {chaos.Linearizable, func(x *historyFixture) {
+			x.recordRead(chaos.Read, secondPutRevision, secondPutRevision, "three")
+		}},
 		"an answer names another revision": {chaos.ResponsesMatchLog, func(x *historyFixture) {
 			op := x.recordPut("b", "one")
 			op.Revision, op.Result.Object = firstPutRevision, firstPutRevision
@@ -118,7 +133,9 @@ func TestCheck_DetectsEachViolation(t *testing.T) {
 			command, err := chaos.Encoded(in)
 			require.NoError(t, err)
 			x.applyProposal(1, &fsm.Proposal{RequestID: "refused", Actor: model.Actor{Kind: "user", ID: "chaos"}, Command: command})
-			x.history.Add(chaos.Op{Request: "refused", Input: in, Outcome: chaos.Fail, Return: x.now, Result: chaos.Result{Code: string(model.KindNoQuorum)}})
+			x.history.Add(chaos.Op{
+				Request: "refused", Input: in, Outcome: chaos.Fail, Return: x.now, Result: chaos.Result{Code: string(model.KindNoQuorum)},
+			})
 		}},
 		"two nodes differ": {chaos.EqualHashes, func(x *historyFixture) {
 			x.dump.Sightings = append(x.dump.Sightings, chaos.StateHash{Node: "n2", Epoch: "e", Index: secondPutRevision, Full: "another"})
@@ -134,8 +151,13 @@ func TestCheck_DetectsEachViolation(t *testing.T) {
 		}},
 		"an answer is older than it says": {chaos.BoundedStaleness, func(x *historyFixture) {
 			age := int64(time.Millisecond)
-			x.history.Add(chaos.Op{Client: 3, Node: "n1", Call: x.now + 2*nanosPerSecond, Return: x.now + 2*nanosPerSecond, Outcome: chaos.OK, Epoch: "e", Revision: firstPutRevision, Age: &age,
-				Input: chaos.Input{Kind: chaos.Stale, Environment: chaos.Registers, Key: "a"}, Result: chaos.Result{Found: true, Object: firstPutRevision, Value: "one"}})
+			x.history.Add(chaos.Op{
+				Client: 3, Node: "n1", Call: x.now + 2*nanosPerSecond, Return: x.now + 2*nanosPerSecond,
+				Outcome: chaos.OK, Epoch: "e", Revision: firstPutRevision, Age: &age,
+				Input: chaos.Input{Kind: chaos.Stale, Environment: chaos.Registers, Key: "a"}, Result: chaos.Result{
+					Found: true, Object: firstPutRevision, Value: "one",
+				},
+			})
 		}},
 		"min_revision is not waited for": {chaos.ReadYourWrites, func(x *historyFixture) {
 			x.history.Add(chaos.Op{Client: 3, Node: "n1", Return: x.now, Outcome: chaos.OK, Epoch: "e", Revision: firstPutRevision,
@@ -143,7 +165,9 @@ func TestCheck_DetectsEachViolation(t *testing.T) {
 				Result: chaos.Result{Found: true, Object: firstPutRevision, Value: "one"}})
 		}},
 		"a follower holds something else": {chaos.StreamedState, func(x *historyFixture) {
-			x.history.AddFrame(chaos.Frame{Environment: chaos.Registers, Epoch: "e", Revision: secondPutRevision, Digest: "another", At: x.now})
+			x.history.AddFrame(chaos.Frame{
+				Environment: chaos.Registers, Epoch: "e", Revision: secondPutRevision, Digest: "another", At: x.now,
+			})
 		}},
 		"a follower goes back": {chaos.StreamedState, func(x *historyFixture) {
 			x.history.AddFrame(chaos.Frame{Environment: chaos.Registers, Epoch: "e", Revision: 9, At: x.now})
@@ -161,7 +185,9 @@ func TestCheck_DetectsEachViolation(t *testing.T) {
 		"a removed server leads": {chaos.Membership, func(x *historyFixture) {
 			voters(x, "s1", "s2")
 			voters(x, "s2")
-			x.applySystemCommand(2, fsm.LeaderEstablished{Term: 2, ServerID: "s1", LawLow: fsm.OldestStateVersion, LawHigh: fsm.StateVersion})
+			x.applySystemCommand(2, fsm.LeaderEstablished{
+				Term: 2, ServerID: "s1", LawLow: fsm.OldestStateVersion, LawHigh: fsm.StateVersion,
+			})
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -200,7 +226,9 @@ func TestCheck_AllowsEitherOutcomeOfUnknownWrite(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			x := newHistoryFixture(t)
 			in := chaos.Input{Kind: chaos.Put, Environment: chaos.Registers, Key: "a", Value: "maybe"}
-			x.history.Add(chaos.Op{Client: 3, Request: "open", Input: in, Outcome: chaos.Unknown, Call: x.now, Return: x.now + nanosPerSecond})
+			x.history.Add(chaos.Op{
+				Client: 3, Request: "open", Input: in, Outcome: chaos.Unknown, Call: x.now, Return: x.now + nanosPerSecond,
+			})
 			if seen == "maybe" {
 				command, err := chaos.Encoded(in)
 				require.NoError(t, err)

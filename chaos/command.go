@@ -12,7 +12,12 @@ import (
 
 // Register returns a flag that serves one string value to all users.
 func Register(key, value string) *evaluator.Flag {
-	f, err := evaluator.DecodeFlag(fmt.Appendf(nil, `{"key":%q,"type":"string","enabled":true,"variants":[{"key":"on","value":%q},{"key":"off","value":"off"}],"off":"off","default":{"variant":"on"}}`, key, value))
+	f, err := evaluator.DecodeFlag(fmt.Appendf(
+		nil,
+		`{"key":%q,"type":"string","enabled":true,"variants":[{"key":"on","value":%q},{"key":"off","value":"off"}],"off":"off","default":{"variant":"on"}}`,
+		key,
+		value,
+	))
 	if err != nil {
 		panic("chaos: invalid register flag: " + err.Error()) // keys and values come from this package
 	}
@@ -21,7 +26,11 @@ func Register(key, value string) *evaluator.Flag {
 
 // Target returns a boolean flag for rollouts and schedules to control.
 func Target(key string) *evaluator.Flag {
-	f, err := evaluator.DecodeFlag(fmt.Appendf(nil, `{"key":%q,"type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off","default":{"variant":"off"}}`, key))
+	f, err := evaluator.DecodeFlag(fmt.Appendf(
+		nil,
+		`{"key":%q,"type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off","default":{"variant":"off"}}`,
+		key,
+	))
 	if err != nil {
 		panic("chaos: invalid target flag: " + err.Error())
 	}

@@ -10,11 +10,18 @@ func guardedWriteDefects() []defect {
 			edits:    []sourceEdit{{"laterWrite(g, m); v != nil {", "laterWrite(g, m); v != nil && !PLANTED {"}},
 			scenario: failing, invariants: []int{chaos.RevertKeepsLaterWrites}},
 		{name: "revert-lifts-kill", symptom: "a revert deletes a killed flag", folder: "fsm",
-			edits: []sourceEdit{{"case kill != nil && kill.Revision >= g.Revision &&", "case !PLANTED && kill != nil && kill.Revision >= g.Revision &&"},
-				{"g.Revision); len(risks) > 0 {", "g.Revision); len(risks) > 0 && !PLANTED {"}},
+			edits: []sourceEdit{
+				{"case kill != nil && kill.Revision >= g.Revision &&", "case !PLANTED && kill != nil && kill.Revision >= g.Revision &&"},
+				{"g.Revision); len(risks) > 0 {", "g.Revision); len(risks) > 0 && !PLANTED {"},
+			},
 			scenario: failing, invariants: []int{chaos.RevertKeepsKills}},
 		{name: "revert-repeated", symptom: "a guard keeps running after its revert, and reverts again", folder: "fsm",
-			edits:    []sourceEdit{{"putGuard(d.state, d.env, old, &storedGuard{Guard: g})", "if !PLANTED || g.Status != model.GuardReverted {\nputGuard(d.state, d.env, old, &storedGuard{Guard: g})\n}"}},
+			edits: []sourceEdit{
+				{
+					"putGuard(d.state, d.env, old, &storedGuard{Guard: g})",
+					"if !PLANTED || g.Status != model.GuardReverted {\nputGuard(d.state, d.env, old, &storedGuard{Guard: g})\n}",
+				},
+			},
 			scenario: failing, invariants: []int{chaos.OneRevert}},
 		{name: "revert-no-data-passes", symptom: "a guard passes without data", folder: "fsm",
 			edits:    []sourceEdit{{"next.Status = GuardNoData", "if !PLANTED {\nnext.Status = GuardNoData\n}"}},

@@ -8,7 +8,8 @@ import (
 
 // allDefects are all that are planted.
 func allDefects() []defect {
-	return slices.Concat(writeDefects(), readDefects(), rolloutDefects(), guardDefects(), diskDefects(), recoveryDefects(), regressionDefects(), pathDefects(),
+	return slices.Concat(writeDefects(), readDefects(), rolloutDefects(), guardDefects(),
+		diskDefects(), recoveryDefects(), regressionDefects(), pathDefects(),
 		guardedWriteDefects(), positionDefects())
 }
 
@@ -18,12 +19,14 @@ func writeDefects() []defect {
 			folder: "fsm", edits: []sourceEdit{{`p.ControllerTerm != e.Term`, `p.ControllerTerm != e.Term && !PLANTED`}},
 			scenario: "late controller", invariants: []int{chaos.OneController}},
 		{name: "early-acknowledgement", symptom: "writes are acknowledged before they are committed",
-			folder: "cluster", edits: []sourceEdit{{`future := w.node.raft().Apply(data, timeout)`, `future := w.node.raft().Apply(data, timeout)
+			folder: "cluster", edits: []sourceEdit{
+				{`future := w.node.raft().Apply(data, timeout)`, `future := w.node.raft().Apply(data, timeout)
 				if PLANTED {
 					soon := w.node.raft().LastIndex() + 1
 					w.appends.release(len(data))
 					return attempt{receipt: fsm.Receipt{Epoch: w.node.cfg.Store.State().Epoch(), Revision: soon, Object: soon, Changed: true}}
-				}`}},
+				}`},
+			},
 			scenario: "write to an isolated leader", invariants: []int{chaos.Durable, chaos.ResponsesMatchLog}},
 		{name: "requests-forgotten", symptom: "request ids are not remembered",
 			folder: "fsm", edits: []sourceEdit{{`if p.RequestID == "" {
@@ -31,10 +34,12 @@ func writeDefects() []defect {
 		return Outcome{}, false`}},
 			scenario: "retry", invariants: []int{chaos.Idempotent, chaos.ResponsesMatchLog}},
 		{name: "batch-from-old-revision", symptom: "batches ignore the expected revision",
-			folder: "fsm", edits: []sourceEdit{{`if inner := nestedCommands(d.state, c); len(inner) == 1 {`, `if _, batch := c.(Batch); batch && PLANTED {
+			folder: "fsm", edits: []sourceEdit{
+				{`if inner := nestedCommands(d.state, c); len(inner) == 1 {`, `if _, batch := c.(Batch); batch && PLANTED {
 					return nil
 				}
-				if inner := nestedCommands(d.state, c); len(inner) == 1 {`}},
+				if inner := nestedCommands(d.state, c); len(inner) == 1 {`},
+			},
 			scenario: "batch from an old revision", invariants: []int{chaos.ResponsesMatchLog}},
 		{name: "order-of-a-map", symptom: "the result depends on map iteration order",
 			folder: "fsm", edits: []sourceEdit{{`d.deferredEdit = d.deferrableEdit()`, `if PLANTED {
@@ -56,11 +61,14 @@ func writeDefects() []defect {
 				}`}},
 			scenario: "a write under slow lines", invariants: []int{chaos.EqualHashes}},
 		{name: "no-audit-row", symptom: "a kill leaves no audit event",
-			folder: "fsm", edits: []sourceEdit{{`func (d editRecorder) audit(t *itemEdit, verb string, before, after *item, reason string) {`,
-				`func (d editRecorder) audit(t *itemEdit, verb string, before, after *item, reason string) {
+			folder: "fsm", edits: []sourceEdit{
+				{`func (d editRecorder) audit(t *itemEdit, verb string, before, after *item, reason string) {`,
+					`func (d editRecorder) audit(t *itemEdit, verb string, before, after *item, reason string) {
 				if PLANTED && verb == verbKill {
 					return
-				}`}, skipStatement("d.recorder().attachOverrideChanges(c)")},
+				}`},
+				skipStatement("d.recorder().attachOverrideChanges(c)"),
+			},
 			scenario: "kill switch", invariants: []int{chaos.ResponsesMatchLog}},
 		{name: "promotion-in-part", symptom: "a promotion leaves its last item behind",
 			folder: "fsm", edits: []sourceEdit{{`image, err := m.promoteItem(p, &p.steps[i])`, `if PLANTED && i > 0 && i == len(p.steps)-1 {
@@ -87,18 +95,22 @@ func readDefects() []defect {
 				}`}},
 			scenario: "resume after one change", invariants: []int{chaos.StreamedState}},
 		{name: "read-without-quorum", symptom: "reads are not confirmed by a quorum",
-			folder: "cluster", edits: []sourceEdit{{`func (b *readBatch) confirm(ctx context.Context) (index uint64, epoch string, err error) {`,
-				`func (b *readBatch) confirm(ctx context.Context) (index uint64, epoch string, err error) {
+			folder: "cluster", edits: []sourceEdit{
+				{`func (b *readBatch) confirm(ctx context.Context) (index uint64, epoch string, err error) {`,
+					`func (b *readBatch) confirm(ctx context.Context) (index uint64, epoch string, err error) {
 				if PLANTED {
 					return b.node.raft().CommitIndex(), "", nil
-				}`}},
+				}`},
+			},
 			scenario: "linearizable read on an isolated follower", invariants: []int{chaos.Linearizable}},
 		{name: "read-before-first-commit", symptom: "a leader reads before it knows what was committed",
-			folder: "cluster", edits: []sourceEdit{{`if err := t.node.proposeSystem(ctx, command, provisional.now()); err != nil {`, `if PLANTED {
+			folder: "cluster", edits: []sourceEdit{
+				{`if err := t.node.proposeSystem(ctx, command, provisional.now()); err != nil {`, `if PLANTED {
 					t.node.runBackground(func() { _ = t.node.proposeSystem(t.node.ctx, command, provisional.now()) })
 					return &leadership{term: term, clock: provisional}, nil
 				}
-				if err := t.node.proposeSystem(ctx, command, provisional.now()); err != nil {`}},
+				if err := t.node.proposeSystem(ctx, command, provisional.now()); err != nil {`},
+			},
 			scenario: "read at an election", invariants: []int{chaos.Linearizable}},
 		{name: "silent-restore", symptom: "subscribers are not told of a restored state",
 			folder: "fsm", edits: []sourceEdit{{`s.publish(s.State(), state)
@@ -129,7 +141,9 @@ func readDefects() []defect {
 					if PLANTED {
 						return hashSum{}
 					}`}},
-			scenario: "retry at a node that was sent a snapshot", invariants: []int{chaos.Idempotent, chaos.ResponsesMatchLog, chaos.EqualHashes}},
+			scenario: "retry at a node that was sent a snapshot", invariants: []int{
+				chaos.Idempotent, chaos.ResponsesMatchLog, chaos.EqualHashes,
+			}},
 		{name: "old-message-counts-as-new", symptom: "an old message from the leader counts as proof of freshness",
 			folder: "cluster", edits: []sourceEdit{{`f.term, f.last = term, now`, `f.term, f.last = term, now
 				if PLANTED {
@@ -137,11 +151,13 @@ func readDefects() []defect {
 				}`}},
 			scenario: "reads at a server that comes back", invariants: []int{chaos.BoundedStaleness}},
 		{name: "write-before-sync", symptom: "a write counts before it is on disk",
-			folder: "cluster", edits: []sourceEdit{{`func (s *GuardedLog) StoreLogs(logs []*raft.Log) error {`, `func (s *GuardedLog) StoreLogs(logs []*raft.Log) error {
+			folder: "cluster", edits: []sourceEdit{
+				{`func (s *GuardedLog) StoreLogs(logs []*raft.Log) error {`, `func (s *GuardedLog) StoreLogs(logs []*raft.Log) error {
 				if PLANTED {
 					go func() { _ = s.LogStore.StoreLogs(logs) }()
 					return nil
-				}`}},
+				}`},
+			},
 			scenario: "power failure", invariants: []int{chaos.Durable}},
 	}
 }
@@ -155,22 +171,28 @@ func rolloutDefects() []defect {
 				}`}},
 			scenario: "abort", invariants: []int{chaos.AbortIsFinal}},
 		{name: "own-clock-believed", symptom: "a new leader believes its own clock",
-			folder: "cluster", edits: []sourceEdit{{`correction := t.node.peers.clockCorrection()`, `correction := t.node.peers.clockCorrection()
+			folder: "cluster", edits: []sourceEdit{
+				{`correction := t.node.peers.clockCorrection()`, `correction := t.node.peers.clockCorrection()
 				if PLANTED {
 					correction = 0
-				}`}},
+				}`},
+			},
 			scenario: "failover to a wrong clock", invariants: []int{chaos.FullHolds}},
 		{name: "allocated-anew", symptom: "raising a weight reassigns users",
-			folder: "fsm", edits: []sourceEdit{{`return evaluator.Serve{Label: d.label, Split: &evaluator.Split{By: d.attribute`, `if PLANTED && weight > All/2 {
+			folder: "fsm", edits: []sourceEdit{
+				{`return evaluator.Serve{Label: d.label, Split: &evaluator.Split{By: d.attribute`, `if PLANTED && weight > All/2 {
 					old = evaluator.Reallocate(nil, []evaluator.Weight{{Variant: d.stable, Weight: int(All / 2)}, {Variant: d.candidate, Weight: int(All / 2)}})
 				}
-				return evaluator.Serve{Label: d.label, Split: &evaluator.Split{By: d.attribute`}},
+				return evaluator.Serve{Label: d.label, Split: &evaluator.Split{By: d.attribute`},
+			},
 			scenario: "ladder over a half", invariants: []int{chaos.StickyVariants}},
 		{name: "abort-keeps-override", symptom: "an abort leaves what the rollout serves",
-			folder: "fsm", edits: []sourceEdit{{`if !r.Phase.Live() && !r.Previewed {`, `if PLANTED && r.Phase == PhaseAborted && !r.Previewed {
+			folder: "fsm", edits: []sourceEdit{
+				{`if !r.Phase.Live() && !r.Previewed {`, `if PLANTED && r.Phase == PhaseAborted && !r.Previewed {
 					return list
 				}
-				if !r.Phase.Live() && !r.Previewed {`}},
+				if !r.Phase.Live() && !r.Previewed {`},
+			},
 			scenario: "abort in the middle", invariants: []int{chaos.AbortIsFinal}},
 		{name: "data-ends-pause", symptom: "data that comes back ends a pause",
 			folder: "fsm", edits: []sourceEdit{{`func (m *Transition) endNoDataWait() {`, `func (m *Transition) endNoDataWait() {
@@ -185,10 +207,13 @@ func rolloutDefects() []defect {
 				}`}},
 			scenario: "a disabled flag", invariants: []int{chaos.DisabledWaits}},
 		{name: "two-rollouts-one-place", symptom: "two rollouts control the same part of a flag",
-			folder: "fsm", edits: []sourceEdit{{`func (d *draft) checkTargetFreeFor(c Command, flag, rolloutTarget, owner string) error {`, `func (d *draft) checkTargetFreeFor(c Command, flag, rolloutTarget, owner string) error {
+			folder: "fsm", edits: []sourceEdit{
+				{`func (d *draft) checkTargetFreeFor(c Command, flag, rolloutTarget, owner string) error {`,
+					`func (d *draft) checkTargetFreeFor(c Command, flag, rolloutTarget, owner string) error {
 				if PLANTED {
 					return nil
-				}`}},
+				}`},
+			},
 			scenario: "two rollouts", invariants: []int{chaos.OneController}},
 	}
 }
@@ -203,7 +228,9 @@ func guardDefects() []defect {
 			folder: "rollout", edits: []sourceEdit{{`case r.empty != "":`, `case r.empty != "" && !PLANTED:`}},
 			test: "TestBurnRate_EmptyWindowIsNoData"},
 		{name: "guard-stale-evidence", symptom: "a hold ends while its provider is down",
-			folder: "rollout", edits: []sourceEdit{{`c.gates.Version < versionFreshEvidence`, `c.gates.Version < versionFreshEvidence || PLANTED`}},
+			folder: "rollout", edits: []sourceEdit{
+				{`c.gates.Version < versionFreshEvidence`, `c.gates.Version < versionFreshEvidence || PLANTED`},
+			},
 			test: "TestDecide_HoldNeedsEvidenceUntilItsEnd"},
 		{name: "guard-earlier-weight", symptom: "a success at an earlier weight counts for the next",
 			folder: "rollout", edits: []sourceEdit{skipStatement(`s.dropOutdated()`)},
@@ -246,24 +273,47 @@ func diskDefects() []defect {
 		rejects = "TestDiskFull_RejectsWritesWhenAllVotersAreFull"
 	)
 	return []defect{
-		{name: "hanging-disk-unseen", symptom: "a write that hangs neither ends the process nor isolates it", folder: "cluster", edits: []sourceEdit{skipStatement("w.onTimeout()")}, test: hangs},
+		{
+			name: "hanging-disk-unseen", symptom: "a write that hangs neither ends the process nor isolates it",
+			folder: "cluster", edits: []sourceEdit{skipStatement("w.onTimeout()")}, test: hangs,
+		},
 		{name: "hanging-disk-leads-on", symptom: "a node with a hanging disk sends heartbeats until it has ended", folder: "cluster",
 			edits: []sourceEdit{{"hangAfter)})\n\t\ts.Isolate()", "hangAfter)})\nif !PLANTED {\ns.Isolate()\n}"}}, test: hangs},
-		{name: "failing-disk-unseen", symptom: "a second failed write within a minute ends nothing", folder: "cluster", edits: []sourceEdit{{"if again {", "if again && !PLANTED {"}}, test: fails},
+		{
+			name: "failing-disk-unseen", symptom: "a second failed write within a minute ends nothing", folder: "cluster",
+			edits: []sourceEdit{{"if again {", "if again && !PLANTED {"}}, test: fails,
+		},
 		{name: "failing-vote-reaches-raft", symptom: "the error of a term or a vote reaches raft", folder: "cluster",
 			edits: []sourceEdit{forceTrue("err == nil || s.End == nil || errors.Is(err, errStoreClosed)")}, test: fails},
-		{name: "no-threshold", symptom: "free space is not compared with the thresholds", folder: "cluster", edits: []sourceEdit{forceFalse("!was && usable < full:")}, test: fillsUp},
-		{name: "full-disk-leads-on", symptom: "a leader with a full disk keeps leading", folder: "cluster", edits: []sourceEdit{skipStatement("sp.node.spawn(sp.yieldLeadership)")}, test: fillsUp},
-		{name: "no-ballast", symptom: "no space is reserved for recovery", folder: "cluster", edits: []sourceEdit{forceFalse("missing > 0 && usable >= full+full/10 {")}, test: fillsUp},
-		{name: "full-for-ever", symptom: "a disk that has space again still counts as full", folder: "cluster", edits: []sourceEdit{forceFalse("was && usable >= full+full/10:")}, test: rejects},
+		{
+			name: "no-threshold", symptom: "free space is not compared with the thresholds", folder: "cluster",
+			edits: []sourceEdit{forceFalse("!was && usable < full:")}, test: fillsUp,
+		},
+		{
+			name: "full-disk-leads-on", symptom: "a leader with a full disk keeps leading", folder: "cluster",
+			edits: []sourceEdit{skipStatement("sp.node.spawn(sp.yieldLeadership)")}, test: fillsUp,
+		},
+		{
+			name: "no-ballast", symptom: "no space is reserved for recovery", folder: "cluster",
+			edits: []sourceEdit{forceFalse("missing > 0 && usable >= full+full/10 {")}, test: fillsUp,
+		},
+		{
+			name: "full-for-ever", symptom: "a disk that has space again still counts as full", folder: "cluster",
+			edits: []sourceEdit{forceFalse("was && usable >= full+full/10:")}, test: rejects,
+		},
 		{name: "full-disk-takes-writes", symptom: "a leader with a full disk takes writes", folder: "cluster",
-			edits: []sourceEdit{{"if !sp.full.Load() {\n\t\treturn attempt{}, true", "if PLANTED || !sp.full.Load() {\n\t\treturn attempt{}, true"}}, test: rejects},
+			edits: []sourceEdit{
+				{"if !sp.full.Load() {\n\t\treturn attempt{}, true", "if PLANTED || !sp.full.Load() {\n\t\treturn attempt{}, true"},
+			}, test: rejects},
 		{name: "ballast-kept", symptom: "the reserved space is not given up when a write finds no space", folder: "cluster",
 			edits: []sourceEdit{forceTrue("sp.node.stores.Room.Ballast() == 0 {")}, test: noSpace},
 		{name: "vote-not-waited-for", symptom: "a vote that finds no space is an error like any other", folder: "cluster",
 			edits: []sourceEdit{forceFalse("op == opSet && IsFull(err) && !s.isClosed()")}, test: noSpace},
-		{name: "log-not-shortened", symptom: "a node with a full disk keeps its long log", folder: "cluster", edits: []sourceEdit{forceFalse("!sp.compacted {")},
-			test: "TestDiskFull_CompactsLog"},
+		{
+			name: "log-not-shortened", symptom: "a node with a full disk keeps its long log",
+			folder: "cluster", edits: []sourceEdit{forceFalse("!sp.compacted {")},
+			test: "TestDiskFull_CompactsLog",
+		},
 	}
 }
 
@@ -276,38 +326,74 @@ func recoveryDefects() []defect {
 		alone     = "TestQuarantine_SkippedWithoutPeers"
 	)
 	return []defect{
-		{name: "old-addresses-dialled", symptom: "servers are dialled where the configuration says, whatever gossip knows", folder: "cluster",
-			edits: []sourceEdit{{`a := ps.node.gossip.peerAddress(id); a != ""`, `a := ps.node.gossip.peerAddress(id); a != "" && !PLANTED`}}, test: addresses},
+		{
+			name: "old-addresses-dialled", symptom: "servers are dialled where the configuration says, whatever gossip knows",
+			folder: "cluster",
+			edits: []sourceEdit{
+				{`a := ps.node.gossip.peerAddress(id); a != ""`, `a := ps.node.gossip.peerAddress(id); a != "" && !PLANTED`},
+			}, test: addresses,
+		},
 		{name: "old-addresses-kept", symptom: "new addresses do not get into the configuration", folder: "cluster",
 			edits: []sourceEdit{forceFalse("address != string(s.Address) && (r.healthy(now)")}, test: addresses},
 		{name: "members-forgotten", symptom: "a node does not persist its known peers", folder: "cluster",
-			edits: []sourceEdit{{"return j.node.stores.Files.WriteFile(seedsFile, data)", "if PLANTED {\nreturn nil\n}\nreturn j.node.stores.Files.WriteFile(seedsFile, data)"}},
-			test:  "TestJoin_UsesSavedSeedsAfterRestart"},
+			edits: []sourceEdit{
+				{"return j.node.stores.Files.WriteFile(seedsFile, data)",
+					"if PLANTED {\nreturn nil\n}\nreturn j.node.stores.Files.WriteFile(seedsFile, data)"},
+			},
+			test: "TestJoin_UsesSavedSeedsAfterRestart"},
 		{name: "parted-log-unseen", symptom: "a follower keeps running although its log lacks entries that Raft expects", folder: "cluster",
-			edits: []sourceEdit{{"func (rr *raftRunner) aheadOfLog() bool {", "func (rr *raftRunner) aheadOfLog() bool {\nif PLANTED {\nreturn false\n}"}}, test: parted},
+			edits: []sourceEdit{
+				{"func (rr *raftRunner) aheadOfLog() bool {", "func (rr *raftRunner) aheadOfLog() bool {\nif PLANTED {\nreturn false\n}"},
+			}, test: parted},
 		{name: "parted-log-seen-late", symptom: "such a follower is not looked for when it took a snapshot", folder: "cluster",
-			edits: []sourceEdit{{"rr.node.transport.Installed = rr.restartIfAhead", "rr.node.transport.Installed = rr.restartIfAhead\nif PLANTED {\nrr.node.transport.Installed = func() {}\n}"}}, test: parted},
-		{name: "parted-log-not-looked-for", symptom: "such a follower is not looked for once a second", folder: "cluster", edits: []sourceEdit{skipStatement("pr.node.runner.checkAhead()")},
-			test: "TestFollower_RestartsRaftAfterTruncationWithoutAppend"},
+			edits: []sourceEdit{
+				{
+					"rr.node.transport.Installed = rr.restartIfAhead",
+					"rr.node.transport.Installed = rr.restartIfAhead\nif PLANTED {\nrr.node.transport.Installed = func() {}\n}",
+				},
+			}, test: parted},
+		{
+			name: "parted-log-not-looked-for", symptom: "such a follower is not looked for once a second", folder: "cluster",
+			edits: []sourceEdit{skipStatement("pr.node.runner.checkAhead()")},
+			test:  "TestFollower_RestartsRaftAfterTruncationWithoutAppend",
+		},
 		{name: "corrupt-data-kept", symptom: "corrupt data is an error at start and nothing more", folder: "cluster",
 			edits: []sourceEdit{forceTrue(`!errors.As(err, &corrupt) || n.cfg.DataDir == ""`)}, test: comesBack},
 		{name: "log-gap-unseen", symptom: "a log with a gap after the snapshot is served", folder: "cluster",
-			edits: []sourceEdit{forceFalse("first > from:"), {"entry := new(raft.Log)\n\t\tif err := log.GetLog(i, entry)",
-				"if first, _ := log.FirstIndex(); PLANTED && i < first {\ncontinue\n}\nentry := new(raft.Log)\n\t\tif err := log.GetLog(i, entry)"}}, test: comesBack},
+			edits: []sourceEdit{
+				forceFalse("first > from:"),
+				{
+					"entry := new(raft.Log)\n\t\tif err := log.GetLog(i, entry)",
+					"if first, _ := log.FirstIndex(); PLANTED && i < first {\ncontinue\n}\nentry := new(raft.Log)\n\t\tif err := log.GetLog(i, entry)",
+				},
+			},
+			test: comesBack},
 		{name: "lost-end-unseen", symptom: "a log that ends before the applied index is accepted as complete", folder: "cluster",
-			edits: []sourceEdit{forceFalse("upTo >= from && last < upTo:"), {"entry := new(raft.Log)\n\t\tif err := log.GetLog(i, entry)",
-				"if last, _ := log.LastIndex(); PLANTED && i > last {\nbreak\n}\nentry := new(raft.Log)\n\t\tif err := log.GetLog(i, entry)"}},
+			edits: []sourceEdit{
+				forceFalse("upTo >= from && last < upTo:"),
+				{
+					"entry := new(raft.Log)\n\t\tif err := log.GetLog(i, entry)",
+					"if last, _ := log.LastIndex(); PLANTED && i > last {\nbreak\n}\nentry := new(raft.Log)\n\t\tif err := log.GetLog(i, entry)",
+				},
+			},
 			test: "TestQuarantine_DetectsLostLogTail"},
 		{name: "interrupted-quarantine", symptom: "a quarantine that a crash interrupted is not finished", folder: "cluster",
 			edits: []sourceEdit{{"if q.Moved {", "if q.Moved || PLANTED {"}}, test: "TestQuarantine_ResumesAfterCrash"},
 		{name: "corrupt-founds-cluster", symptom: "a node whose data was put aside founds a cluster with others like it", folder: "cluster",
-			edits: []sourceEdit{skipStatement("j.node.cfg.BootstrapExpect = 0")}, test: "TestQuarantine_WaitsForQuorumInsteadOfBootstrapping"},
+			edits: []sourceEdit{skipStatement("j.node.cfg.BootstrapExpect = 0")},
+			test:  "TestQuarantine_WaitsForQuorumInsteadOfBootstrapping"},
 		{name: "quarantine-without-others", symptom: "a node without known peers moves its data aside", folder: "cluster",
 			edits: []sourceEdit{forceFalse("len(seeds) == 0 && len(j.node.cfg.Join) == 0")}, test: alone},
-		{name: "lost-log-unseen", symptom: "a directory whose log is gone gets an empty one, under the id that may have voted", folder: "cluster",
+		{
+			name: "lost-log-unseen", symptom: "a directory whose log is gone gets an empty one, under the id that may have voted",
+			folder: "cluster",
 			edits: []sourceEdit{forceFalse(`errors.Is(err, fs.ErrNotExist) || err == nil && info.Size() == 0 {
-		return &CorruptError`)}, test: alone},
-		{name: "removed-not-told", symptom: "a removed server is not told by the leader", folder: "cluster", edits: []sourceEdit{skipStatement("ps.stopRemoved(s)")}, test: removed},
+		return &CorruptError`)}, test: alone,
+		},
+		{
+			name: "removed-not-told", symptom: "a removed server is not told by the leader", folder: "cluster",
+			edits: []sourceEdit{skipStatement("ps.stopRemoved(s)")}, test: removed,
+		},
 		{name: "removal-forgotten", symptom: "a removed server does not remember it over a restart", folder: "cluster",
 			edits: []sourceEdit{{"files.WriteFile(removedFile,", "files.WriteFile(removedFile+plantedSuffix(PLANTED),"}}, test: removed},
 	}
@@ -316,18 +402,41 @@ func recoveryDefects() []defect {
 // regressionDefects were in the program until the simulator found them.
 func regressionDefects() []defect {
 	return []defect{
-		{name: "gone-follower-panics", symptom: "a follower whose connection broke while a frame was sent makes the server panic", folder: "transport",
-			edits: []sourceEdit{{"func (l Unfailing) Write(b []byte) (int, error) {", "func (l Unfailing) Write(b []byte) (int, error) {\nif PLANTED {\nreturn l.ResponseWriter.Write(b)\n}"}},
-			test:  "TestFollow_DisconnectedSubscriberDoesNotPanic"},
-		{name: "heartbeat-beside-the-loop", symptom: "a leader that slept through an election writes its next entry under the term of the new one", folder: "cluster",
-			edits: []sourceEdit{{"func (t *Transport) SetHeartbeatHandler(fastPath func(raft.RPC)) {",
-				"func (t *Transport) SetHeartbeatHandler(fastPath func(raft.RPC)) {\nif PLANTED {\nt.RaftTransport.SetHeartbeatHandler(fastPath)\nreturn\n}"}},
-			test: "TestHeartbeat_FrozenLeaderNeverAppendsInNewTerm"},
-		{name: "kill-in-quiet-forgotten", symptom: "a kill that was served just before all nodes crashed is not served by the one that comes back", folder: "cluster",
+		{
+			name: "gone-follower-panics", symptom: "a follower whose connection broke while a frame was sent makes the server panic",
+			folder: "transport",
+			edits: []sourceEdit{
+				{
+					"func (l Unfailing) Write(b []byte) (int, error) {",
+					"func (l Unfailing) Write(b []byte) (int, error) {\nif PLANTED {\nreturn l.ResponseWriter.Write(b)\n}",
+				},
+			},
+			test: "TestFollow_DisconnectedSubscriberDoesNotPanic",
+		},
+		{
+			name:    "heartbeat-beside-the-loop",
+			symptom: "a leader that slept through an election writes its next entry under the term of the new one", folder: "cluster",
+			edits: []sourceEdit{
+				{
+					"func (t *Transport) SetHeartbeatHandler(fastPath func(raft.RPC)) {",
+					"func (t *Transport) SetHeartbeatHandler(fastPath func(raft.RPC)) {\nif PLANTED {\nt.RaftTransport.SetHeartbeatHandler(fastPath)\nreturn\n}",
+				},
+			},
+			test: "TestHeartbeat_FrozenLeaderNeverAppendsInNewTerm",
+		},
+		{
+			name:    "kill-in-quiet-forgotten",
+			symptom: "a kill that was served just before all nodes crashed is not served by the one that comes back", folder: "cluster",
 			edits: []sourceEdit{{"if changes = nil; pr.saved == before {", "if changes = nil; pr.saved == before && !PLANTED {"}},
-			test:  "TestProgress_KillOnIdleClusterSurvivesCrashOfAllNodes"},
+			test:  "TestProgress_KillOnIdleClusterSurvivesCrashOfAllNodes",
+		},
 		{name: "mean-of-two-clocks", symptom: "a new leader takes the mean of its own wrong clock and one other", folder: "cluster",
-			edits: []sourceEdit{{"return all[(len(all)-1)/2]", "if PLANTED && len(all)%2 == 0 {\nreturn (all[len(all)/2-1] + all[len(all)/2]) / 2\n}\nreturn all[(len(all)-1)/2]"}},
-			test:  "TestMedianOffset_RequiresMajority"},
+			edits: []sourceEdit{
+				{
+					"return all[(len(all)-1)/2]",
+					"if PLANTED && len(all)%2 == 0 {\nreturn (all[len(all)/2-1] + all[len(all)/2]) / 2\n}\nreturn all[(len(all)-1)/2]",
+				},
+			},
+			test: "TestMedianOffset_RequiresMajority"},
 	}
 }

@@ -97,8 +97,8 @@ func (s *packageSuite) firstFailure(t *testing.T, tests []string, variable strin
 	}
 }
 
-// buildAndRecordCoverage builds the test binary in the folder for binaries. It then runs each test alone, without a mutant, to record which conditions are
-// true in it. A test that fails is reported and left out.
+// buildAndRecordCoverage builds the test binary in the folder for binaries. It then runs each test alone, without a mutant, to record which
+// conditions are true in it. A test that fails is reported and left out.
 func (s *packageSuite) buildAndRecordCoverage(t *testing.T, edited sourceFiles, binaries string) {
 	t.Helper()
 	binary := testBinaryPath(filepath.Join(binaries, s.folder), s.folder)
@@ -143,8 +143,8 @@ func (s *packageSuite) buildAndRecordCoverage(t *testing.T, edited sourceFiles, 
 	}
 }
 
-// detectMutant runs the tests that cover a mutant, in batches of growing size. It returns the first failure, or "" if there is none. A batch must
-// fail twice, so that a flaky test does not hide a survivor.
+// detectMutant runs the tests that cover a mutant, in batches of growing size. It returns the first failure, or "" if there is none. A
+// batch must fail twice, so that a flaky test does not hide a survivor.
 func (s *packageSuite) detectMutant(t *testing.T, m mutant) string {
 	t.Helper()
 	tests := s.testsByMutant[m.position.String()]
@@ -200,7 +200,8 @@ func findSurvivingMutants(t *testing.T, sample []mutant, edited sourceFiles, pac
 			mutex.Lock()
 			mutants := slices.DeleteFunc(slices.Clone(alive), func(m mutant) bool { return stageOf(s, m) != stage })
 			mutex.Unlock()
-			if len(mutants) > 0 && s.binary == "" && !t.Run(s.folder, func(t *testing.T) { s.buildAndRecordCoverage(t, edited, binaries) }) && s.binary == "" {
+			if len(mutants) > 0 && s.binary == "" &&
+				!t.Run(s.folder, func(t *testing.T) { s.buildAndRecordCoverage(t, edited, binaries) }) && s.binary == "" {
 				return
 			}
 			forEachConcurrently(mutants, 3, func(m mutant) {

@@ -109,8 +109,13 @@ func (s sourceFiles) plantDefect(d defect, original sourceFiles) error {
 			}
 		}
 		if len(paths) != 1 {
-			return fmt.Errorf("the code for the defect %s occurs %d times in %s, expected once; update its row in chaos/defects_list_test.go, which looks for:\n%s",
-				d.name, len(paths), d.folder, e.old)
+			return fmt.Errorf(
+				"the code for the defect %s occurs %d times in %s, expected once; update its row in chaos/defects_list_test.go, which looks for:\n%s",
+				d.name,
+				len(paths),
+				d.folder,
+				e.old,
+			)
 		}
 		code := strings.ReplaceAll(e.new, "PLANTED", fmt.Sprintf("(plantedDefect == %q)", d.name))
 		s[paths[0]] = strings.Replace(s[paths[0]], e.old, code, 1)
@@ -144,7 +149,8 @@ func plantAllDefects(t *testing.T) sourceFiles {
 // addHelpers adds the helpers to the package of every file.
 func (s sourceFiles) addHelpers() {
 	for path, code := range s {
-		s[filepath.Join(filepath.Dir(path), "planted.go")] = fmt.Sprintf(plantedHelpersSource, regexp.MustCompile(`(?m)^package (\w+)`).FindStringSubmatch(code)[1])
+		s[filepath.Join(filepath.Dir(path), "planted.go")] = fmt.Sprintf(plantedHelpersSource,
+			regexp.MustCompile(`(?m)^package (\w+)`).FindStringSubmatch(code)[1])
 	}
 }
 
@@ -205,7 +211,8 @@ func (d defect) detectingTest(t *testing.T) (folder, test string) {
 		return err
 	})
 	require.NoError(t, err)
-	require.NotEmpty(t, folder, "the defect %s is to be caught by %s, which is not in %s; update its row in chaos/defects_list_test.go", d.name, d.test, d.folder)
+	require.NotEmpty(t, folder,
+		"the defect %s is to be caught by %s, which is not in %s; update its row in chaos/defects_list_test.go", d.name, d.test, d.folder)
 	return folder, "^" + strings.ReplaceAll(d.test, "/", "$/^") + "$"
 }
 

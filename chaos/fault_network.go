@@ -39,7 +39,10 @@ func networkNemeses() []Nemesis {
 			return setAllLinks(w, Line{Jitter: 100 * time.Millisecond, Duplicate: 0.3})
 		})},
 		// Raft works, but gossip reports every server as dead.
-		{Name: "gossip-cut", Run: injectOnce(func(w World, _ *rand.Rand) error { return setAllLinks(w, Line{Cut: true, Only: clustertest.Gossip}) })},
+		{
+			Name: "gossip-cut",
+			Run:  injectOnce(func(w World, _ *rand.Rand) error { return setAllLinks(w, Line{Cut: true, Only: clustertest.Gossip}) }),
+		},
 		// Gossip reports the leader as alive, but no Raft traffic reaches it.
 		{Name: "raft-cut", Run: injectOnce(func(w World, rng *rand.Rand) error {
 			return setLinks(w, leaderOrRandom(w, rng), Line{Cut: true, Only: clustertest.Raft})

@@ -91,7 +91,10 @@ func (c *caller) start(ctx context.Context) string {
 // intervene applies a random action to one of the rollouts. Half of the aborts come from two operators at once.
 func (c *caller) intervene(ctx context.Context, ids []string) {
 	in := Input{Kind: Move, Environment: Rollouts, Key: pick(c.rng, ids)}
-	in.Value = string([]model.RolloutAction{model.RolloutActionAbort, model.RolloutActionAbort, model.RolloutActionPause, model.RolloutActionPause, model.RolloutActionResume, model.RolloutActionPromote, model.RolloutActionRetry, model.RolloutActionSkip}[c.rng.IntN(8)])
+	in.Value = string([]model.RolloutAction{
+		model.RolloutActionAbort, model.RolloutActionAbort, model.RolloutActionPause, model.RolloutActionPause, model.RolloutActionResume,
+		model.RolloutActionPromote, model.RolloutActionRetry, model.RolloutActionSkip,
+	}[c.rng.IntN(8)])
 	if in.Value == string(model.RolloutActionAbort) && c.rng.IntN(2) == 0 { // two operators at once
 		again := c.load.caller(51 + c.rng.IntN(3))
 		// Counting from 0 would repeat the request ids of an earlier caller with this number.

@@ -25,7 +25,11 @@ var guardedKeys = []string{"g", "h", "i"}
 
 // GuardSetup returns the operations that create Guarded with its templates.
 func GuardSetup() []Input {
-	return []Input{{Kind: Create, Environment: Guarded}, {Kind: Template, Environment: Guarded, Key: GuardWatching}, {Kind: Template, Environment: Guarded, Key: GuardFailing}}
+	return []Input{
+		{Kind: Create, Environment: Guarded},
+		{Kind: Template, Environment: Guarded, Key: GuardWatching},
+		{Kind: Template, Environment: Guarded, Key: GuardFailing},
+	}
 }
 
 func guardTemplate(key string) *model.PlanTemplate {
@@ -34,8 +38,11 @@ func guardTemplate(key string) *model.PlanTemplate {
 	if key == GuardFailing {
 		m.InitialDelay, m.FailureCondition = 2000, "result[0] >= 0"
 	}
-	return &model.PlanTemplate{Key: key, Plan: &model.Plan{Steps: []model.Step{{SetWeight: new(model.All)}, {Hold: &model.Hold{For: 60_000}}},
-		Analysis: model.Analysis{Background: &model.Background{Metrics: []model.Metric{m}}}}}
+	return &model.PlanTemplate{
+		Key: key,
+		Plan: &model.Plan{Steps: []model.Step{{SetWeight: new(model.All)}, {Hold: &model.Hold{For: 60_000}}},
+			Analysis: model.Analysis{Background: &model.Background{Metrics: []model.Metric{m}}}},
+	}
 }
 
 // guardOptions returns the guard that an input requests, or nil.

@@ -22,7 +22,12 @@ func (c *caller) promote(ctx context.Context) {
 		edit := Input{Kind: Batch, Environment: Rollouts}
 		for i, key := range promoted {
 			if c.rng.IntN(3) > 0 {
-				edit.Parts = append(edit.Parts, Input{Kind: Put, Environment: Rollouts, Key: key, Value: fmt.Sprint("p", c.sequence, "-", i)})
+				edit.Parts = append(edit.Parts, Input{
+					Kind:        Put,
+					Environment: Rollouts,
+					Key:         key,
+					Value:       fmt.Sprint("p", c.sequence, "-", i),
+				})
 			}
 		}
 		if len(edit.Parts) > 0 {
@@ -61,11 +66,22 @@ func (c *caller) drivePromotion(ctx context.Context, id string) {
 		step(fsm.ChangeActionSchedule, "")
 		pause(ctx, 4*time.Second)
 	case n < 5: // two operators at once
-		other := &caller{load: c.load, number: c.number + 1, rng: rand.New(rand.NewPCG(c.load.Seed, uint64(c.sequence))), sequence: c.sequence * 1000}
+		other := &caller{
+			load:     c.load,
+			number:   c.number + 1,
+			rng:      rand.New(rand.NewPCG(c.load.Seed, uint64(c.sequence))),
+			sequence: c.sequence * 1000,
+		}
 		done := make(chan struct{})
 		go func() {
 			defer close(done)
-			other.perform(ctx, Input{Kind: Step, Environment: Production, Key: id, Value: string(fsm.ChangeActionApply), As: secondApprover}, c.load.World.Nodes()[0])
+			other.perform(ctx, Input{
+				Kind:        Step,
+				Environment: Production,
+				Key:         id,
+				Value:       string(fsm.ChangeActionApply),
+				As:          secondApprover,
+			}, c.load.World.Nodes()[0])
 		}()
 		step(fsm.ChangeActionApply, "")
 		<-done

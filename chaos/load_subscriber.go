@@ -36,7 +36,14 @@ func Follow(ctx context.Context, w World, h *History, number int, environment st
 			continue
 		}
 		seen = at
-		h.AddFrame(Frame{Client: number, At: h.Now(), Environment: environment, Epoch: at.Epoch, Revision: at.Revision, Digest: Digest(snapshot),
-			KnownAt: int64(at.KnownAt.Sub(h.startedAt))})
+		h.AddFrame(Frame{
+			Client:      number,
+			At:          h.Now(),
+			Environment: environment,
+			Epoch:       at.Epoch,
+			Revision:    at.Revision,
+			Digest:      Digest(snapshot),
+			KnownAt:     int64(at.KnownAt.Sub(h.startedAt)),
+		})
 	}
 }

@@ -12,8 +12,9 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-// referenceModel is an independent implementation of the state machine, written from its specification, for the flag operations of this package's
-// clients. It makes no prediction for other commands, such as rollouts and freezes, but checks fencing and request IDs for all of them.
+// referenceModel is an independent implementation of the state machine, written from its specification, for the flag operations of this
+// package's clients. It makes no prediction for other commands, such as rollouts and freezes, but checks fencing and request IDs for all of
+// them.
 type referenceModel struct {
 	now      int64                         // log time, in Unix milliseconds
 	envs     map[string]*modelEnv          // by key
@@ -171,8 +172,11 @@ func (m *referenceModel) adoptOutcome(e fsm.Entry, a prediction, o fsm.Outcome) 
 
 // storedCode reports whether a retry receives the same rejection from the idempotency record.
 func storedCode(k model.Kind) bool {
-	return slices.Contains([]model.Kind{model.KindInvalid, model.KindNotFound, model.KindConflict, model.KindExists, model.KindIllegal, model.KindFrozen,
-		model.KindDenied, model.KindState, model.KindStale, model.KindDrift, model.KindPipeline, model.KindSelfApproval, model.KindProtected}, k)
+	return slices.Contains([]model.Kind{
+		model.KindInvalid, model.KindNotFound, model.KindConflict, model.KindExists, model.KindIllegal, model.KindFrozen,
+		model.KindDenied, model.KindState, model.KindStale, model.KindDrift, model.KindPipeline,
+		model.KindSelfApproval, model.KindProtected,
+	}, k)
 }
 
 // body returns the bytes that two attempts of one request must share.
@@ -290,7 +294,8 @@ func (p prediction) mismatch(o fsm.Outcome) string {
 	case o.Receipt.Revision != p.revision:
 		return fmt.Sprintf("revision %d, but the model expects %d", o.Receipt.Revision, p.revision)
 	case o.Receipt.Changed != p.changed || o.Receipt.Replayed != p.replayed:
-		return fmt.Sprintf("changed %v and replayed %v, but the model expects %v and %v", o.Receipt.Changed, o.Receipt.Replayed, p.changed, p.replayed)
+		return fmt.Sprintf("changed %v and replayed %v, but the model expects %v and %v",
+			o.Receipt.Changed, o.Receipt.Replayed, p.changed, p.replayed)
 	}
 	return ""
 }

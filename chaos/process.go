@@ -69,7 +69,12 @@ func StartProcesses(ctx context.Context, h *History, c ProcessConfig) (*Processe
 	if c.Nodes == 0 {
 		c.Nodes = 3
 	}
-	w := &Processes{config: c, history: h, lines: newLinkTable(), http: &http.Client{Transport: &actorTransport{&http.Transport{MaxIdleConnsPerHost: 16}}}}
+	w := &Processes{
+		config:  c,
+		history: h,
+		lines:   newLinkTable(),
+		http:    &http.Client{Transport: &actorTransport{&http.Transport{MaxIdleConnsPerHost: 16}}},
+	}
 	for range c.Nodes {
 		if err := w.add(true); err != nil {
 			return nil, errors.Join(err, w.Close())

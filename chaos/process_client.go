@@ -40,11 +40,20 @@ func (c processClient) write(ctx context.Context, flags hoistv1connect.FlagServi
 	var err error
 	switch in.Kind {
 	case Put, CAS:
-		receipt, err = flags.Put(ctx, &hoistv1.PutFlagRequest{Environment: in.Environment, Flag: messages.EncodeFlag(Register(in.Key, in.Value)), Write: options})
+		receipt, err = flags.Put(ctx, &hoistv1.PutFlagRequest{
+			Environment: in.Environment,
+			Flag:        messages.EncodeFlag(Register(in.Key, in.Value)),
+			Write:       options,
+		})
 	case Delete:
 		receipt, err = flags.Delete(ctx, &hoistv1.DeleteFlagRequest{Environment: in.Environment, Key: in.Key, Write: options})
 	case Enable, Disable:
-		receipt, err = flags.SetEnabled(ctx, &hoistv1.SetEnabledRequest{Environment: in.Environment, Key: in.Key, Enabled: in.Kind == Enable, Write: options})
+		receipt, err = flags.SetEnabled(ctx, &hoistv1.SetEnabledRequest{
+			Environment: in.Environment,
+			Key:         in.Key,
+			Enabled:     in.Kind == Enable,
+			Write:       options,
+		})
 	case Kill:
 		receipt, err = flags.Kill(ctx, &hoistv1.KillRequest{Environment: in.Environment, Key: in.Key, Reason: "chaos", Write: options})
 	case Unkill:

@@ -68,7 +68,8 @@ func transferLeadershipTo(t *testing.T, w *chaos.Processes, node string) {
 	for began := time.Now(); w.Leader() != node; time.Sleep(100 * time.Millisecond) {
 		require.Less(t, time.Since(began), 30*time.Second, "%s does not lead", node)
 		if l := w.Leader(); l != "" && l != node {
-			_, _ = hoistv1connect.NewClusterServiceClient(w.HTTP(0), w.Address(l)).Transfer(t.Context(), &hoistv1.TransferRequest{To: node}) // retried
+			// retried
+			_, _ = hoistv1connect.NewClusterServiceClient(w.HTTP(0), w.Address(l)).Transfer(t.Context(), &hoistv1.TransferRequest{To: node})
 		}
 	}
 }
@@ -90,7 +91,8 @@ func injectSyncFault(t *testing.T, pid int, inject string) (stop func()) {
 	if err != nil {
 		t.Skip("there is no strace here, which makes syncs fail")
 	}
-	c := exec.Command(path, "-f", "-qq", "-o", "/dev/null", "-p", fmt.Sprint(pid), "-e", "trace=fsync,fdatasync", "-e", "inject=fsync,fdatasync:"+inject)
+	c := exec.Command(path, "-f", "-qq", "-o", "/dev/null", "-p", fmt.Sprint(pid),
+		"-e", "trace=fsync,fdatasync", "-e", "inject=fsync,fdatasync:"+inject)
 	require.NoError(t, c.Start())
 	for began := time.Now(); ; time.Sleep(10 * time.Millisecond) {
 		if allThreadsTraced(t, pid) {
@@ -229,7 +231,8 @@ func TestRestart_KeepsKillWithoutQuorum_Long(t *testing.T) {
 			again = performOp(t, w, survivor, chaos.Input{Kind: chaos.Stale, Key: "w"}, "")
 			return again.Outcome == chaos.OK
 		}, time.Minute, 10*time.Millisecond)
-		require.True(t, again.Result.Killed, "round %d: the kill at revision %d is undone at revision %d", round, seen.Revision, again.Revision)
+		require.True(t, again.Result.Killed,
+			"round %d: the kill at revision %d is undone at revision %d", round, seen.Revision, again.Revision)
 		require.GreaterOrEqual(t, again.Revision, seen.Revision)
 		w.Heal()
 		require.Eventually(t, func() bool {

@@ -20,7 +20,13 @@ func (ps *Processes) Dump() Dump {
 	var d Dump
 	for _, node := range ps.Nodes() {
 		if s := ps.status(node); s != nil {
-			d.Nodes = append(d.Nodes, FinalState{Node: node, ServerID: s.GetNodeId(), Epoch: s.GetPosition().GetEpoch(), Index: s.GetApplied(), Domain: s.GetDomainHash()})
+			d.Nodes = append(d.Nodes, FinalState{
+				Node:     node,
+				ServerID: s.GetNodeId(),
+				Epoch:    s.GetPosition().GetEpoch(),
+				Index:    s.GetApplied(),
+				Domain:   s.GetDomainHash(),
+			})
 		}
 	}
 	return d
@@ -57,11 +63,20 @@ func (ps *Processes) Finish() error {
 		}
 		s := seen.State
 		seq, head := s.AuditHead()
-		d.Nodes = append(d.Nodes, FinalState{Node: node, ServerID: seen.ServerID, Epoch: s.Epoch(), Index: s.Index(), Domain: s.DomainHash(), Full: s.FullHash(),
-			AuditSeq: seq, AuditHead: head})
+		d.Nodes = append(d.Nodes, FinalState{
+			Node:      node,
+			ServerID:  seen.ServerID,
+			Epoch:     s.Epoch(),
+			Index:     s.Index(),
+			Domain:    s.DomainHash(),
+			Full:      s.FullHash(),
+			AuditSeq:  seq,
+			AuditHead: head,
+		})
 		if err := cluster.ReadLog(dir, func(l *raft.Log) error {
 			if old := entries[l.Index]; old != nil && (old.Term != l.Term || old.Type != l.Type || string(old.Data) != string(l.Data)) {
-				d.Clashes = append(d.Clashes, fmt.Sprintf("the log of %s differs from the others at entry %d: %s, not %s", node, l.Index, entryText(l), entryText(old)))
+				d.Clashes = append(d.Clashes, fmt.Sprintf("the log of %s differs from the others at entry %d: %s, not %s",
+					node, l.Index, entryText(l), entryText(old)))
 			}
 			entries[l.Index] = l
 			return nil

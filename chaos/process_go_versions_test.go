@@ -80,7 +80,8 @@ func (c encodingCase) put(t *testing.T, w *chaos.Processes, node, key string) (i
 		rules = `{"id":"r","if":[{"attribute":"a",` + c.clause + `}],"then":{"variant":"v"}}`
 	}
 	body := fmt.Sprintf(`{"environment":%q,"flag":{"key":%q,"type":"object","description":"<é> \ud83e\udee9","enabled":true,`+
-		`"variants":[{"key":"v","value":{"v":%s}}],"off":"v","rules":[%s],"default":{"variant":"v"}}}`, chaos.Registers, key, c.value, rules)
+		`"variants":[{"key":"v","value":{"v":%s}}],"off":"v","rules":[%s],"default":{"variant":"v"}}}`,
+		chaos.Registers, key, c.value, rules)
 	response, err := http.Post(w.Address(node)+"/hoist.v1.FlagService/Put", "application/json", strings.NewReader(body))
 	require.NoError(t, err)
 	text, err := io.ReadAll(response.Body)
@@ -96,8 +97,10 @@ func TestGoVersions_MixedClusterHashesSameBytes(t *testing.T) {
 	runs := map[string]string{"n1": oldest, "n2": newest, "n3": newest}
 	h := chaos.NewHistory(time.Now())
 	data := t.TempDir()
-	w := startProcessCluster(t, h, chaos.ProcessConfig{Args: []string{"--profile", "wan"}, Binaries: func(node string) string { return runs[node] },
-		Data: func(node string) string { return filepath.Join(data, node) }})
+	w := startProcessCluster(t, h, chaos.ProcessConfig{
+		Args: []string{"--profile", "wan"}, Binaries: func(node string) string { return runs[node] },
+		Data: func(node string) string { return filepath.Join(data, node) },
+	})
 	for _, leader := range []string{"n1", "n2"} {
 		transferLeadershipTo(t, w, leader)
 		writeUntilSuccess(t, w, leader, "led-by-"+leader, time.Minute)

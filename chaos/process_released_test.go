@@ -69,7 +69,8 @@ func servedValues(t *testing.T, edge string, keys ...string) string {
 	t.Helper()
 	var out []string
 	for _, key := range keys {
-		r, err := http.Post(edge+"/ofrep/v1/evaluate/flags/"+key, "application/json", strings.NewReader(`{"context":{"targetingKey":"u","plan":"pro"}}`))
+		r, err := http.Post(edge+"/ofrep/v1/evaluate/flags/"+key, "application/json",
+			strings.NewReader(`{"context":{"targetingKey":"u","plan":"pro"}}`))
 		if err != nil {
 			return err.Error()
 		}
@@ -97,7 +98,8 @@ func TestReleases_EdgesFollowUpgradedServer(t *testing.T) {
 	w := startProcessCluster(t, chaos.NewHistory(time.Now()), chaos.ProcessConfig{Nodes: 1, Binaries: func(string) string { return runs }})
 	write := func(procedure, body string) {
 		t.Helper()
-		r, err := http.Post(w.Address("n1")+"/hoist.v1.FlagService/"+procedure, "application/json", strings.NewReader(`{"environment":"`+chaos.Registers+`",`+body+`}`))
+		r, err := http.Post(w.Address("n1")+"/hoist.v1.FlagService/"+procedure, "application/json",
+			strings.NewReader(`{"environment":"`+chaos.Registers+`",`+body+`}`))
 		require.NoError(t, err)
 		response, err := io.ReadAll(r.Body)
 		require.NoError(t, err)
@@ -105,7 +107,9 @@ func TestReleases_EdgesFollowUpgradedServer(t *testing.T) {
 		require.Equal(t, 200, r.StatusCode, "%s", response)
 	}
 	put := func(key, more string) {
-		write("Put", `"flag":{"key":"`+key+`","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off","default":{"variant":"on"}`+more+`}`)
+		write("Put", `"flag":{"key":"`+key+
+			`","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off","default":{"variant":"on"}`+
+			more+`}`)
 	}
 	releases := []string{"first", "this", "next"}
 	edges := []string{startEdge(t, first, w.Address("n1")), startEdge(t, this, w.Address("n1")), startEdge(t, next, w.Address("n1"))}
@@ -113,7 +117,8 @@ func TestReleases_EdgesFollowUpgradedServer(t *testing.T) {
 		t.Helper()
 		for i, edge := range edges {
 			got := ""
-			require.Eventually(t, func() bool { got = servedValues(t, edge, "newer", "other"); return got == want[i] }, time.Minute, 50*time.Millisecond,
+			require.Eventually(t, func() bool { got = servedValues(t, edge, "newer", "other"); return got == want[i] },
+				time.Minute, 50*time.Millisecond,
 				"%s: the edge of the %s release", why, releases[i])
 		}
 	}
@@ -126,7 +131,8 @@ func TestReleases_EdgesFollowUpgradedServer(t *testing.T) {
 	require.NoError(t, w.Restart("n1"))
 	require.Eventually(t, func() bool { return w.Leader() != "" }, time.Minute, 100*time.Millisecond)
 	finalizeUpgrade(t, w, "n1")
-	require.Eventually(t, func() bool { return w.Leader() != "" && stateVersionOf(t, w, "n1") == fsm.StateVersion+1 }, time.Minute, 100*time.Millisecond)
+	require.Eventually(t, func() bool { return w.Leader() != "" && stateVersionOf(t, w, "n1") == fsm.StateVersion+1 },
+		time.Minute, 100*time.Millisecond)
 	put("newer", `,"rules":[{"id":"a","if":[{"attribute":"plan","operator":"present"}],"then":{"variant":"off"}}]`)
 	write("Kill", `"key":"other"`)
 	serve("a flag that only the next release can read", "FLAG_NOT_FOUND false", "true false", "false false")
@@ -170,7 +176,9 @@ func runRollingUpgrade(t *testing.T, older, this string) {
 	known := stateVersionOf(t, w, "n1")
 	began := time.Now()
 	stop := chaos.Load{World: w, History: h, Seed: 1, Pause: 50 * time.Millisecond, Follow: 1}.Start(t.Context())
-	for i, step := range []struct{ node, binary string }{{"n1", this}, {"n2", this}, {"n1", older}, {"n1", this}, {"n3", this}, {"n2", older}, {"n2", this}} {
+	for i, step := range []struct{ node, binary string }{
+		{"n1", this}, {"n2", this}, {"n1", older}, {"n1", this}, {"n3", this}, {"n2", older}, {"n2", this},
+	} {
 		require.NoError(t, w.Stop(step.node))
 		mu.Lock()
 		runs[step.node] = step.binary

@@ -85,7 +85,10 @@ func startProcessCluster(t *testing.T, h *chaos.History, c chaos.ProcessConfig) 
 
 // ciFaultNames lists the faults that CI injects, in order.
 func ciFaultNames() []string {
-	return []string{"kill-leader", "pause-leader", "halves", "one-way-out", "one-way-in", "bridge", "flapping", "slow-link", "isolate-leader", "kill-majority", "restart-storm", "power-failure", "rolling-restart"}
+	return []string{
+		"kill-leader", "pause-leader", "halves", "one-way-out", "one-way-in", "bridge", "flapping", "slow-link",
+		"isolate-leader", "kill-majority", "restart-storm", "power-failure", "rolling-restart",
+	}
 }
 
 // HOIST_CHAOS_DURATION extends the run. HOIST_CHAOS_SEED and HOIST_CHAOS_NEMESIS repeat one case.

@@ -45,7 +45,13 @@ func replay(e Evidence) (*replayed, []Violation) {
 	for _, conflict := range e.Dump.Clashes {
 		out = append(out, newViolation(Durable, 0, "%s", conflict))
 	}
-	r := &replayed{first: 1, model: newModel(), request: map[requestKey]uint64{}, digests: map[envRevision]string{}, entries: e.Dump.Entries}
+	r := &replayed{
+		first:   1,
+		model:   newModel(),
+		request: map[requestKey]uint64{},
+		digests: map[envRevision]string{},
+		entries: e.Dump.Entries,
+	}
 	positions := r.subscriberPositions(e.History.Frames())
 	if len(r.entries) > 0 {
 		r.first = r.entries[0].Index
@@ -82,7 +88,8 @@ func (r *replayed) compareWithModel(e Entry, o fsm.Outcome) (out []Violation) {
 	}
 	r.model.adoptOutcome(e.Entry, a, o)
 	if why := a.mismatch(o); why != "" {
-		out = append(out, newViolation(a.invariant(), e.Applied, "entry %d (%s): the state machine and the reference model differ: %s", e.Index, a.what, why))
+		out = append(out, newViolation(a.invariant(), e.Applied,
+			"entry %d (%s): the state machine and the reference model differ: %s", e.Index, a.what, why))
 	}
 	return out
 }
@@ -98,7 +105,8 @@ func (r *replayed) subscriberPositions(frames []Frame) []envRevision {
 // recordDigests computes the expected digests of the positions before the next entry, and returns the remaining positions.
 func (r *replayed) recordDigests(positions []envRevision, s *fsm.State, next uint64) []envRevision {
 	for len(positions) > 0 && positions[0].revision < next {
-		if env, ok := s.Environment(fsm.DefaultTenant, positions[0].environment); ok && s.Index() <= positions[0].revision && positions[0].revision <= r.last() {
+		if env, ok := s.Environment(fsm.DefaultTenant, positions[0].environment); ok &&
+			s.Index() <= positions[0].revision && positions[0].revision <= r.last() {
 			r.digests[positions[0]] = Digest(env.Snapshot())
 		}
 		positions = positions[1:]

@@ -106,7 +106,8 @@ func (e *restoreEvidence) requireEpochsSeparate(t *testing.T) {
 		followers[f.Client] = f.Epoch
 		if digest, ok := e.servedDigests[servedPosition{f.Epoch, f.Environment, f.Revision}]; ok && f.Epoch == e.newEpoch {
 			compared++
-			require.Equal(t, digest, f.Digest, "follower %d holds something else at revision %d of the new epoch than the nodes", f.Client, f.Revision)
+			require.Equal(t, digest, f.Digest,
+				"follower %d holds something else at revision %d of the new epoch than the nodes", f.Client, f.Revision)
 		}
 	}
 	require.Len(t, followers, 6)
@@ -144,7 +145,8 @@ func (e *restoreEvidence) requireLostWritesNotRead(t *testing.T) {
 		}
 		came[view] = true
 		reads++
-		require.False(t, lost[op.Result.Value] && !again[op.Result.Value], "%s serves %q in the new epoch, which only the old one had", op.Node, op.Result.Value)
+		require.False(t, lost[op.Result.Value] && !again[op.Result.Value],
+			"%s serves %q in the new epoch, which only the old one had", op.Node, op.Result.Value)
 	}
 	require.NotEmpty(t, lost)
 	require.Greater(t, reads, 20)

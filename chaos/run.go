@@ -121,7 +121,10 @@ func (r *Report) Check() {
 	}
 	r.Violations = append(r.Violations, Check(r.Evidence)...)
 	if floor := loadFloor * int(r.Virtual.Seconds()); r.Done < floor {
-		r.Violations = append(r.Violations, Violation{Name: "enough load", Detail: fmt.Sprintf("%d operations were acknowledged, %d are needed", r.Done, floor)})
+		r.Violations = append(r.Violations, Violation{
+			Name:   "enough load",
+			Detail: fmt.Sprintf("%d operations were acknowledged, %d are needed", r.Done, floor),
+		})
 	}
 	if frames := len(r.Evidence.History.Frames()); frames < int(r.Virtual.Seconds()/10) {
 		r.Violations = append(r.Violations, Violation{Name: "enough load", Detail: fmt.Sprintf("subscribers saw only %d states", frames)})
@@ -158,7 +161,8 @@ func Settle(w World, h *History) (out []Violation) {
 			op = c.call(context.Background(), in, op.Request, node)
 		}
 		if op.Outcome != OK {
-			out = append(out, newViolation(Recovery, h.Now(), "%s accepts no write %s after healing: %s %s", node, settleTime, op.Result.Code, op.Result.Detail))
+			out = append(out, newViolation(Recovery, h.Now(), "%s accepts no write %s after healing: %s %s",
+				node, settleTime, op.Result.Code, op.Result.Detail))
 		}
 	}
 	// Some nodes may not have applied the last writes yet.
@@ -185,7 +189,8 @@ func (v *Virtual) tooManyInstalls() (out []Violation) {
 		times := v.Installs(node)
 		for i := maxInstalls; i < len(times); i++ {
 			if times[i].Sub(times[i-maxInstalls]) < time.Minute {
-				out = append(out, newViolation(Recovery, int64(times[i].Sub(v.history.startedAt)), "%s received %d snapshots within a minute", node, maxInstalls+1))
+				out = append(out, newViolation(Recovery, int64(times[i].Sub(v.history.startedAt)),
+					"%s received %d snapshots within a minute", node, maxInstalls+1))
 				break
 			}
 		}

@@ -36,13 +36,18 @@ func writeScenarios() []scenario {
 		{name: "batch from an old revision", play: func(s *scenarioEnv) {
 			old := s.putRegister("n1", "m", "first").Result.Object
 			s.putRegister("n1", "m", "second")
-			s.performOp("n2", chaos.Input{Kind: chaos.Batch, Expected: &old, Parts: []chaos.Input{{Kind: chaos.Put, Environment: chaos.Registers, Key: "m", Value: "third"}}})
+			s.performOp("n2", chaos.Input{
+				Kind: chaos.Batch, Expected: &old,
+				Parts: []chaos.Input{{Kind: chaos.Put, Environment: chaos.Registers, Key: "m", Value: "third"}},
+			})
 		}},
 		{name: "batches of many flags", play: func(s *scenarioEnv) {
 			for i := range 3 {
 				in := chaos.Input{Kind: chaos.Batch}
 				for k := range 8 {
-					in.Parts = append(in.Parts, chaos.Input{Kind: chaos.Put, Environment: chaos.Registers, Key: fmt.Sprint("m", k), Value: fmt.Sprint(i, "-", k)})
+					in.Parts = append(in.Parts, chaos.Input{
+						Kind: chaos.Put, Environment: chaos.Registers, Key: fmt.Sprint("m", k), Value: fmt.Sprint(i, "-", k),
+					})
 				}
 				s.performOp("n1", in)
 			}
@@ -131,7 +136,8 @@ func readAtElection(s *scenarioEnv) {
 	cut, late := make(chan struct{}), time.Now().Add(5*time.Second)
 	go func() { // the entry was replicated, but its commit index will not be
 		defer close(cut)
-		for arrived := before; (arrived == before || arrived < s.logLength(leader)) && time.Now().Before(late); time.Sleep(time.Millisecond) {
+		for arrived := before; (arrived == before || arrived < s.logLength(leader)) &&
+			time.Now().Before(late); time.Sleep(time.Millisecond) {
 			arrived = max(s.logLength(rest[0]), s.logLength(rest[1]))
 		}
 		for _, node := range rest {

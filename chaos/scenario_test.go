@@ -154,7 +154,9 @@ func (s *scenarioEnv) createFlagAndStartRollout(hold string) (id string) {
 }
 
 func (s *scenarioEnv) startRollout(hold string) string {
-	op := s.performOp(s.waitForLeader(), chaos.Input{Kind: chaos.Start, Environment: chaos.Rollouts, Plan: fmt.Sprintf(timedPlanTemplate, hold, hold, hold)})
+	op := s.performOp(s.waitForLeader(), chaos.Input{
+		Kind: chaos.Start, Environment: chaos.Rollouts, Plan: fmt.Sprintf(timedPlanTemplate, hold, hold, hold),
+	})
 	return model.RolloutID("p", op.Revision)
 }
 

@@ -55,8 +55,17 @@ func (h inMemoryHTTP) Do(r *http.Request) (*http.Response, error) {
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	return &http.Response{StatusCode: a.status, Status: http.StatusText(a.status), Header: a.sent, Body: &cancelOnClose{reader, cancel}, Request: r,
-		Proto: "HTTP/1.1", ProtoMajor: 1, ProtoMinor: 1, ContentLength: -1}, nil
+	return &http.Response{
+		StatusCode:    a.status,
+		Status:        http.StatusText(a.status),
+		Header:        a.sent,
+		Body:          &cancelOnClose{reader, cancel},
+		Request:       r,
+		Proto:         "HTTP/1.1",
+		ProtoMajor:    1,
+		ProtoMinor:    1,
+		ContentLength: -1,
+	}, nil
 }
 
 // reply is the server side of a response.

@@ -51,7 +51,11 @@ func (ms *membership) sendToLeader(ctx context.Context, o adminRequest) error {
 		return ms.execute(ctx, o)
 	}
 	if leader == "" {
-		return &model.Error{Kind: model.KindNoQuorum, Op: o.Verb, Detail: "there is no leader, so the members cannot be changed: try again when a majority of the voters is running"}
+		return &model.Error{
+			Kind:   model.KindNoQuorum,
+			Op:     o.Verb,
+			Detail: "there is no leader, so the members cannot be changed: try again when a majority of the voters is running",
+		}
 	}
 	deadline, _ := ctx.Deadline()
 	o.Time = time.Until(deadline)
@@ -64,7 +68,12 @@ func (ms *membership) sendToLeader(ctx context.Context, o adminRequest) error {
 		return &model.Error{Kind: model.KindNotLeader, Op: o.Verb, Detail: "the leader could not be reached: try again", Err: err}
 	}
 	if err != nil {
-		return &model.Error{Kind: model.KindUnknownOutcome, Op: o.Verb, Detail: "the leader did not respond, so the change may have happened: check `hoist cluster members` before trying again", Err: err}
+		return &model.Error{
+			Kind:   model.KindUnknownOutcome,
+			Op:     o.Verb,
+			Detail: "the leader did not respond, so the change may have happened: check `hoist cluster members` before trying again",
+			Err:    err,
+		}
 	}
 	var p packedError
 	if err := json.Unmarshal(reply, &p); err != nil {
@@ -99,7 +108,11 @@ func (ms *membership) execute(ctx context.Context, o adminRequest) error {
 	case verbFinalize:
 		return ms.node.terms.finalize(ctx, l)
 	}
-	return &model.Error{Kind: model.KindInvalid, Op: o.Verb, Detail: "the leader does not support this command: do all servers run compatible releases?"}
+	return &model.Error{
+		Kind:   model.KindInvalid,
+		Op:     o.Verb,
+		Detail: "the leader does not support this command: do all servers run compatible releases?",
+	}
 }
 
 // findServer finds a member by ID or name. If several members share the name, it returns the only one whose liveness equals alive.
@@ -122,9 +135,19 @@ func (ms *membership) findServer(name string, alive bool) (found raft.Server, er
 	case len(matching) == 1:
 		return matching[0], nil
 	case len(named) == 0:
-		return found, &model.Error{Kind: model.KindNotFound, Op: "find server", Target: name, Detail: fmt.Sprintf("server %q not found in the cluster: `hoist cluster members` lists the servers", name)}
+		return found, &model.Error{
+			Kind:   model.KindNotFound,
+			Op:     "find server",
+			Target: name,
+			Detail: fmt.Sprintf("server %q not found in the cluster: `hoist cluster members` lists the servers", name),
+		}
 	}
-	return found, &model.Error{Kind: model.KindInvalid, Op: "find server", Target: name, Detail: fmt.Sprintf("%d servers are named %q: use the id, which hoist cluster members -o wide shows", len(named), name)}
+	return found, &model.Error{
+		Kind:   model.KindInvalid,
+		Op:     "find server",
+		Target: name,
+		Detail: fmt.Sprintf("%d servers are named %q: use the id, which hoist cluster members -o wide shows", len(named), name),
+	}
 }
 
 // remove removes a server from the cluster. Without force, it fails if that would lose the quorum.
@@ -133,7 +156,12 @@ func (ms *membership) remove(ctx context.Context, s raft.Server, force bool) err
 		return err
 	}
 	if ms.countVoters() == 1 && s.Suffrage == raft.Voter {
-		return &model.Error{Kind: model.KindInvalid, Op: verbRemove, Target: string(s.ID), Detail: "the only voter cannot be removed: stop the process and delete its data directory instead"}
+		return &model.Error{
+			Kind:   model.KindInvalid,
+			Op:     verbRemove,
+			Target: string(s.ID),
+			Detail: "the only voter cannot be removed: stop the process and delete its data directory instead",
+		}
 	}
 	if string(s.ID) == ms.node.id() { // leave it to the next leader; otherwise the peers might not learn that the removal was committed
 		return ms.removeSelf(ctx, force)
@@ -195,7 +223,14 @@ func (ms *membership) checkRemoval(id string) error {
 		return &model.Error{Kind: model.KindInvalid, Op: verbRemove, Target: id, Detail: "it is the only voter: add another server first"}
 	}
 	return &model.Error{Kind: model.KindInvalid, Op: verbRemove, Target: id, Detail: fmt.Sprintf(
-		"without %s (%s) %d voters remain, their quorum is %d, and %d of them are healthy (%s): bring another voter up first, or use --force", id, removed, len(voters), quorum, len(healthy), strings.Join(healthy, ", "))}
+		"without %s (%s) %d voters remain, their quorum is %d, and %d of them are healthy (%s): bring another voter up first, or use --force",
+		id,
+		removed,
+		len(voters),
+		quorum,
+		len(healthy),
+		strings.Join(healthy, ", "),
+	)}
 }
 
 // transfer transfers leadership to a voter, or to the voter with the longest log if to has no ID.
@@ -211,12 +246,22 @@ func (ms *membership) transfer(ctx context.Context, to raft.Server) error {
 	case to.ID == "":
 		f = ms.node.terms.transferLeadership()
 	case to.Suffrage != raft.Voter:
-		return &model.Error{Kind: model.KindInvalid, Op: verbTransfer, Target: string(to.ID), Detail: "the server is not a voter yet, so it cannot lead"}
+		return &model.Error{
+			Kind:   model.KindInvalid,
+			Op:     verbTransfer,
+			Target: string(to.ID),
+			Detail: "the server is not a voter yet, so it cannot lead",
+		}
 	default:
 		f = ms.node.raft().LeadershipTransferToServer(to.ID, to.Address)
 	}
 	if err := ms.node.await(ctx, f); err != nil {
-		return &model.Error{Kind: model.KindNotLeader, Op: verbTransfer, Detail: "the leadership transfer failed: is the other server running, and has it caught up?", Err: err}
+		return &model.Error{
+			Kind:   model.KindNotLeader,
+			Op:     verbTransfer,
+			Detail: "the leadership transfer failed: is the other server running, and has it caught up?",
+			Err:    err,
+		}
 	}
 	return nil
 }

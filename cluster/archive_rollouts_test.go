@@ -25,7 +25,8 @@ func startMeasuredRollout(t *testing.T, node *cluster.Node, store *fsm.Store) fu
 	require.NoError(t, json.Unmarshal([]byte(`{"name":"p","flag":"f","target":{"variant":"on"},"steps":[{"setWeight":10},{"hold":{}}],
 		"analysis":{"background":{"metrics":[{"name":"errors","interval":"1s","failureCondition":"result > 0.1",
 		"prometheus":{"address":"http://p","query":"q{{args.cohort}}"}}]}}}`), plan))
-	flag, err := evaluator.DecodeFlag([]byte(`{"key":"f","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],
+	flag, err := evaluator.DecodeFlag(
+		[]byte(`{"key":"f","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],
 		"off":"off","default":{"variant":"off"}}`))
 	require.NoError(t, err)
 	sent := 0
@@ -44,7 +45,8 @@ func startMeasuredRollout(t *testing.T, node *cluster.Node, store *fsm.Store) fu
 	return func() {
 		require.True(t, propose(&fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem}, ControllerTerm: store.State().EstablishedTerm()},
 			fsm.Measured{Rollouts: []fsm.RolloutMeasured{{Scope: dev, ID: id, Metrics: []model.MetricMeasured{{Run: 1,
-				Measurement: model.Measurement{Verdict: model.VerdictSuccessful}, Raw: model.NewRawResponse(fmt.Append(nil, "answer ", sent))}}}}}).Changed)
+				Measurement: model.Measurement{Verdict: model.VerdictSuccessful},
+				Raw:         model.NewRawResponse(fmt.Append(nil, "answer ", sent))}}}}}).Changed)
 	}
 }
 
@@ -90,8 +92,10 @@ func TestRolloutArchive_KeepsMeasurementResults(t *testing.T) {
 
 func TestRolloutArchive_BackfillsAfterSnapshotInstall(t *testing.T) {
 	firstStore := fsm.NewStore()
-	first, err := cluster.Open(t.Context(), cluster.Config{Store: firstStore, Logger: testLogger(), NodeName: "first", DataDir: t.TempDir(), TrailingLogs: 1,
-		PeerAddr: "127.0.0.1:0", GossipAddr: "127.0.0.1:0", BootstrapExpect: 1})
+	first, err := cluster.Open(t.Context(), cluster.Config{
+		Store: firstStore, Logger: testLogger(), NodeName: "first", DataDir: t.TempDir(), TrailingLogs: 1,
+		PeerAddr: "127.0.0.1:0", GossipAddr: "127.0.0.1:0", BootstrapExpect: 1,
+	})
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, first.Close()) })
 	measure := startMeasuredRollout(t, first, firstStore)
@@ -121,7 +125,10 @@ func TestRolloutArchive_TruncatedByRestore(t *testing.T) {
 	dir, store := t.TempDir(), fsm.NewStore()
 	a, err := archive.Open(filepath.Join(dir, "rollouts"))
 	require.NoError(t, err)
-	foreign := fsm.ChainAudit([]model.Written{{Audit: model.Audit{Index: 1, Verb: "rollout.start"}}, {Audit: model.Audit{Index: 2, Verb: "rollout.measured"}}})
+	foreign := fsm.ChainAudit([]model.Written{
+		{Audit: model.Audit{Index: 1, Verb: "rollout.start"}},
+		{Audit: model.Audit{Index: 2, Verb: "rollout.measured"}},
+	})
 	require.NoError(t, a.Append(foreign))
 	require.NoError(t, a.Close())
 	node, err := cluster.Open(t.Context(), cluster.Config{Store: store, DataDir: dir, Logger: testLogger()})

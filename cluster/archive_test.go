@@ -27,7 +27,9 @@ func writeAuditEvents(t *testing.T, node *cluster.Node, n int) {
 		}
 		command, err := fsm.EncodeCommand(fsm.Batch{Scope: model.Scope{Tenant: "default", Environment: "dev"}, Commands: commands})
 		require.NoError(t, err)
-		proposeWithRetry(t, node, &fsm.Proposal{RequestID: fmt.Sprintf("%p-%d", &commands, n), Actor: model.Actor{Kind: model.ActorUser}, Command: command})
+		proposeWithRetry(t, node, &fsm.Proposal{
+			RequestID: fmt.Sprintf("%p-%d", &commands, n), Actor: model.Actor{Kind: model.ActorUser}, Command: command,
+		})
 		n -= len(commands)
 	}
 }
@@ -90,7 +92,8 @@ func TestAuditArchive_NotTruncatedWhenAheadOfState(t *testing.T) {
 	writeAuditEvents(t, node, 20)
 	require.NoError(t, node.Close())
 	seq, _ := store.State().AuditHead()
-	for _, file := range []string{"applied.json", "applied.mark"} { // simulate a power failure, after which the state restarts at an older index
+	// simulate a power failure, after which the state restarts at an older index
+	for _, file := range []string{"applied.json", "applied.mark"} {
 		require.NoError(t, os.RemoveAll(filepath.Join(dir, file)))
 	}
 	config.Store = fsm.NewStore()

@@ -52,8 +52,15 @@ func (as *archiveSet) open() error {
 // config returns the configuration of one archiver. kind is the request type used to fetch missing events from peers.
 func (as *archiveSet) config(kind byte) archiver.Config {
 	n := as.node
-	return archiver.Config{DataDir: n.cfg.DataDir, Store: n.cfg.Store, Log: n.log, Peers: n.peers.otherServers, Ask: n.peers.requester(kind),
-		Retention: n.cfg.ArchiveRetention, Now: n.cfg.Hooks.Wall}
+	return archiver.Config{
+		DataDir:   n.cfg.DataDir,
+		Store:     n.cfg.Store,
+		Log:       n.log,
+		Peers:     n.peers.otherServers,
+		Ask:       n.peers.requester(kind),
+		Retention: n.cfg.ArchiveRetention,
+		Now:       n.cfg.Hooks.Wall,
+	}
 }
 
 // run starts both archivers in the background. They stop when the node closes.
@@ -62,7 +69,8 @@ func (as *archiveSet) run() {
 		if a != nil {
 			as.node.runBackground(func() {
 				if err := a.Run(); err != nil {
-					as.node.failf(storage.ExitDisk, "cannot read %s: %v; check the disk of the data directory, then start again", archiveName(kind), err)
+					as.node.failf(storage.ExitDisk,
+						"cannot read %s: %v; check the disk of the data directory, then start again", archiveName(kind), err)
 				}
 			})
 		}
@@ -80,7 +88,8 @@ func (as *archiveSet) flush(state *fsm.State) error {
 		if err := a.WaitDurable(state); err != nil && as.node.ctx.Err() != nil {
 			return err
 		} else if err != nil {
-			as.node.log.Warn("taking a snapshot before all older events are archived; a crash now would lose them on this server", "error", err)
+			as.node.log.Warn("taking a snapshot before all older events are archived; a crash now would lose them on this server",
+				"error", err)
 		}
 	}
 	return nil

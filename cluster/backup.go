@@ -44,10 +44,25 @@ const MaxBackup = 1 << 30
 func (n *Node) Backup() (Manifest, []byte, error) {
 	state := n.cfg.Store.State()
 	if state.Epoch() == "" {
-		return Manifest{}, nil, &model.Error{Kind: model.KindNoQuorum, Op: "backup", Detail: "this server has not joined a cluster yet, so there is nothing to back up"}
+		return Manifest{}, nil, &model.Error{
+			Kind:   model.KindNoQuorum,
+			Op:     "backup",
+			Detail: "this server has not joined a cluster yet, so there is nothing to back up",
+		}
 	}
-	m := Manifest{Format: backupFormat, ClusterID: state.ClusterID(), ClusterName: n.cfg.ClusterName, Epoch: state.Epoch(), Revision: state.Index(),
-		ClusterVersion: state.ClusterVersion(), DomainHash: state.DomainHash(), Node: n.cfg.NodeName, AgeMS: n.Age().Milliseconds(), At: time.Now().UTC()}
+	m := Manifest{
+		Format:         backupFormat,
+		ClusterID:      state.ClusterID(),
+		ClusterName:    n.cfg.ClusterName,
+		Epoch:          state.Epoch(),
+		Revision:       state.Index(),
+		ClusterVersion: state.ClusterVersion(),
+		DomainHash:     state.DomainHash(),
+		Node:           n.cfg.NodeName,
+
+		AgeMS: n.Age().Milliseconds(),
+		At:    time.Now().UTC(),
+	}
 	content, err := compressState(state)
 	if err != nil {
 		return Manifest{}, nil, fmt.Errorf("backup: %w", err)
@@ -89,10 +104,15 @@ func ReadBackup(file []byte) (Manifest, *fsm.State, error) {
 		return bad("invalid backup file: create one with `hoist cluster backup FILE`")
 	}
 	if m.Format != backupFormat {
-		return bad("unsupported backup format %d: this release reads format %d; use the release that created the backup", m.Format, backupFormat)
+		return bad("unsupported backup format %d: this release reads format %d; use the release that created the backup",
+			m.Format, backupFormat)
 	}
 	if digest := sha256.Sum256(content); hex.EncodeToString(digest[:]) != m.SHA256 {
-		return bad("the backup was truncated or modified: the SHA-256 of its %d bytes of content does not match the manifest (%d bytes); use another copy", len(content), m.Size)
+		return bad(
+			"the backup was truncated or modified: the SHA-256 of its %d bytes of content does not match the manifest (%d bytes); use another copy",
+			len(content),
+			m.Size,
+		)
 	}
 	if m.ArchiveSize != 0 && (m.ArchiveSize < skippableHeader || m.ArchiveSize > int64(len(content))) {
 		return bad("invalid archive_size %d in the manifest: use another copy", m.ArchiveSize)

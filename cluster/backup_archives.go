@@ -52,7 +52,8 @@ func (as *archiveSet) export(state *fsm.State, budget int) ([]byte, error) {
 		err = files.Close()
 	}
 	if err = errors.Join(err, compressed.Close()); errors.Is(err, errOverBudget) {
-		return nil, fmt.Errorf("the archives exceed the %d MiB that a backup of this server can hold: set archive_retention", max(budget, 0)>>20)
+		return nil, fmt.Errorf("the archives exceed the %d MiB that a backup of this server can hold: set archive_retention",
+			max(budget, 0)>>20)
 	} else if err != nil {
 		return nil, err
 	}

@@ -68,7 +68,8 @@ func requireSameArchive(t *testing.T, want, got *archive.Archive) {
 	wantReport, wantRows := verifyAndReadArchive(t, want)
 	gotReport, gotRows := verifyAndReadArchive(t, got)
 	require.Equal(t, wantReport, gotReport)
-	require.True(t, slices.EqualFunc(wantRows, gotRows, func(a, b model.Written) bool { return bytes.Equal(a.Record, b.Record) }), "records differ")
+	require.True(t, slices.EqualFunc(wantRows, gotRows, func(a, b model.Written) bool { return bytes.Equal(a.Record, b.Record) }),
+		"records differ")
 }
 
 func TestRestore_BringsArchivesToEveryServer_Long(t *testing.T) {
@@ -158,7 +159,9 @@ func TestRetention_ReachesNewServersAndBackups_Long(t *testing.T) {
 	restoreThroughLeader(t, file, restored)
 	requireSameArchive(t, first.AuditArchive(), restored.AuditArchive())
 
-	joined, _ := openNode(t, cluster.Config{NodeName: "second", PeerAddr: "127.0.0.1:0", GossipAddr: "127.0.0.1:0", Join: []string{first.Status().GossipAddr}})
+	joined, _ := openNode(t, cluster.Config{
+		NodeName: "second", PeerAddr: "127.0.0.1:0", GossipAddr: "127.0.0.1:0", Join: []string{first.Status().GossipAddr},
+	})
 	require.Eventually(t, func() bool { seq, _ := joined.AuditArchive().Head(); return seq >= want.Last }, time.Minute, 20*time.Millisecond)
 	got, _ := verifyAndReadArchive(t, joined.AuditArchive())
 	require.Equal(t, want.Expired, got.Expired)

@@ -102,7 +102,9 @@ func startBareRaft(b *testing.B) *raft.Raft {
 		b.Cleanup(func() { require.NoError(b, store.Close()) })
 		l, err := net.Listen("tcp", "127.0.0.1:0")
 		require.NoError(b, err)
-		trans := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{Stream: tcpStreamLayer{l}, MaxPool: 3, MaxRPCsInFlight: 1, Timeout: time.Second, Logger: hclog.NewNullLogger()})
+		trans := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
+			Stream: tcpStreamLayer{l}, MaxPool: 3, MaxRPCsInFlight: 1, Timeout: time.Second, Logger: hclog.NewNullLogger(),
+		})
 		r, err := raft.NewRaft(c, noopFSM{}, store, store, raft.NewInmemSnapshotStore(), trans)
 		require.NoError(b, err)
 		b.Cleanup(func() {
@@ -139,7 +141,8 @@ func (noopFSM) Apply(*raft.Log) any                 { return nil }
 func (noopFSM) Snapshot() (raft.FSMSnapshot, error) { return &raft.MockSnapshot{}, nil }
 func (noopFSM) Restore(io.ReadCloser) error         { return nil }
 
-// BenchmarkFollowerApplyLatency measures the time from the leader's acknowledgement of a write until both followers have applied it, on an idle cluster.
+// BenchmarkFollowerApplyLatency measures the time from the leader's acknowledgement of a write until both followers have applied it, on an
+// idle cluster.
 func BenchmarkFollowerApplyLatency(b *testing.B) {
 	nodes, stores := startThreeNodesWithStores(b)
 	idle := time.NewTicker(20 * time.Millisecond)

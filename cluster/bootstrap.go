@@ -49,7 +49,9 @@ func (j *joiner) candidates() (ids []string, peers map[string]string, err error)
 			continue
 		}
 		if m.Expect != j.node.cfg.BootstrapExpect {
-			return nil, nil, fmt.Errorf("--bootstrap-expect is %d here and %d on %s (%s): start all servers of a new cluster with the same number", j.node.cfg.BootstrapExpect, m.Expect, m.Name, m.Peer)
+			return nil, nil, fmt.Errorf(
+				"--bootstrap-expect is %d here and %d on %s (%s): start all servers of a new cluster with the same number",
+				j.node.cfg.BootstrapExpect, m.Expect, m.Name, m.Peer)
 		}
 		peers[m.id] = m.Peer
 	}

@@ -199,14 +199,21 @@ func (c *Config) checkNetwork() error {
 		}
 		if a.advertise != "" {
 			if host, _, err := net.SplitHostPort(a.advertise); err != nil || isUnspecified(host) {
-				return fmt.Errorf("%w: %s advertise address %q cannot be used by other servers: use HOST:PORT", ErrConfig, a.name, a.advertise)
+				return fmt.Errorf("%w: %s advertise address %q cannot be used by other servers: use HOST:PORT",
+					ErrConfig, a.name, a.advertise)
 			}
 		}
 		if isUnspecified(host) && a.advertise == "" {
-			return fmt.Errorf("%w: %s address %q listens on all interfaces: set the advertise address to the one that other servers use", ErrConfig, a.name, a.listen)
+			return fmt.Errorf("%w: %s address %q listens on all interfaces: set the advertise address to the one that other servers use",
+				ErrConfig, a.name, a.listen)
 		}
 		if !isLoopback(host) && len(c.GossipKey) == 0 && !c.Insecure {
-			return fmt.Errorf("%w: %s address %q is not a loopback address, so other machines can connect: set a gossip key, or allow unauthenticated joins with --insecure", ErrConfig, a.name, a.listen)
+			return fmt.Errorf(
+				"%w: %s address %q is not a loopback address, so other machines can connect: set a gossip key, or allow unauthenticated joins with --insecure",
+				ErrConfig,
+				a.name,
+				a.listen,
+			)
 		}
 	}
 	return nil

@@ -23,7 +23,8 @@ import (
 	"github.com/hoistflags/hoist/internal/proptest"
 )
 
-// bitFlipCount returns how many bit flips to try in a file. Log files get more, because they have more structure. Use -count for more coverage.
+// bitFlipCount returns how many bit flips to try in a file. Log files get more, because they have more structure. Use -count for more
+// coverage.
 func bitFlipCount(path string) int {
 	if path == "raft.db" || strings.HasPrefix(path, "wal/") {
 		return 6
@@ -60,7 +61,8 @@ func TestOpen_NeverServesDataWithFlippedBit_Long(t *testing.T) {
 func openCorruptDataDir(t *testing.T, dir string, alone bool, before string) string {
 	config := cluster.Config{Store: fsm.NewStore(), DataDir: dir, Logger: testLogger(), DiskBallast: -1, BootstrapExpect: 1}
 	if !alone {
-		config.PeerAddr, config.GossipAddr, config.BootstrapExpect, config.Join = "127.0.0.1:0", "127.0.0.1:0", 0, []string{startClosingListener(t)}
+		config.PeerAddr, config.GossipAddr, config.BootstrapExpect, config.Join =
+			"127.0.0.1:0", "127.0.0.1:0", 0, []string{startClosingListener(t)}
 	}
 	node, err := cluster.Open(t.Context(), config)
 	if err != nil {
@@ -163,8 +165,8 @@ func listFilesRecursively(t *testing.T, dir string) (paths []string) {
 	return paths
 }
 
-// writtenOffsets returns the offsets of a file outside runs of zeros, which were never written. heads are the offsets at the start of a page,
-// where bbolt keeps its structure.
+// writtenOffsets returns the offsets of a file outside runs of zeros, which were never written. heads are the offsets at the start of a
+// page, where bbolt keeps its structure.
 func writtenOffsets(t *testing.T, path string) (places, heads []int) {
 	data, err := os.ReadFile(path)
 	require.NoError(t, err)

@@ -80,7 +80,8 @@ func (m *diskMonitor) check() error {
 	switch was := m.full.Load(); {
 	case !was && usable < full:
 		m.node.log.Error("the disk is almost full: this server rejects writes and transfers leadership until space is free again",
-			"free_bytes", free, "needed_bytes", full, "fix", "free space on the disk of the data directory, or make it larger; no restart is needed")
+			"free_bytes", free, "needed_bytes", full,
+			"fix", "free space on the disk of the data directory, or make it larger; no restart is needed")
 		m.full.Store(true)
 	// Resume only at 10 % above the threshold, so that small files do not make the state flap.
 	case was && usable >= full+full/10:
@@ -143,7 +144,8 @@ func (m *diskMonitor) compactLog(rest uint64) {
 	err := trail(min(m.node.cfg.TrailingLogs, rest))
 	if err == nil {
 		_, err = m.node.Snapshot(m.node.ctx)
-		err = errors.Join(err, trail(m.node.cfg.TrailingLogs)) // restore the configured value: Raft's may have been changed by a concurrent call
+		// restore the configured value: Raft's may have been changed by a concurrent call
+		err = errors.Join(err, trail(m.node.cfg.TrailingLogs))
 	}
 	if err != nil && m.node.ctx.Err() == nil {
 		m.node.log.Warn("cannot compact the log to save disk space; retrying", "error", err)
@@ -193,7 +195,9 @@ func (m *diskMonitor) writable() (a attempt, ok bool) {
 		return attempt{status: notLogged, err: errDiskFull}, false
 	}
 	return attempt{err: &model.Error{Kind: model.KindReadOnlyDisk, Op: "propose", Detail: fmt.Sprintf(
-		"the disk of the leader (%s) is almost full and no other voter has space, so writes are rejected; evaluations keep working: free disk space on %[1]s, no restart is needed", m.node.cfg.NodeName)}}, false
+		"the disk of the leader (%s) is almost full and no other voter has space, so writes are rejected; evaluations keep working: free disk space on %[1]s, no restart is needed",
+		m.node.cfg.NodeName,
+	)}}, false
 }
 
 var errDiskFull = errors.New("the leader's disk is full; another server is taking over")

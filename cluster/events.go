@@ -10,7 +10,14 @@ import (
 // OpenEvents opens the journal of experiment events in dir. received is called with the records that other servers append. The caller must
 // close the journal before the node.
 func (n *Node) OpenEvents(dir string, received func(records []byte)) (*journal.Journal, error) {
-	j, err := journal.Open(journal.Config{Dir: dir, Server: n.id(), Log: n.log, Peers: n.peers.otherServers, Ask: n.peers.requester(kindEvents), Received: received})
+	j, err := journal.Open(journal.Config{
+		Dir:      dir,
+		Server:   n.id(),
+		Log:      n.log,
+		Peers:    n.peers.otherServers,
+		Ask:      n.peers.requester(kindEvents),
+		Received: received,
+	})
 	if err != nil {
 		return nil, err
 	}

@@ -43,7 +43,11 @@ func (n *Node) watchFiles() {
 			return
 		}
 		if err := n.stores.Lost(); err != nil {
-			n.failf(storage.ExitDisk, "%v, so its writes are not durable: put the data directory back, or start the server with an empty one and let it join the others", err)
+			n.failf(
+				storage.ExitDisk,
+				"%v, so its writes are not durable: put the data directory back, or start the server with an empty one and let it join the others",
+				err,
+			)
 			return
 		}
 	}

@@ -49,7 +49,8 @@ func TestFreshness_AgeCountsFromLastProof(t *testing.T) {
 			{100 * time.Millisecond, message(1, 15, 20), 100 * time.Millisecond, false},
 		},
 		"the machine was suspended, and a message had waited": {
-			{100 * time.Millisecond, func(f *freshness) { f.suspendedTime -= time.Minute; f.observeCommit(1, 10, 10, time.Now()) }, time.Minute + 100*time.Millisecond, true},
+			{100 * time.Millisecond, func(f *freshness) { f.suspendedTime -= time.Minute; f.observeCommit(1, 10, 10, time.Now()) },
+				time.Minute + 100*time.Millisecond, true},
 			{0, response(1, 10, 10), 0, false},
 		},
 	} {

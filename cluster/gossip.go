@@ -63,7 +63,9 @@ func openGossip(n *Node) error {
 		return err
 	}
 	if n.cfg.insecure() && n.cfg.Hooks.Network == nil {
-		n.log.Warn("no gossip key is set: any process that can connect to the peer and gossip ports can join the cluster; set the same gossip key on every server")
+		n.log.Warn(
+			"no gossip key is set: any process that can connect to the peer and gossip ports can join the cluster; set the same gossip key on every server",
+		)
 	}
 	if g.list, err = memberlist.Create(c); err != nil {
 		return fmt.Errorf("start gossip: %w", err)
@@ -87,7 +89,8 @@ func (m gossipMeta) checkSize() error {
 	}
 	switch {
 	case !fits():
-		return fmt.Errorf("%w: the advertised addresses are too long for the 512 bytes of gossip metadata: %s, %s", ErrConfig, m.Peer, m.API)
+		return fmt.Errorf("%w: the advertised addresses are too long for the 512 bytes of gossip metadata: %s, %s",
+			ErrConfig, m.Peer, m.API)
 	case most < len(name):
 		return fmt.Errorf("%w: node_name has %d characters; at most %d fit in the gossip metadata", ErrConfig, len(name), most)
 	}
@@ -146,7 +149,8 @@ func (g *gossip) resolveAddress(option, address string) (ip string, port int, er
 		return "", found.Port, nil
 	}
 	if host, _, _ := net.SplitHostPort(address); found.IP.IsLoopback() && !isLoopback(host) {
-		g.node.log.Warn("this name resolves to a loopback address, where other servers cannot reach this one; use the IP address instead", option, address, "ip", found.IP)
+		g.node.log.Warn("this name resolves to a loopback address, where other servers cannot reach this one; use the IP address instead",
+			option, address, "ip", found.IP)
 	}
 	return found.IP.String(), found.Port, nil
 }
@@ -239,14 +243,17 @@ func (g *gossip) checkSameCluster(peer *memberlist.Node) error {
 	if own == "" || m.ClusterID == "" || own == m.ClusterID {
 		return nil
 	}
-	why := fmt.Sprintf("%s (%s) belongs to cluster %s, this server to cluster %s: clusters cannot be merged; check --join", m.Name, peer.Address(), m.ClusterID, own)
+	why := fmt.Sprintf("%s (%s) belongs to cluster %s, this server to cluster %s: clusters cannot be merged; check --join",
+		m.Name, peer.Address(), m.ClusterID, own)
 	g.node.network.LogRejection(peer.Name, why)
 	return errors.New(why)
 }
 
 // NotifyConflict implements memberlist.ConflictDelegate.
 func (g *gossip) NotifyConflict(existing, other *memberlist.Node) {
-	g.node.network.LogRejection(existing.Name, fmt.Sprintf("server id %s is used at %s and at %s: was a data directory copied? Empty one of them", existing.Name, existing.Address(), other.Address()))
+	g.node.network.LogRejection(existing.Name,
+		fmt.Sprintf("server id %s is used at %s and at %s: was a data directory copied? Empty one of them",
+			existing.Name, existing.Address(), other.Address()))
 }
 
 // all returns every server ever seen, sorted by ID. That includes this server and dead ones.

@@ -14,7 +14,8 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 )
 
-// installLoopbackResolver installs a DNS resolver for the test process that resolves every IPv4 query to 127.0.0.1 and has no other records.
+// installLoopbackResolver installs a DNS resolver for the test process that resolves every IPv4 query to 127.0.0.1 and has no other
+// records.
 func installLoopbackResolver(t *testing.T) {
 	server, err := net.ListenPacket("udp", "127.0.0.1:0")
 	require.NoError(t, err)
@@ -83,8 +84,10 @@ func TestGossip_RejectsUnusableAddress(t *testing.T) {
 func TestGossip_AcceptsLongestName(t *testing.T) {
 	for _, letter := range []string{"n", "ü", `"`} {
 		config := func(length int) cluster.Config {
-			return cluster.Config{Store: fsm.NewStore(), PeerAddr: "127.0.0.1:0", GossipAddr: "127.0.0.1:0", BootstrapExpect: 1, Logger: testLogger(),
-				PeerAdvertise: "127.0.0.1:7701", NodeName: strings.Repeat(letter, length)}
+			return cluster.Config{
+				Store: fsm.NewStore(), PeerAddr: "127.0.0.1:0", GossipAddr: "127.0.0.1:0", BootstrapExpect: 1, Logger: testLogger(),
+				PeerAdvertise: "127.0.0.1:7701", NodeName: strings.Repeat(letter, length),
+			}
 		}
 		_, err := cluster.Open(t.Context(), config(1000))
 		require.ErrorIs(t, err, cluster.ErrConfig)
@@ -121,5 +124,6 @@ func TestGossip_ReportsKeyMismatch(t *testing.T) {
 	}
 	keyed := open(cluster.Config{GossipKey: []byte(strings.Repeat("k", 32))})
 	plain := open(cluster.Config{Insecure: true, Join: []string{keyed.Status().GossipAddr}})
-	require.Eventually(t, func() bool { return strings.Contains(plain.Waiting(), "set gossip_key_file on both") }, time.Minute, 10*time.Millisecond)
+	require.Eventually(t, func() bool { return strings.Contains(plain.Waiting(), "set gossip_key_file on both") },
+		time.Minute, 10*time.Millisecond)
 }

@@ -39,7 +39,8 @@ func newProposal(t testing.TB, c fsm.Command) *fsm.Proposal {
 
 // putFlagProposal returns a proposal that writes a small flag.
 func putFlagProposal(t testing.TB, key string) *fsm.Proposal {
-	f, err := evaluator.DecodeFlag([]byte(`{"key":"` + key + `","type":"boolean","variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off","default":{"variant":"on"}}`))
+	f, err := evaluator.DecodeFlag([]byte(`{"key":"` + key +
+		`","type":"boolean","variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off","default":{"variant":"on"}}`))
 	require.NoError(t, err)
 	return newProposal(t, fsm.PutFlag{Scope: dev, Flag: f})
 }
@@ -49,8 +50,8 @@ func toggleFlagProposal(t testing.TB, key string, i int) *fsm.Proposal {
 	return newProposal(t, fsm.SetEnabled{Scope: dev, Key: key, Enabled: i%2 == 0})
 }
 
-// useLongRaftTimeouts sets long Raft timeouts for real-time tests. On a shared machine, scheduling delays can exceed the LAN lease, and no leader would
-// be stable.
+// useLongRaftTimeouts sets long Raft timeouts for real-time tests. On a shared machine, scheduling delays can exceed the LAN lease, and no
+// leader would be stable.
 func useLongRaftTimeouts(c *raft.Config) {
 	c.HeartbeatTimeout, c.ElectionTimeout, c.LeaderLeaseTimeout = 600*time.Millisecond, 600*time.Millisecond, 600*time.Millisecond
 }
@@ -62,7 +63,8 @@ func proposeWithRetry(t *testing.T, node *cluster.Node, p *fsm.Proposal) {
 		attempt := *p
 		_, err := node.Propose(t.Context(), &attempt)
 		var failed *model.Error
-		interrupted := errors.As(err, &failed) && slices.Contains([]model.Kind{model.KindUnknownOutcome, model.KindNoQuorum, model.KindNotLeader}, failed.Kind)
+		interrupted := errors.As(err, &failed) &&
+			slices.Contains([]model.Kind{model.KindUnknownOutcome, model.KindNoQuorum, model.KindNotLeader}, failed.Kind)
 		if !interrupted || time.Since(start) > time.Minute {
 			require.NoError(t, err)
 			return

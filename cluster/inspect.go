@@ -76,7 +76,8 @@ func Inspect(dir string) (*Inspection, error) {
 	if err := i.read(stores); err != nil {
 		return i, i.reportError(err)
 	}
-	i.addFinding(SeverityOK, "", "snapshot %d, log %d to %d, applied %d: they are consistent and every entry can be read", i.Snapshot, i.First, i.Last, i.Applied)
+	i.addFinding(SeverityOK, "", "snapshot %d, log %d to %d, applied %d: they are consistent and every entry can be read",
+		i.Snapshot, i.First, i.Last, i.Applied)
 	i.checkFreeSpace(stores)
 	return i, nil
 }
@@ -87,7 +88,12 @@ func (i *Inspection) reportError(err error) error {
 	var exit *storage.ExitError
 	switch {
 	case errors.As(err, &corrupt):
-		i.addFinding(SeverityProblem, "start the server: it quarantines the data and copies it from the others as soon as they have a quorum; a single server needs a backup, restored into an empty directory", "%v", err)
+		i.addFinding(
+			SeverityProblem,
+			"start the server: it quarantines the data and copies it from the others as soon as they have a quorum; a single server needs a backup, restored into an empty directory",
+			"%v",
+			err,
+		)
 	case errors.As(err, &exit) && exit.Code == storage.ExitRemoved:
 		i.addFinding(SeverityProblem, "to join again, start with an empty data directory", "%v", err)
 	case errors.As(err, &exit) && exit.Code == storage.ExitUnknownVersion:
@@ -101,11 +107,13 @@ func (i *Inspection) reportError(err error) error {
 // checkDirectory reports quarantined data and overly permissive directory modes.
 func (i *Inspection) checkDirectory() {
 	if q, found, err := storage.ReadQuarantine(storage.Directory(i.Dir)); err == nil && found {
-		i.addFinding(SeverityWarning, "start it with --join: it becomes a member again once the others have a quorum", "the former data was corrupt (%s) and was moved to %s", q.Because, q.Directory)
+		i.addFinding(SeverityWarning, "start it with --join: it becomes a member again once the others have a quorum",
+			"the former data was corrupt (%s) and was moved to %s", q.Because, q.Directory)
 	}
 	aside, err := filepath.Glob(filepath.Join(i.Dir, "quarantine-*"))
 	if err == nil && len(aside) > 0 {
-		i.addFinding(SeverityWarning, "delete them when they are no longer needed", "%d directories hold quarantined data (quarantine-*)", len(aside))
+		i.addFinding(SeverityWarning, "delete them when they are no longer needed",
+			"%d directories hold quarantined data (quarantine-*)", len(aside))
 	}
 	if info, err := os.Stat(i.Dir); err == nil && info.Mode().Perm()&0o077 != 0 {
 		i.addFinding(SeverityWarning, "chmod 700 "+i.Dir, "other users can read the data directory (mode %o)", info.Mode().Perm())
@@ -125,7 +133,8 @@ func (i *Inspection) checkFreeSpace(stores *storage.Stores) {
 	c := Config{DiskReserve: defaultReserve, DiskBallast: defaultBallast}
 	switch low, full, _ := c.diskLimits(size); {
 	case free < full:
-		i.addFinding(SeverityProblem, "free disk space, or make the disk larger; no restart is needed", "the disk has %d MiB free: below %d MiB a server rejects writes", free>>20, full>>20)
+		i.addFinding(SeverityProblem, "free disk space, or make the disk larger; no restart is needed",
+			"the disk has %d MiB free: below %d MiB a server rejects writes", free>>20, full>>20)
 	case free < low:
 		i.addFinding(SeverityWarning, "free disk space, or make the disk larger", "the disk has %d MiB free of %d MiB", free>>20, size>>20)
 	default:
@@ -175,7 +184,8 @@ func (i *Inspection) readSnapshots(all raft.SnapshotStore) error {
 			err = errors.Join(err, content.Close())
 		}
 		if err != nil {
-			i.addFinding(SeverityWarning, "start the server: it quarantines the snapshot, and reports an error if the snapshot is needed", "snapshot %s is damaged: %v", meta.ID, err)
+			i.addFinding(SeverityWarning, "start the server: it quarantines the snapshot, and reports an error if the snapshot is needed",
+				"snapshot %s is damaged: %v", meta.ID, err)
 			continue
 		}
 		if !newest {

@@ -52,10 +52,13 @@ func (j *joiner) start() error {
 		j.node.log.Warn("the data of this server was corrupt and was quarantined; it is waiting to join its cluster as a new server")
 	}
 	if j.node.hadState && j.node.cfg.BootstrapExpect > 0 {
-		j.node.log.Info("--bootstrap-expect is ignored: the data directory belongs to a cluster already", "bootstrap_expect", j.node.cfg.BootstrapExpect)
+		j.node.log.Info("--bootstrap-expect is ignored: the data directory belongs to a cluster already",
+			"bootstrap_expect", j.node.cfg.BootstrapExpect)
 	}
 	if !j.node.hadState && j.node.cfg.BootstrapExpect == 0 && len(j.node.cfg.Join) == 0 {
-		j.node.log.Warn("this server belongs to no cluster: start it with --bootstrap-expect N to create one of N servers, or with --join ADDRESS to join one; `hoist cluster join ADDRESS` does it without a restart")
+		j.node.log.Warn(
+			"this server belongs to no cluster: start it with --bootstrap-expect N to create one of N servers, or with --join ADDRESS to join one; `hoist cluster join ADDRESS` does it without a restart",
+		)
 	}
 	j.node.network.Serve()
 	j.node.runBackground(j.maintainGossip)
@@ -152,7 +155,8 @@ func (j *joiner) contactSeeds(seeds []string) error {
 			}
 			failed = append(failed, err)
 		case <-timeout.C:
-			return errors.Join(append(failed, fmt.Errorf("%d of %d addresses did not respond within %s", len(seeds)-len(failed), len(seeds), contactTimeout))...)
+			return errors.Join(append(failed,
+				fmt.Errorf("%d of %d addresses did not respond within %s", len(seeds)-len(failed), len(seeds), contactTimeout))...)
 		case <-j.node.ctx.Done():
 			return j.node.ctx.Err()
 		}
@@ -180,7 +184,8 @@ func (j *joiner) saveSeeds(seeds []string) error {
 // Join contacts servers at the given gossip addresses, in addition to those in Config.Join. It returns as soon as one responds.
 func (n *Node) Join(ctx context.Context, addrs []string) error {
 	if n.network == nil {
-		return fmt.Errorf("%w: this server runs without a network, so it cannot join a cluster: start it with a peer and a gossip address", ErrConfig)
+		return fmt.Errorf("%w: this server runs without a network, so it cannot join a cluster: start it with a peer and a gossip address",
+			ErrConfig)
 	}
 	done := make(chan error, 1)
 	if !n.spawn(func() { done <- n.joining.contactSeeds(addrs) }) {

@@ -67,11 +67,18 @@ func (k *keyring) open() error {
 	if data != nil {
 		var last savedKeys
 		if err := json.Unmarshal(data, &last); err != nil || len(last.Keys) == 0 {
-			return fmt.Errorf("%s in the data directory is damaged: delete it, and give this server the gossip key that the others use", keyringFile)
+			return fmt.Errorf("%s in the data directory is damaged: delete it, and give this server the gossip key that the others use",
+				keyringFile)
 		}
 		switch {
 		case slices.Contains(last.Removed, KeyID(configured)):
-			k.node.log.Warn("the configured gossip key was removed from the keyring, which takes precedence: put the new key into the key file of every server", "configured", KeyID(configured), "used", last.ids()[0])
+			k.node.log.Warn(
+				"the configured gossip key was removed from the keyring, which takes precedence: put the new key into the key file of every server",
+				"configured",
+				KeyID(configured),
+				"used",
+				last.ids()[0],
+			)
 			k.saved = last
 		case slices.Contains(last.Keys, k.saved.Keys[0]):
 			k.saved = last
@@ -246,7 +253,8 @@ func (n *Node) Keyring(ctx context.Context, verb, key string) ([]ServerKeys, err
 	}
 	switch {
 	case len(silent) > 0:
-		return all, reject("every server has to take part, and these do not: %s; start them, or remove those that never return", strings.Join(silent, ", "))
+		return all, reject("every server has to take part, and these do not: %s; start them, or remove those that never return",
+			strings.Join(silent, ", "))
 	case verb == KeyUse && len(without) > 0:
 		return all, reject("the key %s is missing on %s: install it first", key, strings.Join(without, ", "))
 	case verb == KeyRemove && len(without) == len(all):

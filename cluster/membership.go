@@ -76,7 +76,9 @@ func (ms *membership) admit(ctx context.Context, r joinRequest) joinResponse {
 func (ms *membership) checkVersion(id string) error {
 	inForce := ms.node.cfg.Store.State().ClusterVersion()
 	if m, ok := ms.node.gossip.find(id); ok && m.NewestVersion < inForce {
-		return fmt.Errorf("this server's release supports cluster version %d at most, and the cluster uses version %d: start a newer release", m.NewestVersion, inForce)
+		return fmt.Errorf(
+			"this server's release supports cluster version %d at most, and the cluster uses version %d: start a newer release",
+			m.NewestVersion, inForce)
 	}
 	return nil
 }
@@ -89,10 +91,12 @@ func (ms *membership) replaceServer(ctx context.Context, old raft.Server) error 
 		if ms.node.peers.addressOf(string(old.ID)) != string(old.Address) {
 			return ms.clearAddress(ctx, old)
 		}
-		return fmt.Errorf("the address %s belongs to server %s, which is running: give this server another address (--peer-advertise)", old.Address, old.ID)
+		return fmt.Errorf("the address %s belongs to server %s, which is running: give this server another address (--peer-advertise)",
+			old.Address, old.ID)
 	}
 	if err := ms.checkRemoval(string(old.ID)); err != nil {
-		return fmt.Errorf("the address %s belongs to server %s, which does not respond and cannot be replaced: %w", old.Address, old.ID, err)
+		return fmt.Errorf("the address %s belongs to server %s, which does not respond and cannot be replaced: %w",
+			old.Address, old.ID, err)
 	}
 	return ms.changeConfiguration(ctx, func() raft.IndexFuture { return ms.node.raft().RemoveServer(old.ID, 0, changeEnqueueTimeout) })
 }
@@ -101,7 +105,9 @@ func (ms *membership) replaceServer(ctx context.Context, old raft.Server) error 
 func (ms *membership) warnOfSameName(servers []raft.Server, r joinRequest) {
 	for _, s := range servers {
 		if m, ok := ms.node.gossip.find(string(s.ID)); ok && r.Name != "" && m.Name == r.Name && m.id != r.ServerID {
-			ms.node.log.Warn("a server joins with the name of an existing member; it replaces that member once it votes, unless both are running", "name", r.Name, "new", r.ServerID, "old", m.id)
+			ms.node.log.Warn(
+				"a server joins with the name of an existing member; it replaces that member once it votes, unless both are running",
+				"name", r.Name, "new", r.ServerID, "old", m.id)
 		}
 	}
 }
@@ -154,13 +160,18 @@ func (ms *membership) updateMembers(ctx context.Context, l *leadership) error {
 		}
 		if s.Suffrage != raft.Voter && r.healthy(now) && now.Sub(r.since) >= ms.node.cfg.PromoteAfter && r.lag <= maxLag {
 			if old, ok := ms.findPredecessor(s, servers, now); ok {
-				ms.node.log.Info("replacing an unreachable server with a new server of the same name", "name", ms.nameOf(string(s.ID)), "new", s.ID, "old", old)
-				if err := ms.changeConfiguration(ctx, func() raft.IndexFuture { return ms.node.raft().RemoveServer(old, 0, changeEnqueueTimeout) }); err != nil {
+				ms.node.log.Info("replacing an unreachable server with a new server of the same name",
+					"name", ms.nameOf(string(s.ID)), "new", s.ID, "old", old)
+				if err := ms.changeConfiguration(ctx, func() raft.IndexFuture {
+					return ms.node.raft().RemoveServer(old, 0, changeEnqueueTimeout)
+				}); err != nil {
 					return fmt.Errorf("remove server %s, which %s replaces: %w", old, s.ID, err)
 				}
 			}
 			ms.node.log.Info("promoting a server that has caught up to voter", "server", s.ID)
-			return ms.changeConfiguration(ctx, func() raft.IndexFuture { return ms.node.raft().AddVoter(s.ID, s.Address, 0, changeEnqueueTimeout) })
+			return ms.changeConfiguration(ctx, func() raft.IndexFuture {
+				return ms.node.raft().AddVoter(s.ID, s.Address, 0, changeEnqueueTimeout)
+			})
 		}
 	}
 	return nil

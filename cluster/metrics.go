@@ -21,24 +21,35 @@ func newMetrics() *metrics {
 	buckets := prometheus.ExponentialBuckets(0.00005, 2, 17) // 50 µs to 3.3 s
 	return &metrics{
 		fsync: prometheus.NewHistogramVec(prometheus.HistogramOpts{
-			Name: "hoist_fsync_duration_seconds",
-			Help: "Latency of one durable write to the log store. Above 0.25 s the disk slows all writes down: transfer leadership, or use a faster disk.", Buckets: buckets}, []string{"op"}),
+			Name:    "hoist_fsync_duration_seconds",
+			Help:    "Latency of one durable write to the log store. Above 0.25 s the disk slows all writes down: transfer leadership, or use a faster disk.",
+			Buckets: buckets,
+		}, []string{
+			"op",
+		}),
 		apply: prometheus.NewHistogram(prometheus.HistogramOpts{
-			Name: "hoist_apply_duration_seconds",
-			Help: "Time to apply and publish one batch of committed entries. It depends on the flags that are written: if it grows, make smaller writes.", Buckets: buckets}),
+			Name:    "hoist_apply_duration_seconds",
+			Help:    "Time to apply and publish one batch of committed entries. It depends on the flags that are written: if it grows, make smaller writes.",
+			Buckets: buckets,
+		}),
 		unknown: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "hoist_unknown_outcome_total",
 			Help: "Writes that failed with UNKNOWN_OUTCOME. If it grows without leader changes, check the network between servers."}),
 		fenced: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "hoist_fenced_total", Help: "Rejected rollout transitions from a deposed leader. No action is needed: this keeps a partitioned server from making decisions."}),
+			Name: "hoist_fenced_total",
+			Help: "Rejected rollout transitions from a deposed leader. No action is needed: this keeps a partitioned server from making decisions.",
+		}),
 		abandoned: prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "hoist_raft_abandoned_futures", Help: "Raft operations whose caller stopped waiting. If it does not return to 0, the disk hangs: restart the server."}),
+			Name: "hoist_raft_abandoned_futures",
+			Help: "Raft operations whose caller stopped waiting. If it does not return to 0, the disk hangs: restart the server."}),
 		offset: prometheus.NewGauge(prometheus.GaugeOpts{
 			Name: "hoist_clock_offset_seconds",
-			Help: "Median of the peers' wall clocks minus this server's. Beyond 1 s repair the time synchronisation: schedules follow the leader's clock."}),
+			Help: "Median of the peers' wall clocks minus this server's. Beyond 1 s repair the time synchronisation: schedules follow the leader's clock.",
+		}),
 		restarts: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "hoist_raft_restarts_total",
-			Help: "In-process Raft restarts after the log diverged from the leader's. If there is more than one after a fault, check the disk."}),
+			Help: "In-process Raft restarts after the log diverged from the leader's. If there is more than one after a fault, check the disk.",
+		}),
 	}
 }
 
@@ -58,7 +69,13 @@ func (s startup) registerMetrics(r prometheus.Registerer) error {
 	}
 	s.collectors = []prometheus.Collector{
 		newMemberMetrics(s.Node),
-		s.metrics.fsync, s.metrics.apply, s.metrics.unknown, s.metrics.fenced, s.metrics.abandoned, s.metrics.offset, s.metrics.restarts,
+		s.metrics.fsync,
+		s.metrics.apply,
+		s.metrics.unknown,
+		s.metrics.fenced,
+		s.metrics.abandoned,
+		s.metrics.offset,
+		s.metrics.restarts,
 		gauge("hoist_raft_term",
 			"Current Raft term, which grows with each election. If it keeps growing, check the network between servers and their load.",
 			func() float64 { return float64(s.raft().CurrentTerm()) }),
@@ -74,23 +91,27 @@ func (s startup) registerMetrics(r prometheus.Registerer) error {
 		gauge("hoist_raft_has_leader",
 			"1 while this server knows a leader. If it is 0 on every server, writes fail: start the missing servers.",
 			func() float64 { _, id := s.raft().LeaderWithID(); return truth(id != "") }),
-		gauge("hoist_disk_free_bytes",
+		gauge(
+			"hoist_disk_free_bytes",
 			"Free space on the disk of the data directory. Free more before it falls below disk_reserve or 5 %, where the server rejects writes.",
-			func() float64 { return float64(s.diskMonitor.free.Load()) }),
+			func() float64 { return float64(s.diskMonitor.free.Load()) },
+		),
 		gauge("hoist_disk_size_bytes",
 			"Size of the disk of the data directory, or 0 if unknown. Compare hoist_disk_free_bytes with it.",
 			func() float64 { return float64(s.diskMonitor.size.Load()) }),
 		gauge("hoist_disk_full",
 			"1 while the disk is too full to take writes. Free some space; no restart is needed.",
 			func() float64 { return truth(s.diskMonitor.full.Load()) }),
-		gauge("hoist_event_files_bytes",
+		gauge(
+			"hoist_event_files_bytes",
 			"Size of the events that experiments and rollouts still need. Near the limit of 4 GiB, end the oldest unneeded ones so that new events can be stored.",
 			func() float64 {
 				if j := s.events.Load(); j != nil {
 					return float64(j.Size())
 				}
 				return 0
-			}),
+			},
+		),
 		gauge("hoist_state_age_seconds",
 			"Time since this server knew that its state was current. Above 30 s it serves stale flags: check its connection to the leader.",
 			func() float64 { return s.Age().Seconds() }),

@@ -20,12 +20,21 @@ func newMemberMetrics(n *Node) *memberMetrics {
 		return prometheus.NewDesc(name, help, []string{"member"}, nil)
 	}
 	return &memberMetrics{node: n,
-		voters:  one("hoist_cluster_voters", "Number of voters. Run 3 or 5: an even number tolerates no more failures than the odd number below it."),
-		healthy: one("hoist_cluster_healthy_voters", "Voters that this server considers alive. If some are missing, hoist cluster members lists them."),
-		canLose: one("hoist_cluster_can_lose", "Healthy voters that may still fail before the quorum is lost. At 0 the next failure stops writes: bring back the servers that are missing."),
-		lag:     each("hoist_member_lag_entries", "Committed entries that the member lacks; reported by the leader. If it keeps growing, the member's disk or network is too slow."),
-		contact: each("hoist_member_last_contact_seconds", "Time since the member last responded; reported by the leader. Above a few seconds the member is down or partitioned."),
-		disk:    each("hoist_member_disk_free_bytes", "Free space on the member's disk, if known. Free more before it falls to 5 %."),
+		voters: one("hoist_cluster_voters",
+			"Number of voters. Run 3 or 5: an even number tolerates no more failures than the odd number below it."),
+		healthy: one("hoist_cluster_healthy_voters",
+			"Voters that this server considers alive. If some are missing, hoist cluster members lists them."),
+		canLose: one(
+			"hoist_cluster_can_lose",
+			"Healthy voters that may still fail before the quorum is lost. At 0 the next failure stops writes: bring back the servers that are missing.",
+		),
+		lag: each(
+			"hoist_member_lag_entries",
+			"Committed entries that the member lacks; reported by the leader. If it keeps growing, the member's disk or network is too slow.",
+		),
+		contact: each("hoist_member_last_contact_seconds",
+			"Time since the member last responded; reported by the leader. Above a few seconds the member is down or partitioned."),
+		disk: each("hoist_member_disk_free_bytes", "Free space on the member's disk, if known. Free more before it falls to 5 %."),
 	}
 }
 

@@ -93,7 +93,8 @@ func TestNode_ThreeOverLoopbackConverge(t *testing.T) {
 		_, err = n.Propose(t.Context(), &fsm.Proposal{Actor: operatorActor, Command: make([]byte, 2<<20)})
 		var rejected *model.Error
 		require.ErrorAs(t, err, &rejected)
-		require.Contains(t, []model.Kind{model.KindMalformed, model.KindInvalid}, rejected.Kind, "no server sends what is too long for a message")
+		require.Contains(t, []model.Kind{model.KindMalformed, model.KindInvalid}, rejected.Kind,
+			"no server sends what is too long for a message")
 		s := n.Status()
 		require.Len(t, s.Members, 3)
 		require.Equal(t, 2, s.Quorum)

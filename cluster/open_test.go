@@ -119,7 +119,9 @@ func TestNode_FailsWhenDataDirectoryIsDeleted(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			dir := filepath.Join(t.TempDir(), "data")
-			node, err := cluster.Open(t.Context(), cluster.Config{Store: fsm.NewStore(), DataDir: dir, LogStore: storage.WAL, Logger: testLogger()})
+			node, err := cluster.Open(t.Context(), cluster.Config{
+				Store: fsm.NewStore(), DataDir: dir, LogStore: storage.WAL, Logger: testLogger(),
+			})
 			require.NoError(t, err)
 			defer node.Close()
 			_, err = node.Propose(t.Context(), putFlagProposal(t, "a"))
@@ -162,10 +164,13 @@ func TestMetrics_OneNodePerRegistry(t *testing.T) {
 		for _, f := range families {
 			names[f.GetName()] = true
 		}
-		for _, name := range []string{"hoist_raft_term", "hoist_raft_commit_index", "hoist_raft_applied_index", "hoist_raft_is_leader", "hoist_raft_has_leader",
+		for _, name := range []string{
+			"hoist_raft_term", "hoist_raft_commit_index", "hoist_raft_applied_index", "hoist_raft_is_leader", "hoist_raft_has_leader",
 			"hoist_apply_duration_seconds", "hoist_fsync_duration_seconds", "hoist_state_age_seconds", "hoist_snapshot_age_seconds",
 			"hoist_unknown_outcome_total", "hoist_fenced_total", "hoist_raft_abandoned_futures", "hoist_clock_offset_seconds",
-			"hoist_cluster_voters", "hoist_cluster_healthy_voters", "hoist_cluster_can_lose", "hoist_raft_restarts_total", "hoist_disk_full", "hoist_event_files_bytes"} {
+			"hoist_cluster_voters", "hoist_cluster_healthy_voters", "hoist_cluster_can_lose",
+			"hoist_raft_restarts_total", "hoist_disk_full", "hoist_event_files_bytes",
+		} {
 			require.True(t, names[name], name)
 		}
 		require.NoError(t, node.Close())

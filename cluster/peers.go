@@ -53,10 +53,11 @@ type peerState struct {
 	DiskFree      uint64        `json:"disk_free,omitempty"`
 	DiskSize      uint64        `json:"disk_size,omitempty"` // 0 if unknown
 	DiskFull      bool          `json:"disk_full,omitempty"` // it rejects writes
-	Upgraded      int64         `json:"upgraded,omitempty"`  // milliseconds since it was upgraded to LawHigh; 0 if it started with that version
-	RaisesIn      int64         `json:"raises_in,omitempty"` // leader only: milliseconds until it activates the next state version
-	Archiving     bool          `json:"archiving,omitempty"` // its archives have not yet caught up in this epoch
-	Queries       bool          `json:"queries,omitempty"`   // it supports kindQuery
+	// milliseconds since it was upgraded to LawHigh; 0 if it started with that version
+	Upgraded  int64 `json:"upgraded,omitempty"`
+	RaisesIn  int64 `json:"raises_in,omitempty"` // leader only: milliseconds until it activates the next state version
+	Archiving bool  `json:"archiving,omitempty"` // its archives have not yet caught up in this epoch
+	Queries   bool  `json:"queries,omitempty"`   // it supports kindQuery
 
 	Precomputes bool `json:"precomputes,omitempty"` // it supports kindPrecompute
 }
@@ -74,12 +75,14 @@ func (m *peerMonitor) localState() peerState {
 	}
 	return peerState{
 		ServerID: m.node.id(), ClusterID: m.node.clusterID(), OldestVersion: fsm.OldestStateVersion, NewestVersion: fsm.StateVersion,
-		Term: m.node.raft().CurrentTerm(), Last: m.node.raft().LastIndex(), Applied: state.Index(), Epoch: state.Epoch(), Domain: state.DomainHash(), Age: m.node.Age().Milliseconds(),
+		Term: m.node.raft().CurrentTerm(), Last: m.node.raft().LastIndex(), Applied: state.Index(),
+		Epoch: state.Epoch(), Domain: state.DomainHash(), Age: m.node.Age().Milliseconds(),
 		Leader: leads, Settled: leads && settled, Servers: servers, BootstrapSet: m.node.joining.bootstrapSet.chosen(),
 		Wall:     m.node.cfg.Hooks.Wall().UnixMicro(),
 		DiskFree: m.node.diskMonitor.free.Load(), DiskSize: m.node.diskMonitor.size.Load(), DiskFull: m.node.diskMonitor.full.Load(),
-		Upgraded: m.node.progress.sinceUpgrade().Milliseconds(), RaisesIn: raisesIn.Milliseconds(), Archiving: m.node.archives.catchingUp(state.Epoch()),
-		Queries: true, Precomputes: true,
+		Upgraded: m.node.progress.sinceUpgrade().Milliseconds(), RaisesIn: raisesIn.Milliseconds(),
+		Archiving: m.node.archives.catchingUp(state.Epoch()),
+		Queries:   true, Precomputes: true,
 	}
 }
 
@@ -250,7 +253,8 @@ func (m *peerMonitor) stopRemoved(s peerState) {
 	if err := removal.Save(m.node.stores.Files); err != nil {
 		m.node.log.Error("cannot save the removal; this server checks with its cluster again at the next start", "error", err)
 	}
-	m.node.failf(storage.ExitRemoved, "server %s was removed from cluster %s; to join again, start it with an empty data directory", m.node.id(), s.ClusterID)
+	m.node.failf(storage.ExitRemoved,
+		"server %s was removed from cluster %s; to join again, start it with an empty data directory", m.node.id(), s.ClusterID)
 }
 
 // clockCorrection returns the median offset of the voters' clocks from the local clock. Their last readings are advanced by monotonic time,
@@ -343,7 +347,14 @@ func (m *peerMonitor) handleForward(ctx context.Context, body []byte) []byte {
 	}
 	p, err := fsm.DecodeProposal(data)
 	if err != nil {
-		return attempt{err: &model.Error{Kind: model.KindMalformed, Op: "propose", Detail: "the leader cannot read the write that this server forwarded: do all servers run compatible releases?", Err: err}}.encode()
+		return attempt{
+			err: &model.Error{
+				Kind:   model.KindMalformed,
+				Op:     "propose",
+				Detail: "the leader cannot read the write that this server forwarded: do all servers run compatible releases?",
+				Err:    err,
+			},
+		}.encode()
 	}
 	l := m.node.leadership.Load()
 	if l == nil {
@@ -382,7 +393,8 @@ type readIndexResponse struct {
 // requestReadIndex requests a read index from the leader.
 func (m *peerMonitor) requestReadIndex(ctx context.Context, leader string) (index uint64, epoch string, err error) {
 	deadline, _ := ctx.Deadline() // runRounds always sets a deadline
-	body, err := m.node.network.RequestUntil(ctx, m.node.runner.leaderGone(leader), leader, kindReadIndex, appendTimeout(nil, time.Until(deadline)))
+	body, err := m.node.network.RequestUntil(ctx, m.node.runner.leaderGone(leader), leader,
+		kindReadIndex, appendTimeout(nil, time.Until(deadline)))
 	if err != nil {
 		return 0, "", err
 	}

@@ -60,7 +60,9 @@ func (a attempt) coversEarlierAttempts() bool {
 	if !errors.As(a.err, &e) || e.Replayed {
 		return true
 	}
-	return !slices.Contains([]model.Kind{model.KindOverloaded, model.KindReadOnlyDisk, model.KindDenied, model.KindUnknownToken, model.KindRestored}, e.Kind)
+	return !slices.Contains([]model.Kind{
+		model.KindOverloaded, model.KindReadOnlyDisk, model.KindDenied, model.KindUnknownToken, model.KindRestored,
+	}, e.Kind)
 }
 
 // Propose commits a proposal through the current leader and returns after it is applied locally, so the caller can read its own write on
@@ -69,8 +71,8 @@ func (a attempt) coversEarlierAttempts() bool {
 // Failed attempts are retried until the deadline of ctx, or for 10 s if it has none. Retries keep the request ID, so the write is executed
 // at most once.
 //
-// Errors are of type *model.Error. After UNKNOWN_OUTCOME the write may still take effect; retry it with the same request ID. After NO_QUORUM
-// or NOT_LEADER it definitely did not. BEHIND comes with a valid receipt: the write is committed but not yet applied locally.
+// Errors are of type *model.Error. After UNKNOWN_OUTCOME the write may still take effect; retry it with the same request ID. After
+// NO_QUORUM or NOT_LEADER it definitely did not. BEHIND comes with a valid receipt: the write is committed but not yet applied locally.
 func (n *Node) Propose(ctx context.Context, p *fsm.Proposal) (fsm.Receipt, error) {
 	if _, ok := ctx.Deadline(); !ok {
 		var cancel context.CancelFunc
@@ -117,7 +119,8 @@ func (pr *proposer) proposeWithRetry(ctx context.Context, p *fsm.Proposal) (fsm.
 		}
 		// A server that is catching up fails immediately, so that the caller tries another. Without a leader, wait long enough for an
 		// election.
-		if a.status == catchingUp || ctx.Err() != nil || pr.node.ctx.Err() != nil || !leaderless.IsZero() && time.Since(leaderless) >= timeout {
+		if a.status == catchingUp || ctx.Err() != nil || pr.node.ctx.Err() != nil ||
+			!leaderless.IsZero() && time.Since(leaderless) >= timeout {
 			return fsm.Receipt{}, pr.giveUp(a, maybe)
 		}
 		wait := time.NewTimer(retryPause)
@@ -172,7 +175,8 @@ func (pr *proposer) finish(ctx context.Context, a attempt) (fsm.Receipt, error) 
 	}
 	if err := pr.node.awaitApplied(ctx, revision); err != nil && a.err == nil {
 		return a.receipt, &model.Error{Kind: model.KindBehind, Op: "propose", Revision: pr.node.cfg.Store.State().Index(),
-			Detail: "the write is committed, but this server did not apply it before the deadline: read with min_revision to wait for it", Err: err}
+			Detail: "the write is committed, but this server did not apply it before the deadline: read with min_revision to wait for it",
+			Err:    err}
 	}
 	return a.receipt, a.err
 }
@@ -183,15 +187,19 @@ func (pr *proposer) giveUp(last attempt, maybe bool) error {
 	switch {
 	case maybe:
 		pr.node.metrics.unknown.Inc()
-		e.Kind, e.Detail = model.KindUnknownOutcome, "the write was sent, but no response arrived: it may or may not take effect; repeat it with the same request id to find out"
+		e.Kind, e.Detail = model.KindUnknownOutcome,
+			"the write was sent, but no response arrived: it may or may not take effect; repeat it with the same request id to find out"
 	case errors.Is(last.err, peer.ErrClosing):
 		e.Kind, e.Detail = model.KindNotLeader, "this server is stopping: repeat the write on another server"
 	case last.status == catchingUp:
-		e.Kind, e.Detail = model.KindNotLeader, "this server has just started and is catching up: repeat the write on another server, or here in a moment"
+		e.Kind, e.Detail =
+			model.KindNotLeader, "this server has just started and is catching up: repeat the write on another server, or here in a moment"
 	case last.status == noLeader:
-		e.Kind, e.Detail = model.KindNoQuorum, "there is no leader, because too few servers are running or connected, so nothing can be written; evaluations keep working"
+		e.Kind, e.Detail = model.KindNoQuorum,
+			"there is no leader, because too few servers are running or connected, so nothing can be written; evaluations keep working"
 	default:
-		e.Kind, e.Detail = model.KindNotLeader, "the leader could not be reached, so the write did not happen: repeat it, here or on another server"
+		e.Kind, e.Detail =
+			model.KindNotLeader, "the leader could not be reached, so the write did not happen: repeat it, here or on another server"
 	}
 	return e
 }
@@ -244,7 +252,14 @@ func (pr *proposer) appendAndWait(ctx context.Context, data []byte) attempt {
 	future := pr.node.raft().Apply(data, timeout)
 	err := pr.node.await(ctx, releasingFuture{future, func() { pr.appends.release(len(data)) }})
 	if errors.Is(err, raft.ErrAbortedByRestore) && pr.node.restores.restoreCommitted(ctx) {
-		return attempt{err: &model.Error{Kind: model.KindRestored, Op: "propose", Detail: "the cluster was restored from a backup meanwhile and the write did not happen: read the current state before retrying", Err: err}}
+		return attempt{
+			err: &model.Error{
+				Kind:   model.KindRestored,
+				Op:     "propose",
+				Detail: "the cluster was restored from a backup meanwhile and the write did not happen: read the current state before retrying",
+				Err:    err,
+			},
+		}
 	}
 	if err != nil {
 		return attempt{status: classifyRaftError(err), err: err}

@@ -17,12 +17,22 @@ func (j *joiner) quarantine(why *storage.CorruptError) error {
 		j.node.log.Warn("the saved addresses of the other servers cannot be read; --join still works", "error", err)
 	}
 	if len(seeds) == 0 && len(j.node.cfg.Join) == 0 {
-		return &storage.ExitError{Code: storage.ExitDisk, Detail: fmt.Sprintf("%s, and no other server is known that has a copy; restore a backup into an empty data directory "+
-			"(hoist cluster restore FILE), or name a member with --join", why)}
+		return &storage.ExitError{
+			Code: storage.ExitDisk,
+			Detail: fmt.Sprintf("%s, and no other server is known that has a copy; restore a backup into an empty data directory "+
+				"(hoist cluster restore FILE), or name a member with --join", why),
+		}
 	}
 	q := storage.NewQuarantine(dir, why)
-	j.node.log.Error("the data of this server is corrupt and was quarantined; it rejoins its cluster as a new server once a majority of the others is running",
-		"because", why, "old_server", q.ServerID, "directory", filepath.Join(j.node.cfg.DataDir, q.Directory))
+	j.node.log.Error(
+		"the data of this server is corrupt and was quarantined; it rejoins its cluster as a new server once a majority of the others is running",
+		"because",
+		why,
+		"old_server",
+		q.ServerID,
+		"directory",
+		filepath.Join(j.node.cfg.DataDir, q.Directory),
+	)
 	return q.Execute(dir)
 }
 

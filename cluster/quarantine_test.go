@@ -40,8 +40,10 @@ func corruptions() map[string]corruption {
 	return map[string]corruption{
 		"the log's head is overwritten": head,
 		"the log's file is cut off":     {"raft.db is corrupt", truncateLogFile},
-		"the log's file is lost":        {"raft.db is missing", func(t *testing.T, dir string) { require.NoError(t, os.Remove(filepath.Join(dir, "raft.db"))) }},
-		"the identity is overwritten":   {"node.json is corrupt", overwrite("node.json", 0, 10)},
+		"the log's file is lost": {"raft.db is missing", func(t *testing.T, dir string) {
+			require.NoError(t, os.Remove(filepath.Join(dir, "raft.db")))
+		}},
+		"the identity is overwritten": {"node.json is corrupt", overwrite("node.json", 0, 10)},
 		"a snapshot does not match its checksum": {"snapshot", func(t *testing.T, dir string) {
 			all, err := filepath.Glob(filepath.Join(dir, "snapshots", "*", "state.bin"))
 			require.NoError(t, err)
@@ -52,7 +54,9 @@ func corruptions() map[string]corruption {
 				overwrite(name, 20, 4)(t, dir)
 			}
 		}},
-		"the snapshots are lost and the log was cut": {"it begins at entry", func(t *testing.T, dir string) { require.NoError(t, os.RemoveAll(filepath.Join(dir, "snapshots"))) }},
+		"the snapshots are lost and the log was cut": {"it begins at entry", func(t *testing.T, dir string) {
+			require.NoError(t, os.RemoveAll(filepath.Join(dir, "snapshots")))
+		}},
 	}
 }
 
@@ -77,7 +81,8 @@ func TestQuarantine_NodeRejoinsAsNewServer(t *testing.T) {
 			require.Len(t, aside, 1)
 			receipt, err := members[0].node.Propose(t.Context(), putFlagProposal(t, "after"))
 			require.NoError(t, err)
-			require.Eventually(t, func() bool { return victim.config.Store.State().Index() >= receipt.Revision }, time.Minute, 10*time.Millisecond)
+			require.Eventually(t, func() bool { return victim.config.Store.State().Index() >= receipt.Revision },
+				time.Minute, 10*time.Millisecond)
 			require.Equal(t, "non-voter", victim.node.Status().Role)
 			for _, m := range members[0].node.Status().Members {
 				require.False(t, m.ID == old && m.Role != "gossip-only", "the old server gave its place up")
@@ -148,7 +153,10 @@ func TestQuarantine_SkippedWithoutPeers(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
 			open := func() (*cluster.Node, error) {
-				return cluster.Open(t.Context(), cluster.Config{Store: fsm.NewStore(), DataDir: dir, PeerAddr: "127.0.0.1:0", GossipAddr: "127.0.0.1:0", BootstrapExpect: 1, Logger: testLogger()})
+				return cluster.Open(t.Context(), cluster.Config{
+					Store: fsm.NewStore(), DataDir: dir, PeerAddr: "127.0.0.1:0", GossipAddr: "127.0.0.1:0",
+					BootstrapExpect: 1, Logger: testLogger(),
+				})
 			}
 			node, err := open()
 			require.NoError(t, err)
@@ -195,7 +203,8 @@ func TestQuarantine_WaitsForQuorumInsteadOfBootstrapping(t *testing.T) {
 			before := members[0].config.Store.State().Index()
 			require.Equal(t, victims == 3, before == 0)
 			for _, m := range members {
-				require.Eventually(t, func() bool { return len(m.node.Status().Members) >= 3 }, time.Minute, 10*time.Millisecond, "they see each other")
+				require.Eventually(t, func() bool { return len(m.node.Status().Members) >= 3 },
+					time.Minute, 10*time.Millisecond, "they see each other")
 			}
 			last := members[2].node
 			founded := func() bool {

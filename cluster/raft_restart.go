@@ -86,7 +86,8 @@ func (rr *raftRunner) restartIfAhead() {
 	if !rr.aheadOfLog() {
 		return
 	}
-	rr.node.log.Warn("the log differed from the leader's and was replaced by a snapshot; raft is restarted", "last", rr.node.raft().LastIndex())
+	rr.node.log.Warn("the log differed from the leader's and was replaced by a snapshot; raft is restarted",
+		"last", rr.node.raft().LastIndex())
 	if err := rr.restartRaft(); err != nil {
 		rr.node.failf(storage.ExitDisk, "raft could not be restarted: %v; restart the server, which repairs the log", err)
 	}

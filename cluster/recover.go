@@ -92,7 +92,15 @@ func rewriteAsSingleVoter(stores *storage.Stores, m *stateMachine, id storage.Id
 	// Raft requires an address. The server replaces this placeholder once it leads.
 	address, transport := raft.NewInmemTransport("")
 	self := raft.Configuration{Servers: []raft.Server{{ID: c.LocalID, Address: address}}}
-	log := &storage.GuardedLog{LogStore: stores.Log, Stable: stores.Stable, Duration: newMetrics().fsync, Fail: func(error) {}, Isolate: func() {}, MakeRoom: func() bool { return false }, Absent: func() {}}
+	log := &storage.GuardedLog{
+		LogStore: stores.Log,
+		Stable:   stores.Stable,
+		Duration: newMetrics().fsync,
+		Fail:     func(error) {},
+		Isolate:  func() {},
+		MakeRoom: func() bool { return false },
+		Absent:   func() {},
+	}
 	err := raft.RecoverCluster(c, recoveredMachine{m, r}, log, log, stores.Snapshots, transport, self)
 	if err != nil {
 		return fmt.Errorf("recover: %w", err)

@@ -96,7 +96,8 @@ func checkGap(log raft.LogStore, from, upTo uint64) (last uint64, err error) {
 	case err != nil:
 		return 0, storage.Corrupted("the log", err)
 	case first > from:
-		return 0, storage.Corrupted("the log", fmt.Errorf("it begins at entry %d, but the newest intact snapshot ends before entry %d", first, from))
+		return 0, storage.Corrupted("the log",
+			fmt.Errorf("it begins at entry %d, but the newest intact snapshot ends before entry %d", first, from))
 	case upTo >= from && last < upTo:
 		return 0, storage.Corrupted("the log", fmt.Errorf("it ends at entry %d, and entry %d was applied", last, upTo))
 	case last > 0:

@@ -56,11 +56,18 @@ func (n *Node) RestoreWith(ctx context.Context, file []byte, options RestoreOpti
 		return Restored{}, err
 	}
 	if n.leadership.Load() == nil {
-		return Restored{}, &model.Error{Kind: model.KindNotLeader, Op: "restore", Detail: "only the leader restores a backup: `hoist cluster status` names it"}
+		return Restored{}, &model.Error{
+			Kind:   model.KindNotLeader,
+			Op:     "restore",
+			Detail: "only the leader restores a backup: `hoist cluster status` names it",
+		}
 	}
 	if made, inForce := state.ClusterVersion(), n.cfg.Store.State().ClusterVersion(); made > inForce {
 		return Restored{}, &model.Error{Kind: model.KindIllegal, Op: "restore", Detail: fmt.Sprintf(
-			"the backup was made under cluster version %d, but version %d is active until every server runs a release that supports the newer one: finish the upgrade, then repeat the restore", made, inForce)}
+			"the backup was made under cluster version %d, but version %d is active until every server runs a release that supports the newer one: finish the upgrade, then repeat the restore",
+			made,
+			inForce,
+		)}
 	}
 	if !n.restores.maintenance.CompareAndSwap(false, true) {
 		return Restored{}, &model.Error{Kind: model.KindIllegal, Op: "restore", Detail: "a restore is already in progress"}
@@ -69,14 +76,16 @@ func (n *Node) RestoreWith(ctx context.Context, file []byte, options RestoreOpti
 	r := Restored{Manifest: m, Epoch: uuid.NewString()}
 	if err := n.archives.stage(file[len(file)-int(m.ArchiveSize):], r.Epoch); err != nil {
 		return Restored{}, &model.Error{Kind: model.KindIllegal, Op: "restore", Err: err,
-			Detail: fmt.Sprintf("nothing was restored, because the archives of the backup cannot be unpacked on %s: %v", n.cfg.NodeName, err)}
+			Detail: fmt.Sprintf("nothing was restored, because the archives of the backup cannot be unpacked on %s: %v",
+				n.cfg.NodeName, err)}
 	}
 	if state, err = n.restores.amend(ctx, state.WithNewEpoch(r.Epoch, n.clusterID()), options); err != nil {
 		return Restored{}, &model.Error{Kind: model.KindIllegal, Op: "restore", Err: err,
 			Detail: fmt.Sprintf("nothing was restored, because the kills or the freeze cannot be added to the backup: %v", err)}
 	}
 	hashes := &domainHashes{trail: n.cfg.Store.Trail(), epoch: r.Epoch, installed: state.DomainHash(), byIndex: map[uint64]string{}}
-	n.log.Warn("the cluster is being restored from a backup; writes are rejected until all reachable servers have it", "made_at", m.At, "backup_revision", m.Revision, "revision", n.cfg.Store.State().Index())
+	n.log.Warn("the cluster is being restored from a backup; writes are rejected until all reachable servers have it",
+		"made_at", m.At, "backup_revision", m.Revision, "revision", n.cfg.Store.State().Index())
 	begun := &restoreRun{done: make(chan struct{})}
 	// Store this before Raft aborts the in-flight writes, each of which then checks whether the restore was committed.
 	n.restores.restore.Store(begun)
@@ -121,12 +130,22 @@ func (rs *restorer) replaceState(ctx context.Context, state *fsm.State) error {
 	now := state.Now() // read now, so that state can be garbage collected while Raft decodes another copy
 	err = rs.node.raft().Restore(&meta, bytes.NewReader(content), restoreTimeout(ctx))
 	if err == nil {
-		command := fsm.LeaderEstablished{Term: rs.node.raft().CurrentTerm(), ServerID: rs.node.id(), LawLow: fsm.OldestStateVersion, LawHigh: fsm.StateVersion}
+		command := fsm.LeaderEstablished{
+			Term:     rs.node.raft().CurrentTerm(),
+			ServerID: rs.node.id(),
+			LawLow:   fsm.OldestStateVersion,
+			LawHigh:  fsm.StateVersion,
+		}
 		// The backup's time may be ahead of the local clock, and log time must never decrease.
 		err = rs.node.proposeSystem(ctx, command, max(now, rs.node.cfg.Hooks.Wall().UnixMilli()))
 	}
 	if err != nil {
-		return &model.Error{Kind: model.KindUnknownOutcome, Op: "restore", Detail: "the restore did not finish: `hoist cluster status` shows whether it happened (the epoch is a new one then); if not, repeat it", Err: err}
+		return &model.Error{
+			Kind:   model.KindUnknownOutcome,
+			Op:     "restore",
+			Detail: "the restore did not finish: `hoist cluster status` shows whether it happened (the epoch is a new one then); if not, repeat it",
+			Err:    err,
+		}
 	}
 	return nil
 }
@@ -167,7 +186,8 @@ func (rs *restorer) resyncDiverged(l *leadership, servers []raft.Server, now tim
 		l.divergedAt = now
 	case now.Sub(l.divergedAt) >= divergenceGrace:
 		l.divergedAt = now
-		rs.node.log.Warn("a server holds the data of a restore that failed; it gets a snapshot of the cluster's data", "server", servers[diverged].ID)
+		rs.node.log.Warn("a server holds the data of a restore that failed; it gets a snapshot of the cluster's data",
+			"server", servers[diverged].ID)
 		rs.node.spawn(func() { rs.node.diskMonitor.compactLog(0) })
 	}
 }
@@ -225,11 +245,13 @@ func (rs *restorer) verifyRestore(ctx context.Context, r Restored, hashes *domai
 			report := rs.node.peers.reports.get(id)
 			matches, differs := hashes.compare(report.state.Applied, report.state.Domain)
 			switch name := rs.node.membership.nameOf(id); {
-			case !report.healthy(time.Now()) || report.state.Epoch != r.Epoch || report.state.Applied < r.Revision || withArchives && report.state.Archiving:
+			case !report.healthy(time.Now()) || report.state.Epoch != r.Epoch || report.state.Applied < r.Revision ||
+				withArchives && report.state.Archiving:
 				missing = append(missing, name)
 			case differs:
 				return verified, missing, &model.Error{Kind: model.KindInternal, Op: "restore", Target: name,
-					Detail: fmt.Sprintf("%s shows the domain hash %s after the restore, the leader has %s", name, report.state.Domain, hashes.byIndex[report.state.Applied])}
+					Detail: fmt.Sprintf("%s shows the domain hash %s after the restore, the leader has %s", name,
+						report.state.Domain, hashes.byIndex[report.state.Applied])}
 			case !matches:
 				missing = append(missing, name)
 			default:
@@ -252,5 +274,9 @@ func (rs *restorer) checkNotRestoring() error {
 	if !rs.maintenance.Load() {
 		return nil
 	}
-	return &model.Error{Kind: model.KindRestored, Op: "propose", Detail: "the cluster is being restored from a backup and the write did not happen: wait a moment, then read the current state before retrying"}
+	return &model.Error{
+		Kind:   model.KindRestored,
+		Op:     "propose",
+		Detail: "the cluster is being restored from a backup and the write did not happen: wait a moment, then read the current state before retrying",
+	}
 }

@@ -21,12 +21,15 @@ func proposeAsUser(t *testing.T, node *cluster.Node, c fsm.Command) {
 	t.Helper()
 	command, err := fsm.EncodeCommand(c)
 	require.NoError(t, err)
-	proposeWithRetry(t, node, &fsm.Proposal{RequestID: uuid.NewString(), Actor: model.Actor{Kind: model.ActorUser, ID: "ann"}, Command: command})
+	proposeWithRetry(t, node, &fsm.Proposal{
+		RequestID: uuid.NewString(), Actor: model.Actor{Kind: model.ActorUser, ID: "ann"}, Command: command,
+	})
 }
 
 func TestRestoreWith_NoServerPublishesStateWithoutKillOrFreeze(t *testing.T) {
 	t.Parallel()
-	nodes, stores := startThreeNodesWithStores(t, func(c *cluster.Config) { // a restore cannot be retried, so the leader must keep its lease
+	// a restore cannot be retried, so the leader must keep its lease
+	nodes, stores := startThreeNodesWithStores(t, func(c *cluster.Config) {
 		c.Hooks.Raft = func(r *raft.Config) {
 			r.HeartbeatTimeout, r.ElectionTimeout, r.LeaderLeaseTimeout = 3*time.Second, 3*time.Second, 3*time.Second
 		}

@@ -21,7 +21,9 @@ func TestSnapshot_TriggeredByLongLogTail(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		stores := storage.MemoryStores()
 		open := func() *cluster.Node {
-			node, err := cluster.Open(t.Context(), cluster.Config{Store: fsm.NewStore(), Logger: testLogger(), SnapshotBytes: 8 * 4000, Hooks: cluster.Hooks{Stores: stores}})
+			node, err := cluster.Open(t.Context(), cluster.Config{
+				Store: fsm.NewStore(), Logger: testLogger(), SnapshotBytes: 8 * 4000, Hooks: cluster.Hooks{Stores: stores},
+			})
 			require.NoError(t, err)
 			return node
 		}
@@ -79,20 +81,26 @@ func TestSnapshot_TriggeredByLongLogTail(t *testing.T) {
 func TestSnapshot_TriggeredByLargeCommit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		stores := storage.MemoryStores()
-		node, err := cluster.Open(t.Context(), cluster.Config{Store: fsm.NewStore(), Logger: testLogger(), SnapshotBytes: 4 << 20, Hooks: cluster.Hooks{Stores: stores}})
+		node, err := cluster.Open(t.Context(), cluster.Config{
+			Store: fsm.NewStore(), Logger: testLogger(), SnapshotBytes: 4 << 20, Hooks: cluster.Hooks{Stores: stores},
+		})
 		require.NoError(t, err)
 		batch := fsm.Batch{Scope: model.Scope{Tenant: "default", Environment: "dev"}}
 		for i := range 3000 {
 			on := evaluator.Bool(true)
-			batch.Commands = append(batch.Commands, fsm.PutFlag{Scope: batch.Scope, Flag: &evaluator.Flag{Key: fmt.Sprint("flag-", i), Type: evaluator.TypeBoolean,
-				Kind: evaluator.KindConfig, Value: &on}})
+			batch.Commands = append(batch.Commands, fsm.PutFlag{
+				Scope: batch.Scope, Flag: &evaluator.Flag{Key: fmt.Sprint("flag-", i), Type: evaluator.TypeBoolean,
+					Kind: evaluator.KindConfig, Value: &on},
+			})
 		}
 		parts, err := fsm.Parts(batch, "large")
 		require.NoError(t, err)
 		bytes := 0
 		for i, part := range parts {
 			bytes += len(part)
-			_, err := node.Propose(t.Context(), &fsm.Proposal{RequestID: fmt.Sprint("part-", i), Actor: model.Actor{Kind: "system"}, Command: part})
+			_, err := node.Propose(t.Context(), &fsm.Proposal{
+				RequestID: fmt.Sprint("part-", i), Actor: model.Actor{Kind: "system"}, Command: part,
+			})
 			require.NoError(t, err)
 		}
 		require.Less(t, bytes, 4<<20/8, "the log alone would be short enough")
@@ -108,7 +116,9 @@ func TestSnapshot_TriggeredByLargeCommit(t *testing.T) {
 func TestSnapshot_FollowsHeavyEntriesImmediately(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		stores := storage.MemoryStores()
-		node, err := cluster.Open(t.Context(), cluster.Config{Store: fsm.NewStore(), Logger: testLogger(), SnapshotBytes: 1 << 20, Hooks: cluster.Hooks{Stores: stores}})
+		node, err := cluster.Open(t.Context(), cluster.Config{
+			Store: fsm.NewStore(), Logger: testLogger(), SnapshotBytes: 1 << 20, Hooks: cluster.Hooks{Stores: stores},
+		})
 		require.NoError(t, err)
 		defer node.Close()
 		dev, segment := model.Scope{Tenant: "default", Environment: "dev"}, &evaluator.Segment{Key: "long"}
@@ -156,14 +166,18 @@ func TestReplay_LargeWriteIsReplayedOnlyOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		stores := storage.MemoryStores()
 		open := func(bytes int64) *cluster.Node {
-			node, err := cluster.Open(t.Context(), cluster.Config{Store: fsm.NewStore(), Logger: testLogger(), SnapshotBytes: bytes, Hooks: cluster.Hooks{Stores: stores}})
+			node, err := cluster.Open(t.Context(), cluster.Config{
+				Store: fsm.NewStore(), Logger: testLogger(), SnapshotBytes: bytes, Hooks: cluster.Hooks{Stores: stores},
+			})
 			require.NoError(t, err)
 			return node
 		}
 		node, batch, on := open(1<<40), fsm.Batch{Scope: model.Scope{Tenant: "default", Environment: "dev"}}, evaluator.Bool(true)
 		for i := range 3000 {
-			batch.Commands = append(batch.Commands, fsm.PutFlag{Flag: &evaluator.Flag{Key: fmt.Sprint("flag-", i), Type: evaluator.TypeBoolean,
-				Kind: evaluator.KindConfig, Value: &on}})
+			batch.Commands = append(batch.Commands, fsm.PutFlag{
+				Flag: &evaluator.Flag{Key: fmt.Sprint("flag-", i), Type: evaluator.TypeBoolean,
+					Kind: evaluator.KindConfig, Value: &on},
+			})
 		}
 		parts, err := fsm.Parts(batch, "large")
 		require.NoError(t, err)

@@ -116,8 +116,20 @@ func (s startup) openStores() (err error) {
 		return err
 	}
 	s.identity.Store(&id)
-	s.disk = &storage.GuardedLog{LogStore: s.stores.Log, Stable: s.stores.Stable, Duration: s.metrics.fsync, Fail: s.fail, Isolate: s.isolate,
-		MakeRoom: s.diskMonitor.outOfSpace, Absent: func() { s.terms.endTerm(); s.changed.raise() }, End: runtime.Goexit, Covered: s.stores.Covered}
+	s.disk = &storage.GuardedLog{
+		LogStore: s.stores.Log,
+		Stable:   s.stores.Stable,
+		Duration: s.metrics.fsync,
+		Fail:     s.fail,
+		Isolate:  s.isolate,
+		MakeRoom: s.diskMonitor.outOfSpace,
+		Absent: func() {
+			s.terms.endTerm()
+			s.changed.raise()
+		},
+		End:     runtime.Goexit,
+		Covered: s.stores.Covered,
+	}
 	// Followers that keep up get their entries from this cache, not from the disk.
 	s.logs, err = raft.NewLogCache(128, s.disk) // two AppendEntries batches; after a large write, each entry holds 64 KiB
 	return err
@@ -151,7 +163,8 @@ func (s startup) loadState() error {
 		return err
 	}
 	if aside != "" {
-		s.log.Error("corrupt snapshots were quarantined; nothing is lost, because an older snapshot and the log hold the same data", "snapshots", broken, "directory", aside)
+		s.log.Error("corrupt snapshots were quarantined; nothing is lost, because an older snapshot and the log hold the same data",
+			"snapshots", broken, "directory", aside)
 	}
 	if i := s.cfg.Store.State().Index(); i > 0 {
 		s.log.Info("serving the data of the last run", "revision", i, "took", time.Since(start))
@@ -176,8 +189,16 @@ func (s startup) openNetwork() error {
 		return nil
 	}
 	// Heard is a closure because n.transport is created below.
-	cfg := peer.Config{Cluster: s.cfg.ClusterName, ClusterID: s.clusterID, ServerID: s.id(), Advertise: s.cfg.PeerAdvertise, Address: s.peers.addressOf,
-		Heard: func(id string) { s.transport.RecordContact(id) }, Answer: s.peers.handleRequest, Log: s.log}
+	cfg := peer.Config{
+		Cluster:   s.cfg.ClusterName,
+		ClusterID: s.clusterID,
+		ServerID:  s.id(),
+		Advertise: s.cfg.PeerAdvertise,
+		Address:   s.peers.addressOf,
+		Heard:     func(id string) { s.transport.RecordContact(id) },
+		Answer:    s.peers.handleRequest,
+		Log:       s.log,
+	}
 	hooks := s.cfg.Hooks.Network
 	if hooks != nil {
 		cfg.Listener, cfg.Dial = hooks.Listener, hooks.Dial
@@ -196,6 +217,7 @@ func (s startup) openNetwork() error {
 	}
 	s.transport = peer.NewTransport(inner, s.ready.onLeaderMessage)
 	// LongestPause is half a heartbeat timeout, so that a returning server hears from the leader before it starts an election.
-	s.transport.Behind, s.transport.Followed, s.transport.LongestPause = s.terms.announcer.recheck, s.ready.onFollowerResponse, s.timings.heartbeat/2
+	s.transport.Behind, s.transport.Followed, s.transport.LongestPause =
+		s.terms.announcer.recheck, s.ready.onFollowerResponse, s.timings.heartbeat/2
 	return openGossip(s.Node)
 }

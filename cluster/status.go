@@ -98,7 +98,8 @@ func (n *Node) Status() Status {
 	}
 	if s.Leader == "" && healthy >= s.Quorum && voters > 1 { // a server that died in the last seconds still counts as healthy
 		s.CanLose = 0
-		s.Margin = fmt.Sprintf("no leader: %d of %d voters responded in the last %s, and %d are needed", healthy, voters, healthyFor, s.Quorum)
+		s.Margin = fmt.Sprintf("no leader: %d of %d voters responded in the last %s, and %d are needed",
+			healthy, voters, healthyFor, s.Quorum)
 	}
 	return s
 }
@@ -129,7 +130,8 @@ func describeMargin(voters, healthy, quorum int) string {
 	case voters == 0:
 		return "not in a cluster yet"
 	case healthy < quorum:
-		return fmt.Sprintf("no quorum: %d of %d voters are healthy and %d are needed; start %s", healthy, voters, quorum, plural(quorum-healthy))
+		return fmt.Sprintf("no quorum: %d of %d voters are healthy and %d are needed; start %s",
+			healthy, voters, quorum, plural(quorum-healthy))
 	case voters == 1:
 		return "only one server: if it stops, writes stop"
 	case healthy == quorum:
@@ -195,7 +197,8 @@ func (ms *membership) members() []Member {
 func (ms *membership) fillMember(m Member, now time.Time) Member {
 	if m.ID == ms.node.id() {
 		m.Name, m.Version, m.APIAddr, m.Health = ms.node.cfg.NodeName, ms.node.cfg.Version, ms.node.cfg.APIAddr, healthAlive
-		m.DiskFree, m.DiskSize, m.DiskFull = ms.node.diskMonitor.free.Load(), ms.node.diskMonitor.size.Load(), ms.node.diskMonitor.full.Load()
+		m.DiskFree, m.DiskSize, m.DiskFull =
+			ms.node.diskMonitor.free.Load(), ms.node.diskMonitor.size.Load(), ms.node.diskMonitor.full.Load()
 		state := ms.node.cfg.Store.State()
 		m.Epoch, m.Applied, m.Hash, m.Age = state.Epoch(), state.Index(), state.DomainHash(), ms.node.Age()
 	}

@@ -27,10 +27,15 @@ func (u Upgrade) Description() string {
 	case u.Next > u.Version && u.At.IsZero():
 		return fmt.Sprintf("all servers support cluster version %d; the leader will activate it", u.Next)
 	case u.Next > u.Version:
-		return fmt.Sprintf("you can downgrade to a release of cluster version %d until %s, when version %d is activated; to activate it now: hoist cluster finalize",
-			u.Version, u.At.UTC().Format("2006-01-02 15:04 UTC"), u.Next)
+		return fmt.Sprintf(
+			"you can downgrade to a release of cluster version %d until %s, when version %d is activated; to activate it now: hoist cluster finalize",
+			u.Version,
+			u.At.UTC().Format("2006-01-02 15:04 UTC"),
+			u.Next,
+		)
 	case len(u.Lacking) > 0:
-		return fmt.Sprintf("you can downgrade to a release of cluster version %d; a newer version waits for %s", u.Version, strings.Join(u.Lacking, ", "))
+		return fmt.Sprintf("you can downgrade to a release of cluster version %d; a newer version waits for %s",
+			u.Version, strings.Join(u.Lacking, ", "))
 	}
 	return fmt.Sprintf("complete: servers need a release that supports cluster version %d", u.Version)
 }
@@ -125,7 +130,8 @@ func (t *termRunner) finalize(ctx context.Context, l *leadership) error {
 		return t.node.proposeSystem(ctx, fsm.RaiseVersion{Version: u.Next}, l.clock.now())
 	case len(u.Lacking) > 0:
 		return &model.Error{Kind: model.KindIllegal, Op: verbFinalize, Detail: fmt.Sprintf(
-			"%s does not run a release that supports cluster version %d: upgrade it first, or remove it if it never returns", strings.Join(u.Lacking, ", "), fsm.StateVersion)}
+			"%s does not run a release that supports cluster version %d: upgrade it first, or remove it if it never returns",
+			strings.Join(u.Lacking, ", "), fsm.StateVersion)}
 	}
 	return nil
 }

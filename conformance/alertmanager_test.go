@@ -56,9 +56,11 @@ func TestAlertmanager_KillsOncePerFiring(t *testing.T) {
 	adapt := strings.NewReplacer("for: 2m", "for: 0s", "group_interval: 10s", "group_interval: 100ms\n      repeat_interval: 100ms",
 		"https://hoist.example.com", front, "/etc/alertmanager/hoist.token", write("token", secret+"\n"))
 	addresses := freeAddresses(t, 2)
-	run("prometheus-alertmanager", "--config.file="+write("alertmanager.yml", adapt.Replace(recipe[1][1])), "--storage.path="+filepath.Join(dir, "alertmanager"),
+	run("prometheus-alertmanager", "--config.file="+write("alertmanager.yml", adapt.Replace(recipe[1][1])),
+		"--storage.path="+filepath.Join(dir, "alertmanager"),
 		"--web.listen-address="+addresses[0], "--cluster.listen-address=")
-	run("prometheus", "--storage.tsdb.path="+filepath.Join(dir, "prometheus"), "--web.listen-address="+addresses[1], "--config.file="+write("prometheus.yml", fmt.Sprintf(`
+	run("prometheus", "--storage.tsdb.path="+filepath.Join(dir, "prometheus"), "--web.listen-address="+addresses[1],
+		"--config.file="+write("prometheus.yml", fmt.Sprintf(`
 global: {evaluation_interval: 200ms}
 rule_files: [%q]
 alerting: {alertmanagers: [{static_configs: [{targets: [%q]}]}]}

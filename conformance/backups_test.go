@@ -40,7 +40,9 @@ func startMinIOWithEnv(t *testing.T) (*minio.Client, []string) {
 	at, err := freeport.Addresses(1)
 	require.NoError(t, err)
 	process := exec.CommandContext(t.Context(), "minio", "server", "--quiet", "--address", at[0], t.TempDir())
-	process.Env = []string{"HOME=" + t.TempDir(), "MINIO_ROOT_USER=" + user, "MINIO_ROOT_PASSWORD=" + secret, "MINIO_BROWSER=off", "MINIO_UPDATE=off"}
+	process.Env = []string{
+		"HOME=" + t.TempDir(), "MINIO_ROOT_USER=" + user, "MINIO_ROOT_PASSWORD=" + secret, "MINIO_BROWSER=off", "MINIO_UPDATE=off",
+	}
 	require.NoError(t, process.Start())
 	t.Cleanup(func() { process.Wait() })
 	store, err := minio.New(at[0], &minio.Options{Creds: credentials.NewStaticV4(user, secret, "")})
@@ -70,9 +72,11 @@ func TestBackup_UploadsToMinIO(t *testing.T) {
 	path, err := hoistBinary()
 	require.NoError(t, err)
 	dir := t.TempDir()
-	server := exec.Command(path, "server", "--bootstrap-expect", "1", "--http", "127.0.0.1:0", "--peer", "127.0.0.1:0", "--gossip", "127.0.0.1:0", "--insecure-no-auth",
+	server := exec.Command(path, "server", "--bootstrap-expect", "1", "--http", "127.0.0.1:0",
+		"--peer", "127.0.0.1:0", "--gossip", "127.0.0.1:0", "--insecure-no-auth",
 		"--node-name", "one", "--data-dir", filepath.Join(dir, "data"), "--stop-with-stdin", "--log-level", "warn",
-		"--backup-dir", filepath.Join(dir, "kept here too"), "--backup-s3", store.EndpointURL().String()+"/backups/hoist", "--backup-every", "100ms", "--backup-keep", "2")
+		"--backup-dir", filepath.Join(dir, "kept here too"), "--backup-s3", store.EndpointURL().String()+"/backups/hoist",
+		"--backup-every", "100ms", "--backup-keep", "2")
 	var message strings.Builder
 	server.Stderr = &message
 	stdin, err := server.StdinPipe()
@@ -130,7 +134,8 @@ func TestBackup_UnverifiableUploadsDoNotAccumulate(t *testing.T) {
 		t.Setenv("AWS_SECRET_ACCESS_KEY", "only for tests")
 		path, err := hoistBinary()
 		require.NoError(t, err)
-		server := exec.Command(path, "server", "--bootstrap-expect", "1", "--http", "127.0.0.1:0", "--peer", "127.0.0.1:0", "--gossip", "127.0.0.1:0", "--insecure-no-auth",
+		server := exec.Command(path, "server", "--bootstrap-expect", "1", "--http", "127.0.0.1:0",
+			"--peer", "127.0.0.1:0", "--gossip", "127.0.0.1:0", "--insecure-no-auth",
 			"--data-dir", t.TempDir(), "--stop-with-stdin", "--backup-s3", at.URL+"/backups", "--backup-every", "50ms")
 		stdin, err := server.StdinPipe()
 		require.NoError(t, err)

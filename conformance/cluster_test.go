@@ -109,7 +109,8 @@ func startClusterWithEnv(t *testing.T, manifest string, env []string) (nodes []s
 	free := freeAddresses(t, 9)
 	for i := range 3 {
 		nodes = append(nodes, server{url: "http://" + free[i]})
-		processes = append(processes, startHoistWithEnv(t, env, "server", "--http", free[i], "--peer", free[3+i], "--gossip", free[6+i], "--node-name", fmt.Sprint("node-", i+1),
+		processes = append(processes, startHoistWithEnv(t, env, "server", "--http", free[i], "--peer", free[3+i],
+			"--gossip", free[6+i], "--node-name", fmt.Sprint("node-", i+1),
 			"--data-dir", filepath.Join(t.TempDir(), "data"), "--bootstrap-expect", "3", "--join", strings.Join(free[6:], ",")))
 	}
 	var all server
@@ -122,7 +123,8 @@ func startClusterWithEnv(t *testing.T, manifest string, env []string) (nodes []s
 		nodes[i].adminToken = all.adminToken
 	}
 	all.serverToken = nodes[0].runCLI(t, "token", "create", "--kind", "srv", "-e", "dev", "--name", "backend", "--wait")
-	all.clientToken = nodes[0].runCLI(t, "token", "create", "--kind", "cli", "-e", "dev", "--name", "page", "--origin", "http://localhost", "--wait")
+	all.clientToken = nodes[0].runCLI(t, "token", "create", "--kind", "cli", "-e", "dev",
+		"--name", "page", "--origin", "http://localhost", "--wait")
 	nodes[0].runCLI(t, "apply", "-f", manifest, "--wait")
 	for i := range nodes {
 		nodes[i].serverToken, nodes[i].clientToken = all.serverToken, all.clientToken
@@ -162,7 +164,8 @@ func TestThirdPartyClients_WorkAgainstCluster(t *testing.T) {
 	stock := newOFREPClient(t, far, t.Name())
 	beyond := newOFREPClient(t, outpost, t.Name()+"-edge")
 	ask := func(c *openfeature.Client) string {
-		got, _ := c.StringValue(context.Background(), "checkout", "in-code", openfeature.NewEvaluationContext("user-1", nil)) // an error shows as the default
+		// an error shows as the default
+		got, _ := c.StringValue(context.Background(), "checkout", "in-code", openfeature.NewEvaluationContext("user-1", nil))
 		return got
 	}
 	reach := func(value string) {
@@ -177,7 +180,9 @@ func TestThirdPartyClients_WorkAgainstCluster(t *testing.T) {
 	reach("express")
 
 	nodes[0].runCLI(t, "flag", "kill", "checkout", "--reason", "payment errors")
-	changed := js.waitForEvent("the change arrives by the event stream of another node", func(e nodeEvent) bool { return e.Event == "changed" })
+	changed := js.waitForEvent("the change arrives by the event stream of another node", func(e nodeEvent) bool {
+		return e.Event == "changed"
+	})
 	require.Equal(t, []string{"checkout"}, changed.Flags)
 	reach("classic")
 	js.send("again")

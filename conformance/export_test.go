@@ -45,7 +45,8 @@ func TestExport_ManualSQLReproducesResults(t *testing.T) {
 	for _, kind := range []string{"rate", "count", "mean"} {
 		nodes[0].runCLI(t, "metric", "put", kind, "--kind", kind, "--event", "purchase", "--window", "1s", "--grace", "1s")
 	}
-	nodes[0].runCLI(t, "experiment", "create", "colour", "--flag", "button", "--split", "red,blue", "--metric", "rate", "--guardrail", "count", "--guardrail", "mean")
+	nodes[0].runCLI(t, "experiment", "create", "colour", "--flag", "button", "--split", "red,blue",
+		"--metric", "rate", "--guardrail", "count", "--guardrail", "mean")
 	nodes[0].runCLI(t, "experiment", "start", "colour", "--wait")
 
 	// The batches carry sentAt, so the server dates their events by its own clock, however slow the test is.
@@ -56,9 +57,14 @@ func TestExport_ManualSQLReproducesResults(t *testing.T) {
 	for user := range users {
 		var bulk struct{ Flags []struct{ Variant string } }
 		nodes[0].postJSON(t, "/ofrep/v1/evaluate/flags", object{"context": unitsOf(user)}, &bulk)
-		exposures = append(exposures, object{"flag": "button", "variant": bulk.Flags[0].Variant, "label": "experiment/colour", "units": unitsOf(user), "at": sentAt})
+		exposures = append(exposures, object{
+			"flag": "button", "variant": bulk.Flags[0].Variant, "label": "experiment/colour", "units": unitsOf(user), "at": sentAt,
+		})
 		for n := range random.IntN(4) {
-			outcome := object{"event": "purchase", "units": unitsOf(user + n/2*users), "at": sentAt.Add(-time.Duration(n) * 2 * time.Second), "value": float64(random.IntN(9000)-1000) / 100}
+			outcome := object{
+				"event": "purchase", "units": unitsOf(user + n/2*users), "at": sentAt.Add(-time.Duration(n) * 2 * time.Second),
+				"value": float64(random.IntN(9000)-1000) / 100,
+			}
 			if user%2 == 0 {
 				outcome["id"] = fmt.Sprint("order-", n)
 			}
@@ -99,9 +105,13 @@ func TestExport_ManualSQLReproducesResults(t *testing.T) {
 		p.start()
 	}
 	// If no server saw the end before it was killed, they export it up to 10 s after the restart.
-	waitFor(t, "the end of the experiment is exported", func() bool { return strings.Contains(exportedPeriods(t, store), `"state":"COMPLETED"`) })
+	waitFor(t, "the end of the experiment is exported", func() bool {
+		return strings.Contains(exportedPeriods(t, store), `"state":"COMPLETED"`)
+	})
 	for _, node := range nodes {
-		waitFor(t, "the buffer is uploaded", func() bool { return strings.Contains(node.scrapeMetrics(), "\nhoist_export_buffer_bytes 0\n") })
+		waitFor(t, "the buffer is uploaded", func() bool {
+			return strings.Contains(node.scrapeMetrics(), "\nhoist_export_buffer_bytes 0\n")
+		})
 	}
 
 	waitFor(t, "the windows that were cut off have passed", func() bool { return time.Since(shipped) > 2*time.Second })

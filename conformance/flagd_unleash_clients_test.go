@@ -73,8 +73,10 @@ func TestFlagdAndUnleashClients_FollowChangesAndKills(t *testing.T) {
 				data := t.TempDir()
 				running, stop := startStoppableDevServer(t, manifest, "--data-dir", data)
 				ask, leftOut := startThirdPartyClient(t, language, mode, running), mode != "rpc"
-				ask.waitForValues(t, object{"enabled": false, "express": false, "greeting": "", "limit": 1, "ratio": 0.1, "timeout": "", "theme": object{},
-					"bare": "in-code", "unknown": "in-code", "split": true, "child": true},
+				ask.waitForValues(t, object{
+					"enabled": false, "express": false, "greeting": "", "limit": 1, "ratio": 0.1, "timeout": "", "theme": object{},
+					"bare": "in-code", "unknown": "in-code", "split": true, "child": true,
+				},
 					object{"enabled": true, "express": true, "greeting": "hello", "limit": 42.0, "ratio": 1.0, "timeout": "15s",
 						"theme": object{"colour": "black", "sizes": []any{1.0, 2.5}, "more": object{"round": true}},
 						"bare":  "in-code", "unknown": "in-code", "split": leftOut, "child": leftOut})
@@ -116,17 +118,23 @@ func (s server) evaluateAllFlags(t *testing.T, context object) object {
 	return all
 }
 
-// translatableFlags returns the flags that a protocol must be able to express, without keys and variants. hash is the client's hash profile.
+// translatableFlags returns the flags that a protocol must be able to express, without keys and variants. hash is the client's hash
+// profile.
 func translatableFlags(mode, hash string) (flags []string) {
-	comparisons := []string{`in, values: [pro, "5"]`, `in, values: [5, true], coerce: true`, `starts-with, values: [pr, ü]`, `ends-with, values: [ro]`,
-		`contains, values: [r]`, `gte, values: [5], as: number`, `in, values: [1, 5], as: number`}
+	comparisons := []string{
+		`in, values: [pro, "5"]`, `in, values: [5, true], coerce: true`, `starts-with, values: [pr, ü]`, `ends-with, values: [ro]`,
+		`contains, values: [r]`, `gte, values: [5], as: number`, `in, values: [1, 5], as: number`,
+	}
 	if mode == "unleash" {
-		comparisons = append(comparisons, `matches, values: ["^p.o$"]`, `ends-with, values: [RO], ignoreCase: true`, `cidr, values: [127.0.0.0/8]`,
+		comparisons = append(comparisons, `matches, values: ["^p.o$"]`,
+			`ends-with, values: [RO], ignoreCase: true`, `cidr, values: [127.0.0.0/8]`,
 			`semver-gt, values: ["1.2"], as: full-version`)
 	} else {
-		comparisons = append(comparisons, `in, values: [1, false]`, `in, values: [0], as: size`, `in, values: [a, b, c, d, pro, 1, 2, 3, 4, 5]`,
+		comparisons = append(comparisons, `in, values: [1, false]`, `in, values: [0], as: size`,
+			`in, values: [a, b, c, d, pro, 1, 2, 3, 4, 5]`,
 			`lt, values: [5]`, `lt, values: [5], scalar: true`, `modulo, values: [3, 2]`,
-			`starts-with, values: [pr], scalar: true`, `gt, values: [p], as: text`, `in, values: [2], as: size`, `type, values: [object, number]`,
+			`starts-with, values: [pr], scalar: true`, `gt, values: [p], as: text`,
+			`in, values: [2], as: size`, `type, values: [object, number]`,
 			`type, values: [list, boolean]`, `semver-gt, values: ["1.2"], as: tagged-version, scalar: true`,
 			`some, clauses: [{attribute: /item/n, operator: gt, values: [1]}]`)
 	}
@@ -142,13 +150,15 @@ func translatableFlags(mode, hash string) (flags []string) {
 		flags = append(flags, `rules: [{id: r, if: [{`+c+`}], then: {variant: "on"}}], default: {variant: "off"}`)
 	}
 	draw := `hash: ` + hash + `, salt: "g:{key}"`
-	const beta, third = `if: [{operator: segment, values: [beta]}]`, `weights: [{variant: "on", weight: 33333}, {variant: "off", weight: 66667}]`
+	const beta, third = `if: [{operator: segment, values: [beta]}]`,
+		`weights: [{variant: "on", weight: 33333}, {variant: "off", weight: 66667}]`
 	return append(flags,
 		`rules: [{id: r, `+beta+`, then: {variant: "off"}}], default: {split: {missing: "off", `+draw+`, `+third+`}}`,
 		`rules: [{id: r, `+beta+`, then: {split: {`+draw+`, `+third+`}}}], default: {variant: "on"}`,
 		`rules: [{id: r, then: {split: {`+draw+`, weights: [{variant: "on", weight: 40000}, {weight: 60000}]}}},
       {id: s, `+beta+`, then: {variant: "on"}}], default: {variant: "off"}`,
-		`rules: [{id: r, if: [{attribute: targetingKey, operator: share, values: [45.5%], `+draw+`}], then: {variant: "on"}}], default: {variant: "off"}`,
+		`rules: [{id: r, if: [{attribute: targetingKey, operator: share, values: [45.5%], `+draw+
+			`}], then: {variant: "on"}}], default: {variant: "off"}`,
 		`prerequisites: [{flag: f0, variants: ["on"]}], default: {variant: "on"}`)
 }
 
@@ -156,7 +166,9 @@ func translatableFlags(mode, hash string) (flags []string) {
 func TestFlagdAndUnleashClients_MatchServerResults(t *testing.T) {
 	t.Parallel()
 	texts := []any{nil, "pro", "Pro", "über", "5", "1", "-7.5", "true", "v2.0.0"}
-	typed := append([]any{"", 0, 1, 5, -1, 2.5, true, false, object{"n": 2}, []any{}, []any{"pro"}, []any{1, "x"}, []any{nil, object{"n": 2}}}, texts...)
+	typed := append([]any{
+		"", 0, 1, 5, -1, 2.5, true, false, object{"n": 2}, []any{}, []any{"pro"}, []any{1, "x"}, []any{nil, object{"n": 2}},
+	}, texts...)
 	texts = append(texts, "1.2.0", "1.10.0", "127.0.0.1", "::1")
 	for _, c := range []struct {
 		language, mode, hash string

@@ -51,7 +51,8 @@ func startPrometheusGuard(metric string) func(*testing.T, server, []*guardCase) 
 		require.NoError(t, process.Start())
 		t.Cleanup(func() { process.Process.Kill(); process.Wait() })
 		// Before the first scrapes every cell would have no data, whatever its scenario.
-		scraped := fmt.Sprintf("http://%s/api/v1/query?query=%s", free[0], url.QueryEscape(fmt.Sprintf("count(count_over_time(up[5m]) > 1) == %d", len(cells))))
+		scraped := fmt.Sprintf("http://%s/api/v1/query?query=%s", free[0],
+			url.QueryEscape(fmt.Sprintf("count(count_over_time(up[5m]) > 1) == %d", len(cells))))
 		waitFor(t, "Prometheus has scraped every canary twice", func() bool {
 			response, err := http.Get(scraped)
 			if err != nil {
@@ -76,8 +77,11 @@ func startWebGuard(t *testing.T, _ server, cells []*guardCase) {
 		case hangs:
 			timeout = clientTimeout
 		}
-		c.metric = fmt.Sprintf(`failureCondition: 'asFloat(result) > 0.05', web: {url: "http://%s/stats?v={{args.cohort}}", jsonPath: $.errorRate, timeout: %s}`,
-			canary, timeout)
+		c.metric = fmt.Sprintf(
+			`failureCondition: 'asFloat(result) > 0.05', web: {url: "http://%s/stats?v={{args.cohort}}", jsonPath: $.errorRate, timeout: %s}`,
+			canary,
+			timeout,
+		)
 	}
 }
 
@@ -97,8 +101,10 @@ func startProxyGuard(configure func(*proxyFixture, []*guardCase)) func(*testing.
 			}
 			groups[group] = append(groups[group], c)
 			c.metric = fmt.Sprintf("failureCondition: %s, traffic: {route: %s, minRequests: %d}", condition, key, minSampleSize)
-			_, err := routes.Put(t.Context(), &hoistv1.PutRouteRequest{Environment: "dev", Route: &hoistv1.Route{Key: key, Flag: key, User: "X-User",
-				Targets: []*hoistv1.RouteTarget{{Variant: "stable", Target: key + "-v1"}, {Variant: "canary", Target: key + "-v2"}}}})
+			_, err := routes.Put(t.Context(), &hoistv1.PutRouteRequest{
+				Environment: "dev", Route: &hoistv1.Route{Key: key, Flag: key, User: "X-User",
+					Targets: []*hoistv1.RouteTarget{{Variant: "stable", Target: key + "-v1"}, {Variant: "canary", Target: key + "-v2"}}},
+			})
 			require.NoError(t, err)
 		}
 		edges := map[canaryScenario]*proxyFixture{}
@@ -147,7 +153,8 @@ func configureHAProxy(r *proxyFixture, cells []*guardCase) {
 		case halfStaysOpen:
 			canary += "\n\ttimeout server 1h"
 		}
-		config += fmt.Sprintf("frontend %s\n\tbind %s\n\tuse_backend %s\nbackend %[1]s-v1\n\tserver one %[4]s\nbackend %[1]s-v2\n\tserver one %[5]s\n",
+		config += fmt.Sprintf(
+			"frontend %s\n\tbind %s\n\tuse_backend %s\nbackend %[1]s-v1\n\tserver one %[4]s\nbackend %[1]s-v2\n\tserver one %[5]s\n",
 			c.scenario, free[0], backend, stable, canary)
 		c.useHTTPTraffic(r.t, free[0])
 	}
@@ -204,7 +211,8 @@ func configureGRPC(r *proxyFixture, cells []*guardCase) {
 	r.proxiesFile, r.edgeToken = "proxies.yaml", r.runCLI("token", "create", "--kind", "edge", "-e", "dev", "--name", "edge")
 	r.writeFile(r.proxiesFile, proxies)
 	r.startEdge()
-	resolver, err := grpcxds.NewXDSResolverWithConfigForTesting([]byte(strings.Replace(readProxyExample(r.t, "grpc-bootstrap.json"), "127.0.0.1:18000", xds, 1)))
+	resolver, err := grpcxds.NewXDSResolverWithConfigForTesting(
+		[]byte(strings.Replace(readProxyExample(r.t, "grpc-bootstrap.json"), "127.0.0.1:18000", xds, 1)))
 	require.NoError(r.t, err)
 	dial := func(target string) healthv1.HealthClient {
 		connection, err := grpc.NewClient(target, grpc.WithResolvers(resolver), grpc.WithTransportCredentials(insecure.NewCredentials()))

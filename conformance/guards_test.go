@@ -37,8 +37,10 @@ const (
 	noDataPass        canaryScenario = "no-data-pass" // no traffic, and the plan opts out
 )
 
-var requiredScenarios = []canaryScenario{healthy, returnsErrors, hangs, refusesConnection, noHealthyHost, noTraffic, notInstrumented, notANumber,
-	providerDown, noDataPass}
+var requiredScenarios = []canaryScenario{
+	healthy, returnsErrors, hangs, refusesConnection, noHealthyHost, noTraffic, notInstrumented, notANumber,
+	providerDown, noDataPass,
+}
 
 // A provider has a cell for these if it can observe them.
 const (
@@ -89,27 +91,36 @@ func guardProviders() []guardProvider {
 	return []guardProvider{
 		{"prometheus", []string{"prometheus"}, startPrometheusGuard(ratioMetric), map[canaryScenario]guardResult{
 			healthy: completes, noDataPass: completes, returnsErrors: rollsBack("^$"), halfHangs: rollsBack("^$"), hangs: pauses(noValue),
-			refusesConnection: pauses(noValue), noHealthyHost: pauses(noValue), noTraffic: pauses(noValue), notInstrumented: pauses(noValue),
+			refusesConnection: pauses(noValue), noHealthyHost: pauses(noValue),
+			noTraffic: pauses(noValue), notInstrumented: pauses(noValue),
 			notANumber: pauses(noValue), providerDown: rollsBack("connection refused")}},
 		{"burn-rate", []string{"prometheus"}, startPrometheusGuard(burnRateMetric), map[canaryScenario]guardResult{
-			healthy: completes, noDataPass: completes, returnsErrors: rollsBack("burn rate exceeds"), halfHangs: rollsBack("burn rate exceeds"), hangs: pauses("no requests"),
+			healthy: completes, noDataPass: completes, returnsErrors: rollsBack("burn rate exceeds"),
+			halfHangs: rollsBack("burn rate exceeds"), hangs: pauses("no requests"),
 			refusesConnection: pauses("no requests"), noHealthyHost: pauses("no requests"), noTraffic: pauses("no requests"),
 			notInstrumented: pauses("no requests"), notANumber: pauses("no requests"), providerDown: rollsBack("connection refused")}},
 		{"web", nil, startWebGuard, map[canaryScenario]guardResult{
-			healthy: completes, noDataPass: completes, returnsErrors: rollsBack("^$"), halfHangs: rollsBack("^$"), hangs: rollsBack("deadline exceeded"),
+			healthy: completes, noDataPass: completes, returnsErrors: rollsBack("^$"),
+			halfHangs: rollsBack("^$"), hangs: rollsBack("deadline exceeded"),
 			refusesConnection: rollsBack("connection refused"), noHealthyHost: rollsBack("503"), noTraffic: pauses(noValue),
 			notInstrumented: pauses(noValue), notANumber: pauses("is NaN"), providerDown: rollsBack("connection refused")}},
 		{"haproxy", []string{"haproxy"}, startProxyGuard(configureHAProxy), map[canaryScenario]guardResult{
-			healthy: completes, healthyStreams: completes, noDataPass: completes, returnsErrors: rollsBack(failed), hangs: rollsBack(failed),
-			halfHangs: rollsBack(failed), halfStaysOpen: pauses(backlog), refusesConnection: rollsBack(failed), noHealthyHost: rollsBack(failed),
-			noTraffic: pauses(uncounted), notInstrumented: pauses(uncounted), notANumber: pauses("is NaN"), providerDown: pauses(uncounted)}},
+			healthy: completes, healthyStreams: completes, noDataPass: completes,
+			returnsErrors: rollsBack(failed), hangs: rollsBack(failed),
+			halfHangs: rollsBack(failed), halfStaysOpen: pauses(backlog), refusesConnection: rollsBack(failed),
+			noHealthyHost: rollsBack(failed),
+			noTraffic:     pauses(uncounted), notInstrumented: pauses(uncounted),
+			notANumber: pauses("is NaN"), providerDown: pauses(uncounted)}},
 		{"envoy", []string{"envoy"}, startProxyGuard(configureEnvoy), map[canaryScenario]guardResult{
-			healthy: completes, healthyStreams: completes, noDataPass: completes, returnsErrors: rollsBack(failed), hangs: rollsBack(failed),
+			healthy: completes, healthyStreams: completes, noDataPass: completes,
+			returnsErrors: rollsBack(failed), hangs: rollsBack(failed),
 			halfHangs: rollsBack(failed), refusesConnection: rollsBack(failed), noHealthyHost: pauses(silent),
 			halfStaysOpen: {phase: "paused", detail: backlog, timesOut: true},
-			noTraffic:     pauses(uncounted), notInstrumented: pauses("load_stats_config"), notANumber: pauses("is NaN"), providerDown: pauses(uncounted)}},
+			noTraffic:     pauses(uncounted), notInstrumented: pauses("load_stats_config"),
+			notANumber: pauses("is NaN"), providerDown: pauses(uncounted)}},
 		{"grpc", nil, startProxyGuard(configureGRPC), map[canaryScenario]guardResult{
-			healthy: completes, noDataPass: completes, returnsErrors: rollsBack(failed), hangs: rollsBack(failed), halfHangs: rollsBack(failed),
+			healthy: completes, noDataPass: completes, returnsErrors: rollsBack(failed),
+			hangs: rollsBack(failed), halfHangs: rollsBack(failed),
 			halfStaysOpen: pauses(backlog), refusesConnection: pauses(silent), noHealthyHost: pauses(silent), noTraffic: pauses(uncounted),
 			notInstrumented: pauses(uncounted), notANumber: pauses("is NaN"), providerDown: pauses(uncounted)}},
 	}
@@ -170,7 +181,9 @@ func (c *guardCase) run(t *testing.T, s server, want guardResult) {
 		c.metric += ", noData: pass"
 	}
 	rollouts := hoistv1connect.NewRolloutServiceClient(s.adminClient(), s.url)
-	started, err := rollouts.Start(ctx, &hoistv1.StartRolloutRequest{Environment: "dev", Plan: fmt.Sprintf(guardPlan, c.scenario, c.metric)})
+	started, err := rollouts.Start(ctx, &hoistv1.StartRolloutRequest{
+		Environment: "dev", Plan: fmt.Sprintf(guardPlan, c.scenario, c.metric),
+	})
 	require.NoError(t, err)
 	startTraffic := sync.OnceFunc(func() {
 		if c.prepare != nil {

@@ -125,7 +125,9 @@ func TestNPMProviders_FollowLiveServer(t *testing.T) {
 	stop()
 	node.waitForEvent("the stream is gone", func(e nodeEvent) bool { return e.Event == "stale" })
 	node.send("ask")
-	node.waitForEvent("the web provider serves what it knows", func(e nodeEvent) bool { return e.Event == "asked" && e.Web == "classic" && e.Server == "in-code" })
+	node.waitForEvent("the web provider serves what it knows", func(e nodeEvent) bool {
+		return e.Event == "asked" && e.Web == "classic" && e.Server == "in-code"
+	})
 
 	again, _ := startStoppableDevServer(t, manifest, "--data-dir", data, "--http", strings.TrimPrefix(running.url, "http://"))
 	again.runCLI(t, "flag", "unkill", "checkout")

@@ -35,9 +35,14 @@ type sdkDriver struct {
 func sdkDrivers() map[string]sdkDriver {
 	python := filepath.Join(".venv", "bin", "python")
 	return map[string]sdkDriver{
-		"node": {[]string{"node", "npm"}, [][]string{{"npm", "ci", "--no-audit", "--no-fund", "--prefer-offline"}}, []string{"node", "ask.mjs"}},
-		"python": {[]string{"python3"}, [][]string{{"python3", "-m", "venv", ".venv"}, {python, "-m", "pip", "install", "--quiet", "-r", "requirements.txt"}},
-			[]string{python, "ask.py"}},
+		"node": {
+			[]string{"node", "npm"}, [][]string{{"npm", "ci", "--no-audit", "--no-fund", "--prefer-offline"}}, []string{"node", "ask.mjs"},
+		},
+		"python": {
+			[]string{"python3"},
+			[][]string{{"python3", "-m", "venv", ".venv"}, {python, "-m", "pip", "install", "--quiet", "-r", "requirements.txt"}},
+			[]string{python, "ask.py"},
+		},
 		"java": {[]string{"java", "javac", "mvn"}, [][]string{{"mvn", "--quiet", "--batch-mode", "dependency:copy-dependencies"}},
 			[]string{"java", "-cp", filepath.Join("lib", "*"), "Ask.java"}},
 	}
@@ -184,7 +189,8 @@ func TestOFREPProviders_WorkInEveryLanguage(t *testing.T) {
 				{"after it", hoist("flag", "kill", "payments", "--reason", "errors"), "express", true, false, ""},
 				{"a server that stopped", func() { stop() }, "enabled", false, false, "GENERAL"},
 				{"a server that came back", again, "enabled", false, true, ""},
-				{"a token that was revoked", hoist("token", "revoke", running.serverToken, "--reason", "left"), "enabled", false, false, "GENERAL"},
+				{"a token that was revoked", hoist("token", "revoke", running.serverToken, "--reason", "left"),
+					"enabled", false, false, "GENERAL"},
 			} {
 				if step.first != nil {
 					step.first()

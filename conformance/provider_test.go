@@ -57,7 +57,9 @@ func TestProvider_EmitsLifecycleEvents(t *testing.T) {
 	manifest := filepath.Join(t.TempDir(), "flags.yaml")
 	require.NoError(t, os.WriteFile(manifest, []byte(checkoutManifest), 0o600))
 	running, stop := startStoppableDevServer(t, manifest)
-	cfg := client.Config{Addr: running.url, Token: running.serverToken, CacheFile: filepath.Join(t.TempDir(), "flags"), StaleAfter: 6 * time.Second}
+	cfg := client.Config{
+		Addr: running.url, Token: running.serverToken, CacheFile: filepath.Join(t.TempDir(), "flags"), StaleAfter: 6 * time.Second,
+	}
 	c := newProviderClient(t, cfg, t.Name())
 	ask := func(c *openfeature.Client) string {
 		got, err := c.StringValue(context.Background(), "checkout", "in-code", openfeature.NewEvaluationContext("user-1", nil))

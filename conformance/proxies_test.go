@@ -59,8 +59,11 @@ func TestProxies_RouteUsersByDecisionEndpoint(t *testing.T) {
 			file := filepath.Join(folder, proxy.file)
 			places := []string{`HOIST_TOKEN"`, hoist.serverToken + `"`, ":8000 {", ":" + port + " {"}
 			places = append(places, "200ms", "30s", "0.2s", "30s") // a slow machine must not look like an outage
-			for shown, address := range map[string]string{"7700": strings.TrimPrefix(hoist.url, "http://"), "8000": free, "8001": version("stable"), "8002": version("canary")} {
-				places = append(places, "127.0.0.1:"+shown, address, "127.0.0.1, port_value: "+shown, strings.Replace(address, ":", ", port_value: ", 1))
+			for shown, address := range map[string]string{
+				"7700": strings.TrimPrefix(hoist.url, "http://"), "8000": free, "8001": version("stable"), "8002": version("canary"),
+			} {
+				places = append(places, "127.0.0.1:"+shown, address, "127.0.0.1, port_value: "+shown,
+					strings.Replace(address, ":", ", port_value: ", 1))
 			}
 			require.NoError(t, os.WriteFile(file, []byte(strings.NewReplacer(places...).Replace(string(text))), 0o600))
 			running := exec.Command(proxy.name, proxy.command(file, folder)...)
@@ -126,7 +129,8 @@ func TestProxies_RouteUsersByDecisionEndpoint(t *testing.T) {
 // evaluateVariant evaluates the flag for a user over OFREP.
 func (s server) evaluateVariant(t *testing.T, flag, user string) string {
 	t.Helper()
-	r, err := http.NewRequest(http.MethodPost, s.url+"/ofrep/v1/evaluate/flags/"+flag, strings.NewReader(`{"context":{"targetingKey":"`+user+`"}}`))
+	r, err := http.NewRequest(http.MethodPost, s.url+"/ofrep/v1/evaluate/flags/"+flag,
+		strings.NewReader(`{"context":{"targetingKey":"`+user+`"}}`))
 	require.NoError(t, err)
 	r.Header.Set("Authorization", "Bearer "+s.serverToken)
 	r.Header.Set("Content-Type", "application/json")

@@ -27,8 +27,11 @@ type realProxy struct {
 
 var (
 	haproxy = realProxy{"haproxy", "proxies.yaml", "/", []string{"haproxy", "-db", "-f", "haproxy.cfg"}}
-	envoy   = realProxy{"envoy", "proxies-xds.yaml", "/", []string{"envoy", "-c", "envoy.yaml", "--disable-hot-restart", "--concurrency", "2", "-l", "warn"}}
-	nginx   = realProxy{"nginx", "proxies-nginx.yaml", "/usr/lib/nginx/modules/ngx_http_js_module.so",
+	envoy   = realProxy{
+		"envoy", "proxies-xds.yaml", "/",
+		[]string{"envoy", "-c", "envoy.yaml", "--disable-hot-restart", "--concurrency", "2", "-l", "warn"},
+	}
+	nginx = realProxy{"nginx", "proxies-nginx.yaml", "/usr/lib/nginx/modules/ngx_http_js_module.so",
 		[]string{"nginx", "-p", ".", "-c", "nginx-route.conf", "-e", "stderr", "-g", "daemon off; master_process off;"}}
 	nginxSplitClients = realProxy{"split_clients", "proxies-split-clients.yaml", "/",
 		[]string{"nginx", "-p", ".", "-c", "nginx-split-clients.conf", "-e", "stderr", "-g", "daemon off;"}}
@@ -72,7 +75,10 @@ func newProxyFixture(t *testing.T, proxy realProxy) *proxyFixture {
 	if _, err := os.Stat(proxy.requiredFile); err != nil {
 		t.Skipf("%s is not installed: %v", proxy.name, err)
 	}
-	r := &proxyFixture{realProxy: proxy, t: t, folder: socketFolder(t), client: &http.Client{Timeout: time.Minute, Transport: &http.Transport{MaxIdleConnsPerHost: 64}}}
+	r := &proxyFixture{
+		realProxy: proxy, t: t, folder: socketFolder(t),
+		client: &http.Client{Timeout: time.Minute, Transport: &http.Transport{MaxIdleConnsPerHost: 64}},
+	}
 	t.Cleanup(r.client.CloseIdleConnections)
 	version := func(name string) *httptest.Server {
 		backend := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
@@ -195,7 +201,8 @@ func (f *proxyFixture) startEdge() {
 	t.Helper()
 	path, err := hoistBinary()
 	require.NoError(t, err)
-	process := exec.Command(path, "edge", "--upstream", f.server.url, "--http", "127.0.0.1:0", "--stop-with-stdin", "--proxies-file", f.proxiesFile)
+	process := exec.Command(path, "edge", "--upstream", f.server.url, "--http", "127.0.0.1:0",
+		"--stop-with-stdin", "--proxies-file", f.proxiesFile)
 	process.Dir = f.folder
 	process.Env = append(os.Environ(), "HOIST_TOKEN="+f.edgeToken)
 	stdin, err := process.StdinPipe()

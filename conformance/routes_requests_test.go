@@ -99,7 +99,8 @@ func TestRoutes_ReadCookiesLikeTheDecisionEndpoint(t *testing.T) {
 					variant = flags.String("checkout", "none", evaluator.NewContext(strings.ReplaceAll(c.want, "VALUE", id)))
 				}
 				headers := cookieHeaders(c.headers, "uid", id)
-				want, proxied, decided = append(want, variant), append(proxied, r.requestBackend(headers...)), append(decided, r.decisionVariant(headers))
+				want, proxied, decided =
+					append(want, variant), append(proxied, r.requestBackend(headers...)), append(decided, r.decisionVariant(headers))
 			}
 			assert.Equal(t, want, proxied, "proxy, user in %q", c.headers)
 			assert.Equal(t, want, decided, "/decision, user in %q", c.headers)
@@ -119,7 +120,8 @@ func TestRoutes_LargestRouteFitsTheDefaultLimitsOfProxies(t *testing.T) {
 			if i%2 == 0 {
 				options, requests = append(options, "--match", name+"="+value+":canary"), append(requests, name+": "+value)
 			} else {
-				options, requests = append(options, "--match", "cookie:"+name+"="+value+":canary"), append(requests, "Cookie: "+name+`="`+value+`"`)
+				options, requests =
+					append(options, "--match", "cookie:"+name+"="+value+":canary"), append(requests, "Cookie: "+name+`="`+value+`"`)
 			}
 		}
 		r.createRoute("stable=shop-v1,canary=shop-v2", options...)

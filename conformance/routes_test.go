@@ -111,7 +111,9 @@ func TestRoutes_KeepUsersInTheirVariant(t *testing.T) {
 			r.startEdge()
 		}
 		r.startProxy()
-		waitFor(t, "a proxy starts while no server is there", func() bool { return r.requestBackend(userCookieHeader(slices.Index(before, "canary"))) == "canary" })
+		waitFor(t, "a proxy starts while no server is there", func() bool {
+			return r.requestBackend(userCookieHeader(slices.Index(before, "canary"))) == "canary"
+		})
 	})
 }
 
@@ -134,7 +136,8 @@ func TestRoutes_MatchOFREPAndDecisionEndpoint(t *testing.T) {
 func TestRoutes_ApplyMatchesUntilKill(t *testing.T) {
 	t.Parallel()
 	forEachProxy(t, []realProxy{haproxy, envoy, nginx, nginxSplitClients}, func(t *testing.T, r *proxyFixture) {
-		r.createRoute("stable=shop-v1,canary=shop-v2", "--user", "X-User", "--match", "cookie:beta=no:stable", "--match", "X-Canary=always:canary")
+		r.createRoute("stable=shop-v1,canary=shop-v2", "--user", "X-User", "--match", "cookie:beta=no:stable",
+			"--match", "X-Canary=always:canary")
 		r.startEdgeAndProxy()
 		r.setCanaryPercent(99)
 		require.Equal(t, "canary", r.requestBackend("X-User: ann"))
@@ -148,7 +151,8 @@ func TestRoutes_ApplyMatchesUntilKill(t *testing.T) {
 			require.Equal(t, "stable", r.requestBackend("X-User: ann", "X-User: ann"), "a header that is there twice")
 			require.Equal(t, "canary", r.requestBackend("X-User: ann", "Cookie: beta=no; beta=no"), "a cookie that is there twice")
 			require.Contains(t, r.waitForRouteStatus("in effect"), " users ")
-			r.replaceInFile("flags.yaml", "default: stable", "default: {split: {hash: rox-md5, weights: [{variant: stable, weight: 70000}, {variant: canary, weight: 30000}]}}")
+			r.replaceInFile("flags.yaml", "default: stable",
+				"default: {split: {hash: rox-md5, weights: [{variant: stable, weight: 70000}, {variant: canary, weight: 30000}]}}")
 			r.runCLI("apply", filepath.Join(r.folder, "flags.yaml"))
 		}
 		require.Contains(t, r.waitForRouteStatus("in effect"), " none ")
@@ -167,7 +171,8 @@ func TestRoutes_SwitchWithoutFailedRequests(t *testing.T) {
 		for i, pace := 0, time.Tick(40*time.Millisecond); i < 2**routeFlips; i++ {
 			<-pace
 			to := []string{"canary", "stable"}[i%2]
-			write, _ := http.NewRequest(http.MethodPut, r.server.url+"/api/v1/splits/checkout?environment=dev", strings.NewReader(`{"weights": {"`+to+`": 100}}`))
+			write, _ := http.NewRequest(http.MethodPut, r.server.url+"/api/v1/splits/checkout?environment=dev",
+				strings.NewReader(`{"weights": {"`+to+`": 100}}`))
 			write.Header = http.Header{"Authorization": {"Bearer " + r.server.adminToken}, "Content-Type": {"application/json"}}
 			sent := time.Now()
 			response, err := r.client.Do(write)
@@ -182,7 +187,8 @@ func TestRoutes_SwitchWithoutFailedRequests(t *testing.T) {
 		sent, failed := stop()
 		require.Zero(t, failed)
 		slices.Sort(took)
-		t.Logf("%.0f requests/s; in effect after p50 %s, p99 %s", float64(sent)/time.Since(began).Seconds(), took[len(took)/2], took[len(took)*99/100])
+		t.Logf("%.0f requests/s; in effect after p50 %s, p99 %s", float64(sent)/time.Since(began).Seconds(),
+			took[len(took)/2], took[len(took)*99/100])
 	})
 }
 
@@ -207,7 +213,8 @@ func TestRoutes_ReportMissingTarget(t *testing.T) {
 		r.startEdgeAndProxy()
 		r.setCanaryPercent(100)
 		r.createRoute("stable=shop-v1,canary=shop-v3")
-		require.Contains(t, r.waitForRouteStatus(map[string]string{"haproxy": "no backend shop-v3", "envoy": "target shop-v3 not found"}[r.name]), "shop-v2 100%")
+		require.Contains(t, r.waitForRouteStatus(
+			map[string]string{"haproxy": "no backend shop-v3", "envoy": "target shop-v3 not found"}[r.name]), "shop-v2 100%")
 		require.Equal(t, "canary", r.requestBackend(userCookieHeader(0)))
 		r.runCLI("flag", "kill", "checkout")
 		waitFor(t, "a kill does not need it", func() bool { return r.requestBackend(userCookieHeader(0)) == "stable" })
@@ -265,9 +272,11 @@ func TestRoutes_ReportEnvoyRejection(t *testing.T) {
 func TestRoutes_ReachCustomEnvoyListenerOverMutualTLS(t *testing.T) {
 	t.Parallel()
 	r := newProxyFixture(t, envoy)
-	_, err := certificate.Make(r.folder, certificate.Subject{Names: []string{"edge"}}, certificate.Subject{Names: []string{"envoy"}, Client: true})
+	_, err := certificate.Make(r.folder, certificate.Subject{Names: []string{"edge"}},
+		certificate.Subject{Names: []string{"envoy"}, Client: true})
 	require.NoError(t, err)
-	r.replaceInFile(r.proxiesFile, "listeners:\n    shop: "+r.listenAddress, "tls_cert_file: edge.pem\n  tls_key_file: edge.key\n  tls_client_ca_file: ca.pem")
+	r.replaceInFile(r.proxiesFile, "listeners:\n    shop: "+r.listenAddress,
+		"tls_cert_file: edge.pem\n  tls_key_file: edge.key\n  tls_client_ca_file: ca.pem")
 	r.replaceInFile(r.proxiesFile, `shop-v2: ["127.0.0.1`, `shop-v2: ["localhost`)
 	r.writeFile("envoy.yaml", r.readFile("envoy.yaml")+`      transport_socket:
         name: tls

@@ -87,7 +87,8 @@ func startStoppableDevServer(t *testing.T, manifest string, options ...string) (
 	t.Helper()
 	path, err := hoistBinary()
 	require.NoError(t, err)
-	process := exec.Command(path, append(append([]string{"dev", "--http", freeAddresses(t, 1)[0], "--stop-with-stdin"}, options...), manifest)...)
+	process := exec.Command(path,
+		append(append([]string{"dev", "--http", freeAddresses(t, 1)[0], "--stop-with-stdin"}, options...), manifest)...)
 	stdin, err := process.StdinPipe()
 	require.NoError(t, err)
 	stdout, err := process.StdoutPipe()

@@ -109,7 +109,9 @@ func (w workload) run(t *testing.T, first int, duration time.Duration) {
 }
 
 func startSoakCluster(t *testing.T) *soakCluster {
-	source := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, `{"errors":0}`) }))
+	source := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		_, _ = io.WriteString(w, `{"errors":0}`)
+	}))
 	t.Cleanup(source.Close)
 	manifest := filepath.Join(t.TempDir(), "flags.yaml")
 	require.NoError(t, os.WriteFile(manifest, []byte(checkoutManifest), 0o600))
@@ -164,7 +166,8 @@ func (s *soakCluster) sendAdminRequest(i int, method, path, body string, header 
 func (s *soakCluster) putFlag(i int, key string, header ...string) ([]byte, error) {
 	return s.sendAdminRequest(i, http.MethodPut, "config/feature-flags/"+key, fmt.Sprintf(`{"key":%q,"type":"boolean","enabled":true,
 		"variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off","default":{"variant":"off"},
-		"rules":[{"id":"listed","if":[{"attribute":"targetingKey","operator":"in","values":["user-%07d"]}],"then":{"variant":"on"}}]}`, key, i),
+		"rules":[{"id":"listed","if":[{"attribute":"targetingKey","operator":"in","values":["user-%07d"]}],"then":{"variant":"on"}}]}`,
+		key, i),
 		append(header, "Idempotency-Key", fmt.Sprint(key, "-", i))...)
 }
 
@@ -191,7 +194,8 @@ func (s *soakCluster) startRollout(i int) error {
 	key := fmt.Sprint("rollout-", i%soakFlagCount)
 	_, err := s.putFlag(i, key)
 	if err == nil {
-		_, err = s.sendAdminRequest(i, http.MethodPost, "rollouts", fmt.Sprintf(`{"name":%q,"flag":%[1]q,"target":{"variant":"on"},%s}`, key, s.stepsAndAnalysis()))
+		_, err = s.sendAdminRequest(i, http.MethodPost,
+			"rollouts", fmt.Sprintf(`{"name":%q,"flag":%[1]q,"target":{"variant":"on"},%s}`, key, s.stepsAndAnalysis()))
 	}
 	return err
 }
@@ -264,8 +268,8 @@ func (s *soakCluster) liveHeaps(t *testing.T, half int) []float64 {
 	return least
 }
 
-// edgeHeap returns the live heap of the edge, which serves no profiles. Requests for its metrics produce garbage until it has collected twice.
-// With its GOGC of 50, it starts the next collection at 1.5 times the live heap.
+// edgeHeap returns the live heap of the edge, which serves no profiles. Requests for its metrics produce garbage until it has collected
+// twice. With its GOGC of 50, it starts the next collection at 1.5 times the live heap.
 func (s *soakCluster) edgeHeap(t *testing.T) float64 {
 	collections := func() float64 { return s.readNumber(t, s.edgeURL+"/metrics", "go_gc_duration_seconds_count") }
 	for want := collections() + 2; collections() < want; {
@@ -276,7 +280,8 @@ func (s *soakCluster) edgeHeap(t *testing.T) float64 {
 
 // readNumber returns the number on the line of a response that starts with the label.
 func (s *soakCluster) readNumber(t *testing.T, url, label string) float64 {
-	body, err := s.sendRequest(http.MethodGet, url, s.nodes[0].adminToken, "", "Accept-Encoding", "identity") // a pooled compressor holds about 1 MB
+	// a pooled compressor holds about 1 MB
+	body, err := s.sendRequest(http.MethodGet, url, s.nodes[0].adminToken, "", "Accept-Encoding", "identity")
 	require.NoError(t, err)
 	_, rest, found := strings.Cut(string(body), "\n"+label)
 	require.True(t, found, "%s has no line %q", url, label)

@@ -22,7 +22,8 @@ func (ss *scenarioState) registerV1Steps(s *godog.ScenarioContext) {
 		s.Step(`^an? `+word+` flag with key "([^"]*)" is evaluated with (?:details and )?default value "?([^"]*)"?$`,
 			func(ctx context.Context, key, fallback string) error { return ask(ctx, kind, key, fallback) })
 		s.Step(`^the resolved `+word+` value should be "?([^"]*)"?$`, func(text string) error { return ss.checkValue(kind, text) })
-		s.Step(`^the resolved `+word+` details value should be "?([^",]*)"?, the variant should be "([^"]*)", and the reason should be "([^"]*)"$`,
+		s.Step(`^the resolved `+word+
+			` details value should be "?([^",]*)"?, the variant should be "([^"]*)", and the reason should be "([^"]*)"$`,
 			func(text, variant, reason string) error {
 				if err := ss.checkValue(kind, text); err != nil {
 					return err
@@ -30,11 +31,15 @@ func (ss *scenarioState) registerV1Steps(s *godog.ScenarioContext) {
 				return ss.checkVariant(variant, reason)
 			})
 	}
-	s.Step(`^an object flag with key "([^"]*)" is evaluated with (?:details and )?a null default value$`, func(ctx context.Context, key string) error {
-		ss.key, ss.attributes, ss.defaultValue = key, map[string]any{}, nil
-		return ss.evaluate(ctx)
-	})
-	s.Step(`^the resolved object (?:details )?value should be contain fields "([^"]*)", "([^"]*)", and "([^"]*)", with values "([^"]*)", "([^"]*)" and (\d+), respectively$`, ss.checkFields)
+	s.Step(`^an object flag with key "([^"]*)" is evaluated with (?:details and )?a null default value$`,
+		func(ctx context.Context, key string) error {
+			ss.key, ss.attributes, ss.defaultValue = key, map[string]any{}, nil
+			return ss.evaluate(ctx)
+		})
+	s.Step(
+		`^the resolved object (?:details )?value should be contain fields "([^"]*)", "([^"]*)", and "([^"]*)", with values "([^"]*)", "([^"]*)" and (\d+), respectively$`,
+		ss.checkFields,
+	)
 	s.Step(`^the variant should be "([^"]*)", and the reason should be "([^"]*)"$`, ss.checkVariant)
 	ss.registerV1ContextSteps(s)
 	ss.registerV1ErrorSteps(s, ask)
@@ -93,7 +98,9 @@ func (ss *scenarioState) registerV1ErrorSteps(s *godog.ScenarioContext, ask func
 		func(ctx context.Context, key, fallback string) error { return ask(ctx, "String", key, fallback) })
 	s.Step(`^a string flag with key "([^"]*)" is evaluated as an integer, with details and a fallback value (\d+)$`,
 		func(ctx context.Context, key, fallback string) error { return ask(ctx, "Integer", key, fallback) })
-	s.Step(`^the default (?:string|integer) value should be returned$`, func() error { return checkEqual("the value", ss.defaultValue, ss.got.value) })
+	s.Step(`^the default (?:string|integer) value should be returned$`, func() error {
+		return checkEqual("the value", ss.defaultValue, ss.got.value)
+	})
 	s.Step(`^the reason should indicate an error and the error code should indicate .* with "(\w+)"$`, func(code string) error {
 		if ss.got.reason != "ERROR" {
 			return fmt.Errorf("the reason is %s", ss.got.reason)

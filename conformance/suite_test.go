@@ -26,7 +26,8 @@ func exclusions() []exclusion {
 		{"Provider not ready error", []string{"@provider-status", "@spec-2.2.7"}, "the state of a provider is the client's"},
 		{"Provider in fatal state error", []string{"@provider-status-fatal"}, "the state of a provider is the client's"},
 		{"Provider status accessibility", []string{"@provider-status", "@spec-1.7.1"}, "the state of a provider is the client's"},
-		{"Type mismatch error", []string{"@error-handling-types", "@objects"}, "the Go SDK takes any value for an object; the server sends the value it has"},
+		{"Type mismatch error", []string{"@error-handling-types", "@objects"},
+			"the Go SDK takes any value for an object; the server sends the value it has"},
 		{"CACHED reason", []string{"@reason-codes-cached"}, "the Go OFREP provider does not cache"},
 		{"Evaluation options with hooks", []string{"@hooks"}, "hooks run in the client"},
 		{"Evaluation context immutability", []string{"@immutability"}, "contexts are values of the client"},
@@ -51,7 +52,10 @@ func TestOpenFeatureSuite_V2InProcess(t *testing.T) {
 }
 
 // runFeature runs one file and accounts for each of its scenarios.
-func runFeature(t *testing.T, file string, open func(*testing.T, server, string) *openfeature.Client, steps func(*scenarioState, *godog.ScenarioContext)) {
+func runFeature(
+	t *testing.T, file string, open func(*testing.T, server, string) *openfeature.Client,
+	steps func(*scenarioState, *godog.ScenarioContext),
+) {
 	path := suiteFilePath(t, file)
 	manifest, flags := importSuite(t, suiteFilePath(t, "test-flags.json"))
 	running := startDevServer(t, manifest)
@@ -64,7 +68,9 @@ func runFeature(t *testing.T, file string, open func(*testing.T, server, string)
 			ran++
 			steps(&scenarioState{client: client}, s)
 		},
-		Options: &godog.Options{Format: "pretty", NoColors: true, Output: &failureLogWriter{t: t}, Strict: true, TestingT: t, Paths: []string{path}},
+		Options: &godog.Options{
+			Format: "pretty", NoColors: true, Output: &failureLogWriter{t: t}, Strict: true, TestingT: t, Paths: []string{path},
+		},
 	}
 	total, skipped := countScenarios(t, godogSuite)
 	godogSuite.Options.Tags = exclusionTagFilter()
@@ -93,7 +99,8 @@ func countScenarios(t *testing.T, s godog.TestSuite) (total, skipped int) {
 			out := false
 			for _, e := range exclusions() {
 				if e.matchesTags(tags) {
-					require.True(t, out || isExcludedByName(pickle.Name, tags), "%q would be left out by %v without a reason", pickle.Name, e.tags)
+					require.True(t, out || isExcludedByName(pickle.Name, tags),
+						"%q would be left out by %v without a reason", pickle.Name, e.tags)
 					out = true
 				}
 			}
@@ -131,7 +138,8 @@ func exclusionTagFilter() string {
 // newOFREPClient sets the stock provider under a name of its own, so that tests do not share one.
 func newOFREPClient(t *testing.T, s server, domain string) *openfeature.Client {
 	t.Helper()
-	require.NoError(t, openfeature.SetNamedProviderWithContextAndWait(context.Background(), domain, ofrep.NewProvider(s.url, ofrep.WithBearerToken(s.serverToken))))
+	require.NoError(t, openfeature.SetNamedProviderWithContextAndWait(context.Background(), domain,
+		ofrep.NewProvider(s.url, ofrep.WithBearerToken(s.serverToken))))
 	return openfeature.NewClient(domain)
 }
 

@@ -54,7 +54,8 @@ func TestTraces_ReachCollector(t *testing.T) {
 			t.Setenv("OTEL_EXPORTER_OTLP_PROTOCOL", protocol)
 			running, stop := startStoppableDevServer(t, "../examples/shop")
 			running.runCLI(t, "flag", "kill", "new-checkout", "--reason", "tried")
-			ask, err := http.NewRequest(http.MethodPost, running.url+"/ofrep/v1/evaluate/flags/buy-button", strings.NewReader(`{"context":{"targetingKey":"ann"}}`))
+			ask, err := http.NewRequest(http.MethodPost, running.url+"/ofrep/v1/evaluate/flags/buy-button",
+				strings.NewReader(`{"context":{"targetingKey":"ann"}}`))
 			require.NoError(t, err)
 			ask.Header.Set("Authorization", "Bearer "+running.serverToken)
 			ask.Header.Set("Content-Type", "application/json")

@@ -14,9 +14,11 @@ import (
 func TestOFREPProviders_ReportOutcomes(t *testing.T) {
 	t.Parallel()
 	running := startDevServer(t, "../examples/shop")
-	running.runCLI(t, "flag", "create", "button", "--type", "string", "--variant", "red=red", "--variant", "blue=blue", "--default", "red", "--enabled")
+	running.runCLI(t, "flag", "create", "button", "--type", "string", "--variant", "red=red",
+		"--variant", "blue=blue", "--default", "red", "--enabled")
 	running.runCLI(t, "metric", "put", "sales", "--event", "purchase")
-	running.runCLI(t, "experiment", "create", "colour", "--flag", "button", "--split", "red,blue", "--metric", "sales", "--split-by", "account")
+	running.runCLI(t, "experiment", "create", "colour", "--flag", "button", "--split", "red,blue",
+		"--metric", "sales", "--split-by", "account")
 	running.runCLI(t, "experiment", "start", "colour")
 	send := func(t *testing.T, batch string) string {
 		r, err := http.NewRequest(http.MethodPost, running.url+"/api/v1/events", strings.NewReader(batch))
@@ -52,13 +54,15 @@ api.get_client().track("purchase", EvaluationContext("bob"))`},
 		t.Run(language, func(t *testing.T) {
 			who := `"units":{"account":"` + language + `"}`
 			exposure := `{"flag":"button","label":"experiment/colour",` + who + `,"variant":`
-			require.Contains(t, send(t, `{"exposures":[`+exposure+`"red"},`+exposure+`"blue"}]}`), `"counted"`, "one of them is the assigned variant")
+			require.Contains(t, send(t, `{"exposures":[`+exposure+`"red"},`+exposure+`"blue"}]}`),
+				`"counted"`, "one of them is the assigned variant")
 			program := exec.Command(installDriver(t, language).run[0], append(script, running.url, running.serverToken)...)
 			program.Dir = language
 			message, err := program.CombinedOutput()
 			require.NoError(t, err, "%s", message)
 			require.Contains(t, string(message), "identifies users by account", "what is not counted is logged")
-			require.Contains(t, send(t, `{"outcomes":[{"event":"purchase",`+who+`}]}`), `"repeated"`, "the server knows of a purchase already: %s", message)
+			require.Contains(t, send(t, `{"outcomes":[{"event":"purchase",`+who+`}]}`), `"repeated"`,
+				"the server knows of a purchase already: %s", message)
 		})
 	}
 }

@@ -35,12 +35,15 @@ var replacedTerms = []struct{ pattern, use string }{
 
 var (
 	// exempt matches standard usage, and released names: code spans, a protobuf field and a benchmark column.
-	exempt = regexp.MustCompile("(?i)connection (is |was )?refused|refus\\w+ (the |a |every |new )?connections?|`[^`\n]*`|\\w+ people = \\d+;|\\| refused \\|")
+	exempt = regexp.MustCompile(
+		"(?i)connection (is |was )?refused|refus\\w+ (the |a |every |new )?connections?|`[^`\n]*`|\\w+ people = \\d+;|\\| refused \\|")
 
 	proseExtensions = []string{".md", ".proto", ".yaml", ".tpl", ".sh", ".txt"}
 	codeExtensions  = []string{".ts", ".tsx", ".js", ".mjs", ".jsx", ".py", ".json"}
 	// skipped holds recorded data, generated files, and text that released versions have stored.
-	skipped = regexp.MustCompile(`testdata/|^conformance/released/(\w{7}/|script/|.*\.txt)|^web/dist/|^transport/api/|lock\.json$|^internal/message/frozen\.go$|glossary_test\.go$`)
+	skipped = regexp.MustCompile(
+		`testdata/|^conformance/released/(\w{7}/|script/|.*\.txt)|^web/dist/|^transport/api/|lock\.json$|^internal/message/frozen\.go$|glossary_test\.go$`,
+	)
 
 	stringOrComment = regexp.MustCompile(`"(?:[^"\\\n]|\\.)*"|(?://|#|^\s*\*|/\*).*|>[^<>{}=]+<`)
 )

@@ -30,7 +30,8 @@ const evenSplitJSON = `{"split":{"salt":"s","weights":[{"variant":"on","weight":
 func flagWithFiveRules() string {
 	rules := make([]string, 5)
 	for i := range rules {
-		rules[i] = fmt.Sprintf(`{"id":"r%d","if":[{"attribute":"country","operator":"in","values":["c%d","d%d"]}],"then":{"variant":"on"}}`, i, i, i)
+		rules[i] = fmt.Sprintf(`{"id":"r%d","if":[{"attribute":"country","operator":"in","values":["c%d","d%d"]}],"then":{"variant":"on"}}`,
+			i, i, i)
 	}
 	return `{"key":"f",` + onOffFields + `,"rules":[` + strings.Join(rules, ",") + `],"default":{"variant":"off"}}`
 }
@@ -42,13 +43,25 @@ func coreBenchCases() []benchCase {
 		{name: "static boolean", flag: `{"key":"f",` + onOffFields + `,"default":{"variant":"on"}}`},
 		{name: "disabled", flag: strings.Replace(`{"key":"f",`+onOffFields+`,"default":{"variant":"on"}}`, `"enabled":true,`, "", 1)},
 		{name: "config", flag: `{"key":"f","kind":"config","type":"string","value":"180s"}`},
-		{name: "object", flag: `{"key":"f","type":"object","enabled":true,"variants":[{"key":"a","value":{"x":[1,2]}}],"default":{"variant":"a"}}`},
+		{
+			name: "object",
+			flag: `{"key":"f","type":"object","enabled":true,"variants":[{"key":"a","value":{"x":[1,2]}}],"default":{"variant":"a"}}`,
+		},
 		{name: "five rules, last matches", flag: flagWithFiveRules()},
 		{name: "split half", flag: `{"key":"f",` + onOffFields + `,"default":` + evenSplitJSON + `}`},
-		{name: "list of 10000", flag: flagWithRule("f", `{"attribute":"targetingKey","operator":"in","values":[`+quotedStringList("user-", 10_000)+`]}`)},
-		{name: "segment of 10000", flag: flagWithRule("f", `{"operator":"segment","values":["s"]}`), more: []string{`{"key":"s","include":[` + quotedStringList("user-", 10_000) + `]}`}},
-		{name: "prerequisite", flag: `{"key":"f",` + onOffFields + `,"prerequisites":[{"flag":"p","variants":["on"]}],"default":{"variant":"on"}}`,
-			more: []string{`{"key":"p",` + onOffFields + `,"default":{"variant":"on"}}`}},
+		{
+			name: "list of 10000",
+			flag: flagWithRule("f", `{"attribute":"targetingKey","operator":"in","values":[`+quotedStringList("user-", 10_000)+`]}`),
+		},
+		{
+			name: "segment of 10000", flag: flagWithRule("f", `{"operator":"segment","values":["s"]}`),
+			more: []string{`{"key":"s","include":[` + quotedStringList("user-", 10_000) + `]}`},
+		},
+		{
+			name: "prerequisite",
+			flag: `{"key":"f",` + onOffFields + `,"prerequisites":[{"flag":"p","variants":["on"]}],"default":{"variant":"on"}}`,
+			more: []string{`{"key":"p",` + onOffFields + `,"default":{"variant":"on"}}`},
+		},
 	}
 }
 
@@ -132,7 +145,8 @@ func BenchmarkIndex(b *testing.B) {
 func snapshotWithFlags(t testing.TB, n int) *evaluator.Snapshot {
 	changes := evaluator.Changes{Revision: 1}
 	for i := range n {
-		changes.Flags = append(changes.Flags, compileFlag(t, fmt.Sprintf(`{"key":"service.feature-%d",%s,"default":{"variant":"on"}}`, i, onOffFields)))
+		changes.Flags = append(changes.Flags,
+			compileFlag(t, fmt.Sprintf(`{"key":"service.feature-%d",%s,"default":{"variant":"on"}}`, i, onOffFields)))
 	}
 	return evaluator.EmptySnapshot("epoch").With(changes)
 }

@@ -17,16 +17,26 @@ import (
 
 // Every server hashes the canonical bytes, so the golden file must never change.
 func TestCanonical_MatchesGoldenFile(t *testing.T) {
-	f := decodeFlag(t, `{"default":{"split":{"hash":"murmur3-32","by":"targetingKey","weights":[{"weight":1000,"variant":"a"},{"weight":99000,"variant":"b"}],
+	f := decodeFlag(
+		t,
+		`{"default":{"split":{"hash":"murmur3-32","by":"targetingKey","weights":[{"weight":1000,"variant":"a"},{"weight":99000,"variant":"b"}],
 		"ranges":[{"from":0,"to":42949673,"variant":"a"},{"variant":"b","from":42949673,"to":4294967296,"down":true}],"missing":"b","salt":"s"},"label":"x"},
 		"rules":[{"then":{"variant":"a"},"if":[{"values":["é","\u2028",1.0,1e21,-0.0,true],"operator":"in","attribute":"n","negate":true,"ifMissing":true,"coerce":true,"ignoreCase":true}],"description":"d","id":"r"}],
 		"prerequisites":[{"variants":["on"],"flag":"p"}],"off":"a","variants":[{"value":{"b":[1,{"d":null,"c":"\u0001\""}],"a":{}},"key":"a"},{"key":"b"}],
 		"enabled":true,"clientVisible":true,"archived":false,"expires":"2026-12-31","temporary":true,"metadata":{"z":1,"a":"x"},"annotations":{"b":"1","a":"2"},
-		"tags":["z","a","z"],"owner":"o","description":"line\nline","name":"n","type":"object","kind":"flag","key":"f"}`)
+		"tags":["z","a","z"],"owner":"o","description":"line\nline","name":"n","type":"object","kind":"flag","key":"f"}`,
+	)
 	requireGolden(t, "canonical.json", append(f.Canonical(), '\n'))
-	s, err := evaluator.DecodeSegment([]byte(`{"rules":[{"if":[{"operator":"exists","attribute":"a"}]}],"exclude":["x"],"include":["b","a"],"by":"targetingKey","description":"d","name":"n","key":"s"}`))
+	s, err := evaluator.DecodeSegment(
+		[]byte(
+			`{"rules":[{"if":[{"operator":"exists","attribute":"a"}]}],"exclude":["x"],"include":["b","a"],"by":"targetingKey","description":"d","name":"n","key":"s"}`,
+		))
 	require.NoError(t, err)
-	require.Equal(t, `{"key":"s","name":"n","description":"d","include":["b","a"],"exclude":["x"],"rules":[{"if":[{"attribute":"a","operator":"exists"}]}]}`, string(s.Canonical()))
+	require.Equal(
+		t,
+		`{"key":"s","name":"n","description":"d","include":["b","a"],"exclude":["x"],"rules":[{"if":[{"attribute":"a","operator":"exists"}]}]}`,
+		string(s.Canonical()),
+	)
 }
 
 func TestCanonical_IsStableAcrossRoundTrips(t *testing.T) {
@@ -60,7 +70,8 @@ func generateValue(t *rapid.T, depth int) evaluator.Value {
 	case k == 1:
 		return evaluator.Bool(rapid.Bool().Draw(t, "bool"))
 	case k == 2:
-		return evaluator.Number(rapid.OneOf(rapid.Float64(), rapid.Map(rapid.IntRange(-1<<53+1, 1<<53-1), func(i int) float64 { return float64(i) })).Draw(t, "number"))
+		return evaluator.Number(rapid.OneOf(rapid.Float64(),
+			rapid.Map(rapid.IntRange(-1<<53+1, 1<<53-1), func(i int) float64 { return float64(i) })).Draw(t, "number"))
 	case k == 3:
 		return evaluator.String(rapid.String().Draw(t, "text"))
 	}
@@ -91,8 +102,15 @@ func TestValue_EncodesCanonicalJSON(t *testing.T) {
 
 func TestWithRanges_StoresSaltAndRangesOnce(t *testing.T) {
 	percent := func(key string, on int, more string) *evaluator.Flag {
-		return decodeFlag(t, fmt.Sprintf(`{"key":%q,%s,"rules":[{"id":"r","then":{"split":{%s"weights":[{"variant":"on","weight":%d},{"variant":"off","weight":%d}]}}}],"default":{"variant":"off"}}`,
-			key, onOffFields, more, on, 100_000-on))
+		return decodeFlag(t,
+			fmt.Sprintf(
+				`{"key":%q,%s,"rules":[{"id":"r","then":{"split":{%s"weights":[{"variant":"on","weight":%d},{"variant":"off","weight":%d}]}}}],"default":{"variant":"off"}}`,
+				key,
+				onOffFields,
+				more,
+				on,
+				100_000-on,
+			))
 	}
 	split := func(f *evaluator.Flag) *evaluator.Split { return f.Rules[0].Then.Split }
 	declared := percent("f", 10_000, "")

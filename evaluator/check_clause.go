@@ -106,7 +106,8 @@ func (c *checker) checkClauseFields(at fieldPath, clause *Clause, o *operator) {
 		c.checkHash(at.at("hash"), clause.Hash)
 		c.checkText(at.at("salt"), clause.Salt, "")
 		if clause.Salt == "" {
-			c.add(at.at("salt"), "salt.missing", "a salt is required; every %s clause with the same salt selects the same users", clause.Operator)
+			c.add(at.at("salt"), "salt.missing",
+				"a salt is required; every %s clause with the same salt selects the same users", clause.Operator)
 		}
 	}
 }
@@ -167,7 +168,8 @@ func (c *checker) clauseValue(at fieldPath, clause *Clause, want valueType, v Va
 		}
 	case percentageValues:
 		if _, _, ok := parseShare(v.text); v.kind != KindString || !ok {
-			c.add(at, "value.share", "invalid percentage: expected a value such as \"20%%\" or a range such as \"20-45.5%%\", with at most three decimals")
+			c.add(at, "value.share",
+				"invalid percentage: expected a value such as \"20%%\" or a range such as \"20-45.5%%\", with at most three decimals")
 		}
 	case keyValues:
 		if v.kind != KindString {

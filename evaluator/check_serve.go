@@ -52,7 +52,8 @@ func (c *checker) checkWeights(at fieldPath, weights []Weight) bool {
 		if w.Variant != "" {
 			c.checkVariantKey(one.at("variant"), w.Variant)
 		} else if !c.inRule || len(weights) == 1 {
-			c.add(one.at("variant"), "weights.variant", "a variant is required; only a rule with several weights may omit one, and those users continue with the next rule")
+			c.add(one.at("variant"), "weights.variant",
+				"a variant is required; only a rule with several weights may omit one, and those users continue with the next rule")
 		}
 		if seen[w.Variant] {
 			c.add(one.at("variant"), "weights.duplicate", "variant %q has two weights; add them", w.Variant)
@@ -112,7 +113,8 @@ func (c *checker) checkRanges(at fieldPath, s *Split) {
 	end := uint64(0)
 	for _, r := range sorted {
 		if r.From != end {
-			c.add(at, "ranges.cover", "the ranges must cover [0, %d) without gap or overlap; look at %d", uint64(hashSpace), min(r.From, end))
+			c.add(at, "ranges.cover", "the ranges must cover [0, %d) without gap or overlap; look at %d",
+				uint64(hashSpace), min(r.From, end))
 			return
 		}
 		end = r.To

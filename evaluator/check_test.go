@@ -60,67 +60,149 @@ func TestFlagCheck_ReportsFieldAndCode(t *testing.T) {
 		{"value of a flag", flag(`"value":true`), "/value flag.value"},
 		{"unknown off variant", strings.Replace(flag(`"owner":"x"`), `"off":"off"`, `"off":"none"`, 1), "/off flag.variant.unknown"},
 		{"no default", `{"key":"f",` + onOffFields + `}`, "/default flag.default.missing"},
-		{"no variants", `{"key":"f","type":"string","default":{"variant":"a"}}`, "/variants flag.variants.missing /default/variant flag.variant.unknown"},
+		{"no variants", `{"key":"f","type":"string","default":{"variant":"a"}}`,
+			"/variants flag.variants.missing /default/variant flag.variant.unknown"},
 		{"variant twice", kind("string", `{"key":"a"},{"key":"a"}`), "/variants/1/key flag.variants.duplicate"},
-		{"65 variants", kind("string", `{"key":"a"},`+repeat(64, func(i int) string { return fmt.Sprintf(`{"key":"v%d"}`, i) })), "/variants flag.variants.many"},
+		{
+			"65 variants", kind("string", `{"key":"a"},`+repeat(64, func(i int) string { return fmt.Sprintf(`{"key":"v%d"}`, i) })),
+			"/variants flag.variants.many",
+		},
 		{"variant of another type", kind("string", `{"key":"a","value":1}`), "/variants/0/value flag.value.type"},
 		{"list for an object", kind("object", `{"key":"a","value":[1]}`), "/variants/0/value flag.value.type"},
 		{"integer beyond 2^53-1", kind("number", `{"key":"a","value":9007199254740992}`), "/variants/0/value flag.value.number"},
-		{"integer beyond 2^53-1 inside", kind("object", `{"key":"a","value":{"x":[9007199254740993]}}`), "/variants/0/value flag.value.number"},
+		{"integer beyond 2^53-1 inside", kind("object", `{"key":"a","value":{"x":[9007199254740993]}}`),
+			"/variants/0/value flag.value.number"},
 		{"large value", kind("string", `{"key":"a","value":"`+strings.Repeat("x", 64<<10)+`"}`), "/variants/0/value flag.value.size"},
-		{"two true variants", `{"key":"f","type":"boolean","variants":[{"key":"a","value":true},{"key":"b","value":true}],"default":{"variant":"a"}}`, "/variants flag.variants.boolean"},
+		{
+			"two true variants",
+			`{"key":"f","type":"boolean","variants":[{"key":"a","value":true},{"key":"b","value":true}],"default":{"variant":"a"}}`,
+			"/variants flag.variants.boolean",
+		},
 		{"config without value", `{"key":"f","kind":"config","type":"string"}`, "/value flag.value.missing"},
-		{"config with rules", `{"key":"f","kind":"config","type":"string","value":"x","enabled":true,"off":"a","variants":[{"key":"a"}]}`, "/enabled flag.config /variants flag.config /off flag.config"},
+		{"config with rules", `{"key":"f","kind":"config","type":"string","value":"x","enabled":true,"off":"a","variants":[{"key":"a"}]}`,
+			"/enabled flag.config /variants flag.config /off flag.config"},
 		{"config of another type", `{"key":"f","kind":"config","type":"number","value":"x"}`, "/value flag.value.type"},
 		{"neither variant nor split", `{"key":"f",` + onOffFields + `,"default":{}}`, "/default flag.serve.missing"},
-		{"both variant and split", `{"key":"f",` + onOffFields + `,"default":{"variant":"on","split":{` + evenWeights + `}}}`, "/default flag.serve.both"},
+		{
+			"both variant and split", `{"key":"f",` + onOffFields + `,"default":{"variant":"on","split":{` + evenWeights + `}}}`,
+			"/default flag.serve.both",
+		},
 		{"weights sum", flagWithSplit(`"weights":[{"variant":"on","weight":50000}]`), "/default/split/weights flag.weights.sum"},
 		{"no weights", flagWithSplit(`"weights":[]`), "/default/split/weights flag.weights.sum"},
-		{"negative weight", flagWithSplit(`"weights":[{"variant":"on","weight":-1},{"variant":"off","weight":100001}]`), "/default/split/weights/0/weight flag.weights.range /default/split/weights/1/weight flag.weights.range"},
-		{"weight twice", flagWithSplit(`"weights":[{"variant":"on","weight":50000},{"variant":"on","weight":50000}]`), "/default/split/weights/1/variant flag.weights.duplicate"},
-		{"weight of an unknown variant", flagWithSplit(`"weights":[{"variant":"blue","weight":100000}]`), "/default/split/weights/0/variant flag.variant.unknown"},
+		{"negative weight", flagWithSplit(`"weights":[{"variant":"on","weight":-1},{"variant":"off","weight":100001}]`),
+			"/default/split/weights/0/weight flag.weights.range /default/split/weights/1/weight flag.weights.range"},
+		{"weight twice", flagWithSplit(`"weights":[{"variant":"on","weight":50000},{"variant":"on","weight":50000}]`),
+			"/default/split/weights/1/variant flag.weights.duplicate"},
+		{"weight of an unknown variant", flagWithSplit(`"weights":[{"variant":"blue","weight":100000}]`),
+			"/default/split/weights/0/variant flag.variant.unknown"},
 		{"unknown hash", flagWithSplit(`"hash":"crc","` + evenWeights[1:]), "/default/split/hash flag.split.hash"},
 		{"unknown missing variant", flagWithSplit(`"missing":"blue","` + evenWeights[1:]), "/default/split/missing flag.variant.unknown"},
-		{"ranges with a gap", flagWithSplit(evenWeights + `,"ranges":[{"variant":"on","from":0,"to":2147483648},{"variant":"off","from":2147483649,"to":4294967296}]`), "/default/split/ranges flag.ranges.cover"},
-		{"ranges that overlap", flagWithSplit(evenWeights + `,"ranges":[{"variant":"on","from":0,"to":2147483648},{"variant":"off","from":2147483647,"to":4294967296}]`), "/default/split/ranges flag.ranges.cover"},
-		{"ranges that end early", flagWithSplit(evenWeights + `,"ranges":[{"variant":"on","from":0,"to":2147483648},{"variant":"off","from":2147483648,"to":4294967295}]`), "/default/split/ranges flag.ranges.cover"},
-		{"ranges of other sizes", flagWithSplit(evenWeights + `,"ranges":[{"variant":"on","from":0,"to":1147483648},{"variant":"off","from":1147483648,"to":4294967296}]`), "/default/split/ranges flag.ranges.size /default/split/ranges flag.ranges.size"},
-		{"range of a variant without weight", flagWithSplit(`"weights":[{"variant":"on","weight":100000}],"ranges":[{"variant":"off","from":0,"to":4294967296}]`), "/default/split/ranges/0/variant flag.ranges.variant"},
-		{"range beyond the space", flagWithSplit(`"weights":[{"variant":"on","weight":100000}],"ranges":[{"variant":"on","from":0,"to":4294967297}]`), "/default/split/ranges/0 flag.ranges.order"},
+		{
+			"ranges with a gap",
+			flagWithSplit(evenWeights +
+				`,"ranges":[{"variant":"on","from":0,"to":2147483648},{"variant":"off","from":2147483649,"to":4294967296}]`),
+			"/default/split/ranges flag.ranges.cover",
+		},
+		{
+			"ranges that overlap",
+			flagWithSplit(evenWeights +
+				`,"ranges":[{"variant":"on","from":0,"to":2147483648},{"variant":"off","from":2147483647,"to":4294967296}]`),
+			"/default/split/ranges flag.ranges.cover",
+		},
+		{
+			"ranges that end early",
+			flagWithSplit(evenWeights +
+				`,"ranges":[{"variant":"on","from":0,"to":2147483648},{"variant":"off","from":2147483648,"to":4294967295}]`),
+			"/default/split/ranges flag.ranges.cover",
+		},
+		{
+			"ranges of other sizes",
+			flagWithSplit(evenWeights +
+				`,"ranges":[{"variant":"on","from":0,"to":1147483648},{"variant":"off","from":1147483648,"to":4294967296}]`),
+			"/default/split/ranges flag.ranges.size /default/split/ranges flag.ranges.size",
+		},
+		{
+			"range of a variant without weight",
+			flagWithSplit(`"weights":[{"variant":"on","weight":100000}],"ranges":[{"variant":"off","from":0,"to":4294967296}]`),
+			"/default/split/ranges/0/variant flag.ranges.variant",
+		},
+		{
+			"range beyond the space",
+			flagWithSplit(`"weights":[{"variant":"on","weight":100000}],"ranges":[{"variant":"on","from":0,"to":4294967297}]`),
+			"/default/split/ranges/0 flag.ranges.order",
+		},
 		{"own prerequisite", flag(`"prerequisites":[{"flag":"f","variants":["on"]}]`), "/prerequisites/0/flag flag.prerequisites.self"},
-		{"prerequisite without variants", flag(`"prerequisites":[{"flag":"g","variants":[]}]`), "/prerequisites/0/variants flag.prerequisites.variants"},
-		{"17 prerequisites", flag(`"prerequisites":[` + repeat(17, func(i int) string { return fmt.Sprintf(`{"flag":"g%d","variants":["on"]}`, i) }) + `]`), "/prerequisites flag.prerequisites.many"},
-		{"rule id twice", flag(`"rules":[{"id":"r","then":{"variant":"on"}},{"id":"r","then":{"variant":"on"}}]`), "/rules/1/id flag.rules.duplicate"},
+		{"prerequisite without variants", flag(`"prerequisites":[{"flag":"g","variants":[]}]`),
+			"/prerequisites/0/variants flag.prerequisites.variants"},
+		{
+			"17 prerequisites",
+			flag(`"prerequisites":[` + repeat(17, func(i int) string { return fmt.Sprintf(`{"flag":"g%d","variants":["on"]}`, i) }) + `]`),
+			"/prerequisites flag.prerequisites.many",
+		},
+		{"rule id twice", flag(`"rules":[{"id":"r","then":{"variant":"on"}},{"id":"r","then":{"variant":"on"}}]`),
+			"/rules/1/id flag.rules.duplicate"},
 		{"rule without id", flag(`"rules":[{"id":"","then":{"variant":"on"}}]`), "/rules/0/id flag.key"},
-		{"65 rules", flag(`"rules":[` + repeat(65, func(i int) string { return fmt.Sprintf(`{"id":"r%d","then":{"variant":"on"}}`, i) }) + `]`), "/rules flag.rules.many"},
-		{"33 clauses", flagWithClause(repeat(33, func(int) string { return `{"attribute":"a","operator":"exists"}` })), "/rules/0/if flag.clauses.many"},
+		{
+			"65 rules",
+			flag(`"rules":[` + repeat(65, func(i int) string { return fmt.Sprintf(`{"id":"r%d","then":{"variant":"on"}}`, i) }) + `]`),
+			"/rules flag.rules.many",
+		},
+		{"33 clauses", flagWithClause(repeat(33, func(int) string { return `{"attribute":"a","operator":"exists"}` })),
+			"/rules/0/if flag.clauses.many"},
 		{"unknown operator", flagWithClause(`{"attribute":"a","operator":"eq","values":[1]}`), "/rules/0/if/0/operator flag.operator"},
 		{"no attribute", flagWithClause(`{"operator":"in","values":[1]}`), "/rules/0/if/0/attribute flag.attribute.missing"},
 		{"bad pointer", flagWithClause(`{"attribute":"/a~2","operator":"in","values":[1]}`), "/rules/0/if/0/attribute flag.attribute"},
-		{"exists with values", flagWithClause(`{"attribute":"a","operator":"exists","values":[1]}`), "/rules/0/if/0/values flag.clause.field"},
-		{"exists with ifMissing", flagWithClause(`{"attribute":"a","operator":"exists","ifMissing":true}`), "/rules/0/if/0/ifMissing flag.clause.field"},
-		{"segment with an attribute", flagWithClause(`{"attribute":"a","operator":"segment","values":["s"]}`), "/rules/0/if/0/attribute flag.clause.field"},
-		{"ignoreCase of numbers", flagWithClause(`{"attribute":"a","operator":"lt","values":[1],"ignoreCase":true}`), "/rules/0/if/0/ignoreCase flag.clause.field"},
-		{"coerce of a prerequisite", flagWithClause(`{"attribute":"g","operator":"prerequisite","values":["on"],"coerce":true}`), "/rules/0/if/0/coerce flag.clause.field"},
+		{"exists with values", flagWithClause(`{"attribute":"a","operator":"exists","values":[1]}`),
+			"/rules/0/if/0/values flag.clause.field"},
+		{"exists with ifMissing", flagWithClause(`{"attribute":"a","operator":"exists","ifMissing":true}`),
+			"/rules/0/if/0/ifMissing flag.clause.field"},
+		{"segment with an attribute", flagWithClause(`{"attribute":"a","operator":"segment","values":["s"]}`),
+			"/rules/0/if/0/attribute flag.clause.field"},
+		{"ignoreCase of numbers", flagWithClause(`{"attribute":"a","operator":"lt","values":[1],"ignoreCase":true}`),
+			"/rules/0/if/0/ignoreCase flag.clause.field"},
+		{"coerce of a prerequisite", flagWithClause(`{"attribute":"g","operator":"prerequisite","values":["on"],"coerce":true}`),
+			"/rules/0/if/0/coerce flag.clause.field"},
 		{"in with an object", flagWithClause(`{"attribute":"a","operator":"in","values":[{}]}`), "/rules/0/if/0/values/0 flag.value.type"},
-		{"empty prefix", flagWithClause(`{"attribute":"a","operator":"starts-with","values":["x",""]}`), "/rules/0/if/0/values/1 flag.value.type"},
+		{"empty prefix", flagWithClause(`{"attribute":"a","operator":"starts-with","values":["x",""]}`),
+			"/rules/0/if/0/values/1 flag.value.type"},
 		{"number as text", flagWithClause(`{"attribute":"a","operator":"lt","values":["1"]}`), "/rules/0/if/0/values/0 flag.value.type"},
-		{"date without zone", flagWithClause(`{"attribute":"a","operator":"before","values":["2026-01-01"]}`), "/rules/0/if/0/values/0 flag.value.date"},
-		{"version with v", flagWithClause(`{"attribute":"a","operator":"semver-eq","values":["v1.0.0"]}`), "/rules/0/if/0/values/0 flag.value.version"},
-		{"version of four parts", flagWithClause(`{"attribute":"a","operator":"semver-eq","values":["1.0.0.0"],"coerce":true}`), "/rules/0/if/0/values/0 flag.value.version"},
-		{"mapped prefix", flagWithClause(`{"attribute":"a","operator":"cidr","values":["::ffff:10.0.0.0/104"]}`), "/rules/0/if/0/values/0 flag.value.cidr"},
-		{"a weight without a variant in a default", `{"key":"f",` + onOffFields + `,"default":{"split":{"weights":[{"variant":"on","weight":50000},{"weight":50000}]}}}`, "/default/split/weights/1/variant flag.weights.variant"},
-		{"only a weight without a variant", `{"key":"f",` + onOffFields + `,"rules":[{"id":"r","then":{"split":{"weights":[{"weight":100000}]}}}],"default":{"variant":"off"}}`, "/rules/0/then/split/weights/0/variant flag.weights.variant"},
+		{"date without zone", flagWithClause(`{"attribute":"a","operator":"before","values":["2026-01-01"]}`),
+			"/rules/0/if/0/values/0 flag.value.date"},
+		{"version with v", flagWithClause(`{"attribute":"a","operator":"semver-eq","values":["v1.0.0"]}`),
+			"/rules/0/if/0/values/0 flag.value.version"},
+		{"version of four parts", flagWithClause(`{"attribute":"a","operator":"semver-eq","values":["1.0.0.0"],"coerce":true}`),
+			"/rules/0/if/0/values/0 flag.value.version"},
+		{"mapped prefix", flagWithClause(`{"attribute":"a","operator":"cidr","values":["::ffff:10.0.0.0/104"]}`),
+			"/rules/0/if/0/values/0 flag.value.cidr"},
+		{
+			"a weight without a variant in a default",
+			`{"key":"f",` + onOffFields + `,"default":{"split":{"weights":[{"variant":"on","weight":50000},{"weight":50000}]}}}`,
+			"/default/split/weights/1/variant flag.weights.variant",
+		},
+		{
+			"only a weight without a variant",
+			`{"key":"f",` + onOffFields +
+				`,"rules":[{"id":"r","then":{"split":{"weights":[{"weight":100000}]}}}],"default":{"variant":"off"}}`,
+			"/rules/0/then/split/weights/0/variant flag.weights.variant",
+		},
 		{"share of whom", flagWithClause(`{"attribute":"a","operator":"share","values":["20%"]}`), "/rules/0/if/0/salt flag.salt.missing"},
-		{"salt of a list", flagWithClause(`{"attribute":"a","operator":"in","values":["x"],"salt":"s"}`), "/rules/0/if/0/salt flag.clause.field"},
-		{"prefix too long", flagWithClause(`{"attribute":"a","operator":"cidr","values":["10.0.0.0/33"]}`), "/rules/0/if/0/values/0 flag.value.cidr"},
+		{"salt of a list", flagWithClause(`{"attribute":"a","operator":"in","values":["x"],"salt":"s"}`),
+			"/rules/0/if/0/salt flag.clause.field"},
+		{"prefix too long", flagWithClause(`{"attribute":"a","operator":"cidr","values":["10.0.0.0/33"]}`),
+			"/rules/0/if/0/values/0 flag.value.cidr"},
 		{"look-ahead", flagWithClause(`{"attribute":"a","operator":"matches","values":["a(?=b)"]}`), "/rules/0/if/0/values/0 flag.pattern"},
-		{"back-reference", flagWithClause(`{"attribute":"a","operator":"matches","values":["(a)\\1"]}`), "/rules/0/if/0/values/0 flag.pattern"},
-		{"long pattern", flagWithClause(`{"attribute":"a","operator":"matches","values":["` + strings.Repeat("a", 257) + `"]}`), "/rules/0/if/0/values/0 flag.pattern.long"},
-		{"costly pattern", flagWithClause(`{"attribute":"a","operator":"matches","values":["a{300}"]}`), "/rules/0/if/0/values/0 flag.pattern.cost"},
-		{"five patterns", flagWithClause(`{"attribute":"a","operator":"matches","values":["a","b","c","d","e"]}`), "/rules/0/if/0/values/4 flag.patterns"},
-		{"long value", flagWithClause(`{"attribute":"a","operator":"in","values":["` + strings.Repeat("a", 1025) + `"]}`), "/rules/0/if/0/values/0 flag.value.size"},
-		{"10,001 values", flagWithClause(`{"attribute":"a","operator":"in","values":[` + strings.Repeat("1,", 10_000) + `1]}`), "/rules/0/if/0/values flag.values.many"},
+		{"back-reference", flagWithClause(`{"attribute":"a","operator":"matches","values":["(a)\\1"]}`),
+			"/rules/0/if/0/values/0 flag.pattern"},
+		{"long pattern", flagWithClause(`{"attribute":"a","operator":"matches","values":["` + strings.Repeat("a", 257) + `"]}`),
+			"/rules/0/if/0/values/0 flag.pattern.long"},
+		{"costly pattern", flagWithClause(`{"attribute":"a","operator":"matches","values":["a{300}"]}`),
+			"/rules/0/if/0/values/0 flag.pattern.cost"},
+		{"five patterns", flagWithClause(`{"attribute":"a","operator":"matches","values":["a","b","c","d","e"]}`),
+			"/rules/0/if/0/values/4 flag.patterns"},
+		{"long value", flagWithClause(`{"attribute":"a","operator":"in","values":["` + strings.Repeat("a", 1025) + `"]}`),
+			"/rules/0/if/0/values/0 flag.value.size"},
+		{"10,001 values", flagWithClause(`{"attribute":"a","operator":"in","values":[` + strings.Repeat("1,", 10_000) + `1]}`),
+			"/rules/0/if/0/values flag.values.many"},
 		{"bad segment key", flagWithClause(`{"operator":"segment","values":["a b"]}`), "/rules/0/if/0/values/0 flag.key"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -193,7 +275,8 @@ func TestDecodeFlag_NamesExpectedType(t *testing.T) {
 
 func TestFlagCheck_SuggestsOperator(t *testing.T) {
 	for name, want := range map[string]string{
-		"equals": "use in; valid operators: in, starts-with, ", "eq": "use in; ", "Starts_With": "use starts-with; ", "startsWith": "use starts-with; ",
+		"equals": "use in; valid operators: in, starts-with, ", "eq": "use in; ",
+		"Starts_With": "use starts-with; ", "startsWith": "use starts-with; ",
 		"not-in": "use in with negate: true; ", "!=": "use in with negate: true; ", "does not contain": "use contains with negate: true; ",
 		"notExists": "use exists with negate: true; ", "isNotOneOf": "use in with negate: true; ", "regex": "use matches; ",
 		"semverLte": "use semver-lte; ", ">=": "use gte; ", "": "use one of in, starts-with, ", "nothing": "use one of in, ",
@@ -205,9 +288,13 @@ func TestFlagCheck_SuggestsOperator(t *testing.T) {
 }
 
 func TestLint_ReportsWarnings(t *testing.T) {
-	f := decodeFlag(t, `{"key":"f","type":"string","enabled":true,"temporary":true,"expires":"2026-05-01","off":"a","variants":[{"key":"a"},{"key":"b"},{"key":"c"}],
-		"rules":[{"id":"one","then":{"variant":"a"}},{"id":"two","then":{"variant":"b"}}],"default":{"variant":"a"}}`)
-	require.Equal(t, []string{"/rules/0/then lint.off-served", "/rules/1 lint.unreachable", "/variants/2 lint.unserved"}, fieldsAndCodes(f.Lint()))
+	f := decodeFlag(
+		t,
+		`{"key":"f","type":"string","enabled":true,"temporary":true,"expires":"2026-05-01","off":"a","variants":[{"key":"a"},{"key":"b"},{"key":"c"}],
+		"rules":[{"id":"one","then":{"variant":"a"}},{"id":"two","then":{"variant":"b"}}],"default":{"variant":"a"}}`,
+	)
+	require.Equal(t, []string{"/rules/0/then lint.off-served", "/rules/1 lint.unreachable", "/variants/2 lint.unserved"},
+		fieldsAndCodes(f.Lint()))
 	require.Empty(t, f.LintExpiry(time.Date(2026, 5, 1, 23, 0, 0, 0, time.UTC)))
 	require.Equal(t, []string{"/expires lint.expired"}, fieldsAndCodes(f.LintExpiry(time.Date(2026, 5, 2, 0, 0, 0, 0, time.UTC))))
 	segments := []*evaluator.Segment{{Key: "used"}, {Key: "unused"}}
@@ -246,7 +333,8 @@ func TestLint_WarnsAboutUnlikelyClauses(t *testing.T) {
 		`{"attribute":"a","operator":"semver-gte","values":["2.0.0"]},{"attribute":"a","operator":"semver-lt","values":["2.0.0"]}`:                       "/if/1 no single a",
 		`{"attribute":"a","operator":"semver-gte","values":["1.0.0"]},{"attribute":"a","operator":"semver-lt","values":["2.0.0"]}`:                       "",
 	} {
-		f := decodeFlag(t, `{"key":"f",`+onOffFields+`,"rules":[{"id":"r","if":[`+clauses+`],"then":{"variant":"on"}}],"default":{"variant":"off"}}`)
+		f := decodeFlag(t,
+			`{"key":"f",`+onOffFields+`,"rules":[{"id":"r","if":[`+clauses+`],"then":{"variant":"on"}}],"default":{"variant":"off"}}`)
 		require.Empty(t, f.Check(), clauses)
 		s, err := evaluator.DecodeSegment([]byte(`{"key":"s","rules":[{"if":[` + clauses + `]}]}`))
 		require.NoError(t, err)
@@ -268,7 +356,8 @@ func TestLint_WarnsAboutUnlikelyClauses(t *testing.T) {
 // A copied flag selects the same users as the original unless its salts are removed.
 func TestLint_WarnsAboutCopiedSalt(t *testing.T) {
 	split := func(salt string) string { return `{"split":{"salt":"` + salt + `",` + evenWeights + `}}` }
-	f := decodeFlag(t, `{"key":"copy",`+onOffFields+`,"rules":[{"id":"beta","then":`+split("origin/beta")+`},{"id":"own","then":`+split("copy/own")+`}],"default":`+split("origin/default")+`}`)
+	f := decodeFlag(t, `{"key":"copy",`+onOffFields+`,"rules":[{"id":"beta","then":`+split("origin/beta")+
+		`},{"id":"own","then":`+split("copy/own")+`}],"default":`+split("origin/default")+`}`)
 	require.Equal(t, []string{"/rules/0/then/split/salt lint.salt", "/default/split/salt lint.salt"}, fieldsAndCodes(f.Lint()))
 	require.Empty(t, decodeFlag(t, `{"key":"copy",`+onOffFields+`,"default":`+split("shared by two on purpose")+`}`).Lint())
 }

@@ -79,8 +79,8 @@ func (ev *evaluation) find(sel *selector) *Value {
 	return ev.lookup(sel)
 }
 
-// lookup is the slow path of find. It does not cache the targeting key: ev.key is a field of ev, and storing a pointer to it in ev would make
-// every evaluation escape to the heap.
+// lookup is the slow path of find. It does not cache the targeting key: ev.key is a field of ev, and storing a pointer to it in ev would
+// make every evaluation escape to the heap.
 func (ev *evaluation) lookup(sel *selector) *Value {
 	if sel.key && ev.key.text != "" {
 		return &ev.key

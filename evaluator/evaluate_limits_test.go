@@ -14,12 +14,15 @@ import (
 
 func TestEvaluate_StopsCyclesAtDepthLimit(t *testing.T) {
 	needs := func(key, other string) string {
-		return fmt.Sprintf(`{"key":%q,%s,"prerequisites":[{"flag":%q,"variants":["on"]}],"default":{"variant":"on"}}`, key, onOffFields, other)
+		return fmt.Sprintf(`{"key":%q,%s,"prerequisites":[{"flag":%q,"variants":["on"]}],"default":{"variant":"on"}}`,
+			key, onOffFields, other)
 	}
 	s := snapshotOf(t, needs("a", "b"), needs("b", "a"),
 		flagWithRule("asks", `{"operator":"segment","values":["x"]}`),
-		`{"key":"x","rules":[{"if":[{"operator":"segment","values":["y"]}]}]}`, `{"key":"y","rules":[{"if":[{"operator":"segment","values":["x"]}]}]}`,
-		flagWithRule("through", `{"operator":"segment","values":["z"]}`), `{"key":"z","rules":[{"if":[{"attribute":"through","operator":"prerequisite","values":["on"]}]}]}`)
+		`{"key":"x","rules":[{"if":[{"operator":"segment","values":["y"]}]}]}`,
+		`{"key":"y","rules":[{"if":[{"operator":"segment","values":["x"]}]}]}`,
+		flagWithRule("through", `{"operator":"segment","values":["z"]}`),
+		`{"key":"z","rules":[{"if":[{"attribute":"through","operator":"prerequisite","values":["on"]}]}]}`)
 	c := evaluator.NewContext("u")
 	require.Equal(t, evaluator.ReasonPrerequisiteFailed, s.Evaluate("a", c).Reason)
 	require.Equal(t, "off", s.Evaluate("asks", c).Variant)
@@ -62,7 +65,8 @@ func TestEvaluate_TerminatesOnPrerequisiteLattice(t *testing.T) {
 					needs = append(needs, fmt.Sprintf(`{"flag":"l%d-%d","variants":["on"]}`, level-1, j))
 				}
 			}
-			texts = append(texts, fmt.Sprintf(`{"key":"l%d-%d",%s,"prerequisites":[%s],"default":{"variant":"on"}}`, level, i, onOffFields, strings.Join(needs, ",")))
+			texts = append(texts, fmt.Sprintf(`{"key":"l%d-%d",%s,"prerequisites":[%s],"default":{"variant":"on"}}`,
+				level, i, onOffFields, strings.Join(needs, ",")))
 		}
 	}
 	s, c := snapshotOf(t, texts...), evaluator.NewContext("u")
@@ -77,8 +81,10 @@ func TestEvaluate_ResolvesReferencesLate(t *testing.T) {
 	c := evaluator.NewContext("u")
 	require.Equal(t, evaluator.ReasonPrerequisiteFailed, s.Evaluate("f", c).Reason)
 	require.Equal(t, "on", s.Evaluate("g", c).Variant)
-	s = s.With(evaluator.Changes{Revision: 8, Flags: []*evaluator.Compiled{compileFlag(t, `{"key":"later",`+onOffFields+`,"default":{"variant":"on"}}`)},
-		Segments: []*evaluator.CompiledSegment{compileSegment(t, `{"key":"later","include":["u"]}`)}})
+	s = s.With(evaluator.Changes{
+		Revision: 8, Flags: []*evaluator.Compiled{compileFlag(t, `{"key":"later",`+onOffFields+`,"default":{"variant":"on"}}`)},
+		Segments: []*evaluator.CompiledSegment{compileSegment(t, `{"key":"later","include":["u"]}`)},
+	})
 	require.Equal(t, "on", s.Evaluate("f", c).Variant)
 	require.Equal(t, "off", s.Evaluate("g", c).Variant)
 }
@@ -98,9 +104,13 @@ func TestEvaluate_NeverAllocates(t *testing.T) {
 		`{"attribute":"/o/p","operator":"in","values":["x"]}`,
 		`{"operator":"segment","values":["s"]}`,
 	} {
-		s := snapshotOf(t, flagWithRule("f", clause), `{"key":"s","by":"a","include":["1","x"],"rules":[{"if":[{"attribute":"a","operator":"exists"}]}]}`)
-		for _, value := range []string{`"` + long + `"`, `"ABCD"`, `1.5`, `12345678901`, `1e300`, `"1e999"`, `"2026-01-01T00:00:00+05:30"`, `"yesterday"`, `"1.2.3-rc.1"`, `"1.x"`,
-			`"10.1.2.3:80"`, `"::ffff:10.0.0.1"`, `"10.0.0"`, `["x",1,null,{}]`, `true`, `null`, `{}`} {
+		s := snapshotOf(t, flagWithRule("f", clause),
+			`{"key":"s","by":"a","include":["1","x"],"rules":[{"if":[{"attribute":"a","operator":"exists"}]}]}`)
+		for _, value := range []string{
+			`"` + long + `"`, `"ABCD"`, `1.5`, `12345678901`, `1e300`, `"1e999"`,
+			`"2026-01-01T00:00:00+05:30"`, `"yesterday"`, `"1.2.3-rc.1"`, `"1.x"`,
+			`"10.1.2.3:80"`, `"::ffff:10.0.0.1"`, `"10.0.0"`, `["x",1,null,{}]`, `true`, `null`, `{}`,
+		} {
 			c := parseContext(t, `{"targetingKey":"u","a":`+value+`,"o":{"p":`+value+`}}`)
 			if value == `"1e999"` && strings.Contains(clause, `"gt"`) {
 				continue // strconv reports numbers beyond float64 with an allocated error

@@ -45,7 +45,8 @@ func (ev *evaluation) diagnose(c *Clause) string {
 	case c.Operator == OpShare:
 		if position, ok := newShareMatcher(c).(*shareMatcher).bucket(v); ok {
 			at := float64(Unit(position)) / 1000
-			return seen + " is bucketed at " + strconv.FormatFloat(at, 'f', -1, 64) + " % with salt " + string(String(c.Salt).AppendJSON(nil))
+			return seen + " is bucketed at " + strconv.FormatFloat(at, 'f', -1, 64) +
+				" % with salt " + string(String(c.Salt).AppendJSON(nil))
 		}
 	}
 	state := func(change func(c *Clause)) clauseState {

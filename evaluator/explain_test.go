@@ -30,7 +30,8 @@ func requireGolden(t *testing.T, name string, got []byte) {
 
 // This covers the content of explanations. TestEvaluate_SharedCases checks that their results equal those of Evaluate.
 func TestExplain_MatchesGoldenFile(t *testing.T) {
-	s := snapshotOf(t,
+	s := snapshotOf(
+		t,
 		`{"key":"checkout","type":"string","enabled":true,"off":"old","variants":[{"key":"old","value":"classic"},{"key":"new","value":"express"}],
 		  "prerequisites":[{"flag":"payments","variants":["on"]}],
 		  "rules":[
@@ -41,11 +42,13 @@ func TestExplain_MatchesGoldenFile(t *testing.T) {
 		  "default":{"variant":"old"}}`,
 		`{"key":"payments",`+onOffFields+`,"default":{"variant":"on"}}`,
 		`{"key":"dark","type":"string","variants":[{"key":"a","value":"A"}],"off":"a","default":{"variant":"a"}}`,
-		`{"key":"blocked",`+onOffFields+`,"prerequisites":[{"flag":"dark","variants":["a"]},{"flag":"payments","variants":["on"]}],"rules":[{"id":"r","then":{"variant":"on"}}],"default":{"variant":"on"}}`,
+		`{"key":"blocked",`+onOffFields+
+			`,"prerequisites":[{"flag":"dark","variants":["a"]},{"flag":"payments","variants":["on"]}],"rules":[{"id":"r","then":{"variant":"on"}}],"default":{"variant":"on"}}`,
 		`{"key":"keyless",`+onOffFields+`,"default":{"split":{"by":"company","salt":"c",`+evenWeights+`}}}`,
 		`{"key":"fallback",`+onOffFields+`,"default":{"split":{"missing":"on","salt":"c",`+evenWeights+`}}}`,
 		`{"key":"config","kind":"config","type":"number","value":3}`,
-		`{"key":"beta","include":["user-1"]}`)
+		`{"key":"beta","include":["user-1"]}`,
+	)
 	c := parseContext(t, `{"targetingKey":"user-1","email":"ann@example.org","version":"v9"}`)
 	var all []*evaluator.Explanation
 	for _, key := range []string{"checkout", "dark", "blocked", "keyless", "fallback", "config", "unknown"} {
@@ -79,29 +82,46 @@ func TestExplain_TruncatesLongValueLists(t *testing.T) {
 func TestExplain_DiagnosesCause(t *testing.T) {
 	const staff = `{"key":"staff","rules":[{"if":[{"attribute":"account","operator":"in","values":[1337]}]}]}`
 	for _, c := range []struct{ clause, context, want string }{
-		{`{"attribute":"account","operator":"in","values":[1337]}`, `{"account":"1337"}`, `account in is false; "1337" differs from a listed value only in type; use the same type, or set coerce: true`},
+		{
+			`{"attribute":"account","operator":"in","values":[1337]}`, `{"account":"1337"}`,
+			`account in is false; "1337" differs from a listed value only in type; use the same type, or set coerce: true`,
+		},
 		{`{"attribute":"account","operator":"in","values":["1337"]}`, `{"account":1337}`, `1337 differs from a listed value only in type`},
-		{`{"attribute":"account","operator":"in","values":["1337"]}`, `{"account":[1337]}`, `[1337] differs from a listed value only in type`},
+		{`{"attribute":"account","operator":"in","values":["1337"]}`, `{"account":[1337]}`,
+			`[1337] differs from a listed value only in type`},
 		{`{"attribute":"paid","operator":"in","values":[true]}`, `{"paid":"true"}`, `"true" differs from a listed value only in type`},
-		{`{"attribute":"account","operator":"in","negate":true,"values":[1337]}`, `{"account":"1337"}`, `every clause is true; "1337" differs from a listed value only in type`},
-		{`{"operator":"segment","values":["staff"]}`, `{"account":"1337"}`, `in segment staff, account in: "1337" differs from a listed value only in type`},
+		{`{"attribute":"account","operator":"in","negate":true,"values":[1337]}`, `{"account":"1337"}`,
+			`every clause is true; "1337" differs from a listed value only in type`},
+		{`{"operator":"segment","values":["staff"]}`, `{"account":"1337"}`,
+			`in segment staff, account in: "1337" differs from a listed value only in type`},
 		{`{"operator":"segment","values":["gone"]}`, `{}`, `segment not found: gone`},
-		{`{"attribute":"age","operator":"gte","values":[18]}`, `{"age":"21"}`, `age gte is false; it expects a number, not "21"; coerce: true accepts this value`},
+		{`{"attribute":"age","operator":"gte","values":[18]}`, `{"age":"21"}`,
+			`age gte is false; it expects a number, not "21"; coerce: true accepts this value`},
 		{`{"attribute":"age","operator":"gte","values":[18]}`, `{"age":"old"}`, `age gte is false; it expects a number, not "old"`},
-		{`{"attribute":"t","operator":"after","values":["2025-05-12T00:00:00Z"]}`, `{"t":"2025-05-13T10:00Z"}`, `it expects a time such as 2025-05-13T10:00:00Z, or milliseconds since 1970, not "2025-05-13T10:00Z"; coerce`},
-		{`{"attribute":"t","operator":"after","values":["2025-05-12T00:00:00Z"]}`, `{"t":1836277747}`, `1836277747 is 1970-01-22T06:04:37Z in milliseconds since 1970; if it is seconds, write 2028-03-10T05:09:07Z`},
-		{`{"attribute":"t","operator":"after","values":[1747049880]}`, `{"t":"2001-01-01T00:00:00Z"}`, `every clause is true; 1747049880 is 1970-01-21T05:17:29Z`},
-		{`{"attribute":"v","operator":"semver-gte","values":["3.0.1"]}`, `{"v":"4.0.0.0"}`, `it expects a version such as 2.1.0, not "4.0.0.0"; coerce: true`},
-		{`{"attribute":"id","operator":"share","values":["20%"],"salt":"early"}`, `{"id":"user-2"}`, `"user-2" is bucketed at 43.523 % with salt "early"`},
-		{`{"attribute":"id","operator":"share","values":["20%"],"salt":"early"}`, `{"id":1.5}`, `it expects a string, an integer or a boolean, not 1.5`},
-		{`{"attribute":"ip","operator":"cidr","values":["10.0.0.0/8"]}`, `{"ip":"10.0.0.1:443"}`, `it expects an IP address such as 10.1.2.3, not "10.0.0.1:443"; coerce: true`},
+		{`{"attribute":"t","operator":"after","values":["2025-05-12T00:00:00Z"]}`, `{"t":"2025-05-13T10:00Z"}`,
+			`it expects a time such as 2025-05-13T10:00:00Z, or milliseconds since 1970, not "2025-05-13T10:00Z"; coerce`},
+		{`{"attribute":"t","operator":"after","values":["2025-05-12T00:00:00Z"]}`, `{"t":1836277747}`,
+			`1836277747 is 1970-01-22T06:04:37Z in milliseconds since 1970; if it is seconds, write 2028-03-10T05:09:07Z`},
+		{`{"attribute":"t","operator":"after","values":[1747049880]}`, `{"t":"2001-01-01T00:00:00Z"}`,
+			`every clause is true; 1747049880 is 1970-01-21T05:17:29Z`},
+		{`{"attribute":"v","operator":"semver-gte","values":["3.0.1"]}`, `{"v":"4.0.0.0"}`,
+			`it expects a version such as 2.1.0, not "4.0.0.0"; coerce: true`},
+		{`{"attribute":"id","operator":"share","values":["20%"],"salt":"early"}`, `{"id":"user-2"}`,
+			`"user-2" is bucketed at 43.523 % with salt "early"`},
+		{`{"attribute":"id","operator":"share","values":["20%"],"salt":"early"}`, `{"id":1.5}`,
+			`it expects a string, an integer or a boolean, not 1.5`},
+		{`{"attribute":"ip","operator":"cidr","values":["10.0.0.0/8"]}`, `{"ip":"10.0.0.1:443"}`,
+			`it expects an IP address such as 10.1.2.3, not "10.0.0.1:443"; coerce: true`},
 		{`{"attribute":"plan","operator":"in","values":["pro"]}`, `{"plan":"Pro"}`, `"Pro" differs only in case; set ignoreCase: true`},
 		{`{"attribute":"plan","operator":"in","values":["pro"]}`, `{"plan":"pro "}`, `"pro " has leading or trailing white space`},
 		{`{"attribute":"plan","operator":"in","values":["pro"]}`, `{"plan":"free"}`, `plan in is false`},
-		{`{"attribute":"account.plan","operator":"in","values":["pro"]}`, `{"account":{"plan":"pro"}}`, `there is an object account; write /account/plan`},
-		{`{"attribute":"signed_up","operator":"exists"},{"attribute":"app_version","operator":"semver-gte","values":["1.0.0"]}`, `{"signed_up":1,"appVersion":"2.0.0"}`, `the context has "appVersion"; use the same spelling`},
+		{`{"attribute":"account.plan","operator":"in","values":["pro"]}`, `{"account":{"plan":"pro"}}`,
+			`there is an object account; write /account/plan`},
+		{`{"attribute":"signed_up","operator":"exists"},{"attribute":"app_version","operator":"semver-gte","values":["1.0.0"]}`,
+			`{"signed_up":1,"appVersion":"2.0.0"}`, `the context has "appVersion"; use the same spelling`},
 		{`{"attribute":"account.plan","operator":"exists"}`, `{"account":{"plan":"pro"}}`, `write /account/plan`},
-		{`{"attribute":"nothing","operator":"in","values":["pro"]}`, `{"account":{"plan":"pro"}}`, `nothing in is false: the attribute or prerequisite result is missing`},
+		{`{"attribute":"nothing","operator":"in","values":["pro"]}`, `{"account":{"plan":"pro"}}`,
+			`nothing in is false: the attribute or prerequisite result is missing`},
 	} {
 		s := snapshotOf(t, flagWithRule("f", c.clause), staff)
 		why := s.Explain("f", parseContext(t, c.context)).Steps[0].Why

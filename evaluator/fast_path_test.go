@@ -19,9 +19,12 @@ func TestRuleTable_AgreesWithSequentialEvaluation(t *testing.T) {
 		f := &evaluator.Flag{Key: "f", Type: evaluator.TypeBoolean, Enabled: true, Default: &evaluator.Serve{Variant: "off"},
 			Variants: []evaluator.Variant{{Key: "on", Value: &yes}, {Key: "off", Value: &no}}}
 		for i := range rapid.IntRange(1, 12).Draw(t, "rules") {
-			clause := evaluator.Clause{Operator: evaluator.OpIn, Attribute: rapid.SampledFrom([]string{"a", "a", "a", "b"}).Draw(t, "attribute")}
+			clause := evaluator.Clause{
+				Operator: evaluator.OpIn, Attribute: rapid.SampledFrom([]string{"a", "a", "a", "b"}).Draw(t, "attribute"),
+			}
 			odd := rapid.SampledFrom([]string{"", "", "", "", "negate", "ifMissing", "coerce", "fold", "two", "split"}).Draw(t, "odd")
-			clause.Negate, clause.IfMissing, clause.Coerce, clause.IgnoreCase = odd == "negate", odd == "ifMissing", odd == "coerce", odd == "fold"
+			clause.Negate, clause.IfMissing, clause.Coerce, clause.IgnoreCase =
+				odd == "negate", odd == "ifMissing", odd == "coerce", odd == "fold"
 			values := rapid.SliceOfN(texts, 1, 12).Draw(t, "values")
 			for _, text := range values {
 				clause.Values = append(clause.Values, evaluator.String(text))
@@ -48,7 +51,9 @@ func TestRuleTable_AgreesWithSequentialEvaluation(t *testing.T) {
 				case 1:
 					attributes = append(attributes, evaluator.Attribute{Name: name, Value: evaluator.Number(5)})
 				case 2:
-					list := evaluator.List([]evaluator.Value{evaluator.String(texts.Draw(t, "first")), evaluator.String(texts.Draw(t, "second"))})
+					list := evaluator.List([]evaluator.Value{
+						evaluator.String(texts.Draw(t, "first")), evaluator.String(texts.Draw(t, "second")),
+					})
 					attributes = append(attributes, evaluator.Attribute{Name: name, Value: list})
 				default:
 					attributes = append(attributes, evaluator.Attribute{Name: name, Value: evaluator.String(texts.Draw(t, "text"))})

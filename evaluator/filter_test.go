@@ -138,7 +138,9 @@ func TestLiveFilter_HoldsSelectedFlagsAndDependencies(t *testing.T) {
 			earlier := seen[random.IntN(len(seen))]
 			d, ok := now.Since(earlier.Revision())
 			require.True(t, ok)
-			resumed := earlier.With(evaluator.Changes{Revision: d.To, Flags: d.Flags, Segments: d.Segments, RemovedFlags: d.RemovedFlags, RemovedSegments: d.RemovedSegments})
+			resumed := earlier.With(evaluator.Changes{
+				Revision: d.To, Flags: d.Flags, Segments: d.Segments, RemovedFlags: d.RemovedFlags, RemovedSegments: d.RemovedSegments,
+			})
 			require.True(t, maps.Equal(want, recordsByName(resumed)), "seed %d: difference from %d to %d", seed, d.From, d.To)
 			seen = append(seen, now)
 		}

@@ -32,27 +32,30 @@ const (
 //
 // The Off variant is served to all users while the flag is disabled or killed, and to users who do not meet its prerequisites.
 type Flag struct {
-	Key           string            `json:"key"`                     // Unique in the environment: 1 to 128 letters, digits, '.', '_' or '-'.
-	Kind          Kind              `json:"kind,omitempty"`          // A flag (the default) has variants and rules; a config has one value.
-	Type          Type              `json:"type"`                    // Type of all values. It cannot be changed later.
-	Name          string            `json:"name,omitempty"`          // Display name.
-	Description   string            `json:"description,omitempty"`   // What the flag does.
-	Owner         string            `json:"owner,omitempty"`         // Responsible team.
-	Tags          []string          `json:"tags,omitempty"`          // Labels to filter lists by. Stored sorted and without duplicates.
-	Annotations   map[string]string `json:"annotations,omitempty"`   // Facts about the source, written by importers.
-	Schema        *Value            `json:"schema,omitzero"`         // JSON Schema that every value must match. SDKs do not receive it.
-	Metadata      map[string]Value  `json:"metadata,omitempty"`      // Booleans, strings and numbers that are returned with every evaluation.
-	Temporary     bool              `json:"temporary,omitzero"`      // The flag is meant to be removed. Requires expires.
-	Expires       string            `json:"expires,omitempty"`       // Removal date, such as 2026-12-31. It does not affect evaluation.
-	Archived      bool              `json:"archived,omitzero"`       // The flag is kept, but evaluations return FLAG_NOT_FOUND.
-	ClientVisible bool              `json:"clientVisible,omitzero"`  // Client tokens (browser, mobile) may evaluate the flag.
-	Value         *Value            `json:"value,omitzero"`          // Value of a config.
-	Enabled       bool              `json:"enabled,omitzero"`        // If false (the default), all users get the off variant.
-	Variants      []Variant         `json:"variants,omitempty"`      // Named values that the flag can serve.
-	Off           string            `json:"off,omitempty"`           // Variant served while disabled or killed. Empty: the caller's default.
-	Prerequisites []Prerequisite    `json:"prerequisites,omitempty"` // If one is not met, the off variant is served.
-	Rules         []Rule            `json:"rules,omitempty"`         // Targeting rules. The first match decides.
-	Default       *Serve            `json:"default,omitzero"`        // Served when no rule matches.
+	// Unique in the environment: 1 to 128 letters, digits, '.', '_' or '-'.
+	Key         string            `json:"key"`
+	Kind        Kind              `json:"kind,omitempty"`        // A flag (the default) has variants and rules; a config has one value.
+	Type        Type              `json:"type"`                  // Type of all values. It cannot be changed later.
+	Name        string            `json:"name,omitempty"`        // Display name.
+	Description string            `json:"description,omitempty"` // What the flag does.
+	Owner       string            `json:"owner,omitempty"`       // Responsible team.
+	Tags        []string          `json:"tags,omitempty"`        // Labels to filter lists by. Stored sorted and without duplicates.
+	Annotations map[string]string `json:"annotations,omitempty"` // Facts about the source, written by importers.
+	Schema      *Value            `json:"schema,omitzero"`       // JSON Schema that every value must match. SDKs do not receive it.
+	// Booleans, strings and numbers that are returned with every evaluation.
+	Metadata      map[string]Value `json:"metadata,omitempty"`
+	Temporary     bool             `json:"temporary,omitzero"`     // The flag is meant to be removed. Requires expires.
+	Expires       string           `json:"expires,omitempty"`      // Removal date, such as 2026-12-31. It does not affect evaluation.
+	Archived      bool             `json:"archived,omitzero"`      // The flag is kept, but evaluations return FLAG_NOT_FOUND.
+	ClientVisible bool             `json:"clientVisible,omitzero"` // Client tokens (browser, mobile) may evaluate the flag.
+	Value         *Value           `json:"value,omitzero"`         // Value of a config.
+	Enabled       bool             `json:"enabled,omitzero"`       // If false (the default), all users get the off variant.
+	Variants      []Variant        `json:"variants,omitempty"`     // Named values that the flag can serve.
+	// Variant served while disabled or killed. Empty: the caller's default.
+	Off           string         `json:"off,omitempty"`
+	Prerequisites []Prerequisite `json:"prerequisites,omitempty"` // If one is not met, the off variant is served.
+	Rules         []Rule         `json:"rules,omitempty"`         // Targeting rules. The first match decides.
+	Default       *Serve         `json:"default,omitzero"`        // Served when no rule matches.
 }
 
 // Variant is a named value of a flag. A variant without a Value serves the caller's default.

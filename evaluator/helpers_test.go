@@ -61,7 +61,8 @@ const onOffFields = `"type":"boolean","enabled":true,"off":"off","variants":[{"k
 
 // flagWithRule is a boolean flag with one rule, whose clauses are given.
 func flagWithRule(key, clauses string) string {
-	return `{"key":"` + key + `",` + onOffFields + `,"rules":[{"id":"r","if":[` + clauses + `],"then":{"variant":"on"}}],"default":{"variant":"off"}}`
+	return `{"key":"` + key + `",` + onOffFields + `,"rules":[{"id":"r","if":[` + clauses +
+		`],"then":{"variant":"on"}}],"default":{"variant":"off"}}`
 }
 
 // requireNoAllocations retries, because a garbage collection may empty the pool of package regexp.

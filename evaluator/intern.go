@@ -68,7 +68,8 @@ func internList(values []Value) *inMatcher {
 		h = fold(h^mixA, hashText(v.text)^mixB)
 	}
 	slot := &internedLists[h%uint64(len(internedLists))]
-	if known := slot.Load(); known != nil && slices.EqualFunc(known.texts.texts, values, func(text string, v Value) bool { return text == v.text }) {
+	if known := slot.Load(); known != nil &&
+		slices.EqualFunc(known.texts.texts, values, func(text string, v Value) bool { return text == v.text }) {
 		return known
 	}
 	kept := &inMatcher{texts: stringSet{texts: make([]string, len(values))}}

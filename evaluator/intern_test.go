@@ -14,7 +14,8 @@ func TestIntern_SharesEqualResults(t *testing.T) {
 	served := func(key, on, off, rule, label string) *evaluator.Result {
 		f, err := evaluator.DecodeFlag([]byte(fmt.Sprintf(`{"key":%q,"type":"string","enabled":true,"off":"off","default":{"variant":"off"},
 			"variants":[{"key":"on","value":%q},{"key":"off","value":%q}],
-			"rules":[{"id":%q,"if":[{"attribute":"plan","operator":"in","values":["pro"]}],"then":{"variant":"on","label":%q}}]}`, key, on, off, rule, label)))
+			"rules":[{"id":%q,"if":[{"attribute":"plan","operator":"in","values":["pro"]}],"then":{"variant":"on","label":%q}}]}`,
+			key, on, off, rule, label)))
 		require.NoError(t, err)
 		c, err := evaluator.Compile(f)
 		require.NoError(t, err)
@@ -27,7 +28,9 @@ func TestIntern_SharesEqualResults(t *testing.T) {
 	}
 	first := served("a", "blue", "grey", "paying", "")
 	require.Same(t, first, served("b", "blue", "black", "paying", ""))
-	for _, other := range []*evaluator.Result{served("c", "red", "grey", "paying", ""), served("d", "blue", "grey", "pro", ""), served("e", "blue", "grey", "paying", "canary")} {
+	for _, other := range []*evaluator.Result{
+		served("c", "red", "grey", "paying", ""), served("d", "blue", "grey", "pro", ""), served("e", "blue", "grey", "paying", "canary"),
+	} {
 		require.NotSame(t, first, other)
 	}
 }
@@ -35,7 +38,8 @@ func TestIntern_SharesEqualResults(t *testing.T) {
 // Equal value lists are shared between flags, and different lists are not.
 func TestIntern_KeepsDifferentListsApart(t *testing.T) {
 	holds := func(values, plan string) bool {
-		f, err := evaluator.DecodeFlag([]byte(fmt.Sprintf(`{"key":"f","type":"string","enabled":true,"off":"off","default":{"variant":"off"},
+		f, err := evaluator.DecodeFlag(
+			[]byte(fmt.Sprintf(`{"key":"f","type":"string","enabled":true,"off":"off","default":{"variant":"off"},
 			"variants":[{"key":"on","value":"yes"},{"key":"off","value":"no"}],
 			"rules":[{"id":"r","if":[{"attribute":"plan","operator":"in","values":%s}],"then":{"variant":"on"}}]}`, values)))
 		require.NoError(t, err)

@@ -41,7 +41,12 @@ func (f *Flag) Lint() Problems {
 		r.Then.lintSalt(&found, then, f.Key, r.ID)
 		r.Then.collectVariants(served)
 		if f.Off != "" && r.Then.Variant == f.Off {
-			found.add(at.at("then"), "lint.off-served", "serves %q, which is also what the flag serves when it is off; clients that use their own default for a disabled flag see a difference", f.Off)
+			found.add(
+				at.at("then"),
+				"lint.off-served",
+				"serves %q, which is also what the flag serves when it is off; clients that use their own default for a disabled flag see a difference",
+				f.Off,
+			)
 		}
 	}
 	if f.Default != nil {
@@ -53,7 +58,8 @@ func (f *Flag) Lint() Problems {
 		switch {
 		case served[v.Key]:
 		case v.Key == "off" && f.Off == "":
-			found.add(variants.nth(i), "lint.unserved", `variant %q is never served: a kill serves the default in your code; set "off": "off" on the flag`, v.Key)
+			found.add(variants.nth(i), "lint.unserved",
+				`variant %q is never served: a kill serves the default in your code; set "off": "off" on the flag`, v.Key)
 		default:
 			found.add(variants.nth(i), "lint.unserved", "variant %q is never served", v.Key)
 		}
@@ -69,7 +75,8 @@ func (s *Serve) lintSalt(found *Problems, at fieldPath, key, rule string) {
 	other, ok := strings.CutSuffix(s.Split.Salt, DefaultSalt("", rule))
 	if ok && other != key && ValidKey(other) {
 		split := at.at("split")
-		found.add(split.at("salt"), "lint.salt", "this is the salt of flag %s, so both flags select the same users; remove salt and ranges to select users independently", other)
+		found.add(split.at("salt"), "lint.salt",
+			"this is the salt of flag %s, so both flags select the same users; remove salt and ranges to select users independently", other)
 	}
 }
 
@@ -153,7 +160,13 @@ func (p *Problems) lintClauses(at fieldPath, clauses []Clause) {
 		}
 		for j := range clauses[:i] {
 			if mutuallyExclusive(&clauses[j], c) || mutuallyExclusive(c, &clauses[j]) {
-				p.add(one, "lint.never", "no single %s matches both this clause and clause %d; all clauses of a rule must match, so list the alternatives as values of one clause, or use two rules", c.Attribute, j+1)
+				p.add(
+					one,
+					"lint.never",
+					"no single %s matches both this clause and clause %d; all clauses of a rule must match, so list the alternatives as values of one clause, or use two rules",
+					c.Attribute,
+					j+1,
+				)
 				break
 			}
 		}
@@ -178,7 +191,8 @@ func (c *Clause) lintValue(v Value) string {
 		if v.kind != KindString {
 			return ""
 		}
-		if why := describeInvisible(v.text, c.Operator == OpIn || c.Operator == OpStartsWith, c.Operator == OpIn || c.Operator == OpEndsWith); why != "" {
+		if why := describeInvisible(v.text, c.Operator == OpIn || c.Operator == OpStartsWith, c.Operator == OpIn ||
+			c.Operator == OpEndsWith); why != "" {
 			return quoted() + " " + why + ", so it hardly ever matches"
 		}
 		if len(v.text) > 2 && (v.text[0] == '*' || v.text[len(v.text)-1] == '*') {
@@ -198,7 +212,8 @@ func (c *Clause) lintValue(v Value) string {
 				unit, meant = "microseconds", v.num/1000
 			}
 			number := string(appendNumber(nil, v.num))
-			return number + " is " + formatMillis(v.num) + " in milliseconds since 1970; if it is " + unit + ", write " + formatMillis(meant)
+			return number + " is " + formatMillis(v.num) + " in milliseconds since 1970; if it is " +
+				unit + ", write " + formatMillis(meant)
 		}
 	}
 	return ""

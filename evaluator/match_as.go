@@ -36,7 +36,9 @@ func newAsMatcher(from *Clause) matcher {
 		}
 	}
 	order := strings.TrimPrefix(from.Operator, "semver-")
-	m.hits = [3]bool{order == OpLess || order == OpLessEqual, order != OpLess && order != OpGreater, order == OpGreater || order == OpGreaterEqual}
+	m.hits = [3]bool{
+		order == OpLess || order == OpLessEqual, order != OpLess && order != OpGreater, order == OpGreater || order == OpGreaterEqual,
+	}
 	return m
 }
 

@@ -31,7 +31,8 @@ func walkClauses(clauses []Clause, yield func(*Clause) bool) bool {
 // Equal reports whether both clauses have identical fields.
 func (c Clause) Equal(o Clause) bool {
 	return c.Attribute == o.Attribute && c.Operator == o.Operator && c.Negate == o.Negate && c.IfMissing == o.IfMissing &&
-		c.Coerce == o.Coerce && c.IgnoreCase == o.IgnoreCase && c.Salt == o.Salt && c.Hash == o.Hash && c.As == o.As && c.Scalar == o.Scalar &&
+		c.Coerce == o.Coerce && c.IgnoreCase == o.IgnoreCase && c.Salt == o.Salt &&
+		c.Hash == o.Hash && c.As == o.As && c.Scalar == o.Scalar &&
 		slices.EqualFunc(c.Values, o.Values, Value.Equal) && slices.EqualFunc(c.Clauses, o.Clauses, Clause.Equal)
 }
 
@@ -88,7 +89,14 @@ func (c *clause) holdsFor(item *Value) bool {
 }
 
 // typeNames are the values of OpType.
-var typeNames = [...]string{KindBool: "boolean", KindNumber: "number", KindString: "string", KindObject: "object", KindList: "list", KindUnusable: "number"}
+var typeNames = [...]string{
+	KindBool:     "boolean",
+	KindNumber:   "number",
+	KindString:   "string",
+	KindObject:   "object",
+	KindList:     "list",
+	KindUnusable: "number",
+}
 
 // checkNested validates the nested clauses of a clause and enforces the nesting limits.
 func (c *checker) checkNested(at fieldPath, clause *Clause) {
@@ -129,6 +137,7 @@ func (c *checker) checkNestedClauses(pointer string, clauses []Clause) {
 func (c *checker) checkItemReference(at fieldPath, clause *Clause) {
 	sel, _ := parseSelector(clause.Attribute)
 	if clause.Operator == OpPrerequisite || sel.name != Item && clause.Operator != OpAny && clause.Operator != OpAll {
-		c.add(at.at("attribute"), "clause.item", "clauses inside some must refer to the list element: use item, or /item/NAME for one of its fields")
+		c.add(at.at("attribute"), "clause.item",
+			"clauses inside some must refer to the list element: use item, or /item/NAME for one of its fields")
 	}
 }

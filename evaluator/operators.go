@@ -116,9 +116,23 @@ var operators = []operator{
 	{name: OpExists, schemaVersion: FirstSchemaVersion, options: optAttribute,
 		aliases: []string{"isset", "isdefined", "present"}, negations: []string{"isundefined", "missing"}},
 	{name: OpSegment, schemaVersion: FirstSchemaVersion, values: keyValues, aliases: []string{"segmentmatch", "insegment", "group"}},
-	{name: OpPrerequisite, schemaVersion: FirstSchemaVersion, values: keyValues, options: optsLookup, aliases: []string{"flag", "dependency"}},
-	{name: OpModulo, schemaVersion: schemaVersionDialects, values: numberValues, options: optsLookup | optScalar, as: []string{AsNumber, AsSize},
-		reads: "a number", newMatcher: newModuloMatcher, aliases: []string{"%", "mod"}},
+	{
+		name:          OpPrerequisite,
+		schemaVersion: FirstSchemaVersion,
+		values:        keyValues,
+		options:       optsLookup,
+		aliases:       []string{"flag", "dependency"},
+	},
+	{
+		name:          OpModulo,
+		schemaVersion: schemaVersionDialects,
+		values:        numberValues,
+		options:       optsLookup | optScalar,
+		as:            []string{AsNumber, AsSize},
+		reads:         "a number",
+		newMatcher:    newModuloMatcher,
+		aliases:       []string{"%", "mod"},
+	},
 	{name: OpType, schemaVersion: schemaVersionDialects, values: typeNameValues, options: optsLookup},
 	{name: OpAny, schemaVersion: schemaVersionDialects, options: optClauses, aliases: []string{"or"}},
 	{name: OpAll, schemaVersion: schemaVersionDialects, options: optClauses, aliases: []string{"and"}},
@@ -126,12 +140,28 @@ var operators = []operator{
 }
 
 func stringOperator(name string, schemaVersion int, aliases ...string) operator {
-	return operator{name: name, schemaVersion: schemaVersion, values: stringValues, options: optsString, reads: "a text", newMatcher: newAffixMatcher, aliases: aliases}
+	return operator{
+		name:          name,
+		schemaVersion: schemaVersion,
+		values:        stringValues,
+		options:       optsString,
+		reads:         "a text",
+		newMatcher:    newAffixMatcher,
+		aliases:       aliases,
+	}
 }
 
 func numberOperator(name string, schemaVersion int, aliases ...string) operator {
-	return operator{name: name, schemaVersion: schemaVersion, values: numberValues, options: optsComparison, as: []string{AsNumber, AsSize, AsText},
-		reads: "a number", newMatcher: newNumberMatcher, aliases: aliases}
+	return operator{
+		name:          name,
+		schemaVersion: schemaVersion,
+		values:        numberValues,
+		options:       optsComparison,
+		as:            []string{AsNumber, AsSize, AsText},
+		reads:         "a number",
+		newMatcher:    newNumberMatcher,
+		aliases:       aliases,
+	}
 }
 
 func timeOperator(name string, schemaVersion int) operator {
@@ -140,8 +170,16 @@ func timeOperator(name string, schemaVersion int) operator {
 }
 
 func versionOperator(name string, schemaVersion int, aliases ...string) operator {
-	return operator{name: name, schemaVersion: schemaVersion, values: versionValues, options: optsComparison, as: []string{AsFullVersion, AsTaggedVersion, AsPaddedVersion},
-		reads: "a version such as 2.1.0", newMatcher: newVersionMatcher, aliases: aliases}
+	return operator{
+		name:          name,
+		schemaVersion: schemaVersion,
+		values:        versionValues,
+		options:       optsComparison,
+		as:            []string{AsFullVersion, AsTaggedVersion, AsPaddedVersion},
+		reads:         "a version such as 2.1.0",
+		newMatcher:    newVersionMatcher,
+		aliases:       aliases,
+	}
 }
 
 func (o operator) negatedAs(names ...string) operator {

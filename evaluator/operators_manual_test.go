@@ -11,8 +11,8 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 )
 
-// operatorTableRow matches one operator in the table of docs/reference/flag-format.md: its name, input type, values, an attribute that matches,
-// and one that matches only with coerce.
+// operatorTableRow matches one operator in the table of docs/reference/flag-format.md: its name, input type, values, an attribute that
+// matches, and one that matches only with coerce.
 var operatorTableRow = regexp.MustCompile("(?m)^\\| `([a-z-]+)` \\| .* \\| (?:`(.+)`|–) \\| (?:`(.+)`|–) \\| (?:`(.+)`|–) \\|$")
 
 func TestOperators_ManualExamplesMatch(t *testing.T) {
@@ -34,7 +34,8 @@ func TestOperators_ManualExamplesMatch(t *testing.T) {
 		}
 		if coerced != "" {
 			require.False(t, holds(operator, values, coerced, ""), "%s %s does not hold for %s", operator, values, coerced)
-			require.True(t, holds(operator, values, coerced, `,"coerce":true`), "with coerce, %s %s holds for %s", operator, values, coerced)
+			require.True(t, holds(operator, values, coerced, `,"coerce":true`),
+				"with coerce, %s %s holds for %s", operator, values, coerced)
 		}
 	}
 	require.Equal(t, evaluator.Operators(), named)

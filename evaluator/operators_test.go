@@ -16,7 +16,8 @@ func TestOperators_RowsAreComplete(t *testing.T) {
 	withoutMatcher := []string{OpExists, OpSegment, OpPrerequisite, OpType, OpAny, OpAll, OpSome}
 	names := map[string]string{}
 	for _, o := range operators {
-		assert.True(t, o.schemaVersion >= FirstSchemaVersion && o.schemaVersion <= NewestSchemaVersion, "%s: set form to the state version in development, and raise NewestForm in form_this.go to it", o.name)
+		assert.True(t, o.schemaVersion >= FirstSchemaVersion && o.schemaVersion <= NewestSchemaVersion,
+			"%s: set form to the state version in development, and raise NewestForm in form_this.go to it", o.name)
 		if !slices.Contains(withoutMatcher, o.name) {
 			assert.NotNil(t, o.newMatcher, "%s: set newMatcher, or the operator behaves like exists", o.name)
 			assert.NotEmpty(t, o.reads, "%s: set reads, which Explain reports for an unusable attribute", o.name)
@@ -37,7 +38,8 @@ func TestOperators_ReleasedVersionsAreFixed(t *testing.T) {
 		2: first + "exists segment prerequisite",
 		3: first + "share exists segment prerequisite modulo type any all some",
 	} {
-		assert.Equal(t, want, strings.Join(operatorNames(schemaVersion), " "), "schema version %d is released: give a new operator the state version in development", schemaVersion)
+		assert.Equal(t, want, strings.Join(operatorNames(schemaVersion), " "),
+			"schema version %d is released: give a new operator the state version in development", schemaVersion)
 	}
 }
 
@@ -49,7 +51,8 @@ func TestOperators_AreKnownOutsideGo(t *testing.T) {
 	} {
 		text := readFiles(t, location.files)
 		for _, name := range Operators() {
-			assert.True(t, regexp.MustCompile(strings.ReplaceAll(location.pattern, "NAME", name)).MatchString(text), "%s: %s (%s)", name, location.step, location.files)
+			assert.True(t, regexp.MustCompile(strings.ReplaceAll(location.pattern, "NAME", name)).MatchString(text),
+				"%s: %s (%s)", name, location.step, location.files)
 		}
 	}
 
@@ -60,7 +63,8 @@ func TestOperators_AreKnownOutsideGo(t *testing.T) {
 		}
 	}
 	want := "new Set([" + strings.Join(numeric, ", ") + "])"
-	assert.True(t, strings.Contains(readFiles(t, "../web/app/src/context.ts"), want), "web/app/src/context.ts must list the numeric operators: %s", want)
+	assert.True(t, strings.Contains(readFiles(t, "../web/app/src/context.ts"), want),
+		"web/app/src/context.ts must list the numeric operators: %s", want)
 }
 
 func readFiles(t *testing.T, pattern string) string {

@@ -21,7 +21,8 @@ func tryParseContext(text string) (*evaluator.Context, error) {
 }
 
 func TestParseContext_SortsAndTypesAttributes(t *testing.T) {
-	c, err := tryParseContext(` {"z":[1,"a",null,[true]],"targetingKey":"u\u00e9","b":{"y":1,"x":"\"\n"},"a":-1.50e1,"n":null,"t":true,"big":9007199254740993} `)
+	c, err := tryParseContext(
+		` {"z":[1,"a",null,[true]],"targetingKey":"u\u00e9","b":{"y":1,"x":"\"\n"},"a":-1.50e1,"n":null,"t":true,"big":9007199254740993} `)
 	require.NoError(t, err)
 	require.Equal(t, "ué", c.TargetingKey)
 	var names []string
@@ -30,7 +31,8 @@ func TestParseContext_SortsAndTypesAttributes(t *testing.T) {
 	}
 	require.Equal(t, []string{"a", "b", "big", "n", "t", "z"}, names)
 	require.Equal(t, evaluator.KindUnusable, c.Attributes[2].Value.Kind())
-	require.Equal(t, `{"a":-15,"b":{"x":"\"\n","y":1},"big":9007199254740993,"n":null,"t":true,"targetingKey":"ué","z":[1,"a",null,[true]]}`,
+	require.Equal(t,
+		`{"a":-15,"b":{"x":"\"\n","y":1},"big":9007199254740993,"n":null,"t":true,"targetingKey":"ué","z":[1,"a",null,[true]]}`,
 		string(c.AppendCanonical(nil)))
 }
 
@@ -42,7 +44,9 @@ func TestParseContext_ResetsReusedContext(t *testing.T) {
 }
 
 func TestParseContext_DistinguishesAbsentAndEmptyKey(t *testing.T) {
-	for text, canonical := range map[string]string{`{}`: `{}`, `{"targetingKey":null}`: `{}`, `{"targetingKey":""}`: `{"targetingKey":""}`} {
+	for text, canonical := range map[string]string{
+		`{}`: `{}`, `{"targetingKey":null}`: `{}`, `{"targetingKey":""}`: `{"targetingKey":""}`,
+	} {
 		c, err := tryParseContext(text)
 		require.NoError(t, err)
 		require.Empty(t, c.TargetingKey)
@@ -52,7 +56,8 @@ func TestParseContext_DistinguishesAbsentAndEmptyKey(t *testing.T) {
 
 func TestNewContext_EqualsParsedContext(t *testing.T) {
 	c := evaluator.NewContext("u", evaluator.Attribute{Name: "b", Value: evaluator.Number(1)},
-		evaluator.Attribute{Name: "targetingKey", Value: evaluator.String("other")}, evaluator.Attribute{Name: "a", Value: evaluator.Bool(true)})
+		evaluator.Attribute{Name: "targetingKey", Value: evaluator.String("other")},
+		evaluator.Attribute{Name: "a", Value: evaluator.Bool(true)})
 	parsed, err := tryParseContext(`{"targetingKey":"u","b":1,"a":true}`)
 	require.NoError(t, err)
 	require.Equal(t, parsed, c)
@@ -119,8 +124,11 @@ func TestParseContextIn_ReadsRequestBody(t *testing.T) {
 	require.False(t, found)
 	require.Empty(t, c.TargetingKey)
 
-	for text, code := range map[string]string{`{`: "PARSE_ERROR", `{"context":{}} 1`: "PARSE_ERROR", `{"context":1}`: "INVALID_CONTEXT", `[]`: "INVALID_CONTEXT",
-		`{"context":{},"context":{}}`: "PARSE_ERROR", `{"x":1,"x":2}`: "PARSE_ERROR", `{"context":{"targetingKey":7}}`: "INVALID_CONTEXT", `{"context":null}`: "INVALID_CONTEXT"} {
+	for text, code := range map[string]string{
+		`{`: "PARSE_ERROR", `{"context":{}} 1`: "PARSE_ERROR", `{"context":1}`: "INVALID_CONTEXT", `[]`: "INVALID_CONTEXT",
+		`{"context":{},"context":{}}`: "PARSE_ERROR", `{"x":1,"x":2}`: "PARSE_ERROR",
+		`{"context":{"targetingKey":7}}`: "INVALID_CONTEXT", `{"context":null}`: "INVALID_CONTEXT",
+	} {
 		_, err := evaluator.ParseContextIn([]byte(text), "context", c)
 		var wrong *evaluator.ContextError
 		require.ErrorAs(t, err, &wrong, text)
@@ -130,8 +138,12 @@ func TestParseContextIn_ReadsRequestBody(t *testing.T) {
 
 // The scanner must accept the same inputs as the strict library decoder and produce the same values.
 func FuzzParseContext(f *testing.F) {
-	for _, seed := range []string{`{}`, `{"targetingKey":"u","a":[1,2.5e3,-0,{"b":null}],"c":"\ud83d\ude00\u00e9"}`, `{"a":1,"a":2}`, `{"a":"\ud800"}`, `[1]`, `{"a":1e999}`,
-		`{"a":123456789012345678}`, "{\"a\":\"\xc3\x28\"}", ` {"a" : true , "b":false}`, `{"targetingKey":""}`, `{"a":tru}`, `{"a":"\x"}`, `{"a":-}`, `{"a":1.}`} {
+	for _, seed := range []string{
+		`{}`, `{"targetingKey":"u","a":[1,2.5e3,-0,{"b":null}],"c":"\ud83d\ude00\u00e9"}`,
+		`{"a":1,"a":2}`, `{"a":"\ud800"}`, `[1]`, `{"a":1e999}`,
+		`{"a":123456789012345678}`, "{\"a\":\"\xc3\x28\"}", ` {"a" : true , "b":false}`,
+		`{"targetingKey":""}`, `{"a":tru}`, `{"a":"\x"}`, `{"a":-}`, `{"a":1.}`,
+	} {
 		f.Add([]byte(seed))
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
@@ -160,7 +172,8 @@ func FuzzParseContext(f *testing.F) {
 		}
 		var back map[string]any
 		canonical := c.AppendCanonical(nil)
-		require.NoError(t, stricter.Unmarshal(canonical, &back, stricter.WithUnmarshalers(stricter.UnmarshalFromFunc(decodeNumberLosslessly))), string(canonical))
+		require.NoError(t, stricter.Unmarshal(canonical, &back,
+			stricter.WithUnmarshalers(stricter.UnmarshalFromFunc(decodeNumberLosslessly))), string(canonical))
 		require.Equal(t, reference, back)
 		var again evaluator.Context
 		require.NoError(t, evaluator.ParseContext(canonical, &again))

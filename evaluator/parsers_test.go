@@ -87,7 +87,8 @@ func TestParseVersion_AgreesWithMasterminds(t *testing.T) {
 var strictRFC3339 = regexp.MustCompile(`^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]([01]\d|2[0-3]):[0-5]\d)$`)
 
 func TestParseInstant_AgreesWithTimeParse(t *testing.T) {
-	text := stringsMatchingAny(`[0-9]{4}-[01][0-9]-[0-3][0-9]T[0-2][0-9]:[0-6][0-9]:[0-6][0-9](\.[0-9]{1,12})?(Z|[+-][0-2][0-9]:[0-6][0-9])`,
+	text := stringsMatchingAny(
+		`[0-9]{4}-[01][0-9]-[0-3][0-9]T[0-2][0-9]:[0-6][0-9]:[0-6][0-9](\.[0-9]{1,12})?(Z|[+-][0-2][0-9]:[0-6][0-9])`,
 		`(2000|1900|2024|0000|9999)-(02|12|01)-(28|29|30|31)T23:59:59(Z|[+-]23:59)`, `20[0-9T:.,zZ+-]{15,25}`)
 	proptest.Check(t, func(t *rapid.T) {
 		s := text.Draw(t, "text")

@@ -16,7 +16,8 @@ func TestVisitPrerequisites_VisitsOnlyEvaluatedFlags(t *testing.T) {
 	needs := func(key string) string { return fmt.Sprintf(`{"flag":%q,"variants":["on"]}`, key) }
 	const clause = `{"attribute":"yes","operator":"prerequisite","values":["on"]}`
 	s := snapshotOf(t, serves("yes", "on", ""), serves("no", "off", ""),
-		serves("direct", "on", needs("yes")), serves("indirect", "on", needs("direct")), serves("stops", "on", needs("no")+","+needs("yes")),
+		serves("direct", "on", needs("yes")), serves("indirect", "on", needs("direct")),
+		serves("stops", "on", needs("no")+","+needs("yes")),
 		flagWithRule("clause", clause), flagWithRule("group", `{"operator":"any","clauses":[`+clause+`]}`),
 		flagWithRule("unreached", `{"attribute":"plan","operator":"exists"},`+clause),
 		flagWithRule("segments", `{"operator":"segment","values":["outer"]}`),

@@ -44,7 +44,10 @@ func sharedCaseDefinitions(t testing.TB) (flags, segments [][]byte) {
 	golden, err := os.ReadFile("testdata/canonical.json")
 	require.NoError(t, err)
 	require.NotEmpty(t, segments)
-	segments = append(segments, []byte(`{"key":"s","name":"n","description":"d","annotations":{"a":"b"},"by":"plan","include":["x","on"],"exclude":["y"],"rules":[{"if":[{"attribute":"a","operator":"exists"}]}]}`))
+	segments = append(segments,
+		[]byte(
+			`{"key":"s","name":"n","description":"d","annotations":{"a":"b"},"by":"plan","include":["x","on"],"exclude":["y"],"rules":[{"if":[{"attribute":"a","operator":"exists"}]}]}`,
+		))
 	return append(flags, golden[:len(golden)-1]), segments
 }
 
@@ -91,8 +94,11 @@ func requireReaderMatchesLibrary(t require.TestingT, data []byte) {
 func TestReader_AgreesWithLibraryOnNearlyCanonicalInput(t *testing.T) {
 	flags, segments := sharedCaseDefinitions(t)
 	all := append(flags, segments...)
-	scraps := []string{"", "\"", ",", "{", "}", "[", "]", ":", "\\", "\\u00e9", "\\ud800", "null", "true", "false", "0", "-1", "1e3", "007", " ", "\n", "\x00", "\xff", "é",
-		`"key":"x"`, `,"key":"x"`, `"on"`, `"values":[]`, `,"enabled":false`, `{}`, "99999999999999999999"}
+	scraps := []string{
+		"", "\"", ",", "{", "}", "[", "]", ":", "\\", "\\u00e9", "\\ud800", "null", "true", "false", "0",
+		"-1", "1e3", "007", " ", "\n", "\x00", "\xff", "é",
+		`"key":"x"`, `,"key":"x"`, `"on"`, `"values":[]`, `,"enabled":false`, `{}`, "99999999999999999999",
+	}
 	proptest.Check(t, func(t *rapid.T) {
 		data := append([]byte(nil), rapid.SampledFrom(all).Draw(t, "definition")...)
 		for range rapid.IntRange(1, 2).Draw(t, "changes") {

@@ -177,7 +177,8 @@ func (a *allocation) take(variant string, n uint64, down bool) {
 	}
 }
 
-// receive assigns a range of buckets to variant. It extends the variant's newest range if the two are adjacent and grow in the same direction.
+// receive assigns a range of buckets to variant. It extends the variant's newest range if the two are adjacent and grow in the same
+// direction.
 func (a *allocation) receive(variant string, got span, down bool) {
 	for i := len(a.pieces) - 1; i >= 0; i-- {
 		p := &a.pieces[i]

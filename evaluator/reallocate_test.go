@@ -55,7 +55,8 @@ func TestReallocate_MovesFewestUnits(t *testing.T) {
 	require.EqualValues(t, 429496730, onOff[0].To, "10 percent ends where the design says")
 	at50 := evaluator.Reallocate(onOff, percentWeights("on", 50, "off", 50))
 	require.Equal(t, "on [0,50); off [50,100) down; ", formatRangesInThousands(at50))
-	require.Equal(t, "on [0,30); off [30,100) down; ", formatRangesInThousands(evaluator.Reallocate(at50, percentWeights("on", 30, "off", 70))))
+	require.Equal(t, "on [0,30); off [30,100) down; ",
+		formatRangesInThousands(evaluator.Reallocate(at50, percentWeights("on", 30, "off", 70))))
 
 	a40 := evaluator.Reallocate(abc, percentWeights("a", 40, "b", 30, "c", 30))
 	require.Equal(t, "a [0,20); b [20,50); c [70,100) down; a [50,70); ", formatRangesInThousands(a40))
@@ -64,7 +65,8 @@ func TestReallocate_MovesFewestUnits(t *testing.T) {
 	require.Equal(t, "a [0,20); b [20,40); c [60,100) down; d [40,60); ",
 		formatRangesInThousands(evaluator.Reallocate(abc, percentWeights("a", 20, "b", 20, "d", 20, "c", 40))))
 	require.Equal(t, "a [0,10); b [20,40); c [40,100) down; c [10,20) down; ",
-		formatRangesInThousands(evaluator.Reallocate(abc, percentWeights("a", 10, "b", 20, "c", 70))), "the last-listed takes the highest units first")
+		formatRangesInThousands(evaluator.Reallocate(abc, percentWeights("a", 10, "b", 20, "c", 70))),
+		"the last-listed takes the highest units first")
 	require.Equal(t, abc, evaluator.Reallocate(abc, percentWeights("c", 50, "a", 20, "b", 30)), "another order moves nothing")
 }
 
@@ -81,8 +83,8 @@ func generateWeights(t *rapid.T, label string, variants []string) []evaluator.We
 	return list
 }
 
-// variantPerUnit returns the first letter of each grid unit's variant. It first checks that the ranges cover the space exactly and are aligned to
-// the grid.
+// variantPerUnit returns the first letter of each grid unit's variant. It first checks that the ranges cover the space exactly and are
+// aligned to the grid.
 func variantPerUnit(t require.TestingT, ranges []evaluator.Range) string {
 	sorted := slices.SortedFunc(slices.Values(ranges), func(a, b evaluator.Range) int { return cmp.Compare(a.From, b.From) })
 	owner := make([]byte, 0, gridUnits)
@@ -204,7 +206,10 @@ func TestReallocate_AcceptsUnalignedImportedRanges(t *testing.T) {
 	share := int(1234567890 * gridUnits >> 32)
 	same := []evaluator.Weight{{Variant: "a", Weight: share}, {Variant: "b", Weight: gridUnits - share}}
 	require.Equal(t, imported, evaluator.Reallocate(imported, same), "less than a unit off is not a change")
-	more := evaluator.Reallocate(imported, []evaluator.Weight{{Variant: "a", Weight: share + 10}, {Variant: "b", Weight: gridUnits - share - 10}})
+	more := evaluator.Reallocate(imported, []evaluator.Weight{
+		{Variant: "a", Weight: share + 10},
+		{Variant: "b", Weight: gridUnits - share - 10},
+	})
 	end := uint64(0)
 	for _, r := range slices.SortedFunc(slices.Values(more), func(a, b evaluator.Range) int { return cmp.Compare(a.From, b.From) }) {
 		require.Equal(t, end, r.From)

@@ -234,8 +234,8 @@ func (c *CompiledSegment) EditSince(revision uint64) (MemberEdit, bool) {
 	return c.EditSinceWithin(revision, math.MaxInt)
 }
 
-// EditSinceWithin is EditSince, but also returns false if the keys of the edit have more than maxBytes together. It gives up as soon as they
-// do, so a large edit is not built in vain.
+// EditSinceWithin is EditSince, but also returns false if the keys of the edit have more than maxBytes together. It gives up as soon as
+// they do, so a large edit is not built in vain.
 func (c *CompiledSegment) EditSinceWithin(revision uint64, maxBytes int) (MemberEdit, bool) {
 	e := MemberEdit{Segment: c.key}
 	if c.edits == nil || revision < c.edits.base {

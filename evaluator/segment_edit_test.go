@@ -21,7 +21,9 @@ func TestEditRecord_MatchesEditingTheList(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 0))
 	for range 2000 {
 		segment := &Segment{Key: "s", Include: append(randomKeys(random), "stays"), Exclude: []string{"out"}}
-		random.Shuffle(len(segment.Include), func(i, j int) { segment.Include[i], segment.Include[j] = segment.Include[j], segment.Include[i] })
+		random.Shuffle(len(segment.Include), func(i, j int) {
+			segment.Include[i], segment.Include[j] = segment.Include[j], segment.Include[i]
+		})
 		record := segment.Canonical()
 		edits := make([]MemberEdit, random.IntN(4))
 		for i := range edits {

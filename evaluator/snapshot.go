@@ -280,5 +280,6 @@ func (sb *snapshotBuilder) done() *Snapshot {
 func (sb *snapshotBuilder) originAhead() bool {
 	from := sb.changes.Origin
 	return from != nil && (from.ScopeRevision > sb.old.scopeRevision || from.ClientRevision > sb.old.clientRevision ||
-		from.SegmentRevision > sb.old.segmentRevision || sb.next.revision > sb.old.revision || sb.next.withoutOwners != sb.old.withoutOwners)
+		from.SegmentRevision > sb.old.segmentRevision || sb.next.revision > sb.old.revision ||
+		sb.next.withoutOwners != sb.old.withoutOwners)
 }

@@ -139,9 +139,11 @@ func generateChanges(t *rapid.T, revision uint64) evaluator.Changes {
 		case 1:
 			c.RemovedSegments = append(c.RemovedSegments, key)
 		case 2:
-			c.Segments = append(c.Segments, compileSegment(&testing.T{}, fmt.Sprintf(`{"key":%q,"include":["u%d"]}`, key, rapid.IntRange(0, 2).Draw(t, "member"))))
+			c.Segments = append(c.Segments,
+				compileSegment(&testing.T{}, fmt.Sprintf(`{"key":%q,"include":["u%d"]}`, key, rapid.IntRange(0, 2).Draw(t, "member"))))
 		default:
-			text := fmt.Sprintf(`{"key":%q,%s,"clientVisible":%v,"prerequisites":[%s],"default":{"variant":%q}}`, key, onOffFields, rapid.Bool().Draw(t, "visible"),
+			text := fmt.Sprintf(`{"key":%q,%s,"clientVisible":%v,"prerequisites":[%s],"default":{"variant":%q}}`,
+				key, onOffFields, rapid.Bool().Draw(t, "visible"),
 				rapid.SampledFrom([]string{``, `{"flag":"k7","variants":["on"]}`, `{"flag":"k6","variants":["on"]}`}).Draw(t, "needs"),
 				rapid.SampledFrom([]string{"on", "off"}).Draw(t, "variant"))
 			if strings.Contains(text, `"flag":"`+key+`"`) {
@@ -255,7 +257,8 @@ func TestScopeRevision_AdvancesOnlyForAffectedScopes(t *testing.T) {
 	}
 	const visible, archived = `,"clientVisible":true`, `,"archived":true`
 	needs := func(key string) string { return fmt.Sprintf(`,"prerequisites":[{"flag":%q,"variants":["on"]}]`, key) }
-	s := snapshotAfterPut(evaluator.EmptySnapshot("e"), t, flag("base", "", "on"), flag("middle", needs("base"), "on"), flag("alone", "", "on"),
+	s := snapshotAfterPut(evaluator.EmptySnapshot("e"), t, flag("base", "", "on"),
+		flag("middle", needs("base"), "on"), flag("alone", "", "on"),
 		flag("shown", visible+needs("middle"), "on"), flag("old", archived, "on"))
 	check := func(what string, next *evaluator.Snapshot, all, client bool) {
 		t.Helper()
@@ -272,7 +275,8 @@ func TestScopeRevision_AdvancesOnlyForAffectedScopes(t *testing.T) {
 	check("an archived flag", snapshotAfterPut(s, t, flag("old", archived, "off")), false, false)
 	check("an archived flag is removed", s.With(evaluator.Changes{Revision: 9, RemovedFlags: []string{"old"}}), false, false)
 	check("a flag is removed", s.With(evaluator.Changes{Revision: 9, RemovedFlags: []string{"alone"}}), true, false)
-	check("any segment", s.With(evaluator.Changes{Revision: 9, Segments: []*evaluator.CompiledSegment{compileSegment(t, `{"key":"g"}`)}}), true, true)
+	check("any segment", s.With(evaluator.Changes{Revision: 9, Segments: []*evaluator.CompiledSegment{compileSegment(t, `{"key":"g"}`)}}),
+		true, true)
 	released := snapshotAfterPut(s, t, flag("shown", visible, "on"))
 	check("no longer referred to", snapshotAfterPut(released, t, flag("base", "", "off")), true, false)
 	restored := evaluator.RestoreSnapshot(s.Parts())
@@ -287,7 +291,9 @@ func TestClosureRevision_FollowsDependencies(t *testing.T) {
 		flagWithRule("alone", `{"attribute":"a","operator":"exists"}`))
 	s = s.With(evaluator.Changes{Revision: 5, Segments: []*evaluator.CompiledSegment{
 		compileSegment(t, `{"key":"g","rules":[{"if":[{"attribute":"base","operator":"prerequisite","values":["on"]}]}]}`)}})
-	s = s.With(evaluator.Changes{Revision: 7, Flags: []*evaluator.Compiled{compileFlag(t, `{"key":"base",`+onOffFields+`,"default":{"variant":"off"}}`)}})
+	s = s.With(evaluator.Changes{
+		Revision: 7, Flags: []*evaluator.Compiled{compileFlag(t, `{"key":"base",`+onOffFields+`,"default":{"variant":"off"}}`)},
+	})
 	for key, revision := range map[string]uint64{"base": 7, "top": 7, "member": 7, "alone": 1, "unknown": 7} {
 		require.Equal(t, revision, s.ClosureRevision(key), key)
 	}

@@ -11,7 +11,8 @@ import (
 // Stored definitions contain these bytes, so they must not depend on the version of Go.
 func TestAppendNumber_WritesFractionsAsECMAScript(t *testing.T) {
 	for number, want := range map[float64]string{
-		0.1: "0.1", -2.5: "-2.5", 1e-6: "0.000001", 9.99e-7: "9.99e-7", -1e-9: "-1e-9", 1e-10: "1e-10", 1.5e-100: "1.5e-100", 5e-324: "5e-324",
+		0.1: "0.1", -2.5: "-2.5", 1e-6: "0.000001", 9.99e-7: "9.99e-7", -1e-9: "-1e-9",
+		1e-10: "1e-10", 1.5e-100: "1.5e-100", 5e-324: "5e-324",
 		4503599627370495.5: "4503599627370495.5",
 	} {
 		if got := string(appendNumber(nil, number)); got != want {

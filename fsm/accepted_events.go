@@ -30,7 +30,9 @@ func (d experimentDraft) acceptEvents(names []string) {
 	}
 	if len(next) > maxAcceptedEvents {
 		next = slices.DeleteFunc(next, func(name string) bool {
-			return !slices.Contains(names, name) && !slices.ContainsFunc(d.env.metrics, func(m *model.OutcomeMetric) bool { return m.Event == name })
+			return !slices.Contains(names, name) && !slices.ContainsFunc(d.env.metrics, func(m *model.OutcomeMetric) bool {
+				return m.Event == name
+			})
 		})
 	}
 	if len(old) > 0 {

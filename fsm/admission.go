@@ -47,7 +47,8 @@ func (p *Proposal) Fits(encoded int) error {
 	if encoded <= MaxEntry {
 		return nil
 	}
-	e := withDetail(&model.Error{Kind: model.KindInvalid}, textf("the entry has %d bytes, %d are allowed; send it in the parts that Split makes", encoded, MaxEntry))
+	e := withDetail(&model.Error{Kind: model.KindInvalid},
+		textf("the entry has %d bytes, %d are allowed; send it in the parts that Split makes", encoded, MaxEntry))
 	if c, err := DecodeCommand(p.Command); err == nil {
 		e.Op, e.Target = c.Verb(), c.target().String()
 	}

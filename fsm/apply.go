@@ -104,7 +104,9 @@ func (s *State) executeCommand(p *Proposal, c Command) Outcome {
 	}
 	work.completeAttachments()
 	*s = work
-	return Outcome{Receipt: Receipt{Epoch: s.epoch, Revision: s.index, Object: d.objectRevision, Items: len(d.changedEdits), Changed: d.changed}}
+	return Outcome{
+		Receipt: Receipt{Epoch: s.epoch, Revision: s.index, Object: d.objectRevision, Items: len(d.changedEdits), Changed: d.changed},
+	}
 }
 
 // Try is a dry run: it returns what Apply would return for the proposal now, and changes nothing. It may run concurrently with Apply. It

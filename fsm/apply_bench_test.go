@@ -26,7 +26,8 @@ func typicalApplyBatch(flags int) fsm.Batch {
 	for i := range flags {
 		batch.Commands = append(batch.Commands, fsm.PutFlag{Scope: dev, Flag: &evaluator.Flag{
 			Key: fmt.Sprintf("service-%d.feature-%04d", i%40, i), Type: evaluator.TypeBoolean, Enabled: true,
-			Variants: []evaluator.Variant{{Key: "on", Value: &yes}, {Key: "off", Value: &no}}, Off: "off", Default: &evaluator.Serve{Variant: "off"},
+			Variants: []evaluator.Variant{{Key: "on", Value: &yes}, {Key: "off", Value: &no}},
+			Off:      "off", Default: &evaluator.Serve{Variant: "off"},
 			Rules: []evaluator.Rule{
 				{ID: "plan", If: in("plan", "pro", "team", "enterprise"), Then: evaluator.Serve{Variant: "on"}},
 				{ID: "country", If: in("country", "DE", "FR", "ES", "IT"), Then: evaluator.Serve{Variant: "on"}}}}})

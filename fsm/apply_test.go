@@ -45,7 +45,9 @@ func TestApply_RejectsWritesBeforeFirstLeader(t *testing.T) {
 // A flag without the enabled field serves its off value.
 func TestPutFlag_DisabledByDefault(t *testing.T) {
 	n := newNode(t)
-	n.putFlags(`{"key":"checkout","type":"boolean","variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off","default":{"variant":"on"}}`)
+	n.putFlags(
+		`{"key":"checkout","type":"boolean","variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off","default":{"variant":"on"}}`,
+	)
 	r := n.evaluate("checkout")
 	require.Equal(t, evaluator.ReasonDisabled, r.Reason)
 	require.Equal(t, "off", r.Variant)
@@ -128,13 +130,19 @@ func TestPutFlag_RejectsCaseCollision(t *testing.T) {
 	n.putFlags(flagServingOn("checkout", ""))
 	e := n.requireRejected(model.KindInvalid, putFlagCommand(t, flagServingOn("Checkout", "")))
 	require.Equal(t, "flag.key.case", e.Problems[0].Code)
-	n.requireRejected(model.KindInvalid, fsm.Batch{Scope: dev, Commands: []fsm.Command{putFlagCommand(t, flagServingOn("a", "")), putFlagCommand(t, flagServingOn("A", ""))}})
+	n.requireRejected(model.KindInvalid, fsm.Batch{
+		Scope: dev, Commands: []fsm.Command{putFlagCommand(t, flagServingOn("a", "")), putFlagCommand(t, flagServingOn("A", ""))},
+	})
 	_, ok := n.env().Flag("Checkout")
 	require.False(t, ok)
-	n.mustApply(fsm.Batch{Scope: dev, Commands: []fsm.Command{fsm.DeleteFlag{Scope: dev, Key: "checkout"}, putFlagCommand(t, flagServingOn("Checkout", ""))}})
+	n.mustApply(fsm.Batch{
+		Scope: dev, Commands: []fsm.Command{fsm.DeleteFlag{Scope: dev, Key: "checkout"}, putFlagCommand(t, flagServingOn("Checkout", ""))},
+	})
 	_, ok = n.env().Flag("Checkout")
 	require.True(t, ok, "a rename within one batch")
-	n.mustApply(fsm.Batch{Scope: dev, Commands: []fsm.Command{fsm.DeleteFlag{Scope: dev, Key: "Checkout"}, putFlagCommand(t, flagServingOn("checkout", ""))}})
+	n.mustApply(fsm.Batch{
+		Scope: dev, Commands: []fsm.Command{fsm.DeleteFlag{Scope: dev, Key: "Checkout"}, putFlagCommand(t, flagServingOn("checkout", ""))},
+	})
 	require.Equal(t, 1, n.env().Snapshot().Len())
 }
 
@@ -189,7 +197,8 @@ func TestExpectedRevision_RejectsSecondWriter(t *testing.T) {
 	again.ExpectedRevision = &none
 	require.Equal(t, created, n.requireProposalRejected(model.KindExists, again).Revision)
 
-	first, second := n.proposal(fsm.SetEnabled{Scope: dev, Key: "checkout"}), n.proposal(putFlagCommand(t, flagServingOn("checkout", `,"name":"late"`)))
+	first, second :=
+		n.proposal(fsm.SetEnabled{Scope: dev, Key: "checkout"}), n.proposal(putFlagCommand(t, flagServingOn("checkout", `,"name":"late"`)))
 	first.ExpectedRevision, second.ExpectedRevision = &created, &created
 	require.NoError(t, n.apply(first).Err)
 	e := n.requireProposalRejected(model.KindConflict, second)
@@ -273,7 +282,8 @@ func TestApply_ConfigurationEntryOnlyAdvancesIndex(t *testing.T) {
 
 func TestTry_ReturnsOutcomeWithoutChanges(t *testing.T) {
 	n := newNode(t)
-	n.putFlags(flagServingOn("checkout", ""), flagServingOn("a", ""), flagServingOn("b", "")) // three audit events leave spare capacity for a fourth
+	// three audit events leave spare capacity for a fourth
+	n.putFlags(flagServingOn("checkout", ""), flagServingOn("a", ""), flagServingOn("b", ""))
 	state, full := n.store.State(), n.store.State().FullHash()
 	receipt, err := state.Try(n.proposal(fsm.DeleteFlag{Scope: dev, Key: "checkout"}))
 	require.NoError(t, err)
@@ -298,7 +308,11 @@ func TestApply_NamesInvalidFieldOfCommand(t *testing.T) {
 		{fsm.TransitionExperiment{Scope: dev, Key: "x", Move: model.ExperimentShip}, "/variant", "command.required"},
 		{fsm.TransitionExperiment{Scope: dev, Key: "x", Move: model.ExperimentKeep, Variant: "on"}, "/variant", "experiment.variant"},
 		{fsm.Commit{Scope: dev, Change: strings.Repeat("x", 1000)}, "/change", "command.change"},
-		{fsm.OpenPromotion{Scope: dev, Source: "qa", Type: fsm.PromotionPattern, KeyPatterns: []string{"a*", "[ab]?"}}, "/keyPatterns/1", "promotion.key"},
+		{
+			fsm.OpenPromotion{Scope: dev, Source: "qa", Type: fsm.PromotionPattern, KeyPatterns: []string{"a*", "[ab]?"}},
+			"/keyPatterns/1",
+			"promotion.key",
+		},
 		{fsm.Restore{Scope: dev, Object: model.ObjectSegment, Key: "s", Revision: 1, Record: "{"}, "/record", "command.record"},
 	} {
 		problems := newNode(t).requireRejected(model.KindInvalid, c.command).Problems

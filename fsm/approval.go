@@ -61,7 +61,8 @@ func (ct *changeTransition) checkApprovalCount() error {
 		return err
 	}
 	if n := ct.countValidApprovals(); n < ct.change.Required {
-		return ct.newError(model.KindState, "%s requires %d approvals, and only %d of those given are still valid; request more", ct.draft.env.key, ct.change.Required, n)
+		return ct.newError(model.KindState, "%s requires %d approvals, and only %d of those given are still valid; request more",
+			ct.draft.env.key, ct.change.Required, n)
 	}
 	return nil
 }
@@ -81,7 +82,8 @@ func (ct *changeTransition) authorizeContent(actor model.Actor) error {
 
 // approvalValid reports whether the approver still has permission to approve.
 func (ct *changeTransition) approvalValid(a ChangeApproval) bool {
-	return Can(ct.draft.state, a.By, changeVerb(ChangeActionApprove), ct.command.target()) == nil && ct.draft.state.Eligible(a.By, ct.draft.policies().governance().Approvers)
+	return Can(ct.draft.state, a.By, changeVerb(ChangeActionApprove), ct.command.target()) == nil &&
+		ct.draft.state.Eligible(a.By, ct.draft.policies().governance().Approvers)
 }
 
 // collectRollbackApproval records a rollback request and reports whether the rollback may run now. An operator may roll back alone.
@@ -89,7 +91,8 @@ func (ct *changeTransition) approvalValid(a ChangeApproval) bool {
 // only if its actor still has the permission and the items have not changed since.
 func (ct *changeTransition) collectRollbackApproval(c TransitionChange) bool {
 	s, needed := ct.draft.state, ct.draft.policies().governance().RequiredApprovals
-	if needed == 0 || canBypassApprovals(s, ct.actor(), model.Scope{Tenant: ct.draft.env.tenant, Environment: ct.draft.env.key}) && ct.checkScope(ct.actor(), verbOverride) == nil {
+	if needed == 0 || canBypassApprovals(s, ct.actor(), model.Scope{Tenant: ct.draft.env.tenant, Environment: ct.draft.env.key}) &&
+		ct.checkScope(ct.actor(), verbOverride) == nil {
 		return true
 	}
 	currentHash := ct.change.itemsHash(ct.draft.env)
@@ -97,11 +100,17 @@ func (ct *changeTransition) collectRollbackApproval(c TransitionChange) bool {
 		return Can(s, a.By, c.Verb(), c.target()) == nil && ct.checkScope(a.By, c.Verb()) == nil
 	}
 	same := func(a ChangeApproval) bool { return a.Hash == currentHash && s.sameApprover(a.By, ct.actor()) }
-	if ct.noop = slices.ContainsFunc(ct.change.Undo, func(a ChangeApproval) bool { return a.Hash == currentHash && a.By == ct.actor() }); !ct.noop {
-		ct.change.Undo = append(slices.DeleteFunc(slices.Clone(ct.change.Undo), same), ChangeApproval{By: ct.actor(), At: s.now, Comment: c.Comment, Hash: currentHash})
+	if ct.noop = slices.ContainsFunc(ct.change.Undo, func(a ChangeApproval) bool {
+		return a.Hash == currentHash && a.By == ct.actor()
+	}); !ct.noop {
+		ct.change.Undo = append(slices.DeleteFunc(slices.Clone(ct.change.Undo), same),
+			ChangeApproval{By: ct.actor(), At: s.now, Comment: c.Comment, Hash: currentHash})
 	}
 	count := func(counts func(ChangeApproval) bool) int {
-		rollback := Change{Hash: currentHash, Approvals: slices.DeleteFunc(slices.Clone(ct.change.Undo), func(a ChangeApproval) bool { return !may(a) || !counts(a) })}
+		rollback := Change{
+			Hash:      currentHash,
+			Approvals: slices.DeleteFunc(slices.Clone(ct.change.Undo), func(a ChangeApproval) bool { return !may(a) || !counts(a) }),
+		}
 		return rollback.countValidApprovals(s.sameApprover)
 	}
 	if count(may) <= needed || count(func(a ChangeApproval) bool { return ct.approvalValid(a) && ct.coversAll(a.By) }) < needed {

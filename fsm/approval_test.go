@@ -20,7 +20,10 @@ type pendingPromotion struct {
 func newPendingPromotion(t *testing.T) *pendingPromotion {
 	n := newNode(t)
 	n.putFlags(flagServingOn("a", ""))
-	p := &pendingPromotion{node: n, ann: n.createToken("ann", model.Grant{Role: model.RoleEditor}), bob: n.createToken("bob", model.Grant{Role: model.RoleApprover})}
+	p := &pendingPromotion{
+		node: n, ann: n.createToken("ann", model.Grant{Role: model.RoleEditor}),
+		bob: n.createToken("bob", model.Grant{Role: model.RoleApprover}),
+	}
 	open := p.mustApplyBy(p.ann, promotionCommand(dev, staging, fsm.PromotionFull))
 	change, ok := n.envAt(staging).Opened(open.Revision)
 	require.True(t, ok)
@@ -93,7 +96,9 @@ func TestApproval_FollowsRelaxedPolicy(t *testing.T) {
 		n.mustApply(fsm.SetPolicy{Scope: staging, Policy: model.Policy{RequiredApprovals: &approvals}})
 	}
 	needs(2)
-	edit := n.openChangeAsUser("ann", staging, fsm.OpenChange{Scope: staging, Title: "t", Commands: []fsm.Command{fsm.SetEnabled{Scope: staging, Key: "b"}}})
+	edit := n.openChangeAsUser("ann", staging, fsm.OpenChange{
+		Scope: staging, Title: "t", Commands: []fsm.Command{fsm.SetEnabled{Scope: staging, Key: "b"}},
+	})
 	n.mustApplyAsUser("bob", changeTransition(staging, edit, fsm.ChangeActionApprove))
 	needs(1)
 	n.mustApplyAsUser("ann", changeTransition(staging, edit, fsm.ChangeActionApply))
@@ -103,12 +108,15 @@ func TestApproval_FollowsRelaxedPolicy(t *testing.T) {
 	n.mustApplyAsUser("ann", changeTransition(staging, id, fsm.ChangeActionValidate))
 	n.mustApplyAsUser("bob", changeTransition(staging, id, fsm.ChangeActionApprove))
 	needs(1)
-	require.Contains(t, n.store.State().WithRequiredApprovals(n.envAt(staging), n.change(staging, id)).ActionNames(), "execute", "readers see the reason")
+	require.Contains(t, n.store.State().WithRequiredApprovals(n.envAt(staging), n.change(staging, id)).ActionNames(),
+		"execute", "readers see the reason")
 	n.mustApplyAsUser("ann", changeTransition(staging, id, fsm.ChangeActionApply))
 	require.Equal(t, fsm.ChangeCompleted, n.change(staging, id).Status)
 
 	needs(1)
-	edit = n.openChangeAsUser("ann", staging, fsm.OpenChange{Scope: staging, Title: "t", Commands: []fsm.Command{fsm.SetEnabled{Scope: staging, Key: "b", Enabled: true}}})
+	edit = n.openChangeAsUser("ann", staging, fsm.OpenChange{
+		Scope: staging, Title: "t", Commands: []fsm.Command{fsm.SetEnabled{Scope: staging, Key: "b", Enabled: true}},
+	})
 	needs(0)
 	n.mustApplyAsUser("ann", changeTransition(staging, edit, fsm.ChangeActionApply))
 }
@@ -170,7 +178,8 @@ func TestUnkill_InChangeRequestConflictsWithLaterKill(t *testing.T) {
 	n.mustApplyAsUser("bob", changeTransition(staging, id, fsm.ChangeActionApprove))
 	n.mustApply(unkill)
 	n.mustApply(fsm.Kill{Scope: staging, Key: "a", Reason: "two"})
-	e := n.requireProposalRejected(model.KindConflict, n.proposalFrom(userActor("ann"), changeTransition(staging, id, fsm.ChangeActionApply)))
+	e := n.requireProposalRejected(model.KindConflict,
+		n.proposalFrom(userActor("ann"), changeTransition(staging, id, fsm.ChangeActionApply)))
 	require.Contains(t, e.Problems.Error(), "killed again")
 	n.mustApplyAsUser("ann", fsm.EditChange{Scope: staging, ID: id, Commands: []fsm.Command{unkill}})
 	n.mustApplyAsUser("bob", changeTransition(staging, id, fsm.ChangeActionApprove))
@@ -249,7 +258,8 @@ func TestPromotion_UsesCurrentAllowedSources(t *testing.T) {
 	}
 	id := n.createChangeInStatus(fsm.ChangePromotion, fsm.ChangeApproved)
 	from("production")
-	e := n.requireProposalRejected(model.KindPipeline, n.proposalFrom(userActor("ann"), changeTransition(staging, id, fsm.ChangeActionApply)))
+	e := n.requireProposalRejected(model.KindPipeline,
+		n.proposalFrom(userActor("ann"), changeTransition(staging, id, fsm.ChangeActionApply)))
 	require.Contains(t, e.Detail, "allowed from production into staging, not from dev")
 	from("dev")
 	n.mustApplyAsUser("ann", changeTransition(staging, id, fsm.ChangeActionApply))

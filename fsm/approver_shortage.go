@@ -31,7 +31,8 @@ func (s *State) ApproverShortage(e *Environment, c *Change, now int64) (required
 			actors, approvers = append(actors, by), append(approvers, s.approverOf(e, by, verb, g.Approvers))
 		}
 	})
-	if missing = missingApprovers(approvers, required, func(a approverCoverage) bool { return len(a.groups) > 0 }); missing > 0 || c == nil {
+	if missing = missingApprovers(approvers, required, func(a approverCoverage) bool { return len(a.groups) > 0 }); missing > 0 ||
+		c == nil {
 		return required, missing, ""
 	}
 	m := s.trialTransition(e, c, c.Author, 0)

@@ -80,7 +80,11 @@ func (r editRecorder) attachOverrideChanges(c Command) {
 		if !t.overridesChanged() {
 			continue
 		}
-		change := model.OverrideChange{Flag: t.key, Before: model.RecordedOverrides(t.oldOverrides), After: model.RecordedOverrides(t.overrides)}
+		change := model.OverrideChange{
+			Flag:   t.key,
+			Before: model.RecordedOverrides(t.oldOverrides),
+			After:  model.RecordedOverrides(t.overrides),
+		}
 		if len(change.Before) == len(change.After) && bytes.Equal(mustEncode(change.Before), mustEncode(change.After)) {
 			continue
 		}

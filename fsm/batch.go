@@ -25,7 +25,11 @@ type Batch struct {
 	Commands []Command `json:"-"`
 }
 
-var batchDescriptor = commandDescriptor{number: 15, decode: decodeBatch, permissions: verbPermissions{verbBatch: {Role: model.RoleEditor, Reach: model.ReachEnvironment}}}
+var batchDescriptor = commandDescriptor{
+	number:      15,
+	decode:      decodeBatch,
+	permissions: verbPermissions{verbBatch: {Role: model.RoleEditor, Reach: model.ReachEnvironment}},
+}
 
 // Verb returns the name of the command in audit events and permissions.
 func (Batch) Verb() string { return verbBatch }

@@ -25,7 +25,11 @@ type PutBudget struct {
 	IfSettings string `json:"ifSettings,omitempty"` // the expected State.SettingsHash; empty: unconditional
 }
 
-var putBudgetDescriptor = commandDescriptor{number: 31, decode: decode[PutBudget], permissions: verbPermissions{verbPutBudget: {Role: model.RoleAdmin, Reach: model.ReachEnvironment}}}
+var putBudgetDescriptor = commandDescriptor{
+	number:      31,
+	decode:      decode[PutBudget],
+	permissions: verbPermissions{verbPutBudget: {Role: model.RoleAdmin, Reach: model.ReachEnvironment}},
+}
 
 // Verb returns the name of the command in audit events and permissions.
 func (PutBudget) Verb() string { return verbPutBudget }
@@ -61,7 +65,11 @@ type BudgetMeasured struct {
 	Burn model.Burn `json:"burn"`
 }
 
-var budgetMeasuredDescriptor = commandDescriptor{number: 32, decode: decode[BudgetMeasured], permissions: verbPermissions{verbBudgetMeasured: {Reach: model.ReachSystem}}}
+var budgetMeasuredDescriptor = commandDescriptor{
+	number:      32,
+	decode:      decode[BudgetMeasured],
+	permissions: verbPermissions{verbBudgetMeasured: {Reach: model.ReachSystem}},
+}
 
 // Verb returns the name of the command in audit events and permissions.
 func (BudgetMeasured) Verb() string { return verbBudgetMeasured }
@@ -75,7 +83,8 @@ func (measured BudgetMeasured) apply(d *draft) error { return d.budgets().storeM
 func (measured BudgetMeasured) check() evaluator.Problems {
 	switch measured.Burn.Tier {
 	case model.BurnNone, model.BurnTicket, model.BurnPage, model.BurnExhausted:
-		return append(checkText("/burn/numbers", measured.Burn.Numbers, maxReason/2), checkText("/burn/failing", measured.Burn.Failing, maxReason)...)
+		return append(checkText("/burn/numbers", measured.Burn.Numbers, maxReason/2),
+			checkText("/burn/failing", measured.Burn.Failing, maxReason)...)
 	}
 	return problem("/burn/tier", "budget.tier", textf("invalid burn tier %q", measured.Burn.Tier))
 }
@@ -113,7 +122,8 @@ func (d budgetDraft) put(c PutBudget) error {
 		d.state.freezeTable().end(d.env, &model.Frozen{Kind: model.FreezeBudget}, d.proposal, verbUnfreeze)
 	default:
 		d.set(&budgetState{Budget: c.Budget, Revision: d.state.index})
-		d.state.freezeTable().end(d.env, &model.Frozen{Kind: model.FreezeBudget}, d.proposal, verbUnfreeze) // the next measurement freezes again if the new budget is also exhausted
+		// the next measurement freezes again if the new budget is also exhausted
+		d.state.freezeTable().end(d.env, &model.Frozen{Kind: model.FreezeBudget}, d.proposal, verbUnfreeze)
 	}
 	d.state.auditEnvironment(d.env, d.proposal, c.Verb(), d.proposal.Comment)
 	return nil
@@ -151,8 +161,9 @@ func (d budgetDraft) storeMeasurement(c BudgetMeasured) error {
 	d.set(&next)
 	switch spent := next.Burn.Tier == model.BurnExhausted; {
 	case spent:
-		d.state.freezeTable().put(d.env, &model.Frozen{Kind: model.FreezeBudget, Reason: recordf("the error budget is spent: %s", next.Burn.Numbers),
-			By: d.proposal.Actor, Since: d.state.now}, d.proposal, verbFreeze)
+		d.state.freezeTable().put(d.env,
+			&model.Frozen{Kind: model.FreezeBudget, Reason: recordf("the error budget is spent: %s", next.Burn.Numbers),
+				By: d.proposal.Actor, Since: d.state.now}, d.proposal, verbFreeze)
 	case c.Burn.Failing == "":
 		d.state.freezeTable().end(d.env, &model.Frozen{Kind: model.FreezeBudget}, d.proposal, verbUnfreeze)
 	}

@@ -10,15 +10,16 @@ import (
 // Change is a change request: commands or a promotion that wait for approvals or a scheduled time, and are then applied in one entry.
 // Approvals are bound to Hash, so they do not carry over to a different diff. A Change is immutable.
 type Change struct {
-	ID        string           `json:"id"`
-	Kind      ChangeKind       `json:"kind"`
-	Status    ChangeStatus     `json:"status"`
-	Title     string           `json:"title,omitempty"`
-	Notes     string           `json:"notes,omitempty"`
-	Author    model.Actor      `json:"author"`
-	Base      uint64           `json:"base"`           // revision on which the commands are based; for a promotion, that of its validation
-	Hash      string           `json:"hash,omitempty"` // hex SHA-256 of the diff that approvals apply to; empty before a promotion's first validation
-	Required  int              `json:"required"`       // approvals that the policy required at the last transition
+	ID     string       `json:"id"`
+	Kind   ChangeKind   `json:"kind"`
+	Status ChangeStatus `json:"status"`
+	Title  string       `json:"title,omitempty"`
+	Notes  string       `json:"notes,omitempty"`
+	Author model.Actor  `json:"author"`
+	Base   uint64       `json:"base"` // revision on which the commands are based; for a promotion, that of its validation
+	// hex SHA-256 of the diff that approvals apply to; empty before a promotion's first validation
+	Hash      string           `json:"hash,omitempty"`
+	Required  int              `json:"required"` // approvals that the policy required at the last transition
 	Approvals []ChangeApproval `json:"approvals,omitempty"`
 	NotBefore int64            `json:"notBefore,omitzero"` // scheduled time in unix ms
 	Zone      string           `json:"zone,omitempty"`     // time zone in which NotBefore was specified; for display only
@@ -248,7 +249,9 @@ func (c *Change) ValidApprovals() int { return c.countValidApprovals(model.SameA
 func (c *Change) countValidApprovals(same func(a, b model.Actor) bool) int {
 	n := 0
 	for i, a := range c.Approvals {
-		if a.Hash == c.Hash && !slices.ContainsFunc(c.Approvals[:i], func(b ChangeApproval) bool { return b.Hash == c.Hash && same(a.By, b.By) }) {
+		if a.Hash == c.Hash && !slices.ContainsFunc(c.Approvals[:i], func(b ChangeApproval) bool {
+			return b.Hash == c.Hash && same(a.By, b.By)
+		}) {
 			n++
 		}
 	}
@@ -381,7 +384,8 @@ func replacedValues(old, c *Change) *ChangePrevious {
 	if !slices.Equal(old.Reviewers, c.Reviewers) {
 		previous.Reviewers = old.Reviewers
 	}
-	if len(previous.Approvals) == 0 && previous.NotBefore == 0 && previous.Validation == nil && previous.Required == nil && len(previous.Reviewers) == 0 {
+	if len(previous.Approvals) == 0 && previous.NotBefore == 0 && previous.Validation == nil &&
+		previous.Required == nil && len(previous.Reviewers) == 0 {
 		return nil
 	}
 	return &previous

@@ -23,7 +23,11 @@ type OpenChange struct {
 	Commands []Command `json:"-"`
 }
 
-var openChangeDescriptor = commandDescriptor{number: 42, decode: decodeOpenChange, permissions: verbPermissions{verbOpenChange: {Role: model.RoleEditor, Reach: model.ReachEnvironment}}}
+var openChangeDescriptor = commandDescriptor{
+	number:      42,
+	decode:      decodeOpenChange,
+	permissions: verbPermissions{verbOpenChange: {Role: model.RoleEditor, Reach: model.ReachEnvironment}},
+}
 
 // Verb returns the name of the command in audit events and permissions.
 func (OpenChange) Verb() string { return verbOpenChange }
@@ -71,7 +75,11 @@ type EditChange struct {
 	Commands []Command `json:"-"`
 }
 
-var editChangeDescriptor = commandDescriptor{number: 43, decode: decodeEditChange, permissions: verbPermissions{verbEditChange: {Role: model.RoleEditor, Reach: model.ReachEnvironment}}}
+var editChangeDescriptor = commandDescriptor{
+	number:      43,
+	decode:      decodeEditChange,
+	permissions: verbPermissions{verbEditChange: {Role: model.RoleEditor, Reach: model.ReachEnvironment}},
+}
 
 // Verb returns the name of the command in audit events and permissions.
 func (EditChange) Verb() string { return verbEditChange }
@@ -155,7 +163,8 @@ func (c TransitionChange) apply(d *draft) error {
 	}
 	if c.Hash != "" && c.Hash != m.previous.Hash {
 		return withDetail(&model.Error{Kind: model.KindConflict, Op: c.Verb(), Target: c.target().String(), Revision: m.previous.Revision},
-			textf("it was edited or revalidated at revision %d, so the diff differs from the one you reviewed; review it again, then retry", m.previous.Revision))
+			textf("it was edited or revalidated at revision %d, so the diff differs from the one you reviewed; review it again, then retry",
+				m.previous.Revision))
 	}
 	if err := m.perform(c); err != nil {
 		return err
@@ -229,7 +238,8 @@ func AsChangeRequest(c Command, title, id string) (Command, error) {
 	if b, ok := c.(Batch); ok {
 		commands, baseRevision, files = b.Commands, b.Since, b.Files
 	} else if !canNest(c) {
-		return nil, withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb(), Target: c.target().String()}, textf("%s cannot be part of a change request; send it as a direct write", c.Verb()))
+		return nil, withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb(), Target: c.target().String()},
+			textf("%s cannot be part of a change request; send it as a direct write", c.Verb()))
 	}
 	if id != "" {
 		return EditChange{Scope: scope, ID: id, Title: title, Since: baseRevision, Files: files, Commands: commands}, nil

@@ -58,7 +58,8 @@ func (e *Environment) conflicts(stateVersion int, change *Change) (found []confl
 			summary: textf("%s %q was %s at revision %d", t.Object, t.Key, ifElse(last.Record == nil, "deleted", "changed"), last.Revision),
 			values: func() messageText {
 				return textf("%s %q was %s at revision %d and is %s since revision %d", t.Object, t.Key,
-					e.definitionTextAt(stateVersion, t, versions, change.Base), change.Base, recordText(last.fullVersion().Record), last.Revision)
+					e.definitionTextAt(stateVersion, t, versions, change.Base), change.Base,
+					recordText(last.fullVersion().Record), last.Revision)
 			}})
 	}
 	return found
@@ -80,8 +81,12 @@ func (e *Environment) checkConflicts(stateVersion int, c Command, change *Change
 		out.Revision = max(out.Revision, x.revision)
 		out.Problems = append(out.Problems, problem(fmt.Sprintf("/commands/%d", x.command), "change.moved", message)...)
 	}
-	out = withDetail(out, textf("conflict with a later write: the request is based on revision %d, and revision %d changed the same object; compare both values and edit the request, which resets its approvals",
-		change.Base, out.Revision))
+	out = withDetail(out,
+		textf(
+			"conflict with a later write: the request is based on revision %d, and revision %d changed the same object; compare both values and edit the request, which resets its approvals",
+			change.Base,
+			out.Revision,
+		))
 	return out
 }
 
@@ -119,7 +124,8 @@ func (s *State) Blockers(e *Environment, c *Change, caller model.Actor) (blocker
 	add(err)
 	found := e.conflicts(s.version, c)
 	for _, x := range found[:min(len(found), maxConflictBlockers)] {
-		add(m.newError(model.KindConflict, "%s, after the request was made; cancel the request and open a new one, or replace its content", x.summary))
+		add(m.newError(model.KindConflict,
+			"%s, after the request was made; cancel the request and open a new one, or replace its content", x.summary))
 	}
 	// Trying a million segment keys takes seconds, too long for every read. They were tried when the request was opened.
 	if f := m.draft.before.HoldingFreeze(c); f != nil {
@@ -141,7 +147,13 @@ func (s *State) trialTransition(e *Environment, c *Change, caller model.Actor, a
 		e = later
 	}
 	own := *c
-	return &changeTransition{draft: &draft{state: &work, proposal: &Proposal{Actor: caller}, before: e, env: e}, command: cmd, previous: c, change: &own, action: cmd.Move}
+	return &changeTransition{
+		draft:    &draft{state: &work, proposal: &Proposal{Actor: caller}, before: e, env: e},
+		command:  cmd,
+		previous: c,
+		change:   &own,
+		action:   cmd.Move,
+	}
 }
 
 // tryContent returns the error with which the content of the change would fail, regardless of approvals and conflicts.
@@ -155,7 +167,13 @@ func (ct *changeTransition) tryContent() error {
 		t.proposal = &Proposal{Actor: model.Actor{Kind: model.ActorSystem}} // the result must not depend on the caller
 		if ct.change.Kind == ChangePromotion {
 			own := *ct.change
-			return (&changeTransition{draft: t, command: ct.command, previous: ct.previous, change: &own, action: ct.action}).executePromotion()
+			return (&changeTransition{
+				draft:    t,
+				command:  ct.command,
+				previous: ct.previous,
+				change:   &own,
+				action:   ct.action,
+			}).executePromotion()
 		}
 		t.appliedChange = ct.change
 		return t.applyBatch(ct.change.Commands())

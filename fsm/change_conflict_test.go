@@ -46,8 +46,11 @@ func TestBlockers_MatchTheErrorOfApplyAndSchedule(t *testing.T) {
 			n := nodeWithDraftExperiment(t)
 			n.mustApply(putSegmentCommand(t, segmentJSON("beta")))
 			n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{RequiredApprovals: new(1)}})
-			ann, bob := n.createToken("ann", model.Grant{Role: model.RoleEditor}), n.createToken("bob", model.Grant{Role: model.RoleApprover})
-			out := n.apply(n.proposalFrom(ann, fsm.OpenChange{Scope: dev, Title: "t", Commands: []fsm.Command{putFlagCommand(t, serveBlue)}}))
+			ann, bob :=
+				n.createToken("ann", model.Grant{Role: model.RoleEditor}), n.createToken("bob", model.Grant{Role: model.RoleApprover})
+			out := n.apply(n.proposalFrom(ann, fsm.OpenChange{
+				Scope: dev, Title: "t", Commands: []fsm.Command{putFlagCommand(t, serveBlue)},
+			}))
 			require.NoError(t, out.Err)
 			change, _ := n.env().Opened(out.Receipt.Revision)
 			require.Empty(t, n.blockerKinds(dev, change.ID), "a missing approval is not a blocker")
@@ -105,7 +108,9 @@ func TestScheduleChange_Version3AcceptsAConflict(t *testing.T) {
 	n := nodeAtOldestVersion(t)
 	n.raiseStateVersion(3)
 	n.putFlags(flagServingOff("f"))
-	id := n.openChangeAsUser("ann", dev, fsm.OpenChange{Scope: dev, Title: "t", Commands: []fsm.Command{putFlagCommand(t, flagServingOn("f", ""))}})
+	id := n.openChangeAsUser("ann", dev, fsm.OpenChange{
+		Scope: dev, Title: "t", Commands: []fsm.Command{putFlagCommand(t, flagServingOn("f", ""))},
+	})
 	n.mustApply(fsm.SetEnabled{Scope: dev, Key: "f"})
 	n.mustApply(scheduleChangeCommand(n, dev, id, 1000))
 	require.Equal(t, []model.Kind{model.KindConflict}, n.blockerKinds(dev, id), "reads report it under every state version")

@@ -17,15 +17,17 @@ type changeDependencies struct {
 	Definitions string `json:"definitions"` // hash of the segments and prerequisites that its items use, at any depth
 	Affected    string `json:"affected"`    // hash of the other flags whose definitions use its items, with their owners
 
-	// ThroughRings lists the further flags that are affected only while a rollout runs, each with its owner, sorted. It is not a hash, because
-	// it may shrink: the completion of a rollout and a kill are not edits.
+	// ThroughRings lists the further flags that are affected only while a rollout runs, each with its owner, sorted. It is not a hash,
+	// because it may shrink: the completion of a rollout and a kill are not edits.
 	ThroughRings []string `json:"throughRings,omitempty"`
 }
 
-// effectOfEdits returns the effect that writing the definitions of the edits would have. It does not validate them, and keeps the overrides.
+// effectOfEdits returns the effect that writing the definitions of the edits would have. It does not validate them, and keeps the
+// overrides.
 func (e *Environment) effectOfEdits(edits []*itemEdit) *WriteEffect {
 	w := EffectBetween(e, e)
-	w.After.edits, w.rewritten, w.extraReferrers = make(map[string]*itemEdit, len(edits)), make(map[string]bool, len(edits)), map[string][]string{}
+	w.After.edits, w.rewritten, w.extraReferrers =
+		make(map[string]*itemEdit, len(edits)), make(map[string]bool, len(edits)), map[string][]string{}
 	for _, t := range edits {
 		own := *t
 		if own.overrides = nil; t.kind == model.ObjectFlag {
@@ -60,7 +62,11 @@ func (e *Environment) dependenciesOf(edits []*itemEdit) *changeDependencies {
 		}
 	}
 	maps.DeleteFunc(throughRings, func(flag string, _ bool) bool { return affected[flag] })
-	return &changeDependencies{Definitions: hashSet(e.usedDefinitions(edits)), Affected: hashSet(affected), ThroughRings: slices.Sorted(maps.Keys(throughRings))}
+	return &changeDependencies{
+		Definitions:  hashSet(e.usedDefinitions(edits)),
+		Affected:     hashSet(affected),
+		ThroughRings: slices.Sorted(maps.Keys(throughRings)),
+	}
 }
 
 // usedDefinitions returns the name and digest of each item that the edited items use, at any depth, and that is not edited itself.
@@ -135,7 +141,8 @@ func (s *State) staleReason(e *Environment, c *Change) messageText {
 	case unedited && (c.Dependencies == nil || len(e.rollouts.openIDs) == 0):
 		return messageText{}
 	case c.Dependencies == nil || !exists: // for a validation from before state version 5, any edit counts
-		return textf("%s is at revision %d, validated at %d; %s is at revision %d, validated at %d; validate again", c.Promotion.Source, sourceRevision, v.SourceRevision,
+		return textf("%s is at revision %d, validated at %d; %s is at revision %d, validated at %d; validate again",
+			c.Promotion.Source, sourceRevision, v.SourceRevision,
 			e.key, e.declaredAt, v.TargetRevision)
 	}
 	p, _ := planPromotion(s, e, c)

@@ -19,8 +19,12 @@ func (n *node) putFlagsIn(scope model.Scope, definitions ...string) {
 
 // ringRolloutCommand returns a rollout of a flag that first serves the candidate to a segment.
 func ringRolloutCommand(t testing.TB, scope model.Scope, flag, segment string) fsm.StartRollout {
-	return fsm.StartRollout{Scope: scope, Plan: decodePlan(t, fmt.Sprintf(`{"name":%q,"flag":%[1]q,"target":{"variant":"on"},"analysis":"none","strategy":"rings",
-		"rings":[{"name":"internal","segments":[%q]}],"steps":[{"setRing":"internal"},{"hold":"1h"},{"setWeight":100},{"hold":"1h"}]}`, flag, segment))}
+	return fsm.StartRollout{
+		Scope: scope,
+		Plan: decodePlan(t, fmt.Sprintf(`{"name":%q,"flag":%[1]q,"target":{"variant":"on"},"analysis":"none","strategy":"rings",
+		"rings":[{"name":"internal","segments":[%q]}],"steps":[{"setRing":"internal"},{"hold":"1h"},{"setWeight":100},{"hold":"1h"}]}`,
+			flag, segment)),
+	}
 }
 
 // The request changes the flag f, which needs base, and the segment s. The flag user needs f, and ringed has s as a ring.
@@ -48,17 +52,24 @@ func TestStalePromotion_OnlyRelatedWritesCount(t *testing.T) {
 				n := newNode(t)
 				n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{RequiredApprovals: new(1), AllowFrom: &[]string{"staging"}}})
 				n.mustApply(devBatch(putSegmentCommand(t, segmentJSON("s")), putSegmentCommand(t, segmentJSON("deep"))))
-				n.putFlags(flagUsingSegments("base", "deep"), flagServingOff("f"), flagWithPrerequisites("user", "f"), flagServingOff("other"), flagServingOff("ringed"))
+				n.putFlags(flagUsingSegments("base", "deep"), flagServingOff("f"), flagWithPrerequisites("user", "f"),
+					flagServingOff("other"), flagServingOff("ringed"))
 				n.mustApply(ringRolloutCommand(t, dev, "ringed", "s"))
-				edits := []fsm.Command{fsm.PutSegment{Segment: putSegmentCommand(t, `{"key":"s","include":["new"]}`).(fsm.PutSegment).Segment},
-					fsm.PutFlag{Flag: decodeFlag(t, `{"prerequisites":[{"flag":"base","variants":["on"]}],`+flagUsingSegments("f", "s")[1:])}}
+				edits := []fsm.Command{
+					fsm.PutSegment{Segment: putSegmentCommand(t, `{"key":"s","include":["new"]}`).(fsm.PutSegment).Segment},
+					fsm.PutFlag{
+						Flag: decodeFlag(t, `{"prerequisites":[{"flag":"base","variants":["on"]}],`+flagUsingSegments("f", "s")[1:]),
+					},
+				}
 				id, errorKind := "", model.KindConflict
 				if kind == "revert" {
-					id = n.openChangeAsUser("ann", dev, changeRequestCommand(append(edits, fsm.Revert{Base: n.env().DeclaredRevision(), To: 2})...))
+					id = n.openChangeAsUser("ann", dev,
+						changeRequestCommand(append(edits, fsm.Revert{Base: n.env().DeclaredRevision(), To: 2})...))
 				} else {
 					n.putFlagsIn(staging, flagServingOn("base", ""))
 					n.mustApply(fsm.Batch{Scope: staging, Commands: edits})
-					id, errorKind = n.openChangeAsUser("ann", dev, promotionCommand(staging, dev, fsm.PromotionSelective, "f")), model.KindStale
+					id, errorKind =
+						n.openChangeAsUser("ann", dev, promotionCommand(staging, dev, fsm.PromotionSelective, "f")), model.KindStale
 					n.mustApplyAsUser("ann", changeTransition(dev, id, fsm.ChangeActionValidate))
 				}
 				n.mustApplyAsUser("bob", changeTransition(dev, id, fsm.ChangeActionApprove))
@@ -92,7 +103,10 @@ func TestPromotion_FiveTeamsShareStaging(t *testing.T) {
 	teams := make([]team, 5)
 	for i := range teams {
 		name := fmt.Sprint("team", i)
-		teams[i] = team{flag: name, editor: n.createScopedToken(name+"e", model.RoleEditor, "owner:"+name), approver: n.createScopedToken(name+"a", model.RoleApprover, "owner:"+name)}
+		teams[i] = team{
+			flag: name, editor: n.createScopedToken(name+"e", model.RoleEditor, "owner:"+name),
+			approver: n.createScopedToken(name+"a", model.RoleApprover, "owner:"+name),
+		}
 		n.putFlags(ownedBy(name, flagServingOn(name, "")))
 	}
 	for _, stage := range [][2]model.Scope{{dev, staging}, {staging, production}} {
@@ -112,7 +126,8 @@ func TestPromotion_FiveTeamsShareStaging(t *testing.T) {
 		schedule.At = n.now + 60*secondMillis
 		n.mustApplyAs(teams[0].editor, schedule)
 		for _, x := range teams[1:] {
-			require.False(t, n.mustApplyAs(x.editor, changeTransition(to, x.promotion, fsm.ChangeActionValidate)).Changed, "the approval stays")
+			require.False(t, n.mustApplyAs(x.editor, changeTransition(to, x.promotion, fsm.ChangeActionValidate)).Changed,
+				"the approval stays")
 			require.Equal(t, 1, n.mustApplyAs(x.editor, changeTransition(to, x.promotion, fsm.ChangeActionApply)).Items)
 		}
 		n.now = schedule.At
@@ -132,6 +147,7 @@ func TestStalePromotion_AnyEditCountsForValidationOfVersion4(t *testing.T) {
 	n.putFlags(flagServingOn("other", ""))
 	for _, version := range []int{4, 5} {
 		n.raiseStateVersion(version)
-		require.Contains(t, n.requireRejected(model.KindStale, changeTransition(staging, id, fsm.ChangeActionApply)).Detail, "dev is at revision")
+		require.Contains(t, n.requireRejected(model.KindStale, changeTransition(staging, id, fsm.ChangeActionApply)).Detail,
+			"dev is at revision")
 	}
 }

@@ -77,5 +77,6 @@ func checkChangeDue(s *State, c Command) error {
 			return nil
 		}
 	}
-	return withDetail(&model.Error{Kind: model.KindState, Op: c.Verb(), Target: c.target().String()}, "it is not scheduled, or is scheduled for a later time")
+	return withDetail(&model.Error{Kind: model.KindState, Op: c.Verb(), Target: c.target().String()},
+		"it is not scheduled, or is scheduled for a later time")
 }

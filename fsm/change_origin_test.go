@@ -24,7 +24,11 @@ func TestChangeOrigin_NamesAuthorsApproversAndReason(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(flagServingOn("f", ""), flagServingOn("deleted", ""))
 	n.mustApply(fsm.Kill{Scope: dev, Key: "f"})
-	commands := []fsm.Command{fsm.DeleteFlag{Scope: dev, Key: "deleted"}, putSegmentCommand(t, segmentJSON("s")), fsm.Unkill{Scope: dev, Key: "f"}}
+	commands := []fsm.Command{
+		fsm.DeleteFlag{Scope: dev, Key: "deleted"},
+		putSegmentCommand(t, segmentJSON("s")),
+		fsm.Unkill{Scope: dev, Key: "f"},
+	}
 	revision := n.applyWithComment("ann", "ticket 4711", changeRequestCommand(commands[0])).Revision
 	opened, _ := n.env().Opened(revision)
 	n.applyWithComment("pat", "also the segment", fsm.EditChange{Scope: dev, ID: opened.ID, Commands: commands})

@@ -44,13 +44,15 @@ func (request RequestReview) target() model.Target {
 func (request RequestReview) check() evaluator.Problems {
 	problems := append(checkKey("/id", request.ID), checkText("/comment", request.Comment, maxName)...)
 	if len(request.Reviewers) > maxReviewers {
-		return append(problems, problem("/reviewers", "change.reviewers", textf("at most %d reviewers; name an approver group instead", maxReviewers))...)
+		return append(problems,
+			problem("/reviewers", "change.reviewers", textf("at most %d reviewers; name an approver group instead", maxReviewers))...)
 	}
 	for i, name := range request.Reviewers {
 		field := "/reviewers/" + strconv.Itoa(i)
 		problems = append(problems, checkText(field, name, maxName)...)
 		if strings.TrimSpace(model.NormalizeUser(name)) == "" {
-			problems = append(problems, problem(field, "command.required", "a user name, an email address or an approver group is required")...)
+			problems = append(problems,
+				problem(field, "command.required", "a user name, an email address or an approver group is required")...)
 		}
 	}
 	return problems

@@ -36,14 +36,17 @@ func TestRequestReview_ReplacesReviewersAndKeepsApprovals(t *testing.T) {
 
 func TestRequestReview_RejectsInvalidRequests(t *testing.T) {
 	p := newPendingPromotion(t)
-	p.requireProposalRejected(model.KindDenied, p.proposalFrom(p.createToken("vera", model.Grant{Role: model.RoleViewer}), p.requestReviewCommand("bob")))
+	p.requireProposalRejected(model.KindDenied,
+		p.proposalFrom(p.createToken("vera", model.Grant{Role: model.RoleViewer}), p.requestReviewCommand("bob")))
 	for _, names := range [][]string{{" "}, {"a\x00"}, slices.Repeat([]string{"bob"}, 21)} {
 		p.requireProposalRejected(model.KindInvalid, p.proposalFrom(p.ann, p.requestReviewCommand(names...)))
 	}
 }
 
 func addSampleReviewers(n *node) {
-	id := n.openChangeAsUser("ann", dev, fsm.OpenChange{Scope: dev, Title: "reviewed", Commands: []fsm.Command{putFlagCommand(n.t, flagServingOn("reviewed", ""))}})
+	id := n.openChangeAsUser("ann", dev, fsm.OpenChange{
+		Scope: dev, Title: "reviewed", Commands: []fsm.Command{putFlagCommand(n.t, flagServingOn("reviewed", ""))},
+	})
 	for _, name := range []string{"bob", "cid"} {
 		n.mustApplyAsUser("ann", fsm.RequestReview{Scope: dev, ID: id, Reviewers: []string{name}})
 	}

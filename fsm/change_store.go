@@ -31,7 +31,8 @@ func newChange(d *draft, c Command, change *Change) (*changeTransition, error) {
 	if len(d.env.changes.openIDs) >= maxOpenChanges && change.Kind != ChangeReview { // the limit must not block an emergency write
 		return nil, limitError(c, textf("%d change requests are already open in %s; apply or cancel some", maxOpenChanges, d.env.key))
 	}
-	seed := sha256.Sum256(binary.BigEndian.AppendUint64(appendString(appendString(appendString(nil, s.epoch), d.env.tenant), d.env.key), s.index))
+	seed := sha256.Sum256(
+		binary.BigEndian.AppendUint64(appendString(appendString(appendString(nil, s.epoch), d.env.tenant), d.env.key), s.index))
 	change.ID = NewRequestID(s.now, [16]byte(seed[:16]))
 	if _, taken := d.env.Opened(s.index); taken { // a review can be opened in the same entry as another request
 		change.ID = NewRequestID(s.now, [16]byte(seed[16:]))
@@ -46,7 +47,9 @@ func newChange(d *draft, c Command, change *Change) (*changeTransition, error) {
 func (ct *changeTransition) setCommands(commands []Command, baseRevision uint64) error {
 	scope := model.Scope{Tenant: ct.draft.env.tenant, Environment: ct.draft.env.key}
 	type encodingKey struct{ commands sliceID[Command] } // a cache belongs to one command, and so to one scope
-	encoded, err := memoizedOrError(ct.draft.state.precomputeCache, encodingKey{idOf(commands)}, func() ([]byte, error) { return encodeAsBatch(scope, commands) })
+	encoded, err := memoizedOrError(ct.draft.state.precomputeCache, encodingKey{idOf(commands)}, func() ([]byte, error) {
+		return encodeAsBatch(scope, commands)
+	})
 	if err != nil {
 		return err
 	}
@@ -123,7 +126,14 @@ func (d *draft) scratchCopy() *draft {
 	work.rolloutLog.events, work.rolloutLog.newEvents = slices.Clip(work.rolloutLog.events), slices.Clip(work.rolloutLog.newEvents)
 	env := d.env.clone()
 	env.deletedOrder = slices.Clip(env.deletedOrder)
-	return &draft{state: &work, proposal: d.proposal, before: d.before, env: env, editsByNode: map[string]*itemEdit{}, newFlagsByFoldedKey: map[string][]*itemEdit{}}
+	return &draft{
+		state:               &work,
+		proposal:            d.proposal,
+		before:              d.before,
+		env:                 env,
+		editsByNode:         map[string]*itemEdit{},
+		newFlagsByFoldedKey: map[string][]*itemEdit{},
+	}
 }
 
 // commit appends the ChangeEvent, stores the updated request and writes the audit event.
@@ -145,7 +155,8 @@ func (ct *changeTransition) commit() {
 	putChange(s, d.env, ct.previous, c)
 	d.otherDataChanged = true
 	row := model.Audit{Index: s.index, At: s.now, Actor: ct.actor(), RequestID: d.proposal.RequestID, Correlation: c.Correlation,
-		Tenant: d.env.tenant, Environment: d.env.key, Verb: cmp.Or(ct.verb, c.verbOf(ct.action)), Target: nodeName(model.ObjectChange, c.ID),
+		Tenant: d.env.tenant, Environment: d.env.key, Verb: cmp.Or(ct.verb,
+			c.verbOf(ct.action)), Target: nodeName(model.ObjectChange, c.ID),
 		Before: before, After: c.digest.Hex(), Reason: cmp.Or(ct.auditCode, ct.reason, d.proposal.Comment), Approvals: d.approverNames}
 	row.Reason = row.Reason[:min(len(row.Reason), maxNotes)]
 	s.audit.append(row)

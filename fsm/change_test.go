@@ -34,21 +34,30 @@ func (n *node) createChangeInStatus(kind fsm.ChangeKind, status fsm.ChangeStatus
 			c = promotionCommand(dev, staging, fsm.PromotionSelective, "nowhere")
 		}
 		id := n.openChangeAsUser("ann", staging, c)
-		way := map[fsm.ChangeStatus][]fsm.ChangeAction{fsm.ChangeDraft: nil, fsm.ChangeInvalid: {fsm.ChangeActionValidate}, fsm.ChangeValidated: {fsm.ChangeActionValidate},
+		way := map[fsm.ChangeStatus][]fsm.ChangeAction{
+			fsm.ChangeDraft: nil, fsm.ChangeInvalid: {fsm.ChangeActionValidate}, fsm.ChangeValidated: {fsm.ChangeActionValidate},
 			fsm.ChangeApproved:  {fsm.ChangeActionValidate, fsm.ChangeActionApprove},
 			fsm.ChangeScheduled: {fsm.ChangeActionValidate, fsm.ChangeActionApprove, fsm.ChangeActionSchedule},
-			fsm.ChangeCompleted: {fsm.ChangeActionValidate, fsm.ChangeActionApprove, fsm.ChangeActionApply}, fsm.ChangeRejected: {fsm.ChangeActionValidate, fsm.ChangeActionReject},
-			fsm.ChangeRolledBack: {fsm.ChangeActionValidate, fsm.ChangeActionApprove, fsm.ChangeActionApply, fsm.ChangeActionRollback}, fsm.ChangeCancelled: {fsm.ChangeActionCancel},
-			fsm.ChangeFailed: {fsm.ChangeActionValidate, fsm.ChangeActionApprove, fsm.ChangeActionSchedule}}[status]
+			fsm.ChangeCompleted: {fsm.ChangeActionValidate, fsm.ChangeActionApprove,
+				fsm.ChangeActionApply}, fsm.ChangeRejected: {fsm.ChangeActionValidate, fsm.ChangeActionReject},
+			fsm.ChangeRolledBack: {fsm.ChangeActionValidate, fsm.ChangeActionApprove, fsm.ChangeActionApply,
+				fsm.ChangeActionRollback}, fsm.ChangeCancelled: {fsm.ChangeActionCancel},
+			fsm.ChangeFailed: {fsm.ChangeActionValidate, fsm.ChangeActionApprove, fsm.ChangeActionSchedule},
+		}[status]
 		if status == fsm.ChangeFailed {
 			return n.makePromotionOverdue(staging, id, way)
 		}
 		return do("bob", id, way...)
 	}
-	id := n.openChangeAsUser("ann", staging, fsm.OpenChange{Scope: staging, Title: "t", Commands: []fsm.Command{fsm.SetEnabled{Scope: staging, Key: "a", Enabled: false}}})
-	return do("bob", id, map[fsm.ChangeStatus][]fsm.ChangeAction{fsm.ChangePending: nil, fsm.ChangeRequested: {fsm.ChangeActionReturn}, fsm.ChangeApproved: {fsm.ChangeActionApprove},
-		fsm.ChangeScheduled: {fsm.ChangeActionApprove, fsm.ChangeActionSchedule}, fsm.ChangeApplied: {fsm.ChangeActionApprove, fsm.ChangeActionApply},
-		fsm.ChangeRejected: {fsm.ChangeActionReject}, fsm.ChangeCancelled: {fsm.ChangeActionCancel}}[status]...)
+	id := n.openChangeAsUser("ann", staging, fsm.OpenChange{
+		Scope: staging, Title: "t", Commands: []fsm.Command{fsm.SetEnabled{Scope: staging, Key: "a", Enabled: false}},
+	})
+	return do("bob", id, map[fsm.ChangeStatus][]fsm.ChangeAction{
+		fsm.ChangePending: nil, fsm.ChangeRequested: {fsm.ChangeActionReturn}, fsm.ChangeApproved: {fsm.ChangeActionApprove},
+		fsm.ChangeScheduled: {fsm.ChangeActionApprove, fsm.ChangeActionSchedule}, fsm.ChangeApplied: {fsm.ChangeActionApprove,
+			fsm.ChangeActionApply},
+		fsm.ChangeRejected: {fsm.ChangeActionReject}, fsm.ChangeCancelled: {fsm.ChangeActionCancel},
+	}[status]...)
 }
 
 // makePromotionOverdue schedules a promotion, blocks it, and advances to its scheduled time.
@@ -67,8 +76,10 @@ func (n *node) makePromotionOverdue(scope model.Scope, id string, way []fsm.Chan
 
 // runDueChange proposes what the leader does when a scheduled change request is due.
 func (n *node) runDueChange(scope model.Scope, id string) fsm.Outcome {
-	return n.apply(&fsm.Proposal{RequestID: "promotion/" + id + "/execute", Actor: model.Actor{Kind: model.ActorSystem, ID: "pilot"}, ControllerTerm: n.term,
-		Command: n.encode(fsm.TransitionChange{Scope: scope, ID: id, Move: fsm.ChangeActionDue})})
+	return n.apply(&fsm.Proposal{
+		RequestID: "promotion/" + id + "/execute", Actor: model.Actor{Kind: model.ActorSystem, ID: "pilot"}, ControllerTerm: n.term,
+		Command: n.encode(fsm.TransitionChange{Scope: scope, ID: id, Move: fsm.ChangeActionDue}),
+	})
 }
 
 // Tries every action in every status. A disallowed action returns RES_STATE with the status and the available actions, and changes nothing.
@@ -80,7 +91,8 @@ func TestTransitionChange_TransitionMatrix(t *testing.T) {
 		fsm.ChangePromotion: {
 			fsm.ChangeDraft: "validate cancel", fsm.ChangeInvalid: "validate cancel", fsm.ChangeValidated: "validate approve reject cancel",
 			fsm.ChangeApproved: "validate approve apply schedule cancel", fsm.ChangeScheduled: "approve schedule cancel",
-			fsm.ChangeCompleted: "rollback", fsm.ChangeRolledBack: "rollback", fsm.ChangeCancelled: "cancel", fsm.ChangeRejected: "", fsm.ChangeFailed: "",
+			fsm.ChangeCompleted: "rollback", fsm.ChangeRolledBack: "rollback", fsm.ChangeCancelled: "cancel",
+			fsm.ChangeRejected: "", fsm.ChangeFailed: "",
 		},
 		fsm.ChangeEdit: {
 			fsm.ChangePending: "edit approve request-changes reject cancel", fsm.ChangeRequested: "edit cancel",
@@ -101,7 +113,9 @@ func TestTransitionChange_TransitionMatrix(t *testing.T) {
 					c.At = n.now + 7_200_000
 					var command fsm.Command = c
 					if move == fsm.ChangeActionEdit {
-						command = fsm.EditChange{Scope: staging, ID: id, Commands: []fsm.Command{fsm.SetEnabled{Scope: staging, Key: "a", Enabled: true}}}
+						command = fsm.EditChange{
+							Scope: staging, ID: id, Commands: []fsm.Command{fsm.SetEnabled{Scope: staging, Key: "a", Enabled: true}},
+						}
 					}
 					allowed := slices.Contains(strings.Fields(names), string(move))
 					if !allowed {
@@ -116,7 +130,8 @@ func TestTransitionChange_TransitionMatrix(t *testing.T) {
 							offered = "" // repeating the action is a no-op, and is not offered
 						}
 						require.ElementsMatch(t, strings.Fields(offered), e.Allowed)
-						require.Contains(t, e.Target, map[fsm.ChangeKind]string{fsm.ChangePromotion: "promotion", fsm.ChangeEdit: "change"}[kind])
+						require.Contains(t, e.Target,
+							map[fsm.ChangeKind]string{fsm.ChangePromotion: "promotion", fsm.ChangeEdit: "change"}[kind])
 						require.Equal(t, before, n.change(staging, id))
 						return
 					}
@@ -160,7 +175,9 @@ func TestTransitionChange_ApprovalRacesWithEdit(t *testing.T) {
 	n := newNode(t)
 	n.mustApply(fsm.SetPolicy{Scope: staging, Policy: model.Policy{RequiredApprovals: ptr(2)}})
 	n.mustApply(fsm.PutFlag{Scope: staging, Flag: decodeFlag(t, flagServingOn("a", ""))})
-	id := n.openChangeAsUser("ann", staging, fsm.OpenChange{Scope: staging, Title: "t", Commands: []fsm.Command{fsm.SetEnabled{Scope: staging, Key: "a"}}})
+	id := n.openChangeAsUser("ann", staging, fsm.OpenChange{
+		Scope: staging, Title: "t", Commands: []fsm.Command{fsm.SetEnabled{Scope: staging, Key: "a"}},
+	})
 	seen := n.change(staging, id).Hash
 	approve := changeTransition(staging, id, fsm.ChangeActionApprove)
 	approve.Hash = seen
@@ -218,8 +235,12 @@ func TestEditChange_EditorCannotApprove(t *testing.T) {
 		n := nodeAtOldestVersion(t)
 		n.raiseStateVersion(version)
 		n.mustApply(fsm.PutFlag{Scope: staging, Flag: decodeFlag(t, flagServingOn("a", ""))})
-		id := n.openChangeAsUser("ann", staging, fsm.OpenChange{Scope: staging, Title: "t", Commands: []fsm.Command{fsm.SetEnabled{Scope: staging, Key: "a"}}})
-		n.mustApplyAsUser("bob", fsm.EditChange{Scope: staging, ID: id, Commands: []fsm.Command{fsm.SetArchived{Scope: staging, Key: "a", Archived: true}}})
+		id := n.openChangeAsUser("ann", staging, fsm.OpenChange{
+			Scope: staging, Title: "t", Commands: []fsm.Command{fsm.SetEnabled{Scope: staging, Key: "a"}},
+		})
+		n.mustApplyAsUser("bob", fsm.EditChange{
+			Scope: staging, ID: id, Commands: []fsm.Command{fsm.SetArchived{Scope: staging, Key: "a", Archived: true}},
+		})
 		approve := changeTransition(staging, id, fsm.ChangeActionApprove)
 		n.requireProposalRejected(model.KindSelfApproval, n.proposalFrom(userActor("bob"), approve))
 		n.requireProposalRejected(model.KindSelfApproval, n.proposalFrom(userActor("ann"), approve))
@@ -249,7 +270,8 @@ func TestPromotion_RevalidationNeedsSecondUser(t *testing.T) {
 	later := changeTransition(staging, id, fsm.ChangeActionSchedule)
 	later.At = n.now + 1000
 	n.requireProposalRejected(model.KindSelfApproval, n.proposalFrom(userActor("bob"), later))
-	n.requireProposalRejected(model.KindSelfApproval, n.proposalFrom(userActor("bob"), changeTransition(staging, id, fsm.ChangeActionApply)))
+	n.requireProposalRejected(model.KindSelfApproval,
+		n.proposalFrom(userActor("bob"), changeTransition(staging, id, fsm.ChangeActionApply)))
 	n.mustApplyAsUser("ann", changeTransition(staging, id, fsm.ChangeActionApply))
 	require.Equal(t, fsm.ChangeCompleted, n.change(staging, id).Status)
 }
@@ -264,7 +286,8 @@ func TestTransitionChange_ApplyConflictsWithLaterWrite(t *testing.T) {
 	base := n.change(staging, id).Base
 	n.mustApply(fsm.PutFlag{Scope: staging, Flag: decodeFlag(t, flagServingOn("b", ""))}) // an unrelated write is no conflict
 	n.mustApply(fsm.PutFlag{Scope: staging, Flag: decodeFlag(t, flagServingOn("a", `,"owner":"three"`))})
-	e := n.requireProposalRejected(model.KindConflict, n.proposalFrom(userActor("ann"), changeTransition(staging, id, fsm.ChangeActionApply)))
+	e := n.requireProposalRejected(model.KindConflict,
+		n.proposalFrom(userActor("ann"), changeTransition(staging, id, fsm.ChangeActionApply)))
 	require.Contains(t, e.Detail, fmt.Sprintf("based on revision %d", base))
 	require.Contains(t, e.Problems.Error(), `"owner":"one"`)
 	require.Contains(t, e.Problems.Error(), `"owner":"three"`)
@@ -285,9 +308,10 @@ func TestTransitionChange_ConflictWithEvictedBaseVersion(t *testing.T) {
 		since  func(n *node)
 		want   string
 	}{
-		"it was there":         {true, func(*node) {}, "(no longer kept)"},
-		"it was made":          {false, func(*node) {}, "(absent)"},
-		"it was deleted since": {true, func(n *node) { n.mustApply(fsm.DeleteSegment{Scope: staging, Key: "s"}) }, "(absent, or no longer kept)"},
+		"it was there": {true, func(*node) {}, "(no longer kept)"},
+		"it was made":  {false, func(*node) {}, "(absent)"},
+		"it was deleted since": {true, func(n *node) { n.mustApply(fsm.DeleteSegment{Scope: staging, Key: "s"}) },
+			"(absent, or no longer kept)"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := newNode(t)
@@ -307,7 +331,8 @@ func TestTransitionChange_ConflictWithEvictedBaseVersion(t *testing.T) {
 				n.mustApply(s)
 			}
 			c.since(n)
-			e := n.requireProposalRejected(model.KindConflict, n.proposalFrom(userActor("ann"), changeTransition(staging, id, fsm.ChangeActionApply)))
+			e := n.requireProposalRejected(model.KindConflict,
+				n.proposalFrom(userActor("ann"), changeTransition(staging, id, fsm.ChangeActionApply)))
 			require.Contains(t, e.Problems.Error(), `was `+c.want+` at`)
 		})
 	}
@@ -317,9 +342,11 @@ func TestTransitionChange_ConflictWithEvictedBaseVersion(t *testing.T) {
 func TestProtection_EditsNeedChangeRequest(t *testing.T) {
 	n := newNode(t)
 	flag := fsm.PutFlag{Scope: production, Flag: decodeFlag(t, flagServingOn("a", ""))}
-	for _, c := range []fsm.Command{flag, fsm.Batch{Scope: production, Commands: []fsm.Command{flag}}, fsm.SetEnabled{Scope: production, Key: "a", Enabled: true},
+	for _, c := range []fsm.Command{
+		flag, fsm.Batch{Scope: production, Commands: []fsm.Command{flag}}, fsm.SetEnabled{Scope: production, Key: "a", Enabled: true},
 		fsm.PutSegment{Scope: production, Segment: putSegmentCommand(t, segmentJSON("s")).(fsm.PutSegment).Segment},
-		fsm.Stage{Scope: production, Change: "c", Commands: []fsm.Command{flag}}} {
+		fsm.Stage{Scope: production, Change: "c", Commands: []fsm.Command{flag}},
+	} {
 		e := n.requireRejected(model.KindProtected, c)
 		require.Contains(t, e.Detail, "--change TITLE")
 	}
@@ -362,7 +389,8 @@ func TestEmergency_ReducesExposureAndOpensReview(t *testing.T) {
 	require.Equal(t, fsm.ChangeReview, review.Kind)
 	require.Equal(t, "errors", review.Notes)
 	require.Contains(t, review.Title, "theme")
-	n.requireProposalRejected(model.KindSelfApproval, n.proposalFrom(operator, changeTransition(production, review.ID, fsm.ChangeActionApprove)))
+	n.requireProposalRejected(model.KindSelfApproval,
+		n.proposalFrom(operator, changeTransition(production, review.ID, fsm.ChangeActionApprove)))
 	n.mustApplyAsUser("bob", changeTransition(production, review.ID, fsm.ChangeActionApprove))
 	require.NoError(t, n.apply(do(brk, "still errors", fsm.SetEnabled{Scope: production, Key: "theme"})).Err)
 	require.NoError(t, n.apply(do(brk, "", fsm.Kill{Scope: production, Key: "theme", Reason: "still"})).Err)
@@ -390,7 +418,8 @@ func TestPolicy_MaxStepAndTemporaryOwner(t *testing.T) {
 	require.Contains(t, e.Problems.Error(), "would rise by 100%")
 	drawn := func(share string) fsm.Command {
 		f := flagServingOff("b")
-		return putFlagCommand(t, f[:len(f)-1]+`,"rules":[{"id":"some","if":[{"attribute":"targetingKey","operator":"share","values":["`+share+`"],"salt":"s"}],"then":{"variant":"on"}}]}`)
+		return putFlagCommand(t, f[:len(f)-1]+`,"rules":[{"id":"some","if":[{"attribute":"targetingKey","operator":"share","values":["`+
+			share+`"],"salt":"s"}],"then":{"variant":"on"}}]}`)
 	}
 	e = n.requireRejected(model.KindInvalid, drawn("30%"))
 	require.Contains(t, e.Problems.Error(), "would rise by 30%")
@@ -416,14 +445,18 @@ func addSampleChanges(n *node) {
 	t := n.t
 	qa := model.Scope{Tenant: "acme", Environment: "qa"}
 	ground := model.Scope{Tenant: "acme", Environment: "dev"}
-	n.mustApply(fsm.SetPolicy{Scope: qa, Policy: model.Policy{AllowFrom: &[]string{"dev"}, RequiredApprovals: ptr(1), MaxStep: ptr(100_000)}})
+	n.mustApply(fsm.SetPolicy{
+		Scope: qa, Policy: model.Policy{AllowFrom: &[]string{"dev"}, RequiredApprovals: ptr(1), MaxStep: ptr(100_000)},
+	})
 	n.mustApply(fsm.OrderEnvironments{Tenant: "acme", Environments: []string{"dev", "qa", "staging", "production"}})
 	n.mustApply(fsm.PutFlag{Scope: ground, Flag: decodeFlag(t, flagServingOn("a", ""))})
 	n.mustApply(fsm.PutFlag{Scope: qa, Flag: decodeFlag(t, flagServingOn("old", ""))})
 	id := n.runPromotion(promotionCommand(ground, qa, fsm.PromotionFull))
 	n.mustApplyAsUser("ann", changeTransition(qa, id, fsm.ChangeActionRollback))
 	n.runPromotion(promotionCommand(ground, qa, fsm.PromotionPattern, "a*"))
-	edit := n.openChangeAsUser("ann", qa, fsm.OpenChange{Scope: qa, Title: "t", Commands: []fsm.Command{fsm.SetEnabled{Scope: qa, Key: "a"}}})
+	edit := n.openChangeAsUser("ann", qa, fsm.OpenChange{
+		Scope: qa, Title: "t", Commands: []fsm.Command{fsm.SetEnabled{Scope: qa, Key: "a"}},
+	})
 	n.mustApplyAsUser("bob", changeTransition(qa, edit, fsm.ChangeActionReturn))
 	n.mustApplyAsUser("ann", fsm.EditChange{Scope: qa, ID: edit, Commands: []fsm.Command{fsm.DeleteFlag{Scope: qa, Key: "a"}}})
 	n.mustApplyAsUser("bob", changeTransition(qa, edit, fsm.ChangeActionApprove))

@@ -153,7 +153,12 @@ func (ct *changeTransition) newError(kind model.Kind, format string, args ...any
 	if target.Object == model.ObjectChange {
 		target.Object = model.ObjectKind(ct.change.displayName())
 	}
-	return withDetail(&model.Error{Kind: kind, Op: ct.change.displayName() + "." + ct.change.actionName(ct.action), Target: target.String(), Revision: ct.change.Revision}, textf(format, args...))
+	return withDetail(&model.Error{
+		Kind:     kind,
+		Op:       ct.change.displayName() + "." + ct.change.actionName(ct.action),
+		Target:   target.String(),
+		Revision: ct.change.Revision,
+	}, textf(format, args...))
 }
 
 // illegalActionError lists the available actions and, for a premature apply, the number of approvals.
@@ -166,7 +171,8 @@ func (ct *changeTransition) illegalActionError() error {
 	if ct.action == ChangeActionApply && (ct.change.Status == ChangeValidated || ct.change.Status == ChangePending) {
 		detail = textf("it has %d of %d approvals; %s", ct.change.ValidApprovals(), ct.change.Required, detail)
 	}
-	e := ct.newError(model.KindState, "the %s is %s, so %s is not possible; %s", ct.change.displayName(), ct.change.Status, ct.change.actionName(ct.action), detail)
+	e := ct.newError(model.KindState, "the %s is %s, so %s is not possible; %s", ct.change.displayName(),
+		ct.change.Status, ct.change.actionName(ct.action), detail)
 	e.State, e.Allowed = string(ct.change.Status), names
 	e.Hint = fmt.Sprintf("hoist %s get %s shows its status and the available actions", ct.change.displayName(), ct.change.ID)
 	return e
@@ -227,9 +233,16 @@ func (ct *changeTransition) approve(c TransitionChange) error {
 		ct.noop = true
 		return nil
 	}
-	ct.change.Approvals = slices.DeleteFunc(slices.Clone(ct.change.Approvals), same) // drop an earlier approval by the same approver that is no longer valid
-	ct.change.Approvals = append(slices.Clip(ct.change.Approvals), ChangeApproval{By: ct.actor(), At: ct.draft.state.now, Comment: c.Comment, Hash: ct.change.Hash})
-	if (ct.change.Status == ChangeValidated || ct.change.Status == ChangePending) && ct.change.countValidApprovals(ct.draft.state.sameApprover) >= ct.change.Required && ct.checkScopedApprovals() == nil {
+	// drop an earlier approval by the same approver that is no longer valid
+	ct.change.Approvals = slices.DeleteFunc(slices.Clone(ct.change.Approvals), same)
+	ct.change.Approvals = append(slices.Clip(ct.change.Approvals), ChangeApproval{
+		By:      ct.actor(),
+		At:      ct.draft.state.now,
+		Comment: c.Comment,
+		Hash:    ct.change.Hash,
+	})
+	if (ct.change.Status == ChangeValidated || ct.change.Status == ChangePending) &&
+		ct.change.countValidApprovals(ct.draft.state.sameApprover) >= ct.change.Required && ct.checkScopedApprovals() == nil {
 		ct.change.Status = ChangeApproved
 	}
 	return nil
@@ -252,7 +265,8 @@ func (c *Change) isAuthor(a model.Actor, same func(a, b model.Actor) bool) bool 
 // checkApprover rejects the request's authors, and actors outside the policy's approver groups unless their team must approve.
 func (ct *changeTransition) checkApprover() error {
 	if ct.change.isAuthor(ct.actor(), ct.draft.state.sameApprover) {
-		return ct.newError(model.KindSelfApproval, "you cannot approve or reject your own request, not even with another token; ask another approver")
+		return ct.newError(model.KindSelfApproval,
+			"you cannot approve or reject your own request, not even with another token; ask another approver")
 	}
 	if ct.representsDependent(ct.actor()) {
 		return nil
@@ -260,14 +274,16 @@ func (ct *changeTransition) checkApprover() error {
 	if ct.draft.state.Eligible(ct.actor(), ct.draft.policies().governance().Approvers) {
 		return ct.checkApproverScope()
 	}
-	return ct.newError(model.KindDenied, "the policy of %s allows only members of %s to approve", ct.draft.env.key, strings.Join(ct.draft.policies().governance().Approvers, ", "))
+	return ct.newError(model.KindDenied, "the policy of %s allows only members of %s to approve",
+		ct.draft.env.key, strings.Join(ct.draft.policies().governance().Approvers, ", "))
 }
 
 // schedule runs the checks of apply immediately, so that the caller learns of problems now and not at the scheduled time.
 func (ct *changeTransition) schedule(c TransitionChange) error {
 	if c.At <= ct.draft.state.now {
 		e := ct.newError(model.KindInvalid, "the time has passed; choose a time in the future")
-		e.Problems = problem("/scheduledAt", "change.past", textf("is not after %s", time.UnixMilli(ct.draft.state.now).UTC().Format(time.RFC3339)))
+		e.Problems = problem("/scheduledAt", "change.past",
+			textf("is not after %s", time.UnixMilli(ct.draft.state.now).UTC().Format(time.RFC3339)))
 		return e
 	}
 	if err := ct.checkReady(); err != nil {
@@ -327,10 +343,12 @@ func (ct *changeTransition) checkIndependentExecutor() error {
 			return a.Hash == ct.change.Hash && ct.draft.state.sameApprover(a.By, actor)
 		})
 	}
-	if !ok || ct.actor().Kind == model.ActorSystem || ct.change.countValidApprovals(ct.draft.state.sameApprover) > ct.change.Required || !hasApproved(by) || !hasApproved(ct.actor()) {
+	if !ok || ct.actor().Kind == model.ActorSystem || ct.change.countValidApprovals(ct.draft.state.sameApprover) > ct.change.Required ||
+		!hasApproved(by) || !hasApproved(ct.actor()) {
 		return nil
 	}
-	return ct.newError(model.KindSelfApproval, "the diff changed after its author validated it; a user who has not approved it must execute it, or it needs one more approval")
+	return ct.newError(model.KindSelfApproval,
+		"the diff changed after its author validated it; a user who has not approved it must execute it, or it needs one more approval")
 }
 
 // revalidatedBy returns the actor whose revalidation produced the current diff. ok is false if the diff is that of the first validation.

@@ -73,7 +73,8 @@ func TestSampleLog_ContainsEveryCommand(t *testing.T) {
 		note(c)
 	}
 	for _, r := range commandDescriptors() {
-		assert.True(t, seen[r.number], "number %d: add the command to sampleLog in snapshot_test.go, then go test ./fsm -run TestSamples -update", r.number)
+		assert.True(t, seen[r.number],
+			"number %d: add the command to sampleLog in snapshot_test.go, then go test ./fsm -run TestSamples -update", r.number)
 	}
 }
 
@@ -138,9 +139,16 @@ func TestEncodeCommand_MatchesJSONLibrary(t *testing.T) {
 		text := rapid.OneOf(rapid.StringMatching(`[a-z <>&"\\/]{0,9}`), rapid.String())
 		scope := model.Scope{Tenant: text.Draw(t, "tenant"), Environment: text.Draw(t, "environment")}
 		yes, words := evaluator.Bool(true), evaluator.String(text.Draw(t, "value"))
-		flag := &evaluator.Flag{Key: "a", Type: evaluator.TypeString, Name: text.Draw(t, "name"), Owner: text.Draw(t, "owner"), Enabled: true,
-			Metadata: map[string]evaluator.Value{text.Draw(t, "metadata"): yes}, Variants: []evaluator.Variant{{Key: "v", Value: &words}}, Default: &evaluator.Serve{Variant: "v"}}
-		commands := []Command{PutFlag{Scope: scope, Flag: flag}, SetEnabled{scope, "b", true}, PutFlag{Scope: model.Scope{Tenant: "t", Environment: "e"}, Flag: flag}}[:rapid.IntRange(0, 3).Draw(t, "commands")]
+		flag := &evaluator.Flag{
+			Key: "a", Type: evaluator.TypeString, Name: text.Draw(t, "name"), Owner: text.Draw(t, "owner"), Enabled: true,
+			Metadata: map[string]evaluator.Value{text.Draw(t, "metadata"): yes}, Variants: []evaluator.Variant{{Key: "v", Value: &words}},
+			Default: &evaluator.Serve{Variant: "v"},
+		}
+		commands := []Command{
+			PutFlag{Scope: scope, Flag: flag},
+			SetEnabled{scope, "b", true},
+			PutFlag{Scope: model.Scope{Tenant: "t", Environment: "e"}, Flag: flag},
+		}[:rapid.IntRange(0, 3).Draw(t, "commands")]
 		for _, c := range []Command{PutFlag{Scope: scope, Flag: flag},
 			Batch{Scope: scope, Since: rapid.Uint64Range(0, 2).Draw(t, "since"), Files: rapid.Bool().Draw(t, "files"), Commands: commands},
 			Stage{Scope: scope, Change: text.Draw(t, "change"), Part: rapid.IntRange(0, 2).Draw(t, "part"), Commands: commands}} {
@@ -155,7 +163,8 @@ func TestEncodeCommand_MatchesJSONLibrary(t *testing.T) {
 			requireDecodersAgree(t, short)
 			at := rapid.IntRange(0, len(short)-1).Draw(t, "at")
 			scrap := rapid.SampledFrom([]string{"", " ", ",", "}", "0", `"`, `"flag":{}`, "\u0041"}).Draw(t, "scrap")
-			requireDecodersAgree(t, append(append(append([]byte(nil), short[:at]...), scrap...), short[min(len(short), at+rapid.IntRange(0, 2).Draw(t, "away")):]...))
+			requireDecodersAgree(t, append(append(append([]byte(nil), short[:at]...), scrap...),
+				short[min(len(short), at+rapid.IntRange(0, 2).Draw(t, "away")):]...))
 		}
 	})
 }
@@ -179,10 +188,15 @@ func requireDecodersAgree(t require.TestingT, body []byte) {
 }
 
 func FuzzDecodeFastPath(f *testing.F) {
-	for _, body := range []string{`{"flag":{"key":"a","type":"boolean"}}`, `{"tenant":"t","environment":"e","flag":{"key":"a"}}`, `{"flag":{"key":"a"},"flag":{}}`,
-		`{"flag":{"key":"a"},"x":1}`, `{"tenant":"t","tenant":"u","flag":{}}`, `{"environment":"e","flag":{}}}`, `{"flag":{}} `, `{,"flag":{}}`, `{"tenant":"t" "flag":{}}`,
-		`{"commands":[{"type":6,"body":{"flag":{"key":"a","type":"boolean"}}}]}`, `{"tenant":"t","since":7,"commands":[{"type":6,"body":{"flag":{}}},{"type":6,"body":{"flag":{}}}]}`,
-		`{"environment":"e","change":"c","part":0,"last":false,"commands":[{"type":6,"body":{"flag":{"key":"a"}}}]}`, `{"change":"c","part":07,"last":false,"commands":[{"type":6,"body":{"flag":{}}}]}`} {
+	for _, body := range []string{
+		`{"flag":{"key":"a","type":"boolean"}}`, `{"tenant":"t","environment":"e","flag":{"key":"a"}}`, `{"flag":{"key":"a"},"flag":{}}`,
+		`{"flag":{"key":"a"},"x":1}`, `{"tenant":"t","tenant":"u","flag":{}}`, `{"environment":"e","flag":{}}}`,
+		`{"flag":{}} `, `{,"flag":{}}`, `{"tenant":"t" "flag":{}}`,
+		`{"commands":[{"type":6,"body":{"flag":{"key":"a","type":"boolean"}}}]}`,
+		`{"tenant":"t","since":7,"commands":[{"type":6,"body":{"flag":{}}},{"type":6,"body":{"flag":{}}}]}`,
+		`{"environment":"e","change":"c","part":0,"last":false,"commands":[{"type":6,"body":{"flag":{"key":"a"}}}]}`,
+		`{"change":"c","part":07,"last":false,"commands":[{"type":6,"body":{"flag":{}}}]}`,
+	} {
 		f.Add([]byte(body))
 	}
 	f.Fuzz(func(t *testing.T, body []byte) { requireDecodersAgree(t, body) })

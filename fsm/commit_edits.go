@@ -5,8 +5,8 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-// Running the commands of a large apply takes almost half of the time of its commit. For commands that only store definitions, the resulting
-// item edits depend on nothing but the existing definitions, so Precompute can build them while kills continue.
+// Running the commands of a large apply takes almost half of the time of its commit. For commands that only store definitions, the
+// resulting item edits depend on nothing but the existing definitions, so Precompute can build them while kills continue.
 
 // commitEdits holds the item edits of a staged write for the definitions that it was built from. It ignores overrides. The recorder
 // modifies item edits, so only one draft may use them.
@@ -53,7 +53,8 @@ func (d *draft) adoptEdits(change *stagedWrite) bool {
 	if known == nil || known.change != change || known.flags != d.before.flags || known.segments != d.before.segments {
 		return false
 	}
-	d.edits, d.editsByNode, d.newFlagsByFoldedKey, d.fileFlags = known.draft.edits, known.draft.editsByNode, known.draft.newFlagsByFoldedKey, known.draft.fileFlags
+	d.edits, d.editsByNode, d.newFlagsByFoldedKey, d.fileFlags =
+		known.draft.edits, known.draft.editsByNode, known.draft.newFlagsByFoldedKey, known.draft.fileFlags
 	d.before.overrides.All(func(key string, overrides []model.Override, _ uint64) bool {
 		if t, ok := d.editsByNode[nodeName(model.ObjectFlag, key)]; ok {
 			t.oldOverrides, t.overrides = overrides, overrides

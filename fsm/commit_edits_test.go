@@ -14,7 +14,10 @@ const largeBatchFlagCount = 1500
 
 // largeApplyBatch returns an apply that changes the flag "killed", leaves "same" as it is, and adds a segment and many flags.
 func largeApplyBatch(t *testing.T, more ...fsm.Command) fsm.Batch {
-	commands := []fsm.Command{putStaffCommand([]string{"ann"}), putFlagCommand(t, flagServingOn("killed", `,"owner":"payments"`)), putFlagCommand(t, flagServingOn("same", ""))}
+	commands := []fsm.Command{
+		putStaffCommand([]string{"ann"}), putFlagCommand(t, flagServingOn("killed", `,"owner":"payments"`)),
+		putFlagCommand(t, flagServingOn("same", "")),
+	}
 	for i := range largeBatchFlagCount {
 		commands = append(commands, putFlagCommand(t, flagServingOn(fmt.Sprintf("Feature-%04d", i), "")))
 	}
@@ -53,7 +56,10 @@ func TestPrecompute_CommitOfFlagsMatchesPlainApply(t *testing.T) {
 				require.NoError(t, plain.apply(p).Err)
 				require.NoError(t, n.apply(p).Err)
 			}
-			for _, first := range []fsm.Command{putFlagCommand(t, flagServingOn("killed", "")), putFlagCommand(t, flagServingOn("same", "")), putFlagCommand(t, flagServingOn("other", "")), kill("killed")} {
+			for _, first := range []fsm.Command{
+				putFlagCommand(t, flagServingOn("killed", "")), putFlagCommand(t, flagServingOn("same", "")),
+				putFlagCommand(t, flagServingOn("other", "")), kill("killed"),
+			} {
 				both(n.proposal(first))
 			}
 			parts := n.proposalsOf(largeApplyBatch(t, c.inside...))

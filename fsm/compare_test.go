@@ -14,7 +14,8 @@ import (
 func TestCompare_DetectsValuesThatResembleRanges(t *testing.T) {
 	n := newNode(t)
 	layout := func(ranges, first, second string) string {
-		return fmt.Sprintf(`{"key":"map","type":"object","enabled":true,"off":"a","variants":[{"key":"a","value":{"ranges":[%s]}},{"key":"b","value":{}}],
+		return fmt.Sprintf(
+			`{"key":"map","type":"object","enabled":true,"off":"a","variants":[{"key":"a","value":{"ranges":[%s]}},{"key":"b","value":{}}],
 			"default":{"split":{"weights":[{"variant":%q,"weight":50000},{"variant":%q,"weight":50000}]}}}`, ranges, first, second)
 	}
 	n.putFlags(layout("1", "a", "b"))
@@ -26,11 +27,20 @@ func TestCompare_DetectsValuesThatResembleRanges(t *testing.T) {
 func TestPromotion_NewRuleGetsFreshRanges(t *testing.T) {
 	n := newNode(t)
 	flag := func(key, rules string) string {
-		return fmt.Sprintf(`{"key":%q,"type":"string","enabled":true,"off":"a","variants":[{"key":"a","value":"a"},{"key":"b","value":"b"},{"key":"c","value":"c"}],
-			%s"default":{"split":{"weights":[{"variant":"a","weight":50000},{"variant":"b","weight":50000}]}}}`, key, rules)
+		return fmt.Sprintf(
+			`{"key":%q,"type":"string","enabled":true,"off":"a","variants":[{"key":"a","value":"a"},{"key":"b","value":"b"},{"key":"c","value":"c"}],
+			%s"default":{"split":{"weights":[{"variant":"a","weight":50000},{"variant":"b","weight":50000}]}}}`,
+			key,
+			rules,
+		)
 	}
 	rule := func(a, b, c int) string {
-		return fmt.Sprintf(`"rules":[{"id":"r","then":{"split":{"weights":[{"variant":"a","weight":%d},{"variant":"b","weight":%d},{"variant":"c","weight":%d}]}}}],`, a, b, c)
+		return fmt.Sprintf(
+			`"rules":[{"id":"r","then":{"split":{"weights":[{"variant":"a","weight":%d},{"variant":"b","weight":%d},{"variant":"c","weight":%d}]}}}],`,
+			a,
+			b,
+			c,
+		)
 	}
 	n.putFlags(flag("theme", rule(20_000, 70_000, 10_000)))
 	n.putFlags(flag("theme", rule(60_000, 10_000, 30_000))) // reassigns few users, so the ranges differ from a fresh layout

@@ -18,9 +18,10 @@ type definitions struct {
 	deletedHistories *evaluator.Index[[]*itemVersion] // histories of deleted items, by node name
 	deletedOrder     []string                         // oldest first
 	declaredAt       uint64                           // revision of the last definition change
-	referencesAt     uint64                           // referrers has not changed after this revision; a loaded snapshot sets it higher than needed
-	declaredSum      hashSum                          // see DeclaredHash
-	sortedCache      *sortedRecords                   // never nil, and not shared with clones
+	// referrers has not changed after this revision; a loaded snapshot sets it higher than needed
+	referencesAt uint64
+	declaredSum  hashSum        // see DeclaredHash
+	sortedCache  *sortedRecords // never nil, and not shared with clones
 }
 
 func newDefinitions(created uint64) definitions {

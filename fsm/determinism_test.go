@@ -164,7 +164,10 @@ func TestRaiseVersion_UnknownVersionIsFatal(t *testing.T) {
 		p := n.proposal(putFlagCommand(t, flagServingOn("checkout", "")))
 		p.Command = data
 		next := *p
-		out := n.store.Apply([]fsm.Entry{{Index: at + 1, Term: 1, Data: next.Encode()}, {Index: at + 2, Term: 1, Data: n.proposal(putFlagCommand(t, flagServingOn("x", ""))).Encode()}})
+		out := n.store.Apply([]fsm.Entry{
+			{Index: at + 1, Term: 1, Data: next.Encode()},
+			{Index: at + 2, Term: 1, Data: n.proposal(putFlagCommand(t, flagServingOn("x", ""))).Encode()},
+		})
 		for _, o := range out {
 			var stop *model.UnsupportedEntryError
 			require.ErrorAs(t, o.Err, &stop)
@@ -174,7 +177,9 @@ func TestRaiseVersion_UnknownVersionIsFatal(t *testing.T) {
 		require.Equal(t, hash, n.store.State().FullHash())
 	}
 	var stop *model.UnsupportedEntryError
-	out := n.apply(&fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem}, Command: n.encode(fsm.RaiseVersion{Version: fsm.StateVersion + 1})})
+	out := n.apply(&fsm.Proposal{
+		Actor: model.Actor{Kind: model.ActorSystem}, Command: n.encode(fsm.RaiseVersion{Version: fsm.StateVersion + 1}),
+	})
 	require.ErrorAs(t, out.Err, &stop)
 	require.Equal(t, 73, stop.ExitCode)
 }

@@ -24,7 +24,8 @@ func TestMerge_ReorderedSplitCountsAsUnchanged(t *testing.T) {
 	}
 	n := newNode(t)
 	n.applyFiles(files(false), false)
-	n.advanceScheduleAt(10, "f", n.createSchedule(model.Schedule{Flag: "f", Action: model.ActionValue, Variant: "v3", Start: instantAfterMinutes(10), Land: true}))
+	n.advanceScheduleAt(10, "f",
+		n.createSchedule(model.Schedule{Flag: "f", Action: model.ActionValue, Variant: "v3", Start: instantAfterMinutes(10), Land: true}))
 	require.Equal(t, "kept default", n.applyFiles(files(true), false))
 	require.Equal(t, "v3", n.evaluate("f").Variant)
 

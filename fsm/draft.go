@@ -31,17 +31,20 @@ type draft struct {
 	fromFiles           bool                   // the commands come from flag files; see flag_files.go
 	fileFlags           []*itemEdit            // the flags that those files contain
 	changed             bool
-	otherDataChanged    bool             // other data of the environment changed, such as a rollout or the policy; it is stored without a new environment revision
-	emergency           bool             // the write uses a break-glass token or permission
-	reduceOnly          bool             // the write may only reduce exposure
-	needsTeamApproval   bool             // the write needs the approval of other teams that use a changed item; see checkTeams
-	objectRevision      uint64           // revision of the touched object, for the receipt
-	indexOwner          *evaluator.Owner // indexOwner of the index pages that a batch of entries may edit in place; nil for a draft that may be discarded
-	approverNames       string           // comma-separated approvers, for audit events
-	appliedChange       *Change          // the change request whose commands run; nil for a direct write, and before state version 4
-	changeOrigin        *ChangeOrigin    // for the new versions; nil for a direct write, and before state version 5
-	proposedChange      *Change          // in the dry run that opens or edits a request, its private copy; Revert stores the dependencies there
-	newValues           []flagValues     // values that need a verdict, including those of successful dry runs; see value_schema.go
+	// other data of the environment changed, such as a rollout or the policy; it is stored without a new environment revision
+	otherDataChanged  bool
+	emergency         bool   // the write uses a break-glass token or permission
+	reduceOnly        bool   // the write may only reduce exposure
+	needsTeamApproval bool   // the write needs the approval of other teams that use a changed item; see checkTeams
+	objectRevision    uint64 // revision of the touched object, for the receipt
+	// indexOwner of the index pages that a batch of entries may edit in place; nil for a draft that may be discarded
+	indexOwner    *evaluator.Owner
+	approverNames string        // comma-separated approvers, for audit events
+	appliedChange *Change       // the change request whose commands run; nil for a direct write, and before state version 4
+	changeOrigin  *ChangeOrigin // for the new versions; nil for a direct write, and before state version 5
+	// in the dry run that opens or edits a request, its private copy; Revert stores the dependencies there
+	proposedChange *Change
+	newValues      []flagValues // values that need a verdict, including those of successful dry runs; see value_schema.go
 }
 
 // run executes a command. A command that spans environments, such as creating a tenant, opens no environment and skips the
@@ -237,7 +240,8 @@ func (d *draft) compileFlag(t *itemEdit) (*evaluator.Compiled, error) {
 
 // compileError converts a compilation error to the error of the write.
 func (d *draft) compileError(t *itemEdit, err error) *model.Error {
-	out := withDetail(&model.Error{Kind: model.KindInvalid, Target: d.targetName(t), Err: err}, "the definition is invalid; correct the named fields")
+	out := withDetail(&model.Error{Kind: model.KindInvalid, Target: d.targetName(t), Err: err},
+		"the definition is invalid; correct the named fields")
 	if !errors.As(err, &out.Problems) {
 		out = withDetail(out, textf("the definition does not compile: %s", errorText(err)))
 	}

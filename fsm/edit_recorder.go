@@ -119,7 +119,8 @@ func (r editRecorder) deferrableEdit() *itemEdit {
 		return nil
 	}
 	t := r.changedEdits[0]
-	if t.before == t.after || t.kind != model.ObjectFlag || t.before == nil || t.after == nil || t.before.refs != nil || t.after.refs != nil {
+	if t.before == t.after || t.kind != model.ObjectFlag || t.before == nil || t.after == nil ||
+		t.before.refs != nil || t.after.refs != nil {
 		return nil
 	}
 	return t
@@ -224,8 +225,17 @@ func (r editRecorder) extendHistory(t *itemEdit) []*itemVersion {
 	} else if old, _ = r.before.deletedHistories.Get(t.node); old != nil {
 		r.dropDeletedHistory(t.node)
 	}
-	added := &itemVersion{Version: Version{Revision: r.state.index, At: r.state.now, Actor: r.proposal.Actor, Verb: t.verb, Files: r.fromFiles, Origin: r.changeOrigin},
-		origin: r.newOrigin(t)}
+	added := &itemVersion{
+		Version: Version{
+			Revision: r.state.index,
+			At:       r.state.now,
+			Actor:    r.proposal.Actor,
+			Verb:     t.verb,
+			Files:    r.fromFiles,
+			Origin:   r.changeOrigin,
+		},
+		origin: r.newOrigin(t),
+	}
 	if t.after != nil {
 		t.after.Record, added.recordInfo = t.internRecord(old), *t.recordInfo()
 		added.Record, added.delta = t.after.Record, t.precomputed.delta
@@ -407,9 +417,19 @@ func versionLeaf(e *Environment, node string, v *itemVersion) hashSum {
 
 // audit writes the audit event for a change to an item, with its digests before and after.
 func (r editRecorder) audit(t *itemEdit, verb string, before, after *item, reason string) {
-	row := model.Audit{Index: r.state.index, At: r.state.now, Actor: r.proposal.Actor, RequestID: r.proposal.RequestID, Correlation: r.proposal.Correlation,
-		Tenant: r.env.tenant, Environment: r.env.key, Verb: verb, Target: t.node,
-		Reason: cmp.Or(reason, r.proposal.Comment), Approvals: r.approverNames}
+	row := model.Audit{
+		Index:       r.state.index,
+		At:          r.state.now,
+		Actor:       r.proposal.Actor,
+		RequestID:   r.proposal.RequestID,
+		Correlation: r.proposal.Correlation,
+		Tenant:      r.env.tenant,
+		Environment: r.env.key,
+		Verb:        verb,
+		Target:      t.node,
+		Reason:      cmp.Or(reason, r.proposal.Comment),
+		Approvals:   r.approverNames,
+	}
 	if before != nil {
 		row.Before = before.newestVersion().digest.Hex()
 	}

@@ -28,8 +28,11 @@ func (e *Environment) EffectAt(revision uint64) *WriteEffect {
 
 // EffectBetween returns the effect of the writes that lead from one state of an environment to a later or previewed one.
 func EffectBetween(before, after *Environment) *WriteEffect {
-	return &WriteEffect{Before: &EnvironmentView{env: before, revision: latestRevision}, After: &EnvironmentView{env: after, revision: latestRevision},
-		written: func() ([]string, bool) { return differingNodes(before, after), true }}
+	return &WriteEffect{
+		Before:  &EnvironmentView{env: before, revision: latestRevision},
+		After:   &EnvironmentView{env: after, revision: latestRevision},
+		written: func() ([]string, bool) { return differingNodes(before, after), true },
+	}
 }
 
 // effect returns the effect of the draft's command. The edits must have been flushed.
@@ -129,7 +132,8 @@ func (w *WriteEffect) Changes(kind model.ObjectKind, key string) bool {
 	}
 	if kind == model.ObjectSegment {
 		_, edited := w.MemberEdit(key)
-		return before != after && (edited || !bytes.Equal(segmentMembership(before.fullVersion().Record), segmentMembership(after.fullVersion().Record)))
+		return before != after &&
+			(edited || !bytes.Equal(segmentMembership(before.fullVersion().Record), segmentMembership(after.fullVersion().Record)))
 	}
 	was, is := w.Before.Flag(key), w.After.Flag(key)
 	if was.Unknown || is.Unknown || !slices.EqualFunc(was.Overrides, is.Overrides, servesAlike) {
@@ -241,10 +245,13 @@ func (s FlagState) sameApartFromSwitches(other FlagState) bool {
 	a, b := *s.Definition, *other.Definition
 	a.Enabled, a.Archived = b.Enabled, b.Archived
 	rest := func(overrides []model.Override) []model.Override {
-		return slices.DeleteFunc(slices.Clone(overrides), func(x model.Override) bool { return x.Owner == model.OwnerKill || x.Seat == model.TargetEnabled })
+		return slices.DeleteFunc(slices.Clone(overrides), func(x model.Override) bool {
+			return x.Owner == model.OwnerKill || x.Seat == model.TargetEnabled
+		})
 	}
 	return bytes.Equal(a.Canonical(), b.Canonical()) &&
-		(model.Killed(s.Overrides) != model.Killed(other.Overrides) || slices.EqualFunc(rest(s.Overrides), rest(other.Overrides), servesAlike))
+		(model.Killed(s.Overrides) != model.Killed(other.Overrides) ||
+			slices.EqualFunc(rest(s.Overrides), rest(other.Overrides), servesAlike))
 }
 
 // Routes returns the keys of the routes whose definitions the write changed, sorted. A route that was deleted earlier is not known.

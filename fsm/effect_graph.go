@@ -36,8 +36,8 @@ func (w *WriteEffect) dependents(node string) iter.Seq[string] {
 	}
 }
 
-// referrers returns the sorted nodes that refer to a node after the write. The reverse index of the environment lacks the rings of rollouts,
-// and has the references of later writes.
+// referrers returns the sorted nodes that refer to a node after the write. The reverse index of the environment lacks the rings of
+// rollouts, and has the references of later writes.
 func (w *WriteEffect) referrers(node string) []string {
 	if w.rewritten == nil && w.After.revision < w.After.env.referencesAt {
 		w.addEarlierReferrers()

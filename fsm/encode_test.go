@@ -32,7 +32,9 @@ func TestEncodeCommand_RoundTrip(t *testing.T) {
 		fsm.Stage{Scope: dev, Change: "c", Part: 2, Fragment: []byte{1, 2, 3}, Last: true},
 		fsm.Stage{Scope: dev, Change: "c", Commands: []fsm.Command{fsm.Unkill{Scope: dev, Key: "a"}}},
 		fsm.Commit{Scope: dev, Change: "c", Parts: 3, Hash: "ab"},
-		fsm.SetPolicy{Scope: dev, Policy: model.Policy{RequiredApprovals: ptr(2), AllowFrom: &[]string{"qa"}, Protected: ptr(true)}, Reset: true},
+		fsm.SetPolicy{
+			Scope: dev, Policy: model.Policy{RequiredApprovals: ptr(2), AllowFrom: &[]string{"qa"}, Protected: ptr(true)}, Reset: true,
+		},
 		fsm.OrderEnvironments{Tenant: "t", Environments: []string{"b", "a"}},
 		fsm.OpenChange{Scope: dev, Title: "t", Since: 7, Commands: []fsm.Command{fsm.Unkill{Scope: dev, Key: "a"}}},
 		fsm.RequestReview{Scope: dev, ID: "c", Reviewers: []string{"bob"}, Comment: "please"},
@@ -49,7 +51,9 @@ func TestEncodeCommand_RoundTrip(t *testing.T) {
 func TestProposal_RoundTrip(t *testing.T) {
 	proptest.Check(t, func(rt *rapid.T) {
 		p := &fsm.Proposal{RequestID: rapid.String().Draw(rt, "id"), At: rapid.Int64().Draw(rt, "at"),
-			Actor:          model.Actor{Kind: rapid.String().Draw(rt, "kind"), ID: rapid.String().Draw(rt, "actor"), Email: rapid.String().Draw(rt, "email")},
+			Actor: model.Actor{
+				Kind: rapid.String().Draw(rt, "kind"), ID: rapid.String().Draw(rt, "actor"), Email: rapid.String().Draw(rt, "email"),
+			},
 			Comment:        rapid.String().Draw(rt, "comment"),
 			ControllerTerm: rapid.Uint64().Draw(rt, "term"), Command: rapid.SliceOfN(rapid.Byte(), 1, 30).Draw(rt, "command")}
 		if rapid.Bool().Draw(rt, "expected") {
@@ -77,7 +81,9 @@ func TestEncodeCommand_SmallCommandsStaySmall(t *testing.T) {
 }
 
 func TestEncodeCommand_BatchEncodesScopeOnce(t *testing.T) {
-	b := newNode(t).encode(fsm.Batch{Scope: dev, Commands: []fsm.Command{fsm.Unkill{Scope: dev, Key: "a"}, fsm.Unkill{Scope: dev, Key: "b"}}})
+	b := newNode(t).encode(fsm.Batch{
+		Scope: dev, Commands: []fsm.Command{fsm.Unkill{Scope: dev, Key: "a"}, fsm.Unkill{Scope: dev, Key: "b"}},
+	})
 	require.Equal(t, 1, strings.Count(string(b), "environment"))
 }
 

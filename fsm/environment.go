@@ -117,7 +117,11 @@ type DeleteEnvironment struct {
 
 const verbDeleteEnvironment = "environment.delete"
 
-var deleteEnvironmentDescriptor = commandDescriptor{number: 60, decode: decode[DeleteEnvironment], permissions: verbPermissions{verbDeleteEnvironment: {Role: model.RoleAdmin, Reach: model.ReachTenant}}}
+var deleteEnvironmentDescriptor = commandDescriptor{
+	number:      60,
+	decode:      decode[DeleteEnvironment],
+	permissions: verbPermissions{verbDeleteEnvironment: {Role: model.RoleAdmin, Reach: model.ReachTenant}},
+}
 
 // Verb returns the name of the command in audit events and permissions.
 func (DeleteEnvironment) Verb() string { return verbDeleteEnvironment }

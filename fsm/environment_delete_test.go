@@ -58,13 +58,32 @@ func TestDeleteEnvironment_RejectsWhileInUse(t *testing.T) {
 		says  string
 		frees fsm.Command
 	}{
-		"protected": {fsm.SetPolicy{Scope: branchEnv, Policy: model.Policy{Protected: new(true)}}, "hoist env policy branch --protected=false",
-			fsm.SetPolicy{Scope: branchEnv, Policy: model.Policy{Protected: new(false)}}},
-		"promoted from": {fsm.SetPolicy{Scope: dev, Policy: model.Policy{AllowFrom: &[]string{"branch"}}}, "it is the promotion source of dev",
-			fsm.SetPolicy{Scope: dev, Reset: true}},
-		"a rollout": {fsm.StartRollout{Scope: branchEnv, Plan: decodePlan(t, `{"name":"p","flag":"checkout","target":{"variant":"on"},"analysis":"none","steps":[{"setWeight":10},{"hold":{}}]}`)}, "rollouts that have not ended", fsm.KillRollouts{Scope: branchEnv}},
-		"a token": {fsm.CreateToken{ID: tokenID("web"), Digest: tokenDigest("web"), Grant: model.Grant{Tenant: branchEnv.Tenant, Kind: model.TokenServer, Owner: "ann", Environments: []string{"branch"}}},
-			"tokens are scoped to it: " + tokenID("web") + "; revoke them", fsm.RevokeToken{Tenant: branchEnv.Tenant, ID: tokenID("web")}},
+		"protected": {
+			fsm.SetPolicy{Scope: branchEnv, Policy: model.Policy{Protected: new(true)}},
+			"hoist env policy branch --protected=false",
+			fsm.SetPolicy{Scope: branchEnv, Policy: model.Policy{Protected: new(false)}},
+		},
+		"promoted from": {
+			fsm.SetPolicy{Scope: dev, Policy: model.Policy{AllowFrom: &[]string{"branch"}}},
+			"it is the promotion source of dev",
+			fsm.SetPolicy{Scope: dev, Reset: true},
+		},
+		"a rollout": {
+			fsm.StartRollout{
+				Scope: branchEnv, Plan: decodePlan(t,
+					`{"name":"p","flag":"checkout","target":{"variant":"on"},"analysis":"none","steps":[{"setWeight":10},{"hold":{}}]}`),
+			},
+			"rollouts that have not ended",
+			fsm.KillRollouts{Scope: branchEnv},
+		},
+		"a token": {
+			fsm.CreateToken{
+				ID: tokenID("web"), Digest: tokenDigest("web"),
+				Grant: model.Grant{Tenant: branchEnv.Tenant, Kind: model.TokenServer, Owner: "ann", Environments: []string{"branch"}},
+			},
+			"tokens are scoped to it: " + tokenID("web") + "; revoke them",
+			fsm.RevokeToken{Tenant: branchEnv.Tenant, ID: tokenID("web")},
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := newNode(t)
@@ -80,11 +99,14 @@ func TestDeleteEnvironment_RejectsWhileInUse(t *testing.T) {
 
 func TestDeleteEnvironment_RejectsLastEnvironment(t *testing.T) {
 	n := newNode(t)
-	n.mustApply(fsm.SetPolicy{Scope: model.Scope{Tenant: fsm.DefaultTenant, Environment: "production"}, Policy: model.Policy{Protected: new(false)}})
+	n.mustApply(fsm.SetPolicy{
+		Scope: model.Scope{Tenant: fsm.DefaultTenant, Environment: "production"}, Policy: model.Policy{Protected: new(false)},
+	})
 	for _, key := range []string{"production", "staging"} {
 		n.mustApply(fsm.DeleteEnvironment{Tenant: fsm.DefaultTenant, Environment: key})
 	}
-	require.Contains(t, n.requireRejected(model.KindConflict, fsm.DeleteEnvironment{Tenant: fsm.DefaultTenant, Environment: "dev"}).Detail, "only environment")
+	require.Contains(t, n.requireRejected(model.KindConflict, fsm.DeleteEnvironment{Tenant: fsm.DefaultTenant, Environment: "dev"}).Detail,
+		"only environment")
 }
 
 func TestCreateEnvironment_SupportsThousands(t *testing.T) {
@@ -96,14 +118,17 @@ func TestCreateEnvironment_SupportsThousands(t *testing.T) {
 	for i := range 61 {
 		old.mustApply(fsm.CreateEnvironment{Tenant: fsm.DefaultTenant, Environment: fmt.Sprint("branch-", i)})
 	}
-	require.Contains(t, old.requireRejected(model.KindInvalid, fsm.CreateEnvironment{Tenant: fsm.DefaultTenant, Environment: "one-more"}).Detail, "64")
+	require.Contains(t,
+		old.requireRejected(model.KindInvalid, fsm.CreateEnvironment{Tenant: fsm.DefaultTenant, Environment: "one-more"}).Detail, "64")
 }
 
 // After a deletion, the incremental hash must equal the hash of the remaining records.
 func TestDeleteEnvironment_RemovesAllHashLeaves(t *testing.T) {
 	proptest.Check(t, func(r *rapid.T) {
 		n := newNode(t)
-		n.mustApply(fsm.SetPolicy{Scope: model.Scope{Tenant: fsm.DefaultTenant, Environment: "production"}, Policy: model.Policy{AllowFrom: &[]string{"staging"}}})
+		n.mustApply(fsm.SetPolicy{
+			Scope: model.Scope{Tenant: fsm.DefaultTenant, Environment: "production"}, Policy: model.Policy{AllowFrom: &[]string{"staging"}},
+		})
 		applyRandomLog(r, n, 30)
 		n.mustApply(fsm.KillRollouts{Scope: dev})
 		for _, x := range n.env().Experiments() {

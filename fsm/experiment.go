@@ -133,7 +133,8 @@ func (d experimentDraft) allocateGroupBuckets(c Command, x *model.Experiment) er
 		return nil
 	}
 	reject := func(format string, args ...any) error {
-		return withDetail(&model.Error{Kind: model.KindConflict, Op: c.Verb(), Target: c.target().String(), Revision: x.Revision}, textf(format, args...))
+		return withDetail(&model.Error{Kind: model.KindConflict, Op: c.Verb(), Target: c.target().String(), Revision: x.Revision},
+			textf(format, args...))
 	}
 	var taken []model.BucketRange
 	var holders []string
@@ -142,7 +143,13 @@ func (d experimentDraft) allocateGroupBuckets(c Command, x *model.Experiment) er
 			continue
 		}
 		if a, b := cmp.Or(x.SplitBy, "targetingKey"), cmp.Or(other.SplitBy, "targetingKey"); a != b {
-			return reject("experiment %q of group %q splits users by %s and this one by %s, so they would overlap; use one attribute, or another group", other.Key, x.Group, b, a)
+			return reject(
+				"experiment %q of group %q splits users by %s and this one by %s, so they would overlap; use one attribute, or another group",
+				other.Key,
+				x.Group,
+				b,
+				a,
+			)
 		}
 		taken = append(taken, other.Places...)
 		holders = append(holders, fmt.Sprintf("%s has %s", other.Key, other.GroupShare))
@@ -170,7 +177,11 @@ type PutMetric struct {
 	Metric *model.OutcomeMetric `json:"metric"`
 }
 
-var putMetricDescriptor = commandDescriptor{number: 46, decode: decode[PutMetric], permissions: verbPermissions{verbPutMetric: {Role: model.RoleEditor, Reach: model.ReachEnvironment}}}
+var putMetricDescriptor = commandDescriptor{
+	number:      46,
+	decode:      decode[PutMetric],
+	permissions: verbPermissions{verbPutMetric: {Role: model.RoleEditor, Reach: model.ReachEnvironment}},
+}
 
 // Verb returns the name of the command in audit events and permissions.
 func (PutMetric) Verb() string { return verbPutMetric }
@@ -208,7 +219,11 @@ type DeleteMetric struct {
 	Key string `json:"key"`
 }
 
-var deleteMetricDescriptor = commandDescriptor{number: 47, decode: decode[DeleteMetric], permissions: verbPermissions{verbDeleteMetric: {Role: model.RoleEditor, Reach: model.ReachEnvironment}}}
+var deleteMetricDescriptor = commandDescriptor{
+	number:      47,
+	decode:      decode[DeleteMetric],
+	permissions: verbPermissions{verbDeleteMetric: {Role: model.RoleEditor, Reach: model.ReachEnvironment}},
+}
 
 // Verb returns the name of the command in audit events and permissions.
 func (DeleteMetric) Verb() string { return verbDeleteMetric }
@@ -225,7 +240,11 @@ type PutExperiment struct {
 	Plan *model.ExperimentPlan `json:"plan"`
 }
 
-var putExperimentDescriptor = commandDescriptor{number: 48, decode: decode[PutExperiment], permissions: verbPermissions{verbPutExperiment: {Role: model.RoleEditor, Reach: model.ReachEnvironment}}}
+var putExperimentDescriptor = commandDescriptor{
+	number:      48,
+	decode:      decode[PutExperiment],
+	permissions: verbPermissions{verbPutExperiment: {Role: model.RoleEditor, Reach: model.ReachEnvironment}},
+}
 
 // Verb returns the name of the command in audit events and permissions.
 func (PutExperiment) Verb() string { return verbPutExperiment }
@@ -237,7 +256,8 @@ func (put PutExperiment) minStateVersion() int {
 	if put.Plan != nil && put.Plan.MinDuration != 0 {
 		return stateversion.MinDuration
 	}
-	if put.Plan != nil && (put.Plan.PlannedUsers != 0 || put.Plan.PlannedEnd || put.Plan.PauseOnGuardrail || len(put.Plan.Attributes()) > 0) {
+	if put.Plan != nil &&
+		(put.Plan.PlannedUsers != 0 || put.Plan.PlannedEnd || put.Plan.PauseOnGuardrail || len(put.Plan.Attributes()) > 0) {
 		return stateversion.Totals
 	}
 	return stateversion.Experiments
@@ -267,8 +287,12 @@ type TransitionExperiment struct {
 }
 
 var transitionExperimentDescriptor = commandDescriptor{number: 49, decode: decode[TransitionExperiment], permissions: verbPermissions{
-	experimentVerb(model.ExperimentStart):   {Role: model.RoleEditor, Reach: model.ReachEnvironment},
-	experimentVerb(model.ExperimentPause):   {Role: model.RoleEditor, Reach: model.ReachEnvironment, Also: []model.TokenKind{model.TokenBreakGlass}},
+	experimentVerb(model.ExperimentStart): {Role: model.RoleEditor, Reach: model.ReachEnvironment},
+	experimentVerb(model.ExperimentPause): {
+		Role:  model.RoleEditor,
+		Reach: model.ReachEnvironment,
+		Also:  []model.TokenKind{model.TokenBreakGlass},
+	},
 	experimentVerb(model.ExperimentResume):  {Role: model.RoleEditor, Reach: model.ReachEnvironment},
 	experimentVerb(model.ExperimentShip):    {Role: model.RoleEditor, Reach: model.ReachEnvironment},
 	experimentVerb(model.ExperimentKeep):    {Role: model.RoleEditor, Reach: model.ReachEnvironment},
@@ -304,7 +328,8 @@ func (transition TransitionExperiment) check() evaluator.Problems {
 	problems := append(checkKey("/key", transition.Key), checkText("/reason", transition.Reason, maxReason)...)
 	switch {
 	case !slices.Contains(model.ExperimentActions(), transition.Move):
-		problems = append(problems, problem("/move", "experiment.move", textf("invalid action %q: expected start, pause, resume, ship, keep or archive", transition.Move))...)
+		problems = append(problems, problem("/move", "experiment.move",
+			textf("invalid action %q: expected start, pause, resume, ship, keep or archive", transition.Move))...)
 	case transition.Move == model.ExperimentShip && transition.Variant == "":
 		problems = append(problems, problem("/variant", "command.required", "the variant to ship is required")...)
 	case transition.Move != model.ExperimentShip && transition.Variant != "":
@@ -319,7 +344,11 @@ type DeleteExperiment struct {
 	Key string `json:"key"`
 }
 
-var deleteExperimentDescriptor = commandDescriptor{number: 50, decode: decode[DeleteExperiment], permissions: verbPermissions{verbDeleteExperiment: {Role: model.RoleEditor, Reach: model.ReachEnvironment}}}
+var deleteExperimentDescriptor = commandDescriptor{
+	number:      50,
+	decode:      decode[DeleteExperiment],
+	permissions: verbPermissions{verbDeleteExperiment: {Role: model.RoleEditor, Reach: model.ReachEnvironment}},
+}
 
 // Verb returns the name of the command in audit events and permissions.
 func (DeleteExperiment) Verb() string { return verbDeleteExperiment }
@@ -334,11 +363,12 @@ func (del DeleteExperiment) apply(d *draft) error       { return d.experiments()
 // duplicate block is ignored. A gap rejects the whole command, which must be sent again after the missing block.
 type RecordOutcomes struct {
 	model.Scope
-	Experiment string               `json:"experiment,omitempty"`
-	Rollout    string               `json:"rollout,omitempty"` // alternative to Experiment
-	Attempt    int                  `json:"attempt,omitzero"`  // attempt of the rollout; each has its own totals
-	Round      int                  `json:"round"`             // round of the experiment, from 1, in which the users of its first per-user metric were first exposed
-	Blocks     []model.OutcomeBlock `json:"blocks"`
+	Experiment string `json:"experiment,omitempty"`
+	Rollout    string `json:"rollout,omitempty"` // alternative to Experiment
+	Attempt    int    `json:"attempt,omitzero"`  // attempt of the rollout; each has its own totals
+	// round of the experiment, from 1, in which the users of its first per-user metric were first exposed
+	Round  int                  `json:"round"`
+	Blocks []model.OutcomeBlock `json:"blocks"`
 
 	// History makes the experiment keep a history point for each block. It is optional so that older entries replay to the same hashes.
 	History  bool            `json:"history,omitzero"`
@@ -358,7 +388,11 @@ type MetricProblem struct {
 	Problem string `json:"problem,omitempty"` // empty if the problem has ended
 }
 
-var recordOutcomesDescriptor = commandDescriptor{number: 51, decode: decode[RecordOutcomes], permissions: verbPermissions{verbRecordOutcomes: {Reach: model.ReachSystem}}}
+var recordOutcomesDescriptor = commandDescriptor{
+	number:      51,
+	decode:      decode[RecordOutcomes],
+	permissions: verbPermissions{verbRecordOutcomes: {Reach: model.ReachSystem}},
+}
 
 // Verb returns the name of the command in audit events and permissions.
 func (RecordOutcomes) Verb() string { return verbRecordOutcomes }
@@ -372,7 +406,8 @@ func (record RecordOutcomes) minStateVersion() int {
 	if record.Weight != nil || record.Intake != nil && slices.ContainsFunc(record.Intake.Outcomes, hasWeightCounts) {
 		return stateversion.WeightTests
 	}
-	if len(record.Accepted) > 0 || record.Intake != nil || slices.ContainsFunc(record.Blocks, func(b model.OutcomeBlock) bool { return b.NeedsVersionTotals() }) {
+	if len(record.Accepted) > 0 || record.Intake != nil ||
+		slices.ContainsFunc(record.Blocks, func(b model.OutcomeBlock) bool { return b.NeedsVersionTotals() }) {
 		return stateversion.Totals
 	}
 	return stateversion.Experiments

@@ -33,8 +33,11 @@ func TestCheckSupported_AnalysisOptionsNeedVersion4(t *testing.T) {
 func TestRecordOutcomes_BoundsAndSavesTheBreakdown(t *testing.T) {
 	n, _ := nodeWithOutcomeRollout(t)
 	n.putFlags(flagServingOff("analysed"))
-	plan := model.ExperimentPlan{Key: "analysed", Flag: "analysed", Metric: "scraped", PlannedUsers: 100, PlannedEnd: true, Covariate: "spend", Breakdown: []string{"city"},
-		Arms: []model.ExperimentArm{{Variant: "off", Weight: 50_000}, {Variant: "on", Weight: 50_000}}}
+	plan := model.ExperimentPlan{
+		Key: "analysed", Flag: "analysed", Metric: "scraped", PlannedUsers: 100, PlannedEnd: true,
+		Covariate: "spend", Breakdown: []string{"city"},
+		Arms: []model.ExperimentArm{{Variant: "off", Weight: 50_000}, {Variant: "on", Weight: 50_000}},
+	}
 	n.mustApply(fsm.PutMetric{Scope: dev, Metric: &model.OutcomeMetric{Key: "scraped", Kind: model.OutcomeRate, Good: model.GoodUp,
 		Prometheus: model.Counters{Address: "http://prometheus:9090", Events: "sum by (v) (a)", Total: "sum by (v) (b)"}}})
 	require.ErrorContains(t, n.applyAsSystem(fsm.PutExperiment{Scope: dev, Plan: &plan}), "Prometheus counters have no user attributes")
@@ -44,8 +47,13 @@ func TestRecordOutcomes_BoundsAndSavesTheBreakdown(t *testing.T) {
 
 	one := []model.OutcomeCount{{People: 1, Covariate: model.CovariateSums{Users: 1, Sum: 0.1}}, {People: 1}}
 	record := func(seq uint64, arms []model.OutcomeCount) error {
-		return n.applyAsSystem(fsm.RecordOutcomes{Scope: dev, Experiment: plan.Key, Round: 1, Blocks: []model.OutcomeBlock{{Metric: "errors", Seq: seq, Arms: one, Final: seq >= 5,
-			Breakdown: []model.BreakdownGroup{{BreakdownKey: model.BreakdownKey{Attribute: "city", Value: fmt.Sprint(seq)}, Arms: arms}}}}})
+		return n.applyAsSystem(fsm.RecordOutcomes{
+			Scope: dev, Experiment: plan.Key, Round: 1,
+			Blocks: []model.OutcomeBlock{{Metric: "errors", Seq: seq, Arms: one, Final: seq >= 5,
+				Breakdown: []model.BreakdownGroup{
+					{BreakdownKey: model.BreakdownKey{Attribute: "city", Value: fmt.Sprint(seq)}, Arms: arms},
+				}}},
+		})
 	}
 	require.ErrorContains(t, record(1, one[:1]), "expected a count for each variant")
 	for seq := range uint64(30) {

@@ -88,7 +88,8 @@ func (d experimentDraft) editedAudience(x *model.Experiment, own *itemEdit) stri
 		return ""
 	}
 	audience := audienceOf(d.references().flagDefinition(flag), x.Controls)
-	if own != nil && own.before != own.after && string(mustEncode(audienceOf(own.before.Flag(), x.Controls))) != string(mustEncode(audience)) {
+	if own != nil && own.before != own.after &&
+		string(mustEncode(audienceOf(own.before.Flag(), x.Controls))) != string(mustEncode(audience)) {
 		return own.node
 	}
 	refs := audience.References()
@@ -129,7 +130,13 @@ func changesEvaluation(t *itemEdit) bool {
 	}
 	targeting := func(declared *evaluator.Flag, overrides []model.Override) string {
 		f := model.Effective(declared, overrides)
-		return string(mustEncode(&evaluator.Flag{Enabled: f.Enabled, Off: f.Off, Prerequisites: f.Prerequisites, Rules: f.Rules, Default: f.Default}))
+		return string(mustEncode(&evaluator.Flag{
+			Enabled:       f.Enabled,
+			Off:           f.Off,
+			Prerequisites: f.Prerequisites,
+			Rules:         f.Rules,
+			Default:       f.Default,
+		}))
 	}
 	return targeting(t.before.Flag(), t.oldOverrides) != targeting(t.flagDefinition(), t.overrides)
 }

@@ -35,10 +35,14 @@ func TestExperiment_EditsBeforeVersion4ReplayUnchanged(t *testing.T) {
 	n := nodeAtOldestVersion(t)
 	n.raiseStateVersion(3)
 	n.putFlags(flagServingRed("button"))
-	for _, c := range []fsm.Command{putMetricCommand("sales"), putMetricCommand("errors"), fsm.PutExperiment{Scope: dev, Plan: colorExperimentPlan()}, experimentTransition(model.ExperimentStart)} {
+	for _, c := range []fsm.Command{
+		putMetricCommand("sales"), putMetricCommand("errors"), fsm.PutExperiment{Scope: dev, Plan: colorExperimentPlan()},
+		experimentTransition(model.ExperimentStart),
+	} {
 		n.mustApply(c)
 	}
-	n.putFlags(strings.NewReplacer(`"b"`, `"navy"`, `"default"`, `"rules":[{"id":"all","if":[],"then":{"variant":"red"}}],"default"`).Replace(flagServingRed("button")))
+	n.putFlags(strings.NewReplacer(`"b"`, `"navy"`, `"default"`, `"rules":[{"id":"all","if":[],"then":{"variant":"red"}}],"default"`).
+		Replace(flagServingRed("button")))
 	require.Zero(t, n.colorExperiment().AudienceEdits)
 }
 
@@ -46,7 +50,8 @@ func TestExperiment_RecordsAudienceEdits(t *testing.T) {
 	segment := func(key, body string) fsm.Command { return putSegmentCommand(t, `{"key":"`+key+`",`+body+`}`) }
 	inSegment := func(key string) string { return `[{"operator":"segment","values":["` + key + `"]}]` }
 	button := func(pairs ...string) fsm.Command {
-		return putFlagCommand(t, strings.NewReplacer(pairs...).Replace(strings.Replace(flagServingRed("button"), `"default"`, `"prerequisites":[{"flag":"gate","variants":["red"]}],"rules":[
+		return putFlagCommand(t, strings.NewReplacer(pairs...).
+			Replace(strings.Replace(flagServingRed("button"), `"default"`, `"prerequisites":[{"flag":"gate","variants":["red"]}],"rules":[
 			{"id":"staff","if":`+inSegment("staff")+`,"then":{"variant":"green"}},
 			{"id":"beta","if":`+inSegment("beta")+`,"then":{"variant":"red"}},
 			{"id":"later","if":`+inSegment("later")+`,"then":{"variant":"red"}}],"default"`, 1)))
@@ -55,11 +60,13 @@ func TestExperiment_RecordsAudienceEdits(t *testing.T) {
 		edit fsm.Command
 		want string
 	}{
-		"clauses of the rule":          {button(`["beta"]`, `["beta","later"]`), "flag/button"},
-		"clauses of an earlier rule":   {button(`["staff"]`, `["later"]`), "flag/button"},
-		"a segment of the rule":        {segment("beta", `"include":["bob"]`), "segment/beta"},
-		"a nested segment":             {segment("inner", `"include":["bob"]`), "segment/inner"},
-		"targeting of a prerequisite":  {putFlagCommand(t, strings.Replace(flagServingRed("gate"), `"enabled":true`, `"enabled":false`, 1)), "flag/gate"},
+		"clauses of the rule":        {button(`["beta"]`, `["beta","later"]`), "flag/button"},
+		"clauses of an earlier rule": {button(`["staff"]`, `["later"]`), "flag/button"},
+		"a segment of the rule":      {segment("beta", `"include":["bob"]`), "segment/beta"},
+		"a nested segment":           {segment("inner", `"include":["bob"]`), "segment/inner"},
+		"targeting of a prerequisite": {
+			putFlagCommand(t, strings.Replace(flagServingRed("gate"), `"enabled":true`, `"enabled":false`, 1)), "flag/gate",
+		},
 		"a value of a prerequisite":    {putFlagCommand(t, strings.Replace(flagServingRed("gate"), `"b"`, `"navy"`, 1)), ""},
 		"variant of an earlier rule":   {button(`{"variant":"green"}`, `{"variant":"blue"}`), ""},
 		"clauses of a later rule":      {button(`["later"]`, `["staff"]`), ""},
@@ -69,8 +76,12 @@ func TestExperiment_RecordsAudienceEdits(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			n, plan := nodeWithDraftExperiment(t), colorExperimentPlan()
 			plan.Controls = "rule:beta"
-			for _, setup := range []fsm.Command{putFlagCommand(t, flagServingRed("gate")), segment("staff", `"include":["ann"]`), segment("later", `"include":["ann"]`), segment("inner", `"include":["ann"]`),
-				segment("beta", `"rules":[{"if":`+inSegment("inner")+`}]`), button(), fsm.PutExperiment{Scope: dev, Plan: plan}, experimentTransition(model.ExperimentStart), c.edit} {
+			for _, setup := range []fsm.Command{
+				putFlagCommand(t, flagServingRed("gate")), segment("staff", `"include":["ann"]`),
+				segment("later", `"include":["ann"]`), segment("inner", `"include":["ann"]`),
+				segment("beta", `"rules":[{"if":`+inSegment("inner")+`}]`), button(), fsm.PutExperiment{Scope: dev, Plan: plan},
+				experimentTransition(model.ExperimentStart), c.edit,
+			} {
 				n.mustApply(setup)
 			}
 			var want model.AudienceEdits

@@ -26,8 +26,12 @@ func nodeWithGroupFlags(t testing.TB) *node {
 
 // groupExperimentCommand returns an experiment that compares red with blue on the i-th flag, with a percentage of the group "shop".
 func groupExperimentCommand(i int, share model.Percent) fsm.PutExperiment {
-	return fsm.PutExperiment{Scope: dev, Plan: &model.ExperimentPlan{Key: fmt.Sprint("x-", i), Flag: fmt.Sprint("flag-", i), Metric: "sales", Group: "shop", GroupShare: share,
-		Arms: []model.ExperimentArm{{Variant: "red", Weight: 50_000}, {Variant: "blue", Weight: 50_000}}}}
+	return fsm.PutExperiment{
+		Scope: dev, Plan: &model.ExperimentPlan{
+			Key: fmt.Sprint("x-", i), Flag: fmt.Sprint("flag-", i), Metric: "sales", Group: "shop", GroupShare: share,
+			Arms: []model.ExperimentArm{{Variant: "red", Weight: 50_000}, {Variant: "blue", Weight: 50_000}},
+		},
+	}
 }
 
 func groupExperimentTransition(i int, m model.ExperimentAction) fsm.TransitionExperiment {
@@ -65,7 +69,11 @@ func TestExperimentGroup_AllocatesPercentage(t *testing.T) {
 
 	n.mustApply(groupExperimentCommand(2, 30_000))
 	e := n.requireRejected(model.KindConflict, groupExperimentTransition(2, model.ExperimentStart))
-	require.Equal(t, `group "shop" has 20% of its users free, and this experiment needs 30%; x-0 has 30%, x-1 has 50%. Lower the percentage, or end one of them first`, e.Detail)
+	require.Equal(
+		t,
+		`group "shop" has 20% of its users free, and this experiment needs 30%; x-0 has 30%, x-1 has 50%. Lower the percentage, or end one of them first`,
+		e.Detail,
+	)
 	n.mustApply(groupExperimentTransition(0, model.ExperimentPause))
 	n.requireRejected(model.KindConflict, groupExperimentTransition(2, model.ExperimentStart)) // a paused experiment keeps its buckets
 	n.mustApply(groupExperimentTransition(0, model.ExperimentKeep))
@@ -74,7 +82,8 @@ func TestExperimentGroup_AllocatesPercentage(t *testing.T) {
 	other := groupExperimentCommand(3, 1_000)
 	other.Plan.SplitBy = "account"
 	n.mustApply(other)
-	require.Contains(t, n.requireRejected(model.KindConflict, groupExperimentTransition(3, model.ExperimentStart)).Detail, "splits users by targetingKey and this one by account, so they would overlap")
+	require.Contains(t, n.requireRejected(model.KindConflict, groupExperimentTransition(3, model.ExperimentStart)).Detail,
+		"splits users by targetingKey and this one by account, so they would overlap")
 }
 
 // Under any sequence of starts, pauses and ends, no user is in two experiments or switches while one runs, and each experiment has its

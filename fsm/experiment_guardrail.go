@@ -19,7 +19,8 @@ func (d experimentDraft) enforceGuardrails(c RecordOutcomes, old, next *model.Ex
 	for i := 1; i < len(next.Metrics); i++ {
 		for _, decision := range next.Metrics[i].Decisions[len(old.Metrics[i].Decisions):] {
 			if decision.Worse {
-				failures = append(failures, recordf("guardrail %q is significantly worse with %q", next.Metrics[i].Metric.Key, next.Arms[decision.Arm].Variant))
+				failures = append(failures,
+					recordf("guardrail %q is significantly worse with %q", next.Metrics[i].Metric.Key, next.Arms[decision.Arm].Variant))
 			}
 		}
 	}

@@ -15,7 +15,9 @@ func TestPauseOnGuardrail_PausesOncePerVerdictDespiteFreeze(t *testing.T) {
 	n.mustApply(fsm.PutExperiment{Scope: dev, Plan: plan})
 	n.mustApply(experimentTransition(model.ExperimentStart))
 	provenWorse := func(seq uint64, arm int) model.ExperimentState {
-		require.NoError(t, n.recordOutcomes(model.OutcomeBlock{Metric: "errors", Seq: seq, Arms: make([]model.OutcomeCount, 3), Verdicts: []model.OutcomeVerdict{{Arm: arm, Worse: true}}}).Err)
+		require.NoError(t, n.recordOutcomes(model.OutcomeBlock{
+			Metric: "errors", Seq: seq, Arms: make([]model.OutcomeCount, 3), Verdicts: []model.OutcomeVerdict{{Arm: arm, Worse: true}},
+		}).Err)
 		return n.colorExperiment().State
 	}
 	n.mustApply(fsm.Freeze{Scope: dev, Reason: "incident"})

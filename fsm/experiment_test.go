@@ -16,18 +16,27 @@ import (
 
 // flagServingRed is a flag that serves red.
 func flagServingRed(key string) string {
-	return fmt.Sprintf(`{"key":%q,"type":"string","enabled":true,"variants":[{"key":"red","value":"r"},{"key":"blue","value":"b"},{"key":"green","value":"g"}],
-		"default":{"variant":"red"}}`, key)
+	return fmt.Sprintf(
+		`{"key":%q,"type":"string","enabled":true,"variants":[{"key":"red","value":"r"},{"key":"blue","value":"b"},{"key":"green","value":"g"}],
+		"default":{"variant":"red"}}`,
+		key,
+	)
 }
 
 func putMetricCommand(key string) fsm.PutMetric {
-	return fsm.PutMetric{Scope: dev, Metric: &model.OutcomeMetric{Key: key, Kind: model.OutcomeRate, Event: key, Good: model.GoodUp, Window: 60_000}}
+	return fsm.PutMetric{
+		Scope: dev, Metric: &model.OutcomeMetric{Key: key, Kind: model.OutcomeRate, Event: key, Good: model.GoodUp, Window: 60_000},
+	}
 }
 
 // colorExperimentPlan compares red with blue and green on the flag button.
 func colorExperimentPlan() *model.ExperimentPlan {
 	return &model.ExperimentPlan{Key: "colours", Flag: "button", Metric: "sales", Guardrails: []string{"errors"},
-		Arms: []model.ExperimentArm{{Variant: "red", Weight: 50_000}, {Variant: "blue", Weight: 30_000}, {Variant: "green", Weight: 20_000}}}
+		Arms: []model.ExperimentArm{
+			{Variant: "red", Weight: 50_000},
+			{Variant: "blue", Weight: 30_000},
+			{Variant: "green", Weight: 20_000},
+		}}
 }
 
 func nodeWithDraftExperiment(t testing.TB) *node {
@@ -74,13 +83,22 @@ func TestTransitionExperiment_TransitionMatrix(t *testing.T) {
 		model.ExperimentArchived:  {model.ExperimentStart, model.ExperimentKeep, model.ExperimentArchive},
 	}
 	legal := map[model.ExperimentState]map[model.ExperimentAction]model.ExperimentState{
-		model.ExperimentDraft:     {model.ExperimentStart: model.ExperimentRunning},
-		model.ExperimentRunning:   {model.ExperimentPause: model.ExperimentPaused, model.ExperimentShip: model.ExperimentCompleted, model.ExperimentKeep: model.ExperimentCompleted},
-		model.ExperimentPaused:    {model.ExperimentResume: model.ExperimentRunning, model.ExperimentShip: model.ExperimentCompleted, model.ExperimentKeep: model.ExperimentCompleted},
+		model.ExperimentDraft: {model.ExperimentStart: model.ExperimentRunning},
+		model.ExperimentRunning: {
+			model.ExperimentPause: model.ExperimentPaused, model.ExperimentShip: model.ExperimentCompleted,
+			model.ExperimentKeep: model.ExperimentCompleted,
+		},
+		model.ExperimentPaused: {
+			model.ExperimentResume: model.ExperimentRunning, model.ExperimentShip: model.ExperimentCompleted,
+			model.ExperimentKeep: model.ExperimentCompleted,
+		},
 		model.ExperimentCompleted: {model.ExperimentArchive: model.ExperimentArchived},
 	}
 	for state, way := range to {
-		for _, m := range []model.ExperimentAction{model.ExperimentStart, model.ExperimentPause, model.ExperimentResume, model.ExperimentShip, model.ExperimentKeep, model.ExperimentArchive} {
+		for _, m := range []model.ExperimentAction{
+			model.ExperimentStart, model.ExperimentPause, model.ExperimentResume, model.ExperimentShip,
+			model.ExperimentKeep, model.ExperimentArchive,
+		} {
 			t.Run(fmt.Sprintf("%s %s", state, m), func(t *testing.T) {
 				n := nodeWithDraftExperiment(t)
 				for _, before := range way {
@@ -148,11 +166,13 @@ func TestExperiment_ControlsItsRuleExclusively(t *testing.T) {
 	plan := planWithSteps(t, `[{"setWeight":50},{"hold":{}}]`)
 	plan.Flag, plan.Target.Variant = "button", "blue"
 	for name, c := range map[string]fsm.Command{
-		"rollout":            fsm.StartRollout{Scope: dev, Plan: plan, Supersede: true},
-		"deletion":           fsm.DeleteFlag{Scope: dev, Key: "button"},
-		"archiving":          fsm.SetArchived{Scope: dev, Key: "button", Archived: true},
-		"another default":    putFlagCommand(t, `{"key":"button","type":"string","enabled":true,"variants":[{"key":"red","value":"r"},{"key":"blue","value":"b"},{"key":"green","value":"g"}],"default":{"variant":"blue"}}`),
-		"one variant less":   putFlagCommand(t, `{"key":"button","type":"string","enabled":true,"variants":[{"key":"red","value":"r"},{"key":"blue","value":"b"}],"default":{"variant":"red"}}`),
+		"rollout":   fsm.StartRollout{Scope: dev, Plan: plan, Supersede: true},
+		"deletion":  fsm.DeleteFlag{Scope: dev, Key: "button"},
+		"archiving": fsm.SetArchived{Scope: dev, Key: "button", Archived: true},
+		"another default": putFlagCommand(t,
+			`{"key":"button","type":"string","enabled":true,"variants":[{"key":"red","value":"r"},{"key":"blue","value":"b"},{"key":"green","value":"g"}],"default":{"variant":"blue"}}`),
+		"one variant less": putFlagCommand(t,
+			`{"key":"button","type":"string","enabled":true,"variants":[{"key":"red","value":"r"},{"key":"blue","value":"b"}],"default":{"variant":"red"}}`),
 		"another experiment": fsm.TransitionExperiment{Scope: dev, Key: "again", Move: model.ExperimentStart},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -160,7 +180,8 @@ func TestExperiment_ControlsItsRuleExclusively(t *testing.T) {
 			again.Key = "again"
 			n.mustApply(fsm.PutExperiment{Scope: dev, Plan: again})
 			e := n.requireRejected(model.KindConflict, c)
-			require.Equal(t, `experiment "colours" controls the default of flag "button"; ship one of its variants or keep the control first`, e.Detail)
+			require.Equal(t,
+				`experiment "colours" controls the default of flag "button"; ship one of its variants or keep the control first`, e.Detail)
 		})
 	}
 }
@@ -228,15 +249,20 @@ func outcomeCounts(people, events int64) []model.OutcomeCount {
 }
 
 func (n *node) recordOutcomes(blocks ...model.OutcomeBlock) fsm.Outcome {
-	return n.apply(&fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem}, Command: n.encode(fsm.RecordOutcomes{Scope: dev, Experiment: "colours", Round: 1, Blocks: blocks})})
+	return n.apply(&fsm.Proposal{
+		Actor:   model.Actor{Kind: model.ActorSystem},
+		Command: n.encode(fsm.RecordOutcomes{Scope: dev, Experiment: "colours", Round: 1, Blocks: blocks}),
+	})
 }
 
 // Blocks may be repeated, arrive early or be grouped in any way. Each counts exactly once.
 func TestRecordOutcomes_CountsEachBlockOnce(t *testing.T) {
 	blocks := func() (list []model.OutcomeBlock) {
 		for i := range 5 {
-			list = append(list, model.OutcomeBlock{Metric: "sales", Seq: uint64(i + 1), Until: int64(i), Arms: outcomeCounts(int64(10*i+10), int64(i)),
-				Evidence: []model.OutcomeEvidence{{Better: 3 - int64(i), Worse: int64(i)}, {Safe: 7}}})
+			list = append(list, model.OutcomeBlock{
+				Metric: "sales", Seq: uint64(i + 1), Until: int64(i), Arms: outcomeCounts(int64(10*i+10), int64(i)),
+				Evidence: []model.OutcomeEvidence{{Better: 3 - int64(i), Worse: int64(i)}, {Safe: 7}},
+			})
 		}
 		return list
 	}()
@@ -303,7 +329,9 @@ func TestExperiment_ShipNeedsApprovalWhenProtected(t *testing.T) {
 	n.requireRejected(model.KindProtected, experimentTransition(model.ExperimentKeep))
 	n.mustApply(experimentTransition(model.ExperimentPause))
 	n.mustApply(experimentTransition(model.ExperimentResume))
-	id := n.openChangeAsUser("ann", dev, fsm.OpenChange{Scope: dev, Title: "blue sells more", Commands: []fsm.Command{experimentTransition(model.ExperimentShip)}})
+	id := n.openChangeAsUser("ann", dev, fsm.OpenChange{
+		Scope: dev, Title: "blue sells more", Commands: []fsm.Command{experimentTransition(model.ExperimentShip)},
+	})
 	require.Equal(t, model.ExperimentRunning, n.colorExperiment().State)
 	n.mustApplyAsUser("bob", changeTransition(dev, id, fsm.ChangeActionApprove))
 	n.mustApplyAsUser("ann", changeTransition(dev, id, fsm.ChangeActionApply))
@@ -321,7 +349,9 @@ func TestExperiment_MaxStepLimitsTreatment(t *testing.T) {
 func TestExperiment_SurvivesSnapshot(t *testing.T) {
 	n := nodeWithDraftExperiment(t)
 	n.mustApply(experimentTransition(model.ExperimentStart))
-	require.NoError(t, n.recordOutcomes(model.OutcomeBlock{Metric: "errors", Seq: 1, Arms: []model.OutcomeCount{{People: 3, Sum: .1, Squares: 1e300}, {}, {}}}).Err)
+	require.NoError(t, n.recordOutcomes(model.OutcomeBlock{
+		Metric: "errors", Seq: 1, Arms: []model.OutcomeCount{{People: 3, Sum: .1, Squares: 1e300}, {}, {}},
+	}).Err)
 	restored := fsm.NewStore()
 	require.NoError(t, restored.Load(bytes.NewReader(n.saveSnapshot())))
 	requireSameState(t, n.store.State(), restored.State())
@@ -343,7 +373,9 @@ func addSampleExperiments(n *node) {
 	n.mustApply(fsm.PutExperiment{Scope: dev, Plan: again})
 	n.mustApply(fsm.DeleteExperiment{Scope: dev, Key: "again"})
 	n.mustApply(experimentTransition(model.ExperimentStart))
-	require.NoError(n.t, n.recordOutcomes(model.OutcomeBlock{Metric: "sales", Seq: 1, Until: n.now, Arms: outcomeCounts(100, 10), Evidence: make([]model.OutcomeEvidence, 2)}).Err)
+	require.NoError(n.t, n.recordOutcomes(model.OutcomeBlock{
+		Metric: "sales", Seq: 1, Until: n.now, Arms: outcomeCounts(100, 10), Evidence: make([]model.OutcomeEvidence, 2),
+	}).Err)
 }
 
 // addSampleCounters has an experiment with a metric from Prometheus and a history.
@@ -355,7 +387,12 @@ func addSampleCounters(n *node) {
 	n.mustApply(fsm.PutExperiment{Scope: dev, Plan: &model.ExperimentPlan{Key: "scraped", Flag: "scraped", Metric: "scraped",
 		Arms: []model.ExperimentArm{{Variant: "off", Weight: 50_000}, {Variant: "on", Weight: 50_000}}}})
 	n.mustApply(fsm.TransitionExperiment{Scope: dev, Key: "scraped", Move: model.ExperimentStart})
-	c := fsm.RecordOutcomes{Scope: dev, Experiment: "scraped", Round: 1, History: true, Problems: []fsm.MetricProblem{{Metric: "scraped", Problem: "no series"}},
-		Blocks: []model.OutcomeBlock{{Metric: "scraped", Seq: 1, Until: n.now, Arms: []model.OutcomeCount{{People: 5, Events: 5}, {}}, Excess: 1}}}
+	c := fsm.RecordOutcomes{
+		Scope: dev, Experiment: "scraped", Round: 1, History: true,
+		Problems: []fsm.MetricProblem{{Metric: "scraped", Problem: "no series"}},
+		Blocks: []model.OutcomeBlock{
+			{Metric: "scraped", Seq: 1, Until: n.now, Arms: []model.OutcomeCount{{People: 5, Events: 5}, {}}, Excess: 1},
+		},
+	}
 	require.NoError(n.t, n.apply(&fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem}, Command: n.encode(c)}).Err)
 }

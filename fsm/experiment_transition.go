@@ -68,16 +68,33 @@ func (d experimentDraft) deleteMetric(c DeleteMetric) error {
 // newAuditEvent returns the audit event for a command and marks the draft as changed. The caller appends the event.
 func (d experimentDraft) newAuditEvent(c Command, key, reason string) model.Audit {
 	d.otherDataChanged = true
-	return model.Audit{Index: d.state.index, At: d.state.now, Actor: d.proposal.Actor, RequestID: d.proposal.RequestID, Correlation: d.proposal.Correlation,
-		Tenant: d.env.tenant, Environment: d.env.key, Verb: c.Verb(), Target: nodeName(c.target().Object, key),
-		Reason: cmp.Or(reason, d.proposal.Comment), Approvals: d.approverNames}
+	return model.Audit{
+		Index:       d.state.index,
+		At:          d.state.now,
+		Actor:       d.proposal.Actor,
+		RequestID:   d.proposal.RequestID,
+		Correlation: d.proposal.Correlation,
+		Tenant:      d.env.tenant,
+		Environment: d.env.key,
+		Verb:        c.Verb(),
+		Target:      nodeName(c.target().Object, key),
+		Reason:      cmp.Or(reason, d.proposal.Comment),
+		Approvals:   d.approverNames,
+	}
 }
 
 // put creates or replaces a draft. Its flag and metrics must exist, so that a wrong key is reported now and not at the start.
 func (d experimentDraft) put(c PutExperiment) error {
 	plan := *c.Plan
 	plan.Controls = cmp.Or(plan.Controls, model.TargetDefault)
-	next := &model.Experiment{ExperimentPlan: plan, State: model.ExperimentDraft, By: d.proposal.Actor, CreatedAt: d.state.now, Since: d.state.now, Created: d.state.index}
+	next := &model.Experiment{
+		ExperimentPlan: plan,
+		State:          model.ExperimentDraft,
+		By:             d.proposal.Actor,
+		CreatedAt:      d.state.now,
+		Since:          d.state.now,
+		Created:        d.state.index,
+	}
 	old, exists := d.env.Experiment(plan.Key)
 	switch {
 	case exists && old.State != model.ExperimentDraft:
@@ -119,8 +136,14 @@ func (d experimentDraft) notFoundError(c Command) error {
 }
 
 func (d experimentDraft) stateError(c Command, x *model.Experiment, detail messageText) error {
-	return withDetail(&model.Error{Kind: model.KindState, Op: c.Verb(), Target: c.target().String(), Revision: x.Revision, State: string(x.State),
-		Allowed: x.State.Allowed()}, detail)
+	return withDetail(&model.Error{
+		Kind:     model.KindState,
+		Op:       c.Verb(),
+		Target:   c.target().String(),
+		Revision: x.Revision,
+		State:    string(x.State),
+		Allowed:  x.State.Allowed(),
+	}, detail)
 }
 
 // store stores an experiment and writes its audit event.
@@ -166,13 +189,15 @@ func (d experimentDraft) transition(c TransitionExperiment) error {
 		}
 	case model.ExperimentResume:
 		if model.Killed(d.editOf(model.ObjectFlag, old.Flag).overrides) {
-			return withDetail(&model.Error{Kind: model.KindConflict, Op: c.Verb(), Target: c.target().String(), Revision: old.Revision}, textf("flag %q is killed; unkill it first", old.Flag))
+			return withDetail(&model.Error{Kind: model.KindConflict, Op: c.Verb(), Target: c.target().String(), Revision: old.Revision},
+				textf("flag %q is killed; unkill it first", old.Flag))
 		}
 		next.BeginRound(d.state.now)
 	case model.ExperimentShip:
 		if old.Weight(c.Variant) == 0 {
 			return withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb(), Target: c.target().String(),
-				Problems: problem("/variant", "experiment.variant", textf("%q is not one of its variants: %s", c.Variant, strings.Join(old.Variants(), ", ")))}, "only a variant of the experiment can be shipped")
+				Problems: problem("/variant", "experiment.variant", textf("%q is not one of its variants: %s", c.Variant,
+					strings.Join(old.Variants(), ", ")))}, "only a variant of the experiment can be shipped")
 		}
 		next.Winner = c.Variant
 	case model.ExperimentKeep:
@@ -196,7 +221,8 @@ func (d experimentDraft) checkMaxStep(c TransitionExperiment, old, next *model.E
 		if previous, is := old.Share(variant), next.Share(variant); is-previous > limit {
 			return withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb(), Target: c.target().String(), Revision: old.Revision,
 				Problems: problem("/move", "policy.max-step", "the step is larger than the policy allows")},
-				textf("the policy of %s rejects it: %q would rise from %s to %s at once, and the limit is %s", d.env.key, variant, previous, is, limit))
+				textf("the policy of %s rejects it: %q would rise from %s to %s at once, and the limit is %s",
+					d.env.key, variant, previous, is, limit))
 		}
 	}
 	return nil
@@ -219,7 +245,11 @@ func (d experimentDraft) prepareStart(c Command, x *model.Experiment) error {
 	}
 	x.StartedAt, x.Metrics = d.state.now, nil
 	for _, m := range metrics {
-		x.Metrics = append(x.Metrics, model.MetricOutcomes{Metric: *m, Arms: make([]model.OutcomeCount, len(x.Arms)), Evidence: make([]model.OutcomeProofs, len(x.Arms)-1)})
+		x.Metrics = append(x.Metrics, model.MetricOutcomes{
+			Metric:   *m,
+			Arms:     make([]model.OutcomeCount, len(x.Arms)),
+			Evidence: make([]model.OutcomeProofs, len(x.Arms)-1),
+		})
 	}
 	x.BeginRound(d.state.now)
 	return nil
@@ -250,7 +280,8 @@ func (d experimentDraft) checkPlan(c Command, x *model.Experiment) (metrics []*m
 	t := d.editOf(model.ObjectFlag, x.Flag)
 	if t.after == nil {
 		return nil, withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb(), Target: c.target().String(),
-			Problems: problem("/flag", "experiment.flag", textf("there is no flag %q; check the key and the environment", x.Flag))}, "the experiment is invalid; correct the named fields")
+			Problems: problem("/flag", "experiment.flag", textf("there is no flag %q; check the key and the environment", x.Flag))},
+			"the experiment is invalid; correct the named fields")
 	}
 	var problems evaluator.Problems
 	f := t.flagDefinition()
@@ -262,7 +293,8 @@ func (d experimentDraft) checkPlan(c Command, x *model.Experiment) (metrics []*m
 	case serve.Split != nil:
 		problems = problem("/controls", "experiment.split", "it serves a split; make it serve one variant first, which becomes the control")
 	case serve.Variant != x.Control():
-		problems = problem("/arms/0/variant", "experiment.control", textf("users currently get %q, so that is the control: list it first", serve.Variant))
+		problems = problem("/arms/0/variant", "experiment.control",
+			textf("users currently get %q, so that is the control: list it first", serve.Variant))
 	}
 	var known []string
 	for _, v := range f.Variants {
@@ -270,7 +302,8 @@ func (d experimentDraft) checkPlan(c Command, x *model.Experiment) (metrics []*m
 	}
 	for i, arm := range x.Arms {
 		if !slices.Contains(known, arm.Variant) {
-			problems = append(problems, problem(fmt.Sprintf("/arms/%d/variant", i), "experiment.variant", textf("the flag has no variant %q; it has %s", arm.Variant, strings.Join(known, ", ")))...)
+			problems = append(problems, problem(fmt.Sprintf("/arms/%d/variant", i), "experiment.variant",
+				textf("the flag has no variant %q; it has %s", arm.Variant, strings.Join(known, ", ")))...)
 		}
 	}
 	find := func(at, key string) {
@@ -285,10 +318,12 @@ func (d experimentDraft) checkPlan(c Command, x *model.Experiment) (metrics []*m
 		find(fmt.Sprintf("/guardrails/%d", i), key)
 	}
 	if len(problems) == 0 && len(x.Attributes()) > 0 && !slices.ContainsFunc(metrics, (*model.OutcomeMetric).PerUser) {
-		problems = problem("/metric", "experiment.attribute", "a covariate or a breakdown needs a metric that counts events; Prometheus counters have no user attributes")
+		problems = problem("/metric", "experiment.attribute",
+			"a covariate or a breakdown needs a metric that counts events; Prometheus counters have no user attributes")
 	}
 	if len(problems) > 0 {
-		return nil, withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb(), Target: c.target().String(), Problems: problems}, "the experiment is invalid; correct the named fields")
+		return nil, withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb(), Target: c.target().String(), Problems: problems},
+			"the experiment is invalid; correct the named fields")
 	}
 	return metrics, nil
 }
@@ -318,7 +353,12 @@ func (d experimentDraft) pauseAllOf(flag, reason string) {
 		if !ok || !found || old.State != model.ExperimentRunning {
 			continue
 		}
-		c := TransitionExperiment{Scope: model.Scope{Tenant: d.env.tenant, Environment: d.env.key}, Key: key, Move: model.ExperimentPause, Reason: reason}
+		c := TransitionExperiment{
+			Scope:  model.Scope{Tenant: d.env.tenant, Environment: d.env.key},
+			Key:    key,
+			Move:   model.ExperimentPause,
+			Reason: reason,
+		}
 		if err := d.transition(c); err != nil {
 			panic("fsm: an experiment cannot be paused: " + err.Error()) // pausing a running experiment cannot fail
 		}
@@ -392,7 +432,8 @@ func (record RecordOutcomes) metricForBlock(metrics []model.MetricOutcomes, b *m
 	case b.Seq > m.Seq+1:
 		return -1, record.errorf(model.KindConflict, revision, "block %d of metric %q is missing before block %d", m.Seq+1, b.Metric, b.Seq)
 	case len(b.Arms) != len(m.Arms), len(b.Evidence) > 0 && len(b.Evidence) != len(m.Evidence):
-		return -1, record.errorf(model.KindInvalid, revision, "a block has a count for each of the %d variants, and evidence for each treatment or for none", len(m.Arms))
+		return -1, record.errorf(model.KindInvalid, revision,
+			"a block has a count for each of the %d variants, and evidence for each treatment or for none", len(m.Arms))
 	}
 	return at, nil
 }
@@ -402,7 +443,8 @@ func (record RecordOutcomes) overflowError(b *model.OutcomeBlock, revision uint6
 }
 
 func (record RecordOutcomes) errorf(kind model.Kind, revision uint64, format string, args ...any) error {
-	return withDetail(&model.Error{Kind: kind, Op: record.Verb(), Target: record.target().String(), Revision: revision}, textf(format, args...))
+	return withDetail(&model.Error{Kind: kind, Op: record.Verb(), Target: record.target().String(), Revision: revision},
+		textf(format, args...))
 }
 
 // experimentControls returns the conflict error for an override that belongs to an experiment, and otherwise nil.

@@ -33,12 +33,14 @@ const (
 type PutFlag struct {
 	model.Scope
 	Flag *evaluator.Flag `json:"flag"`
-	// Kept lists, separated by spaces, the parts of a flag from files that Merge has replaced with an automatic write. Since state version 5.
+	// Kept lists, separated by spaces, the parts of a flag from files that Merge has replaced with an automatic write. Since state version
+	// 5.
 	Kept string `json:"kept,omitzero"`
 }
 
 var putFlagDescriptor = commandDescriptor{number: 6, editsEnvironment: true, decode: decodePutFlag, permissions: verbPermissions{
-	verbPutFlag: {Role: model.RoleEditor, Reach: model.ReachEnvironment, Also: []model.TokenKind{model.TokenBreakGlass}}, // break-glass may only reduce exposure; see protection.go
+	// break-glass may only reduce exposure; see protection.go
+	verbPutFlag: {Role: model.RoleEditor, Reach: model.ReachEnvironment, Also: []model.TokenKind{model.TokenBreakGlass}},
 }}
 
 // Verb returns the name of the command in audit events and permissions.
@@ -89,7 +91,8 @@ type putFlagHead struct {
 func decodePutFlag(body []byte) (Command, error) {
 	if object, value, ok := cutLastField(body, `"flag":`); ok {
 		c := PutFlag{}
-		if f, rest, ok := evaluator.CutFlag(value); ok && string(rest) == "}" && json.Unmarshal(object, &c.Scope, json.RejectUnknownMembers(true)) == nil {
+		if f, rest, ok := evaluator.CutFlag(value); ok && string(rest) == "}" &&
+			json.Unmarshal(object, &c.Scope, json.RejectUnknownMembers(true)) == nil {
 			c.Flag = f
 			return c, nil
 		}
@@ -134,7 +137,12 @@ type DeleteFlag struct {
 	Key string `json:"key"`
 }
 
-var deleteFlagDescriptor = commandDescriptor{number: 7, editsEnvironment: true, decode: decode[DeleteFlag], permissions: verbPermissions{verbDeleteFlag: {Role: model.RoleEditor, Reach: model.ReachEnvironment}}}
+var deleteFlagDescriptor = commandDescriptor{
+	number:           7,
+	editsEnvironment: true,
+	decode:           decode[DeleteFlag],
+	permissions:      verbPermissions{verbDeleteFlag: {Role: model.RoleEditor, Reach: model.ReachEnvironment}},
+}
 
 // Verb returns the name of the command in audit events and permissions.
 func (DeleteFlag) Verb() string { return verbDeleteFlag }
@@ -261,7 +269,12 @@ type Unkill struct {
 	Key string `json:"key"`
 }
 
-var unkillDescriptor = commandDescriptor{number: 11, editsEnvironment: true, decode: decode[Unkill], permissions: verbPermissions{verbUnkill: {Role: model.RoleOperator, Reach: model.ReachEnvironment}}}
+var unkillDescriptor = commandDescriptor{
+	number:           11,
+	editsEnvironment: true,
+	decode:           decode[Unkill],
+	permissions:      verbPermissions{verbUnkill: {Role: model.RoleOperator, Reach: model.ReachEnvironment}},
+}
 
 // Verb returns the name of the command in audit events and permissions.
 func (Unkill) Verb() string { return verbUnkill }
@@ -278,7 +291,8 @@ func (unkill Unkill) apply(d *draft) error {
 		return missingItemError(unkill)
 	}
 	if model.Killed(t.overrides) {
-		t.setOverrides(unkill, "", slices.DeleteFunc(slices.Clone(t.overrides), func(x model.Override) bool { return x.Owner == model.OwnerKill }))
+		t.setOverrides(unkill, "",
+			slices.DeleteFunc(slices.Clone(t.overrides), func(x model.Override) bool { return x.Owner == model.OwnerKill }))
 	}
 	return nil
 }
@@ -289,7 +303,12 @@ type PutSegment struct {
 	Segment *evaluator.Segment `json:"segment"`
 }
 
-var putSegmentDescriptor = commandDescriptor{number: 12, editsEnvironment: true, decode: decodePutSegment, permissions: verbPermissions{verbPutSegment: {Role: model.RoleEditor, Reach: model.ReachEnvironment}}}
+var putSegmentDescriptor = commandDescriptor{
+	number:           12,
+	editsEnvironment: true,
+	decode:           decodePutSegment,
+	permissions:      verbPermissions{verbPutSegment: {Role: model.RoleEditor, Reach: model.ReachEnvironment}},
+}
 
 // Verb returns the name of the command in audit events and permissions.
 func (PutSegment) Verb() string { return verbPutSegment }
@@ -351,7 +370,12 @@ type DeleteSegment struct {
 	Key string `json:"key"`
 }
 
-var deleteSegmentDescriptor = commandDescriptor{number: 13, editsEnvironment: true, decode: decode[DeleteSegment], permissions: verbPermissions{verbDeleteSegment: {Role: model.RoleEditor, Reach: model.ReachEnvironment}}}
+var deleteSegmentDescriptor = commandDescriptor{
+	number:           13,
+	editsEnvironment: true,
+	decode:           decode[DeleteSegment],
+	permissions:      verbPermissions{verbDeleteSegment: {Role: model.RoleEditor, Reach: model.ReachEnvironment}},
+}
 
 // Verb returns the name of the command in audit events and permissions.
 func (DeleteSegment) Verb() string { return verbDeleteSegment }

@@ -56,7 +56,8 @@ func (d *definitions) Adopt(scope model.Scope, files Content) []Command {
 	var out []Command
 	for _, f := range files.Flags {
 		it, ok := d.item(model.ObjectFlag, f.Key)
-		if !ok || it.newestVersion().matchesFiles() || it.lastApplied() < 0 && originOf(model.ObjectFlag, it.versions).appliedDefinition == nil {
+		if !ok || it.newestVersion().matchesFiles() ||
+			it.lastApplied() < 0 && originOf(model.ObjectFlag, it.versions).appliedDefinition == nil {
 			continue
 		}
 		if settled := normalizeForComparison(f, it.Flag()); digestOf(settled.Canonical()) == it.digest() {
@@ -80,7 +81,8 @@ func (it *item) lastApplied() int {
 // isAutomatic reports whether the version is the result of a rollout, an experiment or a schedule. Files cannot know such a result in
 // advance.
 func (v *itemVersion) isAutomatic() bool {
-	return v.Verb == "rollout."+string(model.RolloutActionComplete) || v.Verb == experimentVerb(model.ExperimentShip) || v.Verb == verbAdvanceSchedule
+	return v.Verb == "rollout."+string(model.RolloutActionComplete) ||
+		v.Verb == experimentVerb(model.ExperimentShip) || v.Verb == verbAdvanceSchedule
 }
 
 // OutOfBandWrite describes a write that was made after the files were last applied, and that the files do not contain.
@@ -161,7 +163,8 @@ func editSinceApply(versions []*itemVersion) *itemVersion {
 // mergeFlag is a three-way merge of the flag from the files, the definition that last matched them, and the current one.
 //
 // An automatic write to the on/off switch, the default or a rule is copied into the flag from the files, unless the files changed the same
-// part or can no longer serve it. If the result still differs from the current version, the newest manual version is reported as overwritten.
+// part or can no longer serve it. If the result still differs from the current version, the newest manual version is reported as
+// overwritten.
 //
 // For example, the files serve off, and a rollout has since completed with on. The next apply keeps on. If the files were changed to beta
 // in the meantime, it writes beta.
@@ -181,7 +184,8 @@ func mergeFlag(f *evaluator.Flag, it *item, force bool) (*evaluator.Flag, []OutO
 			}
 			w := o.automaticWrites[at]
 			current, applied := rolloutTargetText(now, w.rolloutTarget), rolloutTargetText(base, w.rolloutTarget)
-			if current == applied || rolloutTargetText(normalizeForComparison(f, base), w.rolloutTarget) != applied || !canServe(f, now, w.rolloutTarget) {
+			if current == applied || rolloutTargetText(normalizeForComparison(f, base), w.rolloutTarget) != applied ||
+				!canServe(f, now, w.rolloutTarget) {
 				continue
 			}
 			f = withTargetServe(f, now, w.rolloutTarget)
@@ -241,7 +245,9 @@ func canServe(f, from *evaluator.Flag, rolloutTarget string) bool {
 	if rolloutTarget == model.TargetEnabled || serve == nil {
 		return true
 	}
-	return model.ServeAt(f, rolloutTarget) != nil && !slices.ContainsFunc(model.ServedBy(*serve), func(key string) bool { return !hasVariant(f, key) })
+	return model.ServeAt(f, rolloutTarget) != nil && !slices.ContainsFunc(model.ServedBy(*serve), func(key string) bool {
+		return !hasVariant(f, key)
+	})
 }
 
 // withTargetServe returns a copy of f with one part taken from another version of the flag.

@@ -55,7 +55,9 @@ func TestMerge_KeepsAutomaticWrites(t *testing.T) {
 	files := func(said string) func(*node) { return func(n *node) { n.applyFiles(flagFileContent(t, said), false) } }
 	change := func(said string) func(*node) {
 		return func(n *node) {
-			id := n.openChangeAsUser("ann", dev, fsm.OpenChange{Scope: dev, Title: "t", Files: true, Commands: fsm.Diff(dev, n.env(), flagFileContent(t, said), false)})
+			id := n.openChangeAsUser("ann", dev, fsm.OpenChange{
+				Scope: dev, Title: "t", Files: true, Commands: fsm.Diff(dev, n.env(), flagFileContent(t, said), false),
+			})
 			n.mustApplyAsUser("ann", changeTransition(dev, id, fsm.ChangeActionApply))
 		}
 	}
@@ -66,22 +68,76 @@ func TestMerge_KeepsAutomaticWrites(t *testing.T) {
 		want  string // the resulting definition
 		said  string
 	}{
-		"a completion stays":                     {[]func(*node){complete("", "v2")}, "v1 v1", false, "v2 v1", "kept default"},
-		"at a rule":                              {[]func(*node){complete("rule:beta", "v3")}, "v1 v1", false, "v1 v3", "kept rule:beta"},
-		"after another":                          {[]func(*node){complete("", "v2"), complete("", "v3")}, "v1 v1", false, "v3 v1", "kept default"},
-		"as do a schedule's and a rollout's":     {[]func(*node){complete("", "v2"), disable}, "v1 v1", false, "v2 v1 disabled", "kept enabled kept default"},
-		"beside a change of the file":            {[]func(*node){complete("", "v2")}, "v1 v3", false, "v2 v3", "kept default"},
-		"also at the apply after that":           {[]func(*node){complete("", "v2"), files("v1 v3"), (*node).reloadFromSnapshot}, "v1 v3", false, "v2 v3", "kept default"},
-		"and after the files disabled the flag":  {[]func(*node){complete("", "v2"), files("v1 v1 disabled"), files("v1 v1")}, "v1 v1", false, "v2 v1", "kept default"},
-		"and beside a later rollout":             {[]func(*node){complete("", "v2"), files("v1 v3"), complete("rule:beta", "v2")}, "v1 v3", false, "v2 v2", "kept default kept rule:beta"},
-		"until the files have it":                {[]func(*node){complete("", "v2"), files("v1 v3"), files("v2 v3")}, "v1 v3", false, "v1 v3", ""},
-		"not where the file changed too":         {[]func(*node){complete("", "v2")}, "v3 v1", false, "v3 v1", ""},
-		"nor with force":                         {[]func(*node){complete("", "v2")}, "v1 v1", true, "v1 v1", ""},
-		"nor once the files had it":              {[]func(*node){complete("", "v2"), files("v2 v1")}, "v1 v1", false, "v1 v1", ""},
-		"nor a later edit":                       {[]func(*node){complete("", "v2"), edit("v3 v1")}, "v1 v1", false, "v1 v1", "overwrites flag.put"},
-		"also after a change of files":           {[]func(*node){change("v2 v1"), complete("", "v3")}, "v2 v1", false, "v3 v1", "kept default"},
-		"an edit is overwritten":                 {[]func(*node){edit("v1 v3")}, "v1 v1", false, "v1 v1", "overwrites flag.put"},
-		"also on an edited flag":                 {[]func(*node){edit("v1 v3"), complete("", "v2")}, "v1 v1", false, "v2 v1", "kept default overwrites flag.put"},
+		"a completion stays": {[]func(*node){complete("", "v2")}, "v1 v1", false, "v2 v1", "kept default"},
+		"at a rule":          {[]func(*node){complete("rule:beta", "v3")}, "v1 v1", false, "v1 v3", "kept rule:beta"},
+		"after another": {
+			[]func(*node){complete("", "v2"), complete("", "v3")},
+			"v1 v1",
+			false,
+			"v3 v1",
+			"kept default",
+		},
+		"as do a schedule's and a rollout's": {
+			[]func(*node){complete("", "v2"), disable},
+			"v1 v1",
+			false,
+			"v2 v1 disabled",
+			"kept enabled kept default",
+		},
+		"beside a change of the file": {[]func(*node){complete("", "v2")}, "v1 v3", false, "v2 v3", "kept default"},
+		"also at the apply after that": {
+			[]func(*node){complete("", "v2"), files("v1 v3"), (*node).reloadFromSnapshot},
+			"v1 v3",
+			false,
+			"v2 v3",
+			"kept default",
+		},
+		"and after the files disabled the flag": {
+			[]func(*node){complete("", "v2"), files("v1 v1 disabled"), files("v1 v1")},
+			"v1 v1",
+			false,
+			"v2 v1",
+			"kept default",
+		},
+		"and beside a later rollout": {
+			[]func(*node){complete("", "v2"), files("v1 v3"), complete("rule:beta", "v2")},
+			"v1 v3",
+			false,
+			"v2 v2",
+			"kept default kept rule:beta",
+		},
+		"until the files have it": {
+			[]func(*node){complete("", "v2"), files("v1 v3"), files("v2 v3")},
+			"v1 v3",
+			false,
+			"v1 v3",
+			"",
+		},
+		"not where the file changed too": {[]func(*node){complete("", "v2")}, "v3 v1", false, "v3 v1", ""},
+		"nor with force":                 {[]func(*node){complete("", "v2")}, "v1 v1", true, "v1 v1", ""},
+		"nor once the files had it":      {[]func(*node){complete("", "v2"), files("v2 v1")}, "v1 v1", false, "v1 v1", ""},
+		"nor a later edit": {
+			[]func(*node){complete("", "v2"), edit("v3 v1")},
+			"v1 v1",
+			false,
+			"v1 v1",
+			"overwrites flag.put",
+		},
+		"also after a change of files": {
+			[]func(*node){change("v2 v1"), complete("", "v3")},
+			"v2 v1",
+			false,
+			"v3 v1",
+			"kept default",
+		},
+		"an edit is overwritten": {[]func(*node){edit("v1 v3")}, "v1 v1", false, "v1 v1", "overwrites flag.put"},
+		"also on an edited flag": {
+			[]func(*node){edit("v1 v3"), complete("", "v2")},
+			"v1 v1",
+			false,
+			"v2 v1",
+			"kept default overwrites flag.put",
+		},
 		"an edit that the files have is no news": {[]func(*node){edit("v1 v3"), files("v1 v3")}, "v1 v2", false, "v1 v2", ""},
 		"nothing happened":                       {nil, "v2 v2", false, "v2 v2", ""},
 	} {

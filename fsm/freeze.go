@@ -196,8 +196,18 @@ func (ft freezeTable) inheritFreezes(e *Environment, from []*Environment, of ...
 }
 
 func (s *State) auditEnvironment(e *Environment, p *Proposal, verb, reason string) {
-	s.audit.append(model.Audit{Index: s.index, At: s.now, Actor: p.Actor, RequestID: p.RequestID, Correlation: p.Correlation, Tenant: e.tenant, Environment: e.key,
-		Verb: verb, Target: nodeName(model.ObjectEnvironment, e.key), Reason: cmp.Or(reason, p.Comment)})
+	s.audit.append(model.Audit{
+		Index:       s.index,
+		At:          s.now,
+		Actor:       p.Actor,
+		RequestID:   p.RequestID,
+		Correlation: p.Correlation,
+		Tenant:      e.tenant,
+		Environment: e.key,
+		Verb:        verb,
+		Target:      nodeName(model.ObjectEnvironment, e.key),
+		Reason:      cmp.Or(reason, p.Comment),
+	})
 }
 
 func freezeLeaf(e *Environment, f *model.Frozen) hashSum {
@@ -284,7 +294,8 @@ func (ft freezeTable) removeFreeze(e *Environment, f *model.Frozen, end int64, p
 		holds := old.HoldEnd > f.Since
 		// A paused rollout gets this time back on resume, together with the pause. The timer of a rollout that waits for data keeps
 		// running.
-		if !f.Covers(old.Flag) || old.Phase == model.PhasePaused && old.Reason != model.ReasonNoData || !holds && ft.version < stateversion.Waits {
+		if !f.Covers(old.Flag) || old.Phase == model.PhasePaused && old.Reason != model.ReasonNoData ||
+			!holds && ft.version < stateversion.Waits {
 			continue
 		}
 		// Leave the time that another freeze also covers to that freeze.
@@ -307,9 +318,20 @@ func (ft freezeTable) removeFreeze(e *Environment, f *model.Frozen, end int64, p
 			continue
 		}
 		r.HoldEnd += shift
-		ft.rolloutTable().recordEvent(e, &r, model.Event{Kind: model.EventCatchUp, Move: model.RolloutActionUnfreeze, Revision: ft.index, At: ft.now, Actor: p.Actor, Attempt: r.Attempt, Step: r.Step,
-			From: r.Step, Weight: r.Weight, Phase: r.Phase, Pause: r.Reason,
-			Why: recordf("the %s was frozen (%s); the hold ends %s later", f.ScopeText(), f.Reason, model.Duration(shift))})
+		ft.rolloutTable().recordEvent(e, &r, model.Event{
+			Kind:     model.EventCatchUp,
+			Move:     model.RolloutActionUnfreeze,
+			Revision: ft.index,
+			At:       ft.now,
+			Actor:    p.Actor,
+			Attempt:  r.Attempt,
+			Step:     r.Step,
+			From:     r.Step,
+			Weight:   r.Weight,
+			Phase:    r.Phase,
+			Pause:    r.Reason,
+			Why:      recordf("the %s was frozen (%s); the hold ends %s later", f.ScopeText(), f.Reason, model.Duration(shift)),
+		})
 		ft.rolloutTable().put(e, old, &r)
 	}
 }

@@ -54,8 +54,11 @@ func generateRolloutCommand(t *rapid.T, n *node) fsm.Command {
 		return fsm.KillRollouts{Scope: dev}
 	case 3:
 		if all := n.env().Rollouts(); len(all) > 0 {
-			return fsm.TransitionRollout{Scope: dev, ID: rapid.SampledFrom(all).Draw(t, "which").ID, Reason: "r", Move: rapid.SampledFrom([]model.RolloutAction{
-				model.RolloutActionPause, model.RolloutActionResume, model.RolloutActionPromote, model.RolloutActionPromoteFull, model.RolloutActionSkip, model.RolloutActionAbort, model.RolloutActionRetry}).Draw(t, "move")}
+			return fsm.TransitionRollout{
+				Scope: dev, ID: rapid.SampledFrom(all).Draw(t, "which").ID, Reason: "r", Move: rapid.SampledFrom([]model.RolloutAction{
+					model.RolloutActionPause, model.RolloutActionResume, model.RolloutActionPromote, model.RolloutActionPromoteFull,
+					model.RolloutActionSkip, model.RolloutActionAbort, model.RolloutActionRetry}).Draw(t, "move"),
+			}
 		}
 	}
 	weight, key := model.Percent(rapid.IntRange(1, 100_000).Draw(t, "weight")), rapid.SampledFrom([]string{"a", "b", "c"}).Draw(t, "key")
@@ -72,11 +75,16 @@ func generateExperimentCommand(t *rapid.T) fsm.Command {
 	case 0:
 		return putMetricCommand(key)
 	case 1:
-		return fsm.PutExperiment{Scope: dev, Plan: &model.ExperimentPlan{Key: key, Flag: rapid.SampledFrom([]string{"a", "b", "c"}).Draw(t, "flag"), Metric: "a",
-			Arms: []model.ExperimentArm{{Variant: "on", Weight: 50_000}, {Variant: "off", Weight: 50_000}}}}
+		return fsm.PutExperiment{
+			Scope: dev, Plan: &model.ExperimentPlan{Key: key, Flag: rapid.SampledFrom([]string{"a", "b", "c"}).Draw(t, "flag"), Metric: "a",
+				Arms: []model.ExperimentArm{{Variant: "on", Weight: 50_000}, {Variant: "off", Weight: 50_000}}},
+		}
 	}
-	c := fsm.TransitionExperiment{Scope: dev, Key: key, Move: rapid.SampledFrom([]model.ExperimentAction{model.ExperimentStart, model.ExperimentStart, model.ExperimentPause,
-		model.ExperimentResume, model.ExperimentShip, model.ExperimentKeep, model.ExperimentArchive}).Draw(t, "move")}
+	c := fsm.TransitionExperiment{
+		Scope: dev, Key: key,
+		Move: rapid.SampledFrom([]model.ExperimentAction{model.ExperimentStart, model.ExperimentStart, model.ExperimentPause,
+			model.ExperimentResume, model.ExperimentShip, model.ExperimentKeep, model.ExperimentArchive}).Draw(t, "move"),
+	}
 	if c.Move == model.ExperimentShip {
 		c.Variant = "off"
 	}
@@ -111,7 +119,9 @@ func generateFlag(t *rapid.T, key string) *evaluator.Flag {
 func generateSegment(t *rapid.T, key string) *evaluator.Segment {
 	s := &evaluator.Segment{Key: key, Include: []string{fmt.Sprint("user-", rapid.IntRange(0, 3).Draw(t, "user"))}}
 	if inner := rapid.SampledFrom([]string{"", "s", "t"}).Draw(t, "inner"); inner != "" {
-		s.Rules = []evaluator.SegmentRule{{If: []evaluator.Clause{{Operator: "segment", Values: []evaluator.Value{evaluator.String(inner)}}}}}
+		s.Rules = []evaluator.SegmentRule{
+			{If: []evaluator.Clause{{Operator: "segment", Values: []evaluator.Value{evaluator.String(inner)}}}},
+		}
 	}
 	return s
 }

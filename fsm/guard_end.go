@@ -53,7 +53,8 @@ func (d guardDraft) end(c EndGuard) error {
 	case c.Cancel:
 		g = old.Cancelled(d.proposal.Comment)
 	case d.proposal.ControllerTerm == 0:
-		return withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb(), Target: c.target().String()}, "the end of a guard must include the controller's term")
+		return withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb(), Target: c.target().String()},
+			"the end of a guard must include the controller's term")
 	case !d.env.GuardCanEnd(c.ID, d.state.now):
 		return withDetail(stateError, "the guard has no result yet")
 	case old.StartVersion >= stateversion.Undo && d.env.isUndone(old):
@@ -117,7 +118,8 @@ func (l *guardList) GuardWait(id string) string {
 	if longest == nil {
 		return ""
 	}
-	return recordf("%s; the revert waits up to %s for guard %s of a later write", g.Concluded().Reason, longest.NextResultWithin(), longest.ID)
+	return recordf("%s; the revert waits up to %s for guard %s of a later write",
+		g.Concluded().Reason, longest.NextResultWithin(), longest.ID)
 }
 
 // notifyWait reports the failure of a guard that cannot end yet.
@@ -138,7 +140,14 @@ func (d guardDraft) markPromotionRolledBack(c Command, g *model.Guard) {
 	}
 	next := *old
 	next.Status, next.Undone = ChangeRolledBack, d.state.index
-	(&changeTransition{draft: d.draft, command: c, previous: old, change: &next, action: ChangeActionRollback, reason: recordf("guard %s: %s", g.ID, g.Reason)}).commit()
+	(&changeTransition{
+		draft:    d.draft,
+		command:  c,
+		previous: old,
+		change:   &next,
+		action:   ChangeActionRollback,
+		reason:   recordf("guard %s: %s", g.ID, g.Reason),
+	}).commit()
 }
 
 // guardEvents has the audit verb and the notification type with which a guard reaches each status.
@@ -165,8 +174,18 @@ func GuardNotificationKinds() (kinds []string) {
 // auditAndNotify writes an audit event of a guard, and notifies the template's receivers.
 func (d guardDraft) auditAndNotify(e *Environment, g *model.Guard, verb, reason string) {
 	p := d.proposal
-	row := model.Audit{Index: d.state.index, At: d.state.now, Actor: p.Actor, RequestID: p.RequestID, Correlation: p.Correlation, Tenant: e.tenant,
-		Environment: e.key, Verb: verb, Target: nodeName(model.ObjectGuard, g.ID), Reason: reason}
+	row := model.Audit{
+		Index:       d.state.index,
+		At:          d.state.now,
+		Actor:       p.Actor,
+		RequestID:   p.RequestID,
+		Correlation: p.Correlation,
+		Tenant:      e.tenant,
+		Environment: e.key,
+		Verb:        verb,
+		Target:      nodeName(model.ObjectGuard, g.ID),
+		Reason:      reason,
+	}
 	d.state.audit.append(row)
 	d.state.enqueueNotification(GuardNotification(g, &row), g.Notify)
 }

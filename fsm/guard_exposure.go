@@ -137,7 +137,8 @@ func (d guardDraft) changesResults() bool {
 			return true
 		}
 		_, revision, _ := d.env.snapshot.Flag(t.key)
-		return revision == d.state.index && !sameResults(model.Effective(t.before.Flag(), t.oldOverrides), model.Effective(t.flagDefinition(), t.overrides))
+		return revision == d.state.index &&
+			!sameResults(model.Effective(t.before.Flag(), t.oldOverrides), model.Effective(t.flagDefinition(), t.overrides))
 	})
 }
 

@@ -8,7 +8,8 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-// A kill also masks a write that only changes rules which need the killed flag. This file finds the rules that match no user for that reason.
+// A kill also masks a write that only changes rules which need the killed flag. This file finds the rules that match no user for that
+// reason.
 
 // ruleMask returns a reason if two definitions of a flag differ only in rules that kills keep from matching.
 func (g *killGraph) ruleMask(previous, now *evaluator.Flag) string {
@@ -40,7 +41,8 @@ const maxComparedSegment = 64 << 10
 func (g *killGraph) segmentRuleMask(m *undoImage) string {
 	it, exists := g.env.item(m.kind, m.key)
 	_, used := g.env.referrers.Get(nodeName(m.kind, m.key))
-	if !exists || !used || m.before == nil || max(it.newestVersion().maxSize(), len(m.before.Record)) > maxComparedSegment || !g.reachesKill(it, m) {
+	if !exists || !used || m.before == nil || max(it.newestVersion().maxSize(), len(m.before.Record)) > maxComparedSegment ||
+		!g.reachesKill(it, m) {
 		return ""
 	}
 	previous, now := mustDecode(evaluator.SegmentOf(m.before.Record)), mustDecode(evaluator.SegmentOf(it.fullVersion().Record))
@@ -62,14 +64,17 @@ func (g *killGraph) segmentRuleMask(m *undoImage) string {
 	return recordf("the kill of flag %s turned off the changed rules of segment %s", killed, m.key)
 }
 
-// killBlocking returns a killed flag because of which no user matches all the clauses, or "". It does not look into negated or nested clauses.
+// killBlocking returns a killed flag because of which no user matches all the clauses, or "". It does not look into negated or nested
+// clauses.
 func (g *killGraph) killBlocking(clauses []evaluator.Clause) string {
 	for _, c := range clauses {
 		killed := ""
 		switch {
 		case c.Negate || c.IfMissing:
 		case c.Operator == evaluator.OpPrerequisite:
-			killed = g.killedPrerequisite(&evaluator.Flag{Prerequisites: []evaluator.Prerequisite{{Flag: c.Attribute, Variants: keysOf(c.Values)}}})
+			killed = g.killedPrerequisite(&evaluator.Flag{
+				Prerequisites: []evaluator.Prerequisite{{Flag: c.Attribute, Variants: keysOf(c.Values)}},
+			})
 		case c.Operator == evaluator.OpSegment:
 			for _, key := range keysOf(c.Values) {
 				if killed = g.killEmptying(key); killed == "" {

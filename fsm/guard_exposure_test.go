@@ -32,32 +32,44 @@ func TestGuard_PassesOnlyIfWriteWasServed(t *testing.T) {
 	}
 	kill, change := fsm.Kill{Scope: dev, Key: "a"}, servesOff(flagServingOn("a", ""))
 	schedule := fsm.PutSchedule{Scope: dev, Schedule: twoLevelSchedule("a")}
-	usesSegment := putFlagCommand(t, flagServingOn("a", `,"rules":[{"id":"s","if":[{"operator":"segment","values":["s"]}],"then":{"variant":"off"}}]`))
+	usesSegment := putFlagCommand(t,
+		flagServingOn("a", `,"rules":[{"id":"s","if":[{"operator":"segment","values":["s"]}],"then":{"variant":"off"}}]`))
 	for name, c := range map[string]struct {
 		before, after []fsm.Command
 		write         fsm.Command
 		overridden    bool
 		masked        string
 	}{
-		"served":              {write: change},
-		"killed afterwards":   {write: change, after: []fsm.Command{kill}, masked: "flag a was killed"},
-		"killed before":       {before: []fsm.Command{kill}, write: change, masked: "flag a was killed"},
-		"one of two killed":   {write: devBatch(change, servesOff(flagServingOn("b", ""))), after: []fsm.Command{kill}, masked: "flag a was killed"},
-		"killed briefly":      {write: change, after: []fsm.Command{kill, fsm.Unkill{Scope: dev, Key: "a"}}},
-		"other flag killed":   {write: change, after: []fsm.Command{fsm.Kill{Scope: dev, Key: "b"}}},
-		"no result changes":   {before: []fsm.Command{kill}, write: editDescriptionCommand(t, "a", "text")},
-		"killed prerequisite": {before: []fsm.Command{putFlagCommand(t, flagWithPrerequisites("b", "a")), kill}, write: servesOff(flagWithPrerequisites("b", "a")), masked: "the kill of flag a turned off flag b"},
-		"overridden default":  {overridden: true, write: change, masked: "overrode the change of flag a"},
-		"overridden in part":  {overridden: true, write: servesOff(flagWithPrerequisites("a", "b")), masked: "overrode the change of flag a"},
-		"rule equals override": {before: []fsm.Command{servesOff(flagServingOn("a", `,"rules":[{"id":"r","if":[],"then":{"variant":"on"}}]`))},
-			overridden: true, write: change, masked: "overrode the change of flag a"},
+		"served":            {write: change},
+		"killed afterwards": {write: change, after: []fsm.Command{kill}, masked: "flag a was killed"},
+		"killed before":     {before: []fsm.Command{kill}, write: change, masked: "flag a was killed"},
+		"one of two killed": {
+			write: devBatch(change, servesOff(flagServingOn("b", ""))), after: []fsm.Command{kill}, masked: "flag a was killed",
+		},
+		"killed briefly":    {write: change, after: []fsm.Command{kill, fsm.Unkill{Scope: dev, Key: "a"}}},
+		"other flag killed": {write: change, after: []fsm.Command{fsm.Kill{Scope: dev, Key: "b"}}},
+		"no result changes": {before: []fsm.Command{kill}, write: editDescriptionCommand(t, "a", "text")},
+		"killed prerequisite": {
+			before: []fsm.Command{putFlagCommand(t, flagWithPrerequisites("b", "a")), kill},
+			write:  servesOff(flagWithPrerequisites("b", "a")), masked: "the kill of flag a turned off flag b",
+		},
+		"overridden default": {overridden: true, write: change, masked: "overrode the change of flag a"},
+		"overridden in part": {
+			overridden: true, write: servesOff(flagWithPrerequisites("a", "b")), masked: "overrode the change of flag a",
+		},
+		"rule equals override": {
+			before:     []fsm.Command{servesOff(flagServingOn("a", `,"rules":[{"id":"r","if":[],"then":{"variant":"on"}}]`))},
+			overridden: true, write: change, masked: "overrode the change of flag a",
+		},
 		"beside an override":    {overridden: true, write: putFlagCommand(t, flagWithPrerequisites("a", "b"))},
 		"schedule begins later": {write: devBatch(schedule), masked: "the schedule of flag a had not begun"},
 		"segment of a killed flag": {before: []fsm.Command{putSegmentCommand(t, `{"key":"s"}`), usesSegment, kill},
 			write: putSegmentCommand(t, `{"key":"s","include":["u"]}`), masked: "the flags that use segment s"},
-		"segment rule needs a killed flag": {before: []fsm.Command{putSegmentCommand(t, `{"key":"s"}`), usesSegment, fsm.Kill{Scope: dev, Key: "b"}},
+		"segment rule needs a killed flag": {
+			before: []fsm.Command{putSegmentCommand(t, `{"key":"s"}`), usesSegment, fsm.Kill{Scope: dev, Key: "b"}},
 			write:  putSegmentCommand(t, `{"key":"s","rules":[{"if":[{"operator":"prerequisite","attribute":"b","values":["on"]}]}]}`),
-			masked: "the changed rules of segment s"},
+			masked: "the changed rules of segment s",
+		},
 		"unused segment": {before: []fsm.Command{kill}, write: putSegmentCommand(t, `{"key":"s"}`)},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -66,7 +78,9 @@ func TestGuard_PassesOnlyIfWriteWasServed(t *testing.T) {
 				n.mustApply(command)
 			}
 			if c.overridden {
-				n.advanceScheduleAt(10, "a", n.createSchedule(model.Schedule{Flag: "a", Action: model.ActionValue, Variant: "on", Start: instantAfterMinutes(10), End: instantAfterMinutes(20)}))
+				n.advanceScheduleAt(10, "a", n.createSchedule(model.Schedule{
+					Flag: "a", Action: model.ActionValue, Variant: "on", Start: instantAfterMinutes(10), End: instantAfterMinutes(20),
+				}))
 			}
 			id := n.applyGuarded(c.write)
 			for _, command := range c.after {
@@ -87,7 +101,9 @@ func TestGuard_PassesOnlyIfWriteWasServed(t *testing.T) {
 
 func TestGuard_IgnoresLaggingClientsIfNoResultChanges(t *testing.T) {
 	n := nodeWithGuardTemplate(t)
-	for write, want := range map[fsm.Command]model.GuardStatus{editDescriptionCommand(t, "a", "text"): model.GuardPassed, fsm.SetEnabled{Scope: dev, Key: "b"}: model.GuardInconclusive} {
+	for write, want := range map[fsm.Command]model.GuardStatus{
+		editDescriptionCommand(t, "a", "text"): model.GuardPassed, fsm.SetEnabled{Scope: dev, Key: "b"}: model.GuardInconclusive,
+	} {
 		id := n.applyGuarded(write)
 		n.observeGuard(fsm.GuardObservation{ID: id, Delivery: model.GuardLagging})
 		assert.Equal(t, want, n.passGuard(id).Status, write.Verb())

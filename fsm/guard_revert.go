@@ -45,7 +45,11 @@ func (d guardDraft) newUndo() *guardUndo {
 }
 
 func assembleUndo(images []undoImage, overrides map[string]overrideUndo) *guardUndo {
-	u := &guardUndo{changeDetail: newDetail(nil, mustEncode(overrides), images), overrides: overrides, nodes: make(map[string]bool, len(images))}
+	u := &guardUndo{
+		changeDetail: newDetail(nil, mustEncode(overrides), images),
+		overrides:    overrides,
+		nodes:        make(map[string]bool, len(images)),
+	}
 	for _, m := range images {
 		u.nodes[nodeName(m.kind, m.key)] = true
 	}
@@ -102,7 +106,8 @@ func (d guardDraft) revert(c Command, g *storedGuard) error {
 		return nil
 	}
 	if risks := d.before.undoRisks(g.undo.images, g.Revision); len(risks) > 0 {
-		return withDetail(&model.Error{Kind: model.KindConflict, Target: scopeOf(c).Target(risks[0].Object, risks[0].Key).String()}, textf("%s", risks[0].Detail))
+		return withDetail(&model.Error{Kind: model.KindConflict, Target: scopeOf(c).Target(risks[0].Object, risks[0].Key).String()},
+			textf("%s", risks[0].Detail))
 	}
 	return nil
 }

@@ -50,7 +50,8 @@ func checkGuardOptions(p *Proposal, c Command) evaluator.Problems {
 	case p.Guard == nil:
 		return nil
 	case !Guardable(c):
-		return problem("/guard", "guard.command", textf("%s cannot be guarded; guards apply to writes of flags, configs and segments, change requests and promotions", c.Verb()))
+		return problem("/guard", "guard.command",
+			textf("%s cannot be guarded; guards apply to writes of flags, configs and segments, change requests and promotions", c.Verb()))
 	}
 	return p.Guard.Check("/guard")
 }
@@ -106,7 +107,8 @@ func (e *Environment) newGuard(c Command, o model.GuardOptions, now int64) (*mod
 	}
 	g, problems := model.NewGuard(template.Key, template.Plan, o.For, now)
 	if len(problems) > 0 {
-		return nil, withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb(), Target: c.target().String(), Problems: problems}, "the guard could not detect a bad write")
+		return nil, withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb(), Target: c.target().String(), Problems: problems},
+			"the guard could not detect a bad write")
 	}
 	return g, nil
 }
@@ -176,8 +178,8 @@ func (ie *itemEdit) killsFlag() bool {
 	return model.Killed(ie.overrides) && !model.Killed(ie.oldOverrides)
 }
 
-// isMitigation reports whether the write is an emergency write, an undo, or only reduces exposure. The policy's default does not apply to it:
-// the metrics are probably failing already, and a revert would restart the incident.
+// isMitigation reports whether the write is an emergency write, an undo, or only reduces exposure. The policy's default does not apply to
+// it: the metrics are probably failing already, and a revert would restart the incident.
 func (d guardDraft) isMitigation() bool {
 	return d.emergency || !slices.ContainsFunc(d.changedEdits, func(t *itemEdit) bool {
 		return !t.isRestored() && (t.changesOverridesRevertibly() || t.before != t.after && !t.onlyReducesExposure())
@@ -190,8 +192,9 @@ func (d guardDraft) checkCapacity(c Command, undo *guardUndo) error {
 		bytes += g.undo.bytes
 	}
 	if len(running) >= maxRunningGuards || bytes > maxGuardBytes {
-		return limitError(c, textf("at most %d guards, with %d MiB of earlier definitions, can run in %s; wait, cancel some, or write with the guard off",
-			maxRunningGuards, maxGuardBytes>>20, d.env.key))
+		return limitError(c,
+			textf("at most %d guards, with %d MiB of earlier definitions, can run in %s; wait, cancel some, or write with the guard off",
+				maxRunningGuards, maxGuardBytes>>20, d.env.key))
 	}
 	return nil
 }
@@ -206,7 +209,12 @@ func (d guardDraft) checkDefaultGuard(c Command) error {
 	if err == nil {
 		return nil
 	}
-	return withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb(), Target: c.target().String(), Problems: problem("/policy/guard", "policy.guard", causeText(err))},
+	return withDetail(&model.Error{
+		Kind:     model.KindInvalid,
+		Op:       c.Verb(),
+		Target:   c.target().String(),
+		Problems: problem("/policy/guard", "policy.guard", causeText(err)),
+	},
 		textf("the policy of %s guards writes by default, which needs a usable template", d.env.key))
 }
 
@@ -217,9 +225,11 @@ func (d guardDraft) start(g *storedGuard) {
 	}
 	putGuard(d.state, d.env, nil, g)
 	var delivery model.GuardDelivery
-	if g.StartVersion >= stateversion.GuardExposure && !d.changesResults() && !slices.ContainsFunc(g.undo.images, func(m undoImage) bool { return d.before.replacesUnpassedGuard(g, &m) }) {
+	if g.StartVersion >= stateversion.GuardExposure && !d.changesResults() &&
+		!slices.ContainsFunc(g.undo.images, func(m undoImage) bool { return d.before.replacesUnpassedGuard(g, &m) }) {
 		delivery = model.GuardDelivered
 	}
 	d.storeObservations(d.env, g, delivery, nil)
-	d.auditAndNotify(d.env, g.Guard, guardEvents[g.Status].verb, recordf("guarded for %s with template %s", model.Duration(g.Until-g.Started), g.Template))
+	d.auditAndNotify(d.env, g.Guard, guardEvents[g.Status].verb,
+		recordf("guarded for %s with template %s", model.Duration(g.Until-g.Started), g.Template))
 }

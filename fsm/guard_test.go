@@ -22,8 +22,13 @@ func globalMetric(name string) model.Metric {
 }
 
 func guardTemplateCommand(scope model.Scope, key string, metrics ...model.Metric) fsm.PutTemplate {
-	return fsm.PutTemplate{Scope: scope, Template: &model.PlanTemplate{Key: key, Default: key == "standard", Plan: &model.Plan{Notify: []string{"webhook:on-call"},
-		Steps: []model.Step{{SetWeight: new(model.All)}, {Hold: &model.Hold{For: 60_000}}}, Analysis: model.Analysis{Background: &model.Background{Metrics: metrics}}}}}
+	return fsm.PutTemplate{
+		Scope: scope,
+		Template: &model.PlanTemplate{Key: key, Default: key == "standard", Plan: &model.Plan{Notify: []string{"webhook:on-call"},
+			Steps: []model.Step{{SetWeight: new(model.All)}, {Hold: &model.Hold{For: 60_000}}}, Analysis: model.Analysis{
+				Background: &model.Background{Metrics: metrics},
+			}}},
+	}
 }
 
 // nodeWithGuardTemplate returns a node whose environment dev has a default template with one global metric, and the flags a and b.
@@ -126,12 +131,23 @@ func TestGuard_RevertRestoresEveryKindOfWrite(t *testing.T) {
 		"disable":                 {write: fsm.SetEnabled{Scope: dev, Key: "a"}},
 		"archive":                 {write: fsm.SetArchived{Scope: dev, Key: "a", Archived: true}},
 		"unkill":                  {[]fsm.Command{kill}, fsm.Unkill{Scope: dev, Key: "a"}},
-		"config":                  {[]fsm.Command{putFlagCommand(t, `{"key":"k","kind":"config","type":"string","value":"old"}`)}, putFlagCommand(t, `{"key":"k","kind":"config","type":"string","value":"new"}`)},
-		"members":                 {[]fsm.Command{fsm.PutSegment{Scope: dev, Segment: long}}, fsm.EditMembers{Scope: dev, Key: "long", Add: []string{"bob"}}},
-		"created references":      {write: devBatch(putFlagCommand(t, flagWithPrerequisites("a", "c")), putFlagCommand(t, flagServingOn("c", "")), putSegmentCommand(t, `{"key":"new"}`))},
-		"change of case":          {write: devBatch(fsm.DeleteFlag{Scope: dev, Key: "a"}, putFlagCommand(t, flagServingOn("A", "")))},
-		"frozen, with maxStep": {[]fsm.Command{fsm.Freeze{Scope: dev, Reason: "incident"}, fsm.SetPolicy{Scope: dev, Policy: model.Policy{MaxStep: new(1000)}}},
-			fsm.SetEnabled{Scope: dev, Key: "a"}},
+		"config": {
+			[]fsm.Command{putFlagCommand(t, `{"key":"k","kind":"config","type":"string","value":"old"}`)},
+			putFlagCommand(t, `{"key":"k","kind":"config","type":"string","value":"new"}`),
+		},
+		"members": {
+			[]fsm.Command{fsm.PutSegment{Scope: dev, Segment: long}},
+			fsm.EditMembers{Scope: dev, Key: "long", Add: []string{"bob"}},
+		},
+		"created references": {
+			write: devBatch(putFlagCommand(t, flagWithPrerequisites("a", "c")), putFlagCommand(t, flagServingOn("c", "")),
+				putSegmentCommand(t, `{"key":"new"}`)),
+		},
+		"change of case": {write: devBatch(fsm.DeleteFlag{Scope: dev, Key: "a"}, putFlagCommand(t, flagServingOn("A", "")))},
+		"frozen, with maxStep": {
+			[]fsm.Command{fsm.Freeze{Scope: dev, Reason: "incident"}, fsm.SetPolicy{Scope: dev, Policy: model.Policy{MaxStep: new(1000)}}},
+			fsm.SetEnabled{Scope: dev, Key: "a"},
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := nodeWithGuardTemplate(t)
@@ -171,14 +187,27 @@ func TestGuard_ConflictChangesNothingAndNotifies(t *testing.T) {
 		later []fsm.Command
 		want  string
 	}{
-		"one of two edited": {devBatch(editDescriptionCommand(t, "b", "1"), editDescriptionCommand(t, "a", "1")), []fsm.Command{editDescriptionCommand(t, "a", "2")}, "changed again"},
-		"edited and back":   {editDescriptionCommand(t, "a", "1"), []fsm.Command{editDescriptionCommand(t, "a", "2"), editDescriptionCommand(t, "a", "1")}, "changed again"},
-		"deleted":           {editDescriptionCommand(t, "a", "1"), []fsm.Command{fsm.DeleteFlag{Scope: dev, Key: "a"}}, "changed again"},
-		"recreated":         {fsm.DeleteFlag{Scope: dev, Key: "a"}, []fsm.Command{editDescriptionCommand(t, "a", "other")}, "changed again"},
-		"key taken":         {fsm.DeleteFlag{Scope: dev, Key: "a"}, []fsm.Command{putFlagCommand(t, flagServingOn("A", ""))}, "differs only in case"},
-		"now referenced":    {create, []fsm.Command{putFlagCommand(t, flagWithPrerequisites("b", "c"))}, "flag/b refer to it"},
-		"created, killed":   {create, []fsm.Command{fsm.Kill{Scope: dev, Key: "c"}}, "what the kill serves"},
-		"other off variant": {putFlagCommand(t, strings.Replace(flagServingOn("a", ""), `"off":"off"`, `"off":"on"`, 1)), []fsm.Command{kill}, "what the kill serves"},
+		"one of two edited": {devBatch(editDescriptionCommand(t, "b", "1"), editDescriptionCommand(t, "a", "1")),
+			[]fsm.Command{editDescriptionCommand(t, "a", "2")}, "changed again"},
+		"edited and back": {
+			editDescriptionCommand(t, "a", "1"), []fsm.Command{editDescriptionCommand(t, "a", "2"), editDescriptionCommand(t, "a", "1")},
+			"changed again",
+		},
+		"deleted": {editDescriptionCommand(t, "a", "1"), []fsm.Command{fsm.DeleteFlag{Scope: dev, Key: "a"}}, "changed again"},
+		"recreated": {
+			fsm.DeleteFlag{Scope: dev, Key: "a"},
+			[]fsm.Command{editDescriptionCommand(t, "a", "other")},
+			"changed again",
+		},
+		"key taken": {
+			fsm.DeleteFlag{Scope: dev, Key: "a"},
+			[]fsm.Command{putFlagCommand(t, flagServingOn("A", ""))},
+			"differs only in case",
+		},
+		"now referenced":  {create, []fsm.Command{putFlagCommand(t, flagWithPrerequisites("b", "c"))}, "flag/b refer to it"},
+		"created, killed": {create, []fsm.Command{fsm.Kill{Scope: dev, Key: "c"}}, "what the kill serves"},
+		"other off variant": {putFlagCommand(t, strings.Replace(flagServingOn("a", ""), `"off":"off"`, `"off":"on"`, 1)),
+			[]fsm.Command{kill}, "what the kill serves"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := nodeWithGuardTemplate(t)
@@ -236,7 +265,8 @@ func TestGuard_OverlappingGuards(t *testing.T) {
 }
 
 func TestGuard_ResultFollowsMeasurements(t *testing.T) {
-	const ok, bad, none, broken, unclear = model.VerdictSuccessful, model.VerdictFailed, model.VerdictNoData, model.VerdictError, model.VerdictInconclusive
+	const ok, bad, none, broken, unclear = model.VerdictSuccessful, model.VerdictFailed,
+		model.VerdictNoData, model.VerdictError, model.VerdictInconclusive
 	for name, c := range map[string]struct {
 		change func(*model.Metric)
 		during []model.Verdict
@@ -244,17 +274,29 @@ func TestGuard_ResultFollowsMeasurements(t *testing.T) {
 		final  model.Verdict
 		want   model.GuardStatus
 	}{
-		"healthy":                {during: []model.Verdict{ok, ok}, final: ok, want: model.GuardPassed},
-		"count does not end it":  {change: func(m *model.Metric) { m.Count = 1 }, during: []model.Verdict{ok, ok}, final: bad, want: model.GuardReverted},
-		"no data at the end":     {during: []model.Verdict{ok, ok}, final: none, want: model.GuardNoData},
-		"mostly no data":         {during: []model.Verdict{none, broken}, final: ok, want: model.GuardNoData},
-		"provider down":          {during: []model.Verdict{broken, broken, broken, broken, broken}, final: broken, want: model.GuardNoData},
-		"provider down, fail":    {change: func(m *model.Metric) { m.NoData, m.ConsecutiveErrorLimit = model.NoDataFail, new(1) }, during: []model.Verdict{broken}, final: broken, want: model.GuardReverted},
-		"cluster down":           {change: func(m *model.Metric) { m.Interval = 5000 }, during: []model.Verdict{ok}, final: ok, want: model.GuardNoData},
-		"failure an hour later":  {during: []model.Verdict{ok, ok}, late: 60 * guardMinute, final: bad, want: model.GuardNoData},
-		"tolerated failure":      {change: func(m *model.Metric) { m.FailureLimit = 1 }, during: []model.Verdict{ok, bad}, final: ok, want: model.GuardPassed},
-		"failing within a limit": {change: func(m *model.Metric) { m.FailureLimit = 1 }, during: []model.Verdict{ok, ok}, final: bad, want: model.GuardInconclusive},
-		"inconclusive":           {during: []model.Verdict{ok, unclear}, final: ok, want: model.GuardInconclusive},
+		"healthy": {during: []model.Verdict{ok, ok}, final: ok, want: model.GuardPassed},
+		"count does not end it": {
+			change: func(m *model.Metric) { m.Count = 1 }, during: []model.Verdict{ok, ok}, final: bad, want: model.GuardReverted,
+		},
+		"no data at the end": {during: []model.Verdict{ok, ok}, final: none, want: model.GuardNoData},
+		"mostly no data":     {during: []model.Verdict{none, broken}, final: ok, want: model.GuardNoData},
+		"provider down":      {during: []model.Verdict{broken, broken, broken, broken, broken}, final: broken, want: model.GuardNoData},
+		"provider down, fail": {
+			change: func(m *model.Metric) { m.NoData, m.ConsecutiveErrorLimit = model.NoDataFail, new(1) },
+			during: []model.Verdict{broken}, final: broken, want: model.GuardReverted,
+		},
+		"cluster down": {
+			change: func(m *model.Metric) { m.Interval = 5000 }, during: []model.Verdict{ok}, final: ok, want: model.GuardNoData,
+		},
+		"failure an hour later": {during: []model.Verdict{ok, ok}, late: 60 * guardMinute, final: bad, want: model.GuardNoData},
+		"tolerated failure": {
+			change: func(m *model.Metric) { m.FailureLimit = 1 }, during: []model.Verdict{ok, bad}, final: ok, want: model.GuardPassed,
+		},
+		"failing within a limit": {
+			change: func(m *model.Metric) { m.FailureLimit = 1 }, during: []model.Verdict{ok, ok},
+			final: bad, want: model.GuardInconclusive,
+		},
+		"inconclusive": {during: []model.Verdict{ok, unclear}, final: ok, want: model.GuardInconclusive},
 	} {
 		t.Run(name, func(t *testing.T) {
 			n, metric := nodeWithGuardTemplate(t), globalMetric("errors")
@@ -302,7 +344,12 @@ func TestGuard_UnusableGuardRejectsWrite(t *testing.T) {
 		want    string
 	}{
 		{write, model.GuardOptions{For: guardMinute, Template: "typo"}, model.KindNotFound, `template "typo" not found`},
-		{fsm.OpenChange{Scope: dev, Title: "t", Commands: []fsm.Command{write}}, model.GuardOptions{For: guardMinute, Template: "typo"}, model.KindNotFound, "not found"},
+		{
+			fsm.OpenChange{Scope: dev, Title: "t", Commands: []fsm.Command{write}},
+			model.GuardOptions{For: guardMinute, Template: "typo"},
+			model.KindNotFound,
+			"not found",
+		},
 		{write, model.GuardOptions{For: guardMinute, Template: "rollouts-only"}, model.KindInvalid, "no metrics for a guard"},
 		{write, model.GuardOptions{For: guardMinute, Template: "slow"}, model.KindInvalid, "guard for at least 1m30s"},
 		{write, model.GuardOptions{For: -1}, model.KindInvalid, "expected 1s to 7d"},
@@ -312,7 +359,8 @@ func TestGuard_UnusableGuardRejectsWrite(t *testing.T) {
 	}
 	old := nodeAtOldestVersion(t)
 	old.raiseStateVersion(3)
-	assert.ErrorContains(t, old.store.State().Admit(old.guardedProposal(write, model.GuardOptions{For: guardMinute})), "needs cluster version 4")
+	assert.ErrorContains(t, old.store.State().Admit(old.guardedProposal(write, model.GuardOptions{For: guardMinute})),
+		"needs cluster version 4")
 }
 
 func TestGuard_StartsWhenChangeIsApplied(t *testing.T) {
@@ -331,7 +379,10 @@ func TestGuard_StartsWhenChangeIsApplied(t *testing.T) {
 		assert.Empty(t, n.envAt(production).Flags())
 	}
 	t.Run("scheduled change request", func(t *testing.T) {
-		n, id := setup(t, fsm.OpenChange{Scope: production, Title: "t", Commands: []fsm.Command{fsm.PutFlag{Scope: production, Flag: decodeFlag(t, flagServingOn("a", ""))}}})
+		n, id := setup(t, fsm.OpenChange{
+			Scope: production, Title: "t",
+			Commands: []fsm.Command{fsm.PutFlag{Scope: production, Flag: decodeFlag(t, flagServingOn("a", ""))}},
+		})
 		n.mustApplyAsUser("bob", changeTransition(production, id, fsm.ChangeActionApprove))
 		n.mustApplyAsUser("ann", fsm.TransitionChange{Scope: production, ID: id, Move: fsm.ChangeActionSchedule, At: n.now + 1000})
 		n.now += 1000

@@ -50,7 +50,8 @@ func bootstrapNode(t testing.TB, by []fsm.Command) *node {
 
 func (n *node) raiseStateVersion(version int) {
 	n.t.Helper()
-	require.NoError(n.t, n.apply(&fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem}, Command: n.encode(fsm.RaiseVersion{Version: version})}).Err)
+	require.NoError(n.t,
+		n.apply(&fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem}, Command: n.encode(fsm.RaiseVersion{Version: version})}).Err)
 }
 
 func (n *node) encode(c fsm.Command) []byte {
@@ -62,7 +63,9 @@ func (n *node) encode(c fsm.Command) []byte {
 // proposal returns what the API would send: a user, a new request ID and the next millisecond.
 func (n *node) proposal(c fsm.Command) *fsm.Proposal {
 	n.requestCount++
-	return &fsm.Proposal{RequestID: fmt.Sprintf("request-%d", n.requestCount), Actor: model.Actor{Kind: "user", ID: "ann"}, Command: n.encode(c)}
+	return &fsm.Proposal{
+		RequestID: fmt.Sprintf("request-%d", n.requestCount), Actor: model.Actor{Kind: "user", ID: "ann"}, Command: n.encode(c),
+	}
 }
 
 func (n *node) apply(p *fsm.Proposal) fsm.Outcome {

@@ -135,5 +135,7 @@ func (l hashLeaf) actor(a model.Actor) hashLeaf {
 
 func (l hashLeaf) sum() hashSum {
 	h := sha256.Sum256(l.input)
-	return hashSum{binary.BigEndian.Uint64(h[24:]), binary.BigEndian.Uint64(h[16:]), binary.BigEndian.Uint64(h[8:]), binary.BigEndian.Uint64(h[:])}
+	return hashSum{
+		binary.BigEndian.Uint64(h[24:]), binary.BigEndian.Uint64(h[16:]), binary.BigEndian.Uint64(h[8:]), binary.BigEndian.Uint64(h[:]),
+	}
 }

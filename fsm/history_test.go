@@ -68,7 +68,8 @@ func TestHistory_IsBoundedBySize(t *testing.T) {
 		for j := range 2000 {
 			include = append(include, fmt.Sprintf("%s-%d", big, j))
 		}
-		stages, err := fsm.Split(fsm.PutSegment{Scope: dev, Segment: &evaluator.Segment{Key: "beta", Include: include}}, fmt.Sprint("change-", i))
+		stages, err := fsm.Split(fsm.PutSegment{Scope: dev, Segment: &evaluator.Segment{Key: "beta", Include: include}},
+			fmt.Sprint("change-", i))
 		require.NoError(t, err)
 		for _, c := range stages {
 			n.mustApply(c)
@@ -81,7 +82,8 @@ func TestHistory_IsBoundedBySize(t *testing.T) {
 func TestPutFlag_WeightChangeReassignsFewestUsers(t *testing.T) {
 	n := newNode(t)
 	split := func(on int) string {
-		return fmt.Sprintf(`{"key":"checkout","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],
+		return fmt.Sprintf(
+			`{"key":"checkout","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],
 			"default":{"split":{"weights":[{"variant":"on","weight":%d},{"variant":"off","weight":%d}]}}}`, on, 100_000-on)
 	}
 	users := func() map[string]bool {
@@ -110,7 +112,8 @@ func TestPutFlag_WeightChangeReassignsFewestUsers(t *testing.T) {
 func TestPutFlag_InheritsChangedSalt(t *testing.T) {
 	n := newNode(t)
 	with := func(salt, more string) string {
-		return fmt.Sprintf(`{"key":"checkout","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],
+		return fmt.Sprintf(
+			`{"key":"checkout","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],
 			"default":{"split":{%s"weights":[{"variant":"on","weight":50000},{"variant":"off","weight":50000}]}}%s}`, salt, more)
 	}
 	n.putFlags(with(`"salt":"old-name",`, ""))
@@ -123,7 +126,8 @@ func TestPutFlag_InheritsChangedSalt(t *testing.T) {
 func TestAudit_RecordsEveryChange(t *testing.T) {
 	n := newNode(t)
 	calls := []fsm.Command{
-		putFlagCommand(t, flagServingOn("checkout", "")), fsm.SetEnabled{Scope: dev, Key: "checkout"}, fsm.SetArchived{Scope: dev, Key: "checkout", Archived: true},
+		putFlagCommand(t, flagServingOn("checkout", "")), fsm.SetEnabled{Scope: dev, Key: "checkout"},
+		fsm.SetArchived{Scope: dev, Key: "checkout", Archived: true},
 		fsm.Kill{Scope: dev, Key: "checkout", Reason: "errors"}, fsm.Unkill{Scope: dev, Key: "checkout"},
 		fsm.DeleteFlag{Scope: dev, Key: "checkout"}, putSegmentCommand(t, segmentJSON("beta")), fsm.DeleteSegment{Scope: dev, Key: "beta"},
 		fsm.CreateTenant{Tenant: "acme"}, fsm.CreateEnvironment{Tenant: "acme", Environment: "qa"},

@@ -13,7 +13,10 @@ import (
 // caseCollidingCommands returns pairs of commands whose keys differ only in case.
 func caseCollidingCommands(t *testing.T) [][2]fsm.Command {
 	return [][2]fsm.Command{
-		{fsm.CreateEnvironment{Tenant: "default", Environment: "Production"}, fsm.CreateEnvironment{Tenant: "default", Environment: "PRODUCTION"}},
+		{
+			fsm.CreateEnvironment{Tenant: "default", Environment: "Production"},
+			fsm.CreateEnvironment{Tenant: "default", Environment: "PRODUCTION"},
+		},
 		{fsm.CreateTenant{Tenant: "shop"}, fsm.CreateTenant{Tenant: "Shop"}},
 		{putSegmentCommand(t, segmentJSON("beta")), putSegmentCommand(t, segmentJSON("Beta"))},
 	}
@@ -21,13 +24,18 @@ func caseCollidingCommands(t *testing.T) [][2]fsm.Command {
 
 func TestKeyCase_RejectsNewCollisions(t *testing.T) {
 	n := newNode(t)
-	require.Contains(t, n.requireRejected(model.KindInvalid, fsm.CreateEnvironment{Tenant: "default", Environment: "Production"}).Detail, `"production"`)
+	require.Contains(t, n.requireRejected(model.KindInvalid, fsm.CreateEnvironment{Tenant: "default", Environment: "Production"}).Detail,
+		`"production"`)
 	for _, pair := range caseCollidingCommands(t)[1:] {
 		n.mustApply(pair[0])
 		require.Equal(t, "key.case", n.requireRejected(model.KindInvalid, pair[1]).Problems[0].Code)
 	}
-	n.requireRejected(model.KindInvalid, fsm.Batch{Scope: dev, Commands: []fsm.Command{putSegmentCommand(t, segmentJSON("crew")), putSegmentCommand(t, segmentJSON("Crew"))}})
-	n.mustApply(fsm.Batch{Scope: dev, Commands: []fsm.Command{putSegmentCommand(t, segmentJSON("BETA")), fsm.DeleteSegment{Scope: dev, Key: "beta"}}})
+	n.requireRejected(model.KindInvalid, fsm.Batch{
+		Scope: dev, Commands: []fsm.Command{putSegmentCommand(t, segmentJSON("crew")), putSegmentCommand(t, segmentJSON("Crew"))},
+	})
+	n.mustApply(fsm.Batch{
+		Scope: dev, Commands: []fsm.Command{putSegmentCommand(t, segmentJSON("BETA")), fsm.DeleteSegment{Scope: dev, Key: "beta"}},
+	})
 }
 
 // Keys that an older state version accepted survive a replay under any later version.
@@ -57,11 +65,18 @@ func TestKeyCase_KeepsOldCollisions(t *testing.T) {
 }
 
 func TestSameApprover_IgnoresSpelling(t *testing.T) {
-	somebodyElse := map[string]bool{"Ann": false, "ANN": false, "ann ": false, " ann": false, "a\u200bnn": false, "ann\u00a0": false, "ann\ufeff": false, "bob": true, "anna": true}
+	somebodyElse := map[string]bool{
+		"Ann": false, "ANN": false, "ann ": false, " ann": false, "a\u200bnn": false,
+		"ann\u00a0": false, "ann\ufeff": false, "bob": true, "anna": true,
+	}
 	before, now := nodeAtOldestVersion(t), newNode(t)
 	for name, counts := range somebodyElse {
 		for n, approves := range map[*node]bool{before: true, now: counts} {
-			id := n.openChangeAsUser("ann", staging, fsm.OpenChange{Scope: staging, Title: name, Commands: []fsm.Command{fsm.PutSegment{Scope: staging, Segment: putSegmentCommand(t, segmentJSON("s")).(fsm.PutSegment).Segment}}})
+			id := n.openChangeAsUser("ann", staging, fsm.OpenChange{
+				Scope: staging, Title: name, Commands: []fsm.Command{
+					fsm.PutSegment{Scope: staging, Segment: putSegmentCommand(t, segmentJSON("s")).(fsm.PutSegment).Segment},
+				},
+			})
 			p := n.proposal(changeTransition(staging, id, fsm.ChangeActionApprove))
 			p.Actor.ID = name
 			err := n.apply(p).Err
@@ -74,7 +89,11 @@ func TestSameApprover_IgnoresSpelling(t *testing.T) {
 func TestApproval_SpellingsOfOneUserCountOnce(t *testing.T) {
 	n := nodeAtOldestVersion(t)
 	n.mustApply(fsm.SetPolicy{Scope: staging, Policy: model.Policy{RequiredApprovals: ptr(2)}})
-	id := n.openChangeAsUser("ann", staging, fsm.OpenChange{Scope: staging, Title: "t", Commands: []fsm.Command{fsm.PutSegment{Scope: staging, Segment: putSegmentCommand(t, segmentJSON("s")).(fsm.PutSegment).Segment}}})
+	id := n.openChangeAsUser("ann", staging, fsm.OpenChange{
+		Scope: staging, Title: "t", Commands: []fsm.Command{
+			fsm.PutSegment{Scope: staging, Segment: putSegmentCommand(t, segmentJSON("s")).(fsm.PutSegment).Segment},
+		},
+	})
 	n.mustApplyAsUser("bob", changeTransition(staging, id, fsm.ChangeActionApprove))
 	n.mustApplyAsUser("Bob", changeTransition(staging, id, fsm.ChangeActionApprove))
 	require.Equal(t, fsm.ChangeApproved, n.change(staging, id).Status)

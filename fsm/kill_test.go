@@ -55,8 +55,10 @@ func TestKill_IsIdempotent(t *testing.T) {
 
 func TestKill_FailsDependentPrerequisites(t *testing.T) {
 	n := newNode(t)
-	n.putFlags(`{"key":"payments","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"on","default":{"variant":"on"}}`,
-		flagWithPrerequisites("checkout", "payments"))
+	n.putFlags(
+		`{"key":"payments","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"on","default":{"variant":"on"}}`,
+		flagWithPrerequisites("checkout", "payments"),
+	)
 	n.mustApply(fsm.Kill{Scope: dev, Key: "payments"})
 	require.Equal(t, "on", n.evaluate("payments").Variant)
 	require.Equal(t, evaluator.ReasonPrerequisiteFailed, n.evaluate("checkout").Reason)

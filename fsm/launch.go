@@ -18,7 +18,10 @@ func isLaunch(c Command) bool {
 	case StartRollout:
 		return true
 	case TransitionRollout:
-		return slices.Contains([]model.RolloutAction{model.RolloutActionResume, model.RolloutActionRetry, model.RolloutActionPromote, model.RolloutActionPromoteFull, model.RolloutActionSkip}, c.Move)
+		return slices.Contains([]model.RolloutAction{
+			model.RolloutActionResume, model.RolloutActionRetry, model.RolloutActionPromote,
+			model.RolloutActionPromoteFull, model.RolloutActionSkip,
+		}, c.Move)
 	case TransitionExperiment:
 		return c.Move == model.ExperimentStart || c.Move == model.ExperimentResume
 	}
@@ -40,7 +43,8 @@ func (d policyDraft) launchNeedsApproval(c Command, g model.Governance) bool {
 			return false
 		}
 		followsPlan := c.Move == model.RolloutActionResume || c.Move == model.RolloutActionPromote && awaitsPromotion(r)
-		if byTemplate && (followsPlan && r.Template != "" || c.Move == model.RolloutActionRetry && d.env.matchesTemplate(r.Template, r.Plan())) {
+		if byTemplate &&
+			(followsPlan && r.Template != "" || c.Move == model.RolloutActionRetry && d.env.matchesTemplate(r.Template, r.Plan())) {
 			return false // a retry is allowed if a new start would be
 		}
 		return !followsPlan || r.ApprovedBy < g.RequiredApprovals
@@ -66,8 +70,10 @@ func (d policyDraft) checkLaunches(c Command, nested []Command) error {
 	g := d.governance()
 	if g.Rollouts == model.RolloutsTemplates && (editsTemplate(c) || slices.ContainsFunc(nested, editsTemplate)) {
 		return withDetail(&model.Error{Kind: model.KindProtected, Op: c.Verb(), Target: c.target().String(), Revision: d.before.revision},
-			textf("rollouts in %s start from templates without approval, so templates change through a change request with %d approval(s): "+
-				"send the same write with a title (`--change TITLE` on the command line, the header Hoist-Change over REST)", d.env.key, g.RequiredApprovals))
+			textf(
+				"rollouts in %s start from templates without approval, so templates change through a change request with %d approval(s): "+
+					"send the same write with a title (`--change TITLE` on the command line, the header Hoist-Change over REST)",
+				d.env.key, g.RequiredApprovals))
 	}
 	// An earlier command of a batch can change the rollout's step, so no nested launch counts as following the plan.
 	if at := slices.IndexFunc(nested, isLaunch); at >= 0 {
@@ -121,7 +127,8 @@ func (d policyDraft) checkMetricUnused(c Command, metric string) error {
 	for _, change := range d.env.changes.getAll(d.env.changes.openIDs) {
 		if slices.ContainsFunc(change.Commands(), func(inner Command) bool { return d.env.launchUsesMetric(inner, metric) }) {
 			return withDetail(&model.Error{Kind: model.KindConflict, Op: c.Verb(), Target: c.target().String(), Revision: change.Revision},
-				textf("change request %s has a rollout, a template or an experiment with this metric: apply or cancel the request first", change.ID))
+				textf("change request %s has a rollout, a template or an experiment with this metric: apply or cancel the request first",
+					change.ID))
 		}
 	}
 	return nil

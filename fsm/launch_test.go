@@ -14,7 +14,9 @@ const stepsWithManualHold = `[{"setWeight":10},{"hold":{}},{"setWeight":50},{"ho
 
 // enableLaunchApproval protects dev and requires two approvals, also for launches.
 func (n *node) enableLaunchApproval() {
-	n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{Protected: new(true), RequiredApprovals: new(2), Rollouts: new(model.RolloutsApproval)}})
+	n.mustApply(fsm.SetPolicy{
+		Scope: dev, Policy: model.Policy{Protected: new(true), RequiredApprovals: new(2), Rollouts: new(model.RolloutsApproval)},
+	})
 }
 
 // openApprovedRequest opens a change request in dev as ann, has bob and cy approve it, and returns its ID.
@@ -83,8 +85,9 @@ func TestLaunchApproval_CoversThePlanAndNothingElse(t *testing.T) {
 	n.transitionAsController(id, model.RolloutActionAdvance)
 	n.requireRejected(model.KindProtected, promote) // would cut the timed hold short
 	n.applyApproved(promote)
-	n.requireRejected(model.KindProtected, promote)                                        // would skip the approval step
-	n.requireRejected(model.KindDenied, rolloutTransition(id, model.RolloutActionApprove)) // ann is the author, although bob applied the request
+	n.requireRejected(model.KindProtected, promote) // would skip the approval step
+	// ann is the author, although bob applied the request
+	n.requireRejected(model.KindDenied, rolloutTransition(id, model.RolloutActionApprove))
 
 	n.transitionRollout(id, model.RolloutActionAbort)
 	n.requireRejected(model.KindProtected, rolloutTransition(id, model.RolloutActionRetry))
@@ -116,14 +119,19 @@ func TestLaunchApproval_ResumeNeedsApprovalOnce(t *testing.T) {
 }
 
 func TestLaunchApproval_ChangeAfterApprovalConflicts(t *testing.T) {
-	otherValue := putFlagCommand(t, `{"key":"f","type":"boolean","enabled":true,"variants":[{"key":"on","value":false},{"key":"off","value":true}],"off":"off","default":{"variant":"off"}}`)
+	otherValue := putFlagCommand(
+		t,
+		`{"key":"f","type":"boolean","enabled":true,"variants":[{"key":"on","value":false},{"key":"off","value":true}],"off":"off","default":{"variant":"off"}}`,
+	)
 	// Each case returns an approved request, and a write that changes what its approvers saw.
 	for name, prepare := range map[string]func(t *testing.T) (*node, string, func()){
 		"candidate value before the start": func(t *testing.T) (*node, string, func()) {
 			n := newNode(t)
 			n.putFlags(flagServingOff("f"))
 			n.enableLaunchApproval()
-			return n, n.openApprovedRequest(fsm.StartRollout{Plan: planWithMetric(t, 0, stepsWithManualHold)}), func() { n.applyApproved(otherValue) }
+			return n, n.openApprovedRequest(fsm.StartRollout{Plan: planWithMetric(t, 0, stepsWithManualHold)}), func() {
+				n.applyApproved(otherValue)
+			}
 		},
 		"candidate value before a retry": func(t *testing.T) (*node, string, func()) {
 			n, id := nodeWithApprovedRollout(t)
@@ -132,7 +140,9 @@ func TestLaunchApproval_ChangeAfterApprovalConflicts(t *testing.T) {
 		},
 		"rollback before promote-full": func(t *testing.T) (*node, string, func()) {
 			n, id := nodeWithApprovedRollout(t)
-			return n, n.openApprovedRequest(rolloutTransition(id, model.RolloutActionPromoteFull)), func() { n.transitionAsController(id, model.RolloutActionRollback) }
+			return n, n.openApprovedRequest(rolloutTransition(id, model.RolloutActionPromoteFull)), func() {
+				n.transitionAsController(id, model.RolloutActionRollback)
+			}
 		},
 		"failed metric before promote-full": func(t *testing.T) (*node, string, func()) {
 			n, id := nodeWithApprovedRollout(t)
@@ -142,7 +152,9 @@ func TestLaunchApproval_ChangeAfterApprovalConflicts(t *testing.T) {
 		},
 		"another step before skip": func(t *testing.T) (*node, string, func()) {
 			n, id := nodeWithApprovedRollout(t)
-			return n, n.openApprovedRequest(rolloutTransition(id, model.RolloutActionSkip)), func() { n.transitionRollout(id, model.RolloutActionPromote) }
+			return n, n.openApprovedRequest(rolloutTransition(id, model.RolloutActionSkip)), func() {
+				n.transitionRollout(id, model.RolloutActionPromote)
+			}
 		},
 		"draft edited and edited back": func(t *testing.T) (*node, string, func()) {
 			n := nodeWithDraftExperiment(t)
@@ -192,7 +204,8 @@ func TestLaunchApproval_OnlyAdminsChangeTheSetting(t *testing.T) {
 		n.requireProposalRejected(model.KindDenied, n.proposalFrom(n.createToken(string(role), model.Grant{Role: role}), off))
 	}
 	n.requireRejected(model.KindInvalid, fsm.OpenChange{Scope: dev, Title: "t", Commands: []fsm.Command{off}})
-	require.Equal(t, "/policy/rollouts", n.requireRejected(model.KindInvalid, fsm.SetPolicy{Scope: dev, Policy: model.Policy{Rollouts: new("Approval")}}).Problems[0].Field)
+	require.Equal(t, "/policy/rollouts",
+		n.requireRejected(model.KindInvalid, fsm.SetPolicy{Scope: dev, Policy: model.Policy{Rollouts: new("Approval")}}).Problems[0].Field)
 }
 
 func TestLaunchApproval_RequestHoldsOnlyLaunches(t *testing.T) {
@@ -201,7 +214,9 @@ func TestLaunchApproval_RequestHoldsOnlyLaunches(t *testing.T) {
 		n.requireRejected(model.KindInvalid, fsm.OpenChange{Scope: dev, Title: "t", Commands: []fsm.Command{rolloutTransition(id, move)}})
 	}
 	editor := n.createToken("editor", model.Grant{Role: model.RoleEditor})
-	n.requireProposalRejected(model.KindDenied, n.proposalFrom(editor, fsm.OpenChange{Scope: dev, Title: "t", Commands: []fsm.Command{rolloutTransition(id, model.RolloutActionPromoteFull)}}))
+	n.requireProposalRejected(model.KindDenied, n.proposalFrom(editor, fsm.OpenChange{
+		Scope: dev, Title: "t", Commands: []fsm.Command{rolloutTransition(id, model.RolloutActionPromoteFull)},
+	}))
 }
 
 func TestLaunchApproval_LaunchesRunAfterEdits(t *testing.T) {
@@ -223,8 +238,13 @@ func TestLaunchApproval_NeedsStateVersion4(t *testing.T) {
 	n := nodeAtOldestVersion(t)
 	n.raiseStateVersion(3)
 	start := []fsm.Command{fsm.StartRollout{Scope: dev, Plan: planWithSteps(t, stepsWithManualHold)}}
-	for _, c := range []fsm.Command{fsm.SetPolicy{Scope: dev, Policy: model.Policy{Rollouts: new(model.RolloutsDirect)}}, fsm.Batch{Scope: dev, Commands: start},
-		fsm.OpenChange{Scope: dev, Commands: start}, fsm.EditChange{Scope: dev, Commands: start}, fsm.Stage{Scope: dev, Commands: start}} {
+	for _, c := range []fsm.Command{
+		fsm.SetPolicy{Scope: dev, Policy: model.Policy{Rollouts: new(model.RolloutsDirect)}},
+		fsm.Batch{Scope: dev, Commands: start},
+		fsm.OpenChange{Scope: dev, Commands: start},
+		fsm.EditChange{Scope: dev, Commands: start},
+		fsm.Stage{Scope: dev, Commands: start},
+	} {
 		require.ErrorContains(t, n.store.State().CheckSupported(c), "cluster version 4", "%T", c)
 	}
 }
@@ -249,7 +269,10 @@ func addSampleLaunches(n *node) {
 	id := n.openChangeAsUser("ann", scope, fsm.OpenChange{Scope: scope, Title: "launch", Commands: []fsm.Command{start}})
 	n.mustApplyAsUser("bob", changeTransition(scope, id, fsm.ChangeActionApprove))
 	rollout := model.RolloutID("p", n.mustApplyAsUser("ann", changeTransition(scope, id, fsm.ChangeActionApply)).Revision)
-	n.openChangeAsUser("ann", scope, fsm.OpenChange{Scope: scope, Title: "skip", Commands: []fsm.Command{fsm.TransitionRollout{ID: rollout, Move: model.RolloutActionSkip, Reason: "sample"}}})
+	n.openChangeAsUser("ann", scope, fsm.OpenChange{
+		Scope: scope, Title: "skip",
+		Commands: []fsm.Command{fsm.TransitionRollout{ID: rollout, Move: model.RolloutActionSkip, Reason: "sample"}},
+	})
 }
 
 // A plan that is larger than a log entry arrives in fragments. Released logs can contain its rejection.
@@ -257,7 +280,10 @@ func TestStage_RolloutInFragmentsNeedsStateVersion4(t *testing.T) {
 	n := nodeAtOldestVersion(t)
 	n.raiseStateVersion(3)
 	n.putFlags(flagServingOff("f"))
-	stage := fsm.Stage{Scope: dev, Change: "plan", Fragment: n.encode(fsm.StartRollout{Scope: dev, Plan: planWithSteps(t, stepsWithManualHold)}), Last: true}
+	stage := fsm.Stage{
+		Scope: dev, Change: "plan", Fragment: n.encode(fsm.StartRollout{Scope: dev, Plan: planWithSteps(t, stepsWithManualHold)}),
+		Last: true,
+	}
 	require.Equal(t, model.Problems{{Field: "/commands/0", Code: "command.batch", Message: "rollout.start cannot be part of a batch"}},
 		n.requireRejected(model.KindInvalid, stage).Problems)
 	n.raiseStateVersion(4)

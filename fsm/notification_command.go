@@ -92,7 +92,8 @@ func (put PutNotificationTarget) apply(d *draft) error {
 		}
 	}
 	if t.Settings.Format == "json" && t.SecretRevision == 0 {
-		return put.invalid("/secret", "notification.secret", textf("the format json needs a signing secret; generate one with `openssl rand -hex 32`"))
+		return put.invalid("/secret", "notification.secret",
+			textf("the format json needs a signing secret; generate one with `openssl rand -hex 32`"))
 	}
 	if old != nil && t.digest() == old.digest() {
 		d.objectRevision = old.Revision
@@ -129,7 +130,12 @@ func (put PutNotificationTarget) findOld(d *draft) (*NotificationTarget, error) 
 		if others[at].Key != put.Key {
 			return nil, keyCaseError(put.target(), put.Key, others[at].Key)
 		}
-		return nil, withDetail(&model.Error{Kind: model.KindExists, Op: put.Verb(), Target: put.target().String(), Revision: others[at].Revision},
+		return nil, withDetail(&model.Error{
+			Kind:     model.KindExists,
+			Op:       put.Verb(),
+			Target:   put.target().String(),
+			Revision: others[at].Revision,
+		},
 			textf("it already exists; choose another key, or change it with `hoist notification update`"))
 	}
 	if len(others) >= maxNotificationTargets {
@@ -151,7 +157,12 @@ func (put PutNotificationTarget) checkEnvironments(s *State, stored []string) er
 }
 
 func (put PutNotificationTarget) invalid(field, code string, detail messageText) error {
-	return withDetail(&model.Error{Kind: model.KindInvalid, Op: put.Verb(), Target: put.target().String(), Problems: problem(field, code, detail)}, detail)
+	return withDetail(&model.Error{
+		Kind:     model.KindInvalid,
+		Op:       put.Verb(),
+		Target:   put.target().String(),
+		Problems: problem(field, code, detail),
+	}, detail)
 }
 
 // findNotificationTarget returns the target of a command, after checking the expected revision.
@@ -165,8 +176,15 @@ func findNotificationTarget(d *draft, c Command) (*NotificationTarget, error) {
 
 // auditNotificationTarget writes the audit event of a command and marks the draft as changed. One of before and after may be nil.
 func auditNotificationTarget(d *draft, c Command, before, after *NotificationTarget) {
-	row := model.Audit{Index: d.state.index, At: d.state.now, Actor: d.proposal.Actor, RequestID: d.proposal.RequestID, Correlation: d.proposal.Correlation,
-		Verb: c.Verb(), Reason: d.proposal.Comment}
+	row := model.Audit{
+		Index:       d.state.index,
+		At:          d.state.now,
+		Actor:       d.proposal.Actor,
+		RequestID:   d.proposal.RequestID,
+		Correlation: d.proposal.Correlation,
+		Verb:        c.Verb(),
+		Reason:      d.proposal.Comment,
+	}
 	t := after
 	d.objectRevision, d.changed = d.state.index, true
 	if before != nil {
@@ -220,7 +238,11 @@ type TestNotificationTarget struct {
 // maxQueuedTests is the number of tests of one target that may wait for their result.
 const maxQueuedTests = 5
 
-var testNotificationTargetDescriptor = commandDescriptor{number: 102, decode: decode[TestNotificationTarget], permissions: verbPermissions{verbTestNotificationTarget: manageTargets}}
+var testNotificationTargetDescriptor = commandDescriptor{
+	number:      102,
+	decode:      decode[TestNotificationTarget],
+	permissions: verbPermissions{verbTestNotificationTarget: manageTargets},
+}
 
 // Verb returns the name of the command in audit events and permissions.
 func (TestNotificationTarget) Verb() string { return verbTestNotificationTarget }
@@ -243,7 +265,12 @@ func (test TestNotificationTarget) apply(d *draft) error {
 	if r, ok := d.state.Receiver(t.TestQueue()); ok && len(r.queue) >= maxQueuedTests {
 		return limitError(test, textf("%d tests of this target have no result yet; try again in a minute", maxQueuedTests))
 	}
-	d.state.enqueueNotification(Notification{Kind: test.Verb(), Tenant: t.Tenant, Subject: nodeName(model.ObjectNotification, t.Key), Actor: d.proposal.Actor},
+	d.state.enqueueNotification(Notification{
+		Kind:    test.Verb(),
+		Tenant:  t.Tenant,
+		Subject: nodeName(model.ObjectNotification, t.Key),
+		Actor:   d.proposal.Actor,
+	},
 		[]string{t.TestQueue()})
 	auditNotificationTarget(d, test, t, t)
 	return nil

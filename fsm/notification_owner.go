@@ -124,7 +124,8 @@ func (o ownerSet) addApprovingTeams(c *Change) {
 func (o ownerSet) addWrite(revision uint64) {
 	o.revision = revision
 	rows := o.state.audit.events
-	for i := sort.Search(len(rows), func(i int) bool { return rows[i].Index >= revision }); i < len(rows) && rows[i].Index == revision; i++ {
+	for i := sort.Search(len(rows), func(i int) bool { return rows[i].Index >= revision }); i < len(rows) &&
+		rows[i].Index == revision; i++ {
 		if kind, key, _ := strings.Cut(rows[i].Target, "/"); kindNamed(model.ObjectKind(kind)).isItem {
 			o.addItem(model.ObjectKind(kind), key)
 		}

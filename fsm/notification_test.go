@@ -26,7 +26,9 @@ func (n *node) notificationTarget(key string) *fsm.NotificationTarget {
 func (n *node) enqueueKillNotification(partial bool, to ...string) error {
 	cursor := n.store.State().NextToNotify()
 	return n.enqueueNotifications(fsm.EnqueueNotifications{From: cursor, Next: cursor, Partial: partial,
-		Notices: []fsm.AddressedNotification{{To: to, Notice: fsm.Notification{Kind: "flag.killed", Tenant: dev.Tenant, Subject: "flag/search"}}}}).Err
+		Notices: []fsm.AddressedNotification{
+			{To: to, Notice: fsm.Notification{Kind: "flag.killed", Tenant: dev.Tenant, Subject: "flag/search"}},
+		}}).Err
 }
 
 func (n *node) queuedNotifications(name string) []*fsm.Notification {
@@ -57,9 +59,16 @@ func addSampleNotificationTargets(n *node) {
 	require.NoError(n.t, n.enqueueKillNotification(true, "default/chat", "default/gone"))
 	n.recordOldestDelivery("default/chat", "the receiver returned 503")
 	n.mustApply(fsm.TestNotificationTarget{Tenant: dev.Tenant, Key: "chat"})
-	n.mustApply(fsm.ReencryptNotificationTargets{Targets: []fsm.ReencryptedTarget{{Tenant: dev.Tenant, Key: "chat", Revision: chat.Object, URL: fsm.Encrypted{KeyID: "new", Data: "url"}}}})
+	n.mustApply(fsm.ReencryptNotificationTargets{
+		Targets: []fsm.ReencryptedTarget{
+			{Tenant: dev.Tenant, Key: "chat", Revision: chat.Object, URL: fsm.Encrypted{KeyID: "new", Data: "url"}},
+		},
+	})
 	n.mustApply(fsm.PutNotificationTarget{Tenant: dev.Tenant, Key: "chat", Secret: &fsm.Encrypted{KeyID: "new", Data: "secret"},
-		Settings: &fsm.NotificationSettings{Format: "json", Description: "d", Events: []string{"flag.*"}, Environments: []string{"dev"}, Owners: []string{"a"}, Severity: "info"}})
+		Settings: &fsm.NotificationSettings{
+			Format: "json", Description: "d", Events: []string{"flag.*"}, Environments: []string{"dev"},
+			Owners: []string{"a"}, Severity: "info",
+		}})
 	n.mustApply(fsm.DeleteNotificationTarget{Tenant: dev.Tenant, Key: "gone"})
 }
 
@@ -74,13 +83,18 @@ func TestNotificationTarget_RevisionsRevealDrift(t *testing.T) {
 		return n.mustApply(c)
 	}
 	created := n.mustApply(createTargetCommand(dev.Tenant, "chat")).Revision
-	require.False(t, update(fsm.PutNotificationTarget{Settings: &fsm.NotificationSettings{Format: "slack"}, Secret: &fsm.Encrypted{}}).Changed)
+	require.False(t,
+		update(fsm.PutNotificationTarget{Settings: &fsm.NotificationSettings{Format: "slack"}, Secret: &fsm.Encrypted{}}).Changed)
 	signed := update(fsm.PutNotificationTarget{Secret: &fsm.Encrypted{KeyID: "old", Data: "secret"}}).Revision
 	edited := update(fsm.PutNotificationTarget{Settings: &fsm.NotificationSettings{Format: "json"}}).Revision
 	require.Equal(t, []uint64{edited, created, signed}, revisions())
 
-	rotated := fsm.ReencryptedTarget{Tenant: dev.Tenant, Key: "chat", Revision: signed, URL: fsm.Encrypted{KeyID: "new", Data: "u"}, Secret: fsm.Encrypted{KeyID: "new", Data: "s"}}
-	require.False(t, n.mustApply(fsm.ReencryptNotificationTargets{Targets: []fsm.ReencryptedTarget{rotated}}).Changed, "an edit came in between")
+	rotated := fsm.ReencryptedTarget{
+		Tenant: dev.Tenant, Key: "chat", Revision: signed, URL: fsm.Encrypted{KeyID: "new", Data: "u"},
+		Secret: fsm.Encrypted{KeyID: "new", Data: "s"},
+	}
+	require.False(t, n.mustApply(fsm.ReencryptNotificationTargets{Targets: []fsm.ReencryptedTarget{rotated}}).Changed,
+		"an edit came in between")
 	rotated.Revision = edited
 	n.mustApply(fsm.ReencryptNotificationTargets{Targets: []fsm.ReencryptedTarget{rotated}})
 	n.mustApply(fsm.TestNotificationTarget{Tenant: dev.Tenant, Key: "chat"})
@@ -103,7 +117,8 @@ func TestNotificationTarget_Rejections(t *testing.T) {
 		"/settings/environments/1": {Format: "slack", Environments: []string{"qa*", "prod"}},
 		"/settings/owners/0":       {Format: "slack", Owners: []string{""}},
 	} {
-		require.Equal(t, field, n.requireRejected(model.KindInvalid, fsm.PutNotificationTarget{Tenant: dev.Tenant, Key: "chat", Settings: settings}).Problems[0].Field)
+		require.Equal(t, field, n.requireRejected(model.KindInvalid,
+			fsm.PutNotificationTarget{Tenant: dev.Tenant, Key: "chat", Settings: settings}).Problems[0].Field)
 	}
 	stale := n.proposal(fsm.DeleteNotificationTarget{Tenant: dev.Tenant, Key: "chat"})
 	stale.ExpectedRevision = new(uint64(1))
@@ -162,7 +177,8 @@ func TestNotificationTarget_KeepsLastDeliveries(t *testing.T) {
 	n.recordOldestDelivery("default/chat", "down")
 	deliveries := n.store.State().Deliveries(n.notificationTarget("chat"))
 	require.Len(t, deliveries, 20)
-	require.Equal(t, []string{n.queuedNotifications("default/chat")[0].ID, "retrying", "down"}, []string{deliveries[0].ID, deliveries[0].Result, deliveries[0].Error})
+	require.Equal(t, []string{n.queuedNotifications("default/chat")[0].ID, "retrying", "down"},
+		[]string{deliveries[0].ID, deliveries[0].Result, deliveries[0].Error})
 	for _, d := range deliveries[1:] {
 		require.Equal(t, "delivered", d.Result+d.Error)
 	}
@@ -174,7 +190,8 @@ func TestEnqueueNotifications_ProtectsTheCursorOfTargets(t *testing.T) {
 	n.mustApply(createTargetCommand(dev.Tenant, "chat"))
 	head, _ := n.store.State().AuditHead()
 	require.Equal(t, head+1, n.store.State().NextToNotify(), "the first target starts the cursor")
-	require.Equal(t, model.KindConflict, errorKind(n.enqueueNotifications(fsm.EnqueueNotifications{From: head + 1}).Err), "a leader that has not seen the target cannot stop it")
+	require.Equal(t, model.KindConflict, errorKind(n.enqueueNotifications(fsm.EnqueueNotifications{From: head + 1}).Err),
+		"a leader that has not seen the target cannot stop it")
 	require.NoError(t, n.enqueueKillNotification(true, "default/chat"))
 	require.Equal(t, model.KindConflict, errorKind(n.enqueueKillNotification(true, "default/chat")), "a part is applied once")
 }
@@ -182,7 +199,8 @@ func TestEnqueueNotifications_ProtectsTheCursorOfTargets(t *testing.T) {
 func TestNotificationTarget_KeepsAuthorsAcrossAnUpgrade(t *testing.T) {
 	n := nodeAtOldestVersion(t)
 	raise := func(version int) {
-		require.NoError(t, n.apply(&fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem}, Command: n.encode(fsm.RaiseVersion{Version: version})}).Err)
+		require.NoError(t,
+			n.apply(&fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem}, Command: n.encode(fsm.RaiseVersion{Version: version})}).Err)
 	}
 	edit := func(key string) {
 		p := n.proposal(fsm.PutNotificationTarget{Tenant: dev.Tenant, Key: key, Settings: &fsm.NotificationSettings{Format: "teams"}})

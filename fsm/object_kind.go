@@ -71,7 +71,8 @@ var objectKinds = [...]objectKind{
 		recordType: recordRoute, save: (*Environment).saveRoutes, load: (*snapshotLoader).loadRoute,
 	},
 	{
-		name: model.ObjectTemplate, find: findTemplate, conflicts: conflictByRevision, matchesScope: true, appendSubjects: appendTemplateSubject,
+		name: model.ObjectTemplate, find: findTemplate, conflicts: conflictByRevision,
+		matchesScope: true, appendSubjects: appendTemplateSubject,
 		recordType: recordTemplate, save: (*Environment).saveTemplates, load: (*snapshotLoader).loadTemplate,
 	},
 	{
@@ -90,7 +91,12 @@ var objectKinds = [...]objectKind{
 	},
 	{name: model.ObjectTenant, tenantWide: true, recordType: recordTenant, load: (*snapshotLoader).loadTenant},
 	{name: model.ObjectToken, tenantWide: true, recordType: recordToken, load: (*snapshotLoader).loadToken},
-	{name: model.ObjectNotification, tenantWide: true, recordType: recordNotificationTarget, load: (*snapshotLoader).loadNotificationTarget},
+	{
+		name:       model.ObjectNotification,
+		tenantWide: true,
+		recordType: recordNotificationTarget,
+		load:       (*snapshotLoader).loadNotificationTarget,
+	},
 }
 
 // unknownKind stands in for a kind without a row. It has no objects and is in no scope.

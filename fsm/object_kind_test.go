@@ -56,7 +56,8 @@ func TestObjectKinds_HaveCompleteRows(t *testing.T) {
 		assert.NotZero(t, k.recordType, "%s needs a record type", k.name)
 		assert.Same(t, k, kindOfRecord(k.recordType), "%s needs its own record type", k.name)
 		assert.Equal(t, k.tenantWide, k.find == nil, "%s: only a tenant-wide kind has no find", k.name)
-		assert.Equal(t, k.tenantWide || k.name == model.ObjectEnvironment, k.save == nil, "%s: a kind inside an environment needs save", k.name)
+		assert.Equal(t, k.tenantWide || k.name == model.ObjectEnvironment, k.save == nil,
+			"%s: a kind inside an environment needs save", k.name)
 	}
 	require.ElementsMatch(t, declared, listed, "each model.ObjectKind needs one row in objectKinds")
 }

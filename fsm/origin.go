@@ -53,8 +53,8 @@ func (d *draft) newOrigin(t *itemEdit) *definitionOrigin {
 	return &definitionOrigin{revision: cmp.Or(o, &definitionOrigin{revision: d.state.index}).revision, killed: true}
 }
 
-// keptOrigin returns the origin of a flag that an apply has changed while it kept automatic writes, or nil. The files had the new definition
-// with the previously applied values in the kept parts.
+// keptOrigin returns the origin of a flag that an apply has changed while it kept automatic writes, or nil. The files had the new
+// definition with the previously applied values in the kept parts.
 func (ie *itemEdit) keptOrigin(revision uint64) *definitionOrigin {
 	if len(ie.keptWrites) == 0 || ie.before == nil || ie.after == nil {
 		return nil
@@ -62,8 +62,10 @@ func (ie *itemEdit) keptOrigin(revision uint64) *definitionOrigin {
 	old, previousFlag, files := originOf(ie.kind, ie.before.versions), ie.before.Flag(), ie.flagDefinition()
 	o := &definitionOrigin{revision: revision}
 	for _, w := range old.automaticWrites {
-		if slices.Contains(ie.keptWrites, w.rolloutTarget) && rolloutTargetText(previousFlag, w.rolloutTarget) == rolloutTargetText(files, w.rolloutTarget) {
-			files, o.automaticWrites = withTargetServe(files, mustDecode(evaluator.FlagOf(old.appliedDefinition)), w.rolloutTarget), append(o.automaticWrites, w)
+		if slices.Contains(ie.keptWrites, w.rolloutTarget) &&
+			rolloutTargetText(previousFlag, w.rolloutTarget) == rolloutTargetText(files, w.rolloutTarget) {
+			files, o.automaticWrites =
+				withTargetServe(files, mustDecode(evaluator.FlagOf(old.appliedDefinition)), w.rolloutTarget), append(o.automaticWrites, w)
 		}
 	}
 	if len(o.automaticWrites) == 0 {
@@ -116,7 +118,12 @@ func (o definitionOrigin) afterWrite(previous, v *itemVersion) definitionOrigin 
 	o.automaticWrites = slices.DeleteFunc(slices.Clone(o.automaticWrites), func(w automaticWrite) bool { return changed(w.rolloutTarget) })
 	for _, rolloutTarget := range rolloutTargets(is) {
 		if v.isAutomatic() && changed(rolloutTarget) {
-			o.automaticWrites = append(o.automaticWrites, automaticWrite{rolloutTarget: rolloutTarget, revision: v.Revision, at: v.At, verb: v.Verb})
+			o.automaticWrites = append(o.automaticWrites, automaticWrite{
+				rolloutTarget: rolloutTarget,
+				revision:      v.Revision,
+				at:            v.At,
+				verb:          v.Verb,
+			})
 		}
 	}
 	return o
@@ -127,7 +134,8 @@ func (o *definitionOrigin) encode() []byte {
 	if o == nil {
 		return nil
 	}
-	b := appendBytes(appendString(binary.AppendUvarint(nil, o.revision), ifElse(o.matchesFiles, "files", ifElse(o.killed, "killed", ""))), o.appliedDefinition)
+	b := appendBytes(appendString(binary.AppendUvarint(nil, o.revision), ifElse(o.matchesFiles, "files", ifElse(o.killed, "killed", ""))),
+		o.appliedDefinition)
 	for _, w := range o.automaticWrites {
 		b = appendString(binary.AppendVarint(binary.AppendUvarint(appendString(b, w.rolloutTarget), w.revision), w.at), w.verb)
 	}
@@ -150,7 +158,12 @@ func (l *snapshotLoader) readOrigin(outer *recordReader) *definitionOrigin {
 		r.Failed = r.Failed || checkRecord(model.ObjectFlag, applied) != nil
 	}
 	for len(r.Rest) > 0 && !r.Failed {
-		o.automaticWrites = append(o.automaticWrites, automaticWrite{rolloutTarget: r.Text(), revision: r.Uvarint(), at: r.Varint(), verb: r.Name()})
+		o.automaticWrites = append(o.automaticWrites, automaticWrite{
+			rolloutTarget: r.Text(),
+			revision:      r.Uvarint(),
+			at:            r.Varint(),
+			verb:          r.Name(),
+		})
 	}
 	outer.Failed = outer.Failed || r.Failed
 	return o

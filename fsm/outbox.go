@@ -325,7 +325,11 @@ type RecordDeliveries struct {
 	Settled []DeliveryResult `json:"settled"`
 }
 
-var recordDeliveriesDescriptor = commandDescriptor{number: 30, decode: decode[RecordDeliveries], permissions: verbPermissions{verbRecordDeliveries: {Reach: model.ReachSystem}}}
+var recordDeliveriesDescriptor = commandDescriptor{
+	number:      30,
+	decode:      decode[RecordDeliveries],
+	permissions: verbPermissions{verbRecordDeliveries: {Reach: model.ReachSystem}},
+}
 
 // Verb returns the name of the command in audit events and permissions.
 func (RecordDeliveries) Verb() string { return verbRecordDeliveries }
@@ -392,7 +396,8 @@ const verbEnqueueNotifications = "outbox.tell"
 // against the audit log, and proposes the result. From must equal the state's cursor, so each audit event is enqueued once, even across
 // leader changes.
 type EnqueueNotifications struct {
-	From    uint64                  `json:"from,omitzero"` // sequence number of the first audit event covered; 0 if there were no subscriptions
+	// sequence number of the first audit event covered; 0 if there were no subscriptions
+	From    uint64                  `json:"from,omitzero"`
 	Next    uint64                  `json:"next,omitzero"` // From of the next command; 0 if there are no subscriptions any more
 	Notices []AddressedNotification `json:"notices,omitempty"`
 
@@ -407,7 +412,11 @@ type AddressedNotification struct {
 	Notice Notification `json:"notice"` // without ID, Seq and To
 }
 
-var enqueueNotificationsDescriptor = commandDescriptor{number: 55, decode: decode[EnqueueNotifications], permissions: verbPermissions{verbEnqueueNotifications: {Reach: model.ReachSystem}}}
+var enqueueNotificationsDescriptor = commandDescriptor{
+	number:      55,
+	decode:      decode[EnqueueNotifications],
+	permissions: verbPermissions{verbEnqueueNotifications: {Reach: model.ReachSystem}},
+}
 
 // Verb returns the name of the command in audit events and permissions.
 func (EnqueueNotifications) Verb() string { return verbEnqueueNotifications }
@@ -415,7 +424,8 @@ func (EnqueueNotifications) Verb() string { return verbEnqueueNotifications }
 func (EnqueueNotifications) descriptor() *commandDescriptor { return &enqueueNotificationsDescriptor }
 
 func (enqueue EnqueueNotifications) minStateVersion() int {
-	if enqueue.Partial || slices.ContainsFunc(enqueue.Notices, func(n AddressedNotification) bool { return slices.ContainsFunc(n.To, isTargetQueue) }) {
+	if enqueue.Partial ||
+		slices.ContainsFunc(enqueue.Notices, func(n AddressedNotification) bool { return slices.ContainsFunc(n.To, isTargetQueue) }) {
 		return stateversion.NotificationTargets
 	}
 	return stateversion.ChangeNotifications
@@ -443,8 +453,10 @@ func (enqueue EnqueueNotifications) apply(d *draft) error {
 		return withDetail(&model.Error{Kind: model.KindInvalid, Op: enqueue.Verb()}, "notifications must include the leader's term")
 	}
 	// The cursor must not stop if a target was created after the leader saw no subscriptions.
-	if enqueue.From != s.outbox.nextToNotify || enqueue.Next == 0 && len(s.notificationTargets) > 0 || enqueue.Partial && s.repeatsPartial(enqueue) {
-		return withDetail(&model.Error{Kind: model.KindConflict, Op: enqueue.Verb()}, textf("the next audit event to notify about is %d", s.outbox.nextToNotify))
+	if enqueue.From != s.outbox.nextToNotify || enqueue.Next == 0 && len(s.notificationTargets) > 0 ||
+		enqueue.Partial && s.repeatsPartial(enqueue) {
+		return withDetail(&model.Error{Kind: model.KindConflict, Op: enqueue.Verb()},
+			textf("the next audit event to notify about is %d", s.outbox.nextToNotify))
 	}
 	for _, n := range enqueue.Notices {
 		s.enqueueNotification(n.Notice, n.To)

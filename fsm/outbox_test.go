@@ -14,7 +14,9 @@ import (
 // notifyingPlan returns a plan for the flag f with two notification receivers.
 func notifyingPlan(t testing.TB, list string) *model.Plan {
 	t.Helper()
-	return decodePlan(t, `{"name":"p","flag":"f","target":{"variant":"on"},"analysis":"none","notify":["webhook:releases","webhook:alerts"],"steps":`+list+`}`)
+	return decodePlan(t,
+		`{"name":"p","flag":"f","target":{"variant":"on"},"analysis":"none","notify":["webhook:releases","webhook:alerts"],"steps":`+
+			list+`}`)
 }
 
 func (n *node) queuedKinds(receiver string) (kinds []string) {
@@ -29,7 +31,9 @@ func (n *node) queuedKinds(receiver string) (kinds []string) {
 
 func (n *node) recordDeliveries(list ...fsm.DeliveryResult) fsm.Receipt {
 	n.t.Helper()
-	out := n.apply(&fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem}, ControllerTerm: n.term, Command: n.encode(fsm.RecordDeliveries{Settled: list})})
+	out := n.apply(&fsm.Proposal{
+		Actor: model.Actor{Kind: model.ActorSystem}, ControllerTerm: n.term, Command: n.encode(fsm.RecordDeliveries{Settled: list}),
+	})
 	require.NoError(n.t, out.Err)
 	return out.Receipt
 }
@@ -41,10 +45,14 @@ func (n *node) enqueueNotifications(c fsm.EnqueueNotifications) fsm.Outcome {
 // Each change is enqueued once across leaders. Proposals from an outdated state, or not from the leader, are rejected.
 func TestEnqueueNotifications_EnqueuesEachChangeOnce(t *testing.T) {
 	n := newNode(t)
-	killed := fsm.AddressedNotification{To: []string{"alerts", "releases"}, Notice: fsm.Notification{Kind: "flag.killed", At: 5, Revision: 3, Tenant: "default", Subject: "flag/f", Data: []byte(`{}`)}}
+	killed := fsm.AddressedNotification{
+		To:     []string{"alerts", "releases"},
+		Notice: fsm.Notification{Kind: "flag.killed", At: 5, Revision: 3, Tenant: "default", Subject: "flag/f", Data: []byte(`{}`)},
+	}
 	require.NoError(t, n.enqueueNotifications(fsm.EnqueueNotifications{Next: 4}).Err)
 	require.NoError(t, n.enqueueNotifications(fsm.EnqueueNotifications{From: 4, Next: 9, Notices: []fsm.AddressedNotification{killed}}).Err)
-	require.Equal(t, model.KindConflict, errorKind(n.enqueueNotifications(fsm.EnqueueNotifications{From: 4, Next: 9, Notices: []fsm.AddressedNotification{killed}}).Err))
+	require.Equal(t, model.KindConflict,
+		errorKind(n.enqueueNotifications(fsm.EnqueueNotifications{From: 4, Next: 9, Notices: []fsm.AddressedNotification{killed}}).Err))
 	require.Equal(t, model.KindInvalid, errorKind(n.enqueueNotifications(fsm.EnqueueNotifications{From: 9, Next: 8}).Err))
 	n.requireRejected(model.KindDenied, fsm.EnqueueNotifications{From: 9, Next: 10})
 	require.EqualValues(t, 9, n.store.State().NextToNotify())
@@ -138,7 +146,12 @@ func TestOutbox_CountsLossesWhenQueuesAreFull(t *testing.T) {
 	begin := func(i int) string {
 		flag := fmt.Sprintf("f%d", i)
 		n.putFlags(flagServingOff(flag))
-		return n.startRollout(decodePlan(t, fmt.Sprintf(`{"name":"p","flag":%q,"target":{"variant":"on"},"analysis":"none","notify":["webhook:r%d"],"steps":[{"setWeight":50},{"hold":{}}]}`, flag, i)))
+		return n.startRollout(decodePlan(t,
+			fmt.Sprintf(
+				`{"name":"p","flag":%q,"target":{"variant":"on"},"analysis":"none","notify":["webhook:r%d"],"steps":[{"setWeight":50},{"hold":{}}]}`,
+				flag,
+				i,
+			)))
 	}
 	var last string
 	for i := range 200 {
@@ -210,9 +223,12 @@ func requireSameStateAfterReload(t *testing.T, n *node) {
 }
 
 func TestOutbox_ValidatesReceiverNames(t *testing.T) {
-	for list, field := range map[string]string{`["releases"]`: "/notify/0", `["webhook:a","webhook:a"]`: "/notify/1", `["webhook:a b"]`: "/notify/0",
-		`["webhook:http://x/"]`: "/notify/0"} {
-		p := decodePlan(t, `{"name":"p","flag":"f","target":{"variant":"on"},"analysis":"none","steps":[{"setWeight":5},{"hold":{}}],"notify":`+list+`}`)
+	for list, field := range map[string]string{
+		`["releases"]`: "/notify/0", `["webhook:a","webhook:a"]`: "/notify/1", `["webhook:a b"]`: "/notify/0",
+		`["webhook:http://x/"]`: "/notify/0",
+	} {
+		p := decodePlan(t,
+			`{"name":"p","flag":"f","target":{"variant":"on"},"analysis":"none","steps":[{"setWeight":5},{"hold":{}}],"notify":`+list+`}`)
 		problems := p.Check()
 		require.Len(t, problems, 1, list)
 		require.Equal(t, field, problems[0].Field)

@@ -13,7 +13,12 @@ import (
 )
 
 func blockWithVerdicts(seq uint64, until int64, verdicts ...model.OutcomeVerdict) []model.OutcomeBlock {
-	return []model.OutcomeBlock{{Metric: "errors", Seq: seq, Until: until, Arms: []model.OutcomeCount{{People: 90, Events: 1}, {People: 10, Events: 9}}, Verdicts: verdicts}}
+	return []model.OutcomeBlock{
+		{
+			Metric: "errors", Seq: seq, Until: until, Arms: []model.OutcomeCount{{People: 90, Events: 1}, {People: 10, Events: 9}},
+			Verdicts: verdicts,
+		},
+	}
 }
 
 func (n *node) applyAsSystem(c fsm.Command) error {
@@ -35,7 +40,8 @@ func TestRecordOutcomes_StoresTheTotalsOfTheFirstVerdict(t *testing.T) {
 	decidedAt := n.rollout(id).Compared[0].Until
 	require.NoError(t, record(3, worse))
 	one := blockWithVerdicts(0, 0)[0].Arms
-	require.Equal(t, []model.OutcomeDecision{{OutcomeVerdict: worse, Until: decidedAt, Arms: one, Strata: [][]model.OutcomeCount{one}}}, n.rollout(id).Compared[0].Decisions)
+	require.Equal(t, []model.OutcomeDecision{{OutcomeVerdict: worse, Until: decidedAt, Arms: one, Strata: [][]model.OutcomeCount{one}}},
+		n.rollout(id).Compared[0].Decisions)
 
 	restored := fsm.NewStore()
 	require.NoError(t, restored.Load(bytes.NewReader(n.saveSnapshot())))
@@ -52,13 +58,15 @@ func TestCheckSupported_NewOutcomeFieldsNeedVersion4(t *testing.T) {
 	n.raiseStateVersion(3)
 	state := n.store.State()
 	require.NoError(t, state.CheckSupported(fsm.RecordOutcomes{Blocks: blockWithVerdicts(1, 1)}))
-	require.ErrorContains(t, state.CheckSupported(fsm.RecordOutcomes{Blocks: blockWithVerdicts(1, 1, model.OutcomeVerdict{Arm: 1})}), "it needs cluster version 4")
+	require.ErrorContains(t, state.CheckSupported(fsm.RecordOutcomes{Blocks: blockWithVerdicts(1, 1, model.OutcomeVerdict{Arm: 1})}),
+		"it needs cluster version 4")
 	require.ErrorContains(t, state.CheckSupported(fsm.RecordOutcomes{Accepted: []string{"error"}}), "it needs cluster version 4")
 	require.ErrorContains(t, state.CheckSupported(fsm.RecordOutcomes{Intake: &model.Intake{}}), "it needs cluster version 4")
 	passing := decodePlan(t, strings.Replace(outcomePlanJSON, `"interval"`, `"noData":"pass","interval"`, 1))
 	require.ErrorContains(t, state.CheckSupported(fsm.StartRollout{Scope: dev, Plan: passing}), "it needs cluster version 4")
 	require.NoError(t, state.CheckSupported(fsm.PutExperiment{Plan: &model.ExperimentPlan{}}))
-	require.ErrorContains(t, state.CheckSupported(fsm.PutExperiment{Plan: &model.ExperimentPlan{PlannedUsers: 1000}}), "it needs cluster version 4")
+	require.ErrorContains(t, state.CheckSupported(fsm.PutExperiment{Plan: &model.ExperimentPlan{PlannedUsers: 1000}}),
+		"it needs cluster version 4")
 }
 
 func TestRecordOutcomes_AcceptedEvents(t *testing.T) {
@@ -91,14 +99,18 @@ func TestRecordOutcomes_AcceptedEvents(t *testing.T) {
 // addSampleDecision has a rollout with a latched verdict, an accepted event and an experiment with a planned size.
 func addSampleDecision(n *node) {
 	n.putFlags(flagServingOff("decided"))
-	n.mustApply(fsm.PutExperiment{Scope: dev, Plan: &model.ExperimentPlan{Key: "sized", Flag: "decided", Metric: "errors", PlannedUsers: 5000,
-		Arms: []model.ExperimentArm{{Variant: "off", Weight: 50_000}, {Variant: "on", Weight: 50_000}}}})
+	n.mustApply(fsm.PutExperiment{
+		Scope: dev, Plan: &model.ExperimentPlan{Key: "sized", Flag: "decided", Metric: "errors", PlannedUsers: 5000,
+			Arms: []model.ExperimentArm{{Variant: "off", Weight: 50_000}, {Variant: "on", Weight: 50_000}}},
+	})
 	p := decodePlan(n.t, outcomePlanJSON)
 	p.Flag, p.Name = "decided", "decided"
 	id := n.startRollout(p)
 	require.NoError(n.t, n.applyAsSystem(fsm.RecordOutcomes{Scope: dev, Accepted: []string{"error"}}))
 	n.now += 10
-	require.NoError(n.t, n.applyAsSystem(fsm.RecordOutcomes{Scope: dev, Rollout: id, Attempt: 1, Blocks: blockWithVerdicts(1, n.now, model.OutcomeVerdict{Arm: 1, Worse: true}),
+	require.NoError(n.t, n.applyAsSystem(fsm.RecordOutcomes{
+		Scope: dev, Rollout: id, Attempt: 1, Blocks: blockWithVerdicts(1, n.now, model.OutcomeVerdict{Arm: 1, Worse: true}),
 		Intake: &model.Intake{Exposed: []int64{90, 10}, Outcomes: []model.OutcomeIntake{{Matched: 10, Unmatched: 1}},
-			Rejected: []model.Rejection{{Reason: "unknown_event", Events: 2, Event: "eror", Nearest: "error", Distance: 1}}}}))
+			Rejected: []model.Rejection{{Reason: "unknown_event", Events: 2, Event: "eror", Nearest: "error", Distance: 1}}},
+	}))
 }

@@ -263,10 +263,15 @@ func (b *historicalSnapshotBuilder) overridesOf(key string) ([]model.Override, e
 		return nil, b.missingError(model.ObjectFlag, key, "it was deleted since, and its kills, rollouts and schedules are no longer kept")
 	}
 	past, _ := b.env.overrideHistory.Get(key)
-	return nil, b.missingError(model.ObjectFlag, key, fmt.Sprintf("its kills, rollouts and schedules are kept from revision %d", past[0].from))
+	return nil, b.missingError(model.ObjectFlag, key,
+		fmt.Sprintf("its kills, rollouts and schedules are kept from revision %d", past[0].from))
 }
 
 func (b *historicalSnapshotBuilder) missingError(kind model.ObjectKind, key, reason string) error {
-	return withDetail(&model.Error{Kind: model.KindNotFound, Target: model.Scope{Tenant: b.env.tenant, Environment: b.env.key}.Target(kind, key).String(), Revision: b.env.revision},
+	return withDetail(&model.Error{
+		Kind:     model.KindNotFound,
+		Target:   model.Scope{Tenant: b.env.tenant, Environment: b.env.key}.Target(kind, key).String(),
+		Revision: b.env.revision,
+	},
 		textf("its definition at revision %d is not available: %s", b.revision, reason))
 }

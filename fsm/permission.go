@@ -31,7 +31,8 @@ const (
 // Reads reports whether a verb is read-only.
 func Reads(verb string) bool {
 	switch verb {
-	case VerbEvaluate, VerbRecordEvents, VerbExplain, VerbPreview, VerbReadConfig, VerbFollowConfig, VerbReadTenant, VerbReadAudit, VerbReadTokens, VerbReadSelf, VerbFollowTokens, VerbReadCluster,
+	case VerbEvaluate, VerbRecordEvents, VerbExplain, VerbPreview, VerbReadConfig, VerbFollowConfig, VerbReadTenant,
+		VerbReadAudit, VerbReadTokens, VerbReadSelf, VerbFollowTokens, VerbReadCluster,
 		VerbReadNotifications:
 		return true
 	}
@@ -42,17 +43,31 @@ func Reads(verb string) bool {
 // permission is always denied.
 func otherPermissions() verbPermissions {
 	return verbPermissions{
-		VerbEvaluate:      {Role: model.RoleViewer, Reach: model.ReachEnvironment, Also: []model.TokenKind{model.TokenServer, model.TokenClient}},
-		VerbExplain:       {Role: model.RoleViewer, Reach: model.ReachEnvironment, Also: []model.TokenKind{model.TokenServer}},
-		VerbPreview:       {Role: model.RoleEditor, Reach: model.ReachEnvironment},
-		VerbReadConfig:    {Role: model.RoleViewer, Reach: model.ReachEnvironment},
-		VerbFollowConfig:  {Role: model.RoleViewer, Reach: model.ReachEnvironment, Also: []model.TokenKind{model.TokenServer, model.TokenEdge}},
-		VerbReportUse:     {Reach: model.ReachEnvironment, Also: []model.TokenKind{model.TokenServer, model.TokenEdge}},                    // no role: only applications and edges report usage
-		VerbRecordEvents:  {Reach: model.ReachEnvironment, Also: []model.TokenKind{model.TokenServer, model.TokenClient, model.TokenEdge}}, // likewise
-		VerbReadTenant:    {Role: model.RoleViewer, Reach: model.ReachMember},
-		VerbReadAudit:     {Role: model.RoleViewer, Reach: model.ReachTenant},
-		VerbReadTokens:    {Role: model.RoleAdmin, Reach: model.ReachTenant},
-		VerbReadSelf:      {Role: model.RoleViewer, Reach: model.ReachMember, Also: slices.DeleteFunc(model.TokenKinds(), func(k model.TokenKind) bool { return k == model.TokenTrigger })},
+		VerbEvaluate: {
+			Role:  model.RoleViewer,
+			Reach: model.ReachEnvironment,
+			Also:  []model.TokenKind{model.TokenServer, model.TokenClient},
+		},
+		VerbExplain:    {Role: model.RoleViewer, Reach: model.ReachEnvironment, Also: []model.TokenKind{model.TokenServer}},
+		VerbPreview:    {Role: model.RoleEditor, Reach: model.ReachEnvironment},
+		VerbReadConfig: {Role: model.RoleViewer, Reach: model.ReachEnvironment},
+		VerbFollowConfig: {
+			Role:  model.RoleViewer,
+			Reach: model.ReachEnvironment,
+			Also:  []model.TokenKind{model.TokenServer, model.TokenEdge},
+		},
+		// no role: only applications and edges report usage
+		VerbReportUse: {Reach: model.ReachEnvironment, Also: []model.TokenKind{model.TokenServer, model.TokenEdge}},
+		// likewise
+		VerbRecordEvents: {Reach: model.ReachEnvironment, Also: []model.TokenKind{model.TokenServer, model.TokenClient, model.TokenEdge}},
+		VerbReadTenant:   {Role: model.RoleViewer, Reach: model.ReachMember},
+		VerbReadAudit:    {Role: model.RoleViewer, Reach: model.ReachTenant},
+		VerbReadTokens:   {Role: model.RoleAdmin, Reach: model.ReachTenant},
+		VerbReadSelf: {
+			Role:  model.RoleViewer,
+			Reach: model.ReachMember,
+			Also:  slices.DeleteFunc(model.TokenKinds(), func(k model.TokenKind) bool { return k == model.TokenTrigger }),
+		},
 		VerbFollowTokens:  {Role: model.RoleAdmin, Reach: model.ReachEnvironment, Also: []model.TokenKind{model.TokenEdge}},
 		VerbReadCluster:   {Role: model.RoleViewer, Reach: model.ReachCluster},
 		VerbManageCluster: {Role: model.RoleAdmin, Reach: model.ReachCluster},
@@ -121,7 +136,8 @@ func (t *Token) Allows(verb string, target model.Target) error {
 		// Report not found instead of denied, so that callers cannot enumerate tenants.
 		if target.Tenant != t.Tenant && !t.Everywhere {
 			return withDetail(&model.Error{Kind: model.KindNotFound, Op: verb, Target: target.String()},
-				textf("there is no tenant %q for this token; correct --tenant or X-Tenant-ID, or use a token of that tenant", target.Tenant))
+				textf("there is no tenant %q for this token; correct --tenant or X-Tenant-ID, or use a token of that tenant",
+					target.Tenant))
 		}
 	}
 	role := t.roleFor(p, target.Environment)

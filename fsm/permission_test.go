@@ -49,7 +49,10 @@ func collectVerbs(verbs map[string]string, s *ast.ValueSpec) {
 		text, _ := strconv.Unquote(literal.Value)
 		typeName, isTyped := s.Type.(*ast.Ident)
 		switch {
-		case isTyped && slices.Contains([]string{"RolloutActionUnfreeze", "RolloutActionSupersede", "RolloutActionHidden", "RolloutActionSeen"}, name.Name): // internal transitions without a command
+		case isTyped && slices.Contains([]string{
+			"RolloutActionUnfreeze", "RolloutActionSupersede", "RolloutActionHidden", "RolloutActionSeen",
+		}, name.Name):
+			// internal transitions without a command
 		case isTyped && typeName.Name == "RolloutAction":
 			verbs["rollout."+text] = name.Name
 		case isTyped && typeName.Name == "ChangeAction" && name.Name != "ChangeActionOpen": // opening has its own command
@@ -69,12 +72,14 @@ func TestPermissions_CoverEveryVerb(t *testing.T) {
 		_, ok := fsm.PermissionOf(verb)
 		require.True(t, ok, "%s (%q) has no entry in the permission table", constant, verb)
 	}
-	byPrograms := []string{fsm.VerbReportUse, fsm.VerbRecordEvents, "route.report", "trigger.fire"} // only applications and edges may use these
+	// only applications and edges may use these
+	byPrograms := []string{fsm.VerbReportUse, fsm.VerbRecordEvents, "route.report", "trigger.fire"}
 	for _, verb := range fsm.Verbs() {
 		require.Contains(t, declared, verb, "a row without a verb")
 		p, _ := fsm.PermissionOf(verb)
 		require.NotZero(t, p.Reach, verb)
-		require.Equal(t, p.Reach == model.ReachSystem || p.Reach == model.ReachOpen || slices.Contains(byPrograms, verb), p.Role == "", verb)
+		require.Equal(t, p.Reach == model.ReachSystem || p.Reach == model.ReachOpen ||
+			slices.Contains(byPrograms, verb), p.Role == "", verb)
 	}
 	require.False(t, model.RoleAdmin.Includes(""), "what no role may, the highest may not either")
 	require.Error(t, fsm.Can(newNode(t).store.State(), model.Actor{Kind: model.ActorSystem}, "flag.eat", model.Target{}))
@@ -96,13 +101,16 @@ func TestCan_PermissionMatrix(t *testing.T) {
 		actors[string(kind)] = n.createToken(string(kind), model.Grant{Kind: kind, Environments: []string{"dev"}})
 	}
 	actors["root"] = n.createToken("root", model.Grant{Role: model.RoleAdmin, Everywhere: true})
-	own, beside, foreign := model.Target{Tenant: "default", Environment: "dev"}, model.Target{Tenant: "default", Environment: "production"}, model.Target{Tenant: "acme", Environment: "dev"}
+	own, beside, foreign := model.Target{Tenant: "default", Environment: "dev"}, model.Target{Tenant: "default", Environment: "production"},
+		model.Target{Tenant: "acme", Environment: "dev"}
 	for _, verb := range fsm.Verbs() {
 		for name, a := range actors {
 			token, _ := n.store.State().Token(a.Token)
 			require.Equal(t, expectedCanResult(verb, token, own), errorKind(fsm.Can(n.store.State(), a, verb, own)), "%s by %s", verb, name)
-			require.Equal(t, expectedCanResult(verb, token, beside), errorKind(fsm.Can(n.store.State(), a, verb, beside)), "%s by %s beside", verb, name)
-			require.Equal(t, expectedCanResult(verb, token, foreign), errorKind(fsm.Can(n.store.State(), a, verb, foreign)), "%s by %s elsewhere", verb, name)
+			require.Equal(t, expectedCanResult(verb, token, beside), errorKind(fsm.Can(n.store.State(), a, verb, beside)),
+				"%s by %s beside", verb, name)
+			require.Equal(t, expectedCanResult(verb, token, foreign), errorKind(fsm.Can(n.store.State(), a, verb, foreign)),
+				"%s by %s elsewhere", verb, name)
 		}
 	}
 }
@@ -154,7 +162,8 @@ func TestCan_ErrorNamesEnvironment(t *testing.T) {
 	n := newNode(t)
 	viewer := n.createToken("view", model.Grant{Role: model.RoleViewer, Owner: "vic"})
 	for _, c := range []struct{ verb, want string }{
-		{fsm.PutFlag{}.Verb(), "environment default/dev"}, {fsm.CreateToken{}.Verb(), "environment default/dev"}, {fsm.VerbManageCluster, "the cluster"},
+		{fsm.PutFlag{}.Verb(), "environment default/dev"}, {fsm.CreateToken{}.Verb(), "environment default/dev"},
+		{fsm.VerbManageCluster, "the cluster"},
 	} {
 		var e *model.Error
 		require.ErrorAs(t, fsm.Can(n.store.State(), viewer, c.verb, model.Target{Tenant: dev.Tenant, Environment: dev.Environment}), &e)

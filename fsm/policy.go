@@ -27,7 +27,11 @@ type SetPolicy struct {
 	IfSettings string `json:"ifSettings,omitempty"` // the expected State.SettingsHash; empty: unconditional
 }
 
-var setPolicyDescriptor = commandDescriptor{number: 40, decode: decode[SetPolicy], permissions: verbPermissions{verbSetPolicy: {Role: model.RoleAdmin, Reach: model.ReachEnvironment}}}
+var setPolicyDescriptor = commandDescriptor{
+	number:      40,
+	decode:      decode[SetPolicy],
+	permissions: verbPermissions{verbSetPolicy: {Role: model.RoleAdmin, Reach: model.ReachEnvironment}},
+}
 
 // Verb returns the name of the command in audit events and permissions.
 func (SetPolicy) Verb() string { return verbSetPolicy }
@@ -52,7 +56,11 @@ type OrderEnvironments struct {
 	Environments []string `json:"environments"`
 }
 
-var orderEnvironmentsDescriptor = commandDescriptor{number: 41, decode: decode[OrderEnvironments], permissions: verbPermissions{verbOrder: {Role: model.RoleAdmin, Reach: model.ReachTenant}}}
+var orderEnvironmentsDescriptor = commandDescriptor{
+	number:      41,
+	decode:      decode[OrderEnvironments],
+	permissions: verbPermissions{verbOrder: {Role: model.RoleAdmin, Reach: model.ReachTenant}},
+}
 
 // Verb returns the name of the command in audit events and permissions.
 func (OrderEnvironments) Verb() string { return verbOrder }
@@ -106,7 +114,8 @@ func (d policyDraft) set(c SetPolicy) error {
 			if _, ok := d.state.Environment(c.Tenant, key); !ok || key == c.Environment {
 				return withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb(), Target: c.target().String(),
 					Problems: problem(fmt.Sprintf("/policy/allowFrom/%d", i), "policy.source",
-						textf("%q is not another environment of tenant %s", key, c.Tenant))}, "the policy is invalid; correct the named fields")
+						textf("%q is not another environment of tenant %s", key, c.Tenant))},
+					"the policy is invalid; correct the named fields")
 			}
 		}
 	}
@@ -115,7 +124,8 @@ func (d policyDraft) set(c SetPolicy) error {
 		if !slices.Contains(g.Approvers, group) {
 			return withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb(), Target: c.target().String(),
 				Problems: problem("/policy/approverScopes", "policy.approvers",
-					textf("group %q has a scope but is not an approver group; add it to approvers, or remove its scope", group))}, "the policy is invalid; correct the named fields")
+					textf("group %q has a scope but is not an approver group; add it to approvers, or remove its scope", group))},
+				"the policy is invalid; correct the named fields")
 		}
 	}
 	before, after := digest{}, policyDigest(&next)

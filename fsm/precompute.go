@@ -55,7 +55,10 @@ func idOf[T any](s []T) sliceID[T] {
 func (s *State) Precompute(p *Proposal) {
 	encoded := bytes.Clone(p.Command)
 	work := *s
-	work.precomputeCache = &precomputeCache{encoded: encoded, decode: sync.OnceValues(func() (Command, error) { return DecodeCommand(encoded) })}
+	work.precomputeCache = &precomputeCache{
+		encoded: encoded,
+		decode:  sync.OnceValues(func() (Command, error) { return DecodeCommand(encoded) }),
+	}
 	s.recentFlags.precomputeCache.Store(work.precomputeCache)
 	c, err := work.precomputeCache.decode()
 	if err != nil {

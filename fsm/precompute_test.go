@@ -134,7 +134,9 @@ func TestPrecompute_LeavesLittleWorkForApply(t *testing.T) {
 		write("medium edit", editStaffCommand(longKeys(from, from+300), nil))
 	}
 	write("whole segment", putStaffCommand(longKeys(0, 9000)))
-	opened := write("change request", fsm.OpenChange{Scope: dev, Title: "staff", Commands: []fsm.Command{putStaffCommand(longKeys(1, 9001))}})
+	opened := write("change request", fsm.OpenChange{
+		Scope: dev, Title: "staff", Commands: []fsm.Command{putStaffCommand(longKeys(1, 9001))},
+	})
 	change, _ := n.env().Opened(opened.Revision)
 	write("applied change request", fsm.TransitionChange{Scope: dev, ID: change.ID, Move: fsm.ChangeActionApply})
 	require.Equal(t, longKeys(1, 9001), staffMembers(n))

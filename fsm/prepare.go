@@ -101,8 +101,12 @@ func prepareFlagOn(base *item, put PutFlag) *preparedFlag {
 	r.item = newItem(f.Key, f.Canonical(), f.References())
 	r.recordInfo = recordInfo{digest: digestOf(r.item.Record), archived: f.Archived, hasRanges: hasRanges(r.item.Record)}
 	v := &itemVersion{recordInfo: r.recordInfo}
-	r.staged = &stagedFlagInfo{declared: declaredLeaf(model.ObjectFlag, f.Key, v), object: objectLeafOf(put.Scope, model.ObjectFlag, f.Key, v),
-		digestHex: r.digest.Hex(), noSchema: !mayHaveSchema(r.item.Record)}
+	r.staged = &stagedFlagInfo{
+		declared:  declaredLeaf(model.ObjectFlag, f.Key, v),
+		object:    objectLeafOf(put.Scope, model.ObjectFlag, f.Key, v),
+		digestHex: r.digest.Hex(),
+		noSchema:  !mayHaveSchema(r.item.Record),
+	}
 	var err error
 	if r.compiled, err = evaluator.CompileOf(f, r.item.Record); err != nil {
 		return nil // the commit reports the error

@@ -19,7 +19,11 @@ func (e *Environment) Preview(f *evaluator.Flag) (*evaluator.Snapshot, error) {
 	if err != nil {
 		return nil, err
 	}
-	return e.snapshot.With(evaluator.Changes{Revision: e.snapshot.Revision() + 1, At: e.snapshot.ChangedAt(), Flags: []*evaluator.Compiled{compiled}}), nil
+	return e.snapshot.With(evaluator.Changes{
+		Revision: e.snapshot.Revision() + 1,
+		At:       e.snapshot.ChangedAt(),
+		Flags:    []*evaluator.Compiled{compiled},
+	}), nil
 }
 
 // PreviewChange returns the snapshot that an environment would serve if an open change request or promotion were applied now, regardless of
@@ -37,7 +41,8 @@ func (s *State) AfterChange(e *Environment, id string) (*Environment, error) {
 	move := TransitionChange{Scope: model.Scope{Tenant: e.tenant, Environment: e.key}, ID: id, Move: ChangeActionApply}
 	c, ok := e.Change(id)
 	if !ok {
-		return nil, withDetail(&model.Error{Kind: model.KindNotFound, Op: "preview", Target: id}, textf("%s has no such change request; name its environment", e.key))
+		return nil, withDetail(&model.Error{Kind: model.KindNotFound, Op: "preview", Target: id},
+			textf("%s has no such change request; name its environment", e.key))
 	}
 	if !c.Open() || c.Kind == ChangeReview {
 		return nil, withDetail(&model.Error{Kind: model.KindState, Op: "preview", Target: id}, "it has nothing left to apply")

@@ -25,7 +25,11 @@ type OpenPromotion struct {
 	Notes       string        `json:"notes,omitempty"`
 }
 
-var openPromotionDescriptor = commandDescriptor{number: 44, decode: decode[OpenPromotion], permissions: verbPermissions{verbOpenPromotion: {Role: model.RoleEditor, Reach: model.ReachEnvironment}}}
+var openPromotionDescriptor = commandDescriptor{
+	number:      44,
+	decode:      decode[OpenPromotion],
+	permissions: verbPermissions{verbOpenPromotion: {Role: model.RoleEditor, Reach: model.ReachEnvironment}},
+}
 
 // Verb returns the name of the command in audit events and permissions.
 func (OpenPromotion) Verb() string { return verbOpenPromotion }
@@ -41,7 +45,8 @@ func (open OpenPromotion) check() evaluator.Problems {
 		problems = append(problems, problem("/targetEnvironment", "promotion.same", "source and target are the same environment")...)
 	}
 	if !slices.Contains([]PromotionType{PromotionFull, PromotionSelective, PromotionPattern}, open.Type) {
-		problems = append(problems, problem("/promotionType", "promotion.type", textf("invalid promotion type %q: expected FULL, SELECTIVE or PATTERN", open.Type))...)
+		problems = append(problems, problem("/promotionType", "promotion.type",
+			textf("invalid promotion type %q: expected FULL, SELECTIVE or PATTERN", open.Type))...)
 	}
 	if open.Type == PromotionSelective && len(open.ConfigIDs)+len(open.FlagIDs) == 0 {
 		problems = append(problems, problem("/flagIds", "promotion.empty", "SELECTIVE needs at least one key in flagIds or configIds")...)
@@ -63,16 +68,28 @@ func (open OpenPromotion) apply(d *draft) error {
 			textf("environment %q not found in tenant %s", open.Source, open.Tenant))
 	}
 	if g := d.policies().governance(); !slices.Contains(g.AllowFrom, open.Source) {
-		return promotionError(open, model.KindPipeline, "/sourceEnvironment", "promotion.pipeline", pipelineText(g, open.Source, open.Environment))
+		return promotionError(open, model.KindPipeline, "/sourceEnvironment", "promotion.pipeline",
+			pipelineText(g, open.Source, open.Environment))
 	}
 	if problems := checkItemKinds(source, open); open.Type == PromotionSelective && len(problems) > 0 {
 		return withDetail(&model.Error{Kind: model.KindInvalid, Op: open.Verb(), Target: open.target().String(), Problems: problems},
 			"the promotion lists a flag as a config, or a config as a flag; correct the named fields")
 	}
-	m, err := newChange(d, open, &Change{Kind: ChangePromotion, Status: ChangeDraft, Notes: d.notesWithComment(open.Notes), Author: d.proposal.Actor,
-		Title: recordf("%s promotion from %s to %s", strings.ToLower(string(open.Type)), open.Source, open.Environment),
-		Promotion: &Promotion{Source: open.Source, Type: open.Type, ConfigIDs: open.ConfigIDs, FlagIDs: open.FlagIDs, KeyPatterns: open.KeyPatterns,
-			Scope: d.state.scopeFor(d.proposal.Actor, verbOpenPromotion, d.env.key)}})
+	m, err := newChange(d, open, &Change{
+		Kind:   ChangePromotion,
+		Status: ChangeDraft,
+		Notes:  d.notesWithComment(open.Notes),
+		Author: d.proposal.Actor,
+		Title:  recordf("%s promotion from %s to %s", strings.ToLower(string(open.Type)), open.Source, open.Environment),
+		Promotion: &Promotion{
+			Source:      open.Source,
+			Type:        open.Type,
+			ConfigIDs:   open.ConfigIDs,
+			FlagIDs:     open.FlagIDs,
+			KeyPatterns: open.KeyPatterns,
+			Scope:       d.state.scopeFor(d.proposal.Actor, verbOpenPromotion, d.env.key),
+		},
+	})
 	if err != nil {
 		return err
 	}
@@ -92,7 +109,8 @@ func checkLists(c OpenPromotion) (problems evaluator.Problems) {
 	}{
 		{"/configIds", textf("a key matches %s", model.KeyPattern), c.ConfigIDs, model.ValidKey, c.Type == PromotionSelective},
 		{"/flagIds", textf("a key matches %s", model.KeyPattern), c.FlagIDs, model.ValidKey, c.Type == PromotionSelective},
-		{"/keyPatterns", textf("a pattern consists of key characters, * for any sequence and ? for one character"), c.KeyPatterns, validPattern, c.Type == PromotionPattern},
+		{"/keyPatterns", textf("a pattern consists of key characters, * for any sequence and ? for one character"),
+			c.KeyPatterns, validPattern, c.Type == PromotionPattern},
 	} {
 		for i, text := range list.texts {
 			at := fmt.Sprintf("%s/%d", list.name, i)
@@ -147,7 +165,8 @@ func pipelineText(g model.Governance, source, target string) messageText {
 	if allowed == "" {
 		allowed = "no environment"
 	}
-	return textf("promotions are allowed from %s into %s, not from %s; promote step by step, or change allowFrom in the policy", allowed, target, source)
+	return textf("promotions are allowed from %s into %s, not from %s; promote step by step, or change allowFrom in the policy",
+		allowed, target, source)
 }
 
 // checkItemKinds reports flags that are listed as configs, and configs that are listed as flags.
@@ -194,7 +213,13 @@ func planPromotion(s *State, target *Environment, c *Change) (*promotionPlan, bo
 }
 
 func (p *promotionPlan) addFinding(severity, code string, kind ItemKind, key, format string, args ...any) {
-	p.findings = append(p.findings, Finding{Severity: severity, Code: code, Kind: kind, Key: key, Message: p.state.errorWording(textf(format, args...))})
+	p.findings = append(p.findings, Finding{
+		Severity: severity,
+		Code:     code,
+		Kind:     kind,
+		Key:      key,
+		Message:  p.state.errorWording(textf(format, args...)),
+	})
 }
 
 // selectItems adds the steps of a SELECTIVE or PATTERN promotion, including the segments that its flags refer to. Prerequisite flags are
@@ -269,7 +294,8 @@ func (p *promotionPlan) keys() []string {
 // withTargetRanges returns the source flag with the target's bucket ranges, so that the target's users keep their variants. It returns nil
 // if there is nothing to preserve. The target then shares the source's record, so most of a promotion only copies pointers.
 func (s *promotionStep) withTargetRanges() *evaluator.Flag {
-	if s.kind == model.ObjectSegment || s.target == nil || !s.source.recordInfo().hasRanges || equivalentServes(s.source.Record, s.target.Record) {
+	if s.kind == model.ObjectSegment || s.target == nil || !s.source.recordInfo().hasRanges ||
+		equivalentServes(s.source.Record, s.target.Record) {
 		return nil
 	}
 	return withoutRanges(s.source.Flag()).WithRanges(s.target.Flag())
@@ -313,7 +339,8 @@ func (ct *changeTransition) executePromotion() error {
 // promoteAll writes all items to the draft and returns their images. Validation also calls it, in a dry run.
 func (ct *changeTransition) promoteAll(p *promotionPlan) ([]undoImage, error) {
 	if keys := p.controlledKeys(); len(keys) > 0 {
-		return nil, ct.newError(model.KindConflict, "%s: a rollout or an experiment controls it in %s; finish, abort or dismiss that first", strings.Join(keys[:min(5, len(keys))], ", "), ct.draft.env.key)
+		return nil, ct.newError(model.KindConflict, "%s: a rollout or an experiment controls it in %s; finish, abort or dismiss that first",
+			strings.Join(keys[:min(5, len(keys))], ", "), ct.draft.env.key)
 	}
 	ct.draft.reserveEdits(len(p.steps))
 	images := make([]undoImage, 0, len(p.steps))
@@ -375,7 +402,8 @@ func (ct *changeTransition) checkPromotable(s *promotionStep, t *itemEdit) error
 	var problems evaluator.Problems
 	if t.before == nil {
 		if other := ct.draft.caseCollision(s.key); other != "" {
-			problems = problem("/key", "flag.key.case", textf("%q differs only in case from %q, which %s has", s.key, other, ct.draft.env.key))
+			problems = problem("/key", "flag.key.case",
+				textf("%q differs only in case from %q, which %s has", s.key, other, ct.draft.env.key))
 		} else if ct.draft.before.flags.Len()+len(ct.draft.newFlagsByFoldedKey) > maxFlags {
 			problems = problem("/key", "flag.limit", textf("the environment would hold more than %d flags", maxFlags))
 		}
@@ -388,7 +416,8 @@ func (ct *changeTransition) checkPromotable(s *promotionStep, t *itemEdit) error
 	if len(problems) == 0 {
 		return nil
 	}
-	return withDetail(&model.Error{Kind: model.KindInvalid, Op: ct.command.Verb(), Target: ct.draft.targetName(t), Problems: problems}, textf("it cannot be promoted: %s", problemText(problems[0])))
+	return withDetail(&model.Error{Kind: model.KindInvalid, Op: ct.command.Verb(), Target: ct.draft.targetName(t), Problems: problems},
+		textf("it cannot be promoted: %s", problemText(problems[0])))
 }
 
 // precomputedFor returns the source's compiled form of an item. It omits a flag with overrides, because the source compiled those in.
@@ -416,7 +445,8 @@ func (p *promotionPlan) controlledKeys() (keys []string) {
 // flagFreeze returns the freeze of a flag that the promotion changes, or nil.
 func (p *promotionPlan) flagFreeze() *model.Frozen {
 	for _, f := range p.target.freezes {
-		if _, isPromoted := slices.BinarySearchFunc(p.steps, promotionStep{kind: model.ObjectFlag, key: f.Flag}, promotionStep.compare); f.Of == model.OfFlag && isPromoted {
+		if _, isPromoted := slices.BinarySearchFunc(p.steps, promotionStep{kind: model.ObjectFlag, key: f.Flag},
+			promotionStep.compare); f.Of == model.OfFlag && isPromoted {
 			return f
 		}
 	}

@@ -13,8 +13,8 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-// nodeWithTwoEnvironments returns a node with 10,000 flags in both dev and staging, of which one in every differs. One flag in ten has a split with different
-// ranges in each environment.
+// nodeWithTwoEnvironments returns a node with 10,000 flags in both dev and staging, of which one in every differs. One flag in ten has a
+// split with different ranges in each environment.
 func nodeWithTwoEnvironments(b testing.TB, every int) *node {
 	const size = 10_000
 	n := nodeWithFlags(b, 0)
@@ -24,8 +24,12 @@ func nodeWithTwoEnvironments(b testing.TB, every int) *node {
 			for i := at; i < at+500; i++ {
 				definition := flagServingOn(fmt.Sprintf("service.feature-%06d", i), fmt.Sprintf(`,"owner":%q`, owner(i)))
 				if i%10 == 0 {
-					definition = fmt.Sprintf(`{"key":"service.feature-%06d","type":"boolean","owner":%q,"enabled":true,"off":"off","variants":[{"key":"on","value":true},{"key":"off","value":false}],
-						"default":{"split":{"weights":[{"variant":"on","weight":30000},{"variant":"off","weight":70000}]}}}`, i, owner(i))
+					definition = fmt.Sprintf(
+						`{"key":"service.feature-%06d","type":"boolean","owner":%q,"enabled":true,"off":"off","variants":[{"key":"on","value":true},{"key":"off","value":false}],
+						"default":{"split":{"weights":[{"variant":"on","weight":30000},{"variant":"off","weight":70000}]}}}`,
+						i,
+						owner(i),
+					)
 				}
 				c.Commands = append(c.Commands, fsm.PutFlag{Scope: scope, Flag: decodeFlag(b, definition)})
 			}

@@ -41,7 +41,8 @@ func (ct *changeTransition) validatePromotion() error {
 	v.Findings = p.findings[:min(maxFindings, len(p.findings))]
 	v.Valid = !p.hasErrors()
 	old := ct.change.Promotion.Validation
-	if old != nil && !stale && old.Valid == v.Valid && old.Hash == v.Hash && old.SourceRevision == v.SourceRevision && old.TargetRevision == v.TargetRevision &&
+	if old != nil && !stale && old.Valid == v.Valid && old.Hash == v.Hash &&
+		old.SourceRevision == v.SourceRevision && old.TargetRevision == v.TargetRevision &&
 		ct.sameFindings(old, v) {
 		ct.noop = true
 		return nil
@@ -84,14 +85,17 @@ func (ct *changeTransition) collectFindings(p *promotionPlan) {
 		p.addFinding(SeverityWarning, "freeze", "", "", "%s is frozen (%s): the promotion waits until that ends", p.target.key, f.Reason)
 	}
 	if f := p.flagFreeze(); f != nil {
-		p.addFinding(SeverityWarning, "freeze", ItemFlag, f.Flag, "%s is frozen in %s (%s): the promotion waits until that ends; other flags can be promoted separately", f.Flag, p.target.key, f.Reason)
+		p.addFinding(SeverityWarning, "freeze", ItemFlag, f.Flag,
+			"%s is frozen in %s (%s): the promotion waits until that ends; other flags can be promoted separately",
+			f.Flag, p.target.key, f.Reason)
 	}
 	if g := ct.draft.policies().governance(); !slices.Contains(g.AllowFrom, p.source.key) {
 		p.addFinding(SeverityError, "pipeline", "", "", "%s", pipelineText(g, p.source.key, p.target.key))
 	}
 	p.checkDependencies()
 	for _, key := range p.controlledKeys() {
-		p.addFinding(SeverityError, "exposure-active", ItemFlag, key, "a rollout or an experiment controls %s in %s; finish, abort or dismiss it first", key, p.target.key)
+		p.addFinding(SeverityError, "exposure-active", ItemFlag, key,
+			"a rollout or an experiment controls %s in %s; finish, abort or dismiss it first", key, p.target.key)
 	}
 	p.checkDrift()
 	if p.hasErrors() {
@@ -132,7 +136,8 @@ func (p *promotionPlan) checkDependencies() {
 		for _, ref := range s.source.refs.Flags {
 			if !p.targetWillHave(ref.Flag) {
 				p.addFinding(SeverityError, "dependency-missing", itemKind(model.ObjectFlag, s.source), s.key,
-					"%s needs %s, which is neither in %s nor part of the promotion; promote %s too", s.key, ref.Flag, p.target.key, ref.Flag)
+					"%s needs %s, which is neither in %s nor part of the promotion; promote %s too",
+					s.key, ref.Flag, p.target.key, ref.Flag)
 			}
 		}
 	}
@@ -162,7 +167,8 @@ func (p *promotionPlan) checkDrift() {
 			images = images[1:]
 		}
 		if len(images) > 0 && images[0].kind == s.kind && images[0].key == s.key && s.targetDigest() != images[0].after {
-			p.addFinding(SeverityWarning, "drift", p.steps[i].itemDiff().Kind, s.key, "%s was edited in %s after promotion %s", s.key, p.target.key, last.ID)
+			p.addFinding(SeverityWarning, "drift", p.steps[i].itemDiff().Kind, s.key,
+				"%s was edited in %s after promotion %s", s.key, p.target.key, last.ID)
 		}
 	}
 }
@@ -288,13 +294,16 @@ func (ct *changeTransition) rollBackPromotion(c TransitionChange) error {
 	}
 	d := ct.draft
 	if ct.change.detail == nil {
-		return ct.newError(model.KindState, "it is too old: the previous versions are no longer kept; restore the items one by one from their histories")
+		return ct.newError(model.KindState,
+			"it is too old: the previous versions are no longer kept; restore the items one by one from their histories")
 	}
 	drifted, _ := d.env.Drift(ct.change)
 	if len(drifted) > 0 && !c.Force {
-		e := ct.newError(model.KindDrift, "%d of its items were edited since; look at them, then repeat with force to lose those edits", len(drifted))
+		e := ct.newError(model.KindDrift,
+			"%d of its items were edited since; look at them, then repeat with force to lose those edits", len(drifted))
 		for _, item := range drifted[:min(maxFindings, len(drifted))] {
-			e.Problems = append(e.Problems, problem("/"+string(item.Kind)+"/"+item.Key, "drift", textf("%s %s was edited after the promotion", item.Kind, item.Key))...)
+			e.Problems = append(e.Problems,
+				problem("/"+string(item.Kind)+"/"+item.Key, "drift", textf("%s %s was edited after the promotion", item.Kind, item.Key))...)
 		}
 		return e
 	}
@@ -320,7 +329,8 @@ func (ct *changeTransition) restoreImage(i *undoImage) error {
 		if !sameKindAndValueType(t.before.Record, i.before.Record) {
 			kind, valueType := kindAndValueType(i.before.Record)
 			k, v := kindAndValueType(t.before.Record)
-			return ct.newError(model.KindConflict, "%s was recreated as a %s of type %s; it was a %s of type %s, and neither can change: delete it first",
+			return ct.newError(model.KindConflict,
+				"%s was recreated as a %s of type %s; it was a %s of type %s, and neither can change: delete it first",
 				i.key, k, v, kind, valueType)
 		}
 	}

@@ -119,7 +119,9 @@ func TestPromotion_Properties(t *testing.T) {
 		require.Equal(rt, there.Unchanged, back.Unchanged)
 		require.Len(rt, back.Entries, len(there.Entries))
 		for i, e := range there.Entries {
-			mirror := map[fsm.ChangeType]fsm.ChangeType{fsm.ChangeAdded: fsm.ChangeRemoved, fsm.ChangeRemoved: fsm.ChangeAdded, fsm.ChangeModified: fsm.ChangeModified}
+			mirror := map[fsm.ChangeType]fsm.ChangeType{
+				fsm.ChangeAdded: fsm.ChangeRemoved, fsm.ChangeRemoved: fsm.ChangeAdded, fsm.ChangeModified: fsm.ChangeModified,
+			}
 			require.Equal(rt, e.Key, back.Entries[i].Key)
 			require.Equal(rt, mirror[e.Change], back.Entries[i].Change)
 			require.Equal(rt, e.Source, back.Entries[i].Target)
@@ -150,7 +152,8 @@ func TestPromotion_Properties(t *testing.T) {
 func TestPromotion_SelectiveChangesOnlyListedItems(t *testing.T) {
 	n := newNode(t)
 	n.mustApply(putSegmentCommand(t, segmentJSON("beta")))
-	n.putFlags(flagServingOn("payments", ""), flagWithPrerequisites("checkout", "payments"), flagServingOn("other", ""), flagUsingSegments("new-page", "beta"))
+	n.putFlags(flagServingOn("payments", ""), flagWithPrerequisites("checkout", "payments"),
+		flagServingOn("other", ""), flagUsingSegments("new-page", "beta"))
 	id := n.openChangeAsUser("ann", staging, promotionCommand(dev, staging, fsm.PromotionSelective, "checkout", "nowhere"))
 	n.mustApplyAsUser("ann", changeTransition(staging, id, fsm.ChangeActionValidate))
 	v := n.change(staging, id).Promotion.Validation
@@ -176,7 +179,8 @@ func TestPromotion_PatternsAreGlobs(t *testing.T) {
 		n.putFlags(flagServingOn(key, ""))
 	}
 	for pattern, want := range map[string][]string{
-		"query.*": {"query.", "query.a.b", "query.timeout"}, "query?": {"query.", "queryX"}, "*": {"other", "query.", "query.a.b", "query.timeout", "queryX", "querytimeout"},
+		"query.*": {"query.", "query.a.b", "query.timeout"}, "query?": {"query.", "queryX"},
+		"*":     {"other", "query.", "query.a.b", "query.timeout", "queryX", "querytimeout"},
 		"*.*.b": {"query.a.b"}, "nothing*": nil, "q*t": {"query.timeout", "querytimeout"}, "QUERY.*": nil,
 	} {
 		id := n.openChangeAsUser("ann", staging, promotionCommand(dev, staging, fsm.PromotionPattern, pattern))
@@ -192,7 +196,8 @@ func TestPromotion_PatternsAreGlobs(t *testing.T) {
 func TestPromotion_FullIsOneRevision(t *testing.T) {
 	n := newNode(t)
 	split := func(weight int) string {
-		return fmt.Sprintf(`{"key":"theme","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off",
+		return fmt.Sprintf(
+			`{"key":"theme","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off",
 			"default":{"split":{"weights":[{"variant":"on","weight":%d},{"variant":"off","weight":%d}]}}}`, weight, 100_000-weight)
 	}
 	for i := range 300 {
@@ -201,8 +206,11 @@ func TestPromotion_FullIsOneRevision(t *testing.T) {
 	n.putFlags(split(10_000))
 	n.runPromotion(promotionCommand(dev, staging, fsm.PromotionFull))
 	n.mustApply(fsm.DeleteFlag{Scope: staging, Key: "theme"}) // make staging's ranges differ from dev's, by allocating off first
-	n.mustApply(fsm.PutFlag{Scope: staging, Flag: decodeFlag(t, strings.Replace(split(10_000), `[{"variant":"on","weight":10000},{"variant":"off","weight":90000}]`,
-		`[{"variant":"off","weight":90000},{"variant":"on","weight":10000}]`, 1))})
+	n.mustApply(fsm.PutFlag{
+		Scope: staging,
+		Flag: decodeFlag(t, strings.Replace(split(10_000), `[{"variant":"on","weight":10000},{"variant":"off","weight":90000}]`,
+			`[{"variant":"off","weight":90000},{"variant":"on","weight":10000}]`, 1)),
+	})
 	n.mustApply(fsm.PutFlag{Scope: staging, Flag: decodeFlag(t, split(10_000))})
 	n.putFlags(split(30_000))
 	n.mustApply(fsm.DeleteFlag{Scope: dev, Key: "flag-007"})
@@ -235,7 +243,8 @@ func TestPromotion_FullIsOneRevision(t *testing.T) {
 	require.Equal(t, hash, n.envAt(staging).DeclaredHash())
 	require.Equal(t, before, served(staging), "users return to their buckets")
 	first := n.change(staging, id)
-	require.False(t, n.mustApplyAsUser("ann", changeTransition(staging, id, fsm.ChangeActionRollback)).Changed, "a second rollback is the first")
+	require.False(t, n.mustApplyAsUser("ann", changeTransition(staging, id, fsm.ChangeActionRollback)).Changed,
+		"a second rollback is the first")
 	require.Equal(t, first, n.change(staging, id))
 }
 
@@ -244,7 +253,8 @@ func TestPromotion_ExecutionIsBoundToValidation(t *testing.T) {
 	n.putFlags(flagServingOn("a", ""))
 	id := n.openChangeAsUser("ann", staging, promotionCommand(dev, staging, fsm.PromotionFull))
 	n.mustApplyAsUser("ann", changeTransition(staging, id, fsm.ChangeActionValidate))
-	require.False(t, n.mustApplyAsUser("ann", changeTransition(staging, id, fsm.ChangeActionValidate)).Changed, "looking twice at the same is looking once")
+	require.False(t, n.mustApplyAsUser("ann", changeTransition(staging, id, fsm.ChangeActionValidate)).Changed,
+		"looking twice at the same is looking once")
 	require.Zero(t, n.envAt(staging).Snapshot().Len())
 	n.mustApplyAsUser("bob", changeTransition(staging, id, fsm.ChangeActionApprove))
 	n.putFlags(flagServingOn("b", ""))
@@ -263,7 +273,9 @@ func TestPromotion_FindsRemovedParts(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(flagServingOn("a", ""), flagServingOn("b", `,"owner":"y"`))
 	n.mustApply(fsm.PutSegment{Scope: dev, Segment: &evaluator.Segment{Key: "s", Include: []string{"]"}}})
-	n.mustApply(fsm.PutSegment{Scope: staging, Segment: &evaluator.Segment{Key: "s", By: "org", Include: []string{`],"rules":[`}, Exclude: []string{"x"}}})
+	n.mustApply(fsm.PutSegment{
+		Scope: staging, Segment: &evaluator.Segment{Key: "s", By: "org", Include: []string{`],"rules":[`}, Exclude: []string{"x"}},
+	})
 	for _, key := range []string{"a", "b"} {
 		n.mustApply(fsm.PutFlag{Scope: staging, Flag: decodeFlag(t, flagServingOn(key, `,"owner":"x"`))})
 	}
@@ -289,7 +301,8 @@ func TestRollback_ReportsDrift(t *testing.T) {
 	require.True(t, kept)
 	require.Len(t, drift, 1)
 	require.Equal(t, "a", drift[0].Key)
-	e := n.requireProposalRejected(model.KindDrift, n.proposalFrom(userActor("ann"), changeTransition(staging, id, fsm.ChangeActionRollback)))
+	e := n.requireProposalRejected(model.KindDrift,
+		n.proposalFrom(userActor("ann"), changeTransition(staging, id, fsm.ChangeActionRollback)))
 	require.Contains(t, e.Problems.Error(), "a was edited")
 
 	again := n.openChangeAsUser("ann", staging, promotionCommand(dev, staging, fsm.PromotionFull))

@@ -85,7 +85,9 @@ func (p *Proposal) Encode() []byte {
 		bits |= proposalHasVerdict
 	}
 	b = append(b, proposalVersion, bits)
-	for _, s := range []string{p.RequestID, p.Actor.Kind, p.Actor.ID, p.Actor.Email, p.Actor.Token, p.Actor.Owner, p.Correlation, p.Comment} {
+	for _, s := range []string{
+		p.RequestID, p.Actor.Kind, p.Actor.ID, p.Actor.Email, p.Actor.Token, p.Actor.Owner, p.Correlation, p.Comment,
+	} {
 		b = appendString(b, s)
 	}
 	b = binary.AppendVarint(b, p.At)
@@ -114,7 +116,8 @@ func appendGuardOptions(b []byte, o *model.GuardOptions) []byte {
 
 // DecodeProposal decodes the output of Encode. The result's Command aliases data.
 func DecodeProposal(data []byte) (*Proposal, error) {
-	if len(data) < 2 || data[0] != proposalVersion || data[1]&^(proposalHasTerm|proposalHasExpected|proposalHasFingerprint|proposalHasGuard|proposalHasVerdict) != 0 {
+	if len(data) < 2 || data[0] != proposalVersion ||
+		data[1]&^(proposalHasTerm|proposalHasExpected|proposalHasFingerprint|proposalHasGuard|proposalHasVerdict) != 0 {
 		return nil, errors.New("proposal: unknown version or flag bits")
 	}
 	bits, r := data[1], recordReader{Rest: data[2:]}

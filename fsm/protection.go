@@ -45,7 +45,8 @@ func (d policyDraft) checkProtection(c Command) error {
 	if d.emergency || d.proposal.Comment != "" && Can(d.state, d.proposal.Actor, verbBreakGlass, c.target()) == nil {
 		d.emergency, d.reduceOnly = true, true
 		// checkEmergency accepts any override on a killed flag, but these commands take effect after the unkill.
-		if d.state.version >= stateversion.EmergencySchedules && (exposesAfterUnkill(c) || slices.ContainsFunc(nested, exposesAfterUnkill)) {
+		if d.state.version >= stateversion.EmergencySchedules &&
+			(exposesAfterUnkill(c) || slices.ContainsFunc(nested, exposesAfterUnkill)) {
 			return d.reduceOnlyError(c)
 		}
 		return nil
@@ -68,9 +69,13 @@ func (d policyDraft) editsEnvironment(c Command) bool {
 
 func (d policyDraft) protectedError(c Command, more messageText) *model.Error {
 	return withDetail(&model.Error{Kind: model.KindProtected, Op: c.Verb(), Target: c.target().String(), Revision: d.before.revision},
-		textf("%s is protected: its flags and segments change through a change request that %s; send the same write with a title for the request "+
-			"(`--change TITLE` on the command line, the header Hoist-Change over REST), or open a promotion; kill and abort always work directly%s",
-			d.env.key, approvalsText(d.governance().RequiredApprovals), more))
+		textf(
+			"%s is protected: its flags and segments change through a change request that %s; send the same write with a title for the request "+
+				"(`--change TITLE` on the command line, the header Hoist-Change over REST), or open a promotion; kill and abort always work directly%s",
+			d.env.key,
+			approvalsText(d.governance().RequiredApprovals),
+			more,
+		))
 }
 
 func approvalsText(n int) messageText {
@@ -102,7 +107,8 @@ func (d policyDraft) checkEmergency(c Command) error {
 		return nil
 	}
 	m, err := newChange(d.draft, c, &Change{Kind: ChangeReview, Status: ChangePending, Author: d.proposal.Actor, Base: d.state.index,
-		Notes: cmp.Or(reasonOf(c), d.proposal.Comment), Title: recordf("emergency: %s %s", c.Verb(), strings.Join(changed[:min(5, len(changed))], ", "))})
+		Notes: cmp.Or(reasonOf(c), d.proposal.Comment), Title: recordf("emergency: %s %s",
+			c.Verb(), strings.Join(changed[:min(5, len(changed))], ", "))})
 	if err != nil {
 		return err
 	}
@@ -137,7 +143,8 @@ func (ie *itemEdit) onlyReducesExposure() bool {
 	}
 	previous.Rules = slices.Clone(previous.Rules)
 	for i := range previous.Rules {
-		if now := model.ServeAt(is, model.TargetRule+previous.Rules[i].ID); now != nil && reducesExposure(is, previous.Rules[i].Then, *now) {
+		if now := model.ServeAt(is, model.TargetRule+previous.Rules[i].ID); now != nil &&
+			reducesExposure(is, previous.Rules[i].Then, *now) {
 			previous.Rules[i].Then = *now
 		}
 	}
@@ -184,14 +191,16 @@ func weightsOf(s evaluator.Serve) map[string]int {
 // checkFlag rejects a flag change that violates the policy: a step above maxStep, or a temporary flag without an owner.
 func (d policyDraft) checkFlag(t *itemEdit) error {
 	p := d.env.policy
-	if p == nil || p.MaxStep == nil && p.TemporaryOwner == nil || t.kind != model.ObjectFlag || t.after == nil || t.before == t.after || t.completing || t.verb == auditGuardRevert {
+	if p == nil || p.MaxStep == nil && p.TemporaryOwner == nil || t.kind != model.ObjectFlag || t.after == nil ||
+		t.before == t.after || t.completing || t.verb == auditGuardRevert {
 		return nil
 	}
 	g := d.governance()
 	var problems evaluator.Problems
 	f := t.flagDefinition()
 	if g.TemporaryOwner && f.Temporary && f.Owner == "" {
-		problems = append(problems, problem("/owner", "policy.temporary", "the policy requires an owner for a temporary flag, to remove it when it expires")...)
+		problems = append(problems,
+			problem("/owner", "policy.temporary", "the policy requires an owner for a temporary flag, to remove it when it expires")...)
 	}
 	if g.MaxStep < int(model.All) && t.before != nil {
 		if field, text := findExcessiveStep(t.before.Flag(), f, g.MaxStep); text != (messageText{}) {
@@ -243,8 +252,10 @@ func findExcessiveStep(previous, is *evaluator.Flag, step int) (field string, te
 		// "Staff, or 10 %" may match all users, regardless of the percentage. So the rule is also checked for users who are not staff.
 		// Before state version 3 there are no share clauses, and both checks are the same.
 		for _, unmet := range [][]string{nil, alternativesToShares(slices.Concat(before, now), false, false)} {
-			fractionBefore, fractionAfter := evaluator.SelectedFraction(assumeUnmet(before, unmet, false)), evaluator.SelectedFraction(assumeUnmet(now, unmet, false))
-			if field, text = compare(fmt.Sprintf("/rules/%d/then", i), old, &is.Rules[i].Then, fractionBefore, fractionAfter); text != (messageText{}) {
+			fractionBefore, fractionAfter :=
+				evaluator.SelectedFraction(assumeUnmet(before, unmet, false)), evaluator.SelectedFraction(assumeUnmet(now, unmet, false))
+			if field, text = compare(fmt.Sprintf("/rules/%d/then", i), old, &is.Rules[i].Then,
+				fractionBefore, fractionAfter); text != (messageText{}) {
 				return field, text
 			}
 		}

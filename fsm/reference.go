@@ -129,7 +129,8 @@ func (c referenceChecker) checkSegmentCase() error {
 		return true
 	})
 	for _, created := range slices.Sorted(maps.Keys(others)) {
-		return keyCaseError(model.Scope{Tenant: c.env.tenant, Environment: c.env.key}.Target(model.ObjectSegment, created), created, others[created])
+		return keyCaseError(model.Scope{Tenant: c.env.tenant, Environment: c.env.key}.Target(model.ObjectSegment, created),
+			created, others[created])
 	}
 	return nil
 }
@@ -144,7 +145,8 @@ func (c referenceChecker) checkUnreferenced(t *itemEdit, done string) error {
 	if more := len(names) - 5; more > 0 {
 		shown += fmt.Sprintf(" and %d more", more)
 	}
-	e := withDetail(&model.Error{Kind: model.KindConflict, Target: c.targetName(t)}, textf("it cannot be %s: %s refer to it; change them first", done, shown))
+	e := withDetail(&model.Error{Kind: model.KindConflict, Target: c.targetName(t)},
+		textf("it cannot be %s: %s refer to it; change them first", done, shown))
 	if t.before != nil {
 		e.Revision = t.before.Revision
 	}
@@ -182,7 +184,8 @@ func (c referenceChecker) checkEdges(t *itemEdit) error {
 		}
 	}
 	if len(problems) > 0 {
-		return withDetail(&model.Error{Kind: model.KindInvalid, Target: c.targetName(t), Problems: problems}, "it refers to items that do not exist; correct the named fields")
+		return withDetail(&model.Error{Kind: model.KindInvalid, Target: c.targetName(t), Problems: problems},
+			"it refers to items that do not exist; correct the named fields")
 	}
 	return c.checkPaths(t)
 }
@@ -345,7 +348,8 @@ func (c referenceChecker) checkPaths(t *itemEdit) error {
 	below, cycle := down.depthBelow(name)
 	if cycle != nil {
 		return withDetail(&model.Error{Kind: model.KindInvalid, Target: c.targetName(t),
-			Problems: problem("", "reference.cycle", strings.Join(cycle, " -> "))}, textf("the references form a cycle: %s", strings.Join(cycle, " -> ")))
+			Problems: problem("", "reference.cycle", strings.Join(cycle, " -> "))},
+			textf("the references form a cycle: %s", strings.Join(cycle, " -> ")))
 	}
 	total := below
 	if t.before != nil {
@@ -367,7 +371,8 @@ func (c referenceChecker) checkPaths(t *itemEdit) error {
 	if total.flags > maxFlagDepth || total.segments > maxSegmentDepth {
 		message := textf("references are nested %d flags and %d segments deep, %d and %d are allowed",
 			total.flags, total.segments, maxFlagDepth, maxSegmentDepth)
-		return withDetail(&model.Error{Kind: model.KindInvalid, Target: c.targetName(t), Problems: problem("", "reference.depth", message)}, textf("%s; use fewer references", message))
+		return withDetail(&model.Error{Kind: model.KindInvalid, Target: c.targetName(t), Problems: problem("", "reference.depth", message)},
+			textf("%s; use fewer references", message))
 	}
 	return nil
 }
@@ -399,8 +404,10 @@ func (c referenceChecker) checkVisits(t *itemEdit, name string, down graphWalk) 
 }
 
 func (c referenceChecker) tooManyVisits(t *itemEdit, name string) error {
-	message := textf("an evaluation of %s would look at more than %d flags and segments: each counts once per path to it", name, maxEvaluationVisits)
-	return withDetail(&model.Error{Kind: model.KindInvalid, Target: c.targetName(t), Problems: problem("", "reference.visits", message)}, textf("%s; use fewer references", message))
+	message := textf("an evaluation of %s would look at more than %d flags and segments: each counts once per path to it",
+		name, maxEvaluationVisits)
+	return withDetail(&model.Error{Kind: model.KindInvalid, Target: c.targetName(t), Problems: problem("", "reference.visits", message)},
+		textf("%s; use fewer references", message))
 }
 
 // graphWalk is a memoized traversal of the graph. Use one walk for either below or above, because they share seen.

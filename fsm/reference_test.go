@@ -35,7 +35,8 @@ func TestReferences_DanglingIsRejectedWithPointer(t *testing.T) {
 		flagWithPrerequisites("checkout", "payments", "nothing"):                                  "/prerequisites/1/flag",
 		flagUsingSegments("checkout", "beta"):                                                     "/rules/0/if/0/values/0",
 		flagServingOn("checkout", `,"prerequisites":[{"flag":"payments","variants":["purple"]}]`): "/prerequisites/0/flag",
-		flagServingOn("checkout", `,"rules":[{"id":"r","if":[{"operator":"prerequisite","attribute":"nothing","values":["on"]}],"then":{"variant":"off"}}]`): "/rules/0/if/0/attribute",
+		flagServingOn("checkout",
+			`,"rules":[{"id":"r","if":[{"operator":"prerequisite","attribute":"nothing","values":["on"]}],"then":{"variant":"off"}}]`): "/rules/0/if/0/attribute",
 	} {
 		e := n.requireRejected(model.KindInvalid, putFlagCommand(t, definition))
 		require.Equal(t, field, e.Problems[0].Field)
@@ -50,7 +51,10 @@ func TestReferences_CycleIsRejectedWithPath(t *testing.T) {
 	e := n.requireRejected(model.KindInvalid, putFlagCommand(t, flagWithPrerequisites("c", "a")))
 	require.Contains(t, e.Detail, "flag/c -> flag/a -> flag/b -> flag/c")
 	n.requireRejected(model.KindInvalid, putFlagCommand(t, flagWithPrerequisites("c", "c")))
-	n.requireRejected(model.KindInvalid, fsm.Batch{Scope: dev, Commands: []fsm.Command{putFlagCommand(t, flagWithPrerequisites("x", "y")), putFlagCommand(t, flagWithPrerequisites("y", "x"))}})
+	n.requireRejected(model.KindInvalid, fsm.Batch{
+		Scope:    dev,
+		Commands: []fsm.Command{putFlagCommand(t, flagWithPrerequisites("x", "y")), putFlagCommand(t, flagWithPrerequisites("y", "x"))},
+	})
 	n.mustApply(putSegmentCommand(t, segmentJSON("inner")))
 	n.mustApply(putSegmentCommand(t, segmentJSON("outer", "inner")))
 	n.requireRejected(model.KindInvalid, putSegmentCommand(t, segmentJSON("inner", "outer")))
@@ -58,7 +62,8 @@ func TestReferences_CycleIsRejectedWithPath(t *testing.T) {
 
 func TestReferences_DiamondIsAllowed(t *testing.T) {
 	n := newNode(t)
-	n.putFlags(flagServingOn("d", ""), flagWithPrerequisites("b", "d"), flagWithPrerequisites("c", "d"), flagWithPrerequisites("a", "b", "c"))
+	n.putFlags(flagServingOn("d", ""), flagWithPrerequisites("b", "d"),
+		flagWithPrerequisites("c", "d"), flagWithPrerequisites("a", "b", "c"))
 	require.Equal(t, []string{"flag/b", "flag/c"}, n.env().Referrers(model.ObjectFlag, "d"))
 }
 
@@ -89,14 +94,17 @@ func TestReferences_BlockRemovalOfTarget(t *testing.T) {
 		fsm.DeleteFlag{Scope: dev, Key: "payments"},
 		fsm.SetArchived{Scope: dev, Key: "payments", Archived: true},
 		fsm.DeleteSegment{Scope: dev, Key: "beta"},
-		putFlagCommand(t, `{"key":"payments","type":"boolean","variants":[{"key":"yes","value":true},{"key":"off","value":false}],"default":{"variant":"yes"}}`),
+		putFlagCommand(t,
+			`{"key":"payments","type":"boolean","variants":[{"key":"yes","value":true},{"key":"off","value":false}],"default":{"variant":"yes"}}`),
 	} {
 		e := n.requireRejected(model.KindConflict, c)
 		require.Contains(t, e.Detail, "flag/c")
 	}
 	n.mustApply(fsm.DeleteFlag{Scope: dev, Key: "checkout"})
 	n.mustApply(fsm.DeleteFlag{Scope: dev, Key: "payments"})
-	n.mustApply(fsm.Batch{Scope: dev, Commands: []fsm.Command{fsm.DeleteSegment{Scope: dev, Key: "beta"}, fsm.DeleteFlag{Scope: dev, Key: "cart"}}})
+	n.mustApply(fsm.Batch{
+		Scope: dev, Commands: []fsm.Command{fsm.DeleteSegment{Scope: dev, Key: "beta"}, fsm.DeleteFlag{Scope: dev, Key: "cart"}},
+	})
 	require.Empty(t, n.env().Referrers(model.ObjectSegment, "beta"))
 }
 
@@ -135,7 +143,8 @@ func TestReferences_VisitsAreLimited(t *testing.T) {
 		n.putFlags(flagServingOn(leaves[i], ""))
 	}
 	n.putFlags(flagWithPrerequisites("twig", leaves...))
-	e = n.requireRejected(model.KindInvalid, putFlagCommand(t, flagWithPrerequisites("l0-0", "twig"))) // 1,024 paths lead there from the top
+	// 1,024 paths lead there from the top
+	e = n.requireRejected(model.KindInvalid, putFlagCommand(t, flagWithPrerequisites("l0-0", "twig")))
 	require.Equal(t, "reference.visits", e.Problems[0].Code)
 	require.Contains(t, e.Detail, "flag/top", "what is above would look too often")
 }

@@ -32,7 +32,8 @@ func Removals(before, after *Environment, revision uint64) (texts []string) {
 			}
 			if kind == model.ObjectSegment {
 				if removed, total := removedMembers(old, now); removed > 0 {
-					texts = append(texts, textf("segment %s loses %d of its %s", it.Key, removed, message.Counted(total, "included key")).Current)
+					texts = append(texts,
+						textf("segment %s loses %d of its %s", it.Key, removed, message.Counted(total, "included key")).Current)
 				}
 			}
 			return true

@@ -24,7 +24,9 @@ func TestReplay_KeepsWritesThatOlderReleaseAccepted(t *testing.T) {
 	require.Equal(t, string(hash), n.store.State().FullHash())
 
 	n.now = n.store.State().Now()
-	require.NoError(t, n.apply(&fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem}, Command: n.encode(fsm.RaiseVersion{Version: fsm.StateVersion})}).Err)
+	require.NoError(t, n.apply(&fsm.Proposal{
+		Actor: model.Actor{Kind: model.ActorSystem}, Command: n.encode(fsm.RaiseVersion{Version: fsm.StateVersion}),
+	}).Err)
 	restarted := fsm.NewStore()
 	require.NoError(t, restarted.Load(bytes.NewReader(n.saveSnapshot())))
 	requireSameState(t, n.store.State(), restarted.State())

@@ -270,9 +270,23 @@ func storedFailures() [13]struct {
 	return [...]struct {
 		kind model.Kind
 		code outcomeCode
-	}{{model.KindInvalid, codeInvalid}, {model.KindNotFound, codeNotFound}, {model.KindConflict, codeConflict}, {model.KindExists, codeExists},
-		{model.KindIllegal, codeIllegal}, {model.KindFrozen, codeFrozen}, {model.KindDenied, codeDenied}, {model.KindState, codeState}, {model.KindStale, codeStale},
-		{model.KindDrift, codeDrift}, {model.KindPipeline, codePipeline}, {model.KindSelfApproval, codeSelfApproval}, {model.KindProtected, codeProtected}}
+	}{
+		{model.KindInvalid, codeInvalid},
+		{model.KindNotFound, codeNotFound},
+		{model.KindConflict, codeConflict},
+		{model.KindExists, codeExists},
+		{model.KindIllegal, codeIllegal},
+		{model.KindFrozen, codeFrozen},
+		{model.KindDenied,
+			codeDenied},
+		{model.KindState, codeState},
+		{model.KindStale, codeStale},
+		{model.KindDrift, codeDrift},
+		{model.KindPipeline, codePipeline},
+		{model.KindSelfApproval,
+			codeSelfApproval},
+		{model.KindProtected, codeProtected},
+	}
 }
 
 // storeOutcome stores the outcome of an entry under its request ID.
@@ -280,7 +294,14 @@ func (s *State) storeOutcome(p *Proposal, key string, body [requestHash]byte, ou
 	if p.RequestID == "" {
 		return
 	}
-	row := &requestRow{bodyHash: body, at: s.now, idTime: requestIDTime(p.RequestID), revision: s.index, objectRevision: out.Receipt.Object, changedItems: uint32(out.Receipt.Items)}
+	row := &requestRow{
+		bodyHash:       body,
+		at:             s.now,
+		idTime:         requestIDTime(p.RequestID),
+		revision:       s.index,
+		objectRevision: out.Receipt.Object,
+		changedItems:   uint32(out.Receipt.Items),
+	}
 	if out.Receipt.Changed {
 		row.code = codeChanged
 	}
@@ -322,7 +343,13 @@ type RecordRejection struct {
 
 const verbRecordRejection = "request.refuse"
 
-var recordRejectionDescriptor = commandDescriptor{number: 35, decode: decode[RecordRejection], permissions: verbPermissions{verbRecordRejection: {Role: model.RoleViewer, Reach: model.ReachMember, Also: []model.TokenKind{model.TokenBreakGlass}}}}
+var recordRejectionDescriptor = commandDescriptor{
+	number: 35,
+	decode: decode[RecordRejection],
+	permissions: verbPermissions{
+		verbRecordRejection: {Role: model.RoleViewer, Reach: model.ReachMember, Also: []model.TokenKind{model.TokenBreakGlass}},
+	},
+}
 
 // Verb returns the name of the command in audit events and permissions.
 func (RecordRejection) Verb() string { return verbRecordRejection }
@@ -342,8 +369,17 @@ func NewRecordRejection(tenant string, e *model.Error) (RecordRejection, bool) {
 	if e.Kind == model.KindDenied || !isStoredKind(e.Kind) {
 		return RecordRejection{}, false
 	}
-	return RecordRejection{Tenant: tenant, Kind: e.Kind, Op: e.Op, Target: e.Target, Detail: e.Detail, Problems: e.Problems[:min(maxRejectionProblems, len(e.Problems))],
-		Revision: e.Revision, State: e.State, Allowed: e.Allowed}, true
+	return RecordRejection{
+		Tenant:   tenant,
+		Kind:     e.Kind,
+		Op:       e.Op,
+		Target:   e.Target,
+		Detail:   e.Detail,
+		Problems: e.Problems[:min(maxRejectionProblems, len(e.Problems))],
+		Revision: e.Revision,
+		State:    e.State,
+		Allowed:  e.Allowed,
+	}, true
 }
 
 // isStoredKind reports whether errors of a kind are stored under their request ID.
@@ -364,7 +400,16 @@ func (record RecordRejection) check() evaluator.Problems {
 }
 
 func (record RecordRejection) toError() *model.Error {
-	return &model.Error{Kind: record.Kind, Op: record.Op, Target: record.Target, Detail: record.Detail, Problems: record.Problems, Revision: record.Revision, State: record.State, Allowed: record.Allowed}
+	return &model.Error{
+		Kind:     record.Kind,
+		Op:       record.Op,
+		Target:   record.Target,
+		Detail:   record.Detail,
+		Problems: record.Problems,
+		Revision: record.Revision,
+		State:    record.State,
+		Allowed:  record.Allowed,
+	}
 }
 
 // encodeError encodes an error for a request row as length-prefixed fields, with the problems last.
@@ -405,8 +450,9 @@ func truncateText(text string, limit int) string {
 func (row *requestRow) toError(kind model.Kind) *model.Error {
 	e := &model.Error{Kind: kind, Revision: row.objectRevision, Replayed: true}
 	if row.errorText == nil {
-		e = withDetail(e, textf("the same request was rejected at revision %d, and the message is no longer kept; send a new request id to try again",
-			row.revision))
+		e = withDetail(e,
+			textf("the same request was rejected at revision %d, and the message is no longer kept; send a new request id to try again",
+				row.revision))
 		return e
 	}
 	r := recordReader{Rest: []byte(*row.errorText)}

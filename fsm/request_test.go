@@ -57,7 +57,9 @@ func TestRetry_ReturnsOriginalError(t *testing.T) {
 	conflict := n.proposal(fsm.SetEnabled{Scope: dev, Key: "payments"})
 	conflict.ExpectedRevision = &one
 	missing := n.proposal(fsm.DeleteFlag{Scope: dev, Key: "nothing"})
-	for kind, p := range map[model.Kind]*fsm.Proposal{model.KindInvalid: dangling, model.KindConflict: conflict, model.KindNotFound: missing} {
+	for kind, p := range map[model.Kind]*fsm.Proposal{
+		model.KindInvalid: dangling, model.KindConflict: conflict, model.KindNotFound: missing,
+	} {
 		first := n.requireProposalRejected(kind, p)
 		n.putFlags(flagServingOn("nothing", "")) // the missing flag exists now, but the stored error remains
 		second := n.requireProposalRejected(kind, p)
@@ -204,7 +206,9 @@ func TestRequestTable_BoundsErrorText(t *testing.T) {
 	}
 	long := &model.Error{Kind: model.KindInvalid, Detail: strings.Repeat("ä", 4000)}
 	for i := range 1000 {
-		long.Problems = append(long.Problems, model.Problems{{Field: fmt.Sprintf("/rules/%d", i), Code: "rule.bad", Message: "is wrong"}}...)
+		long.Problems = append(long.Problems, model.Problems{
+			{Field: fmt.Sprintf("/rules/%d", i), Code: "rule.bad", Message: "is wrong"},
+		}...)
 	}
 	empty := len(n.saveSnapshot())
 	_, again := reject(long)
@@ -237,7 +241,8 @@ func TestCommit_RetryDropsItsStagedParts(t *testing.T) {
 	for i, name := range []string{"a", "b"} {
 		var commands []fsm.Command
 		for k := range 300 {
-			commands = append(commands, putFlagCommand(t, flagServingOn(fmt.Sprintf("f-%d", k), fmt.Sprintf(`,"description":%q`, strings.Repeat(name, 1000)))))
+			commands = append(commands,
+				putFlagCommand(t, flagServingOn(fmt.Sprintf("f-%d", k), fmt.Sprintf(`,"description":%q`, strings.Repeat(name, 1000)))))
 		}
 		parts, err := fsm.Split(fsm.Batch{Scope: dev, Since: uint64(i + 1), Commands: commands}, name)
 		require.NoError(t, err)

@@ -21,7 +21,12 @@ type Revert struct {
 
 const verbRevert = "environment.revert"
 
-var revertDescriptor = commandDescriptor{number: 85, editsEnvironment: true, decode: decode[Revert], permissions: verbPermissions{verbRevert: {Role: model.RoleEditor, Reach: model.ReachEnvironment}}}
+var revertDescriptor = commandDescriptor{
+	number:           85,
+	editsEnvironment: true,
+	decode:           decode[Revert],
+	permissions:      verbPermissions{verbRevert: {Role: model.RoleEditor, Reach: model.ReachEnvironment}},
+}
 
 // Verb returns the name of the command in audit events and permissions.
 func (Revert) Verb() string { return verbRevert }
@@ -44,11 +49,13 @@ func (revert Revert) apply(d *draft) error {
 			return withDetail(conflict, textf("%s after the diff was computed; run hoist env revert again", changed))
 		}
 	} else if d.before.declaredAt > revert.Base {
-		return withDetail(conflict, textf("its definitions changed at revision %d, after the diff was computed; run hoist env revert again", d.before.declaredAt))
+		return withDetail(conflict,
+			textf("its definitions changed at revision %d, after the diff was computed; run hoist env revert again", d.before.declaredAt))
 	}
 	for _, t := range d.edits {
 		if model.Killed(t.oldOverrides) && !model.Killed(t.overrides) {
-			return withDetail(conflict, textf("flag %q was killed after the diff was computed, and the revert would remove the kill; run hoist env revert again", t.key))
+			return withDetail(conflict, textf(
+				"flag %q was killed after the diff was computed, and the revert would remove the kill; run hoist env revert again", t.key))
 		}
 		d.markRestoredAsOf(t, revert.To)
 	}
@@ -57,8 +64,20 @@ func (revert Revert) apply(d *draft) error {
 		reason = recordf("reverted to revision %d: %s", revert.To, d.proposal.Comment)
 	}
 	d.otherDataChanged = true
-	d.state.audit.append(model.Audit{Index: d.state.index, At: d.state.now, Actor: d.proposal.Actor, RequestID: d.proposal.RequestID, Correlation: d.proposal.Correlation,
-		Tenant: d.env.tenant, Environment: d.env.key, Verb: verbRevert, Target: nodeName(model.ObjectEnvironment, d.env.key), Reason: reason, Approvals: d.approverNames})
+	d.state.audit.append(model.Audit{
+		Index:       d.state.index,
+		At:          d.state.now,
+		Actor:       d.proposal.Actor,
+		RequestID:   d.proposal.RequestID,
+		Correlation: d.proposal.Correlation,
+		Tenant:      d.env.tenant,
+		Environment: d.env.key,
+		Verb:        verbRevert,
+		Target: nodeName(model.ObjectEnvironment,
+			d.env.key),
+		Reason:    reason,
+		Approvals: d.approverNames,
+	})
 	return nil
 }
 

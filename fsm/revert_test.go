@@ -33,7 +33,9 @@ func TestRevert_RejectsOutdatedChangeRequest(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			n := newNode(t)
 			n.putFlags(flagServingOn("new", ""), flagServingOn("other", ""))
-			id := n.openChangeAsUser("ann", dev, fsm.OpenChange{Scope: dev, Title: "revert", Commands: revertDeletingFlag(n, "new").Commands})
+			id := n.openChangeAsUser("ann", dev, fsm.OpenChange{
+				Scope: dev, Title: "revert", Commands: revertDeletingFlag(n, "new").Commands,
+			})
 			n.mustApply(c.meanwhile)
 			if c.want != "" {
 				require.Contains(t, n.requireRejected(model.KindConflict, changeTransition(dev, id, fsm.ChangeActionApply)).Detail, c.want)

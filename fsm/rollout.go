@@ -108,7 +108,11 @@ type stateGateFacts struct {
 
 // Approves reports whether the actor may approve and is in one of the groups, with the flag in the scope of both.
 func (f stateGateFacts) Approves(by model.Actor, groups []string) bool {
-	verb, flag := rolloutActionVerb(model.RolloutActionApprove), scopeSubject{kind: model.ObjectFlag, key: f.key, owner: f.env.lastOwner(model.ObjectFlag, f.key)}
+	verb, flag := rolloutActionVerb(model.RolloutActionApprove), scopeSubject{
+		kind:  model.ObjectFlag,
+		key:   f.key,
+		owner: f.env.lastOwner(model.ObjectFlag, f.key),
+	}
 	return Can(f.state, by, verb, model.Target{Tenant: f.env.tenant, Environment: f.env.key}) == nil && f.state.Eligible(by, groups) &&
 		f.state.approverOf(f.env, by, verb, groups).covers(flag)
 }
@@ -186,7 +190,8 @@ func (d rolloutDraft) checkGates(c StartRollout) error {
 			problems = append(problems, problem(at+field, "plan.gate", textf(format, args...))...)
 		}
 		if g.Approval != nil && !g.Approval.Reachable(d.requester()) {
-			reject("/approval/of", "too few approvers for %d approvals, because the user who starts a rollout cannot approve it; list more", max(1, g.Approval.Count))
+			reject("/approval/of", "too few approvers for %d approvals, because the user who starts a rollout cannot approve it; list more",
+				max(1, g.Approval.Count))
 		}
 		other := g.Rollout
 		if other == nil {
@@ -201,12 +206,15 @@ func (d rolloutDraft) checkGates(c StartRollout) error {
 			reject("/rollout/flag", "there is no flag %q in %q; check the key and the environment", other.Flag, where)
 		case other.Flag == c.Plan.Flag && where == d.env.key:
 			reject("/rollout/flag", "the rollout would wait for itself; name another flag or environment")
-		case other.Variant != "" && !slices.ContainsFunc(record.Flag().Variants, func(v evaluator.Variant) bool { return v.Key == other.Variant }):
+		case other.Variant != "" && !slices.ContainsFunc(record.Flag().Variants, func(v evaluator.Variant) bool {
+			return v.Key == other.Variant
+		}):
 			reject("/rollout/variant", "flag %q has no variant %q", other.Flag, other.Variant)
 		}
 	}
 	if len(problems) == 0 {
 		return nil
 	}
-	return withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb(), Target: c.target().String(), Problems: problems}, "a gate could never open; correct the named fields")
+	return withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb(), Target: c.target().String(), Problems: problems},
+		"a gate could never open; correct the named fields")
 }

@@ -29,10 +29,15 @@ type StartRollout struct {
 	model.Scope
 	Plan      *model.Plan `json:"plan"`
 	Supersede bool        `json:"supersede,omitzero"` // replace a live rollout on the same default or rule
-	Template  string      `json:"template,omitempty"` // the template that the plan was made from; it counts only if it still yields exactly this plan
+	// the template that the plan was made from; it counts only if it still yields exactly this plan
+	Template string `json:"template,omitempty"`
 }
 
-var startRolloutDescriptor = commandDescriptor{number: 18, decode: decode[StartRollout], permissions: verbPermissions{verbStartRollout: {Role: model.RoleEditor, Reach: model.ReachEnvironment}}}
+var startRolloutDescriptor = commandDescriptor{
+	number:      18,
+	decode:      decode[StartRollout],
+	permissions: verbPermissions{verbStartRollout: {Role: model.RoleEditor, Reach: model.ReachEnvironment}},
+}
 
 // Verb returns the name of the command in audit events and permissions.
 func (StartRollout) Verb() string { return verbStartRollout }
@@ -108,13 +113,17 @@ var transitionRolloutDescriptor = commandDescriptor{number: 19, decode: decode[T
 	rolloutActionVerb(model.RolloutActionPromote):     {Role: model.RoleOperator, Reach: model.ReachEnvironment},
 	rolloutActionVerb(model.RolloutActionPromoteFull): {Role: model.RoleOperator, Reach: model.ReachEnvironment},
 	rolloutActionVerb(model.RolloutActionSkip):        {Role: model.RoleOperator, Reach: model.ReachEnvironment},
-	rolloutActionVerb(model.RolloutActionAbort):       {Role: model.RoleEditor, Reach: model.ReachEnvironment, Also: []model.TokenKind{model.TokenBreakGlass}},
-	rolloutActionVerb(model.RolloutActionAdvance):     {Reach: model.ReachSystem},
-	rolloutActionVerb(model.RolloutActionRollback):    {Reach: model.ReachSystem},
-	rolloutActionVerb(model.RolloutActionHold):        {Reach: model.ReachSystem},
-	rolloutActionVerb(model.RolloutActionContinue):    {Reach: model.ReachSystem},
-	rolloutActionVerb(model.RolloutActionComplete):    {Reach: model.ReachSystem},
-	rolloutActionVerb(model.RolloutActionStall):       {Reach: model.ReachSystem},
+	rolloutActionVerb(model.RolloutActionAbort): {
+		Role:  model.RoleEditor,
+		Reach: model.ReachEnvironment,
+		Also:  []model.TokenKind{model.TokenBreakGlass},
+	},
+	rolloutActionVerb(model.RolloutActionAdvance):  {Reach: model.ReachSystem},
+	rolloutActionVerb(model.RolloutActionRollback): {Reach: model.ReachSystem},
+	rolloutActionVerb(model.RolloutActionHold):     {Reach: model.ReachSystem},
+	rolloutActionVerb(model.RolloutActionContinue): {Reach: model.ReachSystem},
+	rolloutActionVerb(model.RolloutActionComplete): {Reach: model.ReachSystem},
+	rolloutActionVerb(model.RolloutActionStall):    {Reach: model.ReachSystem},
 }}
 
 func (TransitionRollout) descriptor() *commandDescriptor { return &transitionRolloutDescriptor }
@@ -154,7 +163,11 @@ type EvaluateGates struct {
 	Observed []model.GateObservation `json:"observed,omitempty"` // results of gates that cannot be evaluated from the state
 }
 
-var evaluateGatesDescriptor = commandDescriptor{number: 63, decode: decode[EvaluateGates], permissions: verbPermissions{rolloutActionVerb(model.RolloutActionGates): {Reach: model.ReachSystem}}}
+var evaluateGatesDescriptor = commandDescriptor{
+	number:      63,
+	decode:      decode[EvaluateGates],
+	permissions: verbPermissions{rolloutActionVerb(model.RolloutActionGates): {Reach: model.ReachSystem}},
+}
 
 // Verb returns the name of the command in audit events and permissions.
 func (EvaluateGates) Verb() string { return rolloutActionVerb(model.RolloutActionGates) }
@@ -192,7 +205,11 @@ type Measured struct {
 	Observations []GuardObservation `json:"observations,omitempty"`
 }
 
-var measuredDescriptor = commandDescriptor{number: 20, decode: decode[Measured], permissions: verbPermissions{verbMeasured: {Reach: model.ReachSystem}}}
+var measuredDescriptor = commandDescriptor{
+	number:      20,
+	decode:      decode[Measured],
+	permissions: verbPermissions{verbMeasured: {Reach: model.ReachSystem}},
+}
 
 // Verb returns the name of the command in audit events and permissions.
 func (Measured) Verb() string { return verbMeasured }
@@ -218,7 +235,8 @@ func (measured Measured) check() evaluator.Problems {
 			names := []string{"raw", "stableRaw"}
 			for k, raw := range []*model.RawResponse{m.Raw, m.StableRaw} {
 				if raw != nil && len(raw.Bytes) > model.MaxRawResponse {
-					return problem(fmt.Sprintf("/rollouts/%d/metrics/%d/%s", i, j, names[k]), "measured.raw", textf("at most %d bytes of a response are kept", model.MaxRawResponse))
+					return problem(fmt.Sprintf("/rollouts/%d/metrics/%d/%s", i, j, names[k]), "measured.raw",
+						textf("at most %d bytes of a response are kept", model.MaxRawResponse))
 				}
 			}
 		}
@@ -275,7 +293,8 @@ func (freeze Freeze) check() evaluator.Problems {
 		return problem("/reason", "command.required", "a reason is required; it is shown to callers that the freeze blocks")
 	}
 	if freeze.Kind != model.FreezeIncident && freeze.Kind != model.FreezeWindow {
-		return problem("/kind", "freeze.kind", textf("invalid freeze kind %q: expected window, or none for an incident; error budgets freeze automatically", freeze.Kind))
+		return problem("/kind", "freeze.kind",
+			textf("invalid freeze kind %q: expected window, or none for an incident; error budgets freeze automatically", freeze.Kind))
 	}
 	return append(checkFreezeScope(freeze.Of, freeze.Flag), checkText("/reason", freeze.Reason, maxReason)...)
 }
@@ -334,7 +353,13 @@ type KillRollouts struct {
 	Reason string `json:"reason,omitempty"`
 }
 
-var killRolloutsDescriptor = commandDescriptor{number: 21, decode: decode[KillRollouts], permissions: verbPermissions{verbKillRollouts: {Role: model.RoleOperator, Reach: model.ReachEnvironment, Also: []model.TokenKind{model.TokenBreakGlass}}}}
+var killRolloutsDescriptor = commandDescriptor{
+	number: 21,
+	decode: decode[KillRollouts],
+	permissions: verbPermissions{
+		verbKillRollouts: {Role: model.RoleOperator, Reach: model.ReachEnvironment, Also: []model.TokenKind{model.TokenBreakGlass}},
+	},
+}
 
 // Verb returns the name of the command in audit events and permissions.
 func (KillRollouts) Verb() string { return verbKillRollouts }

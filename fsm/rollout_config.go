@@ -11,7 +11,8 @@ import (
 func checkConfigPlan(f *evaluator.Flag, p *model.Plan) evaluator.Problems {
 	switch {
 	case f.Kind != evaluator.KindConfig:
-		return problem("/target/value", "rollout.value", "a flag serves variants, and only a config takes a value; name the variant to roll out")
+		return problem("/target/value", "rollout.value",
+			"a flag serves variants, and only a config takes a value; name the variant to roll out")
 	case p.Target.Value == nil:
 		return problem("/target/variant", "rollout.config", "a config has no variants; give its new value with --value, or as target.value")
 	case f.Archived:
@@ -31,7 +32,8 @@ func (d rolloutDraft) checkConfigEdit(t *itemEdit, x model.Override) error {
 		return nil
 	}
 	return withDetail(&model.Error{Kind: model.KindConflict, Target: d.targetName(t), Revision: t.before.Revision},
-		textf("%s controls the config, so you cannot change its value or archive it; %s that first or wait", x.Owner, d.env.removalAction(x.Owner)))
+		textf("%s controls the config, so you cannot change its value or archive it; %s that first or wait",
+			x.Owner, d.env.removalAction(x.Owner)))
 }
 
 // killConfig ends the rollout of a config, so that all users get its stored value again. It reports whether there was a rollout. No kill

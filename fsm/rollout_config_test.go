@@ -53,7 +53,9 @@ func nodeWithConfigRollout(t *testing.T) (*node, string) {
 }
 
 func TestConfigRollout_ReachesAllUsersForEveryType(t *testing.T) {
-	for _, c := range [][3]string{{"number", "30", "45.5"}, {"boolean", "true", "false"}, {"string", `"30s"`, `""`}, {"object", `{"a":1}`, `{"a":[null,2]}`}} {
+	for _, c := range [][3]string{
+		{"number", "30", "45.5"}, {"boolean", "true", "false"}, {"string", `"30s"`, `""`}, {"object", `{"a":1}`, `{"a":[null,2]}`},
+	} {
 		t.Run(c[0], func(t *testing.T) {
 			n, old, next := newNode(t), c[1], c[2]
 			n.putFlags(configJSON(c[0], old, ""))
@@ -117,7 +119,11 @@ func TestConfigRollout_ProtectsTheValue(t *testing.T) {
 		putFlagCommand(t, configJSON("number", "60", "")), putFlagCommand(t, configJSON("number", "45", "")),
 		fsm.SetArchived{Scope: dev, Key: "c", Archived: true}, fsm.DeleteFlag{Scope: dev, Key: "c"},
 		fsm.StartRollout{Scope: dev, Plan: configPlan(t, "60")},
-		fsm.PutSchedule{Scope: dev, Schedule: &model.Schedule{Flag: "c", Action: model.ActionValue, Value: valueTarget(t, "60").Value, Start: model.Instant(n.now + 3_600_000)}},
+		fsm.PutSchedule{
+			Scope: dev, Schedule: &model.Schedule{
+				Flag: "c", Action: model.ActionValue, Value: valueTarget(t, "60").Value, Start: model.Instant(n.now + 3_600_000),
+			},
+		},
 	} {
 		n.requireRejected(model.KindConflict, fsm.Batch{Scope: dev, Commands: []fsm.Command{c}})
 	}
@@ -149,7 +155,8 @@ func TestConfigRollout_RetryStartsFromTheCurrentValue(t *testing.T) {
 	n, id := nodeWithConfigRollout(t)
 	n.transitionRollout(id, model.RolloutActionAbort)
 	n.putFlags(configJSON("number", "45", ""))
-	require.Contains(t, n.requireRejected(model.KindConflict, rolloutTransition(id, model.RolloutActionRetry)).Detail, "has this value already")
+	require.Contains(t, n.requireRejected(model.KindConflict, rolloutTransition(id, model.RolloutActionRetry)).Detail,
+		"has this value already")
 	n.putFlags(configJSON("number", "35", ""))
 	n.transitionRollout(id, model.RolloutActionRetry)
 	users, _ := servedConfigValues(n.env().Snapshot())

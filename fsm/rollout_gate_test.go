@@ -30,18 +30,22 @@ func TestGate_NeedsTwoOfThreeApprovals(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(flagServingOff("f"))
 	approver := model.Grant{Role: model.RoleApprover}
-	bob, cy, di, eve := n.createToken("bob", approver), n.createToken("cy", approver), n.createToken("di", approver), n.createToken("eve", approver)
+	bob, cy, di, eve := n.createToken("bob", approver), n.createToken("cy", approver),
+		n.createToken("di", approver), n.createToken("eve", approver)
 	id := n.startRollout(planWithGates(t, `{"name":"sign-off","approval":{"count":2,"of":["Bob","cy","di"]}}`))
 	require.True(t, n.rollout(id).NeedsHuman())
-	require.ErrorContains(t, n.approveRolloutAs(eve, id), "no gate of this step accepts your approval; gate sign-off: 0 of 2 approvals; ask Bob, cy, di")
+	require.ErrorContains(t, n.approveRolloutAs(eve, id),
+		"no gate of this step accepts your approval; gate sign-off: 0 of 2 approvals; ask Bob, cy, di")
 	require.NoError(t, n.approveRolloutAs(bob, id))
 	require.ErrorContains(t, n.approveRolloutAs(bob, id), "you have approved it already")
-	require.Equal(t, "1 of 2 approvals; ask cy, di", n.evaluateGates(id, model.GateObservation{Name: "sign-off", Open: true})[0].Why, "no observation opens it")
+	require.Equal(t, "1 of 2 approvals; ask cy, di", n.evaluateGates(id, model.GateObservation{Name: "sign-off", Open: true})[0].Why,
+		"no observation opens it")
 	require.NoError(t, n.approveRolloutAs(cy, id))
 	require.Equal(t, "approved by bob, cy", n.rollout(id).Gates[0].Why)
 
 	n.mustApply(fsm.RevokeToken{Tenant: dev.Tenant, ID: cy.Token})
-	require.ErrorContains(t, n.apply(n.controllerProposal(id, model.RolloutActionAdvance, "")).Err, "gates not open: sign-off", "the move was on its way")
+	require.ErrorContains(t, n.apply(n.controllerProposal(id, model.RolloutActionAdvance, "")).Err,
+		"gates not open: sign-off", "the move was on its way")
 	n.evaluateGates(id)
 	require.NoError(t, n.approveRolloutAs(di, id))
 	n.transitionAsController(id, model.RolloutActionAdvance)
@@ -63,9 +67,12 @@ func TestGate_UsesCurrentPolicy(t *testing.T) {
 	n.putFlags(flagServingOff("f"))
 	id := n.startRollout(planWithGates(t, `{"name":"rules","policy":{}}`))
 	require.True(t, n.rollout(id).Gates.Open())
-	n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{RequiredApprovals: new(1), Approvers: &[]string{"sre"}, MaxStep: new(20_000)}})
+	n.mustApply(fsm.SetPolicy{
+		Scope: dev, Policy: model.Policy{RequiredApprovals: new(1), Approvers: &[]string{"sre"}, MaxStep: new(20_000)},
+	})
 	n.mustApply(fsm.Freeze{Scope: dev, Reason: "incident"})
-	require.Equal(t, "frozen: incident; the raise from 0% to 50% is larger than the 20% that are allowed; 0 of 1 approvals; ask group sre", n.evaluateGates(id)[0].Why)
+	require.Equal(t, "frozen: incident; the raise from 0% to 50% is larger than the 20% that are allowed; 0 of 1 approvals; ask group sre",
+		n.evaluateGates(id)[0].Why)
 	n.mustApply(fsm.Unfreeze{Scope: dev})
 	require.ErrorContains(t, n.approveRolloutAs(n.createToken("eve", model.Grant{Role: model.RoleApprover}), id), "accepts your approval")
 	require.NoError(t, n.approveRolloutAs(n.createToken("bob", model.Grant{Role: model.RoleApprover, Groups: []string{"sre"}}), id))
@@ -77,7 +84,8 @@ func TestGate_UsesCurrentPolicy(t *testing.T) {
 func TestGate_WaitsForAnotherRollout(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(flagServingOff("f"), flagServingOff("api"))
-	id := n.startRollout(planWithGates(t, `{"name":"half","rollout":{"flag":"api","weight":50}},{"name":"all","rollout":{"flag":"api","variant":"on"}}`))
+	id := n.startRollout(
+		planWithGates(t, `{"name":"half","rollout":{"flag":"api","weight":50}},{"name":"all","rollout":{"flag":"api","variant":"on"}}`))
 	p, other := planWithMetric(t, 0, `[{"setWeight":10},{"hold":{}},{"setWeight":50},{"hold":{}}]`), ""
 	p.Flag = "api"
 	moves := func(list ...model.RolloutAction) func() {
@@ -150,7 +158,10 @@ func TestStartRollout_RejectsUnsatisfiableGate(t *testing.T) {
 // addSampleGates has a rollout that waits at gates.
 func addSampleGates(n *node) {
 	n.putFlags(flagServingOff("gated"))
-	p := planWithGates(n.t, `{"name":"hours","window":{"days":["mon"]}},{"name":"rules","policy":{}},{"name":"other","rollout":{"flag":"compared","weight":10}}`)
+	p := planWithGates(
+		n.t,
+		`{"name":"hours","window":{"days":["mon"]}},{"name":"rules","policy":{}},{"name":"other","rollout":{"flag":"compared","weight":10}}`,
+	)
 	p.Flag, p.Name = "gated", "gated"
 	n.evaluateGates(n.startRollout(p), model.GateObservation{Name: "hours", Why: "opens on Monday"})
 }

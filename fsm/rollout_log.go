@@ -90,23 +90,24 @@ const (
 
 // rolloutNotificationData is the Data of a rollout notification.
 type rolloutNotificationData struct {
-	Rollout    string              `json:"rollout"`
-	Flag       string              `json:"flag"`
-	Seat       string              `json:"seat"`
-	Candidate  string              `json:"candidate"`
-	Stable     string              `json:"stable"`
-	Attempt    int                 `json:"attempt"`
-	Event      uint64              `json:"event,omitzero"` // sequence number in the rollout's history
-	Move       model.RolloutAction `json:"move,omitempty"`
-	Step       int                 `json:"step"`
-	Steps      int                 `json:"steps"`
-	Weight     model.Percent       `json:"weight"`
-	Phase      model.Phase         `json:"phase"`
-	Reason     model.Reason        `json:"reason,omitempty"` // why it waits; with several reasons, the newest or the most serious remaining one
-	NeedsHuman bool                `json:"needsHuman"`
-	Override   bool                `json:"override,omitzero"`
-	Rule       string              `json:"rule,omitempty"`
-	Why        string              `json:"why,omitempty"`
+	Rollout   string              `json:"rollout"`
+	Flag      string              `json:"flag"`
+	Seat      string              `json:"seat"`
+	Candidate string              `json:"candidate"`
+	Stable    string              `json:"stable"`
+	Attempt   int                 `json:"attempt"`
+	Event     uint64              `json:"event,omitzero"` // sequence number in the rollout's history
+	Move      model.RolloutAction `json:"move,omitempty"`
+	Step      int                 `json:"step"`
+	Steps     int                 `json:"steps"`
+	Weight    model.Percent       `json:"weight"`
+	Phase     model.Phase         `json:"phase"`
+	// why it waits; with several reasons, the newest or the most serious remaining one
+	Reason     model.Reason `json:"reason,omitempty"`
+	NeedsHuman bool         `json:"needsHuman"`
+	Override   bool         `json:"override,omitzero"`
+	Rule       string       `json:"rule,omitempty"`
+	Why        string       `json:"why,omitempty"`
 }
 
 // recordEvent appends an event to the rollout's history and the rollout log, and notifies the plan's receivers.
@@ -138,11 +139,34 @@ func (e *Environment) NotificationsOf(r *model.Rollout, revision uint64) (list [
 }
 
 func rolloutNotificationOf(e *Environment, r *model.Rollout, kind string, event *model.Event) Notification {
-	data := rolloutNotificationData{Rollout: r.ID, Flag: r.Flag, Seat: r.Seat, Candidate: r.Candidate, Stable: r.Stable, Attempt: event.Attempt,
-		Event: event.Seq, Move: event.Move, Step: event.Step, Steps: len(r.Steps()), Weight: event.Weight, Phase: event.Phase,
-		Reason: cmp.Or(event.Added, event.Pause), NeedsHuman: event.Phase == model.PhasePaused && event.Pause.NeedsOperator(), Override: event.Override,
-		Rule: event.Rule, Why: event.Why}
-	return Notification{Kind: kind, Tenant: e.tenant, Environment: e.key, Subject: nodeName(model.ObjectRollout, r.ID), Actor: event.Actor, Data: mustEncode(data)}
+	data := rolloutNotificationData{
+		Rollout:   r.ID,
+		Flag:      r.Flag,
+		Seat:      r.Seat,
+		Candidate: r.Candidate,
+		Stable:    r.Stable,
+		Attempt:   event.Attempt,
+		Event:     event.Seq,
+		Move:      event.Move,
+		Step:      event.Step,
+		Steps:     len(r.Steps()),
+		Weight:    event.Weight,
+		Phase:     event.Phase,
+		Reason:    cmp.Or(event.Added, event.Pause),
+		NeedsHuman: event.Phase == model.PhasePaused &&
+			event.Pause.NeedsOperator(),
+		Override: event.Override,
+		Rule:     event.Rule,
+		Why:      event.Why,
+	}
+	return Notification{
+		Kind:        kind,
+		Tenant:      e.tenant,
+		Environment: e.key,
+		Subject:     nodeName(model.ObjectRollout, r.ID),
+		Actor:       event.Actor,
+		Data:        mustEncode(data),
+	}
 }
 
 // notificationKind returns the notification kind of an event. The first matching case wins, so a completion is reported as such regardless
@@ -167,8 +191,15 @@ func notificationKind(e *model.Event) string {
 func (t rolloutTable) notifyFrozen(e *Environment, f *model.Frozen) {
 	for _, r := range e.LiveRollouts() {
 		if r.Phase.Live() {
-			t.notify(e, r, NotificationFrozen, model.Event{Attempt: r.Attempt, Step: r.Step, Weight: r.Weight, Phase: r.Phase, Pause: r.Reason,
-				Actor: f.By, Why: f.Reason})
+			t.notify(e, r, NotificationFrozen, model.Event{
+				Attempt: r.Attempt,
+				Step:    r.Step,
+				Weight:  r.Weight,
+				Phase:   r.Phase,
+				Pause:   r.Reason,
+				Actor:   f.By,
+				Why:     f.Reason,
+			})
 		}
 	}
 }

@@ -16,8 +16,10 @@ import (
 // recordRawMeasurement stores one measurement with its raw response, and returns the new log rows.
 func (n *node) recordRawMeasurement(id string, raw []byte) []model.Written {
 	n.t.Helper()
-	c := fsm.Measured{Rollouts: []fsm.RolloutMeasured{{Scope: dev, ID: id, Metrics: []model.MetricMeasured{{Run: n.rollout(id).OpenRuns()[0].ID,
-		Query: "q", Measurement: model.Measurement{Verdict: model.VerdictSuccessful, Value: "[0]"}, Raw: model.NewRawResponse(raw)}}}}}
+	c := fsm.Measured{
+		Rollouts: []fsm.RolloutMeasured{{Scope: dev, ID: id, Metrics: []model.MetricMeasured{{Run: n.rollout(id).OpenRuns()[0].ID,
+			Query: "q", Measurement: model.Measurement{Verdict: model.VerdictSuccessful, Value: "[0]"}, Raw: model.NewRawResponse(raw)}}}},
+	}
 	out := n.apply(&fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem, ID: "pilot"}, ControllerTerm: n.term, Command: n.encode(c)})
 	require.NoError(n.t, out.Err)
 	return n.store.State().RolloutLog().NewEvents()
@@ -134,7 +136,9 @@ func TestMeasured_DroppedAndOversizedResponses(t *testing.T) {
 			{Run: late, Measurement: model.Measurement{Verdict: model.VerdictFailed}, Raw: raw}}}}}
 	}
 	seq, _ := n.store.State().RolloutLog().AuditHead()
-	out := n.apply(&fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem}, ControllerTerm: n.term, Command: n.encode(measured(model.NewRawResponse([]byte("x"))))})
+	out := n.apply(&fsm.Proposal{
+		Actor: model.Actor{Kind: model.ActorSystem}, ControllerTerm: n.term, Command: n.encode(measured(model.NewRawResponse([]byte("x")))),
+	})
 	require.NoError(t, out.Err)
 	now, _ := n.store.State().RolloutLog().AuditHead()
 	require.Equal(t, seq, now, "it belongs to a run that is over")

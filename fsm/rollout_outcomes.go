@@ -23,9 +23,18 @@ func (d rolloutDraft) outcomeMetrics(c StartRollout) (metrics []model.OutcomeMet
 		case !ok:
 			reject(at, "metric %q not found; create it before starting the rollout", key)
 		case !m.PerUser():
-			reject(at, "metric %q comes from Prometheus, but outcomes compares users: name a metric that counts an event, or use prometheus in the plan", key)
+			reject(
+				at,
+				"metric %q comes from Prometheus, but outcomes compares users: name a metric that counts an event, or use prometheus in the plan",
+				key,
+			)
 		case !m.Kind.IsRate():
-			reject(at, "metric %q is a %s, but only users with and without an event can be compared while the weight changes: name one of kind rate or quantile", key, m.Kind)
+			reject(
+				at,
+				"metric %q is a %s, but only users with and without an event can be compared while the weight changes: name one of kind rate or quantile",
+				key,
+				m.Kind,
+			)
 		case c.Plan.EarlyPromote && m.Margin == 0 && !c.Plan.DryRun(by.Name):
 			reject(at, "metric %q cannot be proven safe, so it cannot end a hold early: give it a margin, or remove earlyPromote", key)
 		case !slices.ContainsFunc(metrics, func(known model.OutcomeMetric) bool { return known.Key == key }):

@@ -17,13 +17,22 @@ const outcomePlanJSON = `{"name":"p","flag":"f","target":{"variant":"on"},"steps
 func nodeWithOutcomeRollout(t *testing.T) (*node, string) {
 	n := newNode(t)
 	n.putFlags(flagServingOff("f"))
-	n.mustApply(fsm.PutMetric{Scope: dev, Metric: &model.OutcomeMetric{Key: "errors", Kind: model.OutcomeRate, Event: "error", Good: model.GoodDown, Window: 60_000}})
+	n.mustApply(fsm.PutMetric{
+		Scope:  dev,
+		Metric: &model.OutcomeMetric{Key: "errors", Kind: model.OutcomeRate, Event: "error", Good: model.GoodDown, Window: 60_000},
+	})
 	return n, n.startRollout(decodePlan(t, outcomePlanJSON))
 }
 
 func (n *node) recordRolloutOutcomes(id string, attempt int, seq uint64, until, people int64) fsm.Outcome {
-	return n.apply(&fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem}, Command: n.encode(fsm.RecordOutcomes{Scope: dev, Rollout: id, Attempt: attempt, Blocks: []model.OutcomeBlock{
-		{Metric: "errors", Seq: seq, Until: until, Arms: []model.OutcomeCount{{People: people}, {People: 1}}, Evidence: []model.OutcomeEvidence{{Worse: 5}}}}})})
+	return n.apply(&fsm.Proposal{
+		Actor: model.Actor{Kind: model.ActorSystem},
+		Command: n.encode(fsm.RecordOutcomes{Scope: dev, Rollout: id, Attempt: attempt, Blocks: []model.OutcomeBlock{
+			{
+				Metric: "errors", Seq: seq, Until: until, Arms: []model.OutcomeCount{{People: people}, {People: 1}},
+				Evidence: []model.OutcomeEvidence{{Worse: 5}},
+			}}}),
+	})
 }
 
 func TestRecordOutcomes_CountsRolloutUsersPerWeight(t *testing.T) {
@@ -59,7 +68,9 @@ func TestRecordOutcomes_KeepsTheTotalsOfTheCurrentWeight(t *testing.T) {
 	n, id := nodeWithOutcomeRollout(t)
 	report := func(round int, seq uint64, verdicts ...model.OutcomeVerdict) fsm.RecordOutcomes {
 		return fsm.RecordOutcomes{Scope: dev, Rollout: id, Attempt: 1, Weight: &model.WeightReport{Round: round, Exposed: []int64{90, 10},
-			Blocks: []model.OutcomeBlock{{Metric: "errors", Seq: seq, Until: n.now + 1, Arms: []model.OutcomeCount{{People: 9}, {People: 1}}, Verdicts: verdicts}}}}
+			Blocks: []model.OutcomeBlock{
+				{Metric: "errors", Seq: seq, Until: n.now + 1, Arms: []model.OutcomeCount{{People: 9}, {People: 1}}, Verdicts: verdicts},
+			}}}
 	}
 	totals := func() *model.MetricOutcomes { return &n.rollout(id).AtWeight.Metrics[0] }
 	harm := model.OutcomeVerdict{Arm: 1, Worse: true}
@@ -87,7 +98,8 @@ func TestRecordOutcomes_KeepsTheTotalsOfTheCurrentWeight(t *testing.T) {
 
 func TestCheckSupported_OutcomePlansNeedNewerVersion(t *testing.T) {
 	n := nodeAtOldestVersion(t)
-	require.ErrorContains(t, n.store.State().CheckSupported(fsm.StartRollout{Scope: dev, Plan: decodePlan(t, outcomePlanJSON)}), "it needs cluster version 3")
+	require.ErrorContains(t, n.store.State().CheckSupported(fsm.StartRollout{Scope: dev, Plan: decodePlan(t, outcomePlanJSON)}),
+		"it needs cluster version 3")
 }
 
 // addSampleOutcomeRollout adds a rollout with recorded outcomes to the sample log.

@@ -25,9 +25,14 @@ func TestMaxStep_RejectsLargeRolloutSteps(t *testing.T) {
 		require.Equal(t, field, e.Problems[0].Field, list)
 		require.Equal(t, "policy.max-step", e.Problems[0].Code)
 	}
-	n.requireRejected(model.KindInvalid, fsm.StartRollout{Scope: dev, Plan: decodePlan(t, `{"name":"p","flag":"f","target":{"variant":"on"},"strategy":"blueGreen","analysis":"none","blueGreen":{}}`)})
+	n.requireRejected(model.KindInvalid, fsm.StartRollout{
+		Scope: dev, Plan: decodePlan(t,
+			`{"name":"p","flag":"f","target":{"variant":"on"},"strategy":"blueGreen","analysis":"none","blueGreen":{}}`),
+	})
 	id := n.startRollout(planWithSteps(t, `[{"setWeight":10},{"hold":"1h"},{"setWeight":60},{"hold":"1h"}]`))
-	n.requireRejected(model.KindInvalid, fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionPromoteFull, Reason: "in a hurry"})
+	n.requireRejected(model.KindInvalid, fsm.TransitionRollout{
+		Scope: dev, ID: id, Move: model.RolloutActionPromoteFull, Reason: "in a hurry",
+	})
 	n.transitionRollout(id, model.RolloutActionAbort)
 
 	protected := true

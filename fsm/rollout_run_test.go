@@ -24,8 +24,10 @@ func TestAnalysis_MetricPhases(t *testing.T) {
 	}{
 		{"nothing measured", model.Metric{}, model.MetricState{}, model.RunPending},
 		{"3 failures, 2 tolerated", model.Metric{Interval: 1000, FailureLimit: 2}, model.MetricState{Count: 3, Failed: 3}, model.RunFailed},
-		{"3 failures, 3 tolerated", model.Metric{Interval: 1000, FailureLimit: 3}, model.MetricState{Count: 3, Failed: 3}, model.RunRunning},
-		{"the first failure is enough by default", model.Metric{Interval: 1000}, model.MetricState{Count: 4, Failed: 1, Successful: 3}, model.RunFailed},
+		{"3 failures, 3 tolerated", model.Metric{Interval: 1000, FailureLimit: 3},
+			model.MetricState{Count: 3, Failed: 3}, model.RunRunning},
+		{"the first failure is enough by default", model.Metric{Interval: 1000},
+			model.MetricState{Count: 4, Failed: 1, Successful: 3}, model.RunFailed},
 		{"both limits, neither reached", model.Metric{Interval: 1000, Count: 10, FailureLimit: 4, ConsecutiveSuccessLimit: 4},
 			model.MetricState{Count: 10, Failed: 4, Successful: 6, ConsecutiveSuccess: 3}, model.RunInconclusive},
 		{"both limits, failures first", model.Metric{Interval: 1000, Count: 10, FailureLimit: 4, ConsecutiveSuccessLimit: 4},
@@ -34,14 +36,23 @@ func TestAnalysis_MetricPhases(t *testing.T) {
 			model.MetricState{Count: 10, Failed: 4, Successful: 6, ConsecutiveSuccess: 4}, model.RunSuccessful},
 		{"only the success limit, not reached", model.Metric{Interval: 1000, Count: 5, FailureLimit: off, ConsecutiveSuccessLimit: 4},
 			model.MetricState{Count: 5, Successful: 4, Failed: 1, ConsecutiveSuccess: 3}, model.RunFailed},
-		{"four errors in a row are borne", model.Metric{Interval: 1000}, model.MetricState{Errors: 4, ConsecutiveErrors: 4}, model.RunRunning},
+		{"four errors in a row are borne", model.Metric{Interval: 1000},
+			model.MetricState{Errors: 4, ConsecutiveErrors: 4}, model.RunRunning},
 		{"the fifth is not", model.Metric{Interval: 1000}, model.MetricState{Errors: 5, ConsecutiveErrors: 5}, model.RunError},
-		{"a limit of five", model.Metric{Interval: 1000, ConsecutiveErrorLimit: &five}, model.MetricState{Errors: 5, ConsecutiveErrors: 5}, model.RunRunning},
-		{"no limit", model.Metric{Interval: 1000, ConsecutiveErrorLimit: &off}, model.MetricState{Errors: 50, ConsecutiveErrors: 50}, model.RunRunning},
+		{"a limit of five", model.Metric{Interval: 1000, ConsecutiveErrorLimit: &five},
+			model.MetricState{Errors: 5, ConsecutiveErrors: 5}, model.RunRunning},
+		{"no limit", model.Metric{Interval: 1000, ConsecutiveErrorLimit: &off},
+			model.MetricState{Errors: 50, ConsecutiveErrors: 50}, model.RunRunning},
 		{"one inconclusive answer", model.Metric{Interval: 1000}, model.MetricState{Count: 1, Inconclusive: 1}, model.RunInconclusive},
 		{"count reached", model.Metric{}, model.MetricState{Count: 1, Successful: 1}, model.RunSuccessful},
-		{"no data for an hour", model.Metric{Interval: 1000}, model.MetricState{NoData: 9, NoDataSince: startMillis - 3_600_000}, model.RunNoData},
-		{"no data for less", model.Metric{Interval: 1000}, model.MetricState{NoData: 9, NoDataSince: startMillis - 3_599_999}, model.RunRunning},
+		{
+			"no data for an hour", model.Metric{Interval: 1000},
+			model.MetricState{NoData: 9, NoDataSince: startMillis - 3_600_000}, model.RunNoData,
+		},
+		{
+			"no data for less", model.Metric{Interval: 1000},
+			model.MetricState{NoData: 9, NoDataSince: startMillis - 3_599_999}, model.RunRunning,
+		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			got, reason := c.state.Evaluate(&c.metric, startMillis)
@@ -83,7 +94,9 @@ func TestAnalysis_RunEndsWithWorstMetric(t *testing.T) {
 
 // Completing before any measurement cancels the run instead of marking it successful.
 func TestAnalysis_CompletionWithoutMeasurementsCancelsRun(t *testing.T) {
-	for verdict, want := range map[model.Verdict]model.RunPhase{model.VerdictSuccessful: model.RunSuccessful, model.VerdictNoData: model.RunCancelled} {
+	for verdict, want := range map[model.Verdict]model.RunPhase{
+		model.VerdictSuccessful: model.RunSuccessful, model.VerdictNoData: model.RunCancelled,
+	} {
 		n := newNode(t)
 		n.putFlags(flagServingOff("f"))
 		id := n.startRollout(planWithMetric(t, 0, `[{"setWeight":10},{"hold":{}}]`))
@@ -101,7 +114,8 @@ func TestHold_NeedsEvidenceSinceLastIncrease(t *testing.T) {
 	id := n.startRollout(planWithMetric(t, 0, `[{"setWeight":10},{"hold":"10s"},{"setWeight":20},{"hold":"10s"}]`))
 	n.transitionAsController(id, model.RolloutActionAdvance)
 	n.now += 60 * secondMillis
-	require.Contains(t, n.requireProposalRejected(model.KindIllegal, n.controllerProposal(id, model.RolloutActionAdvance, "")).Detail, "errors")
+	require.Contains(t, n.requireProposalRejected(model.KindIllegal, n.controllerProposal(id, model.RolloutActionAdvance, "")).Detail,
+		"errors")
 	n.recordVerdicts(id, model.VerdictSuccessful)
 	n.transitionAsController(id, model.RolloutActionAdvance)
 	require.Equal(t, model.Percent(20_000), n.rollout(id).Weight)

@@ -26,7 +26,9 @@ func (d rolloutDraft) checkPlan(c Command, p *model.Plan) (stable string, err er
 	serve := model.ServeAt(f, rolloutTarget)
 	switch {
 	case p.Target.Value != nil, f.Kind == evaluator.KindConfig && d.state.version >= stateversion.Templates:
-		problems, serve = checkConfigPlan(f, p), &evaluator.Serve{Variant: ifElse(p.Target.ServedBy(f, rolloutTarget), model.ConfigCandidate, model.ConfigStable)}
+		problems, serve = checkConfigPlan(f, p), &evaluator.Serve{
+			Variant: ifElse(p.Target.ServedBy(f, rolloutTarget), model.ConfigCandidate, model.ConfigStable),
+		}
 	case f.Kind == evaluator.KindConfig:
 		problems = problem("/flag", "rollout.config", "a config has one value; only flags are rolled out")
 	case f.Archived:
@@ -36,9 +38,11 @@ func (d rolloutDraft) checkPlan(c Command, p *model.Plan) (stable string, err er
 	case model.Killed(t.overrides):
 		problems = problem("/flag", "rollout.killed", "the flag is killed; unkill it first")
 	case serve == nil:
-		problems = problem("/seat", "rollout.seat", textf("the flag has no %q; set controls to default, or to rule:ID with one of its rules", rolloutTarget))
+		problems = problem("/seat", "rollout.seat",
+			textf("the flag has no %q; set controls to default, or to rule:ID with one of its rules", rolloutTarget))
 	case serve.Split != nil:
-		problems = problem("/seat", "rollout.split", "the default or rule that the plan controls serves a split; let it serve one variant first, which is the stable one")
+		problems = problem("/seat", "rollout.split",
+			"the default or rule that the plan controls serves a split; let it serve one variant first, which is the stable one")
 	case !slices.ContainsFunc(f.Variants, func(v evaluator.Variant) bool { return v.Key == p.Target.Variant }):
 		problems = problem("/target/variant", "rollout.variant", textf("the flag has no variant %q", p.Target.Variant))
 	}
@@ -82,15 +86,22 @@ func (d *draft) checkTargetFreeFor(c Command, flag, rolloutTarget, owner string)
 				err.Op, err.Target = c.Verb(), c.target().String()
 				return err
 			}
-			detail := textf("%[3]s controls the %[1]s of flag %[2]q; %[4]s that first, or replace a rollout with supersede", rolloutTargetMessage(rolloutTarget), flag, x.Owner, d.env.removalAction(x.Owner))
+			detail := textf("%[3]s controls the %[1]s of flag %[2]q; %[4]s that first, or replace a rollout with supersede",
+				rolloutTargetMessage(rolloutTarget), flag, x.Owner, d.env.removalAction(x.Owner))
 			if _, ok := c.(TransitionExperiment); ok { // an experiment cannot supersede; other commands keep their released message
 				end := string(d.env.removalAction(x.Owner))
 				if strings.HasPrefix(x.Owner, model.OwnerSchedule) {
 					end = "delete"
 				}
-				detail = textf("%s controls the %s of flag %q; %s it, or wait until it has ended", strings.Replace(x.Owner, "/", " ", 1), rolloutTarget, flag, end)
+				detail = textf("%s controls the %s of flag %q; %s it, or wait until it has ended",
+					strings.Replace(x.Owner, "/", " ", 1), rolloutTarget, flag, end)
 			}
-			return withDetail(&model.Error{Kind: model.KindConflict, Op: c.Verb(), Target: c.target().String(), Revision: x.Revision}, detail)
+			return withDetail(&model.Error{
+				Kind:     model.KindConflict,
+				Op:       c.Verb(),
+				Target:   c.target().String(),
+				Revision: x.Revision,
+			}, detail)
 		}
 	}
 	return nil
@@ -121,7 +132,8 @@ func (d rolloutDraft) checkFlagEdit(t *itemEdit) error {
 		return nil
 	}
 	for _, x := range t.oldOverrides {
-		if x.Effect == nil || x.Schedule != nil || !slices.ContainsFunc(t.overrides, func(y model.Override) bool { return y.Owner == x.Owner }) {
+		if x.Effect == nil || x.Schedule != nil ||
+			!slices.ContainsFunc(t.overrides, func(y model.Override) bool { return y.Owner == x.Owner }) {
 			continue
 		}
 		if x.Effect.Candidate != nil {
@@ -131,13 +143,19 @@ func (d rolloutDraft) checkFlagEdit(t *itemEdit) error {
 		f, old := t.flagDefinition(), t.before.Flag()
 		previous, is := model.ServeAt(old, x.Seat), model.ServeAt(f, x.Seat)
 		switch {
-		case is == nil, previous.Variant != is.Variant, is.Split != nil && previous.Split == nil, f.Archived && !old.Archived, !model.HasVariants(f, x.Effect):
+		case is == nil, previous.Variant != is.Variant, is.Split != nil && previous.Split == nil,
+			f.Archived && !old.Archived, !model.HasVariants(f, x.Effect):
 			if controls != nil {
 				controls.Target = d.targetName(t)
 				return controls
 			}
 			return withDetail(&model.Error{Kind: model.KindConflict, Target: d.targetName(t), Revision: t.before.Revision},
-				textf("%s controls its %s, so you cannot change what that serves, remove the variants in use, or archive the flag; %s that first or wait", x.Owner, rolloutTargetMessage(x.Seat), d.env.removalAction(x.Owner)))
+				textf(
+					"%s controls its %s, so you cannot change what that serves, remove the variants in use, or archive the flag; %s that first or wait",
+					x.Owner,
+					rolloutTargetMessage(x.Seat),
+					d.env.removalAction(x.Owner),
+				))
 		}
 	}
 	return nil
@@ -146,7 +164,8 @@ func (d rolloutDraft) checkFlagEdit(t *itemEdit) error {
 // checkFlagDeletion rejects deleting a flag with a rollout or an experiment, or a segment that a rollout uses now or in a later step.
 func (d rolloutDraft) checkFlagDeletion(t *itemEdit) error {
 	reject := func(owner string) error {
-		return withDetail(&model.Error{Kind: model.KindConflict, Target: d.targetName(t)}, textf("%s needs it; %s that first", owner, d.env.removalAction(owner)))
+		return withDetail(&model.Error{Kind: model.KindConflict, Target: d.targetName(t)},
+			textf("%s needs it; %s that first", owner, d.env.removalAction(owner)))
 	}
 	if t.kind == model.ObjectFlag {
 		for _, x := range t.oldOverrides {

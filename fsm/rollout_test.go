@@ -140,7 +140,8 @@ func TestRollout_PromoteOverridesAnalysis(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(flagServingOff("f"))
 	long := `{"analysis":{"metrics":[` + errorMetricJSON + `]}}`
-	id := n.startRollout(decodePlan(t, `{"name":"p","flag":"f","target":{"variant":"on"},"steps":[{"hold":"24h"},`+long+`,{"hold":{}},`+long+`]}`))
+	id := n.startRollout(
+		decodePlan(t, `{"name":"p","flag":"f","target":{"variant":"on"},"steps":[{"hold":"24h"},`+long+`,{"hold":{}},`+long+`]}`))
 	n.transitionRollout(id, model.RolloutActionPromote)
 	require.Len(t, n.rollout(id).OpenRuns(), 1)
 	n.transitionRollout(id, model.RolloutActionPromote)
@@ -177,9 +178,13 @@ func TestRollout_RepeatedAbortIsIdempotent(t *testing.T) {
 	require.Equal(t, before, n.store.State().DomainHash())
 	require.Equal(t, model.PhaseRolledBack, n.rollout(id).Phase)
 	require.Len(t, n.rollout(id).History(), 2)
-	for _, m := range []model.RolloutAction{model.RolloutActionPause, model.RolloutActionResume, model.RolloutActionPromote, model.RolloutActionSkip, model.RolloutActionApprove} {
+	for _, m := range []model.RolloutAction{
+		model.RolloutActionPause, model.RolloutActionResume, model.RolloutActionPromote,
+		model.RolloutActionSkip, model.RolloutActionApprove,
+	} {
 		if m != model.RolloutActionPause {
-			require.Contains(t, n.requireRejected(model.KindIllegal, fsm.TransitionRollout{Scope: dev, ID: id, Move: m, Reason: "x"}).Detail, "rolled_back")
+			require.Contains(t,
+				n.requireRejected(model.KindIllegal, fsm.TransitionRollout{Scope: dev, ID: id, Move: m, Reason: "x"}).Detail, "rolled_back")
 		}
 	}
 }
@@ -260,7 +265,8 @@ func TestFreeze_BlocksIncreasesAndExtendsHolds(t *testing.T) {
 	n.mustApply(fsm.Freeze{Scope: dev, Reason: "incident 7", For: model.Duration(7 * 60 * secondMillis)})
 	frozenAt := n.now
 	n.now += 120 * secondMillis
-	require.Contains(t, n.requireProposalRejected(model.KindFrozen, n.controllerProposal(id, model.RolloutActionAdvance, "")).Detail, "incident 7")
+	require.Contains(t, n.requireProposalRejected(model.KindFrozen, n.controllerProposal(id, model.RolloutActionAdvance, "")).Detail,
+		"incident 7")
 	n.requireRejected(model.KindFrozen, fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionPromote})
 	n.requireRejected(model.KindFrozen, fsm.StartRollout{Scope: dev, Plan: planWithSteps(t, `[{"setWeight":10},{"hold":"60s"}]`)})
 	n.now = frozenAt + 8*60*secondMillis

@@ -53,7 +53,8 @@ func (d rolloutDraft) start(c StartRollout) error {
 		r.Template = c.Template
 	}
 	if _, taken := d.env.Rollout(r.ID); taken {
-		return withDetail(&model.Error{Kind: model.KindExists, Op: c.Verb(), Target: c.target().String()}, "one command cannot start two rollouts of one plan")
+		return withDetail(&model.Error{Kind: model.KindExists, Op: c.Verb(), Target: c.target().String()},
+			"one command cannot start two rollouts of one plan")
 	}
 	atOnce := ""
 	if d.inRollbackWindow(r) {
@@ -87,7 +88,8 @@ func (d rolloutDraft) performAction(c TransitionRollout) error {
 	if f := d.env.FrozenFor(old.Flag); f != nil && c.Move.BlockedByFreeze() {
 		return frozenError(c, f)
 	}
-	if c.Move == model.RolloutActionRetry && d.state.version >= stateversion.RetryPolicy { // the policy may be stricter than at the first start
+	// the policy may be stricter than at the first start
+	if c.Move == model.RolloutActionRetry && d.state.version >= stateversion.RetryPolicy {
 		if err := d.checkPlanPolicy(c, old.Plan()); err != nil {
 			return err
 		}
@@ -112,7 +114,8 @@ func (d rolloutDraft) performAction(c TransitionRollout) error {
 // evaluateGates stores the current verdicts of the gates of a rollout's step.
 func (d rolloutDraft) evaluateGates(c EvaluateGates) error {
 	if d.proposal.ControllerTerm == 0 || d.proposal.ExpectedRevision == nil {
-		return withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb(), Target: c.target().String()}, "a gate evaluation must include the controller's term and the rollout's revision")
+		return withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb(), Target: c.target().String()},
+			"a gate evaluation must include the controller's term and the rollout's revision")
 	}
 	old, ok := d.env.Rollout(c.ID)
 	if !ok || len(old.Gates) == 0 {
@@ -176,7 +179,8 @@ type rolloutRules struct {
 
 // MayApprove reports whether the actor has the permission at the current entry.
 func (r rolloutRules) MayApprove(by model.Actor) bool {
-	return Can(r.draft.state, by, r.command.Verb(), r.command.target()) == nil && r.draft.state.CheckScope(r.draft.before, by, r.command) == nil
+	return Can(r.draft.state, by, r.command.Verb(), r.command.target()) == nil &&
+		r.draft.state.CheckScope(r.draft.before, by, r.command) == nil
 }
 
 // Fits validates the plan against the flag's current definition.
@@ -207,7 +211,8 @@ func (d rolloutDraft) clearTarget(c StartRollout, flag, rolloutTarget string) er
 		case r.Previewed:
 			d.end(model.ActionRequest{Move: model.RolloutActionDismiss}, r, model.EventDismissed)
 		case c.Supersede:
-			d.end(model.ActionRequest{Move: model.RolloutActionSupersede, Reason: recordf("replaced by a rollout of plan %s", c.Plan.Name)}, r, model.EventSuperseded)
+			d.end(model.ActionRequest{Move: model.RolloutActionSupersede, Reason: recordf("replaced by a rollout of plan %s", c.Plan.Name)},
+				r, model.EventSuperseded)
 		}
 	}
 	return d.checkTargetFree(c, flag, rolloutTarget)
@@ -251,9 +256,19 @@ func (d rolloutDraft) commit(m *model.Transition) {
 	}
 	s.rolloutTable().put(d.env, m.Old, r)
 	d.otherDataChanged = true
-	row := model.Audit{Index: s.index, At: s.now, Actor: d.proposal.Actor, RequestID: d.proposal.RequestID, Correlation: d.proposal.Correlation,
-		Tenant: d.env.tenant, Environment: d.env.key, Verb: "rollout." + string(m.Event.Move),
-		Target: nodeName(model.ObjectRollout, r.ID), After: r.Digest().Hex(), Reason: cmp.Or(m.Event.Why, d.proposal.Comment)}
+	row := model.Audit{
+		Index:       s.index,
+		At:          s.now,
+		Actor:       d.proposal.Actor,
+		RequestID:   d.proposal.RequestID,
+		Correlation: d.proposal.Correlation,
+		Tenant:      d.env.tenant,
+		Environment: d.env.key,
+		Verb:        "rollout." + string(m.Event.Move),
+		Target:      nodeName(model.ObjectRollout, r.ID),
+		After:       r.Digest().Hex(),
+		Reason:      cmp.Or(m.Event.Why, d.proposal.Comment),
+	}
 	if d.appliedChange != nil {
 		row.Approvals = d.approverNames
 	}
@@ -310,7 +325,8 @@ func (d rolloutDraft) abort(r *model.Rollout, reason string) {
 		d.end(model.ActionRequest{Move: model.RolloutActionAbort, Reason: reason}, r, model.EventAborted)
 		return
 	}
-	d.end(model.ActionRequest{Move: model.RolloutActionDismiss, Reason: reason}, r, string(model.RolloutActionDismiss)) // differs from EventDismissed, and is stored since state version 1
+	// differs from EventDismissed, and is stored since state version 1
+	d.end(model.ActionRequest{Move: model.RolloutActionDismiss, Reason: reason}, r, string(model.RolloutActionDismiss))
 }
 
 // end ends a rollout and its preview as a side effect of another command.
@@ -344,7 +360,8 @@ func (d rolloutDraft) killAll(c KillRollouts) error {
 		d.experiments().pauseAllOf(flag, reason)
 		before := t.overrides
 		t.overrides = slices.DeleteFunc(slices.Clone(t.overrides), func(x model.Override) bool {
-			return x.Owner != model.OwnerKill && x.Schedule == nil && !strings.HasPrefix(x.Owner, model.OwnerExperiment) // a paused experiment serves the flag's definition
+			// a paused experiment serves the flag's definition
+			return x.Owner != model.OwnerKill && x.Schedule == nil && !strings.HasPrefix(x.Owner, model.OwnerExperiment)
 		})
 		d.schedules().suspend(t)
 		if !slices.Equal(before, t.overrides) {
@@ -389,7 +406,8 @@ func (d rolloutDraft) checkPlanPolicy(c Command, plan *model.Plan) error {
 	g := d.policies().governance()
 	problems := plan.RaisesAbove(model.Percent(g.MaxStep))
 	if g.Protected && plan.Analysis.None {
-		problems = append(problems, problem("/analysis", "policy.gates", textf("%s is protected, so a rollout there needs an analysis", d.env.key))...)
+		problems = append(problems,
+			problem("/analysis", "policy.gates", textf("%s is protected, so a rollout there needs an analysis", d.env.key))...)
 	}
 	if len(problems) == 0 {
 		return nil
@@ -406,7 +424,8 @@ func (d rolloutDraft) checkMaxStep(c TransitionRollout, old, now *model.Rollout)
 	}
 	return withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb(), Target: c.target().String(), Revision: old.Revision,
 		Problems: problem("/steps", "policy.max-step", "the step is larger than the policy allows")},
-		textf("the policy of %s rejects it: the weight would rise from %s to %s at once, and the limit is %s; give the plan smaller steps", d.env.key, old.Weight, now.Weight, step))
+		textf("the policy of %s rejects it: the weight would rise from %s to %s at once, and the limit is %s; give the plan smaller steps",
+			d.env.key, old.Weight, now.Weight, step))
 }
 
 // updateVisibility checks whether the command hid or revealed the candidate of a rollout, by changing its flag, a prerequisite or a

@@ -38,13 +38,19 @@ func TestPause_IsIndependentOfOtherWaitReasons(t *testing.T) {
 		also model.Reason
 		ends func(n *node, id string)
 	}{
-		"no data":     {`{"hold":"1h"}`, model.ReasonNoData, func(n *node, id string) { n.transitionAsController(id, model.RolloutActionContinue) }},
-		"an approval": {`{"approval":{}}`, model.ReasonApproval, func(n *node, id string) { n.transitionRolloutAs("carl", id, model.RolloutActionApprove, "") }},
+		"no data": {`{"hold":"1h"}`, model.ReasonNoData, func(n *node, id string) {
+			n.transitionAsController(id, model.RolloutActionContinue)
+		}},
+		"an approval": {`{"approval":{}}`, model.ReasonApproval, func(n *node, id string) {
+			n.transitionRolloutAs("carl", id, model.RolloutActionApprove, "")
+		}},
 		"an approval, and no data": {`{"approval":{}}`, model.ReasonNoData, func(n *node, id string) {
 			n.transitionRolloutAs("carl", id, model.RolloutActionApprove, "")
 			n.transitionAsController(id, model.RolloutActionContinue)
 		}},
-		"a hidden candidate": {`{"hold":"1h"}`, model.ReasonUnseen, func(n *node, _ string) { n.mustApply(fsm.SetEnabled{Scope: dev, Key: "f", Enabled: true}) }},
+		"a hidden candidate": {`{"hold":"1h"}`, model.ReasonUnseen, func(n *node, _ string) {
+			n.mustApply(fsm.SetEnabled{Scope: dev, Key: "f", Enabled: true})
+		}},
 	} {
 		for _, first := range []bool{true, false} {
 			t.Run(name, func(t *testing.T) {
@@ -135,16 +141,29 @@ func TestHold_RunsFullDurationDespiteWaits(t *testing.T) {
 
 func TestCandidateReachability_UnreachableCandidateIsNotMeasuredOrCompleted(t *testing.T) {
 	segment := putSegmentCommand(t, `{"key":"all","rules":[{"if":[{"attribute":"targetingKey","operator":"exists"}]}]}`)
-	front := flagServingOff("f")[:len(flagServingOff("f"))-1] + `,"rules":[{"id":"front","if":[{"operator":"segment","values":["all"]}],"then":{"variant":"off"}}]}`
+	front := flagServingOff("f")[:len(flagServingOff("f"))-1] +
+		`,"rules":[{"id":"front","if":[{"operator":"segment","values":["all"]}],"then":{"variant":"off"}}]}`
 	for name, c := range map[string]struct {
 		hide, show fsm.Command
 		reason     string
 	}{
-		"disabled":                  {fsm.SetEnabled{Scope: dev, Key: "f"}, fsm.SetEnabled{Scope: dev, Key: "f", Enabled: true}, "the flag is disabled"},
-		"replaced by a file":        {putFlagCommand(t, `{"key":"f","type":"boolean","variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off","default":{"variant":"off"}}`), putFlagCommand(t, flagServingOff("f")), "the flag is disabled"},
-		"behind a rule":             {putFlagCommand(t, front), putFlagCommand(t, flagServingOff("f")), `rule "front"`},
-		"its prerequisite disabled": {fsm.SetEnabled{Scope: dev, Key: "p"}, fsm.SetEnabled{Scope: dev, Key: "p", Enabled: true}, "prerequisite p"},
-		"its prerequisite killed":   {fsm.Kill{Scope: dev, Key: "p"}, fsm.Unkill{Scope: dev, Key: "p"}, "prerequisite p"},
+		"disabled": {
+			fsm.SetEnabled{Scope: dev, Key: "f"},
+			fsm.SetEnabled{Scope: dev, Key: "f", Enabled: true},
+			"the flag is disabled",
+		},
+		"replaced by a file": {
+			putFlagCommand(t,
+				`{"key":"f","type":"boolean","variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off","default":{"variant":"off"}}`),
+			putFlagCommand(t, flagServingOff("f")), "the flag is disabled",
+		},
+		"behind a rule": {putFlagCommand(t, front), putFlagCommand(t, flagServingOff("f")), `rule "front"`},
+		"its prerequisite disabled": {
+			fsm.SetEnabled{Scope: dev, Key: "p"},
+			fsm.SetEnabled{Scope: dev, Key: "p", Enabled: true},
+			"prerequisite p",
+		},
+		"its prerequisite killed": {fsm.Kill{Scope: dev, Key: "p"}, fsm.Unkill{Scope: dev, Key: "p"}, "prerequisite p"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := newNode(t)
@@ -165,7 +184,8 @@ func TestCandidateReachability_UnreachableCandidateIsNotMeasuredOrCompleted(t *t
 			require.Zero(t, n.rollout(id).Runs[0].Metrics[0].Failed, "no user was served the candidate")
 			n.now += 7200 * secondMillis
 			n.requireProposalRejected(model.KindIllegal, n.controllerProposal(id, model.RolloutActionComplete, ""))
-			require.Contains(t, n.requireRejected(model.KindIllegal, fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionResume}).Detail, c.reason)
+			require.Contains(t, n.requireRejected(model.KindIllegal,
+				fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionResume}).Detail, c.reason)
 			n.mustApply(c.show)
 			require.Equal(t, model.PhaseHolding, n.rollout(id).Phase)
 			n.requireProposalRejected(model.KindIllegal, n.controllerProposal(id, model.RolloutActionComplete, ""))
@@ -184,7 +204,8 @@ func TestAnalysis_MostlyErrorsIsNotEvidence(t *testing.T) {
 	n.transitionAsController(id, model.RolloutActionAdvance)
 	n.recordVerdicts(id, model.VerdictError, model.VerdictError, model.VerdictSuccessful)
 	n.now += 60 * secondMillis
-	require.Contains(t, n.requireProposalRejected(model.KindIllegal, n.controllerProposal(id, model.RolloutActionAdvance, "")).Detail, "errors")
+	require.Contains(t, n.requireProposalRejected(model.KindIllegal, n.controllerProposal(id, model.RolloutActionAdvance, "")).Detail,
+		"errors")
 	n.holdRollout(id, model.ReasonInconclusive)
 	n.transitionRollout(id, model.RolloutActionResume)
 	require.Equal(t, []string{"errors"}, n.rollout(id).EvidenceMissing(), "it is measured anew")
@@ -195,7 +216,9 @@ func TestAnalysis_MostlyErrorsIsNotEvidence(t *testing.T) {
 
 // A log of state version 1 must replay to the hash that its release computed.
 func TestReplay_Version1WaitsKeepTheirHash(t *testing.T) {
-	n := bootstrapNode(t, []fsm.Command{fsm.LeaderEstablished{Term: 1, ServerID: "a", ClusterID: clusterID, Epoch: epoch, LawLow: 1, LawHigh: 1}})
+	n := bootstrapNode(t, []fsm.Command{
+		fsm.LeaderEstablished{Term: 1, ServerID: "a", ClusterID: clusterID, Epoch: epoch, LawLow: 1, LawHigh: 1},
+	})
 	buildVersion1WaitLog(t, n)
 	require.Equal(t, "0024a76d458eb5d303f4781ad55d81746ce68aad8c7b95a1dc71594c7ae16dfe", n.store.State().FullHash())
 }

@@ -25,7 +25,12 @@ type PutRoute struct {
 	Plan *model.RoutePlan `json:"plan"`
 }
 
-var putRouteDescriptor = commandDescriptor{number: 56, decode: decode[PutRoute], editsEnvironment: true, permissions: verbPermissions{verbPutRoute: {Role: model.RoleEditor, Reach: model.ReachEnvironment}}}
+var putRouteDescriptor = commandDescriptor{
+	number:           56,
+	decode:           decode[PutRoute],
+	editsEnvironment: true,
+	permissions:      verbPermissions{verbPutRoute: {Role: model.RoleEditor, Reach: model.ReachEnvironment}},
+}
 
 // Verb returns the name of the command in audit events and permissions.
 func (PutRoute) Verb() string { return verbPutRoute }
@@ -57,7 +62,12 @@ type DeleteRoute struct {
 	Output string `json:"output,omitempty"`
 }
 
-var deleteRouteDescriptor = commandDescriptor{number: 57, decode: decode[DeleteRoute], editsEnvironment: true, permissions: verbPermissions{verbDeleteRoute: {Role: model.RoleEditor, Reach: model.ReachEnvironment}}}
+var deleteRouteDescriptor = commandDescriptor{
+	number:           57,
+	decode:           decode[DeleteRoute],
+	editsEnvironment: true,
+	permissions:      verbPermissions{verbDeleteRoute: {Role: model.RoleEditor, Reach: model.ReachEnvironment}},
+}
 
 // Verb returns the name of the command in audit events and permissions.
 func (DeleteRoute) Verb() string { return verbDeleteRoute }
@@ -81,7 +91,11 @@ type RouteReport struct {
 	model.RouteOutput
 }
 
-var reportRoutesDescriptor = commandDescriptor{number: 58, decode: decode[ReportRoutes], permissions: verbPermissions{verbReportRoutes: {Reach: model.ReachEnvironment, Also: []model.TokenKind{model.TokenEdge}}}}
+var reportRoutesDescriptor = commandDescriptor{
+	number:      58,
+	decode:      decode[ReportRoutes],
+	permissions: verbPermissions{verbReportRoutes: {Reach: model.ReachEnvironment, Also: []model.TokenKind{model.TokenEdge}}},
+}
 
 // Verb returns the name of the command in audit events and permissions.
 func (ReportRoutes) Verb() string { return verbReportRoutes }
@@ -158,7 +172,12 @@ func (d routeDraft) put(c PutRoute) error {
 // checkPlan rejects a route with an unknown flag or variant. A misspelled variant would send all traffic to the first target.
 func (d routeDraft) checkPlan(c PutRoute) error {
 	reject := func(field, code string, words messageText) error {
-		return withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb(), Target: c.target().String(), Problems: problem(field, code, words)}, "the route is invalid; correct the named field")
+		return withDetail(&model.Error{
+			Kind:     model.KindInvalid,
+			Op:       c.Verb(),
+			Target:   c.target().String(),
+			Problems: problem(field, code, words),
+		}, "the route is invalid; correct the named field")
 	}
 	t := d.editOf(model.ObjectFlag, c.Plan.Flag)
 	if t.after == nil {
@@ -170,7 +189,8 @@ func (d routeDraft) checkPlan(c PutRoute) error {
 	}
 	for i, target := range c.Plan.Targets {
 		if !slices.Contains(known, target.Variant) {
-			return reject(fmt.Sprintf("/targets/%d/variant", i), "route.variant", textf("the flag has no variant %q; it has %s", target.Variant, strings.Join(known, ", ")))
+			return reject(fmt.Sprintf("/targets/%d/variant", i), "route.variant",
+				textf("the flag has no variant %q; it has %s", target.Variant, strings.Join(known, ", ")))
 		}
 	}
 	return nil
@@ -226,7 +246,8 @@ func (d routeDraft) storeReports(c ReportRoutes) error {
 		next := *d.env.routes[at]
 		rolloutTarget, known := next.Output(r.Name)
 		if !known && len(next.Outputs) >= maxOutputs {
-			return limitError(c, textf("route %q has %d outputs already; remove those of proxies that no longer exist", r.Route, maxOutputs))
+			return limitError(c,
+				textf("route %q has %d outputs already; remove those of proxies that no longer exist", r.Route, maxOutputs))
 		}
 		next.Outputs = slices.Clone(next.Outputs)
 		if !known {

@@ -39,8 +39,12 @@ func reportRouteCommand(o model.RouteOutput) fsm.ReportRoutes {
 // A proxy's routing decision matches the flag's evaluation after any change to the flag.
 func TestRoute_MatchesFlagEvaluation(t *testing.T) {
 	blue := func(share int) string {
-		return fmt.Sprintf(`{"key":"button","type":"string","enabled":true,"off":"red","variants":[{"key":"red","value":"r"},{"key":"blue","value":"b"},{"key":"green","value":"g"}],
-			"default":{"split":{"weights":[{"variant":"blue","weight":%d},{"variant":"green","weight":10000},{"variant":"red","weight":%d}]}}}`, share, 90_000-share)
+		return fmt.Sprintf(
+			`{"key":"button","type":"string","enabled":true,"off":"red","variants":[{"key":"red","value":"r"},{"key":"blue","value":"b"},{"key":"green","value":"g"}],
+			"default":{"split":{"weights":[{"variant":"blue","weight":%d},{"variant":"green","weight":10000},{"variant":"red","weight":%d}]}}}`,
+			share,
+			90_000-share,
+		)
 	}
 	for _, c := range []struct {
 		name   string
@@ -49,7 +53,11 @@ func TestRoute_MatchesFlagEvaluation(t *testing.T) {
 	}{
 		{"one variant", func(*node) {}, "[{v1 100%}]"},
 		{"a split; green has no target of its own", func(n *node) { n.putFlags(blue(20_000)) }, "[{v1 80%} {v2 20%}]"},
-		{"a split that grew and shrank", func(n *node) { n.putFlags(blue(20_000)); n.putFlags(blue(70_000)); n.putFlags(blue(35_000)) }, "[{v1 65%} {v2 35%}]"},
+		{"a split that grew and shrank", func(n *node) {
+			n.putFlags(blue(20_000))
+			n.putFlags(blue(70_000))
+			n.putFlags(blue(35_000))
+		}, "[{v1 65%} {v2 35%}]"},
 		{"an experiment", func(n *node) {
 			n.mustApply(putMetricCommand("sales"))
 			n.mustApply(putMetricCommand("errors"))
@@ -115,7 +123,9 @@ func TestPutRoute_Validation(t *testing.T) {
 func TestReportRoutes_StoresOutputStatus(t *testing.T) {
 	n := nodeWithRoute(t)
 	revision := n.shopRoute().Revision
-	n.mustApply(reportRouteCommand(model.RouteOutput{Name: "web-1", Kind: "haproxy", Revision: revision, Shares: []model.RouteShare{{Target: "v1", Share: model.All}}}))
+	n.mustApply(reportRouteCommand(model.RouteOutput{
+		Name: "web-1", Kind: "haproxy", Revision: revision, Shares: []model.RouteShare{{Target: "v1", Share: model.All}},
+	}))
 	n.mustApply(reportRouteCommand(model.RouteOutput{Name: "web-0", Kind: "haproxy", Problem: "the socket is not there"}))
 	before := n.shopRoute()
 	n.now += 1000
@@ -141,7 +151,9 @@ func addSampleRoutes(n *node) {
 	again.Key = "again"
 	n.mustApply(fsm.PutRoute{Scope: dev, Plan: again})
 	n.mustApply(fsm.DeleteRoute{Scope: dev, Key: "again"})
-	n.mustApply(reportRouteCommand(model.RouteOutput{Name: "web-1", Kind: "haproxy", Revision: 1, Shares: []model.RouteShare{{Target: "v1", Share: model.All}}}))
+	n.mustApply(reportRouteCommand(model.RouteOutput{
+		Name: "web-1", Kind: "haproxy", Revision: 1, Shares: []model.RouteShare{{Target: "v1", Share: model.All}},
+	}))
 }
 
 // Protection covers routes as it does flags.
@@ -166,7 +178,8 @@ func TestRoute_NeedsChangeRequestWhenProtected(t *testing.T) {
 	first := n.openChangeAsUser("ann", production, fsm.OpenChange{Scope: production, Title: "a", Commands: []fsm.Command{put("v3")}})
 	second := n.openChangeAsUser("bob", production, fsm.OpenChange{Scope: production, Title: "b", Commands: []fsm.Command{put("v4")}})
 	n.mustApplyAsUser("ann", changeTransition(production, first, fsm.ChangeActionApply))
-	e := n.requireProposalRejected(model.KindConflict, n.proposalFrom(userActor("bob"), changeTransition(production, second, fsm.ChangeActionApply)))
+	e := n.requireProposalRejected(model.KindConflict,
+		n.proposalFrom(userActor("bob"), changeTransition(production, second, fsm.ChangeActionApply)))
 	require.Contains(t, e.Problems.Error(), `route "shop" was changed by ann`)
 }
 
@@ -209,7 +222,8 @@ func TestRoute_CountsRequestsAtIntervalOfTrafficMetric(t *testing.T) {
 	for interval, want := range map[string]model.Duration{"2s": 2000, "1h": model.SlowestCount} {
 		n := nodeWithRoute(t)
 		require.Zero(t, shopRoutePlan().CountEvery(n.env().LiveRollouts()))
-		n.startRollout(decodePlan(t, `{"name":"p","flag":"button","target":{"variant":"blue"},"steps":[{"setWeight":10},{"hold":{}}],"analysis":{"background":
+		n.startRollout(decodePlan(t,
+			`{"name":"p","flag":"button","target":{"variant":"blue"},"steps":[{"setWeight":10},{"hold":{}}],"analysis":{"background":
 			{"metrics":[{"name":"errors","interval":"`+interval+`","failureCondition":"result > 0.1","traffic":{"route":"shop"}}]}}}`))
 		require.Equal(t, want, shopRoutePlan().CountEvery(n.env().LiveRollouts()), interval)
 	}

@@ -47,7 +47,8 @@ func (e *Environment) NextSchedule() (next DueSchedule, ok bool) {
 				found.At = at
 			}
 			// Index order varies, so break ties by name to keep the result deterministic.
-			if !ok || cmp.Or(found.At.Compare(next.At), cmp.Compare(found.Flag, next.Flag), cmp.Compare(found.Schedule.Owner(), next.Schedule.Owner())) < 0 {
+			if !ok || cmp.Or(found.At.Compare(next.At), cmp.Compare(found.Flag, next.Flag),
+				cmp.Compare(found.Schedule.Owner(), next.Schedule.Owner())) < 0 {
 				next, ok = found, true
 			}
 		}
@@ -102,7 +103,14 @@ func (l *snapshotLoader) loadSchedule(r *recordReader) error {
 	if s.Flag != flag || len(model.CheckSchedule(s)) > 0 || s.Cron == "" && (p.Reached < 0 || p.Reached > len(s.Instants())) {
 		return fmt.Errorf("invalid schedule of flag %q", flag)
 	}
-	return l.loadOverride(r, model.Override{Flag: flag, Owner: s.Owner(), Seat: s.RolloutTarget(), Schedule: s, Progress: p, Effect: s.EffectAt(p)})
+	return l.loadOverride(r, model.Override{
+		Flag:     flag,
+		Owner:    s.Owner(),
+		Seat:     s.RolloutTarget(),
+		Schedule: s,
+		Progress: p,
+		Effect:   s.EffectAt(p),
+	})
 }
 
 // Verbs of the schedule commands. A file-defined schedule is identified by its flag and rule, and one created through the API by its flag
@@ -122,7 +130,12 @@ type PutSchedule struct {
 	Schedule *model.Schedule `json:"schedule"`
 }
 
-var putScheduleDescriptor = commandDescriptor{number: 24, editsEnvironment: true, decode: decode[PutSchedule], permissions: verbPermissions{verbPutSchedule: {Role: model.RoleEditor, Reach: model.ReachEnvironment}}}
+var putScheduleDescriptor = commandDescriptor{
+	number:           24,
+	editsEnvironment: true,
+	decode:           decode[PutSchedule],
+	permissions:      verbPermissions{verbPutSchedule: {Role: model.RoleEditor, Reach: model.ReachEnvironment}},
+}
 
 // Verb returns the name of the command in audit events and permissions.
 func (PutSchedule) Verb() string { return verbPutSchedule }
@@ -155,7 +168,12 @@ type DropSchedule struct {
 	ID   string `json:"id,omitempty"`
 }
 
-var dropScheduleDescriptor = commandDescriptor{number: 25, editsEnvironment: true, decode: decode[DropSchedule], permissions: verbPermissions{verbDropSchedule: {Role: model.RoleEditor, Reach: model.ReachEnvironment}}}
+var dropScheduleDescriptor = commandDescriptor{
+	number:           25,
+	editsEnvironment: true,
+	decode:           decode[DropSchedule],
+	permissions:      verbPermissions{verbDropSchedule: {Role: model.RoleEditor, Reach: model.ReachEnvironment}},
+}
 
 // Verb returns the name of the command in audit events and permissions.
 func (DropSchedule) Verb() string { return verbDropSchedule }
@@ -176,10 +194,15 @@ type SwitchSchedule struct {
 	Running bool   `json:"running"`
 }
 
-var switchScheduleDescriptor = commandDescriptor{number: 33, editsEnvironment: true, decode: decode[SwitchSchedule], permissions: verbPermissions{
-	verbPauseSchedule:  {Role: model.RoleEditor, Reach: model.ReachEnvironment},
-	verbResumeSchedule: {Role: model.RoleEditor, Reach: model.ReachEnvironment},
-}}
+var switchScheduleDescriptor = commandDescriptor{
+	number:           33,
+	editsEnvironment: true,
+	decode:           decode[SwitchSchedule],
+	permissions: verbPermissions{
+		verbPauseSchedule:  {Role: model.RoleEditor, Reach: model.ReachEnvironment},
+		verbResumeSchedule: {Role: model.RoleEditor, Reach: model.ReachEnvironment},
+	},
+}
 
 func (SwitchSchedule) descriptor() *commandDescriptor      { return &switchScheduleDescriptor }
 func (sw SwitchSchedule) target() model.Target             { return sw.Target(model.ObjectFlag, sw.Flag) }
@@ -208,7 +231,11 @@ type AdvanceSchedule struct {
 	Skipped int    `json:"skipped,omitzero"`
 }
 
-var advanceScheduleDescriptor = commandDescriptor{number: 26, decode: decode[AdvanceSchedule], permissions: verbPermissions{verbAdvanceSchedule: {Reach: model.ReachSystem}}}
+var advanceScheduleDescriptor = commandDescriptor{
+	number:      26,
+	decode:      decode[AdvanceSchedule],
+	permissions: verbPermissions{verbAdvanceSchedule: {Reach: model.ReachSystem}},
+}
 
 // Verb returns the name of the command in audit events and permissions.
 func (AdvanceSchedule) Verb() string { return verbAdvanceSchedule }

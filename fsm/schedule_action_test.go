@@ -47,12 +47,18 @@ func TestSchedule_EveryActionUsesOverride(t *testing.T) {
 		schedule model.Schedule
 		served   func(n *node) bool
 	}{
-		"enable": {model.Schedule{Flag: "dark", Action: model.ActionEnable}, func(n *node) bool { v, _ := n.variantAndReason("dark"); return v == "on" }},
+		"enable": {
+			model.Schedule{Flag: "dark", Action: model.ActionEnable},
+			func(n *node) bool { v, _ := n.variantAndReason("dark"); return v == "on" },
+		},
 		"disable": {model.Schedule{Flag: "a", Action: model.ActionDisable}, func(n *node) bool {
 			_, reason := n.variantAndReason("a")
 			return reason == evaluator.ReasonDisabled
 		}},
-		"value": {model.Schedule{Flag: "a", Action: model.ActionValue, Variant: "off"}, func(n *node) bool { v, _ := n.variantAndReason("a"); return v == "off" }},
+		"value": {
+			model.Schedule{Flag: "a", Action: model.ActionValue, Variant: "off"},
+			func(n *node) bool { v, _ := n.variantAndReason("a"); return v == "off" },
+		},
 		"config": {model.Schedule{Flag: "timeout", Action: model.ActionValue, Value: &value}, func(n *node) bool {
 			live, _ := n.store.Live(dev.Tenant, dev.Environment)
 			return live.Snapshot().Evaluate("timeout", evaluator.NewContext("u")).Value == value
@@ -64,8 +70,11 @@ func TestSchedule_EveryActionUsesOverride(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := newNode(t)
-			n.putFlags(flagServingOn("a", ""), `{"key":"dark","type":"boolean","variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off","default":{"variant":"on"}}`,
-				`{"key":"timeout","kind":"config","type":"string","value":"180s"}`)
+			n.putFlags(
+				flagServingOn("a", ""),
+				`{"key":"dark","type":"boolean","variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off","default":{"variant":"on"}}`,
+				`{"key":"timeout","kind":"config","type":"string","value":"180s"}`,
+			)
 			declared := n.env().DeclaredHash()
 			c.schedule.Start = instantAfterMinutes(10)
 			id := n.createSchedule(c.schedule)
@@ -87,7 +96,9 @@ func TestSchedule_WindowStartsAndEndsOnce(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(flagServingOn("a", ""))
 	declared := n.env().DeclaredHash()
-	id := n.createSchedule(model.Schedule{Flag: "a", Action: model.ActionValue, Variant: "off", Start: instantAfterMinutes(10), End: instantAfterMinutes(20)})
+	id := n.createSchedule(model.Schedule{
+		Flag: "a", Action: model.ActionValue, Variant: "off", Start: instantAfterMinutes(10), End: instantAfterMinutes(20),
+	})
 	n.advanceScheduleAt(10, "a", id)
 	require.Len(t, n.usersServedOff("a"), 1000)
 	n.advanceScheduleAt(20, "a", id)
@@ -97,7 +108,9 @@ func TestSchedule_WindowStartsAndEndsOnce(t *testing.T) {
 	require.Equal(t, revision, n.env().Revision(), "nothing is left")
 	require.Equal(t, "ended", new(n.scheduleOverride(id)).ScheduleStatus())
 
-	missed := n.createSchedule(model.Schedule{Flag: "a", Action: model.ActionValue, Variant: "off", Start: instantAfterMinutes(40), End: instantAfterMinutes(50)})
+	missed := n.createSchedule(model.Schedule{
+		Flag: "a", Action: model.ActionValue, Variant: "off", Start: instantAfterMinutes(40), End: instantAfterMinutes(50),
+	})
 	n.advanceScheduleAt(60, "a", missed)
 	require.Empty(t, n.usersServedOff("a"))
 	require.Len(t, n.scheduleOverride(missed).Progress.Runs, 2, "both ends are on record")
@@ -161,7 +174,9 @@ func TestSchedule_YieldsToControllingOwner(t *testing.T) {
 func TestSchedule_PermanentRunWritesDefinition(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(flagServingOn("a", ""))
-	id := n.createSchedule(model.Schedule{Flag: "a", Action: model.ActionPercentage, Weight: 25_000, Start: instantAfterMinutes(10), Land: true})
+	id := n.createSchedule(model.Schedule{
+		Flag: "a", Action: model.ActionPercentage, Weight: 25_000, Start: instantAfterMinutes(10), Land: true,
+	})
 	n.advanceScheduleAt(10, "a", id)
 	f, _ := n.env().Flag("a")
 	require.Equal(t, 25_000, f.Flag().Default.Split.Weights[0].Weight)
@@ -187,7 +202,9 @@ func TestSchedule_ResumeAppliesLatestMissedRun(t *testing.T) {
 }
 
 func TestKill_SuspendsSchedulesUntilResumed(t *testing.T) {
-	for name, kill := range map[string]fsm.Command{"one flag": fsm.Kill{Scope: dev, Key: "a"}, "all rollouts": fsm.KillRollouts{Scope: dev}} {
+	for name, kill := range map[string]fsm.Command{
+		"one flag": fsm.Kill{Scope: dev, Key: "a"}, "all rollouts": fsm.KillRollouts{Scope: dev},
+	} {
 		t.Run(name, func(t *testing.T) {
 			n := newNode(t)
 			n.putFlags(flagServingOn("a", ""))

@@ -84,7 +84,8 @@ func (d scheduleDraft) checkNew(s *model.Schedule, t *itemEdit) evaluator.Proble
 	case s.ID != "":
 		return problem("/schedule/id", "schedule.id", "the server assigns the ID; leave it out")
 	case f.Archived:
-		return problem("/schedule/flagId", "schedule.archived", "the flag is archived, so the schedule would have no effect; unarchive it first")
+		return problem("/schedule/flagId", "schedule.archived",
+			"the flag is archived, so the schedule would have no effect; unarchive it first")
 	case s.Start != "" && s.Start <= now:
 		return problem("/schedule/startTime", "schedule.past", textf("%s is in the past: the current time is %s", s.Start, now))
 	case s.End != "" && s.End <= now:
@@ -290,7 +291,8 @@ func (d scheduleDraft) checkFlagEdit(t *itemEdit) error {
 			detail = textf("its schedule serves the remaining users variant %q, which the flag does not have", s.Base)
 		}
 		if detail != (messageText{}) {
-			return withDetail(&model.Error{Kind: model.KindConflict, Target: d.targetName(t)}, textf("%s; change the schedule in the same write, or drop it first", detail))
+			return withDetail(&model.Error{Kind: model.KindConflict, Target: d.targetName(t)},
+				textf("%s; change the schedule in the same write, or drop it first", detail))
 		}
 	}
 	return nil

@@ -25,7 +25,9 @@ func twoLevelSchedule(flag string) *model.Schedule {
 }
 
 func (n *node) advanceSchedule(flag string) fsm.Outcome {
-	return n.apply(&fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem}, Command: n.encode(fsm.AdvanceSchedule{Scope: dev, Flag: flag})})
+	return n.apply(&fsm.Proposal{
+		Actor: model.Actor{Kind: model.ActorSystem}, Command: n.encode(fsm.AdvanceSchedule{Scope: dev, Flag: flag}),
+	})
 }
 
 // usersServedOff returns the users, out of a thousand, who get off.
@@ -103,7 +105,9 @@ func TestSchedule_IncreaseKeepsExposedUsers(t *testing.T) {
 
 func TestKill_TakesPrecedenceOverSchedule(t *testing.T) {
 	n := newNode(t)
-	n.putFlags(`{"key":"a","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"on","default":{"variant":"on"}}`)
+	n.putFlags(
+		`{"key":"a","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"on","default":{"variant":"on"}}`,
+	)
 	n.now = startMillis + 30*60_000
 	n.mustApply(fsm.PutSchedule{Scope: dev, Schedule: twoLevelSchedule("a")})
 	require.Len(t, n.usersServedOff("a"), 1000)
@@ -195,5 +199,6 @@ func TestSchedule_RejectsUnknownVariant(t *testing.T) {
 	n.putFlags(flagServingOn("a", ""))
 	s := twoLevelSchedule("a")
 	s.Variant = "blue"
-	require.Contains(t, n.requireRejected(model.KindConflict, fsm.PutSchedule{Scope: dev, Schedule: s}).Detail, `"blue", which the flag does not have`)
+	require.Contains(t, n.requireRejected(model.KindConflict, fsm.PutSchedule{Scope: dev, Schedule: s}).Detail,
+		`"blue", which the flag does not have`)
 }

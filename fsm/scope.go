@@ -9,9 +9,9 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-// This file keeps the writes of scoped tokens inside their scope. It checks twice. Before a command runs, CheckScope checks the objects that
-// the command names, which covers rollouts, routes and other objects that belong to a flag. Afterwards, checkEditedScope checks every flag
-// and segment that did change, for any command.
+// This file keeps the writes of scoped tokens inside their scope. It checks twice. Before a command runs, CheckScope checks the objects
+// that the command names, which covers rollouts, routes and other objects that belong to a flag. Afterwards, checkEditedScope checks every
+// flag and segment that did change, for any command.
 
 // scopeSubject is an object that must be in the caller's scope.
 type scopeSubject struct {
@@ -51,9 +51,11 @@ func (s scopeSubject) outOfScopeText(scope model.Selector) messageText {
 		return textf("after this write, %s would be outside your scope (%s); give it a key or an owner in your scope, "+
 			"or ask an editor whose scope has both the old and the new owner", s.describe(), scope.String())
 	case s.owner == "":
-		return textf("%s is outside your scope (%s); ask an unrestricted editor to make the change, or to make your team its owner", s.describe(), scope.String())
+		return textf("%s is outside your scope (%s); ask an unrestricted editor to make the change, or to make your team its owner",
+			s.describe(), scope.String())
 	}
-	return textf("%s is outside your scope (%s); ask %s to make the change, or an admin for a wider scope", s.describe(), scope.String(), s.owner)
+	return textf("%s is outside your scope (%s); ask %s to make the change, or an admin for a wider scope",
+		s.describe(), scope.String(), s.owner)
 }
 
 // scopeSubjectList collects the subjects of commands in one environment.
@@ -207,10 +209,22 @@ func (l *scopeSubjectList) addPromotedFlags(c OpenPromotion) {
 // stepSubjects returns an item of a promotion with its owner in the target and in the source.
 func stepSubjects(s promotionStep) (list []scopeSubject) {
 	if s.target != nil {
-		list = append(list, scopeSubject{kind: s.kind, key: s.key, owner: s.target.owner(), verb: verbOpenPromotion, affectsDependents: true})
+		list = append(list, scopeSubject{
+			kind:              s.kind,
+			key:               s.key,
+			owner:             s.target.owner(),
+			verb:              verbOpenPromotion,
+			affectsDependents: true,
+		})
 	}
 	if s.source != nil {
-		list = append(list, scopeSubject{kind: s.kind, key: s.key, owner: s.source.owner(), verb: verbOpenPromotion, isNewOwner: s.target != nil})
+		list = append(list, scopeSubject{
+			kind:       s.kind,
+			key:        s.key,
+			owner:      s.source.owner(),
+			verb:       verbOpenPromotion,
+			isNewOwner: s.target != nil,
+		})
 	}
 	return list
 }

@@ -125,7 +125,9 @@ func (ct *changeTransition) representsDependent(by model.Actor) bool {
 		return false
 	}
 	a := ct.approverOf(by)
-	return slices.ContainsFunc(ct.otherTeams(ct.scopeSubjects()), func(u teamDependency) bool { return a.represents(ct.draft.before, u.flag) })
+	return slices.ContainsFunc(ct.otherTeams(ct.scopeSubjects()), func(u teamDependency) bool {
+		return a.represents(ct.draft.before, u.flag)
+	})
 }
 
 // checkApproverScope rejects an eligible approver whose approval would count for no item of the request. The review of an emergency write
@@ -140,7 +142,8 @@ func (ct *changeTransition) checkApproverScope() error {
 		if a.scope.Covers(author) && slices.ContainsFunc(a.groups, func(s model.Selector) bool { return s.Covers(author) }) {
 			return nil
 		}
-		return ct.newError(model.KindDenied, "the author of this emergency write has permissions outside your scope; ask an unrestricted approver")
+		return ct.newError(model.KindDenied,
+			"the author of this emergency write has permissions outside your scope; ask an unrestricted approver")
 	}
 	subjects := ct.scopeSubjects()
 	if len(subjects) == 0 || slices.ContainsFunc(subjects, a.covers) {
@@ -150,12 +153,13 @@ func (ct *changeTransition) checkApproverScope() error {
 	if subjects[0].inScope(scope) {
 		scope = slices.Concat(a.groups...)
 	}
-	return ct.newError(model.KindDenied, "%s is outside your scope as an approver (%s), as is the rest of the request; ask an approver of that team",
+	return ct.newError(model.KindDenied,
+		"%s is outside your scope as an approver (%s), as is the rest of the request; ask an approver of that team",
 		subjects[0].describe(), scope.String())
 }
 
-// checkScopedApprovals returns an error unless each item has the required approvals from approvers who cover it, and, if the policy requires
-// that, each other team that uses an item has approved.
+// checkScopedApprovals returns an error unless each item has the required approvals from approvers who cover it, and, if the policy
+// requires that, each other team that uses an item has approved.
 func (ct *changeTransition) checkScopedApprovals() error {
 	var actors []model.Actor
 	for _, a := range ct.change.Approvals {
@@ -179,7 +183,8 @@ func (ct *changeTransition) checkScopedApprovals() error {
 			}
 		}
 		if n < ct.change.Required {
-			return ct.newError(model.KindState, "%s has %d of %d approvals from approvers whose scope includes it; request more", x.describe(), n, ct.change.Required)
+			return ct.newError(model.KindState,
+				"%s has %d of %d approvals from approvers whose scope includes it; request more", x.describe(), n, ct.change.Required)
 		}
 	}
 	if !ct.draft.env.needsTeamApproval() {
@@ -189,11 +194,14 @@ func (ct *changeTransition) checkScopedApprovals() error {
 		switch {
 		case slices.ContainsFunc(approvers, func(a approverCoverage) bool { return a.represents(ct.draft.before, u.flag) }):
 		case u.flag.owner == "":
-			return ct.newError(model.KindState, "%s uses %s %q and needs an approval of its own; give that flag an owner and ask that team, "+
-				"or ask an approver whose scope matches its key, such as key:%s", u.flag.describe(), u.item.kind, u.item.key, u.flag.key)
+			return ct.newError(model.KindState,
+				"%s uses %s %q and needs an approval of its own; give that flag an owner and ask that team, "+
+					"or ask an approver whose scope matches its key, such as key:%s",
+				u.flag.describe(), u.item.kind, u.item.key, u.flag.key)
 		default:
-			return ct.newError(model.KindState, "%s uses %s %q, so its team must approve; ask an approver who has a scope that matches that flag, "+
-				"or a group named like its owner", u.flag.describe(), u.item.kind, u.item.key)
+			return ct.newError(model.KindState,
+				"%s uses %s %q, so its team must approve; ask an approver who has a scope that matches that flag, "+
+					"or a group named like its owner", u.flag.describe(), u.item.kind, u.item.key)
 		}
 	}
 	return nil
@@ -231,7 +239,8 @@ func (p *promotionPlan) narrowToScope() {
 		return false
 	})
 	if len(left) > 0 {
-		p.addFinding(SeverityWarning, "out-of-scope", "", "", "%d item(s) differ but are not promoted, because they are outside the author's scope (%s): %s",
+		p.addFinding(SeverityWarning, "out-of-scope", "", "",
+			"%d item(s) differ but are not promoted, because they are outside the author's scope (%s): %s",
 			len(left), scope.String(), strings.Join(left[:min(10, len(left))], ", "))
 	}
 }

@@ -21,9 +21,11 @@ const (
 // scopeRules has a row for each verb that a token of one tenant can have. A verb without a row is denied to scoped tokens.
 var scopeRules = map[string]scopeRule{
 	// A scope does not limit what an admin token reads. The API filters what scoped server and client tokens receive.
-	VerbEvaluate: scopeIgnored, VerbExplain: scopeIgnored, VerbPreview: scopeIgnored, VerbReadConfig: scopeIgnored, VerbFollowConfig: scopeIgnored,
+	VerbEvaluate: scopeIgnored, VerbExplain: scopeIgnored, VerbPreview: scopeIgnored,
+	VerbReadConfig: scopeIgnored, VerbFollowConfig: scopeIgnored,
 	VerbReportUse: scopeIgnored, VerbRecordEvents: scopeIgnored, VerbReadTenant: scopeIgnored, VerbReadAudit: scopeIgnored,
-	VerbReadTokens: scopeIgnored, VerbReadSelf: scopeIgnored, verbOpenSession: scopeIgnored, verbCloseSession: scopeIgnored, verbRecordRejection: scopeIgnored,
+	VerbReadTokens: scopeIgnored, VerbReadSelf: scopeIgnored, verbOpenSession: scopeIgnored,
+	verbCloseSession: scopeIgnored, verbRecordRejection: scopeIgnored,
 
 	verbBatch: scopeIgnored, verbStage: scopeIgnored, verbCommit: scopeIgnored, verbOpenChange: scopeIgnored, verbRevert: scopeIgnored,
 	verbFireTrigger: scopeIgnored, // it skips flags that are out of scope
@@ -34,14 +36,18 @@ var scopeRules = map[string]scopeRule{
 	verbPutSchedule: scopeItems, verbDropSchedule: scopeItems, verbPauseSchedule: scopeItems, verbResumeSchedule: scopeItems,
 	verbPutRoute: scopeItems, verbDeleteRoute: scopeItems, verbPutTemplate: scopeItems, verbDeleteTemplate: scopeItems,
 	verbPutMetric: scopeItems, verbDeleteMetric: scopeItems, verbPutExperiment: scopeItems, verbDeleteExperiment: scopeItems,
-	verbCancelGuard: scopeItems, verbOpenPromotion: scopeItems, verbEditChange: scopeItems, verbOverride: scopeItems, verbBreakGlass: scopeItems,
+	verbCancelGuard: scopeItems, verbOpenPromotion: scopeItems, verbEditChange: scopeItems,
+	verbOverride: scopeItems, verbBreakGlass: scopeItems,
 
 	// The API checks the verbs for the environment before it knows what is frozen. The environment itself is never in scope.
 	verbFreezeFlag: scopeItems, verbUnfreezeFlag: scopeItems, verbFreeze: scopeItems, verbUnfreeze: scopeItems,
 
-	verbStartRollout: scopeItems, rolloutActionVerb(model.RolloutActionPause): scopeItems, rolloutActionVerb(model.RolloutActionResume): scopeItems,
-	rolloutActionVerb(model.RolloutActionRetry): scopeItems, rolloutActionVerb(model.RolloutActionDismiss): scopeItems, rolloutActionVerb(model.RolloutActionApprove): scopeItems,
-	rolloutActionVerb(model.RolloutActionPromote): scopeItems, rolloutActionVerb(model.RolloutActionPromoteFull): scopeItems, rolloutActionVerb(model.RolloutActionSkip): scopeItems,
+	verbStartRollout: scopeItems, rolloutActionVerb(model.RolloutActionPause): scopeItems,
+	rolloutActionVerb(model.RolloutActionResume): scopeItems,
+	rolloutActionVerb(model.RolloutActionRetry):  scopeItems, rolloutActionVerb(model.RolloutActionDismiss): scopeItems,
+	rolloutActionVerb(model.RolloutActionApprove): scopeItems,
+	rolloutActionVerb(model.RolloutActionPromote): scopeItems, rolloutActionVerb(model.RolloutActionPromoteFull): scopeItems,
+	rolloutActionVerb(model.RolloutActionSkip):  scopeItems,
 	rolloutActionVerb(model.RolloutActionAbort): scopeItems,
 
 	experimentVerb(model.ExperimentStart): scopeItems, experimentVerb(model.ExperimentPause): scopeItems,
@@ -117,5 +123,6 @@ func (s *State) scopeFor(a model.Actor, verb, environment string) model.Selector
 }
 
 func needsUnscopedText(scope model.Selector) messageText {
-	return textf("this affects all teams, and your scope is %s; use a token without a scope, or ask an unrestricted operator or admin", scope.String())
+	return textf("this affects all teams, and your scope is %s; use a token without a scope, or ask an unrestricted operator or admin",
+		scope.String())
 }

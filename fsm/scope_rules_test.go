@@ -13,7 +13,8 @@ func TestScopeRules_DecideEveryVerb(t *testing.T) {
 	for verb, p := range permissionsByVerb {
 		_, decided := scopeRules[verb]
 		usable := p.Reach == model.ReachEnvironment || p.Reach == model.ReachMember || p.Reach == model.ReachTenant
-		require.Equal(t, usable, decided, "%s: scopeRules needs a row for each verb that a token of one tenant can have, and for no other", verb)
+		require.Equal(t, usable, decided,
+			"%s: scopeRules needs a row for each verb that a token of one tenant can have, and for no other", verb)
 	}
 }
 
@@ -24,10 +25,15 @@ func (c offTargetCommand) apply(d *draft) error { return Kill{Scope: c.Scope, Ke
 
 func TestScope_ChecksChangesThatACommandDoesNotName(t *testing.T) {
 	s, dev := *NewStore().State(), model.Scope{Tenant: DefaultTenant, Environment: "dev"}
-	commands := append(BootstrapCommands("a", "0123456789abcdef0123456789abcdef", "0123456789abcdef0123456789abcdef"), CreateToken{ID: "scoped000000", Digest: digest{}.Hex(),
-		Grant: model.Grant{Tenant: dev.Tenant, Kind: model.TokenAdmin, Role: model.RoleAdmin, Owner: "ann", Scope: model.Selector{"key:mine"}}})
+	commands := append(BootstrapCommands("a", "0123456789abcdef0123456789abcdef", "0123456789abcdef0123456789abcdef"), CreateToken{
+		ID: "scoped000000", Digest: digest{}.Hex(),
+		Grant: model.Grant{
+			Tenant: dev.Tenant, Kind: model.TokenAdmin, Role: model.RoleAdmin, Owner: "ann", Scope: model.Selector{"key:mine"},
+		},
+	})
 	for _, key := range []string{"mine", "theirs"} {
-		f, err := evaluator.DecodeFlag([]byte(`{"key":"` + key + `","type":"boolean","variants":[{"key":"on","value":true},{"key":"off","value":false}],"default":{"variant":"on"}}`))
+		f, err := evaluator.DecodeFlag([]byte(`{"key":"` + key +
+			`","type":"boolean","variants":[{"key":"on","value":true},{"key":"off","value":false}],"default":{"variant":"on"}}`))
 		require.NoError(t, err)
 		commands = append(commands, PutFlag{Scope: dev, Flag: f})
 	}

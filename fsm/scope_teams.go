@@ -16,7 +16,8 @@ func (e *Environment) needsTeamApproval() bool {
 	return e.policy != nil && e.policy.TeamApproval != nil && *e.policy.TeamApproval
 }
 
-// affectsDependents reports whether team approval applies to a command. Kills, aborts and the steps of a rollout that has started are exempt.
+// affectsDependents reports whether team approval applies to a command. Kills, aborts and the steps of a rollout that has started are
+// exempt.
 func affectsDependents(c Command) bool {
 	switch c := c.(type) {
 	case StartRollout:
@@ -155,7 +156,8 @@ func (ct *changeTransition) effect() *WriteEffect {
 	return t.effect()
 }
 
-// mayNeedTeams reports whether checkTeams applies to a command. Call it before the command runs, because a commit drops its staged commands.
+// mayNeedTeams reports whether checkTeams applies to a command. Call it before the command runs, because a commit drops its staged
+// commands.
 func (d policyDraft) mayNeedTeams(c Command) bool {
 	return d.before.needsTeamApproval() && (affectsDependents(c) || slices.ContainsFunc(nestedCommands(d.state, c), affectsDependents))
 }
@@ -172,11 +174,21 @@ func (d policyDraft) checkTeams(c Command) error {
 			continue
 		}
 		if found := find(t.kind, t.key); len(found) > 0 {
-			return withDetail(&model.Error{Kind: model.KindProtected, Op: c.Verb(), Target: c.target().String(), Revision: d.before.revision,
-				Hint: "the same command with --change TITLE; in an emergency, hoist flag kill KEY --reason REASON"},
-				textf("%s uses %s %q, and the policy of %s requires the approval of that team: send the same write with a title for a change request "+
-					"(`--change TITLE` on the command line, the header Hoist-Change over REST); kill and abort always work directly",
-					found[0].flag.describe(), t.kind, t.key, d.env.key))
+			return withDetail(&model.Error{
+				Kind:     model.KindProtected,
+				Op:       c.Verb(),
+				Target:   c.target().String(),
+				Revision: d.before.revision,
+				Hint:     "the same command with --change TITLE; in an emergency, hoist flag kill KEY --reason REASON",
+			},
+				textf(
+					"%s uses %s %q, and the policy of %s requires the approval of that team: send the same write with a title for a change request "+
+						"(`--change TITLE` on the command line, the header Hoist-Change over REST); kill and abort always work directly",
+					found[0].flag.describe(),
+					t.kind,
+					t.key,
+					d.env.key,
+				))
 		}
 	}
 	return nil

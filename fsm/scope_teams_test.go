@@ -32,24 +32,31 @@ func TestTeamApproval_CoversRings(t *testing.T) {
 	n.mustApply(ringRolloutCommand(t, dev, "rank", "vip"))
 	require.Contains(t, n.requireRejected(model.KindProtected, addToVIP).Detail, `flag "rank" (owner search) uses segment "vip"`)
 	id := n.openChangeAsUser("ann", dev, changeRequestCommand(addToVIP))
-	require.Contains(t, n.requireRejected(model.KindState, changeTransition(dev, id, fsm.ChangeActionApply)).Detail, "its team must approve")
+	require.Contains(t, n.requireRejected(model.KindState, changeTransition(dev, id, fsm.ChangeActionApply)).Detail,
+		"its team must approve")
 	n.mustApplyAs(n.createScopedToken("search", model.RoleApprover, "owner:search"), changeTransition(dev, id, fsm.ChangeActionApprove))
 	n.mustApply(changeTransition(dev, id, fsm.ChangeActionApply))
 }
 
 func TestTeamApproval_DoesNotShrinkWithTheAuthor(t *testing.T) {
-	for name, flag := range map[string]string{"owned": ownedBy("search", flagUsingSegments("rank", "vip")), "without an owner": flagUsingSegments("rank", "vip")} {
+	for name, flag := range map[string]string{
+		"owned": ownedBy("search", flagUsingSegments("rank", "vip")), "without an owner": flagUsingSegments("rank", "vip"),
+	} {
 		t.Run(name, func(t *testing.T) {
 			n := nodeWithTeamApproval(t, flag)
-			colleague, editor := n.createScopedToken("colleague", model.RoleEditor, "key:*"), n.createScopedToken("editor", model.RoleEditor, "owner:payments")
+			colleague, editor := n.createScopedToken("colleague", model.RoleEditor, "key:*"),
+				n.createScopedToken("editor", model.RoleEditor, "owner:payments")
 			id := n.openChangeAs(colleague, dev, changeRequestCommand(fsm.SetEnabled{Scope: dev, Key: "f"}))
 			n.mustApplyAs(editor, fsm.EditChange{Scope: dev, ID: id, Commands: []fsm.Command{addToVIP}})
-			n.mustApplyAs(colleague, fsm.EditChange{Scope: dev, ID: id, Commands: []fsm.Command{addToVIP, fsm.SetEnabled{Scope: dev, Key: "f"}}})
+			n.mustApplyAs(colleague, fsm.EditChange{
+				Scope: dev, ID: id, Commands: []fsm.Command{addToVIP, fsm.SetEnabled{Scope: dev, Key: "f"}},
+			})
 			require.Contains(t, n.requireRejected(model.KindState, changeTransition(dev, id, fsm.ChangeActionApply)).Detail, `flag "rank"`)
 		})
 	}
 	n := nodeWithTeamApproval(t, ownedBy("search", flagUsingSegments("rank", "vip")))
-	n.requireProposalRejected(model.KindProtected, n.proposalFrom(n.createScopedToken("both", model.RoleEditor, "owner:payments", "owner:search"), addToVIP))
+	n.requireProposalRejected(model.KindProtected,
+		n.proposalFrom(n.createScopedToken("both", model.RoleEditor, "owner:payments", "owner:search"), addToVIP))
 }
 
 func TestTeamApproval_FollowsTheEffect(t *testing.T) {
@@ -71,7 +78,8 @@ func TestTeamApproval_FollowsReferencesThatPromotionAdds(t *testing.T) {
 	n.putFlagsIn(staging, ownedBy("search", flagUsingSegments("rank", "vip")))
 	id := n.openChangeAsUser("ann", dev, promotionCommand(staging, dev, fsm.PromotionSelective, "rank"))
 	n.mustApply(changeTransition(dev, id, fsm.ChangeActionValidate))
-	require.Contains(t, n.requireRejected(model.KindState, changeTransition(dev, id, fsm.ChangeActionApply)).Detail, `flag "rank" (owner search) uses segment "vip"`)
+	require.Contains(t, n.requireRejected(model.KindState, changeTransition(dev, id, fsm.ChangeActionApply)).Detail,
+		`flag "rank" (owner search) uses segment "vip"`)
 }
 
 func TestOwnersOf_IncludesAffectedTeams(t *testing.T) {

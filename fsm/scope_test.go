@@ -122,18 +122,25 @@ func TestScope_LimitsEveryWrite(t *testing.T) {
 			return changeTransition(dev, n.openChangeAsUser("ann", dev, changeRequestCommand(disable)), fsm.ChangeActionApprove)
 		},
 		"request review": func(n *node) fsm.Command {
-			return fsm.RequestReview{Scope: dev, ID: n.openChangeAsUser("ann", dev, changeRequestCommand(disable)), Reviewers: []string{"bob"}}
+			return fsm.RequestReview{
+				Scope: dev, ID: n.openChangeAsUser("ann", dev, changeRequestCommand(disable)), Reviewers: []string{"bob"},
+			}
 		},
 		"replace request": func(n *node) fsm.Command {
-			return fsm.EditChange{Scope: dev, ID: n.openChangeAsUser("ann", dev, changeRequestCommand(disable)), Commands: []fsm.Command{putFlagCommand(t, flagServingOff("shared"))}}
+			return fsm.EditChange{
+				Scope: dev, ID: n.openChangeAsUser("ann", dev, changeRequestCommand(disable)),
+				Commands: []fsm.Command{putFlagCommand(t, flagServingOff("shared"))},
+			}
 		},
 		"roll back promotion": func(n *node) fsm.Command {
-			return changeTransition(staging, n.runPromotion(promotionCommand(dev, staging, fsm.PromotionSelective, "f")), fsm.ChangeActionRollback)
+			return changeTransition(staging, n.runPromotion(promotionCommand(dev, staging, fsm.PromotionSelective, "f")),
+				fsm.ChangeActionRollback)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := newNode(t)
-			n.putFlags(ownedBy("payments", flagServingOff("f")), ownedBy("payments", flagServingOn("g", "")), ownedBy("payments", flagServingRed("button")))
+			n.putFlags(ownedBy("payments", flagServingOff("f")), ownedBy("payments", flagServingOn("g", "")),
+				ownedBy("payments", flagServingRed("button")))
 			n.mustApply(putSegmentCommand(t, ownedBy("payments", segmentJSON("vip"))))
 			n.mustApply(putMetricCommand("sales"))
 			n.mustApply(putMetricCommand("errors"))
@@ -148,12 +155,16 @@ func TestScope_LimitsEveryWrite(t *testing.T) {
 
 func TestScope_OwnerChangeNeedsBothSides(t *testing.T) {
 	n := newNode(t)
-	n.putFlags(ownedBy("payments", flagServingOff("f")), ownedBy("search", flagServingRed("button")), ownedBy("payments", flagServingRed("own")))
+	n.putFlags(ownedBy("payments", flagServingOff("f")), ownedBy("search", flagServingRed("button")),
+		ownedBy("payments", flagServingRed("own")))
 	n.mustApply(fsm.PutRoute{Scope: dev, Plan: shopRoutePlan()})
-	payments, search := n.createScopedToken("payments", model.RoleEditor, "owner:payments"), n.createScopedToken("search", model.RoleEditor, "owner:search")
+	payments, search := n.createScopedToken("payments", model.RoleEditor, "owner:payments"),
+		n.createScopedToken("search", model.RoleEditor, "owner:search")
 	handOver := putFlagCommand(t, ownedBy("search", flagServingOff("f")))
-	require.Contains(t, n.requireDenied(payments, handOver), `after this write, flag "f" (owner search) would be outside your scope (owner:payments)`)
-	require.Equal(t, `flag "f" (owner payments) is outside your scope (owner:search); ask payments to make the change, or an admin for a wider scope`,
+	require.Contains(t, n.requireDenied(payments, handOver),
+		`after this write, flag "f" (owner search) would be outside your scope (owner:payments)`)
+	require.Equal(t,
+		`flag "f" (owner payments) is outside your scope (owner:search); ask payments to make the change, or an admin for a wider scope`,
 		n.requireDenied(search, handOver))
 	n.requireDenied(payments, putFlagCommand(t, flagServingOff("f")))
 	n.requireDenied(payments, putFlagCommand(t, flagServingOff("unowned")))
@@ -179,14 +190,16 @@ func TestScope_StagedWritesAndLongSegments(t *testing.T) {
 		}
 		return nil
 	}
-	require.ErrorContains(t, commit(n.createScopedToken("narrow", model.RoleEditor, "key:flag-0*", "key:beta", "key:last"), "one"), `flag "flag-100"`)
+	require.ErrorContains(t, commit(n.createScopedToken("narrow", model.RoleEditor, "key:flag-0*", "key:beta", "key:last"), "one"),
+		`flag "flag-100"`)
 	require.NoError(t, commit(n.createScopedToken("wide", model.RoleEditor, "key:flag-*", "key:beta", "key:last"), "two"))
 
 	record, _ := n.env().Segment("beta")
 	beta := record.Segment()
 	beta.Owner = "payments"
 	n.mustApply(fsm.PutSegment{Scope: dev, Segment: beta})
-	payments, search := n.createScopedToken("payments", model.RoleEditor, "owner:payments"), n.createScopedToken("search", model.RoleEditor, "owner:search")
+	payments, search := n.createScopedToken("payments", model.RoleEditor, "owner:payments"),
+		n.createScopedToken("search", model.RoleEditor, "owner:search")
 	for i := range 25 { // the history then holds only deltas
 		n.mustApplyAs(payments, fsm.EditMembers{Scope: dev, Key: "beta", Add: []string{fmt.Sprint("new-", i)}})
 	}
@@ -213,7 +226,9 @@ func TestScope_AdminCannotEscape(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(ownedBy("payments", flagServingOff("f")), ownedBy("payments", flagServingOff("g")))
 	root := n.createToken("root", model.Grant{Role: model.RoleAdmin})
-	admin := n.createToken("admin", model.Grant{Role: model.RoleAdmin, Groups: []string{"pay"}, Scope: model.Selector{"owner:payments", "key:pay.*"}})
+	admin := n.createToken("admin", model.Grant{
+		Role: model.RoleAdmin, Groups: []string{"pay"}, Scope: model.Selector{"owner:payments", "key:pay.*"},
+	})
 	create := func(g model.Grant) fsm.Command {
 		g.Tenant, g.Owner = dev.Tenant, "bob"
 		return fsm.CreateToken{ID: tokenID("made"), Digest: tokenDigest("made"), Grant: g}
@@ -229,14 +244,19 @@ func TestScope_AdminCannotEscape(t *testing.T) {
 		fsm.RevokeToken{Tenant: dev.Tenant, ID: root.Token},
 		fsm.SetPolicy{Scope: production, Policy: model.Policy{Protected: new(false)}},
 		fsm.DeleteEnvironment{Tenant: dev.Tenant, Environment: "staging"}, fsm.CreateEnvironment{Tenant: dev.Tenant, Environment: "qa"},
-		fsm.KillRollouts{Scope: dev}, fsm.Freeze{Scope: dev, Reason: "r"}, fsm.Unfreeze{Scope: dev}, fsm.Unfreeze{Scope: dev, Of: model.OfTenant}, fsm.PutBudget{Scope: dev},
+		fsm.KillRollouts{Scope: dev}, fsm.Freeze{Scope: dev, Reason: "r"}, fsm.Unfreeze{Scope: dev},
+		fsm.Unfreeze{Scope: dev, Of: model.OfTenant}, fsm.PutBudget{Scope: dev},
 	} {
 		require.Contains(t, n.requireDenied(admin, c), "owner:payments, key:pay.*", "%+v", c)
 	}
-	n.mustApplyAs(admin, create(model.Grant{Kind: model.TokenAdmin, Role: model.RoleApprover, Groups: []string{"pay"}, Scope: model.Selector{"key:pay.eu.*"}}))
+	n.mustApplyAs(admin, create(model.Grant{
+		Kind: model.TokenAdmin, Role: model.RoleApprover, Groups: []string{"pay"}, Scope: model.Selector{"key:pay.eu.*"},
+	}))
 	n.mustApplyAs(admin, fsm.RevokeToken{Tenant: dev.Tenant, ID: tokenID("made")})
 
-	n.mustApplyAs(admin, fsm.CreateToken{ID: tokenID("alarm"), Digest: tokenDigest("alarm"), Grant: triggerGrant(model.TriggerKill, "f", "g")})
+	n.mustApplyAs(admin, fsm.CreateToken{
+		ID: tokenID("alarm"), Digest: tokenDigest("alarm"), Grant: triggerGrant(model.TriggerKill, "f", "g"),
+	})
 	n.putFlags(ownedBy("search", flagServingOff("f")))
 	trigger, _ := n.store.State().Token(tokenID("alarm"))
 	n.fireTrigger(trigger.Actor("", ""), newAlert("a", startMillis))
@@ -262,7 +282,9 @@ func TestScope_SignInRolesDoNotMix(t *testing.T) {
 	n.requireDenied(ann, fsm.SetPolicy{Scope: dev})
 	require.Contains(t, n.requireDenied(ann, fsm.Kill{Scope: production, Key: "pay"}), "has the role editor")
 	n.requireDenied(ann, fsm.CreateToken{ID: tokenID("t"), Digest: tokenDigest("t"),
-		Grant: model.Grant{Tenant: dev.Tenant, Kind: model.TokenAdmin, Role: model.RoleAdmin, Owner: "ann", Scope: model.Selector{"owner:payments"}}})
+		Grant: model.Grant{
+			Tenant: dev.Tenant, Kind: model.TokenAdmin, Role: model.RoleAdmin, Owner: "ann", Scope: model.Selector{"owner:payments"},
+		}})
 	n.mustApplyAs(ann, fsm.PutFlag{Scope: staging, Flag: decodeFlag(t, flagServingOff("anything"))})
 
 	n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{Protected: new(true)}})
@@ -291,13 +313,15 @@ func TestScope_AuthorIsCheckedAgainWhenDue(t *testing.T) {
 	require.NoError(t, n.runDueChange(dev, id).Err)
 	require.Equal(t, fsm.ChangeFailed, n.change(dev, id).Status)
 	require.Contains(t, n.change(dev, id).Cause, "outside your scope")
-	require.Contains(t, n.requireRejected(model.KindDenied, changeTransition(dev, waiting, fsm.ChangeActionApply)).Detail, "its author no longer has the permission")
+	require.Contains(t, n.requireRejected(model.KindDenied, changeTransition(dev, waiting, fsm.ChangeActionApply)).Detail,
+		"its author no longer has the permission")
 	n.mustApplyAs(editor, changeTransition(dev, waiting, fsm.ChangeActionCancel))
 }
 
 func TestScope_NarrowsPromotion(t *testing.T) {
 	n := newNode(t)
-	n.putFlags(ownedBy("payments", flagServingOff("pay")), ownedBy("search", flagServingOff("rank")), ownedBy("payments", flagServingOff("disputed")))
+	n.putFlags(ownedBy("payments", flagServingOff("pay")), ownedBy("search", flagServingOff("rank")),
+		ownedBy("payments", flagServingOff("disputed")))
 	n.mustApply(fsm.PutFlag{Scope: staging, Flag: decodeFlag(t, ownedBy("search", flagServingOff("disputed")))})
 	n.mustApply(fsm.PutFlag{Scope: staging, Flag: decodeFlag(t, ownedBy("search", flagServingOff("old")))})
 	editor := n.createScopedToken("editor", model.RoleEditor, "owner:payments")
@@ -316,8 +340,12 @@ func TestApproverScopes_EachItemNeedsItsApprovers(t *testing.T) {
 	n.putFlags(ownedBy("payments", flagServingOff("f")), ownedBy("search", flagServingOff("rank")))
 	scopes := &map[string]model.Selector{"pay": {"owner:payments"}, "find": {"owner:search"}}
 	n.requireRejected(model.KindInvalid, fsm.SetPolicy{Scope: dev, Policy: model.Policy{ApproverScopes: scopes}})
-	n.requireRejected(model.KindInvalid, fsm.SetPolicy{Scope: dev, Policy: model.Policy{Approvers: &[]string{"pay"}, ApproverScopes: &map[string]model.Selector{"pay": {}}}})
-	n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{RequiredApprovals: new(1), Approvers: &[]string{"pay", "find"}, ApproverScopes: scopes}})
+	n.requireRejected(model.KindInvalid, fsm.SetPolicy{
+		Scope: dev, Policy: model.Policy{Approvers: &[]string{"pay"}, ApproverScopes: &map[string]model.Selector{"pay": {}}},
+	})
+	n.mustApply(fsm.SetPolicy{
+		Scope: dev, Policy: model.Policy{RequiredApprovals: new(1), Approvers: &[]string{"pay", "find"}, ApproverScopes: scopes},
+	})
 	pay := n.createToken("pay", model.Grant{Role: model.RoleApprover, Groups: []string{"pay"}})
 	find := n.createToken("find", model.Grant{Role: model.RoleApprover, Groups: []string{"find"}})
 
@@ -329,11 +357,13 @@ func TestApproverScopes_EachItemNeedsItsApprovers(t *testing.T) {
 	require.NoError(t, n.approveRolloutAs(pay, rollout))
 	n.transitionRollout(rollout, model.RolloutActionAbort)
 
-	both := n.openChangeAsUser("ann", dev, changeRequestCommand(fsm.SetEnabled{Scope: dev, Key: "f"}, fsm.SetEnabled{Scope: dev, Key: "rank"}))
+	both := n.openChangeAsUser("ann", dev,
+		changeRequestCommand(fsm.SetEnabled{Scope: dev, Key: "f"}, fsm.SetEnabled{Scope: dev, Key: "rank"}))
 	n.mustApplyAs(pay, changeTransition(dev, both, fsm.ChangeActionApprove))
 	require.Equal(t, fsm.ChangePending, n.change(dev, both).Status)
 	require.Equal(t, []model.Kind{model.KindState}, n.blockerKinds(dev, both))
-	require.Contains(t, n.requireRejected(model.KindState, changeTransition(dev, both, fsm.ChangeActionApply)).Detail, `flag "rank" (owner search) has 0 of 1 approvals`)
+	require.Contains(t, n.requireRejected(model.KindState, changeTransition(dev, both, fsm.ChangeActionApply)).Detail,
+		`flag "rank" (owner search) has 0 of 1 approvals`)
 	n.mustApplyAs(find, changeTransition(dev, both, fsm.ChangeActionApprove))
 	require.Equal(t, fsm.ChangeApproved, n.change(dev, both).Status)
 	n.mustApply(changeTransition(dev, both, fsm.ChangeActionApply))
@@ -342,19 +372,24 @@ func TestApproverScopes_EachItemNeedsItsApprovers(t *testing.T) {
 func TestTeamApproval_NeedsEachTeamThatUsesTheItem(t *testing.T) {
 	n := newNode(t)
 	n.mustApply(putSegmentCommand(t, ownedBy("payments", segmentJSON("vip"))))
-	n.putFlags(ownedBy("payments", flagUsingSegments("f", "vip")), ownedBy("search", flagWithPrerequisites("rank", "f")), ownedBy("ads", flagUsingSegments("banner", "vip")),
+	n.putFlags(ownedBy("payments", flagUsingSegments("f", "vip")), ownedBy("search", flagWithPrerequisites("rank", "f")),
+		ownedBy("ads", flagUsingSegments("banner", "vip")),
 		ownedBy("payments", flagServingOff("alone")), ownedBy("gone", flagUsingSegments("old", "vip")))
 	n.mustApply(fsm.SetArchived{Scope: dev, Key: "old", Archived: true})
 	editor := n.createScopedToken("editor", model.RoleOperator, "owner:payments")
-	require.Equal(t, map[string][]string{"ads": {"banner"}, "search": {"rank"}}, n.store.State().OtherTeams(n.env(), editor, model.ObjectSegment, "vip"))
+	require.Equal(t, map[string][]string{"ads": {"banner"}, "search": {"rank"}},
+		n.store.State().OtherTeams(n.env(), editor, model.ObjectSegment, "vip"))
 	n.mustApplyAs(editor, fsm.EditMembers{Scope: dev, Key: "vip", Add: []string{"before the policy"}})
 
 	n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{TeamApproval: new(true)}})
 	edit, rollout := fsm.EditMembers{Scope: dev, Key: "vip", Add: []string{"x"}}, planWithSteps(t, `[{"setWeight":10},{"hold":"1h"}]`)
 	rollout.Target.Variant = "off"
-	for _, c := range []fsm.Command{edit, devBatch(edit), fsm.SetEnabled{Scope: dev, Key: "f"}, fsm.PutSchedule{Scope: dev, Schedule: twoLevelSchedule("f")},
-		fsm.StartRollout{Scope: dev, Plan: rollout}} {
-		require.Contains(t, n.requireProposalRejected(model.KindProtected, n.proposalFrom(editor, c)).Detail, "requires the approval of that team")
+	for _, c := range []fsm.Command{
+		edit, devBatch(edit), fsm.SetEnabled{Scope: dev, Key: "f"}, fsm.PutSchedule{Scope: dev, Schedule: twoLevelSchedule("f")},
+		fsm.StartRollout{Scope: dev, Plan: rollout},
+	} {
+		require.Contains(t, n.requireProposalRejected(model.KindProtected, n.proposalFrom(editor, c)).Detail,
+			"requires the approval of that team")
 		n.requireRejected(model.KindProtected, c)
 	}
 	n.mustApplyAs(editor, fsm.SetEnabled{Scope: dev, Key: "alone"})
@@ -365,7 +400,8 @@ func TestTeamApproval_NeedsEachTeamThatUsesTheItem(t *testing.T) {
 	n.mustApplyAs(n.createToken("anyone", model.Grant{Role: model.RoleAdmin}), approve)
 	n.mustApplyAs(n.createScopedToken("colleague", model.RoleApprover, "owner:payments"), approve)
 	n.requireDenied(n.createScopedToken("stranger", model.RoleApprover, "owner:gone"), approve)
-	require.Contains(t, n.requireProposalRejected(model.KindState, n.proposalFrom(editor, apply)).Detail, `flag "banner" (owner ads) uses segment "vip"`)
+	require.Contains(t, n.requireProposalRejected(model.KindState, n.proposalFrom(editor, apply)).Detail,
+		`flag "banner" (owner ads) uses segment "vip"`)
 	n.mustApplyAs(n.createToken("ads", model.Grant{Role: model.RoleApprover, Groups: []string{"ads"}}), approve)
 	require.Equal(t, fsm.ChangePending, n.change(dev, id).Status)
 	search := n.createScopedToken("search", model.RoleApprover, "owner:search")
@@ -383,8 +419,13 @@ func TestScope_NeedsStateVersion4(t *testing.T) {
 	n.raiseStateVersion(3)
 	user := signInCommand("ann", model.RoleViewer)
 	user.ScopedRoles = []model.ScopedRole{{Role: model.RoleEditor, Scope: model.Selector{"owner:a"}}}
-	for _, c := range []fsm.Command{user, devBatch(putSegmentCommand(t, `{"key":"s","owner":"a"}`)), fsm.CreateToken{Grant: model.Grant{Scope: model.Selector{"owner:a"}}},
-		fsm.SetPolicy{Policy: model.Policy{TeamApproval: new(false)}}, fsm.SetPolicy{Policy: model.Policy{ApproverScopes: &map[string]model.Selector{}}}} {
+	for _, c := range []fsm.Command{
+		user, devBatch(putSegmentCommand(t, `{"key":"s","owner":"a"}`)),
+		fsm.CreateToken{Grant: model.Grant{Scope: model.Selector{"owner:a"}}},
+		fsm.SetPolicy{Policy: model.Policy{TeamApproval: new(false)}}, fsm.SetPolicy{
+			Policy: model.Policy{ApproverScopes: &map[string]model.Selector{}},
+		},
+	} {
 		require.ErrorContains(t, n.store.State().CheckSupported(c), "needs cluster version 4", "%T", c)
 	}
 }
@@ -394,13 +435,15 @@ func TestScope_NeedsStateVersion4(t *testing.T) {
 func BenchmarkScopedWrites(b *testing.B) {
 	const teams, flags = 200, 10_000
 	definition := func(flag, n int) string {
-		return ownedBy(fmt.Sprint("team-", flag%teams), flagServingOn(fmt.Sprintf("feature-%05d", flag), fmt.Sprintf(`,"description":%q,"metadata":{"n":%d}`, strings.Repeat("d", 80), n)))
+		return ownedBy(fmt.Sprint("team-", flag%teams), flagServingOn(fmt.Sprintf("feature-%05d", flag),
+			fmt.Sprintf(`,"description":%q,"metadata":{"n":%d}`, strings.Repeat("d", 80), n)))
 	}
 	n := newNode(b)
 	var editors [2][teams]model.Actor
 	for team := range teams {
 		editors[0][team] = n.createScopedToken(fmt.Sprintf("u%03d", team), model.RoleEditor)
-		editors[1][team] = n.createScopedToken(fmt.Sprintf("s%03d", team), model.RoleEditor, fmt.Sprintf("key:team-%d.*", team), fmt.Sprint("owner:team-", team))
+		editors[1][team] = n.createScopedToken(fmt.Sprintf("s%03d", team), model.RoleEditor,
+			fmt.Sprintf("key:team-%d.*", team), fmt.Sprint("owner:team-", team))
 	}
 	for flag := range flags {
 		n.putFlags(definition(flag, -1))

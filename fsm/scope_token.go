@@ -31,7 +31,8 @@ func (d *draft) limitGrant(c CreateToken) (model.Grant, error) {
 	case foreign >= 0:
 		return reject(textf("you can grant only your own groups, and %q is not among them; ask an unrestricted admin", g.Groups[foreign]))
 	case !scope.Covers(g.Scope):
-		return reject(textf("the new token needs the same or a narrower scope; pass --scope with your terms, or with narrower key patterns"))
+		return reject(
+			textf("the new token needs the same or a narrower scope; pass --scope with your terms, or with narrower key patterns"))
 	}
 	return g, nil
 }
@@ -56,5 +57,6 @@ func (d *draft) checkRevokeScope(c RevokeToken, t *Token) error {
 	if t.ID == d.proposal.Actor.Token || scope.Covers(t.Scope) {
 		return nil
 	}
-	return deniedError(c.Verb(), c.target(), textf("the token of %s has permissions outside your scope (%s); ask an unrestricted admin to revoke it", t.Owner, scope.String()))
+	return deniedError(c.Verb(), c.target(),
+		textf("the token of %s has permissions outside your scope (%s); ask an unrestricted admin to revoke it", t.Owner, scope.String()))
 }

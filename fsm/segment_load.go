@@ -68,7 +68,8 @@ func (em EditMembers) staysIncremental(e *Environment) bool {
 		return false
 	}
 	const pendingKeys = MaxLightSegmentWrites * lightEditKeys
-	if delta := it.newestVersion().delta; delta != nil && (delta.Number+MaxLightSegmentWrites > maxMemberDeltas || delta.deltaBytes > delta.baseBytes/8*7) {
+	if delta := it.newestVersion().delta; delta != nil &&
+		(delta.Number+MaxLightSegmentWrites > maxMemberDeltas || delta.deltaBytes > delta.baseBytes/8*7) {
 		return false
 	}
 	return served.EditCapacity() >= pendingKeys && served.CanApplyIncrementally(evaluator.MemberEdit{Remove: em.Remove, Append: em.Add})
@@ -115,7 +116,9 @@ func (s *State) segmentBytes(e *Environment, c Command) (bytes int) {
 // changeSegmentBytes is segmentBytes for an action on a change request or a promotion.
 func (s *State) changeSegmentBytes(e *Environment, move TransitionChange) (bytes int) {
 	change, ok := e.Change(move.ID)
-	if !ok || !slices.Contains([]ChangeAction{ChangeActionValidate, ChangeActionApply, ChangeActionSchedule, ChangeActionDue, ChangeActionRollback}, move.Move) {
+	if !ok || !slices.Contains([]ChangeAction{
+		ChangeActionValidate, ChangeActionApply, ChangeActionSchedule, ChangeActionDue, ChangeActionRollback,
+	}, move.Move) {
 		return 0
 	}
 	if move.Move == ChangeActionRollback && change.detail != nil {

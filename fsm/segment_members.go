@@ -25,7 +25,12 @@ type EditMembers struct {
 
 const verbEditMembers = "segment.members"
 
-var editMembersDescriptor = commandDescriptor{number: 59, editsEnvironment: true, decode: decode[EditMembers], permissions: verbPermissions{verbEditMembers: {Role: model.RoleEditor, Reach: model.ReachEnvironment}}}
+var editMembersDescriptor = commandDescriptor{
+	number:           59,
+	editsEnvironment: true,
+	decode:           decode[EditMembers],
+	permissions:      verbPermissions{verbEditMembers: {Role: model.RoleEditor, Reach: model.ReachEnvironment}},
+}
 
 // Verb returns the name of the command in audit events and permissions.
 func (EditMembers) Verb() string { return verbEditMembers }
@@ -43,7 +48,8 @@ func (em EditMembers) check() evaluator.Problems {
 	added := commonKeys(em.Add, em.Remove)
 	for i, key := range em.Remove {
 		if added[key] && len(problems) < evaluator.MaxProblems {
-			problems = append(problems, problem(fmt.Sprintf("/remove/%d", i), "members.both", textf("%.80q is in both add and remove; list it once", key))...)
+			problems = append(problems,
+				problem(fmt.Sprintf("/remove/%d", i), "members.both", textf("%.80q is in both add and remove; list it once", key))...)
 		}
 	}
 	return problems
@@ -250,7 +256,9 @@ func (v *itemVersion) decodeSegment(m *precomputeCache) *evaluator.Segment {
 		record sliceID[byte]
 		edit   *memberDelta
 	}
-	return memoized(m, key{idOf(v.Record), v.delta}, func() *evaluator.Segment { return mustDecode(evaluator.SegmentOf(v.fullVersion().Record)) })
+	return memoized(m, key{idOf(v.Record), v.delta}, func() *evaluator.Segment {
+		return mustDecode(evaluator.SegmentOf(v.fullVersion().Record))
+	})
 }
 
 // setVersions sets the history of a new item.

@@ -27,7 +27,9 @@ func TestEditMembers_AddsAndRemovesKeys(t *testing.T) {
 		return fsm.EditMembers{Scope: dev, Key: "staff", Add: add, Remove: remove}
 	}
 	n.requireRejected(model.KindNotFound, edit([]string{"ann"}, nil))
-	n.mustApply(fsm.PutSegment{Scope: dev, Segment: &evaluator.Segment{Key: "staff", Name: "Staff", Include: []string{"ann", "bob"}, Exclude: []string{"eve"}}})
+	n.mustApply(fsm.PutSegment{
+		Scope: dev, Segment: &evaluator.Segment{Key: "staff", Name: "Staff", Include: []string{"ann", "bob"}, Exclude: []string{"eve"}},
+	})
 	n.mustApply(edit([]string{"cid", "ann", "cid", "dan"}, []string{"bob"}))
 	require.Equal(t, []string{"ann", "cid", "dan"}, staffMembers(n))
 	before := n.env().Revision()
@@ -77,7 +79,9 @@ func TestEditMembers_LongListMatchesShortList(t *testing.T) {
 		n.putFlags(`{"key":"in","type":"boolean","enabled":true,"variants":[{"key":"true","value":true},{"key":"false","value":false}],
 			"rules":[{"id":"a","if":[{"operator":"segment","values":["staff"]}],"then":{"variant":"true"}}],"default":{"variant":"false"}}`)
 		for range 200 {
-			keys := []string{odd[random.IntN(len(odd))], want.Include[0], want.Include[len(want.Include)-1], fmt.Sprint("user-", random.IntN(5000))}
+			keys := []string{
+				odd[random.IntN(len(odd))], want.Include[0], want.Include[len(want.Include)-1], fmt.Sprint("user-", random.IntN(5000)),
+			}
 			edit := fsm.EditMembers{Scope: dev, Key: "staff"}
 			for _, key := range slices.Compact(slices.Sorted(slices.Values(keys))) {
 				if random.IntN(2) == 0 {
@@ -106,7 +110,12 @@ func TestEditMembers_LongListMatchesShortList(t *testing.T) {
 		for _, wrong := range append([]string{"", fmt.Sprintf("%513d", 1)}, want.Exclude...) {
 			n.requireRejected(model.KindInvalid, fsm.EditMembers{Scope: dev, Key: "staff", Add: []string{wrong}})
 		}
-		n.mustApply(fsm.Batch{Scope: dev, Commands: []fsm.Command{fsm.EditMembers{Key: "staff", Add: []string{"x"}}, fsm.EditMembers{Key: "staff", Add: []string{"y"}}}})
+		n.mustApply(fsm.Batch{
+			Scope: dev, Commands: []fsm.Command{
+				fsm.EditMembers{Key: "staff", Add: []string{"x"}},
+				fsm.EditMembers{Key: "staff", Add: []string{"y"}},
+			},
+		})
 		served, _, _ := n.env().Snapshot().Segment("staff")
 		require.Contains(t, string(served.Record()), `"x","y"]`)
 		require.NoError(t, fsm.NewStore().Load(bytes.NewReader(n.saveSnapshot())), "the hashes follow from the records")
@@ -204,7 +213,9 @@ func TestEditMembers_ComparesByContent(t *testing.T) {
 }
 
 func TestEditMembers_LimitsReportedProblems(t *testing.T) {
-	edit := fsm.EditMembers{Scope: dev, Key: "staff", Add: []string{"ann"}, Remove: slices.Repeat([]string{"ann"}, 10*evaluator.MaxProblems)}
+	edit := fsm.EditMembers{
+		Scope: dev, Key: "staff", Add: []string{"ann"}, Remove: slices.Repeat([]string{"ann"}, 10*evaluator.MaxProblems),
+	}
 	var refused *model.Error
 	require.ErrorAs(t, fsm.Check(edit), &refused)
 	require.Equal(t, evaluator.MaxProblems, len(refused.Problems))

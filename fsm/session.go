@@ -48,7 +48,9 @@ type OpenSession struct {
 }
 
 var openSessionDescriptor = commandDescriptor{number: 52, decode: decode[OpenSession],
-	permissions: verbPermissions{verbOpenSession: {Role: model.RoleViewer, Reach: model.ReachMember, Also: []model.TokenKind{model.TokenBreakGlass}}}}
+	permissions: verbPermissions{
+		verbOpenSession: {Role: model.RoleViewer, Reach: model.ReachMember, Also: []model.TokenKind{model.TokenBreakGlass}},
+	}}
 
 // Verb returns the name of the command in audit events and permissions.
 func (OpenSession) Verb() string { return verbOpenSession }
@@ -83,7 +85,15 @@ func (open OpenSession) apply(d *draft) error {
 	if expires <= d.state.now {
 		return notFoundError(open, "the session that this one continues has ended; sign in again")
 	}
-	t.addSession(Session{ID: open.ID, Digest: open.Digest, Name: open.Name, OpenedAt: d.state.now, Expires: expires, Once: open.Once, Until: open.Until}, d.state.now)
+	t.addSession(Session{
+		ID:       open.ID,
+		Digest:   open.Digest,
+		Name:     open.Name,
+		OpenedAt: d.state.now,
+		Expires:  expires,
+		Once:     open.Once,
+		Until:    open.Until,
+	}, d.state.now)
 	d.replaceToken(open, t, "")
 	return nil
 }
@@ -96,7 +106,9 @@ type CloseSession struct {
 }
 
 var closeSessionDescriptor = commandDescriptor{number: 53, decode: decode[CloseSession],
-	permissions: verbPermissions{verbCloseSession: {Role: model.RoleViewer, Reach: model.ReachMember, Also: []model.TokenKind{model.TokenBreakGlass}}}}
+	permissions: verbPermissions{
+		verbCloseSession: {Role: model.RoleViewer, Reach: model.ReachMember, Also: []model.TokenKind{model.TokenBreakGlass}},
+	}}
 
 // Verb returns the name of the command in audit events and permissions.
 func (CloseSession) Verb() string { return verbCloseSession }
@@ -179,7 +191,11 @@ type SignIn struct {
 	ScopedRoles []model.ScopedRole `json:"scopedRoles,omitempty"` // higher roles for specific flags and segments
 }
 
-var signInDescriptor = commandDescriptor{number: 54, decode: decode[SignIn], permissions: verbPermissions{verbSignIn: {Reach: model.ReachSystem}}}
+var signInDescriptor = commandDescriptor{
+	number:      54,
+	decode:      decode[SignIn],
+	permissions: verbPermissions{verbSignIn: {Reach: model.ReachSystem}},
+}
 
 // Verb returns the name of the command in audit events and permissions.
 func (SignIn) Verb() string { return verbSignIn }
@@ -202,7 +218,8 @@ func (sign SignIn) check() evaluator.Problems {
 	problems = append(problems, checkText("/issuer", sign.Issuer, maxName)...)
 	problems = append(problems, checkText("/subject", sign.Subject, maxName)...)
 	if sign.Kind != model.TokenAdmin || sign.Everywhere || sign.ActAs || sign.Issuer == "" || sign.Subject == "" {
-		problems = append(problems, problem("/kind", "person.grant", "an SSO user needs a token of kind admin in one tenant, without act-as")...)
+		problems = append(problems,
+			problem("/kind", "person.grant", "an SSO user needs a token of kind admin in one tenant, without act-as")...)
 	}
 	for _, key := range slices.Sorted(maps.Keys(sign.Roles)) {
 		if problems = append(problems, checkKey("/roles", key)...); !slices.Contains(model.Roles(), sign.Roles[key]) {
@@ -212,7 +229,8 @@ func (sign SignIn) check() evaluator.Problems {
 	for _, r := range sign.ScopedRoles {
 		problems = append(problems, r.Check("/scopedRoles")...)
 	}
-	return append(problems, OpenSession{ID: sign.Session.ID, Digest: sign.Session.Digest, Name: sign.Session.Name, For: sign.For}.check()...)
+	return append(problems,
+		OpenSession{ID: sign.Session.ID, Digest: sign.Session.Digest, Name: sign.Session.Name, For: sign.For}.check()...)
 }
 
 func (sign SignIn) apply(d *draft) error {
@@ -224,7 +242,8 @@ func (sign SignIn) apply(d *draft) error {
 	old, again := s.Token(sign.ID)
 	switch {
 	case again && old.RevokedAt > 0:
-		return deniedError(sign.Verb(), sign.target(), textf("the access of %s was revoked by %s; an admin can give them a token of their own", old.Owner, old.RevokedBy.ID))
+		return deniedError(sign.Verb(), sign.target(),
+			textf("the access of %s was revoked by %s; an admin can give them a token of their own", old.Owner, old.RevokedBy.ID))
 	case again && (old.Issuer != sign.Issuer || old.Subject != sign.Subject):
 		return deniedError(sign.Verb(), sign.target(), "the id belongs to another token")
 	case again:
@@ -234,7 +253,8 @@ func (sign SignIn) apply(d *draft) error {
 		return limitError(sign, textf("the tenant has %d tokens; revoke some", maxTokens))
 	}
 	if other := conflictingAccount(s, sign); other != nil {
-		return deniedError(sign.Verb(), sign.target(), textf("another account of the issuer signed in as %s before; if it is gone, an admin revokes token %s", sign.Owner, other.ID))
+		return deniedError(sign.Verb(), sign.target(),
+			textf("another account of the issuer signed in as %s before; if it is gone, an admin revokes token %s", sign.Owner, other.ID))
 	}
 	t.Grant, t.Roles, t.Issuer, t.Subject, t.Revision = sign.Grant, sign.Roles, sign.Issuer, sign.Subject, s.index
 	t.ScopedRoles = sign.ScopedRoles
@@ -257,7 +277,8 @@ func (sign SignIn) apply(d *draft) error {
 func conflictingAccount(s *State, c SignIn) (other *Token) {
 	s.EachToken(func(t *Token) {
 		if t.Tenant == c.Tenant && t.ID != c.ID && t.Issuer == c.Issuer && t.RevokedAt == 0 &&
-			s.sameApprover(model.Actor{Kind: model.ActorUser, ID: t.Owner}, model.Actor{Kind: model.ActorUser, ID: c.Owner}) && (other == nil || t.ID < other.ID) {
+			s.sameApprover(model.Actor{Kind: model.ActorUser, ID: t.Owner}, model.Actor{Kind: model.ActorUser, ID: c.Owner}) &&
+			(other == nil || t.ID < other.ID) {
 			other = t
 		}
 	})

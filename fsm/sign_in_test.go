@@ -13,10 +13,12 @@ import (
 
 // signInCommand returns the sign-in of a user with the given role, who is also an editor in dev.
 func signInCommand(name string, role model.Role) fsm.SignIn {
-	return fsm.SignIn{ID: tokenID(name), Digest: tokenDigest(name), Issuer: "https://login.example.com", Subject: "subject of " + name, For: hourMillis,
+	return fsm.SignIn{
+		ID: tokenID(name), Digest: tokenDigest(name), Issuer: "https://login.example.com", Subject: "subject of " + name, For: hourMillis,
 		Grant:   model.Grant{Tenant: dev.Tenant, Kind: model.TokenAdmin, Owner: name, Role: role},
 		Roles:   map[string]model.Role{"dev": model.RoleEditor},
-		Session: fsm.Session{ID: tokenID("s" + name), Digest: tokenDigest("s" + name), Name: "browser"}}
+		Session: fsm.Session{ID: tokenID("s" + name), Digest: tokenDigest("s" + name), Name: "browser"},
+	}
 }
 
 func (n *node) signIn(c fsm.SignIn) error {
@@ -59,7 +61,10 @@ func TestSignIn_Rejections(t *testing.T) {
 	n.mustApply(fsm.RevokeToken{Tenant: dev.Tenant, ID: tokenID("ann"), Reason: "left"})
 	refused(signInCommand("ann", model.RoleViewer), "was revoked")
 	for i := range 10_000 { // reach the token limit, so that ended tokens are evicted
-		n.mustApply(fsm.CreateToken{ID: tokenID(fmt.Sprintf("t%05dx", i)), Digest: tokenDigest("t"), For: 1, Grant: model.Grant{Tenant: dev.Tenant, Kind: model.TokenServer, Owner: "ops", Environments: []string{"dev"}}})
+		n.mustApply(fsm.CreateToken{
+			ID: tokenID(fmt.Sprintf("t%05dx", i)), Digest: tokenDigest("t"), For: 1,
+			Grant: model.Grant{Tenant: dev.Tenant, Kind: model.TokenServer, Owner: "ops", Environments: []string{"dev"}},
+		})
 	}
 	refused(signInCommand("ann", model.RoleViewer), "was revoked")
 	n.requireRejected(model.KindDenied, signInCommand("bob", model.RoleAdmin))

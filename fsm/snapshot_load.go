@@ -40,7 +40,12 @@ type snapshotLoader struct {
 
 func newSnapshotLoader(r io.Reader) *snapshotLoader {
 	return &snapshotLoader{input: bufio.NewReaderSize(r, 64<<10), crc: newChecksum(), internedNames: map[string]string{},
-		state: &State{rolloutLog: newRolloutLogTail(), requests: newRequestTable(), tokenTable: newTokenTable(), recentFlags: &recentFlags{}}, requests: new(evaluator.Index[*requestRow]).Edit()}
+		state: &State{
+			rolloutLog:  newRolloutLogTail(),
+			requests:    newRequestTable(),
+			tokenTable:  newTokenTable(),
+			recentFlags: &recentFlags{},
+		}, requests: new(evaluator.Index[*requestRow]).Edit()}
 }
 
 // loadSnapshot reads a snapshot and verifies its checksum, every definition and the full hash.
@@ -237,7 +242,8 @@ func (l *snapshotLoader) loadHeader(r *recordReader) error {
 	copy(s.audit.previousHash[:], r.Bytes())
 	s.requests.evictedUntil, l.fullHash = r.Varint(), r.Text()
 	if version < OldestStateVersion || version > StateVersion {
-		return fmt.Errorf("it has state version %d, and this binary knows versions %d to %d; start another release", version, OldestStateVersion, StateVersion)
+		return fmt.Errorf("it has state version %d, and this binary knows versions %d to %d; start another release",
+			version, OldestStateVersion, StateVersion)
 	}
 	s.version = int(version)
 	if l.fullHash == "" {
@@ -360,7 +366,8 @@ func (l *snapshotLoader) finish() (*State, error) {
 		return nil, errors.New("fsm: load: the checksum differs: the saved state is damaged; use another snapshot")
 	}
 	if l.state.fullSum().hex() != l.fullHash {
-		return nil, fmt.Errorf("fsm: load: the records hash to %s, the header says %s; use another snapshot", l.state.fullSum().hex(), l.fullHash)
+		return nil, fmt.Errorf("fsm: load: the records hash to %s, the header says %s; use another snapshot",
+			l.state.fullSum().hex(), l.fullHash)
 	}
 	return l.state, nil
 }

@@ -227,7 +227,9 @@ func (l *snapshotLoader) readVersions(r *recordReader) []*itemVersion {
 	}
 	out := make([]*itemVersion, 0, n)
 	for range n {
-		v := &itemVersion{Version: Version{Revision: r.Uvarint(), At: r.Varint(), Actor: r.Actor(), Verb: r.Name(), Record: bytes.Clone(r.Bytes())}}
+		v := &itemVersion{
+			Version: Version{Revision: r.Uvarint(), At: r.Varint(), Actor: r.Actor(), Verb: r.Name(), Record: bytes.Clone(r.Bytes())},
+		}
 		if len(v.Record) == 0 {
 			v.Record = nil
 		}

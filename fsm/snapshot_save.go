@@ -177,7 +177,8 @@ func (s *State) Save(to io.Writer) error {
 // carry the epoch, and the state version determines the fields of records.
 func saveHeader(s *State, w *snapshotWriter) {
 	w.writeStrings(s.epoch, s.clusterID).writeNumbers(s.index, s.term, uint64(s.version)).writeTime(s.now).
-		writeNumbers(s.audit.seq).writeBytes(s.audit.head[:]).writeBytes(s.audit.previousHash[:]).writeTime(s.requests.evictedUntil).writeStrings(s.fullSum().hex()).endRecord(recordHeader)
+		writeNumbers(s.audit.seq).writeBytes(s.audit.head[:]).writeBytes(s.audit.previousHash[:]).writeTime(s.requests.evictedUntil).
+		writeStrings(s.fullSum().hex()).endRecord(recordHeader)
 }
 
 // saveClusterData writes the data outside environments: requests, audit events, the rollout log, staged writes, notifications and
@@ -185,7 +186,8 @@ func saveHeader(s *State, w *snapshotWriter) {
 func saveClusterData(s *State, w *snapshotWriter) {
 	for _, key := range s.requests.order {
 		r, _ := s.requests.get(key)
-		w.writeStrings(key).writeBytes(r.bodyHash[:]).writeTime(r.at).writeTime(r.idTime).writeNumbers(r.revision, r.objectRevision, uint64(r.changedItems), uint64(r.code)).writeStrings(r.encodedError()).
+		w.writeStrings(key).writeBytes(r.bodyHash[:]).writeTime(r.at).writeTime(r.idTime).writeNumbers(r.revision,
+			r.objectRevision, uint64(r.changedItems), uint64(r.code)).writeStrings(r.encodedError()).
 			writeUnhashed(r.errorTextUnhashed).endRecord(recordRequest)
 	}
 	for _, r := range s.audit.events {
@@ -223,7 +225,8 @@ func (e *Environment) save(w *snapshotWriter) {
 	}
 	e.saveObjects(w, true)
 	for _, t := range parts.Tombstones {
-		w.writeStrings(ifElse(t.Segment, string(model.ObjectSegment), string(model.ObjectFlag)), t.Key).writeNumbers(t.Revision).writeTime(t.At).endRecord(recordTombstone)
+		w.writeStrings(ifElse(t.Segment, string(model.ObjectSegment), string(model.ObjectFlag)), t.Key).writeNumbers(t.Revision).
+			writeTime(t.At).endRecord(recordTombstone)
 	}
 }
 
@@ -243,15 +246,18 @@ func (e *Environment) saveFlags(w *snapshotWriter) {
 		w.endRecord(recordFlag)
 		for _, x := range e.Overrides(r.Key) {
 			if x.Schedule != nil {
-				w.writeStrings(x.Flag).writeBytes(x.Schedule.Record()).writeBytes(mustEncode(x.Progress)).writeNumbers(x.Revision).writeTime(x.At).writeActor(x.By).writeStrings(x.Reason).
+				w.writeStrings(x.Flag).writeBytes(x.Schedule.Record()).writeBytes(mustEncode(x.Progress)).writeNumbers(x.Revision).
+					writeTime(x.At).writeActor(x.By).writeStrings(x.Reason).
 					endRecord(recordSchedule)
 				continue
 			}
 			if x.Effect != nil {
-				w.writeStrings(x.Flag, x.Owner, x.Seat).writeBytes(x.Effect.Record()).writeNumbers(x.Revision).writeTime(x.At).writeActor(x.By).writeStrings(x.Reason).endRecord(recordEffect)
+				w.writeStrings(x.Flag, x.Owner, x.Seat).writeBytes(x.Effect.Record()).writeNumbers(x.Revision).writeTime(x.At).
+					writeActor(x.By).writeStrings(x.Reason).endRecord(recordEffect)
 				continue
 			}
-			w.writeStrings(x.Flag, x.Owner).writeNumbers(x.Revision).writeTime(x.At).writeActor(x.By).writeStrings(x.Reason).endRecord(recordOverride)
+			w.writeStrings(x.Flag, x.Owner).writeNumbers(x.Revision).writeTime(x.At).writeActor(x.By).writeStrings(x.Reason).
+				endRecord(recordOverride)
 		}
 		e.saveOverrideHistory(w, r.Key)
 	}

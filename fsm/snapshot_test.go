@@ -74,12 +74,16 @@ func buildSampleLog(t *testing.T) *node {
 	n := newNode(t)
 	n.mustApply(fsm.CreateTenant{Tenant: "acme", Name: "Acme"})
 	n.mustApply(fsm.CreateEnvironment{Tenant: "acme", Environment: "qa"})
-	n.mustApply(putSegmentCommand(t, `{"key":"beta","include":["user-7"],"rules":[{"if":[{"attribute":"plan","operator":"in","values":["pro"]}]}]}`))
-	n.putFlags(flagServingOn("payments", `,"owner":"team","tags":["x","y"],"metadata":{"tier":1}`), flagWithPrerequisites("checkout", "payments"),
+	n.mustApply(putSegmentCommand(t,
+		`{"key":"beta","include":["user-7"],"rules":[{"if":[{"attribute":"plan","operator":"in","values":["pro"]}]}]}`))
+	n.putFlags(
+		flagServingOn("payments", `,"owner":"team","tags":["x","y"],"metadata":{"tier":1}`),
+		flagWithPrerequisites("checkout", "payments"),
 		`{"key":"timeout","kind":"config","type":"string","value":"180s"}`,
 		`{"key":"search","type":"string","clientVisible":true,"enabled":true,"variants":[{"key":"new","value":"n"},{"key":"old"}],"off":"old",
 			"rules":[{"id":"beta","if":[{"operator":"segment","values":["beta"]}],"then":{"split":{"weights":[{"variant":"new","weight":25000},{"variant":"old","weight":75000}]}}}],
-			"default":{"variant":"old"}}`)
+			"default":{"variant":"old"}}`,
+	)
 	payments, _ := n.env().Flag("payments")
 	n.mustApply(fsm.SetEnabled{Scope: dev, Key: "payments"})
 	n.mustApply(fsm.SetArchived{Scope: dev, Key: "timeout", Archived: true})
@@ -87,7 +91,9 @@ func buildSampleLog(t *testing.T) *node {
 	n.mustApply(fsm.Kill{Scope: dev, Key: "checkout"})
 	n.mustApply(fsm.Unkill{Scope: dev, Key: "checkout"})
 	n.mustApply(fsm.Restore{Scope: dev, Object: model.ObjectFlag, Key: "payments", Revision: payments.Revision})
-	n.mustApply(fsm.Batch{Scope: dev, Commands: []fsm.Command{putFlagCommand(t, flagServingOn("x", "")), putSegmentCommand(t, segmentJSON("y"))}})
+	n.mustApply(fsm.Batch{
+		Scope: dev, Commands: []fsm.Command{putFlagCommand(t, flagServingOn("x", "")), putSegmentCommand(t, segmentJSON("y"))},
+	})
 	n.putFlags(flagServingOn("timed", ""))
 	n.mustApply(fsm.DeleteFlag{Scope: dev, Key: "x"})
 	n.mustApply(fsm.DeleteSegment{Scope: dev, Key: "y"})
@@ -100,8 +106,14 @@ func buildSampleLog(t *testing.T) *node {
 	n.mustApply(fsm.PutSchedule{Scope: dev, Schedule: twoLevelSchedule("payments")})
 	n.mustApply(fsm.PutSchedule{Scope: dev, Schedule: twoLevelSchedule("timed")})
 	n.mustApply(fsm.DropSchedule{Scope: dev, Flag: "timed"})
-	n.mustApply(fsm.PutSchedule{Scope: dev, Schedule: &model.Schedule{Flag: "timed", Action: model.ActionDisable, Cron: "0 9 * * *", Zone: "Europe/Berlin"}})
-	n.mustApply(fsm.PutSchedule{Scope: dev, Schedule: &model.Schedule{Flag: "timed", Action: model.ActionPercentage, Weight: 250, Start: instantAfterMinutes(5), End: instantAfterMinutes(6)}})
+	n.mustApply(fsm.PutSchedule{
+		Scope: dev, Schedule: &model.Schedule{Flag: "timed", Action: model.ActionDisable, Cron: "0 9 * * *", Zone: "Europe/Berlin"},
+	})
+	n.mustApply(fsm.PutSchedule{
+		Scope: dev, Schedule: &model.Schedule{
+			Flag: "timed", Action: model.ActionPercentage, Weight: 250, Start: instantAfterMinutes(5), End: instantAfterMinutes(6),
+		},
+	})
 	n.mustApply(fsm.SwitchSchedule{Scope: dev, Flag: "timed", ID: model.ScheduleID(n.store.State().Index(), 1)})
 	n.putFlags(flagServingOff("f"), flagServingOff("g"), flagServingOff("h"))
 	id := n.startRollout(planWithMetric(t, 1, `[{"setWeight":12.5},{"hold":"1h"},{"setWeight":50},{"approval":{"count":2}}]`))
@@ -137,8 +149,10 @@ func buildSampleLog(t *testing.T) *node {
 	n.recordDeliveries(fsm.DeliveryResult{To: "releases", Through: r.Waiting()[0].Seq}, fsm.DeliveryResult{To: "alerts", Why: "sample"})
 	addSampleChanges(n)
 	n.mustApply(fsm.Freeze{Scope: model.Scope{Tenant: "acme", Environment: "qa"}, Of: model.OfTenant, Reason: "sample of a tenant"})
-	refused, _ := fsm.NewRecordRejection(dev.Tenant, &model.Error{Kind: model.KindState, Op: "promotion.approve", Target: "p", Detail: "it is a draft", State: "DRAFT",
-		Allowed: []string{"validate"}, Problems: model.Problems{{Field: "/a", Code: "b", Message: "c"}}})
+	refused, _ := fsm.NewRecordRejection(dev.Tenant, &model.Error{
+		Kind: model.KindState, Op: "promotion.approve", Target: "p", Detail: "it is a draft", State: "DRAFT",
+		Allowed: []string{"validate"}, Problems: model.Problems{{Field: "/a", Code: "b", Message: "c"}},
+	})
 	copied := n.proposal(refused)
 	copied.Fingerprint = []byte("sixteen bytes in")
 	n.requireProposalRejected(model.KindState, copied)
@@ -178,8 +192,12 @@ func buildSampleLog(t *testing.T) *node {
 	addSampleReviewers(n)
 	n.createShopTenant()
 	n.mustApply(deleteShopTenant)
-	require.NoError(t, n.enqueueNotifications(fsm.EnqueueNotifications{Next: 7, Notices: []fsm.AddressedNotification{{To: []string{"releases"}, Notice: fsm.Notification{Kind: "flag.killed", At: 5, Revision: 6,
-		Tenant: dev.Tenant, Environment: dev.Environment, Subject: "flag/search", Data: []byte(`{"count":1}`)}}}}).Err)
+	require.NoError(t, n.enqueueNotifications(fsm.EnqueueNotifications{
+		Next: 7, Notices: []fsm.AddressedNotification{
+			{To: []string{"releases"}, Notice: fsm.Notification{Kind: "flag.killed", At: 5, Revision: 6,
+				Tenant: dev.Tenant, Environment: dev.Environment, Subject: "flag/search", Data: []byte(`{"count":1}`)}},
+		},
+	}).Err)
 	addSampleNotificationTargets(n)
 	return n
 }
@@ -217,7 +235,8 @@ func TestSamples_ReplayEveryStateVersion(t *testing.T) {
 const newestReleasedStateVersion = 5
 
 func writeSample(t *testing.T, dir string) {
-	require.Greater(t, fsm.StateVersion, newestReleasedStateVersion, "the samples of a released state version are final: raise StateVersion")
+	require.Greater(t, fsm.StateVersion, newestReleasedStateVersion,
+		"the samples of a released state version are final: raise StateVersion")
 	n := buildSampleLog(t)
 	var log bytes.Buffer
 	for _, e := range n.log {
@@ -240,7 +259,8 @@ func parseLog(t *testing.T, text []byte) []fsm.Entry {
 	var log []fsm.Entry
 	for line := range bytes.Lines(text) {
 		var e fsm.Entry
-		if n, err := fmt.Sscanf(string(line), "%d %d %x", &e.Index, &e.Term, &e.Data); n != 2 || !bytes.HasSuffix(line, []byte(" \n")) { // an entry may be empty
+		// an entry may be empty
+		if n, err := fmt.Sscanf(string(line), "%d %d %x", &e.Index, &e.Term, &e.Data); n != 2 || !bytes.HasSuffix(line, []byte(" \n")) {
 			require.NoError(t, err)
 		}
 		log = append(log, e)

@@ -138,7 +138,11 @@ type Stage struct {
 	preparedFlags    []*preparedFlag // set by Entry.Prepare, as if none of the flags existed
 }
 
-var stageDescriptor = commandDescriptor{number: 16, decode: decodeStage, permissions: verbPermissions{verbStage: {Role: model.RoleEditor, Reach: model.ReachEnvironment}}}
+var stageDescriptor = commandDescriptor{
+	number:      16,
+	decode:      decodeStage,
+	permissions: verbPermissions{verbStage: {Role: model.RoleEditor, Reach: model.ReachEnvironment}},
+}
 
 // Verb returns the name of the command in audit events and permissions.
 func (Stage) Verb() string { return verbStage }
@@ -316,7 +320,11 @@ type Commit struct {
 	Files  bool   `json:"files,omitzero"` // see Batch.Files
 }
 
-var commitDescriptor = commandDescriptor{number: 17, decode: decode[Commit], permissions: verbPermissions{verbCommit: {Role: model.RoleEditor, Reach: model.ReachEnvironment}}}
+var commitDescriptor = commandDescriptor{
+	number:      17,
+	decode:      decode[Commit],
+	permissions: verbPermissions{verbCommit: {Role: model.RoleEditor, Reach: model.ReachEnvironment}},
+}
 
 // Verb returns the name of the command in audit events and permissions.
 func (Commit) Verb() string { return verbCommit }

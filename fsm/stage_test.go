@@ -23,7 +23,8 @@ import (
 func bigBatch(t testing.TB) fsm.Batch {
 	var commands []fsm.Command
 	for i := range 600 {
-		commands = append(commands, putFlagCommand(t, flagServingOn(fmt.Sprintf("flag-%03d", i), fmt.Sprintf(`,"description":%q`, strings.Repeat("d", 500)))))
+		commands = append(commands,
+			putFlagCommand(t, flagServingOn(fmt.Sprintf("flag-%03d", i), fmt.Sprintf(`,"description":%q`, strings.Repeat("d", 500)))))
 	}
 	members := make([]string, 20_000)
 	for i := range members {
@@ -142,8 +143,10 @@ func TestStage_LimitsConcurrentWrites(t *testing.T) {
 // A second put of a flag in one write is based on the first, not on the version at staging time.
 func TestCommit_AppliesTwoPutsOfOneFlagInOrder(t *testing.T) {
 	three := func(a, b, c int) fsm.Command {
-		return putFlagCommand(t, fmt.Sprintf(`{"key":"f","type":"boolean","variants":[{"key":"a"},{"key":"b","value":true},{"key":"c","value":false}],
-			"default":{"split":{"weights":[{"variant":"a","weight":%d},{"variant":"b","weight":%d},{"variant":"c","weight":%d}]}}}`, a, b, c))
+		return putFlagCommand(t,
+			fmt.Sprintf(`{"key":"f","type":"boolean","variants":[{"key":"a"},{"key":"b","value":true},{"key":"c","value":false}],
+			"default":{"split":{"weights":[{"variant":"a","weight":%d},{"variant":"b","weight":%d},{"variant":"c","weight":%d}]}}}`,
+				a, b, c))
 	}
 	commands := []fsm.Command{three(20_000, 30_000, 50_000), three(40_000, 30_000, 30_000)}
 	staged, direct := newNode(t), newNode(t)
@@ -201,7 +204,9 @@ func TestBatch_SinceConflictNamesObject(t *testing.T) {
 	n.mustApply(fsm.Batch{Scope: dev, Since: since, Commands: change[:1]})
 
 	n.mustApply(fsm.DeleteFlag{Scope: dev, Key: "b"})
-	e = n.requireRejected(model.KindConflict, fsm.Batch{Scope: dev, Since: since, Commands: []fsm.Command{putFlagCommand(t, flagServingOn("b", ""))}})
+	e = n.requireRejected(model.KindConflict, fsm.Batch{
+		Scope: dev, Since: since, Commands: []fsm.Command{putFlagCommand(t, flagServingOn("b", ""))},
+	})
 	require.Contains(t, e.Target, `"b"`, "what was deleted meanwhile moved, too")
 	n.mustApply(fsm.Batch{Scope: dev, Since: n.env().Revision(), Commands: []fsm.Command{putFlagCommand(t, flagServingOn("b", ""))}})
 }

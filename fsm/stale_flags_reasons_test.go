@@ -26,7 +26,8 @@ func neverEnabledFlag(key string) string {
 func TestStaleFlags_ListsFlagsWithReasons(t *testing.T) {
 	n := newNode(t)
 	const day = 24 * 3_600_000
-	n.putFlags(flagServingOn("everybody", `,"owner":"team"`), flagServingOn("expired", `,"temporary":true,"expires":"2001-01-01","owner":"team"`), neverEnabledFlag("forgotten"), neverEnabledFlag("used"))
+	n.putFlags(flagServingOn("everybody", `,"owner":"team"`), flagServingOn("expired",
+		`,"temporary":true,"expires":"2001-01-01","owner":"team"`), neverEnabledFlag("forgotten"), neverEnabledFlag("used"))
 	stale := func(days int) map[string]string {
 		out := map[string]string{}
 		for _, s := range n.env().Stale(n.store.State().Now(), days) {

@@ -13,9 +13,13 @@ import (
 func TestStaleFlags_CountsIndirectUse(t *testing.T) {
 	const day = 24 * 3_600_000
 	n := newNode(t)
-	disabled := func(flag string) string { return strings.Replace(flag, `"enabled":true,`, "", 1) } // avoids the reason "serves one variant"
-	n.putFlags(neverEnabledFlag("chain-end"), flagWithPrerequisites("chain-middle", "chain-end"), flagWithPrerequisites("chain-start", "chain-middle"),
-		neverEnabledFlag("by-operator"), disabled(flagServingOn("operator", `,"rules":[{"id":"r","if":[{"operator":"prerequisite","attribute":"by-operator","values":["on"]}],"then":{"variant":"off"}}]`)),
+	// avoids the reason "serves one variant"
+	disabled := func(flag string) string { return strings.Replace(flag, `"enabled":true,`, "", 1) }
+	n.putFlags(neverEnabledFlag("chain-end"), flagWithPrerequisites("chain-middle", "chain-end"),
+		flagWithPrerequisites("chain-start", "chain-middle"),
+		neverEnabledFlag("by-operator"),
+		disabled(flagServingOn("operator",
+			`,"rules":[{"id":"r","if":[{"operator":"prerequisite","attribute":"by-operator","values":["on"]}],"then":{"variant":"off"}}]`)),
 		neverEnabledFlag("by-route"), flagWithPrerequisites("routed", "by-route"),
 		neverEnabledFlag("by-unused"), flagWithPrerequisites("unused", "by-unused"),
 		neverEnabledFlag("by-archived"), flagWithPrerequisites("archived", "by-archived"),

@@ -39,7 +39,13 @@ type State struct {
 
 // freshState returns the initial state, which is identical on all servers. The first LeaderEstablished adds the cluster's identity.
 func freshState() *State {
-	s := &State{version: OldestStateVersion, rolloutLog: newRolloutLogTail(), requests: newRequestTable(), tokenTable: newTokenTable(), recentFlags: &recentFlags{}}
+	s := &State{
+		version:     OldestStateVersion,
+		rolloutLog:  newRolloutLogTail(),
+		requests:    newRequestTable(),
+		tokenTable:  newTokenTable(),
+		recentFlags: &recentFlags{},
+	}
 	s.addTenant(DefaultTenant, "", 0)
 	return s
 }
@@ -74,7 +80,8 @@ func (s *State) fullSum() hashSum {
 	f := s.domainSum
 	f.add(s.restSum)
 	meta := newLeaf(leafMeta, s.epoch, s.clusterID).
-		numbers(s.term, uint64(s.now), uint64(s.version), s.audit.seq, uint64(s.requests.evictedUntil), s.outbox.seq, s.rolloutLog.seq).digest(s.audit.head).digest(s.rolloutLog.head)
+		numbers(s.term, uint64(s.now), uint64(s.version), s.audit.seq, uint64(s.requests.evictedUntil), s.outbox.seq, s.rolloutLog.seq).
+		digest(s.audit.head).digest(s.rolloutLog.head)
 	if s.outbox.nextToNotify > 0 { // always 0 before state version 3
 		meta = meta.numbers(s.outbox.nextToNotify)
 	}

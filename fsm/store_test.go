@@ -74,8 +74,9 @@ func TestWait_EpochChangeReturnsRestored(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode(t)
 		other := &node{t: t, store: fsm.NewStore(), now: startMillis, term: 1}
-		require.NoError(t, other.apply(&fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem}, Command: other.encode(fsm.LeaderEstablished{
-			Term: 1, ServerID: "a", ClusterID: clusterID, Epoch: "another", LawLow: 1, LawHigh: 1})}).Err)
+		require.NoError(t,
+			other.apply(&fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem}, Command: other.encode(fsm.LeaderEstablished{
+				Term: 1, ServerID: "a", ClusterID: clusterID, Epoch: "another", LawLow: 1, LawHigh: 1})}).Err)
 		n.mustApply(fsm.CreateTenant{Tenant: "acme"})
 		live, _ := n.store.Live("acme", "dev")
 		waited := make(chan error, 1)

@@ -27,7 +27,12 @@ type LeaderEstablished struct {
 	LawHigh   int    `json:"lawHigh"`             // newest state version that the leader supports
 }
 
-var leaderEstablishedDescriptor = commandDescriptor{number: 1, system: true, decode: decode[LeaderEstablished], permissions: verbPermissions{verbLeader: {Reach: model.ReachSystem}}}
+var leaderEstablishedDescriptor = commandDescriptor{
+	number:      1,
+	system:      true,
+	decode:      decode[LeaderEstablished],
+	permissions: verbPermissions{verbLeader: {Reach: model.ReachSystem}},
+}
 
 // Verb returns the name of the command in permissions.
 func (LeaderEstablished) Verb() string { return verbLeader }
@@ -42,7 +47,8 @@ func (leader LeaderEstablished) apply(d *draft) error {
 	s := d.state
 	if s.version < leader.LawLow || s.version > leader.LawHigh {
 		return withDetail(&model.Error{Kind: model.KindInvalid, Op: leader.Verb()}, textf(
-			"server %s knows state versions %d to %d, but the cluster is at version %d; it cannot lead", leader.ServerID, leader.LawLow, leader.LawHigh, s.version))
+			"server %s knows state versions %d to %d, but the cluster is at version %d; it cannot lead",
+			leader.ServerID, leader.LawLow, leader.LawHigh, s.version))
 	}
 	if s.epoch == "" && (leader.Epoch == "" || leader.ClusterID == "") {
 		return withDetail(&model.Error{Kind: model.KindInvalid, Op: leader.Verb()}, "the first leader must name the cluster and the epoch")
@@ -59,7 +65,12 @@ type RaiseVersion struct {
 	Version int `json:"version"`
 }
 
-var raiseVersionDescriptor = commandDescriptor{number: 2, system: true, decode: decode[RaiseVersion], permissions: verbPermissions{verbRaiseVersion: {Reach: model.ReachSystem}}}
+var raiseVersionDescriptor = commandDescriptor{
+	number:      2,
+	system:      true,
+	decode:      decode[RaiseVersion],
+	permissions: verbPermissions{verbRaiseVersion: {Reach: model.ReachSystem}},
+}
 
 // Verb returns the name of the command in permissions.
 func (RaiseVersion) Verb() string { return verbRaiseVersion }
@@ -73,7 +84,8 @@ func (RaiseVersion) spansEnvironments() bool        { return true }
 func (raise RaiseVersion) apply(d *draft) error {
 	if raise.Version > StateVersion {
 		return &model.UnsupportedEntryError{ExitCode: model.ExitUnknownVersion, Detail: fmt.Sprintf(
-			"the cluster moves to state version %d, and this binary knows versions up to %d; start a newer release on this server", raise.Version, StateVersion)}
+			"the cluster moves to state version %d, and this binary knows versions up to %d; start a newer release on this server",
+			raise.Version, StateVersion)}
 	}
 	previous := d.state.version
 	d.changed = raise.Version > previous
@@ -92,7 +104,12 @@ type Checksum struct {
 	Hash  string `json:"hash"`
 }
 
-var checksumDescriptor = commandDescriptor{number: 3, system: true, decode: decode[Checksum], permissions: verbPermissions{verbChecksum: {Reach: model.ReachSystem}}}
+var checksumDescriptor = commandDescriptor{
+	number:      3,
+	system:      true,
+	decode:      decode[Checksum],
+	permissions: verbPermissions{verbChecksum: {Reach: model.ReachSystem}},
+}
 
 // Verb returns the name of the command in permissions.
 func (Checksum) Verb() string { return verbChecksum }
@@ -108,7 +125,10 @@ func (c Checksum) apply(d *draft) error {
 		if own.index == c.Index && own.hash.hex() != c.Hash {
 			return &model.UnsupportedEntryError{ExitCode: model.ExitDiverged, Detail: fmt.Sprintf(
 				"the state of this server differs from the leader's at revision %d (%s, leader %s); move its data directory aside and let it rejoin",
-				c.Index, own.hash.hex(), c.Hash)}
+				c.Index,
+				own.hash.hex(),
+				c.Hash,
+			)}
 		}
 	}
 	return nil

@@ -26,7 +26,12 @@ type PutTemplate struct {
 	Template *model.PlanTemplate `json:"template"`
 }
 
-var putTemplateDescriptor = commandDescriptor{number: 70, decode: decode[PutTemplate], editsEnvironment: true, permissions: verbPermissions{verbPutTemplate: {Role: model.RoleEditor, Reach: model.ReachEnvironment}}}
+var putTemplateDescriptor = commandDescriptor{
+	number:           70,
+	decode:           decode[PutTemplate],
+	editsEnvironment: true,
+	permissions:      verbPermissions{verbPutTemplate: {Role: model.RoleEditor, Reach: model.ReachEnvironment}},
+}
 
 // Verb returns the name of the command in audit events and permissions.
 func (PutTemplate) Verb() string { return verbPutTemplate }
@@ -56,7 +61,12 @@ type DeleteTemplate struct {
 	Key string `json:"key"`
 }
 
-var deleteTemplateDescriptor = commandDescriptor{number: 71, decode: decode[DeleteTemplate], editsEnvironment: true, permissions: verbPermissions{verbDeleteTemplate: {Role: model.RoleEditor, Reach: model.ReachEnvironment}}}
+var deleteTemplateDescriptor = commandDescriptor{
+	number:           71,
+	decode:           decode[DeleteTemplate],
+	editsEnvironment: true,
+	permissions:      verbPermissions{verbDeleteTemplate: {Role: model.RoleEditor, Reach: model.ReachEnvironment}},
+}
 
 // Verb returns the name of the command in audit events and permissions.
 func (DeleteTemplate) Verb() string { return verbDeleteTemplate }
@@ -135,11 +145,14 @@ func (e *Environment) ResolveTemplate(key string) (*model.PlanTemplate, error) {
 		remedy = textf("name one of: %s", strings.Join(keys, ", "))
 	}
 	target := model.Scope{Tenant: e.tenant, Environment: e.key}.Target(model.ObjectEnvironment, e.key)
-	return nil, withDetail(&model.Error{Kind: model.KindNotFound, Op: "template.get", Target: target.String()}, textf("%s; %s", missing, remedy))
+	return nil, withDetail(&model.Error{Kind: model.KindNotFound, Op: "template.get", Target: target.String()},
+		textf("%s; %s", missing, remedy))
 }
 
 func (l *templateList) templateAt(key string) (at int, ok bool) {
-	return slices.BinarySearchFunc(l.templates, key, func(r *TemplateRecord, key string) int { return strings.Compare(r.Template.Key, key) })
+	return slices.BinarySearchFunc(l.templates, key, func(r *TemplateRecord, key string) int {
+		return strings.Compare(r.Template.Key, key)
+	})
 }
 
 // matchesTemplate reports whether the template with the given key exists and yields the plan.
@@ -180,7 +193,8 @@ func (d templateDraft) put(c PutTemplate) error {
 		}
 		if _, ok := d.env.Metric(m.Outcomes.Metric); !ok {
 			return withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb(), Target: c.target().String(),
-				Problems: problem("/plan"+at+"/outcomes/metric", "template.metric", textf("metric %q not found; create it with `hoist metric put`", m.Outcomes.Metric))},
+				Problems: problem("/plan"+at+"/outcomes/metric", "template.metric",
+					textf("metric %q not found; create it with `hoist metric put`", m.Outcomes.Metric))},
 				"the template is invalid; correct the named field")
 		}
 	}

@@ -13,8 +13,8 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-// diffTemplates returns the commands that make the templates of from match to; from may be nil. Pruning requires to.StatesTemplates, so that
-// files without a templates list never delete a template.
+// diffTemplates returns the commands that make the templates of from match to; from may be nil. Pruning requires to.StatesTemplates, so
+// that files without a templates list never delete a template.
 func diffTemplates(scope model.Scope, from *Environment, to Content, prune bool) (out []Command) {
 	var stored templateList
 	if from != nil {
@@ -70,7 +70,9 @@ func changedFields(path string, previous, is jsontext.Value) (lines []string) {
 			lines = append(lines, changedFields(fmt.Sprintf("%s/%d", path, i), oldItems[i], newItems[i])...)
 		}
 	default:
-		lines = []string{fmt.Sprintf("%s %s → %s", strings.TrimPrefix(path, "/"), cmp.Or(string(previous), "(none)"), cmp.Or(string(is), "(none)"))}
+		lines = []string{
+			fmt.Sprintf("%s %s → %s", strings.TrimPrefix(path, "/"), cmp.Or(string(previous), "(none)"), cmp.Or(string(is), "(none)")),
+		}
 	}
 	return lines
 }

@@ -23,7 +23,9 @@ func putTemplateCommand(t testing.TB, key string, isDefault bool) fsm.PutTemplat
 }
 
 func startFromTemplateCommand(t testing.TB, flag string) fsm.StartRollout {
-	return fsm.StartRollout{Scope: dev, Template: "standard", Plan: planTemplate(t, "standard", true).PlanFor(flag, "", model.PlanTarget{Variant: "on"})}
+	return fsm.StartRollout{
+		Scope: dev, Template: "standard", Plan: planTemplate(t, "standard", true).PlanFor(flag, "", model.PlanTarget{Variant: "on"}),
+	}
 }
 
 // nodeWithTemplatePolicy returns a node with the flag f, the template standard and the policy rollouts=templates.
@@ -31,7 +33,9 @@ func nodeWithTemplatePolicy(t *testing.T, protected bool) *node {
 	n := newNode(t)
 	n.putFlags(flagServingOff("f"))
 	n.mustApply(putTemplateCommand(t, "standard", true))
-	n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{Protected: &protected, RequiredApprovals: new(2), Rollouts: new(model.RolloutsTemplates)}})
+	n.mustApply(fsm.SetPolicy{
+		Scope: dev, Policy: model.Policy{Protected: &protected, RequiredApprovals: new(2), Rollouts: new(model.RolloutsTemplates)},
+	})
 	return n
 }
 
@@ -41,7 +45,9 @@ func addSampleTemplates(n *node) {
 	n.mustApply(putTemplateCommand(n.t, "standard", true))
 	n.mustApply(fsm.DeleteTemplate{Scope: dev, Key: "first"})
 	n.putFlags(`{"key":"sample.timeout","kind":"config","type":"number","value":30}`)
-	n.mustApply(fsm.StartRollout{Scope: dev, Template: "standard", Plan: planTemplate(n.t, "", false).PlanFor("sample.timeout", "", valueTarget(n.t, "45"))})
+	n.mustApply(fsm.StartRollout{
+		Scope: dev, Template: "standard", Plan: planTemplate(n.t, "", false).PlanFor("sample.timeout", "", valueTarget(n.t, "45")),
+	})
 }
 
 func TestTemplate_OneDefaultSurvivesASnapshot(t *testing.T) {
@@ -68,14 +74,18 @@ func TestTemplate_RejectsFieldsOfASingleRollout(t *testing.T) {
 	for _, problem := range (&model.PlanTemplate{Key: "k", Plan: p}).Check() {
 		fields = append(fields, problem.Field)
 	}
-	require.Equal(t, []string{"/plan/name", "/plan/environment", "/plan/flag", "/plan/controls", "/plan/target/variant", "/plan/steps/0"}, fields)
+	require.Equal(t, []string{
+		"/plan/name", "/plan/environment", "/plan/flag", "/plan/controls", "/plan/target/variant", "/plan/steps/0",
+	}, fields)
 }
 
 func TestTemplate_NeedsStateVersion4(t *testing.T) {
 	n := nodeAtOldestVersion(t)
 	n.raiseStateVersion(3)
-	for _, c := range []fsm.Command{putTemplateCommand(t, "a", false), fsm.DeleteTemplate{Scope: dev, Key: "a"}, startFromTemplateCommand(t, "f"),
-		fsm.StartRollout{Scope: dev, Plan: configPlan(t, "45")}} {
+	for _, c := range []fsm.Command{
+		putTemplateCommand(t, "a", false), fsm.DeleteTemplate{Scope: dev, Key: "a"}, startFromTemplateCommand(t, "f"),
+		fsm.StartRollout{Scope: dev, Plan: configPlan(t, "45")},
+	} {
 		require.ErrorContains(t, n.store.State().CheckSupported(c), "needs cluster version 4", c.Verb())
 	}
 }
@@ -151,13 +161,16 @@ func TestTemplate_ChangeRequestConflictsWithALaterEdit(t *testing.T) {
 	first.Template.Description, second.Template.Description = "first", "second"
 	id := n.openApprovedRequest(first)
 	n.applyApproved(second)
-	require.Equal(t, "change.moved", n.requireRejected(model.KindConflict, changeTransition(dev, id, fsm.ChangeActionApply)).Problems[0].Code)
+	require.Equal(t, "change.moved",
+		n.requireRejected(model.KindConflict, changeTransition(dev, id, fsm.ChangeActionApply)).Problems[0].Code)
 }
 
 func TestTemplatePolicy_LocksOutcomeMetrics(t *testing.T) {
 	n := nodeWithTemplatePolicy(t, true)
 	put := putTemplateCommand(t, "outcomes", false)
-	put.Template.Plan.Analysis.Background.Metrics = []model.Metric{{Name: "errors", Interval: 1000, Outcomes: &model.Outcomes{Metric: "errors"}}}
+	put.Template.Plan.Analysis.Background.Metrics = []model.Metric{
+		{Name: "errors", Interval: 1000, Outcomes: &model.Outcomes{Metric: "errors"}},
+	}
 	open := fsm.OpenChange{Scope: dev, Title: "t", Commands: []fsm.Command{put}}
 	require.Equal(t, "template.metric", n.requireRejected(model.KindInvalid, open).Problems[0].Code)
 

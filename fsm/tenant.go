@@ -29,7 +29,11 @@ type CreateTenant struct {
 	Name   string `json:"name,omitempty"`
 }
 
-var createTenantDescriptor = commandDescriptor{number: 4, decode: decode[CreateTenant], permissions: verbPermissions{verbCreateTenant: {Role: model.RoleAdmin, Reach: model.ReachCluster}}}
+var createTenantDescriptor = commandDescriptor{
+	number:      4,
+	decode:      decode[CreateTenant],
+	permissions: verbPermissions{verbCreateTenant: {Role: model.RoleAdmin, Reach: model.ReachCluster}},
+}
 
 // Verb returns the name of the command in audit events and permissions.
 func (CreateTenant) Verb() string { return verbCreateTenant }
@@ -81,7 +85,11 @@ type DeleteTenant struct {
 	Tenant string `json:"tenant"`
 }
 
-var deleteTenantDescriptor = commandDescriptor{number: 61, decode: decode[DeleteTenant], permissions: verbPermissions{verbDeleteTenant: {Role: model.RoleAdmin, Reach: model.ReachCluster}}}
+var deleteTenantDescriptor = commandDescriptor{
+	number:      61,
+	decode:      decode[DeleteTenant],
+	permissions: verbPermissions{verbDeleteTenant: {Role: model.RoleAdmin, Reach: model.ReachCluster}},
+}
 
 // Verb returns the name of the command in audit events and permissions.
 func (DeleteTenant) Verb() string { return verbDeleteTenant }
@@ -151,8 +159,9 @@ func (t *tenant) deletionBlockers(tokens []*Token, now int64) (reasons []message
 		}
 	}
 	if len(everywhere) > 0 {
-		reasons = append(reasons, textf("it holds tokens for every tenant: %s; make new ones in tenant %s, then hoist token revoke %s --tenant %s",
-			summarizeIDs(everywhere), DefaultTenant, everywhere[0], t.key))
+		reasons = append(reasons,
+			textf("it holds tokens for every tenant: %s; make new ones in tenant %s, then hoist token revoke %s --tenant %s",
+				summarizeIDs(everywhere), DefaultTenant, everywhere[0], t.key))
 	}
 	return reasons
 }
@@ -164,7 +173,11 @@ type CreateEnvironment struct {
 	Name        string `json:"name,omitempty"`
 }
 
-var createEnvironmentDescriptor = commandDescriptor{number: 5, decode: decode[CreateEnvironment], permissions: verbPermissions{verbCreateEnvironment: {Role: model.RoleAdmin, Reach: model.ReachTenant}}}
+var createEnvironmentDescriptor = commandDescriptor{
+	number:      5,
+	decode:      decode[CreateEnvironment],
+	permissions: verbPermissions{verbCreateEnvironment: {Role: model.RoleAdmin, Reach: model.ReachTenant}},
+}
 
 // Verb returns the name of the command in audit events and permissions.
 func (CreateEnvironment) Verb() string { return verbCreateEnvironment }
@@ -233,7 +246,8 @@ func checkKeyCase(s *State, c Command, key string, others []string) error {
 }
 
 func keyCaseError(at model.Target, key, other string) *model.Error {
-	problems := problem("/key", "key.case", textf("%q differs only in case from %q, which exists; use that one or choose another key", key, other))
+	problems := problem("/key", "key.case",
+		textf("%q differs only in case from %q, which exists; use that one or choose another key", key, other))
 	return withDetail(&model.Error{Kind: model.KindInvalid, Target: at.String(), Problems: problems}, problemText(problems[0]))
 }
 
@@ -282,8 +296,18 @@ func (d *draft) checkSpanningRevision(c Command, current uint64) error {
 // auditTenantChange writes the audit event of a command that creates, orders or deletes tenants or environments, and marks the draft as
 // changed.
 func (d *draft) auditTenantChange(c Command, tenant, env, target string) {
-	d.state.audit.append(model.Audit{Index: d.state.index, At: d.state.now, Actor: d.proposal.Actor, RequestID: d.proposal.RequestID, Correlation: d.proposal.Correlation,
-		Tenant: tenant, Environment: env, Verb: c.Verb(), Target: target, Reason: d.proposal.Comment})
+	d.state.audit.append(model.Audit{
+		Index:       d.state.index,
+		At:          d.state.now,
+		Actor:       d.proposal.Actor,
+		RequestID:   d.proposal.RequestID,
+		Correlation: d.proposal.Correlation,
+		Tenant:      tenant,
+		Environment: env,
+		Verb:        c.Verb(),
+		Target:      target,
+		Reason:      d.proposal.Comment,
+	})
 	d.objectRevision, d.changed = d.state.index, true
 }
 
@@ -393,7 +417,8 @@ func (l tenantList) Governance(tenant, env string) (model.Governance, bool) {
 func (l tenantList) Moving() (out []*Environment) {
 	for _, t := range l {
 		for _, e := range t.environments {
-			if len(e.rollouts.openIDs) > 0 || len(e.freezes) > 0 || e.budget != nil || e.overrides.Len() > 0 || len(e.changes.openIDs) > 0 || len(e.guards.openIDs) > 0 ||
+			if len(e.rollouts.openIDs) > 0 || len(e.freezes) > 0 || e.budget != nil || e.overrides.Len() > 0 ||
+				len(e.changes.openIDs) > 0 || len(e.guards.openIDs) > 0 ||
 				e.defaultGuard() != nil {
 				out = append(out, e)
 			}

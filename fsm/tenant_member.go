@@ -118,7 +118,11 @@ type OffboardMember struct {
 	Reason string `json:"reason,omitempty"`
 }
 
-var offboardMemberDescriptor = commandDescriptor{number: 95, decode: decode[OffboardMember], permissions: verbPermissions{verbOffboardMember: {Role: model.RoleAdmin, Reach: model.ReachTenant}}}
+var offboardMemberDescriptor = commandDescriptor{
+	number:      95,
+	decode:      decode[OffboardMember],
+	permissions: verbPermissions{verbOffboardMember: {Role: model.RoleAdmin, Reach: model.ReachTenant}},
+}
 
 // Verb returns the name of the command in audit events and permissions.
 func (OffboardMember) Verb() string { return verbOffboardMember }
@@ -165,7 +169,8 @@ func (offboard OffboardMember) Match(members []*Member) ([]*Member, error) {
 func (offboard OffboardMember) apply(d *draft) error {
 	s := d.state
 	if d.proposal.ExpectedRevision != nil {
-		return withDetail(&model.Error{Kind: model.KindInvalid, Op: offboard.Verb(), Target: offboard.target().String()}, textf("a member has no revision; omit the expected revision"))
+		return withDetail(&model.Error{Kind: model.KindInvalid, Op: offboard.Verb(), Target: offboard.target().String()},
+			textf("a member has no revision; omit the expected revision"))
 	}
 	members, err := offboard.Match(s.Members(offboard.Tenant))
 	if err != nil {
@@ -198,8 +203,18 @@ func (offboard OffboardMember) apply(d *draft) error {
 		return nil
 	}
 	for _, m := range members {
-		s.audit.append(model.Audit{Index: s.index, At: s.now, Actor: d.proposal.Actor, RequestID: d.proposal.RequestID, Correlation: d.proposal.Correlation,
-			Tenant: offboard.Tenant, Verb: offboard.Verb(), Target: nodeName("member", m.Name), Reason: cmp.Or(offboard.Reason, d.proposal.Comment)})
+		s.audit.append(model.Audit{
+			Index:       s.index,
+			At:          s.now,
+			Actor:       d.proposal.Actor,
+			RequestID:   d.proposal.RequestID,
+			Correlation: d.proposal.Correlation,
+			Tenant:      offboard.Tenant,
+			Verb:        offboard.Verb(),
+			Target:      nodeName("member", m.Name),
+			Reason: cmp.Or(offboard.Reason,
+				d.proposal.Comment),
+		})
 	}
 	d.objectRevision = s.index
 	return nil
@@ -211,7 +226,9 @@ func (offboard OffboardMember) checkRevocations(d *draft, revoked []*Token) erro
 	by, limited := s.Token(d.proposal.Actor.Token)
 	limited = limited && !by.Everywhere
 	if at := slices.IndexFunc(revoked, func(t *Token) bool { return t.Everywhere }); at >= 0 && limited {
-		return deniedError(offboard.Verb(), offboard.target(), textf("token %s of %s is valid for all tenants, so nothing was revoked; offboard with a token for all tenants", revoked[at].ID, revoked[at].Owner))
+		return deniedError(offboard.Verb(), offboard.target(),
+			textf("token %s of %s is valid for all tenants, so nothing was revoked; offboard with a token for all tenants",
+				revoked[at].ID, revoked[at].Owner))
 	}
 	administers := func(t *Token) bool {
 		return t.Role == model.RoleAdmin && len(t.Environments) == 0 && len(t.Scope) == 0 && !t.RevokedOrExpired(s.now)
@@ -229,9 +246,12 @@ func (offboard OffboardMember) checkRevocations(d *draft, revoked []*Token) erro
 	e := &model.Error{Kind: model.KindState, Op: offboard.Verb(), Target: offboard.target().String()}
 	switch {
 	case isLast(clusterAdmin):
-		return withDetail(e, textf("%s is the last admin of the cluster; first run hoist token create --kind admin --role admin --everywhere --owner NAME", offboard.User))
+		return withDetail(e,
+			textf("%s is the last admin of the cluster; first run hoist token create --kind admin --role admin --everywhere --owner NAME",
+				offboard.User))
 	case isLast(tenantAdmin):
-		return withDetail(e, textf("%s is the last admin of the tenant; first run hoist token create --kind admin --role admin --owner NAME", offboard.User))
+		return withDetail(e,
+			textf("%s is the last admin of the tenant; first run hoist token create --kind admin --role admin --owner NAME", offboard.User))
 	}
 	return nil
 }

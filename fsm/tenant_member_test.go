@@ -50,8 +50,10 @@ func TestOffboardMember_RevokesPersonalTokensInOneEntry(t *testing.T) {
 		require.Equal(t, []any{receipt.Revision, "root", "left"}, []any{row.Index, row.Actor.ID, row.Reason})
 		events = append(events, row.Verb+" "+row.Target)
 	}
-	require.ElementsMatch(t, []string{"token.revoke token/" + tokenID("laptop"), "token.revoke token/" + tokenID("glass"), "token.revoke token/" + tokenID("sso"),
-		"member.offboard member/ann", "member.offboard member/ann@example.com"}, events)
+	require.ElementsMatch(t, []string{
+		"token.revoke token/" + tokenID("laptop"), "token.revoke token/" + tokenID("glass"), "token.revoke token/" + tokenID("sso"),
+		"member.offboard member/ann", "member.offboard member/ann@example.com",
+	}, events)
 	require.Error(t, n.signIn(signIn))
 	require.False(t, n.mustApply(offboardCommand("ann")).Changed)
 }
@@ -77,12 +79,14 @@ func TestOffboardMember_KeepsAnAdminAndOtherTenants(t *testing.T) {
 	n.createToken("scoped", model.Grant{Tenant: "shop", Role: model.RoleAdmin, Scope: model.Selector{"owner:a"}})
 	leaveShop := fsm.OffboardMember{Tenant: "shop", User: "shop"}
 
-	require.Contains(t, n.requireProposalRejected(model.KindState, n.proposalFrom(root, offboardCommand("root"))).Detail, "last admin of the cluster")
+	require.Contains(t, n.requireProposalRejected(model.KindState, n.proposalFrom(root, offboardCommand("root"))).Detail,
+		"last admin of the cluster")
 	require.Contains(t, n.requireProposalRejected(model.KindState, n.proposalFrom(shop, leaveShop)).Detail, "last admin of the tenant")
 	n.requireProposalRejected(model.KindDenied, n.proposalFrom(admin, offboardCommand("root")))
 	n.requireProposalRejected(model.KindNotFound, n.proposalFrom(admin, leaveShop))
 	n.requireProposalRejected(model.KindNotFound, n.proposalFrom(admin, offboardCommand("shop")))
-	n.requireProposalRejected(model.KindDenied, n.proposalFrom(n.createToken("operator", model.Grant{Role: model.RoleOperator}), offboardCommand("admin")))
+	n.requireProposalRejected(model.KindDenied,
+		n.proposalFrom(n.createToken("operator", model.Grant{Role: model.RoleOperator}), offboardCommand("admin")))
 
 	require.NoError(t, n.apply(n.proposalFrom(admin, offboardCommand("admin"))).Err, "root is an admin of this tenant")
 	require.NoError(t, n.apply(n.proposalFrom(root, leaveShop)).Err, "root can appoint another admin")
@@ -107,7 +111,8 @@ func TestOffboardMember_VoidsPendingApprovals(t *testing.T) {
 
 		p.mustApply(offboardCommand("bob"))
 		require.NoError(t, p.store.Load(bytes.NewReader(p.saveSnapshot())))
-		require.Contains(t, p.requireProposalRejected(model.KindState, p.proposalFrom(p.ann, p.transitionCommand(fsm.ChangeActionApply))).Detail, "request more")
+		require.Contains(t, p.requireProposalRejected(model.KindState, p.proposalFrom(p.ann, p.transitionCommand(fsm.ChangeActionApply))).
+			Detail, "request more")
 		p.mustApplyBy(p.createToken("cy", model.Grant{Role: model.RoleApprover}), approve)
 		require.Len(t, p.rollout(id).Approvals, 1)
 		require.Zero(t, p.rollout(id).Step)

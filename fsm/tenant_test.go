@@ -20,7 +20,8 @@ func (n *node) createShopTenant() []model.Actor {
 	n.mustApply(fsm.CreateTenant{Tenant: "shop", Name: "The Shop"})
 	n.mustApply(fsm.PutFlag{Scope: shopDev, Flag: decodeFlag(n.t, flagServingOff("basket"))})
 	n.mustApply(fsm.StartRollout{Scope: shopDev,
-		Plan: decodePlan(n.t, `{"name":"p","flag":"basket","target":{"variant":"on"},"analysis":"none","steps":[{"setWeight":10},{"hold":{}}]}`)})
+		Plan: decodePlan(n.t,
+			`{"name":"p","flag":"basket","target":{"variant":"on"},"analysis":"none","steps":[{"setWeight":10},{"hold":{}}]}`)})
 	n.mustApply(fsm.Freeze{Scope: shopDev, Of: model.OfTenant, Reason: "closing", For: 60_000})
 	admin := model.Grant{Tenant: "shop", Role: model.RoleAdmin}
 	return []model.Actor{n.createToken("grocer", admin), n.createToken("baker", admin)}
@@ -29,7 +30,9 @@ func (n *node) createShopTenant() []model.Actor {
 func TestDeleteTenant_KeepsAuditEventsAndReservesKey(t *testing.T) {
 	n := newNode(t)
 	admins := n.createShopTenant()
-	stage := fsm.Stage{Scope: shopDev, Change: "on-its-way", Commands: []fsm.Command{fsm.PutFlag{Flag: decodeFlag(t, flagServingOff("search"))}}}
+	stage := fsm.Stage{
+		Scope: shopDev, Change: "on-its-way", Commands: []fsm.Command{fsm.PutFlag{Flag: decodeFlag(t, flagServingOff("search"))}},
+	}
 	n.mustApply(stage)
 	live, _ := n.store.Live("shop", "dev")
 	before := n.store.State()
@@ -54,7 +57,10 @@ func TestDeleteTenant_KeepsAuditEventsAndReservesKey(t *testing.T) {
 			n.requireProposalRejected(model.KindUnknownToken, n.proposalFrom(admin, again))
 		}
 		for _, c := range []fsm.Command{deleteShopTenant, again, stage, fsm.OrderEnvironments{Tenant: "shop"},
-			fsm.CreateToken{ID: tokenID("late"), Digest: tokenDigest("late"), Grant: model.Grant{Tenant: "shop", Kind: model.TokenAdmin, Role: model.RoleAdmin, Owner: "ann"}}} {
+			fsm.CreateToken{
+				ID: tokenID("late"), Digest: tokenDigest("late"),
+				Grant: model.Grant{Tenant: "shop", Kind: model.TokenAdmin, Role: model.RoleAdmin, Owner: "ann"},
+			}} {
 			n.requireRejected(model.KindNotFound, c)
 		}
 		for _, key := range []string{"shop", "Shop"} {

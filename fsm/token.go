@@ -192,7 +192,8 @@ func (t *Token) CheckActAs(user, email string) error {
 }
 
 func actAsText(owner string) messageText {
-	return textf("the token belongs to %s and may not act for other users; leave X-User-ID and X-User-Email out, or use a token with act-as", owner)
+	return textf(
+		"the token belongs to %s and may not act for other users; leave X-User-ID and X-User-Email out, or use a token with act-as", owner)
 }
 
 // Verbs of the token commands. The API generates the secrets, and the state holds only their hashes.
@@ -210,7 +211,11 @@ type BootstrapToken struct {
 	Owner  string `json:"owner"`
 }
 
-var bootstrapTokenDescriptor = commandDescriptor{number: 27, decode: decode[BootstrapToken], permissions: verbPermissions{verbBootstrapToken: {Reach: model.ReachOpen}}}
+var bootstrapTokenDescriptor = commandDescriptor{
+	number:      27,
+	decode:      decode[BootstrapToken],
+	permissions: verbPermissions{verbBootstrapToken: {Reach: model.ReachOpen}},
+}
 
 // Verb returns the name of the command in audit events and permissions.
 func (BootstrapToken) Verb() string { return verbBootstrapToken }
@@ -229,11 +234,20 @@ func (bootstrap BootstrapToken) check() evaluator.Problems {
 // apply creates the first token. A second attempt fails with recovery instructions.
 func (bootstrap BootstrapToken) apply(d *draft) error {
 	if d.state.Bootstrapped() {
-		return withDetail(&model.Error{Kind: model.KindExists, Op: bootstrap.Verb(), Target: "the cluster"},
-			"the first token was made already; use it to create others, or, if it is lost, start one server on loopback with --insecure-no-auth and create one there")
+		return withDetail(
+			&model.Error{Kind: model.KindExists, Op: bootstrap.Verb(), Target: "the cluster"},
+			"the first token was made already; use it to create others, or, if it is lost, start one server on loopback with --insecure-no-auth and create one there",
+		)
 	}
-	return addToken(d, bootstrap, bootstrap.Digest, 0, model.Grant{Tenant: DefaultTenant, Kind: model.TokenAdmin, Name: "bootstrap", Everywhere: true,
-		Role: model.RoleAdmin, Owner: bootstrap.Owner, ActAs: true})
+	return addToken(d, bootstrap, bootstrap.Digest, 0, model.Grant{
+		Tenant:     DefaultTenant,
+		Kind:       model.TokenAdmin,
+		Name:       "bootstrap",
+		Everywhere: true,
+		Role:       model.RoleAdmin,
+		Owner:      bootstrap.Owner,
+		ActAs:      true,
+	})
 }
 
 // CreateToken creates a token.
@@ -244,7 +258,11 @@ type CreateToken struct {
 	For model.Duration `json:"for,omitzero"` // lifetime; 0 means until it is revoked
 }
 
-var createTokenDescriptor = commandDescriptor{number: 28, decode: decode[CreateToken], permissions: verbPermissions{verbCreateToken: {Role: model.RoleAdmin, Reach: model.ReachTenant}}}
+var createTokenDescriptor = commandDescriptor{
+	number:      28,
+	decode:      decode[CreateToken],
+	permissions: verbPermissions{verbCreateToken: {Role: model.RoleAdmin, Reach: model.ReachTenant}},
+}
 
 // Verb returns the name of the command in audit events and permissions.
 func (CreateToken) Verb() string { return verbCreateToken }
@@ -264,7 +282,8 @@ func (c CreateToken) apply(d *draft) error {
 		return notFoundError(c, textf("tenant %q not found; correct --tenant or X-Tenant-ID", c.Tenant))
 	}
 	if _, taken := s.Token(c.ID); taken {
-		return withDetail(&model.Error{Kind: model.KindExists, Op: c.Verb(), Target: c.target().String()}, "the token ID is already in use; generate another")
+		return withDetail(&model.Error{Kind: model.KindExists, Op: c.Verb(), Target: c.target().String()},
+			"the token ID is already in use; generate another")
 	}
 	for _, key := range c.Environments {
 		if _, ok := s.Environment(c.Tenant, key); !ok {
@@ -322,7 +341,11 @@ type RevokeToken struct {
 	Reason string `json:"reason,omitempty"`
 }
 
-var revokeTokenDescriptor = commandDescriptor{number: 29, decode: decode[RevokeToken], permissions: verbPermissions{verbRevokeToken: {Role: model.RoleAdmin, Reach: model.ReachTenant}}}
+var revokeTokenDescriptor = commandDescriptor{
+	number:      29,
+	decode:      decode[RevokeToken],
+	permissions: verbPermissions{verbRevokeToken: {Role: model.RoleAdmin, Reach: model.ReachTenant}},
+}
 
 // Verb returns the name of the command in audit events and permissions.
 func (RevokeToken) Verb() string { return verbRevokeToken }
@@ -408,8 +431,18 @@ func dropTokens(d *draft, tokens []*Token) {
 	for _, t := range tokens {
 		s.tokenTable.drop(t.ID, &s.restSum)
 	}
-	s.tokenTable.put(&Token{ID: kept.ID, Digest: kept.Digest, Grant: model.Grant{Tenant: kept.Tenant, Kind: kept.Kind}, Created: kept.Created,
-		CreatedAt: kept.CreatedAt, Revision: s.index, RevokedAt: max(1, s.now), RevokedBy: d.proposal.Actor, Reason: recordf("its tenant was deleted")}, &s.restSum)
+	s.tokenTable.put(&Token{
+		ID:        kept.ID,
+		Digest:    kept.Digest,
+		Grant:     model.Grant{Tenant: kept.Tenant, Kind: kept.Kind},
+		Created:   kept.Created,
+		CreatedAt: kept.CreatedAt,
+		Revision:  s.index,
+		RevokedAt: max(1,
+			s.now),
+		RevokedBy: d.proposal.Actor,
+		Reason:    recordf("its tenant was deleted"),
+	}, &s.restSum)
 }
 
 func tokenRevision(s *State, id string) uint64 {
@@ -422,7 +455,15 @@ func tokenRevision(s *State, id string) uint64 {
 
 func addToken(d *draft, c Command, hash string, lasts model.Duration, grant model.Grant) error {
 	s := d.state
-	t := &Token{ID: c.target().Key, Digest: hash, Grant: grant, Created: s.index, Revision: s.index, CreatedAt: s.now, CreatedBy: d.proposal.Actor}
+	t := &Token{
+		ID:        c.target().Key,
+		Digest:    hash,
+		Grant:     grant,
+		Created:   s.index,
+		Revision:  s.index,
+		CreatedAt: s.now,
+		CreatedBy: d.proposal.Actor,
+	}
 	if lasts > 0 {
 		t.Expires = s.now + int64(lasts)
 	}
@@ -433,8 +474,19 @@ func addToken(d *draft, c Command, hash string, lasts model.Duration, grant mode
 
 // auditToken writes the audit event of a token change and marks the draft as changed. Every token change must call it.
 func auditToken(d *draft, c Command, before, after *Token, reason string) {
-	row := model.Audit{Index: d.state.index, At: d.state.now, Actor: d.proposal.Actor, RequestID: d.proposal.RequestID, Correlation: d.proposal.Correlation,
-		Tenant: c.target().Tenant, Verb: c.Verb(), Target: nodeName(model.ObjectToken, after.ID), After: digestOf(mustEncode(after)).Hex(), Reason: reason}
+	row := model.Audit{
+		Index:       d.state.index,
+		At:          d.state.now,
+		Actor:       d.proposal.Actor,
+		RequestID:   d.proposal.RequestID,
+		Correlation: d.proposal.Correlation,
+		Tenant: c.target().
+			Tenant,
+		Verb:   c.Verb(),
+		Target: nodeName(model.ObjectToken, after.ID),
+		After:  digestOf(mustEncode(after)).Hex(),
+		Reason: reason,
+	}
 	if row.Reason == "" {
 		row.Reason = d.proposal.Comment
 	}

@@ -46,9 +46,13 @@ func (n *node) proposalFrom(a model.Actor, c fsm.Command) *fsm.Proposal {
 // addSampleTokens is the part of the sample log that is about tokens.
 func (n *node) addSampleTokens() {
 	n.mustApply(fsm.BootstrapToken{ID: tokenID("first"), Digest: tokenDigest("first"), Owner: "root"})
-	n.mustApply(fsm.CreateToken{ID: tokenID("web"), Digest: tokenDigest("web"), For: 86_400_000, Grant: model.Grant{Tenant: dev.Tenant, Kind: model.TokenClient,
-		Owner: "ann", Environments: []string{"dev"}, Origins: []string{"https://app.example.com"}, Rate: 10}})
-	gateway := n.createToken("gateway", model.Grant{Role: model.RoleEditor, ActAs: true, Groups: []string{"release"}, Email: "gw@example.com"})
+	n.mustApply(fsm.CreateToken{
+		ID: tokenID("web"), Digest: tokenDigest("web"), For: 86_400_000, Grant: model.Grant{Tenant: dev.Tenant, Kind: model.TokenClient,
+			Owner: "ann", Environments: []string{"dev"}, Origins: []string{"https://app.example.com"}, Rate: 10},
+	})
+	gateway := n.createToken("gateway", model.Grant{
+		Role: model.RoleEditor, ActAs: true, Groups: []string{"release"}, Email: "gw@example.com",
+	})
 	gateway.ID, gateway.Email = "bob", "bob@example.com"
 	require.NoError(n.t, n.apply(n.proposalFrom(gateway, fsm.SetEnabled{Scope: dev, Key: "payments", Enabled: true})).Err)
 	n.mustApply(fsm.RevokeToken{Tenant: dev.Tenant, ID: tokenID("gateway"), Reason: "left"})
@@ -60,15 +64,18 @@ func TestBootstrapToken_SucceedsOnce(t *testing.T) {
 	n := newNode(t)
 	require.False(t, n.store.State().Bootstrapped())
 	anyone := model.Actor{Kind: model.ActorAnonymous}
-	require.NoError(t, n.apply(n.proposalFrom(anyone, fsm.BootstrapToken{ID: tokenID("first"), Digest: tokenDigest("first"), Owner: "root"})).Err)
+	require.NoError(t,
+		n.apply(n.proposalFrom(anyone, fsm.BootstrapToken{ID: tokenID("first"), Digest: tokenDigest("first"), Owner: "root"})).Err)
 	first, _ := n.store.State().Token(tokenID("first"))
 	require.Equal(t, model.RoleAdmin, first.Role)
 	require.True(t, first.Everywhere)
-	refused := n.requireProposalRejected(model.KindExists, n.proposalFrom(anyone, fsm.BootstrapToken{ID: tokenID("second"), Digest: tokenDigest("second"), Owner: "eve"}))
+	refused := n.requireProposalRejected(model.KindExists,
+		n.proposalFrom(anyone, fsm.BootstrapToken{ID: tokenID("second"), Digest: tokenDigest("second"), Owner: "eve"}))
 	require.Contains(t, refused.Detail, "--insecure-no-auth")
 
 	require.NoError(t, n.apply(n.proposalFrom(first.Actor("", ""), fsm.RevokeToken{Tenant: "default", ID: first.ID})).Err)
-	n.requireProposalRejected(model.KindExists, n.proposalFrom(anyone, fsm.BootstrapToken{ID: tokenID("third"), Digest: tokenDigest("third"), Owner: "eve"}))
+	n.requireProposalRejected(model.KindExists,
+		n.proposalFrom(anyone, fsm.BootstrapToken{ID: tokenID("third"), Digest: tokenDigest("third"), Owner: "eve"}))
 }
 
 func TestToken_RevokedOrExpiredCannotWrite(t *testing.T) {
@@ -83,19 +90,25 @@ func TestToken_RevokedOrExpiredCannotWrite(t *testing.T) {
 	n.requireProposalRejected(model.KindUnknownToken, written)
 	require.False(t, n.mustApply(fsm.RevokeToken{Tenant: dev.Tenant, ID: ann.Token}).Changed, "twice is once")
 
-	n.mustApply(fsm.CreateToken{ID: tokenID("bob"), Digest: tokenDigest("bob"), For: 5, Grant: model.Grant{Tenant: dev.Tenant, Kind: model.TokenAdmin, Role: model.RoleEditor, Owner: "bob"}})
+	n.mustApply(fsm.CreateToken{
+		ID: tokenID("bob"), Digest: tokenDigest("bob"), For: 5,
+		Grant: model.Grant{Tenant: dev.Tenant, Kind: model.TokenAdmin, Role: model.RoleEditor, Owner: "bob"},
+	})
 	bob, _ := n.store.State().Token(tokenID("bob"))
 	require.NoError(t, n.apply(n.proposalFrom(bob.Actor("", ""), fsm.SetEnabled{Scope: dev, Key: "checkout", Enabled: true})).Err)
 	n.now += 5
 	e := n.requireProposalRejected(model.KindUnknownToken, n.proposalFrom(bob.Actor("", ""), fsm.SetEnabled{Scope: dev, Key: "checkout"}))
 	require.Contains(t, e.Detail, "expired")
-	n.requireProposalRejected(model.KindUnknownToken, n.proposalFrom(model.Actor{Kind: model.ActorUser, ID: "eve", Owner: "eve", Token: tokenID("nobody")}, fsm.Unkill{Scope: dev, Key: "checkout"}))
+	n.requireProposalRejected(model.KindUnknownToken,
+		n.proposalFrom(model.Actor{Kind: model.ActorUser, ID: "eve", Owner: "eve", Token: tokenID("nobody")},
+			fsm.Unkill{Scope: dev, Key: "checkout"}))
 }
 
 func TestToken_OnlyActAsImpersonatesUsers(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(flagServingOn("checkout", ""))
-	ann, gateway := n.createToken("ann", model.Grant{Role: model.RoleEditor, Email: "ann@example.com"}), n.createToken("gateway", model.Grant{Role: model.RoleEditor, ActAs: true})
+	ann, gateway := n.createToken("ann", model.Grant{Role: model.RoleEditor, Email: "ann@example.com"}),
+		n.createToken("gateway", model.Grant{Role: model.RoleEditor, ActAs: true})
 	flip := fsm.SetEnabled{Scope: dev, Key: "checkout"}
 	for name, change := range map[string]func(*model.Actor){
 		"another user":  func(a *model.Actor) { a.ID = "bob" },
@@ -143,7 +156,10 @@ func TestCreateToken_CannotEscalateScope(t *testing.T) {
 	partial := n.createToken("partial", model.Grant{Role: model.RoleAdmin, Environments: []string{"dev"}})
 	root := n.createToken("root", model.Grant{Role: model.RoleAdmin, Everywhere: true})
 	create := func(name string, everywhere bool) fsm.Command {
-		return fsm.CreateToken{ID: tokenID(name), Digest: tokenDigest(name), Grant: model.Grant{Tenant: dev.Tenant, Kind: model.TokenAdmin, Role: model.RoleAdmin, Owner: "x", Everywhere: everywhere}}
+		return fsm.CreateToken{
+			ID: tokenID(name), Digest: tokenDigest(name),
+			Grant: model.Grant{Tenant: dev.Tenant, Kind: model.TokenAdmin, Role: model.RoleAdmin, Owner: "x", Everywhere: everywhere},
+		}
 	}
 	require.NoError(t, n.apply(n.proposalFrom(admin, create("one", false))).Err)
 	n.requireProposalRejected(model.KindDenied, n.proposalFrom(admin, create("two", true)))
@@ -151,7 +167,8 @@ func TestCreateToken_CannotEscalateScope(t *testing.T) {
 	n.requireProposalRejected(model.KindDenied, n.proposalFrom(partial, create("three", false)))
 	n.requireProposalRejected(model.KindDenied, n.proposalFrom(admin, fsm.CreateTenant{Tenant: "acme"}))
 	require.NoError(t, n.apply(n.proposalFrom(root, fsm.CreateTenant{Tenant: "acme"})).Err)
-	require.NoError(t, n.apply(n.proposalFrom(partial, fsm.RevokeToken{Tenant: dev.Tenant, ID: partial.Token})).Err, "one's own may always be ended")
+	require.NoError(t, n.apply(n.proposalFrom(partial, fsm.RevokeToken{Tenant: dev.Tenant, ID: partial.Token})).Err,
+		"one's own may always be ended")
 }
 
 func TestBreakGlass_OnlyReducesExposure(t *testing.T) {
@@ -161,7 +178,11 @@ func TestBreakGlass_OnlyReducesExposure(t *testing.T) {
 	e := n.requireProposalRejected(model.KindInvalid, n.proposalFrom(brk, fsm.Kill{Scope: dev, Key: "checkout"}))
 	require.Contains(t, e.Problems.Error(), "reason")
 	require.NoError(t, n.apply(n.proposalFrom(brk, fsm.Kill{Scope: dev, Key: "checkout", Reason: "errors"})).Err)
-	for _, c := range []fsm.Command{fsm.Unkill{Scope: dev, Key: "checkout"}, fsm.SetEnabled{Scope: dev, Key: "checkout", Enabled: true}, putFlagCommand(t, flagServingOn("x", ""))} {
+	for _, c := range []fsm.Command{
+		fsm.Unkill{Scope: dev, Key: "checkout"},
+		fsm.SetEnabled{Scope: dev, Key: "checkout", Enabled: true},
+		putFlagCommand(t, flagServingOn("x", "")),
+	} {
 		p := n.proposalFrom(brk, c)
 		p.Comment = "please"
 		n.requireProposalRejected(model.KindDenied, p)
@@ -172,7 +193,10 @@ func TestBreakGlass_OnlyReducesExposure(t *testing.T) {
 
 func TestCreateToken_ValidatesGrant(t *testing.T) {
 	valid := model.Grant{Tenant: "default", Kind: model.TokenAdmin, Role: model.RoleViewer, Owner: "ann"}
-	client := model.Grant{Tenant: "default", Kind: model.TokenClient, Environments: []string{"dev"}, Owner: "ann", Origins: []string{"http://localhost:*"}, Rate: 5}
+	client := model.Grant{
+		Tenant: "default", Kind: model.TokenClient, Environments: []string{"dev"}, Owner: "ann",
+		Origins: []string{"http://localhost:*"}, Rate: 5,
+	}
 	require.Empty(t, valid.Check())
 	require.Empty(t, client.Check())
 	for field, change := range map[string]func(*model.Grant){
@@ -218,8 +242,15 @@ func TestCreateToken_GroupNamesNeedVersion4(t *testing.T) {
 	for i := range 33 {
 		many = append(many, fmt.Sprint("team-", i))
 	}
-	for _, groups := range [][]string{{"ops", "Release Managers"}, {"/engineering/release"}, {"acme:release"}, {"release@example.com"}, {"Führung"},
-		{"CN=Release Managers,OU=Groups,DC=example"}, many} {
+	for _, groups := range [][]string{
+		{"ops", "Release Managers"},
+		{"/engineering/release"},
+		{"acme:release"},
+		{"release@example.com"},
+		{"Führung"},
+		{"CN=Release Managers,OU=Groups,DC=example"},
+		many,
+	} {
 		grant := model.Grant{Tenant: "default", Kind: model.TokenAdmin, Role: model.RoleApprover, Owner: "ann", Groups: groups}
 		old := nodeAtOldestVersion(t)
 		old.raiseStateVersion(3)

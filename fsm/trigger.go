@@ -12,8 +12,8 @@ import (
 
 const verbFireTrigger = "trigger.fire"
 
-// FireTrigger performs the action of the proposal's trigger token on the token's flags, unless the token has received all the alerts before.
-// The command carries neither the action nor the flags, so the caller cannot choose them.
+// FireTrigger performs the action of the proposal's trigger token on the token's flags, unless the token has received all the alerts
+// before. The command carries neither the action nor the flags, so the caller cannot choose them.
 type FireTrigger struct {
 	model.Scope
 	Alerts []model.Alert `json:"alerts"`
@@ -44,8 +44,8 @@ func (fire FireTrigger) check() evaluator.Problems {
 	return problems
 }
 
-// apply remembers new alerts even if there is nothing to act on. An alert that starts while the flag is already killed must not undo a later
-// unkill either.
+// apply remembers new alerts even if there is nothing to act on. An alert that starts while the flag is already killed must not undo a
+// later unkill either.
 func (fire FireTrigger) apply(d *draft) error {
 	token, ok := d.state.Token(d.proposal.Actor.Token)
 	if !ok || token.Kind != model.TokenTrigger {
@@ -68,8 +68,19 @@ func (fire FireTrigger) apply(d *draft) error {
 	}
 	if d.otherDataChanged || slices.ContainsFunc(d.edits, (*itemEdit).overridesChanged) {
 		p := d.proposal
-		d.state.audit.append(model.Audit{Index: d.state.index, At: d.state.now, Actor: p.Actor, RequestID: p.RequestID, Correlation: p.Correlation,
-			Tenant: fire.Tenant, Environment: fire.Environment, Verb: fire.Verb(), Target: nodeName(model.ObjectToken, token.ID), Reason: reason})
+		d.state.audit.append(model.Audit{
+			Index:       d.state.index,
+			At:          d.state.now,
+			Actor:       p.Actor,
+			RequestID:   p.RequestID,
+			Correlation: p.Correlation,
+			Tenant:      fire.Tenant,
+			Environment: fire.Environment,
+			Verb:        fire.Verb(),
+			Target: nodeName(model.ObjectToken,
+				token.ID),
+			Reason: reason,
+		})
 	}
 	return nil
 }
@@ -78,10 +89,12 @@ func (fire FireTrigger) apply(d *draft) error {
 func (d *draft) performTrigger(c FireTrigger, token *Token, reason string) error {
 	unusable := d.before.UnusableFlags(&token.Grant)
 	if len(unusable) == len(token.Flags) && len(token.Scope) > 0 {
-		return notFoundError(c, textf("the trigger's flags (%s) were deleted or have left its scope (%s); create another trigger", strings.Join(unusable, ", "), token.Scope.String()))
+		return notFoundError(c, textf("the trigger's flags (%s) were deleted or have left its scope (%s); create another trigger",
+			strings.Join(unusable, ", "), token.Scope.String()))
 	}
 	if len(unusable) == len(token.Flags) {
-		return notFoundError(c, textf("none of the trigger's flags exists any more (%s); create another trigger", strings.Join(unusable, ", ")))
+		return notFoundError(c,
+			textf("none of the trigger's flags exists any more (%s); create another trigger", strings.Join(unusable, ", ")))
 	}
 	var commands []Command
 	for _, key := range token.Flags {
@@ -90,8 +103,14 @@ func (d *draft) performTrigger(c FireTrigger, token *Token, reason string) error
 		}
 	}
 	for _, r := range d.env.LiveRollouts() {
-		if token.Action != model.TriggerKill && r.Phase.Live() && slices.Contains(token.Flags, r.Flag) && !slices.Contains(unusable, r.Flag) {
-			commands = append(commands, TransitionRollout{Scope: c.Scope, ID: r.ID, Move: model.RolloutAction(token.Action), Reason: reason})
+		if token.Action != model.TriggerKill && r.Phase.Live() && slices.Contains(token.Flags, r.Flag) &&
+			!slices.Contains(unusable, r.Flag) {
+			commands = append(commands, TransitionRollout{
+				Scope:  c.Scope,
+				ID:     r.ID,
+				Move:   model.RolloutAction(token.Action),
+				Reason: reason,
+			})
 		}
 	}
 	for _, inner := range commands {

@@ -13,7 +13,10 @@ import (
 )
 
 func triggerGrant(action model.TriggerAction, flags ...string) model.Grant {
-	return model.Grant{Tenant: dev.Tenant, Kind: model.TokenTrigger, Owner: "alerts", Environments: []string{dev.Environment}, Action: action, Flags: flags}
+	return model.Grant{
+		Tenant: dev.Tenant, Kind: model.TokenTrigger, Owner: "alerts",
+		Environments: []string{dev.Environment}, Action: action, Flags: flags,
+	}
 }
 
 // createTrigger creates a trigger in dev and returns its actor.
@@ -61,7 +64,9 @@ func TestFireTrigger_ActsOncePerAlert(t *testing.T) {
 	require.NoError(t, n.store.Load(bytes.NewReader(saved)))
 	require.False(t, n.fireTrigger(trigger, newAlert("x", 1), newAlert("y", 1)))
 	require.False(t, n.unkillFlag("a"))
-	for name, alerts := range map[string][]model.Alert{"a new start": {newAlert("x", 2)}, "a new member": {newAlert("x", 1), newAlert("z", 1)}, "no ID": {{}}, "no ID again": {{}}} {
+	for name, alerts := range map[string][]model.Alert{
+		"a new start": {newAlert("x", 2)}, "a new member": {newAlert("x", 1), newAlert("z", 1)}, "no ID": {{}}, "no ID again": {{}},
+	} {
 		n.fireTrigger(trigger, alerts...)
 		require.True(t, n.unkillFlag("a"), name)
 	}
@@ -82,7 +87,8 @@ func TestFireTrigger_EvictionNeverRefires(t *testing.T) {
 		}
 		return alerts
 	}
-	require.NoError(t, n.store.State().Admit(n.proposalFrom(trigger, fsm.FireTrigger{Scope: dev, Alerts: storm(startMillis)})), "the largest command fits in an entry")
+	require.NoError(t, n.store.State().Admit(n.proposalFrom(trigger, fsm.FireTrigger{Scope: dev, Alerts: storm(startMillis)})),
+		"the largest command fits in an entry")
 	n.fireTrigger(trigger, newAlert("old", startMillis-5000))
 	n.fireTrigger(trigger, storm(startMillis-2000)...)
 	n.fireTrigger(trigger, storm(2*startMillis)...) // from a sender with a wrong clock
@@ -97,7 +103,9 @@ func TestFireTrigger_EvictionNeverRefires(t *testing.T) {
 }
 
 func TestFireTrigger_PausesAndAbortsOnlyItsRollouts(t *testing.T) {
-	for action, phase := range map[model.TriggerAction]model.Phase{model.TriggerPause: model.PhasePaused, model.TriggerAbort: model.PhaseAborted} {
+	for action, phase := range map[model.TriggerAction]model.Phase{
+		model.TriggerPause: model.PhasePaused, model.TriggerAbort: model.PhaseAborted,
+	} {
 		n := newNode(t)
 		n.putFlags(flagServingOff("f"), flagServingOff("g"))
 		trigger := n.createTrigger("t", action, "f")
@@ -112,7 +120,9 @@ func TestFireTrigger_PausesAndAbortsOnlyItsRollouts(t *testing.T) {
 		require.Same(t, before, n.rollout(otherID))
 		require.False(t, n.unkillFlag("f"))
 		n.fireTrigger(trigger, newAlert("y", 1))
-		n.transitionRollout(id, map[model.TriggerAction]model.RolloutAction{model.TriggerPause: model.RolloutActionResume, model.TriggerAbort: model.RolloutActionRetry}[action])
+		n.transitionRollout(id, map[model.TriggerAction]model.RolloutAction{
+			model.TriggerPause: model.RolloutActionResume, model.TriggerAbort: model.RolloutActionRetry,
+		}[action])
 		n.fireTrigger(trigger, newAlert("x", 1), newAlert("y", 1))
 		require.NotEqual(t, phase, n.rollout(id).Phase)
 	}
@@ -126,7 +136,8 @@ func TestFireTrigger_SkipsDeletedFlags(t *testing.T) {
 	n.fireTrigger(trigger, newAlert("x", 1))
 	require.True(t, n.unkillFlag("b"))
 	n.mustApply(fsm.DeleteFlag{Scope: dev, Key: "b"})
-	n.requireProposalRejected(model.KindNotFound, n.proposalFrom(trigger, fsm.FireTrigger{Scope: dev, Alerts: []model.Alert{newAlert("y", 1)}}))
+	n.requireProposalRejected(model.KindNotFound,
+		n.proposalFrom(trigger, fsm.FireTrigger{Scope: dev, Alerts: []model.Alert{newAlert("y", 1)}}))
 }
 
 func TestTriggerToken_HasOnePermission(t *testing.T) {
@@ -143,7 +154,8 @@ func TestTriggerToken_HasOnePermission(t *testing.T) {
 	require.Equal(t, []string{"trigger.fire"}, allowed)
 	fire := fsm.FireTrigger{Scope: dev, Alerts: []model.Alert{{}}}
 	n.requireRejected(model.KindDenied, fire) // without a token
-	n.requireProposalRejected(model.KindDenied, n.proposalFrom(trigger, fsm.FireTrigger{Scope: model.Scope{Tenant: dev.Tenant, Environment: "staging"}, Alerts: fire.Alerts}))
+	n.requireProposalRejected(model.KindDenied,
+		n.proposalFrom(trigger, fsm.FireTrigger{Scope: model.Scope{Tenant: dev.Tenant, Environment: "staging"}, Alerts: fire.Alerts}))
 	n.mustApply(fsm.RevokeToken{Tenant: dev.Tenant, ID: trigger.Token})
 	n.requireProposalRejected(model.KindUnknownToken, n.proposalFrom(trigger, fire))
 }
@@ -156,9 +168,12 @@ func TestCreateToken_ValidatesTrigger(t *testing.T) {
 	}
 	everywhere, server := triggerGrant(model.TriggerKill, "a"), triggerGrant(model.TriggerKill, "a")
 	everywhere.Environments, server.Kind = nil, model.TokenServer
-	for want, g := range map[string]model.Grant{"expected kill, pause or abort": triggerGrant("unkill", "a"), "1 to 100 flags": triggerGrant(model.TriggerKill),
-		"named twice": triggerGrant(model.TriggerKill, "a", "a"), "invalid key": triggerGrant(model.TriggerKill, "*"), "is a config": triggerGrant(model.TriggerKill, "limit"),
-		"exactly one environment": everywhere, "only a trigger token": server} {
+	for want, g := range map[string]model.Grant{
+		"expected kill, pause or abort": triggerGrant("unkill", "a"), "1 to 100 flags": triggerGrant(model.TriggerKill),
+		"named twice": triggerGrant(model.TriggerKill, "a", "a"), "invalid key": triggerGrant(model.TriggerKill,
+			"*"), "is a config": triggerGrant(model.TriggerKill, "limit"),
+		"exactly one environment": everywhere, "only a trigger token": server,
+	} {
 		require.ErrorContains(t, n.requireRejected(model.KindInvalid, create(g)), want)
 	}
 	n.requireRejected(model.KindNotFound, create(triggerGrant(model.TriggerPause, "a", "typo")))
@@ -174,10 +189,12 @@ func TestCheckSupported_TriggersSourcesAndUnitsNeedVersion4(t *testing.T) {
 	for i, c := range []fsm.Command{
 		fsm.CreateToken{Grant: triggerGrant(model.TriggerKill, "a")}, fsm.FireTrigger{},
 		metric(`"prometheus":{"source":"s"}`), metric(`"burnRate":{"source":"s"}`), metric(`"web":{"source":"s"}`),
-		metric(`"web":{"url":"http://h","body":"{}"}`), metric(`"web":{"url":"http://h","method":"GET"}`), metric(`"web":{"url":"http://h?t={{time.unix}}"}`),
+		metric(`"web":{"url":"http://h","body":"{}"}`), metric(`"web":{"url":"http://h","method":"GET"}`),
+		metric(`"web":{"url":"http://h?t={{time.unix}}"}`),
 		metric(`"unit":"ms","web":{"url":"http://h"}`),
 		fsm.StartRollout{Plan: decodePlan(t, `{"steps":[{"gates":[{"web":{"source":"s"}}]}]}`)},
-		fsm.PutBudget{Budget: &model.Budget{Source: "s"}}, fsm.PutMetric{Metric: &model.OutcomeMetric{Prometheus: model.Counters{Source: "s"}}},
+		fsm.PutBudget{Budget: &model.Budget{Source: "s"}},
+		fsm.PutMetric{Metric: &model.OutcomeMetric{Prometheus: model.Counters{Source: "s"}}},
 	} {
 		require.ErrorContains(t, old.store.State().CheckSupported(c), "needs cluster version 4", i)
 	}

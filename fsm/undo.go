@@ -152,7 +152,8 @@ func (s *State) UndoRisksOf(c Command) []UndoRisk {
 		if c.Move == ChangeActionRollback && change.Status == ChangeCompleted {
 			return e.undoRisks(change.detail.images, change.Executed)
 		}
-		if commands = nil; change.Open() && slices.Contains([]ChangeAction{ChangeActionApprove, ChangeActionApply, ChangeActionSchedule}, c.Move) {
+		if commands = nil; change.Open() &&
+			slices.Contains([]ChangeAction{ChangeActionApprove, ChangeActionApply, ChangeActionSchedule}, c.Move) {
 			commands = change.Commands()
 		}
 	}

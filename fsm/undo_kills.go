@@ -10,8 +10,8 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-// A kill turns off more than its flag: every flag that refers to it, directly or through segments and other flags, may serve less. This file
-// determines what kills have turned off, and whether an undo could turn it on.
+// A kill turns off more than its flag: every flag that refers to it, directly or through segments and other flags, may serve less. This
+// file determines what kills have turned off, and whether an undo could turn it on.
 
 // UndoRisk is a way in which an undo may serve what a kill has turned off. An automatic undo does not proceed, and a manual one warns.
 type UndoRisk struct {
@@ -188,8 +188,9 @@ func (p *undoPlan) checkFlag(node, key string) {
 		return findKill(p.beforeUndo.env.Overrides(killed)).Revision < p.revision
 	})
 	if len(changed) > 0 && !explained && len(later) > 0 {
-		p.add(node, false, textf("it depends on killed flag %s, and after the revert of %s it may serve the users whom that kill turned off",
-			strings.Join(later, ", "), strings.Replace(changed[0], "/", " ", 1)))
+		p.add(node, false,
+			textf("it depends on killed flag %s, and after the revert of %s it may serve the users whom that kill turned off",
+				strings.Join(later, ", "), strings.Replace(changed[0], "/", " ", 1)))
 	}
 }
 
@@ -199,7 +200,8 @@ func (p *undoPlan) staysOff(key string) bool {
 	if now == nil || then == nil || !sameOffVariant(now, then) {
 		return false
 	}
-	return p.afterUndo.turnedOffBy(key) != "" || kindOf(then) != evaluator.KindConfig && !model.Effective(then, p.beforeUndo.env.Overrides(key)).Enabled
+	return p.afterUndo.turnedOffBy(key) != "" ||
+		kindOf(then) != evaluator.KindConfig && !model.Effective(then, p.beforeUndo.env.Overrides(key)).Enabled
 }
 
 // changedDependencies returns the nodes, among a node and its dependencies, whose results the undo can change.
@@ -210,7 +212,8 @@ func (p *undoPlan) changedDependencies(node string, seen map[string]bool) (chang
 		return nil
 	}
 	seen[node] = true
-	if m, ok := p.afterUndo.earlierImages[node]; ok && !p.beforeUndo.env.hasDefinition(m) && (!isFlag || p.changesResults(it.Flag(), m.flag())) {
+	if m, ok := p.afterUndo.earlierImages[node]; ok && !p.beforeUndo.env.hasDefinition(m) &&
+		(!isFlag || p.changesResults(it.Flag(), m.flag())) {
 		changed = append(changed, node)
 	}
 	for _, target := range it.referencedNodes() {
@@ -307,7 +310,8 @@ func sameResults(a, b *evaluator.Flag) bool {
 // evaluatedParts returns a copy of a flag without its descriptive fields, its unused variants and, if it is disabled, its targeting.
 func evaluatedParts(f *evaluator.Flag) *evaluator.Flag {
 	out := *f
-	out.Name, out.Description, out.Owner, out.Tags, out.Annotations, out.Schema, out.Temporary, out.Expires = "", "", "", nil, nil, nil, false, ""
+	out.Name, out.Description, out.Owner, out.Tags, out.Annotations, out.Schema, out.Temporary, out.Expires =
+		"", "", "", nil, nil, nil, false, ""
 	if out.Rules = slices.Clone(f.Rules); !f.Enabled {
 		out.Prerequisites, out.Rules, out.Default = nil, nil, nil
 	}

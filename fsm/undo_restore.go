@@ -106,7 +106,8 @@ func (restore Restore) apply(d *draft) (err error) {
 		err = d.putFlag(restore, put.Flag)
 	default:
 		if restore.keptVersion(d.before) == nil {
-			return notFoundError(restore, textf("no version is kept for revision %d; the history lists the available versions", restore.Revision))
+			return notFoundError(restore,
+				textf("no version is kept for revision %d; the history lists the available versions", restore.Revision))
 		}
 		return withDetail(&model.Error{Kind: model.KindInvalid, Op: restore.Verb(), Target: restore.target().String()},
 			textf("revision %d deleted it; restore an older revision", restore.Revision))

@@ -31,7 +31,8 @@ func undoMethods() map[string]func(n *node, write fsm.Batch) {
 		"environment revert": func(n *node, write fsm.Batch) {
 			previous, _ := n.env().Flag("f")
 			n.mustApply(write)
-			n.mustApply(devBatch(fsm.PutFlag{Scope: dev, Flag: previous.Flag()}, fsm.Revert{Scope: dev, Base: n.env().DeclaredRevision(), To: previous.Revision}))
+			n.mustApply(devBatch(fsm.PutFlag{Scope: dev, Flag: previous.Flag()},
+				fsm.Revert{Scope: dev, Base: n.env().DeclaredRevision(), To: previous.Revision}))
 		},
 	}
 }
@@ -106,13 +107,16 @@ func TestUndo_IsExemptFromDefaultGuard(t *testing.T) {
 	}
 	n := nodeWithCompletedRollout(t)
 	n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{Guard: new(guardMinute)}})
-	supplied := fsm.Restore{Scope: dev, Object: model.ObjectFlag, Key: "f", Revision: 1, Record: string(flagFileContent(t, "v3 v3").Flags[0].Canonical())}
+	supplied := fsm.Restore{
+		Scope: dev, Object: model.ObjectFlag, Key: "f", Revision: 1, Record: string(flagFileContent(t, "v3 v3").Flags[0].Canonical()),
+	}
 	n.mustApply(supplied)
 	assert.Equal(t, "v3", n.evaluate("f").Variant)
 	assert.Empty(t, n.env().Guards(), "a version that only the archive has")
 
 	first := n.env().History(model.ObjectFlag, "f")[1]
-	n.mustApply(devBatch(fsm.Restore{Scope: dev, Object: model.ObjectFlag, Key: "f", Revision: first.Revision}, editDescriptionCommand(t, "a", "no undo")))
+	n.mustApply(devBatch(fsm.Restore{Scope: dev, Object: model.ObjectFlag, Key: "f", Revision: first.Revision},
+		editDescriptionCommand(t, "a", "no undo")))
 	assert.Len(t, n.env().Guards(), 1, "an undo does not exempt the rest of its batch")
 
 	supplied.Key = "a"
@@ -123,7 +127,8 @@ func TestUndo_NeverServesVariantThatKillTurnedOff(t *testing.T) {
 	const onIfA = `{"id":"r","if":[{"operator":"prerequisite","attribute":"a","values":["on"]}],"then":{"variant":"on"}}`
 	const onIfS = `{"id":"s","if":[{"operator":"segment","values":["s"]}],"then":{"variant":"on"}}`
 	offUnless := func(rules ...string) fsm.Command {
-		return putFlagCommand(t, strings.Replace(flagServingOn("f", `,"rules":[`+strings.Join(rules, ",")+`]`), `"default":{"variant":"on"}`, `"default":{"variant":"off"}`, 1))
+		return putFlagCommand(t, strings.Replace(flagServingOn("f", `,"rules":[`+strings.Join(rules, ",")+`]`),
+			`"default":{"variant":"on"}`, `"default":{"variant":"off"}`, 1))
 	}
 	listed, empty := putSegmentCommand(t, `{"key":"s","include":["user-1"]}`), putSegmentCommand(t, `{"key":"s"}`)
 	ifA := putSegmentCommand(t, `{"key":"s","rules":[{"if":[{"operator":"prerequisite","attribute":"a","values":["on"]}]}]}`)
@@ -133,20 +138,44 @@ func TestUndo_NeverServesVariantThatKillTurnedOff(t *testing.T) {
 		write  fsm.Command
 		risk   string // empty if the revert is safe
 	}{
-		"prerequisite":         {[]fsm.Command{plain}, putFlagCommand(t, flagWithPrerequisites("f", "a")), "removes its dependency on killed flag a"},
-		"through a flag":       {[]fsm.Command{plain, putFlagCommand(t, flagWithPrerequisites("b", "a"))}, putFlagCommand(t, flagWithPrerequisites("f", "b")), "killed flag a through flag b"},
-		"of a prerequisite":    {[]fsm.Command{putFlagCommand(t, flagWithPrerequisites("f", "b"))}, putFlagCommand(t, flagWithPrerequisites("b", "a")), "removes its dependency on killed flag a"},
+		"prerequisite": {
+			[]fsm.Command{plain}, putFlagCommand(t, flagWithPrerequisites("f", "a")), "removes its dependency on killed flag a",
+		},
+		"through a flag": {
+			[]fsm.Command{plain, putFlagCommand(t, flagWithPrerequisites("b", "a"))},
+			putFlagCommand(t, flagWithPrerequisites("f", "b")),
+			"killed flag a through flag b",
+		},
+		"of a prerequisite": {
+			[]fsm.Command{putFlagCommand(t, flagWithPrerequisites("f", "b"))},
+			putFlagCommand(t, flagWithPrerequisites("b", "a")),
+			"removes its dependency on killed flag a",
+		},
 		"in a segment":         {[]fsm.Command{listed, offUnless(onIfS)}, ifA, "the flags that use it"},
 		"another rule matches": {[]fsm.Command{listed, offUnless(onIfA, onIfS)}, empty, "after the revert of segment s"},
-		"another default":      {[]fsm.Command{putFlagCommand(t, flagServingOn("f", `,"rules":[`+onIfA+`]`))}, offUnless(onIfA), "after the revert of flag f"},
-		"prerequisite stays":   {[]fsm.Command{putFlagCommand(t, flagWithPrerequisites("f", "a"))}, putFlagCommand(t, flagServingOn("f", `,"prerequisites":[{"flag":"a","variants":["on"]}],"rules":[`+onIfA+`]`)), ""},
-		"unrelated flag":       {[]fsm.Command{putFlagCommand(t, flagWithPrerequisites("f", "a"))}, fsm.SetEnabled{Scope: dev, Key: "b"}, ""},
+		"another default": {
+			[]fsm.Command{putFlagCommand(t, flagServingOn("f", `,"rules":[`+onIfA+`]`))},
+			offUnless(onIfA),
+			"after the revert of flag f",
+		},
+		"prerequisite stays": {
+			[]fsm.Command{putFlagCommand(t, flagWithPrerequisites("f", "a"))},
+			putFlagCommand(t, flagServingOn("f", `,"prerequisites":[{"flag":"a","variants":["on"]}],"rules":[`+onIfA+`]`)),
+			"",
+		},
+		"unrelated flag": {
+			[]fsm.Command{putFlagCommand(t, flagWithPrerequisites("f", "a"))},
+			fsm.SetEnabled{Scope: dev, Key: "b"},
+			"",
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := nodeWithGuardTemplate(t)
 			n.mustApply(devBatch(c.before...))
 			target := fsm.TargetOf(c.write)
-			restore := fsm.Restore{Scope: dev, Object: target.Object, Key: target.Key, Revision: n.env().History(target.Object, target.Key)[0].Revision}
+			restore := fsm.Restore{
+				Scope: dev, Object: target.Object, Key: target.Key, Revision: n.env().History(target.Object, target.Key)[0].Revision,
+			}
 			id := n.applyGuarded(c.write)
 			require.Equal(t, "on", n.evaluate("f").Variant)
 			n.mustApply(fsm.Kill{Scope: dev, Key: "a"})

@@ -20,7 +20,11 @@ type RecordUse struct {
 
 const verbRecordUse = "environment.use"
 
-var recordUseDescriptor = commandDescriptor{number: 34, decode: decode[RecordUse], permissions: verbPermissions{verbRecordUse: {Reach: model.ReachSystem}}}
+var recordUseDescriptor = commandDescriptor{
+	number:      34,
+	decode:      decode[RecordUse],
+	permissions: verbPermissions{verbRecordUse: {Reach: model.ReachSystem}},
+}
 
 // Verb returns the name of the command in audit events and permissions.
 func (RecordUse) Verb() string { return verbRecordUse }

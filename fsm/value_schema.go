@@ -262,7 +262,9 @@ func (s *State) mayAddValues(c Command) bool {
 
 func (s *State) changeMayAddValues(move TransitionChange) bool {
 	e, ok := s.Environment(move.Tenant, move.Environment)
-	if !ok || !slices.Contains([]ChangeAction{ChangeActionValidate, ChangeActionApply, ChangeActionSchedule, ChangeActionDue, ChangeActionRollback}, move.Move) {
+	if !ok || !slices.Contains([]ChangeAction{
+		ChangeActionValidate, ChangeActionApply, ChangeActionSchedule, ChangeActionDue, ChangeActionRollback,
+	}, move.Move) {
 		return false
 	}
 	c, ok := e.Change(move.ID)

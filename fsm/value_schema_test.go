@@ -20,7 +20,11 @@ func boundedConfigCommand(t testing.TB, value, maximum int) fsm.Command {
 }
 
 func scheduleValueCommand(t testing.TB, value string) fsm.PutSchedule {
-	return fsm.PutSchedule{Scope: dev, Schedule: &model.Schedule{Flag: "c", Action: model.ActionValue, Value: valueTarget(t, value).Value, Start: instantAfterMinutes(600), Land: true}}
+	return fsm.PutSchedule{
+		Scope: dev, Schedule: &model.Schedule{
+			Flag: "c", Action: model.ActionValue, Value: valueTarget(t, value).Value, Start: instantAfterMinutes(600), Land: true,
+		},
+	}
 }
 
 // submitValidated proposes as the leader does.
@@ -38,7 +42,8 @@ func (n *node) mustSubmit(commands ...fsm.Command) uint64 {
 	return n.index()
 }
 
-// requireSchemaViolation asserts that the command is rejected with the text before it reaches the log, and that Apply rejects it without validation too.
+// requireSchemaViolation asserts that the command is rejected with the text before it reaches the log, and that Apply rejects it without
+// validation too.
 func (n *node) requireSchemaViolation(c fsm.Command, text string) {
 	n.t.Helper()
 	before := n.index()
@@ -64,7 +69,8 @@ func (n *node) submitApprovedChange(commands ...fsm.Command) string {
 
 func addSampleValueSchemas(n *node) {
 	n.mustSubmit(putFlagCommand(n.t, `{"key":"retries","kind":"config","type":"number","value":3,"schema":{"maximum":5}}`))
-	n.requireRejected(model.KindConflict, putFlagCommand(n.t, `{"key":"retries","kind":"config","type":"number","value":4,"schema":{"maximum":5}}`))
+	n.requireRejected(model.KindConflict,
+		putFlagCommand(n.t, `{"key":"retries","kind":"config","type":"number","value":4,"schema":{"maximum":5}}`))
 }
 
 func TestValueSchema_CoversEveryWrite(t *testing.T) {
@@ -83,12 +89,15 @@ func TestValueSchema_CoversEveryWrite(t *testing.T) {
 			n.requireSchemaViolation(scheduleValueCommand(t, "60"), "/value: requested schedule: "+tooLarge)
 		},
 		"variant": func(t *testing.T, n *node) {
-			n.requireSchemaViolation(putFlagCommand(t, `{"key":"f","type":"object","schema":{"properties":{"a/b":{"items":{"type":"string"}}}},"default":{"variant":"ok"},
+			n.requireSchemaViolation(putFlagCommand(t,
+				`{"key":"f","type":"object","schema":{"properties":{"a/b":{"items":{"type":"string"}}}},"default":{"variant":"ok"},
 				"variants":[{"key":"ok","value":{}},{"key":"none"},{"key":"bad","value":{"a/b":["x",1]}}]}`),
 				`/variants/2/value/a~1b/1: variant "bad" at /a~1b/1: got number, want string`)
 		},
 		"invalid schema without values": func(t *testing.T, n *node) {
-			n.requireSchemaViolation(putFlagCommand(t, `{"key":"f","type":"string","schema":{"type":"text"},"default":{"variant":"none"},"variants":[{"key":"none"}]}`), "/schema/type")
+			n.requireSchemaViolation(putFlagCommand(t,
+				`{"key":"f","type":"string","schema":{"type":"text"},"default":{"variant":"none"},"variants":[{"key":"none"}]}`),
+				"/schema/type")
 		},
 		"staged write": func(t *testing.T, n *node) {
 			batch := devBatch(boundedConfigCommand(t, 60, 50))
@@ -124,8 +133,13 @@ func TestValueSchema_CoversEveryWrite(t *testing.T) {
 			n.requireSchemaViolation(fsm.Restore{Scope: dev, Object: model.ObjectFlag, Key: "c", Revision: old}, tooLarge)
 		},
 		"opening a change request": func(t *testing.T, n *node) {
-			n.requireSchemaViolation(fsm.OpenChange{Scope: dev, Title: "t", Commands: []fsm.Command{boundedConfigCommand(t, 60, 50)}}, tooLarge)
-			n.requireSchemaViolation(fsm.EditChange{Scope: dev, ID: n.submitApprovedChange(boundedConfigCommand(t, 31, 50)), Commands: []fsm.Command{scheduleValueCommand(t, "60")}}, tooLarge)
+			n.requireSchemaViolation(fsm.OpenChange{
+				Scope: dev, Title: "t", Commands: []fsm.Command{boundedConfigCommand(t, 60, 50)},
+			}, tooLarge)
+			n.requireSchemaViolation(fsm.EditChange{
+				Scope: dev, ID: n.submitApprovedChange(boundedConfigCommand(t, 31, 50)),
+				Commands: []fsm.Command{scheduleValueCommand(t, "60")},
+			}, tooLarge)
 		},
 		"applying a change request": func(t *testing.T, n *node) {
 			id := n.submitApprovedChange(boundedConfigCommand(t, 30, 40))
@@ -171,12 +185,15 @@ func TestValueSchema_DueChangeAppliesOrFailsWithCause(t *testing.T) {
 		n := newNode(t)
 		n.mustSubmit(boundedConfigCommand(t, 30, 50))
 		id := n.submitApprovedChange(boundedConfigCommand(t, 30, 40))
-		n.mustSubmit(fsm.TransitionChange{Scope: dev, ID: id, Move: fsm.ChangeActionSchedule, At: n.now + 1000}, scheduleValueCommand(t, value))
+		n.mustSubmit(fsm.TransitionChange{Scope: dev, ID: id, Move: fsm.ChangeActionSchedule, At: n.now + 1000},
+			scheduleValueCommand(t, value))
 		n.now += 2000
 		require.Error(t, n.runDueChange(dev, id).Err, "without a verdict")
 		require.Equal(t, fsm.ChangeScheduled, n.change(dev, id).Status)
-		require.NoError(t, n.submitValidated(&fsm.Proposal{RequestID: "promotion/" + id + "/execute", Actor: model.Actor{Kind: model.ActorSystem, ID: "pilot"},
-			ControllerTerm: n.term, Command: n.encode(fsm.TransitionChange{Scope: dev, ID: id, Move: fsm.ChangeActionDue})}))
+		require.NoError(t, n.submitValidated(&fsm.Proposal{
+			RequestID: "promotion/" + id + "/execute", Actor: model.Actor{Kind: model.ActorSystem, ID: "pilot"},
+			ControllerTerm: n.term, Command: n.encode(fsm.TransitionChange{Scope: dev, ID: id, Move: fsm.ChangeActionDue}),
+		}))
 		require.Equal(t, status, n.change(dev, id).Status)
 		require.Equal(t, status == fsm.ChangeFailed, strings.Contains(n.change(dev, id).Cause, "at most 40, got 45"))
 	}
@@ -187,8 +204,9 @@ func TestSubmitValidated_ValidatesAgainAfterConcurrentWrite(t *testing.T) {
 		before, concurrent, write fsm.Command
 		invalid                   bool
 	}{
-		"schema tightened":       {boundedConfigCommand(t, 30, 50), boundedConfigCommand(t, 30, 40), scheduleValueCommand(t, "45"), true},
-		"schema added":           {putFlagCommand(t, configJSON("number", "30", "")), boundedConfigCommand(t, 30, 40), scheduleValueCommand(t, "45"), true},
+		"schema tightened": {boundedConfigCommand(t, 30, 50), boundedConfigCommand(t, 30, 40), scheduleValueCommand(t, "45"), true},
+		"schema added": {putFlagCommand(t, configJSON("number", "30", "")),
+			boundedConfigCommand(t, 30, 40), scheduleValueCommand(t, "45"), true},
 		"schedule added":         {boundedConfigCommand(t, 30, 50), scheduleValueCommand(t, "45"), boundedConfigCommand(t, 30, 40), true},
 		"schema changed, passes": {boundedConfigCommand(t, 30, 50), boundedConfigCommand(t, 30, 46), scheduleValueCommand(t, "45"), false},
 	} {
@@ -214,9 +232,10 @@ func TestValueSchema_NeverBlocksSafetyActions(t *testing.T) {
 	n := nodeWithGuardTemplate(t)
 	unblocked := func(p *fsm.Proposal) {
 		t.Helper()
-		require.NoError(t, n.store.State().SubmitValidated(p, func(evaluator.Value) (func(evaluator.Value) evaluator.Problems, evaluator.Problems) {
-			return nil, evaluator.Problems{{Message: "unsupported"}}
-		}, func(p *fsm.Proposal) error { return n.apply(p).Err }))
+		require.NoError(t,
+			n.store.State().SubmitValidated(p, func(evaluator.Value) (func(evaluator.Value) evaluator.Problems, evaluator.Problems) {
+				return nil, evaluator.Problems{{Message: "unsupported"}}
+			}, func(p *fsm.Proposal) error { return n.apply(p).Err }))
 	}
 	flag := flagServingOn("f", `,"schema":{"type":"boolean"}`)
 	first := n.proposal(boundedConfigCommand(t, 20, 50))
@@ -265,12 +284,13 @@ func TestSubmitValidated_GivesUpIfSchemaKeepsChanging(t *testing.T) {
 	n := newNode(t)
 	n.mustSubmit(boundedConfigCommand(t, 30, 50))
 	attempts := 0
-	err := n.store.State().SubmitValidated(n.proposal(scheduleValueCommand(t, "45")), valueschema.Compiler(t.Context()), func(p *fsm.Proposal) error {
-		attempts++
-		require.Less(t, attempts, 20)
-		n.mustSubmit(boundedConfigCommand(t, 30, 50+attempts))
-		return n.apply(p).Err
-	})
+	err := n.store.State().SubmitValidated(n.proposal(scheduleValueCommand(t, "45")),
+		valueschema.Compiler(t.Context()), func(p *fsm.Proposal) error {
+			attempts++
+			require.Less(t, attempts, 20)
+			n.mustSubmit(boundedConfigCommand(t, 30, 50+attempts))
+			return n.apply(p).Err
+		})
 	require.Error(t, err)
 	require.Equal(t, 5, attempts)
 }

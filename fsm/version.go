@@ -29,7 +29,8 @@ func requiredVersion(c Command) int {
 func (s *State) CheckSupported(c Command) error {
 	if required := requiredVersion(c); required > s.version {
 		return withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb(), Target: c.target().String()}, textf(
-			"it needs cluster version %d, and version %d is in force: upgrade all servers, then run hoist cluster finalize or wait a day", required, s.version))
+			"it needs cluster version %d, and version %d is in force: upgrade all servers, then run hoist cluster finalize or wait a day",
+			required, s.version))
 	}
 	for _, inner := range nestedCommands(s, c) {
 		if err := s.CheckSupported(inner); err != nil {

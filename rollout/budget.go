@@ -22,7 +22,10 @@ func (s Sources) MeasureBudget(ctx context.Context, environment string, b *model
 		return model.Burn{Failing: clip(err.Error())}
 	}
 	if !r.hasSeries { // a renamed metric or a provider that lost its data must not lift a freeze
-		return model.Burn{Failing: fmt.Sprintf("the total query finds no series in %s: nothing was counted, or the metric name is wrong", formatDays(b.Span().Of()))}
+		return model.Burn{
+			Failing: fmt.Sprintf("the total query finds no series in %s: nothing was counted, or the metric name is wrong",
+				formatDays(b.Span().Of())),
+		}
 	}
 	if math.IsNaN(spent) {
 		return model.Burn{Numbers: "no requests in " + formatDays(b.Span().Of())}
@@ -34,8 +37,11 @@ func (s Sources) MeasureBudget(ctx context.Context, environment string, b *model
 	if r.partial != "" && spent < 1 { // the missing data may contain the errors
 		return model.Burn{Failing: clip(partialResponsePrefix + r.partial)}
 	}
-	out := model.Burn{Numbers: fmt.Sprintf("%.1f%% of the budget of %s for %g%% spent%s; burn rates %s", spent*100, formatDays(b.Span().Of()), b.Objective*100,
-		r.coverageNote(ctx, b.Span().Of()), summary)}
+	out := model.Burn{
+		Numbers: fmt.Sprintf("%.1f%% of the budget of %s for %g%% spent%s; burn rates %s",
+			spent*100, formatDays(b.Span().Of()), b.Objective*100,
+			r.coverageNote(ctx, b.Span().Of()), summary),
+	}
 	switch {
 	case spent >= 1:
 		out.Tier = model.BurnExhausted
@@ -69,7 +75,8 @@ func (q *burnQuerier) coverageNote(ctx context.Context, period time.Duration) st
 	step := period / 30
 	// 0 * sum(…) + time() is the timestamp of each point that has data. The minimum over the period is the oldest point, and the query
 	// returns its age.
-	query := fmt.Sprintf("time() - min_over_time((0 * sum(%s\n) + time())[%ds:%ds])", total, int64(period.Seconds()), max(1, int64(step.Seconds())))
+	query := fmt.Sprintf("time() - min_over_time((0 * sum(%s\n) + time())[%ds:%ds])", total,
+		int64(period.Seconds()), max(1, int64(step.Seconds())))
 	window := fmt.Sprintf("%ds", max(1, int64(min(step, time.Hour).Seconds())))
 	reply := q.runQuery(ctx, strings.ReplaceAll(query, "{{window}}", window))
 	if reply.err != nil {
@@ -108,11 +115,16 @@ func (s *session) checkBudget(now time.Time, env *fsm.Environment) time.Time {
 	case probe.burn != nil:
 		// Skip the proposal if the state already has this tier, or if the measurement failed again. New numbers alone do not justify a log
 		// entry.
-		if burn.At > 0 && probe.burn.Tier == burn.Tier && probe.burn.Failing == burn.Failing || probe.burn.Failing != "" && burn.Failing != "" {
+		if burn.At > 0 && probe.burn.Tier == burn.Tier && probe.burn.Failing == burn.Failing ||
+			probe.burn.Failing != "" && burn.Failing != "" {
 			probe.burn = nil
 			break
 		}
-		err := s.controller.propose(s.ctx, s.term, nil, fsm.BudgetMeasured{Scope: model.Scope{Tenant: at.tenant, Environment: at.environment}, Of: revision, Burn: *probe.burn})
+		err := s.controller.propose(s.ctx, s.term, nil, fsm.BudgetMeasured{
+			Scope: model.Scope{Tenant: at.tenant, Environment: at.environment},
+			Of:    revision,
+			Burn:  *probe.burn,
+		})
 		if err != nil {
 			return now.Add(retryAfter)
 		}

@@ -37,7 +37,9 @@ func (w *world) budgetBurn() model.Burn {
 const planWithoutMetrics = "name: p\nflag: f\ntarget: {variant: \"on\"}\nsteps: [{setWeight: 10}, {hold: 30s}, {setWeight: 100}, {hold: 10h}]\nanalysis: none\n"
 
 func (w *world) putErrorBudget() {
-	w.mustApply(fsm.PutBudget{Scope: dev, Budget: &model.Budget{Objective: 0.999, Address: "http://p", Bad: "e[{{window}}]", Total: "t[{{window}}]"}})
+	w.mustApply(fsm.PutBudget{
+		Scope: dev, Budget: &model.Budget{Objective: 0.999, Address: "http://p", Bad: "e[{{window}}]", Total: "t[{{window}}]"},
+	})
 }
 
 // The leader freezes the environment when the budget is exhausted, and unfreezes it when the budget recovers.
@@ -112,7 +114,8 @@ func TestBudget_FastBurnBlocksRolloutWithHealthyMetrics(t *testing.T) {
 func TestDecide_WakesForMeasurementsDuringBurn(t *testing.T) {
 	withController(t, func(w *world) {
 		w.createFlag("f")
-		id := w.startRollout("name: p\nflag: f\ntarget: {variant: \"on\"}\nsteps: [{setWeight: 10}, {analysis: {metrics: [" + fmt.Sprintf(countedMetricFormat, 1000) + "]}}]\n")
+		id := w.startRollout("name: p\nflag: f\ntarget: {variant: \"on\"}\nsteps: [{setWeight: 10}, {analysis: {metrics: [" +
+			fmt.Sprintf(countedMetricFormat, 1000) + "]}}]\n")
 		w.advanceTime(7 * time.Second)
 		r := w.rollout(id)
 		for name, burn := range map[string]model.Burn{"none": {}, "fast": {Tier: model.BurnPage}} {

@@ -71,7 +71,9 @@ func (q *burnQuerier) rateOver(ctx context.Context, window string) (float64, err
 }
 
 func (q *burnQuerier) runQuery(ctx context.Context, query string) queryResult {
-	return q.sources.query(ctx, q.args, &model.Metric{Prometheus: &model.Prometheus{Address: q.gate.Address, Source: q.gate.Source, Query: query, Timeout: q.gate.Timeout}})
+	return q.sources.query(ctx, q.args, &model.Metric{
+		Prometheus: &model.Prometheus{Address: q.gate.Address, Source: q.gate.Source, Query: query, Timeout: q.gate.Timeout},
+	})
 }
 
 // firstBurningTier returns the first tier whose two windows both exceed its rate, or nil, and a summary of the rates that it checked.

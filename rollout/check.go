@@ -33,8 +33,11 @@ func Check(p *model.Plan) evaluator.Problems {
 	for at, m := range p.MetricsAt() {
 		problems = append(problems, checkQuery(at, p, m)...)
 		if m.Outcomes != nil && comparesStable(m) {
-			problems = append(problems, evaluator.Problem{Field: at, Code: "plan.condition",
-				Message: "an outcomes metric already compares with the stable variant; use a condition only for a fixed limit, such as result > 0.05"})
+			problems = append(problems, evaluator.Problem{
+				Field:   at,
+				Code:    "plan.condition",
+				Message: "an outcomes metric already compares with the stable variant; use a condition only for a fixed limit, such as result > 0.05",
+			})
 		}
 	}
 	for at, g := range p.StepGates() {
@@ -46,7 +49,11 @@ func Check(p *model.Plan) evaluator.Problems {
 				Message: fmt.Sprintf("at most %d bytes, because a query may repeat the argument hundreds of times", maxArgument)})
 		}
 		if slices.Contains(builtinArguments(), name) {
-			problems = append(problems, evaluator.Problem{Field: "/analysis/args/" + name, Code: "plan.argument", Message: "the name is reserved for a built-in argument; choose another"})
+			problems = append(problems, evaluator.Problem{
+				Field:   "/analysis/args/" + name,
+				Code:    "plan.argument",
+				Message: "the name is reserved for a built-in argument; choose another",
+			})
 		}
 	}
 	return problems
@@ -60,7 +67,11 @@ func checkQuery(at string, p *model.Plan, m *model.Metric) (problems evaluator.P
 	problems = append(problems, checkArguments(at, p, provider.Templates)...)
 	problems = append(problems, checkWebRequest(at, p, m)...)
 	if _, err := parsePath(provider.JSONPath); err != nil {
-		problems = append(problems, evaluator.Problem{Field: at + "/" + provider.Name + "/jsonPath", Code: "plan.path", Message: err.Error()})
+		problems = append(problems, evaluator.Problem{
+			Field:   at + "/" + provider.Name + "/jsonPath",
+			Code:    "plan.path",
+			Message: err.Error(),
+		})
 	}
 	return problems
 }
@@ -73,7 +84,8 @@ func checkGate(at string, p *model.Plan, g *model.Gate) evaluator.Problems {
 			return model.ProblemAt(at+"/window/zone", "plan.gate", err.Error())
 		}
 	case g.Prometheus != nil && !returnsScalar(g.Prometheus.Query) && requiresScalar(g.SuccessCondition):
-		return model.ProblemAt(at+"/successCondition", "plan.condition", "Prometheus returns a list, so the gate would never open; write result[0]")
+		return model.ProblemAt(at+"/successCondition", "plan.condition",
+			"Prometheus returns a list, so the gate would never open; write result[0]")
 	case g.QueriesServer():
 		return checkQuery(at, p, g.Metric())
 	}
@@ -94,8 +106,9 @@ func Warnings(p *model.Plan) (out []string) {
 	if b := p.Analysis.Background; b != nil {
 		for i := range b.Metrics {
 			if m := &b.Metrics[i]; shortest > 0 && shortest < m.InitialDelay+m.Interval {
-				out = append(out, fmt.Sprintf("metric %s has its first result after %s, but a hold is %s: the hold is extended until there is evidence",
-					m.Name, m.InitialDelay+m.Interval, shortest))
+				out = append(out,
+					fmt.Sprintf("metric %s has its first result after %s, but a hold is %s: the hold is extended until there is evidence",
+						m.Name, m.InitialDelay+m.Interval, shortest))
 			}
 		}
 	}
@@ -103,7 +116,8 @@ func Warnings(p *model.Plan) (out []string) {
 	for _, m := range p.Metrics() {
 		for _, condition := range []string{m.SuccessCondition, m.FailureCondition} {
 			if m.Prometheus != nil && !returnsScalar(m.Prometheus.Query) && requiresScalar(condition) {
-				out = append(out, fmt.Sprintf("metric %s: Prometheus returns a list, so %s does not evaluate to a boolean; write result[0]", m.Name, condition))
+				out = append(out, fmt.Sprintf("metric %s: Prometheus returns a list, so %s does not evaluate to a boolean; write result[0]",
+					m.Name, condition))
 			}
 		}
 	}
@@ -119,7 +133,9 @@ func endlessAnalysisWarnings(p *model.Plan) (out []string) {
 		}
 		decides := slices.ContainsFunc(s.Analysis.Metrics, func(m model.Metric) bool { return !p.DryRun(m.Name) })
 		for _, m := range s.Analysis.Metrics {
-			warning := fmt.Sprintf("metric %s has an interval but no count, so its analysis step can never succeed; set count or consecutiveSuccessLimit", m.Name)
+			warning := fmt.Sprintf(
+				"metric %s has an interval but no count, so its analysis step can never succeed; set count or consecutiveSuccessLimit",
+				m.Name)
 			if m.Total() == 0 && m.ConsecutiveSuccessLimit == 0 && !(decides && p.DryRun(m.Name)) && !slices.Contains(out, warning) {
 				out = append(out, warning)
 			}
@@ -157,9 +173,10 @@ func DeadlineWarnings(p *model.Plan, definition func(key string) (*model.Outcome
 			counted, ok := definition(m.Outcomes.Metric)
 			if deadline := elapsed + model.Duration(progressDeadline(p)); ok && deadline.Of() < firstResultAfter(counted) {
 				warned[m.Name] = true
-				out = append(out, fmt.Sprintf("metric %s has its first result %s after a weight change, but in step %d onDeadline: %s applies after %s, "+
-					"even to a healthy candidate; lengthen the hold or progressDeadline, or shorten the metric's window",
-					m.Name, firstResultAfter(counted), i, p.OnDeadline, deadline))
+				out = append(out,
+					fmt.Sprintf("metric %s has its first result %s after a weight change, but in step %d onDeadline: %s applies after %s, "+
+						"even to a healthy candidate; lengthen the hold or progressDeadline, or shorten the metric's window",
+						m.Name, firstResultAfter(counted), i, p.OnDeadline, deadline))
 			}
 		}
 	}
@@ -172,7 +189,8 @@ func configWarning(p *model.Plan) string {
 	if slices.ContainsFunc(p.ExpandedSteps(), func(s model.Step) bool { return s.SetWeight != nil && *s.SetWeight == model.All }) {
 		when = "all at once at 100%"
 	}
-	return fmt.Sprintf("callers that read the config without %s in their context get the new value %s", cmp.Or(p.Target.By, "targetingKey"), when)
+	return fmt.Sprintf("callers that read the config without %s in their context get the new value %s",
+		cmp.Or(p.Target.By, "targetingKey"), when)
 }
 
 // requiresScalar reports whether a condition can be evaluated for a number but not for a list.
@@ -192,7 +210,8 @@ func checkCondition(at, text string) evaluator.Problems {
 	if _, err := compileCondition(text); err != nil {
 		if use := regexp.MustCompile(argumentPattern).FindString(text); use != "" {
 			return evaluator.Problems{{Field: at, Code: "plan.condition", Message: fmt.Sprintf(
-				"a condition cannot contain %s; write the value here, or subtract the argument in the query and compare the result with 0", use)}}
+				"a condition cannot contain %s; write the value here, or subtract the argument in the query and compare the result with 0",
+				use)}}
 		}
 		return evaluator.Problems{{Field: at, Code: "plan.condition", Message: fmt.Sprintf("%q does not compile: %v", text, err)}}
 	}
@@ -229,7 +248,8 @@ func checkArguments(at string, p *model.Plan, texts []string) (problems evaluato
 		for _, match := range find.FindAllStringSubmatch(text, -1) {
 			if _, given := p.Analysis.Args[match[1]]; !given && !slices.Contains(builtinArguments(), match[1]) {
 				problems = append(problems, evaluator.Problem{Field: at, Code: "plan.argument", Message: fmt.Sprintf(
-					"the argument %q is not defined; put it under analysis.args, or use one of %s", match[1], strings.Join(builtinArguments(), ", "))})
+					"the argument %q is not defined; put it under analysis.args, or use one of %s",
+					match[1], strings.Join(builtinArguments(), ", "))})
 			}
 		}
 	}

@@ -44,7 +44,8 @@ func TestDeadlineWarnings_SkipsHoldAfterManualWait(t *testing.T) {
 		"{setWeight: 10}, {hold: {}}, {hold: 1m}":                  0,
 		"{setWeight: 10}, {hold: {}}, {setWeight: 20}, {hold: 1m}": 1,
 	} {
-		plan, err := rollout.ParsePlan([]byte(`{kind: RolloutPlan, name: p, flag: f, target: {variant: "on"}, onDeadline: rollback, steps: [` + steps + `],
+		plan, err := rollout.ParsePlan(
+			[]byte(`{kind: RolloutPlan, name: p, flag: f, target: {variant: "on"}, onDeadline: rollback, steps: [` + steps + `],
   analysis: {background: {metrics: [{name: errors, interval: 30s, outcomes: {metric: errors}}]}}}`))
 		require.NoError(t, err)
 		require.Len(t, rollout.DeadlineWarnings(plan, hourly), warnings, steps)

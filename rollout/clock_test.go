@@ -69,10 +69,15 @@ func TestHold_StateMachineRejectsEarlyAdvance(t *testing.T) {
 		d := rollout.Decide(time.Now().Add(time.Hour), r, rollout.Gates{}) // a controller whose clock is an hour ahead
 		require.Equal(t, model.RolloutActionAdvance, d.Move, "such a controller believes that the hold is served")
 		revision := r.Revision
-		command, err := fsm.EncodeCommand(fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionAdvance, Seq: r.Seq + 1, Rule: rolloutrule.Advance, Reason: "early"})
+		command, err := fsm.EncodeCommand(fsm.TransitionRollout{
+			Scope: dev, ID: id, Move: model.RolloutActionAdvance, Seq: r.Seq + 1, Rule: rolloutrule.Advance, Reason: "early",
+		})
 		require.NoError(t, err)
 		w.mu.Lock()
-		out := w.apply(&fsm.Proposal{RequestID: "early", Actor: model.Actor{Kind: model.ActorSystem}, ControllerTerm: w.term, ExpectedRevision: &revision, Command: command})
+		out := w.apply(&fsm.Proposal{
+			RequestID: "early", Actor: model.Actor{Kind: model.ActorSystem}, ControllerTerm: w.term,
+			ExpectedRevision: &revision, Command: command,
+		})
 		w.mu.Unlock()
 		var e *model.Error
 		require.ErrorAs(t, out.Err, &e, fmt.Sprint(out.Receipt))

@@ -134,10 +134,12 @@ func (o *operator) segmentEditCommand(scope model.Scope) (fsm.Command, string) {
 	case 1:
 		return fsm.EditMembers{Scope: scope, Key: key, Remove: []string{user}}, fmt.Sprintf("segment remove %s %s", key, user)
 	case 2:
-		return fsm.PutSegment{Scope: scope, Segment: &evaluator.Segment{Key: key, Owner: teamOf[key], Include: []string{user}}}, fmt.Sprintf("segment put %s include=%s", key, user)
+		return fsm.PutSegment{Scope: scope, Segment: &evaluator.Segment{Key: key, Owner: teamOf[key], Include: []string{user}}},
+			fmt.Sprintf("segment put %s include=%s", key, user)
 	}
 	flag := pick(o.random, flagKeys[:3]...)
-	return fsm.PutSegment{Scope: scope, Segment: &evaluator.Segment{Key: key, Owner: teamOf[key], Rules: rulesMatchingUsersOf(flag)}}, fmt.Sprintf("segment put %s users-of=%s", key, flag)
+	return fsm.PutSegment{Scope: scope, Segment: &evaluator.Segment{Key: key, Owner: teamOf[key], Rules: rulesMatchingUsersOf(flag)}},
+		fmt.Sprintf("segment put %s users-of=%s", key, flag)
 }
 
 func (o *operator) editFlag() {
@@ -227,7 +229,9 @@ func freezeScope(of model.FreezeOf, flag string) (model.Scope, string) {
 }
 
 func (o *operator) freeze() {
-	c := fsm.Freeze{Of: pick(o.random, "", "", model.OfFlag, model.OfTenant), Reason: "incident", For: pick[model.Duration](o.random, 0, 0, 50_000)}
+	c := fsm.Freeze{
+		Of: pick(o.random, "", "", model.OfFlag, model.OfTenant), Reason: "incident", For: pick[model.Duration](o.random, 0, 0, 50_000),
+	}
 	if c.Of == model.OfFlag {
 		c.Flag = o.pickFlagKey()
 	}
@@ -284,7 +288,8 @@ func (o *operator) startRandomRollout() {
 }
 
 func (o *operator) transitionRandomRollout() {
-	action := pick(o.random, model.RolloutActionPause, model.RolloutActionResume, model.RolloutActionPromote, model.RolloutActionPromoteFull, model.RolloutActionPromoteFull, model.RolloutActionAbort, model.RolloutActionRetry)
+	action := pick(o.random, model.RolloutActionPause, model.RolloutActionResume, model.RolloutActionPromote,
+		model.RolloutActionPromoteFull, model.RolloutActionPromoteFull, model.RolloutActionAbort, model.RolloutActionRetry)
 	if r, ok := pickRecent(o.random, o.lastFrame().env.Rollouts()); ok {
 		o.send(fsm.TransitionRollout{Scope: dev, ID: r.ID, Move: action, Reason: "decided"}, nil, "rollout %s %s", action, r.ID)
 	}
@@ -292,7 +297,10 @@ func (o *operator) transitionRandomRollout() {
 
 // runExperiment starts an experiment, or acts on an earlier one.
 func (o *operator) runExperiment() {
-	c := fsm.TransitionExperiment{Scope: dev, Move: pick(o.random, model.ExperimentPause, model.ExperimentResume, model.ExperimentShip, model.ExperimentShip, model.ExperimentKeep)}
+	c := fsm.TransitionExperiment{
+		Scope: dev, Move: pick(o.random, model.ExperimentPause, model.ExperimentResume,
+			model.ExperimentShip, model.ExperimentShip, model.ExperimentKeep),
+	}
 	f := o.flagDefinition(dev, o.pickFlagKey())
 	if x, ok := pickRecent(o.random, o.lastFrame().env.Experiments()); o.chance(65) && ok {
 		if c.Key = x.Key; c.Move == model.ExperimentShip {
@@ -309,7 +317,10 @@ func (o *operator) runExperiment() {
 
 func (o *operator) addSchedule() {
 	delay := pick(o.random, 5*time.Second, 40*time.Second)
-	s := &model.Schedule{Flag: o.pickFlagKey(), Action: pick(o.random, model.ActionEnable, model.ActionDisable, model.ActionValue, model.ActionValue), Start: instantIn(delay)}
+	s := &model.Schedule{
+		Flag: o.pickFlagKey(), Action: pick(o.random, model.ActionEnable, model.ActionDisable, model.ActionValue, model.ActionValue),
+		Start: instantIn(delay),
+	}
 	if s.Action == model.ActionValue {
 		s.Variant = otherVariant(o.flagDefinition(dev, s.Flag))
 	}
@@ -322,7 +333,8 @@ func (o *operator) addSchedule() {
 	case 2, 3:
 		s.Land, options = true, " --permanent"
 	}
-	o.send(fsm.PutSchedule{Scope: dev, Schedule: s}, nil, "flag schedule %s %s --in %s%s", s.Flag, strings.TrimSpace(string(s.Action)+" "+s.Variant), delay, options)
+	o.send(fsm.PutSchedule{Scope: dev, Schedule: s}, nil, "flag schedule %s %s --in %s%s", s.Flag,
+		strings.TrimSpace(string(s.Action)+" "+s.Variant), delay, options)
 }
 
 func (o *operator) advanceSchedule() {
@@ -351,7 +363,8 @@ func (o *operator) requestChange() {
 	}
 }
 
-// submitChangeRequest opens a change request for a command, and usually applies or schedules it. It returns the frame that opened the request.
+// submitChangeRequest opens a change request for a command, and usually applies or schedules it. It returns the frame that opened the
+// request.
 func (o *operator) submitChangeRequest(c fsm.Command, text string) *frame {
 	f := o.sendWithRandomGuard(must(fsm.AsChangeRequest(c, "title", "")), "%s --change title", text)
 	if change, ok := f.env.Opened(f.revision); ok && o.chance(85) {
@@ -366,7 +379,8 @@ func changeName(c *fsm.Change) string { return fmt.Sprintf("ID-OF-REVISION-%d", 
 func (o *operator) applyOrSchedule(c *fsm.Change) {
 	o.approveAsTeams(c)
 	if delay := pick(o.random, 0, 0, 5*time.Second, 40*time.Second); delay > 0 {
-		o.send(fsm.TransitionChange{Scope: dev, ID: c.ID, Move: fsm.ChangeActionSchedule, At: time.Now().Add(delay).UnixMilli()}, nil, "change schedule %s --in %s", changeName(c), delay)
+		o.send(fsm.TransitionChange{Scope: dev, ID: c.ID, Move: fsm.ChangeActionSchedule, At: time.Now().Add(delay).UnixMilli()}, nil,
+			"change schedule %s --in %s", changeName(c), delay)
 		return
 	}
 	o.send(fsm.TransitionChange{Scope: dev, ID: c.ID, Move: fsm.ChangeActionApply}, nil, "change apply %s", changeName(c))
@@ -383,7 +397,8 @@ func (o *operator) promote() {
 	}
 	f := o.sendWithRandomGuard(c, "promotion create --from %s%s", c.Source, options)
 	if change, ok := f.env.Opened(f.revision); ok {
-		o.send(fsm.TransitionChange{Scope: dev, ID: change.ID, Move: fsm.ChangeActionValidate}, nil, "promotion validate %s", changeName(change))
+		o.send(fsm.TransitionChange{Scope: dev, ID: change.ID, Move: fsm.ChangeActionValidate}, nil,
+			"promotion validate %s", changeName(change))
 		o.applyOrSchedule(change)
 	}
 }
@@ -427,7 +442,8 @@ func (o *operator) restoreObject() {
 	}
 	if versions := o.lastFrame().env.History(kind, key); len(versions) > 1 {
 		to := pick(o.random, versions[1:]...).Revision
-		o.undo(fsm.Restore{Scope: dev, Object: kind, Key: key, Revision: to}, max(to, o.first), fmt.Sprintf("%s restore %s --revision %d", kind, key, to))
+		o.undo(fsm.Restore{Scope: dev, Object: kind, Key: key, Revision: to}, max(to, o.first),
+			fmt.Sprintf("%s restore %s --revision %d", kind, key, to))
 	}
 }
 
@@ -446,13 +462,16 @@ func (o *operator) revertEnvironment() {
 	then, env := o.earlierFrame(), o.lastFrame().env
 	if commands := fsm.Diff(dev, env, then.content(), true); len(commands) > 0 {
 		commands = append(commands, fsm.Revert{Scope: dev, Base: env.DeclaredRevision(), To: then.revision})
-		o.undo(fsm.Batch{Scope: dev, Since: env.Revision(), Commands: commands}, then.revision, fmt.Sprint("env revert --revision ", then.revision))
+		o.undo(fsm.Batch{Scope: dev, Since: env.Revision(), Commands: commands}, then.revision,
+			fmt.Sprint("env revert --revision ", then.revision))
 	}
 }
 
 func (o *operator) rollBackPromotion() {
 	force := o.chance(50)
-	if c, ok := pickRecent(o.random, slices.DeleteFunc(o.lastFrame().env.Changes(), func(c *fsm.Change) bool { return c.Status != fsm.ChangeCompleted })); ok {
-		o.send(fsm.TransitionChange{Scope: dev, ID: c.ID, Move: fsm.ChangeActionRollback, Force: force}, nil, "promotion rollback %s --force=%t", changeName(c), force).undoesTo = c.Executed - 1
+	if c, ok := pickRecent(o.random,
+		slices.DeleteFunc(o.lastFrame().env.Changes(), func(c *fsm.Change) bool { return c.Status != fsm.ChangeCompleted })); ok {
+		o.send(fsm.TransitionChange{Scope: dev, ID: c.ID, Move: fsm.ChangeActionRollback, Force: force}, nil,
+			"promotion rollback %s --force=%t", changeName(c), force).undoesTo = c.Executed - 1
 	}
 }

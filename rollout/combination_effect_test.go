@@ -21,7 +21,8 @@ func checkEffectCoversChanges(tr *trace) error {
 			}
 			at := slices.IndexFunc(e.Flags, func(flag effect.Flag) bool { return flag.Key == key })
 			if at < 0 || !sentenceHolds(e.Flags[at].Sentence, f.served[i][:]) {
-				return fmt.Errorf("%s at revision %d changed %s, but its effect is: %s", f.command.Verb(), f.revision, before.served.changesTo(f.served), e.Summary)
+				return fmt.Errorf("%s at revision %d changed %s, but its effect is: %s", f.command.Verb(),
+					f.revision, before.served.changesTo(f.served), e.Summary)
 			}
 		}
 	}
@@ -31,7 +32,8 @@ func checkEffectCoversChanges(tr *trace) error {
 // sentenceHolds reports whether a sentence fits a flag whose results have changed to the given variants.
 func sentenceHolds(sentence string, variants []string) bool {
 	_, after, forEveryone := strings.Cut(sentence, "After: ")
-	return !strings.HasPrefix(sentence, "Nothing changes now.") && (!forEveryone || !slices.ContainsFunc(variants, func(variant string) bool {
-		return variant != variants[0] || variant != "" && !strings.HasPrefix(after, "`"+variant+"`")
-	}))
+	return !strings.HasPrefix(sentence, "Nothing changes now.") &&
+		(!forEveryone || !slices.ContainsFunc(variants, func(variant string) bool {
+			return variant != variants[0] || variant != "" && !strings.HasPrefix(after, "`"+variant+"`")
+		}))
 }

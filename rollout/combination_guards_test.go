@@ -30,8 +30,10 @@ func eachGuard(check func(guardedWrite) error) func(*trace) error {
 			if g.Status == model.GuardRunning { // checkWorkEnds reports it
 				continue
 			}
-			err := check(guardedWrite{tr, g, g.Template, tr.frames[g.Revision-1], tr.frames[g.Revision], tr.frames[g.EndRevision-1], tr.frames[g.EndRevision],
-				time.UnixMilli(g.Until)})
+			err := check(guardedWrite{
+				tr, g, g.Template, tr.frames[g.Revision-1], tr.frames[g.Revision], tr.frames[g.EndRevision-1], tr.frames[g.EndRevision],
+				time.UnixMilli(g.Until),
+			})
 			if err != nil {
 				return fmt.Errorf("guard %s ended as %s, but %w", g.ID, g.Status, err)
 			}
@@ -103,7 +105,8 @@ func checkUndoStays(g guardedWrite) error {
 }
 
 func checkBaseline(g guardedWrite) error {
-	if g.ByPolicy && g.end.served != g.beforeEnd.served && g.hasFailingBaseline() && g.hasHealthThroughout(g.metric, failing, g.write.at, g.end.at) {
+	if g.ByPolicy && g.end.served != g.beforeEnd.served && g.hasFailingBaseline() &&
+		g.hasHealthThroughout(g.metric, failing, g.write.at, g.end.at) {
 		return fmt.Errorf("its metric was failing before the write: %s", g.beforeEnd.served.changesTo(g.end.served))
 	}
 	return nil
@@ -161,7 +164,8 @@ func checkPassWasServed(g guardedWrite) error {
 }
 
 func checkPassWasDelivered(g guardedWrite) error {
-	if late := g.deliveryTime(g.Revision).Sub(g.write.at); g.Status == model.GuardPassed && g.write.served != g.beforeWrite.served && late > g.until.Sub(g.write.at)/2 {
+	if late := g.deliveryTime(g.Revision).Sub(g.write.at); g.Status == model.GuardPassed &&
+		g.write.served != g.beforeWrite.served && late > g.until.Sub(g.write.at)/2 {
 		return fmt.Errorf("the clients lacked its write for %s", late.Round(time.Second))
 	}
 	return nil
@@ -210,7 +214,8 @@ func checkConflictHasCause(g guardedWrite) error {
 		return nil
 	}
 	for _, f := range g.lifetime()[1:] {
-		if other := f.endedGuard(); other != nil && other.Revision < g.Revision && other.Failed > 0 && other.Status != model.GuardReverted &&
+		if other := f.endedGuard(); other != nil && other.Revision < g.Revision &&
+			other.Failed > 0 && other.Status != model.GuardReverted &&
 			slices.ContainsFunc(other.Objects, func(object string) bool { return slices.Contains(g.Objects, object) }) {
 			return nil
 		}
@@ -226,7 +231,8 @@ func checkConflictHasCause(g guardedWrite) error {
 		return nil
 	}
 	if expected := reverted.evaluateAll(); expected != g.end.served {
-		return fmt.Errorf("nothing prevented the revert, which would change %s; it reports %q", g.end.served.changesTo(expected), g.Conflict)
+		return fmt.Errorf("nothing prevented the revert, which would change %s; it reports %q",
+			g.end.served.changesTo(expected), g.Conflict)
 	}
 	return nil
 }

@@ -121,7 +121,8 @@ func checkOnlyWritesChangeResults(tr *trace) error {
 	for before, f := range tr.entries {
 		mayChange := !f.rejected
 		switch c := f.command.(type) {
-		case fsm.Measured, fsm.EnqueueNotifications, fsm.Freeze, fsm.Unfreeze, fsm.SetPolicy, fsm.OpenChange, fsm.OpenPromotion, fsm.PutExperiment:
+		case fsm.Measured, fsm.EnqueueNotifications, fsm.Freeze, fsm.Unfreeze, fsm.SetPolicy,
+			fsm.OpenChange, fsm.OpenPromotion, fsm.PutExperiment:
 			mayChange = false
 		case fsm.EndGuard:
 			mayChange = tr.undoTarget(f) != nil
@@ -171,7 +172,8 @@ func checkRolloutEvidence(tr *trace) error {
 		}
 		r, _ := f.env.Rollout(c.ID)
 		if metric := r.Plan().Metrics()[0].Name; tr.timeWithHealth(metric, healthy, f.at.Add(-metricInterval-reactionTime), f.at) == 0 {
-			return fmt.Errorf("revision %d changed %s, although metric %s was not healthy", f.revision, before.served.changesTo(f.served), metric)
+			return fmt.Errorf("revision %d changed %s, although metric %s was not healthy",
+				f.revision, before.served.changesTo(f.served), metric)
 		}
 	}
 	return nil
@@ -179,14 +181,16 @@ func checkRolloutEvidence(tr *trace) error {
 
 func checkFreezes(tr *trace) error {
 	for before, f := range tr.entries {
-		if action, _ := f.command.(fsm.TransitionRollout); !f.automatic || f.served == before.served || f.endedGuard() != nil || action.Move == model.RolloutActionRollback {
+		if action, _ := f.command.(fsm.TransitionRollout); !f.automatic || f.served == before.served ||
+			f.endedGuard() != nil || action.Move == model.RolloutActionRollback {
 			continue
 		}
 		for i, key := range flagKeys {
 			// The freeze of one flag does not hold changes of its dependencies.
 			written := !f.sameDefinitions(before.configuration, "flag/"+key) || !reflect.DeepEqual(f.overrides[key], before.overrides[key])
 			if f.served[i] != before.served[i] && (f.env.Frozen() != nil || written && f.env.FrozenFor(key) != nil) {
-				return fmt.Errorf("%s at revision %d changed %s during a freeze", f.command.Verb(), f.revision, before.served.changesTo(f.served))
+				return fmt.Errorf("%s at revision %d changed %s during a freeze", f.command.Verb(),
+					f.revision, before.served.changesTo(f.served))
 			}
 		}
 	}
@@ -232,7 +236,8 @@ func checkUndoResults(tr *trace) error {
 		want := before.withDefinitions(target.configuration, tr.undoneObjects(f)...)
 		want.overrides = f.overrides
 		if expected := want.evaluateAll(); expected != f.served {
-			return fmt.Errorf("the undo at revision %d differs from revision %d in %s", f.revision, target.revision, expected.changesTo(f.served))
+			return fmt.Errorf("the undo at revision %d differs from revision %d in %s",
+				f.revision, target.revision, expected.changesTo(f.served))
 		}
 	}
 	return nil
@@ -332,7 +337,8 @@ func checkUndoProvenance(tr *trace) error {
 				then = tr.frames[then.revision+1]
 			}
 			if want, got := then.servedAfterApply(then.files, object, f), f.servedAfterApply(then.files, object, f); want != got {
-				return fmt.Errorf("after the undo at revision %d, applying the files of revision %d has another result than it had then: %s",
+				return fmt.Errorf(
+					"after the undo at revision %d, applying the files of revision %d has another result than it had then: %s",
 					f.revision, then.revision, want.changesTo(got))
 			}
 		}

@@ -54,7 +54,9 @@ func newOperator(t *testing.T, s sequence) *operator {
 	for i, name := range metricNames {
 		o.mustApply(fsm.PutTemplate{Scope: dev, Template: &model.PlanTemplate{Key: name, Default: i == 0, Plan: planMeasuring(name)}})
 	}
-	o.mustApply(fsm.PutMetric{Scope: dev, Metric: &model.OutcomeMetric{Key: "sales", Kind: model.OutcomeRate, Event: "sale", Good: model.GoodUp, Window: 60_000}})
+	o.mustApply(fsm.PutMetric{
+		Scope: dev, Metric: &model.OutcomeMetric{Key: "sales", Kind: model.OutcomeRate, Event: "sale", Good: model.GoodUp, Window: 60_000},
+	})
 	o.mustApply(o.policyCommand(0))
 	if s.teams {
 		o.enableTeamApproval()
@@ -65,22 +67,30 @@ func newOperator(t *testing.T, s sequence) *operator {
 	state := o.trail.State()
 	env, _ := state.Environment(dev.Tenant, dev.Environment)
 	o.first = state.Index()
-	o.frames = append(make([]*frame, o.first), &frame{configuration: configurationOf(env), revision: o.first, at: time.Now(), state: state, env: env,
-		served: servedBy(env.Snapshot()), files: o.files})
+	o.frames = append(make([]*frame, o.first), &frame{
+		configuration: configurationOf(env), revision: o.first, at: time.Now(), state: state, env: env,
+		served: servedBy(env.Snapshot()), files: o.files,
+	})
 	return o
 }
 
 // initialFiles returns flags that depend on payments directly (checkout), through a segment (theme), or not at all.
 func initialFiles() fsm.Content {
 	checkout, banner, theme := newColorFlag("checkout", "blue"), newColorFlag("banner", "blue"), newColorFlag("theme", "off")
-	checkout.Prerequisites, banner.Rules, theme.Rules = prerequisiteOn("payments"), segmentRules("beta", "green"), segmentRules("payers", "blue")
+	checkout.Prerequisites, banner.Rules, theme.Rules =
+		prerequisiteOn("payments"), segmentRules("beta", "green"), segmentRules("payers", "blue")
 	return fsm.Content{StatesSchedules: true,
-		Flags:    []*evaluator.Flag{newColorFlag("payments", "blue"), checkout, newColorFlag("search", "blue"), banner, theme},
-		Segments: []*evaluator.Segment{{Key: "beta", Owner: teamOf["beta"], Include: userKeys[:2:2]}, {Key: "payers", Owner: teamOf["payers"], Rules: rulesMatchingUsersOf("payments")}}}
+		Flags: []*evaluator.Flag{newColorFlag("payments", "blue"), checkout, newColorFlag("search", "blue"), banner, theme},
+		Segments: []*evaluator.Segment{
+			{Key: "beta", Owner: teamOf["beta"], Include: userKeys[:2:2]},
+			{Key: "payers", Owner: teamOf["payers"], Rules: rulesMatchingUsersOf("payments")},
+		}}
 }
 
 func newColorFlag(key, serves string) *evaluator.Flag {
-	f := &evaluator.Flag{Key: key, Owner: teamOf[key], Type: evaluator.TypeString, Enabled: true, Off: "off", Default: &evaluator.Serve{Variant: serves}}
+	f := &evaluator.Flag{
+		Key: key, Owner: teamOf[key], Type: evaluator.TypeString, Enabled: true, Off: "off", Default: &evaluator.Serve{Variant: serves},
+	}
 	for _, variant := range []string{"off", "blue", "green"} {
 		f.Variants = append(f.Variants, evaluator.Variant{Key: variant, Value: new(evaluator.String(variant))})
 	}
@@ -98,7 +108,10 @@ func segmentRules(segment, variant string) []evaluator.Rule {
 
 func rulesMatchingUsersOf(flag string) []evaluator.SegmentRule {
 	return []evaluator.SegmentRule{{If: []evaluator.Clause{
-		{Attribute: flag, Operator: evaluator.OpPrerequisite, Values: []evaluator.Value{evaluator.String("blue"), evaluator.String("green")}}}}}
+		{
+			Attribute: flag, Operator: evaluator.OpPrerequisite,
+			Values: []evaluator.Value{evaluator.String("blue"), evaluator.String("green")},
+		}}}}
 }
 
 // planMeasuring returns a plan without a flag. Its query is the name of the metric.
@@ -106,13 +119,18 @@ func planMeasuring(metric string) *model.Plan {
 	interval := model.Duration(metricInterval.Milliseconds())
 	hold := model.Step{Hold: &model.Hold{For: interval}}
 	return &model.Plan{Steps: []model.Step{{SetWeight: new(model.All / 2)}, hold, {SetWeight: new(model.All)}, hold},
-		Analysis: model.Analysis{Background: &model.Background{Metrics: []model.Metric{{Name: metric, Scope: model.ScopeGlobal, Interval: interval,
-			FailureCondition: "result[0] > 0.5", Prometheus: &model.Prometheus{Address: "http://p", Query: metric}}}}}}
+		Analysis: model.Analysis{
+			Background: &model.Background{Metrics: []model.Metric{{Name: metric, Scope: model.ScopeGlobal, Interval: interval,
+				FailureCondition: "result[0] > 0.5", Prometheus: &model.Prometheus{Address: "http://p", Query: metric}}}},
+		}}
 }
 
 func (o *operator) policyCommand(guard time.Duration) fsm.SetPolicy {
-	return fsm.SetPolicy{Scope: dev, Policy: model.Policy{Guard: new(model.Duration(guard.Milliseconds())), AllowFrom: &[]string{promotionSource.Environment},
-		TeamApproval: &o.sequence.teams}}
+	return fsm.SetPolicy{
+		Scope: dev,
+		Policy: model.Policy{Guard: new(model.Duration(guard.Milliseconds())), AllowFrom: &[]string{promotionSource.Environment},
+			TeamApproval: &o.sequence.teams},
+	}
 }
 
 // respondToQuery is the metric provider.

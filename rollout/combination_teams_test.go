@@ -12,7 +12,9 @@ import (
 // This file adds team approval to the combination test.
 
 // teamOf holds the owner of each flag and segment. The segment beta belongs to no team that has a flag.
-var teamOf = map[string]string{"payments": "pay", "checkout": "pay", "search": "find", "banner": "web", "theme": "web", "beta": "crm", "payers": "pay"}
+var teamOf = map[string]string{
+	"payments": "pay", "checkout": "pay", "search": "find", "banner": "web", "theme": "web", "beta": "crm", "payers": "pay",
+}
 
 var teams = []string{"pay", "find", "web", "crm"}
 
@@ -22,7 +24,9 @@ func (o *operator) enableTeamApproval() {
 	for i, team := range teams {
 		id := fmt.Sprintf("%012d", i+1)
 		o.mustApply(fsm.CreateToken{ID: id, Digest: model.RecordHash([]byte(team)),
-			Grant: model.Grant{Tenant: dev.Tenant, Kind: model.TokenAdmin, Owner: team, Role: model.RoleApprover, Scope: model.Selector{"owner:" + team}}})
+			Grant: model.Grant{
+				Tenant: dev.Tenant, Kind: model.TokenAdmin, Owner: team, Role: model.RoleApprover, Scope: model.Selector{"owner:" + team},
+			}})
 		token, _ := o.store.State().Token(id)
 		o.approvers[team] = token.Actor("", "")
 	}
@@ -34,7 +38,8 @@ func (o *operator) approveAsTeams(c *fsm.Change) {
 	for _, team := range teams {
 		if approver, ok := o.approvers[team]; ok && o.chance(75) {
 			o.actor = &approver
-			o.send(fsm.TransitionChange{Scope: dev, ID: c.ID, Move: fsm.ChangeActionApprove}, nil, "change approve %s --as %s", changeName(c), team)
+			o.send(fsm.TransitionChange{Scope: dev, ID: c.ID, Move: fsm.ChangeActionApprove}, nil,
+				"change approve %s --as %s", changeName(c), team)
 			o.actor = nil
 		}
 	}
@@ -69,7 +74,8 @@ func (c configuration) withWritesOf(team string, later configuration) configurat
 	return configuration{c.withDefinitions(later, objects...).definitions, overrides}
 }
 
-// checkTeamApproval compares what a flag serves after an edit with what it would serve if only the objects of its own team had been written.
+// checkTeamApproval compares what a flag serves after an edit with what it would serve if only the objects of its own team had been
+// written.
 func checkTeamApproval(tr *trace) error {
 	for before, f := range tr.entries {
 		if on := before.env.Policy().TeamApproval; on == nil || !*on || f.served == before.served || !f.isTeamEdit() {
@@ -77,11 +83,14 @@ func checkTeamApproval(tr *trace) error {
 		}
 		for i, flag := range flagKeys {
 			team := teamOf[flag]
-			if before.definitions["flag/"+flag] == "" || f.served[i] == before.served[i] || f.served[i] == before.withWritesOf(team, f.configuration).evaluateAll()[i] {
+			if before.definitions["flag/"+flag] == "" || f.served[i] == before.served[i] ||
+				f.served[i] == before.withWritesOf(team, f.configuration).evaluateAll()[i] {
 				continue
 			}
-			if c := f.appliedChange(); c == nil || !slices.ContainsFunc(c.Approvals, func(a fsm.ChangeApproval) bool { return a.By.Owner == team }) {
-				return fmt.Errorf("revision %d changed %s without the approval of %s: %s", f.revision, flag, team, before.served.changesTo(f.served))
+			if c := f.appliedChange(); c == nil ||
+				!slices.ContainsFunc(c.Approvals, func(a fsm.ChangeApproval) bool { return a.By.Owner == team }) {
+				return fmt.Errorf("revision %d changed %s without the approval of %s: %s", f.revision,
+					flag, team, before.served.changesTo(f.served))
 			}
 		}
 	}

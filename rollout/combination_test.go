@@ -96,7 +96,9 @@ type step struct {
 }
 
 // guardOptions lists what a write can request. With nil the policy decides, and the zero value is --guard off.
-var guardOptions = []*model.GuardOptions{nil, nil, nil, {}, {For: 60_000}, {For: 180_000}, {For: 60_000, Template: "latency"}, {For: 180_000, Template: "latency"}}
+var guardOptions = []*model.GuardOptions{
+	nil, nil, nil, {}, {For: 60_000}, {For: 180_000}, {For: 60_000, Template: "latency"}, {For: 180_000, Template: "latency"},
+}
 
 // newSequence generates the sequence of a seed. Each sequence omits a random part of the actions, flags and guard options, so that the
 // others collide more often than they would in a uniform mix.
@@ -175,5 +177,6 @@ func (s sequence) shrink(t *testing.T, invariant string, out sequenceResult) seq
 // describeViolation shrinks the sequence, and returns the violation of its outcome with the commands that lead to it.
 func (s sequence) describeViolation(t *testing.T, invariant string, out sequenceResult) string {
 	out = s.shrink(t, invariant, out)
-	return fmt.Sprintf("violates %q from state version %d: %s\n%s", invariant, s.version, out.violations[invariant], strings.Join(out.transcript, "\n"))
+	return fmt.Sprintf("violates %q from state version %d: %s\n%s", invariant, s.version,
+		out.violations[invariant], strings.Join(out.transcript, "\n"))
 }

@@ -46,7 +46,8 @@ func (s servedVariants) changesTo(next servedVariants) string {
 	for f, flag := range flagKeys {
 		for u, user := range userKeys {
 			if s[f][u] != next[f][u] {
-				out = append(out, fmt.Sprintf("%s: %s -> %s for %s", flag, cmp.Or(s[f][u], "not found"), cmp.Or(next[f][u], "not found"), user))
+				out = append(out,
+					fmt.Sprintf("%s: %s -> %s for %s", flag, cmp.Or(s[f][u], "not found"), cmp.Or(next[f][u], "not found"), user))
 				break
 			}
 		}
@@ -236,8 +237,10 @@ func (o *operator) recordFrames() {
 		o.mu.Unlock()
 		p, err := fsm.DecodeProposal(entry.Data)
 		require.NoError(o.t, err)
-		f := &frame{revision: state.Index(), at: time.UnixMilli(p.At), state: state, automatic: p.Actor.Kind == model.ActorSystem, files: o.files,
-			configuration: last.configuration, served: last.served, deposed: p.ControllerTerm != 0 && p.ControllerTerm != entry.Term}
+		f := &frame{
+			revision: state.Index(), at: time.UnixMilli(p.At), state: state, automatic: p.Actor.Kind == model.ActorSystem, files: o.files,
+			configuration: last.configuration, served: last.served, deposed: p.ControllerTerm != 0 && p.ControllerTerm != entry.Term,
+		}
 		f.command, err = fsm.DecodeCommand(p.Command)
 		require.NoError(o.t, err)
 		f.env, _ = state.Environment(dev.Tenant, dev.Environment)
@@ -321,7 +324,8 @@ func (tr *trace) transcript() (lines []string) {
 			effects = append(effects, before.served.changesTo(f.served))
 		}
 		if f.text != "" || len(effects) > 0 {
-			add(f.at, strings.TrimSpace(fmt.Sprintf("%s  # revision %s", f.text, strings.Join(append([]string{fmt.Sprint(f.revision)}, effects...), "; "))))
+			add(f.at, strings.TrimSpace(fmt.Sprintf("%s  # revision %s", f.text,
+				strings.Join(append([]string{fmt.Sprint(f.revision)}, effects...), "; "))))
 		}
 	}
 	addNotes(tr.lastFrame().revision + 1)

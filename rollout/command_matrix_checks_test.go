@@ -35,7 +35,9 @@ func TestCommandMatrix(t *testing.T) {
 		}
 		column("events and apply", row.checkEventsAndApply)
 		column("protected", func(t *testing.T, f *matrixFixture, c fsm.Command) { row.checkPolicy(t, f, c, model.RolloutsDirect) })
-		column("rollouts need approval", func(t *testing.T, f *matrixFixture, c fsm.Command) { row.checkPolicy(t, f, c, model.RolloutsApproval) })
+		column("rollouts need approval", func(t *testing.T, f *matrixFixture, c fsm.Command) {
+			row.checkPolicy(t, f, c, model.RolloutsApproval)
+		})
 		column("emergency", row.checkEmergency)
 		column("frozen", func(t *testing.T, f *matrixFixture, c fsm.Command) {
 			f.mustApply(fsm.Freeze{Scope: matrixEnv, Reason: "column"})

@@ -37,7 +37,8 @@ func (s subscription) Listeners(e *Event) []string {
 
 // webhooksAfter returns the types of the messages that the audit events after seq cause for a subscription.
 func (f *matrixFixture) webhooksAfter(seq uint64, pattern subscription) (types []string) {
-	_, notifications, _ := (&changeNotifier{outbox: &outbox{controller: &Controller{Audience: pattern}}, next: seq + 1}).buildBatch(f.state())
+	_, notifications, _ := (&changeNotifier{outbox: &outbox{controller: &Controller{Audience: pattern}}, next: seq + 1}).buildBatch(
+		f.state())
 	for _, n := range notifications {
 		types = append(types, n.Notice.Kind)
 	}
@@ -75,12 +76,17 @@ func matrixFlag(serves string) *evaluator.Flag {
 }
 
 func matrixMetric(key string) fsm.PutMetric {
-	return fsm.PutMetric{Scope: matrixEnv, Metric: &model.OutcomeMetric{Key: key, Kind: model.OutcomeRate, Event: key, Good: model.GoodUp, Window: 60_000}}
+	return fsm.PutMetric{
+		Scope: matrixEnv, Metric: &model.OutcomeMetric{Key: key, Kind: model.OutcomeRate, Event: key, Good: model.GoodUp, Window: 60_000},
+	}
 }
 
 // applyFiles does what hoist apply does with the fixture's files, and returns its warnings.
 func (f *matrixFixture) applyFiles() []fsm.OutOfBandWrite {
-	files := fsm.Content{Flags: []*evaluator.Flag{matrixFlag("old")}, Segments: []*evaluator.Segment{{Key: "s", Include: []string{"user-1"}}}, StatesSchedules: true}
+	files := fsm.Content{
+		Flags: []*evaluator.Flag{matrixFlag("old")}, Segments: []*evaluator.Segment{{Key: "s", Include: []string{"user-1"}}},
+		StatesSchedules: true,
+	}
 	merged, warnings := f.env().Merge(files, false)
 	f.mustApply(fsm.Batch{Scope: matrixEnv, Files: true, Commands: fsm.Diff(matrixEnv, f.env(), merged, true)})
 	return warnings
@@ -115,7 +121,9 @@ func (f *matrixFixture) encode(c fsm.Command) []byte {
 func (f *matrixFixture) send(c fsm.Command, comment string) model.Kind {
 	f.now++
 	index := f.state().Index() + 1
-	p := &fsm.Proposal{At: f.now, RequestID: fmt.Sprint("request-", index), Actor: model.Actor{Kind: model.ActorUser, ID: "ann"}, Comment: comment}
+	p := &fsm.Proposal{
+		At: f.now, RequestID: fmt.Sprint("request-", index), Actor: model.Actor{Kind: model.ActorUser, ID: "ann"}, Comment: comment,
+	}
 	if permission, _ := fsm.PermissionOf(c.Verb()); permission.Reach == model.ReachSystem {
 		p.Actor, p.ControllerTerm = model.Actor{Kind: model.ActorSystem}, 1
 		if target := fsm.TargetOf(c); target.Object == model.ObjectRollout {
@@ -158,7 +166,8 @@ func (f *matrixFixture) openChange(c fsm.Command) string {
 }
 
 func (f *matrixFixture) planWithSteps(steps string) *model.Plan {
-	plan, err := ParsePlan([]byte(`{"kind":"RolloutPlan","name":"p","flag":"f","target":{"variant":"new"},"steps":` + steps + `,"analysis":{"background":{"metrics":[
+	plan, err := ParsePlan([]byte(`{"kind":"RolloutPlan","name":"p","flag":"f","target":{"variant":"new"},"steps":` +
+		steps + `,"analysis":{"background":{"metrics":[
 		{"name":"errors","interval":"10s","failureCondition":"result[0] > 0.1","prometheus":{"address":"http://p:9090","query":"q{cohort='{{args.cohort}}'}"}}]}}}`))
 	require.NoError(f.t, err)
 	return plan

@@ -43,16 +43,20 @@ func compileCondition(text string) (*vm.Program, error) {
 }
 
 // errNested rejects quadratic run time: a result may be a list of 500,000 numbers, and an evaluation cannot be interrupted.
-var errNested = errors.New("a loop inside a loop, such as any(result, any(result, …)), is too expensive: compare with max, min, mean or len instead")
+var errNested = errors.New(
+	"a loop inside a loop, such as any(result, any(result, …)), is too expensive: compare with max, min, mean or len instead")
 
 // errVariableInLoop rejects implicit nested loops, such as any(result, max(result) > #).
 var errVariableInLoop = errors.New("inside a loop, only the current element # can be used: move other comparisons outside the loop")
 
 // allowedFunctions are the built-in functions whose time and memory are proportional to their input. Other functions, and let, can expand a
 // kilobyte to terabytes and crash the server.
-var allowedFunctions = []string{"all", "none", "any", "one", "filter", "map", "find", "findIndex", "findLast", "findLastIndex", "count", "sum", "len", "type",
-	"abs", "ceil", "floor", "round", "int", "float", "string", "trim", "upper", "lower", "hasPrefix", "hasSuffix", "max", "min", "mean", "median",
-	"first", "last", "get", "take", "keys", "values", "sort", "reverse"}
+var allowedFunctions = []string{
+	"all", "none", "any", "one", "filter", "map", "find", "findIndex", "findLast", "findLastIndex", "count", "sum", "len", "type",
+	"abs", "ceil", "floor", "round", "int", "float", "string", "trim", "upper", "lower",
+	"hasPrefix", "hasSuffix", "max", "min", "mean", "median",
+	"first", "last", "get", "take", "keys", "values", "sort", "reverse",
+}
 
 // costChecker is an ast.Visitor that finds constructs with unbounded time or memory.
 type costChecker struct {
@@ -68,7 +72,8 @@ func (c *costChecker) Visit(node *ast.Node) {
 		err = errors.New("let is not allowed in a condition; repeat the expression instead")
 	case *ast.BuiltinNode:
 		if !slices.Contains(allowedFunctions, n.Name) {
-			err = fmt.Errorf("%s is not allowed in a condition; the available functions are %s", n.Name, strings.Join(allowedFunctions, ", "))
+			err = fmt.Errorf("%s is not allowed in a condition; the available functions are %s",
+				n.Name, strings.Join(allowedFunctions, ", "))
 		}
 	case *ast.BinaryNode:
 		if pattern, plain := n.Right.(*ast.StringNode); n.Operator == "matches" && (!plain || strings.Contains(pattern.Value, "{")) {

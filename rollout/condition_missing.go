@@ -42,7 +42,8 @@ func (mv *missingValues) options() []expr.Option {
 // index is the first pass over a condition. It fills sources and checked.
 func (mv *missingValues) index(node *ast.Node) {
 	mv.sources[*node] = (*node).String()
-	if c, ok := (*node).(*ast.CallNode); ok && len(c.Arguments) == 1 && slices.Contains([]string{"isNaN", "isInf", "isNil"}, c.Callee.String()) {
+	if c, ok := (*node).(*ast.CallNode); ok && len(c.Arguments) == 1 &&
+		slices.Contains([]string{"isNaN", "isInf", "isNil"}, c.Callee.String()) {
 		mv.checked = append(mv.checked, c.Arguments[0].String())
 	}
 }
@@ -154,7 +155,9 @@ func literalType(node ast.Node) string {
 	case *ast.UnaryNode:
 		return literalType(n.Node)
 	case *ast.ArrayNode:
-		if len(n.Nodes) > 0 && !slices.ContainsFunc(n.Nodes, func(item ast.Node) bool { return literalType(item) != literalType(n.Nodes[0]) }) {
+		if len(n.Nodes) > 0 && !slices.ContainsFunc(n.Nodes, func(item ast.Node) bool {
+			return literalType(item) != literalType(n.Nodes[0])
+		}) {
 			return literalType(n.Nodes[0])
 		}
 	}

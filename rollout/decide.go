@@ -68,7 +68,10 @@ func Decide(now time.Time, r *model.Rollout, g Gates) Decision {
 	}
 	c.collectConditions()
 	// Rules are in priority order: roll back, wait, advance. checkEarlyAdvance precedes checkStepPending because it shortens a hold.
-	for _, rule := range []func() (Decision, bool){c.checkFailure, c.checkDeadline, c.checkInconclusive, c.checkPaused, c.checkBlocked, c.checkEarlyAdvance, c.checkStepPending, c.checkEvidence} {
+	for _, rule := range []func() (Decision, bool){
+		c.checkFailure, c.checkDeadline, c.checkInconclusive, c.checkPaused, c.checkBlocked,
+		c.checkEarlyAdvance, c.checkStepPending, c.checkEvidence,
+	} {
 		if d, ok := rule(); ok {
 			d.Conditions = c.conditions
 			return d
@@ -202,8 +205,12 @@ func (dec *decider) findRun(phases ...model.RunPhase) (*model.Run, *model.Metric
 func (dec *decider) checkFailure() (Decision, bool) {
 	run, m := dec.findRun(model.RunFailed, model.RunError)
 	if run == nil && dec.suspectedOfBurn() {
-		return Decision{Move: model.RolloutActionRollback, Rule: rolloutrule.Failure, Why: "the error budget is burning since the last raise, and no metric can rule this rollout out as the cause: " +
-			dec.gates.Burn.Numbers}, true
+		return Decision{
+			Move: model.RolloutActionRollback,
+			Rule: rolloutrule.Failure,
+			Why: "the error budget is burning since the last raise, and no metric can rule this rollout out as the cause: " +
+				dec.gates.Burn.Numbers,
+		}, true
 	}
 	if run == nil {
 		return Decision{}, false
@@ -254,7 +261,8 @@ func (dec *decider) checkDeadline() (Decision, bool) {
 	if dec.stuckSince == 0 || dec.now-dec.stuckSince <= dec.deadline {
 		return Decision{}, false
 	}
-	why := fmt.Sprintf("it has made no progress for %s, longer than the progress deadline of %s", model.Duration(dec.now-dec.stuckSince), model.Duration(dec.deadline))
+	why := fmt.Sprintf("it has made no progress for %s, longer than the progress deadline of %s",
+		model.Duration(dec.now-dec.stuckSince), model.Duration(dec.deadline))
 	switch dec.r.Plan().OnDeadline {
 	case model.OnRollback:
 		return Decision{Move: model.RolloutActionRollback, Rule: rolloutrule.Deadline, Why: why}, true
@@ -271,7 +279,12 @@ func (dec *decider) checkDeadline() (Decision, bool) {
 // operator acts.
 func (dec *decider) checkInconclusive() (Decision, bool) {
 	hold := func(reason model.Reason, why string) (Decision, bool) {
-		return Decision{Move: model.RolloutActionHold, Pause: reason, Rule: rolloutrule.Inconclusive, Why: why}, !dec.alreadyPausedFor(reason)
+		return Decision{
+			Move:  model.RolloutActionHold,
+			Pause: reason,
+			Rule:  rolloutrule.Inconclusive,
+			Why:   why,
+		}, !dec.alreadyPausedFor(reason)
 	}
 	if run, m := dec.findRun(model.RunInconclusive); run != nil {
 		reason, why := model.ReasonInconclusive, dec.describeMetric(run, m)
@@ -290,7 +303,8 @@ func (dec *decider) checkInconclusive() (Decision, bool) {
 	if silent := dec.r.MetricsWithoutData(); len(silent) > 0 {
 		why, starting := dec.describeMissingData(silent)
 		if starting {
-			return Decision{Rule: rolloutrule.Inconclusive, Why: why + " yet", Wake: dec.nextMeasurement()}, dec.r.Phase != model.PhasePaused
+			return Decision{Rule: rolloutrule.Inconclusive, Why: why + " yet", Wake: dec.nextMeasurement()},
+				dec.r.Phase != model.PhasePaused
 		}
 		return hold(model.ReasonNoData, why)
 	}
@@ -353,10 +367,18 @@ func (dec *decider) checkPaused() (Decision, bool) {
 func (dec *decider) checkBlocked() (Decision, bool) {
 	f := dec.frozen()
 	if f == nil && dec.burning() && dec.r.StepDone(dec.now) {
-		return Decision{Rule: rolloutrule.Blocked, Why: "the environment's error budget is burning: " + dec.gates.Burn.Numbers, Wake: dec.nextMeasurement()}, true
+		return Decision{
+			Rule: rolloutrule.Blocked,
+			Why:  "the environment's error budget is burning: " + dec.gates.Burn.Numbers,
+			Wake: dec.nextMeasurement(),
+		}, true
 	}
 	if f == nil && dec.gates.Proxies != "" && (dec.r.StepDone(dec.now) || dec.r.CanPromoteEarly()) {
-		return Decision{Rule: rolloutrule.Blocked, Why: "proxies do not follow its flag yet: " + dec.gates.Proxies, Wake: dec.nextMeasurement()}, true
+		return Decision{
+			Rule: rolloutrule.Blocked,
+			Why:  "proxies do not follow its flag yet: " + dec.gates.Proxies,
+			Wake: dec.nextMeasurement(),
+		}, true
 	}
 	if f == nil {
 		return Decision{}, false
@@ -374,7 +396,8 @@ func (dec *decider) checkEarlyAdvance() (Decision, bool) {
 		return Decision{}, false
 	}
 	d := dec.advance()
-	d.Rule, d.Why = rolloutrule.EarlyAdvance, fmt.Sprintf("the evidence is complete: the last %s of the hold are skipped", model.Duration(dec.r.HoldEnd-dec.now))
+	d.Rule, d.Why = rolloutrule.EarlyAdvance,
+		fmt.Sprintf("the evidence is complete: the last %s of the hold are skipped", model.Duration(dec.r.HoldEnd-dec.now))
 	return d, true
 }
 
@@ -418,15 +441,22 @@ func (dec *decider) checkEvidence() (Decision, bool) {
 		return Decision{}, false
 	}
 	if missing := dec.missingEvidence(); len(missing) > 0 {
-		return Decision{Rule: rolloutrule.EvidenceMissing, Why: "the hold has elapsed, but there is no success since the last raise: " + strings.Join(missing, ", "),
-			Wake: earliest(dec.nextMeasurement(), dec.deadlineExpiry())}, true
+		return Decision{
+			Rule: rolloutrule.EvidenceMissing,
+			Why:  "the hold has elapsed, but there is no success since the last raise: " + strings.Join(missing, ", "),
+			Wake: earliest(dec.nextMeasurement(), dec.deadlineExpiry()),
+		}, true
 	}
 	if doubtful := dec.errorProneMetrics(); len(doubtful) > 0 {
 		return Decision{Move: model.RolloutActionHold, Pause: model.ReasonInconclusive, Rule: rolloutrule.EvidenceMissing,
 			Why: "the hold has elapsed, but more measurements ended in errors than in successes: " + strings.Join(doubtful, ", ")}, true
 	}
 	if stale := dec.staleMetrics(); len(stale) > 0 {
-		return Decision{Rule: rolloutrule.EvidenceMissing, Why: "the hold has elapsed, but its end is not measured yet: " + strings.Join(stale, ", "), Wake: dec.nextMeasurement()}, true
+		return Decision{
+			Rule: rolloutrule.EvidenceMissing,
+			Why:  "the hold has elapsed, but its end is not measured yet: " + strings.Join(stale, ", "),
+			Wake: dec.nextMeasurement(),
+		}, true
 	}
 	return Decision{}, false
 }
@@ -465,7 +495,8 @@ func (dec *decider) staleMetrics() (names []string) {
 		for i := range run.Metrics {
 			m := &run.Metrics[i]
 			due, open := Due(dec.r, run, m)
-			if last := m.Newest(); open && !m.DryRun && last != nil && (last.Verdict == model.VerdictError || due.UnixMilli() < dec.r.HoldEnd) {
+			if last := m.Newest(); open && !m.DryRun && last != nil &&
+				(last.Verdict == model.VerdictError || due.UnixMilli() < dec.r.HoldEnd) {
 				names = append(names, m.Name)
 			}
 		}
@@ -490,9 +521,19 @@ func (dec *decider) advance() Decision {
 		why = dec.r.Gates.String()
 	}
 	if dec.r.Step >= len(dec.r.Steps())-1 {
-		return Decision{Move: model.RolloutActionComplete, Rule: rolloutrule.Complete, Why: "the last step is done: " + why, Conditions: dec.conditions}
+		return Decision{
+			Move:       model.RolloutActionComplete,
+			Rule:       rolloutrule.Complete,
+			Why:        "the last step is done: " + why,
+			Conditions: dec.conditions,
+		}
 	}
-	return Decision{Move: model.RolloutActionAdvance, Rule: rolloutrule.Advance, Why: fmt.Sprintf("step %d is done: %s", dec.r.Step, why), Conditions: dec.conditions}
+	return Decision{
+		Move:       model.RolloutActionAdvance,
+		Rule:       rolloutrule.Advance,
+		Why:        fmt.Sprintf("step %d is done: %s", dec.r.Step, why),
+		Conditions: dec.conditions,
+	}
 }
 
 // nextMeasurement returns when the next measurement of any open run is due, or the zero time.

@@ -12,7 +12,8 @@ import (
 	"github.com/hoistflags/hoist/rollout"
 )
 
-var earlyPromotePlan = strings.ReplaceAll(canaryPlan, "interval: 10s", "interval: 10s\n        consecutiveSuccessLimit: 3") + "\nearlyPromote: true\n"
+var earlyPromotePlan = strings.ReplaceAll(canaryPlan, "interval: 10s", "interval: 10s\n        consecutiveSuccessLimit: 3") +
+	"\nearlyPromote: true\n"
 
 // Complete evidence ends a hold early. Each weight needs its own evidence.
 func TestEarlyAdvance_CompleteEvidenceShortensHold(t *testing.T) {

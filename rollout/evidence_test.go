@@ -17,7 +17,8 @@ import (
 
 // planWithMetric is a plan with one background metric, which has the given fields.
 func planWithMetric(steps, metric string) string {
-	return fmt.Sprintf("name: p\nflag: f\ntarget: {variant: \"on\"}\nsteps: [%s]\nanalysis: {background: {metrics: [{name: m, %s}]}}\n", steps, metric)
+	return fmt.Sprintf("name: p\nflag: f\ntarget: {variant: \"on\"}\nsteps: [%s]\nanalysis: {background: {metrics: [{name: m, %s}]}}\n",
+		steps, metric)
 }
 
 const webSource = `web: {url: "http://w/{{args.cohort}}"}`
@@ -46,7 +47,8 @@ func TestCondition_MissingValueIsNoData(t *testing.T) {
 		{`successCondition: 'result == stable'`, "ok", "ok", success, ""},
 		{`successCondition: 'float(result) < 0.05'`, "nan", nil, noData, "float(result) is NaN"},
 		{`failureCondition: 'int(asFloat(result)) > 5'`, "NaN", nil, noData, "asFloat(result) is NaN"},
-		{`failureCondition: 'result.bad / result.all > 0.05'`, decodeJSON(t, `{"bad":0,"all":0}`), nil, noData, "result.bad / result.all is NaN"},
+		{`failureCondition: 'result.bad / result.all > 0.05'`, decodeJSON(t, `{"bad":0,"all":0}`),
+			nil, noData, "result.bad / result.all is NaN"},
 		{`successCondition: 'result.ok / result.all > 0.95'`, decodeJSON(t, `{"ok":1,"all":0}`), nil, noData, "is infinite"},
 		{`failureCondition: 'result > 0.05'`, -inf, nil, noData, "result is infinite"},
 		{`failureCondition: 'result > 0.05'`, inf, nil, failed, ""},
@@ -74,7 +76,8 @@ func TestCondition_MissingValueIsNoData(t *testing.T) {
 		// Instrumentation leaves other results alone.
 		{`successCondition: 'result.code in 200..299 && result.s matches "^o" && result.s not in ["x"] && !(len(result.s) > 2)'`,
 			map[string]any{"code": 204, "s": "ok"}, nil, success, ""},
-		{`successCondition: 'count(result, # > 1) == 1 && (result[0] > 1 ? false : true) && sort(result)[0] == min(result)'`, []float64{0, 2}, nil, success, ""},
+		{`successCondition: 'count(result, # > 1) == 1 && (result[0] > 1 ? false : true) && sort(result)[0] == min(result)'`,
+			[]float64{0, 2}, nil, success, ""},
 	} {
 		t.Run(c.fields, func(t *testing.T) {
 			withController(t, func(w *world) {
@@ -96,10 +99,15 @@ func TestCondition_MissingValueIsNoData(t *testing.T) {
 }
 
 func TestVerifier_AcceptsVerdictsOfEarlierReleases(t *testing.T) {
-	plan, err := rollout.ParsePlan([]byte(planWithMetric("{setWeight: 10}, {hold: 1m}", "interval: 5s, failureCondition: 'asFloat(result) > 0.05', "+webSource)))
+	plan, err := rollout.ParsePlan(
+		[]byte(planWithMetric("{setWeight: 10}, {hold: 1m}", "interval: 5s, failureCondition: 'asFloat(result) > 0.05', "+webSource)))
 	require.NoError(t, err)
-	verifier := &rollout.Verifier{Plan: plan, Read: func(_ *model.Metric, raw []byte) (any, error) { return decodeJSON(t, string(raw)), nil }}
-	for recorded, valid := range map[model.Verdict]bool{model.VerdictNoData: true, model.VerdictSuccessful: true, model.VerdictFailed: false} {
+	verifier := &rollout.Verifier{
+		Plan: plan, Read: func(_ *model.Metric, raw []byte) (any, error) { return decodeJSON(t, string(raw)), nil },
+	}
+	for recorded, valid := range map[model.Verdict]bool{
+		model.VerdictNoData: true, model.VerdictSuccessful: true, model.VerdictFailed: false,
+	} {
 		for _, raw := range []*model.RawResponse{nil, model.NewRawResponse([]byte(`"NaN"`))} {
 			got := verifier.Measured(&model.MeasuredRecord{Run: 1, Kind: model.RunBackground, Metric: "m", Raw: raw,
 				Measurement: model.Measurement{Verdict: recorded, Value: `"NaN"`}})
@@ -110,7 +118,9 @@ func TestVerifier_AcceptsVerdictsOfEarlierReleases(t *testing.T) {
 
 func TestBurnRate_EmptyWindowIsNoData(t *testing.T) {
 	const source = `interval: 10s, burnRate: {address: "http://p", objective: 0.999, bad: 'e{v="{{args.cohort}}"}[{{window}}]', total: 't[{{window}}]'}`
-	for noData, want := range map[string]model.Phase{"wait": model.PhasePaused, "fail": model.PhaseRolledBack, "pass": model.PhaseCompleted} {
+	for noData, want := range map[string]model.Phase{
+		"wait": model.PhasePaused, "fail": model.PhaseRolledBack, "pass": model.PhaseCompleted,
+	} {
 		withController(t, func(w *world) {
 			w.createFlag("f")
 			w.setProvider(func(q rollout.Query) (rollout.Response, error) {
@@ -135,7 +145,8 @@ func TestDecide_HoldNeedsEvidenceUntilItsEnd(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			withController(t, func(w *world) {
 				w.createFlag("f")
-				id := w.startRollout(planWithMetric("{setWeight: 100}, {hold: 1m}", "interval: 5s, failureCondition: 'result[0] > 0.05', "+webSource))
+				id := w.startRollout(planWithMetric("{setWeight: 100}, {hold: 1m}",
+					"interval: 5s, failureCondition: 'result[0] > 0.05', "+webSource))
 				w.advanceTime(32 * time.Second)
 				w.setProvider(func(rollout.Query) (rollout.Response, error) { return rollout.Response{}, outage() })
 				w.advanceTime(30 * time.Second)
@@ -160,7 +171,8 @@ func TestController_DropsSuccessFromBeforeRaise(t *testing.T) {
 			return rollout.Response{Value: 0.0}, nil
 		})
 		id := w.startRollout(strings.Replace(planWithMetric("{setWeight: 10}, {hold: {}}, {setWeight: 100}, {hold: 1m}",
-			`interval: 1h, failureCondition: 'result > 0.05', web: {url: "http://w/{{args.cohort}}/{{args.weight}}"}`), "{metrics", "{startingStep: 1, metrics", 1))
+			`interval: 1h, failureCondition: 'result > 0.05', web: {url: "http://w/{{args.cohort}}/{{args.weight}}"}`),
+			"{metrics", "{startingStep: 1, metrics", 1))
 		w.advanceTime(time.Second)
 		w.transitionRollout(id, model.RolloutActionPromote)
 		w.advanceTime(5 * time.Minute)

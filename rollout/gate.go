@@ -130,7 +130,8 @@ func evaluateWindow(w *model.WindowGate, now time.Time) (open bool, why string, 
 	today := wallClock(now, location).Truncate(day)
 	// Yesterday's window may extend into today, and next week's may fall entirely into an hour that daylight saving time skips.
 	for date := today.Add(-day); date.Before(today.Add(15 * day)); date = date.Add(day) {
-		opens, closes := resolveLocalTime(date.Add(time.Duration(from)*time.Minute), location), resolveLocalTime(date.Add(time.Duration(until)*time.Minute), location)
+		opens, closes := resolveLocalTime(date.Add(time.Duration(from)*time.Minute), location),
+			resolveLocalTime(date.Add(time.Duration(until)*time.Minute), location)
 		switch {
 		case !w.OpensOn(int(date.Weekday())) || !closes.After(now) || !closes.After(opens):
 		case !opens.After(now) || open && opens.Equal(changes): // consecutive whole days form one window

@@ -22,7 +22,9 @@ const (
 )
 
 // checkDelivery evaluates a delivery gate once.
-func (ctl *Controller) checkDelivery(ctx context.Context, at objectKey, r *model.Rollout, g *model.Gate, now time.Time) model.GateObservation {
+func (ctl *Controller) checkDelivery(
+	ctx context.Context, at objectKey, r *model.Rollout, g *model.Gate, now time.Time,
+) model.GateObservation {
 	if ctl.Clients == nil {
 		return model.GateObservation{Name: g.Name, Why: "this server does not track clients"}
 	}

@@ -33,7 +33,8 @@ func (w *world) gateVerdicts(id string) (out []string) {
 func TestGates_MustAllBeOpenTogether(t *testing.T) {
 	withController(t, func(w *world) {
 		w.createFlag("f")
-		id := w.startRollout(planWithGates(`{name: hours, window: {from: "09:00", until: "10:00"}}, {name: rules, policy: {}}, ` + prometheusUpGate))
+		id := w.startRollout(
+			planWithGates(`{name: hours, window: {from: "09:00", until: "10:00"}}, {name: rules, policy: {}}, ` + prometheusUpGate))
 		w.advanceTime(time.Second)
 		require.Equal(t, []string{"hours closed: opens Sat 1 Jan 09:00 UTC", "rules open: the environment asks for no approval",
 			"up closed: the result is [0]; the gate opens when result[0] == 1"}, w.gateVerdicts(id))
@@ -94,7 +95,8 @@ func TestGates_GeneratedBeforeEveryRaiseWhileMetricsRun(t *testing.T) {
 	withController(t, func(w *world) {
 		w.createFlag("f")
 		w.setProvider(constantProvider()) // no user gets the candidate
-		id := w.startRollout(planHeader + `generate: {list: [10, 50], hold: 2h, gates: [{name: hours, window: {from: "09:00", until: "10:00"}}]}
+		id := w.startRollout(planHeader +
+			`generate: {list: [10, 50], hold: 2h, gates: [{name: hours, window: {from: "09:00", until: "10:00"}}]}
 analysis: {background: {metrics: [{name: e, interval: 10m, failureCondition: "result[0] > 0", prometheus: {address: "http://p", query: "{{args.cohort}}"}}]}}`)
 		w.advanceTime(9*time.Hour + time.Minute)
 		require.EqualValues(t, 10_000, w.rollout(id).Weight)
@@ -156,7 +158,8 @@ func TestGates_ReportsInvalidGates(t *testing.T) {
 		_, err := rollout.ParsePlan([]byte(planWithGates(gates)))
 		require.ErrorContains(t, err, want, gates)
 	}
-	_, err := rollout.ParsePlan([]byte(planHeader + "analysis: none\nsteps: [{setWeight: 5}, {gates: [" + prometheusUpGate + "]}, {setWeight: 50}, {hold: 1h}]"))
+	_, err := rollout.ParsePlan(
+		[]byte(planHeader + "analysis: none\nsteps: [{setWeight: 5}, {gates: [" + prometheusUpGate + "]}, {setWeight: 50}, {hold: 1h}]"))
 	require.ErrorContains(t, err, "raises again without a hold", "gates may be open at once")
 }
 
@@ -182,7 +185,8 @@ func TestGates_DeliveryDelaysTheHold(t *testing.T) {
 		w.advanceTime(3 * time.Second)
 		require.EqualValues(t, 50_000, w.rollout(id).Weight)
 		require.Equal(t, model.PhaseHolding, w.rollout(id).Phase)
-		require.Equal(t, 1, strings.Count(strings.Join(eventKinds(w.rollout(id)), " "), "paused"), "a prompt delivery does not pause the rollout")
+		require.Equal(t, 1, strings.Count(strings.Join(eventKinds(w.rollout(id)), " "), "paused"),
+			"a prompt delivery does not pause the rollout")
 		requireTransitionsReplay(t, w.rollout(id))
 	})
 }

@@ -50,7 +50,8 @@ func (s *session) reconcileGuards(now time.Time, env *fsm.Environment) time.Time
 
 // endGuard proposes the end of a guard. The state machine derives the result, and rejects a second attempt.
 func (s *session) endGuard(now time.Time, at objectKey) time.Time {
-	if err := s.controller.propose(s.ctx, s.term, nil, fsm.EndGuard{Scope: model.Scope{Tenant: at.tenant, Environment: at.environment}, ID: at.id}); err != nil {
+	if err := s.controller.propose(s.ctx, s.term, nil,
+		fsm.EndGuard{Scope: model.Scope{Tenant: at.tenant, Environment: at.environment}, ID: at.id}); err != nil {
 		if !isExpectedRejection(err) {
 			s.controller.Logger.Warn("cannot end a guard; trying again", "guard", at.id, "error", err)
 		}
@@ -61,7 +62,8 @@ func (s *session) endGuard(now time.Time, at objectKey) time.Time {
 		if g.Status == model.GuardPassed {
 			log = s.controller.Logger.Info
 		}
-		log("guard ended", "guard", g.ID, "tenant", at.tenant, "environment", at.environment, "status", g.Status, "why", g.Reason, "conflict", g.Conflict)
+		log("guard ended", "guard", g.ID, "tenant", at.tenant, "environment", at.environment,
+			"status", g.Status, "why", g.Reason, "conflict", g.Conflict)
 	}
 	return now
 }
@@ -136,11 +138,13 @@ func (s Sources) ProbeGuard(ctx context.Context, environment string, g *model.Gu
 		switch {
 		case x.Verdict == model.VerdictError && !m.DryRun:
 			problems = append(problems, model.Problems{{Field: "/guard", Code: "guard.source",
-				Message: fmt.Sprintf("%s cannot be measured: %s; fix the metric or its source, or write with the guard off", name, x.Detail)}}...)
+				Message: fmt.Sprintf("%s cannot be measured: %s; fix the metric or its source, or write with the guard off",
+					name, x.Detail)}}...)
 		case x.Verdict == model.VerdictNoData:
 			warnings = append(warnings, name+" has no data; the guard cannot pass until it has")
 		case x.Verdict == model.VerdictFailed && !m.DryRun:
-			warnings = append(warnings, fmt.Sprintf("%s already fails with %s; the guard reverts the write unless it recovers", name, formatMeasurement(&x)))
+			warnings = append(warnings,
+				fmt.Sprintf("%s already fails with %s; the guard reverts the write unless it recovers", name, formatMeasurement(&x)))
 		case x.Verdict != model.VerdictSuccessful:
 			warnings = append(warnings, fmt.Sprintf("%s is not healthy: %s", name, formatMeasurement(&x)))
 		}
@@ -164,7 +168,11 @@ func (n *changeNotifier) notificationsForGuard(state *fsm.State, row *model.Audi
 		return nil
 	}
 	notification := fsm.GuardNotification(g, row)
-	listeners := n.listeners(state, row, &Event{Type: notification.Kind, Subject: notification.Subject, Tenant: row.Tenant, Environment: row.Environment,
+	listeners := n.listeners(state, row, &Event{
+		Type:        notification.Kind,
+		Subject:     notification.Subject,
+		Tenant:      row.Tenant,
+		Environment: row.Environment,
 		Tags: func() (tags []string) {
 			for _, object := range g.Objects {
 				if key, ok := strings.CutPrefix(object, string(model.ObjectFlag)+"/"); ok {
@@ -172,7 +180,8 @@ func (n *changeNotifier) notificationsForGuard(state *fsm.State, row *model.Audi
 				}
 			}
 			return tags
-		}})
+		},
+	})
 	if listeners = slices.DeleteFunc(listeners, func(name string) bool { return slices.Contains(g.Notify, name) }); len(listeners) == 0 {
 		return nil
 	}

@@ -19,7 +19,9 @@ func TestGuard_RevertKeepsKillOfFlagThatScheduleEnables(t *testing.T) {
 		f.Enabled = false
 		o.mustApply(fsm.PutFlag{Scope: dev, Flag: f})
 		o.mustApply(fsm.Kill{Scope: dev, Key: "payments"})
-		o.mustApply(fsm.PutSchedule{Scope: dev, Schedule: &model.Schedule{Flag: f.Key, Action: model.ActionEnable, Start: instantIn(time.Second)}})
+		o.mustApply(fsm.PutSchedule{
+			Scope: dev, Schedule: &model.Schedule{Flag: f.Key, Action: model.ActionEnable, Start: instantIn(time.Second)},
+		})
 		o.advanceAndRecord(2 * time.Second)
 		f.Prerequisites = prerequisiteOn("payments")
 		write := o.send(fsm.PutFlag{Scope: dev, Flag: f}, &model.GuardOptions{For: 60_000}, "flag edit")

@@ -68,7 +68,8 @@ func TestGuard_RevertsOnceWhereverLeaderFails(t *testing.T) {
 					verbs = append(verbs, row.Verb+" "+row.Target)
 				}
 				guard := "guard/" + w.guards()[0].ID
-				require.Equal(t, []string{"flag.put flag/f", "guard.start " + guard, "guard.revert " + guard, "guard.revert flag/f"}, verbs, "entry %d", entry)
+				require.Equal(t, []string{"flag.put flag/f", "guard.start " + guard, "guard.revert " + guard, "guard.revert flag/f"}, verbs,
+					"entry %d", entry)
 				term, _ := w.Leading()
 				require.EqualValues(t, 2, term, "the leader failed")
 			})

@@ -153,7 +153,12 @@ func (s *session) storeObservations(now time.Time, env *fsm.Environment, guards 
 	w, c := s.guardWatch(env), fsm.Measured{}
 	w.mu.Lock()
 	for _, g := range guards {
-		x := fsm.GuardObservation{Scope: model.Scope{Tenant: env.Tenant(), Environment: env.Key()}, ID: g.ID, Delivery: w.deliveries[g.ID], FailingBefore: w.failingBefore(g)}
+		x := fsm.GuardObservation{
+			Scope:         model.Scope{Tenant: env.Tenant(), Environment: env.Key()},
+			ID:            g.ID,
+			Delivery:      w.deliveries[g.ID],
+			FailingBefore: w.failingBefore(g),
+		}
 		mask := g.Exposure.Mask
 		if w.maskRevision != env.Revision() {
 			mask = env.GuardMask(g.ID)
@@ -179,7 +184,8 @@ func (s *session) storeObservations(now time.Time, env *fsm.Environment, guards 
 // awaitsDelivery reports whether a guard that has not failed must wait for the first check of the clients before it ends.
 func (s *session) awaitsDelivery(now time.Time, g *model.Guard) bool {
 	_, checked := s.controller.Clients.(revisionWaiter)
-	return checked && g.StartVersion > 0 && g.Failed == 0 && g.Exposure.Delivery == "" && now.Before(time.UnixMilli(g.Until).Add(deliveryGrace))
+	return checked && g.StartVersion > 0 && g.Failed == 0 && g.Exposure.Delivery == "" &&
+		now.Before(time.UnixMilli(g.Until).Add(deliveryGrace))
 }
 
 // checkGuardDelivery starts a check of the clients for the guards whose write is not known to be delivered, and returns when the next
@@ -202,10 +208,12 @@ func (s *session) checkGuardDelivery(now time.Time, env *fsm.Environment, guards
 	s.working.Go(func() {
 		defer s.wake()
 		found, err := deliveriesOf(guards, func(g *model.Guard) (bool, error) {
-			return clients.AwaitRevision(s.ctx, model.Scope{Tenant: env.Tenant(), Environment: env.Key()}, g.Revision, now.Sub(time.UnixMilli(g.Started)))
+			return clients.AwaitRevision(s.ctx, model.Scope{Tenant: env.Tenant(), Environment: env.Key()},
+				g.Revision, now.Sub(time.UnixMilli(g.Started)))
 		})
 		if err != nil && s.ctx.Err() == nil {
-			s.controller.Logger.Warn("cannot check whether clients have a guarded write; trying again", "environment", env.Key(), "error", err)
+			s.controller.Logger.Warn("cannot check whether clients have a guarded write; trying again",
+				"environment", env.Key(), "error", err)
 		}
 		w.mu.Lock()
 		defer w.mu.Unlock()

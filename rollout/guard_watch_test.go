@@ -54,7 +54,9 @@ func TestGuard_DefaultKeepsWriteIfMetricWasFailing(t *testing.T) {
 }
 
 func TestGuard_CountsTimeUnderKill(t *testing.T) {
-	for killed, want := range map[time.Duration]model.GuardStatus{28 * time.Second: model.GuardPassed, 32 * time.Second: model.GuardInconclusive} {
+	for killed, want := range map[time.Duration]model.GuardStatus{
+		28 * time.Second: model.GuardPassed, 32 * time.Second: model.GuardInconclusive,
+	} {
 		withController(t, func(w *world) {
 			w.enableDefaultGuard()
 			w.createFlag("f")
@@ -97,7 +99,8 @@ func TestGuard_CountsTimeWithLaggingClients(t *testing.T) {
 		clients.applied.Store(guards[0].Revision)
 		w.advanceTime(time.Minute)
 		guards = w.guards()
-		require.Equal(t, []model.GuardStatus{model.GuardPassed, model.GuardPassed, model.GuardInconclusive}, []model.GuardStatus{guards[2].Status, guards[1].Status, guards[0].Status})
+		require.Equal(t, []model.GuardStatus{model.GuardPassed, model.GuardPassed, model.GuardInconclusive},
+			[]model.GuardStatus{guards[2].Status, guards[1].Status, guards[0].Status})
 		assert.Contains(t, guards[0].Reason, "most clients")
 	})
 }

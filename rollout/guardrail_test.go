@@ -19,16 +19,27 @@ func TestGuardrail_NotifiesAndPausesOnce(t *testing.T) {
 			withSubscriber(t, func(w *world, c *subscriber) {
 				w.createFlag("button")
 				for _, key := range []string{"sales", "errors"} {
-					w.mustApply(fsm.PutMetric{Scope: dev, Metric: &model.OutcomeMetric{Key: key, Kind: model.OutcomeRate, Event: key, Good: model.GoodUp, Window: 60_000}})
+					w.mustApply(fsm.PutMetric{
+						Scope:  dev,
+						Metric: &model.OutcomeMetric{Key: key, Kind: model.OutcomeRate, Event: key, Good: model.GoodUp, Window: 60_000},
+					})
 				}
-				w.mustApply(fsm.PutExperiment{Scope: dev, Plan: &model.ExperimentPlan{Key: "x", Flag: "button", Metric: "sales", Guardrails: []string{"errors"},
-					PauseOnGuardrail: pause, Arms: []model.ExperimentArm{{Variant: "off", Weight: 50_000}, {Variant: "on", Weight: 50_000}}}})
+				w.mustApply(fsm.PutExperiment{
+					Scope: dev, Plan: &model.ExperimentPlan{Key: "x", Flag: "button", Metric: "sales", Guardrails: []string{"errors"},
+						PauseOnGuardrail: pause, Arms: []model.ExperimentArm{
+							{Variant: "off", Weight: 50_000},
+							{Variant: "on", Weight: 50_000},
+						}},
+				})
 				w.mustApply(fsm.TransitionExperiment{Scope: dev, Key: "x", Move: model.ExperimentStart})
 				w.advanceTime(2 * time.Second)
 				earlier, _ := c.receivedKinds()
 				record := func(metric string, seq uint64, worse bool) (notifications []string) {
-					w.mustApplyAsSystem(fsm.RecordOutcomes{Scope: dev, Experiment: "x", Round: 1, Blocks: []model.OutcomeBlock{{Metric: metric, Seq: seq,
-						Arms: []model.OutcomeCount{{People: 50}, {People: 50}}, Verdicts: []model.OutcomeVerdict{{Arm: 1, Worse: worse}}}}})
+					w.mustApplyAsSystem(fsm.RecordOutcomes{
+						Scope: dev, Experiment: "x", Round: 1, Blocks: []model.OutcomeBlock{{Metric: metric, Seq: seq,
+							Arms:     []model.OutcomeCount{{People: 50}, {People: 50}},
+							Verdicts: []model.OutcomeVerdict{{Arm: 1, Worse: worse}}}},
+					})
 					w.advanceTime(2 * time.Second)
 					kinds, _ := c.receivedKinds()
 					notifications, earlier = kinds[len(earlier):], kinds
@@ -40,7 +51,10 @@ func TestGuardrail_NotifiesAndPausesOnce(t *testing.T) {
 				var storeChanged rollout.ChangeNotification
 				require.NoError(t, json.Unmarshal(c.received[len(c.received)-1].Data, &storeChanged))
 				require.Equal(t, "critical", storeChanged.Severity)
-				require.Equal(t, rollout.NotifiedChange{Type: "experiment.guardrail_failed", Subject: "experiment/x", Reason: `guardrail "errors" is significantly worse with "on"`}, storeChanged.Changes[0])
+				require.Equal(t, rollout.NotifiedChange{
+					Type: "experiment.guardrail_failed", Subject: "experiment/x",
+					Reason: `guardrail "errors" is significantly worse with "on"`,
+				}, storeChanged.Changes[0])
 				require.Equal(t, pause, storeChanged.Changes[len(storeChanged.Changes)-1].Type == "experiment.paused", storeChanged.Changes)
 
 				w.failOver()
@@ -58,13 +72,20 @@ func TestShipNotifications_NameEveryBlocker(t *testing.T) {
 			w.createFlag("button")
 			keys := []string{"sales", "refunds", "errors", "complaints", "crashes", "timeouts"}
 			for _, key := range keys {
-				w.mustApply(fsm.PutMetric{Scope: dev, Metric: &model.OutcomeMetric{Key: key, Kind: model.OutcomeRate, Event: key, Good: model.GoodUp, Window: 60_000}})
+				w.mustApply(fsm.PutMetric{
+					Scope:  dev,
+					Metric: &model.OutcomeMetric{Key: key, Kind: model.OutcomeRate, Event: key, Good: model.GoodUp, Window: 60_000},
+				})
 			}
-			w.mustApply(fsm.PutExperiment{Scope: dev, Plan: &model.ExperimentPlan{Key: "x", Flag: "button", Metric: "sales", Guardrails: keys[1:],
-				Arms: []model.ExperimentArm{{Variant: "off", Weight: 50_000}, {Variant: "on", Weight: 50_000}}}})
+			w.mustApply(fsm.PutExperiment{
+				Scope: dev, Plan: &model.ExperimentPlan{Key: "x", Flag: "button", Metric: "sales", Guardrails: keys[1:],
+					Arms: []model.ExperimentArm{{Variant: "off", Weight: 50_000}, {Variant: "on", Weight: 50_000}}},
+			})
 			w.mustApply(fsm.TransitionExperiment{Scope: dev, Key: "x", Move: model.ExperimentStart})
-			w.mustApplyAsSystem(fsm.RecordOutcomes{Scope: dev, Experiment: "x", Round: 1, Blocks: []model.OutcomeBlock{{Metric: "sales", Seq: 1,
-				Arms: []model.OutcomeCount{{People: 500, Events: 50}, {People: 500, Events: 150}}}}})
+			w.mustApplyAsSystem(fsm.RecordOutcomes{
+				Scope: dev, Experiment: "x", Round: 1, Blocks: []model.OutcomeBlock{{Metric: "sales", Seq: 1,
+					Arms: []model.OutcomeCount{{People: 500, Events: 50}, {People: 500, Events: 150}}}},
+			})
 			w.advanceTime(2 * time.Second)
 			ship := fsm.TransitionExperiment{Scope: dev, Key: "x", Move: model.ExperimentShip, Variant: "on", Reason: "it sells"}
 			want := `"experiment.shipped","subject":"experiment/x","reason":"it sells; `
@@ -75,7 +96,8 @@ func TestShipNotifications_NameEveryBlocker(t *testing.T) {
 				want = `"change.opened","subject":"change/[^"]+","reason":"[^"]*experiment x: on is `
 			}
 			w.advanceTime(2 * time.Second)
-			require.Regexp(t, want+`not safe to ship: guardrail refunds has no result.*guardrail timeouts has no result yet: .* needs 20"`, string(c.received[len(c.received)-1].Data))
+			require.Regexp(t, want+`not safe to ship: guardrail refunds has no result.*guardrail timeouts has no result yet: .* needs 20"`,
+				string(c.received[len(c.received)-1].Data))
 		})
 	}
 }

@@ -73,7 +73,9 @@ func newWorldAt(t *testing.T, m rollout.Notifier, version int) *world {
 	ctx, cancel := context.WithCancel(context.Background())
 	w.cancel = cancel
 	audience, _ := m.(rollout.Audience)
-	w.controller = &rollout.Controller{Store: w.store, Cluster: w, Clients: w, Messenger: m, Audience: audience, Sources: rollout.Sources{Prometheus: w, Web: w}}
+	w.controller = &rollout.Controller{
+		Store: w.store, Cluster: w, Clients: w, Messenger: m, Audience: audience, Sources: rollout.Sources{Prometheus: w, Web: w},
+	}
 	go func() { defer close(w.done); _ = w.controller.Run(ctx) }()
 	return w
 }
@@ -117,8 +119,8 @@ func (w *world) Now() time.Time {
 	return w.leaderTime()
 }
 
-// leaderTime returns the leader's time as a real node computes it: a base from the election, not earlier than the state's time, plus the elapsed
-// time on a clock that may drift.
+// leaderTime returns the leader's time as a real node computes it: a base from the election, not earlier than the state's time, plus the
+// elapsed time on a clock that may drift.
 func (w *world) leaderTime() time.Time {
 	passed := time.Since(w.termStartedAt)
 	return w.termBaseTime.Add(passed + time.Duration(float64(passed)*w.clockDrift))

@@ -41,7 +41,8 @@ func TestController_ThousandRolloutsCostOneEntryPerSecond_Long(t *testing.T) {
 		w.mu.Unlock()
 		require.LessOrEqual(t, made, int(virtual/time.Second)+2)
 		require.GreaterOrEqual(t, queryCount, 10_000)
-		t.Logf("%d measurements in %d entries; %.2f %% of one core, the log's own state machine included", queryCount, made, 100*used.Seconds()/virtual.Seconds())
+		t.Logf("%d measurements in %d entries; %.2f %% of one core, the log's own state machine included",
+			queryCount, made, 100*used.Seconds()/virtual.Seconds())
 		env, _ := w.store.State().Environment(dev.Tenant, dev.Environment)
 		require.Len(t, env.LiveRollouts(), 1000)
 		require.Equal(t, model.PhaseHolding, env.LiveRollouts()[0].Phase)

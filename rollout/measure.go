@@ -69,7 +69,9 @@ func (s Sources) source(provider string) Source {
 }
 
 // Measure takes one measurement of a metric.
-func (s Sources) Measure(ctx context.Context, environment string, r *model.Rollout, run *model.Run, m *model.MetricState) model.MetricMeasured {
+func (s Sources) Measure(
+	ctx context.Context, environment string, r *model.Rollout, run *model.Run, m *model.MetricState,
+) model.MetricMeasured {
 	out := model.MetricMeasured{Run: run.ID, Index: m.Index}
 	s.measureMetric(ctx, environment, r, r.Metric(run, m), &out)
 	countThrottlingOnce(m, &out.Measurement)
@@ -115,7 +117,8 @@ type queryResult struct {
 func (s Sources) query(ctx context.Context, args *strings.Replacer, m *model.Metric) queryResult {
 	p := m.Provider()
 	q := Query{Provider: p.Name, Address: args.Replace(p.Address), Text: strings.TrimSpace(args.Replace(p.Query)), JSONPath: p.JSONPath,
-		StatusOnly: m.SuccessCondition+m.FailureCondition == "" && p.Query == "", FailureOnly: m.SuccessCondition == "" && m.FailureCondition != ""}
+		StatusOnly: m.SuccessCondition+m.FailureCondition == "" &&
+			p.Query == "", FailureOnly: m.SuccessCondition == "" && m.FailureCondition != ""}
 	source := s.source(p.Name)
 	q.Post, q.Body, q.ContentType = p.Post, args.Replace(p.Body), p.ContentType
 	if m.Web != nil { // an invalid placeholder is sent as it is, because plans of earlier releases may contain any text
@@ -215,11 +218,13 @@ var orderingFunctions = regexp.MustCompile(`\b(sort|sort_desc|sort_by_label|sort
 func firstSeriesNote(m *model.Metric, value any) string {
 	list, _ := value.([]float64)
 	conditions := m.SuccessCondition + " " + m.FailureCondition
-	if len(list) < 2 || m.Prometheus == nil || !strings.Contains(conditions, "result[0]") || orderingFunctions.MatchString(m.Prometheus.Query) ||
+	if len(list) < 2 || m.Prometheus == nil || !strings.Contains(conditions, "result[0]") ||
+		orderingFunctions.MatchString(m.Prometheus.Query) ||
 		regexp.MustCompile(`\bresult\b`).MatchString(strings.ReplaceAll(conditions, "result[0]", "")) {
 		return ""
 	}
-	return fmt.Sprintf("only the first of %d series was evaluated; aggregate them, for example with sum, or test each: any(result, # > 0.05)", len(list))
+	return fmt.Sprintf(
+		"only the first of %d series was evaluated; aggregate them, for example with sum, or test each: any(result, # > 0.05)", len(list))
 }
 
 // applyWarnings adds a provider's warnings and notes to a measurement. A partial response can fail a metric but cannot pass it, because the
@@ -229,10 +234,12 @@ func applyWarnings(m *model.Metric, out model.Measurement, missing, note string)
 	case out.Verdict == model.VerdictError: // the detail already describes the value that could not be evaluated
 		out.Value = ""
 	case missing != "" && out.Verdict == model.VerdictSuccessful && m.NoData != model.NoDataPass:
-		out.Verdict, out.Detail = model.VerdictNoData, clip(fmt.Sprintf("%s%s; the rest gives %s", partialResponsePrefix, missing, out.Value))
+		out.Verdict, out.Detail =
+			model.VerdictNoData, clip(fmt.Sprintf("%s%s; the rest gives %s", partialResponsePrefix, missing, out.Value))
 		out.Value = ""
 	case missing != "" || note != "":
-		out.Detail = clip(strings.Join(slices.DeleteFunc([]string{out.Detail, missing, note}, func(s string) bool { return s == "" }), "; "))
+		out.Detail = clip(
+			strings.Join(slices.DeleteFunc([]string{out.Detail, missing, note}, func(s string) bool { return s == "" }), "; "))
 	}
 	return out
 }

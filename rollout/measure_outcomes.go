@@ -55,7 +55,8 @@ func measureOutcomes(r *model.Rollout, spec *model.Metric, now time.Time) model.
 	}
 	if limited {
 		if v, why := evaluateConditions(spec, w.Candidate, nil); v != model.VerdictSuccessful {
-			out.Verdict, out.Detail = v, out.Detail+"; "+clip(cmp.Or(why, "checked against "+cmp.Or(spec.FailureCondition, spec.SuccessCondition)))
+			out.Verdict, out.Detail =
+				v, out.Detail+"; "+clip(cmp.Or(why, "checked against "+cmp.Or(spec.FailureCondition, spec.SuccessCondition)))
 			return out
 		}
 	}

@@ -35,19 +35,27 @@ func withTraffic(t *testing.T, margin model.Percent, test func(s *simulatedShop)
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, nil)
 		defer w.close()
-		s := &simulatedShop{world: w, errorEventName: "error", collector: collector.New(collector.Config{Store: w.store, Cluster: w}), random: rand.New(rand.NewPCG(1, 2))}
+		s := &simulatedShop{
+			world: w, errorEventName: "error", collector: collector.New(collector.Config{Store: w.store, Cluster: w}),
+			random: rand.New(rand.NewPCG(1, 2)),
+		}
 		ctx, cancel := context.WithCancel(context.Background())
 		done := make(chan struct{})
 		go func() { defer close(done); s.collector.Run(ctx) }()
 		defer func() { cancel(); <-done }()
 		w.createFlag("checkout")
-		w.mustApply(fsm.PutMetric{Scope: dev, Metric: &model.OutcomeMetric{Key: "errors", Name: "checkout errors", Kind: model.OutcomeRate, Event: "error", Good: model.GoodDown, Window: 60_000, Margin: margin}})
+		w.mustApply(fsm.PutMetric{
+			Scope: dev, Metric: &model.OutcomeMetric{
+				Key: "errors", Name: "checkout errors", Kind: model.OutcomeRate, Event: "error",
+				Good: model.GoodDown, Window: 60_000, Margin: margin,
+			},
+		})
 		test(s)
 	})
 }
 
-// sendTraffic sends new users every second until the time limit, or until the rollout ends or needs an operator. errors is the error rate by
-// variant.
+// sendTraffic sends new users every second until the time limit, or until the rollout ends or needs an operator. errors is the error rate
+// by variant.
 func (s *simulatedShop) sendTraffic(id string, each int, errors map[string]float64, most time.Duration) *model.Rollout {
 	for end := time.Now().Add(most); time.Now().Before(end); s.advanceTime(time.Second) {
 		if r := s.rollout(id); !r.Phase.Live() || r.NeedsHuman() {
@@ -55,7 +63,11 @@ func (s *simulatedShop) sendTraffic(id string, each int, errors map[string]float
 		}
 		live, _ := s.store.Live(dev.Tenant, dev.Environment)
 		for i := range s.outsiderErrorsPerSecond {
-			_, err := s.collector.Ingest(dev, collector.Events{Outcomes: []collector.Outcome{{Event: s.errorEventName, Units: map[string]string{"targetingKey": fmt.Sprint("outsider-", i)}}}})
+			_, err := s.collector.Ingest(dev, collector.Events{
+				Outcomes: []collector.Outcome{
+					{Event: s.errorEventName, Units: map[string]string{"targetingKey": fmt.Sprint("outsider-", i)}},
+				},
+			})
 			require.NoError(s.t, err)
 		}
 		for range each {
@@ -73,7 +85,9 @@ func (s *simulatedShop) sendTraffic(id string, each int, errors map[string]float
 				user = "session-" + user
 			}
 			if s.random.Float64() < errors[result.Variant] {
-				_, err := s.collector.Ingest(dev, collector.Events{Outcomes: []collector.Outcome{{Event: s.errorEventName, Value: 1, Units: map[string]string{"targetingKey": user}}}})
+				_, err := s.collector.Ingest(dev, collector.Events{
+					Outcomes: []collector.Outcome{{Event: s.errorEventName, Value: 1, Units: map[string]string{"targetingKey": user}}},
+				})
 				require.NoError(s.t, err)
 			}
 		}
@@ -87,9 +101,11 @@ const outcomePlanFormat = `{kind: RolloutPlan, name: guarded, flag: checkout, ta
 
 func TestGuardedRollout_RollsBackOnHarm(t *testing.T) {
 	withTraffic(t, 0, func(s *simulatedShop) {
-		r := s.sendTraffic(s.startRollout(fmt.Sprintf(outcomePlanFormat, "", "")), 20, map[string]float64{"off": 0.02, "on": 0.2}, time.Hour)
+		r := s.sendTraffic(s.startRollout(fmt.Sprintf(outcomePlanFormat, "", "")), 20,
+			map[string]float64{"off": 0.02, "on": 0.2}, time.Hour)
 		require.Equal(t, model.PhaseRolledBack, r.Phase)
-		require.Regexp(t, `^checkout errors: [\d.]+ % more, [\d.]+ to [\d.]+ at 99 % confidence; \d+ outcomes matched, \d+ unmatched$`, r.Cause)
+		require.Regexp(t,
+			`^checkout errors: [\d.]+ % more, [\d.]+ to [\d.]+ at 99 % confidence; \d+ outcomes matched, \d+ unmatched$`, r.Cause)
 		require.Less(t, r.EndedAt-r.CreatedAt, (10 * time.Minute).Milliseconds(), "at 10 %% already")
 		requireReplays(t, r)
 	})
@@ -97,7 +113,8 @@ func TestGuardedRollout_RollsBackOnHarm(t *testing.T) {
 
 func TestGuardedRollout_CompletesWithoutHarm(t *testing.T) {
 	withTraffic(t, 0, func(s *simulatedShop) {
-		r := s.sendTraffic(s.startRollout(fmt.Sprintf(outcomePlanFormat, "", "")), 20, map[string]float64{"off": 0.02, "on": 0.02}, time.Hour)
+		r := s.sendTraffic(s.startRollout(fmt.Sprintf(outcomePlanFormat, "", "")), 20,
+			map[string]float64{"off": 0.02, "on": 0.02}, time.Hour)
 		require.Equal(t, model.PhaseCompleted, r.Phase, r.Cause)
 		require.GreaterOrEqual(t, r.EndedAt-r.CreatedAt, (30 * time.Minute).Milliseconds())
 		require.Positive(t, r.Rounds[2].People[1])
@@ -107,7 +124,8 @@ func TestGuardedRollout_CompletesWithoutHarm(t *testing.T) {
 
 func TestGuardedRollout_EndsHoldEarlyWithinMargin(t *testing.T) {
 	withTraffic(t, 5000, func(s *simulatedShop) {
-		r := s.sendTraffic(s.startRollout(fmt.Sprintf(outcomePlanFormat, ", consecutiveSuccessLimit: 1", ", earlyPromote: true")), 50, map[string]float64{"off": 0.02, "on": 0.02}, time.Hour)
+		r := s.sendTraffic(s.startRollout(fmt.Sprintf(outcomePlanFormat, ", consecutiveSuccessLimit: 1", ", earlyPromote: true")),
+			50, map[string]float64{"off": 0.02, "on": 0.02}, time.Hour)
 		require.Equal(t, model.PhaseCompleted, r.Phase, r.Cause)
 		require.Less(t, r.EndedAt-r.CreatedAt, (25 * time.Minute).Milliseconds())
 	})
@@ -115,7 +133,8 @@ func TestGuardedRollout_EndsHoldEarlyWithinMargin(t *testing.T) {
 
 func TestGuardedRollout_ExtendsHoldUntilDecided(t *testing.T) {
 	withTraffic(t, 1000, func(s *simulatedShop) {
-		r := s.sendTraffic(s.startRollout(fmt.Sprintf(outcomePlanFormat, "", "")), 1, map[string]float64{"off": 0.02, "on": 0.02}, 40*time.Minute)
+		r := s.sendTraffic(s.startRollout(fmt.Sprintf(outcomePlanFormat, "", "")), 1,
+			map[string]float64{"off": 0.02, "on": 0.02}, 40*time.Minute)
 		require.Equal(t, model.PhaseHolding, r.Phase)
 		require.Equal(t, model.Percent(10_000), r.Weight)
 		last := r.LastRun(model.RunBackground).Metrics[0].Newest()
@@ -127,7 +146,12 @@ func TestGuardedRollout_ExtendsHoldUntilDecided(t *testing.T) {
 // Users exposed just before a weight increase do not count, so a short hold is extended until some users' windows have ended.
 func TestGuardedRollout_HoldCoversMetricWindow(t *testing.T) {
 	withTraffic(t, 0, func(s *simulatedShop) {
-		s.mustApply(fsm.PutMetric{Scope: dev, Metric: &model.OutcomeMetric{Key: "errors", Kind: model.OutcomeRate, Event: "error", Good: model.GoodDown, Window: model.Duration(time.Hour / time.Millisecond)}})
+		s.mustApply(fsm.PutMetric{
+			Scope: dev, Metric: &model.OutcomeMetric{
+				Key: "errors", Kind: model.OutcomeRate, Event: "error", Good: model.GoodDown,
+				Window: model.Duration(time.Hour / time.Millisecond),
+			},
+		})
 		id := s.startRollout(fmt.Sprintf(outcomePlanFormat, "", ""))
 		errors := map[string]float64{"off": 0.02, "on": 0.02}
 		require.Equal(t, model.Percent(10_000), s.sendTraffic(id, 1, errors, time.Hour).Weight)
@@ -140,7 +164,8 @@ func TestGuardedRollout_HoldCoversMetricWindow(t *testing.T) {
 func TestGuardedRollout_PausesOnSampleRatioMismatch(t *testing.T) {
 	withTraffic(t, 0, func(s *simulatedShop) {
 		s.variantLosingExposures = "on"
-		r := s.sendTraffic(s.startRollout(fmt.Sprintf(outcomePlanFormat, "", "")), 20, map[string]float64{"off": 0.02, "on": 0.2}, time.Hour)
+		r := s.sendTraffic(s.startRollout(fmt.Sprintf(outcomePlanFormat, "", "")), 20,
+			map[string]float64{"off": 0.02, "on": 0.2}, time.Hour)
 		require.Equal(t, model.PhasePaused, r.Phase)
 		require.Equal(t, model.ReasonInconclusive, r.Reason)
 		require.Contains(t, r.Waiting()[0].Why, "users are split")
@@ -184,7 +209,9 @@ func TestGuardedRollout_MissingEvent(t *testing.T) {
 			id := s.startRollout(fmt.Sprintf(outcomePlanFormat, "", ""))
 			require.Equal(t, model.ReasonNoData, s.sendTraffic(id, 2, none, 15*time.Minute).Reason)
 			probe := func(user string) {
-				_, err := s.collector.Ingest(dev, collector.Events{Outcomes: []collector.Outcome{{Event: "error", Units: map[string]string{"targetingKey": user}}}})
+				_, err := s.collector.Ingest(dev, collector.Events{
+					Outcomes: []collector.Outcome{{Event: "error", Units: map[string]string{"targetingKey": user}}},
+				})
 				require.NoError(t, err)
 			}
 			probe("never-exposed")
@@ -209,7 +236,8 @@ func TestGuardedRollout_MissingEvent(t *testing.T) {
 	})
 	t.Run("noDataTimeout asks an operator", func(t *testing.T) {
 		withTraffic(t, 0, func(s *simulatedShop) {
-			require.Equal(t, model.ReasonNoDataTimeout, s.sendTraffic(s.startRollout(fmt.Sprintf(outcomePlanFormat, ", noDataTimeout: 5m", "")), 2, none, 20*time.Minute).Reason)
+			require.Equal(t, model.ReasonNoDataTimeout,
+				s.sendTraffic(s.startRollout(fmt.Sprintf(outcomePlanFormat, ", noDataTimeout: 5m", "")), 2, none, 20*time.Minute).Reason)
 		})
 	})
 }
@@ -224,16 +252,25 @@ func TestGuardedRollout_RejectsInvalidPlans(t *testing.T) {
 		require.ErrorContains(t, parse(fmt.Sprintf(outcomePlanFormat, c.metric, c.rest)), c.want, name)
 	}
 	require.ErrorContains(t, parse(`{name: a, flag: a, target: {variant: "on"}, steps: [{setWeight: 100}, {hold: 1m}],
-		analysis: {background: {metrics: [{name: errors, interval: 10s, outcomes: {metric: errors}}]}}}`), "no control group to compare with")
-	for _, steps := range []string{`[{hold: 1m}, {setWeight: 10}, {hold: 1m}]`, `[{setWeight: 10}, {hold: 1m}, {setWeight: 0}, {hold: 1m}]`} {
+		analysis: {background: {metrics: [{name: errors, interval: 10s, outcomes: {metric: errors}}]}}}`),
+		"no control group to compare with")
+	for _, steps := range []string{
+		`[{hold: 1m}, {setWeight: 10}, {hold: 1m}]`, `[{setWeight: 10}, {hold: 1m}, {setWeight: 0}, {hold: 1m}]`,
+	} {
 		require.ErrorContains(t, parse(`{name: a, flag: a, target: {variant: "on"}, steps: `+steps+`,
-			analysis: {background: {metrics: [{name: errors, interval: 10s, outcomes: {metric: errors}}]}}}`), "no users have the new variant in step")
+			analysis: {background: {metrics: [{name: errors, interval: 10s, outcomes: {metric: errors}}]}}}`),
+			"no users have the new variant in step")
 	}
 	withTraffic(t, 0, func(s *simulatedShop) {
-		s.mustApply(fsm.PutMetric{Scope: dev, Metric: &model.OutcomeMetric{Key: "sales", Kind: model.OutcomeMean, Event: "purchase", Good: model.GoodUp, Window: 60_000}})
+		s.mustApply(fsm.PutMetric{
+			Scope:  dev,
+			Metric: &model.OutcomeMetric{Key: "sales", Kind: model.OutcomeMean, Event: "purchase", Good: model.GoodUp, Window: 60_000},
+		})
 		for metric, want := range map[string]string{"missing": "not found", "sales": "is a mean", "errors": "give it a margin"} {
-			p, err := rollout.ParsePlan(fmt.Appendf(nil, `{name: a, flag: checkout, target: {variant: "on"}, steps: [{setWeight: 10}, {hold: 1m}], earlyPromote: true,
-				analysis: {background: {metrics: [{name: errors, interval: 10s, consecutiveSuccessLimit: 1, outcomes: {metric: %s}}]}}}`, metric))
+			p, err := rollout.ParsePlan(fmt.Appendf(nil,
+				`{name: a, flag: checkout, target: {variant: "on"}, steps: [{setWeight: 10}, {hold: 1m}], earlyPromote: true,
+				analysis: {background: {metrics: [{name: errors, interval: 10s, consecutiveSuccessLimit: 1, outcomes: {metric: %s}}]}}}`,
+				metric))
 			require.NoError(t, err)
 			_, err = s.tryApply(fsm.StartRollout{Scope: dev, Plan: p})
 			require.ErrorContains(t, err, want)

@@ -70,7 +70,8 @@ func TestGuardedRollout_DecidesWithOnlyReturningUsers(t *testing.T) {
 	for rate, want := range map[float64]model.Phase{0.002: model.PhaseCompleted, 0: model.PhaseCompleted, 0.03: model.PhaseRolledBack} {
 		withTraffic(t, 0, func(s *simulatedShop) {
 			s.returningUsers = 400 // all are exposed before the first weight has settled
-			r := s.sendTraffic(s.startRollout(strings.ReplaceAll(fmt.Sprintf(outcomePlanFormat, "", ""), "10m", "2m")), 50, map[string]float64{"off": 0.002, "on": rate}, time.Hour)
+			r := s.sendTraffic(s.startRollout(strings.ReplaceAll(fmt.Sprintf(outcomePlanFormat, "", ""), "10m", "2m")),
+				50, map[string]float64{"off": 0.002, "on": rate}, time.Hour)
 			require.Equal(t, want, r.Phase, "rate %g: %v", rate, r.Waiting())
 		})
 	}
@@ -122,10 +123,16 @@ func TestGuardedRollout_WaitsForReturningUsers(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			withTraffic(t, 0, func(s *simulatedShop) {
-				s.mustApply(fsm.PutMetric{Scope: dev, Metric: &model.OutcomeMetric{Key: "errors", Kind: model.OutcomeRate, Event: "error", Good: model.GoodDown, Window: c.window}})
-				id := s.startRollout(strings.NewReplacer("10m", "4m", "setWeight: 10}", "setWeight: 20}").Replace(fmt.Sprintf(outcomePlanFormat, ", noData: pass", "")))
+				s.mustApply(fsm.PutMetric{
+					Scope: dev, Metric: &model.OutcomeMetric{
+						Key: "errors", Kind: model.OutcomeRate, Event: "error", Good: model.GoodDown, Window: c.window,
+					},
+				})
+				id := s.startRollout(strings.NewReplacer("10m", "4m", "setWeight: 10}", "setWeight: 20}").
+					Replace(fmt.Sprintf(outcomePlanFormat, ", noData: pass", "")))
 				reportedAt, waited := map[string]time.Time{}, false
-				for end := time.Now().Add(3 * time.Hour); s.rollout(id).Phase.Live() && time.Now().Before(end); s.advanceTime(5 * time.Second) {
+				for end := time.Now().Add(3 * time.Hour); s.rollout(id).Phase.Live() &&
+					time.Now().Before(end); s.advanceTime(5 * time.Second) {
 					r, events := s.rollout(id), collector.Events{SentAt: time.Now()}
 					live, _ := s.store.Live(dev.Tenant, dev.Environment)
 					for range 80 {
@@ -134,10 +141,13 @@ func TestGuardedRollout_WaitsForReturningUsers(t *testing.T) {
 						if s.users%8 != 0 {
 							user = fmt.Sprint("user-", s.users%500)
 						}
-						result, units := live.Snapshot().Evaluate("checkout", evaluator.NewContext(user)), map[string]string{"targetingKey": user}
+						result, units :=
+							live.Snapshot().Evaluate("checkout", evaluator.NewContext(user)), map[string]string{"targetingKey": user}
 						if key := user + result.Variant; time.Since(reportedAt[key]) > 15*time.Minute {
 							reportedAt[key] = time.Now()
-							events.Exposures = append(events.Exposures, collector.Exposure{Flag: "checkout", Variant: result.Variant, Label: result.Label, Units: units})
+							events.Exposures = append(events.Exposures, collector.Exposure{
+								Flag: "checkout", Variant: result.Variant, Label: result.Label, Units: units,
+							})
 						}
 						if s.users%8 != 0 && r.Weight >= 50_000 && time.Since(time.UnixMilli(r.Rounds[1].At)) >= c.quietFor {
 							rate = map[string]float64{"off": 0.02, "on": c.errorRate}[result.Variant]
@@ -168,10 +178,15 @@ func TestGuardedRollout_NotReady(t *testing.T) {
 		noData, reason string
 		heldAfter      time.Duration
 	}{
-		"the candidate reports errors under another ID": {func(s *simulatedShop) { s.variantWithOtherID = "on" }, 5, "", "do not match exposed users", 5 * time.Minute},
+		"the candidate reports errors under another ID": {func(s *simulatedShop) { s.variantWithOtherID = "on" },
+			5, "", "do not match exposed users", 5 * time.Minute},
 		"exposures are lost, and no window has ended": {func(s *simulatedShop) {
 			s.variantLosingExposures = "on"
-			s.mustApply(fsm.PutMetric{Scope: dev, Metric: &model.OutcomeMetric{Key: "errors", Kind: model.OutcomeRate, Event: "error", Good: model.GoodDown, Window: 86_400_000}})
+			s.mustApply(fsm.PutMetric{
+				Scope: dev, Metric: &model.OutcomeMetric{
+					Key: "errors", Kind: model.OutcomeRate, Event: "error", Good: model.GoodDown, Window: 86_400_000,
+				},
+			})
 		}, 25, ", noData: pass", "exposed users are split", 2 * time.Minute},
 		"no users are exposed": {func(*simulatedShop) {}, 0, ", noData: pass", "no users were counted", 11 * time.Minute},
 	} {
@@ -199,7 +214,8 @@ func TestRollout_NoDataPausesOnlyAfterTheFirstInterval(t *testing.T) {
 			defer w.close()
 			w.createFlag("f")
 			w.setProvider(constantProvider())
-			id := w.startRollout(planWithMetric("{setWeight: 10}, {hold: "+hold+"}", "interval: 1m, failureCondition: 'result[0] > 1', "+webSource))
+			id := w.startRollout(planWithMetric("{setWeight: 10}, {hold: "+hold+"}",
+				"interval: 1m, failureCondition: 'result[0] > 1', "+webSource))
 			w.advanceTime(55 * time.Second)
 			require.Len(t, w.rollout(id).MetricsWithoutData(), 1)
 			require.False(t, w.rollout(id).WaitsFor(model.ReasonNoData))

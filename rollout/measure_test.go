@@ -28,31 +28,41 @@ func TestMeasure_Verdicts(t *testing.T) {
 		response   func(rollout.Query) (rollout.Response, error)
 		want       model.Verdict
 	}{
-		"success holds":                   {"successCondition: 'result >= 0.95'", value(0.99), model.VerdictSuccessful},
-		"success does not hold":           {"successCondition: 'result >= 0.95'", value(0.9), model.VerdictFailed},
-		"failure holds":                   {"failureCondition: 'result < 0.5'", value(0.1), model.VerdictFailed},
-		"failure does not hold":           {"failureCondition: 'result < 0.5'", value(0.6), model.VerdictSuccessful},
-		"both hold":                       {"successCondition: 'result > 0', failureCondition: 'result > 0'", value(1.0), model.VerdictFailed},
-		"neither holds":                   {both, value(0.7), model.VerdictInconclusive},
-		"NaN is no success":               {"failureCondition: 'result > 0.5'", value(math.NaN()), model.VerdictNoData},
-		"NaN beside a number":             {"failureCondition: 'result[0] > 0.5'", value([]float64{math.NaN(), 0.9}), model.VerdictNoData},
-		"NaN that no condition reads":     {"failureCondition: 'result[1] > 0.5'", value([]float64{math.NaN(), 0.1}), model.VerdictSuccessful},
-		"NaN beside a failure":            {"failureCondition: 'result[0] > 0.5 || result[1] > 0.5'", value([]float64{math.NaN(), 0.9}), model.VerdictFailed},
-		"NaN that is allowed":             {"failureCondition: '!isNaN(result[0]) && result[0] > 0.5'", value([]float64{math.NaN(), 0.9}), model.VerdictSuccessful},
-		"NaN of the stable cohort":        {"failureCondition: 'result[1] > 2 * stable[0]'", value([]float64{math.NaN(), 0.9}), model.VerdictNoData},
-		"nothing":                         {both, value(nil), model.VerdictNoData},
-		"an empty vector":                 {"failureCondition: 'result[0] > 1'", value([]float64{}), model.VerdictNoData},
-		"NaN, evaluated, success":         {"noData: evaluate, successCondition: 'isNaN(result) || result >= 0.95'", value(math.NaN()), model.VerdictSuccessful},
-		"NaN, evaluated, neither":         {"noData: evaluate, " + strings.Replace(both, "0.5'", "0.95'", 1), value(math.NaN()), model.VerdictInconclusive},
-		"NaN, evaluated, failed":          {"noData: evaluate, successCondition: 'result >= 0.95'", value(math.NaN()), model.VerdictFailed},
-		"no data counts as failure":       {"noData: fail, successCondition: 'result > 0'", value(nil), model.VerdictFailed},
-		"no data counts as pass":          {"noData: pass, successCondition: 'result > 0'", value(nil), model.VerdictSuccessful},
-		"no data counts as inconclusive":  {"noData: inconclusive, successCondition: 'result > 0'", value(nil), model.VerdictInconclusive},
-		"down":                            {both, func(rollout.Query) (rollout.Response, error) { return rollout.Response{}, errors.New("down") }, model.VerdictError},
-		"not a boolean":                   {"successCondition: 'result + 1'", value(1.0), model.VerdictError},
-		"another type":                    {"successCondition: 'result > 1'", value("text"), model.VerdictError},
-		"text":                            {`successCondition: 'result == "It worked!"'`, value("It worked!"), model.VerdictSuccessful},
-		"default":                         {"noData: evaluate, successCondition: 'default(result, 0) == 0'", value(nil), model.VerdictSuccessful},
+		"success holds":         {"successCondition: 'result >= 0.95'", value(0.99), model.VerdictSuccessful},
+		"success does not hold": {"successCondition: 'result >= 0.95'", value(0.9), model.VerdictFailed},
+		"failure holds":         {"failureCondition: 'result < 0.5'", value(0.1), model.VerdictFailed},
+		"failure does not hold": {"failureCondition: 'result < 0.5'", value(0.6), model.VerdictSuccessful},
+		"both hold": {"successCondition: 'result > 0', failureCondition: 'result > 0'",
+			value(1.0), model.VerdictFailed},
+		"neither holds":       {both, value(0.7), model.VerdictInconclusive},
+		"NaN is no success":   {"failureCondition: 'result > 0.5'", value(math.NaN()), model.VerdictNoData},
+		"NaN beside a number": {"failureCondition: 'result[0] > 0.5'", value([]float64{math.NaN(), 0.9}), model.VerdictNoData},
+		"NaN that no condition reads": {"failureCondition: 'result[1] > 0.5'",
+			value([]float64{math.NaN(), 0.1}), model.VerdictSuccessful},
+		"NaN beside a failure": {"failureCondition: 'result[0] > 0.5 || result[1] > 0.5'",
+			value([]float64{math.NaN(), 0.9}), model.VerdictFailed},
+		"NaN that is allowed": {"failureCondition: '!isNaN(result[0]) && result[0] > 0.5'",
+			value([]float64{math.NaN(), 0.9}), model.VerdictSuccessful},
+		"NaN of the stable cohort": {"failureCondition: 'result[1] > 2 * stable[0]'",
+			value([]float64{math.NaN(), 0.9}), model.VerdictNoData},
+		"nothing":         {both, value(nil), model.VerdictNoData},
+		"an empty vector": {"failureCondition: 'result[0] > 1'", value([]float64{}), model.VerdictNoData},
+		"NaN, evaluated, success": {"noData: evaluate, successCondition: 'isNaN(result) || result >= 0.95'",
+			value(math.NaN()), model.VerdictSuccessful},
+		"NaN, evaluated, neither": {"noData: evaluate, " + strings.Replace(both, "0.5'", "0.95'", 1),
+			value(math.NaN()), model.VerdictInconclusive},
+		"NaN, evaluated, failed":         {"noData: evaluate, successCondition: 'result >= 0.95'", value(math.NaN()), model.VerdictFailed},
+		"no data counts as failure":      {"noData: fail, successCondition: 'result > 0'", value(nil), model.VerdictFailed},
+		"no data counts as pass":         {"noData: pass, successCondition: 'result > 0'", value(nil), model.VerdictSuccessful},
+		"no data counts as inconclusive": {"noData: inconclusive, successCondition: 'result > 0'", value(nil), model.VerdictInconclusive},
+		"down": {both, func(rollout.Query) (rollout.Response, error) {
+			return rollout.Response{}, errors.New("down")
+		}, model.VerdictError},
+		"not a boolean": {"successCondition: 'result + 1'", value(1.0), model.VerdictError},
+		"another type":  {"successCondition: 'result > 1'", value("text"), model.VerdictError},
+		"text":          {`successCondition: 'result == "It worked!"'`, value("It worked!"), model.VerdictSuccessful},
+		"default": {"noData: evaluate, successCondition: 'default(result, 0) == 0'",
+			value(nil), model.VerdictSuccessful},
 		"asFloat":                         {"successCondition: 'asFloat(result) > 1'", value("1.5"), model.VerdictSuccessful},
 		"compared with the stable cohort": {"failureCondition: 'result > 2 * stable'", value(1.0), model.VerdictSuccessful},
 	} {
@@ -60,8 +70,10 @@ func TestMeasure_Verdicts(t *testing.T) {
 			withController(t, func(w *world) {
 				w.createFlag("f")
 				w.setProvider(c.response)
-				id := w.startRollout("name: p\nflag: f\ntarget: {variant: \"on\"}\nsteps: [{setWeight: 10}, {hold: 1m}]\nanalysis: {background: {metrics: [{name: m, interval: 5s, " +
-					c.conditions + `, web: {url: "http://w/{{args.cohort}}"}}]}}` + "\n")
+				id := w.startRollout(
+					"name: p\nflag: f\ntarget: {variant: \"on\"}\nsteps: [{setWeight: 10}, {hold: 1m}]\nanalysis: {background: {metrics: [{name: m, interval: 5s, " +
+						c.conditions + `, web: {url: "http://w/{{args.cohort}}"}}]}}` + "\n",
+				)
 				w.advanceTime(2 * time.Second)
 				require.Equal(t, c.want, w.rollout(id).Runs[0].Metrics[0].Last[0].Verdict, "%+v", w.rollout(id).Runs[0].Metrics[0].Last[0])
 			})
@@ -76,7 +88,10 @@ func TestCondition_ExplainsEvaluationError(t *testing.T) {
 		value     any
 		want      string
 	}{
-		"a list":              {"result > 0.05", []float64{0.01}, "result > 0.05 does not evaluate to a boolean: result is a list of 1 number, [0.01]; write result[0]"},
+		"a list": {
+			"result > 0.05", []float64{0.01},
+			"result > 0.05 does not evaluate to a boolean: result is a list of 1 number, [0.01]; write result[0]",
+		},
 		"a longer one":        {"result > 0.05", []float64{1, 2}, "a list of 2 numbers"},
 		"beside the stable":   {"result > 2 * stable", []float64{1}, "write result[0]; stable is a list of 1 number, [1]; write stable[0]"},
 		"text":                {"result > 0.05", "0.01", `result is a string, "0.01"; write asFloat(result)`},
@@ -90,8 +105,10 @@ func TestCondition_ExplainsEvaluationError(t *testing.T) {
 			withController(t, func(w *world) {
 				w.createFlag("f")
 				w.setProvider(func(rollout.Query) (rollout.Response, error) { return rollout.Response{Value: c.value}, nil })
-				id := w.startRollout("name: p\nflag: f\ntarget: {variant: \"on\"}\nsteps: [{setWeight: 10}, {hold: 1h}]\nanalysis: {background: {metrics: [{name: m, interval: 5s, " +
-					"failureCondition: '" + c.condition + `', web: {url: "http://w/{{args.cohort}}"}}]}}` + "\n")
+				id := w.startRollout(
+					"name: p\nflag: f\ntarget: {variant: \"on\"}\nsteps: [{setWeight: 10}, {hold: 1h}]\nanalysis: {background: {metrics: [{name: m, interval: 5s, " +
+						"failureCondition: '" + c.condition + `', web: {url: "http://w/{{args.cohort}}"}}]}}` + "\n",
+				)
 				w.advanceTime(2 * time.Second)
 				require.Contains(t, w.rollout(id).Runs[0].Metrics[0].Last[0].Detail, c.want)
 				w.advanceTime(2 * time.Minute)
@@ -123,8 +140,11 @@ func TestMeasure_PartialResponseIsNotSuccess(t *testing.T) {
 				w.setProvider(func(rollout.Query) (rollout.Response, error) {
 					return rollout.Response{Value: []float64{c.rate}, Raw: fmt.Append(nil, c.rate), Partial: "eu-west is unavailable"}, nil
 				})
-				id := w.startRollout("name: p\nflag: f\ntarget: {variant: \"on\"}\nsteps: [{setWeight: 10}, {hold: 1h}]\nanalysis: {background: {metrics: [{name: m, interval: 5s, " +
-					c.more + `successCondition: 'result[0] < 0.05', prometheus: {address: "http://p", query: "{{args.cohort}}"}}]}}` + "\n")
+				id := w.startRollout(
+					"name: p\nflag: f\ntarget: {variant: \"on\"}\nsteps: [{setWeight: 10}, {hold: 1h}]\nanalysis: {background: {metrics: [{name: m, interval: 5s, " +
+						c.more + `successCondition: 'result[0] < 0.05', prometheus: {address: "http://p", query: "{{args.cohort}}"}}]}}` +
+						"\n",
+				)
 				w.advanceTime(10 * time.Second)
 				first := w.rollout(id).Runs[0].Metrics[0].Last[0]
 				require.Equal(t, c.want, first.Verdict)
@@ -167,8 +187,10 @@ func TestMeasure_WarnsAboutFirstOfSeveralSeries(t *testing.T) {
 			withController(t, func(w *world) {
 				w.createFlag("f")
 				w.setProvider(constantProvider(c.value...))
-				id := w.startRollout("name: p\nflag: f\ntarget: {variant: \"on\"}\nsteps: [{setWeight: 10}, {hold: 1m}]\nanalysis: {background: {metrics: [{name: m, interval: 5s, failureCondition: '" +
-					c.condition + `', prometheus: {address: "http://p", query: "` + c.query + `"}}]}}` + "\n")
+				id := w.startRollout(
+					"name: p\nflag: f\ntarget: {variant: \"on\"}\nsteps: [{setWeight: 10}, {hold: 1m}]\nanalysis: {background: {metrics: [{name: m, interval: 5s, failureCondition: '" +
+						c.condition + `', prometheus: {address: "http://p", query: "` + c.query + `"}}]}}` + "\n",
+				)
 				w.advanceTime(2 * time.Second)
 				last := w.rollout(id).Runs[0].Metrics[0].Last[0]
 				require.Equal(t, model.VerdictSuccessful, last.Verdict)
@@ -231,19 +253,32 @@ func TestParsePlan_ReportsInvalidFields(t *testing.T) {
 	metric := base + "steps: [{setWeight: 10}, {hold: 1m}]\nanalysis: {background: {metrics: [{name: m, interval: 5s, %s}]}}\n"
 	with := func(m string) string { return strings.Replace(metric, "%s", m, 1) }
 	for name, c := range map[string]struct{ plan, field, words string }{
-		"an unknown field":     {base + "stepz: []\n", "/stepz", "no such field"},
-		"a deep unknown field": {with(`failureCondition: "result > 1", prometheus: {address: "http://p", query: "{{args.cohort}}", q: 1}`), "/analysis/background/metrics/0/prometheus/q", "no such field"},
-		"a share":              {base + "steps: [{setWeight: 120}, {hold: 1m}]\nanalysis: none\n", "/steps/0/setWeight", "from 0 to 100"},
-		"a span":               {base + "steps: [{setWeight: 10}, {hold: tomorrow}]\nanalysis: none\n", "/steps/1/hold", "invalid duration"},
+		"an unknown field": {base + "stepz: []\n", "/stepz", "no such field"},
+		"a deep unknown field": {with(`failureCondition: "result > 1", prometheus: {address: "http://p", query: "{{args.cohort}}", q: 1}`),
+			"/analysis/background/metrics/0/prometheus/q", "no such field"},
+		"a share": {base + "steps: [{setWeight: 120}, {hold: 1m}]\nanalysis: none\n", "/steps/0/setWeight", "from 0 to 100"},
+		"a span": {base + "steps: [{setWeight: 10}, {hold: tomorrow}]\nanalysis: none\n",
+			"/steps/1/hold", "invalid duration"},
 		// An outcomes provider refers to a metric, not to an event.
-		"outcomes":              {with("outcomes: {event: failed}"), "/analysis/background/metrics/0/outcomes/event", "no such field"},
-		"early promotion":       {base + "steps: [{setWeight: 10}, {hold: 1m}]\nanalysis: none\nearlyPromote: true\n", "/earlyPromote", "no analysis.background"},
-		"early, without end":    {strings.Replace(with(`failureCondition: "result > 1", prometheus: {address: "http://p", query: "{{args.cohort}}"}`), "analysis:", "earlyPromote: true\nanalysis:", 1), "/analysis/background/metrics/0", "consecutiveSuccessLimit or count"},
-		"a receiver":            {base + "steps: [{setWeight: 10}, {hold: 1m}]\nanalysis: none\nnotify: [releases]\n", "/notify/0", "webhook:NAME"},
-		"a condition":           {with(`failureCondition: "result >", prometheus: {address: "http://p", query: "{{args.cohort}}"}`), "/analysis/background/metrics/0/failureCondition", "does not compile"},
-		"an unknown name in it": {with(`failureCondition: "rezult > 1", prometheus: {address: "http://p", query: "{{args.cohort}}"}`), "/analysis/background/metrics/0/failureCondition", "does not compile"},
-		"an argument":           {with(`failureCondition: "result > 1", prometheus: {address: "http://p", query: "{{args.cohort}}{{args.shop}}"}`), "/analysis/background/metrics/0", `the argument "shop" is not defined`},
-		"a number in quotes":    {with(`failureLimit: "1"`), "/analysis/background/metrics/0/failureLimit", "must be a whole number without quotes"},
+		"outcomes": {with("outcomes: {event: failed}"), "/analysis/background/metrics/0/outcomes/event", "no such field"},
+		"early promotion": {base + "steps: [{setWeight: 10}, {hold: 1m}]\nanalysis: none\nearlyPromote: true\n",
+			"/earlyPromote", "no analysis.background"},
+		"early, without end": {
+			strings.Replace(with(`failureCondition: "result > 1", prometheus: {address: "http://p", query: "{{args.cohort}}"}`),
+				"analysis:", "earlyPromote: true\nanalysis:", 1), "/analysis/background/metrics/0", "consecutiveSuccessLimit or count",
+		},
+		"a receiver": {base + "steps: [{setWeight: 10}, {hold: 1m}]\nanalysis: none\nnotify: [releases]\n",
+			"/notify/0", "webhook:NAME"},
+		"a condition": {with(`failureCondition: "result >", prometheus: {address: "http://p", query: "{{args.cohort}}"}`),
+			"/analysis/background/metrics/0/failureCondition", "does not compile"},
+		"an unknown name in it": {with(`failureCondition: "rezult > 1", prometheus: {address: "http://p", query: "{{args.cohort}}"}`),
+			"/analysis/background/metrics/0/failureCondition", "does not compile"},
+		"an argument": {
+			with(`failureCondition: "result > 1", prometheus: {address: "http://p", query: "{{args.cohort}}{{args.shop}}"}`),
+			"/analysis/background/metrics/0", `the argument "shop" is not defined`,
+		},
+		"a number in quotes": {with(`failureLimit: "1"`), "/analysis/background/metrics/0/failureLimit",
+			"must be a whole number without quotes"},
 		"a fraction":            {with(`failureLimit: 1.5`), "/analysis/background/metrics/0/failureLimit", "must be a whole number"},
 		"a span without a unit": {with(`initialDelay: 30`), "/analysis/background/metrics/0/initialDelay", "with its unit, such as 30s"},
 		"a number for a text":   {strings.Replace(base, "name: p", "name: 2026", 1), "/name", "must be a string; put it in quotes"},

@@ -42,11 +42,14 @@ const (
 )
 
 var severities = map[string]Severity{
-	"flag.killed": Critical, "rollout.aborted": Critical, "rollout.rolled_back": Critical, "promotion.rolled_back": Critical, "change.rolled_back": Critical,
+	"flag.killed": Critical, "rollout.aborted": Critical, "rollout.rolled_back": Critical,
+	"promotion.rolled_back": Critical, "change.rolled_back": Critical,
 	"change.overridden": Critical, "environment.changed_in_emergency": Critical, eventGuardrailFailed: Critical,
-	"guard.failed": Critical, "guard.reverted": Critical, "guard.conflict": Critical, "guard.no-data": Warning, "guard.inconclusive": Warning,
+	"guard.failed": Critical, "guard.reverted": Critical, "guard.conflict": Critical,
+	"guard.no-data": Warning, "guard.inconclusive": Warning,
 	"flag.deleted": Warning, "segment.deleted": Warning, "environment.deleted": Warning, "tenant.deleted": Warning,
-	"rollout.paused": Warning, "rollout.inconclusive": Warning, "rollout.no-data": Warning, "rollout.stalled": Warning, "rollout.frozen": Warning,
+	"rollout.paused": Warning, "rollout.inconclusive": Warning, "rollout.no-data": Warning,
+	"rollout.stalled": Warning, "rollout.frozen": Warning,
 	"rollout.overridden": Warning, "environment.reverted": Warning, "change.failed": Warning, "promotion.failed": Warning,
 	"environment.frozen": Warning, "flag.frozen": Warning, "tenant.frozen": Warning, "cluster.frozen": Warning,
 }
@@ -56,20 +59,27 @@ func SeverityOf(eventType string) Severity { return severities[eventType] }
 
 // eventActions maps the action of an audit verb to the action of its event type. An unlisted action is used unchanged.
 var eventActions = map[string]string{
-	"create": "created", "put": "changed", "delete": "deleted", "restore": "restored", "enable": "enabled", "disable": "disabled", "archive": "archived",
-	"unarchive": "unarchived", "kill": "killed", "unkill": "unkilled", "freeze": "frozen", "unfreeze": "unfrozen", "policy": "policy_changed",
-	"order": "reordered", "budget": "budget_changed", "break-glass": "changed_in_emergency", "open": "opened", "edit": "edited", "validate": "validated",
-	"approve": "approved", "request-changes": "sent_back", "reject": "rejected", "schedule": "scheduled", "cancel": "cancelled", "apply": "applied",
+	"create": "created", "put": "changed", "delete": "deleted", "restore": "restored",
+	"enable": "enabled", "disable": "disabled", "archive": "archived",
+	"unarchive": "unarchived", "kill": "killed", "unkill": "unkilled", "freeze": "frozen",
+	"unfreeze": "unfrozen", "policy": "policy_changed",
+	"order": "reordered", "budget": "budget_changed", "break-glass": "changed_in_emergency",
+	"open": "opened", "edit": "edited", "validate": "validated",
+	"approve": "approved", "request-changes": "sent_back", "reject": "rejected",
+	"schedule": "scheduled", "cancel": "cancelled", "apply": "applied",
 	"commit": "changed", "execute": "executed", "fail": "failed", "rollback": "rolled_back", "rollback-requested": "rollback_requested",
-	"override": "overridden", "start": "started", "pause": "paused", "resume": "resumed", "ship": "shipped", "keep": "kept", "drop": "dropped",
+	"override": "overridden", "start": "started", "pause": "paused", "resume": "resumed",
+	"ship": "shipped", "keep": "kept", "drop": "dropped",
 	"move": "moved", "revoke": "revoked", "bootstrap": "created", "members": "changed", "guardrail-failed": "guardrail_failed",
 	"revert": "reverted", "offboard": "offboarded", "update": "changed", "request-review": "review_requested",
 }
 
 // silentVerbs are audit verbs that cause no notification: sign-ins, periodic measurements, the firing of a trigger, whose effects
 // have their own events, and the tests and re-encryption of notification targets.
-var silentVerbs = []string{"session.open", "session.close", "person.sign-in", "experiment.outcomes", "environment.budget-measured", "trigger.fire",
-	"notification.test", "notification.reencrypt"}
+var silentVerbs = []string{
+	"session.open", "session.close", "person.sign-in", "experiment.outcomes", "environment.budget-measured", "trigger.fire",
+	"notification.test", "notification.reencrypt",
+}
 
 // KnownEvent reports whether a pattern such as flag.killed, flag.* or *.frozen matches at least one event type.
 func KnownEvent(pattern string) bool {
@@ -77,9 +87,11 @@ func KnownEvent(pattern string) bool {
 }
 
 // rolloutEventTypes lists the event types of a rollout's history, and the type for aborting all rollouts of an environment.
-var rolloutEventTypes = []string{fsm.NotificationStarted, fsm.NotificationInconclusive, fsm.NotificationNoData, fsm.NotificationFrozen, fsm.NotificationOverridden,
+var rolloutEventTypes = []string{
+	fsm.NotificationStarted, fsm.NotificationInconclusive, fsm.NotificationNoData, fsm.NotificationFrozen, fsm.NotificationOverridden,
 	"rollout.step", "rollout.holding", "rollout.paused", "rollout.resumed", "rollout.approved", "rollout.aborted", "rollout.rolled_back",
-	"rollout.completed", "rollout.superseded", "rollout.stalled", "rollout.caught_up", "rollout.dismissed", "rollout.kill-all"}
+	"rollout.completed", "rollout.superseded", "rollout.stalled", "rollout.caught_up", "rollout.dismissed", "rollout.kill-all",
+}
 
 // eventTypes returns all event types. Most are derived from audit verbs.
 func eventTypes() []string {
@@ -105,7 +117,8 @@ func eventTypes() []string {
 // audit event for that object, which is reported as an ordinary change of the object.
 func eventTypeOf(row *model.Audit) string {
 	noun, verb, _ := strings.Cut(row.Verb, ".")
-	if kind, _, _ := strings.Cut(row.Target, "/"); kind != noun && (kind == string(model.ObjectFlag) || kind == string(model.ObjectSegment)) {
+	if kind, _, _ := strings.Cut(row.Target, "/"); kind != noun &&
+		(kind == string(model.ObjectFlag) || kind == string(model.ObjectSegment)) {
 		noun, verb = kind, "put"
 		if row.After == "" {
 			verb = "delete"
@@ -172,14 +185,20 @@ func eventsOfVerb(state *fsm.State, row *model.Audit) []*Event {
 
 // eventOf converts an audit event that is not about a rollout.
 func eventOf(state *fsm.State, row *model.Audit) *Event {
-	return &Event{Type: eventTypeOf(row), Subject: row.Target, Tenant: row.Tenant, Environment: row.Environment, Reason: reasonOf(state, row),
+	return &Event{
+		Type:        eventTypeOf(row),
+		Subject:     row.Target,
+		Tenant:      row.Tenant,
+		Environment: row.Environment,
+		Reason:      reasonOf(state, row),
 		Tags: func() []string {
 			env, ok := state.Environment(row.Tenant, row.Environment)
 			if kind, key, _ := strings.Cut(row.Target, "/"); ok && kind == string(model.ObjectFlag) {
 				return tagsOf(env, key)
 			}
 			return nil
-		}}
+		},
+	}
 }
 
 // reasonOf returns the reason of an audit event. For a failed change request the audit event has only error codes, so the message comes
@@ -191,7 +210,8 @@ func reasonOf(state *fsm.State, row *model.Audit) string {
 			return clip(fsm.Reword(c.Cause))
 		}
 	}
-	reasons := slices.DeleteFunc(append([]string{clip(row.Reason)}, shipWarnings(state, row)...), func(text string) bool { return text == "" })
+	reasons := slices.DeleteFunc(append([]string{clip(row.Reason)}, shipWarnings(state, row)...),
+		func(text string) bool { return text == "" })
 	return strings.Join(reasons, "; ")
 }
 
@@ -202,7 +222,8 @@ func shipWarnings(state *fsm.State, row *model.Audit) (warnings []string) {
 	if !ok {
 		return nil
 	}
-	if key, ok := strings.CutPrefix(row.Target, model.OwnerExperiment); ok && row.Verb == (fsm.TransitionExperiment{Move: model.ExperimentShip}).Verb() {
+	if key, ok := strings.CutPrefix(row.Target, model.OwnerExperiment); ok &&
+		row.Verb == (fsm.TransitionExperiment{Move: model.ExperimentShip}).Verb() {
 		if x, found := env.Experiment(key); found {
 			results := experiment.Of(x, row.At)
 			return []string{results.ShipWarning(x.Winner)}

@@ -12,11 +12,17 @@ import (
 func TestEventOf_FailedChangeCarriesTheErrorMessage(t *testing.T) {
 	f := newMatrixFixture(t)
 	flag := matrixFlag("new")
-	id := f.openChange(fsm.OpenChange{Scope: matrixEnv, Title: "serve new", Commands: []fsm.Command{fsm.PutFlag{Scope: matrixEnv, Flag: flag}}})
+	id := f.openChange(fsm.OpenChange{
+		Scope: matrixEnv, Title: "serve new", Commands: []fsm.Command{fsm.PutFlag{Scope: matrixEnv, Flag: flag}},
+	})
 	due := f.state().Now() + 60_000
 	f.mustApply(fsm.TransitionChange{Scope: matrixEnv, ID: id, Move: fsm.ChangeActionApprove},
-		fsm.TransitionChange{Scope: matrixEnv, ID: id, Move: fsm.ChangeActionSchedule, At: due}, fsm.DeleteFlag{Scope: matrixEnv, Key: flag.Key})
-	p := &fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem}, At: due, Command: f.encode(fsm.TransitionChange{Scope: matrixEnv, ID: id, Move: fsm.ChangeActionDue})}
+		fsm.TransitionChange{Scope: matrixEnv, ID: id, Move: fsm.ChangeActionSchedule, At: due},
+		fsm.DeleteFlag{Scope: matrixEnv, Key: flag.Key})
+	p := &fsm.Proposal{
+		Actor: model.Actor{Kind: model.ActorSystem}, At: due,
+		Command: f.encode(fsm.TransitionChange{Scope: matrixEnv, ID: id, Move: fsm.ChangeActionDue}),
+	}
 	require.NoError(t, f.store.Apply([]fsm.Entry{{Index: f.state().Index() + 1, Term: 1, Data: p.Encode()}})[0].Err)
 
 	seq, _ := f.state().AuditHead()

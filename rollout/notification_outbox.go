@@ -199,7 +199,8 @@ func (o *outbox) send(to string) {
 		if x.Through > 0 {
 			continue
 		}
-		o.controller.Logger.Warn("a notification could not be delivered and will be sent again", "receiver", to, "notice", n.ID, "error", err)
+		o.controller.Logger.Warn("a notification could not be delivered and will be sent again",
+			"receiver", to, "notice", n.ID, "error", err)
 		changed := o.awaitRetry(to, version, retryDelay(pause, err))
 		if pause = min(2*pause, maxBackoff); changed {
 			pause = initialBackoff

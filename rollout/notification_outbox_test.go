@@ -53,7 +53,8 @@ func (r *fakeReceiver) respondWith(respond func(n *fsm.Notification) error) {
 	r.respond = respond
 }
 
-// receivedKinds returns the types of the received notifications, deduplicated by ID in order of first arrival, and the number of duplicates.
+// receivedKinds returns the types of the received notifications, deduplicated by ID in order of first arrival, and the number of
+// duplicates.
 func (r *fakeReceiver) receivedKinds() (kinds []string, repeats int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -69,7 +70,9 @@ func (r *fakeReceiver) receivedKinds() (kinds []string, repeats int) {
 	return kinds, repeats
 }
 
-var completedRolloutEvents = []string{"rollout.started", "rollout.holding", "rollout.step", "rollout.holding", "rollout.step", "rollout.completed"}
+var completedRolloutEvents = []string{
+	"rollout.started", "rollout.holding", "rollout.step", "rollout.holding", "rollout.step", "rollout.completed",
+}
 
 func refuseConnection(*fsm.Notification) error { return errors.New("connection refused") }
 
@@ -219,7 +222,9 @@ func TestOutbox_DropsQueueOfGoneReceiver(t *testing.T) {
 }
 
 func TestOutbox_HonorsRetryAfter(t *testing.T) {
-	for asks, gets := range map[time.Duration]time.Duration{20 * time.Minute: 20 * time.Minute, 48 * time.Hour: time.Hour, time.Millisecond: 0} {
+	for asks, gets := range map[time.Duration]time.Duration{
+		20 * time.Minute: 20 * time.Minute, 48 * time.Hour: time.Hour, time.Millisecond: 0,
+	} {
 		withReceiver(t, func(w *world, b *fakeReceiver) {
 			b.respondWith(func(*fsm.Notification) error {
 				return &rollout.RetryAfterError{For: asks, Err: errors.New("it answers 503")}

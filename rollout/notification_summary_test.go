@@ -51,7 +51,9 @@ func TestNotifier_DescribesAndLinksRollouts(t *testing.T) {
 
 		require.Contains(t, c.newestNotification(t, "rollout.started").Summary, " started the rollout at ")
 		got := c.newestNotification(t, "rollout.rolled_back")
-		require.Regexp(t, `^Rolled back automatically\. errors was 0\.4, above its limit of 0\.05\. It stopped at \d+ %, and no longer serves “on”\.$`, got.Summary)
+		require.Regexp(t,
+			`^Rolled back automatically\. errors was 0\.4, above its limit of 0\.05\. It stopped at \d+ %, and no longer serves “on”\.$`,
+			got.Summary)
 		require.Equal(t, "errors was 0.4, above its limit of 0.05.", sentence.Rollout(w.rollout(id), sentence.Hindrances{}))
 		require.Equal(t, "https://example.com/flags/ui/?env=dev&rollout="+id+"&tenant="+dev.Tenant, got.URL)
 	})
@@ -65,7 +67,8 @@ func TestNotifier_DescribesGuards(t *testing.T) {
 		w.advanceTime(10 * time.Second)
 		w.setProvider(constantProvider(0.5))
 		w.advanceTime(10 * time.Second)
-		require.Equal(t, "The change is reverted if a metric fails within 1 min of the write.", c.newestNotification(t, "guard.started").Summary)
+		require.Equal(t, "The change is reverted if a metric fails within 1 min of the write.",
+			c.newestNotification(t, "guard.started").Summary)
 		got := c.newestNotification(t, "guard.reverted")
 		require.Equal(t, "A metric failed, so the change was reverted. errors was 0.5, above its limit of 0.05.", got.Summary)
 		require.Empty(t, got.URL)

@@ -51,9 +51,11 @@ func (n *changeNotifier) listeners(state *fsm.State, row *model.Audit, e *Event)
 // subscribes reports whether an event passes all filters of a target.
 func subscribes(s *fsm.NotificationSettings, e *Event, owners func() []string) bool {
 	passes := func(patterns []string, text string) bool {
-		return len(patterns) == 0 || text != "" && slices.ContainsFunc(patterns, func(pattern string) bool { return model.MatchKey(pattern, text) })
+		return len(patterns) == 0 ||
+			text != "" && slices.ContainsFunc(patterns, func(pattern string) bool { return model.MatchKey(pattern, text) })
 	}
-	return passes(s.Events, e.Type) && passes(s.Environments, e.Environment) && int(SeverityOf(e.Type)) >= slices.Index(Severities, s.Severity) &&
+	return passes(s.Events, e.Type) && passes(s.Environments, e.Environment) &&
+		int(SeverityOf(e.Type)) >= slices.Index(Severities, s.Severity) &&
 		(len(s.Owners) == 0 || slices.ContainsFunc(owners(), func(owner string) bool { return slices.Contains(s.Owners, owner) }))
 }
 

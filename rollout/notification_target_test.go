@@ -67,7 +67,9 @@ func withTargets(t *testing.T, test func(w *world, b *fakeTargetReceiver)) {
 func (w *world) addTarget(queue, behaviour string, settings fsm.NotificationSettings) {
 	tenant, key, _ := strings.Cut(queue, "/")
 	settings.Format = "slack"
-	w.mustApply(fsm.PutNotificationTarget{Tenant: tenant, Key: key, Create: true, Settings: &settings, URL: &fsm.Encrypted{KeyID: "k", Data: behaviour}})
+	w.mustApply(fsm.PutNotificationTarget{
+		Tenant: tenant, Key: key, Create: true, Settings: &settings, URL: &fsm.Encrypted{KeyID: "k", Data: behaviour},
+	})
 }
 
 func (w *world) deliveries(key string) []fsm.Delivery {
@@ -77,7 +79,8 @@ func (w *world) deliveries(key string) []fsm.Delivery {
 }
 
 func ownedFlagCommand(t *testing.T, key, owner string) fsm.PutFlag {
-	f, err := evaluator.DecodeFlag(fmt.Appendf(nil, `{"key":%q,"owner":%q,"type":"boolean","enabled":true,"variants":[{"key":"on","value":true},
+	f, err := evaluator.DecodeFlag(fmt.Appendf(nil,
+		`{"key":%q,"owner":%q,"type":"boolean","enabled":true,"variants":[{"key":"on","value":true},
 		{"key":"off","value":false}],"off":"off","default":{"variant":"off"}}`, key, owner))
 	require.NoError(t, err)
 	return fsm.PutFlag{Scope: dev, Flag: f}
@@ -96,7 +99,12 @@ func TestTargets_FilterByOwner(t *testing.T) {
 			env, _ := w.store.State().Environment(dev.Tenant, scope)
 			return env.Changes()[0].ID
 		}
-		w.mustApply(fsm.Batch{Scope: dev, Commands: []fsm.Command{ownedFlagCommand(t, "f", "a"), ownedFlagCommand(t, "g", "b"), ownedFlagCommand(t, "h", "b"), ownedFlagCommand(t, "free", "")}})
+		w.mustApply(fsm.Batch{
+			Scope: dev, Commands: []fsm.Command{
+				ownedFlagCommand(t, "f", "a"), ownedFlagCommand(t, "g", "b"),
+				ownedFlagCommand(t, "h", "b"), ownedFlagCommand(t, "free", ""),
+			},
+		})
 		expect("a batch lists only the owner's changes", "flag.created", "changes")
 
 		w.mustApply(fsm.Kill{Scope: dev, Key: "h", Reason: "errors"})
@@ -145,8 +153,11 @@ func TestTargets_FilterByTenantEventEnvironmentAndSeverity(t *testing.T) {
 		w.mustApply(fsm.CreateEnvironment{Tenant: "acme", Environment: "qa"})
 		w.addTarget("default/late", "ok", fsm.NotificationSettings{})
 		w.advanceTime(3 * time.Second)
-		for queue, want := range map[string]string{"acme/all": "environment.created", "default/dev": "flag.created flag.killed", "default/staging": "",
-			"default/events": strings.Repeat("notification.created ", 3) + "flag.created notification.created", "default/critical": "flag.killed", "default/late": ""} {
+		for queue, want := range map[string]string{
+			"acme/all": "environment.created", "default/dev": "flag.created flag.killed", "default/staging": "",
+			"default/events": strings.Repeat("notification.created ", 3) +
+				"flag.created notification.created", "default/critical": "flag.killed", "default/late": "",
+		} {
 			require.Equal(t, want, b.takeKinds(queue), queue)
 		}
 	})
@@ -176,9 +187,11 @@ func TestTargets_RecordAttemptsAndRetryAfterRepair(t *testing.T) {
 		w.advanceTime(10 * time.Minute)
 		got := w.deliveries("chat")
 		require.Len(t, got, 2)
-		require.Equal(t, []any{"flag.created", "retrying", 503, "the receiver returned 503"}, []any{got[0].Kind, got[0].Result, got[0].Attempt.Status, got[0].Error})
+		require.Equal(t, []any{"flag.created", "retrying", 503, "the receiver returned 503"},
+			[]any{got[0].Kind, got[0].Result, got[0].Attempt.Status, got[0].Error})
 		require.Greater(t, got[0].Attempt.Count, uint32(10))
-		require.Equal(t, []any{"notification.test", "failed", uint32(1)}, []any{got[1].Kind, got[1].Result, got[1].Attempt.Count}, "a test skips the queue, and is not retried")
+		require.Equal(t, []any{"notification.test", "failed", uint32(1)}, []any{got[1].Kind, got[1].Result, got[1].Attempt.Count},
+			"a test skips the queue, and is not retried")
 
 		b.respondWith(refuseConnection)
 		w.mustApply(fsm.PutNotificationTarget{Tenant: dev.Tenant, Key: "chat", URL: &fsm.Encrypted{KeyID: "k", Data: "ok"}})
@@ -217,7 +230,9 @@ func TestTargets_LargeWriteIsQueuedOnceAcrossLeaderFailures(t *testing.T) {
 					commands = append(commands, fsm.Kill{Scope: dev, Key: fmt.Sprint("team", i), Reason: strings.Repeat("<", 300)})
 				}
 				for i := range 2 * teams {
-					w.addTarget(fmt.Sprint("default/pair", i), "ok", fsm.NotificationSettings{Owners: []string{fmt.Sprint("team", i%teams), fmt.Sprint("team", (i+1+i/teams)%teams)}})
+					w.addTarget(fmt.Sprint("default/pair", i), "ok", fsm.NotificationSettings{
+						Owners: []string{fmt.Sprint("team", i%teams), fmt.Sprint("team", (i+1+i/teams)%teams)},
+					})
 				}
 				w.advanceTime(3 * time.Second)
 				w.mu.Lock()

@@ -12,7 +12,8 @@ import (
 	"github.com/hoistflags/hoist/internal/phrase"
 )
 
-// diffOf returns the first lines of the diff of the items that a receiver sees, as "hoist apply" prints them, and whether there may be more.
+// diffOf returns the first lines of the diff of the items that a receiver sees, as "hoist apply" prints them, and whether there may be
+// more.
 func diffOf(write *fsm.WriteEffect, view *receiverView) (lines []string, more bool) {
 	for _, node := range write.WrittenNodes() {
 		var own, owners []string

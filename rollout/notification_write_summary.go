@@ -62,7 +62,9 @@ func (s summarizer) summaryFor(to string, events []*Event) writeSummary {
 
 func mayHaveEffect(subject string) bool {
 	kind, _, _ := strings.Cut(subject, "/")
-	return slices.Contains([]model.ObjectKind{model.ObjectFlag, model.ObjectSegment, model.ObjectChange, model.ObjectExperiment, model.ObjectRoute}, model.ObjectKind(kind))
+	return slices.Contains([]model.ObjectKind{
+		model.ObjectFlag, model.ObjectSegment, model.ObjectChange, model.ObjectExperiment, model.ObjectRoute,
+	}, model.ObjectKind(kind))
 }
 
 // withinBudget returns the result of describe, or a summary that admits its absence if describe panics or exceeds the time that is left.
@@ -99,11 +101,15 @@ func (s summarizer) describe(view *receiverView) (out writeSummary) {
 		return writeSummary{text: otherwise}
 	}
 	hidden := false
-	e := effect.Describe(write, effect.Options{Limit: maxExaminedFlags, Now: time.UnixMilli(s.row.At), Visible: func(f fsm.AffectedFlag) bool {
-		visible := view.shows(flagNode(f.Key), f.Owners, f.Through)
-		hidden = hidden || !visible
-		return visible
-	}})
+	e := effect.Describe(write, effect.Options{
+		Limit: maxExaminedFlags,
+		Now:   time.UnixMilli(s.row.At),
+		Visible: func(f fsm.AffectedFlag) bool {
+			visible := view.shows(flagNode(f.Key), f.Owners, f.Through)
+			hidden = hidden || !visible
+			return visible
+		},
+	})
 	switch out.text = e.Summary; {
 	case hidden && e.Summary == effect.None:
 		out.text = "No user is affected through the flags that this receiver follows."

@@ -15,7 +15,8 @@ import (
 )
 
 func putBooleanCommand(t *testing.T, key, more string) fsm.PutFlag {
-	f, err := evaluator.DecodeFlag([]byte(`{"key":"` + key + `","type":"boolean","variants":[{"key":"on","value":true},{"key":"off","value":false}],
+	f, err := evaluator.DecodeFlag(
+		[]byte(`{"key":"` + key + `","type":"boolean","variants":[{"key":"on","value":true},{"key":"off","value":false}],
 		"off":"off","default":{"variant":"on"}` + more + `}`))
 	require.NoError(t, err)
 	return fsm.PutFlag{Scope: dev, Flag: f}
@@ -31,7 +32,9 @@ func TestNotifier_OneWriteMatchesEachOfItsEventTypes(t *testing.T) {
 			w.advanceTime(2 * time.Second)
 			got := c.newestNotification(t, kind)
 			require.Equal(t, 1, got.Count)
-			require.Equal(t, []string{"flag f: enabled true → false", "flag f: archived false → true", "flag f: description changed"}, got.Diff)
+			require.Equal(t, []string{
+				"flag f: enabled true → false", "flag f: archived false → true", "flag f: description changed",
+			}, got.Diff)
 		})
 	}
 }
@@ -73,8 +76,14 @@ func TestNotifier_LimitsEffectToReceiversPart(t *testing.T) {
 		w.addTarget(dev.Tenant+"/web", "ok", fsm.NotificationSettings{Owners: []string{"web"}})
 		w.advanceTime(2 * time.Second)
 		c.subscribeTo(func(e *rollout.Event) bool { return strings.Join(e.Tags(), "") == "web" })
-		w.mustApply(fsm.Batch{Scope: dev, Commands: []fsm.Command{fsm.PutSegment{Scope: dev, Segment: &evaluator.Segment{Key: "vip", Owner: "sales", Include: []string{"ann"}}},
-			putBooleanCommand(t, "ours", `,"owner":"web","tags":["web"],"name":"Ours"`+rules), putBooleanCommand(t, "theirs", `,"owner":"ads","name":"Theirs"`+rules)}})
+		w.mustApply(fsm.Batch{
+			Scope: dev, Commands: []fsm.Command{
+				fsm.PutSegment{Scope: dev, Segment: &evaluator.Segment{Key: "vip", Owner: "sales", Include: []string{"ann"}}},
+				putBooleanCommand(t, "ours", `,"owner":"web","tags":["web"],"name":"Ours"`+rules),
+				putBooleanCommand(t,
+					"theirs", `,"owner":"ads","name":"Theirs"`+rules),
+			},
+		})
 		w.advanceTime(2 * time.Second)
 		queue, ok := w.store.State().Receiver(w.store.State().NotificationTargets(dev.Tenant)[0].Queue())
 		require.True(t, ok)

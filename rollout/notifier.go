@@ -70,7 +70,8 @@ func (n *changeNotifier) runPass(now time.Time, state *fsm.State) time.Time {
 		every = cursorInterval
 	}
 	switch wait := every - now.Sub(n.lastProposed); {
-	case !listens && c.From == 0 || listens && c.From == c.Next || state.CheckSupported(c) != nil: // an older cluster starts notifying after its upgrade
+	case !listens && c.From == 0 || listens && c.From == c.Next || state.CheckSupported(c) != nil:
+		// an older cluster starts notifying after its upgrade
 		return now.Add(idle)
 	case wait > 0 && wait <= every:
 		return now.Add(wait)
@@ -105,7 +106,8 @@ func (n *changeNotifier) buildBatch(state *fsm.State) (next uint64, notification
 	rows := state.Audit(n.next-1, auditBatchSize)
 	lost := rows[0].Seq > n.next
 	if lost {
-		n.controller.Logger.Warn("too many changes at once to send to webhooks; the audit log has all of them", "changes", rows[0].Seq-n.next)
+		n.controller.Logger.Warn("too many changes at once to send to webhooks; the audit log has all of them",
+			"changes", rows[0].Seq-n.next)
 	}
 	n.effectDeadline = time.Now().Add(effectBudget)
 	for i := range rows {
@@ -136,7 +138,8 @@ func (n *changeNotifier) buildBatch(state *fsm.State) (next uint64, notification
 func sameWriteCount(rows []model.Audit) int {
 	first := &rows[0]
 	for i := range rows {
-		if r := &rows[i]; r.Index != first.Index || r.Tenant != first.Tenant || r.Environment != first.Environment || i > 0 && (hasOwnNotification(r) || hasOwnNotification(first)) {
+		if r := &rows[i]; r.Index != first.Index || r.Tenant != first.Tenant || r.Environment != first.Environment ||
+			i > 0 && (hasOwnNotification(r) || hasOwnNotification(first)) {
 			return i
 		}
 	}
@@ -153,7 +156,8 @@ func isRolloutEvent(r *model.Audit) bool {
 func estimateNotificationBytes(list []fsm.AddressedNotification) (bytes int) {
 	for _, t := range list {
 		n, by := &t.Notice, &t.Notice.Actor
-		bytes += 500 + len(n.Data) + len(n.Tenant) + len(n.Environment) + len(n.Subject) + 2*(len(by.ID)+len(by.Email)+len(by.Owner)) // escapes double the size
+		// escapes double the size
+		bytes += 500 + len(n.Data) + len(n.Tenant) + len(n.Environment) + len(n.Subject) + 2*(len(by.ID)+len(by.Email)+len(by.Owner))
 		for _, to := range t.To {
 			bytes += len(to) + 3
 		}
@@ -216,7 +220,11 @@ func newChangeNotification(state *fsm.State, row *model.Audit, events []*Event, 
 	for _, e := range events {
 		severity = max(severity, SeverityOf(e.Type))
 		if len(data.Changes) < most {
-			data.Changes = append(data.Changes, NotifiedChange{Type: e.Type, Subject: e.Subject, Reason: sanitize(e.Reason, maxReasonBytes)})
+			data.Changes = append(data.Changes, NotifiedChange{
+				Type:    e.Type,
+				Subject: e.Subject,
+				Reason:  sanitize(e.Reason, maxReasonBytes),
+			})
 		}
 	}
 	data.Severity, data.Count = severity.String(), len(events)
@@ -227,8 +235,16 @@ func newChangeNotification(state *fsm.State, row *model.Audit, events []*Event, 
 	if err != nil {
 		panic("rollout: cannot encode a notification: " + err.Error())
 	}
-	return fsm.Notification{Kind: lead.Type, At: row.At, Tenant: row.Tenant, Environment: row.Environment, Subject: lead.Subject, Revision: row.Index,
-		Actor: row.Actor, Data: encoded}
+	return fsm.Notification{
+		Kind:        lead.Type,
+		At:          row.At,
+		Tenant:      row.Tenant,
+		Environment: row.Environment,
+		Subject:     lead.Subject,
+		Revision:    row.Index,
+		Actor:       row.Actor,
+		Data:        encoded,
+	}
 }
 
 // notificationsForRollout returns the notifications that a plan would send for a rollout's audit event. It omits the receivers that the
@@ -244,8 +260,13 @@ func (n *changeNotifier) notificationsForRollout(state *fsm.State, row *model.Au
 		return nil
 	}
 	for _, notification := range env.NotificationsOf(r, row.Index) {
-		listeners := n.listeners(state, row, &Event{Type: notification.Kind, Subject: notification.Subject, Tenant: notification.Tenant, Environment: notification.Environment,
-			Tags: func() []string { return tagsOf(env, r.Flag) }})
+		listeners := n.listeners(state, row, &Event{
+			Type:        notification.Kind,
+			Subject:     notification.Subject,
+			Tenant:      notification.Tenant,
+			Environment: notification.Environment,
+			Tags:        func() []string { return tagsOf(env, r.Flag) },
+		})
 		listeners = slices.DeleteFunc(listeners, func(name string) bool { return slices.Contains(r.Plan().Receivers(), name) })
 		if len(listeners) > 0 {
 			out = append(out, fsm.AddressedNotification{To: listeners, Notice: notification})

@@ -55,7 +55,11 @@ func withSubscriber(t *testing.T, test func(w *world, c *subscriber)) {
 
 func TestNotifier_SendsEveryKindOfChange(t *testing.T) {
 	flag := func(w *world, more string) {
-		f, err := evaluator.DecodeFlag([]byte(`{"key":"f","type":"boolean","variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off","default":{"variant":"off"}` + more + `}`))
+		f, err := evaluator.DecodeFlag(
+			[]byte(
+				`{"key":"f","type":"boolean","variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off","default":{"variant":"off"}` +
+					more + `}`,
+			))
 		require.NoError(w.t, err)
 		w.mustApply(fsm.PutFlag{Scope: dev, Flag: f})
 	}
@@ -97,7 +101,11 @@ func TestNotifier_OneNotificationPerWrite(t *testing.T) {
 	withSubscriber(t, func(w *world, c *subscriber) {
 		var commands []fsm.Command
 		for i := range 50 {
-			f, err := evaluator.DecodeFlag(fmt.Appendf(nil, `{"key":"f%02d","type":"boolean","variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off","default":{"variant":"on"}}`, i))
+			f, err := evaluator.DecodeFlag(fmt.Appendf(
+				nil,
+				`{"key":"f%02d","type":"boolean","variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off","default":{"variant":"on"}}`,
+				i,
+			))
 			require.NoError(t, err)
 			commands = append(commands, fsm.PutFlag{Scope: dev, Flag: f})
 		}
@@ -136,7 +144,8 @@ func TestNotifier_SurvivesLeaderFailure(t *testing.T) {
 					}
 					seen[n.ID] = true
 				}
-				require.Equal(t, []string{"flag/f0", "flag/f1", "flag/f2", "flag/f3", "flag/f4"}, subjects, "killed at %d, after the entry: %v", killAt, post)
+				require.Equal(t, []string{"flag/f0", "flag/f1", "flag/f2", "flag/f3", "flag/f4"}, subjects,
+					"killed at %d, after the entry: %v", killAt, post)
 			})
 		}
 	}
@@ -235,7 +244,10 @@ func TestNotifier_OnlyFlagEventsHaveTags(t *testing.T) {
 	withSubscriber(t, func(w *world, c *subscriber) {
 		c.subscribeTo(func(e *rollout.Event) bool { return slices.Contains(e.Tags(), "payments") })
 		for _, tags := range []string{`[]`, `["payments"]`} {
-			f, err := evaluator.DecodeFlag([]byte(`{"key":"f` + fmt.Sprint(len(tags)) + `","type":"boolean","variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off","default":{"variant":"on"},"tags":` + tags + `}`))
+			f, err := evaluator.DecodeFlag(
+				[]byte(`{"key":"f` + fmt.Sprint(len(tags)) +
+					`","type":"boolean","variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off","default":{"variant":"on"},"tags":` +
+					tags + `}`))
 			require.NoError(t, err)
 			w.mustApply(fsm.PutFlag{Scope: dev, Flag: f})
 			w.mustApply(fsm.DeleteFlag{Scope: dev, Key: f.Key})

@@ -26,11 +26,14 @@ func TestParsePlan_LimitsAliasExpansion(t *testing.T) {
 func TestParsePlan_RejectsExpensivePatterns(t *testing.T) {
 	plan := func(dryRun string) string {
 		return "kind: RolloutPlan\nname: a\nflag: f\ntarget: {variant: on}\nsteps: [{setWeight: 100}, {hold: 1m}]\nanalysis:\n  background:\n    metrics:\n" +
-			"    - {name: errors, interval: 1m, successCondition: result > 1, scope: global, prometheus: {address: 'http://a', query: q}}\n  dryRun: " + dryRun
+			"    - {name: errors, interval: 1m, successCondition: result > 1, scope: global, prometheus: {address: 'http://a', query: q}}\n  dryRun: " +
+			dryRun
 	}
 	_, err := ParsePlan([]byte(plan("[err.*, 'errors|latency']")))
 	require.NoError(t, err)
-	for _, list := range []string{"['(([a-z]{100}){10})*', errors]", "['" + strings.Repeat("x|", 100) + "errors']", "[" + strings.Repeat("errors, ", 51) + "]"} {
+	for _, list := range []string{
+		"['(([a-z]{100}){10})*', errors]", "['" + strings.Repeat("x|", 100) + "errors']", "[" + strings.Repeat("errors, ", 51) + "]",
+	} {
 		_, err := ParsePlan([]byte(plan(list)))
 		require.ErrorContains(t, err, "at most", list)
 	}

@@ -12,7 +12,8 @@ func TestReturnsScalar(t *testing.T) {
 	for query, want := range map[string]bool{
 		"1": true, "100 / 2": true, "1e3": true, "0x1F + Inf": true, "(1 > bool 2)": true, "time() - 5": true, "2 * pi()": true,
 		`scalar(sum(rate(a{b=")"}[5m]))) / 60`: true, "SCALAR (x)": true, "scalar(a": true,
-		"a": false, "sum(a)": false, "vector(1)": false, "scalar(a) * b": false, `{__name__="a"}`: false, "my_scalar(a)": false, "a1": false, "": false,
+		"a": false, "sum(a)": false, "vector(1)": false, "scalar(a) * b": false, `{__name__="a"}`: false,
+		"my_scalar(a)": false, "a1": false, "": false,
 	} {
 		require.Equal(t, want, returnsScalar(query), query)
 	}
@@ -20,7 +21,9 @@ func TestReturnsScalar(t *testing.T) {
 
 // A condition that can never be evaluated causes a warning at the start. It is not an error, because the metric may be a dry run.
 func TestWarnings_ScalarConditionOnVector(t *testing.T) {
-	for condition, query := range map[string]string{"result > 0.05": "errors", "result[0] > 0.05": "", "len(result) > 0": "", "isNaN(result) || result > 2 * stable": "errors"} {
+	for condition, query := range map[string]string{
+		"result > 0.05": "errors", "result[0] > 0.05": "", "len(result) > 0": "", "isNaN(result) || result > 2 * stable": "errors",
+	} {
 		p := &model.Plan{Analysis: model.Analysis{Background: &model.Background{Metrics: []model.Metric{
 			{Name: "errors", FailureCondition: condition, Prometheus: &model.Prometheus{Query: "sum(errors)"}},
 			{Name: "scalar", FailureCondition: condition, Prometheus: &model.Prometheus{Query: "scalar(sum(errors))"}},
@@ -30,6 +33,7 @@ func TestWarnings_ScalarConditionOnVector(t *testing.T) {
 			continue
 		}
 		require.Len(t, Warnings(p), 1, condition)
-		require.Contains(t, Warnings(p)[0], "metric errors: Prometheus returns a list, so "+condition+" does not evaluate to a boolean; write result[0]")
+		require.Contains(t, Warnings(p)[0],
+			"metric errors: Prometheus returns a list, so "+condition+" does not evaluate to a boolean; write result[0]")
 	}
 }

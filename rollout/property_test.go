@@ -21,13 +21,19 @@ func generatePlan(t *rapid.T) string {
 	text := "name: p\nflag: f\ntarget: {variant: \"on\"}\nsteps:\n"
 	for range rapid.IntRange(1, 4).Draw(t, "steps") {
 		text += fmt.Sprintf("  - setWeight: %d\n", rapid.IntRange(1, 100).Draw(t, "weight"))
-		text += "  - " + rapid.SampledFrom([]string{"hold: 20s", "hold: 1m", "hold: {}", "approval: {}",
-			`analysis: {metrics: [{name: once, count: 2, interval: 5s, failureCondition: "result[0] > 0.5", prometheus: {address: "http://p", query: "{{args.cohort}}"}}]}`}).
+		text += "  - " + rapid.SampledFrom([]string{
+			"hold: 20s",
+			"hold: 1m",
+			"hold: {}",
+			"approval: {}",
+			`analysis: {metrics: [{name: once, count: 2, interval: 5s, failureCondition: "result[0] > 0.5", prometheus: {address: "http://p", query: "{{args.cohort}}"}}]}`,
+		}).
 			Draw(t, "gate") + "\n"
 	}
 	text += "onFailure: " + rapid.SampledFrom([]string{"rollback", "pause"}).Draw(t, "onFailure") + "\n"
 	if rapid.Bool().Draw(t, "watched") {
-		return text + `analysis: {background: {metrics: [{name: errors, interval: 5s, inconclusiveLimit: 2, failureCondition: "result[0] > 0.5", successCondition: "result[0] < 0.2",
+		return text +
+			`analysis: {background: {metrics: [{name: errors, interval: 5s, inconclusiveLimit: 2, failureCondition: "result[0] > 0.5", successCondition: "result[0] < 0.2",
   prometheus: {address: "http://p", query: "{{args.cohort}}"}}]}}` + "\n"
 	}
 	if strings.Contains(text, "metrics:") {
@@ -48,12 +54,14 @@ func (w *world) applyRandomFault(t *rapid.T, id string) {
 	case 2:
 		w.setProvider(constantProvider(rapid.SampledFrom([]float64{0, 0.1, 0.3, 0.9}).Draw(t, "value")))
 	case 3:
-		_, _ = w.tryApply(fsm.Freeze{Scope: dev, Reason: "r", For: model.Duration(rapid.SampledFrom([]int64{0, 15_000}).Draw(t, "for"))}) // a rejection is acceptable
+		// a rejection is acceptable
+		_, _ = w.tryApply(fsm.Freeze{Scope: dev, Reason: "r", For: model.Duration(rapid.SampledFrom([]int64{0, 15_000}).Draw(t, "for"))})
 	case 4:
 		_, _ = w.tryApply(fsm.Unfreeze{Scope: dev})
 	default:
 		_, _ = w.tryApply(fsm.TransitionRollout{Scope: dev, ID: id, Reason: "r", Move: rapid.SampledFrom([]model.RolloutAction{
-			model.RolloutActionPause, model.RolloutActionResume, model.RolloutActionPromote, model.RolloutActionSkip, model.RolloutActionApprove}).Draw(t, "move")})
+			model.RolloutActionPause, model.RolloutActionResume, model.RolloutActionPromote,
+			model.RolloutActionSkip, model.RolloutActionApprove}).Draw(t, "move")})
 	}
 }
 

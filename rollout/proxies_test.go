@@ -16,9 +16,18 @@ import (
 func TestController_WaitsForProxies(t *testing.T) {
 	withController(t, func(w *world) {
 		w.createFlag("f")
-		w.mustApply(fsm.PutRoute{Scope: dev, Plan: &model.RoutePlan{Key: "shop", Flag: "f", User: "cookie:uid", Targets: []model.RouteTarget{{Variant: "off", Target: "v1"}, {Variant: "on", Target: "v2"}}}})
+		w.mustApply(fsm.PutRoute{
+			Scope: dev, Plan: &model.RoutePlan{
+				Key: "shop", Flag: "f", User: "cookie:uid",
+				Targets: []model.RouteTarget{{Variant: "off", Target: "v1"}, {Variant: "on", Target: "v2"}},
+			},
+		})
 		report := func(revision uint64, problem string) {
-			w.mustApply(fsm.ReportRoutes{Scope: dev, Reports: []fsm.RouteReport{{Route: "shop", RouteOutput: model.RouteOutput{Name: "web-1", Kind: "haproxy", Revision: revision, Problem: problem}}}})
+			w.mustApply(fsm.ReportRoutes{
+				Scope: dev, Reports: []fsm.RouteReport{
+					{Route: "shop", RouteOutput: model.RouteOutput{Name: "web-1", Kind: "haproxy", Revision: revision, Problem: problem}},
+				},
+			})
 		}
 		report(1, "")
 		id := w.startRollout(planWithoutMetrics)
@@ -71,7 +80,9 @@ func putRouteCommand(flag, canary string) fsm.PutRoute {
 
 func TestTrafficMetric_UsesProxyCounts(t *testing.T) {
 	counted := func(requests, errors uint64) *model.RouteTraffic {
-		return &model.RouteTraffic{Counts: []model.RouteCount{{Target: "v1", Requests: 1000}, {Target: "v2", Requests: requests, Errors: errors}}}
+		return &model.RouteTraffic{
+			Counts: []model.RouteCount{{Target: "v1", Requests: 1000}, {Target: "v2", Requests: requests, Errors: errors}},
+		}
 	}
 	broken := &model.RouteTraffic{Problem: "no socket"}
 	silent := &model.RouteTraffic{Counts: counted(100, 0).Counts, Problem: "no calls reach v2"}
@@ -83,17 +94,30 @@ func TestTrafficMetric_UsesProxyCounts(t *testing.T) {
 		verdict  model.Verdict
 		detail   string
 	}{
-		"healthy":               {one: counted(100, 1), two: counted(100, 2), verdict: model.VerdictSuccessful, detail: "3 of 200 requests to v2 failed"},
-		"poisoned":              {one: counted(15, 0), two: counted(15, 9), verdict: model.VerdictFailed, detail: "9 of 30"},
-		"too few":               {one: counted(5, 5), verdict: model.VerdictNoData, detail: "1 of 2 proxies counted; a verdict needs 20 requests"},
-		"a part is no success":  {one: counted(100, 0), two: broken, verdict: model.VerdictNoData, detail: "two: no socket"},
-		"a part can fail":       {one: counted(100, 50), two: broken, verdict: model.VerdictFailed, detail: "two: no socket"},
-		"of an earlier step":    {one: counted(100, 0), behind: true, verdict: model.VerdictNoData, detail: "one has no recent counts"},
-		"of an edge that ended": {one: counted(100, 0), later: time.Minute, verdict: model.VerdictNoData, detail: "one has no recent counts"},
-		"a target went silent":  {one: silent, verdict: model.VerdictNoData, detail: "one: no calls reach v2"},
-		"the targets are one":   {one: counted(100, 0), edit: putRouteCommand("f", "v1"), verdict: model.VerdictError, detail: "sends both variants to v1"},
-		"of another flag":       {one: counted(100, 0), edit: putRouteCommand("g", "v2"), verdict: model.VerdictError, detail: `follows flag "g"`},
-		"silent after errors":   {one: &model.RouteTraffic{Counts: counted(100, 50).Counts, Problem: silent.Problem}, verdict: model.VerdictFailed, detail: "50 of 100"},
+		"healthy": {
+			one: counted(100, 1), two: counted(100, 2), verdict: model.VerdictSuccessful, detail: "3 of 200 requests to v2 failed",
+		},
+		"poisoned": {one: counted(15, 0), two: counted(15, 9), verdict: model.VerdictFailed, detail: "9 of 30"},
+		"too few": {
+			one: counted(5, 5), verdict: model.VerdictNoData, detail: "1 of 2 proxies counted; a verdict needs 20 requests",
+		},
+		"a part is no success": {one: counted(100, 0), two: broken, verdict: model.VerdictNoData, detail: "two: no socket"},
+		"a part can fail":      {one: counted(100, 50), two: broken, verdict: model.VerdictFailed, detail: "two: no socket"},
+		"of an earlier step":   {one: counted(100, 0), behind: true, verdict: model.VerdictNoData, detail: "one has no recent counts"},
+		"of an edge that ended": {
+			one: counted(100, 0), later: time.Minute, verdict: model.VerdictNoData, detail: "one has no recent counts",
+		},
+		"a target went silent": {one: silent, verdict: model.VerdictNoData, detail: "one: no calls reach v2"},
+		"the targets are one": {
+			one: counted(100, 0), edit: putRouteCommand("f", "v1"), verdict: model.VerdictError, detail: "sends both variants to v1",
+		},
+		"of another flag": {
+			one: counted(100, 0), edit: putRouteCommand("g", "v2"), verdict: model.VerdictError, detail: `follows flag "g"`,
+		},
+		"silent after errors": {
+			one:     &model.RouteTraffic{Counts: counted(100, 50).Counts, Problem: silent.Problem},
+			verdict: model.VerdictFailed, detail: "50 of 100",
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withController(t, func(w *world) {

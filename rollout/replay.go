@@ -68,7 +68,8 @@ func (rp *Replayed) checkVerdicts(r *model.Rollout) {
 				if again, ok := reevaluateRecorded(spec, &one); ok {
 					rp.Judged++
 					if again.Verdict != one.Verdict {
-						rp.addDiscrepancy("metric %s measured %s, which is %s by its conditions, but %s was recorded", m.Name, formatMeasurement(&one), again.Verdict, one.Verdict)
+						rp.addDiscrepancy("metric %s measured %s, which is %s by its conditions, but %s was recorded",
+							m.Name, formatMeasurement(&one), again.Verdict, one.Verdict)
 					}
 				}
 			}
@@ -93,7 +94,8 @@ func (rp *Replayed) checkDecision(r *model.Rollout) {
 	d := Decide(time.UnixMilli(e.At), r, gatesOf(e))
 	rp.Again = &d
 	if d.Move != e.Move || d.Rule != e.Rule || d.Pause != pauseReasonOf(e) {
-		rp.addDiscrepancy("the controller would decide %s by rule %s, but %s by rule %s was recorded", actionOrNothing(d.Move), d.Rule, e.Move.Text(), e.Rule)
+		rp.addDiscrepancy("the controller would decide %s by rule %s, but %s by rule %s was recorded",
+			actionOrNothing(d.Move), d.Rule, e.Move.Text(), e.Rule)
 	}
 }
 
@@ -154,7 +156,8 @@ func (rp *Replayed) decideWithOtherPlan(r *model.Rollout, known map[seriesKey][]
 			list := slices.Clone(known[seriesKey{run.ID, m.Name}])
 			list = slices.DeleteFunc(list, func(one model.Measurement) bool { return one.At > e.At })
 			if total := m.Total(); len(list) < total {
-				rp.Notes = append(rp.Notes, fmt.Sprintf("the record contains %d of the %d measurements of metric %s", len(list), total, m.Name))
+				rp.Notes = append(rp.Notes,
+					fmt.Sprintf("the record contains %d of the %d measurements of metric %s", len(list), total, m.Name))
 			}
 			for k := range list {
 				if again, ok := reevaluateRecorded(spec, &list[k]); ok {
@@ -172,7 +175,8 @@ func (rp *Replayed) decideWithOtherPlan(r *model.Rollout, known map[seriesKey][]
 // reevaluateRecorded evaluates the stored value of a measurement again. It returns false if the record lacks the full value, because the
 // query failed, the response was partial or the value was truncated.
 func reevaluateRecorded(spec *model.Metric, m *model.Measurement) (model.Measurement, bool) {
-	if spec.BurnRate != nil || spec.Outcomes != nil || m.Verdict == model.VerdictError || isThrottled(m) || strings.HasPrefix(m.Detail, partialResponsePrefix) || m.StableUnhealthy && m.Stable == "" {
+	if spec.BurnRate != nil || spec.Outcomes != nil || m.Verdict == model.VerdictError || isThrottled(m) ||
+		strings.HasPrefix(m.Detail, partialResponsePrefix) || m.StableUnhealthy && m.Stable == "" {
 		return model.Measurement{}, false
 	}
 	value, ok := parseRecordedValue(spec, m.Value)
@@ -181,7 +185,8 @@ func reevaluateRecorded(spec *model.Metric, m *model.Measurement) (model.Measure
 		return model.Measurement{}, false
 	}
 	queriesStable := spec.GuardStable || comparesStable(spec)
-	return reevaluate(m.Verdict, spec, queryResult{queried: true, Response: Response{Value: value}}, queryResult{queried: queriesStable, Response: Response{Value: stable}}), true
+	return reevaluate(m.Verdict, spec, queryResult{queried: true, Response: Response{Value: value}},
+		queryResult{queried: queriesStable, Response: Response{Value: stable}}), true
 }
 
 // parseRecordedValue parses the output of formatValue.

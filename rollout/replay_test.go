@@ -80,9 +80,11 @@ func TestReplay_DetectsAlteredRecord(t *testing.T) {
 			return rollout.Replay(r.Plan(), nil, []*model.Event{e})
 		}
 		require.Empty(t, alter(func(*model.Event) {})[0].Doubts)
-		require.Contains(t, alter(func(e *model.Event) { e.Evidence[0].Last[0].Value = "[0.001]" })[0].Doubts[0], "Successful by its conditions")
+		require.Contains(t, alter(func(e *model.Event) { e.Evidence[0].Last[0].Value = "[0.001]" })[0].Doubts[0],
+			"Successful by its conditions")
 		require.Contains(t, alter(func(e *model.Event) { e.Evidence[0].Failed = 0 })[0].Doubts[0], "by its counters")
-		require.Contains(t, alter(func(e *model.Event) { e.Move, e.Rule = model.RolloutActionAdvance, rolloutrule.Advance })[0].Doubts[0], "would decide rollback by rule D2")
+		require.Contains(t, alter(func(e *model.Event) { e.Move, e.Rule = model.RolloutActionAdvance, rolloutrule.Advance })[0].Doubts[0],
+			"would decide rollback by rule D2")
 	})
 }
 

@@ -181,7 +181,8 @@ func TestController_PausesWhenBothCohortsFail(t *testing.T) {
 // Each inline analysis is a separate run.
 func TestController_InlineAnalysisEndsItsStep(t *testing.T) {
 	inline := `{analysis: {metrics: [{name: m, count: 2, interval: 10s, successCondition: 'result > 0', web: {url: "http://w/{{args.cohort}}"}}]}}`
-	plan := "name: p\nflag: f\ntarget: {variant: \"on\"}\nsteps: [{setWeight: 10}, " + inline + ", {hold: {}}, " + inline + ", " + inline + "]\n"
+	plan := "name: p\nflag: f\ntarget: {variant: \"on\"}\nsteps: [{setWeight: 10}, " +
+		inline + ", {hold: {}}, " + inline + ", " + inline + "]\n"
 	withController(t, func(w *world) {
 		w.createFlag("f")
 		w.setProvider(func(rollout.Query) (rollout.Response, error) { return rollout.Response{Value: 1.0}, nil })
@@ -207,7 +208,8 @@ func TestController_InlineAnalysisEndsItsStep(t *testing.T) {
 // The deadline counts only the time in which the rollout is due to advance and cannot.
 func TestProgressDeadline_CountsOnlyStuckTime(t *testing.T) {
 	plan := func(on string) string {
-		return strings.Replace(canaryPlan, "interval: 10s", "interval: 10s\n        initialDelay: 5m", 1) + "progressDeadline: 5s\nonDeadline: " + on + "\n"
+		return strings.Replace(canaryPlan, "interval: 10s", "interval: 10s\n        initialDelay: 5m", 1) +
+			"progressDeadline: 5s\nonDeadline: " + on + "\n"
 	}
 	withController(t, func(w *world) {
 		w.createFlag("f")
@@ -216,7 +218,9 @@ func TestProgressDeadline_CountsOnlyStuckTime(t *testing.T) {
 		require.Equal(t, model.PhaseCompleted, w.rollout(id).Phase)
 		require.NotContains(t, eventKinds(w.rollout(id)), "stalled", "holds do not count")
 	})
-	for on, want := range map[string]model.Phase{"none": model.PhaseHolding, "rollback": model.PhaseRolledBack, "pause": model.PhasePaused} {
+	for on, want := range map[string]model.Phase{
+		"none": model.PhaseHolding, "rollback": model.PhaseRolledBack, "pause": model.PhasePaused,
+	} {
 		withController(t, func(w *world) {
 			w.createFlag("f")
 			id := w.startRollout(plan(on))

@@ -16,7 +16,8 @@ import (
 // environment's revision, so an unchanged environment costs one map lookup.
 func (s *session) runSchedules(now time.Time, env *fsm.Environment) time.Time {
 	at := objectKey{tenant: env.Tenant(), environment: env.Key()}
-	if was, ok := s.scheduled[at]; ok && was.revision == env.Revision() && slices.Equal(was.freezes, env.Freezes()) && now.Before(was.wakeAt) {
+	if was, ok := s.scheduled[at]; ok && was.revision == env.Revision() &&
+		slices.Equal(was.freezes, env.Freezes()) && now.Before(was.wakeAt) {
 		return was.wakeAt
 	}
 	wake := now.Add(idle)
@@ -59,10 +60,12 @@ func (s *session) advanceSchedule(now time.Time, env *fsm.Environment, due fsm.D
 	case err == nil:
 	case errors.As(err, &e) && e.Kind == model.KindNotFound, isExpectedRejection(err):
 	case e != nil && (e.Kind == model.KindInvalid || e.Kind == model.KindDenied || e.Kind == model.KindInternal):
-		s.controller.Logger.Error("cannot execute a schedule; it will be retried", slog.String("flag", due.Flag), slog.String("environment", env.Key()), slog.Any("error", err))
+		s.controller.Logger.Error("cannot execute a schedule; it will be retried", slog.String("flag", due.Flag),
+			slog.String("environment", env.Key()), slog.Any("error", err))
 		return idle // every attempt costs a log entry
 	default:
-		s.controller.Logger.Warn("a schedule could not be executed", slog.String("flag", due.Flag), slog.String("environment", env.Key()), slog.Any("error", err))
+		s.controller.Logger.Warn("a schedule could not be executed", slog.String("flag", due.Flag),
+			slog.String("environment", env.Key()), slog.Any("error", err))
 	}
 	return retryAfter
 }
@@ -99,7 +102,13 @@ func (ctl *Controller) proposeWithID(ctx context.Context, id string, term uint64
 	if id == "" {
 		id = fmt.Sprintf("pilot-%d-%d", term, ctl.sent.Add(1)) // unique because each term has one leader
 	}
-	return ctl.Cluster.Propose(ctx, &fsm.Proposal{RequestID: id, Actor: systemActor(), ControllerTerm: term, ExpectedRevision: revision, Command: command})
+	return ctl.Cluster.Propose(ctx, &fsm.Proposal{
+		RequestID:        id,
+		Actor:            systemActor(),
+		ControllerTerm:   term,
+		ExpectedRevision: revision,
+		Command:          command,
+	})
 }
 
 // runScheduledChanges applies the environment's earliest scheduled change request if it is due, and returns when to check again. The
@@ -123,7 +132,8 @@ func (s *session) runScheduledChanges(now time.Time, env *fsm.Environment) time.
 		return now // the state changed, so the next pass handles other due changes
 	}
 	if !isExpectedRejection(err) {
-		s.controller.Logger.Warn("a scheduled change could not be applied", slog.String("change", due.ID), slog.String("environment", env.Key()), slog.Any("error", err))
+		s.controller.Logger.Warn("a scheduled change could not be applied", slog.String("change", due.ID),
+			slog.String("environment", env.Key()), slog.Any("error", err))
 	}
 	return now.Add(retryAfter)
 }

@@ -17,7 +17,9 @@ func TestScheduledChange_AppliesOnceAcrossLeaders(t *testing.T) {
 			t.Run(fmt.Sprintf("killed at %d, after the entry: %v", killAt, post), func(t *testing.T) {
 				withController(t, func(w *world) {
 					w.createFlag("f")
-					opened := w.mustApply(fsm.OpenChange{Scope: dev, Title: "off at noon", Commands: []fsm.Command{fsm.SetEnabled{Scope: dev, Key: "f"}}})
+					opened := w.mustApply(fsm.OpenChange{
+						Scope: dev, Title: "off at noon", Commands: []fsm.Command{fsm.SetEnabled{Scope: dev, Key: "f"}},
+					})
 					env, _ := w.store.State().Environment(dev.Tenant, dev.Environment)
 					change, ok := env.Opened(opened.Revision)
 					require.True(t, ok)

@@ -30,8 +30,16 @@ func TestSchedule_RunsEachOccurrenceOnceAcrossLeaders(t *testing.T) {
 			withController(t, func(w *world) {
 				w.createFlag("a")
 				declared, _ := w.store.State().Environment(dev.Tenant, dev.Environment)
-				w.mustApply(fsm.PutSchedule{Scope: dev, Schedule: &model.Schedule{Flag: "a", Action: model.ActionDisable, Start: instantIn(time.Hour), End: instantIn(2 * time.Hour)}})
-				w.mustApply(fsm.PutSchedule{Scope: dev, Schedule: &model.Schedule{Flag: "a", Action: model.ActionEnable, Cron: "30 * * * *", Zone: "Europe/Berlin", End: instantIn(150 * time.Minute)}})
+				w.mustApply(fsm.PutSchedule{
+					Scope: dev, Schedule: &model.Schedule{
+						Flag: "a", Action: model.ActionDisable, Start: instantIn(time.Hour), End: instantIn(2 * time.Hour),
+					},
+				})
+				w.mustApply(fsm.PutSchedule{
+					Scope: dev, Schedule: &model.Schedule{
+						Flag: "a", Action: model.ActionEnable, Cron: "30 * * * *", Zone: "Europe/Berlin", End: instantIn(150 * time.Minute),
+					},
+				})
 				w.failLeaderAtEntry(kill, after)
 				w.advanceTime(4 * time.Hour)
 				runs := map[string]int{}
@@ -56,7 +64,9 @@ func TestSchedule_RunsEachOccurrenceOnceAcrossLeaders(t *testing.T) {
 func TestSchedule_RunsNewestMissedOccurrence(t *testing.T) {
 	withController(t, func(w *world) {
 		w.createFlag("a")
-		w.mustApply(fsm.PutSchedule{Scope: dev, Schedule: &model.Schedule{Flag: "a", Action: model.ActionDisable, Cron: "0 * * * *", Zone: "UTC"}})
+		w.mustApply(fsm.PutSchedule{
+			Scope: dev, Schedule: &model.Schedule{Flag: "a", Action: model.ActionDisable, Cron: "0 * * * *", Zone: "UTC"},
+		})
 		w.advanceTime(time.Second)
 		w.mu.Lock()
 		w.leadsAt = time.Now().Add(5*time.Hour + 10*time.Minute) // there is no leader until then
@@ -83,7 +93,9 @@ func TestSchedule_RunsNewestMissedOccurrence(t *testing.T) {
 func TestSchedule_WaitsDuringFreeze(t *testing.T) {
 	withController(t, func(w *world) {
 		w.createFlag("a")
-		w.mustApply(fsm.PutSchedule{Scope: dev, Schedule: &model.Schedule{Flag: "a", Action: model.ActionDisable, Start: instantIn(time.Hour)}})
+		w.mustApply(fsm.PutSchedule{
+			Scope: dev, Schedule: &model.Schedule{Flag: "a", Action: model.ActionDisable, Start: instantIn(time.Hour)},
+		})
 		w.mustApply(fsm.Freeze{Scope: dev, Reason: "incident"})
 		w.advanceTime(2 * time.Hour)
 		require.True(t, w.isEnabled("a"))

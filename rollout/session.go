@@ -21,19 +21,20 @@ import (
 // Its maps and slices belong to the goroutine of runTerm. Metric queries run concurrently and report through the results channel. Budget
 // queries write under budgets.mu.
 type session struct {
-	ctx                            context.Context
-	controller                     *Controller
-	term                           uint64
-	epoch                          string
-	version                        int                          // state version during the current pass
-	decided                        map[objectKey]cachedDecision // by rollout
-	scheduled                      map[objectKey]cachedDecision // by environment: when its next schedule is due
-	watching                       map[objectKey]*gateWatch     // by rollout that is at a gates step
-	watched                        map[objectKey]*gateWatch     // watching of the previous pass; entries that this pass does not carry over are dropped
-	rejectedIDs                    map[string]bool              // request IDs of schedule transitions that had no effect
-	guardQueries, lastGuardQueries map[metricKey]time.Time      // when each guard metric's newest query began; carried over like watching
-	guardWatches, lastGuardWatches map[objectKey]*guardWatch    // by environment; carried over likewise
-	inFlight                       map[metricKey]bool           // queries that are running or whose results are uncommitted
+	ctx        context.Context
+	controller *Controller
+	term       uint64
+	epoch      string
+	version    int                          // state version during the current pass
+	decided    map[objectKey]cachedDecision // by rollout
+	scheduled  map[objectKey]cachedDecision // by environment: when its next schedule is due
+	watching   map[objectKey]*gateWatch     // by rollout that is at a gates step
+	// watching of the previous pass; entries that this pass does not carry over are dropped
+	watched                        map[objectKey]*gateWatch
+	rejectedIDs                    map[string]bool           // request IDs of schedule transitions that had no effect
+	guardQueries, lastGuardQueries map[metricKey]time.Time   // when each guard metric's newest query began; carried over like watching
+	guardWatches, lastGuardWatches map[objectKey]*guardWatch // by environment; carried over likewise
+	inFlight                       map[metricKey]bool        // queries that are running or whose results are uncommitted
 	results                        chan pendingMeasurement
 	arrived                        chan struct{}        // capacity 1; signals a query result or a finished delivery
 	pending                        []pendingMeasurement // results that are not committed yet
@@ -73,8 +74,19 @@ type pendingMeasurement struct {
 
 func newSession(ctx context.Context, p *Controller, term uint64) *session {
 	arrived := make(chan struct{}, 1)
-	s := &session{ctx: ctx, controller: p, term: term, epoch: p.Store.State().Epoch(), decided: map[objectKey]cachedDecision{}, scheduled: map[objectKey]cachedDecision{}, rejectedIDs: map[string]bool{}, inFlight: map[metricKey]bool{},
-		results: make(chan pendingMeasurement, 1024), arrived: arrived, outbox: newOutbox(ctx, p, term, arrived)}
+	s := &session{
+		ctx:         ctx,
+		controller:  p,
+		term:        term,
+		epoch:       p.Store.State().Epoch(),
+		decided:     map[objectKey]cachedDecision{},
+		scheduled:   map[objectKey]cachedDecision{},
+		rejectedIDs: map[string]bool{},
+		inFlight:    map[metricKey]bool{},
+		results:     make(chan pendingMeasurement, 1024),
+		arrived:     arrived,
+		outbox:      newOutbox(ctx, p, term, arrived),
+	}
 	s.notifier = &changeNotifier{outbox: s.outbox}
 	s.budgets.probes = map[objectKey]*budgetProbe{}
 	return s
@@ -96,7 +108,8 @@ func (s *session) runPass() time.Duration {
 	s.collectResults()
 	s.dropOutdated()
 	if len(s.pending) > 0 {
-		if wait := measurementCommitInterval - now.Sub(s.lastSent); wait > 0 && wait <= measurementCommitInterval && !slices.ContainsFunc(s.pending, pendingMeasurement.failsGuard) {
+		if wait := measurementCommitInterval - now.Sub(s.lastSent); wait > 0 && wait <= measurementCommitInterval &&
+			!slices.ContainsFunc(s.pending, pendingMeasurement.failsGuard) {
 			next = earliest(next, now.Add(wait))
 		} else if !s.commit(now) {
 			next = earliest(next, now.Add(retryAfter))
@@ -126,7 +139,9 @@ func (s *session) runPass() time.Duration {
 // tasks returns the functions that a pass runs, in order, for each active environment. Each returns when it is next due. Add new
 // leader-driven behavior here.
 func (s *session) tasks() []func(now time.Time, env *fsm.Environment) time.Time {
-	return []func(time.Time, *fsm.Environment) time.Time{s.reconcileGuards, s.sampleBaselines, s.expireFreezes, s.checkBudget, s.runSchedules, s.runScheduledChanges, s.reconcileRollouts}
+	return []func(time.Time, *fsm.Environment) time.Time{
+		s.reconcileGuards, s.sampleBaselines, s.expireFreezes, s.checkBudget, s.runSchedules, s.runScheduledChanges, s.reconcileRollouts,
+	}
 }
 
 // expireFreezes ends the freezes that have expired, and returns when the next one expires.
@@ -138,7 +153,8 @@ func (s *session) expireFreezes(now time.Time, env *fsm.Environment) time.Time {
 	if until := time.UnixMilli(at); now.Before(until) {
 		return until
 	}
-	if err := s.controller.propose(s.ctx, s.term, nil, fsm.Unfreeze{Expired: true, Scope: model.Scope{Tenant: env.Tenant(), Environment: env.Key()}}); err != nil {
+	if err := s.controller.propose(s.ctx, s.term, nil,
+		fsm.Unfreeze{Expired: true, Scope: model.Scope{Tenant: env.Tenant(), Environment: env.Key()}}); err != nil {
 		return now.Add(retryAfter)
 	}
 	return now.Add(idle) // the state change wakes the loop for the next freeze
@@ -191,7 +207,9 @@ func (s *session) reconcileRollout(now time.Time, at objectKey, r *model.Rollout
 			case now.Before(due):
 				wake = earliest(wake, due)
 			default:
-				s.startQuery(q, r.Metric(run, &run.Metrics[i]).Provider().Name, r.RaisedAt, func() model.MetricMeasured { return s.measure(q, r, run, &run.Metrics[i]) })
+				s.startQuery(q, r.Metric(run, &run.Metrics[i]).Provider().Name, r.RaisedAt, func() model.MetricMeasured {
+					return s.measure(q, r, run, &run.Metrics[i])
+				})
 			}
 		}
 	}
@@ -215,22 +233,33 @@ func (s *session) reconcileRollout(now time.Time, at objectKey, r *model.Rollout
 // since the decision.
 func (s *session) proposeTransition(now time.Time, at objectKey, r *model.Rollout, d Decision) time.Time {
 	revision := r.Revision
-	ctx, span := otel.Tracer("github.com/hoistflags/hoist").Start(s.ctx, "rollout."+string(d.Move), trace.WithAttributes(attribute.String("feature_flag.key", r.Flag),
-		attribute.String("feature_flag.set.id", at.tenant+"/"+at.environment), attribute.String("hoist.rollout.id", r.ID), attribute.String("hoist.rule", d.Rule),
-		attribute.String("hoist.reason", d.Why)))
+	ctx, span := otel.Tracer("github.com/hoistflags/hoist").Start(s.ctx, "rollout."+string(d.Move),
+		trace.WithAttributes(attribute.String("feature_flag.key", r.Flag),
+			attribute.String("feature_flag.set.id", at.tenant+"/"+at.environment),
+			attribute.String("hoist.rollout.id", r.ID), attribute.String("hoist.rule", d.Rule),
+			attribute.String("hoist.reason", d.Why)))
 	defer span.End()
-	err := s.controller.propose(ctx, s.term, &revision, fsm.TransitionRollout{Scope: model.Scope{Tenant: at.tenant, Environment: at.environment},
-		ID: r.ID, Move: d.Move, Seq: r.Seq + 1, Pause: d.Pause, Rule: d.Rule, Reason: sanitize(d.Why, 900)})
+	err := s.controller.propose(ctx, s.term, &revision, fsm.TransitionRollout{
+		Scope:  model.Scope{Tenant: at.tenant, Environment: at.environment},
+		ID:     r.ID,
+		Move:   d.Move,
+		Seq:    r.Seq + 1,
+		Pause:  d.Pause,
+		Rule:   d.Rule,
+		Reason: sanitize(d.Why, 900),
+	})
 	if err == nil {
 		if s.controller.Meters != nil {
 			s.controller.Meters.Decided(d.Move)
 		}
-		s.controller.Logger.Info("rollout transition applied", "rollout", r.ID, "flag", r.Flag, "move", d.Move.Text(), "rule", d.Rule, "why", d.Why)
+		s.controller.Logger.Info("rollout transition applied", "rollout", r.ID, "flag", r.Flag,
+			"move", d.Move.Text(), "rule", d.Rule, "why", d.Why)
 		return now // the next step may be due already
 	}
 	span.SetStatus(codes.Error, err.Error())
 	if !isExpectedRejection(err) {
-		s.controller.Logger.Warn("cannot propose a rollout transition; it will be decided again", "rollout", r.ID, "move", d.Move.Text(), "error", err)
+		s.controller.Logger.Warn("cannot propose a rollout transition; it will be decided again",
+			"rollout", r.ID, "move", d.Move.Text(), "error", err)
 	}
 	return now.Add(retryAfter)
 }

@@ -23,7 +23,8 @@ func TestPromote_SkipsPlannedSteps(t *testing.T) {
 	withController(t, func(w *world) {
 		w.createFlag("f")
 		step := "analysis: {metrics: [" + fmt.Sprintf(countedMetricFormat, 1000) + "]}"
-		id := w.startRollout("name: p\nflag: f\ntarget: {variant: \"on\"}\nsteps: [{setWeight: 10}, {hold: 24h}, {" + step + "}, {hold: {}}, {" + step + "}]\n" +
+		id := w.startRollout("name: p\nflag: f\ntarget: {variant: \"on\"}\nsteps: [{setWeight: 10}, {hold: 24h}, {" +
+			step + "}, {hold: {}}, {" + step + "}]\n" +
 			"analysis: {background: {startingStep: 4, metrics: [" + fmt.Sprintf(countedMetricFormat, 1) + "]}}\n")
 		w.advanceTime(time.Second)
 		require.Equal(t, 1, w.rollout(id).Step)
@@ -58,7 +59,8 @@ func TestBackgroundAnalysis_StartsAtItsStep(t *testing.T) {
 	withController(t, func(w *world) {
 		w.createFlag("f")
 		plan := "name: p\nflag: f\ntarget: {variant: \"on\"}\nsteps: [{setWeight: 10}, {hold: 20s}, {setWeight: 50}, {hold: {}}]\n" +
-			`analysis: {background: {startingStep: 3, metrics: [{name: m, interval: 5s, failureCondition: "result[0] > 0.5", prometheus: {address: "http://p", query: "{{args.cohort}}"}}]}}` + "\n"
+			`analysis: {background: {startingStep: 3, metrics: [{name: m, interval: 5s, failureCondition: "result[0] > 0.5", prometheus: {address: "http://p", query: "{{args.cohort}}"}}]}}` +
+			"\n"
 		id := w.startRollout(plan)
 		w.advanceTime(19 * time.Second)
 		require.Empty(t, w.rollout(id).Runs)
@@ -90,7 +92,8 @@ func TestBackgroundAnalysis_StartsAtItsStep(t *testing.T) {
 func TestRing_IsMeasuredThenCompletes(t *testing.T) {
 	withController(t, func(w *world) {
 		w.createFlag("f")
-		segment, err := evaluator.DecodeSegment([]byte(`{"key":"testers","rules":[{"if":[{"attribute":"agent","operator":"in","values":["tester"]}]}]}`))
+		segment, err := evaluator.DecodeSegment(
+			[]byte(`{"key":"testers","rules":[{"if":[{"attribute":"agent","operator":"in","values":["tester"]}]}]}`))
 		require.NoError(t, err)
 		w.mustApply(fsm.PutSegment{Scope: dev, Segment: segment})
 		id := w.startRollout("name: p\nflag: f\ntarget: {variant: \"on\"}\nstrategy: rings\nrings: [{name: inner, segments: [testers]}]\n" +

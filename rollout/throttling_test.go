@@ -26,7 +26,8 @@ type throttledSource struct {
 }
 
 func (s *throttledSource) RoundTrip(*http.Request) (*http.Response, error) {
-	r, body := &http.Response{StatusCode: http.StatusOK}, `{"status":"success","data":{"resultType":"vector","result":[{"metric":{},"value":[1,"0"]}]}}`
+	r, body := &http.Response{StatusCode: http.StatusOK},
+		`{"status":"success","data":{"resultType":"vector","result":[{"metric":{},"value":[1,"0"]}]}}`
 	if time.Now().Before(s.until) {
 		s.rejected.Add(1)
 		r, body = &http.Response{StatusCode: s.status, Status: http.StatusText(s.status), Header: s.header}, "quota exceeded"
@@ -45,7 +46,9 @@ func (w *world) throttleProvider(d time.Duration, status int, header, value stri
 }
 
 func throttledPlan(metric string) string {
-	return planHeader + "steps: [{setWeight: 10}, {hold: 5m}]\nanalysis: {background: {metrics: [{name: errors, interval: 1m, scope: global, consecutiveErrorLimit: 1, " + metric + "}]}}"
+	return planHeader +
+		"steps: [{setWeight: 10}, {hold: 5m}]\nanalysis: {background: {metrics: [{name: errors, interval: 1m, scope: global, consecutiveErrorLimit: 1, " +
+		metric + "}]}}"
 }
 
 const throttledQuery = `failureCondition: "result[0] > 0.05", prometheus: {address: "http://p", query: "errors{v='{{args.cohort}}'}"}`
@@ -125,9 +128,12 @@ func TestThrottling_GatesAndBudgetsWait(t *testing.T) {
 	withController(t, func(w *world) {
 		w.createFlag("f")
 		source := w.throttleProvider(10*time.Minute, 429, "Retry-After", "600")
-		id := w.startRollout(planWithGates(`{name: quiet, prometheus: {address: "http://p", query: errors}, successCondition: "result[0] == 0"}`))
+		id := w.startRollout(
+			planWithGates(`{name: quiet, prometheus: {address: "http://p", query: errors}, successCondition: "result[0] == 0"}`))
 		w.advanceTime(time.Second)
-		w.mustApply(fsm.PutBudget{Scope: dev, Budget: &model.Budget{Objective: 0.99, Address: "http://p", Bad: "b[{{window}}]", Total: "t[{{window}}]"}})
+		w.mustApply(fsm.PutBudget{
+			Scope: dev, Budget: &model.Budget{Objective: 0.99, Address: "http://p", Bad: "b[{{window}}]", Total: "t[{{window}}]"},
+		})
 		w.advanceTime(9 * time.Minute)
 		require.Contains(t, fmt.Sprint(w.gateVerdicts(id)), "closed: throttled")
 		env, _ := w.store.State().Environment(dev.Tenant, dev.Environment)

@@ -96,7 +96,8 @@ func errorRate(state *fsm.State, at objectKey, r *model.Rollout, spec *model.Tra
 		}
 	}
 	out := Response{Partial: strings.Join(missing, "; "),
-		Note: fmt.Sprintf("%d of %d requests to %s failed; %d of %d proxies counted", sum.Errors, sum.Requests, sum.Target, counting, len(route.Outputs))}
+		Note: fmt.Sprintf("%d of %d requests to %s failed; %d of %d proxies counted", sum.Errors,
+			sum.Requests, sum.Target, counting, len(route.Outputs))}
 	if least := cmp.Or(spec.MinRequests, minRequests); sum.Requests < uint64(least) {
 		out.Note += fmt.Sprintf("; a verdict needs %d requests", least)
 	} else {

@@ -114,14 +114,16 @@ func (v *Verifier) Event(e *model.Event) (discrepancies []string) {
 			have = &model.MetricState{}
 		}
 		if want := formatCounters(&x.MetricState); formatCounters(have) != want {
-			discrepancies = append(discrepancies, fmt.Sprintf("metric %s of run %d counted %s, the log holds %s", x.Name, x.Run, want, formatCounters(have)))
+			discrepancies = append(discrepancies,
+				fmt.Sprintf("metric %s of run %d counted %s, the log holds %s", x.Name, x.Run, want, formatCounters(have)))
 		}
 	}
 	return discrepancies
 }
 
 func formatCounters(m *model.MetricState) string {
-	return fmt.Sprintf("%d successful, %d failed, %d inconclusive, %d errors, %d without data, %d errors and %d successes in a row", m.Successful, m.Failed,
+	return fmt.Sprintf("%d successful, %d failed, %d inconclusive, %d errors, %d without data, %d errors and %d successes in a row",
+		m.Successful, m.Failed,
 		m.Inconclusive, m.Errors, m.NoData, m.ConsecutiveErrors, m.ConsecutiveSuccess)
 }
 

@@ -90,14 +90,18 @@ func TestVerifier_DetectsAlteredLog(t *testing.T) {
 	}
 	require.Equal(t, rollout.Verified{Verdict: model.VerdictFailed, FromRaw: true}, record(func(*model.MeasuredRecord) {}))
 	require.Contains(t, record(func(x *model.MeasuredRecord) { x.Raw = model.NewRawResponse([]byte("0.0")) }).Doubt, "digest")
-	require.Contains(t, record(func(x *model.MeasuredRecord) { x.Measurement.Verdict = model.VerdictSuccessful }).Doubt, "this is Failed by its conditions")
+	require.Contains(t, record(func(x *model.MeasuredRecord) { x.Measurement.Verdict = model.VerdictSuccessful }).Doubt,
+		"this is Failed by its conditions")
 	require.Contains(t, record(func(x *model.MeasuredRecord) { x.Metric = "other" }).Doubt, "no metric other")
-	require.Equal(t, rollout.Verified{Verdict: model.VerdictFailed}, record(func(x *model.MeasuredRecord) { x.Raw.Size = 9000 }), "cut off: from the value")
+	require.Equal(t, rollout.Verified{Verdict: model.VerdictFailed},
+		record(func(x *model.MeasuredRecord) { x.Raw.Size = 9000 }), "cut off: from the value")
 	require.Equal(t, rollout.Verified{}, record(func(x *model.MeasuredRecord) {
 		x.Raw, x.Measurement = nil, model.Measurement{Verdict: model.VerdictError}
 	}))
 
-	unread := &rollout.Verifier{Plan: plan, Read: func(*model.Metric, []byte) (any, error) { return nil, errors.New("this is a histogram") }}
+	unread := &rollout.Verifier{
+		Plan: plan, Read: func(*model.Metric, []byte) (any, error) { return nil, errors.New("this is a histogram") },
+	}
 	x := &model.MeasuredRecord{Run: 1, Kind: model.RunBackground, Metric: "errors", Raw: model.NewRawResponse([]byte("[]")),
 		Measurement: model.Measurement{Verdict: model.VerdictSuccessful, Value: "[0]"}}
 	require.Equal(t, "this is Error by its conditions, but Successful was recorded: this is a histogram", unread.Measured(x).Doubt)
@@ -105,7 +109,9 @@ func TestVerifier_DetectsAlteredLog(t *testing.T) {
 	j := &rollout.Verifier{Plan: plan, Read: readNumber}
 	e := &model.Event{Evidence: []model.Evidence{{Run: 1, MetricState: model.MetricState{Name: "errors", Failed: 1, Count: 1}}}}
 	require.Contains(t, j.Event(e)[0], "metric errors of run 1 counted 0 successful, 1 failed")
-	j.Measured(&model.MeasuredRecord{Run: 1, Kind: model.RunBackground, Metric: "errors", Measurement: model.Measurement{Verdict: model.VerdictFailed}})
+	j.Measured(&model.MeasuredRecord{
+		Run: 1, Kind: model.RunBackground, Metric: "errors", Measurement: model.Measurement{Verdict: model.VerdictFailed},
+	})
 	require.Empty(t, j.Event(e))
 }
 
@@ -119,7 +125,8 @@ func TestController_SplitsLargeMeasurementBatches(t *testing.T) {
 		query := strings.Repeat("q", 6000)
 		for i := range 120 {
 			w.createFlag(fmt.Sprintf("f%d", i))
-			w.startRollout(strings.NewReplacer("flag: f\n", fmt.Sprintf("flag: f%d\n", i), `e{c=`, `e{q="`+query+`",c=`, "startingStep: 1", "startingStep: 0").Replace(canaryPlan))
+			w.startRollout(strings.NewReplacer("flag: f\n", fmt.Sprintf("flag: f%d\n", i), `e{c=`, `e{q="`+query+`",c=`,
+				"startingStep: 1", "startingStep: 0").Replace(canaryPlan))
 		}
 		w.advanceTime(15 * time.Second)
 		measured := 0

@@ -132,7 +132,8 @@ func TestProgressDeadline_ExcludesFreeze(t *testing.T) {
 func TestPause_AtStartIfCandidateIsNotServed(t *testing.T) {
 	withController(t, func(w *world) {
 		w.createFlag("p")
-		f, err := evaluator.DecodeFlag([]byte(`{"key":"f","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],
+		f, err := evaluator.DecodeFlag(
+			[]byte(`{"key":"f","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],
 			"off":"off","prerequisites":[{"flag":"p","variants":["on"]}],"default":{"variant":"off"}}`))
 		require.NoError(t, err)
 		w.mustApply(fsm.PutFlag{Scope: dev, Flag: f})

@@ -32,7 +32,9 @@ func expandTimes(text string, now time.Time) (expanded string, err error) {
 			}
 		}
 		if err == nil {
-			err = fmt.Errorf("invalid placeholder %s: expected time.unix, time.unixMs or time.rfc3339, with an optional offset as in {{time.unix - 5m}}", placeholder)
+			err = fmt.Errorf(
+				"invalid placeholder %s: expected time.unix, time.unixMs or time.rfc3339, with an optional offset as in {{time.unix - 5m}}",
+				placeholder)
 		}
 		return placeholder
 	})

@@ -31,7 +31,8 @@ func TestAuth_DoesNotRevealOtherEnvironments(t *testing.T) {
 				`","action":"SET_VALUE","targetValue":"other","startTime":"2040-01-01T00:00:00Z"}`, authHeaders(editor)...)
 		},
 		func(e string) apitest.Response {
-			return apitest.Do(t, http.MethodPost, path+"/promotions", `{"sourceEnvironment":"dev","targetEnvironment":"`+e+`","promotionType":"FULL"}`, authHeaders(editor)...)
+			return apitest.Do(t, http.MethodPost, path+"/promotions",
+				`{"sourceEnvironment":"dev","targetEnvironment":"`+e+`","promotionType":"FULL"}`, authHeaders(editor)...)
 		},
 		func(e string) apitest.Response {
 			return apitest.Do(t, http.MethodGet, path+"/promotions/diff?source=dev&target="+e, "", authHeaders(editor)...)
@@ -62,8 +63,10 @@ func TestRolloutStart_AuthorizesBeforeParsingPlan(t *testing.T) {
 	n := apitest.NewNode(t)
 	viewer := n.CreateToken(t, "viewer", model.Grant{Role: model.RoleViewer, Environments: []string{"dev"}})
 	web, _ := apitest.StartServer(t, n, apitest.WithAuth, func(cfg *transport.Config) { cfg.Plans = apitest.JSONPlans{} })
-	apitest.RequireHTTPError(t, apitest.Post(t, web.URL+"/api/v1/rollouts", "this is no plan", authHeaders(viewer)...), http.StatusForbidden, "PERM_DENIED")
-	apitest.RequireHTTPError(t, apitest.Post(t, web.URL+"/hoist.v1.RolloutService/Start", `{"plan":"neither is this"}`, authHeaders(viewer)...), http.StatusForbidden, "permission_denied")
+	apitest.RequireHTTPError(t, apitest.Post(t, web.URL+"/api/v1/rollouts", "this is no plan", authHeaders(viewer)...),
+		http.StatusForbidden, "PERM_DENIED")
+	apitest.RequireHTTPError(t, apitest.Post(t, web.URL+"/hoist.v1.RolloutService/Start", `{"plan":"neither is this"}`,
+		authHeaders(viewer)...), http.StatusForbidden, "permission_denied")
 }
 
 // U+009B starts a terminal escape sequence like ESC [, and request IDs appear in the server's log.

@@ -31,12 +31,17 @@ func TestAuth_RejectsInvalidCredentials(t *testing.T) {
 		headers []string
 		code    string
 	}{
-		"none":                   {nil, "AUTH_REQUIRED"},
-		"a password":             {[]string{"Authorization", "Basic YTpi"}, "AUTH_MALFORMED"},
-		"no token":               {apitest.BearerHeader("nothing"), "AUTH_MALFORMED"},
-		"a changed character":    {apitest.BearerHeader(strings.Replace(good, "ss", "st", 1)), "AUTH_MALFORMED"},
-		"another secret":         {apitest.BearerHeader(model.FormatCredential(model.TokenAdmin, apitest.TokenID("ann"), strings.Repeat("x", 43))), "AUTH_TOKEN"},
-		"another kind":           {apitest.BearerHeader(model.FormatCredential(model.TokenServer, apitest.TokenID("ann"), "ann"+strings.Repeat("s", 40))), "AUTH_TOKEN"},
+		"none":                {nil, "AUTH_REQUIRED"},
+		"a password":          {[]string{"Authorization", "Basic YTpi"}, "AUTH_MALFORMED"},
+		"no token":            {apitest.BearerHeader("nothing"), "AUTH_MALFORMED"},
+		"a changed character": {apitest.BearerHeader(strings.Replace(good, "ss", "st", 1)), "AUTH_MALFORMED"},
+		"another secret": {
+			apitest.BearerHeader(model.FormatCredential(model.TokenAdmin, apitest.TokenID("ann"), strings.Repeat("x", 43))), "AUTH_TOKEN",
+		},
+		"another kind": {
+			apitest.BearerHeader(model.FormatCredential(model.TokenServer, apitest.TokenID("ann"), "ann"+strings.Repeat("s", 40))),
+			"AUTH_TOKEN",
+		},
 		"an unknown one":         {apitest.BearerHeader(apitest.TokenCredential(model.TokenAdmin, "eve")), "AUTH_TOKEN"},
 		"a revoked one":          {apitest.BearerHeader(lost), "AUTH_TOKEN"},
 		"two that differ":        {[]string{"Authorization", "Bearer " + good, "X-API-Key", lost}, "AUTH_MALFORMED"},
@@ -48,7 +53,9 @@ func TestAuth_RejectsInvalidCredentials(t *testing.T) {
 		require.Equal(t, "Bearer", a.Header.Get("WWW-Authenticate"), name)
 		require.Equal(t, "application/problem+json", a.Header.Get("Content-Type"), name)
 	}
-	for _, headers := range [][]string{apitest.BearerHeader(good), {"X-API-Key", good}, {"Authorization", "bearer " + good, "X-API-Key", good}} {
+	for _, headers := range [][]string{
+		apitest.BearerHeader(good), {"X-API-Key", good}, {"Authorization", "bearer " + good, "X-API-Key", good},
+	} {
 		require.Equal(t, http.StatusOK, apitest.Do(t, "GET", web.URL+flagsURL, "", headers...).Status)
 	}
 }
@@ -60,7 +67,8 @@ func TestAuth_IdentityHeadersRequireActAs(t *testing.T) {
 	ann := n.CreateToken(t, "ann", model.Grant{Role: model.RoleEditor, Email: "ann@example.com"})
 	gateway := n.CreateToken(t, "gateway", model.Grant{Role: model.RoleEditor, ActAs: true})
 	write := func(token string, headers ...string) apitest.Response {
-		return apitest.Do(t, "POST", web.URL+"/api/v1/config/feature-flags/banner/toggle?environment=dev", "{}", append(apitest.BearerHeader(token), headers...)...)
+		return apitest.Do(t, "POST", web.URL+"/api/v1/config/feature-flags/banner/toggle?environment=dev",
+			"{}", append(apitest.BearerHeader(token), headers...)...)
 	}
 	require.Equal(t, 200, write(ann).Status)
 	require.Equal(t, 200, write(ann, "X-User-ID", "ann", "X-User-Email", "ann@example.com").Status)
@@ -68,7 +76,8 @@ func TestAuth_IdentityHeadersRequireActAs(t *testing.T) {
 	apitest.RequireHTTPError(t, write(ann, "X-User-Email", "bob@example.com"), 403, "PERM_DENIED")
 	require.Equal(t, 200, write(gateway, "X-User-ID", "bob", "X-User-Email", "bob@example.com").Status)
 	rows := n.Store.State().Audit(0, 1000)
-	require.Equal(t, model.Actor{Kind: "user", ID: "bob", Email: "bob@example.com", Token: apitest.TokenID("gateway"), Owner: "gateway"}, rows[len(rows)-1].Actor)
+	require.Equal(t, model.Actor{Kind: "user", ID: "bob", Email: "bob@example.com", Token: apitest.TokenID("gateway"), Owner: "gateway"},
+		rows[len(rows)-1].Actor)
 	require.Equal(t, apitest.TokenID("ann"), rows[len(rows)-2].Actor.Token)
 }
 
@@ -79,9 +88,11 @@ func TestAuth_HidesOtherTenants(t *testing.T) {
 	web, _ := apitest.StartServer(t, n, apitest.WithAuth)
 	acme := n.CreateToken(t, "acme", model.Grant{Tenant: "acme", Role: model.RoleAdmin})
 	item := strings.Replace(flagsURL, "?", "/banner?", 1)
-	apitest.RequireHTTPError(t, apitest.Do(t, "GET", web.URL+item, "", append(apitest.BearerHeader(acme), "X-Tenant-ID", "default")...), 404, "NOT_FOUND")
+	apitest.RequireHTTPError(t, apitest.Do(t, "GET", web.URL+item, "", append(apitest.BearerHeader(acme), "X-Tenant-ID", "default")...),
+		404, "NOT_FOUND")
 	apitest.RequireHTTPError(t, apitest.Do(t, "GET", web.URL+item, "", apitest.BearerHeader(acme)...), 404, "NOT_FOUND")
-	apitest.RequireHTTPError(t, apitest.Do(t, "DELETE", web.URL+item, "", append(apitest.BearerHeader(acme), "X-Tenant-ID", "default")...), 404, "NOT_FOUND")
+	apitest.RequireHTTPError(t, apitest.Do(t, "DELETE", web.URL+item, "", append(apitest.BearerHeader(acme), "X-Tenant-ID", "default")...),
+		404, "NOT_FOUND")
 	a := apitest.Do(t, "GET", web.URL+"/api/v1/config/environments", "", apitest.BearerHeader(acme)...)
 	require.NotContains(t, a.Body, "ledger")
 	calls, err := client.OpenServices(client.ServicesConfig{Address: web.URL, Token: acme})
@@ -109,7 +120,9 @@ func TestAuth_ApplyRechecksToken(t *testing.T) {
 func TestAuth_RateLimitsDenialLog(t *testing.T) {
 	n := apitest.NewGoldenNode(t)
 	var lines bytes.Buffer
-	web, _ := apitest.StartServer(t, n, apitest.WithAuth, func(cfg *transport.Config) { cfg.Logger = slog.New(slog.NewJSONHandler(&lines, nil)) })
+	web, _ := apitest.StartServer(t, n, apitest.WithAuth, func(cfg *transport.Config) {
+		cfg.Logger = slog.New(slog.NewJSONHandler(&lines, nil))
+	})
 	secret := apitest.TokenCredential(model.TokenAdmin, "eve")
 	for range 200 {
 		apitest.Do(t, "GET", web.URL+flagsURL, "", apitest.BearerHeader(secret)...)
@@ -160,7 +173,8 @@ func TestAuth_RejectsApplicationTokensBeforeProposing(t *testing.T) {
 		}
 		path = strings.NewReplacer("{key}", "banner", "{id}", "some", "{move}", "approve", "{$}", "").Replace(path)
 		for _, token := range []string{cli, srv} {
-			a := apitest.Do(t, method, web.URL+path+"?source=dev&target=staging", "{}", append(apitest.BearerHeader(token), "X-Tenant-ID", "default")...)
+			a := apitest.Do(t, method, web.URL+path+"?source=dev&target=staging", "{}",
+				append(apitest.BearerHeader(token), "X-Tenant-ID", "default")...)
 			require.Equal(t, http.StatusForbidden, a.Status, "%s: %s", pattern, a.Body)
 		}
 	}
@@ -183,8 +197,10 @@ func TestPromotionsREST_RequireTenantHeader(t *testing.T) {
 	apitest.RequireHTTPError(t, apitest.Do(t, "GET", web.URL+promotions, "", apitest.BearerHeader(ann)...), 400, "VAL_TENANT_REQUIRED")
 	apitest.RequireHTTPError(t, apitest.Do(t, "GET", open.URL+promotions, ""), 400, "VAL_TENANT_REQUIRED")
 	apitest.RequireHTTPError(t, apitest.Do(t, "GET", web.URL+promotions, ""), 401, "AUTH_REQUIRED")
-	apitest.RequireHTTPError(t, apitest.Do(t, "GET", web.URL+promotions, "", append(apitest.BearerHeader(ann), "X-Tenant-ID", "acme")...), 404, "NOT_FOUND")
-	require.Equal(t, 200, apitest.Do(t, "GET", web.URL+promotions, "", append(apitest.BearerHeader(ann), "X-Tenant-ID", "default")...).Status)
+	apitest.RequireHTTPError(t, apitest.Do(t, "GET", web.URL+promotions, "", append(apitest.BearerHeader(ann), "X-Tenant-ID", "acme")...),
+		404, "NOT_FOUND")
+	require.Equal(t, 200,
+		apitest.Do(t, "GET", web.URL+promotions, "", append(apitest.BearerHeader(ann), "X-Tenant-ID", "default")...).Status)
 }
 
 // A request without a valid token is rejected before its body is read.

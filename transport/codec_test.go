@@ -19,7 +19,8 @@ import (
 
 // ignoresUnknownFields reports whether newer SDKs call the procedure on older servers, so that it must ignore unknown fields.
 func ignoresUnknownFields(procedure string) bool {
-	return strings.HasPrefix(procedure, "/hoist.v1.EvaluationService/") && procedure != hoistv1connect.EvaluationServicePreviewProcedure || strings.HasPrefix(procedure, "/hoist.v1.SyncService/")
+	return strings.HasPrefix(procedure, "/hoist.v1.EvaluationService/") && procedure != hoistv1connect.EvaluationServicePreviewProcedure ||
+		strings.HasPrefix(procedure, "/hoist.v1.SyncService/")
 }
 
 func TestCodec_WritesRejectUnknownFields(t *testing.T) {
@@ -50,7 +51,10 @@ func TestCodec_WritesRejectUnknownFields(t *testing.T) {
 
 func TestCodec_ReportsPathOfUnknownField(t *testing.T) {
 	n := apitest.NewNode(t)
-	n.PutFlagJSON(t, `{"key":"pay","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off","default":{"variant":"on"}}`)
+	n.PutFlagJSON(
+		t,
+		`{"key":"pay","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off","default":{"variant":"on"}}`,
+	)
 	web, _ := apitest.StartServer(t, n)
 	for body, want := range map[string]string{
 		`{"environment":"dev","key":"pay","enable":true}`:         "/enable: unknown field",
@@ -71,7 +75,8 @@ func TestCodec_ReportsPathOfUnknownField(t *testing.T) {
 		a := apitest.Do(t, http.MethodPost, web.URL+"/hoist.v1.FlagService/Put", body, "Content-Type", "application/json")
 		require.Contains(t, a.Body, want, body)
 	}
-	a := apitest.Do(t, http.MethodPost, web.URL+"/hoist.v1.FlagService/SetEnabled", `{"key":"pay","enabled":false,"write":{"dry_run":true}}`, "Content-Type", "application/json")
+	a := apitest.Do(t, http.MethodPost, web.URL+"/hoist.v1.FlagService/SetEnabled",
+		`{"key":"pay","enabled":false,"write":{"dry_run":true}}`, "Content-Type", "application/json")
 	require.Equal(t, http.StatusOK, a.Status, a.Body)
 }
 

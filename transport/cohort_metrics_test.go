@@ -19,7 +19,10 @@ func TestMetrics_SeparateTenants(t *testing.T) {
 	all := model.All
 	for _, tenant := range []string{"default", "acme"} {
 		scope := model.Scope{Tenant: tenant, Environment: "dev"}
-		f, err := evaluator.DecodeFlag([]byte(`{"key":"f","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off","default":{"variant":"off"}}`))
+		f, err := evaluator.DecodeFlag(
+			[]byte(
+				`{"key":"f","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off","default":{"variant":"off"}}`,
+			))
 		require.NoError(t, err)
 		n.Write(t, fsm.PutFlag{Scope: scope, Flag: f})
 		n.Write(t, fsm.StartRollout{Scope: scope, Plan: &model.Plan{Name: "p", Flag: "f", Target: model.PlanTarget{Variant: "on"},
@@ -29,6 +32,7 @@ func TestMetrics_SeparateTenants(t *testing.T) {
 	metrics := apitest.Do(t, "GET", web.URL+"/metrics", "").Body
 	for _, tenant := range []string{"default", "acme"} {
 		require.Contains(t, metrics, `hoist_evaluations_total{door="ofrep",environment="dev",reason="SPLIT",tenant="`+tenant+`"} 1`)
-		require.Regexp(t, `hoist_cohort_evaluations_total{environment="dev",flag="f",rollout="p-[0-9]+",tenant="`+tenant+`",variant="on"} 1`, metrics)
+		require.Regexp(t,
+			`hoist_cohort_evaluations_total{environment="dev",flag="f",rollout="p-[0-9]+",tenant="`+tenant+`",variant="on"} 1`, metrics)
 	}
 }

@@ -27,11 +27,14 @@ func TestDecision_ReturnsVariant(t *testing.T) {
 		{"without the header", "theme", "country=X-Country", nil, "green", "DEFAULT", ""},
 		{"a share by a cookie", "split", "targetingKey=cookie:uid", []string{"Cookie", "a=b; uid=user-1"}, "first", "SPLIT", ""},
 		{"a share by an encoded cookie", "split", "targetingKey=cookie:uid", []string{"Cookie", "uid=user%2D2"}, "second", "SPLIT", ""},
-		{"two cookies of one name", "split", "targetingKey=cookie:uid", []string{"Cookie", "uid=user-1; uid=user-2"}, "", "ERROR", "TARGETING_KEY_MISSING"},
+		{"two cookies of one name", "split", "targetingKey=cookie:uid", []string{"Cookie", "uid=user-1; uid=user-2"},
+			"", "ERROR", "TARGETING_KEY_MISSING"},
 		{"an unknown visitor", "split", "targetingKey=cookie:uid", nil, "", "ERROR", "TARGETING_KEY_MISSING"},
-		{"the path that Envoy appends", "split//a/../b?targetingKey=x", "targetingKey=X-User, country=X-Country", []string{"X-User", "user-1"}, "first", "SPLIT", ""},
+		{"the path that Envoy appends", "split//a/../b?targetingKey=x", "targetingKey=X-User, country=X-Country",
+			[]string{"X-User", "user-1"}, "first", "SPLIT", ""},
 		{"an unknown flag", "nope", "", nil, "", "ERROR", "FLAG_NOT_FOUND"},
-		{"a visitor who names another user and another environment", "banner", "", []string{"X-User-ID", "eve", "Hoist-Environment", "production"}, "on", "STATIC", ""},
+		{"a visitor who names another user and another environment", "banner", "",
+			[]string{"X-User-ID", "eve", "Hoist-Environment", "production"}, "on", "STATIC", ""},
 		{"a visitor with a key for the service behind", "banner", "", []string{"X-API-Key", "of the shop"}, "on", "STATIC", ""},
 	} {
 		headers := append(append([]string{}, proxy...), c.visitor...)
@@ -55,8 +58,10 @@ func TestDecision_RejectsMisconfiguredProxy(t *testing.T) {
 		headers []string
 		status  int
 	}{
-		"no token":                {nil, http.StatusUnauthorized},
-		"the token of a person":   {apitest.BearerHeader(n.CreateToken(t, "ann", model.Grant{Role: model.RoleViewer})), http.StatusForbidden},
+		"no token": {nil, http.StatusUnauthorized},
+		"the token of a person": {
+			apitest.BearerHeader(n.CreateToken(t, "ann", model.Grant{Role: model.RoleViewer})), http.StatusForbidden,
+		},
 		"attributes from nowhere": {append([]string{"Hoist-Attributes", "targetingKey"}, proxy...), http.StatusBadRequest},
 		"attributes by no name":   {append([]string{"Hoist-Attributes", "=X-User"}, proxy...), http.StatusBadRequest},
 	} {
@@ -69,7 +74,8 @@ func TestDecision_BucketsLikeOFREP(t *testing.T) {
 	web, _ := apitest.StartServer(t, apitest.NewGoldenNode(t))
 	for i := range 200 {
 		user := "user-" + strconv.Itoa(i)
-		output := apitest.Do(t, http.MethodGet, web.URL+"/decision/split", "", "Hoist-Attributes", "targetingKey=X-User", "X-User", user).Header.Get("Hoist-Variant")
+		output := apitest.Do(t, http.MethodGet, web.URL+"/decision/split", "", "Hoist-Attributes", "targetingKey=X-User", "X-User", user).
+			Header.Get("Hoist-Variant")
 		requested := apitest.Post(t, web.URL+"/ofrep/v1/evaluate/flags/split", `{"context":{"targetingKey":"`+user+`"}}`)
 		require.Equal(t, apitest.JSONField(t, requested.Body, "variant"), output, user)
 	}

@@ -154,10 +154,14 @@ func (f *fleet) newLink() *clientLink {
 }
 
 func (f *fleet) startEdge(name, upstream string, l *clientLink) {
-	replica, err := client.OpenReplica(client.ReplicaConfig{Addresses: []string{"http://" + upstream}, HTTPClient: &http.Client{Transport: l}, Environment: "dev",
-		ReportUse: true, Edge: true, Application: "edge", Instance: name})
+	replica, err := client.OpenReplica(client.ReplicaConfig{
+		Addresses: []string{"http://" + upstream}, HTTPClient: &http.Client{Transport: l}, Environment: "dev",
+		ReportUse: true, Edge: true, Application: "edge", Instance: name,
+	})
 	require.NoError(f.t, err)
-	server, err := transport.NewEdge(transport.EdgeConfig{Followed: []transport.Followed{{Environment: "dev", Replica: replica}}, NoAuth: true})
+	server, err := transport.NewEdge(transport.EdgeConfig{
+		Followed: []transport.Followed{{Environment: "dev", Replica: replica}}, NoAuth: true,
+	})
 	require.NoError(f.t, err)
 	stop := f.network.serveAs(f.t, name, server)
 	f.stopAtCleanup(func() { stop(); require.NoError(f.t, replica.Close()) })
@@ -165,7 +169,9 @@ func (f *fleet) startEdge(name, upstream string, l *clientLink) {
 }
 
 func (f *fleet) startSDK(instance, addresses string, l *clientLink) (c *client.Client, stop func()) {
-	c, err := client.Open(f.t.Context(), client.Config{Addr: addresses, HTTPClient: &http.Client{Transport: l}, Application: "shop", Instance: instance})
+	c, err := client.Open(f.t.Context(), client.Config{
+		Addr: addresses, HTTPClient: &http.Client{Transport: l}, Application: "shop", Instance: instance,
+	})
 	require.NoError(f.t, err)
 	synctest.Wait()
 	return c, f.stopAtCleanup(func() { require.NoError(f.t, c.Close()) })
@@ -179,7 +185,9 @@ func (f *fleet) deliveryService(server string) hoistv1connect.DeliveryServiceCli
 	return hoistv1connect.NewDeliveryServiceClient(f.network.httpClient, "http://"+server)
 }
 
-func (f *fleet) waitForDelivery(server string, write fsm.Receipt, timeout time.Duration, edit ...func(*hoistv1.WaitForDeliveryRequest)) *hoistv1.WaitForDeliveryResponse {
+func (f *fleet) waitForDelivery(
+	server string, write fsm.Receipt, timeout time.Duration, edit ...func(*hoistv1.WaitForDeliveryRequest),
+) *hoistv1.WaitForDeliveryResponse {
 	f.t.Helper()
 	r := &hoistv1.WaitForDeliveryRequest{Epoch: write.Epoch, Revision: write.Revision, TimeoutMs: uint32(timeout.Milliseconds())}
 	for _, e := range edit {
@@ -201,7 +209,8 @@ func (f *fleet) scrapeMetrics(server string) string {
 
 // reportClientStatus sends a status as a client that is not the Go SDK would.
 func (f *fleet) reportClientStatus(server string, s *hoistv1.ClientStatus) {
-	_, err := hoistv1connect.NewSyncServiceClient(f.network.httpClient, "http://"+server).ReportUse(f.t.Context(), &hoistv1.ReportUseRequest{Status: s})
+	_, err := hoistv1connect.NewSyncServiceClient(f.network.httpClient, "http://"+server).ReportUse(f.t.Context(),
+		&hoistv1.ReportUseRequest{Status: s})
 	require.NoError(f.t, err)
 }
 
@@ -241,15 +250,18 @@ func TestDelivery_ConfirmsThroughChainedEdges(t *testing.T) {
 		require.Less(t, time.Since(began), 100*time.Millisecond, "no step waits for a periodic report")
 		require.Equal(t, before+1, near.reports.Load())
 
-		require.True(t, f.waitForDelivery("a", f.killCheckoutFlag(), 100*time.Millisecond).GetConfirmed(), "a write that changes nothing does not wait for a periodic mark")
+		require.True(t, f.waitForDelivery("a", f.killCheckoutFlag(), 100*time.Millisecond).GetConfirmed(),
+			"a write that changes nothing does not wait for a periodic mark")
 		near.cut.Store(true)
-		require.Equal(t, []string{"lagging: shop on near"}, clientStates(f.waitForDelivery("a", f.killCheckoutFlag(), time.Second).GetClients()))
+		require.Equal(t, []string{"lagging: shop on near"},
+			clientStates(f.waitForDelivery("a", f.killCheckoutFlag(), time.Second).GetClients()))
 		near.cut.Store(false)
 
 		list, err := f.deliveryService("a").ListClients(t.Context(), &hoistv1.ListClientsRequest{})
 		require.NoError(t, err)
-		require.Equal(t, []string{"current: edge on outer", "current: shop on balanced", "current: shop on near", "current: shop on far via inner",
-			"current: edge on inner via outer"}, clientStates(list.GetClients()))
+		require.Equal(t,
+			[]string{"current: edge on outer", "current: shop on balanced", "current: shop on near", "current: shop on far via inner",
+				"current: edge on inner via outer"}, clientStates(list.GetClients()))
 	})
 }
 
@@ -302,7 +314,9 @@ func TestDelivery_WaitsForSuspendedEdge(t *testing.T) {
 		suspend := func(host, sdk, instance string) (disconnect func()) {
 			ctx, cancel := context.WithCancel(t.Context())
 			stream, err := hoistv1connect.NewSyncServiceClient(f.network.httpClient, "http://"+host).Follow(ctx,
-				&hoistv1.FollowRequest{Environment: "dev", ReportsUse: true, Client: &hoistv1.ClientInfo{Session: instance, Sdk: sdk, Instance: instance}})
+				&hoistv1.FollowRequest{
+					Environment: "dev", ReportsUse: true, Client: &hoistv1.ClientInfo{Session: instance, Sdk: sdk, Instance: instance},
+				})
 			require.NoError(t, err)
 			go func() {
 				defer stream.Close()
@@ -318,7 +332,8 @@ func TestDelivery_WaitsForSuspendedEdge(t *testing.T) {
 		kill := f.killCheckoutFlag()
 		got := f.waitForDelivery("a", kill, time.Second)
 		require.False(t, got.GetConfirmed())
-		require.Equal(t, []string{"lagging: edge on direct", "lagging: edge on chained via outer", "silent: SDK on pod"}, clientStates(got.GetClients()))
+		require.Equal(t, []string{"lagging: edge on direct", "lagging: edge on chained via outer", "silent: SDK on pod"},
+			clientStates(got.GetClients()))
 
 		direct()
 		chained()
@@ -367,7 +382,8 @@ func TestDelivery_PartialViewNeverConfirms(t *testing.T) {
 				f.startServerOnNode("a", f.node, dir)
 				got := f.waitForDelivery("a", f.killCheckoutFlag(), 0)
 				require.False(t, got.GetConfirmed())
-				require.Equal(t, []string{"server a restarted or was restored without its list of clients, which is complete again in 40s"}, got.GetPartial())
+				require.Equal(t, []string{"server a restarted or was restored without its list of clients, which is complete again in 40s"},
+					got.GetPartial())
 				for _, pause := range []time.Duration{40 * time.Second, 8 * time.Minute} {
 					time.Sleep(pause)
 					got = f.waitForDelivery("a", f.killCheckoutFlag(), 0)
@@ -401,7 +417,8 @@ func TestDelivery_RemovedServerLeavesGaps(t *testing.T) {
 			f.startServerOnNode("a", f.node, dir)
 			f.startServerOnNode("c", f.node, "") // it has never seen the old server
 			gaps := func(server, window string) (found []string) {
-				got, err := hoistv1connect.NewUsageServiceClient(f.network.httpClient, "http://"+server).Get(t.Context(), &hoistv1.GetUsageRequest{Key: "checkout", Window: window})
+				got, err := hoistv1connect.NewUsageServiceClient(f.network.httpClient, "http://"+server).Get(t.Context(),
+					&hoistv1.GetUsageRequest{Key: "checkout", Window: window})
 				require.NoError(t, err)
 				for _, gap := range got.GetCoverage().GetGaps() {
 					if gap.GetKind() != "started" {
@@ -428,7 +445,9 @@ func TestDelivery_DistinguishesClientsWithOneName(t *testing.T) {
 	withFleet(t, func(t *testing.T, f *fleet) {
 		f.startServerOnNode("a", f.node, "")
 		for session, instance := range map[string]string{"crashed": "pod-1", "restarted": "pod-1", "other": "pod-2"} {
-			f.reportClientStatus("a", &hoistv1.ClientStatus{Client: &hoistv1.ClientInfo{Session: session, Application: "shop", Instance: instance}, Sequence: 1})
+			f.reportClientStatus("a", &hoistv1.ClientStatus{
+				Client: &hoistv1.ClientInfo{Session: session, Application: "shop", Instance: instance}, Sequence: 1,
+			})
 		}
 		got := clientStates(f.waitForDelivery("a", f.killCheckoutFlag(), 0).GetClients())
 		require.Regexp(t, `^\[(lagging: shop on pod-1 #\w{6} ){2}lagging: shop on pod-2]$`, fmt.Sprint(got))
@@ -468,8 +487,11 @@ func TestDelivery_ChecksPositionAndReadability(t *testing.T) {
 			t.Helper()
 			live, _ := f.node.Store.Live("default", "dev")
 			sequence++
-			s := &hoistv1.ClientStatus{Client: &hoistv1.ClientInfo{Session: "s"}, Sequence: sequence, Epoch: apitest.Epoch, Revision: f.node.Store.State().Index(), Form: 99,
-				LastChange: &hoistv1.LastChange{Revision: live.Snapshot().Revision(), ChangedAt: live.Snapshot().ChangedAt()}}
+			s := &hoistv1.ClientStatus{
+				Client: &hoistv1.ClientInfo{Session: "s"}, Sequence: sequence, Epoch: apitest.Epoch,
+				Revision: f.node.Store.State().Index(), Form: 99,
+				LastChange: &hoistv1.LastChange{Revision: live.Snapshot().Revision(), ChangedAt: live.Snapshot().ChangedAt()},
+			}
 			edit(s)
 			f.reportClientStatus("a", s)
 			got := f.waitForDelivery("a", write, 0, func(r *hoistv1.WaitForDeliveryRequest) { r.Flags = flags })
@@ -486,7 +508,8 @@ func TestDelivery_ChecksPositionAndReadability(t *testing.T) {
 		require.Empty(t, reason(put, func(s *hoistv1.ClientStatus) { s.Sequence, s.Revision = 0, 1 }), "an overtaken report is ignored")
 		require.Equal(t, "serves another epoch", reason(put, func(s *hoistv1.ClientStatus) { s.Epoch, s.Revision = "before-restore", 999 }))
 		require.Contains(t, reason(put, func(s *hoistv1.ClientStatus) { s.LastChange.ChangedAt-- }), "not in this server's history")
-		require.Contains(t, reason(put, func(s *hoistv1.ClientStatus) { s.Revision, s.LastChange.Revision = 999, 900 }), "not in this server's history")
+		require.Contains(t, reason(put, func(s *hoistv1.ClientStatus) { s.Revision, s.LastChange.Revision = 999, 900 }),
+			"not in this server's history")
 		require.Contains(t, reason(put, oldFormat), "cannot read newer")
 		require.Contains(t, reason(put, func(s *hoistv1.ClientStatus) { s.Unreadable = []string{"newer"} }), "cannot read newer")
 		require.Contains(t, reason(put, func(s *hoistv1.ClientStatus) { s.UnreadableCount = 101 }), "cannot read 101 definitions")
@@ -496,7 +519,8 @@ func TestDelivery_ChecksPositionAndReadability(t *testing.T) {
 		require.False(t, again.Changed)
 		require.Contains(t, reason(again, oldFormat), "cannot read newer", "repeating the write does not deliver it")
 		require.Empty(t, reason(again, oldFormat, "other"))
-		require.Empty(t, reason(f.node.Write(t, fsm.Kill{Scope: apitest.DevScope, Key: "newer"}), oldFormat), "every format can express a kill")
+		require.Empty(t, reason(f.node.Write(t, fsm.Kill{Scope: apitest.DevScope, Key: "newer"}), oldFormat),
+			"every format can express a kill")
 
 		_, err := f.deliveryService("a").Wait(t.Context(), &hoistv1.WaitForDeliveryRequest{Epoch: "before-restore", Revision: 2})
 		apitest.RequireConnectError(t, err, connect.CodeAborted, "RESTORED")
@@ -516,14 +540,17 @@ func TestDelivery_MetricsAndGateSeeSuspendedClient(t *testing.T) {
 			for frames.Receive() {
 			}
 		}()
-		f.reportClientStatus("edge", &hoistv1.ClientStatus{Client: &hoistv1.ClientInfo{Session: "s"}, Sequence: 1, Epoch: apitest.Epoch, Revision: f.node.Index})
+		f.reportClientStatus("edge", &hoistv1.ClientStatus{
+			Client: &hoistv1.ClientInfo{Session: "s"}, Sequence: 1, Epoch: apitest.Epoch, Revision: f.node.Index,
+		})
 
 		kill := f.killCheckoutFlag()
 		const dev = `environment="dev",`
 		text := f.scrapeMetrics("a")
 		require.Contains(t, text, `hoist_client_lag_seconds{`+dev+`tenant="default"} 0`+"\n", "periodic reports are not due yet")
-		require.Contains(t, text, fmt.Sprintf(`hoist_flag_change_timestamp_seconds{action="flag.kill",%sflag="checkout",revision="%d",tenant="default"} %g`,
-			dev, kill.Revision, float64(time.Now().Unix())))
+		require.Contains(t, text,
+			fmt.Sprintf(`hoist_flag_change_timestamp_seconds{action="flag.kill",%sflag="checkout",revision="%d",tenant="default"} %g`,
+				dev, kill.Revision, float64(time.Now().Unix())))
 
 		time.Sleep(20 * time.Minute)
 		text = f.scrapeMetrics("a")
@@ -553,7 +580,9 @@ func TestListClients_IncludesClientsThatCannotConfirm(t *testing.T) {
 	backendGrant, webGrant := apitest.ServerGrant(), apitest.ClientGrant()
 	backendGrant.Name, webGrant.Name = "backend", "web"
 	backend, browser := n.CreateToken(t, "backend", backendGrant), n.CreateToken(t, "web", webGrant)
-	viewer := apitest.BearerHeader(n.CreateToken(t, "viewer", model.Grant{Tenant: "default", Kind: model.TokenAdmin, Role: model.RoleViewer, Owner: "ann"}))
+	viewer := apitest.BearerHeader(n.CreateToken(t, "viewer", model.Grant{
+		Tenant: "default", Kind: model.TokenAdmin, Role: model.RoleViewer, Owner: "ann",
+	}))
 	web, _ := apitest.StartServer(t, n, apitest.WithAuth)
 
 	quiet, err := client.Open(t.Context(), client.Config{Addr: web.URL, Token: backend, NoUseReport: true})
@@ -564,7 +593,8 @@ func TestListClients_IncludesClientsThatCannotConfirm(t *testing.T) {
 	apitest.Post(t, web.URL+hoistv1connect.EvaluationServiceEvaluateProcedure, `{"key":"checkout"}`, apitest.BearerHeader(backend)...)
 	apitest.Post(t, web.URL+"/flagd.sync.v1.FlagSyncService/FetchAllFlags", `{}`, apitest.BearerHeader(backend)...)
 	apitest.Post(t, web.URL+"/flagd.evaluation.v1.Service/ResolveBoolean", `{"flagKey":"checkout"}`, apitest.BearerHeader(backend)...)
-	apitest.Do(t, "GET", web.URL+"/api/client/features", "", "Authorization", backend, "Unleash-Appname", "cart\u202e", "Unleash-Instanceid", "pod-1")
+	apitest.Do(t, "GET", web.URL+"/api/client/features", "", "Authorization", backend,
+		"Unleash-Appname", "cart\u202e", "Unleash-Instanceid", "pod-1")
 
 	got := apitest.Do(t, "GET", fmt.Sprintf("%s/api/v1/delivery?epoch=%s&revision=%d", web.URL, write.Epoch, write.Revision), "", viewer...)
 	var delivery hoistv1.WaitForDeliveryResponse

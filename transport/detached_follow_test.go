@@ -26,14 +26,17 @@ type rawResponse struct {
 	err    error
 }
 
-// openRawFollowStream sends a Follow request and parses the response strictly, in the background. The channel also reports whether the server asked to
-// close the connection.
-func openRawFollowStream(t *testing.T, web *http.Client, version, token string, r *hoistv1.FollowRequest) (result chan rawResponse, closes bool) {
+// openRawFollowStream sends a Follow request and parses the response strictly, in the background. The channel also reports whether the
+// server asked to close the connection.
+func openRawFollowStream(
+	t *testing.T, web *http.Client, version, token string, r *hoistv1.FollowRequest,
+) (result chan rawResponse, closes bool) {
 	conn, err := web.Transport.(*http.Transport).DialContext(t.Context(), "", "")
 	require.NoError(t, err)
 	message, err := proto.Marshal(r)
 	require.NoError(t, err)
-	_, err = fmt.Fprintf(conn, "POST %s %s\r\nHost: node\r\nAuthorization: Bearer %s\r\nContent-Type: application/connect+proto\r\nContent-Length: %d\r\n\r\n%s",
+	_, err = fmt.Fprintf(conn,
+		"POST %s %s\r\nHost: node\r\nAuthorization: Bearer %s\r\nContent-Type: application/connect+proto\r\nContent-Length: %d\r\n\r\n%s",
 		followPath, version, token, len(message)+5, withEnvelope(string(message)))
 	require.NoError(t, err)
 	reader := bufio.NewReader(conn)
@@ -66,7 +69,8 @@ func TestFastFollow_MatchesConnectHandler(t *testing.T) {
 		end           string
 	}{
 		{"from a snapshot to shutdown", "HTTP/1.1", &hoistv1.FollowRequest{}, false, true, "shutting down"},
-		{"from a position to revocation", "HTTP/1.1", &hoistv1.FollowRequest{Epoch: apitest.Epoch, Revision: 42}, true, true, "unauthenticated"},
+		{"from a position to revocation", "HTTP/1.1", &hoistv1.FollowRequest{Epoch: apitest.Epoch, Revision: 42},
+			true, true, "unauthenticated"},
 		{"HTTP/1.0", "HTTP/1.0", &hoistv1.FollowRequest{}, false, true, "shutting down"},
 		{"a poll keeps its connection", "HTTP/1.1", &hoistv1.FollowRequest{Poll: true}, false, false, "poll is complete"},
 		{"an error keeps its connection", "HTTP/1.1", &hoistv1.FollowRequest{Environment: "staging"}, false, false, "permission_denied"},
@@ -75,14 +79,16 @@ func TestFastFollow_MatchesConnectHandler(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				n := apitest.NewGoldenNode(t)
 				token := n.CreateToken(t, "srv", apitest.ServerGrant())
-				general, _, stopGeneral := apitest.StartInMemoryServer(t, n, apitest.WithAuth, func(c *transport.Config) { c.NoFastPath = true })
+				general, _, stopGeneral := apitest.StartInMemoryServer(t, n, apitest.WithAuth,
+					func(c *transport.Config) { c.NoFastPath = true })
 				fast, _, stopFast := apitest.StartInMemoryServer(t, n, apitest.WithAuth)
 				want, _ := openRawFollowStream(t, general, c.version, token, c.request)
 				got, closes := openRawFollowStream(t, fast, c.version, token, c.request)
 				require.Equal(t, c.closes, closes)
 				for _, size := range []int{1, 3800, 3900, 4000, 4100, 60_000} { // around the size of the write buffer
 					for _, key := range []string{"a", "b"} {
-						n.PutFlagJSON(t, `{"key":"`+key+`","type":"string","enabled":true,"variants":[{"key":"a","value":"`+strings.Repeat("a", size)+`"}],"default":{"variant":"a"}}`)
+						n.PutFlagJSON(t, `{"key":"`+key+`","type":"string","enabled":true,"variants":[{"key":"a","value":"`+
+							strings.Repeat("a", size)+`"}],"default":{"variant":"a"}}`)
 						synctest.Wait()
 					}
 					time.Sleep(700 * time.Millisecond)

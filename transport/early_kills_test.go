@@ -40,11 +40,13 @@ func flagRecordServingOn(key string, revision uint64) *hoistv1.Record {
 }
 
 func killedFlagRecord(key string, revision uint64) *hoistv1.Record {
-	return flagRecord(key, strings.Replace(apitest.BoolFlagServing(key, "off"), `"variant":"off"`, `"variant":"off","label":"kill"`, 1), revision)
+	return flagRecord(key, strings.Replace(apitest.BoolFlagServing(key, "off"), `"variant":"off"`, `"variant":"off","label":"kill"`, 1),
+		revision)
 }
 
 func disabledFlagRecord(key string, revision uint64) *hoistv1.Record {
-	return flagRecord(key, strings.Replace(apitest.BoolFlagServing(key, "on"), `"enabled":true`, `"enabled":false,"off":"off"`, 1), revision)
+	return flagRecord(key, strings.Replace(apitest.BoolFlagServing(key, "on"), `"enabled":true`, `"enabled":false,"off":"off"`, 1),
+		revision)
 }
 
 func differenceFrame(from, to uint64, records ...*hoistv1.Record) *hoistv1.FollowResponse {
@@ -52,8 +54,8 @@ func differenceFrame(from, to uint64, records ...*hoistv1.Record) *hoistv1.Follo
 		Epoch: "e", From: from, To: to, Upserts: records}}}
 }
 
-// startStallingUpstream serves "checkout" and "dependent" as on. It then sends a change that stalls the subscriber at revision 6 until the log
-// is closed, and the frames. Later streams fail.
+// startStallingUpstream serves "checkout" and "dependent" as on. It then sends a change that stalls the subscriber at revision 6 until the
+// log is closed, and the frames. Later streams fail.
 func startStallingUpstream(t *testing.T, frames ...*hoistv1.FollowResponse) (*http.Client, blockingLogWriter) {
 	up, web := startScriptedUpstream(t)
 	dependent := strings.Replace(apitest.BoolFlagServing("dependent", "on"), `"default"`,
@@ -62,7 +64,9 @@ func startStallingUpstream(t *testing.T, frames ...*hoistv1.FollowResponse) (*ht
 	first.GetSnapshot().Records = append(first.GetSnapshot().Records, flagRecord("dependent", dependent, 5))
 	up.setFollowHandler(func(_ *hoistv1.FollowRequest, send func(*hoistv1.FollowResponse)) error {
 		up.setFollowHandler(func(*hoistv1.FollowRequest, func(*hoistv1.FollowResponse)) error { return errors.New("unavailable") })
-		for _, m := range append([]*hoistv1.FollowResponse{first, progressFrame("e", 5), differenceFrame(5, 6, flagRecord("newer", "?", 6))}, frames...) {
+		for _, m := range append([]*hoistv1.FollowResponse{
+			first, progressFrame("e", 5), differenceFrame(5, 6, flagRecord("newer", "?", 6)),
+		}, frames...) {
 			send(m)
 			time.Sleep(time.Millisecond) // the bubble's clock advances once the subscriber is idle or stalled
 		}
@@ -87,24 +91,43 @@ func TestClient_AppliesKillBeforeSlowEarlierChange(t *testing.T) {
 		frames        frames
 		during, after bool // the value of both flags
 	}{
-		"a kill":                            {frames{differenceFrame(6, 7, killedFlagRecord("checkout", 7))}, false, false},
-		"a kill, then an unkill":            {frames{differenceFrame(6, 7, killedFlagRecord("checkout", 7)), differenceFrame(7, 8, flagRecordServingOn("checkout", 8))}, false, true},
-		"a kill beside a later change":      {frames{differenceFrame(6, 8, killedFlagRecord("checkout", 7), flagRecordServingOn("other", 8))}, false, false},
-		"a kill beside a large change":      {frames{largePart, differenceFrame(6, 8, killedFlagRecord("checkout", 8))}, false, false},
-		"a kill within a large change":      {frames{largePart, differenceFrame(6, 8, killedFlagRecord("checkout", 7))}, true, false},
-		"a disable":                         {frames{differenceFrame(6, 7, disabledFlagRecord("checkout", 7))}, false, false},
-		"a disable within a change":         {frames{differenceFrame(6, 7, disabledFlagRecord("checkout", 7), flagRecordServingOn("other", 7))}, true, false},
+		"a kill": {frames{differenceFrame(6, 7, killedFlagRecord("checkout", 7))}, false, false},
+		"a kill, then an unkill": {
+			frames{differenceFrame(6, 7, killedFlagRecord("checkout", 7)), differenceFrame(7, 8, flagRecordServingOn("checkout", 8))},
+			false,
+			true,
+		},
+		"a kill beside a later change": {
+			frames{differenceFrame(6, 8, killedFlagRecord("checkout", 7), flagRecordServingOn("other", 8))},
+			false,
+			false,
+		},
+		"a kill beside a large change": {frames{largePart, differenceFrame(6, 8, killedFlagRecord("checkout", 8))}, false, false},
+		"a kill within a large change": {frames{largePart, differenceFrame(6, 8, killedFlagRecord("checkout", 7))}, true, false},
+		"a disable":                    {frames{differenceFrame(6, 7, disabledFlagRecord("checkout", 7))}, false, false},
+		"a disable within a change": {
+			frames{differenceFrame(6, 7, disabledFlagRecord("checkout", 7), flagRecordServingOn("other", 7))},
+			true,
+			false,
+		},
 		"a disable in a change's last part": {frames{firstPart, differenceFrame(6, 7, disabledFlagRecord("checkout", 7))}, true, false},
 		"a disable beside a removal":        {frames{withRemoval}, true, false},
 		"a kill that is already included":   {frames{differenceFrame(2, 3, killedFlagRecord("checkout", 3))}, true, true},
-		"a kill of an unconfirmed history":  {frames{reset, checkoutSnapshotFrame("e", "on", 8), differenceFrame(8, 9, killedFlagRecord("checkout", 9))}, true, true},
+		"a kill of an unconfirmed history": {
+			frames{reset, checkoutSnapshotFrame("e", "on", 8), differenceFrame(8, 9, killedFlagRecord("checkout", 9))},
+			true,
+			true,
+		},
 		"an earlier change of the flag, then a gap": {
-			frames{differenceFrame(6, 7, flagRecordServingOn("checkout", 7)), differenceFrame(8, 9, killedFlagRecord("checkout", 9))}, false, false},
+			frames{differenceFrame(6, 7, flagRecordServingOn("checkout", 7)), differenceFrame(8, 9, killedFlagRecord("checkout", 9))},
+			false, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				web, log := startStallingUpstream(t, c.frames...)
-				sdk, err := client.Open(t.Context(), client.Config{Addr: "http://node", HTTPClient: web, Logger: slog.New(slog.NewTextHandler(log, nil))})
+				sdk, err := client.Open(t.Context(), client.Config{
+					Addr: "http://node", HTTPClient: web, Logger: slog.New(slog.NewTextHandler(log, nil)),
+				})
 				require.NoError(t, err)
 				defer sdk.Close()
 				served := func() []bool { return []bool{sdk.Bool("checkout", false, nil), sdk.Bool("dependent", false, nil)} }
@@ -144,16 +167,21 @@ func TestReplica_CachesAnEarlyKill(t *testing.T) {
 func TestEdge_AppliesKillBeforeSlowEarlierChange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		web, log := startStallingUpstream(t, differenceFrame(6, 7, killedFlagRecord("checkout", 7)))
-		replica, err := client.OpenReplica(client.ReplicaConfig{Addresses: []string{"http://node"}, HTTPClient: web, Logger: slog.New(slog.NewTextHandler(log, nil))})
+		replica, err := client.OpenReplica(client.ReplicaConfig{
+			Addresses: []string{"http://node"}, HTTPClient: web, Logger: slog.New(slog.NewTextHandler(log, nil)),
+		})
 		require.NoError(t, err)
 		defer replica.Close()
 		defer close(log)
-		edge, err := transport.NewEdge(transport.EdgeConfig{Followed: []transport.Followed{{Environment: "dev", Replica: replica}}, NoAuth: true})
+		edge, err := transport.NewEdge(transport.EdgeConfig{
+			Followed: []transport.Followed{{Environment: "dev", Replica: replica}}, NoAuth: true,
+		})
 		require.NoError(t, err)
 		defer edge.Close()
 		time.Sleep(time.Second)
 		response := httptest.NewRecorder()
-		request := httptest.NewRequest(http.MethodPost, "http://localhost/ofrep/v1/evaluate/flags/dependent", strings.NewReader(`{"context":{}}`))
+		request := httptest.NewRequest(http.MethodPost, "http://localhost/ofrep/v1/evaluate/flags/dependent",
+			strings.NewReader(`{"context":{}}`))
 		request.Header.Set("Content-Type", "application/json")
 		edge.ServeHTTP(response, request)
 		require.Contains(t, response.Body.String(), `"variant":"off"`)

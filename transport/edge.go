@@ -61,14 +61,19 @@ func NewEdge(cfg EdgeConfig) (*Server, error) {
 	if len(cfg.Followed) == 0 {
 		return nil, errors.New("transport: EdgeConfig.Followed: at least one environment is required")
 	}
-	e := &edge{replicas: map[model.Scope]*client.Replica{}, federated: map[model.Scope]*source.FederatedSources{}, heads: map[model.Scope]*upstreamRevision{}}
+	e := &edge{
+		replicas:  map[model.Scope]*client.Replica{},
+		federated: map[model.Scope]*source.FederatedSources{},
+		heads:     map[model.Scope]*upstreamRevision{},
+	}
 	for _, f := range cfg.Followed {
 		if f.Tenant == "" {
 			f.Tenant = fsm.DefaultTenant
 		}
 		scope := model.Scope{Tenant: f.Tenant, Environment: f.Environment}
 		if f.Environment == "" || f.Replica == nil || e.replicas[scope] != nil {
-			return nil, fmt.Errorf("transport: EdgeConfig.Followed: invalid entry %q: expected a unique environment name and a replica", f.Environment)
+			return nil, fmt.Errorf("transport: EdgeConfig.Followed: invalid entry %q: expected a unique environment name and a replica",
+				f.Environment)
 		}
 		e.replicas[scope], e.order = f.Replica, append(e.order, scope)
 		e.heads[scope] = newUpstreamHead(f.Replica)
@@ -87,7 +92,8 @@ func NewEdge(cfg EdgeConfig) (*Server, error) {
 	}
 	s, err := newServer(Config{
 		Store: fsm.NewStore(), Logger: cfg.Logger, Registry: cfg.Registry, Version: cfg.Version,
-		PublicPrefix: cfg.PublicPrefix, MaxStreams: cfg.MaxStreams, StreamAge: cfg.StreamAge, NoAuth: cfg.NoAuth, NoFastPath: cfg.NoFastPath,
+		PublicPrefix: cfg.PublicPrefix, MaxStreams: cfg.MaxStreams, StreamAge: cfg.StreamAge,
+		NoAuth: cfg.NoAuth, NoFastPath: cfg.NoFastPath,
 		Traced: cfg.Traced, TraceEvery: cfg.TraceEvery, NoFlagd: cfg.NoFlagd, NoUnleash: cfg.NoUnleash,
 		Events: e,
 	}, e, cfg.Keyring)
@@ -182,14 +188,32 @@ func (e *edge) Record(ctx context.Context, scope model.Scope, r *hoistv1.RecordE
 		}
 		switch connect.CodeOf(err) {
 		case connect.CodeUnimplemented:
-			return nil, &model.Error{Kind: apierror.KindUnimplemented, Op: "record events", Detail: "the upstream of this edge is too old to accept events; upgrade it"}
+			return nil, &model.Error{
+				Kind:   apierror.KindUnimplemented,
+				Op:     "record events",
+				Detail: "the upstream of this edge is too old to accept events; upgrade it",
+			}
 		case connect.CodeUnauthenticated, connect.CodePermissionDenied, connect.CodeNotFound:
-			return nil, &model.Error{Kind: model.KindDenied, Op: "record events", Detail: "the upstream rejected the events of this edge; check the edge's token", Err: err}
+			return nil, &model.Error{
+				Kind:   model.KindDenied,
+				Op:     "record events",
+				Detail: "the upstream rejected the events of this edge; check the edge's token",
+				Err:    err,
+			}
 		case connect.CodeInvalidArgument:
-			return nil, &model.Error{Kind: model.KindMalformed, Op: "record events", Detail: "the upstream cannot decode this batch", Err: err}
+			return nil, &model.Error{
+				Kind:   model.KindMalformed,
+				Op:     "record events",
+				Detail: "the upstream cannot decode this batch",
+				Err:    err,
+			}
 		}
 	}
-	return nil, &model.Error{Kind: model.KindOverloaded, Op: "record events", Detail: "the upstream of this edge cannot accept events now; send the batch again"}
+	return nil, &model.Error{
+		Kind:   model.KindOverloaded,
+		Op:     "record events",
+		Detail: "the upstream of this edge cannot accept events now; send the batch again",
+	}
 }
 
 func (e *edge) Age(scope model.Scope) time.Duration { return e.replica(scope).Position().Age() }
@@ -200,11 +224,19 @@ func (e *edge) Current(context.Context) error {
 }
 
 func (e *edge) Past(model.Scope, string, uint64) (*evaluator.Snapshot, error) {
-	return nil, &model.Error{Kind: apierror.KindUnimplemented, Op: "read an earlier revision", Detail: "an edge does not keep earlier revisions; use a server"}
+	return nil, &model.Error{
+		Kind:   apierror.KindUnimplemented,
+		Op:     "read an earlier revision",
+		Detail: "an edge does not keep earlier revisions; use a server",
+	}
 }
 
 func (e *edge) Preview(model.Scope, source.Draft) (before, after *evaluator.Snapshot, err error) {
-	return nil, nil, &model.Error{Kind: apierror.KindUnimplemented, Op: "preview a change", Detail: "an edge does not support previews; use a server"}
+	return nil, nil, &model.Error{
+		Kind:   apierror.KindUnimplemented,
+		Op:     "preview a change",
+		Detail: "an edge does not support previews; use a server",
+	}
 }
 
 // Missing implements source.Source. It distinguishes a configured environment that has no data yet from one that this edge does not serve.

@@ -13,10 +13,15 @@ func newEdgeCollector(e *edge) *edgeCollector {
 		return prometheus.NewDesc(name, help, []string{"tenant", "environment"}, nil)
 	}
 	return &edgeCollector{
-		edge:      e,
-		age:       describe("hoist_edge_age_seconds", "Time since the served data was last confirmed as current. Above 30 s the edge serves stale flags: check its upstreams and its token."),
-		revision:  describe("hoist_edge_revision", "Revision that the edge has applied. Compare it with hoist_raft_applied_index of the upstream."),
-		connected: describe("hoist_edge_connected", "1 while the stream from the upstream is connected. If it stays 0, the edge's log has the reason."),
+		edge: e,
+		age: describe(
+			"hoist_edge_age_seconds",
+			"Time since the served data was last confirmed as current. Above 30 s the edge serves stale flags: check its upstreams and its token.",
+		),
+		revision: describe("hoist_edge_revision",
+			"Revision that the edge has applied. Compare it with hoist_raft_applied_index of the upstream."),
+		connected: describe("hoist_edge_connected",
+			"1 while the stream from the upstream is connected. If it stays 0, the edge's log has the reason."),
 	}
 }
 

@@ -29,7 +29,9 @@ func TestEdge_RespondsLikeServer(t *testing.T) {
 	web, _ := apitest.StartServer(t, apitest.NewGoldenNode(t))
 	edge := apitest.StartEdge(t, web.URL)
 	second := apitest.StartEdge(t, edge)
-	for _, body := range []string{`{"context":{"targetingKey":"user-1","country":"DE"}}`, `{"context":{}}`, `{"context":{"targetingKey":""`} {
+	for _, body := range []string{
+		`{"context":{"targetingKey":"user-1","country":"DE"}}`, `{"context":{}}`, `{"context":{"targetingKey":""`,
+	} {
 		for _, path := range []string{"theme", "split", "dark", "legacy", "hidden", "banner", "nothing", ""} {
 			path = strings.TrimSuffix("/ofrep/v1/evaluate/flags/"+path, "/")
 			want := apitest.Post(t, web.URL+path, body)
@@ -63,7 +65,8 @@ func TestEdge_RejectsServerOnlyRequests(t *testing.T) {
 	past := apitest.Post(t, edge+"/hoist.v1.EvaluationService/Explain", `{"key":"theme","at":"1"}`)
 	require.Equal(t, http.StatusNotImplemented, past.Status)
 	require.Contains(t, past.Body, "does not keep earlier revisions")
-	exact := apitest.Post(t, edge+"/hoist.v1.EvaluationService/Evaluate", `{"key":"theme","read":{"consistency":"CONSISTENCY_LINEARIZABLE"}}`)
+	exact := apitest.Post(t, edge+"/hoist.v1.EvaluationService/Evaluate",
+		`{"key":"theme","read":{"consistency":"CONSISTENCY_LINEARIZABLE"}}`)
 	require.Equal(t, 400, exact.Status)
 	require.Contains(t, exact.Body, "min_revision")
 	require.Contains(t, apitest.Do(t, "GET", edge+"/metrics", "").Body, `hoist_edge_connected{environment="dev",tenant="default"} 1`)
@@ -84,16 +87,18 @@ type memoryNetwork struct {
 
 func newMemoryNetwork() *memoryNetwork {
 	s := &memoryNetwork{servers: map[string]*apitest.PipeListener{}}
-	s.httpClient = &http.Client{Transport: &http.Transport{DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
-		name, _, _ := strings.Cut(address, ":")
-		s.mu.Lock()
-		p := s.servers[name]
-		s.mu.Unlock()
-		if p != nil {
-			return p.Dial(ctx, network, address)
-		}
-		return nil, net.ErrClosed
-	}}}
+	s.httpClient = &http.Client{
+		Transport: &http.Transport{DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
+			name, _, _ := strings.Cut(address, ":")
+			s.mu.Lock()
+			p := s.servers[name]
+			s.mu.Unlock()
+			if p != nil {
+				return p.Dial(ctx, network, address)
+			}
+			return nil, net.ErrClosed
+		}},
+	}
 	return s
 }
 
@@ -122,9 +127,13 @@ func (m *memoryNetwork) serveAs(t *testing.T, name string, server *transport.Ser
 
 // startEdgeWithoutAuth starts a named edge for dev.
 func (m *memoryNetwork) startEdgeWithoutAuth(t *testing.T, name, file string, upstreams ...string) (replica *client.Replica, leave func()) {
-	replica, err := client.OpenReplica(client.ReplicaConfig{Addresses: upstreams, HTTPClient: m.httpClient, Environment: "dev", CacheFile: file, ReportUse: true})
+	replica, err := client.OpenReplica(client.ReplicaConfig{
+		Addresses: upstreams, HTTPClient: m.httpClient, Environment: "dev", CacheFile: file, ReportUse: true,
+	})
 	require.NoError(t, err)
-	server, err := transport.NewEdge(transport.EdgeConfig{Followed: []transport.Followed{{Environment: "dev", Replica: replica}}, NoAuth: true})
+	server, err := transport.NewEdge(transport.EdgeConfig{
+		Followed: []transport.Followed{{Environment: "dev", Replica: replica}}, NoAuth: true,
+	})
 	require.NoError(t, err)
 	out := m.serveAs(t, name, server)
 	return replica, func() { out(); require.NoError(t, replica.Close()) }
@@ -233,7 +242,9 @@ func TestReplica_HasNoGapsBehindEdges_Long(t *testing.T) {
 			file := filepath.Join(dir, fmt.Sprint(run))
 			_, leave := s.startEdgeWithoutAuth(t, "edge", file, "http://node")
 			time.Sleep(time.Minute)
-			replica, err := client.OpenReplica(client.ReplicaConfig{Addresses: []string{"http://node", "http://edge"}, HTTPClient: s.httpClient})
+			replica, err := client.OpenReplica(client.ReplicaConfig{
+				Addresses: []string{"http://node", "http://edge"}, HTTPClient: s.httpClient,
+			})
 			require.NoError(t, err)
 			past := map[uint64][]string{}
 			env := func() *evaluator.Snapshot {
@@ -300,7 +311,9 @@ func TestEdge_ForwardsDeletionsOfUnseenFlags(t *testing.T) {
 		replica, err := client.OpenReplica(client.ReplicaConfig{Addresses: []string{"http://node"}, HTTPClient: web, Environment: "dev"})
 		require.NoError(t, err)
 		require.NoError(t, replica.Ready(t.Context()))
-		server, err := transport.NewEdge(transport.EdgeConfig{Followed: []transport.Followed{{Environment: "dev", Replica: replica}}, NoAuth: true})
+		server, err := transport.NewEdge(transport.EdgeConfig{
+			Followed: []transport.Followed{{Environment: "dev", Replica: replica}}, NoAuth: true,
+		})
 		require.NoError(t, err)
 		s := newMemoryNetwork()
 		out := s.serveAs(t, "edge", server)
@@ -313,7 +326,8 @@ func TestEdge_ForwardsDeletionsOfUnseenFlags(t *testing.T) {
 		time.Sleep(time.Minute)
 		require.Equal(t, n.Store.State().Index(), replica.Position().Revision)
 
-		f := openFollowStream(t, s.httpClient, "http://edge", &hoistv1.FollowRequest{Environment: "dev", Epoch: apitest.Epoch, Revision: between.Revision})
+		f := openFollowStream(t, s.httpClient, "http://edge",
+			&hoistv1.FollowRequest{Environment: "dev", Epoch: apitest.Epoch, Revision: between.Revision})
 		require.Equal(t, "fleeting", f.nextFrame().GetDifference().GetRemovals()[0].GetKey())
 		f.stop()
 		out()
@@ -327,7 +341,9 @@ func TestEdge_DoesNotConfirmDeliveryToClients(t *testing.T) {
 	replica, err := client.OpenReplica(client.ReplicaConfig{Addresses: []string{web.URL}, Environment: "dev"})
 	require.NoError(t, err)
 	defer replica.Close()
-	server, err := transport.NewEdge(transport.EdgeConfig{Followed: []transport.Followed{{Environment: "dev", Replica: replica}}, NoAuth: true})
+	server, err := transport.NewEdge(transport.EdgeConfig{
+		Followed: []transport.Followed{{Environment: "dev", Replica: replica}}, NoAuth: true,
+	})
 	require.NoError(t, err)
 	defer server.Close()
 	confirmed, why := server.AwaitFlag(t.Context(), apitest.DevScope, "checkout", 0)

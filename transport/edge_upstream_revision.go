@@ -52,7 +52,8 @@ func (r *upstreamRevision) query(ctx context.Context) (uint64, error) {
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	frames, err := r.replica.Upstream().Sync.Follow(ctx, &hoistv1.FollowRequest{Epoch: status.Epoch, Revision: stream.HeadRevision, ReportsUse: true})
+	frames, err := r.replica.Upstream().Sync.Follow(ctx,
+		&hoistv1.FollowRequest{Epoch: status.Epoch, Revision: stream.HeadRevision, ReportsUse: true})
 	if err != nil {
 		return 0, err
 	}

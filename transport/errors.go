@@ -29,7 +29,8 @@ func (s *Server) serveRecovered(h http.Handler, w http.ResponseWriter, r *http.R
 			panic(caught)
 		}
 		// The query can hold a token and is never logged.
-		s.logger.Error("panic while serving", slog.String("method", r.Method), slog.String("path", r.URL.Path), slog.Any("error", apierror.Panic(caught)))
+		s.logger.Error("panic while serving", slog.String("method", r.Method), slog.String("path", r.URL.Path),
+			slog.Any("error", apierror.Panic(caught)))
 		if out.Begun {
 			panic(http.ErrAbortHandler)
 		}

@@ -28,9 +28,9 @@ const evaluateProcedure = hoistv1connect.EvaluationServiceEvaluateProcedure
 // maxFastCall is the largest evaluation request, in bytes, that takes the fast path.
 const maxFastCall = 64 << 10
 
-// fastEvaluation serves simple Connect and gRPC calls of EvaluationService.Evaluate without reflection, generated messages or interceptors. It
-// produces only successful responses. Any unusual or invalid request falls back to the Connect handler with its body intact and no metrics
-// recorded, so errors are built in one place.
+// fastEvaluation serves simple Connect and gRPC calls of EvaluationService.Evaluate without reflection, generated messages or interceptors.
+// It produces only successful responses. Any unusual or invalid request falls back to the Connect handler with its body intact and no
+// metrics recorded, so errors are built in one place.
 type fastEvaluation struct {
 	server *Server
 	jobs   pool.Pool[*fastJob]
@@ -77,7 +77,13 @@ func (j *fastJob) Poison() {
 }
 
 func newFastEvaluation(s *Server) *fastEvaluation {
-	return &fastEvaluation{server: s, json: []string{"application/json"}, proto: []string{"application/proto"}, gzip: []string{"gzip"}, grpcOK: []string{"0"}}
+	return &fastEvaluation{
+		server: s,
+		json:   []string{"application/json"},
+		proto:  []string{"application/proto"},
+		gzip:   []string{"gzip"},
+		grpcOK: []string{"0"},
+	}
 }
 
 // serve reports whether it handled the call. If not, it has written nothing and has restored the request body.
@@ -128,7 +134,9 @@ func (e *fastEvaluation) setHeader(h http.Header, r *http.Request, format callFo
 }
 
 func grpcAcceptsGzip(r *http.Request) bool {
-	for name := range strings.FieldsFuncSeq(auth.Header(r.Header, "Grpc-Accept-Encoding", ""), func(c rune) bool { return c == ',' || c == ' ' }) {
+	for name := range strings.FieldsFuncSeq(auth.Header(r.Header, "Grpc-Accept-Encoding", ""), func(c rune) bool {
+		return c == ',' || c == ' '
+	}) {
 		if name == "gzip" {
 			return true
 		}
@@ -142,7 +150,8 @@ func (j *fastJob) decode(format callFormat) bool {
 	case connectJSON:
 		return j.call.ReadJSON(b)
 	case grpcProto:
-		return len(b) >= grpcPrefix && b[0] == 0 && int64(binary.BigEndian.Uint32(b[1:])) == int64(len(b)-grpcPrefix) && j.call.ReadProto(b[grpcPrefix:])
+		return len(b) >= grpcPrefix && b[0] == 0 && int64(binary.BigEndian.Uint32(b[1:])) == int64(len(b)-grpcPrefix) &&
+			j.call.ReadProto(b[grpcPrefix:])
 	default:
 		return j.call.ReadProto(b)
 	}

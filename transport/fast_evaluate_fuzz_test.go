@@ -23,7 +23,8 @@ import (
 // headers has one "Name: value" per line. If framed is set, the body gets a valid gRPC prefix, which few mutations would preserve.
 func FuzzFastEvaluation(f *testing.F) {
 	n := apitest.NewGoldenNode(f)
-	n.PutFlagJSON(f, `{"key":"large","type":"string","enabled":true,"variants":[{"key":"a","value":"`+strings.Repeat("a", 3000)+`"}],"default":{"variant":"a"}}`)
+	n.PutFlagJSON(f, `{"key":"large","type":"string","enabled":true,"variants":[{"key":"a","value":"`+
+		strings.Repeat("a", 3000)+`"}],"default":{"variant":"a"}}`)
 	token := n.CreateToken(f, "srv", apitest.ServerGrant())
 	newServer := func(noFastPath bool) *transport.Server {
 		server, err := transport.NewCore(transport.Config{Store: n.Store, Node: n, NoFastPath: noFastPath})
@@ -43,7 +44,9 @@ func FuzzFastEvaluation(f *testing.F) {
 		return r
 	}
 
-	user := newContextStruct(f, map[string]any{"targetingKey": "user-1", "country": "FR", "age": 7.5, "org": map[string]any{"tags": []any{true, nil}}})
+	user := newContextStruct(f, map[string]any{
+		"targetingKey": "user-1", "country": "FR", "age": 7.5, "org": map[string]any{"tags": []any{true, nil}},
+	})
 	for _, seed := range []struct{ key, headers string }{
 		{"theme", "Content-Type: application/grpc\nGrpc-Timeout: 1000u\nGrpc-Accept-Encoding: identity, gzip"},
 		{"split", "Content-Type: application/grpc+proto\nGrpc-Timeout: 99999999H\nGrpc-Encoding: identity"},
@@ -51,7 +54,9 @@ func FuzzFastEvaluation(f *testing.F) {
 		{"legacy", "Content-Type: application/grpc\nX-Hoist-Environment: dev\nX-Tenant-Id: default"},
 		{"missing", "Content-Type: application/grpc"},
 	} {
-		message, err := proto.MarshalOptions{Deterministic: true}.Marshal(&hoistv1.EvaluateRequest{Environment: "dev", Key: seed.key, Context: user})
+		message, err := proto.MarshalOptions{Deterministic: true}.Marshal(&hoistv1.EvaluateRequest{
+			Environment: "dev", Key: seed.key, Context: user,
+		})
 		require.NoError(f, err)
 		served := fast.ServeFastEvaluation(httptest.NewRecorder(), newRequest(seed.headers, []byte(withEnvelope(string(message)))))
 		require.Equal(f, seed.key != "missing", served, "the seed for %s", seed.key)
@@ -73,7 +78,8 @@ func FuzzFastEvaluation(f *testing.F) {
 			require.Equal(t, string(body), string(restored))
 			return
 		}
-		synctest.Test(t, func(*testing.T) { general.ServeHTTP(want, newRequest(headers, body)) }) // a short timeout cannot expire in virtual time
+		// a short timeout cannot expire in virtual time
+		synctest.Test(t, func(*testing.T) { general.ServeHTTP(want, newRequest(headers, body)) })
 		require.Equal(t, decodeEvaluateResponse(t, want), decodeEvaluateResponse(t, got))
 	})
 }

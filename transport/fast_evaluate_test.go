@@ -44,8 +44,10 @@ func evaluateCases(t *testing.T, n *apitest.Node) []evaluateCase {
 	request := func(key string) *hoistv1.EvaluateRequest { return &hoistv1.EvaluateRequest{Key: key, Context: user} }
 	srv := n.CreateToken(t, "srv", apitest.ServerGrant())
 	cli := n.CreateToken(t, "cli", apitest.ClientGrant())
-	n.PutFlagJSON(t, strings.Replace(apitest.BoolFlagServing("open", "on"), `"key":"open"`, `"key":"open","clientVisible":true,"metadata":{"team":"web","n":1}`, 1))
-	n.PutFlagJSON(t, `{"key":"large","type":"string","enabled":true,"variants":[{"key":"a","value":"`+strings.Repeat("a", 3000)+`"}],"default":{"variant":"a"}}`)
+	n.PutFlagJSON(t, strings.Replace(apitest.BoolFlagServing("open", "on"), `"key":"open"`,
+		`"key":"open","clientVisible":true,"metadata":{"team":"web","n":1}`, 1))
+	n.PutFlagJSON(t, `{"key":"large","type":"string","enabled":true,"variants":[{"key":"a","value":"`+
+		strings.Repeat("a", 3000)+`"}],"default":{"variant":"a"}}`)
 	ended := n.CreateToken(t, "ended", apitest.ServerGrant())
 	n.RevokeToken(t, "ended")
 	return []evaluateCase{
@@ -73,14 +75,23 @@ func evaluateCases(t *testing.T, n *apitest.Node) []evaluateCase {
 		{"an archived flag", request("hidden"), nil, srv, false},
 		{"a flag that clients do not see", request("banner"), nil, cli, false},
 		{"a split without a key", &hoistv1.EvaluateRequest{Key: "split"}, nil, srv, false},
-		{"a bad context", &hoistv1.EvaluateRequest{Key: "banner", Context: newContextStruct(t, map[string]any{"targetingKey": 1})}, nil, srv, false},
+		{
+			"a bad context", &hoistv1.EvaluateRequest{Key: "banner", Context: newContextStruct(t, map[string]any{"targetingKey": 1})},
+			nil, srv, false,
+		},
 		{"another environment", &hoistv1.EvaluateRequest{Environment: "staging", Key: "banner", Context: user}, nil, srv, false},
 		{"no environment of that name", request("banner"), map[string]string{"X-Hoist-Environment": "nowhere"}, srv, false},
 		{"a bad header", request("banner"), map[string]string{"X-User-Id": strings.Repeat("a", 300)}, srv, false},
 		{"no token", request("banner"), nil, "", false},
 		{"a token that ended", request("banner"), nil, ended, false},
-		{"a token that does not evaluate", request("banner"), nil, n.CreateToken(t, "edg", model.Grant{Kind: model.TokenEdge, Environments: []string{"dev"}}), false},
-		{"an admin's token", request("banner"), nil, n.CreateToken(t, "adm", model.Grant{Kind: model.TokenAdmin, Role: model.RoleViewer}), true},
+		{
+			"a token that does not evaluate", request("banner"), nil,
+			n.CreateToken(t, "edg", model.Grant{Kind: model.TokenEdge, Environments: []string{"dev"}}), false,
+		},
+		{
+			"an admin's token", request("banner"), nil,
+			n.CreateToken(t, "adm", model.Grant{Kind: model.TokenAdmin, Role: model.RoleViewer}), true,
+		},
 	}
 }
 
@@ -92,7 +103,8 @@ func (c *evaluateCase) newRequest(t testing.TB, url, content string) *http.Reque
 		body, err = protojson.Marshal(c.call)
 	}
 	require.NoError(t, err)
-	r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, url+hoistv1connect.EvaluationServiceEvaluateProcedure, strings.NewReader(string(body)))
+	r, err := http.NewRequestWithContext(t.Context(), http.MethodPost,
+		url+hoistv1connect.EvaluationServiceEvaluateProcedure, strings.NewReader(string(body)))
 	require.NoError(t, err)
 	r.Header.Set("Content-Type", content)
 	if c.token != "" {
@@ -155,7 +167,8 @@ func sendAndDecode(t *testing.T, by *http.Client, r *http.Request) decodedRespon
 	}
 	var m hoistv1.EvaluateResponse
 	switch {
-	case a.StatusCode != http.StatusOK || a.Header.Get("Content-Encoding") != "" || !strings.HasPrefix(a.Header.Get("Content-Type"), "application/"):
+	case a.StatusCode != http.StatusOK || a.Header.Get("Content-Encoding") != "" ||
+		!strings.HasPrefix(a.Header.Get("Content-Type"), "application/"):
 		return out // errors and compressed bodies are compared as raw bytes
 	case a.Header.Get("Content-Type") == "application/json":
 		require.NoError(t, protojson.Unmarshal(body, &m))

@@ -117,7 +117,12 @@ func readEnvelope(body io.Reader, into proto.Message) error {
 	}
 	size := binary.BigEndian.Uint32(head[1:])
 	if head[0] != 0 || size > limit.MaxManagementBody {
-		return &model.Error{Kind: model.KindMalformed, Op: "read", Target: "request", Detail: "the request must be one uncompressed message of at most 1 MiB"}
+		return &model.Error{
+			Kind:   model.KindMalformed,
+			Op:     "read",
+			Target: "request",
+			Detail: "the request must be one uncompressed message of at most 1 MiB",
+		}
 	}
 	data := make([]byte, size)
 	_, err := io.ReadFull(body, data)
@@ -130,7 +135,13 @@ func readEnvelope(body io.Reader, into proto.Message) error {
 		}
 	}
 	if err != nil {
-		return &model.Error{Kind: model.KindMalformed, Op: "read", Target: "request", Detail: "the request is not a hoist.v1.FollowRequest", Err: err}
+		return &model.Error{
+			Kind:   model.KindMalformed,
+			Op:     "read",
+			Target: "request",
+			Detail: "the request is not a hoist.v1.FollowRequest",
+			Err:    err,
+		}
 	}
 	return nil
 }

@@ -21,7 +21,8 @@ func TestFastFollow_RejectsMalformedRequests(t *testing.T) {
 	web, _ := apitest.StartServer(t, apitest.NewGoldenNode(t))
 	for name, body := range map[string]string{
 		"nothing": "", "half a head": "\x00\x00", "half a message": "\x00\x00\x00\x00\x09x", "too long": "\x00\xff\xff\xff\xff",
-		"compressed": "\x01\x00\x00\x00\x00", "no message": "\x00\x00\x00\x00\x02\xff\xff", "two": "\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00",
+		"compressed": "\x01\x00\x00\x00\x00", "no message": "\x00\x00\x00\x00\x02\xff\xff",
+		"two": "\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00",
 	} {
 		a := apitest.Do(t, "POST", web.URL+"/hoist.v1.SyncService/Follow", body, "Content-Type", "application/connect+proto")
 		require.Equal(t, 200, a.Status, name)
@@ -29,7 +30,8 @@ func TestFastFollow_RejectsMalformedRequests(t *testing.T) {
 		require.Equal(t, byte(2), a.Body[0], "%s: only an end", name)
 		require.Contains(t, a.Body, `"invalid_argument"`, name)
 	}
-	other := apitest.Do(t, "POST", web.URL+"/hoist.v1.SyncService/Follow", "\x00\x00\x00\x00\x00", "Content-Type", "application/connect+proto", "X-Hoist-Environment", "nowhere")
+	other := apitest.Do(t, "POST", web.URL+"/hoist.v1.SyncService/Follow", "\x00\x00\x00\x00\x00",
+		"Content-Type", "application/connect+proto", "X-Hoist-Environment", "nowhere")
 	require.Contains(t, other.Body, `"not_found"`)
 }
 
@@ -39,7 +41,9 @@ func TestFastFollow_SendsErrorAfterFrames(t *testing.T) {
 	require.NoError(t, err)
 	defer replica.Close()
 	require.NoError(t, replica.Ready(t.Context()))
-	server, err := transport.NewEdge(transport.EdgeConfig{Followed: []transport.Followed{{Environment: "dev", Replica: replica}}, NoAuth: true})
+	server, err := transport.NewEdge(transport.EdgeConfig{
+		Followed: []transport.Followed{{Environment: "dev", Replica: replica}}, NoAuth: true,
+	})
 	require.NoError(t, err)
 	web := httptest.NewServer(server)
 	defer web.Close()

@@ -60,7 +60,9 @@ func grpcCases(t *testing.T, n *apitest.Node) (all []grpcCase) {
 		}
 	}
 	with := func(key string, fast bool, name, value string) {
-		add(evaluateCase{key + ", " + name + ": " + value, &hoistv1.EvaluateRequest{Key: key}, map[string]string{name: value}, cases[0].token, fast}, unchanged)
+		add(evaluateCase{
+			key + ", " + name + ": " + value, &hoistv1.EvaluateRequest{Key: key}, map[string]string{name: value}, cases[0].token, fast,
+		}, unchanged)
 	}
 	for timeout, fast := range map[string]bool{"1H": true, "2M": true, "30S": true, "60000m": true, "99999999u": true, "99999999H": true,
 		"0S": false, "0n": false, "S": false, "5": false, "5s": false, "-1S": false, "+1H": false, "100000000S": false} {
@@ -79,9 +81,11 @@ func grpcCases(t *testing.T, n *apitest.Node) (all []grpcCase) {
 	with("banner", false, "Content-Type", "application/grpc+thrift")
 	for name, edit := range map[string]func(string) string{
 		"no body": func(string) string { return "" }, "half a prefix": func(b string) string { return b[:3] },
-		"a truncated message": func(b string) string { return b[:len(b)-1] }, "a trailing byte": func(b string) string { return b + "\x00" },
-		"two messages": func(b string) string { return b + b }, "the compression flag": func(b string) string { return "\x01" + b[1:] },
-		"a huge length": func(b string) string { return "\x00\xff\xff\xff\xff" + b[5:] },
+		"a truncated message":  func(b string) string { return b[:len(b)-1] },
+		"a trailing byte":      func(b string) string { return b + "\x00" },
+		"two messages":         func(b string) string { return b + b },
+		"the compression flag": func(b string) string { return "\x01" + b[1:] },
+		"a huge length":        func(b string) string { return "\x00\xff\xff\xff\xff" + b[5:] },
 	} {
 		add(evaluateCase{name, cases[0].call, nil, cases[0].token, false}, edit)
 	}

@@ -66,7 +66,12 @@ func (s *Server) subscribe(ctx context.Context, caller auth.Caller, address stri
 	if err != nil {
 		return nil, err
 	}
-	sub := &subscription{server: s, scope: caller.Scope(r.GetEnvironment()), leave: leave, application: usage.ApplicationOf(caller.Record(), nil)}
+	sub := &subscription{
+		server:      s,
+		scope:       caller.Scope(r.GetEnvironment()),
+		leave:       leave,
+		application: usage.ApplicationOf(caller.Record(), nil),
+	}
 	defer func() {
 		if sub.cursor == nil {
 			leave()
@@ -84,7 +89,8 @@ func (s *Server) subscribe(ctx context.Context, caller auth.Caller, address stri
 		if !reports && r.GetClient() != nil {
 			r.Client.Session = "" // its token may not report
 		}
-		sub.client = followed.Clients.Subscribe(clients.Caller{Protocol: clients.Sync, Token: caller.Record(), Address: address}, r.GetClient(), r.GetForm())
+		sub.client = followed.Clients.Subscribe(clients.Caller{Protocol: clients.Sync, Token: caller.Record(), Address: address},
+			r.GetClient(), r.GetForm())
 		sub.cursor.ShouldConfirm, r.Client = sub.client.ShouldConfirm, nil // the registry has a bounded copy
 	}
 	return sub, nil
@@ -141,7 +147,8 @@ func (s *Server) openCursor(ctx context.Context, caller auth.Caller, r *hoistv1.
 		Tenant: scope.Tenant, Environment: scope.Environment, Age: s.streams.Lifetime(), Form: r.GetForm(), MemberEdits: r.GetMemberEdits(),
 		At: stream.Position{Epoch: r.GetEpoch(), Revision: r.GetRevision()}, LastChange: last, Poll: r.GetPoll(),
 		Filtered: filtered, SameToken: r.GetSameToken(), ScopedKeysExist: !isEdge && s.auth.Current().HasScopedServers(scope),
-		Owners: r.GetOwners() && caller.May(auth.Permission{Verb: fsm.VerbFollowTokens}, scope.Environment) == nil, HasOwners: r.GetHasOwners(),
+		Owners:    r.GetOwners() && caller.May(auth.Permission{Verb: fsm.VerbFollowTokens}, scope.Environment) == nil,
+		HasOwners: r.GetHasOwners(),
 	})
 }
 

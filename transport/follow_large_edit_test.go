@@ -31,17 +31,22 @@ func TestFollow_MixesRecompiledAndIncrementalEdits(t *testing.T) {
 		scopes := []model.Selector{{"owner:red"}, {"owner:blue"}, nil}
 		var sdks []*client.Replica
 		for i, scope := range scopes {
-			sdks = append(sdks, c.startSDK(fmt.Sprint(i), c.createScopedToken(fmt.Sprintf("key%dx", i), apitest.ServerGrant(), scope...), []string{"edge", "node", "node"}[i]))
+			sdks = append(sdks, c.startSDK(fmt.Sprint(i), c.createScopedToken(fmt.Sprintf("key%dx", i), apitest.ServerGrant(), scope...),
+				[]string{"edge", "node", "node"}[i]))
 		}
 		waitForStreamsToCatchUp()
-		for step, edit := range []fsm.EditMembers{{Add: keys(1100, 1101)}, {Add: keys(2000, 4200), Remove: keys(0, 5)}, {Add: keys(5000, 5500)},
-			{Remove: keys(5000, 5001)}, {Remove: keys(2000, 4200)}} {
+		for step, edit := range []fsm.EditMembers{
+			{Add: keys(1100, 1101)}, {Add: keys(2000, 4200), Remove: keys(0, 5)}, {Add: keys(5000, 5500)},
+			{Remove: keys(5000, 5001)}, {Remove: keys(2000, 4200)},
+		} {
 			edit.Scope, edit.Key = apitest.DevScope, "staff"
 			c.node.Write(t, edit)
-			c.node.Write(t, []fsm.Command{fsm.Kill{Scope: apitest.DevScope, Key: "mine"}, fsm.Unkill{Scope: apitest.DevScope, Key: "mine"}}[step%2])
+			c.node.Write(t,
+				[]fsm.Command{fsm.Kill{Scope: apitest.DevScope, Key: "mine"}, fsm.Unkill{Scope: apitest.DevScope, Key: "mine"}}[step%2])
 			synctest.Wait()
 			for i, sdk := range sdks {
-				require.True(t, maps.Equal(c.expectedRecords(scopes[i]), recordsByKey(sdk.Live().Snapshot())), "step %d, scope %v", step, scopes[i])
+				require.True(t, maps.Equal(c.expectedRecords(scopes[i]), recordsByKey(sdk.Live().Snapshot())),
+					"step %d, scope %v", step, scopes[i])
 			}
 		}
 	})

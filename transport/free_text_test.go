@@ -48,14 +48,18 @@ func TestFreeText_NeverFailsAKill(t *testing.T) {
 		}
 	}
 	for name, kill := range map[string]func(*testing.T, string) string{
-		"reason":              protobuf(&hoistv1.KillRequest{Environment: "dev", Key: "checkout", Reason: pastedText}),
-		"comment":             protobuf(&hoistv1.KillRequest{Environment: "dev", Key: "checkout", Write: &hoistv1.WriteOptions{Comment: pastedText}}),
-		"keys":                protobuf(&hoistv1.KillRequest{Environment: "dev", Keys: []string{"checkout"}, Reason: pastedText}),
-		"all":                 protobuf(&hoistv1.KillRequest{Environment: "dev", All: true, Reason: pastedText}),
-		"JSON":                post("/hoist.v1.FlagService/Kill", `{"environment":"dev","key":"checkout","reason":`+damaged+`}`),
-		"disable":             post("/hoist.v1.FlagService/SetEnabled", `{"environment":"dev","key":"checkout","write":{"comment":`+damaged+`}}`),
-		"REST":                post("/api/v1/config/feature-flags/checkout/kill", `{"reason":`+damaged+`}`),
-		"REST, invalid UTF-8": post("/api/v1/config/feature-flags/checkout/kill", `{"reason":`+strings.Replace(damaged, `\ud83d`, "\xff", 1)+`}`),
+		"reason": protobuf(&hoistv1.KillRequest{Environment: "dev", Key: "checkout", Reason: pastedText}),
+		"comment": protobuf(&hoistv1.KillRequest{
+			Environment: "dev", Key: "checkout", Write: &hoistv1.WriteOptions{Comment: pastedText},
+		}),
+		"keys": protobuf(&hoistv1.KillRequest{Environment: "dev", Keys: []string{"checkout"}, Reason: pastedText}),
+		"all":  protobuf(&hoistv1.KillRequest{Environment: "dev", All: true, Reason: pastedText}),
+		"JSON": post("/hoist.v1.FlagService/Kill", `{"environment":"dev","key":"checkout","reason":`+damaged+`}`),
+		"disable": post("/hoist.v1.FlagService/SetEnabled",
+			`{"environment":"dev","key":"checkout","write":{"comment":`+damaged+`}}`),
+		"REST": post("/api/v1/config/feature-flags/checkout/kill", `{"reason":`+damaged+`}`),
+		"REST, invalid UTF-8": post("/api/v1/config/feature-flags/checkout/kill",
+			`{"reason":`+strings.Replace(damaged, `\ud83d`, "\xff", 1)+`}`),
 	} {
 		for _, noFastPath := range []bool{false, true} {
 			t.Run(fmt.Sprint(name, "/", noFastPath), func(t *testing.T) {
@@ -84,12 +88,15 @@ func TestFreeText_IsNormalizedInOtherWrites(t *testing.T) {
 		require.Contains(t, a.Body, "text changed: the "+warning)
 		return a.Body
 	}
-	opened := call("FlagService/SetEnabled", `{"environment":"dev","key":"checkout","write":{"changeTitle":TEXT}}`, "title was truncated to 256 bytes")
+	opened := call("FlagService/SetEnabled", `{"environment":"dev","key":"checkout","write":{"changeTitle":TEXT}}`,
+		"title was truncated to 256 bytes")
 	id := apitest.JSONField(t, opened, "receipt", "changeId")
-	canceled := call("ChangeService/Move", fmt.Sprintf(`{"id":%q,"move":"cancel","comment":TEXT}`, id), "review comment was truncated to 4096 bytes")
+	canceled := call("ChangeService/Move", fmt.Sprintf(`{"id":%q,"move":"cancel","comment":TEXT}`, id),
+		"review comment was truncated to 4096 bytes")
 	require.Contains(t, canceled, `5 %\n\tservice`, "a review comment keeps its lines")
 	n.Write(t, fsm.CreateEnvironment{Tenant: "default", Environment: "staging"})
-	promotion := apitest.Post(t, web.URL+"/api/v1/config/promotions", apitest.PromotionBody("dev", "staging", "FULL", `,"notes":`+string(text)),
+	promotion := apitest.Post(t, web.URL+"/api/v1/config/promotions",
+		apitest.PromotionBody("dev", "staging", "FULL", `,"notes":`+string(text)),
 		"X-User-ID", "ann", "X-Tenant-ID", "default")
 	require.Equal(t, http.StatusCreated, promotion.Status, promotion.Body)
 	require.Contains(t, fmt.Sprint(promotion.Header["Hoist-Warning"]), "text changed: the notes")
@@ -108,7 +115,8 @@ func TestFreeText_BulkKillShortensItsReason(t *testing.T) {
 	}
 	n.WriteDefinitions(t, flags, nil)
 	web, _ := apitest.StartServer(t, n)
-	done, err := apitest.NewConnectClient(t, web.URL).Flags.Kill(t.Context(), &hoistv1.KillRequest{Environment: "dev", All: true, Reason: pastedText})
+	done, err := apitest.NewConnectClient(t, web.URL).Flags.Kill(t.Context(),
+		&hoistv1.KillRequest{Environment: "dev", All: true, Reason: pastedText})
 	require.NoError(t, err)
 	require.Contains(t, done.GetReceipt().GetWarnings(), "text changed: the reason was truncated to 512 bytes")
 	requireCheckoutServesOff(t, web.URL)

@@ -151,7 +151,9 @@ func startRejectingServers(t *testing.T, n *apitest.Node) map[string]string {
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, replica.Close()) })
 	require.NoError(t, replica.Ready(t.Context()))
-	edge, err := transport.NewEdge(transport.EdgeConfig{Followed: []transport.Followed{{Environment: "dev", Replica: replica}}, NoAuth: true})
+	edge, err := transport.NewEdge(transport.EdgeConfig{
+		Followed: []transport.Followed{{Environment: "dev", Replica: replica}}, NoAuth: true,
+	})
 	require.NoError(t, err)
 	addresses["edge"] = serveOnLoopback(t, edge)
 	return addresses
@@ -180,11 +182,14 @@ func TestGRPCErrors_KeepTheirStatusBehindProxies(t *testing.T) {
 		{"error of a handler", "server", evaluate, evaluation, bearer(token), codes.NotFound, "FLAG_NOT_FOUND"},
 		{"missing token", "server", evaluate, evaluation, nil, codes.Unauthenticated, "AUTH_REQUIRED"},
 		{"invalid token", "server", evaluate, evaluation, bearer("wrong"), codes.Unauthenticated, "AUTH_MALFORMED"},
-		{"missing token for a stream", "server", hoistv1connect.SyncServiceFollowProcedure, &hoistv1.FollowRequest{}, nil, codes.Unauthenticated, "AUTH_REQUIRED"},
-		{"missing token for a large request", "server", kill, &hoistv1.KillRequest{Reason: strings.Repeat("r", 200<<10)}, nil, codes.Unauthenticated, "AUTH_REQUIRED"},
+		{"missing token for a stream", "server", hoistv1connect.SyncServiceFollowProcedure,
+			&hoistv1.FollowRequest{}, nil, codes.Unauthenticated, "AUTH_REQUIRED"},
+		{"missing token for a large request", "server", kill, &hoistv1.KillRequest{Reason: strings.Repeat("r", 200<<10)},
+			nil, codes.Unauthenticated, "AUTH_REQUIRED"},
 		{"missing permission", "server", kill, killRequest, bearer(token), codes.PermissionDenied, "PERM_DENIED"},
 		{"unknown service", "server", "/hoist.v1.NoService/Get", evaluation, bearer(token), codes.Unimplemented, "UNIMPLEMENTED"},
-		{"foreign web page", "open server", kill, killRequest, []string{"origin", "https://other.test"}, codes.PermissionDenied, "PERM_DENIED"},
+		{"foreign web page", "open server", kill, killRequest, []string{"origin", "https://other.test"},
+			codes.PermissionDenied, "PERM_DENIED"},
 		{"write during startup", "starting", kill, killRequest, nil, codes.Unavailable, "NOT_READY"},
 		{"read during catch-up", "catching up", evaluate, evaluation, nil, codes.Unavailable, "NOT_READY"},
 		{"write on an edge", "edge", kill, killRequest, nil, codes.Unimplemented, "UNIMPLEMENTED"},
@@ -192,8 +197,12 @@ func TestGRPCErrors_KeepTheirStatusBehindProxies(t *testing.T) {
 	check := func(t *testing.T, addresses map[string]string) {
 		for _, c := range cases {
 			t.Run(c.name, func(t *testing.T) {
-				conn, err := grpc.NewClient(addresses[c.upstream], grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithNoProxy(),
-					grpc.WithConnectParams(grpc.ConnectParams{MinConnectTimeout: time.Minute, Backoff: backoff.Config{BaseDelay: 20 * time.Millisecond, Multiplier: 1, MaxDelay: time.Second}}))
+				conn, err := grpc.NewClient(addresses[c.upstream],
+					grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithNoProxy(),
+					grpc.WithConnectParams(grpc.ConnectParams{
+						MinConnectTimeout: time.Minute,
+						Backoff:           backoff.Config{BaseDelay: 20 * time.Millisecond, Multiplier: 1, MaxDelay: time.Second},
+					}))
 				require.NoError(t, err)
 				defer conn.Close()
 				ctx, cancel := context.WithTimeout(metadata.AppendToOutgoingContext(t.Context(), c.metadata...), time.Minute)
@@ -247,6 +256,8 @@ func TestReject_SendsProblemsToRESTCallers(t *testing.T) {
 	t.Parallel()
 	upstreams := startRejectingServers(t, apitest.NewGoldenNode(t))
 	const flags = "/api/v1/config/feature-flags"
-	apitest.RequireHTTPError(t, apitest.Post(t, "http://"+upstreams["starting"]+flags, apitest.CheckoutFlagJSON), http.StatusServiceUnavailable, "NOT_READY")
-	apitest.RequireHTTPError(t, apitest.Do(t, http.MethodGet, "http://"+upstreams["catching up"]+flags, ""), http.StatusServiceUnavailable, "NOT_READY")
+	apitest.RequireHTTPError(t, apitest.Post(t, "http://"+upstreams["starting"]+flags, apitest.CheckoutFlagJSON),
+		http.StatusServiceUnavailable, "NOT_READY")
+	apitest.RequireHTTPError(t, apitest.Do(t, http.MethodGet, "http://"+upstreams["catching up"]+flags, ""),
+		http.StatusServiceUnavailable, "NOT_READY")
 }

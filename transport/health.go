@@ -34,7 +34,9 @@ func (s *Server) checks() (data, current check) {
 		ok, detail = false, "shutting down"
 	}
 	data = check{"data", ok, detail}
-	current = check{"current", data.ok && age <= currentWithin, "last confirmed as current " + strconv.FormatInt(age.Milliseconds(), 10) + " ms ago"}
+	current = check{
+		"current", data.ok && age <= currentWithin, "last confirmed as current " + strconv.FormatInt(age.Milliseconds(), 10) + " ms ago",
+	}
 	return data, current
 }
 

@@ -89,7 +89,9 @@ func TestRollback_ReachesEverySubscriber(t *testing.T) {
 				second, leaveSecond := s.startEdgeWithoutAuth(t, "second", "", "http://first")
 				defer leaveSecond()
 				open := func(host, file string) *client.Client {
-					sdk, err := client.Open(t.Context(), client.Config{Addr: "http://" + host, HTTPClient: s.httpClient, CacheFile: file, NoUseReport: true})
+					sdk, err := client.Open(t.Context(), client.Config{
+						Addr: "http://" + host, HTTPClient: s.httpClient, CacheFile: file, NoUseReport: true,
+					})
 					require.NoError(t, err)
 					return sdk
 				}
@@ -146,7 +148,9 @@ func TestRollback_StaleEdgeDoesNotRestoreAbandonedHistory(t *testing.T) {
 		file := filepath.Join(t.TempDir(), "flags")
 		defer s.serverStarter(t, true)("node", kept)()
 		for _, host := range []string{"node", "edge"} {
-			sdk, err := client.Open(t.Context(), client.Config{Addr: "http://" + host, HTTPClient: s.httpClient, CacheFile: file, NoUseReport: true})
+			sdk, err := client.Open(t.Context(), client.Config{
+				Addr: "http://" + host, HTTPClient: s.httpClient, CacheFile: file, NoUseReport: true,
+			})
 			require.NoError(t, err)
 			time.Sleep(10 * time.Second)
 			requireSameFlags(t, kept, sdk.Snapshot(), host)
@@ -240,7 +244,8 @@ func TestRollback_ChangesETagAndEventID(t *testing.T) {
 		restarted.SkipToRevision(restarted.Index + 3)
 		stop = s.serverStarter(t, true)("node", restarted)
 		require.Equal(t, http.StatusNotModified, list(listTag).StatusCode, "after a restart")
-		require.Equal(t, http.StatusNotModified, apitest.EvaluateBulk(t, s.httpClient, "", "If-None-Match", before.Header.Get("Etag")).Status, "after a restart")
+		require.Equal(t, http.StatusNotModified,
+			apitest.EvaluateBulk(t, s.httpClient, "", "If-None-Match", before.Header.Get("Etag")).Status, "after a restart")
 		stop()
 		defer s.serverStarter(t, true)("node", kept)()
 		require.Equal(t, http.StatusOK, apitest.EvaluateBulk(t, s.httpClient, "", "If-None-Match", before.Header.Get("Etag")).Status)
@@ -256,7 +261,8 @@ func TestRollback_ReplacesTokensOfEdges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		abandoned := apitest.NewGoldenNode(t)
 		edge := abandoned.CreateToken(t, "edge", model.Grant{Kind: model.TokenEdge, Environments: []string{"dev"}})
-		revoked, valid := abandoned.CreateToken(t, "leaked", apitest.ServerGrant()), abandoned.CreateToken(t, "valid", apitest.ServerGrant())
+		revoked, valid :=
+			abandoned.CreateToken(t, "leaked", apitest.ServerGrant()), abandoned.CreateToken(t, "valid", apitest.ServerGrant())
 		kept := abandoned.RestartedCopy(t)
 		abandoned.SkipToRevision(abandoned.Index + 10)
 		lost := abandoned.CreateToken(t, "lost", apitest.ServerGrant())
@@ -272,7 +278,9 @@ func TestRollback_ReplacesTokensOfEdges(t *testing.T) {
 		defer s.serverStarter(t, false)("node", kept)()
 		time.Sleep(10 * time.Second)
 		for _, host := range []string{"first", "second"} {
-			require.Equal(t, []int{200, 401, 401}, []int{s.evaluationStatus(t, host, valid), s.evaluationStatus(t, host, revoked), s.evaluationStatus(t, host, lost)}, host)
+			require.Equal(t, []int{200, 401, 401}, []int{
+				s.evaluationStatus(t, host, valid), s.evaluationStatus(t, host, revoked), s.evaluationStatus(t, host, lost),
+			}, host)
 		}
 	})
 }

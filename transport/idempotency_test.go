@@ -50,8 +50,10 @@ func newNodePair(t *testing.T) *nodePair {
 	w := &nodePair{t: t, stores: [2]*fsm.Store{fsm.NewStore(), fsm.NewStore()}}
 	w.partnerArrived = sync.NewCond(&w.mu)
 	for i, store := range w.stores {
-		server, err := transport.NewCore(transport.Config{Store: store, Node: pairedNode{w, store}, NoAuth: true, Calendars: apitest.MidnightCalendar{}, Plans: apitest.JSONPlans{},
-			Notifications: newPermissiveTargetConfig(t)})
+		server, err := transport.NewCore(transport.Config{
+			Store: store, Node: pairedNode{w, store}, NoAuth: true, Calendars: apitest.MidnightCalendar{}, Plans: apitest.JSONPlans{},
+			Notifications: newPermissiveTargetConfig(t),
+		})
 		require.NoError(t, err)
 		web := httptest.NewServer(server)
 		w.urls[i] = web.URL
@@ -60,7 +62,8 @@ func newNodePair(t *testing.T) *nodePair {
 	for _, c := range fsm.BootstrapCommands("s1", apitest.ClusterID, apitest.Epoch) {
 		command, err := fsm.EncodeCommand(c)
 		require.NoError(t, err)
-		_, err = pairedNode{w, w.stores[0]}.Propose(t.Context(), &fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem}, Command: command})
+		_, err = pairedNode{w, w.stores[0]}.Propose(t.Context(),
+			&fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem}, Command: command})
 		require.NoError(t, err)
 	}
 	return w
@@ -112,7 +115,8 @@ func (p *nodePair) holdProposals(held bool) {
 
 // send calls one node, as the operator ann unless the headers specify another.
 func (p *nodePair) send(node int, method, path, body string, headers ...string) apitest.Response {
-	return apitest.Do(p.t, method, p.urls[node]+"/api/v1"+path, body, append([]string{"X-Tenant-ID", "default", "X-User-ID", "ann"}, headers...)...)
+	return apitest.Do(p.t, method, p.urls[node]+"/api/v1"+path, body,
+		append([]string{"X-Tenant-ID", "default", "X-User-ID", "ann"}, headers...)...)
 }
 
 // callConcurrently makes two concurrent calls to the given nodes.
@@ -170,7 +174,8 @@ func TestIdempotency_ConcurrentDuplicatesExecuteOnce(t *testing.T) {
 		w.send(0, "POST", path[:strings.LastIndex(path, "/")]+"/rollback", `{}`, "X-User-ID", "cid")
 	}
 	touch := func(w *nodePair, _ string) {
-		w.send(0, "PUT", "/config/feature-flags/checkout?environment=dev", strings.Replace(apitest.CheckoutFlagJSON, `"enabled":true`, `"enabled":false,"name":"other"`, 1))
+		w.send(0, "PUT", "/config/feature-flags/checkout?environment=dev",
+			strings.Replace(apitest.CheckoutFlagJSON, `"enabled":true`, `"enabled":false,"name":"other"`, 1))
 		w.send(0, "PUT", "/config/segments/staff?environment=dev", `{"key":"staff","include":["u2"]}`)
 	}
 	for name, c := range map[string]struct {
@@ -178,9 +183,18 @@ func TestIdempotency_ConcurrentDuplicatesExecuteOnce(t *testing.T) {
 		later  func(w *nodePair, path string) // changes the object before the third call; may be nil
 		status int
 	}{
-		"create":         {plain("POST", "/config/feature-flags?environment=dev", strings.ReplaceAll(apitest.CheckoutFlagJSON, "checkout", "fresh")), touch, 201},
-		"put a new one":  {plain("PUT", "/config/feature-flags/fresh?environment=dev", strings.ReplaceAll(apitest.CheckoutFlagJSON, "checkout", "fresh")), touch, 201},
-		"put":            {plain("PUT", "/config/feature-flags/checkout?environment=dev", strings.Replace(apitest.CheckoutFlagJSON, `"enabled":true`, `"enabled":true,"name":"n"`, 1)), touch, 200},
+		"create": {
+			plain("POST", "/config/feature-flags?environment=dev", strings.ReplaceAll(apitest.CheckoutFlagJSON, "checkout", "fresh")),
+			touch, 201,
+		},
+		"put a new one": {
+			plain("PUT", "/config/feature-flags/fresh?environment=dev", strings.ReplaceAll(apitest.CheckoutFlagJSON, "checkout", "fresh")),
+			touch, 201,
+		},
+		"put": {
+			plain("PUT", "/config/feature-flags/checkout?environment=dev",
+				strings.Replace(apitest.CheckoutFlagJSON, `"enabled":true`, `"enabled":true,"name":"n"`, 1)), touch, 200,
+		},
 		"put a segment":  {plain("PUT", "/config/segments/staff?environment=dev", `{"key":"staff","include":["u1","u3"]}`), touch, 200},
 		"toggle":         {plain("POST", "/config/feature-flags/checkout/toggle?environment=dev", ""), touch, 200},
 		"kill":           {plain("POST", "/config/feature-flags/checkout/kill?environment=dev", `{"reason":"r"}`), nil, 200},

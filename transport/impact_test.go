@@ -61,9 +61,12 @@ func TestImpact_FollowsDependenciesOnEveryServer(t *testing.T) {
 		require.Equal(t, map[string]uint32{"shop": 1, "billing": 2}, usersByApplication(got))
 		var rows []string
 		for i, g := range got.GetGroups() {
-			rows = append(rows, fmt.Sprintln(g.GetFlag(), got.GetFlags()[i].GetChange(), g.GetRuleId()+g.GetReason(), g.GetBefore()+">"+g.GetAfter(), g.GetPeople()))
+			rows = append(rows, fmt.Sprintln(g.GetFlag(), got.GetFlags()[i].GetChange(),
+				g.GetRuleId()+g.GetReason(), g.GetBefore()+">"+g.GetAfter(), g.GetPeople()))
 		}
-		require.Equal(t, []string{"checkout removed FLAG_NOT_FOUND on> 3\n", "ranking indirect r off>on 1\n", "search indirect r off>on 1\n"}, rows)
+		require.Equal(t, []string{
+			"checkout removed FLAG_NOT_FOUND on> 3\n", "ranking indirect r off>on 1\n", "search indirect r off>on 1\n",
+		}, rows)
 		require.Empty(t, got.GetGaps())
 
 		f.setDown("b", true)
@@ -81,9 +84,13 @@ func TestImpact_IncludesOnlyContextsThatOptedIn(t *testing.T) {
 		withFleet(t, func(t *testing.T, f *fleet) {
 			f.startServerWithConfig("a", func(c *transport.Config) { c.NoPreview = noPreview })
 			f.startEdge("private", "a", f.newLink())
-			replica, err := client.OpenReplica(client.ReplicaConfig{Addresses: []string{"http://private"}, HTTPClient: f.network.httpClient, Environment: "dev", ReportUse: true, Edge: true})
+			replica, err := client.OpenReplica(client.ReplicaConfig{
+				Addresses: []string{"http://private"}, HTTPClient: f.network.httpClient, Environment: "dev", ReportUse: true, Edge: true,
+			})
 			require.NoError(t, err)
-			edge, err := transport.NewEdge(transport.EdgeConfig{Followed: []transport.Followed{{Environment: "dev", Replica: replica}}, NoAuth: true, SampleContexts: true})
+			edge, err := transport.NewEdge(transport.EdgeConfig{
+				Followed: []transport.Followed{{Environment: "dev", Replica: replica}}, NoAuth: true, SampleContexts: true,
+			})
 			require.NoError(t, err)
 			stop := f.network.serveAs(t, "sampling", edge)
 			f.stopAtCleanup(func() { stop(); require.NoError(t, replica.Close()) })
@@ -92,7 +99,9 @@ func TestImpact_IncludesOnlyContextsThatOptedIn(t *testing.T) {
 			f.evaluateAsApplication("at-private-edge", "private", "checkout", `{"targetingKey":"ann"}`)
 			f.evaluateAsApplication("at-sampling-edge", "sampling", "checkout", `{"targetingKey":"bob"}`)
 			for name, sample := range map[string]bool{"sdk": true, "private-sdk": false} {
-				c, err := client.Open(t.Context(), client.Config{Addr: "http://private", HTTPClient: f.network.httpClient, Application: name, SampleContexts: sample})
+				c, err := client.Open(t.Context(), client.Config{
+					Addr: "http://private", HTTPClient: f.network.httpClient, Application: name, SampleContexts: sample,
+				})
 				require.NoError(t, err)
 				f.stopAtCleanup(func() { require.NoError(t, c.Close()) })
 				require.True(t, c.Bool("checkout", false, evaluator.NewContext(name)))
@@ -116,7 +125,9 @@ func TestImpact_FollowsPreviewPermissions(t *testing.T) {
 	web, _ := apitest.StartServer(t, n, apitest.WithAuth)
 	require.Equal(t, 200, apitest.EvaluateOverOFREP(t, web.URL, "checkout", n.CreateToken(t, "backend", apitest.ServerGrant())).Status)
 	for role, examples := range map[model.Role]int{model.RoleViewer: -1, model.RoleEditor: 0, model.RoleAdmin: 1} {
-		api, err := client.OpenServices(client.ServicesConfig{Address: web.URL, Token: n.CreateToken(t, string(role), model.Grant{Role: role})})
+		api, err := client.OpenServices(client.ServicesConfig{
+			Address: web.URL, Token: n.CreateToken(t, string(role), model.Grant{Role: role}),
+		})
 		require.NoError(t, err)
 		got, err := api.Manifests.Diff(t.Context(), &hoistv1.DiffRequest{Prune: true, Impact: true})
 		if examples < 0 {

@@ -147,8 +147,10 @@ func (i interceptor) WrapStreamingClient(next connect.StreamingClientFunc) conne
 
 // finish counts and logs a call. Internal errors are logged at error level, writes at info level, and other calls at debug level.
 // Authentication and authorization failures go to the rate-limited denial log.
-func (i interceptor) finish(ctx context.Context, procedure string, caller auth.Caller, receipt *hoistv1.Receipt, cause error, failed *connect.Error,
-	took time.Duration) {
+func (i interceptor) finish(
+	ctx context.Context, procedure string, caller auth.Caller, receipt *hoistv1.Receipt, cause error, failed *connect.Error,
+	took time.Duration,
+) {
 	code, level := "ok", slog.LevelDebug
 	if failed != nil {
 		code = failed.Code().String()

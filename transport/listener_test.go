@@ -70,11 +70,15 @@ func TestListener_HoldsReadsAndRejectsWritesBeforeOpen(t *testing.T) {
 		web := &http.Client{Transport: carrier}
 
 		held := map[string]<-chan asyncResponse{
-			"an evaluation on the fast path": sendAsync(web, http.MethodPost, "/ofrep/v1/evaluate/flags/ready", `{"context":{"targetingKey":"u"}}`),
-			"all flags":                      sendAsync(web, http.MethodPost, "/ofrep/v1/evaluate/flags", `{"context":{"targetingKey":"u"}}`),
-			"an evaluation by Connect":       sendAsync(web, http.MethodPost, hoistv1connect.EvaluationServiceEvaluateProcedure, `{"environment":"dev","key":"ready"}`),
-			"a read":                         sendAsync(web, http.MethodPost, hoistv1connect.FlagServiceListProcedure, `{"environment":"dev"}`),
-			"a read by REST":                 sendAsync(web, http.MethodGet, "/api/v1/config/feature-flags?environment=dev", ""),
+			"an evaluation on the fast path": sendAsync(web, http.MethodPost,
+				"/ofrep/v1/evaluate/flags/ready", `{"context":{"targetingKey":"u"}}`),
+			"all flags": sendAsync(web, http.MethodPost,
+				"/ofrep/v1/evaluate/flags", `{"context":{"targetingKey":"u"}}`),
+			"an evaluation by Connect": sendAsync(web, http.MethodPost, hoistv1connect.EvaluationServiceEvaluateProcedure,
+				`{"environment":"dev","key":"ready"}`),
+			"a read": sendAsync(web, http.MethodPost,
+				hoistv1connect.FlagServiceListProcedure, `{"environment":"dev"}`),
+			"a read by REST": sendAsync(web, http.MethodGet, "/api/v1/config/feature-flags?environment=dev", ""),
 		}
 		flags := hoistv1connect.NewFlagServiceClient(web, "http://node")
 		_, err := flags.Kill(t.Context(), &hoistv1.KillRequest{Environment: "dev", Key: "ready"})
@@ -95,7 +99,10 @@ func TestListener_HoldsReadsAndRejectsWritesBeforeOpen(t *testing.T) {
 		}
 
 		n := apitest.NewNode(t)
-		n.PutFlagJSON(t, `{"key":"ready","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"default":{"variant":"on"}}`)
+		n.PutFlagJSON(
+			t,
+			`{"key":"ready","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"default":{"variant":"on"}}`,
+		)
 		server, err := transport.NewCore(transport.Config{Store: n.Store, Node: n, NoAuth: true})
 		require.NoError(t, err)
 		served := port.Open(server)
@@ -175,9 +182,12 @@ func TestServer_CloseFinishesInFlightRequests(t *testing.T) {
 func TestListener_ClassifiesEveryProcedure(t *testing.T) {
 	n := apitest.NewNode(t)
 	_, server := apitest.StartServer(t, n)
-	names := []string{"List", "ListMetrics", "ListMetricSources", "Get", "GetBudget", "History", "Stale", "Diff", "Export", "Status", "Members", "Compare", "Drift", "Verify",
+	names := []string{
+		"List", "ListMetrics", "ListMetricSources", "Get", "GetBudget", "History", "Stale", "Diff",
+		"Export", "Status", "Members", "Compare", "Drift", "Verify",
 		"Evaluate", "EvaluateAll", "Explain", "Preview", "Watch", "Follow", "Self", "Record", "ListClients", "Wait",
-		"EvaluateAt", "Changes", "DiffRevert", "Health", "Plan"}
+		"EvaluateAt", "Changes", "DiffRevert", "Health", "Plan",
+	}
 	count := 0
 	for pattern, verb := range server.Verbs() {
 		if strings.HasPrefix(pattern, "/hoist.v1.") {

@@ -18,8 +18,16 @@ func memberReplayCases() []replayCase {
 		return `{"user":"bob"}`
 	}
 	return []replayCase{
-		{pattern: "POST /api/v1/members/offboard", otherBody: `{"user":"cy"}`, write: func(w *nodePair) writeRequest { return restCall("POST", "/members/offboard", bob(w)) }},
-		{pattern: "/hoist.v1.MemberService/Offboard", otherBody: `{"user":"cy"}`, write: func(w *nodePair) writeRequest { return connectCall("MemberService/Offboard", bob(w)) }},
+		{
+			pattern: "POST /api/v1/members/offboard", otherBody: `{"user":"cy"}`, write: func(w *nodePair) writeRequest {
+				return restCall("POST", "/members/offboard", bob(w))
+			},
+		},
+		{
+			pattern: "/hoist.v1.MemberService/Offboard", otherBody: `{"user":"cy"}`, write: func(w *nodePair) writeRequest {
+				return connectCall("MemberService/Offboard", bob(w))
+			},
+		},
 	}
 }
 
@@ -32,7 +40,8 @@ func TestOffboard_RevealsOtherTenantsOnlyToClusterAdmins(t *testing.T) {
 		g.Kind = model.TokenAdmin
 		return apitest.BearerHeader(n.CreateToken(t, name, g))
 	}
-	root, admin := grant("root", model.Grant{Tenant: "default", Role: model.RoleAdmin, Everywhere: true}), grant("admin", model.Grant{Tenant: "default", Role: model.RoleAdmin})
+	root, admin := grant("root", model.Grant{Tenant: "default", Role: model.RoleAdmin, Everywhere: true}),
+		grant("admin", model.Grant{Tenant: "default", Role: model.RoleAdmin})
 	bob := grant("bob", model.Grant{Tenant: "default", Role: model.RoleOperator, Email: "bob@example.com"})
 	grant("robert", model.Grant{Tenant: "default", Role: model.RoleViewer, Email: "bob@example.com"})
 	grant("bobInShop", model.Grant{Tenant: "shop", Role: model.RoleViewer, Owner: "Bob"})
@@ -53,9 +62,12 @@ func TestOffboard_RevealsOtherTenantsOnlyToClusterAdmins(t *testing.T) {
 func TestFlagManifestRoute_ChecksTheEnvironmentInThePath(t *testing.T) {
 	n := apitest.NewNode(t)
 	web, _ := apitest.StartServer(t, n, apitest.WithAuth)
-	viewer := n.CreateToken(t, "viewer", model.Grant{Tenant: "default", Kind: model.TokenAdmin, Role: model.RoleViewer, Environments: []string{"staging"}})
+	viewer := n.CreateToken(t, "viewer", model.Grant{
+		Tenant: "default", Kind: model.TokenAdmin, Role: model.RoleViewer, Environments: []string{"staging"},
+	})
 	get := func(environment, token string) apitest.Response {
-		return apitest.Do(t, "GET", web.URL+"/api/v1/config/environments/"+environment+"/openfeature.json", "", apitest.BearerHeader(token)...)
+		return apitest.Do(t, "GET", web.URL+"/api/v1/config/environments/"+environment+"/openfeature.json",
+			"", apitest.BearerHeader(token)...)
 	}
 	require.JSONEq(t, `{"flags":{}}`, get("staging", viewer).Body)
 	require.Equal(t, http.StatusForbidden, get("dev", viewer).Status)

@@ -104,7 +104,8 @@ func TestServer_CountsValuesBeforeDecoding(t *testing.T) {
 		require.Less(t, (after.TotalAlloc-before.TotalAlloc)>>20, uint64(48), "%s, %s: MiB", c.route, c.want)
 	}
 	clauses := protoBytesField(2, protoBytesField(7, bytes.Repeat([]byte("\x0a\x00"), 100_000)))
-	require.Contains(t, apitest.Do(t, "POST", web.URL+"/hoist.v1.SegmentService/Put", string(clauses), "Content-Type", "application/proto").Body, "1500000 values")
+	require.Contains(t, apitest.Do(t, "POST", web.URL+"/hoist.v1.SegmentService/Put", string(clauses), "Content-Type", "application/proto").
+		Body, "1500000 values")
 }
 
 func TestServer_CountsValuesOfReports(t *testing.T) {
@@ -115,8 +116,10 @@ func TestServer_CountsValuesOfReports(t *testing.T) {
 	require.Contains(t, report(bytes.Repeat(protoBytesField(6, nil), 500_000)).Body, "1500000 values")
 
 	counts := slices.Repeat([]*hoistv1.VariantCount{{Flag: "a", Variant: "b", Count: 1}}, 100_000)
-	largest, err := proto.Marshal(&hoistv1.ReportUseRequest{Usage: &hoistv1.UsageBatch{Id: &hoistv1.UsageBatchId{Session: "edge", Sequence: 1},
-		Applications: []*hoistv1.ApplicationUsage{{Application: "shop", Counts: counts}}}})
+	largest, err := proto.Marshal(&hoistv1.ReportUseRequest{
+		Usage: &hoistv1.UsageBatch{Id: &hoistv1.UsageBatchId{Session: "edge", Sequence: 1},
+			Applications: []*hoistv1.ApplicationUsage{{Application: "shop", Counts: counts}}},
+	})
 	require.NoError(t, err)
 	got := report(largest)
 	require.Equal(t, http.StatusOK, got.Status, "an edge may fill a request with the shortest counts: %s", got.Body)
@@ -129,7 +132,8 @@ func TestServer_ReservesMemoryForManyValues(t *testing.T) {
 	web, _ := apitest.StartServer(t, n)
 	debug.SetMemoryLimit(previous)
 	flag := `{"key":"b","tags":[],"value":[` + repeatToSize("0", 100_000) + `]}`
-	require.Contains(t, apitest.Do(t, "PUT", web.URL+"/api/v1/config/feature-flags/b", flag, "Content-Type", "application/json").Body, "MiB of memory")
+	require.Contains(t, apitest.Do(t, "PUT", web.URL+"/api/v1/config/feature-flags/b", flag, "Content-Type", "application/json").Body,
+		"MiB of memory")
 	require.Contains(t, apitest.Post(t, web.URL+"/hoist.v1.FlagService/Put", `{"flag":`+flag+`}`).Body, "MiB of memory")
 	require.Equal(t, http.StatusOK, apitest.Post(t, web.URL+"/hoist.v1.FlagService/Kill", `{"key":"a","reason":"outage"}`).Status)
 }
@@ -141,8 +145,9 @@ func TestServer_LimitsPatternsOfNewDefinitionsOnly(t *testing.T) {
 		return `{"attribute":"name","operator":"matches","values":[` + pattern + "," + pattern + `]}`
 	}
 	flag := func(key, owner string, classes int) string {
-		return fmt.Sprintf(`{"key":%q,"owner":%q,"type":"string","enabled":true,"variants":[{"key":"a","value":"a"},{"key":"b","value":"b"}],`+
-			`"rules":[{"id":"r","if":[%s],"then":{"variant":"b"}}],"default":{"variant":"a"}}`, key, owner, clause(classes))
+		return fmt.Sprintf(
+			`{"key":%q,"owner":%q,"type":"string","enabled":true,"variants":[{"key":"a","value":"a"},{"key":"b","value":"b"}],`+
+				`"rules":[{"id":"r","if":[%s],"then":{"variant":"b"}}],"default":{"variant":"a"}}`, key, owner, clause(classes))
 	}
 	stored, err := evaluator.DecodeFlag([]byte(flag("stored", "ann", 20)))
 	require.NoError(t, err)
@@ -152,7 +157,8 @@ func TestServer_LimitsPatternsOfNewDefinitionsOnly(t *testing.T) {
 		return apitest.Post(t, web.URL+"/hoist.v1.FlagService/Put", `{"flag":`+definition+`,"write":{`+options+`}}`)
 	}
 	const tooLarge = "patterns are too large"
-	require.Contains(t, apitest.Post(t, web.URL+"/ofrep/v1/evaluate/flags/stored", `{"context":{"name":"`+strings.Repeat("ä", 20)+`"}}`).Body, `"value":"b"`)
+	require.Contains(t, apitest.Post(t, web.URL+"/ofrep/v1/evaluate/flags/stored", `{"context":{"name":"`+strings.Repeat("ä", 20)+`"}}`).
+		Body, `"value":"b"`)
 	require.Equal(t, http.StatusOK, put(flag("stored", "bob", 20), "").Status)
 	require.Equal(t, http.StatusOK, put(flag("small", "bob", 5), "").Status)
 	require.Contains(t, put(flag("stored", "bob", 21), "").Body, tooLarge)

@@ -17,7 +17,10 @@ func TestOpenAPI_DescribesEveryRoute(t *testing.T) {
 	}
 	for _, pattern := range server.Patterns() {
 		if !responded[pattern] {
-			t.Errorf("%s is served, but not described: add it to transport/rest/operations.json, and its body types to transport/internal/restapi/openapi.go", pattern)
+			t.Errorf(
+				"%s is served, but not described: add it to transport/rest/operations.json, and its body types to transport/internal/restapi/openapi.go",
+				pattern,
+			)
 		}
 	}
 }

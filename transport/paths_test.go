@@ -52,25 +52,32 @@ func colourFlagJSON(key, rules, fallback string) string {
 func newPathNode(t *testing.T) *apitest.Node {
 	n := apitest.NewNode(t)
 	n.PutFlagJSON(t, colourFlagJSON("unused", "", "red"))
-	n.Write(t, fsm.PutMetric{Scope: apitest.DevScope, Metric: &model.OutcomeMetric{Key: "sales", Kind: model.OutcomeRate, Event: "purchase", Good: model.GoodUp, Window: 60_000}})
+	n.Write(t, fsm.PutMetric{
+		Scope:  apitest.DevScope,
+		Metric: &model.OutcomeMetric{Key: "sales", Kind: model.OutcomeRate, Event: "purchase", Good: model.GoodUp, Window: 60_000},
+	})
 	for _, flag := range slices.Sorted(maps.Keys(pathFlags)) {
 		if pathFlags[flag] == "" {
 			n.PutFlagJSON(t, colourFlagJSON(flag, planRule, "red"))
 			continue
 		}
 		n.PutFlagJSON(t, colourFlagJSON(flag, "", "red"))
-		n.Write(t, fsm.PutExperiment{Scope: apitest.DevScope, Plan: &model.ExperimentPlan{Key: flag, Flag: flag, Metric: "sales", SplitBy: pathFlags[flag],
-			Arms: []model.ExperimentArm{{Variant: "red", Weight: 50_000}, {Variant: "blue", Weight: 50_000}}}})
+		n.Write(t, fsm.PutExperiment{
+			Scope: apitest.DevScope, Plan: &model.ExperimentPlan{Key: flag, Flag: flag, Metric: "sales", SplitBy: pathFlags[flag],
+				Arms: []model.ExperimentArm{{Variant: "red", Weight: 50_000}, {Variant: "blue", Weight: 50_000}}},
+		})
 		n.Write(t, fsm.TransitionExperiment{Scope: apitest.DevScope, Key: flag, Move: model.ExperimentStart})
 	}
 	return n
 }
 
-// pathUserContext returns a distinct context for each i. Keys differ in length and in the escapes they need; an account is a string, a number or
-// missing.
+// pathUserContext returns a distinct context for each i. Keys differ in length and in the escapes they need; an account is a string, a
+// number or missing.
 func pathUserContext(i int) map[string]any {
 	keys := []string{"user-%05d", "%d", "größe-%d-😀", `"quoted"\<%d>`, "%d-" + strings.Repeat("long", 100)}
-	user := map[string]any{"targetingKey": fmt.Sprintf(keys[i%len(keys)], i), "billing": map[string]any{"plan": []string{"pro", "free", "team"}[i%3]}}
+	user := map[string]any{
+		"targetingKey": fmt.Sprintf(keys[i%len(keys)], i), "billing": map[string]any{"plan": []string{"pro", "free", "team"}[i%3]},
+	}
 	switch {
 	case i%17 == 0:
 	case i%2 == 0:
@@ -190,7 +197,8 @@ func requireEvaluationCounts(t *testing.T, n *apitest.Node, web *http.Client) {
 // previewDraft previews a draft that changes every user's variant, depending on the user's plan.
 func previewDraft(t *testing.T, web *http.Client, url string) (status int, preview apitest.PreviewResponse) {
 	draft := colourFlagJSON("unused", planRule, "green")
-	response, err := web.Post(url+hoistv1connect.EvaluationServicePreviewProcedure, "application/json", strings.NewReader(`{"environment":"dev","flag":`+draft+`}`))
+	response, err := web.Post(url+hoistv1connect.EvaluationServicePreviewProcedure, "application/json",
+		strings.NewReader(`{"environment":"dev","flag":`+draft+`}`))
 	require.NoError(t, err)
 	defer response.Body.Close()
 	require.NoError(t, json.NewDecoder(response.Body).Decode(&preview))
@@ -217,11 +225,15 @@ func requirePreviewOfAllUsers(t *testing.T, preview apitest.PreviewResponse) {
 func startEdgeChain(t *testing.T, network *memoryNetwork, length int, fastPath bool) (edges []*transport.Server, url string) {
 	url = "http://node"
 	for i := range length {
-		replica, err := client.OpenReplica(client.ReplicaConfig{Addresses: []string{url}, HTTPClient: network.httpClient, Environment: "dev", ReportUse: true})
+		replica, err := client.OpenReplica(client.ReplicaConfig{
+			Addresses: []string{url}, HTTPClient: network.httpClient, Environment: "dev", ReportUse: true,
+		})
 		require.NoError(t, err)
 		t.Cleanup(func() { require.NoError(t, replica.Close()) })
 		require.NoError(t, replica.Ready(t.Context()))
-		edge, err := transport.NewEdge(transport.EdgeConfig{Followed: []transport.Followed{{Environment: "dev", Replica: replica}}, NoAuth: true, NoFastPath: !fastPath})
+		edge, err := transport.NewEdge(transport.EdgeConfig{
+			Followed: []transport.Followed{{Environment: "dev", Replica: replica}}, NoAuth: true, NoFastPath: !fastPath,
+		})
 		require.NoError(t, err)
 		name := fmt.Sprint("edge-", i)
 		t.Cleanup(network.serveAs(t, name, edge))
@@ -320,7 +332,8 @@ func TestPaths_FederatedSourceGetsTheExposures(t *testing.T) {
 func TestPaths_OperatorEvaluationsAreNotReportedToAFederatedCluster(t *testing.T) {
 	n, exposures, upstream := newPathNode(t), &exposureLog{}, apitest.NewNode(t)
 	other, _ := apitest.StartServer(t, n, func(cfg *transport.Config) { cfg.Events = exposures })
-	operator, application := upstream.CreateToken(t, "ann", model.Grant{Role: model.RoleViewer}), upstream.CreateToken(t, "app", apitest.ServerGrant())
+	operator, application :=
+		upstream.CreateToken(t, "ann", model.Grant{Role: model.RoleViewer}), upstream.CreateToken(t, "app", apitest.ServerGrant())
 	url, others := startFederatedEdge(t, upstream, fmt.Sprintf(`other: {keys: ["*"], hoist: {urls: [%q]}}`, other.URL))
 	trial := dialConnect()(httpClientWithToken(operator), url)
 	evaluateByName(t, n, trial, pathUserContext(1))
@@ -356,11 +369,15 @@ func startFederatedEdge(t *testing.T, n *apitest.Node, sourcesFile string) (stri
 	t.Cleanup(func() { require.NoError(t, replica.Close()) })
 	config, err := federation.Parse([]byte(sourcesFile))
 	require.NoError(t, err)
-	sources, err := federation.Open(*config, federation.Edge{Environments: []string{"dev"}, DataDir: t.TempDir(), Logger: slog.New(slog.DiscardHandler)})
+	sources, err := federation.Open(*config, federation.Edge{
+		Environments: []string{"dev"}, DataDir: t.TempDir(), Logger: slog.New(slog.DiscardHandler),
+	})
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, sources.Close()) })
 	others := sources.In("dev")
-	edge, err := transport.NewEdge(transport.EdgeConfig{Followed: []transport.Followed{{Environment: "dev", Replica: replica, Others: others}}, Keyring: keyring})
+	edge, err := transport.NewEdge(transport.EdgeConfig{
+		Followed: []transport.Followed{{Environment: "dev", Replica: replica, Others: others}}, Keyring: keyring,
+	})
 	require.NoError(t, err)
 	web := httptest.NewServer(edge)
 	t.Cleanup(func() {

@@ -59,9 +59,11 @@ func TestPermissions_DeclaredForEveryProcedureAndRoute(t *testing.T) {
 		require.True(t, known, "%s asks for %q", pattern, verb)
 	}
 	slices.Sort(public)
-	require.Equal(t, []string{"/", "/grpc.health.v1.Health/", "/grpc.reflection.v1.ServerReflection/", "/grpc.reflection.v1alpha.ServerReflection/",
-		"DELETE /ui/session", "GET /api/v1/openapi.json", "GET /healthz", "GET /metrics", "GET /readyz",
-		"GET /ui/", "GET /ui/session", "GET /{$}", "POST /ui/codes", "POST /ui/codes/take", "POST /ui/session"}, public, "only reviewed procedures need no token")
+	require.Equal(t,
+		[]string{"/", "/grpc.health.v1.Health/", "/grpc.reflection.v1.ServerReflection/", "/grpc.reflection.v1alpha.ServerReflection/",
+			"DELETE /ui/session", "GET /api/v1/openapi.json", "GET /healthz", "GET /metrics", "GET /readyz",
+			"GET /ui/", "GET /ui/session", "GET /{$}", "POST /ui/codes", "POST /ui/codes/take", "POST /ui/session"},
+		public, "only reviewed procedures need no token")
 }
 
 func TestPermissions_RouteWithoutPermissionFailsToMount(t *testing.T) {
@@ -84,7 +86,8 @@ func createTokensOfEveryKind(t *testing.T, n *apitest.Node) map[string]string {
 			if kind == model.TokenTrigger {
 				continue // see TestTrigger_PermitsNothingElse
 			}
-			all[tenant+" "+string(kind)] = n.CreateToken(t, tenant[:1]+"x"+string(kind), model.Grant{Tenant: tenant, Kind: kind, Environments: []string{"dev"}})
+			all[tenant+" "+string(kind)] = n.CreateToken(t, tenant[:1]+"x"+string(kind),
+				model.Grant{Tenant: tenant, Kind: kind, Environments: []string{"dev"}})
 		}
 	}
 	all["scoped admin"] = n.CreateToken(t, "scoped", model.Grant{Role: model.RoleAdmin, Scope: model.Selector{"owner:payments"}})
@@ -110,7 +113,8 @@ func TestPermissions_ProcedureMatrix(t *testing.T) {
 				if len(held.Scope) > 0 && verb == (fsm.Unfreeze{}).Verb() {
 					continue // the empty request names the whole environment, which the state machine denies
 				}
-				a := apitest.Do(t, http.MethodPost, web.URL+procedure, "{}", "Content-Type", "application/json", "Authorization", "Bearer "+token, "X-Tenant-ID", tenant)
+				a := apitest.Do(t, http.MethodPost, web.URL+procedure, "{}", "Content-Type", "application/json",
+					"Authorization", "Bearer "+token, "X-Tenant-ID", tenant)
 				allowed := held.Allows(verb, model.Target{Tenant: tenant, Environment: "dev"})
 				denied := a.Status == http.StatusForbidden && strings.Contains(a.Body, "PERM_DENIED")
 				hidden := a.Status == http.StatusNotFound && strings.Contains(a.Body, "for this token")
@@ -142,7 +146,8 @@ func TestPermissions_StreamsRejectUnauthorizedCallers(t *testing.T) {
 			continue
 		}
 		open := func(headers ...string) apitest.Response {
-			return apitest.Do(t, http.MethodPost, web.URL+procedure, "\x00\x00\x00\x00\x02{}", append([]string{"Content-Type", "application/connect+json"}, headers...)...)
+			return apitest.Do(t, http.MethodPost, web.URL+procedure, "\x00\x00\x00\x00\x02{}",
+				append([]string{"Content-Type", "application/connect+json"}, headers...)...)
 		}
 		require.Contains(t, open().Body, `"unauthenticated"`, procedure)
 		for name, token := range tokens {
@@ -153,7 +158,8 @@ func TestPermissions_StreamsRejectUnauthorizedCallers(t *testing.T) {
 					continue
 				}
 				code := map[model.Kind]string{model.KindDenied: `"permission_denied"`, model.KindNotFound: `"not_found"`}[errorKind(err)]
-				require.Contains(t, open("Authorization", "Bearer "+token, "X-Tenant-ID", tenant).Body, code, "%s by %s in %s", procedure, name, tenant)
+				require.Contains(t, open("Authorization", "Bearer "+token, "X-Tenant-ID", tenant).Body, code,
+					"%s by %s in %s", procedure, name, tenant)
 				rejected++
 			}
 		}

@@ -79,7 +79,8 @@ func paritySetupSteps() []setupStep {
 	for _, key := range []string{"spare", "killed", "rolling", "halted", "timed", "tested", "routed", "reviewed"} {
 		add("", "POST "+flagsPath+" "+replaceFlagKey(apitest.CheckoutFlagJSON, key))
 	}
-	add("", "POST "+flagsPath+" "+strings.Replace(replaceFlagKey(apitest.CheckoutFlagJSON, "disabled"), `"enabled":true`, `"enabled":false`, 1))
+	add("",
+		"POST "+flagsPath+" "+strings.Replace(replaceFlagKey(apitest.CheckoutFlagJSON, "disabled"), `"enabled":true`, `"enabled":false`, 1))
 	add("flag", "POST "+flagsPath+" "+apitest.CheckoutFlagJSON)
 	add("", "PUT "+flagsPath+"/checkout "+withFields(apitest.CheckoutFlagJSON, `"name":"second"`))
 	add("config", "POST "+configsPath+" "+configJSON("limit", "one"))
@@ -164,7 +165,8 @@ const (
 // parityCases returns the cases by area.
 func parityCases() map[string][]parityCase {
 	return map[string][]parityCase{"items": itemParityCases(), "flags": flagParityCases(), "environments": environmentParityCases(),
-		"changes": changeParityCases(), "promotions": promotionParityCases(), "schedules": scheduleParityCases(), "rollouts": rolloutParityCases(),
+		"changes": changeParityCases(), "promotions": promotionParityCases(),
+		"schedules": scheduleParityCases(), "rollouts": rolloutParityCases(),
 		"experiments": experimentParityCases(), "routes": routeParityCases(), "access": accessParityCases()}
 }
 
@@ -174,7 +176,9 @@ func itemParityCases() (cases []parityCase) {
 		name, service, field, path, key string
 		definition                      func(key string) string
 	}{
-		{"flag", "FlagService", "flag", flagsPath, "checkout", func(key string) string { return replaceFlagKey(editedCheckoutFlagJSON, key) }},
+		{"flag", "FlagService", "flag", flagsPath, "checkout", func(key string) string {
+			return replaceFlagKey(editedCheckoutFlagJSON, key)
+		}},
 		{"config", "FlagService", "flag", configsPath, "limit", func(key string) string { return configJSON(key, "new") }},
 		{"segment", "SegmentService", "segment", segmentsPath, "staff", func(key string) string { return segmentJSON(key, "new") }},
 	} {
@@ -211,30 +215,39 @@ func itemParityCases() (cases []parityCase) {
 }
 
 func flagParityCases() []parityCase {
-	unreachableRule := withFields(editedCheckoutFlagJSON, `"rules":[{"id":"a","then":{"variant":"on"}},{"id":"b","then":{"variant":"off"}}]`)
+	unreachableRule := withFields(editedCheckoutFlagJSON,
+		`"rules":[{"id":"a","then":{"variant":"on"}},{"id":"b","then":{"variant":"off"}}]`)
 	paddedKey, ownerless := segmentJSON("crew", " u1"), segmentJSON("staff", "u1")
 	return []parityCase{
-		acceptedCase("flag replace with lint finding", `FlagService/Put {"flag":`+unreachableRule+`}`, "PUT "+flagsPath+"/checkout "+unreachableRule).
+		acceptedCase("flag replace with lint finding", `FlagService/Put {"flag":`+unreachableRule+`}`,
+			"PUT "+flagsPath+"/checkout "+unreachableRule).
 			withWarning("/rules/"),
-		acceptedCase("segment replace with lint finding", `SegmentService/Put {"segment":`+paddedKey+`}`, "PUT "+segmentsPath+"/crew "+paddedKey).
+		acceptedCase("segment replace with lint finding", `SegmentService/Put {"segment":`+paddedKey+`}`,
+			"PUT "+segmentsPath+"/crew "+paddedKey).
 			withWarning("/include/0"),
-		acceptedCase("segment replace without its rules", `SegmentService/Put {"segment":`+ownerless+`}`, "PUT "+segmentsPath+"/staff "+ownerless).
+		acceptedCase("segment replace without its rules", `SegmentService/Put {"segment":`+ownerless+`}`,
+			"PUT "+segmentsPath+"/staff "+ownerless).
 			withWarning("1 of its 1 rule"),
 		typicalCase("flag disable", `FlagService/SetEnabled {"key":"checkout"}`, "POST "+flagsPath+`/checkout/toggle {"enabled":false}`),
 		acceptedCase("flag toggle", `FlagService/SetEnabled {"key":"checkout"}`, "POST "+flagsPath+`/checkout/toggle`),
-		acceptedCase("flag enable enabled", `FlagService/SetEnabled {"key":"checkout","enabled":true}`, "POST "+flagsPath+`/checkout/toggle {"enabled":true}`),
-		rejectedCase("flag disable missing", errNotFound, `FlagService/SetEnabled {"key":"none"}`, "POST "+flagsPath+`/none/toggle {"enabled":false}`),
+		acceptedCase("flag enable enabled", `FlagService/SetEnabled {"key":"checkout","enabled":true}`,
+			"POST "+flagsPath+`/checkout/toggle {"enabled":true}`),
+		rejectedCase("flag disable missing", errNotFound, `FlagService/SetEnabled {"key":"none"}`,
+			"POST "+flagsPath+`/none/toggle {"enabled":false}`),
 		typicalCase("flag kill", `FlagService/Kill {"key":"checkout","reason":"$text"}`, "POST "+flagsPath+"/checkout/kill "+textAsReason),
 		acceptedCase("flag kill without body", `FlagService/Kill {"key":"checkout"}`, "POST "+flagsPath+"/checkout/kill"),
 		acceptedCase("flag kill killed", `FlagService/Kill {"key":"killed"}`, "POST "+flagsPath+"/killed/kill"),
 		acceptedCase("flag kill during rollout", `FlagService/Kill {"key":"rolling"}`, "POST "+flagsPath+"/rolling/kill"),
-		acceptedCase("flag kill in emergency", `FlagService/Kill {"key":"checkout","reason":"$text"}`, "POST "+flagsPath+"/checkout/kill "+textAsReason).
+		acceptedCase("flag kill in emergency", `FlagService/Kill {"key":"checkout","reason":"$text"}`,
+			"POST "+flagsPath+"/checkout/kill "+textAsReason).
 			withToken("emergency"),
 		rejectedCase("flag kill missing", errNotFound, `FlagService/Kill {"key":"none"}`, "POST "+flagsPath+"/none/kill"),
-		typicalCase("flag unkill", `FlagService/Unkill {"key":"killed",`+textAsComment+`}`, "POST "+flagsPath+"/killed/unkill "+textAsReason),
+		typicalCase("flag unkill", `FlagService/Unkill {"key":"killed",`+textAsComment+`}`,
+			"POST "+flagsPath+"/killed/unkill "+textAsReason),
 		acceptedCase("flag unkill live", `FlagService/Unkill {"key":"checkout"}`, "POST "+flagsPath+"/checkout/unkill"),
 		rejectedCase("flag unkill missing", errNotFound, `FlagService/Unkill {"key":"none"}`, "POST "+flagsPath+"/none/unkill"),
-		typicalCase("config import", "", "POST "+configsPath+`/import {"items":[`+configJSON("limit", "new")+`,`+configJSON("fresh", "new")+`]}`),
+		typicalCase("config import", "",
+			"POST "+configsPath+`/import {"items":[`+configJSON("limit", "new")+`,`+configJSON("fresh", "new")+`]}`),
 		typicalCase("split set", "", `PUT /splits/checkout {"weights":{"on":40,"off":60}}`),
 		typicalCase("history revert", `HistoryService/Revert {"at":"$lastRevision"}`, `POST /config/history/revert {"at":"$lastRevision"}`),
 		rejectedCase("history revert without point", errInvalid, `HistoryService/Revert {}`, `POST /config/history/revert {}`),
@@ -259,26 +272,32 @@ func environmentParityCases() []parityCase {
 		sameBodyCase("environment create without key", errInvalid, "EnvironmentService/Create", "POST "+environments, `{}`),
 		sameBodyCase("environment order", "", "EnvironmentService/Order", "PUT "+environments,
 			`{"environments":["staging","dev","production","source","qa1","qa2","qa3","qa4","empty"]}`),
-		sameBodyCase("environment order incomplete", errInvalid, "EnvironmentService/Order", "PUT "+environments, `{"environments":["dev"]}`),
+		sameBodyCase("environment order incomplete", errInvalid, "EnvironmentService/Order",
+			"PUT "+environments, `{"environments":["dev"]}`),
 		typicalCase("environment delete", `EnvironmentService/Delete {"key":"empty"}`, "DELETE "+environments+"/empty"),
 		rejectedCase("environment delete missing", errNotFound, `EnvironmentService/Delete {"key":"none"}`, "DELETE "+environments+"/none"),
-		typicalCase("policy set", `EnvironmentService/SetPolicy {"policy":{"maxStep":25,"protected":true},"fields":["maxStep","protected"]}`,
+		typicalCase("policy set",
+			`EnvironmentService/SetPolicy {"policy":{"maxStep":25,"protected":true},"fields":["maxStep","protected"]}`,
 			"PUT "+environments+`/$env/policy {"maxStep":25000,"protected":true}`),
-		policyCase("set every field", "", `{"policy":{"requiredApprovals":2,"approvers":["g"],"allowFrom":["staging"],"temporaryOwner":true,`+
-			`"rollouts":"templates","guard":"15m","guardTemplate":"standard","teamApproval":true},"fields":["requiredApprovals","approvers",`+
-			`"allowFrom","temporaryOwner","rollouts","guard","guardTemplate","teamApproval"]}`,
+		policyCase("set every field", "",
+			`{"policy":{"requiredApprovals":2,"approvers":["g"],"allowFrom":["staging"],"temporaryOwner":true,`+
+				`"rollouts":"templates","guard":"15m","guardTemplate":"standard","teamApproval":true},"fields":["requiredApprovals","approvers",`+
+				`"allowFrom","temporaryOwner","rollouts","guard","guardTemplate","teamApproval"]}`,
 			` {"requiredApprovals":2,"approvers":["g"],"allowFrom":["staging"],"temporaryOwner":true,"rollouts":"templates","guard":"15m",`+
 				`"guardTemplate":"standard","teamApproval":true}`),
 		policyCase("set nothing", "", `{}`, ""),
 		policyCase("reset", "", `{"defaults":true}`, "?defaults=true"),
-		policyCase("clear lists", "", `{"fields":["approvers","allowFrom","approverScopes"]}`, ` {"approvers":[],"allowFrom":[],"approverScopes":{}}`),
+		policyCase("clear lists", "", `{"fields":["approvers","allowFrom","approverScopes"]}`,
+			` {"approvers":[],"allowFrom":[],"approverScopes":{}}`),
 		policyCase("turn guard off", "", `{"policy":{"guard":"off"},"fields":["guard"]}`, ` {"guard":"0s"}`),
 		policyCase("with unmatched approver scope", "",
 			`{"policy":{"approvers":["g"],"approverScopes":{"g":{"terms":["key:chekout.*"]}}},"fields":["approvers","approverScopes"]}`,
 			` {"approvers":["g"],"approverScopes":{"g":["key:chekout.*"]}}`).withWarning("matches no flag"),
-		policyCase("with negative approvals", errInvalid, `{"policy":{"requiredApprovals":-1},"fields":["requiredApprovals"]}`, ` {"requiredApprovals":-1}`),
+		policyCase("with negative approvals", errInvalid, `{"policy":{"requiredApprovals":-1},"fields":["requiredApprovals"]}`,
+			` {"requiredApprovals":-1}`),
 		policyCase("with too large step", errInvalid, `{"policy":{"maxStep":101},"fields":["maxStep"]}`, ` {"maxStep":101000}`),
-		acceptedCase("policy set with token of that environment", `EnvironmentService/SetPolicy {"environment":"staging","policy":{"maxStep":25},"fields":["maxStep"]}`,
+		acceptedCase("policy set with token of that environment",
+			`EnvironmentService/SetPolicy {"environment":"staging","policy":{"maxStep":25},"fields":["maxStep"]}`,
 			"PUT "+environments+`/staging/policy {"maxStep":25000}`).withToken("staging"),
 		sameBodyCase("tenant create", "", "TenantService/Create", "POST "+tenants, `{"key":"globex","name":"Globex"}`),
 		acceptedCase("tenant create existing", `TenantService/Create {"key":"acme"}`, "POST "+tenants+` {"key":"acme"}`),
@@ -320,7 +339,8 @@ func changeParityCases() []parityCase {
 		action("apply unapproved", errState, "$change", "apply", `{}`),
 		action("schedule", "", "$approvedChange", "schedule", `{"scheduledAt":`+futureTime+`,"timezone":"Europe/Berlin"}`),
 		action("schedule without time", errInvalid, "$approvedChange", "schedule", `{}`),
-		action("schedule in unknown time zone", "", "$approvedChange", "schedule", `{"scheduledAt":`+futureTime+`,"timezone":"Europe/Nowhere"}`),
+		action("schedule in unknown time zone", "", "$approvedChange",
+			"schedule", `{"scheduledAt":`+futureTime+`,"timezone":"Europe/Nowhere"}`),
 		action("cancel", "", "$change", "cancel", `{}`).asTypical(),
 		action("cancel with comment", "", "$change", "cancel", `{"comment":"obsolete"}`),
 		action("apply with comment", "", "$approvedChange", "apply", `{"comment":"now"}`),
@@ -339,7 +359,8 @@ func promotionParityCases() []parityCase {
 	full := apitest.PromotionBody("$env", "staging", "FULL", `,"notes":"$text"`)
 	return []parityCase{
 		create("", "", full).asTypical(),
-		sameBodyCase("promotion create with trailing slash", "", "PromotionService/Create", "POST "+promotions+"/", apitest.PromotionBody("dev", "staging", "FULL", "")),
+		sameBodyCase("promotion create with trailing slash", "", "PromotionService/Create",
+			"POST "+promotions+"/", apitest.PromotionBody("dev", "staging", "FULL", "")),
 		create(" with lower-case type", "", apitest.PromotionBody("dev", "staging", "full", "")),
 		create(" with unused field", "", apitest.PromotionBody("dev", "staging", "FULL", `,"flagIds":["spare"]`)).withWarning("flagIds"),
 		create(" without type", errInvalid, apitest.PromotionBody("dev", "staging", "", "")),
@@ -355,10 +376,12 @@ func promotionParityCases() []parityCase {
 		action("execute unapproved", errState, "$validPromotion", "execute", `{}`),
 		action("schedule", "", "$approvedPromotion", "schedule", `{"scheduledAt":`+futureTime+`}`).asTypical(),
 		action("schedule in the past", errInvalid, "$approvedPromotion", "schedule", `{"scheduledAt":"1999-01-01T00:00:00Z"}`),
-		action("schedule in unknown time zone", "", "$approvedPromotion", "schedule", `{"scheduledAt":`+futureTime+`,"timezone":"Europe/Nowhere"}`),
+		action("schedule in unknown time zone", "", "$approvedPromotion",
+			"schedule", `{"scheduledAt":`+futureTime+`,"timezone":"Europe/Nowhere"}`),
 		action("roll back", "", "$donePromotion", "rollback", `{"comment":"$text"}`).asTypical(),
 		action("roll back with force", "", "$donePromotion", "rollback", `{"force":true}`),
-		typicalCase("promotion cancel", `PromotionService/Move {"id":"$newPromotion","move":"cancel"}`, "DELETE "+promotions+"/$newPromotion"),
+		typicalCase("promotion cancel", `PromotionService/Move {"id":"$newPromotion","move":"cancel"}`,
+			"DELETE "+promotions+"/$newPromotion"),
 	}
 }
 
@@ -366,21 +389,25 @@ func scheduleParityCases() []parityCase {
 	restNames := strings.NewReplacer(`"flag"`, `"flagId"`, `"start"`, `"startTime"`, `"end"`, `"endTime"`)
 	create := func(name, code, kind, fields string) parityCase {
 		body := `{"environment":"$env",` + fields + `}`
-		return rejectedCase("schedule create "+name, code, `ScheduleService/Create {"schedule":`+body+`}`, "POST /config/schedules/"+kind+" "+restNames.Replace(body))
+		return rejectedCase("schedule create "+name, code, `ScheduleService/Create {"schedule":`+body+`}`,
+			"POST /config/schedules/"+kind+" "+restNames.Replace(body))
 	}
 	action := func(name, code, method, route, id string) parityCase {
 		return parityCase{name: "schedule " + name, want: code, typical: code == "",
-			connect: "ScheduleService/" + method + ` {"id":"` + id + `",` + textAsComment + `}`, rest: strings.Replace(route, "ID", id, 1) + " " + textAsReason}
+			connect: "ScheduleService/" + method + ` {"id":"` + id + `",` + textAsComment +
+				`}`, rest: strings.Replace(route, "ID", id, 1) + " " + textAsReason}
 	}
 	const once = `"flag":"checkout","start":` + futureTime
 	return []parityCase{
 		create("one-time", "", "one-time", once+`,"name":"night","action":"DISABLE"`).asTypical(),
 		create("window", "", "window", once+`,"end":"2190-12-25T18:00:00Z","action":"SET_VALUE","targetValue":false`).asTypical(),
-		create("recurring", "", "recurring", `"flag":"checkout","cron":"0 8 * * *","timezone":"Europe/Berlin","action":"DISABLE"`).asTypical(),
+		create("recurring", "", "recurring", `"flag":"checkout","cron":"0 8 * * *","timezone":"Europe/Berlin","action":"DISABLE"`).
+			asTypical(),
 		create("permanent", "", "one-time", once+`,"action":"DISABLE","land":true,"metadata":{"ticket":"7"}`),
 		create("percentage", "", "one-time", once+`,"action":"SET_PERCENTAGE","targetValue":"off","targetPercentage":12.5`),
 		create("zero percentage", "", "one-time", once+`,"action":"SET_PERCENTAGE","targetValue":"off","targetPercentage":0`),
-		create("too fine percentage", errInvalid, "one-time", once+`,"action":"SET_PERCENTAGE","targetValue":"off","targetPercentage":0.0001`),
+		create("too fine percentage", errInvalid,
+			"one-time", once+`,"action":"SET_PERCENTAGE","targetValue":"off","targetPercentage":0.0001`),
 		create("without action", errInvalid, "one-time", once),
 		create("without time", errInvalid, "one-time", `"flag":"checkout","action":"DISABLE"`),
 		create("with invalid cron", errInvalid, "recurring", `"flag":"checkout","cron":"daily","action":"DISABLE"`),
@@ -397,18 +424,21 @@ func rolloutParityCases() []parityCase {
 		return rejectedCase("rollout start"+name, code, `RolloutService/Start {"plan":`+strconv.Quote(plan)+`}`, "POST /rollouts "+plan)
 	}
 	fromTemplate := func(name, code, body string) parityCase {
-		return rejectedCase("rollout start from "+name, code, `RolloutService/Start {"fromTemplate":`+body+`}`, "POST /rollouts/from-template "+body)
+		return rejectedCase("rollout start from "+name, code, `RolloutService/Start {"fromTemplate":`+body+`}`,
+			"POST /rollouts/from-template "+body)
 	}
 	action := func(name, code, id, action, body string) parityCase {
 		return actionCase("rollout "+name, code, "RolloutService/Move", "/rollouts", id, action, body)
 	}
 	putTemplate := func(name, code, key, plan string) parityCase {
-		return rejectedCase("template "+name, code, `TemplateService/Put {"key":"`+key+`","description":"d","plan":`+strconv.Quote(plan)+`}`,
+		return rejectedCase("template "+name, code,
+			`TemplateService/Put {"key":"`+key+`","description":"d","plan":`+strconv.Quote(plan)+`}`,
 			"PUT /templates/"+key+` {"description":"d","plan":`+plan+`}`)
 	}
 	plan := strings.Replace(rolloutPlanJSON, `"r"`, `"new"`, 1)
 	enable := func(name, code, plan string) parityCase {
-		return rejectedCase("rollout enable"+name, code, `RolloutService/Start {"enable":true,"plan":`+strconv.Quote(plan)+`}`, "POST /rollouts?enable=true "+plan)
+		return rejectedCase("rollout enable"+name, code, `RolloutService/Start {"enable":true,"plan":`+strconv.Quote(plan)+`}`,
+			"POST /rollouts?enable=true "+plan)
 	}
 	const disabledFlag = `{"template":"unused","flag":"disabled","variant":"on"}`
 	return []parityCase{
@@ -416,7 +446,8 @@ func rolloutParityCases() []parityCase {
 		start(" of served variant", "", strings.Replace(plan, `"off"`, `"on"`, 1)),
 		start(" for missing flag", errNotFound, replaceFlagKey(plan, "none")),
 		start(" without steps", errInvalid, `{"name":"new","flag":"checkout"}`),
-		acceptedCase("rollout supersede", `RolloutService/Start {"supersede":true,"plan":`+strconv.Quote(replaceFlagKey(plan, "rolling"))+`}`,
+		acceptedCase("rollout supersede",
+			`RolloutService/Start {"supersede":true,"plan":`+strconv.Quote(replaceFlagKey(plan, "rolling"))+`}`,
 			"POST /rollouts?supersede=true "+replaceFlagKey(plan, "rolling")),
 		enable("", "", strings.Replace(replaceFlagKey(plan, "disabled"), `"off"`, `"on"`, 1)).asTypical(),
 		enable(" with off variant", errInvalid, replaceFlagKey(plan, "disabled")),
@@ -438,29 +469,34 @@ func rolloutParityCases() []parityCase {
 		putTemplate("put", "", "fresh", templatePlan).asTypical().withWarning("a warning"),
 		putTemplate("replace", "", "unused", guardTemplatePlan),
 		putTemplate("put with unknown field", errInvalid, "fresh", `{"stepz":[]}`),
-		typicalCase("template delete", `TemplateService/Delete {"key":"unused",`+textAsComment+`}`, "DELETE /templates/unused "+textAsReason),
+		typicalCase("template delete", `TemplateService/Delete {"key":"unused",`+textAsComment+`}`,
+			"DELETE /templates/unused "+textAsReason),
 		rejectedCase("template delete missing", errNotFound, `TemplateService/Delete {"key":"none"}`, "DELETE /templates/none"),
 	}
 }
 
 func experimentParityCases() []parityCase {
 	create := func(name, code, plan string) parityCase {
-		return rejectedCase("experiment create"+name, code, `ExperimentService/Put {`+mustNotExist+`,"experiment":`+plan+`}`, "POST /experiments "+plan)
+		return rejectedCase("experiment create"+name, code, `ExperimentService/Put {`+mustNotExist+`,"experiment":`+plan+`}`,
+			"POST /experiments "+plan)
 	}
 	action := func(name, code, key, action, body string) parityCase {
 		return actionCase("experiment "+name, code, "ExperimentService/Move", "/experiments", key, action, body)
 	}
 	putMetric := func(name, code, key, metric string) parityCase {
-		return rejectedCase("metric "+name, code, `ExperimentService/PutMetric {"metric":`+withFields(metric, `"key":"`+key+`"`)+`}`, "PUT /metrics/"+key+" "+metric)
+		return rejectedCase("metric "+name, code, `ExperimentService/PutMetric {"metric":`+withFields(metric, `"key":"`+key+`"`)+`}`,
+			"PUT /metrics/"+key+" "+metric)
 	}
-	fresh, named := strings.Replace(ordersExperimentPlan, "orders", "fresh", 1), withFields(ordersExperimentPlan, `"name":"Orders","minDuration":"7d","plannedUsers":1000`)
+	fresh, named := strings.Replace(ordersExperimentPlan, "orders", "fresh", 1),
+		withFields(ordersExperimentPlan, `"name":"Orders","minDuration":"7d","plannedUsers":1000`)
 	return []parityCase{
 		create("", "", fresh).asTypical(),
 		create(" existing", errExists, ordersExperimentPlan),
 		create(" with too fine weights", errInvalid, strings.NewReplacer("80", "79.99995", "20", "20.00005").Replace(fresh)),
 		create(" empty", errInvalid, `{}`),
 		typicalCase("experiment replace", `ExperimentService/Put {"experiment":`+named+`}`, "PUT /experiments/orders "+named),
-		typicalCase("experiment delete", `ExperimentService/Delete {"key":"orders",`+textAsComment+`}`, "DELETE /experiments/orders "+textAsReason),
+		typicalCase("experiment delete", `ExperimentService/Delete {"key":"orders",`+textAsComment+`}`,
+			"DELETE /experiments/orders "+textAsReason),
 		rejectedCase("experiment delete missing", errNotFound, `ExperimentService/Delete {"key":"none"}`, "DELETE /experiments/none"),
 		action("start", "", "orders", "start", `{}`).asTypical(),
 		action("pause", "", "live", "pause", textAsReason).asTypical(),
@@ -472,7 +508,8 @@ func experimentParityCases() []parityCase {
 		putMetric("replace", "", "unused", withFields(salesMetricJSON, `"grace":"5m","margin":1.5`)),
 		putMetric("put with zero grace", "", "fresh", withFields(salesMetricJSON, `"grace":"0s"`)),
 		putMetric("put without window", errInvalid, "fresh", `{"kind":"rate","event":"purchase","good":"up"}`),
-		typicalCase("metric delete", `ExperimentService/DeleteMetric {"key":"unused",`+textAsComment+`}`, "DELETE /metrics/unused "+textAsReason),
+		typicalCase("metric delete", `ExperimentService/DeleteMetric {"key":"unused",`+textAsComment+`}`,
+			"DELETE /metrics/unused "+textAsReason),
 		rejectedCase("metric delete missing", errNotFound, `ExperimentService/DeleteMetric {"key":"none"}`, "DELETE /metrics/none"),
 	}
 }
@@ -497,7 +534,8 @@ func routeParityCases() []parityCase {
 func accessParityCases() []parityCase {
 	const targets, service = "/notification-targets", "NotificationService/"
 	fire := func(name, payload string) parityCase {
-		return acceptedCase("trigger "+name, `TokenService/Fire {"payload":`+strconv.Quote(payload)+`}`, "POST /trigger "+payload).withToken("trigger")
+		return acceptedCase("trigger "+name, `TokenService/Fire {"payload":`+strconv.Quote(payload)+`}`, "POST /trigger "+payload).
+			withToken("trigger")
 	}
 	update := func(name, code, key, body string) parityCase {
 		return rejectedCase("target "+name, code, service+"Update "+withFields(body, `"key":"`+key+`"`), "PATCH "+targets+"/"+key+" "+body)
@@ -506,13 +544,16 @@ func accessParityCases() []parityCase {
 		sameBodyCase("member offboard", "", "MemberService/Offboard", "POST /members/offboard", `{"user":"reviewer","reason":"$text"}`),
 		sameBodyCase("member offboard missing", errNotFound, "MemberService/Offboard", "POST /members/offboard", `{"user":"none"}`),
 		sameBodyCase("member offboard without user", errInvalid, "MemberService/Offboard", "POST /members/offboard", `{}`),
-		fire("fire", `{"status":"firing","alerts":[{"status":"firing","fingerprint":"a1","labels":{"alertname":"Errors\nhigh"}}]}`).asTypical(),
+		fire("fire", `{"status":"firing","alerts":[{"status":"firing","fingerprint":"a1","labels":{"alertname":"Errors\nhigh"}}]}`).
+			asTypical(),
 		fire("fire without payload", ""),
 		fire("resolve", `{"status":"resolved","alerts":[{"status":"resolved","fingerprint":"a1"}]}`),
-		sameBodyCase("target create", "", service+"Create", "POST "+targets, strings.Replace(chatTarget, "chat", "fresh", 1)).withCiphertext(),
+		sameBodyCase("target create", "", service+"Create", "POST "+targets, strings.Replace(chatTarget, "chat", "fresh", 1)).
+			withCiphertext(),
 		sameBodyCase("target create existing", errExists, service+"Create", "POST "+targets, chatTarget),
 		sameBodyCase("target create empty", errInvalid, service+"Create", "POST "+targets, `{}`),
-		update("update", "", "chat", `{"settings":{"format":"slack","owners":["Payments"]}}`).asTypical().withWarning("no flag or segment has the owner"),
+		update("update", "", "chat", `{"settings":{"format":"slack","owners":["Payments"]}}`).asTypical().
+			withWarning("no flag or segment has the owner"),
 		update("update URL", "", "chat", `{"url":"https://chat.test/b","secret":""}`).withCiphertext(),
 		update("update missing", errNotFound, "none", `{"secret":""}`),
 		typicalCase("target delete", service+`Delete {"key":"chat",`+textAsComment+`}`, "DELETE "+targets+"/chat "+textAsReason),

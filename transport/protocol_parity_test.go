@@ -238,7 +238,8 @@ func (f *parityFixture) checkParity(t *testing.T, connectServer, restServer *par
 
 	connectServer.reset(t, f.snapshots[v.setup])
 	connect := connectServer.sendConnect(t, f.expand(c.connect, v), token, v)
-	if rest.Status == http.StatusPreconditionFailed && (connect.code == string(model.KindConflict) || connect.code == string(model.KindExists)) {
+	if rest.Status == http.StatusPreconditionFailed &&
+		(connect.code == string(model.KindConflict) || connect.code == string(model.KindExists)) {
 		rest.code = connect.code // HTTP has its own status for a conflict with If-Match
 	}
 	if connect.code != rest.code {
@@ -383,7 +384,8 @@ func (s *parityServer) send(t *testing.T, r *http.Request, token string) writeRe
 		got.warnings = append(got.warnings, warning)
 	}
 	for i, warning := range got.warnings {
-		warning, _, _ = strings.Cut(warning, " is not used by ")                 // Connect returns only the name of a field that a promotion does not use
+		// Connect returns only the name of a field that a promotion does not use
+		warning, _, _ = strings.Cut(warning, " is not used by ")
 		got.warnings[i], _, _ = strings.Cut(warning, " has counted only since ") // the two servers may have started in different seconds
 	}
 	got.warnings = slices.Compact(slices.Sorted(slices.Values(got.warnings)))
@@ -393,7 +395,8 @@ func (s *parityServer) send(t *testing.T, r *http.Request, token string) writeRe
 // sendConnect sends "Service/Method BODY". It adds the write options, and the environment if the message has that field.
 func (s *parityServer) sendConnect(t *testing.T, request, token string, v parityVariant) writeResult {
 	procedure, body, _ := strings.Cut(request, " ")
-	descriptor, err := protoregistry.GlobalFiles.FindDescriptorByName(protoreflect.FullName("hoist.v1." + strings.Replace(procedure, "/", ".", 1)))
+	descriptor, err := protoregistry.GlobalFiles.FindDescriptorByName(
+		protoreflect.FullName("hoist.v1." + strings.Replace(procedure, "/", ".", 1)))
 	require.NoError(t, err)
 	var fields map[string]any
 	require.NoError(t, json.Unmarshal([]byte(body), &fields), body)
@@ -434,7 +437,9 @@ func (s *parityServer) sendREST(t *testing.T, request, token string, v parityVar
 	if revision := v.options.ExpectedRevision; revision != nil {
 		r.Header.Set("If-Match", fmt.Sprintf(`"%d"`, *revision))
 	}
-	for name, value := range map[string]string{"Hoist-Comment": v.options.Comment, "Hoist-Change": v.options.ChangeTitle, "Hoist-Guard": v.options.Guard} {
+	for name, value := range map[string]string{
+		"Hoist-Comment": v.options.Comment, "Hoist-Change": v.options.ChangeTitle, "Hoist-Guard": v.options.Guard,
+	} {
 		if value != "" {
 			r.Header.Set(name, value)
 		}

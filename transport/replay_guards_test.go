@@ -3,7 +3,8 @@ package transport_test
 // guardReplayCases returns the replay cases for guards. The policy starts the guard, because a requested guard would query its metric.
 func guardReplayCases() []replayCase {
 	running := func(w *nodePair) string {
-		w.mustSend(restCall("PUT", "/templates/standard", `{"default":true,"plan":{"steps":[{"setWeight":10},{"hold":{}}],"analysis":{"background":{"metrics":[
+		w.mustSend(restCall("PUT", "/templates/standard",
+			`{"default":true,"plan":{"steps":[{"setWeight":10},{"hold":{}}],"analysis":{"background":{"metrics":[
 			{"name":"errors","scope":"global","interval":"1m","failureCondition":"result > 1","web":{"url":"http://metrics.invalid"}}]}}}}`))
 		w.mustSend(restCall("PUT", "/config/environments/dev/policy", `{"guard":"1h"}`))
 		return w.mustSend(restCall("POST", configsPath, configJSON("c2", "one"))).Header.Get("Hoist-Guard-Id")

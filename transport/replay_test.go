@@ -61,7 +61,8 @@ func (p *nodePair) mustSend(e writeRequest) apitest.Response {
 // createReplayObjects creates the objects that the replay cases need.
 func (p *nodePair) createReplayObjects() {
 	for _, e := range []writeRequest{
-		restCall("POST", flagsPath, apitest.CheckoutFlagJSON), restCall("POST", flagsPath, strings.ReplaceAll(apitest.CheckoutFlagJSON, "checkout", "spare")),
+		restCall("POST", flagsPath, apitest.CheckoutFlagJSON),
+		restCall("POST", flagsPath, strings.ReplaceAll(apitest.CheckoutFlagJSON, "checkout", "spare")),
 		restCall("POST", configsPath, configJSON("c1", "one")), restCall("POST", segmentsPath, segmentJSON("staff", "u1")),
 	} {
 		p.mustSend(e)
@@ -161,7 +162,8 @@ func writeEndpoints(t *testing.T, s *transport.Server) (patterns []string) {
 		if rest && method != http.MethodGet && strings.HasPrefix(path, "/api/v1/") && !fsm.Reads(verb) {
 			patterns = append(patterns, pattern)
 		}
-		if service, name, ok := strings.Cut(strings.TrimPrefix(pattern, "/hoist.v1."), "/"); !rest && ok && strings.HasPrefix(pattern, "/hoist.v1.") {
+		if service, name, ok := strings.Cut(strings.TrimPrefix(pattern, "/hoist.v1."), "/"); !rest &&
+			ok && strings.HasPrefix(pattern, "/hoist.v1.") {
 			found, err := protoregistry.GlobalFiles.FindDescriptorByName(protoreflect.FullName("hoist.v1." + service))
 			require.NoError(t, err)
 			method := found.(protoreflect.ServiceDescriptor).Methods().ByName(protoreflect.Name(name))
@@ -197,7 +199,8 @@ func normalizeResponse(t *testing.T, e writeRequest, got apitest.Response) (whol
 		delete(receipt, "replayed")
 		delete(receipt, "effect") // only in the first response, like the warnings that compare with the state before the write
 		warnings, _ := receipt["warnings"].([]any)
-		receipt["warnings"] = append([]any{}, slices.DeleteFunc(warnings, func(w any) bool { return strings.HasPrefix(w.(string), "removed:") })...)
+		receipt["warnings"] = append([]any{},
+			slices.DeleteFunc(warnings, func(w any) bool { return strings.HasPrefix(w.(string), "removed:") })...)
 		bare = map[string]any{"receipt": receipt}
 	} else {
 		bare = map[string]any{"epoch": whole["epoch"], "revision": whole["revision"]}

@@ -200,7 +200,12 @@ func startScriptedUpstream(t *testing.T) (s *scriptedUpstream, web *http.Client)
 }
 
 func checkoutRecords(variant string, revision uint64) []*hoistv1.Record {
-	return []*hoistv1.Record{{Kind: hoistv1.RecordKind_RECORD_KIND_FLAG, Key: "checkout", Revision: revision, Body: []byte(apitest.BoolFlagServing("checkout", variant))}}
+	return []*hoistv1.Record{
+		{
+			Kind: hoistv1.RecordKind_RECORD_KIND_FLAG, Key: "checkout", Revision: revision,
+			Body: []byte(apitest.BoolFlagServing("checkout", variant)),
+		},
+	}
 }
 
 func checkoutSnapshotFrame(epoch, variant string, revision uint64) *hoistv1.FollowResponse {
@@ -229,12 +234,21 @@ func TestReplica_SurvivesFaultyUpstream(t *testing.T) {
 		message string
 		fresh   bool // recovery needs a snapshot
 	}{
-		"a frame is missing":           {fresh: true, frames: []*hoistv1.FollowResponse{checkoutDifferenceFrame("e", "off", 7, 8)}, message: "from revision 7 to 8 does not continue"},
-		"a frame of another epoch":     {fresh: true, frames: []*hoistv1.FollowResponse{checkoutDifferenceFrame("other", "off", 5, 6)}, message: "does not continue"},
-		"a mark of another epoch":      {fresh: true, frames: []*hoistv1.FollowResponse{progressFrame("other", 9)}, message: "does not continue"},
-		"a flag is cut off":            {frames: []*hoistv1.FollowResponse{cut}, message: `"checkout" is truncated`},
-		"parts in the wrong order":     {frames: []*hoistv1.FollowResponse{late}, message: "received snapshot part 1, expected part 0"},
-		"the token is not good enough": {err: connect.NewError(connect.CodeUnauthenticated, errors.New("the token is revoked")), message: "the token is revoked"},
+		"a frame is missing": {
+			fresh: true, frames: []*hoistv1.FollowResponse{checkoutDifferenceFrame("e", "off", 7, 8)},
+			message: "from revision 7 to 8 does not continue",
+		},
+		"a frame of another epoch": {
+			fresh: true, frames: []*hoistv1.FollowResponse{checkoutDifferenceFrame("other", "off", 5, 6)}, message: "does not continue",
+		},
+		"a mark of another epoch": {
+			fresh: true, frames: []*hoistv1.FollowResponse{progressFrame("other", 9)}, message: "does not continue",
+		},
+		"a flag is cut off":        {frames: []*hoistv1.FollowResponse{cut}, message: `"checkout" is truncated`},
+		"parts in the wrong order": {frames: []*hoistv1.FollowResponse{late}, message: "received snapshot part 1, expected part 0"},
+		"the token is not good enough": {
+			err: connect.NewError(connect.CodeUnauthenticated, errors.New("the token is revoked")), message: "the token is revoked",
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -327,7 +341,9 @@ func TestCacheFile_FutureTimestampCountsAsStale(t *testing.T) {
 		require.NoError(t, r.Close())
 	})
 	synctest.Test(t, func(t *testing.T) {
-		c, err := client.Open(t.Context(), client.Config{Addr: "http://node", HTTPClient: &http.Client{Transport: failingTransport{}}, CacheFile: file})
+		c, err := client.Open(t.Context(), client.Config{
+			Addr: "http://node", HTTPClient: &http.Client{Transport: failingTransport{}}, CacheFile: file,
+		})
 		require.NoError(t, err)
 		defer c.Close()
 		d := c.BoolDetails("checkout", false, nil)

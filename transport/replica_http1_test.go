@@ -65,7 +65,8 @@ func TestReplica_FollowsOverHTTP1WithTLS(t *testing.T) {
 			web.StartTLS()
 			defer web.Close()
 			cfg := client.Config{Addr: web.URL + "/flags", TLS: client.TLSFiles{CA: filepath.Join(t.TempDir(), "ca.pem")}}
-			require.NoError(t, os.WriteFile(cfg.TLS.CA, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: web.Certificate().Raw}), 0o600))
+			require.NoError(t,
+				os.WriteFile(cfg.TLS.CA, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: web.Certificate().Raw}), 0o600))
 			if c.ownClient {
 				cfg.HTTPClient = web.Client()
 			}

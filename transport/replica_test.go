@@ -83,7 +83,9 @@ func TestReplica_HasNoGaps(t *testing.T) {
 						n.Write(t, fsm.DeleteFlag{Scope: apitest.DevScope, Key: key})
 					}
 				case 3:
-					n.Write(t, fsm.PutSegment{Scope: apitest.DevScope, Segment: &evaluator.Segment{Key: "s" + key, Include: []string{fmt.Sprint("u", i)}}})
+					n.Write(t, fsm.PutSegment{
+						Scope: apitest.DevScope, Segment: &evaluator.Segment{Key: "s" + key, Include: []string{fmt.Sprint("u", i)}},
+					})
 				case 4:
 					cut()
 				case 5:
@@ -147,7 +149,10 @@ func truncatedSnapshot(t *testing.T) io.ReadCloser {
 	t.Helper()
 	var out []byte
 	for _, part := range []*hoistv1.SnapshotPart{
-		{Epoch: "later", Revision: 5, Records: []*hoistv1.Record{{Kind: hoistv1.RecordKind_RECORD_KIND_FLAG, Key: "x", Body: []byte(`{"key":`), More: true}}},
+		{
+			Epoch: "later", Revision: 5,
+			Records: []*hoistv1.Record{{Kind: hoistv1.RecordKind_RECORD_KIND_FLAG, Key: "x", Body: []byte(`{"key":`), More: true}},
+		},
 		{Epoch: "later", Revision: 5, Index: 1, Last: true},
 	} {
 		data, err := proto.Marshal(&hoistv1.FollowResponse{Frame: &hoistv1.FollowResponse_Snapshot{Snapshot: part}})
@@ -173,7 +178,9 @@ func TestReplica_BacksOffAfterUnreadableSnapshot(t *testing.T) {
 			}
 			return res, err
 		})
-		replica, err := client.OpenReplica(client.ReplicaConfig{Addresses: []string{"http://node"}, HTTPClient: &http.Client{Transport: first}})
+		replica, err := client.OpenReplica(client.ReplicaConfig{
+			Addresses: []string{"http://node"}, HTTPClient: &http.Client{Transport: first},
+		})
 		require.NoError(t, err)
 		time.Sleep(10 * time.Minute)
 		status := replica.Status()
@@ -193,7 +200,9 @@ func TestReplica_DoesNotReturnToEpochBeforeRestore(t *testing.T) {
 		s := newMemoryNetwork()
 		open := s.serverStarter(t, true)
 		outMissed := open("missed", missed)
-		replica, err := client.OpenReplica(client.ReplicaConfig{Addresses: []string{"http://missed", "http://restored"}, HTTPClient: s.httpClient})
+		replica, err := client.OpenReplica(client.ReplicaConfig{
+			Addresses: []string{"http://missed", "http://restored"}, HTTPClient: s.httpClient,
+		})
 		require.NoError(t, err)
 		require.NoError(t, replica.Ready(t.Context()))
 		require.Equal(t, apitest.Epoch, replica.Position().Epoch, "better than nothing")

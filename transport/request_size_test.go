@@ -28,7 +28,8 @@ func gzipZeros(t *testing.T, size int) string {
 func TestPublicServices_LimitRequestSize(t *testing.T) {
 	web, _ := apitest.StartServer(t, apitest.NewNode(t), apitest.WithAuth)
 	bomb := gzipZeros(t, 1<<20)
-	a := apitest.Do(t, http.MethodPost, web.URL+"/grpc.health.v1.Health/Check", bomb, "Content-Type", "application/proto", "Content-Encoding", "gzip")
+	a := apitest.Do(t, http.MethodPost, web.URL+"/grpc.health.v1.Health/Check", bomb,
+		"Content-Type", "application/proto", "Content-Encoding", "gzip")
 	require.Contains(t, a.Body, "resource_exhausted")
 	envelope := append([]byte{1}, binary.BigEndian.AppendUint32(nil, uint32(len(bomb)))...)
 	protocols := new(http.Protocols)
@@ -36,7 +37,8 @@ func TestPublicServices_LimitRequestSize(t *testing.T) {
 	client := &http.Client{Transport: &http.Transport{Protocols: protocols}}
 	defer client.CloseIdleConnections()
 	for _, version := range []string{"v1", "v1alpha"} {
-		r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, web.URL+"/grpc.reflection."+version+".ServerReflection/ServerReflectionInfo",
+		r, err := http.NewRequestWithContext(t.Context(), http.MethodPost,
+			web.URL+"/grpc.reflection."+version+".ServerReflection/ServerReflectionInfo",
 			strings.NewReader(string(envelope)+bomb))
 		require.NoError(t, err)
 		r.Header.Set("Content-Type", "application/connect+proto")
@@ -68,7 +70,8 @@ func TestWatch_LimitsRequestSize(t *testing.T) {
 	web, _ := apitest.StartServer(t, apitest.NewNode(t))
 	request := `{"keys":["` + strings.Repeat("x", 300<<10) + `"]}`
 	envelope := string(binary.BigEndian.AppendUint32([]byte{0}, uint32(len(request))))
-	a := apitest.Do(t, http.MethodPost, web.URL+"/hoist.v1.EvaluationService/Watch", envelope+request, "Content-Type", "application/connect+json",
+	a := apitest.Do(t, http.MethodPost, web.URL+"/hoist.v1.EvaluationService/Watch",
+		envelope+request, "Content-Type", "application/connect+json",
 		"Connect-Timeout-Ms", "1000")
 	require.Contains(t, a.Body, "resource_exhausted")
 }
@@ -77,7 +80,8 @@ func TestWatch_LimitsRequestSize(t *testing.T) {
 func TestManifestDiff_LimitsReportedProblems(t *testing.T) {
 	web, _ := apitest.StartServer(t, apitest.NewNode(t))
 	manifest := strings.Repeat("\x0a\x00", 1_000_000)
-	a := apitest.Do(t, http.MethodPost, web.URL+"/hoist.v1.ManifestService/Diff", "\x12"+string(binary.AppendUvarint(nil, uint64(len(manifest))))+manifest,
+	a := apitest.Do(t, http.MethodPost, web.URL+"/hoist.v1.ManifestService/Diff",
+		"\x12"+string(binary.AppendUvarint(nil, uint64(len(manifest))))+manifest,
 		"Content-Type", "application/proto")
 	require.Equal(t, http.StatusBadRequest, a.Status)
 	require.Contains(t, a.Body, "and 999 more")

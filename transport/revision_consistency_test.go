@@ -28,7 +28,9 @@ func (c *counterFlag) increment(t *testing.T) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	value := float64(len(c.values))
-	c.newestRevision = c.node.PutFlagJSON(t, fmt.Sprintf(`{"key":"counter","type":"number","enabled":true,"variants":[{"key":"now","value":%v}],"default":{"variant":"now"}}`, value)).Revision
+	c.newestRevision = c.node.PutFlagJSON(t,
+		fmt.Sprintf(`{"key":"counter","type":"number","enabled":true,"variants":[{"key":"now","value":%v}],"default":{"variant":"now"}}`,
+			value)).Revision
 	c.values[c.newestRevision] = value
 }
 
@@ -59,7 +61,8 @@ func TestEvaluation_ResultIsAtLeastAsNewAsReportedRevision(t *testing.T) {
 		},
 		"all flags over Connect": func() (any, any) {
 			a := apitest.Post(t, web.URL+evaluation+"EvaluateAll", `{}`)
-			return apitest.JSONField(t, a.Body, "position", "revision"), apitest.JSONField(t, a.Body, "evaluations").([]any)[0].(map[string]any)["value"]
+			return apitest.JSONField(t, a.Body, "position", "revision"),
+				apitest.JSONField(t, a.Body, "evaluations").([]any)[0].(map[string]any)["value"]
 		},
 		"an explanation": func() (any, any) {
 			a := apitest.Post(t, web.URL+evaluation+"Explain", `{"key":"counter"}`)
@@ -99,7 +102,8 @@ func TestOFREP_HeaderAndBodyHaveSameRevision(t *testing.T) {
 	c.increment(t)
 	_, server := apitest.StartServer(t, n)
 	w := httptest.NewRecorder()
-	server.ServeHTTP(headerHookWriter{w, func() { c.increment(t) }}, httptest.NewRequest(http.MethodGet, "http://localhost/api/v1/config/feature-flags", http.NoBody))
+	server.ServeHTTP(headerHookWriter{w, func() { c.increment(t) }},
+		httptest.NewRequest(http.MethodGet, "http://localhost/api/v1/config/feature-flags", http.NoBody))
 	require.Equal(t, http.StatusOK, w.Code, w.Body)
 	require.Equal(t, fmt.Sprint(apitest.JSONField(t, w.Body.String(), "revision")), strings.TrimSpace(w.Header().Get("Hoist-Revision")))
 }
@@ -115,6 +119,7 @@ func TestMinRevision_BehavesAlikeInEveryAPI(t *testing.T) {
 	again := apitest.Do(t, "GET", flag, "", "Hoist-Min-Revision", demand)
 	require.Equal(t, http.StatusOK, again.Status, again.Body)
 	require.Equal(t, http.StatusOK, apitest.Do(t, "GET", flag, "", "Hoist-Min-Revision", first.Header.Get("Hoist-Revision")).Status)
-	apitest.RequireHTTPError(t, apitest.Do(t, "GET", flag, "", "Hoist-Min-Revision", "elsewhere.1"), http.StatusServiceUnavailable, "RESTORED")
+	apitest.RequireHTTPError(t, apitest.Do(t, "GET", flag, "", "Hoist-Min-Revision", "elsewhere.1"),
+		http.StatusServiceUnavailable, "RESTORED")
 	apitest.RequireHTTPError(t, apitest.Do(t, "GET", flag, "", "Hoist-Min-Revision", demand+"000"), http.StatusServiceUnavailable, "BEHIND")
 }

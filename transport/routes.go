@@ -37,13 +37,21 @@ func (s *Server) mountServerRoutes(d *routeTable, all *service.Services) {
 		}
 		names = append(names, strings.Trim(one.Path, "/"))
 	}
-	plain := &rest.Adapter{Auth: s.auth, Source: s.source, Store: s.cfg.Store, Prefix: s.cfg.PublicPrefix, Logger: s.logger, Fail: s.writeProblem,
-		Schemas: service.Schemas}
+	plain := &rest.Adapter{
+		Auth:    s.auth,
+		Source:  s.source,
+		Store:   s.cfg.Store,
+		Prefix:  s.cfg.PublicPrefix,
+		Logger:  s.logger,
+		Fail:    s.writeProblem,
+		Schemas: service.Schemas,
+	}
 	for _, one := range all.Routes() {
 		d.mountREST(plain, one)
 	}
 	d.mountPublic("GET "+rest.OpenAPIPath, plain.OpenAPI(all.Routes(), s.cfg.Version))
-	s.mountSharedRoutes(d, append(names, hoistv1connect.EvaluationServiceName, hoistv1connect.SyncServiceName, hoistv1connect.EventServiceName))
+	s.mountSharedRoutes(d,
+		append(names, hoistv1connect.EvaluationServiceName, hoistv1connect.SyncServiceName, hoistv1connect.EventServiceName))
 	if s.cfg.Debug != nil {
 		d.mountAuthorized("GET /debug/", auth.Permission{Verb: fsm.VerbManageCluster}, streamHandler(s.cfg.Debug))
 	}
@@ -79,10 +87,20 @@ func (s *Server) redirectToUI(w http.ResponseWriter, r *http.Request) {
 
 // mountEdgeRoutes mounts the routes of an edge.
 func (s *Server) mountEdgeRoutes(d *routeTable, k *auth.Keyring) {
-	_, tokens := hoistv1connect.NewTokenServiceHandler(service.EdgeTokens{Feed: service.TokenFeed{Auth: s.auth, Source: s.source, Streams: s.streams}, Keyring: k}, s.handlerOptions()...)
+	_, tokens := hoistv1connect.NewTokenServiceHandler(service.EdgeTokens{
+		Feed:    service.TokenFeed{Auth: s.auth, Source: s.source, Streams: s.streams},
+		Keyring: k,
+	}, s.handlerOptions()...)
 	d.mountProcedure(hoistv1connect.TokenServiceFollowProcedure, streamHandler(tokens))
 	s.mountSharedRoutes(d, []string{hoistv1connect.EvaluationServiceName, hoistv1connect.SyncServiceName, hoistv1connect.EventServiceName})
-	plain := &rest.Adapter{Auth: s.auth, Source: s.source, Store: s.cfg.Store, Prefix: s.cfg.PublicPrefix, Logger: s.logger, Fail: s.writeProblem}
+	plain := &rest.Adapter{
+		Auth:   s.auth,
+		Source: s.source,
+		Store:  s.cfg.Store,
+		Prefix: s.cfg.PublicPrefix,
+		Logger: s.logger,
+		Fail:   s.writeProblem,
+	}
 	d.mountREST(plain, service.EventService{Auth: s.auth, Places: s.environments, Events: s.cfg.Events}.Route())
 	d.mountPublic("/", http.HandlerFunc(s.unsupportedOnEdge))
 }
@@ -91,13 +109,22 @@ func (s *Server) mountEdgeRoutes(d *routeTable, k *auth.Keyring) {
 func (s *Server) mountSharedRoutes(d *routeTable, names []string) {
 	common := s.handlerOptions()
 	// The body limit is low because a watch retains its request, and a client token can open thousands of watches.
-	path, evaluation := hoistv1connect.NewEvaluationServiceHandler(service.EvaluationService{Auth: s.auth, Places: s.environments, Streams: s.streams, Previews: s.previews, Peers: s.peers}, withBodyLimit(common, ofrep.MaxBulkBody)...)
+	path, evaluation := hoistv1connect.NewEvaluationServiceHandler(service.EvaluationService{
+		Auth:     s.auth,
+		Places:   s.environments,
+		Streams:  s.streams,
+		Previews: s.previews,
+		Peers:    s.peers,
+	}, withBodyLimit(common, ofrep.MaxBulkBody)...)
 	d.mountService(path, evaluation)
 	d.mountProcedure(hoistv1connect.EvaluationServiceWatchProcedure, streamHandler(evaluation))
 	d.mountProcedure(hoistv1connect.SyncServiceFollowProcedure, streamHandler(s.fastFollow(s.followHandler(common...))))
-	d.mountProcedure(hoistv1connect.SyncServiceReportUseProcedure, connect.NewUnaryHandlerSimple(hoistv1connect.SyncServiceReportUseProcedure, s.reportUse,
-		append(common, connect.WithSchema(hoistv1.File_hoist_v1_sync_proto.Services().ByName("SyncService").Methods().ByName("ReportUse")))...))
-	d.mountService(hoistv1connect.NewEventServiceHandler(service.EventService{Auth: s.auth, Places: s.environments, Events: s.cfg.Events}, common...))
+	d.mountProcedure(hoistv1connect.SyncServiceReportUseProcedure,
+		connect.NewUnaryHandlerSimple(hoistv1connect.SyncServiceReportUseProcedure, s.reportUse,
+			append(common,
+				connect.WithSchema(hoistv1.File_hoist_v1_sync_proto.Services().ByName("SyncService").Methods().ByName("ReportUse")))...))
+	d.mountService(
+		hoistv1connect.NewEventServiceHandler(service.EventService{Auth: s.auth, Places: s.environments, Events: s.cfg.Events}, common...))
 	reflector := grpcreflect.NewStaticReflector(append(names, grpchealth.HealthV1ServiceName)...)
 	small := connect.WithReadMaxBytes(maxOpenBody)
 	d.mountPublic(grpcreflect.NewHandlerV1(reflector, small))
@@ -127,7 +154,9 @@ func (s *Server) handlerOptions() []connect.HandlerOption {
 func compression() connect.HandlerOption {
 	return connect.WithHandlerOptions(
 		connect.WithCompressMinBytes(compressFrom),
-		connect.WithCompression("gzip", func() connect.Decompressor { return new(limit.Gunzip) }, func() connect.Compressor { return gzip.NewWriter(io.Discard) }),
+		connect.WithCompression("gzip", func() connect.Decompressor { return new(limit.Gunzip) }, func() connect.Compressor {
+			return gzip.NewWriter(io.Discard)
+		}),
 	)
 }
 
@@ -169,7 +198,10 @@ func (s *Server) notFound(w http.ResponseWriter, r *http.Request) {
 	}
 	if takes := s.allowedMethods(r); len(takes) > 0 {
 		w.Header().Set("Allow", strings.Join(takes, ", "))
-		s.writeProblem(w, r, &model.Error{Kind: apierror.KindMethod, Detail: r.Method + " is not allowed; this path supports " + strings.Join(takes, ", ")})
+		s.writeProblem(w, r, &model.Error{
+			Kind:   apierror.KindMethod,
+			Detail: r.Method + " is not allowed; this path supports " + strings.Join(takes, ", "),
+		})
 		return
 	}
 	s.writeProblem(w, r, &model.Error{Kind: model.KindNotFound, Detail: detail})

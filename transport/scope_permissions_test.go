@@ -39,16 +39,18 @@ var scopeDecisions = map[string]scopeDecision{
 	"Member":       {unlimited: "List", denied: "Offboard"},
 	"Notification": {denied: "Create Update Get List Delete Test Reencrypt Health"},
 	"Promotion":    {unlimited: "Get List Compare Drift", limited: "Create Move"},
-	"Rollout":      {unlimited: "Get History GetBudget List Watch ListMetricSources", limited: "Start Move Freeze Unfreeze", denied: "SetBudget KillAll"},
-	"Route":        {unlimited: "Get List", limited: "Put Delete", denied: "Report"},
-	"Schedule":     {unlimited: "List Get", limited: "Create Pause Resume Delete"},
-	"Segment":      {unlimited: "List Get History", limited: "Put EditMembers Delete Restore"},
-	"Session":      {unlimited: "Open List Close"},
-	"Sync":         {filtered: "Follow ReportUse"},
-	"Template":     {unlimited: "Get List", limited: "Put Delete"},
-	"Tenant":       {unlimited: "List", denied: "Create Delete"},
-	"Token":        {unlimited: "Get List Self", limited: "Create Revoke", denied: "Follow Fire Bootstrap"},
-	"Usage":        {unlimited: "Get List"},
+	"Rollout": {
+		unlimited: "Get History GetBudget List Watch ListMetricSources", limited: "Start Move Freeze Unfreeze", denied: "SetBudget KillAll",
+	},
+	"Route":    {unlimited: "Get List", limited: "Put Delete", denied: "Report"},
+	"Schedule": {unlimited: "List Get", limited: "Create Pause Resume Delete"},
+	"Segment":  {unlimited: "List Get History", limited: "Put EditMembers Delete Restore"},
+	"Session":  {unlimited: "Open List Close"},
+	"Sync":     {filtered: "Follow ReportUse"},
+	"Template": {unlimited: "Get List", limited: "Put Delete"},
+	"Tenant":   {unlimited: "List", denied: "Create Delete"},
+	"Token":    {unlimited: "Get List Self", limited: "Create Revoke", denied: "Follow Fire Bootstrap"},
+	"Usage":    {unlimited: "Get List"},
 }
 
 // The matrix tests of permissions_test.go check that the server responds to a scoped admin as Token.Allows decides.
@@ -63,7 +65,8 @@ func TestPermissions_EveryProcedureHasAScopeDecision(t *testing.T) {
 	for procedure, method := range mountedProcedures(server) {
 		d, verb := scopeDecisions[strings.TrimSuffix(string(method.Parent().Name()), "Service")], server.Verbs()[procedure]
 		in := func(list string) bool { return slices.Contains(strings.Fields(list), string(method.Name())) }
-		require.True(t, in(d.unlimited) || in(d.limited) || in(d.filtered) || in(d.denied), "decide in scopeDecisions how a scope limits %s", procedure)
+		require.True(t, in(d.unlimited) || in(d.limited) || in(d.filtered) || in(d.denied),
+			"decide in scopeDecisions how a scope limits %s", procedure)
 		sdk := verb != fsm.VerbReadSelf && (allows(apitest.ServerGrant(), verb) || allows(apitest.ClientGrant(), verb))
 		require.Equal(t, sdk, in(d.filtered), "%s: exactly the procedures of SDK keys are filtered", procedure)
 		if !sdk {
@@ -83,12 +86,14 @@ func TestScope_RESTWritesAndWarnings(t *testing.T) {
 	put := func(path, body string, caller []string) apitest.Response {
 		return apitest.Do(t, http.MethodPut, web.URL+"/api/v1/config/"+path, body, append(caller, "X-Tenant-ID", "default")...)
 	}
-	apitest.RequireHTTPError(t, put("feature-flags/rank?environment=dev", flagServingOff("rank", `,"owner":"payments"`), editor), http.StatusForbidden, "PERM_DENIED")
+	apitest.RequireHTTPError(t, put("feature-flags/rank?environment=dev", flagServingOff("rank", `,"owner":"payments"`), editor),
+		http.StatusForbidden, "PERM_DENIED")
 	got := put("feature-flags/pay?environment=dev", flagServingOff("pay", `,"owner":"payments","metadata":{"a":1}`), editor)
 	require.Equal(t, http.StatusOK, got.Status, got.Body)
 	require.Contains(t, got.Header.Values("Hoist-Warning"), `"other teams: flag pay is used by search (rank)"`)
 
 	got = put("environments/dev/policy", `{"approvers":["pay"],"approverScopes":{"pay":["owner:payments"]},"teamApproval":true}`, root)
 	require.Equal(t, map[string]any{"pay": []any{"owner:payments"}}, apitest.JSONField(t, got.Body, "policy", "approverScopes"))
-	require.Contains(t, put("feature-flags/pay?environment=dev", flagServingOff("pay", `,"owner":"payments"`), editor).Body, "ENV_PROTECTED")
+	require.Contains(t, put("feature-flags/pay?environment=dev", flagServingOff("pay", `,"owner":"payments"`), editor).Body,
+		"ENV_PROTECTED")
 }

@@ -40,7 +40,9 @@ type scopedCluster struct {
 }
 
 func newScopedCluster(t *testing.T, dir string) *scopedCluster {
-	c := &scopedCluster{memoryNetwork: newMemoryNetwork(), t: t, node: apitest.NewNodeAtNewestVersion(t), dir: dir, running: map[string]func(){}}
+	c := &scopedCluster{
+		memoryNetwork: newMemoryNetwork(), t: t, node: apitest.NewNodeAtNewestVersion(t), dir: dir, running: map[string]func(){},
+	}
 	c.edgeToken = c.node.CreateToken(t, "edge", model.Grant{Kind: model.TokenEdge, Environments: []string{"dev"}})
 	t.Cleanup(func() {
 		for _, name := range slices.Backward(slices.Sorted(maps.Keys(c.running))) {
@@ -78,13 +80,19 @@ func (c *scopedCluster) restart(name string) {
 // startEdge starts an edge that follows the flags with flagsToken.
 func (c *scopedCluster) startEdge(name, upstream, flagsToken string, others *source.FederatedSources) {
 	addresses := []string{"http://" + upstream}
-	replica, err := client.OpenReplica(client.ReplicaConfig{Addresses: addresses, HTTPClient: c.httpClient, Environment: "dev", Token: flagsToken,
-		CacheFile: filepath.Join(c.dir, name+".flags"), ReportUse: true, Edge: true, Instance: name})
+	replica, err := client.OpenReplica(client.ReplicaConfig{
+		Addresses: addresses, HTTPClient: c.httpClient, Environment: "dev", Token: flagsToken,
+		CacheFile: filepath.Join(c.dir, name+".flags"), ReportUse: true, Edge: true, Instance: name,
+	})
 	require.NoError(c.t, err)
-	keyring, err := auth.OpenKeyring(auth.KeyringConfig{Addresses: addresses, HTTPClient: c.httpClient, Environments: []string{"dev"}, Token: c.edgeToken,
-		CacheFile: filepath.Join(c.dir, name+".tokens")})
+	keyring, err := auth.OpenKeyring(auth.KeyringConfig{
+		Addresses: addresses, HTTPClient: c.httpClient, Environments: []string{"dev"}, Token: c.edgeToken,
+		CacheFile: filepath.Join(c.dir, name+".tokens"),
+	})
 	require.NoError(c.t, err)
-	server, err := transport.NewEdge(transport.EdgeConfig{Followed: []transport.Followed{{Environment: "dev", Replica: replica, Others: others}}, Keyring: keyring})
+	server, err := transport.NewEdge(transport.EdgeConfig{
+		Followed: []transport.Followed{{Environment: "dev", Replica: replica, Others: others}}, Keyring: keyring,
+	})
 	require.NoError(c.t, err)
 	remove := c.serveAs(c.t, name, server)
 	c.running[name] = func() { remove(); require.NoError(c.t, replica.Close()); require.NoError(c.t, keyring.Close()) }
@@ -93,7 +101,9 @@ func (c *scopedCluster) startEdge(name, upstream, flagsToken string, others *sou
 // startSDK starts or restarts an SDK, with the cache file of its name.
 func (c *scopedCluster) startSDK(name, token string, hosts ...string) *client.Replica {
 	c.stop("sdk " + name)
-	cfg := client.ReplicaConfig{HTTPClient: c.httpClient, Environment: "dev", Token: token, CacheFile: filepath.Join(c.dir, name+".sdk"), ReportUse: true}
+	cfg := client.ReplicaConfig{
+		HTTPClient: c.httpClient, Environment: "dev", Token: token, CacheFile: filepath.Join(c.dir, name+".sdk"), ReportUse: true,
+	}
 	for _, host := range hosts {
 		cfg.Addresses = append(cfg.Addresses, "http://"+host)
 	}
@@ -130,7 +140,9 @@ func (c *scopedCluster) sendRequest(method, url, body, token string, headers ...
 }
 
 func (c *scopedCluster) openServices(host, token string) *client.Services {
-	s, err := client.OpenServices(client.ServicesConfig{Address: "http://" + host, HTTPClient: c.httpClient, Token: token, Environment: "dev"})
+	s, err := client.OpenServices(client.ServicesConfig{
+		Address: "http://" + host, HTTPClient: c.httpClient, Token: token, Environment: "dev",
+	})
 	require.NoError(c.t, err)
 	return s
 }
@@ -212,11 +224,13 @@ func (c *scopedCluster) writeRandomly(random *rand.Rand) {
 	case 2:
 		c.putFlag(key, owner, fmt.Sprintf(`,"prerequisites":[{"flag":"f%d","variants":["on"]}]`, i+1+random.IntN(6-i)))
 	case 3:
-		c.putFlag(key, owner, fmt.Sprintf(`,"rules":[{"id":"r","if":[{"operator":"segment","values":[%q]}],"then":{"variant":"off"}}]`, segment))
+		c.putFlag(key, owner,
+			fmt.Sprintf(`,"rules":[{"id":"r","if":[{"operator":"segment","values":[%q]}],"then":{"variant":"off"}}]`, segment))
 	case 4:
 		c.node.Write(c.t, fsm.EditMembers{Scope: apitest.DevScope, Key: segment, Add: []string{fmt.Sprint("new-", random.Uint32())}})
 	case 5:
-		c.node.Write(c.t, []fsm.Command{fsm.Kill{Scope: apitest.DevScope, Key: key}, fsm.Unkill{Scope: apitest.DevScope, Key: key}}[random.IntN(2)])
+		c.node.Write(c.t,
+			[]fsm.Command{fsm.Kill{Scope: apitest.DevScope, Key: key}, fsm.Unkill{Scope: apitest.DevScope, Key: key}}[random.IntN(2)])
 	default:
 		c.putFlag(key, owner, "")
 	}
@@ -239,8 +253,14 @@ func TestScopedKeys_SubscriberStateEqualsFilteredState(t *testing.T) {
 					c.putFlag(fmt.Sprint("f", i), "", "")
 				}
 				c.node.Write(t, fsm.PutSegment{Scope: apitest.DevScope, Segment: &evaluator.Segment{Key: "s0", Include: members}})
-				c.node.Write(t, fsm.PutSegment{Scope: apitest.DevScope, Segment: &evaluator.Segment{Key: "s1", Include: members, Rules: []evaluator.SegmentRule{
-					{If: []evaluator.Clause{{Operator: evaluator.OpPrerequisite, Attribute: "f6", Values: []evaluator.Value{evaluator.String("on")}}}}}}})
+				c.node.Write(t, fsm.PutSegment{
+					Scope: apitest.DevScope, Segment: &evaluator.Segment{Key: "s1", Include: members, Rules: []evaluator.SegmentRule{
+						{
+							If: []evaluator.Clause{
+								{Operator: evaluator.OpPrerequisite, Attribute: "f6", Values: []evaluator.Value{evaluator.String("on")}},
+							},
+						}}},
+				})
 				var tokens []string
 				for i, scope := range scopes {
 					tokens = append(tokens, c.createScopedToken(fmt.Sprintf("key%dx", i), apitest.ServerGrant(), scope...))
@@ -252,7 +272,8 @@ func TestScopedKeys_SubscriberStateEqualsFilteredState(t *testing.T) {
 				}
 				check := func(step int) {
 					for i, sdk := range sdks {
-						require.Equal(t, c.expectedRecords(scopes[scopeOf[i]]), recordsByKey(sdk.Live().Snapshot()), "step %d, SDK %d, scope %v", step, i, scopes[scopeOf[i]])
+						require.Equal(t, c.expectedRecords(scopes[scopeOf[i]]), recordsByKey(sdk.Live().Snapshot()),
+							"step %d, SDK %d, scope %v", step, i, scopes[scopeOf[i]])
 					}
 				}
 				waitForStreamsToCatchUp()
@@ -299,7 +320,8 @@ func TestScopedKeys_EveryReadPathIsFiltered(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		c, red := newTeamCluster(t, dir)
-		all, browser := c.createScopedToken("all", apitest.ServerGrant()), c.createScopedToken("browser", apitest.ClientGrant(), "owner:red")
+		all, browser :=
+			c.createScopedToken("all", apitest.ServerGrant()), c.createScopedToken("browser", apitest.ClientGrant(), "owner:red")
 		waitForStreamsToCatchUp()
 		const evaluation = "/hoist.v1.EvaluationService/"
 		check := func(host string) {
@@ -321,19 +343,24 @@ func TestScopedKeys_EveryReadPathIsFiltered(t *testing.T) {
 					require.NotContains(t, got, secretFlagKey, host+path)
 				}
 			}
-			single := map[string]string{"/ofrep/v1/evaluate/flags/KEY": apitest.OFREPRequestBody, evaluation + "Evaluate": `{"key":"KEY"}`, evaluation + "Explain": `{"key":"KEY"}`,
-				"/flagd.evaluation.v1.Service/ResolveBoolean": `{"flagKey":"KEY"}`, "/decision/KEY": ""}
+			single := map[string]string{
+				"/ofrep/v1/evaluate/flags/KEY": apitest.OFREPRequestBody, evaluation + "Evaluate": `{"key":"KEY"}`,
+				evaluation + "Explain":                        `{"key":"KEY"}`,
+				"/flagd.evaluation.v1.Service/ResolveBoolean": `{"flagKey":"KEY"}`, "/decision/KEY": "",
+			}
 			if host == "node" {
 				single["/api/v1/config/feature-flags/KEY/evaluate"] = "{}"
 			}
 			for path, body := range single {
 				get := func(key, token string) string {
 					got := c.sendRequest("POST", host+strings.ReplaceAll(path, "KEY", key), strings.ReplaceAll(body, "KEY", key), token)
-					return strings.ReplaceAll(fmt.Sprint(got.Status, got.Header["Hoist-Variant"], got.Header["Hoist-Error"], got.Body), key, "KEY")
+					return strings.ReplaceAll(fmt.Sprint(got.Status, got.Header["Hoist-Variant"], got.Header["Hoist-Error"], got.Body),
+						key, "KEY")
 				}
 				require.Equal(t, get("mine", all), get("mine", red), host+path)
 				require.NotEqual(t, get("absent", all), get(secretFlagKey, all), host+path)
-				require.Equal(t, get("absent", red), get(secretFlagKey, red), "%s: a flag outside the scope looks like a missing one", host+path)
+				require.Equal(t, get("absent", red), get(secretFlagKey, red),
+					"%s: a flag outside the scope looks like a missing one", host+path)
 			}
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
@@ -410,7 +437,10 @@ func TestScopedKeys_Resume(t *testing.T) {
 			require.Len(t, part.GetRecords(), 3)
 			require.Empty(t, part.GetRecords()[0].GetOwner(), "only edges get owners")
 			resume := func(token string, lastChange, sameToken bool) *hoistv1.FollowResponse {
-				r := &hoistv1.FollowRequest{Form: evaluator.NewestSchemaVersion, Epoch: part.GetEpoch(), Revision: frames[len(frames)-1].GetProgress().GetRevision(), SameToken: sameToken}
+				r := &hoistv1.FollowRequest{
+					Form: evaluator.NewestSchemaVersion, Epoch: part.GetEpoch(),
+					Revision: frames[len(frames)-1].GetProgress().GetRevision(), SameToken: sameToken,
+				}
 				if lastChange {
 					r.LastChange = &hoistv1.LastChange{Epoch: part.GetEpoch(), Revision: part.GetRevision(), ChangedAt: part.GetChangedAt()}
 				}
@@ -442,7 +472,10 @@ func TestScopedKeys_ShareFeedsAndConfirmDelivery(t *testing.T) {
 		admin := c.node.CreateToken(t, "admin", model.Grant{Role: model.RoleAdmin})
 		waitForStreamsToCatchUp()
 		before := c.server.Feeds()
-		sdks := []*client.Replica{c.startSDK("a", red, "node"), c.startSDK("b", c.createScopedToken("twin", apitest.ServerGrant(), "owner:red", "owner:red"), "node"), c.startSDK("c", red, "last")}
+		sdks := []*client.Replica{
+			c.startSDK("a", red, "node"), c.startSDK("b", c.createScopedToken("twin", apitest.ServerGrant(), "owner:red", "owner:red"),
+				"node"), c.startSDK("c", red, "last"),
+		}
 		waitForStreamsToCatchUp()
 		require.Equal(t, before+1, c.server.Feeds(), "two tokens with one scope share their frames")
 		for name, write := range map[string]func() fsm.Receipt{
@@ -451,7 +484,8 @@ func TestScopedKeys_ShareFeedsAndConfirmDelivery(t *testing.T) {
 			"owner":        func() fsm.Receipt { return c.putFlag(secretFlagKey, "green", "") },
 		} {
 			receipt := write()
-			got := c.sendRequest("POST", "node/hoist.v1.DeliveryService/Wait", fmt.Sprintf(`{"epoch":%q,"revision":%d,"timeoutMs":1000}`, receipt.Epoch, receipt.Revision), admin).Body
+			got := c.sendRequest("POST", "node/hoist.v1.DeliveryService/Wait",
+				fmt.Sprintf(`{"epoch":%q,"revision":%d,"timeoutMs":1000}`, receipt.Epoch, receipt.Revision), admin).Body
 			require.Equal(t, true, apitest.JSONField(t, got, "confirmed"), "%s: %s", name, got)
 			require.EqualValues(t, len(sdks)+2, apitest.JSONField(t, got, "counts", "current"), name)
 			for _, sdk := range sdks {
@@ -466,7 +500,10 @@ func TestScopedKeys_ShareFeedsAndConfirmDelivery(t *testing.T) {
 type allTrueProvider []string
 
 func (p allTrueProvider) Evaluate(_ context.Context, _ source.View, key string, _ *evaluator.Context) (source.Result, error) {
-	return source.Result{Key: key, JSON: []byte("true"), Result: evaluator.Result{HasValue: true, Value: evaluator.Bool(true), Reason: evaluator.ReasonStatic}}, nil
+	return source.Result{
+		Key: key, JSON: []byte("true"),
+		Result: evaluator.Result{HasValue: true, Value: evaluator.Bool(true), Reason: evaluator.ReasonStatic},
+	}, nil
 }
 
 func (p allTrueProvider) EvaluateAll(ctx context.Context, v source.View, about *evaluator.Context) (all []source.Result, err error) {
@@ -483,7 +520,8 @@ func TestScopedKeys_EdgeWithoutOwnersOrWithOtherSources(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		c, red := newTeamCluster(t, dir)
-		all, byKey := c.createScopedToken("all", apitest.ServerGrant()), c.createScopedToken("bykey", apitest.ServerGrant(), "key:mine", "key:ext.a")
+		all, byKey :=
+			c.createScopedToken("all", apitest.ServerGrant()), c.createScopedToken("bykey", apitest.ServerGrant(), "key:mine", "key:ext.a")
 		waitForStreamsToCatchUp()
 		bulk := func(host, token string) apitest.Response {
 			return c.sendRequest("POST", host+"/ofrep/v1/evaluate/flags", apitest.OFREPRequestBody, token)
@@ -491,7 +529,9 @@ func TestScopedKeys_EdgeWithoutOwnersOrWithOtherSources(t *testing.T) {
 		// A server token gets no owners, like an edge whose upstream is of an earlier release.
 		c.stop("edge")
 		c.putFlag("mine", "blue", `,"prerequisites":[{"flag":"base","variants":["on"]}]`)
-		c.startEdge("edge", "node", all, source.NewFederatedSources(map[string]*source.FederatedSource{"ext.*": {Name: "other", Provider: allTrueProvider{"ext.a", "ext.b"}}}))
+		c.startEdge("edge", "node", all, source.NewFederatedSources(map[string]*source.FederatedSource{
+			"ext.*": {Name: "other", Provider: allTrueProvider{"ext.a", "ext.b"}},
+		}))
 		waitForStreamsToCatchUp()
 		for _, host := range []string{"edge", "last"} {
 			got := bulk(host, red)
@@ -534,15 +574,27 @@ func TestScopedKeys_ReportNothingForOtherFlags(t *testing.T) {
 		require.NoError(t, err)
 		c.running["counting"] = c.serveAs(t, "counting", server)
 		api := c.openServices("counting", red)
-		_, err = api.Events.Record(t.Context(), &hoistv1.RecordEventsRequest{Exposures: []*hoistv1.ExposureEvent{{Flag: secretFlagKey}, {Flag: "base"}}})
+		_, err = api.Events.Record(t.Context(), &hoistv1.RecordEventsRequest{
+			Exposures: []*hoistv1.ExposureEvent{{Flag: secretFlagKey}, {Flag: "base"}},
+		})
 		require.NoError(t, err)
 		require.Equal(t, "base", <-log.flags)
 		require.Empty(t, log.flags)
 
-		_, err = api.Sync.ReportUse(t.Context(), &hoistv1.ReportUseRequest{Usage: &hoistv1.UsageBatch{Id: &hoistv1.UsageBatchId{Session: "s", Sequence: 1},
-			Applications: []*hoistv1.ApplicationUsage{{Counts: []*hoistv1.VariantCount{{Flag: secretFlagKey, Variant: "on", Count: 5}, {Flag: "mine", Variant: "on", Count: 3}}}}}})
+		_, err = api.Sync.ReportUse(t.Context(), &hoistv1.ReportUseRequest{
+			Usage: &hoistv1.UsageBatch{Id: &hoistv1.UsageBatchId{Session: "s", Sequence: 1},
+				Applications: []*hoistv1.ApplicationUsage{
+					{
+						Counts: []*hoistv1.VariantCount{
+							{Flag: secretFlagKey, Variant: "on", Count: 5},
+							{Flag: "mine", Variant: "on", Count: 3},
+						},
+					},
+				}},
+		})
 		require.NoError(t, err)
-		require.Equal(t, 202, c.sendRequest("POST", "counting/api/client/metrics", `{"bucket":{"toggles":{"secret":{"yes":7},"mine":{"yes":1}}}}`, red).Status)
+		require.Equal(t, 202, c.sendRequest("POST", "counting/api/client/metrics",
+			`{"bucket":{"toggles":{"secret":{"yes":7},"mine":{"yes":1}}}}`, red).Status)
 		admin := c.node.CreateToken(t, "admin", model.Grant{Role: model.RoleAdmin})
 		for key, want := range map[string]any{"mine": "4", secretFlagKey: nil} {
 			got := c.sendRequest("POST", "counting/hoist.v1.UsageService/Get", `{"key":"`+key+`"}`, admin).Body

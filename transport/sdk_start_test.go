@@ -20,7 +20,8 @@ import (
 	"github.com/hoistflags/hoist/transport/internal/apitest"
 )
 
-// delayingTransport forwards requests to the server "node" after a delay given by the host name. One special host name simulates a closed port.
+// delayingTransport forwards requests to the server "node" after a delay given by the host name. One special host name simulates a closed
+// port.
 type delayingTransport struct{ web *http.Client }
 
 func (d delayingTransport) Do(r *http.Request) (*http.Response, error) {
@@ -48,8 +49,10 @@ func TestOpen_UsesCacheFileAsFallback(t *testing.T) {
 		variant        string
 		renewed        bool
 	}{
-		"server responds":            {addr: "http://200ms", took: 200 * time.Millisecond, variant: "off", renewed: true},
-		"one of several responds":    {addr: "http://refuses,http://refuses,http://refuses,http://900ms", took: 900 * time.Millisecond, variant: "off", renewed: true},
+		"server responds": {addr: "http://200ms", took: 200 * time.Millisecond, variant: "off", renewed: true},
+		"one of several responds": {
+			addr: "http://refuses,http://refuses,http://refuses,http://900ms", took: 900 * time.Millisecond, variant: "off", renewed: true,
+		},
 		"all reject":                 {addr: "http://refuses,http://refuses", variant: "on"},
 		"server hangs":               {addr: "http://1h", took: time.Second, variant: "on"},
 		"server is slower than wait": {addr: "http://1500ms", took: time.Second, variant: "on", renewed: true},
@@ -66,8 +69,10 @@ func TestOpen_UsesCacheFileAsFallback(t *testing.T) {
 				var log bytes.Buffer
 				open := func(ctx context.Context, addr string, wait *time.Duration) *client.Client {
 					log.Reset()
-					sdk, err := client.Open(ctx, client.Config{Addr: addr, HTTPClient: delayingTransport{s.httpClient}, CacheFile: file, CacheWait: wait,
-						NoUseReport: true, Logger: slog.New(slog.NewTextHandler(&log, nil))})
+					sdk, err := client.Open(ctx, client.Config{
+						Addr: addr, HTTPClient: delayingTransport{s.httpClient}, CacheFile: file, CacheWait: wait,
+						NoUseReport: true, Logger: slog.New(slog.NewTextHandler(&log, nil)),
+					})
 					require.NoError(t, err)
 					return sdk
 				}
@@ -83,7 +88,9 @@ func TestOpen_UsesCacheFileAsFallback(t *testing.T) {
 				require.Equal(t, c.took, time.Since(began))
 				require.Equal(t, c.variant, checkoutVariant(sdk))
 				if c.variant == "off" {
-					offline, err := client.Open(t.Context(), client.Config{Addr: "http://refuses", HTTPClient: delayingTransport{}, CacheFile: file})
+					offline, err := client.Open(t.Context(), client.Config{
+						Addr: "http://refuses", HTTPClient: delayingTransport{}, CacheFile: file,
+					})
 					require.NoError(t, err)
 					require.Equal(t, "off", checkoutVariant(offline), "a process that exits without Close has renewed the file")
 					require.NoError(t, offline.Close())
@@ -106,7 +113,9 @@ func TestWaitCurrent_AfterFreeze(t *testing.T) {
 		// The open stream stays on a server that receives no changes, like a connection that died while the process was frozen.
 		stopOld := s.serverStarter(t, true)("node", n.RestartedCopy(t))
 		defer stopOld()
-		sdk, err := client.Open(t.Context(), client.Config{Addr: "http://100ms", HTTPClient: delayingTransport{s.httpClient}, NoUseReport: true})
+		sdk, err := client.Open(t.Context(), client.Config{
+			Addr: "http://100ms", HTTPClient: delayingTransport{s.httpClient}, NoUseReport: true,
+		})
 		require.NoError(t, err)
 		defer sdk.Close()
 		n.PutFlagJSON(t, apitest.BoolFlagServing("checkout", "off"))

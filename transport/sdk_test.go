@@ -109,8 +109,10 @@ func TestSDK_StreamOutlivesHTTPClientTimeout(t *testing.T) {
 		web, _, stop := apitest.StartInMemoryServer(t, n)
 		defer stop()
 		var log bytes.Buffer
-		c, err := client.Open(t.Context(), client.Config{Addr: "http://node", HTTPClient: &http.Client{Transport: web.Transport, Timeout: 5 * time.Second},
-			Logger: slog.New(slog.NewTextHandler(&log, nil))})
+		c, err := client.Open(t.Context(), client.Config{
+			Addr: "http://node", HTTPClient: &http.Client{Transport: web.Transport, Timeout: 5 * time.Second},
+			Logger: slog.New(slog.NewTextHandler(&log, nil)),
+		})
 		require.NoError(t, err)
 		time.Sleep(10 * time.Minute)
 		require.NoError(t, c.Close())
@@ -142,7 +144,10 @@ func TestSDK_ReportsCauseOfMissingData(t *testing.T) {
 		break
 	}
 	require.NoError(t, c.Close())
-	for _, cfg := range []client.Config{{}, {Addr: "ftp://x"}, {Addr: "http://x", StaleAfter: -1}, {Addr: "http://x", StaleAfter: 30, StartEmpty: true}, {Addr: "http://x", WhenStale: 9}} {
+	for _, cfg := range []client.Config{
+		{}, {Addr: "ftp://x"}, {Addr: "http://x", StaleAfter: -1}, {Addr: "http://x", StaleAfter: 30, StartEmpty: true},
+		{Addr: "http://x", WhenStale: 9},
+	} {
 		_, err := client.Open(t.Context(), cfg)
 		require.Error(t, err)
 	}
@@ -210,7 +215,9 @@ func TestSDK_EventsListChangedFlags(t *testing.T) {
 }
 
 // startFreezableServer is like bubble, with a switch that stalls all connections without closing them.
-func startFreezableServer(t *testing.T, n *apitest.Node, edit ...func(*transport.Config)) (web *http.Client, frozen func(bool), stop func()) {
+func startFreezableServer(
+	t *testing.T, n *apitest.Node, edit ...func(*transport.Config),
+) (web *http.Client, frozen func(bool), stop func()) {
 	web, _, stop = apitest.StartInMemoryServer(t, n, edit...)
 	carrier := web.Transport.(*http.Transport)
 	dial := carrier.DialContext
@@ -228,7 +235,9 @@ func startFreezableServer(t *testing.T, n *apitest.Node, edit ...func(*transport
 		if err != nil {
 			return nil, err
 		}
-		return &freezableConn{Conn: conn, isFrozen: func() bool { mu.Lock(); defer mu.Unlock(); return ice }, closed: make(chan struct{})}, nil
+		return &freezableConn{
+			Conn: conn, isFrozen: func() bool { mu.Lock(); defer mu.Unlock(); return ice }, closed: make(chan struct{}),
+		}, nil
 	}
 	return web, func(on bool) { mu.Lock(); defer mu.Unlock(); ice = on }, stop
 }

@@ -144,9 +144,31 @@ func NewCore(cfg Config) (*Server, error) {
 		return nil, err
 	}
 	s.openUsage()
-	all := service.New(service.Config{Previews: s.previews, Usage: s.usage.counts, Peers: s.peers, Clients: s.clients, Notifications: cfg.Notifications,
-		Store: cfg.Store, Node: cfg.Node, Source: s.source, Auth: s.auth, Places: s.environments, Streams: s.streams, Memory: cfg.Memory, Logger: cfg.Logger,
-		Admin: cfg.Admin, Rollouts: cfg.Rollouts, Ledger: cfg.Ledger, Calendars: cfg.Calendars, Plans: cfg.Plans, Events: cfg.Events, Judge: cfg.Judge, Version: cfg.Version})
+	all := service.New(service.Config{
+		Previews:      s.previews,
+		Usage:         s.usage.counts,
+		Peers:         s.peers,
+		Clients:       s.clients,
+		Notifications: cfg.Notifications,
+		Store:         cfg.Store,
+		Node:          cfg.Node,
+		Source:        s.source,
+		Auth:          s.auth,
+		Places:        s.environments,
+
+		Streams:   s.streams,
+		Memory:    cfg.Memory,
+		Logger:    cfg.Logger,
+		Admin:     cfg.Admin,
+		Rollouts:  cfg.Rollouts,
+		Ledger:    cfg.Ledger,
+		Calendars: cfg.Calendars,
+		Plans:     cfg.Plans,
+
+		Events:  cfg.Events,
+		Judge:   cfg.Judge,
+		Version: cfg.Version,
+	})
 	return s, s.mount(func(d *routeTable) { s.mountServerRoutes(d, all) })
 }
 
@@ -174,7 +196,13 @@ func newServer(cfg Config, from source.Source, k auth.TokenSource) (*Server, err
 	if cfg.StreamAge == 0 {
 		cfg.StreamAge = 30 * time.Minute
 	}
-	s := &Server{cfg: cfg, source: from, auth: auth.New(k, from, cfg.NoAuth, cfg.Logger), previews: make(service.Semaphore, 1), logger: cfg.Logger}
+	s := &Server{
+		cfg:      cfg,
+		source:   from,
+		auth:     auth.New(k, from, cfg.NoAuth, cfg.Logger),
+		previews: make(service.Semaphore, 1),
+		logger:   cfg.Logger,
+	}
 	if s.peers = cfg.Peers; s.peers == nil {
 		s.peers = new(peers.Local)
 	}

@@ -39,10 +39,17 @@ func (s *Server) sessions(all *service.Services) *web.Sessions {
 				return web.Opened{}, err
 			}
 			if by := caller.Token.Session; by != nil && by.Challenge != "" && signon.ChallengeOf(verifier) != by.Challenge {
-				return web.Opened{}, &model.Error{Kind: model.KindDenied, Detail: "this code is valid only in the terminal that requested it; run hoist login in the terminal where you want to sign in"}
+				return web.Opened{}, &model.Error{
+					Kind:   model.KindDenied,
+					Detail: "this code is valid only in the terminal that requested it; run hoist login in the terminal where you want to sign in",
+				}
 			}
 			made, err := all.Sessions().OpenFor(r.Context(), caller, &hoistv1.OpenSessionRequest{Name: service.SessionName(r.UserAgent())})
-			return web.Opened{Secret: made.GetSecret(), Revision: made.GetReceipt().GetRevision(), Expires: made.GetSession().GetExpires().AsTime()}, err
+			return web.Opened{
+				Secret:   made.GetSecret(),
+				Revision: made.GetReceipt().GetRevision(),
+				Expires:  made.GetSession().GetExpires().AsTime(),
+			}, err
 		},
 		Close: func(r *http.Request) error {
 			caller, err := s.auth.CallerOf(r.Header)
@@ -65,7 +72,11 @@ func (s *Server) linkCode(all *service.Services) func(*http.Request) (string, er
 		}
 		ctx, cancel := context.WithTimeout(r.Context(), sessionWait)
 		defer cancel()
-		made, err := all.Sessions().OpenFor(ctx, caller, &hoistv1.OpenSessionRequest{Name: "link of hoist ui", ExpiresInMs: time.Minute.Milliseconds(), Once: true})
+		made, err := all.Sessions().OpenFor(ctx, caller, &hoistv1.OpenSessionRequest{
+			Name:        "link of hoist ui",
+			ExpiresInMs: time.Minute.Milliseconds(),
+			Once:        true,
+		})
 		return made.GetSecret(), err
 	}
 }

@@ -21,7 +21,10 @@ const tokenSelfProcedure = hoistv1connect.TokenServiceSelfProcedure
 
 func TestSession_CookieAuthenticatesWebUI(t *testing.T) {
 	n := apitest.NewNodeAtNewestVersion(t)
-	n.PutFlagJSON(t, `{"key":"checkout","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"default":{"variant":"on"}}`)
+	n.PutFlagJSON(
+		t,
+		`{"key":"checkout","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"default":{"variant":"on"}}`,
+	)
 	web, _ := apitest.StartServer(t, n, apitest.WithAuth)
 	page := apitest.OpenBrowserSession(t, web, n.CreateToken(t, "ann", model.Grant{Role: model.RoleOperator}))
 
@@ -58,7 +61,8 @@ func TestSession_CookieIsValidOnlyForWebUI(t *testing.T) {
 	a = apitest.Do(t, http.MethodDelete, web.URL+"/ui/session", "", "Cookie", page[1], "Sec-Fetch-Site", "cross-site")
 	require.Empty(t, a.Header.Get("Set-Cookie"), "other sites cannot end a session")
 	require.Equal(t, http.StatusOK, apitest.Post(t, web.URL+tokenSelfProcedure, "{}", page...).Status)
-	a = apitest.Do(t, http.MethodPost, web.URL+"/ui/session", "{}", apitest.BearerHeader(n.CreateToken(t, "backend", apitest.ServerGrant()))...)
+	a = apitest.Do(t, http.MethodPost, web.URL+"/ui/session", "{}",
+		apitest.BearerHeader(n.CreateToken(t, "backend", apitest.ServerGrant()))...)
 	require.Equal(t, http.StatusForbidden, a.Status)
 }
 
@@ -87,9 +91,11 @@ func TestSession_LinkCodeWorksOnceOnAnyServer(t *testing.T) {
 	one, _ := apitest.StartServer(t, n, apitest.WithAuth)
 	other, _ := apitest.StartServer(t, n, apitest.WithAuth) // two servers behind one load balancer
 	ann := n.CreateToken(t, "ann", model.Grant{Role: model.RoleOperator})
-	code, _ := apitest.JSONField(t, apitest.Do(t, http.MethodPost, one.URL+"/ui/codes", "", apitest.BearerHeader(ann)...).Body, "code").(string)
+	code, _ := apitest.JSONField(t, apitest.Do(t, http.MethodPost, one.URL+"/ui/codes", "", apitest.BearerHeader(ann)...).Body,
+		"code").(string)
 	require.NotEmpty(t, code)
-	require.Equal(t, http.StatusForbidden, apitest.Post(t, other.URL+tokenSelfProcedure, "{}", apitest.BearerHeader(code)...).Status, "it is no token")
+	require.Equal(t, http.StatusForbidden, apitest.Post(t, other.URL+tokenSelfProcedure, "{}", apitest.BearerHeader(code)...).Status,
+		"it is no token")
 	page := apitest.OpenBrowserSession(t, other, code)
 	require.Equal(t, http.StatusOK, apitest.Post(t, one.URL+tokenSelfProcedure, "{}", page...).Status)
 	a := apitest.Do(t, http.MethodPost, one.URL+"/ui/session", "{}", apitest.BearerHeader(code)...)
@@ -100,13 +106,20 @@ func TestSession_LinkCodeWorksOnceOnAnyServer(t *testing.T) {
 func TestSession_CodeIsBoundToRequestingTerminal(t *testing.T) {
 	n := apitest.NewNodeAtNewestVersion(t)
 	web, _ := apitest.StartServer(t, n, apitest.WithAuth)
-	verifier, code := oauth2.GenerateVerifier(), model.FormatCredential(model.CredentialSession, apitest.TokenID("ann"), strings.Repeat("a", model.TokenSecretLength))
+	verifier, code := oauth2.GenerateVerifier(),
+		model.FormatCredential(model.CredentialSession, apitest.TokenID("ann"), strings.Repeat("a", model.TokenSecretLength))
 	digest, unused := model.CredentialDigest(code), model.CredentialDigest("unused")
-	n.ProposeAsSystem(t, fsm.SignIn{ID: apitest.TokenID("ann"), Digest: hex.EncodeToString(unused[:]), Issuer: "https://login.example.com", Subject: "ann", For: 60_000,
-		Grant:   model.Grant{Tenant: "default", Kind: model.TokenAdmin, Owner: "ann", Role: model.RoleViewer},
-		Session: fsm.Session{ID: apitest.TokenID("code"), Digest: hex.EncodeToString(digest[:]), Once: true, Challenge: oauth2.S256ChallengeFromVerifier(verifier)}})
+	n.ProposeAsSystem(t, fsm.SignIn{
+		ID: apitest.TokenID("ann"), Digest: hex.EncodeToString(unused[:]), Issuer: "https://login.example.com", Subject: "ann", For: 60_000,
+		Grant: model.Grant{Tenant: "default", Kind: model.TokenAdmin, Owner: "ann", Role: model.RoleViewer},
+		Session: fsm.Session{
+			ID: apitest.TokenID("code"), Digest: hex.EncodeToString(digest[:]), Once: true,
+			Challenge: oauth2.S256ChallengeFromVerifier(verifier),
+		},
+	})
 	exchange := func(with string) apitest.Response {
-		return apitest.Do(t, http.MethodPost, web.URL+"/ui/session", `{"noCookies":true,"verifier":"`+with+`"}`, apitest.BearerHeader(code)...)
+		return apitest.Do(t, http.MethodPost, web.URL+"/ui/session",
+			`{"noCookies":true,"verifier":"`+with+`"}`, apitest.BearerHeader(code)...)
 	}
 	for _, wrong := range []string{"", oauth2.GenerateVerifier()} {
 		a := exchange(wrong)
@@ -120,7 +133,8 @@ func TestSession_CodeIsBoundToRequestingTerminal(t *testing.T) {
 func TestSession_UnavailableAtOlderStateVersion(t *testing.T) {
 	n := apitest.NewNode(t)
 	web, _ := apitest.StartServer(t, n, apitest.WithAuth)
-	a := apitest.Do(t, http.MethodPost, web.URL+"/ui/session", "{}", apitest.BearerHeader(n.CreateToken(t, "ann", model.Grant{Role: model.RoleOperator}))...)
+	a := apitest.Do(t, http.MethodPost, web.URL+"/ui/session", "{}",
+		apitest.BearerHeader(n.CreateToken(t, "ann", model.Grant{Role: model.RoleOperator}))...)
 	apitest.RequireHTTPError(t, a, http.StatusUnprocessableEntity, "INVALID")
 	require.Contains(t, a.Body, "hoist cluster finalize")
 }
@@ -130,11 +144,15 @@ func TestSession_OpenFailsWithoutQuorum(t *testing.T) {
 	web, _ := apitest.StartServer(t, n, apitest.WithAuth)
 	ann := n.CreateToken(t, "ann", model.Grant{Role: model.RoleOperator})
 	n.ProposeErr = &model.Error{Kind: model.KindNoQuorum, Detail: "no leader"}
-	apitest.RequireHTTPError(t, apitest.Do(t, http.MethodPost, web.URL+"/ui/session", "{}", apitest.BearerHeader(ann)...), http.StatusServiceUnavailable, "NO_QUORUM")
-	code, _ := apitest.JSONField(t, apitest.Do(t, http.MethodPost, web.URL+"/ui/codes", "", apitest.BearerHeader(ann)...).Body, "code").(string)
-	require.Equal(t, ann, apitest.JSONField(t, apitest.Do(t, http.MethodPost, web.URL+"/ui/codes/take", `{"code":"`+code+`"}`).Body, "token"), "for reading, as before")
+	apitest.RequireHTTPError(t, apitest.Do(t, http.MethodPost, web.URL+"/ui/session", "{}", apitest.BearerHeader(ann)...),
+		http.StatusServiceUnavailable, "NO_QUORUM")
+	code, _ := apitest.JSONField(t, apitest.Do(t, http.MethodPost, web.URL+"/ui/codes", "", apitest.BearerHeader(ann)...).Body,
+		"code").(string)
+	require.Equal(t, ann, apitest.JSONField(t, apitest.Do(t, http.MethodPost, web.URL+"/ui/codes/take", `{"code":"`+code+`"}`).Body,
+		"token"), "for reading, as before")
 	n.ProposeErr = errors.New("lost")
-	require.Equal(t, http.StatusInternalServerError, apitest.Do(t, http.MethodPost, web.URL+"/ui/session", "{}", apitest.BearerHeader(ann)...).Status)
+	require.Equal(t, http.StatusInternalServerError,
+		apitest.Do(t, http.MethodPost, web.URL+"/ui/session", "{}", apitest.BearerHeader(ann)...).Status)
 }
 
 // Any client can open a session, as the web UI does. The new session cannot outlive the session that opened it.

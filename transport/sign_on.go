@@ -39,7 +39,13 @@ func (s *Server) mountSignOn(d *routeTable, all *service.Services, sessions *web
 			w.WriteHeader(http.StatusFound)
 			return
 		}
-		http.SetCookie(w, &http.Cookie{Name: signInErrorCookie, Value: url.PathEscape(text), Path: "/", MaxAge: 60, SameSite: http.SameSiteStrictMode})
+		http.SetCookie(w, &http.Cookie{
+			Name:     signInErrorCookie,
+			Value:    url.PathEscape(text),
+			Path:     "/",
+			MaxAge:   60,
+			SameSite: http.SameSiteStrictMode,
+		})
 		back(w, "")
 	}
 	d.mountPublic("GET /ui/session", http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -59,7 +65,11 @@ func (s *Server) mountSignOn(d *routeTable, all *service.Services, sessions *web
 			return
 		}
 		terminal, waits := signon.TerminalOf(query)
-		opened, err := s.signInOperator(r, all, user, fsm.Session{Name: service.SessionName(r.UserAgent()), Once: waits, Challenge: terminal.Challenge})
+		opened, err := s.signInOperator(r, all, user, fsm.Session{
+			Name:      service.SessionName(r.UserAgent()),
+			Once:      waits,
+			Challenge: terminal.Challenge,
+		})
 		switch {
 		case err != nil:
 			reject(w, query, err)
@@ -93,13 +103,24 @@ func (s *Server) signInOperator(r *http.Request, all *service.Services, user *si
 	}
 	scoped := s.cfg.SignOn.ScopedRoles(user)
 	if len(scoped) > 0 && s.cfg.Store.State().ClusterVersion() < model.VersionScopes {
-		s.logger.Warn("roles with a scope count as viewer for now; run hoist cluster finalize, then have the user sign in again", "user", user.User)
+		s.logger.Warn("roles with a scope count as viewer for now; run hoist cluster finalize, then have the user sign in again",
+			"user", user.User)
 		scoped = nil
 	}
-	made, err := all.Sessions().SignIn(r.Context(), fsm.SignIn{Issuer: user.Issuer, Subject: user.Subject, Grant: grant, Roles: roles, ScopedRoles: scoped,
-		Session: session})
+	made, err := all.Sessions().SignIn(r.Context(), fsm.SignIn{
+		Issuer:      user.Issuer,
+		Subject:     user.Subject,
+		Grant:       grant,
+		Roles:       roles,
+		ScopedRoles: scoped,
+		Session:     session,
+	})
 	if err != nil {
 		return web.Opened{}, err
 	}
-	return web.Opened{Secret: made.GetSecret(), Revision: made.GetReceipt().GetRevision(), Expires: made.GetSession().GetExpires().AsTime().Truncate(time.Second)}, nil
+	return web.Opened{
+		Secret:   made.GetSecret(),
+		Revision: made.GetReceipt().GetRevision(),
+		Expires:  made.GetSession().GetExpires().AsTime().Truncate(time.Second),
+	}, nil
 }

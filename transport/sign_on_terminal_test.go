@@ -19,7 +19,9 @@ func TestSignOn_TerminalLoginRequiresConsent(t *testing.T) {
 		fmt.Fprintf(w, `{"issuer":"http://%s","authorization_endpoint":"http://%[1]s/auth"}`, r.Host)
 	}))
 	defer issuer.Close()
-	web, _ := apitest.StartServer(t, apitest.NewNodeAtNewestVersion(t), apitest.WithAuth, func(c *transport.Config) { c.SignOn = &signon.Config{Issuer: issuer.URL, ClientID: "hoist"} })
+	web, _ := apitest.StartServer(t, apitest.NewNodeAtNewestVersion(t), apitest.WithAuth, func(c *transport.Config) {
+		c.SignOn = &signon.Config{Issuer: issuer.URL, ClientID: "hoist"}
+	})
 	terminal := "?terminal=4000&state=s&code_challenge=" + signon.ChallengeOf("verifier")
 	for _, c := range []struct {
 		method, query, from string

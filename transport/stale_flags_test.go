@@ -19,10 +19,13 @@ import (
 
 // The verdict and the warning on deletion doubt the same flags: those that a reader receives and does not report.
 func TestStale_ReportsUncertaintyOnlyForFlagsThatReaderReceives(t *testing.T) {
-	const bulk, reporting, report = "POST /ofrep/v1/evaluate/flags", "POST /ofrep/v1/evaluate/flags?reportsUsage=true", "POST /ofrep/v1/usage"
+	const bulk, reporting, report = "POST /ofrep/v1/evaluate/flags",
+		"POST /ofrep/v1/evaluate/flags?reportsUsage=true", "POST /ofrep/v1/usage"
 	const features, metrics = "GET /api/client/features", "POST /api/client/metrics"
-	bodies := map[string]string{bulk: `{"context":{}}`, reporting: `{"context":{}}`, report: `{"reads":[{"flag":"read","variant":"off"},{"flag":"team"}]}`,
-		metrics: `{"bucket":{"toggles":{"read":{"no":1}}}}`}
+	bodies := map[string]string{
+		bulk: `{"context":{}}`, reporting: `{"context":{}}`, report: `{"reads":[{"flag":"read","variant":"off"},{"flag":"team"}]}`,
+		metrics: `{"bucket":{"toggles":{"read":{"no":1}}}}`,
+	}
 	scoped := apitest.ServerGrant()
 	scoped.Scope = model.Selector{"owner:web"}
 	for name, c := range map[string]struct {
@@ -46,7 +49,8 @@ func TestStale_ReportsUncertaintyOnlyForFlagsThatReaderReceives(t *testing.T) {
 			for i, fields := range []string{`,"clientVisible":true`, `,"clientVisible":true`, `,"owner":"web"`, ""} {
 				n.PutFlagJSON(t, flagServingOff(keys[i], fields))
 			}
-			reader, admin := n.CreateToken(t, "reader", c.grant), apitest.BearerHeader(n.CreateToken(t, "admin", model.Grant{Role: model.RoleAdmin}))
+			reader, admin :=
+				n.CreateToken(t, "reader", c.grant), apitest.BearerHeader(n.CreateToken(t, "admin", model.Grant{Role: model.RoleAdmin}))
 			for _, request := range c.requests {
 				method, path, _ := strings.Cut(request, " ")
 				r, err := http.NewRequestWithContext(t.Context(), method, web.URL+path, strings.NewReader(bodies[request]))
@@ -57,7 +61,8 @@ func TestStale_ReportsUncertaintyOnlyForFlagsThatReaderReceives(t *testing.T) {
 				require.NoError(t, response.Body.Close())
 				require.Less(t, response.StatusCode, 300, request)
 			}
-			verdicts := apitest.Post(t, web.URL+hoistv1connect.FlagServiceStaleProcedure, `{"environment":"dev","all":true,"includeRecent":true}`, admin...)
+			verdicts := apitest.Post(t, web.URL+hoistv1connect.FlagServiceStaleProcedure,
+				`{"environment":"dev","all":true,"includeRecent":true}`, admin...)
 			uses := map[any]any{}
 			for _, v := range apitest.JSONField(t, verdicts.Body, "flags").([]any) {
 				uses[v.(map[string]any)["key"]] = v.(map[string]any)["use"]
@@ -107,7 +112,8 @@ func TestWarnings_LargePruneSeesLatestEvaluations(t *testing.T) {
 		for i := range 12 {
 			f.evaluateAsApplication("shop", "a", fmt.Sprint("f", 988+i), `{}`)
 		}
-		done, err := hoistv1connect.NewManifestServiceClient(f.network.httpClient, "http://a").Apply(t.Context(), &hoistv1.ApplyRequest{Prune: true})
+		done, err := hoistv1connect.NewManifestServiceClient(f.network.httpClient, "http://a").Apply(t.Context(),
+			&hoistv1.ApplyRequest{Prune: true})
 		require.NoError(t, err)
 		warnings := withoutPartialDataWarning(done.GetReceipt().GetWarnings())
 		require.Len(t, warnings, 11)

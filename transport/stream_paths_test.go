@@ -64,7 +64,10 @@ type streamFixture struct {
 }
 
 func newStreamFixture(t *testing.T, kind streamKind, http2, secure bool) *streamFixture {
-	r := &streamFixture{t: t, kind: kind, http2: http2, node: apitest.NewNodeAtNewestVersion(t), listener: apitest.NewPipeListener(), metrics: prometheus.NewRegistry()}
+	r := &streamFixture{
+		t: t, kind: kind, http2: http2, node: apitest.NewNodeAtNewestVersion(t),
+		listener: apitest.NewPipeListener(), metrics: prometheus.NewRegistry(),
+	}
 	r.publishChange()
 	var err error
 	r.server, err = transport.NewCore(transport.Config{Store: r.node.Store, Node: r.node, NoFastPath: kind.noFastPath, Registry: r.metrics,

@@ -16,7 +16,8 @@ func TestTenants_AreIsolated(t *testing.T) {
 	n := apitest.NewGoldenNode(t)
 	n.Write(t, fsm.CreateTenant{Tenant: "acme"})
 	theirs := model.Scope{Tenant: "acme", Environment: "dev"}
-	flag, err := evaluator.DecodeFlag([]byte(`{"key":"banner","type":"string","enabled":true,"variants":[{"key":"acme","value":"acme"}],"default":{"variant":"acme"}}`))
+	flag, err := evaluator.DecodeFlag(
+		[]byte(`{"key":"banner","type":"string","enabled":true,"variants":[{"key":"acme","value":"acme"}],"default":{"variant":"acme"}}`))
 	require.NoError(t, err)
 	n.Write(t, fsm.PutFlag{Scope: theirs, Flag: flag})
 	web, _ := apitest.StartServer(t, n, apitest.WithAuth)
@@ -37,7 +38,8 @@ func TestTenants_AreIsolated(t *testing.T) {
 		require.NotContains(t, a.Body, "acme")
 	}
 	n.Write(t, fsm.SetEnabled{Scope: apitest.DevScope, Key: "banner"})
-	require.Equal(t, 304, apitest.Post(t, all, apitest.OFREPRequestBody, append(apitest.BearerHeader(other), "If-None-Match", tag)...).Status)
+	require.Equal(t, 304,
+		apitest.Post(t, all, apitest.OFREPRequestBody, append(apitest.BearerHeader(other), "If-None-Match", tag)...).Status)
 	one := apitest.EvaluateOverOFREP(t, web.URL, "banner", other, "X-Tenant-ID", "default")
 	require.Contains(t, one.Body, `"value":"acme"`)
 	metrics := apitest.Do(t, "GET", web.URL+"/metrics", "").Body

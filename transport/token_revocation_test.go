@@ -51,7 +51,8 @@ func openEveryStreamKind(t *testing.T, web *http.Client, n *apitest.Node) (ended
 	tokens, err := admin.Tokens.Follow(t.Context(), &hoistv1.FollowTokensRequest{Environments: []string{"dev"}})
 	require.NoError(t, err)
 	all = append(all, tokenStream{"tokens", connectStreamDrainer(tokens)})
-	inJSON, err := http.NewRequestWithContext(t.Context(), "POST", "http://hoist/hoist.v1.SyncService/Follow", strings.NewReader("\x00\x00\x00\x00\x02{}"))
+	inJSON, err := http.NewRequestWithContext(t.Context(), "POST", "http://hoist/hoist.v1.SyncService/Follow",
+		strings.NewReader("\x00\x00\x00\x00\x02{}"))
 	require.NoError(t, err)
 	inJSON.Header.Set("Content-Type", "application/connect+json")
 	inJSON.Header.Set("Authorization", "Bearer "+apitest.TokenCredential(model.TokenServer, "srv"))
@@ -65,7 +66,8 @@ func openEveryStreamKind(t *testing.T, web *http.Client, n *apitest.Node) (ended
 	body, err := io.ReadAll(res.Body)
 	require.NoError(t, err)
 	require.NoError(t, res.Body.Close())
-	events := apitest.JSONField(t, string(body), "eventStreams").([]any)[0].(map[string]any)["endpoint"].(map[string]any)["requestUri"].(string)
+	events := apitest.JSONField(t, string(body),
+		"eventStreams").([]any)[0].(map[string]any)["endpoint"].(map[string]any)["requestUri"].(string)
 	sse, err := http.NewRequestWithContext(t.Context(), "GET", "http://hoist"+events, nil)
 	require.NoError(t, err)
 	all = append(all, tokenStream{"events", httpStreamDrainer(t, web, sse)})
@@ -143,13 +145,19 @@ func TestStreams_EndWhenTokenExpires(t *testing.T) {
 // startEdgeWithAuth starts an edge for dev that authenticates clients with its upstream's tokens.
 func (m *memoryNetwork) startEdgeWithAuth(t *testing.T, name, dir, token string, upstreams ...string) (leave func()) {
 	t.Helper()
-	replica, err := client.OpenReplica(client.ReplicaConfig{Addresses: upstreams, HTTPClient: m.httpClient, Environment: "dev", Token: token,
-		CacheFile: filepath.Join(dir, name+".flags")})
+	replica, err := client.OpenReplica(client.ReplicaConfig{
+		Addresses: upstreams, HTTPClient: m.httpClient, Environment: "dev", Token: token,
+		CacheFile: filepath.Join(dir, name+".flags"),
+	})
 	require.NoError(t, err)
-	keyring, err := auth.OpenKeyring(auth.KeyringConfig{Addresses: upstreams, HTTPClient: m.httpClient, Environments: []string{"dev"}, Token: token,
-		CacheFile: filepath.Join(dir, name+".tokens")})
+	keyring, err := auth.OpenKeyring(auth.KeyringConfig{
+		Addresses: upstreams, HTTPClient: m.httpClient, Environments: []string{"dev"}, Token: token,
+		CacheFile: filepath.Join(dir, name+".tokens"),
+	})
 	require.NoError(t, err)
-	server, err := transport.NewEdge(transport.EdgeConfig{Followed: []transport.Followed{{Environment: "dev", Replica: replica}}, Keyring: keyring})
+	server, err := transport.NewEdge(transport.EdgeConfig{
+		Followed: []transport.Followed{{Environment: "dev", Replica: replica}}, Keyring: keyring,
+	})
 	require.NoError(t, err)
 	out := m.serveAs(t, name, server)
 	return func() { out(); require.NoError(t, replica.Close()); require.NoError(t, keyring.Close()) }
@@ -157,7 +165,8 @@ func (m *memoryNetwork) startEdgeWithAuth(t *testing.T, name, dir, token string,
 
 func (m *memoryNetwork) evaluationStatus(t *testing.T, host, token string) int {
 	t.Helper()
-	req, err := http.NewRequestWithContext(context.Background(), "POST", "http://"+host+"/ofrep/v1/evaluate/flags/banner", strings.NewReader(apitest.OFREPRequestBody))
+	req, err := http.NewRequestWithContext(context.Background(), "POST", "http://"+host+"/ofrep/v1/evaluate/flags/banner",
+		strings.NewReader(apitest.OFREPRequestBody))
 	require.NoError(t, err)
 	req.Header.Set("Content-Type", "application/json")
 	req.Header.Set("Authorization", "Bearer "+token)
@@ -178,7 +187,8 @@ func TestEdge_AuthenticatesWithUpstreamTokens(t *testing.T) {
 		require.NoError(t, err)
 		out := s.serveAs(t, "node", server)
 		edg := n.CreateToken(t, "edge", model.Grant{Kind: model.TokenEdge, Environments: []string{"dev"}})
-		srv, elsewhere := n.CreateToken(t, "srv", apitest.ServerGrant()), n.CreateToken(t, "prod", model.Grant{Kind: model.TokenServer, Environments: []string{"production"}})
+		srv, elsewhere := n.CreateToken(t, "srv", apitest.ServerGrant()),
+			n.CreateToken(t, "prod", model.Grant{Kind: model.TokenServer, Environments: []string{"production"}})
 		leave := s.startEdgeWithAuth(t, "edge", dir, edg, "http://node")
 		last := s.startEdgeWithAuth(t, "last", dir, edg, "http://edge")
 		time.Sleep(time.Minute)
@@ -286,7 +296,8 @@ func TestEdge_ReturnsRetryableErrorBeforeFirstTokens(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newMemoryNetwork()
 		leave := s.startEdgeWithAuth(t, "edge", dir, apitest.TokenCredential(model.TokenEdge, "edge"), "http://node")
-		known, mistyped := s.evaluationStatus(t, "edge", apitest.TokenCredential(model.TokenServer, "srv")), s.evaluationStatus(t, "edge", "hst_srv")
+		known, mistyped :=
+			s.evaluationStatus(t, "edge", apitest.TokenCredential(model.TokenServer, "srv")), s.evaluationStatus(t, "edge", "hst_srv")
 		leave()
 		s.httpClient.CloseIdleConnections()
 		require.Equal(t, 503, known)
@@ -303,7 +314,8 @@ func TestEdge_IsNotReadyWithoutTokens(t *testing.T) {
 		server, err := transport.NewCore(transport.Config{Store: n.Store, Node: n})
 		require.NoError(t, err)
 		out := s.serveAs(t, "node", server)
-		leave := s.startEdgeWithAuth(t, "edge", dir, n.CreateToken(t, "srv", apitest.ServerGrant()), "http://node") // may subscribe to flags but not to tokens
+		// may subscribe to flags but not to tokens
+		leave := s.startEdgeWithAuth(t, "edge", dir, n.CreateToken(t, "srv", apitest.ServerGrant()), "http://node")
 		time.Sleep(time.Minute)
 		res, err := s.httpClient.Get("http://edge/readyz?verbose")
 		require.NoError(t, err)
@@ -326,8 +338,10 @@ func TestEdge_TokenStreamRotationLogsNoWarning(t *testing.T) {
 		web, _, stop := apitest.StartInMemoryServer(t, n, apitest.WithAuth)
 		defer stop()
 		var log bytes.Buffer
-		k, err := auth.OpenKeyring(auth.KeyringConfig{Addresses: []string{"http://node"}, HTTPClient: web, Environments: []string{"dev"}, Token: edg,
-			Logger: slog.New(slog.NewTextHandler(&log, nil))})
+		k, err := auth.OpenKeyring(auth.KeyringConfig{
+			Addresses: []string{"http://node"}, HTTPClient: web, Environments: []string{"dev"}, Token: edg,
+			Logger: slog.New(slog.NewTextHandler(&log, nil)),
+		})
 		require.NoError(t, err)
 		time.Sleep(3 * time.Hour)
 		require.NoError(t, k.Close())
@@ -380,7 +394,8 @@ func TestEdge_ReportsRevokedTokenLikeAServer(t *testing.T) {
 		n.RevokeToken(t, "srv")
 		time.Sleep(5 * time.Second)
 		for _, host := range []string{"node", "edge", "last"} {
-			req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, "http://"+host+"/hoist.v1.EvaluationService/Evaluate", strings.NewReader(`{}`))
+			req, err := http.NewRequestWithContext(t.Context(), http.MethodPost,
+				"http://"+host+"/hoist.v1.EvaluationService/Evaluate", strings.NewReader(`{}`))
 			require.NoError(t, err)
 			req.Header = http.Header{"Authorization": {"Bearer " + srv}, "Content-Type": {"application/json"}}
 			res, err := s.httpClient.Do(req)

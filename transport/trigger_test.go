@@ -22,20 +22,25 @@ import (
 func nodeWithTrigger(t *testing.T) (*apitest.Node, string) {
 	n := apitest.NewNodeAtNewestVersion(t)
 	n.PutFlagJSON(t, apitest.CheckoutFlagJSON)
-	return n, n.CreateToken(t, "alarm", model.Grant{Kind: model.TokenTrigger, Environments: []string{"dev"}, Action: model.TriggerKill, Flags: []string{"checkout"}})
+	return n, n.CreateToken(t, "alarm", model.Grant{
+		Kind: model.TokenTrigger, Environments: []string{"dev"}, Action: model.TriggerKill, Flags: []string{"checkout"},
+	})
 }
 
 func alertmanagerBody(status string, count int) string {
 	var list []string
 	for i := range count {
-		list = append(list, fmt.Sprintf(`{"status":%q,"fingerprint":"%d","startsAt":"2020-03-01T12:00:00Z","labels":{"alertname":"Errors"},"annotations":{"a":%q}}`,
+		list = append(list, fmt.Sprintf(
+			`{"status":%q,"fingerprint":"%d","startsAt":"2020-03-01T12:00:00Z","labels":{"alertname":"Errors"},"annotations":{"a":%q}}`,
 			status, i, strings.Repeat("a", 500)))
 	}
 	return `{"status":"` + status + `","alerts":[` + strings.Join(list, ",") + `]}`
 }
 
 func TestTrigger_FiresOnceOverRESTAndConnect(t *testing.T) {
-	for name, configure := range map[string]func(*transport.Config){"with authentication": apitest.WithAuth, "without": func(*transport.Config) {}} {
+	for name, configure := range map[string]func(*transport.Config){
+		"with authentication": apitest.WithAuth, "without": func(*transport.Config) {},
+	} {
 		t.Run(name, func(t *testing.T) {
 			n, secret := nodeWithTrigger(t)
 			web, _ := apitest.StartServer(t, n, configure)
@@ -50,11 +55,13 @@ func TestTrigger_FiresOnceOverRESTAndConnect(t *testing.T) {
 			require.Equal(t, http.StatusMethodNotAllowed, apitest.Do(t, http.MethodGet, url+"?token="+secret, "").Status)
 			require.Equal(t, http.StatusBadRequest, apitest.Post(t, url+"?token="+secret, one, "Hoist-Change", "later").Status)
 			require.Equal(t, http.StatusBadRequest, apitest.Post(t, url+"?dryrun=true&token="+secret, one).Status)
-			require.Equal(t, http.StatusForbidden, apitest.Post(t, url, one, apitest.BearerHeader(n.CreateToken(t, "admin", model.Grant{Role: model.RoleAdmin}))...).Status)
+			require.Equal(t, http.StatusForbidden,
+				apitest.Post(t, url, one, apitest.BearerHeader(n.CreateToken(t, "admin", model.Grant{Role: model.RoleAdmin}))...).Status)
 			expect(apitest.Post(t, url+"?dryRun=true&token="+secret, one), "fired", false)
 			expect(apitest.Post(t, url+"?token="+secret, alertmanagerBody("resolved", 1)), "resolved", false)
 			expect(apitest.Post(t, url, one, apitest.BearerHeader(secret)...), "fired", true)
-			expect(apitest.Post(t, web.URL+"/hoist.v1.TokenService/Fire", fmt.Sprintf(`{"payload":%q}`, one), apitest.BearerHeader(secret)...), "duplicate", false)
+			expect(apitest.Post(t, web.URL+"/hoist.v1.TokenService/Fire", fmt.Sprintf(`{"payload":%q}`, one),
+				apitest.BearerHeader(secret)...), "duplicate", false)
 			expect(apitest.Post(t, web.URL+"/hoist.v1.TokenService/Fire", `{}`, apitest.BearerHeader(secret)...), "fired", true)
 			expect(apitest.Post(t, url+"?token="+secret, storm), "fired", true)
 			expect(apitest.Post(t, url+"?token="+secret, storm), "duplicate", false)
@@ -72,14 +79,16 @@ func TestTrigger_IncompleteNotificationFiresOrFails(t *testing.T) {
 		status         int
 	}{
 		"truncated": {`],"truncatedAlerts":1}`, "max_alerts", http.StatusBadRequest},
-		"too large": {strings.Repeat(`,{"status":"resolved","annotations":"`+strings.Repeat("a", 1<<16)+`"}`, 256) + `]}`, "16 MiB", http.StatusRequestEntityTooLarge},
+		"too large": {strings.Repeat(`,{"status":"resolved","annotations":"`+strings.Repeat("a", 1<<16)+`"}`, 256) + `]}`,
+			"16 MiB", http.StatusRequestEntityTooLarge},
 	} {
 		t.Run(name, func(t *testing.T) {
 			n, secret := nodeWithTrigger(t)
 			log := &syncBuffer{}
 			web, _ := apitest.StartServer(t, n, func(c *transport.Config) { c.Logger = slog.New(slog.NewTextHandler(log, nil)) })
 			notify := func(status string) apitest.Response {
-				return apitest.Post(t, web.URL+"/api/v1/trigger?token="+secret, strings.TrimSuffix(alertmanagerBody(status, 1), "]}")+c.suffix)
+				return apitest.Post(t, web.URL+"/api/v1/trigger?token="+secret,
+					strings.TrimSuffix(alertmanagerBody(status, 1), "]}")+c.suffix)
 			}
 			fired := notify("firing")
 			require.Contains(t, fired.Header.Get("Hoist-Warning"), c.remedy, fired.Body)
@@ -90,7 +99,8 @@ func TestTrigger_IncompleteNotificationFiresOrFails(t *testing.T) {
 				require.Equal(t, c.status, a.Status, a.Body)
 				require.Contains(t, a.Body, c.remedy)
 			}
-			require.False(t, n.Write(t, fsm.Unkill{Scope: apitest.DevScope, Key: "checkout"}).Changed, "a repeat or a recovery does not undo the unkill")
+			require.False(t, n.Write(t, fsm.Unkill{Scope: apitest.DevScope, Key: "checkout"}).Changed,
+				"a repeat or a recovery does not undo the unkill")
 			log.mu.Lock()
 			defer log.mu.Unlock()
 			require.Equal(t, 3, strings.Count(log.text.String(), "incomplete notification"))
@@ -102,7 +112,8 @@ func TestTrigger_IgnoresGrafanaNoDataAndNormalizesNames(t *testing.T) {
 	n, secret := nodeWithTrigger(t)
 	web, _ := apitest.StartServer(t, n)
 	url := web.URL + "/api/v1/trigger?token=" + secret
-	a := apitest.Post(t, url, `{"status":"firing","alerts":[{"status":"firing","labels":{"alertname":"DatasourceNoData","rulename":"Errors"}}]}`)
+	a := apitest.Post(t, url,
+		`{"status":"firing","alerts":[{"status":"firing","labels":{"alertname":"DatasourceNoData","rulename":"Errors"}}]}`)
 	require.Equal(t, "ignored", apitest.JSONField(t, a.Body, "result"))
 	require.False(t, n.Write(t, fsm.Unkill{Scope: apitest.DevScope, Key: "checkout"}).Changed)
 	require.Contains(t, apitest.Post(t, url, `{"title":"two\nlines \ud83d"}`).Header.Get("Hoist-Warning"), "text changed")
@@ -117,7 +128,8 @@ func TestTrigger_PermitsNothingElse(t *testing.T) {
 	index, procedures := n.Store.State().Index(), mountedProcedures(server)
 	patterns := server.Verbs()
 	for _, pattern := range []string{"POST /ofrep/v1/evaluate/flags", "POST /ofrep/v1/evaluate/flags/checkout", "GET /decision/checkout",
-		"GET /api/client/features", "POST /api/client/metrics", "POST /flagd.evaluation.v1.Service/ResolveAll", "POST /flagd.sync.v1.FlagSyncService/FetchAllFlags",
+		"GET /api/client/features", "POST /api/client/metrics", "POST /flagd.evaluation.v1.Service/ResolveAll",
+		"POST /flagd.sync.v1.FlagSyncService/FetchAllFlags",
 		"POST /ui/session", "POST /ui/codes"} {
 		patterns[pattern] = "own authentication"
 	}
@@ -135,9 +147,11 @@ func TestTrigger_PermitsNothingElse(t *testing.T) {
 		} else if strings.HasSuffix(path, "/Revoke") {
 			body = `{"id":"` + apitest.TokenID("alarm") + `"}`
 		}
-		a := apitest.Do(t, method, web.URL+regexp.MustCompile(`\{.*?\}`).ReplaceAllString(strings.TrimSuffix(path, "{$}"), "checkout"), body, "Content-Type", contentType,
+		a := apitest.Do(t, method, web.URL+regexp.MustCompile(`\{.*?\}`).ReplaceAllString(strings.TrimSuffix(path, "{$}"), "checkout"),
+			body, "Content-Type", contentType,
 			"Authorization", "Bearer "+secret, "X-Tenant-ID", "default", "Sec-Fetch-Site", "same-origin")
-		require.True(t, a.Status == http.StatusForbidden || strings.Contains(a.Body, `"permission_denied"`), "%s: %d %s", pattern, a.Status, a.Body)
+		require.True(t, a.Status == http.StatusForbidden || strings.Contains(a.Body, `"permission_denied"`),
+			"%s: %d %s", pattern, a.Status, a.Body)
 	}
 	require.Equal(t, index, n.Store.State().Index())
 }
@@ -161,8 +175,10 @@ func TestTrigger_SecretIsNeverRecorded(t *testing.T) {
 		c.Logger = slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	})
 	url, seen := web.URL+"/api/v1/trigger?token="+secret, ""
-	for _, a := range []apitest.Response{apitest.Post(t, url, `{"title":"`+url+`"}`), apitest.Post(t, url+"x", ""), apitest.Post(t, url+"&typo=1", ""),
-		apitest.Do(t, http.MethodGet, url, ""), apitest.Do(t, http.MethodGet, web.URL+"/metrics", "")} {
+	for _, a := range []apitest.Response{
+		apitest.Post(t, url, `{"title":"`+url+`"}`), apitest.Post(t, url+"x", ""), apitest.Post(t, url+"&typo=1", ""),
+		apitest.Do(t, http.MethodGet, url, ""), apitest.Do(t, http.MethodGet, web.URL+"/metrics", ""),
+	} {
 		seen += fmt.Sprint(a)
 	}
 	n.RevokeToken(t, "alarm")

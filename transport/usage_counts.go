@@ -60,7 +60,9 @@ func (s *Server) relayUsage(e *edge) {
 }
 
 // withContexts adds an edge's recent contexts to its batches. They are discarded if the upstream does not accept them.
-func (s *Server) withContexts(scope model.Scope, reports *report.Reporter, take func() (*hoistv1.UsageBatch, bool)) func() (*hoistv1.UsageBatch, bool) {
+func (s *Server) withContexts(
+	scope model.Scope, reports *report.Reporter, take func() (*hoistv1.UsageBatch, bool),
+) func() (*hoistv1.UsageBatch, bool) {
 	return func() (*hoistv1.UsageBatch, bool) {
 		batch, more := take()
 		if p := s.environments.Find(scope); p != nil {
@@ -113,7 +115,8 @@ func (u *usageReporter) receive(ctx context.Context, r *hoistv1.ReportUseRequest
 	}
 	// Behind a load balancer, the subscriber can be ahead of this server, which would take its newest flags for unknown keys.
 	if epoch, _ := u.environments.Source.At(p.Scope); batch != nil && r.GetStatus().GetEpoch() == epoch {
-		if err := source.AwaitRevision(ctx, u.environments.Source, p.Scope, r.GetStatus().GetRevision(), source.MinRevisionWait); err != nil {
+		if err := source.AwaitRevision(ctx, u.environments.Source, p.Scope,
+			r.GetStatus().GetRevision(), source.MinRevisionWait); err != nil {
 			return nil, err
 		}
 	}

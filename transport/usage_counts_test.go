@@ -26,7 +26,8 @@ import (
 func usageLines(got *hoistv1.ListUsageResponse) (rows []string) {
 	for _, flag := range got.GetFlags() {
 		for _, u := range flag.GetApplications() {
-			rows = append(rows, fmt.Sprint(flag.GetKey(), " ", u.GetApplication(), " ", u.GetVariants(), map[bool]string{true: " uncounted"}[u.GetUncounted()]))
+			rows = append(rows, fmt.Sprint(flag.GetKey(), " ", u.GetApplication(), " ", u.GetVariants(),
+				map[bool]string{true: " uncounted"}[u.GetUncounted()]))
 		}
 	}
 	for _, key := range got.GetUnknownKeys() {
@@ -76,12 +77,14 @@ func TestUsageCounts_AttributesRequestsToApplications(t *testing.T) {
 	first := apitest.Post(t, web.URL+"/ofrep/v1/evaluate/flags", user, browser...)
 	apitest.Post(t, web.URL+"/ofrep/v1/evaluate/flags", user, append([]string{"If-None-Match", first.Header.Get("ETag")}, browser...)...)
 	apitest.Post(t, web.URL+hoistv1connect.SyncServiceReportUseProcedure, `{"flags":["checkout","gone"],"whole":true}`, backend...)
-	apitest.Post(t, web.URL+hoistv1connect.SyncServiceReportUseProcedure, `{"flags":["retired"],"status":{"client":{"session":"s"}}}`, backend...)
+	apitest.Post(t, web.URL+hoistv1connect.SyncServiceReportUseProcedure,
+		`{"flags":["retired"],"status":{"client":{"session":"s"}}}`, backend...)
 
 	require.Equal(t, []string{
 		"checkout backend map[] uncounted", "checkout nameless0000 map[on:1]", "checkout shop map[on:3]",
 		"retired nameless0000 map[:1]", "retired shop map[:3]",
-		"unknown checkout browser 1", "unknown retired browser 1", "unknown typo browser 1", "unknown typo nameless0000 1", "unknown typo shop 3",
+		"unknown checkout browser 1", "unknown retired browser 1", "unknown typo browser 1",
+		"unknown typo nameless0000 1", "unknown typo shop 3",
 		"bulk backend 0 true", "bulk browser 2 false",
 	}, usageLines(listUsageREST(t, web.URL+"/api/v1/usage?environment=dev&flag=checkout&flag=retired", operator...)))
 }
@@ -92,21 +95,25 @@ func TestUsageCounts_ReadsUnleashMetrics(t *testing.T) {
 	n.PutFlagJSON(t, colourFlagJSON("checkout.variant", `"prerequisites":[{"flag":"checkout","variants":["on"]}],"off":"red",`, "blue"))
 	n.PutFlagJSON(t, colourFlagJSON("colour", `"metadata":{"unleash.name":"Button Colour","unleash.name.red":"Dark Red"},`, "red"))
 	web, _ := apitest.StartServer(t, n)
-	response := apitest.Post(t, web.URL+"/api/client/metrics", `{"appName":"legacy","instanceId":"1","bucket":{"start":"2026-01-01T00:00:00Z","toggles":{
+	response := apitest.Post(t, web.URL+"/api/client/metrics",
+		`{"appName":"legacy","instanceId":"1","bucket":{"start":"2026-01-01T00:00:00Z","toggles":{
 		"checkout":{"yes":5,"no":2,"variants":{"blue":3}},
 		"Button Colour":{"yes":9,"no":1,"variants":{"Dark Red":4,"green":2,"disabled":1}},
 		"typo":{"yes":0,"no":6},"*":{"yes":1}}}}`)
 	require.Equal(t, http.StatusAccepted, response.Status, response.Body)
 	apitest.Do(t, http.MethodGet, web.URL+"/api/client/features", "", "Unleash-Appname", "legacy")
-	require.Equal(t, []string{"checkout legacy map[off:2 on:5]", "checkout.variant legacy map[blue:3]", "colour legacy map[:4 green:2 red:4]",
-		"unknown typo legacy 6", "bulk legacy 0 true"},
+	require.Equal(t, []string{
+		"checkout legacy map[off:2 on:5]", "checkout.variant legacy map[blue:3]", "colour legacy map[:4 green:2 red:4]",
+		"unknown typo legacy 6", "bulk legacy 0 true",
+	},
 		usageLines(listUsageREST(t, web.URL+"/api/v1/usage?flag=checkout&flag=checkout.variant&flag=colour")))
 }
 
 func TestUsageCounts_FlagOmittedFromUnleashHasNoVariant(t *testing.T) {
 	n := apitest.NewNode(t)
 	n.PutFlagJSON(t, apitest.BoolFlagServing("checkout", "on"))
-	n.PutFlagJSON(t, strings.Replace(apitest.BoolFlagServing("wallet", "on"), `"default"`, `"prerequisites":[{"flag":"checkout","variants":["on"]}],"off":"on","default"`, 1))
+	n.PutFlagJSON(t, strings.Replace(apitest.BoolFlagServing("wallet", "on"), `"default"`,
+		`"prerequisites":[{"flag":"checkout","variants":["on"]}],"off":"on","default"`, 1))
 	web, _ := apitest.StartServer(t, n)
 	require.Contains(t, apitest.Do(t, http.MethodGet, web.URL+"/api/client/features", "").Body, `"hoistLeftOut":{"wallet"`)
 	apitest.Post(t, web.URL+"/api/client/metrics", `{"appName":"legacy","bucket":{"toggles":{"wallet":{"yes":1,"no":6}}}}`)
@@ -123,7 +130,9 @@ func TestUsageCounts_QuotesNamesThatImitateLabels(t *testing.T) {
 		_, err := hoistv1connect.NewSyncServiceClient(http.DefaultClient, web.URL).ReportUse(t.Context(), &hoistv1.ReportUseRequest{
 			Status: &hoistv1.ClientStatus{Client: &hoistv1.ClientInfo{Session: "s", Sdk: "go"}},
 			Usage: &hoistv1.UsageBatch{Id: &hoistv1.UsageBatchId{Session: "s", Sequence: uint64(i + 1)},
-				Applications: []*hoistv1.ApplicationUsage{{Application: name, Counts: []*hoistv1.VariantCount{{Flag: "checkout", Variant: "on", Count: 1}}}}}})
+				Applications: []*hoistv1.ApplicationUsage{
+					{Application: name, Counts: []*hoistv1.VariantCount{{Flag: "checkout", Variant: "on", Count: 1}}},
+				}}})
 		require.NoError(t, err)
 	}
 	got := listUsageREST(t, web.URL+"/api/v1/usage?flag=checkout")
@@ -140,9 +149,11 @@ func TestUsageCounts_RejectsInvalidRequests(t *testing.T) {
 	web, _ := apitest.StartServer(t, n)
 	for query, problem := range map[string]string{
 		"?window=31d": "from 1m to 30d", "?window=-1h": "from 1m to 30d", "/checkout?window=soon": "from 1m to 30d",
-		"/checkout?step=7m": "invalid step", "/checkout?step=30s": "invalid step", "/checkout?step=5h": "invalid step", "/checkout?step=0s": "invalid step",
-		"/checkout?window=2d&step=1m": "minutes are kept for 24 hours", "?include=keys": "expected flags", "?include=attributes&flag=checkout": "add flags",
-		"/typo": "not found", "?flag=typo": "not found",
+		"/checkout?step=7m": "invalid step", "/checkout?step=30s": "invalid step",
+		"/checkout?step=5h": "invalid step", "/checkout?step=0s": "invalid step",
+		"/checkout?window=2d&step=1m": "minutes are kept for 24 hours", "?include=keys": "expected flags",
+		"?include=attributes&flag=checkout": "add flags",
+		"/typo":                             "not found", "?flag=typo": "not found",
 	} {
 		response := apitest.Do(t, http.MethodGet, web.URL+"/api/v1/usage"+query, "")
 		require.Contains(t, []int{http.StatusBadRequest, http.StatusNotFound}, response.Status, query)
@@ -156,9 +167,13 @@ func TestUsageCounts_LaggingServerWaitsForNewFlag(t *testing.T) {
 		n := apitest.NewNode(t)
 		web, _, stop := apitest.StartInMemoryServer(t, n)
 		defer stop()
-		report := &hoistv1.ReportUseRequest{Status: &hoistv1.ClientStatus{Client: &hoistv1.ClientInfo{Session: "s"}, Sequence: 1, Epoch: apitest.Epoch, Revision: 2},
+		report := &hoistv1.ReportUseRequest{
+			Status: &hoistv1.ClientStatus{Client: &hoistv1.ClientInfo{Session: "s"}, Sequence: 1, Epoch: apitest.Epoch, Revision: 2},
 			Usage: &hoistv1.UsageBatch{Id: &hoistv1.UsageBatchId{Session: "s", Sequence: 1},
-				Applications: []*hoistv1.ApplicationUsage{{Application: "shop", Counts: []*hoistv1.VariantCount{{Flag: "checkout", Variant: "on", Count: 7}}}}}}
+				Applications: []*hoistv1.ApplicationUsage{
+					{Application: "shop", Counts: []*hoistv1.VariantCount{{Flag: "checkout", Variant: "on", Count: 7}}},
+				}},
+		}
 		_, err := hoistv1connect.NewSyncServiceClient(web, "http://node").ReportUse(t.Context(), report)
 		require.ErrorContains(t, err, "has applied 1 so far")
 		n.PutFlagJSON(t, apitest.BoolFlagServing("checkout", "on"))
@@ -218,9 +233,12 @@ func TestUsageCounts_ExactThroughEdgeWithLostResponsesAndRestart(t *testing.T) {
 			}
 		}
 		time.Sleep(10 * time.Minute)
-		got, err := hoistv1connect.NewUsageServiceClient(network.httpClient, "http://node").List(t.Context(), &hoistv1.ListUsageRequest{Keys: []string{"checkout"}})
+		got, err := hoistv1connect.NewUsageServiceClient(network.httpClient, "http://node").List(t.Context(),
+			&hoistv1.ListUsageRequest{Keys: []string{"checkout"}})
 		require.NoError(t, err)
-		require.Equal(t, []string{"checkout via-edge map[on:30]", "checkout via-node map[on:30]", "unknown typo via-edge 30", "unknown typo via-node 30"}, usageLines(got))
+		require.Equal(t, []string{
+			"checkout via-edge map[on:30]", "checkout via-node map[on:30]", "unknown typo via-edge 30", "unknown typo via-node 30",
+		}, usageLines(got))
 		require.Empty(t, got.GetCoverage().GetGaps())
 	})
 }

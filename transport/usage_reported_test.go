@@ -75,7 +75,8 @@ func TestUsage_IncludesEdgeAndSDKEvaluations(t *testing.T) {
 		near.Bool("in-sdk", false, nil)
 		far.Bool("behind", false, nil)
 		for url, key := range map[string]string{"http://edge": "at-edge", "http://second": "at-second"} {
-			res, err := s.httpClient.Post(url+"/ofrep/v1/evaluate/flags/"+key, "application/json", strings.NewReader(`{"context":{"targetingKey":"u"}}`))
+			res, err := s.httpClient.Post(url+"/ofrep/v1/evaluate/flags/"+key, "application/json",
+				strings.NewReader(`{"context":{"targetingKey":"u"}}`))
 			require.NoError(t, err)
 			require.NoError(t, res.Body.Close())
 			require.Equal(t, http.StatusOK, res.StatusCode)
@@ -167,7 +168,8 @@ func TestUsage_NonReportingSubscriberUsesAllFlags(t *testing.T) {
 				web, _, stop := apitest.StartInMemoryServer(t, n, apitest.WithAuth)
 				defer stop()
 				passing := &reportCountingTransport{RoundTripper: web.Transport}
-				c.cfg.Addr, c.cfg.HTTPClient, c.cfg.Token = "http://node", &http.Client{Transport: passing}, n.CreateToken(t, "reader", c.grant)
+				c.cfg.Addr, c.cfg.HTTPClient, c.cfg.Token =
+					"http://node", &http.Client{Transport: passing}, n.CreateToken(t, "reader", c.grant)
 				sdk, err := client.Open(t.Context(), c.cfg)
 				require.NoError(t, err)
 				for range 30 {
@@ -203,8 +205,10 @@ func TestUsage_ReportPermissions(t *testing.T) {
 		require.Equal(t, 200, report(token, `{"flags":["theme","unknown","theme"],"whole":true}`).Status)
 		require.Equal(t, 403, report(token, `{"environment":"staging","flags":["theme"]}`).Status)
 	}
-	for _, token := range []string{n.CreateToken(t, "adm", model.Grant{Role: model.RoleAdmin}), n.CreateToken(t, "cli", apitest.ClientGrant()),
-		n.CreateToken(t, "brk", model.Grant{Kind: model.TokenBreakGlass, Environments: []string{"dev"}})} {
+	for _, token := range []string{
+		n.CreateToken(t, "adm", model.Grant{Role: model.RoleAdmin}), n.CreateToken(t, "cli", apitest.ClientGrant()),
+		n.CreateToken(t, "brk", model.Grant{Kind: model.TokenBreakGlass, Environments: []string{"dev"}}),
+	} {
 		got := report(token, `{"flags":["theme"]}`)
 		require.Equal(t, 403, got.Status, got.Body)
 		require.Contains(t, got.Body, "use a server token")

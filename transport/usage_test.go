@@ -22,7 +22,8 @@ func TestUsage_IsRecordedOncePerDay(t *testing.T) {
 		defer stop()
 		request := func() {
 			t.Helper()
-			res, err := web.Post("http://hoist/ofrep/v1/evaluate/flags/checkout", "application/json", strings.NewReader(`{"context":{"targetingKey":"u"}}`))
+			res, err := web.Post("http://hoist/ofrep/v1/evaluate/flags/checkout", "application/json",
+				strings.NewReader(`{"context":{"targetingKey":"u"}}`))
 			require.NoError(t, err)
 			require.NoError(t, res.Body.Close())
 			require.Equal(t, http.StatusOK, res.StatusCode)

@@ -62,7 +62,8 @@ func (f *fleet) mustRequest(method, url, body string, headers ...string) apitest
 
 func (f *fleet) evaluateAsApplication(application, server, flag, context string) {
 	f.t.Helper()
-	f.mustRequest("POST", server+"/ofrep/v1/evaluate/flags"+strings.TrimSuffix("/"+flag, "/"), `{"context":`+context+`}`, "Hoist-Application", application)
+	f.mustRequest("POST", server+"/ofrep/v1/evaluate/flags"+strings.TrimSuffix("/"+flag, "/"),
+		`{"context":`+context+`}`, "Hoist-Application", application)
 }
 
 func (f *fleet) flagService() hoistv1connect.FlagServiceClient {
@@ -76,7 +77,9 @@ func (f *fleet) putFlagAndGetWarnings(definition string) []string {
 	require.NoError(f.t, err)
 	var warnings [2][]string
 	for i, dryRun := range []bool{true, false} {
-		done, err := f.flagService().Put(f.t.Context(), &hoistv1.PutFlagRequest{Flag: wire.EncodeFlag(flag), Write: &hoistv1.WriteOptions{DryRun: dryRun}})
+		done, err := f.flagService().Put(f.t.Context(), &hoistv1.PutFlagRequest{
+			Flag: wire.EncodeFlag(flag), Write: &hoistv1.WriteOptions{DryRun: dryRun},
+		})
 		require.NoError(f.t, err)
 		warnings[i] = done.GetReceipt().GetWarnings()
 	}
@@ -106,7 +109,8 @@ func TestWarnings_RemovingFlagInUse(t *testing.T) {
 			return done.GetReceipt(), err
 		},
 		"prune": func(f *fleet, o *hoistv1.WriteOptions) (*hoistv1.Receipt, error) {
-			done, err := hoistv1connect.NewManifestServiceClient(f.network.httpClient, "http://a").Apply(f.t.Context(), &hoistv1.ApplyRequest{Prune: true, Write: o})
+			done, err := hoistv1connect.NewManifestServiceClient(f.network.httpClient, "http://a").Apply(f.t.Context(),
+				&hoistv1.ApplyRequest{Prune: true, Write: o})
 			return done.GetReceipt(), err
 		},
 	} {
@@ -124,12 +128,15 @@ func TestWarnings_RemovingFlagInUse(t *testing.T) {
 					require.Contains(t, warnings[0], inUse)
 				}
 				var id string
-				for _, o := range []*hoistv1.WriteOptions{{DryRun: true}, {DryRun: true, ChangeTitle: "clean up"}, {ChangeTitle: "clean up"}} {
+				for _, o := range []*hoistv1.WriteOptions{
+					{DryRun: true}, {DryRun: true, ChangeTitle: "clean up"}, {ChangeTitle: "clean up"},
+				} {
 					receipt, err := write(f, o)
 					check(receipt.GetWarnings(), err)
 					id = receipt.GetChangeId()
 				}
-				review, err := hoistv1connect.NewChangeServiceClient(f.network.httpClient, "http://b").Get(t.Context(), &hoistv1.GetChangeRequest{Id: id})
+				review, err := hoistv1connect.NewChangeServiceClient(f.network.httpClient, "http://b").Get(t.Context(),
+					&hoistv1.GetChangeRequest{Id: id})
 				check(review.GetChange().GetWarnings(), err)
 				require.Contains(t, f.mustRequest("GET", "a/api/v1/config/approvals/"+id, "").Body, "in use: flag checkout")
 
@@ -149,11 +156,13 @@ func TestWarnings_PromotionThatArchivesFlagInUse(t *testing.T) {
 		f.node.Write(t, fsm.PutFlag{Scope: staging, Flag: old})
 		f.mustRequest("POST", "a/ofrep/v1/evaluate/flags/old", apitest.OFREPRequestBody, "X-Hoist-Environment", "staging")
 
-		id := apitest.JSONField(t, f.mustRequest("POST", "a/api/v1/config/promotions", apitest.PromotionBody("dev", "staging", "FULL", "")).Body, "promotionId").(string)
+		id := apitest.JSONField(t, f.mustRequest("POST", "a/api/v1/config/promotions", apitest.PromotionBody("dev", "staging", "FULL", "")).
+			Body, "promotionId").(string)
 		path := "a/api/v1/config/promotions/" + id
 		require.Contains(t, f.mustRequest("POST", path+"/validate", "{}").Header.Get("Hoist-Warning"), "in use: flag old")
 		require.Contains(t, f.mustRequest("GET", path, "").Body, "in use: flag old")
-		got, err := hoistv1connect.NewPromotionServiceClient(f.network.httpClient, "http://a").Get(t.Context(), &hoistv1.GetPromotionRequest{Id: id})
+		got, err := hoistv1connect.NewPromotionServiceClient(f.network.httpClient, "http://a").Get(t.Context(),
+			&hoistv1.GetPromotionRequest{Id: id})
 		require.NoError(t, err)
 		require.Contains(t, got.GetPromotion().GetWarnings()[0], "archiving it")
 
@@ -168,13 +177,16 @@ func TestWarnings_UnusedFlagWithBulkReader(t *testing.T) {
 	withFleet(t, func(t *testing.T, f *fleet) {
 		f.startServerWithConfig("a", nil)
 		remove := func() []string {
-			done, err := f.flagService().Delete(t.Context(), &hoistv1.DeleteFlagRequest{Key: "checkout", Write: &hoistv1.WriteOptions{DryRun: true}})
+			done, err := f.flagService().Delete(t.Context(),
+				&hoistv1.DeleteFlagRequest{Key: "checkout", Write: &hoistv1.WriteOptions{DryRun: true}})
 			require.NoError(t, err)
 			return withoutPartialDataWarning(done.GetReceipt().GetWarnings())
 		}
 		require.Empty(t, remove())
 		f.evaluateAsApplication("web", "a", "", `{}`)
-		require.Equal(t, []string{`possibly in use: no evaluation of checkout was reported in 24h, but "web" read all flags at once and may not report which they use`}, remove())
+		require.Equal(t, []string{
+			`possibly in use: no evaluation of checkout was reported in 24h, but "web" read all flags at once and may not report which they use`,
+		}, remove())
 	})
 }
 
@@ -184,14 +196,18 @@ func TestWarnings_Attributes(t *testing.T) {
 		f.startServerWithConfig("b", nil)
 		const typo = `{"attribute":"contry","operator":"in","values":["DE"]}`
 		require.Empty(t, f.putFlagAndGetWarnings(flagServingOff("old", ruleServingOnIf(typo))), "no application has reported anything")
-		f.evaluateAsApplication("shop", "b", "checkout", `{"targetingKey":"u","country":"DE","age":"42","user_id":7,"roles":["a"],"account":{"plan":"pro"}}`)
+		f.evaluateAsApplication("shop", "b", "checkout",
+			`{"targetingKey":"u","country":"DE","age":"42","user_id":7,"roles":["a"],"account":{"plan":"pro"}}`)
 
 		for i, c := range []struct{ clause, want string }{
 			{typo, `unknown attribute: rule r of flag f0 reads "contry", which no application reported in 24h; did you mean "country"?`},
 			{`{"attribute":"userId","operator":"exists"}`, `did you mean "user_id"?`},
 			{`{"attribute":"account.plan","operator":"in","values":["pro"]}`, `did you mean "/account/plan"?`},
 			{`{"operator":"any","clauses":[` + typo + `]}`, `reads "contry"`},
-			{`{"attribute":"age","operator":"gt","values":[18]}`, `attribute type: rule r of flag f4 reads "age" as number, but "shop" sends it as string`},
+			{
+				`{"attribute":"age","operator":"gt","values":[18]}`,
+				`attribute type: rule r of flag f4 reads "age" as number, but "shop" sends it as string`,
+			},
 			{`{"attribute":"user_id","operator":"in","values":["7"]}`, `as string, but "shop" sends it as number`},
 			{`{"attribute":"/country/code","operator":"exists"}`, `as object, but "shop" sends it as string`},
 			{`{"attribute":"age","operator":"gt","values":[18],"coerce":true}`, ""},
@@ -209,9 +225,11 @@ func TestWarnings_Attributes(t *testing.T) {
 			require.Contains(t, got[0], c.want)
 		}
 
-		require.Empty(t, f.putFlagAndGetWarnings(flagServingOff("old", ruleServingOnIf(typo)+`,"clientVisible":true`)), "the rule is untouched")
+		require.Empty(t, f.putFlagAndGetWarnings(flagServingOff("old", ruleServingOnIf(typo)+`,"clientVisible":true`)),
+			"the rule is untouched")
 		f.node.Write(t, fsm.Kill{Scope: apitest.DevScope, Key: "old"})
-		require.Contains(t, f.putFlagAndGetWarnings(flagServingOff("old", ruleServingOnIf(`{"attribute":"plan","operator":"exists"}`)))[0], `reads "plan"`, "a kill hides the rule")
+		require.Contains(t, f.putFlagAndGetWarnings(flagServingOff("old", ruleServingOnIf(`{"attribute":"plan","operator":"exists"}`)))[0],
+			`reads "plan"`, "a kill hides the rule")
 		unkilled, err := f.flagService().Unkill(t.Context(), &hoistv1.UnkillRequest{Key: "old"})
 		require.NoError(t, err)
 		require.Empty(t, unkilled.GetReceipt().GetWarnings())
@@ -238,20 +256,28 @@ func TestWarnings_UnreadableForConnectedClients(t *testing.T) {
 		f.mustRequest("GET", "b/api/client/features", "", "Unleash-Appname", "legacy")
 
 		// The rollout waits before its first weight, so the flag is still readable when the write returns.
-		started := f.mustRequest("POST", "a/api/v1/rollouts?environment=dev",
-			`{"name":"p","flag":"banner","target":{"variant":"on"},"analysis":"none","steps":[{"hold":"1h"},{"setWeight":10},{"hold":"1h"}]}`)
-		require.Regexp(t, `unreadable: 1 connected client cannot read flag banner \(.*legacy.*cannot be translated for unleash`, started.Header.Get("Hoist-Warning"))
-		require.Empty(t, f.putFlagAndGetWarnings(flagServingOff("plain", ruleServingOnIf(`{"attribute":"plan","operator":"in","values":["pro"]}`))))
+		started := f.mustRequest(
+			"POST",
+			"a/api/v1/rollouts?environment=dev",
+			`{"name":"p","flag":"banner","target":{"variant":"on"},"analysis":"none","steps":[{"hold":"1h"},{"setWeight":10},{"hold":"1h"}]}`,
+		)
+		require.Regexp(t, `unreadable: 1 connected client cannot read flag banner \(.*legacy.*cannot be translated for unleash`,
+			started.Header.Get("Hoist-Warning"))
+		require.Empty(t,
+			f.putFlagAndGetWarnings(flagServingOff("plain", ruleServingOnIf(`{"attribute":"plan","operator":"in","values":["pro"]}`))))
 
 		time.Sleep(2 * time.Minute) // the Unleash client is gone
-		stream, err := hoistv1connect.NewSyncServiceClient(f.network.httpClient, "http://b").Follow(t.Context(), &hoistv1.FollowRequest{Form: 2})
+		stream, err := hoistv1connect.NewSyncServiceClient(f.network.httpClient, "http://b").Follow(t.Context(),
+			&hoistv1.FollowRequest{Form: 2})
 		require.NoError(t, err)
 		defer stream.Close()
 		require.True(t, stream.Receive())
 		f.node.Write(t, fsm.PutSegment{Scope: apitest.DevScope, Segment: &evaluator.Segment{Key: "even"}})
 		require.Empty(t, f.putFlagAndGetWarnings(flagServingOff("dependent", ruleServingOnIf(`{"operator":"segment","values":["even"]}`))))
 		diff, err := hoistv1connect.NewManifestServiceClient(f.network.httpClient, "http://a").Diff(t.Context(),
-			&hoistv1.DiffRequest{Manifest: &hoistv1.Manifest{Segments: [][]byte{[]byte(`{"key":"even","rules":[{"if":[` + modulo + `]}]}`)}}})
+			&hoistv1.DiffRequest{
+				Manifest: &hoistv1.Manifest{Segments: [][]byte{[]byte(`{"key":"even","rules":[{"if":[` + modulo + `]}]}`)}},
+			})
 		require.NoError(t, err)
 		require.Len(t, diff.GetWarnings(), 1, "the flag early is not touched")
 		require.Regexp(t, "cannot read flag dependent .* newer schema version than 2", diff.GetWarnings()[0].GetMessage())
@@ -309,15 +335,18 @@ func TestWarnings_HangingServerDelaysWritesOnlyBriefly(t *testing.T) {
 func TestWarnings_UnreadableRingOfLaterStep(t *testing.T) {
 	withFleet(t, func(t *testing.T, f *fleet) {
 		f.startServerWithConfig("a", nil)
-		even, err := evaluator.DecodeSegment([]byte(`{"key":"even","rules":[{"if":[{"attribute":"n","operator":"modulo","values":[2,0]}]}]}`))
+		even, err := evaluator.DecodeSegment(
+			[]byte(`{"key":"even","rules":[{"if":[{"attribute":"n","operator":"modulo","values":[2,0]}]}]}`))
 		require.NoError(t, err)
 		f.node.Write(t, fsm.PutSegment{Scope: apitest.DevScope, Segment: even})
 		f.node.PutFlagJSON(t, flagServingOff("banner", ""))
-		stream, err := hoistv1connect.NewSyncServiceClient(f.network.httpClient, "http://a").Follow(t.Context(), &hoistv1.FollowRequest{Form: 2})
+		stream, err := hoistv1connect.NewSyncServiceClient(f.network.httpClient, "http://a").Follow(t.Context(),
+			&hoistv1.FollowRequest{Form: 2})
 		require.NoError(t, err)
 		defer stream.Close()
 		require.True(t, stream.Receive())
-		started := f.mustRequest("POST", "a/api/v1/rollouts?environment=dev", `{"name":"p","flag":"banner","target":{"variant":"on"},"analysis":"none",
+		started := f.mustRequest("POST", "a/api/v1/rollouts?environment=dev",
+			`{"name":"p","flag":"banner","target":{"variant":"on"},"analysis":"none",
 			"strategy":"rings","rings":[{"name":"even","segments":["even"]}],"steps":[{"hold":"1h"},{"setRing":"even"},{"hold":"1h"}]}`)
 		require.Contains(t, started.Header.Get("Hoist-Warning"), "cannot read flag banner")
 	})
@@ -332,5 +361,6 @@ func TestWarnings_RolloutBlocksSchedule(t *testing.T) {
 	require.Equal(t, http.StatusCreated, scheduled.Status, scheduled.Body)
 	started := apitest.Post(t, web.URL+"/api/v1/rollouts",
 		`{"name":"p","flag":"banner","target":{"variant":"on"},"analysis":"none","steps":[{"setWeight":10},{"hold":"1h"}]}`)
-	require.Contains(t, strings.Join(started.Header.Values("Hoist-Warning"), "\n"), "the schedule is skipped unless that ends first", started.Body)
+	require.Contains(t, strings.Join(started.Header.Values("Hoist-Warning"), "\n"),
+		"the schedule is skipped unless that ends first", started.Body)
 }

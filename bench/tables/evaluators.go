@@ -51,7 +51,8 @@ func evaluators() (string, error) {
 	}
 	var b strings.Builder
 	fmt.Fprintf(&b, "ns per evaluation: the median of %d passes, with the lowest and highest.\n\n", passes)
-	b.WriteString("| question | flags | hoist | launchdarkly | growthbook | fastest other / hoist, lowest of each |\n|---|---|---|---|---|---|\n")
+	b.WriteString(
+		"| question | flags | hoist | launchdarkly | growthbook | fastest other / hoist, lowest of each |\n|---|---|---|---|---|---|\n")
 	for _, q := range questions {
 		var each []times
 		for _, who := range []string{"hoist", "launchdarkly", "growthbook"} {

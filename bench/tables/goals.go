@@ -93,7 +93,8 @@ func writeGoals(hoist, doc string, selected func(group string) bool) error {
 		}
 		for _, row := range rows {
 			if row.missed() {
-				fmt.Fprintf(os.Stderr, "%s: "+row.goal.format+" misses the limit of "+row.goal.format+"\n", row.work, row.value, row.goal.limit)
+				fmt.Fprintf(os.Stderr, "%s: "+row.goal.format+" misses the limit of "+row.goal.format+"\n",
+					row.work, row.value, row.goal.limit)
 			}
 		}
 		page, err := os.ReadFile(doc)

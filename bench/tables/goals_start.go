@@ -87,7 +87,9 @@ func measureStart(hoist string) (rows []goalRow, err error) {
 		for i := range ratios {
 			ratios[i] = samples[0][i] / samples[1][i]
 		}
-		return goalRow{work, fmt.Sprintf(unit, middle(samples[0])), fmt.Sprintf(unit, middle(samples[1])), middle(ratios), atMost(1.1, "%.2f ×")}
+		return goalRow{
+			work, fmt.Sprintf(unit, middle(samples[0])), fmt.Sprintf(unit, middle(samples[1])), middle(ratios), atMost(1.1, "%.2f ×"),
+		}
 	}
 	return []goalRow{
 		row(fmt.Sprintf("`hoist dev` until it is ready, with %d flags in JSON, over the same flags in YAML", startFlags), "%.0f ms", ms),

@@ -13,9 +13,12 @@ func streamGoals() []goalGroup {
 	return []goalGroup{
 		{"fanout", strings.Fields(fanout + " --rounds 21"), fanoutRows("without TLS", 10)},
 		{"fanout-tls", strings.Fields(fanout + " --rounds 21 --tls"), fanoutRows("with TLS", 17)},
-		{"fanout-sdk", strings.Fields(fanout + " --rounds 11 --tls --sdk"), fanoutRows("with TLS and the HTTP client of the Go SDK and edges", 17)},
-		{"grpc", strings.Fields("connect --grpc" + evaluation), throughputRow("gRPC evaluations with TLS, over a bare HTTP/2 handler", 1.05)},
-		{"ofrep-tls", strings.Fields("ofrep --flag static" + evaluation), throughputRow("OFREP evaluations with TLS, over a bare HTTP/1.1 handler", 1.25)},
+		{"fanout-sdk", strings.Fields(fanout + " --rounds 11 --tls --sdk"),
+			fanoutRows("with TLS and the HTTP client of the Go SDK and edges", 17)},
+		{"grpc", strings.Fields("connect --grpc" + evaluation),
+			throughputRow("gRPC evaluations with TLS, over a bare HTTP/2 handler", 1.05)},
+		{"ofrep-tls", strings.Fields("ofrep --flag static" + evaluation),
+			throughputRow("OFREP evaluations with TLS, over a bare HTTP/1.1 handler", 1.25)},
 	}
 }
 
@@ -35,9 +38,11 @@ func fanoutRows(how string, maxKB float64) func([]byte) ([]goalRow, error) {
 		r := out.Results[0]
 		return []goalRow{
 			{fmt.Sprintf("a change to the last of %d subscribers, %s", r.Subscribers, how),
-				fmt.Sprintf("%.0f ms", r.LastP50Ms), fmt.Sprintf("%.0f ms", r.BaselineLastP50Ms), r.RatioToBaseline, atMost(1.25, "%.2f ×")},
+				fmt.Sprintf("%.0f ms", r.LastP50Ms), fmt.Sprintf("%.0f ms", r.BaselineLastP50Ms),
+				r.RatioToBaseline, atMost(1.25, "%.2f ×")},
 			{"resident memory per subscriber",
-				fmt.Sprintf("%.1f kB", r.KBPerSubscriber), fmt.Sprintf("%.1f kB", r.BaselineKBPerSubscriber), r.KBPerSubscriber, atMost(maxKB, "%.1f kB")},
+				fmt.Sprintf("%.1f kB", r.KBPerSubscriber), fmt.Sprintf("%.1f kB", r.BaselineKBPerSubscriber),
+				r.KBPerSubscriber, atMost(maxKB, "%.1f kB")},
 		}, nil
 	})
 }

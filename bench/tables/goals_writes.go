@@ -8,7 +8,9 @@ import (
 
 // writeThroughputGoals returns the group that compares writes with bare Raft.
 func writeThroughputGoals() []goalGroup {
-	return []goalGroup{{name: "writes", args: strings.Fields("writes --compare-baseline --rounds 15 --round 700ms"), rows: fromJSON(writeRows)}}
+	return []goalGroup{
+		{name: "writes", args: strings.Fields("writes --compare-baseline --rounds 15 --round 700ms"), rows: fromJSON(writeRows)},
+	}
 }
 
 func writeRows(out throughputOutput) ([]goalRow, error) {

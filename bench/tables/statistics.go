@@ -10,7 +10,8 @@ import (
 // verdicts returns the tables of false alarms, coverage and power. Each simulation logs a header and its rows, and fails if a row
 // misses its goal.
 func verdicts() (string, error) {
-	simulation := exec.Command("go", "test", "-count=1", "-timeout=1h", "./rollout/internal/sequential", "-run", "^TestSimulation", "-v", "-runs", "1000")
+	simulation := exec.Command("go", "test", "-count=1", "-timeout=1h", "./rollout/internal/sequential",
+		"-run", "^TestSimulation", "-v", "-runs", "1000")
 	simulation.Dir = ".."
 	out, err := simulation.CombinedOutput()
 	if err != nil {

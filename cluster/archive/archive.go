@@ -242,7 +242,8 @@ func (a *Archive) encodeBatch(frames []byte, ends []int, events []model.Written)
 	began := then.size
 	for i := range events {
 		event := &events[i]
-		if i > 0 && (then.full() || len(frames) >= writeBatchBytes || event.Seq != events[i-1].Seq+1 || model.VerifyAudit(events[i-1].Hash, []model.Audit{event.Audit}) != nil) {
+		if i > 0 && (then.full() || len(frames) >= writeBatchBytes || event.Seq != events[i-1].Seq+1 ||
+			model.VerifyAudit(events[i-1].Hash, []model.Audit{event.Audit}) != nil) {
 			break // the next prepareAppend reports an invalid event
 		}
 		frames = appendFrame(frames, event)

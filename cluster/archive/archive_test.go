@@ -23,7 +23,8 @@ func chainedEvents(t testing.TB, n int) []model.Written {
 	for i := range n {
 		record := fmt.Appendf(nil, `{"key":"flag-%d","n":%d}`, i%10, i)
 		out = append(out, model.Written{Record: record, Audit: model.Audit{Index: uint64(10 + i), At: int64(i) * 60_000,
-			Actor: model.Actor{Kind: model.ActorUser, ID: fmt.Sprintf("user-%d", i%3)}, RequestID: fmt.Sprintf("r%d", i), Correlation: fmt.Sprintf("c%d", i/2),
+			Actor: model.Actor{Kind: model.ActorUser, ID: fmt.Sprintf("user-%d", i%3)}, RequestID: fmt.Sprintf("r%d",
+				i), Correlation: fmt.Sprintf("c%d", i/2),
 			Tenant: []string{"default", "default", "other"}[i%3], Environment: "dev", Verb: []string{"flag.put", "flag.enable"}[i%2],
 			Target: fmt.Sprintf("flag/flag-%d", i%10), After: model.RecordHash(record)}})
 	}
@@ -168,7 +169,8 @@ func TestVerify_ReportsTamperedEvents(t *testing.T) {
 
 	forged := all[499]
 	forged.Actor.ID = "somebody else"
-	found = verify(append(append(bytes.Clone(whole[:eventOffset(whole, 499)]), archive.Frame(&forged)...), whole[eventOffset(whole, 500):]...))
+	found = verify(append(append(bytes.Clone(whole[:eventOffset(whole, 499)]), archive.Frame(&forged)...),
+		whole[eventOffset(whole, 500):]...))
 	require.Equal(t, uint64(500), found.Seq, "a forged row with a right checksum")
 
 	require.NoError(t, os.WriteFile(path, whole, 0o600))

@@ -23,7 +23,9 @@ func archiveWithMillionEvents(b *testing.B) *archive.Archive {
 			n := done + i
 			record := fmt.Appendf(nil, `{"key":"flag-%d","type":"boolean","enabled":true,"n":%d}`, n%10_000, n)
 			batch[i] = model.Written{Record: record, Audit: model.Audit{Seq: uint64(n), Index: uint64(n), At: int64(n) * 1000,
-				Actor: model.Actor{Kind: model.ActorUser, ID: fmt.Sprintf("user-%d", n%50), Token: "abcdefghijkl"}, RequestID: fmt.Sprintf("018f-%d", n),
+				Actor: model.Actor{
+					Kind: model.ActorUser, ID: fmt.Sprintf("user-%d", n%50), Token: "abcdefghijkl",
+				}, RequestID: fmt.Sprintf("018f-%d", n),
 				Correlation: fmt.Sprintf("018e-%d", n/3), Tenant: "default", Environment: "production", Verb: "flag.put",
 				Target: fmt.Sprintf("flag/flag-%d", n%10_000), After: model.RecordHash(record)}}
 		}

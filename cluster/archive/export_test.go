@@ -18,7 +18,8 @@ func (a *Archive) FailOnce(err error, lost bool) {
 		a.sync = (*os.File).Sync
 		if lost {
 			size := a.last().size
-			err = errors.Join(err, os.Truncate(a.last().path, a.synced), os.Truncate(a.last().path, size)) // replaces the unsynced data with zeros
+			// replaces the unsynced data with zeros
+			err = errors.Join(err, os.Truncate(a.last().path, a.synced), os.Truncate(a.last().path, size))
 		}
 		return err
 	}

@@ -78,7 +78,9 @@ type segmentIndex interface {
 
 // findInSegment appends a segment's matching events to out, newest first. The index does not cover every filter field, so each candidate is
 // read and checked.
-func (a *Archive) findInSegment(s *segment, want model.AuditFilter, before uint64, limit int, out []model.Written) (found []model.Written, err error) {
+func (a *Archive) findInSegment(
+	s *segment, want model.AuditFilter, before uint64, limit int, out []model.Written,
+) (found []model.Written, err error) {
 	var terms segmentIndex = a.live
 	if a.live == nil || s != a.last() {
 		x, err := a.openVerifiedIndex(s)
@@ -97,7 +99,8 @@ func (a *Archive) findInSegment(s *segment, want model.AuditFilter, before uint6
 		return nil, fmt.Errorf("archive: %w", err)
 	}
 	defer f.Close() //nolint:errcheck // only read
-	for event := set.highestBelow(int(min(before-s.first, uint64(s.count)))); event >= 0 && len(out) < limit; event = set.highestBelow(event) {
+	for event := set.highestBelow(int(min(before-s.first, uint64(s.count)))); event >= 0 &&
+		len(out) < limit; event = set.highestBelow(event) {
 		at, err := terms.offset(event)
 		if err != nil {
 			return nil, wrapEventError(s.path, s.first+uint64(event), err)
@@ -128,7 +131,13 @@ func findCandidates(terms segmentIndex, events int, want model.AuditFilter) (eve
 	for _, t := range []struct {
 		kind byte
 		text string
-	}{{termEnvironment, want.Environment}, {termTarget, want.Target}, {termUser, want.User}, {termCorrelation, want.Correlation}, {termVerb, want.Verb}} {
+	}{
+		{termEnvironment, want.Environment},
+		{termTarget, want.Target},
+		{termUser, want.User},
+		{termCorrelation, want.Correlation},
+		{termVerb, want.Verb},
+	} {
 		if t.text == "" {
 			continue
 		}

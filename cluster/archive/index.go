@@ -157,7 +157,8 @@ func openIndex(path string) (*index, segment, error) {
 	b = b[16:]
 	s.count, s.first = x.eventCount, binary.BigEndian.Uint64(b)
 	s.previous, s.last = hex.EncodeToString(b[8:40]), hex.EncodeToString(b[40:72])
-	s.from, s.until, s.size = int64(binary.BigEndian.Uint64(b[72:])), int64(binary.BigEndian.Uint64(b[80:])), int64(binary.BigEndian.Uint64(b[88:]))
+	s.from, s.until, s.size =
+		int64(binary.BigEndian.Uint64(b[72:])), int64(binary.BigEndian.Uint64(b[80:])), int64(binary.BigEndian.Uint64(b[88:]))
 	info, err := f.Stat()
 	end := x.listsOffset + int64(x.listsSize)
 	if err != nil || info.Size() != end && info.Size() != end+crc32.Size {

@@ -34,7 +34,8 @@ func ParseCheckpoint(data []byte) (Checkpoint, error) {
 		return Checkpoint{}, fmt.Errorf("invalid checkpoint: %w", err)
 	}
 	previous := hex.EncodeToString(data[len(magic)+8 : headerSize])
-	if rest.Len() > 0 || event.Seq != binary.BigEndian.Uint64(data[len(magic):]) || model.VerifyAudit(previous, []model.Audit{event.Audit}) != nil {
+	if rest.Len() > 0 || event.Seq != binary.BigEndian.Uint64(data[len(magic):]) ||
+		model.VerifyAudit(previous, []model.Audit{event.Audit}) != nil {
 		return Checkpoint{}, errors.New("invalid checkpoint: it was altered")
 	}
 	return Checkpoint{event.Audit, data}, nil

@@ -34,7 +34,10 @@ func TestExpire(t *testing.T) {
 	require.Zero(t, expire(math.MaxInt64, eventsPerSegment), "the state still holds one row of the file")
 	require.Equal(t, 1, expire(last.At+1, total))
 
-	want := model.AuditReport{Rows: total - eventsPerSegment, First: eventsPerSegment + 1, Last: total, Hash: all[total-1].Hash, Expired: eventsPerSegment, ExpiredAt: last.At}
+	want := model.AuditReport{
+		Rows: total - eventsPerSegment, First: eventsPerSegment + 1, Last: total, Hash: all[total-1].Hash,
+		Expired: eventsPerSegment, ExpiredAt: last.At,
+	}
 	verify := func(t *testing.T, dir string) model.AuditReport {
 		report, err := archive.Verify(dir)
 		require.NoError(t, err)

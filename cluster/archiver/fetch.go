@@ -72,7 +72,8 @@ func (a *Archiver) skipGap(oldest uint64, before string) {
 	if seq+1 >= oldest {
 		return
 	}
-	a.cfg.Log.Warn("no server has these old audit events; the archive of this server skips them", "log", a.folder, "from", seq+1, "to", oldest-1)
+	a.cfg.Log.Warn("no server has these old audit events; the archive of this server skips them",
+		"log", a.folder, "from", seq+1, "to", oldest-1)
 	if err := a.Archive.Skip(oldest-1, before); err != nil {
 		a.cfg.Log.Error("the archive cannot skip missing audit events", "log", a.folder, "error", err)
 	}
@@ -97,7 +98,8 @@ func (a *Archiver) fetch(until uint64, required bool) (moved bool, retryIn time.
 			continue
 		}
 		if err := a.appendFetched(got.events[:indexAfter(got.events, until-1)]); err != nil {
-			a.cfg.Log.Error("the audit events of another server do not continue this archive; they are ignored", "log", a.folder, "peer", id, "after", seq, "error", err)
+			a.cfg.Log.Error("the audit events of another server do not continue this archive; they are ignored",
+				"log", a.folder, "peer", id, "after", seq, "error", err)
 			continue
 		}
 		return true, 0
@@ -186,7 +188,9 @@ func (a *Archiver) Respond(newest func(after uint64, limit int) []model.Written,
 
 // EncodeResponse encodes, in at most size bytes, the events after the sequence number in a peer's request. It reads them from the archive,
 // or else from newest; both may be nil. It returns nil for a malformed request.
-func EncodeResponse(stored *archive.Archive, newest func(after uint64, limit int) []model.Written, request []byte, size int) ([]byte, error) {
+func EncodeResponse(
+	stored *archive.Archive, newest func(after uint64, limit int) []model.Written, request []byte, size int,
+) ([]byte, error) {
 	seq, used := binary.Uvarint(request)
 	if used <= 0 {
 		return nil, nil

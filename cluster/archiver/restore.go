@@ -120,7 +120,8 @@ func (a *Archiver) discardStaged() error {
 func (a *Archiver) enterEpoch(at *fsm.State) error {
 	adopted, err := a.adoptStaged(at.Epoch())
 	if err != nil { // archiving must continue; Verify reports the resulting gap
-		a.cfg.Log.Error("the archive of the restored backup cannot be used", "log", a.folder, "error", err, "folder", a.stagedDir(at.Epoch()))
+		a.cfg.Log.Error("the archive of the restored backup cannot be used", "log", a.folder,
+			"error", err, "folder", a.stagedDir(at.Epoch()))
 	}
 	state := a.logOf(at)
 	if err := a.truncateDiverged(state); err != nil {
@@ -153,6 +154,7 @@ func (a *Archiver) adoptStaged(epoch string) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	a.cfg.Log.Warn("the archive of the restored backup is in use; the previous archive is set aside", "log", a.folder, "rows", head, "previous", aside)
+	a.cfg.Log.Warn("the archive of the restored backup is in use; the previous archive is set aside",
+		"log", a.folder, "rows", head, "previous", aside)
 	return true, nil
 }

@@ -235,7 +235,12 @@ func (c *Cluster) TryStart(m *Member, expect int, seeds []string) error {
 		SnapshotThreshold: c.options.SnapshotThreshold, TrailingLogs: c.options.TrailingLogs,
 		Hooks: cluster.Hooks{
 			Wall: m.wall, Stores: stores,
-			Network: &cluster.Network{Listener: m.port, Dial: m.port.dial, Raft: c.raftTransport(m), Gossip: m.port.gossip(m.gossipIP(), gossipPort)},
+			Network: &cluster.Network{
+				Listener: m.port,
+				Dial:     m.port.dial,
+				Raft:     c.raftTransport(m),
+				Gossip:   m.port.gossip(m.gossipIP(), gossipPort),
+			},
 			Raft: func(r *raft.Config) {
 				if c.options.CommitTimeout > 0 {
 					r.CommitTimeout = c.options.CommitTimeout

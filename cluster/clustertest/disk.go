@@ -204,7 +204,9 @@ type snapshotView struct {
 	view *view
 }
 
-func (s *snapshotView) Create(version raft.SnapshotVersion, index, term uint64, servers raft.Configuration, serversIndex uint64, t raft.Transport) (raft.SnapshotSink, error) {
+func (s *snapshotView) Create(
+	version raft.SnapshotVersion, index, term uint64, servers raft.Configuration, serversIndex uint64, t raft.Transport,
+) (raft.SnapshotSink, error) {
 	sink, err := s.SnapshotStore.Create(version, index, term, servers, serversIndex, t)
 	return &sinkView{sink, s.view}, err
 }

@@ -125,7 +125,8 @@ func TestDiskFull_WaitsForSpaceToWriteVote(t *testing.T) {
 					time.Sleep(time.Second)
 				}
 				for i := range 5 {
-					_, err := otherMembers(c, leader)[i%2].Node().Propose(contextWithTimeout(t, 5*time.Second), putFlagProposal(t, fmt.Sprint("k", i)))
+					_, err := otherMembers(c, leader)[i%2].Node().Propose(contextWithTimeout(t, 5*time.Second),
+						putFlagProposal(t, fmt.Sprint("k", i)))
 					if victims == 1 {
 						require.NoError(t, err, "the others have space")
 					} else {

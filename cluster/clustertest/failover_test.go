@@ -25,7 +25,8 @@ func TestFailover_Latency(t *testing.T) {
 			leader := c.WaitLeader()
 			c.Isolate(leader)
 			start := time.Now()
-			_, err := otherMembers(c, leader)[i%2].Node().Propose(contextWithTimeout(t, 10*time.Second), putFlagProposal(t, fmt.Sprint("f", i)))
+			_, err := otherMembers(c, leader)[i%2].Node().Propose(contextWithTimeout(t, 10*time.Second),
+				putFlagProposal(t, fmt.Sprint("f", i)))
 			require.NoError(t, err)
 			took = append(took, time.Since(start))
 			c.Network.Heal()

@@ -30,7 +30,8 @@ func newProposal(t testing.TB, c fsm.Command) *fsm.Proposal {
 
 // putFlagProposal returns a proposal that creates a small flag.
 func putFlagProposal(t testing.TB, key string) *fsm.Proposal {
-	f, err := evaluator.DecodeFlag([]byte(`{"key":"` + key + `","type":"boolean","variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off","default":{"variant":"on"}}`))
+	f, err := evaluator.DecodeFlag([]byte(`{"key":"` + key +
+		`","type":"boolean","variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off","default":{"variant":"on"}}`))
 	require.NoError(t, err)
 	return newProposal(t, fsm.PutFlag{Scope: dev, Flag: f})
 }

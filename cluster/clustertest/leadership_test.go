@@ -17,16 +17,20 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-// startWithApplyHook starts a cluster, makes the leader write, and calls do as soon as the leader has applied the write, just before it announces
-// the commit to its followers.
-func startWithApplyHook(t *testing.T, nodes int, do func(c *clustertest.Cluster, leader *clustertest.Member)) (*clustertest.Cluster, *clustertest.Member) {
+// startWithApplyHook starts a cluster, makes the leader write, and calls do as soon as the leader has applied the write, just before it
+// announces the commit to its followers.
+func startWithApplyHook(
+	t *testing.T, nodes int, do func(c *clustertest.Cluster, leader *clustertest.Member),
+) (*clustertest.Cluster, *clustertest.Member) {
 	var c *clustertest.Cluster
 	var armed atomic.Pointer[clustertest.Member]
-	c = clustertest.Start(t, clustertest.Options{Nodes: nodes, Logger: testLogger(), Around: func(m *clustertest.Member, p clustertest.Point, l *raft.Log) {
-		if p == clustertest.HasApplied && l.Type == raft.LogCommand && armed.CompareAndSwap(m, nil) {
-			do(c, m)
-		}
-	}})
+	c = clustertest.Start(t, clustertest.Options{
+		Nodes: nodes, Logger: testLogger(), Around: func(m *clustertest.Member, p clustertest.Point, l *raft.Log) {
+			if p == clustertest.HasApplied && l.Type == raft.LogCommand && armed.CompareAndSwap(m, nil) {
+				do(c, m)
+			}
+		},
+	})
 	leader := c.WaitLeader()
 	c.WaitQuiet()
 	time.Sleep(5 * time.Second)
@@ -55,7 +59,9 @@ func TestLeader_EstablishesTermWhileMemberIsPartitioned(t *testing.T) {
 	for round := range 4 {
 		t.Run(fmt.Sprint(round), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c, leader := startWithApplyHook(t, 3, func(c *clustertest.Cluster, leader *clustertest.Member) { c.Isolate(otherMembers(c, leader)[round%2]) })
+				c, leader := startWithApplyHook(t, 3, func(c *clustertest.Cluster, leader *clustertest.Member) {
+					c.Isolate(otherMembers(c, leader)[round%2])
+				})
 				start := time.Now()
 				for _, next := range []*clustertest.Member{otherMembers(c, leader)[1-round%2], leader} {
 					require.NoError(t, c.Leader().Node().Transfer(contextWithTimeout(t, 10*time.Second), next.Name))
@@ -92,7 +98,10 @@ func TestRemove_UncommittedRemovalKeepsServer(t *testing.T) {
 // A write commits, and its leader crashes before responding. The next leader rejects the retry, which must not be reported as if the write
 // had not happened.
 func TestPropose_RejectedRetryReportsUnknownOutcome(t *testing.T) {
-	token := fsm.CreateToken{ID: strings.Repeat("a", 12), Digest: strings.Repeat("0", 64), Grant: model.Grant{Tenant: dev.Tenant, Kind: model.TokenAdmin, Role: model.RoleAdmin, Owner: "ada"}}
+	token := fsm.CreateToken{
+		ID: strings.Repeat("a", 12), Digest: strings.Repeat("0", 64),
+		Grant: model.Grant{Tenant: dev.Tenant, Kind: model.TokenAdmin, Role: model.RoleAdmin, Owner: "ada"},
+	}
 	for name, reject := range map[string]func(t *testing.T, rest []*clustertest.Member) *fsm.Proposal{
 		"for want of space": func(t *testing.T, rest []*clustertest.Member) *fsm.Proposal {
 			for _, m := range rest {
@@ -114,11 +123,13 @@ func TestPropose_RejectedRetryReportsUnknownOutcome(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				var c *clustertest.Cluster
 				var armed atomic.Pointer[clustertest.Member]
-				c = clustertest.Start(t, clustertest.Options{Logger: testLogger(), Around: func(m *clustertest.Member, p clustertest.Point, l *raft.Log) {
-					if p == clustertest.HasApplied && l.Type == raft.LogCommand && armed.CompareAndSwap(m, nil) {
-						c.Crash(m)
-					}
-				}})
+				c = clustertest.Start(t, clustertest.Options{
+					Logger: testLogger(), Around: func(m *clustertest.Member, p clustertest.Point, l *raft.Log) {
+						if p == clustertest.HasApplied && l.Type == raft.LogCommand && armed.CompareAndSwap(m, nil) {
+							c.Crash(m)
+						}
+					},
+				})
 				leader := c.WaitLeader()
 				c.WaitQuiet()
 				rest := otherMembers(c, leader)
@@ -146,16 +157,19 @@ func TestReadIndex_IgnoresDelayedResponses(t *testing.T) {
 func readWithDelayedResponses(t *testing.T) (overlapped bool) {
 	synctest.Test(t, func(t *testing.T) {
 		var armed atomic.Pointer[clustertest.Member]
-		c := clustertest.Start(t, clustertest.Options{Logger: testLogger(), Around: func(m *clustertest.Member, p clustertest.Point, _ *raft.Log) {
-			if p == clustertest.Appending && armed.CompareAndSwap(m, nil) {
-				time.Sleep(920 * time.Millisecond)
-			}
-		}})
+		c := clustertest.Start(t, clustertest.Options{
+			Logger: testLogger(), Around: func(m *clustertest.Member, p clustertest.Point, _ *raft.Log) {
+				if p == clustertest.Appending && armed.CompareAndSwap(m, nil) {
+					time.Sleep(920 * time.Millisecond)
+				}
+			},
+		})
 		leader := c.WaitLeader()
 		c.WaitQuiet()
 		time.Sleep(3 * time.Second)
 		rest := otherMembers(c, leader)
-		for i, late := range []time.Duration{time.Second, 900 * time.Millisecond} { // the second delay preserves its lease; the first delivers the stale confirmation
+		// the second delay preserves its lease; the first delivers the stale confirmation
+		for i, late := range []time.Duration{time.Second, 900 * time.Millisecond} {
 			c.Network.Set(rest[i].Name, leader.Name, clustertest.Fault{Delay: late})
 		}
 		time.Sleep(40 * time.Millisecond) // let the followers respond to heartbeats

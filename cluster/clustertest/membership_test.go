@@ -39,7 +39,9 @@ func knownServerIDs(by *clustertest.Member, voters bool) (ids []string) {
 
 func TestJoin_PromotesNonVoterAfterCatchUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.Start(t, clustertest.Options{Logger: testLogger(), PromoteAfter: 5 * time.Second, SnapshotThreshold: 50, TrailingLogs: 10})
+		c := clustertest.Start(t, clustertest.Options{
+			Logger: testLogger(), PromoteAfter: 5 * time.Second, SnapshotThreshold: 50, TrailingLogs: 10,
+		})
 		leader := c.WaitLeader()
 		for i := range 120 {
 			_, err := leader.Node().Propose(t.Context(), putFlagProposal(t, "k"+string(rune('a'+i%26))+string(rune('a'+i/26))))
@@ -64,11 +66,14 @@ func TestJoin_RetriesAfterUncommittedAdmission(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var c *clustertest.Cluster
 		var armed atomic.Pointer[clustertest.Member]
-		c = clustertest.Start(t, clustertest.Options{Logger: testLogger(), Around: func(m *clustertest.Member, p clustertest.Point, l *raft.Log) {
-			if p == clustertest.Appended && l.Type == raft.LogConfiguration && armed.CompareAndSwap(m, nil) {
-				c.Network.Partition(c.Names(), []string{otherMembers(c, m)[0].Name, otherMembers(c, m)[1].Name}, []string{m.Name, otherMembers(c, m)[2].Name})
-			}
-		}})
+		c = clustertest.Start(t, clustertest.Options{
+			Logger: testLogger(), Around: func(m *clustertest.Member, p clustertest.Point, l *raft.Log) {
+				if p == clustertest.Appended && l.Type == raft.LogConfiguration && armed.CompareAndSwap(m, nil) {
+					c.Network.Partition(c.Names(), []string{otherMembers(c, m)[0].Name, otherMembers(c, m)[1].Name},
+						[]string{m.Name, otherMembers(c, m)[2].Name})
+				}
+			},
+		})
 		leader := c.WaitLeader()
 		c.WaitQuiet()
 		armed.Store(leader)
@@ -403,7 +408,9 @@ func TestMembership_ReplacesServerOfSameName(t *testing.T) {
 				m := c.Add()
 				m.Name = old.Name
 				require.NoError(t, c.TryStart(m, 0, c.Seeds()))
-				c.Wait("it votes", 30*time.Second, func() bool { return slices.Contains(knownServerIDs(c.WaitLeader(), true), m.Node().Status().NodeID) })
+				c.Wait("it votes", 30*time.Second, func() bool {
+					return slices.Contains(knownServerIDs(c.WaitLeader(), true), m.Node().Status().NodeID)
+				})
 				voters := knownServerIDs(c.WaitLeader(), true)
 				require.Equal(t, up, slices.Contains(voters, id))
 				require.Equal(t, map[bool]int{false: 3, true: 4}[up], len(voters))

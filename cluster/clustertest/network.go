@@ -56,8 +56,15 @@ type Network struct {
 
 // NewNetwork returns a network without faults. seed determines which messages are lost.
 func NewNetwork(seed uint64) *Network {
-	return &Network{random: rand.New(rand.NewPCG(seed, 1)), faults: map[edge]Fault{}, paused: map[string]chan struct{}{}, changed: make(chan struct{}),
-		ports: map[string]*port{}, gossips: map[string]*Lossy{}, timeout: time.Second}
+	return &Network{
+		random:  rand.New(rand.NewPCG(seed, 1)),
+		faults:  map[edge]Fault{},
+		paused:  map[string]chan struct{}{},
+		changed: make(chan struct{}),
+		ports:   map[string]*port{},
+		gossips: map[string]*Lossy{},
+		timeout: time.Second,
+	}
 }
 
 // Set puts a fault on one direction.
@@ -221,7 +228,14 @@ type port struct {
 
 // open attaches a node under an address.
 func (n *Network) open(name, address string) *port {
-	p := &port{network: n, name: name, address: address, accepted: make(chan net.Conn), closed: make(chan struct{}), conns: map[*stream]struct{}{}}
+	p := &port{
+		network:  n,
+		name:     name,
+		address:  address,
+		accepted: make(chan net.Conn),
+		closed:   make(chan struct{}),
+		conns:    map[*stream]struct{}{},
+	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.ports[address] = p

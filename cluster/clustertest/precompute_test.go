@@ -37,7 +37,8 @@ func servedSegmentSize(m *clustertest.Member, key string) int {
 	return 0
 }
 
-// startWithStagedSegment starts a cluster with the flag "checkout" and a staged segment "staff", and returns the proposal that commits the segment.
+// startWithStagedSegment starts a cluster with the flag "checkout" and a staged segment "staff", and returns the proposal that commits the
+// segment.
 func startWithStagedSegment(t *testing.T) (*clustertest.Cluster, *fsm.Proposal) {
 	c := clustertest.Start(t, clustertest.Options{Logger: testLogger()})
 	leader := c.WaitLeader()

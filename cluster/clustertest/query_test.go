@@ -23,7 +23,9 @@ func TestQueryServers_NamesMissingServers(t *testing.T) {
 		long := func(name string) []byte { return bytes.Repeat([]byte("to "+name), 2_500_000/(3+len(name))) } // three peer messages
 		for _, m := range c.Members() {
 			own := name(m)
-			m.Node().HandleQuery("echo", func(_ context.Context, request []byte) ([]byte, error) { return append([]byte(own), request...), nil })
+			m.Node().HandleQuery("echo", func(_ context.Context, request []byte) ([]byte, error) {
+				return append([]byte(own), request...), nil
+			})
 			m.Node().HandleQuery("long", func(context.Context, []byte) ([]byte, error) { return long(own), nil })
 		}
 		far.Node().HandleQuery("fail", func(context.Context, []byte) ([]byte, error) { return nil, errors.New("is busy") })
@@ -41,7 +43,9 @@ func TestQueryServers_NamesMissingServers(t *testing.T) {
 
 		c.Crash(far)
 		responses, missing = leader.Node().QueryServers(t.Context(), "echo", []byte("\x00!"))
-		require.Equal(t, map[string][]byte{name(leader): []byte(name(leader) + "\x00!"), name(near): []byte(name(near) + "\x00!")}, responses)
+		require.Equal(t, map[string][]byte{
+			name(leader): []byte(name(leader) + "\x00!"), name(near): []byte(name(near) + "\x00!"),
+		}, responses)
 		require.Equal(t, map[string]string{farName: "does not respond"}, missing)
 
 		time.Sleep(20 * time.Second) // gossip declares it dead

@@ -11,8 +11,8 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-// startWithUncommittedRestore makes a leader restore a backup during a write, and isolates it before the backup is replicated. The followers have the
-// write. It returns the cluster, that leader and the write's error.
+// startWithUncommittedRestore makes a leader restore a backup during a write, and isolates it before the backup is replicated. The
+// followers have the write. It returns the cluster, that leader and the write's error.
 func startWithUncommittedRestore(t *testing.T) (*clustertest.Cluster, *clustertest.Member, error) {
 	c := clustertest.Start(t, clustertest.Options{Logger: testLogger()})
 	leader := c.WaitLeader()
@@ -21,7 +21,8 @@ func startWithUncommittedRestore(t *testing.T) (*clustertest.Cluster, *clusterte
 	_, backup, err := leader.Node().Backup()
 	require.NoError(t, err)
 	for _, m := range otherMembers(c, leader) {
-		c.Network.Set(m.Name, leader.Name, clustertest.Fault{Delay: 100 * time.Millisecond}) // the followers store the write, but their acknowledgement is delayed
+		// the followers store the write, but their acknowledgement is delayed
+		c.Network.Set(m.Name, leader.Name, clustertest.Fault{Delay: 100 * time.Millisecond})
 	}
 	written, restored := make(chan error, 1), make(chan error, 1)
 	write := putFlagProposal(t, "written")

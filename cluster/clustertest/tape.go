@@ -79,7 +79,9 @@ func (t *Tape) record(member string, last uint64, logs []*raft.Log, after *fsm.S
 		// Skipped indexes are Raft's internal entries, so no other node may have applied a command there.
 		for i := last + 1; last > 0 && i < l.Index; i++ {
 			if other, known := t.entries[i]; known {
-				t.conflicts = append(t.conflicts, fmt.Sprintf("%s has no entry for the state machine at index %d, where another node applied one of term %d", member, i, other.Term))
+				t.conflicts = append(t.conflicts,
+					fmt.Sprintf("%s has no entry for the state machine at index %d, where another node applied one of term %d",
+						member, i, other.Term))
 			}
 		}
 		last = l.Index
@@ -94,8 +96,9 @@ func (t *Tape) record(member string, last uint64, logs []*raft.Log, after *fsm.S
 		case !known:
 			t.entries[l.Index] = a
 		case first.Term != a.Term || !bytes.Equal(first.Data, a.Data):
-			t.conflicts = append(t.conflicts, fmt.Sprintf("%s applied an entry of term %d at index %d, where another node applied a different one of term %d",
-				member, a.Term, a.Index, first.Term))
+			t.conflicts = append(t.conflicts,
+				fmt.Sprintf("%s applied an entry of term %d at index %d, where another node applied a different one of term %d",
+					member, a.Term, a.Index, first.Term))
 		}
 	}
 	if after.Index() == logs[len(logs)-1].Index {

@@ -61,22 +61,30 @@ func (t *FaultTransport) AppendEntriesPipeline(raft.ServerID, raft.ServerAddress
 }
 
 // AppendEntries implements raft.Transport.
-func (t *FaultTransport) AppendEntries(id raft.ServerID, target raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+func (t *FaultTransport) AppendEntries(
+	id raft.ServerID, target raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
+) error {
 	return call(t, id, target, req, nil, resp)
 }
 
 // RequestVote implements raft.Transport.
-func (t *FaultTransport) RequestVote(id raft.ServerID, target raft.ServerAddress, req *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
+func (t *FaultTransport) RequestVote(
+	id raft.ServerID, target raft.ServerAddress, req *raft.RequestVoteRequest, resp *raft.RequestVoteResponse,
+) error {
 	return call(t, id, target, req, nil, resp)
 }
 
 // RequestPreVote implements raft.WithPreVote.
-func (t *FaultTransport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, req *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
+func (t *FaultTransport) RequestPreVote(
+	id raft.ServerID, target raft.ServerAddress, req *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse,
+) error {
 	return call(t, id, target, req, nil, resp)
 }
 
 // TimeoutNow implements raft.Transport: leadership transfer.
-func (t *FaultTransport) TimeoutNow(id raft.ServerID, target raft.ServerAddress, req *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse) error {
+func (t *FaultTransport) TimeoutNow(
+	id raft.ServerID, target raft.ServerAddress, req *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse,
+) error {
 	return call(t, id, target, req, nil, resp)
 }
 
@@ -85,7 +93,9 @@ func (t *FaultTransport) TimeoutNow(id raft.ServerID, target raft.ServerAddress,
 const installTime = 20 * time.Millisecond
 
 // InstallSnapshot implements raft.Transport. A Fault may truncate the snapshot.
-func (t *FaultTransport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, req *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
+func (t *FaultTransport) InstallSnapshot(
+	id raft.ServerID, target raft.ServerAddress, req *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader,
+) error {
 	content, err := io.ReadAll(data)
 	if err != nil {
 		return err

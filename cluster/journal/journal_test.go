@@ -164,7 +164,10 @@ func TestForget_DeletesOldFilesWithoutRecopying(t *testing.T) {
 
 func TestJournal_WarnsOnceWhenNearlyFull(t *testing.T) {
 	var log bytes.Buffer
-	j, err := journal.Open(journal.Config{Dir: t.TempDir(), Server: "a", Room: 1000, Every: time.Hour, Log: slog.New(slog.NewTextHandler(&log, nil)), Peers: func() []string { return nil }})
+	j, err := journal.Open(journal.Config{
+		Dir: t.TempDir(), Server: "a", Room: 1000, Every: time.Hour, Log: slog.New(slog.NewTextHandler(&log, nil)),
+		Peers: func() []string { return nil },
+	})
 	require.NoError(t, err)
 	defer func() { require.NoError(t, j.Close()) }()
 	for _, step := range []struct{ bytes, warnings int }{{700, 0}, {150, 1}, {50, 1}} {
@@ -175,7 +178,9 @@ func TestJournal_WarnsOnceWhenNearlyFull(t *testing.T) {
 }
 
 func TestAppend_FailsWhenFull(t *testing.T) {
-	j, err := journal.Open(journal.Config{Dir: t.TempDir(), Server: "a", Room: 10, Log: slog.New(slog.DiscardHandler), Peers: func() []string { return nil }})
+	j, err := journal.Open(journal.Config{
+		Dir: t.TempDir(), Server: "a", Room: 10, Log: slog.New(slog.DiscardHandler), Peers: func() []string { return nil },
+	})
 	require.NoError(t, err)
 	require.ErrorContains(t, j.Append(make([]byte, journal.MaxRecords+1)), "exceeds the journal's limit")
 	require.NoError(t, j.Append([]byte("12345678")))

@@ -73,7 +73,8 @@ func (k *Keys) config() *tls.Config {
 				return errKeyMismatch
 			}
 			for _, known := range *k.identities.Load() {
-				if own, ok := known.PrivateKey.(ed25519.PrivateKey); ok && own.Public().(ed25519.PublicKey).Equal(c.PeerCertificates[0].PublicKey) {
+				if own, ok := known.PrivateKey.(ed25519.PrivateKey); ok &&
+					own.Public().(ed25519.PublicKey).Equal(c.PeerCertificates[0].PublicKey) {
 					return nil
 				}
 			}

@@ -198,7 +198,8 @@ func (p *Port) acceptHandshake(conn net.Conn) (byte, error) {
 	}
 	// A rejected server also gets a response, so that it can log the reason.
 	reason := p.checkHello(theirs)
-	if err := writeHello(conn, nil, hello{Cluster: p.cfg.Cluster, ClusterID: p.cfg.ClusterID(), From: p.cfg.ServerID, Rejection: reason}); err != nil {
+	if err := writeHello(conn, nil,
+		hello{Cluster: p.cfg.Cluster, ClusterID: p.cfg.ClusterID(), From: p.cfg.ServerID, Rejection: reason}); err != nil {
 		return 0, err
 	}
 	if reason != "" {
@@ -214,11 +215,15 @@ func (p *Port) checkHello(peer hello) string {
 	own := p.cfg.ClusterID()
 	switch {
 	case peer.Cluster != p.cfg.Cluster:
-		return fmt.Sprintf("server %s is in a cluster named %q, this one is in %q; check --join and the cluster names", peer.From, peer.Cluster, p.cfg.Cluster)
+		return fmt.Sprintf("server %s is in a cluster named %q, this one is in %q; check --join and the cluster names",
+			peer.From, peer.Cluster, p.cfg.Cluster)
 	case own != "" && peer.ClusterID != "" && peer.ClusterID != own:
-		return fmt.Sprintf("server %s belongs to cluster %s, this server to cluster %s: clusters cannot be merged; check --join and the addresses", peer.From, peer.ClusterID, own)
+		return fmt.Sprintf(
+			"server %s belongs to cluster %s, this server to cluster %s: clusters cannot be merged; check --join and the addresses",
+			peer.From, peer.ClusterID, own)
 	case peer.To != "" && peer.To != p.cfg.ServerID:
-		return fmt.Sprintf("server %s tried to reach server %s, but this address belongs to server %s now", peer.From, peer.To, p.cfg.ServerID)
+		return fmt.Sprintf("server %s tried to reach server %s, but this address belongs to server %s now",
+			peer.From, peer.To, p.cfg.ServerID)
 	}
 	return ""
 }

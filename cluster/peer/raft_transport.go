@@ -57,7 +57,8 @@ type Transport struct {
 // NewTransport wraps inner. heard is called for each incoming AppendEntries request.
 func NewTransport(inner RaftTransport, heard func(*raft.AppendEntriesRequest)) *Transport {
 	t := &Transport{RaftTransport: inner, consumer: make(chan raft.RPC), onAppendEntries: heard,
-		followers: map[raft.ServerID]followerProgress{}, waiters: contactWaiters{waiting: map[raft.ServerID]chan struct{}{}}, Behind: func() {}, Followed: func() {}, Installed: func() {}, stop: make(chan struct{}), done: make(chan struct{})}
+		followers: map[raft.ServerID]followerProgress{}, waiters: contactWaiters{waiting: map[raft.ServerID]chan struct{}{}},
+		Behind: func() {}, Followed: func() {}, Installed: func() {}, stop: make(chan struct{}), done: make(chan struct{})}
 	go t.relay()
 	return t
 }
@@ -186,7 +187,9 @@ func (t *Transport) SetHeartbeatHandler(fastPath func(raft.RPC)) {
 func (t *Transport) Consumer() <-chan raft.RPC { return t.consumer }
 
 // AppendEntries sends a request with the latest commit index, and records the follower's progress.
-func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+func (t *Transport) AppendEntries(
+	id raft.ServerID, target raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
+) error {
 	if t.closed() {
 		return raft.ErrTransportShutdown
 	}
@@ -216,7 +219,9 @@ func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, r
 
 // RequestVote and RequestPreVote fail once the transport is closed. A node that was isolated because of a hung disk must not be elected,
 // and Raft's transport would still dial after its Close.
-func (t *Transport) RequestVote(id raft.ServerID, target raft.ServerAddress, req *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
+func (t *Transport) RequestVote(
+	id raft.ServerID, target raft.ServerAddress, req *raft.RequestVoteRequest, resp *raft.RequestVoteResponse,
+) error {
 	if t.closed() {
 		return raft.ErrTransportShutdown
 	}
@@ -224,7 +229,9 @@ func (t *Transport) RequestVote(id raft.ServerID, target raft.ServerAddress, req
 }
 
 // RequestPreVote is like RequestVote.
-func (t *Transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, req *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
+func (t *Transport) RequestPreVote(
+	id raft.ServerID, target raft.ServerAddress, req *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse,
+) error {
 	if t.closed() {
 		return raft.ErrTransportShutdown
 	}

@@ -14,7 +14,9 @@ const (
 
 // AppendEntries retries an RPC to an unreachable server. Raft's own exponential backoff grows to ten seconds, so a returning server would
 // get no entries for about as long as it was down. The backoff here is short, and ends as soon as the server is seen again.
-func (r retryingTransport) AppendEntries(id raft.ServerID, target raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+func (r retryingTransport) AppendEntries(
+	id raft.ServerID, target raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
+) error {
 	t := r.transport
 	pause := initialBackoff
 	for began := time.Now(); ; {

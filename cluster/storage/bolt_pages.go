@@ -53,7 +53,8 @@ func checkPages(path string, each func(bucket string, key, value []byte) error) 
 	if err != nil {
 		return err
 	}
-	lock, err := bbolt.Open(path, 0o600, &bbolt.Options{ReadOnly: true, Timeout: time.Second}) // a read-only open takes the lock without walking the pages
+	// a read-only open takes the lock without walking the pages
+	lock, err := bbolt.Open(path, 0o600, &bbolt.Options{ReadOnly: true, Timeout: time.Second})
 	if err != nil {
 		return err
 	}
@@ -114,13 +115,15 @@ func (p *pageChecker) readMeta() (newest metaPage, err error) {
 		}
 		m, sum := b[pageHeader:], fnv.New64a()
 		sum.Write(m[:56])
-		if binary.NativeEndian.Uint64(b) != i || binary.NativeEndian.Uint16(b[8:]) != pageMeta || binary.NativeEndian.Uint32(m) != metaMagic ||
+		if binary.NativeEndian.Uint64(b) != i || binary.NativeEndian.Uint16(b[8:]) != pageMeta ||
+			binary.NativeEndian.Uint32(m) != metaMagic ||
 			binary.NativeEndian.Uint32(m[4:]) != metaVersion || binary.NativeEndian.Uint64(m[56:]) != sum.Sum64() {
 			return newest, fmt.Errorf("page %d: %w", i, ErrChecksum)
 		}
 		u := func(at int) uint64 { return binary.NativeEndian.Uint64(m[at:]) }
 		p.size = uint64(binary.NativeEndian.Uint32(m[8:]))
-		if m := (metaPage{root: u(16), freelist: u(32), end: u(metaEndOffset), transaction: u(48)}); i == 0 || m.transaction > newest.transaction {
+		if m := (metaPage{root: u(16), freelist: u(32), end: u(metaEndOffset), transaction: u(48)}); i == 0 ||
+			m.transaction > newest.transaction {
 			newest = m
 		}
 	}
@@ -186,7 +189,9 @@ func (p *pageChecker) checkTree(id uint64, low, high []byte, leaf func(key, valu
 }
 
 // checkElements checks a page's elements and descendants, and returns the number of bytes that the page uses.
-func (p *pageChecker) checkElements(id uint64, b []byte, low, high []byte, leaf func(key, value []byte, flags uint32) error) (uint64, error) {
+func (p *pageChecker) checkElements(
+	id uint64, b []byte, low, high []byte, leaf func(key, value []byte, flags uint32) error,
+) (uint64, error) {
 	if len(b) < pageHeader {
 		return 0, fmt.Errorf("page %d ends within its header", id)
 	}

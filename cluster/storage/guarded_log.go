@@ -95,7 +95,10 @@ func (l *GuardedLog) writeTerm(do func() error) error {
 	if err == nil || l.End == nil || errors.Is(err, errStoreClosed) {
 		return err
 	}
-	l.Fail(&ExitError{Code: ExitDisk, Detail: fmt.Sprintf("a term or a vote cannot be written (%v); check the disk of the data directory, then start again", err)})
+	l.Fail(&ExitError{
+		Code:   ExitDisk,
+		Detail: fmt.Sprintf("a term or a vote cannot be written (%v); check the disk of the data directory, then start again", err),
+	})
 	l.Isolate()
 	l.End()
 	return err
@@ -105,7 +108,11 @@ func (l *GuardedLog) writeTerm(do func() error) error {
 func (l *GuardedLog) writeWatched(op string, do func() error) error {
 	start := time.Now()
 	watched := startWatchdog(func() {
-		l.Fail(&ExitError{Code: ExitDisk, Detail: fmt.Sprintf("the disk hangs: %s takes longer than %s; check the disk of the data directory, then start again", op, hangAfter)})
+		l.Fail(&ExitError{
+			Code: ExitDisk,
+			Detail: fmt.Sprintf("the disk hangs: %s takes longer than %s; check the disk of the data directory, then start again",
+				op, hangAfter),
+		})
 		l.Isolate()
 	})
 	err := do()
@@ -146,7 +153,12 @@ func (l *GuardedLog) recordFailure(op string, err error) {
 	l.failedAt = time.Now()
 	l.mu.Unlock()
 	if again {
-		l.Fail(&ExitError{Code: ExitDisk, Detail: fmt.Sprintf("the log cannot be written (%s: %v), twice within a minute; check the disk of the data directory, then start again", op, err)})
+		l.Fail(&ExitError{
+			Code: ExitDisk,
+			Detail: fmt.Sprintf(
+				"the log cannot be written (%s: %v), twice within a minute; check the disk of the data directory, then start again",
+				op, err),
+		})
 		l.Isolate()
 	}
 }
@@ -189,7 +201,10 @@ func (l *GuardedLog) GetLog(index uint64, log *raft.Log) error {
 	case index <= l.Covered():
 		return raft.ErrLogNotFound
 	}
-	l.Fail(&ExitError{Code: ExitDisk, Detail: err.Error() + "; restart the server: it quarantines the data and copies it from the other servers"})
+	l.Fail(&ExitError{
+		Code:   ExitDisk,
+		Detail: err.Error() + "; restart the server: it quarantines the data and copies it from the other servers",
+	})
 	l.Isolate()
 	l.End()
 	return err

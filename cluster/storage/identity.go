@@ -80,7 +80,10 @@ func checkRemoved(files Files) error {
 	case err != nil:
 		return fmt.Errorf("read %s: %w", removedFile, err)
 	}
-	return &ExitError{Code: ExitRemoved, Detail: fmt.Sprintf("server %s was removed from cluster %s at revision %d; %s", t.ServerID, t.ClusterID, t.Revision, again)}
+	return &ExitError{
+		Code:   ExitRemoved,
+		Detail: fmt.Sprintf("server %s was removed from cluster %s at revision %d; %s", t.ServerID, t.ClusterID, t.Revision, again),
+	}
 }
 
 // checkVersion rejects data from a newer release. This release would apply its entries differently, and the replicas would diverge.
@@ -89,7 +92,11 @@ func (id Identity) checkVersion() error {
 		return nil
 	}
 	return &ExitError{Code: ExitUnknownVersion, Detail: fmt.Sprintf(
-		"the data directory was written by a newer release (cluster version %d; this release supports up to %d); start a release that supports cluster version %d", id.StateVersion, fsm.StateVersion, id.StateVersion)}
+		"the data directory was written by a newer release (cluster version %d; this release supports up to %d); start a release that supports cluster version %d",
+		id.StateVersion,
+		fsm.StateVersion,
+		id.StateVersion,
+	)}
 }
 
 // Save writes node.json.

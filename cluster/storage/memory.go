@@ -155,7 +155,9 @@ type memorySnapshots struct {
 	content []byte
 }
 
-func (m *memorySnapshots) Create(version raft.SnapshotVersion, index, term uint64, servers raft.Configuration, serversIndex uint64, _ raft.Transport) (raft.SnapshotSink, error) {
+func (m *memorySnapshots) Create(
+	version raft.SnapshotVersion, index, term uint64, servers raft.Configuration, serversIndex uint64, _ raft.Transport,
+) (raft.SnapshotSink, error) {
 	return &memorySink{store: m, meta: raft.SnapshotMeta{Version: version, ID: fmt.Sprintf("%d-%d", term, index), Index: index, Term: term,
 		Configuration: servers, ConfigurationIndex: serversIndex}}, nil
 }

@@ -12,7 +12,13 @@ func CopyMemoryStores(s *Stores) *Stores {
 	defer snapshots.mu.Unlock()
 	files.mu.Lock()
 	defer files.mu.Unlock()
-	copied := &memoryLog{entries: maps.Clone(log.entries), first: log.first, last: log.last, values: maps.Clone(log.values), numbers: maps.Clone(log.numbers)}
+	copied := &memoryLog{
+		entries: maps.Clone(log.entries),
+		first:   log.first,
+		last:    log.last,
+		values:  maps.Clone(log.values),
+		numbers: maps.Clone(log.numbers),
+	}
 	return &Stores{
 		Log: copied, Stable: copied, Files: &memoryFiles{files: maps.Clone(files.files)},
 		Snapshots: &memorySnapshots{meta: snapshots.meta, content: snapshots.content},

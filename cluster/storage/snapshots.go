@@ -59,7 +59,8 @@ func (s *snapshotStore) List() ([]*raft.SnapshotMeta, error) {
 		if err != nil {
 			return nil, err
 		}
-		if written == nil || string(written) == sum { // the checksum is absent in older releases, and after a crash just before it was written
+		// the checksum is absent in older releases, and after a crash just before it was written
+		if written == nil || string(written) == sum {
 			whole = append(whole, meta)
 		}
 	}
@@ -72,7 +73,9 @@ func (s *snapshotStore) sum(id string) (string, error) {
 }
 
 // Create begins a snapshot.
-func (s *snapshotStore) Create(version raft.SnapshotVersion, index, term uint64, servers raft.Configuration, serversIndex uint64, t raft.Transport) (raft.SnapshotSink, error) {
+func (s *snapshotStore) Create(
+	version raft.SnapshotVersion, index, term uint64, servers raft.Configuration, serversIndex uint64, t raft.Transport,
+) (raft.SnapshotSink, error) {
 	sink, err := s.FileSnapshotStore.Create(version, index, term, servers, serversIndex, t)
 	if err != nil {
 		return nil, err

@@ -147,8 +147,12 @@ func resolveLogKind(dir string, requested LogKind) (LogKind, error) {
 	case !made:
 		return cmp.Or(requested, Bolt), nil
 	case requested != "" && requested != kept:
-		return "", &OtherLogError{fmt.Sprintf("data directory %s keeps its log in %s, not in %s: leave the log store as it is, or take this server out of the cluster "+
-			"(hoist cluster remove %s) and start it with an empty data directory, which it fills from the others", dir, kept, requested, id.ServerID)}
+		return "", &OtherLogError{
+			fmt.Sprintf(
+				"data directory %s keeps its log in %s, not in %s: leave the log store as it is, or take this server out of the cluster "+
+					"(hoist cluster remove %s) and start it with an empty data directory, which it fills from the others",
+				dir, kept, requested, id.ServerID),
+		}
 	default:
 		return kept, nil
 	}

@@ -46,7 +46,8 @@ func openWAL(dir string, size int, logger hclog.Logger) (*walStore, error) {
 	var log *wal.WAL
 	table := &segmentTable{}
 	err := CatchPanic("the log", func() (err error) {
-		log, err = wal.Open(dir, wal.WithLogger(logger), wal.WithSegmentSize(size), wal.WithMetaStore(table), wal.WithSegmentFiler(segment.NewFiler(dir, segmentFiles{walfs.New()})))
+		log, err = wal.Open(dir, wal.WithLogger(logger), wal.WithSegmentSize(size), wal.WithMetaStore(table),
+			wal.WithSegmentFiler(segment.NewFiler(dir, segmentFiles{walfs.New()})))
 		return err
 	})
 	if errors.Is(err, fs.ErrExist) { // a segment file exists that the table does not list

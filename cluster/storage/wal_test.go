@@ -44,8 +44,8 @@ func (l logFiles) writeTo(t require.TestingT, dir string) {
 	}
 }
 
-// withTornWrite simulates a power failure during a write: it returns l with random sectors of the segments taken from after. The segment table stays
-// the old one, because it changes only after the append completes.
+// withTornWrite simulates a power failure during a write: it returns l with random sectors of the segments taken from after. The segment
+// table stays the old one, because it changes only after the append completes.
 func (l logFiles) withTornWrite(after logFiles, random *rand.Rand) logFiles {
 	const sector = 512
 	out := maps.Clone(l)
@@ -176,7 +176,10 @@ func TestWAL_AcknowledgedEntriesSurviveTornAppends(t *testing.T) {
 		m := &logModel{t: t, dir: dir, first: 1, random: rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "seed"), 1))}
 		m.open()
 		defer func() { require.NoError(t, m.log.Close()) }()
-		actions := map[string]func(){"append": m.appendBatch, "crash": m.crashDuringAppend, "reopen": m.reopen, "cut tail": m.truncateTail, "cut head": m.truncateHead, "snapshot": m.installSnapshot}
+		actions := map[string]func(){
+			"append": m.appendBatch, "crash": m.crashDuringAppend, "reopen": m.reopen, "cut tail": m.truncateTail,
+			"cut head": m.truncateHead, "snapshot": m.installSnapshot,
+		}
 		names := []string{"append", "append", "append", "crash", "crash", "reopen", "cut tail", "cut head", "snapshot"}
 		for range rapid.IntRange(1, 15).Draw(t, "steps") {
 			actions[rapid.SampledFrom(names).Draw(t, "action")]()
@@ -202,7 +205,8 @@ func TestWAL_WritableAfterCrashAtSegmentRotation(t *testing.T) {
 		last++
 		require.NoError(t, log.StoreLog(entry(last)))
 		files := readLogFiles(t, dir)
-		full = len(files) > 2 || bytes.Contains(files["00000000000000000001-0000000000000000.wal"], []byte{kindIndex, 0, 0, 0, byte(4 * last), 0, 0, 0, fileHeader, 0, 0, 0})
+		full = len(files) > 2 || bytes.Contains(files["00000000000000000001-0000000000000000.wal"],
+			[]byte{kindIndex, 0, 0, 0, byte(4 * last), 0, 0, 0, fileHeader, 0, 0, 0})
 	}
 	require.NoError(t, log.Close())
 	crashed := readLogFiles(t, dir)

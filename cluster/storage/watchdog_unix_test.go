@@ -19,7 +19,10 @@ import (
 // A process that was frozen, by SIGSTOP or a live migration, must not report a hung disk when it resumes.
 func TestWatchdog_IgnoresStoppedProcess(t *testing.T) {
 	if os.Getenv("HOIST_TEST_WRITES") != "" {
-		s := &GuardedLog{Duration: prometheus.NewHistogramVec(prometheus.HistogramOpts{}, []string{"op"}), Fail: func(err error) { fmt.Println(err) }, Isolate: func() {}}
+		s := &GuardedLog{
+			Duration: prometheus.NewHistogramVec(prometheus.HistogramOpts{}, []string{"op"}),
+			Fail:     func(err error) { fmt.Println(err) }, Isolate: func() {},
+		}
 		fmt.Println("writing")
 		require.NoError(t, s.writeWatched(opSet, func() error { time.Sleep(hangAfter / 2); return nil }))
 		fmt.Println("written")
@@ -27,7 +30,8 @@ func TestWatchdog_IgnoresStoppedProcess(t *testing.T) {
 	}
 	child := exec.Command(os.Args[0], "-test.run", "^"+t.Name()+"$")
 	child.Env = append(os.Environ(), "HOIST_TEST_WRITES=1")
-	child.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // otherwise the stopped child gets SIGHUP if the shell that started the tests exits
+	// otherwise the stopped child gets SIGHUP if the shell that started the tests exits
+	child.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	out, err := child.StdoutPipe()
 	require.NoError(t, err)
 	require.NoError(t, child.Start())

@@ -32,7 +32,8 @@ var layers = [][]string{
 	{"fsm/manifest", "internal/admission"},                      // what builds or prepares a write before it is proposed
 	{"cluster", "rollout", "transport"},
 	{"cmd/hoist/internal", "chaos", "sdk", "transport/kube/kubetest"},
-	{cliFolder + "flagcmd", cliFolder + "rolloutcmd", cliFolder + "changecmd", cliFolder + "filecmd", cliFolder + "envcmd", cliFolder + "accesscmd", cliFolder + "clustercmd"},
+	{cliFolder + "flagcmd", cliFolder + "rolloutcmd", cliFolder + "changecmd", cliFolder + "filecmd",
+		cliFolder + "envcmd", cliFolder + "accesscmd", cliFolder + "clustercmd"},
 	{"cmd/hoist/internal/program"},
 	{"cmd", "cmd/hoist/internal/dist"},
 }
@@ -73,12 +74,18 @@ var restrictions = []restriction{
 		"internal/pattern"}, modules: []string{semverModule, strictJSONModule, "github.com/klauspost/compress"}, pure: true},
 	{folder: "fsm/zone", imports: noImports, modules: noImports},
 	{folder: "fsm/manifest"},
-	{folder: "fsm/manifest/importer", imports: []string{"evaluator", "fsm", "internal/pattern"}, modules: []string{strictJSONModule}, pure: true},
+	{
+		folder: "fsm/manifest/importer", imports: []string{"evaluator", "fsm", "internal/pattern"},
+		modules: []string{strictJSONModule}, pure: true,
+	},
 	{folder: "rollout/outcomes", imports: []string{"fsm/model"}, modules: noImports, pure: true},
 	{folder: "rollout/internal/sequential", imports: []string{"fsm", "rollout/statistics"}, modules: noImports, pure: true},
 
 	// Formats and sentences describe definitions and need no state.
-	{folder: "internal/sentence", imports: []string{"evaluator", "fsm/model", "internal/message", "internal/rolloutrule"}, modules: noImports},
+	{
+		folder: "internal/sentence", imports: []string{"evaluator", "fsm/model", "internal/message", "internal/rolloutrule"},
+		modules: noImports,
+	},
 	{folder: "internal/format", imports: []string{"internal", "evaluator", "fsm/model"}},
 
 	// The Go SDK and its test support add few dependencies to an application.
@@ -188,7 +195,8 @@ func importViolation(folder, imported, module string) string {
 		if module == "" || r.modules == nil || slices.Contains(r.modules, module) {
 			return ""
 		}
-		return fmt.Sprintf("%s imports %s: %s may use the standard library and [%s] only", folder, imported, r.folder, strings.Join(r.modules, ", "))
+		return fmt.Sprintf("%s imports %s: %s may use the standard library and [%s] only",
+			folder, imported, r.folder, strings.Join(r.modules, ", "))
 	}
 	target := strings.TrimPrefix(imported, thisModule+"/")
 	entry, level := layerOf(folder)
@@ -196,7 +204,8 @@ func importViolation(folder, imported, module string) string {
 		return fmt.Sprintf("%s imports %s, but %s is not in a layer below %s. %s", folder, target, targetEntry, entry, remedy)
 	}
 	if r.imports != nil && !slices.ContainsFunc(r.imports, func(permitted string) bool { return isInFolder(target, permitted) }) {
-		return fmt.Sprintf("%s imports %s, but %s may only import [%s] of this module. %s", folder, target, r.folder, strings.Join(r.imports, ", "), remedy)
+		return fmt.Sprintf("%s imports %s, but %s may only import [%s] of this module. %s", folder,
+			target, r.folder, strings.Join(r.imports, ", "), remedy)
 	}
 	return ""
 }

@@ -29,8 +29,10 @@ var outboundExemptions = map[string]string{
 }
 
 // defaultClients connect without any configuration.
-var defaultClients = []string{"net/http.DefaultClient", "net/http.DefaultTransport", "net/http.Get", "net/http.Head", "net/http.Post", "net/http.PostForm",
-	"net/http/httputil.NewSingleHostReverseProxy", "github.com/prometheus/client_golang/api.DefaultRoundTripper"}
+var defaultClients = []string{
+	"net/http.DefaultClient", "net/http.DefaultTransport", "net/http.Get", "net/http.Head", "net/http.Post", "net/http.PostForm",
+	"net/http/httputil.NewSingleHostReverseProxy", "github.com/prometheus/client_golang/api.DefaultRoundTripper",
+}
 
 // configurableClients maps the constructors of other clients to a name that the same file must use to configure them.
 var configurableClients = map[string]string{
@@ -61,7 +63,10 @@ func TestOutbound_NoClientBypassesIt(t *testing.T) {
 					exempt = folder
 				}
 				if needed[exempt] = true; outboundExemptions[exempt] == "" {
-					t.Errorf("%s ignores the outbound CA file: use outbound.NewTransport or outbound.TLSConfig, or add an exemption with its reason", bypass)
+					t.Errorf(
+						"%s ignores the outbound CA file: use outbound.NewTransport or outbound.TLSConfig, or add an exemption with its reason",
+						bypass,
+					)
 				}
 			}
 		}
@@ -82,7 +87,8 @@ func TestOutbound_DetectsBypasses(t *testing.T) {
 	}
 }
 
-// findUnconfiguredClients returns the positions at which a Go file creates a client without the shared configuration. A nil source reads the file.
+// findUnconfiguredClients returns the positions at which a Go file creates a client without the shared configuration. A nil source reads
+// the file.
 func findUnconfiguredClients(t *testing.T, filename string, source any) (found []string) {
 	positions := token.NewFileSet()
 	file, err := parser.ParseFile(positions, filename, source, parser.SkipObjectResolution)

@@ -87,8 +87,11 @@ func TestImport_MatchesOfficialEngines(t *testing.T) {
 	}
 }
 
-// requireSameResults also requires equal results for flags with a documented difference, because the generators avoid the affected contexts.
-func requireSameResults(t *testing.T, system *importer.System, imported *importer.Result, q engineInput, responses []map[string]flagResult) {
+// requireSameResults also requires equal results for flags with a documented difference, because the generators avoid the affected
+// contexts.
+func requireSameResults(
+	t *testing.T, system *importer.System, imported *importer.Result, q engineInput, responses []map[string]flagResult,
+) {
 	snapshot, err := importer.Snapshot(imported.Content)
 	require.NoError(t, err)
 	leftOut, wrong, compared := map[string]bool{}, map[string]bool{}, 0
@@ -109,7 +112,8 @@ func requireSameResults(t *testing.T, system *importer.System, imported *importe
 			want, got := responses[i][key], snapshot.Evaluate(key, context)
 			if !want.Value.Equal(got.Value) || want.Variant != "" && want.Variant != got.Variant {
 				wrong[key] = true
-				t.Errorf("seed %d, flag %s, context %s: the engine says %s\n%s", *seed, key, encodeJSON(t, theirs), encodeJSON(t, want), encodeJSON(t, snapshot.Explain(key, context)))
+				t.Errorf("seed %d, flag %s, context %s: the engine says %s\n%s", *seed, key, encodeJSON(t, theirs),
+					encodeJSON(t, want), encodeJSON(t, snapshot.Explain(key, context)))
 			}
 		}
 	}
@@ -135,7 +139,8 @@ func writeRecording(t *testing.T, path string, q engineInput, responses []map[st
 func externalEngine(name string, args ...string) engine {
 	return func(t *testing.T, q engineInput) (responses []map[string]flagResult) {
 		cmd := exec.CommandContext(t.Context(), name, args...)
-		cmd.Stdin, cmd.Stderr, cmd.Env = bytes.NewReader(encodeJSON(t, q)), t.Output(), append(os.Environ(), "PYTHONPATH=.python", "NODE_ENV=production")
+		cmd.Stdin, cmd.Stderr, cmd.Env =
+			bytes.NewReader(encodeJSON(t, q)), t.Output(), append(os.Environ(), "PYTHONPATH=.python", "NODE_ENV=production")
 		out, err := cmd.Output()
 		require.NoError(t, err, "make importers installs the engines")
 		require.NoError(t, json.Unmarshal(out, &responses))

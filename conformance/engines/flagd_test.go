@@ -83,7 +83,9 @@ func (g flagdGenerator) result(depth int) any {
 	case n == 1:
 		return object{"if": list{g.condition(1), g.result(depth - 1), g.condition(1), g.result(depth - 1)}}
 	}
-	args := pick(g.generator, list{}, list{jsonLogicVar("account.id")}, list{object{"cat": list{jsonLogicVar("$flagd.flagKey"), jsonLogicVar("account.id"), "x"}}})
+	args := pick(g.generator, list{}, list{jsonLogicVar("account.id")}, list{
+		object{"cat": list{jsonLogicVar("$flagd.flagKey"), jsonLogicVar("account.id"), "x"}},
+	})
 	if g.dialect != "v1" && g.oneIn(4) {
 		return object{"fractional": append(args, list{object{"if": list{g.condition(0), "a", "b"}}, 25}, list{g.result(depth - 1), 75})}
 	}
@@ -93,7 +95,9 @@ func (g flagdGenerator) result(depth int) any {
 
 func (g flagdGenerator) condition(depth int) object {
 	if depth > 0 && g.oneIn(2) {
-		return pick(g.generator, object{"!": list{g.condition(depth - 1)}}, object{pick(g.generator, "and", "or"): list{g.condition(depth - 1), g.condition(depth - 1)}})
+		return pick(g.generator, object{"!": list{g.condition(depth - 1)}}, object{
+			pick(g.generator, "and", "or"): list{g.condition(depth - 1), g.condition(depth - 1)},
+		})
 	}
 	name, order := pick(g.generator, "text", "number", "truth"), pick(g.generator, "<", "<=", ">", ">=")
 	return pick(g.generator,
@@ -105,7 +109,11 @@ func (g flagdGenerator) condition(depth int) object {
 		object{"!!": list{jsonLogicVar(name)}},
 		object{"in": list{jsonLogicVar("text"), list{g.typedValue("text"), g.typedValue("text")}}},
 		object{"in": list{pick(g.generator, "an", "pro"), jsonLogicVar(pick(g.generator, "roles", "text"))}},
-		object{pick(g.generator, "some", "all", "none"): list{jsonLogicVar("roles"), object{"==": list{jsonLogicVar(""), g.typedValue("text")}}}},
+		object{
+			pick(g.generator, "some", "all", "none"): list{
+				jsonLogicVar("roles"), object{"==": list{jsonLogicVar(""), g.typedValue("text")}},
+			},
+		},
 		object{pick(g.generator, "starts_with", "ends_with"): list{jsonLogicVar("text"), g.typedValue("text")}},
 		object{"sem_ver": list{jsonLogicVar("version"), pick(g.generator, order, "=", "!=", "^", "~"), g.typedValue("version")}},
 		object{"$ref": "paying"})

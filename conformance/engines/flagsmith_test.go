@@ -18,10 +18,15 @@ func randomFlagsmithInput(plain generator) engineInput {
 	for i := range 4 {
 		identities = append(identities, object{"identifier": fmt.Sprint("user-", i), "identity_features": overrides()})
 	}
-	return engineInput{object{"api_key": "key", "name": "pro", "feature_states": states, "project": object{"segments": segments}, "identity_overrides": identities},
+	return engineInput{
+		object{
+			"api_key": "key", "name": "pro", "feature_states": states, "project": object{"segments": segments},
+			"identity_overrides": identities,
+		},
 		d.contexts(func() object {
 			return object{"identifier": d.userKey() + pick(plain, "", "ë"), "traits": d.attributeValues(d.trait)}
-		})}
+		}),
+	}
 }
 
 // trait avoids the two number spellings that the importer documents as a difference.
@@ -33,11 +38,17 @@ func (g flagsmithGenerator) trait(name string) any {
 }
 
 func (g flagsmithGenerator) featureState(i int) object {
-	s := object{"feature": object{"id": i, "name": flagKey(i)}, "enabled": g.oneIn(2), "feature_state_value": pick[any](g.generator, "a", "b", nil), "featurestate_uuid": g.userKey()}
+	s := object{
+		"feature": object{"id": i, "name": flagKey(i)}, "enabled": g.oneIn(2),
+		"feature_state_value": pick[any](g.generator, "a", "b", nil), "featurestate_uuid": g.userKey(),
+	}
 	g.maybeSet(s, "django_id", 1+g.IntN(1000))
 	g.maybeSet(s, "feature_segment", object{"priority": g.IntN(3)})
 	g.maybeSet(s, "multivariate_feature_state_values", randomSlice(g.generator, 0, 2, func() object {
-		return object{"id": 1 + g.IntN(100), "percentage_allocation": pick(g.generator, 0, 10, 33.3, 50), "multivariate_feature_option": object{"value": g.typedValue("text")}}
+		return object{
+			"id": 1 + g.IntN(100), "percentage_allocation": pick(g.generator, 0, 10, 33.3, 50),
+			"multivariate_feature_option": object{"value": g.typedValue("text")},
+		}
 	}))
 	return s
 }
@@ -49,8 +60,11 @@ func (g flagsmithGenerator) rule(depth int) object {
 
 func (g flagsmithGenerator) condition() object {
 	name := pick(g.generator, attributes...)
-	text, order := fmt.Sprint(g.value(name)), pick(g.generator, "EQUAL", "NOT_EQUAL", "LESS_THAN", "LESS_THAN_INCLUSIVE", "GREATER_THAN", "GREATER_THAN_INCLUSIVE")
-	c := pick(g.generator, [3]string{name, order, text}, [3]string{pick(g.generator, name, "$.identity.traits."+name, "$.environment.name"), order, text},
+	text, order := fmt.Sprint(g.value(name)),
+		pick(g.generator, "EQUAL", "NOT_EQUAL", "LESS_THAN", "LESS_THAN_INCLUSIVE", "GREATER_THAN", "GREATER_THAN_INCLUSIVE")
+	c := pick(g.generator, [3]string{name, order, text}, [3]string{
+		pick(g.generator, name, "$.identity.traits."+name, "$.environment.name"), order, text,
+	},
 		[3]string{"version", order, fmt.Sprint(g.typedValue("version"), ":semver")},
 		[3]string{name, pick(g.generator, "CONTAINS", "NOT_CONTAINS", "IS_SET", "IS_NOT_SET"), text},
 		[3]string{name, "IN", pick(g.generator, text+",5,true", `["pro", 18]`)}, [3]string{name, "REGEX", g.pattern()},

@@ -15,7 +15,9 @@ func randomGOFFInput(plain generator) engineInput {
 	}
 	return engineInput{all, d.contexts(func() object {
 		c := d.attributeValues(d.value)
-		c["typed"], c["team"] = d.attributeValues(d.typedValue), object{"id": pick[any](plain, d.userKey(), d.userKey()+"ë", d.userKey(), "", 5, nil)}
+		c["typed"], c["team"] = d.attributeValues(d.typedValue), object{
+			"id": pick[any](plain, d.userKey(), d.userKey()+"ë", d.userKey(), "", 5, nil),
+		}
 		c["amount"], c["path"] = float64(d.IntN(13)-6)/2, pick[any](plain, `a\b`, `a\\b`, list{"pro"})
 		d.maybeSet(c, "anonymous", d.oneIn(2))
 		if !d.oneIn(8) {
@@ -40,7 +42,9 @@ func (g goffGenerator) flag() object {
 		f["scheduledRollout"] = randomSlice(g.generator, 1, 3, g.scheduledStep)
 	} else if g.oneIn(10) {
 		f["defaultRule"] = g.progressiveRollout()
-		f["scheduledRollout"] = list{object{"date": startOfYear(2020), "defaultRule": object{"progressiveRollout": object{"end": object{"percentage": 60}}}}}
+		f["scheduledRollout"] = list{
+			object{"date": startOfYear(2020), "defaultRule": object{"progressiveRollout": object{"end": object{"percentage": 60}}}},
+		}
 	}
 	return f
 }
@@ -73,7 +77,9 @@ func (g goffGenerator) progressiveRollout() object {
 	year := pick(g.generator, 2020, 2020, 2200)
 	end := object{"variation": "c", "date": startOfYear(year + 1)}
 	g.maybeSet(end, "percentage", 20+g.IntN(80))
-	return object{"progressiveRollout": object{"initial": object{"variation": "a", "percentage": g.IntN(20), "date": startOfYear(year)}, "end": end}}
+	return object{
+		"progressiveRollout": object{"initial": object{"variation": "a", "percentage": g.IntN(20), "date": startOfYear(year)}, "end": end},
+	}
 }
 
 func (g goffGenerator) rule(name string) object {
@@ -111,7 +117,8 @@ func (g goffGenerator) query(depth int) string {
 // jsonLogic compares attributes of the expected type, as randomFlagdInput does.
 func (g goffGenerator) jsonLogic(depth int) object {
 	if depth > 0 && g.oneIn(2) {
-		return pick(g.generator, object{"!": list{g.jsonLogic(0)}}, object{pick(g.generator, "and", "or"): list{g.jsonLogic(0), g.jsonLogic(0)}})
+		return pick(g.generator, object{"!": list{g.jsonLogic(0)}},
+			object{pick(g.generator, "and", "or"): list{g.jsonLogic(0), g.jsonLogic(0)}})
 	}
 	name, equal := pick(g.generator, "text", "number", "truth"), pick(g.generator, "==", "!=", "===", "!==")
 	return pick(g.generator, jsonLogicVar(name),

@@ -5,7 +5,9 @@ type growthBookGenerator struct{ generator }
 func randomGrowthBookInput(plain generator) engineInput {
 	d, features := growthBookGenerator{plain}, object{}
 	for i := range *flagCount {
-		features[flagKey(i)] = object{"defaultValue": d.servedValue(), "rules": randomSlice(plain, 1, 3, func() object { return d.rule(i) })}
+		features[flagKey(i)] = object{
+			"defaultValue": d.servedValue(), "rules": randomSlice(plain, 1, 3, func() object { return d.rule(i) }),
+		}
 	}
 	groups := object{"some": list{"pro", 5, "2.1"}}
 	if d.dialect == "v2" {
@@ -44,12 +46,16 @@ func (g growthBookGenerator) rule(i int) object {
 		g.maybeSet(r, "seed", g.userKey())
 		g.maybeSet(r, "hashVersion", 2)
 		g.maybeSet(r, "hashAttribute", pick(g.generator, "id", "text", "number"))
-		g.maybeSet(r, "filters", randomSlice(g.generator, 0, 1, func() object { return object{"seed": "filter", "ranges": list{g.bucketRange(), g.bucketRange()}} }))
+		g.maybeSet(r, "filters", randomSlice(g.generator, 0, 1, func() object {
+			return object{"seed": "filter", "ranges": list{g.bucketRange(), g.bucketRange()}}
+		}))
 	default:
 		r["condition"] = g.condition(2)
 	}
 	if g.oneIn(8) {
-		r["parentConditions"] = list{object{"id": g.earlierFlagKey(i), "gate": g.oneIn(2), "condition": object{"value": g.attributeCondition("number")}}}
+		r["parentConditions"] = list{
+			object{"id": g.earlierFlagKey(i), "gate": g.oneIn(2), "condition": object{"value": g.attributeCondition("number")}},
+		}
 	}
 	return r
 }
@@ -58,12 +64,17 @@ func (g growthBookGenerator) condition(depth int) object {
 	name := pick(g.generator, attributes...)
 	switch n := g.IntN(8); {
 	case n == 0 && depth > 0:
-		return object{pick(g.generator, "$and", "$or", "$nor"): randomSlice(g.generator, 0, 3, func() object { return g.condition(depth - 1) })}
+		return object{
+			pick(g.generator, "$and", "$or", "$nor"): randomSlice(g.generator, 0, 3, func() object { return g.condition(depth - 1) }),
+		}
 	case n == 1 && depth > 0:
 		return object{"$not": g.condition(depth - 1)}
 	case n == 2:
-		return object{"list": pick(g.generator, object{"$size": g.IntN(3)}, object{"$size": object{"$gt": 1}}, object{"$elemMatch": g.operator("number")},
-			object{pick(g.generator, "$all", "$alli", "$in", "$nin"): g.values("number")})}
+		return object{
+			"list": pick(g.generator, object{"$size": g.IntN(3)}, object{"$size": object{"$gt": 1}},
+				object{"$elemMatch": g.operator("number")},
+				object{pick(g.generator, "$all", "$alli", "$in", "$nin"): g.values("number")}),
+		}
 	case n == 3 && g.dialect == "v2":
 		return object{"$savedGroup": object{"id": pick(g.generator, "listed", "asked", "unknown")}}
 	case n == 4:
@@ -78,8 +89,10 @@ func (g growthBookGenerator) attributeCondition(name string) any {
 
 func (g growthBookGenerator) operator(name string) object {
 	order := pick(g.generator, "eq", "ne", "lt", "lte", "gt", "gte")
-	return pick(g.generator, object{"$" + order: g.value(name)}, object{"$" + order: pick(g.generator, g.value(name), nil)}, object{"$v" + order: g.value("version")},
+	return pick(g.generator, object{"$" + order: g.value(name)}, object{"$" + order: pick(g.generator, g.value(name), nil)},
+		object{"$v" + order: g.value("version")},
 		object{pick(g.generator, "$in", "$nin", "$ini", "$nini"): g.values(name)}, object{"$exists": g.oneIn(2)},
-		object{pick(g.generator, "$inGroup", "$notInGroup"): pick(g.generator, "some", "unknown")}, object{pick(g.generator, "$regex", "$regexi"): g.pattern()},
+		object{pick(g.generator, "$inGroup", "$notInGroup"): pick(g.generator, "some", "unknown")},
+		object{pick(g.generator, "$regex", "$regexi"): g.pattern()},
 		object{"$type": pick(g.generator, "string", "number", "null", "array")})
 }

@@ -49,9 +49,14 @@ func randomLaunchDarklyInput(plain generator) engineInput {
 			})}
 	}
 	for i := range *flagCount {
-		f := object{"key": flagKey(i), "on": !d.oneIn(10), "salt": d.userKey(), "variations": list{"a", "b", "c"}, "fallthrough": d.withVariationOrRollout(object{}),
-			"targets": d.targets("user"), "contextTargets": append(d.targets("org"), d.targets("user")...),
-			"rules": randomSlice(plain, 0, 3, func() object { return d.withVariationOrRollout(object{"clauses": d.clauses(len(segments))}) })}
+		f := object{
+			"key": flagKey(i), "on": !d.oneIn(10), "salt": d.userKey(), "variations": list{"a", "b", "c"},
+			"fallthrough": d.withVariationOrRollout(object{}),
+			"targets":     d.targets("user"), "contextTargets": append(d.targets("org"), d.targets("user")...),
+			"rules": randomSlice(plain, 0, 3, func() object {
+				return d.withVariationOrRollout(object{"clauses": d.clauses(len(segments))})
+			}),
+		}
 		if d.maybeSet(f, "offVariation", d.IntN(3)); d.oneIn(6) {
 			f["prerequisites"] = list{object{"key": d.earlierFlagKey(i), "variation": d.IntN(3)}}
 		}
@@ -77,7 +82,9 @@ func (d launchDarklyGenerator) context() object {
 func (d launchDarklyGenerator) userKeys() []string { return randomSlice(d.generator, 0, 2, d.userKey) }
 
 func (d launchDarklyGenerator) targets(kind string) []object {
-	return randomSlice(d.generator, 0, 1, func() object { return object{"contextKind": kind, "values": d.userKeys(), "variation": d.IntN(3)} })
+	return randomSlice(d.generator, 0, 1, func() object {
+		return object{"contextKind": kind, "values": d.userKeys(), "variation": d.IntN(3)}
+	})
 }
 
 func (d launchDarklyGenerator) withVariationOrRollout(into object) object {
@@ -86,7 +93,9 @@ func (d launchDarklyGenerator) withVariationOrRollout(into object) object {
 		return into
 	}
 	rollout := object{"kind": pick(d.generator, "rollout", "experiment"),
-		"variations": randomSlice(d.generator, 1, 4, func() object { return object{"variation": d.IntN(3), "weight": d.IntN(3) * d.IntN(40_000)} })}
+		"variations": randomSlice(d.generator, 1, 4, func() object {
+			return object{"variation": d.IntN(3), "weight": d.IntN(3) * d.IntN(40_000)}
+		})}
 	d.maybeSet(rollout, "seed", d.IntN(1000))
 	d.maybeSet(rollout, "bucketBy", pick(d.generator, attributes...))
 	d.maybeSet(rollout, "contextKind", pick(d.generator, "user", "org"))
@@ -100,10 +109,16 @@ func (d launchDarklyGenerator) clauses(segments int) []object {
 			[]string{"number", "in", "lessThan", "lessThanOrEqual", "greaterThan", "greaterThanOrEqual"},
 			[]string{"version", "semVerEqual", "semVerLessThan", "semVerGreaterThan"})
 		name := family[0]
-		c := object{"attribute": pick(d.generator, name, name, "/"+name, "/nested/"+name), "op": pick(d.generator, family[1:]...), "values": d.values(name)}
+		c := object{
+			"attribute": pick(d.generator, name, name, "/"+name, "/nested/"+name),
+			"op":        pick(d.generator, family[1:]...), "values": d.values(name),
+		}
 		if d.oneIn(3) {
 			c = pick(d.generator, object{"op": "segmentMatch", "values": list{fmt.Sprint("s", d.IntN(segments+1)-1)}},
-				object{"attribute": "kind", "op": pick(d.generator, "in", "endsWith"), "values": list{pick(d.generator, "user", "org", "multi")}},
+				object{
+					"attribute": "kind", "op": pick(d.generator, "in", "endsWith"),
+					"values": list{pick(d.generator, "user", "org", "multi")},
+				},
 				object{"attribute": "anonymous", "op": "in", "values": list{d.oneIn(2)}},
 				object{"attribute": pick(d.generator, "key", "text"), "op": "matches", "values": list{d.pattern()}})
 		}

@@ -16,7 +16,9 @@ func randomUnleashInput(plain generator) engineInput {
 		segments = append(segments, object{"id": i, "constraints": randomSlice(plain, 0, 2, d.constraint)})
 	}
 	for i := range *flagCount {
-		f := object{"name": flagKey(i), "enabled": !d.oneIn(10), "strategies": randomSlice(plain, 0, 3, d.strategy), "variants": d.variants()}
+		f := object{
+			"name": flagKey(i), "enabled": !d.oneIn(10), "strategies": randomSlice(plain, 0, 3, d.strategy), "variants": d.variants(),
+		}
 		if d.oneIn(4) {
 			f["dependencies"] = list{object{"feature": d.earlierFlagKey(i), "enabled": !d.oneIn(3),
 				"variants": randomSlice(plain, 0, 2, func() string { return pick(plain, "a", "b", "disabled") })}}
@@ -39,9 +41,13 @@ func (g unleashGenerator) stringValue(name string) string { return fmt.Sprint(g.
 func (g unleashGenerator) strategy() object {
 	percent := fmt.Sprint(pick(g.generator, 0, 100, g.IntN(100), g.IntN(100)))
 	return object{
-		"name": pick(g.generator, "default", "flexibleRollout", "flexibleRollout", "gradualRolloutUserId", "gradualRolloutSessionId", "userWithId", "remoteAddress"),
-		"parameters": object{"rollout": percent, "percentage": percent, "groupId": g.userKey(), "stickiness": pick(g.generator, "default", "account"),
-			"userIds": strings.Join(randomSlice(g.generator, 0, 3, g.userKey), ", "), "IPs": pick(g.generator, "10.0.0.0/8", "192.0.2.1, x")},
+		"name": pick(g.generator, "default", "flexibleRollout", "flexibleRollout", "gradualRolloutUserId",
+			"gradualRolloutSessionId", "userWithId", "remoteAddress"),
+		"parameters": object{
+			"rollout": percent, "percentage": percent, "groupId": g.userKey(), "stickiness": pick(g.generator, "default", "account"),
+			"userIds": strings.Join(randomSlice(g.generator, 0, 3, g.userKey),
+				", "), "IPs": pick(g.generator, "10.0.0.0/8", "192.0.2.1, x"),
+		},
 		"constraints": randomSlice(g.generator, 0, 2, g.constraint), "variants": g.variants(),
 		"segments": randomSlice(g.generator, 0, g.IntN(2), func() int { return g.IntN(11) }),
 	}
@@ -70,7 +76,9 @@ func (g unleashGenerator) constraint() object {
 		object{"contextName": "version", "operator": "SEMVER_" + order, "value": pick(g.generator, "2.1.0", "2.1.0-rc.2", "2.1")},
 		object{"contextName": "currentTime", "operator": pick(g.generator, "DATE_BEFORE", "DATE_AFTER"), "value": g.typedValue("time")},
 		object{"contextName": "text", "operator": pick(g.generator, "REGEX", "REGEX", "UNKNOWN"), "value": g.pattern()},
-		object{"contextName": "remoteAddress", "operator": "IN_CIDR", "values": list{"x", pick(g.generator, "10.0.0.0/8", "2001:db8::/32")}})
+		object{
+			"contextName": "remoteAddress", "operator": "IN_CIDR", "values": list{"x", pick(g.generator, "10.0.0.0/8", "2001:db8::/32")},
+		})
 	g.maybeSet(c, "inverted", true)
 	g.maybeSet(c, "caseInsensitive", true)
 	return c

@@ -16,8 +16,8 @@ import (
 
 const (
 	deprecatedFile = "deprecated.go"
-	// pinnedNameMarker marks a line that must keep an alias: an embedded field of a released struct, whose type is also its name, or code in a
-	// module that requires a release.
+	// pinnedNameMarker marks a line that must keep an alias: an embedded field of a released struct, whose type is also its name, or code
+	// in a module that requires a release.
 	pinnedNameMarker = "released name"
 )
 

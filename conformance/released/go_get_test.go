@@ -86,7 +86,8 @@ func (c *repoClone) moduleVersion(application, module string) string {
 // An empty module can `go get` the SDK and the OpenFeature provider from the current files.
 func TestGoGet_ResolvesSDKAndProvider(t *testing.T) {
 	c := newRepoClone(t)
-	required := regexp.MustCompile(rootModule + ` (?:v0\.0\.0-\d{14}-)?(\S+)\n`).FindStringSubmatch(c.runShell("cat transport/openfeature/go.mod"))
+	required := regexp.MustCompile(rootModule + ` (?:v0\.0\.0-\d{14}-)?(\S+)\n`).
+		FindStringSubmatch(c.runShell("cat transport/openfeature/go.mod"))
 	require.NotNil(t, required, "the provider must require a release of hoist")
 	if exec.Command("git", "-C", c.dir, "cat-file", "-e", required[1]+"^{commit}").Run() != nil {
 		t.Skip("the release that the provider requires is not in this checkout; fetch it with: git fetch --unshallow --tags")

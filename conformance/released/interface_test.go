@@ -104,7 +104,8 @@ var (
 	subcommandPattern = regexp.MustCompile(`(?m)^  ([a-z][a-z-]*) +[A-Z]`)
 	aliasesPattern    = regexp.MustCompile(`(?m)^Aliases:\n  (.*)$`)
 	optionPattern     = regexp.MustCompile(`(?m)^ +(?:(-\w), +)?(--[a-z][a-z0-9-]*)`)
-	envVarPattern     = regexp.MustCompile(`\bHOIST_[A-Z]+(_[A-Z]+)*\b`) // the variables of settings contain __ and are derived from the settings
+	// the variables of settings contain __ and are derived from the settings
+	envVarPattern = regexp.MustCompile(`\bHOIST_[A-Z]+(_[A-Z]+)*\b`)
 )
 
 // collectCommands collects the commands, options and variables that the help lists.
@@ -151,8 +152,8 @@ func collectSettings(t *testing.T, offer func(string, ...any)) {
 	}
 }
 
-// hiddenItemWorks reports whether an item that no help lists still works, which is the case if hoist responds to it differently than to an unknown
-// word.
+// hiddenItemWorks reports whether an item that no help lists still works, which is the case if hoist responds to it differently than to an
+// unknown word.
 func hiddenItemWorks(t *testing.T, line string) bool {
 	const unknown = "never-heard-of"
 	kind, rest, _ := strings.Cut(line, " ")
@@ -256,8 +257,10 @@ func collectServerItems(t *testing.T, offer func(string, ...any), complete func(
 	receivers := write("webhooks.yaml", fmt.Sprintf("releases: {url: %q, secret_env: HOME}\n", outside.URL))
 	https, gossip := []string{freeAddress(t), freeAddress(t)}, []string{freeAddress(t), freeAddress(t)}
 	for i, own := range https {
-		startHoist(t, "server", "--http", own, "--peer", freeAddress(t), "--gossip", gossip[i], "--node-name", fmt.Sprint("server-", i), "--data-dir", t.TempDir(),
-			"--join", strings.Join(gossip, ","), "--bootstrap-expect", "2", "--disk-ballast", "0", "--insecure-no-auth", "--webhooks-file", receivers)
+		startHoist(t, "server", "--http", own, "--peer", freeAddress(t), "--gossip", gossip[i],
+			"--node-name", fmt.Sprint("server-", i), "--data-dir", t.TempDir(),
+			"--join", strings.Join(gossip, ","), "--bootstrap-expect", "2", "--disk-ballast", "0",
+			"--insecure-no-auth", "--webhooks-file", receivers)
 	}
 	does := func(args ...string) {
 		t.Helper()
@@ -273,7 +276,8 @@ func collectServerItems(t *testing.T, offer func(string, ...any), complete func(
 	out, code := runCLI(t, "health", "--wait", "--timeout", "30s", "--addr", edge)
 	require.Zero(t, code, out)
 
-	response, err := http.Post("http://"+https[0]+"/ofrep/v1/evaluate/flags/new-checkout", "application/json", strings.NewReader(`{"context":{"targetingKey":"u"}}`))
+	response, err := http.Post("http://"+https[0]+"/ofrep/v1/evaluate/flags/new-checkout",
+		"application/json", strings.NewReader(`{"context":{"targetingKey":"u"}}`))
 	require.NoError(t, err)
 	require.NoError(t, response.Body.Close())
 

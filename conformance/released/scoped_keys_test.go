@@ -29,15 +29,20 @@ func TestSDKs_ScopedKeysWithReleasedEdgeAndClient(t *testing.T) {
 	require.NoError(t, err)
 	apply := func(ownerOfB string) {
 		file := filepath.Join(t.TempDir(), "flags.yaml")
-		require.NoError(t, os.WriteFile(file, fmt.Appendf(nil,
-			"flags: [{key: a, kind: config, type: number, value: 1, owner: red}, {key: b, kind: config, type: number, value: 2, owner: %s}]", ownerOfB), 0o600))
+		require.NoError(t, os.WriteFile(file, fmt.Appendf(
+			nil,
+			"flags: [{key: a, kind: config, type: number, value: 1, owner: red}, {key: b, kind: config, type: number, value: 2, owner: %s}]",
+			ownerOfB,
+		), 0o600))
 		d.runCLI(t, "apply", "-f", file, "-e", "dev")
 	}
 	apply("blue")
 	red := d.runCLI(t, "token", "create", "--kind", "srv", "-e", "dev", "--scope", "owner:red")
 	edgeToken := d.runCLI(t, "token", "create", "--kind", "edg", "-e", "dev")
 	start := func(t *testing.T, binary, upstream, token, dir string, more ...string) (url string) {
-		_, err := fmt.Fscan(startBinary(t, binary, append([]string{"edge", "--upstream", upstream, "--token", token, "--env", "dev", "--http", "127.0.0.1:0", "--data-dir", dir}, more...)...), &url)
+		_, err := fmt.Fscan(startBinary(t, binary, append([]string{
+			"edge", "--upstream", upstream, "--token", token, "--env", "dev", "--http", "127.0.0.1:0", "--data-dir", dir,
+		}, more...)...), &url)
 		require.NoError(t, err)
 		return url
 	}

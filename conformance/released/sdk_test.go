@@ -102,7 +102,10 @@ func (d *deployment) start(t *testing.T) {
 		button = "{variant: red}"
 	}
 	for sdk := range sdkApps {
-		gates += fmt.Sprintf("  - {key: gate-%s, type: boolean, enabled: true, variants: [{key: open, value: true}, {key: shut, value: false}], off: shut, default: {variant: open}}\n", sdk)
+		gates += fmt.Sprintf(
+			"  - {key: gate-%s, type: boolean, enabled: true, variants: [{key: open, value: true}, {key: shut, value: false}], off: shut, default: {variant: open}}\n",
+			sdk,
+		)
 	}
 	for i := range 1100 { // long enough that an edit is streamed instead of the whole segment
 		members += fmt.Sprintf("member-%d, ", i)
@@ -119,7 +122,8 @@ func (d *deployment) start(t *testing.T) {
 		return
 	}
 	token := d.runCLI(t, "token", "create", "--kind", "edg", "-e", "dev")
-	_, err = fmt.Fscan(startBinary(t, d.edgeBinary, "edge", "--upstream", d.serverURL, "--token", token, "--env", "dev", "--http", "127.0.0.1:0", "--data-dir", t.TempDir()), &d.sdkURL)
+	_, err = fmt.Fscan(startBinary(t, d.edgeBinary, "edge", "--upstream", d.serverURL, "--token", token,
+		"--env", "dev", "--http", "127.0.0.1:0", "--data-dir", t.TempDir()), &d.sdkURL)
 	require.NoError(t, err)
 	d.runCLI(t, "health", "--wait", "--timeout", "60s", "--addr", d.sdkURL)
 }
@@ -172,12 +176,14 @@ func (d *deployment) requireSDKWorks(t *testing.T, sdk string, takesEvents bool)
 	require.Equal(t, "member", values[call.users[0]][1])
 	require.ErrorIs(t, lines.Decode(&values), io.EOF)
 
-	require.Eventually(t, func() bool { return reports() > reportsBefore }, time.Minute, 20*time.Millisecond, "usage is reported at the end")
+	require.Eventually(t, func() bool { return reports() > reportsBefore }, time.Minute,
+		20*time.Millisecond, "usage is reported at the end")
 	if takesEvents {
 		require.Equal(t, countedBefore+2*sdkUserCount, counted())
 		require.Empty(t, warnings.String())
 	} else {
-		require.Regexp(t, `^[^\n]*(events of experiments|experiment events)[^\n]*unimplemented[^\n]*\n$`, warnings.String(), "one warning, about the events")
+		require.Regexp(t, `^[^\n]*(events of experiments|experiment events)[^\n]*unimplemented[^\n]*\n$`,
+			warnings.String(), "one warning, about the events")
 	}
 }
 
@@ -191,7 +197,8 @@ func (d *deployment) evaluateAllFlags(t *testing.T, users []string) map[string][
 				Value any
 			}
 		}
-		body := sendRequest(t, http.MethodPost, d.serverURL+"/ofrep/v1/evaluate/flags", d.serverToken, fmt.Sprintf(`{"context":{"targetingKey":%q}}`, user))
+		body := sendRequest(t, http.MethodPost, d.serverURL+"/ofrep/v1/evaluate/flags", d.serverToken,
+			fmt.Sprintf(`{"context":{"targetingKey":%q}}`, user))
 		require.NoError(t, json.Unmarshal(body, &bulk))
 		byKey := map[string]string{}
 		for _, flag := range bulk.Flags {
@@ -205,7 +212,9 @@ func (d *deployment) evaluateAllFlags(t *testing.T, users []string) map[string][
 // sumMetric returns the sum of a metric's series that contain all labels.
 func (d *deployment) sumMetric(t *testing.T, url, name string, labels ...string) (sum int) {
 	for line := range strings.Lines(string(sendRequest(t, http.MethodGet, url+"/metrics", d.adminToken, ""))) {
-		if strings.HasPrefix(line, name+"{") && !slices.ContainsFunc(labels, func(label string) bool { return !strings.Contains(line, label) }) {
+		if strings.HasPrefix(line, name+"{") && !slices.ContainsFunc(labels, func(label string) bool {
+			return !strings.Contains(line, label)
+		}) {
 			n, err := strconv.Atoi(strings.TrimSpace(line[strings.LastIndexByte(line, ' '):]))
 			require.NoError(t, err)
 			sum += n

@@ -57,7 +57,8 @@ func run(ctx context.Context) error {
 		user := cmp.Or(r.URL.Query().Get("user"), "ann")
 		visitor := evaluator.NewContext(user, evaluator.Attribute{Name: "email", Value: evaluator.String(user + "@shop.example")})
 		d := flags.BoolDetails("new-checkout", false, visitor)
-		fmt.Fprintf(w, "%s: new checkout is %t (%s, revision %d, %s old)\n", visitor.TargetingKey, d.Value, d.Reason, d.Revision, d.Age.Round(time.Second))
+		fmt.Fprintf(w, "%s: new checkout is %t (%s, revision %d, %s old)\n", visitor.TargetingKey,
+			d.Value, d.Reason, d.Revision, d.Age.Round(time.Second))
 	})
 	go func() {
 		<-ctx.Done()

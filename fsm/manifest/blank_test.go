@@ -33,7 +33,9 @@ func TestParse_RejectsTemplateBlanks(t *testing.T) {
 }
 
 func TestParse_KeepsNullInsideValues(t *testing.T) {
-	content, findings := manifest.Parse(manifest.Source{Data: []byte("flags: [{key: c, kind: config, type: object, value: {a: [null], if: null}}]")})
+	content, findings := manifest.Parse(manifest.Source{
+		Data: []byte("flags: [{key: c, kind: config, type: object, value: {a: [null], if: null}}]"),
+	})
 	require.Empty(t, findings)
 	require.Equal(t, `{"a":[null],"if":null}`, string(content.Flags[0].Value.AppendJSON(nil)))
 }

@@ -75,7 +75,8 @@ func Locate(kind model.ObjectKind, key, field string, sources ...Source) (file s
 }
 
 // FindingAt returns a finding that has only the file, line and column that define an object, or its field at a JSON pointer. It is empty
-// if the sources do not define the object. It parses the sources again, because it is only needed after a later check has rejected an object.
+// if the sources do not define the object. It parses the sources again, because it is only needed after a later check has rejected an
+// object.
 func FindingAt(kind model.ObjectKind, key, field string, sources ...Source) Finding {
 	for _, o := range readSources(sources, true).objects {
 		if o.kind == kind && o.key == key {

@@ -36,7 +36,8 @@ func TestExport_ProducesReadableYAML(t *testing.T) {
 // Any string, including those that YAML would read as another type, survives a round trip byte for byte.
 func TestExport_RoundTripIsStable(t *testing.T) {
 	nasty := rapid.OneOf(rapid.String(), rapid.SampledFrom([]string{"on", "no", "null", "~", "1", "0x1f", "1e3", "2026-11-21", "a: b",
-		" lead", "trail ", "- x", "#", "'", "\"", "multi\nline\n", "\ttab", "{}", "[]", "&a", "*a", "!x", "%", "@", "`", "é", "日本", "<<", "=", "|", ">"}))
+		" lead", "trail ", "- x", "#", "'", "\"", "multi\nline\n", "\ttab", "{}", "[]", "&a", "*a", "!x",
+		"%", "@", "`", "é", "日本", "<<", "=", "|", ">"}))
 	proptest.Check(t, func(rt *rapid.T) {
 		value := evaluator.String(nasty.Draw(rt, "value"))
 		object := evaluator.Object([]evaluator.Attribute{{Name: nasty.Draw(rt, "name"), Value: value},
@@ -81,7 +82,11 @@ func flagByKey(list []*evaluator.Flag, key string) *evaluator.Flag {
 
 func flagWithSplit(on int) *evaluator.Flag {
 	return &evaluator.Flag{Key: "checkout", Type: evaluator.TypeBoolean, Enabled: true,
-		Variants: []evaluator.Variant{{Key: "on", Value: valuePointer(evaluator.Bool(true))}, {Key: "off", Value: valuePointer(evaluator.Bool(false))}, {Key: "third"}},
+		Variants: []evaluator.Variant{
+			{Key: "on", Value: valuePointer(evaluator.Bool(true))},
+			{Key: "off", Value: valuePointer(evaluator.Bool(false))},
+			{Key: "third"},
+		},
 		Default: &evaluator.Serve{Split: &evaluator.Split{Weights: []evaluator.Weight{
 			{Variant: "on", Weight: on}, {Variant: "off", Weight: 60_000 - on}, {Variant: "third", Weight: 40_000}}}}}
 }
@@ -149,7 +154,10 @@ schedules:
 func TestExport_BatchesFormOneList(t *testing.T) {
 	var content fsm.Content
 	for i := range 100 {
-		content.Flags = append(content.Flags, &evaluator.Flag{Key: fmt.Sprintf("f%03d", i), Type: evaluator.TypeBoolean, Kind: evaluator.KindConfig, Value: valuePointer(evaluator.Bool(true))})
+		content.Flags = append(content.Flags, &evaluator.Flag{
+			Key: fmt.Sprintf("f%03d", i), Type: evaluator.TypeBoolean, Kind: evaluator.KindConfig,
+			Value: valuePointer(evaluator.Bool(true)),
+		})
 		content.Segments = append(content.Segments, &evaluator.Segment{Key: fmt.Sprintf("s%03d", i), Include: []string{"flags:\n"}})
 	}
 	out, err := manifest.Export(content)

@@ -54,13 +54,19 @@ const jsonFile = `{
 `
 
 // Tokens with a meaning in JSON, to insert at random positions.
-var jsonTokens = []string{" ", "\n", "\r\n", "\t", ",", ":", `"`, "0", ".0", "e2", "e999", "-", "null", "[]", "{}", `\n`, `\ud83d`, `\u0000`, "#",
-	`"key":"b",`, `"if":null,`, `"description":"x",`, `"flags":[],`, `"other":[],`, `{},`, `null,`, "00000000000000000000", strings.Repeat("k", 1100)}
+var jsonTokens = []string{
+	" ", "\n", "\r\n", "\t", ",", ":", `"`, "0", ".0", "e2", "e999", "-", "null", "[]", "{}", `\n`, `\ud83d`, `\u0000`, "#",
+	`"key":"b",`, `"if":null,`, `"description":"x",`, `"flags":[],`, `"other":[],`, `{},`,
+	`null,`, "00000000000000000000", strings.Repeat("k", 1100),
+}
 
 // Tokens with a meaning in YAML, to insert at random positions.
-var yamlTokens = []string{" ", "  ", "\n", "\r\n", "\r", "\t", "#", " #", ":", ": ", "-", "- ", ",", "[", "]", "{", "}", `"`, "'", `\`, "? ", "&a ",
-	"*a", "!!str ", "|\n      ", ">+\n        ", "~", "null", "True", "0", "1e3", ".", "_", "0x", "<<: ", "%", "@", "---\n", "...\n", "\u0085", "\u2028",
-	"\ufeff", "\xff", "\x00", "\u00a0", "\nschedules:\n", "\nflags:\n", "\n      most: 1", "\n- key: beta\n", "\n  - ", "\n- "}
+var yamlTokens = []string{
+	" ", "  ", "\n", "\r\n", "\r", "\t", "#", " #", ":", ": ", "-", "- ", ",", "[", "]", "{", "}", `"`, "'", `\`, "? ", "&a ",
+	"*a", "!!str ", "|\n      ", ">+\n        ", "~", "null", "True", "0", "1e3", ".", "_", "0x", "<<: ",
+	"%", "@", "---\n", "...\n", "\u0085", "\u2028",
+	"\ufeff", "\xff", "\x00", "\u00a0", "\nschedules:\n", "\nflags:\n", "\n      most: 1", "\n- key: beta\n", "\n  - ", "\n- ",
+}
 
 // requireFastPathMatchesLibrary checks that the fast path and the library yield the same content and findings.
 func requireFastPathMatchesLibrary(t *testing.T, text string) {
@@ -111,7 +117,9 @@ func TestFastPath_MatchesLibraryOnMutatedFiles(t *testing.T) {
 }
 
 func TestFastPath_JSONNeedsNoNodes(t *testing.T) {
-	for _, text := range []string{jsonFile, "\ufeff\n" + strings.ReplaceAll(jsonFile, "\n", "\r\n"), strings.ReplaceAll(jsonFile, "\n", "")} {
+	for _, text := range []string{
+		jsonFile, "\ufeff\n" + strings.ReplaceAll(jsonFile, "\n", "\r\n"), strings.ReplaceAll(jsonFile, "\n", ""),
+	} {
 		requireFastPathMatchesLibrary(t, text)
 		p := readSources([]Source{{Data: []byte(text)}}, false)
 		require.Empty(t, p.findings)
@@ -126,7 +134,9 @@ func TestFastPath_SimpleFilesNeedNoNodes(t *testing.T) {
 	content, _ := Parse(Source{Data: []byte(simpleYAMLFile)})
 	exported, err := Export(content)
 	require.NoError(t, err)
-	for _, text := range []string{simpleYAMLFile, "---\n" + simpleYAMLFile, "\ufeff" + strings.ReplaceAll(simpleYAMLFile, "\n", "\r\n"), string(exported)} {
+	for _, text := range []string{
+		simpleYAMLFile, "---\n" + simpleYAMLFile, "\ufeff" + strings.ReplaceAll(simpleYAMLFile, "\n", "\r\n"), string(exported),
+	} {
 		requireFastPathMatchesLibrary(t, text)
 		p := readSources([]Source{{Data: []byte(text)}}, false)
 		require.Len(t, p.objects, 4)

@@ -215,7 +215,8 @@ func needsEscape(c byte) bool { return c < ' ' || c == '"' || c == '\\' }
 
 func wholeNumber(word []byte) bool {
 	const longest = 15 // digits that a float64 always holds exactly
-	return len(word) <= longest && (word[0] != '0' || len(word) == 1) && !slices.ContainsFunc(word, func(c byte) bool { return !isDigit(c) })
+	return len(word) <= longest && (word[0] != '0' || len(word) == 1) &&
+		!slices.ContainsFunc(word, func(c byte) bool { return !isDigit(c) })
 }
 
 // isText reports whether an unquoted word is certainly a string. Versions, dates and UUIDs are, although they start with a digit.

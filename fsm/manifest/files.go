@@ -25,8 +25,12 @@ func Files(tree fs.FS, root string) ([]Source, error) {
 			return fs.SkipDir
 		case entry.IsDir() || hidden:
 			return nil
-		case name != root && entry.Type()&fs.ModeSymlink != 0 && mayBeFolder(tree, name): // skipping it silently would make --prune delete its flags
-			sources = append(sources, Source{Name: name, Err: errors.New("symbolic links to a directory or outside this directory are not followed; put the files here instead")})
+		case name != root && entry.Type()&fs.ModeSymlink != 0 && mayBeFolder(tree, name):
+			// skipping it silently would make --prune delete its flags
+			sources = append(sources, Source{
+				Name: name,
+				Err:  errors.New("symbolic links to a directory or outside this directory are not followed; put the files here instead"),
+			})
 			return nil
 		case name != root && !slices.Contains([]string{".yaml", ".yml", ".json"}, path.Ext(name)):
 			return nil

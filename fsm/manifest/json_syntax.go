@@ -46,8 +46,14 @@ func jsonSyntaxError(s Source) (at position, why string) {
 // warnInvalidJSON adds a warning if a source that was parsed as YAML should have been JSON.
 func (p *parser) warnInvalidJSON(s Source) {
 	if at, why := jsonSyntaxError(s); why != "" {
-		p.findings = append(p.findings, Finding{File: p.file, Line: at.line, Column: at.column, Severity: SeverityWarning, Rule: "json.syntax",
-			Message: why + "; the file was read as YAML: correct it, or rename it to *.yaml"})
+		p.findings = append(p.findings, Finding{
+			File:     p.file,
+			Line:     at.line,
+			Column:   at.column,
+			Severity: SeverityWarning,
+			Rule:     "json.syntax",
+			Message:  why + "; the file was read as YAML: correct it, or rename it to *.yaml",
+		})
 	}
 }
 

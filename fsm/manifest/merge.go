@@ -44,7 +44,8 @@ func (c *jsonConverter) expandMergeKeys(n *yaml.Node, at string, depth int) bool
 		}
 		added := len(fields)
 		for i := 0; i+1 < len(merged.Content); i += 2 {
-			if key, value := merged.Content[i], merged.Content[i+1]; !defined[key.Value] { // as an alias, the value counts against the budget
+			// as an alias, the value counts against the budget
+			if key, value := merged.Content[i], merged.Content[i+1]; !defined[key.Value] {
 				fields = append(fields, key, &yaml.Node{Kind: yaml.AliasNode, Alias: value, Line: value.Line, Column: value.Column})
 			}
 		}

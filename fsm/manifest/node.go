@@ -72,7 +72,8 @@ func (c *jsonConverter) spendAliasBudget(n *yaml.Node, at string, nodes int) boo
 		return true
 	}
 	if c.failed = true; left >= 0 { // report once per file
-		c.reject(n, at, "yaml.alias", "aliases expand to more than %d nodes, or repeat long strings too often; use fewer aliases", maxCopies)
+		c.reject(n, at, "yaml.alias",
+			"aliases expand to more than %d nodes, or repeat long strings too often; use fewer aliases", maxCopies)
 	}
 	return false
 }
@@ -148,9 +149,18 @@ func (c *jsonConverter) appendNumber(b []byte, n *yaml.Node, at string) []byte {
 	}
 	plain := strings.TrimPrefix(strings.ReplaceAll(n.Value, "_", ""), "+")
 	i, err := strconv.ParseInt(plain, 0, 64)
-	if strings.Contains(at, "/values/") && (strings.Contains(n.Value, "_") || strings.HasPrefix(strings.TrimLeft(n.Value, "+-"), "0b")) { // a string in YAML 1.2, and clauses accept both types
-		c.findings = append(c.findings, Finding{File: c.file, Line: n.Line, Column: n.Column, Object: c.object.name(), Path: at, Severity: SeverityWarning, Rule: "yaml.number",
-			Message: n.Value + " is read as a number; put it in quotes if it is text"})
+	// a string in YAML 1.2, and clauses accept both types
+	if strings.Contains(at, "/values/") && (strings.Contains(n.Value, "_") || strings.HasPrefix(strings.TrimLeft(n.Value, "+-"), "0b")) {
+		c.findings = append(c.findings, Finding{
+			File:     c.file,
+			Line:     n.Line,
+			Column:   n.Column,
+			Object:   c.object.name(),
+			Path:     at,
+			Severity: SeverityWarning,
+			Rule:     "yaml.number",
+			Message:  n.Value + " is read as a number; put it in quotes if it is text",
+		})
 	}
 	if err == nil {
 		return strconv.AppendInt(b, i, 10)

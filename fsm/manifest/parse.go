@@ -145,7 +145,12 @@ func (p *parser) reportSyntaxError(s Source, err error) {
 }
 
 // listKinds maps the top-level keys of a document to object kinds.
-var listKinds = map[string]model.ObjectKind{"flags": model.ObjectFlag, "segments": model.ObjectSegment, "schedules": objectSchedule, "templates": model.ObjectTemplate}
+var listKinds = map[string]model.ObjectKind{
+	"flags":     model.ObjectFlag,
+	"segments":  model.ObjectSegment,
+	"schedules": objectSchedule,
+	"templates": model.ObjectTemplate,
+}
 
 // parseDocument parses one document and reports whether it has any content, valid or not.
 func (p *parser) parseDocument(n *yaml.Node) bool {
@@ -173,7 +178,8 @@ func (p *parser) parseDocument(n *yaml.Node) bool {
 			p.addError(nodePosition(key), "", "/"+key.Value, "manifest.unknown",
 				"unknown field %q; expected flags, segments, schedules or templates, or a name that starts with x- for anchors", key.Value)
 		case given[key.Value]:
-			p.addError(nodePosition(key), "", "/"+key.Value, "yaml.duplicate", "%q appears twice in one document; merge the lists", key.Value)
+			p.addError(nodePosition(key), "", "/"+key.Value, "yaml.duplicate",
+				"%q appears twice in one document; merge the lists", key.Value)
 		default:
 			p.content.StatesSchedules = p.content.StatesSchedules || kind == objectSchedule
 			p.content.StatesTemplates = p.content.StatesTemplates || kind == model.ObjectTemplate
@@ -282,7 +288,8 @@ func (p *parser) parseSchedule(o parsedObject, record []byte) {
 	}
 	for _, other := range p.content.Schedules {
 		if other.Flag == s.Flag && other.Rule == s.Rule {
-			p.addError(o.position, o.name(), "/flag", "manifest.duplicate", "this rule or default of flag %s has a schedule already; keep one", s.Flag)
+			p.addError(o.position, o.name(), "/flag", "manifest.duplicate",
+				"this rule or default of flag %s has a schedule already; keep one", s.Flag)
 			return
 		}
 	}

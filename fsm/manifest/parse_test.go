@@ -45,7 +45,8 @@ func yamlSource(text string) manifest.Source {
 
 func TestParse_ExampleHasOneWarning(t *testing.T) {
 	content, findings := manifest.Parse(yamlSource(manualExample))
-	require.Equal(t, `flags.yaml:7:76: warning lint.unserved: flag checkout: /variants/2: variant "in-code" is never served`, findings.String())
+	require.Equal(t, `flags.yaml:7:76: warning lint.unserved: flag checkout: /variants/2: variant "in-code" is never served`,
+		findings.String())
 	require.Len(t, content.Flags, 3)
 	require.Len(t, content.Segments, 1)
 	require.Equal(t, 25000, content.Flags[0].Rules[1].Then.Split.Weights[0].Weight)
@@ -55,8 +56,12 @@ func TestParse_ExampleHasOneWarning(t *testing.T) {
 func TestParse_MergesFilesAndDocuments(t *testing.T) {
 	flag := `{key: %s, kind: config, type: number, value: %s}`
 	content, findings := manifest.Parse(
-		manifest.Source{Name: "a.yaml", Data: fmt.Appendf(nil, "flags: ["+flag+"]\n---\nflags:\n- "+flag+"\n---\n", "a", "0x1f", "b", "1_000")},
-		manifest.Source{Name: "b.json", Data: []byte(`{"flags":[{"key":"c","kind":"config","type":"number","value":1.5e3}],"segments":null}`)})
+		manifest.Source{
+			Name: "a.yaml", Data: fmt.Appendf(nil, "flags: ["+flag+"]\n---\nflags:\n- "+flag+"\n---\n", "a", "0x1f", "b", "1_000"),
+		},
+		manifest.Source{
+			Name: "b.json", Data: []byte(`{"flags":[{"key":"c","kind":"config","type":"number","value":1.5e3}],"segments":null}`),
+		})
 	require.Empty(t, findings)
 	var values []float64
 	for _, f := range content.Flags {
@@ -76,8 +81,11 @@ func TestParse_FindingsHaveLines(t *testing.T) {
 		"other case":       {"flags:\n  - key: a\n    Type: boolean\n" + good, "decode.unknown", 3},
 		"duplicate member": {"flags:\n  - key: a\n    type: boolean\n    type: string\n" + good, "yaml.duplicate", 4},
 		"wrong type":       {"flags:\n  - key: a\n    type: boolean\n    enabled: 3\n" + good, "decode.type", 4},
-		"weights": {"flags:\n  - key: a\n    type: boolean\n    variants: [{key: \"on\", value: true}, {key: \"off\", value: false}]\n    default:\n      split:\n        weights:\n          - {variant: \"on\", weight: 1}\n" + good,
-			"flag.weights.sum", 8},
+		"weights": {
+			"flags:\n  - key: a\n    type: boolean\n    variants: [{key: \"on\", value: true}, {key: \"off\", value: false}]\n    default:\n      split:\n        weights:\n          - {variant: \"on\", weight: 1}\n" +
+				good,
+			"flag.weights.sum", 8,
+		},
 		"unknown section":     {"flagz: []\nflags:\n" + good, "manifest.unknown", 1},
 		"section twice":       {"flags:\n" + good + "flags: []\n", "yaml.duplicate", 3},
 		"flags is a mapping":  {"segments:\n  a: b\nflags:\n" + good, "manifest.shape", 2},
@@ -138,9 +146,10 @@ func TestParse_LimitsAliasExpansion(t *testing.T) {
 // Objects in a cycle are reported and excluded. Other objects are kept.
 func TestParse_ExcludesCycles(t *testing.T) {
 	flag := "  - {key: %s, type: string, variants: [{key: \"on\", value: yes}], default: {variant: \"on\"}, prerequisites: [{flag: %s, variants: [\"on\"]}]}\n"
-	content, findings := manifest.Parse(yamlSource("flags:\n" + fmt.Sprintf(flag, "above", "b") + fmt.Sprintf(flag, "a", "b") + fmt.Sprintf(flag, "b", "c") +
-		fmt.Sprintf(flag, "c", "a") +
-		"segments:\n  - {key: s, rules: [{if: [{operator: segment, values: [s]}]}]}\n"))
+	content, findings := manifest.Parse(
+		yamlSource("flags:\n" + fmt.Sprintf(flag, "above", "b") + fmt.Sprintf(flag, "a", "b") + fmt.Sprintf(flag, "b", "c") +
+			fmt.Sprintf(flag, "c", "a") +
+			"segments:\n  - {key: s, rules: [{if: [{operator: segment, values: [s]}]}]}\n"))
 	require.Equal(t, `flags.yaml:3:5: error reference.cycle: flag a: the references form a cycle: flag a -> flag b -> flag c -> flag a
 flags.yaml:4:5: error reference.cycle: flag b: the references form a cycle: flag b -> flag c -> flag a -> flag b
 flags.yaml:5:5: error reference.cycle: flag c: the references form a cycle: flag c -> flag a -> flag b -> flag c
@@ -152,7 +161,8 @@ flags.yaml:7:5: error reference.cycle: segment s: the references form a cycle: s
 func TestParse_WarnsAboutUnusedSegment(t *testing.T) {
 	content, findings := manifest.Parse(yamlSource("segments:\n  - {key: beta, include: [a]}\n"))
 	require.Len(t, content.Segments, 1)
-	require.Equal(t, "flags.yaml:2:5: warning segment.unused: segment beta: nothing in these files refers to this segment", findings.String())
+	require.Equal(t, "flags.yaml:2:5: warning segment.unused: segment beta: nothing in these files refers to this segment",
+		findings.String())
 	require.False(t, findings.Failed())
 }
 

@@ -21,18 +21,23 @@ func TestParse_ShortFormEqualsLongForm(t *testing.T) {
 			`type: boolean, variants: [{key: no, value: false}, {key: yes, value: true}], default: {variant: no}`},
 		"objects that look like the long form": {`type: object, variants: {b: {key: x, value: 1}, a: {split: {x: 10%}}}, default: a`,
 			`type: object, variants: [{key: a, value: {split: {x: 10%}}}, {key: b, value: {key: x, value: 1}}], default: {variant: a}`},
-		"split in a rule": {`type: boolean, rules: [{id: r, then: {split: {on: 0.001%, off: "99.9990 %"}}}, {id: s, then: on}], default: off`,
+		"split in a rule": {
+			`type: boolean, rules: [{id: r, then: {split: {on: 0.001%, off: "99.9990 %"}}}, {id: s, then: on}], default: off`,
 			boolean + `, off: "off", default: {variant: "off"}, rules: [
-			  {id: r, then: {split: {weights: [{variant: "off", weight: 99999}, {variant: "on", weight: 1}]}}}, {id: s, then: {variant: "on"}}]`},
+			  {id: r, then: {split: {weights: [{variant: "off", weight: 99999}, {variant: "on", weight: 1}]}}}, {id: s, then: {variant: "on"}}]`,
+		},
 		"split with options": {`type: boolean, default: {split: {by: shop, missing: off, weights: {on: 33.3%, off: 66.7%}}}`,
-			boolean + `, off: "off", default: {split: {by: shop, missing: "off", weights: [{variant: "off", weight: 66700}, {variant: "on", weight: 33300}]}}`},
+			boolean +
+				`, off: "off", default: {split: {by: shop, missing: "off", weights: [{variant: "off", weight: 66700}, {variant: "on", weight: 33300}]}}`},
 		"variants named like options": {`type: number, variants: {weights: 1, by: 2}, default: {split: {weights: 100%, by: 0%}}`,
 			`type: number, variants: [{key: by, value: 2}, {key: weights, value: 1}],
 			  default: {split: {weights: [{variant: by, weight: 0}, {variant: weights, weight: 100000}]}}`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var records []string
-			for _, text := range []string{"flags: [{key: a, " + c.long + "}]", "flags: [{key: a, " + c.short + "}]", "flags:\n- {key: a, " + c.short + "}\n"} {
+			for _, text := range []string{
+				"flags: [{key: a, " + c.long + "}]", "flags: [{key: a, " + c.short + "}]", "flags:\n- {key: a, " + c.short + "}\n",
+			} {
 				content, findings := Parse(Source{Data: []byte(text)})
 				require.False(t, findings.Failed(), findings.String())
 				records = append(records, string(content.Flags[0].Canonical()))

@@ -58,8 +58,8 @@ var escapePattern = regexp.MustCompile(`\\\\|\\u[dD][89abAB][0-9a-fA-F]{2}\\u[dD
 // yamlLineBreaks maps the characters that are ordinary in a JSON string, but line breaks to the YAML parser, to their escapes.
 var yamlLineBreaks = map[string]string{"\u0085": `\u0085`, "\u2028": `\u2028`, "\u2029": `\u2029`}
 
-// jsonAsYAML rewrites the strings of a JSON document so that the YAML parser reads them unchanged. It decodes escaped surrogate pairs, which
-// YAML does not support, and escapes the line breaks that YAML would fold. Any other document is returned as it is.
+// jsonAsYAML rewrites the strings of a JSON document so that the YAML parser reads them unchanged. It decodes escaped surrogate pairs,
+// which YAML does not support, and escapes the line breaks that YAML would fold. Any other document is returned as it is.
 func jsonAsYAML(data []byte) []byte {
 	affected := bytes.Contains(data, []byte(`\ud`)) || bytes.Contains(data, []byte(`\uD`))
 	for raw := range yamlLineBreaks {

@@ -16,12 +16,13 @@ func TestSyntax_ReportsPositionAndReason(t *testing.T) {
 		line, column int
 		message      string
 	}{
-		"another encoding":                      {"flags:\n  - key: a\n    name: caf\xe9 x\n", 3, 14, "save the file as UTF-8"},
-		"a tab before a key":                    {"flags:\n\t- key: a\n", 2, 1, "a tab indents"},
-		"a tab behind spaces":                   {"flags:\n  - key: a\n  \ttype: b\n", 3, 3, "a tab indents"},
-		"a space from a web page":               {"flags:\n  - key:\u00a0a\n    type: string\n", 2, 9, "U+00A0"},
-		"copied with its fence":                 {"```yaml\nflags: []\n```\n", 1, 1, "Markdown"},
-		"a comment of another language":         {"{\n  \"flags\": [\n    // all: of them\n    {\"key\": \"a\"}]}\n", 3, 5, "a comment begins with #"},
+		"another encoding":        {"flags:\n  - key: a\n    name: caf\xe9 x\n", 3, 14, "save the file as UTF-8"},
+		"a tab before a key":      {"flags:\n\t- key: a\n", 2, 1, "a tab indents"},
+		"a tab behind spaces":     {"flags:\n  - key: a\n  \ttype: b\n", 3, 3, "a tab indents"},
+		"a space from a web page": {"flags:\n  - key:\u00a0a\n    type: string\n", 2, 9, "U+00A0"},
+		"copied with its fence":   {"```yaml\nflags: []\n```\n", 1, 1, "Markdown"},
+		"a comment of another language": {"{\n  \"flags\": [\n    // all: of them\n    {\"key\": \"a\"}]}\n",
+			3, 5, "a comment begins with #"},
 		"a comment above JSON":                  {"// exported\n{\n  \"flags\": []\n}\n", 1, 1, "a comment begins with #"},
 		"a bracket that is never closed":        {"flags:\n  - tags: [a, b\n", 3, 1, "this is not YAML"},
 		"a colon in the middle of a plain text": {"flags:\n  - key: a: b\n", 2, 11, "mapping values are not allowed"},
@@ -38,8 +39,10 @@ func TestSyntax_ReportsPositionAndReason(t *testing.T) {
 
 // A failed export leaves an empty file, which would otherwise delete flags.
 func TestParse_RejectsEmptyFile(t *testing.T) {
-	for text, sound := range map[string]bool{"": false, "# flags:\n": false, "---\n---\n": false, "{}\n": false, "flags: []\n": true, "segments:\n": true,
-		"---\n---\nflags: []\n": true} {
+	for text, sound := range map[string]bool{
+		"": false, "# flags:\n": false, "---\n---\n": false, "{}\n": false, "flags: []\n": true, "segments:\n": true,
+		"---\n---\nflags: []\n": true,
+	} {
 		_, findings := manifest.Parse(manifest.Source{Name: "f.yaml", Data: []byte(text)})
 		require.Equal(t, sound, len(findings) == 0, "%q: %v", text, findings)
 	}
@@ -49,7 +52,9 @@ func TestParse_RejectsEmptyFile(t *testing.T) {
 func TestParse_AcceptsGeneratedJSON(t *testing.T) {
 	const text = `{"flags": [{"key": "a", "type": "string", "variants": [{"key": "x", "value": "%s"}, {"key": "y", "value": "y"}],
 		"default": {"split": {"weights": [{"variant": "x", "weight": 50000.0}, {"variant": "y", "weight": 50000.00}]}}}]}`
-	for escaped, want := range map[string]string{`\ud83d\ude00 \u00e9`: "\U0001F600 é", `\\ud83d\\ude00 \uD83D\uDE00`: `\ud83d\ude00 ` + "\U0001F600"} {
+	for escaped, want := range map[string]string{
+		`\ud83d\ude00 \u00e9`: "\U0001F600 é", `\\ud83d\\ude00 \uD83D\uDE00`: `\ud83d\ude00 ` + "\U0001F600",
+	} {
 		content, findings := manifest.Parse(manifest.Source{Name: "f.json", Data: []byte(strings.Replace(text, "%s", escaped, 1))})
 		require.Empty(t, findings)
 		require.Equal(t, want, content.Flags[0].Variants[0].Value.AsString())

@@ -23,7 +23,8 @@ func (p *parser) parseTemplate(o parsedObject, record []byte) {
 		return
 	}
 	if at := slices.IndexFunc(p.content.Templates, func(other *model.PlanTemplate) bool { return other.Default }); at >= 0 && t.Default {
-		p.addError(fieldPosition(o.node, "/default"), o.name(), "/default", "manifest.default", "template %s is the default already; keep one", p.content.Templates[at].Key)
+		p.addError(fieldPosition(o.node, "/default"), o.name(), "/default", "manifest.default",
+			"template %s is the default already; keep one", p.content.Templates[at].Key)
 		return
 	}
 	if !p.rejectDuplicate(o) {

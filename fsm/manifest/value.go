@@ -82,7 +82,10 @@ func normalizeNode(n *yaml.Node) *SyntaxError {
 	for i, inner := range n.Content {
 		if name := inner.Value; n.Kind == yaml.MappingNode && i%2 == 0 && inner.Kind == yaml.ScalarNode {
 			if line, twice := lines[name]; twice {
-				return &SyntaxError{Line: inner.Line, Message: fmt.Sprintf("duplicate key %q, first defined in line %d; keep one", name, line)}
+				return &SyntaxError{
+					Line:    inner.Line,
+					Message: fmt.Sprintf("duplicate key %q, first defined in line %d; keep one", name, line),
+				}
 			}
 			lines[name] = inner.Line
 		}

@@ -69,7 +69,9 @@ func TestValue_KeepsUnicodeLineBreaksInJSON(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, map[string]any{"value": text}, value)
 
-	content, findings := manifest.Parse(manifest.Source{Data: []byte(`{"flags": [{"key": "c", "kind": "config", "type": "string", "value": "` + text + `"}]}`)})
+	content, findings := manifest.Parse(manifest.Source{
+		Data: []byte(`{"flags": [{"key": "c", "kind": "config", "type": "string", "value": "` + text + `"}]}`),
+	})
 	require.Empty(t, findings)
 	require.Equal(t, text, content.Flags[0].Value.AsString())
 }

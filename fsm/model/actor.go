@@ -70,8 +70,10 @@ func normalizeName(name string) string {
 // Go releases, which could make two servers disagree.
 func isInvisible(r rune) bool {
 	switch {
-	case r >= 0x2000 && r <= 0x200F, r >= 0x2028 && r <= 0x202F, r >= 0x205F && r <= 0x206F, r >= 0xFE00 && r <= 0xFE0F, r >= 0xE0000 && r <= 0xE0FFF:
+	case r >= 0x2000 && r <= 0x200F, r >= 0x2028 && r <= 0x202F, r >= 0x205F && r <= 0x206F,
+		r >= 0xFE00 && r <= 0xFE0F, r >= 0xE0000 && r <= 0xE0FFF:
 		return true
 	}
-	return strings.ContainsRune("\u0085\u00A0\u00AD\u034F\u061C\u115F\u1160\u1680\u17B4\u17B5\u180B\u180C\u180D\u180E\u180F\u2800\u3000\u3164\uFEFF\uFFA0", r)
+	return strings.ContainsRune(
+		"\u0085\u00A0\u00AD\u034F\u061C\u115F\u1160\u1680\u17B4\u17B5\u180B\u180C\u180D\u180E\u180F\u2800\u3000\u3164\uFEFF\uFFA0", r)
 }

@@ -23,7 +23,8 @@ type Audit struct {
 	After       string `json:"after,omitempty"`
 	Reason      string `json:"reason,omitempty"`
 	Approvals   string `json:"approvals,omitempty"` // comma-separated approvers
-	Hash        string `json:"hash"`                // hex SHA-256 of the previous event's hash and the other fields, length-prefixed in this order
+	// hex SHA-256 of the previous event's hash and the other fields, length-prefixed in this order
+	Hash string `json:"hash"`
 }
 
 // Written is an audit event with the record that the change wrote: the canonical JSON of the flag or segment after the change. Record is
@@ -31,8 +32,8 @@ type Audit struct {
 type Written struct {
 	Audit
 	Record []byte
-	// Overrides is the JSON of an OverrideChange, for events that MayChangeOverrides. It is nil if the change was not recorded: before state
-	// version 4, and for an event that only a snapshot has preserved. The event's hash does not cover it.
+	// Overrides is the JSON of an OverrideChange, for events that MayChangeOverrides. It is nil if the change was not recorded: before
+	// state version 4, and for an event that only a snapshot has preserved. The event's hash does not cover it.
 	Overrides []byte
 }
 
@@ -48,7 +49,9 @@ func (a *Audit) AppendFields(b []byte) []byte {
 	b = binary.AppendUvarint(binary.AppendUvarint(b, a.Seq), a.Index)
 	b = binary.AppendVarint(b, a.At)
 	b = AppendActor(b, a.Actor)
-	for _, s := range [...]string{a.RequestID, a.Correlation, a.Tenant, a.Environment, a.Verb, a.Target, a.Before, a.After, a.Reason, a.Approvals} {
+	for _, s := range [...]string{
+		a.RequestID, a.Correlation, a.Tenant, a.Environment, a.Verb, a.Target, a.Before, a.After, a.Reason, a.Approvals,
+	} {
 		b = AppendString(b, s)
 	}
 	return b

@@ -60,7 +60,11 @@ type AuditReport struct {
 func (r *AuditReport) Complete(next uint64, where string) {
 	missing := func(from, to uint64) {
 		if from <= to {
-			r.Findings = append(r.Findings, AuditFinding{Seq: from, Where: where, Why: fmt.Sprintf("events %d to %d are missing", from, to)})
+			r.Findings = append(r.Findings, AuditFinding{
+				Seq:   from,
+				Where: where,
+				Why:   fmt.Sprintf("events %d to %d are missing", from, to),
+			})
 		}
 	}
 	if r.First > 0 && r.Expired == 0 { // a gap after expired events was already reported

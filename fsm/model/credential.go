@@ -47,14 +47,16 @@ func ParseCredential(text string) (kind TokenKind, id string, err error) {
 		return "", "", errors.New("a token begins with " + credentialPrefix)
 	}
 	if len(text) != credentialLength {
-		return "", "", fmt.Errorf("invalid token: expected %d characters, got %d; it was truncated, or copied with extra characters", credentialLength, len(text))
+		return "", "", fmt.Errorf("invalid token: expected %d characters, got %d; it was truncated, or copied with extra characters",
+			credentialLength, len(text))
 	}
 	check := credentialChecksum(text[:credentialLength-credentialCheck])
 	if text[credentialLength-credentialCheck:] != string(check[:]) {
 		return "", "", errors.New("invalid token: checksum mismatch, so a character was changed; copy it again")
 	}
 	kind = TokenKind(text[credentialKindAt : credentialIDAt-1])
-	if !slices.Contains(TokenKinds(), kind) && kind != CredentialSession || text[credentialIDAt-1] != '_' || text[credentialBodyAt-1] != '_' {
+	if !slices.Contains(TokenKinds(), kind) && kind != CredentialSession ||
+		text[credentialIDAt-1] != '_' || text[credentialBodyAt-1] != '_' {
 		return "", "", errors.New("invalid token: expected hst_KIND_ID_SECRET, where KIND is adm, srv, cli, edg, brk or trg")
 	}
 	return kind, text[credentialIDAt : credentialIDAt+tokenIDLength], nil

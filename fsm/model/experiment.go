@@ -12,13 +12,14 @@ const OwnerExperiment = "experiment/"
 
 // ExperimentPlan is the definition of an experiment.
 type ExperimentPlan struct {
-	Key        string          `json:"key"`
-	Name       string          `json:"name,omitempty"`
-	Hypothesis string          `json:"hypothesis,omitempty"` // The expected result, and why.
-	Flag       string          `json:"flag"`
-	Controls   string          `json:"controls,omitempty"`   // Part of the flag that is split: default (the default) or rule:ID.
-	SplitBy    string          `json:"splitBy,omitempty"`    // Attribute that identifies a unit. Default: targetingKey.
-	Arms       []ExperimentArm `json:"arms"`                 // The first is the control: the variant served without the experiment. Weights add up to 100.
+	Key        string `json:"key"`
+	Name       string `json:"name,omitempty"`
+	Hypothesis string `json:"hypothesis,omitempty"` // The expected result, and why.
+	Flag       string `json:"flag"`
+	Controls   string `json:"controls,omitempty"` // Part of the flag that is split: default (the default) or rule:ID.
+	SplitBy    string `json:"splitBy,omitempty"`  // Attribute that identifies a unit. Default: targetingKey.
+	// The first is the control: the variant served without the experiment. Weights add up to 100.
+	Arms       []ExperimentArm `json:"arms"`
 	Metric     string          `json:"metric"`               // Key of the primary metric.
 	Guardrails []string        `json:"guardrails,omitempty"` // Keys of metrics that must not get worse.
 	Group      string          `json:"group,omitempty"`      // Running experiments of one group are mutually exclusive.
@@ -55,8 +56,10 @@ const (
 
 // Check validates the plan in isolation.
 func (p *ExperimentPlan) Check() evaluator.Problems {
-	problems := slices.Concat(CheckKey("/key", p.Key), CheckText("/name", p.Name, MaxName), CheckText("/hypothesis", p.Hypothesis, MaxReason),
-		CheckKey("/flag", p.Flag), CheckText("/controls", p.Controls, MaxName), CheckText("/splitBy", p.SplitBy, MaxName), p.checkArms(), CheckKey("/metric", p.Metric))
+	problems := slices.Concat(CheckKey("/key", p.Key), CheckText("/name", p.Name, MaxName),
+		CheckText("/hypothesis", p.Hypothesis, MaxReason),
+		CheckKey("/flag", p.Flag), CheckText("/controls", p.Controls, MaxName), CheckText("/splitBy", p.SplitBy, MaxName),
+		p.checkArms(), CheckKey("/metric", p.Metric))
 	if len(p.Guardrails) > maxGuardrails {
 		problems = append(problems, problem("/guardrails", "experiment.guardrails", textf("at most %d", maxGuardrails))...)
 	}
@@ -68,11 +71,13 @@ func (p *ExperimentPlan) Check() evaluator.Problems {
 		}
 	}
 	if p.PauseOnGuardrail && len(p.Guardrails) == 0 {
-		problems = append(problems, problem("/pauseOnGuardrail", "experiment.pause-on-guardrail", "the experiment has no guardrail; add one, or remove this setting")...)
+		problems = append(problems, problem("/pauseOnGuardrail", "experiment.pause-on-guardrail",
+			"the experiment has no guardrail; add one, or remove this setting")...)
 	}
 	if n := p.PlannedUsers; n != 0 && (n < minPlannedUsers || n > maxPlannedUsers) {
 		problems = append(problems, problem("/plannedUsers", "experiment.planned-users",
-			textf("invalid sample size %d: expected %d to %d users; `hoist experiment plan` computes it", n, minPlannedUsers, maxPlannedUsers))...)
+			textf("invalid sample size %d: expected %d to %d users; `hoist experiment plan` computes it",
+				n, minPlannedUsers, maxPlannedUsers))...)
 	}
 	return slices.Concat(problems, p.checkGroup(), p.checkAnalysis(), p.checkMinDuration())
 }
@@ -84,14 +89,16 @@ func (p *ExperimentPlan) checkGroup() evaluator.Problems {
 	case p.Group == "":
 		return nil
 	case p.GroupShare <= 0 || p.GroupShare > All:
-		return append(CheckKey("/group", p.Group), problem("/groupShare", "experiment.group-share", textf("specify the percentage of the users of group %q that take part", p.Group))...)
+		return append(CheckKey("/group", p.Group), problem("/groupShare", "experiment.group-share",
+			textf("specify the percentage of the users of group %q that take part", p.Group))...)
 	}
 	return CheckKey("/group", p.Group)
 }
 
 func (p *ExperimentPlan) checkArms() (problems evaluator.Problems) {
 	if n := len(p.Arms); n < 2 || n > maxArms {
-		problems = append(problems, problem("/arms", "experiment.arms", textf("an experiment compares 2 to %d variants; the first is the control", maxArms))...)
+		problems = append(problems,
+			problem("/arms", "experiment.arms", textf("an experiment compares 2 to %d variants; the first is the control", maxArms))...)
 	}
 	var sum Percent
 	for i, arm := range p.Arms {
@@ -202,7 +209,8 @@ type Experiment struct {
 	Places    []BucketRange     `json:"places,omitempty"` // its bucket ranges in the group, assigned at the start
 	Intake    *Intake           `json:"intake,omitzero"`
 
-	ApprovedBy int `json:"approvedBy,omitzero"` // number of approvals that a change request for it needed and had; 0: it was started directly
+	// number of approvals that a change request for it needed and had; 0: it was started directly
+	ApprovedBy int `json:"approvedBy,omitzero"`
 
 	AudienceEdits AudienceEdits `json:"audienceEdits,omitzero"` // since VersionTotals
 

@@ -41,7 +41,8 @@ func (p *ExperimentPlan) checkAnalysis() (problems evaluator.Problems) {
 		add("/breakdown", "experiment.breakdown", "too many attributes: expected at most %d", MaxBreakdownAttributes)
 		return problems
 	case series > maxBreakdownSeries:
-		add("/breakdown", "experiment.breakdown", "breakdown too large: variants × attributes is %d, expected at most %d; remove an attribute",
+		add("/breakdown", "experiment.breakdown",
+			"breakdown too large: variants × attributes is %d, expected at most %d; remove an attribute",
 			series, maxBreakdownSeries)
 	}
 	for i, name := range p.Breakdown {
@@ -72,15 +73,19 @@ func (m *OutcomeMetric) checkSums() evaluator.Problems {
 	problems := CheckText("/denominator", m.Denominator, MaxName)
 	switch {
 	case m.Cap != 0 && m.Kind.IsRate():
-		problems = append(problems, problem("/cap", "metric.cap", textf("a %s has no outliers: use kind mean or count, or remove the cap", m.Kind))...)
+		problems = append(problems,
+			problem("/cap", "metric.cap", textf("a %s has no outliers: use kind mean or count, or remove the cap", m.Kind))...)
 	case m.Cap != 0 && !(m.Cap >= minCap && m.Cap <= maxCap):
-		problems = append(problems, problem("/cap", "metric.cap", textf("invalid cap %v: expected a number from 0.000001 to 1e9", m.Cap))...)
+		problems = append(problems,
+			problem("/cap", "metric.cap", textf("invalid cap %v: expected a number from 0.000001 to 1e9", m.Cap))...)
 	}
 	switch {
 	case m.IsRatio() && m.Kind.IsRate():
-		problems = append(problems, ProblemAt("/denominator", "metric.denominator", "a ratio metric needs kind mean (sum of the values) or count (number of events)")...)
+		problems = append(problems, ProblemAt("/denominator", "metric.denominator",
+			"a ratio metric needs kind mean (sum of the values) or count (number of events)")...)
 	case m.IsRatio() && m.Kind == OutcomeTally && m.Denominator == m.Event:
-		problems = append(problems, ProblemAt("/denominator", "metric.denominator", "an event's count divided by itself is always 1: name another event, or use kind mean")...)
+		problems = append(problems, ProblemAt("/denominator", "metric.denominator",
+			"an event's count divided by itself is always 1: name another event, or use kind mean")...)
 	}
 	return problems
 }

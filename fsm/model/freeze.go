@@ -48,7 +48,8 @@ func (f *Frozen) Same(o *Frozen) bool {
 // OrderFreezes puts the freeze that ends last first.
 func OrderFreezes(a, b *Frozen) int {
 	open := func(f *Frozen) int64 { return f.Until - 1 } // 0, no end, becomes the largest uint64 below
-	return cmp.Or(cmp.Compare(uint64(open(b)), uint64(open(a))), cmp.Compare(a.Of, b.Of), cmp.Compare(a.Flag, b.Flag), cmp.Compare(a.Kind, b.Kind),
+	return cmp.Or(cmp.Compare(uint64(open(b)), uint64(open(a))), cmp.Compare(a.Of, b.Of),
+		cmp.Compare(a.Flag, b.Flag), cmp.Compare(a.Kind, b.Kind),
 		cmp.Compare(a.Since, b.Since), cmp.Compare(a.By.ID, b.By.ID), cmp.Compare(a.By.Token, b.By.Token))
 }
 

@@ -113,7 +113,14 @@ const defaultGuardInterval = 30_000
 // NewGuard returns a running guard with the global metrics of a template's plan. The caller adds the fields that describe the write. The
 // problems explain why these metrics could not detect a bad write in the given time.
 func NewGuard(template string, p *Plan, length Duration, now int64) (*Guard, evaluator.Problems) {
-	g := &Guard{Status: GuardRunning, Template: template, Args: p.Analysis.Args, Notify: p.Receivers(), Started: now, Until: now + int64(length)}
+	g := &Guard{
+		Status:   GuardRunning,
+		Template: template,
+		Args:     p.Analysis.Args,
+		Notify:   p.Receivers(),
+		Started:  now,
+		Until:    now + int64(length),
+	}
 	for _, m := range p.Metrics() {
 		if !isGlobal(m, p.Analysis.Args) {
 			continue
@@ -126,7 +133,10 @@ func NewGuard(template string, p *Plan, length Duration, now int64) (*Guard, eva
 		}
 		// Several analyses may use one name. The last one wins, which is the background analysis if it has the metric.
 		g.Metrics = slices.DeleteFunc(g.Metrics, func(other GuardMetric) bool { return other.Spec.Name == m.Name })
-		g.Metrics = append(g.Metrics, GuardMetric{Spec: spec, State: MetricState{Name: m.Name, Phase: RunPending, DryRun: p.DryRun(m.Name) || m.FailureLimit < 0}})
+		g.Metrics = append(g.Metrics, GuardMetric{
+			Spec:  spec,
+			State: MetricState{Name: m.Name, Phase: RunPending, DryRun: p.DryRun(m.Name) || m.FailureLimit < 0},
+		})
 	}
 	deciding := 0
 	for i := range g.Metrics {
@@ -137,12 +147,19 @@ func NewGuard(template string, p *Plan, length Duration, now int64) (*Guard, eva
 		deciding++
 		if needs := m.Spec.InitialDelay + Duration(m.Spec.FailureLimit)*m.Spec.Interval; length < needs {
 			return nil, problem("/guard", "guard.short", textf(
-				"metric %s of template %q cannot fail within %s, because of its initialDelay, interval and failureLimit; guard for at least %s", m.Spec.Name, template, length, needs))
+				"metric %s of template %q cannot fail within %s, because of its initialDelay, interval and failureLimit; guard for at least %s",
+				m.Spec.Name,
+				template,
+				length,
+				needs,
+			))
 		}
 	}
 	if deciding == 0 {
 		return nil, problem("/guard", "guard.metrics", textf(
-			"template %q has no metrics for a guard; add one with `scope: global` that is not a dry run and uses no argument of a rollout, such as {{args.flag}}", template))
+			"template %q has no metrics for a guard; add one with `scope: global` that is not a dry run and uses no argument of a rollout, such as {{args.flag}}",
+			template,
+		))
 	}
 	return g, nil
 }

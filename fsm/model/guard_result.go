@@ -150,9 +150,11 @@ func (g *Guard) resultOf(m *GuardMetric) (RunPhase, string) {
 	s, last := &m.State, m.State.Newest()
 	switch {
 	case m.HasFailed() && last.Value != "" && m.Spec.FailureCondition != "":
-		return RunFailed, recordf("metric %s failed: it measured %s against failureCondition %s", s.Name, last.Value, m.Spec.FailureCondition)
+		return RunFailed, recordf("metric %s failed: it measured %s against failureCondition %s",
+			s.Name, last.Value, m.Spec.FailureCondition)
 	case m.HasFailed() && last.Value != "" && m.Spec.SuccessCondition != "":
-		return RunFailed, recordf("metric %s failed: it measured %s against successCondition %s", s.Name, last.Value, m.Spec.SuccessCondition)
+		return RunFailed, recordf("metric %s failed: it measured %s against successCondition %s",
+			s.Name, last.Value, m.Spec.SuccessCondition)
 	case m.HasFailed():
 		return RunFailed, recordf("metric %s failed: %s", s.Name, cmp.Or(last.Detail, last.Value))
 	case g.Failed > 0:
@@ -164,7 +166,8 @@ func (g *Guard) resultOf(m *GuardMetric) (RunPhase, string) {
 	case s.NoData+s.Errors > s.Count || 2*m.Unobserved > Duration(g.Until-g.Started)-m.Spec.InitialDelay:
 		return RunNoData, recordf("metric %s had data for less than half of the guard", s.Name)
 	case last.Verdict != VerdictSuccessful && m.FailingBefore:
-		return RunInconclusive, recordf("metric %s was already failing before the write and has not recovered, so the write was not reverted", s.Name)
+		return RunInconclusive, recordf(
+			"metric %s was already failing before the write and has not recovered, so the write was not reverted", s.Name)
 	case last.Verdict != VerdictSuccessful:
 		return RunInconclusive, recordf("metric %s stayed within its limits, but its last measurement was %s", s.Name, last.Verdict)
 	case m.Spec.InconclusiveLimit >= 0 && s.Inconclusive > m.Spec.InconclusiveLimit:

@@ -29,8 +29,9 @@ type providerDescriptor struct {
 	name            string
 	minStateVersion int
 	isSet           func(*Metric) bool
-	describe        func(*Metric) MetricProvider // except for Name, and Since if that of the row applies; only called if isSet, like validate
-	validate        func(c *planChecker, at string, m *Metric)
+	// except for Name, and Since if that of the row applies; only called if isSet, like validate
+	describe func(*Metric) MetricProvider
+	validate func(c *planChecker, at string, m *Metric)
 }
 
 // metricProviders lists all providers; docs/development/architecture.md explains how to add one. Problems are part of the state hash, so
@@ -41,8 +42,14 @@ var metricProviders = []providerDescriptor{
 		isSet: func(m *Metric) bool { return m.Prometheus != nil },
 		describe: func(m *Metric) MetricProvider {
 			p := m.Prometheus
-			return MetricProvider{Address: endpointAddress(p.Address, p.Source), Query: p.Query, Timeout: cmp.Or(p.Timeout, 30_000), Since: minVersionForSources(p.Source),
-				Templates: []string{endpointAddress(p.Address, p.Source), p.Query}, Unscoped: !selectsCohort(p.Query)}
+			return MetricProvider{
+				Address:   endpointAddress(p.Address, p.Source),
+				Query:     p.Query,
+				Timeout:   cmp.Or(p.Timeout, 30_000),
+				Since:     minVersionForSources(p.Source),
+				Templates: []string{endpointAddress(p.Address, p.Source), p.Query},
+				Unscoped:  !selectsCohort(p.Query),
+			}
 		},
 		validate: func(c *planChecker, at string, m *Metric) {
 			c.checkEndpoint(at+"/prometheus", "address", m.Prometheus.Address, m.Prometheus.Source)
@@ -66,8 +73,14 @@ var metricProviders = []providerDescriptor{
 		isSet: func(m *Metric) bool { return m.BurnRate != nil },
 		describe: func(m *Metric) MetricProvider {
 			b := m.BurnRate
-			return MetricProvider{Address: endpointAddress(b.Address, b.Source), Timeout: cmp.Or(b.Timeout, 30_000), Since: minVersionForSources(b.Source),
-				Templates: []string{b.Address, b.Bad, b.Total}, Unscoped: !selectsCohort(b.Bad), OwnVerdict: true}
+			return MetricProvider{
+				Address:    endpointAddress(b.Address, b.Source),
+				Timeout:    cmp.Or(b.Timeout, 30_000),
+				Since:      minVersionForSources(b.Source),
+				Templates:  []string{b.Address, b.Bad, b.Total},
+				Unscoped:   !selectsCohort(b.Bad),
+				OwnVerdict: true,
+			}
 		},
 		validate: (*planChecker).checkBurnRate,
 	},

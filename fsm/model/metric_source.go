@@ -55,7 +55,8 @@ func (p *Plan) SourcesSince() (version int) {
 // describe returns the request of a web metric, with the defaults applied.
 func (w *Web) describe() MetricProvider {
 	p := MetricProvider{Address: endpointAddress(w.URL, w.Source) + w.Path, JSONPath: w.JSONPath, Timeout: cmp.Or(w.Timeout, 10_000),
-		Post: w.Method == methodPost || w.Body != "", Body: w.Body, Since: minVersionForSources(w.Source, w.Path, w.Method, w.Body, w.ContentType)}
+		Post: w.Method == methodPost ||
+			w.Body != "", Body: w.Body, Since: minVersionForSources(w.Source, w.Path, w.Method, w.Body, w.ContentType)}
 	p.Templates, p.Unscoped = []string{p.Address, w.Body}, !selectsCohort(p.Address) && !selectsCohort(w.Body)
 	if p.Post {
 		p.ContentType = cmp.Or(w.ContentType, "application/json")

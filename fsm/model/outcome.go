@@ -25,8 +25,10 @@ type OutcomeMetric struct {
 	Grace Duration `json:"grace,omitzero"` // How long after the window late events are accepted. Default: 105s.
 
 	// Of a mean or a count. Since VersionTotals.
-	Cap         float64 `json:"cap,omitzero"`          // For mean and count: largest magnitude of a user's value, or of a ratio per denominator event.
-	Denominator string  `json:"denominator,omitempty"` // For mean and count: the event by whose count the metric is divided. Default: per user.
+	// For mean and count: largest magnitude of a user's value, or of a ratio per denominator event.
+	Cap float64 `json:"cap,omitzero"`
+	// For mean and count: the event by whose count the metric is divided. Default: per user.
+	Denominator string `json:"denominator,omitempty"`
 }
 
 // OutcomeKind specifies how one user's outcomes are aggregated.
@@ -66,7 +68,8 @@ func (m *OutcomeMetric) Check() evaluator.Problems {
 		problems = append(problems, ProblemAt("/event", "command.required", "name the outcome event that is counted, such as purchase")...)
 	}
 	if !slices.Contains([]OutcomeKind{OutcomeRate, OutcomeMean, OutcomeTally, OutcomeQuantile}, m.Kind) {
-		problems = append(problems, problem("/kind", "metric.kind", textf("invalid kind %q: expected rate, mean, count or quantile", m.Kind))...)
+		problems = append(problems,
+			problem("/kind", "metric.kind", textf("invalid kind %q: expected rate, mean, count or quantile", m.Kind))...)
 	}
 	if m.Good != GoodUp && m.Good != GoodDown {
 		problems = append(problems, problem("/good", "metric.good", textf("invalid direction %q: expected up or down", m.Good))...)
@@ -75,10 +78,12 @@ func (m *OutcomeMetric) Check() evaluator.Problems {
 		problems = append(problems, problem("/window", "metric.window", textf("expected a duration above 0 and up to %s", maxWindow))...)
 	}
 	if m.Grace != 0 && (!m.PerUser() || m.Grace < minGrace || m.Grace > maxWindow) {
-		problems = append(problems, problem("/grace", "metric.grace", textf("invalid grace period %s: expected %s to %s, for a metric that counts an event", m.Grace, minGrace, maxWindow))...)
+		problems = append(problems, problem("/grace", "metric.grace",
+			textf("invalid grace period %s: expected %s to %s, for a metric that counts an event", m.Grace, minGrace, maxWindow))...)
 	}
 	if (m.Threshold > 0) != (m.Kind == OutcomeQuantile) {
-		problems = append(problems, ProblemAt("/threshold", "metric.threshold", "a quantile needs a threshold above 0, and other kinds must not have one")...)
+		problems = append(problems,
+			ProblemAt("/threshold", "metric.threshold", "a quantile needs a threshold above 0, and other kinds must not have one")...)
 	}
 	if m.Margin < 0 || m.Margin >= All {
 		problems = append(problems, ProblemAt("/margin", "metric.margin", "expected at least 0 % and less than 100 %")...)
@@ -112,9 +117,10 @@ type MetricOutcomes struct {
 
 // OutcomeCount holds the totals of the users of one arm whose window has passed.
 type OutcomeCount struct {
-	People  int64   `json:"people"`
-	Events  int64   `json:"events,omitzero"`  // for a rate: users with a yes; for a count or mean: users with any event
-	Sum     float64 `json:"sum,omitzero"`     // sum of the users' values. Floats are only added here, which gives the same result on every CPU
+	People int64 `json:"people"`
+	Events int64 `json:"events,omitzero"` // for a rate: users with a yes; for a count or mean: users with any event
+	// sum of the users' values. Floats are only added here, which gives the same result on every CPU
+	Sum     float64 `json:"sum,omitzero"`
 	Squares float64 `json:"squares,omitzero"` // sum of the squares of the users' values
 
 	// Since VersionTotals.
@@ -175,18 +181,21 @@ func (b *OutcomeBlock) Check(at string) evaluator.Problems {
 	}
 	for i, a := range b.Arms {
 		if a.People < 0 || a.Events < 0 || a.Events > a.People || a.Squares < 0 {
-			problems = append(problems, ProblemAt(fmt.Sprintf("%s/arms/%d", at, i), "outcomes.count", "counts must not be negative, and events must not exceed users")...)
+			problems = append(problems, ProblemAt(fmt.Sprintf("%s/arms/%d", at, i), "outcomes.count",
+				"counts must not be negative, and events must not exceed users")...)
 		}
 	}
 	for i, v := range b.Verdicts {
 		if v.Arm < 1 || v.Arm >= len(b.Arms) {
-			problems = append(problems, ProblemAt(fmt.Sprintf("%s/verdicts/%d/arm", at, i), "outcomes.verdict", "expected the index of a treatment")...)
+			problems = append(problems,
+				ProblemAt(fmt.Sprintf("%s/verdicts/%d/arm", at, i), "outcomes.verdict", "expected the index of a treatment")...)
 		}
 	}
 	for i, e := range b.Evidence {
 		for _, n := range []int64{e.Better, e.Worse, e.Safe} {
 			if n > maxEvidence || n < -maxEvidence {
-				problems = append(problems, ProblemAt(fmt.Sprintf("%s/evidence/%d", at, i), "outcomes.evidence", "the evidence is out of range")...)
+				problems = append(problems,
+					ProblemAt(fmt.Sprintf("%s/evidence/%d", at, i), "outcomes.evidence", "the evidence is out of range")...)
 			}
 		}
 	}
@@ -221,7 +230,14 @@ func (m MetricOutcomes) With(b OutcomeBlock, now int64) (MetricOutcomes, bool) {
 
 // Add returns the sum of both counts, or false if a sum overflows.
 func (c OutcomeCount) Add(more OutcomeCount) (OutcomeCount, bool) {
-	out := OutcomeCount{People: c.People + more.People, Events: c.Events + more.Events, Sum: c.Sum + more.Sum, Squares: c.Squares + more.Squares,
-		Capped: c.Capped + more.Capped, Covariate: c.Covariate.add(more.Covariate), Denominator: c.Denominator.add(more.Denominator)}
+	out := OutcomeCount{
+		People:      c.People + more.People,
+		Events:      c.Events + more.Events,
+		Sum:         c.Sum + more.Sum,
+		Squares:     c.Squares + more.Squares,
+		Capped:      c.Capped + more.Capped,
+		Covariate:   c.Covariate.add(more.Covariate),
+		Denominator: c.Denominator.add(more.Denominator),
+	}
 	return out, out.People >= c.People && !math.IsInf(out.Sum, 0) && !math.IsInf(out.Squares, 0)
 }

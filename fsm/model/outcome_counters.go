@@ -23,7 +23,8 @@ type Counter string
 const labelMatchers = `\{(?:[^{}"']|"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*')*\}`
 
 // counterPattern accepts the by clause before or after the selector, as PromQL does.
-var counterPattern = regexp.MustCompile(`^\s*sum\s*(?:by\s*\(\s*(\w+)\s*\)\s*)?\(\s*([\w:]*\s*(?:` + labelMatchers + `)?)\s*\)\s*(?:by\s*\(\s*(\w+)\s*\)\s*)?$`)
+var counterPattern = regexp.MustCompile(`^\s*sum\s*(?:by\s*\(\s*(\w+)\s*\)\s*)?\(\s*([\w:]*\s*(?:` +
+	labelMatchers + `)?)\s*\)\s*(?:by\s*\(\s*(\w+)\s*\)\s*)?$`)
 
 // Parts returns the variant label and the series selector, or false if the query has an unsupported form.
 func (c Counter) Parts() (label, series string, ok bool) {
@@ -36,7 +37,8 @@ func (c Counter) Parts() (label, series string, ok bool) {
 
 // For substitutes the {{args.NAME}} placeholders, which let several experiments share one metric.
 func (c Counter) For(environment, experiment, flag string) Counter {
-	return Counter(strings.NewReplacer("{{args.environment}}", environment, "{{args.experiment}}", experiment, "{{args.flag}}", flag).Replace(string(c)))
+	return Counter(strings.NewReplacer("{{args.environment}}", environment, "{{args.experiment}}", experiment, "{{args.flag}}", flag).
+		Replace(string(c)))
 }
 
 // PerUser reports whether hoist computes the metric per user from events. Otherwise it comes from Prometheus.
@@ -50,7 +52,8 @@ func (m *OutcomeMetric) checkCounters() evaluator.Problems {
 	counter := func(at string, query Counter) {
 		c.problems = append(c.problems, CheckText(at, string(query), MaxReason)...)
 		if _, _, ok := query.Parts(); !ok {
-			c.add(at, "metric.counter", `write a counter by variant, without rate or increase: sum by (variant) (requests_total{job="shop"})`)
+			c.add(at, "metric.counter",
+				`write a counter by variant, without rate or increase: sum by (variant) (requests_total{job="shop"})`)
 		} else if strings.Contains(string(query.For("", "", "")), "{{") {
 			c.add(at, "metric.counter", "the only arguments are {{args.flag}}, {{args.experiment}} and {{args.environment}}")
 		}

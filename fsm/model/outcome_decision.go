@@ -30,7 +30,8 @@ func (m *MetricOutcomes) Decision(v OutcomeVerdict) *OutcomeDecision {
 func (m *MetricOutcomes) latchVerdicts(verdicts []OutcomeVerdict) {
 	for _, v := range verdicts {
 		if m.Decision(v) == nil {
-			m.Decisions = append(slices.Clip(m.Decisions), OutcomeDecision{OutcomeVerdict: v, Until: m.Until, Arms: m.Arms, Strata: m.Strata})
+			m.Decisions = append(slices.Clip(m.Decisions),
+				OutcomeDecision{OutcomeVerdict: v, Until: m.Until, Arms: m.Arms, Strata: m.Strata})
 		}
 	}
 }

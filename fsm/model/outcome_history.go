@@ -15,7 +15,8 @@ const MaxHistory = 60
 // Remember appends the current totals to the history. If the history is full, it drops the point that leaves the smallest gap, so the
 // points stay roughly evenly spaced from the first block to the newest.
 func (m *MetricOutcomes) Remember() {
-	h := append(slices.Clip(m.History), OutcomePoint{Until: m.Until, Arms: m.Arms, Evidence: m.Evidence}) // a copy: older states share the list
+	// a copy: older states share the list
+	h := append(slices.Clip(m.History), OutcomePoint{Until: m.Until, Arms: m.Arms, Evidence: m.Evidence})
 	if len(h) > MaxHistory {
 		gap := func(i int) int64 { return h[i+1].Until - h[i-1].Until }
 		least := 1

@@ -54,7 +54,8 @@ func (in *Intake) Check(at string) (problems evaluator.Problems) {
 	}
 	for i, r := range in.Rejected {
 		at := fmt.Sprintf("%s/rejected/%d", at, i)
-		problems = slices.Concat(problems, CheckKey(at+"/reason", r.Reason), CheckText(at+"/event", r.Event, MaxName), CheckText(at+"/nearest", r.Nearest, MaxName))
+		problems = slices.Concat(problems, CheckKey(at+"/reason", r.Reason), CheckText(at+"/event", r.Event, MaxName),
+			CheckText(at+"/nearest", r.Nearest, MaxName))
 	}
 	return problems
 }
@@ -71,8 +72,10 @@ func (in *Intake) With(report *Intake) *Intake {
 	copy(outcomes, next.Outcomes)
 	for i, more := range report.Outcomes {
 		o := &outcomes[i]
-		o.Matched, o.Unmatched, o.BelowThreshold = o.Matched+more.Matched, max(o.Unmatched+more.Unmatched, 0), o.BelowThreshold+more.BelowThreshold
-		o.Rejected, o.LateControl, o.LateTreatment = o.Rejected+more.Rejected, o.LateControl+more.LateControl, o.LateTreatment+more.LateTreatment
+		o.Matched, o.Unmatched, o.BelowThreshold =
+			o.Matched+more.Matched, max(o.Unmatched+more.Unmatched, 0), o.BelowThreshold+more.BelowThreshold
+		o.Rejected, o.LateControl, o.LateTreatment =
+			o.Rejected+more.Rejected, o.LateControl+more.LateControl, o.LateTreatment+more.LateTreatment
 		o.MatchedAtWeight, o.Returning = o.MatchedAtWeight+more.MatchedAtWeight, o.Returning+more.Returning
 	}
 	next.Outcomes, next.Rejected = outcomes, slices.Clone(next.Rejected)

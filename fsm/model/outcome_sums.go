@@ -27,7 +27,12 @@ type DenominatorSums struct {
 }
 
 func (s DenominatorSums) add(more DenominatorSums) DenominatorSums {
-	return DenominatorSums{Users: s.Users + more.Users, Sum: s.Sum + more.Sum, Squares: s.Squares + more.Squares, Products: s.Products + more.Products}
+	return DenominatorSums{
+		Users:    s.Users + more.Users,
+		Sum:      s.Sum + more.Sum,
+		Squares:  s.Squares + more.Squares,
+		Products: s.Products + more.Products,
+	}
 }
 
 // NeedsVersionTotals reports whether the block sets a field that earlier state versions lack.

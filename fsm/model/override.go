@@ -10,10 +10,12 @@ import (
 // Override is a temporary change to what a flag serves, made by the kill switch, a rollout, an experiment or a schedule. The flag's
 // definition is untouched and takes effect again when the override is removed.
 type Override struct {
-	Flag     string  `json:"flag"`
-	Owner    string  `json:"owner"`           // "kill", "rollout/ID", "schedule/ID", or "schedule/" and the controlled part for a schedule from a file
-	Seat     string  `json:"seat,omitempty"`  // the controlled part of the flag: default, rule:ID or enabled; empty for the kill switch
-	Effect   *Effect `json:"effect,omitzero"` // what the controlled part serves; immutable; nil for the kill switch and for a waiting schedule
+	Flag string `json:"flag"`
+	// "kill", "rollout/ID", "schedule/ID", or "schedule/" and the controlled part for a schedule from a file
+	Owner string `json:"owner"`
+	Seat  string `json:"seat,omitempty"` // the controlled part of the flag: default, rule:ID or enabled; empty for the kill switch
+	// what the controlled part serves; immutable; nil for the kill switch and for a waiting schedule
+	Effect   *Effect `json:"effect,omitzero"`
 	Revision uint64  `json:"revision"`
 	At       int64   `json:"at"` // leader time, unix ms
 	By       Actor   `json:"by"`

@@ -19,11 +19,12 @@ import (
 //	steps: [{setWeight: 10}, {hold: 1h}, {setWeight: 50}, {hold: 1h}]
 //	analysis: none                  # or the metrics that must stay healthy
 type Plan struct {
-	Kind             string          `json:"kind,omitempty"`            // Identifies the file as a rollout plan.
-	Name             string          `json:"name"`                      // Prefix of the rollout's id.
-	Environment      string          `json:"environment,omitempty"`     // Default: the environment of the request.
-	Flag             string          `json:"flag"`                      // Key of the flag or config.
-	Seat             string          `json:"seat,omitempty"`            // Part of the flag that the rollout controls: default (the default) or rule:ID.
+	Kind        string `json:"kind,omitempty"`        // Identifies the file as a rollout plan.
+	Name        string `json:"name"`                  // Prefix of the rollout's id.
+	Environment string `json:"environment,omitempty"` // Default: the environment of the request.
+	Flag        string `json:"flag"`                  // Key of the flag or config.
+	// Part of the flag that the rollout controls: default (the default) or rule:ID.
+	Seat             string          `json:"seat,omitempty"`
 	Target           PlanTarget      `json:"target"`                    // The variant or value to roll out.
 	Strategy         string          `json:"strategy,omitempty"`        // Default: canary.
 	Rings            []PlanRing      `json:"rings,omitempty"`           // Audiences that setRing steps add.
@@ -122,9 +123,10 @@ type Exponential struct {
 
 // BlueGreen serves the candidate to a preview audience, and then switches all users at once.
 type BlueGreen struct {
-	Preview        Preview       `json:"preview,omitzero"`         // Users who get the target variant before the switch.
-	PreAnalysis    *StepAnalysis `json:"preAnalysis,omitzero"`     // Must succeed before the switch.
-	AutoPromote    Duration      `json:"autoPromote,omitzero"`     // Delay from the success of preAnalysis to the switch. Default: an operator promotes.
+	Preview     Preview       `json:"preview,omitzero"`     // Users who get the target variant before the switch.
+	PreAnalysis *StepAnalysis `json:"preAnalysis,omitzero"` // Must succeed before the switch.
+	// Delay from the success of preAnalysis to the switch. Default: an operator promotes.
+	AutoPromote    Duration      `json:"autoPromote,omitzero"`
 	PostAnalysis   *StepAnalysis `json:"postAnalysis,omitzero"`    // Runs after the switch.
 	WayBack        Duration      `json:"wayBack,omitzero"`         // How long the rollout can be aborted after the switch.
 	PreviewOnAbort string        `json:"previewOnAbort,omitempty"` // Default: remove.
@@ -178,27 +180,33 @@ const (
 //	  address: http://prometheus:9090
 //	  query: sum(rate(errors_total{variant="{{args.cohort}}"}[1m]))
 type Metric struct {
-	Name                    string      `json:"name"`                             // Unique in the plan.
-	Interval                Duration    `json:"interval,omitzero"`                // Time between measurements. Default: a single measurement.
-	InitialDelay            Duration    `json:"initialDelay,omitzero"`            // Delay before the first measurement.
-	Count                   int         `json:"count,omitzero"`                   // Number of measurements. Default: 1, or unlimited with an interval.
-	SuccessCondition        string      `json:"successCondition,omitempty"`       // Expression over result and stable, such as result[0] < 0.01.
-	FailureCondition        string      `json:"failureCondition,omitempty"`       // Like successCondition, and takes precedence over it.
-	FailureLimit            int         `json:"failureLimit,omitzero"`            // Tolerated failed measurements; -1 for unlimited.
-	InconclusiveLimit       int         `json:"inconclusiveLimit,omitzero"`       // Tolerated inconclusive measurements; -1 for unlimited.
-	ConsecutiveErrorLimit   *int        `json:"consecutiveErrorLimit,omitzero"`   // Tolerated provider errors in a row. Default: 4.
-	ConsecutiveSuccessLimit int         `json:"consecutiveSuccessLimit,omitzero"` // The metric succeeds after this many successes in a row.
-	NoData                  string      `json:"noData,omitempty"`                 // How a measurement without data counts. Default: wait.
-	NoDataTimeout           Duration    `json:"noDataTimeout,omitzero"`           // Longest wait for data. Default: 1h.
-	MinMeasurements         *int        `json:"minMeasurements,omitzero"`         // Successes that a hold needs after each raise. Default: 1.
-	Scope                   string      `json:"scope,omitempty"`                  // Declares that the query deliberately covers all cohorts.
-	GuardStable             bool        `json:"guardStable,omitzero"`             // Measures the stable cohort too.
-	Unit                    string      `json:"unit,omitempty"`                   // For display, such as ms. With ratio, 0.02 is shown as 2 %.
-	Prometheus              *Prometheus `json:"prometheus,omitzero"`
-	Web                     *Web        `json:"web,omitzero"`
-	BurnRate                *BurnRate   `json:"burnRate,omitzero"`
-	Outcomes                *Outcomes   `json:"outcomes,omitzero"`
-	Traffic                 *Traffic    `json:"traffic,omitzero"`
+	Name string `json:"name"` // Unique in the plan.
+	// Time between measurements. Default: a single measurement.
+	Interval     Duration `json:"interval,omitzero"`
+	InitialDelay Duration `json:"initialDelay,omitzero"` // Delay before the first measurement.
+	// Number of measurements. Default: 1, or unlimited with an interval.
+	Count int `json:"count,omitzero"`
+	// Expression over result and stable, such as result[0] < 0.01.
+	SuccessCondition        string   `json:"successCondition,omitempty"`
+	FailureCondition        string   `json:"failureCondition,omitempty"`       // Like successCondition, and takes precedence over it.
+	FailureLimit            int      `json:"failureLimit,omitzero"`            // Tolerated failed measurements; -1 for unlimited.
+	InconclusiveLimit       int      `json:"inconclusiveLimit,omitzero"`       // Tolerated inconclusive measurements; -1 for unlimited.
+	ConsecutiveErrorLimit   *int     `json:"consecutiveErrorLimit,omitzero"`   // Tolerated provider errors in a row. Default: 4.
+	ConsecutiveSuccessLimit int      `json:"consecutiveSuccessLimit,omitzero"` // The metric succeeds after this many successes in a row.
+	NoData                  string   `json:"noData,omitempty"`                 // How a measurement without data counts. Default: wait.
+	NoDataTimeout           Duration `json:"noDataTimeout,omitzero"`           // Longest wait for data. Default: 1h.
+	// Successes that a hold needs after each raise. Default: 1.
+	MinMeasurements *int `json:"minMeasurements,omitzero"`
+	// Declares that the query deliberately covers all cohorts.
+	Scope       string `json:"scope,omitempty"`
+	GuardStable bool   `json:"guardStable,omitzero"` // Measures the stable cohort too.
+	// For display, such as ms. With ratio, 0.02 is shown as 2 %.
+	Unit       string      `json:"unit,omitempty"`
+	Prometheus *Prometheus `json:"prometheus,omitzero"`
+	Web        *Web        `json:"web,omitzero"`
+	BurnRate   *BurnRate   `json:"burnRate,omitzero"`
+	Outcomes   *Outcomes   `json:"outcomes,omitzero"`
+	Traffic    *Traffic    `json:"traffic,omitzero"`
 }
 
 // The values of Metric.NoData.

@@ -231,7 +231,8 @@ func (c *planChecker) checkSteps() {
 		}
 		switch {
 		case raises && raised >= 0:
-			c.add(at(i), "plan.raise", "this step raises again without a hold, an approval or an analysis after step %d; insert one between them", raised)
+			c.add(at(i), "plan.raise",
+				"this step raises again without a hold, an approval or an analysis after step %d; insert one between them", raised)
 		case raises:
 			raised = i
 		case s.SetWeight == nil && (s.Gates == nil || s.Gates.hasApprovalGate()):
@@ -282,7 +283,8 @@ func (c *planChecker) checkAnalyses() {
 	if b := p.Analysis.Background; b != nil {
 		c.oneOf("/analysis/background/repeat", b.Repeat, RepeatPerWeight, RepeatOnce)
 		if b.StartingStep < 0 || b.StartingStep >= max(1, len(p.ExpandedSteps())) {
-			c.add("/analysis/background/startingStep", "plan.step", "step %d does not exist: they count from 0 to %d", b.StartingStep, len(p.ExpandedSteps())-1)
+			c.add("/analysis/background/startingStep", "plan.step",
+				"step %d does not exist: they count from 0 to %d", b.StartingStep, len(p.ExpandedSteps())-1)
 		}
 		c.checkMetrics("/analysis/background/metrics", b.Metrics)
 	}

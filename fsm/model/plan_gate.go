@@ -28,8 +28,9 @@ type Gate struct {
 	Web        *Web          `json:"web,omitzero"`        // Open depending on the response of a URL.
 	Prometheus *Prometheus   `json:"prometheus,omitzero"` // Open depending on the result of a query.
 
-	SuccessCondition string   `json:"successCondition,omitempty"` // Expression over the result of web or prometheus. Default for web: any 2xx status.
-	Interval         Duration `json:"interval,omitzero"`          // Time between requests. Default: 30s.
+	// Expression over the result of web or prometheus. Default for web: any 2xx status.
+	SuccessCondition string   `json:"successCondition,omitempty"`
+	Interval         Duration `json:"interval,omitzero"` // Time between requests. Default: 30s.
 }
 
 // GateList are the gates of one step.
@@ -75,7 +76,9 @@ func (g *Gate) Metric() *Metric {
 // setKinds returns the names of the gate kinds that are set.
 func (g *Gate) setKinds() (set []string) {
 	names := []string{"window", "approval", "policy", "rollout", "delivery", "web", "prometheus"}
-	for i, is := range []bool{g.Window != nil, g.Approval != nil, g.Policy != nil, g.Rollout != nil, g.Delivery != nil, g.Web != nil, g.Prometheus != nil} {
+	for i, is := range []bool{
+		g.Window != nil, g.Approval != nil, g.Policy != nil, g.Rollout != nil, g.Delivery != nil, g.Web != nil, g.Prometheus != nil,
+	} {
 		if is {
 			set = append(set, names[i])
 		}
@@ -177,7 +180,11 @@ func (c *planChecker) checkGates() {
 func (c *planChecker) checkGate(at string, g *Gate) {
 	switch {
 	case len(g.setKinds()) != 1:
-		c.add(at, "plan.gate", "a gate is exactly one of window, approval, policy, rollout, delivery, web and prometheus; one without fields is written `policy: {}`")
+		c.add(
+			at,
+			"plan.gate",
+			"a gate is exactly one of window, approval, policy, rollout, delivery, web and prometheus; one without fields is written `policy: {}`",
+		)
 	case g.QueriesServer():
 		c.checkQueryGate(at, g)
 	case g.SuccessCondition != "" || g.Interval != 0:
@@ -199,7 +206,8 @@ func (c *planChecker) checkQueryGate(at string, g *Gate) {
 		c.checkQuery(at+"/prometheus/query", g.Prometheus.Query)
 	}
 	if g.SuccessCondition == "" && (g.Web == nil || g.Web.JSONPath != "") {
-		c.add(at+"/successCondition", "plan.required", "specify which result opens the gate, such as result[0] < 0.01 for a query or result == true for a URL")
+		c.add(at+"/successCondition", "plan.required",
+			"specify which result opens the gate, such as result[0] < 0.01 for a query or result == true for a URL")
 	}
 	c.checkSize(at+"/successCondition", g.SuccessCondition)
 	if g.Interval != 0 && (g.Interval < 1000 || g.Interval > maxGateInterval) {
@@ -211,7 +219,8 @@ func (c *planChecker) checkQueryGate(at string, g *Gate) {
 func (c *planChecker) checkWindowGate(at string, w *WindowGate) {
 	for i, day := range w.Days {
 		if !slices.Contains(weekdays, day) {
-			c.add(fmt.Sprintf("%s/days/%d", at, i), "plan.word", "invalid day %q: expected mon, tue, wed, thu, fri, sat or sun; list each day separately", day)
+			c.add(fmt.Sprintf("%s/days/%d", at, i), "plan.word",
+				"invalid day %q: expected mon, tue, wed, thu, fri, sat or sun; list each day separately", day)
 		}
 	}
 	from, fromReads := minuteOfDay(w.From)
@@ -254,6 +263,8 @@ func containsName(list []string, name string) bool {
 
 // Reachable reports whether the gate lists enough approvers other than the user who starts the rollout.
 func (a *ApprovalGate) Reachable(starter Actor) bool {
-	others := slices.DeleteFunc(slices.Clone(a.Of), func(name string) bool { return SameApproverIn(stateversion.GateSteps, starter, Actor{ID: name}) })
+	others := slices.DeleteFunc(slices.Clone(a.Of), func(name string) bool {
+		return SameApproverIn(stateversion.GateSteps, starter, Actor{ID: name})
+	})
 	return len(a.Of) == 0 || len(a.Groups) > 0 || len(others) >= max(1, a.Count)
 }

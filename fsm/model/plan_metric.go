@@ -39,11 +39,14 @@ func (c *planChecker) checkCounts(at string, m *Metric) {
 	case m.ConsecutiveSuccessLimit < 0:
 		c.add(at+"/consecutiveSuccessLimit", "plan.limit", "a number from 1, or 0 for none")
 	case m.FailureLimit == -1 && m.ConsecutiveSuccessLimit == 0:
-		c.add(at+"/failureLimit", "plan.limit", "without a limit on failures and without consecutiveSuccessLimit the metric decides nothing; put it under dryRun instead")
+		c.add(at+"/failureLimit", "plan.limit",
+			"without a limit on failures and without consecutiveSuccessLimit the metric decides nothing; put it under dryRun instead")
 	case m.Total() > 0 && m.FailureLimit >= m.Total():
-		c.add(at+"/failureLimit", "plan.limit", "%d failures are tolerated but only %d measurements taken: it can never fail", m.FailureLimit, m.Total())
+		c.add(at+"/failureLimit", "plan.limit",
+			"%d failures are tolerated but only %d measurements taken: it can never fail", m.FailureLimit, m.Total())
 	case m.Total() > 0 && m.Total() < max(m.FailureLimit, 0)+m.ConsecutiveSuccessLimit:
-		c.add(at+"/count", "plan.count", "at least failureLimit + consecutiveSuccessLimit = %d measurements", max(m.FailureLimit, 0)+m.ConsecutiveSuccessLimit)
+		c.add(at+"/count", "plan.count", "at least failureLimit + consecutiveSuccessLimit = %d measurements",
+			max(m.FailureLimit, 0)+m.ConsecutiveSuccessLimit)
 	case m.Interval > 0 && m.Interval < 1000:
 		c.add(at+"/interval", "plan.interval", "at least 1s")
 	}
@@ -83,7 +86,11 @@ func (c *planChecker) checkProvider(at string, m *Metric) {
 		return
 	}
 	if m.Provider().Unscoped && m.Scope != ScopeGlobal {
-		c.add(at, "plan.scope", "the query covers all users, so a bad canary would be diluted: select the cohort with {{args.cohort}}, or write `scope: global`")
+		c.add(
+			at,
+			"plan.scope",
+			"the query covers all users, so a bad canary would be diluted: select the cohort with {{args.cohort}}, or write `scope: global`",
+		)
 	}
 }
 
@@ -99,7 +106,9 @@ func (c *planChecker) checkBurnRate(at string, m *Metric) {
 // checkOutcomes checks that both variants have randomly assigned users, and rejects settings that do not apply to an outcomes metric.
 func (c *planChecker) checkOutcomes(at string, m *Metric) {
 	c.checkKey(at+"/outcomes/metric", m.Outcomes.Metric)
-	compares := slices.ContainsFunc(c.plan.ExpandedSteps(), func(s Step) bool { return s.SetWeight != nil && *s.SetWeight > 0 && *s.SetWeight < All })
+	compares := slices.ContainsFunc(c.plan.ExpandedSteps(), func(s Step) bool {
+		return s.SetWeight != nil && *s.SetWeight > 0 && *s.SetWeight < All
+	})
 	switch {
 	case c.plan.Strategy != "" && c.plan.Strategy != StrategyCanary:
 		c.add(at+"/outcomes", "plan.outcomes", "outcomes compares randomly assigned users, so it needs `strategy: canary`")
@@ -109,14 +118,20 @@ func (c *planChecker) checkOutcomes(at string, m *Metric) {
 		c.add(at+"/interval", "plan.required", "outcomes are counted continuously: set an interval for checking them, such as 30s")
 	}
 	if i := c.plan.stepWaitingAtZero(at); i >= 0 {
-		c.add(at+"/outcomes", "plan.outcomes", "no users have the new variant in step %d, so the analysis cannot finish: start it after the first setWeight, with analysis.background.startingStep", i)
+		c.add(
+			at+"/outcomes",
+			"plan.outcomes",
+			"no users have the new variant in step %d, so the analysis cannot finish: start it after the first setWeight, with analysis.background.startingStep",
+			i,
+		)
 	}
 	for _, x := range []struct {
 		field string
 		set   bool
 	}{{"noData", m.NoData == NoDataEvaluate}, {"guardStable", m.GuardStable}, {"scope", m.Scope != ""}} {
 		if x.set {
-			c.add(at+"/"+x.field, "plan.outcomes", "outcomes already waits for users and compares with the stable variant; remove %s", x.field)
+			c.add(at+"/"+x.field, "plan.outcomes",
+				"outcomes already waits for users and compares with the stable variant; remove %s", x.field)
 		}
 	}
 }

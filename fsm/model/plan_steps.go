@@ -119,7 +119,8 @@ func (p *Plan) RaisesAbove(limit Percent) (problems evaluator.Problems) {
 	weight := Percent(0)
 	add := func(at string, to Percent) {
 		if to-weight > limit {
-			problems = append(problems, problem(at, "policy.max-step", textf("this step raises from %s to %s at once, but the policy allows at most %s", weight, to, limit))...)
+			problems = append(problems, problem(at, "policy.max-step",
+				textf("this step raises from %s to %s at once, but the policy allows at most %s", weight, to, limit))...)
 		}
 		weight = to
 	}

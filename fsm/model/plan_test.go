@@ -51,23 +51,45 @@ func TestPlanCheck_ReportsFieldPath(t *testing.T) {
 	prom := `"prometheus":{"address":"http://p","query":"x{{args.cohort}}"}`
 	for _, c := range []struct{ name, plan, field string }{
 		{"no gates", head + `"steps":[{"setWeight":10},{"hold":"1m"}]}`, "/analysis"},
-		{"none beside gates", head + `"analysis":"none","steps":[{"setWeight":10},{"analysis":{"metrics":[` + errorMetricJSON + `]}}]}`, "/analysis"},
+		{
+			"none beside gates", head + `"analysis":"none","steps":[{"setWeight":10},{"analysis":{"metrics":[` + errorMetricJSON + `]}}]}`,
+			"/analysis",
+		},
 		{"no steps", head + `"analysis":"none"}`, "/steps"},
-		{"a metric of a step", head + `"steps":[{"setWeight":10},{"analysis":{"metrics":[{"name":"m",` + prom + `}]}}]}`, "/steps/1/analysis/metrics/0"},
+		{"a metric of a step", head + `"steps":[{"setWeight":10},{"analysis":{"metrics":[{"name":"m",` + prom + `}]}}]}`,
+			"/steps/1/analysis/metrics/0"},
 		{"two raises", head + `"analysis":"none","steps":[{"setWeight":10},{"setWeight":20},{"hold":"1m"}]}`, "/steps/1"},
 		{"a last raise without a hold", head + `"analysis":"none","steps":[{"setWeight":10},{"hold":"1m"},{"setWeight":20}]}`, "/steps/2"},
 		{"a step of two kinds", head + `"analysis":"none","steps":[{"setWeight":10,"hold":"1m"}]}`, "/steps/0"},
 		{"an unknown ring", head + `"analysis":"none","steps":[{"setRing":"x"},{"hold":"1m"}]}`, "/steps/0/setRing"},
 		{"a seat", head + `"seat":"nowhere","analysis":"none","steps":[{"setWeight":10},{"hold":"1m"}]}`, "/seat"},
 		{"no condition", withMetric(`{"name":"m",` + prom + `}`), "/analysis/background/metrics/0"},
-		{"count without interval", withMetric(`{"name":"m","count":3,"failureCondition":"x",` + prom + `}`), "/analysis/background/metrics/0/interval"},
-		{"can never fail", withMetric(`{"name":"m","count":3,"interval":"5s","failureLimit":3,"failureCondition":"x",` + prom + `}`), "/analysis/background/metrics/0/failureLimit"},
-		{"no limits", withMetric(`{"name":"m","interval":"5s","failureLimit":-1,"failureCondition":"x",` + prom + `}`), "/analysis/background/metrics/0/failureLimit"},
-		{"not scoped", withMetric(`{"name":"m","interval":"5s","failureCondition":"x","prometheus":{"address":"http://p","query":"up"}}`), "/analysis/background/metrics/0"},
-		{"two providers", withMetric(`{"name":"m","interval":"5s","failureCondition":"x",` + prom + `,"web":{"url":"http://x/{{args.cohort}}"}}`), "/analysis/background/metrics/0"},
-		{"an address", withMetric(`{"name":"m","interval":"5s","failureCondition":"x","web":{"url":"file:///etc/{{args.cohort}}"}}`), "/analysis/background/metrics/0/web/url"},
-		{"a dry run of nothing", head + `"steps":[{"setWeight":10},{"hold":"1m"}],"analysis":{"dryRun":["x"],"background":{"metrics":[` + errorMetricJSON + `]}}}`, "/analysis/dryRun/0"},
-		{"a starting step", head + `"steps":[{"setWeight":10},{"hold":"1m"}],"analysis":{"background":{"startingStep":2,"metrics":[` + errorMetricJSON + `]}}}`, "/analysis/background/startingStep"},
+		{"count without interval", withMetric(`{"name":"m","count":3,"failureCondition":"x",` + prom + `}`),
+			"/analysis/background/metrics/0/interval"},
+		{"can never fail", withMetric(`{"name":"m","count":3,"interval":"5s","failureLimit":3,"failureCondition":"x",` + prom + `}`),
+			"/analysis/background/metrics/0/failureLimit"},
+		{"no limits", withMetric(`{"name":"m","interval":"5s","failureLimit":-1,"failureCondition":"x",` + prom + `}`),
+			"/analysis/background/metrics/0/failureLimit"},
+		{
+			"not scoped",
+			withMetric(`{"name":"m","interval":"5s","failureCondition":"x","prometheus":{"address":"http://p","query":"up"}}`),
+			"/analysis/background/metrics/0",
+		},
+		{
+			"two providers",
+			withMetric(`{"name":"m","interval":"5s","failureCondition":"x",` + prom + `,"web":{"url":"http://x/{{args.cohort}}"}}`),
+			"/analysis/background/metrics/0",
+		},
+		{"an address", withMetric(`{"name":"m","interval":"5s","failureCondition":"x","web":{"url":"file:///etc/{{args.cohort}}"}}`),
+			"/analysis/background/metrics/0/web/url"},
+		{
+			"a dry run of nothing", head + `"steps":[{"setWeight":10},{"hold":"1m"}],"analysis":{"dryRun":["x"],"background":{"metrics":[` +
+				errorMetricJSON + `]}}}`, "/analysis/dryRun/0",
+		},
+		{
+			"a starting step", head + `"steps":[{"setWeight":10},{"hold":"1m"}],"analysis":{"background":{"startingStep":2,"metrics":[` +
+				errorMetricJSON + `]}}}`, "/analysis/background/startingStep",
+		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			problems := decodePlan(t, c.plan).Check()
@@ -105,7 +127,8 @@ func planWithMetric(t testing.TB, fields string) *model.Plan {
 func TestPlan_NamesInvalidFieldOfMetric(t *testing.T) {
 	const usual = `"interval":"10s","failureCondition":"result > 0.1",`
 	for field, fields := range map[string]string{
-		"/prometheus/query":    usual + `"prometheus":{"address":"http://p:9090","query":"` + strings.Repeat("q", 8<<10) + `{{args.cohort}}"}`,
+		"/prometheus/query": usual + `"prometheus":{"address":"http://p:9090","query":"` +
+			strings.Repeat("q", 8<<10) + `{{args.cohort}}"}`,
 		"/traffic/minRequests": usual + `"traffic":{"route":"shop","minRequests":-1}`,
 	} {
 		problems := planWithMetric(t, fields).Check()
@@ -116,7 +139,9 @@ func TestPlan_NamesInvalidFieldOfMetric(t *testing.T) {
 
 func TestOutcomeMetric_RejectsEventWithCounters(t *testing.T) {
 	m := &model.OutcomeMetric{Key: "errors", Kind: model.OutcomeRate, Good: model.GoodDown,
-		Prometheus: model.Counters{Address: "http://p:9090", Events: "sum by (variant) (errors_total)", Total: "sum by (variant) (requests_total)"}}
+		Prometheus: model.Counters{
+			Address: "http://p:9090", Events: "sum by (variant) (errors_total)", Total: "sum by (variant) (requests_total)",
+		}}
 	require.Empty(t, m.Check())
 	m.Event = "error"
 	require.ErrorContains(t, m.Check(), "either an event or prometheus")
@@ -128,6 +153,7 @@ func TestWeightOutcomes_IgnoresMissingIntake(t *testing.T) {
 }
 
 func TestPlanCheck_RejectsStepsWithGenerate(t *testing.T) {
-	p := decodePlan(t, `{"name":"p","flag":"f","target":{"variant":"on"},"analysis":"none","steps":[{"setWeight":10},{"hold":"1m"}],"generate":{}}`)
+	p := decodePlan(t,
+		`{"name":"p","flag":"f","target":{"variant":"on"},"analysis":"none","steps":[{"setWeight":10},{"hold":"1m"}],"generate":{}}`)
 	require.ErrorContains(t, p.Check(), "give steps or generate, not both")
 }

@@ -72,8 +72,9 @@ func (p *Percent) UnmarshalJSON(data []byte) error {
 
 // Hold is a waiting step. In a plan it is a duration, or {} to wait until an operator promotes.
 type Hold struct {
-	For       Duration
-	FromRaise bool // For counts from the last raise instead of the step's start. Set only in generated blue-green steps; not encoded in JSON
+	For Duration
+	// For counts from the last raise instead of the step's start. Set only in generated blue-green steps; not encoded in JSON
+	FromRaise bool
 }
 
 // Forever reports whether the hold lasts until an operator promotes.

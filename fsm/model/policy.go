@@ -15,18 +15,26 @@ import (
 // its tenant's order; State.Governance fills in the defaults. The fields are pointers to distinguish an explicit zero, such as no
 // approvals, from an omitted field.
 type Policy struct {
-	RequiredApprovals *int      `json:"requiredApprovals,omitzero"` // Distinct approvers other than the author. Default: 0 in the first environment, otherwise 1.
-	Approvers         *[]string `json:"approvers,omitzero"`         // Approver groups. Default and empty: anyone with the permission.
-	AllowFrom         *[]string `json:"allowFrom,omitzero"`         // Environments that may be promoted to this one. Default: the previous one.
-	Protected         *bool     `json:"protected,omitzero"`         // Edits need a change request. Default: true for production.
-	MaxStep           *int      `json:"maxStep,omitzero"`           // Largest increase of a variant's weight in one step, in thousandths of a percent. Default: 100000.
-	TemporaryOwner    *bool     `json:"temporaryOwner,omitzero"`    // Temporary flags need an owner.
-	Rollouts          *string   `json:"rollouts,omitzero"`          // What a rollout or experiment needs to start: direct (the default), templates or approval.
-	Guard             *Duration `json:"guard,omitzero"`             // Duration of the guard of writes that specify none, such as 15m. Default: 0s, no guard.
-	GuardTemplate     *string   `json:"guardTemplate,omitzero"`     // Template of guards that name none. Default and empty: the default template.
+	// Distinct approvers other than the author. Default: 0 in the first environment, otherwise 1.
+	RequiredApprovals *int      `json:"requiredApprovals,omitzero"`
+	Approvers         *[]string `json:"approvers,omitzero"` // Approver groups. Default and empty: anyone with the permission.
+	// Environments that may be promoted to this one. Default: the previous one.
+	AllowFrom *[]string `json:"allowFrom,omitzero"`
+	Protected *bool     `json:"protected,omitzero"` // Edits need a change request. Default: true for production.
+	// Largest increase of a variant's weight in one step, in thousandths of a percent. Default: 100000.
+	MaxStep        *int  `json:"maxStep,omitzero"`
+	TemporaryOwner *bool `json:"temporaryOwner,omitzero"` // Temporary flags need an owner.
+	// What a rollout or experiment needs to start: direct (the default), templates or approval.
+	Rollouts *string `json:"rollouts,omitzero"`
+	// Duration of the guard of writes that specify none, such as 15m. Default: 0s, no guard.
+	Guard *Duration `json:"guard,omitzero"`
+	// Template of guards that name none. Default and empty: the default template.
+	GuardTemplate *string `json:"guardTemplate,omitzero"`
 
-	ApproverScopes *map[string]Selector `json:"approverScopes,omitzero"` // The flags and segments that groups of approvers may approve, by group. Default: all.
-	TeamApproval   *bool                `json:"teamApproval,omitzero"`   // Editing a segment or prerequisite needs the approval of other teams that use it.
+	// The flags and segments that groups of approvers may approve, by group. Default: all.
+	ApproverScopes *map[string]Selector `json:"approverScopes,omitzero"`
+	// Editing a segment or prerequisite needs the approval of other teams that use it.
+	TeamApproval *bool `json:"teamApproval,omitzero"`
 }
 
 // policyFields has one row per field of Policy, with the state version that introduced it.
@@ -133,10 +141,12 @@ func setIfPresent[T any](target, value *T) {
 func (p Policy) Check() evaluator.Problems {
 	problems := p.DefaultGuard().Check("/policy/guard")
 	if n := p.RequiredApprovals; n != nil && (*n < 0 || *n > maxApprovals) {
-		problems = append(problems, problem("/policy/requiredApprovals", "policy.approvals", textf("expected 0 to %d approvals", maxApprovals))...)
+		problems = append(problems,
+			problem("/policy/requiredApprovals", "policy.approvals", textf("expected 0 to %d approvals", maxApprovals))...)
 	}
 	if n := p.MaxStep; n != nil && (*n < 1 || *n > int(All)) {
-		problems = append(problems, ProblemAt("/policy/maxStep", "policy.max-step", "expected 0.001 to 100 percent; in REST, 1 to 100000 thousandths of a percent")...)
+		problems = append(problems, ProblemAt("/policy/maxStep", "policy.max-step",
+			"expected 0.001 to 100 percent; in REST, 1 to 100000 thousandths of a percent")...)
 	}
 	if v := p.Rollouts; v != nil && *v != RolloutsDirect && *v != RolloutsTemplates && *v != RolloutsApproval {
 		problems = append(problems, problem("/policy/rollouts", "policy.rollouts",

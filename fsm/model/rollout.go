@@ -9,19 +9,20 @@ import (
 
 // Rollout is the state of a running or ended plan. It is immutable, and keeps the plan as it was at the start.
 type Rollout struct {
-	ID        string   `json:"id"`
-	Name      string   `json:"name"`
-	Flag      string   `json:"flag"`
-	Seat      string   `json:"seat"`      // the controlled part of the flag: TargetDefault, or TargetRule and a rule ID
-	Candidate string   `json:"candidate"` // the variant that is rolled out
-	Stable    string   `json:"stable"`    // the variant that the controlled part declares, which all users get after an abort
-	Phase     Phase    `json:"phase"`
-	Reason    Reason   `json:"reason,omitempty"`   // the most serious reason for which it is paused
-	Waits     []Wait   `json:"waits,omitempty"`    // all pause reasons except those of the current step; see Waiting
-	Cause     string   `json:"cause,omitempty"`    // why it ended
-	Attempt   int      `json:"attempt"`            // from 1; each retry increments it
-	Step      int      `json:"step"`               // index in Steps; len(Steps) when the last is done
-	Seq       uint64   `json:"seq"`                // number of transitions so far; the controller names the next one, so none is applied twice
+	ID        string `json:"id"`
+	Name      string `json:"name"`
+	Flag      string `json:"flag"`
+	Seat      string `json:"seat"`      // the controlled part of the flag: TargetDefault, or TargetRule and a rule ID
+	Candidate string `json:"candidate"` // the variant that is rolled out
+	Stable    string `json:"stable"`    // the variant that the controlled part declares, which all users get after an abort
+	Phase     Phase  `json:"phase"`
+	Reason    Reason `json:"reason,omitempty"` // the most serious reason for which it is paused
+	Waits     []Wait `json:"waits,omitempty"`  // all pause reasons except those of the current step; see Waiting
+	Cause     string `json:"cause,omitempty"`  // why it ended
+	Attempt   int    `json:"attempt"`          // from 1; each retry increments it
+	Step      int    `json:"step"`             // index in Steps; len(Steps) when the last is done
+	// number of transitions so far; the controller names the next one, so none is applied twice
+	Seq       uint64   `json:"seq"`
 	Since     int64    `json:"since"`              // when the step began; leader time, unix ms, like all times here
 	HoldEnd   int64    `json:"holdEnd,omitzero"`   // when the current timed hold ends
 	ClockFrom int64    `json:"clockFrom,omitzero"` // when the hold timer last started or resumed
@@ -43,8 +44,9 @@ type Rollout struct {
 	EndedAt   int64    `json:"endedAt,omitzero"`
 	Events    uint64   `json:"events"` // total number of events
 
-	ApprovedBy int    `json:"approvedBy,omitzero"` // number of approvals that a change request for it needed and had; 0: it was started directly
-	Template   string `json:"template,omitempty"`  // the template whose unchanged plan it was started with
+	// number of approvals that a change request for it needed and had; 0: it was started directly
+	ApprovedBy int    `json:"approvedBy,omitzero"`
+	Template   string `json:"template,omitempty"` // the template whose unchanged plan it was started with
 
 	Gates GateVerdicts `json:"gates,omitempty"` // verdicts of the current step, if it is a gate step
 
@@ -224,7 +226,8 @@ func (r *Rollout) StepDone(now int64) bool {
 // since the last raise, as many successful measurements as its limits require.
 func (r *Rollout) CanPromoteEarly() bool {
 	s, run := r.Current(), r.lastRun(RunBackground, -1)
-	if !r.plan.plan.EarlyPromote || s == nil || s.Hold == nil || s.Hold.Forever() || r.Phase != PhaseHolding || run == nil || run.Phase != RunSuccessful {
+	if !r.plan.plan.EarlyPromote || s == nil || s.Hold == nil || s.Hold.Forever() ||
+		r.Phase != PhaseHolding || run == nil || run.Phase != RunSuccessful {
 		return false
 	}
 	for i := range run.Metrics {

@@ -43,7 +43,8 @@ func (a RolloutAction) ByController() bool {
 // Known reports whether a command may request the action.
 func (a RolloutAction) Known() bool {
 	switch a {
-	case RolloutActionPause, RolloutActionResume, RolloutActionPromote, RolloutActionPromoteFull, RolloutActionSkip, RolloutActionApprove, RolloutActionAbort, RolloutActionDismiss, RolloutActionRetry:
+	case RolloutActionPause, RolloutActionResume, RolloutActionPromote, RolloutActionPromoteFull, RolloutActionSkip,
+		RolloutActionApprove, RolloutActionAbort, RolloutActionDismiss, RolloutActionRetry:
 		return true
 	}
 	return a.ByController()
@@ -74,7 +75,8 @@ const RolloutActionUnfreeze RolloutAction = "thaw"
 // that reduce it.
 func (a RolloutAction) BlockedByFreeze() bool {
 	switch a {
-	case RolloutActionPromote, RolloutActionPromoteFull, RolloutActionSkip, RolloutActionRetry, RolloutActionAdvance, RolloutActionComplete, RolloutActionApprove:
+	case RolloutActionPromote, RolloutActionPromoteFull, RolloutActionSkip, RolloutActionRetry,
+		RolloutActionAdvance, RolloutActionComplete, RolloutActionApprove:
 		return true
 	}
 	return false

@@ -43,7 +43,14 @@ type bucketing struct {
 
 // newBucketing gives each rollout its own salt, so that different rollouts do not start with the same users.
 func newBucketing(r *Rollout) bucketing {
-	d := bucketing{candidate: r.Candidate, stable: r.Stable, label: r.Label(), attribute: r.Plan().Target.By, salt: r.ID, isConfig: r.Plan().Target.Value != nil}
+	d := bucketing{
+		candidate: r.Candidate,
+		stable:    r.Stable,
+		label:     r.Label(),
+		attribute: r.Plan().Target.By,
+		salt:      r.ID,
+		isConfig:  r.Plan().Target.Value != nil,
+	}
 	if r.Plan().Resalt && r.Attempt > 1 {
 		d.salt = fmt.Sprintf("%s.%d", r.ID, r.Attempt)
 	}

@@ -19,8 +19,9 @@ const (
 
 // GateVerdict is the status of one gate of the current step.
 type GateVerdict struct {
-	Name          string    `json:"name"`                   // as in the plan
-	Kind          string    `json:"kind"`                   // the field of the plan: window, approval, policy, rollout, delivery, web or prometheus
+	Name string `json:"name"` // as in the plan
+	// the field of the plan: window, approval, policy, rollout, delivery, web or prometheus
+	Kind          string    `json:"kind"`
 	State         GateState `json:"state"`                  // the rollout advances only if it is open
 	Why           string    `json:"why"`                    // human-readable reason
 	NeedsApproval bool      `json:"needsApproval,omitzero"` // it stays closed until it gets an approval
@@ -186,7 +187,8 @@ func (e gateEvaluator) evaluatePolicy() GateVerdict {
 		v = e.evaluateApproval(a)
 	}
 	if to, limit := e.nextWeight(), Percent(e.facts.Governance().MaxStep); to-e.rollout.Weight > limit {
-		v.State, v.Why = GateClosed, recordf("the raise from %s to %s is larger than the %s that are allowed; %s", e.rollout.Weight, to, limit, v.Why)
+		v.State, v.Why =
+			GateClosed, recordf("the raise from %s to %s is larger than the %s that are allowed; %s", e.rollout.Weight, to, limit, v.Why)
 	}
 	if why := e.facts.Halted(e.rollout.Flag); why != "" {
 		v.State, v.Why = GateClosed, why+"; "+v.Why
@@ -248,7 +250,8 @@ func (t *Transition) ObserveGates(observed []GateObservation) bool {
 func (t *Transition) approveGates() error {
 	if !(gateEvaluator{t.Rollout, t.context.Facts}).anyGateAccepts(t.context.Actor) {
 		lacks := t.Rollout.Gates[slices.IndexFunc(t.Rollout.Gates, func(v GateVerdict) bool { return v.NeedsApproval })]
-		return withDetail(&Error{Kind: KindDenied}, textf("no gate of this step accepts your approval; gate %s: %s", lacks.Name, message.Recorded(lacks.Why)))
+		return withDetail(&Error{Kind: KindDenied},
+			textf("no gate of this step accepts your approval; gate %s: %s", lacks.Name, message.Recorded(lacks.Why)))
 	}
 	t.updateGates(nil)
 	return nil

@@ -43,7 +43,11 @@ func newRolloutTotals(m OutcomeMetric) MetricOutcomes {
 // beginRound starts a round for a new weight.
 func (c *Comparison) beginRound(weight Percent, now int64) {
 	if len(c.Compared) > 0 {
-		c.Rounds = append(slices.Clip(c.Rounds), ExperimentRound{At: now, Shares: []Percent{All - weight, weight}, People: make([]int64, 2)})
+		c.Rounds = append(slices.Clip(c.Rounds), ExperimentRound{
+			At:     now,
+			Shares: []Percent{All - weight, weight},
+			People: make([]int64, 2),
+		})
 	}
 	if c.StartVersion >= stateversion.WeightTests {
 		c.resetWeightOutcomes()

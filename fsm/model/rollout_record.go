@@ -11,20 +11,21 @@ import (
 
 // PreviousState is the state of a rollout before a transition. With the event and its evidence, it holds every input of the decision.
 type PreviousState struct {
-	Phase     Phase    `json:"phase"`
-	Reason    Reason   `json:"reason,omitempty"`
-	Weight    Percent  `json:"weight"`
-	Rings     []string `json:"rings,omitempty"`
-	Since     int64    `json:"since"`
-	HoldEnd   int64    `json:"holdEnd,omitzero"`
-	RaisedAt  int64    `json:"raisedAt,omitzero"`
-	Stalled   bool     `json:"stalled,omitzero"`
-	Version   int      `json:"version,omitzero"` // state version, if the decision depends on the rules of version 2 or later; the next three fields are set with it
-	Waits     []Wait   `json:"waits,omitempty"`
-	Approvals []Actor  `json:"approvals,omitempty"`
-	ClockFrom int64    `json:"clockFrom,omitzero"`
-	Frozen    *Frozen  `json:"frozen,omitzero"` // the freeze that covered the flag
-	Burn      *Burn    `json:"burn,omitzero"`   // status of the error budget, if it was burning
+	Phase    Phase    `json:"phase"`
+	Reason   Reason   `json:"reason,omitempty"`
+	Weight   Percent  `json:"weight"`
+	Rings    []string `json:"rings,omitempty"`
+	Since    int64    `json:"since"`
+	HoldEnd  int64    `json:"holdEnd,omitzero"`
+	RaisedAt int64    `json:"raisedAt,omitzero"`
+	Stalled  bool     `json:"stalled,omitzero"`
+	// state version, if the decision depends on the rules of version 2 or later; the next three fields are set with it
+	Version   int     `json:"version,omitzero"`
+	Waits     []Wait  `json:"waits,omitempty"`
+	Approvals []Actor `json:"approvals,omitempty"`
+	ClockFrom int64   `json:"clockFrom,omitzero"`
+	Frozen    *Frozen `json:"frozen,omitzero"` // the freeze that covered the flag
+	Burn      *Burn   `json:"burn,omitzero"`   // status of the error budget, if it was burning
 
 	Gates GateVerdicts `json:"gates,omitempty"` // verdicts of the step, if it was a gate step
 }
@@ -44,8 +45,19 @@ const maxKeptEvidence = 3
 
 // newPreviousState captures the rollout's state before a transition. Replaying the decision needs only this, the plan and the evidence.
 func newPreviousState(r *Rollout, in *TransitionContext) *PreviousState {
-	w := &PreviousState{Phase: r.Phase, Reason: r.Reason, Weight: r.Weight, Rings: r.Rings, Since: r.Since, HoldEnd: r.HoldEnd, RaisedAt: r.RaisedAt,
-		Stalled: r.Stalled, Frozen: in.Frozen, Burn: in.Burn, Gates: r.Gates}
+	w := &PreviousState{
+		Phase:    r.Phase,
+		Reason:   r.Reason,
+		Weight:   r.Weight,
+		Rings:    r.Rings,
+		Since:    r.Since,
+		HoldEnd:  r.HoldEnd,
+		RaisedAt: r.RaisedAt,
+		Stalled:  r.Stalled,
+		Frozen:   in.Frozen,
+		Burn:     in.Burn,
+		Gates:    r.Gates,
+	}
 	if in.Version >= stateversion.Waits && needsWaits(r) {
 		w.Version, w.Waits, w.Approvals, w.ClockFrom = in.Version, r.Waits, r.Approvals, r.ClockFrom
 	}
@@ -111,9 +123,26 @@ func RolloutBefore(p *Plan, e *Event) (*Rollout, bool) {
 		return nil, false
 	}
 	w := e.Was
-	r := &Rollout{Candidate: p.Target.Candidate(), Flag: p.Flag, Phase: w.Phase, Reason: w.Reason, Weight: w.Weight, Rings: w.Rings, Attempt: e.Attempt, Step: e.From,
-		Since: w.Since, HoldEnd: w.HoldEnd, RaisedAt: w.RaisedAt, Stalled: w.Stalled, Waits: w.Waits, Approvals: w.Approvals, ClockFrom: w.ClockFrom,
-		Gates: w.Gates, plan: newPlanRecord(p)}
+	r := &Rollout{
+		Candidate: p.Target.Candidate(),
+		Flag:      p.Flag,
+		Phase:     w.Phase,
+		Reason:    w.Reason,
+		Weight:    w.Weight,
+		Rings:     w.Rings,
+		Attempt:   e.Attempt,
+		Step:      e.From,
+		Since:     w.Since,
+		HoldEnd:   w.HoldEnd,
+		RaisedAt:  w.RaisedAt,
+		Stalled:   w.Stalled,
+
+		Waits:     w.Waits,
+		Approvals: w.Approvals,
+		ClockFrom: w.ClockFrom,
+		Gates:     w.Gates,
+		plan:      newPlanRecord(p),
+	}
 	for _, x := range e.Evidence {
 		// Match by name, because in a different plan the metric may have another index or be missing.
 		index := slices.IndexFunc(r.plan.metrics(x.Kind, x.Step), func(m Metric) bool { return m.Name == x.Name })

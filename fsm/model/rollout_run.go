@@ -79,23 +79,24 @@ type Measurement struct {
 
 // MetricState holds the counts and recent measurements of one metric in a run.
 type MetricState struct {
-	Name               string        `json:"name"`
-	Index              int           `json:"index"` // in the list of the plan
-	DryRun             bool          `json:"dryRun,omitzero"`
-	Phase              RunPhase      `json:"phase"`
-	Query              string        `json:"query,omitempty"` // the newest, with its arguments filled in
-	Count              int           `json:"count,omitzero"`  // measurements that counted
-	Successful         int           `json:"successful,omitzero"`
-	Failed             int           `json:"failed,omitzero"`
-	Inconclusive       int           `json:"inconclusive,omitzero"`
-	Errors             int           `json:"errors,omitzero"`
-	NoData             int           `json:"noData,omitzero"`
-	ConsecutiveErrors  int           `json:"consecutiveErrors,omitzero"` // measurements without data do not reset it
-	ConsecutiveSuccess int           `json:"consecutiveSuccess,omitzero"`
-	SinceRaise         int           `json:"sinceRaise,omitzero"` // successes since the audience last grew
-	ErrorsSinceRaise   int           `json:"errorsSinceRaise,omitzero"`
-	NoDataSince        int64         `json:"noDataSince,omitzero"` // start of the current streak without data; leader time, unix ms; 0 if there is none
-	Last               []Measurement `json:"last,omitempty"`       // up to 10, oldest first
+	Name               string   `json:"name"`
+	Index              int      `json:"index"` // in the list of the plan
+	DryRun             bool     `json:"dryRun,omitzero"`
+	Phase              RunPhase `json:"phase"`
+	Query              string   `json:"query,omitempty"` // the newest, with its arguments filled in
+	Count              int      `json:"count,omitzero"`  // measurements that counted
+	Successful         int      `json:"successful,omitzero"`
+	Failed             int      `json:"failed,omitzero"`
+	Inconclusive       int      `json:"inconclusive,omitzero"`
+	Errors             int      `json:"errors,omitzero"`
+	NoData             int      `json:"noData,omitzero"`
+	ConsecutiveErrors  int      `json:"consecutiveErrors,omitzero"` // measurements without data do not reset it
+	ConsecutiveSuccess int      `json:"consecutiveSuccess,omitzero"`
+	SinceRaise         int      `json:"sinceRaise,omitzero"` // successes since the audience last grew
+	ErrorsSinceRaise   int      `json:"errorsSinceRaise,omitzero"`
+	// start of the current streak without data; leader time, unix ms; 0 if there is none
+	NoDataSince int64         `json:"noDataSince,omitzero"`
+	Last        []Measurement `json:"last,omitempty"` // up to 10, oldest first
 }
 
 const maxMeasurements = 10
@@ -365,8 +366,18 @@ func (r *Rollout) addMeasurements(list []MetricMeasured, now int64, version int)
 			m.ErrorsSinceRaise++
 		}
 		run := &r.Runs[at]
-		taken = append(taken, MeasuredRecord{Attempt: run.Attempt, Run: run.ID, Kind: run.Kind, Step: run.Step, Metric: m.Name, Query: m.Query,
-			Weight: r.Weight, Measurement: x.Measurement, Raw: x.Raw, StableRaw: x.StableRaw})
+		taken = append(taken, MeasuredRecord{
+			Attempt:     run.Attempt,
+			Run:         run.ID,
+			Kind:        run.Kind,
+			Step:        run.Step,
+			Metric:      m.Name,
+			Query:       m.Query,
+			Weight:      r.Weight,
+			Measurement: x.Measurement,
+			Raw:         x.Raw,
+			StableRaw:   x.StableRaw,
+		})
 	}
 	for i := range r.Runs {
 		if run := &r.Runs[i]; len(taken) > 0 && run.Phase.isOpen() {

@@ -248,8 +248,10 @@ func (t *Transition) approve(c ActionRequest) error {
 	retried := func(e Event) bool {
 		return e.Move == RolloutActionRetry && e.Attempt == t.Rollout.Attempt && same(e.Actor)
 	}
-	if same(t.Rollout.By) || t.Rollout.RetriedBy != (Actor{}) && same(t.Rollout.RetriedBy) || slices.ContainsFunc(t.Rollout.events, retried) {
-		return withDetail(&Error{Kind: KindDenied}, "you cannot approve a rollout that you started; ask another approver, or promote it, which is recorded as a promotion")
+	if same(t.Rollout.By) || t.Rollout.RetriedBy != (Actor{}) && same(t.Rollout.RetriedBy) ||
+		slices.ContainsFunc(t.Rollout.events, retried) {
+		return withDetail(&Error{Kind: KindDenied},
+			"you cannot approve a rollout that you started; ask another approver, or promote it, which is recorded as a promotion")
 	}
 	// Earlier approvers may have lost the permission.
 	t.Rollout.Approvals = slices.DeleteFunc(slices.Clone(t.Rollout.Approvals), func(a Actor) bool { return !t.context.MayApprove(a) })
@@ -306,7 +308,8 @@ func (t *Transition) complete() error {
 	last := t.PendingEvent()
 	last.Kind, last.Weight, last.Phase = EventStep, All, PhaseProgressing
 	t.Earlier = append(t.Earlier, last)
-	t.Rollout.Phase, t.Rollout.Reason, t.Rollout.Waits, t.Rollout.PausedAt, t.Rollout.HoldEnd, t.Rollout.EndedAt = PhaseCompleted, "", nil, 0, 0, t.context.Now
+	t.Rollout.Phase, t.Rollout.Reason, t.Rollout.Waits, t.Rollout.PausedAt, t.Rollout.HoldEnd, t.Rollout.EndedAt =
+		PhaseCompleted, "", nil, 0, 0, t.context.Now
 	t.Rollout.Step, t.Rollout.Weight, t.Rollout.Rings, t.Rollout.Previewed, t.Rollout.Cause = len(t.Rollout.plan.steps), All, nil, false, ""
 	t.Rollout.Gates, t.Event.Kind, t.Completes = nil, EventCompleted, true
 	return nil
@@ -321,7 +324,8 @@ func (t *Transition) stop(phase Phase, runs RunPhase, cause string) {
 	}
 	// A blue-green plan may keep serving the candidate to its preview audience, unless another rollout supersedes it.
 	keep := t.Rollout.plan.plan.KeepsPreview() && slices.Contains(t.Rollout.Rings, RingPreview) && phase != PhaseSuperseded
-	t.Rollout.Phase, t.Rollout.Reason, t.Rollout.Waits, t.Rollout.PausedAt, t.Rollout.HoldEnd, t.Rollout.EndedAt = phase, "", nil, 0, 0, t.context.Now
+	t.Rollout.Phase, t.Rollout.Reason, t.Rollout.Waits, t.Rollout.PausedAt, t.Rollout.HoldEnd, t.Rollout.EndedAt =
+		phase, "", nil, 0, 0, t.context.Now
 	t.Rollout.Weight, t.Rollout.Rings, t.Rollout.Previewed, t.Rollout.Cause, t.Rollout.Gates = 0, nil, keep, cause, nil
 	if keep {
 		t.Rollout.Rings = []string{RingPreview}
@@ -363,7 +367,8 @@ func (t *Transition) PendingEvent() Event {
 
 // restart sets an attempt to its first step.
 func (t *Transition) restart() {
-	t.Rollout.Cause, t.Rollout.Reason, t.Rollout.Stalled, t.Rollout.Previewed, t.Rollout.EndedAt, t.Rollout.PausedAt = "", "", false, false, 0, 0
+	t.Rollout.Cause, t.Rollout.Reason, t.Rollout.Stalled, t.Rollout.Previewed, t.Rollout.EndedAt, t.Rollout.PausedAt =
+		"", "", false, false, 0, 0
 	t.Rollout.Weight, t.Rollout.Rings, t.Rollout.Phase, t.Rollout.RaisedAt, t.Rollout.Waits = 0, nil, PhaseProgressing, 0, nil
 	t.Rollout.resetCounts()
 	t.enterStep(0)

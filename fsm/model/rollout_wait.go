@@ -27,7 +27,11 @@ func (r *Rollout) Waiting() []Wait {
 	case reason == ReasonHold:
 		out = append(out, Wait{Reason: ReasonHold, Since: r.Since, Why: recordf("the step lasts until an operator promotes")})
 	case reason == ReasonApproval:
-		out = append(out, Wait{Reason: ReasonApproval, Since: r.Since, Why: recordf("%d of %d approvals are given", len(r.Approvals), r.Current().Approval.Needed())})
+		out = append(out, Wait{
+			Reason: ReasonApproval,
+			Since:  r.Since,
+			Why:    recordf("%d of %d approvals are given", len(r.Approvals), r.Current().Approval.Needed()),
+		})
 	}
 	return out
 }
@@ -50,7 +54,8 @@ func (r *Rollout) waits() []Wait {
 
 // WaitsFor reports whether reason is among the rollout's pause reasons.
 func (r *Rollout) WaitsFor(reason Reason) bool {
-	return r.Phase == PhasePaused && (r.stepWait() == reason && reason != "" || slices.ContainsFunc(r.waits(), func(w Wait) bool { return w.Reason == reason }))
+	return r.Phase == PhasePaused &&
+		(r.stepWait() == reason && reason != "" || slices.ContainsFunc(r.waits(), func(w Wait) bool { return w.Reason == reason }))
 }
 
 // stepWait returns the pause reason of the current step, or "" if the step waits for neither an operator nor a gate.
@@ -97,7 +102,8 @@ func (t *Transition) addWait(reason Reason, why string) {
 		return same
 	})
 	t.Rollout.Waits = append(t.Rollout.Waits, w)
-	if reason != ReasonNoData && reason.Evidence() && len(t.Rollout.MetricsWithoutData()) == 0 { // the run without data has ended, and the new reason replaces its wait
+	// the run without data has ended, and the new reason replaces its wait
+	if reason != ReasonNoData && reason.Evidence() && len(t.Rollout.MetricsWithoutData()) == 0 {
 		t.removeWait(ReasonNoData)
 	}
 	t.syncPhase()
@@ -112,7 +118,9 @@ func (t *Transition) removeWait(reason Reason) {
 func (t *Transition) releaseWaits() {
 	t.Event.Override = t.Event.Override || t.Event.Move != RolloutActionResume && len(t.Rollout.Waits) > 0
 	lacksData := len(t.Rollout.MetricsWithoutData()) > 0
-	t.Rollout.Waits = slices.DeleteFunc(t.Rollout.Waits, func(w Wait) bool { return w.resumable() && !(lacksData && w.Reason == ReasonNoData) })
+	t.Rollout.Waits = slices.DeleteFunc(t.Rollout.Waits, func(w Wait) bool {
+		return w.resumable() && !(lacksData && w.Reason == ReasonNoData)
+	})
 }
 
 // syncPhase derives the phase and reason from the waits, and stops or restarts the hold timer. The timer keeps running if missing data is

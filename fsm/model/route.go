@@ -78,10 +78,12 @@ const (
 func (p *RoutePlan) Check() evaluator.Problems {
 	problems := slices.Concat(CheckKey("/key", p.Key), CheckKey("/flag", p.Flag))
 	if !ValidKey(strings.TrimPrefix(p.User, userCookie)) {
-		problems = append(problems, ProblemAt("/user", "route.user", "specify where a request identifies its user: a header such as X-User, or a cookie such as cookie:uid")...)
+		problems = append(problems, ProblemAt("/user", "route.user",
+			"specify where a request identifies its user: a header such as X-User, or a cookie such as cookie:uid")...)
 	}
 	if len(p.Targets) == 0 || len(p.Targets) > maxTargets {
-		problems = append(problems, problem("/targets", "route.targets", textf("a route has 1 to %d targets; the first also gets users without a variant", maxTargets))...)
+		problems = append(problems, problem("/targets", "route.targets",
+			textf("a route has 1 to %d targets; the first also gets users without a variant", maxTargets))...)
 	}
 	for i, t := range p.Targets {
 		at := fmt.Sprintf("/targets/%d", i)
@@ -119,7 +121,8 @@ func (p *RoutePlan) checkMatches() (problems evaluator.Problems) {
 
 // Check validates a proxy's status report.
 func (o *RouteOutput) Check(at string) evaluator.Problems {
-	problems := slices.Concat(CheckKey(at+"/name", o.Name), CheckKey(at+"/kind", o.Kind), CheckText(at+"/problem", o.Problem, maxRouteReport), CheckText(at+"/note", o.Note, maxRouteReport))
+	problems := slices.Concat(CheckKey(at+"/name", o.Name), CheckKey(at+"/kind", o.Kind),
+		CheckText(at+"/problem", o.Problem, maxRouteReport), CheckText(at+"/note", o.Note, maxRouteReport))
 	if len(o.Shares) > maxTargets {
 		problems = append(problems, problem(at+"/shares", "route.targets", textf("at most %d", maxTargets))...)
 	}
@@ -158,7 +161,8 @@ func (o *RouteOutput) Lacks(since uint64) string {
 
 // Same reports whether two reports are equal except for their time.
 func (o *RouteOutput) Same(other RouteOutput) bool {
-	return o.Name == other.Name && o.Kind == other.Kind && o.Revision == other.Revision && o.Problem == other.Problem && o.Note == other.Note &&
+	return o.Name == other.Name && o.Kind == other.Kind && o.Revision == other.Revision &&
+		o.Problem == other.Problem && o.Note == other.Note &&
 		o.Keeps == other.Keeps && slices.Equal(o.Shares, other.Shares) && o.Traffic.equal(other.Traffic)
 }
 

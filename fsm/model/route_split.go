@@ -12,13 +12,14 @@ import (
 // RouteSplit lets a proxy route every user as the flag does, without calling hoist. The proxy computes evaluator.Bucket of the salt and
 // user, and selects the piece with the greatest From that does not exceed the hash.
 type RouteSplit struct {
-	User      string        `json:"user"`               // as in RoutePlan
-	Salt      string        `json:"salt"`               // of the hash
-	Nobody    string        `json:"anonymous"`          // target of requests without a user
-	Pieces    []RoutePiece  `json:"ranges"`             // ascending; the first starts at 0
-	Matches   []TargetMatch `json:"matches,omitempty"`  // take precedence over the ranges
-	ShareOnly bool          `json:"shareOnly,omitzero"` // the flag uses another hash, so the ranges have the right sizes but select different users
-	Note      string        `json:"-"`                  // how the routing differs from the flag; empty if it does not
+	User    string        `json:"user"`              // as in RoutePlan
+	Salt    string        `json:"salt"`              // of the hash
+	Nobody  string        `json:"anonymous"`         // target of requests without a user
+	Pieces  []RoutePiece  `json:"ranges"`            // ascending; the first starts at 0
+	Matches []TargetMatch `json:"matches,omitempty"` // take precedence over the ranges
+	// the flag uses another hash, so the ranges have the right sizes but select different users
+	ShareOnly bool   `json:"shareOnly,omitzero"`
+	Note      string `json:"-"` // how the routing differs from the flag; empty if it does not
 }
 
 // RoutePiece is a part of the hash space, up to the next one.
@@ -72,7 +73,8 @@ func (p *RoutePlan) Split(now *evaluator.Snapshot) (*RouteSplit, error) {
 	// Evaluating an empty context shows whether the flag is killed, disabled, or fails a prerequisite. All users then get the off variant.
 	one := now.EvaluateCompiled(flag, evaluator.NewContext(""))
 	if one.Reason == evaluator.ReasonPrerequisiteFailed {
-		out.Note = fmt.Sprintf("all requests go to %s, because a prerequisite of the flag fails for a request without attributes", p.Target(one.Variant))
+		out.Note = fmt.Sprintf("all requests go to %s, because a prerequisite of the flag fails for a request without attributes",
+			p.Target(one.Variant))
 		return out.routeAllTo(p.Target(one.Variant)), nil
 	}
 	if one.Label == evaluator.LabelKill || one.Reason == evaluator.ReasonDisabled {
@@ -106,7 +108,8 @@ func (p *RoutePlan) Split(now *evaluator.Snapshot) (*RouteSplit, error) {
 	} else {
 		if serve.Split.Hash != "" && serve.Split.Hash != evaluator.HashMurmur3 {
 			out.ShareOnly = true
-			notes = append(notes, "the percentages are correct, but not the assignment of users, because the flag uses the hash "+serve.Split.Hash)
+			notes = append(notes,
+				"the percentages are correct, but not the assignment of users, because the flag uses the hash "+serve.Split.Hash)
 		}
 		if by := cmp.Or(serve.Split.By, "targetingKey"); by != "targetingKey" {
 			notes = append(notes, fmt.Sprintf("users are bucketed by %s, so %s must contain that attribute", by, p.User))

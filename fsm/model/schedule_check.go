@@ -57,7 +57,8 @@ func checkLevels(s *Schedule) evaluator.Problems {
 		problems = append(problems, ProblemAt("/schedule/base", "schedule.base", "base and variant must differ")...)
 	}
 	if s.ID+s.Name+s.Start+s.End+s.Cron != "" || s.Land || s.Value != nil || s.Weight != 0 {
-		problems = append(problems, ProblemAt("/schedule/action", "schedule.action", "a schedule with an id, name, time, cron, value or weight needs an action: ENABLE, DISABLE, SET_VALUE or SET_PERCENTAGE")...)
+		problems = append(problems, ProblemAt("/schedule/action", "schedule.action",
+			"a schedule with an id, name, time, cron, value or weight needs an action: ENABLE, DISABLE, SET_VALUE or SET_PERCENTAGE")...)
 	}
 	if len(s.Levels) == 0 || len(s.Levels) > maxLevels {
 		problems = append(problems, problem("/schedule/levels", "schedule.levels", textf("a schedule has 1 to %d levels", maxLevels))...)
@@ -98,9 +99,11 @@ func checkAction(s *Schedule) evaluator.Problems {
 	}
 	switch {
 	case s.RolloutTarget() == TargetEnabled && s.Rule != "":
-		problems = append(problems, ProblemAt("/schedule/rule", "schedule.rule", "ENABLE and DISABLE apply to the whole flag; remove the rule")...)
+		problems = append(problems,
+			ProblemAt("/schedule/rule", "schedule.rule", "ENABLE and DISABLE apply to the whole flag; remove the rule")...)
 	case s.Action == ActionValue && s.Value == nil && s.Variant == "":
-		problems = append(problems, ProblemAt("/schedule/targetValue", "schedule.value", "SET_VALUE needs the key of a variant, or the value of a config")...)
+		problems = append(problems,
+			ProblemAt("/schedule/targetValue", "schedule.value", "SET_VALUE needs the key of a variant, or the value of a config")...)
 	case s.Action == ActionPercentage:
 		problems = append(problems, checkWeight("/schedule/targetPercentage", s.Weight)...)
 	}
@@ -129,10 +132,12 @@ func checkTimes(s *Schedule) evaluator.Problems {
 	problems = append(problems, CheckText("/schedule/cron", s.Cron, maxCron)...)
 	problems = append(problems, CheckText("/schedule/timezone", s.Zone, MaxName)...)
 	if s.Cron != "" && len(strings.Fields(s.Cron)) != 5 {
-		problems = append(problems, ProblemAt("/schedule/cron", "schedule.cron", "a cron expression has five fields: minute, hour, day of month, month, day of week")...)
+		problems = append(problems, ProblemAt("/schedule/cron", "schedule.cron",
+			"a cron expression has five fields: minute, hour, day of month, month, day of week")...)
 	}
 	if s.Land && (s.Cron != "" || s.End != "") {
-		problems = append(problems, ProblemAt("/schedule/land", "schedule.land", "only a one-time schedule can be permanent, not a window or a recurring schedule")...)
+		problems = append(problems, ProblemAt("/schedule/land", "schedule.land",
+			"only a one-time schedule can be permanent, not a window or a recurring schedule")...)
 	}
 	return problems
 }

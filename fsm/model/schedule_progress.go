@@ -20,9 +20,10 @@ type Progress struct {
 	State   ScheduleState `json:"state,omitempty"`
 	On      bool          `json:"on,omitzero"`      // it is in effect, unless it is suspended
 	Reached int           `json:"reached,omitzero"` // number of its instants that have passed
-	Next    string        `json:"next,omitempty"`   // next run of a recurring schedule, as InstantLayout; empty until the leader computes it, or if Over
-	Over    bool          `json:"over,omitzero"`    // a recurring schedule has no further runs
-	Runs    []Occurrence  `json:"runs,omitempty"`   // the last 20, oldest first
+	// next run of a recurring schedule, as InstantLayout; empty until the leader computes it, or if Over
+	Next string       `json:"next,omitempty"`
+	Over bool         `json:"over,omitzero"`  // a recurring schedule has no further runs
+	Runs []Occurrence `json:"runs,omitempty"` // the last 20, oldest first
 }
 
 // Occurrence records one run of a schedule.

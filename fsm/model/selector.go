@@ -37,7 +37,8 @@ func checkTerm(field, term string) evaluator.Problems {
 	}
 	if pattern, ok := strings.CutPrefix(term, keyTerm); ok {
 		if !ValidKey(strings.ReplaceAll(pattern, "*", "x")) {
-			return problem(field, "scope.key", textf("invalid scope term %q: expected a key in which * matches any characters, such as key:checkout.*", term))
+			return problem(field, "scope.key",
+				textf("invalid scope term %q: expected a key in which * matches any characters, such as key:checkout.*", term))
 		}
 		return nil
 	}
@@ -46,7 +47,8 @@ func checkTerm(field, term string) evaluator.Problems {
 	case !ok:
 		return problem(field, "scope.term", textf("invalid scope term %q: expected key:PATTERN or owner:NAME", term))
 	case owner == "" || owner != strings.TrimSpace(owner) || strings.ContainsAny(owner, "*\n\t"):
-		return problem(field, "scope.owner", textf("invalid scope term %q: expected the exact name of an owner, without wildcards, such as owner:payments", term))
+		return problem(field, "scope.owner",
+			textf("invalid scope term %q: expected the exact name of an owner, without wildcards, such as owner:payments", term))
 	}
 	return nil
 }

@@ -15,7 +15,8 @@ type PlanTemplate struct {
 	Key         string `json:"key"`                   // Unique in the environment.
 	Description string `json:"description,omitempty"` // What the template is for.
 	Default     bool   `json:"default,omitzero"`      // Used when a rollout names no template. An environment has at most one default.
-	Plan        *Plan  `json:"plan"`                  // A rollout plan without name, environment, flag, controls, target.variant and target.value.
+	// A rollout plan without name, environment, flag, controls, target.variant and target.value.
+	Plan *Plan `json:"plan"`
 }
 
 // Limits of a template.
@@ -64,7 +65,8 @@ func (t *PlanTemplate) Check() evaluator.Problems {
 		{"/target/variant", p.Target.Variant != ""}, {"/target/value", p.Target.Value != nil},
 	} {
 		if field.set {
-			problems = append(problems, problem("/plan"+field.path, "template.field", "each rollout sets this field; remove it from the template")...)
+			problems = append(problems,
+				problem("/plan"+field.path, "template.field", "each rollout sets this field; remove it from the template")...)
 		}
 	}
 	for _, found := range t.Example().Check() {

@@ -67,7 +67,8 @@ type Grant struct {
 	ActAs        bool      `json:"actAs,omitzero"`         // may act on behalf of other users (for gateways)
 	Origins      []string  `json:"origins,omitempty"`      // browser origins from which a client token may be used
 	Rate         uint32    `json:"rate,omitzero"`          // evaluations per second and server, of a server or client token; 0: no limit
-	Scope        Selector  `json:"scope,omitempty"`        // the items that an admin token changes, or a server or client token receives; empty: all
+	// the items that an admin token changes, or a server or client token receives; empty: all
+	Scope Selector `json:"scope,omitempty"`
 
 	Action TriggerAction `json:"action,omitempty"` // of a trigger token
 	Flags  []string      `json:"flags,omitempty"`  // keys of the flags on which a trigger token acts
@@ -119,7 +120,9 @@ func (g *Grant) Check() evaluator.Problems {
 	problems := append(CheckOwner(g.Owner), CheckText("/email", g.Email, MaxActor)...)
 	problems = append(problems, CheckText("/name", g.Name, MaxName)...)
 	if !slices.Contains(TokenKinds(), g.Kind) {
-		return append(problems, problem("/kind", "token.kind", textf("invalid token kind %q: expected adm (admin), srv (server), cli (client), edg (edge), brk (break-glass) or trg (trigger)", g.Kind))...)
+		return append(problems, problem("/kind", "token.kind",
+			textf("invalid token kind %q: expected adm (admin), srv (server), cli (client), edg (edge), brk (break-glass) or trg (trigger)",
+				g.Kind))...)
 	}
 	for i, key := range g.Environments {
 		problems = append(problems, CheckKey(fmt.Sprintf("/environments/%d", i), key)...)
@@ -137,7 +140,8 @@ func (g *Grant) checkScope() evaluator.Problems {
 	case len(g.Scope) == 0:
 		return nil
 	case g.Kind != TokenAdmin && g.Kind != TokenServer && g.Kind != TokenClient:
-		return problem("/scope", "token.scope", textf("%s token cannot have a scope; only admin, server and client tokens can", g.Kind.Article()))
+		return problem("/scope", "token.scope",
+			textf("%s token cannot have a scope; only admin, server and client tokens can", g.Kind.Article()))
 	case g.Everywhere:
 		return problem("/scope", "token.scope", textf("a token for every tenant cannot have a scope; create it in one tenant"))
 	}

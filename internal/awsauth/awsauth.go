@@ -76,7 +76,8 @@ func (c Chain) load(ctx context.Context) (aws.CredentialsProvider, error) {
 	if err != nil {
 		return nil, err
 	}
-	if aws.IsCredentialsProvider(cfg.Credentials, (*ec2rolecreds.Provider)(nil)) && strings.EqualFold(os.Getenv("AWS_EC2_METADATA_DISABLED"), "true") {
+	if aws.IsCredentialsProvider(cfg.Credentials, (*ec2rolecreds.Provider)(nil)) &&
+		strings.EqualFold(os.Getenv("AWS_EC2_METADATA_DISABLED"), "true") {
 		return nil, errors.New("none are configured, and AWS_EC2_METADATA_DISABLED rules out an instance role")
 	}
 	return cfg.Credentials, nil

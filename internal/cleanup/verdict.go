@@ -1,5 +1,5 @@
-// Package cleanup decides whether a flag can be removed. The list of stale flags, "hoist flag refs", the warnings on deletion and the web UI
-// all show its verdicts. It has no clock and no I/O. Times are unix ms.
+// Package cleanup decides whether a flag can be removed. The list of stale flags, "hoist flag refs", the warnings on deletion and the web
+// UI all show its verdicts. It has no clock and no I/O. Times are unix ms.
 package cleanup
 
 import (
@@ -217,7 +217,8 @@ func (a *Advisor) obstacles(f Flag) (reasons []string) {
 		reasons = append(reasons, "guard "+g.ID+" can still revert its last change")
 	}
 	if n := a.Triggers[f.Key]; n > 0 {
-		reasons = append(reasons, fmt.Sprintf("named by %s; tag it %s if it is a kill switch", message.Counted(n, "trigger token"), PermanentTag))
+		reasons = append(reasons,
+			fmt.Sprintf("named by %s; tag it %s if it is a kill switch", message.Counted(n, "trigger token"), PermanentTag))
 	}
 	if x := a.experiments[f.Key]; x != nil {
 		reasons = append(reasons, fmt.Sprintf("has the %s experiment %s", strings.ToLower(string(x.State)), x.Key))

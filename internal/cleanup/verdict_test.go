@@ -66,40 +66,63 @@ func TestAdvisor_Verdict(t *testing.T) {
 	}{
 		"launched":          {evidence: Evidence{Counts: served("on")}, want: Constant, keep: "on", reason: "serves on to all users"},
 		"launched recently": {recent: true, want: Keep},
-		"disabled":          {flag: `"off":"off","default":{"variant":"on"}`, evidence: Evidence{Counts: served("off")}, want: Constant, keep: "off"},
-		"targeted":          {flag: targeted, evidence: Evidence{Counts: served("on")}, want: Keep},
-		"expired":           {flag: targeted + `,"expires":"1970-01-01"`, evidence: Evidence{Counts: served("on")}, want: Review, reason: "expired"},
-		"permanent":         {flag: allOn + `,"tags":["permanent"]`, want: Permanent},
-		"unused":            {flag: targeted, want: Unused, reason: "never evaluated"},
+		"disabled": {
+			flag: `"off":"off","default":{"variant":"on"}`, evidence: Evidence{Counts: served("off")}, want: Constant, keep: "off",
+		},
+		"targeted": {flag: targeted, evidence: Evidence{Counts: served("on")}, want: Keep},
+		"expired": {
+			flag: targeted + `,"expires":"1970-01-01"`, evidence: Evidence{Counts: served("on")}, want: Review, reason: "expired",
+		},
+		"permanent": {flag: allOn + `,"tags":["permanent"]`, want: Permanent},
+		"unused":    {flag: targeted, want: Unused, reason: "never evaluated"},
 
-		"rule for all users":    {flag: allRule + `{"variant":"on"}},` + offRule + `]`, want: Unused, keep: "on"},
-		"split for all users":   {flag: allRule + `{"split":{` + split + `}}}]`, want: Unused, reason: "without targetingKey can get off"},
-		"split with missing":    {flag: `"enabled":true,"default":{"split":{"missing":"on",` + split + `}}`, want: Unused, keep: "on"},
-		"split without missing": {flag: `"enabled":true,"default":{"split":{"by":"org",` + split + `}}`, want: Unused, reason: "without org can get the default"},
+		"rule for all users":  {flag: allRule + `{"variant":"on"}},` + offRule + `]`, want: Unused, keep: "on"},
+		"split for all users": {flag: allRule + `{"split":{` + split + `}}}]`, want: Unused, reason: "without targetingKey can get off"},
+		"split with missing":  {flag: `"enabled":true,"default":{"split":{"missing":"on",` + split + `}}`, want: Unused, keep: "on"},
+		"split without missing": {
+			flag: `"enabled":true,"default":{"split":{"by":"org",` + split + `}}`, want: Unused, reason: "without org can get the default",
+		},
 
 		"another variant served": {evidence: Evidence{Counts: served("on", "off")}, want: Review, reason: "also got off 1 time"},
 		"errors served":          {evidence: Evidence{Counts: served("on", "")}, want: Review, reason: "also got the default"},
-		"killed":                 {env: fakeEnvironment{overrides: []model.Override{{Owner: model.OwnerKill}}}, want: Review, reason: "killed"},
-		"killed in the period":   {evidence: Evidence{LastOverride: killedAt(recently)}, want: Review, reason: "was killed"},
-		"killed long ago":        {evidence: Evidence{LastOverride: killedAt(created)}, want: Unused, keep: "on"},
-		"in a rollout":           {env: fakeEnvironment{overrides: []model.Override{{Owner: "rollout/r"}}}, evidence: Evidence{Counts: served("on")}, want: Keep},
-		"trigger":                {evidence: Evidence{Triggers: map[string]int{"f": 1}}, want: Review, reason: "trigger"},
-		"running guard":          {env: fakeEnvironment{guard: &model.Guard{ID: "g7", Status: model.GuardRunning}}, want: Review, reason: "guard g7"},
-		"passed guard":           {env: fakeEnvironment{guard: &model.Guard{ID: "g7", Status: model.GuardPassed}}, want: Unused, keep: "on"},
-		"draft experiment":       {env: fakeEnvironment{experiments: []*model.Experiment{draft}}, want: Review, reason: "draft experiment x"},
-		"variants in companion":  {other: &evaluator.Flag{Key: "f.variant"}, want: Review, reason: "f.variant"},
-		"dependent":              {flag: targeted, other: &evaluator.Flag{Key: "dependent"}, want: Review, reason: "referenced by flag/dependent"},
+		"killed": {
+			env: fakeEnvironment{overrides: []model.Override{{Owner: model.OwnerKill}}}, want: Review, reason: "killed",
+		},
+		"killed in the period": {evidence: Evidence{LastOverride: killedAt(recently)}, want: Review, reason: "was killed"},
+		"killed long ago":      {evidence: Evidence{LastOverride: killedAt(created)}, want: Unused, keep: "on"},
+		"in a rollout": {
+			env: fakeEnvironment{overrides: []model.Override{{Owner: "rollout/r"}}}, evidence: Evidence{Counts: served("on")}, want: Keep,
+		},
+		"trigger": {evidence: Evidence{Triggers: map[string]int{"f": 1}}, want: Review, reason: "trigger"},
+		"running guard": {
+			env: fakeEnvironment{guard: &model.Guard{ID: "g7", Status: model.GuardRunning}}, want: Review, reason: "guard g7",
+		},
+		"passed guard": {
+			env: fakeEnvironment{guard: &model.Guard{ID: "g7", Status: model.GuardPassed}}, want: Unused, keep: "on",
+		},
+		"draft experiment": {
+			env: fakeEnvironment{experiments: []*model.Experiment{draft}}, want: Review, reason: "draft experiment x",
+		},
+		"variants in companion": {other: &evaluator.Flag{Key: "f.variant"}, want: Review, reason: "f.variant"},
+		"dependent": {
+			flag: targeted, other: &evaluator.Flag{Key: "dependent"}, want: Review, reason: "referenced by flag/dependent",
+		},
 
 		"hidden from the browser": {flag: targeted, evidence: Evidence{Readers: browser}, want: Unused},
-		"visible to the browser":  {flag: targeted + `,"clientVisible":true`, evidence: Evidence{Readers: browser}, want: Keep, reason: `by "web"`},
-		"outside the scope":       {flag: targeted, evidence: Evidence{Readers: team}, want: Unused},
-		"needed by the scope":     {flag: targeted, other: &evaluator.Flag{Key: "dependent", Owner: "web"}, evidence: Evidence{Readers: team}, want: Keep},
+		"visible to the browser": {
+			flag: targeted + `,"clientVisible":true`, evidence: Evidence{Readers: browser}, want: Keep, reason: `by "web"`,
+		},
+		"outside the scope": {flag: targeted, evidence: Evidence{Readers: team}, want: Unused},
+		"needed by the scope": {
+			flag: targeted, other: &evaluator.Flag{Key: "dependent", Owner: "web"}, evidence: Evidence{Readers: team}, want: Keep,
+		},
 		"gap":                     {flag: targeted, evidence: Evidence{Gaps: []Gap{{}}}, want: Review, reason: "incomplete"},
 		"gap before the creation": {flag: targeted, evidence: Evidence{Gaps: []Gap{{Until: created - 1}}}, want: Unused},
 	} {
 		t.Run(name, func(t *testing.T) {
-			definition, err := evaluator.DecodeFlag([]byte(`{"key":"f","type":"boolean","variants":[{"key":"on","value":true},{"key":"off","value":false}],` +
-				cmp.Or(c.flag, allOn) + `}`))
+			definition, err := evaluator.DecodeFlag(
+				[]byte(`{"key":"f","type":"boolean","variants":[{"key":"on","value":true},{"key":"off","value":false}],` +
+					cmp.Or(c.flag, allOn) + `}`))
 			require.NoError(t, err)
 			flag := Flag{definition, created, created}
 			if c.recent {

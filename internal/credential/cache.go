@@ -94,7 +94,8 @@ func (c *Cache[T]) run(ctx context.Context, r *renewal[T], renew func(context.Co
 		c.lease = &r.lease
 	} else if c.lease.valid() {
 		c.lease = &Lease[T]{Value: c.lease.Value, Refresh: time.Now().Add(renewRetry), Expires: c.lease.Expires}
-		cmp.Or(logger.Load(), slog.Default()).Warn("cannot renew credentials; the current ones are used until they expire", "expires", c.lease.Expires, "error", r.err)
+		cmp.Or(logger.Load(), slog.Default()).Warn("cannot renew credentials; the current ones are used until they expire",
+			"expires", c.lease.Expires, "error", r.err)
 	}
 }
 

@@ -24,7 +24,8 @@ func Parse(text string) (time.Duration, error) {
 	if d, err := time.ParseDuration(text); err == nil {
 		return d, nil
 	}
-	invalid := fmt.Errorf("invalid duration %q: use a number and a unit (ms, s, m, h, d, w), such as 90s, 1h30m or 7d, up to 292 years", text)
+	invalid := fmt.Errorf("invalid duration %q: use a number and a unit (ms, s, m, h, d, w), such as 90s, 1h30m or 7d, up to 292 years",
+		text)
 	if !syntax.MatchString(text) {
 		return 0, invalid
 	}

@@ -18,8 +18,18 @@ func (d *describer) at(m moment) *comparison {
 		return c
 	}
 	c := &comparison{describer: d,
-		before: side{view: d.write.Before, otherView: d.write.After, moment: m, segment: func(key string) *segmentOutline { return d.segment(key).before }},
-		after:  side{view: d.write.After, otherView: d.write.Before, moment: m, segment: func(key string) *segmentOutline { return d.segment(key).after }}}
+		before: side{
+			view:      d.write.Before,
+			otherView: d.write.After,
+			moment:    m,
+			segment:   func(key string) *segmentOutline { return d.segment(key).before },
+		},
+		after: side{
+			view:      d.write.After,
+			otherView: d.write.Before,
+			moment:    m,
+			segment:   func(key string) *segmentOutline { return d.segment(key).after },
+		}}
 	if d.comparisons == nil {
 		d.comparisons = map[moment]*comparison{}
 	}

@@ -54,8 +54,9 @@ func TestDescribe_SummarizesCreations(t *testing.T) {
 			"Creates 4 flags: `a`, `b`, `c` and `f`; none of the 4 is enabled, and 1 has a schedule."},
 		"an existing flag after more creations than are listed": {putFlags(numberKeys(maxListed+1)+"z", enabledServingOn),
 			"Creates 101 flags: `a0000`, `a0001`, `a0002`, `a0003` and 97 more; all 101 are enabled. Flag `z`: " + launch},
-		"existing flags are counted apart": {putFlags("a b c d w x y z", enabledServingOn), "Creates 4 flags: `a`, `b`, `c` and `d`; all 4 are enabled. " +
-			"Flag `w`: " + launch + " Flag `x`: " + launch + " Flag `y`: " + launch + " Results change for 1 more flag."},
+		"existing flags are counted apart": {putFlags("a b c d w x y z", enabledServingOn),
+			"Creates 4 flags: `a`, `b`, `c` and `d`; all 4 are enabled. " +
+				"Flag `w`: " + launch + " Flag `x`: " + launch + " Flag `y`: " + launch + " Results change for 1 more flag."},
 		"more than are examined": {putFlags(numberKeys(maxExamined+1), enabledServingOn),
 			"Creates at least 1000 flags: `a0000`, `a0001`, `a0002`, `a0003` and 996 more; all 1000 are enabled. " +
 				"Further flags may be affected; not all were examined."},

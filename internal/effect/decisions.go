@@ -211,7 +211,10 @@ func (s *side) compile(refs evaluator.References) bool {
 			if err != nil || !s.compile(outline.references()) {
 				return false
 			}
-			s.snapshot = s.snapshot.With(evaluator.Changes{Revision: s.snapshot.Revision() + 1, Segments: []*evaluator.CompiledSegment{compiled}})
+			s.snapshot = s.snapshot.With(evaluator.Changes{
+				Revision: s.snapshot.Revision() + 1,
+				Segments: []*evaluator.CompiledSegment{compiled},
+			})
 		}
 	}
 	return true
@@ -260,7 +263,10 @@ func (b serveBuilder) serve(from evaluator.Serve, inRule bool) serve {
 		}
 		return b.result(variant)
 	}
-	s := serve{keyless: assigned(split.Missing), bucketing: bucketing{cmp.Or(split.By, targetingKey), split.Salt, cmp.Or(split.Hash, evaluator.HashMurmur3)}}
+	s := serve{
+		keyless:   assigned(split.Missing),
+		bucketing: bucketing{cmp.Or(split.By, targetingKey), split.Salt, cmp.Or(split.Hash, evaluator.HashMurmur3)},
+	}
 	for _, r := range split.Ranges {
 		if r.From < r.To {
 			s.ranges = append(s.ranges, bucketRange{r.To, assigned(r.Variant)})

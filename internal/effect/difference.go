@@ -99,7 +99,8 @@ func uniformResult(decisions []decision) (result, bool) {
 // pair aligns the decisions of both sides, keeping their order. Decisions correspond if they have the same ID or the same clauses.
 func (c *comparison) pair(was, is []decision) (before, after []pairing) {
 	corresponds := func(a, b *decision) bool {
-		return a.kind == b.kind && (a.id == b.id || a.kind == defaultDecision || slices.EqualFunc(a.clauses, b.clauses, evaluator.Clause.Equal))
+		return a.kind == b.kind &&
+			(a.id == b.id || a.kind == defaultDecision || slices.EqualFunc(a.clauses, b.clauses, evaluator.Clause.Equal))
 	}
 	// longest[i][j] is the number of pairs in the best alignment of was[i:] and is[j:].
 	longest := make([][]int, len(was)+1)

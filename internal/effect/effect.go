@@ -81,7 +81,8 @@ func Describe(write *fsm.WriteEffect, options Options) *Effect {
 			f.Events = write.Events(a.Key)
 		}
 		if len(f.Routes) > 0 {
-			f.Sentence += fmt.Sprintf(" This also applies to the traffic of %s %s.", plural(len(f.Routes), "route", "routes"), quoteList(f.Routes, "and"))
+			f.Sentence += fmt.Sprintf(" This also applies to the traffic of %s %s.",
+				plural(len(f.Routes), "route", "routes"), quoteList(f.Routes, "and"))
 		}
 		e.Flags = append(e.Flags, f)
 	}
@@ -127,13 +128,16 @@ func (e *Effect) summarize(creationsText string, stated int, routes []string) st
 		parts = slices.Insert(parts, 0, creationsText)
 	}
 	if rest > 0 {
-		parts = append(parts, fmt.Sprintf("Results change for %d%s %s.", rest, ifTrue(len(parts) > 0, " more"), plural(rest, "flag", "flags")))
+		parts = append(parts,
+			fmt.Sprintf("Results change for %d%s %s.", rest, ifTrue(len(parts) > 0, " more"), plural(rest, "flag", "flags")))
 	}
 	if !e.Complete {
-		parts = append(parts, choose(len(parts) > 0, "Further flags may be affected; not all were examined.", "Flags may be affected; not all were examined."))
+		parts = append(parts, choose(len(parts) > 0, "Further flags may be affected; not all were examined.",
+			"Flags may be affected; not all were examined."))
 	}
 	if len(routes) > 0 {
-		parts = append(parts, fmt.Sprintf("Requests may reach another target through %s %s.", plural(len(routes), "route", "routes"), quoteList(routes, "and")))
+		parts = append(parts, fmt.Sprintf("Requests may reach another target through %s %s.",
+			plural(len(routes), "route", "routes"), quoteList(routes, "and")))
 	}
 	if len(parts) == 0 {
 		return None

@@ -26,7 +26,8 @@ func rulesField(list ...string) string { return `"rules":[` + strings.Join(list,
 
 // coercedRule returns a rule as the web UI writes it for an attribute of unknown type.
 func coercedRule(attribute, value string) string {
-	return fmt.Sprintf(`{"id":"%s-%s","if":[{"attribute":%[1]q,"operator":"in","values":[%[2]q],"coerce":true}],"then":{"variant":"on"}}`, attribute, value)
+	return fmt.Sprintf(`{"id":"%s-%s","if":[{"attribute":%[1]q,"operator":"in","values":[%[2]q],"coerce":true}],"then":{"variant":"on"}}`,
+		attribute, value)
 }
 
 func targetingKeyRule(keys string) string {
@@ -34,7 +35,8 @@ func targetingKeyRule(keys string) string {
 }
 
 func splitJSON(percent int, fields string) string {
-	return fmt.Sprintf(`{"split":{%s"weights":[{"variant":"on","weight":%d},{"variant":"off","weight":%d}]}}`, fields, percent*1000, (100-percent)*1000)
+	return fmt.Sprintf(`{"split":{%s"weights":[{"variant":"on","weight":%d},{"variant":"off","weight":%d}]}}`,
+		fields, percent*1000, (100-percent)*1000)
 }
 
 func enabledWithSplit(percent int) string {
@@ -61,7 +63,8 @@ func TestDescribe_Sentences(t *testing.T) {
 	for i := range 2000 {
 		many = append(many, fmt.Sprint("user-", i))
 	}
-	rings := startRolloutCommand(`"strategy":"rings","rings":[{"name":"staff","segments":["beta"]}],"steps":[{"hold":"1h"},{"setRing":"staff"},{"hold":"1h"}]`)
+	rings := startRolloutCommand(
+		`"strategy":"rings","rings":[{"name":"staff","segments":["beta"]}],"steps":[{"hold":"1h"},{"setRing":"staff"},{"hold":"1h"}]`)
 	var six []string
 	for _, attribute := range strings.Fields("a b c d e f") {
 		six = append(six, coercedRule(attribute, "1"))
@@ -69,54 +72,76 @@ func TestDescribe_Sentences(t *testing.T) {
 	// The last command of each case is the write.
 	for want, commands := range map[string][]fsm.Command{
 		"Before: `off` for everyone. After: `on` for everyone.": {
-			putBooleanCommand("f", disabledServingOn), putBooleanCommand("f", rulesField(targetingKeyRule(`"acme-corp"`))+enabledServingOn)},
+			putBooleanCommand("f", disabledServingOn),
+			putBooleanCommand("f", rulesField(targetingKeyRule(`"acme-corp"`))+enabledServingOn)},
 		"`acme-corp` gets `on`. No other user is affected.": {
-			putBooleanCommand("f", rulesField(targetingKeyRule(`"a"`))+enabledServingOff), putBooleanCommand("f", rulesField(targetingKeyRule(`"a","acme-corp"`))+enabledServingOff)},
+			putBooleanCommand("f", rulesField(targetingKeyRule(`"a"`))+enabledServingOff),
+			putBooleanCommand("f", rulesField(targetingKeyRule(`"a","acme-corp"`))+enabledServingOff)},
 		"`a` and `b` get `on`. No other user is affected.": {
 			putBooleanCommand("f", enabledServingOff), putBooleanCommand("f", rulesField(targetingKeyRule(`"a","b"`))+enabledServingOff)},
 		"`b` gets `off`. No other user is affected.": {
-			putBooleanCommand("f", rulesField(targetingKeyRule(`"a","b"`))+enabledServingOff), putBooleanCommand("f", rulesField(targetingKeyRule(`"a"`))+enabledServingOff)},
+			putBooleanCommand("f", rulesField(targetingKeyRule(`"a","b"`))+enabledServingOff),
+			putBooleanCommand("f", rulesField(targetingKeyRule(`"a"`))+enabledServingOff)},
 		"`b` gets `on`, unless an earlier rule applies. No other user is affected.": {
-			putBooleanCommand("f", rulesField(adultsRule, targetingKeyRule(`"a"`))+enabledServingOff), putBooleanCommand("f", rulesField(adultsRule, targetingKeyRule(`"a","b"`))+enabledServingOff)},
+			putBooleanCommand("f", rulesField(adultsRule, targetingKeyRule(`"a"`))+enabledServingOff),
+			putBooleanCommand("f", rulesField(adultsRule, targetingKeyRule(`"a","b"`))+enabledServingOff)},
 		"Users who match no rule: `on` from 10 % to 95 %.": {
-			putBooleanCommand("f", rulesField(proPlanRule)+enabledWithSplit(10)), putBooleanCommand("f", rulesField(proPlanRule)+enabledWithSplit(95))},
+			putBooleanCommand("f", rulesField(proPlanRule)+enabledWithSplit(10)),
+			putBooleanCommand("f", rulesField(proPlanRule)+enabledWithSplit(95))},
 		"All users: `on` from 95 % to 10 %.": {
 			putBooleanCommand("f", enabledWithSplit(95)), putBooleanCommand("f", enabledWithSplit(10))},
 		"All users: `on` from 100 % to 90 %; those without `account` get the caller's default.": {
 			putBooleanCommand("f", enabledServingOn), putBooleanCommand("f", `"enabled":true,"default":`+splitJSON(90, `"by":"account",`))},
 		"All users: users are assigned anew; those without `account` get the caller's default.": {
-			putBooleanCommand("f", enabledWithSplit(90)), putBooleanCommand("f", `"enabled":true,"default":`+splitJSON(90, `"by":"account",`))},
-		"Before: `on` for 100 % of the users with `targetingKey`. After: `on` for everyone.": {putBooleanCommand("f", enabledWithSplit(100)), putBooleanCommand("f", enabledServingOn)},
+			putBooleanCommand("f", enabledWithSplit(90)),
+			putBooleanCommand("f", `"enabled":true,"default":`+splitJSON(90, `"by":"account",`))},
+		"Before: `on` for 100 % of the users with `targetingKey`. After: `on` for everyone.": {
+			putBooleanCommand("f", enabledWithSplit(100)), putBooleanCommand("f", enabledServingOn),
+		},
 		"Nothing changes now. From 1 March, 05:00 UTC, without schedule `s4`: `off` for everyone.": {
-			putBooleanCommand("f", enabledServingOn), putScheduleCommand(model.Schedule{Action: model.ActionValue, Variant: "on", Start: "2030-02-01T00:00:00.000Z"}),
+			putBooleanCommand("f", enabledServingOn),
+			putScheduleCommand(model.Schedule{Action: model.ActionValue, Variant: "on", Start: "2030-02-01T00:00:00.000Z"}),
 			putScheduleCommand(model.Schedule{Action: model.ActionValue, Variant: "off", Start: marchInstant, Land: true})},
 		"Users whose `plan` is `pro`: `on` from 100 % to 90 %; those without `org` get `off`. No other user is affected.": {
-			putBooleanCommand("f", rulesField(proPlanRule)+enabledServingOff), putBooleanCommand("f", rulesField(strings.Replace(proPlanRule, `{"variant":"on"}`, splitJSON(90, `"by":"org",`), 1))+enabledServingOff)},
+			putBooleanCommand("f", rulesField(proPlanRule)+enabledServingOff),
+			putBooleanCommand("f",
+				rulesField(strings.Replace(proPlanRule, `{"variant":"on"}`, splitJSON(90, `"by":"org",`), 1))+enabledServingOff)},
 		"All users: users are assigned anew.": {
-			putBooleanCommand("f", enabledWithSplit(50)), putBooleanCommand("f", `"enabled":true,"default":`+splitJSON(50, `"salt":"other",`))},
+			putBooleanCommand("f", enabledWithSplit(50)),
+			putBooleanCommand("f", `"enabled":true,"default":`+splitJSON(50, `"salt":"other",`))},
 		"Users whose `plan` is `pro` get `on` instead of `off`. No other user is affected.": {
-			putBooleanCommand("f", rulesField(proPlanRule)+`"default":{"variant":"off"}`), fsm.SetEnabled{Scope: dev, Key: "f", Enabled: true}},
+			putBooleanCommand("f", rulesField(proPlanRule)+`"default":{"variant":"off"}`),
+			fsm.SetEnabled{Scope: dev, Key: "f", Enabled: true}},
 		"Users whose `a` is `1`, or whose `b` is `1` get `on` instead of `off`. No other user is affected.": {
 			putBooleanCommand("f", enabledServingOff), putBooleanCommand("f", rulesField(six[:2]...)+enabledServingOff)},
 		"Users whose `a` is `1`, or whose `b` is `1` get `on` instead of `off`, unless an earlier rule applies. No other user is affected.": {
-			putBooleanCommand("f", rulesField(adultsRule)+enabledServingOff), putBooleanCommand("f", rulesField(six[0], adultsRule, six[1])+enabledServingOff)},
+			putBooleanCommand("f", rulesField(adultsRule)+enabledServingOff),
+			putBooleanCommand("f", rulesField(six[0], adultsRule, six[1])+enabledServingOff)},
 		"Users whose `a` is `1`, or whose `b` is `1`, or whose `c` is `1`, or whose `d` is `1`, or who matched one of 2 more rules get `off` instead of `on`, unless another rule applies. No other user is affected.": {
-			putBooleanCommand("f", rulesField(strings.Join(six, ","), proPlanRule)+enabledServingOff), putBooleanCommand("f", rulesField(proPlanRule)+enabledServingOff)},
+			putBooleanCommand("f", rulesField(strings.Join(six, ","), proPlanRule)+enabledServingOff),
+			putBooleanCommand("f", rulesField(proPlanRule)+enabledServingOff)},
 		"Users whose `mail` ends with `@a` or `@b` (ignoring case) and whose `plan` is not `free` get `on` instead of `off`. No other user is affected.": {
-			putBooleanCommand("f", enabledServingOff), putBooleanCommand("f", rulesField(`{"id":"r","if":[{"attribute":"mail","operator":"ends-with","values":["@a","@b"],"ignoreCase":true},
+			putBooleanCommand("f", enabledServingOff),
+			putBooleanCommand("f",
+				rulesField(`{"id":"r","if":[{"attribute":"mail","operator":"ends-with","values":["@a","@b"],"ignoreCase":true},
 				{"attribute":"plan","operator":"in","values":["free"],"negate":true}],"then":{"variant":"on"}}`)+enabledServingOff)},
 		"Users who match rule `adults` get `off` instead of `on`. No other user is affected.": {
-			putBooleanCommand("f", enabledServingOn), putBooleanCommand("f", rulesField(strings.Replace(adultsRule, `[18]`, `[18],"ifMissing":true`, 1))+enabledServingOn)},
+			putBooleanCommand("f", enabledServingOn),
+			putBooleanCommand("f", rulesField(strings.Replace(adultsRule, `[18]`, `[18],"ifMissing":true`, 1))+enabledServingOn)},
 		"Users whose `age` is at least `18` get `on` or `off`. No other user is affected.": {
-			putBooleanCommand("f", rulesField(adultsRule, proPlanRule)+enabledWithSplit(10)), putBooleanCommand("f", rulesField(proPlanRule)+enabledWithSplit(10))},
+			putBooleanCommand("f", rulesField(adultsRule, proPlanRule)+enabledWithSplit(10)),
+			putBooleanCommand("f", rulesField(proPlanRule)+enabledWithSplit(10))},
 		"Users who now match rule `adults` get `off` instead of `on`. Users who no longer match rule `adults` get `on` instead of `off`. No other user is affected.": {
-			putBooleanCommand("f", rulesField(adultsRule)+enabledServingOn), putBooleanCommand("f", rulesField(strings.Replace(adultsRule, "18", "21", 1))+enabledServingOn)},
+			putBooleanCommand("f", rulesField(adultsRule)+enabledServingOn),
+			putBooleanCommand("f", rulesField(strings.Replace(adultsRule, "18", "21", 1))+enabledServingOn)},
 		"Users whose `plan` is `pro` get `on`. No other user is affected.": {
-			putBooleanCommand("f", rulesField(adultsRule, proPlanRule)+enabledServingOff), putBooleanCommand("f", rulesField(proPlanRule, adultsRule)+enabledServingOff)},
+			putBooleanCommand("f", rulesField(adultsRule, proPlanRule)+enabledServingOff),
+			putBooleanCommand("f", rulesField(proPlanRule, adultsRule)+enabledServingOff)},
 		"Before: `on` or `off`, depending on the user. After: `off` for everyone.": {
 			putBooleanCommand("f", rulesField(proPlanRule)+enabledServingOff), kill},
 		"Before: `30` for everyone. After: `60` for everyone.": {
-			putFlagCommand(`{"key":"f","kind":"config","type":"number","value":30}`), putFlagCommand(`{"key":"f","kind":"config","type":"number","value":60}`)},
+			putFlagCommand(`{"key":"f","kind":"config","type":"number","value":30}`),
+			putFlagCommand(`{"key":"f","kind":"config","type":"number","value":60}`)},
 		"Before: `a` (`1`) for everyone. After: `a` (`2`) for everyone.": {
 			putFlagCommand(`{"key":"f","type":"number","variants":[{"key":"a","value":1}],"enabled":true,"default":{"variant":"a"}}`),
 			putFlagCommand(`{"key":"f","type":"number","variants":[{"key":"a","value":2}],"enabled":true,"default":{"variant":"a"}}`)},
@@ -124,34 +149,49 @@ func TestDescribe_Sentences(t *testing.T) {
 		"New flag: everyone gets `off`.":           {putBooleanCommand("f", enabledServingOff)},
 		"New flag: everyone gets `30`.": {
 			putFlagCommand(`{"key":"f","kind":"config","type":"number","value":30}`)},
-		"New flag. Users whose `plan` is `pro` get `on`. Users who match no rule get `off`.": {putBooleanCommand("f", rulesField(proPlanRule)+enabledServingOff)},
+		"New flag. Users whose `plan` is `pro` get `on`. Users who match no rule get `off`.": {
+			putBooleanCommand("f", rulesField(proPlanRule)+enabledServingOff),
+		},
 		"New flag. All users: `on` for 10 % and `off` for 90 %; those without `targetingKey` get the caller's default.": {
 			putBooleanCommand("f", enabledWithSplit(10))},
 		"After: the caller's default for everyone.": {putBooleanCommand("f", enabledServingOn), fsm.DeleteFlag{Scope: dev, Key: "f"}},
-		"Client tokens now get the flag.":           {putBooleanCommand("f", enabledServingOn), putBooleanCommand("f", `"clientVisible":true,`+enabledServingOn)},
-		None:                                        {putBooleanCommand("f", enabledServingOn), putBooleanCommand("g", prerequisiteOnF+enabledServingOn), putBooleanCommand("f", `"description":"text",`+enabledServingOn)},
-		"`a\\u0060\\u000a<b>` gets `on`. No other user is affected.": {putBooleanCommand("f", enabledServingOff), putBooleanCommand("f", rulesField(targetingKeyRule("\"a`\\n<b>\""))+enabledServingOff)},
+		"Client tokens now get the flag.": {putBooleanCommand("f", enabledServingOn),
+			putBooleanCommand("f", `"clientVisible":true,`+enabledServingOn)},
+		None: {
+			putBooleanCommand("f", enabledServingOn), putBooleanCommand("g", prerequisiteOnF+enabledServingOn),
+			putBooleanCommand("f", `"description":"text",`+enabledServingOn),
+		},
+		"`a\\u0060\\u000a<b>` gets `on`. No other user is affected.": {putBooleanCommand("f", enabledServingOff),
+			putBooleanCommand("f", rulesField(targetingKeyRule("\"a`\\n<b>\""))+enabledServingOff)},
 
 		"Flag `f`, through segment `beta`: `acme-corp` gets `on`. No other user is affected.": {
 			putSegmentCommand(`{"key":"beta"}`), putBooleanCommand("f", rulesField(betaSegmentRule)+enabledServingOff), add("acme-corp")},
 		"Flag `f`, through segment `beta`: `last` gets `on`. No other user is affected.": {
-			putSegmentCommand(`{"key":"beta"}`), add(many...), putBooleanCommand("f", rulesField(betaSegmentRule)+enabledServingOff), add("first"), add("last")},
+			putSegmentCommand(`{"key":"beta"}`), add(many...), putBooleanCommand("f", rulesField(betaSegmentRule)+enabledServingOff),
+			add("first"), add("last")},
 		"Flag `f`, through segment `beta`: Users whose `account` is `7` get `on`. No other user is affected.": {
-			putSegmentCommand(`{"key":"beta","by":"account","include":["1"]}`), putBooleanCommand("f", rulesField(betaSegmentRule)+enabledServingOff), add("7")},
+			putSegmentCommand(`{"key":"beta","by":"account","include":["1"]}`),
+			putBooleanCommand("f", rulesField(betaSegmentRule)+enabledServingOff), add("7")},
 		"Flag `f`: Before: `off` for everyone. After: `on` for everyone. Flag `g`, through flag `f`: Before: `off` for everyone. After: `on` for everyone.": {
-			putBooleanCommand("f", enabledServingOff), putBooleanCommand("g", prerequisiteOnF+enabledServingOn), putBooleanCommand("f", enabledServingOn)},
+			putBooleanCommand("f", enabledServingOff), putBooleanCommand("g", prerequisiteOnF+enabledServingOn),
+			putBooleanCommand("f", enabledServingOn)},
 
 		"Nothing changes now. From 1 March, 06:00 +01:00: `on` for everyone.": {
-			putBooleanCommand("f", disabledServingOn), putScheduleCommand(model.Schedule{Action: model.ActionEnable, Start: marchInstant, Zone: "Europe/Berlin"})},
+			putBooleanCommand("f", disabledServingOn),
+			putScheduleCommand(model.Schedule{Action: model.ActionEnable, Start: marchInstant, Zone: "Europe/Berlin"})},
 		"Nothing changes now. From 1 March, 05:00 UTC: `off` for everyone. From 2 March 2031, 05:00 UTC: `on` for everyone.": {
-			putBooleanCommand("f", enabledServingOn), putScheduleCommand(model.Schedule{Action: model.ActionDisable, Start: marchInstant, End: "2031-03-02T05:00:00.000Z"})},
+			putBooleanCommand("f", enabledServingOn),
+			putScheduleCommand(model.Schedule{Action: model.ActionDisable, Start: marchInstant, End: "2031-03-02T05:00:00.000Z"})},
 		"Nothing changes now. After each run at `0 6 * * *`: `off` for everyone.": {
 			putBooleanCommand("f", enabledServingOn), putScheduleCommand(model.Schedule{Action: model.ActionDisable, Cron: "0 6 * * *"})},
 		"Nothing changes now. The schedule does not act on 1 March, 05:00 UTC.": {
-			putBooleanCommand("f", disabledServingOn), putScheduleCommand(model.Schedule{Action: model.ActionEnable, Start: marchInstant}), fsm.DropSchedule{Scope: dev, Flag: "f", ID: "s4"}},
-		"Nothing changes now. When the kill ends: `on` for everyone.": {putBooleanCommand("f", enabledServingOff), kill, putBooleanCommand("f", enabledServingOn)},
+			putBooleanCommand("f", disabledServingOn), putScheduleCommand(model.Schedule{Action: model.ActionEnable, Start: marchInstant}),
+			fsm.DropSchedule{Scope: dev, Flag: "f", ID: "s4"}},
+		"Nothing changes now. When the kill ends: `on` for everyone.": {putBooleanCommand("f", enabledServingOff),
+			kill, putBooleanCommand("f", enabledServingOn)},
 		"Nothing changes now. When the kill of `f` ends: `on` for everyone.": {
-			putBooleanCommand("f", enabledServingOn), putBooleanCommand("g", prerequisiteOnF+enabledServingOff), kill, putBooleanCommand("g", prerequisiteOnF+enabledServingOn)},
+			putBooleanCommand("f", enabledServingOn), putBooleanCommand("g", prerequisiteOnF+enabledServingOff),
+			kill, putBooleanCommand("g", prerequisiteOnF+enabledServingOn)},
 		"All users: `on` from 0 % to 1 %. When the rollout completes: `on` for everyone.": {
 			putBooleanCommand("f", enabledServingOff), startRolloutCommand(`"steps":[{"setWeight":1},{"hold":"1h"}]`)},
 		"Flag `f`, through segment `beta`: Nothing changes now. Once the rollout has added its rings: `b` gets `on`.": {
@@ -177,7 +217,8 @@ func TestDescribe_LargeWriteIsSummarized(t *testing.T) {
 	n.mustApply(batch(maxExamined+1, enabledServingOff))
 	e := n.applyAndDescribe(batch(200, enabledServingOn))
 	require.Len(t, e.Flags, maxListed)
-	require.True(t, strings.HasSuffix(e.Summary, "Flag `flag-0002`: Before: `off` for everyone. After: `on` for everyone. Results change for 197 more flags."), e.Summary)
+	require.True(t, strings.HasSuffix(e.Summary,
+		"Flag `flag-0002`: Before: `off` for everyone. After: `on` for everyone. Results change for 197 more flags."), e.Summary)
 
 	e = n.applyAndDescribe(batch(maxExamined+1, `"description":"text",`+disabledServingOn))
 	require.False(t, e.Complete)
@@ -186,8 +227,11 @@ func TestDescribe_LargeWriteIsSummarized(t *testing.T) {
 
 func TestDescribe_HidesFlagsFromTheReader(t *testing.T) {
 	n := newNode(t)
-	n.mustApply(putBooleanCommand("f", `"owner":"search",`+enabledServingOff), putBooleanCommand("secret", `"owner":"payments",`+prerequisiteOnF+enabledServingOn), putBooleanCommand("f", `"owner":"search",`+enabledServingOn))
-	e := Describe(n.env().EffectAt(n.store.State().Index()), Options{Visible: func(f fsm.AffectedFlag) bool { return f.Owners[0] == "search" }})
+	n.mustApply(putBooleanCommand("f", `"owner":"search",`+enabledServingOff), putBooleanCommand("secret",
+		`"owner":"payments",`+prerequisiteOnF+enabledServingOn), putBooleanCommand("f", `"owner":"search",`+enabledServingOn))
+	e := Describe(n.env().EffectAt(n.store.State().Index()), Options{
+		Visible: func(f fsm.AffectedFlag) bool { return f.Owners[0] == "search" },
+	})
 	require.Equal(t, "Before: `off` for everyone. After: `on` for everyone.", e.Summary)
 	require.Equal(t, []string{"changed"}, e.Flags[0].Events)
 }
@@ -195,8 +239,10 @@ func TestDescribe_HidesFlagsFromTheReader(t *testing.T) {
 // References of definitions have no cycles, but the ring of a rollout can name a segment that depends on the rollout's flag.
 func TestDescribe_RingThatDependsOnItsOwnFlag(t *testing.T) {
 	n := newNode(t)
-	n.mustApply(putBooleanCommand("f", enabledServingOff), putSegmentCommand(`{"key":"beta","include":["a"],"rules":[{"if":[{"operator":"prerequisite","attribute":"f","values":["on"]}]}]}`))
-	e := n.applyAndDescribe(startRolloutCommand(`"strategy":"rings","rings":[{"name":"staff","segments":["beta"]}],"steps":[{"setRing":"staff"},{"hold":"1h"}]`))
+	n.mustApply(putBooleanCommand("f", enabledServingOff),
+		putSegmentCommand(`{"key":"beta","include":["a"],"rules":[{"if":[{"operator":"prerequisite","attribute":"f","values":["on"]}]}]}`))
+	e := n.applyAndDescribe(startRolloutCommand(
+		`"strategy":"rings","rings":[{"name":"staff","segments":["beta"]}],"steps":[{"setRing":"staff"},{"hold":"1h"}]`))
 	require.Equal(t, 1, e.Count, e.Summary)
 	require.Contains(t, e.Summary, "When the rollout completes: `on` for everyone.")
 }

@@ -70,7 +70,8 @@ func (n *node) applyAndDescribe(c fsm.Command) *Effect {
 
 // putBooleanCommand puts a boolean flag with the variants on and off, and the given JSON fields.
 func putBooleanCommand(key, fields string) fsm.Command {
-	return putFlagCommand(`{"key":"` + key + `","type":"boolean","variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off",` + fields + `}`)
+	return putFlagCommand(`{"key":"` + key +
+		`","type":"boolean","variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off",` + fields + `}`)
 }
 
 func putFlagCommand(definition string) fsm.Command {

@@ -42,7 +42,9 @@ func TestDescribe_IsNeverFalse(t *testing.T) {
 			write := fsm.EffectBetween(before, n.env())
 			e := Describe(write, Options{Now: today})
 			summaries[revision] = e.Summary
-			c := claimChecker{t, fmt.Sprintf("seed %d, revision %d: %s", seed, revision, e.Summary), contexts, before.Snapshot(), n.env().Snapshot()}
+			c := claimChecker{
+				t, fmt.Sprintf("seed %d, revision %d: %s", seed, revision, e.Summary), contexts, before.Snapshot(), n.env().Snapshot(),
+			}
 			for i := range flagCount {
 				d := (&describer{write: write}).at(moment{}).compareFlag(flagKey(i), false)
 				c.checkStatements(flagKey(i), d)
@@ -52,7 +54,8 @@ func TestDescribe_IsNeverFalse(t *testing.T) {
 			c.checkFuture(e, saved, n.clone())
 		}
 		for revision, want := range summaries { // later writes do not change the effect of an earlier one
-			require.Equal(t, want, Describe(n.env().EffectAt(revision), Options{Now: today}).Summary, "seed %d, revision %d", seed, revision)
+			require.Equal(t, want, Describe(n.env().EffectAt(revision), Options{Now: today}).Summary,
+				"seed %d, revision %d", seed, revision)
 		}
 	}
 	if proptest.UsesDefaultSeed() {
@@ -78,7 +81,8 @@ type claimChecker struct {
 
 func (c claimChecker) requireHolds(holds bool, key string, user *evaluator.Context, otherwise string) {
 	if !holds {
-		c.t.Fatalf("%s\n%s: flag %s goes from %v to %v for %v", c.name, otherwise, key, evaluate(c.before, key, user), evaluate(c.after, key, user), user)
+		c.t.Fatalf("%s\n%s: flag %s goes from %v to %v for %v", c.name, otherwise, key,
+			evaluate(c.before, key, user), evaluate(c.after, key, user), user)
 	}
 }
 
@@ -108,9 +112,11 @@ func (c claimChecker) checkSentence(e *Effect, key string) {
 			c.requireHolds(c.after.Evaluate(key, user).Reason == evaluator.ReasonDisabled, key, user, "the flag is enabled")
 		}
 		if before, after, ok := strings.Cut(e.Flags[at].Sentence, ". After: "); ok {
-			require.True(c.t, strings.HasPrefix(after, is.text(false)+" for everyone.") || strings.HasPrefix(after, is.text(true)+" for everyone."), c.name)
+			require.True(c.t, strings.HasPrefix(after, is.text(false)+" for everyone.") ||
+				strings.HasPrefix(after, is.text(true)+" for everyone."), c.name)
 			if strings.HasSuffix(before, " for everyone") {
-				require.Contains(c.t, []string{was.text(false), was.text(true)}, before[len("Before: "):len(before)-len(" for everyone")], c.name)
+				require.Contains(c.t, []string{was.text(false), was.text(true)},
+					before[len("Before: "):len(before)-len(" for everyone")], c.name)
 			}
 		}
 	}
@@ -148,20 +154,25 @@ func (c claimChecker) checkStatements(key string, d *difference) {
 				partners := map[bool][]decision{true: d.before, false: d.after}[after]
 				at := slices.IndexFunc(partners, func(p decision) bool { return p.kind == a.decision.kind && p.id == a.decision.id })
 				if at < 0 {
-					at = slices.IndexFunc(partners, func(p decision) bool { return slices.EqualFunc(p.clauses, a.decision.clauses, evaluator.Clause.Equal) })
+					at = slices.IndexFunc(partners, func(p decision) bool {
+						return slices.EqualFunc(p.clauses, a.decision.clauses, evaluator.Clause.Equal)
+					})
 				}
 				related = related && !applies(!after, &partners[at], user)
 			}
 			if a.values != nil {
 				related = hasValue(user, a.attribute, a.values) && (a.exact || related)
 			}
-			if !related || slices.ContainsFunc(a.earlier, func(e *decision) bool { return applies(after, e, user) && !assignedResult(e.serve, user).next }) {
+			if !related || slices.ContainsFunc(a.earlier, func(e *decision) bool {
+				return applies(after, e, user) && !assignedResult(e.serve, user).next
+			}) {
 				continue
 			}
 			covered = true
 			gets := func(s serve, r result) bool { return assignedResult(s, user) == r || assignedResult(s, user).next }
 			keptByRule := s.byDefault && was == is && matchesRule(user)
-			c.requireHolds(keptByRule || slices.ContainsFunc(s.to, func(to serve) bool { return gets(to, is) }), key, user, "another result follows")
+			c.requireHolds(keptByRule || slices.ContainsFunc(s.to, func(to serve) bool { return gets(to, is) }),
+				key, user, "another result follows")
 			if s.from != nil && (a.values == nil || a.relation != nowMatches) {
 				c.requireHolds(gets(*s.from, was), key, user, "another result preceded")
 			}
@@ -176,7 +187,9 @@ func foldedStatements(d *difference) (statements []statement) {
 		for _, s := range g {
 			folded := g[0]
 			folded.audience = s.audience
-			folded.audience.earlier = slices.DeleteFunc(slices.Clone(s.audience.earlier), func(e *decision) bool { return !slices.Contains(g.earlier(), e) })
+			folded.audience.earlier = slices.DeleteFunc(slices.Clone(s.audience.earlier), func(e *decision) bool {
+				return !slices.Contains(g.earlier(), e)
+			})
 			statements = append(statements, folded)
 		}
 	}
@@ -219,7 +232,8 @@ func (c claimChecker) checkFuture(e *Effect, without, with *node) {
 		for i := range flagCount {
 			if key := flagKey(i); !slices.ContainsFunc(e.Flags, func(f Flag) bool { return f.Key == key }) {
 				for _, user := range c.contexts {
-					c.requireHolds(evaluate(without.env().Snapshot(), key, user) == evaluate(with.env().Snapshot(), key, user), key, user, "the result changes later")
+					c.requireHolds(evaluate(without.env().Snapshot(), key, user) == evaluate(with.env().Snapshot(), key, user),
+						key, user, "the result changes later")
 				}
 			}
 		}
@@ -308,8 +322,10 @@ func (g generator) serve(inRule bool) evaluator.Serve {
 		return evaluator.Serve{Variant: g.pick(variants...)}
 	}
 	order, weight := g.Perm(len(variants)), 25_000*g.IntN(5)
-	s := &evaluator.Split{Weights: []evaluator.Weight{{Variant: variants[order[0]], Weight: weight}, {Variant: variants[order[1]], Weight: 100_000 - weight}},
-		Missing: g.pick("", "a"), Salt: g.pick("", "", "salt"), By: g.pick("", "", "", "plan")}
+	s := &evaluator.Split{
+		Weights: []evaluator.Weight{{Variant: variants[order[0]], Weight: weight}, {Variant: variants[order[1]], Weight: 100_000 - weight}},
+		Missing: g.pick("", "a"), Salt: g.pick("", "", "salt"), By: g.pick("", "", "", "plan"),
+	}
 	if inRule && g.oneIn(2) {
 		s.Weights[1].Variant = ""
 	}
@@ -374,7 +390,11 @@ func (g generator) randomWrite(env *fsm.Environment) fsm.Command {
 	case 4:
 		return g.schedule(i)
 	case 5:
-		return fsm.Batch{Scope: dev, Commands: []fsm.Command{g.randomEdit(env, i), g.randomEdit(env, (i+1)%flagCount), fsm.PutSegment{Scope: dev, Segment: g.segment(i)}}}
+		return fsm.Batch{
+			Scope: dev, Commands: []fsm.Command{
+				g.randomEdit(env, i), g.randomEdit(env, (i+1)%flagCount), fsm.PutSegment{Scope: dev, Segment: g.segment(i)},
+			},
+		}
 	}
 	return g.randomEdit(env, i)
 }

@@ -98,7 +98,13 @@ func (p *segmentPair) memberChange(edit evaluator.MemberEdit, isEdit bool) *list
 		return nil
 	}
 	listsOnly := len(p.after.Rules) == 0
-	change := &listChange{attribute: cmp.Or(p.after.By, targetingKey), added: edit.Append, removed: edit.Remove, addedMatch: true, removedMiss: listsOnly}
+	change := &listChange{
+		attribute:   cmp.Or(p.after.By, targetingKey),
+		added:       edit.Append,
+		removed:     edit.Remove,
+		addedMatch:  true,
+		removedMiss: listsOnly,
+	}
 	if isEdit {
 		return change
 	}

@@ -86,7 +86,8 @@ func (a *audience) text() string {
 	case d.kind == defaultDecision:
 		return a.restText()
 	case d.kind == prerequisiteDecision:
-		return "Users who " + [...]string{"do not meet", "no longer meet", "did not meet", "now meet"}[a.relation] + " prerequisite " + quote(d.id)
+		return "Users who " + [...]string{"do not meet", "no longer meet", "did not meet", "now meet"}[a.relation] +
+			" prerequisite " + quote(d.id)
 	case a.namesUsers():
 		return quoteList(a.values, "and")
 	}

@@ -159,7 +159,9 @@ func (d *describer) laterMoments(key string, flags []string) []labelledMoment {
 		for _, flag := range flags {
 			of, overrides := ifTrue(flag != key, " of "+quote(flag)), view.Flag(flag).Overrides
 			for _, x := range overrides {
-				kept := !removed && slices.ContainsFunc(d.write.Before.Flag(flag).Overrides, func(y model.Override) bool { return y.Owner == x.Owner })
+				kept := !removed && slices.ContainsFunc(d.write.Before.Flag(flag).Overrides, func(y model.Override) bool {
+					return y.Owner == x.Owner
+				})
 				kind, _, _ := strings.Cut(x.Owner, "/")
 				for _, at := range pendingInstants(x) {
 					when := d.formatInstant(at, x.Schedule.Zone)
@@ -173,7 +175,10 @@ func (d *describer) laterMoments(key string, flags []string) []labelledMoment {
 				}
 				if _, live := view.Rollout(x); live {
 					if !removed && len(allRings(view, x)) > len(x.Effect.Rings) {
-						add(&others, labelledMoment{moment: moment{ringsAdded: true}, label: "Once the rollout" + of + " has added its rings"})
+						add(&others, labelledMoment{
+							moment: moment{ringsAdded: true},
+							label:  "Once the rollout" + of + " has added its rings",
+						})
 					}
 					add(&others, labelledMoment{moment{rolloutsCompleted: true}, "When the rollout" + of + " completes",
 						ifTrue(removed, "The rollout"+of+" does not complete.")})
@@ -183,7 +188,8 @@ func (d *describer) laterMoments(key string, flags []string) []labelledMoment {
 				}
 				if at, zoneName := lastPermanentRun(overrides); kept && x.Schedule != nil && !x.Schedule.Land && at != "" {
 					add(&others, labelledMoment{moment: moment{until: at, without: x.Owner},
-						label: "From " + d.formatInstant(at, zoneName) + ", without schedule " + quote(strings.TrimPrefix(x.Owner, kind+"/")) + of})
+						label: "From " + d.formatInstant(at, zoneName) + ", without schedule " +
+							quote(strings.TrimPrefix(x.Owner, kind+"/")) + of})
 				}
 				if kept && x.Owner == model.OwnerKill && kill == nil {
 					kill = &labelledMoment{moment: moment{killsEnded: true}, label: "When the kill" + of + " ends"}

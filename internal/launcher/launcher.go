@@ -28,7 +28,8 @@ type Server struct {
 // Args returns the arguments with which the hoist binary runs the server.
 func (s Server) Args() []string {
 	args := []string{"server", "--stop-with-stdin", "--node-name", s.Name, "--cluster-name", s.Cluster, "--http", s.HTTP, "--peer", s.Peer,
-		"--gossip", s.Gossip, "--data-dir", s.DataDir, "--join", strings.Join(s.Join, ","), "--bootstrap-expect", strconv.Itoa(s.BootstrapExpect)}
+		"--gossip", s.Gossip, "--data-dir", s.DataDir, "--join", strings.Join(s.Join,
+			","), "--bootstrap-expect", strconv.Itoa(s.BootstrapExpect)}
 	if s.NoAuth {
 		args = append(args, "--insecure-no-auth")
 	}

@@ -32,12 +32,16 @@ func TestStoredText_IsFrozen(t *testing.T) {
 
 	for _, listed := range matchSites(t, lines, &sites) {
 		if at := slices.IndexFunc(sites, func(s messageSite) bool { return s.storedText() == listed.text }); at >= 0 {
-			t.Errorf("%s: keep the arguments in their released order (%s), and reorder with verbs such as %%[2]s", sites[at].position, strings.Join(listed.args, ", "))
+			t.Errorf("%s: keep the arguments in their released order (%s), and reorder with verbs such as %%[2]s",
+				sites[at].position, strings.Join(listed.args, ", "))
 			sites = slices.Delete(sites, at, at+1)
 		} else if listed.kind == kindLiteral {
 			t.Errorf("the literal %q is hashed and cannot be edited: restore it. See \"Message text\" in fsm/DESIGN.md", listed.text)
 		} else {
-			t.Errorf("a hashed message was edited or removed. Add its row to internal/message/frozen.go:\n\t{current: \"THE NEW LITERAL\",\n\t\tstored: %q},", listed.text)
+			t.Errorf(
+				"a hashed message was edited or removed. Add its row to internal/message/frozen.go:\n\t{current: \"THE NEW LITERAL\",\n\t\tstored: %q},",
+				listed.text,
+			)
 		}
 	}
 	for _, s := range sites {
@@ -104,6 +108,7 @@ func checkEdits(t *testing.T, sites []messageSite, listed string) {
 	for _, e := range edits {
 		assert.True(t, slices.ContainsFunc(sites, func(s messageSite) bool { return s.kind != kindLiteral && s.text == e.current }),
 			"frozen.go: no message reads %q; set current to the literal in the source code", e.current)
-		assert.True(t, strings.Contains(listed, "\t"+strconv.Quote(e.stored)), "frozen.go: %q was never stored; restore it, or remove the row", e.stored)
+		assert.True(t, strings.Contains(listed, "\t"+strconv.Quote(e.stored)),
+			"frozen.go: %q was never stored; restore it, or remove the row", e.stored)
 	}
 }

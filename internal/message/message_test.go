@@ -15,7 +15,8 @@ func withEdits(t *testing.T, rows ...edit) {
 }
 
 func TestFormat_KeepsTheStoredWording(t *testing.T) {
-	withEdits(t, edit{"variant %[2]q not found in %[1]s; it has %[3]d", "%s lacks %q"}, edit{"flag %q", "the flag %q"}, edit{"at most 5 %", "5 % only"})
+	withEdits(t, edit{"variant %[2]q not found in %[1]s; it has %[3]d", "%s lacks %q"},
+		edit{"flag %q", "the flag %q"}, edit{"at most 5 %", "5 % only"})
 
 	text := Format("variant %[2]q not found in %[1]s; it has %[3]d", Format("flag %q", "f"), "flag %q", 2)
 	require.Equal(t, Text{Current: `variant "flag %q" not found in flag "f"; it has 2`, Stored: `the flag "f" lacks "flag %q"`}, text)
@@ -41,7 +42,11 @@ func TestEditRewording_ReplacesWholeMessages(t *testing.T) {
 	} {
 		require.Equal(t, shown, r.stored.ReplaceAllString(stored, r.current))
 	}
-	for _, e := range []edit{{"%s equals %s", "%s is %s"}, {"the sum is %[2]s", "the weights sum to %d"}, {"it has ended; retry", "it has ended"}} {
+	for _, e := range []edit{
+		{"%s equals %s", "%s is %s"},
+		{"the sum is %[2]s", "the weights sum to %d"},
+		{"it has ended; retry", "it has ended"},
+	} {
 		_, ok := e.rewording()
 		require.False(t, ok, e.current)
 	}

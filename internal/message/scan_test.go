@@ -80,7 +80,8 @@ func scanSites(t *testing.T) []messageSite {
 	}
 	s.find(t, neverStored) // fails after a rename
 	recorded := s.reachable(s.find(t, recordedErrors))
-	roots := slices.Concat(s.find(t, []string{"fsm.apply"}), s.methods["String"], s.methods["Error"], s.methods["MarshalJSON"], s.methods["MarshalText"])
+	roots := slices.Concat(s.find(t, []string{"fsm.apply"}), s.methods["String"], s.methods["Error"],
+		s.methods["MarshalJSON"], s.methods["MarshalText"])
 	var sites []messageSite
 	for object := range s.reachable(roots) {
 		for _, found := range s.sitesIn(s.declarations[object]) {
@@ -168,7 +169,8 @@ func (s *scanner) reachable(queue []types.Object) map[types.Object]bool {
 	seen := map[types.Object]bool{}
 	for ; len(queue) > 0; queue = queue[1:] {
 		object := queue[0]
-		if seen[object] || s.declarations[object] == nil || slices.ContainsFunc(neverStored, func(p string) bool { return matchesName(p, s.names[object]) }) {
+		if seen[object] || s.declarations[object] == nil ||
+			slices.ContainsFunc(neverStored, func(p string) bool { return matchesName(p, s.names[object]) }) {
 			continue
 		}
 		seen[object] = true
@@ -190,7 +192,8 @@ func (s *scanner) reachable(queue []types.Object) map[types.Object]bool {
 	return seen
 }
 
-// inspectStored is ast.Inspect without the places whose text is never stored: panics, fatal errors, fields that are only displayed, and struct tags.
+// inspectStored is ast.Inspect without the places whose text is never stored: panics, fatal errors, fields that are only displayed, and
+// struct tags.
 func inspectStored(root ast.Node, visit func(ast.Node) bool) {
 	ast.Inspect(root, func(node ast.Node) bool {
 		var skip bool

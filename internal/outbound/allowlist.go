@@ -33,7 +33,8 @@ func ParseAllowlist(entries []string) (Allowlist, error) {
 		case hostName.MatchString(strings.TrimPrefix(host, "*.")):
 			a.hosts = append(a.hosts, strings.TrimPrefix(host, "*"))
 		default:
-			return Allowlist{}, fmt.Errorf("invalid entry %q: expected an IP address, a CIDR range, a host name or *.DOMAIN, without a port", entry)
+			return Allowlist{}, fmt.Errorf(
+				"invalid entry %q: expected an IP address, a CIDR range, a host name or *.DOMAIN, without a port", entry)
 		}
 	}
 	return a, nil
@@ -75,7 +76,9 @@ func (a Allowlist) CheckHost(host string) error {
 
 func (a Allowlist) namesHost(host string) bool {
 	host = normalizeHost(host)
-	return slices.ContainsFunc(a.hosts, func(entry string) bool { return host == entry || entry[0] == '.' && strings.HasSuffix(host, entry) })
+	return slices.ContainsFunc(a.hosts, func(entry string) bool {
+		return host == entry || entry[0] == '.' && strings.HasSuffix(host, entry)
+	})
 }
 
 // The classes of non-public addresses, worded for BlockedError.

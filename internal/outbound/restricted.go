@@ -27,7 +27,12 @@ func NewRestrictedTransport(allowed Allowlist) http.RoundTripper {
 }
 
 func newRestricted(allowed Allowlist, proxy func(*http.Request) (*url.URL, error)) *restricted {
-	t := &restricted{allowed: allowed, proxy: proxy, lookup: net.DefaultResolver.LookupNetIP, proxied: NewTransport(&http.Transport{Proxy: proxy})}
+	t := &restricted{
+		allowed: allowed,
+		proxy:   proxy,
+		lookup:  net.DefaultResolver.LookupNetIP,
+		proxied: NewTransport(&http.Transport{Proxy: proxy}),
+	}
 	t.direct = NewTransport(&http.Transport{Proxy: http.ProxyURL(nil), DialContext: t.dial})
 	return t
 }

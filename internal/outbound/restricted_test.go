@@ -71,7 +71,9 @@ func TestAllowlist_Entries(t *testing.T) {
 	} {
 		require.Equal(t, c.allowed, mustParseAllowlist(t, c.entry).Check(c.host, netip.MustParseAddr(c.address)) == nil, c)
 	}
-	for _, entry := range []string{"", "*", "*.", "10.0.0.0/33", "10.0.0", "hooks.test:443", "https://hooks.test", "a.*.test", "::ffff:10.0.0.1"} {
+	for _, entry := range []string{
+		"", "*", "*.", "10.0.0.0/33", "10.0.0", "hooks.test:443", "https://hooks.test", "a.*.test", "::ffff:10.0.0.1",
+	} {
 		_, err := ParseAllowlist([]string{entry})
 		require.ErrorContains(t, err, "invalid entry", entry)
 	}
@@ -100,7 +102,8 @@ func TestRestricted_ChecksResolvedAddressAndRedirects(t *testing.T) {
 
 	require.Equal(t, classLoopback, blockedReason(t, httpGet(t, direct(), inner.URL)))
 	require.Equal(t, classLoopback, blockedReason(t, httpGet(t, direct("10.0.0.0/8"), byName(inner))))
-	require.Equal(t, classLoopback, blockedReason(t, httpGet(t, direct("localhost"), byName(redirect))), "the redirect leaves the allowed host")
+	require.Equal(t, classLoopback, blockedReason(t, httpGet(t, direct("localhost"), byName(redirect))),
+		"the redirect leaves the allowed host")
 	require.Zero(t, reached.Load())
 
 	require.NoError(t, httpGet(t, direct("localhost"), byName(inner)))
@@ -127,7 +130,8 @@ func fakeLookup(_ context.Context, _, host string) ([]netip.Addr, error) {
 }
 
 func TestRestricted_ChecksDestinationBehindProxy(t *testing.T) {
-	transport := newRestricted(mustParseAllowlist(t, "allowed.test", "*.proxy-only.test"), http.ProxyURL(&url.URL{Scheme: "http", Host: "proxy.test"}))
+	transport := newRestricted(mustParseAllowlist(t, "allowed.test", "*.proxy-only.test"),
+		http.ProxyURL(&url.URL{Scheme: "http", Host: "proxy.test"}))
 	transport.lookup, transport.direct, transport.proxied = fakeLookup, nil, acceptAllTransport{}
 	for _, host := range []string{"public.test", "allowed.test", "a.proxy-only.test", "1.2.3.4"} {
 		require.NoError(t, httpGet(t, transport, "https://"+host), host)

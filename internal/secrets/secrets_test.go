@@ -55,7 +55,8 @@ func TestKeyring_FirstKeyEncryptsAndAllDecrypt(t *testing.T) {
 
 // Backups hold such ciphertexts, so the key derivation and the format must never change. The vector is from another implementation.
 func TestKeyring_DecryptsStoredFormat(t *testing.T) {
-	value, err := mustParseKeyring(t, keyA).Decrypt("1abfdb134abc", "BwcHBwcHBwcHBwcHHeWMxP1S8QC+K0xPgjvX+2ufKvf1hbQtauxR5GsRysoPtOklmbRj", URLBinding("acme", "chat"))
+	value, err := mustParseKeyring(t, keyA).Decrypt("1abfdb134abc",
+		"BwcHBwcHBwcHBwcHHeWMxP1S8QC+K0xPgjvX+2ufKvf1hbQtauxR5GsRysoPtOklmbRj", URLBinding("acme", "chat"))
 	require.NoError(t, err)
 	require.Equal(t, "https://chat.test/token", value)
 }

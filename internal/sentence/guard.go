@@ -32,7 +32,8 @@ func Guard(g *model.Guard) string {
 
 // GuardStarted describes the start of a guard.
 func GuardStarted(g *model.Guard) string {
-	return "The change is reverted if a metric fails within " + formatDuration(time.Duration(g.Until-g.Started)*time.Millisecond) + " of the write."
+	return "The change is reverted if a metric fails within " +
+		formatDuration(time.Duration(g.Until-g.Started)*time.Millisecond) + " of the write."
 }
 
 // GuardFailed describes a guard whose metric has failed, and whose revert has to wait.

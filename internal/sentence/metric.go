@@ -27,8 +27,10 @@ func (ms metrics) with(spec *model.Metric, state *model.MetricState) metrics {
 func (m metric) newest() *model.Measurement { return cmp.Or(m.Newest(), &model.Measurement{}) }
 
 // verdictsBySeverity lists the worst verdict first. The empty verdict is that of a metric without a measurement.
-var verdictsBySeverity = []model.Verdict{model.VerdictFailed, model.VerdictError, model.VerdictInconclusive, model.VerdictNoData, model.VerdictUndecided, "",
-	model.VerdictSuccessful}
+var verdictsBySeverity = []model.Verdict{
+	model.VerdictFailed, model.VerdictError, model.VerdictInconclusive, model.VerdictNoData, model.VerdictUndecided, "",
+	model.VerdictSuccessful,
+}
 
 func (m metric) endedBadly() bool {
 	return m.Phase == model.RunFailed || m.Phase == model.RunError || m.Phase == model.RunInconclusive || m.Phase == model.RunNoData

@@ -33,7 +33,10 @@ type Registry struct {
 
 // Parse parses a metrics_file and rejects unknown fields. A nil document means that the server has no such file.
 func Parse(document []byte) (*Registry, error) {
-	b := &Registry{guarded: guardedTransport(nil), unguarded: outbound.NewTransport(&http.Transport{MaxIdleConnsPerHost: maxIdleConnections})}
+	b := &Registry{
+		guarded:   guardedTransport(nil),
+		unguarded: outbound.NewTransport(&http.Transport{MaxIdleConnsPerHost: maxIdleConnections}),
+	}
 	if document == nil {
 		return b, nil
 	}
@@ -96,7 +99,8 @@ func (reg *Registry) resolve(address *url.URL, post bool) (p *provider, target *
 	case post && p == nil:
 		return nil, nil, errPostWithoutFile
 	case post && !p.AllowPost:
-		return nil, nil, fmt.Errorf("source %s does not allow POST requests; set allow_post: true for it in the servers' metrics_file", p.name)
+		return nil, nil, fmt.Errorf("source %s does not allow POST requests; set allow_post: true for it in the servers' metrics_file",
+			p.name)
 	}
 	return p, target, nil
 }
@@ -125,11 +129,13 @@ func (reg *Registry) findByURL(address *url.URL) (*provider, error) {
 	}
 	switch len(found) {
 	case 0:
-		return nil, fmt.Errorf("%s://%s%s is not under any url in the servers' metrics_file; add it there", address.Scheme, address.Host, address.Path)
+		return nil, fmt.Errorf("%s://%s%s is not under any url in the servers' metrics_file; add it there",
+			address.Scheme, address.Host, address.Path)
 	case 1:
 		return found[0], nil
 	}
-	return nil, fmt.Errorf("sources %s and %s have the same url; replace the address with the name of one, as in source: %[1]s", found[0].name, found[1].name)
+	return nil, fmt.Errorf("sources %s and %s have the same url; replace the address with the name of one, as in source: %[1]s",
+		found[0].name, found[1].name)
 }
 
 // RoundTrip implements http.RoundTripper.

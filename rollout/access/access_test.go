@@ -41,7 +41,8 @@ func TestRoundTrip_SendsTokenOnlyToItsURL(t *testing.T) {
 		_, _ = io.WriteString(w, r.Header.Get("Authorization")+" "+r.Header.Get("X-Scope-OrgID"))
 	}))
 	defer echo.Close()
-	b := mustParseRegistry(t, "all: {url: '"+echo.URL+"'}\nci: {url: '"+echo.URL+"/ci', bearer_token_file: "+token+", headers: {X-Scope-OrgID: shop}}")
+	b := mustParseRegistry(t,
+		"all: {url: '"+echo.URL+"'}\nci: {url: '"+echo.URL+"/ci', bearer_token_file: "+token+", headers: {X-Scope-OrgID: shop}}")
 	for path, want := range map[string]string{"/ci": "Bearer first shop", "/ci/builds?x=1": "Bearer first shop", "/cinema": " ", "/": " "} {
 		got, err := httpGet(t, b, echo.URL+path)
 		require.NoError(t, err)
@@ -58,11 +59,16 @@ func TestRoundTrip_SendsTokenOnlyToItsURL(t *testing.T) {
 
 func TestRoundTrip_RejectsUnlistedAddresses(t *testing.T) {
 	b := mustParseRegistry(t, "prometheus: {url: 'https://Metrics.example.com/prom/'}")
-	for _, address := range []string{"https://metrics.example.com/prom", "https://metrics.example.com:443/prom/api/v1/query", "https://{{args.host}}/"} {
+	for _, address := range []string{
+		"https://metrics.example.com/prom", "https://metrics.example.com:443/prom/api/v1/query", "https://{{args.host}}/",
+	} {
 		require.NoError(t, b.Covers(address), address)
 	}
-	for _, address := range []string{"http://metrics.example.com/prom", "https://metrics.example.com/", "https://metrics.example.com:8443/prom",
-		"https://metrics.example.com/prom/../admin", "https://metrics.example.com/prom/%2e%2e/admin", "https://metrics.example.com.evil.test/prom"} {
+	for _, address := range []string{
+		"http://metrics.example.com/prom", "https://metrics.example.com/", "https://metrics.example.com:8443/prom",
+		"https://metrics.example.com/prom/../admin", "https://metrics.example.com/prom/%2e%2e/admin",
+		"https://metrics.example.com.evil.test/prom",
+	} {
 		require.ErrorContains(t, b.Covers(address), "not under any url in the servers' metrics_file", address)
 	}
 	other := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { t.Error("it was asked") }))
@@ -90,7 +96,9 @@ func TestRoundTrip_UsesEnvironmentProxy(t *testing.T) {
 	near := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "directly") }))
 	defer near.Close()
 	b := mustParseRegistry(t, "far: {url: 'http://metrics.test/prom'}\nnear: {url: '"+near.URL+"'}")
-	for address, want := range map[string]string{"http://metrics.test/prom/x": "through the proxy to http://metrics.test/prom/x", near.URL: "directly"} {
+	for address, want := range map[string]string{
+		"http://metrics.test/prom/x": "through the proxy to http://metrics.test/prom/x", near.URL: "directly",
+	} {
 		got, err := httpGet(t, b, address)
 		require.NoError(t, err)
 		require.Equal(t, want, got)
@@ -118,10 +126,16 @@ func TestParse_ReportsInvalidProviders(t *testing.T) {
 
 func TestCovers_RejectsAmbiguousAddress(t *testing.T) {
 	const file = "shop: {url: 'https://mimir.test/prom'}\nads: {url: '%s'}"
-	for _, same := range []string{"https://mimir.test/prom", "https://mimir.test/prom/", "HTTPS://Mimir.test/prom", "https://mimir.test:443/prom", "https://mimir.test/pr%6fm"} {
-		require.ErrorContains(t, mustParseRegistry(t, fmt.Sprintf(file, same)).Covers("https://mimir.test/prom"), "sources ads and shop have the same url", same)
+	for _, same := range []string{
+		"https://mimir.test/prom", "https://mimir.test/prom/", "HTTPS://Mimir.test/prom",
+		"https://mimir.test:443/prom", "https://mimir.test/pr%6fm",
+	} {
+		require.ErrorContains(t, mustParseRegistry(t, fmt.Sprintf(file, same)).Covers("https://mimir.test/prom"),
+			"sources ads and shop have the same url", same)
 	}
-	for _, other := range []string{"http://mimir.test/prom", "https://mimir.test:8443/prom", "https://mimir.test/prom/ads", "https://mimir.test"} {
+	for _, other := range []string{
+		"http://mimir.test/prom", "https://mimir.test:8443/prom", "https://mimir.test/prom/ads", "https://mimir.test",
+	} {
 		require.NoError(t, mustParseRegistry(t, fmt.Sprintf(file, other)).Covers("https://mimir.test/prom"), other)
 	}
 	_, err := access.Parse([]byte("shop: {url: 'https://mimir.test', headers: {X-Scope-OrgID: shop, x-scope-orgid: ads}}"))

@@ -32,7 +32,9 @@ func guardedTransport(certificate func(*tls.CertificateRequestInfo) (*tls.Certif
 var dialControl = rejectMetadataDial
 
 // metadataAddresses are the cloud metadata endpoints that are not link-local: AWS and Google over IPv6, and Alibaba.
-var metadataAddresses = []netip.Addr{netip.MustParseAddr("fd00:ec2::254"), netip.MustParseAddr("fd20:ce::254"), netip.MustParseAddr("100.100.100.200")}
+var metadataAddresses = []netip.Addr{
+	netip.MustParseAddr("fd00:ec2::254"), netip.MustParseAddr("fd20:ce::254"), netip.MustParseAddr("100.100.100.200"),
+}
 
 // checkAddress rejects cloud metadata endpoints, which hand out the machine's credentials.
 func checkAddress(to netip.Addr) error {
@@ -74,7 +76,8 @@ func guardProxy(proxy proxyFunc, lookup func(ctx context.Context, network, host 
 		if at, err := netip.ParseAddr(host); err == nil {
 			return through, checkAddress(at)
 		}
-		if last := host[strings.LastIndex(host, ".")+1:]; host == "metadata.google.internal" || last != "" && last[0] >= '0' && last[0] <= '9' {
+		if last := host[strings.LastIndex(host, ".")+1:]; host == "metadata.google.internal" ||
+			last != "" && last[0] >= '0' && last[0] <= '9' {
 			return nil, fmt.Errorf("%s may be a cloud metadata address; see docs/guides/metric-sources.md", host)
 		}
 		addresses, err := lookup(r.Context(), "ip", host)

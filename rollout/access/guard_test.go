@@ -16,7 +16,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-var blockedMetadataIPs = []string{"169.254.169.254", "fe80::1", "::ffff:169.254.169.254", "fd00:ec2::254", "fd20:ce::254", "100.100.100.200"}
+var blockedMetadataIPs = []string{
+	"169.254.169.254", "fe80::1", "::ffff:169.254.169.254", "fd00:ec2::254", "fd20:ce::254", "100.100.100.200",
+}
 
 // The test calls the guard directly, so it never sends a request to a metadata endpoint.
 func TestGuard_RejectsMetadataAddresses(t *testing.T) {
@@ -42,7 +44,10 @@ func TestGuardProxy_RejectsMetadataAddresses(t *testing.T) {
 	}
 	proxy := &url.URL{Scheme: "http", Host: "proxy.test:3128"}
 	through := guardProxy(func(*http.Request) (*url.URL, error) { return proxy, nil }, lookup)
-	hosts := []string{"inside.test", "metadata.google.internal", "METADATA.google.internal.", "2852039166", "0xA9FEA9FE", "169.254.43518", "0251.0376.0251.0376", "169.254.169.254."}
+	hosts := []string{
+		"inside.test", "metadata.google.internal", "METADATA.google.internal.", "2852039166", "0xA9FEA9FE",
+		"169.254.43518", "0251.0376.0251.0376", "169.254.169.254.",
+	}
 	for _, address := range blockedMetadataIPs {
 		hosts = append(hosts, netip.MustParseAddr(address).String())
 	}
@@ -81,11 +86,14 @@ func TestGuard_AppliesToSourcesAndTokenEndpoints(t *testing.T) {
 	}
 	require.ErrorContains(t, get("", "source://s"), "guarded")
 	for _, address := range []string{"source://s", forbidden.URL} {
-		for _, settings := range []string{"allow_post: true", "header_files: {A: " + secret + "}", "basic_auth: {username: u, password_file: " + secret + "}",
-			"sigv4: {region: r, access_key_id: a, secret_access_key_file: " + secret + "}"} {
+		for _, settings := range []string{
+			"allow_post: true", "header_files: {A: " + secret + "}", "basic_auth: {username: u, password_file: " + secret + "}",
+			"sigv4: {region: r, access_key_id: a, secret_access_key_file: " + secret + "}",
+		} {
 			require.ErrorContains(t, get(settings, address), "guarded", settings)
 		}
-		require.Regexp(t, "token endpoint: .*guarded", get("oauth2: {token_url: '"+forbidden.URL+"', client_id: c, client_secret_file: "+secret+"}", address))
+		require.Regexp(t, "token endpoint: .*guarded",
+			get("oauth2: {token_url: '"+forbidden.URL+"', client_id: c, client_secret_file: "+secret+"}", address))
 	}
 	require.Zero(t, reached.Load())
 	require.NoError(t, get("bearer_token_file: "+secret, forbidden.URL), "a basic entry allows its address")

@@ -43,7 +43,10 @@ func (o *oauth2Client) init(transport http.RoundTripper) error {
 		return errors.New("oauth2: client_id is required")
 	}
 	// A redirect would send the client secret to an address that is not in the file.
-	o.client = &http.Client{Transport: transport, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+	o.client = &http.Client{
+		Transport:     transport,
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	}
 	o.host = at.Hostname()
 	_, err = readSecret("oauth2: client_secret_file", o.ClientSecretFile)
 	return err
@@ -68,7 +71,13 @@ type tokenLease = credential.Lease[*oauth2.Token]
 
 // requestToken returns a new access token.
 func (o *oauth2Client) requestToken(ctx context.Context, secret string) (tokenLease, error) {
-	config := clientcredentials.Config{ClientID: o.ClientID, ClientSecret: secret, TokenURL: o.TokenURL, Scopes: o.Scopes, EndpointParams: url.Values{}}
+	config := clientcredentials.Config{
+		ClientID:       o.ClientID,
+		ClientSecret:   secret,
+		TokenURL:       o.TokenURL,
+		Scopes:         o.Scopes,
+		EndpointParams: url.Values{},
+	}
 	for name, value := range o.EndpointParams {
 		config.EndpointParams.Set(name, value)
 	}

@@ -143,7 +143,8 @@ func (p *provider) basePath() string { return strings.TrimSuffix(p.parsedURL.Pat
 // covers compares whole path segments: /prom covers /prom and /prom/api, but not /prometheus.
 func (p *provider) covers(address *url.URL) bool {
 	// A .. segment could escape the provider's path.
-	if !strings.EqualFold(p.parsedURL.Scheme, address.Scheme) || hostPort(p.parsedURL) != hostPort(address) || slices.Contains(strings.Split(address.Path, "/"), "..") {
+	if !strings.EqualFold(p.parsedURL.Scheme, address.Scheme) || hostPort(p.parsedURL) != hostPort(address) ||
+		slices.Contains(strings.Split(address.Path, "/"), "..") {
 		return false
 	}
 	return address.Path == p.basePath() || strings.HasPrefix(address.Path, p.basePath()+"/")
@@ -174,7 +175,8 @@ func hostPort(u *url.URL) string {
 func (p *provider) send(r *http.Request, target *url.URL, next http.RoundTripper) (*http.Response, error) {
 	var sent secrets
 	response, err := p.exchange(r, target, next, &sent)
-	if err == nil && response.StatusCode >= http.StatusBadRequest && r.URL.Scheme == model.SourceScheme && strings.ContainsAny(target.Hostname(), ".:") {
+	if err == nil && response.StatusCode >= http.StatusBadRequest && r.URL.Scheme == model.SourceScheme &&
+		strings.ContainsAny(target.Hostname(), ".:") {
 		sent.add(target.Hostname()) // the body becomes part of the error, and the API reveals only the name of a source
 	}
 	if err == nil {

@@ -52,23 +52,34 @@ func startServer(t *testing.T, h http.HandlerFunc) string {
 }
 
 func oauthSourceYAML(address, tokenURL, secretPath string) string {
-	return fmt.Sprintf("s: {url: '%s', oauth2: {token_url: '%s', client_id: hoist, client_secret_file: %s, scopes: [read], endpoint_params: {audience: a}}}",
-		address, tokenURL, secretPath)
+	return fmt.Sprintf(
+		"s: {url: '%s', oauth2: {token_url: '%s', client_id: hoist, client_secret_file: %s, scopes: [read], endpoint_params: {audience: a}}}",
+		address,
+		tokenURL,
+		secretPath,
+	)
 }
 
 func TestRoundTrip_ResolvesNamedSources(t *testing.T) {
 	echo := startServer(t, func(w http.ResponseWriter, r *http.Request) {
 		fmt.Fprint(w, r.Header.Get("X-Scope-OrgID"), " ", r.RequestURI)
 	})
-	b := mustParseRegistry(t, fmt.Sprintf("Shop_1: {url: '%s/prom/', headers: {X-Scope-OrgID: shop}}\nads: {url: '%[1]s/prom', header_files: {X-Scope-OrgID: %s}}", echo, writeSecretFile(t, "1")))
+	b := mustParseRegistry(t,
+		fmt.Sprintf(
+			"Shop_1: {url: '%s/prom/', headers: {X-Scope-OrgID: shop}}\nads: {url: '%[1]s/prom', header_files: {X-Scope-OrgID: %s}}",
+			echo, writeSecretFile(t, "1")))
 	require.Equal(t, []string{"Shop_1", "ads"}, b.Names())
-	for address, want := range map[string]string{"source://Shop_1": "shop /prom/", "source://Shop_1/a%2Fb?x=1": "shop /prom/a%2Fb?x=1", "source://ads?x=1": "1 /prom?x=1"} {
+	for address, want := range map[string]string{
+		"source://Shop_1": "shop /prom/", "source://Shop_1/a%2Fb?x=1": "shop /prom/a%2Fb?x=1", "source://ads?x=1": "1 /prom?x=1",
+	} {
 		got, err := httpGet(t, b, address)
 		require.NoError(t, err)
 		require.Equal(t, want, got)
 	}
-	for address, want := range map[string]string{"source://typo/{{args.x}}": "which has Shop_1, ads", "source://ads/../admin": "leaves the url",
-		"source://ads/%2e%2e/admin": "leaves the url", echo + "/prom/x": "sources Shop_1 and ads have the same url"} {
+	for address, want := range map[string]string{
+		"source://typo/{{args.x}}": "which has Shop_1, ads", "source://ads/../admin": "leaves the url",
+		"source://ads/%2e%2e/admin": "leaves the url", echo + "/prom/x": "sources Shop_1 and ads have the same url",
+	} {
 		require.ErrorContains(t, b.Covers(address), want)
 		_, err := httpGet(t, b, address)
 		require.ErrorContains(t, err, want)
@@ -86,7 +97,9 @@ func TestRoundTrip_PostNeedsPermission(t *testing.T) {
 		return web.New(b).Query(t.Context(), rollout.Query{Address: address, Post: true, Body: "{}", ContentType: "application/json"})
 	}
 	b := mustParseRegistry(t, fmt.Sprintf("open: {url: '%s/open', allow_post: true}\nshut: {url: '%[1]s/shut'}", echo))
-	for address, b := range map[string]*access.Registry{"source://shut": b, "source://shut/api/v1/query": b, echo + "/shut": b, echo: none} {
+	for address, b := range map[string]*access.Registry{
+		"source://shut": b, "source://shut/api/v1/query": b, echo + "/shut": b, echo: none,
+	} {
 		require.ErrorContains(t, b.Allows(model.MetricProvider{Address: address, Post: true}), "allow_post")
 		_, err := post(b, address)
 		require.ErrorContains(t, err, "allow_post")
@@ -101,13 +114,16 @@ func TestOAuth2_CachesAndRenewsToken(t *testing.T) {
 	tokens := startServer(t, func(w http.ResponseWriter, r *http.Request) {
 		user, password, _ := r.BasicAuth()
 		password, _ = url.QueryUnescape(password)
-		assert.Equal(t, "hoist client_credentials read a", strings.Join([]string{user, r.FormValue("grant_type"), r.FormValue("scope"), r.FormValue("audience")}, " "))
+		assert.Equal(t, "hoist client_credentials read a",
+			strings.Join([]string{user, r.FormValue("grant_type"), r.FormValue("scope"), r.FormValue("audience")}, " "))
 		w.Header().Set("Content-Type", "application/json")
-		fmt.Fprintf(w, `{"access_token":"token-%d","token_type":"bearer","expires_in":%d}`, issued.Add(1), map[string]int{secret: 3600, "expired": -1}[password])
+		fmt.Fprintf(w, `{"access_token":"token-%d","token_type":"bearer","expires_in":%d}`,
+			issued.Add(1), map[string]int{secret: 3600, "expired": -1}[password])
 	})
 	metrics := startServer(t, func(w http.ResponseWriter, r *http.Request) {
 		var n int32
-		if _, err := fmt.Sscanf(r.Header.Get("Authorization"), "Bearer token-%d", &n); err != nil || n < oldest.Load() || r.FormValue("query") != "up" {
+		if _, err := fmt.Sscanf(r.Header.Get("Authorization"), "Bearer token-%d", &n); err != nil ||
+			n < oldest.Load() || r.FormValue("query") != "up" {
 			w.WriteHeader(http.StatusUnauthorized)
 			return
 		}
@@ -139,8 +155,10 @@ func TestOAuth2_CachesAndRenewsToken(t *testing.T) {
 
 func TestSigV4_SignsQueryAndBody(t *testing.T) {
 	t.Setenv("AWS_EC2_METADATA_DISABLED", "true")
-	for name, value := range map[string]string{"AWS_ACCESS_KEY_ID": "AKID", "AWS_SECRET_ACCESS_KEY": secret, "AWS_SESSION_TOKEN": "session", "AWS_PROFILE": "",
-		"AWS_CONFIG_FILE": os.DevNull, "AWS_SHARED_CREDENTIALS_FILE": os.DevNull} {
+	for name, value := range map[string]string{
+		"AWS_ACCESS_KEY_ID": "AKID", "AWS_SECRET_ACCESS_KEY": secret, "AWS_SESSION_TOKEN": "session", "AWS_PROFILE": "",
+		"AWS_CONFIG_FILE": os.DevNull, "AWS_SHARED_CREDENTIALS_FILE": os.DevNull,
+	} {
 		t.Setenv(name, value)
 	}
 	// The mock signs the request as it arrived, so any change after signing is a mismatch.
@@ -155,13 +173,16 @@ func TestSigV4_SignsQueryAndBody(t *testing.T) {
 			}
 		}
 		at, _ := time.Parse("20060102T150405Z", r.Header.Get("X-Amz-Date"))
-		keys := aws.Credentials{AccessKeyID: "AKID", SecretAccessKey: secret, SessionToken: map[string]string{"/chain/api/v1/query": "session"}[r.URL.Path]}
+		keys := aws.Credentials{
+			AccessKeyID: "AKID", SecretAccessKey: secret, SessionToken: map[string]string{"/chain/api/v1/query": "session"}[r.URL.Path],
+		}
 		assert.NoError(t, signer.NewSigner().SignHTTP(r.Context(), keys, again, hex.EncodeToString(sum[:]), "aps", "eu-west-1", at))
 		assert.Equal(t, again.Header.Get("Authorization"), r.Header.Get("Authorization"))
 		fmt.Fprint(w, promSuccess)
 	})
 	b := mustParseRegistry(t, fmt.Sprintf("chain: {url: '%s/chain', sigv4: {region: eu-west-1}}\n"+
-		"keys: {url: '%[1]s/keys', headers: {X-A: b}, sigv4: {region: eu-west-1, access_key_id: AKID, secret_access_key_file: %s}}", address, writeSecretFile(t, secret)))
+		"keys: {url: '%[1]s/keys', headers: {X-A: b}, sigv4: {region: eu-west-1, access_key_id: AKID, secret_access_key_file: %s}}",
+		address, writeSecretFile(t, secret)))
 	for _, name := range b.Names() {
 		got, err := prometheus.New(b).Query(t.Context(), rollout.Query{Address: "source://" + name, Text: `sum(up{a="b c"})`})
 		require.NoError(t, err)
@@ -172,7 +193,9 @@ func TestSigV4_SignsQueryAndBody(t *testing.T) {
 }
 
 func TestClientCertificate_IsSentOnlyToItsSource(t *testing.T) {
-	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { fmt.Fprint(w, len(r.TLS.PeerCertificates)) }))
+	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		fmt.Fprint(w, len(r.TLS.PeerCertificates))
+	}))
 	server.TLS = &tls.Config{ClientAuth: tls.RequestClientCert}
 	server.StartTLS()
 	defer server.Close()
@@ -182,7 +205,8 @@ func TestClientCertificate_IsSentOnlyToItsSource(t *testing.T) {
 	keyFile := writeSecretFile(t, string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key})))
 	require.NoError(t, outbound.SetCAFile(certFile))
 	defer func() { require.NoError(t, outbound.SetCAFile("")) }()
-	b := mustParseRegistry(t, fmt.Sprintf("with: {url: '%s/a', tls: {cert_file: %s, key_file: %s}}\nwithout: {url: '%[1]s/b'}", server.URL, certFile, keyFile))
+	b := mustParseRegistry(t,
+		fmt.Sprintf("with: {url: '%s/a', tls: {cert_file: %s, key_file: %s}}\nwithout: {url: '%[1]s/b'}", server.URL, certFile, keyFile))
 	for _, c := range [][2]string{{"source://with", "1"}, {"source://without", "0"}, {server.URL + "/a", "1"}, {server.URL + "/b", "0"}} {
 		got, err := httpGet(t, b, c[0])
 		require.NoError(t, err)
@@ -204,7 +228,8 @@ func TestRoundTrip_RedactsEchoedSecrets(t *testing.T) {
 		if ok {
 			basic.Store(strings.TrimPrefix(r.Header.Get("Authorization"), "Basic "))
 		}
-		text := fmt.Sprint("echo ", r.Header.Get("Authorization"), " ", password, " ", strings.TrimPrefix(r.Header.Get("X-Api-Key"), "Token "))
+		text := fmt.Sprint("echo ", r.Header.Get("Authorization"), " ", password, " ",
+			strings.TrimPrefix(r.Header.Get("X-Api-Key"), "Token "))
 		quoted, _ := json.Marshal(text)
 		switch strings.Split(r.URL.Path, "/")[1] {
 		case "redirect":
@@ -217,8 +242,11 @@ func TestRoundTrip_RedactsEchoedSecrets(t *testing.T) {
 		}
 	})
 	path := writeSecretFile(t, secret)
-	for _, settings := range []string{"bearer_token_file: " + path, "basic_auth: {username: u, password_file: " + path + "}", "headers: {X-Api-Key: s3cr3t-inline}",
-		"header_files: {X-Api-Key: " + writeSecretFile(t, "Token "+secret) + "}", "oauth2: {token_url: '" + echo + "/token', client_id: c, client_secret_file: " + path + "}"} {
+	for _, settings := range []string{
+		"bearer_token_file: " + path, "basic_auth: {username: u, password_file: " + path + "}", "headers: {X-Api-Key: s3cr3t-inline}",
+		"header_files: {X-Api-Key: " + writeSecretFile(t, "Token "+secret) + "}", "oauth2: {token_url: '" +
+			echo + "/token', client_id: c, client_secret_file: " + path + "}",
+	} {
 		b := mustParseRegistry(t, "s: {url: '"+echo+"', "+settings+"}")
 		for _, mode := range []string{"ok", "error", "redirect"} {
 			got, err := prometheus.New(b).Query(t.Context(), rollout.Query{Address: "source://s/" + mode, Text: "up"})
@@ -231,7 +259,10 @@ func TestRoundTrip_RedactsEchoedSecrets(t *testing.T) {
 }
 
 func TestRoundTrip_RedactsEveryJSONSpelling(t *testing.T) {
-	for _, spelling := range []string{`s3cr3t+a/b\u003d1`, `s3cr3t\u002Ba\/b\u003D1`, `\u00733cr3t+a/b=1`, `s3cr3t\u00252Ba%2Fb%3D1`, `{\"token\":\"s3cr3t+a/b\\u003d1\"}`} {
+	for _, spelling := range []string{
+		`s3cr3t+a/b\u003d1`, `s3cr3t\u002Ba\/b\u003D1`, `\u00733cr3t+a/b=1`,
+		`s3cr3t\u00252Ba%2Fb%3D1`, `{\"token\":\"s3cr3t+a/b\\u003d1\"}`,
+	} {
 		for _, status := range []int{http.StatusOK, http.StatusUnauthorized} {
 			address := startServer(t, func(w http.ResponseWriter, _ *http.Request) {
 				w.WriteHeader(status)
@@ -263,7 +294,9 @@ func TestOAuth2_ErrorsRevealNothingAndRedirectsAreNotFollowed(t *testing.T) {
 		w.WriteHeader(http.StatusUnauthorized)
 		fmt.Fprintf(w, `{"error":"invalid_client","error_description":%q}`, r.FormValue("client_secret"))
 	})
-	for tokenURL, want := range map[string]string{tokens + "/redirect": "307", tokens: "401 Unauthorized invalid_client", "http://" + closed[0]: "connection refused"} {
+	for tokenURL, want := range map[string]string{
+		tokens + "/redirect": "307", tokens: "401 Unauthorized invalid_client", "http://" + closed[0]: "connection refused",
+	} {
 		_, err := httpGet(t, mustParseRegistry(t, oauthSourceYAML(unreached, tokenURL, writeSecretFile(t, secret))), "source://s")
 		require.ErrorContains(t, err, want)
 		require.NotRegexp(t, `s3cr3t|127\.0\.0\.1`, err.Error())

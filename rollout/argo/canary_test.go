@@ -36,7 +36,8 @@ func TestConvert_CanarySteps(t *testing.T) {
 		{"100000000", "{setWeight: 1000}, {pause: {}}", "1 hold:0", "percentages of 100000000"},
 		{"", "{setWeight: 20}, {pause: {}}, {setWeight: 60}, {setCanaryScale: {replicas: 1}}", "20000 hold:0", "final setWeight"},
 		{"", "{setWeight: 20}, {setWeight: 40}, {pause: {}}", "20000 hold:1000 40000 hold:0", "a hold of 1s was added"},
-		{"", "{setWeight: 40}, {setWeight: 20}, {setWeight: 30}, {pause: {}}", "40000 20000 hold:1000 30000 hold:0", "a hold of 1s was added"},
+		{"", "{setWeight: 40}, {setWeight: 20}, {setWeight: 30}, {pause: {}}",
+			"40000 20000 hold:1000 30000 hold:0", "a hold of 1s was added"},
 		{"", "{setWeight: 20, pause: {duration: 5}}", "20000 hold:5000", ""},
 		{"", "{setWeight: 100}", "100000 hold:1000", "all users at once"},
 		{"", "", "100000 hold:1000", "all users at once"},
@@ -114,7 +115,9 @@ func TestConvert_ReportsConnectionSettings(t *testing.T) {
 		"authentication: {sigv4: {region: eu-west-1}}": "set credentials for this address",
 		"insecure: true": "always verifies certificates",
 	} {
-		outer := analysisTemplateYAML("outer", `metrics: [{name: up, successCondition: "result[0] == 1", provider: {prometheus: {address: "http://p", query: up, `+setting+"}}}]")
+		outer := analysisTemplateYAML("outer",
+			`metrics: [{name: up, successCondition: "result[0] == 1", provider: {prometheus: {address: "http://p", query: up, `+
+				setting+"}}}]")
 		_, _, err := convertFiles(false, inlineRollout, outer)
 		require.ErrorContains(t, err, want)
 		_, notes, err := convertFiles(true, inlineRollout, outer)
@@ -125,7 +128,8 @@ func TestConvert_ReportsConnectionSettings(t *testing.T) {
 
 func TestConvert_KeepsConsecutiveErrorLimit(t *testing.T) {
 	for field, want := range map[string]*int{"": nil, "consecutiveErrorLimit: 0,": new(0), "consecutiveErrorLimit: 7,": new(7)} {
-		plan, _, err := convertFiles(false, inlineRollout, analysisTemplateYAML("outer", `args: [{name: app}], metrics: [{name: up, `+field+`
+		plan, _, err := convertFiles(false, inlineRollout,
+			analysisTemplateYAML("outer", `args: [{name: app}], metrics: [{name: up, `+field+`
     successCondition: result == 1, provider: {web: {url: "http://m/{{args.app}}", jsonPath: "{.ok}"}}}]`))
 		require.NoError(t, err)
 		require.Equal(t, want, plan.Steps[1].Analysis.Metrics[0].ConsecutiveErrorLimit, field)

@@ -120,9 +120,13 @@ func (c *converter) find(resources []field) (root field, ok bool) {
 	case len(names) == 0:
 		c.errs = append(c.errs, FieldError{c.in.File, 1, "kind", "the input has no Rollout"})
 	case len(names) > 1 && c.in.Rollout == "":
-		c.errs = append(c.errs, FieldError{c.in.File, 1, "metadata.name", "the input has several Rollouts; choose one with --rollout: " + strings.Join(names, ", ")})
+		c.errs = append(c.errs, FieldError{
+			c.in.File, 1, "metadata.name", "the input has several Rollouts; choose one with --rollout: " + strings.Join(names, ", "),
+		})
 	case !ok:
-		c.errs = append(c.errs, FieldError{c.in.File, 1, "metadata.name", "Rollout " + c.in.Rollout + " not found; the input has " + strings.Join(names, ", ")})
+		c.errs = append(c.errs, FieldError{
+			c.in.File, 1, "metadata.name", "Rollout " + c.in.Rollout + " not found; the input has " + strings.Join(names, ", "),
+		})
 	}
 	return root, ok && len(c.errs) == 0
 }
@@ -169,9 +173,13 @@ func (c *converter) plan(root field) *model.Plan {
 
 // blueGreen converts the stages before and after the switch. The plan's strategy generates the steps.
 func (c *converter) blueGreen(p *model.Plan, f field) {
-	f.checkFields([]string{"autoPromotionEnabled", "autoPromotionSeconds", "prePromotionAnalysis", "postPromotionAnalysis", "activeService", "previewService"},
-		[]string{"previewReplicaCount", "scaleDownDelaySeconds", "scaleDownDelayRevisionLimit", "abortScaleDownDelaySeconds", "antiAffinity",
-			"activeMetadata", "previewMetadata", "maxUnavailable"})
+	f.checkFields([]string{
+		"autoPromotionEnabled", "autoPromotionSeconds", "prePromotionAnalysis", "postPromotionAnalysis", "activeService", "previewService",
+	},
+		[]string{
+			"previewReplicaCount", "scaleDownDelaySeconds", "scaleDownDelayRevisionLimit", "abortScaleDownDelaySeconds", "antiAffinity",
+			"activeMetadata", "previewMetadata", "maxUnavailable",
+		})
 	if f.get("activeService").exists() || f.get("previewService").exists() {
 		c.note("activeService and previewService name Kubernetes services and were left out; the variants of the flag take their place")
 	}
@@ -197,7 +205,8 @@ func (c *converter) blueGreen(p *model.Plan, f field) {
 
 // analysis merges the metrics of the templates that f refers to.
 func (c *converter) analysis(f field, more ...string) (out []model.Metric) {
-	f.checkFields(append([]string{"templates", "templateName", "args", "dryRun", "measurementRetention", "analysisRunMetadata"}, more...), nil)
+	f.checkFields(append([]string{"templates", "templateName", "args", "dryRun", "measurementRetention", "analysisRunMetadata"}, more...),
+		nil)
 	if f.get("measurementRetention").exists() {
 		c.note("measurementRetention was left out: the last 10 are kept")
 	}
@@ -289,7 +298,10 @@ func (c *converter) markDryRun(patterns []field, metrics []model.Metric) {
 func (c *converter) setDryRun(p *model.Plan) {
 	for _, name := range slices.Sorted(maps.Keys(c.reports)) {
 		if c.decides[name] {
-			c.reports[name].reject("metric %s is dry-run here but not in another analysis, and a plan has one dryRun list for all; give it another name in a separate template", name)
+			c.reports[name].reject(
+				"metric %s is dry-run here but not in another analysis, and a plan has one dryRun list for all; give it another name in a separate template",
+				name,
+			)
 			continue
 		}
 		p.Analysis.DryRun = append(p.Analysis.DryRun, regexp.QuoteMeta(name))

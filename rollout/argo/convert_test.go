@@ -75,7 +75,8 @@ func TestConvert_ExampleSteps(t *testing.T) {
 				in := exampleInput(t, f.File)
 				in.Rollout = d.Name
 				plan, notes, err := argo.Convert(in)
-				if f.File == "11-bluegreen-failing-gates.yaml" || f.File == "10-bluegreen-pre-and-post-analysis.yaml" || f.File == "12-rollback-window.yaml" {
+				if f.File == "11-bluegreen-failing-gates.yaml" || f.File == "10-bluegreen-pre-and-post-analysis.yaml" ||
+					f.File == "12-rollback-window.yaml" {
 					require.ErrorContains(t, err, "not found; add its file or folder", "the template is in another file")
 					return
 				}
@@ -198,13 +199,17 @@ func TestConvert_DryRunAppliesToOneAnalysis(t *testing.T) {
 	}
 	_, _, err := convertCanary(t, fmt.Sprintf(steps, "error-rate"), nil)
 	require.ErrorContains(t, err, `steps[1].analysis.dryRun[0].metricName: "error-rate" matches no metric of its analysis`)
-	_, _, err = convertCanary(t, fmt.Sprintf("      steps: [{setWeight: 5}, "+latencyStepFormat+", {setWeight: 50}, {analysis: {templates: [{templateName: latency}]}}]", "p99"), nil)
+	_, _, err = convertCanary(t, fmt.Sprintf("      steps: [{setWeight: 5}, "+latencyStepFormat+
+		", {setWeight: 50}, {analysis: {templates: [{templateName: latency}]}}]", "p99"), nil)
 	require.ErrorContains(t, err, "metric p99 is dry-run here but not in another analysis")
 }
 
 func TestConvert_ZeroPauseIsNotManual(t *testing.T) {
-	for duration, want := range map[string]model.Duration{"duration: 0": 1000, `duration: "0"`: 1000, "duration: 0s": 1000, "duration: 5": 5000, "": 0, "duration: null": 0} {
-		plan, notes, err := convertCanary(t, "      steps: [{setWeight: 5}, {pause: {"+duration+"}}, {setWeight: 50}, {pause: {duration: 1m}}]", nil)
+	for duration, want := range map[string]model.Duration{
+		"duration: 0": 1000, `duration: "0"`: 1000, "duration: 0s": 1000, "duration: 5": 5000, "": 0, "duration: null": 0,
+	} {
+		plan, notes, err := convertCanary(t,
+			"      steps: [{setWeight: 5}, {pause: {"+duration+"}}, {setWeight: 50}, {pause: {duration: 1m}}]", nil)
 		require.NoError(t, err, duration)
 		require.Equal(t, want, plan.Steps[1].Hold.For, duration)
 		require.Equal(t, want == 1000, strings.Contains(notes, "steps[1].pause.duration is 0"), duration)
@@ -246,7 +251,10 @@ func TestConvert_ProviderOverride(t *testing.T) {
 	given := func(text string) func(*argo.Input) {
 		return func(in *argo.Input) { in.Providers = map[string][]byte{"error-rate": []byte(text)} }
 	}
-	plan, notes, err := convertCanary(t, steps, given(`{web: {url: "http://{{args.hash}}/{{ args.window }}/{{args.cohort}}", jsonPath: "$.{{args.window}}"}, interval: 5s, failureCondition: result > 1}`))
+	plan, notes, err := convertCanary(t, steps,
+		given(
+			`{web: {url: "http://{{args.hash}}/{{ args.window }}/{{args.cohort}}", jsonPath: "$.{{args.window}}"}, interval: 5s, failureCondition: result > 1}`,
+		))
 	require.NoError(t, err)
 	m := plan.Analysis.Background.Metrics[0]
 	require.Equal(t, &model.Web{URL: "http://{{args.candidate}}/1m/{{args.cohort}}", JSONPath: "$.1m"}, m.Web)
@@ -254,7 +262,10 @@ func TestConvert_ProviderOverride(t *testing.T) {
 	require.Equal(t, []string{"", "result > 1"}, []string{m.SuccessCondition, m.FailureCondition})
 	require.NotContains(t, notes, "no metric uses the argument window")
 
-	plan, _, err = convertCanary(t, steps, given(`burnRate: {address: "http://p", objective: 0.99, bad: 'b{c="{{args.cohort}}"}[{{window}}]', total: 't{c="{{args.cohort}}"}[{{window}}]'}`))
+	plan, _, err = convertCanary(t, steps,
+		given(
+			`burnRate: {address: "http://p", objective: 0.99, bad: 'b{c="{{args.cohort}}"}[{{window}}]', total: 't{c="{{args.cohort}}"}[{{window}}]'}`,
+		))
 	require.NoError(t, err)
 	require.NotNil(t, plan.Analysis.Background.Metrics[0].BurnRate)
 	plan, _, err = convertCanary(t, steps, given(`{interval: 30s, outcomes: {metric: errors}}`))

@@ -17,17 +17,24 @@ func (c *converter) provider(f field, m *model.Metric, args map[string]string) {
 	if prom := f.get("prometheus"); prom.exists() {
 		prom.checkFields([]string{"address", "query", "timeout", "headers", "authentication", "insecure"}, nil)
 		c.connectionSettings(prom)
-		m.Prometheus = &model.Prometheus{Address: substituteArgs(prom.get("address").text(), args), Query: substituteArgs(prom.get("query").text(), args),
-			Timeout: c.parseDuration(prom.get("timeout"), args)}
+		m.Prometheus = &model.Prometheus{
+			Address: substituteArgs(prom.get("address").text(), args),
+			Query:   substituteArgs(prom.get("query").text(), args),
+			Timeout: c.parseDuration(prom.get("timeout"), args),
+		}
 	}
 	if web := f.get("web"); web.exists() {
 		web.checkFields([]string{"url", "jsonPath", "timeoutSeconds", "method", "headers", "authentication", "insecure"}, nil)
 		c.connectionSettings(web)
 		if method := web.get("method"); method.text() != "" && !strings.EqualFold(method.text(), "GET") {
-			method.reject("%s is not converted: write a web provider with source and body, and pass it as --provider %s=FILE", method.text(), m.Name)
+			method.reject("%s is not converted: write a web provider with source and body, and pass it as --provider %s=FILE",
+				method.text(), m.Name)
 		}
-		m.Web = &model.Web{URL: substituteArgs(web.get("url").text(), args), JSONPath: jsonPath(substituteArgs(web.get("jsonPath").text(), args)),
-			Timeout: c.parseDuration(web.get("timeoutSeconds"), args)}
+		m.Web = &model.Web{
+			URL:      substituteArgs(web.get("url").text(), args),
+			JSONPath: jsonPath(substituteArgs(web.get("jsonPath").text(), args)),
+			Timeout:  c.parseDuration(web.get("timeoutSeconds"), args),
+		}
 	}
 	if m.Prometheus == nil && m.Web == nil {
 		f.reject("metric %s has no provider", m.Name)

@@ -26,7 +26,8 @@ func (c *converter) template(spec field, arguments []field, whole string) (out [
 		case !used:
 			c.note("no metric uses the argument %s", name)
 		case hashes[name] != "":
-			c.note("%s was a pod template hash and is now the name of the %s variant; the label that queries select must contain that name", name, hashes[name])
+			c.note("%s was a pod template hash and is now the name of the %s variant; the label that queries select must contain that name",
+				name, hashes[name])
 		}
 	}
 	return out
@@ -110,11 +111,17 @@ func (c *converter) fieldRef(path string) string {
 func (c *converter) metric(f field, args, hashes map[string]string) model.Metric {
 	f.checkFields([]string{"name", "interval", "initialDelay", "count", "successCondition", "failureCondition", "failureLimit",
 		"inconclusiveLimit", "consecutiveErrorLimit", "consecutiveSuccessLimit", "provider"}, nil)
-	m := model.Metric{Name: f.get("name").text(), Interval: c.parseDuration(f.get("interval"), args), InitialDelay: c.parseDuration(f.get("initialDelay"), args),
-		Count: c.number(f.get("count"), args), SuccessCondition: substituteArgs(f.get("successCondition").text(), args),
-		FailureCondition: substituteArgs(f.get("failureCondition").text(), args), FailureLimit: c.number(f.get("failureLimit"), args),
+	m := model.Metric{
+		Name:                    f.get("name").text(),
+		Interval:                c.parseDuration(f.get("interval"), args),
+		InitialDelay:            c.parseDuration(f.get("initialDelay"), args),
+		Count:                   c.number(f.get("count"), args),
+		SuccessCondition:        substituteArgs(f.get("successCondition").text(), args),
+		FailureCondition:        substituteArgs(f.get("failureCondition").text(), args),
+		FailureLimit:            c.number(f.get("failureLimit"), args),
 		InconclusiveLimit:       c.number(f.get("inconclusiveLimit"), args),
-		ConsecutiveSuccessLimit: c.number(f.get("consecutiveSuccessLimit"), args)}
+		ConsecutiveSuccessLimit: c.number(f.get("consecutiveSuccessLimit"), args),
+	}
 	if limit := f.get("consecutiveErrorLimit"); limit.text() != "" {
 		n := c.number(limit, args)
 		m.ConsecutiveErrorLimit = &n
@@ -134,7 +141,10 @@ func (c *converter) metric(f field, args, hashes map[string]string) model.Metric
 		for name := range hashes {
 			if usesArgument(provider, name) { // the label may not contain the variant yet, and an empty result must not pass
 				m.NoData = model.NoDataWait
-				c.note("metric %s evaluated empty results in Argo; it now waits for data, because its query selected pods (noData: evaluate restores that)", m.Name)
+				c.note(
+					"metric %s evaluated empty results in Argo; it now waits for data, because its query selected pods (noData: evaluate restores that)",
+					m.Name,
+				)
 			}
 		}
 	}

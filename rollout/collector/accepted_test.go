@@ -64,7 +64,11 @@ func TestRolloutResultOf_RolloutFromBeforeTheUpgradeKeepsTheOldRule(t *testing.T
 func TestRecord_ConversionsOfUnexposedUsersAreNoData(t *testing.T) {
 	c := newCluster(t)
 	plan := c.prepareRolloutPlan(`[{setWeight: 50}, {hold: 1h}]`)
-	c.mustApply(fsm.PutMetric{Scope: dev, Metric: &model.OutcomeMetric{Key: "errors", Kind: model.OutcomeRate, Event: "purchase", Good: model.GoodUp, Margin: 5000, Window: 60_000}})
+	c.mustApply(fsm.PutMetric{
+		Scope: dev, Metric: &model.OutcomeMetric{
+			Key: "errors", Kind: model.OutcomeRate, Event: "purchase", Good: model.GoodUp, Margin: 5000, Window: 60_000,
+		},
+	})
 	c.mustApply(fsm.StartRollout{Scope: dev, Plan: plan})
 	env, _ := c.store.State().Environment(dev.Tenant, dev.Environment)
 	r, s := env.LiveRollouts()[0], c.startLeader()

@@ -38,13 +38,17 @@ func (c *cluster) restartWithAnalysis(plan model.ExperimentPlan, metrics ...mode
 }
 
 func exposureWithAttributes(i int, attributes map[string]string) collector.Exposure {
-	return collector.Exposure{Flag: "checkout", Variant: []string{"off", "on"}[i%2], Label: analysedLabel, Units: userUnits(i), Attributes: attributes}
+	return collector.Exposure{
+		Flag: "checkout", Variant: []string{"off", "on"}[i%2], Label: analysedLabel, Units: userUnits(i), Attributes: attributes,
+	}
 }
 
 // Events arrive twice and in random order at two servers. A third server counts them from the journal alone.
 func TestRecord_SumsOfRatiosCapsCovariatesAndBreakdowns(t *testing.T) {
 	c := newCluster(t)
-	current := c.restartWithAnalysis(model.ExperimentPlan{Metric: "basket", Guardrails: []string{"clicks", "purchases"}, Covariate: "spend", Breakdown: []string{"country"}},
+	current := c.restartWithAnalysis(model.ExperimentPlan{
+		Metric: "basket", Guardrails: []string{"clicks", "purchases"}, Covariate: "spend", Breakdown: []string{"country"},
+	},
 		model.OutcomeMetric{Key: "basket", Kind: model.OutcomeMean, Event: "purchase", Denominator: "purchase", Cap: 50},
 		model.OutcomeMetric{Key: "clicks", Kind: model.OutcomeTally, Event: "click", Denominator: "view"})
 	random, servers := rand.New(rand.NewPCG(1, 1)), []*server{c.startServer(), c.startServer()}
@@ -61,12 +65,16 @@ func TestRecord_SumsOfRatiosCapsCovariatesAndBreakdowns(t *testing.T) {
 			attributes["country"] = []string{"DE", "US", "JP"}[random.IntN(3)]
 		}
 		countries[attributes["country"]]++
-		first, later := exposureWithAttributes(i, attributes), exposureWithAttributes(i, map[string]string{"spend": "999", "country": "later"})
+		first, later :=
+			exposureWithAttributes(i, attributes), exposureWithAttributes(i, map[string]string{"spend": "999", "country": "later"})
 		first.At, later.At = c.now.Add(-30*time.Second), c.now.Add(-time.Duration(1+random.IntN(29))*time.Second)
-		batches = append(batches, collector.Events{Exposures: []collector.Exposure{first}}, collector.Events{Exposures: []collector.Exposure{later}})
+		batches = append(batches, collector.Events{Exposures: []collector.Exposure{first}},
+			collector.Events{Exposures: []collector.Exposure{later}})
 		send := func(event string, n int, value float64) float64 {
 			for id := range n { // a click has the ID of its view
-				batches = append(batches, collector.Events{Outcomes: []collector.Outcome{{Event: event, Units: userUnits(i), Value: value, ID: fmt.Sprint(id)}}})
+				batches = append(batches, collector.Events{
+					Outcomes: []collector.Outcome{{Event: event, Units: userUnits(i), Value: value, ID: fmt.Sprint(id)}},
+				})
 			}
 			return float64(n)
 		}
@@ -79,7 +87,11 @@ func TestRecord_SumsOfRatiosCapsCovariatesAndBreakdowns(t *testing.T) {
 		if price < 0 {
 			bought = 0
 		}
-		for metric, u := range []struct{ events, y, d float64 }{{orders, orders * min(price, 50), orders}, {clicks, clicks, views}, {bought, min(bought, 1), 0}} {
+		for metric, u := range []struct{ events, y, d float64 }{
+			{orders, orders * min(price, 50), orders},
+			{clicks, clicks, views},
+			{bought, min(bought, 1), 0},
+		} {
 			one := model.OutcomeCount{People: 1, Events: int64(min(u.events, 1)),
 				Denominator: model.DenominatorSums{Users: int64(min(u.d, 1)), Sum: u.d, Squares: u.d * u.d, Products: u.y * u.d}}
 			if metric < 2 {
@@ -89,7 +101,9 @@ func TestRecord_SumsOfRatiosCapsCovariatesAndBreakdowns(t *testing.T) {
 				one.Capped = 1
 			}
 			if i%5 > 0 {
-				one.Covariate = model.CovariateSums{Users: 1, Sum: x, Squares: x * x, Values: u.y, Products: x * u.y, Denominators: u.d, DenominatorProducts: x * u.d}
+				one.Covariate = model.CovariateSums{
+					Users: 1, Sum: x, Squares: x * x, Values: u.y, Products: x * u.y, Denominators: u.d, DenominatorProducts: x * u.d,
+				}
 			}
 			want[metric][i%2], _ = want[metric][i%2].Add(one)
 		}
@@ -144,7 +158,8 @@ func TestRecord_BreakdownIsBounded(t *testing.T) {
 			if i >= 90 {
 				city = "zurich" // frequent, but the last to arrive and to sort
 			}
-			events.Exposures = append(events.Exposures, exposureWithAttributes(block*perBlock+i, map[string]string{"city": city, "b": long, "c": long}))
+			events.Exposures = append(events.Exposures,
+				exposureWithAttributes(block*perBlock+i, map[string]string{"city": city, "b": long, "c": long}))
 		}
 		s.sendEvents(events)
 		c.now = c.now.Add(10 * time.Second)
@@ -164,13 +179,17 @@ func TestIngest_UnusableAttributesAreReported(t *testing.T) {
 	c := newCluster(t)
 	current := c.restartWithAnalysis(model.ExperimentPlan{Metric: "purchases", Covariate: "spend", Breakdown: []string{"country", "plan"}})
 	s := c.startLeader()
-	for i, attributes := range []map[string]string{{"spend": "much"}, {"spend": "NaN"}, {"spend": "1e10"}, {"country": strings.Repeat("x", 65)},
-		{"country": "\x1b[2J"}, {"country": "a\nb"}, {"country": "\xff"}} {
-		require.Equal(t, map[collector.Result]int{collector.Counted: 1, collector.BadAttribute: 1}, s.sendEvents(collector.Events{Exposures: []collector.Exposure{exposureWithAttributes(i, attributes)}}), "%q", attributes)
+	for i, attributes := range []map[string]string{
+		{"spend": "much"}, {"spend": "NaN"}, {"spend": "1e10"}, {"country": strings.Repeat("x", 65)},
+		{"country": "\x1b[2J"}, {"country": "a\nb"}, {"country": "\xff"},
+	} {
+		require.Equal(t, map[collector.Result]int{collector.Counted: 1, collector.BadAttribute: 1},
+			s.sendEvents(collector.Events{Exposures: []collector.Exposure{exposureWithAttributes(i, attributes)}}), "%q", attributes)
 	}
 	live, _ := c.store.Live(dev.Tenant, dev.Environment)
 	for i, spend := range []evaluator.Value{evaluator.Number(12.5), evaluator.Bool(true)} {
-		context := evaluator.NewContext(fmt.Sprint("evaluated-", i), evaluator.Attribute{Name: "spend", Value: spend}, evaluator.Attribute{Name: "plan", Value: evaluator.Number(2)})
+		context := evaluator.NewContext(fmt.Sprint("evaluated-", i), evaluator.Attribute{Name: "spend", Value: spend},
+			evaluator.Attribute{Name: "plan", Value: evaluator.Number(2)})
 		result := live.Snapshot().Evaluate("checkout", context)
 		s.Exposed(dev, "checkout", &result, context)
 	}
@@ -187,7 +206,9 @@ func TestIngest_UnusableAttributesAreReported(t *testing.T) {
 
 func TestRecord_MisspeltDenominatorIsNoData(t *testing.T) {
 	c := newCluster(t)
-	current := c.restartWithAnalysis(model.ExperimentPlan{Metric: "basket"}, model.OutcomeMetric{Key: "basket", Kind: model.OutcomeMean, Event: "purchase", Denominator: "vist"})
+	current := c.restartWithAnalysis(model.ExperimentPlan{Metric: "basket"}, model.OutcomeMetric{
+		Key: "basket", Kind: model.OutcomeMean, Event: "purchase", Denominator: "vist",
+	})
 	s := c.startLeader()
 	s.sendEvents(collector.Events{Outcomes: []collector.Outcome{{Event: "visit", Units: userUnits(1)}}})
 	s.sendBurst("checkout", analysedLabel, "purchase", [2]int{200, 200}, [2]int{50, 150})
@@ -200,7 +221,9 @@ func TestRecord_MisspeltDenominatorIsNoData(t *testing.T) {
 func TestRecord_PlannedEndRunsOneFinalTest(t *testing.T) {
 	begin := func() (*server, func() experiment.Results) {
 		c := newCluster(t)
-		current := c.restartWithAnalysis(model.ExperimentPlan{Metric: "purchases", Guardrails: []string{"revenue"}, PlannedUsers: 2000, PlannedEnd: true})
+		current := c.restartWithAnalysis(model.ExperimentPlan{
+			Metric: "purchases", Guardrails: []string{"revenue"}, PlannedUsers: 2000, PlannedEnd: true,
+		})
 		return c.startLeader(), func() experiment.Results { return experiment.Of(current(), c.now.UnixMilli()) }
 	}
 	t.Run("significant", func(t *testing.T) {

@@ -22,7 +22,9 @@ func experimentAssignment(x *model.Experiment) assignment {
 	return func(id string, arm int) bool {
 		hash := uint64(evaluator.Bucket(split.Salt, id))
 		return (x.Group == "" || inGroupAllocation(x, id)) &&
-			slices.ContainsFunc(split.Ranges, func(r evaluator.Range) bool { return r.From <= hash && hash < r.To && r.Variant == x.Arms[arm].Variant })
+			slices.ContainsFunc(split.Ranges, func(r evaluator.Range) bool {
+				return r.From <= hash && hash < r.To && r.Variant == x.Arms[arm].Variant
+			})
 	}
 }
 

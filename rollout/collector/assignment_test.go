@@ -41,7 +41,8 @@ func TestIngest_RejectsVariantThatExperimentDoesNotAssign(t *testing.T) {
 			require.Equal(t, resultCounts{collector.WrongVariant: 1}, follower.sendExposures(withOtherVariant(right)))
 			require.Equal(t, resultCounts{collector.Counted: 1}, leader.sendExposures(right))
 		} else if i < 200 {
-			require.Equal(t, resultCounts{collector.Counted: 1, collector.WrongVariant: 2}, leader.sendExposures(right, withOtherVariant(right), withOtherVariant(right)))
+			require.Equal(t, resultCounts{collector.Counted: 1, collector.WrongVariant: 2},
+				leader.sendExposures(right, withOtherVariant(right), withOtherVariant(right)))
 		} else {
 			require.Equal(t, resultCounts{collector.WrongVariant: 1}, leader.sendExposures(withOtherVariant(right)))
 		}
@@ -124,7 +125,8 @@ func TestRolloutResultOf_UnattributedErrorsAreNoData(t *testing.T) {
 			env, _ := c.store.State().Environment(dev.Tenant, dev.Environment)
 			r := env.LiveRollouts()[0]
 			s.sendBurst("banner", r.Label(), "error", [2]int{100, 100}, [2]int{})
-			require.Equal(t, experiment.Harmless, experiment.RolloutResultOf(c.rollout(r.ID), "errors").Verdict, "accepted earlier, and no errors since")
+			require.Equal(t, experiment.Harmless, experiment.RolloutResultOf(c.rollout(r.ID), "errors").Verdict,
+				"accepted earlier, and no errors since")
 
 			if outcome.Event = "error"; name == "before the exposure" {
 				outcome.At = c.now.Add(-time.Minute)
@@ -145,10 +147,15 @@ func TestRolloutResultOf_UnattributedErrorsAreNoData(t *testing.T) {
 func TestGuardedRollout_RejectsEditOfComparedValue(t *testing.T) {
 	c := newCluster(t)
 	id := c.startOutcomeRollout(`[{setWeight: 50}, {hold: 1h}]`)
-	flag, err := evaluator.DecodeFlag([]byte(`{"key":"banner","type":"boolean","enabled":true,"variants":[{"key":"on","value":false},{"key":"off","value":true}],"off":"off","default":{"variant":"off"}}`))
+	flag, err := evaluator.DecodeFlag(
+		[]byte(
+			`{"key":"banner","type":"boolean","enabled":true,"variants":[{"key":"on","value":false},{"key":"off","value":true}],"off":"off","default":{"variant":"off"}}`,
+		))
 	require.NoError(t, err)
 	command, err := fsm.EncodeCommand(fsm.PutFlag{Scope: dev, Flag: flag})
 	require.NoError(t, err)
-	_, err = c.Propose(t.Context(), &fsm.Proposal{RequestID: "swap", Actor: model.Actor{Kind: model.ActorSystem, ID: "test"}, Command: command})
+	_, err = c.Propose(t.Context(), &fsm.Proposal{
+		RequestID: "swap", Actor: model.Actor{Kind: model.ActorSystem, ID: "test"}, Command: command,
+	})
 	require.ErrorContains(t, err, `rollout "`+id+`" compares variant`)
 }

@@ -35,10 +35,12 @@ func (s *subject) readAttributes(lookup func(name string) string) (_ *outcomes.A
 		}
 	}
 	for i, name := range s.experiment.Breakdown {
-		if value := lookup(name); len(model.CheckText("", value, model.MaxBreakdownValueBytes)) == 0 && !strings.ContainsAny(value, "\n\t") {
+		if value := lookup(name); len(model.CheckText("", value, model.MaxBreakdownValueBytes)) == 0 &&
+			!strings.ContainsAny(value, "\n\t") {
 			a.Breakdown[i] = value
 		} else if problem == "" {
-			problem = fmt.Sprintf("invalid breakdown attribute %q of %s: expected at most %d bytes without control characters", name, s.name, model.MaxBreakdownValueBytes)
+			problem = fmt.Sprintf("invalid breakdown attribute %q of %s: expected at most %d bytes without control characters",
+				name, s.name, model.MaxBreakdownValueBytes)
 		}
 	}
 	if a == (outcomes.Attributes{}) {

@@ -215,6 +215,7 @@ func (c *Collector) propose(ctx context.Context, command fsm.RecordOutcomes) {
 		_, err = c.cfg.Cluster.Propose(ctx, &fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem, ID: "outcomes"}, Command: encoded})
 	}
 	if err != nil {
-		c.cfg.Logger.Debug("outcomes could not be recorded; trying again later", "experiment", cmp.Or(command.Experiment, command.Rollout), "error", err)
+		c.cfg.Logger.Debug("outcomes could not be recorded; trying again later",
+			"experiment", cmp.Or(command.Experiment, command.Rollout), "error", err)
 	}
 }

@@ -100,8 +100,14 @@ func New(cfg Config) *Collector {
 		cfg.MemoryBudget = func(int64) int64 { return 0 }
 	}
 	cfg.Room = cmp.Or(cfg.Room, outcomes.DefaultCapacity)
-	c := &Collector{cfg: cfg, budget: cfg.MemoryBudget(0), busy: make(chan struct{}, maxBatches), seen: make(chan exposure, maxSeen), unknown: map[uint64]bool{},
-		accepted: map[model.Scope][]string{}}
+	c := &Collector{
+		cfg:      cfg,
+		budget:   cfg.MemoryBudget(0),
+		busy:     make(chan struct{}, maxBatches),
+		seen:     make(chan exposure, maxSeen),
+		unknown:  map[uint64]bool{},
+		accepted: map[model.Scope][]string{},
+	}
 	c.running.Store(&subjects{})
 	c.refreshSubjects() // events may arrive before Run
 	return c
@@ -132,7 +138,11 @@ func (c *Collector) Exposed(scope model.Scope, flag string, r *evaluator.Result,
 	if arm < 0 || !ok {
 		return
 	}
-	e := exposure{subject: s, Exposure: outcomes.Exposure{Person: s.hashUser(key), Arm: arm, At: c.cfg.Now()}, attributes: s.contextAttributes(context)}
+	e := exposure{
+		subject:    s,
+		Exposure:   outcomes.Exposure{Person: s.hashUser(key), Arm: arm, At: c.cfg.Now()},
+		attributes: s.contextAttributes(context),
+	}
 	e.assigned = s.assignedAtWeight(key, arm)
 	if c.cfg.Export != nil {
 		e.unit = strings.Clone(key)

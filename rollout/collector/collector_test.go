@@ -62,7 +62,10 @@ func newClusterAt(t *testing.T, version int) *cluster {
 
 // experimentSetupCommands returns the commands that start an experiment whose metrics have this window.
 func experimentSetupCommands(t *testing.T, after time.Duration) []fsm.Command {
-	flag, err := evaluator.DecodeFlag([]byte(`{"key":"checkout","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off","default":{"variant":"off"}}`))
+	flag, err := evaluator.DecodeFlag(
+		[]byte(
+			`{"key":"checkout","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off","default":{"variant":"off"}}`,
+		))
 	require.NoError(t, err)
 	commands := []fsm.Command{fsm.PutFlag{Scope: dev, Flag: flag}}
 	window := model.Duration(after / time.Millisecond)
@@ -74,8 +77,11 @@ func experimentSetupCommands(t *testing.T, after time.Duration) []fsm.Command {
 	} {
 		commands = append(commands, fsm.PutMetric{Scope: dev, Metric: m})
 	}
-	return append(commands, fsm.PutExperiment{Scope: dev, Plan: &model.ExperimentPlan{Key: "button", Flag: "checkout", Metric: "purchases", Guardrails: []string{"revenue", "slow"},
-		Arms: []model.ExperimentArm{{Variant: "off", Weight: model.Percent(50_000)}, {Variant: "on", Weight: model.Percent(50_000)}}}},
+	return append(commands, fsm.PutExperiment{
+		Scope: dev,
+		Plan: &model.ExperimentPlan{Key: "button", Flag: "checkout", Metric: "purchases", Guardrails: []string{"revenue", "slow"},
+			Arms: []model.ExperimentArm{{Variant: "off", Weight: model.Percent(50_000)}, {Variant: "on", Weight: model.Percent(50_000)}}},
+	},
 		fsm.TransitionExperiment{Scope: dev, Key: "button", Move: model.ExperimentStart})
 }
 
@@ -86,7 +92,9 @@ func (c *cluster) transitionExperiment(m model.ExperimentAction) {
 func (c *cluster) mustApply(command fsm.Command) {
 	encoded, err := fsm.EncodeCommand(command)
 	require.NoError(c.t, err)
-	_, err = c.Propose(c.t.Context(), &fsm.Proposal{RequestID: fmt.Sprint("test-", c.index), Actor: model.Actor{Kind: model.ActorSystem, ID: "test"}, Command: encoded})
+	_, err = c.Propose(c.t.Context(), &fsm.Proposal{
+		RequestID: fmt.Sprint("test-", c.index), Actor: model.Actor{Kind: model.ActorSystem, ID: "test"}, Command: encoded,
+	})
 	require.NoError(c.t, err)
 }
 
@@ -105,7 +113,9 @@ func (c *cluster) startServer() *server { return c.startServerWithCapacity(0) }
 // startServerWithCapacity starts a server whose accounts have this capacity in users and outcomes.
 func (c *cluster) startServerWithCapacity(capacity int) *server {
 	s := &server{cluster: c}
-	s.Collector = collector.New(collector.Config{Store: c.store, Cluster: s, Room: capacity, MemoryBudget: c.memoryBudget, Now: func() time.Time { return c.now }})
+	s.Collector = collector.New(collector.Config{
+		Store: c.store, Cluster: s, Room: capacity, MemoryBudget: c.memoryBudget, Now: func() time.Time { return c.now },
+	})
 	s.SkipAssignmentCheck(!c.checksAssignments)
 	s.Open(s)
 	c.servers = append(c.servers, s)
@@ -187,17 +197,30 @@ func TestIngest_ReportsResultOfEveryEvent(t *testing.T) {
 		{"an exposure", exposure(func(*collector.Exposure) {}), map[collector.Result]int{collector.Counted: 1}},
 		{"the same again", exposure(func(*collector.Exposure) {}), map[collector.Result]int{collector.Repeated: 1}},
 		{"the other arm", exposure(func(e *collector.Exposure) { e.Variant = "off" }), map[collector.Result]int{collector.OtherArm: 1}},
-		{"an unknown flag", exposure(func(e *collector.Exposure) { e.Flag = "chekout" }), map[collector.Result]int{collector.UnknownFlag: 1}},
-		{"an unknown variant", exposure(func(e *collector.Exposure) { e.Variant = "blue" }), map[collector.Result]int{collector.UnknownVariant: 1}},
-		{"an unknown experiment", exposure(func(e *collector.Exposure) { e.Label = "experiment/x" }), map[collector.Result]int{collector.UnknownExperiment: 1}},
-		{"what no experiment decided", exposure(func(e *collector.Exposure) { e.Label = "" }), map[collector.Result]int{collector.NotCompared: 1}},
+		{"an unknown flag", exposure(func(e *collector.Exposure) { e.Flag = "chekout" }),
+			map[collector.Result]int{collector.UnknownFlag: 1}},
+		{"an unknown variant", exposure(func(e *collector.Exposure) { e.Variant = "blue" }),
+			map[collector.Result]int{collector.UnknownVariant: 1}},
+		{"an unknown experiment", exposure(func(e *collector.Exposure) { e.Label = "experiment/x" }),
+			map[collector.Result]int{collector.UnknownExperiment: 1}},
+		{"what no experiment decided", exposure(func(e *collector.Exposure) { e.Label = "" }),
+			map[collector.Result]int{collector.NotCompared: 1}},
 		{"nobody", exposure(func(e *collector.Exposure) { e.Units = nil }), map[collector.Result]int{collector.NoUnit: 1}},
-		{"before the start", exposure(func(e *collector.Exposure) { e.At = startTime.Add(-time.Hour) }), map[collector.Result]int{collector.NotCompared: 1}},
-		{"in the future", exposure(func(e *collector.Exposure) { e.At = startTime.Add(time.Hour) }), map[collector.Result]int{collector.InFuture: 1}},
-		{"a clock that is an hour ahead", collector.Events{SentAt: startTime.Add(time.Hour), Exposures: []collector.Exposure{{Flag: "checkout", Variant: "on", Label: experimentLabel,
-			Units: userUnits(2), At: startTime.Add(time.Hour)}}}, map[collector.Result]int{collector.Counted: 1}},
-		{"an outcome of two metrics", outcome(collector.Outcome{Event: "purchase", Value: 5, ID: "1"}), map[collector.Result]int{collector.Counted: 2}},
-		{"the same outcome again", outcome(collector.Outcome{Event: "purchase", Value: 5, ID: "1"}), map[collector.Result]int{collector.Repeated: 2}},
+		{"before the start", exposure(func(e *collector.Exposure) { e.At = startTime.Add(-time.Hour) }),
+			map[collector.Result]int{collector.NotCompared: 1}},
+		{"in the future", exposure(func(e *collector.Exposure) { e.At = startTime.Add(time.Hour) }),
+			map[collector.Result]int{collector.InFuture: 1}},
+		{
+			"a clock that is an hour ahead",
+			collector.Events{
+				SentAt: startTime.Add(time.Hour), Exposures: []collector.Exposure{{Flag: "checkout", Variant: "on", Label: experimentLabel,
+					Units: userUnits(2), At: startTime.Add(time.Hour)}},
+			}, map[collector.Result]int{collector.Counted: 1},
+		},
+		{"an outcome of two metrics", outcome(collector.Outcome{Event: "purchase", Value: 5, ID: "1"}),
+			map[collector.Result]int{collector.Counted: 2}},
+		{"the same outcome again", outcome(collector.Outcome{Event: "purchase", Value: 5, ID: "1"}),
+			map[collector.Result]int{collector.Repeated: 2}},
 		{"an event of no metric", outcome(collector.Outcome{Event: "purchased"}), map[collector.Result]int{collector.UnknownEvent: 1}},
 		{"a metric of no experiment", outcome(collector.Outcome{Event: "sign-up"}), map[collector.Result]int{collector.NotCompared: 1}},
 		{"no number", outcome(collector.Outcome{Event: "purchase", Value: math.NaN()}), map[collector.Result]int{collector.BadValue: 1}},
@@ -208,7 +231,8 @@ func TestIngest_ReportsResultOfEveryEvent(t *testing.T) {
 		c.now = c.now.Add(time.Second)
 	}
 	c.now = startTime.Add(10 * time.Minute)
-	require.Equal(t, map[collector.Result]int{collector.Outside: 2}, s.sendEvents(outcome(collector.Outcome{Event: "purchase", ID: "2"})), "after the window")
+	require.Equal(t, map[collector.Result]int{collector.Outside: 2},
+		s.sendEvents(outcome(collector.Outcome{Event: "purchase", ID: "2"})), "after the window")
 }
 
 func TestRecord_CountsUsersOnceAcrossLeaders(t *testing.T) {
@@ -224,7 +248,9 @@ func TestRecord_CountsUsersOnceAcrossLeaders(t *testing.T) {
 		first.sendEvents(collector.Events{Exposures: []collector.Exposure{exposureOf(i, []string{"off", "on"}[i/2%2])}})
 		c.now = c.now.Add(time.Second)
 		if i%4 == 0 { // and the outcome arrives at the other server
-			second.sendEvents(collector.Events{Outcomes: []collector.Outcome{{Event: "purchase", Value: 2.5, Units: userUnits(i), ID: fmt.Sprint(i)}}})
+			second.sendEvents(collector.Events{
+				Outcomes: []collector.Outcome{{Event: "purchase", Value: 2.5, Units: userUnits(i), ID: fmt.Sprint(i)}},
+			})
 		}
 	}
 	c.now = startTime.Add(8*time.Minute + 30*time.Second)
@@ -260,7 +286,8 @@ func TestRecord_PausedExperimentCountsNoExposures(t *testing.T) {
 	c.now = c.now.Add(time.Minute)
 	c.transitionExperiment(model.ExperimentPause)
 	s.Record(t.Context())
-	require.Equal(t, map[collector.Result]int{collector.NotCompared: 1}, s.sendEvents(collector.Events{Exposures: []collector.Exposure{exposureOf(3, "off")}}))
+	require.Equal(t, map[collector.Result]int{collector.NotCompared: 1},
+		s.sendEvents(collector.Events{Exposures: []collector.Exposure{exposureOf(3, "off")}}))
 	c.now = c.now.Add(time.Minute)
 	c.transitionExperiment(model.ExperimentResume)
 	s.Record(t.Context())
@@ -276,10 +303,17 @@ func TestRecord_PausedExperimentCountsNoExposures(t *testing.T) {
 // The primary metric reaches the new round long before the guardrail's window has passed for the users of the previous round.
 func TestRecord_CountsLongGuardrailWindowAfterPause(t *testing.T) {
 	c := newCluster(t)
-	c.mustApply(fsm.PutMetric{Scope: dev, Metric: &model.OutcomeMetric{Key: "returns", Kind: model.OutcomeRate, Event: "return", Good: model.GoodDown, Window: model.Duration(time.Hour / time.Millisecond)}})
+	c.mustApply(fsm.PutMetric{
+		Scope: dev, Metric: &model.OutcomeMetric{
+			Key: "returns", Kind: model.OutcomeRate, Event: "return", Good: model.GoodDown,
+			Window: model.Duration(time.Hour / time.Millisecond),
+		},
+	})
 	c.transitionExperiment(model.ExperimentKeep)
-	c.mustApply(fsm.PutExperiment{Scope: dev, Plan: &model.ExperimentPlan{Key: "long", Flag: "checkout", Metric: "purchases", Guardrails: []string{"returns"},
-		Arms: []model.ExperimentArm{{Variant: "off", Weight: model.Percent(50_000)}, {Variant: "on", Weight: model.Percent(50_000)}}}})
+	c.mustApply(fsm.PutExperiment{
+		Scope: dev, Plan: &model.ExperimentPlan{Key: "long", Flag: "checkout", Metric: "purchases", Guardrails: []string{"returns"},
+			Arms: []model.ExperimentArm{{Variant: "off", Weight: model.Percent(50_000)}, {Variant: "on", Weight: model.Percent(50_000)}}},
+	})
 	long := func(m model.ExperimentAction) {
 		c.mustApply(fsm.TransitionExperiment{Scope: dev, Key: "long", Move: m})
 	}
@@ -292,7 +326,8 @@ func TestRecord_CountsLongGuardrailWindowAfterPause(t *testing.T) {
 			for _, variant := range []string{"off", "on"} {
 				e := exposureOf(sent, variant)
 				e.Label = "experiment/long"
-				require.Equal(t, map[collector.Result]int{collector.Counted: 1}, s.sendEvents(collector.Events{Exposures: []collector.Exposure{e}}))
+				require.Equal(t, map[collector.Result]int{collector.Counted: 1},
+					s.sendEvents(collector.Events{Exposures: []collector.Exposure{e}}))
 				sent++
 			}
 			c.now = c.now.Add(time.Minute)
@@ -319,7 +354,9 @@ func TestOpen_OldOutcomesDoNotExhaustCapacity(t *testing.T) {
 	for i := range users {
 		s.sendEvents(collector.Events{Exposures: []collector.Exposure{exposureOf(i, []string{"off", "on"}[i%2])}})
 		for j := range 10 {
-			s.sendEvents(collector.Events{Outcomes: []collector.Outcome{{Event: "purchase", Units: userUnits(1_000_000 + 10*i + j), Value: 1}}})
+			s.sendEvents(collector.Events{
+				Outcomes: []collector.Outcome{{Event: "purchase", Units: userUnits(1_000_000 + 10*i + j), Value: 1}},
+			})
 		}
 		c.now = c.now.Add(time.Minute)
 		s.Record(t.Context())
@@ -328,7 +365,8 @@ func TestOpen_OldOutcomesDoNotExhaustCapacity(t *testing.T) {
 	s = c.startServerWithCapacity(300)
 	s.isLeader = true
 	for i := range users {
-		require.NotContains(t, s.sendEvents(collector.Events{Exposures: []collector.Exposure{exposureOf(i, []string{"off", "on"}[i%2])}}), collector.LeftOut)
+		require.NotContains(t, s.sendEvents(collector.Events{Exposures: []collector.Exposure{exposureOf(i, []string{"off", "on"}[i%2])}}),
+			collector.LeftOut)
 	}
 	c.now = c.now.Add(time.Hour)
 	s.Record(t.Context())
@@ -382,7 +420,8 @@ func TestCollector_CountsEventsFromExperimentStart(t *testing.T) {
 		c := newCluster(t)
 		s := &server{cluster: c}
 		s.Collector = collector.New(collector.Config{Store: c.store, Cluster: s, Now: func() time.Time { return c.now }})
-		require.Equal(t, map[collector.Result]int{collector.Counted: 2}, s.sendEvents(collector.Events{Outcomes: []collector.Outcome{purchase}}), "a server that has just started")
+		require.Equal(t, map[collector.Result]int{collector.Counted: 2},
+			s.sendEvents(collector.Events{Outcomes: []collector.Outcome{purchase}}), "a server that has just started")
 
 		ctx, cancel := context.WithCancel(t.Context())
 		done := make(chan struct{})
@@ -391,7 +430,8 @@ func TestCollector_CountsEventsFromExperimentStart(t *testing.T) {
 		time.Sleep(time.Second) // virtual time; the state has been idle for a while
 		c.mustApply(fsm.StartRollout{Scope: dev, Plan: plan})
 		synctest.Wait()
-		require.Equal(t, map[collector.Result]int{collector.Counted: 1}, s.sendEvents(collector.Events{Outcomes: []collector.Outcome{failure}}), "a rollout that has just started")
+		require.Equal(t, map[collector.Result]int{collector.Counted: 1},
+			s.sendEvents(collector.Events{Outcomes: []collector.Outcome{failure}}), "a rollout that has just started")
 		cancel()
 		<-done
 	})

@@ -84,7 +84,8 @@ func (r *counterReading) queryCounters(ctx context.Context, source Counters, s *
 		return errors.New("this server cannot query Prometheus")
 	}
 	q := r.metric.Metric.Prometheus
-	q.Events, q.Total = q.Events.For(s.scope.Environment, s.experiment.Key, s.flag), q.Total.For(s.scope.Environment, s.experiment.Key, s.flag)
+	q.Events, q.Total = q.Events.For(s.scope.Environment, s.experiment.Key, s.flag),
+		q.Total.For(s.scope.Environment, s.experiment.Key, s.flag)
 	events, total, err := source.Increase(ctx, q, stretch.From, stretch.Until)
 	if err != nil {
 		return err

@@ -24,9 +24,14 @@ type countersCluster struct {
 }
 
 func newCountersCluster(t *testing.T, guardrails ...string) *countersCluster {
-	c := &countersCluster{cluster: &cluster{t: t, store: fsm.NewStore(), now: startTime}, events: map[string]int64{"off": 1, "on": 2}, total: map[string]int64{"off": 10, "on": 5}}
-	commands := append(fsm.BootstrapCommands("a", "c", "e"), fsm.PutMetric{Scope: dev, Metric: &model.OutcomeMetric{Key: "errors", Kind: model.OutcomeRate, Good: model.GoodDown,
-		Prometheus: model.Counters{Address: "http://p", Events: "sum by (v) (bad)", Total: `sum by (v) (all{flag="{{args.flag}}"})`}}})
+	c := &countersCluster{
+		cluster: &cluster{t: t, store: fsm.NewStore(), now: startTime}, events: map[string]int64{"off": 1, "on": 2},
+		total: map[string]int64{"off": 10, "on": 5},
+	}
+	commands := append(fsm.BootstrapCommands("a", "c", "e"), fsm.PutMetric{
+		Scope: dev, Metric: &model.OutcomeMetric{Key: "errors", Kind: model.OutcomeRate, Good: model.GoodDown,
+			Prometheus: model.Counters{Address: "http://p", Events: "sum by (v) (bad)", Total: `sum by (v) (all{flag="{{args.flag}}"})`}},
+	})
 	for _, command := range append(commands, experimentSetupCommands(t, time.Minute)...) {
 		if put, ok := command.(fsm.PutExperiment); ok {
 			put.Plan.Metric, put.Plan.Guardrails = "errors", guardrails
@@ -40,7 +45,9 @@ func newCountersCluster(t *testing.T, guardrails ...string) *countersCluster {
 // electNewLeader makes a new server the leader, with only the replicated state.
 func (c *countersCluster) electNewLeader() {
 	c.leader = &server{cluster: c.cluster, isLeader: true}
-	c.leader.Collector = collector.New(collector.Config{Store: c.store, Cluster: c.leader, Counters: c, Now: func() time.Time { return c.now }})
+	c.leader.Collector = collector.New(collector.Config{
+		Store: c.store, Cluster: c.leader, Counters: c, Now: func() time.Time { return c.now },
+	})
 	c.leader.SkipAssignmentCheck(true)
 }
 
@@ -83,7 +90,8 @@ func TestCounters_CountEachSecondOnceAndSkipPauses(t *testing.T) {
 	c.transitionExperiment(model.ExperimentPause)
 	got := c.resultsAfter(time.Hour)
 	const seconds = 2 * (3600 - 10) // a split needs time to reach every SDK
-	require.Equal(t, []model.OutcomeCount{{People: 10 * seconds, Events: seconds}, {People: 5 * seconds, Events: 2 * seconds}}, c.experiment().Metrics[0].Arms)
+	require.Equal(t, []model.OutcomeCount{{People: 10 * seconds, Events: seconds}, {People: 5 * seconds, Events: 2 * seconds}},
+		c.experiment().Metrics[0].Arms)
 	require.Regexp(t, `^on is worse: errors \+300.0 % .*requests were counted, not users`, got.Words)
 	require.Len(t, got.Notes, 1)
 }
@@ -91,15 +99,20 @@ func TestCounters_CountEachSecondOnceAndSkipPauses(t *testing.T) {
 func TestCounters_SampleRatioUsesUsersNotRequests(t *testing.T) {
 	c := newCountersCluster(t, "purchases")
 	require.Equal(t, map[collector.Result]int{collector.Counted: 2, collector.UnknownEvent: 1},
-		c.leader.sendEvents(collector.Events{Exposures: []collector.Exposure{exposureOf(1, "on"), exposureOf(2, "off")}, Outcomes: []collector.Outcome{{Units: userUnits(1)}}}))
+		c.leader.sendEvents(collector.Events{
+			Exposures: []collector.Exposure{exposureOf(1, "on"), exposureOf(2, "off")},
+			Outcomes:  []collector.Outcome{{Units: userUnits(1)}},
+		}))
 	require.Equal(t, []int64{1, 1}, c.resultsAfter(time.Hour).Split.People)
 }
 
 func TestCounters_ReportInconsistentSeries(t *testing.T) {
 	for want, spoil := range map[string]func(*countersCluster){
-		`sum by (v) (all{flag="checkout"}) has no series for variant "on"`:             func(c *countersCluster) { delete(c.total, "on") },
-		"more events than requests, and 600 were left out":                             func(c *countersCluster) { c.events["on"] = 6 },
-		"has series without the label of the variant":                                  func(c *countersCluster) { c.events = map[string]int64{"": 3} },
+		`sum by (v) (all{flag="checkout"}) has no series for variant "on"`: func(c *countersCluster) { delete(c.total, "on") },
+		"more events than requests, and 600 were left out":                 func(c *countersCluster) { c.events["on"] = 6 },
+		"has series without the label of the variant": func(c *countersCluster) {
+			c.events = map[string]int64{"": 3}
+		},
 		`no request had the event so far; if some should have, check sum by (v) (bad)`: func(c *countersCluster) { c.events = nil },
 	} {
 		c := newCountersCluster(t)

@@ -12,7 +12,8 @@ import (
 	"github.com/hoistflags/hoist/rollout/collector"
 )
 
-// startPeriodExporter starts a server. The returned function makes it export, and returns the new periods of a metric with times from start.
+// startPeriodExporter starts a server. The returned function makes it export, and returns the new periods of a metric with times from
+// start.
 func startPeriodExporter(c *cluster, metric string, full *bool) func() []string {
 	var rows []string
 	s := &server{cluster: c}

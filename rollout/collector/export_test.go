@@ -79,7 +79,9 @@ func TestExport_IncludesUsersLeftOutBySampling(t *testing.T) {
 	var batch collector.Events
 	for i := range 200 {
 		user := fmt.Sprint("user-", i)
-		batch.Exposures = append(batch.Exposures, collector.Exposure{Flag: "checkout", Variant: assignedVariant(c, user), Label: experimentLabel, Units: map[string]string{"targetingKey": user}})
+		batch.Exposures = append(batch.Exposures, collector.Exposure{
+			Flag: "checkout", Variant: assignedVariant(c, user), Label: experimentLabel, Units: map[string]string{"targetingKey": user},
+		})
 	}
 	require.Positive(t, s.sendEvents(batch)[collector.LeftOut])
 	require.Len(t, s.exported.Exposures, 200)
@@ -91,7 +93,8 @@ func TestExport_OwnEvaluationsOncePerUserAndAgainAfterDrop(t *testing.T) {
 	evaluate := func(users ...string) {
 		before := len(s.exported.Exposures)
 		for _, user := range users {
-			s.Exposed(dev, "checkout", &evaluator.Result{Variant: assignedVariant(c, user), Label: experimentLabel}, &evaluator.Context{TargetingKey: user})
+			s.Exposed(dev, "checkout", &evaluator.Result{Variant: assignedVariant(c, user), Label: experimentLabel},
+				&evaluator.Context{TargetingKey: user})
 		}
 		require.Len(t, s.exported.Exposures, before, "an evaluation must not call the exporter")
 		s.IngestQueued()

@@ -66,13 +66,17 @@ const (
 	BadTime           Result = "bad_time"      // unreadable, or before 1970
 	BadValue          Result = "bad_value"     // out of range, or negative for a metric that does not allow it
 	BadAttribute      Result = "bad_attribute" // in addition to the exposure's result: it counts without a declared attribute
-	Overloaded        Result = "overloaded"    // the server was too busy for the batch, which should be resent, or for one of its own exposures
+	// the server was too busy for the batch, which should be resent, or for one of its own exposures
+	Overloaded Result = "overloaded"
 )
 
 // Results lists all results.
 func Results() []Result {
-	return []Result{Counted, Repeated, Outside, BeforeExposure, OtherArm, LeftOut, NotCompared, UnknownFlag, UnknownVariant, UnknownExperiment, UnknownEvent, NoUnit,
-		WrongVariant, TooOld, InFuture, BadTime, BadValue, BadAttribute, Overloaded}
+	return []Result{
+		Counted, Repeated, Outside, BeforeExposure, OtherArm, LeftOut, NotCompared, UnknownFlag,
+		UnknownVariant, UnknownExperiment, UnknownEvent, NoUnit,
+		WrongVariant, TooOld, InFuture, BadTime, BadValue, BadAttribute, Overloaded,
+	}
 }
 
 // Finding is the number of events of a batch that had one result.
@@ -186,11 +190,21 @@ func (in *ingestion) addExposure(e *Exposure) {
 		in.reject(s, TooOld)
 	case !in.c.skipAssignmentCheck && !s.assignment(id, arm):
 		in.reject(s, WrongVariant)
-		in.addFinding(WrongVariant, 1, "%s does not assign variant %q to this user; report the variant and the %s of the same evaluation", s.name, e.Variant, s.attribute())
-		in.batch.wrongArms = append(in.batch.wrongArms, exposure{subject: s, Exposure: outcomes.Exposure{Person: s.hashUser(id), Arm: wrongArm, At: at}})
+		in.addFinding(WrongVariant, 1, "%s does not assign variant %q to this user; report the variant and the %s of the same evaluation",
+			s.name, e.Variant, s.attribute())
+		in.batch.wrongArms = append(in.batch.wrongArms, exposure{
+			subject:  s,
+			Exposure: outcomes.Exposure{Person: s.hashUser(id), Arm: wrongArm, At: at},
+		})
 	default:
-		in.batch.exposures = append(in.batch.exposures, exposure{subject: s, Exposure: outcomes.Exposure{Person: s.hashUser(id), Arm: arm, At: at},
-			attributes: in.attributes(s, e), deduplicated: in.deduplicated, assigned: s.assignedAtWeight(id, arm) || in.c.skipAssignmentCheck && s.weight != nil})
+		in.batch.exposures = append(in.batch.exposures, exposure{
+			subject:      s,
+			Exposure:     outcomes.Exposure{Person: s.hashUser(id), Arm: arm, At: at},
+			attributes:   in.attributes(s, e),
+			deduplicated: in.deduplicated,
+			assigned: s.assignedAtWeight(id, arm) ||
+				in.c.skipAssignmentCheck && s.weight != nil,
+		})
 		in.exportExposure(s, e, at)
 	}
 }
@@ -268,7 +282,13 @@ func (in *ingestion) addOutcomeForMetric(s *subject, index int, m *model.Outcome
 		in.addFinding(BeforeExposure, 1, "")
 		return
 	case o.Event != m.Event: // the denominator of a ratio; it may have the same ID as a numerator event
-		in.appendOutcome(s, o, outcomes.Outcome{Person: s.hashUser(id), Metric: index, At: at, Value: outcomes.DenominatorValue, Event: ^o.dedupKey()})
+		in.appendOutcome(s, o, outcomes.Outcome{
+			Person: s.hashUser(id),
+			Metric: index,
+			At:     at,
+			Value:  outcomes.DenominatorValue,
+			Event:  ^o.dedupKey(),
+		})
 		return
 	case o.Value < 0 && m.Kind != model.OutcomeMean:
 		in.rejectFor(s, index, BadValue)
@@ -284,7 +304,13 @@ func (in *ingestion) addOutcomeForMetric(s *subject, index int, m *model.Outcome
 	case m.Kind == model.OutcomeTally:
 		value = 1
 	}
-	in.appendOutcome(s, o, outcomes.Outcome{Person: s.hashUser(id), Metric: index, At: at, Value: int64(math.Round(value * 1e6)), Event: o.dedupKey()})
+	in.appendOutcome(s, o, outcomes.Outcome{
+		Person: s.hashUser(id),
+		Metric: index,
+		At:     at,
+		Value:  int64(math.Round(value * 1e6)),
+		Event:  o.dedupKey(),
+	})
 }
 
 // appendOutcome adds an outcome for one metric to the batch. sent is the outcome as it arrived.

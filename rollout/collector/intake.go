@@ -47,8 +47,8 @@ func (in *intake) rejectOutcome(metric int, r Result, n int64) {
 	in.outcomes[metric].Rejected += n
 }
 
-// match relates an outcome to its user's first exposure, or to the first at the current weight if that is in its window. It also returns the
-// arm of the later one of these exposures.
+// match relates an outcome to its user's first exposure, or to the first at the current weight if that is in its window. It also returns
+// the arm of the later one of these exposures.
 func (s *subject) match(o outcomes.Outcome) (match outcomes.Match, arm int) {
 	match = s.account.Match(o)
 	for _, account := range s.accounts() {
@@ -213,7 +213,8 @@ func (c *Collector) intakeReport(s *subject, now time.Time, leads bool) *model.I
 		in.rejected[NoUnit] += n
 	}
 	counts, rejected, unknown := in.outcomes, in.rejected, in.unknown
-	in.outcomes, in.rejected, in.unknown, in.reportedAt = make([]model.OutcomeIntake, len(counts)), map[Result]int64{}, map[string]bool{}, now
+	in.outcomes, in.rejected, in.unknown, in.reportedAt =
+		make([]model.OutcomeIntake, len(counts)), map[Result]int64{}, map[string]bool{}, now
 	exposed, twoVariants := s.account.Exposed()
 	c.mu.Unlock()
 

@@ -25,26 +25,42 @@ func TestRecord_ReportsTheIntakeOfAllServers(t *testing.T) {
 	c := newCluster(t)
 	leader, follower := c.startLeader(), c.startServer()
 	c.now = c.now.Add(time.Minute)
-	leader.sendEvents(collector.Events{Exposures: []collector.Exposure{exposureOf(1, "off"), exposureOf(2, "on"), exposureOf(3, "on"), exposureOf(9, "blue")},
-		Outcomes: []collector.Outcome{{Event: "checkout-opened", Units: userUnits(1)}, {Event: "purchase"}}})
-	follower.sendEvents(collector.Events{Exposures: []collector.Exposure{exposureOf(1, "on"), exposureOf(2, "on")}, Outcomes: []collector.Outcome{
-		{Event: "purchase", Units: userUnits(2), ID: "1"},
-		{Event: "purchase", Units: userUnits(2), ID: "1"},
-		{Event: "purchase", Units: userUnits(4)},
-		{Event: "purchase", Units: userUnits(5)},
-		{Event: "purchase", Units: userUnits(1), At: startTime.Add(-time.Hour)},
-		{Event: "answer", Units: userUnits(1), Value: 0.1},
-		{Event: "answer", Units: userUnits(1), Value: -1},
-		{Event: "answer", Units: userUnits(3), Value: 1, At: startTime},
-		{Event: "Purchased", Units: userUnits(1)},
-		{Event: "\x1b\u202e" + strings.Repeat("é", 5000), Units: userUnits(1)},
-	}})
+	leader.sendEvents(collector.Events{
+		Exposures: []collector.Exposure{exposureOf(1, "off"), exposureOf(2, "on"), exposureOf(3, "on"), exposureOf(9, "blue")},
+		Outcomes:  []collector.Outcome{{Event: "checkout-opened", Units: userUnits(1)}, {Event: "purchase"}},
+	})
+	follower.sendEvents(collector.Events{
+		Exposures: []collector.Exposure{exposureOf(1, "on"), exposureOf(2, "on")}, Outcomes: []collector.Outcome{
+			{Event: "purchase", Units: userUnits(2), ID: "1"},
+			{Event: "purchase", Units: userUnits(2), ID: "1"},
+			{Event: "purchase", Units: userUnits(4)},
+			{Event: "purchase", Units: userUnits(5)},
+			{Event: "purchase", Units: userUnits(1), At: startTime.Add(-time.Hour)},
+			{Event: "answer", Units: userUnits(1), Value: 0.1},
+			{Event: "answer", Units: userUnits(1), Value: -1},
+			{Event: "answer", Units: userUnits(3), Value: 1, At: startTime},
+			{Event: "Purchased", Units: userUnits(1)},
+			{Event: "\x1b\u202e" + strings.Repeat("é", 5000), Units: userUnits(1)},
+		},
+	})
 	sent := c.now
 	c.advanceAndRecord()
 	want := &model.Intake{Exposed: []int64{1, 2}, TwoVariants: 1,
-		Outcomes: []model.OutcomeIntake{{Matched: 1, Unmatched: 2, Rejected: 2}, {Matched: 1, Unmatched: 2, Rejected: 2}, {BelowThreshold: 1, Rejected: 2}},
-		Rejected: []model.Rejection{{Reason: "bad_value", Events: 1}, {Reason: "before_exposure", Events: 1}, {Reason: "no_unit", Events: 2}, {Reason: "too_old", Events: 2},
-			{Reason: "unknown_event", Events: 3, Event: "Purchased", Nearest: "purchase", Distance: 1}, {Reason: "unknown_variant", Events: 1}}}
+		Outcomes: []model.OutcomeIntake{
+			{Matched: 1, Unmatched: 2, Rejected: 2},
+			{Matched: 1, Unmatched: 2, Rejected: 2},
+			{BelowThreshold: 1, Rejected: 2},
+		},
+		Rejected: []model.Rejection{
+			{Reason: "bad_value", Events: 1},
+			{Reason: "before_exposure", Events: 1},
+			{Reason: "no_unit", Events: 2},
+			{Reason: "too_old", Events: 2},
+			{
+				Reason: "unknown_event", Events: 3, Event: "Purchased", Nearest: "purchase", Distance: 1,
+			},
+			{Reason: "unknown_variant", Events: 1},
+		}}
 	require.Equal(t, want, c.experiment().Intake)
 	require.Contains(t, c.results().Notes, "users exposed to more than one variant: 1; each counts for the assigned variant only")
 
@@ -52,7 +68,8 @@ func TestRecord_ReportsTheIntakeOfAllServers(t *testing.T) {
 	late.At = sent
 	leader.sendEvents(collector.Events{Exposures: []collector.Exposure{late}})
 	c.advanceAndRecord()
-	want.Exposed[0], want.Outcomes[0], want.Outcomes[1] = 2, model.OutcomeIntake{Matched: 2, Unmatched: 1, Rejected: 2}, model.OutcomeIntake{Matched: 2, Unmatched: 1, Rejected: 2}
+	want.Exposed[0], want.Outcomes[0], want.Outcomes[1] =
+		2, model.OutcomeIntake{Matched: 2, Unmatched: 1, Rejected: 2}, model.OutcomeIntake{Matched: 2, Unmatched: 1, Rejected: 2}
 	require.Equal(t, want, c.experiment().Intake, "an exposure arrived after its outcome")
 
 	before := c.index
@@ -76,14 +93,19 @@ func TestRolloutResultOf_NamesTheMisspeltEvent(t *testing.T) {
 	events.Outcomes = []collector.Outcome{{Event: "eror", Units: userUnits(1)}}
 	c.startLeader().sendEvents(events)
 	c.advanceAndRecord()
-	require.Contains(t, experiment.RolloutResultOf(c.rollout(id), "errors").Words,
-		`exposed: 0 stable, 1 candidate, 0 in two variants; 0 outcomes matched, 0 unmatched; rejected: 1 unknown_event (of all their names, "eror" is nearest to "error")`)
+	require.Contains(
+		t,
+		experiment.RolloutResultOf(c.rollout(id), "errors").Words,
+		`exposed: 0 stable, 1 candidate, 0 in two variants; 0 outcomes matched, 0 unmatched; rejected: 1 unknown_event (of all their names, "eror" is nearest to "error")`,
+	)
 }
 
 // Every user converts 50 ms after the evaluation.
 func TestIngest_ToleratesImpreciseTimestamps(t *testing.T) {
 	const users = 200
-	for behind, want := range map[time.Duration]collector.Result{0: collector.Counted, 2 * time.Second: collector.Counted, 5 * time.Second: collector.BeforeExposure} {
+	for behind, want := range map[time.Duration]collector.Result{
+		0: collector.Counted, 2 * time.Second: collector.Counted, 5 * time.Second: collector.BeforeExposure,
+	} {
 		t.Run(fmt.Sprint("whole seconds of a clock that is behind by ", behind), func(t *testing.T) {
 			c := newCluster(t)
 			s := c.startLeader()

@@ -43,7 +43,8 @@ func (in *ingestion) correctTime(at time.Time) (_ time.Time, rejected Result) {
 	at = at.Add(in.correction)
 	switch {
 	case at.After(in.now.Add(maxClockSkew)):
-		in.addFinding(InFuture, 1, "it happened %s in the future; send sentAt, the time by the same clock, and the server corrects it", at.Sub(in.now).Round(time.Second))
+		in.addFinding(InFuture, 1, "it happened %s in the future; send sentAt, the time by the same clock, and the server corrects it",
+			at.Sub(in.now).Round(time.Second))
 		return at, InFuture
 	case at.After(in.now):
 		return in.now, ""

@@ -25,7 +25,9 @@ func (c *cluster) restartWithWindow(window, grace time.Duration) (shownAt func(i
 	c.mustApply(fsm.PutExperiment{Scope: dev, Plan: &plan})
 	c.mustApply(fsm.TransitionExperiment{Scope: dev, Key: plan.Key, Move: model.ExperimentStart})
 	return func(i int, at time.Time) collector.Exposure {
-		return collector.Exposure{Flag: "checkout", Variant: []string{"off", "on"}[i%2], Label: "experiment/late", Units: userUnits(i), At: at}
+		return collector.Exposure{
+			Flag: "checkout", Variant: []string{"off", "on"}[i%2], Label: "experiment/late", Units: userUnits(i), At: at,
+		}
 	}
 }
 
@@ -90,7 +92,9 @@ func TestRecord_CountsEveryAcceptedLateEvent(t *testing.T) {
 			exposed[i] = servers[i%2].sendExposures(shownAt(i, at(seen)))[collector.Counted] == 1
 			require.Equal(t, first-seen <= 50, exposed[i])
 		})
-		arrivals[second] = append(arrivals[second], func() { bought[i] = servers[i/2%2].sendEvents(purchaseEvents(i, at(buys)))[collector.Counted] == 2 })
+		arrivals[second] = append(arrivals[second], func() {
+			bought[i] = servers[i/2%2].sendEvents(purchaseEvents(i, at(buys)))[collector.Counted] == 2
+		})
 	}
 	for minute, due := range arrivals {
 		c.now = startTime.Add(time.Duration(minute) * time.Minute)

@@ -61,7 +61,8 @@ func TestRecord_AllServersAdoptTheSmallestSample(t *testing.T) {
 	c.advanceAndRecord()
 	halvings := c.experiment().Intake.Halvings
 	require.Positive(t, halvings)
-	require.Positive(t, c.startServer().sendExposures(exposureOf(1, "on"), exposureOf(3, "on"), exposureOf(5, "on"), exposureOf(7, "on"), exposureOf(9, "on"))[collector.LeftOut], "a restarted server")
+	require.Positive(t, c.startServer().sendExposures(exposureOf(1, "on"), exposureOf(3, "on"), exposureOf(5, "on"),
+		exposureOf(7, "on"), exposureOf(9, "on"))[collector.LeftOut], "a restarted server")
 	c.now = c.now.Add(time.Hour)
 	c.advanceAndRecord()
 	for _, arm := range c.experiment().Metrics[0].Arms {

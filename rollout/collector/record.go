@@ -75,7 +75,13 @@ func (c *Collector) apply(b []byte, include func(subject uint64) bool) {
 			// Earlier outcomes belong to users who are already counted, or to no exposure. At startup the journal may hold days of them,
 			// which would not fit in memory.
 			if use && index < len(s.metrics) {
-				o := outcomes.Outcome{Person: user, Metric: index, At: at, Value: int64(binary.BigEndian.Uint64(b[26:])), Event: binary.BigEndian.Uint32(b[34:])}
+				o := outcomes.Outcome{
+					Person: user,
+					Metric: index,
+					At:     at,
+					Value:  int64(binary.BigEndian.Uint64(b[26:])),
+					Event:  binary.BigEndian.Uint32(b[34:]),
+				}
 				if at.Add(tolerance).UnixMilli() >= s.metrics[index].Until {
 					s.account.RecordOutcome(o)
 				}

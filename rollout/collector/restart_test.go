@@ -90,8 +90,12 @@ func TestCollector_RestartsAndLeaderLossCountUsersOnce(t *testing.T) {
 				if all[boughtAt] == nil {
 					boughtAt = shownAt
 				}
-				mustIngest(t, all[shownAt], collector.Events{Exposures: []collector.Exposure{evaluatedExposure(leaderState, "checkout", next)}})
-				mustIngest(t, all[boughtAt], collector.Events{Outcomes: []collector.Outcome{{Event: "purchase", Units: userUnits(next), Value: 1, ID: fmt.Sprint(next)}}})
+				mustIngest(t, all[shownAt], collector.Events{
+					Exposures: []collector.Exposure{evaluatedExposure(leaderState, "checkout", next)},
+				})
+				mustIngest(t, all[boughtAt], collector.Events{
+					Outcomes: []collector.Outcome{{Event: "purchase", Units: userUnits(next), Value: 1, ID: fmt.Sprint(next)}},
+				})
 				next++
 				sent++
 				time.Sleep(200 * time.Millisecond)

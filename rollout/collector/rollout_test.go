@@ -23,10 +23,18 @@ func (c *cluster) startOutcomeRollout(steps string) (id string) {
 
 // prepareRolloutPlan creates the prerequisites of a rollout and returns its plan, without starting it.
 func (c *cluster) prepareRolloutPlan(steps string) *model.Plan {
-	flag, err := evaluator.DecodeFlag([]byte(`{"key":"banner","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off","default":{"variant":"off"}}`))
+	flag, err := evaluator.DecodeFlag(
+		[]byte(
+			`{"key":"banner","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off","default":{"variant":"off"}}`,
+		))
 	require.NoError(c.t, err)
 	c.mustApply(fsm.PutFlag{Scope: dev, Flag: flag})
-	c.mustApply(fsm.PutMetric{Scope: dev, Metric: &model.OutcomeMetric{Key: "errors", Kind: model.OutcomeRate, Event: "error", Good: model.GoodDown, Window: model.Duration(5 * time.Minute / time.Millisecond)}})
+	c.mustApply(fsm.PutMetric{
+		Scope: dev, Metric: &model.OutcomeMetric{
+			Key: "errors", Kind: model.OutcomeRate, Event: "error", Good: model.GoodDown,
+			Window: model.Duration(5 * time.Minute / time.Millisecond),
+		},
+	})
 	plan, err := rollout.ParsePlan([]byte(`{name: banner, flag: banner, target: {variant: "on"}, steps: ` + steps + `,
 		analysis: {background: {startingStep: 1, metrics: [{name: errors, interval: 30s, outcomes: {metric: errors}}]}}}`))
 	require.NoError(c.t, err)
@@ -41,7 +49,9 @@ func (c *cluster) rollout(id string) *model.Rollout {
 }
 
 func (c *cluster) rolloutExposure(id string, i int, variant string) collector.Events {
-	return collector.Events{Exposures: []collector.Exposure{{Flag: "banner", Variant: variant, Label: c.rollout(id).Label(), Units: userUnits(i)}}}
+	return collector.Events{
+		Exposures: []collector.Exposure{{Flag: "banner", Variant: variant, Label: c.rollout(id).Label(), Units: userUnits(i)}},
+	}
 }
 
 // A weight increase moves users from the stable variant to the candidate. Their later errors must not count against the stable variant.

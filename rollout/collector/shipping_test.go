@@ -59,7 +59,8 @@ func TestMinDuration_WithholdsPositiveVerdicts(t *testing.T) {
 	t.Run("a novelty effect never latches", func(t *testing.T) {
 		r := newShippingRun(t, model.ExperimentPlan{MinDuration: oneHour})
 		early := r.countPurchases(500, 50, 150)
-		require.Regexp(t, `^not decided yet; the results do not cover the minimum duration of 1h0m0s \(about 5\d minutes left\)$`, early.Words)
+		require.Regexp(t, `^not decided yet; the results do not cover the minimum duration of 1h0m0s \(about 5\d minutes left\)$`,
+			early.Words)
 		requireBlockers(t, early, "min_duration")
 		require.Equal(t, experiment.Undecided, experiment.History(r.currentExperiment(), 0)[0].Arms[1].Difference.Verdict)
 		r.countPurchases(500, 150, 50)
@@ -92,7 +93,8 @@ func TestMinDuration_WithholdsPositiveVerdicts(t *testing.T) {
 		require.Equal(t, "ended without a verdict; the results do not cover the minimum duration of 1h0m0s", r.results().Words)
 	})
 	t.Run("harm is reported at once", func(t *testing.T) {
-		require.Equal(t, experiment.Worse, newShippingRun(t, model.ExperimentPlan{MinDuration: oneHour}).countPurchases(500, 150, 50).Verdict)
+		require.Equal(t, experiment.Worse,
+			newShippingRun(t, model.ExperimentPlan{MinDuration: oneHour}).countPurchases(500, 150, 50).Verdict)
 	})
 	t.Run("the planned end waits", func(t *testing.T) {
 		r := newShippingRun(t, model.ExperimentPlan{MinDuration: oneHour, PlannedUsers: 200, PlannedEnd: true})
@@ -118,7 +120,9 @@ func TestResults_FadedVerdicts(t *testing.T) {
 		require.Regexp(t, `^on is worse: .*; the effect has faded$`, r.countPurchases(2000, 200, 260).Words)
 	})
 	t.Run("margin", func(t *testing.T) {
-		r := newShippingRun(t, model.ExperimentPlan{}, model.OutcomeMetric{Key: "errors", Kind: model.OutcomeRate, Event: "error", Good: model.GoodDown, Window: 300_000, Margin: 500})
+		r := newShippingRun(t, model.ExperimentPlan{}, model.OutcomeMetric{
+			Key: "errors", Kind: model.OutcomeRate, Event: "error", Good: model.GoodDown, Window: 300_000, Margin: 500,
+		})
 		r.sendBurst("checkout", analysedLabel, "error", [2]int{500, 500}, [2]int{60, 5})
 		requireBlockers(t, r.countPurchases(500, 20, 100))
 		r.sendBurst("checkout", analysedLabel, "error", [2]int{500, 500}, [2]int{5, 75})
@@ -139,7 +143,8 @@ func TestResults_PlannedEndFollowsAnEarlierVerdict(t *testing.T) {
 
 	r := begin()
 	r.countPurchases(700, 100, 60)
-	require.Regexp(t, `; no significant difference at the planned end: purchases \+3.8 % .*; not safe to ship`, r.countPurchases(100, 10, 10).Words)
+	require.Regexp(t, `; no significant difference at the planned end: purchases \+3.8 % .*; not safe to ship`,
+		r.countPurchases(100, 10, 10).Words)
 }
 
 func TestResults_GuardrailsBlockShipping(t *testing.T) {
@@ -182,7 +187,11 @@ func TestResults_GuardrailsBlockShipping(t *testing.T) {
 
 func TestResults_NothingPositiveLatchesUntilTheEvidenceIsReady(t *testing.T) {
 	c := newCluster(t)
-	c.mustApply(fsm.PutMetric{Scope: dev, Metric: &model.OutcomeMetric{Key: "refunds", Kind: model.OutcomeRate, Event: "refund", Good: model.GoodDown, Window: 300_000, Margin: 5000}})
+	c.mustApply(fsm.PutMetric{
+		Scope: dev, Metric: &model.OutcomeMetric{
+			Key: "refunds", Kind: model.OutcomeRate, Event: "refund", Good: model.GoodDown, Window: 300_000, Margin: 5000,
+		},
+	})
 	current := c.restartWithAnalysis(model.ExperimentPlan{Metric: "refunds"})
 	r := shippingRun{c.startLeader(), current}
 	refund := func(users, control, treatment int) experiment.Results {

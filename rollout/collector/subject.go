@@ -112,7 +112,12 @@ func (c *Collector) currentSubjects() *subjects {
 	if old.byID != nil && old.revision == state.Index() {
 		return old
 	}
-	now := &subjects{revision: state.Index(), labelled: map[labelKey]*subject{}, byID: map[uint64]*subject{}, byScope: map[model.Scope][]*subject{}}
+	now := &subjects{
+		revision: state.Index(),
+		labelled: map[labelKey]*subject{},
+		byID:     map[uint64]*subject{},
+		byScope:  map[model.Scope][]*subject{},
+	}
 	var missed []uint64
 	for s := range subjectsOf(state) {
 		known := old.byID[s.id]
@@ -149,7 +154,8 @@ func subjectsOf(state *fsm.State) iter.Seq[*subject] {
 		}
 		for _, e := range state.Moving() {
 			for _, r := range e.LiveRollouts() {
-				if r.Phase.Live() && len(r.Rounds) > 0 && !yield(newRolloutSubject(model.Scope{Tenant: e.Tenant(), Environment: e.Key()}, r)) {
+				if r.Phase.Live() && len(r.Rounds) > 0 &&
+					!yield(newRolloutSubject(model.Scope{Tenant: e.Tenant(), Environment: e.Key()}, r)) {
 					return
 				}
 			}
@@ -162,10 +168,23 @@ func newExperimentSubject(scope model.Scope, x *model.Experiment) *subject {
 	if x.State == model.ExperimentPaused && countsUsers(x.Metrics) {
 		pausedAt = time.UnixMilli(x.Since)
 	}
-	return &subject{id: subjectID(scope, x.Owner(), x.Created), scope: scope, name: "experiment " + strconv.Quote(x.Key), label: x.Owner(), flag: x.Flag, by: x.SplitBy,
-		arms: x.Variants(), metrics: x.Metrics, rounds: x.Rounds, since: time.UnixMilli(x.Rounds[len(x.Rounds)-1].At),
-		isExposing: x.State == model.ExperimentRunning && countsUsers(x.Metrics), experiment: x, storedIntake: x.Intake,
-		pausedAt: pausedAt, assignment: experimentAssignment(x)}
+	return &subject{
+		id:           subjectID(scope, x.Owner(), x.Created),
+		scope:        scope,
+		name:         "experiment " + strconv.Quote(x.Key),
+		label:        x.Owner(),
+		flag:         x.Flag,
+		by:           x.SplitBy,
+		arms:         x.Variants(),
+		metrics:      x.Metrics,
+		rounds:       x.Rounds,
+		since:        time.UnixMilli(x.Rounds[len(x.Rounds)-1].At),
+		isExposing:   x.State == model.ExperimentRunning && countsUsers(x.Metrics),
+		experiment:   x,
+		storedIntake: x.Intake,
+		pausedAt:     pausedAt,
+		assignment:   experimentAssignment(x),
+	}
 }
 
 // countsUsers reports whether any metric is counted per user, and therefore needs exposures.
@@ -176,16 +195,38 @@ func countsUsers(metrics []model.MetricOutcomes) bool {
 // newRolloutSubject returns the subject of a rollout's current attempt. Each attempt is counted separately.
 func newRolloutSubject(scope model.Scope, r *model.Rollout) *subject {
 	salt := r.Effect(nil).Serve.Split.Salt
-	return &subject{id: subjectID(scope, r.Owner(), uint64(r.Attempt)), scope: scope, name: "rollout " + strconv.Quote(r.ID), label: r.Label(), flag: r.Flag, by: r.Plan().Target.By,
-		arms: []string{r.Stable, r.Candidate}, metrics: r.Compared, rounds: r.Rounds, since: time.UnixMilli(r.Rounds[0].At), isExposing: true, settleTime: propagationDelay,
-		rollout: r, storedIntake: r.Intake, assignment: rolloutAssignment(r, salt), salt: salt}
+	return &subject{
+		id:      subjectID(scope, r.Owner(), uint64(r.Attempt)),
+		scope:   scope,
+		name:    "rollout " + strconv.Quote(r.ID),
+		label:   r.Label(),
+		flag:    r.Flag,
+		by:      r.Plan().Target.By,
+		arms:    []string{r.Stable, r.Candidate},
+		metrics: r.Compared,
+		rounds:  r.Rounds,
+
+		since:        time.UnixMilli(r.Rounds[0].At),
+		isExposing:   true,
+		settleTime:   propagationDelay,
+		rollout:      r,
+		storedIntake: r.Intake,
+		assignment:   rolloutAssignment(r, salt),
+		salt:         salt,
+	}
 }
 
 func newAccount(s *subject, capacity int) *outcomes.Account {
 	cfg := outcomes.Config{Start: s.startedAt(), Arms: len(s.arms), Room: capacity, Tolerance: tolerance, TrackArms: true}
 	for _, m := range s.metrics {
-		cfg.Metrics = append(cfg.Metrics, outcomes.Metric{Window: time.Duration(m.Metric.Window) * time.Millisecond, Sums: !m.Metric.Kind.IsRate(),
-			Grace: m.Metric.Grace.Of(), Cap: int64(math.Round(m.Metric.Cap * 1e6)), PerOutcome: m.Metric.IsRatio() && m.Metric.Denominator == m.Metric.Event})
+		cfg.Metrics = append(cfg.Metrics, outcomes.Metric{
+			Window: time.Duration(m.Metric.Window) * time.Millisecond,
+			Sums:   !m.Metric.Kind.IsRate(),
+			Grace:  m.Metric.Grace.Of(),
+			Cap:    int64(math.Round(m.Metric.Cap * 1e6)),
+			PerOutcome: m.Metric.IsRatio() &&
+				m.Metric.Denominator == m.Metric.Event,
+		})
 	}
 	if s.experiment != nil {
 		cfg.Breakdown = s.experiment.Breakdown

@@ -54,7 +54,8 @@ func TestRecord_BurstDecidesAnExperiment(t *testing.T) {
 		const decided = "on is better: purchases +50.0 % (33.5 to 68.8) at 95 % confidence"
 		s := c.startLeader()
 		s.sendBurst("checkout", experimentLabel, "purchase", [2]int{10_000, 10_000}, [2]int{1000, 1500})
-		require.Equal(t, decided+`; not safe to ship: guardrail slow: this environment has never accepted the event "answer"; check its name`, c.results().Words)
+		require.Equal(t, decided+
+			`; not safe to ship: guardrail slow: this environment has never accepted the event "answer"; check its name`, c.results().Words)
 		require.Len(t, c.experiment().Metrics[0].Decisions, version-3)
 
 		if version == 3 {

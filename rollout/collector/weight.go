@@ -113,7 +113,8 @@ func (c *Collector) weightReport(s *subject, pending *model.Intake, now time.Tim
 			Single: slices.Contains(s.rounds[w.round-1].Shares, 0)}
 		due := w.Blocks(i, stretch)
 		blocks := s.limitBlocks(due)
-		report.ReturningCounted = append(report.ReturningCounted, len(blocks) == len(due) && !stretch.Until.Before(w.settledAt.Add(returningUsersLag)))
+		report.ReturningCounted = append(report.ReturningCounted,
+			len(blocks) == len(due) && !stretch.Until.Before(w.settledAt.Add(returningUsersLag)))
 		for _, b := range blocks {
 			block := newBlock(&known, b)
 			sequential.Score(known, &block, func(int) sequential.Test { return sequential.ForWeight(s.rollout, i) })

@@ -27,7 +27,9 @@ func (c *cluster) returningUserEvents(fails bool) (events collector.Events) {
 	live, _ := c.store.Live(dev.Tenant, dev.Environment)
 	for i := range 400 {
 		r := live.Snapshot().Evaluate("banner", evaluator.NewContext(fmt.Sprint("user-", i)))
-		events.Exposures = append(events.Exposures, collector.Exposure{Flag: "banner", Variant: r.Variant, Label: r.Label, Units: userUnits(i)})
+		events.Exposures = append(events.Exposures, collector.Exposure{
+			Flag: "banner", Variant: r.Variant, Label: r.Label, Units: userUnits(i),
+		})
 		if fails && r.Variant == "on" {
 			events.Outcomes = append(events.Outcomes, collector.Outcome{Event: "error", Units: userUnits(i)})
 		}

@@ -27,9 +27,11 @@ func attributeNotes(x *model.Experiment) (out []string) {
 	switch {
 	case x.Covariate == "":
 	case withCovariate == 0:
-		out = append(out, fmt.Sprintf("no counted user had the covariate %q, so the results are not adjusted; %s", x.Covariate, attributeAdvice))
+		out = append(out,
+			fmt.Sprintf("no counted user had the covariate %q, so the results are not adjusted; %s", x.Covariate, attributeAdvice))
 	case withCovariate < all:
-		out = append(out, fmt.Sprintf("%d of %d users lack the covariate %q; they count without adjustment", all-withCovariate, all, x.Covariate))
+		out = append(out,
+			fmt.Sprintf("%d of %d users lack the covariate %q; they count without adjustment", all-withCovariate, all, x.Covariate))
 	}
 	for _, name := range x.Breakdown {
 		if !slices.ContainsFunc(m.Breakdown, func(g model.BreakdownGroup) bool { return g.Attribute == name && g.Value != "" }) {
@@ -80,8 +82,12 @@ func (r *Results) analysisNotes(x *model.Experiment, metric int) (out []string) 
 			continue
 		}
 		if d := arm.Difference.newest(); d.imbalanced {
-			add("the covariate %q differs between %s and %s, so the current difference is not adjusted; the variant must influence neither its value nor whether it is sent",
-				x.Covariate, arm.Variant, x.Control())
+			add(
+				"the covariate %q differs between %s and %s, so the current difference is not adjusted; the variant must influence neither its value nor whether it is sent",
+				x.Covariate,
+				arm.Variant,
+				x.Control(),
+			)
 		}
 	}
 	var capped int64

@@ -33,7 +33,8 @@ func Breakdown(x *model.Experiment, metric int) (out []Group) {
 		return -users(g.Arms)
 	}
 	groups := slices.SortedFunc(slices.Values(x.Metrics[metric].Breakdown), func(a, b model.BreakdownGroup) int {
-		return cmp.Or(slices.Index(x.Breakdown, a.Attribute)-slices.Index(x.Breakdown, b.Attribute), cmp.Compare(rank(a), rank(b)), cmp.Compare(a.Value, b.Value))
+		return cmp.Or(slices.Index(x.Breakdown, a.Attribute)-slices.Index(x.Breakdown, b.Attribute),
+			cmp.Compare(rank(a), rank(b)), cmp.Compare(a.Value, b.Value))
 	})
 	for _, g := range groups {
 		out = append(out, Group{BreakdownKey: g.BreakdownKey, Arms: armsOf(x, metric, g.Arms, func(c comparison) *Difference {
@@ -82,8 +83,13 @@ func breakdownMismatches(x *model.Experiment) (groups []groupMismatch) {
 // breakdownNotes returns a note for each group with a sample ratio mismatch.
 func breakdownNotes(x *model.Experiment) (notes []string) {
 	for _, g := range breakdownMismatches(x) {
-		notes = append(notes, fmt.Sprintf("sample ratio mismatch for %s: its %d users are split %s; check whether a variant loses exposures in this group, or changes the attribute",
-			g.name, g.users, g.split))
+		notes = append(notes,
+			fmt.Sprintf(
+				"sample ratio mismatch for %s: its %d users are split %s; check whether a variant loses exposures in this group, or changes the attribute",
+				g.name,
+				g.users,
+				g.split,
+			))
 	}
 	return notes
 }

@@ -19,7 +19,9 @@ func TestBreakdownMismatches_FalseAlarms(t *testing.T) {
 		x.Arms = []model.ExperimentArm{{Weight: model.All / 2}, {Weight: model.All / 2}}
 		m := &x.Metrics[0]
 		for i := range 3 * values {
-			m.Breakdown = append(m.Breakdown, model.BreakdownGroup{BreakdownKey: model.BreakdownKey{Value: fmt.Sprint(i)}, Arms: make([]model.OutcomeCount, 2)})
+			m.Breakdown = append(m.Breakdown, model.BreakdownGroup{
+				BreakdownKey: model.BreakdownKey{Value: fmt.Sprint(i)}, Arms: make([]model.OutcomeCount, 2),
+			})
 		}
 		for range 20 {
 			for range 250 {

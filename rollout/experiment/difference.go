@@ -51,8 +51,13 @@ type comparison struct {
 }
 
 func newComparison(x *model.Experiment, metric, arm int) comparison {
-	return comparison{metric: &x.Metrics[metric], arm: arm, test: sequential.ForExperiment(x, metric, arm), positiveFrom: x.MinDurationEnd(),
-		ready: Ready(x, metric, arm)}
+	return comparison{
+		metric:       &x.Metrics[metric],
+		arm:          arm,
+		test:         sequential.ForExperiment(x, metric, arm),
+		positiveFrom: x.MinDurationEnd(),
+		ready:        Ready(x, metric, arm),
+	}
 }
 
 func (c comparison) compare(arms []model.OutcomeCount) (sequential.Result, bool) {

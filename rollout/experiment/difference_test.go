@@ -30,16 +30,22 @@ func TestDifference_FewEventsAndNoVariance(t *testing.T) {
 		verdict            experiment.Verdict
 		text               string
 	}{
-		"no events":               {model.OutcomeRate, rateCount(50, 0), rateCount(50, 0), experiment.Undecided, "too few events"},
-		"one event":               {model.OutcomeRate, rateCount(80, 1), rateCount(80, 0), experiment.Undecided, "too few events"},
-		"none in the treatment":   {model.OutcomeRate, rateCount(600, 12), rateCount(600, 0), experiment.Worse, "-100.0 % (-100.0 to -24.0)"},
-		"none in the control":     {model.OutcomeRate, rateCount(600, 0), rateCount(600, 30), experiment.Better, "+5.0 points (2.4 to 9.0)"},
-		"a few events":            {model.OutcomeRate, rateCount(200, 8), rateCount(200, 4), experiment.Undecided, "-50.0 % (-99.4 to 1026.5)"},
-		"a large increase":        {model.OutcomeRate, rateCount(600, 14), rateCount(600, 188), experiment.Better, "+1242.9 % (463.5 to 4312.9)"},
-		"all users":               {model.OutcomeRate, rateCount(500, 500), rateCount(500, 500), experiment.Undecided, "0 % (-1.5 to 1.5)"},
-		"two constants":           {model.OutcomeMean, spent(5000, 5000, 10), spent(5000, 5000, 12), experiment.Better, "+20.0 % (19.3 to 20.7)"},
-		"an outlier in a control": {model.OutcomeMean, spent(4000, 800, 40, 1, 250_000), spent(4000, 1280, 40), experiment.Undecided, "-57.7 (-247.7 to 132.3)"},
-		"a count that stops":      {model.OutcomeTally, spent(4000, 800, 2), spent(4000), experiment.Worse, "-0.40 (-0.44 to -0.36)"},
+		"no events": {model.OutcomeRate, rateCount(50, 0), rateCount(50, 0), experiment.Undecided, "too few events"},
+		"one event": {model.OutcomeRate, rateCount(80, 1), rateCount(80, 0), experiment.Undecided, "too few events"},
+		"none in the treatment": {model.OutcomeRate, rateCount(600, 12), rateCount(600, 0),
+			experiment.Worse, "-100.0 % (-100.0 to -24.0)"},
+		"none in the control": {model.OutcomeRate, rateCount(600, 0), rateCount(600, 30),
+			experiment.Better, "+5.0 points (2.4 to 9.0)"},
+		"a few events": {model.OutcomeRate, rateCount(200, 8), rateCount(200, 4),
+			experiment.Undecided, "-50.0 % (-99.4 to 1026.5)"},
+		"a large increase": {model.OutcomeRate, rateCount(600, 14), rateCount(600, 188),
+			experiment.Better, "+1242.9 % (463.5 to 4312.9)"},
+		"all users": {model.OutcomeRate, rateCount(500, 500), rateCount(500, 500), experiment.Undecided, "0 % (-1.5 to 1.5)"},
+		"two constants": {model.OutcomeMean, spent(5000, 5000, 10), spent(5000, 5000, 12),
+			experiment.Better, "+20.0 % (19.3 to 20.7)"},
+		"an outlier in a control": {model.OutcomeMean, spent(4000, 800, 40, 1, 250_000),
+			spent(4000, 1280, 40), experiment.Undecided, "-57.7 (-247.7 to 132.3)"},
+		"a count that stops": {model.OutcomeTally, spent(4000, 800, 2), spent(4000), experiment.Worse, "-0.40 (-0.44 to -0.36)"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			x := runningExperiment([]model.OutcomeMetric{outcomeMetric("m", c.kind, model.GoodUp)}, "blue")
@@ -72,7 +78,8 @@ func TestDifference_LatchesWithItsIntervalAndPValue(t *testing.T) {
 	require.True(t, later.Faded)
 	later.Latest, later.Faded = nil, false
 	require.Equal(t, decided, later)
-	require.Regexp(t, `^blue is better: sales \+50.0 % \(33.5 to 68.8\) at 95 % confidence; latest: -0.4 % .*has faded`, experiment.Of(x, hourMillis).Words)
+	require.Regexp(t, `^blue is better: sales \+50.0 % \(33.5 to 68.8\) at 95 % confidence; latest: -0.4 % .*has faded`,
+		experiment.Of(x, hourMillis).Words)
 
 	addBlock(t, x, 0, rateCount(10_000, 1500), rateCount(10_000, 500))
 	require.Equal(t, experiment.Worse, treatmentDifference(x).Verdict, "harm takes precedence")
@@ -87,7 +94,8 @@ func TestDifference_OfAnEarlierRelease(t *testing.T) {
 		return x
 	}
 	t.Run("totals without evidence are tested", func(t *testing.T) {
-		require.Equal(t, experiment.Better, treatmentDifference(stored(model.OutcomeProofs{}, rateCount(10_000, 1000), rateCount(10_000, 1500))).Verdict)
+		require.Equal(t, experiment.Better,
+			treatmentDifference(stored(model.OutcomeProofs{}, rateCount(10_000, 1000), rateCount(10_000, 1500))).Verdict)
 	})
 	t.Run("a verdict stays although the current test would not reach it", func(t *testing.T) {
 		evidence := statistics.Store(math.Log(50))

@@ -25,7 +25,9 @@ func runningExperiment(metrics []model.OutcomeMetric, variants ...string) *model
 		x.Arms = append(x.Arms, model.ExperimentArm{Variant: v, Weight: model.All / model.Percent(len(variants)+1)})
 	}
 	for _, m := range metrics {
-		x.Metrics = append(x.Metrics, model.MetricOutcomes{Metric: m, Arms: make([]model.OutcomeCount, len(x.Arms)), Evidence: make([]model.OutcomeProofs, len(variants))})
+		x.Metrics = append(x.Metrics, model.MetricOutcomes{
+			Metric: m, Arms: make([]model.OutcomeCount, len(x.Arms)), Evidence: make([]model.OutcomeProofs, len(variants)),
+		})
 	}
 	x.BeginRound(0)
 	return x
@@ -56,16 +58,69 @@ func TestOf_SummaryMatchesVerdict(t *testing.T) {
 		verdict experiment.Verdict
 		words   string
 	}{
-		"nobody":      {[]model.OutcomeMetric{sales}, 0, nil, experiment.NoUsers, "no users counted yet: users enter the results 3 minutes after their first exposure"},
-		"better":      {[]model.OutcomeMetric{sales}, 50, [][]model.OutcomeCount{{rateCount(1000, 100), rateCount(1000, 130)}}, experiment.Better, "blue is better: sales +30.0 % (4.3 to 62.5) at 95 % confidence; latest: +30.0 % (22.8 to 37.7)"},
-		"worse":       {[]model.OutcomeMetric{sales}, 50, [][]model.OutcomeCount{{rateCount(1000, 130), rateCount(1000, 100)}}, experiment.Worse, "blue is worse: sales -23.1 % (-38.5 to -4.1) at 95 % confidence; latest: -23.1 % (-27.4 to -18.5)"},
-		"fewer":       {[]model.OutcomeMetric{errors}, 50, [][]model.OutcomeCount{{rateCount(1000, 130), rateCount(1000, 100)}}, experiment.Better, "blue is better: errors -23.1 % (-38.5 to -4.1) at 95 % confidence; latest: -23.1 % (-27.4 to -18.5)"},
-		"undecided":   {[]model.OutcomeMetric{sales}, 10, [][]model.OutcomeCount{{rateCount(1000, 100), rateCount(1000, 108)}}, experiment.Undecided, "not decided yet; about 4 days at this rate"},
-		"equal":       {[]model.OutcomeMetric{sales}, 10, [][]model.OutcomeCount{{rateCount(1000, 100), rateCount(1000, 100)}}, experiment.Undecided, "not decided yet; at this rate it takes more than 90 days, because the variants hardly differ"},
-		"few":         {[]model.OutcomeMetric{sales}, 1, [][]model.OutcomeCount{{rateCount(9, 9), rateCount(9, 0)}}, experiment.Undecided, "not decided yet; too few users to estimate how long it takes"},
-		"wrong split": {[]model.OutcomeMetric{sales}, 50, [][]model.OutcomeCount{{rateCount(1040, 100), rateCount(960, 130)}}, experiment.Untrusted, "do not trust this: users are split 52:48 instead of 50:50"},
-		"guardrail": {[]model.OutcomeMetric{sales, errors}, 50, [][]model.OutcomeCount{{rateCount(1000, 100), rateCount(1000, 130)}, {rateCount(1000, 10), rateCount(1000, 20)}}, experiment.Worse,
-			"blue is worse: errors +100.0 % (9.4 to 282.3) at 90 % confidence; latest: +100.0 % (70.3 to 135.6)"},
+		"nobody": {
+			[]model.OutcomeMetric{sales},
+			0,
+			nil,
+			experiment.NoUsers,
+			"no users counted yet: users enter the results 3 minutes after their first exposure",
+		},
+		"better": {
+			[]model.OutcomeMetric{sales},
+			50,
+			[][]model.OutcomeCount{{rateCount(1000, 100), rateCount(1000, 130)}},
+			experiment.Better,
+			"blue is better: sales +30.0 % (4.3 to 62.5) at 95 % confidence; latest: +30.0 % (22.8 to 37.7)",
+		},
+		"worse": {
+			[]model.OutcomeMetric{sales},
+			50,
+			[][]model.OutcomeCount{{rateCount(1000, 130), rateCount(1000, 100)}},
+			experiment.Worse,
+			"blue is worse: sales -23.1 % (-38.5 to -4.1) at 95 % confidence; latest: -23.1 % (-27.4 to -18.5)",
+		},
+		"fewer": {
+			[]model.OutcomeMetric{errors},
+			50,
+			[][]model.OutcomeCount{{rateCount(1000, 130), rateCount(1000, 100)}},
+			experiment.Better,
+			"blue is better: errors -23.1 % (-38.5 to -4.1) at 95 % confidence; latest: -23.1 % (-27.4 to -18.5)",
+		},
+		"undecided": {
+			[]model.OutcomeMetric{sales},
+			10,
+			[][]model.OutcomeCount{{rateCount(1000, 100), rateCount(1000, 108)}},
+			experiment.Undecided,
+			"not decided yet; about 4 days at this rate",
+		},
+		"equal": {
+			[]model.OutcomeMetric{sales},
+			10,
+			[][]model.OutcomeCount{{rateCount(1000, 100), rateCount(1000, 100)}},
+			experiment.Undecided,
+			"not decided yet; at this rate it takes more than 90 days, because the variants hardly differ",
+		},
+		"few": {
+			[]model.OutcomeMetric{sales},
+			1,
+			[][]model.OutcomeCount{{rateCount(9, 9), rateCount(9, 0)}},
+			experiment.Undecided,
+			"not decided yet; too few users to estimate how long it takes",
+		},
+		"wrong split": {
+			[]model.OutcomeMetric{sales},
+			50,
+			[][]model.OutcomeCount{{rateCount(1040, 100), rateCount(960, 130)}},
+			experiment.Untrusted,
+			"do not trust this: users are split 52:48 instead of 50:50",
+		},
+		"guardrail": {
+			[]model.OutcomeMetric{sales, errors},
+			50,
+			[][]model.OutcomeCount{{rateCount(1000, 100), rateCount(1000, 130)}, {rateCount(1000, 10), rateCount(1000, 20)}},
+			experiment.Worse,
+			"blue is worse: errors +100.0 % (9.4 to 282.3) at 90 % confidence; latest: +100.0 % (70.3 to 135.6)",
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			x := runningExperiment(c.metrics, "blue")
@@ -102,10 +157,20 @@ func TestOf_FalseAlarmRateWithoutEffect_Long(t *testing.T) {
 		variants []string
 		users    int64
 	}{
-		"a rate":                   {[]model.OutcomeMetric{outcomeMetric("m", model.OutcomeRate, model.GoodUp)}, []string{"blue"}, 200},
-		"a mean":                   {[]model.OutcomeMetric{outcomeMetric("m", model.OutcomeMean, model.GoodUp)}, []string{"blue"}, 200},
-		"three treatments":         {[]model.OutcomeMetric{outcomeMetric("m", model.OutcomeRate, model.GoodUp)}, []string{"a", "b", "c"}, 100},
-		"with a guardrail besides": {[]model.OutcomeMetric{outcomeMetric("m", model.OutcomeRate, model.GoodUp), outcomeMetric("g", model.OutcomeRate, model.GoodDown)}, []string{"blue"}, 200},
+		"a rate": {[]model.OutcomeMetric{outcomeMetric("m", model.OutcomeRate, model.GoodUp)}, []string{"blue"}, 200},
+		"a mean": {[]model.OutcomeMetric{outcomeMetric("m", model.OutcomeMean, model.GoodUp)}, []string{"blue"}, 200},
+		"three treatments": {
+			[]model.OutcomeMetric{outcomeMetric("m", model.OutcomeRate, model.GoodUp)},
+			[]string{"a", "b", "c"},
+			100,
+		},
+		"with a guardrail besides": {
+			[]model.OutcomeMetric{
+				outcomeMetric("m", model.OutcomeRate, model.GoodUp), outcomeMetric("g", model.OutcomeRate, model.GoodDown),
+			},
+			[]string{"blue"},
+			200,
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			random := rand.New(rand.NewPCG(7, 7))

@@ -66,11 +66,14 @@ func countingCaveats(in *model.Intake) (caveats []string) {
 		return nil
 	}
 	if in.UsersLostAt > 0 {
-		caveats = append(caveats, fmt.Sprintf("returning users count twice since %s, because the servers lack the earlier events, as after a restore; "+
-			"later verdicts are unreliable", time.UnixMilli(in.UsersLostAt).UTC().Format(time.RFC3339)))
+		caveats = append(caveats,
+			fmt.Sprintf("returning users count twice since %s, because the servers lack the earlier events, as after a restore; "+
+				"later verdicts are unreliable", time.UnixMilli(in.UsersLostAt).UTC().Format(time.RFC3339)))
 	}
 	if in.Halvings > 0 {
-		caveats = append(caveats, fmt.Sprintf("only 1 in %.0f users is counted, because of a memory limit; the sample is random, so results stay valid", math.Ldexp(1, in.Halvings)))
+		caveats = append(caveats,
+			fmt.Sprintf("only 1 in %.0f users is counted, because of a memory limit; the sample is random, so results stay valid",
+				math.Ldexp(1, in.Halvings)))
 	}
 	return caveats
 }

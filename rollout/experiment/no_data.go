@@ -26,7 +26,9 @@ func withoutEvents(m *model.MetricOutcomes) bool {
 func hasEvents(arm model.OutcomeCount) bool { return arm.Events > 0 || arm.Squares > 0 }
 
 func withoutDenominator(m *model.MetricOutcomes) bool {
-	return m.Metric.IsRatio() && users(m.Arms) > 0 && !slices.ContainsFunc(m.Arms, func(arm model.OutcomeCount) bool { return arm.Denominator.Users > 0 })
+	return m.Metric.IsRatio() && users(m.Arms) > 0 && !slices.ContainsFunc(m.Arms, func(arm model.OutcomeCount) bool {
+		return arm.Denominator.Users > 0
+	})
 }
 
 // noData reports whether zero events indicate missing instrumentation instead of a measurement. That is so if the environment has never
@@ -43,7 +45,8 @@ func noDataText(m *model.MetricOutcomes, by string) string {
 	case !m.Accepted:
 		return fmt.Sprintf("this environment has never accepted the event %q; check its name", m.Metric.Event)
 	case awaitsLaterUsers(m):
-		return fmt.Sprintf("the event %q was first accepted during this rollout; waiting for users who are exposed after that", m.Metric.Event)
+		return fmt.Sprintf("the event %q was first accepted during this rollout; waiting for users who are exposed after that",
+			m.Metric.Event)
 	}
 	return missingEventText(m, by)
 }
@@ -65,6 +68,7 @@ func missingEventText(m *model.MetricOutcomes, by string) string {
 		return fmt.Sprintf("no counted user had the event %q above %g; if some should have, check its name, its value and its %s",
 			m.Metric.Event, m.Metric.Threshold, cmp.Or(by, "targetingKey"))
 	}
-	return fmt.Sprintf("no counted user had the event %q; if some should have, check its name and that it carries the same %s as the exposures",
+	return fmt.Sprintf(
+		"no counted user had the event %q; if some should have, check its name and that it carries the same %s as the exposures",
 		event, cmp.Or(by, "targetingKey"))
 }

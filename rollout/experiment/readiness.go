@@ -111,7 +111,8 @@ func (e metricEvidence) missingResult() string {
 	control, treatment := m.Arms[0].People, m.Arms[e.arm].People
 	switch {
 	case m.Metric.IsRatio():
-		control, treatment, unit = m.Arms[0].Denominator.Users, m.Arms[e.arm].Denominator.Users, fmt.Sprintf("users with the event %q", m.Metric.Denominator)
+		control, treatment, unit = m.Arms[0].Denominator.Users, m.Arms[e.arm].Denominator.Users,
+			fmt.Sprintf("users with the event %q", m.Metric.Denominator)
 	case !m.Metric.PerUser():
 		unit = "requests"
 	}

@@ -83,12 +83,16 @@ func Of(x *model.Experiment, now int64) Results {
 	}
 	for i, m := range x.Metrics {
 		covered := coversMinDuration(x, &m, now)
-		out.Metrics = append(out.Metrics, Metric{OutcomeMetric: m.Metric, Guardrail: i > 0, Arms: armsOf(x, i, m.Arms, func(c comparison) *Difference {
-			if covered {
-				c.positiveFrom = min(c.positiveFrom, m.Until)
-			}
-			return c.latched()
-		})})
+		out.Metrics = append(out.Metrics, Metric{
+			OutcomeMetric: m.Metric,
+			Guardrail:     i > 0,
+			Arms: armsOf(x, i, m.Arms, func(c comparison) *Difference {
+				if covered {
+					c.positiveFrom = min(c.positiveFrom, m.Until)
+				}
+				return c.latched()
+			}),
+		})
 	}
 	if len(x.Metrics) > 0 && slices.ContainsFunc(x.Metrics[0].Arms, func(a model.OutcomeCount) bool { return a.People > 0 }) {
 		out.decide(x, now)
@@ -198,7 +202,9 @@ func (r *Results) decide(x *model.Experiment, now int64) {
 
 // best returns the treatment with the best current value of the primary metric. A treatment whose effect has faded comes last.
 func (r *Results) best(among []string) string {
-	if lasting := slices.DeleteFunc(slices.Clone(among), func(variant string) bool { return r.arm(0, variant).Difference.Faded }); len(lasting) > 0 {
+	if lasting := slices.DeleteFunc(slices.Clone(among), func(variant string) bool {
+		return r.arm(0, variant).Difference.Faded
+	}); len(lasting) > 0 {
 		among = lasting
 	}
 	return slices.MaxFunc(among, func(a, b string) int {

@@ -73,7 +73,14 @@ func RolloutResultOf(r *model.Rollout, metric string) RolloutResult {
 // rolloutEvidence returns the evidence about a rollout's metric. Its Arms are the users of the current weight.
 func rolloutEvidence(r *model.Rollout, metric int) metricEvidence {
 	m := r.Compared[metric]
-	e := metricEvidence{totals: &m, arm: 1, intake: r.Intake, metric: metric, weights: []model.Percent{model.All - r.Weight, r.Weight}, weight: r.AtWeight}
+	e := metricEvidence{
+		totals:  &m,
+		arm:     1,
+		intake:  r.Intake,
+		metric:  metric,
+		weights: []model.Percent{model.All - r.Weight, r.Weight},
+		weight:  r.AtWeight,
+	}
 	if plan := r.Plan(); plan != nil {
 		e.by = plan.Target.By
 	}
@@ -159,7 +166,9 @@ func (rr *RolloutResult) withoutComparison(m *model.OutcomeMetric, stable, candi
 		return fmt.Sprintf("no users were counted since the weight changed; users are counted %s after their first exposure, "+
 			"and exposures within 10 seconds of the change are ignored", Span(countingDelay(m)))
 	}
-	return fmt.Sprintf("%d users of the candidate and %d of the stable variant were counted since the weight changed; a verdict needs %d each", candidate.People, stable.People, minUsersPerArm)
+	return fmt.Sprintf(
+		"%d users of the candidate and %d of the stable variant were counted since the weight changed; a verdict needs %d each",
+		candidate.People, stable.People, minUsersPerArm)
 }
 
 // ratioText describes the ratio of the candidate's rate to the stable variant's.

@@ -98,5 +98,6 @@ func (r *Results) blockers(x *model.Experiment, arm int, now int64) (out []Block
 
 // unconfirmedAtEnd reports whether a verdict latched before the planned end, and neither the final test nor the current totals support it.
 func (d *Difference) unconfirmedAtEnd() bool {
-	return d.AtPlannedEnd != nil && d.DecidedAt.Before(d.AtPlannedEnd.countedUntil) && d.AtPlannedEnd.Verdict != d.Verdict && d.newest().Verdict != d.Verdict
+	return d.AtPlannedEnd != nil && d.DecidedAt.Before(d.AtPlannedEnd.countedUntil) &&
+		d.AtPlannedEnd.Verdict != d.Verdict && d.newest().Verdict != d.Verdict
 }

@@ -80,7 +80,8 @@ func (i SampleSizeInput) UsersPerVariant() (int64, error) {
 		return 0, errors.New("invalid change: expected more than -100 %, and not 0")
 	}
 	// The size of a fixed-horizon test is a lower bound.
-	fixed := 7.8 * (a.variance/cmp.Or(i.controlScale, 1) + b.variance/cmp.Or(i.treatmentScale, 1)) * (1 - i.Correlation*i.Correlation) / math.Pow(b.mean-a.mean, 2)
+	fixed := 7.8 * (a.variance/cmp.Or(i.controlScale, 1) + b.variance/cmp.Or(i.treatmentScale, 1)) *
+		(1 - i.Correlation*i.Correlation) / math.Pow(b.mean-a.mean, 2)
 	few := int64(2 * maxPerVariant)
 	if fixed < float64(few) { // false for NaN, if the cap removes the whole effect
 		few = max(int64(fixed), i.minUsers())
@@ -154,7 +155,8 @@ func (i SampleSizeInput) check() error {
 	case i.Rate != 0 && i.Cap == 0:
 		return errors.New("a mean needs a rate only together with a cap")
 	case i.Cap != 0 && !(i.logVariance() > 0):
-		return errors.New("the standard deviation is too small for this mean and rate: compute both over all users, including those with the value 0")
+		return errors.New(
+			"the standard deviation is too small for this mean and rate: compute both over all users, including those with the value 0")
 	}
 	return nil
 }

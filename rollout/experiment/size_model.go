@@ -78,7 +78,13 @@ func (a *simulatedArm) next(look int64, random *rand.Rand) model.OutcomeCount {
 	if r := a.correlation; r != 0 && a.variance > 0 {
 		a.noise += math.Sqrt(size) * random.NormFloat64()
 		x := r*(a.sum-n*a.mean)/math.Sqrt(a.variance) + math.Sqrt(1-r*r)*a.noise // standard normal in every variant
-		totals.Covariate = model.CovariateSums{Users: a.users, Sum: x, Squares: x*x/n + n - 1, Values: a.sum, Products: x*a.sum/n + (n-1)*r*math.Sqrt(variance)}
+		totals.Covariate = model.CovariateSums{
+			Users:    a.users,
+			Sum:      x,
+			Squares:  x*x/n + n - 1,
+			Values:   a.sum,
+			Products: x*a.sum/n + (n-1)*r*math.Sqrt(variance),
+		}
 	}
 	return totals
 }

@@ -22,7 +22,8 @@ func (r *Results) summary(x *model.Experiment, now int64) string {
 			return "not started"
 		case model.ExperimentRunning:
 			if m := &x.Metrics[0]; !m.Metric.PerUser() {
-				return "no users counted yet: " + cmp.Or(m.Problem, "requests enter the results after about "+Span(outcomes.Late+time.Minute))
+				return "no users counted yet: " +
+					cmp.Or(m.Problem, "requests enter the results after about "+Span(outcomes.Late+time.Minute))
 			}
 			wait := countingDelay(&x.Metrics[0].Metric)
 			return fmt.Sprintf("no users counted yet: users enter the results %s after their first exposure", Span(wait))
@@ -53,7 +54,8 @@ func (r *Results) summary(x *model.Experiment, now int64) string {
 	}
 	if m := r.Metrics[0]; !r.PlannedEndAt.IsZero() {
 		if d := m.Arms[1].Difference; len(m.Arms) == 2 && d != nil {
-			return fmt.Sprintf("no significant difference at the planned end: %s %s %s", cmp.Or(m.Name, m.Key), d.text(m.Kind), confidenceText(d.Confidence))
+			return fmt.Sprintf("no significant difference at the planned end: %s %s %s",
+				cmp.Or(m.Name, m.Key), d.text(m.Kind), confidenceText(d.Confidence))
 		}
 		return "no treatment is significantly better at the planned end"
 	}
@@ -107,11 +109,18 @@ func (r *Results) notes(x *model.Experiment) (out []string) {
 		name := cmp.Or(m.Metric.Name, m.Metric.Key)
 		for _, arm := range r.Metrics[i].Arms {
 			if d := arm.Difference; d != nil && d.unconfirmed {
-				out = append(out, fmt.Sprintf("%s: the verdict on %s was reached before cluster version 4, and the stored totals do not reproduce it; its interval is cut at 0", name, arm.Variant))
+				out = append(out,
+					fmt.Sprintf(
+						"%s: the verdict on %s was reached before cluster version 4, and the stored totals do not reproduce it; its interval is cut at 0",
+						name,
+						arm.Variant,
+					))
 			}
 		}
 		if !m.Metric.PerUser() {
-			out = append(out, name+" counts requests in Prometheus, not users: if a user makes many requests, its interval is too narrow and false alarms are more likely")
+			out = append(out,
+				name+
+					" counts requests in Prometheus, not users: if a user makes many requests, its interval is too narrow and false alarms are more likely")
 		}
 		if m.Problem != "" {
 			out = append(out, name+": "+m.Problem)
@@ -124,15 +133,18 @@ func (r *Results) notes(x *model.Experiment) (out []string) {
 		}
 		out = append(out, r.analysisNotes(x, i)...)
 		if m.Excess > 0 {
-			out = append(out, fmt.Sprintf("%s had more events than requests, and %d were left out: its events must be a part of its total", name, m.Excess))
+			out = append(out, fmt.Sprintf("%s had more events than requests, and %d were left out: its events must be a part of its total",
+				name, m.Excess))
 		}
 	}
 	out = slices.Concat(out, r.varianceNote(x), attributeNotes(x), breakdownNotes(x))
 	if x.Intake != nil && x.Intake.TwoVariants > 0 {
-		out = append(out, fmt.Sprintf("users exposed to more than one variant: %d; each counts for the assigned variant only", x.Intake.TwoVariants))
+		out = append(out,
+			fmt.Sprintf("users exposed to more than one variant: %d; each counts for the assigned variant only", x.Intake.TwoVariants))
 	}
 	if edits := x.AudienceEdits; edits.Count > 0 {
-		out = append(out, fmt.Sprintf("the audience was edited during the experiment (edits: %d; latest: %s at %s); the results pool the users from before and after",
+		out = append(out, fmt.Sprintf(
+			"the audience was edited during the experiment (edits: %d; latest: %s at %s); the results pool the users from before and after",
 			edits.Count, edits.Object, time.UnixMilli(edits.At).UTC().Format(time.RFC3339)))
 	}
 	return append(out, countingCaveats(x.Intake)...)

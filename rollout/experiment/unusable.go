@@ -105,6 +105,7 @@ func (e metricEvidence) unusableText() string {
 }
 
 func (e metricEvidence) unmatchedText() string {
-	return fmt.Sprintf("most outcomes of %q do not match exposed users, and few or no counted users of the new variant have one; check their %s and times",
+	return fmt.Sprintf(
+		"most outcomes of %q do not match exposed users, and few or no counted users of the new variant have one; check their %s and times",
 		e.totals.Metric.Event, cmp.Or(e.by, "targetingKey"))
 }

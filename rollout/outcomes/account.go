@@ -33,8 +33,8 @@ type Config struct {
 	Start   time.Time // no event is older
 	Arms    int       // at most 250
 	Metrics []Metric
-	// Room is the account's capacity in users plus outcomes; 0 means DefaultCapacity. Above it, users are sampled by hash, which affects all
-	// arms equally.
+	// Room is the account's capacity in users plus outcomes; 0 means DefaultCapacity. Above it, users are sampled by hash, which affects
+	// all arms equally.
 	Room int
 	// Tolerance is how long before the first exposure an outcome may be dated and still count. Timestamps come from different clocks, and
 	// some have only whole seconds.
@@ -133,9 +133,20 @@ func New(cfg Config) *Account {
 	}
 	cfg.Room = min(cfg.Room, maxOutcomes-1)
 	// Index 0 of outcomes is reserved to mean "none".
-	return &Account{cfg: cfg, base: cfg.Start.Truncate(slot), users: map[uint64]userState{}, exposed: map[uint32][]uint64{}, early: map[uint32][]uint64{},
-		outcomes: make([]outcome, 1), limit: math.MaxUint64, earliest: never, perArm: make([]int64, cfg.Arms), severalArms: map[uint64]struct{}{},
-		indexes: map[uint64]outcomeIndex{}}
+	return &Account{
+		cfg:      cfg,
+		base:     cfg.Start.Truncate(slot),
+		users:    map[uint64]userState{},
+		exposed:  map[uint32][]uint64{},
+		early:    map[uint32][]uint64{},
+		outcomes: make([]outcome, 1),
+		limit:    math.MaxUint64,
+		earliest: never,
+		perArm: make([]int64,
+			cfg.Arms),
+		severalArms: map[uint64]struct{}{},
+		indexes:     map[uint64]outcomeIndex{},
+	}
 }
 
 // Users returns the number of users in the account.

@@ -26,7 +26,9 @@ func atSecond(seconds float64) time.Time {
 }
 
 func newAccount(capacity int) *outcomes.Account {
-	return outcomes.New(outcomes.Config{Start: startTime, Arms: 2, Metrics: []outcomes.Metric{purchaseMetric, revenueMetric}, Room: capacity})
+	return outcomes.New(outcomes.Config{
+		Start: startTime, Arms: 2, Metrics: []outcomes.Metric{purchaseMetric, revenueMetric}, Room: capacity,
+	})
 }
 
 // metricTotals returns the totals of all users of the first hours.
@@ -57,21 +59,53 @@ func TestAccount_AttributionRules(t *testing.T) {
 		metric int
 		want   []outcomes.Count
 	}{
-		"an outcome within the window":       {[]any{expose(1, 1, 0), happen(1, 0, 300, 0, 1)}, 0, []outcomes.Count{{}, {People: 1, Events: 1}}},
-		"an outcome after the window":        {[]any{expose(1, 1, 0), happen(1, 0, 300.1, 0, 1)}, 0, []outcomes.Count{{}, {People: 1}}},
-		"one tick after the window":          {[]any{expose(1, 1, 225.7), happen(1, 0, 525.8, 0, 1)}, 0, []outcomes.Count{{}, {People: 1}}},
-		"an outcome before the exposure":     {[]any{happen(1, 0, 10, 0, 1), expose(1, 0, 11)}, 0, []outcomes.Count{{People: 1}, {}}},
-		"an outcome without an exposure":     {[]any{happen(1, 0, 10, 0, 1)}, 0, []outcomes.Count{{}, {}}},
-		"an outcome that arrives first":      {[]any{happen(1, 0, 12, 0, 1), expose(1, 0, 11)}, 0, []outcomes.Count{{People: 1, Events: 1}, {}}},
-		"two outcomes are one person":        {[]any{expose(1, 0, 0), happen(1, 0, 1, 0, 1), happen(1, 0, 2, 0, 2)}, 0, []outcomes.Count{{People: 1, Events: 1}, {}}},
-		"the first arm stays":                {[]any{expose(1, 0, 1), expose(1, 1, 2), happen(1, 0, 3, 0, 1)}, 0, []outcomes.Count{{People: 1, Events: 1}, {}}},
-		"the first arm, heard of later":      {[]any{expose(1, 1, 2), expose(1, 0, 1)}, 0, []outcomes.Count{{People: 1}, {}}},
-		"two arms in the same moment":        {[]any{expose(1, 1, 1), expose(1, 0, 1)}, 0, []outcomes.Count{{People: 1}, {}}},
-		"the same, the other way round":      {[]any{expose(1, 0, 1), expose(1, 1, 1)}, 0, []outcomes.Count{{People: 1}, {}}},
-		"an event with a corrected time":     {[]any{expose(1, 0, 2), happen(1, 1, 3, million, 1), happen(1, 1, 1, million, 1)}, 1, []outcomes.Count{{People: 1}, {}}},
-		"values of a person are added up":    {[]any{expose(1, 0, 0), happen(1, 1, 1, 2*million, 1), happen(1, 1, 1, 3*million, 2)}, 1, []outcomes.Count{{People: 1, Events: 1, Sum: 5, Squares: 25}, {}}},
-		"an event that is sent again":        {[]any{expose(1, 0, 0), happen(1, 1, 1, 2*million, 1), happen(1, 1, 1, 2*million, 1)}, 1, []outcomes.Count{{People: 1, Events: 1, Sum: 2, Squares: 4}, {}}},
-		"large values keep all their digits": {[]any{expose(1, 0, 0), happen(1, 1, 1, 1_000_000_000*million, 1)}, 1, []outcomes.Count{{People: 1, Events: 1, Sum: 1e9, Squares: 1e18}, {}}},
+		"an outcome within the window": {
+			[]any{expose(1, 1, 0), happen(1, 0, 300, 0, 1)},
+			0,
+			[]outcomes.Count{{}, {People: 1, Events: 1}},
+		},
+		"an outcome after the window":    {[]any{expose(1, 1, 0), happen(1, 0, 300.1, 0, 1)}, 0, []outcomes.Count{{}, {People: 1}}},
+		"one tick after the window":      {[]any{expose(1, 1, 225.7), happen(1, 0, 525.8, 0, 1)}, 0, []outcomes.Count{{}, {People: 1}}},
+		"an outcome before the exposure": {[]any{happen(1, 0, 10, 0, 1), expose(1, 0, 11)}, 0, []outcomes.Count{{People: 1}, {}}},
+		"an outcome without an exposure": {[]any{happen(1, 0, 10, 0, 1)}, 0, []outcomes.Count{{}, {}}},
+		"an outcome that arrives first": {
+			[]any{happen(1, 0, 12, 0, 1), expose(1, 0, 11)},
+			0,
+			[]outcomes.Count{{People: 1, Events: 1}, {}},
+		},
+		"two outcomes are one person": {
+			[]any{expose(1, 0, 0), happen(1, 0, 1, 0, 1), happen(1, 0, 2, 0, 2)},
+			0,
+			[]outcomes.Count{{People: 1, Events: 1}, {}},
+		},
+		"the first arm stays": {
+			[]any{expose(1, 0, 1), expose(1, 1, 2), happen(1, 0, 3, 0, 1)},
+			0,
+			[]outcomes.Count{{People: 1, Events: 1}, {}},
+		},
+		"the first arm, heard of later": {[]any{expose(1, 1, 2), expose(1, 0, 1)}, 0, []outcomes.Count{{People: 1}, {}}},
+		"two arms in the same moment":   {[]any{expose(1, 1, 1), expose(1, 0, 1)}, 0, []outcomes.Count{{People: 1}, {}}},
+		"the same, the other way round": {[]any{expose(1, 0, 1), expose(1, 1, 1)}, 0, []outcomes.Count{{People: 1}, {}}},
+		"an event with a corrected time": {
+			[]any{expose(1, 0, 2), happen(1, 1, 3, million, 1), happen(1, 1, 1, million, 1)},
+			1,
+			[]outcomes.Count{{People: 1}, {}},
+		},
+		"values of a person are added up": {
+			[]any{expose(1, 0, 0), happen(1, 1, 1, 2*million, 1), happen(1, 1, 1, 3*million, 2)},
+			1,
+			[]outcomes.Count{{People: 1, Events: 1, Sum: 5, Squares: 25}, {}},
+		},
+		"an event that is sent again": {
+			[]any{expose(1, 0, 0), happen(1, 1, 1, 2*million, 1), happen(1, 1, 1, 2*million, 1)},
+			1,
+			[]outcomes.Count{{People: 1, Events: 1, Sum: 2, Squares: 4}, {}},
+		},
+		"large values keep all their digits": {
+			[]any{expose(1, 0, 0), happen(1, 1, 1, 1_000_000_000*million, 1)},
+			1,
+			[]outcomes.Count{{People: 1, Events: 1, Sum: 1e9, Squares: 1e18}, {}},
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			a := newAccount(0)
@@ -90,7 +124,8 @@ func addEvent(a *outcomes.Account, event any) outcomes.Effect {
 	return a.RecordOutcome(event.(outcomes.Outcome))
 }
 
-// randomEvents returns random exposures and outcomes over half an hour. Some users are exposed repeatedly, some to two arms, and some never.
+// randomEvents returns random exposures and outcomes over half an hour. Some users are exposed repeatedly, some to two arms, and some
+// never.
 func randomEvents(random *rand.Rand, users, n int) []any {
 	events := make([]any, n)
 	for i := range events {
@@ -99,7 +134,9 @@ func randomEvents(random *rand.Rand, users, n int) []any {
 		if random.IntN(3) == 0 {
 			events[i] = outcomes.Exposure{Person: user, Arm: random.IntN(2), At: when}
 		} else {
-			events[i] = outcomes.Outcome{Person: user, Metric: random.IntN(2), At: when, Value: random.Int64N(2e12) - 1e12, Event: uint32(i)}
+			events[i] = outcomes.Outcome{
+				Person: user, Metric: random.IntN(2), At: when, Value: random.Int64N(2e12) - 1e12, Event: uint32(i),
+			}
 		}
 	}
 	return events
@@ -214,7 +251,8 @@ func TestBlocks_IndependentOfCallTimes(t *testing.T) {
 		now = atSecond(3600)
 		look()
 		for metric := range 2 {
-			require.Equal(t, once.Blocks(metric, outcomes.TimeRange{From: startTime, Until: once.Ready(metric, now)}), got[metric], "seed %d", seed)
+			require.Equal(t, once.Blocks(metric, outcomes.TimeRange{From: startTime, Until: once.Ready(metric, now)}), got[metric],
+				"seed %d", seed)
 		}
 		require.Empty(t, often.Blocks(0, outcomes.TimeRange{From: counted[0], Until: now, Ends: true}), "no user is counted twice")
 	}

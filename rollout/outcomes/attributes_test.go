@@ -26,7 +26,11 @@ func TestSetAttributes_MemoryIsBoundedAndReleased(t *testing.T) {
 }
 
 func TestSetAttributes_SimultaneousExposuresInAnyOrder(t *testing.T) {
-	sent := []Attributes{{HasCovariate: true, Covariate: 5, Breakdown: [3]string{"b"}}, {HasCovariate: true, Covariate: 3}, {Breakdown: [3]string{"a", "c"}}}
+	sent := []Attributes{
+		{HasCovariate: true, Covariate: 5, Breakdown: [3]string{"b"}},
+		{HasCovariate: true, Covariate: 3},
+		{Breakdown: [3]string{"a", "c"}},
+	}
 	for _, order := range [][]int{{0, 1, 2}, {2, 1, 0}, {1, 2, 0}} {
 		a, e := New(Config{Start: attributeStart, Arms: 2}), Exposure{Person: 1, At: attributeStart}
 		a.Expose(e)

@@ -53,7 +53,9 @@ func admitValues(values []string, users iter.Seq2[userState, string]) []string {
 			frequency[value]++
 		}
 	}
-	ranked := slices.SortedFunc(maps.Keys(frequency), func(a, b string) int { return cmp.Or(cmp.Compare(frequency[b], frequency[a]), cmp.Compare(a, b)) })
+	ranked := slices.SortedFunc(maps.Keys(frequency), func(a, b string) int {
+		return cmp.Or(cmp.Compare(frequency[b], frequency[a]), cmp.Compare(a, b))
+	})
 	return append(values, ranked[:min(len(ranked), free)]...)
 }
 

@@ -11,9 +11,13 @@ import (
 )
 
 func TestAccount_ToleranceMovesOnlyTheStartOfTheWindow(t *testing.T) {
-	for offset, want := range map[float64]outcomes.Match{-3.1: outcomes.BeforeExposure, -3: outcomes.InWindow, 300: outcomes.InWindow, 300.15: outcomes.AfterWindow} {
+	for offset, want := range map[float64]outcomes.Match{
+		-3.1: outcomes.BeforeExposure, -3: outcomes.InWindow, 300: outcomes.InWindow, 300.15: outcomes.AfterWindow,
+	} {
 		for _, outcomeFirst := range []bool{false, true} {
-			a := outcomes.New(outcomes.Config{Start: startTime, Arms: 2, Metrics: []outcomes.Metric{purchaseMetric}, Tolerance: 3 * time.Second})
+			a := outcomes.New(outcomes.Config{
+				Start: startTime, Arms: 2, Metrics: []outcomes.Metric{purchaseMetric}, Tolerance: 3 * time.Second,
+			})
 			o := outcomes.Outcome{Person: 1, At: atSecond(60 + offset)}
 			if outcomeFirst {
 				a.RecordOutcome(o)
@@ -31,7 +35,9 @@ func TestAccount_ToleranceMovesOnlyTheStartOfTheWindow(t *testing.T) {
 
 func TestAccount_ExposedAgreesWithTheBlocks(t *testing.T) {
 	for _, capacity := range []int{0, 1000} {
-		a := outcomes.New(outcomes.Config{Start: startTime, Arms: 2, Metrics: []outcomes.Metric{purchaseMetric, revenueMetric}, Room: capacity, TrackArms: true})
+		a := outcomes.New(outcomes.Config{
+			Start: startTime, Arms: 2, Metrics: []outcomes.Metric{purchaseMetric, revenueMetric}, Room: capacity, TrackArms: true,
+		})
 		arms := map[uint64]int{} // bit set
 		for _, event := range randomEvents(rand.New(rand.NewPCG(1, 4)), 2000, 9000) {
 			addEvent(a, event)

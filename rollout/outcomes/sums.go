@@ -130,7 +130,13 @@ func (s *sums) merge(other *sums) {
 }
 
 func (s *sums) count() Count {
-	c := Count{People: s.users, Events: s.events, Sum: fraction(&s.sum, fixedPointScale), Squares: fraction(&s.squares, fixedPointScale*fixedPointScale), Capped: s.capped}
+	c := Count{
+		People:  s.users,
+		Events:  s.events,
+		Sum:     fraction(&s.sum, fixedPointScale),
+		Squares: fraction(&s.squares, fixedPointScale*fixedPointScale),
+		Capped:  s.capped,
+	}
 	if s.moments == nil {
 		return c
 	}

@@ -33,7 +33,9 @@ func growthQuery(label, series, all string, span time.Duration) string {
 	return fmt.Sprintf("sum by (%s) (%s - %s >= 0 or %s) and on () %s", label, now, before(series), now, before(all))
 }
 
-func (s *Source) byVariant(ctx context.Context, c outcome.Counters, counter outcome.Counter, from, until time.Time) (map[string]int64, error) {
+func (s *Source) byVariant(
+	ctx context.Context, c outcome.Counters, counter outcome.Counter, from, until time.Time,
+) (map[string]int64, error) {
 	label, series, _ := counter.Parts() // the syntax was validated when the metric was stored
 	_, all, _ := c.Total.Parts()
 	value, warnings, _, err := s.instantQuery(ctx, c.Endpoint(), growthQuery(label, series, all, until.Sub(from)), until)

@@ -46,11 +46,13 @@ func TestRealPrometheus_IncreaseCountsEveryRequestOnce(t *testing.T) {
 		}
 	}
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "samples"), []byte(samples.String()+"# EOF\n"), 0o600))
-	output, err := exec.Command(promtool, "tsdb", "create-blocks-from", "openmetrics", filepath.Join(dir, "samples"), filepath.Join(dir, "data")).CombinedOutput()
+	output, err := exec.Command(promtool, "tsdb", "create-blocks-from", "openmetrics", filepath.Join(dir, "samples"),
+		filepath.Join(dir, "data")).CombinedOutput()
 	require.NoError(t, err, "%s", output)
 	source := prometheus.New(http.DefaultTransport)
 	c := model.Counters{Address: startPrometheus(t, binary, dir, ""), Events: `sum(bad{pod=~"a{1}|\\)"}) by (v)`, Total: "sum by (v) (all)"}
-	require.Eventually(t, func() bool { _, _, err := source.Increase(t.Context(), c, minute(0), minute(1)); return err == nil }, time.Minute, 100*time.Millisecond)
+	require.Eventually(t, func() bool { _, _, err := source.Increase(t.Context(), c, minute(0), minute(1)); return err == nil },
+		time.Minute, 100*time.Millisecond)
 
 	for _, step := range []int{1, 2} {
 		bad, all := int64(0), map[string]int64{}
@@ -65,7 +67,9 @@ func TestRealPrometheus_IncreaseCountsEveryRequestOnce(t *testing.T) {
 		require.Equal(t, map[string]int64{"steady": 38, "restarts": 50, "replaced": 33, "unscraped": 40}, all)
 		require.EqualValues(t, 2, bad, "the first error makes its series")
 	}
-	for series, want := range map[model.Counter]string{"seconds": "grew by 0.25", "nothing": "grew by NaN", "negative": "grew by -1", "bad{v=}": "parse error"} {
+	for series, want := range map[model.Counter]string{
+		"seconds": "grew by 0.25", "nothing": "grew by NaN", "negative": "grew by -1", "bad{v=}": "parse error",
+	} {
 		c.Events = "sum by (v) (" + series + ")"
 		_, _, err := source.Increase(t.Context(), c, minute(0), minute(1))
 		require.ErrorContains(t, err, want)

@@ -67,7 +67,9 @@ func (s *Source) Query(ctx context.Context, q rollout.Query) (rollout.Response, 
 }
 
 // instantQuery sends one instant query. The warnings indicate missing data, and the infos do not.
-func (s *Source) instantQuery(ctx context.Context, address, query string, at time.Time) (value model.Value, warnings, infos []string, err error) {
+func (s *Source) instantQuery(
+	ctx context.Context, address, query string, at time.Time,
+) (value model.Value, warnings, infos []string, err error) {
 	client, err := api.NewClient(api.Config{Address: address, RoundTripper: s.next})
 	if err != nil {
 		return nil, nil, nil, fmt.Errorf("prometheus %s: %w", address, err)

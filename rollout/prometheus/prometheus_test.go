@@ -40,12 +40,15 @@ func TestQuery_ConvertsResults(t *testing.T) {
 		body string
 		want any
 	}{
-		"a vector":        {fmt.Sprintf(vectorResponseFormat, `{"metric":{},"value":[1,"0.25"]},{"metric":{"a":"b"},"value":[1,"3"]}`), []float64{0.25, 3}},
+		"a vector": {
+			fmt.Sprintf(vectorResponseFormat, `{"metric":{},"value":[1,"0.25"]},{"metric":{"a":"b"},"value":[1,"3"]}`), []float64{0.25, 3},
+		},
 		"an empty vector": {fmt.Sprintf(vectorResponseFormat, ""), []float64{}},
 		"a scalar":        {`{"status":"success","data":{"resultType":"scalar","result":[1,"7"]}}`, 7.0},
 	} {
 		t.Run(name, func(t *testing.T) {
-			got, err := prometheus.New(http.DefaultTransport).Query(t.Context(), rollout.Query{Address: startFakePrometheus(t, 200, c.body), Text: "q"})
+			got, err := prometheus.New(http.DefaultTransport).Query(t.Context(),
+				rollout.Query{Address: startFakePrometheus(t, 200, c.body), Text: "q"})
 			require.NoError(t, err)
 			require.Equal(t, c.want, got.Value)
 			require.NotEmpty(t, got.Raw)
@@ -59,19 +62,25 @@ const histogramSample = `{"metric":{"a":"b"},"histogram":[0,{"count":"100","sum"
 func TestQuery_KeepsWarningsAndInfos(t *testing.T) {
 	const response = `{"status":"success","data":{"resultType":"vector","result":[{"metric":{},"value":[1,"0.25"]}]}%s}`
 	for name, c := range map[string]struct{ more, partial, note string }{
-		"nothing":          {"", "", ""},
-		"Thanos":           {`,"warnings":["No StoreAPIs matched: eu-west"]`, "eu-west", ""},
-		"VictoriaMetrics":  {`,"isPartial":true`, "some storage nodes", ""},
-		"a whole one":      {`,"isPartial":false`, "", ""},
-		"info as warning":  {`,"warnings":["PromQL info: metric might not be a counter","3 more info annotations omitted"]`, "", "might not be a counter"},
+		"nothing":         {"", "", ""},
+		"Thanos":          {`,"warnings":["No StoreAPIs matched: eu-west"]`, "eu-west", ""},
+		"VictoriaMetrics": {`,"isPartial":true`, "some storage nodes", ""},
+		"a whole one":     {`,"isPartial":false`, "", ""},
+		"info as warning": {`,"warnings":["PromQL info: metric might not be a counter","3 more info annotations omitted"]`,
+			"", "might not be a counter"},
 		"harmless warning": {`,"warnings":["PromQL warning: this native histogram metric is not a counter: \"x\""]`, "", "not a counter"},
-		"dropped series":   {`,"warnings":["PromQL warning: encountered a mix of histograms and floats for metric name \"x\""]`, "a mix of", ""},
-		"unknown omitted":  {`,"warnings":["2 more annotations omitted"]`, "2 more", ""},
-		"info and outage":  {`,"warnings":["PromQL info: metric might not be a counter","No StoreAPIs matched"]`, "No StoreAPIs", "might not be a counter"},
-		"a hint":           {`,"infos":["PromQL info: metric might not be a counter"]`, "", "might not be a counter"},
+		"dropped series": {
+			`,"warnings":["PromQL warning: encountered a mix of histograms and floats for metric name \"x\""]`, "a mix of", "",
+		},
+		"unknown omitted": {`,"warnings":["2 more annotations omitted"]`, "2 more", ""},
+		"info and outage": {`,"warnings":["PromQL info: metric might not be a counter","No StoreAPIs matched"]`,
+			"No StoreAPIs", "might not be a counter"},
+		"a hint": {`,"infos":["PromQL info: metric might not be a counter"]`, "", "might not be a counter"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			got, err := prometheus.New(http.DefaultTransport).Query(t.Context(), rollout.Query{Address: startFakePrometheus(t, 200, fmt.Sprintf(response, c.more)), Text: "q"})
+			got, err := prometheus.New(http.DefaultTransport).Query(t.Context(), rollout.Query{
+				Address: startFakePrometheus(t, 200, fmt.Sprintf(response, c.more)), Text: "q",
+			})
 			require.NoError(t, err)
 			require.Equal(t, []float64{0.25}, got.Value)
 			require.Contains(t, got.Partial, c.partial)
@@ -125,7 +134,9 @@ func TestQuery_InvalidResponseIsError(t *testing.T) {
 func TestIncrease_AcceptsOnlyHarmlessWarnings(t *testing.T) {
 	for warning, complete := range map[string]bool{"PromQL info: metric might not be a counter": true, "No StoreAPIs matched": false} {
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-			fmt.Fprintf(w, `{"status":"success","warnings":[%q],"data":{"resultType":"vector","result":[{"metric":{"v":"on"},"value":[1,"7"]}]}}`, warning)
+			fmt.Fprintf(w,
+				`{"status":"success","warnings":[%q],"data":{"resultType":"vector","result":[{"metric":{"v":"on"},"value":[1,"7"]}]}}`,
+				warning)
 		}))
 		defer server.Close()
 		counters := model.Counters{Address: server.URL, Events: "sum by (v) (bad)", Total: "sum by (v) (all)"}

@@ -43,7 +43,8 @@ func TestRealPrometheus_SelectsOneCohort(t *testing.T) {
 	address := startPrometheus(t, binary, t.TempDir(), app.Listener.Addr().String())
 	source := prometheus.New(http.DefaultTransport)
 	ratio := func(selector string) (float64, bool) {
-		text := fmt.Sprintf(`sum(increase(http_requests_total{%scode=~"5.."}[10s])) / sum(increase(http_requests_total{%s}[10s]))`, selector+",", selector)
+		text := fmt.Sprintf(`sum(increase(http_requests_total{%scode=~"5.."}[10s])) / sum(increase(http_requests_total{%s}[10s]))`,
+			selector+",", selector)
 		got, err := source.Query(t.Context(), rollout.Query{Address: address, Text: text})
 		if err != nil {
 			return 0, false
@@ -85,15 +86,17 @@ func TestRealPrometheus_BudgetWithLabelledErrors(t *testing.T) {
 	sources := rollout.Sources{Prometheus: prometheus.New(http.DefaultTransport)}
 	const bad, total = `(rate(requests_total{code=~"5.."}[{{window}}]))`, `(rate(requests_total[{{window}}]))`
 	for name, c := range map[string]struct{ bad, total, spent string }{
-		"sums":                  {"sum" + bad, "sum" + total, "250.0%"},
-		"labelled errors":       {"sum by (pod) " + bad, "sum" + total, "250.0%"},
-		"labels on both":        {"sum by (pod) " + bad, "sum by (pod) " + total, "250.0%"},
-		"no errors, labelled":   {"sum by (pod) " + strings.Replace(bad, "5..", "6..", 1), "sum by (pod) " + total, "0.0%"},
-		"comments":              {"sum" + bad + " # of all pods", "sum" + total + " # likewise", "250.0%"},
-		"a share and a number":  {"sum" + bad + " / sum" + total, "1", "250.0%"},
-		"errors as a scalar":    {"scalar(sum" + bad + ")", "sum" + total, "250.0%"},
-		"a share and a scalar":  {"sum" + bad, "scalar(sum" + total + ")", "250.0%"},
-		"errors of one service": {`requests_total{pod="a",code="500"} * 0 + 5 + 0 * count_over_time(requests_total[{{window}}])`, "100 / 2", "100.0%"},
+		"sums":                 {"sum" + bad, "sum" + total, "250.0%"},
+		"labelled errors":      {"sum by (pod) " + bad, "sum" + total, "250.0%"},
+		"labels on both":       {"sum by (pod) " + bad, "sum by (pod) " + total, "250.0%"},
+		"no errors, labelled":  {"sum by (pod) " + strings.Replace(bad, "5..", "6..", 1), "sum by (pod) " + total, "0.0%"},
+		"comments":             {"sum" + bad + " # of all pods", "sum" + total + " # likewise", "250.0%"},
+		"a share and a number": {"sum" + bad + " / sum" + total, "1", "250.0%"},
+		"errors as a scalar":   {"scalar(sum" + bad + ")", "sum" + total, "250.0%"},
+		"a share and a scalar": {"sum" + bad, "scalar(sum" + total + ")", "250.0%"},
+		"errors of one service": {
+			`requests_total{pod="a",code="500"} * 0 + 5 + 0 * count_over_time(requests_total[{{window}}])`, "100 / 2", "100.0%",
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			budget := &model.Budget{Objective: 0.9, Address: address, Bad: c.bad, Total: c.total}
@@ -124,12 +127,18 @@ func TestRealPrometheus_RetentionShorterThanBudgetPeriod(t *testing.T) {
 	}
 	samples.WriteString("# EOF\n")
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "samples"), []byte(samples.String()), 0o600))
-	output, err := exec.Command(promtool, "tsdb", "create-blocks-from", "openmetrics", filepath.Join(dir, "samples"), filepath.Join(dir, "data")).CombinedOutput()
+	output, err := exec.Command(promtool, "tsdb", "create-blocks-from", "openmetrics", filepath.Join(dir, "samples"),
+		filepath.Join(dir, "data")).CombinedOutput()
 	require.NoError(t, err, "%s", output)
 	address := startPrometheus(t, binary, dir, "")
 	sources := rollout.Sources{Prometheus: prometheus.New(http.DefaultTransport)}
-	for period, words := range map[model.Duration]string{96 * 3_600_000: `of 4 days for 99% spent, counted over about (1.9|2|2.1) days:`, 45 * 3_600_000: "of 1.9 days for 99% spent; burn"} {
-		budget := &model.Budget{Objective: 0.99, Period: period, Address: address, Bad: "0 * rate(requests_total[{{window}}])", Total: "rate(requests_total[{{window}}])"}
+	for period, words := range map[model.Duration]string{
+		96 * 3_600_000: `of 4 days for 99% spent, counted over about (1.9|2|2.1) days:`, 45 * 3_600_000: "of 1.9 days for 99% spent; burn",
+	} {
+		budget := &model.Budget{
+			Objective: 0.99, Period: period, Address: address, Bad: "0 * rate(requests_total[{{window}}])",
+			Total: "rate(requests_total[{{window}}])",
+		}
 		require.EventuallyWithT(t, func(t *assert.CollectT) {
 			burn := sources.MeasureBudget(context.Background(), "production", budget)
 			assert.Empty(t, burn.Failing)
@@ -149,7 +158,8 @@ func startPrometheus(t *testing.T, binary, dir, target string) string {
 	free, err := freeport.Addresses(1)
 	require.NoError(t, err)
 	address := free[0]
-	command := exec.Command(binary, "--config.file="+config, "--storage.tsdb.path="+filepath.Join(dir, "data"), "--web.listen-address="+address, "--log.level=error")
+	command := exec.Command(binary, "--config.file="+config, "--storage.tsdb.path="+filepath.Join(dir, "data"),
+		"--web.listen-address="+address, "--log.level=error")
 	require.NoError(t, command.Start())
 	t.Cleanup(func() {
 		require.NoError(t, command.Process.Kill())

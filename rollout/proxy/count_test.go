@@ -37,10 +37,13 @@ func TestWindow_ReportsMissingRequests(t *testing.T) {
 		canary  func(second uint64) Count
 		problem string
 	}{
-		"healthy":            {model.All / 2, 100, func(s uint64) Count { return Count{Requests: 100 * s, Pending: min(s, 1) * 15} }, ""},
-		"steady backlog":     {model.All / 2, 100, func(s uint64) Count { return Count{Requests: 100 * s, Pending: 500} }, ""},
-		"every tenth hangs":  {model.All / 2, 100, func(s uint64) Count { return Count{Requests: 90 * s, Pending: 10 * s} }, "the backlog of v2 grew by 100 requests"},
-		"dies at 50 %":       {model.All / 2, 100, func(s uint64) Count { return Count{Requests: 100 * min(s, 9)} }, "no requests reach v2"},
+		"healthy":        {model.All / 2, 100, func(s uint64) Count { return Count{Requests: 100 * s, Pending: min(s, 1) * 15} }, ""},
+		"steady backlog": {model.All / 2, 100, func(s uint64) Count { return Count{Requests: 100 * s, Pending: 500} }, ""},
+		"every tenth hangs": {model.All / 2, 100, func(s uint64) Count { return Count{Requests: 90 * s, Pending: 10 * s} },
+			"the backlog of v2 grew by 100 requests"},
+		"dies at 50 %": {model.All / 2, 100, func(s uint64) Count {
+			return Count{Requests: 100 * min(s, 9)}
+		}, "no requests reach v2"},
 		"dies at 100 %":      {model.All, 0, func(s uint64) Count { return Count{Requests: 100 * min(s, 7)} }, "no requests reach v2"},
 		"late load report":   {model.All, 0, func(s uint64) Count { return Count{Requests: 100 * min(s, 9)} }, ""},
 		"gap in low traffic": {model.All / 2, 1, func(s uint64) Count { return Count{Requests: min(s, 5)} }, ""},

@@ -109,7 +109,8 @@ func (e *exchanger) warnUnknownRoutes(routes []Route) {
 	for _, p := range e.Proxies {
 		for _, key := range p.Routes {
 			if !slices.ContainsFunc(routes, func(r Route) bool { return r.Key == key }) {
-				e.Logger.Warn("the --proxies-file names a route that does not exist; create it, or correct the file", "proxy", p.Name, "route", key)
+				e.Logger.Warn("the --proxies-file names a route that does not exist; create it, or correct the file",
+					"proxy", p.Name, "route", key)
 			}
 		}
 	}

@@ -68,7 +68,8 @@ func (h haproxy) readMap(ctx context.Context) (map[string]string, error) {
 		return nil, err
 	}
 	if strings.Contains(response, "Unknown map") {
-		return nil, fmt.Errorf("HAProxy has not loaded the script; write `lua-load-per-thread %s` under global in haproxy.cfg", filepath.Join(h.folder, "hoist.lua"))
+		return nil, fmt.Errorf("HAProxy has not loaded the script; write `lua-load-per-thread %s` under global in haproxy.cfg",
+			filepath.Join(h.folder, "hoist.lua"))
 	}
 	lines := map[string]string{}
 	for line := range strings.Lines(response) {

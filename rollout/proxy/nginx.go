@@ -63,7 +63,8 @@ func (n nginx) Read(ctx context.Context) (map[string]State, error) {
 	states := statesOf(lines, model.KeepsUsers)
 	for route, state := range states {
 		if loaded[route] != lines[route] {
-			state.Shares, state.Problem = nil, cmp.Or(problem, fmt.Errorf("nginx reads another folder; let it include %s, and reload it", n.include))
+			state.Shares, state.Problem =
+				nil, cmp.Or(problem, fmt.Errorf("nginx reads another folder; let it include %s, and reload it", n.include))
 			states[route] = state
 		}
 	}

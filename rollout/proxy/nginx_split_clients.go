@@ -82,7 +82,8 @@ func (c *splitClients) Write(ctx context.Context, split *Split) error {
 	reload.WaitDelay = time.Second
 	if output, err := reload.CombinedOutput(); err != nil {
 		c.lines = before
-		return errors.Join(fmt.Errorf("the reload failed: %w: %s", err, logStamp.ReplaceAll(output, nil)), writeProxyFile(c.include, c.config()))
+		return errors.Join(fmt.Errorf("the reload failed: %w: %s", err, logStamp.ReplaceAll(output, nil)),
+			writeProxyFile(c.include, c.config()))
 	}
 	return c.awaitReload(ctx, split)
 }

@@ -25,7 +25,9 @@ func newNginxStatus(s Settings) (nginxStatus, error) {
 		return nginxStatus{}, fmt.Errorf("invalid status %q: expected a free port on loopback, such as 127.0.0.1:8009", s.Status)
 	}
 	// A keep-alive connection would stay with a worker from before a reload.
-	return nginxStatus{s.Status, filepath.Join(s.Folder, "hoist.conf"), &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}}, nil
+	return nginxStatus{
+		s.Status, filepath.Join(s.Folder, "hoist.conf"), &http.Client{Transport: &http.Transport{DisableKeepAlives: true}},
+	}, nil
 }
 
 // loadedSplits returns the text form of each loaded split, by route.

@@ -104,7 +104,9 @@ func (r *reconciler) apply(ctx context.Context, want *Split, had State) (State, 
 		}
 		return had, nil
 	case foreign && again: // a new split is still written, because it may be a kill
-		return had, fmt.Errorf("another hoist, of epoch %s, writes to it too; remove the proxy from the --proxies-file of one of them, and restart both edges", old.Epoch)
+		return had, fmt.Errorf(
+			"another hoist, of epoch %s, writes to it too; remove the proxy from the --proxies-file of one of them, and restart both edges",
+			old.Epoch)
 	case foreign && !r.Current():
 		return had, errors.New("its split is from another cluster or restore; it stays until this edge reaches a server")
 	case foreign:
@@ -112,7 +114,8 @@ func (r *reconciler) apply(ctx context.Context, want *Split, had State) (State, 
 	case old != nil && old.Revision > want.Revision && r.abandoned(old, want.Route):
 		next.incident = fmt.Sprintf("replaced a split of revision %d, from before the cluster's disks were rolled back", old.Revision)
 	case old != nil && old.Revision > want.Revision:
-		return had, fmt.Errorf("it has the split of revision %d already, and this edge knows revision %d so far", old.Revision, want.Revision)
+		return had, fmt.Errorf("it has the split of revision %d already, and this edge knows revision %d so far",
+			old.Revision, want.Revision)
 	case had.Editor != "":
 		next.incident = fmt.Sprintf("corrected: %s had set %s", had.Editor, sharesText(had.Shares))
 	case again:
@@ -123,7 +126,8 @@ func (r *reconciler) apply(ctx context.Context, want *Split, had State) (State, 
 		return had, err
 	}
 	if r.seen[want.Route] = next; next.incident != "" {
-		r.Logger.Warn("a proxy had a different split, which was replaced", "proxy", r.proxy.Name, "route", want.Route, "what", next.incident)
+		r.Logger.Warn("a proxy had a different split, which was replaced", "proxy", r.proxy.Name,
+			"route", want.Route, "what", next.incident)
 	}
 	return has, nil
 }
@@ -154,7 +158,8 @@ func (r *reconciler) write(ctx context.Context, want *Split) (State, error) {
 	if !states[want.Route].is(want) {
 		return State{}, errors.New("the proxy accepted the split but reports a different one; check what else configures it")
 	}
-	r.Logger.Info("proxy changed", "proxy", r.proxy.Name, "route", want.Route, "revision", want.Revision, "split", sharesText(want.Shares()), "took", time.Since(began))
+	r.Logger.Info("proxy changed", "proxy", r.proxy.Name, "route", want.Route, "revision", want.Revision,
+		"split", sharesText(want.Shares()), "took", time.Since(began))
 	return states[want.Route], nil
 }
 

@@ -43,7 +43,11 @@ func (o *memoryOutput) Write(_ context.Context, split *Split) error {
 // snapshotServing returns a snapshot in which all users get one variant of the flag checkout.
 func snapshotServing(t *testing.T, epoch string, revision uint64, variant string) *evaluator.Snapshot {
 	t.Helper()
-	flag, err := evaluator.DecodeFlag([]byte(`{"key":"checkout","type":"string","enabled":true,"variants":[{"key":"stable","value":"s"},{"key":"canary","value":"c"}],"default":{"variant":"` + variant + `"}}`))
+	flag, err := evaluator.DecodeFlag(
+		[]byte(
+			`{"key":"checkout","type":"string","enabled":true,"variants":[{"key":"stable","value":"s"},{"key":"canary","value":"c"}],"default":{"variant":"` +
+				variant + `"}}`,
+		))
 	require.NoError(t, err)
 	compiled, err := evaluator.Compile(flag)
 	require.NoError(t, err)
@@ -69,13 +73,28 @@ func TestReconciler_WritesOnlyNewerSplits(t *testing.T) {
 	}{
 		{name: "nothing there", serves: snapshotServing(t, "one", 7, "stable"), then: "7|one|cookie:uid||v1|0,v1"},
 		{name: "older there", there: old, serves: snapshotServing(t, "one", 7, "stable"), then: "7|one|cookie:uid||v1|0,v1"},
-		{name: "newer there", there: old, serves: snapshotServing(t, "one", 4, "stable"), then: old, problem: "it has the split of revision 5 already, and this edge knows revision 4 so far"},
-		{name: "disks rolled back", there: old, serves: snapshotAfterReset(snapshotServing(t, "one", 4, "stable")), then: "4|one|cookie:uid||v1|0,v1"},
+		{
+			name: "newer there", there: old, serves: snapshotServing(t, "one", 4, "stable"), then: old,
+			problem: "it has the split of revision 5 already, and this edge knows revision 4 so far",
+		},
+		{
+			name: "disks rolled back", there: old, serves: snapshotAfterReset(snapshotServing(t, "one", 4, "stable")),
+			then: "4|one|cookie:uid||v1|0,v1",
+		},
 		{name: "restored", there: old, serves: snapshotServing(t, "two", 3, "stable"), then: "3|two|cookie:uid||v1|0,v1"},
-		{name: "another epoch, from a file", there: old, serves: snapshotServing(t, "two", 3, "stable"), stale: true, then: old, problem: "its split is from another cluster or restore; it stays until this edge reaches a server"},
+		{
+			name: "another epoch, from a file", there: old, serves: snapshotServing(t, "two", 3, "stable"), stale: true, then: old,
+			problem: "its split is from another cluster or restore; it stays until this edge reaches a server",
+		},
 		{name: "garbage there", there: "x", serves: snapshotServing(t, "one", 7, "stable"), then: "7|one|cookie:uid||v1|0,v1"},
-		{name: "a flag that is gone", there: old, serves: evaluator.EmptySnapshot("one"), then: old, problem: `flag "checkout" is missing, so the last split stays`},
-		{name: "a proxy that rejects the split", there: old, serves: snapshotServing(t, "one", 7, "stable"), broken: errors.New("no backend v1"), then: old, problem: "no backend v1"},
+		{
+			name: "a flag that is gone", there: old, serves: evaluator.EmptySnapshot("one"), then: old,
+			problem: `flag "checkout" is missing, so the last split stays`,
+		},
+		{
+			name: "a proxy that rejects the split", there: old, serves: snapshotServing(t, "one", 7, "stable"),
+			broken: errors.New("no backend v1"), then: old, problem: "no backend v1",
+		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -85,15 +104,20 @@ func TestReconciler_WritesOnlyNewerSplits(t *testing.T) {
 				at.lines["shop"] = c.there
 			}
 			var got fsm.RouteReport
-			k := &Reconciler{Proxies: []Proxy{{Name: "web-1", output: at}}, Live: evaluator.NewLive(c.serves), Current: func() bool { return !c.stale }, Logger: slog.New(slog.DiscardHandler),
+			k := &Reconciler{
+				Proxies: []Proxy{{Name: "web-1", output: at}}, Live: evaluator.NewLive(c.serves),
+				Current: func() bool { return !c.stale }, Logger: slog.New(slog.DiscardHandler),
 				Exchange: func(_ context.Context, reports []fsm.RouteReport) ([]Route, error) {
 					for _, r := range reports {
 						got = r
 						cancel()
 					}
 					return []Route{{Route: &model.Route{RoutePlan: model.RoutePlan{Key: "shop", Flag: "checkout", User: "cookie:uid",
-						Targets: []model.RouteTarget{{Variant: "stable", Target: "v1"}, {Variant: "canary", Target: "v2"}}}, Revision: 2}}}, nil
-				}}
+							Targets: []model.RouteTarget{{Variant: "stable", Target: "v1"}, {Variant: "canary", Target: "v2"}}},
+							Revision: 2}}},
+						nil
+				},
+			}
 			k.Run(ctx)
 			require.Equal(t, "shop", got.Route, "it was reported")
 			require.Equal(t, c.problem, got.Problem)
@@ -119,7 +143,9 @@ func (r *reconciler) reconcileSplit(t *testing.T, want *Split) model.RouteOutput
 	states, err := r.read(t.Context())
 	require.NoError(t, err)
 	state, err := r.apply(t.Context(), want, states["shop"])
-	return r.buildStatus(t.Context(), desiredRoute{Route: Route{Route: &model.Route{RoutePlan: model.RoutePlan{Key: "shop"}}}, split: want}, state, err)
+	return r.buildStatus(t.Context(), desiredRoute{
+		Route: Route{Route: &model.Route{RoutePlan: model.RoutePlan{Key: "shop"}}}, split: want,
+	}, state, err)
 }
 
 // Two clusters that manage one proxy must not overwrite each other in a loop. Each writes only a new split, and both report the conflict.
@@ -174,7 +200,8 @@ func TestParse_ReportsInvalidSettings(t *testing.T) {
 	}
 	f, err := Parse([]byte("web-1: {kind: file, folder: x, environment: stagging}"), Builtin())
 	require.NoError(t, err)
-	require.EqualError(t, f.Follows([]string{"dev", "staging"}), `proxy web-1: the edge does not follow environment "stagging"; it follows dev, staging`)
+	require.EqualError(t, f.Follows([]string{"dev", "staging"}),
+		`proxy web-1: the edge does not follow environment "stagging"; it follows dev, staging`)
 	require.NoError(t, f.Follows([]string{"stagging"}))
 }
 
@@ -186,7 +213,9 @@ func TestReconciler_SanitizesProxyMessages(t *testing.T) {
 }
 
 func TestFile_SelectsProxiesOfEnvironment(t *testing.T) {
-	f, err := Parse([]byte("{a: {kind: file, folder: a}, b: {kind: file, folder: b, environment: dev}, c: {kind: file, folder: c, environment: qa}}"), Builtin())
+	f, err := Parse(
+		[]byte("{a: {kind: file, folder: a}, b: {kind: file, folder: b, environment: dev}, c: {kind: file, folder: c, environment: qa}}"),
+		Builtin())
 	require.NoError(t, err)
 	names := func(environment string, first bool) (list []string) {
 		for _, p := range f.Of(environment, first) {

@@ -34,15 +34,19 @@ type Settings struct {
 
 	Socket string `yaml:"socket" hint:"name the one of 'stats socket' in haproxy.cfg"` // HAProxy's runtime socket, with level admin
 
-	Reload []string `yaml:"reload" hint:"give the command, such as [nginx, -s, reload]"`        // command that reloads nginx; run without a shell
-	Status string   `yaml:"status" hint:"give a free port on loopback, such as 127.0.0.1:8009"` // address at which nginx reports its loaded splits
+	// command that reloads nginx; run without a shell
+	Reload []string `yaml:"reload" hint:"give the command, such as [nginx, -s, reload]"`
+	// address at which nginx reports its loaded splits
+	Status string `yaml:"status" hint:"give a free port on loopback, such as 127.0.0.1:8009"`
 
 	URL        string `yaml:"url" hint:"give the address of the receiver"` // URL of the webhook receiver
 	SecretFile string `yaml:"secret_file"`                                 // file with the signing secret
 	SecretEnv  string `yaml:"secret_env"`                                  // environment variable with the signing secret
 
-	Listen  string              `yaml:"listen" hint:"give the address for xDS clients, such as 127.0.0.1:18000"` // address of the xDS server
-	Targets map[string][]string `yaml:"targets" hint:"give each its addresses, such as shop-v1: [10.0.0.1:80]"`  // a target without addresses is a cluster in Envoy's own configuration
+	// address of the xDS server
+	Listen string `yaml:"listen" hint:"give the address for xDS clients, such as 127.0.0.1:18000"`
+	// a target without addresses is a cluster in Envoy's own configuration
+	Targets map[string][]string `yaml:"targets" hint:"give each its addresses, such as shop-v1: [10.0.0.1:80]"`
 
 	Listeners       map[string]string `yaml:"listeners"`          // by route: the address on which Envoy listens
 	TLSCertFile     string            `yaml:"tls_cert_file"`      // certificate of the xDS server
@@ -69,7 +73,8 @@ func Parse(document []byte, kinds map[string]Kind) (*File, error) {
 	for _, name := range slices.Sorted(maps.Keys(settings)) {
 		p := Proxy{Name: name, Settings: settings[name], kind: kinds[settings[name].Kind]}
 		if p.kind.Open == nil {
-			return nil, fmt.Errorf("proxy %s: invalid kind %q: expected one of %s", name, p.Kind, strings.Join(slices.Sorted(maps.Keys(kinds)), ", "))
+			return nil, fmt.Errorf("proxy %s: invalid kind %q: expected one of %s", name, p.Kind,
+				strings.Join(slices.Sorted(maps.Keys(kinds)), ", "))
 		}
 		if err := p.check(); err != nil {
 			return nil, fmt.Errorf("proxy %s: %w", name, err)
@@ -146,7 +151,8 @@ func (f *File) Close() (err error) {
 func (f *File) Follows(environments []string) error {
 	for _, p := range *f {
 		if p.Environment != "" && !slices.Contains(environments, p.Environment) {
-			return fmt.Errorf("proxy %s: the edge does not follow environment %q; it follows %s", p.Name, p.Environment, strings.Join(environments, ", "))
+			return fmt.Errorf("proxy %s: the edge does not follow environment %q; it follows %s",
+				p.Name, p.Environment, strings.Join(environments, ", "))
 		}
 	}
 	return nil

@@ -90,7 +90,8 @@ func (s *Split) Line() string {
 	for _, m := range s.Matches {
 		matches = append(matches, m.On, m.Value, m.Target)
 	}
-	line := fmt.Sprintf("%d|%s|%s|%x|%s|%s|%s", s.Revision, s.Epoch, s.User, s.Salt, s.Nobody, strings.Join(pieces, ","), strings.Join(matches, ","))
+	line := fmt.Sprintf("%d|%s|%s|%x|%s|%s|%s", s.Revision, s.Epoch, s.User, s.Salt, s.Nobody,
+		strings.Join(pieces, ","), strings.Join(matches, ","))
 	return strings.TrimSuffix(line, "|")
 }
 
@@ -111,7 +112,12 @@ func ParseLine(route, line string) (*Split, error) {
 	if errRevision != nil || errSalt != nil || len(pieces)%2 != 0 || len(matches)%3 != 0 {
 		return nil, errNoSplit
 	}
-	s := &Split{Route: route, Epoch: parts[1], Revision: revision, RouteSplit: model.RouteSplit{User: parts[2], Salt: string(salt), Nobody: parts[4]}}
+	s := &Split{
+		Route:      route,
+		Epoch:      parts[1],
+		Revision:   revision,
+		RouteSplit: model.RouteSplit{User: parts[2], Salt: string(salt), Nobody: parts[4]},
+	}
 	for piece := range slices.Chunk(pieces, 2) {
 		from, err := strconv.ParseUint(piece[0], 10, 32)
 		if err != nil {
@@ -135,5 +141,7 @@ func (s *Split) valid() bool {
 			return false
 		}
 	}
-	return len(s.Pieces) > 0 && s.Pieces[0].From == 0 && !slices.ContainsFunc(s.Used(), func(target string) bool { return !model.ValidKey(target) })
+	return len(s.Pieces) > 0 && s.Pieces[0].From == 0 && !slices.ContainsFunc(s.Used(), func(target string) bool {
+		return !model.ValidKey(target)
+	})
 }

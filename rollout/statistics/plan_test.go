@@ -56,7 +56,8 @@ func TestSimulate_MatchesReferenceErrorRates(t *testing.T) {
 				z = near(c.z, design.Peeking(*simulationRuns, func(e statistics.Effect) bool { return e.Estimate > 1.645*e.Error }))
 				interval = near(c.interval, design.Peeking(*simulationRuns, func(e statistics.Effect) bool { return e.Low > 0 }))
 			}
-			t.Logf("| %s | %d:%d | %s | %s | %s | %s |", c.name, c.block.Control.People, c.block.Treatment.People, near(c.proven, got.Proven), looks, z, interval)
+			t.Logf("| %s | %d:%d | %s | %s | %s | %s |", c.name, c.block.Control.People,
+				c.block.Treatment.People, near(c.proven, got.Proven), looks, z, interval)
 		})
 	}
 }
@@ -72,16 +73,24 @@ func TestDecide_GuardrailVerdicts(t *testing.T) {
 		want       statistics.Verdict
 		worst      int
 	}{
-		"no guardrail":                      {nil, statistics.Undecided, -1},
-		"proven harm":                       {[]statistics.Guardrail{safe(21, 0)}, statistics.Harmful, 0},
-		"not yet":                           {[]statistics.Guardrail{safe(19, 19)}, statistics.Undecided, 0},
-		"proven safe":                       {[]statistics.Guardrail{safe(1, 21)}, statistics.Harmless, 0},
-		"harm wins over safe":               {[]statistics.Guardrail{safe(21, 21)}, statistics.Harmful, 0},
-		"one of two needs twice as much":    {[]statistics.Guardrail{safe(1, 0), safe(30, 0)}, statistics.Undecided, 1},
-		"one of two with twice as much":     {[]statistics.Guardrail{safe(1, 0), safe(40, 0)}, statistics.Harmful, 1},
-		"each must be safe":                 {[]statistics.Guardrail{safe(1, 21), safe(1, 19)}, statistics.Undecided, 0},
-		"too few users for harm":            {[]statistics.Guardrail{{People: newBlock(1000, 1, 19, 19), Harm: 99}}, statistics.Undecided, -1},
-		"too few users for safety":          {[]statistics.Guardrail{safe(1, 21), {People: newBlock(19, 0, 1000, 0), Safe: 99}}, statistics.Undecided, 0},
+		"no guardrail":                   {nil, statistics.Undecided, -1},
+		"proven harm":                    {[]statistics.Guardrail{safe(21, 0)}, statistics.Harmful, 0},
+		"not yet":                        {[]statistics.Guardrail{safe(19, 19)}, statistics.Undecided, 0},
+		"proven safe":                    {[]statistics.Guardrail{safe(1, 21)}, statistics.Harmless, 0},
+		"harm wins over safe":            {[]statistics.Guardrail{safe(21, 21)}, statistics.Harmful, 0},
+		"one of two needs twice as much": {[]statistics.Guardrail{safe(1, 0), safe(30, 0)}, statistics.Undecided, 1},
+		"one of two with twice as much":  {[]statistics.Guardrail{safe(1, 0), safe(40, 0)}, statistics.Harmful, 1},
+		"each must be safe":              {[]statistics.Guardrail{safe(1, 21), safe(1, 19)}, statistics.Undecided, 0},
+		"too few users for harm": {
+			[]statistics.Guardrail{{People: newBlock(1000, 1, 19, 19), Harm: 99}},
+			statistics.Undecided,
+			-1,
+		},
+		"too few users for safety": {
+			[]statistics.Guardrail{safe(1, 21), {People: newBlock(19, 0, 1000, 0), Safe: 99}},
+			statistics.Undecided,
+			0,
+		},
 		"the first has too few users, no 2": {[]statistics.Guardrail{{Harm: 99}, safe(50, 0)}, statistics.Harmful, 1},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -10,7 +10,9 @@ import (
 )
 
 func newBlock(usersA, eventsA, usersB, eventsB int64) statistics.Block {
-	return statistics.Block{Control: statistics.Arm{People: usersA, Events: eventsA}, Treatment: statistics.Arm{People: usersB, Events: eventsB}}
+	return statistics.Block{
+		Control: statistics.Arm{People: usersA, Events: eventsA}, Treatment: statistics.Arm{People: usersB, Events: eventsB},
+	}
 }
 
 func repeatBlock(b statistics.Block, times int) (blocks []statistics.Block) {
@@ -32,11 +34,15 @@ func TestClaim_EvidenceReferenceValues(t *testing.T) {
 		blocks []statistics.Block
 		want   map[int]float64 // by number of blocks
 	}{
-		"different, pairs": {statistics.Different(), pairs, map[int]float64{1: 1, 2: 3.011246, 3: .848616, 4: 2.286948, 5: 1.570525, 6: 4.184512, 7: .662492, 8: 1.595495, 9: 4.110689, 10: 11.150295}},
-		"harm":             {statistics.Harm(0), repeatBlock(newBlock(200, 2, 200, 4), 10), map[int]float64{1: 1, 2: 1.41013, 3: 1.99021, 9: 15.75447, 10: 22.24199}},
+		"different, pairs": {statistics.Different(), pairs, map[int]float64{
+			1: 1, 2: 3.011246, 3: .848616, 4: 2.286948, 5: 1.570525, 6: 4.184512, 7: .662492, 8: 1.595495, 9: 4.110689, 10: 11.150295,
+		}},
+		"harm": {statistics.Harm(0), repeatBlock(newBlock(200, 2, 200, 4), 10),
+			map[int]float64{1: 1, 2: 1.41013, 3: 1.99021, 9: 15.75447, 10: 22.24199}},
 		"safe": {statistics.Safe(.01), repeatBlock(newBlock(200, 2, 200, 2), 8),
 			map[int]float64{1: 1.020202, 2: 1.609458, 3: 2.542806, 4: 4.018591, 5: 6.351552, 6: 10.03939, 7: 15.868887, 8: 25.083764}},
-		"safe, small share": {statistics.Safe(.01), repeatBlock(newBlock(180, 2, 20, 0), 10), map[int]float64{1: 1.011593, 2: 1.294883, 5: 3.718451, 9: 17.460388, 10: 25.918986}},
+		"safe, small share": {statistics.Safe(.01), repeatBlock(newBlock(180, 2, 20, 0), 10),
+			map[int]float64{1: 1.011593, 2: 1.294883, 5: 3.718451, 9: 17.460388, 10: 25.918986}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var before statistics.Block
@@ -102,16 +108,21 @@ func TestChiSquare_SeveralArms(t *testing.T) {
 }
 
 func TestConfidence_Effects(t *testing.T) {
-	control, treatment := statistics.Sample{People: 3000, Sum: 1396.87, Squares: 52377.9767}, statistics.Sample{People: 3461, Sum: 2422.7, Squares: 134698.29}
+	control, treatment := statistics.Sample{People: 3000, Sum: 1396.87, Squares: 52377.9767}, statistics.Sample{
+		People: 3461, Sum: 2422.7, Squares: 134698.29,
+	}
 	known := func(s statistics.Sample, before, squares float64) statistics.Sample {
 		s.Before, s.BeforeSquares, s.Products = before, squares, 1
 		return s
 	}
 	twoSided := statistics.Confidence{Alpha: .05}
 	for name, c := range map[string]struct{ got, want statistics.Effect }{
-		"relative, of shares":    {twoSided.Relative(statistics.Proportion(3000, 1396), statistics.Proportion(3461, 2422)), statistics.Effect{Estimate: .50386, Error: .03386, Low: .40098, High: .60675}},
-		"absolute, one-sided":    {statistics.Confidence{Alpha: .05, OneSided: true}.Absolute(control, treatment), statistics.Effect{Estimate: .2343767, Error: .1298308, Low: -.1265684, High: .5953218}},
-		"relative, known before": {twoSided.Relative(known(control, 16.87, 527.9767), known(treatment, 22.7, 1348.29)), statistics.Effect{Estimate: .50338, Error: .33341, Low: -.50969, High: 1.51646}},
+		"relative, of shares": {twoSided.Relative(statistics.Proportion(3000, 1396), statistics.Proportion(3461, 2422)),
+			statistics.Effect{Estimate: .50386, Error: .03386, Low: .40098, High: .60675}},
+		"absolute, one-sided": {statistics.Confidence{Alpha: .05, OneSided: true}.Absolute(control, treatment),
+			statistics.Effect{Estimate: .2343767, Error: .1298308, Low: -.1265684, High: .5953218}},
+		"relative, known before": {twoSided.Relative(known(control, 16.87, 527.9767), known(treatment, 22.7, 1348.29)),
+			statistics.Effect{Estimate: .50338, Error: .33341, Low: -.50969, High: 1.51646}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			require.InDelta(t, c.want.Estimate, c.got.Estimate, 2e-5)

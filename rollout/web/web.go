@@ -73,7 +73,8 @@ func (s *Source) Query(ctx context.Context, q rollout.Query) (rollout.Response, 
 // isDataWithErrors reports whether a response has the form in which GraphQL and Datadog return the part of a query that succeeded.
 func isDataWithErrors(raw []byte) bool {
 	var reply struct{ Data, Errors json.RawMessage }
-	return json.Unmarshal(raw, &reply) == nil && reply.Data != nil && rejection.Messages(fmt.Appendf(nil, `{"errors":%s}`, reply.Errors)) != ""
+	return json.Unmarshal(raw, &reply) == nil && reply.Data != nil &&
+		rejection.Messages(fmt.Appendf(nil, `{"errors":%s}`, reply.Errors)) != ""
 }
 
 // endpoint returns the URL of a request for errors. It omits the query, which would displace the source's explanation.

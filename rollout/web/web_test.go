@@ -20,7 +20,8 @@ func TestQuery_SelectsJSONPath(t *testing.T) {
 	}))
 	defer s.Close()
 	for path, want := range map[string]any{
-		"$.data.ok": true, "{$.data.list[0].rate}": 0.25, "$['data']['a b']": "text", "$.data.none": nil, "$.data.gone.deep": nil, "$.data.list[7]": nil,
+		"$.data.ok": true, "{$.data.list[0].rate}": 0.25, "$['data']['a b']": "text",
+		"$.data.none": nil, "$.data.gone.deep": nil, "$.data.list[7]": nil,
 	} {
 		got, err := web.New(http.DefaultTransport).Query(t.Context(), rollout.Query{Address: s.URL, JSONPath: path})
 		require.NoError(t, err, path)
@@ -61,7 +62,8 @@ func TestQuery_PlainText(t *testing.T) {
 		{body: "\n", failureOnly: true, err: "empty"},
 	} {
 		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, c.body) }))
-		got, err := web.New(http.DefaultTransport).Query(t.Context(), rollout.Query{Address: s.URL, JSONPath: c.path, FailureOnly: c.failureOnly})
+		got, err := web.New(http.DefaultTransport).Query(t.Context(),
+			rollout.Query{Address: s.URL, JSONPath: c.path, FailureOnly: c.failureOnly})
 		s.Close()
 		if c.err != "" {
 			require.ErrorContains(t, err, c.err, c.body)
@@ -77,8 +79,13 @@ func TestVerifier_PlainText(t *testing.T) {
 	metric := model.Metric{Name: "health", SuccessCondition: `result == "OK"`, Web: &model.Web{}}
 	plan := &model.Plan{Steps: []model.Step{{Analysis: &model.StepAnalysis{Metrics: []model.Metric{metric}}}}}
 	v := &rollout.Verifier{Plan: plan, Read: func(_ *model.Metric, raw []byte) (any, error) { return web.Read(raw, "") }}
-	for verdict, accepted := range map[model.Verdict]bool{model.VerdictSuccessful: true, model.VerdictError: true, model.VerdictFailed: false} {
-		got := v.Measured(&model.MeasuredRecord{Kind: model.RunInline, Metric: "health", Measurement: model.Measurement{Verdict: verdict}, Raw: model.NewRawResponse([]byte("OK"))})
+	for verdict, accepted := range map[model.Verdict]bool{
+		model.VerdictSuccessful: true, model.VerdictError: true, model.VerdictFailed: false,
+	} {
+		got := v.Measured(&model.MeasuredRecord{
+			Kind: model.RunInline, Metric: "health", Measurement: model.Measurement{Verdict: verdict},
+			Raw: model.NewRawResponse([]byte("OK")),
+		})
 		require.Equal(t, accepted, got.Doubt == "", "%s: %s", verdict, got.Doubt)
 	}
 }

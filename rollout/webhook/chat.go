@@ -210,5 +210,8 @@ func encodeTeams(n *fsm.Notification) ([]byte, error) {
 	if t.link != "" {
 		card["actions"] = []object{{"type": "Action.OpenUrl", "title": linkLabel, "url": t.link}}
 	}
-	return json.Marshal(object{"type": "message", "attachments": []object{{"contentType": "application/vnd.microsoft.card.adaptive", "content": card}}})
+	return json.Marshal(object{
+		"type":        "message",
+		"attachments": []object{{"contentType": "application/vnd.microsoft.card.adaptive", "content": card}},
+	})
 }

@@ -38,10 +38,14 @@ func changeNotification(kind, subject, data string) *fsm.Notification {
 }
 
 func TestChat_FormatsMessages(t *testing.T) {
-	killed := changeNotification("flag.killed", "flag/checkout", `{"severity":"critical","count":1,"changes":[{"type":"flag.killed","subject":"flag/checkout","reason":"errors rise"}]}`)
-	require.JSONEq(t, `{"text":"🔴 Flag checkout killed in production","mrkdwn":false,"blocks":[{"type":"rich_text","elements":[{"type":"rich_text_section","elements":[
+	killed := changeNotification("flag.killed", "flag/checkout",
+		`{"severity":"critical","count":1,"changes":[{"type":"flag.killed","subject":"flag/checkout","reason":"errors rise"}]}`)
+	require.JSONEq(
+		t,
+		`{"text":"🔴 Flag checkout killed in production","mrkdwn":false,"blocks":[{"type":"rich_text","elements":[{"type":"rich_text_section","elements":[
 		{"type":"text","text":"🔴 Flag checkout killed in production","style":{"bold":true}},{"type":"text","text":"\nBy ada@example.com: errors rise"}]}]}]}`,
-		deliveredBody(t, "slack", killed))
+		deliveredBody(t, "slack", killed),
+	)
 	require.JSONEq(t, `{"type":"message","attachments":[{"contentType":"application/vnd.microsoft.card.adaptive","content":{
 		"$schema":"http://adaptivecards.io/schemas/adaptive-card.json","type":"AdaptiveCard","version":"1.4","body":[
 		{"type":"RichTextBlock","inlines":[{"type":"TextRun","text":"🔴 Flag checkout killed in production","weight":"Bolder"}]},
@@ -60,12 +64,26 @@ func TestChat_FormatsMessages(t *testing.T) {
 		{ofAcme("tenant.deleted", "tenant/acme", ""), []string{`Tenant acme deleted"`}},
 		{ofAcme("token.created", "token/t1", ""), []string{"Token t1 created in tenant acme"}},
 		{ofAcme("flag.killed", "flag/a", "dev"), []string{"Flag a killed in dev of acme"}},
-		{changeNotification("rollout.paused", "rollout/checkout-42", `{"rollout":"checkout-42","flag":"new-checkout","step":3,"steps":5,"weight":12.5,"phase":"paused","reason":"inconclusive","needsHuman":true}`),
-			[]string{"🟠 Rollout checkout-42 paused in production", "Flag new-checkout, now at 12.5 %", "An operator needs to act.", "By ada@example.com: inconclusive"}},
-		{changeNotification("changes", "environment/production", `{"severity":"warning","count":31,"changes":[{"type":"flag.deleted","subject":"flag/a"},{"type":"flag.created","subject":"flag/b"}]}`),
-			[]string{"🟠 31 changes in production", "• Flag a deleted", "• Flag b created", "• and 29 more"}},
-		{changeNotification("promotion.executed", "change/p-7", `{"count":1,"changes":[{"type":"promotion.executed","subject":"change/p-7"}]}`), []string{"Promotion p-7 executed in production"}},
-		{changeNotification("environment.frozen", "environment/production", `{"count":1,"changes":[]}`), []string{"🟠 Environment production frozen"}},
+		{
+			changeNotification("rollout.paused", "rollout/checkout-42",
+				`{"rollout":"checkout-42","flag":"new-checkout","step":3,"steps":5,"weight":12.5,"phase":"paused","reason":"inconclusive","needsHuman":true}`),
+			[]string{
+				"🟠 Rollout checkout-42 paused in production", "Flag new-checkout, now at 12.5 %",
+				"An operator needs to act.", "By ada@example.com: inconclusive",
+			},
+		},
+		{
+			changeNotification("changes", "environment/production",
+				`{"severity":"warning","count":31,"changes":[{"type":"flag.deleted","subject":"flag/a"},{"type":"flag.created","subject":"flag/b"}]}`),
+			[]string{"🟠 31 changes in production", "• Flag a deleted", "• Flag b created", "• and 29 more"},
+		},
+		{
+			changeNotification("promotion.executed", "change/p-7",
+				`{"count":1,"changes":[{"type":"promotion.executed","subject":"change/p-7"}]}`),
+			[]string{"Promotion p-7 executed in production"},
+		},
+		{changeNotification("environment.frozen", "environment/production", `{"count":1,"changes":[]}`),
+			[]string{"🟠 Environment production frozen"}},
 	} {
 		for _, format := range []string{"slack", "teams"} {
 			got := deliveredBody(t, format, x.notification)
@@ -78,15 +96,20 @@ func TestChat_FormatsMessages(t *testing.T) {
 
 // Otherwise the author of a reason could mention a whole channel, disguise a link or forge lines.
 func TestChat_EscapesUserText(t *testing.T) {
-	n := changeNotification("flag.killed", "flag/checkout", `{"count":1,"changes":[{"type":"flag.killed","subject":"flag/checkout","reason":"<!channel> [a](http://b)\n*bold* \u202eevil"}]}`)
+	n := changeNotification("flag.killed", "flag/checkout",
+		`{"count":1,"changes":[{"type":"flag.killed","subject":"flag/checkout","reason":"<!channel> [a](http://b)\n*bold* \u202eevil"}]}`)
 	n.Environment = "<!here>"
-	require.Contains(t, deliveredBody(t, "slack", n), `{"text":"\nBy ada@example.com: \u003c!channel\u003e [a](http://b) *bold* evil","type":"text"}`)
+	require.Contains(t, deliveredBody(t, "slack", n),
+		`{"text":"\nBy ada@example.com: \u003c!channel\u003e [a](http://b) *bold* evil","type":"text"}`)
 	require.Contains(t, deliveredBody(t, "slack", n), `"text":"🔴 Flag checkout killed in \u0026lt;!here\u0026gt;"`)
-	require.Contains(t, deliveredBody(t, "teams", n), `{"text":"By ada@example.com: \u003c!channel\u003e [a](http://b) *bold* evil","type":"TextRun"}`)
+	require.Contains(t, deliveredBody(t, "teams", n),
+		`{"text":"By ada@example.com: \u003c!channel\u003e [a](http://b) *bold* evil","type":"TextRun"}`)
 }
 
 func TestListeners_AppliesFilters(t *testing.T) {
-	kill := &rollout.Event{Type: "flag.killed", Tenant: "acme", Environment: "production", Tags: func() []string { return []string{"payments", "web"} }}
+	kill := &rollout.Event{
+		Type: "flag.killed", Tenant: "acme", Environment: "production", Tags: func() []string { return []string{"payments", "web"} },
+	}
 	order := &rollout.Event{Type: "environment.reordered", Tenant: "acme", Tags: func() []string { return nil }}
 	for settings, hears := range map[string][2]bool{
 		`events: ["*"]`:                                       {true, true},
@@ -110,7 +133,8 @@ func TestListeners_AppliesFilters(t *testing.T) {
 		require.Equal(t, settings != `tenants: [acme]`, registry.Listens())
 	}
 	for settings, words := range map[string]string{
-		`events: [flag.kiled]`: "flag.kiled", `events: [flags.killed]`: "flags.killed", `events: [killed]`: "killed", `events: [""]`: "no event",
+		`events: [flag.kiled]`: "flag.kiled", `events: [flags.killed]`: "flags.killed",
+		`events: [killed]`: "killed", `events: [""]`: "no event",
 		`severity: warning`: "set events", `events: ["*"], severity: high`: "info, warning, critical",
 	} {
 		_, err := webhook.Parse([]byte(`a: {url: "https://x.example/", format: slack, ` + settings + `}`))
@@ -122,7 +146,9 @@ func TestListeners_AppliesFilters(t *testing.T) {
 
 // A name that the state machine rejects would block all subscribers. A receiver without events is used only if a plan can name it.
 func TestParse_SubscriberNameMustBeKey(t *testing.T) {
-	for name, good := range map[string]bool{"on-call": true, "On.Call_2": true, "On Call Team": false, "-a": false, "": false, "é": false, strings.Repeat("a", 129): false} {
+	for name, good := range map[string]bool{
+		"on-call": true, "On.Call_2": true, "On Call Team": false, "-a": false, "": false, "é": false, strings.Repeat("a", 129): false,
+	} {
 		for events, rejected := range map[string]bool{"": false, `, events: ["*"]`: !good} {
 			_, err := webhook.Parse(fmt.Appendf(nil, `%q: {url: "https://x.example/", format: slack%s}`, name, events))
 			if rejected {
@@ -136,13 +162,21 @@ func TestParse_SubscriberNameMustBeKey(t *testing.T) {
 
 // A pattern that matches nothing is rejected, because its receiver would get no notifications. All event types in the manual are known.
 func TestParse_ValidatesEventPatterns(t *testing.T) {
-	for _, pattern := range []string{"*", "*.*", "flag.*", "*.frozen", "rollout.paused", "rollout.no-data", "rollout.caught_up", "rollout.kill-all", "route.*", "route.created",
-		"route.changed", "route.deleted", "segment.changed", "flag.created", "flag.restored", "environment.deleted", "environment.changed_in_emergency", "cluster.unfrozen",
-		"change.overridden", "change.failed", "change.sent_back", "promotion.executed", "promotion.rollback_requested", "review.approved", "experiment.shipped",
-		"schedule.moved", "metric.created", "token.revoked", "tenant.created"} {
+	for _, pattern := range []string{
+		"*", "*.*", "flag.*", "*.frozen", "rollout.paused", "rollout.no-data", "rollout.caught_up",
+		"rollout.kill-all", "route.*", "route.created",
+		"route.changed", "route.deleted", "segment.changed", "flag.created", "flag.restored",
+		"environment.deleted", "environment.changed_in_emergency", "cluster.unfrozen",
+		"change.overridden", "change.failed", "change.sent_back", "promotion.executed",
+		"promotion.rollback_requested", "review.approved", "experiment.shipped",
+		"schedule.moved", "metric.created", "token.revoked", "tenant.created",
+	} {
 		require.True(t, rollout.KnownEvent(pattern), pattern)
 	}
-	for _, pattern := range []string{"", "rollout.paussed", "rollout.pause", "rollout.killed", "route.killed", "routes.*", "flag.executed", "session.*", "person.*", "batch.*", "*.kill", "killed"} {
+	for _, pattern := range []string{
+		"", "rollout.paussed", "rollout.pause", "rollout.killed", "route.killed", "routes.*",
+		"flag.executed", "session.*", "person.*", "batch.*", "*.kill", "killed",
+	} {
 		require.False(t, rollout.KnownEvent(pattern), pattern)
 	}
 }
@@ -159,7 +193,8 @@ func TestChat_ShowsSummaryTitleAndLink(t *testing.T) {
 	opened := changeNotification("change.opened", "change/01a2", `{"url":"https://h.example/ui/?review=01a2","title":"Pilot <!channel>",
 		"summary":"\u0060[a](http://b)\u0060 gets \u0060<!channel>\u0060.","diff":["flag f: name a → *b*\nBy root"],"moreDiff":true,"count":1,
 		"changes":[{"type":"change.opened","subject":"change/01a2"}]}`)
-	require.JSONEq(t, `{"text":"Change “Pilot &lt;!channel&gt;” opened in production","mrkdwn":false,"blocks":[{"type":"rich_text","elements":[
+	require.JSONEq(t,
+		`{"text":"Change “Pilot &lt;!channel&gt;” opened in production","mrkdwn":false,"blocks":[{"type":"rich_text","elements":[
 		{"type":"rich_text_section","elements":[{"type":"text","text":"Change “Pilot <!channel>” opened in production","style":{"bold":true}},
 		{"type":"text","text":"\n\u0060[a](http://b)\u0060 gets \u0060<!channel>\u0060."},{"type":"text","text":"\nflag f: name a → *b* By root"},
 		{"type":"text","text":"\nThe diff has more lines."},{"type":"text","text":"\nBy ada@example.com"},{"type":"text","text":"\n"},
@@ -168,8 +203,10 @@ func TestChat_ShowsSummaryTitleAndLink(t *testing.T) {
 	require.Contains(t, teams, `"actions":[{"title":"Open in hoist","type":"Action.OpenUrl","url":"https://h.example/ui/?review=01a2"}]`)
 	require.Contains(t, teams, `{"text":"flag f: name a → *b* By root","type":"TextRun"}`)
 
-	rolledBack := deliveredBody(t, "slack", changeNotification("rollout.rolled_back", "rollout/r", `{"summary":"errors was 20 %.","why":"failureLimit"}`))
+	rolledBack := deliveredBody(t,
+		"slack", changeNotification("rollout.rolled_back", "rollout/r", `{"summary":"errors was 20 %.","why":"failureLimit"}`))
 	require.Contains(t, rolledBack, "errors was 20 %.")
 	require.NotContains(t, rolledBack, "failureLimit")
-	require.Contains(t, deliveredBody(t, "slack", changeNotification("schedule.moved", "flag/sale", `{}`)), "Schedule of flag sale moved in production")
+	require.Contains(t, deliveredBody(t, "slack", changeNotification("schedule.moved", "flag/sale", `{}`)),
+		"Schedule of flag sale moved in production")
 }

@@ -22,8 +22,9 @@ type receiver struct {
 
 	Events       []string `yaml:"events"`       // patterns such as flag.killed, flag.* or *
 	Environments []string `yaml:"environments"` // patterns; empty: all events, including those without an environment
-	Tags         []string `yaml:"tags"`         // the event's flag must have one of these; empty: all events, including those without a flag
-	Severity     string   `yaml:"severity"`     // minimum severity; empty: all
+	// the event's flag must have one of these; empty: all events, including those without a flag
+	Tags     []string `yaml:"tags"`
+	Severity string   `yaml:"severity"` // minimum severity; empty: all
 }
 
 // signs reports whether requests are signed. Chat services ignore signatures and treat their URL as the secret.
@@ -40,8 +41,11 @@ func (r receiver) check(name string) error {
 		return errors.New("set exactly one of secret_file and secret_env; an unsigned notification could be forged")
 	case r.Severity != "" && !slices.Contains(rollout.Severities, r.Severity):
 		return checkSeverity(r.Severity)
-	case len(r.Events) > 0 && !evaluator.ValidKey(name): // the state machine would reject the name, which would block the notifications of all receivers
-		return errors.New("the name of a receiver with events may have only letters, digits, '.', '_' and '-', must start with a letter or digit, and has at most 128 characters; rename it, such as on-call")
+	case len(r.Events) > 0 && !evaluator.ValidKey(name):
+		// the state machine would reject the name, which would block the notifications of all receivers
+		return errors.New(
+			"the name of a receiver with events may have only letters, digits, '.', '_' and '-', must start with a letter or digit, and has at most 128 characters; rename it, such as on-call",
+		)
 	case len(r.Events) == 0 && (len(r.Environments) > 0 || len(r.Tags) > 0 || r.Severity != ""):
 		return errors.New(`environments, tags and severity filter events: set events too, such as events: ["*"]`)
 	}

@@ -44,8 +44,17 @@ type message struct {
 
 // Body returns the JSON body of a notification. It is identical in every retry.
 func Body(n *fsm.Notification) ([]byte, error) {
-	body, err := json.Marshal(message{Type: n.Kind, Timestamp: time.UnixMilli(n.At).UTC(), ID: n.ID, Tenant: n.Tenant, Environment: n.Environment,
-		Subject: n.Subject, Revision: n.Revision, Actor: n.Actor, Data: json.RawMessage(n.Data)})
+	body, err := json.Marshal(message{
+		Type:        n.Kind,
+		Timestamp:   time.UnixMilli(n.At).UTC(),
+		ID:          n.ID,
+		Tenant:      n.Tenant,
+		Environment: n.Environment,
+		Subject:     n.Subject,
+		Revision:    n.Revision,
+		Actor:       n.Actor,
+		Data:        json.RawMessage(n.Data),
+	})
 	if err != nil {
 		return nil, fmt.Errorf("notification %s: %w", n.ID, err)
 	}

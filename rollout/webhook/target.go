@@ -46,7 +46,11 @@ func NewTargets(keys *secrets.Keyring, allowed outbound.Allowlist) *Targets {
 func (t *Targets) Check(settings *fsm.NotificationSettings, address, secret *string) (problems evaluator.Problems) {
 	add := func(field string, err error) {
 		if err != nil {
-			problems = append(problems, evaluator.Problem{Field: field, Code: "notification." + strings.Split(field, "/")[1], Message: err.Error()})
+			problems = append(problems, evaluator.Problem{
+				Field:   field,
+				Code:    "notification." + strings.Split(field, "/")[1],
+				Message: err.Error(),
+			})
 		}
 	}
 	if settings != nil {
@@ -115,7 +119,8 @@ func (t *Targets) checkURL(address string) error {
 func (t *Targets) DeliverTo(ctx context.Context, to *fsm.NotificationTarget, n *fsm.Notification) (status int, err error) {
 	address, keys, err := t.decrypt(to)
 	if err != nil {
-		return 0, fmt.Errorf("the leader cannot decrypt the target: %w; an operator must restore the key, or set the URL and secret again", err)
+		return 0, fmt.Errorf("the leader cannot decrypt the target: %w; an operator must restore the key, or set the URL and secret again",
+			err)
 	}
 	if err := checkFormat(to.Settings.Format); err != nil { // written by a newer release
 		return 0, err

@@ -162,5 +162,6 @@ func clockSkewHint(h http.Header) string {
 	if err != nil || time.Since(theirs).Abs() <= tolerance {
 		return ""
 	}
-	return fmt.Sprintf(" (its clock and this server's are %s apart, and signatures are valid for %s)", time.Since(theirs).Abs().Round(time.Minute), tolerance)
+	return fmt.Sprintf(" (its clock and this server's are %s apart, and signatures are valid for %s)",
+		time.Since(theirs).Abs().Round(time.Minute), tolerance)
 }

@@ -27,8 +27,10 @@ import (
 const signingSecret = "0123456789abcdef0123456789abcdef"
 
 func pausedNotification() *fsm.Notification {
-	return &fsm.Notification{ID: "e.7", Seq: 7, To: "releases", Kind: "rollout.paused", At: 1_795_000_000_000, Tenant: "default", Environment: "dev",
-		Subject: "rollout/p-3", Revision: 12, Actor: model.Actor{Kind: "system", ID: "pilot"}, Data: []byte(`{"phase":"paused"}`)}
+	return &fsm.Notification{
+		ID: "e.7", Seq: 7, To: "releases", Kind: "rollout.paused", At: 1_795_000_000_000, Tenant: "default", Environment: "dev",
+		Subject: "rollout/p-3", Revision: 12, Actor: model.Actor{Kind: "system", ID: "pilot"}, Data: []byte(`{"phase":"paused"}`),
+	}
 }
 
 // receivedRequest is one request as the receiver saw it.
@@ -108,8 +110,10 @@ func TestParseSecrets_AlsoDecodesUnprefixedSecret(t *testing.T) {
 	h.Set(webhook.HeaderTimestamp, "1614265330")
 	h.Set(webhook.HeaderSignature, "v1,KQp30oI5ChkNgKNTREmOoGR0UFvztupinZfUy9XZ0FM=")
 	require.NoError(t, webhook.Verify(secrets, h, []byte(`{"test": 2432232314}`), time.Unix(1614265330, 0)))
-	for text, keys := range map[string]int{plain: 2, plain + "\n" + signingSecret: 4, "not base64, but long enough": 1, "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw": 1,
-		"whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSwAA": 1, "MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSwAA": 2} {
+	for text, keys := range map[string]int{
+		plain: 2, plain + "\n" + signingSecret: 4, "not base64, but long enough": 1, "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw": 1,
+		"whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSwAA": 1, "MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSwAA": 2,
+	} {
 		secrets, err := webhook.ParseSecrets(text)
 		require.NoError(t, err, text)
 		require.Len(t, secrets, keys, text)
@@ -124,7 +128,8 @@ func TestSignature_VerifiesWithOpenssl(t *testing.T) {
 	registry, got := startReceiver(t, http.StatusOK)
 	require.NoError(t, registry.Deliver(t.Context(), pausedNotification()))
 	p := (*got)[0]
-	c := exec.CommandContext(t.Context(), "openssl", "dgst", "-sha256", "-mac", "HMAC", "-macopt", "hexkey:"+hex.EncodeToString([]byte(signingSecret)), "-binary")
+	c := exec.CommandContext(t.Context(), "openssl", "dgst", "-sha256",
+		"-mac", "HMAC", "-macopt", "hexkey:"+hex.EncodeToString([]byte(signingSecret)), "-binary")
 	c.Stdin = strings.NewReader(p.header.Get(webhook.HeaderID) + "." + p.header.Get(webhook.HeaderTimestamp) + "." + string(p.body))
 	mac, err := c.Output()
 	require.NoError(t, err)
@@ -142,7 +147,8 @@ func TestDeliver_SignsWithBothSecrets(t *testing.T) {
 		body, _ = io.ReadAll(r.Body)
 	}))
 	t.Cleanup(server.Close)
-	require.NoError(t, registryWithReceiver(t, server.URL, signingSecret+"\n"+strings.Repeat("n", 32)+"\n").Deliver(t.Context(), pausedNotification()))
+	require.NoError(t,
+		registryWithReceiver(t, server.URL, signingSecret+"\n"+strings.Repeat("n", 32)+"\n").Deliver(t.Context(), pausedNotification()))
 	for _, one := range []string{signingSecret, strings.Repeat("n", 32)} {
 		secrets, err := webhook.ParseSecrets(one)
 		require.NoError(t, err)
@@ -166,8 +172,10 @@ func TestDeliver_SucceedsOnlyOn2xx(t *testing.T) {
 }
 
 func TestDeliver_ReturnsRetryAfter(t *testing.T) {
-	for after, want := range map[string]time.Duration{"": 0, "120": 2 * time.Minute, "-1": 0, "soon": 0, "Tue, 22 Dec 2026 10:30:00 GMT": 30 * time.Minute,
-		"Tue, 22 Dec 2026 09:00:00 GMT": 0, "99999999999999999999": 0} {
+	for after, want := range map[string]time.Duration{
+		"": 0, "120": 2 * time.Minute, "-1": 0, "soon": 0, "Tue, 22 Dec 2026 10:30:00 GMT": 30 * time.Minute,
+		"Tue, 22 Dec 2026 09:00:00 GMT": 0, "99999999999999999999": 0,
+	} {
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("Date", "Tue, 22 Dec 2026 10:00:00 GMT") // the date is relative to the receiver's clock
 			w.Header().Set("Retry-After", after)
@@ -220,7 +228,8 @@ func TestDeliver_ErrorsOmitURLAndSecret(t *testing.T) {
 func TestParse_ReportsInvalidReceivers(t *testing.T) {
 	t.Setenv("HOOK_SECRET", signingSecret)
 	t.Setenv("HOOK_SHORT", "short")
-	registry, err := webhook.Parse([]byte("b: {url: \"https://x.example/\", secret_env: HOOK_SECRET}\na: {url: \"http://10.0.0.1/\", secret_env: HOOK_SECRET}\n"))
+	registry, err := webhook.Parse(
+		[]byte("b: {url: \"https://x.example/\", secret_env: HOOK_SECRET}\na: {url: \"http://10.0.0.1/\", secret_env: HOOK_SECRET}\n"))
 	require.NoError(t, err)
 	require.Equal(t, []string{"a", "b"}, registry.Names())
 	for document, words := range map[string]string{

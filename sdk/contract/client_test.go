@@ -274,5 +274,7 @@ func (c *client) exitAndGrepLog(text string) []string {
 	if !c.stopped {
 		c.exit()
 	}
-	return slices.DeleteFunc(slices.Collect(strings.Lines(c.stderr.String())), func(line string) bool { return !strings.Contains(line, text) })
+	return slices.DeleteFunc(slices.Collect(strings.Lines(c.stderr.String())), func(line string) bool {
+		return !strings.Contains(line, text)
+	})
 }

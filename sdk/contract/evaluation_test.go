@@ -37,7 +37,8 @@ func (c *client) requireServerResults(context object) {
 		}
 		rule, _ := want.Metadata["hoist.rule"].(string)
 		require.Equal(s, []any{want.Value, cmp.Or(want.Variant, "default"), cmp.Or(want.Reason, "ERROR"), want.ErrorCode, rule},
-			[]any{got.Value, cmp.Or(got.Variant, "default"), got.Reason, got.ErrorCode, got.RuleID}, "flag %s for %s", want.Key, s.encodeJSON(context))
+			[]any{got.Value, cmp.Or(got.Variant, "default"), got.Reason, got.ErrorCode, got.RuleID},
+			"flag %s for %s", want.Key, s.encodeJSON(context))
 	}
 }
 
@@ -63,7 +64,8 @@ func TestEvaluation_ErrorsServeDefaultAndAreLoggedOnce(t *testing.T) {
 		}
 		for range 3 {
 			for _, f := range failures {
-				require.Equal(s, serviceMessage{Value: defaultsByType[f.kind], Reason: "ERROR", ErrorCode: f.code}, c.evaluate(f.flag, f.kind, object{"email": privateValue}))
+				require.Equal(s, serviceMessage{Value: defaultsByType[f.kind], Reason: "ERROR", ErrorCode: f.code},
+					c.evaluate(f.flag, f.kind, object{"email": privateValue}))
 			}
 		}
 		c.evaluate("typo\nforged line", "boolean", nil)
@@ -102,7 +104,8 @@ func TestClientFlags_MatchServerAndRecordNoExposure(t *testing.T) {
 		s.startExperiment("")
 		s.proxy.closePort()
 		c := s.startClient(nil)
-		require.Contains(s, []string{"", "null"}, string(c.mustRequest("clientFlags", object{"context": userContext("ann")}).Result), "not ready")
+		require.Contains(s, []string{"", "null"},
+			string(c.mustRequest("clientFlags", object{"context": userContext("ann")}).Result), "not ready")
 		s.proxy.clearFaults()
 		require.Empty(s, c.waitForReady().Error)
 

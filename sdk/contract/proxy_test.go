@@ -204,7 +204,9 @@ func (p *faultProxy) sendUpstream(ctx context.Context, r *http.Request, body []b
 		return nil, err
 	}
 	out.Header = r.Header.Clone()
-	for _, name := range []string{"Accept-Encoding", "Connect-Accept-Encoding", "Connect-Timeout-Ms", "Connection", "Upgrade", "Http2-Settings"} {
+	for _, name := range []string{
+		"Accept-Encoding", "Connect-Accept-Encoding", "Connect-Timeout-Ms", "Connection", "Upgrade", "Http2-Settings",
+	} {
 		out.Header.Del(name)
 	}
 	return upstreamTransport.RoundTrip(out)

@@ -98,7 +98,8 @@ func TestRemote_StalenessIncludesAgeOfServer(t *testing.T) {
 		s.proxy.injectFaults(faults{respond: s.frozenFlagsHandler(http.Header{"Hoist-Age-Ms": oneHourAgeHeader})})
 		c := s.startClient(nil)
 		c.waitForEvent("STALE")
-		require.Equal(s, serviceMessage{Value: "röd", Variant: "red", Reason: "STALE", Stale: true}, c.evaluate("button", "string", userContext("ann")))
+		require.Equal(s, serviceMessage{Value: "röd", Variant: "red", Reason: "STALE", Stale: true},
+			c.evaluate("button", "string", userContext("ann")))
 		s.proxy.clearFaults()
 		c.waitForEvent("READY")
 		require.Equal(s, serviceMessage{Value: "röd", Variant: "red", Reason: "STATIC"}, c.evaluate("button", "string", userContext("ann")))
@@ -120,7 +121,9 @@ func TestRemote_ExposuresAndOutcomesAreCounted(t *testing.T) {
 		s.waitForCountedEvents(2) // without a flush
 
 		exposures, outcomes := s.sentEvents()
-		require.Equal(s, []string{"button", variant, "experiment/colour"}, []string{exposures[0].GetFlag(), exposures[0].GetVariant(), exposures[0].GetLabel()})
+		require.Equal(s, []string{"button", variant, "experiment/colour"}, []string{
+			exposures[0].GetFlag(), exposures[0].GetVariant(), exposures[0].GetLabel(),
+		})
 		require.Equal(s, map[string]string{"country": "SE"}, exposures[0].GetAttributes())
 		require.Equal(s, map[string]string{"targetingKey": "ann", "account": "7"}, outcomes[0].GetUnits())
 		require.Equal(s, 19.5, outcomes[0].GetValue())

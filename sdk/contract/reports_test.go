@@ -86,7 +86,9 @@ func (s *scenario) waitForUsage(flag string, want map[string]uint64) {
 	s.Helper()
 	var got map[string]uint64
 	waitFor(s, "a usage report", func() bool {
-		return slices.ContainsFunc(recordedMessages[*hoistv1.ReportUseRequest](s.proxy), func(r *hoistv1.ReportUseRequest) bool { return r.GetUsage() != nil })
+		return slices.ContainsFunc(recordedMessages[*hoistv1.ReportUseRequest](s.proxy), func(r *hoistv1.ReportUseRequest) bool {
+			return r.GetUsage() != nil
+		})
 	})
 	waitFor(s, "the usage of "+flag, func() bool {
 		got = s.variantCounts(flag)
@@ -128,7 +130,9 @@ func TestEvents_ExposuresAndOutcomesAreCounted(t *testing.T) {
 		c.flush()
 		exposures, outcomes := s.sentEvents()
 		require.Len(s, exposures, 2)
-		require.Equal(s, []string{"button", variant, "experiment/colour"}, []string{exposures[0].GetFlag(), exposures[0].GetVariant(), exposures[0].GetLabel()})
+		require.Equal(s, []string{"button", variant, "experiment/colour"}, []string{
+			exposures[0].GetFlag(), exposures[0].GetVariant(), exposures[0].GetLabel(),
+		})
 		require.Equal(s, map[string]string{"account": "direct"}, exposures[0].GetUnits())
 		require.Equal(s, map[string]string{"country": "SE"}, exposures[0].GetAttributes(), "only what is both allowed and declared")
 		require.Equal(s, map[string]string{"account": "7"}, exposures[1].GetUnits(), "the prerequisite")
@@ -234,7 +238,8 @@ func TestDelivery_KillIsConfirmed(t *testing.T) {
 		require.Regexp(s, `shop.* on pod-1 .*`+s.sdk.name, s.runCLI("clients"))
 		require.Equal(s, "1.2.3", s.proxy.streamRequests()[0].GetClient().GetApplicationVersion())
 		if s.sdk.name != "go" { // Go reports the version of the module
-			require.Regexp(s, `^`+regexp.QuoteMeta(strings.Split(strings.TrimSpace(readRepoFile(s.T, "VERSION")), "-")[0]), s.proxy.streamRequests()[0].GetClient().GetSdkVersion())
+			require.Regexp(s, `^`+regexp.QuoteMeta(strings.Split(strings.TrimSpace(readRepoFile(s.T, "VERSION")), "-")[0]),
+				s.proxy.streamRequests()[0].GetClient().GetSdkVersion())
 		}
 		c.exit()
 		waitFor(s, "the client to leave the list", func() bool { return !strings.Contains(s.runCLI("clients"), "pod-1") })

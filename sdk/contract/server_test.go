@@ -63,7 +63,8 @@ func (s *scenario) startEdge() string {
 	addresses, err := freeport.Addresses(1)
 	require.NoError(s, err)
 	dir := s.TempDir()
-	edge := exec.Command(hoistBinary(), "edge", "--stop-with-stdin", "--upstream", s.server.url(), "--env", s.environment, "--data-dir", dir,
+	edge := exec.Command(hoistBinary(), "edge", "--stop-with-stdin", "--upstream", s.server.url(),
+		"--env", s.environment, "--data-dir", dir,
 		"--http", addresses[0])
 	edge.Env = []string{"HOME=" + dir, "HOIST_TOKEN=" + s.createToken("edg")}
 	_, err = edge.StdinPipe()

@@ -17,7 +17,8 @@ func TestStart_WithoutServerOrCache(t *testing.T) {
 		c := s.startClient(object{"startTimeoutMs": 100})
 		c.waitForEvent("ERROR")
 		require.Contains(s, c.waitForReady().Error, s.proxy.address, "the error names the cause")
-		require.Equal(s, serviceMessage{Value: "fallback", Reason: "ERROR", ErrorCode: "PROVIDER_NOT_READY", Stale: true}, c.evaluate("button", "string", userContext("ann")))
+		require.Equal(s, serviceMessage{Value: "fallback", Reason: "ERROR", ErrorCode: "PROVIDER_NOT_READY", Stale: true},
+			c.evaluate("button", "string", userContext("ann")))
 		require.False(s, c.status().Connected)
 
 		s.proxy.clearFaults()

@@ -161,7 +161,8 @@ func TestStream_HalfOpenConnection(t *testing.T) {
 	})
 }
 
-// revokedMessage returns part of the line that a client logs for a revoked token. OFREP is public, so it does not reveal why a token is invalid.
+// revokedMessage returns part of the line that a client logs for a revoked token. OFREP is public, so it does not reveal why a token is
+// invalid.
 func (s *scenario) revokedMessage() string {
 	if s.sdk.remote {
 		return "flags were not loaded: status 401"
@@ -231,9 +232,10 @@ func TestStream_UnreadableFlag(t *testing.T) {
 				c.waitForCurrent() // every new stream causes a status report
 				require.Equal(s, []string{"added", "search"}, c.status().Unreadable)
 				waitFor(s, "a status report that lists the flags", func() bool {
-					return slices.ContainsFunc(recordedMessages[*hoistv1.ReportUseRequest](s.proxy), func(r *hoistv1.ReportUseRequest) bool {
-						return r.GetStatus().GetUnreadableCount() == 2 && slices.Contains(r.GetStatus().GetUnreadable(), "search")
-					})
+					return slices.ContainsFunc(recordedMessages[*hoistv1.ReportUseRequest](s.proxy),
+						func(r *hoistv1.ReportUseRequest) bool {
+							return r.GetStatus().GetUnreadableCount() == 2 && slices.Contains(r.GetStatus().GetUnreadable(), "search")
+						})
 				})
 
 				s.killFlag("search")

@@ -20,7 +20,8 @@ type probe struct {
 func (g *generator) attribute(draw func() any) string {
 	path := []string{pick(g, "a", "b", "c", "d", "e", "f", "g", "targetingKey", "user.plan", "größe", "constructor", "__proto__")}
 	if g.oneIn(8) {
-		path = append([]string{pick(g, "a", "user")}, several(g.IntN(3), func() string { return pick(g, "id", "a/b", "~1", "0", "length") })...)
+		path = append([]string{pick(g, "a", "user")},
+			several(g.IntN(3), func() string { return pick(g, "id", "a/b", "~1", "0", "length") })...)
 	}
 	if g.inList {
 		path[0] = evaluator.Item

@@ -101,7 +101,11 @@ func (g *generator) split(inRule bool) object {
 	draw := func() []evaluator.Weight {
 		first := g.IntN(100_001)
 		second := pick(g, 0, g.IntN(100_001-first), g.IntN(100_001-first))
-		return []evaluator.Weight{{Variant: variants[0], Weight: first}, {Variant: variants[1], Weight: second}, {Variant: variants[2], Weight: 100_000 - first - second}}
+		return []evaluator.Weight{
+			{Variant: variants[0], Weight: first},
+			{Variant: variants[1], Weight: second},
+			{Variant: variants[2], Weight: 100_000 - first - second},
+		}
 	}
 	// The weights have changed once, so that the ranges are out of order and in pieces.
 	before, weights := draw(), draw()
@@ -167,7 +171,8 @@ func (g *generator) clauseOf(operator string) object {
 		compares(g.pattern, g.subject)
 		c["ignoreCase"] = g.oneIn(3)
 	case evaluator.OpLess, evaluator.OpLessEqual, evaluator.OpGreater, evaluator.OpGreaterEqual:
-		compares(g.number, func() any { return pick[any](g, g.number(), g.numberText()) }, evaluator.AsNumber, evaluator.AsSize, evaluator.AsText)
+		compares(g.number, func() any { return pick[any](g, g.number(), g.numberText()) },
+			evaluator.AsNumber, evaluator.AsSize, evaluator.AsText)
 	case evaluator.OpModulo:
 		compares(g.smallNumber, g.number, evaluator.AsNumber, evaluator.AsSize)
 	case evaluator.OpBefore, evaluator.OpAfter:

@@ -14,7 +14,8 @@ func (g *generator) hash() string {
 	}
 	return pick(g, evaluator.HashRoxMD5, evaluator.HashLaunchDarkly, evaluator.HashUnleash, evaluator.HashUnleashVariants,
 		evaluator.HashFlagdV1, evaluator.HashFlagdV2, evaluator.HashFlagdV3, evaluator.HashGrowthBookV1, evaluator.HashGrowthBookV2,
-		evaluator.HashFlagsmith, evaluator.HashGOFF, pick(g, evaluator.HashUnleashVariants, evaluator.HashGOFF)+pick(g, "/1", "/3", "/2147483647"))
+		evaluator.HashFlagsmith, evaluator.HashGOFF,
+		pick(g, evaluator.HashUnleashVariants, evaluator.HashGOFF)+pick(g, "/1", "/3", "/2147483647"))
 }
 
 func (g *generator) salt() string {

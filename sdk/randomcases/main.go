@@ -102,7 +102,9 @@ func generate(seed uint64, number, cases int) (caseFile, error) {
 }
 
 // valid draws definitions until the evaluator accepts one, so that its limits are not repeated here.
-func valid[D, C any](g *generator, key string, draw func() object, decode func([]byte) (*D, error), compile func(*D) (*C, error)) (c *C, err error) {
+func valid[D, C any](
+	g *generator, key string, draw func() object, decode func([]byte) (*D, error), compile func(*D) (*C, error),
+) (c *C, err error) {
 	for range 1000 {
 		g.key, g.probes[key] = key, nil
 		var definition *D

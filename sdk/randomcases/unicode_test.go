@@ -36,7 +36,8 @@ func TestUnicode_NodeHasTheTablesOfGo(t *testing.T) {
 		}
 	}
 	for _, alias := range slices.Sorted(maps.Keys(unicode.CategoryAliases)) {
-		classes = append(classes, fmt.Sprintf("[%q, %q],", strings.ToLower(strings.ReplaceAll(alias, "_", "")), unicode.CategoryAliases[alias]))
+		classes = append(classes,
+			fmt.Sprintf("[%q, %q],", strings.ToLower(strings.ReplaceAll(alias, "_", "")), unicode.CategoryAliases[alias]))
 	}
 	lines := func(entries []string, perLine int) (text string) {
 		for line := range slices.Chunk(entries, perLine) {

@@ -22,10 +22,11 @@ import (
 
 // Kinds that only the API has; the others come from fsm.
 const (
-	KindTooLarge      model.Kind = "TOO_LARGE"             // a body or a message is over its limit
-	KindNotReady      model.Kind = "NOT_READY"             // the server has no state yet, or is catching up
-	KindFlagNotFound  model.Kind = "FLAG_NOT_FOUND"        // evaluating an unknown or archived flag
-	KindUndecidable   model.Kind = "INVALID_CONTEXT"       // evaluator.ErrorInvalidContext: the context is invalid or lacks a split's bucketing attribute
+	KindTooLarge     model.Kind = "TOO_LARGE"      // a body or a message is over its limit
+	KindNotReady     model.Kind = "NOT_READY"      // the server has no state yet, or is catching up
+	KindFlagNotFound model.Kind = "FLAG_NOT_FOUND" // evaluating an unknown or archived flag
+	// evaluator.ErrorInvalidContext: the context is invalid or lacks a split's bucketing attribute
+	KindUndecidable   model.Kind = "INVALID_CONTEXT"
 	KindKeyMissing    model.Kind = "TARGETING_KEY_MISSING" // as evaluator.ErrorTargetingKeyMissing
 	KindSourceFailed  model.Kind = "GENERAL"               // evaluator.ErrorGeneral: an edge's external source cannot evaluate the flag
 	KindMethod        model.Kind = "METHOD_NOT_ALLOWED"
@@ -51,23 +52,25 @@ type errorMapping struct {
 // failures maps error kinds to their API representation. Clients retry based on the code, so UNAVAILABLE is reserved for requests that may
 // succeed on another server or a moment later. The HTTP problem type is "/problems/" followed by the kind in lower case.
 var failures = map[model.Kind]errorMapping{
-	model.KindInvalid:        {connect.CodeInvalidArgument, http.StatusUnprocessableEntity, "The definition is invalid", 0},
-	model.KindMalformed:      {connect.CodeInvalidArgument, http.StatusBadRequest, "The request is malformed", 0},
-	model.KindNotFound:       {connect.CodeNotFound, http.StatusNotFound, "Not found", 0},
-	model.KindConflict:       {connect.CodeAborted, http.StatusConflict, "Conflict with the current state", 0},
-	model.KindExists:         {connect.CodeAlreadyExists, http.StatusConflict, "The object exists already", 0},
-	model.KindIllegal:        {connect.CodeFailedPrecondition, http.StatusConflict, "Not allowed in the current phase", 0},
-	model.KindFrozen:         {connect.CodeFailedPrecondition, http.StatusLocked, "The environment is frozen", 0},
-	model.KindDenied:         {connect.CodePermissionDenied, http.StatusForbidden, "Not allowed", 0},
-	model.KindUnknownToken:   {connect.CodeUnauthenticated, http.StatusUnauthorized, "The token is not valid", 0},
-	KindNoToken:              {connect.CodeUnauthenticated, http.StatusUnauthorized, "Authentication required", 0},
-	KindMalformedToken:       {connect.CodeUnauthenticated, http.StatusUnauthorized, "The token is malformed", 0},
-	KindTenantRequired:       {connect.CodeInvalidArgument, http.StatusBadRequest, "The tenant is missing", 0},
-	KindRateLimited:          {connect.CodeResourceExhausted, http.StatusTooManyRequests, "The token's rate limit is exceeded", time.Second},
-	model.KindState:          {connect.CodeFailedPrecondition, http.StatusConflict, "Not allowed in the current state", 0},
-	model.KindStale:          {connect.CodeFailedPrecondition, http.StatusConflict, "Source or target changed since validation", 0},
-	model.KindDrift:          {connect.CodeFailedPrecondition, http.StatusConflict, "Items were edited since", 0},
-	model.KindPipeline:       {connect.CodeInvalidArgument, http.StatusUnprocessableEntity, "Promotion between these environments is not allowed", 0},
+	model.KindInvalid:      {connect.CodeInvalidArgument, http.StatusUnprocessableEntity, "The definition is invalid", 0},
+	model.KindMalformed:    {connect.CodeInvalidArgument, http.StatusBadRequest, "The request is malformed", 0},
+	model.KindNotFound:     {connect.CodeNotFound, http.StatusNotFound, "Not found", 0},
+	model.KindConflict:     {connect.CodeAborted, http.StatusConflict, "Conflict with the current state", 0},
+	model.KindExists:       {connect.CodeAlreadyExists, http.StatusConflict, "The object exists already", 0},
+	model.KindIllegal:      {connect.CodeFailedPrecondition, http.StatusConflict, "Not allowed in the current phase", 0},
+	model.KindFrozen:       {connect.CodeFailedPrecondition, http.StatusLocked, "The environment is frozen", 0},
+	model.KindDenied:       {connect.CodePermissionDenied, http.StatusForbidden, "Not allowed", 0},
+	model.KindUnknownToken: {connect.CodeUnauthenticated, http.StatusUnauthorized, "The token is not valid", 0},
+	KindNoToken:            {connect.CodeUnauthenticated, http.StatusUnauthorized, "Authentication required", 0},
+	KindMalformedToken:     {connect.CodeUnauthenticated, http.StatusUnauthorized, "The token is malformed", 0},
+	KindTenantRequired:     {connect.CodeInvalidArgument, http.StatusBadRequest, "The tenant is missing", 0},
+	KindRateLimited: {connect.CodeResourceExhausted, http.StatusTooManyRequests,
+		"The token's rate limit is exceeded", time.Second},
+	model.KindState: {connect.CodeFailedPrecondition, http.StatusConflict, "Not allowed in the current state", 0},
+	model.KindStale: {connect.CodeFailedPrecondition, http.StatusConflict, "Source or target changed since validation", 0},
+	model.KindDrift: {connect.CodeFailedPrecondition, http.StatusConflict, "Items were edited since", 0},
+	model.KindPipeline: {connect.CodeInvalidArgument, http.StatusUnprocessableEntity,
+		"Promotion between these environments is not allowed", 0},
 	model.KindSelfApproval:   {connect.CodePermissionDenied, http.StatusForbidden, "You cannot approve your own request", 0},
 	model.KindProtected:      {connect.CodeFailedPrecondition, http.StatusConflict, "The environment is protected", 0},
 	model.KindFenced:         {connect.CodeAborted, http.StatusConflict, "Another leader took over", 0},
@@ -75,27 +78,32 @@ var failures = map[model.Kind]errorMapping{
 	model.KindRequestExpired: {connect.CodeInvalidArgument, http.StatusUnprocessableEntity, "The request id is too old", 0},
 	model.KindNotLeader:      {connect.CodeUnavailable, http.StatusServiceUnavailable, "No leader accepted the write", time.Second},
 	model.KindNoQuorum:       {connect.CodeUnavailable, http.StatusServiceUnavailable, "No quorum; evaluations keep working", time.Second},
-	model.KindUnknownOutcome: {connect.CodeUnavailable, http.StatusServiceUnavailable, "The write may or may not have happened", time.Second},
-	model.KindOverloaded:     {connect.CodeResourceExhausted, http.StatusTooManyRequests, "Too many requests", time.Second},
-	model.KindRestored:       {connect.CodeAborted, http.StatusServiceUnavailable, "The state was replaced; read it again", 0},
-	model.KindReadOnlyDisk:   {connect.CodeUnavailable, http.StatusServiceUnavailable, "The disk is nearly full; writes are rejected", 10 * time.Second},
-	model.KindBehind:         {connect.CodeFailedPrecondition, http.StatusServiceUnavailable, "This server is behind the requested revision", time.Second},
-	model.KindInternal:       {connect.CodeInternal, http.StatusInternalServerError, "Internal error", 0},
-	KindSlowConsumer:         {connect.CodeResourceExhausted, http.StatusTooManyRequests, "The client did not read for too long", time.Second},
-	KindNodeBehind:           {connect.CodeUnavailable, http.StatusServiceUnavailable, "This server is behind the position given", time.Second},
-	KindTooLarge:             {connect.CodeResourceExhausted, http.StatusRequestEntityTooLarge, "The request is too large", 0},
-	KindPrecondition:         {connect.CodeFailedPrecondition, http.StatusPreconditionFailed, "Precondition failed", 0},
-	KindNotReady:             {connect.CodeUnavailable, http.StatusServiceUnavailable, "This server is not ready", time.Second},
-	KindFlagNotFound:         {connect.CodeNotFound, http.StatusNotFound, "Flag not found", 0},
-	KindUndecidable:          {connect.CodeInvalidArgument, http.StatusBadRequest, "The evaluation context is not valid", 0},
-	KindKeyMissing:           {connect.CodeInvalidArgument, http.StatusBadRequest, "The context has no bucketing key", 0},
-	KindSourceFailed:         {connect.CodeUnknown, http.StatusBadGateway, "The source of the flag cannot evaluate it", 0},
-	KindMethod:               {connect.CodeUnimplemented, http.StatusMethodNotAllowed, "Method not allowed", 0},
-	KindUnimplemented:        {connect.CodeUnimplemented, http.StatusNotImplemented, "Not available on this server", 0},
+	model.KindUnknownOutcome: {connect.CodeUnavailable, http.StatusServiceUnavailable,
+		"The write may or may not have happened", time.Second},
+	model.KindOverloaded: {connect.CodeResourceExhausted, http.StatusTooManyRequests, "Too many requests", time.Second},
+	model.KindRestored:   {connect.CodeAborted, http.StatusServiceUnavailable, "The state was replaced; read it again", 0},
+	model.KindReadOnlyDisk: {connect.CodeUnavailable, http.StatusServiceUnavailable,
+		"The disk is nearly full; writes are rejected", 10 * time.Second},
+	model.KindBehind: {connect.CodeFailedPrecondition, http.StatusServiceUnavailable,
+		"This server is behind the requested revision", time.Second},
+	model.KindInternal: {connect.CodeInternal, http.StatusInternalServerError, "Internal error", 0},
+	KindSlowConsumer: {connect.CodeResourceExhausted, http.StatusTooManyRequests,
+		"The client did not read for too long", time.Second},
+	KindNodeBehind: {connect.CodeUnavailable, http.StatusServiceUnavailable,
+		"This server is behind the position given", time.Second},
+	KindTooLarge:      {connect.CodeResourceExhausted, http.StatusRequestEntityTooLarge, "The request is too large", 0},
+	KindPrecondition:  {connect.CodeFailedPrecondition, http.StatusPreconditionFailed, "Precondition failed", 0},
+	KindNotReady:      {connect.CodeUnavailable, http.StatusServiceUnavailable, "This server is not ready", time.Second},
+	KindFlagNotFound:  {connect.CodeNotFound, http.StatusNotFound, "Flag not found", 0},
+	KindUndecidable:   {connect.CodeInvalidArgument, http.StatusBadRequest, "The evaluation context is not valid", 0},
+	KindKeyMissing:    {connect.CodeInvalidArgument, http.StatusBadRequest, "The context has no bucketing key", 0},
+	KindSourceFailed:  {connect.CodeUnknown, http.StatusBadGateway, "The source of the flag cannot evaluate it", 0},
+	KindMethod:        {connect.CodeUnimplemented, http.StatusMethodNotAllowed, "Method not allowed", 0},
+	KindUnimplemented: {connect.CodeUnimplemented, http.StatusNotImplemented, "Not available on this server", 0},
 }
 
-// From converts any error to an *model.Error. Validation problems and invalid evaluation contexts are client errors. An error without a kind
-// is a server error: callers see "internal error", and its message appears only in the log.
+// From converts any error to an *model.Error. Validation problems and invalid evaluation contexts are client errors. An error without a
+// kind is a server error: callers see "internal error", and its message appears only in the log.
 //
 // From returns nil if the request was cancelled or timed out. An model.Error that wraps such an error keeps its kind, because it is matched
 // first.

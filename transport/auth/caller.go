@@ -224,7 +224,8 @@ func (c Caller) Meter() error {
 	}
 	if wait, ok := c.Token.Rate.Take(time.Now()); !ok {
 		return &model.Error{Kind: apierror.KindRateLimited, Op: "evaluate", Target: "token " + c.Token.Record.ID,
-			Detail: "it may evaluate " + strconv.FormatUint(uint64(c.Token.Record.Rate), 10) + " times per second here; wait " + strconv.Itoa(wait) + " s"}
+			Detail: "it may evaluate " + strconv.FormatUint(uint64(c.Token.Record.Rate), 10) +
+				" times per second here; wait " + strconv.Itoa(wait) + " s"}
 	}
 	return nil
 }

@@ -86,8 +86,13 @@ func OpenKeyring(cfg KeyringConfig) (*Keyring, error) {
 		cfg.HTTPClient = k.ownedClient
 	}
 	for _, address := range cfg.Addresses {
-		node, err := client.OpenServices(client.ServicesConfig{Address: address, HTTPClient: cfg.HTTPClient, Token: cfg.Token, Tenant: cfg.Tenant,
-			Environment: cfg.Environments[0]})
+		node, err := client.OpenServices(client.ServicesConfig{
+			Address:     address,
+			HTTPClient:  cfg.HTTPClient,
+			Token:       cfg.Token,
+			Tenant:      cfg.Tenant,
+			Environment: cfg.Environments[0],
+		})
 		if err != nil {
 			return nil, err
 		}
@@ -232,7 +237,9 @@ func (k *Keyring) applyMessage(m *hoistv1.FollowTokensResponse, first bool) erro
 		return fmt.Errorf("the upstream's tokens (revision %d) are older than this edge's (revision %d)", m.GetRevision(), held.revision)
 	}
 	if m.GetOpen() && len(m.GetTokens())+len(m.GetScopedTokens()) == 0 {
-		k.cfg.Logger.Warn("the upstream has authentication disabled and no tokens, so this edge rejects all clients; start this edge with --insecure-no-auth too, or the upstream without it")
+		k.cfg.Logger.Warn(
+			"the upstream has authentication disabled and no tokens, so this edge rejects all clients; start this edge with --insecure-no-auth too, or the upstream without it",
+		)
 	}
 	var tokens []*fsm.Token
 	for _, record := range slices.Concat(m.GetTokens(), m.GetScopedTokens()) {
@@ -257,7 +264,8 @@ func (k *Keyring) replace(next keyringState) {
 		known[t.ID] = t
 	}
 	for i, t := range next.tokens {
-		if before := known[t.ID]; before != nil && before.Revision == t.Revision && before.Digest == t.Digest && before.RevokedAt == t.RevokedAt {
+		if before := known[t.ID]; before != nil && before.Revision == t.Revision &&
+			before.Digest == t.Digest && before.RevokedAt == t.RevokedAt {
 			next.tokens[i] = before
 		}
 	}
@@ -291,7 +299,8 @@ func (k *Keyring) save(tokens []*fsm.Token) {
 		err = sealed.Write(k.cfg.CacheFile, func(w io.Writer) error { _, err := w.Write(data); return err })
 	}
 	if err != nil {
-		k.cfg.Logger.Error("cannot write the token cache; after a restart without an upstream, all clients will be rejected", slog.Any("error", err))
+		k.cfg.Logger.Error("cannot write the token cache; after a restart without an upstream, all clients will be rejected",
+			slog.Any("error", err))
 	}
 }
 

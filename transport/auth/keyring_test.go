@@ -32,7 +32,9 @@ func TestKeyring_ReportsRevocationOnlyIfItIsCertain(t *testing.T) {
 	secret := model.FormatCredential(model.TokenClient, id, "sssssssssssssssssssssssssssssssssssssssssss")
 	digest := model.CredentialDigest(secret)
 	record := func(expires int64, scope ...string) [][]byte {
-		data, err := json.Marshal(fsm.Token{ID: id, Digest: hex.EncodeToString(digest[:]), Expires: expires, Grant: model.Grant{Kind: model.TokenClient, Scope: scope}})
+		data, err := json.Marshal(fsm.Token{
+			ID: id, Digest: hex.EncodeToString(digest[:]), Expires: expires, Grant: model.Grant{Kind: model.TokenClient, Scope: scope},
+		})
 		require.NoError(t, err)
 		return [][]byte{data}
 	}
@@ -92,7 +94,9 @@ type confirmingUpstream struct {
 	hoistv1connect.UnimplementedTokenServiceHandler
 }
 
-func (confirmingUpstream) Follow(_ context.Context, _ *hoistv1.FollowTokensRequest, stream *connect.ServerStream[hoistv1.FollowTokensResponse]) error {
+func (confirmingUpstream) Follow(
+	_ context.Context, _ *hoistv1.FollowTokensRequest, stream *connect.ServerStream[hoistv1.FollowTokensResponse],
+) error {
 	if err := stream.Send(&hoistv1.FollowTokensResponse{Epoch: "a", Complete: true}); err != nil {
 		return err
 	}

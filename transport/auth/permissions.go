@@ -194,7 +194,12 @@ func (a *Authenticator) Authorize(h http.Header, required Permission, environmen
 		return Caller{}, err
 	}
 	if required.Tenant && len(h[HeaderTenant]) == 0 {
-		return caller, &model.Error{Kind: apierror.KindTenantRequired, Op: "read", Target: HeaderTenant, Detail: "name the tenant in the header X-Tenant-ID"}
+		return caller, &model.Error{
+			Kind:   apierror.KindTenantRequired,
+			Op:     "read",
+			Target: HeaderTenant,
+			Detail: "name the tenant in the header X-Tenant-ID",
+		}
 	}
 	return caller, caller.May(required, environment)
 }

@@ -43,7 +43,10 @@ func (a *Authenticator) OwnerOf(h http.Header) (Caller, error) {
 		return Caller{}, err
 	}
 	if kind := p.Record.Kind; kind != model.TokenAdmin && kind != model.TokenBreakGlass {
-		return Caller{}, &model.Error{Kind: model.KindDenied, Detail: "this is an application token; operators need their own: hoist token create --kind admin"}
+		return Caller{}, &model.Error{
+			Kind:   model.KindDenied,
+			Detail: "this is an application token; operators need their own: hoist token create --kind admin",
+		}
 	}
 	return Caller{Token: p, Tenant: p.Record.Tenant, Actor: p.Record.Actor("", "")}, nil
 }

@@ -140,7 +140,12 @@ func (a *Authenticator) rebuild() *TokenSet {
 // newToken precomputes a Token from its record. It reuses the previous version's rate limiter, so that editing a token does not reset its
 // allowance.
 func newToken(t *fsm.Token, before *Token) *Token {
-	p := &Token{Record: t, Client: t.Kind == model.TokenClient, Filter: source.NewFilter(&t.Grant), Pages: make(map[string]bool, len(t.Origins))}
+	p := &Token{
+		Record: t,
+		Client: t.Kind == model.TokenClient,
+		Filter: source.NewFilter(&t.Grant),
+		Pages:  make(map[string]bool, len(t.Origins)),
+	}
 	for _, origin := range t.Origins {
 		p.Pages[origin] = true
 	}
@@ -177,7 +182,12 @@ func (t *Token) Check(now time.Time) error {
 }
 
 func unknownToken() *model.Error {
-	return &model.Error{Kind: model.KindUnknownToken, Op: "read", Target: "token", Detail: "the token is not known here; check that it belongs to this cluster"}
+	return &model.Error{
+		Kind:   model.KindUnknownToken,
+		Op:     "read",
+		Target: "token",
+		Detail: "the token is not known here; check that it belongs to this cluster",
+	}
 }
 
 // Authenticate returns the token of a request. Errors are *model.Error with an AUTH_… kind or NOT_READY.
@@ -187,7 +197,12 @@ func unknownToken() *model.Error {
 func (a *Authenticator) Authenticate(h http.Header) (*Token, error) {
 	p, err := a.AuthenticateOnce(h)
 	if err == nil && p.Session != nil && p.Session.Once {
-		return nil, &model.Error{Kind: model.KindDenied, Op: "read", Target: "token", Detail: "this is a one-time link code, which can only be used to sign in to the web UI"}
+		return nil, &model.Error{
+			Kind:   model.KindDenied,
+			Op:     "read",
+			Target: "token",
+			Detail: "this is a one-time link code, which can only be used to sign in to the web UI",
+		}
 	}
 	return p, err
 }
@@ -215,13 +230,23 @@ func (a *Authenticator) AuthenticateOnce(h http.Header) (*Token, error) {
 			return nil, &model.Error{Kind: apierror.KindMalformedToken, Op: "read", Target: "token", Detail: err.Error()}
 		}
 		if kind == model.CredentialSession && !b.Unread() && !a.from.Behind() {
-			return nil, &model.Error{Kind: model.KindUnknownToken, Op: "read", Target: "session", Detail: "your session has ended; sign in again"}
+			return nil, &model.Error{
+				Kind:   model.KindUnknownToken,
+				Op:     "read",
+				Target: "session",
+				Detail: "your session has ended; sign in again",
+			}
 		}
 		if b.Unread() { // clients retry NOT_READY but not an authentication error
 			return nil, a.NoTokensYet()
 		}
 		if a.from.Behind() {
-			return nil, &model.Error{Kind: apierror.KindNotReady, Op: "read", Target: "token", Detail: "the token is not known here yet: this server is catching up with its cluster"}
+			return nil, &model.Error{
+				Kind:   apierror.KindNotReady,
+				Op:     "read",
+				Target: "token",
+				Detail: "the token is not known here yet: this server is catching up with its cluster",
+			}
 		}
 		return nil, unknownToken()
 	}
@@ -240,14 +265,29 @@ func credential(h http.Header) (string, error) {
 	text := ""
 	switch {
 	case len(bearer) > 1 || len(key) > 1:
-		return "", &model.Error{Kind: apierror.KindMalformedToken, Op: "read", Target: "Authorization", Detail: "the header is repeated; send one token"}
+		return "", &model.Error{
+			Kind:   apierror.KindMalformedToken,
+			Op:     "read",
+			Target: "Authorization",
+			Detail: "the header is repeated; send one token",
+		}
 	case len(bearer) == 1:
 		scheme, rest, _ := strings.Cut(bearer[0], " ")
 		if !strings.EqualFold(scheme, "bearer") {
-			return "", &model.Error{Kind: apierror.KindMalformedToken, Op: "read", Target: "Authorization", Detail: "must be the word Bearer and a token"}
+			return "", &model.Error{
+				Kind:   apierror.KindMalformedToken,
+				Op:     "read",
+				Target: "Authorization",
+				Detail: "must be the word Bearer and a token",
+			}
 		}
 		if text = strings.TrimLeft(rest, " "); len(key) == 1 && key[0] != text {
-			return "", &model.Error{Kind: apierror.KindMalformedToken, Op: "read", Target: "X-API-Key", Detail: "it differs from the token in Authorization; send one of them"}
+			return "", &model.Error{
+				Kind:   apierror.KindMalformedToken,
+				Op:     "read",
+				Target: "X-API-Key",
+				Detail: "it differs from the token in Authorization; send one of them",
+			}
 		}
 	case len(key) == 1:
 		text = key[0]

@@ -30,7 +30,8 @@ func TestBridges_EnforceTokens(t *testing.T) {
 	putNumberConfig(t, n, "secret", 2, false)
 	slow := apitest.ServerGrant()
 	slow.Rate = 1
-	backend, page, limited := n.CreateToken(t, "backend", apitest.ServerGrant()), n.CreateToken(t, "page", apitest.ClientGrant()), n.CreateToken(t, "slow", slow)
+	backend, page, limited :=
+		n.CreateToken(t, "backend", apitest.ServerGrant()), n.CreateToken(t, "page", apitest.ClientGrant()), n.CreateToken(t, "slow", slow)
 	web, _ := apitest.StartServer(t, n, apitest.WithAuth)
 	for _, c := range []struct{ path, key, selector, want string }{
 		{flagdEvaluationPath + "ResolveInt", "secret", "token=" + backend, `"2"`},
@@ -74,7 +75,8 @@ func TestBridges_EventStreamEnforcesTokensAndLimits(t *testing.T) {
 	open := func(selector string) *connect.ServerStreamForClient[flagdv1.Event] {
 		r := connect.NewRequest(&flagdv1.SyncRequest{})
 		r.Header().Set("Flagd-Selector", selector)
-		s, err := connect.NewClient[flagdv1.SyncRequest, flagdv1.Event](web.Client(), web.URL+flagdEvaluationPath+"EventStream").CallServerStream(ctx, r)
+		s, err := connect.NewClient[flagdv1.SyncRequest, flagdv1.Event](web.Client(), web.URL+flagdEvaluationPath+"EventStream").
+			CallServerStream(ctx, r)
 		require.NoError(t, err)
 		t.Cleanup(func() { s.Close() })
 		s.Receive()

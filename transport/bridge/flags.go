@@ -56,7 +56,8 @@ func Active(s *evaluator.Snapshot, key string) *evaluator.Compiled {
 
 // Off reports whether r is the result of a disabled or killed flag, or of a failed prerequisite. r may be nil.
 func Off(r *evaluator.Result) bool {
-	return r != nil && (r.Reason == evaluator.ReasonDisabled || r.Reason == evaluator.ReasonPrerequisiteFailed || r.Label == evaluator.LabelKill)
+	return r != nil &&
+		(r.Reason == evaluator.ReasonDisabled || r.Reason == evaluator.ReasonPrerequisiteFailed || r.Label == evaluator.LabelKill)
 }
 
 // Members returns a single clause that matches the members of a segment.
@@ -74,7 +75,14 @@ func Members(s *evaluator.Snapshot, key string) (evaluator.Clause, error) {
 		rules.Clauses = append(rules.Clauses, evaluator.Clause{Operator: evaluator.OpAll, Clauses: r.If})
 	}
 	listed := func(keys []string, not bool) evaluator.Clause {
-		c := evaluator.Clause{Attribute: cmp.Or(segment.By, TargetingKey), Operator: evaluator.OpIn, Coerce: true, Scalar: true, Negate: not, IfMissing: not}
+		c := evaluator.Clause{
+			Attribute: cmp.Or(segment.By, TargetingKey),
+			Operator:  evaluator.OpIn,
+			Coerce:    true,
+			Scalar:    true,
+			Negate:    not,
+			IfMissing: not,
+		}
 		for _, key := range keys {
 			c.Values = append(c.Values, evaluator.String(key))
 		}
@@ -91,7 +99,9 @@ func Members(s *evaluator.Snapshot, key string) (evaluator.Clause, error) {
 
 // Pieces returns a split's ranges in hash order, merging adjacent ranges of the same variant.
 func Pieces(split *evaluator.Split) (pieces []evaluator.Range) {
-	for _, r := range slices.SortedFunc(slices.Values(split.Ranges), func(a, b evaluator.Range) int { return cmp.Compare(a.From, b.From) }) {
+	for _, r := range slices.SortedFunc(slices.Values(split.Ranges), func(a, b evaluator.Range) int {
+		return cmp.Compare(a.From, b.From)
+	}) {
 		if n := len(pieces); n > 0 && pieces[n-1].Variant == r.Variant {
 			pieces[n-1].To = r.To
 		} else {

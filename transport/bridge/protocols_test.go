@@ -51,8 +51,11 @@ func TestProtocols_ReportUntranslatableFlags(t *testing.T) {
 		{share + `values: [20%], negate: true`, "the hash unleash", "begins at 0 %"},
 		{share + `values: [20%]}, {` + share + `values: [30%]`, "the hash unleash", "one percentage rollout at most"},
 	} {
-		content, findings := manifest.Parse(manifest.Source{Name: "f.yaml", Data: []byte(`flags: [{key: f, type: boolean, enabled: true, off: b,
-  variants: [{key: a, value: true}, {key: b, value: false}], default: {variant: b}, rules: [{id: r, then: {variant: a}, if: [{` + c.clause + `}]}]}]`)})
+		content, findings := manifest.Parse(manifest.Source{
+			Name: "f.yaml", Data: []byte(`flags: [{key: f, type: boolean, enabled: true, off: b,
+  variants: [{key: a, value: true}, {key: b, value: false}], default: {variant: b}, rules: [{id: r, then: {variant: a}, if: [{` +
+				c.clause + `}]}]}]`),
+		})
 		require.Zero(t, findings.Errors(), findings.String())
 		for p, want := range map[*bridge.Protocol]string{&flagd.Protocol: c.flagd, &unleash.Protocol: c.unleash} {
 			content.Flags[0].Enabled = true
@@ -70,8 +73,11 @@ func TestProtocols_ReportUntranslatableFlags(t *testing.T) {
 // matches. The flags "disabled" and "fixed", which always serves b, exist too.
 func translateFlagWithClause(t *testing.T, p bridge.Protocol, fields, clause string) string {
 	const variants = `type: boolean, off: b, variants: [{key: a, value: true}, {key: b, value: false}], default: {variant: b}`
-	content, findings := manifest.Parse(manifest.Source{Name: "f.yaml", Data: []byte(`flags: [{key: a, enabled: true, ` + fields + variants + `,
-  rules: [{id: r, then: {variant: a}, if: [{` + clause + `}]}]}, {key: disabled, ` + variants + `}, {key: fixed, enabled: true, ` + variants + `}]`)})
+	content, findings := manifest.Parse(manifest.Source{
+		Name: "f.yaml", Data: []byte(`flags: [{key: a, enabled: true, ` + fields + variants + `,
+  rules: [{id: r, then: {variant: a}, if: [{` + clause + `}]}]}, {key: disabled, ` +
+			variants + `}, {key: fixed, enabled: true, ` + variants + `}]`),
+	})
 	require.Zero(t, findings.Errors(), findings.String())
 	definition, err := translateFirstFlag(t, p, content)
 	require.NoError(t, err)
@@ -90,12 +96,14 @@ func TestFlagd_CoercedValueMatchesStringAndNumber(t *testing.T) {
 
 func TestFlagd_FlagWithFailedPrerequisiteHasOnlyItsOffVariant(t *testing.T) {
 	require.JSONEq(t, `{"state":"ENABLED","variants":{"b":false},"defaultVariant":"b"}`,
-		translateFlagWithClause(t, flagd.Protocol, `prerequisites: [{flag: disabled, variants: [a]}], `, `attribute: plan, operator: in, values: [pro]`))
+		translateFlagWithClause(t, flagd.Protocol, `prerequisites: [{flag: disabled, variants: [a]}], `,
+			`attribute: plan, operator: in, values: [pro]`))
 }
 
 func TestUnleash_ResolvesPrerequisiteThatIsConstant(t *testing.T) {
 	const clause = `attribute: plan, operator: in, values: [pro]`
-	require.JSONEq(t, translateFlagWithClause(t, unleash.Protocol, "", clause), translateFlagWithClause(t, unleash.Protocol, `prerequisites: [{flag: fixed, variants: [b]}], `, clause))
+	require.JSONEq(t, translateFlagWithClause(t, unleash.Protocol, "", clause),
+		translateFlagWithClause(t, unleash.Protocol, `prerequisites: [{flag: fixed, variants: [b]}], `, clause))
 	require.JSONEq(t, translateFlagWithClause(t, unleash.Protocol, "", clause),
 		translateFlagWithClause(t, unleash.Protocol, "", clause+`}, {attribute: fixed, operator: prerequisite, values: [b]`))
 }

@@ -138,7 +138,8 @@ func TestListener_ReportsRejectedHandshakes(t *testing.T) {
 	require.Error(t, connect(client(&tls.Config{RootCAs: x509.NewCertPool(), ServerName: "node"})))
 	require.Error(t, connect(func(c net.Conn) net.Conn { return c }))
 	require.Error(t, connect(func(c net.Conn) net.Conn { c.Close(); return c }))
-	require.Equal(t, map[string]uint64{"version": 2, "client_certificate": 1, "server_certificate": 1, "plaintext": 1, "other": 0}, k.HandshakeFailures())
+	require.Equal(t, map[string]uint64{"version": 2, "client_certificate": 1, "server_certificate": 1, "plaintext": 1, "other": 0},
+		k.HandshakeFailures())
 	require.Equal(t, 1, strings.Count(log.String(), "set tls_min_version to 1.2"))
 
 	files.ClientCA, files.AllowTLS12 = "", true

@@ -66,7 +66,8 @@ func (f *handshakeFailures) record(logger *slog.Logger, client net.Addr, err err
 		return
 	}
 	f.warnedAt[reason] = time.Now()
-	logger.Warn("a TLS handshake was rejected: "+remedies[reason], "reason", reason, "client", client.String(), "error", err, "total", f.counts[reason])
+	logger.Warn("a TLS handshake was rejected: "+remedies[reason], "reason", reason,
+		"client", client.String(), "error", err, "total", f.counts[reason])
 }
 
 // failureReason classifies a handshake error. It returns "" if the connection broke or timed out. Package tls has no types for most errors.

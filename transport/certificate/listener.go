@@ -67,7 +67,8 @@ func (c *conn) reportFailure(err error) {
 	}
 	// The data is not TLS. Its first five bytes show whether it is plaintext HTTP, which is the usual mistake.
 	var other tls.RecordHeaderError
-	if errors.As(err, &other) && other.Conn != nil && slices.Contains([]string{"GET /", "HEAD ", "POST ", "PUT /", "PATCH", "DELET", "OPTIO", "PRI *"}, string(other.RecordHeader[:])) {
+	if errors.As(err, &other) && other.Conn != nil &&
+		slices.Contains([]string{"GET /", "HEAD ", "POST ", "PUT /", "PATCH", "DELET", "OPTIO", "PRI *"}, string(other.RecordHeader[:])) {
 		rejectPlaintext(other.Conn)
 	}
 	c.reloader.failures.record(c.reloader.logger, c.RemoteAddr(), err)

@@ -46,7 +46,8 @@ func Make(dir string, holders ...Subject) ([]Files, error) {
 	taken := map[string]bool{CACertFile: true, CAKeyFile: true}
 	for i, h := range holders {
 		if len(h.Names) == 0 || h.Names[0] == "" || h.file() != filepath.Base(h.file()) || strings.HasPrefix(h.file(), ".") {
-			return nil, fmt.Errorf("invalid certificate name %q: expected a host name, IP address or client name", strings.Join(h.Names, ","))
+			return nil, fmt.Errorf("invalid certificate name %q: expected a host name, IP address or client name",
+				strings.Join(h.Names, ","))
 		}
 		files[i] = Files{Cert: filepath.Join(dir, h.file()+".pem"), Key: filepath.Join(dir, h.file()+".key")}
 		for _, path := range []string{files[i].Cert, files[i].Key} {
@@ -99,7 +100,11 @@ func openCA(cert, key string) (*tls.Certificate, error) {
 
 // template returns the certificate template. Extended key usages prevent a client certificate from being used as a server certificate.
 func (s Subject) template() *x509.Certificate {
-	t := &x509.Certificate{Subject: pkix.Name{CommonName: s.Names[0]}, NotAfter: time.Now().Add(certificateLifetime), KeyUsage: x509.KeyUsageDigitalSignature}
+	t := &x509.Certificate{
+		Subject:  pkix.Name{CommonName: s.Names[0]},
+		NotAfter: time.Now().Add(certificateLifetime),
+		KeyUsage: x509.KeyUsageDigitalSignature,
+	}
 	if s.Client {
 		t.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}
 		return t

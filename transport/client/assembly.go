@@ -113,7 +113,8 @@ func (a *assembly) memberEdits(d *hoistv1.Difference) (edits []revised[evaluator
 		}
 		unread := slices.Contains(a.unread, unreadName(hoistv1.RecordKind_RECORD_KIND_SEGMENT, e.Segment))
 		if !ok || unread || !have.CanApplyIncrementally(e) || have.IncludedAfter(e) != int(m.GetIncluded()) {
-			return nil, fmt.Errorf("an edit does not fit segment %q: %w", e.Segment, &gapError{own: a.revision, from: d.GetFrom(), to: d.GetTo()})
+			return nil, fmt.Errorf("an edit does not fit segment %q: %w", e.Segment,
+				&gapError{own: a.revision, from: d.GetFrom(), to: d.GetTo()})
 		}
 		edits = append(edits, revised[evaluator.MemberEdit]{e, m.GetRevision()})
 	}
@@ -160,7 +161,8 @@ func applyDifference(s *evaluator.Snapshot, d *hoistv1.Difference, changes decod
 	slices.Sort(steps)
 	for _, at := range slices.Compact(steps) {
 		c := evaluator.Changes{Revision: at, At: d.GetChangedAt(),
-			Flags: itemsAtRevision(changes.flags, at), Segments: itemsAtRevision(changes.segments, at), Members: itemsAtRevision(changes.members, at)}
+			Flags: itemsAtRevision(changes.flags, at), Segments: itemsAtRevision(changes.segments,
+				at), Members: itemsAtRevision(changes.members, at)}
 		if at == d.GetTo() {
 			c.RemovedFlags, c.RemovedSegments = splitRemovals(d.GetRemovals())
 			c.Owners = owners

@@ -20,7 +20,8 @@ const (
 
 func checkExposureAttributes(names []string) error {
 	if len(names) > maxExposureAttributes || slices.ContainsFunc(names, func(name string) bool { return name == "" || name[0] == '/' }) {
-		return fmt.Errorf("invalid exposure attributes %q: expected at most %d names of top-level context attributes", names, maxExposureAttributes)
+		return fmt.Errorf("invalid exposure attributes %q: expected at most %d names of top-level context attributes",
+			names, maxExposureAttributes)
 	}
 	return nil
 }
@@ -68,7 +69,9 @@ func keepDeclared(batch *hoistv1.RecordEventsRequest, declared []*hoistv1.Declar
 
 // record sends a batch. If its exposures have attributes, it first sends an empty batch to learn which of them are declared. Servers of
 // earlier releases declare none, and so never receive the field.
-func (rep *Reporter) record(ctx context.Context, server *Services, batch *hoistv1.RecordEventsRequest) (*hoistv1.RecordEventsResponse, error) {
+func (rep *Reporter) record(
+	ctx context.Context, server *Services, batch *hoistv1.RecordEventsRequest,
+) (*hoistv1.RecordEventsResponse, error) {
 	if hasAttributes(batch) {
 		response, err := server.Events.Record(ctx, &hoistv1.RecordEventsRequest{})
 		if err != nil {

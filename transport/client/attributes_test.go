@@ -33,22 +33,31 @@ func (er *exposureRecorder) Record(_ context.Context, r *hoistv1.RecordEventsReq
 
 func TestReporter_SendsOnlyAllowedAndDeclaredAttributes(t *testing.T) {
 	declared := []*hoistv1.DeclaredAttributes{
-		{Label: "experiment/x", Names: []string{"spend", "country", "beta", "tags", "long", "plan"}}, {Label: "experiment/other", Names: []string{"email"}}}
+		{Label: "experiment/x", Names: []string{"spend", "country", "beta", "tags", "long", "plan"}},
+		{Label: "experiment/other", Names: []string{"email"}}}
 	allowed := []string{"spend", "country", "beta", "tags", "long", "email"}
 	for name, c := range map[string]struct {
 		allowed []string
 		sink    exposureRecorder
 		want    map[string]string
 	}{
-		"no opt-in":       {nil, exposureRecorder{declared: declared}, nil},
-		"opt-in":          {allowed, exposureRecorder{declared: declared}, map[string]string{"spend": "12.5", "country": "DE", "beta": "true", "long": strings.Repeat("x", 80)}},
+		"no opt-in": {nil, exposureRecorder{declared: declared}, nil},
+		"opt-in": {allowed, exposureRecorder{declared: declared}, map[string]string{
+			"spend": "12.5", "country": "DE", "beta": "true", "long": strings.Repeat("x", 80),
+		}},
 		"released server": {allowed, exposureRecorder{}, map[string]string{}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			p, expose := newTestReporter(t)
 			p.allowed = c.allowed
 			server := &Services{Events: &c.sink}
-			buffer := []byte(`{"targetingKey":"ann","spend":12.5,"country":"DE","beta":true,"tags":["a"],"plan":"pro","email":"ann@example.com","long":"` + strings.Repeat("x", 999) + `"}`)
+			buffer := []byte(
+				`{"targetingKey":"ann","spend":12.5,"country":"DE","beta":true,"tags":["a"],"plan":"pro","email":"ann@example.com","long":"` +
+					strings.Repeat(
+						"x",
+						999,
+					) + `"}`,
+			)
 			var about evaluator.Context
 			require.NoError(t, evaluator.ParseContext(buffer, &about))
 			expose(&about)

@@ -56,21 +56,22 @@ func newCache(cfg ReplicaConfig) *cache {
 
 // cacheHeader holds a snapshot's metadata. Its JSON field names are part of the file format and must not change.
 type cacheHeader struct {
-	Tenant      string                `json:"tenant"`
-	Environment string                `json:"environment"`
-	Token       string                `json:"token,omitempty"`
-	Position    Position              `json:"position"`
-	Snapshot    uint64                `json:"snapshot"` // the snapshot's own revision
-	ChangedAt   int64                 `json:"changedAt"`
-	Scope       uint64                `json:"scope"`
-	Client      uint64                `json:"client"`
-	Segment     uint64                `json:"segment"`
-	Floor       uint64                `json:"floor"`
-	Flags       int                   `json:"flags"`
-	Segments    int                   `json:"segments"`
-	Form        int                   `json:"form,omitempty"` // newest definition format that the writer supported; absent in the first release
-	Unread      []string              `json:"unread,omitempty"`
-	Tombstones  []evaluator.Tombstone `json:"tombstones,omitempty"`
+	Tenant      string   `json:"tenant"`
+	Environment string   `json:"environment"`
+	Token       string   `json:"token,omitempty"`
+	Position    Position `json:"position"`
+	Snapshot    uint64   `json:"snapshot"` // the snapshot's own revision
+	ChangedAt   int64    `json:"changedAt"`
+	Scope       uint64   `json:"scope"`
+	Client      uint64   `json:"client"`
+	Segment     uint64   `json:"segment"`
+	Floor       uint64   `json:"floor"`
+	Flags       int      `json:"flags"`
+	Segments    int      `json:"segments"`
+	// newest definition format that the writer supported; absent in the first release
+	Form       int                   `json:"form,omitempty"`
+	Unread     []string              `json:"unread,omitempty"`
+	Tombstones []evaluator.Tombstone `json:"tombstones,omitempty"`
 
 	HasOwners      bool              `json:"hasOwners,omitempty"`
 	Owners         map[string]string `json:"owners,omitempty"` // by flag key
@@ -96,7 +97,8 @@ func (r *Replica) restore() {
 		return
 	}
 	if ahead := time.Until(k.position.KnownAt); ahead > clockSlack {
-		r.logger.Warn("the cache file is from the future: the clock was set back since it was written, so its age is not known and counts as endless",
+		r.logger.Warn(
+			"the cache file is from the future: the clock was set back since it was written, so its age is not known and counts as endless",
 			slog.String("file", r.cache.path), slog.Duration("ahead", ahead))
 		k.position.KnownAt = time.Unix(0, 0)
 	}
@@ -163,7 +165,8 @@ func (c *cache) trySave(k cacheState) bool {
 		if c.failing {
 			level = slog.LevelDebug
 		}
-		c.logger.Log(context.Background(), level, "the cache file could not be written", slog.String("file", c.path), slog.Any("error", err))
+		c.logger.Log(context.Background(), level, "the cache file could not be written",
+			slog.String("file", c.path), slog.Any("error", err))
 	}
 	c.failing = err != nil
 	return err == nil
@@ -263,7 +266,8 @@ func (c *cache) decodeHeader(data []byte) (h cacheHeader, records []byte, err er
 		return h, nil, fmt.Errorf("holds environment %q of tenant %q; give every environment a file of its own", h.Environment, h.Tenant)
 	}
 	if h.Token != c.token {
-		return h, nil, errors.New("was written with another token, which may be for another environment; a client that names its environment keeps the file")
+		return h, nil, errors.New(
+			"was written with another token, which may be for another environment; a client that names its environment keeps the file")
 	}
 	return h, records, nil
 }

@@ -16,9 +16,13 @@ import (
 // sampleSnapshot is a snapshot with flags, segments and a removal.
 func sampleSnapshot(t testing.TB) *evaluator.Snapshot {
 	t.Helper()
-	f, err := decodeFlag([]byte(`{"key":"a","type":"string","enabled":true,"variants":[{"key":"v","value":"x"}],"rules":[{"id":"r","if":[{"operator":"segment","values":["s"]}],"then":{"variant":"v"}}],"default":{"variant":"v"}}`))
+	f, err := decodeFlag(
+		[]byte(
+			`{"key":"a","type":"string","enabled":true,"variants":[{"key":"v","value":"x"}],"rules":[{"id":"r","if":[{"operator":"segment","values":["s"]}],"then":{"variant":"v"}}],"default":{"variant":"v"}}`,
+		))
 	require.NoError(t, err)
-	b, err := decodeFlag([]byte(`{"key":"b","type":"string","enabled":true,"variants":[{"key":"v","value":"y"}],"default":{"variant":"v"}}`))
+	b, err := decodeFlag(
+		[]byte(`{"key":"b","type":"string","enabled":true,"variants":[{"key":"v","value":"y"}],"default":{"variant":"v"}}`))
 	require.NoError(t, err)
 	g, err := decodeSegment([]byte(`{"key":"s","include":["u1","u2"]}`))
 	require.NoError(t, err)

@@ -97,7 +97,8 @@ type Client struct {
 // Open subscribes to the environment and waits as Ready does. ctx limits only this call, not the client's lifetime.
 func Open(ctx context.Context, cfg Config) (*Client, error) {
 	if cfg.StaleAfter != 0 && cfg.StaleAfter < minStaleAfter || cfg.WhenStale < ServeStale || cfg.WhenStale > ServeError {
-		return nil, fmt.Errorf("Config: StaleAfter must be 0 or at least %s, and WhenStale one of ServeStale, ServeDefault, ServeError", minStaleAfter)
+		return nil, fmt.Errorf("Config: StaleAfter must be 0 or at least %s, and WhenStale one of ServeStale, ServeDefault, ServeError",
+			minStaleAfter)
 	}
 	if cfg.CacheWait != nil && *cfg.CacheWait < 0 {
 		return nil, fmt.Errorf("invalid Config.CacheWait %s: expected 0 or a positive duration", *cfg.CacheWait)
@@ -112,10 +113,12 @@ func Open(ctx context.Context, cfg Config) (*Client, error) {
 		return openOffline(cfg)
 	}
 	replicaConfig := ReplicaConfig{
-		Addresses: strings.FieldsFunc(cfg.Addr, func(r rune) bool { return r == ',' || r == ' ' }), HTTPClient: cfg.HTTPClient, TLS: cfg.TLS,
+		Addresses:  strings.FieldsFunc(cfg.Addr, func(r rune) bool { return r == ',' || r == ' ' }),
+		HTTPClient: cfg.HTTPClient, TLS: cfg.TLS,
 		Token: cfg.Token, Tenant: cfg.Tenant, Environment: cfg.Environment, CacheFile: cfg.CacheFile, Logger: cfg.Logger,
 		ReportUse: !cfg.NoUseReport, CacheWait: cfg.CacheWait, ExposureAttributes: cfg.ExposureAttributes,
-		Application: cfg.Application, ApplicationVersion: cfg.ApplicationVersion, Instance: cfg.Instance, SampleContexts: cfg.SampleContexts,
+		Application: cfg.Application, ApplicationVersion: cfg.ApplicationVersion,
+		Instance: cfg.Instance, SampleContexts: cfg.SampleContexts,
 	}
 	if err := replicaConfig.identity().Check(); err != nil {
 		return nil, fmt.Errorf("Config: %w", err)
@@ -127,7 +130,8 @@ func Open(ctx context.Context, cfg Config) (*Client, error) {
 	c := &Client{
 		live: replica.Live(), evaluated: replica.LiveWithEarlyKills(), replica: replica,
 		use: replica.Use(), counter: replica.Reports().Counter(), events: replica.Events(),
-		staleAfter: cmp.Or(cfg.StaleAfter, defaultStaleAfter), whenStale: cfg.WhenStale, hooks: cfg.Hooks, warnings: newWarnings(cfg.Logger),
+		staleAfter: cmp.Or(cfg.StaleAfter, defaultStaleAfter), whenStale: cfg.WhenStale,
+		hooks: cfg.Hooks, warnings: newWarnings(cfg.Logger),
 	}
 	if cfg.StartEmpty {
 		return c, nil

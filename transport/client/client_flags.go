@@ -42,7 +42,10 @@ func (c *Client) ClientFlags(about *evaluator.Context) (json.RawMessage, error) 
 			flags = append(flags, newClientFlag(flag, r))
 		}
 	}
-	return json.Marshal(map[string]any{"flags": flags, "metadata": map[string]any{"hoist.epoch": s.Epoch(), "hoist.revision": s.Revision()}})
+	return json.Marshal(map[string]any{
+		"flags":    flags,
+		"metadata": map[string]any{"hoist.epoch": s.Epoch(), "hoist.revision": s.Revision()},
+	})
 }
 
 func newClientFlag(flag *evaluator.Compiled, r *evaluator.Result) clientFlag {

@@ -24,8 +24,12 @@ func TestContextFrom_ConvertsCommonTypes(t *testing.T) {
 	})
 	require.NoError(t, err)
 	require.Equal(t, "ann", about.TargetingKey)
-	require.Equal(t, `{"account":18446744073709551615,"age":7,"company":{"plan":"pro"},"id":9007199254740993,"roles":["a"],`+ //nolint:testifylint // JSONEq rounds
-		`"since":"2024-01-02T00:00:00Z","targetingKey":"ann","value":true}`, string(about.AppendCanonical(nil)))
+	require.Equal(
+		t,
+		`{"account":18446744073709551615,"age":7,"company":{"plan":"pro"},"id":9007199254740993,"roles":["a"],`+ //nolint:testifylint // JSONEq rounds
+			`"since":"2024-01-02T00:00:00Z","targetingKey":"ann","value":true}`,
+		string(about.AppendCanonical(nil)),
+	)
 
 	numbered, err := ContextFrom(map[string]any{"targetingKey": 5})
 	require.NoError(t, err)

@@ -70,7 +70,8 @@ func (r *Replica) resume() (*hoistv1.FollowRequest, *assembly) {
 		a.epoch, a.revision = at.Epoch, at.Revision
 	}
 	request := &hoistv1.FollowRequest{
-		Epoch: a.epoch, Revision: at.Revision, ReportsUse: r.use != nil, Form: evaluator.NewestSchemaVersion, MemberEdits: true, Client: r.reports.Client(),
+		Epoch: a.epoch, Revision: at.Revision, ReportsUse: r.use != nil, Form: evaluator.NewestSchemaVersion,
+		MemberEdits: true, Client: r.reports.Client(),
 		Poll: r.polling.active, Owners: true, HasOwners: s.HasOwners(), SameToken: r.sameToken,
 	}
 	if at.Epoch != "" {
@@ -238,7 +239,8 @@ func (r *Replica) applyFrame(a *assembly, m *hoistv1.FollowResponse, covered uin
 	case a.epoch == "" || len(a.records) > 0 || !otherHistory && a.revision < served.Revision, otherHistory && !mark:
 		return false, nil
 	case otherHistory && known.Before(served.KnownAt):
-		return false, fmt.Errorf("it serves another history (epoch %s) and is less up to date than epoch %s, which is served here", a.epoch, served.Epoch)
+		return false, fmt.Errorf("it serves another history (epoch %s) and is less up to date than epoch %s, which is served here",
+			a.epoch, served.Epoch)
 	case known.Before(served.KnownAt):
 		known = served.KnownAt // the earlier confirmation still holds
 	}

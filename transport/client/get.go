@@ -135,7 +135,8 @@ func get[T any](c *Client, key string, otherwise T, about *evaluator.Context, re
 		c.counter.Unknown(key, about)
 	}
 	d := Details[T]{
-		Key: key, Value: value, Variant: variant, Reason: r.Reason, RuleID: r.RuleID, Label: r.Label, ErrorCode: r.ErrorCode, Revision: s.Revision(),
+		Key: key, Value: value, Variant: variant, Reason: r.Reason, RuleID: r.RuleID,
+		Label: r.Label, ErrorCode: r.ErrorCode, Revision: s.Revision(),
 	}
 	if evaluated {
 		d.Metadata = flag.Metadata()
@@ -155,7 +156,8 @@ func get[T any](c *Client, key string, otherwise T, about *evaluator.Context, re
 	}
 	for _, hook := range c.hooks {
 		e := Exposure{
-			Key: key, Context: about, Variant: d.Variant, Reason: d.Reason, RuleID: d.RuleID, Label: d.Label, ErrorCode: d.ErrorCode, Revision: d.Revision,
+			Key: key, Context: about, Variant: d.Variant, Reason: d.Reason, RuleID: d.RuleID,
+			Label: d.Label, ErrorCode: d.ErrorCode, Revision: d.Revision,
 		}
 		if typed {
 			e.Value = r.Value

@@ -46,7 +46,8 @@ func TestGetters_NeverConvertTypes(t *testing.T) {
 	require.Len(t, c.Object("object", evaluator.Value{}, proPlanUser).Fields(), 1)
 
 	for key, d := range map[string]client.Details[int64]{
-		"half": c.IntDetails("half", 7, proPlanUser), "text": c.IntDetails("text", 7, proPlanUser), "object": c.IntDetails("object", 7, proPlanUser),
+		"half": c.IntDetails("half", 7, proPlanUser), "text": c.IntDetails("text", 7, proPlanUser),
+		"object": c.IntDetails("object", 7, proPlanUser),
 	} {
 		require.EqualValues(t, 7, d.Value, key)
 		require.Equal(t, evaluator.ErrorTypeMismatch, d.ErrorCode, key)

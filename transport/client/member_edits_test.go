@@ -14,8 +14,8 @@ import (
 	"github.com/hoistflags/hoist/transport/stream"
 )
 
-// catchUpFromServer applies the frames that a server with the given snapshot sends to a subscriber at revision from. It returns the number of member
-// edits among them.
+// catchUpFromServer applies the frames that a server with the given snapshot sends to a subscriber at revision from. It returns the number
+// of member edits among them.
 func (a *assembly) catchUpFromServer(t *testing.T, server *evaluator.Snapshot, from uint64, permission bool) (edits int) {
 	hub := stream.NewHub(stream.Config{
 		Live:    func(string, string) (*evaluator.Live, bool) { return evaluator.NewLive(server), true },
@@ -23,7 +23,9 @@ func (a *assembly) catchUpFromServer(t *testing.T, server *evaluator.Snapshot, f
 		Age:     func(string, string) time.Duration { return 0 },
 	})
 	defer hub.Close()
-	cursor, err := hub.Follow(t.Context(), stream.Request{At: stream.Position{Epoch: a.epoch, Revision: from}, Form: evaluator.NewestSchemaVersion, MemberEdits: permission})
+	cursor, err := hub.Follow(t.Context(), stream.Request{
+		At: stream.Position{Epoch: a.epoch, Revision: from}, Form: evaluator.NewestSchemaVersion, MemberEdits: permission,
+	})
 	require.NoError(t, err)
 	for {
 		frame, err := cursor.Next(t.Context())
@@ -65,7 +67,8 @@ func TestMemberEdits_SubscribersConverge(t *testing.T) {
 	for revision := uint64(2); revision < 600; revision++ {
 		now, _, _ := history[revision-1].Segment("long")
 		c := evaluator.Changes{Revision: revision, Members: []evaluator.MemberEdit{
-			now.Plan([]string{fmt.Sprint(random.IntN(4) + int(revision%2)*4), fmt.Sprint("new-", revision)}, []string{fmt.Sprint(random.IntN(4) + int(1-revision%2)*4)})}}
+			now.Plan([]string{fmt.Sprint(random.IntN(4) + int(revision%2)*4), fmt.Sprint("new-", revision)},
+				[]string{fmt.Sprint(random.IntN(4) + int(1-revision%2)*4)})}}
 		if revision%250 == 0 {
 			older, _, _ := history[revision-20].Segment("long")
 			c.Members, c.Segments = nil, []*evaluator.CompiledSegment{older}
@@ -95,7 +98,8 @@ func TestMemberEdits_MismatchRequiresSnapshot(t *testing.T) {
 		{Segment: "long", Revision: 2, Append: []string{""}, Included: 1501},
 	} {
 		a := &assembly{snapshot: before, epoch: "e", revision: 1}
-		require.ErrorAs(t, a.addDifference(&hoistv1.Difference{Epoch: "e", From: 1, To: 2, MemberEdits: []*hoistv1.MemberEdit{edit}}), new(*gapError))
+		require.ErrorAs(t, a.addDifference(&hoistv1.Difference{Epoch: "e", From: 1, To: 2, MemberEdits: []*hoistv1.MemberEdit{edit}}),
+			new(*gapError))
 		require.Same(t, before, a.snapshot)
 	}
 }

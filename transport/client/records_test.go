@@ -11,7 +11,9 @@ import (
 
 func flagRecord(key, more string, revision uint64) *hoistv1.Record {
 	return &hoistv1.Record{Kind: hoistv1.RecordKind_RECORD_KIND_FLAG, Key: key, Revision: revision, Body: []byte(
-		`{"key":"` + key + `","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off"` + more + `}`)}
+		`{"key":"` + key +
+			`","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off"` +
+			more + `}`)}
 }
 
 const (
@@ -22,8 +24,9 @@ const (
 // The other records of the frame are applied, and the undecodable flag keeps its last known definition.
 func TestAssembly_IsolatesUnreadableRecords(t *testing.T) {
 	for name, newer := range map[string]*hoistv1.Record{
-		"a new member":         flagRecord("newer", `,"default":{"variant":"off"},"weather":"rain"`, 2),
-		"a new operator":       flagRecord("newer", `,"rules":[{"id":"a","if":[{"attribute":"x","operator":"near"}],"then":{"variant":"off"}}]`+killedOffJSON, 2),
+		"a new member": flagRecord("newer", `,"default":{"variant":"off"},"weather":"rain"`, 2),
+		"a new operator": flagRecord("newer",
+			`,"rules":[{"id":"a","if":[{"attribute":"x","operator":"near"}],"then":{"variant":"off"}}]`+killedOffJSON, 2),
 		"a new type of values": flagRecord("newer", `,"default":7`, 2),
 		"no JSON":              {Kind: hoistv1.RecordKind_RECORD_KIND_FLAG, Key: "newer", Revision: 2, Body: []byte("\x00")},
 		"left out by the node": {Kind: hoistv1.RecordKind_RECORD_KIND_FLAG, Key: "newer", Revision: 2, Form: 99},
@@ -37,7 +40,10 @@ func TestAssembly_IsolatesUnreadableRecords(t *testing.T) {
 				}
 				return r.Value.AsBool()
 			}
-			first := &hoistv1.SnapshotPart{Epoch: "e", Revision: 1, Last: true, Records: []*hoistv1.Record{flagRecord("newer", defaultOnJSON, 1), flagRecord("other", defaultOnJSON, 1)}}
+			first := &hoistv1.SnapshotPart{
+				Epoch: "e", Revision: 1, Last: true,
+				Records: []*hoistv1.Record{flagRecord("newer", defaultOnJSON, 1), flagRecord("other", defaultOnJSON, 1)},
+			}
 			require.NoError(t, a.addSnapshotPart(first))
 			require.Empty(t, a.unread)
 
@@ -61,15 +67,19 @@ func TestAssembly_IsolatesUnreadableRecords(t *testing.T) {
 			fresh := &assembly{snapshot: evaluator.EmptySnapshot("")}
 			require.NoError(t, fresh.addSnapshotPart(&hoistv1.SnapshotPart{Epoch: "e", Revision: 3, Last: true, Records: change}))
 			a = fresh
-			require.Equal(t, []any{string(evaluator.ErrorFlagNotFound), false}, []any{serves("newer"), serves("other")}, "the caller's default")
+			require.Equal(t, []any{string(evaluator.ErrorFlagNotFound), false},
+				[]any{serves("newer"), serves("other")}, "the caller's default")
 		})
 	}
 }
 
 func TestAssembly_IgnoresDifferenceThatIsAlreadyApplied(t *testing.T) {
 	a := &assembly{snapshot: evaluator.EmptySnapshot("")}
-	require.NoError(t, a.addSnapshotPart(&hoistv1.SnapshotPart{Epoch: "e", Revision: 3, Last: true, Records: []*hoistv1.Record{flagRecord("f", killedOffJSON, 3)}}))
-	require.NoError(t, a.addDifference(&hoistv1.Difference{Epoch: "e", From: 1, To: 2, Upserts: []*hoistv1.Record{flagRecord("f", defaultOnJSON, 2)}}))
+	require.NoError(t, a.addSnapshotPart(&hoistv1.SnapshotPart{
+		Epoch: "e", Revision: 3, Last: true, Records: []*hoistv1.Record{flagRecord("f", killedOffJSON, 3)},
+	}))
+	require.NoError(t,
+		a.addDifference(&hoistv1.Difference{Epoch: "e", From: 1, To: 2, Upserts: []*hoistv1.Record{flagRecord("f", defaultOnJSON, 2)}}))
 	require.Equal(t, "off", a.snapshot.Evaluate("f", &evaluator.Context{}).Variant, "the kill stays")
 	require.EqualValues(t, 3, a.revision)
 }
@@ -95,6 +105,7 @@ func TestAssembly_RejectsTruncatedRecord(t *testing.T) {
 	otherKind := &hoistv1.Record{Kind: hoistv1.RecordKind_RECORD_KIND_SEGMENT, Key: "a"}
 	for _, records := range [][]*hoistv1.Record{{first}, {first, flagRecord("b", defaultOnJSON, 1)}, {first, otherKind}} {
 		a := &assembly{snapshot: evaluator.EmptySnapshot("")}
-		require.EqualError(t, a.addSnapshotPart(&hoistv1.SnapshotPart{Epoch: "e", Revision: 1, Last: true, Records: records}), `record "a" is truncated`)
+		require.EqualError(t, a.addSnapshotPart(&hoistv1.SnapshotPart{Epoch: "e", Revision: 1, Last: true, Records: records}),
+			`record "a" is truncated`)
 	}
 }

@@ -110,7 +110,8 @@ func OpenReplica(cfg ReplicaConfig) (*Replica, error) {
 	}
 	for _, address := range cfg.Addresses {
 		node, err := OpenServices(ServicesConfig{
-			Address: address, HTTPClient: withoutTimeout(cfg.HTTPClient), Token: cfg.Token, Tenant: cfg.Tenant, Environment: cfg.Environment,
+			Address: address, HTTPClient: withoutTimeout(cfg.HTTPClient), Token: cfg.Token,
+			Tenant: cfg.Tenant, Environment: cfg.Environment,
 		})
 		if err != nil {
 			return nil, err

@@ -18,7 +18,9 @@ func TestOpenServices_TrimsWhitespaceFromToken(t *testing.T) {
 		w.WriteHeader(http.StatusTeapot)
 	}))
 	defer server.Close()
-	services, err := client.OpenServices(client.ServicesConfig{Address: server.URL + "\n", Token: " secret\r\n", Tenant: "shop\n", Environment: "dev\n"})
+	services, err := client.OpenServices(client.ServicesConfig{
+		Address: server.URL + "\n", Token: " secret\r\n", Tenant: "shop\n", Environment: "dev\n",
+	})
 	require.NoError(t, err)
 	_, err = services.Flags.List(t.Context(), &hoistv1.ListFlagsRequest{})
 	require.Error(t, err)

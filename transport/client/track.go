@@ -100,7 +100,9 @@ func (rep *Reporter) Exposed(flag *evaluator.Compiled, r *evaluator.Result, abou
 		return
 	}
 	rep.queueExposure(flag, r, about)
-	rep.live.Snapshot().VisitPrerequisites(flag, about, func(prerequisite *evaluator.Compiled, r *evaluator.Result) { rep.queueExposure(prerequisite, r, about) })
+	rep.live.Snapshot().VisitPrerequisites(flag, about, func(prerequisite *evaluator.Compiled, r *evaluator.Result) {
+		rep.queueExposure(prerequisite, r, about)
+	})
 }
 
 func (rep *Reporter) queueExposure(flag *evaluator.Compiled, r *evaluator.Result, about *evaluator.Context) {
@@ -113,8 +115,14 @@ func (rep *Reporter) queueExposure(flag *evaluator.Compiled, r *evaluator.Result
 		if !ok || rep.recentlyQueued(sum) {
 			continue
 		}
-		e := &hoistv1.ExposureEvent{Flag: flag.Key(), Variant: r.Variant, Label: r.Label, Units: map[string]string{name: sendable(key)}, At: timestamppb.Now(),
-			Attributes: rep.allowedAttributes(about)}
+		e := &hoistv1.ExposureEvent{
+			Flag:       flag.Key(),
+			Variant:    r.Variant,
+			Label:      r.Label,
+			Units:      map[string]string{name: sendable(key)},
+			At:         timestamppb.Now(),
+			Attributes: rep.allowedAttributes(about),
+		}
 		if rep.enqueue(e, nil) { // a dropped exposure is reported by the user's next evaluation
 			rep.markQueued(sum)
 		}
@@ -260,7 +268,8 @@ func (rep *Reporter) nextBatch() (r *hoistv1.RecordEventsRequest, more bool) {
 	n = countFitting(rep.outcomes, &left, &bytes)
 	r.Outcomes, rep.outcomes = rep.outcomes[:n:n], rep.outcomes[n:]
 	if rep.dropped > 0 {
-		rep.logger.Warn("experiment events were dropped: no server accepted them in time, or an ID was too long", slog.Int("events", rep.dropped))
+		rep.logger.Warn("experiment events were dropped: no server accepted them in time, or an ID was too long",
+			slog.Int("events", rep.dropped))
 		rep.dropped = 0
 	}
 	return r, len(rep.exposures)+len(rep.outcomes) > 0
@@ -337,7 +346,8 @@ func (rep *Reporter) send(ctx context.Context, server *Services) error {
 		}
 		for _, r := range response.GetResults() {
 			if r.GetDetail() != "" {
-				rep.logger.Warn("the server reported a problem with experiment events", slog.Int("events", int(r.GetEvents())), slog.String("why", r.GetDetail()))
+				rep.logger.Warn("the server reported a problem with experiment events",
+					slog.Int("events", int(r.GetEvents())), slog.String("why", r.GetDetail()))
 			}
 		}
 	}
@@ -347,7 +357,8 @@ func (rep *Reporter) send(ctx context.Context, server *Services) error {
 // isRetryable reports whether a retry may succeed. Errors such as a missing service or permission are permanent.
 func isRetryable(err error) bool {
 	switch connect.CodeOf(err) {
-	case connect.CodeUnimplemented, connect.CodeInternal, connect.CodePermissionDenied, connect.CodeInvalidArgument, connect.CodeUnauthenticated, connect.CodeNotFound:
+	case connect.CodeUnimplemented, connect.CodeInternal, connect.CodePermissionDenied,
+		connect.CodeInvalidArgument, connect.CodeUnauthenticated, connect.CodeNotFound:
 		return false
 	}
 	return true

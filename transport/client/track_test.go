@@ -13,7 +13,8 @@ import (
 
 // newTestReporter returns a reporter without a server, and a function that reports an exposure to it.
 func newTestReporter(t *testing.T) (*Reporter, func(*evaluator.Context)) {
-	definition, err := evaluator.DecodeFlag([]byte(`{"key":"f","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],
+	definition, err := evaluator.DecodeFlag(
+		[]byte(`{"key":"f","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],
 		"default":{"label":"experiment/x","split":{"weights":[{"variant":"on","weight":50000},{"variant":"off","weight":50000}]}}}`))
 	require.NoError(t, err)
 	flag, err := evaluator.Compile(definition)

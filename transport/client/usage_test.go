@@ -40,7 +40,8 @@ func TestGetters_CountReturnedVariant(t *testing.T) {
 func BenchmarkCounting(b *testing.B) {
 	const perRound = 2000
 	about := evaluator.NewContext("user-1", append([]evaluator.Attribute{
-		{Name: "age", Value: evaluator.Number(30)}, {Name: "beta", Value: evaluator.Bool(true)}, {Name: "country", Value: evaluator.String("de")},
+		{Name: "age", Value: evaluator.Number(30)}, {Name: "beta", Value: evaluator.Bool(true)},
+		{Name: "country", Value: evaluator.String("de")},
 	}, proPlanUser.Attributes...)...)
 	plain, counting := newClientWithSampleFlags(b), newClientWithSampleFlags(b).CountInto(&counter.Counter{})
 	flag, _, _ := plain.Snapshot().Flag("rule")
@@ -59,7 +60,9 @@ func BenchmarkCounting(b *testing.B) {
 		for pb.Next() {
 			baseline, keysOnly, counted := round(plain, nil), round(plain, keys), round(counting, nil)
 			mu.Lock()
-			for unit, ns := range map[string]float64{"no-reports-ns": baseline, "keys-add-ns": keysOnly - baseline, "counting-adds-ns": counted - baseline} {
+			for unit, ns := range map[string]float64{
+				"no-reports-ns": baseline, "keys-add-ns": keysOnly - baseline, "counting-adds-ns": counted - baseline,
+			} {
 				samples[unit] = append(samples[unit], ns)
 			}
 			mu.Unlock()

@@ -108,7 +108,11 @@ func (h *Handler) authenticate(header http.Header) (scope model.Scope, caller au
 		return scope, caller, err
 	}
 	if kind := token.Record.Kind; kind != model.TokenServer && kind != model.TokenClient {
-		return scope, caller, &model.Error{Kind: model.KindDenied, Op: fsm.VerbEvaluate, Detail: "a proxy needs a token of kind server: hoist token create --kind server"}
+		return scope, caller, &model.Error{
+			Kind:   model.KindDenied,
+			Op:     fsm.VerbEvaluate,
+			Detail: "a proxy needs a token of kind server: hoist token create --kind server",
+		}
 	}
 	caller.Token = token
 	return token.Scope, caller, caller.Meter()

@@ -32,14 +32,16 @@ func openSources(t *testing.T, text string) (*source.FederatedSources, error) {
 func startOFREPSource(t *testing.T, timeout string, h http.HandlerFunc) *source.FederatedSources {
 	server := httptest.NewServer(h)
 	t.Cleanup(server.Close)
-	others, err := openSources(t, fmt.Sprintf(`old: {keys: [a, "b*"], ofrep: {url: %q, timeout: %s, headers: {X-Api-Key: k}}}`, server.URL, timeout))
+	others, err := openSources(t,
+		fmt.Sprintf(`old: {keys: [a, "b*"], ofrep: {url: %q, timeout: %s, headers: {X-Api-Key: k}}}`, server.URL, timeout))
 	require.NoError(t, err)
 	return others
 }
 
 func TestParse_ReportsInvalidFields(t *testing.T) {
 	t.Chdir(t.TempDir())
-	require.NoError(t, os.WriteFile("lacks.yaml", []byte(`segments: [{key: s, rules: [{if: [{operator: segment, values: [beta]}]}]}]`), 0o600))
+	require.NoError(t,
+		os.WriteFile("lacks.yaml", []byte(`segments: [{key: s, rules: [{if: [{operator: segment, values: [beta]}]}]}]`), 0o600))
 	for text, want := range map[string]string{
 		`{}`:                                "no source",
 		`a:`:                                "keys: name its flags",
@@ -111,7 +113,8 @@ func TestOFREPSource_ReturnsNoPartialResults(t *testing.T) {
 
 func TestFileSource_ServesTheShortForm(t *testing.T) {
 	path := t.TempDir() + "/flags.yaml"
-	require.NoError(t, os.WriteFile(path, []byte("flags: [{key: a, type: boolean, enabled: true, default: {split: {on: 100%, off: 0%}}}]"), 0o600))
+	require.NoError(t,
+		os.WriteFile(path, []byte("flags: [{key: a, type: boolean, enabled: true, default: {split: {on: 100%, off: 0%}}}]"), 0o600))
 	others, err := openSources(t, fmt.Sprintf("site: {keys: [a], file: %q}", path))
 	require.NoError(t, err)
 	a, err := others.Of("a").Evaluate(t.Context(), source.View{}, "a", evaluator.NewContext("user-1"))
@@ -125,7 +128,8 @@ func TestOFREPSource_HidesFlagsFromClientTokensByDefault(t *testing.T) {
 	}))
 	defer server.Close()
 	for visible, variant := range map[bool]string{false: "", true: "on"} {
-		others, err := openSources(t, fmt.Sprintf(`old: {keys: [a], ofrep: {url: %q, timeout: 5s, client_visible: %t}}`, server.URL, visible))
+		others, err := openSources(t,
+			fmt.Sprintf(`old: {keys: [a], ofrep: {url: %q, timeout: 5s, client_visible: %t}}`, server.URL, visible))
 		require.NoError(t, err)
 		result, err := others.Of("a").Evaluate(t.Context(), source.View{Client: true}, "a", evaluator.NewContext("ann"))
 		require.NoError(t, err)

@@ -82,7 +82,8 @@ func (f *file) load() error {
 		return fmt.Errorf("%s has schedules, which only a cluster runs; remove them, or apply the file to a cluster", f.path)
 	}
 	if len(findings) > 0 {
-		f.logger.Warn("the flag file has warnings; hoist validate lists all", slog.Int("count", len(findings)), slog.String("first", findings[0].String()))
+		f.logger.Warn("the flag file has warnings; hoist validate lists all", slog.Int("count", len(findings)),
+			slog.String("first", findings[0].String()))
 	}
 	changes := evaluator.Changes{Revision: 1}
 	var references []evaluator.References

@@ -32,7 +32,8 @@ func Connect(path, context string) (*Cluster, error) {
 	loader := clientcmd.NewNonInteractiveDeferredLoadingClientConfig(rules, &clientcmd.ConfigOverrides{CurrentContext: context})
 	config, err := loader.ClientConfig()
 	if clientcmd.IsEmptyConfig(err) {
-		return nil, errors.New("no Kubernetes cluster is configured: name a kubeconfig file, set KUBECONFIG, or run in a pod with a service account")
+		return nil, errors.New(
+			"no Kubernetes cluster is configured: name a kubeconfig file, set KUBECONFIG, or run in a pod with a service account")
 	}
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the kubeconfig: %w", err)

@@ -28,14 +28,16 @@ func TestConnect_ReloadsTheTokenFileAfterUnauthorized(t *testing.T) {
 	defer api.Close()
 	token, kubeconfig := filepath.Join(t.TempDir(), "token"), filepath.Join(t.TempDir(), "config")
 	require.NoError(t, os.WriteFile(token, []byte("old"), 0o600))
-	require.NoError(t, os.WriteFile(kubeconfig, fmt.Appendf(nil, `clusters: [{name: c, cluster: {server: %q, insecure-skip-tls-verify: true}}]
+	require.NoError(t,
+		os.WriteFile(kubeconfig, fmt.Appendf(nil, `clusters: [{name: c, cluster: {server: %q, insecure-skip-tls-verify: true}}]
 users: [{name: u, user: {tokenFile: %q}}]
 contexts: [{name: test, context: {cluster: c, user: u}}]
 `, api.URL, token), 0o600))
 	cluster, err := kube.Connect(kubeconfig, "test")
 	require.NoError(t, err)
 	get := func() error {
-		_, err := cluster.Resource(schema.GroupVersionResource{Version: "v1", Resource: "services"}).Get(t.Context(), "shop", metav1.GetOptions{})
+		_, err := cluster.Resource(schema.GroupVersionResource{Version: "v1", Resource: "services"}).Get(t.Context(),
+			"shop", metav1.GetOptions{})
 		return err
 	}
 	require.True(t, apierrors.IsUnauthorized(get()))

@@ -76,7 +76,8 @@ func (e *MemoryError) Error() string {
 	if e.Busy() {
 		return fmt.Sprintf("it needs %d %s, which other large requests are using; try again in a moment", e.Needs>>20, phrase.MemoryNeeded)
 	}
-	return fmt.Sprintf("it needs %d %s or more, and this server has %d MiB to spare; read or send less at once, or give the servers more memory",
+	return fmt.Sprintf(
+		"it needs %d %s or more, and this server has %d MiB to spare; read or send less at once, or give the servers more memory",
 		e.Needs>>20+1, phrase.MemoryNeeded, max(e.Free, 0)>>20)
 }
 

@@ -48,7 +48,8 @@ func (s *Streams) Open(name string, page bool) (leave func(), err error) {
 	if s.open.Add(1) > limit || !s.pace.Allow() {
 		s.open.Add(-1)
 		return nil, &model.Error{Kind: model.KindOverloaded, Op: "open stream", Target: name,
-			Detail: "this server has reached its stream limit (" + strconv.FormatInt(limit, 10) + " open, 2000 new per second); retry later or on another server"}
+			Detail: "this server has reached its stream limit (" + strconv.FormatInt(limit, 10) +
+				" open, 2000 new per second); retry later or on another server"}
 	}
 	gauge := s.meters.Streams.WithLabelValues(name)
 	gauge.Inc()

@@ -35,7 +35,8 @@ const maxCohorts = 4096
 // NewCohorts registers the counter. store is used to find the active rollouts.
 func NewCohorts(registry prometheus.Registerer, store *fsm.Store) (*Cohorts, error) {
 	c := &Cohorts{store: store, known: map[cohort]prometheus.Counter{}, total: prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "hoist_cohort_evaluations_total", Help: "Evaluations of flags on an active rollout, by the variant served. Compare it with the rollout's current percentage.",
+		Name: "hoist_cohort_evaluations_total",
+		Help: "Evaluations of flags on an active rollout, by the variant served. Compare it with the rollout's current percentage.",
 	}, []string{"tenant", "environment", "flag", "variant", "rollout"})}
 	return c, registry.Register(c.total)
 }

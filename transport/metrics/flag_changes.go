@@ -19,9 +19,12 @@ const (
 	maxScannedEvents   = 2000
 )
 
-var flagChangeDesc = prometheus.NewDesc("hoist_flag_change_timestamp_seconds",
+var flagChangeDesc = prometheus.NewDesc(
+	"hoist_flag_change_timestamp_seconds",
 	"Time of a change to a flag, for annotations in Grafana. The newest 100 changes are exported for five minutes. Every server reports the same, so aggregate with max.",
-	[]string{"tenant", "environment", "flag", "action", "revision"}, nil)
+	[]string{"tenant", "environment", "flag", "action", "revision"},
+	nil,
+)
 
 // FlagChanges returns a collector with one series for each recent audit event of a flag or of its rollout.
 func FlagChanges(store *fsm.Store) prometheus.Collector { return flagChanges{store} }

@@ -86,8 +86,9 @@ func benchmarkWithDialer(b *testing.B, serve func(net.Listener) error, dial func
 	require.NoError(b, err)
 	defer listener.Close()
 	go serve(listener) // ends with the listener
-	request := []byte("POST /ofrep/v1/evaluate/flags/theme HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: " +
-		strconv.Itoa(len(benchBody)) + "\r\n\r\n" + benchBody)
+	request := []byte(
+		"POST /ofrep/v1/evaluate/flags/theme HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: " +
+			strconv.Itoa(len(benchBody)) + "\r\n\r\n" + benchBody)
 	var left atomic.Int64
 	left.Store(int64(b.N))
 	var wg sync.WaitGroup

@@ -101,7 +101,9 @@ func (j *job) parse() error {
 	}
 	raw, err := ContextField(j.body)
 	if err != nil {
-		return &requestError{http.StatusBadRequest, evaluator.ErrorParse, "the body is not a JSON object with unique fields: " + err.Error()}
+		return &requestError{
+			http.StatusBadRequest, evaluator.ErrorParse, "the body is not a JSON object with unique fields: " + err.Error(),
+		}
 	}
 	if raw == nil {
 		raw = []byte("{}")

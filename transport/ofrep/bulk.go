@@ -126,7 +126,9 @@ func (hd *Handler) appendBulk(j *job, p *source.ServedEnvironment, s *evaluator.
 }
 
 // appendBulkEnd appends everything after the last flag. unavailable names the edge's sources that failed.
-func (hd *Handler) appendBulkEnd(dst []byte, p *source.ServedEnvironment, s *evaluator.Snapshot, v caller, token streamToken, unavailable string) []byte {
+func (hd *Handler) appendBulkEnd(
+	dst []byte, p *source.ServedEnvironment, s *evaluator.Snapshot, v caller, token streamToken, unavailable string,
+) []byte {
 	revision := s.ScopeRevision(v.Client)
 	if p.Filtered() { // its scope revisions differ between servers
 		revision = s.Revision()

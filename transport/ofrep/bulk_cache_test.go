@@ -42,7 +42,10 @@ func evaluationCountsByReason(t *testing.T, registry *prometheus.Registry) map[s
 // identical.
 func TestOFREPBulk_CachedResponsesMatchUncached(t *testing.T) {
 	n := apitest.NewGoldenNode(t)
-	n.PutFlagJSON(t, `{"key":"rolled","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"default":{"variant":"on","label":"rollout:r1"}}`)
+	n.PutFlagJSON(
+		t,
+		`{"key":"rolled","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"default":{"variant":"on","label":"rollout:r1"}}`,
+	)
 	request := func(h http.Handler, body string) string {
 		r := httptest.NewRequest(http.MethodPost, "/ofrep/v1/evaluate/flags", strings.NewReader(body))
 		r.Header.Set("Content-Type", "application/json")
@@ -51,7 +54,10 @@ func TestOFREPBulk_CachedResponsesMatchUncached(t *testing.T) {
 		require.Equal(t, 200, w.Code)
 		return w.Body.String()
 	}
-	bodies := []string{`{}`, `{"context":{"targetingKey":"user-1"}}`, `{"context":{"targetingKey":"user-2","country":"FR"}}`, `{"context":{"country":"DE"}}`}
+	bodies := []string{
+		`{}`, `{"context":{"targetingKey":"user-1"}}`, `{"context":{"targetingKey":"user-2","country":"FR"}}`,
+		`{"context":{"country":"DE"}}`,
+	}
 	for round := range 2 {
 		warm := prometheus.NewRegistry()
 		paged, err := transport.NewCore(transport.Config{Store: n.Store, Node: n, Registry: warm, NoAuth: true})
@@ -74,7 +80,10 @@ func TestOFREPBulk_CachedResponsesMatchUncached(t *testing.T) {
 			require.NoError(t, direct.Close())
 		}
 		require.NoError(t, paged.Close())
-		n.PutFlagJSON(t, `{"key":"aaa","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"default":{"variant":"on"}}`)
+		n.PutFlagJSON(
+			t,
+			`{"key":"aaa","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"default":{"variant":"on"}}`,
+		)
 	}
 }
 
@@ -82,7 +91,8 @@ func TestOFREPBulk_ServesEnvironmentsTooLargeToCache(t *testing.T) {
 	n := apitest.NewNode(t)
 	value := strings.Repeat("x", 60_000)
 	for i := range 80 {
-		n.PutFlagJSON(t, `{"key":"f`+strconv.Itoa(i)+`","type":"string","enabled":true,"variants":[{"key":"a","value":"`+value+`"}],"default":{"variant":"a"}}`)
+		n.PutFlagJSON(t, `{"key":"f`+strconv.Itoa(i)+`","type":"string","enabled":true,"variants":[{"key":"a","value":"`+
+			value+`"}],"default":{"variant":"a"}}`)
 	}
 	web, _ := apitest.StartServer(t, n)
 	for range 3 {
@@ -98,10 +108,15 @@ func FuzzEvaluation(f *testing.F) {
 	server, err := transport.NewCore(transport.Config{Store: n.Store, Node: n, NoAuth: true})
 	require.NoError(f, err)
 	f.Fuzz(func(t *testing.T, key, variant, rule, text, name, note string, number float64) {
-		object := evaluator.Object([]evaluator.Attribute{{Name: text, Value: evaluator.Number(number)}, {Name: "n", Value: evaluator.String(note)}})
-		flag := &evaluator.Flag{Key: key, Type: evaluator.TypeObject, Enabled: true, Variants: []evaluator.Variant{{Key: variant, Value: &object}},
+		object := evaluator.Object([]evaluator.Attribute{
+			{Name: text, Value: evaluator.Number(number)},
+			{Name: "n", Value: evaluator.String(note)},
+		})
+		flag := &evaluator.Flag{
+			Key: key, Type: evaluator.TypeObject, Enabled: true, Variants: []evaluator.Variant{{Key: variant, Value: &object}},
 			Metadata: map[string]evaluator.Value{name: evaluator.String(note)}, Default: &evaluator.Serve{Variant: variant},
-			Rules: []evaluator.Rule{{ID: rule, Then: evaluator.Serve{Variant: variant}}}}
+			Rules: []evaluator.Rule{{ID: rule, Then: evaluator.Serve{Variant: variant}}},
+		}
 		if _, err := evaluator.Compile(flag); err != nil {
 			t.Skip("no such flag can be stored")
 		}

@@ -47,13 +47,15 @@ func (hd *Handler) authenticate(w http.ResponseWriter, r *http.Request, key stri
 	if p.Record.Kind != model.TokenServer && p.Record.Kind != model.TokenClient {
 		hd.Auth.Denied(auth.Caller{Actor: p.Record.Actor("", "")}, "OFREP", &model.Error{Kind: model.KindDenied, Op: fsm.VerbEvaluate,
 			Target: "OFREP", Detail: p.Record.Kind.DisplayName() + " tokens do not evaluate here; server and client tokens do"})
-		hd.fail(w, model.Scope{}, http.StatusForbidden, key, evaluator.ErrorGeneral, "this token may not evaluate; server and client tokens may")
+		hd.fail(w, model.Scope{}, http.StatusForbidden, key, evaluator.ErrorGeneral,
+			"this token may not evaluate; server and client tokens may")
 		return caller{}, false
 	}
 	if p.Rate != nil {
 		if wait, ok := p.Rate.Take(time.Now()); !ok {
 			w.Header()["Retry-After"] = []string{strconv.Itoa(wait)}
-			hd.fail(w, p.Scope, http.StatusTooManyRequests, key, evaluator.ErrorGeneral, "this token has exceeded its evaluation rate limit; wait "+strconv.Itoa(wait)+" s")
+			hd.fail(w, p.Scope, http.StatusTooManyRequests, key, evaluator.ErrorGeneral,
+				"this token has exceeded its evaluation rate limit; wait "+strconv.Itoa(wait)+" s")
 			return caller{}, false
 		}
 	}
@@ -74,5 +76,6 @@ func (hd *Handler) recordClient(v caller) {
 
 func (hd *Handler) unauthorized(w http.ResponseWriter, key string) {
 	w.Header()["Www-Authenticate"] = hd.fixed.bearer
-	hd.fail(w, model.Scope{}, http.StatusUnauthorized, key, evaluator.ErrorGeneral, "the request has no valid token; create one with `hoist token create`")
+	hd.fail(w, model.Scope{}, http.StatusUnauthorized, key, evaluator.ErrorGeneral,
+		"the request has no valid token; create one with `hoist token create`")
 }

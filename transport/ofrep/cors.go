@@ -13,8 +13,10 @@ func (hd *Handler) Preflight(w http.ResponseWriter, r *http.Request) {
 	h["Vary"] = hd.fixed.origin
 	if hd.allowOrigin(h, r) {
 		h.Set("Access-Control-Allow-Methods", "POST, GET, OPTIONS")
-		h.Set("Access-Control-Allow-Headers",
-			"Content-Type, Authorization, X-API-Key, If-None-Match, Last-Event-ID, Cache-Control, Hoist-Min-Revision, X-Hoist-Environment, X-Tenant-ID")
+		h.Set(
+			"Access-Control-Allow-Headers",
+			"Content-Type, Authorization, X-API-Key, If-None-Match, Last-Event-ID, Cache-Control, Hoist-Min-Revision, X-Hoist-Environment, X-Tenant-ID",
+		)
 		h.Set("Access-Control-Max-Age", "600")
 	}
 	w.WriteHeader(http.StatusNoContent)

@@ -33,14 +33,22 @@ func TestOFREP_EqualETagsMeanEqualBodies(t *testing.T) {
 			for range rapid.IntRange(1, 30).Draw(rt, "steps") {
 				switch rapid.IntRange(0, 6).Draw(rt, "step") {
 				case 0:
-					n.Write(t, fsm.SetEnabled{Scope: apitest.DevScope, Key: rapid.SampledFrom([]string{"theme", "banner", "split", "hidden"}).Draw(rt, "flag"), Enabled: rapid.Bool().Draw(rt, "on")})
+					n.Write(t, fsm.SetEnabled{
+						Scope: apitest.DevScope, Key: rapid.SampledFrom([]string{"theme", "banner", "split", "hidden"}).Draw(rt, "flag"),
+						Enabled: rapid.Bool().Draw(rt, "on"),
+					})
 				case 1:
-					n.Write(t, fsm.PutSegment{Scope: apitest.DevScope, Segment: &evaluator.Segment{Key: "s", Include: []string{rapid.SampledFrom([]string{"u1", "u2"}).Draw(rt, "member")}}})
+					n.Write(t, fsm.PutSegment{
+						Scope: apitest.DevScope, Segment: &evaluator.Segment{
+							Key: "s", Include: []string{rapid.SampledFrom([]string{"u1", "u2"}).Draw(rt, "member")},
+						},
+					})
 				case 2:
 					time.Sleep(time.Duration(rapid.IntRange(1, 30).Draw(rt, "minutes")) * time.Minute)
 				}
 				attributes := map[string]any{}
-				for _, name := range rapid.SliceOfNDistinct(rapid.SampledFrom([]string{"targetingKey", "country", "a", "b"}), 0, 4, rapid.ID).Draw(rt, "names") {
+				for _, name := range rapid.SliceOfNDistinct(rapid.SampledFrom([]string{"targetingKey", "country", "a", "b"}),
+					0, 4, rapid.ID).Draw(rt, "names") {
 					attributes[name] = rapid.SampledFrom([]string{"FR", "user-1", "user-2", ""}).Draw(rt, "value")
 				}
 				body, err := json.Marshal(map[string]any{"context": attributes})

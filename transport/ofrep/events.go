@@ -50,8 +50,14 @@ func (hd *Handler) serveEvents(w http.ResponseWriter, r *http.Request) {
 	defer cancel()
 	start := auth.Header(r.Header, "Last-Event-Id", query.Get("since"))
 	hd.openStream(paced, v.env.Scope, retrySoonMs)
-	s := eventStream{out: paced, env: v.env, client: v.client, notified: hd.Meters.Notified.Observe, polls: hd.Places.Others[v.env.Scope] != nil,
-		cutOff: func() bool { return hd.Places.Source.Age(v.env.Scope) > disconnectAfter }}
+	s := eventStream{
+		out:      paced,
+		env:      v.env,
+		client:   v.client,
+		notified: hd.Meters.Notified.Observe,
+		polls:    hd.Places.Others[v.env.Scope] != nil,
+		cutOff:   func() bool { return hd.Places.Source.Age(v.env.Scope) > disconnectAfter },
+	}
 	s.run(ctx, v.env.Live, start)
 }
 
@@ -150,7 +156,8 @@ func (s *eventStream) run(ctx context.Context, live *evaluator.Live, start strin
 		now := time.Now()
 		switch {
 		case !s.sent.describes(snapshot, s.client):
-			if snapshot.Epoch() == s.sent.epoch && snapshot.Branch() == s.sent.branch { // after a restore, the delay would be the backup's age
+			// after a restore, the delay would be the backup's age
+			if snapshot.Epoch() == s.sent.epoch && snapshot.Branch() == s.sent.branch {
 				s.notified(time.Since(time.UnixMilli(snapshot.ChangedAt())).Seconds())
 			}
 			s.notify(snapshot)

@@ -51,7 +51,10 @@ func TestOFREPEvents_Golden(t *testing.T) {
 			for _, on := range []bool{false, true, false} {
 				n.Write(t, fsm.SetEnabled{Scope: apitest.DevScope, Key: "theme", Enabled: on})
 			}
-			for _, last := range []string{apitest.Epoch + ".42", apitest.Epoch + ".44", apitest.Epoch + ".45", apitest.Epoch + ".45-0000000000000000", "X.9", apitest.Epoch + ".99", "garbage", apitest.Epoch + ".x"} {
+			for _, last := range []string{
+				apitest.Epoch + ".42", apitest.Epoch + ".44", apitest.Epoch + ".45", apitest.Epoch + ".45-0000000000000000",
+				"X.9", apitest.Epoch + ".99", "garbage", apitest.Epoch + ".x",
+			} {
 				s := apitest.OpenEventStream(t, web, uri, "Last-Event-ID", last).ReadPreamble()
 				require.Equal(t, apitest.Epoch+".45", s.ReadEventPosition(), last)
 				s.Close()
@@ -112,7 +115,9 @@ func TestOFREPEvents_Golden(t *testing.T) {
 			require.Equal(t, 200, reached.Status)
 			require.EqualValues(t, 43, apitest.JSONField(t, reached.Body, "metadata", "hoist.revision"))
 			require.Equal(t, 6*time.Second, time.Since(began))
-			for _, ignored := range []string{"?flagConfigEtag=%22X.99%22", "?flagConfigEtag=nonsense", "?flagConfigEtag=%", "?flagConfigLastModified=1"} {
+			for _, ignored := range []string{
+				"?flagConfigEtag=%22X.99%22", "?flagConfigEtag=nonsense", "?flagConfigEtag=%", "?flagConfigLastModified=1",
+			} {
 				require.Equal(t, 200, apitest.EvaluateBulk(t, web, ignored).Status, ignored)
 			}
 			require.Equal(t, 6*time.Second, time.Since(began))
@@ -140,7 +145,8 @@ func TestOFREPEvents_StreamLastsAsLongAsToken(t *testing.T) {
 		n := apitest.NewGoldenNode(t)
 		web, _, stop := apitest.StartInMemoryServer(t, n, apitest.WithAuth)
 		defer stop()
-		uri := apitest.StreamURI(t, apitest.EvaluateBulk(t, web, "", apitest.BearerHeader(n.CreateExpiringToken(t, "cli", apitest.ClientGrant(), 72*time.Hour))...))
+		uri := apitest.StreamURI(t,
+			apitest.EvaluateBulk(t, web, "", apitest.BearerHeader(n.CreateExpiringToken(t, "cli", apitest.ClientGrant(), 72*time.Hour))...))
 		s := apitest.OpenEventStream(t, web, uri).ReadPreamble()
 		defer s.Close()
 		for range 24 * 60 * 4 {
@@ -159,10 +165,14 @@ func TestOFREPEvents_ReconnectsAfterRestore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		before, restored := apitest.NewGoldenNode(t), apitest.NewNodeWithEpoch(t, "another-epoch")
 		web, _, stop := apitest.StartInMemoryServer(t, before, apitest.WithAuth)
-		uri := apitest.StreamURI(t, apitest.EvaluateBulk(t, web, "", apitest.BearerHeader(before.CreateToken(t, "cli", apitest.ClientGrant()))...))
+		uri := apitest.StreamURI(t,
+			apitest.EvaluateBulk(t, web, "", apitest.BearerHeader(before.CreateToken(t, "cli", apitest.ClientGrant()))...))
 		stop()
 		restored.CreateToken(t, "cli", apitest.ClientGrant())
-		restored.PutFlagJSON(t, `{"key":"banner","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"default":{"variant":"on"}}`)
+		restored.PutFlagJSON(
+			t,
+			`{"key":"banner","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"default":{"variant":"on"}}`,
+		)
 		web, _, stop = apitest.StartInMemoryServer(t, restored, apitest.WithAuth)
 		defer stop()
 		s := apitest.OpenEventStream(t, web, uri, "Last-Event-ID", apitest.Epoch+".42").ReadPreamble()
@@ -177,7 +187,9 @@ func TestOFREPEvents_DefersClientWithRetryInterval(t *testing.T) {
 		edit func(*transport.Config)
 		node func(*testing.T) *apitest.Node
 	}{
-		"no room":         {func(cfg *transport.Config) { cfg.MaxStreams = 1 }, func(t *testing.T) *apitest.Node { return apitest.NewGoldenNode(t) }},
+		"no room": {func(cfg *transport.Config) { cfg.MaxStreams = 1 }, func(t *testing.T) *apitest.Node {
+			return apitest.NewGoldenNode(t)
+		}},
 		"no state yet":    {func(*transport.Config) {}, func(*testing.T) *apitest.Node { return &apitest.Node{Store: fsm.NewStore()} }},
 		"no tokens known": {apitest.WithAuth, func(*testing.T) *apitest.Node { return &apitest.Node{Store: fsm.NewStore()} }},
 		"behind its cluster": {func(cfg *transport.Config) {
@@ -201,7 +213,8 @@ func TestOFREPEvents_DefersClientWithRetryInterval(t *testing.T) {
 				s := apitest.OpenEventStream(t, web, uri, "Origin", "http://localhost:3000")
 				defer s.Close()
 				require.True(t, s.AskedToRetry())
-				require.Equal(t, "http://localhost:3000", s.Res.Header.Get("Access-Control-Allow-Origin"), "a browser gives up on what a page may not read")
+				require.Equal(t, "http://localhost:3000", s.Res.Header.Get("Access-Control-Allow-Origin"),
+					"a browser gives up on what a page may not read")
 				require.Zero(t, s.WaitForEnd())
 			})
 		})

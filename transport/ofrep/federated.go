@@ -13,7 +13,9 @@ import (
 )
 
 // serveFederatedSingle evaluates a flag that an edge gets from a source other than its upstream.
-func (hd *Handler) serveFederatedSingle(from *source.FederatedSource, w http.ResponseWriter, r *http.Request, v caller, key string, j *job) {
+func (hd *Handler) serveFederatedSingle(
+	from *source.FederatedSource, w http.ResponseWriter, r *http.Request, v caller, key string, j *job,
+) {
 	a, err := from.Evaluate(r.Context(), v.View, key, &j.context)
 	if err != nil {
 		hd.unavailable(w, v.scope, key, err)
@@ -32,7 +34,10 @@ func (hd *Handler) serveFederatedSingle(from *source.FederatedSource, w http.Res
 
 // serveFederatedBulk evaluates all flags on an edge with several sources. No revision covers all of them, so the ETag is a hash of the
 // response.
-func (hd *Handler) serveFederatedBulk(others *source.FederatedSources, w http.ResponseWriter, r *http.Request, v caller, p *source.ServedEnvironment, token streamToken, j *job) {
+func (hd *Handler) serveFederatedBulk(
+	others *source.FederatedSources, w http.ResponseWriter, r *http.Request, v caller,
+	p *source.ServedEnvironment, token streamToken, j *job,
+) {
 	responses, unavailable := others.EvaluateAll(r.Context(), v.View, &j.context)
 	s := p.Live.Snapshot() // load after the other sources, which may have been slow
 	dst, first := append(j.out[:0], `{"flags":[`...), true

@@ -22,22 +22,45 @@ func TestOFREP_GoldenSingleRequests(t *testing.T) {
 		status          int
 		want            string
 	}{
-		{"1 static", "banner", `{"context":{"targetingKey":"u"}}`, 200, `{"key":"banner","value":true,"reason":"STATIC","variant":"on",` + metadataJSONPrefix("42") + `}}`},
-		{"2 rule", "theme", `{"context":{"targetingKey":"u","country":"FR"}}`, 200, `{"key":"theme","value":"blue","reason":"TARGETING_MATCH","variant":"blue",` + metadataJSONPrefix("2") + `,"hoist.rule":"eu"}}`},
-		{"3 default", "theme", `{"context":{}}`, 200, `{"key":"theme","value":"green","reason":"DEFAULT","variant":"green",` + metadataJSONPrefix("2") + `}}`},
-		{"4 split first", "split", `{"context":{"targetingKey":"user-1"}}`, 200, `{"key":"split","value":true,"reason":"SPLIT","variant":"first",` + metadataJSONPrefix("3") + `}}`},
-		{"4 split second", "split", `{"context":{"targetingKey":"user-2"}}`, 200, `{"key":"split","value":false,"reason":"SPLIT","variant":"second",` + metadataJSONPrefix("3") + `}}`},
-		{"5 no targeting key", "split", `{"context":{}}`, 400, `{"key":"split","errorCode":"TARGETING_KEY_MISSING","errorDetails":"the flag has a split, but the context has no targetingKey"}`},
-		{"6 empty targeting key", "split", `{"context":{"targetingKey":""}}`, 400, `{"key":"split","errorCode":"TARGETING_KEY_MISSING","errorDetails":"the flag has a split, but the context has no targetingKey"}`},
-		{"7 disabled (S2-14)", "dark", `{"context":{"targetingKey":"u"}}`, 200, `{"key":"dark","value":false,"reason":"DISABLED","variant":"off",` + metadataJSONPrefix("4") + `}}`},
-		{"8 disabled without off variant (S2-14)", "legacy", `{"context":{}}`, 200, `{"key":"legacy","reason":"DISABLED","variant":"default",` + metadataJSONPrefix("5") + `}}`},
+		{
+			"1 static", "banner", `{"context":{"targetingKey":"u"}}`, 200,
+			`{"key":"banner","value":true,"reason":"STATIC","variant":"on",` + metadataJSONPrefix("42") + `}}`,
+		},
+		{
+			"2 rule", "theme", `{"context":{"targetingKey":"u","country":"FR"}}`, 200,
+			`{"key":"theme","value":"blue","reason":"TARGETING_MATCH","variant":"blue",` + metadataJSONPrefix("2") + `,"hoist.rule":"eu"}}`,
+		},
+		{
+			"3 default", "theme", `{"context":{}}`, 200,
+			`{"key":"theme","value":"green","reason":"DEFAULT","variant":"green",` + metadataJSONPrefix("2") + `}}`,
+		},
+		{"4 split first", "split", `{"context":{"targetingKey":"user-1"}}`, 200,
+			`{"key":"split","value":true,"reason":"SPLIT","variant":"first",` + metadataJSONPrefix("3") + `}}`},
+		{"4 split second", "split", `{"context":{"targetingKey":"user-2"}}`, 200,
+			`{"key":"split","value":false,"reason":"SPLIT","variant":"second",` + metadataJSONPrefix("3") + `}}`},
+		{
+			"5 no targeting key", "split", `{"context":{}}`, 400,
+			`{"key":"split","errorCode":"TARGETING_KEY_MISSING","errorDetails":"the flag has a split, but the context has no targetingKey"}`,
+		},
+		{
+			"6 empty targeting key", "split", `{"context":{"targetingKey":""}}`, 400,
+			`{"key":"split","errorCode":"TARGETING_KEY_MISSING","errorDetails":"the flag has a split, but the context has no targetingKey"}`,
+		},
+		{"7 disabled (S2-14)", "dark", `{"context":{"targetingKey":"u"}}`, 200,
+			`{"key":"dark","value":false,"reason":"DISABLED","variant":"off",` + metadataJSONPrefix("4") + `}}`},
+		{"8 disabled without off variant (S2-14)", "legacy", `{"context":{}}`, 200,
+			`{"key":"legacy","reason":"DISABLED","variant":"default",` + metadataJSONPrefix("5") + `}}`},
 		{"9 archived (S2-16)", "hidden", `{}`, 404, `{"key":"hidden","errorCode":"FLAG_NOT_FOUND","errorDetails":"flag not found"}`},
 		{"9 unknown", "nope", `{}`, 404, `{"key":"nope","errorCode":"FLAG_NOT_FOUND","errorDetails":"flag not found"}`},
 		{"9 two segments", "a/b", `{}`, 404, `{"key":"a/b","errorCode":"FLAG_NOT_FOUND","errorDetails":"flag not found"}`},
 		{"9 encoded slash", "a%2Fb", `{}`, 404, `{"key":"a/b","errorCode":"FLAG_NOT_FOUND","errorDetails":"flag not found"}`},
 		{"9 never cleaned", "x/../banner", `{}`, 404, `{"key":"x/../banner","errorCode":"FLAG_NOT_FOUND","errorDetails":"flag not found"}`},
-		{"11 empty body object", "banner", `{}`, 200, `{"key":"banner","value":true,"reason":"STATIC","variant":"on",` + metadataJSONPrefix("42") + `}}`},
-		{"members beside the context are ignored", "banner", `{"extra":[1,{"a":2}],"context":{}}`, 200, `{"key":"banner","value":true,"reason":"STATIC","variant":"on",` + metadataJSONPrefix("42") + `}}`},
+		{
+			"11 empty body object", "banner", `{}`, 200,
+			`{"key":"banner","value":true,"reason":"STATIC","variant":"on",` + metadataJSONPrefix("42") + `}}`,
+		},
+		{"members beside the context are ignored", "banner", `{"extra":[1,{"a":2}],"context":{}}`, 200,
+			`{"key":"banner","value":true,"reason":"STATIC","variant":"on",` + metadataJSONPrefix("42") + `}}`},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			a := apitest.Post(t, web.URL+"/ofrep/v1/evaluate/flags/"+c.key, c.body)
@@ -191,7 +214,8 @@ func TestOFREP_GoldenBulk(t *testing.T) {
 		require.Equal(t, 200, a.Status)
 		require.Empty(t, apitest.JSONField(t, a.Body, "flags"))
 		require.Contains(t, a.Body, `"flags":[]`)
-		fresh := apitest.Post(t, url, `{}`, "X-Hoist-Environment", "production", "If-None-Match", apitest.Post(t, url, `{}`, "X-Hoist-Environment", "qa").Header.Get("ETag"))
+		fresh := apitest.Post(t, url, `{}`, "X-Hoist-Environment", "production", "If-None-Match",
+			apitest.Post(t, url, `{}`, "X-Hoist-Environment", "qa").Header.Get("ETag"))
 		require.Equal(t, 200, fresh.Status, "the tag of another environment that looks the same")
 	})
 }

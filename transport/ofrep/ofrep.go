@@ -86,7 +86,8 @@ func (j *job) Poison() {
 func New(cfg Config) *Handler {
 	o := &Handler{Config: cfg, fixed: fixedHeaders{
 		json: []string{"application/json"}, noStore: []string{"no-store"}, origin: []string{"Origin"},
-		nosniff: []string{"nosniff"}, bearer: []string{"Bearer"}, expose: []string{"ETag, Retry-After, Hoist-Epoch, Hoist-Revision, Hoist-Age-Ms"},
+		nosniff: []string{"nosniff"}, bearer: []string{"Bearer"},
+		expose: []string{"ETag, Retry-After, Hoist-Epoch, Hoist-Revision, Hoist-Age-Ms"},
 	}}
 	for i := range o.ages {
 		o.ages[i] = []string{strconv.Itoa(i)}

@@ -66,7 +66,12 @@ func (t streamToken) sign(key []byte) string {
 // verify parses a stream token and checks its signature and its parent token. since is the position in the stream URL. Its epoch is the one
 // in which the token was signed, which differs from the current epoch after a restore.
 func (hd *Handler) verify(text, since string, now time.Time) (streamToken, *auth.Token, error) {
-	invalid := &model.Error{Kind: model.KindUnknownToken, Op: "open stream", Target: "stream token", Detail: "it is no longer valid; evaluate all flags to get a new one"}
+	invalid := &model.Error{
+		Kind:   model.KindUnknownToken,
+		Op:     "open stream",
+		Target: "stream token",
+		Detail: "it is no longer valid; evaluate all flags to get a new one",
+	}
 	head, _, ok := strings.Cut(text, ".")
 	payload, err := base64.RawURLEncoding.DecodeString(head)
 	if !ok || err != nil {

@@ -30,7 +30,8 @@ func TestOFREP_SameErrorForAllInvalidTokens(t *testing.T) {
 	changed := srv[:30] + string('A'+(srv[30]-'A'+1)%26) + srv[31:]
 	for name, headers := range map[string][]string{
 		"no token": nil, "Bearer nothing": apitest.BearerHeader("nothing"), "one character changed": apitest.BearerHeader(changed),
-		"unknown": apitest.BearerHeader(apitest.TokenCredential(model.TokenServer, "eve")), "revoked": apitest.BearerHeader(apitest.TokenCredential(model.TokenServer, "gone")),
+		"unknown":       apitest.BearerHeader(apitest.TokenCredential(model.TokenServer, "eve")),
+		"revoked":       apitest.BearerHeader(apitest.TokenCredential(model.TokenServer, "gone")),
 		"two different": {"Authorization", "Bearer " + srv, "X-API-Key", "other"},
 	} {
 		for _, path := range []string{"/ofrep/v1/evaluate/flags/banner", "/ofrep/v1/evaluate/flags"} {
@@ -60,15 +61,19 @@ func TestOFREP_TokenDeterminesEnvironment(t *testing.T) {
 	web, _ := apitest.StartServer(t, n, apitest.WithAuth)
 	g := apitest.ServerGrant()
 	g.Environments = []string{"production"}
-	a := apitest.EvaluateOverOFREP(t, web.URL, "banner", n.CreateToken(t, "prod", g), "X-Hoist-Environment", "dev", "X-Tenant-ID", "default")
+	a := apitest.EvaluateOverOFREP(t, web.URL, "banner", n.CreateToken(t, "prod", g),
+		"X-Hoist-Environment", "dev", "X-Tenant-ID", "default")
 	require.Equal(t, http.StatusNotFound, a.Status, "production has no such flag")
 }
 
 // A client token sees only client-visible flags, and only their results.
 func TestOFREP_ClientTokenSeesOnlyVisibleResults(t *testing.T) {
 	n := apitest.NewGoldenNode(t)
-	n.PutFlagJSON(t, `{"key":"theme","type":"string","enabled":true,"clientVisible":true,"variants":[{"key":"blue","value":"blue"},{"key":"green","value":"green"}],"off":"green",
-		"prerequisites":[{"flag":"dark","variants":["on"]}],"rules":[{"id":"eu","if":[{"attribute":"country","operator":"in","values":["DE","FR"]}],"then":{"variant":"blue"}}],"default":{"variant":"blue"}}`)
+	n.PutFlagJSON(
+		t,
+		`{"key":"theme","type":"string","enabled":true,"clientVisible":true,"variants":[{"key":"blue","value":"blue"},{"key":"green","value":"green"}],"off":"green",
+		"prerequisites":[{"flag":"dark","variants":["on"]}],"rules":[{"id":"eu","if":[{"attribute":"country","operator":"in","values":["DE","FR"]}],"then":{"variant":"blue"}}],"default":{"variant":"blue"}}`,
+	)
 	web, _ := apitest.StartServer(t, n, apitest.WithAuth)
 	cli, srv := n.CreateToken(t, "cli", apitest.ClientGrant()), n.CreateToken(t, "srv", apitest.ServerGrant())
 	bulk := apitest.Post(t, web.URL+"/ofrep/v1/evaluate/flags", `{"context":{}}`, apitest.BearerHeader(cli)...)
@@ -85,19 +90,24 @@ func TestOFREP_ClientTokenSeesOnlyVisibleResults(t *testing.T) {
 	}
 	hidden, absent := apitest.EvaluateOverOFREP(t, web.URL, "banner", cli), apitest.EvaluateOverOFREP(t, web.URL, "nope", cli)
 	require.Equal(t, http.StatusNotFound, hidden.Status)
-	require.Equal(t, absent.Body, strings.ReplaceAll(hidden.Body, "banner", "nope"), "a flag it may not see equals one that is not there, byte for byte")
-	require.Equal(t, "PREREQUISITE_FAILED", apitest.JSONField(t, apitest.EvaluateOverOFREP(t, web.URL, "theme", srv).Body, "metadata", "hoist.reason"))
+	require.Equal(t, absent.Body, strings.ReplaceAll(hidden.Body, "banner", "nope"),
+		"a flag it may not see equals one that is not there, byte for byte")
+	require.Equal(t,
+		"PREREQUISITE_FAILED", apitest.JSONField(t, apitest.EvaluateOverOFREP(t, web.URL, "theme", srv).Body, "metadata", "hoist.reason"))
 
-	require.NotEqual(t, bulk.Header.Get("ETag"), apitest.Post(t, web.URL+"/ofrep/v1/evaluate/flags", `{"context":{}}`, apitest.BearerHeader(srv)...).Header.Get("ETag"))
+	require.NotEqual(t, bulk.Header.Get("ETag"),
+		apitest.Post(t, web.URL+"/ofrep/v1/evaluate/flags", `{"context":{}}`, apitest.BearerHeader(srv)...).Header.Get("ETag"))
 	n.Write(t, fsm.SetEnabled{Scope: apitest.DevScope, Key: "banner"})
-	again := apitest.Post(t, web.URL+"/ofrep/v1/evaluate/flags", `{"context":{}}`, append(apitest.BearerHeader(cli), "If-None-Match", bulk.Header.Get("ETag"))...)
+	again := apitest.Post(t, web.URL+"/ofrep/v1/evaluate/flags", `{"context":{}}`,
+		append(apitest.BearerHeader(cli), "If-None-Match", bulk.Header.Get("ETag"))...)
 	require.Equal(t, http.StatusNotModified, again.Status, "what it does not see does not change its answer")
 }
 
 // The restrictions on client tokens also apply over Connect.
 func TestEvaluate_ClientTokenSeesOnlyVisibleResults(t *testing.T) {
 	n := apitest.NewGoldenNode(t)
-	n.PutFlagJSON(t, `{"key":"theme","type":"string","enabled":true,"clientVisible":true,"variants":[{"key":"blue","value":"blue"}],"off":"blue",
+	n.PutFlagJSON(t,
+		`{"key":"theme","type":"string","enabled":true,"clientVisible":true,"variants":[{"key":"blue","value":"blue"}],"off":"blue",
 		"rules":[{"id":"eu","if":[{"attribute":"country","operator":"in","values":["DE"]}],"then":{"variant":"blue"}}],"default":{"variant":"blue"}}`)
 	web, _ := apitest.StartServer(t, n, apitest.WithAuth)
 	cli := n.CreateToken(t, "cli", apitest.ClientGrant())
@@ -112,9 +122,11 @@ func TestEvaluate_ClientTokenSeesOnlyVisibleResults(t *testing.T) {
 	require.Equal(t, 403, call("/hoist.v1.EvaluationService/Explain", `{"key":"theme"}`).Status)
 	require.Equal(t, 403, call("/hoist.v1.FlagService/List", `{}`).Status)
 	require.Equal(t, 403, call("/hoist.v1.EvaluationService/EvaluateAll", `{"environment":"production"}`).Status)
-	follow := apitest.Do(t, "POST", web.URL+"/hoist.v1.SyncService/Follow", "\x00\x00\x00\x00\x00", "Content-Type", "application/connect+proto", "Authorization", "Bearer "+cli)
+	follow := apitest.Do(t, "POST", web.URL+"/hoist.v1.SyncService/Follow", "\x00\x00\x00\x00\x00",
+		"Content-Type", "application/connect+proto", "Authorization", "Bearer "+cli)
 	require.Contains(t, follow.Body, `"permission_denied"`)
-	apitest.RequireHTTPError(t, apitest.Do(t, "POST", web.URL+"/api/v1/config/feature-flags/theme/evaluate?environment=dev", "{}", apitest.BearerHeader(cli)...), 403, "PERM_DENIED")
+	apitest.RequireHTTPError(t, apitest.Do(t, "POST", web.URL+"/api/v1/config/feature-flags/theme/evaluate?environment=dev",
+		"{}", apitest.BearerHeader(cli)...), 403, "PERM_DENIED")
 }
 
 // A preflight has no token, so its origin must be allowed by at least one token.
@@ -124,8 +136,9 @@ func TestOFREP_AllowsListedOrigins(t *testing.T) {
 	cli := n.CreateToken(t, "cli", apitest.ClientGrant())
 	url := web.URL + "/ofrep/v1/evaluate/flags"
 	for origin, allowed := range map[string]bool{
-		"https://app.example.com": true, "http://localhost:5173": true, "https://evil.example": false, "https://app.example.com.evil.example": false,
-		"http://localhost.evil.example:80": false, "http://127.0.0.1:5173": false, "null": false,
+		"https://app.example.com": true, "http://localhost:5173": true, "https://evil.example": false,
+		"https://app.example.com.evil.example": false,
+		"http://localhost.evil.example:80":     false, "http://127.0.0.1:5173": false, "null": false,
 	} {
 		a := apitest.Do(t, "OPTIONS", url, "", "Origin", origin, "Access-Control-Request-Method", "POST")
 		require.Equal(t, http.StatusNoContent, a.Status)
@@ -137,8 +150,10 @@ func TestOFREP_AllowsListedOrigins(t *testing.T) {
 		require.Equal(t, allowed, a.Header.Get("Access-Control-Allow-Methods") != "", origin)
 		require.Equal(t, "Origin", a.Header.Get("Vary"))
 		require.Empty(t, a.Header.Get("Access-Control-Allow-Credentials"))
-		require.Equal(t, expected, apitest.Post(t, url, apitest.OFREPRequestBody, append(apitest.BearerHeader(cli), "Origin", origin)...).Header.Get("Access-Control-Allow-Origin"))
-		require.Equal(t, expected, apitest.Post(t, url, apitest.OFREPRequestBody, "Origin", origin).Header.Get("Access-Control-Allow-Origin"), "an answer of 401 can be read too")
+		require.Equal(t, expected, apitest.Post(t, url, apitest.OFREPRequestBody, append(apitest.BearerHeader(cli), "Origin", origin)...).
+			Header.Get("Access-Control-Allow-Origin"))
+		require.Equal(t, expected, apitest.Post(t, url, apitest.OFREPRequestBody, "Origin", origin).
+			Header.Get("Access-Control-Allow-Origin"), "an answer of 401 can be read too")
 	}
 	n.RevokeToken(t, "cli")
 	require.Empty(t, apitest.Do(t, "OPTIONS", url, "", "Origin", "https://app.example.com").Header.Get("Access-Control-Allow-Origin"))
@@ -158,14 +173,16 @@ func TestOFREP_OriginsArePerToken(t *testing.T) {
 		"app": n.CreateToken(t, "app", page()), "srv": n.CreateToken(t, "srv", apitest.ServerGrant())}
 	for name, own := range map[string][]string{"a": {a}, "b": {b, local}, "app": nil, "srv": nil} {
 		all := apitest.Post(t, web.URL+"/ofrep/v1/evaluate/flags", apitest.OFREPRequestBody, apitest.BearerHeader(tokens[name])...)
-		stream := apitest.JSONField(t, all.Body, "eventStreams").([]any)[0].(map[string]any)["endpoint"].(map[string]any)["requestUri"].(string)
+		stream := apitest.JSONField(t, all.Body,
+			"eventStreams").([]any)[0].(map[string]any)["endpoint"].(map[string]any)["requestUri"].(string)
 		for _, origin := range []string{a, b, local} {
 			expected := ""
 			if slices.Contains(own, origin) {
 				expected = origin
 			}
 			for _, path := range []string{"", "/banner", "/none"} {
-				got := apitest.Post(t, web.URL+"/ofrep/v1/evaluate/flags"+path, apitest.OFREPRequestBody, append(apitest.BearerHeader(tokens[name]), "Origin", origin)...)
+				got := apitest.Post(t, web.URL+"/ofrep/v1/evaluate/flags"+path, apitest.OFREPRequestBody,
+					append(apitest.BearerHeader(tokens[name]), "Origin", origin)...)
 				require.Equal(t, expected, got.Header.Get("Access-Control-Allow-Origin"), "%s from %s: %s", name, origin, path)
 			}
 			ctx, end := context.WithCancel(t.Context())
@@ -209,12 +226,15 @@ func TestOFREP_RateLimitsPerToken(t *testing.T) {
 		wait, err := strconv.Atoi(over.Header.Get("Retry-After"))
 		require.NoError(t, err)
 		require.GreaterOrEqual(t, wait, 1)
-		require.Equal(t, http.StatusTooManyRequests, request(srv, "/ofrep/v1/evaluate/flags", apitest.OFREPRequestBody).StatusCode, "bulk counts too")
-		require.Equal(t, http.StatusTooManyRequests, request(srv, "/hoist.v1.EvaluationService/Evaluate", `{"key":"banner"}`).StatusCode, "and Connect")
+		require.Equal(t, http.StatusTooManyRequests, request(srv, "/ofrep/v1/evaluate/flags", apitest.OFREPRequestBody).StatusCode,
+			"bulk counts too")
+		require.Equal(t, http.StatusTooManyRequests,
+			request(srv, "/hoist.v1.EvaluationService/Evaluate", `{"key":"banner"}`).StatusCode, "and Connect")
 		byREST := request(srv, "/api/v1/config/feature-flags/banner/evaluate", `{}`)
 		require.Equal(t, http.StatusTooManyRequests, byREST.StatusCode, "and REST")
 		require.NotEmpty(t, byREST.Header.Get("Retry-After"))
-		require.Equal(t, 200, request(free, "/ofrep/v1/evaluate/flags/banner", apitest.OFREPRequestBody).StatusCode, "others are not slowed")
+		require.Equal(t, 200, request(free, "/ofrep/v1/evaluate/flags/banner", apitest.OFREPRequestBody).StatusCode,
+			"others are not slowed")
 		n.CreateToken(t, "another", apitest.ServerGrant()) // a token change must not reset the rate limits
 		require.Equal(t, http.StatusTooManyRequests, request(srv, "/ofrep/v1/evaluate/flags/banner", apitest.OFREPRequestBody).StatusCode)
 		time.Sleep(time.Duration(wait) * time.Second)

@@ -53,9 +53,11 @@ func TestOFREP_ResultsAreReadableByTypedClients(t *testing.T) {
 		all := evaluateAllFlags(t, web.URL)
 		require.Len(t, all, 10)
 		for key, one := range all {
-			require.Contains(t, []any{"STATIC", "DEFAULT", "TARGETING_MATCH", "SPLIT", "DISABLED", "UNKNOWN"}, apitest.JSONField(t, one, "reason"), "%s, %s", key, round)
+			require.Contains(t, []any{"STATIC", "DEFAULT", "TARGETING_MATCH", "SPLIT", "DISABLED", "UNKNOWN"},
+				apitest.JSONField(t, one, "reason"), "%s, %s", key, round)
 			require.NotEmpty(t, apitest.JSONField(t, one, "variant"), "%s, %s", key, round)
-			require.Equal(t, one, apitest.Post(t, web.URL+"/ofrep/v1/evaluate/flags/"+key, apitest.OFREPRequestBody).Body, "alone it is the same")
+			require.Equal(t, one, apitest.Post(t, web.URL+"/ofrep/v1/evaluate/flags/"+key, apitest.OFREPRequestBody).Body,
+				"alone it is the same")
 		}
 		require.Equal(t, "PREREQUISITE_FAILED", apitest.JSONField(t, all["needs-dark"], "metadata", "hoist.reason"))
 		require.Equal(t, false, apitest.JSONField(t, all["needs-dark"], "value"))
@@ -69,10 +71,12 @@ func TestOFREP_ResultChangesOnlyWithItsFlag(t *testing.T) {
 	web, _ := apitest.StartServer(t, n)
 	before := evaluateAllFlags(t, web.URL)
 	for what, change := range map[string]fsm.Command{
-		"another flag":    fsm.SetEnabled{Scope: apitest.DevScope, Key: "theme", Enabled: false},
-		"a segment":       fsm.PutSegment{Scope: apitest.DevScope, Segment: &evaluator.Segment{Key: "others", Include: []string{"user-9"}}},
-		"its own segment": fsm.PutSegment{Scope: apitest.DevScope, Segment: &evaluator.Segment{Key: "staff", Include: []string{"user-1", "user-2"}}},
-		"an environment":  fsm.CreateEnvironment{Tenant: "default", Environment: "qa"},
+		"another flag": fsm.SetEnabled{Scope: apitest.DevScope, Key: "theme", Enabled: false},
+		"a segment":    fsm.PutSegment{Scope: apitest.DevScope, Segment: &evaluator.Segment{Key: "others", Include: []string{"user-9"}}},
+		"its own segment": fsm.PutSegment{
+			Scope: apitest.DevScope, Segment: &evaluator.Segment{Key: "staff", Include: []string{"user-1", "user-2"}},
+		},
+		"an environment": fsm.CreateEnvironment{Tenant: "default", Environment: "qa"},
 	} {
 		n.Write(t, change)
 		after := evaluateAllFlags(t, web.URL)
@@ -87,7 +91,9 @@ func TestOFREP_EveryErrorHasBody(t *testing.T) {
 	n := apitest.NewGoldenNode(t)
 	slow := apitest.ServerGrant()
 	slow.Rate = 1
-	limited, admin := n.CreateToken(t, "slow", slow), n.CreateToken(t, "admin", model.Grant{Kind: model.TokenAdmin, Role: model.RoleAdmin, Environments: []string{"dev"}})
+	limited, admin := n.CreateToken(t, "slow", slow), n.CreateToken(t, "admin", model.Grant{
+		Kind: model.TokenAdmin, Role: model.RoleAdmin, Environments: []string{"dev"},
+	})
 	srv := n.CreateToken(t, "srv", apitest.ServerGrant())
 	web, _ := apitest.StartServer(t, n, apitest.WithAuth)
 	require.Equal(t, 200, apitest.EvaluateOverOFREP(t, web.URL, "banner", limited).Status)
@@ -103,7 +109,8 @@ func TestOFREP_EveryErrorHasBody(t *testing.T) {
 			{"another method", "GET", "", apitest.BearerHeader(srv), 405},
 			{"not JSON", "POST", "x", apitest.BearerHeader(srv), 400},
 			{"another type", "POST", apitest.OFREPRequestBody, append(apitest.BearerHeader(srv), "Content-Type", "text/plain"), 415},
-			{"a revision that is not here", "POST", apitest.OFREPRequestBody, append(apitest.BearerHeader(srv), "Hoist-Min-Revision", "x.1"), 503},
+			{"a revision that is not here", "POST", apitest.OFREPRequestBody,
+				append(apitest.BearerHeader(srv), "Hoist-Min-Revision", "x.1"), 503},
 		} {
 			a := apitest.Do(t, c.method, web.URL+path, c.body, append([]string{"Content-Type", "application/json"}, c.headers...)...)
 			require.Equal(t, c.status, a.Status, "%s, %s", path, c.name)

@@ -165,27 +165,37 @@ func eventType(kind client.EventKind) openfeature.EventType {
 }
 
 // BooleanEvaluation implements openfeature.FeatureProvider.
-func (p *Provider) BooleanEvaluation(_ context.Context, flag string, otherwise bool, about openfeature.FlattenedContext) openfeature.BoolResolutionDetail {
+func (p *Provider) BooleanEvaluation(
+	_ context.Context, flag string, otherwise bool, about openfeature.FlattenedContext,
+) openfeature.BoolResolutionDetail {
 	return resolve(p, flag, otherwise, about, (*client.Client).BoolDetails)
 }
 
 // StringEvaluation implements openfeature.FeatureProvider.
-func (p *Provider) StringEvaluation(_ context.Context, flag, otherwise string, about openfeature.FlattenedContext) openfeature.StringResolutionDetail {
+func (p *Provider) StringEvaluation(
+	_ context.Context, flag, otherwise string, about openfeature.FlattenedContext,
+) openfeature.StringResolutionDetail {
 	return resolve(p, flag, otherwise, about, (*client.Client).StringDetails)
 }
 
 // FloatEvaluation implements openfeature.FeatureProvider.
-func (p *Provider) FloatEvaluation(_ context.Context, flag string, otherwise float64, about openfeature.FlattenedContext) openfeature.FloatResolutionDetail {
+func (p *Provider) FloatEvaluation(
+	_ context.Context, flag string, otherwise float64, about openfeature.FlattenedContext,
+) openfeature.FloatResolutionDetail {
 	return resolve(p, flag, otherwise, about, (*client.Client).FloatDetails)
 }
 
 // IntEvaluation implements openfeature.FeatureProvider.
-func (p *Provider) IntEvaluation(_ context.Context, flag string, otherwise int64, about openfeature.FlattenedContext) openfeature.IntResolutionDetail {
+func (p *Provider) IntEvaluation(
+	_ context.Context, flag string, otherwise int64, about openfeature.FlattenedContext,
+) openfeature.IntResolutionDetail {
 	return resolve(p, flag, otherwise, about, (*client.Client).IntDetails)
 }
 
 // ObjectEvaluation implements openfeature.FeatureProvider. Objects are map[string]any.
-func (p *Provider) ObjectEvaluation(_ context.Context, flag string, otherwise any, about openfeature.FlattenedContext) openfeature.InterfaceResolutionDetail {
+func (p *Provider) ObjectEvaluation(
+	_ context.Context, flag string, otherwise any, about openfeature.FlattenedContext,
+) openfeature.InterfaceResolutionDetail {
 	d := resolve(p, flag, evaluator.Value{}, about, (*client.Client).ObjectDetails)
 	out := openfeature.InterfaceResolutionDetail{Value: otherwise, ProviderResolutionDetail: d.ProviderResolutionDetail}
 	if d.Value.Kind() == evaluator.KindObject {

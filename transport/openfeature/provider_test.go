@@ -43,7 +43,9 @@ func (s *fakeServer) RoundTrip(r *http.Request) (*http.Response, error) {
 	reader, writer := io.Pipe()
 	go func() {
 		defer writer.Close()
-		m := &hoistv1.FollowResponse{Frame: &hoistv1.FollowResponse_Snapshot{Snapshot: &hoistv1.SnapshotPart{Epoch: "e", Revision: 1, Last: true}}}
+		m := &hoistv1.FollowResponse{
+			Frame: &hoistv1.FollowResponse_Snapshot{Snapshot: &hoistv1.SnapshotPart{Epoch: "e", Revision: 1, Last: true}},
+		}
 		for r.Context().Err() == nil {
 			data, err := proto.Marshal(m)
 			if err != nil {
@@ -132,7 +134,8 @@ func TestTrack_ReportsOutcome(t *testing.T) {
 		u := &fakeServer{t: t}
 		p := u.newProvider(client.Config{})
 		require.NoError(t, p.Init(openfeature.EvaluationContext{}))
-		p.Track(t.Context(), "purchase", openfeature.NewEvaluationContext("ann", map[string]any{"email": "ann@shop.example"}), openfeature.NewTrackingEventDetails(20))
+		p.Track(t.Context(), "purchase", openfeature.NewEvaluationContext("ann", map[string]any{"email": "ann@shop.example"}),
+			openfeature.NewTrackingEventDetails(20))
 		p.Shutdown()
 		outcomes := u.events.Load().GetOutcomes()
 		require.Len(t, outcomes, 1)

@@ -30,7 +30,9 @@ func TestProvider_StartsThroughSDKWithoutServer(t *testing.T) {
 			openfeature.Shutdown() // forget what other tests have set
 			defer openfeature.Shutdown()
 			ready, failed := make(chan struct{}, 9), make(chan struct{}, 9)
-			onReady, onError := func(openfeature.EventDetails) { ready <- struct{}{} }, func(openfeature.EventDetails) { failed <- struct{}{} }
+			onReady, onError := func(openfeature.EventDetails) { ready <- struct{}{} }, func(openfeature.EventDetails) {
+				failed <- struct{}{}
+			}
 
 			u := &fakeServer{t: t}
 			u.down.Store(true)
@@ -41,7 +43,8 @@ func TestProvider_StartsThroughSDKWithoutServer(t *testing.T) {
 			<-failed
 			openfeature.AddHandler(openfeature.ProviderReady, &onReady)
 			require.Empty(t, ready)
-			require.True(t, openfeature.NewClient("shop").Boolean(t.Context(), "x", true, openfeature.EvaluationContext{}), "the default in code")
+			require.True(t, openfeature.NewClient("shop").Boolean(t.Context(), "x", true, openfeature.EvaluationContext{}),
+				"the default in code")
 			u.down.Store(false)
 			select {
 			case <-ready:

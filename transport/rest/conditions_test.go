@@ -47,7 +47,8 @@ func TestREST_KillChangesETag(t *testing.T) {
 	require.Equal(t, 200, apitest.Post(t, flag+"/unkill", "").Status)
 	for _, tag := range []string{killed, seen} {
 		require.Equal(t, false, apitest.JSONField(t, apitest.Do(t, "GET", flag, "", "If-None-Match", tag).Body, "killed"))
-		require.Equal(t, 200, apitest.Do(t, "PUT", flag, apitest.CheckoutFlagJSON, "If-Match", tag).Status, "the definition is the one that was read")
+		require.Equal(t, 200, apitest.Do(t, "PUT", flag, apitest.CheckoutFlagJSON, "If-Match", tag).Status,
+			"the definition is the one that was read")
 	}
 }
 
@@ -58,11 +59,13 @@ func TestREST_IfMatchStarRequiresObject(t *testing.T) {
 	require.Equal(t, 404, apitest.Do(t, "GET", flag, "").Status)
 	made := apitest.Do(t, "PUT", flag, apitest.CheckoutFlagJSON, "If-None-Match", "*")
 	require.Equal(t, 201, made.Status)
-	require.Equal(t, 200, apitest.Do(t, "PUT", flag, strings.Replace(apitest.CheckoutFlagJSON, "payments", "web", 1), "If-Match", "*").Status)
+	require.Equal(t, 200,
+		apitest.Do(t, "PUT", flag, strings.Replace(apitest.CheckoutFlagJSON, "payments", "web", 1), "If-Match", "*").Status)
 	require.Equal(t, 412, apitest.Do(t, "PUT", flag, apitest.CheckoutFlagJSON, "If-Match", made.Header.Get("ETag")).Status)
 	for _, form := range []string{`W/"%"`, `"%-gzip"`, `%`} {
 		now := strings.Trim(apitest.Do(t, "GET", flag, "").Header.Get("ETag"), `"`)
-		require.Equal(t, 200, apitest.Do(t, "PUT", flag, apitest.CheckoutFlagJSON, "If-Match", strings.Replace(form, "%", now, 1)).Status, form)
+		require.Equal(t, 200, apitest.Do(t, "PUT", flag, apitest.CheckoutFlagJSON, "If-Match", strings.Replace(form, "%", now, 1)).Status,
+			form)
 	}
 	require.Equal(t, 200, apitest.Post(t, flag+"/toggle", `{"enabled":false}`, "If-Match", "*").Status)
 	require.Equal(t, 200, apitest.Do(t, "DELETE", flag, "", "If-Match", "*").Status)

@@ -101,8 +101,12 @@ func (a *Adapter) describeAPI(routes []Route, version string) ([]byte, error) {
 		paths[path][strings.ToLower(method)] = op.render(method, path, permission)
 	}
 	return json.Marshal(document{
-		"openapi":  "3.1.0",
-		"info":     document{"title": "hoist", "version": cmp.Or(version, "dev"), "description": "Feature flags, configs and rollouts over REST."},
+		"openapi": "3.1.0",
+		"info": document{
+			"title":       "hoist",
+			"version":     cmp.Or(version, "dev"),
+			"description": "Feature flags, configs and rollouts over REST.",
+		},
 		"servers":  []document{{"url": cmp.Or(a.Prefix, "/")}},
 		"security": []document{{"token": []string{}}},
 		"paths":    paths,
@@ -132,12 +136,23 @@ func parameters(query map[string]jsontext.Value) document {
 		"Comment":     header("Hoist-Comment", "Reason for the audit log. It is truncated to 512 bytes."),
 		"Change":      header(auth.HeaderChange, "Open a change request with this title instead of writing."),
 		"ChangeID":    header(auth.HeaderChangeID, "Add the write to the open change request with this id."),
-		"Guard":       header(auth.HeaderGuard, "Guard a write of flags, configs or segments for this duration, such as 15m. off overrides the default of the policy."),
-		"Template":    header(auth.HeaderGuardTemplate, "The plan template whose global metrics the guard measures."),
-		"Match":       header("If-Match", "The object's ETag; a mismatch returns 412. * requires that the object exists."),
-		"NoneMatch":   header("If-None-Match", "The ETag of an earlier response; returns 304 if nothing changed."),
-		"Minimum":     document{"in": "query", "name": "minRevision", "description": "Read a state with at least this revision; waits up to 2 s.", "schema": document{"type": "integer"}},
-		"DryRun":      document{"in": "query", "name": "dryRun", "description": "true: validate the write without applying it.", "schema": document{"type": "boolean"}},
+		"Guard": header(auth.HeaderGuard,
+			"Guard a write of flags, configs or segments for this duration, such as 15m. off overrides the default of the policy."),
+		"Template":  header(auth.HeaderGuardTemplate, "The plan template whose global metrics the guard measures."),
+		"Match":     header("If-Match", "The object's ETag; a mismatch returns 412. * requires that the object exists."),
+		"NoneMatch": header("If-None-Match", "The ETag of an earlier response; returns 304 if nothing changed."),
+		"Minimum": document{
+			"in":          "query",
+			"name":        "minRevision",
+			"description": "Read a state with at least this revision; waits up to 2 s.",
+			"schema":      document{"type": "integer"},
+		},
+		"DryRun": document{
+			"in":          "query",
+			"name":        "dryRun",
+			"description": "true: validate the write without applying it.",
+			"schema":      document{"type": "boolean"},
+		},
 	}
 	for name, value := range query {
 		out["query."+name] = value
@@ -175,7 +190,8 @@ func (op operation) render(method, path string, permission auth.Permission) docu
 	}
 	for status, name := range op.Answers {
 		schemas[status] = ref("schemas", name)
-		if writes && (status == "200" || status == "201") { // a dry run, or a retry whose object is no longer in the history, returns only the position
+		// a dry run, or a retry whose object is no longer in the history, returns only the position
+		if writes && (status == "200" || status == "201") {
 			schemas[status] = document{"anyOf": []document{schemas[status], position}}
 		}
 	}
@@ -218,7 +234,9 @@ func operationID(method, path string) string {
 }
 
 func tagOf(path string) string {
-	parts := slices.DeleteFunc(strings.Split(strings.TrimPrefix(path, "/api/v1"), "/"), func(p string) bool { return p == "" || p == "config" })
+	parts := slices.DeleteFunc(strings.Split(strings.TrimPrefix(path, "/api/v1"), "/"), func(p string) bool {
+		return p == "" || p == "config"
+	})
 	if len(parts) == 0 {
 		return "hoist"
 	}

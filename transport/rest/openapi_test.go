@@ -55,7 +55,8 @@ func resolveRef(document map[string]any, to string) any {
 // The table is a sequence of requests that build on each other. Each response must match the document.
 func TestOpenAPI_ResponsesMatchSchemas(t *testing.T) {
 	url, document := apitest.OpenAPIDocument(t)
-	const flags, configs, segments, schedules = "/api/v1/config/feature-flags", "/api/v1/config/configs", "/api/v1/config/segments", "/api/v1/config/schedules"
+	const flags, configs, segments, schedules = "/api/v1/config/feature-flags", "/api/v1/config/configs",
+		"/api/v1/config/segments", "/api/v1/config/schedules"
 	split := `{"key":"search","type":"string","variants":[{"key":"new","value":"n"},{"key":"old"}],"off":"old","metadata":{"tier":1},
 		"rules":[{"id":"beta","if":[{"attribute":"plan","operator":"in","values":["pro"]}],"then":{"variant":"new"}}],
 		"default":{"split":{"weights":[{"variant":"new","weight":25000},{"variant":"old","weight":75000}]}}}`
@@ -86,13 +87,27 @@ func TestOpenAPI_ResponsesMatchSchemas(t *testing.T) {
 		{"GET " + configs, configs, "", 200},
 		{"GET " + configs + "/export", configs + "/export", "", 200},
 		{"POST " + configs + "/import", configs + "/import", `{"items":[{"key":"a","value":1}]}`, 200},
-		{"POST " + segments, segments, `{"key":"beta","include":["user-1"],"rules":[{"if":[{"attribute":"plan","operator":"in","values":["pro"]}]}]}`, 201},
+		{
+			"POST " + segments, segments,
+			`{"key":"beta","include":["user-1"],"rules":[{"if":[{"attribute":"plan","operator":"in","values":["pro"]}]}]}`, 201,
+		},
 		{"GET " + segments, segments, "", 200},
-		{"POST " + schedules + "/one-time", schedules + "/one-time", `{"flagId":"checkout","action":"ENABLE","startTime":"2190-01-01T00:00:00Z","name":"n","metadata":{"a":"b"}}`, 201},
-		{"POST " + schedules + "/window", schedules + "/window", `{"flagId":"checkout","action":"SET_PERCENTAGE","targetPercentage":12.5,"startTime":"2190-01-01T00:00","endTime":"2190-01-02T00:00","timezone":"Europe/Berlin"}`, 201},
-		{"POST " + schedules + "/recurring", schedules + "/recurring", `{"flagId":"query.timeout","action":"SET_VALUE","targetValue":"1s","cron":"0 9 * * 1-5","timezone":"Europe/Berlin"}`, 201},
+		{
+			"POST " + schedules + "/one-time", schedules + "/one-time",
+			`{"flagId":"checkout","action":"ENABLE","startTime":"2190-01-01T00:00:00Z","name":"n","metadata":{"a":"b"}}`, 201,
+		},
+		{
+			"POST " + schedules + "/window", schedules + "/window",
+			`{"flagId":"checkout","action":"SET_PERCENTAGE","targetPercentage":12.5,"startTime":"2190-01-01T00:00","endTime":"2190-01-02T00:00","timezone":"Europe/Berlin"}`,
+			201,
+		},
+		{
+			"POST " + schedules + "/recurring", schedules + "/recurring",
+			`{"flagId":"query.timeout","action":"SET_VALUE","targetValue":"1s","cron":"0 9 * * 1-5","timezone":"Europe/Berlin"}`, 201,
+		},
 		{"GET " + schedules, schedules, "", 200},
-		{"POST " + schedules + "/one-time", schedules + "/one-time", `{"flagId":"checkout","action":"DISABLE","startTime":"2190-01-01T00:00:00Z"}`, 202},
+		{"POST " + schedules + "/one-time", schedules + "/one-time",
+			`{"flagId":"checkout","action":"DISABLE","startTime":"2190-01-01T00:00:00Z"}`, 202},
 		{"POST " + configs + "/import", configs + "/import", `{"items":[{"key":"a","value":2}]}`, 202},
 		{"DELETE " + flags + "/{key}", flags + "/checkout", "", 202},
 		{"GET /api/v1/config/audit", "/api/v1/config/audit", "", 200},
@@ -109,7 +124,8 @@ func TestOpenAPI_ResponsesMatchSchemas(t *testing.T) {
 		{"GET /api/v1/config/environments", "/api/v1/config/environments", "", 200},
 		{"POST /api/v1/config/environments", "/api/v1/config/environments", `{"key":"qa"}`, 201},
 		{"GET /api/v1/config/environments/{key}", "/api/v1/config/environments/qa", "", 200},
-		{"POST /api/v1/config/approvals/flags/{key}/toggle", "/api/v1/config/approvals/flags/checkout/toggle", `{"justification":"j"}`, 201},
+		{"POST /api/v1/config/approvals/flags/{key}/toggle", "/api/v1/config/approvals/flags/checkout/toggle",
+			`{"justification":"j"}`, 201},
 		{"POST /api/v1/config/promotions", "/api/v1/config/promotions", apitest.PromotionBody("dev", "staging", "FULL", ""), 201},
 		{"GET /api/v1/config/promotions", "/api/v1/config/promotions", "", 200},
 		{"GET /api/v1/config/promotions/diff", "/api/v1/config/promotions/diff?source=dev&target=staging", "", 200},
@@ -130,7 +146,8 @@ func TestOpenAPI_ResponsesMatchSchemas(t *testing.T) {
 		require.Equal(t, c.status, got.Status, "%s: %s", c.operation, got.Body)
 		apitest.RequireMatchesOpenAPI(t, document, c.operation, got)
 		if c.body != "" && method == http.MethodPost && c.status != http.StatusConflict {
-			err := apitest.ValidateAgainstSchema(t, document, apitest.OperationPointer(c.operation)+"/requestBody"+apitest.JSONSchemaPointer, c.body)
+			err := apitest.ValidateAgainstSchema(t, document,
+				apitest.OperationPointer(c.operation)+"/requestBody"+apitest.JSONSchemaPointer, c.body)
 			require.Equal(t, c.status >= 400, err != nil, "the schema and the server disagree on %s: %v", c.body, err)
 		}
 	}
@@ -141,7 +158,8 @@ func TestSchedulesREST_PendingActionReturnsChangeID(t *testing.T) {
 	n := apitest.NewNode(t)
 	n.PutFlagJSON(t, apitest.PayFlagJSON)
 	web, _ := apitest.StartServer(t, n, apitest.WithCalendars)
-	made := apitest.Post(t, web.URL+"/api/v1/config/schedules/one-time", `{"flagId":"pay","action":"DISABLE","startTime":"2190-01-01T00:00:00Z"}`)
+	made := apitest.Post(t, web.URL+"/api/v1/config/schedules/one-time",
+		`{"flagId":"pay","action":"DISABLE","startTime":"2190-01-01T00:00:00Z"}`)
 	at := web.URL + "/api/v1/config/schedules/" + apitest.JSONField(t, made.Body, "id").(string)
 	for _, call := range [][2]string{{http.MethodPost, "/pause"}, {http.MethodPost, "/resume"}, {http.MethodDelete, ""}} {
 		a := apitest.Do(t, call[0], at+call[1], "", "Hoist-Change", "it waits")

@@ -144,7 +144,12 @@ func readBody(w http.ResponseWriter, r *http.Request, limit int64) ([]byte, erro
 	var large *http.MaxBytesError
 	switch {
 	case errors.As(err, &large):
-		return nil, &model.Error{Kind: apierror.KindTooLarge, Op: "read", Target: "body", Detail: "at most " + strconv.FormatInt(limit>>20, 10) + " MiB"}
+		return nil, &model.Error{
+			Kind:   apierror.KindTooLarge,
+			Op:     "read",
+			Target: "body",
+			Detail: "at most " + strconv.FormatInt(limit>>20, 10) + " MiB",
+		}
 	case err != nil:
 		return nil, &model.Error{Kind: model.KindMalformed, Op: "read", Target: "body", Detail: "the body is truncated", Err: err}
 	}
@@ -197,7 +202,12 @@ func parseWriteOptions(w http.ResponseWriter, r *http.Request) (*hoistv1.WriteOp
 		key = fsm.NewRequestID(time.Now().UnixMilli(), uuid.New())
 	}
 	if !auth.Presentable(key, MaxRequestID) {
-		return nil, &model.Error{Kind: model.KindMalformed, Op: "read", Target: apierror.HeaderIdempotency, Detail: "must be printable text of at most 64 bytes"}
+		return nil, &model.Error{
+			Kind:   model.KindMalformed,
+			Op:     "read",
+			Target: apierror.HeaderIdempotency,
+			Detail: "must be printable text of at most 64 bytes",
+		}
 	}
 	w.Header().Set(apierror.HeaderIdempotency, key)
 	sum := sha256.Sum256([]byte(r.Method + "\x00" + r.URL.Path + "\x00" + key))
@@ -299,10 +309,14 @@ func effectHeader(summary string) string {
 func (a *Adapter) writeError(w http.ResponseWriter, r *http.Request, err error) {
 	known := apierror.From(err)
 	if known == nil { // the client disconnected, or the deadline passed
-		known = &model.Error{Kind: model.KindUnknownOutcome, Detail: "the request was canceled or timed out; read the object to see whether it changed"}
+		known = &model.Error{
+			Kind:   model.KindUnknownOutcome,
+			Detail: "the request was canceled or timed out; read the object to see whether it changed",
+		}
 	}
 	if known.Kind == model.KindInternal {
-		a.Logger.Error("request", slog.String("method", r.Method), slog.String("path", r.URL.Path), slog.Any("error", apierror.WithCause(err)))
+		a.Logger.Error("request", slog.String("method", r.Method), slog.String("path", r.URL.Path),
+			slog.Any("error", apierror.WithCause(err)))
 	}
 	// fsm reports a revision mismatch as an ordinary conflict, but HTTP has a separate status for it.
 	conditional := r.Header.Get("If-Match") != "" || r.Header.Get("If-None-Match") != ""

@@ -17,8 +17,10 @@ func TestREST_WrongBodyTypeIsNoServerError(t *testing.T) {
 	n := apitest.NewNode(t)
 	n.PutFlagJSON(t, apitest.PayFlagJSON)
 	web, _ := apitest.StartServer(t, n, apitest.WithCalendars)
-	members := []string{"items", "context", "environments", "configIds", "enabled", "reason", "version", "key", "flagId", "rules", "variants", "metadata",
-		"include", "approvers", "proposedValue", "value", "default", "name", "comment", "startTime"}
+	members := []string{
+		"items", "context", "environments", "configIds", "enabled", "reason", "version", "key", "flagId", "rules", "variants", "metadata",
+		"include", "approvers", "proposedValue", "value", "default", "name", "comment", "startTime",
+	}
 	bodies := []string{`null`, ` null `, `[]`, `[null]`, `5`, `"x"`, `true`}
 	for _, member := range members {
 		for _, value := range []string{`null`, `[null]`, `[[]]`, `{"a":null}`, `5`, `"x"`} {
@@ -74,10 +76,14 @@ func TestWrites_RejectDuplicateKeys(t *testing.T) {
 		return `{"flag":"limit","variant":"on","base":"off","levels":[{"at":"` + at + `","weight":1000}]}`
 	}
 	for body, call := range map[string][2]string{
-		`{"items":[` + config("limit", "first") + `,` + config("limit", "second") + `]}`:              {"/api/v1/config/configs/import", "/items/1/key"},
-		`{"items":[` + config("limit", "first") + `,` + config("Limit", "first") + `]}`:               {"/api/v1/config/configs/import", "/items/1/key"},
-		manifest(map[string][]string{"flags": {config("limit", "first"), config("limit", "second")}}): {"/hoist.v1.ManifestService/Apply", "/flags/1/key"},
-		manifest(map[string][]string{"segments": {segment("ann"), segment("bob")}}):                   {"/hoist.v1.ManifestService/Apply", "/segments/1/key"},
+		`{"items":[` + config("limit", "first") + `,` + config("limit", "second") +
+			`]}`: {"/api/v1/config/configs/import", "/items/1/key"},
+		`{"items":[` + config("limit", "first") + `,` + config("Limit", "first") +
+			`]}`: {"/api/v1/config/configs/import", "/items/1/key"},
+		manifest(map[string][]string{"flags": {config("limit", "first"), config("limit", "second")}}): {"/hoist.v1.ManifestService/Apply",
+			"/flags/1/key"},
+		manifest(map[string][]string{"segments": {segment("ann"), segment("bob")}}): {"/hoist.v1.ManifestService/Apply",
+			"/segments/1/key"},
 		manifest(map[string][]string{"schedules": {schedule("2030-01-01T00:00:00.000Z"), schedule("2031-01-01T00:00:00.000Z")}}): {
 			"/hoist.v1.ManifestService/Diff", "/schedules/1/key"},
 	} {
@@ -87,6 +93,7 @@ func TestWrites_RejectDuplicateKeys(t *testing.T) {
 		require.Contains(t, a.Body, call[1], body)
 	}
 	require.Empty(t, apitest.ItemKeys(t, apitest.Do(t, http.MethodGet, web.URL+"/api/v1/config/configs", "").Body))
-	a := apitest.Do(t, http.MethodPost, web.URL+"/api/v1/config/configs/import", `{"items":[`+config("a", "first")+`,`+config("b", "first")+`]}`)
+	a := apitest.Do(t, http.MethodPost, web.URL+"/api/v1/config/configs/import",
+		`{"items":[`+config("a", "first")+`,`+config("b", "first")+`]}`)
 	require.Equal(t, http.StatusOK, a.Status, a.Body)
 }

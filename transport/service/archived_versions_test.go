@@ -68,7 +68,8 @@ func TestRolloutHistory_ExcludesDeletedEnvironmentWithSameKey(t *testing.T) {
 	step()
 	n.Write(t, fsm.DeleteEnvironment{Tenant: fsm.DefaultTenant, Environment: "branch"})
 	n.Write(t, create)
-	rollouts, request := hoistv1connect.NewRolloutServiceClient(web.Client(), web.URL), &hoistv1.RolloutHistoryRequest{Environment: "branch", Id: "r"}
+	rollouts, request := hoistv1connect.NewRolloutServiceClient(web.Client(), web.URL),
+		&hoistv1.RolloutHistoryRequest{Environment: "branch", Id: "r"}
 	_, err := rollouts.History(t.Context(), request)
 	require.Equal(t, connect.CodeNotFound, connect.CodeOf(err))
 	step()

@@ -61,7 +61,13 @@ func (s auditService) Verify(ctx context.Context, _ *hoistv1.VerifyAuditRequest)
 	if err != nil {
 		return nil, err
 	}
-	out := &hoistv1.VerifyAuditResponse{Rows: report.Rows, First: report.First, Last: report.Last, Hash: report.Hash, Position: s.position(state)}
+	out := &hoistv1.VerifyAuditResponse{
+		Rows:     report.Rows,
+		First:    report.First,
+		Last:     report.Last,
+		Hash:     report.Hash,
+		Position: s.position(state),
+	}
 	if out.Expired = report.Expired; report.Expired > 0 {
 		out.ExpiredAt = timestamppb.New(time.UnixMilli(report.ExpiredAt))
 	}
@@ -79,6 +85,15 @@ func auditFilter(tenant string, m *hoistv1.AuditFilter) model.AuditFilter {
 		}
 		return t.AsTime().UnixMilli()
 	}
-	return model.AuditFilter{Tenant: tenant, Environment: m.GetEnvironment(), Target: m.GetTarget(), KeyPattern: m.GetKeyPattern(), User: m.GetUser(),
-		Correlation: m.GetCorrelationId(), Verb: m.GetVerb(), From: at(m.GetSince()), Until: at(m.GetUntil())}
+	return model.AuditFilter{
+		Tenant:      tenant,
+		Environment: m.GetEnvironment(),
+		Target:      m.GetTarget(),
+		KeyPattern:  m.GetKeyPattern(),
+		User:        m.GetUser(),
+		Correlation: m.GetCorrelationId(),
+		Verb:        m.GetVerb(),
+		From:        at(m.GetSince()),
+		Until:       at(m.GetUntil()),
+	}
 }

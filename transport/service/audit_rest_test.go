@@ -120,7 +120,8 @@ func TestAuditREST_Filters(t *testing.T) {
 			other := apitest.Do(t, "GET", web.URL+"/api/v1/config/audit", "", "X-Tenant-ID", "acme")
 			found, _ = parseAuditSequences(t, other.Body)
 			require.Empty(t, found, "rows of other tenants are not seen")
-			row := apitest.JSONField(t, apitest.Do(t, "GET", web.URL+"/api/v1/config/audit?verb=flag.kill", "").Body, "items").([]any)[0].(map[string]any)
+			row := apitest.JSONField(t, apitest.Do(t, "GET", web.URL+"/api/v1/config/audit?verb=flag.kill", "").Body,
+				"items").([]any)[0].(map[string]any)
 			require.Equal(t, "it is broken", row["reason"])
 			require.Equal(t, map[string]any{"type": "user", "id": "ada"}, row["actor"])
 			require.Equal(t, true, apitest.JSONField(t, apitest.Do(t, "GET", web.URL+"/api/v1/config/audit/verify", "").Body, "sound"))
@@ -130,8 +131,11 @@ func TestAuditREST_Filters(t *testing.T) {
 
 func TestAuditREST_NamesInvalidParameter(t *testing.T) {
 	web, _ := apitest.StartServer(t, apitest.NewNode(t))
-	for query, name := range map[string]string{"?page=x": "page", "?size=0": "size", "?limit=1001": "limit", "?cursor=x": "cursor", "?start=yesterday": "start",
-		"/range?start=2026-01-02T00:00:00Z&end=2026-01-01T00:00:00Z": "end", "?page=1000&size=1000": "page", "/versions/none/diff?from=x&to=1": "from"} {
+	for query, name := range map[string]string{
+		"?page=x": "page", "?size=0": "size", "?limit=1001": "limit", "?cursor=x": "cursor", "?start=yesterday": "start",
+		"/range?start=2026-01-02T00:00:00Z&end=2026-01-01T00:00:00Z": "end", "?page=1000&size=1000": "page",
+		"/versions/none/diff?from=x&to=1": "from",
+	} {
 		got := apitest.Do(t, "GET", web.URL+"/api/v1/config/audit"+query, "")
 		require.Equal(t, http.StatusBadRequest, got.Status, got.Body)
 		require.Contains(t, apitest.JSONField(t, got.Body, "detail"), name)

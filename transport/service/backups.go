@@ -61,7 +61,9 @@ func (s backupService) Backup(_ context.Context, _ *hoistv1.BackupRequest, strea
 }
 
 // Restore receives a backup in chunks and restores it once it is complete. An interrupted upload changes nothing.
-func (s backupService) Restore(ctx context.Context, stream *connect.ClientStream[hoistv1.RestoreBackupRequest]) (*hoistv1.RestoreBackupResponse, error) {
+func (s backupService) Restore(
+	ctx context.Context, stream *connect.ClientStream[hoistv1.RestoreBackupRequest],
+) (*hoistv1.RestoreBackupResponse, error) {
 	admin, err := s.admin()
 	if err != nil {
 		return nil, err
@@ -71,7 +73,11 @@ func (s backupService) Restore(ctx context.Context, stream *connect.ClientStream
 	for stream.Receive() {
 		options.KeepKills, options.Freeze = options.KeepKills || stream.Msg().GetKeepKills(), options.Freeze || stream.Msg().GetFreeze()
 		if file = append(file, stream.Msg().GetPart()...); len(file) > admin.MaxBackup() {
-			return nil, &model.Error{Kind: model.KindMalformed, Op: "restore", Detail: fmt.Sprintf("the backup exceeds the limit of %d bytes", admin.MaxBackup())}
+			return nil, &model.Error{
+				Kind:   model.KindMalformed,
+				Op:     "restore",
+				Detail: fmt.Sprintf("the backup exceeds the limit of %d bytes", admin.MaxBackup()),
+			}
 		}
 	}
 	if err := stream.Err(); err != nil && !errors.Is(err, io.EOF) {

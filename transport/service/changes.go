@@ -76,8 +76,14 @@ func (s changeService) Move(ctx context.Context, r *hoistv1.MoveChangeRequest) (
 	case len(r.GetReviewers()) > 0:
 		err = rest.Malformed("reviewers", "only the action request-review takes reviewers")
 	default:
-		receipt, err = s.ops.Move(ctx, req, operations.FindChange, fsm.TransitionChange{ID: r.GetId(), Move: move, Comment: r.GetComment(), Hash: r.GetDiffHash(),
-			At: unixMillis(r.GetScheduledAt()), Zone: r.GetTimezone()})
+		receipt, err = s.ops.Move(ctx, req, operations.FindChange, fsm.TransitionChange{
+			ID:      r.GetId(),
+			Move:    move,
+			Comment: r.GetComment(),
+			Hash:    r.GetDiffHash(),
+			At:      unixMillis(r.GetScheduledAt()),
+			Zone:    r.GetTimezone(),
+		})
 	}
 	if err != nil {
 		return nil, err
@@ -107,7 +113,8 @@ func encodeChange(v *operations.ChangeView, detail bool) *hoistv1.Change {
 	for _, b := range m.GetBlockers() {
 		m.Allowed = slices.DeleteFunc(m.Allowed, func(move string) bool {
 			// A request can be scheduled for a time after the freeze.
-			return move == string(fsm.ChangeActionApply) || move == string(fsm.ChangeActionSchedule) && b.GetCode() != string(model.KindFrozen)
+			return move == string(fsm.ChangeActionApply) ||
+				move == string(fsm.ChangeActionSchedule) && b.GetCode() != string(model.KindFrozen)
 		})
 	}
 	if detail {

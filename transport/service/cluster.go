@@ -122,9 +122,11 @@ func (s clusterService) Status(_ context.Context, _ *hoistv1.ClusterStatusReques
 	}
 	state, status := s.store.State(), admin.Status()
 	return &hoistv1.ClusterStatusResponse{
-		ClusterVersion: int32(state.ClusterVersion()), NextVersion: int32(status.NextVersion), NextVersionAtMs: unixMilli(status.NextVersionAt), Upgrade: status.Upgrade,
-		CertificateExpiresMs: unixMilli(status.CertificateExpires), CertificateDue: status.CertificateDue, ExportProblem: status.ExportProblem,
-		ClusterId: status.ClusterID, ClusterName: status.ClusterName, NodeId: status.NodeID, NodeName: status.NodeName,
+		ClusterVersion: int32(state.ClusterVersion()), NextVersion: int32(status.NextVersion),
+		NextVersionAtMs: unixMilli(status.NextVersionAt), Upgrade: status.Upgrade,
+		CertificateExpiresMs: unixMilli(status.CertificateExpires), CertificateDue: status.CertificateDue,
+		ExportProblem: status.ExportProblem,
+		ClusterId:     status.ClusterID, ClusterName: status.ClusterName, NodeId: status.NodeID, NodeName: status.NodeName,
 		Role: status.Role, Leader: status.Leader, Term: status.Term, Commit: status.Commit, Applied: state.Index(),
 		Quorum: int32(status.Quorum), CanLose: int32(status.CanLose), Insecure: status.Insecure, InClear: status.InClear,
 		Members: memberMessages(status.Members), DomainHash: state.DomainHash(), Version: s.version,
@@ -186,7 +188,12 @@ func (s clusterService) Join(ctx context.Context, r *hoistv1.JoinRequest) (*hois
 		return nil, err
 	}
 	if len(r.GetAddresses()) == 0 {
-		return nil, &model.Error{Kind: model.KindMalformed, Op: "read", Target: "addresses", Detail: "at least one gossip address (host:port) is required"}
+		return nil, &model.Error{
+			Kind:   model.KindMalformed,
+			Op:     "read",
+			Target: "addresses",
+			Detail: "at least one gossip address (host:port) is required",
+		}
 	}
 	if err := admin.Join(ctx, r.GetAddresses()); err != nil {
 		return nil, err
@@ -200,7 +207,12 @@ func (s clusterService) Remove(ctx context.Context, r *hoistv1.RemoveRequest) (*
 		return nil, err
 	}
 	if r.GetId() == "" {
-		return nil, &model.Error{Kind: model.KindMalformed, Op: "read", Target: "id", Detail: "a server ID is required; `hoist cluster members` lists them"}
+		return nil, &model.Error{
+			Kind:   model.KindMalformed,
+			Op:     "read",
+			Target: "id",
+			Detail: "a server ID is required; `hoist cluster members` lists them",
+		}
 	}
 	if err := admin.Remove(ctx, r.GetId(), r.GetForce()); err != nil {
 		return nil, err

@@ -47,7 +47,8 @@ func TestFlagsREST_Lifecycle(t *testing.T) {
 	require.Equal(t, http.StatusPreconditionFailed, put.Status)
 
 	require.Equal(t, true, apitest.JSONField(t, apitest.Do(t, "GET", flags+"/checkout/enabled", "").Body, "enabled"))
-	require.Equal(t, true, apitest.JSONField(t, apitest.Post(t, flags+"/checkout/evaluate", `{"context":{"targetingKey":"u"}}`).Body, "value"))
+	require.Equal(t, true,
+		apitest.JSONField(t, apitest.Post(t, flags+"/checkout/evaluate", `{"context":{"targetingKey":"u"}}`).Body, "value"))
 	require.Equal(t, http.StatusNotFound, apitest.Post(t, flags+"/none/evaluate", `{}`).Status)
 
 	require.Equal(t, http.StatusOK, apitest.Post(t, flags+"/checkout/kill", `{"reason":"errors"}`).Status)
@@ -72,7 +73,8 @@ func TestFlagsREST_ToggleIsIdempotent(t *testing.T) {
 	require.Contains(t, apitest.Post(t, flags+"/checkout/toggle", "", "Idempotency-Key", "k2").Body, `"enabled":true`)
 	require.Contains(t, apitest.Post(t, flags+"/checkout/toggle", `{"enabled":true}`).Body, `"enabled":true`)
 
-	require.Equal(t, http.StatusUnprocessableEntity, apitest.Post(t, flags+"/checkout/toggle", `{"enabled":true}`, "Idempotency-Key", "k1").Status,
+	require.Equal(t, http.StatusUnprocessableEntity,
+		apitest.Post(t, flags+"/checkout/toggle", `{"enabled":true}`, "Idempotency-Key", "k1").Status,
 		"one key is one request")
 }
 
@@ -81,7 +83,8 @@ func TestFlagsREST_PaginationIsStableAcrossWrites(t *testing.T) {
 	web, _ := apitest.StartServer(t, n)
 	flags := web.URL + "/api/v1/config/feature-flags"
 	for i := range 10 {
-		require.Equal(t, 201, apitest.Post(t, flags, strings.Replace(apitest.CheckoutFlagJSON, "checkout", fmt.Sprintf("flag-%d", i), 1)).Status)
+		require.Equal(t, 201,
+			apitest.Post(t, flags, strings.Replace(apitest.CheckoutFlagJSON, "checkout", fmt.Sprintf("flag-%d", i), 1)).Status)
 	}
 	page := apitest.Do(t, "GET", flags+"?limit=4", "")
 	require.Equal(t, []string{"flag-0", "flag-1", "flag-2", "flag-3"}, apitest.ItemKeys(t, page.Body))
@@ -111,7 +114,8 @@ func TestConfigsREST_Lifecycle(t *testing.T) {
 	first := apitest.Do(t, "GET", configs+"/query.timeout", "")
 	require.Equal(t, "180s", apitest.JSONField(t, first.Body, "value"))
 	require.Equal(t, "string", apitest.JSONField(t, first.Body, "type"))
-	require.Equal(t, 404, apitest.Do(t, "GET", web.URL+"/api/v1/config/feature-flags/query.timeout", "").Status, "a config is no feature flag")
+	require.Equal(t, 404, apitest.Do(t, "GET", web.URL+"/api/v1/config/feature-flags/query.timeout", "").Status,
+		"a config is no feature flag")
 	require.Equal(t, 200, apitest.Do(t, "PUT", configs+"/query.timeout", `{"value":"120s"}`).Status)
 
 	var versions struct {
@@ -123,7 +127,8 @@ func TestConfigsREST_Lifecycle(t *testing.T) {
 	require.NoError(t, json.Unmarshal([]byte(apitest.Do(t, "GET", configs+"/query.timeout/versions", "").Body), &versions))
 	require.Len(t, versions.Items, 2)
 	require.Equal(t, "180s", versions.Items[1].Value.Value)
-	diff := apitest.Do(t, "GET", fmt.Sprintf("%s/query.timeout/versions/diff?from=%d&to=%d", configs, versions.Items[1].Version, versions.Items[0].Version), "")
+	diff := apitest.Do(t, "GET",
+		fmt.Sprintf("%s/query.timeout/versions/diff?from=%d&to=%d", configs, versions.Items[1].Version, versions.Items[0].Version), "")
 	require.Contains(t, diff.Body, `flag query.timeout: value \"180s\" → \"120s\"`)
 	require.Equal(t, 400, apitest.Do(t, "GET", configs+"/query.timeout/versions/diff", "").Status)
 	back := apitest.Post(t, configs+"/query.timeout/rollback", fmt.Sprintf(`{"version":%d}`, versions.Items[1].Version))
@@ -175,7 +180,8 @@ func TestREST_ReportsInvalidBodyFields(t *testing.T) {
 func TestConfigREST_IfMatchAnyAppliesOnlyToPut(t *testing.T) {
 	web, _ := apitest.StartServer(t, apitest.NewNode(t))
 	flags := web.URL + "/api/v1/config/feature-flags"
-	require.Equal(t, http.StatusPreconditionFailed, apitest.Do(t, "PUT", flags+"/checkout", apitest.CheckoutFlagJSON, "If-Match", "*").Status)
+	require.Equal(t, http.StatusPreconditionFailed,
+		apitest.Do(t, "PUT", flags+"/checkout", apitest.CheckoutFlagJSON, "If-Match", "*").Status)
 	require.Equal(t, http.StatusCreated, apitest.Do(t, "POST", flags, apitest.CheckoutFlagJSON, "If-Match", "*").Status)
 	require.Equal(t, http.StatusOK, apitest.Do(t, "PUT", flags+"/checkout", apitest.CheckoutFlagJSON, "If-Match", "*").Status)
 }

@@ -54,7 +54,9 @@ func TestFlagService_LifecycleOverEveryProtocol(t *testing.T) {
 			require.Equal(t, put.GetReceipt().GetObjectRevision(), put.GetState().GetRevision())
 			require.NotEmpty(t, put.GetReceipt().GetRequestId())
 
-			got, err := flags.Get(ctx, &hoistv1.GetFlagRequest{Key: "one", Read: &hoistv1.ReadOptions{MinRevision: put.GetReceipt().GetRevision()}})
+			got, err := flags.Get(ctx, &hoistv1.GetFlagRequest{
+				Key: "one", Read: &hoistv1.ReadOptions{MinRevision: put.GetReceipt().GetRevision()},
+			})
 			require.NoError(t, err)
 			require.Equal(t, "boolean", got.GetState().GetFlag().GetType())
 
@@ -110,16 +112,25 @@ func TestFlagService_RejectsInvalidWrites(t *testing.T) {
 		waiting, err := c.Flags.SetEnabled(ctx, &hoistv1.SetEnabledRequest{Key: "one", Write: &hoistv1.WriteOptions{ChangeTitle: "off"}})
 		require.NoError(t, err)
 		id := waiting.GetReceipt().GetChangeId()
-		_, err = hoistv1connect.NewChangeServiceClient(web.Client(), web.URL).Move(ctx, &hoistv1.MoveChangeRequest{Id: id, Move: "rollback"})
-		require.Contains(t, apitest.RequireConnectError(t, err, connect.CodeFailedPrecondition, "RES_STATE").GetHint(), "hoist change get "+id)
+		_, err = hoistv1connect.NewChangeServiceClient(web.Client(), web.URL).Move(ctx,
+			&hoistv1.MoveChangeRequest{Id: id, Move: "rollback"})
+		require.Contains(t, apitest.RequireConnectError(t, err, connect.CodeFailedPrecondition, "RES_STATE").GetHint(),
+			"hoist change get "+id)
 	})
 	t.Run("replaceChange needs a request, and discards its content", func(t *testing.T) {
-		_, err := c.Flags.Put(ctx, &hoistv1.PutFlagRequest{Flag: boolFlagMessage("second"), Write: &hoistv1.WriteOptions{ReplaceChange: true}})
-		require.Equal(t, "/write/replaceChange", apitest.RequireConnectError(t, err, connect.CodeInvalidArgument, "INVALID").GetProblems()[0].GetField())
-		opened, err := c.Flags.Put(ctx, &hoistv1.PutFlagRequest{Flag: boolFlagMessage("first"), Write: &hoistv1.WriteOptions{ChangeTitle: "new"}})
+		_, err := c.Flags.Put(ctx, &hoistv1.PutFlagRequest{
+			Flag: boolFlagMessage("second"), Write: &hoistv1.WriteOptions{ReplaceChange: true},
+		})
+		require.Equal(t, "/write/replaceChange",
+			apitest.RequireConnectError(t, err, connect.CodeInvalidArgument, "INVALID").GetProblems()[0].GetField())
+		opened, err := c.Flags.Put(ctx, &hoistv1.PutFlagRequest{
+			Flag: boolFlagMessage("first"), Write: &hoistv1.WriteOptions{ChangeTitle: "new"},
+		})
 		require.NoError(t, err)
 		id := opened.GetReceipt().GetChangeId()
-		_, err = c.Flags.Put(ctx, &hoistv1.PutFlagRequest{Flag: boolFlagMessage("second"), Write: &hoistv1.WriteOptions{ChangeId: id, ReplaceChange: true}})
+		_, err = c.Flags.Put(ctx, &hoistv1.PutFlagRequest{
+			Flag: boolFlagMessage("second"), Write: &hoistv1.WriteOptions{ChangeId: id, ReplaceChange: true},
+		})
 		require.NoError(t, err)
 		got, err := hoistv1connect.NewChangeServiceClient(web.Client(), web.URL).Get(ctx, &hoistv1.GetChangeRequest{Id: id})
 		require.NoError(t, err)
@@ -130,7 +141,9 @@ func TestFlagService_RejectsInvalidWrites(t *testing.T) {
 		stale := first.GetReceipt().GetObjectRevision()
 		_, err := c.Flags.SetEnabled(ctx, &hoistv1.SetEnabledRequest{Key: "one", Write: &hoistv1.WriteOptions{ExpectedRevision: &stale}})
 		require.NoError(t, err)
-		_, err = c.Flags.SetEnabled(ctx, &hoistv1.SetEnabledRequest{Key: "one", Enabled: true, Write: &hoistv1.WriteOptions{ExpectedRevision: &stale}})
+		_, err = c.Flags.SetEnabled(ctx, &hoistv1.SetEnabledRequest{
+			Key: "one", Enabled: true, Write: &hoistv1.WriteOptions{ExpectedRevision: &stale},
+		})
 		info := apitest.RequireConnectError(t, err, connect.CodeAborted, "CONFLICT")
 		got, err := c.Flags.Get(ctx, &hoistv1.GetFlagRequest{Key: "one"})
 		require.NoError(t, err)
@@ -140,7 +153,9 @@ func TestFlagService_RejectsInvalidWrites(t *testing.T) {
 	})
 	t.Run("create what exists", func(t *testing.T) {
 		zero := uint64(0)
-		_, err := c.Flags.Put(ctx, &hoistv1.PutFlagRequest{Flag: boolFlagMessage("one"), Write: &hoistv1.WriteOptions{ExpectedRevision: &zero}})
+		_, err := c.Flags.Put(ctx, &hoistv1.PutFlagRequest{
+			Flag: boolFlagMessage("one"), Write: &hoistv1.WriteOptions{ExpectedRevision: &zero},
+		})
 		require.Contains(t, []connect.Code{connect.CodeAborted, connect.CodeAlreadyExists}, connect.CodeOf(err))
 	})
 	t.Run("the same request id twice", func(t *testing.T) {
@@ -177,7 +192,9 @@ func TestFlagService_RejectsInvalidWrites(t *testing.T) {
 		require.Equal(t, before, n.Store.State().FullHash())
 	})
 	t.Run("what cannot be read", func(t *testing.T) {
-		_, err := c.Flags.SetEnabled(ctx, &hoistv1.SetEnabledRequest{Key: "one", Write: &hoistv1.WriteOptions{RequestId: strings.Repeat("x", 65)}})
+		_, err := c.Flags.SetEnabled(ctx, &hoistv1.SetEnabledRequest{
+			Key: "one", Write: &hoistv1.WriteOptions{RequestId: strings.Repeat("x", 65)},
+		})
 		apitest.RequireConnectError(t, err, connect.CodeInvalidArgument, "MALFORMED")
 		_, err = c.Flags.SetEnabled(ctx, &hoistv1.SetEnabledRequest{Key: "one", Write: &hoistv1.WriteOptions{RequestId: "a\x00b"}})
 		apitest.RequireConnectError(t, err, connect.CodeInvalidArgument, "MALFORMED")
@@ -262,10 +279,17 @@ func TestConnect_EnvironmentsAndSegments(t *testing.T) {
 	_, err = c.Environments.Create(ctx, &hoistv1.CreateEnvironmentRequest{Key: "canary", Name: "Canary"})
 	require.NoError(t, err)
 
-	_, err = c.Segments.Put(ctx, &hoistv1.PutSegmentRequest{Environment: "canary", Segment: &hoistv1.Segment{Key: "beta", Include: []string{"u1", "u2"}}})
+	_, err = c.Segments.Put(ctx, &hoistv1.PutSegmentRequest{
+		Environment: "canary", Segment: &hoistv1.Segment{Key: "beta", Include: []string{"u1", "u2"}},
+	})
 	require.NoError(t, err)
 	user := boolFlagMessage("uses-beta")
-	user.Rules = []*hoistv1.Rule{{Id: "beta", If: []*hoistv1.Clause{{Operator: "segment", Values: []*structpb.Value{structpb.NewStringValue("beta")}}}, Then: &hoistv1.Serve{Variant: "off"}}}
+	user.Rules = []*hoistv1.Rule{
+		{
+			Id: "beta", If: []*hoistv1.Clause{{Operator: "segment", Values: []*structpb.Value{structpb.NewStringValue("beta")}}},
+			Then: &hoistv1.Serve{Variant: "off"},
+		},
+	}
 	_, err = c.Flags.Put(ctx, &hoistv1.PutFlagRequest{Environment: "canary", Flag: user})
 	require.NoError(t, err)
 	segments, err := c.Segments.List(ctx, &hoistv1.ListSegmentsRequest{Environment: "canary"})

@@ -66,8 +66,9 @@ func environmentMessage(state *fsm.State, env *fsm.Environment) *hoistv1.Environ
 	flags, segments := env.Len()
 	g, _ := state.Governance(env.Tenant(), env.Key())
 	return &hoistv1.Environment{
-		Key: env.Key(), Name: env.Name(), Revision: env.Revision(), DeclaredHash: env.DeclaredHash(), DeclaredRevision: env.DeclaredRevision(),
-		Flags: int32(flags), Segments: int32(segments), Policy: wire.EncodeGovernance(g),
+		Key: env.Key(), Name: env.Name(), Revision: env.Revision(), DeclaredHash: env.DeclaredHash(),
+		DeclaredRevision: env.DeclaredRevision(),
+		Flags:            int32(flags), Segments: int32(segments), Policy: wire.EncodeGovernance(g),
 	}
 }
 

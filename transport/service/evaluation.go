@@ -41,7 +41,9 @@ type evaluationInput struct {
 }
 
 // prepareEvaluation identifies the caller, charges the token's rate limit, decodes the context, and waits for the requested revision.
-func (s EvaluationService) prepareEvaluation(ctx context.Context, environment string, attributes *structpb.Struct, read *hoistv1.ReadOptions) (evaluationInput, error) {
+func (s EvaluationService) prepareEvaluation(
+	ctx context.Context, environment string, attributes *structpb.Struct, read *hoistv1.ReadOptions,
+) (evaluationInput, error) {
 	caller, err := s.Auth.CallerFrom(ctx)
 	if err != nil {
 		return evaluationInput{}, err

@@ -54,7 +54,12 @@ func (e *eventRecorder) takeExposures() []string {
 func TestExposures_RecordedForSingleEvaluationsOnly(t *testing.T) {
 	n, c := apitest.NewNode(t), &eventRecorder{}
 	n.PutExperimentFlag(t)
-	n.PutFlagJSON(t, strings.ReplaceAll(`{"key":"plain","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off","default":{"variant":"on"}}`, "\n", ""))
+	n.PutFlagJSON(t,
+		strings.ReplaceAll(
+			`{"key":"plain","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off","default":{"variant":"on"}}`,
+			"\n",
+			"",
+		))
 	page := n.CreateToken(t, "page", apitest.ClientGrant())
 	web, _ := apitest.StartServer(t, n, apitest.WithAuth, func(cfg *transport.Config) { cfg.Events = c })
 	slow, _ := apitest.StartServer(t, n, apitest.WithAuth, func(cfg *transport.Config) { cfg.Events, cfg.NoFastPath = c, true })
@@ -64,12 +69,14 @@ func TestExposures_RecordedForSingleEvaluationsOnly(t *testing.T) {
 	want := []string{"ann checkout on experiment/button"}
 	require.Equal(t, want, c.takeExposures())
 	for _, url := range []string{web.URL, slow.URL} {
-		apitest.Post(t, url+"/hoist.v1.EvaluationService/Evaluate", `{"key":"checkout","context":{"targetingKey":"ann"}}`, apitest.BearerHeader(page)...)
+		apitest.Post(t, url+"/hoist.v1.EvaluationService/Evaluate",
+			`{"key":"checkout","context":{"targetingKey":"ann"}}`, apitest.BearerHeader(page)...)
 		require.Equal(t, want, c.takeExposures())
 	}
 	require.Equal(t, http.StatusOK, apitest.Post(t, web.URL+"/ofrep/v1/evaluate/flags", context, apitest.BearerHeader(page)...).Status)
 	server := n.CreateToken(t, "srv", apitest.ServerGrant())
-	require.Equal(t, http.StatusOK, apitest.Post(t, web.URL+"/ofrep/v1/evaluate/flags/plain", context, apitest.BearerHeader(server)...).Status)
+	require.Equal(t, http.StatusOK,
+		apitest.Post(t, web.URL+"/ofrep/v1/evaluate/flags/plain", context, apitest.BearerHeader(server)...).Status)
 	require.Empty(t, c.takeExposures())
 }
 
@@ -80,15 +87,22 @@ func TestExposures_NotRecordedForOperators(t *testing.T) {
 	web, _ := apitest.StartServer(t, n, apitest.WithAuth, func(cfg *transport.Config) { cfg.Events = c })
 	ann := apitest.BearerHeader(n.CreateToken(t, "ann", model.Grant{Role: model.RoleViewer}))
 	for _, read := range []string{"", `,"read":{"consistency":"CONSISTENCY_LINEARIZABLE"}`} {
-		a := apitest.Post(t, web.URL+"/hoist.v1.EvaluationService/Evaluate", `{"key":"checkout","context":{"targetingKey":"ann"}`+read+`}`, ann...)
+		a := apitest.Post(t, web.URL+"/hoist.v1.EvaluationService/Evaluate",
+			`{"key":"checkout","context":{"targetingKey":"ann"}`+read+`}`, ann...)
 		require.Equal(t, http.StatusOK, a.Status, a.Body)
 	}
 	require.Empty(t, c.takeExposures())
 }
 
 func TestEventService_RecordsBatches(t *testing.T) {
-	n, c := apitest.NewNode(t), &eventRecorder{results: []*hoistv1.EventResult{{Result: "counted", Events: 2}, {Result: "unknown_flag", Events: 1, Detail: `there is no flag "secret"`}}}
-	page, server, person := n.CreateToken(t, "page", apitest.ClientGrant()), n.CreateToken(t, "srv", apitest.ServerGrant()), n.CreateToken(t, "ann", model.Grant{Role: model.RoleAdmin})
+	n, c := apitest.NewNode(t), &eventRecorder{
+		results: []*hoistv1.EventResult{
+			{Result: "counted", Events: 2},
+			{Result: "unknown_flag", Events: 1, Detail: `there is no flag "secret"`},
+		},
+	}
+	page, server, person := n.CreateToken(t, "page", apitest.ClientGrant()), n.CreateToken(t, "srv", apitest.ServerGrant()),
+		n.CreateToken(t, "ann", model.Grant{Role: model.RoleAdmin})
 	web, _ := apitest.StartServer(t, n, apitest.WithAuth, func(cfg *transport.Config) { cfg.Events = c })
 	events := web.URL + "/api/v1/events"
 	batch := `{"sentAt":"2026-01-05T12:00:00Z","exposures":[{"flag":"checkout","variant":"on","label":"experiment/button","units":{"targetingKey":"ann","account":42}}],
@@ -109,8 +123,10 @@ func TestEventService_RecordsBatches(t *testing.T) {
 	require.Len(t, c.batches[1].GetOutcomes(), 1)
 	require.Contains(t, got.Body, `"not_compared"`)
 	require.Equal(t, "https://app.example.com", got.Header.Get("Access-Control-Allow-Origin"))
-	require.Equal(t, "https://app.example.com", apitest.Do(t, http.MethodOptions, events, "", "Origin", "https://app.example.com").Header.Get("Access-Control-Allow-Origin"))
-	require.Empty(t, apitest.Post(t, events, batch, append([]string{"Origin", "https://evil.example.com"}, apitest.BearerHeader(page)...)...).Header.Get("Access-Control-Allow-Origin"))
+	require.Equal(t, "https://app.example.com",
+		apitest.Do(t, http.MethodOptions, events, "", "Origin", "https://app.example.com").Header.Get("Access-Control-Allow-Origin"))
+	require.Empty(t, apitest.Post(t, events, batch,
+		append([]string{"Origin", "https://evil.example.com"}, apitest.BearerHeader(page)...)...).Header.Get("Access-Control-Allow-Origin"))
 
 	require.Equal(t, http.StatusUnauthorized, apitest.Post(t, events, batch).Status)
 	require.Equal(t, http.StatusForbidden, apitest.Post(t, events, batch, apitest.BearerHeader(person)...).Status)
@@ -119,8 +135,10 @@ func TestEventService_RecordsBatches(t *testing.T) {
 	require.Contains(t, got.Body, "evnt")
 	many := `{"outcomes":[` + strings.TrimSuffix(strings.Repeat(`{"event":"purchase"},`, 1001), ",") + `]}`
 	require.Equal(t, http.StatusRequestEntityTooLarge, apitest.Post(t, events, many, apitest.BearerHeader(server)...).Status)
-	require.Equal(t, http.StatusBadRequest, apitest.Post(t, events, `{"outcomes":[{"event":"purchase","value":NaN}]}`, apitest.BearerHeader(server)...).Status)
-	got = apitest.Post(t, events, `{"outcomes":[{"event":"purchase","units":{"targetingKey":"Ann \ud83d"}}]}`, apitest.BearerHeader(server)...)
+	require.Equal(t, http.StatusBadRequest,
+		apitest.Post(t, events, `{"outcomes":[{"event":"purchase","value":NaN}]}`, apitest.BearerHeader(server)...).Status)
+	got = apitest.Post(t, events, `{"outcomes":[{"event":"purchase","units":{"targetingKey":"Ann \ud83d"}}]}`,
+		apitest.BearerHeader(server)...)
 	require.Equal(t, http.StatusOK, got.Status, got.Body)
 	require.Equal(t, "Ann \ufffd", c.batches[len(c.batches)-1].GetOutcomes()[0].GetUnits()["targetingKey"])
 	c.err = &model.Error{Kind: model.KindOverloaded, Detail: "later"}
@@ -133,7 +151,9 @@ func TestSDK_ReportsExposuresAndOutcomes(t *testing.T) {
 	n, c := apitest.NewNode(t), &eventRecorder{}
 	n.PutExperimentFlag(t)
 	web, _ := apitest.StartServer(t, n, apitest.WithAuth, func(cfg *transport.Config) { cfg.Events = c })
-	sdk, err := client.Open(t.Context(), client.Config{Addr: web.URL, Token: n.CreateToken(t, "srv", apitest.ServerGrant()), Environment: "dev"})
+	sdk, err := client.Open(t.Context(), client.Config{
+		Addr: web.URL, Token: n.CreateToken(t, "srv", apitest.ServerGrant()), Environment: "dev",
+	})
 	require.NoError(t, err)
 	ann := evaluator.NewContext("ann", evaluator.Attribute{Name: "email", Value: evaluator.String("ann@example.com")})
 	for range 3 {
@@ -161,7 +181,9 @@ type requeueingRecorder struct {
 	sdk atomic.Pointer[client.Client]
 }
 
-func (rr *requeueingRecorder) Record(ctx context.Context, scope model.Scope, r *hoistv1.RecordEventsRequest) (*hoistv1.RecordEventsResponse, error) {
+func (rr *requeueingRecorder) Record(
+	ctx context.Context, scope model.Scope, r *hoistv1.RecordEventsRequest,
+) (*hoistv1.RecordEventsResponse, error) {
 	if rr.batchCount() < 50 {
 		rr.sdk.Load().Track("purchase", evaluator.NewContext("ann"), 1)
 	}

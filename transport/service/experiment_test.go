@@ -42,7 +42,8 @@ func TestExperimentsREST_Lifecycle(t *testing.T) {
 		value                   any
 	}{
 		{"a metric that does not exist", http.MethodPost, colours, plan, http.StatusUnprocessableEntity, "code", "INVALID"},
-		{"an unknown kind", http.MethodPut, sales, `{"kind":"rates","event":"purchase","good":"up","window":"24h"}`, http.StatusUnprocessableEntity, "code", "INVALID"},
+		{"an unknown kind", http.MethodPut, sales, `{"kind":"rates","event":"purchase","good":"up","window":"24h"}`,
+			http.StatusUnprocessableEntity, "code", "INVALID"},
 		{"a metric", http.MethodPut, sales, `{"kind":"rate","event":"purchase","good":"up","window":"24h"}`, http.StatusOK, "key", "sales"},
 		{"it is there", http.MethodGet, sales, "", http.StatusOK, "window", "24h0m0s"},
 		{"a wrong member", http.MethodPost, colours, `{"keys":"colours"}`, http.StatusBadRequest, "code", "MALFORMED"},
@@ -52,10 +53,13 @@ func TestExperimentsREST_Lifecycle(t *testing.T) {
 		{"start", http.MethodPost, colours + "/colours/start", "", http.StatusOK, "state", "RUNNING"},
 		{"a running one stays", http.MethodPut, colours + "/colours", plan, http.StatusConflict, "currentState", "RUNNING"},
 		{"who controls it", http.MethodGet, web.URL + "/api/v1/splits/button", "", http.StatusOK, "controlledBy", "experiment/colours"},
-		{"the split is taken", http.MethodPut, web.URL + "/api/v1/splits/button", `{"weights":{"red":50,"blue":50}}`, http.StatusConflict, "code", "CONFLICT"},
+		{"the split is taken", http.MethodPut, web.URL + "/api/v1/splits/button",
+			`{"weights":{"red":50,"blue":50}}`, http.StatusConflict, "code", "CONFLICT"},
 		{"unknown move", http.MethodPost, colours + "/colours/stop", "", http.StatusNotFound, "code", "NOT_FOUND"},
-		{"ship by its other name", http.MethodPost, colours + "/colours/promote", `{"variant":"blue","reason":"sells more"}`, http.StatusOK, "winner", "blue"},
-		{"only once", http.MethodPost, colours + "/colours/promote", `{"variant":"blue"}`, http.StatusConflict, "currentState", "COMPLETED"},
+		{"ship by its other name", http.MethodPost, colours + "/colours/promote",
+			`{"variant":"blue","reason":"sells more"}`, http.StatusOK, "winner", "blue"},
+		{"only once", http.MethodPost, colours + "/colours/promote", `{"variant":"blue"}`,
+			http.StatusConflict, "currentState", "COMPLETED"},
 		{"archive", http.MethodPost, colours + "/colours/archive", "", http.StatusOK, "state", "ARCHIVED"},
 		{"no such experiment", http.MethodGet, colours + "/none", "", http.StatusNotFound, "code", "NOT_FOUND"},
 	}
@@ -64,7 +68,12 @@ func TestExperimentsREST_Lifecycle(t *testing.T) {
 		require.Equal(t, s.status, a.Status, "%s: %s", s.name, a.Body)
 		require.Equal(t, s.value, apitest.JSONField(t, a.Body, s.member), "%s: %s", s.name, a.Body)
 		if path, _, _ := strings.Cut(strings.TrimPrefix(s.url, web.URL), "?"); a.Status < 300 {
-			for _, known := range [][2]string{{"/colours/", "/{key}/{move}"}, {"/colours", "/{key}"}, {"/sales", "/{key}"}, {"/button", "/{flag}"}} {
+			for _, known := range [][2]string{
+				{"/colours/", "/{key}/{move}"},
+				{"/colours", "/{key}"},
+				{"/sales", "/{key}"},
+				{"/button", "/{flag}"},
+			} {
 				if before, _, ok := strings.Cut(path, known[0]); ok {
 					path = before + known[1]
 				}
@@ -73,7 +82,8 @@ func TestExperimentsREST_Lifecycle(t *testing.T) {
 		}
 	}
 	require.Contains(t, apitest.Do(t, http.MethodGet, colours+"?state=archived", "").Body, "colours is not decided yet")
-	require.Equal(t, map[string]any{"blue": 100.0}, apitest.JSONField(t, apitest.Do(t, http.MethodGet, web.URL+"/api/v1/splits/button", "").Body, "weights"))
+	require.Equal(t, map[string]any{"blue": 100.0},
+		apitest.JSONField(t, apitest.Do(t, http.MethodGet, web.URL+"/api/v1/splits/button", "").Body, "weights"))
 }
 
 // A split is read back as it was written, and percentages that do not add up to 100 are rejected.
@@ -89,15 +99,22 @@ func TestSplitsREST_RoundTrip(t *testing.T) {
 		require.Equal(t, apitest.JSONField(t, weights), apitest.JSONField(t, apitest.Do(t, http.MethodGet, at, "").Body, "weights"))
 	}
 	// The split attribute survives even a split of 100 % for one variant. Otherwise users would change buckets.
-	n.PutFlagJSON(t, strings.Replace(buttonFlag, `"default":{"variant":"red"}`,
-		`"default":{"split":{"by":"account","hash":"rox-md5","weights":[{"variant":"red","weight":50000},{"variant":"blue","weight":50000}]}}`, 1))
+	n.PutFlagJSON(t, strings.Replace(
+		buttonFlag,
+		`"default":{"variant":"red"}`,
+		`"default":{"split":{"by":"account","hash":"rox-md5","weights":[{"variant":"red","weight":50000},{"variant":"blue","weight":50000}]}}`,
+		1,
+	))
 	for _, weights := range []string{`{"blue":100}`, `{"red":40,"blue":60}`} {
 		require.Equal(t, http.StatusOK, apitest.Do(t, http.MethodPut, at, `{"weights":`+weights+`}`).Status)
 	}
 	split := n.Flag(t, "button").Default.Split
 	require.Equal(t, [2]string{"account", "rox-md5"}, [2]string{split.By, split.Hash})
 
-	for body, code := range map[string]int{`{"weights":{"red":50,"blue":40}}`: 422, `{"weights":{"red":50,"pink":50}}`: 422, `{"weights":{}}`: 422, `{"weights":{"red":-1,"blue":101}}`: 400, `null`: 400} {
+	for body, code := range map[string]int{
+		`{"weights":{"red":50,"blue":40}}`: 422, `{"weights":{"red":50,"pink":50}}`: 422, `{"weights":{}}`: 422,
+		`{"weights":{"red":-1,"blue":101}}`: 400, `null`: 400,
+	} {
 		a := apitest.Do(t, http.MethodPut, at, body)
 		require.Equal(t, code, a.Status, "%s: %s", body, a.Body)
 	}

@@ -92,7 +92,9 @@ func (s experimentService) List(ctx context.Context, r *hoistv1.ListExperimentsR
 }
 
 // Watch sends the experiment after every edit, action or update of its counts. It ends when the experiment is completed or archived.
-func (s experimentService) Watch(ctx context.Context, r *hoistv1.WatchExperimentRequest, out *connect.ServerStream[hoistv1.GetExperimentResponse]) error {
+func (s experimentService) Watch(
+	ctx context.Context, r *hoistv1.WatchExperimentRequest, out *connect.ServerStream[hoistv1.GetExperimentResponse],
+) error {
 	caller, err := s.callerFrom(ctx)
 	if err != nil {
 		return err
@@ -119,7 +121,10 @@ func (s experimentService) Watch(ctx context.Context, r *hoistv1.WatchExperiment
 		}
 		// Stored experiments are immutable, so a different pointer means a change. When idle, the experiment is resent as a heartbeat.
 		if x != sent || idle {
-			if err := out.Send(&hoistv1.GetExperimentResponse{Experiment: s.message(state, env, x, true), Position: s.position(state)}); err != nil {
+			if err := out.Send(&hoistv1.GetExperimentResponse{
+				Experiment: s.message(state, env, x, true),
+				Position:   s.position(state),
+			}); err != nil {
 				return apierror.SlowConsumer(ctx, err)
 			}
 			sent = x
@@ -189,7 +194,9 @@ func (s experimentService) Plan(ctx context.Context, r *hoistv1.PlanExperimentRe
 }
 
 // response returns the receipt with the experiment as of that write.
-func (s experimentService) response(scope model.Scope, key string, receipt *hoistv1.Receipt, err error) (*hoistv1.ExperimentReceipt, error) {
+func (s experimentService) response(
+	scope model.Scope, key string, receipt *hoistv1.Receipt, err error,
+) (*hoistv1.ExperimentReceipt, error) {
 	if err != nil {
 		return nil, err
 	}

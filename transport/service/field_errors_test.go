@@ -15,7 +15,8 @@ func TestREST_ErrorsNameTheFieldOfTheRequest(t *testing.T) {
 	n.PutFlagJSON(t, lateFlag)
 	split := apitest.Do(t, http.MethodPut, url+"/api/v1/splits/late", `{"weights":{"on":-5,"off":100}}`)
 	require.Contains(t, split.Body, "/weights/on: invalid percentage: expected a number from 0 to 100")
-	imported := apitest.Post(t, url+"/api/v1/config/configs/import", `{"items":[{"key":"a","type":"number","value":1},{"key":"a b","type":"number","value":1}]}`)
+	imported := apitest.Post(t, url+"/api/v1/config/configs/import",
+		`{"items":[{"key":"a","type":"number","value":1},{"key":"a b","type":"number","value":1}]}`)
 	require.Contains(t, imported.Body, "/items/1/key")
 	require.NotContains(t, imported.Body, "/commands")
 }

@@ -55,7 +55,8 @@ func (s FlagService) Get(ctx context.Context, r *hoistv1.GetFlagRequest) (*hoist
 		return nil, operations.KeyNotFound("get flag", r.GetKey(), env)
 	}
 	return &hoistv1.GetFlagResponse{
-		State: operations.EncodeFlagState(env, record, record.Flag(), env.Overrides(record.Key), operations.LeaderTime(state)), Position: s.position(state),
+		State:    operations.EncodeFlagState(env, record, record.Flag(), env.Overrides(record.Key), operations.LeaderTime(state)),
+		Position: s.position(state),
 	}, nil
 }
 
@@ -91,7 +92,8 @@ func (s FlagService) Kill(ctx context.Context, r *hoistv1.KillRequest) (*hoistv1
 	if err != nil {
 		return nil, err
 	}
-	out, err := s.ops.Kill(ctx, req, scope, operations.Selection{Key: r.GetKey(), Keys: r.GetKeys(), Tag: r.GetTag(), All: r.GetAll()}, r.GetReason())
+	out, err := s.ops.Kill(ctx, req, scope, operations.Selection{Key: r.GetKey(), Keys: r.GetKeys(), Tag: r.GetTag(), All: r.GetAll()},
+		r.GetReason())
 	if err != nil {
 		return nil, err
 	}
@@ -145,7 +147,9 @@ func (s FlagService) Stale(ctx context.Context, r *hoistv1.StaleRequest) (*hoist
 }
 
 // writeFlag calls an operation on one flag, and returns the flag as of that write.
-func (s FlagService) writeFlag(ctx context.Context, r scopedWrite, key string, operation func(operations.Request, operations.ItemRef) (*hoistv1.Receipt, error)) (*hoistv1.FlagReceipt, error) {
+func (s FlagService) writeFlag(
+	ctx context.Context, r scopedWrite, key string, operation func(operations.Request, operations.ItemRef) (*hoistv1.Receipt, error),
+) (*hoistv1.FlagReceipt, error) {
 	req, scope, err := s.scopedRequest(ctx, r)
 	if err != nil {
 		return nil, err
@@ -164,7 +168,9 @@ func (s FlagService) withState(out *hoistv1.FlagReceipt, scope model.Scope, key 
 }
 
 // itemHistory implements History for flags and segments.
-func itemHistory(ctx context.Context, s handler, items operations.Items, object model.ObjectKind, r *hoistv1.HistoryRequest) (*hoistv1.HistoryResponse, error) {
+func itemHistory(
+	ctx context.Context, s handler, items operations.Items, object model.ObjectKind, r *hoistv1.HistoryRequest,
+) (*hoistv1.HistoryResponse, error) {
 	state, env, err := s.readEnvironment(ctx, r.GetEnvironment(), r.GetRead())
 	if err != nil {
 		return nil, err

@@ -73,7 +73,9 @@ func (h handler) scopedRequest(ctx context.Context, r scopedWrite) (operations.R
 }
 
 // callWrite calls an operation that takes the message of its Connect procedure.
-func callWrite[M WriteRequest, R any](ctx context.Context, s handler, r M, operation func(context.Context, operations.Request, M) (*R, error)) (*R, error) {
+func callWrite[M WriteRequest, R any](
+	ctx context.Context, s handler, r M, operation func(context.Context, operations.Request, M) (*R, error),
+) (*R, error) {
 	req, err := s.request(ctx, r)
 	if err != nil {
 		return nil, err

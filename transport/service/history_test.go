@@ -45,7 +45,8 @@ func TestHistoryREST_EvaluatesListsAndReverts(t *testing.T) {
 
 	before := n.Store.State().DomainHash()
 	for point, want := range map[string]string{"": "expected a time", "0": "expected a time", "14:00": "expected a time",
-		"2001-01-01T00:00:00Z": "the retained history begins at", "2999-01-01T00:00:00Z": "is in the future", "99999": "does not exist yet"} {
+		"2001-01-01T00:00:00Z": "the retained history begins at", "2999-01-01T00:00:00Z": "is in the future",
+		"99999": "does not exist yet"} {
 		for _, path := range []string{"/evaluate", "/revert"} {
 			require.Contains(t, call("POST", path, "", fmt.Sprintf(`{"at":%q}`, point)).Body, want, point)
 		}
@@ -68,7 +69,8 @@ func TestHistory_RequiresAuditPermission(t *testing.T) {
 		token := apitest.BearerHeader(n.CreateToken(t, name, c.grant))
 		for path, field := range map[string]string{historyPath + "/evaluate": "at", historyPath + "/changes": "since",
 			"/hoist.v1.HistoryService/EvaluateAt": "at", "/hoist.v1.HistoryService/Changes": "since"} {
-			got := apitest.Do(t, http.MethodPost, web.URL+path, fmt.Sprintf(`{%q:"%d"}`, field, revision), append(token, "Content-Type", "application/json")...)
+			got := apitest.Do(t, http.MethodPost, web.URL+path, fmt.Sprintf(`{%q:"%d"}`, field, revision),
+				append(token, "Content-Type", "application/json")...)
 			require.Equal(t, c.want, got.Status, "%s by %s: %s", path, name, got.Body)
 		}
 	}

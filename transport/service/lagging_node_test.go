@@ -56,12 +56,13 @@ const (
 
 func TestWrite_StartsFromAcknowledgedState(t *testing.T) {
 	for name, c := range map[string]struct{ path, body, want string }{
-		"import":         {"/api/v1/config/configs/import", configImport, `"changed":1`},
-		"toggle":         {"/api/v1/config/feature-flags/late/toggle", `{}`, `"enabled":true`},
-		"prune":          {hoistv1connect.ManifestServiceApplyProcedure, `{"manifest":{},"prune":true}`, `"late"`},
-		"change request": {hoistv1connect.ManifestServiceApplyProcedure, `{"manifest":{},"prune":true,"write":{"changeTitle":"prune"}}`, `"changeId"`},
-		"kill by tag":    {hoistv1connect.FlagServiceKillProcedure, `{"tag":"new"}`, `"late"`},
-		"dry run":        {hoistv1connect.FlagServiceKillProcedure, `{"key":"late","write":{"dryRun":true}}`, `"changed"`},
+		"import": {"/api/v1/config/configs/import", configImport, `"changed":1`},
+		"toggle": {"/api/v1/config/feature-flags/late/toggle", `{}`, `"enabled":true`},
+		"prune":  {hoistv1connect.ManifestServiceApplyProcedure, `{"manifest":{},"prune":true}`, `"late"`},
+		"change request": {hoistv1connect.ManifestServiceApplyProcedure,
+			`{"manifest":{},"prune":true,"write":{"changeTitle":"prune"}}`, `"changeId"`},
+		"kill by tag": {hoistv1connect.FlagServiceKillProcedure, `{"tag":"new"}`, `"late"`},
+		"dry run":     {hoistv1connect.FlagServiceKillProcedure, `{"key":"late","write":{"dryRun":true}}`, `"changed"`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			n, url := startLaggingServer(t)
@@ -85,7 +86,9 @@ func TestWrite_FailsRetryablyWhenServerCannotCatchUp(t *testing.T) {
 		got := apitest.Post(t, url+"/api/v1/config/configs/import", configImport, "Idempotency-Key", "k")
 		require.Equal(t, http.StatusServiceUnavailable, got.Status, got.Body)
 		require.Contains(t, got.Body, code)
-		for procedure, body := range map[string]string{hoistv1connect.FlagServiceKillProcedure: `{"keys":["late"]}`, hoistv1connect.RolloutServiceKillAllProcedure: `{}`} {
+		for procedure, body := range map[string]string{
+			hoistv1connect.FlagServiceKillProcedure: `{"keys":["late"]}`, hoistv1connect.RolloutServiceKillAllProcedure: `{}`,
+		} {
 			got = apitest.Post(t, url+procedure, body)
 			require.Equal(t, http.StatusOK, got.Status, "a kill does not wait: %s", got.Body)
 		}

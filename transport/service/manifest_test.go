@@ -23,9 +23,13 @@ func TestManifest_ApplyDiffExport(t *testing.T) {
 	c := apitest.NewConnectClient(t, web.URL)
 	ctx := t.Context()
 	flag := func(key, variant string) []byte {
-		return []byte(`{"key":"` + key + `","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"default":{"variant":"` + variant + `"}}`)
+		return []byte(`{"key":"` + key +
+			`","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"default":{"variant":"` +
+			variant + `"}}`)
 	}
-	manifest := &hoistv1.Manifest{Flags: [][]byte{flag("a", "on"), flag("b", "on")}, Segments: [][]byte{[]byte(`{"key":"beta","include":["u1"]}`)}}
+	manifest := &hoistv1.Manifest{
+		Flags: [][]byte{flag("a", "on"), flag("b", "on")}, Segments: [][]byte{[]byte(`{"key":"beta","include":["u1"]}`)},
+	}
 
 	dry, err := c.Manifests.Apply(ctx, &hoistv1.ApplyRequest{Manifest: manifest, Write: &hoistv1.WriteOptions{DryRun: true}})
 	require.NoError(t, err)
@@ -55,17 +59,23 @@ func TestManifest_ApplyDiffExport(t *testing.T) {
 		}
 	}
 	stale := diff.GetEnvironmentRevision() - 1
-	_, err = c.Manifests.Apply(ctx, &hoistv1.ApplyRequest{Manifest: manifest, Prune: true, Write: &hoistv1.WriteOptions{ExpectedRevision: &stale}})
+	_, err = c.Manifests.Apply(ctx, &hoistv1.ApplyRequest{
+		Manifest: manifest, Prune: true, Write: &hoistv1.WriteOptions{ExpectedRevision: &stale},
+	})
 	apitest.RequireConnectError(t, err, connect.CodeAborted, "CONFLICT")
 	now := diff.GetEnvironmentRevision()
-	_, err = c.Manifests.Apply(ctx, &hoistv1.ApplyRequest{Manifest: manifest, Prune: true, Write: &hoistv1.WriteOptions{ExpectedRevision: &now}})
+	_, err = c.Manifests.Apply(ctx, &hoistv1.ApplyRequest{
+		Manifest: manifest, Prune: true, Write: &hoistv1.WriteOptions{ExpectedRevision: &now},
+	})
 	require.NoError(t, err)
 	out, err := c.Manifests.Export(ctx, &hoistv1.ExportRequest{})
 	require.NoError(t, err)
 	require.Len(t, out.GetManifest().GetFlags(), 1)
 	require.Len(t, out.GetManifest().GetSegments(), 1)
 
-	_, err = c.Manifests.Apply(ctx, &hoistv1.ApplyRequest{Manifest: &hoistv1.Manifest{Flags: [][]byte{[]byte(`{"key":"x","typ":"boolean"}`), []byte(`{`)}}})
+	_, err = c.Manifests.Apply(ctx, &hoistv1.ApplyRequest{
+		Manifest: &hoistv1.Manifest{Flags: [][]byte{[]byte(`{"key":"x","typ":"boolean"}`), []byte(`{`)}},
+	})
 	info := apitest.RequireConnectError(t, err, connect.CodeInvalidArgument, "MALFORMED")
 	require.GreaterOrEqual(t, len(info.GetProblems()), 2)
 	require.Contains(t, info.GetProblems()[0].GetField(), "/flags/0")
@@ -78,7 +88,10 @@ func TestManifest_LargeApplyIsStaged(t *testing.T) {
 	manifest := &hoistv1.Manifest{}
 	for i := range 1500 {
 		manifest.Flags = append(manifest.Flags, []byte(fmt.Sprintf(
-			`{"key":"flag-%04d","type":"string","description":"%s","enabled":true,"variants":[{"key":"a","value":"x"}],"default":{"variant":"a"}}`, i, strings.Repeat("d", 200))))
+			`{"key":"flag-%04d","type":"string","description":"%s","enabled":true,"variants":[{"key":"a","value":"x"}],"default":{"variant":"a"}}`,
+			i,
+			strings.Repeat("d", 200),
+		)))
 	}
 	members := make([]string, 30_000)
 	for i := range members {
@@ -114,14 +127,22 @@ func (n *racingNode) Propose(ctx context.Context, p *fsm.Proposal) (fsm.Receipt,
 
 func TestManifest_ApplyConflictNamesItem(t *testing.T) {
 	n := apitest.NewNode(t)
-	n.PutFlagJSON(t, `{"key":"a","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"default":{"variant":"on"}}`)
-	n.PutFlagJSON(t, `{"key":"b","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"default":{"variant":"on"}}`)
+	n.PutFlagJSON(
+		t,
+		`{"key":"a","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"default":{"variant":"on"}}`,
+	)
+	n.PutFlagJSON(
+		t,
+		`{"key":"b","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"default":{"variant":"on"}}`,
+	)
 	racer := &racingNode{Node: n, competingWrite: func() { n.Write(t, fsm.SetArchived{Scope: apitest.DevScope, Key: "b", Archived: true}) }}
 	web, _ := apitest.StartServer(t, n, func(c *transport.Config) { c.Node = racer })
 	manifests := hoistv1connect.NewManifestServiceClient(http.DefaultClient, web.URL)
 	change := &hoistv1.ApplyRequest{Environment: "dev", Manifest: &hoistv1.Manifest{Flags: [][]byte{
-		[]byte(`{"key":"a","type":"boolean","variants":[{"key":"on","value":true},{"key":"off","value":false}],"default":{"variant":"on"}}`),
-		[]byte(`{"key":"b","type":"boolean","variants":[{"key":"on","value":true},{"key":"off","value":false}],"default":{"variant":"on"}}`)}}}
+		[]byte(
+			`{"key":"a","type":"boolean","variants":[{"key":"on","value":true},{"key":"off","value":false}],"default":{"variant":"on"}}`),
+		[]byte(
+			`{"key":"b","type":"boolean","variants":[{"key":"on","value":true},{"key":"off","value":false}],"default":{"variant":"on"}}`)}}}
 	_, err := manifests.Apply(t.Context(), change)
 	require.Equal(t, connect.CodeAborted, connect.CodeOf(err), err)
 	require.ErrorContains(t, err, `flag "b"`)

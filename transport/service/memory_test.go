@@ -27,8 +27,10 @@ func TestMemoryLimit_RejectsLargeRequestsAndAcceptsSmallOnes(t *testing.T) {
 	flags := func(count int, operator, values string) *hoistv1.ApplyRequest {
 		m := &hoistv1.Manifest{}
 		for i := range count {
-			m.Flags = append(m.Flags, fmt.Appendf(nil, `{"key":"f%d","type":"number","variants":[{"key":"on","value":1}],"default":{"variant":"on"},`+
-				`"rules":[{"id":"a","if":[{"attribute":"a","operator":%q,"values":[%s]}],"then":{"variant":"on"}}]}`, i, operator, values))
+			m.Flags = append(m.Flags,
+				fmt.Appendf(nil, `{"key":"f%d","type":"number","variants":[{"key":"on","value":1}],"default":{"variant":"on"},`+
+					`"rules":[{"id":"a","if":[{"attribute":"a","operator":%q,"values":[%s]}],"then":{"variant":"on"}}]}`,
+					i, operator, values))
 		}
 		return &hoistv1.ApplyRequest{Manifest: m, Write: &hoistv1.WriteOptions{RequestId: "the-same"}}
 	}
@@ -39,7 +41,9 @@ func TestMemoryLimit_RejectsLargeRequestsAndAcceptsSmallOnes(t *testing.T) {
 		"before it is written": flags(1000, "matches", `"a{200}"`),
 	} {
 		t.Run(when, func(t *testing.T) {
-			for _, how := range [][]connect.ClientOption{nil, {connect.WithProtoJSON()}, {connect.WithSendGzip()}, {connect.WithGRPCWeb()}} {
+			for _, how := range [][]connect.ClientOption{
+				nil, {connect.WithProtoJSON()}, {connect.WithSendGzip()}, {connect.WithGRPCWeb()},
+			} {
 				_, err := hoistv1connect.NewManifestServiceClient(web.Client(), web.URL, how...).Apply(t.Context(), request)
 				apitest.RequireConnectError(t, err, connect.CodeResourceExhausted, "TOO_LARGE")
 				require.ErrorContains(t, err, "send less at once")
@@ -57,7 +61,9 @@ func TestMemoryLimit_RejectsLargeRequestsAndAcceptsSmallOnes(t *testing.T) {
 		n.PutFlagJSON(t, fmt.Sprintf(`{"key":"c%d","kind":"config","type":"number","value":1}`, i))
 	}
 	promotions := hoistv1connect.NewPromotionServiceClient(web.Client(), web.URL)
-	promote := &hoistv1.CreatePromotionRequest{SourceEnvironment: "dev", TargetEnvironment: "staging", PromotionType: "FULL", Validate: true}
+	promote := &hoistv1.CreatePromotionRequest{
+		SourceEnvironment: "dev", TargetEnvironment: "staging", PromotionType: "FULL", Validate: true,
+	}
 	_, err = promotions.Create(t.Context(), promote)
 	apitest.RequireConnectError(t, err, connect.CodeResourceExhausted, "TOO_LARGE")
 	promote.PromotionType, promote.KeyPatterns = "PATTERN", []string{"f*"}
@@ -74,7 +80,8 @@ func TestMemoryLimit_CountsDecodedSizeOfEmptyRules(t *testing.T) {
 	const many = 15_000
 	for _, empty := range []string{"{}", "null"} {
 		flag := fmt.Appendf(nil, `{"key":"f","rules":[%s{}]}`, strings.Repeat(empty+",", many))
-		_, err := apitest.NewConnectClient(t, web.URL).Manifests.Apply(t.Context(), &hoistv1.ApplyRequest{Manifest: &hoistv1.Manifest{Flags: [][]byte{flag}}})
+		_, err := apitest.NewConnectClient(t, web.URL).Manifests.Apply(t.Context(),
+			&hoistv1.ApplyRequest{Manifest: &hoistv1.Manifest{Flags: [][]byte{flag}}})
 		apitest.RequireConnectError(t, err, connect.CodeResourceExhausted, "TOO_LARGE")
 	}
 	segment := &hoistv1.Segment{Key: "s", Rules: []*hoistv1.SegmentRule{{If: make([]*hoistv1.Clause, many)}}}
@@ -110,7 +117,8 @@ func TestMemoryLimit_LargeResponsesArePagedOrRejected(t *testing.T) {
 	const config = "/api/v1/config/"
 
 	roomy, _ := apitest.StartServer(t, n, withLedger(k))
-	history, err := hoistv1connect.NewSegmentServiceClient(roomy.Client(), roomy.URL).History(t.Context(), &hoistv1.HistoryRequest{Key: "long"})
+	history, err := hoistv1connect.NewSegmentServiceClient(roomy.Client(), roomy.URL).History(t.Context(),
+		&hoistv1.HistoryRequest{Key: "long"})
 	require.NoError(t, err)
 	require.Equal(t, 14, len(history.GetVersions()), "without a cursor a list is complete")
 	for i, v := range history.GetVersions() {
@@ -125,10 +133,13 @@ func TestMemoryLimit_LargeResponsesArePagedOrRejected(t *testing.T) {
 	debug.SetMemoryLimit(before)
 	for _, path := range []string{"segments", "segments/long", "segments/long/versions", "segments/long/versions/diff?from=1&to=2",
 		"promotions/diff?source=dev&target=staging"} {
-		require.Contains(t, fmt.Sprintf("%.500s", apitest.Do(t, "GET", full.URL+config+path, "", "X-Tenant-ID", "default").Body), "MiB of memory", path)
+		require.Contains(t, fmt.Sprintf("%.500s", apitest.Do(t, "GET", full.URL+config+path, "", "X-Tenant-ID", "default").Body),
+			"MiB of memory", path)
 	}
-	for procedure, body := range map[string]string{"SegmentService/List": `{}`, "SegmentService/Get": `{"key":"long"}`, "SegmentService/History": `{"key":"long"}`,
-		"ManifestService/Export": `{}`, "PromotionService/Compare": `{"sourceEnvironment":"dev","targetEnvironment":"staging"}`} {
+	for procedure, body := range map[string]string{
+		"SegmentService/List": `{}`, "SegmentService/Get": `{"key":"long"}`, "SegmentService/History": `{"key":"long"}`,
+		"ManifestService/Export": `{}`, "PromotionService/Compare": `{"sourceEnvironment":"dev","targetEnvironment":"staging"}`,
+	} {
 		require.Contains(t, fmt.Sprintf("%.300s", apitest.Post(t, full.URL+"/hoist.v1."+procedure, body).Body), "MiB of memory", procedure)
 	}
 	require.Equal(t, http.StatusOK, apitest.Do(t, "GET", full.URL+config+"feature-flags", "").Status)

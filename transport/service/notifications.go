@@ -15,16 +15,26 @@ type notificationService struct {
 }
 
 // Create creates a target.
-func (s notificationService) Create(ctx context.Context, r *hoistv1.CreateNotificationTargetRequest) (*hoistv1.NotificationTargetReceipt, error) {
+func (s notificationService) Create(
+	ctx context.Context, r *hoistv1.CreateNotificationTargetRequest,
+) (*hoistv1.NotificationTargetReceipt, error) {
 	req, err := s.request(ctx, r)
 	if err != nil {
 		return nil, err
 	}
-	return s.ops.Put(ctx, req, operations.TargetEdit{Key: r.GetKey(), Create: true, Settings: decodeNotificationSettings(r.GetSettings()), URL: &r.Url, Secret: &r.Secret})
+	return s.ops.Put(ctx, req, operations.TargetEdit{
+		Key:      r.GetKey(),
+		Create:   true,
+		Settings: decodeNotificationSettings(r.GetSettings()),
+		URL:      &r.Url,
+		Secret:   &r.Secret,
+	})
 }
 
 // Update changes a target.
-func (s notificationService) Update(ctx context.Context, r *hoistv1.UpdateNotificationTargetRequest) (*hoistv1.NotificationTargetReceipt, error) {
+func (s notificationService) Update(
+	ctx context.Context, r *hoistv1.UpdateNotificationTargetRequest,
+) (*hoistv1.NotificationTargetReceipt, error) {
 	req, err := s.request(ctx, r)
 	if err != nil {
 		return nil, err
@@ -37,7 +47,9 @@ func (s notificationService) Update(ctx context.Context, r *hoistv1.UpdateNotifi
 }
 
 // Delete deletes a target.
-func (s notificationService) Delete(ctx context.Context, r *hoistv1.DeleteNotificationTargetRequest) (*hoistv1.NotificationTargetReceipt, error) {
+func (s notificationService) Delete(
+	ctx context.Context, r *hoistv1.DeleteNotificationTargetRequest,
+) (*hoistv1.NotificationTargetReceipt, error) {
 	req, err := s.request(ctx, r)
 	if err != nil {
 		return nil, err
@@ -50,7 +62,9 @@ func (s notificationService) Delete(ctx context.Context, r *hoistv1.DeleteNotifi
 }
 
 // Test queues a test notification and waits for its result.
-func (s notificationService) Test(ctx context.Context, r *hoistv1.TestNotificationTargetRequest) (*hoistv1.TestNotificationTargetResponse, error) {
+func (s notificationService) Test(
+	ctx context.Context, r *hoistv1.TestNotificationTargetRequest,
+) (*hoistv1.TestNotificationTargetResponse, error) {
 	req, err := s.request(ctx, r)
 	if err != nil {
 		return nil, err
@@ -59,7 +73,9 @@ func (s notificationService) Test(ctx context.Context, r *hoistv1.TestNotificati
 }
 
 // Get returns a target and its last deliveries.
-func (s notificationService) Get(ctx context.Context, r *hoistv1.GetNotificationTargetRequest) (*hoistv1.GetNotificationTargetResponse, error) {
+func (s notificationService) Get(
+	ctx context.Context, r *hoistv1.GetNotificationTargetRequest,
+) (*hoistv1.GetNotificationTargetResponse, error) {
 	caller, err := s.beginRead(ctx, r.GetRead())
 	if err != nil {
 		return nil, err
@@ -68,7 +84,9 @@ func (s notificationService) Get(ctx context.Context, r *hoistv1.GetNotification
 }
 
 // List returns the targets of the caller's tenant.
-func (s notificationService) List(ctx context.Context, r *hoistv1.ListNotificationTargetsRequest) (*hoistv1.ListNotificationTargetsResponse, error) {
+func (s notificationService) List(
+	ctx context.Context, r *hoistv1.ListNotificationTargetsRequest,
+) (*hoistv1.ListNotificationTargetsResponse, error) {
 	caller, err := s.beginRead(ctx, r.GetRead())
 	if err != nil {
 		return nil, err
@@ -77,15 +95,25 @@ func (s notificationService) List(ctx context.Context, r *hoistv1.ListNotificati
 }
 
 func decodeNotificationSettings(m *hoistv1.NotificationSettings) *fsm.NotificationSettings {
-	return &fsm.NotificationSettings{Format: m.GetFormat(), Description: m.GetDescription(), Events: m.GetEvents(), Environments: m.GetEnvironments(),
-		Owners: m.GetOwners(), Severity: m.GetSeverity()}
+	return &fsm.NotificationSettings{
+		Format:       m.GetFormat(),
+		Description:  m.GetDescription(),
+		Events:       m.GetEvents(),
+		Environments: m.GetEnvironments(),
+		Owners:       m.GetOwners(),
+		Severity:     m.GetSeverity(),
+	}
 }
 
-func (s notificationService) Reencrypt(ctx context.Context, r *hoistv1.ReencryptNotificationTargetsRequest) (*hoistv1.ReencryptNotificationTargetsResponse, error) {
+func (s notificationService) Reencrypt(
+	ctx context.Context, r *hoistv1.ReencryptNotificationTargetsRequest,
+) (*hoistv1.ReencryptNotificationTargetsResponse, error) {
 	return callWrite(ctx, s.handler, r, s.ops.Reencrypt)
 }
 
 // Health returns what `hoist doctor` needs to check the keys and the targets.
-func (s notificationService) Health(ctx context.Context, _ *hoistv1.NotificationHealthRequest) (*hoistv1.NotificationHealthResponse, error) {
+func (s notificationService) Health(
+	ctx context.Context, _ *hoistv1.NotificationHealthRequest,
+) (*hoistv1.NotificationHealthResponse, error) {
 	return s.ops.Health(ctx), nil
 }

@@ -24,7 +24,9 @@ func (s EvaluationService) Preview(ctx context.Context, r *hoistv1.PreviewReques
 	previews := operations.NewPreviewer(s.Places, s.Peers, s.Previews)
 	if r.GetAttribute() != "" {
 		if r.GetFlag() != nil || r.GetChangeId() != "" {
-			return nil, evaluator.Problems{{Field: "/attribute", Code: "preview.subject", Message: "cannot be combined with flag or changeId; send only one of them"}}
+			return nil, evaluator.Problems{
+				{Field: "/attribute", Code: "preview.subject", Message: "cannot be combined with flag or changeId; send only one of them"},
+			}
 		}
 		return previews.ListValues(ctx, caller, input.environment.Scope, r.GetAttribute())
 	}
@@ -40,7 +42,9 @@ func draftOf(r *hoistv1.PreviewRequest) (draft source.Draft, err error) {
 	case draft.Change == "":
 		draft.Flag, err = wire.DecodeFlag(r.GetFlag())
 	case r.GetFlag() != nil:
-		err = evaluator.Problems{{Field: "/changeId", Code: "preview.subject", Message: "cannot be combined with flag; send only one of them"}}
+		err = evaluator.Problems{
+			{Field: "/changeId", Code: "preview.subject", Message: "cannot be combined with flag; send only one of them"},
+		}
 	}
 	return draft, err
 }

@@ -22,7 +22,8 @@ func TestPreview_ReportsAffectedUsers(t *testing.T) {
 	web, _ := apitest.StartServer(t, n)
 	preview := func(rest string) (got apitest.PreviewResponse) {
 		t.Helper()
-		a := apitest.Post(t, web.URL+hoistv1connect.EvaluationServicePreviewProcedure, `{"environment":"dev","flag":`+fmt.Sprintf(previewedFlagJSON, rest)+`}`)
+		a := apitest.Post(t, web.URL+hoistv1connect.EvaluationServicePreviewProcedure,
+			`{"environment":"dev","flag":`+fmt.Sprintf(previewedFlagJSON, rest)+`}`)
 		require.Equal(t, 200, a.Status, a.Body)
 		require.NoError(t, json.Unmarshal([]byte(a.Body), &got))
 		return got
@@ -44,7 +45,9 @@ func TestPreview_ReportsAffectedUsers(t *testing.T) {
 	all := preview(everybody)
 	require.Equal(t, [2]int{4, 4}, [2]int{all.People, all.Changed})
 
-	pro := preview(`"default":{"variant":"off"},"rules":[{"id":"pro","if":[{"attribute":"plan","operator":"in","values":["pro"]}],"then":{"variant":"on"}}]`)
+	pro := preview(
+		`"default":{"variant":"off"},"rules":[{"id":"pro","if":[{"attribute":"plan","operator":"in","values":["pro"]}],"then":{"variant":"on"}}]`,
+	)
 	require.Equal(t, 4, pro.People)
 	require.GreaterOrEqual(t, pro.Changed, 1)
 	require.Equal(t, "pro", pro.Groups[0].RuleID)
@@ -66,7 +69,8 @@ func TestPreview_ReassignsAsFewUsersAsSaving(t *testing.T) {
 	for i := range 90 {
 		apitest.Post(t, web.URL+"/ofrep/v1/evaluate/flags/checkout", fmt.Sprintf(`{"context":{"targetingKey":"user-%d"}}`, i))
 	}
-	a := apitest.Post(t, web.URL+hoistv1connect.EvaluationServicePreviewProcedure, `{"environment":"dev","flag":`+fmt.Sprintf(previewedFlagJSON, fmt.Sprintf(split, 50_000, 50_000))+`}`)
+	a := apitest.Post(t, web.URL+hoistv1connect.EvaluationServicePreviewProcedure,
+		`{"environment":"dev","flag":`+fmt.Sprintf(previewedFlagJSON, fmt.Sprintf(split, 50_000, 50_000))+`}`)
 	var got apitest.PreviewResponse
 	require.NoError(t, json.Unmarshal([]byte(a.Body), &got), a.Body)
 	require.Equal(t, 90, got.People)
@@ -82,9 +86,11 @@ func TestPreview_OnlyAdminsSeeTargetingKeys(t *testing.T) {
 	n.PutFlagJSON(t, fmt.Sprintf(previewedFlagJSON, `"default":{"variant":"off"}`))
 	web, _ := apitest.StartServer(t, n, apitest.WithAuth)
 	app := n.CreateToken(t, "backend", apitest.ServerGrant())
-	require.Equal(t, 200, apitest.Post(t, web.URL+"/ofrep/v1/evaluate/flags/checkout", `{"context":{"targetingKey":"pat","diagnosis":"d2"}}`, apitest.BearerHeader(app)...).Status)
+	require.Equal(t, 200, apitest.Post(t, web.URL+"/ofrep/v1/evaluate/flags/checkout",
+		`{"context":{"targetingKey":"pat","diagnosis":"d2"}}`, apitest.BearerHeader(app)...).Status)
 	for role, named := range map[model.Role]int{model.RoleEditor: 0, model.RoleOperator: 0, model.RoleAdmin: 1} {
-		a := apitest.Post(t, web.URL+hoistv1connect.EvaluationServicePreviewProcedure, `{"environment":"dev","flag":`+fmt.Sprintf(previewedFlagJSON, `"default":{"variant":"on"}`)+`}`,
+		a := apitest.Post(t, web.URL+hoistv1connect.EvaluationServicePreviewProcedure,
+			`{"environment":"dev","flag":`+fmt.Sprintf(previewedFlagJSON, `"default":{"variant":"on"}`)+`}`,
 			apitest.BearerHeader(n.CreateToken(t, string(role), model.Grant{Role: role}))...)
 		var got apitest.PreviewResponse
 		require.NoError(t, json.Unmarshal([]byte(a.Body), &got), a.Body)
@@ -96,9 +102,11 @@ func TestPreview_OnlyAdminsSeeTargetingKeys(t *testing.T) {
 func TestPreview_RejectsInvalidDraft(t *testing.T) {
 	n := apitest.NewNode(t)
 	web, _ := apitest.StartServer(t, n, apitest.WithAuth, func(c *transport.Config) { c.NoPreview = true })
-	editor, viewer := n.CreateToken(t, "ann", model.Grant{Role: model.RoleEditor}), n.CreateToken(t, "vera", model.Grant{Role: model.RoleViewer})
+	editor, viewer := n.CreateToken(t, "ann", model.Grant{Role: model.RoleEditor}),
+		n.CreateToken(t, "vera", model.Grant{Role: model.RoleViewer})
 	ask := func(token, rest string) apitest.Response {
-		return apitest.Post(t, web.URL+hoistv1connect.EvaluationServicePreviewProcedure, `{"environment":"dev","flag":`+fmt.Sprintf(previewedFlagJSON, rest)+`}`, apitest.BearerHeader(token)...)
+		return apitest.Post(t, web.URL+hoistv1connect.EvaluationServicePreviewProcedure,
+			`{"environment":"dev","flag":`+fmt.Sprintf(previewedFlagJSON, rest)+`}`, apitest.BearerHeader(token)...)
 	}
 	require.Contains(t, ask(editor, `"default":{"variant":"blue"}`).Body, "blue")
 	require.Equal(t, 400, ask(editor, `"default":{"variant":"blue"}`).Status)
@@ -114,7 +122,8 @@ func TestPreview_ListsAttributeValues(t *testing.T) {
 	for i := range 21 {
 		plan := []string{"pro", "free"}[i%2]
 		context := fmt.Sprintf(`{"targetingKey":"user-%d","plan":%q,"account":{"a/b":%d},"roles":["staff",true,null,{}]}`, i, plan, i/9)
-		require.Equal(t, 200, apitest.Post(t, web.URL+"/ofrep/v1/evaluate/flags", `{"context":`+context+`}`, apitest.BearerHeader(app)...).Status)
+		require.Equal(t, 200,
+			apitest.Post(t, web.URL+"/ofrep/v1/evaluate/flags", `{"context":`+context+`}`, apitest.BearerHeader(app)...).Status)
 	}
 	repeated := `{"context":{"targetingKey":"pat","plan":["x","x","x","x","x","x","x","x","x","x"]}}`
 	require.Equal(t, 200, apitest.Post(t, web.URL+"/ofrep/v1/evaluate/flags", repeated, apitest.BearerHeader(app)...).Status)
@@ -138,7 +147,8 @@ func TestPreview_ListsAttributeValues(t *testing.T) {
 		{model.RoleViewer, `"attribute":"plan"`, 403, nil},
 		{model.RoleAdmin, `"attribute":"plan","changeId":"c"`, 400, nil},
 	} {
-		a := apitest.Post(t, web.URL+hoistv1connect.EvaluationServicePreviewProcedure, `{"environment":"dev",`+c.fields+`}`, apitest.BearerHeader(tokens[c.role])...)
+		a := apitest.Post(t, web.URL+hoistv1connect.EvaluationServicePreviewProcedure,
+			`{"environment":"dev",`+c.fields+`}`, apitest.BearerHeader(tokens[c.role])...)
 		require.Equal(t, c.status, a.Status, a.Body)
 		var got struct{ Values []string }
 		require.NoError(t, json.Unmarshal([]byte(a.Body), &got))

@@ -74,8 +74,15 @@ func (s promotionService) Move(ctx context.Context, r *hoistv1.MovePromotionRequ
 	if err != nil {
 		return nil, err
 	}
-	receipt, err := s.ops.Move(ctx, req, operations.FindPromotion, fsm.TransitionChange{ID: r.GetId(), Move: operations.ParsePromotionAction(r.GetMove()), Comment: r.GetComment(),
-		Force: r.GetForce(), Hash: r.GetDiffHash(), At: unixMillis(r.GetScheduledAt()), Zone: r.GetTimezone()})
+	receipt, err := s.ops.Move(ctx, req, operations.FindPromotion, fsm.TransitionChange{
+		ID:      r.GetId(),
+		Move:    operations.ParsePromotionAction(r.GetMove()),
+		Comment: r.GetComment(),
+		Force:   r.GetForce(),
+		Hash:    r.GetDiffHash(),
+		At:      unixMillis(r.GetScheduledAt()),
+		Zone:    r.GetTimezone(),
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -104,7 +111,8 @@ func (s promotionService) Compare(ctx context.Context, r *hoistv1.ComparePromoti
 	out := &hoistv1.ComparePromotionResponse{Unchanged: int32(c.Unchanged), SourceRevision: c.SourceRevision,
 		TargetRevision: c.TargetRevision, Position: s.position(state)}
 	for _, e := range c.Entries {
-		out.Items = append(out.Items, operations.ChangedItem(fsm.ChangeItem{Kind: e.Kind, Key: e.Key, Change: e.Change, Before: e.Target, After: e.Source}))
+		out.Items = append(out.Items,
+			operations.ChangedItem(fsm.ChangeItem{Kind: e.Kind, Key: e.Key, Change: e.Change, Before: e.Target, After: e.Source}))
 	}
 	return out, nil
 }
@@ -152,7 +160,12 @@ func (s promotionService) lastPromotionInto(state *fsm.State, caller auth.Caller
 	if last != nil {
 		return last.ID, nil
 	}
-	return "", &model.Error{Kind: model.KindNotFound, Op: "read drift", Target: "environment " + env.Key(), Detail: "no promotion into this environment has been executed yet"}
+	return "", &model.Error{
+		Kind:   model.KindNotFound,
+		Op:     "read drift",
+		Target: "environment " + env.Key(),
+		Detail: "no promotion into this environment has been executed yet",
+	}
 }
 
 // encodePromotion returns the message of a promotion without its items, because describing thousands costs more than executing them.

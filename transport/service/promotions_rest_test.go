@@ -33,7 +33,8 @@ func newPromotionClient(t *testing.T) *promotionClient {
 // sendAs sends a request as the given operator of the default tenant.
 func (c *promotionClient) sendAs(who, method, path, body string, headers ...string) apitest.Response {
 	c.t.Helper()
-	return apitest.Do(c.t, method, c.url+path, body, append([]string{"X-Tenant-ID", "default", "X-User-ID", who, "X-User-Email", who + "@example.com"}, headers...)...)
+	return apitest.Do(c.t, method, c.url+path, body,
+		append([]string{"X-Tenant-ID", "default", "X-User-ID", who, "X-User-Email", who + "@example.com"}, headers...)...)
 }
 
 // requireStatus sends a request, checks the status and returns the decoded body.
@@ -91,18 +92,21 @@ func TestPromotionsREST_ValidatesRequest(t *testing.T) {
 		body, field, code string
 		status            int
 	}{
-		"unknown type":        {apitest.PromotionBody("dev", "staging", "SOME", ""), "/promotionType", "INVALID", 422},
-		"no type":             {`{"sourceEnvironment":"dev","targetEnvironment":"staging"}`, "/promotionType", "INVALID", 422},
-		"unknown source":      {apitest.PromotionBody("moon", "staging", "FULL", ""), "/sourceEnvironment", "INVALID", 422},
-		"unknown target":      {apitest.PromotionBody("dev", "moon", "FULL", ""), "/targetEnvironment", "INVALID", 422},
-		"no target":           {apitest.PromotionBody("dev", "", "FULL", ""), "/targetEnvironment", "INVALID", 422},
-		"same":                {apitest.PromotionBody("dev", "dev", "FULL", ""), "/targetEnvironment", "INVALID", 422},
-		"past the pipeline":   {apitest.PromotionBody("dev", "production", "FULL", ""), "/sourceEnvironment", "PROM_PIPELINE", 422},
-		"nothing selected":    {apitest.PromotionBody("dev", "staging", "SELECTIVE", ""), "/flagIds", "INVALID", 422},
-		"no pattern":          {apitest.PromotionBody("dev", "staging", "PATTERN", ""), "/keyPatterns", "INVALID", 422},
-		"hopeless pattern":    {apitest.PromotionBody("dev", "staging", "PATTERN", `,"keyPatterns":["[a-z]+"]`), "/keyPatterns/0", "INVALID", 422},
-		"config as a flag":    {apitest.PromotionBody("dev", "staging", "SELECTIVE", `,"flagIds":["query.timeout"]`), "/flagIds/0", "INVALID", 422},
-		"flag as a config":    {apitest.PromotionBody("dev", "staging", "SELECTIVE", `,"configIds":["checkout"]`), "/configIds/0", "INVALID", 422},
+		"unknown type":      {apitest.PromotionBody("dev", "staging", "SOME", ""), "/promotionType", "INVALID", 422},
+		"no type":           {`{"sourceEnvironment":"dev","targetEnvironment":"staging"}`, "/promotionType", "INVALID", 422},
+		"unknown source":    {apitest.PromotionBody("moon", "staging", "FULL", ""), "/sourceEnvironment", "INVALID", 422},
+		"unknown target":    {apitest.PromotionBody("dev", "moon", "FULL", ""), "/targetEnvironment", "INVALID", 422},
+		"no target":         {apitest.PromotionBody("dev", "", "FULL", ""), "/targetEnvironment", "INVALID", 422},
+		"same":              {apitest.PromotionBody("dev", "dev", "FULL", ""), "/targetEnvironment", "INVALID", 422},
+		"past the pipeline": {apitest.PromotionBody("dev", "production", "FULL", ""), "/sourceEnvironment", "PROM_PIPELINE", 422},
+		"nothing selected":  {apitest.PromotionBody("dev", "staging", "SELECTIVE", ""), "/flagIds", "INVALID", 422},
+		"no pattern":        {apitest.PromotionBody("dev", "staging", "PATTERN", ""), "/keyPatterns", "INVALID", 422},
+		"hopeless pattern": {apitest.PromotionBody("dev", "staging", "PATTERN", `,"keyPatterns":["[a-z]+"]`),
+			"/keyPatterns/0", "INVALID", 422},
+		"config as a flag": {apitest.PromotionBody("dev", "staging", "SELECTIVE", `,"flagIds":["query.timeout"]`),
+			"/flagIds/0", "INVALID", 422},
+		"flag as a config": {apitest.PromotionBody("dev", "staging", "SELECTIVE", `,"configIds":["checkout"]`),
+			"/configIds/0", "INVALID", 422},
 		"unknown member":      {apitest.PromotionBody("dev", "staging", "FULL", `,"force":true`), "", "MALFORMED", 400},
 		"no JSON":             {`{"sourceEnvironment"`, "", "MALFORMED", 400},
 		"a number for a list": {apitest.PromotionBody("dev", "staging", "PATTERN", `,"keyPatterns":7`), "", "MALFORMED", 400},
@@ -192,8 +196,10 @@ func TestPromotionsREST_DraftToRollback(t *testing.T) {
 	for _, e := range d.requireStatus(200, "ann", "GET", at+"/history", "")["items"].([]any) {
 		events = append(events, e.(map[string]any)["event"].(string))
 	}
-	require.Equal(t, []string{"promotion.requested", "promotion.validated", "promotion.approved", "promotion.validated", "promotion.approved",
-		"promotion.completed", "promotion.rolled_back"}, events)
+	require.Equal(t, []string{
+		"promotion.requested", "promotion.validated", "promotion.approved", "promotion.validated", "promotion.approved",
+		"promotion.completed", "promotion.rolled_back",
+	}, events)
 }
 
 func TestPromotionsREST_ScheduleAndCancel(t *testing.T) {
@@ -203,7 +209,9 @@ func TestPromotionsREST_ScheduleAndCancel(t *testing.T) {
 	d.requireStatus(409, "ann", "POST", at+"/schedule", `{"scheduledAt":"2100-01-01T00:00:00Z"}`)
 	d.requireStatus(200, "ann", "POST", at+"/validate", "")
 	d.requireStatus(200, "bob", "POST", at+"/approve", "")
-	require.Equal(t, "/scheduledAt", d.requireStatus(422, "ann", "POST", at+"/schedule", `{"scheduledAt":"2001-01-01T00:00:00Z"}`)["errors"].([]any)[0].(map[string]any)["field"])
+	require.Equal(t, "/scheduledAt",
+		d.requireStatus(422, "ann", "POST", at+"/schedule",
+			`{"scheduledAt":"2001-01-01T00:00:00Z"}`)["errors"].([]any)[0].(map[string]any)["field"])
 	d.requireStatus(422, "ann", "POST", at+"/schedule", `{"scheduledAt":"tomorrow"}`)
 	d.requireStatus(422, "ann", "POST", at+"/schedule", `{}`)
 	d.requireStatus(422, "ann", "POST", at+"/schedule", `{"scheduledAt":"2100-01-01T00:00:00","timezone":"Mars/Base"}`)
@@ -222,7 +230,8 @@ func TestPromotionsREST_ScheduleAndCancel(t *testing.T) {
 	d.requireStatus(200, "ann", "POST", at+"/validate", "")
 	d.requireStatus(200, "bob", "POST", at+"/approve", "")
 	require.Contains(t, d.requireStatus(423, "ann", "POST", at+"/execute", "")["detail"], "holidays")
-	require.Len(t, d.requireStatus(200, "ann", "GET", "/promotions?status=APPROVED&target=staging&createdBy=ann&flag=checkout&limit=5", "")["items"], 1)
+	require.Len(t, d.requireStatus(200, "ann", "GET", "/promotions?status=APPROVED&target=staging&createdBy=ann&flag=checkout&limit=5",
+		"")["items"], 1)
 	page := d.requireStatus(200, "ann", "GET", "/promotions?limit=1", "")
 	require.Len(t, page["items"], 1)
 	require.Len(t, d.requireStatus(200, "ann", "GET", "/promotions?limit=1&cursor="+page["nextCursor"].(string), "")["items"], 1)
@@ -234,8 +243,10 @@ func TestPromotionsREST_DiffFormat(t *testing.T) {
 	production := model.Scope{Tenant: "default", Environment: "production"}
 	off := false
 	d.node.Write(t, fsm.SetPolicy{Scope: production, Policy: model.Policy{Protected: &off}})
-	d.putFlag(model.Scope{Tenant: "default", Environment: "staging"}, `{"key":"query.timeout","kind":"config","type":"string","value":"180s"}`)
-	d.putFlag(model.Scope{Tenant: "default", Environment: "staging"}, `{"key":"ai.new-model","kind":"config","type":"string","value":"gpt-4-turbo"}`)
+	d.putFlag(model.Scope{Tenant: "default", Environment: "staging"},
+		`{"key":"query.timeout","kind":"config","type":"string","value":"180s"}`)
+	d.putFlag(model.Scope{Tenant: "default", Environment: "staging"},
+		`{"key":"ai.new-model","kind":"config","type":"string","value":"gpt-4-turbo"}`)
 	d.putFlag(model.Scope{Tenant: "default", Environment: "staging"}, apitest.CheckoutFlagJSON)
 	d.putFlag(production, `{"key":"query.timeout","kind":"config","type":"string","value":"120s"}`)
 	d.putFlag(production, `{"key":"old","kind":"config","type":"number","value":7}`)
@@ -267,7 +278,8 @@ func TestApprovalsREST_Lifecycle(t *testing.T) {
 	protected := d.requireStatus(409, "ann", "POST", "/feature-flags/checkout/toggle?environment=production", "")
 	require.Equal(t, "ENV_PROTECTED", protected["code"])
 	require.Contains(t, protected["detail"], "Hoist-Change")
-	opened := d.requireStatus(201, "ann", "POST", "/approvals/config/query.timeout?environment=production", `{"proposedValue":"60s","justification":"slow"}`)
+	opened := d.requireStatus(201, "ann", "POST", "/approvals/config/query.timeout?environment=production",
+		`{"proposedValue":"60s","justification":"slow"}`)
 	require.Equal(t, "CONFIG_UPDATE", opened["changeType"])
 	require.Equal(t, "120s", opened["currentValue"])
 	require.Equal(t, "60s", opened["proposedValue"])
@@ -295,7 +307,8 @@ func TestApprovalsREST_Lifecycle(t *testing.T) {
 	require.Contains(t, fmt.Sprint(moved["errors"]), "was", "both values are shown")
 	require.Equal(t, "CANCELLED", d.requireStatus(200, "ann", "POST", second+"/cancel", "")["status"])
 	require.Len(t, d.requireStatus(200, "ann", "GET", "/approvals?status=APPLIED", "")["items"], 2)
-	require.Equal(t, http.StatusOK, d.sendAs("ann", "POST", "/feature-flags/checkout/kill?environment=production", `{"reason":"errors"}`).Status)
+	require.Equal(t, http.StatusOK,
+		d.sendAs("ann", "POST", "/feature-flags/checkout/kill?environment=production", `{"reason":"errors"}`).Status)
 }
 
 // Approvers must see the schedule that they approve, and the requester must get the change request's location.
@@ -306,7 +319,8 @@ func TestApprovalsREST_ShowsProposedSchedule(t *testing.T) {
 	d.node.Write(t, fsm.SetPolicy{Scope: production, Policy: model.Policy{Protected: &off}})
 	d.putFlag(production, apitest.CheckoutFlagJSON)
 	d.node.Write(t, fsm.SetPolicy{Scope: production, Policy: model.Policy{Protected: &on}})
-	held := d.sendAs("ann", "POST", "/schedules/one-time", `{"flagId":"checkout","environment":"production","action":"DISABLE","startTime":"2190-12-24T18:00:00Z"}`,
+	held := d.sendAs("ann", "POST", "/schedules/one-time",
+		`{"flagId":"checkout","environment":"production","action":"DISABLE","startTime":"2190-12-24T18:00:00Z"}`,
 		"Hoist-Change", "off at Christmas")
 	require.Equal(t, http.StatusAccepted, held.Status, held.Body)
 	id := apitest.JSONField(t, held.Body, "changeId").(string)
@@ -322,7 +336,9 @@ func TestApprovalsREST_PaginationSurvivesDroppedCursor(t *testing.T) {
 	d := newPromotionClient(t)
 	d.putFlag(apitest.DevScope, apitest.CheckoutFlagJSON)
 	ended := func() {
-		receipt := d.node.Write(t, fsm.OpenChange{Scope: apitest.DevScope, Title: "t", Commands: []fsm.Command{fsm.SetEnabled{Scope: apitest.DevScope, Key: "checkout"}}})
+		receipt := d.node.Write(t, fsm.OpenChange{
+			Scope: apitest.DevScope, Title: "t", Commands: []fsm.Command{fsm.SetEnabled{Scope: apitest.DevScope, Key: "checkout"}},
+		})
 		env, _ := d.node.Store.State().Environment(apitest.DevScope.Tenant, apitest.DevScope.Environment)
 		opened, _ := env.Opened(receipt.Revision)
 		d.node.Write(t, fsm.TransitionChange{Scope: apitest.DevScope, ID: opened.ID, Move: fsm.ChangeActionCancel})
@@ -371,7 +387,8 @@ func TestPromotionsREST_AuditsCommentOfAction(t *testing.T) {
 func TestChanges_RejectActionThatDoesNotApply(t *testing.T) {
 	d := newPromotionClient(t)
 	d.putFlag(apitest.DevScope, apitest.CheckoutFlagJSON)
-	id := d.requireStatus(201, "ann", "POST", "/approvals/flags/checkout/toggle?environment=dev", `{"justification":"later"}`)["id"].(string)
+	id := d.requireStatus(201, "ann", "POST", "/approvals/flags/checkout/toggle?environment=dev",
+		`{"justification":"later"}`)["id"].(string)
 	for _, action := range []string{"merge", "due", "rollback"} {
 		require.Contains(t, d.requireStatus(404, "ann", "POST", "/approvals/"+id+"/"+action, "")["detail"], "unknown action")
 	}

@@ -33,11 +33,13 @@ func TestREST_RolloutThroughAChangeRequest(t *testing.T) {
 		plan              = `{"name":"p","flag":"button","target":{"variant":"blue"},"analysis":"none","steps":[{"setWeight":10},{"hold":"1h"}]}`
 	)
 	call(http.StatusUnprocessableEntity, "PUT", policy, devPolicy, `{"rollouts":"always"}`)
-	require.Equal(t, "approval", apitest.JSONField(t, call(http.StatusOK, "PUT", policy, devPolicy, `{"rollouts":"approval"}`).Body, "policy", "rollouts"))
+	require.Equal(t, "approval",
+		apitest.JSONField(t, call(http.StatusOK, "PUT", policy, devPolicy, `{"rollouts":"approval"}`).Body, "policy", "rollouts"))
 	require.Contains(t, call(http.StatusConflict, "POST", "/rollouts", "/rollouts", plan).Body, "ENV_PROTECTED")
 
 	open := func() string {
-		return approvals + "/" + apitest.JSONField(t, call(http.StatusAccepted, "POST", "/rollouts", "/rollouts", plan, "Hoist-Change", "launch").Body, "changeId").(string)
+		return approvals + "/" + apitest.JSONField(t,
+			call(http.StatusAccepted, "POST", "/rollouts", "/rollouts", plan, "Hoist-Change", "launch").Body, "changeId").(string)
 	}
 	first, second := open(), open()
 	shown := call(http.StatusOK, "GET", approvals+"/{id}", first, "")
@@ -45,7 +47,8 @@ func TestREST_RolloutThroughAChangeRequest(t *testing.T) {
 	require.NotContains(t, shown.Body, "blockers")
 
 	call(http.StatusOK, "POST", approvals+"/{id}/{move}", second+"/schedule", `{"scheduledAt":"2099-01-01T00:00:00Z"}`)
-	require.Contains(t, call(http.StatusOK, "POST", approvals+"/{id}/{move}", first+"/apply", "").Header.Get("Hoist-Warning"), "will fail at its scheduled time")
+	require.Contains(t, call(http.StatusOK, "POST", approvals+"/{id}/{move}", first+"/apply", "").Header.Get("Hoist-Warning"),
+		"will fail at its scheduled time")
 	require.Contains(t, call(http.StatusOK, "GET", approvals+"/{id}", second, "").Body, `"blockers":[{"code":"CONFLICT"`)
 	require.Contains(t, call(http.StatusOK, "GET", approvals, approvals, "").Body, `"blockers":[{"code":"CONFLICT"`)
 

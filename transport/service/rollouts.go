@@ -63,7 +63,9 @@ const watchHeartbeat = 15 * time.Second
 
 // Watch sends the rollout whenever its revision or the environment's freezes change. Transitions in quick succession can be coalesced. The
 // stream ends when the rollout does.
-func (s rolloutService) Watch(ctx context.Context, r *hoistv1.WatchRolloutRequest, out *connect.ServerStream[hoistv1.WatchRolloutResponse]) error {
+func (s rolloutService) Watch(
+	ctx context.Context, r *hoistv1.WatchRolloutRequest, out *connect.ServerStream[hoistv1.WatchRolloutResponse],
+) error {
 	caller, err := s.callerFrom(ctx)
 	if err != nil {
 		return err
@@ -173,7 +175,14 @@ func (s rolloutService) Start(ctx context.Context, r *hoistv1.StartRolloutReques
 	if r.GetPlan() != "" {
 		return nil, operations.FieldProblem("/plan", "rollout.both", "give a plan or fromTemplate, not both")
 	}
-	in := operations.TemplateStart{Template: m.GetTemplate(), Flag: m.GetFlag(), Variant: m.GetVariant(), Controls: m.GetControls(), By: m.GetBy(), Args: m.GetArgs()}
+	in := operations.TemplateStart{
+		Template: m.GetTemplate(),
+		Flag:     m.GetFlag(),
+		Variant:  m.GetVariant(),
+		Controls: m.GetControls(),
+		By:       m.GetBy(),
+		Args:     m.GetArgs(),
+	}
 	if m.GetValue() != nil {
 		value, err := wire.DecodeValue(m.GetValue(), "/fromTemplate/value")
 		if err != nil {
@@ -181,5 +190,6 @@ func (s rolloutService) Start(ctx context.Context, r *hoistv1.StartRolloutReques
 		}
 		in.Value = &value
 	}
-	return s.ops.StartFromTemplate(ctx, req, req.Caller.Scope(r.GetEnvironment()), in, operations.StartOptions{Supersede: r.GetSupersede(), Enable: r.GetEnable()})
+	return s.ops.StartFromTemplate(ctx, req, req.Caller.Scope(r.GetEnvironment()), in,
+		operations.StartOptions{Supersede: r.GetSupersede(), Enable: r.GetEnable()})
 }

@@ -59,7 +59,9 @@ func TestListRollouts_HasStructuredStepsMetricsAndEnd(t *testing.T) {
 	requireJSON(steps, stored.GetTemplate().GetExpandedSteps())
 	live := listed()
 	requireJSON(steps, live.GetSteps())
-	requireJSON(`[{"name":"slow","phase":"Pending","failure_condition":"result > 9","failure_limit":2,"unit":"ms","provider":"web","global":true}]`, live.GetMetrics())
+	requireJSON(
+		`[{"name":"slow","phase":"Pending","failure_condition":"result > 9","failure_limit":2,"unit":"ms","provider":"web","global":true}]`,
+		live.GetMetrics())
 	require.Nil(t, live.GetEndEvent())
 
 	call(http.MethodPost, "/api/v1/rollouts/"+live.GetId()+"/abort", `{"reason":"too slow"}`, http.StatusOK)

@@ -25,7 +25,8 @@ func TestRoutesREST_ReportsSplitAndProxyStatus(t *testing.T) {
 		a := apitest.Do(t, method, url, body)
 		require.Equal(t, status, a.Status, a.Body)
 		if status < 300 {
-			apitest.RequireMatchesOpenAPI(t, document, method+" "+strings.NewReplacer(web.URL, "", "/web-1", "/{output}", "/shop", "/{key}").Replace(url), a)
+			apitest.RequireMatchesOpenAPI(t, document,
+				method+" "+strings.NewReplacer(web.URL, "", "/web-1", "/{output}", "/shop", "/{key}").Replace(url), a)
 		}
 		return a
 	}
@@ -33,11 +34,14 @@ func TestRoutesREST_ReportsSplitAndProxyStatus(t *testing.T) {
 	step(http.MethodPost, routes, strings.Replace(plan, "user", "users", 1), http.StatusBadRequest)
 	step(http.MethodPost, routes, plan, http.StatusCreated)
 	step(http.MethodPost, routes, plan, http.StatusConflict)
-	require.Equal(t, http.StatusOK, apitest.Do(t, http.MethodPut, web.URL+"/api/v1/splits/button", `{"weights":{"red":75,"blue":25}}`).Status)
+	require.Equal(t, http.StatusOK,
+		apitest.Do(t, http.MethodPut, web.URL+"/api/v1/splits/button", `{"weights":{"red":75,"blue":25}}`).Status)
 
 	got := step(http.MethodGet, routes+"/shop", "", http.StatusOK)
-	require.Equal(t, []any{map[string]any{"target": "v1", "share": 75.0}, map[string]any{"target": "v2", "share": 25.0}}, apitest.JSONField(t, got.Body, "wanted"))
-	require.Equal(t, http.StatusOK, apitest.ReportRouteStatus(t, web.URL, `{"name":"web-1","kind":"haproxy","revision":"1","applied":[{"target":"v1","percent":100}]}`).Status)
+	require.Equal(t, []any{map[string]any{"target": "v1", "share": 75.0}, map[string]any{"target": "v2", "share": 25.0}},
+		apitest.JSONField(t, got.Body, "wanted"))
+	require.Equal(t, http.StatusOK, apitest.ReportRouteStatus(t, web.URL,
+		`{"name":"web-1","kind":"haproxy","revision":"1","applied":[{"target":"v1","percent":100}]}`).Status)
 	require.Contains(t, step(http.MethodGet, routes, "", http.StatusOK).Body, "it has reported revision 1, and the split is of revision")
 	require.Equal(t, http.StatusOK, apitest.ReportRouteStatus(t, web.URL, `{"name":"web-1","kind":"haproxy","revision":"1000"}`).Status)
 	require.NotContains(t, step(http.MethodGet, routes, "", http.StatusOK).Body, "problem")

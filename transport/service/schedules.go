@@ -24,8 +24,18 @@ func (s scheduleService) Create(ctx context.Context, r *hoistv1.CreateScheduleRe
 		return nil, err
 	}
 	m := r.GetSchedule()
-	in := operations.ScheduleRequest{Name: m.GetName(), Flag: m.GetFlag(), Rule: m.GetRule(), Action: m.GetAction(), Start: operations.TimestampText(m.GetStart()),
-		End: operations.TimestampText(m.GetEnd()), Cron: m.GetCron(), Zone: m.GetTimezone(), Land: m.GetLand(), Metadata: m.GetMetadata()}
+	in := operations.ScheduleRequest{
+		Name:     m.GetName(),
+		Flag:     m.GetFlag(),
+		Rule:     m.GetRule(),
+		Action:   m.GetAction(),
+		Start:    operations.TimestampText(m.GetStart()),
+		End:      operations.TimestampText(m.GetEnd()),
+		Cron:     m.GetCron(),
+		Zone:     m.GetTimezone(),
+		Land:     m.GetLand(),
+		Metadata: m.GetMetadata(),
+	}
 	if v := m.GetTargetValue(); v != nil {
 		data, err := protojson.Marshal(v)
 		if err != nil {
@@ -73,7 +83,9 @@ func (s scheduleService) Delete(ctx context.Context, r *hoistv1.ScheduleRequest)
 	return s.move(ctx, r, s.ops.Delete)
 }
 
-func (s scheduleService) move(ctx context.Context, r *hoistv1.ScheduleRequest, action operations.ScheduleAction) (*hoistv1.ScheduleReceipt, error) {
+func (s scheduleService) move(
+	ctx context.Context, r *hoistv1.ScheduleRequest, action operations.ScheduleAction,
+) (*hoistv1.ScheduleReceipt, error) {
 	req, scope, err := s.scopedRequest(ctx, r)
 	if err != nil {
 		return nil, err

@@ -18,7 +18,8 @@ func TestSchedulesREST_Lifecycle(t *testing.T) {
 	web, _ := apitest.StartServer(t, n, apitest.WithCalendars)
 	require.Equal(t, http.StatusCreated, apitest.Post(t, web.URL+"/api/v1/config/feature-flags", apitest.CheckoutFlagJSON).Status)
 	schedules := web.URL + "/api/v1/config/schedules"
-	made := apitest.Post(t, schedules+"/one-time", `{"flagId":"checkout","environment":"dev","name":"launch","action":"SET_VALUE","targetValue":false,
+	made := apitest.Post(t, schedules+"/one-time",
+		`{"flagId":"checkout","environment":"dev","name":"launch","action":"SET_VALUE","targetValue":false,
 		"startTime":"2190-12-24T18:00","timezone":"Europe/Berlin","metadata":{"ticket":"7"}}`, "Idempotency-Key", "k", "X-User-ID", "ada")
 	require.Equal(t, http.StatusCreated, made.Status, made.Body)
 	id := apitest.JSONField(t, made.Body, "id").(string)
@@ -29,7 +30,8 @@ func TestSchedulesREST_Lifecycle(t *testing.T) {
 	require.Equal(t, "waiting", apitest.JSONField(t, made.Body, "status"))
 	require.Equal(t, "ada", apitest.JSONField(t, made.Body, "createdBy", "id"))
 
-	again := apitest.Post(t, schedules+"/one-time", `{"flagId":"checkout","environment":"dev","name":"launch","action":"SET_VALUE","targetValue":false,
+	again := apitest.Post(t, schedules+"/one-time",
+		`{"flagId":"checkout","environment":"dev","name":"launch","action":"SET_VALUE","targetValue":false,
 		"startTime":"2190-12-24T18:00","timezone":"Europe/Berlin","metadata":{"ticket":"7"}}`, "Idempotency-Key", "k", "X-User-ID", "ada")
 	require.Equal(t, id, apitest.JSONField(t, again.Body, "id"), again.Body)
 	require.Equal(t, "true", again.Header.Get("Idempotent-Replay"))
@@ -83,8 +85,10 @@ func TestScheduleService_Lifecycle(t *testing.T) {
 	n.PutFlagJSON(t, apitest.CheckoutFlagJSON)
 	web, _ := apitest.StartServer(t, n, apitest.WithCalendars)
 	client := hoistv1connect.NewScheduleServiceClient(http.DefaultClient, web.URL)
-	made, err := client.Create(t.Context(), &hoistv1.CreateScheduleRequest{Schedule: &hoistv1.Schedule{Flag: "checkout", Action: "SET_PERCENTAGE",
-		TargetPercentage: 2.5, Cron: "0 9 * * 1-5", Timezone: "Europe/Berlin"}})
+	made, err := client.Create(t.Context(), &hoistv1.CreateScheduleRequest{
+		Schedule: &hoistv1.Schedule{Flag: "checkout", Action: "SET_PERCENTAGE",
+			TargetPercentage: 2.5, Cron: "0 9 * * 1-5", Timezone: "Europe/Berlin"},
+	})
 	require.NoError(t, err)
 	require.Equal(t, "waiting", made.GetSchedule().GetStatus())
 	require.InDelta(t, 2.5, made.GetSchedule().GetTargetPercentage(), 1e-9)
@@ -107,6 +111,7 @@ func TestSchedulesREST_ReportsFailedProposal(t *testing.T) {
 	n.PutFlagJSON(t, apitest.CheckoutFlagJSON)
 	n.ProposeErr = context.DeadlineExceeded
 	web, _ := apitest.StartServer(t, n, apitest.WithCalendars)
-	got := apitest.Post(t, web.URL+"/api/v1/config/schedules/one-time", `{"flagId":"checkout","action":"DISABLE","startTime":"2190-01-01T00:00:00Z"}`)
+	got := apitest.Post(t, web.URL+"/api/v1/config/schedules/one-time",
+		`{"flagId":"checkout","action":"DISABLE","startTime":"2190-01-01T00:00:00Z"}`)
 	apitest.RequireHTTPError(t, got, http.StatusServiceUnavailable, "UNKNOWN_OUTCOME")
 }

@@ -66,8 +66,10 @@ func New(cfg Config) *Services {
 	ops := operations.New(operations.Config{
 		Store: cfg.Store, Node: cfg.Node, Source: cfg.Source, Auth: cfg.Auth, Peers: cfg.Peers, Clients: cfg.Clients, Usage: cfg.Usage,
 		Memory: cfg.Memory, Logger: cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler)),
-		Previews: operations.NewPreviewer(cfg.Places, cfg.Peers, cfg.Previews), Events: operations.EventRecorder{Places: cfg.Places, Events: cfg.Events},
-		Ledger: cfg.Ledger, RolloutLedger: cfg.Rollouts, Calendars: cfg.Calendars, Plans: cfg.Plans, Analyzer: cfg.Judge, Notifications: cfg.Notifications,
+		Previews: operations.NewPreviewer(cfg.Places, cfg.Peers, cfg.Previews),
+		Events:   operations.EventRecorder{Places: cfg.Places, Events: cfg.Events},
+		Ledger:   cfg.Ledger, RolloutLedger: cfg.Rollouts, Calendars: cfg.Calendars, Plans: cfg.Plans,
+		Analyzer: cfg.Judge, Notifications: cfg.Notifications,
 	})
 	return &Services{cfg, handler{ops.Reader, cfg.Auth, cfg.Store}, ops}
 }
@@ -124,7 +126,9 @@ func (s *Services) Connect(common ...connect.HandlerOption) []Mounted {
 		newMounted(hoistv1connect.NewGuardServiceHandler(guardService{h, ops.Guards}, common...)),
 		newMounted(hoistv1connect.NewPromotionServiceHandler(promotionService{h, ops.Changes}, common...)),
 		newMounted(hoistv1connect.NewScheduleServiceHandler(scheduleService{h, ops.Schedules}, common...)),
-		newMounted(hoistv1connect.NewTokenServiceHandler(tokenService{h, ops.Tokens, ops.Triggers, TokenFeed{s.cfg.Auth, s.cfg.Source, s.cfg.Streams}}, common...)).
+		newMounted(hoistv1connect.NewTokenServiceHandler(tokenService{
+			h, ops.Tokens, ops.Triggers, TokenFeed{s.cfg.Auth, s.cfg.Source, s.cfg.Streams},
+		}, common...)).
 			withStreams(hoistv1connect.TokenServiceFollowProcedure),
 		newMounted(hoistv1connect.NewSessionServiceHandler(s.Sessions(), common...)),
 	}

@@ -72,12 +72,16 @@ func (s SessionService) Close(ctx context.Context, r *hoistv1.CloseSessionReques
 }
 
 // OpenFor opens a session for the caller's token. If the caller authenticated with a one-time code, the same write consumes the code.
-func (s SessionService) OpenFor(ctx context.Context, caller auth.Caller, r *hoistv1.OpenSessionRequest) (*hoistv1.OpenSessionResponse, error) {
+func (s SessionService) OpenFor(
+	ctx context.Context, caller auth.Caller, r *hoistv1.OpenSessionRequest,
+) (*hoistv1.OpenSessionResponse, error) {
 	return s.ops.Open(ctx, caller, r)
 }
 
 // CloseFor closes a session of the caller's token, by default the current one.
-func (s SessionService) CloseFor(ctx context.Context, caller auth.Caller, r *hoistv1.CloseSessionRequest) (*hoistv1.CloseSessionResponse, error) {
+func (s SessionService) CloseFor(
+	ctx context.Context, caller auth.Caller, r *hoistv1.CloseSessionRequest,
+) (*hoistv1.CloseSessionResponse, error) {
 	return s.ops.Close(ctx, caller, r)
 }
 

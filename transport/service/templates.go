@@ -34,7 +34,12 @@ func (s templateService) Put(ctx context.Context, r *hoistv1.PutTemplateRequest)
 	if len(problems) > 0 {
 		return nil, operations.PrefixProblems("/plan", problems)
 	}
-	return s.ops.Put(ctx, req, req.Caller.Scope(r.GetEnvironment()), &model.PlanTemplate{Key: r.GetKey(), Description: r.GetDescription(), Default: r.GetDefault(), Plan: plan})
+	return s.ops.Put(ctx, req, req.Caller.Scope(r.GetEnvironment()), &model.PlanTemplate{
+		Key:         r.GetKey(),
+		Description: r.GetDescription(),
+		Default:     r.GetDefault(),
+		Plan:        plan,
+	})
 }
 
 // Delete deletes a template.

@@ -39,7 +39,8 @@ func TestTemplatesREST_ManagesTemplatesAndStartsRollouts(t *testing.T) {
 	require.Contains(t, step(http.MethodGet, "/templates", "", http.StatusOK), stored)
 
 	for _, body := range []string{`{"flag":"limit","value":20,"variant":"on"}`, `{"flag":"limit"}`} {
-		require.Contains(t, step(http.MethodPost, "/rollouts/from-template", body, http.StatusUnprocessableEntity), "give either the variant of a flag or")
+		require.Contains(t, step(http.MethodPost, "/rollouts/from-template", body, http.StatusUnprocessableEntity),
+			"give either the variant of a flag or")
 	}
 	started := step(http.MethodPost, "/rollouts/from-template", start, http.StatusCreated)
 	require.Equal(t, "standard", apitest.JSONField(t, started, "rollout", "template"))

@@ -46,7 +46,8 @@ func TestDeleteTenant_RemovesMetrics(t *testing.T) {
 		defer stop()
 		for _, tenant := range []string{"acme", "globex"} {
 			n.Write(t, fsm.CreateTenant{Tenant: tenant})
-			r, err := http.NewRequest(http.MethodPost, "http://hoist/ofrep/v1/evaluate/flags", strings.NewReader(`{"context":{"targetingKey":"u"}}`))
+			r, err := http.NewRequest(http.MethodPost, "http://hoist/ofrep/v1/evaluate/flags",
+				strings.NewReader(`{"context":{"targetingKey":"u"}}`))
 			require.NoError(t, err)
 			r.Header.Set("Content-Type", "application/json")
 			r.Header.Set("X-Tenant-Id", tenant)

@@ -40,7 +40,8 @@ func (s tenantService) Create(ctx context.Context, r *hoistv1.CreateTenantReques
 	}
 	out := &hoistv1.CreateTenantResponse{Receipt: receipt}
 	state := s.store.State()
-	if _, ok := state.TenantName(r.GetKey()); ok && (!receipt.GetReplayed() || state.UnchangedSince(r.GetKey(), "", receipt.GetRevision())) {
+	if _, ok := state.TenantName(r.GetKey()); ok &&
+		(!receipt.GetReplayed() || state.UnchangedSince(r.GetKey(), "", receipt.GetRevision())) {
 		out.Tenant = tenantMessage(state, r.GetKey())
 	}
 	return out, nil

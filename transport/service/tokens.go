@@ -29,7 +29,8 @@ type tokenService struct {
 // Bootstrap creates the first token. It accepts only local callers, because otherwise the first client to reach a new cluster would own it.
 func (s tokenService) Bootstrap(ctx context.Context, r *hoistv1.BootstrapTokenRequest) (*hoistv1.TokenSecret, error) {
 	info, ok := connect.CallInfoForHandlerContext(ctx)
-	if !ok || !isLocalPeer(ctx, info.Peer().Addr) || info.RequestHeader().Get("Origin") != "" { // a local browser can run a page from any site
+	// a local browser can run a page from any site
+	if !ok || !isLocalPeer(ctx, info.Peer().Addr) || info.RequestHeader().Get("Origin") != "" {
 		return nil, &model.Error{Kind: model.KindDenied, Op: fsm.BootstrapToken{}.Verb(), Target: "the cluster",
 			Detail: "the first token must be created on a server's machine; run `hoist token bootstrap` there"}
 	}
@@ -74,7 +75,12 @@ func (s tokenService) Get(ctx context.Context, r *hoistv1.GetTokenRequest) (*hoi
 	state := s.store.State()
 	t, ok := state.Token(r.GetId())
 	if !ok || t.Tenant != caller.Tenant {
-		return nil, &model.Error{Kind: model.KindNotFound, Op: "get", Target: "token " + r.GetId(), Detail: "token not found; `hoist token list --all` lists all tokens"}
+		return nil, &model.Error{
+			Kind:   model.KindNotFound,
+			Op:     "get",
+			Target: "token " + r.GetId(),
+			Detail: "token not found; `hoist token list --all` lists all tokens",
+		}
 	}
 	return &hoistv1.GetTokenResponse{Token: wire.EncodeToken(t), Position: s.position(state)}, nil
 }
@@ -100,7 +106,9 @@ func (s tokenService) Revoke(ctx context.Context, r *hoistv1.RevokeTokenRequest)
 }
 
 // Follow implements hoistv1connect.TokenServiceHandler.
-func (s tokenService) Follow(ctx context.Context, r *hoistv1.FollowTokensRequest, out *connect.ServerStream[hoistv1.FollowTokensResponse]) error {
+func (s tokenService) Follow(
+	ctx context.Context, r *hoistv1.FollowTokensRequest, out *connect.ServerStream[hoistv1.FollowTokensResponse],
+) error {
 	return s.feed.follow(ctx, r, out, auth.StateTokens{Store: s.store}, s.feed.Source.Current)
 }
 

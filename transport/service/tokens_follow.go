@@ -40,8 +40,10 @@ type TokenFeed struct {
 
 // follow sends the valid tokens of the requested environments, initially and after every change. An edge authenticates its clients with
 // them locally, so it keeps serving when its upstream is unreachable.
-func (f TokenFeed) follow(ctx context.Context, r *hoistv1.FollowTokensRequest, out *connect.ServerStream[hoistv1.FollowTokensResponse], from tokenPublisher,
-	confirm func(context.Context) error) error {
+func (f TokenFeed) follow(
+	ctx context.Context, r *hoistv1.FollowTokensRequest, out *connect.ServerStream[hoistv1.FollowTokensResponse], from tokenPublisher,
+	confirm func(context.Context) error,
+) error {
 	caller, err := f.Auth.CallerFrom(ctx)
 	if err != nil {
 		return err
@@ -135,8 +137,8 @@ func coversAny(t *fsm.Token, environments []string) bool {
 	return false
 }
 
-// tokenRecord encodes the fields of a token that an edge needs. It omits the creator, the revoker, groups, sessions and SSO identity, and the name
-// of an operator's token. Other names identify applications in usage counts.
+// tokenRecord encodes the fields of a token that an edge needs. It omits the creator, the revoker, groups, sessions and SSO identity, and
+// the name of an operator's token. Other names identify applications in usage counts.
 func tokenRecord(t *fsm.Token) []byte {
 	short := *t
 	short.CreatedBy, short.Groups, short.Sessions = model.Actor{}, nil, nil
@@ -160,6 +162,8 @@ type EdgeTokens struct {
 }
 
 // Follow implements hoistv1connect.TokenServiceHandler.
-func (e EdgeTokens) Follow(ctx context.Context, r *hoistv1.FollowTokensRequest, out *connect.ServerStream[hoistv1.FollowTokensResponse]) error {
+func (e EdgeTokens) Follow(
+	ctx context.Context, r *hoistv1.FollowTokensRequest, out *connect.ServerStream[hoistv1.FollowTokensResponse],
+) error {
 	return e.Feed.follow(ctx, r, out, e.Keyring, e.Keyring.Confirm)
 }

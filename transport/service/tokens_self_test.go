@@ -33,7 +33,9 @@ func TestTokenService_SelfListsPermissions(t *testing.T) {
 		return got
 	}
 
-	ann := self(apitest.BearerHeader(n.CreateToken(t, "ann", model.Grant{Role: model.RoleOperator, Email: "ann@example.com", Environments: []string{"dev", "staging"}}))...)
+	ann := self(apitest.BearerHeader(n.CreateToken(t, "ann", model.Grant{
+		Role: model.RoleOperator, Email: "ann@example.com", Environments: []string{"dev", "staging"},
+	}))...)
 	require.Equal(t, "ann", ann.Actor.ID)
 	require.Equal(t, "ann@example.com", ann.Actor.Email)
 	require.Equal(t, "operator", ann.Token.Role)

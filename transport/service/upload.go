@@ -43,7 +43,8 @@ func (s *Services) withUploads(path string, h http.Handler) (string, http.Handle
 			values: r.URL.Path == hoistv1connect.SegmentServicePutProcedure}
 		var rest io.Reader = body
 		manifest := r.URL.Path == hoistv1connect.ManifestServiceApplyProcedure || r.URL.Path == hoistv1connect.ManifestServiceDiffProcedure
-		if manifest && !body.compressed && r.Header.Get("Content-Type") == "application/proto" && r.ContentLength > 0 && r.ContentLength <= maxManifestBody {
+		if manifest && !body.compressed && r.Header.Get("Content-Type") == "application/proto" &&
+			r.ContentLength > 0 && r.ContentLength <= maxManifestBody {
 			u.flags, rest = extractFlags(bufio.NewReaderSize(body, maxExtractedSize))
 		}
 		r.Body = struct {

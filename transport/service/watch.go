@@ -42,7 +42,12 @@ type watch struct {
 // succession are coalesced.
 func (s EvaluationService) Watch(ctx context.Context, r *hoistv1.WatchRequest, out *connect.ServerStream[hoistv1.WatchResponse]) error {
 	if len(r.GetKeys()) > maxWatched {
-		return &model.Error{Kind: model.KindMalformed, Op: "read", Target: "keys", Detail: "at most 1000 keys are allowed; omit them to watch all flags"}
+		return &model.Error{
+			Kind:   model.KindMalformed,
+			Op:     "read",
+			Target: "keys",
+			Detail: "at most 1000 keys are allowed; omit them to watch all flags",
+		}
 	}
 	input, err := s.prepareEvaluation(ctx, r.GetEnvironment(), r.GetContext(), r.GetRead())
 	if err != nil {
@@ -54,7 +59,8 @@ func (s EvaluationService) Watch(ctx context.Context, r *hoistv1.WatchRequest, o
 		}
 	}
 	if !input.Trial {
-		input.environment.RecordSubscription(input.application, &input.context) // the client does not report which of the watched flags it uses
+		// the client does not report which of the watched flags it uses
+		input.environment.RecordSubscription(input.application, &input.context)
 	}
 	leave, err := s.Streams.Open("watch", input.Client)
 	if err != nil {

@@ -26,7 +26,8 @@ func TestWatch_SendsOnlyChangedResults(t *testing.T) {
 		require.NoError(t, err)
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
-		stream, err := hoistv1connect.NewEvaluationServiceClient(web, "http://node").Watch(ctx, &hoistv1.WatchRequest{Context: who, Keys: []string{"theme", "later", "hidden"}})
+		stream, err := hoistv1connect.NewEvaluationServiceClient(web, "http://node").Watch(ctx,
+			&hoistv1.WatchRequest{Context: who, Keys: []string{"theme", "later", "hidden"}})
 		require.NoError(t, err)
 		next := func() *hoistv1.WatchResponse {
 			t.Helper()
@@ -78,6 +79,7 @@ func TestStreams_ReserveCapacityForServerTokens(t *testing.T) {
 			}
 		}
 		require.Positive(t, refused)
-		apitest.OpenEventStream(t, web, apitest.StreamURI(t, apitest.EvaluateBulk(t, web, "", apitest.BearerHeader(backend)...))).ReadPreamble().Close()
+		apitest.OpenEventStream(t, web, apitest.StreamURI(t, apitest.EvaluateBulk(t, web, "", apitest.BearerHeader(backend)...))).
+			ReadPreamble().Close()
 	})
 }

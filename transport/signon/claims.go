@@ -83,15 +83,18 @@ func (s claimSets) emailVerification(email string) (confirmed bool, deniedBy str
 func (c *Config) identify(s claimSets) (*User, error) {
 	user := &User{User: s.text(c.UserClaim), Email: s.text("email")}
 	if user.User == "" {
-		return nil, newError(model.KindDenied, "%s sent no string claim %s; request its scope, or set another user_claim in oidc_file", c.Name, c.UserClaim)
+		return nil, newError(model.KindDenied,
+			"%s sent no string claim %s; request its scope, or set another user_claim in oidc_file", c.Name, c.UserClaim)
 	}
 	confirmed, deniedBy := s.emailVerification(user.Email)
 	if deniedBy != "" && c.checksEmail() {
-		return nil, newError(model.KindDenied, "%s has not verified the address %s (claim %s); verify it there, or see trust_unverified_email in oidc_file",
+		return nil, newError(model.KindDenied,
+			"%s has not verified the address %s (claim %s); verify it there, or see trust_unverified_email in oidc_file",
 			c.Name, user.Email, deniedBy)
 	}
 	if !confirmed && c.checksEmail() && slices.ContainsFunc(s, claims.hasVerification) { // the user changed the address during the sign-in
-		return nil, newError(model.KindDenied, "%s sent the address %s, but the verification status of another address; sign in again", c.Name, user.Email)
+		return nil, newError(model.KindDenied,
+			"%s sent the address %s, but the verification status of another address; sign in again", c.Name, user.Email)
 	}
 	if len(c.EmailDomains) > 0 {
 		if err := c.checkDomain(user.Email, confirmed, s.text("hd")); err != nil {
@@ -114,7 +117,8 @@ func (c *Config) checkDomain(email string, confirmed bool, hostedDomain string) 
 		return newError(model.KindDenied, "email_domains needs a verified address, and %s sent neither email_verified nor xms_edov; "+
 			"add that claim, or see trust_unverified_email in oidc_file", c.Name)
 	case c.Issuer == googleIssuer && !c.inEmailDomains("@"+hostedDomain):
-		return newError(model.KindDenied, "%s does not belong to a Google Workspace in email_domains; sign in with your work account", email)
+		return newError(model.KindDenied,
+			"%s does not belong to a Google Workspace in email_domains; sign in with your work account", email)
 	}
 	return nil
 }
@@ -144,7 +148,8 @@ func (c *Config) groups(s claimSets) (groups []string, problem string) {
 		return nil, c.Name + " left the groups out because there are too many (groups overage); " +
 			"emit only the groups assigned to the application, or use app roles with groups_claim: roles"
 	}
-	return nil, fmt.Sprintf("%s sent no claim %s; add the user to a group, or check groups_claim and scopes in oidc_file", c.Name, c.GroupsClaim)
+	return nil, fmt.Sprintf("%s sent no claim %s; add the user to a group, or check groups_claim and scopes in oidc_file",
+		c.Name, c.GroupsClaim)
 }
 
 // equalASCIIFold is strings.EqualFold without Unicode folding, under which the Kelvin sign equals k.

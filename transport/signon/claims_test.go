@@ -20,12 +20,16 @@ func identifyFromClaims(t *testing.T, settings, payload string) (*Config, *User,
 }
 
 func TestIdentify_EmailVerification(t *testing.T) {
-	for _, payload := range []string{`{}`, `{"email_verified":true}`, `{"email_verified":"true"}`, `{"email_verified":"True"}`, `{"xms_edov":"1"}`} {
+	for _, payload := range []string{
+		`{}`, `{"email_verified":true}`, `{"email_verified":"true"}`, `{"email_verified":"True"}`, `{"xms_edov":"1"}`,
+	} {
 		_, _, err := identifyFromClaims(t, "", payload)
 		require.NoError(t, err, payload)
 	}
-	for _, payload := range []string{`{"email_verified":false}`, `{"email_verified":"false"}`, `{"email_verified":0}`, `{"email_verified":null}`,
-		`{"email_verified":""}`, `{"email_verified":[true]}`, `{"xms_edov":false}`, `{"email_verified":true,"xms_edov":"0"}`} {
+	for _, payload := range []string{
+		`{"email_verified":false}`, `{"email_verified":"false"}`, `{"email_verified":0}`, `{"email_verified":null}`,
+		`{"email_verified":""}`, `{"email_verified":[true]}`, `{"xms_edov":false}`, `{"email_verified":true,"xms_edov":"0"}`,
+	} {
 		_, _, err := identifyFromClaims(t, "", payload)
 		require.ErrorContains(t, err, "trust_unverified_email", payload)
 		_, _, err = identifyFromClaims(t, "trust_unverified_email: true", payload)
@@ -96,7 +100,8 @@ func TestAccess_RoleOfOneUser(t *testing.T) {
 }
 
 func TestAccess_ScopedRoleIsNotABaseRole(t *testing.T) {
-	c, err := readConfig(t, baseConfigYAML+"  - {group: pay, role: admin, scope: ['owner:payments']}\n  - {group: other, role: editor, scope: ['key:a*']}")
+	c, err := readConfig(t,
+		baseConfigYAML+"  - {group: pay, role: admin, scope: ['owner:payments']}\n  - {group: other, role: editor, scope: ['key:a*']}")
 	require.NoError(t, err)
 	ann := &User{User: "ann", Groups: []string{"pay"}}
 	grant, roles, err := c.Access(ann, []string{"dev"})
@@ -106,7 +111,9 @@ func TestAccess_ScopedRoleIsNotABaseRole(t *testing.T) {
 	require.Equal(t, []string{"pay"}, grant.Groups)
 	require.Equal(t, []model.ScopedRole{{Role: model.RoleAdmin, Scope: model.Selector{"owner:payments"}}}, c.ScopedRoles(ann))
 
-	for scope, want := range map[string]string{"[]": "the scope is empty", "": "the scope is empty", "[payments]": "expected key:PATTERN or owner:NAME"} {
+	for scope, want := range map[string]string{
+		"[]": "the scope is empty", "": "the scope is empty", "[payments]": "expected key:PATTERN or owner:NAME",
+	} {
 		_, err = readConfig(t, baseConfigYAML+"  - group: pay\n    role: admin\n    scope: "+scope)
 		require.ErrorContains(t, err, want, scope)
 	}
@@ -153,7 +160,9 @@ func TestFinish_ChecksEmailVerificationAtUserInfo(t *testing.T) {
 			userInfo: unverified, want: "has not verified"},
 		"email_domains": {configure: func(c *Config) { c.UserClaim, c.EmailDomains = "sub", []string{"example.com"} },
 			userInfo: unverified, want: "has not verified"},
-		"changed address":            {userInfo: object{"sub": "1", "email": "bob@example.com", "email_verified": true}, want: "another address"},
+		"changed address": {
+			userInfo: object{"sub": "1", "email": "bob@example.com", "email_verified": true}, want: "another address",
+		},
 		"another subject":            {userInfo: object{"sub": "2", "email_verified": true}, want: "another subject"},
 		"issuer without the claim":   {userInfo: object{"sub": "1", "email": "ann@example.com"}},
 		"trust_unverified_email":     {configure: func(c *Config) { c.TrustUnverifiedEmail = true }, userInfo: unverified},
@@ -191,8 +200,11 @@ func TestAccess_KeepsGroupNamesOfTheIssuer(t *testing.T) {
 
 func TestConfig_RejectsUserOutsideEmailDomains(t *testing.T) {
 	for user, valid := range map[string]bool{"Lead@Example.com": true, "lead@other.example": false, "lead": false} {
-		c := &Config{Issuer: "https://id.example.com", URL: "https://flags.example.com", ClientID: "hoist", UserClaim: "email", GroupsClaim: "groups",
-			Tenant: "default", EmailDomains: []string{"example.com"}, Roles: []RoleOf{{User: user, Role: "admin"}}}
+		c := &Config{
+			Issuer: "https://id.example.com", URL: "https://flags.example.com", ClientID: "hoist",
+			UserClaim: "email", GroupsClaim: "groups",
+			Tenant: "default", EmailDomains: []string{"example.com"}, Roles: []RoleOf{{User: user, Role: "admin"}},
+		}
 		require.Equal(t, valid, c.check() == nil, user)
 	}
 }

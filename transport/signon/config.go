@@ -28,8 +28,9 @@ type Config struct {
 	Tenant           string   `yaml:"tenant"`
 	Roles            []RoleOf `yaml:"roles"`
 
-	EmailDomains         []string `yaml:"email_domains"`          // only verified addresses of these domains may sign in; empty: any
-	TrustUnverifiedEmail bool     `yaml:"trust_unverified_email"` // for issuers whose administrators set addresses without marking them verified
+	EmailDomains []string `yaml:"email_domains"` // only verified addresses of these domains may sign in; empty: any
+	// for issuers whose administrators set addresses without marking them verified
+	TrustUnverifiedEmail bool `yaml:"trust_unverified_email"`
 
 	secret string
 }
@@ -110,7 +111,10 @@ func (c *Config) check() error {
 	}
 	own, err := url.Parse(c.URL)
 	if err != nil || !isSecureURL(own) || own.RawQuery != "" || own.Fragment != "" {
-		return fmt.Errorf("url: %q must be the https:// address at which browsers reach hoist (or set public_url); plain http:// works on this machine only", c.URL)
+		return fmt.Errorf(
+			"url: %q must be the https:// address at which browsers reach hoist (or set public_url); plain http:// works on this machine only",
+			c.URL,
+		)
 	}
 	if c.ClientID == "" {
 		return errors.New("client_id: set the ID of hoist's client at the issuer")
@@ -193,7 +197,8 @@ func (c *Config) Access(p *User, environments []string) (model.Grant, map[string
 			continue
 		}
 		// A policy cannot list a name that CheckText rejects, so leaving it out loses no approval.
-		if r.Group != "" && r.Group != allUsersGroup && len(model.CheckText("", r.Group, model.MaxActor)) == 0 && !slices.Contains(grant.Groups, r.Group) {
+		if r.Group != "" && r.Group != allUsersGroup && len(model.CheckText("", r.Group, model.MaxActor)) == 0 &&
+			!slices.Contains(grant.Groups, r.Group) {
 			grant.Groups = append(grant.Groups, r.Group)
 		}
 		if len(r.Scope) > 0 {
@@ -217,7 +222,8 @@ func (c *Config) Access(p *User, environments []string) (model.Grant, map[string
 	}
 	if len(best) == 0 {
 		return grant, nil, &model.Error{Kind: model.KindDenied, Detail: fmt.Sprintf(
-			"%s may sign in at %s, but no group of theirs has a role here (groups: %s); an administrator can assign one in oidc_file", p.User, c.Name,
+			"%s may sign in at %s, but no group of theirs has a role here (groups: %s); an administrator can assign one in oidc_file",
+			p.User, c.Name,
 			groupList(p.Groups))}
 	}
 	everywhere := best[""]

@@ -68,15 +68,21 @@ func (f *Flow) provider(ctx context.Context) (*oidc.Provider, error) {
 	}
 	found, err := oidc.NewProvider(ctx, f.Config.Issuer)
 	if err != nil {
-		return nil, newError(apierror.KindNotReady, "cannot query %s: %v. If this persists, correct issuer in oidc_file; tokens keep working", f.Config.Name, err)
+		return nil, newError(apierror.KindNotReady,
+			"cannot query %s: %v. If this persists, correct issuer in oidc_file; tokens keep working", f.Config.Name, err)
 	}
 	f.issuer, f.discoveredAt = found, time.Now()
 	return found, nil
 }
 
 func (f *Flow) client(p *oidc.Provider) *oauth2.Config {
-	c := &oauth2.Config{ClientID: f.Config.ClientID, ClientSecret: f.Config.secret, Endpoint: p.Endpoint(), RedirectURL: f.Config.URL + "/ui/callback",
-		Scopes: append([]string{oidc.ScopeOpenID, "profile", "email"}, f.Config.Scopes...)}
+	c := &oauth2.Config{
+		ClientID:     f.Config.ClientID,
+		ClientSecret: f.Config.secret,
+		Endpoint:     p.Endpoint(),
+		RedirectURL:  f.Config.URL + "/ui/callback",
+		Scopes:       append([]string{oidc.ScopeOpenID, "profile", "email"}, f.Config.Scopes...),
+	}
 	if f.Config.secret == "" {
 		c.Endpoint.AuthStyle = oauth2.AuthStyleInParams // for public clients; auto-detection would send every rejected request twice
 	}
@@ -95,7 +101,8 @@ func (f *Flow) Begin(w http.ResponseWriter, r *http.Request, back string) error 
 		back = ""
 	}
 	state, nonce, verifier := rand.Text(), rand.Text(), oauth2.GenerateVerifier()
-	f.cookie(w, strings.Join([]string{state, nonce, verifier, base64.RawURLEncoding.EncodeToString([]byte(back))}, "."), int(flowLifetime.Seconds()))
+	f.cookie(w, strings.Join([]string{state, nonce, verifier, base64.RawURLEncoding.EncodeToString([]byte(back))}, "."),
+		int(flowLifetime.Seconds()))
 	w.Header().Set("Cache-Control", "no-store")
 	w.Header().Set("Location", f.client(p).AuthCodeURL(state, oidc.Nonce(nonce), oauth2.S256ChallengeOption(verifier)))
 	w.WriteHeader(http.StatusFound)
@@ -103,7 +110,15 @@ func (f *Flow) Begin(w http.ResponseWriter, r *http.Request, back string) error 
 }
 
 func (f *Flow) cookie(w http.ResponseWriter, value string, age int) {
-	http.SetCookie(w, &http.Cookie{Name: flowCookie, Value: value, Path: "/", MaxAge: age, Secure: true, HttpOnly: true, SameSite: http.SameSiteLaxMode})
+	http.SetCookie(w, &http.Cookie{
+		Name:     flowCookie,
+		Value:    value,
+		Path:     "/",
+		MaxAge:   age,
+		Secure:   true,
+		HttpOnly: true,
+		SameSite: http.SameSiteLaxMode,
+	})
 }
 
 // Finish handles the issuer's callback and returns the signed-in user. back is also returned if the user is denied.
@@ -123,7 +138,8 @@ func (f *Flow) Finish(w http.ResponseWriter, r *http.Request) (user *User, back 
 	}
 	back = string(page)
 	if why := r.FormValue("error"); why != "" {
-		return nil, back, newError(model.KindDenied, "%s denied the sign-in: %s", f.Config.Name, strings.TrimSuffix(why+": "+r.FormValue("error_description"), ": "))
+		return nil, back, newError(model.KindDenied, "%s denied the sign-in: %s", f.Config.Name,
+			strings.TrimSuffix(why+": "+r.FormValue("error_description"), ": "))
 	}
 	ctx, cancel := f.context(r.Context())
 	defer cancel()
@@ -147,7 +163,8 @@ func (f *Flow) exchangeError(err error) error {
 	case rejected.ErrorCode == "invalid_grant":
 		return newError(model.KindDenied, "the code of %s was used already, or is too old; sign in again", f.Config.Name)
 	case rejected.ErrorCode == "invalid_client":
-		return newError(model.KindDenied, "%s rejected hoist's client credentials; an administrator must correct client_id or client_secret_file", f.Config.Name)
+		return newError(model.KindDenied,
+			"%s rejected hoist's client credentials; an administrator must correct client_id or client_secret_file", f.Config.Name)
 	}
 	return newError(model.KindDenied, "%s rejected the authorization code: %v", f.Config.Name, err)
 }
@@ -157,7 +174,8 @@ func (f *Flow) verify(ctx context.Context, p *oidc.Provider, got *oauth2.Token, 
 	raw, _ := got.Extra("id_token").(string)
 	token, err := p.Verifier(&oidc.Config{ClientID: f.Config.ClientID, Now: f.Now}).Verify(ctx, raw)
 	if late := (*oidc.TokenExpiredError)(nil); errors.As(err, &late) {
-		return nil, newError(model.KindDenied, "the ID token from %s had already expired at %s: correct the clock of this server", f.Config.Name, late.Expiry.UTC().Format(time.RFC3339))
+		return nil, newError(model.KindDenied, "the ID token from %s had already expired at %s: correct the clock of this server",
+			f.Config.Name, late.Expiry.UTC().Format(time.RFC3339))
 	}
 	if err != nil {
 		return nil, newError(model.KindDenied, "the ID token from %s cannot be trusted: %v", f.Config.Name, err)
@@ -169,11 +187,13 @@ func (f *Flow) verify(ctx context.Context, p *oidc.Provider, got *oauth2.Token, 
 	userInfo, userInfoErr := f.fetchUserInfo(ctx, p, got, token.Subject, idToken)
 	all := claimSets{idToken, userInfo}
 	if _, found := all.lookup(f.Config.UserClaim); !found && userInfoErr != nil {
-		return nil, newError(apierror.KindNotReady, "the ID token of %s has no claim %s, and its UserInfo endpoint failed: %v", f.Config.Name, f.Config.UserClaim, userInfoErr)
+		return nil, newError(apierror.KindNotReady, "the ID token of %s has no claim %s, and its UserInfo endpoint failed: %v",
+			f.Config.Name, f.Config.UserClaim, userInfoErr)
 	}
 	if userInfoErr != nil && f.Config.lacksVerification(idToken) && mayVerifyEmail(p) {
-		return nil, newError(apierror.KindNotReady, "the ID token of %s has no claim email_verified, and its UserInfo endpoint failed: %v; "+
-			"try again, or see trust_unverified_email in oidc_file", f.Config.Name, userInfoErr)
+		return nil, newError(apierror.KindNotReady,
+			"the ID token of %s has no claim email_verified, and its UserInfo endpoint failed: %v; "+
+				"try again, or see trust_unverified_email in oidc_file", f.Config.Name, userInfoErr)
 	}
 	user, err := f.Config.identify(all)
 	if err != nil {
@@ -184,7 +204,8 @@ func (f *Flow) verify(ctx context.Context, p *oidc.Provider, got *oauth2.Token, 
 		if userInfoErr != nil {
 			user.groupsProblem += fmt.Sprintf(" (UserInfo failed: %v)", userInfoErr)
 		}
-		cmp.Or(f.Logger, slog.Default()).Warn("a user signs in without the roles of their groups", "user", user.User, "reason", user.groupsProblem)
+		cmp.Or(f.Logger, slog.Default()).Warn("a user signs in without the roles of their groups",
+			"user", user.User, "reason", user.groupsProblem)
 	}
 	return user, nil
 }
@@ -208,7 +229,8 @@ func mayVerifyEmail(p *oidc.Provider) bool {
 func (f *Flow) fetchUserInfo(ctx context.Context, p *oidc.Provider, got *oauth2.Token, subject string, idToken claims) (claims, error) {
 	lacks := func(name string) bool { _, found := idToken.lookup(name); return !found }
 	c := f.Config
-	needed := lacks(c.UserClaim) || c.usesGroups() && lacks(c.GroupsClaim) || len(c.EmailDomains) > 0 && lacks("email") || c.lacksVerification(idToken)
+	needed := lacks(c.UserClaim) || c.usesGroups() && lacks(c.GroupsClaim) ||
+		len(c.EmailDomains) > 0 && lacks("email") || c.lacksVerification(idToken)
 	if !needed || p.UserInfoEndpoint() == "" {
 		return nil, nil
 	}

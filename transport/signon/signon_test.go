@@ -81,8 +81,10 @@ func startIssuer(t *testing.T, name func(own string) string, token func(w http.R
 }
 
 // startIssuerWithUserInfo is issuer with a UserInfo endpoint, which fails if userInfo is nil.
-func startIssuerWithUserInfo(t *testing.T, name func(own string) string, token func(w http.ResponseWriter, own string), userInfo map[string]any,
-	supportedClaims ...string) *Config {
+func startIssuerWithUserInfo(
+	t *testing.T, name func(own string) string, token func(w http.ResponseWriter, own string), userInfo map[string]any,
+	supportedClaims ...string,
+) *Config {
 	t.Helper()
 	mux := http.NewServeMux()
 	if userInfo != nil {
@@ -91,17 +93,24 @@ func startIssuerWithUserInfo(t *testing.T, name func(own string) string, token f
 	s := httptest.NewServer(mux)
 	t.Cleanup(s.Close)
 	mux.HandleFunc("/.well-known/openid-configuration", func(w http.ResponseWriter, _ *http.Request) {
-		_ = json.NewEncoder(w).Encode(map[string]any{"issuer": name(s.URL), "authorization_endpoint": s.URL + "/auth", "token_endpoint": s.URL + "/token", "jwks_uri": s.URL + "/keys",
-			"userinfo_endpoint": s.URL + "/userinfo", "claims_supported": supportedClaims})
+		_ = json.NewEncoder(w).Encode(map[string]any{
+			"issuer": name(s.URL), "authorization_endpoint": s.URL + "/auth",
+			"token_endpoint": s.URL + "/token", "jwks_uri": s.URL + "/keys",
+			"userinfo_endpoint": s.URL + "/userinfo", "claims_supported": supportedClaims,
+		})
 	})
 	mux.HandleFunc("/keys", func(w http.ResponseWriter, _ *http.Request) {
-		_ = json.NewEncoder(w).Encode(jose.JSONWebKeySet{Keys: []jose.JSONWebKey{{Key: signingKey.Public(), KeyID: "k", Algorithm: "RS256", Use: "sig"}}})
+		_ = json.NewEncoder(w).Encode(jose.JSONWebKeySet{
+			Keys: []jose.JSONWebKey{{Key: signingKey.Public(), KeyID: "k", Algorithm: "RS256", Use: "sig"}},
+		})
 	})
 	mux.HandleFunc("/token", func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
 		token(w, s.URL)
 	})
-	return &Config{Issuer: s.URL, ClientID: "hoist", URL: "http://127.0.0.1/flags", Name: "Example", UserClaim: "email", GroupsClaim: "groups"}
+	return &Config{
+		Issuer: s.URL, ClientID: "hoist", URL: "http://127.0.0.1/flags", Name: "Example", UserClaim: "email", GroupsClaim: "groups",
+	}
 }
 
 var signingKey, _ = rsa.GenerateKey(rand.Reader, 2048) // never fails with this reader
@@ -122,7 +131,9 @@ func respondWithClaims(t *testing.T, claims map[string]any) func(http.ResponseWr
 	return func(w http.ResponseWriter, own string) {
 		signer, err := jose.NewSigner(jose.SigningKey{Algorithm: jose.RS256, Key: jose.JSONWebKey{Key: signingKey, KeyID: "k"}}, nil)
 		require.NoError(t, err)
-		all := map[string]any{"iss": own, "aud": "hoist", "sub": "1", "nonce": "n", "exp": time.Now().Add(time.Minute).Unix(), "email": "ann@example.com"}
+		all := map[string]any{
+			"iss": own, "aud": "hoist", "sub": "1", "nonce": "n", "exp": time.Now().Add(time.Minute).Unix(), "email": "ann@example.com",
+		}
 		for name, value := range claims {
 			all[name] = value
 		}
@@ -137,7 +148,8 @@ func respondWithClaims(t *testing.T, claims map[string]any) func(http.ResponseWr
 }
 
 func TestFinish_ExplainsFailedSignIn(t *testing.T) {
-	user, err := finishSignIn(t, startIssuer(t, ownURLAsIssuerName, respondWithClaims(t, map[string]any{"groups": "ops"})), "state=s&code=c")
+	user, err := finishSignIn(t, startIssuer(t, ownURLAsIssuerName, respondWithClaims(t, map[string]any{"groups": "ops"})),
+		"state=s&code=c")
 	require.NoError(t, err)
 	require.Equal(t, []string{"ops"}, user.Groups)
 
@@ -153,16 +165,25 @@ func TestFinish_ExplainsFailedSignIn(t *testing.T) {
 		config     *Config
 		query, why string
 	}{
-		"another issuer":         {startIssuer(t, func(string) string { return "https://other.example.com" }, rejects), "state=s&code=c", "cannot query"},
-		"down":                   {down, "state=s&code=c", "tokens keep working"},
-		"expired code":           {startIssuer(t, ownURLAsIssuerName, rejects), "state=s&code=c", "was used already, or is too old"},
-		"another sign-in":        {startIssuer(t, ownURLAsIssuerName, rejects), "state=x&code=c", "belongs to another sign-in"},
-		"rejected by the issuer": {startIssuer(t, ownURLAsIssuerName, rejects), "state=s&error=access_denied", "denied the sign-in: access_denied"},
-		"clock":                  {startIssuer(t, ownURLAsIssuerName, respondWithClaims(t, map[string]any{"exp": time.Now().Add(-time.Hour).Unix()})), "state=s&code=c", "correct the clock of this server"},
-		"another audience":       {startIssuer(t, ownURLAsIssuerName, respondWithClaims(t, map[string]any{"aud": "other"})), "state=s&code=c", "cannot be trusted"},
-		"replayed":               {startIssuer(t, ownURLAsIssuerName, respondWithClaims(t, map[string]any{"nonce": "m"})), "state=s&code=c", "belongs to another sign-in"},
-		"nameless":               {startIssuer(t, ownURLAsIssuerName, respondWithClaims(t, map[string]any{"email": nil})), "state=s&code=c", "has no claim email, and its UserInfo endpoint failed"},
-		"unverified":             {startIssuer(t, ownURLAsIssuerName, respondWithClaims(t, map[string]any{"email_verified": false})), "state=s&code=c", "has not verified"},
+		"another issuer": {startIssuer(t, func(string) string { return "https://other.example.com" }, rejects),
+			"state=s&code=c", "cannot query"},
+		"down":            {down, "state=s&code=c", "tokens keep working"},
+		"expired code":    {startIssuer(t, ownURLAsIssuerName, rejects), "state=s&code=c", "was used already, or is too old"},
+		"another sign-in": {startIssuer(t, ownURLAsIssuerName, rejects), "state=x&code=c", "belongs to another sign-in"},
+		"rejected by the issuer": {startIssuer(t, ownURLAsIssuerName, rejects),
+			"state=s&error=access_denied", "denied the sign-in: access_denied"},
+		"clock": {
+			startIssuer(t, ownURLAsIssuerName, respondWithClaims(t, map[string]any{"exp": time.Now().Add(-time.Hour).Unix()})),
+			"state=s&code=c", "correct the clock of this server",
+		},
+		"another audience": {startIssuer(t, ownURLAsIssuerName, respondWithClaims(t, map[string]any{"aud": "other"})),
+			"state=s&code=c", "cannot be trusted"},
+		"replayed": {startIssuer(t, ownURLAsIssuerName, respondWithClaims(t, map[string]any{"nonce": "m"})),
+			"state=s&code=c", "belongs to another sign-in"},
+		"nameless": {startIssuer(t, ownURLAsIssuerName, respondWithClaims(t, map[string]any{"email": nil})),
+			"state=s&code=c", "has no claim email, and its UserInfo endpoint failed"},
+		"unverified": {startIssuer(t, ownURLAsIssuerName, respondWithClaims(t, map[string]any{"email_verified": false})),
+			"state=s&code=c", "has not verified"},
 	} {
 		_, err := finishSignIn(t, c.config, c.query)
 		require.ErrorContains(t, err, c.why, name)

@@ -225,5 +225,9 @@ func (s *ServedEnvironments) Snapshot(p *ServedEnvironment) (*evaluator.Snapshot
 	if epoch != snapshot.Epoch() { // the state was replaced in between
 		revision = 0
 	}
-	return snapshot, wire.Position{Epoch: snapshot.Epoch(), Revision: max(revision, snapshot.Revision()), AgeMs: s.Source.Age(p.Scope).Milliseconds()}
+	return snapshot, wire.Position{
+		Epoch:    snapshot.Epoch(),
+		Revision: max(revision, snapshot.Revision()),
+		AgeMs:    s.Source.Age(p.Scope).Milliseconds(),
+	}
 }

@@ -140,7 +140,11 @@ func (s *FederatedSources) EvaluateAll(ctx context.Context, v View, c *evaluator
 				continue
 			}
 			if errs[i] != nil {
-				a.Result = evaluator.Result{Reason: evaluator.ReasonError, ErrorCode: evaluator.ErrorGeneral, Detail: other.unavailable(errs[i]).Detail}
+				a.Result = evaluator.Result{
+					Reason:    evaluator.ReasonError,
+					ErrorCode: evaluator.ErrorGeneral,
+					Detail:    other.unavailable(errs[i]).Detail,
+				}
 			}
 			responses = append(responses, other.withSourceMetadata(a))
 		}

@@ -53,7 +53,9 @@ func (e *ServedEnvironment) Filtered() bool { return e.isFiltered }
 // NotReady returns the error for a snapshot of e without an epoch. Only a filtered ServedEnvironment loses its epoch, on an edge that fails
 // over to an upstream that sends no owners.
 func (e *ServedEnvironment) NotReady() error {
-	return NotReadyError("this edge does not know the owners of flags yet, which the token's scope needs; it must reach an upstream of this release or a later one")
+	return NotReadyError(
+		"this edge does not know the owners of flags yet, which the token's scope needs; it must reach an upstream of this release or a later one",
+	)
 }
 
 // keepFilteredFor is the minimum time for which the ServedEnvironment of a scope is kept without a request. It exceeds the default age of a
@@ -79,7 +81,8 @@ func (e *filteredEnvironments) of(all *ServedEnvironment, f *Filter) *ServedEnvi
 	if !ok {
 		e.sweep()
 		found, _ = e.byID.LoadOrStore(f.id, &filteredEnvironment{ServedEnvironment: ServedEnvironment{
-			Use: all.Use, People: all.People, Clients: all.Clients, Usage: all.Usage, Scope: all.Scope, Counts: all.Counts, Cohort: all.Cohort,
+			Use: all.Use, People: all.People, Clients: all.Clients, Usage: all.Usage,
+			Scope: all.Scope, Counts: all.Counts, Cohort: all.Cohort,
 			Live: all.Live.Filter(f.selector.Matches, f.readsOwners()), isFiltered: true, scopeTag: usage.ScopeTag(f.selector),
 		}})
 	}

@@ -128,7 +128,8 @@ func (l Local) Past(scope model.Scope, flag string, revision uint64) (*evaluator
 	}
 	if revision > state.Index() {
 		return nil, &model.Error{Kind: model.KindBehind, Op: "look back", Revision: state.Index(),
-			Detail: "revision " + FormatRevision(revision) + " does not exist yet; the newest on this server is " + FormatRevision(state.Index())}
+			Detail: "revision " + FormatRevision(revision) + " does not exist yet; the newest on this server is " +
+				FormatRevision(state.Index())}
 	}
 	if err := history.CheckNotDiscarded(state, history.Point{Revision: revision}); err != nil {
 		return nil, err

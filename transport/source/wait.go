@@ -88,7 +88,11 @@ func CaughtUp(ctx context.Context, from Source) *model.Error {
 		return nil
 	}
 	if err := from.CaughtUp(ctx); err != nil {
-		return &model.Error{Kind: apierror.KindNotReady, Err: err, Detail: "this server is catching up with its cluster: retry in a moment, or use another server"}
+		return &model.Error{
+			Kind:   apierror.KindNotReady,
+			Err:    err,
+			Detail: "this server is catching up with its cluster: retry in a moment, or use another server",
+		}
 	}
 	return nil
 }

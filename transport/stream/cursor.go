@@ -30,8 +30,8 @@ type Cursor struct {
 
 	transitional bool // the pending frames have a transitional epoch; see resetReleased
 
-	// lifetime is cancelled when the stream reaches its maximum age or the hub is drained. With a separate timer and a shared channel, every
-	// wait would have to reset the timer and lock the channel.
+	// lifetime is cancelled when the stream reaches its maximum age or the hub is drained. With a separate timer and a shared channel,
+	// every wait would have to reset the timer and lock the channel.
 	lifetime context.Context
 	end      context.CancelFunc
 

@@ -38,7 +38,14 @@ func (p *packer) add(kind hoistv1.RecordKind, key, owner string, revision uint64
 			p.flush(false)
 			continue
 		}
-		p.records = append(p.records, &hoistv1.Record{Kind: kind, Key: key, Owner: owner, Revision: revision, Body: body[:n], More: n < len(body)})
+		p.records = append(p.records, &hoistv1.Record{
+			Kind:     kind,
+			Key:      key,
+			Owner:    owner,
+			Revision: revision,
+			Body:     body[:n],
+			More:     n < len(body),
+		})
 		p.size += n + overhead
 		if body = body[n:]; len(body) == 0 {
 			return
@@ -57,7 +64,8 @@ func encodeSnapshot(s *view, epoch string) ([]*Frame, error) {
 	var failed error
 	p := packer{emit: func(records []*hoistv1.Record, last bool) {
 		part := &hoistv1.SnapshotPart{
-			Epoch: epoch, Revision: s.Revision(), ChangedAt: s.frameTime(), Index: int32(len(frames)), Last: last, Records: records, Owners: s.owners,
+			Epoch: epoch, Revision: s.Revision(), ChangedAt: s.frameTime(), Index: int32(len(frames)),
+			Last: last, Records: records, Owners: s.owners,
 			ScopeRevision: s.ScopeRevision(false), ClientRevision: s.ScopeRevision(true), SegmentRevision: s.SegmentRevision(),
 		}
 		frame, err := encode(&hoistv1.FollowResponse{Frame: &hoistv1.FollowResponse_Snapshot{Snapshot: part}}, 0, s.Revision(), last)
@@ -130,13 +138,21 @@ func removals(d evaluator.Difference) []*hoistv1.Removal {
 
 func (f *feed) encodeProgress(epoch string, revision uint64, owners bool) (*Frame, error) {
 	cfg, tenant, environment := &f.hub.cfg, f.key.tenant, f.key.environment
-	m := &hoistv1.Progress{Epoch: epoch, Revision: revision, AgeMs: cfg.Age(tenant, environment).Milliseconds(), AcceptsReports: true, Owners: owners,
-		AcceptsContexts: cfg.AcceptsContexts != nil && cfg.AcceptsContexts(tenant, environment)}
+	m := &hoistv1.Progress{
+		Epoch:           epoch,
+		Revision:        revision,
+		AgeMs:           cfg.Age(tenant, environment).Milliseconds(),
+		AcceptsReports:  true,
+		Owners:          owners,
+		AcceptsContexts: cfg.AcceptsContexts != nil && cfg.AcceptsContexts(tenant, environment),
+	}
 	return encode(&hoistv1.FollowResponse{Frame: &hoistv1.FollowResponse_Progress{Progress: m}}, 0, revision, true)
 }
 
 func encodeConfirm(revision uint64) (*Frame, error) {
-	return encode(&hoistv1.FollowResponse{Frame: &hoistv1.FollowResponse_Confirm{Confirm: &hoistv1.ConfirmRequest{Revision: revision}}}, 0, 0, true)
+	return encode(&hoistv1.FollowResponse{
+		Frame: &hoistv1.FollowResponse_Confirm{Confirm: &hoistv1.ConfirmRequest{Revision: revision}},
+	}, 0, 0, true)
 }
 
 func encodeReset(head uint64) (*Frame, error) {

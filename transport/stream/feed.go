@@ -27,7 +27,8 @@ type historyID struct {
 
 func historyOf(s *evaluator.Snapshot) historyID { return historyID{s.Epoch(), s.Branch()} }
 
-// node is a list element that holds a difference, a progress mark or a confirmation request. ready is closed when the next node is appended.
+// node is a list element that holds a difference, a progress mark or a confirmation request. ready is closed when the next node is
+// appended.
 type node struct {
 	history  historyID
 	from, to uint64 // takes a subscriber at revision from or later to revision to

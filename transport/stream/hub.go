@@ -119,7 +119,10 @@ func (h *Hub) Follow(ctx context.Context, r Request) (*Cursor, error) {
 	if !ok {
 		return nil, ErrUnknown
 	}
-	followed := feedKey{r.Tenant, r.Environment, schemaVersionOf(r.Form), r.MemberEdits && schemaVersionOf(r.Form) == evaluator.NewestSchemaVersion, r.Filtered, r.Owners}
+	followed := feedKey{
+		r.Tenant, r.Environment, schemaVersionOf(r.Form), r.MemberEdits && schemaVersionOf(r.Form) == evaluator.NewestSchemaVersion,
+		r.Filtered, r.Owners,
+	}
 	served := cmp.Or(r.Filtered, live)
 	verified := served.Snapshot() // taken first: if the history changes during resume, the cursor notices
 	start, err := h.resume(ctx, followed, live, r)

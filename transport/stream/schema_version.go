@@ -123,7 +123,9 @@ func (v *view) addDependents(d evaluator.Difference) evaluator.Difference {
 	for _, g := range d.Segments {
 		listed["/"+g.Key()] = true
 	}
-	d.Flags = slices.DeleteFunc(slices.Clone(v.Flags()), func(f *evaluator.Compiled) bool { return v.flag(f).newest <= d.From && !listed[f.Key()] })
+	d.Flags = slices.DeleteFunc(slices.Clone(v.Flags()), func(f *evaluator.Compiled) bool {
+		return v.flag(f).newest <= d.From && !listed[f.Key()]
+	})
 	d.Segments = slices.DeleteFunc(v.Segments(), func(g *evaluator.CompiledSegment) bool {
 		return v.segment(g).newest <= d.From && !listed["/"+g.Key()]
 	})

@@ -61,7 +61,8 @@ func TestHub_FiltersRecordsBySubscriberSchemaVersion(t *testing.T) {
 			}
 			s.live.Publish(now.With(c))
 		}
-		permission := `{"key":"asks",` + head + `,"rules":[{"id":"a","if":[{"operator":"segment","values":["group"]}],"then":{"variant":"off"}}]` + on
+		permission := `{"key":"asks",` + head +
+			`,"rules":[{"id":"a","if":[{"operator":"segment","values":["group"]}],"then":{"variant":"off"}}]` + on
 		needs := `{"key":"needs",` + head + `,"prerequisites":[{"flag":"newer","variants":["on"]}]` + on
 		group, newerGroup := `{"key":"group","include":["a"]}`, `{"key":"group","include":["a"],"rules":[{`+newer+`}]}`
 		plain := `{"key":"plain",` + head + on
@@ -93,9 +94,13 @@ func TestHub_FiltersRecordsBySubscriberSchemaVersion(t *testing.T) {
 		}
 		gone, left := "gone", fmt.Sprint("form ", evaluator.NewestSchemaVersion)
 		put([]string{newerFlag}, nil)
-		hear(map[uint32]map[string]string{0: {"newer": gone, "needs": gone}, 1: {"newer": left, "needs": left}, newest: {"newer": newerFlag}})
+		hear(map[uint32]map[string]string{
+			0: {"newer": gone, "needs": gone}, 1: {"newer": left, "needs": left}, newest: {"newer": newerFlag},
+		})
 		put(nil, []string{newerGroup})
-		hear(map[uint32]map[string]string{0: {"group": gone, "asks": gone}, 1: {"group": left, "asks": left}, newest: {"group": newerGroup}})
+		hear(map[uint32]map[string]string{
+			0: {"group": gone, "asks": gone}, 1: {"group": left, "asks": left}, newest: {"group": newerGroup},
+		})
 		time.Sleep(11 * time.Second)                   // until the shared snapshot is rebuilt
 		for _, schemaVersion := range []uint32{0, 1} { // a new subscriber gets the same records
 			c, err := h.Follow(t.Context(), stream.Request{Environment: "dev", Form: schemaVersion})
@@ -107,7 +112,9 @@ func TestHub_FiltersRecordsBySubscriberSchemaVersion(t *testing.T) {
 		}
 		killed := `{"key":"newer",` + head + off
 		put([]string{killed}, nil)
-		hear(map[uint32]map[string]string{0: {"newer": killed, "needs": needs}, 1: {"newer": killed, "needs": needs}, newest: {"newer": killed}})
+		hear(map[uint32]map[string]string{
+			0: {"newer": killed, "needs": needs}, 1: {"newer": killed, "needs": needs}, newest: {"newer": killed},
+		})
 		disabled := `{"key":"asks","type":"boolean","variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off"`
 		rest := `,"rules":[{"id":"a",` + newer + `,"then":{"variant":"off"}}]`
 		put([]string{disabled + rest + on}, nil)

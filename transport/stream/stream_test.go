@@ -52,7 +52,8 @@ func (e *fakeEnvironment) Sent(uint64) {}
 
 func compileFlag(t *testing.T, key, text string) *evaluator.Compiled {
 	t.Helper()
-	f, err := evaluator.DecodeFlag([]byte(`{"key":"` + key + `","type":"string","enabled":true,"variants":[{"key":"a","value":"` + text + `"}],"default":{"variant":"a"}}`))
+	f, err := evaluator.DecodeFlag([]byte(`{"key":"` + key + `","type":"string","enabled":true,"variants":[{"key":"a","value":"` +
+		text + `"}],"default":{"variant":"a"}}`))
 	require.NoError(t, err)
 	compiled, err := evaluator.Compile(f)
 	require.NoError(t, err)
@@ -63,7 +64,9 @@ func compileFlag(t *testing.T, key, text string) *evaluator.Compiled {
 func (e *fakeEnvironment) publishFlag(t *testing.T, key, text string) uint64 {
 	t.Helper()
 	now := e.live.Snapshot()
-	e.live.Publish(now.With(evaluator.Changes{Revision: now.Revision() + 1, At: time.Now().UnixMilli(), Flags: []*evaluator.Compiled{compileFlag(t, key, text)}}))
+	e.live.Publish(now.With(evaluator.Changes{
+		Revision: now.Revision() + 1, At: time.Now().UnixMilli(), Flags: []*evaluator.Compiled{compileFlag(t, key, text)},
+	}))
 	return now.Revision() + 1
 }
 
@@ -290,7 +293,9 @@ func TestCursor_DeliversLastChangeBeforeItExpires(t *testing.T) {
 		s := newFakeEnvironment()
 		h := s.newHub()
 		defer h.Close()
-		c, err := h.Follow(t.Context(), stream.Request{Environment: "dev", At: stream.Position{Epoch: "epoch", Revision: s.publishFlag(t, "a", "x")}, Age: time.Minute})
+		c, err := h.Follow(t.Context(), stream.Request{
+			Environment: "dev", At: stream.Position{Epoch: "epoch", Revision: s.publishFlag(t, "a", "x")}, Age: time.Minute,
+		})
 		require.NoError(t, err)
 		defer c.Close()
 		require.NotNil(t, decodeFrame(t, nextFrame(t, c)).GetProgress())
@@ -312,7 +317,9 @@ func TestHub_SendsSnapshotToSubscriberWithOtherEpoch(t *testing.T) {
 		revision := s.publishFlag(t, "a", "x")
 		last := &stream.Change{Epoch: "epoch", Revision: revision, ChangedAt: s.live.Snapshot().ChangedAt()}
 		for _, epoch := range []string{"", "other"} {
-			c, err := h.Follow(t.Context(), stream.Request{Environment: "dev", At: stream.Position{Epoch: epoch, Revision: revision}, LastChange: last})
+			c, err := h.Follow(t.Context(), stream.Request{
+				Environment: "dev", At: stream.Position{Epoch: epoch, Revision: revision}, LastChange: last,
+			})
 			require.NoError(t, err)
 			require.Len(t, decodeFrame(t, nextFrame(t, c)).GetSnapshot().GetRecords(), 1, "epoch %q", epoch)
 			c.Close()

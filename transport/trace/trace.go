@@ -72,7 +72,8 @@ func (e *Evaluations) Done(h http.Header, scope model.Scope, flag string, revisi
 		return
 	}
 	span.SetAttributes(attribute.String("feature_flag.key", flag), attribute.String("feature_flag.provider.name", "hoist"),
-		attribute.String("feature_flag.set.id", scope.Tenant+"/"+scope.Environment), attribute.String("feature_flag.version", strconv.FormatUint(revision, 10)),
+		attribute.String("feature_flag.set.id", scope.Tenant+"/"+scope.Environment),
+		attribute.String("feature_flag.version", strconv.FormatUint(revision, 10)),
 		attribute.String("feature_flag.result.reason", strings.ToLower(string(r.Reason))))
 	if r.Variant != "" {
 		span.SetAttributes(attribute.String("feature_flag.result.variant", r.Variant))

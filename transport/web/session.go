@@ -75,7 +75,14 @@ func (s *Sessions) SignOut(w http.ResponseWriter, r *http.Request) {
 		writeMessage(w, message{})
 		return
 	}
-	http.SetCookie(w, &http.Cookie{Name: cookiePrefix + s.Cluster(), Path: "/", MaxAge: -1, Secure: true, HttpOnly: true, SameSite: http.SameSiteStrictMode})
+	http.SetCookie(w, &http.Cookie{
+		Name:     cookiePrefix + s.Cluster(),
+		Path:     "/",
+		MaxAge:   -1,
+		Secure:   true,
+		HttpOnly: true,
+		SameSite: http.SameSiteStrictMode,
+	})
 	if err := s.Close(r); err != nil {
 		s.Fail(w, r, err)
 		return

@@ -96,7 +96,10 @@ func (s *SignIn) RedeemCode(w http.ResponseWriter, r *http.Request) {
 	delete(s.codes, request.Code)
 	s.mu.Unlock()
 	if !ok || time.Now().After(one.until) {
-		s.Fail(w, r, &model.Error{Kind: model.KindNotFound, Detail: "this link was used already, or is older than a minute; type `hoist ui` again"})
+		s.Fail(w, r, &model.Error{
+			Kind:   model.KindNotFound,
+			Detail: "this link was used already, or is older than a minute; type `hoist ui` again",
+		})
 		return
 	}
 	writeMessage(w, message{Token: one.token})

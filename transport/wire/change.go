@@ -32,8 +32,10 @@ func EncodePromotion(state *fsm.State, env *fsm.Environment, c *fsm.Change, deta
 		Id: c.ID, Status: string(c.Status), SourceEnvironment: p.Source, TargetEnvironment: env.Key(), PromotionType: string(p.Type),
 		ConfigIds: p.ConfigIDs, FlagIds: p.FlagIDs, KeyPatterns: p.KeyPatterns, Notes: c.Notes, Approvals: encodeApprovals(c.Approvals),
 		RequiredApprovals: int32(c.Required), ScheduledAt: optionalMillis(c.NotBefore), Timezone: c.Zone, CreatedBy: EncodeActor(c.Author),
-		CreatedAt: millis(c.CreatedAt), ExecutedAt: optionalMillis(c.ExecutedAt), ExecutedRevision: c.Executed, CorrelationId: c.Correlation,
-		Revision: c.Revision, Stale: state.Stale(env, c), Cause: fsm.Reword(c.Cause), Allowed: c.ActionNames(), RollbackRequests: encodeApprovals(c.Undo),
+		CreatedAt: millis(c.CreatedAt), ExecutedAt: optionalMillis(c.ExecutedAt),
+		ExecutedRevision: c.Executed, CorrelationId: c.Correlation,
+		Revision: c.Revision, Stale: state.Stale(env, c), Cause: fsm.Reword(c.Cause),
+		Allowed: c.ActionNames(), RollbackRequests: encodeApprovals(c.Undo),
 		Guard: EncodeChangeGuard(env, c), Reviewers: c.Reviewers,
 	}
 	if v := p.Validation; v != nil {

@@ -103,8 +103,10 @@ func protoRequestCases(t testing.TB) map[string]bool {
 		require.NoError(t, err)
 		return s
 	}
-	plain := of(&hoistv1.EvaluateRequest{Environment: "dev", Key: "a", Context: about(map[string]any{"targetingKey": "u", "n": -1.5, "b": true, "c": false,
-		"z": nil, "o": map[string]any{"l": []any{1, "ü\n", map[string]any{}}}})})
+	plain := of(&hoistv1.EvaluateRequest{
+		Environment: "dev", Key: "a", Context: about(map[string]any{"targetingKey": "u", "n": -1.5, "b": true, "c": false,
+			"z": nil, "o": map[string]any{"l": []any{1, "ü\n", map[string]any{}}}}),
+	})
 	return map[string]bool{
 		"": true, plain: true, of(&hoistv1.EvaluateRequest{Key: "a", Context: about(nil)}): true,
 		of(&hoistv1.EvaluateRequest{Key: "a", Read: &hoistv1.ReadOptions{}}):                                           false,
@@ -161,21 +163,32 @@ func TestAppendEvaluate_MatchesEncodeResult(t *testing.T) {
 		require.NoError(t, err)
 		return compiled
 	}
-	plain := flag(`{"key":"k","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"default":{"variant":"on"}}`)
-	rich := flag(`{"key":"k","type":"boolean","enabled":true,"metadata":{"m":1.5,"s":"\"ü\"","b":false,"e":""},"variants":[{"key":"on","value":true},{"key":"off","value":false}],"default":{"variant":"on"}}`)
+	plain := flag(
+		`{"key":"k","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"default":{"variant":"on"}}`,
+	)
+	rich := flag(
+		`{"key":"k","type":"boolean","enabled":true,"metadata":{"m":1.5,"s":"\"ü\"","b":false,"e":""},"variants":[{"key":"on","value":true},{"key":"off","value":false}],"default":{"variant":"on"}}`,
+	)
 	var values []evaluator.Value
-	for _, text := range []string{`true`, `false`, `0`, `-1.5`, `1e300`, `9007199254740991`, `""`, `"a\"\u0001ü"`, `{}`, `{"a":[1,null,{"b":"c"}]}`, `[]`, `null`} {
+	for _, text := range []string{
+		`true`, `false`, `0`, `-1.5`, `1e300`, `9007199254740991`, `""`, `"a\"\u0001ü"`, `{}`, `{"a":[1,null,{"b":"c"}]}`, `[]`, `null`,
+	} {
 		var v evaluator.Value
 		require.NoError(t, v.UnmarshalJSON([]byte(text)))
 		values = append(values, v)
 	}
-	results := []evaluator.Result{{Reason: evaluator.ReasonDisabled}, {Reason: evaluator.ReasonSplit, Variant: "on", RuleID: "r", Label: "\"canary\""}}
+	results := []evaluator.Result{
+		{Reason: evaluator.ReasonDisabled},
+		{Reason: evaluator.ReasonSplit, Variant: "on", RuleID: "r", Label: "\"canary\""},
+	}
 	for _, v := range values {
 		results = append(results, evaluator.Result{HasValue: true, Value: v, Reason: evaluator.ReasonStatic, Variant: "on"})
 	}
 	for _, f := range []*evaluator.Compiled{plain, rich} {
 		for _, r := range results {
-			for _, at := range []wire.Position{{}, {Epoch: "e", Revision: math.MaxUint64, AgeMs: math.MaxInt64}, {Epoch: "e", Revision: 1, AgeMs: -1}} {
+			for _, at := range []wire.Position{
+				{}, {Epoch: "e", Revision: math.MaxUint64, AgeMs: math.MaxInt64}, {Epoch: "e", Revision: 1, AgeMs: -1},
+			} {
 				want := &hoistv1.EvaluateResponse{Evaluation: wire.EncodeResult(f.Key(), f, r),
 					Position: &hoistv1.Position{Epoch: at.Epoch, Revision: at.Revision, AgeMs: at.AgeMs}}
 				var got hoistv1.EvaluateResponse

@@ -14,11 +14,34 @@ import (
 
 // EncodeExperiment turns an experiment into a message, without its results.
 func EncodeExperiment(env *fsm.Environment, x *model.Experiment) *hoistv1.Experiment {
-	m := &hoistv1.Experiment{Key: x.Key, Name: x.Name, Hypothesis: x.Hypothesis, Environment: env.Key(), Flag: x.Flag, Controls: x.Controls, SplitBy: x.SplitBy,
-		Metric: x.Metric, Guardrails: x.Guardrails, State: string(x.State), Winner: x.Winner, Reason: x.Why, CreatedBy: EncodeActor(x.By),
-		CreatedAt: millis(x.CreatedAt), StartedAt: timestampOrNil(x.StartedAt), Since: millis(x.Since), Revision: x.Revision, Moves: x.State.Allowed(),
-		Group: x.Group, GroupShare: float64(x.GroupShare) / 1000, PlannedUsers: uint32(x.PlannedUsers),
-		PlannedEnd: x.PlannedEnd, Covariate: x.Covariate, Breakdown: x.Breakdown, PauseOnGuardrail: x.PauseOnGuardrail}
+	m := &hoistv1.Experiment{
+		Key:         x.Key,
+		Name:        x.Name,
+		Hypothesis:  x.Hypothesis,
+		Environment: env.Key(),
+		Flag:        x.Flag,
+		Controls:    x.Controls,
+		SplitBy:     x.SplitBy,
+		Metric:      x.Metric,
+		Guardrails:  x.Guardrails,
+		State:       string(x.State),
+		Winner:      x.Winner,
+		Reason:      x.Why,
+		CreatedBy:   EncodeActor(x.By),
+		CreatedAt:   millis(x.CreatedAt),
+		StartedAt:   timestampOrNil(x.StartedAt),
+		Since:       millis(x.Since),
+
+		Revision:         x.Revision,
+		Moves:            x.State.Allowed(),
+		Group:            x.Group,
+		GroupShare:       float64(x.GroupShare) / 1000,
+		PlannedUsers:     uint32(x.PlannedUsers),
+		PlannedEnd:       x.PlannedEnd,
+		Covariate:        x.Covariate,
+		Breakdown:        x.Breakdown,
+		PauseOnGuardrail: x.PauseOnGuardrail,
+	}
 	if x.MinDuration != 0 {
 		m.MinDuration = x.MinDuration.String()
 	}
@@ -38,9 +61,22 @@ func timestampOrNil(ms int64) *timestamppb.Timestamp {
 
 // DecodeExperiment converts the operator-defined fields of an experiment, and ignores server-set fields.
 func DecodeExperiment(m *hoistv1.Experiment) (*model.ExperimentPlan, error) {
-	p := &model.ExperimentPlan{Key: m.GetKey(), Name: m.GetName(), Hypothesis: m.GetHypothesis(), Flag: m.GetFlag(), Controls: m.GetControls(), SplitBy: m.GetSplitBy(),
-		Metric: m.GetMetric(), Guardrails: m.GetGuardrails(), Group: m.GetGroup(), PlannedUsers: int64(m.GetPlannedUsers()),
-		PlannedEnd: m.GetPlannedEnd(), Covariate: m.GetCovariate(), Breakdown: m.GetBreakdown(), PauseOnGuardrail: m.GetPauseOnGuardrail()}
+	p := &model.ExperimentPlan{
+		Key:              m.GetKey(),
+		Name:             m.GetName(),
+		Hypothesis:       m.GetHypothesis(),
+		Flag:             m.GetFlag(),
+		Controls:         m.GetControls(),
+		SplitBy:          m.GetSplitBy(),
+		Metric:           m.GetMetric(),
+		Guardrails:       m.GetGuardrails(),
+		Group:            m.GetGroup(),
+		PlannedUsers:     int64(m.GetPlannedUsers()),
+		PlannedEnd:       m.GetPlannedEnd(),
+		Covariate:        m.GetCovariate(),
+		Breakdown:        m.GetBreakdown(),
+		PauseOnGuardrail: m.GetPauseOnGuardrail(),
+	}
 	if err := p.MinDuration.UnmarshalText([]byte(cmp.Or(m.GetMinDuration(), "0s"))); err != nil {
 		return nil, evaluator.Problems{{Field: "/minDuration", Code: "decode.duration", Message: err.Error()}}
 	}
@@ -62,7 +98,9 @@ func DecodeExperiment(m *hoistv1.Experiment) (*model.ExperimentPlan, error) {
 func decodePercent(field string, percent float64) (model.Percent, error) {
 	n := math.Round(percent * 1000)
 	if !(n >= 0 && n <= float64(model.All)) || math.Abs(n-percent*1000) > 1e-6 {
-		return 0, evaluator.Problems{{Field: field, Code: "decode.percent", Message: "invalid percentage: expected 0 to 100 with at most three decimals"}}
+		return 0, evaluator.Problems{
+			{Field: field, Code: "decode.percent", Message: "invalid percentage: expected 0 to 100 with at most three decimals"},
+		}
 	}
 	return model.Percent(n), nil
 }
@@ -75,21 +113,39 @@ func EncodeMetric(x model.OutcomeMetric) *hoistv1.Metric {
 		m.Grace = x.Grace.String()
 	}
 	if p := x.Prometheus; !x.PerUser() {
-		m.Window, m.Prometheus = "", &hoistv1.MetricCounters{Address: p.Address, Source: p.Source, Events: string(p.Events), Total: string(p.Total)}
+		m.Window, m.Prometheus = "", &hoistv1.MetricCounters{
+			Address: p.Address,
+			Source:  p.Source,
+			Events:  string(p.Events),
+			Total:   string(p.Total),
+		}
 	}
 	return m
 }
 
 // DecodeMetric reads a metric.
 func DecodeMetric(m *hoistv1.Metric) (*model.OutcomeMetric, error) {
-	x := &model.OutcomeMetric{Key: m.GetKey(), Name: m.GetName(), Kind: model.OutcomeKind(m.GetKind()), Event: m.GetEvent(), Good: model.Direction(m.GetGood()),
-		Threshold: m.GetThreshold(), Cap: m.GetCap(), Denominator: m.GetDenominator()}
+	x := &model.OutcomeMetric{
+		Key:         m.GetKey(),
+		Name:        m.GetName(),
+		Kind:        model.OutcomeKind(m.GetKind()),
+		Event:       m.GetEvent(),
+		Good:        model.Direction(m.GetGood()),
+		Threshold:   m.GetThreshold(),
+		Cap:         m.GetCap(),
+		Denominator: m.GetDenominator(),
+	}
 	if math.IsNaN(x.Cap) || math.IsInf(x.Cap, 0) {
 		return nil, evaluator.Problems{{Field: "/cap", Code: "metric.cap", Message: "invalid cap: expected a finite number"}}
 	}
 	window := m.GetWindow()
 	if p := m.GetPrometheus(); p != nil {
-		x.Prometheus = model.Counters{Address: p.GetAddress(), Source: p.GetSource(), Events: model.Counter(p.GetEvents()), Total: model.Counter(p.GetTotal())}
+		x.Prometheus = model.Counters{
+			Address: p.GetAddress(),
+			Source:  p.GetSource(),
+			Events:  model.Counter(p.GetEvents()),
+			Total:   model.Counter(p.GetTotal()),
+		}
 		window = cmp.Or(window, "0s")
 	}
 	if err := x.Window.UnmarshalText([]byte(window)); err != nil {

@@ -9,7 +9,13 @@ import (
 func EncodeExplanation(e *evaluator.Explanation) []*hoistv1.ExplainStep {
 	var out []*hoistv1.ExplainStep
 	for _, step := range e.Steps {
-		m := &hoistv1.ExplainStep{Kind: step.Kind, Id: step.ID, Outcome: step.Outcome, Why: step.Why, Clauses: encodeClauseSteps(step.Clauses)}
+		m := &hoistv1.ExplainStep{
+			Kind:    step.Kind,
+			Id:      step.ID,
+			Outcome: step.Outcome,
+			Why:     step.Why,
+			Clauses: encodeClauseSteps(step.Clauses),
+		}
 		if b := step.Bucket; b != nil {
 			m.Bucket = &hoistv1.ExplainBucket{
 				By: b.By, Key: b.Key, Salt: b.Salt, Hash: b.Hash, Unit: int32(b.Unit), From: b.Range[0], To: b.Range[1], Variant: b.Variant,

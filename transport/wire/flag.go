@@ -128,7 +128,12 @@ func decodeServe(m *hoistv1.Serve) evaluator.Serve {
 			s.Split.Weights = append(s.Split.Weights, evaluator.Weight{Variant: w.GetVariant(), Weight: int(w.GetWeight())})
 		}
 		for _, r := range split.GetRanges() {
-			s.Split.Ranges = append(s.Split.Ranges, evaluator.Range{Variant: r.GetVariant(), From: r.GetFrom(), To: r.GetTo(), Down: r.GetDown()})
+			s.Split.Ranges = append(s.Split.Ranges, evaluator.Range{
+				Variant: r.GetVariant(),
+				From:    r.GetFrom(),
+				To:      r.GetTo(),
+				Down:    r.GetDown(),
+			})
 		}
 	}
 	return s

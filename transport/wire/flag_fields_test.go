@@ -49,7 +49,8 @@ func TestClauseEqual_ComparesEveryField(t *testing.T) {
 	for _, field := range fieldPathsOf(reflect.TypeFor[evaluator.Clause](), nil) {
 		var c evaluator.Clause
 		setNonZeroField(t, reflect.ValueOf(&c).Elem(), field.path)
-		assert.False(t, c.Equal(evaluator.Clause{}), "%s: compare it in Clause.Equal (evaluator/nested_clause.go), or diffs omit it", field.name)
+		assert.False(t, c.Equal(evaluator.Clause{}),
+			"%s: compare it in Clause.Equal (evaluator/nested_clause.go), or diffs omit it", field.name)
 	}
 }
 
@@ -58,7 +59,8 @@ type definition interface {
 	Canonical() []byte
 }
 
-// requireEveryFieldSupported sets each field of a definition in turn, at every place where its struct occurs, and checks each step that a field needs.
+// requireEveryFieldSupported sets each field of a definition in turn, at every place where its struct occurs, and checks each step that a
+// field needs.
 func requireEveryFieldSupported[T any, D interface {
 	*T
 	definition
@@ -97,7 +99,8 @@ func requireValidSchemaVersion(t *testing.T, name string, form int) {
 		}
 	}
 	assert.Greater(t, form, newestReleasedSchemaVersion,
-		"%s has no schema version: make Form in evaluator/schema_version.go return the state version in development when the field is set", name)
+		"%s has no schema version: make Form in evaluator/schema_version.go return the state version in development when the field is set",
+		name)
 }
 
 // fieldPath locates a field below a root struct, through pointers and the first elements of slices.

@@ -41,7 +41,12 @@ func runningGuardReason(env *fsm.Environment, g *model.Guard) string {
 // EncodeChangeGuard describes the guard that a change request or promotion has requested or started. It returns nil if there is neither.
 func EncodeChangeGuard(env *fsm.Environment, c *fsm.Change) *hoistv1.ChangeGuard {
 	if g, ok := env.Guard(model.GuardID(c.Executed)); ok {
-		return &hoistv1.ChangeGuard{Duration: model.Duration(g.Until - g.Started).String(), Template: g.Template, Id: g.ID, Status: string(g.Status)}
+		return &hoistv1.ChangeGuard{
+			Duration: model.Duration(g.Until - g.Started).String(),
+			Template: g.Template,
+			Id:       g.ID,
+			Status:   string(g.Status),
+		}
 	}
 	if c.Guard == nil {
 		return nil

@@ -22,7 +22,8 @@ func EncodeRollout(env *fsm.Environment, r *model.Rollout, detail bool) (*hoistv
 		Id: r.ID, Name: r.Name, Environment: env.Key(), Flag: r.Flag, Seat: r.Seat, Candidate: r.Candidate, Stable: r.Stable,
 		Phase: string(r.Phase), Reason: string(r.Reason), Cause: fsm.Reword(r.Cause), NeedsHuman: r.NeedsHuman(), Attempt: int32(r.Attempt),
 		Step: int32(r.Step), Weight: percent(r.Weight), Rings: r.Rings, CreatedAt: millis(r.CreatedAt), Since: millis(r.Since),
-		HoldEnd: optionalMillis(r.HoldEnd), EndedAt: optionalMillis(r.EndedAt), By: EncodeActor(r.By), Stalled: r.Stalled, Revision: r.Revision,
+		HoldEnd: optionalMillis(r.HoldEnd), EndedAt: optionalMillis(r.EndedAt),
+		By: EncodeActor(r.By), Stalled: r.Stalled, Revision: r.Revision,
 		Seq: r.Seq, PlanHash: r.PlanHash(), Steps: EncodeSteps(r.Steps()), Freeze: EncodeFreeze(env.FrozenFor(r.Flag)),
 		Gates: encodeGates(r.Gates), Value: encodeOptional(r.Plan().Target.Value), Template: r.Template,
 		Metrics: encodeCurrentMetrics(r), EndEvent: encodeEndEvent(r),
@@ -97,7 +98,8 @@ func EncodeReceivers(state *fsm.State, p *model.Plan) (out []*hoistv1.NoticeRece
 	for _, text := range p.Notify {
 		m := &hoistv1.NoticeReceiver{Name: strings.TrimPrefix(text, model.NotifyWebhook)}
 		if r, ok := state.Receiver(m.Name); ok {
-			m.Waiting, m.Delivered, m.Dropped, m.DroppedAt, m.DroppedWhy = int32(len(r.Waiting())), r.Delivered, r.Dropped, optionalMillis(r.DroppedAt), r.DroppedWhy
+			m.Waiting, m.Delivered, m.Dropped, m.DroppedAt, m.DroppedWhy =
+				int32(len(r.Waiting())), r.Delivered, r.Dropped, optionalMillis(r.DroppedAt), r.DroppedWhy
 			m.Failing, m.FailingSince = r.Failing, optionalMillis(r.FailingSince)
 		}
 		out = append(out, m)
@@ -190,7 +192,13 @@ func stepText(s *model.Step) string {
 
 func encodeGates(list model.GateVerdicts) (out []*hoistv1.RolloutGate) {
 	for _, v := range list {
-		out = append(out, &hoistv1.RolloutGate{Name: v.Name, Kind: v.Kind, State: string(v.State), Why: fsm.Reword(v.Why), NeedsApproval: v.NeedsApproval})
+		out = append(out, &hoistv1.RolloutGate{
+			Name:          v.Name,
+			Kind:          v.Kind,
+			State:         string(v.State),
+			Why:           fsm.Reword(v.Why),
+			NeedsApproval: v.NeedsApproval,
+		})
 	}
 	return out
 }
@@ -211,7 +219,8 @@ func encodeMetric(by *model.Metric, s *model.MetricState) *hoistv1.RolloutMetric
 	m := &hoistv1.RolloutMetric{Name: s.Name, DryRun: s.DryRun, Phase: string(s.Phase), Query: s.Query, Count: int32(s.Count),
 		Successful: int32(s.Successful), Failed: int32(s.Failed), Inconclusive: int32(s.Inconclusive), Errors: int32(s.Errors),
 		NoData: int32(s.NoData), ConsecutiveErrors: int32(s.ConsecutiveErrors), ConsecutiveSuccess: int32(s.ConsecutiveSuccess),
-		SuccessCondition: by.SuccessCondition, FailureCondition: by.FailureCondition, FailureLimit: int32(by.FailureLimit), Unit: sentence.Unit(by),
+		SuccessCondition: by.SuccessCondition, FailureCondition: by.FailureCondition,
+		FailureLimit: int32(by.FailureLimit), Unit: sentence.Unit(by),
 		Provider: by.Provider().Name, Global: by.Scope == model.ScopeGlobal}
 	for _, x := range s.Last {
 		m.Measurements = append(m.Measurements, &hoistv1.RolloutMeasurement{At: millis(x.At), Verdict: string(x.Verdict),
@@ -252,6 +261,17 @@ func EncodeBudget(env *fsm.Environment) *hoistv1.Budget {
 	if b == nil {
 		return nil
 	}
-	return &hoistv1.Budget{Objective: b.Objective, Period: b.Span().String(), Interval: b.Every().String(), Address: b.Address, Source: b.Source, Bad: b.Bad, Total: b.Total,
-		Tier: string(burn.Tier), Numbers: burn.Numbers, At: optionalMillis(burn.At), Failing: burn.Failing}
+	return &hoistv1.Budget{
+		Objective: b.Objective,
+		Period:    b.Span().String(),
+		Interval:  b.Every().String(),
+		Address:   b.Address,
+		Source:    b.Source,
+		Bad:       b.Bad,
+		Total:     b.Total,
+		Tier:      string(burn.Tier),
+		Numbers:   burn.Numbers,
+		At:        optionalMillis(burn.At),
+		Failing:   burn.Failing,
+	}
 }

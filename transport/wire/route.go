@@ -10,7 +10,15 @@ import (
 
 // EncodeRoute converts a route's definition to a message.
 func EncodeRoute(env *fsm.Environment, r *model.Route) *hoistv1.Route {
-	m := &hoistv1.Route{Key: r.Key, Flag: r.Flag, User: r.User, Environment: env.Key(), UpdatedBy: EncodeActor(r.UpdatedBy), UpdatedAt: millis(r.UpdatedAt), Revision: r.Revision}
+	m := &hoistv1.Route{
+		Key:         r.Key,
+		Flag:        r.Flag,
+		User:        r.User,
+		Environment: env.Key(),
+		UpdatedBy:   EncodeActor(r.UpdatedBy),
+		UpdatedAt:   millis(r.UpdatedAt),
+		Revision:    r.Revision,
+	}
 	for _, t := range r.Targets {
 		m.Targets = append(m.Targets, &hoistv1.RouteTarget{Variant: t.Variant, Target: t.Target})
 	}
@@ -34,8 +42,18 @@ func EncodeRouteStatus(env *fsm.Environment, r *model.Route) *hoistv1.Route {
 	}
 	for i := range r.Outputs {
 		o := &r.Outputs[i]
-		m.Outputs = append(m.Outputs, &hoistv1.RouteOutput{Name: o.Name, Kind: o.Kind, Revision: o.Revision, Applied: encodeShares(o.Shares),
-			Problem: o.Lacks(m.GetWantedSince()), Note: o.Note, ReportedAt: timestampOrNil(o.At), Keeps: o.Keeps, Traffic: encodeTraffic(o.Traffic)})
+		m.Outputs = append(m.Outputs, &hoistv1.RouteOutput{
+			Name:       o.Name,
+			Kind:       o.Kind,
+			Revision:   o.Revision,
+			Applied:    encodeShares(o.Shares),
+			Problem:    o.Lacks(m.GetWantedSince()),
+			Note:       o.Note,
+			ReportedAt: timestampOrNil(o.At),
+
+			Keeps:   o.Keeps,
+			Traffic: encodeTraffic(o.Traffic),
+		})
 	}
 	return m
 }
@@ -61,15 +79,21 @@ func DecodeRoute(m *hoistv1.Route) *model.RoutePlan {
 
 // EncodeRouteReport converts a proxy's route status to a message.
 func EncodeRouteReport(r fsm.RouteReport) *hoistv1.RouteReport {
-	return &hoistv1.RouteReport{Route: r.Route, Output: &hoistv1.RouteOutput{Name: r.Name, Kind: r.Kind, Revision: r.Revision, Applied: encodeShares(r.Shares),
-		Problem: r.Problem, Note: r.Note, Keeps: r.Keeps, Traffic: encodeTraffic(r.Traffic)}}
+	return &hoistv1.RouteReport{
+		Route: r.Route,
+		Output: &hoistv1.RouteOutput{Name: r.Name, Kind: r.Kind, Revision: r.Revision, Applied: encodeShares(r.Shares),
+			Problem: r.Problem, Note: r.Note, Keeps: r.Keeps, Traffic: encodeTraffic(r.Traffic)},
+	}
 }
 
 // DecodeRouteReport converts an edge's report of a proxy's route status.
 func DecodeRouteReport(m *hoistv1.RouteReport) (fsm.RouteReport, error) {
 	o := m.GetOutput()
-	r := fsm.RouteReport{Route: m.GetRoute(), RouteOutput: model.RouteOutput{Name: o.GetName(), Kind: o.GetKind(), Revision: o.GetRevision(), Problem: o.GetProblem(),
-		Note: o.GetNote(), Keeps: o.GetKeeps(), Traffic: decodeTraffic(o.GetTraffic())}}
+	r := fsm.RouteReport{
+		Route: m.GetRoute(),
+		RouteOutput: model.RouteOutput{Name: o.GetName(), Kind: o.GetKind(), Revision: o.GetRevision(), Problem: o.GetProblem(),
+			Note: o.GetNote(), Keeps: o.GetKeeps(), Traffic: decodeTraffic(o.GetTraffic())},
+	}
 	for _, s := range o.GetApplied() {
 		share, err := decodePercent("/output/applied", s.GetPercent())
 		if err != nil {

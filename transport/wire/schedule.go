@@ -15,8 +15,10 @@ import (
 func EncodeSchedule(environment string, x model.Override) *hoistv1.Schedule {
 	s := x.Schedule
 	m := &hoistv1.Schedule{
-		Id: s.ID, Name: s.Name, Environment: environment, Flag: s.Flag, Rule: s.Rule, Action: string(s.Action), Start: parseInstant(s.Start),
-		End: parseInstant(s.End), Cron: s.Cron, Timezone: s.Zone, Land: s.Land, Metadata: s.Metadata, Status: x.ScheduleStatus(), Next: parseInstant(x.Next()),
+		Id: s.ID, Name: s.Name, Environment: environment, Flag: s.Flag, Rule: s.Rule,
+		Action: string(s.Action), Start: parseInstant(s.Start),
+		End: parseInstant(s.End), Cron: s.Cron, Timezone: s.Zone, Land: s.Land, Metadata: s.Metadata,
+		Status: x.ScheduleStatus(), Next: parseInstant(x.Next()),
 		CreatedBy: EncodeActor(x.By), Revision: x.Revision, TargetPercentage: float64(s.Weight) / 1000,
 	}
 	switch {
@@ -26,7 +28,13 @@ func EncodeSchedule(environment string, x model.Override) *hoistv1.Schedule {
 		m.TargetValue = structpb.NewStringValue(s.Variant)
 	}
 	for _, run := range x.Progress.Runs {
-		m.Runs = append(m.Runs, &hoistv1.ScheduleRun{Due: parseInstant(run.At), At: millis(run.Time), Revision: run.Revision, Skipped: int32(run.Skipped), Why: fsm.Reword(run.Why)})
+		m.Runs = append(m.Runs, &hoistv1.ScheduleRun{
+			Due:      parseInstant(run.At),
+			At:       millis(run.Time),
+			Revision: run.Revision,
+			Skipped:  int32(run.Skipped),
+			Why:      fsm.Reword(run.Why),
+		})
 	}
 	return m
 }

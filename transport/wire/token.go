@@ -10,7 +10,8 @@ func EncodeToken(t *fsm.Token) *hoistv1.Token {
 	m := &hoistv1.Token{
 		Id: t.ID, Tenant: t.Tenant, Kind: string(t.Kind), Name: t.Name, Environments: t.Environments, Everywhere: t.Everywhere,
 		Role: string(t.Role), Groups: t.Groups, Owner: t.Owner, Email: t.Email, ActAs: t.ActAs, Origins: t.Origins, Rate: t.Rate,
-		CreatedAt: millis(t.CreatedAt), CreatedBy: EncodeActor(t.CreatedBy), Expires: optionalMillis(t.Expires), RevokedAt: optionalMillis(t.RevokedAt),
+		CreatedAt: millis(t.CreatedAt), CreatedBy: EncodeActor(t.CreatedBy),
+		Expires: optionalMillis(t.Expires), RevokedAt: optionalMillis(t.RevokedAt),
 		Reason: t.Reason, Revision: t.Revision, Action: string(t.Action), Flags: t.Flags, Scope: t.Scope,
 	}
 	for _, r := range t.ScopedRoles {

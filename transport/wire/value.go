@@ -111,7 +111,10 @@ func DecodeContext(m *structpb.Struct, c *evaluator.Context) error {
 		return nil
 	}
 	if countValues(structpb.NewStructValue(m)) > maxContextValues {
-		return &evaluator.ContextError{Code: evaluator.ErrorInvalidContext, Detail: fmt.Sprintf("the context has more than %d values", maxContextValues)}
+		return &evaluator.ContextError{
+			Code:   evaluator.ErrorInvalidContext,
+			Detail: fmt.Sprintf("the context has more than %d values", maxContextValues),
+		}
 	}
 	v, err := decodeStruct(m, 1)
 	if err != nil {

@@ -46,7 +46,8 @@ func TestDefinitions_RoundTripThroughMessages(t *testing.T) {
 
 // The flag has every field set, so the test detects a field that either conversion omits.
 func TestFlag_RoundTripsEveryField(t *testing.T) {
-	f, err := evaluator.DecodeFlag([]byte(`{"key":"k","kind":"flag","type":"object","name":"n","description":"d","owner":"o","tags":["a","b"],
+	f, err := evaluator.DecodeFlag(
+		[]byte(`{"key":"k","kind":"flag","type":"object","name":"n","description":"d","owner":"o","tags":["a","b"],
 		"annotations":{"x":"y"},"metadata":{"m":1,"s":"t","b":true},"temporary":true,"expires":"2027-01-01T00:00:00Z","archived":true,"clientVisible":true,
 		"enabled":true,"variants":[{"key":"v","value":{"a":[1,"2",null,{"b":false}]}},{"key":"w"}],"off":"v","prerequisites":[{"flag":"p","variants":["on"]}],
 		"rules":[{"id":"r","description":"rd","if":[{"attribute":"a","operator":"in","values":[1,"x",true],"negate":true,"ifMissing":true,"coerce":true,"ignoreCase":true,"salt":"s"}],
@@ -104,8 +105,15 @@ func TestDecodeContext_EnforcesJSONLimits(t *testing.T) {
 
 // FuzzDecodeFlag checks that arbitrary messages cause no panic, and that accepted ones round-trip.
 func FuzzDecodeFlag(f *testing.F) {
-	seed, err := proto.Marshal(&hoistv1.Flag{Key: "k", Type: "boolean", Metadata: map[string]*structpb.Value{"a": structpb.NewBoolValue(true)},
-		Rules: []*hoistv1.Rule{{Id: "r", If: []*hoistv1.Clause{{Operator: "in", Values: []*structpb.Value{structpb.NewStringValue("x")}}}, Then: &hoistv1.Serve{Variant: "on"}}}})
+	seed, err := proto.Marshal(&hoistv1.Flag{
+		Key: "k", Type: "boolean", Metadata: map[string]*structpb.Value{"a": structpb.NewBoolValue(true)},
+		Rules: []*hoistv1.Rule{
+			{
+				Id: "r", If: []*hoistv1.Clause{{Operator: "in", Values: []*structpb.Value{structpb.NewStringValue("x")}}},
+				Then: &hoistv1.Serve{Variant: "on"},
+			},
+		},
+	})
 	require.NoError(f, err)
 	f.Add(seed)
 	f.Fuzz(func(t *testing.T, data []byte) {

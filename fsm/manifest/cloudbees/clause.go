@@ -86,7 +86,8 @@ func (im *importer) convertMembership(m *membership, file string, live bool, u *
 		if lacking = true; live {
 			im.unknown.groups[name] = true
 		}
-		im.report(file, m.at, manifest.SeverityWarning, "group-unknown", "target group "+strconv.Quote(name)+" does not exist: it has no members")
+		im.report(file, m.at, manifest.SeverityWarning,
+			"group-unknown", "target group "+strconv.Quote(name)+" does not exist: it has no members")
 	}
 	if lacking {
 		u.Group = &unknownGroup{Operator: m.gate, Names: m.names}
@@ -199,7 +200,8 @@ var operations = map[string]operation{
 
 	"semver-gt": {operator: evaluator.OpSemverMore, coerce: true}, "semver-gte": {operator: evaluator.OpSemverGTE, coerce: true},
 	"semver-lt": {operator: evaluator.OpSemverLess, coerce: true}, "semver-lte": {operator: evaluator.OpSemverLTE, coerce: true},
-	"semver-eq": {operator: evaluator.OpSemverEqual, coerce: true}, "semver-ne": {operator: evaluator.OpSemverEqual, negate: true, coerce: true},
+	"semver-eq": {operator: evaluator.OpSemverEqual, coerce: true},
+	"semver-ne": {operator: evaluator.OpSemverEqual, negate: true, coerce: true},
 
 	"before": {operator: evaluator.OpBefore, coerce: true}, "after": {operator: evaluator.OpAfter, coerce: true},
 }

@@ -57,7 +57,8 @@ func (d *document) parseCondition(n node) condition {
 	case v.kind == absentNode:
 		d.warn(n.at, "condition-empty", "a condition with neither test nor value (remove it)")
 	default:
-		d.warn(n.at, "condition-always", "a condition without a test always holds: what follows is never reached (move its value to the flag)")
+		d.warn(n.at,
+			"condition-always", "a condition without a test always holds: what follows is never reached (move its value to the flag)")
 	}
 	return c
 }

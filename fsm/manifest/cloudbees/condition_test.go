@@ -73,7 +73,8 @@ func evaluateFlag(env *fsm.Environment, flag string, pairs map[string]any) evalu
 	return env.Snapshot().Evaluate(flag, contextWith(pairs))
 }
 
-const groupA, groupB = "name: A\nconditions: [{property: a, operator: is-true}]\n", "name: B B\nconditions: [{property: b, operator: is-true}]\n"
+const groupA, groupB = "name: A\nconditions: [{property: a, operator: is-true}]\n",
+	"name: B B\nconditions: [{property: b, operator: is-true}]\n"
 
 // All tests of a condition must match, or any of them with the "or" gate.
 func TestImport_CombinesTestsOfCondition(t *testing.T) {
@@ -140,54 +141,62 @@ func TestImport_GroupGates(t *testing.T) {
 		if operator != "" {
 			line = "operator: " + operator + ", "
 		}
-		env := mustImportAndRoundTrip(t, groupA, groupB, "flag: f\nconditions:\n  - group: {"+line+"name: [A, B B]}\n    value: true\nvalue: false\n")
+		env := mustImportAndRoundTrip(t, groupA, groupB,
+			"flag: f\nconditions:\n  - group: {"+line+"name: [A, B B]}\n    value: true\nvalue: false\n")
 		for mask, hold := range want {
-			require.Equal(t, hold, evaluateFlag(env, "f", map[string]any{"a": mask&1 == 1, "b": mask&2 == 2}).Value.AsBool(), "%q %d", operator, mask)
+			require.Equal(t, hold, evaluateFlag(env, "f", map[string]any{"a": mask&1 == 1, "b": mask&2 == 2}).Value.AsBool(),
+				"%q %d", operator, mask)
 		}
 	}
 }
 
 func TestImport_NestedGroups(t *testing.T) {
 	for operator, want := range map[string][4]bool{"any-groups": {false, true, true, true}, "all-groups": {false, false, false, true}} {
-		env := mustImportAndRoundTrip(t, groupA, groupB, "name: outer\nconditions:\n  - {property: o, operator: is-true}\n  - group: {operator: "+operator+", name: [A, B B]}\n",
+		env := mustImportAndRoundTrip(t, groupA, groupB,
+			"name: outer\nconditions:\n  - {property: o, operator: is-true}\n  - group: {operator: "+operator+", name: [A, B B]}\n",
 			"flag: f\nconditions:\n  - group: {name: outer}\n    value: true\nvalue: false\n")
 		for mask, hold := range want {
-			require.Equal(t, hold, evaluateFlag(env, "f", map[string]any{"o": true, "a": mask&1 == 1, "b": mask&2 == 2}).Value.AsBool(), "%s %d", operator, mask)
+			require.Equal(t, hold, evaluateFlag(env, "f", map[string]any{"o": true, "a": mask&1 == 1, "b": mask&2 == 2}).Value.AsBool(),
+				"%s %d", operator, mask)
 		}
 	}
-	mustImportAndRoundTrip(t, groupA, groupB, "name: outer\noperator: or\nconditions:\n  - {property: o, operator: is-true}\n  - group: {operator: all-groups, name: [A, B B]}\n")
+	mustImportAndRoundTrip(t, groupA, groupB,
+		"name: outer\noperator: or\nconditions:\n  - {property: o, operator: is-true}\n  - group: {operator: all-groups, name: [A, B B]}\n")
 }
 
 // Tests every operator with a matching, a non-matching, a missing and a wrongly typed attribute.
 func TestImport_AllOperators(t *testing.T) {
 	const undefined = "(nothing)"
 	cases := map[string]struct{ yes, no []any }{
-		"operator: in-array, operand: [x, 5]":                    {[]any{"x", 5}, []any{"y", "5", undefined}},
-		"operator: eq, operand: x":                               {[]any{"x"}, []any{"X", 1, undefined}},
-		"operator: eq, operand: '123'":                           {[]any{"123"}, []any{123, undefined}},
-		"operator: eq, operand: false":                           {[]any{false, undefined}, []any{true}},
-		"operator: eq, operand: true":                            {[]any{true}, []any{false, undefined}},
-		"operator: ne, operand: x":                               {[]any{"y", 1, undefined}, []any{"x"}},
-		"operator: ne, operand: false":                           {[]any{true, "x"}, []any{false, undefined}},
-		"operator: ne, operand: true":                            {[]any{false, undefined}, []any{true}},
-		"operator: is-undefined":                                 {[]any{undefined}, []any{"x", false}},
-		"operator: is-true":                                      {[]any{true}, []any{false, "true", undefined}},
-		"operator: is-false":                                     {[]any{false, undefined}, []any{true}},
-		"operator: gt, operand: 5":                               {[]any{6, "6"}, []any{5, 4, "a", undefined}},
-		"operator: gte, operand: '5'":                            {[]any{6, 5}, []any{4, undefined}},
-		"operator: lt, operand: 5":                               {[]any{4.5}, []any{5, undefined, true}},
-		"operator: lte, operand: 5":                              {[]any{5}, []any{6, undefined}},
-		"operator: regex, operand: '@example\\.com$'":            {[]any{"a@example.com"}, []any{"a@example.community", undefined}},
-		"operator: regex, operand: ['^A', i]":                    {[]any{"abc", "ABC"}, []any{"bA"}},
-		"operator: regex, operand: '*broken'":                    {nil, []any{"*broken", "", undefined}},
-		"operator: semver-gt, operand: 1.0":                      {[]any{"1.0.1", "v2"}, []any{"1.0", "x", undefined}},
-		"operator: semver-gte, operand: 1.0.0":                   {[]any{"1.0"}, []any{"1.0.0-rc.1", undefined}},
-		"operator: semver-lt, operand: 1.10.0":                   {[]any{"1.9.0"}, []any{"1.10.0", undefined}},
-		"operator: semver-lte, operand: 1.10.0":                  {[]any{"1.10"}, []any{"1.10.1", undefined}},
-		"operator: semver-eq, operand: 1.1":                      {[]any{"1.1.0"}, []any{"1.1.1", undefined}},
-		"operator: semver-gte, operand: 3.0.1.0":                 {[]any{"3.0.1", "4.0.0"}, []any{"3.0.0", undefined}},
-		"operator: semver-ne, operand: 1.1":                      {[]any{"1.1.1"}, []any{"1.1.0", "x", undefined}},
-		"operator: before, operand: 2020-06-01T00:00:00Z":        {[]any{"2020-05-31", "2020-05-31T23:59:59Z"}, []any{"2020-06-01T00:00:00Z", undefined, "x"}},
+		"operator: in-array, operand: [x, 5]":         {[]any{"x", 5}, []any{"y", "5", undefined}},
+		"operator: eq, operand: x":                    {[]any{"x"}, []any{"X", 1, undefined}},
+		"operator: eq, operand: '123'":                {[]any{"123"}, []any{123, undefined}},
+		"operator: eq, operand: false":                {[]any{false, undefined}, []any{true}},
+		"operator: eq, operand: true":                 {[]any{true}, []any{false, undefined}},
+		"operator: ne, operand: x":                    {[]any{"y", 1, undefined}, []any{"x"}},
+		"operator: ne, operand: false":                {[]any{true, "x"}, []any{false, undefined}},
+		"operator: ne, operand: true":                 {[]any{false, undefined}, []any{true}},
+		"operator: is-undefined":                      {[]any{undefined}, []any{"x", false}},
+		"operator: is-true":                           {[]any{true}, []any{false, "true", undefined}},
+		"operator: is-false":                          {[]any{false, undefined}, []any{true}},
+		"operator: gt, operand: 5":                    {[]any{6, "6"}, []any{5, 4, "a", undefined}},
+		"operator: gte, operand: '5'":                 {[]any{6, 5}, []any{4, undefined}},
+		"operator: lt, operand: 5":                    {[]any{4.5}, []any{5, undefined, true}},
+		"operator: lte, operand: 5":                   {[]any{5}, []any{6, undefined}},
+		"operator: regex, operand: '@example\\.com$'": {[]any{"a@example.com"}, []any{"a@example.community", undefined}},
+		"operator: regex, operand: ['^A', i]":         {[]any{"abc", "ABC"}, []any{"bA"}},
+		"operator: regex, operand: '*broken'":         {nil, []any{"*broken", "", undefined}},
+		"operator: semver-gt, operand: 1.0":           {[]any{"1.0.1", "v2"}, []any{"1.0", "x", undefined}},
+		"operator: semver-gte, operand: 1.0.0":        {[]any{"1.0"}, []any{"1.0.0-rc.1", undefined}},
+		"operator: semver-lt, operand: 1.10.0":        {[]any{"1.9.0"}, []any{"1.10.0", undefined}},
+		"operator: semver-lte, operand: 1.10.0":       {[]any{"1.10"}, []any{"1.10.1", undefined}},
+		"operator: semver-eq, operand: 1.1":           {[]any{"1.1.0"}, []any{"1.1.1", undefined}},
+		"operator: semver-gte, operand: 3.0.1.0":      {[]any{"3.0.1", "4.0.0"}, []any{"3.0.0", undefined}},
+		"operator: semver-ne, operand: 1.1":           {[]any{"1.1.1"}, []any{"1.1.0", "x", undefined}},
+		"operator: before, operand: 2020-06-01T00:00:00Z": {
+			[]any{"2020-05-31", "2020-05-31T23:59:59Z"},
+			[]any{"2020-06-01T00:00:00Z", undefined, "x"},
+		},
 		"operator: after, operand: 2020-06-01 12:00:00Z":         {[]any{"2020-06-01T12:00:01Z"}, []any{"2020-06-01T12:00Z", undefined}},
 		"operator: before, operand: 2020-06-01T12:00:00+0200":    {[]any{"2020-06-01T09:59Z"}, []any{"2020-06-01T10:00Z", undefined}},
 		"operator: after, operand: 2020-06-01":                   {[]any{"2020-06-01T00:00:01Z"}, []any{"2020-06-01", undefined}},
@@ -213,7 +222,8 @@ func TestImport_AllOperators(t *testing.T) {
 
 // CloudBees writes true in quotes, and levels without a value or a first timestamp.
 func TestImport_AcceptsGeneratedValues(t *testing.T) {
-	env := mustImportAndRoundTrip(t, "flag: quoted\nvalue: 'true'\n", "flag: rule\nconditions:\n  - property: {name: p, operator: is-true}\n    value: \"True\"\nvalue: 'false'\n",
+	env := mustImportAndRoundTrip(t, "flag: quoted\nvalue: 'true'\n",
+		"flag: rule\nconditions:\n  - property: {name: p, operator: is-true}\n    value: \"True\"\nvalue: 'false'\n",
 		"flag: share\nvalue:\n  - {percentage: '100', option: 'true'}\n", "flag: text\navailableValues: ['true', 'false']\nvalue: 'true'\n")
 	require.True(t, evaluateFlag(env, "quoted", nil).Value.AsBool())
 	require.True(t, evaluateFlag(env, "rule", map[string]any{"p": true}).Value.AsBool())
@@ -276,13 +286,22 @@ value: false
 	}
 	got := importFiles(t, "flag: f\nconditions:\n  - group: {name: Gone}\n    value: true\nvalue: false\n")
 	require.Equal(t, []string{"Gone"}, got.Summary.UnknownGroups)
-	mustImportAndRoundTrip(t, "name: outer\nconditions:\n  - group: {operator: not, name: [Gone]}\n  - {property: o, operator: is-true}\n  - group: {operator: any-groups, name: [Gone]}\n")
+	mustImportAndRoundTrip(
+		t,
+		"name: outer\nconditions:\n  - group: {operator: not, name: [Gone]}\n  - {property: o, operator: is-true}\n  - group: {operator: any-groups, name: [Gone]}\n",
+	)
 }
 
 func TestImport_DisabledAbsentAndArchivedFlags(t *testing.T) {
-	env := mustImportAndRoundTrip(t, "flag: off\nenabled: false\nvalue: true\n", "flag: none\n", "flag: text\navailableValues: [a, b]\n", "archived flag: old\nvalue: true\n",
+	env := mustImportAndRoundTrip(
+		t,
+		"flag: off\nenabled: false\nvalue: true\n",
+		"flag: none\n",
+		"flag: text\navailableValues: [a, b]\n",
+		"archived flag: old\nvalue: true\n",
 		"flag: platform\nplatforms:\n  - name: Mac OS\n    conditions:\n      - property: {name: p, operator: is-true}\n        value: true\n  - name: Mac-OS\nvalue: true\n",
-		"flag: needs\nconditions:\n  - dependency: {flag: 'off', value: 'false'}\n    value: true\nvalue: false\n")
+		"flag: needs\nconditions:\n  - dependency: {flag: 'off', value: 'false'}\n    value: true\nvalue: false\n",
+	)
 	got := evaluateFlag(env, "off", nil)
 	require.Equal(t, evaluator.ReasonDisabled, got.Reason)
 	require.False(t, got.HasValue)
@@ -311,7 +330,13 @@ func TestImport_ConvertsNamesToKeys(t *testing.T) {
 }
 
 func TestImport_RenamedAttributesRoundTrip(t *testing.T) {
-	tree := fstest.MapFS{"experiments/a.yml": {Data: []byte("type: experiment\nflag: f\nseed: s1\nstickinessProperty: account\nplatforms:\n  - name: iOS\n    value: true\nvalue:\n  - {percentage: 10, option: true}\n")}}
+	tree := fstest.MapFS{
+		"experiments/a.yml": {
+			Data: []byte(
+				"type: experiment\nflag: f\nseed: s1\nstickinessProperty: account\nplatforms:\n  - name: iOS\n    value: true\nvalue:\n  - {percentage: 10, option: true}\n",
+			),
+		},
+	}
 	o := cloudbees.Options{Attributes: map[string]string{"rox.platform": "platform", "account": "org"}, Hash: evaluator.HashRoxMD5}
 	got, err := cloudbees.Import(tree, o)
 	require.NoError(t, err)
@@ -335,28 +360,36 @@ func TestImport_RenamedAttributesRoundTrip(t *testing.T) {
 }
 
 func TestImport_SkipsDependentsOfInvalidFiles(t *testing.T) {
-	got := importFiles(t, "flag: bad\nvalue: {}\n", "flag: needs\nconditions:\n  - dependency: {flag: bad, value: 'true'}\n    value: true\n",
+	got := importFiles(t, "flag: bad\nvalue: {}\n",
+		"flag: needs\nconditions:\n  - dependency: {flag: bad, value: 'true'}\n    value: true\n",
 		"flag: above\nconditions:\n  - dependency: {flag: needs, value: 'true'}\n    value: true\n", "flag: good\nvalue: true\n")
 	require.Len(t, got.Content.Flags, 1)
 	require.Equal(t, "good", got.Content.Flags[0].Key)
 	require.Len(t, got.Skipped, 3)
 
 	got = importFiles(t, "flag: bad\nvalue: [\n", "flag: needs\nconditions:\n  - dependency: {flag: bad, value: 'true'}\n    value: true\n",
-		"name: lost\nconditions: [\n", "flag: invites\nconditions:\n  - group: {name: lost}\n    value: true\n", "flag: good\nvalue: true\n")
+		"name: lost\nconditions: [\n", "flag: invites\nconditions:\n  - group: {name: lost}\n    value: true\n",
+		"flag: good\nvalue: true\n")
 	require.Len(t, got.Content.Flags, 1, "an unresolved name may belong to an unreadable file: %s", got.Findings)
-	require.Contains(t, got.Findings.String(), `b.yml:4:24: error reference-invalid: conditions[0].dependency.flag: flag "bad", on which this depends, has errors in experiments/a.yml`)
+	require.Contains(
+		t,
+		got.Findings.String(),
+		`b.yml:4:24: error reference-invalid: conditions[0].dependency.flag: flag "bad", on which this depends, has errors in experiments/a.yml`,
+	)
 }
 
 func TestImport_RejectsOperandThatIsNotNumeric(t *testing.T) {
 	for _, operand := range []string{"many", "true", ".inf", ".nan"} {
-		got := importFiles(t, "flag: f\nconditions:\n  - property: {name: age, operator: gt, operand: "+operand+"}\n    value: true\nvalue: false\n")
+		got := importFiles(t,
+			"flag: f\nconditions:\n  - property: {name: age, operator: gt, operand: "+operand+"}\n    value: true\nvalue: false\n")
 		require.Contains(t, got.Findings.String(), "is not a number", operand)
 		require.Empty(t, got.Content.Flags)
 	}
 }
 
 func TestExport_RejectsNegatedSecondGroupTest(t *testing.T) {
-	got := importFiles(t, groupA, groupB, "flag: f\nconditions:\n  - group: {operator: and, name: [A, B B]}\n    value: true\nvalue: false\n")
+	got := importFiles(t, groupA, groupB,
+		"flag: f\nconditions:\n  - group: {operator: and, name: [A, B B]}\n    value: true\nvalue: false\n")
 	got.Content.Flags[0].Rules[0].If[1].Negate = true
 	require.Contains(t, cloudbees.Export(got.Content, cloudbees.Options{}).Findings.String(), "one target group test at most")
 }
@@ -372,7 +405,10 @@ func TestExport_WritesNullForEmptyCondition(t *testing.T) {
 }
 
 func TestImport_RejectsTooFewOperands(t *testing.T) {
-	got := importFiles(t, "flag: f\nconditions:\n  - property: {name: at, operator: in-between, operand: [2026-01-01T00:00:00Z]}\n    value: true\nvalue: false\n")
+	got := importFiles(
+		t,
+		"flag: f\nconditions:\n  - property: {name: at, operator: in-between, operand: [2026-01-01T00:00:00Z]}\n    value: true\nvalue: false\n",
+	)
 	require.Contains(t, got.Findings.String(), "in-between does not take 1 operands")
 }
 

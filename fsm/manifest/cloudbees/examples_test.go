@@ -47,7 +47,9 @@ func TestImport_SeedExamplesEvaluateAsExpected(t *testing.T) {
 					got := evaluateExpectation(env.Snapshot(), content.Flags[0].Key, want)
 					require.Equal(t, *want.Value, got.Value.AsBool(), "expectation %d", i)
 				case want.Member != nil:
-					content.Flags = []*evaluator.Flag{memberFlag(map[bool]string{true: "QA", false: "DJ"}[example.Dir == "05-group-by-user-id"])}
+					content.Flags = []*evaluator.Flag{
+						memberFlag(map[bool]string{true: "QA", false: "DJ"}[example.Dir == "05-group-by-user-id"]),
+					}
 					got := evaluateExpectation(environmentWith(t, content).Snapshot(), "member", want)
 					require.Equal(t, *want.Member, got.Value.AsBool(), "expectation %d", i)
 				case want.Share != nil:
@@ -57,7 +59,10 @@ func TestImport_SeedExamplesEvaluateAsExpected(t *testing.T) {
 					raised := *content.Flags[0]
 					serve := *raised.Default
 					split := *serve.Split
-					split.Weights = []evaluator.Weight{{Variant: "true", Weight: want.RaiseTo * 1000}, {Variant: "false", Weight: 100_000 - want.RaiseTo*1000}}
+					split.Weights = []evaluator.Weight{
+						{Variant: "true", Weight: want.RaiseTo * 1000},
+						{Variant: "false", Weight: 100_000 - want.RaiseTo*1000},
+					}
 					serve.Split, raised.Default = &split, &serve
 					content.Flags[0] = &raised
 					after := usersServedTrue(environmentWith(t, content), raised.Key)
@@ -75,7 +80,9 @@ func importWithGroups(t *testing.T, dir string) *cloudbees.Imported {
 	t.Helper()
 	tree := fstest.MapFS{
 		"target_groups/q.yml": {Data: []byte("type: target-group\nname: QA\nconditions: [{property: in.QA, operator: is-true}]\n")},
-		"target_groups/b.yml": {Data: []byte("type: target-group\nname: Beta Users\nconditions: [{property: in.Beta-Users, operator: is-true}]\n")},
+		"target_groups/b.yml": {
+			Data: []byte("type: target-group\nname: Beta Users\nconditions: [{property: in.Beta-Users, operator: is-true}]\n"),
+		},
 	}
 	root := os.DirFS(sharedDataPath(t, dir))
 	require.NoError(t, fs.WalkDir(root, ".", func(name string, entry fs.DirEntry, err error) error {
@@ -99,8 +106,10 @@ func memberFlag(segment string) *evaluator.Flag {
 	yes, no := evaluator.Bool(true), evaluator.Bool(false)
 	return &evaluator.Flag{Key: "member", Type: evaluator.TypeBoolean, Enabled: true,
 		Variants: []evaluator.Variant{{Key: "true", Value: &yes}, {Key: "false", Value: &no}},
-		Rules: []evaluator.Rule{{ID: "c1", If: []evaluator.Clause{{Operator: evaluator.OpSegment, Values: []evaluator.Value{evaluator.String(segment)}}},
-			Then: evaluator.Serve{Variant: "true"}}},
+		Rules: []evaluator.Rule{
+			{ID: "c1", If: []evaluator.Clause{{Operator: evaluator.OpSegment, Values: []evaluator.Value{evaluator.String(segment)}}},
+				Then: evaluator.Serve{Variant: "true"}},
+		},
 		Default: &evaluator.Serve{Variant: "false"}}
 }
 

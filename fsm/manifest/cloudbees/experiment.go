@@ -236,7 +236,8 @@ func (d *document) parseAvailableValues(n node) (list []scalar, none bool) {
 		return nil, false
 	}
 	if len(n.items) == 0 {
-		d.warn(n.at, "available-empty", "availableValues is empty, so the values in use are taken instead (list them, or remove the key for a boolean flag)")
+		d.warn(n.at, "available-empty",
+			"availableValues is empty, so the values in use are taken instead (list them, or remove the key for a boolean flag)")
 		return nil, true
 	}
 	for _, item := range n.items {

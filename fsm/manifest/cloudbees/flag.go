@@ -48,7 +48,8 @@ func (im *importer) buildFlag(x *experiment) {
 		Enabled: x.enabled, Archived: x.archived, Annotations: map[string]string{}}}
 	if b.flag.Key != x.flag {
 		b.annotate(annotationName, x.flag)
-		im.report(x.file, x.flagAt, manifest.SeverityInfo, "renamed", fmt.Sprintf("%q is not a valid key; the flag is renamed to %s", x.flag, b.flag.Key))
+		im.report(x.file, x.flagAt, manifest.SeverityInfo,
+			"renamed", fmt.Sprintf("%q is not a valid key; the flag is renamed to %s", x.flag, b.flag.Key))
 	}
 	b.declareVariants()
 	b.addPlatforms()
@@ -61,7 +62,8 @@ func (im *importer) buildFlag(x *experiment) {
 	}
 	if problems := b.flag.Check(); len(problems) > 0 {
 		for _, p := range problems {
-			im.report(x.file, position{}, manifest.SeverityError, "limit", fmt.Sprintf("the flag cannot be stored: %s: %s", p.Field, p.Message))
+			im.report(x.file, position{}, manifest.SeverityError,
+				"limit", fmt.Sprintf("the flag cannot be stored: %s: %s", p.Field, p.Message))
 		}
 		return
 	}
@@ -158,7 +160,11 @@ func (b *flagBuilder) addBranch(prefix string, extra []evaluator.Clause, from br
 		id := prefix + "c" + strconv.Itoa(i+1)
 		for n, clauses := range b.expandRules(c, id, len(extra)) {
 			one := nthRule(id, n)
-			b.flag.Rules = append(b.flag.Rules, evaluator.Rule{ID: one, If: append(extra[:len(extra):len(extra)], clauses...), Then: b.convertServe(c.value, one)})
+			b.flag.Rules = append(b.flag.Rules, evaluator.Rule{
+				ID:   one,
+				If:   append(extra[:len(extra):len(extra)], clauses...),
+				Then: b.convertServe(c.value, one),
+			})
 		}
 	}
 }
@@ -363,7 +369,8 @@ func (im *importer) buildSegment(g *targetGroup) {
 	}
 	if problems := s.Check(); len(problems) > 0 {
 		for _, p := range problems {
-			im.report(g.file, position{}, manifest.SeverityError, "limit", fmt.Sprintf("the target group cannot be stored: %s: %s", p.Field, p.Message))
+			im.report(g.file, position{}, manifest.SeverityError,
+				"limit", fmt.Sprintf("the target group cannot be stored: %s: %s", p.Field, p.Message))
 		}
 		return
 	}

@@ -47,7 +47,9 @@ func (d *document) parseFormula(n node, extra ...string) *formula {
 		f.test = &condition{property: &properties{list: []predicate{d.parsePredicate(v, "name", "operands")}}}
 	case f.key == "group":
 		d.checkKeys(v, manifest.SeverityError, "name")
-		f.test = &condition{group: &membership{gate: anyGroup, names: []string{d.requiredString(v, "name", "name the target group")}, at: v.get("name").at}}
+		f.test = &condition{
+			group: &membership{gate: anyGroup, names: []string{d.requiredString(v, "name", "name the target group")}, at: v.get("name").at},
+		}
 	default:
 		f.test = &condition{dependency: d.parseDependency(v, "name")}
 	}

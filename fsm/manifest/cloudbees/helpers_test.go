@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// sharedDataPath returns a path under the directory of real trees, and skips the test if it does not exist. HOIST_SHARED overrides the default
-// location next to the module.
+// sharedDataPath returns a path under the directory of real trees, and skips the test if it does not exist. HOIST_SHARED overrides the
+// default location next to the module.
 func sharedDataPath(t testing.TB, parts ...string) string {
 	t.Helper()
 	root := os.Getenv("HOIST_SHARED")

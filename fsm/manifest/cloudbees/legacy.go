@@ -13,8 +13,12 @@ import (
 func upgradeLegacyClauses(content fsm.Content) (fsm.Content, manifest.Findings) {
 	var found manifest.Findings
 	warn := func(object string) {
-		found = append(found, manifest.Finding{File: object, Severity: manifest.SeverityWarning, Rule: "missing-property",
-			Message: `"ne false" matches users without the property in hoist, but not in CloudBees; apply the exported files to make both agree`})
+		found = append(found, manifest.Finding{
+			File:     object,
+			Severity: manifest.SeverityWarning,
+			Rule:     "missing-property",
+			Message:  `"ne false" matches users without the property in hoist, but not in CloudBees; apply the exported files to make both agree`,
+		})
 	}
 	content.Flags, content.Segments = slices.Clone(content.Flags), slices.Clone(content.Segments)
 	for i, f := range content.Flags {
@@ -45,7 +49,8 @@ func upgradeLegacyClauses(content fsm.Content) (fsm.Content, manifest.Findings) 
 // upgradeClauses replaces the list with an upgraded copy if it has a legacy clause, and reports whether it did.
 func upgradeClauses(clauses *[]evaluator.Clause) bool {
 	older := func(c evaluator.Clause) bool {
-		return c.Operator == evaluator.OpIn && c.Negate && c.IfMissing && !c.Coerce && len(c.Values) == 1 && c.Values[0].Equal(evaluator.Bool(false))
+		return c.Operator == evaluator.OpIn && c.Negate && c.IfMissing && !c.Coerce &&
+			len(c.Values) == 1 && c.Values[0].Equal(evaluator.Bool(false))
 	}
 	if !slices.ContainsFunc(*clauses, older) {
 		return false

@@ -38,7 +38,8 @@ var ruleNamesByIndexName = map[string]string{
 	"target-group-without-conditions": "group-empty", "type-does-not-fit-folder": "type", "type-unknown": "type",
 	"unknown-key": "key-unknown", "value-empty-list": "value-empty", "value-not-available": "value-unlisted",
 	"version-invalid": "semver-operand", "version-missing": "semver-operand", "wrong-type": "shape", "yaml-duplicate-key": "yaml",
-	"yaml-more-than-one-document": "yaml", "yaml-syntax": "yaml", "yaml-tag-unknown": "yaml", "yaml-too-deep": "yaml", "yaml-too-large": "size",
+	"yaml-more-than-one-document": "yaml", "yaml-syntax": "yaml", "yaml-tag-unknown": "yaml",
+	"yaml-too-deep": "yaml", "yaml-too-large": "size",
 }
 
 func malformedCases(t testing.TB) []malformedCase {
@@ -71,7 +72,8 @@ func TestImport_MalformedFilesYieldExpectedFindings(t *testing.T) {
 		t.Run(c.File+c.Tree, func(t *testing.T) {
 			started := time.Now()
 			got := c.importCase(t)
-			for tries := 1; time.Since(started) >= time.Second; tries++ { // retry: a busy machine is slow only sometimes, but a pathological file always is
+			// retry: a busy machine is slow only sometimes, but a pathological file always is
+			for tries := 1; time.Since(started) >= time.Second; tries++ {
 				require.Less(t, tries, 10, "it takes more than a second")
 				started = time.Now()
 				c.importCase(t)

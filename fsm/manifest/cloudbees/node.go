@@ -144,7 +144,8 @@ func (d *document) parse(data []byte) (node, bool) {
 	var second yaml.Node
 	switch err := loader.Load(&second); {
 	case err == nil:
-		d.reject(position{line: second.Line, column: second.Column}, "yaml", "the file holds a second document (one flag or group per file)")
+		d.reject(position{line: second.Line, column: second.Column},
+			"yaml", "the file holds a second document (one flag or group per file)")
 		return node{}, false
 	case !errors.Is(err, io.EOF):
 		d.reportSyntaxError(data, err)
@@ -192,7 +193,8 @@ func (r *aliasResolver) resolve(y *yaml.Node, at position, depth int) node {
 		return node{}
 	}
 	if r.nodes++; r.nodes > maxNodes {
-		r.reject(position{}, "size", "the file has more than %d values after expanding aliases (split it, or write the values out)", maxNodes)
+		r.reject(position{}, "size", "the file has more than %d values after expanding aliases (split it, or write the values out)",
+			maxNodes)
 		return node{}
 	}
 	if depth > maxDepth {

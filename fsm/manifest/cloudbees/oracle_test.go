@@ -196,7 +196,9 @@ func (row oracleRow) importAndConvertBack(t *testing.T, parsed *experiment) *exp
 			for _, name := range c.group.names {
 				if !seen["group "+name] {
 					seen["group "+name] = true
-					known.Segments = append(known.Segments, &evaluator.Segment{Key: toKey(name), Annotations: map[string]string{annotationName: name}})
+					known.Segments = append(known.Segments, &evaluator.Segment{
+						Key: toKey(name), Annotations: map[string]string{annotationName: name},
+					})
 				}
 			}
 		}
@@ -227,7 +229,9 @@ func (row oracleRow) importAndConvertBack(t *testing.T, parsed *experiment) *exp
 func (c condition) oracleText() []string {
 	var out []string
 	if c.version != nil {
-		sign := map[string]string{"semver-gte": ">=", "semver-gt": ">", "semver-eq": "==", "semver-ne": "!=", "semver-lt": "<", "semver-lte": "<="}
+		sign := map[string]string{
+			"semver-gte": ">=", "semver-gt": ">", "semver-eq": "==", "semver-ne": "!=", "semver-lt": "<", "semver-lte": "<=",
+		}
 		out = append(out, "Version "+sign[c.version.operator]+" "+c.version.operands[0].text)
 	}
 	if c.dependency != nil {

@@ -36,7 +36,8 @@ type reverseConverter struct {
 func newReverseConverter(content fsm.Content, o Options) *reverseConverter {
 	l := &reverseConverter{options: o, attributes: map[string]string{}, flags: map[string]*evaluator.Flag{}, groups: map[string]string{},
 		schedules: map[string]map[string]*model.Schedule{}}
-	for _, from := range slices.Backward(slices.Sorted(maps.Keys(o.Attributes))) { // if two names map to one attribute, the first always wins
+	// if two names map to one attribute, the first always wins
+	for _, from := range slices.Backward(slices.Sorted(maps.Keys(o.Attributes))) {
 		l.attributes[o.Attributes[from]] = from
 	}
 	for _, f := range content.Flags {
@@ -78,8 +79,13 @@ func (c *reverseConverter) convertFlag(f *evaluator.Flag) (*experiment, error) {
 	case f.Default == nil:
 		return nil, newInexpressibleError("/default", "it has no default")
 	}
-	w := &flagReverseConverter{reverseConverter: c, flag: f, experiment: &experiment{flag: flagName(f), name: f.Name, description: f.Description, labels: f.Tags,
-		enabled: f.Enabled, archived: f.Archived, kind: f.Type, stickiness: f.Annotations[annotationSticky], seed: f.Annotations[annotationSeed]}}
+	w := &flagReverseConverter{
+		reverseConverter: c,
+		flag:             f,
+		experiment: &experiment{flag: flagName(f), name: f.Name, description: f.Description, labels: f.Tags,
+			enabled: f.Enabled, archived: f.Archived, kind: f.Type, stickiness: f.Annotations[annotationSticky],
+			seed: f.Annotations[annotationSeed]},
+	}
 	w.availableValues()
 	if err := w.convertRules(); err != nil {
 		return nil, err
@@ -184,7 +190,8 @@ func (f *flagReverseConverter) convertRule(id []string, rules []evaluator.Rule) 
 
 // findOrAddPlatform finds or adds the platform whose rules have the prefix.
 func (f *flagReverseConverter) findOrAddPlatform(prefix string, r evaluator.Rule) (*platform, error) {
-	if len(r.If) == 0 || r.If[0].Operator != evaluator.OpIn || f.propertyName(r.If[0].Attribute) != platformName || len(r.If[0].Values) != 1 {
+	if len(r.If) == 0 || r.If[0].Operator != evaluator.OpIn ||
+		f.propertyName(r.If[0].Attribute) != platformName || len(r.If[0].Values) != 1 {
 		return nil, newInexpressibleError("/rules/"+r.ID+"/if", "a rule whose id has a platform prefix must test the platform first")
 	}
 	name := r.If[0].Values[0].AsString()

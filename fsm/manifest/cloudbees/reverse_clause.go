@@ -45,7 +45,8 @@ func foldProperties(alternatives []condition) (condition, bool) {
 	list := &properties{matchAny: true}
 	for _, alternative := range alternatives {
 		if alternative.property == nil || len(alternative.property.list) != 1 ||
-			(alternative.version == nil) != (c.version == nil) || (alternative.group == nil) != (c.group == nil) || (alternative.dependency == nil) != (c.dependency == nil) {
+			(alternative.version == nil) != (c.version == nil) || (alternative.group == nil) != (c.group == nil) ||
+			(alternative.dependency == nil) != (c.dependency == nil) {
 			return c, false
 		}
 		list.list = append(list.list, alternative.property.list[0])
@@ -60,7 +61,8 @@ func foldTypes(alternatives []condition) (condition, bool) {
 	var list []*properties
 	for _, alternative := range alternatives {
 		switch {
-		case alternative.countTests() != 1, alternative.version != nil && c.version != nil, alternative.dependency != nil && c.dependency != nil, alternative.group != nil && c.group != nil:
+		case alternative.countTests() != 1, alternative.version != nil && c.version != nil,
+			alternative.dependency != nil && c.dependency != nil, alternative.group != nil && c.group != nil:
 			return c, false
 		case alternative.version != nil:
 			c.version = alternative.version

@@ -72,15 +72,19 @@ func TestExport_ThenApplyIsNoOp_Long(t *testing.T) {
 func TestExport_ReportsInexpressibleFields(t *testing.T) {
 	const head = `{"key":"f","type":"boolean","enabled":true,"variants":[{"key":"true","value":true},{"key":"false","value":false}],`
 	for field, definition := range map[string]string{
-		"/kind":                     `{"key":"f","kind":"config","type":"string","value":"x"}`,
-		"/off":                      head + `"off":"false","default":{"variant":"true"}}`,
-		"/owner":                    head + `"owner":"team","default":{"variant":"true"}}`,
-		"/rules/mine":               head + `"rules":[{"id":"mine","then":{"variant":"true"}}],"default":{"variant":"true"}}`,
-		"/rules/c1/if/0/operator":   head + `"rules":[{"id":"c1","if":[{"attribute":"ip","operator":"cidr","values":["10.0.0.0/8"]}],"then":{"variant":"true"}}],"default":{"variant":"true"}}`,
-		"/rules/c1/if/0/ignoreCase": head + `"rules":[{"id":"c1","if":[{"attribute":"a","operator":"in","values":["x"],"ignoreCase":true}],"then":{"variant":"true"}}],"default":{"variant":"true"}}`,
-		"/rules/c1/if/0/attribute":  head + `"rules":[{"id":"c1","if":[{"attribute":"/a/b","operator":"in","values":["x"]}],"then":{"variant":"true"}}],"default":{"variant":"true"}}`,
-		"/default/split":            head + `"rules":[{"id":"c1","then":{"split":{"salt":"a","weights":[{"variant":"true","weight":1000},{"variant":"false","weight":99000}]}}}],"default":{"split":{"salt":"b","weights":[{"variant":"true","weight":1000},{"variant":"false","weight":99000}]}}}`,
-		"/rules/0":                  head + `"rules":[{"id":"c7","then":{"variant":"true"}}],"default":{"variant":"true"}}`,
+		"/kind":       `{"key":"f","kind":"config","type":"string","value":"x"}`,
+		"/off":        head + `"off":"false","default":{"variant":"true"}}`,
+		"/owner":      head + `"owner":"team","default":{"variant":"true"}}`,
+		"/rules/mine": head + `"rules":[{"id":"mine","then":{"variant":"true"}}],"default":{"variant":"true"}}`,
+		"/rules/c1/if/0/operator": head +
+			`"rules":[{"id":"c1","if":[{"attribute":"ip","operator":"cidr","values":["10.0.0.0/8"]}],"then":{"variant":"true"}}],"default":{"variant":"true"}}`,
+		"/rules/c1/if/0/ignoreCase": head +
+			`"rules":[{"id":"c1","if":[{"attribute":"a","operator":"in","values":["x"],"ignoreCase":true}],"then":{"variant":"true"}}],"default":{"variant":"true"}}`,
+		"/rules/c1/if/0/attribute": head +
+			`"rules":[{"id":"c1","if":[{"attribute":"/a/b","operator":"in","values":["x"]}],"then":{"variant":"true"}}],"default":{"variant":"true"}}`,
+		"/default/split": head +
+			`"rules":[{"id":"c1","then":{"split":{"salt":"a","weights":[{"variant":"true","weight":1000},{"variant":"false","weight":99000}]}}}],"default":{"split":{"salt":"b","weights":[{"variant":"true","weight":1000},{"variant":"false","weight":99000}]}}}`,
+		"/rules/0": head + `"rules":[{"id":"c7","then":{"variant":"true"}}],"default":{"variant":"true"}}`,
 	} {
 		f, err := evaluator.DecodeFlag([]byte(definition))
 		require.NoError(t, err)

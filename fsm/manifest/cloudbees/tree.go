@@ -74,7 +74,8 @@ func readTree(tree fs.FS, progress func(done, total int)) (*sourceTree, error) {
 	}
 	if found == 0 && len(s.findings) == 0 {
 		s.report(".", position{}, manifest.SeverityError, "tree",
-			"not a CloudBees tree: there is neither "+experimentsFolder+" nor "+groupsFolder+" nor "+unifyRoot+" (name the folder above them)")
+			"not a CloudBees tree: there is neither "+experimentsFolder+" nor "+groupsFolder+
+				" nor "+unifyRoot+" (name the folder above them)")
 	}
 	return s, s.readFiles(tree)
 }
@@ -124,7 +125,8 @@ func (s *sourceTree) parseDocument(d *document, data []byte) {
 	kind := n.get("type")
 	switch text := kind.scalar.text; {
 	case kind.isMissing() && !n.get("kind").isMissing():
-		d.reject(n.get("kind").at, "type", "a file in the Unify format must be imported with its tree (name the folder above %s)", unifyRoot)
+		d.reject(n.get("kind").at, "type", "a file in the Unify format must be imported with its tree (name the folder above %s)",
+			unifyRoot)
 	case kind.isMissing() || kind.kind != scalarNode:
 		d.reject(kind.at, "type", "type is missing (write experiment or target-group)")
 	case text == "experiment" && !slices.Contains(dirs, groupsFolder):

@@ -64,7 +64,8 @@ func (c typeChecker) typeOf() evaluator.Type {
 		return evaluator.TypeNumber
 	}
 	if len(kinds) > 1 {
-		c.file.report(c.flag.flagAt, manifest.SeverityInfo, "mixed-types", "the available values have several types: all are read as strings")
+		c.file.report(c.flag.flagAt, manifest.SeverityInfo,
+			"mixed-types", "the available values have several types: all are read as strings")
 	}
 	return evaluator.TypeString
 }
@@ -79,7 +80,8 @@ func (c typeChecker) checkValue(s *scalar, at position) {
 		return
 	case c.flag.kind == evaluator.TypeBoolean && s.kind != boolScalar,
 		c.flag.kind == evaluator.TypeNumber && (s.kind != numberScalar || math.IsInf(s.number, 0) || math.IsNaN(s.number)):
-		c.file.reject(at, "value-type", "%q is not a %s, as the other values of the flag are (correct it, or list it in availableValues)", s.text, c.flag.kind)
+		c.file.reject(at, "value-type", "%q is not a %s, as the other values of the flag are (correct it, or list it in availableValues)",
+			s.text, c.flag.kind)
 		return
 	case c.flag.kind == evaluator.TypeString && s.kind != textScalar:
 		s.kind = textScalar
@@ -124,7 +126,8 @@ func (c typeChecker) normalizeSum(v *value) {
 	case last.percentage+hundredPercent-sum < 0:
 		c.file.reject(v.at, "split-sum", "the percentages add up to %s %%, more than 100 %%", formatPercent(sum))
 	default:
-		c.file.report(v.at, manifest.SeverityInfo, "split-rounded", "the percentages add up to %s %%; the last one takes the difference", formatPercent(sum))
+		c.file.report(v.at, manifest.SeverityInfo, "split-rounded", "the percentages add up to %s %%; the last one takes the difference",
+			formatPercent(sum))
 		last.percentage += hundredPercent - sum
 	}
 }

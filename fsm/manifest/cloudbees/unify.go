@@ -68,7 +68,13 @@ func importUnify(tree fs.FS, root string, o Options) (*Imported, error) {
 	var out *Imported
 	var findings manifest.Findings
 	for _, environment := range chosen {
-		u := &unifyReader{sourceTree: &sourceTree{failed: map[string]bool{}}, tree: tree, root: root, declared: map[string]*experiment{}, seen: map[string]string{}}
+		u := &unifyReader{
+			sourceTree: &sourceTree{failed: map[string]bool{}},
+			tree:       tree,
+			root:       root,
+			declared:   map[string]*experiment{},
+			seen:       map[string]string{},
+		}
 		if err := u.read(environment); err != nil {
 			return nil, err
 		}
@@ -120,7 +126,8 @@ func (u *unifyReader) readFolder(folder, kind string, read func(*document, node)
 				if !ok {
 					u.unreadable++
 				} else if declaredKind := d.optionalString(n, "kind"); declaredKind != "" && declaredKind != kind {
-					d.reject(n.get("kind").at, "type", "kind %q does not belong in this folder (write %s, or move the file)", declaredKind, kind)
+					d.reject(n.get("kind").at, "type", "kind %q does not belong in this folder (write %s, or move the file)",
+						declaredKind, kind)
 				} else {
 					read(d, n)
 				}
@@ -144,7 +151,8 @@ const configurationOf = "the configuration of flag"
 // to any of them, and importing that flag would disable it.
 func (u *unifyReader) skipUnconfigured(folder string) {
 	for _, file := range sortedNames(u.failed) {
-		if !u.failed[file] || !strings.HasPrefix(file, folder+"/") || slices.ContainsFunc(u.experiments, func(x *experiment) bool { return x.file == file }) {
+		if !u.failed[file] || !strings.HasPrefix(file, folder+"/") ||
+			slices.ContainsFunc(u.experiments, func(x *experiment) bool { return x.file == file }) {
 			continue
 		}
 		for _, x := range u.experiments {

@@ -41,7 +41,12 @@ func (u *unifyReader) readProperty(d *document, n node) {
 
 func (u *unifyReader) readGroup(d *document, n node) {
 	d.unifyKeys(n, manifest.SeverityWarning, "name", "description", "conditions")
-	g := &targetGroup{file: d.file, nameAt: n.get("name").at, name: d.requiredString(n, "name", "name the target group"), description: d.optionalString(n, "description")}
+	g := &targetGroup{
+		file:        d.file,
+		nameAt:      n.get("name").at,
+		name:        d.requiredString(n, "name", "name the target group"),
+		description: d.optionalString(n, "description"),
+	}
 	if c := n.get("conditions"); c.isMissing() {
 		d.reject(c.at, "group-empty", "the target group has no conditions (add conditions, or delete the file)")
 	} else {
@@ -54,8 +59,14 @@ func (u *unifyReader) readGroup(d *document, n node) {
 // readFlag parses a flag's environment-independent definition. The flag is disabled unless a configuration enables it.
 func (u *unifyReader) readFlag(d *document, n node) {
 	d.unifyKeys(n, manifest.SeverityWarning, "flag", "flagType", "description", "labels", "availableValues", "isPermanent")
-	x := &experiment{file: d.file, flag: d.requiredString(n, "flag", "name the flag"), flagAt: n.get("flag").at, description: d.optionalString(n, "description"),
-		kind: evaluator.Type(d.oneOf(n, "flagType", "boolean", "string", "number")), labels: d.parseLabels(n.get("labels"))}
+	x := &experiment{
+		file:        d.file,
+		flag:        d.requiredString(n, "flag", "name the flag"),
+		flagAt:      n.get("flag").at,
+		description: d.optionalString(n, "description"),
+		kind:        evaluator.Type(d.oneOf(n, "flagType", "boolean", "string", "number")),
+		labels:      d.parseLabels(n.get("labels")),
+	}
 	d.parseBoolean(n, "isPermanent") // only validated: in hoist a flag is permanent unless it has an expiry date
 	if list := n.get("availableValues"); !list.isMissing() && (list.kind != sequenceNode || len(list.items) > 0) {
 		values, _ := d.parseAvailableValues(list)
@@ -93,7 +104,11 @@ func (u *unifyReader) readConfiguration(d *document, n node) {
 		d.reject(list.at, "shape", "conditions is not a list (begin each condition with a dash)")
 	}
 	for _, item := range list.items {
-		x.root.conditions = append(x.root.conditions, condition{at: item.at, formula: d.parseFormula(item, "flagValue"), value: d.requiredValue(item, "flagValue")})
+		x.root.conditions = append(x.root.conditions, condition{
+			at:      item.at,
+			formula: d.parseFormula(item, "flagValue"),
+			value:   d.requiredValue(item, "flagValue"),
+		})
 	}
 	if !x.hasErrors {
 		typeChecker{d, x}.check()

@@ -55,7 +55,8 @@ func TestUnify_SelectsEnvironment(t *testing.T) {
 	got := importUnifyTree(t, "dev", nil)
 	require.Contains(t, got.Findings.String(), `["Production" "QA East"]`)
 	require.Empty(t, got.Content.Flags)
-	require.Equal(t, 2, importUnifyTree(t, "", map[string]string{flagConfigurationPath: "{flag: f}", "properties/p.yaml": "name: p"}).Findings.Errors(), "of all, each once")
+	require.Equal(t, 2, importUnifyTree(t, "", map[string]string{flagConfigurationPath: "{flag: f}", "properties/p.yaml": "name: p"}).
+		Findings.Errors(), "of all, each once")
 }
 
 // randomFormula returns a nested condition and whether it matches a user.
@@ -95,9 +96,13 @@ func TestUnify_RandomFormulasEvaluateCorrectly(t *testing.T) {
 		maps.DeleteFunc(evalContext, func(_ string, v any) bool { return v == nil })
 		text, holds := randomFormula(r, 3, evalContext)
 		for _, condition := range []string{text, "group: {name: g}"} {
-			got := importUnifyTree(t, "production", map[string]string{flagConfigurationPath: configurationWithCondition(condition), "target-groups/g.yaml": "{name: g, conditions: {" + text + "}}"})
+			got := importUnifyTree(t, "production", map[string]string{
+				flagConfigurationPath:  configurationWithCondition(condition),
+				"target-groups/g.yaml": "{name: g, conditions: {" + text + "}}",
+			})
 			require.Zero(t, got.Findings.Errors(), got.Findings.String())
-			require.Equal(t, holds, environmentWith(t, got.Content).Snapshot().Evaluate("f", contextWith(evalContext)).Value.AsBool(), "%s for %v", text, evalContext)
+			require.Equal(t, holds, environmentWith(t, got.Content).Snapshot().Evaluate("f", contextWith(evalContext)).Value.AsBool(),
+				"%s for %v", text, evalContext)
 		}
 	}
 }
@@ -121,8 +126,10 @@ func TestUnify_SkipsInvalidFlags(t *testing.T) {
 		{rule: "dependency-unknown", text: configurationWithCondition("flag: {name: none, value: false}")},
 		{rule: "dependency-cycle", text: configurationWithCondition("not: {flag: {name: f, value: true}}")},
 		{rule: "limit", text: configurationWithCondition(wide)},
-		{"group-cycle", configurationWithCondition("group: {name: g}"), "target-groups/g.yaml", "{name: g, conditions: {not: {group: {name: g}}}}"},
-		{"duplicate", configurationWithCondition("not: " + pro), "flag-configurations/Production/again.yaml", configurationWithCondition("not: " + pro)},
+		{"group-cycle", configurationWithCondition("group: {name: g}"), "target-groups/g.yaml",
+			"{name: g, conditions: {not: {group: {name: g}}}}"},
+		{"duplicate", configurationWithCondition("not: " + pro), "flag-configurations/Production/again.yaml",
+			configurationWithCondition("not: " + pro)},
 		{"type", configurationWithCondition("not: " + pro), "flags/f.yaml", "{flag: f, flagType: json}"},
 	} {
 		files := map[string]string{flagConfigurationPath: c.text}

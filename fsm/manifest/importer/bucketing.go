@@ -50,7 +50,14 @@ func (b Bucketing) Share(from, to uint64) Condition {
 		text = percent(from) + "-" + text
 	}
 	return And(Bool(nearestUnit(from) < nearestUnit(to)),
-		Condition{Attribute: b.By, Operator: evaluator.OpShare, Values: Strings(text), Salt: b.Salt, Hash: b.Hash, Scalar: b.By != TargetingKey})
+		Condition{
+			Attribute: b.By,
+			Operator:  evaluator.OpShare,
+			Values:    Strings(text),
+			Salt:      b.Salt,
+			Hash:      b.Hash,
+			Scalar:    b.By != TargetingKey,
+		})
 }
 
 // Split serves the pieces, and serves missing to contexts without a key. Positions after the last piece fall through to the next rule.

@@ -146,7 +146,8 @@ func In(attribute string, values ...Value) Condition {
 // Is is like In, but does not match lists. A null value matches a missing attribute.
 func Is(attribute string, values ...Value) Condition {
 	others := slices.DeleteFunc(slices.Clone(values), Value{}.Equal)
-	return IfMissing(attribute, AnyOf(Condition{Attribute: attribute, Operator: evaluator.OpIn, Scalar: true}, others...), len(others) < len(values))
+	return IfMissing(attribute, AnyOf(Condition{Attribute: attribute, Operator: evaluator.OpIn, Scalar: true}, others...),
+		len(others) < len(values))
 }
 
 // Readable drops the values that an operator cannot parse, such as an invalid version. Other systems store such values and never match
@@ -232,7 +233,10 @@ func (it *Item) Clock(operator string, moment, now time.Time) Condition {
 func (it *Item) Pattern(text string) bool {
 	_, err := pattern.Parse(text)
 	var syntaxErr *syntax.Error
-	broken := []syntax.ErrorCode{syntax.ErrMissingParen, syntax.ErrUnexpectedParen, syntax.ErrMissingRepeatArgument, syntax.ErrInvalidRepeatOp, syntax.ErrMissingBracket}
+	broken := []syntax.ErrorCode{
+		syntax.ErrMissingParen, syntax.ErrUnexpectedParen, syntax.ErrMissingRepeatArgument,
+		syntax.ErrInvalidRepeatOp, syntax.ErrMissingBracket,
+	}
 	if errors.As(err, &syntaxErr) && slices.Contains(broken, syntaxErr.Code) {
 		it.Differs("%q is not a valid regular expression and never matches", text)
 	} else if err != nil {

@@ -88,10 +88,20 @@ func Decode(data []byte, into any) error {
 	case jsonErr.Err != nil:
 		return &StructureError{fmt.Sprintf("%s: %v", cmp.Or(jsonErr.JSONPointer, "a value"), jsonErr.Err)}
 	}
-	return &StructureError{fmt.Sprintf("%s is %s, where %s is expected", cmp.Or(jsonErr.JSONPointer, "it"), jsonKindNames[jsonErr.JSONKind], expectedTypeName(jsonErr.GoType))}
+	return &StructureError{
+		fmt.Sprintf("%s is %s, where %s is expected", cmp.Or(jsonErr.JSONPointer, "it"),
+			jsonKindNames[jsonErr.JSONKind], expectedTypeName(jsonErr.GoType)),
+	}
 }
 
-var jsonKindNames = map[jsontext.Kind]string{'"': "a string", '0': "a number", 't': "a boolean", 'f': "a boolean", '[': "a list", '{': "an object"}
+var jsonKindNames = map[jsontext.Kind]string{
+	'"': "a string",
+	'0': "a number",
+	't': "a boolean",
+	'f': "a boolean",
+	'[': "a list",
+	'{': "an object",
+}
 
 func expectedTypeName(t reflect.Type) string {
 	switch t.Kind() {

@@ -23,7 +23,8 @@ func joinNumbered(n int, format string) string {
 }
 
 func launchDarklyDocument(rules, segments string) string {
-	return `{flags: {f: {on: true, variations: [1, 2, 3], fallthrough: {variation: 0}, rules: [` + rules + `]}}, segments: {` + segments + `}}`
+	return `{flags: {f: {on: true, variations: [1, 2, 3], fallthrough: {variation: 0}, rules: [` +
+		rules + `]}}, segments: {` + segments + `}}`
 }
 
 func flagsmithDocument(condition string) string {
@@ -34,15 +35,25 @@ func flagsmithDocument(condition string) string {
 func TestImport_ReadsEveryFileFormat(t *testing.T) {
 	const definitions = `{flags: {f: {state: ENABLED, variants: {a: 2}, defaultVariant: a}}}`
 	for name, c := range map[string]struct{ system, document string }{
-		"resource of flagd's operator": {"flagd", `{apiVersion: core.openfeature.dev/v1beta1, kind: FeatureFlag, spec: {flagSpec: ` + definitions + `}}`},
-		"list of one resource":         {"flagd", `{apiVersion: v1, kind: List, items: [{apiVersion: v1, kind: FeatureFlag, spec: {flagSpec: ` + definitions + `}}]}`},
+		"resource of flagd's operator": {
+			"flagd", `{apiVersion: core.openfeature.dev/v1beta1, kind: FeatureFlag, spec: {flagSpec: ` + definitions + `}}`,
+		},
+		"list of one resource": {
+			"flagd", `{apiVersion: v1, kind: List, items: [{apiVersion: v1, kind: FeatureFlag, spec: {flagSpec: ` + definitions + `}}]}`,
+		},
 		"among other resources": {"flagd", "# shop\r\n---\r\n{apiVersion: v1, kind: ConfigMap, data: {a: b}}\r\n--- # flags\r\n" +
-			"{apiVersion: v1, kind: FeatureFlag, spec: {flagSpec: " + definitions + "}}\r\n---\r\n{apiVersion: v1, kind: Secret, data: {a: b}}\r\n---\r\n"},
-		"ConfigMap":                    {"goff", `{apiVersion: v1, kind: ConfigMap, data: {flags.yaml: "f: {variations: {a: 2}, defaultRule: {variation: a}}"}}`},
+			"{apiVersion: v1, kind: FeatureFlag, spec: {flagSpec: " + definitions +
+			"}}\r\n---\r\n{apiVersion: v1, kind: Secret, data: {a: b}}\r\n---\r\n"},
+		"ConfigMap": {
+			"goff", `{apiVersion: v1, kind: ConfigMap, data: {flags.yaml: "f: {variations: {a: 2}, defaultRule: {variation: a}}"}}`,
+		},
 		"flags called like a resource": {"goff", `{kind: &f {variations: {a: 2}, defaultRule: {variation: a}}, apiVersion: *f, f: *f}`},
 		"values of a file data source": {"launchdarkly", `flagValues: {f: 2}`},
-		"one flag of the flag API":     {"launchdarkly", `{key: f, kind: multivariate, variations: [{value: 2}], environments: {live: {on: true, rules: [], fallthrough: {variation: 0}}}}`},
-		"features without a wrapper":   {"growthbook", `{f: {defaultValue: 1, rules: [{force: 2}]}}`},
+		"one flag of the flag API": {
+			"launchdarkly",
+			`{key: f, kind: multivariate, variations: [{value: 2}], environments: {live: {on: true, rules: [], fallthrough: {variation: 0}}}}`,
+		},
+		"features without a wrapper": {"growthbook", `{f: {defaultValue: 1, rules: [{force: 2}]}}`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			result, snapshot := mustImport(t, systems[c.system], []byte(c.document), importer.Options{})
@@ -61,13 +72,24 @@ func TestImport_CompactsLargeFlags(t *testing.T) {
 		want     map[string]float64 // by user key
 	}{
 		"rules": {launchDarklyDocument(joinNumbered(50, `{variation: 1, clauses: [{attribute: key, op: in, values: [a%d]}]}`)+", "+
-			joinNumbered(50, `{variation: 2, clauses: [{attribute: key, op: startsWith, values: [a%d]}]}`), ""), map[string]float64{"a49": 2, "a490": 3, "b": 1}},
-		"clauses": {launchDarklyDocument(`{variation: 1, clauses: [`+joinNumbered(40, `{attribute: key, op: in, values: [k, a%d]}`)+`]}`, ""), map[string]float64{"k": 2, "a0": 1}},
-		"patterns": {launchDarklyDocument(`{variation: 1, clauses: [{attribute: key, op: matches, values: ["(?i)^x", `+joinNumbered(8, `"^a%d$"`)+`]}]}`, ""),
-			map[string]float64{"a7": 2, "X": 2, "A7": 1, "a77": 1}},
-		"rules of a segment": {launchDarklyDocument(inSegment, `s: {rules: [`+joinNumbered(70, `{clauses: [{attribute: key, op: endsWith, values: [a%d]}]}`)+`]}`),
-			map[string]float64{"xa69": 2, "a70": 1}},
-		"members that no key can match": {launchDarklyDocument(inSegment, `s: {included: [k, "", `+strings.Repeat("x", 600)+`]}`), map[string]float64{"k": 2, "b": 1}},
+			joinNumbered(50, `{variation: 2, clauses: [{attribute: key, op: startsWith, values: [a%d]}]}`), ""),
+			map[string]float64{"a49": 2, "a490": 3, "b": 1}},
+		"clauses": {
+			launchDarklyDocument(`{variation: 1, clauses: [`+joinNumbered(40, `{attribute: key, op: in, values: [k, a%d]}`)+`]}`, ""),
+			map[string]float64{"k": 2, "a0": 1},
+		},
+		"patterns": {
+			launchDarklyDocument(`{variation: 1, clauses: [{attribute: key, op: matches, values: ["(?i)^x", `+
+				joinNumbered(8, `"^a%d$"`)+`]}]}`, ""),
+			map[string]float64{"a7": 2, "X": 2, "A7": 1, "a77": 1},
+		},
+		"rules of a segment": {
+			launchDarklyDocument(inSegment,
+				`s: {rules: [`+joinNumbered(70, `{clauses: [{attribute: key, op: endsWith, values: [a%d]}]}`)+`]}`),
+			map[string]float64{"xa69": 2, "a70": 1},
+		},
+		"members that no key can match": {launchDarklyDocument(inSegment, `s: {included: [k, "", `+strings.Repeat("x", 600)+`]}`),
+			map[string]float64{"k": 2, "b": 1}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			result, snapshot := mustImport(t, systems["launchdarkly"], []byte(c.document), importer.Options{})
@@ -80,18 +102,21 @@ func TestImport_CompactsLargeFlags(t *testing.T) {
 }
 
 func TestImport_InvalidMetadataDoesNotExcludeFlag(t *testing.T) {
-	result, _ := mustImport(t, systems["unleash"], []byte(`{features: [{name: f, description: "a\u202ab\nc\vd"}], segments: [{id: 1, name: "a\tb"}]}`), importer.Options{})
+	result, _ := mustImport(t, systems["unleash"],
+		[]byte(`{features: [{name: f, description: "a\u202ab\nc\vd"}], segments: [{id: 1, name: "a\tb"}]}`), importer.Options{})
 	require.Len(t, result.Content.Flags, 1)
 	require.Equal(t, "ab\nc d", result.Content.Flags[0].Description)
 	require.Equal(t, "a b", result.Content.Segments[0].Name)
 
-	result, _ = mustImport(t, systems["goff"], []byte(goffDocument(`metadata: {hoist.x: 1, ticket: 12345678901234567890, team: web}`)), importer.Options{})
+	result, _ = mustImport(t, systems["goff"], []byte(goffDocument(`metadata: {hoist.x: 1, ticket: 12345678901234567890, team: web}`)),
+		importer.Options{})
 	require.Len(t, importedItem(t, result, "f").Notes, 2)
 	require.Equal(t, []string{"team"}, importer.Sorted(result.Content.Flags[0].Metadata))
 }
 
 func TestImport_ReportsWhatServerWouldReject(t *testing.T) {
-	result, _ := mustImport(t, systems["unleash"], []byte(`features: [{name: newCart}, {name: NewCart}, {name: other}, {id: nameless}]`), importer.Options{})
+	result, _ := mustImport(t, systems["unleash"], []byte(`features: [{name: newCart}, {name: NewCart}, {name: other}, {id: nameless}]`),
+		importer.Options{})
 	require.Len(t, result.Content.Flags, 1)
 	require.Contains(t, importedItem(t, result, "newCart").Notes[0], "only in case")
 	require.Contains(t, importedItem(t, result, "NewCart").Notes[0], "only in case")
@@ -103,10 +128,12 @@ func TestImport_BooleanVariantKeepsServedName(t *testing.T) {
 	require.Equal(t, importer.Exact, importedItem(t, result, "f").Status)
 	require.Equal(t, "False", snapshot.Evaluate("f", evaluator.NewContext("k")).Variant)
 
-	result, _ = mustImport(t, systems["goff"], []byte(variations+`defaultRule: {variation: Default}, targeting: [{percentage: {"False": 0, "True": 100}}]}`), importer.Options{})
+	result, _ = mustImport(t, systems["goff"],
+		[]byte(variations+`defaultRule: {variation: Default}, targeting: [{percentage: {"False": 0, "True": 100}}]}`), importer.Options{})
 	require.Equal(t, importer.Exact, importedItem(t, result, "f").Status)
 
-	result, _ = mustImport(t, systems["goff"], []byte(variations+`defaultRule: {variation: Default}, targeting: [{query: x pr, variation: "False"}]}`), importer.Options{})
+	result, _ = mustImport(t, systems["goff"],
+		[]byte(variations+`defaultRule: {variation: Default}, targeting: [{query: x pr, variation: "False"}]}`), importer.Options{})
 	require.Contains(t, importedItem(t, result, "f").Notes[0], "same value")
 }
 
@@ -135,7 +162,8 @@ func TestImport_UncommonConditions(t *testing.T) {
 	}{
 		{"growthbook", notMobile, "f", context{"agent": "a Mobile"}, context{"agent": "a desktop"}},
 		{"growthbook", notMobile, "f", context{}, context{"agent": ""}},
-		{"flagsmith", flagsmithDocument(`{property: "$.identity.traits['a.b']", operator: EQUAL, value: x}`), "f.value", context{}, context{"a.b": "x"}},
+		{"flagsmith", flagsmithDocument(`{property: "$.identity.traits['a.b']", operator: EQUAL, value: x}`),
+			"f.value", context{}, context{"a.b": "x"}},
 		{"flagsmith", flagsmithDocument(`{property_: plan, operator: EQUAL, value: x}`), "f.value",
 			context{}, context{"traits": context{"plan": context{"value": "x", "transient": true}}}},
 	} {
@@ -148,7 +176,8 @@ func TestImport_UncommonConditions(t *testing.T) {
 func TestImport_FreezesFlagdTimeBasedRollout(t *testing.T) {
 	const now = 1_767_225_600 // the time that imported uses
 	_, byClock := mustImport(t, systems["flagd"], []byte(flagdDocument(fmt.Sprintf(
-		`{fractional: [[b, {"-": [{var: $flagd.timestamp}, %d]}], [a, {"-": [%d, {var: $flagd.timestamp}]}]]}`, now-300, now+700))), importer.Options{})
+		`{fractional: [[b, {"-": [{var: $flagd.timestamp}, %d]}], [a, {"-": [%d, {var: $flagd.timestamp}]}]]}`, now-300, now+700))),
+		importer.Options{})
 	_, fixed := mustImport(t, systems["flagd"], []byte(flagdDocument(`{fractional: [[b, 30], [a, 70]]}`)), importer.Options{})
 	for i := range 200 {
 		evalContext := evaluator.NewContext(fmt.Sprint(i))

@@ -39,11 +39,12 @@ type System struct {
 
 // Options selects what to import from a document, and how.
 type Options struct {
-	Dialect     string    // one of System.Dialects; empty selects the first
-	Environment string    // for a document with several environments
-	Project     string    // only flags of this project; empty: all
-	Resource    string    // of a Kubernetes manifest: [NAMESPACE/]NAME[/FILE], or FILE; empty: all FeatureFlag resources, or the only ConfigMap file
-	Now         time.Time // time at which the source system's clock-based rules are evaluated
+	Dialect     string // one of System.Dialects; empty selects the first
+	Environment string // for a document with several environments
+	Project     string // only flags of this project; empty: all
+	// of a Kubernetes manifest: [NAMESPACE/]NAME[/FILE], or FILE; empty: all FeatureFlag resources, or the only ConfigMap file
+	Resource string
+	Now      time.Time // time at which the source system's clock-based rules are evaluated
 }
 
 // Status is the outcome of importing an item.
@@ -108,7 +109,15 @@ func (s *System) Import(file []byte, o Options) (*Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	b := &Builder{Now: o.Now, Dialect: o.Dialect, system: s, options: o, sources: sources, projects: map[string]bool{}, limits: slices.Clone(s.Limits)}
+	b := &Builder{
+		Now:      o.Now,
+		Dialect:  o.Dialect,
+		system:   s,
+		options:  o,
+		sources:  sources,
+		projects: map[string]bool{},
+		limits:   slices.Clone(s.Limits),
+	}
 	for _, source := range sources {
 		if err := source.translate(b); err != nil {
 			return nil, err

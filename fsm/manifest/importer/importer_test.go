@@ -14,11 +14,13 @@ import (
 )
 
 func flagdDocument(targeting string) string {
-	return `{flags: {f: {state: ENABLED, variants: {a: 1, b: 2}, defaultVariant: a, targeting: ` + targeting + `}}, $evaluators: {loop: {and: [{$ref: loop}, {$ref: loop}]}}}`
+	return `{flags: {f: {state: ENABLED, variants: {a: 1, b: 2}, defaultVariant: a, targeting: ` +
+		targeting + `}}, $evaluators: {loop: {and: [{$ref: loop}, {$ref: loop}]}}}`
 }
 
 func launchDarklyListDocument(rules string) string {
-	return `items: [{key: f, variations: [{value: 1}, {value: 2}], environments: {live: {on: true, fallthrough: {variation: 0}, rules: [` + rules + `]}}}]`
+	return `items: [{key: f, variations: [{value: 1}, {value: 2}], environments: {live: {on: true, fallthrough: {variation: 0}, rules: [` +
+		rules + `]}}}]`
 }
 
 func goffDocument(more string) string {
@@ -46,27 +48,36 @@ func TestImport_ReportsInexactTranslations(t *testing.T) {
 		{"flagd", flagdDocument(`{if: [{">": [{var: $flagd.timestamp}, 1893456000]}, b]}`), importer.Different, "2030-01-01T00:00:01Z"},
 		{"flagd", flagdDocument(`{fractional: [[{if: [{var: x}, a, b]}, 1], [b, 2]]}`), importer.Different, "rounded"},
 		{"flagd", `flags: {f: {state: 5}}`, importer.LeftOut, "/state is a number, where a string is expected"},
-		{"goff", goffDocument(`targeting: [{percentage: {a: "50"}}]`), importer.LeftOut, "/percentage/a is a string, where a number is expected"},
+		{"goff", goffDocument(`targeting: [{percentage: {a: "50"}}]`), importer.LeftOut,
+			"/percentage/a is a string, where a number is expected"},
 		{"goff", goffDocument(`experimentation: {end: tomorrow}`), importer.LeftOut, `/experimentation/end: invalid time "tomorrow"`},
 		{"goff", goffDocument(`experimentation: {end: 2030-01-02}`), importer.Different, "2030-01-02T00:00:00Z"},
 		{"goff", goffDocument(`experimentation: {end: 2030-01-02 3:04:05}`), importer.Different, "2030-01-02T03:04:05Z"},
 		{"goff", goffDocument(`scheduledRollout: [{date: 2030-01-02 03:04:05+02:00}]`), importer.Different, "2030-01-02T03:04:05+02:00"},
 		{"flagd", `flags: [{key: f, state: ENABLED}, {key: f, state: ENABLED}]`, importer.LeftOut, "two items have this key"},
-		{"flagd", `flags: [{key: f, state: ENABLED, metadata: {flagSetId: a}}, {key: f, state: ENABLED, metadata: {flagSetId: b}}]`, importer.LeftOut, "--project"},
+		{
+			"flagd", `flags: [{key: f, state: ENABLED, metadata: {flagSetId: a}}, {key: f, state: ENABLED, metadata: {flagSetId: b}}]`,
+			importer.LeftOut, "--project",
+		},
 		{"flagd", flagdDocument(`{fractional: [[a, {"-": [{var: $flagd.timestamp}, 5]}], [b, 1]]}`), importer.Different, "frozen"},
 		{"flagd", flagdDocument(`{if: [{"<": [{"%": [{var: $flagd.timestamp}, 86400]}, 3600]}, b]}`), importer.LeftOut, "operator %"},
 		{"growthbook", `features: {f: {defaultValue: [1]}}`, importer.Different, `{"value": …}`},
 		{"growthbook", `features: {f: {rules: [{force: 1, condition: {x: {$regex: "a(?=b)"}}}]}}`, importer.LeftOut, "look-around"},
 		{"growthbook", `features: {f: {rules: [{force: 1, parentConditions: [{id: f}]}]}}`, importer.LeftOut, "cycle"},
 		{"unleash", `features: [{name: f, strategies: [{name: byTenant}]}]`, importer.Different, `"byTenant"`},
-		{"unleash", `features: [{name: f, strategies: [{name: gradualRolloutRandom, parameters: {percentage: 5}}]}]`, importer.Different, "at random on each call"},
+		{"unleash", `features: [{name: f, strategies: [{name: gradualRolloutRandom, parameters: {percentage: 5}}]}]`,
+			importer.Different, "at random on each call"},
 		{"launchdarkly", `{segments: {s: {unbounded: true}}, flags: {f: {variations: [1], fallthrough: {variation: 0},
 		  rules: [{variation: 0, clauses: [{op: segmentMatch, values: [s]}]}]}}}`, importer.LeftOut, "segment s, which is left out"},
 		{"launchdarkly", flagdDocument(`{}`), importer.LeftOut, "no variations"},
 		{"unleash", `features: [{name: f, environments: [{name: live, enabled: true}]}]`, importer.LeftOut, "admin API"},
 		{"growthbook", `features: {f: {rules: [{force: 1, condition: '{"x": 1}'}]}}`, importer.LeftOut, "is a string"},
-		{"launchdarkly", launchDarklyListDocument(`{rollout: {seed: 1, experimentAllocation: {defaultVariation: 0}, variations: [{variation: 1, weight: 5}]}}`),
-			importer.LeftOut, "experiment"},
+		{
+			"launchdarkly",
+			launchDarklyListDocument(
+				`{rollout: {seed: 1, experimentAllocation: {defaultVariation: 0}, variations: [{variation: 1, weight: 5}]}}`),
+			importer.LeftOut, "experiment",
+		},
 		{"goff", goffDocumentWithQuery(`a eq 1 AND b eq 1`), importer.Different, "may skip"},
 		{"goff", goffDocumentWithQuery(`a==1`), importer.Different, "may skip"},
 		{"goff", goffDocumentWithQuery(`a in [1, 2.5]`), importer.Different, "may skip"},
@@ -92,28 +103,38 @@ func TestImport_ReportsInexactTranslations(t *testing.T) {
 func TestImport_FlagsEvaluateAsWritten(t *testing.T) {
 	for _, c := range []struct{ system, document, first, second string }{
 		{"goff", goffDocumentWithQuery(`key EW "@SHOP.example"`), `[{"key":"x"}]`, `[{"key":"ann@shop.example"}]`},
-		{"goff", goffDocumentWithQuery(`a eq 1 or b eq 1 and c.d >= 1.5`), `[{"a":1},{"a":"1","c":{"d":2}}]`, `[{"custom":{"b":1,"c":{"d":2}}}]`},
+		{"goff", goffDocumentWithQuery(`a eq 1 or b eq 1 and c.d >= 1.5`),
+			`[{"a":1},{"a":"1","c":{"d":2}}]`, `[{"custom":{"b":1,"c":{"d":2}}}]`},
 		{"goff", goffDocumentWithQuery(`plan ne "free"`), `[{},{"plan":"FREE"},{"plan":1}]`, `[{"plan":"pro"}]`},
 		{"goff", goffDocumentWithQuery(`not (plan in ["a", "b \"c"]) and x pr`), `[{},{"x":0,"plan":"b \\\"c"}]`, `[{"x":0}]`},
-		{"goff", goffDocumentWithQuery(`v gt 1.9.0 and anonymous ne true`), `[{"v":"1.10"},{"v":"2.0.0","anonymous":true}]`, `[{"v":"1.10.0"}]`},
+		{"goff", goffDocumentWithQuery(`v gt 1.9.0 and anonymous ne true`),
+			`[{"v":"1.10"},{"v":"2.0.0","anonymous":true}]`, `[{"v":"1.10.0"}]`},
 		{"goff", goffDocumentWithQuery(`{"==": [{"var": "key"}, "k"]}`), `[{}]`, `[{"key":"k"}]`},
-		{"goff", goffDocument(`scheduledRollout: [{date: "2020-01-01T00:00:00Z", targeting: [{query: x pr, variation: b}]}]`), `[{}]`, `[{"x":1}]`},
+		{
+			"goff", goffDocument(`scheduledRollout: [{date: "2020-01-01T00:00:00Z", targeting: [{query: x pr, variation: b}]}]`),
+			`[{}]`, `[{"x":1}]`,
+		},
 		{"goff", goffDocumentWithQuery(`v ge 3.0.0-12`), `[{"v":"3.0.0-9"}]`, `[{"v":"3.0.0-rc"}]`},
 		{"goff", goffDocumentWithQuery(`n gt 5 or n eq 0`), `[{"n":5.5},{"n":-1}]`, `[{"n":6},{"n":-0.5}]`},
-		{"launchdarkly", launchDarklyListDocument(`{disabled: true, variation: 1}, {variation: 1, clauses: [{attribute: key, op: in, values: [k]}]}`),
-			`[{"key":"x"}]`, `[{"key":"k"}]`},
+		{
+			"launchdarkly",
+			launchDarklyListDocument(`{disabled: true, variation: 1}, {variation: 1, clauses: [{attribute: key, op: in, values: [k]}]}`),
+			`[{"key":"x"}]`, `[{"key":"k"}]`,
+		},
 		{"flagd", flagdDocument(`{var: x}`), `[{},{"x":"a"}]`, `[{"x":"b"}]`},
 		{"flagd", flagdDocument(`{if: [{missing: [x, y]}, b]}`), `[{"x":1,"y":1}]`, `[{"x":1}]`},
 		{"flagd", flagdDocument(`{if: [{in: [{var: x}, "de at"]}, b]}`), `[{"x":"fr"},{}]`, `[{"x":"at"}]`},
 		{"flagd", flagdDocument(`{if: [{"==": [{var: x}, 5]}, b]}`), `[{"x":"5a"}]`, `[{"x":"5.0"}]`},
-		{"growthbook", `features: {f: {defaultValue: 1, rules: [{force: 2, condition: {x: {y: {z: [1]}}}}]}}`, `[{"x":{"y":{"z":[1,1]}}}]`, `[{"x":{"y":{"z":[1]}}}]`},
+		{"growthbook", `features: {f: {defaultValue: 1, rules: [{force: 2, condition: {x: {y: {z: [1]}}}}]}}`,
+			`[{"x":{"y":{"z":[1,1]}}}]`, `[{"x":{"y":{"z":[1]}}}]`},
 	} {
 		_, snapshot := mustImport(t, systems[c.system], []byte(c.document), importer.Options{})
 		for i, text := range []string{c.first, c.second} {
 			var contexts []map[string]any
 			require.NoError(t, json.Unmarshal([]byte(text), &contexts))
 			for _, context := range contexts {
-				require.EqualValues(t, i+1, evaluateFlag(t, systems[c.system], snapshot, "f", context).Value.AsNumber(), "%s for %v", c.document, context)
+				require.EqualValues(t, i+1, evaluateFlag(t, systems[c.system], snapshot, "f", context).Value.AsNumber(),
+					"%s for %v", c.document, context)
 			}
 		}
 	}
@@ -123,13 +144,16 @@ func TestImport_GOFeatureFlagPercentages(t *testing.T) {
 	for rule, b := range map[string]struct{ below, of uint32 }{
 		`percentage: {a: 89.5, b: 10.5}`: {10_500, 100_000},
 		`percentage: {a: 2, b: 1}`:       {1000, 3000},
-		`progressiveRollout: {initial: {variation: a, date: "2025-12-31T00:00:00Z"}, end: {variation: b, date: "2026-01-04T00:00:00Z"}}`: {25_000, 100_000},
+		`progressiveRollout: {initial: {variation: a, date: "2025-12-31T00:00:00Z"}, end: {variation: b, date: "2026-01-04T00:00:00Z"}}`: {
+			25_000, 100_000,
+		},
 	} {
 		_, snapshot := mustImport(t, systems["goff"], []byte(goffDocument(`targeting: [{`+rule+`}]`)), importer.Options{})
 		for i := range 20_000 {
 			h := fnv.New32a()
 			fmt.Fprint(h, "f", i)
-			require.Equal(t, h.Sum32()%b.of < b.below, snapshot.Evaluate("f", evaluator.NewContext(fmt.Sprint(i))).Variant == "b", "%s: %d", rule, i)
+			require.Equal(t, h.Sum32()%b.of < b.below, snapshot.Evaluate("f", evaluator.NewContext(fmt.Sprint(i))).Variant == "b",
+				"%s: %d", rule, i)
 		}
 	}
 }
@@ -177,7 +201,8 @@ featureStrategies: [{featureName: f, name: default, disabled: true}]`), importer
 }
 
 func TestRehash_PredictsFractionOfReassignedUsers(t *testing.T) {
-	result, before := mustImport(t, systems["unleash"], []byte(`features: [{name: f, enabled: true, strategies: [{name: gradualRolloutUserId,
+	result, before := mustImport(t, systems["unleash"],
+		[]byte(`features: [{name: f, enabled: true, strategies: [{name: gradualRolloutUserId,
   parameters: {percentage: 25, groupId: f}, variants: [{name: a, weight: 1}, {name: b, weight: 1}]}]}]`), importer.Options{})
 	changed, rehashed := importer.Rehash(result.Content, map[string]bool{"unleash/f": true})
 	after, err := importer.Snapshot(changed)

@@ -34,8 +34,8 @@ func (s flagSource) matches(selector string) bool {
 	return slices.Contains([]string{s.path(), path.Join(s.name, s.file), path.Join(s.namespace, s.name), s.name, s.file}, selector)
 }
 
-// sourcesIn returns the documents to import from a file. Without a selector, all FeatureFlag resources of a Kubernetes manifest are imported
-// together. ConfigMaps can contain anything, so their files are never combined.
+// sourcesIn returns the documents to import from a file. Without a selector, all FeatureFlag resources of a Kubernetes manifest are
+// imported together. ConfigMaps can contain anything, so their files are never combined.
 func sourcesIn(file []byte, selector string) ([]flagSource, error) {
 	resources := resourcesIn(file)
 	switch {

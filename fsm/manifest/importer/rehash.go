@@ -84,6 +84,11 @@ func (r *rehasher) rehash(location string, hash, salt *string, sides []evaluator
 	for _, side := range sides {
 		unchanged += float64(side.Weight) * float64(side.Weight)
 	}
-	r.rehashed = append(r.rehashed, RehashedSplit{Object: r.object, Place: location, Hash: *hash, Share: (weightUnits*weightUnits - unchanged) / (weightUnits * weightUnits)})
+	r.rehashed = append(r.rehashed, RehashedSplit{
+		Object: r.object,
+		Place:  location,
+		Hash:   *hash,
+		Share:  (weightUnits*weightUnits - unchanged) / (weightUnits * weightUnits),
+	})
 	*hash, *salt = "", *hash+":"+strings.ReplaceAll(*salt, evaluator.KeyPlaceholder, "")
 }

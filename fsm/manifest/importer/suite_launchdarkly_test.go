@@ -59,12 +59,15 @@ func (c ldCase) requireExpectedResult(t *testing.T, result *importer.Result, sna
 		c.Context = c.User
 	}
 	got, want := evaluateFlag(t, launchdarkly.System, snapshot, importer.Key(c.FlagKey), c.Context), c.Expect.Reason
-	kinds := map[string]evaluator.ValueKind{"bool": evaluator.KindBool, "int": evaluator.KindNumber, "double": evaluator.KindNumber, "string": evaluator.KindString}
+	kinds := map[string]evaluator.ValueKind{
+		"bool": evaluator.KindBool, "int": evaluator.KindNumber, "double": evaluator.KindNumber, "string": evaluator.KindString,
+	}
 	value := got.Value
 	if c.Default.Kind() == evaluator.KindNull && c.Expect.Value.Kind() == evaluator.KindBool {
 		c.Default = evaluator.Bool(false) // some cases give none
 	}
-	if want.ErrorKind == "WRONG_TYPE" && value.Kind() != kinds[c.ValueType] || !got.HasValue && c.Expect.Value.Kind() != evaluator.KindNull {
+	if want.ErrorKind == "WRONG_TYPE" && value.Kind() != kinds[c.ValueType] ||
+		!got.HasValue && c.Expect.Value.Kind() != evaluator.KindNull {
 		value = c.Default // as a typed getter does
 	}
 	require.True(t, importer.Same(c.Expect.Value, value), "want %s, got %s", toJSON(t, c.Expect), toJSON(t, got))
@@ -84,8 +87,8 @@ func (c ldCase) requireExpectedResult(t *testing.T, result *importer.Result, sna
 	}
 }
 
-// expandSuiteFile reads a suite file once per combination of its parameters. It substitutes in the JSON text: a whole "<X>" becomes the value, and
-// <X> inside a string becomes the value's string form.
+// expandSuiteFile reads a suite file once per combination of its parameters. It substitutes in the JSON text: a whole "<X>" becomes the
+// value, and <X> inside a string becomes the value's string form.
 func expandSuiteFile(t *testing.T, path string) []ldFile {
 	data, err := os.ReadFile(path)
 	require.NoError(t, err)

@@ -146,7 +146,8 @@ func TestImport_MatchesRecordedEngineResults(t *testing.T) {
 				}
 				require.NoError(t, lines.Decode(&line))
 				for i, key := range head.Keys {
-					require.True(t, line.Values[i].Equal(evaluateFlag(t, systems[name], snapshot, key, line.Context).Value), "%s for %v", key, line.Context)
+					require.True(t, line.Values[i].Equal(evaluateFlag(t, systems[name], snapshot, key, line.Context).Value),
+						"%s for %v", key, line.Context)
 				}
 			}
 		})

@@ -15,7 +15,9 @@ import (
 func RepairUTF8(text string) string { return strings.ToValidUTF8(text, "\uFFFD") }
 
 // jsonFields are the free-text fields of Connect and REST requests.
-var jsonFields = []jsontext.Pointer{"/reason", "/comment", "/notes", "/justification", "/payload", "/write/comment", "/write/changeTitle", "/write/change_title"}
+var jsonFields = []jsontext.Pointer{
+	"/reason", "/comment", "/notes", "/justification", "/payload", "/write/comment", "/write/changeTitle", "/write/change_title",
+}
 
 // RepairJSON returns a request body in which the free-text fields have no invalid UTF-8 and no unpaired surrogates, and whether it had to
 // change any. All other bytes are kept, so that a damaged key or value is still rejected.

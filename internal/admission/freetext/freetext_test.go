@@ -47,7 +47,8 @@ func TestNormalize_IsValidAndIdempotent(t *testing.T) {
 }
 
 func TestRepairJSON_ChangesOnlyFreeText(t *testing.T) {
-	got, changed := RepairJSON([]byte(`{"key": "\ud83d", "reason": "a\ud83d", "write": {"comment": "b` + "\xff" + `"}, "value": {"reason": "\ud83d"}}`))
+	got, changed := RepairJSON(
+		[]byte(`{"key": "\ud83d", "reason": "a\ud83d", "write": {"comment": "b` + "\xff" + `"}, "value": {"reason": "\ud83d"}}`))
 	require.True(t, changed)
 	require.Equal(t, `{"key": "\ud83d", "reason": "a�", "write": {"comment": "b�"}, "value": {"reason": "\ud83d"}}`, string(got))
 	for _, body := range []string{``, `{"reason": "\ud83d\ude00"}`, `{"reason": "a`, `{"key": "\ud83d"}`} {

@@ -49,7 +49,12 @@ func Amend(backup, current *fsm.State, o Options, now int64) (*fsm.State, error)
 			return nil, err
 		}
 		index := max(backup.Index(), current.Index()) + uint64(i) + 1 // revisions of the replaced history are not reused
-		p := fsm.Proposal{RequestID: fmt.Sprintf("restore/%d/%d", now, index), Actor: model.Actor{Kind: model.ActorSystem, ID: "restore"}, At: now, Command: encoded}
+		p := fsm.Proposal{
+			RequestID: fmt.Sprintf("restore/%d/%d", now, index),
+			Actor:     model.Actor{Kind: model.ActorSystem, ID: "restore"},
+			At:        now,
+			Command:   encoded,
+		}
 		entries[i] = fsm.Entry{Index: index, Data: p.Encode()}
 	}
 	for _, outcome := range store.Apply(entries) {
@@ -77,12 +82,19 @@ func amendments(backup, current *fsm.State, o Options) (commands []fsm.Command) 
 		}
 		for _, change := range restored.ScheduledChanges() {
 			is, ok := env.Change(change.ID)
-			if unchanged := ok && is.Status == change.Status && is.NotBefore == change.NotBefore; !unchanged && len(killsEndedBy(change, env)) > 0 {
-				commands = append(commands, fsm.TransitionChange{Scope: scope, ID: change.ID, Move: fsm.ChangeActionCancel, Comment: "it would end a kill that a restore has kept"})
+			if unchanged := ok && is.Status == change.Status && is.NotBefore == change.NotBefore; !unchanged &&
+				len(killsEndedBy(change, env)) > 0 {
+				commands = append(commands, fsm.TransitionChange{
+					Scope:   scope,
+					ID:      change.ID,
+					Move:    fsm.ChangeActionCancel,
+					Comment: "it would end a kill that a restore has kept",
+				})
 			}
 		}
 		for kill := range kills(env) {
-			if flag, ok := restored.Flag(kill.Flag); ok && flag.Flag().Kind != evaluator.KindConfig && !model.Killed(restored.Overrides(kill.Flag)) {
+			if flag, ok := restored.Flag(kill.Flag); ok && flag.Flag().Kind != evaluator.KindConfig &&
+				!model.Killed(restored.Overrides(kill.Flag)) {
 				commands = append(commands, fsm.Kill{Scope: scope, Key: kill.Flag, Reason: keptReason(killText(kill), kill.Reason)})
 			}
 		}

@@ -96,7 +96,8 @@ func (c comparison) compareFlags() {
 	}
 	for _, flag := range c.current.Flags() {
 		old, ok := c.restored.Flag(flag.Key)
-		if ok && !bytes.Equal(old.Record, flag.Record) && !model.Killed(c.restored.Overrides(flag.Key)) && old.Flag().Enabled && !flag.Flag().Enabled {
+		if ok && !bytes.Equal(old.Record, flag.Record) && !model.Killed(c.restored.Overrides(flag.Key)) &&
+			old.Flag().Enabled && !flag.Flag().Enabled {
 			c.add(&c.FlagsEnabled, "flag "+flag.Key, "last changed at %s", timeText(flag.UpdatedAt))
 		}
 	}
@@ -119,7 +120,8 @@ func (c comparison) compareFreezes() {
 		case model.OfCluster:
 			object = "the cluster"
 		}
-		c.FreezesEnding = append(c.FreezesEnding, withReason(fmt.Sprintf("%s, frozen by %s at %s", object, actorText(f.By), timeText(f.Since)), f.Reason))
+		c.FreezesEnding = append(c.FreezesEnding,
+			withReason(fmt.Sprintf("%s, frozen by %s at %s", object, actorText(f.By), timeText(f.Since)), f.Reason))
 	}
 }
 

@@ -25,7 +25,11 @@ func Of(flags []*evaluator.Flag) Manifest {
 	m := Manifest{Flags: map[string]ManifestFlag{}}
 	for _, f := range flags {
 		if !f.Archived {
-			m.Flags[f.Key] = ManifestFlag{FlagType: flagType(f), DefaultValue: defaultValue(f), Description: commentText(cmp.Or(f.Description, f.Name))}
+			m.Flags[f.Key] = ManifestFlag{
+				FlagType:     flagType(f),
+				DefaultValue: defaultValue(f),
+				Description:  commentText(cmp.Or(f.Description, f.Name)),
+			}
 		}
 	}
 	return m

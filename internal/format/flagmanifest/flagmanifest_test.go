@@ -94,5 +94,7 @@ func TestWarnings_NameTheFlagsThatBreakAGenerator(t *testing.T) {
 		keys, _, _ := strings.Cut(warning, ": ")
 		named = append(named, keys)
 	}
-	require.Equal(t, []string{"3ds-challenge", "order and order-details, search-v2 and search.v2", "import", "banner", "bytes", "factor"}, named)
+	require.Equal(t, []string{
+		"3ds-challenge", "order and order-details, search-v2 and search.v2", "import", "banner", "bytes", "factor",
+	}, named)
 }

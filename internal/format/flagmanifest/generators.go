@@ -23,12 +23,15 @@ var (
 
 // commentText returns a description as one line that is valid inside a comment of every generated language.
 func commentText(description string) string {
-	line := strings.Join(strings.FieldsFunc(description, func(r rune) bool { return unicode.IsSpace(r) || unicode.IsControl(r) || r == '\ufeff' }), " ")
+	line := strings.Join(strings.FieldsFunc(description, func(r rune) bool {
+		return unicode.IsSpace(r) || unicode.IsControl(r) || r == '\ufeff'
+	}), " ")
 	return codeEscape.ReplaceAllStringFunc(commentEnds.Replace(line), func(escape string) string { return escape[:len(escape)-1] + escape })
 }
 
 // reservedNames holds the keywords of Python and Java, and the names that generated code uses itself, as returned by identifier.
-var reservedNames = strings.Fields(`and as assert async await break class continue def del elif else except finally for from global if import
+var reservedNames = strings.Fields(
+	`and as assert async await break class continue def del elif else except finally for from global if import
 	in is lambda nonlocal not or pass raise return try while with yield abstract boolean byte case catch char const default do double enum
 	extends false final float goto implements instanceof int interface long native new null package private protected public short static
 	strictfp super switch synchronized this throw throws transient true void volatile client`)
@@ -48,7 +51,8 @@ func (m Manifest) Warnings() (warnings []string) {
 	var clashes []string
 	for _, key := range keys {
 		name := identifier(key)
-		group := slices.Concat(byName[name], byName[name+"details"], byName[name+"async"], byName[name+"detailsasync"], byName["suspense"+name])
+		group := slices.Concat(byName[name], byName[name+"details"], byName[name+"async"],
+			byName[name+"detailsasync"], byName["suspense"+name])
 		if len(group) > 1 && group[0] == key {
 			clashes = append(clashes, strings.Join(group, " and "))
 		}
@@ -61,9 +65,11 @@ func (m Manifest) Warnings() (warnings []string) {
 	where := func(affected func(key string, f ManifestFlag) bool) []string {
 		return slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return !affected(key, m.Flags[key]) })
 	}
-	add(where(func(key string, _ ManifestFlag) bool { return unicode.IsDigit(rune(key[0])) }), "an identifier cannot start with a digit, so no generator can use the key")
+	add(where(func(key string, _ ManifestFlag) bool { return unicode.IsDigit(rune(key[0])) }),
+		"an identifier cannot start with a digit, so no generator can use the key")
 	add(clashes, "generated accessors of these keys can have the same name")
-	add(where(func(key string, _ ManifestFlag) bool { return slices.Contains(reservedNames, identifier(key)) }), "the key is a reserved name in generated Python or Java")
+	add(where(func(key string, _ ManifestFlag) bool { return slices.Contains(reservedNames, identifier(key)) }),
+		"the key is a reserved name in generated Python or Java")
 	add(where(func(_ string, f ManifestFlag) bool { return needsEscaping(f.DefaultValue) }),
 		"the default value has a line break, quote, backslash or */, which some generators do not escape")
 	add(where(func(_ string, f ManifestFlag) bool {

@@ -28,7 +28,13 @@ func renameField(fields map[string]any, at, written, stored string) evaluator.Pr
 		return nil
 	}
 	if _, both := fields[stored]; both {
-		return evaluator.Problems{{Field: at + "/" + written, Code: "plan.twice", Message: fmt.Sprintf("this field is an alias of %s; specify only one of them", stored)}}
+		return evaluator.Problems{
+			{
+				Field:   at + "/" + written,
+				Code:    "plan.twice",
+				Message: fmt.Sprintf("this field is an alias of %s; specify only one of them", stored),
+			},
+		}
 	}
 	delete(fields, written)
 	fields[stored] = value

@@ -29,7 +29,13 @@ func DecodePlan(document any) (*model.Plan, evaluator.Problems) {
 		args, _ := analysis["args"].(map[string]any)
 		for _, name := range slices.Sorted(maps.Keys(args)) {
 			if args[name] == nil { // the decoder would read an empty string
-				return nil, evaluator.Problems{{Field: "/analysis/args/" + name, Code: "decode.null", Message: `the argument has no value: add one, or write "" for an empty string`}}
+				return nil, evaluator.Problems{
+					{
+						Field:   "/analysis/args/" + name,
+						Code:    "decode.null",
+						Message: `the argument has no value: add one, or write "" for an empty string`,
+					},
+				}
 			}
 		}
 	}
@@ -57,7 +63,9 @@ func DecodeTemplate(record []byte) (*model.PlanTemplate, error) {
 	}
 	var fields map[string]any
 	if err := json.Unmarshal(record, &fields); err != nil || fields == nil {
-		return nil, evaluator.Problems{{Field: "/", Code: "decode.json", Message: "expected an object with unique fields, such as key and plan"}}
+		return nil, evaluator.Problems{
+			{Field: "/", Code: "decode.json", Message: "expected an object with unique fields, such as key and plan"},
+		}
 	}
 	document, t := fields["plan"], &model.PlanTemplate{}
 	delete(fields, "plan")
@@ -77,7 +85,9 @@ func DecodeTemplate(record []byte) (*model.PlanTemplate, error) {
 // Decode decodes a parsed YAML or JSON mapping into a struct, and rejects unknown fields. Fields that the document omits keep their value.
 func Decode(document, into any) evaluator.Problems {
 	if _, ok := document.(map[string]any); !ok {
-		return evaluator.Problems{{Field: "/", Code: "decode.yaml", Message: "expected a mapping of fields; a plan begins with kind: " + model.PlanKind}}
+		return evaluator.Problems{
+			{Field: "/", Code: "decode.yaml", Message: "expected a mapping of fields; a plan begins with kind: " + model.PlanKind},
+		}
 	}
 	if problems := checkExpandedSize(document); len(problems) > 0 {
 		return problems
@@ -130,7 +140,8 @@ func decodeProblem(err error) evaluator.Problems {
 	if errors.As(err, &semantic) {
 		p.Field = string(semantic.JSONPointer)
 		p.Message = fmt.Sprintf("must be %s", expectedTypeText(semantic))
-		if semantic.Err != nil && !errors.Is(semantic.Err, strconv.ErrSyntax) && !errors.Is(semantic.Err, strconv.ErrRange) && !isNonStringDuration(semantic) {
+		if semantic.Err != nil && !errors.Is(semantic.Err, strconv.ErrSyntax) &&
+			!errors.Is(semantic.Err, strconv.ErrRange) && !isNonStringDuration(semantic) {
 			p.Message = semantic.Err.Error()
 		}
 		if errors.Is(err, json.ErrUnknownName) {

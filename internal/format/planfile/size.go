@@ -29,7 +29,13 @@ func CheckSize(document []byte) evaluator.Problems {
 }
 
 func tooManyValues() evaluator.Problems {
-	return evaluator.Problems{{Field: "/", Code: "plan.size", Message: fmt.Sprintf("the document has more than %d values; use fewer steps or metrics", maxValues)}}
+	return evaluator.Problems{
+		{
+			Field:   "/",
+			Code:    "plan.size",
+			Message: fmt.Sprintf("the document has more than %d values; use fewer steps or metrics", maxValues),
+		},
+	}
 }
 
 // expandedSize counts a parsed document with its YAML aliases expanded. A few kilobytes of aliases can expand to terabytes.
@@ -40,7 +46,9 @@ func checkExpandedSize(document any) evaluator.Problems {
 	var size expandedSize
 	switch size.add(document); {
 	case size.bytes > maxDocument:
-		return evaluator.Problems{{Field: "/", Code: "decode.yaml", Message: "the document exceeds 1 MiB with its aliases expanded; use fewer aliases"}}
+		return evaluator.Problems{
+			{Field: "/", Code: "decode.yaml", Message: "the document exceeds 1 MiB with its aliases expanded; use fewer aliases"},
+		}
 	case size.values > maxValues:
 		return tooManyValues()
 	}

@@ -23,8 +23,9 @@ var enumerations = map[string][]any{
 	"model.Plan.OnDeadline":          Enum(model.OnNone, model.OnPause, model.OnRollback),
 	"model.BlueGreen.PreviewOnAbort": Enum(model.PreviewRemove, model.PreviewKeep),
 	"model.Background.Repeat":        Enum(model.RepeatPerWeight, model.RepeatOnce),
-	"model.Metric.NoData":            Enum(model.NoDataWait, model.NoDataInconclusive, model.NoDataFail, model.NoDataPass, model.NoDataEvaluate),
-	"model.Metric.Scope":             Enum(model.ScopeGlobal),
+	"model.Metric.NoData": Enum(model.NoDataWait, model.NoDataInconclusive,
+		model.NoDataFail, model.NoDataPass, model.NoDataEvaluate),
+	"model.Metric.Scope": Enum(model.ScopeGlobal),
 
 	"model.OutcomeMetric.Kind": Enum(model.OutcomeRate, model.OutcomeMean, model.OutcomeTally, model.OutcomeQuantile),
 	"model.OutcomeMetric.Good": Enum(model.GoodUp, model.GoodDown),

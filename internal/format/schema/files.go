@@ -23,7 +23,8 @@ func Document(title string, files ...File) ([]byte, error) {
 	var roots []map[string]string
 	for _, file := range files {
 		for name, definition := range file.Definitions.schemas {
-			if other := all.schemas[name]; other != nil && !reflect.DeepEqual(other, definition) { // flag files and plans share the parts of a plan
+			// flag files and plans share the parts of a plan
+			if other := all.schemas[name]; other != nil && !reflect.DeepEqual(other, definition) {
 				return nil, fmt.Errorf("schema: two file formats define %s differently", name)
 			}
 			all.Set(name, definition)
@@ -62,8 +63,12 @@ func Flags() File {
 	AddTemplateForms(d)
 	delete(d.schemas, "Plan")
 	delete(d.schemas, "PlanTarget")
-	d.Set("Percentages", &Schema{Type: "object", MinProperties: new(uint64(1)), Description: "Percentage by variant key. They add up to 100%.",
-		AdditionalProperties: &Schema{Type: "string", Pattern: shortform.PercentPattern}})
+	d.Set("Percentages", &Schema{
+		Type:                 "object",
+		MinProperties:        new(uint64(1)),
+		Description:          "Percentage by variant key. They add up to 100%.",
+		AdditionalProperties: &Schema{Type: "string", Pattern: shortform.PercentPattern},
+	})
 	allowAlso(Property(d.Get("Split"), "weights"), Ref("Percentages"))
 	allowAlso(d.Get("Split"), Ref("Percentages"))
 	allowAlso(d.Get("Serve"), &Schema{Type: "string"})
@@ -71,7 +76,11 @@ func Flags() File {
 	flag := d.Get("Flag")
 	allowAlso(Property(flag, "variants"), &Schema{Type: "object", AdditionalProperties: &Schema{Not: &Schema{Type: "null"}}})
 	flag.If, flag.Then = hasValue("kind", string(evaluator.KindConfig)), &Schema{Required: []string{"value"}}
-	flag.Else = &Schema{Required: []string{"default"}, If: hasValue("type", string(evaluator.TypeBoolean)), Else: &Schema{Required: []string{"variants"}}}
+	flag.Else = &Schema{
+		Required: []string{"default"},
+		If:       hasValue("type", string(evaluator.TypeBoolean)),
+		Else:     &Schema{Required: []string{"variants"}},
+	}
 	return File{"FlagFile", d}
 }
 

@@ -15,8 +15,16 @@ import (
 const maxSafeInteger = 1<<53 - 1
 
 // directions is 1 for the keywords of upper bounds, and -1 for those of lower bounds.
-var directions = map[string]float64{"maximum": 1, "exclusiveMaximum": 1, "maxLength": 1, "maxItems": 1, "maxProperties": 1, "maxContains": 1,
-	"minimum": -1, "exclusiveMinimum": -1}
+var directions = map[string]float64{
+	"maximum":          1,
+	"exclusiveMaximum": 1,
+	"maxLength":        1,
+	"maxItems":         1,
+	"maxProperties":    1,
+	"maxContains":      1,
+	"minimum":          -1,
+	"exclusiveMinimum": -1,
+}
 
 // Clamp replaces the bounds in a flag's schema that lie beyond every value with ±(2^53-1).
 func Clamp(f *evaluator.Flag) {
@@ -48,7 +56,9 @@ func clamp(v evaluator.Value, named bool) evaluator.Value {
 				fields[i].Value = evaluator.Number(math.Copysign(maxSafeInteger, direction))
 			}
 		case !slices.Contains([]string{"const", "enum", "default", "examples", "example"}, field.Name): // these hold values
-			fields[i].Value = clamp(field.Value, slices.Contains([]string{"properties", "patternProperties", "$defs", "definitions", "dependentSchemas", "dependencies"}, field.Name))
+			fields[i].Value = clamp(field.Value, slices.Contains([]string{
+				"properties", "patternProperties", "$defs", "definitions", "dependentSchemas", "dependencies",
+			}, field.Name))
 		}
 	}
 	return evaluator.Object(fields)

@@ -123,7 +123,8 @@ func (e *expander) expandVariants(flag object) {
 	for i, key := range slices.Sorted(maps.Keys(values)) {
 		source := appendToken("/variants", key)
 		if values[key].Kind() == 'n' { // an unquoted comma in {a: Hello, world} gives this too
-			e.fail(source, "decode.null", "variant %.140q has no value: add one, or write variants as a list to serve the default in your code", key)
+			e.fail(source, "decode.null",
+				"variant %.140q has no value: add one, or write variants as a list to serve the default in your code", key)
 		}
 		// The long form nests the value in three levels, one more than the short form, which can exceed the limit of the JSON library.
 		if !jsontext.Value("[[[" + string(values[key]) + "]]]").IsValid() {
@@ -142,7 +143,8 @@ func (e *expander) expandServe(pointer string, value jsontext.Value) jsontext.Va
 		e.sources[pointer+"/variant"] = pointer
 		return encode(object{"variant": value})
 	case 't', 'f', '0':
-		e.fail(pointer, "decode.type", `invalid variant %s: expected the variant's key in quotes, such as "on" or "off", not its value`, value)
+		e.fail(pointer, "decode.type",
+			`invalid variant %s: expected the variant's key in quotes, such as "on" or "off", not its value`, value)
 	}
 	serve, ok := decodeAs[object](value)
 	if !ok {
@@ -174,16 +176,20 @@ func (e *expander) expandWeights(source, target string, percentages object) json
 		case variant == "":
 			e.fail(pointer, "flag.weights.variant", "the variant key is empty: to continue with the next rule, write weights as a list")
 		case !ok && source != target && slices.Contains([]string{"by", "salt", "hash", "missing", "ranges"}, variant):
-			e.fail(pointer, "decode.type", "a split with %s needs its percentages under weights, such as weights: {a: 10%%, b: 90%%}", variant)
+			e.fail(pointer, "decode.type",
+				"a split with %s needs its percentages under weights, such as weights: {a: 10%%, b: 90%%}", variant)
 		case !ok:
-			e.fail(pointer, "decode.type", "invalid percentage %.40s: expected 0%% to 100%% with a percent sign and at most three decimal places, such as 12.5%%", value)
+			e.fail(pointer, "decode.type",
+				"invalid percentage %.40s: expected 0%% to 100%% with a percent sign and at most three decimal places, such as 12.5%%",
+				value)
 		}
 		e.sources[target+"/"+strconv.Itoa(i)] = pointer
 		weights = append(weights, evaluator.Weight{Variant: variant, Weight: weight})
 		sum, valid = sum+weight, valid && ok
 	}
 	if valid && sum != totalWeight {
-		e.fail(source, "flag.weights.sum", "the percentages add up to %s%%: expected 100%%", strconv.FormatFloat(float64(sum)/1000, 'f', -1, 64))
+		e.fail(source, "flag.weights.sum", "the percentages add up to %s%%: expected 100%%",
+			strconv.FormatFloat(float64(sum)/1000, 'f', -1, 64))
 	}
 	return encode(weights)
 }

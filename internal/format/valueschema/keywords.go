@@ -24,8 +24,10 @@ var keywords = strings.Fields(`type enum const format properties patternProperti
 
 // synonyms maps the names that other validators use, in lower case and without separators, to keywords.
 var synonyms = map[string]string{
-	"min": "minimum", "minvalue": "minimum", "gte": "minimum", "ge": "minimum", "gt": "exclusiveMinimum", "exclusivemin": "exclusiveMinimum",
-	"max": "maximum", "maxvalue": "maximum", "lte": "maximum", "le": "maximum", "lt": "exclusiveMaximum", "exclusivemax": "exclusiveMaximum",
+	"min": "minimum", "minvalue": "minimum", "gte": "minimum", "ge": "minimum",
+	"gt": "exclusiveMinimum", "exclusivemin": "exclusiveMinimum",
+	"max": "maximum", "maxvalue": "maximum", "lte": "maximum", "le": "maximum",
+	"lt": "exclusiveMaximum", "exclusivemax": "exclusiveMaximum",
 	"minlen": "minLength", "minsize": "minLength", "mincount": "minItems", "minprops": "minProperties", "minkeys": "minProperties",
 	"maxlen": "maxLength", "maxsize": "maxLength", "maxcount": "maxItems", "maxprops": "maxProperties", "maxkeys": "maxProperties",
 	"regex": "pattern", "regexp": "pattern", "match": "pattern", "matches": "pattern", "unique": "uniqueItems", "divisibleby": "multipleOf",
@@ -45,7 +47,13 @@ func intendedKeyword(name string, schema evaluator.Value) string {
 	}
 	if bound := keyword[:3]; bound == "min" || bound == "max" { // a bound has no effect on other types, so name the one for this type
 		typ, _ := schema.Field("type")
-		suffixes := map[string]string{`"number"`: "imum", `"integer"`: "imum", `"string"`: "Length", `"array"`: "Items", `"object"`: "Properties"}
+		suffixes := map[string]string{
+			`"number"`:  "imum",
+			`"integer"`: "imum",
+			`"string"`:  "Length",
+			`"array"`:   "Items",
+			`"object"`:  "Properties",
+		}
 		if suffix, ok := suffixes[string(typ.AppendJSON(nil))]; ok {
 			return bound + suffix
 		}

@@ -11,7 +11,8 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 )
 
-// describe returns the message of a violation. It replaces the library's messages for bounds, which read as if one exact value were required.
+// describe returns the message of a violation. It replaces the library's messages for bounds, which read as if one exact value were
+// required.
 func describe(violation jsonschema.ErrorKind, printer *message.Printer) string {
 	switch k := violation.(type) {
 	case *kind.Minimum:

@@ -58,7 +58,8 @@ func (e *patternEngine) compile(text string) (jsonschema.Regexp, error) {
 	case err != nil:
 		return nil, fmt.Errorf("%w; patterns use RE2, which has no look-around or back-references", err)
 	case size.Instructions > maxPatternInstructions:
-		return nil, fmt.Errorf("the pattern has more than %d instructions; use maxLength instead of long repetitions", maxPatternInstructions)
+		return nil, fmt.Errorf("the pattern has more than %d instructions; use maxLength instead of long repetitions",
+			maxPatternInstructions)
 	case e.sealed: // the library uses only the error
 		return compiledPattern{text: text}, nil
 	}

@@ -31,7 +31,9 @@ const (
 // Compiler returns an fsm.SchemaCompiler for one write. It is not safe for concurrent use. After ctx is done, it reports every schema and
 // value as a problem.
 func Compiler(ctx context.Context) func(evaluator.Value) (func(evaluator.Value) evaluator.Problems, evaluator.Problems) {
-	timedOut := evaluator.Problems{{Code: "schema.timeout", Message: "the request ended before all values were validated; write fewer flags at once"}}
+	timedOut := evaluator.Problems{
+		{Code: "schema.timeout", Message: "the request ended before all values were validated; write fewer flags at once"},
+	}
 	var lastSource evaluator.Value // neighbouring flags often have the same schema
 	var last *jsonschema.Schema
 	return func(source evaluator.Value) (func(evaluator.Value) evaluator.Problems, evaluator.Problems) {
@@ -105,13 +107,15 @@ func compile(ctx context.Context, source evaluator.Value) (*jsonschema.Schema, e
 }
 
 func externalReference(field, url string) evaluator.Problems {
-	return problem(field, "schema.reference", "%.120q is outside the schema, and hoist loads no files or URLs; copy the definition into $defs, "+
-		"and name draft 4, 6, 7, 2019-09 or 2020-12 in $schema", strings.TrimPrefix(url, "hoist:///"))
+	return problem(field, "schema.reference",
+		"%.120q is outside the schema, and hoist loads no files or URLs; copy the definition into $defs, "+
+			"and name draft 4, 6, 7, 2019-09 or 2020-12 in $schema", strings.TrimPrefix(url, "hoist:///"))
 }
 
 func validate(schema *jsonschema.Schema, value evaluator.Value) evaluator.Problems {
 	if !affordable(schema, value) {
-		return problem("", "schema.cost", "validating this value takes too many steps; simplify the schema's nested alternatives, patterns or enumerations")
+		return problem("", "schema.cost",
+			"validating this value takes too many steps; simplify the schema's nested alternatives, patterns or enumerations")
 	}
 	instance, err := decode(value)
 	if err == nil {

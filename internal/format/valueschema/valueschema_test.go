@@ -57,34 +57,43 @@ func TestCompiler_Results(t *testing.T) {
 	const tree = `{"type":"object","properties":{"name":{"type":"string"},"children":{"items":{"$ref":"#"}}},"additionalProperties":false}`
 	deep := strings.Repeat(`{"a":`, 30) + "1" + strings.Repeat("}", 30)
 	for name, c := range map[string][3]string{
-		"recursive":           {tree, `{"children":[{"children":[{"name":"x"}]}]}`, ""},
-		"path in a tree":      {tree, `{"children":[{},{"children":[{"name":1}]}]}`, "schema.violation /children/1/children/0/name: got number, want string"},
+		"recursive": {tree, `{"children":[{"children":[{"name":"x"}]}]}`, ""},
+		"path in a tree": {tree, `{"children":[{},{"children":[{"name":1}]}]}`,
+			"schema.violation /children/1/children/0/name: got number, want string"},
 		"misspelled property": {tree, `{"nmae":"x"}`, "schema.violation : additional properties 'nmae' not allowed"},
 		"decimal multiple":    {`{"multipleOf":0.1}`, "0.3", ""},
 		"integer":             {`{"type":"integer"}`, "1.5", "schema.violation : got number, want integer"},
 		"format":              {`{"format":"email"}`, `"ann"`, "schema.violation : 'ann' is not valid email"},
 		"alternatives":        {`{"anyOf":[{"type":"string"},{"minimum":2}]}`, "1", "schema.violation : no alternative matches: "},
-		"draft 7":             {`{"$schema":"http://json-schema.org/draft-07/schema#","items":[{"type":"string"}]}`, "[1]", "schema.violation /0"},
-		"own id":              {`{"$id":"https://example.com/s","$ref":"https://example.com/s#/$defs/a b","$defs":{"a b":{"maximum":1}}}`, "2", "schema.violation : must be at most 1"},
-		"annotations":         {`{"x-unit":"s","discriminator":{},"properties":{"requird":{"default":{"typ":1}}}}`, "{}", ""},
-		"large honest value":  {`{"items":{"properties":{"id":{"type":"integer"},"tier":{"enum":["a","b"]},"host":{"pattern":"^[a-z0-9]{1,63}$"}}}}`, jsonList(1500, `{"id":%d,"tier":"a","host":"host%d"}`), ""},
-		"many errors":         {`{"items":{"type":"string"}}`, jsonList(5000, "%d"), "schema.violation /0"},
+		"draft 7": {`{"$schema":"http://json-schema.org/draft-07/schema#","items":[{"type":"string"}]}`,
+			"[1]", "schema.violation /0"},
+		"own id": {`{"$id":"https://example.com/s","$ref":"https://example.com/s#/$defs/a b","$defs":{"a b":{"maximum":1}}}`,
+			"2", "schema.violation : must be at most 1"},
+		"annotations": {`{"x-unit":"s","discriminator":{},"properties":{"requird":{"default":{"typ":1}}}}`, "{}", ""},
+		"large honest value": {
+			`{"items":{"properties":{"id":{"type":"integer"},"tier":{"enum":["a","b"]},"host":{"pattern":"^[a-z0-9]{1,63}$"}}}}`,
+			jsonList(1500, `{"id":%d,"tier":"a","host":"host%d"}`), "",
+		},
+		"many errors": {`{"items":{"type":"string"}}`, jsonList(5000, "%d"), "schema.violation /0"},
 
 		"invalid keyword value": {`{"properties":{"a":{"minimum":"1"}}}`, "1", "schema.invalid /properties/a/minimum"},
-		"misspelled keyword":    {`{"allOf":[{"properties":{"a/b c":{"maximun":1}}}]}`, "1", `schema.keyword /allOf/0/properties/a~1b c/maximun: unknown keyword "maximun"; did you mean "maximum"`},
-		"dangling reference":    {`{"$ref":"#/$defs/a"}`, "1", "schema.invalid"},
-		"metaschema reference":  {`{"$ref":"https://json-schema.org/draft/2020-12/schema"}`, "1", "schema.reference"},
-		"dynamic reference":     {`{"$dynamicAnchor":"a","items":{"$dynamicRef":"#a"}}`, "1", "schema.reference /items"},
-		"cycle":                 {`{"properties":{"a":{"anyOf":[{"$ref":"#/properties/a"}]}}}`, "1", "schema.reference /properties/a"},
-		"look-ahead":            {`{"pattern":"(?=a)"}`, `"a"`, "schema.invalid /pattern"},
-		"huge pattern":          {`{"pattern":"a{1000}b{1000}c{1000}"}`, `"a"`, "schema.invalid /pattern"},
-		"too many subschemas":   {`{"allOf":` + jsonList(2000, "{}") + `}`, "1", "schema.size"},
-		"patterns in sum":       {`{"allOf":` + jsonList(100, `{"pattern":"^\\pL{990}%d$"}`) + `}`, "1", "schema.size"},
-		"unused patterns":       {`{"$defs":{"a":{"allOf":` + jsonList(100, `{"patternProperties":{"^a{990}%d$":{}}}`) + `}}}`, "1", "schema.size"},
-		"repeated pattern":      {`{"allOf":` + jsonList(500, `{"pattern":"^\\pL{990}$"}`) + `}`, "1", ""},
-		"pattern in a message":  {`{"pattern":"^\\pL{9}$"}`, `"a"`, `schema.violation : 'a' does not match pattern '^`},
-		"patterns as values":    {`{"items":{"format":"regex"}}`, jsonList(100, `"^\\pL{990}%d$"`), ""},
-		"invalid regex value":   {`{"format":"regex"}`, `"("`, "schema.violation"},
+		"misspelled keyword": {`{"allOf":[{"properties":{"a/b c":{"maximun":1}}}]}`, "1",
+			`schema.keyword /allOf/0/properties/a~1b c/maximun: unknown keyword "maximun"; did you mean "maximum"`},
+		"dangling reference":   {`{"$ref":"#/$defs/a"}`, "1", "schema.invalid"},
+		"metaschema reference": {`{"$ref":"https://json-schema.org/draft/2020-12/schema"}`, "1", "schema.reference"},
+		"dynamic reference":    {`{"$dynamicAnchor":"a","items":{"$dynamicRef":"#a"}}`, "1", "schema.reference /items"},
+		"cycle":                {`{"properties":{"a":{"anyOf":[{"$ref":"#/properties/a"}]}}}`, "1", "schema.reference /properties/a"},
+		"look-ahead":           {`{"pattern":"(?=a)"}`, `"a"`, "schema.invalid /pattern"},
+		"huge pattern":         {`{"pattern":"a{1000}b{1000}c{1000}"}`, `"a"`, "schema.invalid /pattern"},
+		"too many subschemas":  {`{"allOf":` + jsonList(2000, "{}") + `}`, "1", "schema.size"},
+		"patterns in sum":      {`{"allOf":` + jsonList(100, `{"pattern":"^\\pL{990}%d$"}`) + `}`, "1", "schema.size"},
+		"unused patterns": {
+			`{"$defs":{"a":{"allOf":` + jsonList(100, `{"patternProperties":{"^a{990}%d$":{}}}`) + `}}}`, "1", "schema.size",
+		},
+		"repeated pattern":     {`{"allOf":` + jsonList(500, `{"pattern":"^\\pL{990}$"}`) + `}`, "1", ""},
+		"pattern in a message": {`{"pattern":"^\\pL{9}$"}`, `"a"`, `schema.violation : 'a' does not match pattern '^`},
+		"patterns as values":   {`{"items":{"format":"regex"}}`, jsonList(100, `"^\\pL{990}%d$"`), ""},
+		"invalid regex value":  {`{"format":"regex"}`, `"("`, "schema.violation"},
 
 		"backtracking pattern":  {`{"pattern":"^(a+)+$"}`, `"` + strings.Repeat("a", 60_000) + `b"`, "schema.violation"},
 		"exponential allOf":     {exponentialSchema("allOf"), "1", "schema.cost"},
@@ -103,7 +112,8 @@ func TestCompiler_Results(t *testing.T) {
 
 func TestCompiler_NamesIntendedKeyword(t *testing.T) {
 	for schema, want := range map[string]string{
-		`{"max":5}`: "maximum", `{"min":5}`: "minimum", `{"minLen":5}`: "minLength", `{"max_len":5}`: "maxLength", `{"regex":"a"}`: "pattern",
+		`{"max":5}`: "maximum", `{"min":5}`: "minimum", `{"minLen":5}`: "minLength",
+		`{"max_len":5}`: "maxLength", `{"regex":"a"}`: "pattern",
 		`{"MAX_ITEMS":5}`: "maxItems", `{"type":"string","max":5}`: "maxLength", `{"type":"array","minLen":5}`: "minItems",
 	} {
 		assert.Contains(t, firstProblem(t, `{"properties":{"r":`+schema+`}}`, "{}"), fmt.Sprintf("did you mean %q?", want), schema)
@@ -167,7 +177,8 @@ func (c *expiringContext) Err() error {
 }
 
 func TestCompiler_StopsBetweenPatterns(t *testing.T) {
-	_, problems := valueschema.Compiler(&expiringContext{t.Context(), 2})(parseValue(t, `{"allOf":[{"pattern":"a"},{"pattern":"b"},{"pattern":"c"}]}`))
+	_, problems := valueschema.Compiler(&expiringContext{t.Context(), 2})(
+		parseValue(t, `{"allOf":[{"pattern":"a"},{"pattern":"b"},{"pattern":"c"}]}`))
 	require.Equal(t, "schema.timeout", problems[0].Code)
 
 	ctx := &expiringContext{t.Context(), 100}
@@ -179,9 +190,13 @@ func TestCompiler_StopsBetweenPatterns(t *testing.T) {
 
 func TestCompiler_EnforcesAddressFormats(t *testing.T) {
 	for format, values := range map[string]map[string]bool{
-		"email":        {`"ann@example.com"`: true, `"@example.com"`: false, `"zoë@example.com"`: false, `1`: true},
-		"idn-email":    {`"zoë@bücher.example"`: true, `"ann@[127.0.0.1]"`: true, `"@bücher.example"`: false, `"zoë"`: false, `"a b@example.com"`: false},
-		"idn-hostname": {`"bücher.example"`: true, `"Example.com"`: true, `"-bücher.example"`: false, `"a b"`: false, `""`: false, `"a..b"`: false},
+		"email": {`"ann@example.com"`: true, `"@example.com"`: false, `"zoë@example.com"`: false, `1`: true},
+		"idn-email": {
+			`"zoë@bücher.example"`: true, `"ann@[127.0.0.1]"`: true, `"@bücher.example"`: false, `"zoë"`: false, `"a b@example.com"`: false,
+		},
+		"idn-hostname": {
+			`"bücher.example"`: true, `"Example.com"`: true, `"-bücher.example"`: false, `"a b"`: false, `""`: false, `"a..b"`: false,
+		},
 	} {
 		for value, valid := range values {
 			assert.Equal(t, valid, firstProblem(t, `{"format":"`+format+`"}`, value) == "", "%s %s", format, value)

@@ -60,7 +60,8 @@ func appendMessages(list []string, value any, isError bool) []string {
 		}
 	case map[string]any:
 		for _, field := range slices.Sorted(maps.Keys(v)) {
-			list = appendMessages(list, v[field], field == "error" || field == "errors" || isError && (field == "message" || field == "detail"))
+			list = appendMessages(list, v[field], field == "error" || field == "errors" ||
+				isError && (field == "message" || field == "detail"))
 		}
 	}
 	return list

@@ -39,7 +39,8 @@ func TestCompare_CovariatesAndRatiosMatchGbstats(t *testing.T) {
 		require.InEpsilon(t, want.Difference, r.Difference().Estimate, tolerance, "%s", line)
 		require.InEpsilon(t, want.StandardError, r.UnpooledStandardError(), tolerance, "%s", line)
 
-		// The intervals are wider than those of gbstats where the pooled variance is the larger one. With equal weights the two hardly differ.
+		// The intervals are wider than those of gbstats where the pooled variance is the larger one. With equal weights the two hardly
+		// differ.
 		final, _ := sequential.ForPrimary(&m, 1, 0).WithPlannedEnd(1).Final().Compare(totals)
 		for _, width := range []float64{(r.Difference().High - want.Difference) / (want.SequentialHigh - want.Difference),
 			(final.Difference().High - want.Difference) / (want.FixedHigh - want.Difference)} {
@@ -66,8 +67,16 @@ func TestCompare_AnalysisOptionsKeepVerdictAndIntervalsConsistent(t *testing.T) 
 	random, significant, adjusted := rand.New(rand.NewPCG(3, 3)), 0, 0
 	for range 600 {
 		rate, sigma := 0.01+0.4*random.Float64(), float64(random.IntN(2))
-		d := design{population{burstTraffic, 1000 + random.IntN(2000), 0.2 + 0.6*random.Float64(), [2]float64{rate, rate * (1 + random.Float64()/2)}, sigma},
-			analysisOptions{correlation: 0.9 * float64(random.IntN(2)), missing: random.Float64() / 2, ratio: sigma > 0 && random.IntN(2) == 0, scales: sigma > 0}}
+		d := design{
+			population{
+				burstTraffic, 1000 + random.IntN(2000), 0.2 + 0.6*random.Float64(),
+				[2]float64{rate, rate * (1 + random.Float64()/2)}, sigma,
+			},
+			analysisOptions{
+				correlation: 0.9 * float64(random.IntN(2)), missing: random.Float64() / 2,
+				ratio: sigma > 0 && random.IntN(2) == 0, scales: sigma > 0,
+			},
+		}
 		m := d.metric()
 		test := sequential.ForPrimary(&m, 1, 2000).WithPlannedEnd(2000)
 		if random.IntN(2) == 0 {
@@ -127,7 +136,10 @@ func TestCompare_UnusableCovariateIsNotApplied(t *testing.T) {
 	}{
 		"sent by one variant only":  {func(s *sequential.Stratum) { s.Control.Covariate = model.CovariateSums{} }, true},
 		"influenced by the variant": {func(s *sequential.Stratum) { shift(&s.Treatment.Covariate, 5) }, true},
-		"lost in rounding":          {func(s *sequential.Stratum) { shift(&s.Control.Covariate, 1e9); shift(&s.Treatment.Covariate, 1e9) }, false},
+		"lost in rounding": {func(s *sequential.Stratum) {
+			shift(&s.Control.Covariate, 1e9)
+			shift(&s.Treatment.Covariate, 1e9)
+		}, false},
 		"the outcome itself": {func(s *sequential.Stratum) {
 			for _, c := range []*model.OutcomeCount{&s.Control, &s.Treatment} {
 				c.Covariate = model.CovariateSums{Users: c.People, Sum: c.Sum, Squares: c.Squares, Values: c.Sum, Products: c.Squares}
@@ -144,7 +156,10 @@ func TestCompare_UnusableCovariateIsNotApplied(t *testing.T) {
 }
 
 func TestWithinMargin_AdjustedRateUsesPercentagePoints(t *testing.T) {
-	totals := design{population{burstTraffic, 20_000, 0.5, [2]float64{0.1, 0.1}, 0}, analysisOptions{correlation: 0.6}}.randomTotals(rand.New(rand.NewPCG(5, 5)))
+	totals := design{
+		population{burstTraffic, 20_000, 0.5, [2]float64{0.1, 0.1}, 0},
+		analysisOptions{correlation: 0.6},
+	}.randomTotals(rand.New(rand.NewPCG(5, 5)))
 	m := errorRateMetric
 	for margin, want := range map[model.Percent]bool{200: false, 2000: true} {
 		m.Margin = margin

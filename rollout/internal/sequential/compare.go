@@ -71,7 +71,8 @@ func (t Test) Compare(strata ...Stratum) (Result, bool) {
 		control, treatment = control+s.Control.People, treatment+s.Treatment.People
 		events += s.Control.Events + s.Treatment.Events
 	}
-	if min(control, treatment) < t.MinUsers() || t.ratio && min(strata[0].Control.Denominator.Users, strata[0].Treatment.Denominator.Users) < t.MinUsers() {
+	if min(control, treatment) < t.MinUsers() ||
+		t.ratio && min(strata[0].Control.Denominator.Users, strata[0].Treatment.Denominator.Users) < t.MinUsers() {
 		return Result{}, false
 	}
 	t.fewEvents = t.final && t.rate && strata[0].smallestCell() < minEventsForChiSquare

@@ -57,7 +57,11 @@ func Score(before model.MetricOutcomes, block *model.OutcomeBlock, testOf func(a
 				block.Verdicts = append(block.Verdicts, verdict)
 			}
 		}
-		block.Evidence[i] = model.OutcomeEvidence{Better: change(stored.Better, now.Better), Worse: change(stored.Worse, now.Worse), Safe: change(stored.Safe, now.Safe)}
+		block.Evidence[i] = model.OutcomeEvidence{
+			Better: change(stored.Better, now.Better),
+			Worse:  change(stored.Worse, now.Worse),
+			Safe:   change(stored.Safe, now.Safe),
+		}
 	}
 }
 

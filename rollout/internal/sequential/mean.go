@@ -66,7 +66,8 @@ func (m means) ratioInterval(threshold float64) Interval {
 	out := Interval{Estimate: unbounded.Estimate, Low: unbounded.Estimate, High: unbounded.Estimate}
 	for _, v := range m.variances {
 		// G(ρ) = threshold is a ρ² − 2 b ρ + c = 0.
-		a, b, c := m.control*m.control-threshold*v.control, m.control*m.treatment-threshold*v.covariance, m.treatment*m.treatment-threshold*v.treatment
+		a, b, c := m.control*m.control-threshold*v.control, m.control*m.treatment-threshold*v.covariance,
+			m.treatment*m.treatment-threshold*v.treatment
 		if a <= 0 || c <= 0 {
 			return unbounded
 		}

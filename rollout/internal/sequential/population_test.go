@@ -28,16 +28,20 @@ type trafficPattern struct {
 
 var (
 	burstTraffic      = trafficPattern{"one burst", 0, func(int, time.Duration) time.Duration { return 0 }}
-	burstAfterTrickle = trafficPattern{"a burst after a trickle", float64(day / (5 * time.Millisecond)), func(user int, _ time.Duration) time.Duration {
-		if user < 200 {
-			return time.Minute
-		}
-		return 5 * time.Millisecond
-	}}
+	burstAfterTrickle = trafficPattern{
+		"a burst after a trickle", float64(day / (5 * time.Millisecond)), func(user int, _ time.Duration) time.Duration {
+			if user < 200 {
+				return time.Minute
+			}
+			return 5 * time.Millisecond
+		},
+	}
 )
 
 func steadyTraffic(perDay int) trafficPattern {
-	return trafficPattern{fmt.Sprint(perDay, " users a day"), float64(perDay), func(int, time.Duration) time.Duration { return day / time.Duration(perDay) }}
+	return trafficPattern{
+		fmt.Sprint(perDay, " users a day"), float64(perDay), func(int, time.Duration) time.Duration { return day / time.Duration(perDay) },
+	}
 }
 
 // dailyCycleTraffic has nine times as much traffic at noon as at midnight.

@@ -17,7 +17,9 @@ var (
 )
 
 func rateStratum(eventsA, usersA, eventsB, usersB int64) sequential.Stratum {
-	return sequential.Stratum{Control: model.OutcomeCount{People: usersA, Events: eventsA}, Treatment: model.OutcomeCount{People: usersB, Events: eventsB}}
+	return sequential.Stratum{
+		Control: model.OutcomeCount{People: usersA, Events: eventsA}, Treatment: model.OutcomeCount{People: usersB, Events: eventsB},
+	}
 }
 
 func meanCount(users int64, mean, deviation float64) model.OutcomeCount {
@@ -69,7 +71,10 @@ func TestCompare_VerdictPValueAndIntervalsAgree(t *testing.T) {
 		case 1:
 			strata = append(strata, rateStratum(events(b), b, events(a), a))
 		case 2:
-			m, strata[0] = revenueMetric, sequential.Stratum{Control: meanCount(a, random.NormFloat64()+1, 9*random.Float64()), Treatment: meanCount(b, random.NormFloat64()+1, 9*random.Float64())}
+			m, strata[0] = revenueMetric, sequential.Stratum{
+				Control:   meanCount(a, random.NormFloat64()+1, 9*random.Float64()),
+				Treatment: meanCount(b, random.NormFloat64()+1, 9*random.Float64()),
+			}
 		}
 		r := mustCompare(t, m, strata...)
 		require.Equal(t, r.Significant, math.Exp(-r.LogE) <= sequential.Alpha, "%+v", strata)
@@ -96,19 +101,22 @@ func TestCompare_VerdictPValueAndIntervalsAgree(t *testing.T) {
 
 func TestCompare_Strata(t *testing.T) {
 	t.Run("a base rate that rises with the weight is not an effect", func(t *testing.T) {
-		require.True(t, mustCompare(t, errorRateMetric, rateStratum(99+400, 9900+5000, 1+400, 100+5000)).Significant, "pooled totals are confounded")
+		require.True(t, mustCompare(t, errorRateMetric, rateStratum(99+400, 9900+5000, 1+400, 100+5000)).Significant,
+			"pooled totals are confounded")
 		r := mustCompare(t, errorRateMetric, rateStratum(99, 9900, 1, 100), rateStratum(400, 5000, 400, 5000))
 		require.False(t, r.Significant)
 		require.InDelta(t, 1, r.Ratio().Estimate, 1e-6)
 	})
 	t.Run("equal strata are equivalent to their sum", func(t *testing.T) {
-		whole, halves := mustCompare(t, errorRateMetric, rateStratum(200, 2000, 300, 2000)), mustCompare(t, errorRateMetric, rateStratum(100, 1000, 150, 1000), rateStratum(100, 1000, 150, 1000))
+		whole, halves := mustCompare(t, errorRateMetric, rateStratum(200, 2000, 300, 2000)),
+			mustCompare(t, errorRateMetric, rateStratum(100, 1000, 150, 1000), rateStratum(100, 1000, 150, 1000))
 		require.InDelta(t, whole.LogE, halves.LogE, 1e-6)
 		require.InDelta(t, whole.Ratio().Low, halves.Ratio().Low, 1e-6)
 		require.InDelta(t, whole.Difference().High, halves.Difference().High, 1e-6)
 	})
 	t.Run("a stratum with one variant is ignored", func(t *testing.T) {
-		require.Equal(t, mustCompare(t, errorRateMetric, rateStratum(5, 100, 9, 100)).LogE, mustCompare(t, errorRateMetric, rateStratum(5, 100, 9, 100), rateStratum(0, 0, 900, 1000)).LogE)
+		require.Equal(t, mustCompare(t, errorRateMetric, rateStratum(5, 100, 9, 100)).LogE,
+			mustCompare(t, errorRateMetric, rateStratum(5, 100, 9, 100), rateStratum(0, 0, 900, 1000)).LogE)
 	})
 }
 
@@ -118,13 +126,23 @@ func TestCompare_NeedsUsersAndVariance(t *testing.T) {
 		totals sequential.Stratum
 		tested bool
 	}{
-		"19 users for a rate":     {errorRateMetric, rateStratum(0, 5000, 19, 19), false},
-		"20 users for a rate":     {errorRateMetric, rateStratum(0, 5000, 20, 20), true},
-		"99 users for a mean":     {revenueMetric, sequential.Stratum{Control: meanCount(99, 1, 1), Treatment: meanCount(5000, 9, 1)}, false},
-		"100 users for a mean":    {revenueMetric, sequential.Stratum{Control: meanCount(100, 1, 1), Treatment: meanCount(5000, 9, 1)}, true},
-		"only zeros":              {revenueMetric, sequential.Stratum{Control: meanCount(500, 0, 0), Treatment: meanCount(500, 0, 0)}, false},
-		"one constant":            {revenueMetric, sequential.Stratum{Control: meanCount(333, 0.1, 0), Treatment: meanCount(777, 0.1, 0)}, false},
-		"two different constants": {revenueMetric, sequential.Stratum{Control: meanCount(5000, 10, 0), Treatment: meanCount(5000, 12, 0)}, true},
+		"19 users for a rate": {errorRateMetric, rateStratum(0, 5000, 19, 19), false},
+		"20 users for a rate": {errorRateMetric, rateStratum(0, 5000, 20, 20), true},
+		"99 users for a mean": {
+			revenueMetric, sequential.Stratum{Control: meanCount(99, 1, 1), Treatment: meanCount(5000, 9, 1)}, false,
+		},
+		"100 users for a mean": {
+			revenueMetric, sequential.Stratum{Control: meanCount(100, 1, 1), Treatment: meanCount(5000, 9, 1)}, true,
+		},
+		"only zeros": {
+			revenueMetric, sequential.Stratum{Control: meanCount(500, 0, 0), Treatment: meanCount(500, 0, 0)}, false,
+		},
+		"one constant": {
+			revenueMetric, sequential.Stratum{Control: meanCount(333, 0.1, 0), Treatment: meanCount(777, 0.1, 0)}, false,
+		},
+		"two different constants": {
+			revenueMetric, sequential.Stratum{Control: meanCount(5000, 10, 0), Treatment: meanCount(5000, 12, 0)}, true,
+		},
 	} {
 		r, tested := sequential.ForPrimary(&c.metric, 1, 0).Compare(c.totals)
 		require.Equal(t, c.tested, tested, name)
@@ -134,9 +152,11 @@ func TestCompare_NeedsUsersAndVariance(t *testing.T) {
 
 func TestCompare_MeansUseTheLargerVariance(t *testing.T) {
 	// Unpooled: 1/9000 + 100/1000. Pooled: about 11 × (1/9000 + 1/1000).
-	require.InDelta(t, 1/(1./9000+0.1), mustCompare(t, revenueMetric, sequential.Stratum{Control: meanCount(9000, 5, 1), Treatment: meanCount(1000, 6, 10)}).G(), 1e-9)
+	require.InDelta(t, 1/(1./9000+0.1),
+		mustCompare(t, revenueMetric, sequential.Stratum{Control: meanCount(9000, 5, 1), Treatment: meanCount(1000, 6, 10)}).G(), 1e-9)
 	pooled := (8999*100 + 999*1 + 900.) / 9999
-	require.InDelta(t, 1/(pooled*(1./9000+1./1000)), mustCompare(t, revenueMetric, sequential.Stratum{Control: meanCount(9000, 5, 10), Treatment: meanCount(1000, 6, 1)}).G(), 1e-9)
+	require.InDelta(t, 1/(pooled*(1./9000+1./1000)),
+		mustCompare(t, revenueMetric, sequential.Stratum{Control: meanCount(9000, 5, 10), Treatment: meanCount(1000, 6, 1)}).G(), 1e-9)
 }
 
 func TestResult_WithinMargin(t *testing.T) {
@@ -159,8 +179,10 @@ func TestResult_WithinMargin(t *testing.T) {
 		"a lower negative mean":  {model.OutcomeMean, mean(-10, -10.2), false, true},
 	} {
 		for good, want := range map[model.Direction]bool{model.GoodUp: c.whenGoodIsUp, model.GoodDown: c.whenGoodIsDown} {
-			require.Equal(t, want, mustCompare(t, model.OutcomeMetric{Kind: c.kind, Good: good, Margin: 2000}, c.totals).WithinMargin(), "%s, good %s", name, good)
-			require.False(t, mustCompare(t, model.OutcomeMetric{Kind: c.kind, Good: good}, c.totals).WithinMargin(), "%s without a margin", name)
+			require.Equal(t, want, mustCompare(t, model.OutcomeMetric{Kind: c.kind, Good: good, Margin: 2000}, c.totals).WithinMargin(),
+				"%s, good %s", name, good)
+			require.False(t, mustCompare(t, model.OutcomeMetric{Kind: c.kind, Good: good}, c.totals).WithinMargin(),
+				"%s without a margin", name)
 		}
 	}
 }
@@ -198,7 +220,8 @@ func TestScore_DependsOnTotalsOnly(t *testing.T) {
 	require.Positive(t, burst.Evidence[0].Safe.Now)
 	require.Equal(t, burst.Evidence[0].Worse.Now, steady.Evidence[0].Worse.Now)
 	require.Equal(t, burst.Evidence[0].Safe.Now, steady.Evidence[0].Safe.Now)
-	require.Equal(t, burst.Evidence, after(model.OutcomeProofs{Worse: model.OutcomeProof{Now: -9e6}}, 1).Evidence, "evidence of an earlier release is replaced")
+	require.Equal(t, burst.Evidence, after(model.OutcomeProofs{Worse: model.OutcomeProof{Now: -9e6}}, 1).Evidence,
+		"evidence of an earlier release is replaced")
 
 	require.Len(t, steady.Decisions, 1)
 	require.Less(t, steady.Decision(model.OutcomeVerdict{Arm: 1, Worse: true}).Arms[0].People, int64(2000), "the first significant look")

@@ -32,13 +32,18 @@ func toPercent(fraction float64) model.Percent {
 
 func newExperiment(m model.OutcomeMetric, weight float64, plannedUsers int64) *model.Experiment {
 	x := &model.Experiment{State: model.ExperimentCompleted, Metrics: newMetric(m)}
-	x.Arms, x.PlannedUsers = []model.ExperimentArm{{Variant: "a", Weight: toPercent(1 - weight)}, {Variant: "b", Weight: toPercent(weight)}}, plannedUsers
+	x.Arms, x.PlannedUsers = []model.ExperimentArm{
+		{Variant: "a", Weight: toPercent(1 - weight)},
+		{Variant: "b", Weight: toPercent(weight)},
+	}, plannedUsers
 	return x
 }
 
 func beginRound(r *model.Rollout, weight float64, at int64) {
 	r.Weight = toPercent(weight)
-	r.Rounds = append(r.Rounds, model.ExperimentRound{At: at, Shares: []model.Percent{model.All - r.Weight, r.Weight}, People: make([]int64, 2)})
+	r.Rounds = append(r.Rounds, model.ExperimentRound{
+		At: at, Shares: []model.Percent{model.All - r.Weight, r.Weight}, People: make([]int64, 2),
+	})
 }
 
 func addBlock(m model.MetricOutcomes, test sequential.Test, until int64, arms ...model.OutcomeCount) model.MetricOutcomes {
@@ -133,11 +138,17 @@ func TestSimulation_FalseAlarmsAndCoverage_Long(t *testing.T) {
 		{population{burstAfterTrickle, 20_000, 0.1, [2]float64{0.02}, 2}, analysisOptions{plannedEnd: true, cap: 200}},
 		{population{steadyTraffic(30), 1000, 0.5, [2]float64{0.2}, 0}, analysisOptions{plannedEnd: true, correlation: 0.6}},
 		{population{burstAfterTrickle, 30_000, 0.05, [2]float64{0.02}, 0}, analysisOptions{correlation: 0.6, missing: 0.3}},
-		{population{dailyCycleTraffic(500_000), 10_000, 0.5, [2]float64{0.1}, 1.2}, analysisOptions{plannedEnd: true, correlation: 0.6, missing: 0.3}},
+		{
+			population{dailyCycleTraffic(500_000), 10_000, 0.5, [2]float64{0.1}, 1.2},
+			analysisOptions{plannedEnd: true, correlation: 0.6, missing: 0.3},
+		},
 		{population{burstAfterTrickle, 20_000, 0.1, [2]float64{0.02}, 2}, analysisOptions{plannedEnd: true, correlation: 0.6}},
 		{population{burstAfterTrickle, 30_000, 0.1, [2]float64{0.05}, 1.2}, analysisOptions{ratio: true, scales: true}},
 		{population{steadyTraffic(30), 1000, 0.5, [2]float64{0.3}, 1.2}, analysisOptions{plannedEnd: true, ratio: true, scales: true}},
-		{population{burstAfterTrickle, 30_000, 0.1, [2]float64{0.05}, 1.2}, analysisOptions{plannedEnd: true, correlation: 0.6, ratio: true, scales: true}},
+		{
+			population{burstAfterTrickle, 30_000, 0.1, [2]float64{0.05}, 1.2},
+			analysisOptions{plannedEnd: true, correlation: 0.6, ratio: true, scales: true},
+		},
 	} {
 		d.rates[1] = d.rates[0]
 		alarms := fractionOfRuns(func(random *rand.Rand) bool {
@@ -145,7 +156,8 @@ func TestSimulation_FalseAlarmsAndCoverage_Long(t *testing.T) {
 		})
 		d.rates[1] *= 1.4
 		misses := fractionOfRuns(func(random *rand.Rand) bool { return intervalEverMissesEffect(d, random) })
-		t.Logf("| %s | %s | %g %% | %s | %d | %s | %s |", d.metricText(), d.text(), 100*d.weight, d.name, d.users, checkAndFormatFraction(t, alarms, 0, 0.05), checkAndFormatFraction(t, misses, 0, 0.05))
+		t.Logf("| %s | %s | %g %% | %s | %d | %s | %s |", d.metricText(), d.text(), 100*d.weight, d.name, d.users,
+			checkAndFormatFraction(t, alarms, 0, 0.05), checkAndFormatFraction(t, misses, 0, 0.05))
 	}
 }
 
@@ -179,7 +191,9 @@ const z80 = 0.8416 // the normal quantile of 80 % power
 // withPlannedSize returns the design with the planner's sample size, and the size of a fixed-horizon test without a covariate or a cap.
 func (d design) withPlannedSize(t *testing.T) (_ design, fixedHorizon float64) {
 	lift := d.rates[1] / d.rates[0]
-	q := experiment.SampleSizeInput{Rate: d.rates[0], Change: lift - 1, Tuned: d.tuned, PlannedEnd: d.plannedEnd, Correlation: d.correlation, UsersPerDay: d.perDay}
+	q := experiment.SampleSizeInput{
+		Rate: d.rates[0], Change: lift - 1, Tuned: d.tuned, PlannedEnd: d.plannedEnd, Correlation: d.correlation, UsersPerDay: d.perDay,
+	}
 	mean := d.moment(1)
 	control, treatment := d.moment(2)-mean*mean, d.rates[1]*(1-d.rates[1])
 	if d.sigma > 0 {
@@ -222,7 +236,10 @@ func TestSimulation_Power_Long(t *testing.T) {
 			continue // planning these rows takes seconds, and so few runs could not measure their power
 		}
 		c.scales = c.sigma > 0
-		d, fixed := design{population{c.trafficPattern, 0, 0.5, [2]float64{c.rate, c.rate * (1 + c.change)}, c.sigma}, c.analysisOptions}.withPlannedSize(t)
+		d, fixed := design{
+			population{c.trafficPattern, 0, 0.5, [2]float64{c.rate, c.rate * (1 + c.change)}, c.sigma},
+			c.analysisOptions,
+		}.withPlannedSize(t)
 		trial := func(random *rand.Rand) bool { return !math.IsInf(usersToVerdict(d, d.users, random), 1) }
 		var power float64
 		overFixed := ""
@@ -250,6 +267,7 @@ func TestSimulation_Power_Long(t *testing.T) {
 			checkAndFormatFraction(t, decidedBy(c.goal*fixed), 0.8, 1)
 			power, overFixed = decidedBy(float64(d.users)), fmt.Sprintf("%.2f", needed[*simulationRuns*8/10]/fixed)
 		}
-		t.Logf("| %s | +%g %% | %s | %s | %d | %s | %s |", d.metricText(), 100*c.change, d.text(), d.name, d.users, checkAndFormatFraction(t, power, 0.77, 0.85), overFixed)
+		t.Logf("| %s | +%g %% | %s | %s | %d | %s | %s |", d.metricText(), 100*c.change, d.text(), d.name,
+			d.users, checkAndFormatFraction(t, power, 0.77, 0.85), overFixed)
 	}
 }

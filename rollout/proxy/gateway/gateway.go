@@ -117,7 +117,8 @@ func (o *output) patch(ctx context.Context, split *proxy.Split) error {
 	if err != nil {
 		return err
 	}
-	if old := h.split(); old != nil && old.Epoch == split.Epoch && old.Revision > split.Revision { // two edges can overlap during an upgrade
+	// two edges can overlap during an upgrade
+	if old := h.split(); old != nil && old.Epoch == split.Epoch && old.Revision > split.Revision {
 		return fmt.Errorf("another edge has written the split of revision %d meanwhile", old.Revision)
 	}
 	changes, err := h.changes(split)
@@ -133,7 +134,8 @@ func (o *output) patch(ctx context.Context, split *proxy.Split) error {
 	if err != nil {
 		return err
 	}
-	_, err = o.Client.Resource(httpRoutes).Namespace(o.Name).Patch(ctx, h.Metadata.Name, types.JSONPatchType, patch, metav1.PatchOptions{FieldManager: o.Manager})
+	_, err = o.Client.Resource(httpRoutes).Namespace(o.Name).Patch(ctx, h.Metadata.Name,
+		types.JSONPatchType, patch, metav1.PatchOptions{FieldManager: o.Manager})
 	return err
 }
 

@@ -57,7 +57,8 @@ func TestOutput_SetsHTTPRouteWeights_Long(t *testing.T) {
 		k.Kubectl(t, "", append([]string{"patch", "httproute", "shop", "--type=json", "-p", patch}, options...)...)
 	}
 	gatewaySays := func(generation int, status, reason string) {
-		edit("add", "/status", fmt.Sprintf(`{"parents": [{"parentRef": {"name": "web"}, "controllerName": "example.com/test", "conditions": [{"type": "Accepted",
+		edit("add", "/status", fmt.Sprintf(
+			`{"parents": [{"parentRef": {"name": "web"}, "controllerName": "example.com/test", "conditions": [{"type": "Accepted",
 			"observedGeneration": %d, "status": %q, "reason": %q, "message": "why", "lastTransitionTime": "2026-01-01T00:00:00Z"}]}]}`,
 			generation, status, reason), "--subresource=status")
 	}
@@ -86,7 +87,8 @@ func TestOutput_SetsHTTPRouteWeights_Long(t *testing.T) {
 	require.False(t, state().Rewrite, "other fields are not hoist's")
 	edit("replace", "/spec/rules/1/backendRefs/1/weight", "9")
 	edited := state()
-	require.Equal(t, "true kubectl-patch [{shop-v1 50%} {shop-v2 50%}]", fmt.Sprintf("%v %s %v", edited.Rewrite, edited.Editor, edited.Shares))
+	require.Equal(t, "true kubectl-patch [{shop-v1 50%} {shop-v2 50%}]",
+		fmt.Sprintf("%v %s %v", edited.Rewrite, edited.Editor, edited.Shares))
 	require.NoError(t, o.Write(t.Context(), split(5, tenth)))
 	require.False(t, state().Rewrite)
 	require.Equal(t, model.KeepsSessions, state().Keeps, "and they stay")

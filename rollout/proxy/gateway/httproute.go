@@ -71,7 +71,8 @@ func (h *httpRoute) changes(split *proxy.Split) (all []change, err error) {
 		all = append(all, own...)
 	}
 	if len(all) == 0 {
-		return nil, fmt.Errorf("no rule of HTTPRoute %s has the backendRefs %s; add them", h.Metadata.Name, strings.Join(split.Targets, ", "))
+		return nil, fmt.Errorf("no rule of HTTPRoute %s has the backendRefs %s; add them",
+			h.Metadata.Name, strings.Join(split.Targets, ", "))
 	}
 	return all, nil
 }

@@ -28,7 +28,8 @@ func shopRoute(t *testing.T, canary float64, weights [2]int, parentRefs string, 
 	document, err := split.JSON()
 	require.NoError(t, err)
 	h := &httpRoute{maxWeight: apiMaxWeight}
-	require.NoError(t, json.Unmarshal(fmt.Appendf(nil, `{"metadata": {"name": "shop", "namespace": "default", "generation": 2, "annotations": {%q: %q}},
+	require.NoError(t,
+		json.Unmarshal(fmt.Appendf(nil, `{"metadata": {"name": "shop", "namespace": "default", "generation": 2, "annotations": {%q: %q}},
 		"spec": {"parentRefs": [%s], "rules": [{"backendRefs": [{"name": "backend", "weight": 1}]},
 			{"backendRefs": [{"name": "shop-v1", "weight": %d}, {"name": "shop-v2", "weight": %d}]}]},
 		"status": {"parents": [%s]}}`, annotation, document, parentRefs, weights[0], weights[1], strings.Join(parents, ",")), h))
@@ -36,7 +37,8 @@ func shopRoute(t *testing.T, canary float64, weights [2]int, parentRefs string, 
 }
 
 func parentStatusJSON(ref string, generation int, accepted string) string {
-	return fmt.Sprintf(`{"parentRef": %s, "conditions": [{"type": "Accepted", "status": %q, "reason": "Why", "observedGeneration": %d}]}`, ref, accepted, generation)
+	return fmt.Sprintf(`{"parentRef": %s, "conditions": [{"type": "Accepted", "status": %q, "reason": "Why", "observedGeneration": %d}]}`,
+		ref, accepted, generation)
 }
 
 const webParentRef = `{"name": "web"}`
@@ -54,15 +56,26 @@ func TestState_IgnoresStaleStatusEntries(t *testing.T) {
 		parents []string
 		problem string
 	}{
-		"former gateway":             {webParentRef, []string{current, parentStatusJSON(`{"name": "old"}`, 1, "True")}, ""},
-		"former namespace":           {webParentRef, []string{parentStatusJSON(`{"name": "web", "namespace": "old"}`, 2, "False"), current}, ""},
-		"former controller":          {webParentRef, []string{parentStatusJSON(webParentRef, 1, "False"), current, parentStatusJSON(webParentRef, 1, "True")}, ""},
-		"former listener":            {https, []string{parentStatusJSON(http, 2, "False"), parentStatusJSON(https, 2, "True")}, ""},
-		"one entry for all":          {http + "," + https, []string{parentStatusJSON(`{"name": "web", "namespace": "default"}`, 2, "True")}, ""},
-		"no observedGeneration":      {webParentRef, []string{parentStatusJSON(webParentRef, 0, "True")}, ""},
-		"one listener lags":          {http + "," + https, []string{parentStatusJSON(http, 2, "True"), parentStatusJSON(https, 1, "True")}, pending},
-		"one listener rejects":       {webParentRef, []string{parentStatusJSON(http, 2, "True"), parentStatusJSON(https, 2, "False")}, "reports Why"},
-		"only another port":          {`{"name": "web", "port": 443}`, []string{parentStatusJSON(`{"name": "web", "port": 80}`, 2, "True")}, missing},
+		"former gateway": {webParentRef, []string{current, parentStatusJSON(`{"name": "old"}`, 1, "True")}, ""},
+		"former namespace": {webParentRef, []string{
+			parentStatusJSON(`{"name": "web", "namespace": "old"}`, 2, "False"), current,
+		}, ""},
+		"former controller": {webParentRef, []string{
+			parentStatusJSON(webParentRef, 1, "False"), current, parentStatusJSON(webParentRef, 1, "True"),
+		}, ""},
+		"former listener": {https, []string{parentStatusJSON(http, 2, "False"), parentStatusJSON(https, 2, "True")}, ""},
+		"one entry for all": {http + "," + https, []string{
+			parentStatusJSON(`{"name": "web", "namespace": "default"}`, 2, "True"),
+		}, ""},
+		"no observedGeneration": {webParentRef, []string{parentStatusJSON(webParentRef, 0, "True")}, ""},
+		"one listener lags": {http + "," + https, []string{
+			parentStatusJSON(http, 2, "True"), parentStatusJSON(https, 1, "True"),
+		}, pending},
+		"one listener rejects": {
+			webParentRef, []string{parentStatusJSON(http, 2, "True"), parentStatusJSON(https, 2, "False")}, "reports Why",
+		},
+		"only another port": {`{"name": "web", "port": 443}`,
+			[]string{parentStatusJSON(`{"name": "web", "port": 80}`, 2, "True")}, missing},
 		"only a Service of the name": {webParentRef, []string{parentStatusJSON(`{"name": "web", "kind": "Service"}`, 2, "True")}, missing},
 		"no parentRefs":              {"", []string{current}, "no gateway has accepted"},
 	} {
@@ -130,7 +143,8 @@ func TestScaleWeights_FitEveryTwoWaySplit(t *testing.T) {
 		}
 		small, rounded := scaleWeights(weights, 999)
 		offBy := float64(small["canary"])/float64(small["stable"]+small["canary"]) - float64(canary)/100_000
-		if max(small["stable"], small["canary"]) > 999 || (small["canary"] > 0) != (canary > 0) || (small["stable"] > 0) != (canary < 100_000) ||
+		if max(small["stable"], small["canary"]) > 999 || (small["canary"] > 0) != (canary > 0) ||
+			(small["stable"] > 0) != (canary < 100_000) ||
 			max(offBy, -offBy) > 0.001 || rounded && canary%100 == 0 {
 			t.Fatalf("%v became %v with max_weight 999", weights, small)
 		}

@@ -32,7 +32,8 @@ func (h *httpRoute) checkAccepted(changes []change) (notes []string, err error) 
 	for _, ref := range h.Spec.ParentRefs {
 		conditions := h.conditionsFor(ref)
 		if len(conditions) == 0 {
-			return nil, fmt.Errorf("gateway %s has not accepted HTTPRoute %s; check that it exists, or remove it from parentRefs", ref.Name, h.Metadata.Name)
+			return nil, fmt.Errorf("gateway %s has not accepted HTTPRoute %s; check that it exists, or remove it from parentRefs",
+				ref.Name, h.Metadata.Name)
 		}
 		for _, c := range conditions {
 			switch {
@@ -41,7 +42,8 @@ func (h *httpRoute) checkAccepted(changes []change) (notes []string, err error) 
 				return nil, fmt.Errorf("gateway %s has not accepted the new weights yet", ref.Name)
 			case c.Status == metav1.ConditionTrue:
 			case c.Type == "ResolvedRefs" && h.namesOnlyUnusedBackends(c.Message, changes):
-				notes = append(notes, fmt.Sprintf("gateway %s reports %s for a backend that this split does not use: %s", ref.Name, c.Reason, c.Message))
+				notes = append(notes,
+					fmt.Sprintf("gateway %s reports %s for a backend that this split does not use: %s", ref.Name, c.Reason, c.Message))
 			default:
 				return nil, fmt.Errorf("gateway %s reports %s: %s", ref.Name, c.Reason, c.Message)
 			}

@@ -69,7 +69,8 @@ func (cs *clients) onRequest(id int64, r *discoveryv3.DiscoveryRequest) error {
 	c := cs.streams[id]
 	if c == nil {
 		c = &client{dialect: dialectOf(r.GetNode()), node: r.GetNode().GetId(),
-			unacknowledged: map[resource.Type]*discoveryv3.DiscoveryResponse{}, acknowledged: map[string]string{}, rejected: map[string]string{}}
+			unacknowledged: map[resource.Type]*discoveryv3.DiscoveryResponse{},
+			acknowledged:   map[string]string{}, rejected: map[string]string{}}
 		cs.streams[id] = c
 	}
 	if r.GetTypeUrl() == resource.RouteType {
@@ -162,14 +163,16 @@ func (cs *clients) state(split *proxy.Split, t *topology) proxy.State {
 	case connected[proxyless]:
 		state.Keeps, state.Note = model.KeepsShare, "gRPC clients pick a random target for each call"
 	case !listens:
-		state.Keeps, state.Note = "", "users stay on their target, and matches apply, only if Envoy's own listener has a Lua filter named "+luaFilter
+		state.Keeps, state.Note =
+			"", "users stay on their target, and matches apply, only if Envoy's own listener has a Lua filter named "+luaFilter
 	}
 	return state
 }
 
 // syncProblem returns why the client does not apply a split, or "" if it does.
 func (c *client) syncProblem(split *proxy.Split, t *topology) string {
-	rejection := cmp.Or(c.rejected[resource.ListenerType], c.rejected[resource.ClusterType], c.rejected[resource.EndpointType], c.rejected[split.Route])
+	rejection := cmp.Or(c.rejected[resource.ListenerType], c.rejected[resource.ClusterType],
+		c.rejected[resource.EndpointType], c.rejected[split.Route])
 	switch {
 	case rejection != "":
 		return "rejected the configuration (NACK): " + rejection

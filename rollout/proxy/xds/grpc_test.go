@@ -94,7 +94,8 @@ func TestServer_GRPCClientsFollowSplit(t *testing.T) {
 		require.Equal(t, v2, call("cookie", "a=b; beta=1"))
 		require.Equal(t, v2, call("cookie", `beta = "1" ; a=b`))
 	}
-	_, err = client.Check(metadata.AppendToOutgoingContext(t.Context(), "x-canary", "always"), &healthv1.HealthCheckRequest{Service: "unknown"})
+	_, err = client.Check(metadata.AppendToOutgoingContext(t.Context(), "x-canary", "always"),
+		&healthv1.HealthCheckRequest{Service: "unknown"})
 	require.Error(t, err)
 	soon(func() bool {
 		totals, _ := s.Count(t.Context())

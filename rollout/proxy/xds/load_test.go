@@ -46,13 +46,15 @@ func TestLoad_ReportsUnreachableTarget(t *testing.T) {
 	var traffic atomic.Pointer[model.RouteTraffic]
 	route := &model.Route{RoutePlan: model.RoutePlan{Key: "shop", Flag: "checkout", User: "X-User",
 		Targets: []model.RouteTarget{{Variant: "stable", Target: "v1"}, {Variant: "canary", Target: "v2"}}}}
-	reconciler := &proxy.Reconciler{Proxies: *file, Live: evaluator.NewLive(snapshotWithEvenSplit(t)), Logger: slog.New(slog.DiscardHandler),
+	reconciler := &proxy.Reconciler{
+		Proxies: *file, Live: evaluator.NewLive(snapshotWithEvenSplit(t)), Logger: slog.New(slog.DiscardHandler),
 		Exchange: func(_ context.Context, reports []fsm.RouteReport) ([]proxy.Route, error) {
 			for _, r := range reports {
 				traffic.Store(r.Traffic)
 			}
 			return []proxy.Route{{Route: route, CountEvery: time.Millisecond}}, nil
-		}}
+		},
+	}
 	ctx, cancel := context.WithCancel(t.Context())
 	var working sync.WaitGroup
 	defer working.Wait()

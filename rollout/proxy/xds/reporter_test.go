@@ -38,7 +38,8 @@ func TestLoad_CountsRequestsWithoutResult(t *testing.T) {
 		"rejected, then hanging": {envoyNode(40), []report{{0, 0, 50, 0}, {5, 0, 0, 0}, {}}, proxy.Count{Requests: 55, Errors: 55}},
 		"result lost by Envoy":   {envoyNode(34), []report{{5, 4, 0, 1}, {}, {}}, proxy.Count{Requests: 4}},
 		"lossy, steady traffic":  {envoyNode(34), []report{{4, 2, 0, 0}, {2, 2, 0, 0}}, proxy.Count{Requests: 6, Errors: 2}},
-		"gRPC calls in progress": {&corev3.Node{UserAgentName: "gRPC Go"}, []report{{0, 5, 1, 7}}, proxy.Count{Requests: 6, Errors: 1, Pending: 7}},
+		"gRPC calls in progress": {&corev3.Node{UserAgentName: "gRPC Go"}, []report{{0, 5, 1, 7}},
+			proxy.Count{Requests: 6, Errors: 1, Pending: 7}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := newLoad(&topology{targets: map[string][]address{"v2": nil}})
@@ -92,11 +93,14 @@ func TestClients_ReportsRejectedSplit(t *testing.T) {
 	respond := func(nonce string, rejection *status.Status) error {
 		r := &discoveryv3.DiscoveryRequest{Node: envoyNode(40), TypeUrl: resource.RouteType, ResourceNames: []string{"shop"}}
 		require.NoError(t, cs.onRequest(1, r))
-		cs.callbacks().OnStreamResponse(t.Context(), 1, r, &discoveryv3.DiscoveryResponse{TypeUrl: r.GetTypeUrl(), Nonce: nonce, Resources: []*anypb.Any{routes}})
+		cs.callbacks().OnStreamResponse(t.Context(), 1, r, &discoveryv3.DiscoveryResponse{
+			TypeUrl: r.GetTypeUrl(), Nonce: nonce, Resources: []*anypb.Any{routes},
+		})
 		r.ResponseNonce, r.ErrorDetail = nonce, rejection.Proto()
 		require.NoError(t, cs.onRequest(1, r))
 		return cs.state(split, &topology{}).Problem
 	}
-	require.ErrorContains(t, respond("1", status.New(codes.InvalidArgument, "unknown cluster")), "rejected the configuration (NACK): unknown cluster")
+	require.ErrorContains(t, respond("1", status.New(codes.InvalidArgument, "unknown cluster")),
+		"rejected the configuration (NACK): unknown cluster")
 	require.NoError(t, respond("2", nil))
 }

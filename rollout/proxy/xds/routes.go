@@ -76,7 +76,8 @@ func (t *topology) grpcRoutes(split *proxy.Split) *routev3.RouteConfiguration {
 func weightedRoute(d dialect, split *proxy.Split) *routev3.Route {
 	weighted, total := &routev3.WeightedCluster{}, uint32(0)
 	for _, s := range split.Shares() {
-		weighted.Clusters = append(weighted.Clusters, &routev3.WeightedCluster_ClusterWeight{Name: s.Target, Weight: wrapperspb.UInt32(uint32(s.Share))})
+		weighted.Clusters = append(weighted.Clusters,
+			&routev3.WeightedCluster_ClusterWeight{Name: s.Target, Weight: wrapperspb.UInt32(uint32(s.Share))})
 		total += uint32(s.Share)
 	}
 	if d == proxyless {
@@ -88,8 +89,11 @@ func weightedRoute(d dialect, split *proxy.Split) *routev3.Route {
 // routeConfiguration embeds the split as metadata, so that an ACK identifies the split that the client has.
 func routeConfiguration(split *proxy.Split, routes []*routev3.Route) *routev3.RouteConfiguration {
 	line := &structpb.Struct{Fields: map[string]*structpb.Value{"split": structpb.NewStringValue(split.Line())}}
-	return &routev3.RouteConfiguration{Name: split.Route, Metadata: &corev3.Metadata{FilterMetadata: map[string]*structpb.Struct{metadataKey: line}},
-		VirtualHosts: []*routev3.VirtualHost{{Name: split.Route, Domains: []string{"*"}, Routes: routes}}}
+	return &routev3.RouteConfiguration{
+		Name:         split.Route,
+		Metadata:     &corev3.Metadata{FilterMetadata: map[string]*structpb.Struct{metadataKey: line}},
+		VirtualHosts: []*routev3.VirtualHost{{Name: split.Route, Domains: []string{"*"}, Routes: routes}},
+	}
 }
 
 // lineOf extracts the route and its split from a resource. It returns false unless the resource is a route configuration.

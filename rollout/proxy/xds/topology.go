@@ -107,16 +107,23 @@ func (t *topology) resources(d dialect) map[resource.Type]map[string]types.Resou
 	all := map[resource.Type]map[string]types.Resource{resource.ListenerType: {}, resource.ClusterType: {}, resource.EndpointType: {}}
 	for _, route := range t.routes {
 		if d == proxyless {
-			all[resource.ListenerType][route] = &listenerv3.Listener{Name: route, ApiListener: &listenerv3.ApiListener{ApiListener: connectionManager(d, route)}}
+			all[resource.ListenerType][route] = &listenerv3.Listener{
+				Name:        route,
+				ApiListener: &listenerv3.ApiListener{ApiListener: connectionManager(d, route)},
+			}
 		} else if at, ok := t.listeners[route]; ok {
-			filter := &listenerv3.Filter{Name: wellknown.HTTPConnectionManager, ConfigType: &listenerv3.Filter_TypedConfig{TypedConfig: connectionManager(d, route)}}
+			filter := &listenerv3.Filter{
+				Name:       wellknown.HTTPConnectionManager,
+				ConfigType: &listenerv3.Filter_TypedConfig{TypedConfig: connectionManager(d, route)},
+			}
 			all[resource.ListenerType][route] = &listenerv3.Listener{Name: route, Address: at.message(),
 				FilterChains: []*listenerv3.FilterChain{{Filters: []*listenerv3.Filter{filter}}}}
 		}
 	}
 	for target, addresses := range t.targets {
 		if len(addresses) > 0 {
-			all[resource.ClusterType][target], all[resource.EndpointType][target] = cluster(d, target, addresses), endpoints(target, addresses)
+			all[resource.ClusterType][target], all[resource.EndpointType][target] =
+				cluster(d, target, addresses), endpoints(target, addresses)
 		}
 	}
 	return all
@@ -127,7 +134,10 @@ func connectionManager(d dialect, route string) *anypb.Any {
 	m := &managerv3.HttpConnectionManager{StatPrefix: route,
 		RouteSpecifier: &managerv3.HttpConnectionManager_Rds{Rds: &managerv3.Rds{RouteConfigName: route, ConfigSource: adsSource()}}}
 	add := func(name string, config proto.Message) {
-		m.HttpFilters = append(m.HttpFilters, &managerv3.HttpFilter{Name: name, ConfigType: &managerv3.HttpFilter_TypedConfig{TypedConfig: pack(config)}})
+		m.HttpFilters = append(m.HttpFilters, &managerv3.HttpFilter{
+			Name:       name,
+			ConfigType: &managerv3.HttpFilter_TypedConfig{TypedConfig: pack(config)},
+		})
 	}
 	if d == envoy {
 		m.UseRemoteAddress = wrapperspb.Bool(true) // otherwise Envoy trusts the X-Forwarded-For header of clients
@@ -168,7 +178,10 @@ func endpoints(target string, addresses []address) *endpointv3.ClusterLoadAssign
 
 // adsSource returns a config source that refers to the same ADS stream.
 func adsSource() *corev3.ConfigSource {
-	return &corev3.ConfigSource{ResourceApiVersion: corev3.ApiVersion_V3, ConfigSourceSpecifier: &corev3.ConfigSource_Ads{Ads: &corev3.AggregatedConfigSource{}}}
+	return &corev3.ConfigSource{
+		ResourceApiVersion:    corev3.ApiVersion_V3,
+		ConfigSourceSpecifier: &corev3.ConfigSource_Ads{Ads: &corev3.AggregatedConfigSource{}},
+	}
 }
 
 // pack wraps a message in an Any. That fails only for invalid UTF-8, and these messages contain only validated keys and quoted strings.

@@ -97,7 +97,12 @@ func (s *service) handle(line []byte) (object, error) {
 		return object{"result": flags}, nil
 	case "status":
 		status := s.client.Status()
-		return object{"epoch": status.Epoch, "revision": status.Revision, "connected": status.Connected, "unreadable": s.client.Unreadable()}, nil
+		return object{
+			"epoch":      status.Epoch,
+			"revision":   status.Revision,
+			"connected":  status.Connected,
+			"unreadable": s.client.Unreadable(),
+		}, nil
 	case "waitCurrent":
 		return object{}, s.client.WaitCurrent(ctx)
 	case "track":
@@ -114,7 +119,8 @@ func (s *service) handle(line []byte) (object, error) {
 func (s *service) start(o options) (err error) {
 	config := client.Config{
 		Addr: o.Addr, Token: o.Token, Environment: o.Environment, CacheFile: o.CacheFile, OfflineFile: o.OfflineFile, StartEmpty: true,
-		StaleAfter: milliseconds(o.StaleAfterMs), Application: o.Application, ApplicationVersion: o.ApplicationVersion, Instance: o.Instance,
+		StaleAfter: milliseconds(o.StaleAfterMs), Application: o.Application,
+		ApplicationVersion: o.ApplicationVersion, Instance: o.Instance,
 		NoUseReport: o.ReportUse != nil && !*o.ReportUse, SampleContexts: o.SampleContexts, ExposureAttributes: o.ExposureAttributes,
 		WhenStale: map[string]client.Staleness{"default": client.ServeDefault, "error": client.ServeError}[o.WhenStale],
 	}
@@ -147,7 +153,15 @@ func (s *service) evaluate(r request, about *evaluator.Context) (object, error) 
 }
 
 func details[T any](d client.Details[T]) object {
-	return object{"value": d.Value, "variant": d.Variant, "reason": d.Reason, "ruleId": d.RuleID, "label": d.Label, "errorCode": d.ErrorCode, "stale": d.Stale}
+	return object{
+		"value":     d.Value,
+		"variant":   d.Variant,
+		"reason":    d.Reason,
+		"ruleId":    d.RuleID,
+		"label":     d.Label,
+		"errorCode": d.ErrorCode,
+		"stale":     d.Stale,
+	}
 }
 
 func milliseconds(n int64) time.Duration { return time.Duration(n) * time.Millisecond }

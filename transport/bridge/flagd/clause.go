@@ -118,7 +118,13 @@ func (t *translator) attribute(name string) logic {
 	return variable(name)
 }
 
-var signs = map[string]string{evaluator.OpLess: "<", evaluator.OpLessEqual: "<=", evaluator.OpGreater: ">", evaluator.OpGreaterEqual: ">=", "eq": "="}
+var signs = map[string]string{
+	evaluator.OpLess:         "<",
+	evaluator.OpLessEqual:    "<=",
+	evaluator.OpGreater:      ">",
+	evaluator.OpGreaterEqual: ">=",
+	"eq":                     "=",
+}
 
 // compare is like conditions for a single value x. Inside a list it avoids flagd's custom operators, on which the JavaScript provider fails
 // there.
@@ -131,7 +137,8 @@ func (t *translator) compare(c evaluator.Clause, x logic) (hit, usable logic) {
 		t.Reject("flagd compares versions only if the clause has 'scalar: true' and 'as: tagged-version'")
 	case version:
 		single := and(isPresent(x), is(x, x), isSingle(x))
-		return and(single, anyValue(c, func(v evaluator.Value) logic { return op("sem_ver", x, sign, v) })), and(single, op("sem_ver", x, ">=", "0.0.0-0"))
+		return and(single, anyValue(c, func(v evaluator.Value) logic { return op("sem_ver", x, sign, v) })),
+			and(single, op("sem_ver", x, ">=", "0.0.0-0"))
 	case c.Operator == evaluator.OpShare:
 		usable = t.hasKey(c.Attribute)
 		return and(usable, anyValue(c, func(v evaluator.Value) logic { return t.share(c, v) })), usable
@@ -149,7 +156,8 @@ func (t *translator) compare(c evaluator.Clause, x logic) (hit, usable logic) {
 		t.Reject("flagd has no %s with coerce", c.Operator)
 	case c.Operator == evaluator.OpStartsWith, c.Operator == evaluator.OpEndsWith, c.Operator == evaluator.OpContains:
 		checksType := !t.inList && c.Operator != evaluator.OpContains
-		return and(or(checksType, isText(x)), anyValue(c, func(v evaluator.Value) logic { return t.matchSubstring(c.Operator, x, v.AsString()) })), isText(x)
+		return and(or(checksType, isText(x)),
+			anyValue(c, func(v evaluator.Value) logic { return t.matchSubstring(c.Operator, x, v.AsString()) })), isText(x)
 	default:
 		t.Reject("flagd has no operator %s", c.Operator)
 	}
@@ -178,7 +186,8 @@ func oneOf(c evaluator.Clause, x logic) logic {
 	for _, v := range c.Values {
 		if c.Coerce {
 			var typed evaluator.Value
-			if v = evaluator.String(bridge.Text(v)); json.Unmarshal([]byte(v.AsString()), &typed) == nil && bridge.Text(typed) == v.AsString() {
+			if v = evaluator.String(bridge.Text(v)); json.Unmarshal([]byte(v.AsString()), &typed) == nil &&
+				bridge.Text(typed) == v.AsString() {
 				byKind[typed.Kind()] = append(byKind[typed.Kind()], typed)
 			}
 		}

@@ -113,7 +113,8 @@ func (t *translator) branches(f *evaluator.Flag, result func(variant string) log
 	}
 	at("prerequisites")
 	for _, p := range f.Prerequisites {
-		add(not(t.serves(p.Flag, func(v evaluator.Variant) bool { return slices.Contains(p.Variants, v.Key) })), evaluator.Serve{Variant: f.Off})
+		add(not(t.serves(p.Flag, func(v evaluator.Variant) bool { return slices.Contains(p.Variants, v.Key) })),
+			evaluator.Serve{Variant: f.Off})
 	}
 	for _, r := range f.Rules {
 		at(fmt.Sprintf("rule %q", r.ID))

@@ -68,15 +68,16 @@ func New(cfg Config) http.Handler {
 }
 
 func mountUnary[In, Out any](h *handler, procedure, verb string, serve func(*call, context.Context, *In) (*Out, error)) {
-	h.mux.Handle(procedure, connect.NewUnaryHandler(procedure, func(ctx context.Context, r *connect.Request[In]) (*connect.Response[Out], error) {
-		var out *Out
-		began, c := time.Now(), h.call(r.Header(), r.Peer().Addr, r.Msg)
-		err := c.admit(verb)
-		if err == nil {
-			out, err = serve(c, ctx, r.Msg)
-		}
-		return connect.NewResponse(out), h.Done(ctx, procedure, c.caller, began, err)
-	}, h.Options...))
+	h.mux.Handle(procedure,
+		connect.NewUnaryHandler(procedure, func(ctx context.Context, r *connect.Request[In]) (*connect.Response[Out], error) {
+			var out *Out
+			began, c := time.Now(), h.call(r.Header(), r.Peer().Addr, r.Msg)
+			err := c.admit(verb)
+			if err == nil {
+				out, err = serve(c, ctx, r.Msg)
+			}
+			return connect.NewResponse(out), h.Done(ctx, procedure, c.caller, began, err)
+		}, h.Options...))
 }
 
 // mountStream registers a streaming procedure. serve must authorize the caller itself.
@@ -125,7 +126,10 @@ func (c *call) admit(verb string) (err error) {
 		c.header.Set(selectorHeaders[name], value)
 	}
 	if c.caller, err = c.Auth.Authorize(c.header, auth.Permission{Verb: verb}, ""); isAnonymous(err) {
-		return &model.Error{Kind: apierror.KindNoToken, Detail: "authentication required: set the provider's selector to token=hst_… (create a token with `hoist token create`)"}
+		return &model.Error{
+			Kind:   apierror.KindNoToken,
+			Detail: "authentication required: set the provider's selector to token=hst_… (create a token with `hoist token create`)",
+		}
 	} else if err != nil {
 		return err
 	}

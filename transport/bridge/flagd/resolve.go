@@ -54,11 +54,13 @@ func optionalValue[T any](r resolved, v T) *T {
 func contextError(err error) error { return connect.NewError(connect.CodeFailedPrecondition, err) }
 
 func typeMismatchError(key, requested string) error {
-	return connect.NewError(connect.CodeInvalidArgument, fmt.Errorf("flag %q is not of type %s; use the method for its type", key, requested))
+	return connect.NewError(connect.CodeInvalidArgument,
+		fmt.Errorf("flag %q is not of type %s; use the method for its type", key, requested))
 }
 
 func readContext(m *structpb.Struct) (*evaluator.Context, error) {
-	if _, null := m.GetFields()["targetingKey"].GetKind().(*structpb.Value_NullValue); null { // Python's provider sends a missing key as null
+	// Python's provider sends a missing key as null
+	if _, null := m.GetFields()["targetingKey"].GetKind().(*structpb.Value_NullValue); null {
 		delete(m.Fields, "targetingKey")
 	}
 	about := new(evaluator.Context)
@@ -117,17 +119,32 @@ func (c *call) resolve(ctx context.Context, in *flagdv1.ResolveRequest, kind eva
 
 func (c *call) resolveBoolean(ctx context.Context, in *flagdv1.ResolveRequest) (*flagdv1.BooleanResponse, error) {
 	r, err := c.resolve(ctx, in, evaluator.KindBool, "boolean")
-	return &flagdv1.BooleanResponse{Value: optionalValue(r, r.value.AsBool()), Reason: r.reason, Variant: r.variant, Metadata: r.metadata}, err
+	return &flagdv1.BooleanResponse{
+		Value:    optionalValue(r, r.value.AsBool()),
+		Reason:   r.reason,
+		Variant:  r.variant,
+		Metadata: r.metadata,
+	}, err
 }
 
 func (c *call) resolveString(ctx context.Context, in *flagdv1.ResolveRequest) (*flagdv1.StringResponse, error) {
 	r, err := c.resolve(ctx, in, evaluator.KindString, "string")
-	return &flagdv1.StringResponse{Value: optionalValue(r, r.value.AsString()), Reason: r.reason, Variant: r.variant, Metadata: r.metadata}, err
+	return &flagdv1.StringResponse{
+		Value:    optionalValue(r, r.value.AsString()),
+		Reason:   r.reason,
+		Variant:  r.variant,
+		Metadata: r.metadata,
+	}, err
 }
 
 func (c *call) resolveFloat(ctx context.Context, in *flagdv1.ResolveRequest) (*flagdv1.FloatResponse, error) {
 	r, err := c.resolve(ctx, in, evaluator.KindNumber, "number")
-	return &flagdv1.FloatResponse{Value: optionalValue(r, r.value.AsNumber()), Reason: r.reason, Variant: r.variant, Metadata: r.metadata}, err
+	return &flagdv1.FloatResponse{
+		Value:    optionalValue(r, r.value.AsNumber()),
+		Reason:   r.reason,
+		Variant:  r.variant,
+		Metadata: r.metadata,
+	}, err
 }
 
 func (c *call) resolveInt(ctx context.Context, in *flagdv1.ResolveRequest) (*flagdv1.IntResponse, error) {

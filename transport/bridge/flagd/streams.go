@@ -18,8 +18,8 @@ import (
 
 const (
 	idleAfter = 15 * time.Second
-	// disconnectAfter is how long a server may be without leader or upstream contact before it ends the streams that were opened while it was
-	// current.
+	// disconnectAfter is how long a server may be without leader or upstream contact before it ends the streams that were opened while it
+	// was current.
 	disconnectAfter = time.Minute
 )
 
@@ -114,7 +114,9 @@ func (c *call) changes(before, now *evaluator.Snapshot) map[string]any {
 //
 // It never returns nil. The JavaScript provider does not reconnect after a clean end of stream, and reconnects only after a delay following
 // an error.
-func follow[Out any](ctx context.Context, c *call, out *connect.ServerStream[Out], next func(before, now *evaluator.Snapshot) (*Out, error)) error {
+func follow[Out any](
+	ctx context.Context, c *call, out *connect.ServerStream[Out], next func(before, now *evaluator.Snapshot) (*Out, error),
+) error {
 	leave, err := c.Streams.Open("flagd", c.view.Client)
 	if err != nil {
 		return err

@@ -72,7 +72,8 @@ var operators = map[string]string{
 	evaluator.OpStartsWith: "STR_STARTS_WITH", evaluator.OpEndsWith: "STR_ENDS_WITH", evaluator.OpContains: "STR_CONTAINS",
 	evaluator.OpLess: "NUM_LT", evaluator.OpLessEqual: "NUM_LTE", evaluator.OpGreater: "NUM_GT", evaluator.OpGreaterEqual: "NUM_GTE",
 	evaluator.OpSemverEqual: "SEMVER_EQ", evaluator.OpSemverLess: "SEMVER_LT", evaluator.OpSemverLTE: "SEMVER_LTE",
-	evaluator.OpSemverMore: "SEMVER_GT", evaluator.OpSemverGTE: "SEMVER_GTE", evaluator.OpBefore: "DATE_BEFORE", evaluator.OpAfter: "DATE_AFTER",
+	evaluator.OpSemverMore: "SEMVER_GT", evaluator.OpSemverGTE: "SEMVER_GTE",
+	evaluator.OpBefore: "DATE_BEFORE", evaluator.OpAfter: "DATE_AFTER",
 }
 
 // constraints translates a comparison. Some constraint in fits matches if a clause value does, and some constraint in usable matches if the
@@ -152,7 +153,12 @@ func isDefaultStickiness(c evaluator.Clause) bool {
 	}
 	user, session := c.Clauses[0], c.Clauses[0]
 	session.Attribute, session.Scalar = "sessionId", true
-	keyless := evaluator.Clause{Attribute: bridge.TargetingKey, Operator: evaluator.OpIn, Values: []evaluator.Value{evaluator.String("")}, IfMissing: true}
+	keyless := evaluator.Clause{
+		Attribute: bridge.TargetingKey,
+		Operator:  evaluator.OpIn,
+		Values:    []evaluator.Value{evaluator.String("")},
+		IfMissing: true,
+	}
 	return user.Operator == evaluator.OpShare && user.Attribute == bridge.TargetingKey && !user.Negate && !user.IfMissing &&
 		c.Clauses[1].Equal(allOf([]evaluator.Clause{keyless, session}))
 }

@@ -201,7 +201,8 @@ func (t *translator) rule(d *definition, r evaluator.Rule, rest audience) audien
 	}
 	selected := t.and(t.clause(allOf(r.If), true), audience{t.rollout(split.Hash, split.Salt, t.field(split.By), end)})
 	switch passes := len(pieces) > 0 && pieces[0].Variant == ""; {
-	case len(pieces) > 1, len(pieces) == 1 && !passes && t.isOn(d, pieces[0].Variant), split.Missing != "" && (passes || t.isOn(d, split.Missing)):
+	case len(pieces) > 1, len(pieces) == 1 && !passes && t.isOn(d, pieces[0].Variant),
+		split.Missing != "" && (passes || t.isOn(d, split.Missing)):
 		t.Reject(onlyFirstShare)
 	case split.Missing != "":
 		rest = unless(r.If)

@@ -72,7 +72,8 @@ func (h *handler) metrics(w http.ResponseWriter, c call) error {
 func renamedFeatures(s *evaluator.Snapshot) map[string]string {
 	keys := map[string]string{}
 	for _, flag := range s.Flags() {
-		if name, ok := evaluator.Object(flag.Metadata()).Field(metadataName); ok && keys[name.AsString()] == "" { // a companion sorts after its flag
+		// a companion sorts after its flag
+		if name, ok := evaluator.Object(flag.Metadata()).Field(metadataName); ok && keys[name.AsString()] == "" {
 			keys[name.AsString()] = flag.Key()
 		}
 	}

@@ -58,13 +58,17 @@ func New(cfg bridge.Config, fail func(http.ResponseWriter, *http.Request, *model
 func (h *handler) serve(w http.ResponseWriter, r *http.Request) error {
 	route, known := routes[strings.TrimPrefix(r.URL.Path, Prefix)]
 	if !known {
-		return &model.Error{Kind: model.KindNotFound, Detail: "hoist serves only features, register and metrics of Unleash's client API; set the SDK to polling"}
+		return &model.Error{
+			Kind:   model.KindNotFound,
+			Detail: "hoist serves only features, register and metrics of Unleash's client API; set the SDK to polling",
+		}
 	}
 	if r.Method != route.method {
 		w.Header().Set("Allow", route.method)
 		return &model.Error{Kind: apierror.KindMethod, Detail: r.Method + " is not possible here; send " + route.method}
 	}
-	if token := r.Header["Authorization"]; len(token) == 1 && !strings.Contains(token[0], " ") { // Unleash SDKs send the token without a scheme
+	// Unleash SDKs send the token without a scheme
+	if token := r.Header["Authorization"]; len(token) == 1 && !strings.Contains(token[0], " ") {
 		r.Header.Set("Authorization", "Bearer "+token[0])
 	}
 	caller, err := h.Auth.Authorize(r.Header, auth.Permission{Verb: route.verb}, "")
@@ -92,7 +96,12 @@ func (h *handler) features(w http.ResponseWriter, c call) error {
 	}
 	sdk, version, _ := strings.Cut(c.Header.Get("Unleash-Sdk"), ":")
 	c.env.Clients.Polled(clients.Caller{Protocol: clients.Unleash, Token: c.caller.Record(), Address: c.RemoteAddr},
-		&hoistv1.ClientInfo{Application: c.Header.Get("Unleash-Appname"), Instance: c.Header.Get("Unleash-Instanceid"), Sdk: sdk, SdkVersion: version})
+		&hoistv1.ClientInfo{
+			Application: c.Header.Get("Unleash-Appname"),
+			Instance:    c.Header.Get("Unleash-Instanceid"),
+			Sdk:         sdk,
+			SdkVersion:  version,
+		})
 	w.Header().Set("ETag", d.ETag)
 	w.Header().Set("Cache-Control", "no-store")
 	if ofrep.Matches(c.Header["If-None-Match"], d.ETag) {
@@ -111,7 +120,12 @@ func (h *handler) register(w http.ResponseWriter, c call) error {
 		return err
 	}
 	if body.AppName == "" || !auth.Presentable(body.AppName+body.SDKVersion, 512) {
-		return &model.Error{Kind: model.KindMalformed, Op: "read", Target: "appName", Detail: "must be printable text of at most 512 bytes, including sdkVersion"}
+		return &model.Error{
+			Kind:   model.KindMalformed,
+			Op:     "read",
+			Target: "appName",
+			Detail: "must be printable text of at most 512 bytes, including sdkVersion",
+		}
 	}
 	h.Logger.Info("an Unleash client registered", "app", body.AppName, "sdk", body.SDKVersion,
 		"tenant", c.env.Scope.Tenant, "environment", c.env.Scope.Environment)

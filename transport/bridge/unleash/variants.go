@@ -52,7 +52,8 @@ func (t *translator) addVariants(f *feature, d *definition) {
 			if !inherits {
 				s = t.withVariants(s, c)
 			}
-			if !slices.ContainsFunc(f.Strategies, s.implies) || len(s.needs) != len(f.Dependencies) { // otherwise an earlier strategy shadows this one
+			// otherwise an earlier strategy shadows this one
+			if !slices.ContainsFunc(f.Strategies, s.implies) || len(s.needs) != len(f.Dependencies) {
 				f.Strategies = append(f.Strategies, s)
 			}
 		}
@@ -118,7 +119,8 @@ func usesDefaultStickiness(rules []evaluator.Rule) bool {
 			return false
 		}
 		s, first := rules[i].Then.Split, rules[0].Then.Split
-		if cmp.Or(s.By, bridge.TargetingKey) != by || i < 2 && s.Missing != "" || s.Hash != first.Hash || s.Salt != first.Salt || !slices.Equal(s.Ranges, first.Ranges) {
+		if cmp.Or(s.By, bridge.TargetingKey) != by || i < 2 && s.Missing != "" || s.Hash != first.Hash ||
+			s.Salt != first.Salt || !slices.Equal(s.Ranges, first.Ranges) {
 			return false
 		}
 	}

@@ -35,7 +35,8 @@ type Notification struct {
 	TooLarge  bool // the payload continues after MaxBytes, or has a value for which no memory was left
 }
 
-// Read reads a notification. It fails only if r does. reserve is called with the bytes that the current value needs, as in limit.Claim.Need.
+// Read reads a notification. It fails only if r does. reserve is called with the bytes that the current value needs, as in
+// limit.Claim.Need.
 func Read(r io.Reader, reserve func(bytes int64) error) (Notification, error) {
 	source := &payloadReader{from: io.LimitedReader{R: r, N: MaxBytes + 1}, reserve: reserve}
 	source.decoder = jsontext.NewDecoder(source, lenient...)
@@ -99,7 +100,9 @@ func (r *payloadReader) Read(p []byte) (int, error) {
 type newestAlerts []model.Alert
 
 func (n *newestAlerts) add(alert model.Alert) {
-	i, found := slices.BinarySearchFunc(*n, alert, func(a, b model.Alert) int { return cmp.Or(b.Compare(a.AlertID), cmp.Compare(a.Name, b.Name)) })
+	i, found := slices.BinarySearchFunc(*n, alert, func(a, b model.Alert) int {
+		return cmp.Or(b.Compare(a.AlertID), cmp.Compare(a.Name, b.Name))
+	})
 	if !found && i <= model.MaxAlerts {
 		*n = slices.Insert((*n)[:min(len(*n), model.MaxAlerts)], i, alert)
 	}

@@ -43,7 +43,8 @@ func readFiringAlerts(t *testing.T, payload []byte) []model.Alert {
 }
 
 func alertJSON(status, fingerprint, startsAt string) string {
-	return fmt.Sprintf(`{"status":%q,"fingerprint":%q,"startsAt":%q,"labels":{"alertname":"Errors","code":500}}`, status, fingerprint, startsAt)
+	return fmt.Sprintf(`{"status":%q,"fingerprint":%q,"startsAt":%q,"labels":{"alertname":"Errors","code":500}}`,
+		status, fingerprint, startsAt)
 }
 
 func TestRead_IdentifiesAlertmanagerAlerts(t *testing.T) {
@@ -51,12 +52,14 @@ func TestRead_IdentifiesAlertmanagerAlerts(t *testing.T) {
 	one := readFiringAlerts(t, alertmanagerPayload(alertJSON("firing", "a", noon), alertJSON("resolved", "b", noon)))
 	require.Len(t, one, 1)
 	require.Equal(t, "Errors", one[0].Name)
-	require.Equal(t, one, readFiringAlerts(t, alertmanagerPayload(alertJSON("firing", "a", "2026-03-01T13:00:00.500+01:00"), alertJSON("firing", "a", noon))))
+	require.Equal(t, one,
+		readFiringAlerts(t, alertmanagerPayload(alertJSON("firing", "a", "2026-03-01T13:00:00.500+01:00"), alertJSON("firing", "a", noon))))
 	require.NotEqual(t, one, readFiringAlerts(t, alertmanagerPayload(alertJSON("firing", "b", noon))))
 	require.NotEqual(t, one, readFiringAlerts(t, alertmanagerPayload(alertJSON("firing", "a", "2026-03-01T12:00:01Z"))))
 	require.Empty(t, readFiringAlerts(t, alertmanagerPayload(alertJSON("resolved", "a", noon))))
 	require.Empty(t, readFiringAlerts(t, []byte(`{"status":"resolved","alerts":[{}]}`)))
-	require.NotZero(t, readFiringAlerts(t, alertmanagerPayload(alertJSON("firing", "", noon)))[0].AlertID, "the labels replace a missing fingerprint")
+	require.NotZero(t, readFiringAlerts(t, alertmanagerPayload(alertJSON("firing", "", noon)))[0].AlertID,
+		"the labels replace a missing fingerprint")
 	for _, start := range []string{"", "yesterday", "0001-01-01T00:00:00Z"} {
 		require.Equal(t, []model.Alert{{Name: "Errors"}}, readFiringAlerts(t, alertmanagerPayload(alertJSON("firing", "a", start))), start)
 	}
@@ -74,7 +77,8 @@ func TestRead_KeepsNewestOfLargeGroup(t *testing.T) {
 
 func TestRead_OtherBodiesAlwaysFire(t *testing.T) {
 	for body, name := range map[string]string{
-		``: "", `null`: "", `[1]`: "", `a=b`: "", "\xff": "", `{"alerts":[]}`: "", `{"alerts":7,"status":"resolved"}`: "", `{"title":7}`: "",
+		``: "", `null`: "", `[1]`: "", `a=b`: "", "\xff": "", `{"alerts":[]}`: "",
+		`{"alerts":7,"status":"resolved"}`: "", `{"title":7}`: "",
 		`{"title":"[Triggered] Errors"}`:                                          "[Triggered] Errors",
 		`{"action":"triggered","data":{"triggered_rule":"New issue"}}`:            "New issue",
 		`{"event":{"event_type":"incident.triggered","data":{"title":"Outage"}}}`: "Outage",
@@ -113,7 +117,8 @@ func TestRead_FieldOrderDoesNotMatter(t *testing.T) {
 	require.Empty(t, readFiringAlerts(t, []byte(`{"alerts":[{}],"status":"resolved"}`)))
 	require.Len(t, readFiringAlerts(t, []byte(`{"alerts":[{},{"status":"resolved"}],"status":"firing"}`)), 1)
 	sum := sha256.Sum256([]byte(`{"a":"\u003c","b":1}`)) // the ID that triggers have stored
-	require.Equal(t, hex.EncodeToString(sum[:8]), readFiringAlerts(t, alertmanagerPayload(`{"labels":{"b":1, "a":"<"},"startsAt":"2026-03-01T12:00:00Z"}`))[0].Fingerprint)
+	require.Equal(t, hex.EncodeToString(sum[:8]),
+		readFiringAlerts(t, alertmanagerPayload(`{"labels":{"b":1, "a":"<"},"startsAt":"2026-03-01T12:00:00Z"}`))[0].Fingerprint)
 }
 
 func TestRead_IgnoresGrafanaDatasourceAlerts(t *testing.T) {
@@ -121,7 +126,8 @@ func TestRead_IgnoresGrafanaDatasourceAlerts(t *testing.T) {
 		generated := `{"status":"firing","labels":{"alertname":"` + name + `","rulename":"Errors","datasource_uid":"p"}}`
 		require.Equal(t, Notification{Ignored: true}, mustReadNotification(t, alertmanagerPayload(generated)))
 		require.Equal(t, []model.Alert{{Name: "Errors"}}, readFiringAlerts(t, alertmanagerPayload(generated, alertJSON("firing", "", ""))))
-		require.Len(t, readFiringAlerts(t, alertmanagerPayload(`{"labels":{"alertname":"`+name+`"}}`)), 1, "a user's rule with that name fires")
+		require.Len(t, readFiringAlerts(t, alertmanagerPayload(`{"labels":{"alertname":"`+name+`"}}`)),
+			1, "a user's rule with that name fires")
 	}
 }
 

@@ -33,5 +33,6 @@ func RequireConnectError(t *testing.T, err error, code connect.Code, machine str
 
 // ReportRouteStatus reports a proxy's status, as an edge does.
 func ReportRouteStatus(t *testing.T, url, output string) Response {
-	return Do(t, http.MethodPost, url+"/hoist.v1.RouteService/Report", `{"environment":"dev","reports":[{"route":"shop","output":`+output+`}]}`, "Content-Type", "application/json")
+	return Do(t, http.MethodPost, url+"/hoist.v1.RouteService/Report",
+		`{"environment":"dev","reports":[{"route":"shop","output":`+output+`}]}`, "Content-Type", "application/json")
 }

@@ -15,7 +15,9 @@ const CheckoutFlagJSON = `{"key":"checkout","type":"boolean","enabled":true,"tag
 
 // BoolFlagServing returns the JSON of a boolean flag that serves variant.
 func BoolFlagServing(key, variant string) string {
-	return `{"key":"` + key + `","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"default":{"variant":"` + variant + `"}}`
+	return `{"key":"` + key +
+		`","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"default":{"variant":"` +
+		variant + `"}}`
 }
 
 // NewGoldenNode returns a node with the state that the golden responses assume: six flags, at revision 42.
@@ -34,7 +36,10 @@ func NewGoldenNode(t testing.TB) *Node {
 		n.PutFlagJSON(t, flag)
 	}
 	n.SkipToRevision(42)
-	receipt := n.PutFlagJSON(t, `{"key":"banner","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"default":{"variant":"on"}}`)
+	receipt := n.PutFlagJSON(
+		t,
+		`{"key":"banner","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"default":{"variant":"on"}}`,
+	)
 	require.Equal(t, uint64(42), receipt.Revision)
 	return n
 }

@@ -113,7 +113,8 @@ func (s *EventStream) ReadEventPosition() string {
 // EvaluateBulk evaluates all flags in a bubble.
 func EvaluateBulk(t *testing.T, web *http.Client, query string, headers ...string) Response {
 	t.Helper()
-	req, err := http.NewRequest(http.MethodPost, "http://node/ofrep/v1/evaluate/flags"+query, strings.NewReader(`{"context":{"targetingKey":"user-1"}}`))
+	req, err := http.NewRequest(http.MethodPost, "http://node/ofrep/v1/evaluate/flags"+query,
+		strings.NewReader(`{"context":{"targetingKey":"user-1"}}`))
 	require.NoError(t, err)
 	req.Header.Set("Content-Type", "application/json")
 	for i := 0; i < len(headers); i += 2 {

@@ -39,8 +39,14 @@ func (n *Node) WriteDefinitions(t *testing.T, flags, segments []json.RawMessage)
 
 // PutExperimentFlag creates a flag with a running experiment that assigns 99.999 % of users to "on".
 func (n *Node) PutExperimentFlag(t testing.TB) {
-	n.PutFlagJSON(t, `{"key":"checkout","type":"boolean","enabled":true,"clientVisible":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off","default":{"variant":"off"}}`)
-	n.Write(t, fsm.PutMetric{Scope: DevScope, Metric: &model.OutcomeMetric{Key: "sales", Kind: model.OutcomeRate, Event: "purchase", Good: model.GoodUp, Window: 60_000}})
+	n.PutFlagJSON(
+		t,
+		`{"key":"checkout","type":"boolean","enabled":true,"clientVisible":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off","default":{"variant":"off"}}`,
+	)
+	n.Write(t, fsm.PutMetric{
+		Scope:  DevScope,
+		Metric: &model.OutcomeMetric{Key: "sales", Kind: model.OutcomeRate, Event: "purchase", Good: model.GoodUp, Window: 60_000},
+	})
 	n.Write(t, fsm.PutExperiment{Scope: DevScope, Plan: &model.ExperimentPlan{Key: "button", Flag: "checkout", Metric: "sales",
 		Arms: []model.ExperimentArm{{Variant: "off", Weight: 1}, {Variant: "on", Weight: 99_999}}}})
 	n.Write(t, fsm.TransitionExperiment{Scope: DevScope, Key: "button", Move: model.ExperimentStart})
@@ -65,7 +71,8 @@ type Node struct {
 // NewNode returns the node of a new cluster.
 func NewNode(t testing.TB) *Node { return NewNodeWithEpoch(t, Epoch) }
 
-// NewNodeWithEpoch returns a node with the given epoch. All founding entries share revision 1, so a test's first write is always revision 2.
+// NewNodeWithEpoch returns a node with the given epoch. All founding entries share revision 1, so a test's first write is always revision
+// 2.
 func NewNodeWithEpoch(t testing.TB, epoch string) *Node {
 	t.Helper()
 	n := &Node{Store: fsm.NewStore()}
@@ -147,7 +154,11 @@ func (n *Node) Write(t testing.TB, c fsm.Command) fsm.Receipt {
 	requests.n++
 	id := "test-" + string(evaluator.Number(float64(requests.n)).AppendJSON(nil))
 	requests.Unlock()
-	receipt, err := n.Propose(context.Background(), &fsm.Proposal{RequestID: id, Actor: model.Actor{Kind: "user", ID: "ann"}, Command: command})
+	receipt, err := n.Propose(context.Background(), &fsm.Proposal{
+		RequestID: id,
+		Actor:     model.Actor{Kind: "user", ID: "ann"},
+		Command:   command,
+	})
 	require.NoError(t, err)
 	return receipt
 }

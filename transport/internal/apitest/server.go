@@ -24,7 +24,10 @@ func StartEdge(t testing.TB, upstream string) string {
 	replica, err := client.OpenReplica(client.ReplicaConfig{Addresses: []string{upstream}, Environment: "dev"})
 	require.NoError(t, err)
 	require.NoError(t, replica.Ready(t.Context()))
-	server, err := transport.NewEdge(transport.EdgeConfig{Followed: []transport.Followed{{Environment: "dev", Replica: replica}}, NoAuth: true})
+	server, err := transport.NewEdge(transport.EdgeConfig{
+		Followed: []transport.Followed{{Environment: "dev", Replica: replica}},
+		NoAuth:   true,
+	})
 	require.NoError(t, err)
 	web := httptest.NewServer(server)
 	t.Cleanup(func() {
@@ -49,7 +52,8 @@ func StartServer(t testing.TB, n *Node, edit ...func(*transport.Config)) (*httpt
 	web.Config.Protocols = new(http.Protocols)
 	web.Config.Protocols.SetHTTP1(true)
 	web.Config.Protocols.SetUnencryptedHTTP2(true)
-	fast := fasthttp1.Listen(web.Listener, fastpath.ListenerConfig(server, cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler)), false)) // as Server.Serve does
+	// as Server.Serve does
+	fast := fasthttp1.Listen(web.Listener, fastpath.ListenerConfig(server, cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler)), false))
 	web.Listener = fast
 	web.Start()
 	t.Cleanup(func() {

@@ -56,7 +56,11 @@ func ServerGrant() model.Grant {
 
 // ClientGrant returns the grant of a client token for dev.
 func ClientGrant() model.Grant {
-	return model.Grant{Kind: model.TokenClient, Environments: []string{"dev"}, Origins: []string{"https://app.example.com", "http://localhost:*"}}
+	return model.Grant{
+		Kind:         model.TokenClient,
+		Environments: []string{"dev"},
+		Origins:      []string{"https://app.example.com", "http://localhost:*"},
+	}
 }
 
 // BearerHeader returns the Authorization header as a name and value pair.

@@ -52,7 +52,8 @@ func (a *assessor) assess(s *hoistv1.ClientStatus) Client {
 	case s.GetRevision() < a.needed:
 		c.Reason, c.Lag = fmt.Sprintf("at revision %d", s.GetRevision()), a.lagAfter(s.GetRevision())
 	case !a.inHistory(s):
-		c.Reason, c.Lag = fmt.Sprintf("its revision %d is not in this server's history", s.GetRevision()), a.lagAfter(a.lastChange-min(a.lastChange, 1))
+		c.Reason, c.Lag =
+			fmt.Sprintf("its revision %d is not in this server's history", s.GetRevision()), a.lagAfter(a.lastChange-min(a.lastChange, 1))
 	default:
 		if name := a.firstUnreadable(s); name != "" {
 			c.Reason, c.unreadable = "cannot read "+name+"; it needs a newer release", true
@@ -162,8 +163,8 @@ func (a *assessor) concerns(name string) bool {
 	return found
 }
 
-// targetDefinitions returns the sorted names, as in ClientStatus.Unreadable, of the definitions that a client must read to serve the target.
-// Killed and disabled flags are left out: every release can read them, and they depend on nothing.
+// targetDefinitions returns the sorted names, as in ClientStatus.Unreadable, of the definitions that a client must read to serve the
+// target. Killed and disabled flags are left out: every release can read them, and they depend on nothing.
 func (a *assessor) targetDefinitions() []string {
 	if a.definitions != nil {
 		return a.definitions

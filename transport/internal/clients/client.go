@@ -54,9 +54,12 @@ func lostClients(server, cause string, age time.Duration) Client {
 func clientOf(s *hoistv1.ClientStatus) Client {
 	c := s.GetClient()
 	return Client{
-		Application: c.GetApplication(), ApplicationVersion: c.GetApplicationVersion(), Instance: c.GetInstance(), SDK: c.GetSdk(), SDKVersion: c.GetSdkVersion(),
-		Protocol: s.GetProtocol(), Form: s.GetForm(), Via: s.GetVia(), Address: s.GetAddress(), TokenName: s.GetTokenName(), Connections: s.GetConnections(),
-		Epoch: s.GetEpoch(), Revision: s.GetRevision(), Heard: time.Duration(s.GetAgeMs()) * time.Millisecond, session: c.GetSession(), edgeToken: s.GetEdgeToken(),
+		Application: c.GetApplication(), ApplicationVersion: c.GetApplicationVersion(),
+		Instance: c.GetInstance(), SDK: c.GetSdk(), SDKVersion: c.GetSdkVersion(),
+		Protocol: s.GetProtocol(), Form: s.GetForm(), Via: s.GetVia(), Address: s.GetAddress(),
+		TokenName: s.GetTokenName(), Connections: s.GetConnections(),
+		Epoch: s.GetEpoch(), Revision: s.GetRevision(), Heard: time.Duration(s.GetAgeMs()) * time.Millisecond,
+		session: c.GetSession(), edgeToken: s.GetEdgeToken(),
 	}
 }
 

@@ -33,8 +33,8 @@ type Target struct {
 	// this always applies.
 	AwaitConnected bool
 
-	// head is set if Revision is not that of a write. Clients then need only the environment's last change, and Flags defaults to all. After
-	// a write they must report its revision even if it changed nothing, so that a suspended client never confirms one.
+	// head is set if Revision is not that of a write. Clients then need only the environment's last change, and Flags defaults to all.
+	// After a write they must report its revision even if it changed nothing, so that a suspended client never confirms one.
 	head bool
 }
 
@@ -85,7 +85,8 @@ func (e *Environment) awaitQuiet(ctx context.Context, pause, limit time.Duration
 	return nil
 }
 
-// List returns all clients with their states relative to the environment's last change. It gives them up to a second to confirm that change.
+// List returns all clients with their states relative to the environment's last change. It gives them up to a second to confirm that
+// change.
 func (d *Directory) List(ctx context.Context, scope model.Scope) (Delivery, error) {
 	return d.Wait(ctx, d.head(scope), time.Second)
 }

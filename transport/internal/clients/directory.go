@@ -35,7 +35,8 @@ type Directory struct {
 	confirm  func(scope model.Scope, revision uint64)
 }
 
-// NewDirectory returns a Directory and serves registry to the other servers. confirm puts a confirmation request on an environment's streams.
+// NewDirectory returns a Directory and serves registry to the other servers. confirm puts a confirmation request on an environment's
+// streams.
 func NewDirectory(registry *Registry, cluster peers.Cluster, roster *peers.Roster, state State,
 	confirm func(scope model.Scope, revision uint64),
 ) *Directory {
@@ -121,12 +122,14 @@ func (d *Directory) gather(ctx context.Context, q query) view {
 		}
 		sinceRestart := retention - time.Duration(lostFor)*time.Second
 		if partialFor := (silentAfter - sinceRestart) / time.Second; partialFor > 0 {
-			v.partial = append(v.partial, fmt.Sprintf("server %s restarted or was restored without its list of clients, which is complete again in %ds", name, partialFor))
+			v.partial = append(v.partial, fmt.Sprintf(
+				"server %s restarted or was restored without its list of clients, which is complete again in %ds", name, partialFor))
 		} else if lostFor > 0 {
 			v.lost = append(v.lost, lostClients(name, "the server restarted or was restored without its list of clients", sinceRestart))
 		}
 		if report.GetDownstreamIncomplete() {
-			v.partial = append(v.partial, fmt.Sprintf("server %s or one of its edges has reached the limit of %d clients", name, maxClients))
+			v.partial = append(v.partial,
+				fmt.Sprintf("server %s or one of its edges has reached the limit of %d clients", name, maxClients))
 		}
 		v.servers[name] = report.GetStatus()
 		if merged == nil {
@@ -136,7 +139,8 @@ func (d *Directory) gather(ctx context.Context, q query) view {
 			merged[identityOf(s)] = merge(merged[identityOf(s)], s)
 		}
 	}
-	v.clients = slices.DeleteFunc(slices.AppendSeq(make([]*hoistv1.ClientStatus, 0, len(merged)), maps.Values(merged)), (*hoistv1.ClientStatus).GetClosing)
+	v.clients = slices.DeleteFunc(slices.AppendSeq(make([]*hoistv1.ClientStatus, 0, len(merged)), maps.Values(merged)),
+		(*hoistv1.ClientStatus).GetClosing)
 	slices.Sort(v.partial)
 	return v
 }

@@ -14,6 +14,7 @@ func TestDirectory_UnreadableResponseMakesViewPartial(t *testing.T) {
 		cluster := &peers.Local{}
 		d := NewDirectory(new(Registry), cluster, nil, nil, nil)
 		cluster.HandleQuery(queryTopic, func(context.Context, []byte) ([]byte, error) { return []byte(response), nil })
-		require.Equal(t, []string{"server local sent a response that cannot be read"}, d.gather(t.Context(), query{}).partial, "%q", response)
+		require.Equal(t, []string{"server local sent a response that cannot be read"},
+			d.gather(t.Context(), query{}).partial, "%q", response)
 	}
 }

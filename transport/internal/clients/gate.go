@@ -50,6 +50,12 @@ const guardWait = 2 * time.Second
 // AwaitRevision reports whether most of the clients that can confirm a write lack it. age is the time since the write: a client that was
 // present then counts however long it has been silent.
 func (d *Directory) AwaitRevision(ctx context.Context, scope model.Scope, revision uint64, age time.Duration) (lagging bool, err error) {
-	got, err := d.Wait(ctx, Target{Scope: scope, Epoch: d.head(scope).Epoch, Revision: revision, Waited: age, AwaitConnected: true}, guardWait)
+	got, err := d.Wait(ctx, Target{
+		Scope:          scope,
+		Epoch:          d.head(scope).Epoch,
+		Revision:       revision,
+		Waited:         age,
+		AwaitConnected: true,
+	}, guardWait)
 	return got.Counts[Lagging] > got.Counts[Current], err
 }

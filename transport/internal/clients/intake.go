@@ -64,7 +64,8 @@ func (c Caller) statusOf(info *hoistv1.ClientInfo, schemaVersion uint32, reports
 		if c.Token != nil {
 			token = c.Token.ID
 		}
-		s.Client.Session = deriveSession(c.Protocol, token, s.GetAddress(), s.Client.GetApplication(), s.Client.GetInstance(), strconv.Itoa(int(schemaVersion)))
+		s.Client.Session = deriveSession(c.Protocol, token, s.GetAddress(), s.Client.GetApplication(),
+			s.Client.GetInstance(), strconv.Itoa(int(schemaVersion)))
 	}
 	return s
 }
@@ -81,7 +82,8 @@ type Subscription struct {
 	lastRequest confirmRequest // the last request on this stream; used only by the stream's goroutine
 }
 
-// Subscribe records that a client opened a stream. It is expected to report revisions if info has a session. The caller must close the result.
+// Subscribe records that a client opened a stream. It is expected to report revisions if info has a session. The caller must close the
+// result.
 func (e *Environment) Subscribe(c Caller, info *hoistv1.ClientInfo, schemaVersion uint32) *Subscription {
 	s := c.statusOf(info, schemaVersion, info.GetSession() != "")
 	e.mu.Lock()
@@ -94,7 +96,8 @@ func (e *Environment) Subscribe(c Caller, info *hoistv1.ClientInfo, schemaVersio
 	return &Subscription{environment: e, entry: one}
 }
 
-// ShouldConfirm reports whether a request to confirm a revision must be sent on the stream. An edge always gets it, for the clients behind it.
+// ShouldConfirm reports whether a request to confirm a revision must be sent on the stream. An edge always gets it, for the clients behind
+// it.
 func (s *Subscription) ShouldConfirm(epoch string, revision uint64) bool {
 	if s == nil {
 		return false
@@ -105,7 +108,8 @@ func (s *Subscription) ShouldConfirm(epoch string, revision uint64) bool {
 		return false
 	case known.GetClient().GetSdk() == edgeSDK:
 		return true
-	case known.GetEpoch() == epoch && known.GetRevision() >= revision, s.lastRequest.revision >= revision && time.Since(s.lastRequest.at) < repeatRequestAfter:
+	case known.GetEpoch() == epoch && known.GetRevision() >= revision,
+		s.lastRequest.revision >= revision && time.Since(s.lastRequest.at) < repeatRequestAfter:
 		return false
 	}
 	s.lastRequest = confirmRequest{revision, time.Now()}
@@ -155,7 +159,8 @@ func (e *Environment) recordRemote(c remoteCaller) {
 	}
 }
 
-// Report records the status in a report, and those of the clients behind an edge. It fails without recording anything if one has no session.
+// Report records the status in a report, and those of the clients behind an edge. It fails without recording anything if one has no
+// session.
 func (e *Environment) Report(c Caller, r *hoistv1.ReportUseRequest) error {
 	now := time.Now()
 	var own *hoistv1.ClientStatus
@@ -171,7 +176,12 @@ func (e *Environment) Report(c Caller, r *hoistv1.ReportUseRequest) error {
 		missing = missing || s.GetClient().GetSession() == ""
 	}
 	if missing {
-		return &model.Error{Kind: model.KindMalformed, Op: "read", Target: "client.session", Detail: "every status needs a session; use a random ID for each client"}
+		return &model.Error{
+			Kind:   model.KindMalformed,
+			Op:     "read",
+			Target: "client.session",
+			Detail: "every status needs a session; use a random ID for each client",
+		}
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -191,8 +201,14 @@ func (e *Environment) Report(c Caller, r *hoistv1.ReportUseRequest) error {
 // sanitize returns a copy of a status whose size is bounded and whose strings are safe to display.
 func sanitize(in *hoistv1.ClientStatus) *hoistv1.ClientStatus {
 	s, c := copyStatus(in), in.GetClient()
-	s.Client = &hoistv1.ClientInfo{Session: printable(c.GetSession()), Application: printable(c.GetApplication()), Instance: printable(c.GetInstance()),
-		ApplicationVersion: printable(c.GetApplicationVersion()), Sdk: printable(c.GetSdk()), SdkVersion: printable(c.GetSdkVersion())}
+	s.Client = &hoistv1.ClientInfo{
+		Session:            printable(c.GetSession()),
+		Application:        printable(c.GetApplication()),
+		Instance:           printable(c.GetInstance()),
+		ApplicationVersion: printable(c.GetApplicationVersion()),
+		Sdk:                printable(c.GetSdk()),
+		SdkVersion:         printable(c.GetSdkVersion()),
+	}
 	for _, text := range []*string{&s.Epoch, &s.Via, &s.Protocol, &s.Address, &s.TokenName} {
 		*text = printable(*text)
 	}

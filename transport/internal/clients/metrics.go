@@ -20,15 +20,24 @@ const (
 )
 
 var (
-	clientsDesc = prometheus.NewDesc("hoist_clients",
+	clientsDesc = prometheus.NewDesc(
+		"hoist_clients",
 		"Clients of an environment in the whole cluster, by state: current, lagging, silent or unconfirmed. Every server with clients reports the same value, so aggregate with max.",
-		[]string{"tenant", "environment", "state"}, nil)
-	lagDesc = prometheus.NewDesc("hoist_client_lag_seconds",
+		[]string{"tenant", "environment", "state"},
+		nil,
+	)
+	lagDesc = prometheus.NewDesc(
+		"hoist_client_lag_seconds",
 		"Age of the oldest change that a lagging client of the environment has not confirmed; 0 for the first 40 s. hoist clients names the client.",
-		[]string{"tenant", "environment"}, nil)
-	partialDesc = prometheus.NewDesc("hoist_clients_partial",
+		[]string{"tenant", "environment"},
+		nil,
+	)
+	partialDesc = prometheus.NewDesc(
+		"hoist_clients_partial",
 		"1 if a server is unreachable, behind, or lost its list of clients. Deliveries cannot be confirmed meanwhile; hoist clients shows the reason.",
-		[]string{"tenant", "environment"}, nil)
+		[]string{"tenant", "environment"},
+		nil,
+	)
 )
 
 // collector exports the cluster-wide view. A server's own registry would show every client that moved to another server as lagging.
@@ -88,7 +97,8 @@ func (c *collector) measureAll() (all []prometheus.Metric) {
 
 func (c *collector) measure(ctx context.Context, scope model.Scope) (out []prometheus.Metric) {
 	gauge := func(desc *prometheus.Desc, value float64, labels ...string) {
-		out = append(out, prometheus.MustNewConstMetric(desc, prometheus.GaugeValue, value, append([]string{scope.Tenant, scope.Environment}, labels...)...))
+		out = append(out, prometheus.MustNewConstMetric(desc, prometheus.GaugeValue, value,
+			append([]string{scope.Tenant, scope.Environment}, labels...)...))
 	}
 	t := c.directory.head(scope)
 	t.AwaitConnected = true // an alert must not resolve because a suspended client stays silent

@@ -72,7 +72,8 @@ type Environment struct {
 	request   confirmRequest
 }
 
-// identity is the key of a client on every server and edge. The session of a client that does not report is derived from what is known of it.
+// identity is the key of a client on every server and edge. The session of a client that does not report is derived from what is known of
+// it.
 type identity struct {
 	session string
 	reports bool
@@ -213,8 +214,10 @@ func (e *Environment) export(after uint64) (list []*hoistv1.ClientStatus) {
 // copyStatus returns a shallow copy without unknown fields.
 func copyStatus(s *hoistv1.ClientStatus) *hoistv1.ClientStatus {
 	return &hoistv1.ClientStatus{
-		Client: s.GetClient(), Sequence: s.GetSequence(), Epoch: s.GetEpoch(), Revision: s.GetRevision(), LastChange: s.GetLastChange(), Form: s.GetForm(),
-		Unreadable: s.GetUnreadable(), UnreadableCount: s.GetUnreadableCount(), Closing: s.GetClosing(), Via: s.GetVia(), Protocol: s.GetProtocol(),
+		Client: s.GetClient(), Sequence: s.GetSequence(), Epoch: s.GetEpoch(), Revision: s.GetRevision(),
+		LastChange: s.GetLastChange(), Form: s.GetForm(),
+		Unreadable: s.GetUnreadable(), UnreadableCount: s.GetUnreadableCount(), Closing: s.GetClosing(),
+		Via: s.GetVia(), Protocol: s.GetProtocol(),
 		CannotConfirm: s.GetCannotConfirm(), ClientToken: s.GetClientToken(), EdgeToken: s.GetEdgeToken(), Address: s.GetAddress(),
 		TokenName: s.GetTokenName(), Connections: s.GetConnections(), ScopedToken: s.GetScopedToken(),
 	}

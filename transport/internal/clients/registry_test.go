@@ -70,7 +70,8 @@ func TestRegistry_RelaysUntilAccepted(t *testing.T) {
 	inner := statusReport("inner")
 	inner.Status.Client.Sdk = edgeSDK
 	for i := range 20 {
-		inner.Downstream = append(inner.Downstream, &hoistv1.ClientStatus{Client: &hoistv1.ClientInfo{Session: fmt.Sprint(i)}, Via: "inner"})
+		inner.Downstream = append(inner.Downstream,
+			&hoistv1.ClientStatus{Client: &hoistv1.ClientInfo{Session: fmt.Sprint(i)}, Via: "inner"})
 	}
 	require.NoError(t, e.Report(Caller{}, inner))
 	e.Downstream() // the upstream does not accept it

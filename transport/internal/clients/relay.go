@@ -9,10 +9,11 @@ import (
 )
 
 const (
-	relayEvery         = 5 * time.Second  // the longest that an edge holds back a routine report of a client
-	confirmEvery       = time.Second      // interval at which a confirmation request is repeated
-	repeatRequestAfter = 10 * time.Second // the same for one client; repeating sooner would add reports while servers are overloaded with them
-	confirmFor         = 3 * time.Second  // how long after a request an edge relays reports immediately
+	relayEvery   = 5 * time.Second // the longest that an edge holds back a routine report of a client
+	confirmEvery = time.Second     // interval at which a confirmation request is repeated
+	// the same for one client; repeating sooner would add reports while servers are overloaded with them
+	repeatRequestAfter = 10 * time.Second
+	confirmFor         = 3 * time.Second // how long after a request an edge relays reports immediately
 )
 
 // relayState tracks which entries an edge still has to send upstream.
@@ -85,8 +86,13 @@ func (e *Environment) Downstream() (list []*hoistv1.ClientStatus, incomplete boo
 		}
 		s.Via = instance
 		if c := s.GetClient(); s.GetCannotConfirm() { // other edges derive the same session
-			s.Client = &hoistv1.ClientInfo{Session: deriveSession(c.GetSession(), instance), Application: c.GetApplication(), Instance: c.GetInstance(),
-				Sdk: c.GetSdk(), SdkVersion: c.GetSdkVersion()}
+			s.Client = &hoistv1.ClientInfo{
+				Session:     deriveSession(c.GetSession(), instance),
+				Application: c.GetApplication(),
+				Instance:    c.GetInstance(),
+				Sdk:         c.GetSdk(),
+				SdkVersion:  c.GetSdkVersion(),
+			}
 		}
 	}
 	return list, incomplete, func() {

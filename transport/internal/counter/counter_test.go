@@ -16,7 +16,8 @@ import (
 // compileFlag returns a new compilation of a flag, as after an edit.
 func compileFlag(t testing.TB, key string) *evaluator.Compiled {
 	t.Helper()
-	f, err := evaluator.DecodeFlag(fmt.Appendf(nil, `{"key":%q,"type":"string","variants":[{"key":"on","value":"x"}],"default":{"variant":"on"}}`, key))
+	f, err := evaluator.DecodeFlag(fmt.Appendf(nil,
+		`{"key":%q,"type":"string","variants":[{"key":"on","value":"x"}],"default":{"variant":"on"}}`, key))
 	require.NoError(t, err)
 	f.Key = strings.Clone(f.Key)
 	compiled, err := evaluator.Compile(f)
@@ -108,7 +109,8 @@ func TestCounter_BoundsHostileInput(t *testing.T) {
 	c.Unknown("\xff", evaluator.NewContext("", evaluator.Attribute{Name: "\xff", Value: evaluator.Bool(true)}))
 	c.Evaluated(flag, "on", evaluator.NewContext("large", evaluator.Attribute{Name: "text", Value: evaluator.String(long)}))
 	for i := range 1000 {
-		about := evaluator.NewContext(fmt.Sprint(i), evaluator.Attribute{Name: fmt.Sprintf("%0128d", i), Value: evaluator.String(long[:1800])})
+		about := evaluator.NewContext(fmt.Sprint(i),
+			evaluator.Attribute{Name: fmt.Sprintf("%0128d", i), Value: evaluator.String(long[:1800])})
 		c.Unknown(fmt.Sprintf("%0256d", i), about)
 		c.Evaluated(flag, fmt.Sprint(i%20), about)
 	}

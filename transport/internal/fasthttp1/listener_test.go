@@ -46,7 +46,9 @@ func (p *pipeListener) dial() net.Conn {
 // startServer runs the fast path and an http.Server with the same handler. The X-By header identifies which one responded.
 func startServer(t *testing.T, p net.Listener, h http.HandlerFunc) (*fasthttp1.Listener, func()) {
 	t.Helper()
-	l := fasthttp1.Listen(p, fasthttp1.Config{Prefixes: []string{"/flags", "/rpc/"}, Takes: isFastPathRequest, Handler: withServedByHeader("fast", h)})
+	l := fasthttp1.Listen(p, fasthttp1.Config{
+		Prefixes: []string{"/flags", "/rpc/"}, Takes: isFastPathRequest, Handler: withServedByHeader("fast", h),
+	})
 	server := &http.Server{Handler: withServedByHeader("net/http", h)}
 	done := make(chan struct{})
 	go func() { defer close(done); _ = server.Serve(l) }() // ends with the listener

@@ -66,7 +66,9 @@ type tracker struct {
 
 // Changes replays the writes since the point, and returns the flags whose result changed for a context, and those whose result was unknown
 // at some time. Both are sorted by key. If key is not empty, only that flag is followed. limit is the number of changes to keep per flag.
-func (p *Past) Changes(ctx context.Context, subject *evaluator.Context, key string, limit int) (changed []ChangedFlag, unknown []Unknown, err error) {
+func (p *Past) Changes(
+	ctx context.Context, subject *evaluator.Context, key string, limit int,
+) (changed []ChangedFlag, unknown []Unknown, err error) {
 	if _, seen := p.objects[flagNode(key)]; key != "" && !seen && p.currentRecord(flagNode(key)) == nil {
 		return nil, nil, unavailable(p.point, "flag %q has not existed since then; check the key and the environment", key)
 	}
@@ -87,7 +89,9 @@ func (p *Past) Changes(ctx context.Context, subject *evaluator.Context, key stri
 			f.last, f.lastKnown = f.first, f.firstKnown
 		}
 	}
-	if err := p.log.scan(ctx, p.point, p.env, p.seq, func(write []model.Written) error { return cmp.Or(ctx.Err(), t.step(write)) }); err != nil {
+	if err := p.log.scan(ctx, p.point, p.env, p.seq, func(write []model.Written) error {
+		return cmp.Or(ctx.Err(), t.step(write))
+	}); err != nil {
 		return nil, nil, err
 	}
 	for _, flag := range slices.Sorted(maps.Keys(t.flags)) {
@@ -150,7 +154,8 @@ func (t *tracker) step(write []model.Written) error {
 		result, unknown := t.evaluate(n.key)
 		if unknown == "" && f.lastKnown && !result.same(f.last) {
 			f.Total++
-			if f.Changes = append(f.Changes, Change{write[0].Index, write[0].At, f.last, result, t.causesOf(n.key, before, causes)}); len(f.Changes) > t.limit {
+			if f.Changes = append(f.Changes,
+				Change{write[0].Index, write[0].At, f.last, result, t.causesOf(n.key, before, causes)}); len(f.Changes) > t.limit {
 				f.Changes = f.Changes[1:]
 			} else if t.kept++; t.kept > maxChanges {
 				return &model.Error{Kind: model.KindInvalid, Op: "list changes since", Target: t.past.point.String(),

@@ -119,7 +119,10 @@ func startRolloutCommand(flag string, weights ...model.Percent) fsm.StartRollout
 	return fsm.StartRollout{Scope: devScope, Plan: plan}
 }
 
-var putSalesMetricCommand = fsm.PutMetric{Scope: devScope, Metric: &model.OutcomeMetric{Key: "sales", Kind: model.OutcomeRate, Event: "purchase", Good: model.GoodUp, Window: 60_000}}
+var putSalesMetricCommand = fsm.PutMetric{
+	Scope:  devScope,
+	Metric: &model.OutcomeMetric{Key: "sales", Kind: model.OutcomeRate, Event: "purchase", Good: model.GoodUp, Window: 60_000},
+}
 
 func putExperimentCommand(key, flag string, weightOfB model.Percent) fsm.PutExperiment {
 	return fsm.PutExperiment{Scope: devScope, Plan: &model.ExperimentPlan{Key: key, Flag: flag, Metric: "sales",

@@ -82,7 +82,8 @@ func describeDiscardedPeriod(x model.Discarded) string {
 	if x.UntilRevision > 0 {
 		until = fmt.Sprintf("%s (revision %d)", formatTime(x.Until), x.UntilRevision)
 	}
-	return fmt.Sprintf("the cluster was restored, which discarded the history between %s (revision %d) and %s", formatTime(x.After), x.AfterRevision, until)
+	return fmt.Sprintf("the cluster was restored, which discarded the history between %s (revision %d) and %s",
+		formatTime(x.After), x.AfterRevision, until)
 }
 
 // Limits of one read from the archive.
@@ -200,7 +201,8 @@ func (l *auditLog) scan(ctx context.Context, p Point, env *fsm.Environment, afte
 
 func (l *auditLog) gapError(p Point, after uint64, next *model.Audit) error {
 	if after == l.archived {
-		return unavailable(p, "this server has not archived audit events %d to %d yet; retry in a moment, or use another server", after+1, next.Seq-1)
+		return unavailable(p,
+			"this server has not archived audit events %d to %d yet; retry in a moment, or use another server", after+1, next.Seq-1)
 	}
 	return unavailable(p, "audit events %d to %d are missing on this server; the history resumes at %s (revision %d)",
 		after+1, next.Seq-1, formatTime(next.At), next.Index)

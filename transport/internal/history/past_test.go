@@ -35,17 +35,20 @@ func TestLoad_RejectsPointsOutsideHistory(t *testing.T) {
 	afterGap := f.mustApply(unkillCommand("f"))
 	f.mustApply(killCommand("f"))
 	_, err = f.loadPast(first)
-	require.ErrorContains(t, err, fmt.Sprintf("audit events 2 to 2 are missing on this server; the history resumes at %s (revision %d)", formatTime(f.now-1000), afterGap.Revision))
+	require.ErrorContains(t, err, fmt.Sprintf("audit events 2 to 2 are missing on this server; the history resumes at %s (revision %d)",
+		formatTime(f.now-1000), afterGap.Revision))
 	f.mustLoadPast(afterGap)
 
-	recreated := f.mustApply(fsm.DeleteEnvironment(devScope), fsm.CreateEnvironment{Tenant: devScope.Tenant, Environment: devScope.Environment})
+	recreated := f.mustApply(fsm.DeleteEnvironment(devScope),
+		fsm.CreateEnvironment{Tenant: devScope.Tenant, Environment: devScope.Environment})
 	_, err = f.loadPast(afterGap)
 	require.ErrorContains(t, err, fmt.Sprintf("environment dev was created at %s (revision %d)", formatTime(f.now), recreated.Revision))
 }
 
 func TestLoad_ReportsExpiredDefinitions(t *testing.T) {
 	f := newFixture(t, fsm.StateVersion)
-	expired := f.mustApply(f.putFlagCommand("busy", "a", ""), f.putFlagCommand("quiet", "a", ""), f.putFlagCommand("dependent", "a", prerequisiteOn("busy")))
+	expired := f.mustApply(f.putFlagCommand("busy", "a", ""), f.putFlagCommand("quiet", "a", ""),
+		f.putFlagCommand("dependent", "a", prerequisiteOn("busy")))
 	var err error
 	f.archive, err = archive.Open(t.TempDir())
 	require.NoError(t, err)
@@ -95,13 +98,24 @@ func TestLoad_RejectsPeriodDiscardedByRestore(t *testing.T) {
 
 func TestChanges_NamesCauseThroughDependencies(t *testing.T) {
 	f := newFixture(t, fsm.StateVersion)
-	start := f.mustApply(putSalesMetricCommand, putSegmentCommand("beta", "other"), f.putFlagCommand("base", "a", ruleServingBToSegment("beta")), f.putFlagCommand("top", "a", prerequisiteOn("base")), f.putFlagCommand("unrelated", "a", ""))
-	f.mustApply(fsm.Batch{Scope: devScope, Commands: []fsm.Command{putSegmentCommand("beta", "u"), f.putFlagCommand("unrelated", "b", ""), f.putFlagCommand("top", "a", prerequisiteOn("base")+`,"description":"new"`)}})
+	start := f.mustApply(putSalesMetricCommand, putSegmentCommand("beta", "other"), f.putFlagCommand("base", "a",
+		ruleServingBToSegment("beta")), f.putFlagCommand("top", "a", prerequisiteOn("base")), f.putFlagCommand("unrelated", "a", ""))
+	f.mustApply(fsm.Batch{
+		Scope: devScope, Commands: []fsm.Command{
+			putSegmentCommand("beta", "u"), f.putFlagCommand("unrelated", "b", ""),
+			f.putFlagCommand("top", "a", prerequisiteOn("base")+`,"description":"new"`),
+		},
+	})
 	f.mustApply(putSegmentCommand("beta", "other"), putSegmentCommand("beta", "other", "another"))
 	id := model.RolloutID("p", f.mustApply(startRolloutCommand("base", 99_999)).Revision)
 	f.mustApply(fsm.TransitionRollout{Scope: devScope, ID: id, Move: model.RolloutActionAbort, Reason: "test"})
-	f.mustApply(putExperimentCommand("x", "base", 99_999), fsm.TransitionExperiment{Scope: devScope, Key: "x", Move: model.ExperimentStart}, fsm.TransitionExperiment{Scope: devScope, Key: "x", Move: model.ExperimentKeep})
-	f.mustApply(fsm.PutSchedule{Scope: devScope, Schedule: &model.Schedule{Flag: "base", Action: model.ActionDisable, Start: model.Instant(f.now + 1500), End: model.Instant(f.now + 2500)}})
+	f.mustApply(putExperimentCommand("x", "base", 99_999), fsm.TransitionExperiment{Scope: devScope, Key: "x", Move: model.ExperimentStart},
+		fsm.TransitionExperiment{Scope: devScope, Key: "x", Move: model.ExperimentKeep})
+	f.mustApply(fsm.PutSchedule{
+		Scope: devScope, Schedule: &model.Schedule{
+			Flag: "base", Action: model.ActionDisable, Start: model.Instant(f.now + 1500), End: model.Instant(f.now + 2500),
+		},
+	})
 	for range 2 {
 		due, _ := f.devEnvironment().NextSchedule()
 		f.mustApply(due.Command(devScope))
@@ -117,15 +131,18 @@ func TestChanges_NamesCauseThroughDependencies(t *testing.T) {
 		require.Len(t, c.Causes, 1)
 		got = append(got, c.After.Variant+" "+c.Causes[0].Verb+" "+c.Causes[0].Target)
 	}
-	require.Equal(t, []string{"off segment.put segment/beta", "a segment.put segment/beta", "off rollout.start rollout/" + id, "a rollout.abort rollout/" + id,
-		"off experiment.start experiment/x", "a experiment.keep experiment/x", "off schedule.move flag/base", "a schedule.move flag/base"}, got)
+	require.Equal(t, []string{
+		"off segment.put segment/beta", "a segment.put segment/beta", "off rollout.start rollout/" + id, "a rollout.abort rollout/" + id,
+		"off experiment.start experiment/x", "a experiment.keep experiment/x", "off schedule.move flag/base", "a schedule.move flag/base",
+	},
+		got)
 
 	_, _, err = f.mustLoadPast(start).Changes(t.Context(), userContext(t, "u"), "typo", 100)
 	require.ErrorContains(t, err, `flag "typo" has not existed`)
 }
 
-// BenchmarkChanges_10000Writes replays a day on 1,000 flags, each with a rule on one of 20 segments of 200 keys. A tenth of the writes edit a
-// segment, a fifth kill or unkill a flag, and the rest replace a flag.
+// BenchmarkChanges_10000Writes replays a day on 1,000 flags, each with a rule on one of 20 segments of 200 keys. A tenth of the writes edit
+// a segment, a fifth kill or unkill a flag, and the rest replace a flag.
 func BenchmarkChanges_10000Writes(b *testing.B) {
 	f := newFixture(b, fsm.StateVersion)
 	putSegment := func(i, round int) fsm.Command {

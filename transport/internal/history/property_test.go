@@ -31,19 +31,29 @@ func (g commandGenerator) randomCommand() fsm.Command {
 	key := pickRandom(g, randomFlagKeys...)
 	switch g.IntN(16) {
 	case 0:
-		return fsm.Batch{Scope: devScope, Commands: []fsm.Command{g.randomEdit(key), g.randomEdit(key), g.randomEdit(pickRandom(g, randomFlagKeys...))}}
+		return fsm.Batch{
+			Scope: devScope, Commands: []fsm.Command{g.randomEdit(key), g.randomEdit(key), g.randomEdit(pickRandom(g, randomFlagKeys...))},
+		}
 	case 1:
 		return startRolloutCommand(key, 30_000, 70_000)
 	case 2, 3, 4:
 		if all := g.devEnvironment().Rollouts(); len(all) > 0 {
 			newest := slices.MaxFunc(all, func(a, b *model.Rollout) int { return int(a.Revision) - int(b.Revision) })
-			return fsm.TransitionRollout{Scope: devScope, ID: newest.ID, Reason: "test", Move: pickRandom(g, model.RolloutActionPromote, model.RolloutActionPromote, model.RolloutActionPromoteFull, model.RolloutActionAbort, model.RolloutActionRetry)}
+			return fsm.TransitionRollout{
+				Scope: devScope, ID: newest.ID, Reason: "test",
+				Move: pickRandom(g, model.RolloutActionPromote, model.RolloutActionPromote, model.RolloutActionPromoteFull,
+					model.RolloutActionAbort, model.RolloutActionRetry),
+			}
 		}
 	case 5:
 		return putExperimentCommand(fmt.Sprint("x", g.now/60_000), key, 50_000)
 	case 6, 7:
 		if all := g.devEnvironment().Experiments(); len(all) > 0 {
-			c := fsm.TransitionExperiment{Scope: devScope, Key: pickRandom(g, all...).Key, Move: pickRandom(g, model.ExperimentStart, model.ExperimentStart, model.ExperimentPause, model.ExperimentResume, model.ExperimentShip)}
+			c := fsm.TransitionExperiment{
+				Scope: devScope, Key: pickRandom(g, all...).Key,
+				Move: pickRandom(g, model.ExperimentStart, model.ExperimentStart, model.ExperimentPause,
+					model.ExperimentResume, model.ExperimentShip),
+			}
 			if c.Move == model.ExperimentShip {
 				c.Variant = "b"
 			}
@@ -59,7 +69,9 @@ func (g commandGenerator) randomCommand() fsm.Command {
 		return fsm.PutSchedule{Scope: devScope, Schedule: pickRandom(g,
 			&model.Schedule{Flag: key, Action: model.ActionValue, Variant: "b", Start: soon, End: later},
 			&model.Schedule{Flag: key, Action: model.ActionDisable, Start: soon, Land: true},
-			&model.Schedule{Flag: key, Variant: "b", Base: "a", Levels: []model.Level{{At: soon, Weight: 50_000}, {At: later, Weight: 100_000}}})}
+			&model.Schedule{
+				Flag: key, Variant: "b", Base: "a", Levels: []model.Level{{At: soon, Weight: 50_000}, {At: later, Weight: 100_000}},
+			})}
 	}
 	return g.randomEdit(key)
 }
@@ -67,7 +79,8 @@ func (g commandGenerator) randomCommand() fsm.Command {
 func (g commandGenerator) randomEdit(key string) fsm.Command {
 	switch g.IntN(16) {
 	case 0:
-		return pickRandom[fsm.Command](g, fsm.DeleteFlag{Scope: devScope, Key: key}, fsm.DeleteSegment{Scope: devScope, Key: "small"}, fsm.SetArchived{Scope: devScope, Key: key, Archived: true})
+		return pickRandom[fsm.Command](g, fsm.DeleteFlag{Scope: devScope, Key: key}, fsm.DeleteSegment{Scope: devScope, Key: "small"},
+			fsm.SetArchived{Scope: devScope, Key: key, Archived: true})
 	case 1:
 		return fsm.SetEnabled{Scope: devScope, Key: key, Enabled: g.IntN(2) == 0}
 	case 2, 3:
@@ -77,9 +90,11 @@ func (g commandGenerator) randomEdit(key string) fsm.Command {
 	case 8:
 		return putSegmentCommand("small", g.randomMember())
 	case 9, 10:
-		return pickRandom(g, fsm.EditMembers{Scope: devScope, Key: "long", Add: []string{g.randomMember()}}, fsm.EditMembers{Scope: devScope, Key: "long", Remove: []string{g.randomMember()}})
+		return pickRandom(g, fsm.EditMembers{Scope: devScope, Key: "long", Add: []string{g.randomMember()}},
+			fsm.EditMembers{Scope: devScope, Key: "long", Remove: []string{g.randomMember()}})
 	}
-	return g.putFlagCommand(key, pickRandom(g, "a", "a", "a", "b"), pickRandom(g, "", ruleServingBToSegment("small"), ruleServingBToSegment("long"))+pickRandom(g, "", "", prerequisiteOn(pickRandom(g, randomFlagKeys...))))
+	return g.putFlagCommand(key, pickRandom(g, "a", "a", "a", "b"), pickRandom(g, "", ruleServingBToSegment("small"),
+		ruleServingBToSegment("long"))+pickRandom(g, "", "", prerequisiteOn(pickRandom(g, randomFlagKeys...))))
 }
 
 // servedState is an environment as it really was after an entry.
@@ -89,8 +104,8 @@ type servedState struct {
 	env      *fsm.Environment
 }
 
-// applyRandomHistory applies random commands and returns the environment after each. Halfway, the cluster moves to the newest state version, and
-// the server restarts from a snapshot.
+// applyRandomHistory applies random commands and returns the environment after each. Halfway, the cluster moves to the newest state
+// version, and the server restarts from a snapshot.
 func applyRandomHistory(t *testing.T, seed uint64, version int) (*fixture, []servedState) {
 	f := newFixture(t, version)
 	g := commandGenerator{f, rand.New(rand.NewPCG(seed, 0))}
@@ -135,7 +150,8 @@ func requireSameView(t *testing.T, want servedState, p *Past) (unknown int) {
 			require.Equal(t, string(real.Record()), string(got.Record()), "revision %d", want.revision)
 			for i := range 3 {
 				subject := userContext(t, fmt.Sprint("user-", i))
-				require.Equal(t, describeEvaluation(want.env.Snapshot(), key, subject), describeEvaluation(view.Snapshot, key, subject), "%s at revision %d", key, want.revision)
+				require.Equal(t, describeEvaluation(want.env.Snapshot(), key, subject), describeEvaluation(view.Snapshot, key, subject),
+					"%s at revision %d", key, want.revision)
 			}
 		}
 	}
@@ -162,7 +178,8 @@ func requireSameChanges(t *testing.T, served []servedState, p *Past, subject *ev
 	for _, key := range randomFlagKeys {
 		var want, got []string
 		for i, s := range served[1:] {
-			if before, after := describeEvaluation(served[i].env.Snapshot(), key, subject), describeEvaluation(s.env.Snapshot(), key, subject); before != after {
+			if before, after := describeEvaluation(served[i].env.Snapshot(), key, subject),
+				describeEvaluation(s.env.Snapshot(), key, subject); before != after {
 				want = append(want, fmt.Sprint(s.revision, " ", before, " ", after))
 			}
 		}
@@ -180,7 +197,8 @@ func requireSameChanges(t *testing.T, served []servedState, p *Past, subject *ev
 				}
 			}
 			if f.Key == key && !incomplete {
-				require.Equal(t, describeEvaluation(served[0].env.Snapshot(), key, subject) == describeEvaluation(served[len(served)-1].env.Snapshot(), key, subject), f.ChangedBack)
+				require.Equal(t, describeEvaluation(served[0].env.Snapshot(), key,
+					subject) == describeEvaluation(served[len(served)-1].env.Snapshot(), key, subject), f.ChangedBack)
 			}
 		}
 		if incomplete {
@@ -227,7 +245,10 @@ func TestLoad_MatchesServedSnapshots(t *testing.T) {
 				require.Equal(t, c.complete, unknown == 0, "%d results are unknown", unknown)
 			}
 			if c.complete && proptest.UsesDefaultSeed() {
-				for _, verb := range []string{"flag.put", "flag.delete", "flag.kill", "segment.put", "segment.members", "rollout.start", "experiment.start", "schedule.move"} {
+				for _, verb := range []string{
+					"flag.put", "flag.delete", "flag.kill", "segment.put", "segment.members",
+					"rollout.start", "experiment.start", "schedule.move",
+				} {
 					require.Positive(t, causes[verb], "no result changed by %s: %v", verb, causes)
 				}
 			}
@@ -275,7 +296,8 @@ func requireReverted(t *testing.T, f *fixture, target servedState) bool {
 		if skipped(key) {
 			want = before
 		}
-		require.Equal(t, string((&Past{env: want}).currentRecord(flagNode(key))), string((&Past{env: f.devEnvironment()}).currentRecord(flagNode(key))))
+		require.Equal(t, string((&Past{env: want}).currentRecord(flagNode(key))),
+			string((&Past{env: f.devEnvironment()}).currentRecord(flagNode(key))))
 		require.ElementsMatch(t, schedules(want, key), schedules(f.devEnvironment(), key))
 		for _, x := range before.Overrides(key) {
 			if x.Schedule == nil {

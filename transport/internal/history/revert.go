@@ -158,7 +158,11 @@ func (pl *planner) commands() []fsm.Command {
 		}
 		content.Flags, content.Schedules = append(content.Flags, then), append(content.Schedules, pl.fileSchedules(n)...)
 		if pl.killsAgain(n) {
-			kills = append(kills, fsm.Kill{Scope: pl.scope, Key: n.key, Reason: "re-created by a revert; it may have been killed when it was deleted"})
+			kills = append(kills, fsm.Kill{
+				Scope:  pl.scope,
+				Key:    n.key,
+				Reason: "re-created by a revert; it may have been killed when it was deleted",
+			})
 		}
 	}
 	// Deletions come first, because they free keys that differ only in case.

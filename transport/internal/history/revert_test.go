@@ -15,7 +15,10 @@ import (
 func TestRevert_KeepsOverrides(t *testing.T) {
 	var f *fixture
 	remove := fsm.DeleteFlag{Scope: devScope, Key: "f"}
-	config := fsm.PutFlag{Scope: devScope, Flag: &evaluator.Flag{Key: "f", Kind: evaluator.KindConfig, Type: evaluator.TypeString, Value: new(evaluator.String("v"))}}
+	config := fsm.PutFlag{
+		Scope: devScope,
+		Flag:  &evaluator.Flag{Key: "f", Kind: evaluator.KindConfig, Type: evaluator.TypeString, Value: new(evaluator.String("v"))},
+	}
 	for name, c := range map[string]struct {
 		version int
 		later   func() []fsm.Command // after the flag f was created serving a
@@ -28,19 +31,37 @@ func TestRevert_KeepsOverrides(t *testing.T) {
 			edit := f.putFlagCommand("f", "a", "")
 			edit.Flag.Off = "b"
 			return []fsm.Command{edit, killCommand("f")}
-		}, serves: map[string]string{"f": "b"}, notes: []string{"flag f is not reverted: it is killed, and its earlier definition would change what the kill serves", "stays killed"}},
+		}, serves: map[string]string{"f": "b"}, notes: []string{
+			"flag f is not reverted: it is killed, and its earlier definition would change what the kill serves", "stays killed",
+		}},
 		"created and killed, with dependencies": {later: func() []fsm.Command {
-			return []fsm.Command{putSegmentCommand("s", "u"), f.putFlagCommand("base", "a", ruleServingBToSegment("s")), f.putFlagCommand("new", "a", prerequisiteOn("base")), f.putFlagCommand("other", "a", ""), killCommand("new")}
+			return []fsm.Command{
+				putSegmentCommand("s", "u"), f.putFlagCommand("base", "a", ruleServingBToSegment("s")),
+				f.putFlagCommand("new", "a", prerequisiteOn("base")), f.putFlagCommand("other", "a", ""), killCommand("new"),
+			}
 		}, serves: map[string]string{"new": "off", "base": "b", "other": ""},
-			notes: []string{"flag base is not reverted", "flag new is not reverted: it did not exist then", "segment s is not reverted", "stays killed"}},
+			notes: []string{
+				"flag base is not reverted", "flag new is not reverted: it did not exist then", "segment s is not reverted", "stays killed",
+			}},
 		"killed and deleted": {later: func() []fsm.Command { return []fsm.Command{killCommand("f"), remove} },
 			serves: map[string]string{"f": "off"}, notes: []string{"it was killed when it was deleted, so it is re-created killed"}},
-		"unkilled and deleted": {later: func() []fsm.Command { return []fsm.Command{killCommand("f"), unkillCommand("f"), remove} }, serves: map[string]string{"f": "a"}},
-		"deleted by an earlier release": {version: 3, later: func() []fsm.Command { return []fsm.Command{remove, fsm.RaiseVersion{Version: fsm.StateVersion}} },
-			serves: map[string]string{"f": "off"}, notes: []string{"does not show whether it was killed", "file-defined schedules are not reverted"}},
+		"unkilled and deleted": {
+			later:  func() []fsm.Command { return []fsm.Command{killCommand("f"), unkillCommand("f"), remove} },
+			serves: map[string]string{"f": "a"},
+		},
+		"deleted by an earlier release": {
+			version: 3, later: func() []fsm.Command { return []fsm.Command{remove, fsm.RaiseVersion{Version: fsm.StateVersion}} },
+			serves: map[string]string{"f": "off"}, notes: []string{
+				"does not show whether it was killed", "file-defined schedules are not reverted",
+			},
+		},
 		"replaced by a config": {later: func() []fsm.Command { return []fsm.Command{remove, config} }, serves: map[string]string{"f": "a"}},
-		"replaced by a killed flag in upper case": {later: func() []fsm.Command { return []fsm.Command{remove, f.putFlagCommand("F", "a", ""), killCommand("F")} },
-			serves: map[string]string{"f": "", "F": "off"}, notes: []string{"flag F is not reverted", "flag f is not reverted: \"f\" differs only in case", "stays killed"}},
+		"replaced by a killed flag in upper case": {
+			later:  func() []fsm.Command { return []fsm.Command{remove, f.putFlagCommand("F", "a", ""), killCommand("F")} },
+			serves: map[string]string{"f": "", "F": "off"}, notes: []string{
+				"flag F is not reverted", "flag f is not reverted: \"f\" differs only in case", "stays killed",
+			},
+		},
 		"rollout beside an edit": {later: func() []fsm.Command {
 			return []fsm.Command{f.putFlagCommand("f", "a", `,"description":"new"`), startRolloutCommand("f", 99_999)}
 		},
@@ -54,11 +75,19 @@ func TestRevert_KeepsOverrides(t *testing.T) {
 		},
 			serves: map[string]string{"new": "b"}, notes: []string{"needs it; abort the rollout first", "is not stopped"}},
 		"experiment on a new flag": {later: func() []fsm.Command {
-			return []fsm.Command{putSalesMetricCommand, f.putFlagCommand("new", "a", ""), putExperimentCommand("x", "new", 99_999), fsm.TransitionExperiment{Scope: devScope, Key: "x", Move: model.ExperimentStart}}
-		}, serves: map[string]string{"new": "b"}, notes: []string{`flag new is not reverted: experiment "x" controls`, "experiment x is not stopped"}},
+			return []fsm.Command{
+				putSalesMetricCommand, f.putFlagCommand("new", "a", ""), putExperimentCommand("x", "new", 99_999),
+				fsm.TransitionExperiment{Scope: devScope, Key: "x", Move: model.ExperimentStart},
+			}
+		}, serves: map[string]string{"new": "b"}, notes: []string{
+			`flag new is not reverted: experiment "x" controls`, "experiment x is not stopped",
+		}},
 		"schedules": {later: func() []fsm.Command {
 			disable := func(flag string) fsm.Command {
-				return fsm.PutSchedule{Scope: devScope, Schedule: &model.Schedule{Flag: flag, Action: model.ActionDisable, Start: model.Instant(f.now + 60_000)}}
+				return fsm.PutSchedule{
+					Scope:    devScope,
+					Schedule: &model.Schedule{Flag: flag, Action: model.ActionDisable, Start: model.Instant(f.now + 60_000)},
+				}
 			}
 			return []fsm.Command{f.putFlagCommand("new", "a", ""), disable("f"), disable("new")}
 		}, serves: map[string]string{"new": ""}, notes: []string{"is kept and can override", "is deleted with the flag"}},
@@ -83,9 +112,12 @@ func TestRevert_KeepsOverrides(t *testing.T) {
 
 func TestRevert_ReportsEndedOverrides(t *testing.T) {
 	f := newFixture(t, fsm.StateVersion)
-	at := f.mustApply(f.putFlagCommand("killed", "a", ""), killCommand("killed"), f.putFlagCommand("released", "a", ""), startRolloutCommand("released", 10_000))
+	at := f.mustApply(f.putFlagCommand("killed", "a", ""), killCommand("killed"),
+		f.putFlagCommand("released", "a", ""), startRolloutCommand("released", 10_000))
 	id := model.RolloutID("p", at.Revision)
-	f.mustApply(unkillCommand("killed"), fsm.TransitionRollout{Scope: devScope, ID: id, Move: model.RolloutActionPromoteFull, Reason: "test"})
+	f.mustApply(unkillCommand("killed"), fsm.TransitionRollout{
+		Scope: devScope, ID: id, Move: model.RolloutActionPromoteFull, Reason: "test",
+	})
 	plan, err := f.mustLoadPast(at).Revert(t.Context(), model.Actor{})
 	require.NoError(t, err)
 	f.mustApply(plan.Batch)
@@ -94,13 +126,15 @@ func TestRevert_ReportsEndedOverrides(t *testing.T) {
 	for _, n := range plan.Notes {
 		notes = append(notes, n.Message)
 	}
-	require.Equal(t, "flag killed: it was killed then and is not killed again\nflag released: rollout "+id+" was in effect then and is not restarted", strings.Join(notes, "\n"))
+	require.Equal(t, "flag killed: it was killed then and is not killed again\nflag released: rollout "+id+
+		" was in effect then and is not restarted", strings.Join(notes, "\n"))
 }
 
 func TestRevert_FailsOnPolicyViolation(t *testing.T) {
 	f := newFixture(t, fsm.StateVersion)
 	at := f.mustApply(f.putFlagCommand("f", "a", `,"temporary":true,"expires":"2040-01-01"`))
-	f.mustApply(f.putFlagCommand("f", "a", `,"temporary":true,"expires":"2040-01-01","owner":"shop"`), fsm.SetPolicy{Scope: devScope, Policy: model.Policy{TemporaryOwner: new(true)}})
+	f.mustApply(f.putFlagCommand("f", "a", `,"temporary":true,"expires":"2040-01-01","owner":"shop"`),
+		fsm.SetPolicy{Scope: devScope, Policy: model.Policy{TemporaryOwner: new(true)}})
 	_, err := f.mustLoadPast(at).Revert(t.Context(), model.Actor{})
 	require.ErrorContains(t, err, "owner")
 }
@@ -120,15 +154,19 @@ func TestRevert_WarnsAboutLostDependencyOnKilledFlag(t *testing.T) {
 		"clause":            {now: rule, want: removed + ", so"},
 		"through a flag":    {now: prerequisiteOn("middle"), want: removed + " through flag middle"},
 		"through a segment": {now: ruleServingBToSegment("s"), want: removed + " through segment s"},
-		"in a segment":      {then: ruleServingBToSegment("s"), now: ruleServingBToSegment("s"), segmentChanges: true, want: "segment s: the revert removes its dependency on killed flag base"},
-		"clause remains":    {then: rule, now: prerequisiteOn("base") + rule, want: "flag f: the revert changes its dependency"},
-		"kept":              {then: prerequisiteOn("base"), now: prerequisiteOn("base") + `,"description":"new"`},
-		"restored":          {then: prerequisiteOn("base")},
-		"not killed":        {now: prerequisiteOn("alive")},
+		"in a segment": {
+			then: ruleServingBToSegment("s"), now: ruleServingBToSegment("s"), segmentChanges: true,
+			want: "segment s: the revert removes its dependency on killed flag base",
+		},
+		"clause remains": {then: rule, now: prerequisiteOn("base") + rule, want: "flag f: the revert changes its dependency"},
+		"kept":           {then: prerequisiteOn("base"), now: prerequisiteOn("base") + `,"description":"new"`},
+		"restored":       {then: prerequisiteOn("base")},
+		"not killed":     {now: prerequisiteOn("alive")},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f, put := newFixture(t, fsm.StateVersion), fsm.PutSegment{Scope: devScope, Segment: dependent}
-			f.mustApply(f.putFlagCommand("base", "a", ""), f.putFlagCommand("alive", "a", ""), f.putFlagCommand("middle", "a", prerequisiteOn("base")), put)
+			f.mustApply(f.putFlagCommand("base", "a", ""), f.putFlagCommand("alive", "a", ""),
+				f.putFlagCommand("middle", "a", prerequisiteOn("base")), put)
 			if c.segmentChanges {
 				f.mustApply(putSegmentCommand("s", "u"))
 			}
@@ -154,5 +192,6 @@ func TestPlan_ReviewNotesFitInChangeRequest(t *testing.T) {
 	}
 	notes := plan.ReviewNotes(strings.Repeat("c", 512))
 	require.Contains(t, notes, "more are not shown")
-	require.NoError(t, fsm.Check(fsm.OpenChange{Scope: devScope, Title: "revert", Notes: notes, Commands: []fsm.Command{putSegmentCommand("s")}}))
+	require.NoError(t,
+		fsm.Check(fsm.OpenChange{Scope: devScope, Title: "revert", Notes: notes, Commands: []fsm.Command{putSegmentCommand("s")}}))
 }

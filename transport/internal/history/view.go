@@ -51,7 +51,8 @@ func (v *View) compile(changes *evaluator.Changes, n node, o object) error {
 	case o.recordLost:
 		v.unknown[n] = fmt.Sprintf("the definition of %s %q at revision %d is no longer retained", n.kind, n.key, changes.Revision)
 	case o.overridesLost:
-		v.unknown[n] = fmt.Sprintf("the audit log lacks the kills, rollouts, experiments and schedules of flag %q at revision %d", n.key, changes.Revision)
+		v.unknown[n] = fmt.Sprintf("the audit log lacks the kills, rollouts, experiments and schedules of flag %q at revision %d",
+			n.key, changes.Revision)
 	}
 	var err error
 	switch absent := o.record == nil || o.overridesLost; {

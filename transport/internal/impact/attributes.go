@@ -122,7 +122,11 @@ func topLevel(reference string) (name string, nested bool) {
 	return strings.NewReplacer("~1", "/", "~0", "~").Replace(name), nested
 }
 
-var typeNames = map[evaluator.ValueKind]string{evaluator.KindBool: "boolean", evaluator.KindNumber: "number", evaluator.KindString: "string"}
+var typeNames = map[evaluator.ValueKind]string{
+	evaluator.KindBool:   "boolean",
+	evaluator.KindNumber: "number",
+	evaluator.KindString: "string",
+}
 
 // readableTypes returns the types of its top-level attribute for which a clause can match, or nil for all types. It omits that most clauses
 // also try the elements of a list.
@@ -198,7 +202,8 @@ func (u *attributeUse) describeMismatch(a *hoistv1.AttributeUsage) string {
 	if len(senders) == 0 {
 		return ""
 	}
-	return fmt.Sprintf(attributeType+"%s of %s reads %q as %s, but %s", u.part, u.object, a.GetName(), strings.Join(expected, " or "), summarize(senders, ", "))
+	return fmt.Sprintf(attributeType+"%s of %s reads %q as %s, but %s", u.part, u.object, a.GetName(),
+		strings.Join(expected, " or "), summarize(senders, ", "))
 }
 
 // suggestAttribute returns a hint with the reported attribute that an unknown name probably means, or "".

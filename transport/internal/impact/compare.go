@@ -101,7 +101,8 @@ func (c Comparison) Run(ctx context.Context, sample Sample) (*hoistv1.PreviewRes
 			return nil, err
 		}
 		if time.Since(begun) >= compareTime {
-			out.Gaps = append(out.Gaps, fmt.Sprintf("only %d of %d contexts were compared within the time limit", out.GetPeople(), len(sample.Contexts)))
+			out.Gaps = append(out.Gaps,
+				fmt.Sprintf("only %d of %d contexts were compared within the time limit", out.GetPeople(), len(sample.Contexts)))
 			break
 		}
 		var user evaluator.Context
@@ -131,7 +132,9 @@ func (c Comparison) Run(ctx context.Context, sample Sample) (*hoistv1.PreviewRes
 			}
 		}
 	}
-	for _, g := range largest(groups, func(g group) []string { return []string{g.flag, g.rule, g.before, g.after, g.beforeRule, g.reason} }) {
+	for _, g := range largest(groups, func(g group) []string {
+		return []string{g.flag, g.rule, g.before, g.after, g.beforeRule, g.reason}
+	}) {
 		out.Groups = append(out.Groups, &hoistv1.PreviewedGroup{Flag: g.flag, RuleId: g.rule, BeforeRuleId: g.beforeRule, Reason: g.reason,
 			Before: g.before, After: g.after, People: groups[g]})
 	}
@@ -142,10 +145,12 @@ func (c Comparison) Run(ctx context.Context, sample Sample) (*hoistv1.PreviewRes
 		out.LaterFlags = append(out.LaterFlags, &hoistv1.PreviewedFlag{Key: key, People: laterFlags[key], Change: c.laterChangeOf(key)})
 	}
 	for _, o := range largest(origins, func(o source.Origin) []string { return []string{o.Application, fmt.Sprint(o.ClientToken)} }) {
-		out.Applications = append(out.Applications, &hoistv1.PreviewedApplication{Name: o.Application, ClientToken: o.ClientToken, People: origins[o]})
+		out.Applications = append(out.Applications,
+			&hoistv1.PreviewedApplication{Name: o.Application, ClientToken: o.ClientToken, People: origins[o]})
 	}
 	if len(groups) > maxListed {
-		out.Gaps = append(out.Gaps, fmt.Sprintf("only the %d largest of %d groups in %d flags are listed", maxListed, len(groups), len(flags)))
+		out.Gaps = append(out.Gaps,
+			fmt.Sprintf("only the %d largest of %d groups in %d flags are listed", maxListed, len(groups), len(flags)))
 	}
 	return out, nil
 }

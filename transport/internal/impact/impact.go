@@ -1,5 +1,5 @@
-// Package impact works out what a write means for clients: which results change for recent contexts, and which mistakes the clients' reports
-// reveal. It compares an environment before and after the write, so it needs no knowledge of the individual commands.
+// Package impact works out what a write means for clients: which results change for recent contexts, and which mistakes the clients'
+// reports reveal. It compares an environment before and after the write, so it needs no knowledge of the individual commands.
 package impact
 
 import (

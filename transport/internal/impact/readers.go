@@ -40,10 +40,12 @@ func (r reader) obstacles(s *evaluator.Snapshot) func(key string) string {
 		case !ok || f.Archived() || f.Constant() != nil:
 		case r.protocol != clients.Sync:
 			if _, err := translations[r.protocol].Flag(s, f); err != nil {
-				return fmt.Sprintf("it cannot be translated for %s clients, so they use the default in their code (%.300s)", r.protocol, err)
+				return fmt.Sprintf("it cannot be translated for %s clients, so they use the default in their code (%.300s)",
+					r.protocol, err)
 			}
 		case tooNew.ofFlag(f):
-			return fmt.Sprintf("it needs a newer schema version than %d, so they do not serve this change; upgrade them first", r.schemaVersion)
+			return fmt.Sprintf("it needs a newer schema version than %d, so they do not serve this change; upgrade them first",
+				r.schemaVersion)
 		}
 		return ""
 	}
@@ -98,7 +100,8 @@ func (a audience) describeUnreporting() string {
 	if len(a.unreporting) == 0 {
 		return ""
 	}
-	return fmt.Sprintf(", but %s cannot report attributes and may use it (%s)", message.Counted(len(a.unreporting), "connected client"), summarize(a.unreporting, ", "))
+	return fmt.Sprintf(", but %s cannot report attributes and may use it (%s)",
+		message.Counted(len(a.unreporting), "connected client"), summarize(a.unreporting, ", "))
 }
 
 // checkReaders warns about each changed flag that a connected client cannot read, and each dependent flag that it can no longer read.

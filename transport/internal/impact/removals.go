@@ -59,7 +59,8 @@ func checkRemovals(env *fsm.Environment, removals []removal, counts *hoistv1.Lis
 		use := advisor.Use(r.key)
 		warning := r.describeUse(counted[r.key])
 		if warning == "" && use.Last > advisor.Since && !r.clientsOnly { // only the log has the evaluation
-			warning = fmt.Sprintf(phrase.InUse+"flag %s was evaluated today; %s makes callers use the default in their code", r.key, r.action)
+			warning = fmt.Sprintf(phrase.InUse+"flag %s was evaluated today; %s makes callers use the default in their code",
+				r.key, r.action)
 		}
 		if warning != "" {
 			out.warnings = append(out.warnings, warning)

@@ -13,7 +13,8 @@ func templateWarnings(w Write) (warnings []string) {
 		for _, key := range slices.Compact(slices.Sorted(slices.Values(planfile.Segments(t.Plan)))) {
 			_, existed := w.Before.Segment(key)
 			if _, exists := w.After.Segment(key); existed && !exists {
-				warnings = append(warnings, fmt.Sprintf("template %s names segment %s; without the segment, no rollout can start from that template", t.Key, key))
+				warnings = append(warnings,
+					fmt.Sprintf("template %s names segment %s; without the segment, no rollout can start from that template", t.Key, key))
 			}
 		}
 	}

@@ -34,7 +34,8 @@ func triggerWarnings(state *fsm.State, w Write, c *changes) []string {
 	var out findings
 	for key, effect := range effects {
 		if n := triggers[key]; n > 0 {
-			out.warnings = append(out.warnings, fmt.Sprintf(triggerPrefix+"flag %s is named by %s; %s (see hoist token list)", key, message.Counted(n, "trigger token"), effect))
+			out.warnings = append(out.warnings, fmt.Sprintf(triggerPrefix+"flag %s is named by %s; %s (see hoist token list)",
+				key, message.Counted(n, "trigger token"), effect))
 		}
 	}
 	slices.Sort(out.warnings)

@@ -14,8 +14,8 @@ const (
 	maxValueLength = 256 // in bytes; a longer value is unlikely to be useful in a rule
 )
 
-// Values returns the most frequent values of an attribute that at least minUsers users share. attribute is a name or a JSON pointer, as in a
-// clause. The elements of a list count as values, and numbers and booleans are returned as JSON.
+// Values returns the most frequent values of an attribute that at least minUsers users share. attribute is a name or a JSON pointer, as in
+// a clause. The elements of a list count as values, and numbers and booleans are returned as JSON.
 func (s Sample) Values(attribute string, minUsers int) []string {
 	path := []string{attribute}
 	if strings.HasPrefix(attribute, "/") {

@@ -59,7 +59,8 @@ func (checker *Checker) Written(ctx context.Context, state *fsm.State, w Write) 
 // check checks a write against the clients, the trigger tokens and the flags of other teams.
 func (checker *Checker) check(ctx context.Context, state *fsm.State, w Write, committed bool) []string {
 	c := w.changes()
-	return slices.Concat(omissionWarnings(w), checker.checkClients(ctx, w, &c, committed), triggerWarnings(state, w, &c), templateWarnings(w), teamWarnings(state, w))
+	return slices.Concat(omissionWarnings(w), checker.checkClients(ctx, w, &c, committed),
+		triggerWarnings(state, w, &c), templateWarnings(w), teamWarnings(state, w))
 }
 
 // findings is the result of one check.
@@ -74,7 +75,8 @@ func (checker *Checker) checkClients(ctx context.Context, w Write, c *changes, c
 	var checks []func(context.Context) findings
 	if removals := c.removals(); len(removals) > 0 {
 		checks = append(checks, func(ctx context.Context) findings {
-			return checkRemovals(w.Before, removals, checker.Usage(ctx, w.Before, usage.Query{Window: window, Flags: true, Keys: keysOf(removals)}))
+			return checkRemovals(w.Before, removals,
+				checker.Usage(ctx, w.Before, usage.Query{Window: window, Flags: true, Keys: keysOf(removals)}))
 		})
 	}
 	connected := func(ctx context.Context) audience {
@@ -124,7 +126,8 @@ func mergeFindings(results []findings) (warnings []string) {
 		}
 	}
 	if slices.Sort(gaps); len(gaps) > 0 {
-		warnings = append(warnings, phrase.PartialData+"the checks against clients may be incomplete: "+summarize(slices.Compact(gaps), "; "))
+		warnings = append(warnings,
+			phrase.PartialData+"the checks against clients may be incomplete: "+summarize(slices.Compact(gaps), "; "))
 	}
 	return warnings
 }

@@ -28,7 +28,9 @@ const (
 )
 
 // NewestEvents returns up to limit matching events, newest first, without their records.
-func (l *AuditLog) NewestEvents(ctx context.Context, state *fsm.State, filter model.AuditFilter, before uint64, limit int) ([]model.Written, error) {
+func (l *AuditLog) NewestEvents(
+	ctx context.Context, state *fsm.State, filter model.AuditFilter, before uint64, limit int,
+) ([]model.Written, error) {
 	kept := l.ledgerHead(state)
 	var out []model.Written
 	if before == 0 {
@@ -74,7 +76,9 @@ func (l *AuditLog) ledgerHead(state *fsm.State) uint64 {
 
 // EventsAfter returns up to limit matching events, oldest first. scanned is the last sequence number examined, which can be beyond the last
 // match. The caller continues from there.
-func (l *AuditLog) EventsAfter(ctx context.Context, state *fsm.State, filter model.AuditFilter, after uint64, limit int) (out []model.Audit, scanned uint64, err error) {
+func (l *AuditLog) EventsAfter(
+	ctx context.Context, state *fsm.State, filter model.AuditFilter, after uint64, limit int,
+) (out []model.Audit, scanned uint64, err error) {
 	if dropped := lastDroppedEvent(state); l.ledger != nil && after < dropped {
 		if err := l.awaitArchived(ctx, dropped); err != nil {
 			return nil, 0, err
@@ -148,7 +152,11 @@ func (l *AuditLog) Verify(ctx context.Context, state *fsm.State) (model.AuditRep
 	for _, row := range held {
 		switch {
 		case row.Seq == report.Last && row.Hash != report.Hash:
-			report.Findings = append(report.Findings, model.AuditFinding{Seq: row.Seq, Where: "state", Why: "this server's audit files have a different event with this sequence number"})
+			report.Findings = append(report.Findings, model.AuditFinding{
+				Seq:   row.Seq,
+				Where: "state",
+				Why:   "this server's audit files have a different event with this sequence number",
+			})
 		case row.Seq > report.Last:
 			if report.First == 0 {
 				report.First = row.Seq

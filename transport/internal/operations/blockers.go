@@ -76,7 +76,8 @@ func newlyBlocked(before, after *fsm.State, caller auth.Caller, launch fsm.Comma
 	for _, env := range after.Environments(caller.Tenant) {
 		scheduled, launched := env.ScheduledChanges(), launch != nil && fsm.TargetOf(launch).Environment == env.Key()
 		old, existed := before.Environment(caller.Tenant, env.Key())
-		if !existed || len(scheduled)+len(old.Freezes()) == 0 && !launched || caller.May(auth.Permission{Verb: fsm.VerbReadConfig}, env.Key()) != nil {
+		if !existed || len(scheduled)+len(old.Freezes()) == 0 && !launched ||
+			caller.May(auth.Permission{Verb: fsm.VerbReadConfig}, env.Key()) != nil {
 			continue
 		}
 		warnings = append(warnings, releasedChanges(old, env, after.Now())...)
@@ -94,7 +95,8 @@ func newlyBlocked(before, after *fsm.State, caller auth.Caller, launch fsm.Comma
 				if now[0].Kind == model.KindFrozen && env.HoldingFreeze(c) != nil {
 					outcome = "will wait for the end of the freeze at its scheduled time"
 				}
-				warnings = append(warnings, fmt.Sprintf("%s %s (%q) in %s %s, %s: %s", noun, c.ID, c.Title, env.Key(), outcome, TimeText(c.NotBefore), blockerText(now[0])))
+				warnings = append(warnings, fmt.Sprintf("%s %s (%q) in %s %s, %s: %s", noun, c.ID, c.Title,
+					env.Key(), outcome, TimeText(c.NotBefore), blockerText(now[0])))
 			}
 		}
 		if launched {
@@ -108,7 +110,8 @@ func newlyBlocked(before, after *fsm.State, caller auth.Caller, launch fsm.Comma
 func releasedChanges(before, after *fsm.Environment, now int64) (warnings []string) {
 	for _, c := range before.ScheduledChanges() {
 		if c.NotBefore <= now && before.HoldingFreeze(c) != nil && after.HoldingFreeze(c) == nil {
-			warnings = append(warnings, fmt.Sprintf("change request %s (%q) in %s was due at %s, and is applied now", c.ID, c.Title, after.Key(), TimeText(c.NotBefore)))
+			warnings = append(warnings, fmt.Sprintf("change request %s (%q) in %s was due at %s, and is applied now",
+				c.ID, c.Title, after.Key(), TimeText(c.NotBefore)))
 		}
 	}
 	return warnings

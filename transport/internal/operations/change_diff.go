@@ -76,7 +76,13 @@ func ContentOf(object model.ObjectKind, record []byte) (out fsm.Content) {
 // DescribeProposal describes one command of a change request, relative to the request's base revision.
 func DescribeProposal(env *fsm.Environment, c *fsm.Change, command fsm.Command) *hoistv1.ChangedItem {
 	d := fsm.DiffCommand(env, command, c.Base)
-	m := &hoistv1.ChangedItem{Kind: string(d.Object), Key: d.Key, Change: string(fsm.ChangeModified), Before: d.Before, Lines: diffLines(&d)}
+	m := &hoistv1.ChangedItem{
+		Kind:   string(d.Object),
+		Key:    d.Key,
+		Change: string(fsm.ChangeModified),
+		Before: d.Before,
+		Lines:  diffLines(&d),
+	}
 	for _, f := range d.After.Flags {
 		m.After = f.Canonical()
 		if command.Verb() == (fsm.PutFlag{}).Verb() && f.Kind == evaluator.KindConfig {

@@ -39,6 +39,10 @@ func checkRolloutsStart(state *fsm.State, env *fsm.Environment, actor model.Acto
 	if len(skipped) == 0 || len(commands) == 1 {
 		return err
 	}
-	return &model.Error{Kind: model.KindInvalid, Detail: fmt.Sprintf("this change request rolls out %s, but it would serve the rollout's target "+
-		"at once and skip the steps; keep what the flag serves now, or cancel the request", commands[skipped[0]].(fsm.StartRollout).Plan.Flag)}
+	return &model.Error{
+		Kind: model.KindInvalid,
+		Detail: fmt.Sprintf("this change request rolls out %s, but it would serve the rollout's target "+
+			"at once and skip the steps; keep what the flag serves now, or cancel the request",
+			commands[skipped[0]].(fsm.StartRollout).Plan.Flag),
+	}
 }

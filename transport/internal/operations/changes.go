@@ -50,7 +50,9 @@ func (changes Changes) Move(ctx context.Context, req Request, find ChangeFinder,
 }
 
 // RequestReview asks reviewers to review a change request.
-func (changes Changes) RequestReview(ctx context.Context, req Request, id string, reviewers []string, comment string) (*hoistv1.Receipt, error) {
+func (changes Changes) RequestReview(
+	ctx context.Context, req Request, id string, reviewers []string, comment string,
+) (*hoistv1.Receipt, error) {
 	return changes.write(ctx, req, computedCommand(func(state *fsm.State) (fsm.Command, error) {
 		env, _, err := FindChange(state, req.Caller, id)
 		if err != nil {
@@ -61,7 +63,9 @@ func (changes Changes) RequestReview(ctx context.Context, req Request, id string
 }
 
 // ProposeValue opens a change request for a new value of a config.
-func (changes Changes) ProposeValue(ctx context.Context, req Request, scope model.Scope, key string, value evaluator.Value, notes string) (*hoistv1.Receipt, error) {
+func (changes Changes) ProposeValue(
+	ctx context.Context, req Request, scope model.Scope, key string, value evaluator.Value, notes string,
+) (*hoistv1.Receipt, error) {
 	if err := req.Caller.May(auth.Permission{Verb: fsm.OpenChange{}.Verb()}, scope.Environment); err != nil {
 		return nil, err
 	}
@@ -72,7 +76,13 @@ func (changes Changes) ProposeValue(ctx context.Context, req Request, scope mode
 		}
 		put := fsm.PutFlag{Scope: scope, Flag: record.Flag()}
 		put.Flag.Value = &value
-		return fsm.OpenChange{Scope: scope, Title: "change " + key, Notes: notes, Since: env.Revision(), Commands: []fsm.Command{put}}, fsm.Check(put)
+		return fsm.OpenChange{
+			Scope:    scope,
+			Title:    "change " + key,
+			Notes:    notes,
+			Since:    env.Revision(),
+			Commands: []fsm.Command{put},
+		}, fsm.Check(put)
 	}))
 }
 
@@ -138,7 +148,9 @@ func ListChanges(state *fsm.State, caller auth.Caller) (out []*ChangeView) {
 }
 
 // PageOfChanges returns one page of the change requests and promotions that match, newest first, and the next cursor.
-func PageOfChanges(state *fsm.State, caller auth.Caller, cursor string, size int, matches func(*ChangeView) bool) (page []*ChangeView, next string) {
+func PageOfChanges(
+	state *fsm.State, caller auth.Caller, cursor string, size int, matches func(*ChangeView) bool,
+) (page []*ChangeView, next string) {
 	all := ListChanges(state, caller)
 	for _, v := range all[PageStart(len(all), cursor, func(i int) string { return changeSortKey(all[i].Change) }):] {
 		if !matches(v) {
@@ -157,7 +169,8 @@ func FindChange(state *fsm.State, caller auth.Caller, id string) (*fsm.Environme
 	env, c, ok := state.Change(caller.Tenant, id)
 	if !ok {
 		return nil, nil, &model.Error{Kind: model.KindNotFound, Op: "get change", Target: id,
-			Detail: "tenant " + caller.Tenant + " has no such promotion or change request; `hoist promotion list` and `hoist change list` show the ids"}
+			Detail: "tenant " + caller.Tenant +
+				" has no such promotion or change request; `hoist promotion list` and `hoist change list` show the ids"}
 	}
 	return env, c, caller.May(auth.Permission{Verb: fsm.VerbReadConfig}, env.Key())
 }
@@ -173,9 +186,11 @@ func changeSortKey(c *fsm.Change) string {
 
 // Valid values of the status filters.
 var (
-	PromotionStatuses = statusNames(fsm.ChangeDraft, fsm.ChangeInvalid, fsm.ChangeValidated, fsm.ChangeApproved, fsm.ChangeScheduled, fsm.ChangeCompleted, fsm.ChangeFailed,
+	PromotionStatuses = statusNames(fsm.ChangeDraft, fsm.ChangeInvalid, fsm.ChangeValidated,
+		fsm.ChangeApproved, fsm.ChangeScheduled, fsm.ChangeCompleted, fsm.ChangeFailed,
 		fsm.ChangeRejected, fsm.ChangeCancelled, fsm.ChangeRolledBack)
-	ChangeStatuses = statusNames(fsm.ChangePending, fsm.ChangeRequested, fsm.ChangeApproved, fsm.ChangeScheduled, fsm.ChangeApplied, fsm.ChangeFailed,
+	ChangeStatuses = statusNames(fsm.ChangePending, fsm.ChangeRequested, fsm.ChangeApproved,
+		fsm.ChangeScheduled, fsm.ChangeApplied, fsm.ChangeFailed,
 		fsm.ChangeRejected, fsm.ChangeCancelled)
 )
 
@@ -187,7 +202,9 @@ func statusNames(all ...fsm.ChangeStatus) (words []string) {
 }
 
 // Impact reports which recently evaluated users would get another result from an open change request or promotion.
-func (changes Changes) Impact(ctx context.Context, state *fsm.State, caller auth.Caller, find ChangeFinder, id string) (*hoistv1.PreviewResponse, error) {
+func (changes Changes) Impact(
+	ctx context.Context, state *fsm.State, caller auth.Caller, find ChangeFinder, id string,
+) (*hoistv1.PreviewResponse, error) {
 	env, c, err := find(state, caller, id)
 	if err != nil {
 		return nil, err

@@ -117,7 +117,8 @@ func (wr *writer) clientWarnings(ctx context.Context, w *checkedWrite, receipt *
 	}
 	c, ok := w.changeRequest(after, receipt)
 	if ok && isPending(c) {
-		return slices.Concat(duplicateWarnings(after, c, receipt), wr.shipWarnings(state, after, c), w.preview.of(state, after, c).warnings(ctx, check, state))
+		return slices.Concat(duplicateWarnings(after, c, receipt), wr.shipWarnings(state, after, c),
+			w.preview.of(state, after, c).warnings(ctx, check, state))
 	}
 	authors := []model.Actor{w.actor}
 	var shipped []string
@@ -126,7 +127,8 @@ func (wr *writer) clientWarnings(ctx context.Context, w *checkedWrite, receipt *
 			shipped = wr.shipWarnings(state, after, c)
 		}
 	}
-	return append(shipped, check(ctx, state, impact.Write{Before: before, After: after, Revision: receipt.GetRevision(), Authors: authors})...)
+	return append(shipped,
+		check(ctx, state, impact.Write{Before: before, After: after, Revision: receipt.GetRevision(), Authors: authors})...)
 }
 
 // duplicateWarnings names an open change request with the same diff as the one that the write opened, as a repeated job leaves it.
@@ -153,10 +155,15 @@ func (changes Changes) Review(ctx context.Context, v *ChangeView) (effect *hoist
 		return preview.effect(), nil
 	}
 	if !c.Oversized() {
-		apply := fsm.TransitionChange{Scope: model.Scope{Tenant: env.Tenant(), Environment: env.Key()}, ID: c.ID, Move: fsm.ChangeActionApply}
+		apply := fsm.TransitionChange{
+			Scope: model.Scope{Tenant: env.Tenant(), Environment: env.Key()},
+			ID:    c.ID,
+			Move:  fsm.ChangeActionApply,
+		}
 		warnings = undoWarnings(state.UndoRisksOf(apply))
 	}
-	return preview.effect(), slices.Concat(warnings, changes.shipWarnings(state, env, c), preview.warnings(ctx, changes.checker.Review, state))
+	return preview.effect(), slices.Concat(warnings, changes.shipWarnings(state, env, c),
+		preview.warnings(ctx, changes.checker.Review, state))
 }
 
 // warnings checks a pending request against clients.
@@ -167,5 +174,10 @@ func (p *changePreview) warnings(ctx context.Context, check writeCheck, state *f
 	if p.after == nil {
 		return nil
 	}
-	return impact.WithoutFindings(check(ctx, state, impact.Write{Before: p.before, After: p.after, Revision: state.Index() + 1, Authors: p.change.Authors()}), p.change)
+	return impact.WithoutFindings(check(ctx, state, impact.Write{
+		Before:   p.before,
+		After:    p.after,
+		Revision: state.Index() + 1,
+		Authors:  p.change.Authors(),
+	}), p.change)
 }

@@ -42,7 +42,9 @@ func (delivery Delivery) ListClients(ctx context.Context, scope model.Scope, lim
 }
 
 // Wait waits until the clients of an environment have applied a revision.
-func (delivery Delivery) Wait(ctx context.Context, scope model.Scope, r *hoistv1.WaitForDeliveryRequest) (*hoistv1.WaitForDeliveryResponse, error) {
+func (delivery Delivery) Wait(
+	ctx context.Context, scope model.Scope, r *hoistv1.WaitForDeliveryRequest,
+) (*hoistv1.WaitForDeliveryResponse, error) {
 	timeout := time.Duration(r.GetTimeoutMs()) * time.Millisecond
 	switch {
 	case r.GetEpoch() == "":
@@ -60,7 +62,12 @@ func (delivery Delivery) Wait(ctx context.Context, scope model.Scope, r *hoistv1
 	if err != nil {
 		return nil, err
 	}
-	out := &hoistv1.WaitForDeliveryResponse{Confirmed: d.Confirmed(), Counts: clientCountsMessage(d), Partial: d.Partial, Position: delivery.Position(delivery.store.State())}
+	out := &hoistv1.WaitForDeliveryResponse{
+		Confirmed: d.Confirmed(),
+		Counts:    clientCountsMessage(d),
+		Partial:   d.Partial,
+		Position:  delivery.Position(delivery.store.State()),
+	}
 	listed := map[string]int{}
 	for _, c := range d.Clients {
 		if listed[c.State]++; c.State != clients.Current && listed[c.State] <= maxClientsPerState {
@@ -77,8 +84,10 @@ func clientCountsMessage(d clients.Delivery) *hoistv1.ClientCounts {
 
 func clientMessage(c clients.Client) *hoistv1.Client {
 	return &hoistv1.Client{
-		Name: c.Name(), State: c.State, Reason: c.Reason, Application: c.Application, ApplicationVersion: c.ApplicationVersion, Instance: c.Instance,
-		Sdk: c.SDK, SdkVersion: c.SDKVersion, Protocol: c.Protocol, SchemaVersion: c.Form, Via: c.Via, Address: c.Address, TokenName: c.TokenName,
+		Name: c.Name(), State: c.State, Reason: c.Reason, Application: c.Application,
+		ApplicationVersion: c.ApplicationVersion, Instance: c.Instance,
+		Sdk: c.SDK, SdkVersion: c.SDKVersion, Protocol: c.Protocol, SchemaVersion: c.Form,
+		Via: c.Via, Address: c.Address, TokenName: c.TokenName,
 		Connections: c.Connections, Epoch: c.Epoch, Revision: c.Revision, LagMs: c.Lag.Milliseconds(), HeardMs: c.Heard.Milliseconds(),
 	}
 }

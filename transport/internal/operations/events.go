@@ -25,12 +25,22 @@ type EventRecorder struct {
 const MaxEvents = 1000
 
 // Record records a batch of events in a scope. The response reveals nothing that the caller's token may not see.
-func (er EventRecorder) Record(ctx context.Context, caller auth.Caller, scope model.Scope, r *hoistv1.RecordEventsRequest) (*hoistv1.RecordEventsResponse, error) {
+func (er EventRecorder) Record(
+	ctx context.Context, caller auth.Caller, scope model.Scope, r *hoistv1.RecordEventsRequest,
+) (*hoistv1.RecordEventsResponse, error) {
 	if er.Events == nil {
-		return nil, &model.Error{Kind: apierror.KindUnimplemented, Op: "record events", Detail: "this server does not record events; send them to another server"}
+		return nil, &model.Error{
+			Kind:   apierror.KindUnimplemented,
+			Op:     "record events",
+			Detail: "this server does not record events; send them to another server",
+		}
 	}
 	if n := len(r.GetExposures()) + len(r.GetOutcomes()); n > MaxEvents {
-		return nil, &model.Error{Kind: apierror.KindTooLarge, Op: "record events", Detail: fmt.Sprintf("%d events in one batch; send at most %d", n, MaxEvents)}
+		return nil, &model.Error{
+			Kind:   apierror.KindTooLarge,
+			Op:     "record events",
+			Detail: fmt.Sprintf("%d events in one batch; send at most %d", n, MaxEvents),
+		}
 	}
 	if err := validateTimestamps(r); err != nil {
 		return nil, err

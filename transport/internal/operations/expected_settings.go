@@ -49,8 +49,15 @@ func ifBudget(c fsm.PutBudget, expected *hoistv1.Budget) commandBuilder {
 
 // budgetDefinition returns a budget without its status. For nil it returns an empty budget.
 func budgetDefinition(b *hoistv1.Budget) *hoistv1.Budget {
-	return &hoistv1.Budget{Objective: b.GetObjective(), Period: b.GetPeriod(), Interval: b.GetInterval(), Address: b.GetAddress(), Source: b.GetSource(),
-		Bad: b.GetBad(), Total: b.GetTotal()}
+	return &hoistv1.Budget{
+		Objective: b.GetObjective(),
+		Period:    b.GetPeriod(),
+		Interval:  b.GetInterval(),
+		Address:   b.GetAddress(),
+		Source:    b.GetSource(),
+		Bad:       b.GetBad(),
+		Total:     b.GetTotal(),
+	}
 }
 
 // revisionWarnings returns a warning if the expected revision of a command cannot detect a concurrent write to the same object. Such

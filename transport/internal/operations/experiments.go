@@ -18,8 +18,16 @@ func (e Experiments) Put(ctx context.Context, req Request, scope model.Scope, pl
 }
 
 // Move performs an action: start, pause, resume, ship, keep or archive. fsm checks that the current state permits it.
-func (e Experiments) Move(ctx context.Context, req Request, scope model.Scope, key, move, variant, reason string) (*hoistv1.Receipt, error) {
-	return e.write(ctx, req, fixedCommand(fsm.TransitionExperiment{Scope: scope, Key: key, Move: model.ExperimentAction(move), Variant: variant, Reason: reason}))
+func (e Experiments) Move(
+	ctx context.Context, req Request, scope model.Scope, key, move, variant, reason string,
+) (*hoistv1.Receipt, error) {
+	return e.write(ctx, req, fixedCommand(fsm.TransitionExperiment{
+		Scope:   scope,
+		Key:     key,
+		Move:    model.ExperimentAction(move),
+		Variant: variant,
+		Reason:  reason,
+	}))
 }
 
 // Delete deletes a draft.
@@ -100,14 +108,20 @@ func FindExperiment(env *fsm.Environment, key string) (*model.Experiment, error)
 }
 
 // ExperimentStates are the valid values of the state filter.
-var ExperimentStates = []string{string(model.ExperimentDraft), string(model.ExperimentRunning), string(model.ExperimentPaused), string(model.ExperimentCompleted),
-	string(model.ExperimentArchived)}
+var ExperimentStates = []string{
+	string(model.ExperimentDraft), string(model.ExperimentRunning), string(model.ExperimentPaused), string(model.ExperimentCompleted),
+	string(model.ExperimentArchived),
+}
 
 // Plan computes the sample size of an experiment.
 func (e Experiments) Plan(ctx context.Context, r *hoistv1.PlanExperimentRequest) (*hoistv1.PlanExperimentResponse, error) {
 	p, ok := e.analyzer.(planner)
 	if !ok {
-		return nil, &model.Error{Kind: model.KindIllegal, Op: "plan experiment", Detail: "this server does not analyze experiments; use hoist experiment plan"}
+		return nil, &model.Error{
+			Kind:   model.KindIllegal,
+			Op:     "plan experiment",
+			Detail: "this server does not analyze experiments; use hoist experiment plan",
+		}
 	}
 	return p.Plan(ctx, r)
 }

@@ -62,7 +62,12 @@ func (items Items) EditTags(ctx context.Context, req Request, r *hoistv1.EditTag
 	case len(r.GetKeys()) == 0:
 		return nil, &model.Error{Kind: model.KindMalformed, Op: "read", Target: "keys", Detail: "at least one flag is required"}
 	case len(r.GetAdd())+len(r.GetRemove()) == 0 || len(r.GetAdd())+len(r.GetRemove()) > maxEditedTags:
-		return nil, &model.Error{Kind: model.KindMalformed, Op: "read", Target: "add", Detail: fmt.Sprintf("expected 1 to %d tags in add and remove", maxEditedTags)}
+		return nil, &model.Error{
+			Kind:   model.KindMalformed,
+			Op:     "read",
+			Target: "add",
+			Detail: fmt.Sprintf("expected 1 to %d tags in add and remove", maxEditedTags),
+		}
 	case slices.ContainsFunc(r.GetAdd(), isRemoved):
 		return nil, &model.Error{Kind: model.KindMalformed, Op: "read", Target: "remove", Detail: "a tag cannot be both added and removed"}
 	}

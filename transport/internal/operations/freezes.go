@@ -14,7 +14,13 @@ import (
 // Freeze prevents rollouts from starting, advancing or completing within a scope: a flag, an environment, a tenant or the cluster.
 // Rollbacks and aborts remain possible.
 func (rollouts Rollouts) Freeze(ctx context.Context, req Request, r *hoistv1.FreezeRequest) (*hoistv1.FreezeResponse, error) {
-	c := fsm.Freeze{Scope: req.Caller.Scope(r.GetEnvironment()), Reason: r.GetReason(), Of: model.FreezeOf(r.GetOf()), Flag: r.GetFlag(), Kind: model.FreezeKind(r.GetKind())}
+	c := fsm.Freeze{
+		Scope:  req.Caller.Scope(r.GetEnvironment()),
+		Reason: r.GetReason(),
+		Of:     model.FreezeOf(r.GetOf()),
+		Flag:   r.GetFlag(),
+		Kind:   model.FreezeKind(r.GetKind()),
+	}
 	if text := strings.TrimSpace(r.GetFor()); text != "" {
 		if err := c.For.UnmarshalText([]byte(text)); err != nil {
 			return nil, model.Problems{{Field: "/for", Code: "decode.duration", Message: err.Error()}}
@@ -62,7 +68,11 @@ func (rollouts Rollouts) SetBudget(ctx context.Context, req Request, r *hoistv1.
 	c := fsm.PutBudget{Scope: req.Caller.Scope(r.GetEnvironment())}
 	if strings.TrimSpace(r.GetBudget()) != "" {
 		if rollouts.plans == nil {
-			return nil, &model.Error{Kind: apierror.KindUnimplemented, Op: "environment.budget", Detail: "this server does not support error budgets"}
+			return nil, &model.Error{
+				Kind:   apierror.KindUnimplemented,
+				Op:     "environment.budget",
+				Detail: "this server does not support error budgets",
+			}
 		}
 		var err error
 		if c.Budget, err = rollouts.plans.ParseBudget([]byte(r.GetBudget())); err != nil {

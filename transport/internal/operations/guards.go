@@ -19,7 +19,12 @@ type Guards struct{ *writer }
 func FindGuard(state *fsm.State, caller auth.Caller, id string) (*hoistv1.Guard, error) {
 	env, g, ok := state.Guard(caller.Tenant, id)
 	if !ok {
-		return nil, &model.Error{Kind: model.KindNotFound, Op: "get guard", Target: id, Detail: "guard not found in tenant " + caller.Tenant + "; `hoist guard list` shows the IDs"}
+		return nil, &model.Error{
+			Kind:   model.KindNotFound,
+			Op:     "get guard",
+			Target: id,
+			Detail: "guard not found in tenant " + caller.Tenant + "; `hoist guard list` shows the IDs",
+		}
 	}
 	if err := caller.May(auth.Permission{Verb: fsm.VerbReadConfig}, env.Key()); err != nil {
 		return nil, err

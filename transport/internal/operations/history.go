@@ -142,11 +142,18 @@ func (h History) Revert(ctx context.Context, req Request, scope model.Scope, poi
 	if err != nil || receipt.GetReplayed() {
 		return &hoistv1.RevertResponse{Receipt: receipt}, err
 	}
-	return &hoistv1.RevertResponse{Changes: diff.GetChanges(), Notes: diff.GetNotes(), SelectedRevision: diff.GetSelectedRevision(), Receipt: receipt}, nil
+	return &hoistv1.RevertResponse{
+		Changes:          diff.GetChanges(),
+		Notes:            diff.GetNotes(),
+		SelectedRevision: diff.GetSelectedRevision(),
+		Receipt:          receipt,
+	}, nil
 }
 
 // planRevert returns the description of a revert and its plan.
-func (h History) planRevert(ctx context.Context, state *fsm.State, by model.Actor, scope model.Scope, at history.Point) (*hoistv1.DiffRevertResponse, *history.Plan, error) {
+func (h History) planRevert(
+	ctx context.Context, state *fsm.State, by model.Actor, scope model.Scope, at history.Point,
+) (*hoistv1.DiffRevertResponse, *history.Plan, error) {
 	out := &hoistv1.DiffRevertResponse{Position: h.Position(state)}
 	var plan *history.Plan
 	err := h.withPast(ctx, state, scope, at, history.Load, func(env *fsm.Environment, past *history.Past) (err error) {
@@ -180,7 +187,8 @@ func (h History) parseQuery(field, point string, attributes *structpb.Struct) (h
 // stateAt returns a state that contains every write up to a point. A server that may have missed such a write asks the leader first.
 func (h History) stateAt(ctx context.Context, at history.Point) (*fsm.State, error) {
 	state := h.store.State()
-	if at.Revision <= state.Index() && at.Time.UnixMilli() < state.Now() || at.Revision == 0 && time.Since(at.Time) > h.source.Age(model.Scope{})+clockSkew {
+	if at.Revision <= state.Index() && at.Time.UnixMilli() < state.Now() ||
+		at.Revision == 0 && time.Since(at.Time) > h.source.Age(model.Scope{})+clockSkew {
 		return state, nil
 	}
 	err := h.Await(ctx, &hoistv1.ReadOptions{Consistency: hoistv1.Consistency_CONSISTENCY_LINEARIZABLE})
@@ -220,7 +228,12 @@ func changedFlagMessage(state *fsm.State, f history.ChangedFlag) *hoistv1.Change
 	}
 	out := &hoistv1.ChangedFlag{Key: f.Key, Total: uint32(f.Total), ChangedBack: f.ChangedBack}
 	for _, c := range f.Changes {
-		m := &hoistv1.ResultChange{Revision: c.Revision, At: timestamppb.New(time.UnixMilli(c.At)), Before: result(c.Before), After: result(c.After)}
+		m := &hoistv1.ResultChange{
+			Revision: c.Revision,
+			At:       timestamppb.New(time.UnixMilli(c.At)),
+			Before:   result(c.Before),
+			After:    result(c.After),
+		}
 		for _, cause := range c.Causes {
 			m.Causes = append(m.Causes, EncodeAuditEvent(state, cause))
 		}

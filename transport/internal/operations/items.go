@@ -73,14 +73,21 @@ func (items Items) put(ctx context.Context, req Request, item ItemRef, c fsm.Com
 	}
 	return items.writeDefinition(ctx, req, item.Scope, c, computedCommand(func(state *fsm.State) (fsm.Command, error) {
 		if _, _, err := FindItem(state, item); err != nil {
-			return nil, &model.Error{Kind: model.KindConflict, Op: "put", Target: item.Key, Detail: "the item does not exist, but If-Match: * requires that it does"}
+			return nil, &model.Error{
+				Kind:   model.KindConflict,
+				Op:     "put",
+				Target: item.Key,
+				Detail: "the item does not exist, but If-Match: * requires that it does",
+			}
 		}
 		return c, nil
 	}))
 }
 
 // writeDefinition is write with the warnings about the definition in c.
-func (items Items) writeDefinition(ctx context.Context, req Request, scope model.Scope, c fsm.Command, builder commandBuilder) (*hoistv1.Receipt, error) {
+func (items Items) writeDefinition(
+	ctx context.Context, req Request, scope model.Scope, c fsm.Command, builder commandBuilder,
+) (*hoistv1.Receipt, error) {
 	warnings := segmentWarnings(items.store.State(), scope, c)
 	receipt, err := items.write(ctx, req, builder)
 	if err != nil {
@@ -101,7 +108,9 @@ func (items Items) Delete(ctx context.Context, req Request, item ItemRef) (*hois
 
 // EditMembers edits the include list of a segment. A cluster that is still being upgraded gets the whole segment, guarded against edits in
 // between.
-func (items Items) EditMembers(ctx context.Context, req Request, scope model.Scope, key string, add, remove []string) (*hoistv1.Receipt, error) {
+func (items Items) EditMembers(
+	ctx context.Context, req Request, scope model.Scope, key string, add, remove []string,
+) (*hoistv1.Receipt, error) {
 	edit := fsm.EditMembers{Scope: scope, Key: key, Add: add, Remove: remove}
 	if items.store.State().CheckSupported(edit) == nil {
 		return items.writeDefinition(ctx, req, scope, edit, fixedCommand(edit))
@@ -121,7 +130,11 @@ func (items Items) EditMembers(ctx context.Context, req Request, scope model.Sco
 		if !ok {
 			return nil, KeyNotFound("edit segment", key, env)
 		}
-		return fsm.Batch{Scope: scope, Since: state.Index(), Commands: []fsm.Command{fsm.PutSegment{Scope: scope, Segment: edit.On(record.Segment())}}}, nil
+		return fsm.Batch{
+			Scope:    scope,
+			Since:    state.Index(),
+			Commands: []fsm.Command{fsm.PutSegment{Scope: scope, Segment: edit.On(record.Segment())}},
+		}, nil
 	}))
 }
 
@@ -201,7 +214,9 @@ func (w WrittenItem) FlagState() *hoistv1.FlagState {
 }
 
 // EncodeFlagState encodes a flag together with the author of its definition.
-func EncodeFlagState(env *fsm.Environment, record *fsm.FlagRecord, flag *evaluator.Flag, overrides []model.Override, now time.Time) *hoistv1.FlagState {
+func EncodeFlagState(
+	env *fsm.Environment, record *fsm.FlagRecord, flag *evaluator.Flag, overrides []model.Override, now time.Time,
+) *hoistv1.FlagState {
 	state := wire.EncodeFlagState(record, flag, overrides, now)
 	if author, ok := env.AuthorAt(model.ObjectFlag, record.Key, record.Revision); ok {
 		state.UpdatedBy = wire.EncodeActor(author)

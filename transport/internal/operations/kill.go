@@ -26,7 +26,9 @@ func (s Selection) IsBulk() bool { return len(s.Keys) > 0 || s.Tag != "" || s.Al
 // Kill makes flags serve their off variant immediately, overriding rollouts and schedules, without changing their definitions. For a bulk
 // selection, the response lists the keys.
 func (items Items) Kill(ctx context.Context, req Request, scope model.Scope, flags Selection, reason string) (*hoistv1.FlagReceipt, error) {
-	return items.writeSelection(ctx, req, scope, flags, false, func(key string) fsm.Command { return fsm.Kill{Scope: scope, Key: key, Reason: reason} })
+	return items.writeSelection(ctx, req, scope, flags, false, func(key string) fsm.Command {
+		return fsm.Kill{Scope: scope, Key: key, Reason: reason}
+	})
 }
 
 // Unkill removes the kill override of the selected flags.
@@ -53,7 +55,12 @@ func (items Items) writeSelection(ctx context.Context, req Request, scope model.
 	case !flags.IsBulk():
 		builder = fixedCommand(command(flags.Key))
 	case flags.Key != "" || len(flags.Keys) > 0 && (flags.Tag != "" || flags.All) || flags.Tag != "" && flags.All:
-		return nil, &model.Error{Kind: model.KindMalformed, Op: "read", Target: "keys", Detail: "exactly one of key, keys, tag and all is required"}
+		return nil, &model.Error{
+			Kind:   model.KindMalformed,
+			Op:     "read",
+			Target: "keys",
+			Detail: "exactly one of key, keys, tag and all is required",
+		}
 	case len(flags.Keys) > 0: // a kill of named flags does not wait for this server to catch up
 		out.Keys = slices.Compact(slices.Sorted(slices.Values(flags.Keys)))
 		builder = fixedCommand(batchOf(out.Keys))
@@ -97,7 +104,12 @@ func selectKeys(env *fsm.Environment, tag string, killed bool) (keys []string, e
 		}
 	}
 	if !tagged && tag != "" {
-		return nil, &model.Error{Kind: model.KindNotFound, Op: "read", Target: "tag", Detail: "no flag of " + env.Key() + " has the tag " + tag}
+		return nil, &model.Error{
+			Kind:   model.KindNotFound,
+			Op:     "read",
+			Target: "tag",
+			Detail: "no flag of " + env.Key() + " has the tag " + tag,
+		}
 	}
 	return keys, nil
 }

@@ -43,7 +43,9 @@ func (l *AuditLog) awaitArchived(ctx context.Context, seq uint64) error {
 	}
 	stored, _ := l.ledger.Head()
 	return &model.Error{Kind: model.KindBehind, Op: "read audit log",
-		Detail: fmt.Sprintf("this server has archived audit events up to %d, and the query needs those up to %d; try again or ask another server", stored, seq)}
+		Detail: fmt.Sprintf(
+			"this server has archived audit events up to %d, and the query needs those up to %d; try again or ask another server",
+			stored, seq)}
 }
 
 // lastDroppedEvent returns the sequence number of the newest audit event that the state has dropped, or 0.

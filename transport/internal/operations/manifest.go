@@ -94,7 +94,10 @@ func (m Manifests) Diff(ctx context.Context, state *fsm.State, caller auth.Calle
 }
 
 // reviewDiff adds the effect and the warnings that applying a diff would cause, and its impact if the caller asked for it.
-func (m Manifests) reviewDiff(ctx context.Context, caller auth.Caller, state *fsm.State, env *fsm.Environment, batch fsm.Batch, withImpact bool, out *hoistv1.DiffResponse) error {
+func (m Manifests) reviewDiff(
+	ctx context.Context, caller auth.Caller, state *fsm.State, env *fsm.Environment,
+	batch fsm.Batch, withImpact bool, out *hoistv1.DiffResponse,
+) error {
 	var err error
 	claim := m.memory.Claim()
 	defer claim.Release()
@@ -103,7 +106,10 @@ func (m Manifests) reviewDiff(ctx context.Context, caller auth.Caller, state *fs
 	if len(batch.Commands) > 0 {
 		if err = fsm.Check(batch); err == nil {
 			if denied := state.CheckScope(env, caller.Actor, batch); denied != nil {
-				out.Warnings = append(out.Warnings, &hoistv1.ManifestWarning{Kind: "scope", Message: "you could not apply these changes: " + errorText(denied)})
+				out.Warnings = append(out.Warnings, &hoistv1.ManifestWarning{
+					Kind:    "scope",
+					Message: "you could not apply these changes: " + errorText(denied),
+				})
 			}
 			err = m.reserve(ctx, claim, batch)
 		}
@@ -117,9 +123,16 @@ func (m Manifests) reviewDiff(ctx context.Context, caller auth.Caller, state *fs
 		}
 		if err == nil {
 			out.Effect = describeEffect(fsm.EffectBetween(env, after))
-			warnings = m.checker.Review(ctx, state, impact.Write{Before: env, After: after, Revision: state.Index() + 1, Authors: []model.Actor{caller.Actor}})
+			warnings = m.checker.Review(ctx, state, impact.Write{
+				Before:   env,
+				After:    after,
+				Revision: state.Index() + 1,
+				Authors:  []model.Actor{caller.Actor},
+			})
 		} else {
-			warnings = []string{phrase.PartialData + "the changes were not checked against clients, because applying them would fail: " + errorText(err)}
+			warnings = []string{
+				phrase.PartialData + "the changes were not checked against clients, because applying them would fail: " + errorText(err),
+			}
 		}
 	}
 	for _, message := range warnings {
@@ -132,15 +145,19 @@ func (m Manifests) reviewDiff(ctx context.Context, caller auth.Caller, state *fs
 		out.Impact = &hoistv1.PreviewResponse{Gaps: []string{"nothing was compared, because applying the changes would fail"}}
 		return nil
 	}
-	out.Impact, err = m.previews.run(ctx, caller, batch.Scope, func() (impact.Comparison, error) { return impact.NewComparison(env, after) })
+	out.Impact, err = m.previews.run(ctx, caller, batch.Scope, func() (impact.Comparison, error) {
+		return impact.NewComparison(env, after)
+	})
 	return err
 }
 
 // manifestCommands returns the commands that make env match the content, after the checks that its templates need.
 func (m Manifests) manifestCommands(scope model.Scope, env *fsm.Environment, content fsm.Content, prune bool) ([]fsm.Command, error) {
-	if flags, segments := env.Len(); prune && content.StatesTemplates && len(content.Flags)+len(content.Segments) == 0 && flags+segments > 0 {
-		return nil, FieldProblem("/prune", "manifest.prune", "the files declare only templates, so pruning would delete every flag and segment; "+
-			"apply them together with the flag files, or delete a template with `hoist template delete`")
+	if flags, segments := env.Len(); prune && content.StatesTemplates &&
+		len(content.Flags)+len(content.Segments) == 0 && flags+segments > 0 {
+		return nil, FieldProblem("/prune", "manifest.prune",
+			"the files declare only templates, so pruning would delete every flag and segment; "+
+				"apply them together with the flag files, or delete a template with `hoist template delete`")
 	}
 	commands := fsm.Diff(scope, env, content, prune)
 	if err := patternlimit.Check(m.store.State(), commands...); err != nil { // a diff compiles them too

@@ -34,7 +34,9 @@ func decodeManifest(ctx context.Context, m *hoistv1.Manifest) (fsm.Content, erro
 	if len(problems) == 0 {
 		problems = slices.Concat(findDuplicates("/flags", content.Flags, flagKey), checkTemplateList(content.Templates),
 			findDuplicates("/segments", content.Segments, func(s *evaluator.Segment) string { return s.Key }),
-			findDuplicates("/schedules", content.Schedules, func(s *model.Schedule) string { return scheduleKey(flagKeyOf(s.Flag), s.Rule) }))
+			findDuplicates("/schedules", content.Schedules, func(s *model.Schedule) string {
+				return scheduleKey(flagKeyOf(s.Flag), s.Rule)
+			}))
 	}
 	if len(problems) > 0 {
 		return fsm.Content{}, problems
@@ -57,7 +59,8 @@ func findDuplicates[T any](path string, list []T, key func(T) string) (problems 
 			continue
 		}
 		if problems = append(problems, evaluator.Problem{Field: fmt.Sprintf("%s/%d/key", path, i), Code: "manifest.duplicate",
-			Message: fmt.Sprintf("duplicate key %s, first defined at %s/%d; remove one", strconv.Quote(key(one)), path, before)}); len(problems) >= evaluator.MaxProblems {
+			Message: fmt.Sprintf("duplicate key %s, first defined at %s/%d; remove one", strconv.Quote(key(one)), path, before)}); len(
+			problems) >= evaluator.MaxProblems {
 			break
 		}
 	}
@@ -65,7 +68,9 @@ func findDuplicates[T any](path string, list []T, key func(T) string) (problems 
 }
 
 // decodeDefinitions decodes and validates the records of one kind. It stops at evaluator.MaxProblems.
-func decodeDefinitions[T interface{ Check() evaluator.Problems }](path string, records [][]byte, decode func([]byte) (T, error), problems *evaluator.Problems) (out []T) {
+func decodeDefinitions[T interface{ Check() evaluator.Problems }](
+	path string, records [][]byte, decode func([]byte) (T, error), problems *evaluator.Problems,
+) (out []T) {
 	for i, record := range records {
 		if len(*problems) >= evaluator.MaxProblems {
 			return nil

@@ -15,7 +15,9 @@ const maxUnprunedNames = 20
 
 // limitPruning removes the deletions that are outside the actor's scope, and returns a warning that names their items. Other commands
 // remain, so that a file that edits another team's item fails the write.
-func limitPruning(state *fsm.State, env *fsm.Environment, by model.Actor, commands []fsm.Command) ([]fsm.Command, []*hoistv1.ManifestWarning) {
+func limitPruning(
+	state *fsm.State, env *fsm.Environment, by model.Actor, commands []fsm.Command,
+) ([]fsm.Command, []*hoistv1.ManifestWarning) {
 	var left []string
 	commands = slices.DeleteFunc(commands, func(c fsm.Command) bool {
 		switch c.(type) {
@@ -36,7 +38,8 @@ func limitPruning(state *fsm.State, env *fsm.Environment, by model.Actor, comman
 		names += fmt.Sprintf(" and %d more", more)
 	}
 	return commands, []*hoistv1.ManifestWarning{{Kind: "scope",
-		Message: fmt.Sprintf("%d item(s) are not in the files but are not pruned, because they are outside your scope: %s", len(left), names)}}
+		Message: fmt.Sprintf("%d item(s) are not in the files but are not pruned, because they are outside your scope: %s",
+			len(left), names)}}
 }
 
 // adoptInScope is Environment.Adopt without the flags that the actor may not write. Files may hold unchanged flags of other teams.

@@ -18,8 +18,12 @@ func manifestWarnings(env *fsm.Environment, overtaken []fsm.OutOfBandWrite) (out
 		w := &hoistv1.ManifestWarning{Flag: o.Flag, Kind: "overwritten"}
 		if o.Kept {
 			w.Kind = "kept"
-			w.Message = fmt.Sprintf("%s since %s on %s; this is newer than the files and is kept. Run \"hoist export\" to update the files, or use --force to overwrite it",
-				describeServed(o), describeWriter(env, o), day)
+			w.Message = fmt.Sprintf(
+				"%s since %s on %s; this is newer than the files and is kept. Run \"hoist export\" to update the files, or use --force to overwrite it",
+				describeServed(o),
+				describeWriter(env, o),
+				day,
+			)
 		} else {
 			object, did := "flag "+o.Flag, "changed"
 			if o.Segment != "" {
@@ -34,7 +38,8 @@ func manifestWarnings(env *fsm.Environment, overtaken []fsm.OutOfBandWrite) (out
 			} else if o.Actor.Kind == model.ActorSystem {
 				by = "a scheduled change"
 			}
-			w.Message = fmt.Sprintf("%s was %s by %s on %s, after the files were last applied; the files overwrite it", object, did, by, day)
+			w.Message = fmt.Sprintf("%s was %s by %s on %s, after the files were last applied; the files overwrite it",
+				object, did, by, day)
 		}
 		out = append(out, w)
 	}
@@ -60,7 +65,8 @@ func describeWriter(env *fsm.Environment, o fsm.OutOfBandWrite) string {
 		// Archiving moves an experiment's revision, so the match is the one that ran last before the write.
 		var shipped *model.Experiment
 		for _, x := range env.Experiments() {
-			if x.Flag == o.Flag && x.Controls == o.Seat && x.Winner == o.Serve && x.StartedAt <= o.At && (shipped == nil || x.StartedAt > shipped.StartedAt) {
+			if x.Flag == o.Flag && x.Controls == o.Seat && x.Winner == o.Serve && x.StartedAt <= o.At &&
+				(shipped == nil || x.StartedAt > shipped.StartedAt) {
 				shipped = x
 			}
 		}

@@ -45,7 +45,8 @@ func (e *memoryEstimate) total() int64 { return e.sum + 2*e.largest }
 // decodedSize estimates the memory for decoding and comparing a definition.
 func decodedSize(record []byte) int {
 	count := func(sign byte) int { return bytes.Count(record, []byte{sign}) }
-	brackets, each := count('{')+count('[')+bytes.Count(record, []byte("null")), bytesPerBracket // null also decodes to an empty rule or clause
+	// null also decodes to an empty rule or clause
+	brackets, each := count('{')+count('[')+bytes.Count(record, []byte("null")), bytesPerBracket
 	if brackets > manyBrackets || bytes.Contains(record, []byte(`"object"`)) {
 		each = bytesPerNestedValue
 	}
@@ -54,7 +55,8 @@ func decodedSize(record []byte) int {
 
 // writtenSize estimates the memory for storing and serving a definition.
 func writtenSize(record []byte) int {
-	return decodedSize(record) + bytesPerObject + bytesPerJSONByte*len(record) + bytesPerPattern*bytes.Count(record, []byte(`"operator":"matches"`))
+	return decodedSize(record) + bytesPerObject + bytesPerJSONByte*len(record) +
+		bytesPerPattern*bytes.Count(record, []byte(`"operator":"matches"`))
 }
 
 // addCommands adds the memory for applying the commands. Kills count as zero, so they are never rejected.
@@ -101,7 +103,8 @@ func promotedSize(state *fsm.State, command fsm.Command) (bytes int64) {
 		return 0
 	}
 	for _, item := range fsm.Compare(source, target).Entries {
-		if p.Type == fsm.PromotionFull || slices.ContainsFunc(p.KeyPatterns, func(pattern string) bool { return model.MatchKey(pattern, item.Key) }) {
+		if p.Type == fsm.PromotionFull ||
+			slices.ContainsFunc(p.KeyPatterns, func(pattern string) bool { return model.MatchKey(pattern, item.Key) }) {
 			bytes += bytesPerPromotedItem
 		}
 	}

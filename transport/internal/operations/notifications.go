@@ -56,7 +56,8 @@ func (n NotificationTargets) Put(ctx context.Context, req Request, edit TargetEd
 	state := n.store.State()
 	if c.Settings != nil {
 		for _, owner := range state.UnknownOwners(c.Tenant, c.Settings.Owners) {
-			receipt.Warnings = append(receipt.Warnings, fmt.Sprintf("no flag or segment has the owner %q yet; owners are case-sensitive", owner))
+			receipt.Warnings = append(receipt.Warnings,
+				fmt.Sprintf("no flag or segment has the owner %q yet; owners are case-sensitive", owner))
 		}
 	}
 	if t, ok := state.NotificationTarget(c.Tenant, c.Key); ok && !receipt.GetDryRun() && t.Revision == receipt.GetObjectRevision() {
@@ -133,13 +134,22 @@ func findTestDelivery(state *fsm.State, tenant, key string, revision uint64) *ho
 }
 
 // Get returns a target and its last deliveries.
-func (n NotificationTargets) Get(ctx context.Context, state *fsm.State, tenant, key string) (*hoistv1.GetNotificationTargetResponse, error) {
+func (n NotificationTargets) Get(
+	ctx context.Context, state *fsm.State, tenant, key string,
+) (*hoistv1.GetNotificationTargetResponse, error) {
 	t, ok := state.NotificationTarget(tenant, key)
 	if !ok {
-		return nil, &model.Error{Kind: model.KindNotFound, Op: "get", Target: model.Target{Tenant: tenant, Object: model.ObjectNotification, Key: key}.String(),
-			Detail: "notification target not found; `hoist notification list` shows those of the tenant"}
+		return nil, &model.Error{
+			Kind:   model.KindNotFound,
+			Op:     "get",
+			Target: model.Target{Tenant: tenant, Object: model.ObjectNotification, Key: key}.String(),
+			Detail: "notification target not found; `hoist notification list` shows those of the tenant",
+		}
 	}
-	out := &hoistv1.GetNotificationTargetResponse{Target: encodeNotificationTarget(state, t, n.serverKeys(ctx)), Position: n.Position(state)}
+	out := &hoistv1.GetNotificationTargetResponse{
+		Target:   encodeNotificationTarget(state, t, n.serverKeys(ctx)),
+		Position: n.Position(state),
+	}
 	for _, d := range state.Deliveries(t) {
 		out.Deliveries = append(out.Deliveries, encodeDelivery(&d))
 	}
@@ -149,7 +159,12 @@ func (n NotificationTargets) Get(ctx context.Context, state *fsm.State, tenant, 
 // List returns the targets of a tenant.
 func (n NotificationTargets) List(ctx context.Context, state *fsm.State, tenant string) (*hoistv1.ListNotificationTargetsResponse, error) {
 	if _, ok := state.TenantName(tenant); !ok {
-		return nil, &model.Error{Kind: model.KindNotFound, Op: "list", Target: model.Target{Tenant: tenant}.String(), Detail: "tenant not found; correct --tenant or X-Tenant-ID"}
+		return nil, &model.Error{
+			Kind:   model.KindNotFound,
+			Op:     "list",
+			Target: model.Target{Tenant: tenant}.String(),
+			Detail: "tenant not found; correct --tenant or X-Tenant-ID",
+		}
 	}
 	out := &hoistv1.ListNotificationTargetsResponse{SecretsKeyMissing: n.keys() == nil, Position: n.Position(state)}
 	if targets := state.NotificationTargets(tenant); len(targets) > 0 {
@@ -162,7 +177,9 @@ func (n NotificationTargets) List(ctx context.Context, state *fsm.State, tenant 
 }
 
 // encodeNotificationTarget converts a target. Its status reports which of the servers lack its keys.
-func encodeNotificationTarget(state *fsm.State, t *fsm.NotificationTarget, servers []*hoistv1.ServerSecretsKeys) *hoistv1.NotificationTarget {
+func encodeNotificationTarget(
+	state *fsm.State, t *fsm.NotificationTarget, servers []*hoistv1.ServerSecretsKeys,
+) *hoistv1.NotificationTarget {
 	s := &t.Settings
 	url, secret := t.Authors()
 	ifKnown := func(author model.Actor) *hoistv1.Actor {
@@ -173,9 +190,16 @@ func encodeNotificationTarget(state *fsm.State, t *fsm.NotificationTarget, serve
 	}
 	return &hoistv1.NotificationTarget{Key: t.Key, Revision: t.Revision, UrlRevision: t.URLRevision, SecretRevision: t.SecretRevision,
 		UrlSetBy: ifKnown(url), SecretSetBy: ifKnown(secret),
-		UpdatedAt: timestamppb.New(time.UnixMilli(t.UpdatedAt)), UpdatedBy: wire.EncodeActor(t.UpdatedBy), Status: notificationStatus(state, t, servers),
-		Settings: &hoistv1.NotificationSettings{Format: s.Format, Description: s.Description, Events: s.Events, Environments: s.Environments,
-			Owners: s.Owners, Severity: s.Severity}}
+		UpdatedAt: timestamppb.New(time.UnixMilli(t.UpdatedAt)), UpdatedBy: wire.EncodeActor(t.UpdatedBy), Status: notificationStatus(state,
+			t, servers),
+		Settings: &hoistv1.NotificationSettings{
+			Format:       s.Format,
+			Description:  s.Description,
+			Events:       s.Events,
+			Environments: s.Environments,
+			Owners:       s.Owners,
+			Severity:     s.Severity,
+		}}
 }
 
 const statusFailing = "failing"
@@ -186,7 +210,8 @@ func notificationStatus(state *fsm.State, t *fsm.NotificationTarget, servers []*
 		out.State, out.Error = "ok", deliveries[0].Error
 	}
 	if r, ok := state.Receiver(t.Queue()); ok {
-		out.Queued, out.Delivered, out.Dropped, out.DroppedReason = uint64(len(r.Waiting())), r.Delivered, r.Dropped, fsm.Reword(r.DroppedWhy)
+		out.Queued, out.Delivered, out.Dropped, out.DroppedReason =
+			uint64(len(r.Waiting())), r.Delivered, r.Dropped, fsm.Reword(r.DroppedWhy)
 		if n := len(r.Deliveries); n > 0 && r.Deliveries[n-1].Result == fsm.DeliveryRetrying { // even if a later test has succeeded
 			out.Error = r.Deliveries[n-1].Error
 		}
@@ -203,8 +228,17 @@ func notificationStatus(state *fsm.State, t *fsm.NotificationTarget, servers []*
 }
 
 func encodeDelivery(d *fsm.Delivery) *hoistv1.NotificationDelivery {
-	return &hoistv1.NotificationDelivery{Id: d.ID, Type: d.Kind, Subject: d.Subject, Environment: d.Environment, Result: d.Result, Error: d.Error,
-		HttpStatus: uint32(d.Attempt.Status), Attempts: d.Attempt.Count, AttemptedAt: timestamppb.New(time.UnixMilli(d.Attempt.At))}
+	return &hoistv1.NotificationDelivery{
+		Id:          d.ID,
+		Type:        d.Kind,
+		Subject:     d.Subject,
+		Environment: d.Environment,
+		Result:      d.Result,
+		Error:       d.Error,
+		HttpStatus:  uint32(d.Attempt.Status),
+		Attempts:    d.Attempt.Count,
+		AttemptedAt: timestamppb.New(time.UnixMilli(d.Attempt.At)),
+	}
 }
 
 // Delete deletes a target.

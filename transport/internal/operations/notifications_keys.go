@@ -83,7 +83,9 @@ func keyIDsOf(t *fsm.NotificationTarget) []string {
 }
 
 // Reencrypt encrypts a batch of targets with this server's first key.
-func (n NotificationTargets) Reencrypt(ctx context.Context, req Request, r *hoistv1.ReencryptNotificationTargetsRequest) (*hoistv1.ReencryptNotificationTargetsResponse, error) {
+func (n NotificationTargets) Reencrypt(
+	ctx context.Context, req Request, r *hoistv1.ReencryptNotificationTargetsRequest,
+) (*hoistv1.ReencryptNotificationTargetsResponse, error) {
 	keys := n.keys()
 	if keys == nil {
 		return nil, missingKeyError()
@@ -96,7 +98,12 @@ func (n NotificationTargets) Reencrypt(ctx context.Context, req Request, r *hois
 		return nil, err
 	}
 	remaining, undecryptable := reencryptAll(n.store.State(), keys)
-	return &hoistv1.ReencryptNotificationTargetsResponse{KeyId: keys.IDs()[0], Remaining: uint32(len(remaining)), Undecryptable: undecryptable, Receipt: receipt}, nil
+	return &hoistv1.ReencryptNotificationTargetsResponse{
+		KeyId:         keys.IDs()[0],
+		Remaining:     uint32(len(remaining)),
+		Undecryptable: undecryptable,
+		Receipt:       receipt,
+	}, nil
 }
 
 // reencryptAll returns new ciphertexts for the targets that use another key than the first, and the targets that keys cannot decrypt.

@@ -67,7 +67,8 @@ func offboardReport(state *fsm.State, caller auth.Caller, members, matched []*fs
 		addTokensAndPendingWork(out, m)
 	}
 	for _, m := range members {
-		if !slices.Contains(matched, m) && len(validTokens(m.Tokens)) > 0 && (u.hasIdentity(m.Name) || slices.ContainsFunc(m.Emails, u.hasIdentity)) {
+		if !slices.Contains(matched, m) && len(validTokens(m.Tokens)) > 0 &&
+			(u.hasIdentity(m.Name) || slices.ContainsFunc(m.Emails, u.hasIdentity)) {
 			out.RelatedUsers = append(out.RelatedUsers, m.Name)
 		}
 	}
@@ -174,7 +175,8 @@ func addTokensAndPendingWork(out *hoistv1.OffboardReport, m *fsm.Member) {
 	}
 	for _, t := range validTokens(m.Tokens) {
 		if t.Personal() {
-			out.RevokedTokens, out.EndedSessions = append(out.RevokedTokens, wire.EncodeToken(t)), append(out.EndedSessions, validSessions(t)...)
+			out.RevokedTokens, out.EndedSessions =
+				append(out.RevokedTokens, wire.EncodeToken(t)), append(out.EndedSessions, validSessions(t)...)
 		} else {
 			out.ServiceTokens = append(out.ServiceTokens, wire.EncodeToken(t))
 		}

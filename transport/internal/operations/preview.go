@@ -31,7 +31,9 @@ type Previewer struct {
 type sampleReport func(context.Context, impact.Sample) (*hoistv1.PreviewResponse, error)
 
 // withContexts checks the permission, calls prepare when it is the caller's turn, and runs the report on the cluster's recent contexts.
-func (p Previewer) withContexts(ctx context.Context, caller auth.Caller, scope model.Scope, prepare func() (sampleReport, error)) (*hoistv1.PreviewResponse, error) {
+func (p Previewer) withContexts(
+	ctx context.Context, caller auth.Caller, scope model.Scope, prepare func() (sampleReport, error),
+) (*hoistv1.PreviewResponse, error) {
 	if err := caller.May(auth.Permission{Verb: fsm.VerbPreview}, scope.Environment); err != nil {
 		return nil, err
 	}
@@ -59,7 +61,9 @@ func (p Previewer) withContexts(ctx context.Context, caller auth.Caller, scope m
 }
 
 // run compares the results for the cluster's recent contexts. prepare is called when it is the caller's turn.
-func (p Previewer) run(ctx context.Context, caller auth.Caller, scope model.Scope, prepare func() (impact.Comparison, error)) (*hoistv1.PreviewResponse, error) {
+func (p Previewer) run(
+	ctx context.Context, caller auth.Caller, scope model.Scope, prepare func() (impact.Comparison, error),
+) (*hoistv1.PreviewResponse, error) {
 	var comparison impact.Comparison
 	out, err := p.withContexts(ctx, caller, scope, func() (_ sampleReport, err error) {
 		comparison, err = prepare()
@@ -73,7 +77,9 @@ func (p Previewer) run(ctx context.Context, caller auth.Caller, scope model.Scop
 }
 
 // ListValues returns the recent values of an attribute.
-func (p Previewer) ListValues(ctx context.Context, caller auth.Caller, scope model.Scope, attribute string) (*hoistv1.PreviewResponse, error) {
+func (p Previewer) ListValues(
+	ctx context.Context, caller auth.Caller, scope model.Scope, attribute string,
+) (*hoistv1.PreviewResponse, error) {
 	minUsers := minUsersPerValue
 	if caller.May(viewPreviewKeys, scope.Environment) == nil {
 		minUsers = 1
@@ -85,7 +91,9 @@ func (p Previewer) ListValues(ctx context.Context, caller auth.Caller, scope mod
 }
 
 // RunDraft previews a draft flag alone, or every flag that a change request or promotion affects.
-func (p Previewer) RunDraft(ctx context.Context, caller auth.Caller, scope model.Scope, draft source.Draft) (*hoistv1.PreviewResponse, error) {
+func (p Previewer) RunDraft(
+	ctx context.Context, caller auth.Caller, scope model.Scope, draft source.Draft,
+) (*hoistv1.PreviewResponse, error) {
 	return p.run(ctx, caller, scope, func() (impact.Comparison, error) {
 		local, isServer := p.places.Source.(source.Local)
 		if isServer && draft.Flag == nil {

@@ -13,11 +13,20 @@ import (
 
 // OpenPromotion creates a promotion, and validates it if r asks for that. The view is nil after a dry run, or if the state no longer holds
 // the promotion.
-func (changes Changes) OpenPromotion(ctx context.Context, req Request, r *hoistv1.CreatePromotionRequest) (*hoistv1.Receipt, *ChangeView, error) {
-	c := fsm.OpenPromotion{Scope: model.Scope{Tenant: req.Caller.Tenant, Environment: r.GetTargetEnvironment()}, Source: r.GetSourceEnvironment(),
-		Type: fsm.PromotionType(strings.ToUpper(r.GetPromotionType())), ConfigIDs: r.GetConfigIds(), FlagIDs: r.GetFlagIds(),
-		KeyPatterns: r.GetKeyPatterns(), Notes: r.GetNotes()}
-	receipt, err := changes.write(ctx, req, computedCommand(func(state *fsm.State) (fsm.Command, error) { return c, validateEndpoints(state, req.Caller, c) }))
+func (changes Changes) OpenPromotion(
+	ctx context.Context, req Request, r *hoistv1.CreatePromotionRequest,
+) (*hoistv1.Receipt, *ChangeView, error) {
+	c := fsm.OpenPromotion{
+		Scope:       model.Scope{Tenant: req.Caller.Tenant, Environment: r.GetTargetEnvironment()},
+		Source:      r.GetSourceEnvironment(),
+		Type:        fsm.PromotionType(strings.ToUpper(r.GetPromotionType())),
+		ConfigIDs:   r.GetConfigIds(),
+		FlagIDs:     r.GetFlagIds(),
+		KeyPatterns: r.GetKeyPatterns(),
+		Notes:       r.GetNotes(),
+	}
+	receipt, err := changes.write(ctx, req,
+		computedCommand(func(state *fsm.State) (fsm.Command, error) { return c, validateEndpoints(state, req.Caller, c) }))
 	if err != nil || receipt.GetDryRun() {
 		return receipt, nil, err
 	}
@@ -32,7 +41,8 @@ func (changes Changes) OpenPromotion(ctx context.Context, req Request, r *hoistv
 	if r.GetValidate() {
 		// Validation is a separate write. Its request ID is derived from the first, so a retry of the call repeats neither.
 		req.Options = &hoistv1.WriteOptions{RequestId: partID(receipt.GetRequestId(), 0), Comment: req.Options.GetComment()}
-		if receipt, err = changes.Move(ctx, req, FindPromotion, fsm.TransitionChange{ID: opened.ID, Move: fsm.ChangeActionValidate}); err != nil {
+		if receipt, err = changes.Move(ctx, req, FindPromotion,
+			fsm.TransitionChange{ID: opened.ID, Move: fsm.ChangeActionValidate}); err != nil {
 			return nil, nil, err
 		}
 	}
@@ -41,7 +51,9 @@ func (changes Changes) OpenPromotion(ctx context.Context, req Request, r *hoistv
 }
 
 // ListPromotions returns one page of the promotions that pass the filters of r, newest first, and the next cursor.
-func ListPromotions(state *fsm.State, caller auth.Caller, r *hoistv1.ListPromotionsRequest, size int) (page []*ChangeView, next string, err error) {
+func ListPromotions(
+	state *fsm.State, caller auth.Caller, r *hoistv1.ListPromotionsRequest, size int,
+) (page []*ChangeView, next string, err error) {
 	if err := CheckOneOf("status", r.GetStatus(), PromotionStatuses...); err != nil {
 		return nil, "", err
 	}
@@ -53,14 +65,18 @@ func ListPromotions(state *fsm.State, caller auth.Caller, r *hoistv1.ListPromoti
 			return false
 		}
 		return flag == "" || slices.Contains(c.Promotion.FlagIDs, flag) || slices.Contains(c.Promotion.ConfigIDs, flag) ||
-			slices.ContainsFunc(state.Items(v.Environment, c), func(i fsm.ChangeItem) bool { return i.Key == flag && i.Kind != fsm.ItemSegment })
+			slices.ContainsFunc(state.Items(v.Environment, c), func(i fsm.ChangeItem) bool {
+				return i.Key == flag && i.Kind != fsm.ItemSegment
+			})
 	})
 	return page, next, nil
 }
 
 // Compare compares two environments, if the caller may read both. It returns the entries of a kind and a key pattern, which may be empty,
 // and reserves memory for showing them.
-func (changes Changes) Compare(ctx context.Context, state *fsm.State, caller auth.Caller, source, target, kind, pattern string) (*fsm.Comparison, error) {
+func (changes Changes) Compare(
+	ctx context.Context, state *fsm.State, caller auth.Caller, source, target, kind, pattern string,
+) (*fsm.Comparison, error) {
 	from, err := FindReadableEnvironment(state, caller, source)
 	if err != nil {
 		return nil, err
@@ -89,7 +105,12 @@ func (changes Changes) Compare(ctx context.Context, state *fsm.State, caller aut
 func FindPromotion(state *fsm.State, caller auth.Caller, id string) (*fsm.Environment, *fsm.Change, error) {
 	env, c, err := FindChange(state, caller, id)
 	if err == nil && c.Kind != fsm.ChangePromotion {
-		err = &model.Error{Kind: model.KindNotFound, Op: "get promotion", Target: id, Detail: "it is a change request, not a promotion; use `hoist change`, or /api/v1/config/approvals"}
+		err = &model.Error{
+			Kind:   model.KindNotFound,
+			Op:     "get promotion",
+			Target: id,
+			Detail: "it is a change request, not a promotion; use `hoist change`, or /api/v1/config/approvals",
+		}
 	}
 	return env, c, err
 }
@@ -98,7 +119,10 @@ func FindPromotion(state *fsm.State, caller auth.Caller, id string) (*fsm.Enviro
 // reveal which environments exist.
 func validateEndpoints(state *fsm.State, caller auth.Caller, c fsm.OpenPromotion) error {
 	var problems model.Problems
-	for _, end := range []struct{ field, key, verb string }{{"/sourceEnvironment", c.Source, fsm.VerbReadConfig}, {"/targetEnvironment", c.Environment, c.Verb()}} {
+	for _, end := range []struct{ field, key, verb string }{
+		{"/sourceEnvironment", c.Source, fsm.VerbReadConfig},
+		{"/targetEnvironment", c.Environment, c.Verb()},
+	} {
 		message := ""
 		if end.key == "" {
 			message = "an environment is required"

@@ -87,9 +87,9 @@ func fixedCommand(c fsm.Command) commandBuilder {
 	return commandBuilder{build: func(*fsm.State) (fsm.Command, error) { return c, nil }}
 }
 
-// computedCommand returns the commandBuilder of a request that depends on the state. build receives a state that contains every acknowledged
-// write, which costs a quorum round trip. It is called at most once, and not for a replayed request, so all reads of the state belong
-// inside it. Its errors are stored under the request ID, like those of fsm.Apply.
+// computedCommand returns the commandBuilder of a request that depends on the state. build receives a state that contains every
+// acknowledged write, which costs a quorum round trip. It is called at most once, and not for a replayed request, so all reads of the state
+// belong inside it. Its errors are stored under the request ID, like those of fsm.Apply.
 func computedCommand(build func(*fsm.State) (fsm.Command, error)) commandBuilder {
 	return commandBuilder{build: build, readsState: true}
 }

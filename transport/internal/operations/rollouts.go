@@ -79,7 +79,8 @@ func (rollouts Rollouts) List(caller auth.Caller, r *hoistv1.ListRolloutsRequest
 func (rollouts Rollouts) Move(ctx context.Context, req Request, r *hoistv1.MoveRolloutRequest) (*hoistv1.MoveRolloutResponse, error) {
 	req.setDefaultComment(r.GetReason())
 	scope := req.Caller.Scope(r.GetEnvironment())
-	receipt, err := rollouts.write(ctx, req, fixedCommand(fsm.TransitionRollout{Scope: scope, ID: r.GetId(), Move: model.RolloutAction(r.GetMove()), Reason: r.GetReason()}))
+	receipt, err := rollouts.write(ctx, req,
+		fixedCommand(fsm.TransitionRollout{Scope: scope, ID: r.GetId(), Move: model.RolloutAction(r.GetMove()), Reason: r.GetReason()}))
 	if err != nil {
 		return nil, err
 	}

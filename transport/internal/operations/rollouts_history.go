@@ -21,7 +21,9 @@ const (
 )
 
 // History reads the events of a rollout from the ledger, newest first. The state keeps only the most recent ones.
-func (rollouts Rollouts) History(ctx context.Context, caller auth.Caller, r *hoistv1.RolloutHistoryRequest) (*hoistv1.RolloutHistoryResponse, error) {
+func (rollouts Rollouts) History(
+	ctx context.Context, caller auth.Caller, r *hoistv1.RolloutHistoryRequest,
+) (*hoistv1.RolloutHistoryResponse, error) {
 	state, scope := rollouts.store.State(), caller.Scope(r.GetEnvironment())
 	env, err := source.FindEnvironment(state, scope)
 	if err != nil {
@@ -64,7 +66,9 @@ func (rollouts Rollouts) History(ctx context.Context, caller auth.Caller, r *hoi
 }
 
 // checkRolloutExists distinguishes an unknown rollout, which is an error, from the empty last page of a history.
-func (rollouts Rollouts) checkRolloutExists(env *fsm.Environment, r *hoistv1.RolloutHistoryRequest, out *hoistv1.RolloutHistoryResponse) error {
+func (rollouts Rollouts) checkRolloutExists(
+	env *fsm.Environment, r *hoistv1.RolloutHistoryRequest, out *hoistv1.RolloutHistoryResponse,
+) error {
 	if _, ok := env.Rollout(r.GetId()); ok || len(out.Rows) > 0 || r.GetBefore() > 0 {
 		return nil
 	}

@@ -41,18 +41,28 @@ func (rollouts Rollouts) addProbes(ctx context.Context, req Request, c rolloutSt
 	defer cancel()
 	for i, result := range prober.Probe(ctx, c.Environment, r, metrics) {
 		m := result.Measurement
-		probe := &hoistv1.RolloutProbe{Name: names[i], Query: result.Query, Verdict: string(m.Verdict), Value: m.Value, Stable: m.Stable, Detail: m.Detail}
+		probe := &hoistv1.RolloutProbe{
+			Name:    names[i],
+			Query:   result.Query,
+			Verdict: string(m.Verdict),
+			Value:   m.Value,
+			Stable:  m.Stable,
+			Detail:  m.Detail,
+		}
 		out.Probes = append(out.Probes, probe)
 		switch m.Verdict {
 		case model.VerdictSuccessful:
 		case model.VerdictError:
-			out.Warnings = append(out.Warnings, fmt.Sprintf("%s cannot be measured (a dry run waits at most %s): %s", names[i], probeTimeout, m.Detail))
+			out.Warnings = append(out.Warnings,
+				fmt.Sprintf("%s cannot be measured (a dry run waits at most %s): %s", names[i], probeTimeout, m.Detail))
 		case model.VerdictNoData:
 			if strings.Contains(m.Detail, phrase.SourceError) {
 				out.Warnings = append(out.Warnings, fmt.Sprintf("%s has no data: %s", names[i], m.Detail))
 				continue
 			}
-			out.Warnings = append(out.Warnings, fmt.Sprintf("%s has no data: %s; check the query, unless it selects users of %s and there are none yet", names[i], m.Detail, r.Candidate))
+			out.Warnings = append(out.Warnings,
+				fmt.Sprintf("%s has no data: %s; check the query, unless it selects users of %s and there are none yet",
+					names[i], m.Detail, r.Candidate))
 		default:
 			out.Warnings = append(out.Warnings, fmt.Sprintf("%s does not pass now: its value is %s", names[i], m.Value))
 		}
@@ -84,7 +94,8 @@ func queriedMetrics(p *model.Plan) (names []string, metrics []*model.Metric, unc
 // caller could query through a rollout of any enabled flag.
 func (rollouts Rollouts) trialRollout(ctx context.Context, req Request, c rolloutStart, metrics []*model.Metric) (*model.Rollout, error) {
 	receipt, err := rollouts.simulate(ctx, fsm.Proposal{RequestID: "probe", Actor: req.Caller.Actor}, c.command(), &checkedWrite{})
-	if known, ok := errors.AsType[*model.Error](err); ok && known.Kind == model.KindProtected && c.enabled != nil && !slices.ContainsFunc(metrics, hasOwnAddress) {
+	if known, ok := errors.AsType[*model.Error](err); ok && known.Kind == model.KindProtected &&
+		c.enabled != nil && !slices.ContainsFunc(metrics, hasOwnAddress) {
 		if g, _ := rollouts.store.State().Governance(c.Tenant, c.Environment); g.Rollouts == model.RolloutsDirect {
 			receipt, err = fsm.Receipt{Changed: true, Revision: c.since + 1}, nil // the dry run of the request has validated c
 		}

@@ -24,7 +24,8 @@ func (rollouts Rollouts) Start(ctx context.Context, req Request, r *hoistv1.Star
 	if rollouts.plans == nil {
 		return nil, errNoPlans
 	}
-	if err := req.Caller.MayAnywhere(auth.Permission{Verb: fsm.StartRollout{}.Verb()}); err != nil { // authorize first, because parsing a plan is expensive
+	// authorize first, because parsing a plan is expensive
+	if err := req.Caller.MayAnywhere(auth.Permission{Verb: fsm.StartRollout{}.Verb()}); err != nil {
 		return nil, err
 	}
 	plan, warnings, err := rollouts.plans.Parse([]byte(r.GetPlan()))
@@ -73,11 +74,14 @@ func (s *rolloutStart) enabling(state *fsm.State, caller auth.Caller) (fsm.Comma
 	case flag.Enabled || flag.Archived || flag.Kind == evaluator.KindConfig:
 		return s.command(), nil
 	case cmp.Or(s.Plan.Seat, model.TargetDefault) != model.TargetDefault:
-		return nil, FieldProblem("/enable", "rollout.enable", "requires a plan that controls the default; enable the flag first to roll out a rule")
+		return nil, FieldProblem("/enable", "rollout.enable",
+			"requires a plan that controls the default; enable the flag first to roll out a rule")
 	case flag.Off == "":
-		return nil, FieldProblem("/enable", "rollout.enable", "the flag has no off variant for the users outside the rollout; set one first")
+		return nil, FieldProblem("/enable", "rollout.enable",
+			"the flag has no off variant for the users outside the rollout; set one first")
 	case flag.Off == s.Plan.Target.Variant:
-		return nil, FieldProblem("/enable", "rollout.enable", "all users already get this variant, because it is the off variant; roll out another one")
+		return nil, FieldProblem("/enable", "rollout.enable",
+			"all users already get this variant, because it is the off variant; roll out another one")
 	}
 	flag.Enabled, flag.Default = true, &evaluator.Serve{Variant: flag.Off}
 	s.enabled, s.since = flag, state.Index()
@@ -106,8 +110,11 @@ type TemplateStart struct {
 }
 
 // StartFromTemplate builds the plan from the stored template. The state machine decides whether the template's approval covers that plan.
-func (rollouts Rollouts) StartFromTemplate(ctx context.Context, req Request, scope model.Scope, in TemplateStart, opts StartOptions) (*hoistv1.StartRolloutResponse, error) {
-	if err := req.Caller.May(auth.Permission{Verb: fsm.StartRollout{}.Verb()}, scope.Environment); err != nil { // errors reveal the templates
+func (rollouts Rollouts) StartFromTemplate(
+	ctx context.Context, req Request, scope model.Scope, in TemplateStart, opts StartOptions,
+) (*hoistv1.StartRolloutResponse, error) {
+	// errors reveal the templates
+	if err := req.Caller.May(auth.Permission{Verb: fsm.StartRollout{}.Verb()}, scope.Environment); err != nil {
 		return nil, err
 	}
 	if problems := model.CheckKey("/flag", in.Flag); len(problems) > 0 {
@@ -140,7 +147,9 @@ func (rollouts Rollouts) StartFromTemplate(ctx context.Context, req Request, sco
 }
 
 // startResponse completes the response to a successful start of the named plan. c has no plan if a start from a template was replayed.
-func (rollouts Rollouts) startResponse(ctx context.Context, req Request, c rolloutStart, name string, warnings []string, receipt *hoistv1.Receipt) (*hoistv1.StartRolloutResponse, error) {
+func (rollouts Rollouts) startResponse(
+	ctx context.Context, req Request, c rolloutStart, name string, warnings []string, receipt *hoistv1.Receipt,
+) (*hoistv1.StartRolloutResponse, error) {
 	out := &hoistv1.StartRolloutResponse{Warnings: warnings, Receipt: receipt}
 	if p, ok := rollouts.plans.(deadlinePlans); ok && c.Plan != nil {
 		if env, found := rollouts.store.State().Environment(c.Tenant, c.Environment); found {
@@ -166,8 +175,9 @@ func (s TemplateStart) plan(t *model.PlanTemplate) (*model.Plan, error) {
 	p := t.PlanFor(s.Flag, s.Controls, model.PlanTarget{Variant: s.Variant, Value: s.Value, By: s.By})
 	for _, name := range slices.Sorted(maps.Keys(s.Args)) {
 		if _, ok := p.Analysis.Args[name]; !ok {
-			return nil, FieldProblem("/args", "template.argument", fmt.Sprintf("template %s has no argument %.64q; its analysis.args has: %s",
-				t.Key, name, cmp.Or(strings.Join(slices.Sorted(maps.Keys(p.Analysis.Args)), ", "), "none")))
+			return nil, FieldProblem("/args", "template.argument",
+				fmt.Sprintf("template %s has no argument %.64q; its analysis.args has: %s",
+					t.Key, name, cmp.Or(strings.Join(slices.Sorted(maps.Keys(p.Analysis.Args)), ", "), "none")))
 		}
 		p.Analysis.Args[name] = s.Args[name]
 	}

@@ -20,7 +20,8 @@ type Schedules struct {
 
 // Create creates a schedule.
 func (s Schedules) Create(ctx context.Context, req Request, scope model.Scope, in *ScheduleRequest) (*hoistv1.ScheduleReceipt, error) {
-	if err := req.Caller.May(auth.Permission{Verb: fsm.PutSchedule{}.Verb()}, scope.Environment); err != nil { // authorize before reading the environment
+	// authorize before reading the environment
+	if err := req.Caller.May(auth.Permission{Verb: fsm.PutSchedule{}.Verb()}, scope.Environment); err != nil {
 		return nil, err
 	}
 	receipt, err := s.write(ctx, req, computedCommand(func(state *fsm.State) (fsm.Command, error) {
@@ -39,7 +40,9 @@ func (s Schedules) Create(ctx context.Context, req Request, scope model.Scope, i
 
 // Pause pauses a schedule. The flag keeps serving its current value.
 func (s Schedules) Pause(ctx context.Context, req Request, scope model.Scope, id string) (*hoistv1.ScheduleReceipt, error) {
-	return s.moveSchedule(ctx, req, scope, id, func(flag string) fsm.Command { return fsm.SwitchSchedule{Scope: scope, Flag: flag, ID: id} })
+	return s.moveSchedule(ctx, req, scope, id, func(flag string) fsm.Command {
+		return fsm.SwitchSchedule{Scope: scope, Flag: flag, ID: id}
+	})
 }
 
 // Resume resumes a schedule. Only the most recent missed run is applied.
@@ -67,7 +70,9 @@ func GetSchedule(env *fsm.Environment, id string) (*hoistv1.Schedule, error) {
 }
 
 // moveSchedule proposes the command of an action, which needs the key of the schedule's flag.
-func (s Schedules) moveSchedule(ctx context.Context, req Request, scope model.Scope, id string, command func(flag string) fsm.Command) (*hoistv1.ScheduleReceipt, error) {
+func (s Schedules) moveSchedule(
+	ctx context.Context, req Request, scope model.Scope, id string, command func(flag string) fsm.Command,
+) (*hoistv1.ScheduleReceipt, error) {
 	receipt, err := s.write(ctx, req, computedCommand(func(state *fsm.State) (fsm.Command, error) {
 		env, err := source.FindEnvironment(state, scope)
 		if err != nil {

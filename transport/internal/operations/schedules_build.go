@@ -34,7 +34,16 @@ func (s Schedules) buildSchedule(env *fsm.Environment, in *ScheduleRequest) (*mo
 	if s.calendars == nil {
 		return nil, &model.Error{Kind: apierror.KindUnimplemented, Detail: "this server cannot create schedules"}
 	}
-	out := &model.Schedule{Name: in.Name, Flag: in.Flag, Rule: in.Rule, Action: model.Action(in.Action), Cron: in.Cron, Zone: in.Zone, Land: in.Land, Metadata: in.Metadata}
+	out := &model.Schedule{
+		Name:     in.Name,
+		Flag:     in.Flag,
+		Rule:     in.Rule,
+		Action:   model.Action(in.Action),
+		Cron:     in.Cron,
+		Zone:     in.Zone,
+		Land:     in.Land,
+		Metadata: in.Metadata,
+	}
 	record, ok := env.Flag(in.Flag)
 	if !ok {
 		return nil, KeyNotFound("schedule", in.Flag, env)
@@ -79,7 +88,8 @@ func setTarget(out *model.Schedule, in *ScheduleRequest, f *evaluator.Flag) erro
 	case in.Percentage != nil && out.Action != model.ActionPercentage:
 		return FieldProblem("/targetPercentage", "schedule.percentage", "is valid only with SET_PERCENTAGE")
 	case in.Percentage == nil && out.Action == model.ActionPercentage:
-		return FieldProblem("/targetPercentage", "schedule.percentage", "is required for SET_PERCENTAGE: 0 to 100, with up to three decimals")
+		return FieldProblem("/targetPercentage", "schedule.percentage",
+			"is required for SET_PERCENTAGE: 0 to 100, with up to three decimals")
 	case in.Value != nil && (out.Action == model.ActionEnable || out.Action == model.ActionDisable):
 		return FieldProblem("/targetValue", "schedule.value", "is valid only with SET_VALUE and SET_PERCENTAGE")
 	}
@@ -126,7 +136,8 @@ func (s Schedules) parseInstant(field, text, zone string) (string, error) {
 	}
 	at, err := parseTime(s.calendars, text, zone)
 	if err != nil {
-		return "", FieldProblem(field, "schedule.at", fmt.Sprintf("invalid time %q: expected a time such as 2026-12-24T18:00:00Z, or 2026-12-24T18:00 together with timezone", text))
+		return "", FieldProblem(field, "schedule.at",
+			fmt.Sprintf("invalid time %q: expected a time such as 2026-12-24T18:00:00Z, or 2026-12-24T18:00 together with timezone", text))
 	}
 	return model.Instant(at.UnixMilli()), nil
 }

@@ -26,7 +26,8 @@ func (s Sessions) Open(ctx context.Context, caller auth.Caller, r *hoistv1.OpenS
 	}
 	record, life := caller.Token.Record, time.Duration(cmp.Or(r.GetExpiresInMs(), int64(fsm.SessionLifetime)))*time.Millisecond
 	instead, until := "", int64(0)
-	if by := caller.Token.Session; by != nil { // the new session expires with its parent, so that a stolen session cannot be renewed forever
+	// the new session expires with its parent, so that a stolen session cannot be renewed forever
+	if by := caller.Token.Session; by != nil {
 		if until = by.Expires; by.Once {
 			instead, until = by.ID, by.Until
 		}
@@ -42,8 +43,9 @@ func (s Sessions) Open(ctx context.Context, caller auth.Caller, r *hoistv1.OpenS
 		return nil, err
 	}
 	setBreakGlassComment(&req, "sign in")
-	receipt, err := s.write(ctx, req, fixedCommand(fsm.OpenSession{Tenant: record.Tenant, Token: record.ID, ID: id, Digest: digest, Name: r.GetName(),
-		For: model.Duration(life.Milliseconds()), Once: r.GetOnce(), Until: until, Instead: instead}))
+	receipt, err := s.write(ctx, req,
+		fixedCommand(fsm.OpenSession{Tenant: record.Tenant, Token: record.ID, ID: id, Digest: digest, Name: r.GetName(),
+			For: model.Duration(life.Milliseconds()), Once: r.GetOnce(), Until: until, Instead: instead}))
 	if err != nil {
 		return nil, err
 	}
@@ -64,7 +66,12 @@ func (s Sessions) Close(ctx context.Context, caller auth.Caller, r *hoistv1.Clos
 	id := r.GetId()
 	if id == "" {
 		if caller.Token.Session == nil {
-			return nil, &model.Error{Kind: model.KindMalformed, Op: "read", Target: "id", Detail: "a session ID is required, because this call was authenticated with a token instead of a session"}
+			return nil, &model.Error{
+				Kind:   model.KindMalformed,
+				Op:     "read",
+				Target: "id",
+				Detail: "a session ID is required, because this call was authenticated with a token instead of a session",
+			}
 		}
 		id = caller.Token.Session.ID
 	}
@@ -73,7 +80,8 @@ func (s Sessions) Close(ctx context.Context, caller auth.Caller, r *hoistv1.Clos
 		return nil, err
 	}
 	setBreakGlassComment(&req, "sign out")
-	receipt, err := s.write(ctx, req, fixedCommand(fsm.CloseSession{Tenant: caller.Token.Record.Tenant, Token: caller.Token.Record.ID, ID: id}))
+	receipt, err := s.write(ctx, req,
+		fixedCommand(fsm.CloseSession{Tenant: caller.Token.Record.Tenant, Token: caller.Token.Record.ID, ID: id}))
 	if err != nil {
 		return nil, err
 	}
@@ -114,11 +122,21 @@ func setBreakGlassComment(req *Request, comment string) {
 }
 
 func sessionsDisabledError() *model.Error {
-	return &model.Error{Kind: model.KindDenied, Op: fsm.OpenSession{}.Verb(), Target: "the server", Detail: "authentication is disabled on this server, so there are no sessions"}
+	return &model.Error{
+		Kind:   model.KindDenied,
+		Op:     fsm.OpenSession{}.Verb(),
+		Target: "the server",
+		Detail: "authentication is disabled on this server, so there are no sessions",
+	}
 }
 
 // SessionMessage encodes a session. current is the caller's session, or nil.
 func SessionMessage(s, current *fsm.Session) *hoistv1.Session {
-	return &hoistv1.Session{Id: s.ID, Name: s.Name, OpenedAt: timestamppb.New(time.UnixMilli(s.OpenedAt)), Expires: timestamppb.New(time.UnixMilli(s.Expires)),
-		Current: current != nil && current.ID == s.ID}
+	return &hoistv1.Session{
+		Id:       s.ID,
+		Name:     s.Name,
+		OpenedAt: timestamppb.New(time.UnixMilli(s.OpenedAt)),
+		Expires:  timestamppb.New(time.UnixMilli(s.Expires)),
+		Current:  current != nil && current.ID == s.ID,
+	}
 }

@@ -26,7 +26,8 @@ func (wr *writer) shipWarnings(state *fsm.State, env *fsm.Environment, c *fsm.Ch
 			}
 		}
 		if len(reasons) > 0 {
-			warnings = append(warnings, fmt.Sprintf("experiment %s: %s is not safe to ship: %s", x.Key, ship.Variant, strings.Join(reasons, "; ")))
+			warnings = append(warnings,
+				fmt.Sprintf("experiment %s: %s is not safe to ship: %s", x.Key, ship.Variant, strings.Join(reasons, "; ")))
 		}
 	}
 	return warnings

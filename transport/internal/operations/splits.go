@@ -14,7 +14,9 @@ import (
 
 // SetSplit sets the percentages of a flag's default. It keeps the rest of the flag, including the split attribute, and moves as few users
 // as possible.
-func (items Items) SetSplit(ctx context.Context, req Request, scope model.Scope, key string, weights map[string]model.Percent) (*hoistv1.Receipt, error) {
+func (items Items) SetSplit(
+	ctx context.Context, req Request, scope model.Scope, key string, weights map[string]model.Percent,
+) (*hoistv1.Receipt, error) {
 	return items.write(ctx, req, computedCommand(func(state *fsm.State) (fsm.Command, error) {
 		_, record, err := FindSplitFlag(state, scope, key)
 		if err != nil {
@@ -37,7 +39,12 @@ func FindSplitFlag(state *fsm.State, scope model.Scope, key string) (*fsm.Enviro
 		return nil, nil, KeyNotFound("find flag", key, env)
 	}
 	if record.Flag().Kind == evaluator.KindConfig {
-		return nil, nil, &model.Error{Kind: model.KindInvalid, Op: "find flag", Target: key, Detail: "a config has one value for all users and cannot be split"}
+		return nil, nil, &model.Error{
+			Kind:   model.KindInvalid,
+			Op:     "find flag",
+			Target: key,
+			Detail: "a config has one value for all users and cannot be split",
+		}
 	}
 	return env, record, nil
 }

@@ -29,7 +29,9 @@ const (
 )
 
 // Stale returns the cleanup verdicts of the stale flags, or of all flags.
-func (items Items) Stale(ctx context.Context, state *fsm.State, env *fsm.Environment, r *hoistv1.StaleRequest) (*hoistv1.StaleResponse, error) {
+func (items Items) Stale(
+	ctx context.Context, state *fsm.State, env *fsm.Environment, r *hoistv1.StaleRequest,
+) (*hoistv1.StaleResponse, error) {
 	days := r.GetDays()
 	if days == 0 {
 		days = staleDays
@@ -105,8 +107,9 @@ func describeDoubts(verdicts []cleanup.Verdict) (warnings []string) {
 		}
 	}
 	if doubted > 0 {
-		warnings = append(warnings, fmt.Sprintf("%s without evaluations may be used by applications that read them in bulk and report no usage: %s",
-			message.Counted(doubted, "flag"), strings.Join(slices.Sorted(maps.Keys(readers)), ", ")))
+		warnings = append(warnings,
+			fmt.Sprintf("%s without evaluations may be used by applications that read them in bulk and report no usage: %s",
+				message.Counted(doubted, "flag"), strings.Join(slices.Sorted(maps.Keys(readers)), ", ")))
 	}
 	return append(warnings, slices.Sorted(maps.Keys(gaps))...)
 }

@@ -14,7 +14,9 @@ import (
 type Templates struct{ *writer }
 
 // Put creates or replaces a template.
-func (templates Templates) Put(ctx context.Context, req Request, scope model.Scope, t *model.PlanTemplate) (*hoistv1.TemplateReceipt, error) {
+func (templates Templates) Put(
+	ctx context.Context, req Request, scope model.Scope, t *model.PlanTemplate,
+) (*hoistv1.TemplateReceipt, error) {
 	warnings, err := templates.checkTemplate(scope.Tenant, t)
 	if err != nil {
 		return nil, err

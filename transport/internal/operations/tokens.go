@@ -21,7 +21,8 @@ func (tokens Tokens) Bootstrap(ctx context.Context, req Request, r *hoistv1.Boot
 		return nil, err
 	}
 	state := tokens.store.State()
-	if _, again := state.Token(id); state.Bootstrapped() && !again { // the call will fail; a dry run keeps unauthenticated callers out of the log
+	// the call will fail; a dry run keeps unauthenticated callers out of the log
+	if _, again := state.Token(id); state.Bootstrapped() && !again {
 		req.Options = &hoistv1.WriteOptions{RequestId: req.Options.GetRequestId(), DryRun: true}
 	}
 	return tokens.issueToken(ctx, req, text, fsm.BootstrapToken{ID: id, Digest: digest, Owner: cmp.Or(r.GetOwner(), "admin")})
@@ -37,12 +38,19 @@ func (tokens Tokens) Create(ctx context.Context, req Request, r *hoistv1.CreateT
 	if model.TokenKind(r.GetKind()) == model.TokenTrigger { // audit events must not attribute an alert's kill to the token's creator
 		owner = cmp.Or(r.GetName(), id)
 	}
-	out, err := tokens.issueToken(ctx, req, text, fsm.CreateToken{ID: id, Digest: digest, For: model.Duration(r.GetExpiresInMs()), Grant: model.Grant{
-		Tenant: req.Caller.Tenant, Kind: model.TokenKind(r.GetKind()), Name: r.GetName(), Environments: r.GetEnvironments(), Everywhere: r.GetEverywhere(),
-		Role: model.Role(r.GetRole()), Groups: r.GetGroups(), Owner: cmp.Or(r.GetOwner(), owner), Email: r.GetEmail(),
-		ActAs: r.GetActAs(), Origins: r.GetOrigins(), Rate: r.GetRate(), Action: model.TriggerAction(r.GetAction()), Flags: r.GetFlags(),
-		Scope: r.GetScope(),
-	}})
+	out, err := tokens.issueToken(ctx, req, text, fsm.CreateToken{
+		ID:     id,
+		Digest: digest,
+		For:    model.Duration(r.GetExpiresInMs()),
+		Grant: model.Grant{
+			Tenant: req.Caller.Tenant, Kind: model.TokenKind(r.GetKind()), Name: r.GetName(),
+			Environments: r.GetEnvironments(), Everywhere: r.GetEverywhere(),
+			Role: model.Role(r.GetRole()), Groups: r.GetGroups(), Owner: cmp.Or(r.GetOwner(), owner), Email: r.GetEmail(),
+			ActAs: r.GetActAs(), Origins: r.GetOrigins(), Rate: r.GetRate(),
+			Action: model.TriggerAction(r.GetAction()), Flags: r.GetFlags(),
+			Scope: r.GetScope(),
+		},
+	})
 	if err != nil {
 		return nil, err
 	}

@@ -63,13 +63,15 @@ func (t Triggers) Fire(ctx context.Context, req Request, token *fsm.Token, n ale
 		out.Result = triggerIgnored
 	}
 	if out.GetResult() == triggerFired && n.NameChanged {
-		out.Receipt.Warnings = append(out.Receipt.Warnings, "text changed: the name of an alert was shortened, or characters in it were replaced")
+		out.Receipt.Warnings = append(out.Receipt.Warnings,
+			"text changed: the name of an alert was shortened, or characters in it were replaced")
 	}
 	incomplete := incompleteError(n)
 	if incomplete == nil {
 		return out, nil
 	}
-	t.logger.Warn("a trigger received an incomplete notification", "trigger", token.ID, "name", token.Name, "fired", out.GetResult() == triggerFired,
+	t.logger.Warn("a trigger received an incomplete notification", "trigger", token.ID,
+		"name", token.Name, "fired", out.GetResult() == triggerFired,
 		"problem", incomplete.Detail)
 	// The missing part may have a new firing alert. Firing on that guess would undo an unkill with every repeat and every recovery, so the
 	// sender gets an error instead, which it counts as a failed notification.
@@ -86,7 +88,8 @@ func incompleteError(n alerts.Notification) *model.Error {
 	switch {
 	case n.TooLarge:
 		return &model.Error{Kind: apierror.KindTooLarge, Op: "read", Target: "body",
-			Detail: fmt.Sprintf("the notification exceeds %d MiB or the server's free memory, and was read only in part; send smaller groups",
+			Detail: fmt.Sprintf(
+				"the notification exceeds %d MiB or the server's free memory, and was read only in part; send smaller groups",
 				alerts.MaxBytes>>20)}
 	case n.Truncated:
 		return &model.Error{Kind: model.KindMalformed, Op: "read", Target: "truncatedAlerts",
@@ -96,9 +99,13 @@ func incompleteError(n alerts.Notification) *model.Error {
 }
 
 // fireAlerts performs the trigger's action if one of the firing alerts is new.
-func (t Triggers) fireAlerts(ctx context.Context, req Request, token *fsm.Token, firing []model.Alert) (*hoistv1.FireTriggerResponse, error) {
-	if o := req.Options; o != nil && !proto.Equal(o, &hoistv1.WriteOptions{RequestId: o.GetRequestId(), Comment: o.GetComment(), DryRun: o.GetDryRun()}) {
-		return nil, rest.Malformed("write options", "a trigger acts immediately and unconditionally; send only a request ID, a comment or the dry-run option")
+func (t Triggers) fireAlerts(
+	ctx context.Context, req Request, token *fsm.Token, firing []model.Alert,
+) (*hoistv1.FireTriggerResponse, error) {
+	if o := req.Options; o != nil &&
+		!proto.Equal(o, &hoistv1.WriteOptions{RequestId: o.GetRequestId(), Comment: o.GetComment(), DryRun: o.GetDryRun()}) {
+		return nil, rest.Malformed("write options",
+			"a trigger acts immediately and unconditionally; send only a request ID, a comment or the dry-run option")
 	}
 	req.Caller.Actor = token.Actor("", "")
 	scope := model.Scope{Tenant: token.Tenant, Environment: token.Environments[0]}

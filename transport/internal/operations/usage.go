@@ -24,7 +24,9 @@ const (
 )
 
 // Get returns the evaluations of one flag over time.
-func (u Usage) Get(ctx context.Context, state *fsm.State, env *fsm.Environment, r *hoistv1.GetUsageRequest) (*hoistv1.GetUsageResponse, error) {
+func (u Usage) Get(
+	ctx context.Context, state *fsm.State, env *fsm.Environment, r *hoistv1.GetUsageRequest,
+) (*hoistv1.GetUsageResponse, error) {
 	window, err := parseUsageWindow(r.GetWindow())
 	if err != nil {
 		return nil, err
@@ -43,7 +45,9 @@ func (u Usage) Get(ctx context.Context, state *fsm.State, env *fsm.Environment, 
 }
 
 // List returns the totals of many flags, the unknown keys and the context attributes.
-func (u Usage) List(ctx context.Context, state *fsm.State, env *fsm.Environment, r *hoistv1.ListUsageRequest) (*hoistv1.ListUsageResponse, error) {
+func (u Usage) List(
+	ctx context.Context, state *fsm.State, env *fsm.Environment, r *hoistv1.ListUsageRequest,
+) (*hoistv1.ListUsageResponse, error) {
 	window, err := parseUsageWindow(r.GetWindow())
 	if err != nil {
 		return nil, err
@@ -77,7 +81,8 @@ func parseUsageWindow(text string) (time.Duration, error) {
 	}
 	window, err := duration.Parse(text)
 	if err != nil || window < time.Minute || window > usage.MaxWindow {
-		return 0, rest.Malformed("window", fmt.Sprintf("invalid window %q: expected a duration from 1m to 30d, which is how long counts are kept", text))
+		return 0, rest.Malformed("window",
+			fmt.Sprintf("invalid window %q: expected a duration from 1m to 30d, which is how long counts are kept", text))
 	}
 	return window, nil
 }
@@ -104,5 +109,6 @@ func parseUsageStep(text string, window time.Duration) (time.Duration, error) {
 	default:
 		return 0, rest.Malformed("step", "minutes are kept for 24 hours; use a step of at least 1h, or a window of at most 24h")
 	}
-	return 0, rest.Malformed("step", fmt.Sprintf("invalid step %q: expected minutes that divide an hour or hours that divide a day, such as 1m, 15m, 6h or 1d", text))
+	return 0, rest.Malformed("step",
+		fmt.Sprintf("invalid step %q: expected minutes that divide an hour or hours that divide a day, such as 1m, 15m, 6h or 1d", text))
 }

@@ -52,7 +52,8 @@ func (wr *writer) write(ctx context.Context, req Request, builder commandBuilder
 		return nil, err
 	}
 	if req.Caller.Token == nil && !wr.auth.NoAuth && !req.anonymous {
-		return nil, &model.Error{Kind: apierror.KindNoToken, Op: "write", Detail: "a write requires a token"} // a safeguard in case a handler omits authentication
+		// a safeguard in case a handler omits authentication
+		return nil, &model.Error{Kind: apierror.KindNoToken, Op: "write", Detail: "a write requires a token"}
 	}
 	var text textNormalizer
 	text.normalizeOptions(req.Options)
@@ -127,7 +128,8 @@ func (wr *writer) executeOnce(ctx context.Context, req Request, p fsm.Proposal, 
 	cmd, err := builder.build(state)
 	// The caller's expected environment revision holds if the batch was built from that revision, and Since protects the objects that it
 	// changes. For a batch of one command, fsm would compare the expectation with the object's revision instead.
-	if batch, ok := cmd.(fsm.Batch); ok && len(batch.Commands) == 1 && batch.Since > 0 && p.ExpectedRevision != nil && *p.ExpectedRevision == batch.Since {
+	if batch, ok := cmd.(fsm.Batch); ok && len(batch.Commands) == 1 && batch.Since > 0 &&
+		p.ExpectedRevision != nil && *p.ExpectedRevision == batch.Since {
 		p.ExpectedRevision = nil
 	}
 	if err == nil {
@@ -165,7 +167,8 @@ func (wr *writer) awaitAcknowledged(ctx context.Context) error {
 	}
 	// For a write, BEHIND would mean that it was committed.
 	if cause, ok := errors.AsType[*model.Error](err); ok && cause.Kind == model.KindBehind {
-		return source.NotReadyError("this server lags behind its cluster, so nothing was written: retry on another server, or here in a moment")
+		return source.NotReadyError(
+			"this server lags behind its cluster, so nothing was written: retry on another server, or here in a moment")
 	}
 	return err
 }
@@ -306,7 +309,8 @@ func partsName(p *fsm.Proposal, cmd fsm.Command) string {
 		since = c.Since
 	}
 	a := p.Actor
-	return "write-" + hex.EncodeToString(fingerprint(a.Kind, a.ID, a.Token, p.RequestID, string(p.Fingerprint), strconv.FormatUint(since, 10)))
+	return "write-" +
+		hex.EncodeToString(fingerprint(a.Kind, a.ID, a.Token, p.RequestID, string(p.Fingerprint), strconv.FormatUint(since, 10)))
 }
 
 // partID returns the request ID of a staged part. It is deterministic, so that a retry uses the same IDs, and has a fixed length.

@@ -19,7 +19,8 @@ func asChange(state *fsm.State, cmd fsm.Command, req Request) (fsm.Command, erro
 		return cmd, nil // the manifest changes nothing, so there is nothing to review
 	}
 	env, held, ok := state.Change(req.Caller.Tenant, id)
-	if ok && !req.Options.GetReplaceChange() && held.Kind == fsm.ChangeEdit && held.Open() && req.Caller.May(auth.Permission{Verb: fsm.VerbReadConfig}, env.Key()) == nil {
+	if ok && !req.Options.GetReplaceChange() && held.Kind == fsm.ChangeEdit && held.Open() &&
+		req.Caller.May(auth.Permission{Verb: fsm.VerbReadConfig}, env.Key()) == nil {
 		merged, err := held.With(env, cmd)
 		if err != nil {
 			return nil, err

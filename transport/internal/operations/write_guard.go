@@ -70,7 +70,13 @@ func (wr *writer) prepareGuard(ctx context.Context, req Request, p *fsm.Proposal
 	req.guard.expected = fsm.StartsGuard(cmd)
 	req.guard.warnings, err = prober.ProbeGuard(ctx, target.Environment, g)
 	if problems, ok := errors.AsType[model.Problems](err); ok {
-		return &model.Error{Kind: model.KindInvalid, Op: cmd.Verb(), Target: target.String(), Problems: problems, Detail: "the guard cannot run, so nothing was written"}
+		return &model.Error{
+			Kind:     model.KindInvalid,
+			Op:       cmd.Verb(),
+			Target:   target.String(),
+			Problems: problems,
+			Detail:   "the guard cannot run, so nothing was written",
+		}
 	}
 	return err
 }
@@ -81,7 +87,9 @@ func onlyKillsFlagsOrRollouts(cmd fsm.Command) bool {
 	case fsm.Kill, fsm.KillRollouts:
 		return true
 	case fsm.Batch:
-		return len(c.Commands) > 0 && !slices.ContainsFunc(c.Commands, func(inner fsm.Command) bool { return !onlyKillsFlagsOrRollouts(inner) })
+		return len(c.Commands) > 0 && !slices.ContainsFunc(c.Commands, func(inner fsm.Command) bool {
+			return !onlyKillsFlagsOrRollouts(inner)
+		})
 	}
 	return false
 }
@@ -112,7 +120,8 @@ func ParseGuardDuration(field, text string) (model.Duration, error) {
 	}
 	d, err := duration.Parse(text)
 	if err != nil || d.Milliseconds() == 0 {
-		return 0, FieldProblem(field, "guard.duration", "invalid guard "+strconv.Quote(text[:min(len(text), 64)])+": expected a duration such as 15m, or off")
+		return 0, FieldProblem(field, "guard.duration",
+			"invalid guard "+strconv.Quote(text[:min(len(text), 64)])+": expected a duration such as 15m, or off")
 	}
 	return model.Duration(d.Milliseconds()), nil
 }

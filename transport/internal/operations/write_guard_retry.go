@@ -104,7 +104,9 @@ func objectsOfChange(c *fsm.Change) namedObjects {
 	return func(env *fsm.Environment, add func(model.ObjectKind, string)) {
 		allObjects(env, func(kind model.ObjectKind, key string) {
 			listed := p.Type == fsm.PromotionSelective && (slices.Contains(p.FlagIDs, key) || slices.Contains(p.ConfigIDs, key))
-			matches := p.Type == fsm.PromotionPattern && slices.ContainsFunc(p.KeyPatterns, func(pattern string) bool { return model.MatchKey(pattern, key) })
+			matches := p.Type == fsm.PromotionPattern && slices.ContainsFunc(p.KeyPatterns, func(pattern string) bool {
+				return model.MatchKey(pattern, key)
+			})
 			if p.Type == fsm.PromotionFull || kind == model.ObjectFlag && (listed || matches) {
 				add(kind, key)
 			}
@@ -131,7 +133,9 @@ func isUnsettled(g *model.Guard) bool {
 func (wr *writer) reportEarlierGuards(req Request, builder commandBuilder, m *hoistv1.Receipt) {
 	state := wr.store.State()
 	if m.GetReplayed() && req.guard.environment == "" {
-		if !slices.ContainsFunc(state.Environments(req.Caller.Tenant), func(e *fsm.Environment) bool { return slices.ContainsFunc(e.Guards(), isUnsettled) }) {
+		if !slices.ContainsFunc(state.Environments(req.Caller.Tenant), func(e *fsm.Environment) bool {
+			return slices.ContainsFunc(e.Guards(), isUnsettled)
+		}) {
 			return
 		}
 		if _, err := builder.build(state); err != nil { // it notes the objects
@@ -159,13 +163,17 @@ func (wr *writer) reportEarlierGuards(req Request, builder commandBuilder, m *ho
 			m.EarlierGuardIds = append(m.EarlierGuardIds, g.ID)
 		}
 		if g.Status == model.GuardRunning {
-			warnings = append(warnings, fmt.Sprintf("guard %s of an earlier write is still running, and can revert %s; hoist guard cancel %[1]s keeps that write", g.ID, objects[g]))
+			warnings = append(warnings,
+				fmt.Sprintf("guard %s of an earlier write is still running, and can revert %s; hoist guard cancel %[1]s keeps that write",
+					g.ID, objects[g]))
 		} else if guarded {
-			warnings = append(warnings, fmt.Sprintf("the last guard of %s, %s, ended as %s; the next guarded change of it is measured again", objects[g], g.ID, g.Status))
+			warnings = append(warnings, fmt.Sprintf(
+				"the last guard of %s, %s, ended as %s; the next guarded change of it is measured again", objects[g], g.ID, g.Status))
 		}
 	}
 	if more := len(warnings) - maxGuardWarnings; more > 0 {
-		warnings = append(warnings[:maxGuardWarnings], fmt.Sprintf("%d more guards of earlier writes have not passed; hoist guard list shows them", more))
+		warnings = append(warnings[:maxGuardWarnings],
+			fmt.Sprintf("%d more guards of earlier writes have not passed; hoist guard list shows them", more))
 	}
 	m.Warnings = append(m.Warnings, warnings...)
 }

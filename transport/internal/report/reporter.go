@@ -80,7 +80,13 @@ type Reporter struct {
 
 // New returns a Reporter that sends nothing until Run is called.
 func New(cfg Config) *Reporter {
-	r := &Reporter{cfg: cfg, client: cfg.Identity.clientInfo(), statusDue: make(chan struct{}, 1), flushes: make(chan flush), stopped: make(chan struct{})}
+	r := &Reporter{
+		cfg:       cfg,
+		client:    cfg.Identity.clientInfo(),
+		statusDue: make(chan struct{}, 1),
+		flushes:   make(chan flush),
+		stopped:   make(chan struct{}),
+	}
 	if cfg.SampleContexts {
 		r.counter.SampleContexts()
 	}
@@ -228,7 +234,9 @@ func (r *Reporter) hasDownstream() bool { return locked(r, &r.downstreamSource) 
 func (r *Reporter) paused() bool { return time.Now().Before(locked(r, &r.pausedUntil)) }
 
 // call sends one request, and pauses reporting if the upstream will reject further requests too.
-func (r *Reporter) call(ctx context.Context, upstream hoistv1connect.SyncServiceClient, m *hoistv1.ReportUseRequest) (accepted bool, err error) {
+func (r *Reporter) call(
+	ctx context.Context, upstream hoistv1connect.SyncServiceClient, m *hoistv1.ReportUseRequest,
+) (accepted bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	response, err := upstream.ReportUse(ctx, m)

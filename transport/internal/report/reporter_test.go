@@ -106,7 +106,9 @@ func (f *reporterFixture) receiveFrame(revision uint64, m *hoistv1.FollowRespons
 }
 
 func (f *reporterFixture) requestConfirmation(revision uint64) {
-	f.stream.Observe(&hoistv1.FollowResponse{Frame: &hoistv1.FollowResponse_Confirm{Confirm: &hoistv1.ConfirmRequest{Revision: revision}}}, false)
+	f.stream.Observe(&hoistv1.FollowResponse{
+		Frame: &hoistv1.FollowResponse_Confirm{Confirm: &hoistv1.ConfirmRequest{Revision: revision}},
+	}, false)
 }
 
 func progressAcceptingReports() *hoistv1.Progress { return &hoistv1.Progress{AcceptsReports: true} }
@@ -228,7 +230,9 @@ func TestReporter_SendsContextsOnlyIfClientAndServerOptIn(t *testing.T) {
 	for _, c := range []struct{ optedIn, accepted bool }{{true, true}, {true, false}, {false, true}} {
 		synctest.Test(t, func(t *testing.T) {
 			s := startReporter(t, Config{SampleContexts: c.optedIn}, &hoistv1.Progress{AcceptsReports: true, AcceptsContexts: c.accepted})
-			flag, err := evaluator.Compile(&evaluator.Flag{Key: "f", Kind: evaluator.KindConfig, Type: evaluator.TypeBoolean, Value: new(evaluator.Bool(true))})
+			flag, err := evaluator.Compile(&evaluator.Flag{
+				Key: "f", Kind: evaluator.KindConfig, Type: evaluator.TypeBoolean, Value: new(evaluator.Bool(true)),
+			})
 			require.NoError(t, err)
 			s.Counter().Evaluated(flag, "", evaluator.NewContext("secret"))
 			s.close()
@@ -257,7 +261,9 @@ func TestReporter_EdgeConfirmsAfterItsClients(t *testing.T) {
 
 		s.firstUpstream.failWith(errors.New("reset"))
 		s.SetUsageSource(func() (*hoistv1.UsageBatch, bool) {
-			return &hoistv1.UsageBatch{Applications: []*hoistv1.ApplicationUsage{{Counts: []*hoistv1.VariantCount{{Flag: "f", Count: 7}}}}}, false
+			return &hoistv1.UsageBatch{
+				Applications: []*hoistv1.ApplicationUsage{{Counts: []*hoistv1.VariantCount{{Flag: "f", Count: 7}}}},
+			}, false
 		})
 		time.Sleep(edgeInterval)
 		got = s.firstUpstream.takeRequests()
@@ -278,7 +284,9 @@ func TestIdentity_Defaults(t *testing.T) {
 	t.Setenv("HOIST_APPLICATION_VERSION", "1.2")
 	t.Setenv("HOIST_INSTANCE", strings.Repeat("x", 500))
 	info := Identity{ApplicationVersion: "2.0"}.clientInfo()
-	require.Equal(t, []string{"shop", "2.0", strings.Repeat("x", 128)}, []string{info.GetApplication(), info.GetApplicationVersion(), info.GetInstance()})
+	require.Equal(t, []string{"shop", "2.0", strings.Repeat("x", 128)}, []string{
+		info.GetApplication(), info.GetApplicationVersion(), info.GetInstance(),
+	})
 
 	require.ErrorContains(t, Identity{Application: "a\x1b[2J"}.Check(), "invalid Application")
 	require.ErrorContains(t, Identity{Instance: strings.Repeat("x", 129)}.Check(), "invalid Instance")

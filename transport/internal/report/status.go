@@ -87,7 +87,8 @@ func (r *Reporter) status(closing bool) *hoistv1.ClientStatus {
 	r.statusSequence++
 	at := r.cfg.Position()
 	return &hoistv1.ClientStatus{
-		Client: r.client, Sequence: r.statusSequence, Epoch: at.Epoch, Revision: at.Revision, Form: evaluator.NewestSchemaVersion, Closing: closing,
+		Client: r.client, Sequence: r.statusSequence, Epoch: at.Epoch, Revision: at.Revision,
+		Form: evaluator.NewestSchemaVersion, Closing: closing,
 		LastChange: &hoistv1.LastChange{Epoch: at.Epoch, Revision: at.Snapshot.Revision(), ChangedAt: at.Snapshot.ChangedAt()},
 		Unreadable: at.Unreadable[:min(len(at.Unreadable), maxUnreadable)], UnreadableCount: uint32(len(at.Unreadable)),
 	}

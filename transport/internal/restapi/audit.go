@@ -93,7 +93,8 @@ func auditPage(q url.Values) (before uint64, skip, limit int, err error) {
 		return 0, 0, 0, err
 	}
 	if page > maxSkip/limit { // divide, because the product could overflow
-		return 0, 0, 0, rest.Malformed("page", "page cannot skip more than "+strconv.Itoa(maxSkip)+" events; continue with cursor=nextCursor")
+		return 0, 0, 0, rest.Malformed("page",
+			"page cannot skip more than "+strconv.Itoa(maxSkip)+" events; continue with cursor=nextCursor")
 	}
 	skip = page * limit
 	if text := q.Get("cursor"); text != "" {
@@ -174,8 +175,10 @@ type (
 )
 
 func auditBodyOf(row *model.Audit) auditBody {
-	out := auditBody{row.Seq, row.Index, formatTime(row.At), actorBodyOf(row.Actor), row.Verb, row.Target, row.Tenant, row.Environment, row.RequestID,
-		row.Correlation, row.Before, row.After, row.Reason, nil, row.Hash}
+	out := auditBody{
+		row.Seq, row.Index, formatTime(row.At), actorBodyOf(row.Actor), row.Verb, row.Target, row.Tenant, row.Environment, row.RequestID,
+		row.Correlation, row.Before, row.After, row.Reason, nil, row.Hash,
+	}
 	if row.Approvals != "" {
 		out.Approvals = strings.Split(row.Approvals, ",")
 	}
@@ -221,14 +224,15 @@ type auditFinding struct {
 
 // auditReport is the result of verifying the hash chain.
 type auditReport struct {
-	Sound     bool           `json:"sound"` // True if there are no findings.
-	Rows      uint64         `json:"rows"`  // Number of audit events that were verified.
-	First     uint64         `json:"first"`
-	Last      uint64         `json:"last"`
-	Hash      string         `json:"hash"`
-	Findings  []auditFinding `json:"findings"`
-	Expired   uint64         `json:"expired,omitzero"`                                  // The audit events up to this one were deleted by archive_retention.
-	ExpiredAt string         `json:"expiredAt,omitempty" jsonschema:"format=date-time"` // Time of that audit event.
+	Sound    bool           `json:"sound"` // True if there are no findings.
+	Rows     uint64         `json:"rows"`  // Number of audit events that were verified.
+	First    uint64         `json:"first"`
+	Last     uint64         `json:"last"`
+	Hash     string         `json:"hash"`
+	Findings []auditFinding `json:"findings"`
+	// The audit events up to this one were deleted by archive_retention.
+	Expired   uint64 `json:"expired,omitzero"`
+	ExpiredAt string `json:"expiredAt,omitempty" jsonschema:"format=date-time"` // Time of that audit event.
 	rest.Position
 }
 
@@ -237,7 +241,10 @@ func (a auditAPI) auditVerify(ctx context.Context, r *rest.Call) (*rest.Reply, e
 	if err != nil {
 		return nil, err
 	}
-	out := auditReport{len(report.Findings) == 0, report.Rows, report.First, report.Last, report.Hash, nil, report.Expired, operations.TimeText(report.ExpiredAt), rest.At(r.State)}
+	out := auditReport{
+		len(report.Findings) == 0, report.Rows, report.First, report.Last, report.Hash, nil, report.Expired,
+		operations.TimeText(report.ExpiredAt), rest.At(r.State),
+	}
 	for _, f := range report.Findings {
 		out.Findings = append(out.Findings, auditFinding{f.Seq, f.Where, f.Why})
 	}

@@ -47,7 +47,14 @@ func decodeChangeAction(ops operations.Changes, r *rest.Call, name string) (c fs
 			return c, operations.FieldProblem("/"+field, "decode.unknown", name+" does not accept this field; remove it")
 		}
 	}
-	c = fsm.TransitionChange{ID: r.HTTP.PathValue("id"), Move: operations.ParsePromotionAction(name), Comment: in.Comment, Force: in.Force, Hash: in.DiffHash, Zone: in.Timezone}
+	c = fsm.TransitionChange{
+		ID:      r.HTTP.PathValue("id"),
+		Move:    operations.ParsePromotionAction(name),
+		Comment: in.Comment,
+		Force:   in.Force,
+		Hash:    in.DiffHash,
+		Zone:    in.Timezone,
+	}
 	if name == "schedule" {
 		c.At, err = parseScheduledAt(ops, in.ScheduledAt, in.Timezone)
 	}
@@ -67,7 +74,8 @@ func parseScheduledAt(ops operations.Changes, text, name string) (int64, error) 
 	}
 	at, err := ops.ParseTime(text, name)
 	if err != nil {
-		return 0, operations.FieldProblem("/scheduledAt", "schedule.time", text+" is not a valid time; use 2026-12-01T06:00:00Z, or a local time together with timezone")
+		return 0, operations.FieldProblem("/scheduledAt", "schedule.time",
+			text+" is not a valid time; use 2026-12-01T06:00:00Z, or a local time together with timezone")
 	}
 	return at.UnixMilli(), nil
 }

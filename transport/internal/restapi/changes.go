@@ -39,8 +39,9 @@ func (a changeAPI) routes() []rest.Route {
 
 // changeBody is a change request. The current and proposed values are set only if it has exactly one command.
 type changeBody struct {
-	ID                string           `json:"id"`
-	Effect            string           `json:"effect,omitempty"` // What applying it would do to users, or what it did. Set only when it is read by its ID.
+	ID string `json:"id"`
+	// What applying it would do to users, or what it did. Set only when it is read by its ID.
+	Effect            string           `json:"effect,omitempty"`
 	RequesterID       string           `json:"requesterId"`
 	RequesterEmail    string           `json:"requesterEmail"`
 	ChangeType        string           `json:"changeType"`
@@ -59,14 +60,16 @@ type changeBody struct {
 	ScheduledAt       *string          `json:"scheduledAt" jsonschema:"format=date-time"`
 	CreatedAt         string           `json:"createdAt" jsonschema:"format=date-time"`
 	AppliedAt         *string          `json:"appliedAt" jsonschema:"format=date-time"`
-	Reason            string           `json:"reason,omitempty"`   // Why it failed or was rejected.
-	Blockers          []blockerBody    `json:"blockers,omitempty"` // Why it cannot be applied now or at its scheduled time, apart from missing approvals.
-	Warnings          []string         `json:"warnings,omitempty"` // How applying it now would harm clients. Set only when it is read by its ID.
-	Guard             *changeGuardBody `json:"guard,omitzero"`
-	CorrelationID     string           `json:"correlationId"`
-	ObjectRevision    uint64           `json:"objectRevision"` // Revision of its last transition.
-	Epoch             string           `json:"epoch,omitempty"`
-	Revision          uint64           `json:"revision,omitzero"` // Revision that was read or written.
+	Reason            string           `json:"reason,omitempty"` // Why it failed or was rejected.
+	// Why it cannot be applied now or at its scheduled time, apart from missing approvals.
+	Blockers []blockerBody `json:"blockers,omitempty"`
+	// How applying it now would harm clients. Set only when it is read by its ID.
+	Warnings       []string         `json:"warnings,omitempty"`
+	Guard          *changeGuardBody `json:"guard,omitzero"`
+	CorrelationID  string           `json:"correlationId"`
+	ObjectRevision uint64           `json:"objectRevision"` // Revision of its last transition.
+	Epoch          string           `json:"epoch,omitempty"`
+	Revision       uint64           `json:"revision,omitzero"` // Revision that was read or written.
 }
 
 func changeBodyOf(v *operations.ChangeView) changeBody {
@@ -150,7 +153,8 @@ func (a changeAPI) list(_ context.Context, r *rest.Call) (*rest.Reply, error) {
 	}
 	status, environment := q.Get("status"), q.Get("environment")
 	page, next := operations.PageOfChanges(r.State, r.Caller, q.Get("cursor"), size, func(v *operations.ChangeView) bool {
-		return (status == "" || strings.EqualFold(status, string(v.Change.Status))) && (environment == "" || environment == v.Environment.Key())
+		return (status == "" || strings.EqualFold(status, string(v.Change.Status))) &&
+			(environment == "" || environment == v.Environment.Key())
 	})
 	out := changeList{Items: []changeBody{}, NextCursor: next}
 	for _, v := range page {
@@ -224,7 +228,10 @@ func (a changeAPI) act(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
 		return a.config(ctx, r)
 	}
 	if !slices.Contains([]string{"approve", "reject", "request-changes", "apply", "schedule", "cancel"}, name) {
-		return nil, &model.Error{Kind: model.KindNotFound, Detail: "unknown action; use approve, reject, request-changes, apply, schedule or cancel"}
+		return nil, &model.Error{
+			Kind:   model.KindNotFound,
+			Detail: "unknown action; use approve, reject, request-changes, apply, schedule or cancel",
+		}
 	}
 	move, err := decodeChangeAction(a.ops, r, name)
 	if err != nil {

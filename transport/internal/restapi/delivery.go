@@ -38,8 +38,13 @@ func (a deliveryAPI) get(ctx context.Context, r *rest.Call) (*rest.Reply, error)
 		return nil, err
 	}
 	query := r.HTTP.URL.Query()
-	delivery, err := a.ops.Wait(ctx, r.Scope, &hoistv1.WaitForDeliveryRequest{Epoch: query.Get("epoch"), Revision: revision, Flags: query["flag"],
-		TimeoutMs: uint32(timeout), WaitedMs: uint32(waited)})
+	delivery, err := a.ops.Wait(ctx, r.Scope, &hoistv1.WaitForDeliveryRequest{
+		Epoch:     query.Get("epoch"),
+		Revision:  revision,
+		Flags:     query["flag"],
+		TimeoutMs: uint32(timeout),
+		WaitedMs:  uint32(waited),
+	})
 	if err != nil {
 		return nil, err
 	}

@@ -51,16 +51,21 @@ type policyBody struct {
 	Guard         model.Duration `json:"guard,omitzero"`          // Duration of the guard of writes that specify none.
 	GuardTemplate string         `json:"guardTemplate,omitempty"` // Template of guards that name none.
 
-	ApproverScopes map[string]model.Selector `json:"approverScopes,omitempty"` // The flags and segments that approver groups may approve, by group.
-	TeamApproval   bool                      `json:"teamApproval,omitzero"`    // Editing a segment or prerequisite needs the approval of other teams that use it.
+	// The flags and segments that approver groups may approve, by group.
+	ApproverScopes map[string]model.Selector `json:"approverScopes,omitempty"`
+	// Editing a segment or prerequisite needs the approval of other teams that use it.
+	TeamApproval bool `json:"teamApproval,omitzero"`
 }
 
 func environmentBodyOf(state *fsm.State, env *fsm.Environment, at *rest.Position) environmentBody {
 	flags, segments := env.Len()
 	g, _ := state.Governance(env.Tenant(), env.Key())
 	return environmentBody{env.Key(), env.Name(), env.Revision(), env.DeclaredHash(), flags, segments,
-		policyBody{g.AllowFrom, g.Approvers, g.MaxStep, g.Protected, g.RequiredApprovals, g.Rollouts, g.TemporaryOwner, g.Guard.For, g.Guard.Template,
-			g.ApproverScopes, g.TeamApproval}, at}
+		policyBody{
+			g.AllowFrom, g.Approvers, g.MaxStep, g.Protected, g.RequiredApprovals, g.Rollouts,
+			g.TemporaryOwner, g.Guard.For, g.Guard.Template,
+			g.ApproverScopes, g.TeamApproval,
+		}, at}
 }
 
 func environmentList(state *fsm.State, all []*fsm.Environment, at rest.Position) rest.List[environmentBody] {

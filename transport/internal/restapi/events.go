@@ -83,27 +83,40 @@ func (b *eventBatch) message() *hoistv1.RecordEventsRequest {
 	}
 	r := &hoistv1.RecordEventsRequest{SentAt: at(b.SentAt)}
 	for _, e := range b.Exposures {
-		r.Exposures = append(r.Exposures, &hoistv1.ExposureEvent{Flag: e.Flag, Variant: e.Variant, Label: e.Label, Units: e.Units.asStrings(), At: at(e.At),
-			Attributes: e.Attributes.asStrings()})
+		r.Exposures = append(r.Exposures, &hoistv1.ExposureEvent{
+			Flag:       e.Flag,
+			Variant:    e.Variant,
+			Label:      e.Label,
+			Units:      e.Units.asStrings(),
+			At:         at(e.At),
+			Attributes: e.Attributes.asStrings(),
+		})
 	}
 	for _, o := range b.Outcomes {
-		r.Outcomes = append(r.Outcomes, &hoistv1.OutcomeEvent{Event: o.Event, Units: o.Units.asStrings(), Value: o.Value, At: at(o.At), Id: o.ID})
+		r.Outcomes = append(r.Outcomes, &hoistv1.OutcomeEvent{
+			Event: o.Event,
+			Units: o.Units.asStrings(),
+			Value: o.Value,
+			At:    at(o.At),
+			Id:    o.ID,
+		})
 	}
 	return r
 }
 
 // EventRoute returns the route that records events.
 func EventRoute(recorder operations.EventRecorder) rest.Route {
-	return rest.On("POST "+EventsPath, auth.Permission{Verb: fsm.VerbRecordEvents}, func(ctx context.Context, c *rest.Call) (*rest.Reply, error) {
-		b, unreadable, err := decodeBatch(surrogate.Repair(c.Body))
-		if err != nil {
-			return nil, err
-		}
-		out, err := recorder.Record(ctx, c.Caller, c.Scope, b.message())
-		if err != nil {
-			return nil, err
-		}
-		unreadable.explain(out)
-		return replyProto(out, &rest.Reply{})
-	})
+	return rest.On("POST "+EventsPath, auth.Permission{Verb: fsm.VerbRecordEvents},
+		func(ctx context.Context, c *rest.Call) (*rest.Reply, error) {
+			b, unreadable, err := decodeBatch(surrogate.Repair(c.Body))
+			if err != nil {
+				return nil, err
+			}
+			out, err := recorder.Record(ctx, c.Caller, c.Scope, b.message())
+			if err != nil {
+				return nil, err
+			}
+			unreadable.explain(out)
+			return replyProto(out, &rest.Reply{})
+		})
 }

@@ -68,7 +68,8 @@ func (e fieldErrors) repair(path string, event map[string]jsontext.Value) {
 		repaired, ok := repairTime(raw)
 		if !ok {
 			repaired = jsontext.Value(unreadableTime)
-			e.add("bad_time", "invalid %s.at %.60s: expected RFC 3339 with an offset, such as 2026-05-04T12:00:00Z, or Unix milliseconds", path, raw)
+			e.add("bad_time", "invalid %s.at %.60s: expected RFC 3339 with an offset, such as 2026-05-04T12:00:00Z, or Unix milliseconds",
+				path, raw)
 		}
 		event["at"] = repaired
 	}

@@ -37,7 +37,8 @@ func (a experimentAPI) routes() []rest.Route {
 	}
 	return append(experiments.routes(), experiments.createRoute(),
 		// The route requires only the permission to pause, which is the weakest. fsm checks the permission for the actual action.
-		rest.On("POST "+experimentPath+"/{key}/{move}", auth.Permission{Verb: fsm.TransitionExperiment{Move: model.ExperimentPause}.Verb()}, a.act))
+		rest.On("POST "+experimentPath+"/{key}/{move}",
+			auth.Permission{Verb: fsm.TransitionExperiment{Move: model.ExperimentPause}.Verb()}, a.act))
 }
 
 // experimentBody is an experiment. Times are RFC 3339 in UTC, and are omitted until they occur.
@@ -58,8 +59,21 @@ type experimentBody struct {
 }
 
 func (a experimentAPI) body(state *fsm.State, env *fsm.Environment, x *model.Experiment, at *rest.Position) (experimentBody, error) {
-	out := experimentBody{ExperimentPlan: x.ExperimentPlan, Environment: env.Key(), State: x.State, Winner: x.Winner, Reason: x.Why, CreatedBy: actorBodyOf(x.By),
-		CreatedAt: operations.TimeText(x.CreatedAt), StartedAt: operations.TimeText(x.StartedAt), Since: operations.TimeText(x.Since), ObjectRevision: x.Revision, Moves: x.State.Allowed(), Position: at}
+	out := experimentBody{
+		ExperimentPlan: x.ExperimentPlan,
+		Environment:    env.Key(),
+		State:          x.State,
+		Winner:         x.Winner,
+		Reason:         x.Why,
+		CreatedBy:      actorBodyOf(x.By),
+		CreatedAt:      operations.TimeText(x.CreatedAt),
+		StartedAt:      operations.TimeText(x.StartedAt),
+		Since:          operations.TimeText(x.Since),
+
+		ObjectRevision: x.Revision,
+		Moves:          x.State.Allowed(),
+		Position:       at,
+	}
 	var err error
 	if results := a.ops.Results(state, env, x, at != nil); results != nil { // lists omit the history
 		out.Results, err = protojson.MarshalOptions{EmitDefaultValues: true}.Marshal(results)

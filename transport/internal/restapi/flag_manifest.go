@@ -14,7 +14,8 @@ import (
 // flagManifestRoute serves the OpenFeature CLI's flag manifest. The environment is in the path, because "openfeature pull" reads a
 // manifest only from a URL that ends in .json.
 func flagManifestRoute() rest.Route {
-	return rest.On("GET "+configPath+"/environments/{key}/openfeature.json", auth.Permission{Verb: fsm.VerbReadConfig, ByApply: true}, flagManifest)
+	return rest.On("GET "+configPath+"/environments/{key}/openfeature.json",
+		auth.Permission{Verb: fsm.VerbReadConfig, ByApply: true}, flagManifest)
 }
 
 func flagManifest(_ context.Context, r *rest.Call) (*rest.Reply, error) {

@@ -71,7 +71,12 @@ func (c collection) evaluate(_ context.Context, r *rest.Call) (*rest.Reply, erro
 	if len(r.Body) > 0 {
 		sent, err := ofrep.ContextField(r.Body)
 		if err != nil {
-			return nil, &model.Error{Kind: model.KindMalformed, Op: "read", Target: "body", Detail: "expected a JSON object with unique field names: " + err.Error()}
+			return nil, &model.Error{
+				Kind:   model.KindMalformed,
+				Op:     "read",
+				Target: "body",
+				Detail: "expected a JSON object with unique field names: " + err.Error(),
+			}
 		}
 		if sent != nil {
 			raw = sent
@@ -156,5 +161,9 @@ func (c collection) importConfigs(ctx context.Context, r *rest.Call) (*rest.Repl
 	if err != nil || receipt.GetChangeId() != "" {
 		return replyReceipt(receipt, err)
 	}
-	return &rest.Reply{Receipt: receipt, Revision: receipt.GetObjectRevision(), Value: importedBody{receipt.GetItems(), receiptPosition(receipt)}}, nil
+	return &rest.Reply{
+		Receipt:  receipt,
+		Revision: receipt.GetObjectRevision(),
+		Value:    importedBody{receipt.GetItems(), receiptPosition(receipt)},
+	}, nil
 }

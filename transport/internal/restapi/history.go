@@ -67,7 +67,8 @@ func (a historyAPI) postChanges(ctx context.Context, r *rest.Call) (*rest.Reply,
 	if err != nil {
 		return nil, rest.Malformed("context", err.Error())
 	}
-	return replyMessage(a.ops.Changes(ctx, r.Scope, &hoistv1.ResultChangesRequest{Since: in.Since, Context: attributes, Key: in.Key, Limit: in.Limit}))
+	return replyMessage(
+		a.ops.Changes(ctx, r.Scope, &hoistv1.ResultChangesRequest{Since: in.Since, Context: attributes, Key: in.Key, Limit: in.Limit}))
 }
 
 // getRevert returns the diff. Its ETag is the environment's revision, for the If-Match of the revert.

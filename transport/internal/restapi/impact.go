@@ -10,16 +10,18 @@ import (
 // REST bodies of an impact report.
 type (
 	impactBody struct {
-		Effect       string                  `json:"effect,omitempty"`      // The exact effect, to which the sample adds numbers.
-		Users        uint32                  `json:"users"`                 // Recent users that were compared. 0 means that there is no data.
-		Changed      uint32                  `json:"changed"`               // Users who would get another result from any flag.
-		ChangedLater *uint32                 `json:"changedLater,omitzero"` // Users who would get another result later. Absent if nothing is deferred.
-		Flags        []impactFlagBody        `json:"flags"`                 // Flags whose result changes, most users first.
-		LaterFlags   []impactFlagBody        `json:"laterFlags,omitempty"`  // Flags whose result changes later, most users first.
-		Groups       []impactGroupBody       `json:"groups"`                // Changed results by flag, rule and variant, most users first.
-		Applications []impactApplicationBody `json:"applications"`          // Applications that contributed the users.
-		Gaps         []string                `json:"gaps"`                  // Why the report is incomplete.
-		Disabled     bool                    `json:"disabled"`              // The server keeps no contexts, because no_preview is set.
+		Effect string `json:"effect,omitempty"` // The exact effect, to which the sample adds numbers.
+		// Recent users that were compared. 0 means that there is no data.
+		Users   uint32 `json:"users"`
+		Changed uint32 `json:"changed"` // Users who would get another result from any flag.
+		// Users who would get another result later. Absent if nothing is deferred.
+		ChangedLater *uint32                 `json:"changedLater,omitzero"`
+		Flags        []impactFlagBody        `json:"flags"`                // Flags whose result changes, most users first.
+		LaterFlags   []impactFlagBody        `json:"laterFlags,omitempty"` // Flags whose result changes later, most users first.
+		Groups       []impactGroupBody       `json:"groups"`               // Changed results by flag, rule and variant, most users first.
+		Applications []impactApplicationBody `json:"applications"`         // Applications that contributed the users.
+		Gaps         []string                `json:"gaps"`                 // Why the report is incomplete.
+		Disabled     bool                    `json:"disabled"`             // The server keeps no contexts, because no_preview is set.
 	}
 	impactFlagBody struct {
 		Key    string `json:"key"`
@@ -49,8 +51,17 @@ func changeImpact(ops operations.Changes, find operations.ChangeFinder) func(con
 		if err != nil {
 			return nil, err
 		}
-		b := impactBody{Effect: m.GetEffect().GetSummary(), ChangedLater: m.ChangedLater, Users: m.GetPeople(), Changed: m.GetChanged(), Disabled: m.GetOff(), Gaps: append([]string{}, m.GetGaps()...),
-			Flags: []impactFlagBody{}, Groups: []impactGroupBody{}, Applications: []impactApplicationBody{}}
+		b := impactBody{
+			Effect:       m.GetEffect().GetSummary(),
+			ChangedLater: m.ChangedLater,
+			Users:        m.GetPeople(),
+			Changed:      m.GetChanged(),
+			Disabled:     m.GetOff(),
+			Gaps:         append([]string{}, m.GetGaps()...),
+			Flags:        []impactFlagBody{},
+			Groups:       []impactGroupBody{},
+			Applications: []impactApplicationBody{},
+		}
 		for _, f := range m.GetFlags() {
 			b.Flags = append(b.Flags, impactFlagBody{f.GetKey(), f.GetChange(), f.GetPeople()})
 		}
@@ -58,7 +69,9 @@ func changeImpact(ops operations.Changes, find operations.ChangeFinder) func(con
 			b.LaterFlags = append(b.LaterFlags, impactFlagBody{f.GetKey(), f.GetChange(), f.GetPeople()})
 		}
 		for _, g := range m.GetGroups() {
-			b.Groups = append(b.Groups, impactGroupBody{g.GetFlag(), g.GetBeforeRuleId(), g.GetRuleId(), g.GetReason(), g.GetBefore(), g.GetAfter(), g.GetPeople()})
+			b.Groups = append(b.Groups, impactGroupBody{
+				g.GetFlag(), g.GetBeforeRuleId(), g.GetRuleId(), g.GetReason(), g.GetBefore(), g.GetAfter(), g.GetPeople(),
+			})
 		}
 		for _, a := range m.GetApplications() {
 			b.Applications = append(b.Applications, impactApplicationBody{a.GetName(), a.GetClientToken(), a.GetPeople()})

@@ -54,7 +54,8 @@ func itemRoutes(ops operations.Items, places *source.ServedEnvironments) (out []
 		}...)
 	}
 	return append(out, []rest.Route{
-		rest.On("POST "+flags.path+"/{key}/evaluate", auth.Permission{Verb: fsm.VerbExplain}, flags.evaluate), // the result reveals the matching rule
+		// the result reveals the matching rule
+		rest.On("POST "+flags.path+"/{key}/evaluate", auth.Permission{Verb: fsm.VerbExplain}, flags.evaluate),
 		rest.On("POST "+flags.path+"/{key}/toggle", auth.Permission{Verb: fsm.SetEnabled{}.Verb()}, flags.toggle),
 		rest.On("POST "+flags.path+"/{key}/kill", auth.Permission{Verb: fsm.Kill{}.Verb()}, flags.kill),
 		rest.On("POST "+flags.path+"/{key}/unkill", auth.Permission{Verb: fsm.Unkill{}.Verb()}, flags.unkill),
@@ -92,7 +93,13 @@ type serverFields struct {
 
 // itemJSON returns the JSON of a definition together with its serverFields.
 func (c collection) itemJSON(env *fsm.Environment, r *fsm.FlagRecord, overrides []model.Override, at *rest.Position) jsontext.Value {
-	known := serverFields{Environment: env.Key(), ObjectRevision: r.Revision, CreatedRevision: r.Created, UpdatedAt: formatTime(r.UpdatedAt), Position: at}
+	known := serverFields{
+		Environment:     env.Key(),
+		ObjectRevision:  r.Revision,
+		CreatedRevision: r.Created,
+		UpdatedAt:       formatTime(r.UpdatedAt),
+		Position:        at,
+	}
 	if c.object == model.ObjectFlag {
 		killed := wire.Killed(overrides)
 		known.Killed, known.Exposures = &killed, []string{}
@@ -148,7 +155,9 @@ func (c collection) decodeDefinition(body []byte, key string) (itemDefinition, e
 		return itemDefinition{}, err
 	}
 	if operations.KindOf(flag) != c.kind {
-		return itemDefinition{}, evaluator.Problems{{Field: "/kind", Code: "flag.kind", Message: "this path accepts only items of kind " + string(c.kind)}}
+		return itemDefinition{}, evaluator.Problems{
+			{Field: "/kind", Code: "flag.kind", Message: "this path accepts only items of kind " + string(c.kind)},
+		}
 	}
 	return itemDefinition{key: flag.Key, flag: flag}, nil
 }

@@ -32,8 +32,9 @@ func (a notificationAPI) routes() []rest.Route {
 type newTargetRequest struct {
 	Key      string                   `json:"key"`
 	Settings fsm.NotificationSettings `json:"settings"`
-	URL      string                   `json:"url"`              // An http or https URL. Write-only.
-	Secret   string                   `json:"secret,omitempty"` // The signing secret, of at least 16 bytes. Required for the format json. Write-only.
+	URL      string                   `json:"url"` // An http or https URL. Write-only.
+	// The signing secret, of at least 16 bytes. Required for the format json. Write-only.
+	Secret string `json:"secret,omitempty"`
 }
 
 // targetUpdateRequest changes a notification target. Omitted fields keep their values.
@@ -60,7 +61,13 @@ func (a notificationAPI) create(ctx context.Context, r *rest.Call) (*rest.Reply,
 	if err := rest.DecodeBody(r.Body, &in); err != nil {
 		return nil, err
 	}
-	out, err := a.ops.Put(ctx, newRequest(r), operations.TargetEdit{Key: in.Key, Create: true, Settings: &in.Settings, URL: &in.URL, Secret: &in.Secret})
+	out, err := a.ops.Put(ctx, newRequest(r), operations.TargetEdit{
+		Key:      in.Key,
+		Create:   true,
+		Settings: &in.Settings,
+		URL:      &in.URL,
+		Secret:   &in.Secret,
+	})
 	if err != nil {
 		return nil, err
 	}

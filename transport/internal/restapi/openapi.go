@@ -70,7 +70,8 @@ func bodyTypes() map[string]any {
 		"EnvironmentOrder": environmentOrder{}, "Policy": model.Policy{}, "EffectivePolicy": policyBody{},
 
 		"Plan": model.Plan{}, "PlanMetric": model.Metric{}, "PlanApproval": model.Approval{}, "Move": rolloutActionRequest{},
-		"Template": templateBody{}, "TemplateList": rest.List[templateBody]{}, "PlanTemplate": model.PlanTemplate{}, "TemplateStart": operations.TemplateStart{},
+		"Template": templateBody{}, "TemplateList": rest.List[templateBody]{}, "PlanTemplate": model.PlanTemplate{},
+		"TemplateStart": operations.TemplateStart{},
 		"ScheduleState": scheduleBody{}, "ScheduleList": rest.List[scheduleBody]{}, "OneTimeSchedule": operations.ScheduleRequest{},
 		"Route": routeBody{}, "RouteList": rest.List[routeBody]{}, "RoutePlan": model.RoutePlan{},
 
@@ -78,11 +79,13 @@ func bodyTypes() map[string]any {
 
 		"Experiment": experimentBody{}, "ExperimentList": rest.List[experimentBody]{}, "ExperimentPlan": model.ExperimentPlan{},
 		"ExperimentMove": experimentActionRequest{}, "Events": eventBatch{}, "EventUnits": units{},
-		"Metric": metricBody{}, "MetricList": rest.List[metricBody]{}, "MetricPlan": model.OutcomeMetric{}, "MetricCounters": model.Counters{},
+		"Metric": metricBody{}, "MetricList": rest.List[metricBody]{}, "MetricPlan": model.OutcomeMetric{},
+		"MetricCounters": model.Counters{},
 
 		"Promotion": promotionBody{}, "PromotionList": promotionList{}, "NewPromotion": promotionRequest{}, "PromotionItem": itemBody{},
-		"PromotionFinding": fsm.Finding{}, "PromotionDiff": diffBody{}, "PromotionHistory": promotionHistory{}, "PromotionDrift": promotionDrift{},
-		"Person": operatorBody{}, "Present": addedOrRemovedBody{},
+		"PromotionFinding": fsm.Finding{}, "PromotionDiff": diffBody{}, "PromotionHistory": promotionHistory{},
+		"PromotionDrift": promotionDrift{},
+		"Person":         operatorBody{}, "Present": addedOrRemovedBody{},
 		"Impact": impactBody{}, "Change": changeBody{}, "ChangeList": changeList{}, "ChangeMove": changeActionRequest{},
 		"ConfigRequest": configChangeRequest{}, "ToggleRequest": toggleChangeRequest{},
 	}
@@ -133,7 +136,8 @@ func addMessages(d *schema.Definitions) {
 	results := d.AddMessage(&hoistv1.ExperimentResults{})
 	schema.Property(results, "verdict").Enum = schema.Enum("nobody", "undecided", "better", "worse", "untrusted")
 	schema.Property(results, "words").Description = "The verdict in one sentence."
-	schema.Property(results, "metrics").Description = "The primary metric is first. Except in lists, each has a history of at most 60 points."
+	schema.Property(results, "metrics").
+		Description = "The primary metric is first. Except in lists, each has a history of at most 60 points."
 	schema.Property(results, "notes").Description = "Caveats about the numbers."
 	d.Set("ExperimentResults", results)
 	schema.Property(d.Get("Experiment"), "results").Ref = schema.Ref("ExperimentResults").Ref
@@ -158,8 +162,14 @@ func addRequestVariants(d *schema.Definitions) {
 	d.Copy("OneTimeSchedule", "RecurringSchedule").Required = []string{"flagId", "action", "cron"}
 	d.Get("OneTimeSchedule").Required = []string{"flagId", "action", "startTime"}
 
-	for name, action := range map[string]string{"Nothing": "validate", "Agreement": "approve", "Refusal": "reject", "ExecuteMove": "execute",
-		"ScheduleMove": "schedule", "RollbackMove": "rollback"} {
+	for name, action := range map[string]string{
+		"Nothing":      "validate",
+		"Agreement":    "approve",
+		"Refusal":      "reject",
+		"ExecuteMove":  "execute",
+		"ScheduleMove": "schedule",
+		"RollbackMove": "rollback",
+	} {
 		request := d.Copy("ChangeMove", name)
 		for field, actions := range changeActionFields {
 			if !slices.Contains(strings.Fields(actions), action) {

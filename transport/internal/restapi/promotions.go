@@ -25,11 +25,13 @@ func (p promotionAPI) routes() (out []rest.Route) {
 	read := permissionFor(fsm.VerbReadConfig)
 	// The mux treats paths with and without a trailing slash as different.
 	for _, slash := range []string{"", "/{$}"} {
-		out = append(out, rest.On("POST "+promotionPath+slash, permissionFor(fsm.OpenPromotion{}.Verb()), p.create), rest.On("GET "+promotionPath+slash, read, p.list))
+		out = append(out, rest.On("POST "+promotionPath+slash, permissionFor(fsm.OpenPromotion{}.Verb()), p.create),
+			rest.On("GET "+promotionPath+slash, read, p.list))
 	}
 	out = append(out, rest.On("GET "+promotionPath+"/{id}/impact", read, changeImpact(p.ops, operations.FindPromotion)))
 	for _, move := range []string{"validate", "approve", "reject", "execute", "schedule", "rollback"} {
-		out = append(out, rest.On("POST "+promotionPath+"/{id}/"+move, permissionFor(fsm.TransitionChange{Move: operations.ParsePromotionAction(move)}.Verb()), p.act(move)))
+		out = append(out, rest.On("POST "+promotionPath+"/{id}/"+move,
+			permissionFor(fsm.TransitionChange{Move: operations.ParsePromotionAction(move)}.Verb()), p.act(move)))
 	}
 	return append(out, []rest.Route{
 		rest.On("GET "+promotionPath+"/diff", read, p.diff),
@@ -55,7 +57,8 @@ type (
 		operatorBody
 		At      string `json:"at" jsonschema:"format=date-time"`
 		Comment string `json:"comment"`
-		Lapsed  bool   `json:"lapsed,omitzero"` // The request is open and this approval no longer counts, for example because its token was revoked.
+		// The request is open and this approval no longer counts, for example because its token was revoked.
+		Lapsed bool `json:"lapsed,omitzero"`
 	}
 	validationBody struct {
 		Valid          bool          `json:"valid"`
@@ -66,8 +69,9 @@ type (
 		Findings       []fsm.Finding `json:"findings"`
 	}
 	promotionBody struct {
-		PromotionID       string            `json:"promotionId"`
-		Effect            string            `json:"effect,omitempty"` // What executing it would do to users, or what it did. Set only when it is read by its ID.
+		PromotionID string `json:"promotionId"`
+		// What executing it would do to users, or what it did. Set only when it is read by its ID.
+		Effect            string            `json:"effect,omitempty"`
 		Status            fsm.ChangeStatus  `json:"status"`
 		SourceEnvironment string            `json:"sourceEnvironment"`
 		TargetEnvironment string            `json:"targetEnvironment"`
@@ -88,13 +92,15 @@ type (
 		RollbackOf        *string           `json:"rollbackOf"` // Always null. A rollback sets the status ROLLED_BACK instead.
 		CorrelationID     string            `json:"correlationId"`
 		Warnings          []string          `json:"warnings"`
-		Stale             bool              `json:"stale,omitzero"`             // Its diff, a dependency or the affected flags changed since the validation.
-		Blockers          []blockerBody     `json:"blockers,omitempty"`         // Why it cannot be applied now or at its scheduled time, apart from missing approvals.
-		Reason            string            `json:"reason,omitempty"`           // Why it failed or was rejected.
-		RollbackRequests  []approvalBody    `json:"rollbackRequests,omitempty"` // Approvals of a rollback that needs more of them.
-		Guard             *changeGuardBody  `json:"guard,omitzero"`
-		Epoch             string            `json:"epoch,omitempty"`
-		Revision          uint64            `json:"revision"`
+		// Its diff, a dependency or the affected flags changed since the validation.
+		Stale bool `json:"stale,omitzero"`
+		// Why it cannot be applied now or at its scheduled time, apart from missing approvals.
+		Blockers         []blockerBody    `json:"blockers,omitempty"`
+		Reason           string           `json:"reason,omitempty"`           // Why it failed or was rejected.
+		RollbackRequests []approvalBody   `json:"rollbackRequests,omitempty"` // Approvals of a rollback that needs more of them.
+		Guard            *changeGuardBody `json:"guard,omitzero"`
+		Epoch            string           `json:"epoch,omitempty"`
+		Revision         uint64           `json:"revision"`
 	}
 )
 
@@ -103,11 +109,33 @@ func operatorBodyOf(a model.Actor) operatorBody { return operatorBody{a.ID, a.Em
 func promotionBodyOf(v *operations.ChangeView) promotionBody {
 	state, env, c := v.State, v.Environment, v.Change
 	p := c.Promotion
-	b := promotionBody{PromotionID: c.ID, Status: c.Status, SourceEnvironment: p.Source, TargetEnvironment: env.Key(), PromotionType: p.Type,
-		ConfigIDs: p.ConfigIDs, FlagIDs: p.FlagIDs, KeyPatterns: p.KeyPatterns, Notes: c.Notes, Items: []itemBody{},
-		Approvals: approvalsOf(v), RequiredApprovals: c.Required, ScheduledAt: formatTimeOrNull(c.NotBefore), Timezone: c.Zone,
-		CreatedBy: operatorBodyOf(c.Author), CreatedAt: formatTime(c.CreatedAt), ExecutedAt: formatTimeOrNull(c.ExecutedAt), CorrelationID: c.Correlation,
-		Warnings: []string{}, Stale: state.Stale(env, c), Reason: fsm.Reword(c.Cause), Guard: changeGuardBodyOf(env, c), Revision: c.Revision}
+	b := promotionBody{
+		PromotionID:       c.ID,
+		Status:            c.Status,
+		SourceEnvironment: p.Source,
+		TargetEnvironment: env.Key(),
+		PromotionType:     p.Type,
+		ConfigIDs:         p.ConfigIDs,
+		FlagIDs:           p.FlagIDs,
+		KeyPatterns:       p.KeyPatterns,
+		Notes:             c.Notes,
+		Items:             []itemBody{},
+		Approvals:         approvalsOf(v),
+		RequiredApprovals: c.Required,
+		ScheduledAt:       formatTimeOrNull(c.NotBefore),
+		Timezone:          c.Zone,
+		CreatedBy:         operatorBodyOf(c.Author),
+		CreatedAt:         formatTime(c.CreatedAt),
+
+		ExecutedAt:    formatTimeOrNull(c.ExecutedAt),
+		CorrelationID: c.Correlation,
+		Warnings:      []string{},
+		Stale:         state.Stale(env, c),
+		Reason:        fsm.Reword(c.Cause),
+		Guard: changeGuardBodyOf(env,
+			c),
+		Revision: c.Revision,
+	}
 	b.Blockers = blockerBodies(v.Blockers())
 	if len(c.Undo) > 0 {
 		b.RollbackRequests = approvalBodies(c.Undo)
@@ -119,7 +147,9 @@ func promotionBodyOf(v *operations.ChangeView) promotionBody {
 		b.Warnings = append(b.Warnings, name+" is not used by "+string(p.Type))
 	}
 	if v := p.Validation; v != nil {
-		b.Validation = &validationBody{v.Valid, formatTime(v.At), v.SourceRevision, v.TargetRevision, v.Hash, append([]fsm.Finding{}, v.Findings...)}
+		b.Validation = &validationBody{
+			v.Valid, formatTime(v.At), v.SourceRevision, v.TargetRevision, v.Hash, append([]fsm.Finding{}, v.Findings...),
+		}
 		for i, f := range v.Findings {
 			b.Validation.Findings[i].Message = fsm.Reword(f.Message)
 		}
@@ -188,8 +218,14 @@ func (p promotionAPI) list(_ context.Context, r *rest.Call) (*rest.Reply, error)
 	if err != nil {
 		return nil, err
 	}
-	page, next, err := operations.ListPromotions(r.State, r.Caller, &hoistv1.ListPromotionsRequest{Status: q.Get("status"), SourceEnvironment: q.Get("source"),
-		TargetEnvironment: q.Get("target"), CreatedBy: q.Get("createdBy"), Flag: q.Get("flag"), PageToken: q.Get("cursor")}, size)
+	page, next, err := operations.ListPromotions(r.State, r.Caller, &hoistv1.ListPromotionsRequest{
+		Status:            q.Get("status"),
+		SourceEnvironment: q.Get("source"),
+		TargetEnvironment: q.Get("target"),
+		CreatedBy:         q.Get("createdBy"),
+		Flag:              q.Get("flag"),
+		PageToken:         q.Get("cursor"),
+	}, size)
 	out := promotionList{Items: []promotionBody{}, NextCursor: next}
 	for _, v := range page {
 		out.Items = append(out.Items, promotionBodyOf(v))
@@ -267,16 +303,26 @@ func (p promotionAPI) history(_ context.Context, r *rest.Call) (*rest.Reply, err
 	}
 	out := promotionHistory{Items: []promotionEvent{}}
 	for _, e := range c.Events {
-		out.Items = append(out.Items, promotionEvent{eventName(e), e.Revision, formatTime(e.At), operatorBodyOf(e.Actor), e.From, e.To, e.Comment})
+		out.Items = append(out.Items, promotionEvent{
+			eventName(e), e.Revision, formatTime(e.At), operatorBodyOf(e.Actor), e.From, e.To, e.Comment,
+		})
 	}
 	return &rest.Reply{Value: out, Revision: c.Revision}, nil
 }
 
 // eventName returns the public name of a promotion event, such as promotion.approved.
 func eventName(e fsm.ChangeEvent) string {
-	names := map[fsm.ChangeAction]string{fsm.ChangeActionOpen: "requested", fsm.ChangeActionValidate: "validated", fsm.ChangeActionApprove: "approved",
-		fsm.ChangeActionReject: "rejected", fsm.ChangeActionSchedule: "scheduled", fsm.ChangeActionCancel: "cancelled",
-		fsm.ChangeActionApply: "completed", fsm.ChangeActionDue: "completed", fsm.ChangeActionRollback: "rolled_back"}
+	names := map[fsm.ChangeAction]string{
+		fsm.ChangeActionOpen:     "requested",
+		fsm.ChangeActionValidate: "validated",
+		fsm.ChangeActionApprove:  "approved",
+		fsm.ChangeActionReject:   "rejected",
+		fsm.ChangeActionSchedule: "scheduled",
+		fsm.ChangeActionCancel:   "cancelled",
+		fsm.ChangeActionApply:    "completed",
+		fsm.ChangeActionDue:      "completed",
+		fsm.ChangeActionRollback: "rolled_back",
+	}
 	name := names[e.Move]
 	switch {
 	case e.To == fsm.ChangeFailed:

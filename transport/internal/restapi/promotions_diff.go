@@ -39,8 +39,16 @@ type (
 
 // diffBodyOf groups a comparison into the items that a promotion would add to, modify in and remove from the target.
 func diffBodyOf(c *fsm.Comparison, source, target string) *diffBody {
-	out := &diffBody{SourceEnvironment: source, TargetEnvironment: target, Added: []addedOrRemovedBody{}, Modified: []modifiedBody{}, Removed: []addedOrRemovedBody{},
-		Unchanged: c.Unchanged, SourceRevision: c.SourceRevision, TargetRevision: c.TargetRevision}
+	out := &diffBody{
+		SourceEnvironment: source,
+		TargetEnvironment: target,
+		Added:             []addedOrRemovedBody{},
+		Modified:          []modifiedBody{},
+		Removed:           []addedOrRemovedBody{},
+		Unchanged:         c.Unchanged,
+		SourceRevision:    c.SourceRevision,
+		TargetRevision:    c.TargetRevision,
+	}
 	for _, e := range c.Entries {
 		switch e.Change {
 		case fsm.ChangeAdded:
@@ -49,7 +57,9 @@ func diffBodyOf(c *fsm.Comparison, source, target string) *diffBody {
 			out.Removed = append(out.Removed, addedOrRemovedBody{e.Key, shownValue(e, e.Target), e.Kind})
 		default:
 			from, to := e.Meaning(e.Target), e.Meaning(e.Source)
-			out.Modified = append(out.Modified, modifiedBody{e.Key, shownValue(e, e.Source), shownValue(e, e.Target), e.Kind, changedPointers(from, to)})
+			out.Modified = append(out.Modified, modifiedBody{
+				e.Key, shownValue(e, e.Source), shownValue(e, e.Target), e.Kind, changedPointers(from, to),
+			})
 		}
 	}
 	return out

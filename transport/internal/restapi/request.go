@@ -27,7 +27,8 @@ func newRequest(c *rest.Call) operations.Request {
 		texts = append(texts, o.GetGuard(), o.GetGuardTemplate())
 	}
 	query := r.URL.Query()
-	for _, name := range []string{"environment", "minRevision", "dryRun"} { // environment is in the scope; the others do not identify the write
+	// environment is in the scope; the others do not identify the write
+	for _, name := range []string{"environment", "minRevision", "dryRun"} {
 		query.Del(name)
 	}
 	req := operations.NewRequest(c.Caller, c.Options, append(texts, query.Encode())...)

@@ -24,10 +24,12 @@ func (a rolloutAPI) routes() []rest.Route {
 		rest.On("POST "+rolloutPath+"/from-template", auth.Permission{Verb: fsm.StartRollout{}.Verb()}, a.createFromTemplate),
 		rest.On("GET "+rolloutPath, read, a.list),
 		rest.On("GET "+rolloutPath+"/{id}", read, a.get),
-		rest.On("POST "+rolloutPath+"/{id}/{move}", auth.Permission{Verb: fsm.TransitionRollout{Move: model.RolloutActionAbort}.Verb()}, a.act),
-		rest.On("GET /api/v1/metric-sources", auth.Permission{Verb: fsm.VerbReadTenant}, func(context.Context, *rest.Call) (*rest.Reply, error) {
-			return replyProto(a.ops.MetricSources(), &rest.Reply{})
-		}),
+		rest.On("POST "+rolloutPath+"/{id}/{move}",
+			auth.Permission{Verb: fsm.TransitionRollout{Move: model.RolloutActionAbort}.Verb()}, a.act),
+		rest.On("GET /api/v1/metric-sources", auth.Permission{Verb: fsm.VerbReadTenant},
+			func(context.Context, *rest.Call) (*rest.Reply, error) {
+				return replyProto(a.ops.MetricSources(), &rest.Reply{})
+			}),
 	}
 }
 
@@ -37,8 +39,12 @@ func (a rolloutAPI) create(ctx context.Context, r *rest.Call) (*rest.Reply, erro
 	if err != nil {
 		return nil, err
 	}
-	out, err := a.ops.Start(ctx, newRequest(r), &hoistv1.StartRolloutRequest{Environment: r.HTTP.URL.Query().Get("environment"), Plan: string(r.Body),
-		Supersede: opts.Supersede, Enable: opts.Enable})
+	out, err := a.ops.Start(ctx, newRequest(r), &hoistv1.StartRolloutRequest{
+		Environment: r.HTTP.URL.Query().Get("environment"),
+		Plan:        string(r.Body),
+		Supersede:   opts.Supersede,
+		Enable:      opts.Enable,
+	})
 	if err != nil {
 		return nil, operations.AsInvalid(err)
 	}
@@ -90,7 +96,8 @@ func (a rolloutAPI) list(_ context.Context, r *rest.Call) (*rest.Reply, error) {
 		return nil, err
 	}
 	q := r.HTTP.URL.Query()
-	return replyMessage(a.ops.List(r.Caller, &hoistv1.ListRolloutsRequest{Environment: q.Get("environment"), Flag: q.Get("flag"), Live: live}))
+	return replyMessage(
+		a.ops.List(r.Caller, &hoistv1.ListRolloutsRequest{Environment: q.Get("environment"), Flag: q.Get("flag"), Live: live}))
 }
 
 func (a rolloutAPI) get(_ context.Context, r *rest.Call) (*rest.Reply, error) {
@@ -111,7 +118,10 @@ type rolloutActionRequest struct {
 func (a rolloutAPI) act(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
 	move := r.HTTP.PathValue("move")
 	if !slices.Contains([]string{"pause", "resume", "promote", "skip", "approve", "abort", "dismiss", "retry"}, move) {
-		return nil, &model.Error{Kind: model.KindNotFound, Detail: "unknown action; use pause, resume, promote, skip, approve, abort, dismiss or retry"}
+		return nil, &model.Error{
+			Kind:   model.KindNotFound,
+			Detail: "unknown action; use pause, resume, promote, skip, approve, abort, dismiss or retry",
+		}
 	}
 	var in rolloutActionRequest
 	if err := rest.DecodeBody(r.Body, &in); err != nil {
@@ -120,8 +130,12 @@ func (a rolloutAPI) act(ctx context.Context, r *rest.Call) (*rest.Reply, error) 
 	if in.Full && move == "promote" {
 		move = string(model.RolloutActionPromoteFull)
 	}
-	out, err := a.ops.Move(ctx, newRequest(r), &hoistv1.MoveRolloutRequest{Environment: r.HTTP.URL.Query().Get("environment"), Id: r.HTTP.PathValue("id"),
-		Move: move, Reason: in.Reason})
+	out, err := a.ops.Move(ctx, newRequest(r), &hoistv1.MoveRolloutRequest{
+		Environment: r.HTTP.URL.Query().Get("environment"),
+		Id:          r.HTTP.PathValue("id"),
+		Move:        move,
+		Reason:      in.Reason,
+	})
 	if err != nil {
 		return nil, err
 	}

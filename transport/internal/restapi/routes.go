@@ -64,19 +64,27 @@ type routeBody struct {
 
 // routeOutput is the status that one proxy reported.
 type routeOutput struct {
-	Name       string             `json:"name"`
-	Kind       string             `json:"kind"`
-	Applied    []model.RouteShare `json:"applied"` // Split that was read back from the proxy.
-	Revision   uint64             `json:"appliedRevision"`
-	Problem    string             `json:"problem,omitempty"` // Why the desired split is not in effect.
-	Note       string             `json:"note,omitempty"`    // Requests that go to another target than the flag specifies.
-	Keeps      string             `json:"keeps,omitempty"`   // Stickiness: `people` (same users as the SDKs), `sessions` or `share`. Absent if unknown.
-	ReportedAt string             `json:"reportedAt"`
+	Name     string             `json:"name"`
+	Kind     string             `json:"kind"`
+	Applied  []model.RouteShare `json:"applied"` // Split that was read back from the proxy.
+	Revision uint64             `json:"appliedRevision"`
+	Problem  string             `json:"problem,omitempty"` // Why the desired split is not in effect.
+	Note     string             `json:"note,omitempty"`    // Requests that go to another target than the flag specifies.
+	// Stickiness: `people` (same users as the SDKs), `sessions` or `share`. Absent if unknown.
+	Keeps      string `json:"keeps,omitempty"`
+	ReportedAt string `json:"reportedAt"`
 }
 
 // routeBodyOf returns the definition of a route, without its status.
 func routeBodyOf(env *fsm.Environment, r *model.Route, at *rest.Position) routeBody {
-	return routeBody{RoutePlan: r.RoutePlan, Environment: env.Key(), UpdatedBy: actorBodyOf(r.UpdatedBy), UpdatedAt: operations.TimeText(r.UpdatedAt), ObjectRevision: r.Revision, Position: at}
+	return routeBody{
+		RoutePlan:      r.RoutePlan,
+		Environment:    env.Key(),
+		UpdatedBy:      actorBodyOf(r.UpdatedBy),
+		UpdatedAt:      operations.TimeText(r.UpdatedAt),
+		ObjectRevision: r.Revision,
+		Position:       at,
+	}
 }
 
 // routeStatusOf returns a route with its desired split and the status of its proxies.
@@ -90,8 +98,16 @@ func routeStatusOf(env *fsm.Environment, r *model.Route, at *rest.Position) rout
 	}
 	for i := range r.Outputs {
 		o := &r.Outputs[i]
-		out.Outputs = append(out.Outputs, routeOutput{Name: o.Name, Kind: o.Kind, Applied: append([]model.RouteShare{}, o.Shares...), Revision: o.Revision,
-			Problem: o.Lacks(out.WantedSince), Note: o.Note, Keeps: o.Keeps, ReportedAt: time.UnixMilli(o.At).UTC().Format(time.RFC3339)})
+		out.Outputs = append(out.Outputs, routeOutput{
+			Name:       o.Name,
+			Kind:       o.Kind,
+			Applied:    append([]model.RouteShare{}, o.Shares...),
+			Revision:   o.Revision,
+			Problem:    o.Lacks(out.WantedSince),
+			Note:       o.Note,
+			Keeps:      o.Keeps,
+			ReportedAt: time.UnixMilli(o.At).UTC().Format(time.RFC3339),
+		})
 	}
 	return out
 }

@@ -31,7 +31,8 @@ func (s scheduleAPI) routes() []rest.Route {
 		rest.On("GET "+schedulePath, read, s.list),
 		rest.On("GET "+schedulePath+"/{id}", read, s.get),
 		rest.On("POST "+schedulePath+"/{id}/pause", auth.Permission{Verb: fsm.SwitchSchedule{}.Verb()}, s.actionHandler(s.ops.Pause)),
-		rest.On("POST "+schedulePath+"/{id}/resume", auth.Permission{Verb: fsm.SwitchSchedule{Running: true}.Verb()}, s.actionHandler(s.ops.Resume)),
+		rest.On("POST "+schedulePath+"/{id}/resume", auth.Permission{Verb: fsm.SwitchSchedule{Running: true}.Verb()},
+			s.actionHandler(s.ops.Resume)),
 		rest.On("DELETE "+schedulePath+"/{id}", auth.Permission{Verb: fsm.DropSchedule{}.Verb()}, s.actionHandler(s.ops.Delete)),
 	}
 }
@@ -157,28 +158,29 @@ func (s scheduleAPI) actionHandler(action operations.ScheduleAction) func(contex
 // REST bodies of schedules.
 type (
 	scheduleBody struct {
-		ID               string            `json:"id"`
-		Kind             string            `json:"kind"` // Follows from endTime and cron.
-		FlagID           string            `json:"flagId"`
-		Environment      string            `json:"environment"`
-		Action           string            `json:"action"`
-		Status           string            `json:"status"`
-		Name             string            `json:"name,omitempty"`
-		Rule             string            `json:"rule,omitempty"` // Id of the controlled rule. Empty: the flag's default.
-		StartTime        string            `json:"startTime,omitempty"`
-		EndTime          string            `json:"endTime,omitempty"`
-		Cron             string            `json:"cron,omitempty"`
-		Timezone         string            `json:"timezone,omitempty"`
-		NextRun          string            `json:"nextRun,omitempty"`
-		Blocker          string            `json:"blocker,omitempty"` // Why the next run would be skipped in the current state.
-		TargetValue      *evaluator.Value  `json:"targetValue,omitzero"`
-		TargetPercentage *float64          `json:"targetPercentage,omitzero"`
-		Land             bool              `json:"land,omitzero"` // For a one-time schedule: edits the flag permanently instead of overriding it.
-		Metadata         map[string]string `json:"metadata,omitempty"`
-		CreatedBy        actorBody         `json:"createdBy"`
-		ObjectRevision   uint64            `json:"objectRevision"`
-		Runs             []scheduleRun     `json:"runs"`
-		*rest.Position                     // nil in a list
+		ID               string           `json:"id"`
+		Kind             string           `json:"kind"` // Follows from endTime and cron.
+		FlagID           string           `json:"flagId"`
+		Environment      string           `json:"environment"`
+		Action           string           `json:"action"`
+		Status           string           `json:"status"`
+		Name             string           `json:"name,omitempty"`
+		Rule             string           `json:"rule,omitempty"` // Id of the controlled rule. Empty: the flag's default.
+		StartTime        string           `json:"startTime,omitempty"`
+		EndTime          string           `json:"endTime,omitempty"`
+		Cron             string           `json:"cron,omitempty"`
+		Timezone         string           `json:"timezone,omitempty"`
+		NextRun          string           `json:"nextRun,omitempty"`
+		Blocker          string           `json:"blocker,omitempty"` // Why the next run would be skipped in the current state.
+		TargetValue      *evaluator.Value `json:"targetValue,omitzero"`
+		TargetPercentage *float64         `json:"targetPercentage,omitzero"`
+		// For a one-time schedule: edits the flag permanently instead of overriding it.
+		Land           bool              `json:"land,omitzero"`
+		Metadata       map[string]string `json:"metadata,omitempty"`
+		CreatedBy      actorBody         `json:"createdBy"`
+		ObjectRevision uint64            `json:"objectRevision"`
+		Runs           []scheduleRun     `json:"runs"`
+		*rest.Position                   // nil in a list
 	}
 	scheduleRun struct {
 		At       string `json:"at"`
@@ -193,10 +195,29 @@ type (
 // an end time or neither.
 func scheduleBodyOf(m *hoistv1.Schedule, at *rest.Position) scheduleBody {
 	by := m.GetCreatedBy()
-	out := scheduleBody{ID: m.GetId(), Kind: "one-time", FlagID: m.GetFlag(), Environment: m.GetEnvironment(), Action: m.GetAction(), Status: m.GetStatus(),
-		Name: m.GetName(), Rule: m.GetRule(), StartTime: operations.TimestampText(m.GetStart()), EndTime: operations.TimestampText(m.GetEnd()), Cron: m.GetCron(),
-		Timezone: m.GetTimezone(), NextRun: operations.TimestampText(m.GetNext()), Land: m.GetLand(), Metadata: m.GetMetadata(), ObjectRevision: m.GetRevision(), Position: at,
-		Blocker: m.GetBlocker(), CreatedBy: actorBody{by.GetEmail(), by.GetId(), by.GetOwner(), by.GetTokenId(), by.GetKind()}}
+	out := scheduleBody{
+		ID:          m.GetId(),
+		Kind:        "one-time",
+		FlagID:      m.GetFlag(),
+		Environment: m.GetEnvironment(),
+		Action:      m.GetAction(),
+		Status:      m.GetStatus(),
+		Name:        m.GetName(),
+		Rule:        m.GetRule(),
+		StartTime:   operations.TimestampText(m.GetStart()),
+
+		EndTime:  operations.TimestampText(m.GetEnd()),
+		Cron:     m.GetCron(),
+		Timezone: m.GetTimezone(),
+		NextRun:  operations.TimestampText(m.GetNext()),
+		Land:     m.GetLand(),
+
+		Metadata:       m.GetMetadata(),
+		ObjectRevision: m.GetRevision(),
+		Position:       at,
+		Blocker:        m.GetBlocker(),
+		CreatedBy:      actorBody{by.GetEmail(), by.GetId(), by.GetOwner(), by.GetTokenId(), by.GetKind()},
+	}
 	if m.GetCron() != "" {
 		out.Kind = "recurring"
 	} else if m.GetEnd() != nil {
@@ -212,7 +233,10 @@ func scheduleBodyOf(m *hoistv1.Schedule, at *rest.Position) scheduleBody {
 		out.TargetPercentage = &m.TargetPercentage
 	}
 	for _, run := range m.GetRuns() {
-		out.Runs = append(out.Runs, scheduleRun{operations.TimestampText(run.GetAt()), operations.TimestampText(run.GetDue()), run.GetRevision(), uint32(run.GetSkipped()), run.GetWhy()})
+		out.Runs = append(out.Runs, scheduleRun{
+			operations.TimestampText(run.GetAt()), operations.TimestampText(run.GetDue()),
+			run.GetRevision(), uint32(run.GetSkipped()), run.GetWhy(),
+		})
 	}
 	return out
 }

@@ -27,9 +27,10 @@ func (s splitAPI) routes() []rest.Route {
 
 // splitBody is the default of a flag, as percentages by variant.
 type splitBody struct {
-	Flag         string                   `json:"flag"`
-	Weights      map[string]model.Percent `json:"weights"`                // Percentage by variant key.
-	ControlledBy string                   `json:"controlledBy,omitempty"` // The override of the default: a rollout, schedule, experiment or kill.
+	Flag    string                   `json:"flag"`
+	Weights map[string]model.Percent `json:"weights"` // Percentage by variant key.
+	// The override of the default: a rollout, schedule, experiment or kill.
+	ControlledBy string `json:"controlledBy,omitempty"`
 	rest.Position
 }
 
@@ -70,8 +71,10 @@ type splitRequest struct {
 func (s splitAPI) put(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
 	var in splitRequest
 	if err := rest.DecodeObject(r.Body, &in); err != nil {
-		if problems, ok := errors.AsType[evaluator.Problems](err); ok && problems[0].Code == "decode.type" && strings.HasPrefix(problems[0].Field, "/weights/") {
-			return nil, operations.FieldProblem(problems[0].Field, "decode.type", "invalid percentage: expected a number from 0 to 100 with at most three decimal places")
+		if problems, ok := errors.AsType[evaluator.Problems](err); ok && problems[0].Code == "decode.type" &&
+			strings.HasPrefix(problems[0].Field, "/weights/") {
+			return nil, operations.FieldProblem(problems[0].Field, "decode.type",
+				"invalid percentage: expected a number from 0 to 100 with at most three decimal places")
 		}
 		return nil, err
 	}

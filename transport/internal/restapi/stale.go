@@ -46,8 +46,10 @@ func (c collection) listStale(ctx context.Context, r *rest.Call) (*rest.Reply, e
 	}
 	out := staleList{nil, rest.At(r.State), found.GetReadWhole(), found.GetWarnings()}
 	for _, f := range found.GetFlags() {
-		out.Items = append(out.Items, staleFlag{f.GetKey(), f.GetOwner(), f.GetReasons(), operations.TimestampText(f.GetSince()), f.GetExpires(), f.GetTemporary(),
-			f.GetVerdict()})
+		out.Items = append(out.Items, staleFlag{
+			f.GetKey(), f.GetOwner(), f.GetReasons(), operations.TimestampText(f.GetSince()), f.GetExpires(), f.GetTemporary(),
+			f.GetVerdict(),
+		})
 	}
 	return &rest.Reply{Value: out}, nil
 }

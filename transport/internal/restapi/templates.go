@@ -21,7 +21,13 @@ type templateBody struct {
 }
 
 func templateBodyOf(r *fsm.TemplateRecord, at *rest.Position) templateBody {
-	return templateBody{Template: r.Template, UpdatedBy: actorBodyOf(r.UpdatedBy), UpdatedAt: operations.TimeText(r.UpdatedAt), ObjectRevision: r.Revision, Position: at}
+	return templateBody{
+		Template:       r.Template,
+		UpdatedBy:      actorBodyOf(r.UpdatedBy),
+		UpdatedAt:      operations.TimeText(r.UpdatedAt),
+		ObjectRevision: r.Revision,
+		Position:       at,
+	}
 }
 
 func templateRoutes(ops operations.Templates) []rest.Route {

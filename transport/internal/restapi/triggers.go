@@ -22,21 +22,22 @@ type triggerAPI struct{ ops operations.Triggers }
 
 // route returns the URL of all triggers. The token selects the trigger.
 func (a triggerAPI) route() rest.Route {
-	return rest.On("POST "+rest.TriggerPath, auth.Permission{Verb: fsm.FireTrigger{}.Verb()}, func(ctx context.Context, c *rest.Call) (*rest.Reply, error) {
-		token, err := a.ops.Token(c.HTTP.Header)
-		if err != nil {
-			return nil, err
-		}
-		n, err := a.readNotification(c)
-		if err != nil {
-			return nil, &model.Error{Kind: model.KindMalformed, Op: "read", Target: "body", Detail: "the body is truncated", Err: err}
-		}
-		out, err := a.ops.Fire(ctx, newRequest(c), token, n)
-		if err != nil {
-			return nil, err
-		}
-		return replyProto(out, &rest.Reply{Receipt: out.GetReceipt()})
-	})
+	return rest.On("POST "+rest.TriggerPath, auth.Permission{Verb: fsm.FireTrigger{}.Verb()},
+		func(ctx context.Context, c *rest.Call) (*rest.Reply, error) {
+			token, err := a.ops.Token(c.HTTP.Header)
+			if err != nil {
+				return nil, err
+			}
+			n, err := a.readNotification(c)
+			if err != nil {
+				return nil, &model.Error{Kind: model.KindMalformed, Op: "read", Target: "body", Detail: "the body is truncated", Err: err}
+			}
+			out, err := a.ops.Fire(ctx, newRequest(c), token, n)
+			if err != nil {
+				return nil, err
+			}
+			return replyProto(out, &rest.Reply{Receipt: out.GetReceipt()})
+		})
 }
 
 // readNotification streams the body of a call, and sets c.Body to the bytes that identify the request.

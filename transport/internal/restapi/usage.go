@@ -30,7 +30,11 @@ func (a usageAPI) list(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
 		return nil, err
 	}
 	query := r.HTTP.URL.Query()
-	return replyMessage(a.ops.List(ctx, r.State, env, &hoistv1.ListUsageRequest{Window: query.Get("window"), Keys: query["flag"], Include: query["include"]}))
+	return replyMessage(a.ops.List(ctx, r.State, env, &hoistv1.ListUsageRequest{
+		Window:  query.Get("window"),
+		Keys:    query["flag"],
+		Include: query["include"],
+	}))
 }
 
 func (a usageAPI) get(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
@@ -39,5 +43,6 @@ func (a usageAPI) get(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
 		return nil, err
 	}
 	query := r.HTTP.URL.Query()
-	return replyMessage(a.ops.Get(ctx, r.State, env, &hoistv1.GetUsageRequest{Key: r.Key, Window: query.Get("window"), Step: query.Get("step")}))
+	return replyMessage(
+		a.ops.Get(ctx, r.State, env, &hoistv1.GetUsageRequest{Key: r.Key, Window: query.Get("window"), Step: query.Get("step")}))
 }

@@ -43,20 +43,23 @@ func (c collection) versions(ctx context.Context, r *rest.Call) (*rest.Reply, er
 	}
 	effects := operations.VersionEffects(env, c.object, r.Key, found)
 	for i, v := range found {
-		out.Items = append(out.Items, versionBody{v.Revision, effects[i].GetSummary(), formatTime(v.At), actorBodyOf(v.Actor), v.Verb, v.Record, originBodyOf(v.Origin)})
+		out.Items = append(out.Items, versionBody{
+			v.Revision, effects[i].GetSummary(), formatTime(v.At), actorBodyOf(v.Actor), v.Verb, v.Record, originBodyOf(v.Origin),
+		})
 	}
 	return &rest.Reply{Value: out}, nil
 }
 
 // versionBody is one version of an item.
 type versionBody struct {
-	Version uint64         `json:"version"`          // Revision of the change.
-	Effect  string         `json:"effect,omitempty"` // What the version did to users. Absent if the state no longer keeps the preceding version.
-	At      string         `json:"at"`
-	Actor   actorBody      `json:"actor"`
-	Verb    string         `json:"verb"`
-	Value   jsontext.Value `json:"value"`           // The definition, or null for a deletion.
-	Origin  *originBody    `json:"origin,omitzero"` // The request that wrote the version; absent for a direct write.
+	Version uint64 `json:"version"` // Revision of the change.
+	// What the version did to users. Absent if the state no longer keeps the preceding version.
+	Effect string         `json:"effect,omitempty"`
+	At     string         `json:"at"`
+	Actor  actorBody      `json:"actor"`
+	Verb   string         `json:"verb"`
+	Value  jsontext.Value `json:"value"`           // The definition, or null for a deletion.
+	Origin *originBody    `json:"origin,omitzero"` // The request that wrote the version; absent for a direct write.
 }
 
 // originBody describes the change request or promotion that made a write. The actor of such a write is the user who applied the request.
@@ -115,7 +118,13 @@ func (c collection) compareVersions(ctx context.Context, r *rest.Call, env *fsm.
 	if err != nil {
 		return nil, err
 	}
-	return &rest.Reply{Value: versionDiffBody{from.Revision, to.Revision, from.Record, to.Record, manifest.Describe(operations.ContentOf(c.object, from.Record), operations.ContentOf(c.object, to.Record), true), rest.At(r.State)}}, nil
+	return &rest.Reply{
+		Value: versionDiffBody{
+			from.Revision, to.Revision, from.Record, to.Record,
+			manifest.Describe(operations.ContentOf(c.object, from.Record), operations.ContentOf(c.object, to.Record), true),
+			rest.At(r.State),
+		},
+	}, nil
 }
 
 // versionFromQuery returns the version that the query parameter name specifies.

@@ -82,7 +82,8 @@ func TestAccept_CountsAtTheTimeOfTheBatch(t *testing.T) {
 		s := newCluster(t, "a").servers[0]
 		time.Sleep(70 * time.Minute)
 		for i, age := range []time.Duration{-time.Hour, 3 * time.Minute, 30 * time.Minute} {
-			require.NoError(t, s.acceptBatch(retryOf(usageBatch("session", uint64(i+1), applicationUsage("shop", "checkout", "on", 1)), age)))
+			require.NoError(t,
+				s.acceptBatch(retryOf(usageBatch("session", uint64(i+1), applicationUsage("shop", "checkout", "on", 1)), age)))
 		}
 		var minutes []string
 		for _, interval := range s.getUsage("checkout", time.Hour, time.Minute).GetIntervals() {
@@ -114,10 +115,12 @@ func newEdgeRelay(t *testing.T, upstream *usageServer) (edge usage.Relays, flush
 func TestRelay_AggregatesByApplicationAndCountsRetriesOnce(t *testing.T) {
 	c := newCluster(t, "a", "b")
 	edge, flush := newEdgeRelay(t, c.servers[0])
-	viaEdge, viaServer := usageBatch("one", 1, applicationUsage("shop", "checkout", "on", 1)), usageBatch("two", 1, applicationUsage("shop", "checkout", "on", 20))
+	viaEdge, viaServer := usageBatch("one", 1, applicationUsage("shop", "checkout", "on", 1)),
+		usageBatch("two", 1, applicationUsage("shop", "checkout", "on", 20))
 	require.NoError(t, c.servers[1].acceptBatch(viaServer))
 	for _, batch := range []*hoistv1.UsageBatch{viaEdge, retryOf(viaEdge, time.Second), retryOf(viaServer, time.Second),
-		retryOf(usageBatch("three", 1, applicationUsage("billing", "checkout", "off", 300)), time.Second), usageBatch("four", 1, applicationUsage("shop", "checkout", "on", 4000)),
+		retryOf(usageBatch("three", 1, applicationUsage("billing", "checkout", "off", 300)),
+			time.Second), usageBatch("four", 1, applicationUsage("shop", "checkout", "on", 4000)),
 		{Applications: []*hoistv1.ApplicationUsage{usage.Uncounted("shop", []string{"checkout"}, false)}}} {
 		require.NoError(t, edge.Accept(t.Context(), apitest.DevScope, batch))
 	}
@@ -129,7 +132,8 @@ func TestRelay_AggregatesByApplicationAndCountsRetriesOnce(t *testing.T) {
 	require.Equal(t, []bool{false, true}, []bool{users[0].GetUncounted(), users[1].GetUncounted()})
 
 	c.servers[1].setPartitioned(true)
-	require.Error(t, edge.Accept(t.Context(), apitest.DevScope, retryOf(usageBatch("five", 1), time.Second)), "the client must keep an undecided batch")
+	require.Error(t, edge.Accept(t.Context(), apitest.DevScope, retryOf(usageBatch("five", 1), time.Second)),
+		"the client must keep an undecided batch")
 }
 
 func TestRelay_SplitsLargeUsage(t *testing.T) {

@@ -187,7 +187,9 @@ func (d *decoder) record(b *block, anonymous bool) *record {
 	}
 	r.cells = make([]cell, d.length())
 	for i := range r.cells {
-		r.cells[i] = cell{uint16(d.below(len(b.applications))), uint8(d.below(len(r.variants))), d.below(2) == 1, d.timeSince(b.start), d.number()}
+		r.cells[i] = cell{
+			uint16(d.below(len(b.applications))), uint8(d.below(len(r.variants))), d.below(2) == 1, d.timeSince(b.start), d.number(),
+		}
 	}
 	return r
 }

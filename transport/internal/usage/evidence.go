@@ -27,7 +27,11 @@ func Evidence(env *fsm.Environment, counts *hoistv1.ListUsageResponse, now int64
 	}
 	for _, r := range counts.GetBulkReaders() {
 		if !r.GetReportsUsage() {
-			e.Readers = append(e.Readers, cleanup.Reader{Application: r.GetApplication(), ClientToken: r.GetClientToken(), Scope: r.GetScope()})
+			e.Readers = append(e.Readers, cleanup.Reader{
+				Application: r.GetApplication(),
+				ClientToken: r.GetClientToken(),
+				Scope:       r.GetScope(),
+			})
 		}
 	}
 	for _, g := range counts.GetCoverage().GetGaps() {

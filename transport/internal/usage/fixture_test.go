@@ -72,7 +72,9 @@ func (s *usageServer) HandleQuery(topic string, h func(context.Context, []byte) 
 	s.handlers[topic] = h
 }
 
-func (s *usageServer) QueryServers(ctx context.Context, topic string, request []byte) (responses map[string][]byte, missing map[string]string) {
+func (s *usageServer) QueryServers(
+	ctx context.Context, topic string, request []byte,
+) (responses map[string][]byte, missing map[string]string) {
 	responses, missing = map[string][]byte{}, map[string]string{}
 	for _, peer := range s.cluster.servers {
 		s.cluster.mu.Lock()

@@ -43,7 +43,9 @@ func (f fuzzFixture) openStore(files map[string][]byte) *usage.Store {
 // listUsage returns all usage, and requires that it can be sent to a client.
 func (f fuzzFixture) listUsage(t *testing.T, s *usage.Store) *hoistv1.ListUsageResponse {
 	t.Helper()
-	response := s.List(t.Context(), f.env, usage.Query{Window: 3 * day, Flags: true, Keys: []string{"checkout"}, UnknownKeys: true, Attributes: true})
+	response := s.List(t.Context(), f.env, usage.Query{
+		Window: 3 * day, Flags: true, Keys: []string{"checkout"}, UnknownKeys: true, Attributes: true,
+	})
 	_, err := protojson.Marshal(response)
 	require.NoError(t, err)
 	return response
@@ -63,19 +65,21 @@ func requireSameUsage(t *testing.T, want, got *hoistv1.ListUsageResponse) {
 }
 
 func sampleBatch() *hoistv1.UsageBatch {
-	return usageBatch("session", 1, applicationUsage("shop", "checkout", "on", 300), applicationUsage("", "*", "subscription", 0), &hoistv1.ApplicationUsage{
-		Application: "web\u202e\n", ClientToken: true, DroppedEvaluations: 1,
-		Counts:      []*hoistv1.VariantCount{{Flag: "checkout", Variant: "not a key", Count: 1 << 63}, {Flag: "deleted", Count: 2}},
-		UnknownKeys: []*hoistv1.UnknownKeyCount{{Key: "chekout", Count: 3}},
-		Attributes:  []*hoistv1.ContextAttribute{{Name: "plan", Types: []string{"string", "date"}}},
-	})
+	return usageBatch("session", 1, applicationUsage("shop", "checkout", "on", 300),
+		applicationUsage("", "*", "subscription", 0), &hoistv1.ApplicationUsage{
+			Application: "web\u202e\n", ClientToken: true, DroppedEvaluations: 1,
+			Counts:      []*hoistv1.VariantCount{{Flag: "checkout", Variant: "not a key", Count: 1 << 63}, {Flag: "deleted", Count: 2}},
+			UnknownKeys: []*hoistv1.UnknownKeyCount{{Key: "chekout", Count: 3}},
+			Attributes:  []*hoistv1.ContextAttribute{{Name: "plan", Types: []string{"string", "date"}}},
+		})
 }
 
 // FuzzReport checks that a batch counts exactly once, directly or through an edge, that its names become short and printable, and that a
 // restart changes nothing.
 func FuzzReport(f *testing.F) {
 	x := newFuzzFixture(f)
-	retried := usageBatch("edge", 7, applicationUsage("shop", "checkout", "on", math.MaxUint64), applicationUsage("shop", "checkout", "off", 1))
+	retried := usageBatch("edge", 7, applicationUsage("shop", "checkout", "on", math.MaxUint64),
+		applicationUsage("shop", "checkout", "off", 1))
 	retried.Retry, retried.AgeMs, retried.Includes = true, 90_000, []*hoistv1.UsageBatchId{{Session: "sdk", Sequence: 2}}
 	for _, batch := range []*hoistv1.UsageBatch{sampleBatch(), retried} {
 		data, err := proto.Marshal(batch)
@@ -160,7 +164,10 @@ func FuzzFiles(f *testing.F) {
 	start := time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC) // of a synctest bubble
 	f.Add(uint8(0), usage.SampleFile(start.Add(2*day), time.Hour, flag, sampleBatch()))
 	f.Add(uint8(1), usage.SampleFile(start, day, flag, sampleBatch()))
-	f.Add(uint8(2), []byte(`{"StartedMs":946684800000,"Preexisting":99,"Saved":946857000,"Running":true,"Losses":[{"From":946684800,"To":946688400}],"Sessions":"AQI="}`))
+	f.Add(uint8(2),
+		[]byte(
+			`{"StartedMs":946684800000,"Preexisting":99,"Saved":946857000,"Running":true,"Losses":[{"From":946684800,"To":946688400}],"Sessions":"AQI="}`,
+		))
 	f.Add(uint8(2), []byte(`{"StartedMs":946684800000000000,"Preexisting":99}`))
 	f.Add(uint8(2), []byte(`{"Losses":[{"To":946688400000000}]}`))
 	f.Add(uint8(2), []byte(`{"Saved":-946857000000,"Running":true}`))
@@ -176,13 +183,15 @@ func FuzzFiles(f *testing.F) {
 			s := x.openStore(files)
 			before := x.listUsage(t, s)
 			for _, response := range []proto.Message{
-				s.Get(t.Context(), x.env, flag, time.Hour, time.Minute), s.List(t.Context(), x.env, usage.Query{Window: 3 * day, Flags: true}),
+				s.Get(t.Context(), x.env, flag, time.Hour, time.Minute),
+				s.List(t.Context(), x.env, usage.Query{Window: 3 * day, Flags: true}),
 			} {
 				_, err := protojson.Marshal(response)
 				require.NoError(t, err)
 			}
 
-			require.NoError(t, s.Accept(t.Context(), apitest.DevScope, usageBatch("shop", math.MaxUint64, applicationUsage("shop", "checkout", "on", 1))))
+			require.NoError(t,
+				s.Accept(t.Context(), apitest.DevScope, usageBatch("shop", math.MaxUint64, applicationUsage("shop", "checkout", "on", 1))))
 			s.Close()
 			after := x.listUsage(t, x.openStore(files))
 			if name == hourFile && !usage.IsBlock(data) { // it was replaced, even if the first query skipped the invalid record

@@ -52,8 +52,8 @@ type readRequest struct {
 	Kinds     [kinds]bool
 	Keys      []string // the flags to read; empty selects all
 	Anonymous bool     // omits the applications of flags
-	// Created has the creation revisions of the requested flags. The check of a deletion reads a flag that the state no longer has, and whose
-	// last evaluations may not be drained yet.
+	// Created has the creation revisions of the requested flags. The check of a deletion reads a flag that the state no longer has, and
+	// whose last evaluations may not be drained yet.
 	Created map[string]uint64
 	Oldest  uint64 // the lowest creation revision of the objects that are read
 }
@@ -128,7 +128,8 @@ func (s *Store) readCluster(ctx context.Context, r *readRequest) (*block, *hoist
 	}
 	for _, m := range s.cfg.Roster.Departed(responses, missing, time.Unix(r.Start, 0)) {
 		until := max(m.Seen.Unix(), r.Start)
-		addGap(c, gapLost, m.Name, &span{r.Start, until}, "server %s was removed or replaced, and its counts up to %s are lost", m.Name, formatTime(until))
+		addGap(c, gapLost, m.Name, &span{r.Start, until},
+			"server %s was removed or replaced, and its counts up to %s are lost", m.Name, formatTime(until))
 	}
 	for _, server := range slices.Sorted(maps.Keys(responses)) {
 		var response readResponse

@@ -28,11 +28,14 @@ type status struct {
 }
 
 func (s *status) hasValidTimes() bool {
-	return span{s.StartedMs / 1000, s.Saved}.isValid() && !slices.ContainsFunc(s.Losses, func(period span) bool { return !period.isValid() })
+	return span{s.StartedMs / 1000, s.Saved}.isValid() &&
+		!slices.ContainsFunc(s.Losses, func(period span) bool { return !period.isValid() })
 }
 
 func (s *status) addLosses(now int64, periods ...span) {
-	s.Losses = slices.DeleteFunc(slices.Compact(append(s.Losses, periods...)), func(period span) bool { return period.To < now-retention-day })
+	s.Losses = slices.DeleteFunc(slices.Compact(append(s.Losses, periods...)), func(period span) bool {
+		return period.To < now-retention-day
+	})
 	for len(s.Losses) > maxLosses {
 		s.Losses[1] = span{min(s.Losses[0].From, s.Losses[1].From), max(s.Losses[0].To, s.Losses[1].To)}
 		s.Losses = s.Losses[1:]

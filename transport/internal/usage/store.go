@@ -64,8 +64,14 @@ type flagCensus struct {
 // Open returns the store of a server, and registers its handlers with the cluster. Usage must never prevent a server from serving, so
 // unreadable files are logged and reported as gaps. The caller must call Close.
 func Open(cfg Config) *Store {
-	s := &Store{cfg: cfg, files: diskFiles(cfg.Dir), reads: make(chan struct{}, 2), meters: map[model.Scope]*Meter{}, histories: map[string]*history{},
-		purged: map[string]flagCensus{}}
+	s := &Store{
+		cfg:       cfg,
+		files:     diskFiles(cfg.Dir),
+		reads:     make(chan struct{}, 2),
+		meters:    map[model.Scope]*Meter{},
+		histories: map[string]*history{},
+		purged:    map[string]flagCensus{},
+	}
 	if cfg.Dir == "" {
 		s.files = &memoryFiles{data: map[string][]byte{}}
 	}

@@ -38,14 +38,25 @@ func TestStore_MatchesModelAcrossHoursAndDays(t *testing.T) {
 		c.PutFlagJSON(t, apitest.BoolFlagServing("fresh", "on"))
 		for end := time.Now().Add(34 * day); time.Now().Before(end); {
 			time.Sleep(time.Duration(1+random.IntN([]int{90, 3600, 12 * 3600}[random.IntN(3)])) * time.Second)
-			e := evaluation{time.Now(), fmt.Sprint("app-", random.IntN(3)), []string{"on", "off", ""}[random.IntN(3)], 1 + random.Uint64N(1000)}
+			e := evaluation{
+				time.Now(), fmt.Sprint("app-", random.IntN(3)), []string{"on", "off", ""}[random.IntN(3)], 1 + random.Uint64N(1000),
+			}
 			all = append(all, e)
 			s := c.servers[random.IntN(2)]
-			if s.reportUsage(applicationUsage(e.application, "fresh", e.variant, e.n), applicationUsage("noise", "search", "on", 1)); random.IntN(3) > 0 {
+			if s.reportUsage(applicationUsage(e.application, "fresh", e.variant, e.n),
+				applicationUsage("noise", "search", "on", 1)); random.IntN(3) > 0 {
 				s.runMaintenance()
 			}
-			q := [][2]time.Duration{{10 * time.Minute, time.Minute}, {day, time.Minute}, {day, time.Hour}, {day, day}, {26 * time.Hour, time.Hour},
-				{7 * day, 6 * time.Hour}, {30 * day, time.Hour}, {30 * day, day}}[random.IntN(8)]
+			q := [][2]time.Duration{
+				{10 * time.Minute, time.Minute},
+				{day, time.Minute},
+				{day, time.Hour},
+				{day, day},
+				{26 * time.Hour, time.Hour},
+				{7 * day, 6 * time.Hour},
+				{30 * day, time.Hour},
+				{30 * day, day},
+			}[random.IntN(8)]
 			since, want, total := time.Now().Add(-q[0]).Truncate(q[1]), map[string]uint64{}, uint64(0)
 			atLeast, atMost := map[string]uint64{}, map[string]uint64{}
 			for _, e := range all {
@@ -76,7 +87,8 @@ func TestStore_MatchesModelAcrossHoursAndDays(t *testing.T) {
 			applications := evaluationsByApplication(response.GetFlag().GetApplications())
 			require.Len(t, applications, len(atLeast))
 			for name, n := range applications {
-				require.True(t, atLeast[name] <= n && n <= atMost[name], "%s: %d is not between %d and %d", name, n, atLeast[name], atMost[name])
+				require.True(t, atLeast[name] <= n && n <= atMost[name],
+					"%s: %d is not between %d and %d", name, n, atLeast[name], atMost[name])
 			}
 		}
 	})
@@ -111,9 +123,11 @@ func TestStore_RollingRestartLosesNothing(t *testing.T) {
 			s.reportUsage(applicationUsage("shop", "checkout", "on", 10))
 			s.Meter(apitest.DevScope).Evaluated(usage.Application{Name: "web"}, flag, "off", nil)
 			s.Close()
-			require.Error(t, s.acceptBatch(usageBatch("late", 1, applicationUsage("shop", "checkout", "on", 1))), "a closed store would lose the batch")
+			require.Error(t, s.acceptBatch(usageBatch("late", 1, applicationUsage("shop", "checkout", "on", 1))),
+				"a closed store would lose the batch")
 			s.setPartitioned(true)
-			require.Equal(t, []string{"unreachable " + s.name}, coverageGaps(t, c.servers[(i+1)%3].getUsage("checkout", day, time.Hour).GetCoverage()))
+			require.Equal(t, []string{"unreachable " + s.name},
+				coverageGaps(t, c.servers[(i+1)%3].getUsage("checkout", day, time.Hour).GetCoverage()))
 			time.Sleep(20 * time.Second)
 			s.openStore()
 			s.setPartitioned(false)
@@ -226,7 +240,8 @@ func TestStore_LateStartIsPartialOnlyForOlderFlags(t *testing.T) {
 		c.PutFlagJSON(t, apitest.BoolFlagServing("checkout", "off")) // an edit does not make it new
 		c.PutFlagJSON(t, apitest.BoolFlagServing("fresh", "on"))
 		require.Equal(t, []string{"started b"}, coverageGaps(t, upgraded.getUsage("checkout", day, time.Hour).GetCoverage()))
-		require.Equal(t, []string{"started b"}, coverageGaps(t, upgraded.listUsage(usage.Query{Window: day, Attributes: true}).GetCoverage()))
+		require.Equal(t, []string{"started b"},
+			coverageGaps(t, upgraded.listUsage(usage.Query{Window: day, Attributes: true}).GetCoverage()))
 		require.Empty(t, coverageGaps(t, upgraded.getUsage("fresh", day, time.Hour).GetCoverage()))
 
 		time.Sleep(2 * day)
@@ -277,7 +292,9 @@ func TestStore_FreesDeletedEnvironmentsButNotWhileReplaying(t *testing.T) {
 	c.PutFlagJSON(t, apitest.BoolFlagServing("later", "on"))
 	c.Write(t, fsm.CreateEnvironment{Tenant: scope.Tenant, Environment: scope.Environment})
 	s.reportUsage(applicationUsage("shop", "later", "on", 1))
-	require.NoError(t, s.Accept(t.Context(), scope, &hoistv1.UsageBatch{Applications: []*hoistv1.ApplicationUsage{applicationUsage("shop", "typo", "", 1)}}))
+	require.NoError(t, s.Accept(t.Context(), scope, &hoistv1.UsageBatch{
+		Applications: []*hoistv1.ApplicationUsage{applicationUsage("shop", "typo", "", 1)},
+	}))
 	s.Close()
 
 	current := c.Node
@@ -301,7 +318,8 @@ func TestStore_MergesLossesOfOneServer(t *testing.T) {
 		}
 		coverage := s.getUsage("checkout", time.Hour, time.Minute).GetCoverage()
 		require.Equal(t, []string{"lost a"}, coverageGaps(t, coverage))
-		require.Contains(t, coverage.GetGaps()[0].GetMessage(), "in 3 periods (30s in total) between 2000-01-01T00:00:00Z and 2000-01-01T00:00:30Z")
+		require.Contains(t, coverage.GetGaps()[0].GetMessage(),
+			"in 3 periods (30s in total) between 2000-01-01T00:00:00Z and 2000-01-01T00:00:30Z")
 	})
 }
 
@@ -337,7 +355,9 @@ func TestOpen_WarnsOnlyAboutDamagedStatus(t *testing.T) {
 		s, dir := newCluster(t, "a").servers[0], t.TempDir()
 		logged := func() string {
 			var log strings.Builder
-			usage.Open(usage.Config{Dir: dir, State: s.cluster.Store.State, Peers: s, Logger: slog.New(slog.NewTextHandler(&log, nil))}).Close()
+			usage.Open(usage.Config{
+				Dir: dir, State: s.cluster.Store.State, Peers: s, Logger: slog.New(slog.NewTextHandler(&log, nil)),
+			}).Close()
 			return log.String()
 		}
 		require.Empty(t, logged())

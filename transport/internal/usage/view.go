@@ -42,7 +42,12 @@ func (s *Store) List(ctx context.Context, env *fsm.Environment, q Query) *hoistv
 		addGap(coverage, gapLimit, "", nil, "the last seconds may be missing, because too many flags were selected")
 	}
 	v := view{env, b, !r.Anonymous}
-	out := &hoistv1.ListUsageResponse{BulkReaders: v.bulkReaders(s.cfg.State()), UnknownKeys: v.unknownKeys(), Attributes: v.attributes(), Coverage: coverage}
+	out := &hoistv1.ListUsageResponse{
+		BulkReaders: v.bulkReaders(s.cfg.State()),
+		UnknownKeys: v.unknownKeys(),
+		Attributes:  v.attributes(),
+		Coverage:    coverage,
+	}
 	for _, flag := range flags {
 		out.Flags = append(out.Flags, v.flag(flag))
 	}
@@ -75,7 +80,8 @@ func (s *Store) Get(ctx context.Context, env *fsm.Environment, flag *fsm.FlagRec
 // newReadRequest returns a request for one slot that starts at a multiple of step, and the flags that q selects.
 func newReadRequest(env *fsm.Environment, q Query, step int64) (r *readRequest, flags []*fsm.FlagRecord) {
 	r = &readRequest{Scope: model.Scope{Tenant: env.Tenant(), Environment: env.Key()}, Directory: directoryOf(env), Step: step, Slots: 1,
-		Start: floor(time.Now().Add(-min(q.Window, MaxWindow)).Unix(), step), Anonymous: len(q.Keys) == 0 || len(q.Keys) > MaxKeys, Oldest: math.MaxUint64,
+		Start: floor(time.Now().Add(-min(q.Window, MaxWindow)).Unix(), step), Anonymous: len(q.Keys) == 0 ||
+			len(q.Keys) > MaxKeys, Oldest: math.MaxUint64,
 		Kinds: [kinds]bool{kindFlag: q.Flags, kindBulk: q.Flags, kindUnknown: q.UnknownKeys, kindAttribute: q.Attributes}}
 	if q.Flags && len(q.Keys) == 0 {
 		flags = env.Flags()
@@ -265,7 +271,8 @@ func (v view) unknownKeys() (all []*hoistv1.UnknownKeyUsage) {
 		for _, c := range v.records[key].cells {
 			if a := v.applications[c.application]; !exists || a.ClientToken && !v.isClientVisible(key.name) {
 				u := applications.add(a, c)
-				u.Evaluations, out.Evaluations, out.LastUsed = sum(u.Evaluations, c.count), sum(out.Evaluations, c.count), later(out.LastUsed, c)
+				u.Evaluations, out.Evaluations, out.LastUsed =
+					sum(u.Evaluations, c.count), sum(out.Evaluations, c.count), later(out.LastUsed, c)
 			}
 		}
 		if out.Applications = sortedByApplication(applications); len(applications) > 0 {

@@ -24,10 +24,12 @@ func TestList_FollowsPrerequisites(t *testing.T) {
 	c := newCluster(t, "a")
 	s := c.servers[0]
 	for _, pair := range [][2]string{{"wallet", "checkout"}, {"rewards", "wallet"}, {"retired", "checkout"}} {
-		c.PutFlagJSON(t, strings.Replace(apitest.BoolFlagServing(pair[0], "on"), "{", `{"prerequisites":[{"flag":"`+pair[1]+`","variants":["on"]}],`, 1))
+		c.PutFlagJSON(t,
+			strings.Replace(apitest.BoolFlagServing(pair[0], "on"), "{", `{"prerequisites":[{"flag":"`+pair[1]+`","variants":["on"]}],`, 1))
 	}
 	c.Write(t, fsm.SetArchived{Scope: apitest.DevScope, Key: "retired", Archived: true})
-	s.reportUsage(applicationUsage("app", "rewards", "on", 5), applicationUsage("shop", "wallet", "on", 20), applicationUsage("shop", "checkout", "off", 300), applicationUsage("old", "retired", "", 1))
+	s.reportUsage(applicationUsage("app", "rewards", "on", 5), applicationUsage("shop", "wallet", "on", 20),
+		applicationUsage("shop", "checkout", "off", 300), applicationUsage("old", "retired", "", 1))
 
 	flag := s.getUsage("checkout", day, time.Hour).GetFlag()
 	require.Equal(t, []uint64{300, 25}, []uint64{flag.GetEvaluations(), flag.GetIndirectEvaluations()})
@@ -42,7 +44,9 @@ func TestList_FollowsPrerequisites(t *testing.T) {
 		require.Empty(t, f.GetApplications())
 		rows = append(rows, fmt.Sprint(f.GetKey(), " ", f.GetEvaluations(), f.GetThrough(), f.GetLastUsed() != nil))
 	}
-	require.Equal(t, []string{"checkout 300 [rewards wallet] true", "retired 1 [] true", "rewards 5 [] true", "search 0 [] false", "wallet 20 [rewards] true"}, rows)
+	require.Equal(t, []string{
+		"checkout 300 [rewards wallet] true", "retired 1 [] true", "rewards 5 [] true", "search 0 [] false", "wallet 20 [rewards] true",
+	}, rows)
 }
 
 func TestList_UnknownKeysAndAttributes(t *testing.T) {
@@ -150,7 +154,8 @@ func TestMeter_FreesIdleApplications(t *testing.T) {
 		time.Sleep(time.Hour)
 		s.runMaintenance()
 		meter.Add(usage.Application{Name: "shop"}, "checkout", "on", 1)
-		require.Equal(t, map[string]uint64{"shop": 1}, evaluationsByApplication(s.getUsage("checkout", day, time.Hour).GetFlag().GetApplications()))
+		require.Equal(t, map[string]uint64{"shop": 1},
+			evaluationsByApplication(s.getUsage("checkout", day, time.Hour).GetFlag().GetApplications()))
 	})
 }
 

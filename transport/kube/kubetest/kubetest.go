@@ -73,7 +73,8 @@ func (s *Server) Kubectl(t *testing.T, stdin string, args ...string) string {
 
 // Try is Kubectl for a command that may fail.
 func (s *Server) Try(stdin string, args ...string) (string, error) {
-	kubectl := exec.Command("kubectl", append([]string{"--kubeconfig", s.Kubeconfig, "--cache-dir", filepath.Join(s.dir, "cache")}, args...)...)
+	kubectl := exec.Command("kubectl",
+		append([]string{"--kubeconfig", s.Kubeconfig, "--cache-dir", filepath.Join(s.dir, "cache")}, args...)...)
 	kubectl.Stdin = strings.NewReader(stdin)
 	out, err := kubectl.CombinedOutput()
 	return strings.TrimSpace(string(out)), err

@@ -29,11 +29,13 @@ func benchApplyCommand(a *command.App) *cobra.Command {
 	var rounds, flags int
 	var src flagfiles.Source
 	c := &cobra.Command{
-		Use: "apply", Short: "Benchmark applying thousands of flags to a 3-server cluster during evaluations",
+		Use:   "apply",
+		Short: "Benchmark applying thousands of flags to a 3-server cluster during evaluations",
 		Long: `Start three server processes on loopback and evaluate a flag every two milliseconds on each. Every round applies many flags to a new
 environment in one step and then diffs them. The report shows medians over the rounds: the duration of apply and diff, and the evaluation
 latency while idle and during the apply.`,
-		Example: "  hoist bench apply\n  hoist bench apply -f examples/cloudbees --format cloudbees", Args: command.Takes(),
+		Example: "  hoist bench apply\n  hoist bench apply -f examples/cloudbees --format cloudbees",
+		Args:    command.Takes(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if rounds < 1 || flags < 1 {
 				return failure.Usage(cmd, "--rounds and --flags must be at least 1")
@@ -67,11 +69,18 @@ func generateFlags(count int) fsm.Content {
 	}
 	var content fsm.Content
 	for i := range count {
-		content.Flags = append(content.Flags, &evaluator.Flag{Key: fmt.Sprintf("service-%d.feature-%04d", i%40, i), Type: evaluator.TypeBoolean, Enabled: true,
-			Variants: []evaluator.Variant{{Key: "on", Value: &yes}, {Key: "off", Value: &no}}, Off: "off", Default: &evaluator.Serve{Variant: "off"},
+		content.Flags = append(content.Flags, &evaluator.Flag{
+			Key:      fmt.Sprintf("service-%d.feature-%04d", i%40, i),
+			Type:     evaluator.TypeBoolean,
+			Enabled:  true,
+			Variants: []evaluator.Variant{{Key: "on", Value: &yes}, {Key: "off", Value: &no}},
+
+			Off:     "off",
+			Default: &evaluator.Serve{Variant: "off"},
 			Rules: []evaluator.Rule{
 				{ID: "plan", If: in("plan", "pro", "team", "enterprise"), Then: evaluator.Serve{Variant: "on"}},
-				{ID: "country", If: in("country", "DE", "FR", "ES", "IT"), Then: evaluator.Serve{Variant: "on"}}}})
+				{ID: "country", If: in("country", "DE", "FR", "ES", "IT"), Then: evaluator.Serve{Variant: "on"}}},
+		})
 	}
 	return content
 }
@@ -136,7 +145,11 @@ func (b *applyBench) round(ctx context.Context, environment string) (applyResult
 	var apply, diff time.Duration
 	during, err := b.evaluateDuring(ctx, func() error {
 		start := time.Now()
-		_, err := n.Manifest.Apply(ctx, &hoistv1.ApplyRequest{Environment: environment, Manifest: b.manifest, Write: &hoistv1.WriteOptions{}})
+		_, err := n.Manifest.Apply(ctx, &hoistv1.ApplyRequest{
+			Environment: environment,
+			Manifest:    b.manifest,
+			Write:       &hoistv1.WriteOptions{},
+		})
 		apply = time.Since(start)
 		return err
 	})
@@ -149,8 +162,14 @@ func (b *applyBench) round(ctx context.Context, environment string) (applyResult
 	if err == nil && len(response.GetChanges()) > 0 {
 		err = fmt.Errorf("%d differences remain after the apply", len(response.GetChanges()))
 	}
-	return applyResult{Apply: timing.Milliseconds(apply), Diff: timing.Milliseconds(diff), IdleP99: timing.QuantilesOf(idle).P99, LoadedP99: timing.QuantilesOf(during).P99,
-		LoadedMax: timing.Milliseconds(slices.Max(during)), Evaluations: len(during)}, err
+	return applyResult{
+		Apply:       timing.Milliseconds(apply),
+		Diff:        timing.Milliseconds(diff),
+		IdleP99:     timing.QuantilesOf(idle).P99,
+		LoadedP99:   timing.QuantilesOf(during).P99,
+		LoadedMax:   timing.Milliseconds(slices.Max(during)),
+		Evaluations: len(during),
+	}, err
 }
 
 // evaluateDuring evaluates a flag on every server every two milliseconds while work runs, and returns the latencies.
@@ -202,14 +221,26 @@ func (t target) sendPaced(ctx context.Context, request []byte) ([]time.Duration,
 
 func (b *applyBench) show(all []applyResult) error {
 	medianOf := func(of func(applyResult) float64) float64 { return median(all, of) }
-	total := applyResult{Apply: medianOf(func(r applyResult) float64 { return r.Apply }), Diff: medianOf(func(r applyResult) float64 { return r.Diff }),
-		IdleP99: medianOf(func(r applyResult) float64 { return r.IdleP99 }), LoadedP99: medianOf(func(r applyResult) float64 { return r.LoadedP99 }),
-		LoadedMax: medianOf(func(r applyResult) float64 { return r.LoadedMax }), Evaluations: int(medianOf(func(r applyResult) float64 { return float64(r.Evaluations) }))}
+	total := applyResult{
+		Apply:   medianOf(func(r applyResult) float64 { return r.Apply }),
+		Diff:    medianOf(func(r applyResult) float64 { return r.Diff }),
+		IdleP99: medianOf(func(r applyResult) float64 { return r.IdleP99 }),
+		LoadedP99: medianOf(func(r applyResult) float64 {
+			return r.LoadedP99
+		}),
+		LoadedMax: medianOf(func(r applyResult) float64 { return r.LoadedMax }),
+		Evaluations: int(medianOf(func(r applyResult) float64 {
+			return float64(r.Evaluations)
+		})),
+	}
 	if b.Output != "table" {
 		return b.ShowJSON(map[string]any{"flags": len(b.manifest.GetFlags()), "median": total, "rounds": all})
 	}
 	v := output.View{Header: []string{"FLAGS", "APPLY MS", "DIFF MS", "EVALUATION P99 MS QUIET", "DURING", "SLOWEST"}}
 	ms := func(f float64) string { return fmt.Sprintf("%.2f", f) }
-	v.Rows = append(v.Rows, []string{fmt.Sprint(len(b.manifest.GetFlags())), ms(total.Apply), ms(total.Diff), ms(total.IdleP99), ms(total.LoadedP99), ms(total.LoadedMax)})
+	v.Rows = append(v.Rows, []string{
+		fmt.Sprint(len(b.manifest.GetFlags())), ms(total.Apply), ms(total.Diff),
+		ms(total.IdleP99), ms(total.LoadedP99), ms(total.LoadedMax),
+	})
 	return b.App.Show(v)
 }

@@ -158,7 +158,12 @@ func startBareCluster(ctx context.Context, dir string) (target, func(), error) {
 	request := rawPost("/", "application/octet-stream", make([]byte, 100)) // about the size of a small command in the log
 	for end := time.Now().Add(bareElectionTimeout); time.Now().Before(end) && ctx.Err() == nil; {
 		for _, addr := range addresses[processes.ClusterSize:] {
-			t := target{name: "baseline: bare raft, 3 nodes", addr: addr, isBaseline: true, requests: func(int) [][]byte { return [][]byte{request} }}
+			t := target{
+				name:       "baseline: bare raft, 3 nodes",
+				addr:       addr,
+				isBaseline: true,
+				requests:   func(int) [][]byte { return [][]byte{request} },
+			}
 			if _, err := t.sendOnce(ctx); err == nil {
 				return t, stop, nil
 			}

@@ -23,7 +23,9 @@ const (
 )
 
 // startBaselines starts both baseline handlers, which return response. They get the same requests as the measured target.
-func startBaselines(ctx context.Context, response []byte, measured target, cert testCertificate) (targets []target, stop func(), err error) {
+func startBaselines(
+	ctx context.Context, response []byte, measured target, cert testCertificate,
+) (targets []target, stop func(), err error) {
 	decode, contentType := decodeJSON, "application/json"
 	if measured.grpc != nil {
 		decode, contentType = decodeGRPC, "application/grpc"

@@ -42,8 +42,10 @@ func (b *benchmark) check(cmd *cobra.Command) error {
 // Command returns "hoist bench", which has one subcommand per benchmark.
 func Command(a *command.App) *cobra.Command {
 	return command.Noun("bench", "Measure the performance of hoist on this machine", "  hoist bench ofrep --compare-baseline", nil,
-		benchOFREPCommand(a), benchBulkCommand(a), benchConnectCommand(a), benchFanoutCommand(a), benchReconnectCommand(a), benchFailoverCommand(a), benchPropagationCommand(a),
-		benchWritesCommand(a), benchApplyCommand(a), benchPromoteCommand(a), benchGrowthCommand(a), benchEventsCommand(a), bareNodeCommand(a))
+		benchOFREPCommand(a), benchBulkCommand(a), benchConnectCommand(a), benchFanoutCommand(a),
+		benchReconnectCommand(a), benchFailoverCommand(a), benchPropagationCommand(a),
+		benchWritesCommand(a), benchApplyCommand(a), benchPromoteCommand(a), benchGrowthCommand(a),
+		benchEventsCommand(a), bareNodeCommand(a))
 }
 
 // measurement is one row of a benchmark report. Times are in milliseconds.
@@ -64,7 +66,9 @@ func showMeasurements(a *command.App, all []measurement) error {
 	if a.Output != "table" {
 		return a.ShowJSON(map[string]any{"results": all})
 	}
-	v := output.View{Header: []string{"WHAT", "CLIENTS", "PER SECOND", "LOWEST", "HIGHEST", "P50 MS", "P99 MS", "OF BASELINE", "P99 OF BASELINE"}}
+	v := output.View{
+		Header: []string{"WHAT", "CLIENTS", "PER SECOND", "LOWEST", "HIGHEST", "P50 MS", "P99 MS", "OF BASELINE", "P99 OF BASELINE"},
+	}
 	for _, m := range all {
 		ratio, p99Ratio := "-", "-"
 		if m.Ratio > 0 {

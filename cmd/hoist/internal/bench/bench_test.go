@@ -68,7 +68,8 @@ func TestBench_SupportsThirdPartyServers(t *testing.T) {
 	}))
 	defer other.Close()
 	var answer struct{ Results []measurement }
-	out := mustRun(t, "bench", "bulk", "--url", other.URL+"/base", "--token", "secret", "--rounds", "1", "--round", "50ms", "--connections", "2", "-o", "json")
+	out := mustRun(t, "bench", "bulk", "--url", other.URL+"/base", "--token", "secret", "--rounds", "1",
+		"--round", "50ms", "--connections", "2", "-o", "json")
 	require.NoError(t, json.Unmarshal([]byte(out), &answer))
 	require.Len(t, answer.Results, 2)
 	require.Equal(t, "bulk, not modified", answer.Results[1].Name)
@@ -78,7 +79,8 @@ func TestBench_SupportsThirdPartyServers(t *testing.T) {
 	require.Equal(t, "/base/ofrep/v1/evaluate/flags", r.URL.Path)
 	require.Equal(t, "Bearer secret", r.Header.Get("Authorization"))
 
-	mustFail(t, failure.ExitFailed, "missing: the server responded with HTTP/1.1 401", "bench", "ofrep", "--url", startDevServer(t), "--flag", "missing", "--token", "hst_no", "--rounds", "1", "--round", "10ms")
+	mustFail(t, failure.ExitFailed, "missing: the server responded with HTTP/1.1 401", "bench", "ofrep", "--url", startDevServer(t),
+		"--flag", "missing", "--token", "hst_no", "--rounds", "1", "--round", "10ms")
 	mustFail(t, failure.ExitUsage, "--url requires --flag", "bench", "ofrep", "--url", other.URL)
 	mustFail(t, failure.ExitUsage, "JSON object", "bench", "ofrep", "--context-json", "[]")
 	mustFail(t, failure.ExitUsage, "--rate not negative", "bench", "ofrep", "--rate", "-1")
@@ -92,10 +94,12 @@ func TestBench_MeasuresInProcessServer_Long(t *testing.T) {
 	isolateConfig(t)
 	for _, args := range [][]string{
 		{"ofrep", "--compare-baseline", "--rate", "500"}, {"bulk", "--compare-baseline"}, {"connect", "--compare-baseline"},
-		{"ofrep", "--compare-baseline", "--tls"}, {"connect", "--compare-baseline", "--grpc"}, {"connect", "--compare-baseline", "--grpc", "--tls"},
+		{"ofrep", "--compare-baseline", "--tls"}, {"connect", "--compare-baseline", "--grpc"},
+		{"connect", "--compare-baseline", "--grpc", "--tls"},
 	} {
 		var answer struct{ Results []measurement }
-		out := mustRun(t, append([]string{"bench"}, append(args, "--rounds", "1", "--round", "50ms", "--connections", "4", "--flags", "20", "-o", "json")...)...)
+		out := mustRun(t, append([]string{"bench"},
+			append(args, "--rounds", "1", "--round", "50ms", "--connections", "4", "--flags", "20", "-o", "json")...)...)
 		require.NoError(t, json.Unmarshal([]byte(out), &answer), out)
 		require.GreaterOrEqual(t, len(answer.Results), 3, args)
 		for _, m := range answer.Results {

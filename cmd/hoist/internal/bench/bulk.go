@@ -15,7 +15,8 @@ const bulkPath = "/ofrep/v1/evaluate/flags"
 func benchBulkCommand(a *command.App) *cobra.Command {
 	q := &evaluationOptions{}
 	c := &cobra.Command{
-		Use: "bulk", Short: "Benchmark bulk evaluation of all flags, with and without an ETag",
+		Use:   "bulk",
+		Short: "Benchmark bulk evaluation of all flags, with and without an ETag",
 		Long: `Evaluate every flag of an environment through the OFREP bulk endpoint. Then repeat the request with If-None-Match and the returned ETag,
 for which a server responds with 304 and no body if nothing has changed. The target is an in-process, in-memory server, or any OFREP server
 with --url. If the server sends no ETag, only full responses are measured.
@@ -23,7 +24,8 @@ with --url. If the server sends no ETag, only full responses are measured.
 --compare-baseline uses the baseline of "hoist bench ofrep": one small response per request, regardless of the number of flags.`,
 		Example: `  hoist bench bulk --compare-baseline
   hoist bench bulk --flags 1000
-  hoist bench bulk --url http://127.0.0.1:8080`, Args: command.Takes(),
+  hoist bench bulk --url http://127.0.0.1:8080`,
+		Args: command.Takes(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := q.check(cmd); err != nil {
 				return err

@@ -50,7 +50,8 @@ func benchConfirm(ctx context.Context, a *command.App, sizes []int, o confirmOpt
 			cost = []string{fmt.Sprintf("%.1f", m.CPU), fmt.Sprintf("%.1f", m.Memory/1000)}
 		}
 		all = append(all, m)
-		v.Rows = append(v.Rows, append([]string{fmt.Sprint(size), fmt.Sprint(o.edges), fmt.Sprintf("%.0f", m.P50), fmt.Sprintf("%.0f", m.P99)}, cost...))
+		v.Rows = append(v.Rows,
+			append([]string{fmt.Sprint(size), fmt.Sprint(o.edges), fmt.Sprintf("%.0f", m.P50), fmt.Sprintf("%.0f", m.P99)}, cost...))
 	}
 	if a.Output != "table" {
 		return a.ShowJSON(map[string]any{"results": all})
@@ -220,8 +221,12 @@ func killAndConfirm(ctx context.Context, server *processes.Server, key string, c
 		if err != nil {
 			return 0, err
 		}
-		response, err := server.Node.Delivery.Wait(ctx, &hoistv1.WaitForDeliveryRequest{Epoch: written.GetReceipt().GetEpoch(), Revision: written.GetReceipt().GetRevision(),
-			Flags: []string{key}, TimeoutMs: 30_000})
+		response, err := server.Node.Delivery.Wait(ctx, &hoistv1.WaitForDeliveryRequest{
+			Epoch:     written.GetReceipt().GetEpoch(),
+			Revision:  written.GetReceipt().GetRevision(),
+			Flags:     []string{key},
+			TimeoutMs: 30_000,
+		})
 		if err != nil {
 			return 0, err
 		}

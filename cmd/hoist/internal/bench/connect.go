@@ -21,14 +21,16 @@ func benchConnectCommand(a *command.App) *cobra.Command {
 	q := &evaluationOptions{}
 	var grpc bool
 	c := &cobra.Command{
-		Use: "connect", Short: "Benchmark single evaluations through EvaluationService, in protobuf and JSON",
+		Use:   "connect",
+		Short: "Benchmark single evaluations through EvaluationService, in protobuf and JSON",
 		Long: `Call hoist.v1.EvaluationService/Evaluate over the Connect protocol in both encodings. The target is a constant flag on an in-process,
 in-memory server, or --flag on the hoist server at --url. --compare-baseline uses the baseline of "hoist bench ofrep".
 
 With --grpc the calls use gRPC instead, one at a time on each connection. The baselines are then HTTP/2 handlers, and "base" decodes protobuf.`,
 		Example: `  hoist bench connect --compare-baseline
   hoist bench connect --compare-baseline --grpc --tls
-  hoist bench connect --url http://127.0.0.1:7700 --env production --flag new-checkout`, Args: command.Takes(),
+  hoist bench connect --url http://127.0.0.1:7700 --env production --flag new-checkout`,
+		Args: command.Takes(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := q.check(cmd); err != nil {
 				return err

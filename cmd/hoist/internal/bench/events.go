@@ -40,7 +40,9 @@ type eventsResult struct {
 func benchEventsCommand(a *command.App) *cobra.Command {
 	q := &eventOptions{}
 	c := &cobra.Command{
-		Use: "events", Short: "Benchmark event ingestion and its effect on evaluation latency", Args: command.Takes(),
+		Use:   "events",
+		Short: "Benchmark event ingestion and its effect on evaluation latency",
+		Args:  command.Takes(),
 		Long: `Send events to a disk-backed server process as JSON batches of 100: exposures of 90 new users, and purchases by 10 of them. The first phase
 sends at the maximum rate and also measures memory per user. The second sends at a fixed rate while a flag is evaluated. Each round measures
 evaluation latency alone, with the events, and with a busy loop that uses as much CPU as the events did. The command fails unless every
@@ -50,8 +52,10 @@ event was counted.`,
 			if err := q.check(cmd); err != nil {
 				return err
 			}
-			if all := float64(q.users) + float64(q.events)*float64(q.rounds)*q.duration.Seconds(); min(q.users, q.events, q.rate) < batchEvents || all > maxEvents {
-				return failure.Usage(cmd, "--people, --events and --rate must be at least %d, and a run sends at most %d events", batchEvents, maxEvents)
+			if all := float64(q.users) +
+				float64(q.events)*float64(q.rounds)*q.duration.Seconds(); min(q.users, q.events, q.rate) < batchEvents || all > maxEvents {
+				return failure.Usage(cmd,
+					"--people, --events and --rate must be at least %d, and a run sends at most %d events", batchEvents, maxEvents)
 			}
 			figures, err := q.measure(cmd.Context(), a)
 			if err != nil {

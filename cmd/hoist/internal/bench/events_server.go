@@ -65,14 +65,16 @@ func (s *eventServer) startExperiment(ctx context.Context, a *command.App) error
 		return err
 	}
 	users := &evaluationOptions{users: 1000, context: `{"country":"NL"}`}
-	s.evaluations = endpoint{addr: s.HTTP, header: bearerLine(s.EvaluationToken)}.target("evaluations", "/ofrep/v1/evaluate/flags/five-rules", "application/json", "", users.bodies())
+	s.evaluations = endpoint{addr: s.HTTP, header: bearerLine(s.EvaluationToken)}.target("evaluations",
+		"/ofrep/v1/evaluate/flags/five-rules", "application/json", "", users.bodies())
 	api, env := s.Node.Experiments, s.Node.Environment
 	if _, err := api.PutMetric(ctx, &hoistv1.PutMetricRequest{Environment: env,
 		Metric: &hoistv1.Metric{Key: "sales", Kind: "rate", Event: "purchase", Good: "up", Window: "168h"}}); err != nil {
 		return err
 	}
-	if _, err := api.Put(ctx, &hoistv1.PutExperimentRequest{Environment: env, Experiment: &hoistv1.Experiment{Key: "bench", Flag: "static", Metric: "sales",
-		Arms: []*hoistv1.ExperimentArm{{Variant: "on", Weight: 50}, {Variant: "off", Weight: 50}}}}); err != nil {
+	if _, err := api.Put(ctx,
+		&hoistv1.PutExperimentRequest{Environment: env, Experiment: &hoistv1.Experiment{Key: "bench", Flag: "static", Metric: "sales",
+			Arms: []*hoistv1.ExperimentArm{{Variant: "on", Weight: 50}, {Variant: "off", Weight: 50}}}}); err != nil {
 		return err
 	}
 	if _, err := api.Move(ctx, &hoistv1.MoveExperimentRequest{Environment: env, Key: "bench", Move: "start"}); err != nil {
@@ -94,7 +96,8 @@ func (s *eventServer) batches(count int) (requests [][]byte) {
 		for i := range batchUsers {
 			user := fmt.Sprintf("user-%d-%d", s.batchCount, i)
 			variant := s.assignments.Evaluate("static", evaluator.NewContext(user)).Variant
-			exposures = append(exposures, fmt.Sprintf(`{"flag":"static","variant":%q,"label":"experiment/bench","units":{"targetingKey":%q}}`, variant, user))
+			exposures = append(exposures,
+				fmt.Sprintf(`{"flag":"static","variant":%q,"label":"experiment/bench","units":{"targetingKey":%q}}`, variant, user))
 			if i < batchEvents-batchUsers {
 				outcomes = append(outcomes, fmt.Sprintf(`{"event":"purchase","value":20,"id":%q,"units":{"targetingKey":%[1]q}}`, user))
 			}

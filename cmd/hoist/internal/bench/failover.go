@@ -50,12 +50,14 @@ type startupResult struct {
 func benchFailoverCommand(a *command.App) *cobra.Command {
 	b := &failoverBench{App: a}
 	c := &cobra.Command{
-		Use: "failover", Short: "Measure write unavailability during leader kills and rolling restarts",
+		Use:   "failover",
+		Short: "Measure write unavailability during leader kills and rolling restarts",
 		Long: `Start three server processes on loopback. Kill the leader repeatedly with SIGKILL and measure the time to the next acknowledged write, which
 is retried on the other servers every 5 ms with the same request ID. Then restart each server gracefully while four clients write, and
 measure the longest gap between acknowledged writes during each restart. Finally, kill a server that holds many flags and measure the time
 from its start to its first evaluation.`,
-		Example: "  hoist bench failover\n  hoist bench failover --kills 100 -o json", Args: command.Takes(),
+		Example: "  hoist bench failover\n  hoist bench failover --kills 100 -o json",
+		Args:    command.Takes(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if b.kills < 1 || b.rollingRestarts < 0 {
 				return failure.Usage(cmd, "--kills must be at least 1 and --rolls at least 0")
@@ -113,7 +115,12 @@ type configWriter struct {
 // write returns when the write is acknowledged, or after ten seconds.
 func (w *configWriter) write(ctx context.Context, key string, first int) {
 	request := &hoistv1.PutFlagRequest{Environment: remote.DefaultEnvironment,
-		Flag:  &hoistv1.Flag{Key: key, Kind: "config", Type: "number", Value: structpb.NewNumberValue(float64(time.Now().UnixNano() % 1e9))},
+		Flag: &hoistv1.Flag{
+			Key:   key,
+			Kind:  "config",
+			Type:  "number",
+			Value: structpb.NewNumberValue(float64(time.Now().UnixNano() % 1e9)),
+		},
 		Write: &hoistv1.WriteOptions{RequestId: fsm.NewRequestID(time.Now().UnixMilli(), uuid.New())}}
 	// Finish a write in progress even after the load has stopped. Canceling it would count as a failure.
 	writeCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 10*time.Second)

@@ -26,7 +26,8 @@ func benchFanoutCommand(a *command.App) *cobra.Command {
 	var comparison fanoutComparison
 	var o confirmOptions
 	c := &cobra.Command{
-		Use: "fanout", Short: "Measure how fast a flag change reaches many subscribers",
+		Use:   "fanout",
+		Short: "Measure how fast a flag change reaches many subscribers",
 		Long: `Start a server process, subscribe to an environment over one connection per subscriber, and change one flag repeatedly. Latency is measured
 from just before the write is sent until a subscriber has read the change, so it includes the write. LAST is the slowest subscriber of each
 change. CPU and memory come from the server's metrics. Each subscriber needs two file descriptors on this machine, one per process, so raise
@@ -43,7 +44,8 @@ a proxy; --report-connections 0 gives each subscriber a second connection, as th
 With --scopes, the command compares two servers with the same flags, and alternates between them. On one, the subscribers are divided among that
 many scoped keys and a scoped editor writes. It changes a flag of one scope, and a prerequisite that all scopes use. Ratios are scoped to unscoped.`,
 		Example: "  hoist bench fanout\n  hoist bench fanout --subscribers 1,10000 --flags 100000\n  hoist bench fanout --confirm --subscribers 1000 --edges 10\n" +
-			"  hoist bench fanout --compare-baseline --tls --subscribers 10000\n  hoist bench fanout --scopes 200 --flags 10000 --subscribers 1000", Args: command.Takes(),
+			"  hoist bench fanout --compare-baseline --tls --subscribers 10000\n  hoist bench fanout --scopes 200 --flags 10000 --subscribers 1000",
+		Args: command.Takes(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			last := 0
 			for _, size := range sizes {
@@ -61,8 +63,10 @@ many scoped keys and a scoped editor writes. It changes a flag of one scope, and
 			if scopes < 0 || scopes >= flags || scopes > 0 && confirm {
 				return failure.Usage(cmd, "--scopes must be between 0 and one less than --flags, and cannot be combined with --confirm")
 			}
-			if compare && (confirm || scopes > 0) || !compare && (comparison.tls || comparison.sdk) || comparison.reports && !comparison.sdk {
-				return failure.Usage(cmd, "--reports requires --sdk; --tls and --sdk require --compare-baseline, which excludes --confirm and --scopes")
+			if compare && (confirm || scopes > 0) || !compare && (comparison.tls || comparison.sdk) ||
+				comparison.reports && !comparison.sdk {
+				return failure.Usage(cmd,
+					"--reports requires --sdk; --tls and --sdk require --compare-baseline, which excludes --confirm and --scopes")
 			}
 			if confirm {
 				return benchConfirm(cmd.Context(), a, sizes, o)
@@ -74,7 +78,9 @@ many scoped keys and a scoped editor writes. It changes a flag of one scope, and
 				return benchScopes(cmd.Context(), a, sizes, flags, scopes, rounds)
 			}
 			if comparison.flags, comparison.rounds = flags, rounds; compare {
-				return withCertificate(comparison.tls, func(cert testCertificate) error { return comparison.run(cmd.Context(), a, sizes, cert) })
+				return withCertificate(comparison.tls, func(cert testCertificate) error {
+					return comparison.run(cmd.Context(), a, sizes, cert)
+				})
 			}
 			return benchFanout(cmd.Context(), a, sizes, flags, rounds)
 		},
@@ -89,7 +95,8 @@ many scoped keys and a scoped editor writes. It changes a flag of one scope, and
 	c.Flags().IntVar(&scopes, "scopes", 0, "compare this many scoped keys with unscoped keys instead")
 	c.Flags().BoolVar(&confirm, "confirm", false, "measure delivery confirmation and the cost of reports instead")
 	c.Flags().IntVar(&o.edges, "edges", 0, "with --confirm, edges between the server and the subscribers")
-	c.Flags().IntVar(&o.reportConnections, "report-connections", 32, "with --confirm, connections for reports to each server or edge; 0: one for each subscriber")
+	c.Flags().IntVar(&o.reportConnections, "report-connections", 32,
+		"with --confirm, connections for reports to each server or edge; 0: one for each subscriber")
 	return a.Printing(c, "table", "json", "yaml")
 }
 
@@ -154,8 +161,9 @@ func showFanout(a *command.App, all []fanoutResult) error {
 		if m.Subscribers >= 100 {
 			cost = []string{fmt.Sprintf("%.1f", m.CPU), fmt.Sprintf("%.1f", m.Memory)}
 		}
-		v.Rows = append(v.Rows, append([]string{fmt.Sprint(m.Subscribers), fmt.Sprint(m.Flags), fmt.Sprintf("%.2f", m.P50), fmt.Sprintf("%.2f", m.P99),
-			fmt.Sprintf("%.2f", m.LastP50), fmt.Sprintf("%.2f", m.LastP99)}, cost...))
+		v.Rows = append(v.Rows,
+			append([]string{fmt.Sprint(m.Subscribers), fmt.Sprint(m.Flags), fmt.Sprintf("%.2f", m.P50), fmt.Sprintf("%.2f", m.P99),
+				fmt.Sprintf("%.2f", m.LastP50), fmt.Sprintf("%.2f", m.LastP99)}, cost...))
 	}
 	return a.Show(v)
 }

@@ -92,7 +92,8 @@ func (c fanoutComparison) startSide(ctx context.Context, server *processes.Serve
 	if err != nil {
 		return nil, err
 	}
-	subscribers, err := startHelper(ctx, roleSubscribers, server.HTTP, cert, "--flag", key, fmt.Sprint("--sdk=", c.sdk), fmt.Sprint("--reports=", c.reports))
+	subscribers, err := startHelper(ctx, roleSubscribers, server.HTTP, cert, "--flag", key,
+		fmt.Sprint("--sdk=", c.sdk), fmt.Sprint("--reports=", c.reports))
 	return &fanoutSide{server, subscribers, idle}, err
 }
 
@@ -154,9 +155,13 @@ func showComparison(a *command.App, all []comparisonResult) error {
 	if a.Output != "table" {
 		return a.ShowJSON(map[string]any{"results": all})
 	}
-	v := output.View{Header: []string{"SUBSCRIBERS", "LAST P50 MS", "BASELINE MS", "RATIO", "CPU µS EACH", "BASELINE µS", "KB EACH", "BASELINE KB"}}
+	v := output.View{
+		Header: []string{"SUBSCRIBERS", "LAST P50 MS", "BASELINE MS", "RATIO", "CPU µS EACH", "BASELINE µS", "KB EACH", "BASELINE KB"},
+	}
 	for _, m := range all {
-		row := []string{fmt.Sprint(m.Subscribers), fmt.Sprintf("%.1f", m.Last), fmt.Sprintf("%.1f", m.BaselineLast), fmt.Sprintf("%.2f", m.Ratio)}
+		row := []string{
+			fmt.Sprint(m.Subscribers), fmt.Sprintf("%.1f", m.Last), fmt.Sprintf("%.1f", m.BaselineLast), fmt.Sprintf("%.2f", m.Ratio),
+		}
 		for _, cost := range []float64{m.CPU, m.BaselineCPU, m.Memory, m.BaselineMemory} {
 			if m.Subscribers < 100 { // too noisy to report
 				row = append(row, "-")

@@ -78,7 +78,9 @@ func (p *subscriberPool) recordArrival(i, size int) {
 
 // toggleFlag toggles the flag through server and waits until all subscribers have received the change. It returns the write latency and
 // each subscriber's latency, both measured from when the write was sent.
-func (p *subscriberPool) toggleFlag(ctx context.Context, server *processes.Server) (writeLatency time.Duration, arrived []time.Duration, err error) {
+func (p *subscriberPool) toggleFlag(
+	ctx context.Context, server *processes.Server,
+) (writeLatency time.Duration, arrived []time.Duration, err error) {
 	p.enabled = !p.enabled
 	return p.deliver(ctx, server.Node, p.key, p.enabled, func(int) bool { return true })
 }

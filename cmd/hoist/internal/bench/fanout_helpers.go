@@ -115,7 +115,11 @@ func (h *fanoutHelper) serveSubscribers(ctx context.Context, addr string, reques
 
 // subscribeSDK subscribes as the Go SDK and edges do, with an HTTP client of its own. It decodes the frames, but does not compile flags.
 func (h *fanoutHelper) subscribeSDK(ctx context.Context, pool *subscriberPool, i int) (streamReader, error) {
-	calls, err := client.OpenServices(client.ServicesConfig{Address: h.cert.url(pool.addr), TLS: h.cert.trust(), Environment: remote.DefaultEnvironment})
+	calls, err := client.OpenServices(client.ServicesConfig{
+		Address:     h.cert.url(pool.addr),
+		TLS:         h.cert.trust(),
+		Environment: remote.DefaultEnvironment,
+	})
 	if err != nil {
 		return nil, err
 	}

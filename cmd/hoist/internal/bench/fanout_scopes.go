@@ -188,11 +188,14 @@ func showScopes(a *command.App, all []scopesResult) error {
 	compared := func(unscoped, scoped float64) []string {
 		return []string{fmt.Sprintf("%.2f", unscoped), fmt.Sprintf("%.2f", scoped), fmt.Sprintf("%.2f", scoped/unscoped)}
 	}
-	v := output.View{Header: []string{"SUBSCRIBERS", "CHANGE", "WRITE P50 MS", "SCOPED WRITE", "WRITE RATIO", "LAST P50 MS", "SCOPED LAST", "LAST RATIO",
-		"CPU MS", "SCOPED CPU"}}
+	v := output.View{
+		Header: []string{"SUBSCRIBERS", "CHANGE", "WRITE P50 MS", "SCOPED WRITE", "WRITE RATIO", "LAST P50 MS", "SCOPED LAST", "LAST RATIO",
+			"CPU MS", "SCOPED CPU"},
+	}
 	for _, m := range all {
-		v.Rows = append(v.Rows, slices.Concat([]string{fmt.Sprint(m.Subscribers), m.Change}, compared(m.Write, m.ScopedWrite), compared(m.Last, m.ScopedLast),
-			[]string{fmt.Sprintf("%.1f", m.CPU), fmt.Sprintf("%.1f", m.ScopedCPU)}))
+		v.Rows = append(v.Rows,
+			slices.Concat([]string{fmt.Sprint(m.Subscribers), m.Change}, compared(m.Write, m.ScopedWrite), compared(m.Last, m.ScopedLast),
+				[]string{fmt.Sprintf("%.1f", m.CPU), fmt.Sprintf("%.1f", m.ScopedCPU)}))
 	}
 	return a.Show(v)
 }

@@ -65,7 +65,8 @@ func benchGrowthCommand(a *command.App) *cobra.Command {
 		known = append(known, row.name)
 	}
 	c := &cobra.Command{
-		Use: "growth", Short: "Measure time and memory with many flags, keys, environments and subscribers",
+		Use:   "growth",
+		Short: "Measure time and memory with many flags, keys, environments and subscribers",
 		Long: `Start single disk-backed servers and measure the time and resident memory that large installations need. Flags have two rules each and are
 loaded from a YAML file with "hoist apply". A run takes minutes, and "ulimit -n" must exceed --subscribers.
 
@@ -74,7 +75,8 @@ a follower had a kill. The row "quota" counts elections during an apply at 0.2 c
 
 The last figure of "subscribers" is simulated: a million subscribers behind a tree of edges, each on its own machine with 1 ms between
 machines. The simulated servers and edges use the latencies measured in this run.`,
-		Example: "  hoist bench growth\n  hoist bench growth --rows apply,start --flags 20000", Args: command.Takes(),
+		Example: "  hoist bench growth\n  hoist bench growth --rows apply,start --flags 20000",
+		Args:    command.Takes(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if len(rows) == 0 || slices.ContainsFunc(rows, func(row string) bool { return !slices.Contains(known, row) }) {
 				return failure.Usage(cmd, "invalid --rows: expected one or more of %s", strings.Join(known, ","))

@@ -59,7 +59,8 @@ func (g *growthBench) apply(ctx context.Context, s *processes.Server, environmen
 	if err != nil {
 		return 0, err
 	}
-	run, failed := hoistCommand(ctx, "apply", "-f", path, "--addr", s.HTTP, "--tenant", s.Node.Tenant, "-e", environment, "--timeout", "10m")
+	run, failed := hoistCommand(ctx, "apply", "-f", path, "--addr", s.HTTP,
+		"--tenant", s.Node.Tenant, "-e", environment, "--timeout", "10m")
 	start := time.Now()
 	if err := run.Run(); err != nil {
 		return 0, failed(err)
@@ -164,7 +165,10 @@ func (g *growthBench) measureEvaluations(ctx context.Context) error {
 	}
 	return withServer(ctx, func(s *processes.Server) error {
 		const writesPerSecond = 50
-		writes := target{addr: s.HTTP, requests: func(int) [][]byte { return [][]byte{setEnabledRequest(1, true), setEnabledRequest(1, false)} }}
+		writes := target{
+			addr:     s.HTTP,
+			requests: func(int) [][]byte { return [][]byte{setEnabledRequest(1, true), setEnabledRequest(1, false)} },
+		}
 		err := g.evaluateWhile(ctx, s, fmt.Sprintf("with %d small writes a second", writesPerSecond), func() error {
 			_, err := writes.runLoad(ctx, 1, 2*time.Second, writesPerSecond)
 			return err
@@ -218,7 +222,8 @@ func (g *growthBench) measureMemoryLimit(ctx context.Context) error {
 				return err
 			}
 		}
-		g.record(float64(accepted), fmt.Sprint("of ", len(environments)), "applies of %s new flags that a server of 512 MiB accepts", formatThousands(g.flags))
+		g.record(float64(accepted), fmt.Sprint("of ", len(environments)),
+			"applies of %s new flags that a server of 512 MiB accepts", formatThousands(g.flags))
 		if peak, known := peakMemory(s); known {
 			g.record(peak/(1<<20), "MiB", "peak memory of that server")
 		}

@@ -89,13 +89,22 @@ func (g *growthBench) segmentWrites(ctx context.Context, n *remote.Node) []large
 	var receipt *hoistv1.Receipt // of the last put
 	put := func(include []string, o *hoistv1.WriteOptions) func() error {
 		return func() error {
-			response, err := n.Segments.Put(ctx, &hoistv1.PutSegmentRequest{Environment: remote.DefaultEnvironment, Segment: &hoistv1.Segment{Key: key, Include: include}, Write: o})
+			response, err := n.Segments.Put(ctx, &hoistv1.PutSegmentRequest{
+				Environment: remote.DefaultEnvironment,
+				Segment:     &hoistv1.Segment{Key: key, Include: include},
+				Write:       o,
+			})
 			receipt = response.GetReceipt()
 			return err
 		}
 	}
 	edit := func(add, remove []string) error {
-		_, err := n.Segments.EditMembers(ctx, &hoistv1.EditMembersRequest{Environment: remote.DefaultEnvironment, Key: key, Add: add, Remove: remove})
+		_, err := n.Segments.EditMembers(ctx, &hoistv1.EditMembersRequest{
+			Environment: remote.DefaultEnvironment,
+			Key:         key,
+			Add:         add,
+			Remove:      remove,
+		})
 		return err
 	}
 	addMany := func() error { return edit(members, nil) }
@@ -131,7 +140,11 @@ func (g *growthBench) segmentWrites(ctx context.Context, n *remote.Node) []large
 			restorable = receipt.GetRevision()
 			return errors.Join(err, put(keys[:shortList], nil)())
 		}, func() error {
-			_, err := n.Segments.Restore(ctx, &hoistv1.RestoreRequest{Environment: remote.DefaultEnvironment, Key: key, Revision: restorable})
+			_, err := n.Segments.Restore(ctx, &hoistv1.RestoreRequest{
+				Environment: remote.DefaultEnvironment,
+				Key:         key,
+				Revision:    restorable,
+			})
 			return err
 		}},
 	}

@@ -79,7 +79,11 @@ func (g *growthBench) editMembers(ctx context.Context, s *processes.Server, segm
 	g.record(timing.QuantilesOf(times[1]).P50, "ms", "add one key to it, median")
 	g.record(timing.QuantilesOf(times[0]).P50, "ms", "remove one key from it, median")
 	g.record(float64(sent), "bytes", "delta sent to an edge or SDK for one key")
-	logged, err := fsm.EncodeCommand(fsm.EditMembers{Scope: model.Scope{Tenant: s.Node.Tenant, Environment: s.Node.Environment}, Key: segment.Key, Remove: keys})
+	logged, err := fsm.EncodeCommand(fsm.EditMembers{
+		Scope:  model.Scope{Tenant: s.Node.Tenant, Environment: s.Node.Environment},
+		Key:    segment.Key,
+		Remove: keys,
+	})
 	g.record(float64(len(logged)), "bytes", "log command for one key")
 	return err
 }

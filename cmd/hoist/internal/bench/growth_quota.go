@@ -44,7 +44,8 @@ func (g *growthBench) measureQuota(ctx context.Context) error {
 		if run.err != nil {
 			return fmt.Errorf("%s: %w", run.name, run.err)
 		}
-		g.record(float64(run.terms), "elections", "apply %s flags at %.1f cores per server, %s", formatThousands(g.flags), float64(quotaMicros)/quotaPeriodMicros, run.name)
+		g.record(float64(run.terms), "elections", "apply %s flags at %.1f cores per server, %s",
+			formatThousands(g.flags), float64(quotaMicros)/quotaPeriodMicros, run.name)
 		g.record(run.took.Seconds(), "s", "duration of that apply")
 	}
 	return nil
@@ -103,7 +104,10 @@ func awaitStableTerm(ctx context.Context, servers []*processes.Server) (term uin
 func createCgroup(name string) (string, error) {
 	parent, files := "/sys/fs/cgroup", map[string]string{"cpu.max": fmt.Sprint(quotaMicros, quotaPeriodMicros)}
 	if _, err := os.Stat("/sys/fs/cgroup/cpu/cpu.cfs_quota_us"); err == nil { // cgroup v1
-		parent, files = "/sys/fs/cgroup/cpu", map[string]string{"cpu.cfs_quota_us": fmt.Sprint(quotaMicros), "cpu.cfs_period_us": fmt.Sprint(quotaPeriodMicros)}
+		parent, files = "/sys/fs/cgroup/cpu", map[string]string{
+			"cpu.cfs_quota_us":  fmt.Sprint(quotaMicros),
+			"cpu.cfs_period_us": fmt.Sprint(quotaPeriodMicros),
+		}
 	} else if _, err := os.Stat("/sys/fs/cgroup/cgroup.controllers"); err != nil {
 		return "", err
 	}

@@ -42,14 +42,17 @@ func (g *growthBench) measureSubscribers(ctx context.Context) error {
 				return err
 			}
 			last, edges := simulateTree(server, edge, treeSubscribers, rand.New(rand.NewPCG(1, 1)))
-			g.record(timing.Milliseconds(last), "ms", "the last of %s behind %s edges, simulated", formatThousands(treeSubscribers), formatThousands(edges))
+			g.record(timing.Milliseconds(last), "ms", "the last of %s behind %s edges, simulated",
+				formatThousands(treeSubscribers), formatThousands(edges))
 			return nil
 		}, "edge", "--upstream", s.Node.Base, "--data-dir", filepath.Join(g.dir, "edge"))
 	})
 }
 
 // measureDelivery subscribes the pool and toggles its flag on the server. with is the server's resource usage while the pool is connected.
-func (g *growthBench) measureDelivery(ctx context.Context, s *processes.Server, c *subscriberPool, at string) (all deliveryLatencies, loaded resourceUsage, err error) {
+func (g *growthBench) measureDelivery(
+	ctx context.Context, s *processes.Server, c *subscriberPool, at string,
+) (all deliveryLatencies, loaded resourceUsage, err error) {
 	defer c.closeAll()
 	if err := c.grow(ctx, g.subscribers); err != nil {
 		return nil, loaded, err

@@ -33,7 +33,11 @@ type timedRevision struct {
 
 // newKillProbe subscribes until ctx ends. The subscriber decodes the frames, but not the definitions in them.
 func newKillProbe(ctx context.Context, writer, upstream *remote.Node, tail time.Duration) (*killProbe, error) {
-	stream, err := upstream.Sync.Follow(ctx, &hoistv1.FollowRequest{Environment: remote.DefaultEnvironment, Form: evaluator.NewestSchemaVersion, MemberEdits: true})
+	stream, err := upstream.Sync.Follow(ctx, &hoistv1.FollowRequest{
+		Environment: remote.DefaultEnvironment,
+		Form:        evaluator.NewestSchemaVersion,
+		MemberEdits: true,
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -87,7 +91,11 @@ func (p *killProbe) slowestKill(ctx context.Context, write func() error) (slowes
 func (p *killProbe) toggle(ctx context.Context) (revision uint64, err error) {
 	var response *hoistv1.FlagReceipt
 	if p.killed = !p.killed; p.killed {
-		response, err = p.writer.Flags.Kill(ctx, &hoistv1.KillRequest{Environment: remote.DefaultEnvironment, Key: firstGrowthFlag, Reason: "benchmark"})
+		response, err = p.writer.Flags.Kill(ctx, &hoistv1.KillRequest{
+			Environment: remote.DefaultEnvironment,
+			Key:         firstGrowthFlag,
+			Reason:      "benchmark",
+		})
 	} else {
 		response, err = p.writer.Flags.Unkill(ctx, &hoistv1.UnkillRequest{Environment: remote.DefaultEnvironment, Key: firstGrowthFlag})
 	}

@@ -56,7 +56,8 @@ func (o *evaluationOptions) register(c *cobra.Command, size int) {
 
 func (o *evaluationOptions) check(cmd *cobra.Command) error {
 	if o.connections < 1 || o.users < 1 || o.flags < len(workloads()) || o.rate < 0 {
-		return failure.Usage(cmd, "--connections and --users must be at least 1, --flags at least %d and --rate not negative", len(workloads()))
+		return failure.Usage(cmd,
+			"--connections and --users must be at least 1, --flags at least %d and --rate not negative", len(workloads()))
 	}
 	var attributes map[string]any
 	if err := json.Unmarshal([]byte(o.context), &attributes); err != nil {
@@ -66,7 +67,9 @@ func (o *evaluationOptions) check(cmd *cobra.Command) error {
 }
 
 // run calls measure with the certificate of --tls.
-func (o *evaluationOptions) run(ctx context.Context, a *command.App, measure func(context.Context, *command.App, *evaluationOptions) error) error {
+func (o *evaluationOptions) run(
+	ctx context.Context, a *command.App, measure func(context.Context, *command.App, *evaluationOptions) error,
+) error {
 	return withCertificate(o.tls, func(cert testCertificate) error {
 		o.cert = cert
 		return measure(ctx, a, o)
@@ -114,8 +117,14 @@ func (o *evaluationOptions) open(ctx context.Context, a *command.App) (endpoint,
 	}
 	content := generateFlags(o.flags - len(workloads()))
 	content.Flags = append(workloads(), content.Flags...)
-	w := remote.Target{Addr: o.cert.url(running.Address()), Trust: o.cert.trust(), Tenant: remote.DefaultTenant, Environment: remote.DefaultEnvironment}
-	created, err := command.MakeTokens(ctx, w, command.NewSeed()) // requests carry a token, so authentication is included in the measurement
+	w := remote.Target{
+		Addr:        o.cert.url(running.Address()),
+		Trust:       o.cert.trust(),
+		Tenant:      remote.DefaultTenant,
+		Environment: remote.DefaultEnvironment,
+	}
+	// requests carry a token, so authentication is included in the measurement
+	created, err := command.MakeTokens(ctx, w, command.NewSeed())
 	var n *remote.Node
 	if err == nil {
 		w.Token = created.Admin
@@ -187,10 +196,16 @@ func workloads() []*evaluator.Flag {
 	static, rules, split, list := flag("static"), flag("five-rules"), flag("split"), flag("list-of-10000")
 	static.Default.Variant = "on"
 	for i, country := range []string{"DE", "FR", "ES", "IT", "NL"} {
-		rules.Rules = append(rules.Rules, evaluator.Rule{ID: fmt.Sprint("rule-", i+1), Then: evaluator.Serve{Variant: "on"}, If: []evaluator.Clause{
-			{Attribute: "country", Operator: evaluator.OpIn, Values: []evaluator.Value{evaluator.String(country)}}}})
+		rules.Rules = append(rules.Rules, evaluator.Rule{
+			ID:   fmt.Sprint("rule-", i+1),
+			Then: evaluator.Serve{Variant: "on"},
+			If: []evaluator.Clause{
+				{Attribute: "country", Operator: evaluator.OpIn, Values: []evaluator.Value{evaluator.String(country)}}},
+		})
 	}
-	split.Default = &evaluator.Serve{Split: &evaluator.Split{Weights: []evaluator.Weight{{Variant: "on", Weight: 50_000}, {Variant: "off", Weight: 50_000}}}}
+	split.Default = &evaluator.Serve{
+		Split: &evaluator.Split{Weights: []evaluator.Weight{{Variant: "on", Weight: 50_000}, {Variant: "off", Weight: 50_000}}},
+	}
 	listed := evaluator.Clause{Attribute: "targetingKey", Operator: evaluator.OpIn}
 	for i := range 10_000 {
 		listed.Values = append(listed.Values, evaluator.String(fmt.Sprint("user-", i)))
@@ -216,7 +231,8 @@ func benchOFREPCommand(a *command.App) *cobra.Command {
 	q := &evaluationOptions{}
 	var compareCounting bool
 	c := &cobra.Command{
-		Use: "ofrep", Short: "Benchmark single OFREP evaluations over keep-alive connections",
+		Use:   "ofrep",
+		Short: "Benchmark single OFREP evaluations over keep-alive connections",
 		Long: `Evaluate single flags through OFREP. By default the target is an in-process, in-memory server with four flags: a constant, five rules of
 which the last matches, a 50/50 split, and a list of 10,000 keys. Use --url and --flag for any other OFREP server. Every target gets the same
 requests over the same number of connections, in alternating rounds. The client only writes and reads bytes, to keep its overhead low.
@@ -228,7 +244,8 @@ the rounds.
 --compare-counting measures what usage counts cost: it alternates between two in-process servers, of which the baseline does not count.`,
 		Example: `  hoist bench ofrep --compare-baseline
   hoist bench ofrep --compare-baseline --rate 2000 --rounds 9 -o json
-  hoist bench ofrep --url http://127.0.0.1:8080 --flag my-flag --compare-baseline`, Args: command.Takes(),
+  hoist bench ofrep --url http://127.0.0.1:8080 --flag my-flag --compare-baseline`,
+		Args: command.Takes(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := q.check(cmd); err != nil {
 				return err
@@ -246,7 +263,8 @@ the rounds.
 		},
 	}
 	q.register(c, 1000)
-	c.Flags().BoolVar(&compareCounting, "compare-counting", false, "compare with a server that does not count evaluations, in alternating rounds")
+	c.Flags().BoolVar(&compareCounting, "compare-counting", false,
+		"compare with a server that does not count evaluations, in alternating rounds")
 	c.Flags().StringSliceVar(&q.keys, "flag", nil, "flags to evaluate, separated by commas (default: the four workloads)")
 	return a.Printing(c, "table", "json", "yaml")
 }

@@ -24,12 +24,14 @@ import (
 func benchPromoteCommand(a *command.App) *cobra.Command {
 	var rounds, flags int
 	c := &cobra.Command{
-		Use: "promote", Short: "Benchmark promoting thousands of flags on a 3-server cluster during evaluations",
+		Use:   "promote",
+		Short: "Benchmark promoting thousands of flags on a 3-server cluster during evaluations",
 		Long: `Start three server processes on loopback with two large environments, and evaluate a flag of a third environment every two milliseconds on
 each server. Every round changes all flags of the first environment and promotes them to the second in one step (FULL). The report shows
 medians over the rounds: the duration of validation and execution, and the evaluation latency while idle and during execution. Because one
 execution is short, it also shows the p99 over all rounds. A round fails unless all flags are promoted at one revision.`,
-		Example: "  hoist bench promote\n  hoist bench promote --rounds 20 --flags 2000", Args: command.Takes(),
+		Example: "  hoist bench promote\n  hoist bench promote --rounds 20 --flags 2000",
+		Args:    command.Takes(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if rounds < 1 || flags < 1 {
 				return failure.Usage(cmd, "--rounds and --flags must be at least 1")
@@ -108,8 +110,11 @@ func (b *promoteBench) fill(ctx context.Context) error {
 			return err
 		}
 	}
-	_, err := b.node.Envs.SetPolicy(ctx, &hoistv1.SetPolicyRequest{Environment: promoteTo, Fields: []string{"allowFrom", "requiredApprovals"},
-		Policy: &hoistv1.EnvironmentPolicy{AllowFrom: []string{promoteFrom}}})
+	_, err := b.node.Envs.SetPolicy(ctx, &hoistv1.SetPolicyRequest{
+		Environment: promoteTo,
+		Fields:      []string{"allowFrom", "requiredApprovals"},
+		Policy:      &hoistv1.EnvironmentPolicy{AllowFrom: []string{promoteFrom}},
+	})
 	return err
 }
 
@@ -128,7 +133,11 @@ func (b *promoteBench) round(ctx context.Context, i int) (r promoteResult, err e
 	if err := b.apply(ctx, promoteFrom, []string{"on", "off"}[i%2]); err != nil {
 		return r, err
 	}
-	created, err := b.node.Promotes.Create(ctx, &hoistv1.CreatePromotionRequest{SourceEnvironment: promoteFrom, TargetEnvironment: promoteTo, PromotionType: "FULL"})
+	created, err := b.node.Promotes.Create(ctx, &hoistv1.CreatePromotionRequest{
+		SourceEnvironment: promoteFrom,
+		TargetEnvironment: promoteTo,
+		PromotionType:     "FULL",
+	})
 	if err != nil {
 		return r, err
 	}
@@ -152,32 +161,51 @@ func (b *promoteBench) round(ctx context.Context, i int) (r promoteResult, err e
 		return r, err
 	}
 	b.idleLatencies, b.loadedLatencies = append(b.idleLatencies, idle...), append(b.loadedLatencies, during...)
-	r.IdleP99, r.LoadedP99, r.LoadedMax, r.Evaluations = timing.QuantilesOf(idle).P99, timing.QuantilesOf(during).P99, timing.Milliseconds(slices.Max(during)), len(during)
+	r.IdleP99, r.LoadedP99, r.LoadedMax, r.Evaluations =
+		timing.QuantilesOf(idle).P99, timing.QuantilesOf(during).P99, timing.Milliseconds(slices.Max(during)), len(during)
 	return r, b.checkPromoted(ctx, response.GetReceipt())
 }
 
 // checkPromoted returns an error unless every flag was promoted at the revision of the receipt.
 func (b *promoteBench) checkPromoted(ctx context.Context, receipt *hoistv1.Receipt) error {
-	remaining, err := b.node.Promotes.Compare(ctx, &hoistv1.ComparePromotionRequest{SourceEnvironment: promoteFrom, TargetEnvironment: promoteTo})
+	remaining, err := b.node.Promotes.Compare(ctx,
+		&hoistv1.ComparePromotionRequest{SourceEnvironment: promoteFrom, TargetEnvironment: promoteTo})
 	if err != nil {
 		return err
 	}
-	if n := int(receipt.GetItems()); n != b.flags || len(remaining.GetItems()) > 0 || remaining.GetTargetRevision() != receipt.GetRevision() {
-		return fmt.Errorf("%d of %d flags were promoted at revision %d, %d remain, and the target was last changed at revision %d", n, b.flags,
+	if n := int(receipt.GetItems()); n != b.flags || len(remaining.GetItems()) > 0 ||
+		remaining.GetTargetRevision() != receipt.GetRevision() {
+		return fmt.Errorf("%d of %d flags were promoted at revision %d, %d remain, and the target was last changed at revision %d",
+			n, b.flags,
 			receipt.GetRevision(), len(remaining.GetItems()), remaining.GetTargetRevision())
 	}
 	return nil
 }
 
 func (b *promoteBench) show(all []promoteResult) error {
-	total := promoteResult{Validate: median(all, func(r promoteResult) float64 { return r.Validate }), Execute: median(all, func(r promoteResult) float64 { return r.Execute }),
-		IdleP99: median(all, func(r promoteResult) float64 { return r.IdleP99 }), LoadedP99: median(all, func(r promoteResult) float64 { return r.LoadedP99 }),
-		LoadedMax: median(all, func(r promoteResult) float64 { return r.LoadedMax }), Evaluations: int(median(all, func(r promoteResult) float64 { return float64(r.Evaluations) }))}
+	total := promoteResult{
+		Validate: median(all, func(r promoteResult) float64 { return r.Validate }),
+		Execute:  median(all, func(r promoteResult) float64 { return r.Execute }),
+		IdleP99:  median(all, func(r promoteResult) float64 { return r.IdleP99 }),
+		LoadedP99: median(all,
+			func(r promoteResult) float64 { return r.LoadedP99 }),
+		LoadedMax: median(all, func(r promoteResult) float64 { return r.LoadedMax }),
+
+		Evaluations: int(median(all, func(r promoteResult) float64 { return float64(r.Evaluations) })),
+	}
 	idle, during := timing.QuantilesOf(b.idleLatencies).P99, timing.QuantilesOf(b.loadedLatencies).P99
 	if b.Output != "table" {
 		return b.ShowJSON(map[string]any{"flags": b.flags, "median": total, "rounds": all, "quietP99Ms": idle, "duringP99Ms": during})
 	}
 	ms := func(f float64) string { return fmt.Sprintf("%.2f", f) }
-	return b.App.Show(output.View{Header: []string{"FLAGS", "VALIDATE MS", "EXECUTE MS", "EVALUATION P99 MS QUIET", "DURING", "SLOWEST", "ALL ROUNDS QUIET", "DURING", "EVALUATIONS"},
-		Rows: [][]string{{fmt.Sprint(b.flags), ms(total.Validate), ms(total.Execute), ms(total.IdleP99), ms(total.LoadedP99), ms(total.LoadedMax), ms(idle), ms(during), fmt.Sprint(len(b.loadedLatencies))}}})
+	return b.App.Show(output.View{
+		Header: []string{
+			"FLAGS", "VALIDATE MS", "EXECUTE MS", "EVALUATION P99 MS QUIET",
+			"DURING", "SLOWEST", "ALL ROUNDS QUIET", "DURING", "EVALUATIONS",
+		},
+		Rows: [][]string{
+			{fmt.Sprint(b.flags), ms(total.Validate), ms(total.Execute), ms(total.IdleP99), ms(total.LoadedP99),
+				ms(total.LoadedMax), ms(idle), ms(during), fmt.Sprint(len(b.loadedLatencies))},
+		},
+	})
 }

@@ -26,11 +26,13 @@ type propagationOptions struct {
 func benchPropagationCommand(a *command.App) *cobra.Command {
 	p := &propagationOptions{}
 	c := &cobra.Command{
-		Use: "propagation", Short: "Measure how fast a flag change reaches one subscriber",
+		Use:   "propagation",
+		Short: "Measure how fast a flag change reaches one subscriber",
 		Long: `Start server processes on loopback, fill an environment, subscribe to it on the last server, and change one flag repeatedly through the
 first server. This is repeated for each flag count. WRITE is the time from sending the write to its response. HEARD is the time from sending
 the write until the subscriber has read the change. AFTER is the time from the response until then, or 0 if the subscriber was first.`,
-		Example: "  hoist bench propagation\n  hoist bench propagation --nodes 3 --flags 100,10000", Args: command.Takes(),
+		Example: "  hoist bench propagation\n  hoist bench propagation --nodes 3 --flags 100,10000",
+		Args:    command.Takes(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			for _, size := range p.sizes {
 				if size < 1 {
@@ -115,6 +117,12 @@ func measurePropagation(ctx context.Context, a *command.App, p *propagationOptio
 		write, received, after = append(write, writeLatency), append(received, arrived[0]), append(after, max(0, arrived[0]-writeLatency))
 		timing.SleepUntil(ctx, time.Now().Add(p.pause))
 	}
-	return propagationResult{Flags: flags, Nodes: p.nodes, Write: timing.QuantilesOf(write), Received: timing.QuantilesOf(received), AfterWrite: timing.QuantilesOf(after),
-		Histogram: histogram(received)}, nil
+	return propagationResult{
+		Flags:      flags,
+		Nodes:      p.nodes,
+		Write:      timing.QuantilesOf(write),
+		Received:   timing.QuantilesOf(received),
+		AfterWrite: timing.QuantilesOf(after),
+		Histogram:  histogram(received),
+	}, nil
 }

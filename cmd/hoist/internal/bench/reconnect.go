@@ -31,7 +31,8 @@ type reconnectOptions struct {
 func benchReconnectCommand(a *command.App) *cobra.Command {
 	r := &reconnectOptions{}
 	c := &cobra.Command{
-		Use: "reconnect", Short: "Measure how fast subscribers reconnect after a server restart",
+		Use:   "reconnect",
+		Short: "Measure how fast subscribers reconnect after a server restart",
 		Long: `Start a server process and subscribe to an environment from a known position, over one connection per subscriber. Then restart the server
 and change a flag as soon as it accepts writes. Subscribers reconnect like the Go client: at a random time within the window that a stopping
 server announces, or with jittered backoff if the server is down or rejects them.
@@ -40,7 +41,8 @@ DOWN is the time from the stop to the write's response. P50, P99 and LAST measur
 SNAPSHOTS counts the full snapshots sent; every subscriber has a position, so each should receive only a delta. REFUSED counts rejected
 connection attempts. Server memory is shown BEFORE the restart, at its PEAK during reconnection, and AFTER. Each subscriber needs two file
 descriptors on this machine, one per process.`,
-		Example: "  hoist bench reconnect\n  hoist bench reconnect --subscribers 1000 --flags 10000 --kill -o json", Args: command.Takes(),
+		Example: "  hoist bench reconnect\n  hoist bench reconnect --subscribers 1000 --flags 10000 --kill -o json",
+		Args:    command.Takes(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if r.subscribers < 1 || r.flags < 1 || r.rounds < 1 {
 				return failure.Usage(cmd, "--subscribers, --flags and --rounds must be at least 1")
@@ -113,7 +115,11 @@ func showReconnect(a *command.App, all []reconnectResult) error {
 	if a.Output != "table" {
 		return a.ShowJSON(map[string]any{"results": all})
 	}
-	v := output.View{Header: []string{"SUBSCRIBERS", "FLAGS", "HOW", "DOWN MS", "P50 MS", "P99 MS", "LAST MS", "SNAPSHOTS", "REFUSED", "MIB BEFORE", "PEAK", "AFTER"}}
+	v := output.View{
+		Header: []string{
+			"SUBSCRIBERS", "FLAGS", "HOW", "DOWN MS", "P50 MS", "P99 MS", "LAST MS", "SNAPSHOTS", "REFUSED", "MIB BEFORE", "PEAK", "AFTER",
+		},
+	}
 	for _, m := range all {
 		stopMode := "stopped"
 		if m.Killed {
@@ -168,7 +174,8 @@ func (g *reconnectGroup) restart(ctx context.Context, r *reconnectOptions) (reco
 		return result, err
 	}
 	quantiles := timing.QuantilesOf(times)
-	result.Down, result.P50, result.P99, result.Last = timing.Milliseconds(acknowledged.Sub(began)), quantiles.P50, quantiles.P99, timing.Milliseconds(slices.Max(times))
+	result.Down, result.P50, result.P99, result.Last =
+		timing.Milliseconds(acknowledged.Sub(began)), quantiles.P50, quantiles.P99, timing.Milliseconds(slices.Max(times))
 	result.Snapshots, result.Rejected = g.snapshots.Load(), g.rejected.Load()
 	const mib = 1 << 20
 	result.Before, result.Peak, result.After = before.memory/mib, max(float64(peak.Load()), after.memory)/mib, after.memory/mib
@@ -195,7 +202,11 @@ func (g *reconnectGroup) watchMemory(ctx context.Context) (peak *atomic.Int64, s
 // subscribers that received the change earlier.
 func (g *reconnectGroup) toggleFlag(ctx context.Context, timeout time.Duration) (acknowledged time.Time, times []time.Duration, err error) {
 	g.enabled = !g.enabled
-	written, err := g.server.Node.Flags.SetEnabled(ctx, &hoistv1.SetEnabledRequest{Environment: remote.DefaultEnvironment, Key: g.key, Enabled: g.enabled})
+	written, err := g.server.Node.Flags.SetEnabled(ctx, &hoistv1.SetEnabledRequest{
+		Environment: remote.DefaultEnvironment,
+		Key:         g.key,
+		Enabled:     g.enabled,
+	})
 	if err != nil {
 		return acknowledged, nil, err
 	}
@@ -208,7 +219,8 @@ func (g *reconnectGroup) toggleFlag(ctx context.Context, timeout time.Duration) 
 				break
 			}
 			if time.Since(acknowledged) > timeout {
-				return acknowledged, nil, failure.New("a longer --patience, or fewer subscribers", "not all subscribers received the change within %s", timeout)
+				return acknowledged, nil, failure.New("a longer --patience, or fewer subscribers",
+					"not all subscribers received the change within %s", timeout)
 			}
 			if !timing.SleepUntil(ctx, time.Now().Add(10*time.Millisecond)) {
 				return acknowledged, nil, cmp.Or(context.Cause(ctx), ctx.Err())

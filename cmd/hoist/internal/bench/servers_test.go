@@ -15,7 +15,8 @@ func TestBenchFanout_ReachesEverySubscriber_Long(t *testing.T) {
 	}
 	isolateConfig(t)
 	var answer struct{ Results []fanoutResult }
-	require.NoError(t, json.Unmarshal([]byte(mustRun(t, "bench", "fanout", "--subscribers", "1,50", "--rounds", "3", "--flags", "5", "-o", "json")), &answer))
+	require.NoError(t, json.Unmarshal(
+		[]byte(mustRun(t, "bench", "fanout", "--subscribers", "1,50", "--rounds", "3", "--flags", "5", "-o", "json")), &answer))
 	require.Len(t, answer.Results, 2)
 	require.Equal(t, 50, answer.Results[1].Subscribers)
 	require.Positive(t, answer.Results[1].LastP99)
@@ -30,7 +31,9 @@ func TestBenchFanout_ReachesEverySubscriber_Long(t *testing.T) {
 	require.Positive(t, compared.Results[0].ScopedLast)
 	for _, options := range [][]string{nil, {"--tls"}, {"--tls", "--sdk", "--reports"}} {
 		var baseline struct{ Results []comparisonResult }
-		out = mustRun(t, append([]string{"bench", "fanout", "--compare-baseline", "--subscribers", "2,9", "--rounds", "2", "--flags", "5", "-o", "json"}, options...)...)
+		out = mustRun(t, append([]string{
+			"bench", "fanout", "--compare-baseline", "--subscribers", "2,9", "--rounds", "2", "--flags", "5", "-o", "json",
+		}, options...)...)
 		require.NoError(t, json.Unmarshal([]byte(out), &baseline))
 		require.Len(t, baseline.Results, 2)
 		require.Positive(t, baseline.Results[1].BaselineLast)
@@ -48,7 +51,8 @@ func TestBenchReconnect_ReconnectsEverySubscriber_Long(t *testing.T) {
 	isolateConfig(t)
 	for _, how := range []string{"--kill=false", "--kill"} {
 		var answer struct{ Results []reconnectResult }
-		require.NoError(t, json.Unmarshal([]byte(mustRun(t, "bench", "reconnect", "--subscribers", "50", "--flags", "5", "--rounds", "1", "-o", "json", how)), &answer))
+		require.NoError(t, json.Unmarshal(
+			[]byte(mustRun(t, "bench", "reconnect", "--subscribers", "50", "--flags", "5", "--rounds", "1", "-o", "json", how)), &answer))
 		require.Len(t, answer.Results, 1)
 		require.Equal(t, 50, answer.Results[0].Subscribers)
 		require.Positive(t, answer.Results[0].Down)

@@ -14,8 +14,12 @@ import (
 )
 
 func TestSubscriber_TracksPositionOfDecodedFrames(t *testing.T) {
-	snapshot := encodeChunk(&hoistv1.FollowResponse{Frame: &hoistv1.FollowResponse_Snapshot{Snapshot: &hoistv1.SnapshotPart{Epoch: "e", Revision: 5}}})
-	progress := encodeChunk(&hoistv1.FollowResponse{Frame: &hoistv1.FollowResponse_Progress{Progress: &hoistv1.Progress{Epoch: "e", Revision: 5}}})
+	snapshot := encodeChunk(&hoistv1.FollowResponse{
+		Frame: &hoistv1.FollowResponse_Snapshot{Snapshot: &hoistv1.SnapshotPart{Epoch: "e", Revision: 5}},
+	})
+	progress := encodeChunk(&hoistv1.FollowResponse{
+		Frame: &hoistv1.FollowResponse_Progress{Progress: &hoistv1.Progress{Epoch: "e", Revision: 5}},
+	})
 	delta := func(from, to uint64, more bool) []byte {
 		return encodeChunk(&hoistv1.FollowResponse{Frame: &hoistv1.FollowResponse_Difference{
 			Difference: &hoistv1.Difference{Epoch: "e", From: from, To: to, More: more}}})

@@ -26,12 +26,14 @@ func benchWritesCommand(a *command.App) *cobra.Command {
 	b := &benchmark{}
 	var secure bool
 	c := &cobra.Command{
-		Use: "writes", Short: "Benchmark writes to a 3-server cluster with 1 and 64 clients",
+		Use:   "writes",
+		Short: "Benchmark writes to a 3-server cluster with 1 and 64 clients",
 		Long: `Start three server processes on loopback and enable and disable flags through the leader's API, first with one client and then with 64, each
 using its own flag. There is one such cluster per --log-store. The baseline is three processes that run only raft and raft-boltdb with the
 same Raft settings; its leader appends the body of an HTTP POST and responds once it is committed. All clusters run at the same time and are
 measured in alternating rounds.`,
-		Example: "  hoist bench writes --compare-baseline", Args: command.Takes(),
+		Example: "  hoist bench writes --compare-baseline",
+		Args:    command.Takes(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := b.check(cmd); err != nil {
 				return err
@@ -103,7 +105,10 @@ func writeTarget(ctx context.Context, children []*processes.Server) (target, err
 	}
 	for i := range benchClients {
 		flag := &hoistv1.Flag{Key: benchKey(i), Type: "boolean", Off: "off", Default: &hoistv1.Serve{Variant: "on"},
-			Variants: []*hoistv1.Variant{{Key: "on", Value: structpb.NewBoolValue(true)}, {Key: "off", Value: structpb.NewBoolValue(false)}}}
+			Variants: []*hoistv1.Variant{
+				{Key: "on", Value: structpb.NewBoolValue(true)},
+				{Key: "off", Value: structpb.NewBoolValue(false)},
+			}}
 		if _, err := leader.Node.Flags.Put(ctx, &hoistv1.PutFlagRequest{Environment: remote.DefaultEnvironment, Flag: flag}); err != nil {
 			return target{}, err
 		}

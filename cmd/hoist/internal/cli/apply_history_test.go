@@ -22,12 +22,14 @@ func TestApplyHistory_RecordsCommitsInAuditLog(t *testing.T) {
 	repository := t.TempDir()
 	folder := filepath.Join(repository, ".cloudbees", "casc", "feature-management")
 	git := func(args ...string) string {
-		out, err := exec.Command("git", append([]string{"-C", repository, "-c", "user.name=author", "-c", "user.email=author@example.com"}, args...)...).CombinedOutput()
+		out, err := exec.Command("git", append([]string{"-C", repository, "-c", "user.name=author", "-c", "user.email=author@example.com"},
+			args...)...).CombinedOutput()
 		require.NoError(t, err, "%s", out)
 		return string(out)
 	}
 	commit := func(value, message string) {
-		require.NoError(t, hoisttest.WriteFileInDir(folder, "flag-configurations/Dev/size.yaml", "{flag: size, enabled: true, defaultValue: "+value+"}"))
+		require.NoError(t,
+			hoisttest.WriteFileInDir(folder, "flag-configurations/Dev/size.yaml", "{flag: size, enabled: true, defaultValue: "+value+"}"))
 		git("add", ".")
 		git("commit", "-m", message)
 	}

@@ -67,16 +67,19 @@ func TestApply_WarnsAboutNewerChanges(t *testing.T) {
   - {key: banner, kind: config, type: string, value: hello}
 `)
 	mustRun(t, "apply", files)
-	mustRun(t, "rollout", "start", "-f", writeTempFile(t, "plan.yaml", `{kind: RolloutPlan, name: checkout, flag: checkout, target: {variant: "on"}, analysis: none,
+	mustRun(t, "rollout", "start", "-f",
+		writeTempFile(t, "plan.yaml", `{kind: RolloutPlan, name: checkout, flag: checkout, target: {variant: "on"}, analysis: none,
  steps: [{setWeight: 50}, {hold: {}}]}`))
-	mustRun(t, "rollout", "promote", strings.TrimSpace(mustRun(t, "rollout", "list", "-o", "name")), "--full", "--reason", "measured elsewhere")
+	mustRun(t, "rollout", "promote", strings.TrimSpace(mustRun(t, "rollout", "list", "-o", "name")),
+		"--full", "--reason", "measured elsewhere")
 	mustRun(t, "flag", "set", "banner", "--value", "by hand")
 	got := mustFail(t, failure.ExitDifferent, "warning: flag checkout serves on since rollout checkout-", "diff", files)
 	require.Contains(t, got.Stderr, "warning: flag banner was changed by")
 	require.NotContains(t, got.Stdout, "checkout")
 	mustFail(t, failure.ExitDifferent, "warning: flag banner", "diff", files, "-o", "json", "--force")
 
-	require.True(t, json.Valid([]byte(mustRun(t, "change", "open", "-f", files, "--title", "as the files say", "--force", "--dry-run", "-o", "json"))))
+	require.True(t,
+		json.Valid([]byte(mustRun(t, "change", "open", "-f", files, "--title", "as the files say", "--force", "--dry-run", "-o", "json"))))
 	waits := runHoist(t, "change", "open", "-f", files, "--title", "as the files say")
 	require.Contains(t, waits.Stderr, "warning: flag checkout serves on since rollout checkout-")
 	require.NotContains(t, waits.Stdout, "checkout")
@@ -93,9 +96,15 @@ func TestValidate_ReportsFieldWithoutServer(t *testing.T) {
 	isolateConfig(t)
 	require.Contains(t, mustRun(t, "validate", "-f", shopExampleDir), "9 flag(s) and 1 segment(s), all valid")
 	for name, c := range map[string]struct{ manifest, words string }{
-		"unknown member":           {"flags: [{key: a, type: boolean, colour: red}]", "colour"},
-		"weights that do not sum":  {"flags: [{key: a, type: boolean, variants: [{key: t, value: true}], default: {split: {weights: [{variant: t, weight: 5}]}}}]", "weights"},
-		"dangling prerequisite":    {"flags: [{key: a, type: boolean, variants: [{key: t, value: true}], default: {variant: t}, prerequisites: [{flag: b, variants: [t]}]}]", "b"},
+		"unknown member": {"flags: [{key: a, type: boolean, colour: red}]", "colour"},
+		"weights that do not sum": {
+			"flags: [{key: a, type: boolean, variants: [{key: t, value: true}], default: {split: {weights: [{variant: t, weight: 5}]}}}]",
+			"weights",
+		},
+		"dangling prerequisite": {
+			"flags: [{key: a, type: boolean, variants: [{key: t, value: true}], default: {variant: t}, prerequisites: [{flag: b, variants: [t]}]}]",
+			"b",
+		},
 		"not YAML":                 {"flags: [", "flags.yaml"},
 		"unknown top-level member": {"flag: []", "flag"},
 	} {
@@ -120,10 +129,12 @@ func TestValidate_ReportsFileProblemsAsFindings(t *testing.T) {
 	}{
 		"no tree": {"tree", 0, func(string) error { return nil }},
 		"a link that leads out": {"file", 0, func(dir string) error {
-			return errors.Join(os.Symlink("/etc/passwd", filepath.Join(dir, "link.yaml")), os.WriteFile(filepath.Join(dir, "good.yaml"), []byte("flags: []\n"), 0o600))
+			return errors.Join(os.Symlink("/etc/passwd", filepath.Join(dir, "link.yaml")),
+				os.WriteFile(filepath.Join(dir, "good.yaml"), []byte("flags: []\n"), 0o600))
 		}},
 		"a link to a folder outside": {"file", 0, func(dir string) error {
-			return errors.Join(os.Symlink(t.TempDir(), filepath.Join(dir, "common")), os.WriteFile(filepath.Join(dir, "good.yaml"), []byte("flags: []\n"), 0o600))
+			return errors.Join(os.Symlink(t.TempDir(), filepath.Join(dir, "common")),
+				os.WriteFile(filepath.Join(dir, "good.yaml"), []byte("flags: []\n"), 0o600))
 		}},
 		"a link to a folder within": {"file", 0, func(dir string) error {
 			return errors.Join(os.Mkdir(filepath.Join(dir, ".hidden"), 0o700), os.Symlink(".hidden", filepath.Join(dir, "common")),

@@ -43,7 +43,8 @@ func TestAudit_ListExportAndVerify(t *testing.T) {
 	mustFail(t, failure.ExitFailed, "damaged or incomplete", "audit", "verify", "--file", path)
 
 	require.NoError(t, os.WriteFile(path, []byte(strings.Join(lines[2:], "")), 0o600))
-	require.Contains(t, mustFail(t, failure.ExitFailed, "damaged or incomplete", "audit", "verify", "--file", path).Stdout, "events 1 to 2 are missing")
+	require.Contains(t, mustFail(t, failure.ExitFailed, "damaged or incomplete", "audit", "verify", "--file", path).Stdout,
+		"events 1 to 2 are missing")
 	mustRun(t, "audit", "verify", "--file", path, "--after", "2")
 	require.NoError(t, os.WriteFile(path, nil, 0o600))
 	mustFail(t, failure.ExitFailed, "contains no audit events", "audit", "verify", "--file", path)
@@ -66,7 +67,8 @@ func TestAuditVerify_DetectsTruncation(t *testing.T) {
 	require.NoError(t, err)
 	for _, rest := range []int64{info.Size() - 1, info.Size() / 2, 0} { // remaining size of the file
 		require.NoError(t, os.Truncate(files[0], rest))
-		require.Contains(t, mustFail(t, failure.ExitFailed, "damaged or incomplete", "audit", "verify", "--dir", data).Stdout, "are missing")
+		require.Contains(t, mustFail(t, failure.ExitFailed, "damaged or incomplete", "audit", "verify", "--dir", data).Stdout,
+			"are missing")
 	}
 	require.NoError(t, os.Remove(files[0]))
 	mustFail(t, failure.ExitFailed, "the first at event 1", "audit", "verify", "--dir", data)
@@ -106,7 +108,8 @@ func TestSchedule_Lifecycle(t *testing.T) {
 	t.Parallel()
 	startDevServer(t)
 	mustRun(t, "flag", "create", "checkout")
-	made := mustRun(t, "flag", "schedule", "create", "checkout", "--enable", "--at", "2190-12-24T18:00", "--timezone", "Europe/Berlin", "--name", "launch")
+	made := mustRun(t, "flag", "schedule", "create", "checkout", "--enable", "--at", "2190-12-24T18:00",
+		"--timezone", "Europe/Berlin", "--name", "launch")
 	require.Contains(t, made, "due 2190-12-24T17:00:00Z")
 	id := strings.Fields(made)[1]
 	require.Contains(t, mustRun(t, "flag", "schedule", "list"), "waiting")

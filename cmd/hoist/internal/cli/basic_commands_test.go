@@ -28,8 +28,11 @@ func TestSegment_AddAndRemoveMembers(t *testing.T) {
 	require.Equal(t, "beta\n", mustRun(t, "segments", "list", "-o", "name"))
 	require.Contains(t, mustRun(t, "segment", "history", "beta"), "segment.put")
 
-	mustRun(t, "flag", "create", "-f", writeTempFile(t, "f.yaml",
-		"key: f\ntype: boolean\nvariants: [{key: t, value: true}, {key: f, value: false}]\nrules: [{id: r, if: [{operator: segment, values: [beta]}], then: {variant: t}}]\ndefault: {variant: t}\n"))
+	mustRun(t, "flag", "create", "-f", writeTempFile(
+		t,
+		"f.yaml",
+		"key: f\ntype: boolean\nvariants: [{key: t, value: true}, {key: f, value: false}]\nrules: [{id: r, if: [{operator: segment, values: [beta]}], then: {variant: t}}]\ndefault: {variant: t}\n",
+	))
 	mustFail(t, failure.ExitConflict, "f", "segment", "delete", "beta")
 	mustRun(t, "flag", "delete", "f")
 	mustRun(t, "segment", "delete", "beta")

@@ -15,7 +15,9 @@ import (
 
 func openSDK(t *testing.T, addr, environment, token, instance string) *client.Client {
 	t.Helper()
-	c, err := client.Open(t.Context(), client.Config{Addr: addr, Environment: environment, Token: token, Application: "shop", Instance: instance})
+	c, err := client.Open(t.Context(), client.Config{
+		Addr: addr, Environment: environment, Token: token, Application: "shop", Instance: instance,
+	})
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, c.Close()) })
 	return c
@@ -32,7 +34,8 @@ func TestWaitForClients_KeepsRolloutRecordAloneOnStdout(t *testing.T) {
 	hoisttest.StartDevServer(t)
 	mustRun(t, "flag", "create", "beta")
 	mustRun(t, "flag", "enable", "beta")
-	plan := hoisttest.WriteTempFile(t, "plan.yaml", "name: beta\nflag: beta\ntarget: {variant: \"off\"}\nanalysis: none\nsteps: [{setWeight: 10}, {hold: 1s}]")
+	plan := hoisttest.WriteTempFile(t, "plan.yaml",
+		"name: beta\nflag: beta\ntarget: {variant: \"off\"}\nanalysis: none\nsteps: [{setWeight: 10}, {hold: 1s}]")
 	start := []string{"rollout", "start", "-f", plan, "--wait", "--wait-for", "clients", "--timeout", "1m"}
 	got := hoisttest.Run(t, start...)
 	require.True(t, json.Valid([]byte(got.Stdout)), got.Stdout+got.Stderr)
@@ -52,12 +55,14 @@ func TestWaitForClients_CoversEveryKindOfWrite(t *testing.T) {
 	require.Equal(t, "shop on pod-1\n", mustRun(t, "clients", "staging", "-o", "name"))
 
 	const served = "served by 1 of 1 clients of staging"
-	promotion := hoisttest.JSONField(t, mustRun(t, "promotion", "create", "--from", "dev", "--to", "staging", "-o", "json"), "promotion", "id")
+	promotion := hoisttest.JSONField(t, mustRun(t, "promotion", "create", "--from", "dev", "--to", "staging", "-o", "json"),
+		"promotion", "id")
 	approver := hoisttest.CreateToken(t, "bob", "admin")
 	mustRun(t, "promotion", "validate", promotion)
 	mustRun(t, "promotion", "approve", promotion, "--token", approver)
 	require.Contains(t, mustRun(t, wait("promotion", "execute", promotion)...), served, "the target environment, not the default one")
-	plan := hoisttest.WriteTempFile(t, "plan.yaml", "name: beta\nflag: beta\ntarget: {variant: \"off\"}\nanalysis: none\ngenerate: {list: [10], hold: 1h, delivery: true}")
+	plan := hoisttest.WriteTempFile(t, "plan.yaml",
+		"name: beta\nflag: beta\ntarget: {variant: \"off\"}\nanalysis: none\ngenerate: {list: [10], hold: 1h, delivery: true}")
 	for _, write := range [][]string{{"flag", "enable", "beta"}, {"flag", "enable", "beta"}, {"rollout", "start", "-f", plan},
 		{"flag", "kill", "--all-rollouts"}, {"flag", "kill", "--all"}} {
 		require.Contains(t, mustRun(t, wait(append(write, "-e", "staging")...)...), served, write)
@@ -72,7 +77,8 @@ func TestWaitForClients_CoversEveryKindOfWrite(t *testing.T) {
 	mustFail(t, failure.ExitUsage, "expected clients", "flag", "kill", "beta", "--wait-for", "servers")
 	mustFail(t, failure.ExitUsage, "hoist change apply ID", wait("flag", "unkill", "beta", "-e", "staging", "--change", "over")...)
 	require.Empty(t, mustRun(t, "change", "list", "-e", "staging", "-o", "name"))
-	change := hoisttest.JSONField(t, mustRun(t, "flag", "unkill", "beta", "-e", "staging", "--change", "over", "-o", "json"), "receipt", "changeId")
+	change := hoisttest.JSONField(t, mustRun(t, "flag", "unkill", "beta", "-e", "staging", "--change", "over", "-o", "json"),
+		"receipt", "changeId")
 	approved := hoisttest.Run(t, wait("change", "approve", change, "--token", approver)...)
 	require.Contains(t, approved.Stderr, "changed no flag or segment")
 	require.Contains(t, mustRun(t, wait("change", "apply", change)...), served)

@@ -35,8 +35,9 @@ func TestWaitForClients_StoppedEdgeAndRestartedServers_Long(t *testing.T) {
 	require.NoError(t, err)
 	lagging := func() string { // on a starved machine, other clients may lag too for a while
 		t.Helper()
-		return hoisttest.MustTimeOut(t, []string{"written at revision", "served by 1 of 3 clients of dev\n  lagging: ", " on eu-1 (at revision",
-			"lagging: shop on behind via eu-1"}, "flag", "kill", "checkout", "--wait-for", "clients").Stderr
+		return hoisttest.MustTimeOut(t,
+			[]string{"written at revision", "served by 1 of 3 clients of dev\n  lagging: ", " on eu-1 (at revision",
+				"lagging: shop on behind via eu-1"}, "flag", "kill", "checkout", "--wait-for", "clients").Stderr
 	}
 	mustRun(t, "flag", "kill", "checkout", "--wait")
 	_, hint, _ := strings.Cut(lagging(), "try: hoist ")
@@ -57,5 +58,6 @@ func TestWaitForClients_StoppedEdgeAndRestartedServers_Long(t *testing.T) {
 	waited := hoisttest.Run(t, append(again, "--timeout", "1m")...)
 	require.Zero(t, waited.Code, waited.Stderr)
 	require.Contains(t, waited.Stderr, "served by 3 of 3 clients of dev")
-	require.Contains(t, mustRun(t, "flag", "kill", "checkout", "--wait-for", "clients", "--timeout", "1m"), "served by 3 of 3 clients of dev\n  unknown: browsers")
+	require.Contains(t, mustRun(t, "flag", "kill", "checkout", "--wait-for", "clients", "--timeout", "1m"),
+		"served by 3 of 3 clients of dev\n  unknown: browsers")
 }

@@ -39,7 +39,8 @@ func TestClusterRestore_NamesAndKeepsSafetyActions(t *testing.T) {
 	}
 	mustRun(t, "flag", "set", "killed", "--default", "on")
 	mustRun(t, "flag", "kill", "unkilled")
-	mustRun(t, "rollout", "start", "-f", writeTempFile(t, "plan.yaml", "{name: p, flag: rolling, target: {variant: 'on'}, steps: [{setWeight: 100}, {hold: 1h}], analysis: none}"))
+	mustRun(t, "rollout", "start", "-f", writeTempFile(t, "plan.yaml",
+		"{name: p, flag: rolling, target: {variant: 'on'}, steps: [{setWeight: 100}, {hold: 1h}], analysis: none}"))
 	rollout := strings.TrimSpace(mustRun(t, "rollout", "list", "-o", "name"))
 	mustRun(t, "metric", "put", "sales", "--event", "purchase")
 	mustRun(t, "experiment", "create", "trial", "--flag", "tested", "--split", "off=50%,on=50%", "--metric", "sales")
@@ -82,7 +83,8 @@ func TestClusterRestore_NamesAndKeepsSafetyActions(t *testing.T) {
 	_, present := takeBackup(t)
 	later := time.Now().Add(2 * time.Hour).UnixMilli()
 	overdue := restore.Compare(backup, present, later).Overdue
-	require.Regexp(t, "^rollout "+rollout+".*\nschedule "+schedule+".*\nchange request "+request+".*now cancelled.$", strings.Join(overdue, "\n"))
+	require.Regexp(t, "^rollout "+rollout+".*\nschedule "+schedule+".*\nchange request "+request+".*now cancelled.$",
+		strings.Join(overdue, "\n"))
 	frozen, err := restore.Amend(backup, present, restore.Options{Freeze: true}, later)
 	require.NoError(t, err)
 	require.Empty(t, restore.Compare(frozen, present, later).Overdue)
@@ -127,7 +129,8 @@ func TestClusterRestore_NamesRevertedWrite(t *testing.T) {
 	var errors atomic.Int32
 	source := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, errors.Load()) }))
 	defer source.Close()
-	mustRun(t, "template", "put", "standard", "--default", "-f", writeTempFile(t, "plan.yaml", `{steps: [{setWeight: 50}, {hold: 1m}], analysis: {background: {metrics: [
+	mustRun(t, "template", "put", "standard", "--default", "-f",
+		writeTempFile(t, "plan.yaml", `{steps: [{setWeight: 50}, {hold: 1m}], analysis: {background: {metrics: [
         {name: errors, scope: global, interval: 1s, failureCondition: result > 0.05, web: {url: "`+source.URL+`"}}]}}}`))
 	mustRun(t, "flag", "create", "beta", "--default", "off", "--enabled")
 	mustRun(t, "flag", "set", "beta", "--default", "on", "--guard", "1h")
@@ -156,8 +159,11 @@ func TestClusterRestore_NewClusterLacksSourcesAndClients(t *testing.T) {
 	mustRun(t, "cluster", "restore", path, "--yes")
 	hoisttest.Setenv(t, "HOIST_TOKEN", token)
 	findings := mustFail(t, failure.ExitFailed, "2 of", "doctor").Stdout
-	for _, object := range []string{`problem +the default guard \(template standard\)`, `warning +template spare`, `problem +rollout \S+ of flag beta`} {
+	for _, object := range []string{
+		`problem +the default guard \(template standard\)`, `warning +template spare`, `problem +rollout \S+ of flag beta`,
+	} {
 		require.Regexp(t, object+` in dev cannot measure: the metric source "rates" is missing on `, findings)
 	}
-	mustFail(t, failure.ExitTimeout, "was restored without its list of clients", "flag", "kill", "beta", "--wait-for", "clients", "--timeout", "3s")
+	mustFail(t, failure.ExitTimeout, "was restored without its list of clients",
+		"flag", "kill", "beta", "--wait-for", "clients", "--timeout", "3s")
 }

@@ -52,7 +52,8 @@ func TestCluster_AcceptsWritesAnywhereAndSurvivesOneFailure_Long(t *testing.T) {
 		}
 	}
 
-	own := strings.TrimSpace(mustRun(t, "token", "create", "--kind", "adm", "--role", "admin", "--owner", "leaver", "--everywhere", "--wait"))
+	own := strings.TrimSpace(
+		mustRun(t, "token", "create", "--kind", "adm", "--role", "admin", "--owner", "leaver", "--everywhere", "--wait"))
 	require.Contains(t, mustRun(t, "token", "revoke", own, "--token", own, "--wait"), "revoked")
 	for _, c := range children {
 		mustFail(t, failure.ExitDenied, "revoked", "flag", "list", "--token", own, "--addr", c.HTTP)

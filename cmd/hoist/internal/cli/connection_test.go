@@ -23,8 +23,8 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
-// startResponseDroppingProxy returns a proxy to node. It forwards the nth request whose path ends in path, and then breaks the connection instead of
-// responding.
+// startResponseDroppingProxy returns a proxy to node. It forwards the nth request whose path ends in path, and then breaks the connection
+// instead of responding.
 func startResponseDroppingProxy(t *testing.T, node, path string, nth int32) *httptest.Server {
 	t.Helper()
 	target, err := url.Parse(node)
@@ -57,7 +57,8 @@ func TestRead_ReportsBrokenConnection(t *testing.T) {
 func TestRolloutWatch_Reconnects(t *testing.T) {
 	node := startDevServer(t)
 	mustRun(t, "flag", "create", "beta", "--default", "off", "--enabled")
-	mustRun(t, "rollout", "start", "-f", writeTempFile(t, "plan.yaml", `{name: beta, flag: beta, target: {variant: "on"}, steps: [{setWeight: 10}, {hold: {}}], analysis: none}`))
+	mustRun(t, "rollout", "start", "-f", writeTempFile(t, "plan.yaml",
+		`{name: beta, flag: beta, target: {variant: "on"}, steps: [{setWeight: 10}, {hold: {}}], analysis: none}`))
 	id := strings.TrimSpace(mustRun(t, "rollout", "list", "-o", "name"))
 	server := startResponseDroppingProxy(t, node, "", 0)
 	a := &command.App{Stderr: io.Discard, Variables: hoisttest.Variables(t)}
@@ -94,7 +95,8 @@ func TestWatch_ReconnectsWithoutDuplicates(t *testing.T) {
 }
 
 func TestAuditTail_Reconnects(t *testing.T) {
-	server := startResponseDroppingProxy(t, startDevServer(t, shopExampleDir), "AuditService/List", 2) // the first call fetches the head of the log
+	// the first call fetches the head of the log
+	server := startResponseDroppingProxy(t, startDevServer(t, shopExampleDir), "AuditService/List", 2)
 	row, rows := make(chan string, 1), startStreamingCommand(t, "audit", "tail", "--addr", server.URL)
 	go func() { row <- rows() }()
 	for turn := 0; ; turn++ {
@@ -111,7 +113,8 @@ func TestAuditTail_Reconnects(t *testing.T) {
 func TestWatch_FailsImmediatelyIfServerNeverResponded(t *testing.T) {
 	isolateConfig(t)
 	for _, command := range []string{"eval --watch", "flag list --watch", "rollout watch x", "rollout status x --wait", "audit tail"} {
-		mustFail(t, failure.ExitUnavailable, "cannot reach a server at 127.0.0.1:1", append(strings.Fields(command), "--addr", "127.0.0.1:1")...)
+		mustFail(t, failure.ExitUnavailable, "cannot reach a server at 127.0.0.1:1",
+			append(strings.Fields(command), "--addr", "127.0.0.1:1")...)
 	}
 }
 

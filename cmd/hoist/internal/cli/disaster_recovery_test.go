@@ -32,7 +32,11 @@ func TestClusterRestore_FollowerBackupThroughAnyServer_Long(t *testing.T) {
 	mustRun(t, "cluster", "backup", later)
 
 	asked := mustFail(t, failure.ExitFailed, "nothing was changed", "cluster", "restore", path)
-	require.Regexp(t, "(?s)valid again after the restore.*server token \"leaver\" of .*not in the backup, and stop working.*server token \"newcomer\" of ", asked.Stderr)
+	require.Regexp(
+		t,
+		"(?s)valid again after the restore.*server token \"leaver\" of .*not in the backup, and stop working.*server token \"newcomer\" of ",
+		asked.Stderr,
+	)
 	mustRun(t, "flag", "get", "lost")
 	require.Contains(t, mustRun(t, "cluster", "restore", path, "--yes", "--addr", children[1].HTTP), "verified on node-")
 	for _, c := range children {
@@ -62,7 +66,8 @@ func TestClusterRestore_IntoNewClusterReportsSuccess_Long(t *testing.T) {
 	children := startThreeServers(t)
 	mustRun(t, "cluster", "transfer", "node-1")
 	require.NoError(t, children[2].Kill())
-	got := mustFail(t, failure.ExitFailed, "the backup is restored, but not verified yet on", "cluster", "restore", path, "--yes", "--timeout", "6s")
+	got := mustFail(t, failure.ExitFailed, "the backup is restored, but not verified yet on",
+		"cluster", "restore", path, "--yes", "--timeout", "6s")
 	require.Contains(t, got.Stdout, "restored: epoch")
 	require.Contains(t, got.Stderr, "only the tokens in the backup are valid")
 	mustRun(t, "flag", "get", "gift-cards", "--token", tokenOfBackup)
@@ -79,7 +84,8 @@ func TestClusterRecover_FromOneOfThreeServers_Long(t *testing.T) {
 	require.Contains(t, mustRun(t, "doctor", "--data-dir", data), "every entry can be read")
 	require.Contains(t, mustRun(t, "cluster", "recover", "--data-dir", data), "LAST TERM")
 	mustFail(t, failure.ExitFailed, "nothing was changed", "cluster", "recover", "--data-dir", data, "--force-new-cluster")
-	require.Contains(t, mustRun(t, "cluster", "recover", "--data-dir", data, "--force-new-cluster", "--yes"), "is the only member of cluster")
+	require.Contains(t, mustRun(t, "cluster", "recover", "--data-dir", data, "--force-new-cluster", "--yes"),
+		"is the only member of cluster")
 	survivor.Join = nil
 	require.NoError(t, survivor.Start())
 	mustRun(t, "health", "--addr", survivor.HTTP, "--current", "--wait", "--timeout", "20s")

@@ -19,7 +19,8 @@ func TestDurations_DaysAndWeeksInOptionsFilesAndRequests(t *testing.T) {
 	require.NotContains(t, mustRun(t, "audit", "list", "--until", "1d"), "orders")
 	mustFail(t, failure.ExitUsage, `invalid duration "1y"`, "metric", "put", "orders", "--event", "purchase", "--window", "1y")
 
-	budget := writeTempFile(t, "budget.yaml", "{objective: 0.999, period: 4w, address: '"+url+"', bad: 'b[{{window}}]', total: 't[{{window}}]'}")
+	budget := writeTempFile(t, "budget.yaml",
+		"{objective: 0.999, period: 4w, address: '"+url+"', bad: 'b[{{window}}]', total: 't[{{window}}]'}")
 	require.Contains(t, mustRun(t, "env", "budget", "-f", budget), "over 672h0m0s")
 
 	request, err := http.NewRequest(http.MethodPost, url+"/hoist.v1.ExperimentService/PutMetric",

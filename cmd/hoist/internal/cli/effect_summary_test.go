@@ -29,7 +29,8 @@ func TestEffectSummary_IsFirstLineOfEveryWriteOutput(t *testing.T) {
 	require.Equal(t, launch, firstLine(opened.Stderr))
 	id := strings.Fields(opened.Stdout)[2]
 	require.Equal(t, launch, firstLine(mustRun(t, "change", "get", id)))
-	require.Contains(t, runHoist(t, "flag", "enable", "pilot", "--change", "Again", "--dry-run").Stderr, "duplicate: the open change request "+id)
+	require.Contains(t, runHoist(t, "flag", "enable", "pilot", "--change", "Again", "--dry-run").Stderr,
+		"duplicate: the open change request "+id)
 	require.Equal(t, launch, firstLine(runHoist(t, "flag", "set", "pilot", "--description", "text", "--edit-change", id).Stderr))
 	mustRun(t, "change", "cancel", id)
 	require.Contains(t, mustRun(t, "flag", "stale", "--days", "0"), "pilot")
@@ -51,14 +52,19 @@ func TestEffectSummary_IsFirstLineOfEveryWriteOutput(t *testing.T) {
 func TestEffect_ImpactCountsLaterResults(t *testing.T) {
 	addr := startDevServer(t)
 	mustRun(t, "flag", "create", "pilot")
-	r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, addr+"/ofrep/v1/evaluate/flags/pilot", strings.NewReader(`{"context":{"targetingKey":"user-1"}}`))
+	r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, addr+"/ofrep/v1/evaluate/flags/pilot",
+		strings.NewReader(`{"context":{"targetingKey":"user-1"}}`))
 	require.NoError(t, err)
-	r.Header = http.Header{"Authorization": {"Bearer " + strings.TrimSpace(mustRun(t, "token", "create", "--kind", "server", "-e", "dev"))}, "Content-Type": {"application/json"}}
+	r.Header = http.Header{
+		"Authorization": {"Bearer " + strings.TrimSpace(mustRun(t, "token", "create", "--kind", "server", "-e", "dev"))},
+		"Content-Type":  {"application/json"},
+	}
 	response, err := http.DefaultClient.Do(r)
 	require.NoError(t, err)
 	require.NoError(t, response.Body.Close())
 
-	id := strings.Fields(mustRun(t, "flag", "schedule", "create", "pilot", "--enable", "--at", "2099-03-01T06:00:00", "--timezone", "Europe/Berlin", "--change", "Launch"))[2]
+	id := strings.Fields(mustRun(t, "flag", "schedule", "create", "pilot", "--enable", "--at", "2099-03-01T06:00:00",
+		"--timezone", "Europe/Berlin", "--change", "Launch"))[2]
 	review := mustRun(t, "change", "get", id)
 	require.True(t, strings.HasPrefix(review, "Nothing changes now. From 1 March 2099, 06:00 +01:00: `on` for everyone.\n"), review)
 	require.Contains(t, review, "Impact: 100% of recent contexts (1 of 1) would get another result later, and 0 at once")

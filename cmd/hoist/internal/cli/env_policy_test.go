@@ -66,7 +66,8 @@ func TestRolloutStart_WarnsIfTheDeadlinePrecedesTheFirstResult(t *testing.T) {
 	} {
 		done := runHoist(t, "rollout", "start", "-f", writePlanFile(t, plan+"\n"), "--dry-run")
 		require.Zero(t, done.Code, done.Stderr)
-		require.Equal(t, warns, strings.Contains(done.Stdout+done.Stderr, "metric m has its first result 1h2m30s after"), "%s\n%s", plan, done.Stderr)
+		require.Equal(t, warns, strings.Contains(done.Stdout+done.Stderr, "metric m has its first result 1h2m30s after"),
+			"%s\n%s", plan, done.Stderr)
 	}
 }
 
@@ -83,7 +84,8 @@ func TestChangeOption_WorksForEveryCommandThatSuggestsIt(t *testing.T) {
 		require.Zero(t, applied.Code, applied.Stderr)
 		return applied.Stderr
 	}
-	through("X-Canary=always gets on", "route", "create", "shop", "--flag", "beta", "--user", "X-User", "--to", "off=v1,on=v2", "--match", "X-Canary=always:on")
+	through("X-Canary=always gets on", "route", "create", "shop", "--flag", "beta", "--user", "X-User", "--to", "off=v1,on=v2",
+		"--match", "X-Canary=always:on")
 	through("flag beta", "route", "set-split", "shop", "off=90%,on=10%")
 	through("flag beta", "route", "set-split", "shop", "off=100%")
 	through("- route shop", "route", "delete", "shop")
@@ -100,7 +102,8 @@ func TestChangeOption_WorksForEveryCommandThatSuggestsIt(t *testing.T) {
 analysis: {background: {metrics: [{name: buys, interval: 30s, outcomes: {metric: sales}}]}}
 `)
 	mustFail(t, failure.ExitUsage, "rollout status ID --wait", "rollout", "start", "-f", plan, "--change", "t", "--wait")
-	id := regexp.MustCompile(`rollout watch (beta-\d+)`).FindStringSubmatch(through("metric {\"name\":\"buys\"", "rollout", "start", "-f", plan))[1]
+	id := regexp.MustCompile(`rollout watch (beta-\d+)`).
+		FindStringSubmatch(through("metric {\"name\":\"buys\"", "rollout", "start", "-f", plan))[1]
 	mustRun(t, "rollout", "abort", id)
 	through("retry", "rollout", "retry", id)
 	mustRun(t, "rollout", "abort", id)
@@ -125,13 +128,15 @@ func TestEnvPolicy_ReportsProtectionGaps(t *testing.T) {
 	require.NotContains(t, mustRun(t, "doctor"), gap)
 
 	require.Contains(t, runHoist(t, "env", "policy", "production", "--protected=false").Stderr, "can still edit its flags directly")
-	require.Contains(t, runHoist(t, "env", "policy", "production", "--approvals", "0").Stderr, "authors can apply their own change requests")
+	require.Contains(t, runHoist(t, "env", "policy", "production", "--approvals", "0").Stderr,
+		"authors can apply their own change requests")
 }
 
 func TestChange_ReportsBlockers(t *testing.T) {
 	t.Parallel()
 	approver := startProtectedDevServer(t)
-	launch, spare, owner := openChangeRequest(t, "flag", "set", "beta", "--default", "on"), openChangeRequest(t, "flag", "disable", "beta"), openChangeRequest(t, "flag", "set", "beta", "--owner", "web")
+	launch, spare, owner := openChangeRequest(t, "flag", "set", "beta", "--default", "on"), openChangeRequest(t, "flag", "disable", "beta"),
+		openChangeRequest(t, "flag", "set", "beta", "--owner", "web")
 	for _, id := range []string{launch, spare, owner} {
 		mustRun(t, "change", "approve", id, "--token", approver)
 	}
@@ -139,7 +144,8 @@ func TestChange_ReportsBlockers(t *testing.T) {
 	require.NotContains(t, mustRun(t, "change", "get", launch), "cannot be applied")
 
 	applied := runHoist(t, "change", "apply", owner)
-	require.Regexp(t, `warning: change request `+launch+` .* will fail at its scheduled time, 2099-01-01T00:00:00Z: flag "beta" was changed`, applied.Stderr)
+	require.Regexp(t, `warning: change request `+launch+
+		` .* will fail at its scheduled time, 2099-01-01T00:00:00Z: flag "beta" was changed`, applied.Stderr)
 	require.NotContains(t, runHoist(t, "flag", "kill", "beta").Stderr, "warning", "only the write that blocks it warns")
 
 	got := runHoist(t, "change", "get", spare)
@@ -151,7 +157,8 @@ func TestChange_ReportsBlockers(t *testing.T) {
 
 func TestExperimentStart_WarnsAboutTheScheduleThatItBlocks(t *testing.T) {
 	t.Parallel()
-	startProtectedDevServer(t, "flag schedule create beta --value on --at 2099-01-01T00:00:00Z", "experiment create x --flag beta --split off,on --metric sales")
+	startProtectedDevServer(t, "flag schedule create beta --value on --at 2099-01-01T00:00:00Z",
+		"experiment create x --flag beta --split off,on --metric sales")
 	require.NotContains(t, runHoist(t, "flag", "schedule", "list").Stderr, "warning")
 	const warning = `experiment/x controls the default of flag "beta"; the schedule is skipped`
 	require.Contains(t, runHoist(t, "experiment", "start", "x").Stderr, warning)
@@ -161,10 +168,16 @@ func TestExperimentStart_WarnsAboutTheScheduleThatItBlocks(t *testing.T) {
 func TestApply_KeepsAShippedWinner(t *testing.T) {
 	t.Parallel()
 	startDevServer(t)
-	files := writeTempFile(t, "flags.yaml", `flags: [{key: button, type: string, enabled: true, variants: [{key: red, value: red}, {key: blue, value: blue}], default: {variant: red}}]`)
+	files := writeTempFile(
+		t,
+		"flags.yaml",
+		`flags: [{key: button, type: string, enabled: true, variants: [{key: red, value: red}, {key: blue, value: blue}], default: {variant: red}}]`,
+	)
 	mustRun(t, "apply", "-f", files)
-	for _, line := range []string{"metric put sales --event purchase", "experiment create colour --flag button --split red,blue --metric sales",
-		"experiment start colour", "experiment ship colour blue", "experiment archive colour"} {
+	for _, line := range []string{
+		"metric put sales --event purchase", "experiment create colour --flag button --split red,blue --metric sales",
+		"experiment start colour", "experiment ship colour blue", "experiment archive colour",
+	} {
 		mustRun(t, strings.Fields(line)...)
 	}
 	require.Contains(t, runHoist(t, "apply", "-f", files).Stderr, "flag button serves blue since experiment colour was shipped")
@@ -233,7 +246,8 @@ func TestEnvPolicy_IfPolicyDetectsConcurrentSave(t *testing.T) {
 	proxy := httputil.NewSingleHostReverseProxy(server)
 	front := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if strings.HasSuffix(r.URL.Path, "/SetPolicy") {
-			save := httptest.NewRequestWithContext(r.Context(), http.MethodPut, "/api/v1/config/environments/dev/policy", strings.NewReader(`{"maxStep":30000}`))
+			save := httptest.NewRequestWithContext(r.Context(), http.MethodPut, "/api/v1/config/environments/dev/policy",
+				strings.NewReader(`{"maxStep":30000}`))
 			save.Header = http.Header{"Authorization": r.Header["Authorization"], "Content-Type": {"application/json"}}
 			save.Host = server.Host
 			proxy.ServeHTTP(httptest.NewRecorder(), save)
@@ -241,7 +255,8 @@ func TestEnvPolicy_IfPolicyDetectsConcurrentSave(t *testing.T) {
 		proxy.ServeHTTP(w, r)
 	}))
 	defer front.Close()
-	mustFail(t, failure.ExitConflict, "changed meanwhile", "env", "policy", "--max-step", "40", "--if-policy", read("json"), "--addr", front.URL)
+	mustFail(t, failure.ExitConflict, "changed meanwhile", "env", "policy", "--max-step", "40",
+		"--if-policy", read("json"), "--addr", front.URL)
 	require.Regexp(t, `(?s)ops, web \(key:web\.\*\), ads\n.*max step +30`, mustRun(t, "env", "policy"))
 }
 
@@ -258,7 +273,9 @@ func TestIfRevision_WarnsWhereItCannotDetectConcurrentWrites(t *testing.T) {
 		require.Zero(t, got.Code, "%s: %s", line, got.Stderr)
 		require.Contains(t, got.Stderr, "warning: the expected revision", line)
 	}
-	for _, line := range []string{"env policy --max-step 100", "metric put sales --event order --if-revision 0", "flag enable beta --if-revision " + revision} {
+	for _, line := range []string{
+		"env policy --max-step 100", "metric put sales --event order --if-revision 0", "flag enable beta --if-revision " + revision,
+	} {
 		got := runHoist(t, strings.Fields(line)...)
 		require.Zero(t, got.Code, "%s: %s", line, got.Stderr)
 		require.NotContains(t, got.Stderr, "expected revision", line)
@@ -284,7 +301,9 @@ func TestChange_WarnsAboutTooFewApprovers(t *testing.T) {
 	require.NotEmpty(t, warnings("promotion create --from dev --to staging"))
 	require.Regexp(t, `requires 2 approval.*1 known user`, warnings("env policy --approvals 2 --dry-run"))
 
-	for _, line := range []string{"--role editor --owner eve", "--role approver --owner sam -e staging", "--role approver --owner ann --scope owner:search"} {
+	for _, line := range []string{
+		"--role editor --owner eve", "--role approver --owner sam -e staging", "--role approver --owner ann --scope owner:search",
+	} {
 		warnings(token + line)
 	}
 	warnings("token revoke " + strings.TrimSpace(createToken(t, "rex", "approver")) + " --reason left")

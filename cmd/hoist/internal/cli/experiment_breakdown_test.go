@@ -10,7 +10,8 @@ import (
 
 func TestExperimentCreate_AnalysisOptions(t *testing.T) {
 	startDevServer(t)
-	mustRun(t, "flag", "create", "button", "--type", "string", "--variant", "red=red", "--variant", "blue=blue", "--default", "red", "--enabled")
+	mustRun(t, "flag", "create", "button", "--type", "string", "--variant", "red=red",
+		"--variant", "blue=blue", "--default", "red", "--enabled")
 	put := func(more ...string) []string {
 		return append([]string{"metric", "put", "basket", "--event", "purchase"}, more...)
 	}
@@ -35,12 +36,14 @@ func TestExperimentCreate_AnalysisOptions(t *testing.T) {
 	mustRun(t, create()...)
 	mustFail(t, failure.ExitFailed, "has no breakdown", "experiment", "get", "colour", "--breakdown")
 	mustRun(t, create("--planned-users", "9000", "--planned-end", "--covariate", "spend", "--breakdown", "country,plan")...)
-	require.Contains(t, mustRun(t, "experiment", "get", "colour"), "planned end at 9000 users\ncovariate: spend\nbreakdown by: country, plan\n")
+	require.Contains(t, mustRun(t, "experiment", "get", "colour"),
+		"planned end at 9000 users\ncovariate: spend\nbreakdown by: country, plan\n")
 
 	mustFail(t, failure.ExitFailed, "minDuration", create("--min-duration", "7")...)
 	mustFail(t, failure.ExitFailed, "expected 1s to 365d", create("--min-duration", "400d")...)
 	mustRun(t, create("--min-duration", "7d")...)
 	mustRun(t, "experiment", "start", "colour")
-	require.Contains(t, mustRun(t, "experiment", "get", "colour"), "blue is not safe to ship: the results do not cover the minimum duration of 7 days (about 8 days left)")
+	require.Contains(t, mustRun(t, "experiment", "get", "colour"),
+		"blue is not safe to ship: the results do not cover the minimum duration of 7 days (about 8 days left)")
 	require.Regexp(t, `"safeToShip": +false`, mustRun(t, "experiment", "get", "colour", "-o", "json"))
 }

@@ -44,7 +44,8 @@ flags:
 	require.Equal(t, "kill", flags.BoolDetails("killed", true, nil).Label)
 	page, err := flags.ClientFlags(account)
 	require.NoError(t, err)
-	require.Contains(t, string(page), `{"flags":[{"key":"beta","value":"\u003c/script\u003e","reason":"TARGETING_MATCH","variant":"new","metadata":{}}],`)
+	require.Contains(t, string(page),
+		`{"flags":[{"key":"beta","value":"\u003c/script\u003e","reason":"TARGETING_MATCH","variant":"new","metadata":{}}],`)
 	require.ErrorContains(t, flags.WaitCurrent(t.Context()), "offline")
 	for event := range flags.Events(t.Context()) {
 		require.Equal(t, client.EventReady, event.Kind)
@@ -57,8 +58,12 @@ flags:
 		`holds environment "dev"`:   {OfflineFile: path, Environment: "production"},
 		"cannot be combined":        {OfflineFile: path, Addr: "127.0.0.1:1"},
 		"hoist export --format sdk": {OfflineFile: writeTempFile(t, "declared.json", mustRun(t, "export", "-o", "json"))},
-		`duplicate key "beta"`:      {OfflineFile: writeTempFile(t, "twice.json", strings.Replace(string(content), `"killed"`, `"beta"`, 1))},
-		"/flags/0":                  {OfflineFile: writeTempFile(t, "newer.json", strings.Replace(string(content), `"clientVisible"`, `"unknown"`, 1))},
+		`duplicate key "beta"`: {
+			OfflineFile: writeTempFile(t, "twice.json", strings.Replace(string(content), `"killed"`, `"beta"`, 1)),
+		},
+		"/flags/0": {
+			OfflineFile: writeTempFile(t, "newer.json", strings.Replace(string(content), `"clientVisible"`, `"unknown"`, 1)),
+		},
 	} {
 		_, err := client.Open(t.Context(), cfg)
 		require.ErrorContains(t, err, want)

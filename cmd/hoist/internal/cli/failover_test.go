@@ -62,8 +62,8 @@ func closedPortURL(t *testing.T) string {
 	return "http://" + addresses[0]
 }
 
-// startPartitionedServer returns a proxy that makes node look like a server without a quorum: its data is a minute old, and linearizable reads
-// fail.
+// startPartitionedServer returns a proxy that makes node look like a server without a quorum: its data is a minute old, and linearizable
+// reads fail.
 func startPartitionedServer(t *testing.T, node string) string {
 	target, err := url.Parse(node)
 	require.NoError(t, err)
@@ -78,7 +78,8 @@ func startPartitionedServer(t *testing.T, node string) string {
 		require.NoError(t, proto.Unmarshal(body, request))
 		require.Nil(t, method.Input().Fields().ByName("write"), "a write was computed from a stale read")
 		if read := method.Input().Fields().ByName("read"); read != nil &&
-			request.Get(read).Message().Get(read.Message().Fields().ByName("consistency")).Enum() == hoistv1.Consistency_CONSISTENCY_LINEARIZABLE.Number() {
+			request.Get(read).Message().Get(read.Message().Fields().ByName("consistency")).
+				Enum() == hoistv1.Consistency_CONSISTENCY_LINEARIZABLE.Number() {
 			writeUnavailable(t, w, r, "NO_QUORUM")
 			return
 		}
@@ -111,17 +112,23 @@ func TestStaleServer_ReadsWarnAndWritesFail(t *testing.T) {
 		return got.Code, got.Stderr
 	}
 	t.Run("reads warn once and keep their exit code", func(t *testing.T) {
-		for _, line := range []string{"flag list", "flag get gift-cards", "flag get missing", "export", "eval gift-cards", "token list", "rollout list",
-			"env list", "env policy", "audit list", "change list", "segment list"} {
+		for _, line := range []string{
+			"flag list", "flag get gift-cards", "flag get missing", "export", "eval gift-cards", "token list", "rollout list",
+			"env list", "env policy", "audit list", "change list", "segment list",
+		} {
 			want, quiet := run(line, node)
 			require.NotContains(t, quiet, "is stale", line)
 			code, stderr := run(line, stale)
 			require.Equal(t, want, code, "%s: %s", line, stderr)
-			require.Equal(t, 1, strings.Count(stderr, "warning: "+stale+" is stale: it was last confirmed as current 1m0s ago"), "%s: %s", line, stderr)
+			require.Equal(t, 1, strings.Count(stderr, "warning: "+stale+" is stale: it was last confirmed as current 1m0s ago"),
+				"%s: %s", line, stderr)
 		}
 	})
 	t.Run("verdicts and read-modify-write commands fail", func(t *testing.T) {
-		for _, line := range []string{"diff " + shopExampleDir, "diff -o json " + shopExampleDir, "promotion diff dev staging", "flag set gift-cards --description x", "flag undo gift-cards"} {
+		for _, line := range []string{
+			"diff " + shopExampleDir, "diff -o json " + shopExampleDir, "promotion diff dev staging",
+			"flag set gift-cards --description x", "flag undo gift-cards",
+		} {
 			code, stderr := run(line, stale)
 			require.Equal(t, failure.ExitUnavailable, code, "%s: %s", line, stderr)
 		}
@@ -171,15 +178,18 @@ func TestAddressList_FailsOver(t *testing.T) {
 func TestAddressList_WritesOnce(t *testing.T) {
 	node := startDevServer(t)
 	t.Run("a lost response is replayed by the next server", func(t *testing.T) {
-		require.Contains(t, mustRun(t, "flag", "create", "once", "-o", "json", "--addr", startResponseDroppingProxy(t, node, "/Put", 1).URL+","+node), `"replayed": true`)
+		require.Contains(t, mustRun(t, "flag", "create", "once", "-o", "json", "--addr",
+			startResponseDroppingProxy(t, node, "/Put", 1).URL+","+node), `"replayed": true`)
 	})
 	t.Run("a later rejection does not hide an unknown outcome", func(t *testing.T) {
-		mustFail(t, failure.ExitFailed, "whether the write was applied", "flag", "kill", "once", "--timeout", "1s", "--addr", startRejectingServer(t, "UNKNOWN_OUTCOME")+","+startRejectingServer(t, "NO_QUORUM"))
+		mustFail(t, failure.ExitFailed, "whether the write was applied", "flag", "kill", "once", "--timeout", "1s",
+			"--addr", startRejectingServer(t, "UNKNOWN_OUTCOME")+","+startRejectingServer(t, "NO_QUORUM"))
 	})
 	t.Run("a call without a request ID is not repeated", func(t *testing.T) {
 		var calls atomic.Int32
 		second := startMockServer(t, func(http.ResponseWriter, *http.Request) { calls.Add(1) })
-		mustFail(t, failure.ExitUnavailable, "broke", "cluster", "transfer", "--addr", startResponseDroppingProxy(t, node, "/Transfer", 1).URL+","+second)
+		mustFail(t, failure.ExitUnavailable,
+			"broke", "cluster", "transfer", "--addr", startResponseDroppingProxy(t, node, "/Transfer", 1).URL+","+second)
 		require.Zero(t, calls.Load())
 	})
 }

@@ -24,9 +24,12 @@ func TestFlagRefs_JoinsReferencesWithUsage(t *testing.T) {
 	}
 	mustRun(t, "flag", "enable", "launched", "--wait")
 	for _, key := range []string{"launched", "lanched", "elsewhere"} {
-		r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, url+"/ofrep/v1/evaluate/flags/"+key, strings.NewReader(`{"context":{}}`))
+		r, err := http.NewRequestWithContext(t.Context(), http.MethodPost,
+			url+"/ofrep/v1/evaluate/flags/"+key, strings.NewReader(`{"context":{}}`))
 		require.NoError(t, err)
-		r.Header = http.Header{"Authorization": {"Bearer " + hoisttest.Getenv(t, "TEST_SERVER_TOKEN")}, "Content-Type": {"application/json"}}
+		r.Header = http.Header{
+			"Authorization": {"Bearer " + hoisttest.Getenv(t, "TEST_SERVER_TOKEN")}, "Content-Type": {"application/json"},
+		}
 		response, err := http.DefaultClient.Do(r)
 		require.NoError(t, err)
 		require.NoError(t, response.Body.Close())
@@ -57,14 +60,16 @@ func TestFlagRefs_ReviewsFlagsWithDependentsOrPendingChanges(t *testing.T) {
 		return "[{operator: any, clauses: [{operator: prerequisite, attribute: " + key + ", values: ['on']}]}]"
 	}
 	dependent := func(key string) string {
-		return writeTempFile(t, "flags.yaml", "flags: [{key: needs-"+key+", type: boolean, default: 'off', rules: [{id: r, then: 'on', if: "+needs(key)+"}]}]")
+		return writeTempFile(t, "flags.yaml",
+			"flags: [{key: needs-"+key+", type: boolean, default: 'off', rules: [{id: r, then: 'on', if: "+needs(key)+"}]}]")
 	}
 	mustRun(t, "apply", dependent("in-clause"))
 	mustRun(t, "apply", dependent("in-request"), "--change", "depend")
 	mustRun(t, "segment", "create", "s", "-f", writeTempFile(t, "segment.yaml", "{key: s, rules: [{if: "+needs("in-segment")+"}]}"))
 	mustRun(t, "route", "create", "shop", "--flag", "in-route", "--user", "X-User", "--to", "off=v1,on=v2")
 	mustRun(t, "flag", "enable", "requested", "--change", "launch")
-	mustRun(t, "change", "cancel", jsonField(t, mustRun(t, "flag", "enable", "cancelled", "--change", "launch", "-o", "json"), "receipt", "changeId"))
+	mustRun(t, "change", "cancel",
+		jsonField(t, mustRun(t, "flag", "enable", "cancelled", "--change", "launch", "-o", "json"), "receipt", "changeId"))
 	mustRun(t, "flag", "enable", "promoted")
 	mustRun(t, "flag", "create", "promoted", "-e", "staging")
 	mustRun(t, "promotion", "create", "--from", "dev", "--to", "staging", "--flag", "promoted", "--validate")
@@ -79,7 +84,8 @@ func TestFlagRefs_ReviewsFlagsWithDependentsOrPendingChanges(t *testing.T) {
 	}
 	require.Contains(t, report, "cancelled: remove")
 	require.Contains(t, report, "promoted: remove", "the promotion does not change its source")
-	require.Regexp(t, `^promoted: review\n(  .*\n)*  promotion \S+ is open`, mustRun(t, "flag", "refs", ".", "--days", "0", "-e", "staging"))
+	require.Regexp(t, `^promoted: review\n(  .*\n)*  promotion \S+ is open`,
+		mustRun(t, "flag", "refs", ".", "--days", "0", "-e", "staging"))
 }
 
 func TestFlagRefs_ReviewsFlagsWithTriggerOrRecentKill(t *testing.T) {

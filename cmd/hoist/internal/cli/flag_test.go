@@ -107,7 +107,8 @@ func TestFlagWrite_ChecksRevision(t *testing.T) {
 	mustFail(t, failure.ExitNotFound, "try:", "flag", "enable", "nobody")
 	require.Contains(t, mustRun(t, "flag", "enable", "guarded", "--dry-run"), "nothing changed")
 	require.Contains(t, mustRun(t, "flag", "list"), "off variant: off", "a dry run changes nothing")
-	mustFail(t, failure.ExitFailed, "/default/variant", "flag", "create", "bad", "--type", "string", "--variant", "a=b", "--default", "nope")
+	mustFail(t, failure.ExitFailed, "/default/variant",
+		"flag", "create", "bad", "--type", "string", "--variant", "a=b", "--default", "nope")
 }
 
 func TestFlagList_FiltersAndOutputFormats(t *testing.T) {
@@ -131,7 +132,8 @@ func TestFlagList_FiltersAndOutputFormats(t *testing.T) {
 func TestFlagCreate_FromFile(t *testing.T) {
 	t.Parallel()
 	startDevServer(t)
-	path := writeTempFile(t, "flag.yaml", "key: from-file\ntype: number\nenabled: true\nvariants: [{key: few, value: 3}]\noff: few\ndefault: {variant: few}\n")
+	path := writeTempFile(t, "flag.yaml",
+		"key: from-file\ntype: number\nenabled: true\nvariants: [{key: few, value: 3}]\noff: few\ndefault: {variant: few}\n")
 	mustRun(t, "flag", "create", "-f", path)
 	require.Contains(t, mustRun(t, "eval", "from-file"), "3")
 	mustFail(t, failure.ExitUsage, "not \"other\"", "flag", "set", "other", "-f", path)

@@ -14,9 +14,13 @@ import (
 func TestFlagUsage_ShowsVariantsApplicationsAndUnknownKeys(t *testing.T) {
 	url := hoisttest.StartDevServer(t)
 	evaluate := func(path string) {
-		r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, url+"/ofrep/v1/evaluate/flags"+path, strings.NewReader(`{"context":{"contry\u001b[2J":"NL"}}`))
+		r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, url+"/ofrep/v1/evaluate/flags"+path,
+			strings.NewReader(`{"context":{"contry\u001b[2J":"NL"}}`))
 		require.NoError(t, err)
-		r.Header = http.Header{"Authorization": {"Bearer " + hoisttest.Getenv(t, "TEST_SERVER_TOKEN")}, "Hoist-Application": {"shop"}, "Content-Type": {"application/json"}}
+		r.Header = http.Header{
+			"Authorization":     {"Bearer " + hoisttest.Getenv(t, "TEST_SERVER_TOKEN")},
+			"Hoist-Application": {"shop"}, "Content-Type": {"application/json"},
+		}
 		response, err := http.DefaultClient.Do(r)
 		require.NoError(t, err)
 		require.NoError(t, response.Body.Close())
@@ -33,7 +37,8 @@ func TestFlagUsage_ShowsVariantsApplicationsAndUnknownKeys(t *testing.T) {
 	require.Regexp(t, `^checkout: 3 evaluations since .*, last used .*\n\nFROM +EVALUATIONS +off +on\n`, got.Stdout)
 	require.Regexp(t, `\nshop +3 +off=1 on=2 +- +2\d\d\d-`, got.Stdout)
 	require.Regexp(t, `^shop made 1 bulk request.*\n$`, got.Stderr)
-	require.Equal(t, "2", hoisttest.JSONField(t, mustRun(t, "flag", "usage", "checkout", "--since", "7d", "-o", "json"), "flag", "variants", "on"))
+	require.Equal(t, "2",
+		hoisttest.JSONField(t, mustRun(t, "flag", "usage", "checkout", "--since", "7d", "-o", "json"), "flag", "variants", "on"))
 	require.Regexp(t, `\ncheckout +3 +off=1 on=2`, mustRun(t, "flag", "usage"))
 	require.Regexp(t, `\nchekout +not found +1 +shop`, mustRun(t, "flag", "usage", "--unknown"))
 	require.Regexp(t, "\ncontry\ufffd\\[2J +string +shop", mustRun(t, "flag", "usage", "--attributes"))
@@ -47,7 +52,8 @@ func TestFlagUsage_ReportsFlagsOutsideTheScopeOfAnSDKKey(t *testing.T) {
 	url := hoisttest.StartDevServer(t)
 	key := strings.TrimSpace(mustRun(t, "token", "create", "--kind", "server", "-e", "dev", "--name", "shop", "--scope", "key:pay*"))
 	evaluate := func(flag string) {
-		r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, url+"/ofrep/v1/evaluate/flags/"+flag, strings.NewReader(`{"context":{}}`))
+		r, err := http.NewRequestWithContext(t.Context(), http.MethodPost,
+			url+"/ofrep/v1/evaluate/flags/"+flag, strings.NewReader(`{"context":{}}`))
 		require.NoError(t, err)
 		r.Header = http.Header{"Authorization": {"Bearer " + key}, "Content-Type": {"application/json"}}
 		response, err := http.DefaultClient.Do(r)
@@ -62,7 +68,8 @@ func TestFlagUsage_ReportsFlagsOutsideTheScopeOfAnSDKKey(t *testing.T) {
 	require.NotContains(t, hoisttest.Run(t, "flag", "usage", "--unknown").Stderr, "warning", "pay was only evaluated before it existed")
 
 	evaluate("rank")
-	require.Regexp(t, `warning: .*FLAG_NOT_FOUND for 1 existing flag.*scope of their SDK key.* rank \(shop\)\n`, hoisttest.Run(t, "flag", "usage", "--unknown").Stderr)
+	require.Regexp(t, `warning: .*FLAG_NOT_FOUND for 1 existing flag.*scope of their SDK key.* rank \(shop\)\n`,
+		hoisttest.Run(t, "flag", "usage", "--unknown").Stderr)
 	require.Contains(t, mustRun(t, "flag", "usage", "--unknown", "-o", "json"), `"scope"`)
 	require.NotContains(t, hoisttest.Run(t, "flag", "usage").Stderr, "warning")
 }

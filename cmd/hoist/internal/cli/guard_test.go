@@ -24,7 +24,8 @@ type mockMetricSource struct {
 	queries atomic.Int32
 }
 
-// startDevServerWithGuardTemplates starts a server whose environments dev and staging have the templates healthy (the default), failing, empty and down.
+// startDevServerWithGuardTemplates starts a server whose environments dev and staging have the templates healthy (the default), failing,
+// empty and down.
 func startDevServerWithGuardTemplates(t *testing.T) *mockMetricSource {
 	startDevServer(t)
 	s := &mockMetricSource{}
@@ -37,7 +38,8 @@ func startDevServerWithGuardTemplates(t *testing.T) *mockMetricSource {
 	}))
 	t.Cleanup(s.Close)
 	for key, body := range map[string]string{"healthy": "0", "failing": "1", "empty": "null", "down": "down"} {
-		plan := hoisttest.WriteTempFile(t, "plan.yaml", fmt.Sprintf(`{steps: [{setWeight: 100}, {hold: 1m}], analysis: {background: {metrics: [
+		plan := hoisttest.WriteTempFile(t, "plan.yaml",
+			fmt.Sprintf(`{steps: [{setWeight: 100}, {hold: 1m}], analysis: {background: {metrics: [
 			{name: errors, scope: global, interval: 1s, successCondition: "result < 0.5", web: {url: "%s/%s"}}]}}}`, s.URL, body))
 		for _, env := range []string{"dev", "staging"} {
 			mustRun(t, "template", "put", key, "-f", plan, "-e", env, fmt.Sprint("--default=", key == "healthy"))
@@ -57,8 +59,14 @@ func parseGuardID(t *testing.T, text string) string {
 func TestGuard_WaitReturnsResultAsExitCode(t *testing.T) {
 	startDevServerWithGuardTemplates(t)
 	before := mustRun(t, "export")
-	for _, write := range [][]string{{"flag", "enable", "beta"}, {"flag", "delete", "beta"}, {"segment", "create", "staff"}, {"apply", "-f", hoisttest.ShopExampleDir}} {
-		got := mustFail(t, failure.ExitRolledBack, "reverted the write", append(write, "--guard", "1m", "--guard-template", "failing", "--wait")...)
+	for _, write := range [][]string{
+		{"flag", "enable", "beta"},
+		{"flag", "delete", "beta"},
+		{"segment", "create", "staff"},
+		{"apply", "-f", hoisttest.ShopExampleDir},
+	} {
+		got := mustFail(t, failure.ExitRolledBack, "reverted the write",
+			append(write, "--guard", "1m", "--guard-template", "failing", "--wait")...)
 		assert.Contains(t, got.Stderr, "already fails")
 		require.Equal(t, before, mustRun(t, "export"), write)
 	}
@@ -78,7 +86,9 @@ func TestGuard_WaitReturnsResultAsExitCode(t *testing.T) {
 func TestGuard_RepeatedWriteReturnsEarlierResult(t *testing.T) {
 	startDevServerWithGuardTemplates(t)
 	files := hoisttest.WriteTempFile(t, "flags.yaml", "flags: [{key: timeout, kind: config, type: string, value: 60s}]")
-	writes := [][]string{{"apply", "-f", files}, {"flag", "enable", "beta"}, {"promotion", "create", "--from", "dev", "--to", "staging", "--execute"}}
+	writes := [][]string{
+		{"apply", "-f", files}, {"flag", "enable", "beta"}, {"promotion", "create", "--from", "dev", "--to", "staging", "--execute"},
+	}
 	mustRun(t, "env", "policy", "-e", "staging", "--approvals", "0")
 	for _, write := range writes {
 		runHoist(t, append(write, "--guard", "1s", "--guard-template", "empty")...)
@@ -87,7 +97,8 @@ func TestGuard_RepeatedWriteReturnsEarlierResult(t *testing.T) {
 		mustFail(t, failure.ExitPaused, "NO_DATA", append(write, "--guard", "1s", "--wait")...)
 	}
 	for range 2 { // the second call is a replay
-		r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, hoisttest.Getenv(t, "HOIST_ADDR")+"/hoist.v1.FlagService/SetEnabled",
+		r, err := http.NewRequestWithContext(t.Context(), http.MethodPost,
+			hoisttest.Getenv(t, "HOIST_ADDR")+"/hoist.v1.FlagService/SetEnabled",
 			strings.NewReader(`{"environment":"dev","key":"beta","enabled":true,"write":{"requestId":"again","guard":"1s"}}`))
 		require.NoError(t, err)
 		r.Header = http.Header{"Authorization": {"Bearer " + hoisttest.Getenv(t, "HOIST_TOKEN")}, "Content-Type": {"application/json"}}
@@ -134,7 +145,8 @@ func TestUndo_OfDeletionKeepsKill(t *testing.T) {
 func TestUndo_WarnsAboutKillsAndIsNotGuarded(t *testing.T) {
 	startDevServerWithGuardTemplates(t)
 	mustRun(t, "flag", "create", "checkout", "--default", "on", "--enabled")
-	mustRun(t, "apply", "-f", hoisttest.WriteTempFile(t, "flags.yaml", `flags: [{key: checkout, type: boolean, enabled: true, variants: {"on": true, "off": false},
+	mustRun(t, "apply", "-f", hoisttest.WriteTempFile(t, "flags.yaml",
+		`flags: [{key: checkout, type: boolean, enabled: true, variants: {"on": true, "off": false},
 		"off": "off", default: "on", prerequisites: [{flag: beta, variants: ["on"]}]}]`))
 	mustRun(t, "flag", "kill", "beta")
 	mustRun(t, "env", "policy", "--guard", "1m", "--guard-template", "failing")
@@ -195,7 +207,8 @@ func TestGuard_StartsWithChangeRequestsAndPromotions(t *testing.T) {
 	assert.Contains(t, mustRun(t, "change", "get", id), "guard "+guard+": REVERTED")
 
 	mustRun(t, "env", "policy", "-e", "staging", "--approvals", "0")
-	mustFail(t, failure.ExitRolledBack, "reverted the write", append([]string{"promotion", "create", "--from", "dev", "--to", "staging", "--execute", "--wait"}, failing...)...)
+	mustFail(t, failure.ExitRolledBack, "reverted the write",
+		append([]string{"promotion", "create", "--from", "dev", "--to", "staging", "--execute", "--wait"}, failing...)...)
 	assert.Contains(t, mustRun(t, "promotion", "list"), "ROLLED_BACK")
 	assert.Empty(t, mustRun(t, "flag", "list", "-e", "staging", "-o", "name"))
 }
@@ -237,7 +250,8 @@ func TestGuard_OverREST(t *testing.T) {
 func TestKill_RepeatedForAllFlagsWithBreakGlassToken(t *testing.T) {
 	startDevServer(t)
 	mustRun(t, "flag", "create", "beta", "--default", "on", "--enabled")
-	token := regexp.MustCompile(`hst_brk_[\w-]+`).FindString(mustRun(t, "token", "create", "--kind", "break-glass", "--owner", "ann", "--expires", "1d"))
+	token := regexp.MustCompile(`hst_brk_[\w-]+`).
+		FindString(mustRun(t, "token", "create", "--kind", "break-glass", "--owner", "ann", "--expires", "1d"))
 	require.NotEmpty(t, token)
 	for range 2 {
 		mustRun(t, "flag", "kill", "--all", "--reason", "outage", "--token", token)

@@ -39,8 +39,10 @@ func TestParseWeights_WithoutUnit(t *testing.T) {
 
 func TestTimes_AcceptCommonNotations(t *testing.T) {
 	c := &cobra.Command{}
-	for _, text := range []string{"2040-01-01T09:00:00Z", "2040-01-01T09:00Z", "2040-01-01 09:00Z", "2040-01-01 09:00:00Z", "2040-01-01 09:00 Z",
-		"2040-01-01 10:00 +01:00", "2040-01-01t09:00z", " 2040-01-01 10:00:00+01:00 "} {
+	for _, text := range []string{
+		"2040-01-01T09:00:00Z", "2040-01-01T09:00Z", "2040-01-01 09:00Z", "2040-01-01 09:00:00Z", "2040-01-01 09:00 Z",
+		"2040-01-01 10:00 +01:00", "2040-01-01t09:00z", " 2040-01-01 10:00:00+01:00 ",
+	} {
 		at, err := input.ParseTimeOption(c, "at", text, "")
 		require.NoError(t, err, text)
 		require.Equal(t, "2040-01-01T09:00:00Z", at.AsTime().Format("2006-01-02T15:04:05Z07:00"), text)
@@ -58,10 +60,12 @@ func TestTimes_AcceptCommonNotations(t *testing.T) {
 func TestHints_MatchTheCause(t *testing.T) {
 	t.Parallel()
 	startDevServer(t)
-	mustFail(t, failure.ExitUsage, `invalid type "int": expected boolean, string, number or object`, "flag", "create", "retries", "--type", "int", "--variant", "few=1")
+	mustFail(t, failure.ExitUsage, `invalid type "int": expected boolean, string, number or object`,
+		"flag", "create", "retries", "--type", "int", "--variant", "few=1")
 	mustFail(t, failure.ExitUsage, `invalid type "int"`, "flag", "create", "retries", "--kind", "config", "--type", "int", "--value", "1")
 	mustRun(t, "segment", "set", "beta", "--include", "user-7")
-	mustRun(t, "flag", "create", "-f", writeTempFile(t, "uses.yaml", `{key: uses, type: boolean, variants: [{key: "on", value: true}, {key: "off", value: false}],
+	mustRun(t, "flag", "create", "-f",
+		writeTempFile(t, "uses.yaml", `{key: uses, type: boolean, variants: [{key: "on", value: true}, {key: "off", value: false}],
 default: {variant: "off"}, rules: [{id: r, if: [{operator: segment, values: [beta]}], then: {variant: "on"}}]}`))
 	used := mustFail(t, failure.ExitConflict, "flag/uses", "segment", "delete", "beta")
 	require.NotContains(t, used.Stderr, "read it again")
@@ -71,7 +75,8 @@ default: {variant: "off"}, rules: [{id: r, if: [{operator: segment, values: [bet
 	keys := mustFail(t, failure.ExitConflict, "start them with one (gossip_key_file)", "cluster", "keyring", "list")
 	require.NotContains(t, keys.Stderr, "rollout")
 	missing := filepath.Join(t.TempDir(), "backups")
-	mustFail(t, failure.ExitFailed, "folder "+missing+" not found; create it first", "cluster", "backup", filepath.Join(missing, "today.bin"))
+	mustFail(t, failure.ExitFailed, "folder "+missing+" not found; create it first",
+		"cluster", "backup", filepath.Join(missing, "today.bin"))
 	mustFail(t, failure.ExitFailed, "is a folder; specify a file in it", "cluster", "backup", filepath.Dir(missing))
 }
 
@@ -81,5 +86,6 @@ func TestFlagKill_PrintsOnlyTheResult(t *testing.T) {
 	startDevServer(t)
 	args := []string{"button", "--type", "string", "--variant", "red=red", "--variant", "blue=blue", "--default", "red", "--enabled"}
 	require.Contains(t, runHoist(t, append([]string{"flag", "create"}, args...)...).Stderr, `"blue" is never served`)
-	require.Equal(t, "Before: `red` for everyone. After: the caller's default for everyone.\n", runHoist(t, "flag", "kill", "button").Stderr)
+	require.Equal(t, "Before: `red` for everyone. After: the caller's default for everyone.\n",
+		runHoist(t, "flag", "kill", "button").Stderr)
 }

@@ -27,7 +27,8 @@ func TestEval_SinceListsCausesAndUnknownFlags(t *testing.T) {
 	got := runHoist(t, append(ask, "--since", start)...)
 	require.Regexp(t, `new-checkout +true \(on\) +false \(off\) +flag.kill flag/payments-v2`, got.Stdout)
 	require.Contains(t, got.Stderr, "changed back: new-checkout, payments-v2")
-	require.Contains(t, runHoist(t, append(ask, "new-checkout", "--since", start, "--limit", "1")...).Stderr, "new-checkout changed 2 times")
+	require.Contains(t, runHoist(t, append(ask, "new-checkout", "--since", start, "--limit", "1")...).Stderr,
+		"new-checkout changed 2 times")
 	require.Contains(t, mustRun(t, append(ask, "new-checkout", "--at", "0s", "--explain")...), "prerequisite payments-v2")
 
 	// This server has no archive. The flag's kill outlives its deletion, but its large definition does not outlive 20 versions.
@@ -72,7 +73,8 @@ func TestEnvRevert_ConfirmsAndCanBeUndone(t *testing.T) {
 	require.Contains(t, got.Stdout, "with 1 change(s), 1 skipped")
 	require.NotContains(t, mustRun(t, "flag", "list"), "added")
 	require.Contains(t, mustRun(t, "audit", "list"), "reverted to revision "+good)
-	mustRun(t, "env", "revert", "dev", "--yes", "--at", regexp.MustCompile(`to undo it: hoist env revert dev --at (\d+)`).FindStringSubmatch(got.Stderr)[1])
+	mustRun(t, "env", "revert", "dev", "--yes", "--at",
+		regexp.MustCompile(`to undo it: hoist env revert dev --at (\d+)`).FindStringSubmatch(got.Stderr)[1])
 	require.Contains(t, mustRun(t, "flag", "list"), "added")
 }
 
@@ -153,9 +155,11 @@ func TestEnvRevert_DryRunAndApproverSeeWarnings(t *testing.T) {
 func TestParsePastTime_AcceptsTimesAndDurations(t *testing.T) {
 	now := time.Date(2026, 11, 21, 23, 30, 0, 0, time.FixedZone("", -5*3600))
 	for text, want := range map[string]string{
-		"14:00": "2026-11-21T19:00:00Z", "9:05:30": "2026-11-21T14:05:30Z", "02:00Z": "2026-11-22T02:00:00Z", "03:00:00+01:00": "2026-11-22T02:00:00Z",
-		"2026-11-20": "2026-11-20T05:00:00Z", "2026-11-20 14:00": "2026-11-20T19:00:00Z", "2026-11-20 14:00:01+02:00": "2026-11-20T12:00:01Z",
-		"2026-11-20T14:00:01.25Z": "2026-11-20T14:00:01.25Z", "1d": "2026-11-21T04:30:00Z", "25:00": "", "noon": "", "": "",
+		"14:00": "2026-11-21T19:00:00Z", "9:05:30": "2026-11-21T14:05:30Z", "02:00Z": "2026-11-22T02:00:00Z",
+		"03:00:00+01:00": "2026-11-22T02:00:00Z",
+		"2026-11-20":     "2026-11-20T05:00:00Z", "2026-11-20 14:00": "2026-11-20T19:00:00Z",
+		"2026-11-20 14:00:01+02:00": "2026-11-20T12:00:01Z",
+		"2026-11-20T14:00:01.25Z":   "2026-11-20T14:00:01.25Z", "1d": "2026-11-21T04:30:00Z", "25:00": "", "noon": "", "": "",
 	} {
 		got, ok := input.ParsePastTime(text, now)
 		require.Equal(t, want != "", ok, text)

@@ -26,7 +26,10 @@ func TestImpact_InDiffAndChangeRequest(t *testing.T) {
 		r, err := http.NewRequestWithContext(t.Context(), "POST", url+"/ofrep/v1/evaluate/flags/checkout",
 			strings.NewReader(fmt.Sprintf(`{"context":{"targetingKey":"user-%d","plan":%q}}`, i, plan)))
 		require.NoError(t, err)
-		r.Header = http.Header{"Authorization": {"Bearer " + hoisttest.Getenv(t, "TEST_SERVER_TOKEN")}, "Content-Type": {"application/json"}, "Hoist-Application": {"@shop"}}
+		r.Header = http.Header{
+			"Authorization": {"Bearer " + hoisttest.Getenv(t, "TEST_SERVER_TOKEN")},
+			"Content-Type":  {"application/json"}, "Hoist-Application": {"@shop"},
+		}
 		response, err := http.DefaultClient.Do(r)
 		require.NoError(t, err)
 		response.Body.Close()
@@ -34,7 +37,9 @@ func TestImpact_InDiffAndChangeRequest(t *testing.T) {
 	}
 	const summary, typo = "33.3% of recent contexts (1 of 3) would get another result", `did you mean "plan"?`
 	comment := mustFail(t, different, typo, "diff", files, "--impact", "-o", "markdown").Stdout
-	for _, want := range []string{"```diff\n~ flag checkout", typo, summary, "| `checkout` | rule `pro` | `off` → `on` | 1 | 33.3% |", "covers only `@shop` (3)"} {
+	for _, want := range []string{
+		"```diff\n~ flag checkout", typo, summary, "| `checkout` | rule `pro` | `off` → `on` | 1 | 33.3% |", "covers only `@shop` (3)",
+	} {
 		require.Contains(t, comment, want)
 	}
 	require.NotContains(t, comment, "user-0", "an admin's comment must not publish targeting keys")

@@ -17,7 +17,8 @@ func TestMember_ListAndOffboard(t *testing.T) {
 	create := func(args ...string) string {
 		return strings.TrimSpace(mustRun(t, append([]string{"token", "create"}, args...)...))
 	}
-	ann := create("--kind", "admin", "--role", "editor", "--owner", "ann", "--email", "ann@example.com", "--group", "release", "--scope", "key:pay.*")
+	ann := create("--kind", "admin", "--role", "editor", "--owner", "ann", "--email", "ann@example.com",
+		"--group", "release", "--scope", "key:pay.*")
 	backend := create("--kind", "server", "--owner", "Ann", "--name", "billing")
 	require.Regexp(t, `Ann +editor for key:pay\.\* +release +1 admin, 1 server +0 +none recorded`, mustRun(t, "member", "list"))
 
@@ -35,7 +36,8 @@ func TestMember_ListAndOffboard(t *testing.T) {
 
 	require.Contains(t, mustRun(t, "member", "offboard", "ann", "--reason", "left"), "Revoked")
 	require.Contains(t, mustRun(t, "audit", "list"), "member.offboard")
-	require.Regexp(t, `(?s)^user ann has no personal tokens or sessions to revoke: no change\n.*billing`, mustRun(t, "member", "offboard", "ann"))
+	require.Regexp(t, `(?s)^user ann has no personal tokens or sessions to revoke: no change\n.*billing`,
+		mustRun(t, "member", "offboard", "ann"))
 	useToken(t, ann)
 	mustFail(t, failure.ExitDenied, "revoked", "flag", "list")
 	useToken(t, backend)
@@ -77,8 +79,10 @@ func TestMember_OffboardListsRemainingObjects(t *testing.T) {
 	require.Contains(t, mustRun(t, "notification", "get", "feed"), "url      set by zed")
 
 	report := mustRun(t, "member", "offboard", "zed")
-	for _, want := range []string{`feed[ -]+URL\n`, `indirect[ -]+URL\n`, `signed[ -]+secret\n`, `freeze.* staging +migration`, `kill +legacy`,
-		tokenID(second), tokenID(third)} {
+	for _, want := range []string{
+		`feed[ -]+URL\n`, `indirect[ -]+URL\n`, `signed[ -]+secret\n`, `freeze.* staging +migration`, `kill +legacy`,
+		tokenID(second), tokenID(third),
+	} {
 		require.Regexp(t, want, report)
 	}
 	for _, absent := range []string{"unrelated", "replaced", tokenID(unrelated), tokenID(bot)} {

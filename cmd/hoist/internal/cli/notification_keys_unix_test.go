@@ -25,7 +25,10 @@ func TestNotification_KeysInACluster_Long(t *testing.T) {
 	keyFile := func(c *processes.Server) string { return filepath.Join(c.Dir, "secrets.key") }
 	servers := startThreeServers(t, func(c *processes.Server) {
 		require.NoError(t, os.WriteFile(keyFile(c), []byte(oldKey), 0o600))
-		c.Variables = []string{"HOIST_SERVER__SECRETS_KEY_FILE=" + keyFile(c), "HOIST_SERVER__NOTIFICATION_ALLOWLIST=127.0.0.1", "HOIST_SERVER__DISK_BALLAST=0"}
+		c.Variables = []string{
+			"HOIST_SERVER__SECRETS_KEY_FILE=" + keyFile(c), "HOIST_SERVER__NOTIFICATION_ALLOWLIST=127.0.0.1",
+			"HOIST_SERVER__DISK_BALLAST=0",
+		}
 	})
 	setKeys := func(keys string, servers ...*processes.Server) {
 		for _, c := range servers {
@@ -41,7 +44,9 @@ func TestNotification_KeysInACluster_Long(t *testing.T) {
 		}
 	}
 	create := func(key string, more ...string) []string {
-		return append([]string{"notification", "create", key, "--format", "json", "--url", working, "--secret-file", writeTempFile(t, "secret", secretMarker)}, more...)
+		return append([]string{
+			"notification", "create", key, "--format", "json", "--url", working, "--secret-file", writeTempFile(t, "secret", secretMarker),
+		}, more...)
 	}
 	mustRun(t, create("chat", "--events", "flag.*")...)
 	for i := range 21 { // more than one batch of a re-encryption
@@ -96,7 +101,8 @@ func TestNotification_KeysInACluster_Long(t *testing.T) {
 
 	// A new cluster needs only the backup and the key.
 	for key, outcome := range map[string]int{newKey: 0, oldKey: failure.ExitFailed} {
-		address, _ := hoisttest.StartServer(t, "--insecure-no-auth", "--secrets-key-file", writeTempFile(t, "key", key), "--notification-allowlist", "127.0.0.1")
+		address, _ := hoisttest.StartServer(t, "--insecure-no-auth", "--secrets-key-file", writeTempFile(t, "key", key),
+			"--notification-allowlist", "127.0.0.1")
 		hoisttest.Setenv(t, "HOIST_ADDR", address)
 		mustRun(t, "health", "--current", "--wait", "--timeout", "30s")
 		mustRun(t, "cluster", "restore", backup, "--yes")

@@ -51,8 +51,10 @@ func TestNotification_Lifecycle(t *testing.T) {
 	startDevServer(t)
 	mustFail(t, failure.ExitUsage, "--format", "notification", "create", "pay", "--url", working)
 	mustFail(t, failure.ExitFailed, "needs a signing secret", "notification", "create", "pay", "--format", "json", "--url", working)
-	require.NotContains(t, mustFail(t, failure.ExitFailed, "--url-file", "notification", "create", "pay", "--format", "slack", "--url-file", working).Stderr, secretMarker)
-	mustRun(t, "notification", "create", "pay", "--format", "json", "--url-file", writeTempFile(t, "url", broken+"\r\n"), "--secret-file", writeTempFile(t, "secret", secretMarker+"\n"),
+	require.NotContains(t, mustFail(t, failure.ExitFailed,
+		"--url-file", "notification", "create", "pay", "--format", "slack", "--url-file", working).Stderr, secretMarker)
+	mustRun(t, "notification", "create", "pay", "--format", "json", "--url-file", writeTempFile(t, "url", broken+"\r\n"),
+		"--secret-file", writeTempFile(t, "secret", secretMarker+"\n"),
 		"--owners", "payments", "--environments", "dev")
 	mustRun(t, "flag", "create", "theirs", "--owner", "search")
 	mustRun(t, "flag", "create", "ours", "--owner", "payments")
@@ -71,15 +73,22 @@ func TestNotification_Lifecycle(t *testing.T) {
 	warnings := runHoist(t, "notification", "update", "pay", "--owners", "payments,Search", "--dry-run").Stderr
 	require.Contains(t, warnings, `no flag or segment has the owner "Search"`)
 	require.NotContains(t, warnings, "payments")
-	mustFail(t, failure.ExitUsage, "--owners sets what --clear removes", "notification", "update", "pay", "--owners", "a", "--clear", "owners")
+	mustFail(t, failure.ExitUsage, "--owners sets what --clear removes",
+		"notification", "update", "pay", "--owners", "a", "--clear", "owners")
 
 	t.Run("only unscoped admins of the tenant", func(t *testing.T) {
 		token := func(args ...string) string {
 			return strings.TrimSpace(mustRun(t, append([]string{"token", "create", "--kind", "adm", "--owner", "ann"}, args...)...))
 		}
-		for _, limited := range []string{token("--role", "operator"), token("--role", "admin", "-e", "dev"), token("--role", "admin", "--scope", "owner:payments")} {
-			for _, args := range [][]string{{"list"}, {"test", "pay"}, {"delete", "pay"}, {"update", "pay", "--url", working}, {"create", "new", "--format", "slack", "--url", working}} {
-				require.Equal(t, failure.ExitDenied, runHoist(t, append([]string{"notification", "--token", limited}, args...)...).Code, args)
+		for _, limited := range []string{
+			token("--role", "operator"), token("--role", "admin", "-e", "dev"), token("--role", "admin", "--scope", "owner:payments"),
+		} {
+			for _, args := range [][]string{
+				{"list"}, {"test", "pay"}, {"delete", "pay"}, {"update", "pay", "--url", working},
+				{"create", "new", "--format", "slack", "--url", working},
+			} {
+				require.Equal(t, failure.ExitDenied,
+					runHoist(t, append([]string{"notification", "--token", limited}, args...)...).Code, args)
 			}
 		}
 		mustRun(t, "tenant", "create", "acme")
@@ -125,5 +134,6 @@ func TestNotification_ServerNeedsKeyAndAllowlist(t *testing.T) {
 	}
 
 	mustFail(t, failure.ExitFailed, "expected 64 hex digits", "config", "check", "--secrets-key-file", writeTempFile(t, "key", "short"))
-	mustFail(t, failure.ExitFailed, "notification_allowlist: invalid entry", "config", "check", "--notification-allowlist", "10.0.0.0/8,host:80")
+	mustFail(t, failure.ExitFailed, "notification_allowlist: invalid entry",
+		"config", "check", "--notification-allowlist", "10.0.0.0/8,host:80")
 }

@@ -37,12 +37,15 @@ func TestRollout_NotifiesWebhooks(t *testing.T) {
 		heard <- string(body)
 	}))
 	defer receiver.Close()
-	path := writeTempFile(t, "webhooks.yaml", fmt.Sprintf("releases: {url: %q, secret_file: %q}\n", receiver.URL, writeTempFile(t, "secret", secret)))
+	path := writeTempFile(t, "webhooks.yaml",
+		fmt.Sprintf("releases: {url: %q, secret_file: %q}\n", receiver.URL, writeTempFile(t, "secret", secret)))
 	startDevServer(t, "--webhooks-file", path)
 	mustRun(t, "flag", "create", "beta", "--default", "off", "--enabled")
-	mustFail(t, failure.ExitFailed, "/notify/0", "rollout", "start", "-f", writePlanFile(t, "steps: [{setWeight: 10}, {hold: {}}]\nanalysis: none\nnotify: [webhook:nobody]\n"))
+	mustFail(t, failure.ExitFailed, "/notify/0",
+		"rollout", "start", "-f", writePlanFile(t, "steps: [{setWeight: 10}, {hold: {}}]\nanalysis: none\nnotify: [webhook:nobody]\n"))
 
-	got := runHoist(t, "rollout", "start", "-f", writePlanFile(t, "steps: [{setWeight: 10}, {hold: {}}]\nanalysis: none\nnotify: [webhook:releases]\n"), "--wait")
+	got := runHoist(t, "rollout", "start", "-f",
+		writePlanFile(t, "steps: [{setWeight: 10}, {hold: {}}]\nanalysis: none\nnotify: [webhook:releases]\n"), "--wait")
 	require.Equal(t, failure.ExitPaused, got.Code, got.Stderr)
 	require.Contains(t, <-heard, `"type":"rollout.started"`)
 	require.Contains(t, <-heard, `"reason":"hold","needsHuman":true`)
@@ -55,7 +58,8 @@ func TestRollout_NotifiesWebhooks(t *testing.T) {
 
 	down.Store(true)
 	mustRun(t, "rollout", "abort", id)
-	require.Eventually(t, func() bool { return strings.Contains(mustRun(t, "rollout", "status", id), "returned 503") }, time.Minute, 20*time.Millisecond)
+	require.Eventually(t, func() bool { return strings.Contains(mustRun(t, "rollout", "status", id), "returned 503") },
+		time.Minute, 20*time.Millisecond)
 	down.Store(false)
 	require.Contains(t, <-heard, `"type":"rollout.aborted"`)
 
@@ -80,8 +84,10 @@ func TestEnvBudget_FreezesWhenExhausted(t *testing.T) {
 	}))
 	defer prometheus.Close()
 	spent.Store(true)
-	path := writeTempFile(t, "budget.yaml", "objective: 0.999\naddress: "+prometheus.URL+"\nbad: sum(rate(e[{{window}}]))\ntotal: sum(rate(t[{{window}}]))\n")
-	mustFail(t, failure.ExitUsage, "/bad", "env", "budget", "-f", writeTempFile(t, "bad.yaml", "objective: 0.999\naddress: "+prometheus.URL+"\nbad: e\ntotal: t[{{window}}]\n"))
+	path := writeTempFile(t, "budget.yaml",
+		"objective: 0.999\naddress: "+prometheus.URL+"\nbad: sum(rate(e[{{window}}]))\ntotal: sum(rate(t[{{window}}]))\n")
+	mustFail(t, failure.ExitUsage, "/bad", "env", "budget", "-f",
+		writeTempFile(t, "bad.yaml", "objective: 0.999\naddress: "+prometheus.URL+"\nbad: e\ntotal: t[{{window}}]\n"))
 	mustRun(t, "env", "budget", "-f", path)
 	require.Eventually(t, func() bool {
 		return strings.Contains(mustRun(t, "env", "budget"), "exhausted: 200.0% of the budget of 30 days")
@@ -118,13 +124,16 @@ func TestRolloutStart_AllowsOnlyConfiguredSources(t *testing.T) {
 		_, _ = io.WriteString(w, "true")
 	}))
 	defer ci.Close()
-	startDevServer(t, "--metrics-file", writeTempFile(t, "metrics.yaml", "ci: {url: '"+ci.URL+"/api', bearer_token_file: "+writeTempFile(t, "token", "from a file")+"}"))
+	startDevServer(t, "--metrics-file",
+		writeTempFile(t, "metrics.yaml", "ci: {url: '"+ci.URL+"/api', bearer_token_file: "+writeTempFile(t, "token", "from a file")+"}"))
 	mustRun(t, "flag", "create", "beta", "--default", "off", "--enabled")
 	plan := func(url string) string {
-		return writeTempFile(t, "plan.yaml", `{name: beta, flag: beta, target: {variant: "on"}, steps: [{setWeight: 10}, {hold: {}}], analysis: {background: {metrics: [
+		return writeTempFile(t, "plan.yaml",
+			`{name: beta, flag: beta, target: {variant: "on"}, steps: [{setWeight: 10}, {hold: {}}], analysis: {background: {metrics: [
   {name: ci, scope: global, interval: 1s, successCondition: "result == true", web: {url: "`+url+`"}}]}}}`)
 	}
-	mustFail(t, failure.ExitFailed, "/metrics/ci: "+ci.URL+"/admin is not under any url in the servers' metrics_file", "rollout", "start", "-f", plan(ci.URL+"/admin"))
+	mustFail(t, failure.ExitFailed, "/metrics/ci: "+ci.URL+"/admin is not under any url in the servers' metrics_file",
+		"rollout", "start", "-f", plan(ci.URL+"/admin"))
 	mustRun(t, "rollout", "start", "-f", plan(ci.URL+"/api/builds"))
 	require.Equal(t, "Bearer from a file", <-asked)
 }

@@ -56,14 +56,17 @@ func TestExamplePipeline_FailsWithUnhealthyCanary_Long(t *testing.T) {
 			defer prometheus.Close()
 			startDevServer(t)
 			mustRun(t, "flag", "create", "new-checkout", "--default", "off", "--enabled")
-			quick := strings.NewReplacer("http://127.0.0.1:9090", prometheus.URL, "initialDelay: 60s", "initialDelay: 0s", "interval: 30s", "interval: 1s",
+			quick := strings.NewReplacer("http://127.0.0.1:9090", prometheus.URL, "initialDelay: 60s",
+				"initialDelay: 0s", "interval: 30s", "interval: 1s",
 				"hold: 10m", "hold: 1s", "hold: 30m", "hold: 1s", "hold: 15m", "hold: 1s").Replace(string(plan))
 			timeout := "1m"
 			if c.code == failure.ExitTimeout {
 				quick, timeout = strings.Replace(quick, "hold: 1s", "hold: 1h", 1), "2s"
 			}
-			script := exec.CommandContext(t.Context(), shell, "../../../../examples/pipeline/release.sh", writeTempFile(t, "plan.yaml", quick))
-			script.Env = append(hoisttest.Variables(t).Environ(), "PATH="+bin+string(os.PathListSeparator)+os.Getenv("PATH"), "TIMEOUT="+timeout)
+			script := exec.CommandContext(t.Context(), shell, "../../../../examples/pipeline/release.sh",
+				writeTempFile(t, "plan.yaml", quick))
+			script.Env = append(hoisttest.Variables(t).Environ(),
+				"PATH="+bin+string(os.PathListSeparator)+os.Getenv("PATH"), "TIMEOUT="+timeout)
 			var stderr strings.Builder
 			script.Stderr = &stderr
 			stdout, err := script.Output()

@@ -69,7 +69,8 @@ func (i diffItems) namesOfKind(kind string) []string {
 	for _, item := range i {
 		if (item.Kind == "segment") == (kind == "segment") {
 			name := func(a map[string]string) string { return a["cloudbees.name"] }
-			out = append(out, cmp.Or(name(item.Value.Annotations), name(item.SourceValue.Annotations), name(item.TargetValue.Annotations), item.Key))
+			out = append(out,
+				cmp.Or(name(item.Value.Annotations), name(item.SourceValue.Annotations), name(item.TargetValue.Annotations), item.Key))
 		}
 	}
 	slices.Sort(out)
@@ -113,7 +114,8 @@ func TestPromotion_BetweenRealEnvironments_Long(t *testing.T) {
 		if imported[tree] == "" {
 			imported[tree] = strings.ToLower(strings.NewReplacer("/", "-", "_", "-").Replace(tree))
 			mustRun(t, "env", "create", imported[tree])
-			mustRun(t, "apply", "-f", filepath.Join(trees, tree), "--format", "cloudbees", "-e", imported[tree], "--skip-invalid", "--timeout", "60s")
+			mustRun(t, "apply", "-f", filepath.Join(trees, tree), "--format", "cloudbees", "-e", imported[tree],
+				"--skip-invalid", "--timeout", "60s")
 		}
 		return imported[tree]
 	}
@@ -123,7 +125,9 @@ func TestPromotion_BetweenRealEnvironments_Long(t *testing.T) {
 			source, target := environment(want.Source), environment(want.Target)
 			var diff struct{ Added, Modified, Removed diffItems }
 			p.call("ann", "GET", "/promotions/diff?source="+source+"&target="+target, "", &diff)
-			for kind, expected := range map[string]struct{ Added, Modified, Removed []string }{"flag": want.Flags, "segment": want.TargetGroups} {
+			for kind, expected := range map[string]struct{ Added, Modified, Removed []string }{
+				"flag": want.Flags, "segment": want.TargetGroups,
+			} {
 				require.Equal(t, expected.Added, diff.Added.namesOfKind(kind), kind)
 				require.Equal(t, expected.Modified, diff.Modified.namesOfKind(kind), kind)
 				require.Equal(t, expected.Removed, diff.Removed.namesOfKind(kind), kind)
@@ -135,7 +139,8 @@ func TestPromotion_BetweenRealEnvironments_Long(t *testing.T) {
 				PromotionID, Status string
 				Validation          struct{ Findings []any }
 			}
-			p.call("ann", "POST", "/promotions", `{"promotionType":"FULL","sourceEnvironment":"`+source+`","targetEnvironment":"`+target+`"}`, &made)
+			p.call("ann", "POST", "/promotions",
+				`{"promotionType":"FULL","sourceEnvironment":"`+source+`","targetEnvironment":"`+target+`"}`, &made)
 			at := "/promotions/" + made.PromotionID
 			p.call("ann", "POST", at+"/validate", "", &made)
 			require.Equal(t, "VALIDATED", made.Status, made.Validation.Findings)

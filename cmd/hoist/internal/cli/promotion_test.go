@@ -20,7 +20,8 @@ func TestPromotion_FromDevToProduction(t *testing.T) {
 	bob := createToken(t, "bob", "approver")
 
 	require.Contains(t, mustRun(t, "promotion", "create", "--from", "dev", "--to", "staging", "--execute"), "COMPLETED") // 1
-	waits := mustFail(t, failure.ExitPaused, "production needs 1 approval", "promotion", "create", "--from", "staging", "--to", "production", "--execute")
+	waits := mustFail(t, failure.ExitPaused, "production needs 1 approval",
+		"promotion", "create", "--from", "staging", "--to", "production", "--execute")
 	require.Contains(t, waits.Stderr, "an approver runs: hoist promotion approve ")
 	require.Contains(t, waits.Stdout, "+ flag checkout")
 	made := mustRun(t, "promotion", "create", "--from", "staging", "--to", "production", "--validate", "-o", "json") // 2
@@ -44,7 +45,8 @@ func TestPromotion_FromDevToProduction(t *testing.T) {
 	require.Equal(t, failure.ExitDifferent, got.Code)
 	require.Contains(t, got.Stdout, "+ flag checkout")
 	require.Zero(t, runHoist(t, "promotion", "diff", "--from", "dev", "--to", "staging").Code)
-	require.Contains(t, runHoist(t, "promotion", "diff", "--from", "staging", "--to", "production", "--pattern", "nobody*").Stderr, "nothing was compared")
+	require.Contains(t, runHoist(t, "promotion", "diff", "--from", "staging", "--to", "production", "--pattern", "nobody*").Stderr,
+		"nothing was compared")
 	require.Empty(t, mustRun(t, "promotion", "drift", "-e", "staging"))
 	mustRun(t, "flag", "enable", "checkout", "-e", "staging")
 	require.Contains(t, mustRun(t, "promotion", "drift", "-e", "staging"), "~ flag checkout: enabled false → true")
@@ -118,7 +120,8 @@ func TestChangeGet_DescribesEveryKindOfWrite(t *testing.T) {
 	mustRun(t, "env", "policy", "-e", "production", "--protected=false")
 	made := mustRun(t, "flag", "create", "pay", "--enabled", "-e", "production", "-o", "json")
 	mustRun(t, "flag", "set", "pay", "--owner", "payments", "-e", "production")
-	schedule := jsonField(t, mustRun(t, "flag", "schedule", "create", "pay", "--disable", "--at", "2190-01-01T00:00:00Z", "-e", "production", "-o", "json"), "schedule", "id")
+	schedule := jsonField(t, mustRun(t, "flag", "schedule", "create", "pay", "--disable", "--at", "2190-01-01T00:00:00Z",
+		"-e", "production", "-o", "json"), "schedule", "id")
 	mustRun(t, "env", "policy", "-e", "production", "--protected")
 	for _, c := range []struct{ shown, command string }{
 		{"~ flag pay: archived false → true", "flag archive pay"},
@@ -141,8 +144,16 @@ func TestPromotionCreate_ExecuteWarnsFirst(t *testing.T) {
 		code      int
 		says      string
 	}{
-		"an edit in the target": {[]string{"flag", "set", "checkout", "-e", "staging", "--split", "on=5%,off=95%"}, failure.ExitDone, "warning drift: checkout was edited in staging"},
-		"a freeze":              {[]string{"env", "freeze", "-e", "staging", "--reason", "black friday"}, failure.ExitConflict, "warning freeze: staging is frozen (black friday)"},
+		"an edit in the target": {
+			[]string{"flag", "set", "checkout", "-e", "staging", "--split", "on=5%,off=95%"},
+			failure.ExitDone,
+			"warning drift: checkout was edited in staging",
+		},
+		"a freeze": {
+			[]string{"env", "freeze", "-e", "staging", "--reason", "black friday"},
+			failure.ExitConflict,
+			"warning freeze: staging is frozen (black friday)",
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			startDevServer(t)

@@ -26,7 +26,8 @@ func TestSegmentSet_KeepsAttributeAndNamesRemovals(t *testing.T) {
 		require.Contains(t, stored, kept)
 	}
 	require.NotContains(t, stored, `"]"`)
-	require.Contains(t, runHoist(t, "segment", "set", "customers", "--keys-from", keys, "--members-only", "--by", "x").Stderr, "--members-only")
+	require.Contains(t, runHoist(t, "segment", "set", "customers", "--keys-from", keys, "--members-only", "--by", "x").Stderr,
+		"--members-only")
 	require.NotZero(t, runHoist(t, "segment", "set", "absent", "--keys-from", keys, "--members-only").Code)
 
 	got = runHoist(t, "segment", "set", "customers", "--keys-from", keys)
@@ -43,8 +44,10 @@ func TestReplacingWrites_ListRemovedParts(t *testing.T) {
 	t.Parallel()
 	startDevServer(t)
 	const bare = `key: pool, type: number, variants: [{key: small, value: 10}], default: small`
-	full := hoisttest.WriteTempFile(t, "full.yaml", `flags: [{`+bare+`, owner: db, schema: {maximum: 100}, rules: [{id: staff, then: small}]}]`)
-	files, definition := hoisttest.WriteTempFile(t, "bare.yaml", `flags: [{`+bare+`}]`), hoisttest.WriteTempFile(t, "flag.yaml", `{`+bare+`}`)
+	full := hoisttest.WriteTempFile(t, "full.yaml",
+		`flags: [{`+bare+`, owner: db, schema: {maximum: 100}, rules: [{id: staff, then: small}]}]`)
+	files, definition := hoisttest.WriteTempFile(t, "bare.yaml", `flags: [{`+bare+`}]`),
+		hoisttest.WriteTempFile(t, "flag.yaml", `{`+bare+`}`)
 	const want = `flag pool loses its owner "db"; its schema, so its values are not validated; rule staff`
 	for _, args := range [][]string{
 		{"flag", "set", "pool", "-f", definition, "--dry-run"},

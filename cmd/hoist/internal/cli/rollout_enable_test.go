@@ -66,11 +66,13 @@ func TestRolloutStart_EnableWithOneApproval(t *testing.T) {
 			mustRun(t, "flag", "create", "beta", "--default", "on")
 			byAddress := strings.Replace(templatePlanText(url), "setWeight: 50", "setWeight: 10", 1)
 			mustRun(t, "template", "put", "address", "-f", writeTempFile(t, "plan.yaml", byAddress))
-			mustRun(t, "template", "put", "named", "--default", "-f", writeTempFile(t, "plan.yaml", strings.Replace(byAddress, `url: "`+url, `source: rates, path: "`, 1)))
+			mustRun(t, "template", "put", "named", "--default", "-f",
+				writeTempFile(t, "plan.yaml", strings.Replace(byAddress, `url: "`+url, `source: rates, path: "`, 1)))
 			mustRun(t, "env", "policy", "--protected", "--approvals", "1", "--rollouts", policy)
 			start := []string{"rollout", "start", "--flag", "beta", "--variant", "on", "--enable"}
 
-			require.Contains(t, runHoist(t, append(start, "--dry-run", "--change", "test", "--template", "address")...).Stderr, "no query was run")
+			require.Contains(t, runHoist(t, append(start, "--dry-run", "--change", "test", "--template", "address")...).Stderr,
+				"no query was run")
 			require.Zero(t, requests.Load())
 			mustRun(t, append(start, "--dry-run", "--change", "test")...)
 			require.Equal(t, policy == "direct", requests.Load() == 1, "a named source is queried unless the plan needs approval")

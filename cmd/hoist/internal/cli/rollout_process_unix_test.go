@@ -40,9 +40,14 @@ func startRolloutCluster(t *testing.T, hold string, flags ...string) *rolloutClu
 	t.Cleanup(provider.Close)
 	for _, flag := range flags {
 		x.queryAnyServer(func(ctx context.Context, n *remote.Node) error {
-			_, err := n.Flags.Put(ctx, &hoistv1.PutFlagRequest{Environment: remote.DefaultEnvironment, Flag: &hoistv1.Flag{Key: flag, Type: "boolean", Enabled: true,
-				Off: "off", Variants: []*hoistv1.Variant{{Key: "on", Value: structpb.NewBoolValue(true)}, {Key: "off", Value: structpb.NewBoolValue(false)}},
-				Default: &hoistv1.Serve{Variant: "off"}}})
+			_, err := n.Flags.Put(ctx, &hoistv1.PutFlagRequest{
+				Environment: remote.DefaultEnvironment, Flag: &hoistv1.Flag{Key: flag, Type: "boolean", Enabled: true,
+					Off: "off", Variants: []*hoistv1.Variant{
+						{Key: "on", Value: structpb.NewBoolValue(true)},
+						{Key: "off", Value: structpb.NewBoolValue(false)},
+					},
+					Default: &hoistv1.Serve{Variant: "off"}},
+			})
 			return err
 		})
 		plan := fmt.Sprintf(`name: %s
@@ -119,14 +124,16 @@ func (r *rolloutCluster) requireFaultFreeHistory(hold time.Duration) {
 					weights[e.GetWeight()]++
 				}
 				if i > 0 && kinds[i-1] == "holding" && e.GetKind() == "step" {
-					require.GreaterOrEqual(r.t, e.GetAt().AsTime().Sub(got.GetRollout().GetEvents()[i-1].GetAt().AsTime()), hold, "a hold is served in full")
+					require.GreaterOrEqual(r.t, e.GetAt().AsTime().Sub(got.GetRollout().GetEvents()[i-1].GetAt().AsTime()),
+						hold, "a hold is served in full")
 				}
 			}
 			require.Equal(r.t, want, kinds, "%s on %s", flag, c.Name)
 			if strings.HasPrefix(flag, "bad") {
 				require.Equal(r.t, map[float64]int{10: 1}, weights, "each weight is set once")
 			} else {
-				require.Equal(r.t, map[float64]int{10: 1, 50: 1, 100: 2}, weights, "each weight is set once; completing is the second step at 100")
+				require.Equal(r.t, map[float64]int{10: 1, 50: 1, 100: 2}, weights,
+					"each weight is set once; completing is the second step at 100")
 			}
 			told := mustRun(r.t, "rollout", "explain", id, "--all", "--addr", c.HTTP, "-e", remote.DefaultEnvironment)
 			require.NotContains(r.t, told, "not retained", "%s on %s", flag, c.Name)
@@ -167,7 +174,8 @@ func TestRollout_SuspendedLeaderMakesNoTransition_Long(t *testing.T) {
 		}
 	}
 	require.NotEqual(t, old.Name, others.waitForLeader().Name)
-	require.Eventually(t, func() bool { return others.countActiveRollouts() < 2 }, time.Minute, 100*time.Millisecond, "another leader continues")
+	require.Eventually(t, func() bool { return others.countActiveRollouts() < 2 },
+		time.Minute, 100*time.Millisecond, "another leader continues")
 	require.NoError(t, old.Process().Signal(syscall.SIGCONT))
 	awake = true
 	require.Eventually(t, func() bool { // a server that was suspended this long may exit, and is then restarted as a supervisor would

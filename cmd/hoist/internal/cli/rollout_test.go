@@ -80,11 +80,17 @@ func TestRolloutStatus_ShowsAllWaits(t *testing.T) {
 	mustRun(t, "flag", "create", "beta", "--default", "off", "--enabled")
 	mustRun(t, "rollout", "start", "-f", writePlanFile(t, "steps: [{setWeight: 10}, {hold: 1h}]\nanalysis: none\n"))
 	id := strings.Fields(mustRun(t, "rollout", "list", "--live", "-o", "name"))[0]
-	hoisttest.WaitFor(t, "the hold has begun", func() bool { return strings.Contains(mustRun(t, "rollout", "status", id), "holding at 10%") })
+	hoisttest.WaitFor(t, "the hold has begun", func() bool {
+		return strings.Contains(mustRun(t, "rollout", "status", id), "holding at 10%")
+	})
 	mustRun(t, "rollout", "pause", id, "--reason", "the database is being moved")
 	mustRun(t, "flag", "disable", "beta")
 	told := mustRun(t, "rollout", "status", id)
-	require.Regexp(t, `paused\(manual\) at 10%\n  Paused by \w+: “the database is being moved” No user can get[^\n]+\n  paused by \w+ since [^\n]+: the database is being moved\n  no users can see the candidate since [^\n]+: the flag is disabled\n`, told)
+	require.Regexp(
+		t,
+		`paused\(manual\) at 10%\n  Paused by \w+: “the database is being moved” No user can get[^\n]+\n  paused by \w+ since [^\n]+: the database is being moved\n  no users can see the candidate since [^\n]+: the flag is disabled\n`,
+		told,
+	)
 	got := runHoist(t, "rollout", "resume", id)
 	require.Zero(t, got.Code)
 	require.Contains(t, got.Stderr, "still: no users can see the candidate")
@@ -105,7 +111,8 @@ func TestRolloutExplain_ShowsMetricValuesAndRule(t *testing.T) {
 analysis:
   background:
     metrics:
-      - {name: error-rate, interval: 1s, failureLimit: 1, failureCondition: result > 0.05, web: {url: "`+provider.URL+`/{{args.cohort}}", jsonPath: $.errors}}
+      - {name: error-rate, interval: 1s, failureLimit: 1, failureCondition: result > 0.05, web: {url: "`+
+		provider.URL+`/{{args.cohort}}", jsonPath: $.errors}}
 `)
 	got := mustFail(t, failure.ExitRolledBack, "metric error-rate is Failed", "rollout", "start", "-f", plan, "--wait")
 	var r rolloutSummary
@@ -114,7 +121,10 @@ analysis:
 	require.Equal(t, "error-rate", r.Metrics[0].Name)
 	require.EqualValues(t, 2, r.Metrics[0].Failed)
 	told := mustRun(t, "rollout", "explain", r.Rollout)
-	for _, words := range []string{"rule D2", "0.31 Failed", "fails if: result > 0.05", provider.URL + "/on", "recomputed: Failed, because more failures than failureLimit"} {
+	for _, words := range []string{
+		"rule D2", "0.31 Failed", "fails if: result > 0.05", provider.URL + "/on",
+		"recomputed: Failed, because more failures than failureLimit",
+	} {
 		require.Contains(t, told, words)
 	}
 }
@@ -127,7 +137,8 @@ func TestRolloutReplay_RecomputesVerdicts(t *testing.T) {
 	defer provider.Close()
 	plan := func(limit string) string {
 		return writePlanFile(t, `steps: [{setWeight: 10}, {hold: 1h}]
-analysis: {background: {metrics: [{name: error-rate, interval: 1s, failureCondition: result > `+limit+`, web: {url: "`+provider.URL+`/{{args.cohort}}", jsonPath: $.errors}}]}}
+analysis: {background: {metrics: [{name: error-rate, interval: 1s, failureCondition: result > `+limit+
+			`, web: {url: "`+provider.URL+`/{{args.cohort}}", jsonPath: $.errors}}]}}
 `)
 	}
 	got := mustFail(t, failure.ExitRolledBack, "error-rate", "rollout", "start", "-f", plan("0.05"), "--wait")
@@ -138,7 +149,8 @@ analysis: {background: {metrics: [{name: error-rate, interval: 1s, failureCondit
 	require.Contains(t, told, "the hash chain is intact")
 	require.NotContains(t, told, "doubt")
 	require.Contains(t, mustRun(t, "rollout", "replay", r.Rollout, "--policy", plan("0.5")), "with the other plan: nothing by rule D7")
-	mustFail(t, failure.ExitFailed, "the plan has 1 steps", "rollout", "replay", r.Rollout, "--policy", writePlanFile(t, "steps: [{approval: {}}]\nanalysis: none\n"))
+	mustFail(t, failure.ExitFailed, "the plan has 1 steps", "rollout", "replay", r.Rollout,
+		"--policy", writePlanFile(t, "steps: [{approval: {}}]\nanalysis: none\n"))
 	mustFail(t, failure.ExitNotFound, "no such rollout", "rollout", "replay", "none")
 }
 
@@ -153,14 +165,17 @@ func TestRolloutExplain_AllShowsEveryResponse(t *testing.T) {
 	}))
 	defer provider.Close()
 	plan := writePlanFile(t, `steps: [{setWeight: 10}, {hold: 1h}]
-analysis: {background: {metrics: [{name: error-rate, interval: 1s, failureLimit: 1, failureCondition: result > 0.05, web: {url: "`+provider.URL+`/{{args.cohort}}", jsonPath: $.errors}}]}}
+analysis: {background: {metrics: [{name: error-rate, interval: 1s, failureLimit: 1, failureCondition: result > 0.05, web: {url: "`+
+		provider.URL+`/{{args.cohort}}", jsonPath: $.errors}}]}}
 `)
 	got := mustFail(t, failure.ExitRolledBack, "error-rate", "rollout", "start", "-f", plan, "--wait")
 	var r rolloutSummary
 	require.NoError(t, json.Unmarshal([]byte(got.Stdout), &r))
 	told := mustRun(t, "rollout", "explain", r.Rollout, "--all")
-	for _, words := range []string{`response: {"errors": 0.01, "answer": 1}`, `response: {"errors": 0.31, "answer": 4}`, "error-rate query: " + provider.URL + "/on",
-		"rolled_back", "recomputed: rollback by rule D2", "4 verdict(s) recomputed, 4 of them from raw provider responses"} {
+	for _, words := range []string{
+		`response: {"errors": 0.01, "answer": 1}`, `response: {"errors": 0.31, "answer": 4}`, "error-rate query: " + provider.URL + "/on",
+		"rolled_back", "recomputed: rollback by rule D2", "4 verdict(s) recomputed, 4 of them from raw provider responses",
+	} {
 		require.Contains(t, told, words)
 	}
 	require.Contains(t, mustRun(t, "rollout", "history", r.Rollout, "--all"), "run 1, error-rate: 0.31 Failed")

@@ -25,7 +25,8 @@ func TestRoute_Lifecycle(t *testing.T) {
 	requireOutput(t, "v1 90%, v2 10%", "route", "status", "shop")
 	mustRun(t, "route", "set-split", "shop", "v1=0%,v2=100%")
 	require.NotContains(t, mustRun(t, "flag", "get", "checkout", "-o", "json"), "weights", "a rollout can start from one variant only")
-	mustFail(t, failure.ExitUsage, `"v3" is neither a variant nor a target; the route has off=v1, on=v2`, "route", "set-split", "shop", "v3=100%")
+	mustFail(t, failure.ExitUsage, `"v3" is neither a variant nor a target; the route has off=v1, on=v2`,
+		"route", "set-split", "shop", "v3=100%")
 	mustFail(t, failure.ExitFailed, "100", "route", "set-split", "shop", "v2=10%")
 	mustFail(t, failure.ExitUsage, "expected HEADER=VALUE:VARIANT", append(create, "off=v1,on=v2", "--match", "X-Canary=always")...)
 	mustFail(t, failure.ExitFailed, `no target for variant "on"`, append(create, "off=v1", "--match", "X-Canary=always:on")...)

@@ -43,7 +43,8 @@ func TestScope_TwoTeamsShareAnEnvironment(t *testing.T) {
 	payments, search := token("pat", "editor", "owner:payments"), token("sam", "approver", "owner:search")
 	require.Contains(t, mustRun(t, "token", "list"), "scope owner:payments")
 	mustFail(t, failure.ExitUsage, "--scope is empty", "token", "create", "--kind", "admin", "--role", "admin", "--scope", "")
-	mustFail(t, failure.ExitFailed, "expected key:PATTERN or owner:NAME", "token", "create", "--kind", "admin", "--role", "admin", "--scope", "payments")
+	mustFail(t, failure.ExitFailed, "expected key:PATTERN or owner:NAME",
+		"token", "create", "--kind", "admin", "--role", "admin", "--scope", "payments")
 	mustRun(t, "flag", "enable", "rank")
 	mustRun(t, "flag", "disable", "rank")
 
@@ -55,7 +56,8 @@ func TestScope_TwoTeamsShareAnEnvironment(t *testing.T) {
 	stolen := hoisttest.WriteTempFile(t, "stolen.yaml", teamManifest+strings.Replace(otherTeamFlag, "search", "payments", 1))
 	require.Contains(t, hoisttest.Run(t, "diff", "-f", stolen).Stderr, "you could not apply these changes")
 	mustFail(t, failure.ExitDenied, "outside your scope", "apply", "-f", stolen)
-	require.Contains(t, output("apply", "-f", hoisttest.WriteTempFile(t, "own.yaml", teamManifest), "--prune", "--yes"), "outside your scope: flag rank")
+	require.Contains(t, output("apply", "-f", hoisttest.WriteTempFile(t, "own.yaml", teamManifest), "--prune", "--yes"),
+		"outside your scope: flag rank")
 	require.Equal(t, "fee\nrank\n", mustRun(t, "flag", "list", "-o", "name"))
 
 	const warning = "other teams: segment vip is used by search (rank)"
@@ -130,16 +132,19 @@ func TestScope_OwnerlessFlagAndLapsedApproval(t *testing.T) {
 	token := func(owner, role, scope string) string {
 		return strings.TrimSpace(mustRun(t, "token", "create", "--kind", "admin", "--role", role, "--owner", owner, "--scope", scope))
 	}
-	mustRun(t, "apply", "-f", hoisttest.WriteTempFile(t, "all.yaml", teamManifest+strings.Replace(otherTeamFlag, "    owner: search\n", "", 1)))
+	mustRun(t,
+		"apply", "-f", hoisttest.WriteTempFile(t, "all.yaml", teamManifest+strings.Replace(otherTeamFlag, "    owner: search\n", "", 1)))
 	require.Regexp(t, `OWNER\n.* payments\n`, mustRun(t, "flag", "get", "fee"))
 	require.Regexp(t, `OWNER\n.* payments\n`, mustRun(t, "segment", "get", "vip"))
-	pat, pam, sam := token("pat", "editor", "owner:payments"), token("pam", "approver", "owner:payments"), token("sam", "approver", "key:rank")
+	pat, pam, sam :=
+		token("pat", "editor", "owner:payments"), token("pam", "approver", "owner:payments"), token("sam", "approver", "key:rank")
 	mustRun(t, "env", "policy", "--team-approval", "--approvals", "1")
 	useToken(t, pat)
 	id := hoisttest.JSONField(t, mustRun(t, "segment", "add", "vip", "di", "--change", "add di", "-o", "json"), "receipt", "changeId")
 	useToken(t, pam)
 	mustRun(t, "change", "approve", id)
-	require.Contains(t, mustRun(t, "change", "get", id), "give that flag an owner and ask that team, or ask an approver whose scope matches its key, such as key:rank")
+	require.Contains(t, mustRun(t, "change", "get", id),
+		"give that flag an owner and ask that team, or ask an approver whose scope matches its key, such as key:rank")
 	useToken(t, sam)
 	mustRun(t, "change", "approve", id)
 	require.NotContains(t, mustRun(t, "change", "get", id), "no longer")

@@ -17,7 +17,8 @@ import (
 func startServerOnDataDir(t *testing.T, dir string, args ...string) *hoisttest.SyncBuffer {
 	t.Helper()
 	isolateConfig(t)
-	_, log := hoisttest.StartServer(t, append([]string{"--insecure-no-auth", "--notification-allowlist", "127.0.0.1", "--data-dir", dir}, args...)...)
+	_, log := hoisttest.StartServer(t,
+		append([]string{"--insecure-no-auth", "--notification-allowlist", "127.0.0.1", "--data-dir", dir}, args...)...)
 	return log
 }
 

@@ -97,8 +97,12 @@ func TestWrites_WarnOfKeysThatCannotMatch(t *testing.T) {
 
 	for _, c := range []struct{ method, path, body, field string }{
 		{http.MethodPost, "segments", `{"key":"rest","include":["a "]}`, "/include/0"},
-		{http.MethodPut, "feature-flags/rest", `{"type":"boolean","variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off","default":{"variant":"off"},
-			"rules":[{"id":"r","if":[{"attribute":"plan","operator":"in","values":["pro "]}],"then":{"variant":"on"}}]}`, "/rules/0/if/0/values/0"},
+		{
+			http.MethodPut, "feature-flags/rest",
+			`{"type":"boolean","variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off","default":{"variant":"off"},
+			"rules":[{"id":"r","if":[{"attribute":"plan","operator":"in","values":["pro "]}],"then":{"variant":"on"}}]}`,
+			"/rules/0/if/0/values/0",
+		},
 	} {
 		request, err := http.NewRequest(c.method, url+"/api/v1/config/"+c.path+"?environment=dev", strings.NewReader(c.body))
 		require.NoError(t, err)
@@ -116,12 +120,14 @@ func TestSegmentKeys_ReportsLikelyMistakes(t *testing.T) {
 	t.Parallel()
 	startDevServer(t)
 	first, second := writeTempFile(t, "a.txt", "001\n002\n"), writeTempFile(t, "b.txt", "1\n002\n")
-	mustRun(t, "segment", "set", "-f", writeTempFile(t, "beta.yaml", "{key: beta, rules: [{if: [{attribute: plan, operator: in, values: [team]}]}]}"), "beta")
+	mustRun(t, "segment", "set", "-f",
+		writeTempFile(t, "beta.yaml", "{key: beta, rules: [{if: [{attribute: plan, operator: in, values: [team]}]}]}"), "beta")
 	for _, option := range []string{"--keys-from", "--exclude-from"} {
 		require.Equal(t, failure.ExitUsage, runHoist(t, "segment", "set", "beta", option, first, option, second).Code)
 	}
 	require.Contains(t, runHoist(t, "segment", "set", "beta", "--keys-from", first).Stderr, "1 of its 1 rule")
-	require.Contains(t, runHoist(t, "segment", "remove", "beta", "--keys-from", second).Stderr, `1 of the keys to remove are not in the include list, such as "1"`)
+	require.Contains(t, runHoist(t, "segment", "remove", "beta", "--keys-from", second).Stderr,
+		`1 of the keys to remove are not in the include list, such as "1"`)
 	require.NotContains(t, runHoist(t, "segment", "remove", "beta", "001").Stderr, "warning")
 	require.Contains(t, runHoist(t, "segment", "add", "beta", first).Stderr, "is used as a key")
 }

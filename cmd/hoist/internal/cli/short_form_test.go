@@ -40,7 +40,9 @@ func usersServedNew(t *testing.T, key string) (users []int) {
 func TestApply_ShortAndLongFormAreInterchangeable(t *testing.T) {
 	t.Parallel()
 	startDevServer(t)
-	for key, forms := range map[string][2]string{"long-first": {longFormFlag, shortFormFlag}, "short-first": {shortFormFlag, longFormFlag}} {
+	for key, forms := range map[string][2]string{
+		"long-first": {longFormFlag, shortFormFlag}, "short-first": {shortFormFlag, longFormFlag},
+	} {
 		mustRun(t, "apply", writeFlagFile(t, forms[0], key))
 		stored, other := mustRun(t, "export"), writeFlagFile(t, forms[1], key)
 		mustRun(t, "diff", other) // exit code 0: no change
@@ -58,7 +60,8 @@ func TestApply_ShortAndLongFormAreInterchangeable(t *testing.T) {
 	mustRun(t, "apply", writeFlagFile(t, edited, "long-first"))
 	require.Equal(t, before, usersServedNew(t, "long-first"))
 
-	raised := writeFlagFile(t, `{key: %s, type: string, enabled: true, variants: {old: o, new: n}, default: {split: {new: 40%%, old: 60%%}}}`, "long-first")
+	raised := writeFlagFile(t,
+		`{key: %s, type: string, enabled: true, variants: {old: o, new: n}, default: {split: {new: 40%%, old: 60%%}}}`, "long-first")
 	require.Equal(t, failure.ExitDifferent, runHoist(t, "diff", raised).Code)
 	mustRun(t, "apply", raised)
 	after := usersServedNew(t, "long-first")

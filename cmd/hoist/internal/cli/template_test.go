@@ -14,7 +14,8 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/hoisttest"
 )
 
-// startErrorRateSource serves an error rate of 0.01 at /shop and 0.2 at /failing, no value at /empty and 404 elsewhere, and counts the requests.
+// startErrorRateSource serves an error rate of 0.01 at /shop and 0.2 at /failing, no value at /empty and 404 elsewhere, and counts the
+// requests.
 func startErrorRateSource(t *testing.T) (url string, requests *atomic.Int32) {
 	requests = &atomic.Int32{}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -32,7 +33,8 @@ func startErrorRateSource(t *testing.T) (url string, requests *atomic.Int32) {
 // templatePlanText returns a plan in flow style whose metric reads the path in the argument service.
 func templatePlanText(url string) string {
 	return `{steps: [{setWeight: 50}, {hold: {}}], rollbackWindow: {rollouts: 1}, analysis: {args: {service: shop}, background: {metrics: [
-        {name: errors, interval: 1h, failureCondition: result > 0.05, web: {url: "` + url + `/{{args.service}}?v={{args.cohort}}", jsonPath: $.rate}}]}}}`
+        {name: errors, interval: 1h, failureCondition: result > 0.05, web: {url: "` + url +
+		`/{{args.service}}?v={{args.cohort}}", jsonPath: $.rate}}]}}}`
 }
 
 func TestRolloutStart_FromTemplate(t *testing.T) {
@@ -42,7 +44,8 @@ func TestRolloutStart_FromTemplate(t *testing.T) {
 	mustRun(t, "flag", "create", "beta", "--default", "off", "--enabled")
 	start := []string{"rollout", "start", "--flag", "beta", "--variant", "on"}
 	mustFail(t, failure.ExitNotFound, "dev has no default template", start...)
-	mustRun(t, "template", "put", "standard", "-f", hoisttest.WriteTempFile(t, "plan.yaml", templatePlanText(url)), "--description", "usual")
+	mustRun(t, "template", "put", "standard", "-f", hoisttest.WriteTempFile(t, "plan.yaml", templatePlanText(url)),
+		"--description", "usual")
 	mustFail(t, failure.ExitNotFound, "name one of: standard", append(start, "--template", "standrad")...)
 	mustRun(t, "template", "put", "standard", "--default")
 	require.Regexp(t, `standard +yes +errors +usual +setWeight 50%`, mustRun(t, "template", "list"))
@@ -52,8 +55,11 @@ func TestRolloutStart_FromTemplate(t *testing.T) {
 
 	require.Regexp(t, `metric errors +Successful +0.01 +`+url+`/shop\?v=on`, mustRun(t, append(start, "--dry-run")...))
 	require.EqualValues(t, 1, requests.Load())
-	for service, warning := range map[string]string{"failing": "does not pass now: its value is 0.2", "empty": "has no data", "absent": "cannot be measured"} {
-		require.Contains(t, runHoist(t, append(start, "--dry-run", "--arg", "service="+service)...).Stderr, "warning: metric errors "+warning)
+	for service, warning := range map[string]string{
+		"failing": "does not pass now: its value is 0.2", "empty": "has no data", "absent": "cannot be measured",
+	} {
+		require.Contains(t, runHoist(t, append(start, "--dry-run", "--arg", "service="+service)...).Stderr,
+			"warning: metric errors "+warning)
 	}
 	require.Empty(t, mustRun(t, "rollout", "list", "-o", "name"))
 
@@ -67,7 +73,8 @@ func TestRolloutStart_PolicyTemplates(t *testing.T) {
 	approver := startProtectedDevServer(t)
 	url, requests := startErrorRateSource(t)
 	mustRun(t, "env", "policy", "--rollouts", "templates")
-	id := openChangeRequest(t, "template", "put", "standard", "--default", "-f", hoisttest.WriteTempFile(t, "plan.yaml", templatePlanText(url)))
+	id := openChangeRequest(t, "template", "put", "standard", "--default", "-f",
+		hoisttest.WriteTempFile(t, "plan.yaml", templatePlanText(url)))
 	require.Contains(t, mustRun(t, "change", "approve", id, "--token", approver), "result > 0.05")
 	mustRun(t, "change", "apply", id)
 
@@ -150,9 +157,12 @@ func TestTemplate_RespectsMetricsFile(t *testing.T) {
 	t.Parallel()
 	startDevServer(t, "--metrics-file", hoisttest.WriteTempFile(t, "metrics.yaml", `allowed: {url: "http://127.0.0.1:1"}`))
 	url, requests := startErrorRateSource(t)
-	plan := strings.NewReplacer("{{args.service}}?v={{args.cohort}}", "shop", "interval:", "scope: global, interval:").Replace(templatePlanText(url))
-	require.Contains(t, runHoist(t, "template", "put", "other", "-f", hoisttest.WriteTempFile(t, "plan.yaml", plan)).Stderr, "/plan/metrics/errors")
-	require.Contains(t, runHoist(t, "apply", hoisttest.WriteTempFile(t, "flags.yaml", "templates: [{key: other, plan: "+plan+"}]")).Stderr, "/templates/other/plan/metrics/errors")
+	plan := strings.NewReplacer("{{args.service}}?v={{args.cohort}}", "shop", "interval:", "scope: global, interval:").
+		Replace(templatePlanText(url))
+	require.Contains(t, runHoist(t, "template", "put", "other", "-f", hoisttest.WriteTempFile(t, "plan.yaml", plan)).Stderr,
+		"/plan/metrics/errors")
+	require.Contains(t, runHoist(t, "apply", hoisttest.WriteTempFile(t, "flags.yaml", "templates: [{key: other, plan: "+plan+"}]")).Stderr,
+		"/templates/other/plan/metrics/errors")
 	require.Empty(t, mustRun(t, "template", "list", "-o", "name"))
 
 	// An address with arguments is checked when it is queried.

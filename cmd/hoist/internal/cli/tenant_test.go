@@ -55,7 +55,8 @@ func TestAuditVerify_ExportOfAllTenants(t *testing.T) {
 	mustRun(t, "flag", "create", "a", "--tenant", "acme")
 	mustRun(t, "flag", "create", "b")
 	ann := strings.TrimSpace(mustRun(t, "token", "create", "--tenant", "acme", "--kind", "adm", "--role", "admin", "--owner", "ann"))
-	mustFail(t, failure.ExitFailed, "--tenant '*'", "audit", "verify", "--file", writeTempFile(t, "some.jsonl", mustRun(t, "audit", "export", "--tenant", "acme")))
+	mustFail(t, failure.ExitFailed, "--tenant '*'",
+		"audit", "verify", "--file", writeTempFile(t, "some.jsonl", mustRun(t, "audit", "export", "--tenant", "acme")))
 	all := mustRun(t, "audit", "export", "--tenant", "*")
 	require.Contains(t, all, "flag/a")
 	require.Contains(t, all, "flag/b")

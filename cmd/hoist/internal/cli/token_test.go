@@ -19,7 +19,8 @@ func TestToken_CreateListRevoke(t *testing.T) {
 	startDevServer(t)
 	root := hoisttest.Getenv(t, "HOIST_TOKEN")
 	mustRun(t, "flag", "create", "checkout", "--enabled")
-	editor := strings.TrimSpace(mustRun(t, "token", "create", "--kind", "adm", "--role", "editor", "--owner", "ann", "-e", "dev", "--name", "laptop"))
+	editor := strings.TrimSpace(
+		mustRun(t, "token", "create", "--kind", "adm", "--role", "editor", "--owner", "ann", "-e", "dev", "--name", "laptop"))
 	require.Regexp(t, `^hst_adm_[A-Za-z0-9]{12}_[A-Za-z0-9]{49}$`, editor)
 	require.Contains(t, mustRun(t, "token", "list"), "laptop")
 	var shown struct{ Token map[string]any }
@@ -65,7 +66,8 @@ func TestDev_SavesTokenForOtherCommands(t *testing.T) {
 	require.NoError(t, err)
 	require.EqualValues(t, 0o600, info.Mode().Perm())
 	require.Equal(t, filepath.Join(hoisttest.Getenv(t, "XDG_CONFIG_HOME"), "hoist", "tokens"), filepath.Dir(path))
-	require.Empty(t, remote.SavedTokenPath(hoisttest.Variables(t), "http://flags.example.com"), "a token is not sent where others may answer")
+	require.Empty(t, remote.SavedTokenPath(hoisttest.Variables(t), "http://flags.example.com"),
+		"a token is not sent where others may answer")
 }
 
 func TestDev_KeepsTokensWithDataDir(t *testing.T) {
@@ -88,7 +90,8 @@ func TestInsecureNoAuth_RequiresNoToken(t *testing.T) {
 	t.Parallel()
 	startDevServer(t, "--insecure-no-auth")
 	mustRun(t, "flag", "create", "checkout")
-	mustRun(t, "token", "create", "--kind", "adm", "--role", "admin", "--everywhere", "--owner", "ann") // recovery after losing the first token
+	// recovery after losing the first token
+	mustRun(t, "token", "create", "--kind", "adm", "--role", "admin", "--everywhere", "--owner", "ann")
 	mustFail(t, failure.ExitConflict, "hoist token create", "token", "bootstrap")
 }
 

@@ -50,7 +50,8 @@ func TestValueSchema_FromFilesToManifest(t *testing.T) {
 	mustFail(t, failure.ExitFailed, "at most 5, got 6", "flag", "set", "pool", "--value", "6", "--dry-run")
 	mustFail(t, failure.ExitFailed, "loads no files", "flag", "set", "pool", "--schema", `{"$ref": "other.json"}`)
 
-	change := hoisttest.JSONField(t, mustRun(t, "flag", "set", "pool", "--schema", `{"minimum": 4}`, "--change", "Tighten", "-o", "json"), "receipt", "changeId")
+	change := hoisttest.JSONField(t, mustRun(t, "flag", "set", "pool", "--schema", `{"minimum": 4}`, "--change", "Tighten", "-o", "json"),
+		"receipt", "changeId")
 	mustRun(t, "flag", "schedule", "create", "pool", "--value", "3", "--at", "2099-01-01T00:00:00Z")
 	require.Contains(t, mustRun(t, "change", "get", change), "at least 4, got 3")
 
@@ -63,14 +64,20 @@ func TestApply_CloudBeesKeepsSchemasAndOwners(t *testing.T) {
 	t.Parallel()
 	startDevServer(t)
 	native := func(value, owner, schema string) string {
-		return hoisttest.WriteTempFile(t, "flags.yaml", "segments: [{key: vip"+owner+", rules: [{if: [{attribute: plan, operator: in, values: [pro]}]}]}]\n"+
-			"flags: [{key: color, type: string, enabled: true, default: "+value+", variants: [{key: "+value+", value: "+value+"}]"+owner+schema+"}]")
+		return hoisttest.WriteTempFile(t, "flags.yaml",
+			"segments: [{key: vip"+owner+", rules: [{if: [{attribute: plan, operator: in, values: [pro]}]}]}]\n"+
+				"flags: [{key: color, type: string, enabled: true, default: "+value+", variants: [{key: "+
+				value+", value: "+value+"}]"+owner+schema+"}]")
 	}
 	tree := func(value string) string {
 		dir := t.TempDir()
 		require.NoError(t, os.CopyFS(dir, fstest.MapFS{
-			"experiments/color.yml": {Data: []byte("type: experiment\nname: color\nflag: color\navailableValues: [" + value + "]\nvalue: " + value + "\n")},
-			"target_groups/vip.yml": {Data: []byte("type: target-group\nname: vip\nconditions: [{property: plan, operator: in-array, operand: [pro]}]\n")},
+			"experiments/color.yml": {
+				Data: []byte("type: experiment\nname: color\nflag: color\navailableValues: [" + value + "]\nvalue: " + value + "\n"),
+			},
+			"target_groups/vip.yml": {
+				Data: []byte("type: target-group\nname: vip\nconditions: [{property: plan, operator: in-array, operand: [pro]}]\n"),
+			},
 		}))
 		return dir
 	}

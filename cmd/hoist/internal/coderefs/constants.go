@@ -24,8 +24,10 @@ var declarations = []*regexp.Regexp{
 }
 
 // genericNames are the folded names of fields and parameters that hold any key.
-var genericNames = []string{"key", "keys", "name", "id", "value", "flag", "feature", "toggle", "flagkey", "flagname", "flagid", "featurekey",
-	"featurename", "featureid", "featureflag", "togglename", "const", "var", "let", "val", "string", "final"}
+var genericNames = []string{
+	"key", "keys", "name", "id", "value", "flag", "feature", "toggle", "flagkey", "flagname", "flagid", "featurekey",
+	"featurename", "featureid", "featureflag", "togglename", "const", "var", "let", "val", "string", "final",
+}
 
 // constant is a name that holds a key.
 type constant struct {

@@ -48,7 +48,8 @@ func newMatcher(keys, aliases []string) (*matcher, error) {
 		plain := strings.ReplaceAll(name, keyPlaceholder, "x")
 		switch {
 		case plain == "" || !single && plain == name || slices.ContainsFunc([]byte(plain), func(c byte) bool { return !keyAlphabet[c] }):
-			return nil, fmt.Errorf("invalid --alias %q: expected KEY=NAME or a pattern such as can{key}, with letters, digits, '.', '_' and '-'", alias)
+			return nil, fmt.Errorf(
+				"invalid --alias %q: expected KEY=NAME or a pattern such as can{key}, with letters, digits, '.', '_' and '-'", alias)
 		case single && !m.keys[key]:
 			return nil, fmt.Errorf("invalid --alias %q: flag %q not found", alias, key)
 		}
@@ -94,7 +95,8 @@ func (m *matcher) exact(w word) (key string, ok bool) {
 
 // isLiteral reports whether a word is a whole string, possibly in escaped quotes, or a symbol such as :theme.
 func isLiteral(w word) bool {
-	return isQuote(w.previous(1)) && (isQuote(w.after) || w.after == '\\') || w.previous(1) == ':' && strings.IndexByte(" ([,", w.previous(2)) >= 0
+	return isQuote(w.previous(1)) && (isQuote(w.after) || w.after == '\\') ||
+		w.previous(1) == ':' && strings.IndexByte(" ([,", w.previous(2)) >= 0
 }
 
 // possible calls found for each key that a word may name: in another case style, as a part of a path such as flags.darkMode, or as the

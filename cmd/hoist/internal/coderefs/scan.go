@@ -69,7 +69,13 @@ func Scan(ctx context.Context, dirs []string, o Options) (*Result, error) {
 	for _, key := range o.UnknownKeys {
 		names.keys[key] = true
 	}
-	s := scanner{names: names, constants: constants{}, excluded: gitignore.New(""), seen: map[string]bool{}, result: Result{References: map[string][]Location{}}}
+	s := scanner{
+		names:     names,
+		constants: constants{},
+		excluded:  gitignore.New(""),
+		seen:      map[string]bool{},
+		result:    Result{References: map[string][]Location{}},
+	}
 	for _, pattern := range o.Excludes {
 		if s.excluded.AddPatterns([]byte(pattern), ""); len(s.excluded.Errors()) > 0 {
 			return nil, fmt.Errorf("invalid --exclude %q: expected a pattern in .gitignore syntax, such as docs/ or *.md", pattern)
@@ -163,7 +169,8 @@ func (s *scanner) scanTracked(ctx context.Context, dir, absolute, subdirectory s
 	listed, err := git.Output()
 	if err != nil {
 		firstLine, _, _ := strings.Cut(stderr.String(), "\n")
-		s.skip(filepath.Join(dir, subdirectory), "git ls-files failed, so tracked files may be missing: "+cmp.Or(firstLine, err.Error())+"; repair that")
+		s.skip(filepath.Join(dir, subdirectory),
+			"git ls-files failed, so tracked files may be missing: "+cmp.Or(firstLine, err.Error())+"; repair that")
 		return ctx.Err()
 	}
 	for path := range strings.FieldsFuncSeq(string(listed), func(c rune) bool { return c == 0 }) {

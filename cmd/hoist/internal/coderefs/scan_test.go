@@ -131,13 +131,17 @@ func TestScan_ReportsUnsearchedPaths(t *testing.T) {
 		t.Skip("git is not installed")
 	}
 	const pointer = "version https://git-lfs.github.com/spec/v1\n"
-	chdirToTempTree(t, map[string]string{"app/a.go": "", "app/sparse.go": "", "app/big.json": pointer, "app/logo.png": pointer, "shared/b.go": "",
-		"app/.gitignore": "ignored/", "app/ignored/c.go": "a-flag"})
+	chdirToTempTree(t, map[string]string{
+		"app/a.go": "", "app/sparse.go": "", "app/big.json": pointer, "app/logo.png": pointer, "shared/b.go": "",
+		"app/.gitignore": "ignored/", "app/ignored/c.go": "a-flag",
+	})
 	require.NoError(t, os.Symlink("../shared", "app/outside"))
 	require.NoError(t, os.Symlink("a.go", "app/inside"))
 	require.NoError(t, os.Mkdir("app/lib", 0o700))
 	gitlink := "-C app update-index --add --cacheinfo 160000," + strings.Repeat("1", 40)
-	for _, args := range []string{"init app", "-C app add .", gitlink + ",lib", gitlink + ",ignored", "init app/ignored", "-C app/ignored add ."} {
+	for _, args := range []string{
+		"init app", "-C app add .", gitlink + ",lib", gitlink + ",ignored", "init app/ignored", "-C app/ignored add .",
+	} {
 		require.NoError(t, exec.Command("git", strings.Fields(args)...).Run(), args)
 	}
 	require.NoError(t, os.Remove("app/sparse.go"))
@@ -158,9 +162,13 @@ func TestScan_CountsLinesInEveryEncoding(t *testing.T) {
 	require.NoError(t, err)
 	bigEndian, err := unicode.UTF16(unicode.BigEndian, unicode.UseBOM).NewEncoder().String(text)
 	require.NoError(t, err)
-	chdirToTempTree(t, map[string]string{"binary": "\x00\x01" + text, "no-bom": littleEndian[2:], "bom": "\ufeff" + text, "cr": "\r\r'theme'", "crlf": text, "empty": "",
-		"latin1": "\xe9\n\n'theme'", "minified": "\n\n" + strings.Repeat("x,", 1<<17) + "'theme'", "utf16be": bigEndian, "utf16le": littleEndian})
-	require.Equal(t, []string{"bom:3", "cr:3", "crlf:3", "latin1:3", "minified:3", "no-bom:3", "utf16be:3", "utf16le:3"}, scanForLocations(t, "theme", []string{"."}))
+	chdirToTempTree(t, map[string]string{
+		"binary": "\x00\x01" + text, "no-bom": littleEndian[2:], "bom": "\ufeff" + text, "cr": "\r\r'theme'", "crlf": text, "empty": "",
+		"latin1": "\xe9\n\n'theme'", "minified": "\n\n" + strings.Repeat("x,", 1<<17) +
+			"'theme'", "utf16be": bigEndian, "utf16le": littleEndian,
+	})
+	require.Equal(t, []string{"bom:3", "cr:3", "crlf:3", "latin1:3", "minified:3", "no-bom:3", "utf16be:3", "utf16le:3"},
+		scanForLocations(t, "theme", []string{"."}))
 }
 
 func TestScan_IgnoresWhatGitIgnores(t *testing.T) {
@@ -168,7 +176,8 @@ func TestScan_IgnoresWhatGitIgnores(t *testing.T) {
 		t.Skip("git is not installed")
 	}
 	files := map[string]string{".gitignore": "*.log\r\n!keep.log\n/top\nbuild/\napp/**/gen\n", "app/.gitignore": "local.*\n!app.log\n"}
-	for _, name := range strings.Fields("a.go a.log keep.log top app/top app/app.log app/b.log app/local.go app/build/x app/p/gen/x app/p/x local.go") {
+	for _, name := range strings.Fields(
+		"a.go a.log keep.log top app/top app/app.log app/b.log app/local.go app/build/x app/p/gen/x app/p/x local.go") {
 		files[name] = "a-flag"
 	}
 	chdirToTempTree(t, files)
@@ -176,7 +185,8 @@ func TestScan_IgnoresWhatGitIgnores(t *testing.T) {
 	for _, dir := range []string{".", "app"} {
 		listed, err := exec.Command("git", "grep", "--untracked", "--line-number", "a-flag", dir).Output()
 		require.NoError(t, err)
-		require.ElementsMatch(t, strings.Fields(strings.ReplaceAll(string(listed), ":a-flag", "")), scanForLocations(t, "a-flag", []string{dir}))
+		require.ElementsMatch(t, strings.Fields(strings.ReplaceAll(string(listed), ":a-flag", "")),
+			scanForLocations(t, "a-flag", []string{dir}))
 	}
 }
 
@@ -208,7 +218,9 @@ func TestScan_SearchesTrackedFilesThatMatchGitignore(t *testing.T) {
 	if _, err := exec.LookPath("git"); err != nil {
 		t.Skip("git is not installed")
 	}
-	chdirToTempTree(t, map[string]string{"app/.gitignore": "build/", "app/build/gén.py": "a-flag", "app/build/gone.py": "a-flag", "app/build/untracked.py": "a-flag"})
+	chdirToTempTree(t, map[string]string{
+		"app/.gitignore": "build/", "app/build/gén.py": "a-flag", "app/build/gone.py": "a-flag", "app/build/untracked.py": "a-flag",
+	})
 	warnings := func() string {
 		result, err := Scan(t.Context(), []string{"app"}, Options{})
 		require.NoError(t, err)

@@ -50,7 +50,11 @@ func Group(cmd *cobra.Command, args []string) error {
 	message := fmt.Sprintf("unknown command %q for %q", args[0], cmd.CommandPath())
 	if near := cmd.SuggestionsFor(args[0]); len(near) > 0 {
 		begins := func(name string) bool { return args[0] != "" && name[0] == args[0][0] } // typos rarely affect the first letter
-		return &failure.Error{Code: failure.ExitUsage, Message: message, Try: cmd.CommandPath() + " " + near[max(0, slices.IndexFunc(near, begins))]}
+		return &failure.Error{
+			Code:    failure.ExitUsage,
+			Message: message,
+			Try:     cmd.CommandPath() + " " + near[max(0, slices.IndexFunc(near, begins))],
+		}
 	}
 	return &failure.Error{Code: failure.ExitUsage, Message: message, Try: cmd.CommandPath() + " --help"}
 }
@@ -88,8 +92,10 @@ func Between(least int, names ...string) cobra.PositionalArgs {
 // Remote adds the options of commands that connect to a server.
 func (a *App) Remote(c *cobra.Command) *cobra.Command {
 	f := c.Flags()
-	f.StringVar(&a.Target.Addr, "addr", "", "server address, host:port or URL; separate several with commas to fail over (HOIST_ADDR; default 127.0.0.1:7700)")
-	f.StringVar(&a.Target.Tenant, "tenant", "", "tenant; only for tokens created with --everywhere (HOIST_TENANT; default: the tenant of the token)")
+	f.StringVar(&a.Target.Addr, "addr", "",
+		"server address, host:port or URL; separate several with commas to fail over (HOIST_ADDR; default 127.0.0.1:7700)")
+	f.StringVar(&a.Target.Tenant, "tenant", "",
+		"tenant; only for tokens created with --everywhere (HOIST_TENANT; default: the tenant of the token)")
 	f.StringVar(&a.Target.Token, "token", "", "authentication token (HOIST_TOKEN)")
 	remote.TrustFlags(f, &a.Target.Trust)
 	f.StringVar(&a.Target.Context, "context", "", "context in ~/.config/hoist/config.yaml that provides these options")
@@ -180,7 +186,8 @@ func (a *App) Connect() (*remote.Node, error) {
 
 // warnStale prints the warning for a read from a stale server. The exit code does not change.
 func (a *App) warnStale(addr string, age time.Duration) {
-	a.Notef("warning: %s is stale: it was last confirmed as current %s ago, so newer changes may be missing (hoist cluster status)", addr, age.Round(time.Second))
+	a.Notef("warning: %s is stale: it was last confirmed as current %s ago, so newer changes may be missing (hoist cluster status)",
+		addr, age.Round(time.Second))
 }
 
 // RequireOneServer rejects an address list. It is for commands about one particular server, for which failover would change the subject.

@@ -43,7 +43,9 @@ func (a *App) Confirming(c *cobra.Command, w *Writing, removes func() bool) *cob
 
 // confirmRemoval makes a dry run, and asks the operator if it warns that a flag may be in use. It reports whether it printed those
 // warnings.
-func confirmRemoval[T writeResponse](ctx context.Context, a *App, w *Writing, call func(context.Context, *hoistv1.WriteOptions) (T, error)) (prompted bool, err error) {
+func confirmRemoval[T writeResponse](
+	ctx context.Context, a *App, w *Writing, call func(context.Context, *hoistv1.WriteOptions) (T, error),
+) (prompted bool, err error) {
 	if w.terminal == nil || w.DryRun || w.Change != "" || w.EditChange != "" {
 		return false, nil
 	}
@@ -70,7 +72,11 @@ func confirmRemoval[T writeResponse](ctx context.Context, a *App, w *Writing, ca
 	}
 	fmt.Fprint(a.Stderr, "Continue? [y/N] ")
 	if reply := readLine(ctx, w.terminal); !strings.EqualFold(reply, "y") && !strings.EqualFold(reply, "yes") {
-		return true, &failure.Error{Code: failure.ExitFailed, Message: "not confirmed; nothing was written", Try: "the same command with --yes"}
+		return true, &failure.Error{
+			Code:    failure.ExitFailed,
+			Message: "not confirmed; nothing was written",
+			Try:     "the same command with --yes",
+		}
 	}
 	return true, nil
 }

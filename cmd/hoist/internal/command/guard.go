@@ -36,8 +36,10 @@ func (a *App) addGuardOptions(c *cobra.Command, w *Writing, sends fsm.Command) {
 		return
 	}
 	f := c.Flags()
-	f.StringVar(&w.guard.duration, "guard", "", "revert the write if a metric fails within this duration, such as 15m; off overrides the policy's default")
-	f.StringVar(&w.guard.template, "guard-template", "", "template whose global metrics the guard measures (default: the policy's, or the default template)")
+	f.StringVar(&w.guard.duration, "guard", "",
+		"revert the write if a metric fails within this duration, such as 15m; off overrides the policy's default")
+	f.StringVar(&w.guard.template, "guard-template", "",
+		"template whose global metrics the guard measures (default: the policy's, or the default template)")
 	if kills {
 		f.Lookup("guard").Hidden, f.Lookup("guard-template").Hidden = true, true
 		return
@@ -120,8 +122,8 @@ func (a *App) awaitEarlierGuards(ctx context.Context, n *remote.Node, w *Writing
 
 const guardPollInterval = 250 * time.Millisecond
 
-// AwaitGuard returns a guard when it has ended, or as it was last seen when the timeout expires. A timeout of 0 means no limit. It continues
-// through leader changes and restarts. revision is that of the guarded write, or 0 if it is unknown.
+// AwaitGuard returns a guard when it has ended, or as it was last seen when the timeout expires. A timeout of 0 means no limit. It
+// continues through leader changes and restarts. revision is that of the guarded write, or 0 if it is unknown.
 func (a *App) AwaitGuard(ctx context.Context, n *remote.Node, id string, revision uint64, timeout time.Duration) (*hoistv1.Guard, error) {
 	limited := ctx
 	if timeout > 0 {
@@ -134,7 +136,10 @@ func (a *App) AwaitGuard(ctx context.Context, n *remote.Node, id string, revisio
 	for {
 		// The call uses ctx, so that its own timeout during an outage is not mistaken for the end of the wait.
 		got, err := n.Guards.Get(ctx, &hoistv1.GetGuardRequest{Id: id,
-			Read: &hoistv1.ReadOptions{Consistency: hoistv1.Consistency_CONSISTENCY_LOCAL, MinRevision: cmp.Or(revision, last.GetWriteRevision())}})
+			Read: &hoistv1.ReadOptions{
+				Consistency: hoistv1.Consistency_CONSISTENCY_LOCAL,
+				MinRevision: cmp.Or(revision, last.GetWriteRevision()),
+			}})
 		switch g := got.GetGuard(); {
 		case err == nil && g.GetStatus() != string(model.GuardRunning):
 			return g, nil

@@ -59,7 +59,8 @@ func ParseHistoryPoint(cmd *cobra.Command, option, text string) (HistoryPoint, e
 // HistoryError adds the remedy to the error of a call for a point in the history.
 func HistoryError(err error, at HistoryPoint) error {
 	if LacksHistoryService(err) {
-		return failure.New("the address of a server of this release, with --addr", "this address has no history: it is an edge, or runs an earlier release")
+		return failure.New("the address of a server of this release, with --addr",
+			"this address has no history: it is an edge, or runs an earlier release")
 	}
 	rejection := failure.From(err)
 	if connect.CodeOf(err) == connect.CodeNotFound {

@@ -16,10 +16,14 @@ func PolicyGaps(e *hoistv1.Environment) (gaps []PolicyGap) {
 	direct := cmp.Or(p.GetRollouts(), model.RolloutsDirect) == model.RolloutsDirect
 	switch {
 	case p.GetProtected() && direct:
-		gaps = append(gaps, PolicyGap{"the protection of " + key + " does not cover rollouts and experiments: one editor can start them without approval",
-			fix + " --rollouts approval"})
+		gaps = append(gaps, PolicyGap{
+			"the protection of " + key + " does not cover rollouts and experiments: one editor can start them without approval",
+			fix + " --rollouts approval",
+		})
 	case !p.GetProtected() && !direct:
-		gaps = append(gaps, PolicyGap{"rollouts in " + key + " need a change request, but one editor can still edit its flags directly", fix + " --protected"})
+		gaps = append(gaps, PolicyGap{
+			"rollouts in " + key + " need a change request, but one editor can still edit its flags directly", fix + " --protected",
+		})
 	}
 	if (p.GetProtected() || !direct) && p.GetRequiredApprovals() == 0 {
 		gaps = append(gaps, PolicyGap{key + " requires no approvals: authors can apply their own change requests", fix + " --approvals 1"})

@@ -49,13 +49,19 @@ func MakeTokens(ctx context.Context, w remote.Target, seed []byte) (*Tokens, err
 	}
 	for into, request := range map[*string]*hoistv1.CreateTokenRequest{
 		&out.Server: {Kind: "srv", Name: "a backend", Environments: []string{remote.DefaultEnvironment}, Seed: deriveSeed(seed, "server")},
-		&out.Client: {Kind: "cli", Name: "a web page on this machine", Environments: []string{remote.DefaultEnvironment}, Seed: deriveSeed(seed, "client"),
-			Origins: []string{"http://localhost:*", "http://127.0.0.1:*"}},
+		&out.Client: {
+			Kind:         "cli",
+			Name:         "a web page on this machine",
+			Environments: []string{remote.DefaultEnvironment},
+			Seed:         deriveSeed(seed, "client"),
+			Origins:      []string{"http://localhost:*", "http://127.0.0.1:*"},
+		},
 	} {
-		made, err := Send(ctx, app, &Writing{Comment: "made for trying hoist"}, func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.TokenSecret, error) {
-			request.Write = o
-			return n.Tokens.Create(ctx, request)
-		})
+		made, err := Send(ctx, app, &Writing{Comment: "made for trying hoist"},
+			func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.TokenSecret, error) {
+				request.Write = o
+				return n.Tokens.Create(ctx, request)
+			})
 		if err != nil {
 			return nil, err
 		}
@@ -80,13 +86,16 @@ func deriveSeed(seed []byte, purpose string) []byte {
 }
 
 // SendAwaitingLeader is Send for a cluster that is starting: it also retries while no server is reachable or there is no leader.
-func SendAwaitingLeader[T writeResponse](ctx context.Context, a *App, call func(context.Context, *hoistv1.WriteOptions) (T, error)) (T, error) {
+func SendAwaitingLeader[T writeResponse](
+	ctx context.Context, a *App, call func(context.Context, *hoistv1.WriteOptions) (T, error),
+) (T, error) {
 	ctx, cancel := context.WithTimeout(ctx, a.Timeout)
 	defer cancel()
 	options := (&Writing{}).options()
 	for pause := 10 * time.Millisecond; ; pause = min(2*pause, 500*time.Millisecond) {
 		done, err := call(ctx, options)
-		if err == nil || failure.From(err).Code != failure.ExitUnavailable && !worthRetrying(err) || !timing.SleepUntil(ctx, time.Now().Add(pause)) {
+		if err == nil || failure.From(err).Code != failure.ExitUnavailable && !worthRetrying(err) ||
+			!timing.SleepUntil(ctx, time.Now().Add(pause)) {
 			return done, err
 		}
 	}

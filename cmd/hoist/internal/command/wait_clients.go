@@ -28,7 +28,8 @@ const (
 
 // AddWaitFor adds --wait-for to a command. Changing calls it.
 func AddWaitFor(c *cobra.Command, w *Writing) {
-	c.Flags().Func("wait-for", "with the value `clients`, wait up to --timeout after the write until every SDK and edge of the environment serves it; otherwise exit with 7",
+	c.Flags().Func("wait-for",
+		"with the value `clients`, wait up to --timeout after the write until every SDK and edge of the environment serves it; otherwise exit with 7",
 		func(value string) error {
 			if w.WaitForClients = value == "clients"; !w.WaitForClients {
 				return errors.New("expected clients; to wait for the servers, use --wait")
@@ -40,8 +41,11 @@ func AddWaitFor(c *cobra.Command, w *Writing) {
 // checkWaitFor rejects a wait for a write that will not be applied.
 func (w *Writing) checkWaitFor() error {
 	if w.WaitForClients && (w.Change != "" || w.EditChange != "") {
-		return &failure.Error{Code: failure.ExitUsage, Message: "--wait-for clients: a change request reaches no client until it is applied; nothing was written",
-			Try: "the same command without --wait-for, and after the approval: hoist change apply ID --wait-for clients"}
+		return &failure.Error{
+			Code:    failure.ExitUsage,
+			Message: "--wait-for clients: a change request reaches no client until it is applied; nothing was written",
+			Try:     "the same command without --wait-for, and after the approval: hoist change apply ID --wait-for clients",
+		}
 	}
 	return nil
 }
@@ -49,7 +53,8 @@ func (w *Writing) checkWaitFor() error {
 // reachesClients reports whether a command belongs to an environment whose clients could confirm it.
 func reachesClients(sends fsm.Command) bool {
 	switch sends.(type) {
-	case fsm.EndGuard, fsm.CreateTenant, fsm.DeleteTenant, fsm.CreateEnvironment, fsm.DeleteEnvironment, fsm.OrderEnvironments, fsm.CreateToken, fsm.RevokeToken,
+	case fsm.EndGuard, fsm.CreateTenant, fsm.DeleteTenant, fsm.CreateEnvironment, fsm.DeleteEnvironment,
+		fsm.OrderEnvironments, fsm.CreateToken, fsm.RevokeToken,
 		fsm.OffboardMember, fsm.OpenChange:
 		return false
 	}
@@ -120,7 +125,8 @@ func (a *App) ConfirmDelivery(ctx context.Context, n *remote.Node, r *hoistv1.Wa
 		reason := cause.Message
 		if connect.CodeOf(err) == connect.CodeUnimplemented {
 			reason, try = "the server runs an earlier release", "--wait, until all servers are upgraded"
-		} else if cause.Code != failure.ExitUnavailable && cause.Code != failure.ExitTimeout { // after a restore, the revision is another write
+		} else if cause.Code != failure.ExitUnavailable && cause.Code != failure.ExitTimeout {
+			// after a restore, the revision is another write
 			try = list + a.Target.Options
 		}
 		return nil, &failure.Error{Code: failure.ExitTimeout, Try: try, Message: prefix + " cannot confirm its delivery: " + reason}
@@ -135,10 +141,13 @@ func (a *App) ConfirmDelivery(ctx context.Context, n *remote.Node, r *hoistv1.Wa
 
 // pollDelivery waits in short calls, so that the wait survives the restart of a server. It returns the last response, or an error if there
 // was none or the wait cannot succeed.
-func (a *App) pollDelivery(ctx context.Context, n *remote.Node, r *hoistv1.WaitForDeliveryRequest) (last *hoistv1.WaitForDeliveryResponse, err error) {
+func (a *App) pollDelivery(
+	ctx context.Context, n *remote.Node, r *hoistv1.WaitForDeliveryRequest,
+) (last *hoistv1.WaitForDeliveryResponse, err error) {
 	for began := time.Now(); ; {
 		waited := time.Since(began)
-		r.WaitedMs, r.TimeoutMs = uint32(waited.Milliseconds()), uint32(max(min(time.Second, a.Timeout/4, a.Timeout-waited), 0).Milliseconds())
+		r.WaitedMs, r.TimeoutMs =
+			uint32(waited.Milliseconds()), uint32(max(min(time.Second, a.Timeout/4, a.Timeout-waited), 0).Milliseconds())
 		got, err := n.Delivery.Wait(ctx, r)
 		if err == nil {
 			last = got

@@ -31,7 +31,11 @@ func PageAddress(ctx context.Context, n *remote.Node) (string, error) {
 		}
 		return base + "/ui/#code=" + result.Code, nil
 	case http.StatusNotFound:
-		return "", &failure.Error{Code: failure.ExitFailed, Message: addr + " has no web UI: it is an edge, or an older release", Try: "--addr with the address of a server"}
+		return "", &failure.Error{
+			Code:    failure.ExitFailed,
+			Message: addr + " has no web UI: it is an edge, or an older release",
+			Try:     "--addr with the address of a server",
+		}
 	}
 	return "", &failure.Error{Code: failure.ExitDenied, Message: result.Detail}
 }

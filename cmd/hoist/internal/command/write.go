@@ -109,7 +109,9 @@ type writeResponse interface {
 //
 // If an attempt may have been committed, Send returns that attempt's error instead of a later "no leader", which would wrongly imply that
 // nothing was written.
-func Send[T writeResponse](ctx context.Context, a *App, w *Writing, call func(context.Context, *hoistv1.WriteOptions) (T, error)) (T, error) {
+func Send[T writeResponse](
+	ctx context.Context, a *App, w *Writing, call func(context.Context, *hoistv1.WriteOptions) (T, error),
+) (T, error) {
 	var none T
 	if err := w.checkWaitFor(); err != nil {
 		return none, err
@@ -135,7 +137,8 @@ func Send[T writeResponse](ctx context.Context, a *App, w *Writing, call func(co
 			err = unknown // this attempt was not written, but the earlier one may have been
 		}
 		if err == nil {
-			if summary := done.GetReceipt().GetEffect().GetSummary(); summary != "" && !w.EffectShown && a.Output != "json" && a.Output != "yaml" {
+			if summary := done.GetReceipt().GetEffect().GetSummary(); summary != "" &&
+				!w.EffectShown && a.Output != "json" && a.Output != "yaml" {
 				a.Notef("%s", summary) // standard output stays as scripts parse it
 			}
 			for _, warning := range done.GetReceipt().GetWarnings() {
@@ -160,7 +163,9 @@ func Send[T writeResponse](ctx context.Context, a *App, w *Writing, call func(co
 }
 
 // Write performs one write and reports the result.
-func Write[T writeResponse](ctx context.Context, a *App, n *remote.Node, w *Writing, what string, call func(context.Context, *hoistv1.WriteOptions) (T, error)) error {
+func Write[T writeResponse](
+	ctx context.Context, a *App, n *remote.Node, w *Writing, what string, call func(context.Context, *hoistv1.WriteOptions) (T, error),
+) error {
 	done, err := Send(ctx, a, w, call)
 	if err != nil {
 		return err
@@ -238,8 +243,12 @@ func (a *App) awaitAllMembers(ctx context.Context, n *remote.Node, receipt *hois
 		if connect.CodeOf(err) == connect.CodePermissionDenied {
 			try = "nothing: the other servers usually apply it within milliseconds; --wait requires a token created with --everywhere"
 		}
-		return &failure.Error{Code: failure.ExitTimeout, Message: fmt.Sprintf("written at revision %d, but cannot confirm that all servers have applied it: %s",
-			receipt.GetRevision(), failure.From(err).Message), Try: try}
+		return &failure.Error{
+			Code: failure.ExitTimeout,
+			Message: fmt.Sprintf("written at revision %d, but cannot confirm that all servers have applied it: %s",
+				receipt.GetRevision(), failure.From(err).Message),
+			Try: try,
+		}
 	}
 	for _, m := range members.GetMembers() {
 		if err := a.awaitMember(ctx, n, m, receipt); err != nil {

@@ -38,12 +38,20 @@ func TestSend_Retries(t *testing.T) {
 		code      string
 		took      time.Duration
 	}{
-		"a definite rejection is not retried":                                 {[]string{"NO_QUORUM"}, "NO_QUORUM", 0},
-		"a node that starts is waited for":                                    {[]string{"NOT_READY", ""}, "", 50 * time.Millisecond},
-		"a leader that has just gone is waited for":                           {[]string{"NOT_LEADER", ""}, "", 50 * time.Millisecond},
-		"an unknown outcome is retried with the same ID":                      {[]string{"UNKNOWN_OUTCOME", ""}, "", 50 * time.Millisecond},
-		"a later attempt that was not written says nothing about the unknown": {[]string{"UNKNOWN_OUTCOME", "NO_QUORUM"}, "UNKNOWN_OUTCOME", 10 * time.Second},
-		"a conflict after an unknown outcome is an answer":                    {[]string{"UNKNOWN_OUTCOME", "CONFLICT"}, "CONFLICT", 50 * time.Millisecond},
+		"a definite rejection is not retried":            {[]string{"NO_QUORUM"}, "NO_QUORUM", 0},
+		"a node that starts is waited for":               {[]string{"NOT_READY", ""}, "", 50 * time.Millisecond},
+		"a leader that has just gone is waited for":      {[]string{"NOT_LEADER", ""}, "", 50 * time.Millisecond},
+		"an unknown outcome is retried with the same ID": {[]string{"UNKNOWN_OUTCOME", ""}, "", 50 * time.Millisecond},
+		"a later attempt that was not written says nothing about the unknown": {
+			[]string{"UNKNOWN_OUTCOME", "NO_QUORUM"},
+			"UNKNOWN_OUTCOME",
+			10 * time.Second,
+		},
+		"a conflict after an unknown outcome is an answer": {
+			[]string{"UNKNOWN_OUTCOME", "CONFLICT"},
+			"CONFLICT",
+			50 * time.Millisecond,
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -30,7 +30,14 @@ type board struct {
 }
 
 func newBoard(a *command.App, r *demonstration) *board {
-	return &board{app: a, r: r, live: a.Output == "table" && output.IsTerminal(a.Stdout), before: make([]int64, len(r.children)), pinned: make([]string, 4), at: time.Now()}
+	return &board{
+		app:    a,
+		r:      r,
+		live:   a.Output == "table" && output.IsTerminal(a.Stdout),
+		before: make([]int64, len(r.children)),
+		pinned: make([]string, 4),
+		at:     time.Now(),
+	}
 }
 
 // pin returns a function like logf whose line stays on screen until its next call.

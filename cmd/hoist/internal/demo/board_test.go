@@ -10,7 +10,8 @@ func TestWrapWords_WrapsLongLines(t *testing.T) {
 	for text, want := range map[string][]string{
 		"":                             nil,
 		"15:04:05.000  canary a: step": {"15:04:05.000  canary a: step"},
-		"15:04:05.000  canary a: rolled_back at 0 %: too many": {"15:04:05.000  canary a:", "              rolled_back at 0", "              %: too many"},
+		"15:04:05.000  canary a: rolled_back at 0 %: too many": {"15:04:05.000  canary a:",
+			"              rolled_back at 0", "              %: too many"},
 	} {
 		require.Equal(t, want, wrapWords(text, 30))
 	}

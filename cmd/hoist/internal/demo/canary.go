@@ -222,7 +222,8 @@ func (r *result) canaryViolations() string {
 		problems = append(problems, "the broken canary is "+phaseOrNotStarted(r.Poisoned.Phase)+" instead of rolled back")
 	}
 	if r.Poisoned.SharePct > r.Poisoned.StepPct+canaryTolerance && !r.Poisoned.disturbed {
-		problems = append(problems, fmt.Sprintf("%.2f %% of users received the broken variant, whose weight was %g %%", r.Poisoned.SharePct, r.Poisoned.StepPct))
+		problems = append(problems,
+			fmt.Sprintf("%.2f %% of users received the broken variant, whose weight was %g %%", r.Poisoned.SharePct, r.Poisoned.StepPct))
 	}
 	return strings.Join(problems, "; ")
 }

@@ -46,7 +46,9 @@ func (slowNode) RoundTrip(*http.Request) (*http.Response, error) {
 
 func TestCanary_BreaksOnTimeWhenUsersFallBehind(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := &canary{flag: brokenFlag, metrics: newTestMetrics(), exposed: map[int]bool{}, servers: []*remote.Node{{Base: "http://node.test"}}}
+		c := &canary{
+			flag: brokenFlag, metrics: newTestMetrics(), exposed: map[int]bool{}, servers: []*remote.Node{{Base: "http://node.test"}},
+		}
 		c.metrics.breaksAt = time.Now().Add(27 * time.Second)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 		defer cancel()

@@ -17,7 +17,9 @@ import (
 // reachable returns a processes.Server that points to the test's own server.
 func reachable(t *testing.T, url string) *processes.Server {
 	t.Helper()
-	n, err := remote.Dial(remote.Target{Addr: url, Tenant: remote.DefaultTenant, Environment: remote.DefaultEnvironment, Token: hoisttest.Getenv(t, "HOIST_TOKEN")})
+	n, err := remote.Dial(remote.Target{
+		Addr: url, Tenant: remote.DefaultTenant, Environment: remote.DefaultEnvironment, Token: hoisttest.Getenv(t, "HOIST_TOKEN"),
+	})
 	require.NoError(t, err)
 	return &processes.Server{Name: "node", HTTP: url, Node: n, EvaluationToken: hoisttest.Getenv(t, "TEST_SERVER_TOKEN")}
 }

@@ -256,7 +256,8 @@ func (d *demonstration) endMessage() string {
 	if d.duration == 0 {
 		return "Ctrl-C ends the demo and checks that nothing was lost"
 	}
-	return fmt.Sprintf("the demo ends at %s or on Ctrl-C, and checks that nothing was lost", d.startedAt.Add(d.duration).Format(time.TimeOnly))
+	return fmt.Sprintf("the demo ends at %s or on Ctrl-C, and checks that nothing was lost",
+		d.startedAt.Add(d.duration).Format(time.TimeOnly))
 }
 
 // runLoad runs the load and the leader kills until the duration has passed or Ctrl-C. The canaries may run longer, because their rollouts

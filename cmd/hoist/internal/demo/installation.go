@@ -171,7 +171,11 @@ func (in *installation) applyFlagFile(ctx context.Context, team string, placehol
 	for _, environment := range []string{remote.DefaultEnvironment, "staging", production} {
 		done, err := command.Send(ctx, newQuietApp(), writingFor(environment, reason),
 			func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.ApplyResponse, error) {
-				return n.Manifest.Apply(ctx, &hoistv1.ApplyRequest{Environment: environment, Manifest: flagfiles.Manifest(content), Write: o})
+				return n.Manifest.Apply(ctx, &hoistv1.ApplyRequest{
+					Environment: environment,
+					Manifest:    flagfiles.Manifest(content),
+					Write:       o,
+				})
 			})
 		if err != nil {
 			return err

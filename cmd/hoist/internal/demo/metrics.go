@@ -116,7 +116,8 @@ func (m *shopMetrics) query(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "application/json")
 	if match == nil {
 		w.WriteHeader(http.StatusBadRequest)
-		fmt.Fprint(w, `{"status":"error","errorType":"bad_data","error":"the demo supports only shop_error_ratio{hoist_flag=…,hoist_variant=…}"}`)
+		fmt.Fprint(w,
+			`{"status":"error","errorType":"bad_data","error":"the demo supports only shop_error_ratio{hoist_flag=…,hoist_variant=…}"}`)
 		return
 	}
 	type sample struct {
@@ -128,5 +129,6 @@ func (m *shopMetrics) query(w http.ResponseWriter, r *http.Request) {
 		samples = append(samples, sample{map[string]string{"hoist_flag": match[1], "hoist_variant": match[2]},
 			[2]any{float64(time.Now().UnixMilli()) / 1000, fmt.Sprintf("%.6f", share)}})
 	}
-	_ = json.NewEncoder(w).Encode(map[string]any{"status": "success", "data": map[string]any{"resultType": "vector", "result": samples}}) // fails only if the client has disconnected
+	// fails only if the client has disconnected
+	_ = json.NewEncoder(w).Encode(map[string]any{"status": "success", "data": map[string]any{"resultType": "vector", "result": samples}})
 }

@@ -74,9 +74,10 @@ func (s *site) release(ctx context.Context, rate int) (out release, err error) {
 	if err != nil {
 		return out, err
 	}
-	started, err := command.Send(ctx, s.app, &command.Writing{}, func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.StartRolloutResponse, error) {
-		return s.node.Rollouts.Start(ctx, &hoistv1.StartRolloutRequest{Environment: s.node.Environment, Plan: string(plan), Write: o})
-	})
+	started, err := command.Send(ctx, s.app, &command.Writing{},
+		func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.StartRolloutResponse, error) {
+			return s.node.Rollouts.Start(ctx, &hoistv1.StartRolloutRequest{Environment: s.node.Environment, Plan: string(plan), Write: o})
+		})
 	if err != nil {
 		return out, err
 	}
@@ -112,7 +113,8 @@ func (s *site) sendRequests(ctx context.Context, rate int) (stop func() (request
 	var visitors sync.WaitGroup
 	for range canaryWorkers {
 		visitors.Go(func() {
-			for next := time.Now(); visiting.Err() == nil && timing.SleepUntil(visiting, next); next = next.Add(canaryWorkers * time.Second / time.Duration(rate)) {
+			for next := time.Now(); visiting.Err() == nil &&
+				timing.SleepUntil(visiting, next); next = next.Add(canaryWorkers * time.Second / time.Duration(rate)) {
 				switch version, err := s.get(ctx, client, requests.Add(1)%canaryUsers); {
 				case version == newVersion:
 					metNew.Add(1)
@@ -155,7 +157,8 @@ func (r proxiedResult) violations() string {
 		problems = append(problems, "the repaired version is "+r.Repaired.Phase+" instead of completed")
 	}
 	if r.Broken.sharePct() > r.Broken.StepPct+canaryTolerance {
-		problems = append(problems, fmt.Sprintf("%.1f %% of requests reached the broken version, whose weight was %g %%", r.Broken.sharePct(), r.Broken.StepPct))
+		problems = append(problems,
+			fmt.Sprintf("%.1f %% of requests reached the broken version, whose weight was %g %%", r.Broken.sharePct(), r.Broken.StepPct))
 	}
 	if lost := r.Broken.Lost + r.Repaired.Lost; lost > 0 {
 		problems = append(problems, fmt.Sprintf("%d request(s) reached no version", lost))
@@ -166,9 +169,17 @@ func (r proxiedResult) violations() string {
 // show prints the result and returns an error if a check failed.
 func (r proxiedResult) show(a *command.App) error {
 	if a.Output != "json" {
-		a.Print("\nbroken    %s at %g %%; it received %d of %d requests (%.1f %%), counted until 1 s after the end\nrepaired  %s, %d requests\nlost      %d\n",
-			r.Broken.Phase, r.Broken.StepPct, r.Broken.ServedByNew, r.Broken.Requests, r.Broken.sharePct(),
-			r.Repaired.Phase, r.Repaired.Requests, r.Broken.Lost+r.Repaired.Lost)
+		a.Print(
+			"\nbroken    %s at %g %%; it received %d of %d requests (%.1f %%), counted until 1 s after the end\nrepaired  %s, %d requests\nlost      %d\n",
+			r.Broken.Phase,
+			r.Broken.StepPct,
+			r.Broken.ServedByNew,
+			r.Broken.Requests,
+			r.Broken.sharePct(),
+			r.Repaired.Phase,
+			r.Repaired.Requests,
+			r.Broken.Lost+r.Repaired.Lost,
+		)
 	} else if err := a.ShowJSON(r); err != nil {
 		return err
 	}

@@ -40,9 +40,14 @@ func newFollowedCluster(b *testing.B) *followedCluster {
 	require.NoError(b, startCluster(b.Context(), a, r))
 	require.NoError(b, prepareChecks(b.Context(), children))
 	x := &followedCluster{b: b, n: children[0].Node, children: children, followers: newSubscribers(children)}
-	_, err = x.n.Flags.Put(b.Context(), &hoistv1.PutFlagRequest{Environment: writesEnvironment, Flag: &hoistv1.Flag{Key: "f", Type: "boolean", Enabled: true,
-		Off: "off", Variants: []*hoistv1.Variant{{Key: "on", Value: structpb.NewBoolValue(true)}, {Key: "off", Value: structpb.NewBoolValue(false)}},
-		Default: &hoistv1.Serve{Variant: "off"}}})
+	_, err = x.n.Flags.Put(b.Context(), &hoistv1.PutFlagRequest{
+		Environment: writesEnvironment, Flag: &hoistv1.Flag{Key: "f", Type: "boolean", Enabled: true,
+			Off: "off", Variants: []*hoistv1.Variant{
+				{Key: "on", Value: structpb.NewBoolValue(true)},
+				{Key: "off", Value: structpb.NewBoolValue(false)},
+			},
+			Default: &hoistv1.Serve{Variant: "off"}},
+	})
 	require.NoError(b, err)
 	ctx, stop := context.WithCancel(b.Context())
 	x.ctx = ctx

@@ -113,7 +113,8 @@ func (s *site) command(ctx context.Context, program, args, token string) *exec.C
 	s.app.Notef("$ %s %s", filepath.Base(program), args)
 	c := exec.CommandContext(ctx, program, strings.Fields(args)...)
 	c.Dir, c.Stderr = s.dir, &strings.Builder{}
-	c.Env = append(launcher.Environment(), "HOIST_ADDR="+s.node.Base, "HOIST_TOKEN="+token, "HOIST_ENV="+s.node.Environment, "HOIST_TENANT="+s.node.Tenant)
+	c.Env = append(launcher.Environment(), "HOIST_ADDR="+s.node.Base, "HOIST_TOKEN="+token,
+		"HOIST_ENV="+s.node.Environment, "HOIST_TENANT="+s.node.Tenant)
 	return c
 }
 

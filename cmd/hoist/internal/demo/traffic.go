@@ -39,7 +39,8 @@ type traffic struct {
 
 func newTraffic(children []*processes.Server, rate int) *traffic {
 	return &traffic{
-		children: children, rate: rate, workers: min(32, max(1, rate/20)), timeout: evaluationDeadline, perNode: make([]atomic.Int64, len(children)),
+		children: children, rate: rate, workers: min(32, max(1, rate/20)), timeout: evaluationDeadline,
+		perNode: make([]atomic.Int64, len(children)),
 		client: &http.Client{Transport: &http.Transport{
 			DialContext:         (&net.Dialer{Timeout: time.Second}).DialContext,
 			MaxIdleConnsPerHost: 64,
@@ -56,8 +57,15 @@ type evaluationRequest struct {
 func shopRequests() []evaluationRequest {
 	var all []evaluationRequest
 	for user := range 50 {
-		body := fmt.Sprintf(`{"context":{"targetingKey":"user-%d","plan":"%s","country":"%s","app_version":"3.%d.0","screen_width":%d,"shop_id":"shop-%d"}}`,
-			user, []string{"free", "pro", "team"}[user%3], []string{"DE", "FR", "US", "PL"}[user%4], user%5, 800+100*(user%10), user%20)
+		body := fmt.Sprintf(
+			`{"context":{"targetingKey":"user-%d","plan":"%s","country":"%s","app_version":"3.%d.0","screen_width":%d,"shop_id":"shop-%d"}}`,
+			user,
+			[]string{"free", "pro", "team"}[user%3],
+			[]string{"DE", "FR", "US", "PL"}[user%4],
+			user%5,
+			800+100*(user%10),
+			user%20,
+		)
 		for _, key := range []string{"new-checkout", "banner-text", "buy-button", "search-page", "supplier-limit", "checkout.timeout"} {
 			all = append(all, evaluationRequest{key, []byte(body)})
 		}

@@ -28,6 +28,7 @@ func printWelcome(ctx context.Context, a *command.App, r *demonstration, n *remo
   Tokens   admin   %[8]s
            server  %[9]s (dev)
            client  %[10]s (dev)
-`, len(r.shop.flags), link, os.Args[0], n.Addr, longRolloutFlag, brokenFlag, r.effect.flag, r.tokens.Admin, r.tokens.Server, r.tokens.Client)
+`, len(r.shop.flags), link, os.Args[0], n.Addr, longRolloutFlag, brokenFlag, r.effect.flag,
+		r.tokens.Admin, r.tokens.Server, r.tokens.Client)
 	return nil
 }

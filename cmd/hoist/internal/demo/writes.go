@@ -124,7 +124,11 @@ func readCounter(ctx context.Context, server *processes.Server, key string, read
 	if err != nil && failure.From(err).Code != failure.ExitNotFound {
 		return counter{}, fmt.Errorf("reading %s from %s: %w", key, server.Name, err)
 	}
-	return counter{key: key, value: int64(got.GetState().GetFlag().GetValue().GetNumberValue()), revision: got.GetState().GetRevision()}, nil
+	return counter{
+		key:      key,
+		value:    int64(got.GetState().GetFlag().GetValue().GetNumberValue()),
+		revision: got.GetState().GetRevision(),
+	}, nil
 }
 
 // readBack reads the write from another server with a minimum revision. An error from a server that is down or lagging is acceptable, but a

@@ -83,7 +83,16 @@ func tarGz(out io.Writer, at time.Time) (addFile, func() error) {
 // addTar records owners by numeric ID, because user names differ between systems.
 func addTar(w *tar.Writer, at time.Time, owner int) addFile {
 	return func(name string, mode fs.FileMode, data []byte) error {
-		header := &tar.Header{Name: name, Mode: int64(mode.Perm()), Size: int64(len(data)), ModTime: at, Typeflag: tar.TypeReg, Uid: owner, Gid: owner, Format: tar.FormatPAX}
+		header := &tar.Header{
+			Name:     name,
+			Mode:     int64(mode.Perm()),
+			Size:     int64(len(data)),
+			ModTime:  at,
+			Typeflag: tar.TypeReg,
+			Uid:      owner,
+			Gid:      owner,
+			Format:   tar.FormatPAX,
+		}
 		if mode.IsDir() {
 			header.Typeflag, header.Name = tar.TypeDir, name+"/"
 		}

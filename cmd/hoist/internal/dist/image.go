@@ -52,7 +52,11 @@ func writeImage(file, platform, binary, version string, at time.Time) error {
 	blob := func(kind string, data []byte) (object, string, error) {
 		digest := fmt.Sprintf("%x", sha256.Sum256(data))
 		path := "blobs/sha256/" + digest
-		return object{"mediaType": "application/vnd.oci.image." + kind, "digest": "sha256:" + digest, "size": len(data)}, path, add(path, 0o644, data)
+		return object{
+			"mediaType": "application/vnd.oci.image." + kind,
+			"digest":    "sha256:" + digest,
+			"size":      len(data),
+		}, path, add(path, 0o644, data)
 	}
 	system, architecture, _ := strings.Cut(platform, "/")
 	config, err := json.Marshal(object{
@@ -82,12 +86,19 @@ func writeImage(file, platform, binary, version string, at time.Time) error {
 		return err
 	}
 	manifestPart["platform"] = object{"os": system, "architecture": architecture}
-	manifestPart["annotations"] = object{"org.opencontainers.image.ref.name": version, "io.containerd.image.name": "docker.io/library/hoist:" + version}
+	manifestPart["annotations"] = object{
+		"org.opencontainers.image.ref.name": version,
+		"io.containerd.image.name":          "docker.io/library/hoist:" + version,
+	}
 	for _, part := range []struct {
 		name    string
 		content any
 	}{
-		{"index.json", object{"schemaVersion": 2, "mediaType": "application/vnd.oci.image.index.v1+json", "manifests": []object{manifestPart}}},
+		{"index.json", object{
+			"schemaVersion": 2,
+			"mediaType":     "application/vnd.oci.image.index.v1+json",
+			"manifests":     []object{manifestPart},
+		}},
 		{"manifest.json", []object{{"Config": configPath, "RepoTags": []string{"hoist:" + version}, "Layers": []string{layerPath}}}},
 		{"oci-layout", object{"imageLayoutVersion": "1.0.0"}},
 	} {
@@ -130,7 +141,8 @@ func rootFiles(program []byte, at time.Time) ([]byte, error) {
 			return nil, err
 		}
 	}
-	accounts := fmt.Sprintf("root:x:0:0:root:/:/sbin/nologin\nhoist:x:%d:%d:hoist:/var/lib/hoist:/sbin/nologin\n", containerUser, containerUser)
+	accounts := fmt.Sprintf("root:x:0:0:root:/:/sbin/nologin\nhoist:x:%d:%d:hoist:/var/lib/hoist:/sbin/nologin\n",
+		containerUser, containerUser)
 	groups := fmt.Sprintf("root:x:0:\nhoist:x:%d:\n", containerUser)
 
 	var all bytes.Buffer

@@ -71,7 +71,13 @@ func openBuffer(dir string, limit int64) (*buffer, error) {
 		if err := errors.Join(timeErr, err); err != nil {
 			return nil, fmt.Errorf("%s: %w", entry.Name(), err)
 		}
-		b.sealed = append(b.sealed, &segment{path: filepath.Join(dir, entry.Name()), table: parts[3], id: parts[2], created: created, size: info.Size()})
+		b.sealed = append(b.sealed, &segment{
+			path:    filepath.Join(dir, entry.Name()),
+			table:   parts[3],
+			id:      parts[2],
+			created: created,
+			size:    info.Size(),
+		})
 		b.size.Add(info.Size())
 	}
 	return b, nil
@@ -166,7 +172,8 @@ func (b *buffer) remove(s *segment) error {
 
 // objectName is the same for every attempt, so that a repeated upload replaces the object.
 func (s *segment) objectName() string {
-	return fmt.Sprintf("%s/date=%s/hour=%02d/%s-%s.jsonl.gz", s.table, s.created.Format(time.DateOnly), s.created.Hour(), s.created.Format(segmentTimeLayout), s.id)
+	return fmt.Sprintf("%s/date=%s/hour=%02d/%s-%s.jsonl.gz", s.table, s.created.Format(time.DateOnly),
+		s.created.Hour(), s.created.Format(segmentTimeLayout), s.id)
 }
 
 // compress returns the gzipped content. It leaves out the lines that a crash has damaged, because a warehouse would reject the whole file.

@@ -87,13 +87,22 @@ func Start(cfg Config) (*Exporter, error) {
 }
 
 func (e *Exporter) registerMetrics() error {
-	e.exported = prometheus.NewCounter(prometheus.CounterOpts{Name: "hoist_export_events_total", Help: "Events that were uploaded to the export destination."})
-	e.failures = prometheus.NewCounter(prometheus.CounterOpts{Name: "hoist_export_failures_total", Help: "Failed uploads. They are retried."})
+	e.exported = prometheus.NewCounter(prometheus.CounterOpts{
+		Name: "hoist_export_events_total",
+		Help: "Events that were uploaded to the export destination.",
+	})
+	e.failures = prometheus.NewCounter(prometheus.CounterOpts{
+		Name: "hoist_export_failures_total",
+		Help: "Failed uploads. They are retried.",
+	})
 	e.dropped = prometheus.NewCounterVec(prometheus.CounterOpts{Name: "hoist_export_dropped_events_total",
 		Help: "Accepted events that are missing from the export."}, []string{"reason"})
 	e.dropped.WithLabelValues(dropBufferFull)
 	e.dropped.WithLabelValues(dropDiskError)
-	buffered := prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "hoist_export_buffer_bytes", Help: "Size of the events that wait for upload."},
+	buffered := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "hoist_export_buffer_bytes",
+		Help: "Size of the events that wait for upload.",
+	},
 		func() float64 { return float64(e.buffer.size.Load()) })
 	r := e.cfg.Registry
 	return errors.Join(r.Register(e.exported), r.Register(e.failures), r.Register(e.dropped), r.Register(buffered))
@@ -101,8 +110,12 @@ func (e *Exporter) registerMetrics() error {
 
 // Append buffers events and reports whether all of them fitted. It never waits for the destination.
 func (e *Exporter) Append(scope model.Scope, received time.Time, events *collector.Events) bool {
-	exposures := e.appendRows("exposures", received, len(events.Exposures), func(i int) any { return newExposureRow(scope, received, &events.Exposures[i]) })
-	outcomes := e.appendRows("outcomes", received, len(events.Outcomes), func(i int) any { return newOutcomeRow(scope, received, &events.Outcomes[i]) })
+	exposures := e.appendRows("exposures", received, len(events.Exposures), func(i int) any {
+		return newExposureRow(scope, received, &events.Exposures[i])
+	})
+	outcomes := e.appendRows("outcomes", received, len(events.Outcomes), func(i int) any {
+		return newOutcomeRow(scope, received, &events.Outcomes[i])
+	})
 	return exposures && outcomes
 }
 

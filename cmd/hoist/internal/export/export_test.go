@@ -62,7 +62,9 @@ func metricSum(t *testing.T, e *Exporter, name string) (sum float64) {
 }
 
 func purchaseEvent(id string) *collector.Events {
-	return &collector.Events{Outcomes: []collector.Outcome{{Event: "purchase", ID: id, Value: 2.5, At: noon, Units: map[string]string{"targetingKey": "ann"}}}}
+	return &collector.Events{
+		Outcomes: []collector.Outcome{{Event: "purchase", ID: id, Value: 2.5, At: noon, Units: map[string]string{"targetingKey": "ann"}}},
+	}
 }
 
 // readPartitions returns the content of each partition.
@@ -97,16 +99,21 @@ func exportedIDs(t *testing.T, dir string) (ids []string) {
 func TestExporter_PartitionsByUTCHourOfReceipt(t *testing.T) {
 	dir := t.TempDir()
 	e := startExporter(t, testConfig(t, Folder(dir)))
-	exposure := collector.Exposure{Flag: "button", Variant: "blue", Label: "experiment/colour", At: noon, Units: map[string]string{"account": "a\n\"<ü>"}}
+	exposure := collector.Exposure{
+		Flag: "button", Variant: "blue", Label: "experiment/colour", At: noon, Units: map[string]string{"account": "a\n\"<ü>"},
+	}
 	require.True(t, e.Append(devScope, noon, &collector.Events{Exposures: []collector.Exposure{exposure}}))
 	require.True(t, e.Append(devScope, noon.Add(time.Hour-time.Millisecond), purchaseEvent("1")))
 	require.True(t, e.Append(devScope, noon.Add(12*time.Hour).In(time.FixedZone("", 19800)), purchaseEvent("2")))
 	require.NoError(t, e.Close())
 	const row = `{"time":"2026-05-04T12:00:00.000Z","received_at":"%s","tenant":"default","environment":"dev",%s}` + "\n"
 	require.Equal(t, map[string]string{
-		"exposures/date=2026-05-04/hour=12": fmt.Sprintf(row, "2026-05-04T12:00:00.000Z", `"experiment":"colour","flag":"button","variant":"blue","units":{"account":"a\n\"<ü>"}`),
-		"outcomes/date=2026-05-04/hour=12":  fmt.Sprintf(row, "2026-05-04T12:59:59.999Z", `"event":"purchase","id":"1","value":2.5,"units":{"targetingKey":"ann"}`),
-		"outcomes/date=2026-05-05/hour=00":  fmt.Sprintf(row, "2026-05-05T00:00:00.000Z", `"event":"purchase","id":"2","value":2.5,"units":{"targetingKey":"ann"}`),
+		"exposures/date=2026-05-04/hour=12": fmt.Sprintf(row, "2026-05-04T12:00:00.000Z",
+			`"experiment":"colour","flag":"button","variant":"blue","units":{"account":"a\n\"<ü>"}`),
+		"outcomes/date=2026-05-04/hour=12": fmt.Sprintf(row, "2026-05-04T12:59:59.999Z",
+			`"event":"purchase","id":"1","value":2.5,"units":{"targetingKey":"ann"}`),
+		"outcomes/date=2026-05-05/hour=00": fmt.Sprintf(row, "2026-05-05T00:00:00.000Z",
+			`"event":"purchase","id":"2","value":2.5,"units":{"targetingKey":"ann"}`),
 	}, readPartitions(t, dir))
 	require.Equal(t, 3.0, metricSum(t, e, "hoist_export_events_total"))
 	require.Zero(t, metricSum(t, e, "hoist_export_buffer_bytes"))

@@ -61,7 +61,10 @@ func newCommonColumns(scope model.Scope, received, at time.Time) commonColumns {
 }
 
 func newExposureRow(scope model.Scope, received time.Time, e *collector.Exposure) exposureRow {
-	return exposureRow{newCommonColumns(scope, received, e.At), strings.TrimPrefix(e.Label, model.OwnerExperiment), e.Flag, e.Variant, e.Units, e.Attributes}
+	return exposureRow{
+		newCommonColumns(scope, received, e.At), strings.TrimPrefix(e.Label, model.OwnerExperiment),
+		e.Flag, e.Variant, e.Units, e.Attributes,
+	}
 }
 
 func newOutcomeRow(scope model.Scope, received time.Time, o *collector.Outcome) outcomeRow {
@@ -69,8 +72,10 @@ func newOutcomeRow(scope model.Scope, received time.Time, o *collector.Outcome) 
 }
 
 func newPeriodRow(scope model.Scope, now time.Time, p *collector.Period) periodRow {
-	return periodRow{newCommonColumns(scope, now, now), strings.TrimPrefix(p.Label, model.OwnerExperiment), p.State, p.Metric, formatTime(p.StartedAt),
-		p.Number, p.Weights, formatTime(p.From), formatTime(p.Until)}
+	return periodRow{
+		newCommonColumns(scope, now, now), strings.TrimPrefix(p.Label, model.OwnerExperiment), p.State, p.Metric, formatTime(p.StartedAt),
+		p.Number, p.Weights, formatTime(p.From), formatTime(p.Until),
+	}
 }
 
 // encodeRows returns one line of JSON per row.

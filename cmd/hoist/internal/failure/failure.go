@@ -111,23 +111,31 @@ var advice = map[string]struct {
 	code int
 	try  string
 }{
-	"NO_QUORUM":          {ExitUnavailable, "hoist cluster status; evaluations keep working meanwhile"},
-	"NOT_LEADER":         {ExitUnavailable, "hoist cluster status; evaluations keep working meanwhile"},
-	"READ_ONLY_DISK":     {ExitUnavailable, "free space on the leader's disk (hoist cluster status shows all disks); no restart is needed"},
-	"NOT_READY":          {ExitUnavailable, ""},
-	"UNKNOWN_OUTCOME":    {ExitFailed, "hoist flag history or hoist segment history shows whether the write was applied; with --if-revision, repeating it is safe"},
-	"BEHIND":             {ExitTimeout, "the same command again in a moment, or another server with --addr"},
-	"CONFLICT":           {ExitConflict, ""},
-	"ILLEGAL":            {ExitConflict, ""},
-	"FROZEN":             {ExitConflict, "hoist env budget shows who froze it and until when; aborts and kills still work"},
-	"EXISTS":             {ExitConflict, "set instead of create, or another key"},
-	"ENV_PROTECTED":      {ExitConflict, "the same command with --change TITLE, or hoist promotion create; in an emergency, an operator can disable a flag with --comment REASON; see hoist env policy"},
+	"NO_QUORUM":      {ExitUnavailable, "hoist cluster status; evaluations keep working meanwhile"},
+	"NOT_LEADER":     {ExitUnavailable, "hoist cluster status; evaluations keep working meanwhile"},
+	"READ_ONLY_DISK": {ExitUnavailable, "free space on the leader's disk (hoist cluster status shows all disks); no restart is needed"},
+	"NOT_READY":      {ExitUnavailable, ""},
+	"UNKNOWN_OUTCOME": {
+		ExitFailed,
+		"hoist flag history or hoist segment history shows whether the write was applied; with --if-revision, repeating it is safe",
+	},
+	"BEHIND":   {ExitTimeout, "the same command again in a moment, or another server with --addr"},
+	"CONFLICT": {ExitConflict, ""},
+	"ILLEGAL":  {ExitConflict, ""},
+	"FROZEN":   {ExitConflict, "hoist env budget shows who froze it and until when; aborts and kills still work"},
+	"EXISTS":   {ExitConflict, "set instead of create, or another key"},
+	"ENV_PROTECTED": {
+		ExitConflict,
+		"the same command with --change TITLE, or hoist promotion create; in an emergency, an operator can disable a flag with --comment REASON; see hoist env policy",
+	},
 	"RES_STATE":          {ExitConflict, ""},
 	"PROM_STALE":         {ExitConflict, "hoist promotion validate ID, then have it approved again"},
 	"PROM_DRIFT":         {ExitConflict, "hoist promotion drift ID shows the edits; rollback --force discards them"},
 	"PERM_SELF_APPROVAL": {ExitDenied, "have another user approve it, with their own token"},
 	"AUTH_TOKEN":         {ExitDenied, "another --token, or hoist login"},
-	"AUTH_REQUIRED":      {ExitDenied, "hoist login, HOIST_TOKEN=hst_… or --token; the first token of a new cluster comes from hoist token bootstrap"},
+	"AUTH_REQUIRED": {
+		ExitDenied, "hoist login, HOIST_TOKEN=hst_… or --token; the first token of a new cluster comes from hoist token bootstrap",
+	},
 }
 
 // applyConnectCode sets the exit code and hint from the Connect code. It handles errors whose hoist code is not in advice, or that have
@@ -204,7 +212,8 @@ func Unreachable(addr string, err error) error {
 				Try: "correct HTTP_PROXY or HTTPS_PROXY, or add the host to NO_PROXY", Cause: err}
 		}
 		return &Error{Code: ExitUnavailable, Message: fmt.Sprintf("cannot reach a server at %s: %s", addr, reason),
-			Try: "check that the server is running and that --addr or HOIST_ADDR is correct, or start a local one with: hoist dev", Cause: err}
+			Try:   "check that the server is running and that --addr or HOIST_ADDR is correct, or start a local one with: hoist dev",
+			Cause: err}
 	}
 	return err
 }

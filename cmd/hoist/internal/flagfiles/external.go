@@ -32,7 +32,8 @@ func (l *Loaded) WithPlaceholders() (fsm.Content, manifest.Findings) {
 		warn := func(name string) {
 			at := l.locate(kind, key, "")
 			warnings = append(warnings, manifest.Finding{File: at.File, Line: at.Line, Column: at.Column, Object: string(kind) + " " + key,
-				Severity: manifest.SeverityWarning, Rule: "reference.external", Message: fmt.Sprintf("%s is not in these files; hoist apply --dry-run checks that it exists", name)})
+				Severity: manifest.SeverityWarning, Rule: "reference.external",
+				Message: fmt.Sprintf("%s is not in these files; hoist apply --dry-run checks that it exists", name)})
 		}
 		for _, ref := range refs.Segments {
 			if name := "segment " + ref.Segment; !defined[strings.ToLower(name)] && !segments[ref.Segment] {

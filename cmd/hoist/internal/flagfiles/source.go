@@ -87,8 +87,16 @@ func (l *Loaded) FindingsOf(err error) manifest.Findings {
 	var found manifest.Findings
 	for _, p := range e.Problems {
 		at := l.locate(kind, key, p.Field)
-		found = append(found, manifest.Finding{File: at.File, Line: at.Line, Column: at.Column, Object: string(kind) + " " + key, Path: p.Field,
-			Severity: manifest.SeverityError, Rule: p.Code, Message: p.Message})
+		found = append(found, manifest.Finding{
+			File:     at.File,
+			Line:     at.Line,
+			Column:   at.Column,
+			Object:   string(kind) + " " + key,
+			Path:     p.Field,
+			Severity: manifest.SeverityError,
+			Rule:     p.Code,
+			Message:  p.Message,
+		})
 	}
 	if further, ok := e.Err.(interface{ Unwrap() []error }); ok { // the errors of other objects are joined directly
 		for _, err := range further.Unwrap() {
@@ -135,9 +143,14 @@ func Read(a *command.App, s *Source) (*Loaded, error) {
 	case s.Format == FormatHoist:
 		return readNative(s.Path, info.IsDir())
 	case s.Format != FormatCloudBees:
-		return nil, &failure.Error{Code: failure.ExitUsage, Message: fmt.Sprintf("invalid --format %q", s.Format), Try: "--format hoist or --format cloudbees"}
+		return nil, &failure.Error{
+			Code:    failure.ExitUsage,
+			Message: fmt.Sprintf("invalid --format %q", s.Format),
+			Try:     "--format hoist or --format cloudbees",
+		}
 	case s.fromEnv != "" && !IsUnify(s.Path):
-		return nil, failure.New("omit it; in the older format an environment is a branch", "--from-env: %s has no flag-configurations", s.Path)
+		return nil, failure.New("omit it; in the older format an environment is a branch",
+			"--from-env: %s has no flag-configurations", s.Path)
 	case info.IsDir():
 		return readTree(a, s.Path, options)
 	}
@@ -150,12 +163,20 @@ func (s *Source) Options() (cloudbees.Options, error) {
 	for _, pair := range s.attributes {
 		from, to, ok := strings.Cut(pair, "=")
 		if !ok || from == "" || to == "" {
-			return o, &failure.Error{Code: failure.ExitUsage, Message: fmt.Sprintf("invalid --attribute %q: expected OLD=NEW", pair), Try: "--attribute rox.platform=platform"}
+			return o, &failure.Error{
+				Code:    failure.ExitUsage,
+				Message: fmt.Sprintf("invalid --attribute %q: expected OLD=NEW", pair),
+				Try:     "--attribute rox.platform=platform",
+			}
 		}
 		o.Attributes[from] = to
 	}
 	if s.Format != FormatCloudBees && (s.hash != "" || s.fromEnv != "" || len(s.attributes) > 0) {
-		return o, &failure.Error{Code: failure.ExitUsage, Message: "--from-env, --hash and --attribute apply only to a CloudBees tree", Try: "--format cloudbees"}
+		return o, &failure.Error{
+			Code:    failure.ExitUsage,
+			Message: "--from-env, --hash and --attribute apply only to a CloudBees tree",
+			Try:     "--format cloudbees",
+		}
 	}
 	return o, nil
 }

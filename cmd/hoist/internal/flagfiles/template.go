@@ -15,8 +15,16 @@ func (l *Loaded) checkTemplates() {
 		problems := rollout.Check(t.Example())
 		for _, p := range problems {
 			at := l.locate(model.ObjectTemplate, t.Key, "/plan"+p.Field)
-			l.Findings = append(l.Findings, manifest.Finding{File: at.File, Line: at.Line, Column: at.Column, Object: "template " + t.Key, Path: "/plan" + p.Field,
-				Severity: manifest.SeverityError, Rule: p.Code, Message: p.Message})
+			l.Findings = append(l.Findings, manifest.Finding{
+				File:     at.File,
+				Line:     at.Line,
+				Column:   at.Column,
+				Object:   "template " + t.Key,
+				Path:     "/plan" + p.Field,
+				Severity: manifest.SeverityError,
+				Rule:     p.Code,
+				Message:  p.Message,
+			})
 		}
 		return len(problems) > 0
 	})

@@ -134,7 +134,9 @@ func MustTimeOut(t *testing.T, words []string, args ...string) (got Result) {
 	WaitFor(t, "a timeout with "+strings.Join(words, " and "), func() bool {
 		got = Run(t, append(slices.Clone(args), "--timeout", "400ms")...)
 		require.NotZero(t, got.Code, "hoist %s: %s", strings.Join(args, " "), got.Stderr)
-		return got.Code == failure.ExitTimeout && !slices.ContainsFunc(words, func(word string) bool { return !strings.Contains(got.Stderr, word) })
+		return got.Code == failure.ExitTimeout && !slices.ContainsFunc(words, func(word string) bool {
+			return !strings.Contains(got.Stderr, word)
+		})
 	})
 	return got
 }
@@ -143,7 +145,9 @@ func MustTimeOut(t *testing.T, words []string, args ...string) (got Result) {
 func IsolateConfig(t *testing.T) {
 	t.Helper()
 	Setenv(t, "XDG_CONFIG_HOME", t.TempDir())
-	for _, name := range []string{"HOIST_ADDR", "HOIST_ENV", "HOIST_TENANT", "HOIST_TOKEN", "HOIST_CA_FILE", "HOIST_CERT_FILE", "HOIST_KEY_FILE"} {
+	for _, name := range []string{
+		"HOIST_ADDR", "HOIST_ENV", "HOIST_TENANT", "HOIST_TOKEN", "HOIST_CA_FILE", "HOIST_CERT_FILE", "HOIST_KEY_FILE",
+	} {
 		Setenv(t, name, "")
 	}
 }
@@ -218,8 +222,9 @@ func StartServer(t *testing.T, args ...string) (url string, log *SyncBuffer) {
 	log = &SyncBuffer{}
 	done := make(chan int, 1)
 	go func() {
-		done <- RunProgram(ctx, t, append([]string{"server", "--http", "127.0.0.1:0", "--peer", "127.0.0.1:0", "--gossip", "127.0.0.1:0", "--disk-ballast", "0",
-			"--bootstrap-expect", "1", "--data-dir", t.TempDir()}, args...), io.Discard, log)
+		done <- RunProgram(ctx, t,
+			append([]string{"server", "--http", "127.0.0.1:0", "--peer", "127.0.0.1:0", "--gossip", "127.0.0.1:0", "--disk-ballast", "0",
+				"--bootstrap-expect", "1", "--data-dir", t.TempDir()}, args...), io.Discard, log)
 	}()
 	t.Cleanup(func() {
 		stop()

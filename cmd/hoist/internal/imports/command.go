@@ -48,7 +48,8 @@ type job struct {
 func Command(a *command.App) *cobra.Command {
 	j := &job{App: a}
 	c := &cobra.Command{
-		Use: "import [FILE|URL]", Short: "Migrate flags from another system, and report where users' variants would change",
+		Use:   "import [FILE|URL]",
+		Short: "Migrate flags from another system, and report where users' variants would change",
 		Long: `Read another system's export or SDK payload and write it atomically to an environment. Each flag keeps that system's hash function and
 comparison semantics. A table shows which items were imported exactly, which with differences, and which were left out.
 Importing again applies the changes since the last import, like "hoist apply". The token for a URL is read from HOIST_IMPORT_TOKEN.
@@ -68,10 +69,12 @@ Importing again applies the changes since the last import, like "hoist apply". T
 	}
 	f := c.Flags()
 	f.StringVar(&j.from, "from", "", "source system: "+strings.Join(systemNames(), ", "))
-	f.StringVar(&j.options.Dialect, "dialect", "", "version of the source's evaluation engine; flagd: v1, v2 (default), v3; growthbook: v1 (default), v2")
+	f.StringVar(&j.options.Dialect, "dialect", "",
+		"version of the source's evaluation engine; flagd: v1, v2 (default), v3; growthbook: v1 (default), v2")
 	f.StringVar(&j.options.Environment, "source-env", "", "environment to import from a file that has several")
 	f.StringVar(&j.options.Project, "project", "", "import only this Unleash project or flagd flag set")
-	f.StringVar(&j.options.Resource, "resource", "", "import only this FeatureFlag or ConfigMap file of a Kubernetes manifest: [NAMESPACE/]NAME[/FILE]")
+	f.StringVar(&j.options.Resource, "resource", "",
+		"import only this FeatureFlag or ConfigMap file of a Kubernetes manifest: [NAMESPACE/]NAME[/FILE]")
 	f.StringVar(&j.owner, "owner", "", "owner of the imported flags and segments that have none yet")
 	f.BoolVar(&j.skipInvalid, "skip-invalid", false, "skip items that cannot be imported")
 	f.BoolVar(&j.prune, "prune", false, "delete all objects of the environment that are not in the import")
@@ -126,9 +129,14 @@ func (j *job) checkOptions(cmd *cobra.Command) error {
 	case len(j.rehashed) > 0 && j.source != "":
 		return failure.Usage(cmd, "--rehash changes flags that were already imported and takes no file; separate several keys with commas")
 	case len(j.rehashed) > 0:
-		return without("with --rehash", "from", "dialect", "source-env", "project", "resource", "owner", "skip-invalid", "prune", "compare", "listen", "ofrep")
+		return without("with --rehash", "from", "dialect", "source-env", "project", "resource",
+			"owner", "skip-invalid", "prune", "compare", "listen", "ofrep")
 	case strings.EqualFold(j.from, "cloudbees"):
-		return &failure.Error{Code: failure.ExitUsage, Message: "CloudBees trees are read by hoist apply", Try: "hoist apply DIR --format cloudbees"}
+		return &failure.Error{
+			Code:    failure.ExitUsage,
+			Message: "CloudBees trees are read by hoist apply",
+			Try:     "hoist apply DIR --format cloudbees",
+		}
 	case j.system == nil:
 		return failure.Usage(cmd, "--from needs one of %s", strings.Join(systemNames(), ", "))
 	case j.source == "" && (!j.compares() || j.options != importer.Options{}):
@@ -140,5 +148,6 @@ func (j *job) checkOptions(cmd *cobra.Command) error {
 	case j.source == "-" && j.contexts == "-":
 		return failure.Usage(cmd, "only one of the flags and the contexts can be read from standard input")
 	}
-	return without("with --compare or --listen, which write nothing", "owner", "skip-invalid", "prune", "force", "change", "edit-change", "if-revision", "wait", "wait-for", "comment")
+	return without("with --compare or --listen, which write nothing",
+		"owner", "skip-invalid", "prune", "force", "change", "edit-change", "if-revision", "wait", "wait-for", "comment")
 }

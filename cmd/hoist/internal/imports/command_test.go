@@ -47,13 +47,15 @@ func TestImport_ScopedEditor(t *testing.T) {
 func TestImport_FullMigration(t *testing.T) {
 	StartDevServer(t)
 	require.Contains(t, MustRun(t, flagdImportArgs(flagdExampleFile, "--dry-run")...), "2 exact, 0 different, 0 left out")
-	require.Contains(t, MustRun(t, flagdImportArgs(flagdExampleFile, "--compare", recordedResultsFile)...), "8 result(s) compared, 0 disagree")
+	require.Contains(t, MustRun(t, flagdImportArgs(flagdExampleFile, "--compare", recordedResultsFile)...),
+		"8 result(s) compared, 0 disagree")
 	require.Contains(t, Run(t, flagdImportArgs("--compare", recordedResultsFile)...).Stdout, "FLAG_NOT_FOUND", "nothing is written yet")
 
 	MustRun(t, flagdImportArgs(flagdExampleFile)...)
 	MustRun(t, flagdImportArgs("--compare", recordedResultsFile)...)
 	require.Contains(t, MustRun(t, flagdImportArgs(flagdExampleFile)...), ": no change")
-	require.Contains(t, MustRun(t, "eval", "express-shipping", "-c", "version=v3", "--explain"), `version semver-gte ["2.1.0"] (as tagged-version, scalar): match`)
+	require.Contains(t, MustRun(t, "eval", "express-shipping", "-c", "version=v3", "--explain"),
+		`version semver-gte ["2.1.0"] (as tagged-version, scalar): match`)
 
 	require.Contains(t, MustRun(t, flagdImportArgs(writeEditedExample(t, "2.1.0", "1.0.0"))...), "updated flag express-shipping")
 	got := Run(t, flagdImportArgs("--compare", recordedResultsFile)...)
@@ -72,7 +74,8 @@ func TestImport_FullMigration(t *testing.T) {
 	require.Contains(t, MustRun(t, flagdImportArgs(flagdExampleFile)...), ": no change", "an import does not undo it")
 
 	MustRun(t, "flag", "kill", "express-shipping")
-	require.Contains(t, Run(t, flagdImportArgs(writeEditedExample(t, "search-ranking", "other"))...).Stderr, "flag search-ranking came from flagd and is not in this import")
+	require.Contains(t, Run(t, flagdImportArgs(writeEditedExample(t, "search-ranking", "other"))...).Stderr,
+		"flag search-ranking came from flagd and is not in this import")
 	require.Contains(t, MustRun(t, "eval", "express-shipping", "-c", "version=v3"), "DISABLED", "the kill stays")
 }
 
@@ -181,9 +184,12 @@ func TestImport_DistinguishesWrongFileFromWrongSystem(t *testing.T) {
 	for _, system := range []string{"goff", "launchdarkly", "flagsmith"} {
 		MustFail(t, failure.ExitFailed, "try: --from flagd", "import", "--from", system, flagdExampleFile)
 	}
-	MustFail(t, failure.ExitFailed, "/api/client/features", "import", "--from", "unleash", WriteTempFile(t, "f", `{"toggles": [{"name": "f"}]}`))
-	MustFail(t, failure.ExitFailed, "/api/v1/environment-document/", "import", "--from", "flagsmith", WriteTempFile(t, "f", `[{"name": "f"}]`))
-	MustFail(t, failure.ExitFailed, "/api/features/", "import", "--from", "growthbook", WriteTempFile(t, "f", `{"features": [{"id": "f"}]}`))
+	MustFail(t, failure.ExitFailed, "/api/client/features",
+		"import", "--from", "unleash", WriteTempFile(t, "f", `{"toggles": [{"name": "f"}]}`))
+	MustFail(t, failure.ExitFailed, "/api/v1/environment-document/",
+		"import", "--from", "flagsmith", WriteTempFile(t, "f", `[{"name": "f"}]`))
+	MustFail(t, failure.ExitFailed, "/api/features/",
+		"import", "--from", "growthbook", WriteTempFile(t, "f", `{"features": [{"id": "f"}]}`))
 }
 
 func TestImport_PrintsSharedNotesOnce(t *testing.T) {
@@ -193,7 +199,8 @@ func TestImport_PrintsSharedNotesOnce(t *testing.T) {
   b: *flag`))
 	require.Contains(t, got.Stdout, "2 exact")
 	require.Equal(t, 1, strings.Count(got.Stderr, "clientVisible"))
-	got = Run(t, "import", "--from", "growthbook", WriteTempFile(t, "f", `{features: {f: {defaultValue: 1}}, experiments: [{key: banner}]}`))
+	got = Run(t,
+		"import", "--from", "growthbook", WriteTempFile(t, "f", `{features: {f: {defaultValue: 1}}, experiments: [{key: banner}]}`))
 	require.Contains(t, got.Stderr, "Visual and redirect experiments")
 }
 
@@ -205,8 +212,9 @@ func TestCompare_ChecksVariantsOnlyIfNamesWereImported(t *testing.T) {
 	}
 	MustRun(t, compare("launchdarkly", `flags: {f: {on: true, variations: [red], fallthrough: {variation: 0}}}`,
 		`{"flag": "f", "context": {"key": "k"}, "value": "red", "variant": "0"}`)...)
-	MustRun(t, compare("goff", `f: {variations: {a: false, b: false}, defaultRule: {variation: b}, targeting: [{query: x pr, variation: a}]}`,
-		`{"flag": "f", "context": {}, "value": false, "variant": "b"}`)...)
+	MustRun(t,
+		compare("goff", `f: {variations: {a: false, b: false}, defaultRule: {variation: b}, targeting: [{query: x pr, variation: a}]}`,
+			`{"flag": "f", "context": {}, "value": false, "variant": "b"}`)...)
 	require.Equal(t, failure.ExitDifferent, Run(t, compare("goff", `f: {variations: {a: 1, b: 1}, defaultRule: {variation: a}}`,
 		`{"flag": "f", "context": {}, "value": 1, "variant": "b"}`)...).Code)
 }
@@ -214,20 +222,23 @@ func TestCompare_ChecksVariantsOnlyIfNamesWereImported(t *testing.T) {
 func TestCompare_AcceptsResultsAsServicesLogThem(t *testing.T) {
 	IsolateConfig(t)
 	document := WriteTempFile(t, "flags", `features: [{name: new cart, enabled: true, variants: [{name: blue, weight: 1}]}]`)
-	require.Contains(t, MustRun(t, "import", "--from", "unleash", document, "--compare", WriteTempFile(t, "lines", `{"flag": "new cart", "value": true}
+	require.Contains(t,
+		MustRun(t, "import", "--from", "unleash", document, "--compare", WriteTempFile(t, "lines", `{"flag": "new cart", "value": true}
 		{"flag": "new cart", "context": null, "value": true}
 		{"flag": "new cart.variant", "context": {}, "value": "blue"}`)), "3 result(s) compared, 0 disagree")
 }
 
 func TestCompare_AcceptsArraysAndIndentedJSON(t *testing.T) {
 	IsolateConfig(t)
-	const right, wrong = `{"flag": "express-shipping", "context": {}, "value": false}`, "{\"flag\": \"express-shipping\",\n\"value\": true\n}"
+	const right, wrong = `{"flag": "express-shipping", "context": {}, "value": false}`,
+		"{\"flag\": \"express-shipping\",\n\"value\": true\n}"
 	for _, text := range []string{"[\n" + right + ",\n" + wrong + ",\n" + right + "\n]\n", "\n" + right + "\n" + wrong + right} {
 		got := Run(t, flagdImportArgs(flagdExampleFile, "--compare", WriteTempFile(t, "answers", text))...)
 		require.Contains(t, got.Stdout, "line 3: express-shipping was true", got.Stderr)
 		require.Contains(t, got.Stdout, "3 result(s) compared, 1 disagree")
 	}
-	MustFail(t, failure.ExitFailed, "c:2: expected a JSON object", flagdImportArgs(flagdExampleFile, "--compare", WriteTempFile(t, "c", right+"\n{\"flag\": \n"+right+"\n"+right))...)
+	MustFail(t, failure.ExitFailed, "c:2: expected a JSON object",
+		flagdImportArgs(flagdExampleFile, "--compare", WriteTempFile(t, "c", right+"\n{\"flag\": \n"+right+"\n"+right))...)
 }
 
 // production is protected by default, which the migration guides must account for.
@@ -256,7 +267,8 @@ func TestImport_GuideOfEachSystemWorksAsWritten(t *testing.T) {
 // On a type mismatch, both the old SDK and hoist's return the default in the code.
 func TestCompare_TypeMismatchIsNoDisagreement(t *testing.T) {
 	IsolateConfig(t)
-	got := Run(t, flagdImportArgs(flagdExampleFile, "--compare", WriteTempFile(t, "answers", `{"flag": "express-shipping", "value": "none", "default": "none"}
+	got := Run(t, flagdImportArgs(flagdExampleFile,
+		"--compare", WriteTempFile(t, "answers", `{"flag": "express-shipping", "value": "none", "default": "none"}
 		{"flag": "express-shipping", "value": false, "default": "none"}
 		{"flag": "express-shipping", "value": "some", "default": "none"}
 		{"flag": "express-shipping", "value": true, "default": true}`))...)

@@ -147,7 +147,8 @@ func nextValue(data []byte, atEOF bool) (skipped, value []byte) {
 }
 
 func (c *comparison) badLine(number int, err error) error {
-	return failure.New(`one object per line, such as {"flag": "checkout", "context": {…}, "value": true}`, "%s:%d: %v", c.contexts, number, err)
+	return failure.New(`one object per line, such as {"flag": "checkout", "context": {…}, "value": true}`,
+		"%s:%d: %v", c.contexts, number, err)
 }
 
 func parseLine(text []byte) (l line, err error) {
@@ -223,7 +224,8 @@ func (c *comparison) compareLine(ctx context.Context, number int, l line) (err e
 func (c *comparison) compareResult(d disagreement, l line) {
 	c.compared++
 	kind := d.New.Value.Kind()
-	named := c.system.NamesVariants && d.Old.Variant != "" && d.New.Variant != "" && kind != evaluator.KindNull && kind != evaluator.KindBool
+	named := c.system.NamesVariants && d.Old.Variant != "" && d.New.Variant != "" &&
+		kind != evaluator.KindNull && kind != evaluator.KindBool
 	if importer.Same(d.Old.Value, d.New.Value) && (!named || importer.Key(d.Old.Variant) == d.New.Variant) {
 		return
 	}
@@ -259,7 +261,12 @@ func (c *comparison) printSummary() (err error) {
 			c.Print("%d batch(es) only partly compared\n", incomplete)
 		}
 	} else {
-		err = c.ShowJSON(map[string]any{"compared": c.compared, "disagree": c.disagreed, "disagreements": c.found, "incompleteBatches": incomplete})
+		err = c.ShowJSON(map[string]any{
+			"compared":          c.compared,
+			"disagree":          c.disagreed,
+			"disagreements":     c.found,
+			"incompleteBatches": incomplete,
+		})
 	}
 	if c.disagreed > 0 {
 		return cmp.Or[error](err, &failure.Error{Code: failure.ExitDifferent})

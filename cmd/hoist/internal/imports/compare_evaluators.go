@@ -86,7 +86,8 @@ func evaluate(ctx context.Context, n *remote.Node, evalContext *evaluator.Contex
 
 // evaluateOFREP is the side of an old system that supports OFREP.
 func (j *job) evaluateOFREP(ctx context.Context, evalContext *evaluator.Context, key string) (map[string]evalResult, error) {
-	old, err := j.call(ctx, http.MethodPost, strings.TrimSuffix(j.ofrep, "/")+"/ofrep/v1/evaluate/flags", fmt.Appendf(nil, `{"context":%s}`, evalContext.AppendCanonical(nil)))
+	old, err := j.call(ctx, http.MethodPost, strings.TrimSuffix(j.ofrep, "/")+"/ofrep/v1/evaluate/flags",
+		fmt.Appendf(nil, `{"context":%s}`, evalContext.AppendCanonical(nil)))
 	if err != nil {
 		return nil, err
 	}

@@ -96,7 +96,8 @@ var sourceTransport = outbound.NewTransport(&http.Transport{MaxIdleConnsPerHost:
 func (j *job) call(ctx context.Context, method, address string, body []byte) (reply, error) {
 	request, err := http.NewRequestWithContext(ctx, method, address, bytes.NewReader(body))
 	if err != nil || !isURL(address) {
-		return reply{}, failure.New("an address such as https://flags.example.com", "invalid address of %s: expected an HTTP or HTTPS URL", j.system.Name)
+		return reply{}, failure.New("an address such as https://flags.example.com",
+			"invalid address of %s: expected an HTTP or HTTPS URL", j.system.Name)
 	}
 	request.Header.Set("Content-Type", "application/json")
 	if token := j.Variables.Get("HOIST_IMPORT_TOKEN"); token != "" {
@@ -104,7 +105,8 @@ func (j *job) call(ctx context.Context, method, address string, body []byte) (re
 	}
 	response, err := (&http.Client{Transport: sourceTransport, Timeout: j.Timeout, CheckRedirect: checkRedirect}).Do(request)
 	if err != nil {
-		return reply{}, failure.New("check the address", "%s: %v", displayName(address), errors.Unwrap(err)) // err contains the full URL, which may include a key
+		// err contains the full URL, which may include a key
+		return reply{}, failure.New("check the address", "%s: %v", displayName(address), errors.Unwrap(err))
 	}
 	defer response.Body.Close() //nolint:errcheck // read only
 	try := "check the address"

@@ -41,7 +41,8 @@ func (c *comparison) receive(ctx context.Context) error {
 		return failure.New("--listen 127.0.0.1:4780", "--listen: %v", err)
 	}
 	if r.token == "" && !auth.IsLoopback("http://"+c.listen) {
-		return failure.New("listen on 127.0.0.1, or set HOIST_COMPARE_TOKEN to a secret that your services send", "%s is reachable from other machines", c.listen)
+		return failure.New("listen on 127.0.0.1, or set HOIST_COMPARE_TOKEN to a secret that your services send",
+			"%s is reachable from other machines", c.listen)
 	}
 	// Fail now on a wrong address, token or environment, instead of on the first batch.
 	if _, err := c.new(ctx, evaluator.NewContext(""), "probe"); err != nil {

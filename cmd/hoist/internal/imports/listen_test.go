@@ -68,7 +68,8 @@ func TestListen_ComparesWithCurrentState(t *testing.T) {
 	require.Equal(t, "204 No Content: ", postBatch(t, url, matchingResultLine, nil))
 	code, out := interrupt()
 	require.Equal(t, failure.ExitDifferent, code)
-	require.Regexp(t, `^express-shipping was true and is .*DISABLED, for \{.*"version":"3.0.0".*\n17 result\(s\) compared, 1 disagree\n$`, out)
+	require.Regexp(t, `^express-shipping was true and is .*DISABLED, for \{.*"version":"3.0.0".*\n17 result\(s\) compared, 1 disagree\n$`,
+		out)
 }
 
 func TestCompare_RecordsNoExposures(t *testing.T) {
@@ -89,7 +90,8 @@ func TestCompare_RecordsNoExposures(t *testing.T) {
 func TestListen_ContinuesAfterBadBatchAndFails(t *testing.T) {
 	IsolateConfig(t)
 	url, interrupt := startCompareListener(t, flagdExampleFile)
-	require.Regexp(t, "^400 .*line 2: expected a JSON object", postBatch(t, url, "\ufeff"+matchingResultLine+"[1]\r\n\r\n{}\n"+matchingResultLine, nil))
+	require.Regexp(t, "^400 .*line 2: expected a JSON object",
+		postBatch(t, url, "\ufeff"+matchingResultLine+"[1]\r\n\r\n{}\n"+matchingResultLine, nil))
 	require.Regexp(t, "^413 .*1 MiB", postBatch(t, url, strings.Repeat(matchingResultLine, 1<<20/len(matchingResultLine)+1), nil))
 	require.Regexp(t, "^401", postBatch(t, url, matchingResultLine, http.Header{"Origin": {"https://shop.example"}}))
 	code, out := interrupt()
@@ -100,9 +102,11 @@ func TestListen_ContinuesAfterBadBatchAndFails(t *testing.T) {
 func TestListen_RequiresToken(t *testing.T) {
 	IsolateConfig(t)
 	Setenv(t, "HOIST_COMPARE_TOKEN", "")
-	MustFail(t, failure.ExitFailed, "HOIST_COMPARE_TOKEN", flagdImportArgs(flagdExampleFile, "--listen", ":99999")...) // an invalid port, so nothing can be opened
+	// an invalid port, so nothing can be opened
+	MustFail(t, failure.ExitFailed, "HOIST_COMPARE_TOKEN", flagdImportArgs(flagdExampleFile, "--listen", ":99999")...)
 	MustFail(t, failure.ExitUsage, "--listen", flagdImportArgs(flagdExampleFile, "--listen", "")...)
-	MustFail(t, failure.ExitUsage, "--listen", flagdImportArgs(flagdExampleFile, "--listen", "127.0.0.1:0", "--compare", recordedResultsFile)...)
+	MustFail(t, failure.ExitUsage,
+		"--listen", flagdImportArgs(flagdExampleFile, "--listen", "127.0.0.1:0", "--compare", recordedResultsFile)...)
 	Setenv(t, "HOIST_COMPARE_TOKEN", "secret")
 	url, interrupt := startCompareListener(t, flagdExampleFile)
 	require.Regexp(t, "^401", postBatch(t, url, matchingResultLine, http.Header{"Authorization": {"Bearer other"}}))

@@ -63,7 +63,8 @@ func (j *job) translate(ctx context.Context, stdin io.Reader) (*importer.Result,
 // detectOtherSystem returns another system that can import flags from the document, or nil.
 func (j *job) detectOtherSystem(data []byte) *importer.System {
 	for _, s := range systems {
-		if result, err := s.Import(data, importer.Options{Resource: j.options.Resource, Now: j.options.Now}); s != j.system && err == nil && len(result.Content.Flags) > 0 {
+		if result, err := s.Import(data, importer.Options{Resource: j.options.Resource, Now: j.options.Now}); s != j.system &&
+			err == nil && len(result.Content.Flags) > 0 {
 			return s
 		}
 	}

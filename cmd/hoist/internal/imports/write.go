@@ -29,7 +29,8 @@ type report struct {
 func (j *job) write(ctx context.Context, result *importer.Result) error {
 	r := report{Items: result.Items, Limits: result.Limits}
 	if leftOut := j.printReport(r); leftOut > 0 && (!j.skipInvalid || j.prune) {
-		rejection := failure.New("--skip-invalid imports the rest, but cannot be combined with --prune", "%d item(s) cannot be imported; nothing was written", leftOut)
+		rejection := failure.New("--skip-invalid imports the rest, but cannot be combined with --prune",
+			"%d item(s) cannot be imported; nothing was written", leftOut)
 		if j.Output != "table" {
 			return cmp.Or(j.ShowJSON(r), rejection)
 		}
@@ -122,7 +123,8 @@ func (j *job) reconcile(present fsm.Content, result *importer.Result) error {
 	}
 	if len(taken) > 0 {
 		return &failure.Error{Code: failure.ExitConflict, Try: "another environment or tenant, or --force to overwrite",
-			Message: fmt.Sprintf("these objects exist and were not imported from %s: %s; nothing was imported", j.system.Name, strings.Join(taken, ", "))}
+			Message: fmt.Sprintf("these objects exist and were not imported from %s: %s; nothing was imported",
+				j.system.Name, strings.Join(taken, ", "))}
 	}
 	if _, moves := importer.Rehash(result.Content, rehashed); len(moves) > 0 {
 		j.Notef("note: %d percentage(s) were rehashed earlier and stay on hoist's own hash", len(moves))
@@ -133,7 +135,13 @@ func (j *job) reconcile(present fsm.Content, result *importer.Result) error {
 func (j *job) apply(ctx context.Context, n *remote.Node, content fsm.Content, r report) error {
 	manifest := flagfiles.Manifest(content)
 	done, err := command.Send(ctx, j.App, j.writing, func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.ApplyResponse, error) {
-		return n.Manifest.Apply(ctx, &hoistv1.ApplyRequest{Environment: n.Environment, Manifest: manifest, Prune: j.prune, Force: j.force, Write: o})
+		return n.Manifest.Apply(ctx, &hoistv1.ApplyRequest{
+			Environment: n.Environment,
+			Manifest:    manifest,
+			Prune:       j.prune,
+			Force:       j.force,
+			Write:       o,
+		})
 	})
 	if err != nil {
 		return err
@@ -167,7 +175,11 @@ func (j *job) rehash(ctx context.Context) error {
 	for _, key := range j.rehashed {
 		source := cmp.Or(existing["flag "+key][importer.AnnotationSource], existing["segment "+key][importer.AnnotationSource])
 		if source == "" {
-			return &failure.Error{Code: failure.ExitNotFound, Try: "hoist flag list", Message: fmt.Sprintf("%s has no imported flag or segment %q", n.Environment, key)}
+			return &failure.Error{
+				Code:    failure.ExitNotFound,
+				Try:     "hoist flag list",
+				Message: fmt.Sprintf("%s has no imported flag or segment %q", n.Environment, key),
+			}
 		}
 		sources[source] = true
 	}

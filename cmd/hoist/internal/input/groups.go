@@ -13,8 +13,11 @@ var nameComponent = regexp.MustCompile(`(?i)^\s*(ou|dc|o)=[^,]*$`)
 func CheckGroups(option string, groups []string) error {
 	for i := 1; i < len(groups); i++ {
 		if nameComponent.MatchString(groups[i]) {
-			return &failure.Error{Code: failure.ExitUsage, Message: "--" + option + ": commas separate groups, so " + groups[i] + " would be a group of its own",
-				Try: "put a name with commas in double quotes: --" + option + ` '"CN=Release Managers,OU=Groups,DC=example"'`}
+			return &failure.Error{
+				Code:    failure.ExitUsage,
+				Message: "--" + option + ": commas separate groups, so " + groups[i] + " would be a group of its own",
+				Try:     "put a name with commas in double quotes: --" + option + ` '"CN=Release Managers,OU=Groups,DC=example"'`,
+			}
 		}
 	}
 	return nil

@@ -16,7 +16,8 @@ import (
 var MayBeEmpty = []string{
 	"name", "description", "owner", "email", "comment", "reason", "notes", "title", "value", "query", "by",
 	"approvers", "approver-scope", "allow-from", "join", "dial-via", "notification-allowlist", // empty means none
-	"node-name", "cluster-name", "log-store", "public-prefix", "http-advertise", "peer-advertise", "gossip-advertise", // empty means the default
+	// empty means the default
+	"node-name", "cluster-name", "log-store", "public-prefix", "http-advertise", "peer-advertise", "gossip-advertise",
 }
 
 // FreeText lists the options that describe a write. The server normalizes them, so the CLI only has to make them valid UTF-8.
@@ -55,5 +56,6 @@ func CheckLine(what, value string) error {
 	return failure.New("check its source: an option, a variable or a file", "%s contains %s", what, found)
 }
 
-// EmptyResets is the annotation of an option whose empty value resets a setting, although other commands reject an empty option of that name.
+// EmptyResets is the annotation of an option whose empty value resets a setting, although other commands reject an empty option of that
+// name.
 const EmptyResets = "empty-resets"

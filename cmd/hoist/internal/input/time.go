@@ -55,7 +55,8 @@ func ParsePastTime(text string, now time.Time) (time.Time, bool) {
 			if strings.HasSuffix(clock, "Z07:00") {
 				today = now.In(at.Location())
 			}
-			return time.Date(today.Year(), today.Month(), today.Day(), at.Hour(), at.Minute(), at.Second(), at.Nanosecond(), today.Location()), true
+			return time.Date(today.Year(), today.Month(), today.Day(), at.Hour(), at.Minute(),
+				at.Second(), at.Nanosecond(), today.Location()), true
 		}
 	}
 	at, err := time.ParseInLocation(time.DateOnly, normalizeTime(text), now.Location())

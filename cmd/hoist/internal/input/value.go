@@ -37,7 +37,8 @@ func ParseTypedValue(flagType, text string) (*structpb.Value, error) {
 	case *structpb.Value_StructValue:
 		ok = flagType == "object"
 	case *structpb.Value_ListValue:
-		return nil, fmt.Errorf(`invalid value %q: expected type %s; a list must be wrapped in an object, such as {"items": [1, 2]}`, text, flagType)
+		return nil, fmt.Errorf(`invalid value %q: expected type %s; a list must be wrapped in an object, such as {"items": [1, 2]}`,
+			text, flagType)
 	}
 	if !ok {
 		return nil, fmt.Errorf("invalid value %q: expected type %s", text, flagType)

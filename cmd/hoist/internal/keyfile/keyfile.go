@@ -126,7 +126,8 @@ var (
 	// The sign of the exponent is required, because 12e45 is a plausible hexadecimal key.
 	scientificNotation = regexp.MustCompile(`^\d([.,]\d+)?[Ee]\+\d+$`)
 	footer             = regexp.MustCompile(`(?i)^((grand )?totals?|sum)(:.*| \d+)?$|^\(?\d+ (rows?|records?)\b`)
-	convertedValue     = regexp.MustCompile(`^(\d+[.,]0+|\d{1,3}([,. '\x{a0}\x{202f}]\d{3})+|'\d+|NULL|null|NaN|None|N/A|#N/A|#REF!|#VALUE!|\\N)$`)
+	convertedValue     = regexp.MustCompile(
+		`^(\d+[.,]0+|\d{1,3}([,. '\x{a0}\x{202f}]\d{3})+|'\d+|NULL|null|NaN|None|N/A|#N/A|#REF!|#VALUE!|\\N)$`)
 )
 
 // checkArtefacts rejects values that a spreadsheet or an export tool wrote in place of a key.

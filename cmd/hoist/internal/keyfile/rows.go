@@ -95,7 +95,8 @@ func readRows(text string, o Options) ([]row, error) {
 	}
 	rows, err := csvRows(text, comma, false)
 	if syntax, ok := errors.AsType[*csv.ParseError](err); ok {
-		return nil, fmt.Errorf("line %d: %w; correct the quotes, or pass --delimiter none to read each line literally", syntax.StartLine, syntax.Err)
+		return nil, fmt.Errorf("line %d: %w; correct the quotes, or pass --delimiter none to read each line literally",
+			syntax.StartLine, syntax.Err)
 	}
 	return rows, err
 }

@@ -49,7 +49,8 @@ func onlyColumn(rows []row) (int, error) {
 	column := -1
 	for _, r := range rows {
 		if split := strings.Join(r.cells, ","); len(r.cells) == 2 && scientificNotation.MatchString(split) { // a decimal comma
-			return 0, fmt.Errorf("line %d: invalid key %q: a spreadsheet has rounded it to scientific notation; export the column as text", r.line, split)
+			return 0, fmt.Errorf("line %d: invalid key %q: a spreadsheet has rounded it to scientific notation; export the column as text",
+				r.line, split)
 		}
 		for i, cell := range r.cells {
 			if cell != "" && column >= 0 && i != column {
@@ -97,7 +98,8 @@ func (t *table) selectByName(o Options) error {
 	}
 	at := findHeader(t.rows, o.Column)
 	if at < 0 {
-		return fmt.Errorf("column %q not found: %s; use one of these names or a number from 1, or set --delimiter", o.Column, describeColumns(t.rows))
+		return fmt.Errorf("column %q not found: %s; use one of these names or a number from 1, or set --delimiter",
+			o.Column, describeColumns(t.rows))
 	}
 	header := &t.rows[at]
 	t.titles, t.header, t.rows, t.column = at, header, t.rows[at+1:], header.index(o.Column)
@@ -109,9 +111,12 @@ func (t *table) selectByName(o Options) error {
 
 var (
 	// keyHeader matches names that are almost certainly headers: id, user_id, Customer ID, userId, targetingKey, E-mail address.
-	keyHeader = regexp.MustCompile(`^(?i:([a-z]+[ _.-]){0,2}(ids?|keys?|uu?id|guid|e-?mails?( address)?)|(user|customer|account|targeting)(id|key))$|^[A-Za-z]*[a-z](Id|ID|Key|Email)$`)
+	keyHeader = regexp.MustCompile(
+		`^(?i:([a-z]+[ _.-]){0,2}(ids?|keys?|uu?id|guid|e-?mails?( address)?)|(user|customer|account|targeting)(id|key))$|^[A-Za-z]*[a-z](Id|ID|Key|Email)$`,
+	)
 	// commonHeader matches names that are headers or keys.
-	commonHeader = regexp.MustCompile(`^(?i:(user|customer|account|member|tenant|login|org|organi[sz]ation|company|name|user[ _]?name|value|country)s?)$`)
+	commonHeader = regexp.MustCompile(
+		`^(?i:(user|customer|account|member|tenant|login|org|organi[sz]ation|company|name|user[ _]?name|value|country)s?)$`)
 )
 
 // detectHeader removes the first row if it is certainly a header, and returns an error if it only may be one.
@@ -130,14 +135,17 @@ func (t *table) detectHeader(o Options) error {
 	laterHeader := slices.IndexFunc(below, keyHeader.MatchString)
 	if laterHeader >= 0 && !o.Header {
 		return fmt.Errorf("%q in line %d looks like a header, but is not in the first row; pass --column %[1]q to skip the rows above it, "+
-			"--header to skip the first row, or --no-header if all rows are keys", below[laterHeader], t.rows[findHeader(t.rows, below[laterHeader])].line)
+			"--header to skip the first row, or --no-header if all rows are keys", below[laterHeader],
+			t.rows[findHeader(t.rows, below[laterHeader])].line)
 	}
-	common, differs := commonHeader.MatchString(name) || slices.ContainsFunc(first.cells, keyHeader.MatchString), differsFromKeys(name, below)
+	common, differs := commonHeader.MatchString(name) ||
+		slices.ContainsFunc(first.cells, keyHeader.MatchString), differsFromKeys(name, below)
 	switch {
 	case o.Header || named || common && differs:
 		t.header, t.rows = first, t.rows[1:]
 	case common || differs:
-		return fmt.Errorf("%.80q in line %d could be a header or a key; pass --header to skip it, or --no-header to keep it", name, first.line)
+		return fmt.Errorf("%.80q in line %d could be a header or a key; pass --header to skip it, or --no-header to keep it",
+			name, first.line)
 	}
 	return nil
 }

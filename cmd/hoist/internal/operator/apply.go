@@ -76,14 +76,20 @@ func (o *operator) apply(ctx context.Context, set *flagSet, all []*flagSet) (str
 // checkNotReverted returns an error if a guard has reverted this generation of the FlagSet. Applying it again would repeat the outage at
 // every reconciliation.
 func (o *operator) checkNotReverted(ctx context.Context, set *flagSet) error {
-	reverted, err := o.hoist.Guards.List(ctx, &hoistv1.ListGuardsRequest{Environment: set.Spec.Environment, Status: string(model.GuardReverted), Read: linearizable})
+	reverted, err := o.hoist.Guards.List(ctx, &hoistv1.ListGuardsRequest{
+		Environment: set.Spec.Environment,
+		Status:      string(model.GuardReverted),
+		Read:        linearizable,
+	})
 	if connect.CodeOf(err) == connect.CodeUnimplemented {
 		return nil // an earlier release, which has no guards
 	}
 	for _, g := range reverted.GetGuards() {
 		// An earlier FlagSet of this name had the same generation numbers.
 		if g.GetComment() == origin(set) && !g.GetStartedAt().AsTime().Before(set.CreationTimestamp.Time) {
-			return notReady{"Reverted", fmt.Sprintf("guard %s reverted this spec: %s; edit the spec to apply it again", g.GetId(), g.GetReason())}
+			return notReady{
+				"Reverted", fmt.Sprintf("guard %s reverted this spec: %s; edit the spec to apply it again", g.GetId(), g.GetReason()),
+			}
 		}
 	}
 	return err
@@ -96,7 +102,8 @@ func checkOwners(set *flagSet, all []*flagSet) (conflict error) {
 			continue
 		}
 		for _, other := range all {
-			if other == set || other.Spec.Environment != set.Spec.Environment || !name.among(other.Status.Managed) || !name.among(other.declared()) {
+			if other == set || other.Spec.Environment != set.Spec.Environment ||
+				!name.among(other.Status.Managed) || !name.among(other.declared()) {
 				continue
 			}
 			// Both may list the object as managed, if the other FlagSet adopted it while this one did not declare it and was suspended or

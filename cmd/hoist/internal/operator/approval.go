@@ -46,7 +46,9 @@ func (o *operator) writeOrPropose(ctx context.Context, set *flagSet, call writeF
 // pendingApproval returns an error while the FlagSet has an open change request.
 func pendingApproval(set *flagSet) error {
 	if id := set.Status.Change.ID; id != "" {
-		return notReady{"WaitingForApproval", fmt.Sprintf("change request %s is waiting to be approved or applied; see hoist change get %s", id, id)}
+		return notReady{
+			"WaitingForApproval", fmt.Sprintf("change request %s is waiting to be approved or applied; see hoist change get %s", id, id),
+		}
 	}
 	return nil
 }

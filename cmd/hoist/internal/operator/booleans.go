@@ -26,8 +26,8 @@ func restoreOffField(flag map[string]any) map[string]any {
 	return flag
 }
 
-// booleanWord matches a boolean value or type name that a finding quotes. Any rule can report a misread word, and a finding has no field for
-// the offending value. A match only adds quotingHint.
+// booleanWord matches a boolean value or type name that a finding quotes. Any rule can report a misread word, and a finding has no field
+// for the offending value. A match only adds quotingHint.
 var booleanWord = regexp.MustCompile(`\b(true|false|bool|boolean)\b`)
 
 // concernsBoolean reports whether a finding mentions a boolean or points to one.

@@ -43,7 +43,8 @@ func TestBooleanWarning_NamesTheField(t *testing.T) {
 
 		flagsYAMLWithFields(`off: a, enabled: yes`): "",
 		`flags: [{key: f, variants: [{key: "on", value: true}, {key: "off", value: false}]}, {key: g, variants: [{key: a, value: x}]}]`: "",
-		flagsYAMLWithFields(rulesYAMLWithClauses(`{attribute: beta, operator: in, values: [true]}, {attribute: beta, operator: type, values: [boolean]},
+		flagsYAMLWithFields(
+			rulesYAMLWithClauses(`{attribute: beta, operator: in, values: [true]}, {attribute: beta, operator: type, values: [boolean]},
 			{attribute: country, operator: in, values: [SE, "NO"]}`)): "",
 	} {
 		if got := parseSpec(t, spec).Spec.booleanWarning(); want == "" {

@@ -24,11 +24,13 @@ func Command(a *command.App) *cobra.Command {
 	var allNamespaces bool
 	var interval time.Duration
 	c := &cobra.Command{
-		Use: "operator", Short: "Continuously apply the FlagSet resources of a Kubernetes cluster",
+		Use:   "operator",
+		Short: "Continuously apply the FlagSet resources of a Kubernetes cluster",
 		Long: `Watch the FlagSet resources of a Kubernetes cluster and apply each as "hoist apply" would. The result is written to its status.
 Manual edits are overwritten. Kills, rollouts and experiments are preserved. In a protected environment the operator opens a change
 request, and applies it when it is approved.`,
-		Example: "  hoist operator --namespace shop\n  hoist operator --all-namespaces --interval 5m", Args: command.Takes(),
+		Example: "  hoist operator --namespace shop\n  hoist operator --all-namespaces --interval 5m",
+		Args:    command.Takes(),
 	}
 	f := c.Flags()
 	f.StringVar(&kubeconfig, "kubeconfig", "", "kubeconfig file (KUBECONFIG; default ~/.kube/config, or the service account of the pod)")

@@ -103,7 +103,8 @@ func (s *flagSet) content() (fsm.Content, error) {
 		if f.Severity != manifest.SeverityError {
 			continue
 		}
-		message := strings.Join(slices.DeleteFunc([]string{f.Object, f.Path, f.Message}, func(part string) bool { return part == "" }), ": ")
+		message := strings.Join(slices.DeleteFunc([]string{f.Object, f.Path, f.Message}, func(part string) bool { return part == "" }),
+			": ")
 		if more := findings.Errors() - 1; more > 0 {
 			message += fmt.Sprintf(" (and %d more)", more)
 		}
@@ -114,7 +115,9 @@ func (s *flagSet) content() (fsm.Content, error) {
 	}
 	for _, schedule := range content.Schedules {
 		if !object("flag " + schedule.Flag).among(s.declared()) {
-			return fsm.Content{}, notReady{"Invalid", fmt.Sprintf("flag %q has a schedule here, but is not in spec.flags; keep both in one FlagSet", schedule.Flag)}
+			return fsm.Content{}, notReady{
+				"Invalid", fmt.Sprintf("flag %q has a schedule here, but is not in spec.flags; keep both in one FlagSet", schedule.Flag),
+			}
 		}
 	}
 	return content, nil

@@ -91,7 +91,8 @@ func (o *operator) reconcile(ctx context.Context, set *flagSet, all []*flagSet) 
 	}
 	ready := condition(message, err)
 	ready.ObservedGeneration, set.Status.ObservedGeneration = set.Generation, set.Generation
-	if !meta.SetStatusCondition(&set.Status.Conditions, ready) && set.Status.Change == before.Change && slices.Equal(set.Status.Managed, before.Managed) {
+	if !meta.SetStatusCondition(&set.Status.Conditions, ready) && set.Status.Change == before.Change &&
+		slices.Equal(set.Status.Managed, before.Managed) {
 		return nil
 	}
 	o.log.Info(set.String(), "ready", ready.Status, "reason", ready.Reason, "message", ready.Message)

@@ -26,7 +26,8 @@ type kubeCluster struct{ *kubetest.Server }
 
 func (k kubeCluster) applyFlagSet(t *testing.T, name, spec string) {
 	t.Helper()
-	k.Kubectl(t, fmt.Sprintf("apiVersion: hoistflags.github.io/v1\nkind: FlagSet\nmetadata: {name: %s}\nspec: {%s}", name, spec), "apply", "-f", "-")
+	k.Kubectl(t, fmt.Sprintf("apiVersion: hoistflags.github.io/v1\nkind: FlagSet\nmetadata: {name: %s}\nspec: {%s}", name, spec),
+		"apply", "-f", "-")
 }
 
 // waitForReason waits until the current generation of a FlagSet has the given reason, and returns the message.
@@ -95,7 +96,9 @@ func TestOperator_WithRealAPIServer_Long(t *testing.T) {
 
 		hoisttest.MustRun(t, "flag", "kill", "new-checkout", "--reason", "errors")
 		hoisttest.MustRun(t, "flag", "disable", "new-checkout")
-		hoisttest.WaitFor(t, "the edit by hand is overwritten", func() bool { return strings.Contains(exportEnvironment(t, "dev"), "enabled: true") })
+		hoisttest.WaitFor(t, "the edit by hand is overwritten", func() bool {
+			return strings.Contains(exportEnvironment(t, "dev"), "enabled: true")
+		})
 		require.Contains(t, hoisttest.MustRun(t, "eval", "new-checkout", "-c", "targetingKey=user-7"), "false")
 
 		k.Kubectl(t, "", "delete", "flagset", "checkout", "--timeout=40s")
@@ -106,7 +109,8 @@ func TestOperator_WithRealAPIServer_Long(t *testing.T) {
 		k.startOperator(t, "1h")
 		k.applyFlagSet(t, "a", "environment: dev, flags: ["+configYAML("a", "first")+"]")
 		k.waitForReason(t, "a", "Applied")
-		k.applyFlagSet(t, "a", "environment: dev, prune: true, flags: ["+configYAML("b", "second")+", {key: c, kind: config, type: string, valeu: x}]")
+		k.applyFlagSet(t,
+			"a", "environment: dev, prune: true, flags: ["+configYAML("b", "second")+", {key: c, kind: config, type: string, valeu: x}]")
 		require.Regexp(t, "flag c: .*valeu", k.waitForReason(t, "a", "Invalid"))
 		k.applyFlagSet(t, "a", "environment: dev, suspend: true, flags: ["+configYAML("a", "second")+"]")
 		k.waitForReason(t, "a", "Suspended")
@@ -142,8 +146,11 @@ func TestOperator_WithRealAPIServer_Long(t *testing.T) {
 		failing := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, errorCount.Load()) }))
 		defer failing.Close()
 		hoisttest.MustRun(t, "env", "create", "guarded")
-		hoisttest.MustRun(t, "template", "put", "standard", "-e", "guarded", "--default", "-f", hoisttest.WriteTempFile(t, "plan.yaml", fmt.Sprintf(
-			`{steps: [{setWeight: 100}, {hold: 1m}], analysis: {background: {metrics: [{name: m, scope: global, interval: 1s, successCondition: "result < 1", web: {url: %q}}]}}}`, failing.URL)))
+		hoisttest.MustRun(t, "template", "put", "standard", "-e", "guarded", "--default",
+			"-f", hoisttest.WriteTempFile(t, "plan.yaml", fmt.Sprintf(
+				`{steps: [{setWeight: 100}, {hold: 1m}], analysis: {background: {metrics: [{name: m, scope: global, interval: 1s, successCondition: "result < 1", web: {url: %q}}]}}}`,
+				failing.URL,
+			)))
 		hoisttest.MustRun(t, "env", "policy", "-e", "guarded", "--guard", "1m")
 		k.startOperator(t, "200ms")
 		k.applyFlagSet(t, "bad", "environment: guarded, flags: ["+configYAML("a", "harmful")+"]")
@@ -192,7 +199,8 @@ func TestOperator_WithRealAPIServer_Long(t *testing.T) {
 
 		overtaken := propose(configYAML("new", "fifth"))
 		hoisttest.MustRun(t, "env", "policy", "production", "--protected=false")
-		hoisttest.MustRun(t, "apply", "-e", "production", hoisttest.WriteTempFile(t, "urgent.yaml", "flags: ["+configYAML("new", "urgent")+"]"))
+		hoisttest.MustRun(t,
+			"apply", "-e", "production", hoisttest.WriteTempFile(t, "urgent.yaml", "flags: ["+configYAML("new", "urgent")+"]"))
 		hoisttest.MustRun(t, "env", "policy", "production", "--protected=true")
 		hoisttest.MustRun(t, "change", "approve", overtaken)
 		hoisttest.WaitFor(t, "the one that cannot be applied is cancelled", func() bool {

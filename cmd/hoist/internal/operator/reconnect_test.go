@@ -68,9 +68,11 @@ func (k kubeCluster) startTokenRotation(t *testing.T) (finish func(*testing.T)) 
 	k.Kubectl(t, "", "create", "namespace", "rotation")
 	k.Kubectl(t, "", "apply", namespace, "-f", repositoryRoot+"deploy/kubernetes/operator.yaml")
 	k.Kubectl(t, "", "create", namespace, "secret", "generic", "binding")
-	oldToken := k.Kubectl(t, "", "create", namespace, "token", "hoist-operator", "--bound-object-kind=Secret", "--bound-object-name=binding")
+	oldToken := k.Kubectl(t, "", "create", namespace, "token", "hoist-operator", "--bound-object-kind=Secret",
+		"--bound-object-name=binding")
 	tokenFile, proxy := hoisttest.WriteTempFile(t, "token", oldToken), k.startExpiringProxy(t)
-	k.startOperatorWithKubeconfig(t, "1h", hoisttest.WriteTempFile(t, "kubeconfig", fmt.Sprintf(`clusters: [{name: c, cluster: {server: %q, insecure-skip-tls-verify: true}}]
+	k.startOperatorWithKubeconfig(t, "1h",
+		hoisttest.WriteTempFile(t, "kubeconfig", fmt.Sprintf(`clusters: [{name: c, cluster: {server: %q, insecure-skip-tls-verify: true}}]
 users: [{name: u, user: {tokenFile: %q}}]
 contexts: [{name: test, context: {cluster: c, user: u, namespace: rotation}}]
 current-context: test

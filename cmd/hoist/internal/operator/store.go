@@ -40,9 +40,11 @@ func (s store) list(ctx context.Context) (sets []*flagSet, version string, err e
 	list, err := s.api.Namespace(s.namespace).List(ctx, metav1.ListOptions{})
 	switch {
 	case apierrors.IsNotFound(err):
-		return nil, "", failure.New("kubectl apply -f deploy/kubernetes/flagset-crd.yaml", "the FlagSet CRD is not installed in this Kubernetes cluster")
+		return nil, "", failure.New("kubectl apply -f deploy/kubernetes/flagset-crd.yaml",
+			"the FlagSet CRD is not installed in this Kubernetes cluster")
 	case apierrors.IsForbidden(err):
-		return nil, "", failure.New("grant the RBAC rules of deploy/kubernetes/operator.yaml, as a ClusterRole for --all-namespaces", "%v", err)
+		return nil, "", failure.New("grant the RBAC rules of deploy/kubernetes/operator.yaml, as a ClusterRole for --all-namespaces",
+			"%v", err)
 	case err != nil:
 		return nil, "", failure.New("kubectl get flagsets", "cannot list FlagSets: %v", err)
 	}
@@ -106,7 +108,10 @@ func (s store) setFinalizer(ctx context.Context, set *flagSet, present bool) err
 	if present {
 		list = append(list, finalizer)
 	}
-	return s.patch(ctx, set, []operation{{"replace", "/metadata/resourceVersion", set.ResourceVersion}, {"add", "/metadata/finalizers", list}})
+	return s.patch(ctx, set, []operation{
+		{"replace", "/metadata/resourceVersion", set.ResourceVersion},
+		{"add", "/metadata/finalizers", list},
+	})
 }
 
 // saveStatus succeeds even if the spec was edited meanwhile, because the record of what was written to hoist must not be lost.
@@ -128,6 +133,7 @@ func (s store) patch(ctx context.Context, set *flagSet, operations []operation, 
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()
-	_, err = s.api.Namespace(set.Namespace).Patch(ctx, set.Name, types.JSONPatchType, data, metav1.PatchOptions{FieldManager: kube.FieldManager}, subresource...)
+	_, err = s.api.Namespace(set.Namespace).Patch(ctx, set.Name, types.JSONPatchType, data,
+		metav1.PatchOptions{FieldManager: kube.FieldManager}, subresource...)
 	return err
 }

@@ -17,7 +17,9 @@ func TestYAML_ChunkedListsMatchWholeOutput(t *testing.T) {
 		long = append(long, map[string]any{"key": fmt.Sprint("k", i), "off": "on", "text": "<a>: \n- b", "list": []any{1.5, nil, "no"}})
 	}
 	for _, value := range []any{
-		map[string]any{"flags": long, "on": long, "position": map[string]any{"revision": 7}, "empty": []any{}, "none": nil, "text": "a\nb\n"},
+		map[string]any{
+			"flags": long, "on": long, "position": map[string]any{"revision": 7}, "empty": []any{}, "none": nil, "text": "a\nb\n",
+		},
 		map[string]any{"lists": []any{long, long}}, map[string]any{}, []any{1, 2}, long, "text", 5,
 	} {
 		data, err := json.Marshal(value)

@@ -20,7 +20,8 @@ func Paragraph(text string) string {
 // allowed.
 func Escaped(text, allowed string) string {
 	needsEscape := func(r rune) bool {
-		return (unicode.In(r, unicode.Cc, unicode.Zl, unicode.Zp) || unicode.Is(unicode.Bidi_Control, r)) && !strings.ContainsRune(allowed, r)
+		return (unicode.In(r, unicode.Cc, unicode.Zl, unicode.Zp) || unicode.Is(unicode.Bidi_Control, r)) &&
+			!strings.ContainsRune(allowed, r)
 	}
 	if strings.IndexFunc(text, needsEscape) < 0 {
 		return text

@@ -53,7 +53,11 @@ func New(dir string, count int) ([]*Server, error) {
 		if err := os.MkdirAll(c.Dir, 0o700); err != nil {
 			return nil, fmt.Errorf("creating the directory of %s: %w", c.Name, err)
 		}
-		if c.Node, err = remote.Dial(remote.Target{Addr: c.HTTP, Tenant: remote.DefaultTenant, Environment: remote.DefaultEnvironment}); err != nil {
+		if c.Node, err = remote.Dial(remote.Target{
+			Addr:        c.HTTP,
+			Tenant:      remote.DefaultTenant,
+			Environment: remote.DefaultEnvironment,
+		}); err != nil {
 			return nil, err
 		}
 		all = append(all, c)

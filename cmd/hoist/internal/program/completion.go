@@ -25,10 +25,12 @@ var listableArgument = regexp.MustCompile(` \[?(KEY|ID|NAME|FLAG|ENV)\b`)
 
 // listFilters holds extra options for a command's list command, so that completion offers only objects that the command can act on.
 var listFilters = map[string][]string{
-	"hoist rollout pause": {"--live"}, "hoist rollout resume": {"--live"}, "hoist rollout promote": {"--live"}, "hoist rollout skip": {"--live"},
+	"hoist rollout pause": {"--live"}, "hoist rollout resume": {"--live"},
+	"hoist rollout promote": {"--live"}, "hoist rollout skip": {"--live"},
 	"hoist rollout approve": {"--live"}, "hoist rollout abort": {"--live"},
 	"hoist change request-review": {"--open"},
-	"hoist change approve":        {"--open"}, "hoist change apply": {"--open"}, "hoist change edit": {"--open"}, "hoist change reject": {"--open"},
+	"hoist change approve":        {"--open"}, "hoist change apply": {"--open"},
+	"hoist change edit": {"--open"}, "hoist change reject": {"--open"},
 	"hoist change schedule": {"--open"}, "hoist change cancel": {"--open"}, "hoist change request-changes": {"--open"},
 }
 
@@ -70,15 +72,17 @@ func addCompletion(a *command.App, c *cobra.Command) {
 		}
 		switch list := optionLists[f.Name]; {
 		case words != nil:
-			_ = c.RegisterFlagCompletionFunc(f.Name, cobra.FixedCompletions(words, cobra.ShellCompDirectiveNoFileComp)) // fails only for an unknown flag
+			// fails only for an unknown flag
+			_ = c.RegisterFlagCompletionFunc(f.Name, cobra.FixedCompletions(words, cobra.ShellCompDirectiveNoFileComp))
 		case f.Name == "context":
 			_ = c.RegisterFlagCompletionFunc(f.Name, func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
 				return contextNames(a), cobra.ShellCompDirectiveNoFileComp
 			})
 		case list != nil && f.Value.Type() == "string" && c.Flags().Lookup("addr") != nil:
-			_ = c.RegisterFlagCompletionFunc(f.Name, func(_ *cobra.Command, _ []string, prefix string) ([]string, cobra.ShellCompDirective) {
-				return completeFromList(a, prefix, nil, list)
-			})
+			_ = c.RegisterFlagCompletionFunc(f.Name,
+				func(_ *cobra.Command, _ []string, prefix string) ([]string, cobra.ShellCompDirective) {
+					return completeFromList(a, prefix, nil, list)
+				})
 		}
 	})
 }

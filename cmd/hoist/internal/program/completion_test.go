@@ -22,7 +22,11 @@ func TestCompletion_OffersServerAndStaticValues(t *testing.T) {
 	mustRun(t, "flag", "create", "banner", "--default", "off", "--enabled")
 	mustRun(t, "segment", "set", "staff", "--include", "user-1")
 	mustRun(t, "flag", "schedule", "create", "banner", "--enable", "--at", "2040-01-01T09:00Z")
-	plan := writeTempFile(t, "plan.yaml", "{kind: RolloutPlan, name: go, flag: banner, target: {variant: \"on\"}, steps: [{setWeight: 10}, {hold: {}}, {setWeight: 100}, {hold: 1m}], analysis: none}")
+	plan := writeTempFile(
+		t,
+		"plan.yaml",
+		"{kind: RolloutPlan, name: go, flag: banner, target: {variant: \"on\"}, steps: [{setWeight: 10}, {hold: {}}, {setWeight: 100}, {hold: 1m}], analysis: none}",
+	)
 	mustRun(t, "rollout", "start", "-f", plan)
 	ended := strings.TrimSpace(mustRun(t, "rollout", "list", "-o", "name"))
 	mustRun(t, "rollout", "abort", ended)

@@ -21,7 +21,8 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/hoisttest"
 )
 
-// The console blocks of the README and of each guide run in one shell, against an empty development server. CONTRIBUTING.md describes their syntax.
+// The console blocks of the README and of each guide run in one shell, against an empty development server. CONTRIBUTING.md describes their
+// syntax.
 func TestManual_GuideExamplesRunAsPrinted_Long(t *testing.T) {
 	if _, err := exec.LookPath("bash"); err != nil || testing.Short() {
 		t.Skip("needs bash, and starts a process for each command")
@@ -36,7 +37,8 @@ func TestManual_GuideExamplesRunAsPrinted_Long(t *testing.T) {
 			t.Parallel()
 			for i, result := range runExampleSteps(t, steps) {
 				step := steps[i]
-				require.True(t, step.matchesResult(result.code, result.output), "$ %s\nThe page has:\n%s\nIt exited with %s and printed:\n%s",
+				require.True(t, step.matchesResult(result.code, result.output),
+					"$ %s\nThe page has:\n%s\nIt exited with %s and printed:\n%s",
 					step.command, step.output, result.code, result.output)
 			}
 		})
@@ -44,7 +46,9 @@ func TestManual_GuideExamplesRunAsPrinted_Long(t *testing.T) {
 }
 
 func TestExampleStep_MatchesOnlyDocumentedOutput(t *testing.T) {
-	steps := parseExampleSteps("```console\n# needs: a proxy\n$ skipped\n```\n```console\n$ one \\\n  two\nflag a  killed at revision 4\n...\nend\n$ diff  # exits with 8\n```\n")
+	steps := parseExampleSteps(
+		"```console\n# needs: a proxy\n$ skipped\n```\n```console\n$ one \\\n  two\nflag a  killed at revision 4\n...\nend\n$ diff  # exits with 8\n```\n",
+	)
 	require.Len(t, steps, 2)
 	require.Equal(t, "one \\\n  two", steps[0].command)
 	require.True(t, steps[0].matchesResult("0", "flag a killed at revision 17\nmore\nend\n"))
@@ -87,8 +91,9 @@ var (
 	exitCommentPattern  = regexp.MustCompile(`# exits with (\d+).*$`)
 
 	// variableTextPattern matches what differs between runs: revisions, times, IDs, ports and durations.
-	variableTextPattern = regexp.MustCompile(`(?i:revision):? \d+|\d{4}-\d\d-\d\d([ T]\d\d:\d\d(:[\d.]+)?(Z|[+-]\d\d:\d\d)?)?|\d\d:\d\d:\d\d|` +
-		`hst_[\w-]+|\b[0-9a-f]{8}[0-9a-f-]*\b|\b[a-z]{1,3}-?\d+\b|127\.0\.0\.1:\d+|\b(\d[\d.]* ?(ms|s|m|h)){1,3}\b`)
+	variableTextPattern = regexp.MustCompile(
+		`(?i:revision):? \d+|\d{4}-\d\d-\d\d([ T]\d\d:\d\d(:[\d.]+)?(Z|[+-]\d\d:\d\d)?)?|\d\d:\d\d:\d\d|` +
+			`hst_[\w-]+|\b[0-9a-f]{8}[0-9a-f-]*\b|\b[a-z]{1,3}-?\d+\b|127\.0\.0\.1:\d+|\b(\d[\d.]* ?(ms|s|m|h)){1,3}\b`)
 )
 
 func parseExampleSteps(page string) (steps []exampleStep) {
@@ -132,7 +137,8 @@ type exampleResult struct{ code, output string }
 func runExampleSteps(t *testing.T, steps []exampleStep) (results []exampleResult) {
 	t.Helper()
 	for _, step := range steps {
-		require.Empty(t, findExternalTarget(step.command), "an example may only use the test's own servers; see CONTRIBUTING.md:\n%s", step.command)
+		require.Empty(t, findExternalTarget(step.command),
+			"an example may only use the test's own servers; see CONTRIBUTING.md:\n%s", step.command)
 	}
 	startDevServer(t)
 	dir := t.TempDir()
@@ -185,8 +191,8 @@ func findExternalTarget(command string) string {
 	return networkUsePattern.FindString(replacedURLPattern.ReplaceAllString(command, " "))
 }
 
-// startExampleServers maps each replacedAddressPattern to one of the test's own servers: hoist for port 7700, and a mock for the file server on 8080,
-// the webhook receiver on 9000 and Prometheus on 9090.
+// startExampleServers maps each replacedAddressPattern to one of the test's own servers: hoist for port 7700, and a mock for the file
+// server on 8080, the webhook receiver on 9000 and Prometheus on 9090.
 func startExampleServers(t *testing.T, dir string) map[string]string {
 	t.Helper()
 	mux := http.NewServeMux()

@@ -131,7 +131,8 @@ func TestUsageErrors_SuggestNextStep(t *testing.T) {
 	mustFail(t, failure.ExitUsage, "KEY is missing", "flag", "get")
 	mustFail(t, failure.ExitUsage, "unexpected argument", "flag", "get", "a", "b")
 	mustFail(t, failure.ExitUsage, "unknown flag", "flag", "get", "a", "--nope")
-	mustFail(t, failure.ExitUsage, "--threshold much: expected a number such as 0.5", "metric", "put", "a", "--event", "b", "--threshold", "much")
+	mustFail(t, failure.ExitUsage, "--threshold much: expected a number such as 0.5",
+		"metric", "put", "a", "--event", "b", "--threshold", "much")
 	mustFail(t, failure.ExitUsage, "--margin 1x: expected a percentage such as 2.5", "metric", "put", "a", "--event", "b", "--margin", "1x")
 	mustFail(t, failure.ExitUsage, `--timeout 5: invalid duration "5": use a number and a unit`, "flag", "list", "--timeout", "5")
 	mustFail(t, failure.ExitUsage, "--revision is missing", "flag", "restore", "a")

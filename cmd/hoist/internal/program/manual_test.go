@@ -75,7 +75,9 @@ var (
 func TestManual_LinksResolveAndLinesFit(t *testing.T) {
 	pages := readManualPages(t)
 	for page, text := range pages {
-		text = codePattern.ReplaceAllStringFunc(text, func(code string) string { return "X" + strings.Repeat("\n", strings.Count(code, "\n")) })
+		text = codePattern.ReplaceAllStringFunc(text, func(code string) string {
+			return "X" + strings.Repeat("\n", strings.Count(code, "\n"))
+		})
 		for _, match := range linkPattern.FindAllStringSubmatch(text, -1) {
 			target, anchor, _ := strings.Cut(match[1], "#")
 			if strings.Contains(target, "://") {
@@ -85,7 +87,8 @@ func TestManual_LinksResolveAndLinesFit(t *testing.T) {
 			if target != "" {
 				path = filepath.ToSlash(filepath.Join(filepath.Dir(page), target))
 			}
-			if _, err := os.Stat(repositoryRoot + path); err != nil || anchor != "" && !slices.Contains(headingAnchors(pages[path]), anchor) {
+			if _, err := os.Stat(repositoryRoot + path); err != nil ||
+				anchor != "" && !slices.Contains(headingAnchors(pages[path]), anchor) {
 				t.Errorf("%s: broken link %s", page, match[1])
 			}
 		}

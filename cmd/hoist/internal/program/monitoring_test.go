@@ -68,7 +68,8 @@ func TestMonitoring_EveryAlertHasRunbookSection(t *testing.T) {
 	sections := headingAnchors(readManualPages(t)["docs/alerts.md"])
 	for _, rule := range readAlertRules(t) {
 		require.Contains(t, sections, strings.ToLower(rule.Alert))
-		require.Equal(t, "https://github.com/hoistflags/hoist/blob/main/docs/alerts.md#"+strings.ToLower(rule.Alert), rule.Annotations["runbook_url"])
+		require.Equal(t, "https://github.com/hoistflags/hoist/blob/main/docs/alerts.md#"+strings.ToLower(rule.Alert),
+			rule.Annotations["runbook_url"])
 	}
 }
 

@@ -121,9 +121,11 @@ Three features have no top-level command:
 	group("flags", "Define and evaluate flags:", flagcmd.Eval(a), flagcmd.Flag(a), flagcmd.Segment(a), envcmd.Env(a), accesscmd.UI(a))
 	group("files", "Keep flags in files, and migrate:", changecmd.Apply(a), changecmd.Diff(a),
 		filecmd.Export(a), imports.Command(a), filecmd.Validate(a), filecmd.Init(a), schemaCommand(a))
-	group("release", "Release safely:", rolloutcmd.Rollout(a), rolloutcmd.Template(a), rolloutcmd.Guard(a), flagcmd.Route(a), clustercmd.Clients(a))
+	group("release", "Release safely:", rolloutcmd.Rollout(a), rolloutcmd.Template(a),
+		rolloutcmd.Guard(a), flagcmd.Route(a), clustercmd.Clients(a))
 	group("experiment", "Experiment:", rolloutcmd.Experiment(a), rolloutcmd.Metric(a))
-	group("govern", "Review and track changes:", changecmd.Promotion(a), changecmd.Change(a), accesscmd.Audit(a), clustercmd.Notification(a))
+	group("govern", "Review and track changes:", changecmd.Promotion(a), changecmd.Change(a),
+		accesscmd.Audit(a), clustercmd.Notification(a))
 	group("access", "Manage access:", accesscmd.Token(a), accesscmd.Member(a), envcmd.Tenant(a), accesscmd.Login(a), accesscmd.Logout(a))
 	group("operate", "Operate a cluster:", clustercmd.Cluster(a), clustercmd.Certificate(a), clustercmd.Health(a), clustercmd.Doctor(a),
 		server.Settings(a), bench.Command(a))

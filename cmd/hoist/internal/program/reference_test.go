@@ -107,7 +107,8 @@ func commandReference(root *cobra.Command) string {
 			commands = append(commands, c)
 			for _, f := range visibleOptions(c) {
 				uses[optionRow(f, true)]++
-				if other := shared[f.Name]; uses[optionRow(f, true)] >= sharedFrom && (other == nil || uses[optionRow(f, true)] > uses[optionRow(other, true)]) {
+				if other := shared[f.Name]; uses[optionRow(f, true)] >= sharedFrom &&
+					(other == nil || uses[optionRow(f, true)] > uses[optionRow(other, true)]) {
 					shared[f.Name] = f
 				}
 			}
@@ -117,7 +118,9 @@ func commandReference(root *cobra.Command) string {
 	for _, group := range root.Groups() {
 		var links []string
 		for _, top := range root.Commands() {
-			first := slices.IndexFunc(commands, func(c *cobra.Command) bool { return strings.HasPrefix(c.CommandPath()+" ", top.CommandPath()+" ") })
+			first := slices.IndexFunc(commands, func(c *cobra.Command) bool {
+				return strings.HasPrefix(c.CommandPath()+" ", top.CommandPath()+" ")
+			})
 			if top.GroupID == group.ID && first >= 0 {
 				links = append(links, fmt.Sprintf("[%s](#%s)", top.Name(), strings.ReplaceAll(commands[first].CommandPath(), " ", "-")))
 			}
@@ -289,7 +292,8 @@ func apiReference(t *testing.T) string {
 	for _, path := range slices.Sorted(maps.Keys(document.Paths)) {
 		for _, method := range []string{"get", "post", "put", "patch", "delete"} {
 			if op, ok := document.Paths[path][method]; ok {
-				sections[op.Tags[0]] += "\n**`" + strings.ToUpper(method) + " " + path + "`**\n\n" + op.describe(document.Components.Parameters, link)
+				sections[op.Tags[0]] += "\n**`" + strings.ToUpper(method) + " " + path + "`**\n\n" +
+					op.describe(document.Components.Parameters, link)
 			}
 		}
 	}

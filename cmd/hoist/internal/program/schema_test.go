@@ -44,7 +44,8 @@ func decodeYAML(t *testing.T, text string) any {
 	return value
 }
 
-// completeExample returns the format of an example, and the example as a whole file if it is a fragment. The format is empty for other YAML.
+// completeExample returns the format of an example, and the example as a whole file if it is a fragment. The format is empty for other
+// YAML.
 func completeExample(t *testing.T, text, settings string) (format string, file any) {
 	has := func(pattern string) bool { return regexp.MustCompile(`(?m)^(` + pattern + `)`).MatchString(text) }
 	merge := func(into any) any {
@@ -126,9 +127,11 @@ templates: [{key: t, plan: {target: {by: host}, generate: {fibonacci: true, hold
 		valid    string
 		mistakes map[string]string
 	}{
-		"flags": {flags, map[string]string{"flags:": "flag:", "boolean": "bool", "10%": "10", "exists": "exist", "id: r": "name: r", "then: on": "then: true",
+		"flags": {flags, map[string]string{
+			"flags:": "flag:", "boolean": "bool", "10%": "10", "exists": "exist", "id: r": "name: r", "then: on": "then: true",
 			"variants: {x: y}, ": "", ", default: x": "", ", value: 1": "", "{x: y}": "{x: null}", "kind: config": "kind: setting",
-			"by: host": "variant: v", "generate:": "flag: f, generate:", "hold: 2h": "hold: 2"}},
+			"by: host": "variant: v", "generate:": "flag: f, generate:", "hold: 2h": "hold: 2",
+		}},
 		"plan": {plan, map[string]string{"flag: f, ": "", "pause": "stop", "none": "off", "12.5": "101", "1h30m": "90", "1h30": "1 hour 30",
 			"{}": "{for: 1h}", "setWeight": "setweight", "rollouts": "count", "{variant: v}": "{}", "variant: v": "variant: v, value: 1"}},
 		"settings": {settings, map[string]string{"data_dir": "data-dir", "3": "three", "wan": "man", "[a]": "{a: b}"}},

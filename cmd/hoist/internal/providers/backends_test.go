@@ -72,7 +72,9 @@ func startPrometheus(t *testing.T) metricBackend {
 		`http_errors_total`:             func(c canaryTraffic) int { return c.errors },
 		// The application of the pipeline example counts its errors among the requests.
 		`http_requests_total{hoist_flag="f",hoist_variant="new",code="500"}`: func(c canaryTraffic) int { return c.errors },
-		`http_requests_total{hoist_flag="f",hoist_variant="new",code="200"}`: func(c canaryTraffic) int { return min(c.total, max(c.total-c.errors, 0)) },
+		`http_requests_total{hoist_flag="f",hoist_variant="new",code="200"}`: func(c canaryTraffic) int {
+			return min(c.total, max(c.total-c.errors, 0))
+		},
 	} {
 		for i, s := range sourceScenarios {
 			for n := 0; n <= 24 && count(s.canaryTraffic) >= 0; n++ {
@@ -82,11 +84,13 @@ func startPrometheus(t *testing.T) metricBackend {
 	}
 	dir := t.TempDir()
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "samples"), []byte(samples.String()+"# EOF\n"), 0o600))
-	output, err := exec.Command("promtool", "tsdb", "create-blocks-from", "openmetrics", filepath.Join(dir, "samples"), filepath.Join(dir, "data")).CombinedOutput()
+	output, err := exec.Command("promtool", "tsdb", "create-blocks-from", "openmetrics", filepath.Join(dir, "samples"),
+		filepath.Join(dir, "data")).CombinedOutput()
 	require.NoError(t, err, "%s", output)
 	addresses, err := freeport.Addresses(1)
 	require.NoError(t, err)
-	startServerProcess(t, "http://"+addresses[0]+"/-/ready", "prometheus", "--config.file="+os.DevNull, "--storage.tsdb.path="+filepath.Join(dir, "data"),
+	startServerProcess(t, "http://"+addresses[0]+"/-/ready", "prometheus", "--config.file="+os.DevNull,
+		"--storage.tsdb.path="+filepath.Join(dir, "data"),
 		"--web.listen-address="+addresses[0])
 	return func(_ *testing.T, i int) http.Handler {
 		return newForwardingProxy(addresses[0], "/api/v1/query", func(form url.Values) {
@@ -195,9 +199,11 @@ func mockNewRelic(t *testing.T, i int) http.Handler {
 			return
 		}
 		body, _ := io.ReadAll(r.Body)
-		names := regexp.MustCompile(`SELECT filter\(count\(\*\), WHERE error IS true\) AS (\w+), count\(\*\) AS (\w+) FROM`).FindSubmatch(body)
+		names := regexp.MustCompile(`SELECT filter\(count\(\*\), WHERE error IS true\) AS (\w+), count\(\*\) AS (\w+) FROM`).
+			FindSubmatch(body)
 		if assert.NotNil(t, names, "the mock cannot evaluate the query") {
-			fmt.Fprintf(w, `{"data":{"actor":{"account":{"nrql":{"results":[{%q:%d,%q:%d}]}}}}}`, names[1], max(s.errors, 0), names[2], max(s.total, 0))
+			fmt.Fprintf(w, `{"data":{"actor":{"account":{"nrql":{"results":[{%q:%d,%q:%d}]}}}}}`,
+				names[1], max(s.errors, 0), names[2], max(s.total, 0))
 		}
 	})
 }

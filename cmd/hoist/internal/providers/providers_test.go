@@ -27,7 +27,9 @@ type redirectingTransport struct{ requests int }
 
 func (r *redirectingTransport) RoundTrip(*http.Request) (*http.Response, error) {
 	r.requests++
-	return &http.Response{StatusCode: http.StatusFound, Header: http.Header{"Location": {"/elsewhere"}}, Body: io.NopCloser(strings.NewReader("1"))}, nil
+	return &http.Response{
+		StatusCode: http.StatusFound, Header: http.Header{"Location": {"/elsewhere"}}, Body: io.NopCloser(strings.NewReader("1")),
+	}, nil
 }
 
 // The steps are those of "Add a metric provider" in docs/development/architecture.md.
@@ -56,7 +58,8 @@ func TestProviders_AreComplete(t *testing.T) {
 			if !slices.Contains(computedProviders, name) {
 				requireProviderClient(t, &m, settings.Elem())
 			}
-			require.True(t, strings.Contains(string(manual), "\n| `"+name+": {"), "step 4: add a row to the providers in docs/reference/rollout-plans.md")
+			require.True(t, strings.Contains(string(manual), "\n| `"+name+": {"),
+				"step 4: add a row to the providers in docs/reference/rollout-plans.md")
 		})
 	}
 	require.ElementsMatch(t, names, model.MetricProviderNames(), "step 1: each row of metricProviders needs a field in model.Metric")
@@ -74,7 +77,8 @@ func requireProviderClient(t *testing.T, m *model.Metric, settings reflect.Value
 	p := m.Provider()
 	require.NotEmpty(t, p.Address, "step 2: describe must set Address, which is checked against metrics_file")
 	require.Positive(t, p.Timeout, "step 2: describe must apply a default Timeout")
-	require.Subset(t, p.Templates, []string{p.Address, cmp.Or(p.Query, p.Address)}, "step 2: describe must list Address and Query in Templates")
+	require.Subset(t, p.Templates, []string{p.Address, cmp.Or(p.Query, p.Address)},
+		"step 2: describe must list Address and Query in Templates")
 	require.True(t, p.Unscoped, "step 2: describe must set Unscoped if the request selects no cohort")
 	c := clients[p.Name]
 	require.True(t, c.open != nil && c.parse != nil, "step 3: add open and parse to clients in cmd/hoist/internal/providers/providers.go")

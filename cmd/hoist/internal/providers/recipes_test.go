@@ -38,8 +38,9 @@ func manualYAMLBlocks(t *testing.T, heading string) (blocks []string) {
 
 // planWithMetrics returns a plan with a YAML list of metrics.
 func planWithMetrics(metrics string) (*model.Plan, error) {
-	return rollout.ParsePlan([]byte("name: p\nflag: f\ntarget: {variant: new}\nsteps: [{setWeight: 10}, {hold: 1h}]\nanalysis:\n  background:\n    metrics:\n" +
-		regexp.MustCompile("(?m)^").ReplaceAllString(metrics, "      ")))
+	return rollout.ParsePlan(
+		[]byte("name: p\nflag: f\ntarget: {variant: new}\nsteps: [{setWeight: 10}, {hold: 1h}]\nanalysis:\n  background:\n    metrics:\n" +
+			regexp.MustCompile("(?m)^").ReplaceAllString(metrics, "      ")))
 }
 
 // canaryTraffic is what the application has reported for the canary. A negative count is a series that does not exist.
@@ -103,19 +104,28 @@ func TestRecipes_DecideRollouts(t *testing.T) {
 			t.Setenv(name, "")
 		}
 	}
-	for name, value := range map[string]string{"AWS_EC2_METADATA_DISABLED": "true", "AWS_ACCESS_KEY_ID": "AKID", "AWS_SECRET_ACCESS_KEY": "aws-secret",
-		"AWS_CONFIG_FILE": os.DevNull, "AWS_SHARED_CREDENTIALS_FILE": os.DevNull} {
+	for name, value := range map[string]string{
+		"AWS_EC2_METADATA_DISABLED": "true", "AWS_ACCESS_KEY_ID": "AKID", "AWS_SECRET_ACCESS_KEY": "aws-secret",
+		"AWS_CONFIG_FILE": os.DevNull, "AWS_SHARED_CREDENTIALS_FILE": os.DevNull,
+	} {
 		t.Setenv(name, value)
 	}
 	const basic = "Basic aG9pc3Q6dGhlLXNlY3JldA=="
 	prometheus, influxDB := startPrometheus(t), startInfluxDB(t)
 	recipes := map[string]recipe{
 		"Metric sources": {nil, []string{"^POST /api/v1/query ", "variant%3D%22new%22"}, prometheus, "parse error"},
-		"Datadog": {nil, []string{"^POST /api/v2/query/scalar ", `Dd-Api-Key:\[the-secret\]`, `Dd-Application-Key:\[the-secret\]`, `shop.errors\{variant:new\}`},
+		"Datadog": {nil, []string{
+			"^POST /api/v2/query/scalar ", `Dd-Api-Key:\[the-secret\]`, `Dd-Application-Key:\[the-secret\]`, `shop.errors\{variant:new\}`,
+		},
 			mockDatadog, "unable to parse"},
-		"New Relic": {nil, []string{"^POST /graphql ", `Api-Key:\[the-secret\]`, `Content-Type:\[application/json\]`, "variant = 'new'"}, mockNewRelic, "NRQL Syntax Error"},
-		"Mimir":     {nil, []string{"^POST /prometheus/api/v1/query ", `X-Scope-Orgid:\[shop\]`, basic}, prometheus, "parse error"},
-		"Amazon Managed Service for Prometheus": {nil, []string{"^POST /workspaces/ws-[^/]+/api/v1/query ", `AWS4-HMAC-SHA256 Credential=AKID/\d+/eu-west-1/aps/aws4_request`},
+		"New Relic": {
+			nil, []string{"^POST /graphql ", `Api-Key:\[the-secret\]`, `Content-Type:\[application/json\]`, "variant = 'new'"},
+			mockNewRelic, "NRQL Syntax Error",
+		},
+		"Mimir": {nil, []string{"^POST /prometheus/api/v1/query ", `X-Scope-Orgid:\[shop\]`, basic}, prometheus, "parse error"},
+		"Amazon Managed Service for Prometheus": {nil, []string{
+			"^POST /workspaces/ws-[^/]+/api/v1/query ", `AWS4-HMAC-SHA256 Credential=AKID/\d+/eu-west-1/aps/aws4_request`,
+		},
 			prometheus, "parse error"},
 		"InfluxDB": {nil, []string{`^GET /query\?db=shop&q=SELECT%20\S*'new'\S*%3E`, basic}, influxDB, "database not found"},
 	}
@@ -144,7 +154,8 @@ func TestRecipes_PartialResponseDoesNotPass(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			source := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, reply) })
-			recipe{blocks: manualYAMLBlocks(t, name), rejection: "query timed out"}.requireRolloutOutcome(t, sourceScenario{name: errorResponseScenario, want: model.PhasePaused}, source)
+			recipe{blocks: manualYAMLBlocks(t, name), rejection: "query timed out"}.requireRolloutOutcome(t,
+				sourceScenario{name: errorResponseScenario, want: model.PhasePaused}, source)
 		})
 	}
 }
@@ -198,7 +209,8 @@ func (r recipe) requireRolloutOutcome(t *testing.T, s sourceScenario, source htt
 		require.Equal(t, 1, metric.Errors)
 		require.EqualValues(t, 1, requests.Load())
 		require.Contains(t, last.Detail, "Too many requests")
-		require.Equal(t, strings.Contains(file, "_file") && !strings.HasPrefix(file, "prometheus"), strings.Contains(last.Detail, "[redacted]"), last.Detail)
+		require.Equal(t, strings.Contains(file, "_file") && !strings.HasPrefix(file, "prometheus"),
+			strings.Contains(last.Detail, "[redacted]"), last.Detail)
 	default:
 		require.Zero(t, metric.Errors, "%+v", last)
 	}
@@ -220,7 +232,8 @@ func runRollout(t *testing.T, sources rollout.Sources, plan *model.Plan) *model.
 	for _, c := range fsm.BootstrapCommands("server", "cluster", "epoch") {
 		apply(fsm.Proposal{}, c)
 	}
-	flag, err := evaluator.DecodeFlag([]byte(`{"key":"f","type":"boolean","enabled":true,"variants":[{"key":"new","value":true},{"key":"old","value":false}],
+	flag, err := evaluator.DecodeFlag(
+		[]byte(`{"key":"f","type":"boolean","enabled":true,"variants":[{"key":"new","value":true},{"key":"old","value":false}],
 		"off":"old","default":{"variant":"old"}}`))
 	require.NoError(t, err)
 	apply(fsm.Proposal{}, fsm.PutFlag{Scope: scope, Flag: flag})
@@ -235,15 +248,21 @@ func runRollout(t *testing.T, sources rollout.Sources, plan *model.Plan) *model.
 			return r
 		}
 		if d := rollout.Decide(now, r, rollout.Gates{Version: fsm.StateVersion}); d.Move != "" {
-			apply(fsm.Proposal{ControllerTerm: 1, ExpectedRevision: &r.Revision}, fsm.TransitionRollout{Scope: scope, ID: id, Move: d.Move, Seq: r.Seq + 1, Pause: d.Pause, Rule: d.Rule})
+			apply(fsm.Proposal{ControllerTerm: 1, ExpectedRevision: &r.Revision}, fsm.TransitionRollout{
+				Scope: scope, ID: id, Move: d.Move, Seq: r.Seq + 1, Pause: d.Pause, Rule: d.Rule,
+			})
 			continue
 		}
 		now = now.Add(interval.Of())
 		for _, run := range r.OpenRuns() {
 			m := sources.Measure(t.Context(), scope.Environment, r, run, &run.Metrics[0])
-			require.Empty(t, verifier.Measured(&model.MeasuredRecord{Run: run.ID, Kind: run.Kind, Metric: run.Metrics[0].Name, Measurement: m.Measurement,
-				Raw: m.Raw, StableRaw: m.StableRaw}).Doubt)
-			apply(fsm.Proposal{ControllerTerm: 1}, fsm.Measured{Rollouts: []fsm.RolloutMeasured{{Scope: scope, ID: id, Metrics: []model.MetricMeasured{m}}}})
+			require.Empty(t, verifier.Measured(&model.MeasuredRecord{
+				Run: run.ID, Kind: run.Kind, Metric: run.Metrics[0].Name, Measurement: m.Measurement,
+				Raw: m.Raw, StableRaw: m.StableRaw,
+			}).Doubt)
+			apply(fsm.Proposal{ControllerTerm: 1}, fsm.Measured{
+				Rollouts: []fsm.RolloutMeasured{{Scope: scope, ID: id, Metrics: []model.MetricMeasured{m}}},
+			})
 		}
 	}
 }
@@ -261,7 +280,8 @@ func TestNamedSource_ServesBurnRatesAndBudgets(t *testing.T) {
 	require.Equal(t, model.BurnExhausted, Open(registry).MeasureBudget(t.Context(), "dev", budget).Tier)
 	plan, err := planWithMetrics("- {name: m, interval: 1m, scope: global, burnRate: " + settings + "}")
 	require.NoError(t, err)
-	require.Equal(t, model.VerdictFailed, Open(registry).Probe(t.Context(), "dev", model.NewRollout(plan, model.TargetDefault, "old"), plan.Metrics())[0].Measurement.Verdict)
+	require.Equal(t, model.VerdictFailed,
+		Open(registry).Probe(t.Context(), "dev", model.NewRollout(plan, model.TargetDefault, "old"), plan.Metrics())[0].Measurement.Verdict)
 }
 
 func TestParsePlan_ValidatesRequests(t *testing.T) {

@@ -74,7 +74,9 @@ type SavedContext struct {
 // Resolve fills the fields that options did not set. A token saved by "hoist login", "hoist dev" or the demo is the last fallback, and is
 // looked up by address.
 func (t *Target) Resolve(vars input.Variables) error {
-	for _, o := range []struct{ name, value string }{{"--context", t.Context}, {"--addr", strings.Join(Addresses(t.Addr), ",")}, {"--tenant", t.Tenant}} {
+	for _, o := range []struct{ name, value string }{
+		{"--context", t.Context}, {"--addr", strings.Join(Addresses(t.Addr), ",")}, {"--tenant", t.Tenant},
+	} {
 		if o.value != "" {
 			t.Options += " " + o.name + " " + o.value
 		}
@@ -98,7 +100,8 @@ func (t *Target) Resolve(vars input.Variables) error {
 	t.Token = cmp.Or(token, SavedToken(vars, t.Addr))
 	t.Tenant = cmp.Or(t.Tenant, vars.Get("HOIST_TENANT"), input.Trim(saved.Tenant))
 	t.Environment = cmp.Or(t.Environment, vars.Get("HOIST_ENV"), input.Trim(saved.Env), DefaultEnvironment)
-	return cmp.Or(input.CheckLine("the token", t.Token), input.CheckLine("the address", t.Addr), input.CheckLine("the tenant", t.Tenant), input.CheckLine("the environment", t.Environment))
+	return cmp.Or(input.CheckLine("the token", t.Token), input.CheckLine("the address", t.Addr),
+		input.CheckLine("the tenant", t.Tenant), input.CheckLine("the environment", t.Environment))
 }
 
 // ContextsPath returns the path of the configuration file, or "" if there is no home directory.

@@ -99,7 +99,8 @@ func unavailable(err error) bool {
 // mayHaveCommitted reports whether a write that failed with an unavailable error may have been committed.
 func mayHaveCommitted(err error) bool {
 	code := client.Info(err).GetCode()
-	gateway := code == "" && !connect.IsWireError(err) && connect.CodeOf(err) == connect.CodeUnavailable && !failure.IsConnectionRefused(err)
+	gateway := code == "" && !connect.IsWireError(err) && connect.CodeOf(err) == connect.CodeUnavailable &&
+		!failure.IsConnectionRefused(err)
 	return code == "UNKNOWN_OUTCOME" || code == "BEHIND" || failure.IsConnectionLost(err) || gateway
 }
 

@@ -14,7 +14,8 @@ import (
 func RequireTemplates(ctx context.Context, n *Node) error {
 	_, err := n.Templates.List(ctx, &hoistv1.ListTemplatesRequest{Environment: n.Environment})
 	if connect.CodeOf(err) == connect.CodeUnimplemented {
-		return failure.New("upgrade the servers; docs/operations/upgrade.md explains how", "the server does not support plan templates; nothing was written")
+		return failure.New("upgrade the servers; docs/operations/upgrade.md explains how",
+			"the server does not support plan templates; nothing was written")
 	}
 	return nil
 }

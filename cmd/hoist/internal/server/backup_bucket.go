@@ -37,8 +37,10 @@ const removeTimeout = 10 * time.Second // for deleting a failed backup
 func openBucket(setting, address string) (*bucket, error) {
 	option := "--" + strings.ReplaceAll(setting, "_", "-")
 	at, err := url.Parse(address)
-	if err != nil || at.Host == "" || at.Scheme != "https" && at.Scheme != "http" || at.User != nil || at.RawQuery != "" || strings.Trim(at.Path, "/") == "" {
-		return nil, failure.New(option+" https://s3.eu-central-1.amazonaws.com/BUCKET/FOLDER", "invalid %s: expected an http or https URL with a host and a bucket, and no credentials or query", setting)
+	if err != nil || at.Host == "" || at.Scheme != "https" && at.Scheme != "http" || at.User != nil ||
+		at.RawQuery != "" || strings.Trim(at.Path, "/") == "" {
+		return nil, failure.New(option+" https://s3.eu-central-1.amazonaws.com/BUCKET/FOLDER",
+			"invalid %s: expected an http or https URL with a host and a bucket, and no credentials or query", setting)
 	}
 	b := &bucket{address: address}
 	name, folder, _ := strings.Cut(strings.Trim(at.Path, "/"), "/")

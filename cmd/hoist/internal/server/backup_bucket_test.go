@@ -52,10 +52,12 @@ func mockAWS(signatures io.Writer) http.HandlerFunc {
 		expires := time.Now().Add(time.Hour).UTC().Format(time.RFC3339)
 		sts := func(key string) {
 			fmt.Fprintf(w, `<%[1]sResponse><%[1]sResult><Credentials><AccessKeyId>%s</AccessKeyId><SecretAccessKey>secret</SecretAccessKey>
-				<SessionToken>session</SessionToken><Expiration>%s</Expiration></Credentials></%[1]sResult></%[1]sResponse>`, r.FormValue("Action"), key, expires)
+				<SessionToken>session</SessionToken><Expiration>%s</Expiration></Credentials></%[1]sResult></%[1]sResponse>`,
+				r.FormValue("Action"), key, expires)
 		}
 		role := func(key string) {
-			fmt.Fprintf(w, `{"Code": "Success", "AccessKeyId": %q, "SecretAccessKey": "secret", "Token": "session", "Expiration": %q}`, key, expires)
+			fmt.Fprintf(w,
+				`{"Code": "Success", "AccessKeyId": %q, "SecretAccessKey": "secret", "Token": "session", "Expiration": %q}`, key, expires)
 		}
 		switch path := r.URL.Path; {
 		case strings.HasPrefix(path, "/bucket"):
@@ -87,20 +89,33 @@ func mockAWS(signatures io.Writer) http.HandlerFunc {
 func TestBucket_CredentialChain(t *testing.T) {
 	const arn = "arn:aws:iam::123456789012:role/hoist"
 	token, expired := writeTempFile(t, "token", "one"), writeTempFile(t, "expired", "expired")
-	profiles := writeTempFile(t, "credentials", "[base]\naws_access_key_id=file\naws_secret_access_key=secret\n[role]\nsource_profile=base\nrole_arn="+arn)
+	profiles := writeTempFile(t,
+		"credentials", "[base]\naws_access_key_id=file\naws_secret_access_key=secret\n[role]\nsource_profile=base\nrole_arn="+arn)
 	for name, c := range map[string]struct {
 		env       []string // MOCK stands for the mock's URL
 		want, err string
 	}{
-		"environment":  {env: []string{"AWS_ACCESS_KEY_ID=env", "AWS_SECRET_ACCESS_KEY=s", "AWS_WEB_IDENTITY_TOKEN_FILE=" + token, "AWS_ROLE_ARN=" + arn}, want: "env"},
+		"environment": {
+			env: []string{
+				"AWS_ACCESS_KEY_ID=env", "AWS_SECRET_ACCESS_KEY=s", "AWS_WEB_IDENTITY_TOKEN_FILE=" + token, "AWS_ROLE_ARN=" + arn,
+			}, want: "env",
+		},
 		"profile":      {env: []string{"AWS_SHARED_CREDENTIALS_FILE=" + profiles, "AWS_PROFILE=base"}, want: "file"},
 		"assumed role": {env: []string{"AWS_SHARED_CREDENTIALS_FILE=" + profiles, "AWS_PROFILE=role"}, want: "assumed session"},
 		"web identity": {env: []string{"AWS_WEB_IDENTITY_TOKEN_FILE=" + token, "AWS_ROLE_ARN=" + arn}, want: "web-one session"},
-		"CA bundle":    {env: []string{"AWS_WEB_IDENTITY_TOKEN_FILE=" + token, "AWS_ROLE_ARN=" + arn, "AWS_CA_BUNDLE=" + createCertificates(t, "other")("ca.pem")}, want: "web-one session"},
-		"container":    {env: []string{"AWS_CONTAINER_CREDENTIALS_FULL_URI=MOCK/container", "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE=" + token}, want: "container-one session"},
-		"instance":     {env: []string{"AWS_EC2_METADATA_DISABLED=false"}, want: "instance-imdsv2 session"},
+		"CA bundle": {
+			env: []string{
+				"AWS_WEB_IDENTITY_TOKEN_FILE=" + token, "AWS_ROLE_ARN=" + arn, "AWS_CA_BUNDLE=" + createCertificates(t, "other")("ca.pem"),
+			}, want: "web-one session",
+		},
+		"container": {
+			env:  []string{"AWS_CONTAINER_CREDENTIALS_FULL_URI=MOCK/container", "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE=" + token},
+			want: "container-one session",
+		},
+		"instance": {env: []string{"AWS_EC2_METADATA_DISABLED=false"}, want: "instance-imdsv2 session"},
 		"rejected web identity does not fall back": {
-			env: []string{"AWS_WEB_IDENTITY_TOKEN_FILE=" + expired, "AWS_ROLE_ARN=" + arn, "AWS_EC2_METADATA_DISABLED=false"}, err: "ExpiredTokenException"},
+			env: []string{"AWS_WEB_IDENTITY_TOKEN_FILE=" + expired, "AWS_ROLE_ARN=" + arn, "AWS_EC2_METADATA_DISABLED=false"},
+			err: "ExpiredTokenException"},
 		"unknown profile": {env: []string{"AWS_PROFILE=typo"}, err: "typo"},
 		"none":            {err: "backup_s3: no AWS credentials"},
 	} {

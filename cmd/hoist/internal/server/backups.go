@@ -80,7 +80,8 @@ func newBackups(s *settings, registry *prometheus.Registry, logger *slog.Logger)
 		return nil, nil
 	}
 	if every == 0 || s.BackupKeep < 1 {
-		return nil, failure.New("--backup-every 24h --backup-keep 7, or no --backup-dir", "backup_dir and backup_s3 require a backup_every above 0 and a backup_keep of at least 1")
+		return nil, failure.New("--backup-every 24h --backup-keep 7, or no --backup-dir",
+			"backup_dir and backup_s3 require a backup_every above 0 and a backup_keep of at least 1")
 	}
 	name := s.NodeName
 	if name == "" {
@@ -90,10 +91,20 @@ func newBackups(s *settings, registry *prometheus.Registry, logger *slog.Logger)
 		Help: "Scheduled backups that could not be written or verified. The log has the error."})
 	semaphore := make(chan struct{}, 1)
 	for _, to := range stores {
-		all = append(all, &backupScheduler{to: to, every: every, keep: s.BackupKeep, semaphore: semaphore, server: url.PathEscape(name), logger: logger, failures: failures})
+		all = append(all, &backupScheduler{
+			to:        to,
+			every:     every,
+			keep:      s.BackupKeep,
+			semaphore: semaphore,
+			server:    url.PathEscape(name),
+			logger:    logger,
+			failures:  failures,
+		})
 	}
-	written := prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "hoist_backup_last_success_timestamp_seconds",
-		Help: "Unix time of this server's last verified backup; with two destinations, the older of the two. If it gets old, check the log."},
+	written := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "hoist_backup_last_success_timestamp_seconds",
+		Help: "Unix time of this server's last verified backup; with two destinations, the older of the two. If it gets old, check the log.",
+	},
 		func() float64 {
 			oldest := all[0].written.Load()
 			for _, b := range all {
@@ -111,7 +122,8 @@ func newBackups(s *settings, registry *prometheus.Registry, logger *slog.Logger)
 			}
 			return 0
 		})
-	return all, errors.Join(registry.Register(written), registry.Register(failures), registry.Register(interval), registry.Register(incomplete))
+	return all, errors.Join(registry.Register(written), registry.Register(failures),
+		registry.Register(interval), registry.Register(incomplete))
 }
 
 // run writes backups until ctx ends. The newest file determines when the next backup is due, so a restart does not reset the interval. No
@@ -148,7 +160,8 @@ func (b *backupScheduler) run(ctx context.Context) {
 			b.written.Store(time.Now().Unix())
 			b.logger.Info("backup written and verified", "place", b.to.String(), "file", name, "revision", m.Revision, "bytes", m.Size)
 			if m.ArchiveError != "" {
-				b.logger.Error("the backup contains the complete state, but not all audit events and rollout history", "file", name, "error", m.ArchiveError)
+				b.logger.Error("the backup contains the complete state, but not all audit events and rollout history",
+					"file", name, "error", m.ArchiveError)
 			}
 			b.incomplete.Store(m.ArchiveError != "")
 		}
@@ -194,8 +207,15 @@ func (b *backupScheduler) load(file []byte, revision uint64) error {
 		claim := b.memory.Claim()
 		defer claim.Release()
 		if short, ok := errors.AsType[*limit.MemoryError](claim.Need(b.memory.Held())); ok {
-			b.logger.Warn("the backup was compared with the written data, but there is not enough memory to test a restore; give the server more memory",
-				"place", b.to.String(), "needs_bytes", short.Needs, "free_bytes", max(short.Free, 0))
+			b.logger.Warn(
+				"the backup was compared with the written data, but there is not enough memory to test a restore; give the server more memory",
+				"place",
+				b.to.String(),
+				"needs_bytes",
+				short.Needs,
+				"free_bytes",
+				max(short.Free, 0),
+			)
 			return nil
 		}
 	}
@@ -215,7 +235,8 @@ func (b *backupScheduler) removeOldest(ctx context.Context, written string) {
 		err = errors.Join(err, b.to.remove(ctx, old))
 	}
 	if err != nil {
-		b.logger.Warn("cannot remove old backups; remove them manually, or the directory or bucket will fill up", "place", b.to.String(), "error", err)
+		b.logger.Warn("cannot remove old backups; remove them manually, or the directory or bucket will fill up",
+			"place", b.to.String(), "error", err)
 	}
 }
 

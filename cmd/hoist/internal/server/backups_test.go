@@ -58,7 +58,8 @@ func TestBackups_FailureKeepsExistingBackups(t *testing.T) {
 	require.NoError(t, err)
 	defer func() { require.NoError(t, running.Close()) }()
 	dir := t.TempDir()
-	all, err := newBackups(&settings{BackupDir: dir, BackupEvery: "1h", BackupKeep: 1, NodeName: "one"}, prometheus.NewRegistry(), slog.New(slog.DiscardHandler))
+	all, err := newBackups(&settings{BackupDir: dir, BackupEvery: "1h", BackupKeep: 1, NodeName: "one"},
+		prometheus.NewRegistry(), slog.New(slog.DiscardHandler))
 	require.NoError(t, err)
 	b := all[0]
 	b.source = running.node.Backup
@@ -120,7 +121,8 @@ func TestBackups_FailureKeepsExistingBackups(t *testing.T) {
 func TestBackups_DelayFirstRunAfterStartup(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for every, first := range map[string]time.Duration{"24h": 10 * time.Minute, "1m": time.Minute} {
-			all, err := newBackups(&settings{BackupDir: t.TempDir(), BackupEvery: every, BackupKeep: 1, NodeName: "one"}, prometheus.NewRegistry(), slog.New(slog.DiscardHandler))
+			all, err := newBackups(&settings{BackupDir: t.TempDir(), BackupEvery: every, BackupKeep: 1, NodeName: "one"},
+				prometheus.NewRegistry(), slog.New(slog.DiscardHandler))
 			require.NoError(t, err)
 			ctx, cancel := context.WithCancel(t.Context())
 			started := time.Now()
@@ -138,7 +140,9 @@ func TestBackups_RunOneAtATime(t *testing.T) {
 	t.Setenv("AWS_ACCESS_KEY_ID", "a")
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "b")
 	synctest.Test(t, func(t *testing.T) {
-		all, err := newBackups(&settings{BackupDir: t.TempDir(), BackupS3: "https://s3.example.com/bucket", BackupEvery: "1h", BackupKeep: 1, NodeName: "one"},
+		all, err := newBackups(&settings{
+			BackupDir: t.TempDir(), BackupS3: "https://s3.example.com/bucket", BackupEvery: "1h", BackupKeep: 1, NodeName: "one",
+		},
 			prometheus.NewRegistry(), slog.New(slog.DiscardHandler))
 		require.NoError(t, err)
 		require.Len(t, all, 2)
@@ -159,7 +163,8 @@ func TestBackups_RunOneAtATime(t *testing.T) {
 }
 
 func TestBackups_ContinueAfterFutureTimestamp(t *testing.T) {
-	all, err := newBackups(&settings{BackupDir: t.TempDir(), BackupEvery: "24h", BackupKeep: 5, NodeName: "one"}, prometheus.NewRegistry(), slog.New(slog.DiscardHandler))
+	all, err := newBackups(&settings{BackupDir: t.TempDir(), BackupEvery: "24h", BackupKeep: 5, NodeName: "one"},
+		prometheus.NewRegistry(), slog.New(slog.DiscardHandler))
 	require.NoError(t, err)
 	b := all[0]
 	b.cluster = "01234567-89ab"
@@ -179,9 +184,12 @@ func TestBackups_ContinueAfterFutureTimestamp(t *testing.T) {
 func TestOpenBucket_ValidatesAddress(t *testing.T) {
 	t.Setenv("AWS_ACCESS_KEY_ID", "a")
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "b")
-	for address, ok := range map[string]bool{"https://s3.example.com/bucket": true, "https://s3.example.com/bucket/a/b/": true, "https://s3.example.com/": false,
+	for address, ok := range map[string]bool{
+		"https://s3.example.com/bucket": true, "https://s3.example.com/bucket/a/b/": true, "https://s3.example.com/": false,
 		"https://s3.example.com/b": false, "https://s3.example.com/my bucket": false,
-		"s3://bucket/a": false, "s3.example.com/bucket": false, "https://a:b@s3.example.com/bucket": false, "https://s3.example.com/bucket?x=1": false} {
+		"s3://bucket/a": false, "s3.example.com/bucket": false, "https://a:b@s3.example.com/bucket": false,
+		"https://s3.example.com/bucket?x=1": false,
+	} {
 		_, err := openBucket("backup_s3", address)
 		require.Equal(t, ok, err == nil, address)
 	}

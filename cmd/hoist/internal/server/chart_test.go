@@ -34,8 +34,9 @@ func runHelmTemplate(t *testing.T, release, values string, args ...string) (stri
 		t.Skip("helm is not on the PATH; CONTRIBUTING.md says how to get it")
 	}
 	// The Secrets exist, because generating certificates is slow.
-	out, err := exec.Command("helm", append([]string{"template", release, "../../../../deploy/helm/hoist", "-f", writeTempFile(t, "values.yaml", values),
-		"--set", "tls.existingSecret=tls"}, args...)...).CombinedOutput()
+	out, err := exec.Command("helm",
+		append([]string{"template", release, "../../../../deploy/helm/hoist", "-f", writeTempFile(t, "values.yaml", values),
+			"--set", "tls.existingSecret=tls"}, args...)...).CombinedOutput()
 	return string(out), err
 }
 
@@ -68,7 +69,9 @@ func (p chartPod) expandVariables(t *testing.T, podIP string) map[string]string 
 func TestChart_VariablesAreValidSettingsInBothIPFamilies(t *testing.T) {
 	isolateConfig(t)
 	pod := renderPod(t, "flags", "{drainSeconds: 40, caBundle: {secret: corporate, key: bundle.pem}, secretsKey: {existingSecret: keys}}")
-	require.Contains(t, pod.Spec.Volumes, map[string]any{"name": "secrets-key", "secret": map[string]any{"secretName": "keys", "defaultMode": 0o440}})
+	require.Contains(t, pod.Spec.Volumes, map[string]any{
+		"name": "secrets-key", "secret": map[string]any{"secretName": "keys", "defaultMode": 0o440},
+	})
 	require.Equal(t, 100, pod.Spec.GracePeriod)
 	require.Contains(t, pod.Spec.Volumes, map[string]any{"name": "ca-bundle",
 		"secret": map[string]any{"secretName": "corporate", "items": []any{map[string]any{"key": "bundle.pem", "path": "ca.crt"}}}})

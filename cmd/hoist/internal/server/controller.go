@@ -151,8 +151,12 @@ func (i *integrations) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 // manualPages maps each file setting to the manual page that documents it.
-var manualPages = map[string]string{"webhooks_file": "docs/guides/webhooks.md", "metrics_file": "docs/guides/metric-sources.md", "proxies_file": "docs/reference/proxy-kinds.md",
-	"sources_file": "docs/operations/edge.md"}
+var manualPages = map[string]string{
+	"webhooks_file": "docs/guides/webhooks.md",
+	"metrics_file":  "docs/guides/metric-sources.md",
+	"proxies_file":  "docs/reference/proxy-kinds.md",
+	"sources_file":  "docs/operations/edge.md",
+}
 
 // readIntegration reads and parses one file. An empty path yields the defaults. setting is the name to use in errors.
 func readIntegration[B any](setting, path string, parse func([]byte) (*B, error)) (parsed *B, sum [sha256.Size]byte, err error) {
@@ -184,16 +188,22 @@ func newControllerMeters(registry *prometheus.Registry, store *fsm.Store) (rollo
 	}
 	m := &controllerMeters{
 		decisions: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "hoist_rollout_decisions_total", Help: "Rollout transitions made by this server's controller. hoist rollout explain shows the reasons."}, []string{"verdict"}),
+			Name: "hoist_rollout_decisions_total",
+			Help: "Rollout transitions made by this server's controller. hoist rollout explain shows the reasons."}, []string{"verdict"}),
 		failures: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "hoist_metric_query_errors_total",
-			Help: "Rollout measurements that failed. While this grows, rollouts do not advance: check the metric provider and its token."}, []string{"provider"}),
+			Help: "Rollout measurements that failed. While this grows, rollouts do not advance: check the metric provider and its token."},
+			[]string{"provider"}),
 		notifications: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "hoist_notices_sent_total",
-			Help: "Notification delivery attempts by this server as leader. Many failures mean that the receiver is down or rejects them."}, []string{"receiver", "outcome"}),
+			Help: "Notification delivery attempts by this server as leader. Many failures mean that the receiver is down or rejects them."},
+			[]string{"receiver", "outcome"}),
 	}
-	for _, c := range []prometheus.Collector{m.decisions, m.failures, m.notifications, newOutboxMeter(store), phaseCollector{store, prometheus.NewDesc(
-		"hoist_rollouts", "Active rollouts by phase. Paused rollouts need an operator: see hoist rollout list.", []string{"phase"}, nil)}} {
+	for _, c := range []prometheus.Collector{
+		m.decisions, m.failures, m.notifications, newOutboxMeter(store), phaseCollector{store, prometheus.NewDesc(
+			"hoist_rollouts", "Active rollouts by phase. Paused rollouts need an operator: see hoist rollout list.",
+			[]string{"phase"}, nil)},
+	} {
 		if err := registry.Register(c); err != nil {
 			return nil, err
 		}
@@ -227,8 +237,20 @@ type outboxMeter struct {
 }
 
 func newOutboxMeter(store *fsm.Store) outboxMeter {
-	return outboxMeter{store, prometheus.NewDesc("hoist_notices_waiting", "Notifications that have not been delivered yet. If this keeps growing, the receiver is down, and notifications will eventually be dropped.", []string{"receiver"}, nil),
-		prometheus.NewDesc("hoist_notices_dropped_total", "Notifications that expired or were displaced by newer ones. hoist audit list shows the changes that the receiver missed.", []string{"receiver"}, nil)}
+	return outboxMeter{
+		store,
+		prometheus.NewDesc(
+			"hoist_notices_waiting",
+			"Notifications that have not been delivered yet. If this keeps growing, the receiver is down, and notifications will eventually be dropped.",
+			[]string{
+				"receiver",
+			},
+			nil,
+		),
+		prometheus.NewDesc("hoist_notices_dropped_total",
+			"Notifications that expired or were displaced by newer ones. hoist audit list shows the changes that the receiver missed.",
+			[]string{"receiver"}, nil),
+	}
 }
 
 func (m outboxMeter) Describe(out chan<- *prometheus.Desc) { out <- m.waiting; out <- m.dropped }
@@ -275,8 +297,17 @@ func (p phaseCollector) Collect(out chan<- prometheus.Metric) {
 func (i *Instance) startController(store *fsm.Store, c *integrations, meters rollout.Meters, publicURL string) {
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan struct{})
-	controller := &rollout.Controller{Store: store, Cluster: i.node, Clients: i.api, Meters: meters, Logger: i.logger, Messenger: c, Audience: c,
-		Sources: providers.Open(c), PublicURL: publicURL}
+	controller := &rollout.Controller{
+		Store:     store,
+		Cluster:   i.node,
+		Clients:   i.api,
+		Meters:    meters,
+		Logger:    i.logger,
+		Messenger: c,
+		Audience:  c,
+		Sources:   providers.Open(c),
+		PublicURL: publicURL,
+	}
 	go func() {
 		defer close(done)
 		if err := controller.Run(ctx); err != nil {

@@ -47,8 +47,10 @@ func (cc *controllerCluster) propose(c fsm.Command) fsm.Receipt {
 	command, err := fsm.EncodeCommand(c)
 	require.NoError(cc.t, err)
 	cc.requestCount++ // an opaque ID: a UUIDv7 could use real time, which is far ahead of the synctest clock
-	receipt, err := cc.cluster.WaitLeader().Node().Propose(context.Background(), &fsm.Proposal{RequestID: fmt.Sprintf("ada-%d", cc.requestCount),
-		Actor: model.Actor{Kind: "user", ID: "ada"}, Command: command})
+	receipt, err := cc.cluster.WaitLeader().Node().Propose(context.Background(), &fsm.Proposal{
+		RequestID: fmt.Sprintf("ada-%d", cc.requestCount),
+		Actor:     model.Actor{Kind: "user", ID: "ada"}, Command: command,
+	})
 	require.NoError(cc.t, err)
 	return receipt
 }
@@ -84,12 +86,18 @@ analysis:
 
 // startClusterWithRollout starts the cluster and the rollout.
 func startClusterWithRollout(t *testing.T, seed uint64, source constantMetric) (*controllerCluster, string) {
-	f := &controllerCluster{t: t, cluster: clustertest.Start(t, clustertest.Options{Nodes: 3, Seed: seed}), source: source, stopController: map[*clustertest.Member]func(){}}
+	f := &controllerCluster{
+		t: t, cluster: clustertest.Start(t, clustertest.Options{Nodes: 3, Seed: seed}),
+		source: source, stopController: map[*clustertest.Member]func(){},
+	}
 	for _, m := range f.cluster.Members() {
 		f.startController(m)
 	}
 	scope := model.Scope{Tenant: fsm.DefaultTenant, Environment: "dev"}
-	flag, err := evaluator.DecodeFlag([]byte(`{"key":"f","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off","default":{"variant":"off"}}`))
+	flag, err := evaluator.DecodeFlag(
+		[]byte(
+			`{"key":"f","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off","default":{"variant":"off"}}`,
+		))
 	require.NoError(t, err)
 	f.propose(fsm.PutFlag{Scope: scope, Flag: flag})
 	plan, err := rollout.ParsePlan([]byte(controllerPlan))

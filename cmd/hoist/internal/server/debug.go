@@ -95,8 +95,14 @@ func (d *debugInfo) parts(r *http.Request, seconds int) []bundleFile {
 	}
 	all := []bundleFile{
 		{"build.json", func() ([]byte, error) {
-			return json.MarshalIndent(map[string]any{"version": build.Version, "commit": build.Commit, "go": runtime.Version(), "system": runtime.GOOS + "/" + runtime.GOARCH,
-				"processors": runtime.GOMAXPROCS(0), "time": time.Now().UTC()}, "", "  ")
+			return json.MarshalIndent(map[string]any{
+				"version":    build.Version,
+				"commit":     build.Commit,
+				"go":         runtime.Version(),
+				"system":     runtime.GOOS + "/" + runtime.GOARCH,
+				"processors": runtime.GOMAXPROCS(0),
+				"time":       time.Now().UTC(),
+			}, "", "  ")
 		}},
 		{"settings.json", func() ([]byte, error) { return json.MarshalIndent(d.settings.values(), "", "  ") }},
 		{"log.txt", func() ([]byte, error) { return d.log.text(), nil }},

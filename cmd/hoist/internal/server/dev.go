@@ -31,7 +31,8 @@ type devOptions struct {
 func Dev(a *command.App) *cobra.Command {
 	d := &devOptions{}
 	c := &cobra.Command{
-		Use: "dev [DIR|FILE]", Short: "Run a development server with the flags of a directory or file",
+		Use:   "dev [DIR|FILE]",
+		Short: "Run a development server with the flags of a directory or file",
 		Long: `Run a server that listens only on --http and keeps its state in memory unless --data-dir is set. The flags and segments of DIR or FILE are
 loaded into the environment dev and reloaded whenever the files change. A reload writes only the definitions that changed, and states its
 effect. Once they are loaded, the server is ready (/readyz) and prints its address, a link to the web UI, commands to try and three tokens:
@@ -114,7 +115,9 @@ func runDev(ctx context.Context, a *command.App, d *devOptions, path string) err
 
 // announce loads the files, and prints the greeting and the lines for scripts. forget deletes the token that was saved for the user's other
 // hoist commands.
-func announce(ctx context.Context, a *command.App, addr string, d *devOptions, files *devFiles, loaded *atomic.Bool) (forget func(), err error) {
+func announce(
+	ctx context.Context, a *command.App, addr string, d *devOptions, files *devFiles, loaded *atomic.Bool,
+) (forget func(), err error) {
 	forget = func() {}
 	w := remote.Target{Addr: dialAddress(addr), Tenant: remote.DefaultTenant, Environment: remote.DefaultEnvironment}
 	made := &command.Tokens{}

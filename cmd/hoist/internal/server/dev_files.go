@@ -70,7 +70,9 @@ func (d *devFiles) load(ctx context.Context, a *command.App, n *remote.Node, sta
 	for again := 0; again < 5 && client.Info(err).GetCode() == string(model.KindConflict); again++ {
 		done, err = d.send(ctx, a, n, statesEffect)
 	}
-	if !d.allowExternal && slices.ContainsFunc(client.Info(err).GetProblems(), func(p *hoistv1.Problem) bool { return flagfiles.IsMissingReference(p.GetCode()) }) {
+	if !d.allowExternal && slices.ContainsFunc(client.Info(err).GetProblems(), func(p *hoistv1.Problem) bool {
+		return flagfiles.IsMissingReference(p.GetCode())
+	}) {
 		return nil, failure.New("correct the keys; if they are defined elsewhere, run hoist dev with --allow-external",
 			"%s", failure.From(err).Message)
 	}
@@ -111,7 +113,12 @@ func (d *devFiles) send(ctx context.Context, a *command.App, n *remote.Node, sta
 		return nil, err
 	}
 	return command.Send(ctx, a, w, func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.ApplyResponse, error) {
-		return n.Manifest.Apply(ctx, &hoistv1.ApplyRequest{Environment: n.Environment, Manifest: flagfiles.Manifest(content), Prune: prune, Write: o})
+		return n.Manifest.Apply(ctx, &hoistv1.ApplyRequest{
+			Environment: n.Environment,
+			Manifest:    flagfiles.Manifest(content),
+			Prune:       prune,
+			Write:       o,
+		})
 	})
 }
 
@@ -121,9 +128,10 @@ func (d *devFiles) deleteTemplates(ctx context.Context, a *command.App, n *remot
 		if slices.ContainsFunc(d.found.Templates, func(kept *model.PlanTemplate) bool { return kept.Key == t.Key }) {
 			continue
 		}
-		_, err := command.Send(ctx, a, &command.Writing{Comment: "loaded by hoist dev"}, func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.TemplateReceipt, error) {
-			return n.Templates.Delete(ctx, &hoistv1.DeleteTemplateRequest{Environment: n.Environment, Key: t.Key, Write: o})
-		})
+		_, err := command.Send(ctx, a, &command.Writing{Comment: "loaded by hoist dev"},
+			func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.TemplateReceipt, error) {
+				return n.Templates.Delete(ctx, &hoistv1.DeleteTemplateRequest{Environment: n.Environment, Key: t.Key, Write: o})
+			})
 		if err != nil && connect.CodeOf(err) != connect.CodeNotFound {
 			return err
 		}

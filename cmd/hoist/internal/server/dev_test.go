@@ -28,7 +28,8 @@ func TestDev_ReloadsChangedFiles(t *testing.T) {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, name+"~"), []byte(text), 0o600))
 		require.NoError(t, os.Rename(filepath.Join(dir, name+"~"), filepath.Join(dir, name)))
 	}
-	write("a.yaml", "flags:\n  - {key: title, kind: config, type: string, value: one}\n  - {key: size, kind: config, type: number, value: 1}\n")
+	write("a.yaml",
+		"flags:\n  - {key: title, kind: config, type: string, value: one}\n  - {key: size, kind: config, type: number, value: 1}\n")
 	write("b.yaml", "flags:\n  - {key: old, kind: config, type: number, value: 1}\n")
 	url := startDevServer(t, dir)
 	ready, err := http.Get(url + "/readyz") //nolint:noctx // of this test
@@ -41,13 +42,15 @@ func TestDev_ReloadsChangedFiles(t *testing.T) {
 	message := func(key, value string) func() bool {
 		return func() bool { return strings.Contains(runHoist(t, "eval", key).Stdout, value) }
 	}
-	write("a.yaml", "flags:\n  - {key: title, kind: config, type: string, value: two}\n  - {key: size, kind: config, type: number, value: 1}\n")
+	write("a.yaml",
+		"flags:\n  - {key: title, kind: config, type: string, value: two}\n  - {key: size, kind: config, type: number, value: 1}\n")
 	require.Eventually(t, message("title", "two"), time.Minute, 20*time.Millisecond)
 	require.True(t, message("size", "7")())
 
 	write("a.yaml", "flags: [")
 	require.NoError(t, os.Remove(filepath.Join(dir, "b.yaml")))
-	write("a.yaml", "flags:\n  - {key: title, kind: config, type: string, value: three}\n  - {key: size, kind: config, type: number, value: 1}\n")
+	write("a.yaml",
+		"flags:\n  - {key: title, kind: config, type: string, value: three}\n  - {key: size, kind: config, type: number, value: 1}\n")
 	require.Eventually(t, message("title", "three"), time.Minute, 20*time.Millisecond)
 	require.Equal(t, "size\ntitle\ntried\n", mustRun(t, "flag", "list", "-o", "name"))
 	require.True(t, message("size", "7")())
@@ -75,9 +78,12 @@ func TestDev_DeletesOnlyObjectsFromFiles(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			url := startDevServer(t)
-			n, err := remote.Dial(remote.Target{Addr: url, Token: hoisttest.Getenv(t, "HOIST_TOKEN"), Tenant: remote.DefaultTenant, Environment: remote.DefaultEnvironment})
+			n, err := remote.Dial(remote.Target{
+				Addr: url, Token: hoisttest.Getenv(t, "HOIST_TOKEN"), Tenant: remote.DefaultTenant, Environment: remote.DefaultEnvironment,
+			})
 			require.NoError(t, err)
-			path := writeTempFile(t, "flags.yaml", "flags:\n  - {key: title, kind: config, type: string, value: one}\n  - {key: old, kind: config, type: number, value: 1}\n")
+			path := writeTempFile(t, "flags.yaml",
+				"flags:\n  - {key: title, kind: config, type: string, value: one}\n  - {key: old, kind: config, type: number, value: 1}\n")
 			a, files := &command.App{Stdout: io.Discard, Stderr: io.Discard, Timeout: time.Minute}, &devFiles{path: path}
 			require.NoError(t, files.reload(t.Context(), a, n))
 
@@ -115,7 +121,8 @@ func TestDev_KeepsTokensAcrossRestarts(t *testing.T) {
 
 func TestDev_CountsEvents(t *testing.T) {
 	url := startDevServer(t, "--insecure-no-auth")
-	sendRequest(t, http.MethodPost, url+"/api/v1/events", `{"outcomes":[{"event":"purchase","units":{"targetingKey":"ann"},"at":"`+nowRFC3339()+`"}]}`)
+	sendRequest(t, http.MethodPost, url+"/api/v1/events",
+		`{"outcomes":[{"event":"purchase","units":{"targetingKey":"ann"},"at":"`+nowRFC3339()+`"}]}`)
 	require.Regexp(t, `hoist_events_total\{result="\w+"\} 1\n`, sendRequest(t, http.MethodGet, url+"/metrics", ""))
 }
 

@@ -16,7 +16,9 @@ func (s *settings) drainTime() (time.Duration, error) {
 }
 
 // afterDrain returns a context that ends drainTime after ctx does. In between, api fails readiness checks and keeps serving.
-func afterDrain(ctx context.Context, api *transport.Server, drainTime time.Duration, logger *slog.Logger) (context.Context, context.CancelFunc) {
+func afterDrain(
+	ctx context.Context, api *transport.Server, drainTime time.Duration, logger *slog.Logger,
+) (context.Context, context.CancelFunc) {
 	if drainTime == 0 {
 		return context.WithCancel(ctx)
 	}

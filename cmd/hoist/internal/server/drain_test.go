@@ -46,12 +46,14 @@ func startHoistProcess(t *testing.T, args ...string) (url string, shutDown func(
 
 func TestDrain_ServerAndEdgeFailReadinessAndApplyAKill(t *testing.T) {
 	isolateConfig(t)
-	server, stopServer := startHoistProcess(t, "server", "--peer", "127.0.0.1:0", "--gossip", "127.0.0.1:0", "--disk-ballast", "0", "--bootstrap-expect", "1")
+	server, stopServer := startHoistProcess(t, "server", "--peer", "127.0.0.1:0", "--gossip", "127.0.0.1:0",
+		"--disk-ballast", "0", "--bootstrap-expect", "1")
 	hoisttest.Setenv(t, "HOIST_ADDR", server)
 	mustRun(t, "flag", "create", "checkout", "--enabled")
 	mustRun(t, "route", "create", "shop", "--flag", "checkout", "--user", "cookie:uid", "--to", "on=new,off=old")
 	splits := t.TempDir()
-	edge, stopEdge := startHoistProcess(t, "edge", "--upstream", server, "--proxies-file", writeTempFile(t, "proxies.yaml", "web: {kind: file, folder: '"+splits+"'}"))
+	edge, stopEdge := startHoistProcess(t, "edge", "--upstream", server,
+		"--proxies-file", writeTempFile(t, "proxies.yaml", "web: {kind: file, folder: '"+splits+"'}"))
 	stopServer()
 	stopEdge()
 

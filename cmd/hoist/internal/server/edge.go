@@ -52,7 +52,8 @@ type edgeOptions struct {
 func Edge(a *command.App) *cobra.Command {
 	o := &edgeOptions{}
 	c := &cobra.Command{
-		Use: "edge", Short: "Run a read-only relay that evaluates flags close to applications",
+		Use:   "edge",
+		Short: "Run a read-only relay that evaluates flags close to applications",
 		Long: `Subscribe to environments of a server or another edge, and serve evaluations from memory. An edge is read-only and stores one small file per
 environment.
 
@@ -70,30 +71,38 @@ standard output as soon as it serves. Port 0 selects a free port.`,
 			if len(o.upstreams) == 0 {
 				return failure.Usage(cmd, "--upstream is required")
 			}
-			if len(o.exposureAttributes) > 32 || slices.ContainsFunc(o.exposureAttributes, func(name string) bool { return name == "" || name[0] == '/' }) {
+			if len(o.exposureAttributes) > 32 ||
+				slices.ContainsFunc(o.exposureAttributes, func(name string) bool { return name == "" || name[0] == '/' }) {
 				return failure.Usage(cmd, "invalid --exposure-attributes: expected at most 32 names of top-level context attributes")
 			}
 			return runEdgeCommand(cmd.Context(), a, o)
 		},
 	}
 	f := c.Flags()
-	f.StringSliceVar(&o.upstreams, "upstream", nil, "URLs of upstream servers or edges, repeatable or separated by commas; the edge fails over between them")
-	f.StringSliceVarP(&o.environments, "env", "e", []string{remote.DefaultEnvironment}, "environments to subscribe to, repeatable or separated by commas")
+	f.StringSliceVar(&o.upstreams, "upstream", nil,
+		"URLs of upstream servers or edges, repeatable or separated by commas; the edge fails over between them")
+	f.StringSliceVarP(&o.environments, "env", "e", []string{remote.DefaultEnvironment},
+		"environments to subscribe to, repeatable or separated by commas")
 	f.StringVar(&o.http, "http", "127.0.0.1:7710", "listen address")
 	f.StringVar(&o.tenant, "tenant", remote.DefaultTenant, "tenant of the environments")
 	f.StringVar(&o.token, "token", "", "token of kind edge for the upstreams (HOIST_TOKEN)")
 	remote.TrustFlags(f, &o.trust)
 	f.StringVar(&o.certificate.Cert, "tls-cert-file", "", "PEM certificate file; enables TLS and is reloaded when it changes")
 	f.StringVar(&o.certificate.Key, "tls-key-file", "", "PEM private key file for --tls-cert-file")
-	f.StringVar(&o.certificate.ClientCA, "tls-client-ca-file", "", "PEM file with CAs; requires every client to present a certificate signed by one of them (mTLS)")
+	f.StringVar(&o.certificate.ClientCA, "tls-client-ca-file", "",
+		"PEM file with CAs; requires every client to present a certificate signed by one of them (mTLS)")
 	f.StringVar(&o.tlsMinVersion, "tls-min-version", tls13, "oldest TLS version that the edge accepts: 1.3 or 1.2")
 	f.BoolVar(&o.behindProxy, "behind-proxy", false, "a reverse proxy terminates TLS; suppresses the warning about missing TLS")
 	f.StringVar(&o.dataDir, "data-dir", "./hoist-edge", "directory for the cached state of each environment")
-	input.DurationFlag(f, &o.cacheWait, "cache-wait", 0, time.Second, "how long to wait for an upstream at startup before serving the files in --data-dir; 0 serves them at once")
+	input.DurationFlag(f, &o.cacheWait, "cache-wait", 0, time.Second,
+		"how long to wait for an upstream at startup before serving the files in --data-dir; 0 serves them at once")
 	input.DurationFlag(f, &o.drainTime, "drain-time", 0, 0, drainTimeHelp+" (default 0s)")
-	f.StringVar(&o.proxiesFile, "proxies-file", "", "YAML file with the local proxies that apply routes; docs/guides/proxies.md has an example")
-	f.StringVar(&o.sourcesFile, "sources-file", "", "YAML file that delegates some flag keys to another cluster, an OFREP server or a file; docs/operations/edge.md has an example")
-	f.StringSliceVar(&o.exposureAttributes, "exposure-attributes", nil, "context attributes that this edge may send upstream for experiments that declare them (default: none)")
+	f.StringVar(&o.proxiesFile, "proxies-file", "",
+		"YAML file with the local proxies that apply routes; docs/guides/proxies.md has an example")
+	f.StringVar(&o.sourcesFile, "sources-file", "",
+		"YAML file that delegates some flag keys to another cluster, an OFREP server or a file; docs/operations/edge.md has an example")
+	f.StringSliceVar(&o.exposureAttributes, "exposure-attributes", nil,
+		"context attributes that this edge may send upstream for experiments that declare them (default: none)")
 	f.StringVar(&o.publicPrefix, "public-prefix", "", "path under which a proxy publishes this edge, for example /flags")
 	f.StringVar(&o.logLevel, "log-level", "info", "debug, info, warn or error")
 	f.BoolVar(&o.insecure, "insecure-no-auth", false, "disable authentication; requires a loopback address for --http")
@@ -101,15 +110,17 @@ standard output as soon as it serves. Port 0 selects a free port.`,
 	f.BoolVar(&o.noFastPath, "no-fast-path", false, "disable the HTTP fast path; slower, for troubleshooting")
 	f.BoolVar(&o.noFlagd, "no-flagd", false, "disable the flagd protocol")
 	f.BoolVar(&o.noUnleash, "no-unleash", false, "disable the Unleash protocol")
-	f.BoolVar(&o.sampleContexts, "sample-contexts", false, "send a sample of the evaluated contexts, with their values, to the servers for the impact preview")
+	f.BoolVar(&o.sampleContexts, "sample-contexts", false,
+		"send a sample of the evaluated contexts, with their values, to the servers for the impact preview")
 	f.IntVar(&o.traceEvery, "trace-every", 1000, "trace one in this many evaluations if OTEL_* variables enable tracing; 0 for none")
 	return command.StopsWithStdin(command.WithOutboundCA(c, "sources, proxy webhooks and traces"))
 }
 
-// runEdgeCommand runs an edge until ctx ends. It validates all settings before opening the port, and opens the port before subscribing. On a later
-// failure it closes everything opened so far.
+// runEdgeCommand runs an edge until ctx ends. It validates all settings before opening the port, and opens the port before subscribing. On
+// a later failure it closes everything opened so far.
 func runEdgeCommand(ctx context.Context, a *command.App, o *edgeOptions) (err error) {
-	if err := cmp.Or(checkNoAuth(o.http, o.insecure), checkPrefix(o.publicPrefix), checkTLS(o.certificate, o.tlsMinVersion), o.checkLists()); err != nil {
+	if err := cmp.Or(checkNoAuth(o.http, o.insecure), checkPrefix(o.publicPrefix),
+		checkTLS(o.certificate, o.tlsMinVersion), o.checkLists()); err != nil {
 		return err
 	}
 	o.token = cmp.Or(o.token, a.Variables.Get("HOIST_TOKEN"))
@@ -186,7 +197,8 @@ func runEdgeCommand(ctx context.Context, a *command.App, o *edgeOptions) (err er
 	}
 	awaitUpstream(ctx, followed, keyring, o.cacheWait)
 	fmt.Fprintln(a.Stdout, scheme+listener.Addr().String())
-	logger.Info("serving", "http", listener.Addr().String(), "upstreams", o.upstreams, "environments", o.environments, "version", build.Version)
+	logger.Info("serving", "http", listener.Addr().String(), "upstreams", o.upstreams,
+		"environments", o.environments, "version", build.Version)
 	serving, stopServing := afterDrain(ctx, server, o.drainTime, logger)
 	defer stopServing()
 	stopProxies := syncProxies(serving, proxies, followed, logger)
@@ -195,7 +207,8 @@ func runEdgeCommand(ctx context.Context, a *command.App, o *edgeOptions) (err er
 	if serveErr == nil {
 		logger.Info("stopping: finishing requests")
 	}
-	return errors.Join(serveErr, server.Close(), closeReplicas(followed), closeKeyring(keyring)) // close the API first, so that no request uses a closed replica
+	// close the API first, so that no request uses a closed replica
+	return errors.Join(serveErr, server.Close(), closeReplicas(followed), closeKeyring(keyring))
 }
 
 // reload handles SIGHUP by reloading the certificate and the upstream CAs, either both or neither. They are also reloaded when their files
@@ -297,7 +310,8 @@ func (o *edgeOptions) checkToken() error {
 			return failure.New("--upstream https://hoist.example.com", "upstream: %v", err)
 		}
 		if u.Scheme != "https" && !remote.Loopback(net.JoinHostPort(u.Hostname(), "0")) {
-			return failure.New("an https upstream, or --insecure-token on a trusted network", "the token would be sent unencrypted to upstream %s", upstream)
+			return failure.New("an https upstream, or --insecure-token on a trusted network",
+				"the token would be sent unencrypted to upstream %s", upstream)
 		}
 	}
 	return nil
@@ -329,7 +343,12 @@ func (o *edgeOptions) openSources(logger *slog.Logger) (*federation.Sources, err
 	if err != nil {
 		return nil, err
 	}
-	sources, err := federation.Open(*cfg, federation.Edge{Environments: o.environments, DataDir: o.dataDir, InsecureToken: o.insecureUpstream, Logger: logger})
+	sources, err := federation.Open(*cfg, federation.Edge{
+		Environments:  o.environments,
+		DataDir:       o.dataDir,
+		InsecureToken: o.insecureUpstream,
+		Logger:        logger,
+	})
 	if err != nil {
 		return nil, failure.New("fix the file; docs/operations/edge.md has examples", "sources_file %s: %v", o.sourcesFile, err)
 	}

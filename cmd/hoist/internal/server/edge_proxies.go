@@ -49,7 +49,8 @@ func openProxies(path string, environments []string, logger *slog.Logger) (proxi
 func proxyKinds(logger *slog.Logger) map[string]proxy.Kind {
 	kinds := proxy.Builtin()
 	kinds["xds"] = xds.Kind(func(s proxy.Settings, plain net.Listener) (net.Listener, error) {
-		certReloader, err := certificate.Open(certificate.Files{Cert: s.TLSCertFile, Key: s.TLSKeyFile, ClientCA: s.TLSClientCAFile}, logger)
+		certReloader, err := certificate.Open(certificate.Files{Cert: s.TLSCertFile, Key: s.TLSKeyFile, ClientCA: s.TLSClientCAFile},
+			logger)
 		if err != nil {
 			return nil, err
 		}

@@ -36,7 +36,8 @@ func TestEdge_ServesFromMultipleSources(t *testing.T) {
 	defer old.Close()
 	upstream := startDevServer(t, writeTempFile(t, "first.yaml", manifestWithConfigs("first", append(keys, "old.only-upstream")...)))
 	site := writeTempFile(t, "site.yaml", manifestWithConfigs("file", keys...))
-	edge, log, _ := startEdge(t, "--upstream", upstream, "--data-dir", t.TempDir(), "--sources-file", writeTempFile(t, "sources.yaml", fmt.Sprintf(`
+	edge, log, _ := startEdge(t, "--upstream", upstream, "--data-dir", t.TempDir(),
+		"--sources-file", writeTempFile(t, "sources.yaml", fmt.Sprintf(`
 old: {keys: ["old.*"], ofrep: {url: %q, bearer_token_file: %q, timeout: 5s}}
 pay: {keys: ["old.pay.*"], hoist: {urls: [%q], bearer_token_file: %[2]q}}
 moved: {keys: [old.moved], upstream: true}
@@ -44,7 +45,9 @@ site: {keys: [site], file: %[4]q}`, old.URL, secondToken, second, site)))
 	askAs := func(token, key string) string {
 		r, err := http.NewRequest(http.MethodPost, strings.TrimSuffix(edge+"/ofrep/v1/evaluate/flags/"+key, "/"), strings.NewReader(`{}`))
 		require.NoError(t, err)
-		r.Header, r.Close = http.Header{"Content-Type": {"application/json"}, "Authorization": {"Bearer " + hoisttest.Getenv(t, token)}}, true
+		r.Header, r.Close = http.Header{
+			"Content-Type": {"application/json"}, "Authorization": {"Bearer " + hoisttest.Getenv(t, token)},
+		}, true
 		got, err := http.DefaultClient.Do(r)
 		require.NoError(t, err)
 		defer got.Body.Close()
@@ -61,7 +64,9 @@ site: {keys: [site], file: %[4]q}`, old.URL, secondToken, second, site)))
 		require.Contains(t, mustRun(t, "eval", key, "--addr", edge), value)
 	}
 
-	for key, value := range map[string]string{"plain": "first", "old.a": "second", "old.moved": "first", "old.pay.a": "second", "site": "file"} {
+	for key, value := range map[string]string{
+		"plain": "first", "old.a": "second", "old.moved": "first", "old.pay.a": "second", "site": "file",
+	} {
 		serves(key, value)
 		require.Contains(t, askAs("TEST_CLIENT_TOKEN", key), "404 Not Found")
 	}

@@ -64,12 +64,14 @@ func TestEdge_RejectsUnsafeOptions(t *testing.T) {
 	isolateConfig(t)
 	mustFail(t, failure.ExitUsage, "--upstream is required", "edge")
 	data := t.TempDir()
-	mustFail(t, failure.ExitFailed, "--insecure-no-auth", "edge", "--upstream", "127.0.0.1:1", "--http", "0.0.0.0:0", "--insecure-no-auth", "--data-dir", data)
+	mustFail(t, failure.ExitFailed, "--insecure-no-auth", "edge", "--upstream", "127.0.0.1:1",
+		"--http", "0.0.0.0:0", "--insecure-no-auth", "--data-dir", data)
 	mustFail(t, failure.ExitFailed, "unencrypted", "edge", "--upstream", "http://10.0.0.1:7700", "--token", "secret", "--data-dir", data)
 	mustFail(t, failure.ExitFailed, "upstream", "edge", "--upstream", "ftp://x", "--http", "127.0.0.1:0", "--data-dir", data)
 	mustFail(t, failure.ExitUsage, "--env is empty", "edge", "--upstream", "127.0.0.1:1", "--data-dir", data, "--env", "")
 	for _, environments := range []string{"dev,", "dev, dev"} {
-		mustFail(t, failure.ExitFailed, "invalid --env", "edge", "--upstream", "127.0.0.1:1", "--http", "127.0.0.1:0", "--data-dir", data, "--env", environments)
+		mustFail(t, failure.ExitFailed, "invalid --env", "edge", "--upstream", "127.0.0.1:1",
+			"--http", "127.0.0.1:0", "--data-dir", data, "--env", environments)
 	}
 }
 

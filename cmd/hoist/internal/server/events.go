@@ -38,8 +38,15 @@ func startEvents(c *Config, node *cluster.Node, store *fsm.Store) (*events, erro
 		return nil, err
 	}
 	e := &events{node: node, store: store}
-	cfg := collector.Config{Store: store, Cluster: node, Meters: meter, Logger: c.Cluster.Logger, Now: c.now, Counters: promsource.New(c.Integrations),
-		MemoryBudget: newEventBudget().bytes}
+	cfg := collector.Config{
+		Store:        store,
+		Cluster:      node,
+		Meters:       meter,
+		Logger:       c.Cluster.Logger,
+		Now:          c.now,
+		Counters:     promsource.New(c.Integrations),
+		MemoryBudget: newEventBudget().bytes,
+	}
 	if e.exporter, err = startExport(c, node); err != nil {
 		return nil, err
 	}
@@ -81,15 +88,31 @@ func (e *events) Record(_ context.Context, scope model.Scope, r *hoistv1.RecordE
 	}
 	batch := collector.Events{SentAt: timeOf(r.GetSentAt())}
 	for _, x := range r.GetExposures() {
-		batch.Exposures = append(batch.Exposures, collector.Exposure{Flag: x.GetFlag(), Variant: x.GetVariant(), Label: x.GetLabel(), Units: x.GetUnits(), At: timeOf(x.GetAt()),
-			Attributes: x.GetAttributes()})
+		batch.Exposures = append(batch.Exposures, collector.Exposure{
+			Flag:       x.GetFlag(),
+			Variant:    x.GetVariant(),
+			Label:      x.GetLabel(),
+			Units:      x.GetUnits(),
+			At:         timeOf(x.GetAt()),
+			Attributes: x.GetAttributes(),
+		})
 	}
 	for _, x := range r.GetOutcomes() {
-		batch.Outcomes = append(batch.Outcomes, collector.Outcome{Event: x.GetEvent(), Units: x.GetUnits(), Value: x.GetValue(), ID: x.GetId(), At: timeOf(x.GetAt())})
+		batch.Outcomes = append(batch.Outcomes, collector.Outcome{
+			Event: x.GetEvent(),
+			Units: x.GetUnits(),
+			Value: x.GetValue(),
+			ID:    x.GetId(),
+			At:    timeOf(x.GetAt()),
+		})
 	}
 	found, err := e.Ingest(scope, batch)
 	if errors.Is(err, collector.ErrBusy) {
-		return nil, &model.Error{Kind: model.KindOverloaded, Op: "record events", Detail: "this server is at its event ingestion limit; retry the batch on any server"}
+		return nil, &model.Error{
+			Kind:   model.KindOverloaded,
+			Op:     "record events",
+			Detail: "this server is at its event ingestion limit; retry the batch on any server",
+		}
 	}
 	out := &hoistv1.RecordEventsResponse{}
 	for _, f := range found {

@@ -39,7 +39,10 @@ func (i *Instance) startCheckoutExperiment(t *testing.T) {
 	require.NoError(t, err)
 	for n, command := range []fsm.Command{
 		fsm.PutFlag{Scope: scope, Flag: flag},
-		fsm.PutMetric{Scope: scope, Metric: &model.OutcomeMetric{Key: "sales", Kind: model.OutcomeRate, Event: "purchase", Good: model.GoodUp, Window: 60_000}},
+		fsm.PutMetric{
+			Scope:  scope,
+			Metric: &model.OutcomeMetric{Key: "sales", Kind: model.OutcomeRate, Event: "purchase", Good: model.GoodUp, Window: 60_000},
+		},
 		fsm.PutExperiment{Scope: scope, Plan: &model.ExperimentPlan{Key: "checkout", Flag: "new-checkout", Metric: "sales",
 			Arms: []model.ExperimentArm{{Variant: "off", Weight: 50_000}, {Variant: "on", Weight: 50_000}}}},
 		fsm.TransitionExperiment{Scope: scope, Key: "checkout", Move: model.ExperimentStart},
@@ -47,7 +50,9 @@ func (i *Instance) startCheckoutExperiment(t *testing.T) {
 		encoded, err := fsm.EncodeCommand(command)
 		require.NoError(t, err)
 		waitFor(t, "the experiment begins", func() bool { // once there is a leader
-			_, err = i.node.Propose(t.Context(), &fsm.Proposal{RequestID: fmt.Sprint("begin-", n), Actor: model.Actor{Kind: "user", ID: "ada"}, Command: encoded})
+			_, err = i.node.Propose(t.Context(), &fsm.Proposal{
+				RequestID: fmt.Sprint("begin-", n), Actor: model.Actor{Kind: "user", ID: "ada"}, Command: encoded,
+			})
 			return err == nil
 		})
 	}
@@ -109,7 +114,8 @@ func TestEvents_RejectionsAppearInMetric(t *testing.T) {
 	i.startCheckoutExperiment(t)
 	url := "http://" + i.Address()
 	shown := func(flag, variant string) string {
-		return fmt.Sprintf(`{"exposures":[{"flag":%q,"variant":%q,"label":"experiment/checkout","units":{"targetingKey":"ann"}}]}`, flag, variant)
+		return fmt.Sprintf(`{"exposures":[{"flag":%q,"variant":%q,"label":"experiment/checkout","units":{"targetingKey":"ann"}}]}`,
+			flag, variant)
 	}
 	did := func(fields string) string { return `{"outcomes":[{"units":{"targetingKey":"ann"},` + fields + `}]}` }
 	assigned := i.evaluateVariant(t, "new-checkout", "ann")
@@ -128,7 +134,8 @@ func TestEvents_RejectionsAppearInMetric(t *testing.T) {
 		{`{"outcomes":[{}` + strings.Repeat(`,{}`, 1000) + `]}`, `code="resource_exhausted",procedure="/api/v1/events"`},
 	} {
 		response := sendRequest(t, http.MethodPost, url+"/api/v1/events", c.batch)
-		require.True(t, strings.Contains(sendRequest(t, http.MethodGet, url+"/metrics", ""), "{"+c.series+"} 1\n"), "%s: %s", c.series, response)
+		require.True(t, strings.Contains(sendRequest(t, http.MethodGet, url+"/metrics", ""), "{"+c.series+"} 1\n"),
+			"%s: %s", c.series, response)
 	}
 }
 
@@ -140,17 +147,22 @@ func TestEvents_EdgeForwardsUpstream(t *testing.T) {
 	t.Cleanup(func() { require.NoError(t, i.Close()) })
 	i.startCheckoutExperiment(t)
 	upstream := "http://" + i.Address()
-	tokens, err := command.MakeTokens(t.Context(), remote.Target{Addr: upstream, Tenant: remote.DefaultTenant, Environment: "dev"}, command.NewSeed())
+	tokens, err := command.MakeTokens(t.Context(), remote.Target{Addr: upstream, Tenant: remote.DefaultTenant, Environment: "dev"},
+		command.NewSeed())
 	require.NoError(t, err)
 	hoisttest.Setenv(t, "HOIST_ADDR", upstream)
 	hoisttest.Setenv(t, "HOIST_TOKEN", tokens.Admin)
-	edge, _, _ := startEdge(t, "--upstream", upstream, "--data-dir", t.TempDir(), "--token", strings.TrimSpace(mustRun(t, "token", "create", "--kind", "edge")))
+	edge, _, _ := startEdge(t, "--upstream", upstream, "--data-dir", t.TempDir(),
+		"--token", strings.TrimSpace(mustRun(t, "token", "create", "--kind", "edge")))
 	waitFor(t, "the edge evaluates", func() bool {
-		return strings.Contains(sendRequestWithToken(t, tokens.Server, http.MethodPost, edge+"/ofrep/v1/evaluate/flags/new-checkout", `{"context":{"targetingKey":"ann"}}`), "experiment/checkout")
+		return strings.Contains(sendRequestWithToken(t, tokens.Server, http.MethodPost, edge+"/ofrep/v1/evaluate/flags/new-checkout",
+			`{"context":{"targetingKey":"ann"}}`), "experiment/checkout")
 	})
-	require.Contains(t, sendRequestWithToken(t, tokens.Server, http.MethodPost, edge+"/api/v1/events", `{"outcomes":[{"event":"purchase","units":{"targetingKey":"ann"}}]}`), `"counted"`)
+	require.Contains(t, sendRequestWithToken(t, tokens.Server, http.MethodPost, edge+"/api/v1/events",
+		`{"outcomes":[{"event":"purchase","units":{"targetingKey":"ann"}}]}`), `"counted"`)
 	waitFor(t, "the server has the exposure too", func() bool {
-		return strings.Contains(sendRequestWithToken(t, tokens.Admin, http.MethodGet, upstream+"/metrics", ""), `hoist_events_total{result="counted"} 2`)
+		return strings.Contains(sendRequestWithToken(t, tokens.Admin, http.MethodGet, upstream+"/metrics", ""),
+			`hoist_events_total{result="counted"} 2`)
 	})
 }
 
@@ -171,13 +183,19 @@ func TestEvents_UnreadableFieldRejectsOnlyItsEvent(t *testing.T) {
 		{`"id":9007199254740993,"at":null`, "counted", `"events":2`},
 		{`"value":"12.50"`, "counted", `"events":2`},
 	} {
-		response := sendRequest(t, http.MethodPost, url, fmt.Sprintf(`{"outcomes":[{"event":"purchase","units":{"targetingKey":"a%d"}},{"event":"purchase","units":{"targetingKey":"b%[1]d"},%s}]}`, n, c.field))
+		response := sendRequest(t, http.MethodPost, url,
+			fmt.Sprintf(
+				`{"outcomes":[{"event":"purchase","units":{"targetingKey":"a%d"}},{"event":"purchase","units":{"targetingKey":"b%[1]d"},%s}]}`,
+				n,
+				c.field,
+			))
 		response = strings.ReplaceAll(response, `"events": `, `"events":`)
 		for _, want := range []string{`"counted"`, `"` + c.result + `"`, c.detail} {
 			require.Contains(t, response, want, c.field)
 		}
 	}
-	require.Contains(t, sendRequest(t, http.MethodPost, url, `{"exposures":[{"flag":"new-checkout","at":"12:00"}]}`), "invalid exposures[0].at")
+	require.Contains(t, sendRequest(t, http.MethodPost, url, `{"exposures":[{"flag":"new-checkout","at":"12:00"}]}`),
+		"invalid exposures[0].at")
 	require.Regexp(t, "sentAt.*"+timeForm, sendRequest(t, http.MethodPost, url, `{"sentAt":"2026-05-04 12:00"}`))
 	require.Contains(t, sendRequest(t, http.MethodPost, url, `{"outcomes":[{"at":1,"evnt":"purchase"}]}`), "/outcomes/0/evnt")
 }
@@ -189,7 +207,10 @@ func TestEvents_SamplingShowsInResultsAndDoctor(t *testing.T) {
 	i.startCheckoutExperiment(t)
 	hoisttest.Setenv(t, "HOIST_ADDR", "http://"+i.Address())
 	require.NotContains(t, mustRun(t, "doctor"), "sample")
-	report, err := fsm.EncodeCommand(fsm.RecordOutcomes{Scope: model.Scope{Tenant: fsm.DefaultTenant, Environment: "dev"}, Experiment: "checkout", Round: 1, Intake: &model.Intake{Halvings: 2}})
+	report, err := fsm.EncodeCommand(fsm.RecordOutcomes{
+		Scope: model.Scope{Tenant: fsm.DefaultTenant, Environment: "dev"}, Experiment: "checkout",
+		Round: 1, Intake: &model.Intake{Halvings: 2},
+	})
 	require.NoError(t, err)
 	_, err = i.node.Propose(t.Context(), &fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem, ID: "outcomes"}, Command: report})
 	require.NoError(t, err)

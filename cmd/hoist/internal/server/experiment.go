@@ -23,8 +23,16 @@ func (a experimentAnalyzer) Reaches(address string) error {
 // Results analyzes an experiment's totals. history adds the time series and the breakdowns.
 func (experimentAnalyzer) Results(x *model.Experiment, now int64, history bool) *hoistv1.ExperimentResults {
 	r := experiment.Of(x, now)
-	out := &hoistv1.ExperimentResults{Verdict: string(r.Verdict), Variant: r.Variant, Words: r.Words, HoursLeft: r.Left.Hours(), Notes: r.Notes, Intake: encodeIntake(x),
-		Split: encodeSplit(r.Split), SafeToShip: &r.SafeToShip}
+	out := &hoistv1.ExperimentResults{
+		Verdict:    string(r.Verdict),
+		Variant:    r.Variant,
+		Words:      r.Words,
+		HoursLeft:  r.Left.Hours(),
+		Notes:      r.Notes,
+		Intake:     encodeIntake(x),
+		Split:      encodeSplit(r.Split),
+		SafeToShip: &r.SafeToShip,
+	}
 	if r.ExposedSplit.People != nil {
 		out.ExposedSplit = encodeSplit(r.ExposedSplit)
 	}
@@ -41,7 +49,12 @@ func (experimentAnalyzer) Results(x *model.Experiment, now int64, history bool) 
 				one.History = append(one.History, &hoistv1.ExperimentPoint{At: timestamppb.New(p.At), Arms: measuredArms(m, p.Arms)})
 			}
 			for _, g := range experiment.Breakdown(x, i) {
-				one.Breakdown = append(one.Breakdown, &hoistv1.ExperimentBreakdown{Attribute: g.Attribute, Value: g.Value, Other: g.Other, Arms: measuredArms(m, g.Arms)})
+				one.Breakdown = append(one.Breakdown, &hoistv1.ExperimentBreakdown{
+					Attribute: g.Attribute,
+					Value:     g.Value,
+					Other:     g.Other,
+					Arms:      measuredArms(m, g.Arms),
+				})
 			}
 		}
 		out.Metrics = append(out.Metrics, one)
@@ -60,17 +73,31 @@ func encodeIntake(x *model.Experiment) *hoistv1.ExperimentIntake {
 	exposed, counts := make([]int64, len(x.Arms)), make([]model.OutcomeIntake, len(x.Metrics))
 	copy(exposed, x.Intake.Exposed)
 	copy(counts, x.Intake.Outcomes)
-	out := &hoistv1.ExperimentIntake{Exposed: clampCounts(exposed...), TwoVariants: clampCounts(x.Intake.TwoVariants)[0], SampleRate: math.Ldexp(1, -x.Intake.Halvings)}
+	out := &hoistv1.ExperimentIntake{
+		Exposed:     clampCounts(exposed...),
+		TwoVariants: clampCounts(x.Intake.TwoVariants)[0],
+		SampleRate:  math.Ldexp(1, -x.Intake.Halvings),
+	}
 	if at := x.Intake.UsersLostAt; at > 0 {
 		out.UsersLostAt = timestamppb.New(time.UnixMilli(at))
 	}
 	for i, m := range x.Metrics {
 		if n := clampCounts(counts[i].Matched, counts[i].Unmatched, counts[i].BelowThreshold); m.Metric.PerUser() {
-			out.Metrics = append(out.Metrics, &hoistv1.MetricIntake{Metric: m.Metric.Key, Matched: n[0], Unmatched: n[1], BelowThreshold: n[2]})
+			out.Metrics = append(out.Metrics, &hoistv1.MetricIntake{
+				Metric:         m.Metric.Key,
+				Matched:        n[0],
+				Unmatched:      n[1],
+				BelowThreshold: n[2],
+			})
 		}
 	}
 	for _, r := range x.Intake.Rejected {
-		out.Rejected = append(out.Rejected, &hoistv1.RejectedEvents{Reason: r.Reason, Events: clampCounts(r.Events)[0], Event: r.Event, Nearest: r.Nearest})
+		out.Rejected = append(out.Rejected, &hoistv1.RejectedEvents{
+			Reason:  r.Reason,
+			Events:  clampCounts(r.Events)[0],
+			Event:   r.Event,
+			Nearest: r.Nearest,
+		})
 	}
 	return out
 }
@@ -78,8 +105,15 @@ func encodeIntake(x *model.Experiment) *hoistv1.ExperimentIntake {
 func measuredArms(m experiment.Metric, arms []experiment.Arm) (out []*hoistv1.ExperimentMeasured) {
 	for _, arm := range arms {
 		n := clampCounts(arm.People, arm.Capped, arm.WithCovariate)
-		out = append(out, &hoistv1.ExperimentMeasured{Variant: arm.Variant, People: n[0], Value: arm.Value, Difference: encodeDifference(m, arm.Difference),
-			Capped: n[1], WithCovariate: n[2], Denominator: arm.Denominator})
+		out = append(out, &hoistv1.ExperimentMeasured{
+			Variant:       arm.Variant,
+			People:        n[0],
+			Value:         arm.Value,
+			Difference:    encodeDifference(m, arm.Difference),
+			Capped:        n[1],
+			WithCovariate: n[2],
+			Denominator:   arm.Denominator,
+		})
 	}
 	return out
 }

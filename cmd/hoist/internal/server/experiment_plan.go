@@ -28,8 +28,16 @@ func (experimentAnalyzer) Plan(ctx context.Context, r *hoistv1.PlanExperimentReq
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	q := experiment.SampleSizeInput{Rate: r.GetRate() / 100, Change: r.GetChange() / 100, Treatments: int(r.GetTreatments()), Mean: r.GetMean(),
-		StdDev: r.GetStddev(), Cap: r.GetCap(), Correlation: r.GetCorrelation(), UsersPerDay: r.GetUsersPerDay()}
+	q := experiment.SampleSizeInput{
+		Rate:        r.GetRate() / 100,
+		Change:      r.GetChange() / 100,
+		Treatments:  int(r.GetTreatments()),
+		Mean:        r.GetMean(),
+		StdDev:      r.GetStddev(),
+		Cap:         r.GetCap(),
+		Correlation: r.GetCorrelation(),
+		UsersPerDay: r.GetUsersPerDay(),
+	}
 	if weights := r.GetWeights(); len(weights) > 0 {
 		var err error
 		if q, err = q.WithWeights(weights); err != nil {

@@ -14,7 +14,9 @@ import (
 func TestExperimentPlan_MatchesCLI(t *testing.T) {
 	plan, err := experimentAnalyzer{}.Plan(t.Context(), &hoistv1.PlanExperimentRequest{Rate: 4, Change: 10, Treatments: 1})
 	require.NoError(t, err)
-	require.Equal(t, []uint32{174676, 152000, 96224}, []uint32{plan.GetSequential().GetUsers(), plan.GetTuned().GetUsers(), plan.GetPlannedEnd().GetUsers()})
+	require.Equal(t, []uint32{174676, 152000, 96224}, []uint32{
+		plan.GetSequential().GetUsers(), plan.GetTuned().GetUsers(), plan.GetPlannedEnd().GetUsers(),
+	})
 }
 
 func TestExperimentPlan_RejectsInvalidInput(t *testing.T) {

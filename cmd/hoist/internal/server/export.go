@@ -21,7 +21,12 @@ func (s *settings) exportConfig() (*export.Config, error) {
 	if err != nil {
 		return nil, err
 	}
-	cfg := &export.Config{Destination: export.Folder(s.ExportDir), Every: every, BufferDir: filepath.Join(s.DataDir, "export-buffer"), BufferBytes: size}
+	cfg := &export.Config{
+		Destination: export.Folder(s.ExportDir),
+		Every:       every,
+		BufferDir:   filepath.Join(s.DataDir, "export-buffer"),
+		BufferBytes: size,
+	}
 	switch {
 	case s.ExportDir == "" && s.ExportS3 == "":
 		return nil, nil //nolint:nilnil // export is off

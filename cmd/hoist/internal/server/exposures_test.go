@@ -80,20 +80,29 @@ func TestExposures_PrerequisitesAndAttributesOnServerEdgeAndSDK(t *testing.T) {
 	}
 	for n, c := range []fsm.Command{
 		putFlag("redesign", ""), putFlag("menu", `"prerequisites":[{"flag":"redesign","variants":["on"]}],`),
-		fsm.PutMetric{Scope: scope, Metric: &model.OutcomeMetric{Key: "sales", Kind: model.OutcomeRate, Event: "purchase", Good: model.GoodUp, Window: 60_000}},
-		fsm.PutExperiment{Scope: scope, Plan: &model.ExperimentPlan{Key: "x", Flag: "redesign", Metric: "sales", Covariate: "spend", Breakdown: []string{"country"},
-			Arms: []model.ExperimentArm{{Variant: "off", Weight: 50_000}, {Variant: "on", Weight: 50_000}}}},
+		fsm.PutMetric{
+			Scope:  scope,
+			Metric: &model.OutcomeMetric{Key: "sales", Kind: model.OutcomeRate, Event: "purchase", Good: model.GoodUp, Window: 60_000},
+		},
+		fsm.PutExperiment{
+			Scope: scope,
+			Plan: &model.ExperimentPlan{Key: "x", Flag: "redesign", Metric: "sales", Covariate: "spend", Breakdown: []string{"country"},
+				Arms: []model.ExperimentArm{{Variant: "off", Weight: 50_000}, {Variant: "on", Weight: 50_000}}},
+		},
 		fsm.TransitionExperiment{Scope: scope, Key: "x", Move: model.ExperimentStart},
 	} {
 		encoded, err := fsm.EncodeCommand(c)
 		require.NoError(t, err)
 		waitFor(t, c.Verb(), func() bool { // once there is a leader
-			_, err = i.node.Propose(t.Context(), &fsm.Proposal{RequestID: fmt.Sprint("setup-", n), Actor: model.Actor{Kind: "user", ID: "ada"}, Command: encoded})
+			_, err = i.node.Propose(t.Context(), &fsm.Proposal{
+				RequestID: fmt.Sprint("setup-", n), Actor: model.Actor{Kind: "user", ID: "ada"}, Command: encoded,
+			})
 			return err == nil
 		})
 	}
 	upstream := "http://" + i.Address()
-	tokens, err := command.MakeTokens(t.Context(), remote.Target{Addr: upstream, Tenant: remote.DefaultTenant, Environment: "dev"}, command.NewSeed())
+	tokens, err := command.MakeTokens(t.Context(), remote.Target{Addr: upstream, Tenant: remote.DefaultTenant, Environment: "dev"},
+		command.NewSeed())
 	require.NoError(t, err)
 	hoisttest.Setenv(t, "HOIST_ADDR", upstream)
 	hoisttest.Setenv(t, "HOIST_TOKEN", tokens.Admin)
@@ -112,8 +121,10 @@ func TestExposures_PrerequisitesAndAttributesOnServerEdgeAndSDK(t *testing.T) {
 		require.NoError(t, sdk.Close())
 	}
 	waitFor(t, "all exposures through OFREP and Connect", func() bool {
-		sendRequestWithToken(t, tokens.Server, http.MethodPost, upstream+"/ofrep/v1/evaluate/flags/menu", `{"context":`+contextOf("ofrep")+`}`)
-		sendRequestWithToken(t, tokens.Server, http.MethodPost, upstream+"/hoist.v1.EvaluationService/Evaluate", `{"key":"menu","context":`+contextOf("connect")+`}`)
+		sendRequestWithToken(t, tokens.Server, http.MethodPost, upstream+"/ofrep/v1/evaluate/flags/menu",
+			`{"context":`+contextOf("ofrep")+`}`)
+		sendRequestWithToken(t, tokens.Server, http.MethodPost, upstream+"/hoist.v1.EvaluationService/Evaluate",
+			`{"key":"menu","context":`+contextOf("connect")+`}`)
 		sendRequestWithToken(t, tokens.Server, http.MethodPost, edge+"/ofrep/v1/evaluate/flags/menu", `{"context":`+contextOf("edge")+`}`)
 		return len(exported.snapshot()) == 3
 	})
@@ -121,8 +132,11 @@ func TestExposures_PrerequisitesAndAttributesOnServerEdgeAndSDK(t *testing.T) {
 	evaluateLocally("sdk with opt-in", edge, "spend", "email")
 	waitFor(t, "the exposures of the SDK", func() bool { return len(exported.snapshot()) >= 5 })
 	both := map[string]string{"spend": "12.5", "country": "DE"}
-	require.Equal(t, map[string]map[string]string{"ofrep": both, "connect": both, "edge": {"country": "DE"}, "sdk": nil, "sdk with opt-in": {"spend": "12.5"}}, exported.snapshot())
+	require.Equal(t, map[string]map[string]string{
+		"ofrep": both, "connect": both, "edge": {"country": "DE"}, "sdk": nil, "sdk with opt-in": {"spend": "12.5"},
+	}, exported.snapshot())
 
 	require.Contains(t, sendRequestWithToken(t, tokens.Server, http.MethodPost, upstream+"/api/v1/events", `{}`), "experiment/x")
-	require.NotContains(t, sendRequestWithToken(t, tokens.Client, http.MethodPost, upstream+"/api/v1/events", `{}`), "experiment/x", "a client token is public")
+	require.NotContains(t, sendRequestWithToken(t, tokens.Client, http.MethodPost, upstream+"/api/v1/events", `{}`),
+		"experiment/x", "a client token is public")
 }

@@ -128,9 +128,12 @@ func startComponents(ctx context.Context, early *transport.Listener, c Config) (
 	}
 	traced, endTraces := startTraces(ctx, cfg.Logger)
 	api, err := transport.NewCore(transport.Config{
-		Store: cfg.Store, Node: node, Ledger: auditArchiveOf(node.AuditArchive()), Rollouts: auditArchiveOf(node.Rollouts()), Calendars: calendars{},
-		Admin: membership{node, c.Plaintext, c.Certificate, events.exporter}, Plans: plans{c.Integrations}, Judge: experimentAnalyzer{c.Integrations}, Events: events, Logger: cfg.Logger, Registry: c.Registry, Version: build.Version,
-		PublicPrefix: c.PublicPrefix, SignOn: c.SignOn, NoAuth: c.NoAuth, NoFastPath: c.NoFastPath, NoPreview: c.NoPreview, Loaded: c.Loaded, Debug: c.Debug,
+		Store: cfg.Store, Node: node, Ledger: auditArchiveOf(node.AuditArchive()),
+		Rollouts: auditArchiveOf(node.Rollouts()), Calendars: calendars{},
+		Admin: membership{node, c.Plaintext, c.Certificate, events.exporter}, Plans: plans{c.Integrations},
+		Judge: experimentAnalyzer{c.Integrations}, Events: events, Logger: cfg.Logger, Registry: c.Registry, Version: build.Version,
+		PublicPrefix: c.PublicPrefix, SignOn: c.SignOn, NoAuth: c.NoAuth, NoFastPath: c.NoFastPath,
+		NoPreview: c.NoPreview, Loaded: c.Loaded, Debug: c.Debug,
 		NoFlagd: c.NoFlagd, NoUnleash: c.NoUnleash, Memory: c.Memory, Peers: node, Notifications: c.Integrations, DataDir: cfg.DataDir,
 		NoEvaluationCounts: c.NoCounts, Traced: traced, TraceEvery: c.TraceEvery,
 	})

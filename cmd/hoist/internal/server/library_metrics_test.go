@@ -33,5 +33,7 @@ func TestSamplingSink_DropsPerEntrySamples(t *testing.T) {
 	for name, counter := range kept.Data()[0].Counters {
 		counts[name] = counter.Count
 	}
-	require.Equal(t, map[string]int{"raft.commitTime": 2, "raft.boltdb.logsPerBatch": 2 * timedCommits, "raft.barrier": 2 * timedCommits}, counts)
+	require.Equal(t, map[string]int{
+		"raft.commitTime": 2, "raft.boltdb.logsPerBatch": 2 * timedCommits, "raft.barrier": 2 * timedCommits,
+	}, counts)
 }

@@ -23,9 +23,11 @@ func listen(ctx context.Context, addr string) (net.Listener, error) {
 	case errors.Is(err, syscall.EADDRINUSE):
 		return nil, failure.New("--http 127.0.0.1:0 for any free port", "cannot listen on %s: the address is in use", addr)
 	case errors.Is(err, syscall.EADDRNOTAVAIL):
-		return nil, failure.New("--http with an address of this machine, or 127.0.0.1:0 for any free port", "cannot listen on %s: this machine has no such address", addr)
+		return nil, failure.New("--http with an address of this machine, or 127.0.0.1:0 for any free port",
+			"cannot listen on %s: this machine has no such address", addr)
 	case errors.Is(err, fs.ErrPermission):
-		return nil, failure.New("--http with a port above 1023, for example 127.0.0.1:7700", "cannot listen on %s: this user may not use that port", addr)
+		return nil, failure.New("--http with a port above 1023, for example 127.0.0.1:7700",
+			"cannot listen on %s: this user may not use that port", addr)
 	case errors.As(err, &opErr):
 		reason = opErr.Err.Error()
 	}

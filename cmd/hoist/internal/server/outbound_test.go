@@ -57,10 +57,13 @@ func TestOutboundCA_Server(t *testing.T) {
 	isolateAWS(t, s.url)
 	t.Setenv("AWS_ACCESS_KEY_ID", "id")
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "secret")
-	mustFail(t, failure.ExitFailed, "outbound_ca_file", "config", "check", "--outbound-ca-file", writeTempFile(t, "ca.pem", "no certificate"))
+	mustFail(t, failure.ExitFailed,
+		"outbound_ca_file", "config", "check", "--outbound-ca-file", writeTempFile(t, "ca.pem", "no certificate"))
 	url, _ := startServer(t, "--outbound-ca-file", s.caFile, "--backup-s3", s.url+"/bucket",
-		"--webhooks-file", writeTempFile(t, "webhooks.yaml", fmt.Sprintf("chat: {url: %q, format: slack, events: [flag.*, rollout.*]}", s.url+"/webhook")),
-		"--oidc-file", writeTempFile(t, "oidc.yaml", fmt.Sprintf("{issuer: %q, client_id: hoist, url: 'http://localhost', roles: [{group: '*', role: viewer}]}", s.url+"/issuer")))
+		"--webhooks-file",
+		writeTempFile(t, "webhooks.yaml", fmt.Sprintf("chat: {url: %q, format: slack, events: [flag.*, rollout.*]}", s.url+"/webhook")),
+		"--oidc-file", writeTempFile(t, "oidc.yaml",
+			fmt.Sprintf("{issuer: %q, client_id: hoist, url: 'http://localhost', roles: [{group: '*', role: viewer}]}", s.url+"/issuer")))
 	mustRun(t, "health", "--current", "--wait")
 	hoisttest.Setenv(t, "HOIST_TOKEN", strings.TrimSpace(mustRun(t, "token", "bootstrap", "--owner", "ann")))
 	mustRun(t, "flag", "create", "beta", "--enabled", "--default", "off", "--wait")
@@ -95,8 +98,10 @@ func TestOutboundCA_ImportAndEdge(t *testing.T) {
 	require.Contains(t, mustRun(t, "import", "--from", "flagd", s.url+"/flagd.json", "--outbound-ca-file", s.caFile), "imported")
 
 	require.NoError(t, outbound.SetCAFile(""))
-	edge, _, _ := startEdge(t, "--upstream", upstream, "--insecure-no-auth", "--data-dir", t.TempDir(), "--outbound-ca-file", s.caFile, "--sources-file",
-		writeTempFile(t, "sources.yaml", fmt.Sprintf("a: {keys: [a], ofrep: {url: '%[1]s/old', timeout: 5s}}\nb: {keys: [b], hoist: {urls: ['%[1]s/other']}}", s.url)))
+	edge, _, _ := startEdge(t, "--upstream", upstream, "--insecure-no-auth", "--data-dir", t.TempDir(),
+		"--outbound-ca-file", s.caFile, "--sources-file",
+		writeTempFile(t, "sources.yaml",
+			fmt.Sprintf("a: {keys: [a], ofrep: {url: '%[1]s/old', timeout: 5s}}\nb: {keys: [b], hoist: {urls: ['%[1]s/other']}}", s.url)))
 	waitFor(t, "the edge queries the OFREP source", func() bool {
 		runHoist(t, "eval", "a", "--addr", edge)
 		return strings.Contains(s.paths.String(), "/old/ofrep")

@@ -79,18 +79,22 @@ type promotionRun struct {
 
 func newPromotionRun(t *testing.T, kill *leaderKillPlan) *promotionRun {
 	c := clustertest.Start(t, clustertest.Options{Nodes: 3, Seed: 7, Around: kill.onLogEntry})
-	v := &promotionRun{controllerCluster: &controllerCluster{t: t, cluster: c, stopController: map[*clustertest.Member]func(){}}, kill: kill}
+	v := &promotionRun{
+		controllerCluster: &controllerCluster{t: t, cluster: c, stopController: map[*clustertest.Member]func(){}}, kill: kill,
+	}
 	kill.cluster = c
 	for _, m := range c.Members() {
 		v.startController(m)
 	}
 	// The leader upgrades the state version asynchronously, which would add an entry in some runs.
-	c.Wait("the newest state version is in force", 30*time.Second, func() bool { return c.WaitLeader().State().ClusterVersion() == fsm.StateVersion })
+	c.Wait("the newest state version is in force", 30*time.Second, func() bool {
+		return c.WaitLeader().State().ClusterVersion() == fsm.StateVersion
+	})
 	return v
 }
 
-// proposeAs proposes a command as an actor through a follower. A leader kill loses the response, so it retries with the same request ID until the
-// outcome is known.
+// proposeAs proposes a command as an actor through a follower. A leader kill loses the response, so it retries with the same request ID
+// until the outcome is known.
 func (r *promotionRun) proposeAs(user, id string, c fsm.Command) fsm.Receipt {
 	r.t.Helper()
 	command, err := fsm.EncodeCommand(c)
@@ -128,7 +132,8 @@ const flagCount = 9
 
 // largeFlag returns a flag of about 16 KiB.
 func largeFlag(t *testing.T, key, note string) *evaluator.Flag {
-	f, err := evaluator.DecodeFlag(fmt.Appendf(nil, `{"key":%q,"type":"string","enabled":true,"variants":[{"key":"on","value":%q},{"key":"off","value":"off"}],
+	f, err := evaluator.DecodeFlag(fmt.Appendf(nil,
+		`{"key":%q,"type":"string","enabled":true,"variants":[{"key":"on","value":%q},{"key":"off","value":"off"}],
 		"off":"off","default":{"variant":"on"}}`, key, note+strings.Repeat("x", 16<<10)))
 	require.NoError(t, err)
 	return f
@@ -251,7 +256,9 @@ func promotionOutcomeOf(t *testing.T, s *fsm.State, id string) promotionOutcome 
 	}
 	for _, row := range s.Audit(0, 10_000) {
 		if !strings.HasPrefix(row.Target, "cluster") {
-			line := strings.Join([]string{row.Actor.Kind, row.Actor.ID, row.RequestID, row.Environment, row.Verb, row.Target, row.Reason, row.Approvals}, " ")
+			line := strings.Join([]string{
+				row.Actor.Kind, row.Actor.ID, row.RequestID, row.Environment, row.Verb, row.Target, row.Reason, row.Approvals,
+			}, " ")
 			a.AuditEvents = append(a.AuditEvents, strings.ReplaceAll(line, id, "ID"))
 		}
 	}
@@ -305,7 +312,8 @@ func requireAtomicSwitch(t *testing.T, v *promotionRun, seen map[string][]string
 // writeTargetFlags gives staging a flag that the promotion changes and one that it archives.
 func (r *promotionRun) writeTargetFlags() {
 	r.proposeAs("ann", "standing", fsm.Batch{Scope: stagingScope, Commands: []fsm.Command{
-		fsm.PutFlag{Scope: stagingScope, Flag: largeFlag(r.t, "f0", "old")}, fsm.PutFlag{Scope: stagingScope, Flag: largeFlag(r.t, "old", "")}}})
+		fsm.PutFlag{Scope: stagingScope, Flag: largeFlag(r.t, "f0", "old")},
+		fsm.PutFlag{Scope: stagingScope, Flag: largeFlag(r.t, "old", "")}}})
 	r.cluster.WaitQuiet()
 }
 

@@ -22,7 +22,9 @@ func TestServer_ReloadsOnSIGHUP(t *testing.T) {
 	in := func(name string) string { return filepath.Join(dir, name) }
 	write := func(name, text string) { require.NoError(t, writeFileInDir(dir, name, text)) }
 	certificates := createCertificates(t, "node-1")
-	config := "tls_cert_file: " + certificates("node-1.pem") + "\ntls_key_file: " + certificates("node-1.key") + "\nhttp: 127.0.0.1:0\npeer: 127.0.0.1:0\ngossip: 127.0.0.1:0\nbootstrap_expect: 1\ndisk_ballast: 0\ndata_dir: " + in("data") + "\nwebhooks_file: " + in("webhooks.yaml") + "\n"
+	config := "tls_cert_file: " + certificates("node-1.pem") + "\ntls_key_file: " + certificates("node-1.key") +
+		"\nhttp: 127.0.0.1:0\npeer: 127.0.0.1:0\ngossip: 127.0.0.1:0\nbootstrap_expect: 1\ndisk_ballast: 0\ndata_dir: " +
+		in("data") + "\nwebhooks_file: " + in("webhooks.yaml") + "\n"
 	write("hoist.yaml", config)
 	write("webhooks.yaml", "")
 	ctx, stop := context.WithCancel(t.Context())
@@ -45,7 +47,8 @@ func TestServer_ReloadsOnSIGHUP(t *testing.T) {
 
 	// A new certificate takes effect only if the rest of the reload succeeds.
 	fresh := createCertificates(t, "node-2")
-	config = strings.NewReplacer(certificates("node-1"), fresh("node-2"), "disk_ballast: 0", "disk_ballast: 0\nlog_level: warn").Replace(config)
+	config = strings.NewReplacer(certificates("node-1"), fresh("node-2"), "disk_ballast: 0", "disk_ballast: 0\nlog_level: warn").
+		Replace(config)
 	write("hoist.yaml", config)
 	write("webhooks.yaml", "chat: 5")
 	hangUp("keeps its current configuration")

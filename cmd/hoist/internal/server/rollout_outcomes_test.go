@@ -26,15 +26,19 @@ const outcomeRolloutPlan = `{"name": "%s", "flag": "checkout", "target": {"varia
 func TestGuardedRollout_DecidedByOutcomesOverNetwork(t *testing.T) {
 	var ahead atomic.Int64
 	i, err := Start(t.Context(), Config{HTTP: "127.0.0.1:0", NoAuth: true, Plaintext: true, Registry: prometheus.NewRegistry(),
-		now:     func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) },
-		Cluster: cluster.Config{DataDir: t.TempDir(), DiskBallast: -1, BootstrapExpect: 1, NodeName: "n1", Logger: slog.New(slog.DiscardHandler)}})
+		now: func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) },
+		Cluster: cluster.Config{
+			DataDir: t.TempDir(), DiskBallast: -1, BootstrapExpect: 1, NodeName: "n1", Logger: slog.New(slog.DiscardHandler),
+		}})
 	require.NoError(t, err)
 	defer func() { require.NoError(t, i.Close()) }()
 	url := "http://" + i.Address()
 	waitFor(t, "the server leads", func() bool {
-		return strings.Contains(sendRequest(t, http.MethodPut, url+"/api/v1/metrics/errors", `{"name": "checkout errors", "kind": "rate", "event": "error", "good": "down", "window": "10s"}`), `"errors"`)
+		return strings.Contains(sendRequest(t, http.MethodPut, url+"/api/v1/metrics/errors",
+			`{"name": "checkout errors", "kind": "rate", "event": "error", "good": "down", "window": "10s"}`), `"errors"`)
 	})
-	require.Contains(t, sendRequest(t, http.MethodPost, url+"/api/v1/config/feature-flags", `{"key": "checkout", "type": "boolean", "enabled": true, "variants": [{"key": "on", "value": true}, {"key": "off", "value": false}],
+	require.Contains(t, sendRequest(t, http.MethodPost, url+"/api/v1/config/feature-flags",
+		`{"key": "checkout", "type": "boolean", "enabled": true, "variants": [{"key": "on", "value": true}, {"key": "off", "value": false}],
 		"off": "off", "default": {"variant": "off"}}`), `"checkout"`)
 	program, err := client.Open(t.Context(), client.Config{Addr: url, Environment: "dev"})
 	require.NoError(t, err)
@@ -58,7 +62,8 @@ func TestGuardedRollout_DecidedByOutcomesOverNetwork(t *testing.T) {
 		i.events.Collector.Record(t.Context()) // makes the collector aware of the rollout
 		sendRequest(t, http.MethodPost, url+"/ofrep/v1/evaluate/flags/checkout", `{"context":{"targetingKey":"probe"}}`)
 		i.events.IngestQueued() // the test clock would otherwise expire the outcome before the exposure is drained
-		require.Contains(t, sendRequest(t, http.MethodPost, url+"/api/v1/events", `{"outcomes": [{"event": "error", "units": {"targetingKey": "probe"}}]}`), `"counted"`)
+		require.Contains(t, sendRequest(t, http.MethodPost, url+"/api/v1/events",
+			`{"outcomes": [{"event": "error", "units": {"targetingKey": "probe"}}]}`), `"counted"`)
 		for n := range 400 {
 			user := fmt.Sprintf("%s-%d", c.name, n)
 			if n%20 == 0 {
@@ -68,14 +73,17 @@ func TestGuardedRollout_DecidedByOutcomesOverNetwork(t *testing.T) {
 				if program.BoolDetails("checkout", false, evaluator.NewContext(user)).Variant == c.badFor {
 					program.Track("error", evaluator.NewContext(user), 1)
 				}
-			} else if response := sendRequest(t, http.MethodPost, url+"/ofrep/v1/evaluate/flags/checkout", `{"context":{"targetingKey":"`+user+`"}}`); strings.Contains(response, `"variant":"`+c.badFor+`"`) {
-				require.Contains(t, sendRequest(t, http.MethodPost, url+"/api/v1/events", `{"outcomes": [{"event": "error", "units": {"targetingKey": "`+user+`"}}]}`), `"counted"`)
+			} else if response := sendRequest(t, http.MethodPost, url+"/ofrep/v1/evaluate/flags/checkout",
+				`{"context":{"targetingKey":"`+user+`"}}`); strings.Contains(response, `"variant":"`+c.badFor+`"`) {
+				require.Contains(t, sendRequest(t, http.MethodPost, url+"/api/v1/events",
+					`{"outcomes": [{"event": "error", "units": {"targetingKey": "`+user+`"}}]}`), `"counted"`)
 			}
 		}
 		waitFor(t, "the rollout ends", func() bool {
 			ahead.Add(int64(10 * time.Second))
 			i.events.Collector.Record(t.Context())
-			require.NoError(t, json.Unmarshal([]byte(sendRequest(t, http.MethodGet, url+"/api/v1/rollouts/"+started.Rollout.ID, "")), &ended))
+			require.NoError(t,
+				json.Unmarshal([]byte(sendRequest(t, http.MethodGet, url+"/api/v1/rollouts/"+started.Rollout.ID, "")), &ended))
 			return ended.Phase == "rolled_back" || ended.Phase == "completed"
 		})
 		require.Equal(t, c.phase, ended.Phase, ended.Cause)

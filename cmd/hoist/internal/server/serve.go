@@ -129,7 +129,8 @@ func serve(ctx context.Context, a *command.App, s settings, reloadSettings func(
 	}
 	memory := limit.NewMemory()
 	running, err := Start(ctx, Config{
-		HTTP: s.HTTP, Registry: registry, Integrations: hooks, PublicPrefix: s.PublicPrefix, PublicURL: s.PublicURL, SignOn: issuer, NoAuth: s.InsecureNoAuth, NoFastPath: s.NoFastPath, NoPreview: s.NoPreview,
+		HTTP: s.HTTP, Registry: registry, Integrations: hooks, PublicPrefix: s.PublicPrefix, PublicURL: s.PublicURL,
+		SignOn: issuer, NoAuth: s.InsecureNoAuth, NoFastPath: s.NoFastPath, NoPreview: s.NoPreview,
 		NoFlagd: s.NoFlagd, NoUnleash: s.NoUnleash, Memory: memory, Export: exportConfig,
 		TraceEvery: s.TraceEvery, beforeServing: s.createSecretsKey,
 		Debug:       (&debugInfo{s, recent}).handler(),
@@ -184,7 +185,8 @@ func (s *settings) gossipKey() ([]byte, error) {
 	}
 	key, err := hex.DecodeString(strings.TrimSpace(string(data)))
 	if err != nil || len(key) != 32 {
-		return nil, failure.New("openssl rand -hex 32 > "+s.GossipKeyFile, "invalid gossip_key_file %s: expected 64 hex digits", s.GossipKeyFile)
+		return nil, failure.New("openssl rand -hex 32 > "+s.GossipKeyFile,
+			"invalid gossip_key_file %s: expected 64 hex digits", s.GossipKeyFile)
 	}
 	return key, nil
 }

@@ -104,42 +104,81 @@ func serverOptions() []option {
 		{"peer_advertise", "", "peer address to advertise to other servers (default: the listen address)"},
 		{"gossip_advertise", "", "gossip address to advertise to other servers (default: the listen address)"},
 		{"public_prefix", "", "path under which a proxy publishes the API, for example /flags"},
-		{"public_url", "", "URL at which browsers reach hoist, for links in notifications and for single sign-on (default: url in oidc_file)"},
+		{
+			"public_url", "",
+			"URL at which browsers reach hoist, for links in notifications and for single sign-on (default: url in oidc_file)",
+		},
 		{"tls_cert_file", "", "PEM certificate file for the API; enables TLS and is reloaded when it changes"},
 		{"tls_key_file", "", "PEM private key file for tls_cert_file"},
 		{"tls_client_ca_file", "", "PEM file with CAs; requires every API client to present a certificate signed by one of them (mTLS)"},
 		{"tls_min_version", tls13, "oldest TLS version that the API accepts: 1.3, or 1.2 for senders such as PagerDuty"},
-		{"outbound_ca_file", "", "PEM file with private CAs to trust, in addition to the system's, for the OIDC issuer, S3, webhooks, metric providers and traces"},
+		{
+			"outbound_ca_file",
+			"",
+			"PEM file with private CAs to trust, in addition to the system's, for the OIDC issuer, S3, webhooks, metric providers and traces",
+		},
 		{"behind_proxy", false, "a reverse proxy terminates TLS; suppresses the warning about missing TLS"},
 		{"data_dir", "./hoist-data", "directory for all persistent data"},
-		{"log_store", "", "Raft log store: bolt, or wal for higher write throughput (default: the store in data_dir, or bolt for a new one)"},
+		{
+			"log_store", "",
+			"Raft log store: bolt, or wal for higher write throughput (default: the store in data_dir, or bolt for a new one)",
+		},
 		{"node_name", "", "display name of this server (default: host name)"},
 		{"cluster_name", "hoist", "name of the cluster; servers of another cluster are ignored"},
 		{"join", []string{}, "gossip addresses of servers in the cluster to join, repeatable or separated by commas"},
-		{"bootstrap_expect", 0, "number of servers that form a new cluster; required for its first start, not for joining an existing cluster"},
-		{"profile", profileAuto, "timeout profile between servers: lan, wan, or auto, which is wan under a CPU quota below one core and otherwise lan"},
+		{
+			"bootstrap_expect", 0,
+			"number of servers that form a new cluster; required for its first start, not for joining an existing cluster",
+		},
+		{
+			"profile", profileAuto,
+			"timeout profile between servers: lan, wan, or auto, which is wan under a CPU quota below one core and otherwise lan",
+		},
 		{"gossip_key_file", "", "file with a key of 64 hex digits, shared by all servers, that encrypts traffic between them"},
 		{"webhooks_file", "", "YAML file with webhooks for notifications about rollouts and other changes"},
-		{"secrets_key_file", "", "file with keys of 64 hex digits, shared by all servers, that encrypt the URLs and secrets of notification targets; the first key encrypts (default: secrets.key in data_dir, which a single server creates)"},
+		{
+			"secrets_key_file",
+			"",
+			"file with keys of 64 hex digits, shared by all servers, that encrypt the URLs and secrets of notification targets; the first key encrypts (default: secrets.key in data_dir, which a single server creates)",
+		},
 		{"notification_allowlist", []string{}, allowlistHelp},
-		{"metrics_file", "", "YAML file with the named metric sources that rollouts may query, and their credentials (default: any address, without credentials)"},
+		{
+			"metrics_file",
+			"",
+			"YAML file with the named metric sources that rollouts may query, and their credentials (default: any address, without credentials)",
+		},
 		{"oidc_file", "", "YAML file with the OpenID Connect issuer for single sign-on, and the roles of groups"},
 		{"insecure", false, "allow non-loopback peer and gossip addresses without a gossip key"},
 		{"insecure_no_auth", false, "disable authentication; requires a loopback address for --http"},
 		{"log_level", "info", "debug, info, warn or error"},
-		{"downgrade_window", "24h", "how long a downgrade to the previous release remains possible after the last server is upgraded; 0s finalizes immediately"},
+		{
+			"downgrade_window", "24h",
+			"how long a downgrade to the previous release remains possible after the last server is upgraded; 0s finalizes immediately",
+		},
 		{"drain_time", "0s", drainTimeHelp},
 		{"backup_dir", "", "directory for scheduled backups (default: no backups)"},
-		{"backup_s3", "", "S3 bucket and prefix for scheduled backups: https://HOST/BUCKET/FOLDER; credentials come from the AWS credential chain"},
+		{
+			"backup_s3", "",
+			"S3 bucket and prefix for scheduled backups: https://HOST/BUCKET/FOLDER; credentials come from the AWS credential chain",
+		},
 		{"backup_every", "24h", "interval between scheduled backups"},
 		{"backup_keep", 7, "number of this server's backups to keep; older ones are deleted after a new one is verified"},
 		{"export_dir", "", "directory to which exposures and outcomes are exported, with their user IDs (default: no export)"},
-		{"export_s3", "", "S3 bucket for the event export, instead of export_dir: https://HOST/BUCKET/FOLDER; credentials as for backup_s3"},
+		{
+			"export_s3", "",
+			"S3 bucket for the event export, instead of export_dir: https://HOST/BUCKET/FOLDER; credentials as for backup_s3",
+		},
 		{"export_every", "1m", "interval between export uploads, 1s to 1h"},
 		{"export_buffer", "1GiB", "disk space in data_dir for events that wait for upload; beyond it, events are dropped from the export"},
-		{"archive_retention", "", "how long archived audit events and rollout history are kept at least, such as 400d (default: unlimited)"},
+		{
+			"archive_retention", "",
+			"how long archived audit events and rollout history are kept at least, such as 400d (default: unlimited)",
+		},
 		{"disk_reserve", "256MiB", "reject writes when free disk space is below this size or below 5 %; capped at a quarter of the disk"},
-		{"disk_ballast", "64MiB", "size of a ballast file that is deleted when the disk is full, or 0 for none; capped at 1/16 of the disk"},
+		{
+			"disk_ballast", "64MiB",
+			"size of a ballast file that is deleted when the disk is full, or 0 for none; capped at 1/16 of the disk",
+		},
 		{"no_fast_path", false, "disable the HTTP fast path; slower, for troubleshooting"},
 		{"no_flagd", false, "disable the flagd protocol"},
 		{"no_unleash", false, "disable the Unleash protocol"},
@@ -389,7 +428,8 @@ func (s *settings) check() error {
 	if s.BootstrapExpect < 0 {
 		return failure.New("--bootstrap-expect 3", "invalid bootstrap_expect %d: must not be negative", s.BootstrapExpect)
 	}
-	if err := cmp.Or(checkNoAuth(s.HTTP, s.InsecureNoAuth), checkPrefix(s.PublicPrefix), checkPublicURL(s.PublicURL), checkTLS(s.certificateFiles(), s.TLSMinVersion)); err != nil {
+	if err := cmp.Or(checkNoAuth(s.HTTP, s.InsecureNoAuth), checkPrefix(s.PublicPrefix), checkPublicURL(s.PublicURL),
+		checkTLS(s.certificateFiles(), s.TLSMinVersion)); err != nil {
 		return err
 	}
 	if (!remote.Loopback(s.Peer) || !remote.Loopback(s.Gossip)) && s.GossipKeyFile == "" && !s.Insecure {
@@ -413,22 +453,26 @@ func checkPrefix(prefix string) error {
 	if prefix == "" || strings.HasPrefix(prefix, "/") && !strings.HasSuffix(prefix, "/") && !strings.ContainsAny(prefix, "?# ") {
 		return nil
 	}
-	return failure.New("--public-prefix /flags", "invalid public_prefix %q: expected a path with a leading slash and no trailing slash", prefix)
+	return failure.New("--public-prefix /flags",
+		"invalid public_prefix %q: expected a path with a leading slash and no trailing slash", prefix)
 }
 
 // checkPublicURL validates public_url. The error omits the value, which may contain a password.
 func checkPublicURL(address string) error {
 	u, err := url.Parse(address)
-	if address == "" || err == nil && (u.Scheme == "https" || u.Scheme == "http") && u.Hostname() != "" && u.User == nil && !strings.ContainsAny(address, "?# ") {
+	if address == "" || err == nil && (u.Scheme == "https" || u.Scheme == "http") && u.Hostname() != "" &&
+		u.User == nil && !strings.ContainsAny(address, "?# ") {
 		return nil
 	}
-	return failure.New("--public-url https://flags.example.com", "invalid public_url: expected an http or https URL without credentials, query or fragment")
+	return failure.New("--public-url https://flags.example.com",
+		"invalid public_url: expected an http or https URL without credentials, query or fragment")
 }
 
 // Settings returns "hoist config", which validates a server's settings.
 func Settings(a *command.App) *cobra.Command {
 	check := &cobra.Command{
-		Use: "check", Annotations: command.Subject("FILE", "config"), Short: "Check the settings of a server and show where each comes from",
+		Use: "check", Annotations: command.Subject("FILE", "config"),
+		Short:   "Check the settings of a server and show where each comes from",
 		Example: "  hoist config check --config hoist.yaml\n  HOIST_SERVER__HTTP=127.0.0.1:8800 hoist config check", Args: command.Takes(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			s, origin, err := loadSettings(a, cmd)
@@ -456,7 +500,8 @@ func Settings(a *command.App) *cobra.Command {
 		},
 	}
 	settingsFlags(check.Flags())
-	return command.Noun("config", "Check settings", "  hoist config check --config hoist.yaml", nil, a.Printing(check, "table", "json", "yaml"))
+	return command.Noun("config", "Check settings", "  hoist config check --config hoist.yaml",
+		nil, a.Printing(check, "table", "json", "yaml"))
 }
 
 // showSettings prints every setting and its value. The table format also shows its source.

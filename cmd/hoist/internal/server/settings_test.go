@@ -53,15 +53,16 @@ func TestSettings_RejectInvalidValues(t *testing.T) {
 		"a wrong type":                  {"bootstrap_expect: many\n", nil, "bootstrap_expect"},
 		"no port":                       {"http: localhost\n", nil, "host:port"},
 		"an unknown profile":            {"", []string{"--profile", "moon"}, "expected auto, lan or wan"},
-		"a public address":              {"", []string{"--http", "0.0.0.0:7700", "--insecure-no-auth"}, "can be reached from other machines"},
-		"open peers without a key":      {"", []string{"--peer", "10.0.0.1:7701"}, "without a key"},
-		"a key that is none":            {"", []string{"--gossip-key-file", writeTempFile(t, "key", "abc")}, "64 hex digits"},
-		"a prefix that is a URL":        {"public_prefix: https://a.example/flags\n", nil, "expected a path"},
-		"a size that is none":           {"disk_reserve: plenty\n", nil, `invalid disk_reserve "plenty": expected a size`},
-		"a size beyond all disks":       {"disk_reserve: 8388608TiB\n", nil, `invalid disk_reserve "8388608TiB": the size is too large`},
-		"a pair that is none":           {"", []string{"--dial-via", "10.0.0.1:7701"}, "expected SERVER=OTHER"},
-		"an unknown log level":          {"log_level: loud\n", nil, "loud"},
-		"a negative number of servers":  {"bootstrap_expect: -1\n", nil, "bootstrap_expect"},
+		"a public address": {"", []string{"--http", "0.0.0.0:7700", "--insecure-no-auth"},
+			"can be reached from other machines"},
+		"open peers without a key":     {"", []string{"--peer", "10.0.0.1:7701"}, "without a key"},
+		"a key that is none":           {"", []string{"--gossip-key-file", writeTempFile(t, "key", "abc")}, "64 hex digits"},
+		"a prefix that is a URL":       {"public_prefix: https://a.example/flags\n", nil, "expected a path"},
+		"a size that is none":          {"disk_reserve: plenty\n", nil, `invalid disk_reserve "plenty": expected a size`},
+		"a size beyond all disks":      {"disk_reserve: 8388608TiB\n", nil, `invalid disk_reserve "8388608TiB": the size is too large`},
+		"a pair that is none":          {"", []string{"--dial-via", "10.0.0.1:7701"}, "expected SERVER=OTHER"},
+		"an unknown log level":         {"log_level: loud\n", nil, "loud"},
+		"a negative number of servers": {"bootstrap_expect: -1\n", nil, "bootstrap_expect"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			args := append([]string{"config", "check", "--config", writeTempFile(t, "hoist.yaml", c.file)}, c.args...)
@@ -81,7 +82,8 @@ func TestSettings_RejectVariableWithMissingUnderscore(t *testing.T) {
 	hoisttest.Setenv(t, "HOIST_SERVER_PORT", "tcp://10.0.0.1:7700") // Kubernetes sets this for a Service named hoist-server
 	mustRun(t, "config", "check")
 	hoisttest.Setenv(t, "HOIST_SERVER_DATA_DIR", "/data")
-	require.Contains(t, mustFail(t, failure.ExitFailed, "unknown variable HOIST_SERVER_DATA_DIR", "config", "check").Stderr, "try: HOIST_SERVER__DATA_DIR")
+	require.Contains(t, mustFail(t, failure.ExitFailed, "unknown variable HOIST_SERVER_DATA_DIR", "config", "check").Stderr,
+		"try: HOIST_SERVER__DATA_DIR")
 }
 
 // An unset template variable yields an empty value. It is rejected where it would have an unintended meaning, and treated as unset
@@ -104,8 +106,10 @@ func TestSettings_EmptyValues(t *testing.T) {
 		hoisttest.Setenv(t, o.variable(), "")
 	}
 	mustRun(t, "config", "check")
-	for _, line := range []string{"flag kill checkout --env", "flag list --token", "flag list --addr", "flag kill checkout --change", "audit list --flag",
-		"flag schedule create checkout --rule", "dev --data-dir", "edge --upstream", "doctor --data-dir", "config check --config"} {
+	for _, line := range []string{
+		"flag kill checkout --env", "flag list --token", "flag list --addr", "flag kill checkout --change", "audit list --flag",
+		"flag schedule create checkout --rule", "dev --data-dir", "edge --upstream", "doctor --data-dir", "config check --config",
+	} {
 		mustFail(t, failure.ExitUsage, "is empty", append(strings.Fields(line), "")...)
 	}
 }
@@ -124,11 +128,15 @@ func TestSettings_TrimWhitespace(t *testing.T) {
 			require.NotContains(t, message.Stderr, value, "it may be a secret")
 		})
 	}
-	require.Equal(t, "a\n", mustRun(t, "flag", "get", "a", "-o", "name", "--env", "dev\n", "--token", hoisttest.Getenv(t, "HOIST_TOKEN")+"\n"))
+	require.Equal(t, "a\n",
+		mustRun(t, "flag", "get", "a", "-o", "name", "--env", "dev\n", "--token", hoisttest.Getenv(t, "HOIST_TOKEN")+"\n"))
 
 	hoisttest.Setenv(t, "HOIST_SERVER__DATA_DIR", "/data\n")
 	hoisttest.Setenv(t, "HOIST_SERVER__DISK_RESERVE", " 1GiB")
-	for _, join := range [][]string{{"--join", "a:1, b:2"}, {"--config", writeTempFile(t, "hoist.yaml", "join: 'a:1, b:2 '\n")}, {"--config", writeTempFile(t, "hoist.yaml", "join: [' a:1', 'b:2 ']\n")}} {
+	for _, join := range [][]string{
+		{"--join", "a:1, b:2"}, {"--config", writeTempFile(t, "hoist.yaml", "join: 'a:1, b:2 '\n")},
+		{"--config", writeTempFile(t, "hoist.yaml", "join: [' a:1', 'b:2 ']\n")},
+	} {
 		var values map[string]any
 		require.NoError(t, json.Unmarshal([]byte(mustRun(t, append([]string{"config", "check", "-o", "json"}, join...)...)), &values))
 		require.Equal(t, []any{"a:1", "b:2"}, values["join"])
@@ -138,7 +146,9 @@ func TestSettings_TrimWhitespace(t *testing.T) {
 }
 
 func TestSettings_ArchiveRetention(t *testing.T) {
-	for text, want := range map[string]time.Duration{"": 0, "unlimited": 0, "0": 0, "400d": 400 * 24 * time.Hour, "1.5d": 36 * time.Hour, "72h": 72 * time.Hour, "1h2d": 49 * time.Hour} {
+	for text, want := range map[string]time.Duration{
+		"": 0, "unlimited": 0, "0": 0, "400d": 400 * 24 * time.Hour, "1.5d": 36 * time.Hour, "72h": 72 * time.Hour, "1h2d": 49 * time.Hour,
+	} {
 		got, err := (&settings{ArchiveRetention: text}).archiveRetention()
 		require.NoError(t, err, text)
 		require.Equal(t, want, got, text)

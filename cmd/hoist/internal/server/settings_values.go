@@ -22,7 +22,8 @@ func (s *settings) sizes() (d diskSizes, err error) {
 		return d, err
 	}
 	if d.reserve == 0 {
-		return d, failure.New("--disk-reserve 1MiB", "disk_reserve must be above 0: a server cannot recover by itself from a completely full disk")
+		return d, failure.New("--disk-reserve 1MiB",
+			"disk_reserve must be above 0: a server cannot recover by itself from a completely full disk")
 	}
 	if d.ballast == 0 {
 		d.ballast = -1 // 0 would select the default
@@ -34,7 +35,8 @@ func (s *settings) sizes() (d diskSizes, err error) {
 func parseDuration(key, text string) (time.Duration, error) {
 	d, err := duration.Parse(text)
 	if err != nil || d < 0 {
-		return 0, failure.New("--"+option{key: key}.flag()+" 24h", "invalid %s %q: expected a number and a unit, such as 90s, 24h or 7d", key, text)
+		return 0, failure.New("--"+option{key: key}.flag()+" 24h",
+			"invalid %s %q: expected a number and a unit, such as 90s, 24h or 7d", key, text)
 	}
 	return d, nil
 }
@@ -46,7 +48,8 @@ func (s *settings) archiveRetention() (time.Duration, error) {
 	}
 	d, err := duration.Parse(s.ArchiveRetention)
 	if err != nil || d < 0 {
-		return 0, failure.New("--archive-retention 400d", "invalid archive_retention %q: expected unlimited, or a number and a unit such as 400d or 72h", s.ArchiveRetention)
+		return 0, failure.New("--archive-retention 400d",
+			"invalid archive_retention %q: expected unlimited, or a number and a unit such as 400d or 72h", s.ArchiveRetention)
 	}
 	return d, nil
 }

@@ -25,13 +25,15 @@ func checkTLS(f certificate.Files, minVersion string) error {
 	case minVersion != tls12 && minVersion != tls13:
 		return failure.New("--tls-min-version 1.2", "invalid tls_min_version %q: expected 1.2 or 1.3", minVersion)
 	case f.Cert == "" && minVersion != tls13:
-		return failure.New("--tls-cert-file and --tls-key-file too, or set the version in the proxy that terminates TLS", "tls_min_version requires tls_cert_file")
+		return failure.New("--tls-cert-file and --tls-key-file too, or set the version in the proxy that terminates TLS",
+			"tls_min_version requires tls_cert_file")
 	case f.Cert != "" && f.Key == "":
 		return failure.New("--tls-key-file with the key of "+f.Cert, "tls_cert_file requires tls_key_file")
 	case f.Cert == "" && f.Key != "":
 		return failure.New("--tls-cert-file with the certificate that belongs to "+f.Key, "tls_key_file requires tls_cert_file")
 	case f.Cert == "" && f.ClientCA != "":
-		return failure.New("--tls-cert-file and --tls-key-file too", "tls_client_ca_file requires tls_cert_file: client certificates need TLS")
+		return failure.New("--tls-cert-file and --tls-key-file too",
+			"tls_client_ca_file requires tls_cert_file: client certificates need TLS")
 	}
 	return nil
 }
@@ -54,6 +56,8 @@ func warnIfPlaintext(address string, certReloader *certificate.Reloader, behindP
 	if certReloader != nil || behindProxy || remote.Loopback(address) {
 		return false
 	}
-	logger.Warn("tokens are sent unencrypted over the network: set tls_cert_file and tls_key_file, or behind_proxy if a proxy terminates TLS", "http", address)
+	logger.Warn(
+		"tokens are sent unencrypted over the network: set tls_cert_file and tls_key_file, or behind_proxy if a proxy terminates TLS",
+		"http", address)
 	return true
 }

@@ -26,7 +26,8 @@ func monitorTLS(ctx context.Context, k *certificate.Reloader, registry *promethe
 	for reason := range k.HandshakeFailures() {
 		count := func() float64 { return float64(k.HandshakeFailures()[reason]) }
 		if err := registry.Register(prometheus.NewCounterFunc(prometheus.CounterOpts{Name: "hoist_tls_handshake_failures_total",
-			Help: "TLS handshakes on the API port that the server or the client rejected.", ConstLabels: prometheus.Labels{"reason": reason}}, count)); err != nil {
+			Help:        "TLS handshakes on the API port that the server or the client rejected.",
+			ConstLabels: prometheus.Labels{"reason": reason}}, count)); err != nil {
 			return err
 		}
 	}
@@ -49,8 +50,10 @@ func warnOfExpiry(k *certificate.Reloader, now time.Time, logger *slog.Logger) {
 	end, due := k.Expiry(now)
 	switch left := end.Sub(now); {
 	case left <= 0:
-		logger.Error("the API certificate has expired, so clients cannot connect: replace its files; no restart is needed", "valid_until", end)
+		logger.Error("the API certificate has expired, so clients cannot connect: replace its files; no restart is needed",
+			"valid_until", end)
 	case due:
-		logger.Warn("the API certificate expires soon: replace its files; no restart is needed", "valid_until", end, "days_left", int(left.Hours()/24))
+		logger.Warn("the API certificate expires soon: replace its files; no restart is needed",
+			"valid_until", end, "days_left", int(left.Hours()/24))
 	}
 }

@@ -77,7 +77,8 @@ func TestTLS_SupportsEveryClient(t *testing.T) {
 			t.Skip("there is no curl here")
 		}
 		for _, version := range []string{"--http1.1", "--http2"} {
-			out, err := exec.CommandContext(t.Context(), curl, "-sS", version, "--noproxy", "*", "--cacert", in("ca.pem"), "-H", "Authorization: Bearer "+backend, "-H", "Content-Type: application/json",
+			out, err := exec.CommandContext(t.Context(), curl, "-sS", version, "--noproxy", "*", "--cacert", in("ca.pem"),
+				"-H", "Authorization: Bearer "+backend, "-H", "Content-Type: application/json",
 				"-d", `{"context":{"targetingKey":"user-1"}}`, server+"/ofrep/v1/evaluate/flags/checkout").CombinedOutput()
 			require.NoError(t, err, string(out))
 			require.Contains(t, string(out), `"value":true`)
@@ -85,7 +86,8 @@ func TestTLS_SupportsEveryClient(t *testing.T) {
 	})
 	t.Run("edge", func(t *testing.T) {
 		hoisttest.Setenv(t, "HOIST_TOKEN", strings.TrimSpace(mustRun(t, "token", "create", "--kind", "edg", "-e", "dev", "--name", "edge")))
-		edge, _, _ := startEdge(t, "--upstream", server, "--data-dir", t.TempDir(), "--tls-cert-file", in("node-1.pem"), "--tls-key-file", in("node-1.key"))
+		edge, _, _ := startEdge(t, "--upstream", server, "--data-dir", t.TempDir(),
+			"--tls-cert-file", in("node-1.pem"), "--tls-key-file", in("node-1.key"))
 		require.Contains(t, edge, "https://")
 		waitFor(t, "it serves the flag", func() bool {
 			return runHoist(t, "eval", "checkout", "--addr", edge, "--token", backend).Code == failure.ExitDone
@@ -117,7 +119,9 @@ func TestTLS_MinVersion(t *testing.T) {
 	pool, err := certificate.ReadCAs(in("ca.pem"))
 	require.NoError(t, err)
 	metrics := func(version uint16) (string, error) {
-		web := &http.Transport{TLSClientConfig: &tls.Config{RootCAs: pool, MinVersion: version, MaxVersion: version}, ForceAttemptHTTP2: true}
+		web := &http.Transport{
+			TLSClientConfig: &tls.Config{RootCAs: pool, MinVersion: version, MaxVersion: version}, ForceAttemptHTTP2: true,
+		}
 		defer web.CloseIdleConnections()
 		response, err := (&http.Client{Transport: web}).Get(server + "/metrics")
 		if err != nil {
@@ -141,7 +145,8 @@ func TestTLS_RejectsIncompleteSettings(t *testing.T) {
 	in := createCertificates(t, "node-1", "node-2")
 	mustFail(t, failure.ExitFailed, "tls_key_file", "config", "check", "--tls-cert-file", in("node-1.pem"))
 	mustFail(t, failure.ExitFailed, "tls_cert_file", "config", "check", "--tls-key-file", in("node-1.key"))
-	mustFail(t, failure.ExitFailed, "does not match", "config", "check", "--tls-cert-file", in("node-1.pem"), "--tls-key-file", in("node-2.key"))
+	mustFail(t, failure.ExitFailed, "does not match", "config", "check", "--tls-cert-file", in("node-1.pem"),
+		"--tls-key-file", in("node-2.key"))
 	mustFail(t, failure.ExitFailed, "tls_cert_file", "edge", "--upstream", "127.0.0.1:1", "--tls-client-ca-file", in("ca.pem"))
 	mustFail(t, failure.ExitFailed, "not overwritten", "certificate", "create", "node-2", "--dir", filepath.Dir(in("ca.pem")))
 	mustFail(t, failure.ExitFailed, "--ca-file", "edge", "--upstream", "127.0.0.1:1", "--ca-file", in("node-1.key"))

@@ -77,7 +77,8 @@ func openTraces(ctx context.Context, logger *slog.Logger) (end func(), err error
 	}
 	// Later options take precedence, so OTEL_SERVICE_NAME and OTEL_RESOURCE_ATTRIBUTES override the defaults.
 	attributes, err := resource.New(ctx, resource.WithTelemetrySDK(), resource.WithHost(),
-		resource.WithAttributes(attribute.String("service.name", "hoist"), attribute.String("service.version", build.Version)), resource.WithFromEnv())
+		resource.WithAttributes(attribute.String("service.name", "hoist"), attribute.String("service.version", build.Version)),
+		resource.WithFromEnv())
 	if err != nil { // the resource still has the valid attributes
 		logger.Warn("traces lack some resource attributes; correct OTEL_RESOURCE_ATTRIBUTES", "error", err)
 	}

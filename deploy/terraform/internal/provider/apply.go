@@ -113,7 +113,8 @@ func (r *objectResource) modify(ctx context.Context, w *write) error {
 	pending := r.fields
 	if w.planned != nil {
 		pending = r.differences(w.planned, w.current.definition)
-	} else if r.objectType == environmentType { // the same run may have reset its policy, and the server never deletes a protected environment
+	} else if r.objectType == environmentType {
+		// the same run may have reset its policy, and the server never deletes a protected environment
 		pending = nil
 	}
 	var edited []string
@@ -141,7 +142,8 @@ func (r *objectResource) existsError(ctx context.Context, w *write, cause error)
 	if found, err := r.fetch(inTenant(ctx, w.planned.text("tenant")), r.api, w.planned); err != nil || found == nil {
 		return cause
 	}
-	remedy := fmt.Sprintf("Terraform does not take over an existing object. Import it with the ID %q, or choose another key.", r.importID(w.planned))
+	remedy := fmt.Sprintf("Terraform does not take over an existing object. Import it with the ID %q, or choose another key.",
+		r.importID(w.planned))
 	if r.objectType == environmentType {
 		remedy += " To manage only its policy, use a hoist_environment_policy."
 	}

@@ -61,7 +61,11 @@ func (r *objectResource) requestApproval(ctx context.Context, w *write, cause er
 	digest := sha256.Sum256(fmt.Appendf(nil, "%s %d %s", r.label(w.target()), w.options().GetExpectedRevision(), mustEncode(w.planned)))
 	w.changeTitle = fmt.Sprintf("%s: %s %.40s (%x)", r.api.changeTitle, r.name, w.target().text("key"), digest[:6])
 	tenant := w.target().text("tenant")
-	open, err := r.api.changes.List(inTenant(ctx, tenant), &hoistv1.ListChangesRequest{Environment: w.target().text("environment"), Open: true, Read: linearizable()})
+	open, err := r.api.changes.List(inTenant(ctx, tenant), &hoistv1.ListChangesRequest{
+		Environment: w.target().text("environment"),
+		Open:        true,
+		Read:        linearizable(),
+	})
 	if err != nil {
 		return err
 	}

@@ -22,7 +22,8 @@ func stalePlanError(what string) error {
 }
 
 func unknownFieldsText(label string) string {
-	return "The " + label + " has fields that this release of the provider does not know, and would erase. Upgrade the provider to change it."
+	return "The " + label +
+		" has fields that this release of the provider does not know, and would erase. Upgrade the provider to change it."
 }
 
 func unknownFieldsError(label string) error {

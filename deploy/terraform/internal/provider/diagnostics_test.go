@@ -29,10 +29,15 @@ func TestPlan_RejectsInvalidAttributes(t *testing.T) {
 		{"environment", "key = \"a\"\nrequired_approvals = 1.5", `Invalid required_approvals.* @ required_approvals =`},
 		{"flag", pool + `schema = jsonencode({ maximum = 100 })`, `/value: must be at most 100, got 101 @ value =`},
 		{"flag", pool + `schema = jsonencode({ maximun = 100 })`, `did you mean "maximum".* @ schema =`},
-		{"flag", strings.Replace(flag, "boolean", "number", 1) + "variants = jsonencode({ big = 2 })\ndefault = jsonencode(\"big\")\nschema = jsonencode({ maximum = 1 })",
-			`variant "big": must be at most 1.* @ variants =`},
-		{"environment", policy + `approver_scopes = jsonencode({ pay = { terms = ["ownr:payments"] } })`, `ownr:payments.* @ approver_scopes =`},
-		{"environment", policy + `approver_scopes = jsonencode({ ads = { terms = ["owner:ads"] } })`, `not an approver group.* @ approver_scopes =`},
+		{
+			"flag", strings.Replace(flag, "boolean", "number", 1) +
+				"variants = jsonencode({ big = 2 })\ndefault = jsonencode(\"big\")\nschema = jsonencode({ maximum = 1 })",
+			`variant "big": must be at most 1.* @ variants =`,
+		},
+		{"environment", policy + `approver_scopes = jsonencode({ pay = { terms = ["ownr:payments"] } })`,
+			`ownr:payments.* @ approver_scopes =`},
+		{"environment", policy + `approver_scopes = jsonencode({ ads = { terms = ["owner:ads"] } })`,
+			`not an approver group.* @ approver_scopes =`},
 		{"token", admin + "scope = []", `list is empty.* @ scope =`},
 		{"token", admin + "environments = []\nname = terraform_data.late.output", `list is empty.* @ environments =`},
 		{"token", "kind = \"client\"\nenvironments = [\"dev\"]\norigins = []", `list is empty.* @ origins =`},
@@ -119,7 +124,8 @@ resource "hoist_notification_target" "x" {
 	require.Regexp(t, ` @ severity =`, o.errors["hoist_notification_target.x"])
 	require.Regexp(t, `/rules/0/if/0.* @ rules =`, o.warnings["hoist_flag.suspicious"])
 	require.Regexp(t, `/rules/0.* @ rules =`, o.warnings["hoist_segment.x"])
-	require.Equal(t, "qa", w.stateAttribute("hoist_environment.x", "key"), "the environment exists without its policy, so the state must have it")
+	require.Equal(t, "qa", w.stateAttribute("hoist_environment.x", "key"),
+		"the environment exists without its policy, so the state must have it")
 }
 
 func TestPlan_ChecksTheNewObjectOfAReplacement(t *testing.T) {
@@ -157,7 +163,8 @@ resource "hoist_notification_target" "x" {
 	tokens := listTokens()
 	require.Contains(t, tokens, "backend")
 
-	w.replaceInConfig(`"boolean"`, "\"string\"\nvariants = jsonencode({ off = \"a\" })", `"backend"`, `"api"`, `"kill"`, `"pause"`, `"chat"`, `"talk"`, `"qa"`, `"test"`)
+	w.replaceInConfig(`"boolean"`, "\"string\"\nvariants = jsonencode({ off = \"a\" })", `"backend"`,
+		`"api"`, `"kill"`, `"pause"`, `"chat"`, `"talk"`, `"qa"`, `"test"`)
 	valid := w.plan()
 	require.Len(t, valid.changes, 5)
 	for address, warnings := range valid.warnings {
@@ -166,8 +173,10 @@ resource "hoist_notification_target" "x" {
 	require.Equal(t, tokens, listTokens(), "a plan writes nothing")
 
 	w.writeFile("late.tf", `resource "terraform_data" "late" { input = "known at apply" }`)
-	w.replaceInConfig(`"staging"`, `"stagin"`, `[hoist_flag.x.key]`, `["chekout"]`, `"test"`, `"production"`, `"`+receiverURL+`"`, `terraform_data.late.output`,
-		`variants =`, `rules = jsonencode([{ id = "r", if = [{ operator = "segment", values = ["missing"] }], then = "off" }])`+"\nvariants =")
+	w.replaceInConfig(`"staging"`, `"stagin"`, `[hoist_flag.x.key]`, `["chekout"]`, `"test"`,
+		`"production"`, `"`+receiverURL+`"`, `terraform_data.late.output`,
+		`variants =`,
+		`rules = jsonencode([{ id = "r", if = [{ operator = "segment", values = ["missing"] }], then = "off" }])`+"\nvariants =")
 	warnings := w.plan().warnings
 	require.Regexp(t, `(?s)would be rejected now.*"stagin" not found`, warnings["hoist_token.x"])
 	require.Regexp(t, `(?s)would be rejected now.*chekout`, warnings["hoist_trigger.x"])

@@ -13,9 +13,15 @@ import (
 var environmentType = &objectType{
 	name:        "environment",
 	description: "An environment. With any policy attribute it also manages the whole policy, and an omitted policy field has its default.",
-	fields: slices.Concat(policyFields, fieldsOf[hoistv1.CreateEnvironmentRequest](map[string]trait{"key": required | replaces, "name": fixed | inherited}, "write"),
+	fields: slices.Concat(policyFields,
+		fieldsOf[hoistv1.CreateEnvironmentRequest](map[string]trait{"key": required | replaces, "name": fixed | inherited}, "write"),
 		fieldList{tenantField, forceField,
-			{name: "existing", typ: boolValue, traits: local, description: "Manages only the policy of an environment that exists. It is never created or deleted."}}),
+			{
+				name:        "existing",
+				typ:         boolValue,
+				traits:      local,
+				description: "Manages only the policy of an environment that exists. It is never created or deleted.",
+			}}),
 	identity:    []string{"tenant", "key"},
 	nullIsUnset: true,
 	canonical:   canonicalEnvironment,
@@ -45,7 +51,9 @@ func canonicalEnvironment(d, _ document) (document, error) {
 // findEnvironment returns an environment, or nil, and the key of the one before it in the promotion order.
 func findEnvironment(ctx context.Context, a *api, key string) (found *hoistv1.Environment, before string, err error) {
 	if len(a.caller.GetEnvironments()) > 0 { // the list would be incomplete, and the defaults of a policy depend on the order
-		return nil, "", &rejection{"The token is limited to some environments", "Environments and policies need a token for all environments of the tenant."}
+		return nil, "", &rejection{
+			"The token is limited to some environments", "Environments and policies need a token for all environments of the tenant.",
+		}
 	}
 	list, err := a.environments.List(ctx, &hoistv1.ListEnvironmentsRequest{Read: linearizable()})
 	for _, e := range list.GetEnvironments() {
@@ -95,7 +103,9 @@ func putEnvironment(ctx context.Context, a *api, w *write) error {
 	case err != nil:
 		return err
 	case e == nil:
-		return evaluator.Problems{{Field: "/existing", Message: fmt.Sprintf("environment %q not found: correct the key, or remove existing to create it", key)}}
+		return evaluator.Problems{
+			{Field: "/existing", Message: fmt.Sprintf("environment %q not found: correct the key, or remove existing to create it", key)},
+		}
 	case w.current == nil && name != "" && name != e.GetName():
 		return evaluator.Problems{{Field: "/name", Message: fmt.Sprintf("the name is %q and cannot change: omit it", e.GetName())}}
 	case hasUnknownFields(e.GetPolicy()):

@@ -124,21 +124,43 @@ func (f field) attribute() schema.Attribute {
 	case numberValue:
 		return schema.NumberAttribute{Required: req, Optional: opt, Computed: comp, Sensitive: sens, Description: f.description}
 	case listValue:
-		return schema.ListAttribute{ElementType: types.StringType, Required: req, Optional: opt, Computed: comp, Sensitive: sens, Description: f.description}
+		return schema.ListAttribute{
+			ElementType: types.StringType,
+			Required:    req,
+			Optional:    opt,
+			Computed:    comp,
+			Sensitive:   sens,
+			Description: f.description,
+		}
 	case mapValue:
-		return schema.MapAttribute{ElementType: types.StringType, Required: req, Optional: opt, Computed: comp, Sensitive: sens, Description: f.description}
+		return schema.MapAttribute{
+			ElementType: types.StringType,
+			Required:    req,
+			Optional:    opt,
+			Computed:    comp,
+			Sensitive:   sens,
+			Description: f.description,
+		}
 	}
 	return schema.StringAttribute{Required: req, Optional: opt, Computed: comp, Sensitive: sens, Description: f.description}
 }
 
 func (f field) terraformType() tftypes.Type {
 	return [...]tftypes.Type{stringValue: tftypes.String, boolValue: tftypes.Bool, numberValue: tftypes.Number,
-		listValue: tftypes.List{ElementType: tftypes.String}, mapValue: tftypes.Map{ElementType: tftypes.String}, jsonValue: tftypes.String}[f.typ]
+		listValue: tftypes.List{ElementType: tftypes.String}, mapValue: tftypes.Map{ElementType: tftypes.String},
+		jsonValue: tftypes.String}[f.typ]
 }
 
 // zero returns the value that an encoder omits.
 func (f field) zero() jsontext.Value {
-	return jsontext.Value([...]string{stringValue: `""`, boolValue: "false", numberValue: "0", listValue: "[]", mapValue: "{}", jsonValue: "null"}[f.typ])
+	return jsontext.Value([...]string{
+		stringValue: `""`,
+		boolValue:   "false",
+		numberValue: "0",
+		listValue:   "[]",
+		mapValue:    "{}",
+		jsonValue:   "null",
+	}[f.typ])
 }
 
 func (f field) unknown() tftypes.Value {

@@ -15,7 +15,11 @@ import (
 	"github.com/hoistflags/hoist/transport/wire"
 )
 
-var flagFields = append(fieldsOf[evaluator.Flag](map[string]trait{"key": required | replaces, "type": required | replaces, "kind": replaces}),
+var flagFields = append(fieldsOf[evaluator.Flag](map[string]trait{
+	"key":  required | replaces,
+	"type": required | replaces,
+	"kind": replaces,
+}),
 	tenantField, environmentField)
 
 var flagType = &objectType{
@@ -106,9 +110,13 @@ func canonicalFlag(d, reference document) (document, error) {
 // flagDocument returns the canonical definition of a flag. It sorts variants and weights, whose order evaluation ignores.
 func flagDocument(f *evaluator.Flag) document {
 	sorted := *f
-	sorted.Variants = slices.SortedStableFunc(slices.Values(f.Variants), func(a, b evaluator.Variant) int { return cmp.Compare(a.Key, b.Key) })
+	sorted.Variants = slices.SortedStableFunc(slices.Values(f.Variants), func(a, b evaluator.Variant) int {
+		return cmp.Compare(a.Key, b.Key)
+	})
 	return flagFields.decode(mapSplits(&sorted, func(_ string, s *evaluator.Split) {
-		s.Weights = slices.SortedStableFunc(slices.Values(s.Weights), func(a, b evaluator.Weight) int { return cmp.Compare(a.Variant, b.Variant) })
+		s.Weights = slices.SortedStableFunc(slices.Values(s.Weights), func(a, b evaluator.Weight) int {
+			return cmp.Compare(a.Variant, b.Variant)
+		})
 	}).Canonical())
 }
 
@@ -138,7 +146,11 @@ func mapSplits(f *evaluator.Flag, edit func(part string, s *evaluator.Split)) *e
 }
 
 func readFlag(ctx context.Context, a *api, declared document) (*snapshot, error) {
-	got, err := a.flags.Get(ctx, &hoistv1.GetFlagRequest{Environment: declared.text("environment"), Key: declared.text("key"), Read: linearizable()})
+	got, err := a.flags.Get(ctx, &hoistv1.GetFlagRequest{
+		Environment: declared.text("environment"),
+		Key:         declared.text("key"),
+		Read:        linearizable(),
+	})
 	if err != nil {
 		return nil, ignoreNotFound(err)
 	}
@@ -147,7 +159,11 @@ func readFlag(ctx context.Context, a *api, declared document) (*snapshot, error)
 	if err != nil {
 		return nil, err
 	}
-	s := &snapshot{revision: state.GetRevision(), flag: &flagSnapshot{stored, state.GetKilled()}, memo: memo{Unknown: hasUnknownFields(state.GetFlag())}}
+	s := &snapshot{
+		revision: state.GetRevision(),
+		flag:     &flagSnapshot{stored, state.GetKilled()},
+		memo:     memo{Unknown: hasUnknownFields(state.GetFlag())},
+	}
 	return s, hideResults(ctx, a, declared, s)
 }
 
@@ -168,7 +184,11 @@ func putFlag(ctx context.Context, a *api, w *write) error {
 			return killedError(flag.Key, "change what the kill serves")
 		}
 	}
-	done, err := a.flags.Put(ctx, &hoistv1.PutFlagRequest{Environment: w.planned.text("environment"), Flag: wire.EncodeFlag(flag), Write: w.options()})
+	done, err := a.flags.Put(ctx, &hoistv1.PutFlagRequest{
+		Environment: w.planned.text("environment"),
+		Flag:        wire.EncodeFlag(flag),
+		Write:       w.options(),
+	})
 	if err != nil {
 		return err
 	}

@@ -94,7 +94,8 @@ func hideResults(ctx context.Context, a *api, declared document, s *snapshot) er
 	stored := s.flag.stored
 	s.definition = flagDocument(stored)
 	old, err := decodeFlag(declared)
-	if err != nil || old.Type != stored.Type || (old.Value == nil) != (stored.Value == nil) { // an import has no declared definition, and a recreated flag is unrelated
+	// an import has no declared definition, and a recreated flag is unrelated
+	if err != nil || old.Type != stored.Type || (old.Value == nil) != (stored.Value == nil) {
 		return nil
 	}
 	differing := slices.DeleteFunc(append(servingParts(stored), model.TargetEnabled), func(part string) bool {
@@ -120,7 +121,12 @@ func hideResults(ctx context.Context, a *api, declared document, s *snapshot) er
 func findWriters(ctx context.Context, a *api, environment string, s *snapshot, parts []string) (map[string]string, error) {
 	stored, verbs := s.flag.stored, map[string]string{}
 	for before := s.revision + 1; len(parts) > 0; {
-		page, err := a.flags.History(ctx, &hoistv1.HistoryRequest{Environment: environment, Key: stored.Key, Before: before, Read: linearizable()})
+		page, err := a.flags.History(ctx, &hoistv1.HistoryRequest{
+			Environment: environment,
+			Key:         stored.Key,
+			Before:      before,
+			Read:        linearizable(),
+		})
 		if err != nil || len(page.GetVersions()) == 0 {
 			return verbs, err
 		}
@@ -165,7 +171,8 @@ func keepResults(planned *evaluator.Flag, w *write) (*evaluator.Flag, error) {
 		case w.seen.Results[part] != found:
 			return nil, stalePlanError(found.describe(part) + " in flag " + stored.Key)
 		default:
-			w.warnings = append(w.warnings, fmt.Sprintf("/%s: %s, and this change overwrites that", attributeOfPart(part, w.planned), found.describe(part)))
+			w.warnings = append(w.warnings,
+				fmt.Sprintf("/%s: %s, and this change overwrites that", attributeOfPart(part, w.planned), found.describe(part)))
 		}
 	}
 	return planned, nil

@@ -11,7 +11,8 @@ import (
 // startRollout starts a rollout that waits at 10 %, and returns its ID.
 func (w *workspace) startRollout(flag, target, controls string) string {
 	w.t.Helper()
-	w.writeFile("plan.yaml", fmt.Sprintf("{kind: RolloutPlan, name: %s, flag: %[1]s, target: {%s}, controls: %q, analysis: none, steps: [{setWeight: 10}, {hold: {}}]}",
+	w.writeFile("plan.yaml", fmt.Sprintf(
+		"{kind: RolloutPlan, name: %s, flag: %[1]s, target: {%s}, controls: %q, analysis: none, steps: [{setWeight: 10}, {hold: {}}]}",
 		flag, target, controls))
 	return regexp.MustCompile(`"id":\s*"([^"]+)"`).FindStringSubmatch(w.runCLI("rollout", "start", "-f", "plan.yaml", "-o", "json"))[1]
 }
@@ -80,11 +81,13 @@ func TestFlag_KeepsLiveAndCompletedRollouts(t *testing.T) {
 	w.plan("-out=saved")
 	w.completeRollout(color)
 	w.completeRollout(limit)
-	require.Regexp(t, `A rollout set default to "green" .* after the plan was made`, w.requireApplyFails("saved").errors["hoist_flag.color"])
+	require.Regexp(t, `A rollout set default to "green" .* after the plan was made`,
+		w.requireApplyFails("saved").errors["hoist_flag.color"])
 	require.Regexp(t, `"third".*"value":7`, w.flagJSON("limit"))
 
 	w.completeRollout(w.startRollout("color", "variant: blue", "rule:staff"))
-	w.replaceInConfig(`jsonencode("blue")`, `jsonencode("red")`, `"third"`, `"fourth"`, `operator = "exists"`, `operator = "exists", negate = true`)
+	w.replaceInConfig(`jsonencode("blue")`, `jsonencode("red")`, `"third"`, `"fourth"`,
+		`operator = "exists"`, `operator = "exists", negate = true`)
 	w.apply()
 	require.Regexp(t, `"fourth".*"negate":true.*"then":\{"variant":"blue"\}.*"default":\{"variant":"green"\}`, w.flagJSON("color"))
 	kept := w.plan()
@@ -121,7 +124,8 @@ resource "hoist_flag" "x" {
 	}
 	rejected := w.requireApplyFails()
 	require.Contains(t, rejected.warnings["hoist_flag.x"], "needs approval", "the plan warns")
-	require.Regexp(t, "(?s)change_title.*hoist env policy production --tenant "+w.tenant+" --protected=false", rejected.errors["hoist_flag.x"])
+	require.Regexp(t, "(?s)change_title.*hoist env policy production --tenant "+w.tenant+" --protected=false",
+		rejected.errors["hoist_flag.x"])
 	require.NotContains(t, w.callAPI("ChangeService/List", `{}`), "banner")
 
 	w.env = []string{"HOIST_CHANGE_TITLE=release 42"}

@@ -117,8 +117,10 @@ func applyAllResources(t *testing.T) *workspace {
 func TestResources_ImportMatchesConfiguration(t *testing.T) {
 	w := applyAllResources(t)
 	ids := map[string]string{"hoist_tenant.x": w.tenant + "-other", "hoist_environment.x": "qa", "hoist_notification_target.x": "hook",
-		"hoist_token.x": w.stateAttribute("hoist_token.x", "id"), "hoist_trigger.x": w.tenant + "/" + w.stateAttribute("hoist_trigger.x", "id"),
-		"hoist_template.x": "dev/slow", "hoist_segment.x": "dev/beta", "hoist_flag.x": w.tenant + "/dev/theme", "hoist_flag.plain": "dev/plain"}
+		"hoist_token.x": w.stateAttribute("hoist_token.x", "id"), "hoist_trigger.x": w.tenant +
+			"/" + w.stateAttribute("hoist_trigger.x", "id"),
+		"hoist_template.x": "dev/slow", "hoist_segment.x": "dev/beta", "hoist_flag.x": w.tenant +
+			"/dev/theme", "hoist_flag.plain": "dev/plain"}
 	require.NoError(t, os.Remove(filepath.Join(w.dir, "terraform.tfstate")))
 	w.replaceInConfig("[hoist_tenant.x]", "[]", "[hoist_segment.x.key]", `["beta"]`) // so that no failure skips another resource
 
@@ -151,8 +153,10 @@ func TestResources_RepairDriftAndDeletion(t *testing.T) {
 	w.runCLI("segment", "add", "beta", "eve")
 	w.runCLI("template", "put", "slow", "--default")
 	w.callAPI("NotificationService/Update", `{"key":"hook","url":"`+receiverURL+`/second"}`)
-	require.Equal(t, map[string]string{"hoist_environment.x": "update", "hoist_flag.x": "update", "hoist_flag.plain": "update", "hoist_segment.x": "update",
-		"hoist_template.x": "update", "hoist_notification_target.x": "update"}, w.apply().changes)
+	require.Equal(t, map[string]string{
+		"hoist_environment.x": "update", "hoist_flag.x": "update", "hoist_flag.plain": "update", "hoist_segment.x": "update",
+		"hoist_template.x": "update", "hoist_notification_target.x": "update",
+	}, w.apply().changes)
 	require.Contains(t, w.flagJSON("theme"), before)
 	require.Empty(t, w.plan().changes)
 
@@ -178,11 +182,16 @@ func TestResources_UpdateAndReplace(t *testing.T) {
 	oldToken := w.stateAttribute("hoist_token.x", "id")
 	w.runCLI("flag", "enable", "plain")
 	w.writeFile("late.tf", `resource "terraform_data" "late" { input = "known at apply" }`)
-	w.replaceInConfig(`"90d"`, `"30d"`, `approvers          = ["b", "a"]`, `protected = true`, `approver_scopes`, `#`, `"90s"`, `"2m"`, `"adam"`, `terraform_data.late.output`,
+	w.replaceInConfig(`"90d"`, `"30d"`, `approvers          = ["b", "a"]`, `protected = true`,
+		`approver_scopes`, `#`, `"90s"`, `"2m"`, `"adam"`, `terraform_data.late.output`,
 		`format = "json"`, `format = "slack"`, `secret = "0123456789abcdef"`, ``, `"87.5%", dark = "12.5%"`, `"50%", dark = "50%"`,
-		`"terraform" }`, `terraform_data.late.output }`, `jsonencode("off")`, "jsonencode(\"on\")\n lifecycle { ignore_changes = [enabled] }")
-	require.Equal(t, map[string]string{"terraform_data.late": "create", "hoist_token.x": "replace", "hoist_environment.x": "update", "hoist_template.x": "update",
-		"hoist_segment.x": "update", "hoist_notification_target.x": "update", "hoist_flag.x": "update", "hoist_flag.plain": "update"}, w.apply().changes)
+		`"terraform" }`, `terraform_data.late.output }`, `jsonencode("off")`,
+		"jsonencode(\"on\")\n lifecycle { ignore_changes = [enabled] }")
+	require.Equal(t, map[string]string{
+		"terraform_data.late": "create", "hoist_token.x": "replace", "hoist_environment.x": "update", "hoist_template.x": "update",
+		"hoist_segment.x": "update", "hoist_notification_target.x": "update", "hoist_flag.x": "update", "hoist_flag.plain": "update",
+	},
+		w.apply().changes)
 	require.Contains(t, w.callAPI("TokenService/Get", `{"id":"`+oldToken+`"}`), "revokedAt")
 	require.Contains(t, w.flagJSON("theme"), `"weight":50000`)
 	require.Contains(t, w.flagJSON("plain"), `"enabled":true`)
@@ -201,7 +210,8 @@ func TestResources_UpdateAndReplace(t *testing.T) {
 
 func TestApply_KeepsEditsMadeAfterThePlan(t *testing.T) {
 	w := applyAllResources(t)
-	w.replaceInConfig(`12.3`, `20`, `"90s"`, `"2m"`, `"adam"`, `"bob"`, `"flag.killed"`, `"flag.*"`, `key         = "plain"`, `key = "renamed"`)
+	w.replaceInConfig(`12.3`, `20`, `"90s"`, `"2m"`, `"adam"`, `"bob"`, `"flag.killed"`,
+		`"flag.*"`, `key         = "plain"`, `key = "renamed"`)
 	w.plan("-out=saved")
 	w.runCLI("env", "policy", "qa", "--protected")
 	w.runCLI("flag", "enable", "plain")

@@ -58,7 +58,8 @@ func setUp() (tearDown func()) {
 	panicOnError(err)
 	panicOnError(os.Symlink(self, filepath.Join(dir, "terraform-provider-hoist")))
 	cliConfig = filepath.Join(dir, "tofurc")
-	panicOnError(os.WriteFile(cliConfig, fmt.Appendf(nil, "provider_installation {\n dev_overrides {\n \"hoistflags/hoist\" = %q\n }\n}\n", dir), 0o600))
+	panicOnError(os.WriteFile(cliConfig,
+		fmt.Appendf(nil, "provider_installation {\n dev_overrides {\n \"hoistflags/hoist\" = %q\n }\n}\n", dir), 0o600))
 
 	receiver := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, `{"errorRate": 0}`) }))
 	receiverURL = receiver.URL

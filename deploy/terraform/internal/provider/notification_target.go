@@ -21,7 +21,12 @@ var notificationTargetType = &objectType{
 		{name: "url", traits: required | sensitive, description: "The URL of the webhook."},
 		{name: "secret", traits: sensitive, description: "The signing secret. The format json requires it."},
 		{name: "url_revision", typ: numberValue, traits: output | volatile, description: "The revision that set the URL."},
-		{name: "secret_revision", typ: numberValue, traits: output | volatile, description: "The revision that set the secret; 0 if there is none."},
+		{
+			name:        "secret_revision",
+			typ:         numberValue,
+			traits:      output | volatile,
+			description: "The revision that set the secret; 0 if there is none.",
+		},
 	}),
 	identity:  []string{"tenant", "key"},
 	canonical: canonicalTarget,
@@ -51,7 +56,8 @@ func canonicalTarget(d, _ document) (document, error) {
 // targetDocument returns the readable part of a target.
 func targetDocument(t *hoistv1.NotificationTarget) document {
 	d := notificationFields.decode(mustEncode(t.GetSettings()))
-	d["key"], d["url_revision"], d["secret_revision"] = mustEncode(t.GetKey()), mustEncode(t.GetUrlRevision()), mustEncode(t.GetSecretRevision())
+	d["key"], d["url_revision"], d["secret_revision"] =
+		mustEncode(t.GetKey()), mustEncode(t.GetUrlRevision()), mustEncode(t.GetSecretRevision())
 	return d
 }
 

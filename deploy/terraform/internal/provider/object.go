@@ -38,9 +38,18 @@ type objectType struct {
 }
 
 var (
-	tenantField      = field{name: "tenant", traits: local | inherited | replaces, description: "The tenant. Default: that of the provider."}
+	tenantField = field{
+		name:        "tenant",
+		traits:      local | inherited | replaces,
+		description: "The tenant. Default: that of the provider.",
+	}
 	environmentField = field{name: "environment", traits: local | required | replaces, description: "The key of the environment."}
-	forceField       = field{name: "force_destroy", typ: boolValue, traits: local, description: "Allows a deletion that also deletes flags and segments."}
+	forceField       = field{
+		name:        "force_destroy",
+		typ:         boolValue,
+		traits:      local,
+		description: "Allows a deletion that also deletes flags and segments.",
+	}
 )
 
 // snapshot is an object as read from the server.

@@ -28,8 +28,9 @@ func (r *objectResource) ModifyPlan(ctx context.Context, req resource.ModifyPlan
 	}
 	// A replacement would let a wrong token or HOIST_TENANT delete everything.
 	if tenant := prior.text("tenant"); tenant != "" && plan["tenant"].IsNull() && r.api != nil && tenant != r.api.tenant {
-		diags.AddError("The provider's tenant has changed", fmt.Sprintf("The %s is not in the provider's tenant %s. Correct the provider's tenant or token, "+
-			"or set tenant in the resource.", r.label(prior), r.api.tenant))
+		diags.AddError("The provider's tenant has changed",
+			fmt.Sprintf("The %s is not in the provider's tenant %s. Correct the provider's tenant or token, "+
+				"or set tenant in the resource.", r.label(prior), r.api.tenant))
 		return
 	}
 	p := planner{objectResource: r, state: state, prior: prior}
@@ -54,7 +55,8 @@ func (r *objectResource) ModifyPlan(ctx context.Context, req resource.ModifyPlan
 	if len(resp.RequiresReplace) == 0 {
 		for _, name := range unchangeable {
 			diags.AddAttributeError(path.Root(name), "Cannot change "+name, fmt.Sprintf(
-				"The %s of %s is set at its creation, and a replacement would delete its contents. Set it to %s or omit it.", name, r.label(prior), state[name]))
+				"The %s of %s is set at its creation, and a replacement would delete its contents. Set it to %s or omit it.",
+				name, r.label(prior), state[name]))
 		}
 	}
 	resp.Plan.Raw = tftypes.NewValue(req.Plan.Raw.Type(), plan)

@@ -24,7 +24,12 @@ var policyType = &objectType{
 	description: "The policy of an environment. An omitted field has its default. List the environment's templates, segments and flags in " +
 		"depends_on, so that the policy is set after they are created and reset before they are deleted.",
 	fields: slices.Concat(policyFields, fieldList{tenantField, environmentField,
-		{name: forceField.name, typ: boolValue, traits: local, description: "Leaves the environment unprotected after a destroy, even if it is protected by default."}}),
+		{
+			name:        forceField.name,
+			typ:         boolValue,
+			traits:      local,
+			description: "Leaves the environment unprotected after a destroy, even if it is protected by default.",
+		}}),
 	identity:    []string{"tenant", "environment"},
 	nullIsUnset: true,
 	canonical:   canonicalPolicy,
@@ -44,7 +49,9 @@ func canonicalPolicy(d, _ document) (document, error) {
 	if guard := cmp.Or(policy.GetGuard(), model.GuardOff); guard != model.GuardOff {
 		length, err := duration.Parse(guard)
 		if err != nil {
-			return nil, evaluator.Problems{{Field: "/guard", Message: fmt.Sprintf("invalid guard %q: expected a duration such as 15m, or off", guard)}}
+			return nil, evaluator.Problems{
+				{Field: "/guard", Message: fmt.Sprintf("invalid guard %q: expected a duration such as 15m, or off", guard)},
+			}
 		}
 		policy.Guard = model.GuardOptions{For: model.Duration(length.Milliseconds())}.DurationText()
 	}
@@ -122,7 +129,9 @@ func putPolicy(ctx context.Context, a *api, w *write) error {
 		case err != nil:
 			return err
 		case e == nil:
-			return evaluator.Problems{{Field: "/environment", Message: fmt.Sprintf("environment %q not found: refer to the key of its hoist_environment", key)}}
+			return evaluator.Problems{
+				{Field: "/environment", Message: fmt.Sprintf("environment %q not found: refer to the key of its hoist_environment", key)},
+			}
 		case hasUnknownFields(e.GetPolicy()):
 			return unknownFieldsError("policy of " + key)
 		}
@@ -145,10 +154,16 @@ func setPolicy(ctx context.Context, a *api, w *write, environment string, d docu
 	if err != nil {
 		return err
 	}
-	request := &hoistv1.SetPolicyRequest{Environment: environment, Policy: policy, Defaults: true, Write: &hoistv1.WriteOptions{DryRun: w.dryRun}}
+	request := &hoistv1.SetPolicyRequest{
+		Environment: environment,
+		Policy:      policy,
+		Defaults:    true,
+		Write:       &hoistv1.WriteOptions{DryRun: w.dryRun},
+	}
 	for _, f := range policyFields {
 		if d[f.name] != nil {
-			request.Fields = append(request.Fields, policy.ProtoReflect().Descriptor().Fields().ByName(protoreflect.Name(f.jsonName)).JSONName())
+			request.Fields = append(request.Fields,
+				policy.ProtoReflect().Descriptor().Fields().ByName(protoreflect.Name(f.jsonName)).JSONName())
 		}
 	}
 	done, err := a.environments.SetPolicy(ctx, request)

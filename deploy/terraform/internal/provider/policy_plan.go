@@ -43,7 +43,8 @@ func (p *policyWriters) add(w policyWriter, creates bool, diags *diag.Diagnostic
 	summary := "Two resources manage the policy of " + w.environment
 	switch {
 	case found && creates && otherCreates:
-		diags.AddWarning(summary, "The hoist_environment sets only the initial policy. Later plans fail unless it has lifecycle { ignore_changes = all }.")
+		diags.AddWarning(summary,
+			"The hoist_environment sets only the initial policy. Later plans fail unless it has lifecycle { ignore_changes = all }.")
 	case found:
 		diags.AddError(summary, "The hoist_environment would overwrite the hoist_environment_policy. Move its policy attributes to the "+
 			"hoist_environment_policy, or remove the hoist_environment if it has existing = true.")
@@ -58,15 +59,19 @@ func checkPolicyPlan(a *api, prior, planned document, _ bool, diags *diag.Diagno
 
 func checkEnvironmentPlan(a *api, prior, planned document, known bool, diags *diag.Diagnostics) {
 	if prior == nil && !planned.isTrue("existing") && cmp.Or(planned.text("guard"), model.GuardOff) != model.GuardOff {
-		diags.AddAttributeError(path.Root("guard"), "Invalid guard", "A guard needs a template, and a new environment has none. Move the policy "+
-			"attributes to a hoist_environment_policy that has the hoist_template in depends_on.")
+		diags.AddAttributeError(path.Root("guard"), "Invalid guard",
+			"A guard needs a template, and a new environment has none. Move the policy "+
+				"attributes to a hoist_environment_policy that has the hoist_template in depends_on.")
 	}
 	if known && managesPolicy(prior) && !managesPolicy(planned) {
-		diags.AddWarning("The policy of "+prior.text("key")+" stays as it is", fmt.Sprintf("A hoist_environment without policy attributes does not "+
-			"manage the policy. To reset it, use a hoist_environment_policy, or run `hoist env policy %s --tenant %s --defaults`.", prior.text("key"), prior.text("tenant")))
+		diags.AddWarning("The policy of "+prior.text("key")+" stays as it is",
+			fmt.Sprintf("A hoist_environment without policy attributes does not "+
+				"manage the policy. To reset it, use a hoist_environment_policy, or run `hoist env policy %s --tenant %s --defaults`.",
+				prior.text("key"), prior.text("tenant")))
 	}
 	changes := prior == nil || slices.ContainsFunc(policyFields, func(f field) bool { return !sameValue(prior[f.name], planned[f.name]) })
 	if a != nil && changes && managesPolicy(planned) {
-		a.policyWriters.add(policyWriter{tenant: planned.text("tenant"), environment: planned.text("key"), inline: true}, prior == nil, diags)
+		a.policyWriters.add(policyWriter{tenant: planned.text("tenant"), environment: planned.text("key"), inline: true},
+			prior == nil, diags)
 	}
 }

@@ -76,7 +76,8 @@ resource "hoist_environment_policy" "x" {
 	w.apply()
 
 	require.NoError(t, os.Remove(filepath.Join(w.dir, "terraform.tfstate")))
-	w.writeFile("imports.tf", "import {\n to = hoist_environment.x\n id = \"qa\"\n}\nimport {\n to = hoist_environment_policy.x\n id = \"qa\"\n}")
+	w.writeFile("imports.tf",
+		"import {\n to = hoist_environment.x\n id = \"qa\"\n}\nimport {\n to = hoist_environment_policy.x\n id = \"qa\"\n}")
 	require.Equal(t, "import", w.apply().changes["hoist_environment_policy.x"])
 	require.Regexp(t, `(?s)protected +yes.*approvals +2`, w.runCLI("env", "policy", "qa"))
 	require.Empty(t, w.plan().changes)
@@ -102,7 +103,10 @@ resource "hoist_token" "x" {
   owner        = ""
 }`)
 	w.apply()
-	w.writeFile("rank.yaml", `flags: [{key: rank, type: boolean, owner: search, default: "off", rules: [{id: r, if: [{operator: segment, values: [vip]}], then: "on"}]}]`)
+	w.writeFile(
+		"rank.yaml",
+		`flags: [{key: rank, type: boolean, owner: search, default: "off", rules: [{id: r, if: [{operator: segment, values: [vip]}], then: "on"}]}]`,
+	)
 	w.runCLI("apply", "rank.yaml")
 	w.runCLI("env", "policy", "dev", "--team-approval", "--rollouts", "templates")
 	w.replaceInConfig(`"ann"`, `"bob"`, `"1h"`, `"2h"`)

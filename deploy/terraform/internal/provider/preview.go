@@ -84,7 +84,9 @@ func (t *objectType) isContentProblem(p *hoistv1.Problem) bool {
 	case notificationTargetType:
 		return p.GetCode() != "notification.environment"
 	case templateType:
-		return slices.Contains([]string{"plan.argument", "plan.body", "plan.condition", "plan.gate", "plan.path", "plan.pattern", "plan.size"}, p.GetCode())
+		return slices.Contains([]string{
+			"plan.argument", "plan.body", "plan.condition", "plan.gate", "plan.path", "plan.pattern", "plan.size",
+		}, p.GetCode())
 	}
 	return p.GetCode() == t.name+".patterns"
 }

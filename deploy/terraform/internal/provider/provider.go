@@ -79,7 +79,8 @@ func (hoistProvider) Configure(ctx context.Context, req provider.ConfigureReques
 	if !s.Timeout.IsNull() {
 		var err error
 		if timeout, err = duration.Parse(s.Timeout.ValueString()); err != nil || timeout <= 0 {
-			resp.Diagnostics.AddAttributeError(path.Root("timeout"), "Invalid timeout", "Expected a positive duration with a unit, such as 90s.")
+			resp.Diagnostics.AddAttributeError(path.Root("timeout"), "Invalid timeout",
+				"Expected a positive duration with a unit, such as 90s.")
 			return
 		}
 	}
@@ -114,7 +115,9 @@ func settingOrEnv(setting types.String, variable string) string {
 }
 
 func (hoistProvider) Resources(context.Context) (out []func() resource.Resource) {
-	for _, t := range []*objectType{tenantType, environmentType, policyType, tokenType, triggerType, notificationTargetType, templateType, segmentType, flagType} {
+	for _, t := range []*objectType{
+		tenantType, environmentType, policyType, tokenType, triggerType, notificationTargetType, templateType, segmentType, flagType,
+	} {
 		out = append(out, func() resource.Resource { return &objectResource{objectType: t} })
 	}
 	return out

@@ -52,7 +52,8 @@ func (r *objectResource) Configure(_ context.Context, req resource.ConfigureRequ
 // configured reports whether the server can be called, and adds an error if not.
 func (r *objectResource) configured(diags *diag.Diagnostics) bool {
 	if r.api == nil {
-		diags.AddError("The provider's settings are not known yet", "Apply the resources that the provider block refers to first, with -target.")
+		diags.AddError("The provider's settings are not known yet",
+			"Apply the resources that the provider block refers to first, with -target.")
 	}
 	return r.api != nil
 }
@@ -130,7 +131,8 @@ func (r *objectResource) Read(ctx context.Context, req resource.ReadRequest, res
 	}
 	for _, part := range slices.Sorted(maps.Keys(current.Results)) {
 		resp.Diagnostics.AddAttributeWarning(path.Root(attributeOfPart(part, prior)), "The configuration is behind "+r.label(prior),
-			fmt.Sprintf("%s. Terraform keeps that until the configuration changes this part. Set it there to remove this warning.", current.Results[part].describe(part)))
+			fmt.Sprintf("%s. Terraform keeps that until the configuration changes this part. Set it there to remove this warning.",
+				current.Results[part].describe(part)))
 	}
 }
 

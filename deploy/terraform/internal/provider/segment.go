@@ -40,7 +40,11 @@ func checkSegment(d document) error {
 }
 
 func readSegment(ctx context.Context, a *api, declared document) (*snapshot, error) {
-	got, err := a.segments.Get(ctx, &hoistv1.GetSegmentRequest{Environment: declared.text("environment"), Key: declared.text("key"), Read: linearizable()})
+	got, err := a.segments.Get(ctx, &hoistv1.GetSegmentRequest{
+		Environment: declared.text("environment"),
+		Key:         declared.text("key"),
+		Read:        linearizable(),
+	})
 	if err != nil {
 		return nil, ignoreNotFound(err)
 	}
@@ -58,13 +62,21 @@ func putSegment(ctx context.Context, a *api, w *write) error {
 	if err != nil {
 		return err
 	}
-	done, err := a.segments.Put(ctx, &hoistv1.PutSegmentRequest{Environment: w.planned.text("environment"), Segment: wire.EncodeSegment(segment), Write: w.options()})
+	done, err := a.segments.Put(ctx, &hoistv1.PutSegmentRequest{
+		Environment: w.planned.text("environment"),
+		Segment:     wire.EncodeSegment(segment),
+		Write:       w.options(),
+	})
 	w.record(done.GetReceipt())
 	return err
 }
 
 func removeSegment(ctx context.Context, a *api, w *write) error {
-	done, err := a.segments.Delete(ctx, &hoistv1.DeleteSegmentRequest{Environment: w.prior.text("environment"), Key: w.prior.text("key"), Write: w.options()})
+	done, err := a.segments.Delete(ctx, &hoistv1.DeleteSegmentRequest{
+		Environment: w.prior.text("environment"),
+		Key:         w.prior.text("key"),
+		Write:       w.options(),
+	})
 	w.record(done.GetReceipt())
 	return err
 }

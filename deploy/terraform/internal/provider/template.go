@@ -8,7 +8,8 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
-var templateFields = append(fieldsOf[model.PlanTemplate](map[string]trait{"key": required | replaces, "plan": required}), tenantField, environmentField)
+var templateFields = append(fieldsOf[model.PlanTemplate](map[string]trait{"key": required | replaces, "plan": required}),
+	tenantField, environmentField)
 
 var templateType = &objectType{
 	name:        "template",
@@ -40,12 +41,21 @@ func checkTemplate(d document) error {
 }
 
 func readTemplate(ctx context.Context, a *api, declared document) (*snapshot, error) {
-	got, err := a.templates.Get(ctx, &hoistv1.GetTemplateRequest{Environment: declared.text("environment"), Key: declared.text("key"), Read: linearizable()})
+	got, err := a.templates.Get(ctx, &hoistv1.GetTemplateRequest{
+		Environment: declared.text("environment"),
+		Key:         declared.text("key"),
+		Read:        linearizable(),
+	})
 	if err != nil {
 		return nil, ignoreNotFound(err)
 	}
 	t := got.GetTemplate()
-	stored := templateFields.decode(mustEncode(map[string]any{"key": t.GetKey(), "description": t.GetDescription(), "default": t.GetDefault(), "plan": t.GetPlan().AsMap()}))
+	stored := templateFields.decode(mustEncode(map[string]any{
+		"key":         t.GetKey(),
+		"description": t.GetDescription(),
+		"default":     t.GetDefault(),
+		"plan":        t.GetPlan().AsMap(),
+	}))
 	s := &snapshot{revision: t.GetRevision(), memo: memo{Unknown: hasUnknownFields(t)}}
 	if s.definition, err = canonicalTemplate(stored, nil); err != nil { // the server accepted the plan, so it has newer fields
 		s.definition, s.Unknown = stored, true
@@ -63,7 +73,11 @@ func putTemplate(ctx context.Context, a *api, w *write) error {
 }
 
 func removeTemplate(ctx context.Context, a *api, w *write) error {
-	done, err := a.templates.Delete(ctx, &hoistv1.DeleteTemplateRequest{Environment: w.prior.text("environment"), Key: w.prior.text("key"), Write: w.options()})
+	done, err := a.templates.Delete(ctx, &hoistv1.DeleteTemplateRequest{
+		Environment: w.prior.text("environment"),
+		Key:         w.prior.text("key"),
+		Write:       w.options(),
+	})
 	w.record(done.GetReceipt())
 	return err
 }

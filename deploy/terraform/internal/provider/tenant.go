@@ -8,7 +8,8 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
-var tenantFields = append(fieldsOf[hoistv1.CreateTenantRequest](map[string]trait{"key": required | replaces, "name": fixed | inherited}, "write"), forceField)
+var tenantFields = append(
+	fieldsOf[hoistv1.CreateTenantRequest](map[string]trait{"key": required | replaces, "name": fixed | inherited}, "write"), forceField)
 
 var tenantType = &objectType{
 	name:        "tenant",
@@ -45,7 +46,11 @@ func readTenant(ctx context.Context, a *api, declared document) (*snapshot, erro
 }
 
 func createTenant(ctx context.Context, a *api, w *write) error {
-	done, err := a.tenants.Create(ctx, &hoistv1.CreateTenantRequest{Key: w.planned.text("key"), Name: w.planned.text("name"), Write: w.options()})
+	done, err := a.tenants.Create(ctx, &hoistv1.CreateTenantRequest{
+		Key:   w.planned.text("key"),
+		Name:  w.planned.text("name"),
+		Write: w.options(),
+	})
 	w.record(done.GetReceipt())
 	return err
 }

@@ -15,8 +15,15 @@ import (
 )
 
 // grantFields are the fields of a token that CreateTokenRequest and Token have in common. Tokens are immutable.
-var grantFields = fieldsOf[hoistv1.CreateTokenRequest](map[string]trait{"kind": required, "owner": inherited, "action": required, "flags": required,
-	"environments": restricts, "scope": restricts, "origins": restricts},
+var grantFields = fieldsOf[hoistv1.CreateTokenRequest](map[string]trait{
+	"kind":         required,
+	"owner":        inherited,
+	"action":       required,
+	"flags":        required,
+	"environments": restricts,
+	"scope":        restricts,
+	"origins":      restricts,
+},
 	"expires_in_ms", "seed", "write").with(replaces)
 
 var credentialFields = fieldList{
@@ -24,14 +31,21 @@ var credentialFields = fieldList{
 	{name: "expires_in", traits: replaces, description: "The lifetime, such as 90d. Default: unlimited."},
 	{name: "expires_at", traits: output, description: "When the token expires, in RFC 3339."},
 	{name: "id", traits: output, description: "The ID of the token."},
-	{name: "secret", traits: output | local | sensitive, description: "The token. It is null after an import, because the server does not store it."},
+	{
+		name:        "secret",
+		traits:      output | local | sensitive,
+		description: "The token. It is null after an import, because the server does not store it.",
+	},
 }
 
 var (
 	tokenType = newTokenType("token", "A token. Any change replaces it.", false,
 		slices.DeleteFunc(slices.Clone(grantFields), func(f field) bool { return f.name == "action" || f.name == "flags" }))
-	triggerType = newTokenType("trigger", "A token with which an alert kills flags, or pauses or aborts their rollouts. Any change replaces it.", true,
-		append(slices.DeleteFunc(slices.Clone(grantFields), func(f field) bool { return !slices.Contains([]string{"name", "owner", "action", "flags"}, f.name) }),
+	triggerType = newTokenType("trigger",
+		"A token with which an alert kills flags, or pauses or aborts their rollouts. Any change replaces it.", true,
+		append(slices.DeleteFunc(slices.Clone(grantFields), func(f field) bool {
+			return !slices.Contains([]string{"name", "owner", "action", "flags"}, f.name)
+		}),
 			field{name: "environment", traits: required | replaces, description: environmentField.description}))
 )
 
@@ -40,8 +54,18 @@ type tokenCodec struct{ trigger bool }
 
 func newTokenType(name, description string, trigger bool, fields fieldList) *objectType {
 	c := tokenCodec{trigger}
-	return &objectType{name: name, description: description, fields: slices.Concat(fields, credentialFields), identity: []string{"tenant", "id"},
-		checksPartial: true, canonical: c.canonical, check: c.check, read: c.read, put: c.create, remove: revokeToken}
+	return &objectType{
+		name:          name,
+		description:   description,
+		fields:        slices.Concat(fields, credentialFields),
+		identity:      []string{"tenant", "id"},
+		checksPartial: true,
+		canonical:     c.canonical,
+		check:         c.check,
+		read:          c.read,
+		put:           c.create,
+		remove:        revokeToken,
+	}
 }
 
 // request returns the request that creates the token in d.
@@ -57,7 +81,8 @@ func (c tokenCodec) request(d document) (*hoistv1.CreateTokenRequest, error) {
 		at := slices.IndexFunc(kinds, func(k model.TokenKind) bool { return k.DisplayName() == r.GetKind() && k != model.TokenTrigger })
 		if at < 0 {
 			return nil, evaluator.Problems{{Field: "/kind",
-				Message: fmt.Sprintf("invalid kind %q: expected admin, server, client, edge or break-glass; a trigger is a hoist_trigger", r.GetKind())}}
+				Message: fmt.Sprintf("invalid kind %q: expected admin, server, client, edge or break-glass; a trigger is a hoist_trigger",
+					r.GetKind())}}
 		}
 		r.Kind = string(kinds[at])
 	}
@@ -76,10 +101,23 @@ func (c tokenCodec) check(d document) error {
 	if err != nil {
 		return err
 	}
-	grant := model.Grant{Kind: model.TokenKind(r.GetKind()), Name: r.GetName(), Environments: r.GetEnvironments(), Everywhere: r.GetEverywhere(),
-		Role: model.Role(r.GetRole()), Groups: r.GetGroups(), Email: r.GetEmail(), ActAs: r.GetActAs(), Origins: r.GetOrigins(), Rate: r.GetRate(),
-		Action: model.TriggerAction(r.GetAction()), Flags: r.GetFlags(), Scope: r.GetScope(),
-		Owner: cmp.Or(r.GetOwner(), "caller")} // the server chooses the default
+	grant := model.Grant{
+		Kind:         model.TokenKind(r.GetKind()),
+		Name:         r.GetName(),
+		Environments: r.GetEnvironments(),
+		Everywhere:   r.GetEverywhere(),
+		Role:         model.Role(r.GetRole()),
+		Groups:       r.GetGroups(),
+		Email:        r.GetEmail(),
+
+		ActAs:   r.GetActAs(),
+		Origins: r.GetOrigins(),
+		Rate:    r.GetRate(),
+		Action:  model.TriggerAction(r.GetAction()),
+		Flags:   r.GetFlags(),
+		Scope:   r.GetScope(),
+		Owner:   cmp.Or(r.GetOwner(), "caller"),
+	} // the server chooses the default
 	return problemsError(grant.Check())
 }
 
@@ -132,7 +170,10 @@ func (c tokenCodec) read(ctx context.Context, a *api, declared document) (*snaps
 		return nil, nil
 	}
 	if kind := model.TokenKind(t.GetKind()); (kind == model.TokenTrigger) != c.trigger {
-		return nil, &rejection{"Token " + t.GetId() + " is " + kind.Article() + " token", "Import a trigger as hoist_trigger, and other tokens as hoist_token."}
+		return nil, &rejection{
+			"Token " + t.GetId() + " is " + kind.Article() + " token",
+			"Import a trigger as hoist_trigger, and other tokens as hoist_token.",
+		}
 	}
 	return &snapshot{definition: c.stored(t), revision: t.GetRevision(), memo: memo{Unknown: hasUnknownFields(t)}}, nil
 }
@@ -160,7 +201,11 @@ func (c tokenCodec) create(ctx context.Context, a *api, w *write) error {
 }
 
 func revokeToken(ctx context.Context, a *api, w *write) error {
-	done, err := a.tokens.Revoke(ctx, &hoistv1.RevokeTokenRequest{Id: w.prior.text("id"), Reason: "destroyed by Terraform", Write: &hoistv1.WriteOptions{}})
+	done, err := a.tokens.Revoke(ctx, &hoistv1.RevokeTokenRequest{
+		Id:     w.prior.text("id"),
+		Reason: "destroyed by Terraform",
+		Write:  &hoistv1.WriteOptions{},
+	})
 	w.record(done.GetReceipt())
 	return err
 }

@@ -12,9 +12,11 @@ import (
 // System is flagd. Its dialects are the three algorithms that its releases have used for fractional.
 var System = &importer.System{Name: "flagd", Dialects: []string{"v2", "v1", "v3"}, Header: "Authorization", Translate: translate,
 	Reads: "the file of flag definitions that flagd reads, or a FeatureFlag resource", NamesVariants: true,
-	Limits: []string{"flagd has changed its buckets twice. --dialect v1 is its core before 0.15, v2 (the default) is 0.15 to 0.18, v3 is from 0.19.",
+	Limits: []string{
+		"flagd has changed its buckets twice. --dialect v1 is its core before 0.15, v2 (the default) is 0.15 to 0.18, v3 is from 0.19.",
 		"flagd's engines disagree about missing attributes and mixed types; hoist converts as JavaScript does, but missing is not 0.",
-		"Comparisons do not coerce lists, objects or hexadecimal strings as JavaScript does."}}
+		"Comparisons do not coerce lists, objects or hexadecimal strings as JavaScript does.",
+	}}
 
 type document struct {
 	Flags      importer.Raw              // a map by key, or a list

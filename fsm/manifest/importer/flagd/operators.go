@@ -90,7 +90,8 @@ func (t *translator) translateSemver(terms []jsonlogic.Term) cases {
 	}
 	return t.translateComparison(version, func(attribute string) importer.Condition {
 		if n := sharedNumbers[name]; n > 0 {
-			return importer.And(importer.Version(attribute, evaluator.OpSemverGTE, evaluator.AsTaggedVersion, lowestVersion(bound.Value, n, 0)),
+			return importer.And(importer.Version(attribute, evaluator.OpSemverGTE,
+				evaluator.AsTaggedVersion, lowestVersion(bound.Value, n, 0)),
 				importer.Version(attribute, evaluator.OpSemverLess, evaluator.AsTaggedVersion, lowestVersion(bound.Value, n, 1)))
 		}
 		c := importer.Version(attribute, versionOperators[name], evaluator.AsTaggedVersion, bound.Value)
@@ -200,7 +201,8 @@ func (t *translator) translateHashedFractional(term jsonlogic.Term, buckets []bu
 	case t.hash == evaluator.HashFlagdV3:
 		t.Differs("%s is hashed only if it is a string; other values get the default variant", term.Attribute)
 	default:
-		t.Differs("without %s hoist buckets by targetingKey, as flagd does; its in-process provider for Node gives the default variant", term.Attribute)
+		t.Differs("without %s hoist buckets by targetingKey, as flagd does; its in-process provider for Node gives the default variant",
+			term.Attribute)
 		forNull = jsonlogic.If(importer.Not(importer.Exists(term.Attribute)), forNull, nullResult())
 	}
 	return jsonlogic.If(isText(term.Attribute), t.translateSplit(draw, buckets, fixed), forNull)

@@ -139,21 +139,30 @@ func (d *document) translateValue(out *importer.Flag, s featureState) evaluator.
 	sum := 0.0
 	for _, o := range s.Options {
 		sum += o.PercentageAllocation
-		pieces = append(pieces, importer.Piece{Variant: out.Variant(o.Option.Value), End: bucketBoundary(func(percent float64) bool { return percent >= sum })})
+		pieces = append(pieces, importer.Piece{
+			Variant: out.Variant(o.Option.Value),
+			End:     bucketBoundary(func(percent float64) bool { return percent >= sum }),
+		})
 	}
 	id := s.FeatureStateUUID
 	if s.DjangoID != 0 {
 		id = fmt.Sprint(s.DjangoID)
 	}
-	return d.byIdentity(out.Item, id).Split(control.Variant, append(pieces, importer.Piece{Variant: control.Variant, End: importer.Space})...)
+	return d.byIdentity(out.Item, id).Split(control.Variant,
+		append(pieces, importer.Piece{Variant: control.Variant, End: importer.Space})...)
 }
 
 // byIdentity hashes "ID,APIKEY_IDENTIFIER", as Flagsmith's local evaluation does. id is that of the segment or feature state.
 func (d *document) byIdentity(it *importer.Item, id string) importer.Bucketing {
 	if composite := d.UseIdentityCompositeKeyForHashing; composite != nil && !*composite {
-		it.Differs("buckets are those of local evaluation; in this environment Flagsmith's API buckets by database IDs, so its results differ")
+		it.Differs(
+			"buckets are those of local evaluation; in this environment Flagsmith's API buckets by database IDs, so its results differ")
 	}
-	return importer.Bucketing{By: importer.TargetingKey, Hash: evaluator.HashFlagsmith, Salt: id + "," + d.APIKey + "_" + evaluator.KeyPlaceholder}
+	return importer.Bucketing{
+		By:   importer.TargetingKey,
+		Hash: evaluator.HashFlagsmith,
+		Salt: id + "," + d.APIKey + "_" + evaluator.KeyPlaceholder,
+	}
 }
 
 // bucketBoundary returns the boundary before the first bucket for which beyond is true. It uses Flagsmith's floating-point formula, so that

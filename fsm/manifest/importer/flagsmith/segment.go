@@ -75,7 +75,8 @@ func (t translator) translateCondition(property, operator, text string) importer
 	case operator == "PERCENTAGE_SPLIT" && (property == "" || property == "$.identity.key"):
 		return percentageCondition(t.document.byIdentity(t.Item, t.id), text)
 	case property == "$.environment.name":
-		return importer.Bool(importer.HoldsFor(t.Accepts(t.translateTest(evaluator.Item, operator, text)), evaluator.String(t.document.Name)))
+		return importer.Bool(importer.HoldsFor(t.Accepts(t.translateTest(evaluator.Item, operator, text)),
+			evaluator.String(t.document.Name)))
 	case property == "$.identity.identifier":
 		property = importer.TargetingKey
 	case trait != nil:
@@ -98,7 +99,8 @@ func parseNumber(text string) (float64, bool) {
 }
 
 var orderingOperators = map[string]string{"LESS_THAN": evaluator.OpLess, "LESS_THAN_INCLUSIVE": evaluator.OpLessEqual,
-	"GREATER_THAN": evaluator.OpGreater, "GREATER_THAN_INCLUSIVE": evaluator.OpGreaterEqual, "EQUAL": evaluator.OpIn, "NOT_EQUAL": evaluator.OpIn}
+	"GREATER_THAN": evaluator.OpGreater, "GREATER_THAN_INCLUSIVE": evaluator.OpGreaterEqual,
+	"EQUAL": evaluator.OpIn, "NOT_EQUAL": evaluator.OpIn}
 
 func (t translator) translateTest(name, operator, text string) importer.Condition {
 	contains := importer.AnyOf(importer.Condition{Attribute: name, Operator: evaluator.OpContains}, evaluator.String(text))
@@ -118,7 +120,11 @@ func (t translator) translateTest(name, operator, text string) importer.Conditio
 	case "MODULO":
 		return moduloCondition(name, text)
 	case "PERCENTAGE_SPLIT":
-		return percentageCondition(importer.Bucketing{By: name, Hash: evaluator.HashFlagsmith, Salt: t.id + "," + evaluator.KeyPlaceholder}, text)
+		return percentageCondition(importer.Bucketing{
+			By:   name,
+			Hash: evaluator.HashFlagsmith,
+			Salt: t.id + "," + evaluator.KeyPlaceholder,
+		}, text)
 	}
 	if orderingOperators[operator] == "" {
 		t.Differs("the operator %q is unknown and never matches", operator)
@@ -165,7 +171,8 @@ var zero, one = evaluator.Number(0), evaluator.Number(1)
 // patternCondition matches at the start of the trait's string form.
 func patternCondition(name, text string) importer.Condition {
 	c := importer.Condition{Attribute: name, Operator: evaluator.OpMatches, Values: importer.Strings("^(?:" + text + ")"), Coerce: true}
-	ours, theirs := matchingBooleans(c, evaluator.Bool(false), evaluator.Bool(true)), matchingBooleans(c, evaluator.String("False"), evaluator.String("True"))
+	ours, theirs := matchingBooleans(c, evaluator.Bool(false), evaluator.Bool(true)),
+		matchingBooleans(c, evaluator.String("False"), evaluator.String("True"))
 	return importer.Or(importer.And(c, importer.Not(importer.In(name, ours...))), importer.In(name, theirs...))
 }
 
@@ -177,13 +184,19 @@ func moduloCondition(name, text string) importer.Condition {
 	if !first || !second {
 		return importer.Bool(false)
 	}
-	c := importer.Condition{Attribute: name, Operator: evaluator.OpModulo, Values: []importer.Value{evaluator.Number(divisor), evaluator.Number(rest)}, As: evaluator.AsNumber}
+	c := importer.Condition{
+		Attribute: name,
+		Operator:  evaluator.OpModulo,
+		Values:    []importer.Value{evaluator.Number(divisor), evaluator.Number(rest)},
+		As:        evaluator.AsNumber,
+	}
 	return importer.Or(importer.And(c, isNumber(name)), importer.In(name, matchingBooleans(c, zero, one)...))
 }
 
 // isNumber also matches numeric strings, which Flagsmith converts before comparing.
 func isNumber(name string) importer.Condition {
-	return importer.Condition{Attribute: name, Operator: evaluator.OpLess, Coerce: true, Negate: true} // a negated empty list matches every number
+	// a negated empty list matches every number
+	return importer.Condition{Attribute: name, Operator: evaluator.OpLess, Coerce: true, Negate: true}
 }
 
 // compare converts the operand to the trait's type, and does not match if that fails. The result therefore has one alternative per type.
@@ -192,14 +205,16 @@ func (t translator) compare(name, operator string, negate bool, text string) imp
 	if text == "false" || text == "False" {
 		truth.Values[0] = zero
 	}
-	return importer.Or(compareTexts(name, operator, negate, text), importer.In(name, matchingBooleans(truth, zero, one)...), t.compareNumbers(name, operator, negate, text))
+	return importer.Or(compareTexts(name, operator, negate, text), importer.In(name, matchingBooleans(truth, zero, one)...),
+		t.compareNumbers(name, operator, negate, text))
 }
 
 func compareTexts(name, operator string, negate bool, text string) importer.Condition {
 	c := importer.Condition{Attribute: name, Operator: operator, Values: importer.Strings(text), Negate: negate}
 	switch version, isVersion := strings.CutSuffix(text, ":semver"); {
 	case isVersion:
-		c = importer.Version(name, "semver-"+strings.Replace(operator, evaluator.OpIn, "eq", 1), evaluator.AsFullVersion, evaluator.String(version))
+		c = importer.Version(name, "semver-"+strings.Replace(operator, evaluator.OpIn, "eq", 1),
+			evaluator.AsFullVersion, evaluator.String(version))
 		c.Negate = negate && !importer.IsFalse(c)
 		return c
 	case operator != evaluator.OpIn:
@@ -229,6 +244,7 @@ func (t translator) compareNumbers(name, operator string, negate bool, text stri
 	if !strings.ContainsAny(text, ".eE") {
 		return c
 	}
-	t.Differs("in Flagsmith an integer trait never matches %s, and hoist treats 5.0 as an integer; send such values of %s as text", text, name)
+	t.Differs("in Flagsmith an integer trait never matches %s, and hoist treats 5.0 as an integer; send such values of %s as text",
+		text, name)
 	return importer.And(c, importer.Condition{Attribute: name, Operator: evaluator.OpContains, Values: importer.Strings("."), Coerce: true})
 }

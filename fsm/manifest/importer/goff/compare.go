@@ -7,7 +7,11 @@ import (
 	"github.com/hoistflags/hoist/fsm/manifest/importer"
 )
 
-var valueTypeNames = map[evaluator.ValueKind]string{evaluator.KindString: "string", evaluator.KindNumber: "number", evaluator.KindBool: "boolean"}
+var valueTypeNames = map[evaluator.ValueKind]string{
+	evaluator.KindString: "string",
+	evaluator.KindNumber: "number",
+	evaluator.KindBool:   "boolean",
+}
 
 // completeComparison completes c with a literal. The result matches only attributes of the literal's type. Strings are compared in lower
 // case.

@@ -94,7 +94,11 @@ func (t *translator) translateFlag(name string) {
 		t.Exclude("it lacks variations or a defaultRule; write it in the format of GO Feature Flag 1")
 		return
 	}
-	t.bucketing = importer.Bucketing{By: t.attributeName(cmp.Or(f.BucketingKey, "key")), Hash: evaluator.HashGOFF, Salt: name + evaluator.KeyPlaceholder}
+	t.bucketing = importer.Bucketing{
+		By:   t.attributeName(cmp.Or(f.BucketingKey, "key")),
+		Hash: evaluator.HashGOFF,
+		Salt: name + evaluator.KeyPlaceholder,
+	}
 	t.Def.Enabled = !orZero(f.Disable)
 	t.Metadata(f.Metadata)
 	t.requireTargetingKey()
@@ -133,7 +137,8 @@ func (t *translator) requireTargetingKey() {
 
 // usesPercentages reports whether the flag uses percentages anywhere, including disabled rules and future steps.
 func (f flag) usesPercentages() bool {
-	return orZero(f.DefaultRule).usesPercentages() || slices.ContainsFunc(f.Targeting, rule.usesPercentages) || slices.ContainsFunc(f.ScheduledRollout, flag.usesPercentages)
+	return orZero(f.DefaultRule).usesPercentages() || slices.ContainsFunc(f.Targeting, rule.usesPercentages) ||
+		slices.ContainsFunc(f.ScheduledRollout, flag.usesPercentages)
 }
 
 func (r rule) usesPercentages() bool { return r.ProgressiveRollout != nil || len(r.Percentage) > 0 }
@@ -199,7 +204,8 @@ func (t *translator) translateProgressive(initial, end rampPoint) evaluator.Serv
 		t.Differs("its progressive rollout is frozen at %.3f %%; import again, or continue with a schedule", percent)
 	}
 	return t.bucketing.Split(t.Variant(importer.Value{}),
-		importer.Piece{Variant: to, End: importer.Border(int(percent*perPercent), 100*perPercent)}, importer.Piece{Variant: from, End: importer.Space})
+		importer.Piece{Variant: to, End: importer.Border(int(percent*perPercent), 100*perPercent)},
+		importer.Piece{Variant: from, End: importer.Space})
 }
 
 func (t *translator) attributeName(path string) string {

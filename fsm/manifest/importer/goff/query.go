@@ -18,7 +18,11 @@ func (t *translator) translateQuery(text string) importer.Condition {
 	case text[0] == '{':
 		var expr importer.Value
 		t.Decode([]byte(text), &expr)
-		logic := jsonlogic.Translator{Item: t.Item, Builder: t.builder, Variables: map[string]jsonlogic.Term{"key": {Attribute: importer.TargetingKey}}}
+		logic := jsonlogic.Translator{
+			Item:      t.Item,
+			Builder:   t.builder,
+			Variables: map[string]jsonlogic.Term{"key": {Attribute: importer.TargetingKey}},
+		}
 		return logic.Condition(expr)
 	}
 	if joined := lineBreak.ReplaceAllString(text, ""); validQueryPattern.MatchString(joined) {
@@ -35,12 +39,13 @@ func (t *translator) translateQuery(text string) importer.Condition {
 
 // The syntax that the engine reliably parses. On anything else it may stop without an error and evaluate what it has read so far.
 const (
-	quotedPattern    = `"(?:[^"\\]|\\["\\/bfnrt]|\\u[[:xdigit:]]{4})*"`
-	integerPattern   = `(?:0|[1-9]\d*)`
-	decimalPattern   = `-?` + integerPattern + `\.\d+`
-	semverPattern    = integerPattern + `\.` + integerPattern + `\.` + integerPattern + `(?:-[0-9A-Za-z.-]+)?(?:\+[0-9A-Za-z.-]+)?`
-	scalarPattern    = quotedPattern + `|-?` + integerPattern + `|` + decimalPattern + `|` + semverPattern + `|true|false|null`
-	elementsPattern  = quotedPattern + `(?:, *` + quotedPattern + `)*|` + integerPattern + `(?:, *` + integerPattern + `)*|` + decimalPattern + `(?:, *` + decimalPattern + `)*`
+	quotedPattern   = `"(?:[^"\\]|\\["\\/bfnrt]|\\u[[:xdigit:]]{4})*"`
+	integerPattern  = `(?:0|[1-9]\d*)`
+	decimalPattern  = `-?` + integerPattern + `\.\d+`
+	semverPattern   = integerPattern + `\.` + integerPattern + `\.` + integerPattern + `(?:-[0-9A-Za-z.-]+)?(?:\+[0-9A-Za-z.-]+)?`
+	scalarPattern   = quotedPattern + `|-?` + integerPattern + `|` + decimalPattern + `|` + semverPattern + `|true|false|null`
+	elementsPattern = quotedPattern + `(?:, *` + quotedPattern + `)*|` + integerPattern + `(?:, *` +
+		integerPattern + `)*|` + decimalPattern + `(?:, *` + decimalPattern + `)*`
 	predicatePattern = `pr|(?:in|IN) \[(?:` + elementsPattern + `)\]|(?:[a-z]{2}|[A-Z]{2}|[=!<>]=?) (?:` + scalarPattern + `)`
 	termPattern      = `(?:(?:not ?|NOT ?)?\( ?)*[A-Za-z][\w:-]*(?:\.[A-Za-z][\w:-]*)* (?:` + predicatePattern + `)(?: ?\))*`
 )
@@ -120,7 +125,8 @@ func (p *queryParser) parseOperand(depth int) importer.Condition {
 	}
 	path := p.next()
 	if last := strings.LastIndex(path, "."); last >= 0 && p.compared {
-		p.Differs("if %s is missing, GO Feature Flag reuses the previous attribute's value for %s; in hoist it is missing", path[:last], path)
+		p.Differs("if %s is missing, GO Feature Flag reuses the previous attribute's value for %s; in hoist it is missing",
+			path[:last], path)
 	}
 	p.compared = true
 	return p.parseComparison(p.attributeName(path))

@@ -63,7 +63,8 @@ func (r *rule) merge(step rule) {
 		r.Variation = step.Variation
 	}
 	r.Percentage = mergeMaps(r.Percentage, step.Percentage)
-	maps.DeleteFunc(r.Percentage, func(_ string, percent float64) bool { return percent < 0 }) // a negative percentage removes the variation
+	// a negative percentage removes the variation
+	maps.DeleteFunc(r.Percentage, func(_ string, percent float64) bool { return percent < 0 })
 }
 
 func (r rampPoint) with(step rampPoint) rampPoint {

@@ -139,7 +139,8 @@ func (t *translator) translateOperator(name, operator string, v value) condition
 	isList := importer.Bool(v.Kind() == evaluator.KindList)
 	switch operator {
 	case "$eq", "$ne":
-		return importer.NotIf(operator == "$ne", importer.And(importer.Bool(importer.IsScalar(v) || v.Kind() == evaluator.KindNull), importer.Is(name, v)))
+		return importer.NotIf(operator == "$ne",
+			importer.And(importer.Bool(importer.IsScalar(v) || v.Kind() == evaluator.KindNull), importer.Is(name, v)))
 	case "$lt", "$lte", "$gt", "$gte":
 		if t.strict {
 			return importer.Order(name, operator[1:], v)
@@ -162,7 +163,8 @@ func (t *translator) translateOperator(name, operator string, v value) condition
 		return t.translatePattern(name, v, operator == "$regexi")
 	case "$notRegex", "$notRegexi":
 		t.Differs("%s is read as in GrowthBook's Python SDK; in an SDK that does not support it, it never matches", operator)
-		return importer.And(importer.Bool(t.Pattern(v.AsString())), importer.HasType(name, "string"), importer.Not(t.translatePattern(name, v, operator == "$notRegexi")))
+		return importer.And(importer.Bool(t.Pattern(v.AsString())), importer.HasType(name, "string"),
+			importer.Not(t.translatePattern(name, v, operator == "$notRegexi")))
 	case "$size":
 		return t.translateSize(name, v)
 	case "$elemMatch":
@@ -191,7 +193,8 @@ func (t *translator) savedGroupMembers(id string) value {
 }
 
 func inCondition(name string, list value, ignoreCase bool) condition {
-	c := importer.AnyOf(condition{Attribute: name, Operator: evaluator.OpIn, IgnoreCase: ignoreCase}, importer.Readable(evaluator.OpIn, list.Elems()...)...)
+	c := importer.AnyOf(condition{Attribute: name, Operator: evaluator.OpIn, IgnoreCase: ignoreCase},
+		importer.Readable(evaluator.OpIn, list.Elems()...)...)
 	return importer.IfMissing(name, c, slices.ContainsFunc(list.Elems(), value{}.Equal))
 }
 
@@ -202,7 +205,13 @@ func (t *translator) translateVersion(name, operator string, bound value) condit
 	if kind == "" {
 		bound = evaluator.Number(0)
 	}
-	c := condition{Attribute: evaluator.Item, Operator: operator, Values: importer.Strings(importer.Text(bound)), As: evaluator.AsPaddedVersion, Scalar: true}
+	c := condition{
+		Attribute: evaluator.Item,
+		Operator:  operator,
+		Values:    importer.Strings(importer.Text(bound)),
+		As:        evaluator.AsPaddedVersion,
+		Scalar:    true,
+	}
 	c.IfMissing = !t.strict && importer.HoldsFor(c, evaluator.Number(0))
 	if c.Attribute = name; t.strict {
 		return importer.And(importer.Bool(kind != ""), importer.HasType(name, kind), c)
@@ -215,7 +224,14 @@ func (t *translator) translatePattern(name string, pattern value, ignoreCase boo
 	if !t.Pattern(pattern.AsString()) {
 		return importer.Bool(false)
 	}
-	c := condition{Attribute: evaluator.Item, Operator: evaluator.OpMatches, Values: []value{pattern}, Scalar: true, IgnoreCase: ignoreCase, Coerce: !t.strict}
+	c := condition{
+		Attribute:  evaluator.Item,
+		Operator:   evaluator.OpMatches,
+		Values:     []value{pattern},
+		Scalar:     true,
+		IgnoreCase: ignoreCase,
+		Coerce:     !t.strict,
+	}
 	missing := !t.strict && importer.HoldsFor(c, evaluator.String("null"))
 	c.Attribute = name
 	return importer.IfMissing(name, c, missing)
@@ -228,7 +244,13 @@ func (t *translator) translateSize(name string, want value) condition {
 	}
 	all := importer.Or(importer.Bool(len(tests) > 0), importer.HasType(name, "list"))
 	for _, m := range tests {
-		c := condition{Attribute: name, Operator: evaluator.OpIn, Values: []value{m.Value}, As: evaluator.AsSize, Negate: m.Name == "$ne" || m.Name == "$nin"}
+		c := condition{
+			Attribute: name,
+			Operator:  evaluator.OpIn,
+			Values:    []value{m.Value},
+			As:        evaluator.AsSize,
+			Negate:    m.Name == "$ne" || m.Name == "$nin",
+		}
 		switch m.Name {
 		case "$eq", "$ne":
 		case "$in", "$nin":

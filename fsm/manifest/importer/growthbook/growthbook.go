@@ -169,7 +169,8 @@ func (t *translator) translateRule(id string, r rule) {
 		t.Rule(id, importer.And(when, t.translateRollout(r)), r.forcedServe(t.Flag))
 	case len(r.Variations) > 1:
 		if n := r.Namespace; r.Filters == nil && len(n) == 3 {
-			when = importer.And(when, t.newBucketing(r.HashAttribute, "__"+n[0].AsString(), 1).withinRanges(hashRange{n[1].AsNumber(), n[2].AsNumber()}))
+			when = importer.And(when,
+				t.newBucketing(r.HashAttribute, "__"+n[0].AsString(), 1).withinRanges(hashRange{n[1].AsNumber(), n[2].AsNumber()}))
 		}
 		d := t.newBucketing(r.HashAttribute, cmp.Or(r.Seed, r.Key, t.name), r.HashVersion)
 		t.Rule(id, importer.And(when, d.hashable), t.translateExperiment(d, r))
@@ -269,9 +270,17 @@ func (t *translator) newBucketing(attribute, seed string, version int) bucketing
 		if strings.Contains(seed, evaluator.KeyPlaceholder) {
 			t.Exclude("a seed cannot hold %s; choose another", evaluator.KeyPlaceholder)
 		}
-		return bucketing{importer.Bucketing{By: by, Hash: evaluator.HashGrowthBookV1, Salt: evaluator.KeyPlaceholder + seed}, 1000, hashable}
+		return bucketing{
+			importer.Bucketing{By: by, Hash: evaluator.HashGrowthBookV1, Salt: evaluator.KeyPlaceholder + seed},
+			1000,
+			hashable,
+		}
 	case 2:
-		return bucketing{importer.Bucketing{By: by, Hash: evaluator.HashGrowthBookV2, Salt: seed + evaluator.KeyPlaceholder}, 10_000, hashable}
+		return bucketing{
+			importer.Bucketing{By: by, Hash: evaluator.HashGrowthBookV2, Salt: seed + evaluator.KeyPlaceholder},
+			10_000,
+			hashable,
+		}
 	}
 	t.Differs("hash version %d is unknown and never matches", version)
 	return bucketing{hashable: hashable}

@@ -10,7 +10,12 @@ import (
 	"github.com/hoistflags/hoist/fsm/manifest/importer"
 )
 
-var orderingOperators = map[string]string{"<": evaluator.OpLess, "<=": evaluator.OpLessEqual, ">": evaluator.OpGreater, ">=": evaluator.OpGreaterEqual}
+var orderingOperators = map[string]string{
+	"<":  evaluator.OpLess,
+	"<=": evaluator.OpLessEqual,
+	">":  evaluator.OpGreater,
+	">=": evaluator.OpGreaterEqual,
+}
 
 // Mirrored returns the equivalent comparison for swapped operands.
 func Mirrored(name string) string { return strings.NewReplacer("<", ">", ">", "<").Replace(name) }
@@ -56,7 +61,8 @@ func (t *Translator) foldArithmetic(name string, terms []Term) []Case {
 			terms[i] = Term{Value: evaluator.Number(float64(t.Builder.Now.Unix()))}
 		}
 	}
-	if arithmeticOperators[name] == nil || len(terms) < 2 || slices.ContainsFunc(terms, func(x Term) bool { return x.Value.Kind() != evaluator.KindNumber }) {
+	if arithmeticOperators[name] == nil || len(terms) < 2 ||
+		slices.ContainsFunc(terms, func(x Term) bool { return x.Value.Kind() != evaluator.KindNumber }) {
 		return t.Unsupported("this use of the operator " + name)
 	}
 	result := terms[0].Value.AsNumber()
@@ -101,12 +107,14 @@ func (t *Translator) compare(name string, left, right Term) condition {
 			first = math.Floor(v.AsNumber()) + 1
 		}
 		const year10000 = 253_402_300_800
-		return importer.NotIf(name[0] == '>', t.Clock(evaluator.OpBefore, time.Unix(int64(min(max(first, 0), year10000-1)), 0), t.Builder.Now))
+		return importer.NotIf(name[0] == '>',
+			t.Clock(evaluator.OpBefore, time.Unix(int64(min(max(first, 0), year10000-1)), 0), t.Builder.Now))
 	case left.Divisor != 0 && order == "" && number && v.AsNumber() >= 0:
 		c := condition{Attribute: left.Attribute, Operator: evaluator.OpModulo, Values: []value{evaluator.Number(left.Divisor), v},
 			As: evaluator.AsNumber, Scalar: true, IfMissing: v.AsNumber() == 0}
 		// In JavaScript a negative number leaves a negative remainder.
-		return importer.And(c, importer.Or(importer.Bool(c.IfMissing), importer.Numeric(left.Attribute, evaluator.OpGreater, evaluator.Number(0))))
+		return importer.And(c,
+			importer.Or(importer.Bool(c.IfMissing), importer.Numeric(left.Attribute, evaluator.OpGreater, evaluator.Number(0))))
 	}
 	return t.Test(left, func(attribute string) condition {
 		switch name {
@@ -131,7 +139,8 @@ const longestHaystack = 64
 func (t *Translator) translateIn(needle, haystack Term) condition {
 	if needle.IsConstant() {
 		return t.Test(haystack, func(attribute string) condition {
-			part := importer.AnyOf(condition{Attribute: attribute, Operator: evaluator.OpContains, Scalar: true}, importer.Strings(importer.Text(needle.Value))...)
+			part := importer.AnyOf(condition{Attribute: attribute, Operator: evaluator.OpContains, Scalar: true},
+				importer.Strings(importer.Text(needle.Value))...)
 			return importer.Or(part, importer.Some(attribute, importer.Is(evaluator.Item, needle.Value)))
 		})
 	}

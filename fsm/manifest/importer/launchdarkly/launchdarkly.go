@@ -162,7 +162,8 @@ func (d *document) translateFlag(b *importer.Builder, key string, f *flag) {
 	def.Enabled = f.On
 	def.ClientVisible = f.ClientSide || f.ClientSideAvailability.UsingEnvironmentID
 	if !def.ClientVisible && f.ClientSideAvailability.UsingMobileKey {
-		b.Limit("Flags for mobile apps but not for browsers stay hidden from client tokens: hoist has one switch for both. Set clientVisible.")
+		b.Limit(
+			"Flags for mobile apps but not for browsers stay hidden from client tokens: hoist has one switch for both. Set clientVisible.")
 	}
 	if f.OffVariation != nil {
 		def.Off = f.variantKey(*f.OffVariation)
@@ -200,7 +201,8 @@ func (d *document) translatePrerequisites(f *flag) {
 			if slices.Contains(other.variants[slices.Index(other.variants, variant)+1:], variant) {
 				f.out.Differs("variations of %q with the same value are one variant, and each of them meets the prerequisite", p.Key)
 			}
-			f.out.Def.Prerequisites = append(f.out.Def.Prerequisites, evaluator.Prerequisite{Flag: other.out.Key, Variants: []string{variant}})
+			f.out.Def.Prerequisites = append(f.out.Def.Prerequisites,
+				evaluator.Prerequisite{Flag: other.out.Key, Variants: []string{variant}})
 		}
 	}
 }
@@ -266,5 +268,9 @@ func (f *flag) translateServe(key string, r rule) evaluator.Serve {
 }
 
 func newBucketing(kind, by, salt string) importer.Bucketing {
-	return importer.Bucketing{By: attributeName(kind, cmp.Or(by, "key")), Hash: evaluator.HashLaunchDarkly, Salt: salt + "." + evaluator.KeyPlaceholder}
+	return importer.Bucketing{
+		By:   attributeName(kind, cmp.Or(by, "key")),
+		Hash: evaluator.HashLaunchDarkly,
+		Salt: salt + "." + evaluator.KeyPlaceholder,
+	}
 }

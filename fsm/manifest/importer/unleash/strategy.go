@@ -70,7 +70,8 @@ func (s strategy) audienceCondition(it *importer.Item, f *feature) importer.Cond
 		return inNetworks("remoteAddress", s.listParameter("IPs"))
 	case "applicationHostname":
 		it.Differs("Unleash's SDKs know the name of their host; send it as hostname")
-		return importer.AnyOf(importer.Condition{Attribute: "hostname", Operator: evaluator.OpIn, IgnoreCase: true}, importer.Strings(s.listParameter("hostNames")...)...)
+		return importer.AnyOf(importer.Condition{Attribute: "hostname", Operator: evaluator.OpIn, IgnoreCase: true},
+			importer.Strings(s.listParameter("hostNames")...)...)
 	}
 	it.Differs("the custom strategy %q is code in your application and never matches here; write it as constraints", s.Name)
 	return importer.Bool(false)
@@ -114,7 +115,8 @@ func rolloutCondition(it *importer.Item, percentage, group, stickiness string) i
 var operators = map[string]string{
 	"IN": evaluator.OpIn, "NOT_IN": evaluator.OpIn, "IN_CIDR": evaluator.OpCIDR, "REGEX": evaluator.OpMatches,
 	"STR_STARTS_WITH": evaluator.OpStartsWith, "STR_ENDS_WITH": evaluator.OpEndsWith, "STR_CONTAINS": evaluator.OpContains,
-	"NUM_EQ": evaluator.OpIn, "NUM_LT": evaluator.OpLess, "NUM_LTE": evaluator.OpLessEqual, "NUM_GT": evaluator.OpGreater, "NUM_GTE": evaluator.OpGreaterEqual,
+	"NUM_EQ": evaluator.OpIn, "NUM_LT": evaluator.OpLess, "NUM_LTE": evaluator.OpLessEqual,
+	"NUM_GT": evaluator.OpGreater, "NUM_GTE": evaluator.OpGreaterEqual,
 	"DATE_BEFORE": evaluator.OpBefore, "DATE_AFTER": evaluator.OpAfter,
 	"SEMVER_EQ": evaluator.OpSemverEqual, "SEMVER_LT": evaluator.OpSemverLess, "SEMVER_LTE": evaluator.OpSemverLTE,
 	"SEMVER_GT": evaluator.OpSemverMore, "SEMVER_GTE": evaluator.OpSemverGTE,
@@ -164,9 +166,11 @@ func (t *translator) translateConstraint(it *importer.Item, c constraint) import
 
 // oneOf compares as strings, because all context values in Unleash are strings.
 func oneOf(field string, values []string) importer.Condition {
-	return importer.AnyOf(importer.Condition{Attribute: attributeName(field), Operator: evaluator.OpIn, Coerce: field != "userId"}, importer.Strings(values...)...)
+	return importer.AnyOf(importer.Condition{Attribute: attributeName(field), Operator: evaluator.OpIn, Coerce: field != "userId"},
+		importer.Strings(values...)...)
 }
 
 func inNetworks(name string, networks []string) importer.Condition {
-	return importer.AnyOf(importer.Condition{Attribute: name, Operator: evaluator.OpCIDR}, importer.Readable(evaluator.OpCIDR, importer.Strings(networks...)...)...)
+	return importer.AnyOf(importer.Condition{Attribute: name, Operator: evaluator.OpCIDR},
+		importer.Readable(evaluator.OpCIDR, importer.Strings(networks...)...)...)
 }

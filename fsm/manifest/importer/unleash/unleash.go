@@ -135,7 +135,8 @@ func (t *translator) translateDependency(child *importer.Flag, d dependency) imp
 			keys = append(keys, v.key(second))
 		}
 	}
-	return importer.And(enabled, importer.AnyOf(importer.Condition{Attribute: second.Key, Operator: evaluator.OpPrerequisite}, importer.Strings(keys...)...))
+	return importer.And(enabled,
+		importer.AnyOf(importer.Condition{Attribute: second.Key, Operator: evaluator.OpPrerequisite}, importer.Strings(keys...)...))
 }
 
 // variantFlag builds the variant flag. The feature's flag is its prerequisite, so one kill stops both.
@@ -154,7 +155,8 @@ func (t *translator) variantFlag(f *feature) {
 	declareVariants(out, f.Variants)
 	for i, s := range f.Strategies[:last+1] {
 		if when := t.translateStrategy(out.Item, f, s); totalWeight(s.Variants) > 0 {
-			out.Rule(s.id(i), when, addVariantRules(out, s.id(i), when, s.Variants, cmp.Or(s.parameter("groupId"), f.Name), s.parameter("stickiness")))
+			out.Rule(s.id(i), when,
+				addVariantRules(out, s.id(i), when, s.Variants, cmp.Or(s.parameter("groupId"), f.Name), s.parameter("stickiness")))
 		} else {
 			out.Rule(s.id(i), when, addVariantRules(out, s.id(i), when, f.Variants, f.Name, ""))
 		}

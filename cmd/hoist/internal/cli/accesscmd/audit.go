@@ -61,7 +61,8 @@ func (o *auditOptions) build(cmd *cobra.Command) (*hoistv1.AuditFilter, error) {
 		}
 		at, ok := input.ParsePastTime(to.text, time.Now())
 		if !ok {
-			return nil, failure.Usage(cmd, "invalid --%s %q: expected a time such as 2026-11-21T09:00:00Z or a duration such as 24h", option, to.text)
+			return nil, failure.Usage(cmd,
+				"invalid --%s %q: expected a time such as 2026-11-21T09:00:00Z or a duration such as 24h", option, to.text)
 		}
 		*to.at = timestamppb.New(at)
 	}
@@ -74,7 +75,8 @@ func auditListCommand(a *command.App) *cobra.Command {
 	var limit int32
 	var before uint64
 	c := &cobra.Command{
-		Use: "list", Annotations: command.Subject("ENV", "env"), Aliases: []string{"ls"}, Short: "List audit events, newest first", Args: command.Takes(),
+		Use: "list", Annotations: command.Subject("ENV", "env"), Aliases: []string{"ls"},
+		Short: "List audit events, newest first", Args: command.Takes(),
 		Example: `  hoist audit list
   hoist audit list --flag new-checkout --since 24h
   hoist audit list --user ada@example.com --key "query.*" -o json`,
@@ -94,11 +96,17 @@ func auditListCommand(a *command.App) *cobra.Command {
 				return err
 			}
 			slices.Reverse(response.Rows) // the server returns a page in log order
-			v := output.View{Message: response, Header: []string{"SEQ", "AT", "ACTOR", "VERB", "TARGET", "ENVIRONMENT", "REASON", "REVISION", "TOKEN", "CORRELATION"}, Wide: 3}
+			v := output.View{
+				Message: response,
+				Header:  []string{"SEQ", "AT", "ACTOR", "VERB", "TARGET", "ENVIRONMENT", "REASON", "REVISION", "TOKEN", "CORRELATION"},
+				Wide:    3,
+			}
 			for _, r := range response.GetRows() {
 				v.Names = append(v.Names, fmt.Sprint(r.GetSeq()))
-				v.Rows = append(v.Rows, []string{fmt.Sprint(r.GetSeq()), output.Time(r.GetAt()), output.ActorDescription(r.GetActor()), r.GetVerb(), r.GetTarget(),
-					r.GetEnvironment(), r.GetReason(), output.Revision(r.GetRevision()), r.GetActor().GetTokenId(), r.GetCorrelationId()})
+				v.Rows = append(v.Rows, []string{
+					fmt.Sprint(r.GetSeq()), output.Time(r.GetAt()), output.ActorDescription(r.GetActor()), r.GetVerb(), r.GetTarget(),
+					r.GetEnvironment(), r.GetReason(), output.Revision(r.GetRevision()), r.GetActor().GetTokenId(), r.GetCorrelationId(),
+				})
 			}
 			if len(response.GetRows()) > 0 && a.Output == "table" && len(response.GetRows()) == int(limit) {
 				defer a.Notef("for older events: --before %d", response.GetRows()[len(response.GetRows())-1].GetSeq())
@@ -114,7 +122,9 @@ func auditListCommand(a *command.App) *cobra.Command {
 
 // forEachAuditEvent calls each for every matching event after the given sequence number, oldest first. It returns the last sequence number
 // that the server scanned, which may be past the last match and is where the next call resumes.
-func forEachAuditEvent(ctx context.Context, a *command.App, n *remote.Node, filter *hoistv1.AuditFilter, after uint64, handle func(*hoistv1.AuditRow) error) (uint64, error) {
+func forEachAuditEvent(
+	ctx context.Context, a *command.App, n *remote.Node, filter *hoistv1.AuditFilter, after uint64, handle func(*hoistv1.AuditRow) error,
+) (uint64, error) {
 	for {
 		response, err := n.Audit.List(ctx, &hoistv1.ListAuditRequest{Filter: filter, After: after, Limit: 1000})
 		if err != nil {
@@ -137,7 +147,8 @@ func forEachAuditEvent(ctx context.Context, a *command.App, n *remote.Node, filt
 func auditTailCommand(a *command.App) *cobra.Command {
 	o := &auditOptions{}
 	c := &cobra.Command{
-		Use: "tail", Annotations: command.Subject("ENV", "env"), Short: "Follow the audit log, one line per event", Args: command.Takes(), Example: "  hoist audit tail --verb flag.kill",
+		Use: "tail", Annotations: command.Subject("ENV", "env"), Short: "Follow the audit log, one line per event",
+		Args: command.Takes(), Example: "  hoist audit tail --verb flag.kill",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			filter, err := o.build(cmd)
 			if err != nil {
@@ -154,7 +165,9 @@ func auditTailCommand(a *command.App) *cobra.Command {
 			after, outage := head.GetHeadSeq(), command.Outage{App: a, Node: n, Responded: true}
 			for {
 				pause := time.Second
-				if after, err = forEachAuditEvent(cmd.Context(), a, n, filter, after, func(r *hoistv1.AuditRow) error { return printAuditEvent(a, r) }); err == nil {
+				if after, err = forEachAuditEvent(cmd.Context(), a, n, filter, after, func(r *hoistv1.AuditRow) error {
+					return printAuditEvent(a, r)
+				}); err == nil {
 					outage.Reset()
 				} else if err, pause = outage.Wait(cmd.Context(), err), 0; err != nil {
 					return command.Uninterrupted(cmd.Context(), err)
@@ -176,7 +189,8 @@ func printAuditEvent(a *command.App, r *hoistv1.AuditRow) error {
 	if a.Output == "json" {
 		return writeAuditEvent(a.Stdout, r)
 	}
-	a.Print("%s\n", strings.TrimRight(fmt.Sprintf("%d  %s  %s  %s  %s %s  %s", r.GetSeq(), output.Time(r.GetAt()), output.ActorDescription(r.GetActor()), r.GetVerb(),
+	a.Print("%s\n", strings.TrimRight(fmt.Sprintf("%d  %s  %s  %s  %s %s  %s", r.GetSeq(),
+		output.Time(r.GetAt()), output.ActorDescription(r.GetActor()), r.GetVerb(),
 		r.GetTarget(), r.GetEnvironment(), r.GetReason()), " "))
 	return nil
 }
@@ -184,10 +198,29 @@ func printAuditEvent(a *command.App, r *hoistv1.AuditRow) error {
 // writeAuditEvent writes an event as one line of JSON, in the format that verify --file reads.
 func writeAuditEvent(w io.Writer, r *hoistv1.AuditRow) error {
 	actor := r.GetActor()
-	data, err := json.Marshal(model.Audit{Seq: r.GetSeq(), Index: r.GetRevision(), At: r.GetAt().AsTime().UnixMilli(), RequestID: r.GetRequestId(),
-		Actor:       model.Actor{Kind: actor.GetKind(), ID: actor.GetId(), Email: actor.GetEmail(), Token: actor.GetTokenId(), Owner: actor.GetOwner()},
-		Correlation: r.GetCorrelationId(), Tenant: r.GetTenant(), Environment: r.GetEnvironment(), Verb: r.GetVerb(), Target: r.GetTarget(),
-		Before: r.GetBefore(), After: r.GetAfter(), Reason: r.GetReason(), Approvals: r.GetApprovals(), Hash: r.GetHash()})
+	data, err := json.Marshal(model.Audit{
+		Seq:       r.GetSeq(),
+		Index:     r.GetRevision(),
+		At:        r.GetAt().AsTime().UnixMilli(),
+		RequestID: r.GetRequestId(),
+		Actor: model.Actor{
+			Kind:  actor.GetKind(),
+			ID:    actor.GetId(),
+			Email: actor.GetEmail(),
+			Token: actor.GetTokenId(),
+			Owner: actor.GetOwner(),
+		},
+		Correlation: r.GetCorrelationId(),
+		Tenant:      r.GetTenant(),
+		Environment: r.GetEnvironment(),
+		Verb:        r.GetVerb(),
+		Target:      r.GetTarget(),
+		Before:      r.GetBefore(),
+		After:       r.GetAfter(),
+		Reason:      r.GetReason(),
+		Approvals:   r.GetApprovals(),
+		Hash:        r.GetHash(),
+	})
 	if err != nil {
 		return fmt.Errorf("encoding an audit event: %w", err)
 	}
@@ -200,7 +233,10 @@ func auditExportCommand(a *command.App) *cobra.Command {
 	o := &auditOptions{}
 	var after uint64
 	c := &cobra.Command{
-		Use: "export", Annotations: command.Subject("ENV", "env"), Short: "Export audit events as JSON Lines, oldest first", Args: command.Takes(),
+		Use:         "export",
+		Annotations: command.Subject("ENV", "env"),
+		Short:       "Export audit events as JSON Lines, oldest first",
+		Args:        command.Takes(),
 		Long: `Export the audit events of one tenant as JSON Lines, oldest first. "hoist audit verify --file" needs the events of all tenants:
 export them with --tenant '*' and a token created with --everywhere.`,
 		Example: "  hoist audit export --tenant '*' > audit.jsonl\n  hoist audit export --since 30d --env production",
@@ -214,7 +250,9 @@ export them with --tenant '*' and a token created with --everywhere.`,
 				return err
 			}
 			out := bufio.NewWriter(a.Stdout)
-			_, err = forEachAuditEvent(cmd.Context(), a, n, filter, after, func(r *hoistv1.AuditRow) error { return writeAuditEvent(out, r) })
+			_, err = forEachAuditEvent(cmd.Context(), a, n, filter, after, func(r *hoistv1.AuditRow) error {
+				return writeAuditEvent(out, r)
+			})
 			return errors.Join(err, out.Flush())
 		},
 	}

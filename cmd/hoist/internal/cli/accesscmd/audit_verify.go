@@ -32,7 +32,9 @@ func auditVerifyCommand(a *command.App) *cobra.Command {
 	var dir, file string
 	var after uint64
 	c := &cobra.Command{
-		Use: "verify", Annotations: command.Subject("FILE", "file"), Short: "Verify the audit log and report altered or missing events",
+		Use:         "verify",
+		Annotations: command.Subject("FILE", "file"),
+		Short:       "Verify the audit log and report altered or missing events",
 		Long: `Verify the hash chain of the audit log, and report the sequence number of every altered or missing event. By default the server checks all
 events that it retains. --dir checks the data directory of a stopped server. --file checks a complete export, or with --after the continuation
 of an earlier export. The rollout log has its own hash chain and is checked too.`,
@@ -52,11 +54,14 @@ of an earlier export. The rollout log has its own hash chain and is checked too.
 				case dir != "":
 					hint = "in a cluster, stop this server and delete the folder of the files above; it then fetches all events from the other servers"
 				case file != "":
-					hint = "export the events of every tenant: hoist audit export --tenant '*' > " + file + "; if events have expired, pass the last expired one to --after"
+					hint = "export the events of every tenant: hoist audit export --tenant '*' > " + file +
+						"; if events have expired, pass the last expired one to --after"
 				}
-				return failure.New(hint, "the audit log is damaged or incomplete: %d finding(s), the first at event %d", n, report.Findings[0].Seq)
+				return failure.New(hint, "the audit log is damaged or incomplete: %d finding(s), the first at event %d",
+					n, report.Findings[0].Seq)
 			}
-			a.Print("%d event(s), %d to %d, complete and unaltered; the last has hash %s\n", report.Rows, report.First, report.Last, report.Hash)
+			a.Print("%d event(s), %d to %d, complete and unaltered; the last has hash %s\n",
+				report.Rows, report.First, report.Last, report.Hash)
 			if report.Expired > 0 {
 				a.Print("events 1 to %d have expired (archive_retention); the last of them was written at %s\n", report.Expired,
 					time.UnixMilli(report.ExpiredAt).UTC().Format(time.RFC3339))
@@ -93,9 +98,11 @@ func verifyAuditLog(cmd *cobra.Command, a *command.App, dir, file string, after 
 	if err != nil {
 		return auditVerification{}, err
 	}
-	report := auditVerification{model.AuditReport{Rows: response.GetRows(), First: response.GetFirst(), Last: response.GetLast(), Hash: response.GetHash(),
-		Expired: response.GetExpired(), ExpiredAt: response.GetExpiredAt().AsTime().UnixMilli()},
-		"the files and the state of the server at " + n.Addr}
+	report := auditVerification{
+		model.AuditReport{Rows: response.GetRows(), First: response.GetFirst(), Last: response.GetLast(), Hash: response.GetHash(),
+			Expired: response.GetExpired(), ExpiredAt: response.GetExpiredAt().AsTime().UnixMilli()},
+		"the files and the state of the server at " + n.Addr,
+	}
 	for _, f := range response.GetFindings() {
 		report.Findings = append(report.Findings, model.AuditFinding{Seq: f.GetSeq(), Where: f.GetWhere(), Why: f.GetWhy()})
 	}
@@ -111,7 +118,9 @@ func verifyFiles(dir string) (auditVerification, error) {
 		if err == nil && report.Last == 0 && len(report.Findings) == 0 {
 			err = failure.New("a data directory, or its audit or rollouts folder", "%s contains no audit events", dir)
 		}
-		return auditVerification{report, "the files in " + dir + " only; pass a data directory to also detect missing events at the end"}, err
+		return auditVerification{
+			report, "the files in " + dir + " only; pass a data directory to also detect missing events at the end",
+		}, err
 	}
 	report, err := archive.Verify(audit)
 	if err != nil {
@@ -143,7 +152,11 @@ func checkChainHead(r *model.AuditReport, location string, log interface{ AuditH
 	head, hash := log.AuditHead()
 	r.Complete(head+1, location)
 	if r.Last == head && head > 0 && r.Hash != hash {
-		r.Findings = append(r.Findings, model.AuditFinding{Seq: head, Where: location, Why: "the state has a different event with this sequence number"})
+		r.Findings = append(r.Findings, model.AuditFinding{
+			Seq:   head,
+			Where: location,
+			Why:   "the state has a different event with this sequence number",
+		})
 	}
 }
 

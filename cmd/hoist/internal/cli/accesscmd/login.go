@@ -35,10 +35,12 @@ const (
 func Login(a *command.App) *cobra.Command {
 	var noBrowser bool
 	c := &cobra.Command{
-		Use: "login", Short: "Sign in with your organisation's single sign-on (SSO)",
+		Use:   "login",
+		Short: "Sign in with your organisation's single sign-on (SSO)",
 		Long: `Sign in through a browser, as in the web UI. Later commands to the same address use your session, for 12 hours or until hoist logout.
 With --no-browser you open the printed URL yourself, which also works on another machine.`,
-		Example: "  hoist login\n  hoist login --addr https://flags.example.com\n  hoist login --no-browser", Args: command.Takes(),
+		Example: "  hoist login\n  hoist login --addr https://flags.example.com\n  hoist login --no-browser",
+		Args:    command.Takes(),
 	}
 	c.RunE = a.Connected(func(ctx context.Context, n *remote.Node, _ []string) error {
 		return login(ctx, a, n, !noBrowser, c.InOrStdin())
@@ -69,7 +71,10 @@ func login(ctx context.Context, a *command.App, n *remote.Node, open bool, in io
 	if open {
 		a.Notef("sign in with the browser; if none has opened, go to\n  %s", address)
 	} else {
-		a.Notef("open this URL in a browser:\n  %s\na browser on another machine ends at a URL on 127.0.0.1 that it cannot load; paste that URL here", address)
+		a.Notef(
+			"open this URL in a browser:\n  %s\na browser on another machine ends at a URL on 127.0.0.1 that it cannot load; paste that URL here",
+			address,
+		)
 		go t.readPastedURL(a, in)
 	}
 	code, err := t.wait(ctx)
@@ -90,7 +95,8 @@ func fetchLoginURL(ctx context.Context, a *command.App, n *remote.Node) (string,
 	defer func() { _ = response.Body.Close() }() // the body is fully read
 	var reply struct{ Login string }
 	if err := json.NewDecoder(io.LimitReader(response.Body, 1<<16)).Decode(&reply); err != nil || reply.Login == "" {
-		return "", failure.New("a token with --token or HOIST_TOKEN; to set up sign-in, see docs/operations/sign-in.md", "%s does not support sign-in: it is an edge, or has no oidc_file", n.Addr)
+		return "", failure.New("a token with --token or HOIST_TOKEN; to set up sign-in, see docs/operations/sign-in.md",
+			"%s does not support sign-in: it is an edge, or has no oidc_file", n.Addr)
 	}
 	return reply.Login, nil
 }
@@ -190,7 +196,8 @@ func openSession(ctx context.Context, a *command.App, n *remote.Node, code, veri
 	var secret string
 	for until := time.Now().Add(codePropagationTime); ; time.Sleep(100 * time.Millisecond) {
 		var denied *failure.Error
-		if secret, err = exchangeCode(ctx, a, codeNode, verifier); !errors.As(err, &denied) || denied.Code != failure.ExitDenied || time.Now().After(until) {
+		if secret, err = exchangeCode(ctx, a, codeNode, verifier); !errors.As(err, &denied) ||
+			denied.Code != failure.ExitDenied || time.Now().After(until) {
 			break
 		}
 	}

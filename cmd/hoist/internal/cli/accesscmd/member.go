@@ -54,8 +54,10 @@ evaluations do not count.`,
 					activity = output.Time(m.GetLastActivity())
 				}
 				v.Names = append(v.Names, m.GetUser())
-				v.Rows = append(v.Rows, []string{m.GetUser(), strings.Join(slices.Compact(roles), "; "), strings.Join(m.GetGroups(), ","), countByKind(m.GetTokens()),
-					strconv.Itoa(len(m.GetSessions())), activity, strings.Join(m.GetEmails(), ","), m.GetIssuer(), strings.Join(ids, ",")})
+				v.Rows = append(v.Rows, []string{
+					m.GetUser(), strings.Join(slices.Compact(roles), "; "), strings.Join(m.GetGroups(), ","), countByKind(m.GetTokens()),
+					strconv.Itoa(len(m.GetSessions())), activity, strings.Join(m.GetEmails(), ","), m.GetIssuer(), strings.Join(ids, ","),
+				})
 			}
 			return a.Show(v)
 		}),
@@ -101,13 +103,15 @@ func memberOffboardCommand(a *command.App) *cobra.Command {
 	var w *command.Writing
 	var reason string
 	c := &cobra.Command{
-		Use: "offboard USER", Short: "Revoke a user's personal tokens and sessions, and list the service tokens to replace",
+		Use:   "offboard USER",
+		Short: "Revoke a user's personal tokens and sessions, and list the service tokens to replace",
 		Long: `Revoke the admin and break-glass tokens of a user, named by name or email address, in one write. Their sessions and open streams end,
 and the user's pending approvals stop counting. This cannot be undone; --dry-run shows the effect.
 
 Server, client, edge and trigger tokens stay valid, because applications use them. They are listed with the user's schedules and change
 requests. Also disable the user at the identity provider.`,
-		Example: "  hoist member offboard ann@example.com --dry-run\n  hoist member offboard ann --reason \"left the company\"", Args: command.Takes("USER"),
+		Example: "  hoist member offboard ann@example.com --dry-run\n  hoist member offboard ann --reason \"left the company\"",
+		Args:    command.Takes("USER"),
 		RunE: a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {
 			offboard := func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.OffboardMemberResponse, error) {
 				return n.Members.Offboard(ctx, &hoistv1.OffboardMemberRequest{User: args[0], Reason: reason, Write: o})
@@ -167,20 +171,36 @@ func printOffboardReport(a *command.App, r *hoistv1.OffboardReport, dryRun bool)
 	}
 	tokens(fmt.Sprintf("%s, with %d session(s):", revoked, len(r.GetEndedSessions())), r.GetRevokedTokens())
 	items("Approvals that stop counting; another approver must give them:", r.GetVoidApprovals())
-	tokens("Service tokens that stay valid. For each, run hoist token create with another --owner, deploy the new token, then run hoist token revoke ID:", r.GetServiceTokens())
-	tokens("Tokens of other owners that the user created, directly or with such a token. They stay valid; replace those whose secret the user may have kept:", r.GetCreatedTokens())
-	items("Pending work. Schedules still run. A request whose author's token is revoked cannot be applied; cancel it and open a new one:", r.GetPending())
-	items("Notification targets whose URL or secret the user may know. They keep receiving events; run hoist notification update or delete:", r.GetNotificationTargets())
+	tokens(
+		"Service tokens that stay valid. For each, run hoist token create with another --owner, deploy the new token, then run hoist token revoke ID:",
+		r.GetServiceTokens(),
+	)
+	tokens(
+		"Tokens of other owners that the user created, directly or with such a token. They stay valid; replace those whose secret the user may have kept:",
+		r.GetCreatedTokens(),
+	)
+	items("Pending work. Schedules still run. A request whose author's token is revoked cannot be applied; cancel it and open a new one:",
+		r.GetPending())
+	items(
+		"Notification targets whose URL or secret the user may know. They keep receiving events; run hoist notification update or delete:",
+		r.GetNotificationTargets())
 	items("Started or last written by the user. They stay in effect; review them:", r.GetAuthored())
 	line("")
 	if users := r.GetRelatedUsers(); len(users) > 0 {
-		line("Users with the same email address keep their access: %s. If they are the same user, offboard them too.", strings.Join(users, ", "))
+		line("Users with the same email address keep their access: %s. If they are the same user, offboard them too.",
+			strings.Join(users, ", "))
 	}
 	if tenants := r.GetOtherTenants(); len(tenants) > 0 {
-		line("The user has tokens in other tenants: %s. This includes tokens and notification targets that the user created. Repeat the command with --tenant.", strings.Join(tenants, ", "))
+		line(
+			"The user has tokens in other tenants: %s. This includes tokens and notification targets that the user created. Repeat the command with --tenant.",
+			strings.Join(tenants, ", "),
+		)
 	}
 	if issuers := r.GetBlockedIssuers(); len(issuers) > 0 {
-		line("Offboarding blocks the user's account at %s in this tenant. The identity provider can still sign the user in with another account, so disable the user there too.", strings.Join(issuers, ", "))
+		line(
+			"Offboarding blocks the user's account at %s in this tenant. The identity provider can still sign the user in with another account, so disable the user there too.",
+			strings.Join(issuers, ", "),
+		)
 	} else {
 		line("An identity provider or a gateway can still sign the user in, so disable the user there too.")
 	}

@@ -24,7 +24,8 @@ import (
 
 // Token returns the "hoist token" command.
 func Token(a *command.App) *cobra.Command {
-	c := command.Noun("token", "Create, list and revoke tokens", "  hoist token create --kind server -e production --name checkout-service", []string{"tokens"},
+	c := command.Noun("token", "Create, list and revoke tokens",
+		"  hoist token create --kind server -e production --name checkout-service", []string{"tokens"},
 		tokenBootstrapCommand(a), tokenCreateCommand(a), tokenListCommand(a), tokenShowCommand(a), tokenRevokeCommand(a))
 	c.Long = `A token identifies the caller and grants permissions. The kinds are:
 
@@ -43,18 +44,21 @@ The secret is printed once, on standard output, and is not stored. If it is lost
 func tokenBootstrapCommand(a *command.App) *cobra.Command {
 	var owner string
 	c := &cobra.Command{
-		Use: "bootstrap", Short: "Create the first token of a new cluster, with all permissions",
+		Use:   "bootstrap",
+		Short: "Create the first token of a new cluster, with all permissions",
 		Long: `Create the first token of a new cluster, with the admin role for every tenant. This works once, without a token, and only on a server's machine.
 Use the token to create other tokens, and protect it like a root password.
 
 If it is lost, stop one server, start it with its settings and --insecure-no-auth on loopback, and create a new token with
 hoist token create --kind admin --role admin --everywhere --owner NAME.`,
-		Example: "  export HOIST_TOKEN=$(hoist token bootstrap)\n  hoist token bootstrap --owner ann -o json", Args: command.Takes(),
+		Example: "  export HOIST_TOKEN=$(hoist token bootstrap)\n  hoist token bootstrap --owner ann -o json",
+		Args:    command.Takes(),
 		RunE: a.Connected(func(ctx context.Context, n *remote.Node, _ []string) error {
 			seed := command.NewSeed()
-			created, err := command.SendAwaitingLeader(ctx, a, func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.TokenSecret, error) {
-				return n.Tokens.Bootstrap(ctx, &hoistv1.BootstrapTokenRequest{Owner: owner, Seed: seed, Write: o})
-			})
+			created, err := command.SendAwaitingLeader(ctx, a,
+				func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.TokenSecret, error) {
+					return n.Tokens.Bootstrap(ctx, &hoistv1.BootstrapTokenRequest{Owner: owner, Seed: seed, Write: o})
+				})
 			if client.Info(err).GetCode() == "EXISTS" {
 				f := failure.From(err)
 				f.Try = "hoist token create --kind admin --role admin, with the first token in HOIST_TOKEN"
@@ -81,7 +85,8 @@ func showSecret(a *command.App, created *hoistv1.TokenSecret) error {
 		return nil
 	}
 	t := created.GetToken()
-	a.Notef("created token %s (%s) for %s, valid in %s; the secret is shown only once:", t.GetId(), kindAndRole(t), t.GetOwner(), tokenScopeText(t))
+	a.Notef("created token %s (%s) for %s, valid in %s; the secret is shown only once:",
+		t.GetId(), kindAndRole(t), t.GetOwner(), tokenScopeText(t))
 	fmt.Fprintln(a.Stdout, created.GetSecret())
 	if t.GetAction() != "" {
 		a.Notef("POST alerts to %s on a server, with the token in the Authorization header or as ?token=", rest.TriggerPath)
@@ -147,14 +152,22 @@ func tokenCreateCommand(a *command.App) *cobra.Command {
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			var known bool
 			if request.Kind, known = parseTokenKind(request.Kind); !known {
-				return &failure.Error{Code: failure.ExitUsage, Message: fmt.Sprintf("invalid token kind %q: expected admin, server, client, edge, break-glass or trigger", request.Kind),
-					Try: "hoist token --help describes each kind"}
+				return &failure.Error{
+					Code: failure.ExitUsage,
+					Message: fmt.Sprintf("invalid token kind %q: expected admin, server, client, edge, break-glass or trigger",
+						request.Kind),
+					Try: "hoist token --help describes each kind",
+				}
 			}
 			if err := input.CheckGroups("group", request.Groups); err != nil {
 				return err
 			}
 			if cmd.Flags().Changed("scope") && len(request.Scope) == 0 { // an unset shell variable must not yield an unrestricted token
-				return &failure.Error{Code: failure.ExitUsage, Message: "--scope is empty: expected key:PATTERN or owner:NAME", Try: "omit --scope for an unrestricted token"}
+				return &failure.Error{
+					Code:    failure.ExitUsage,
+					Message: "--scope is empty: expected key:PATTERN or owner:NAME",
+					Try:     "omit --scope for an unrestricted token",
+				}
 			}
 			// Read the option before Connect fills in its default: a token is limited to environments only if they are given explicitly.
 			// Server, client and trigger tokens require an environment, so they get the default below.
@@ -168,10 +181,11 @@ func tokenCreateCommand(a *command.App) *cobra.Command {
 			}
 			// The server derives the secret from this seed, so a retry after a lost response returns the same token.
 			request.ExpiresInMs, request.Seed = expires.Milliseconds(), command.NewSeed()
-			created, err := command.Send(cmd.Context(), a, w, func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.TokenSecret, error) {
-				request.Write = o
-				return n.Tokens.Create(ctx, request)
-			})
+			created, err := command.Send(cmd.Context(), a, w,
+				func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.TokenSecret, error) {
+					request.Write = o
+					return n.Tokens.Create(ctx, request)
+				})
 			if err != nil {
 				return err
 			}
@@ -192,14 +206,16 @@ func tokenCreateCommand(a *command.App) *cobra.Command {
 	f.StringVar(&request.Owner, "owner", "", "user who owns the token and as whom it acts (default: you; for a trigger, its name)")
 	f.StringVar(&request.Email, "email", "", "email address of the owner")
 	f.StringSliceVar(&request.Groups, "group", nil, "approver groups of the owner, repeatable or separated by commas")
-	f.StringSliceVar(&request.Scope, "scope", nil, "limit an admin, server or client token to key:PATTERN or owner:NAME, repeatable or separated by commas")
+	f.StringSliceVar(&request.Scope, "scope", nil,
+		"limit an admin, server or client token to key:PATTERN or owner:NAME, repeatable or separated by commas")
 	f.StringSliceVar(&request.Origins, "origin", nil, "origins that may use a client token, for example https://app.example.com")
 	f.Uint32Var(&request.Rate, "rate", 0, "rate limit of a server or client token, in evaluations per second on each server (0: no limit)")
 	input.DurationFlag(f, &expires, "expires", 0, 0, "lifetime of the token, for example 30d (0: until it is revoked)")
 	f.BoolVar(&request.ActAs, "act-as", false, "allow the token to act for the user in X-User-ID; for gateways")
 	f.BoolVar(&request.Everywhere, "everywhere", false, "make the token valid for every tenant and for cluster commands")
 	c, w = a.Changing(c, fsm.CreateToken{})
-	f.Lookup("env").Usage = "environments of the token, separated by commas (server, client and trigger: exactly one; other kinds: all by default)"
+	f.Lookup("env").
+		Usage = "environments of the token, separated by commas (server, client and trigger: exactly one; other kinds: all by default)"
 	return command.Required(c, "kind")
 }
 
@@ -253,9 +269,10 @@ func tokenRevokeCommand(a *command.App) *cobra.Command {
 		RunE: a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {
 			id := tokenID(args[0])
 			return awaitOwnRevocation(ctx, a, n, w, id, func() error {
-				return command.Write(ctx, a, n, w, "token "+id+" revoked", func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.RevokeTokenResponse, error) {
-					return n.Tokens.Revoke(ctx, &hoistv1.RevokeTokenRequest{Id: id, Reason: reason, Write: o})
-				})
+				return command.Write(ctx, a, n, w, "token "+id+" revoked",
+					func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.RevokeTokenResponse, error) {
+						return n.Tokens.Revoke(ctx, &hoistv1.RevokeTokenRequest{Id: id, Reason: reason, Write: o})
+					})
 			})
 		}),
 	}
@@ -265,7 +282,11 @@ func tokenRevokeCommand(a *command.App) *cobra.Command {
 }
 
 func tokenView(message proto.Message, list []*hoistv1.Token) output.View {
-	v := output.View{Message: message, Header: []string{"ID", "KIND", "FOR", "OWNER", "NAME", "EXPIRES", "CREATED", "BY", "GROUPS"}, Wide: 3}
+	v := output.View{
+		Message: message,
+		Header:  []string{"ID", "KIND", "FOR", "OWNER", "NAME", "EXPIRES", "CREATED", "BY", "GROUPS"},
+		Wide:    3,
+	}
 	for _, t := range list {
 		expiry := "never"
 		switch {
@@ -276,7 +297,8 @@ func tokenView(message proto.Message, list []*hoistv1.Token) output.View {
 		}
 		v.Names = append(v.Names, t.GetId())
 		v.Rows = append(v.Rows, []string{t.GetId(), kindAndRole(t), tokenScopeText(t), t.GetOwner(), t.GetName(), expiry,
-			t.GetCreatedAt().AsTime().Format(time.RFC3339), cmp.Or(t.GetCreatedBy().GetId(), t.GetCreatedBy().GetKind()), strings.Join(t.GetGroups(), ",")})
+			t.GetCreatedAt().AsTime().Format(time.RFC3339), cmp.Or(t.GetCreatedBy().GetId(),
+				t.GetCreatedBy().GetKind()), strings.Join(t.GetGroups(), ",")})
 	}
 	return v
 }

@@ -24,7 +24,9 @@ func Apply(a *command.App) *cobra.Command {
 	var src flagfiles.Source
 	var prune, force bool
 	c := &cobra.Command{
-		Use: "apply", Annotations: command.Subject("DIR|FILE", "file"), Short: "Atomically write the flags of a folder or file to an environment",
+		Use:         "apply",
+		Annotations: command.Subject("DIR|FILE", "file"),
+		Short:       "Atomically write the flags of a folder or file to an environment",
 		Long: `Atomically write the flags, segments and templates of a folder or file to an environment. Objects that are not in the files are kept, unless
 --prune is set. Templates are pruned only if a file has a templates list.
 If any file has errors, nothing is written, unless --skip-invalid is set.
@@ -32,12 +34,14 @@ If any file has errors, nothing is written, unless --skip-invalid is set.
 Changes by a rollout, an experiment or a schedule since the last apply are kept, with a warning, unless the file changed the same part.
 "hoist export" copies them to the files, and --force overwrites them. Manual edits are overwritten, with a warning.`,
 		Example: "  hoist apply -f examples/shop\n  hoist apply -f examples/shop -e staging --prune --dry-run\n" +
-			"  hoist apply -f examples/cloudbees --format cloudbees", Args: command.Takes(),
+			"  hoist apply -f examples/cloudbees --format cloudbees",
+		Args: command.Takes(),
 	}
 	src.AddFlags(c)
 	addPruneFlag(c, &prune)
 	addForceFlag(c, &force)
-	history := c.Flags().Bool("history", false, "apply each new git commit of the folder in order, and record its author and message in the audit log")
+	history := c.Flags().Bool("history", false,
+		"apply each new git commit of the folder in order, and record its author and message in the audit log")
 	since := c.Flags().String("since", "", "with --history: start after this commit instead of the last applied one")
 	c.RunE = func(cmd *cobra.Command, _ []string) error {
 		if *history {
@@ -53,9 +57,16 @@ Changes by a rollout, an experiment or a schedule since the last apply are kept,
 		if len(content.GetFlags()) >= 500 { // a large apply takes noticeable time
 			a.Notef("applying %s …", l.Summary)
 		}
-		response, err := command.Send(cmd.Context(), a, w, func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.ApplyResponse, error) {
-			return n.Manifest.Apply(ctx, &hoistv1.ApplyRequest{Environment: n.Environment, Manifest: content, Prune: prune, Force: force, Write: o})
-		})
+		response, err := command.Send(cmd.Context(), a, w,
+			func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.ApplyResponse, error) {
+				return n.Manifest.Apply(ctx, &hoistv1.ApplyRequest{
+					Environment: n.Environment,
+					Manifest:    content,
+					Prune:       prune,
+					Force:       force,
+					Write:       o,
+				})
+			})
 		if err != nil {
 			return err
 		}
@@ -84,7 +95,9 @@ func showApplyWarnings(a *command.App, list []*hoistv1.ManifestWarning) {
 
 // connectAndLoad connects and reads the files. A single file of a CloudBees tree may refer to flags and groups in other files; these are
 // looked up in the environment instead. w is nil if nothing will be written.
-func connectAndLoad(ctx context.Context, a *command.App, src *flagfiles.Source, w *command.Writing) (*remote.Node, *flagfiles.Loaded, error) {
+func connectAndLoad(
+	ctx context.Context, a *command.App, src *flagfiles.Source, w *command.Writing,
+) (*remote.Node, *flagfiles.Loaded, error) {
 	n, err := a.Connect()
 	if err != nil {
 		return nil, nil, err
@@ -106,14 +119,17 @@ func Diff(a *command.App) *cobra.Command {
 	var src flagfiles.Source
 	var prune, force, impact bool
 	c := &cobra.Command{
-		Use: "diff", Annotations: command.Subject("DIR|FILE", "file"), Short: "Show what apply would change; exit code 8 if there are differences",
+		Use:         "diff",
+		Annotations: command.Subject("DIR|FILE", "file"),
+		Short:       "Show what apply would change; exit code 8 if there are differences",
 		Long: `Show what apply would change, one line per item. -o yaml and -o json print the full definitions before and after. The exit code is 8 if there
 are differences, and 0 otherwise.
 The comparison includes every acknowledged write; without a quorum it fails with exit code 9.
 
 --impact also reports which percentage of recent contexts would get another result, by flag and rule. -o markdown prints a pull request comment.`,
 		Example: "  hoist diff -f examples/shop\n  hoist diff -f examples/shop -e production --prune -o json\n" +
-			"  hoist diff -f examples/shop -e production --impact -o markdown", Args: command.Takes(),
+			"  hoist diff -f examples/shop -e production --impact -o markdown",
+		Args: command.Takes(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			a.Target.Linearizable = true // scripts rely on the exit code, so it must not be stale
 			n, l, err := connectAndLoad(cmd.Context(), a, &src, nil)

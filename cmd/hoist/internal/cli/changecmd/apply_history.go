@@ -127,7 +127,8 @@ func (h *historyApply) read(ctx context.Context, c flagfiles.Commit) (*flagfiles
 	if flagfiles.PrintFindings(h.app, l.Findings); h.files.SkipInvalid {
 		return l, nil
 	}
-	return nil, failure.New("commit a correction, or skip the errors with --skip-invalid", "%d error(s) in commit %.12s", l.Findings.Errors(), c.ID)
+	return nil, failure.New("commit a correction, or skip the errors with --skip-invalid",
+		"%d error(s) in commit %.12s", l.Findings.Errors(), c.ID)
 }
 
 func (h *historyApply) apply(ctx context.Context, c flagfiles.Commit, l *flagfiles.Loaded) error {
@@ -157,7 +158,8 @@ func (h *historyApply) apply(ctx context.Context, c flagfiles.Commit, l *flagfil
 		return err
 	}
 	showApplyWarnings(h.app, response.GetWarnings())
-	return h.app.Report(ctx, h.node, h.write, response, fmt.Sprintf("commit %.12s: %s in %s", c.ID, flagfiles.Applied(response), h.node.Environment))
+	return h.app.Report(ctx, h.node, h.write, response,
+		fmt.Sprintf("commit %.12s: %s in %s", c.ID, flagfiles.Applied(response), h.node.Environment))
 }
 
 // commitReason describes a commit in one printable line that fits the comment of a write.

@@ -18,7 +18,8 @@ import (
 
 // Change returns the "hoist change" command.
 func Change(a *command.App) *cobra.Command {
-	c := command.Noun("change", "Manage change requests: writes that require approval", "  hoist change list --open\n  hoist change approve ID", []string{"changes"},
+	c := command.Noun("change", "Manage change requests: writes that require approval",
+		"  hoist change list --open\n  hoist change approve ID", []string{"changes"},
 		changeOpenCommand(a), changeEditCommand(a), changeListCommand(a), changeGetCommand(a), requestReviewCommand(a),
 		transitionCommand(a, changeWorkflow, "approve", "Approve the diff of a change request; its author cannot approve it", "approved"),
 		transitionCommand(a, changeWorkflow, "request-changes", "Return a change request to its author; requires --comment", "sent back"),
@@ -41,10 +42,12 @@ Concurrent edits are never overwritten: apply fails and shows both values, and t
 func changeOpenCommand(a *command.App) *cobra.Command {
 	var title string
 	c := applyAsChangeRequest(a, &cobra.Command{
-		Use: "open -f DIR|FILE --title TITLE", Annotations: command.Subject("DIR|FILE", "file"), Short: "Open a change request from flag files",
-		Long:    `Open a change request with what "hoist apply" would write. To open one for a single flag, use the flag's own command with --change TITLE.`,
-		Example: "  hoist change open -f examples/shop -e production --title \"new checkout\"",
-		Args:    command.Takes(),
+		Use:         "open -f DIR|FILE --title TITLE",
+		Annotations: command.Subject("DIR|FILE", "file"),
+		Short:       "Open a change request from flag files",
+		Long:        `Open a change request with what "hoist apply" would write. To open one for a single flag, use the flag's own command with --change TITLE.`,
+		Example:     "  hoist change open -f examples/shop -e production --title \"new checkout\"",
+		Args:        command.Takes(),
 	}, func(w *command.Writing, _ []string) { w.Change = title })
 	c.Flags().StringVar(&title, "title", "", "short description of the change")
 	return command.Required(c, "title")
@@ -52,7 +55,8 @@ func changeOpenCommand(a *command.App) *cobra.Command {
 
 func changeEditCommand(a *command.App) *cobra.Command {
 	return applyAsChangeRequest(a, &cobra.Command{
-		Use: "edit ID -f DIR|FILE", Short: "Replace the content of an open change request and reset its approvals",
+		Use:   "edit ID -f DIR|FILE",
+		Short: "Replace the content of an open change request and reset its approvals",
 		Long: `Replace the content of an open change request with what "hoist apply" would write now. Existing approvals are discarded, because they were for
 a different diff. To add a write to a single flag, use the flag's own command with --edit-change ID.`,
 		Example: "  hoist change edit 0192f000-0000-7000-8000-000000000001 -f examples/shop -e production",
@@ -73,9 +77,16 @@ func applyAsChangeRequest(a *command.App, c *cobra.Command, selectRequest func(w
 			return err
 		}
 		prune := flagfiles.ShouldPrune(a, prune, l.Findings)
-		response, err := command.Send(cmd.Context(), a, w, func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.ApplyResponse, error) {
-			return n.Manifest.Apply(ctx, &hoistv1.ApplyRequest{Environment: n.Environment, Manifest: flagfiles.Manifest(l.Content), Prune: prune, Force: force, Write: o})
-		})
+		response, err := command.Send(cmd.Context(), a, w,
+			func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.ApplyResponse, error) {
+				return n.Manifest.Apply(ctx, &hoistv1.ApplyRequest{
+					Environment: n.Environment,
+					Manifest:    flagfiles.Manifest(l.Content),
+					Prune:       prune,
+					Force:       force,
+					Write:       o,
+				})
+			})
 		if err != nil {
 			return err
 		}
@@ -95,7 +106,8 @@ func changeListCommand(a *command.App) *cobra.Command {
 	var open bool
 	var status string
 	c := &cobra.Command{
-		Use: "list", Annotations: command.Subject("ENV", "env"), Aliases: []string{"ls"}, Short: "List the change requests of all environments, or of one with -e, newest first",
+		Use: "list", Annotations: command.Subject("ENV", "env"), Aliases: []string{"ls"},
+		Short:   "List the change requests of all environments, or of one with -e, newest first",
 		Example: "  hoist change list --open\n  hoist change list -e production --status APPLIED",
 		Args:    command.Takes(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -113,14 +125,20 @@ func changeListCommand(a *command.App) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			v := output.View{Message: all, Header: []string{"ID", "STATUS", "APPROVALS", "ENV", "AUTHOR", "TITLE", "KIND", "CREATED"}, Wide: 2}
+			v := output.View{
+				Message: all,
+				Header:  []string{"ID", "STATUS", "APPROVALS", "ENV", "AUTHOR", "TITLE", "KIND", "CREATED"},
+				Wide:    2,
+			}
 			for _, c := range all.GetChanges() {
 				if blockers := c.GetBlockers(); len(blockers) > 0 && a.Output != "json" && a.Output != "yaml" {
 					a.Notef("%s cannot be applied: %s", c.GetId(), blockers[0].GetMessage())
 				}
 				v.Names = append(v.Names, c.GetId())
-				v.Rows = append(v.Rows, []string{c.GetId(), c.GetStatus(), fmt.Sprintf("%d/%d", countApprovals(c.GetApprovals()), c.GetRequiredApprovals()),
-					c.GetEnvironment(), output.ActorName(c.GetAuthor()), c.GetTitle(), c.GetKind(), output.Time(c.GetCreatedAt())})
+				v.Rows = append(v.Rows, []string{
+					c.GetId(), c.GetStatus(), fmt.Sprintf("%d/%d", countApprovals(c.GetApprovals()), c.GetRequiredApprovals()),
+					c.GetEnvironment(), output.ActorName(c.GetAuthor()), c.GetTitle(), c.GetKind(), output.Time(c.GetCreatedAt()),
+				})
 			}
 			return a.Show(v)
 		},
@@ -134,7 +152,8 @@ func requestReviewCommand(a *command.App) *cobra.Command {
 	var w *command.Writing
 	var reviewers []string
 	c := &cobra.Command{
-		Use: "request-review ID --reviewer NAME", Short: "Request the review of a change request or promotion from users or approver groups",
+		Use:   "request-review ID --reviewer NAME",
+		Short: "Request the review of a change request or promotion from users or approver groups",
 		Long: `Request a review. The reviewers replace those requested earlier, and are notified in the web UI and by the event change.review_requested.
 The policy alone decides whose approval counts.`,
 		Example: "  hoist change request-review 0192f000-0000-7000-8000-000000000001 --reviewer bob --reviewer release-managers",
@@ -173,7 +192,8 @@ func getChange(ctx context.Context, a *command.App, n *remote.Node, id string) (
 
 func showChangeRequest(a *command.App, c *hoistv1.Change) {
 	a.Print("%s  %s  %s\n", c.GetStatus(), c.GetEnvironment(), c.GetTitle())
-	a.Print("opened by %s at %s, based on revision %d\n", output.ActorName(c.GetAuthor()), output.Time(c.GetCreatedAt()), c.GetBaseRevision())
+	a.Print("opened by %s at %s, based on revision %d\n", output.ActorName(c.GetAuthor()),
+		output.Time(c.GetCreatedAt()), c.GetBaseRevision())
 	showNotes(a, c.GetNotes())
 	showReviewers(a, c.GetReviewers())
 	showApprovals(a, c.GetApprovals(), c.GetRequiredApprovals())
@@ -266,11 +286,20 @@ var changeWorkflow = workflow{
 		return c.GetDiffHash(), changeSubject(c), err
 	},
 	execute: func(ctx context.Context, a *command.App, n *remote.Node, w *command.Writing, m transitionRequest) error {
-		return transitionChange(ctx, a, n, w, &hoistv1.MoveChangeRequest{Id: m.id, Move: m.action, Comment: w.Comment, DiffHash: m.hash, ScheduledAt: m.at, Timezone: m.zone}, m.pastTense)
+		return transitionChange(ctx, a, n, w, &hoistv1.MoveChangeRequest{
+			Id:          m.id,
+			Move:        m.action,
+			Comment:     w.Comment,
+			DiffHash:    m.hash,
+			ScheduledAt: m.at,
+			Timezone:    m.zone,
+		}, m.pastTense)
 	},
 }
 
-func transitionChange(ctx context.Context, a *command.App, n *remote.Node, w *command.Writing, r *hoistv1.MoveChangeRequest, pastTense string) error {
+func transitionChange(
+	ctx context.Context, a *command.App, n *remote.Node, w *command.Writing, r *hoistv1.MoveChangeRequest, pastTense string,
+) error {
 	response, err := command.Send(ctx, a, w, func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.MoveChangeResponse, error) {
 		r.Write = o
 		return n.Changes.Move(ctx, r)
@@ -278,7 +307,8 @@ func transitionChange(ctx context.Context, a *command.App, n *remote.Node, w *co
 	if err != nil {
 		return err
 	}
-	if err := a.Report(ctx, n, w, response, fmt.Sprintf("change request %s %s: %s", r.GetId(), pastTense, response.GetChange().GetStatus())); err != nil {
+	if err := a.Report(ctx, n, w, response,
+		fmt.Sprintf("change request %s %s: %s", r.GetId(), pastTense, response.GetChange().GetStatus())); err != nil {
 		return err
 	}
 	if a.Output != "table" {

@@ -45,13 +45,16 @@ func describeImpact(p *hoistv1.PreviewResponse, quote func(string) string) (r im
 		r.summary = fmt.Sprintf("%s of recent contexts (%d of %d) would get another result later, and %d at once",
 			formatPercentage(p.GetChangedLater(), total), p.GetChangedLater(), total, p.GetChanged())
 	default:
-		r.summary = fmt.Sprintf("%s of recent contexts (%d of %d) would get another result", formatPercentage(p.GetChanged(), total), p.GetChanged(), total)
+		r.summary = fmt.Sprintf("%s of recent contexts (%d of %d) would get another result",
+			formatPercentage(p.GetChanged(), total), p.GetChanged(), total)
 	}
 	for _, f := range p.GetFlags() {
 		r.rows = append(r.rows, flagImpactRows(p, f, quote)...)
 	}
 	for _, f := range p.GetLaterFlags() {
-		r.rows = append(r.rows, []string{quote(f.GetKey()), "(later)", "-", fmt.Sprint(f.GetPeople()), formatPercentage(f.GetPeople(), p.GetPeople())})
+		r.rows = append(r.rows, []string{
+			quote(f.GetKey()), "(later)", "-", fmt.Sprint(f.GetPeople()), formatPercentage(f.GetPeople(), p.GetPeople()),
+		})
 	}
 	if omitted := len(r.rows) - maxImpactRows; omitted > 0 {
 		r.rows, r.notes = r.rows[:maxImpactRows], append(r.notes, fmt.Sprintf("%d more rows are not shown; -o json has them", omitted))
@@ -196,13 +199,17 @@ type reviewSubject struct {
 }
 
 func changeSubject(c *hoistv1.Change) reviewSubject {
-	return reviewSubject{"Change request", c.GetId(), c.GetEnvironment(), c.GetStatus(), c.GetEffect(), c, c.GetItems(), c.GetBlockers(), c.GetWarnings(),
-		c.GetKind() != "review" && slices.Contains(c.GetAllowed(), "cancel")}
+	return reviewSubject{
+		"Change request", c.GetId(), c.GetEnvironment(), c.GetStatus(), c.GetEffect(), c, c.GetItems(), c.GetBlockers(), c.GetWarnings(),
+		c.GetKind() != "review" && slices.Contains(c.GetAllowed(), "cancel"),
+	}
 }
 
 func promotionSubject(p *hoistv1.Promotion) reviewSubject {
-	return reviewSubject{"Promotion", p.GetId(), p.GetTargetEnvironment(), p.GetStatus(), p.GetEffect(), p, p.GetItems(), p.GetBlockers(), p.GetWarnings(),
-		remote.IsPendingPromotion(p)}
+	return reviewSubject{
+		"Promotion", p.GetId(), p.GetTargetEnvironment(), p.GetStatus(), p.GetEffect(), p, p.GetItems(), p.GetBlockers(), p.GetWarnings(),
+		remote.IsPendingPromotion(p),
+	}
 }
 
 // fetchImpact returns nil if there is nothing left to apply. Unless the impact is required, a failure is only a note, because a viewer may
@@ -234,8 +241,11 @@ func (r reviewSubject) showImpactInTable(ctx context.Context, a *command.App, n 
 }
 
 // reviewCommand completes a "get ID" command. fetch returns the review and a function that prints its details in table output.
-func reviewCommand(a *command.App, c *cobra.Command, fetch func(ctx context.Context, n *remote.Node, id string) (reviewSubject, func(), error)) *cobra.Command {
-	withImpact := c.Flags().Bool("impact", false, "report which recent contexts would get another result (default: true for table and markdown output)")
+func reviewCommand(
+	a *command.App, c *cobra.Command, fetch func(ctx context.Context, n *remote.Node, id string) (reviewSubject, func(), error),
+) *cobra.Command {
+	withImpact := c.Flags().Bool("impact", false,
+		"report which recent contexts would get another result (default: true for table and markdown output)")
 	c.Args = command.Takes("ID")
 	c.RunE = a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {
 		r, showDetails, err := fetch(ctx, n, args[0])

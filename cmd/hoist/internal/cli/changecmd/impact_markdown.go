@@ -26,7 +26,11 @@ type markdownComment struct {
 }
 
 func diffComment(environment string, response *hoistv1.DiffResponse) markdownComment {
-	c := markdownComment{heading: "Flag changes in " + output.MarkdownCode(environment), effect: response.GetEffect(), impact: response.GetImpact()}
+	c := markdownComment{
+		heading: "Flag changes in " + output.MarkdownCode(environment),
+		effect:  response.GetEffect(),
+		impact:  response.GetImpact(),
+	}
 	for _, change := range response.GetChanges() {
 		c.addChange(flagfiles.ChangeSigns[change.GetAction()], change.GetObject(), change.GetKey(), change.GetLines())
 	}
@@ -38,7 +42,8 @@ func diffComment(environment string, response *hoistv1.DiffResponse) markdownCom
 
 func (r reviewSubject) markdown(impact *hoistv1.PreviewResponse) markdownComment {
 	c := markdownComment{effect: r.effect, impact: impact,
-		heading: fmt.Sprintf("%s %s in %s: %s", r.noun, output.MarkdownCode(r.id), output.MarkdownCode(r.environment), output.MarkdownCode(r.status))}
+		heading: fmt.Sprintf("%s %s in %s: %s", r.noun, output.MarkdownCode(r.id),
+			output.MarkdownCode(r.environment), output.MarkdownCode(r.status))}
 	for _, item := range r.items {
 		c.addChange(itemSigns[item.GetChange()], item.GetKind(), item.GetKey(), item.GetLines())
 	}

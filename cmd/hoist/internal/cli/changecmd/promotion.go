@@ -48,7 +48,9 @@ func promotionCreateCommand(a *command.App) *cobra.Command {
 	r := &hoistv1.CreatePromotionRequest{}
 	var execute bool
 	c := &cobra.Command{
-		Use: "create --from ENV --to ENV", Annotations: command.Subject("FROM", "from", "TO", "to"), Short: "Create a promotion of all flags, or of selected ones",
+		Use:         "create --from ENV --to ENV",
+		Annotations: command.Subject("FROM", "from", "TO", "to"),
+		Short:       "Create a promotion of all flags, or of selected ones",
 		Long: `Create a draft promotion. By default it includes all flags, and archives the flags of the target that the source lacks. With --flag, --config or
 --pattern it adds or updates only the selected ones. --validate also validates the promotion and shows the diff. --execute also executes it if
 the target requires no approval, and warns about edits in the target that it overwrites.`,
@@ -71,10 +73,11 @@ the target requires no approval, and warns about edits in the target that it ove
 			return err
 		}
 		r.Validate = r.Validate || execute
-		response, err := command.Send(cmd.Context(), a, w, func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.CreatePromotionResponse, error) {
-			r.Write = o
-			return n.Promotes.Create(ctx, r)
-		})
+		response, err := command.Send(cmd.Context(), a, w,
+			func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.CreatePromotionResponse, error) {
+				r.Write = o
+				return n.Promotes.Create(ctx, r)
+			})
 		if err != nil {
 			return err
 		}
@@ -83,7 +86,8 @@ the target requires no approval, and warns about edits in the target that it ove
 		if execute && response.GetPromotion().GetStatus() == "VALIDATED" && response.GetPromotion().GetRequiredApprovals() == 0 {
 			showItemsInTable(a, response.GetPromotion().GetItems())
 			showValidationWarnings(a, response.GetPromotion())
-			return transitionPromotion(cmd.Context(), a, n, w, &hoistv1.MovePromotionRequest{Id: id, Move: "execute", Comment: w.Comment}, "executed")
+			return transitionPromotion(cmd.Context(), a, n, w,
+				&hoistv1.MovePromotionRequest{Id: id, Move: "execute", Comment: w.Comment}, "executed")
 		}
 		if err := a.Report(cmd.Context(), n, w, response, "promotion "+id+" created: "+response.GetPromotion().GetStatus()); err != nil {
 			return err
@@ -114,7 +118,12 @@ func reportPendingApproval(a *command.App, p *hoistv1.Promotion, execute bool) e
 	}
 	next := fmt.Sprintf("an approver runs: hoist promotion approve %s; then: hoist promotion execute %[1]s", p.GetId()+a.Target.Options)
 	if execute {
-		return &failure.Error{Code: failure.ExitPaused, Try: next, Message: fmt.Sprintf("%s needs %s, so nothing was executed", p.GetTargetEnvironment(), message.Counted(int(p.GetRequiredApprovals()), "approval"))}
+		return &failure.Error{
+			Code: failure.ExitPaused,
+			Try:  next,
+			Message: fmt.Sprintf("%s needs %s, so nothing was executed", p.GetTargetEnvironment(),
+				message.Counted(int(p.GetRequiredApprovals()), "approval")),
+		}
 	}
 	a.Notef("%s", next)
 	return nil
@@ -140,7 +149,11 @@ func showValidation(ctx context.Context, a *command.App, n *remote.Node, p *hois
 		showAllowedActions(a, "promotion", p.GetId(), p.GetAllowed())
 	}
 	if p.GetStatus() == "INVALID" {
-		return &failure.Error{Code: failure.ExitConflict, Message: "the promotion is invalid; see the findings", Try: "fix the findings, then hoist promotion validate " + p.GetId()}
+		return &failure.Error{
+			Code:    failure.ExitConflict,
+			Message: "the promotion is invalid; see the findings",
+			Try:     "fix the findings, then hoist promotion validate " + p.GetId(),
+		}
 	}
 	return nil
 }
@@ -166,10 +179,12 @@ func showValidationWarnings(a *command.App, p *hoistv1.Promotion) {
 func promotionDiffCommand(a *command.App) *cobra.Command {
 	r := &hoistv1.ComparePromotionRequest{}
 	c := &cobra.Command{
-		Use: "diff --from ENV --to ENV", Annotations: command.Subject("FROM", "from", "TO", "to"), Short: "Show what a full promotion would change; exit code 8 if there are differences",
+		Use: "diff --from ENV --to ENV", Annotations: command.Subject("FROM", "from", "TO", "to"),
+		Short:   "Show what a full promotion would change; exit code 8 if there are differences",
 		Example: "  hoist promotion diff --from staging --to production --pattern \"query.*\"", Args: command.Takes(),
 		RunE: a.Connected(func(ctx context.Context, n *remote.Node, _ []string) error {
-			r.Read = &hoistv1.ReadOptions{Consistency: hoistv1.Consistency_CONSISTENCY_LINEARIZABLE} // scripts rely on the exit code, so it must not be stale
+			// scripts rely on the exit code, so it must not be stale
+			r.Read = &hoistv1.ReadOptions{Consistency: hoistv1.Consistency_CONSISTENCY_LINEARIZABLE}
 			response, err := n.Promotes.Compare(ctx, r)
 			if err != nil {
 				return err
@@ -213,11 +228,18 @@ func promotionListCommand(a *command.App) *cobra.Command {
 			if all.GetNextPageToken() != "" {
 				a.Notef("showing the newest %d; use filters to narrow the list", len(all.GetPromotions()))
 			}
-			v := output.View{Message: all, Header: []string{"ID", "STATUS", "APPROVALS", "FROM", "TO", "TYPE", "BY", "NOTES", "CREATED"}, Wide: 2}
+			v := output.View{
+				Message: all,
+				Header:  []string{"ID", "STATUS", "APPROVALS", "FROM", "TO", "TYPE", "BY", "NOTES", "CREATED"},
+				Wide:    2,
+			}
 			for _, p := range all.GetPromotions() {
 				v.Names = append(v.Names, p.GetId())
-				v.Rows = append(v.Rows, []string{p.GetId(), p.GetStatus(), fmt.Sprintf("%d/%d", countApprovals(p.GetApprovals()), p.GetRequiredApprovals()),
-					p.GetSourceEnvironment(), p.GetTargetEnvironment(), p.GetPromotionType(), output.ActorName(p.GetCreatedBy()), p.GetNotes(), output.Time(p.GetCreatedAt())})
+				v.Rows = append(v.Rows, []string{
+					p.GetId(), p.GetStatus(), fmt.Sprintf("%d/%d", countApprovals(p.GetApprovals()), p.GetRequiredApprovals()),
+					p.GetSourceEnvironment(), p.GetTargetEnvironment(), p.GetPromotionType(), output.ActorName(p.GetCreatedBy()),
+					p.GetNotes(), output.Time(p.GetCreatedAt()),
+				})
 			}
 			return a.Show(v)
 		}),
@@ -279,13 +301,22 @@ var promotionWorkflow = workflow{
 		return p.GetValidation().GetDiffHash(), promotionSubject(p), err
 	},
 	execute: func(ctx context.Context, a *command.App, n *remote.Node, w *command.Writing, m transitionRequest) error {
-		return transitionPromotion(ctx, a, n, w, &hoistv1.MovePromotionRequest{Id: m.id, Move: m.action, Comment: w.Comment, DiffHash: m.hash, ScheduledAt: m.at, Timezone: m.zone}, m.pastTense)
+		return transitionPromotion(ctx, a, n, w, &hoistv1.MovePromotionRequest{
+			Id:          m.id,
+			Move:        m.action,
+			Comment:     w.Comment,
+			DiffHash:    m.hash,
+			ScheduledAt: m.at,
+			Timezone:    m.zone,
+		}, m.pastTense)
 	},
 }
 
 // transitionPromotion performs one transition and reports it. If a rollback needs further approvers, the server only records the request
 // and the promotion stays COMPLETED. That is returned as an error, so that it does not look like success.
-func transitionPromotion(ctx context.Context, a *command.App, n *remote.Node, w *command.Writing, r *hoistv1.MovePromotionRequest, pastTense string) error {
+func transitionPromotion(
+	ctx context.Context, a *command.App, n *remote.Node, w *command.Writing, r *hoistv1.MovePromotionRequest, pastTense string,
+) error {
 	response, err := command.Send(ctx, a, w, func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.MovePromotionResponse, error) {
 		r.Write = o
 		return n.Promotes.Move(ctx, r)
@@ -309,8 +340,11 @@ func transitionPromotion(ctx context.Context, a *command.App, n *remote.Node, w 
 		showAllowedActions(a, "promotion", r.GetId(), p.GetAllowed())
 	}
 	if pending {
-		return &failure.Error{Code: failure.ExitPaused, Message: "the rollback was requested; other approvers of the target must request it too",
-			Try: "hoist promotion rollback " + r.GetId() + a.Target.Options + ", run by another user with the approver role"}
+		return &failure.Error{
+			Code:    failure.ExitPaused,
+			Message: "the rollback was requested; other approvers of the target must request it too",
+			Try:     "hoist promotion rollback " + r.GetId() + a.Target.Options + ", run by another user with the approver role",
+		}
 	}
 	return nil
 }
@@ -318,13 +352,18 @@ func transitionPromotion(ctx context.Context, a *command.App, n *remote.Node, w 
 func promotionRollbackCommand(a *command.App) *cobra.Command {
 	var w *command.Writing
 	var force bool
-	c := &cobra.Command{Use: "rollback ID", Short: "Restore the definitions from before a promotion", Args: command.Takes("ID"),
+	c := &cobra.Command{
+		Use:   "rollback ID",
+		Short: "Restore the definitions from before a promotion",
+		Args:  command.Takes("ID"),
 		Long: `Atomically restore the definitions from before a promotion, including splits, so that users get their earlier variants again. An operator can
 roll back alone. Otherwise, as many other approvers as the target requires for a promotion must run the same command. If an item was edited
 after the promotion, the command lists it and changes nothing, unless --force is set.`,
-		Example: "  hoist promotion rollback 0192f000-0000-7000-8000-000000000001 --comment \"errors since 14:02\""}
+		Example: "  hoist promotion rollback 0192f000-0000-7000-8000-000000000001 --comment \"errors since 14:02\"",
+	}
 	c.RunE = a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {
-		return transitionPromotion(ctx, a, n, w, &hoistv1.MovePromotionRequest{Id: args[0], Move: "rollback", Comment: w.Comment, Force: force}, "rolled back")
+		return transitionPromotion(ctx, a, n, w,
+			&hoistv1.MovePromotionRequest{Id: args[0], Move: "rollback", Comment: w.Comment, Force: force}, "rolled back")
 	})
 	c.Flags().BoolVar(&force, "force", false, "roll back even if items were edited after the promotion; those edits are lost")
 	c, w = a.ChangingAnywhere(c, fsm.TransitionChange{})

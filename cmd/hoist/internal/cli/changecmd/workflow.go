@@ -75,7 +75,8 @@ func scheduleTransitionCommand(a *command.App, kind workflow, short string) *cob
 	var w *command.Writing
 	var at, zone string
 	c := &cobra.Command{Use: "schedule ID --at TIME", Short: short, Args: command.Takes("ID"),
-		Example: "  hoist " + kind.noun + " schedule 0192f000-0000-7000-8000-000000000001 --at 2030-12-01T06:00:00 --timezone Europe/Berlin"}
+		Example: "  hoist " + kind.noun +
+			" schedule 0192f000-0000-7000-8000-000000000001 --at 2030-12-01T06:00:00 --timezone Europe/Berlin"}
 	c.RunE = func(cmd *cobra.Command, args []string) error {
 		when, err := input.ParseTimeOption(cmd, "at", at, zone)
 		if err != nil {
@@ -85,7 +86,13 @@ func scheduleTransitionCommand(a *command.App, kind workflow, short string) *cob
 		if err != nil {
 			return err
 		}
-		return kind.execute(cmd.Context(), a, n, w, transitionRequest{id: args[0], action: "schedule", pastTense: "scheduled", at: when, zone: zone})
+		return kind.execute(cmd.Context(), a, n, w, transitionRequest{
+			id:        args[0],
+			action:    "schedule",
+			pastTense: "scheduled",
+			at:        when,
+			zone:      zone,
+		})
 	}
 	addTimeFlags(c, &at, &zone)
 	c, w = a.ChangingAnywhere(c, fsm.TransitionChange{Move: fsm.ChangeActionSchedule})

@@ -18,7 +18,8 @@ func Certificate(a *command.App) *cobra.Command {
 	var dir string
 	var client bool
 	c := &cobra.Command{
-		Use: "create NAME[,NAME...]...", Short: "Create TLS certificates for a cluster, and a CA that signs them",
+		Use:   "create NAME[,NAME...]...",
+		Short: "Create TLS certificates for a cluster, and a CA that signs them",
 		Long: `Create a certificate and a key for each server. Each argument lists the host names and IP addresses of one server, separated by commas;
 localhost is always included. A CA (ca.pem, ca.key) is created in the same folder, or reused if it exists. Existing files are never
 overwritten: to renew a certificate, move the old files away first.
@@ -54,5 +55,6 @@ Each server needs its certificate and key, and clients need ca.pem. Store ca.key
 	}
 	c.Flags().StringVar(&dir, "dir", "./certificates", "output folder; a new folder is readable only by you")
 	c.Flags().BoolVar(&client, "client", false, "create client certificates, for servers that require mutual TLS (tls_client_ca_file)")
-	return command.Noun("certificate", "Create TLS certificates for servers and clients", "  hoist certificate create 10.0.0.1 10.0.0.2 10.0.0.3", nil, c)
+	return command.Noun("certificate", "Create TLS certificates for servers and clients",
+		"  hoist certificate create 10.0.0.1 10.0.0.2 10.0.0.3", nil, c)
 }

@@ -25,7 +25,10 @@ func Clients(a *command.App) *cobra.Command {
 	request := &hoistv1.ListClientsRequest{}
 	var revision uint64
 	c := &cobra.Command{
-		Use: "clients", Annotations: command.Subject("ENV", "env"), Short: "List the SDKs, edges and other clients of an environment, with their lag", Args: command.Takes(),
+		Use:         "clients",
+		Annotations: command.Subject("ENV", "env"),
+		Short:       "List the SDKs, edges and other clients of an environment, with their lag",
+		Args:        command.Takes(),
 		Long: `List the clients that any server or edge has heard from. SDKs and edges get one second to confirm the environment's last change.
 
 A client is current if it serves that change, lagging if it does not or cannot read a flag, and silent if it has not reported for 60 s without
@@ -51,9 +54,11 @@ clients that never connected cannot be listed.`,
 			}
 			counts := response.GetCounts()
 			if a.Output == "table" {
-				a.Notef("%s: %d current, %d lagging, %d silent, %d unconfirmed", n.Environment, counts.GetCurrent(), counts.GetLagging(), counts.GetSilent(), counts.GetUnconfirmed())
+				a.Notef("%s: %d current, %d lagging, %d silent, %d unconfirmed", n.Environment, counts.GetCurrent(),
+					counts.GetLagging(), counts.GetSilent(), counts.GetUnconfirmed())
 			}
-			if total := counts.GetCurrent() + counts.GetLagging() + counts.GetSilent() + counts.GetUnconfirmed(); int(total) > len(response.GetClients()) {
+			if total := counts.GetCurrent() + counts.GetLagging() + counts.GetSilent() +
+				counts.GetUnconfirmed(); int(total) > len(response.GetClients()) {
 				a.Notef("%d of %d clients are shown; raise --limit for more", len(response.GetClients()), total)
 			}
 			for _, reason := range response.GetPartial() {
@@ -62,7 +67,8 @@ clients that never connected cannot be listed.`,
 			return unconfirmed
 		}),
 	}
-	c.Flags().Func("wait-for-revision", "first wait up to --timeout until every SDK and edge serves the write at this `revision`; otherwise exit with 7",
+	c.Flags().Func("wait-for-revision",
+		"first wait up to --timeout until every SDK and edge serves the write at this `revision`; otherwise exit with 7",
 		func(value string) (err error) {
 			if revision, err = strconv.ParseUint(value, 10, 64); err != nil || revision == 0 {
 				return errors.New("expected the revision that a write printed, such as 42")
@@ -97,7 +103,9 @@ func clientRow(c *hoistv1.Client) []string {
 		name += " (" + strconv.Itoa(int(c.GetConnections())) + " streams)"
 	}
 	sdk := strings.TrimSpace(c.GetSdk() + " " + c.GetSdkVersion())
-	return []string{name, c.GetApplicationVersion(), sdk, c.GetState(), revision, lag, roundedMillis(c.GetHeardMs()) + " ago", c.GetReason()}
+	return []string{
+		name, c.GetApplicationVersion(), sdk, c.GetState(), revision, lag, roundedMillis(c.GetHeardMs()) + " ago", c.GetReason(),
+	}
 }
 
 func roundedMillis(ms int64) string {
@@ -128,11 +136,14 @@ func (d *diagnosis) checkClients(ctx context.Context, n *remote.Node, environmen
 				severity = cluster.SeverityProblem
 			}
 		}
-		d.add(severity, "check their processes and their network; "+fix+" lists all", "clients of %s: %d lagging and %d silent, so a kill may not reach them: %s",
+		d.add(severity, "check their processes and their network; "+fix+" lists all",
+			"clients of %s: %d lagging and %d silent, so a kill may not reach them: %s",
 			environment, counts.GetLagging(), counts.GetSilent(), strings.Join(names, "; "))
 	} else if len(response.GetClients()) > 0 && len(response.GetPartial()) > 0 {
-		d.add(cluster.SeverityWarning, fix, "the list of the clients of %s is partial: %s", environment, strings.Join(response.GetPartial(), "; "))
+		d.add(cluster.SeverityWarning, fix, "the list of the clients of %s is partial: %s",
+			environment, strings.Join(response.GetPartial(), "; "))
 	} else if counts.GetCurrent() > 0 {
-		d.add(cluster.SeverityOK, "", "clients of %s: %d current, and %d that cannot confirm a revision", environment, counts.GetCurrent(), counts.GetUnconfirmed())
+		d.add(cluster.SeverityOK, "", "clients of %s: %d current, and %d that cannot confirm a revision",
+			environment, counts.GetCurrent(), counts.GetUnconfirmed())
 	}
 }

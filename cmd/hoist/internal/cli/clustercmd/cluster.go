@@ -19,7 +19,8 @@ import (
 func Cluster(a *command.App) *cobra.Command {
 	return command.Noun("cluster", "Inspect a cluster, manage its members, and back it up", "  hoist cluster status", nil,
 		clusterStatusCommand(a), clusterMembersCommand(a), clusterJoinCommand(a), clusterRemoveCommand(a),
-		clusterTransferCommand(a), clusterSnapshotCommand(a), clusterBackupCommand(a), clusterRestoreCommand(a), clusterRecoverCommand(a), clusterFinalizeCommand(a), clusterDebugCommand(a), clusterKeyringCommand(a))
+		clusterTransferCommand(a), clusterSnapshotCommand(a), clusterBackupCommand(a), clusterRestoreCommand(a), clusterRecoverCommand(a),
+		clusterFinalizeCommand(a), clusterDebugCommand(a), clusterKeyringCommand(a))
 }
 
 // clusterCommand adds the connection options to c and makes call its action.
@@ -29,7 +30,9 @@ func clusterCommand(a *command.App, c *cobra.Command, call func(ctx context.Cont
 }
 
 // singleServerCommand is clusterCommand for a command that addresses one particular server and must not fail over.
-func singleServerCommand(a *command.App, c *cobra.Command, call func(ctx context.Context, n *remote.Node, args []string) error) *cobra.Command {
+func singleServerCommand(
+	a *command.App, c *cobra.Command, call func(ctx context.Context, n *remote.Node, args []string) error,
+) *cobra.Command {
 	c.RunE = a.ConnectedToOne(call)
 	return a.Remote(c)
 }
@@ -95,7 +98,10 @@ func countVoters(members []*hoistv1.Member) int {
 func ageText(ms int64) string { return (time.Duration(ms) * time.Millisecond).String() }
 
 func membersView(members []*hoistv1.Member) output.View {
-	v := output.View{Header: []string{"NAME", "ROLE", "HEALTH", "API", "LAG", "LAST CONTACT", "VERSION", "DISK FREE", "PEER", "GOSSIP", "ID"}, Wide: 3}
+	v := output.View{
+		Header: []string{"NAME", "ROLE", "HEALTH", "API", "LAG", "LAST CONTACT", "VERSION", "DISK FREE", "PEER", "GOSSIP", "ID"},
+		Wide:   3,
+	}
 	for _, m := range members {
 		v.Names = append(v.Names, m.GetName())
 		contact := "-" // the responding server itself, or no contact yet
@@ -167,10 +173,12 @@ func clusterJoinCommand(a *command.App) *cobra.Command {
 func clusterRemoveCommand(a *command.App) *cobra.Command {
 	var force bool
 	c := &cobra.Command{
-		Use: "remove NAME|ID", Short: "Permanently remove a server from the cluster",
+		Use:   "remove NAME|ID",
+		Short: "Permanently remove a server from the cluster",
 		Long: `Permanently remove a server from the cluster. A stopped server remains a member and rejoins when it restarts, so remove only a server that
 will never return. The command fails if too few healthy servers would remain for a quorum.`,
-		Example: "  hoist cluster remove node-3", Args: command.Takes("NAME"),
+		Example: "  hoist cluster remove node-3",
+		Args:    command.Takes("NAME"),
 	}
 	c.Flags().BoolVar(&force, "force", false, "remove the server even if the cluster may lose its quorum")
 	return clusterCommand(a, c, func(ctx context.Context, n *remote.Node, args []string) error {
@@ -199,11 +207,13 @@ func clusterTransferCommand(a *command.App) *cobra.Command {
 // clusterFinalizeCommand is irreversible: releases that do not support the new cluster version no longer start on the data.
 func clusterFinalizeCommand(a *command.App) *cobra.Command {
 	c := &cobra.Command{
-		Use: "finalize", Short: "Finalize an upgrade; servers can no longer be downgraded",
+		Use:   "finalize",
+		Short: "Finalize an upgrade; servers can no longer be downgraded",
 		Long: `Finalize an upgrade now. After the last server is upgraded, the cluster stays at the previous cluster version for the servers'
 downgrade_window, so that they can be downgraded. Features that need the new version are rejected until then. The command fails while any
 server runs a release that does not support the new cluster version.`,
-		Example: "  hoist cluster finalize", Args: command.Takes(),
+		Example: "  hoist cluster finalize",
+		Args:    command.Takes(),
 	}
 	return clusterCommand(a, c, func(ctx context.Context, n *remote.Node, _ []string) error {
 		response, err := n.Cluster.Finalize(ctx, &hoistv1.FinalizeRequest{})

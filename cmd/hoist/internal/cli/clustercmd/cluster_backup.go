@@ -27,7 +27,8 @@ func clusterBackupCommand(a *command.App) *cobra.Command {
 		Long: `Write the state and the audit and rollout archives of the responding server to a file. No leader is needed.
 The first line of the file is a JSON manifest: cluster ID, epoch, revision, cluster version, age of the state, and the SHA-256 of the rest.
 A backup contains all data, including token hashes, so protect it like a password file.`,
-		Example: "  hoist cluster backup hoist-backup.bin\n  hoist cluster backup hoist-backup.bin --addr 10.0.0.2:7700", Args: command.Takes("FILE"),
+		Example: "  hoist cluster backup hoist-backup.bin\n  hoist cluster backup hoist-backup.bin --addr 10.0.0.2:7700",
+		Args:    command.Takes("FILE"),
 	}
 	return backupTransferCommand(a, c, func(ctx context.Context, n *remote.Node, args []string) error {
 		ctx, cancel := context.WithTimeout(ctx, a.Timeout) // streams have no default timeout
@@ -67,7 +68,9 @@ func warnOfArchives(a *command.App, m cluster.Manifest) {
 const transferTimeout = time.Minute
 
 // backupTransferCommand is clusterCommand with transferTimeout as the default timeout.
-func backupTransferCommand(a *command.App, c *cobra.Command, call func(ctx context.Context, n *remote.Node, args []string) error) *cobra.Command {
+func backupTransferCommand(
+	a *command.App, c *cobra.Command, call func(ctx context.Context, n *remote.Node, args []string) error,
+) *cobra.Command {
 	c = clusterCommand(a, c, call)
 	c.Flags().Lookup("timeout").DefValue = transferTimeout.String()
 	inner := c.RunE

@@ -28,11 +28,13 @@ func clusterDebugCommand(a *command.App) *cobra.Command {
 	var all bool
 	var seconds int
 	c := &cobra.Command{
-		Use: "debug FILE", Short: "Collect diagnostic data into an archive",
+		Use:   "debug FILE",
+		Short: "Collect diagnostic data into an archive",
 		Long: `Collect diagnostic data for a support ticket into a .tar.gz archive: status, recent log lines, metrics, settings, the names and sizes of the
 files in the data directory, and Go profiles. The archive contains no keys, tokens or flags. It does contain addresses and the names of
 servers, environments and users.`,
-		Example: "  hoist cluster debug hoist-debug.tar.gz\n  hoist cluster debug hoist-debug.tar.gz --all --seconds 30", Args: command.Takes("FILE"),
+		Example: "  hoist cluster debug hoist-debug.tar.gz\n  hoist cluster debug hoist-debug.tar.gz --all --seconds 30",
+		Args:    command.Takes("FILE"),
 	}
 	c.Flags().BoolVar(&all, "all", false, "collect from every server of the cluster, not only the one at --addr")
 	c.Flags().IntVar(&seconds, "seconds", 5, "length of the CPU profile in seconds, 0 to 60")
@@ -174,7 +176,12 @@ func writeBundles(w io.Writer, all []*debugBundle) error {
 		}
 		for _, name := range c.names {
 			data := c.files[name]
-			head := &tar.Header{Name: path.Join("hoist-debug", path.Base("/"+c.server), name), Mode: 0o600, Size: int64(len(data)), ModTime: time.Now()}
+			head := &tar.Header{
+				Name:    path.Join("hoist-debug", path.Base("/"+c.server), name),
+				Mode:    0o600,
+				Size:    int64(len(data)),
+				ModTime: time.Now(),
+			}
 			if err := archive.WriteHeader(head); err != nil {
 				return err
 			}

@@ -23,15 +23,29 @@ func clusterKeyringCommand(a *command.App) *cobra.Command {
   hoist cluster keyring install new.key
   hoist cluster keyring use new.key
   hoist cluster keyring remove old.key`
-	list := &cobra.Command{Use: "list", Short: "List the IDs of the keys that each server accepts", Example: "  hoist cluster keyring list", Args: command.Takes()}
+	list := &cobra.Command{
+		Use:     "list",
+		Short:   "List the IDs of the keys that each server accepts",
+		Example: "  hoist cluster keyring list",
+		Args:    command.Takes(),
+	}
 	return command.Noun("keyring", "Rotate the gossip key without downtime", steps, nil,
 		keyringActionCommand(a, list, cluster.KeyList),
-		keyringActionCommand(a, &cobra.Command{Use: "install FILE", Short: "Install an additional key on all servers", Args: command.Takes("FILE"),
-			Example: "  hoist cluster keyring install new.key"}, cluster.KeyInstall),
-		keyringActionCommand(a, &cobra.Command{Use: "use FILE|ID", Short: "Make all servers encrypt with an installed key", Args: command.Takes("FILE"),
-			Example: "  hoist cluster keyring use new.key"}, cluster.KeyUse),
-		keyringActionCommand(a, &cobra.Command{Use: "remove FILE|ID", Short: "Remove a key from all servers; a server that has only this key can no longer join", Args: command.Takes("FILE"),
-			Example: "  hoist cluster keyring remove old.key"}, cluster.KeyRemove))
+		keyringActionCommand(a,
+			&cobra.Command{Use: "install FILE", Short: "Install an additional key on all servers", Args: command.Takes("FILE"),
+				Example: "  hoist cluster keyring install new.key"}, cluster.KeyInstall),
+		keyringActionCommand(a, &cobra.Command{
+			Use:     "use FILE|ID",
+			Short:   "Make all servers encrypt with an installed key",
+			Args:    command.Takes("FILE"),
+			Example: "  hoist cluster keyring use new.key",
+		}, cluster.KeyUse),
+		keyringActionCommand(a, &cobra.Command{
+			Use:     "remove FILE|ID",
+			Short:   "Remove a key from all servers; a server that has only this key can no longer join",
+			Args:    command.Takes("FILE"),
+			Example: "  hoist cluster keyring remove old.key",
+		}, cluster.KeyRemove))
 }
 
 // keyringActionCommand makes c perform one keyring action and print each server's resulting keys.

@@ -23,7 +23,9 @@ type recoverOptions struct {
 func clusterRecoverCommand(a *command.App) *cobra.Command {
 	r := recoverOptions{}
 	c := &cobra.Command{
-		Use: "recover", Annotations: command.Subject("DIR", "data-dir"), Short: "Recover from permanent quorum loss by starting a new cluster from one server",
+		Use:         "recover",
+		Annotations: command.Subject("DIR", "data-dir"),
+		Short:       "Recover from permanent quorum loss by starting a new cluster from one server",
 		Long: `Turn a surviving server into a new cluster after a majority of the servers is permanently lost. The command works on the data directory of a
 stopped server. Without --force-new-cluster it changes nothing: it shows each survivor's log and the possible data loss, and recommends one.
 
@@ -70,14 +72,16 @@ func recoverCluster(a *command.App, cmd *cobra.Command, r recoverOptions) error 
 	if !r.force {
 		return nil
 	}
-	if err := requireConfirmation(a, cmd, r.yes, fmt.Sprintf("Start a new cluster from %s and lose all writes that it lacks?", r.dataDir)); err != nil {
+	if err := requireConfirmation(a, cmd, r.yes,
+		fmt.Sprintf("Start a new cluster from %s and lose all writes that it lacks?", r.dataDir)); err != nil {
 		return err
 	}
 	result, err := cluster.Recover(r.dataDir)
 	if err != nil {
 		return err
 	}
-	a.Print("server %s is the only member of cluster %s, at revision %d of epoch %s\n", result.ServerID, result.ClusterID, result.Revision, result.Epoch)
+	a.Print("server %s is the only member of cluster %s, at revision %d of epoch %s\n",
+		result.ServerID, result.ClusterID, result.Revision, result.Epoch)
 	a.Notef("start it as before; then start the others with empty data directories and --join")
 	return nil
 }
@@ -106,7 +110,8 @@ func showUncertainEntries(a *command.App, i *cluster.Inspection) {
 	if len(i.Tail) == 0 {
 		fmt.Fprintln(a.Stdout, "\nAll entries of its log were applied.")
 	} else {
-		a.Print("\n%d entries after revision %d may or may not have been acknowledged; the recovery commits them:\n", len(i.Tail), i.Applied)
+		a.Print("\n%d entries after revision %d may or may not have been acknowledged; the recovery commits them:\n",
+			len(i.Tail), i.Applied)
 		for _, t := range i.Tail[:min(maxShownEntries, len(i.Tail))] {
 			a.Print("  %d (term %d) %s %s\n", t.Index, t.Term, t.Verb, t.Actor)
 		}

@@ -29,17 +29,21 @@ func clusterRestoreCommand(a *command.App) *cobra.Command {
 	var yes bool
 	var options restore.Options
 	c := &cobra.Command{
-		Use: "restore FILE", Short: "Replace the state of the cluster with a backup",
+		Use:   "restore FILE",
+		Short: "Replace the state of the cluster with a backup",
 		Long: `Replace the state of the cluster with a backup. Writes are rejected until every server has the backup, and writes in flight fail with RESTORED.
 Clients and edges reload all data. The command returns when every reachable server has the backup.
 
 Before it asks, the command lists the kills, freezes and tokens that would end, and the work that would resume or is overdue.
 --keep-kills and --freeze change the backup before any server uses it.`,
-		Example: "  hoist cluster restore hoist-backup.bin --keep-kills --freeze\n  hoist cluster restore hoist-backup.bin --yes --timeout 2m", Args: command.Takes("FILE"),
+		Example: "  hoist cluster restore hoist-backup.bin --keep-kills --freeze\n  hoist cluster restore hoist-backup.bin --yes --timeout 2m",
+		Args:    command.Takes("FILE"),
 	}
 	c.Flags().BoolVar(&yes, "yes", false, "skip the confirmation prompt")
-	c.Flags().BoolVar(&options.KeepKills, "keep-kills", false, "keep the current kills, and do not resume rollouts that were aborted or rolled back since the backup")
-	c.Flags().BoolVar(&options.Freeze, "freeze", false, "start with the cluster frozen, so that rollouts, schedules and scheduled change requests wait")
+	c.Flags().BoolVar(&options.KeepKills, "keep-kills", false,
+		"keep the current kills, and do not resume rollouts that were aborted or rolled back since the backup")
+	c.Flags().BoolVar(&options.Freeze, "freeze", false,
+		"start with the cluster frozen, so that rollouts, schedules and scheduled change requests wait")
 	return backupTransferCommand(a, c, func(ctx context.Context, n *remote.Node, args []string) error {
 		return restoreCluster(ctx, a, c, n, args[0], options, yes)
 	})
@@ -50,7 +54,9 @@ const restoreOptionsVersion = 5
 
 // restoreCluster shows what would be lost, asks for confirmation, and sends the backup to the leader. It validates the file first, so a
 // damaged backup is never sent.
-func restoreCluster(ctx context.Context, a *command.App, c *cobra.Command, n *remote.Node, path string, options restore.Options, yes bool) error {
+func restoreCluster(
+	ctx context.Context, a *command.App, c *cobra.Command, n *remote.Node, path string, options restore.Options, yes bool,
+) error {
 	file, err := os.ReadFile(path)
 	if err != nil {
 		return failure.New("another FILE", "%v", err)
@@ -64,13 +70,16 @@ func restoreCluster(ctx context.Context, a *command.App, c *cobra.Command, n *re
 		return err
 	}
 	if options != (restore.Options{}) && max(status.GetClusterVersion(), status.GetNextVersion()) < restoreOptionsVersion {
-		return failure.New("finish the upgrade, or restore without these options", "--keep-kills and --freeze need this release on all servers; nothing was changed")
+		return failure.New("finish the upgrade, or restore without these options",
+			"--keep-kills and --freeze need this release on all servers; nothing was changed")
 	}
 	if n, err = n.Pinned(); err != nil { // status describes this server
 		return err
 	}
-	a.Notef("%s holds revision %d of epoch %s, created %s by %s (%s)", path, m.Revision, m.Epoch, m.At.Format(time.RFC3339), m.Node, stateSizeText(state))
-	a.Notef("it replaces revision %d of epoch %s on all %d servers; later writes are lost", status.GetApplied(), status.GetPosition().GetEpoch(), len(status.GetMembers()))
+	a.Notef("%s holds revision %d of epoch %s, created %s by %s (%s)", path, m.Revision, m.Epoch,
+		m.At.Format(time.RFC3339), m.Node, stateSizeText(state))
+	a.Notef("it replaces revision %d of epoch %s on all %d servers; later writes are lost",
+		status.GetApplied(), status.GetPosition().GetEpoch(), len(status.GetMembers()))
 	warnOfArchives(a, m)
 	warnOfExperiments(a, state)
 	current, err := downloadState(ctx, a, n)
@@ -96,7 +105,11 @@ func restoreCluster(ctx context.Context, a *command.App, c *cobra.Command, n *re
 	}
 	const part = 512 << 10
 	for rest := file; len(rest) > 0; rest = rest[min(part, len(rest)):] {
-		if err := stream.Send(&hoistv1.RestoreBackupRequest{Part: rest[:min(part, len(rest))], KeepKills: options.KeepKills, Freeze: options.Freeze}); err != nil {
+		if err := stream.Send(&hoistv1.RestoreBackupRequest{
+			Part:      rest[:min(part, len(rest))],
+			KeepKills: options.KeepKills,
+			Freeze:    options.Freeze,
+		}); err != nil {
 			break // CloseAndReceive returns the cause
 		}
 	}
@@ -104,18 +117,22 @@ func restoreCluster(ctx context.Context, a *command.App, c *cobra.Command, n *re
 	if err != nil && client.Info(err) == nil && !failure.IsConnectionRefused(err) { // the server did not report an outcome
 		f := failure.From(failure.Unreachable(leader.Addr, err))
 		return &failure.Error{Code: f.Code, Message: "it is unknown whether the backup was restored: " + f.Message,
-			Try: "hoist cluster status, with a token from the backup; it was restored if the epoch is no longer " + status.GetPosition().GetEpoch()}
+			Try: "hoist cluster status, with a token from the backup; it was restored if the epoch is no longer " +
+				status.GetPosition().GetEpoch()}
 	}
 	if err != nil {
 		return failure.Unreachable(leader.Addr, err)
 	}
-	a.Print("restored: epoch %s begins at revision %d\nverified on %s\n", response.GetPosition().GetEpoch(), response.GetPosition().GetRevision(), strings.Join(response.GetVerified(), ", "))
+	a.Print("restored: epoch %s begins at revision %d\nverified on %s\n", response.GetPosition().GetEpoch(),
+		response.GetPosition().GetRevision(), strings.Join(response.GetVerified(), ", "))
 	a.Notef("only the tokens in the backup are valid now")
 	if options.Freeze {
-		a.Notef("the cluster is frozen; cancel or pause the work that must not run, then: hoist env unfreeze --whole cluster%s", a.Target.Options)
+		a.Notef("the cluster is frozen; cancel or pause the work that must not run, then: hoist env unfreeze --whole cluster%s",
+			a.Target.Options)
 	}
 	if missing := response.GetMissing(); len(missing) > 0 {
-		return failure.New("hoist doctor in a moment; these servers receive the backup when they return", "the backup is restored, but not verified yet on %s", strings.Join(missing, ", "))
+		return failure.New("hoist doctor in a moment; these servers receive the backup when they return",
+			"the backup is restored, but not verified yet on %s", strings.Join(missing, ", "))
 	}
 	return nil
 }
@@ -184,19 +201,22 @@ func showTokenChanges(a *command.App, backup, current *fsm.State) {
 			if x.Name != "" {
 				name = fmt.Sprintf(" %q", x.Name)
 			}
-			lines = append(lines, fmt.Sprintf("%s  %s token%s of %s in tenant %s", x.ID, x.Kind.DisplayName(), name, cmp.Or(x.Owner, "nobody"), x.Tenant))
+			lines = append(lines,
+				fmt.Sprintf("%s  %s token%s of %s in tenant %s", x.ID, x.Kind.DisplayName(), name, cmp.Or(x.Owner, "nobody"), x.Tenant))
 		}
 		return lines
 	}
 	reactivated, invalidated := changedTokens(backup, current, time.Now().UnixMilli())
-	showList(a, "these tokens are invalid now and become valid again after the restore; revoke them again if necessary", describe(reactivated))
+	showList(a, "these tokens are invalid now and become valid again after the restore; revoke them again if necessary",
+		describe(reactivated))
 	showList(a, "these tokens are not in the backup, and stop working", describe(invalidated))
 }
 
 // changedTokens returns the tokens that become valid and those that become invalid when the state before replaces the present one.
 func changedTokens(before, current *fsm.State, now int64) (reactivated, invalidated []*fsm.Token) {
 	before.EachToken(func(t *fsm.Token) {
-		if is, known := current.Token(t.ID); !t.RevokedOrExpired(now) && (!known || is.RevokedOrExpired(now)) { // the oldest revoked tokens are pruned
+		// the oldest revoked tokens are pruned
+		if is, known := current.Token(t.ID); !t.RevokedOrExpired(now) && (!known || is.RevokedOrExpired(now)) {
 			reactivated = append(reactivated, t)
 		}
 	})
@@ -240,14 +260,19 @@ func dialLeader(ctx context.Context, a *command.App, n *remote.Node, status *hoi
 				return n, nil
 			}
 			if _, err := remote.FetchMemberStatus(ctx, n.Target, m); err != nil {
-				return nil, failure.New("the same command on that machine, or first: hoist cluster transfer "+status.GetNodeName(), "the leader %s cannot be reached from here at %s: %v", m.GetName(), m.GetApiAddr(), err)
+				return nil, failure.New("the same command on that machine, or first: hoist cluster transfer "+status.GetNodeName(),
+					"the leader %s cannot be reached from here at %s: %v", m.GetName(), m.GetApiAddr(), err)
 			}
 			w := n.Target
 			w.Addr = m.GetApiAddr()
 			return remote.Dial(w)
 		}
 	}
-	return nil, &failure.Error{Code: failure.ExitUnavailable, Message: "there is no leader, so the state cannot be replaced", Try: "hoist cluster status; after quorum loss: hoist cluster recover --help"}
+	return nil, &failure.Error{
+		Code:    failure.ExitUnavailable,
+		Message: "there is no leader, so the state cannot be replaced",
+		Try:     "hoist cluster status; after quorum loss: hoist cluster recover --help",
+	}
 }
 
 // requireConfirmation requires "yes" on standard input unless --yes was given. Any other input, including none, is an error.
@@ -281,5 +306,9 @@ func warnOfExperiments(a *command.App, backup *fsm.State) {
 			}
 		}
 	}
-	showList(a, "warning: a backup lacks the users of experiments and guarded rollouts. Unless these servers still have their events, returning users count twice in", names)
+	showList(
+		a,
+		"warning: a backup lacks the users of experiments and guarded rollouts. Unless these servers still have their events, returning users count twice in",
+		names,
+	)
 }

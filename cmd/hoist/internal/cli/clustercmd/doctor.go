@@ -22,10 +22,13 @@ import (
 func Doctor(a *command.App) *cobra.Command {
 	var dataDir string
 	c := &cobra.Command{
-		Use: "doctor", Annotations: command.Subject("DIR", "data-dir"), Short: "Diagnose a running cluster or a stopped server's data directory, and suggest fixes",
+		Use:         "doctor",
+		Annotations: command.Subject("DIR", "data-dir"),
+		Short:       "Diagnose a running cluster or a stopped server's data directory, and suggest fixes",
 		Long: `Diagnose a running cluster, or with --data-dir the data directory of a stopped server, and suggest a fix for each finding. The exit code is 1
 if any finding is a problem, and 0 if there are only warnings.`,
-		Example: "  hoist doctor\n  hoist doctor --addr 10.0.0.2:7700 -o json\n  hoist doctor --data-dir /var/lib/hoist", Args: command.Takes(),
+		Example: "  hoist doctor\n  hoist doctor --addr 10.0.0.2:7700 -o json\n  hoist doctor --data-dir /var/lib/hoist",
+		Args:    command.Takes(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if dataDir != "" {
 				inspection, err := cluster.Inspect(dataDir)
@@ -106,10 +109,12 @@ func diagnose(ctx context.Context, a *command.App, n *remote.Node) ([]cluster.Fi
 	}
 	e.compareServers(ctx, n, s)
 	if s.GetInsecure() {
-		e.add(cluster.SeverityWarning, "give every server the same --gossip-key-file", "traffic between servers is not encrypted, and any host that reaches their ports can join")
+		e.add(cluster.SeverityWarning, "give every server the same --gossip-key-file",
+			"traffic between servers is not encrypted, and any host that reaches their ports can join")
 	}
 	if sampled := s.GetSampledExperiments(); sampled > 0 {
-		e.add(cluster.SeverityWarning, "their results stay valid and state the sample rate; before starting more, end some or give the servers more memory",
+		e.add(cluster.SeverityWarning,
+			"their results stay valid and state the sample rate; before starting more, end some or give the servers more memory",
 			"experiments and guarded rollouts that count only a sample of their users, because of a memory limit: %d", sampled)
 	}
 	e.checkNotifications(ctx, n)
@@ -121,7 +126,8 @@ func diagnose(ctx context.Context, a *command.App, n *remote.Node) ([]cluster.Fi
 func (d *diagnosis) checkEnvironments(ctx context.Context, n *remote.Node, sources serverSources) {
 	all, err := n.Envs.List(ctx, &hoistv1.ListEnvironmentsRequest{})
 	if err != nil {
-		d.add(cluster.SeverityWarning, "hoist env list", "the policies and clients of the environments were not checked: %s", failure.From(err).Message)
+		d.add(cluster.SeverityWarning, "hoist env list",
+			"the policies and clients of the environments were not checked: %s", failure.From(err).Message)
 		return
 	}
 	perEnvironment := make([]diagnosis, len(all.GetEnvironments()))
@@ -149,7 +155,12 @@ func (d *diagnosis) checkQuorum(s *hoistv1.ClusterStatusResponse) {
 	total := countVoters(s.GetMembers())
 	switch {
 	case s.GetLeader() == "":
-		d.add(cluster.SeverityProblem, "wait a few seconds for an election, then start any missing servers; if a majority is permanently lost: hoist cluster recover --help", "there is no leader: writes fail, evaluations keep working (%s)", s.GetMargin())
+		d.add(
+			cluster.SeverityProblem,
+			"wait a few seconds for an election, then start any missing servers; if a majority is permanently lost: hoist cluster recover --help",
+			"there is no leader: writes fail, evaluations keep working (%s)",
+			s.GetMargin(),
+		)
 	case total > 1 && s.GetCanLose() == 0:
 		d.add(cluster.SeverityWarning, "start or replace the server that is missing", "%s", s.GetMargin())
 	case total == 1:
@@ -170,25 +181,32 @@ func (d *diagnosis) checkMember(m *hoistv1.Member) {
 	name := cmp.Or(m.GetName(), m.GetId())
 	switch {
 	case m.GetRole() == "gossip-only":
-		d.add(cluster.SeverityWarning, "wait until it is admitted, or stop it", "%s is in the gossip pool but is not a member of the cluster", name)
+		d.add(cluster.SeverityWarning, "wait until it is admitted, or stop it",
+			"%s is in the gossip pool but is not a member of the cluster", name)
 	case m.GetHealth() == "dead":
-		d.add(cluster.SeverityProblem, "start it; if it never returns: hoist cluster remove "+m.GetId(), "%s (%s) is dead", name, m.GetRole())
+		d.add(cluster.SeverityProblem, "start it; if it never returns: hoist cluster remove "+m.GetId(),
+			"%s (%s) is dead", name, m.GetRole())
 	case m.GetHealth() == "unknown":
-		d.add(cluster.SeverityProblem, "start it; if it never returns: hoist cluster remove "+m.GetId(), "%s (%s) was not seen since this server started", name, m.GetRole())
+		d.add(cluster.SeverityProblem, "start it; if it never returns: hoist cluster remove "+m.GetId(),
+			"%s (%s) was not seen since this server started", name, m.GetRole())
 	case m.GetHealth() == "suspect":
-		d.add(cluster.SeverityProblem, "start it if it is down; otherwise check its log and network", "%s does not respond to the other servers at %s", name, m.GetPeerAddr())
+		d.add(cluster.SeverityProblem, "start it if it is down; otherwise check its log and network",
+			"%s does not respond to the other servers at %s", name, m.GetPeerAddr())
 	case m.GetRole() == "non-voter":
 		d.add(cluster.SeverityWarning, "wait until it has caught up", "%s does not count towards the quorum yet", name)
 	}
 	if m.GetLag() > maxDoctorLag {
-		d.add(cluster.SeverityWarning, "check its disk and network; it catches up automatically", "%s is %d entries behind", name, m.GetLag())
+		d.add(cluster.SeverityWarning, "check its disk and network; it catches up automatically",
+			"%s is %d entries behind", name, m.GetLag())
 	}
 	free, size := m.GetDiskFree(), m.GetDiskSize()
 	switch {
 	case m.GetDiskFull():
-		d.add(cluster.SeverityProblem, "free up space or enlarge the disk; no restart is needed", "the disk of %s is full (%d MiB free): it accepts no writes", name, free>>20)
+		d.add(cluster.SeverityProblem, "free up space or enlarge the disk; no restart is needed",
+			"the disk of %s is full (%d MiB free): it accepts no writes", name, free>>20)
 	case size > 0 && free < size/10:
-		d.add(cluster.SeverityWarning, "free up space or enlarge the disk", "the disk of %s has %d MiB free of %d MiB", name, free>>20, size>>20)
+		d.add(cluster.SeverityWarning, "free up space or enlarge the disk",
+			"the disk of %s has %d MiB free of %d MiB", name, free>>20, size>>20)
 	}
 }
 
@@ -206,14 +224,21 @@ func (d *diagnosis) compareServers(ctx context.Context, n *remote.Node, s *hoist
 		}
 		status, err := remote.FetchMemberStatus(ctx, n.Target, m)
 		if err != nil && !remote.Loopback(m.GetApiAddr()) {
-			d.add(cluster.SeverityWarning, "check --http-advertise of that server, and the network from here", "the API of %s at %s cannot be reached from here: %v", m.GetName(), m.GetApiAddr(), err)
+			d.add(cluster.SeverityWarning, "check --http-advertise of that server, and the network from here",
+				"the API of %s at %s cannot be reached from here: %v", m.GetName(), m.GetApiAddr(), err)
 		}
 		if err == nil {
 			if status.GetNodeId() != s.GetNodeId() {
 				d.checkTLS(status)
 				d.checkEventExport(status)
 			}
-			m = &hoistv1.Member{Name: m.GetName(), Version: status.GetVersion(), Applied: status.GetApplied(), DomainHash: status.GetDomainHash(), AgeMs: status.GetPosition().GetAgeMs()}
+			m = &hoistv1.Member{
+				Name:       m.GetName(),
+				Version:    status.GetVersion(),
+				Applied:    status.GetApplied(),
+				DomainHash: status.GetDomainHash(),
+				AgeMs:      status.GetPosition().GetAgeMs(),
+			}
 		}
 		if m.GetDomainHash() == "" || err != nil && m.GetHealth() != "alive" {
 			continue // its last report may no longer describe its state
@@ -221,7 +246,8 @@ func (d *diagnosis) compareServers(ctx context.Context, n *remote.Node, s *hoist
 		compared++
 		versions[m.GetVersion()] = m.GetName()
 		if age := time.Duration(m.GetAgeMs()) * time.Millisecond; age > remote.StaleAfter {
-			d.add(cluster.SeverityProblem, "check its log and its connection to the leader; meanwhile it serves its current data", "%s is stale: it last heard from the leader %s ago", m.GetName(), age.Round(time.Second))
+			d.add(cluster.SeverityProblem, "check its log and its connection to the leader; meanwhile it serves its current data",
+				"%s is stale: it last heard from the leader %s ago", m.GetName(), age.Round(time.Second))
 		}
 		at := m.GetApplied()
 		if hashes[at] == nil {
@@ -233,11 +259,14 @@ func (d *diagnosis) compareServers(ctx context.Context, n *remote.Node, s *hoist
 	for at, servers := range hashes {
 		if len(servers) > 1 {
 			consistent = false
-			d.add(cluster.SeverityProblem, "stop the server that differs from the others, empty its data directory and start it with --join", "the states differ at revision %d: %v", at, servers)
+			d.add(cluster.SeverityProblem,
+				"stop the server that differs from the others, empty its data directory and start it with --join",
+				"the states differ at revision %d: %v", at, servers)
 		}
 	}
 	if len(versions) > 1 {
-		d.add(cluster.SeverityWarning, "finish the upgrade: new features become available once all servers support them", "%d releases are running: %v", len(versions), slices.Sorted(maps.Keys(versions)))
+		d.add(cluster.SeverityWarning, "finish the upgrade: new features become available once all servers support them",
+			"%d releases are running: %v", len(versions), slices.Sorted(maps.Keys(versions)))
 	}
 	if consistent {
 		d.add(cluster.SeverityOK, "", "%d servers responded and show no difference at equal revisions", compared)
@@ -255,7 +284,8 @@ func (d *diagnosis) checkTLS(s *hoistv1.ClusterStatusResponse) {
 			"the certificate of %s %s: it is valid until %s", s.GetNodeName(), verb, end.Format(time.RFC3339))
 	}
 	if s.GetInClear() {
-		d.add(cluster.SeverityWarning, "set --tls-cert-file and --tls-key-file (see hoist certificate create), or --behind-proxy if a proxy terminates TLS",
+		d.add(cluster.SeverityWarning,
+			"set --tls-cert-file and --tls-key-file (see hoist certificate create), or --behind-proxy if a proxy terminates TLS",
 			"tokens travel to %s unencrypted: its API has no TLS and can be reached from other machines", s.GetNodeName())
 	}
 }
@@ -263,6 +293,7 @@ func (d *diagnosis) checkTLS(s *hoistv1.ClusterStatusResponse) {
 // checkEventExport reports failing uploads and recent drops of a server's event export.
 func (d *diagnosis) checkEventExport(s *hoistv1.ClusterStatusResponse) {
 	if problem := s.GetExportProblem(); problem != "" {
-		d.add(cluster.SeverityWarning, "its log has the cause; repair the destination, free disk space, or raise --export-buffer", "event export of %s: %s", s.GetNodeName(), problem)
+		d.add(cluster.SeverityWarning, "its log has the cause; repair the destination, free disk space, or raise --export-buffer",
+			"event export of %s: %s", s.GetNodeName(), problem)
 	}
 }

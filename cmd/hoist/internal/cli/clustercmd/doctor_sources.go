@@ -29,7 +29,8 @@ func (d *diagnosis) listSources(ctx context.Context, n *remote.Node, s *hoistv1.
 		if response, err := peer.Rollouts.ListMetricSources(ctx, &hoistv1.ListMetricSourcesRequest{}); err == nil {
 			sources[server] = response.GetNames()
 		} else {
-			d.add(cluster.SeverityWarning, "hoist metric sources", "the metric sources of %s were not checked: %s", server, failure.From(err).Message)
+			d.add(cluster.SeverityWarning, "hoist metric sources",
+				"the metric sources of %s were not checked: %s", server, failure.From(err).Message)
 		}
 	}
 	list(s.GetNodeName(), n)
@@ -55,16 +56,20 @@ func (d *diagnosis) checkSources(ctx context.Context, n *remote.Node, env *hoist
 	key := env.GetKey()
 	check := func(severity, object string, names []string) {
 		for _, name := range names {
-			missingOn := slices.DeleteFunc(slices.Sorted(maps.Keys(sources)), func(server string) bool { return slices.Contains(sources[server], name) })
+			missingOn := slices.DeleteFunc(slices.Sorted(maps.Keys(sources)), func(server string) bool {
+				return slices.Contains(sources[server], name)
+			})
 			if len(missingOn) > 0 {
-				d.add(severity, "add the source to the metrics_file of every server", "%s in %s cannot measure: the metric source %q is missing on %s",
+				d.add(severity, "add the source to the metrics_file of every server",
+					"%s in %s cannot measure: the metric source %q is missing on %s",
 					object, key, name, strings.Join(missingOn, ", "))
 			}
 		}
 	}
 	unchecked := func(subject string, err error) {
 		if err != nil {
-			d.add(cluster.SeverityWarning, "hoist doctor, with a token that may read "+key, "the metric sources of the %s of %s were not checked: %s", subject, key, failure.From(err).Message)
+			d.add(cluster.SeverityWarning, "hoist doctor, with a token that may read "+key,
+				"the metric sources of the %s of %s were not checked: %s", subject, key, failure.From(err).Message)
 		}
 	}
 	templates, err := n.Templates.List(ctx, &hoistv1.ListTemplatesRequest{Environment: key})

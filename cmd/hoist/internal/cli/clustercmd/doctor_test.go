@@ -39,14 +39,21 @@ func TestDoctor_DistinguishesServersWithSameLoopbackAddress(t *testing.T) {
 		other *hoistv1.Member
 		finds string
 	}{
-		"another state at the same revision": {&hoistv1.Member{Applied: here.GetApplied(), DomainHash: "other", Version: here.GetVersion()}, "the states differ at revision"},
-		"a state that is old":                {&hoistv1.Member{Applied: 1, DomainHash: "old", AgeMs: time.Minute.Milliseconds(), Version: here.GetVersion()}, "node-2 is stale: it last heard from the leader 1m0s ago"},
-		"another release":                    {&hoistv1.Member{Applied: 1, DomainHash: "old", Version: "v0.1.0"}, "2 releases are running"},
+		"another state at the same revision": {
+			&hoistv1.Member{Applied: here.GetApplied(), DomainHash: "other", Version: here.GetVersion()}, "the states differ at revision",
+		},
+		"a state that is old": {
+			&hoistv1.Member{Applied: 1, DomainHash: "old", AgeMs: time.Minute.Milliseconds(), Version: here.GetVersion()},
+			"node-2 is stale: it last heard from the leader 1m0s ago",
+		},
+		"another release": {&hoistv1.Member{Applied: 1, DomainHash: "old", Version: "v0.1.0"}, "2 releases are running"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c.other.Id, c.other.Name, c.other.Health, c.other.ApiAddr = "2", "node-2", "alive", address
 			e := &diagnosis{}
-			e.compareServers(t.Context(), n, &hoistv1.ClusterStatusResponse{Members: []*hoistv1.Member{{Id: here.GetNodeId(), Name: "node-1", Health: "alive", ApiAddr: address}, c.other}})
+			e.compareServers(t.Context(), n, &hoistv1.ClusterStatusResponse{
+				Members: []*hoistv1.Member{{Id: here.GetNodeId(), Name: "node-1", Health: "alive", ApiAddr: address}, c.other},
+			})
 			require.Contains(t, findingsText(e.findings), c.finds)
 			require.NotContains(t, findingsText(e.findings), "cannot be reached", "it is unreachable from another machine")
 		})
@@ -55,8 +62,10 @@ func TestDoctor_DistinguishesServersWithSameLoopbackAddress(t *testing.T) {
 	e.compareServers(t.Context(), n, &hoistv1.ClusterStatusResponse{Members: []*hoistv1.Member{
 		{Id: "2", Name: "node-2", Health: "suspect", ApiAddr: address, Applied: 1, DomainHash: "old", AgeMs: time.Minute.Milliseconds()}}})
 	require.Empty(t, e.findings, "one that is silent is not compared")
-	_, err = dialLeader(t.Context(), &command.App{}, n, &hoistv1.ClusterStatusResponse{NodeId: here.GetNodeId(), NodeName: "node-1", Leader: "2",
-		Members: []*hoistv1.Member{{Id: "2", Name: "node-2", ApiAddr: address}}})
+	_, err = dialLeader(t.Context(), &command.App{}, n, &hoistv1.ClusterStatusResponse{
+		NodeId: here.GetNodeId(), NodeName: "node-1", Leader: "2",
+		Members: []*hoistv1.Member{{Id: "2", Name: "node-2", ApiAddr: address}},
+	})
 	require.ErrorContains(t, err, "the leader node-2 cannot be reached from here")
 }
 

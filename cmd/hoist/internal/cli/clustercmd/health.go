@@ -21,10 +21,13 @@ import (
 func Health(a *command.App) *cobra.Command {
 	var current, wait bool
 	c := &cobra.Command{
-		Use: "health", Annotations: command.Subject("SERVER", "addr"), Short: "Check whether a server is ready",
+		Use:         "health",
+		Annotations: command.Subject("SERVER", "addr"),
+		Short:       "Check whether a server is ready",
 		Long: `Check whether a server is ready to evaluate flags. The exit code is 0 if it is ready, 1 if it is not, and 9 if it is unreachable. A server
 without a leader is ready, and evaluates from its local data. --current also requires the server to be up to date, which needs a leader.`,
-		Example: "  hoist health\n  hoist health --current --wait --timeout 30s\n  hoist health --addr 10.0.0.2:7700", Args: command.Takes(),
+		Example: "  hoist health\n  hoist health --current --wait --timeout 30s\n  hoist health --addr 10.0.0.2:7700",
+		Args:    command.Takes(),
 		RunE: a.ConnectedToOne(func(ctx context.Context, n *remote.Node, _ []string) error {
 			ctx, cancel := context.WithTimeout(ctx, a.Timeout) // covers all attempts
 			defer cancel()
@@ -35,7 +38,11 @@ without a leader is ready, and evaluates from its local data. --current also req
 			report, err := checkReady(ctx, n, path)
 			for wait && err != nil {
 				if !timing.SleepUntil(ctx, time.Now().Add(100*time.Millisecond)) {
-					return &failure.Error{Code: failure.ExitTimeout, Message: "timed out: " + err.Error(), Try: "a longer --timeout, or hoist cluster status"}
+					return &failure.Error{
+						Code:    failure.ExitTimeout,
+						Message: "timed out: " + err.Error(),
+						Try:     "a longer --timeout, or hoist cluster status",
+					}
 				}
 				report, err = checkReady(ctx, n, path)
 			}

@@ -25,7 +25,8 @@ import (
 func Notification(a *command.App) *cobra.Command {
 	c := command.Noun("notification", "Manage notification targets: Slack, Teams and generic webhooks",
 		"  hoist notification create payments --format slack --url-file slack.url --owners payments", []string{"notifications", "webhook"},
-		notificationCreateCommand(a), notificationUpdateCommand(a), notificationListCommand(a), notificationGetCommand(a), notificationTestCommand(a),
+		notificationCreateCommand(a), notificationUpdateCommand(a), notificationListCommand(a),
+		notificationGetCommand(a), notificationTestCommand(a),
 		notificationDeleteCommand(a), notificationReencryptCommand(a))
 	c.Long = `A notification target receives the events of its tenant that pass its filters. Managing targets requires the admin role in the whole
 tenant, and servers with a secrets key. URLs and secrets cannot be read back. See docs/guides/webhooks.md.`
@@ -104,7 +105,8 @@ func (o *targetOptions) readFile(option, path string) (*string, error) {
 	}
 	text := input.Trim(string(manifest.Text(data)))
 	if err != nil || text == "" {
-		return nil, failure.New("the path of a readable file that holds the value", "the file of %s is missing, unreadable or empty", option)
+		return nil, failure.New("the path of a readable file that holds the value",
+			"the file of %s is missing, unreadable or empty", option)
 	}
 	return &text, nil
 }
@@ -112,7 +114,10 @@ func (o *targetOptions) readFile(option, path string) (*string, error) {
 func notificationCreateCommand(a *command.App) *cobra.Command {
 	var w *command.Writing
 	c := &cobra.Command{
-		Use: "create KEY", Aliases: []string{"add"}, Short: "Create a notification target", Args: command.Takes("KEY"),
+		Use:     "create KEY",
+		Aliases: []string{"add"},
+		Short:   "Create a notification target",
+		Args:    command.Takes("KEY"),
 		Long: `Create a notification target. Without filters it receives every event of the tenant. Private and loopback destinations must be in the
 servers' notification_allowlist.`,
 		Example: "  hoist notification create payments --format slack --url-file slack.url --owners payments --environments production\n" +
@@ -127,12 +132,18 @@ servers' notification_allowlist.`,
 		if url == nil || o.format == "" {
 			return failure.Usage(c, "--format and one of --url and --url-file are required")
 		}
-		request := &hoistv1.CreateNotificationTargetRequest{Key: args[0], Settings: &hoistv1.NotificationSettings{}, Url: *url, Secret: *cmp.Or(secret, new(""))}
+		request := &hoistv1.CreateNotificationTargetRequest{
+			Key:      args[0],
+			Settings: &hoistv1.NotificationSettings{},
+			Url:      *url,
+			Secret:   *cmp.Or(secret, new("")),
+		}
 		o.applyTo(request.GetSettings())
-		err = command.Write(ctx, a, n, w, "notification target "+args[0]+" created", func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.NotificationTargetReceipt, error) {
-			request.Write = o
-			return n.Notifications.Create(ctx, request)
-		})
+		err = command.Write(ctx, a, n, w, "notification target "+args[0]+" created",
+			func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.NotificationTargetReceipt, error) {
+				request.Write = o
+				return n.Notifications.Create(ctx, request)
+			})
 		if err == nil && !w.DryRun {
 			a.Notef("send a test: hoist notification test %s%s", args[0], a.Target.Options)
 		}
@@ -147,7 +158,10 @@ func notificationUpdateCommand(a *command.App) *cobra.Command {
 	var w *command.Writing
 	var cleared []string
 	c := &cobra.Command{
-		Use: "update KEY", Aliases: []string{"set"}, Short: "Change the filters, URL or secret of a notification target", Args: command.Takes("KEY"),
+		Use:     "update KEY",
+		Aliases: []string{"set"},
+		Short:   "Change the filters, URL or secret of a notification target",
+		Args:    command.Takes("KEY"),
 		Long: `Change a notification target. Options that are not given keep their stored values. Queued notifications are kept, and
 retried immediately.`,
 		Example: "  hoist notification update payments --severity warning --clear environments\n  hoist notification update payments --url-file slack.url",
@@ -173,10 +187,11 @@ retried immediately.`,
 		if !w.Conditional {
 			w.Conditional, w.IfRevision = true, response.GetTarget().GetRevision()
 		}
-		return command.Write(ctx, a, n, w, "notification target "+args[0]+" updated", func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.NotificationTargetReceipt, error) {
-			request.Write = o
-			return n.Notifications.Update(ctx, request)
-		})
+		return command.Write(ctx, a, n, w, "notification target "+args[0]+" updated",
+			func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.NotificationTargetReceipt, error) {
+				request.Write = o
+				return n.Notifications.Update(ctx, request)
+			})
 	})
 	c, w = a.ChangingAnywhere(c, fsm.PutNotificationTarget{})
 	return c
@@ -208,7 +223,8 @@ func clearTargetFields(c *cobra.Command, r *hoistv1.UpdateNotificationTargetRequ
 
 func notificationListCommand(a *command.App) *cobra.Command {
 	c := &cobra.Command{
-		Use: "list", Aliases: []string{"ls"}, Short: "List the notification targets of the tenant, with their status", Args: command.Takes(),
+		Use: "list", Aliases: []string{"ls"}, Short: "List the notification targets of the tenant, with their status",
+		Args:    command.Takes(),
 		Example: "  hoist notification list",
 		RunE: a.Connected(func(ctx context.Context, n *remote.Node, _ []string) error {
 			response, err := n.Notifications.List(ctx, &hoistv1.ListNotificationTargetsRequest{})
@@ -219,8 +235,10 @@ func notificationListCommand(a *command.App) *cobra.Command {
 			for _, t := range response.GetTargets() {
 				s := t.GetStatus()
 				v.Names = append(v.Names, t.GetKey())
-				v.Rows = append(v.Rows, []string{t.GetKey(), t.GetSettings().GetFormat(), s.GetState(), fmt.Sprint(s.GetQueued()), fmt.Sprint(s.GetDelivered()),
-					fmt.Sprint(s.GetDropped()), describeFilters(t.GetSettings())})
+				v.Rows = append(v.Rows, []string{
+					t.GetKey(), t.GetSettings().GetFormat(), s.GetState(), fmt.Sprint(s.GetQueued()), fmt.Sprint(s.GetDelivered()),
+					fmt.Sprint(s.GetDropped()), describeFilters(t.GetSettings()),
+				})
 			}
 			return a.Show(v)
 		}),
@@ -230,8 +248,12 @@ func notificationListCommand(a *command.App) *cobra.Command {
 
 func describeFilters(s *hoistv1.NotificationSettings) string {
 	var parts []string
-	for _, filter := range [][2]string{{"events", strings.Join(s.GetEvents(), ",")}, {"environments", strings.Join(s.GetEnvironments(), ",")},
-		{"owners", strings.Join(s.GetOwners(), ",")}, {"severity", s.GetSeverity()}} {
+	for _, filter := range [][2]string{
+		{"events", strings.Join(s.GetEvents(), ",")},
+		{"environments", strings.Join(s.GetEnvironments(), ",")},
+		{"owners", strings.Join(s.GetOwners(), ",")},
+		{"severity", s.GetSeverity()},
+	} {
 		if filter[1] != "" {
 			parts = append(parts, filter[0]+"="+filter[1])
 		}
@@ -241,7 +263,8 @@ func describeFilters(s *hoistv1.NotificationSettings) string {
 
 func notificationGetCommand(a *command.App) *cobra.Command {
 	c := &cobra.Command{
-		Use: "get KEY", Aliases: []string{"show", "status", "deliveries"}, Short: "Show a notification target and its last 20 deliveries", Args: command.Takes("KEY"),
+		Use: "get KEY", Aliases: []string{"show", "status", "deliveries"},
+		Short: "Show a notification target and its last 20 deliveries", Args: command.Takes("KEY"),
 		Example: "  hoist notification get payments",
 		RunE: a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {
 			response, err := n.Notifications.Get(ctx, &hoistv1.GetNotificationTargetRequest{Key: args[0]})
@@ -262,13 +285,15 @@ func printNotificationTarget(a *command.App, response *hoistv1.GetNotificationTa
 	s := t.GetStatus()
 	withDetail := func(text, detail string) string { return strings.TrimSuffix(text+": "+detail, ": ") }
 	a.Print("target   %s\n", withDetail(t.GetKey(), t.GetSettings().GetDescription()))
-	a.Print("format   %s\nsigned   %s\nfilters  %s\n", t.GetSettings().GetFormat(), output.YesNo(t.GetSecretRevision() > 0), describeFilters(t.GetSettings()))
+	a.Print("format   %s\nsigned   %s\nfilters  %s\n", t.GetSettings().GetFormat(),
+		output.YesNo(t.GetSecretRevision() > 0), describeFilters(t.GetSettings()))
 	a.Print("url      set by %s\n", cmp.Or(output.ActorName(t.GetUrlSetBy()), "an unknown user"))
 	if t.GetSecretRevision() > 0 {
 		a.Print("secret   set by %s\n", cmp.Or(output.ActorName(t.GetSecretSetBy()), "an unknown user"))
 	}
 	a.Print("status   %s\n", withDetail(s.GetState(), s.GetError()))
-	a.Print("totals   %s\n", withDetail(fmt.Sprintf("%d queued, %d delivered, %d dropped", s.GetQueued(), s.GetDelivered(), s.GetDropped()), s.GetDroppedReason()))
+	a.Print("totals   %s\n", withDetail(fmt.Sprintf("%d queued, %d delivered, %d dropped", s.GetQueued(), s.GetDelivered(), s.GetDropped()),
+		s.GetDroppedReason()))
 	if len(response.GetDeliveries()) == 0 {
 		return nil
 	}
@@ -279,8 +304,10 @@ func printNotificationTarget(a *command.App, response *hoistv1.GetNotificationTa
 		if d.GetHttpStatus() > 0 {
 			status = fmt.Sprint(d.GetHttpStatus())
 		}
-		v.Rows = append(v.Rows, []string{output.Time(d.GetAttemptedAt()), d.GetType(), d.GetSubject(), cmp.Or(d.GetEnvironment(), "-"), d.GetResult(), status,
-			fmt.Sprint(d.GetAttempts()), d.GetError()})
+		v.Rows = append(v.Rows, []string{
+			output.Time(d.GetAttemptedAt()), d.GetType(), d.GetSubject(), cmp.Or(d.GetEnvironment(), "-"), d.GetResult(), status,
+			fmt.Sprint(d.GetAttempts()), d.GetError(),
+		})
 	}
 	return a.Show(v)
 }
@@ -291,15 +318,18 @@ const testTimeout = 30 * time.Second
 func notificationTestCommand(a *command.App) *cobra.Command {
 	var w *command.Writing
 	c := &cobra.Command{
-		Use: "test KEY", Short: "Send a test notification and report the result", Args: command.Takes("KEY"),
+		Use:   "test KEY",
+		Short: "Send a test notification and report the result",
+		Args:  command.Takes("KEY"),
 		Long: `Make the leader send a test notification once, regardless of the target's filters and queue. The exit code is 1 unless the receiver
 accepts it. Without --timeout, the command waits for up to 30 seconds.`,
 		Example: "  hoist notification test payments",
 	}
 	test := a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {
-		response, err := command.Send(ctx, a, w, func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.TestNotificationTargetResponse, error) {
-			return n.Notifications.Test(ctx, &hoistv1.TestNotificationTargetRequest{Key: args[0], Write: o})
-		})
+		response, err := command.Send(ctx, a, w,
+			func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.TestNotificationTargetResponse, error) {
+				return n.Notifications.Test(ctx, &hoistv1.TestNotificationTargetRequest{Key: args[0], Write: o})
+			})
 		if err != nil {
 			return err
 		}
@@ -309,7 +339,8 @@ accepts it. Without --timeout, the command waits for up to 30 seconds.`,
 			a.Print("test notification delivered to %s: HTTP %d\n", args[0], response.GetDelivery().GetHttpStatus())
 		}
 		if d := response.GetDelivery(); err == nil && !w.DryRun && d.GetResult() != fsm.DeliverySucceeded {
-			return failure.New("hoist notification get "+args[0]+a.Target.Options, "the test notification was not delivered: %s", cmp.Or(d.GetError(), "there is no result yet"))
+			return failure.New("hoist notification get "+args[0]+a.Target.Options,
+				"the test notification was not delivered: %s", cmp.Or(d.GetError(), "there is no result yet"))
 		}
 		return err
 	})
@@ -326,12 +357,14 @@ accepts it. Without --timeout, the command waits for up to 30 seconds.`,
 func notificationDeleteCommand(a *command.App) *cobra.Command {
 	var w *command.Writing
 	c := &cobra.Command{
-		Use: "delete KEY", Aliases: []string{"rm"}, Short: "Delete a notification target and its queued notifications", Args: command.Takes("KEY"),
+		Use: "delete KEY", Aliases: []string{"rm"}, Short: "Delete a notification target and its queued notifications",
+		Args:    command.Takes("KEY"),
 		Example: "  hoist notification delete payments",
 		RunE: a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {
-			return command.Write(ctx, a, n, w, "notification target "+args[0]+" deleted", func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.NotificationTargetReceipt, error) {
-				return n.Notifications.Delete(ctx, &hoistv1.DeleteNotificationTargetRequest{Key: args[0], Write: o})
-			})
+			return command.Write(ctx, a, n, w, "notification target "+args[0]+" deleted",
+				func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.NotificationTargetReceipt, error) {
+					return n.Notifications.Delete(ctx, &hoistv1.DeleteNotificationTargetRequest{Key: args[0], Write: o})
+				})
 		}),
 	}
 	c, w = a.ChangingAnywhere(c, fsm.DeleteNotificationTarget{})

@@ -19,7 +19,9 @@ import (
 
 func notificationReencryptCommand(a *command.App) *cobra.Command {
 	c := &cobra.Command{
-		Use: "reencrypt", Short: "Encrypt the targets of all tenants with the first key of secrets_key_file", Args: command.Takes(),
+		Use:   "reencrypt",
+		Short: "Encrypt the targets of all tenants with the first key of secrets_key_file",
+		Args:  command.Takes(),
 		Long: `Encrypt the URLs and secrets of all notification targets with the first key of secrets_key_file, so that older keys can be removed.
 It requires an admin token created with --everywhere, and is safe to repeat. docs/operations/security.md describes key rotation.`,
 		Example: "  hoist notification reencrypt",
@@ -27,9 +29,10 @@ It requires an admin token created with --everywhere, and is safe to repeat. doc
 	w := command.WriteFlags(c, fsm.ReencryptNotificationTargets{})
 	c.RunE = a.Connected(func(ctx context.Context, n *remote.Node, _ []string) error {
 		for {
-			response, err := command.Send(ctx, a, w, func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.ReencryptNotificationTargetsResponse, error) {
-				return n.Notifications.Reencrypt(ctx, &hoistv1.ReencryptNotificationTargetsRequest{Write: o})
-			})
+			response, err := command.Send(ctx, a, w,
+				func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.ReencryptNotificationTargetsResponse, error) {
+					return n.Notifications.Reencrypt(ctx, &hoistv1.ReencryptNotificationTargetsRequest{Write: o})
+				})
 			if err != nil {
 				return err
 			}
@@ -49,7 +52,8 @@ func reportReencryption(a *command.App, response *hoistv1.ReencryptNotificationT
 			return err
 		}
 	case response.GetReceipt().GetDryRun():
-		a.Print("%d notification target(s) would be encrypted with key %s (dry run, nothing changed)\n", response.GetRemaining(), response.GetKeyId())
+		a.Print("%d notification target(s) would be encrypted with key %s (dry run, nothing changed)\n",
+			response.GetRemaining(), response.GetKeyId())
 	case len(undecryptable) == 0:
 		a.Print("all notification targets are encrypted with key %s\n", response.GetKeyId())
 	}
@@ -65,14 +69,16 @@ func (d *diagnosis) checkNotifications(ctx context.Context, n *remote.Node) {
 	health, err := n.Notifications.Health(ctx, &hoistv1.NotificationHealthRequest{})
 	if err != nil {
 		if connect.CodeOf(err) != connect.CodeUnimplemented { // earlier releases have no targets
-			d.add(cluster.SeverityWarning, "hoist notification list", "the notification targets were not checked: %s", failure.From(err).Message)
+			d.add(cluster.SeverityWarning, "hoist notification list",
+				"the notification targets were not checked: %s", failure.From(err).Message)
 		}
 		return
 	}
 	d.checkSecretsKeys(health)
 	if failing := health.GetFailing(); len(failing) > 0 {
 		tenant, key, _ := strings.Cut(failing[0], "/")
-		d.add(cluster.SeverityWarning, "hoist notification get "+key+" --tenant "+tenant, "deliveries to %d notification target(s) fail, including %s",
+		d.add(cluster.SeverityWarning, "hoist notification get "+key+" --tenant "+tenant,
+			"deliveries to %d notification target(s) fail, including %s",
 			len(failing), strings.Join(failing[:min(len(failing), 5)], ", "))
 	}
 }
@@ -84,7 +90,8 @@ func (d *diagnosis) checkSecretsKeys(health *hoistv1.NotificationHealthResponse)
 	for _, server := range health.GetServers() {
 		if server.GetError() != "" {
 			if len(needed) > 0 {
-				d.add(cluster.SeverityWarning, "repeat the check when it responds", "the secrets_key_file of %s was not checked: it %s", server.GetName(), server.GetError())
+				d.add(cluster.SeverityWarning, "repeat the check when it responds",
+					"the secrets_key_file of %s was not checked: it %s", server.GetName(), server.GetError())
 			}
 			continue
 		}
@@ -97,20 +104,25 @@ func (d *diagnosis) checkSecretsKeys(health *hoistv1.NotificationHealthResponse)
 		}
 		for _, id := range needed {
 			if !slices.Contains(server.GetKeyIds(), id) {
-				d.add(cluster.SeverityProblem, "add the key and send SIGHUP; if it is lost, set the URLs and secrets again with hoist notification update",
-					"key %s is not in the secrets_key_file of %s: while it leads, %d notification target(s) receive nothing", id, server.GetName(), health.GetTargetsByKey()[id])
+				d.add(cluster.SeverityProblem,
+					"add the key and send SIGHUP; if it is lost, set the URLs and secrets again with hoist notification update",
+					"key %s is not in the secrets_key_file of %s: while it leads, %d notification target(s) receive nothing",
+					id, server.GetName(), health.GetTargetsByKey()[id])
 			}
 		}
 	}
 	switch firstKeys = slices.Compact(firstKeys); {
 	case len(keyless) > 0 && len(keyed) > 0:
-		d.add(cluster.SeverityWarning, "copy the key file of "+keyed[0]+" (secrets_key_file, or secrets.key in its data_dir) to the same place there, and send SIGHUP",
+		d.add(cluster.SeverityWarning,
+			"copy the key file of "+keyed[0]+" (secrets_key_file, or secrets.key in its data_dir) to the same place there, and send SIGHUP",
 			"%s: no secrets key, so notification targets cannot be added", strings.Join(keyless, ", "))
 	case len(keyless) > 0 && len(needed) == 0:
 		// Notification targets are optional, so this is no warning.
-		d.add(cluster.SeverityOK, "", "no server has a secrets key; to add notification targets, give all the same secrets_key_file (openssl rand -hex 32)")
+		d.add(cluster.SeverityOK, "",
+			"no server has a secrets key; to add notification targets, give all the same secrets_key_file (openssl rand -hex 32)")
 	case len(firstKeys) > 1:
-		d.add(cluster.SeverityWarning, "give every server the same secrets_key_file and send SIGHUP", "the servers encrypt with different keys (%s)", strings.Join(described, ", "))
+		d.add(cluster.SeverityWarning, "give every server the same secrets_key_file and send SIGHUP",
+			"the servers encrypt with different keys (%s)", strings.Join(described, ", "))
 	case len(needed) == 0 || len(d.findings) > before:
 	case !slices.Equal(needed, firstKeys):
 		d.add(cluster.SeverityWarning, "hoist notification reencrypt", "some notification targets are still encrypted with an older key")

@@ -17,8 +17,10 @@ import (
 
 // Env returns the "hoist env" command.
 func Env(a *command.App) *cobra.Command {
-	return command.Noun("env", "List, create, delete, freeze and revert environments", "  hoist env list", []string{"envs", "environment", "environments"},
-		envListCommand(a), envCreateCommand(a), envDeleteCommand(a), envPolicyCommand(a), envOrderCommand(a), envFreezeCommand(a), envUnfreezeCommand(a), envBudgetCommand(a),
+	return command.Noun("env", "List, create, delete, freeze and revert environments",
+		"  hoist env list", []string{"envs", "environment", "environments"},
+		envListCommand(a), envCreateCommand(a), envDeleteCommand(a), envPolicyCommand(a), envOrderCommand(a),
+		envFreezeCommand(a), envUnfreezeCommand(a), envBudgetCommand(a),
 		envRevertCommand(a))
 }
 
@@ -79,9 +81,10 @@ func envCreateCommand(a *command.App) *cobra.Command {
 		Example: `  hoist env create qa --name "Quality assurance"`,
 		Args:    command.Takes("KEY"),
 		RunE: a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {
-			return command.Write(ctx, a, n, w, "environment "+args[0]+" created", func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.CreateEnvironmentResponse, error) {
-				return n.Envs.Create(ctx, &hoistv1.CreateEnvironmentRequest{Key: args[0], Name: name, Write: o})
-			})
+			return command.Write(ctx, a, n, w, "environment "+args[0]+" created",
+				func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.CreateEnvironmentResponse, error) {
+					return n.Envs.Create(ctx, &hoistv1.CreateEnvironmentRequest{Key: args[0], Name: name, Write: o})
+				})
 		}),
 	}
 	c.Flags().StringVar(&name, "name", "", "display name")

@@ -27,7 +27,9 @@ func envBudgetCommand(a *command.App) *cobra.Command {
 	var file string
 	var remove bool
 	c := &cobra.Command{
-		Use: "budget", Annotations: command.Subject("ENV", "env"), Short: "Show, set or remove the error budget of an environment",
+		Use:         "budget",
+		Annotations: command.Subject("ENV", "env"),
+		Short:       "Show, set or remove the error budget of an environment",
 		Long: `Show an environment's error budget, its burn rate, and all freezes. -f sets the budget and --remove removes it.
 
 The leader measures the budget in Prometheus. While the burn rate is high enough to page, no rollout advances. When the budget is exhausted,
@@ -65,9 +67,10 @@ the environment is frozen as with "hoist env freeze" until the budget recovers. 
 				return err
 			}
 			if file != "" || remove {
-				response, err := command.Send(cmd.Context(), a, w, func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.SetBudgetResponse, error) {
-					return n.Rollouts.SetBudget(ctx, &hoistv1.SetBudgetRequest{Environment: n.Environment, Budget: document, Write: o})
-				})
+				response, err := command.Send(cmd.Context(), a, w,
+					func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.SetBudgetResponse, error) {
+						return n.Rollouts.SetBudget(ctx, &hoistv1.SetBudgetRequest{Environment: n.Environment, Budget: document, Write: o})
+					})
 				if err != nil {
 					return err
 				}
@@ -96,7 +99,8 @@ func showBudget(ctx context.Context, a *command.App, n *remote.Node) error {
 	if b == nil {
 		a.Print("environment %s has no error budget\n", n.Environment)
 	} else {
-		a.Print("objective  %g%% over %s, measured every %s at %s\n", b.GetObjective()*100, b.GetPeriod(), b.GetInterval(), cmp.Or(b.GetAddress(), "source "+b.GetSource()))
+		a.Print("objective  %g%% over %s, measured every %s at %s\n", b.GetObjective()*100, b.GetPeriod(),
+			b.GetInterval(), cmp.Or(b.GetAddress(), "source "+b.GetSource()))
 		a.Print("burning    %s\n", budgetText(b))
 		if b.GetFailing() != "" {
 			a.Print("failing    cannot measure the budget: %s\n", b.GetFailing())

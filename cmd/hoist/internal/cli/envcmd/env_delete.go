@@ -21,8 +21,9 @@ func envDeleteCommand(a *command.App) *cobra.Command {
 	var w *command.Writing
 	var yes bool
 	c := &cobra.Command{
-		Use: "delete KEY", Aliases: []string{"rm"},
-		Short: "Delete an environment with all its flags",
+		Use:     "delete KEY",
+		Aliases: []string{"rm"},
+		Short:   "Delete an environment with all its flags",
 		Long: `Delete an environment with all its flags, segments and their history. Only the audit log remains. The command fails, and explains what to do
 first, if the environment is protected or is used by a promotion, a rollout, an experiment or a token. Unless the environment is empty, you must
 type its name to confirm.`,
@@ -34,9 +35,10 @@ type its name to confirm.`,
 		if err := confirmEnvDeletion(ctx, a, c, n, w, args[0], yes); err != nil {
 			return err
 		}
-		return command.Write(ctx, a, n, w, "environment "+args[0]+" deleted", func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.DeleteEnvironmentResponse, error) {
-			return n.Envs.Delete(ctx, &hoistv1.DeleteEnvironmentRequest{Key: args[0], Write: o})
-		})
+		return command.Write(ctx, a, n, w, "environment "+args[0]+" deleted",
+			func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.DeleteEnvironmentResponse, error) {
+				return n.Envs.Delete(ctx, &hoistv1.DeleteEnvironmentRequest{Key: args[0], Write: o})
+			})
 	})
 	c, w = a.ChangingAnywhere(c, fsm.DeleteEnvironment{})
 	return c
@@ -44,7 +46,9 @@ type its name to confirm.`,
 
 // confirmEnvDeletion prompts for the name of a non-empty environment. It makes the deletion conditional on the revision that it read, so
 // that objects added after the prompt are not deleted.
-func confirmEnvDeletion(ctx context.Context, a *command.App, c *cobra.Command, n *remote.Node, w *command.Writing, key string, yes bool) error {
+func confirmEnvDeletion(
+	ctx context.Context, a *command.App, c *cobra.Command, n *remote.Node, w *command.Writing, key string, yes bool,
+) error {
 	if yes || w.DryRun {
 		return nil
 	}
@@ -69,7 +73,8 @@ func confirmEnvDeletion(ctx context.Context, a *command.App, c *cobra.Command, n
 
 // confirmName confirms the deletion of an object by its key.
 func confirmName(c *cobra.Command, kind, key string) error {
-	return requireInputLine(c, key, failure.New("type the name "+key+", or use --yes in scripts", "%s %s was not deleted: its name was not confirmed", kind, key))
+	return requireInputLine(c, key,
+		failure.New("type the name "+key+", or use --yes in scripts", "%s %s was not deleted: its name was not confirmed", kind, key))
 }
 
 // requireInputLine reads a line from standard input, and returns mismatch unless it equals want.

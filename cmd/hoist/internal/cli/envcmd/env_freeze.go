@@ -24,7 +24,9 @@ func envFreezeCommand(a *command.App) *cobra.Command {
 	var span time.Duration
 	var scope freezeScope
 	c := &cobra.Command{
-		Use: "freeze", Annotations: command.Subject("ENV", "env"), Short: "Freeze an environment: no rollout starts, advances or completes",
+		Use:         "freeze",
+		Annotations: command.Subject("ENV", "env"),
+		Short:       "Freeze an environment: no rollout starts, advances or completes",
 		Long: `While an environment is frozen, its rollouts do not start, advance or complete. Aborts, rollbacks and kills still work, and metrics are still
 measured. The freeze ends after --for or with "hoist env unfreeze". Every hold is then extended by the time that it was frozen.`,
 		Example: `  hoist env freeze -e production --reason "incident 7" --for 2h
@@ -49,9 +51,18 @@ measured. The freeze ends after --for or with "hoist env unfreeze". Every hold i
 			if span > 0 {
 				text = span.String()
 			}
-			response, err := command.Send(cmd.Context(), a, w, func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.FreezeResponse, error) {
-				return n.Rollouts.Freeze(ctx, &hoistv1.FreezeRequest{Environment: n.Environment, Reason: reason, For: text, Of: scope.level(), Flag: scope.flag, Kind: kind, Write: o})
-			})
+			response, err := command.Send(cmd.Context(), a, w,
+				func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.FreezeResponse, error) {
+					return n.Rollouts.Freeze(ctx, &hoistv1.FreezeRequest{
+						Environment: n.Environment,
+						Reason:      reason,
+						For:         text,
+						Of:          scope.level(),
+						Flag:        scope.flag,
+						Kind:        kind,
+						Write:       o,
+					})
+				})
 			if err != nil {
 				return err
 			}
@@ -135,9 +146,15 @@ func envUnfreezeCommand(a *command.App) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			response, err := command.Send(cmd.Context(), a, w, func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.FreezeResponse, error) {
-				return n.Rollouts.Unfreeze(ctx, &hoistv1.UnfreezeRequest{Environment: n.Environment, Of: scope.level(), Flag: scope.flag, Write: o})
-			})
+			response, err := command.Send(cmd.Context(), a, w,
+				func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.FreezeResponse, error) {
+					return n.Rollouts.Unfreeze(ctx, &hoistv1.UnfreezeRequest{
+						Environment: n.Environment,
+						Of:          scope.level(),
+						Flag:        scope.flag,
+						Write:       o,
+					})
+				})
 			if err != nil {
 				return err
 			}
@@ -148,7 +165,8 @@ func envUnfreezeCommand(a *command.App) *cobra.Command {
 			if err := a.Report(cmd.Context(), n, w, response, scope.describe(n)+" has no freeze of its own"); err != nil {
 				return err
 			}
-			a.Notef("it is still frozen %s: %s; to end that freeze: %s", output.ByActor(remaining.GetBy()), remaining.GetReason(), unfreezeHint(remaining.GetOf(), remaining.GetFlag(), remaining.GetKind()))
+			a.Notef("it is still frozen %s: %s; to end that freeze: %s", output.ByActor(remaining.GetBy()), remaining.GetReason(),
+				unfreezeHint(remaining.GetOf(), remaining.GetFlag(), remaining.GetKind()))
 			return nil
 		},
 	}

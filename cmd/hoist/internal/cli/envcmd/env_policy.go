@@ -29,7 +29,9 @@ func envPolicyCommand(a *command.App) *cobra.Command {
 	var approverScopes []string
 	var ifPolicy string
 	c := &cobra.Command{
-		Use: "policy", Annotations: command.Subject("ENV", "env"), Short: "Show or change the policy of an environment: approvals, protection, maximum step",
+		Use:         "policy",
+		Annotations: command.Subject("ENV", "env"),
+		Short:       "Show or change the policy of an environment: approvals, protection, maximum step",
 		Long: `Show the policy of an environment, or change the fields given as options. By default the first environment requires no approval and the others
 require one, and each accepts promotions from the preceding environment. production is protected: its flags change only through change requests
 and promotions.
@@ -77,10 +79,11 @@ A list such as --approvers replaces the stored list. To detect a concurrent save
 				return err
 			}
 		}
-		response, err := command.Send(cmd.Context(), a, w, func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.SetPolicyResponse, error) {
-			r.Write = o
-			return n.Envs.SetPolicy(ctx, r)
-		})
+		response, err := command.Send(cmd.Context(), a, w,
+			func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.SetPolicyResponse, error) {
+				r.Write = o
+				return n.Envs.SetPolicy(ctx, r)
+			})
 		if err != nil {
 			return err
 		}
@@ -92,25 +95,40 @@ A list such as --approvers replaces the stored list. To detect a concurrent save
 			noteApprovedTemplates(cmd.Context(), a, n)
 		}
 		if p.GetRollouts() == model.RolloutsApproval || p.GetRollouts() == model.RolloutsTemplates {
-			a.Notef("note: rollouts and experiments that already run continue without approval; hoist rollout list --live and hoist experiment list show them")
+			a.Notef(
+				"note: rollouts and experiments that already run continue without approval; hoist rollout list --live and hoist experiment list show them",
+			)
 		}
 		return nil
 	}
 	f := c.Flags()
 	f.Int32Var(&approvals, "approvals", 0, "number of approvals that a change request or a promotion requires")
 	f.StringSliceVar(&p.Approvers, "approvers", nil, "groups that may approve; empty: all users with the approver role")
-	f.StringSliceVar(&approverScopes, "approver-scope", nil, "limit a group of --approvers, as GROUP=key:PATTERN or GROUP=owner:NAME; repeatable; replaces all such limits, and empty removes them")
-	f.BoolVar(&p.TeamApproval, "team-approval", false, "require the approval of other teams whose flags use an edited segment or prerequisite")
+	f.StringSliceVar(
+		&approverScopes,
+		"approver-scope",
+		nil,
+		"limit a group of --approvers, as GROUP=key:PATTERN or GROUP=owner:NAME; repeatable; replaces all such limits, and empty removes them",
+	)
+	f.BoolVar(&p.TeamApproval, "team-approval", false,
+		"require the approval of other teams whose flags use an edited segment or prerequisite")
 	f.StringSliceVar(&p.AllowFrom, "allow-from", nil, "environments whose flags may be promoted into this one")
 	f.BoolVar(&p.Protected, "protected", false, "allow flag changes only through change requests and promotions")
-	f.Float64Var(&p.MaxStep, "max-step", 0, "maximum increase of a variant's weight in one change, in percent; below 100 it prevents a jump from 0 to 100")
+	f.Float64Var(&p.MaxStep, "max-step", 0,
+		"maximum increase of a variant's weight in one change, in percent; below 100 it prevents a jump from 0 to 100")
 	f.BoolVar(&p.TemporaryOwner, "temporary-owner", false, "require an owner for temporary flags, in addition to their expiry")
-	f.StringVar(&p.Rollouts, "rollouts", "", "what starting a rollout or an experiment requires: direct (the default), approval (a change request), or templates (approval unless a template is used)")
+	f.StringVar(
+		&p.Rollouts,
+		"rollouts",
+		"",
+		"what starting a rollout or an experiment requires: direct (the default), approval (a change request), or templates (approval unless a template is used)",
+	)
 	f.StringVar(&p.Guard, "guard", "", "guard writes by default for this duration, such as 15m; off ends that")
 	f.StringVar(&p.GuardTemplate, "guard-template", "", "template of guards that name none; empty: the default template")
 	f.Lookup("guard-template").Annotations = map[string][]string{input.EmptyResets: {"true"}}
 	f.BoolVar(&defaults, "defaults", false, "reset all fields that are not given to their defaults")
-	f.StringVar(&ifPolicy, "if-policy", "", "write only if the policy still equals this file, the output of hoist env policy -o json; - for standard input")
+	f.StringVar(&ifPolicy, "if-policy", "",
+		"write only if the policy still equals this file, the output of hoist env policy -o json; - for standard input")
 	c, w = a.Changing(c, fsm.SetPolicy{})
 	return c
 }
@@ -127,8 +145,11 @@ func readExpectedPolicy(cmd *cobra.Command, n *remote.Node, path string) (*hoist
 		return nil, err
 	}
 	if !proto.Equal(expected, e.GetPolicy()) {
-		return nil, &failure.Error{Code: failure.ExitConflict, Message: "the policy of " + n.Environment + " was changed meanwhile: it differs from " + path,
-			Try: "read it again with hoist env policy -e " + n.Environment + " -o json, and repeat the change"}
+		return nil, &failure.Error{
+			Code:    failure.ExitConflict,
+			Message: "the policy of " + n.Environment + " was changed meanwhile: it differs from " + path,
+			Try:     "read it again with hoist env policy -e " + n.Environment + " -o json, and repeat the change",
+		}
 	}
 	return expected, nil
 }
@@ -210,9 +231,10 @@ func envOrderCommand(a *command.App) *cobra.Command {
 		Args:    cobra.MinimumNArgs(1),
 	}
 	c.RunE = a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {
-		return command.Write(ctx, a, n, w, "order of environments set", func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.OrderEnvironmentsResponse, error) {
-			return n.Envs.Order(ctx, &hoistv1.OrderEnvironmentsRequest{Environments: args, Write: o})
-		})
+		return command.Write(ctx, a, n, w, "order of environments set",
+			func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.OrderEnvironmentsResponse, error) {
+				return n.Envs.Order(ctx, &hoistv1.OrderEnvironmentsRequest{Environments: args, Write: o})
+			})
 	})
 	c, w = a.ChangingAnywhere(c, fsm.OrderEnvironments{})
 	return c
@@ -229,7 +251,8 @@ func noteApprovedTemplates(ctx context.Context, a *command.App, n *remote.Node) 
 	case err != nil:
 		a.Notef("note: every existing template now counts as approved, but they cannot be listed: %s", failure.From(err).Message)
 	case len(keys) == 0:
-		a.Notef("note: %s has no template yet, so every rollout needs approval; add one with hoist template put KEY -f PLAN --change TITLE", n.Environment)
+		a.Notef("note: %s has no template yet, so every rollout needs approval; add one with hoist template put KEY -f PLAN --change TITLE",
+			n.Environment)
 	default:
 		a.Notef("note: these templates now count as approved; review them with hoist template get: %s", strings.Join(keys, ", "))
 	}

@@ -27,7 +27,9 @@ type envRevert struct {
 func envRevertCommand(a *command.App) *cobra.Command {
 	r := &envRevert{app: a}
 	c := &cobra.Command{
-		Use: "revert", Annotations: command.Subject("ENV", "env"), Short: "Atomically restore the flags and segments of an earlier time",
+		Use:         "revert",
+		Annotations: command.Subject("ENV", "env"),
+		Short:       "Atomically restore the flags and segments of an earlier time",
 		Long: `Restore the flags, segments and file-defined schedules that an environment had at an earlier time, as one atomic write. Objects that were
 created since are deleted. The command prints the diff and asks for confirmation, and fails if the environment changes after the diff.
 
@@ -91,13 +93,16 @@ func (r *envRevert) run(cmd *cobra.Command) error {
 	if err := a.Report(ctx, n, w, response, fmt.Sprintf("%s reverted to %s with %s", n.Environment, point, summary)); err != nil {
 		return err
 	}
-	if receipt := response.GetReceipt(); receipt.GetChanged() && !receipt.GetDryRun() && receipt.GetChangeId() == "" && a.Output == "table" {
+	if receipt := response.GetReceipt(); receipt.GetChanged() && !receipt.GetDryRun() &&
+		receipt.GetChangeId() == "" && a.Output == "table" {
 		a.Notef("to undo it: hoist env revert %s --at %d", n.Environment, receipt.GetRevision()-1)
 	}
 	return nil
 }
 
-func (r *envRevert) send(ctx context.Context, n *remote.Node, w *command.Writing, at command.HistoryPoint) (*hoistv1.RevertResponse, error) {
+func (r *envRevert) send(
+	ctx context.Context, n *remote.Node, w *command.Writing, at command.HistoryPoint,
+) (*hoistv1.RevertResponse, error) {
 	return command.Send(ctx, r.app, w, func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.RevertResponse, error) {
 		return n.History.Revert(ctx, &hoistv1.RevertRequest{Environment: n.Environment, At: at.RequestValue(), Write: o})
 	})
@@ -105,7 +110,9 @@ func (r *envRevert) send(ctx context.Context, n *remote.Node, w *command.Writing
 
 // dryRun validates the revert as far as the token may. A missing permission or change request is only a note, because a viewer may see the
 // diff, in any environment.
-func (r *envRevert) dryRun(ctx context.Context, n *remote.Node, at command.HistoryPoint, diff *hoistv1.DiffRevertResponse) (*hoistv1.RevertResponse, error) {
+func (r *envRevert) dryRun(
+	ctx context.Context, n *remote.Node, at command.HistoryPoint, diff *hoistv1.DiffRevertResponse,
+) (*hoistv1.RevertResponse, error) {
 	options := *r.write
 	response, err := r.send(ctx, n, &options, at)
 	if client.Info(err).GetCode() == "ENV_PROTECTED" && options.Change+options.EditChange == "" {
@@ -116,7 +123,10 @@ func (r *envRevert) dryRun(ctx context.Context, n *remote.Node, at command.Histo
 	if connect.CodeOf(err) != connect.CodePermissionDenied {
 		return response, err
 	}
-	r.app.Notef("note: this token may only see the diff, so the write was not checked; applying it needs the role editor, and --change TITLE if %s is protected", n.Environment)
+	r.app.Notef(
+		"note: this token may only see the diff, so the write was not checked; applying it needs the role editor, and --change TITLE if %s is protected",
+		n.Environment,
+	)
 	return &hoistv1.RevertResponse{Changes: diff.GetChanges(), Notes: diff.GetNotes(), SelectedRevision: diff.GetSelectedRevision(),
 		Receipt: &hoistv1.Receipt{DryRun: true, Changed: len(diff.GetChanges()) > 0}}, nil
 }
@@ -129,8 +139,10 @@ func (r *envRevert) confirm(cmd *cobra.Command, n *remote.Node, at command.Histo
 		return err
 	}
 	r.app.Notef("%s Type its name to confirm:", question)
-	try := fmt.Sprintf("type the name %s, or apply this diff with --at %s --if-revision %d --yes", n.Environment, at.RequestValue(), r.write.IfRevision)
-	return requireInputLine(cmd, n.Environment, failure.New(try, "environment %s was not reverted: its name was not confirmed", n.Environment))
+	try := fmt.Sprintf("type the name %s, or apply this diff with --at %s --if-revision %d --yes",
+		n.Environment, at.RequestValue(), r.write.IfRevision)
+	return requireInputLine(cmd, n.Environment,
+		failure.New(try, "environment %s was not reverted: its name was not confirmed", n.Environment))
 }
 
 // showRevertNotes prints the notes of a revert, and returns the number of skipped objects.

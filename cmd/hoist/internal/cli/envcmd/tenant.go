@@ -15,7 +15,8 @@ import (
 
 // Tenant returns the "hoist tenant" command.
 func Tenant(a *command.App) *cobra.Command {
-	c := command.Noun("tenant", "List, create and delete tenants: isolated namespaces in one cluster", "  hoist tenant list", []string{"tenants"},
+	c := command.Noun("tenant", "List, create and delete tenants: isolated namespaces in one cluster",
+		"  hoist tenant list", []string{"tenants"},
 		tenantListCommand(a), tenantCreateCommand(a), tenantDeleteCommand(a))
 	c.Long = `A tenant has environments, flags, audit events and tokens that no other tenant can see. Every cluster starts with the tenant "default", and most
 need no other. A token belongs to one tenant, so --tenant is needed only with tokens created with --everywhere.`
@@ -51,9 +52,10 @@ func tenantCreateCommand(a *command.App) *cobra.Command {
   hoist token create --tenant acme --kind admin --role admin --owner ann`,
 		Args: command.Takes("KEY"),
 		RunE: a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {
-			return command.Write(ctx, a, n, w, "tenant "+args[0]+" created", func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.CreateTenantResponse, error) {
-				return n.Tenants.Create(ctx, &hoistv1.CreateTenantRequest{Key: args[0], Name: name, Write: o})
-			})
+			return command.Write(ctx, a, n, w, "tenant "+args[0]+" created",
+				func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.CreateTenantResponse, error) {
+					return n.Tenants.Create(ctx, &hoistv1.CreateTenantRequest{Key: args[0], Name: name, Write: o})
+				})
 		}),
 	}
 	c.Flags().StringVar(&name, "name", "", "display name")
@@ -65,7 +67,9 @@ func tenantDeleteCommand(a *command.App) *cobra.Command {
 	var w *command.Writing
 	var yes bool
 	c := &cobra.Command{
-		Use: "delete KEY", Aliases: []string{"rm"}, Short: "Delete a tenant with all its environments and tokens",
+		Use:     "delete KEY",
+		Aliases: []string{"rm"},
+		Short:   "Delete a tenant with all its environments and tokens",
 		Long: `Delete a tenant with all its environments, flags, rollouts and tokens. You must type its name to confirm. Its audit log remains, and its key
 cannot be reused. The command fails while a protected environment contains flags or segments, or while the tenant has a token created with
 --everywhere. The tenant "default" cannot be deleted.`,
@@ -79,9 +83,10 @@ cannot be reused. The command fails while a protected environment contains flags
 				return err
 			}
 		}
-		return command.Write(ctx, a, n, w, "tenant "+args[0]+" deleted", func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.DeleteTenantResponse, error) {
-			return n.Tenants.Delete(ctx, &hoistv1.DeleteTenantRequest{Key: args[0], Write: o})
-		})
+		return command.Write(ctx, a, n, w, "tenant "+args[0]+" deleted",
+			func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.DeleteTenantResponse, error) {
+				return n.Tenants.Delete(ctx, &hoistv1.DeleteTenantRequest{Key: args[0], Write: o})
+			})
 	})
 	c, w = a.ChangingAnywhere(c, fsm.DeleteTenant{})
 	return c

@@ -26,21 +26,25 @@ func Export(a *command.App) *cobra.Command {
 	var src flagfiles.Source
 	var prune bool
 	c := &cobra.Command{
-		Use: "export", Annotations: command.Subject("ENV", "env"), Short: "Export all flags of an environment in the format that apply reads",
+		Use:         "export",
+		Annotations: command.Subject("ENV", "env"),
+		Short:       "Export all flags of an environment in the format that apply reads",
 		Long: `Print all flags, segments and templates of an environment, or write them to a file or folder. A CloudBees tree is written to a folder, one file per flag,
 and a flag that already has a file stays in that file. Anything that the CloudBees format cannot express is reported with its flag and field,
 and nothing is written unless --skip-invalid is set.
 
 --format sdk writes the file from which SDKs evaluate in offline mode. It holds what is served now, including kills and rollouts.`,
 		Example: "  hoist export > flags.yaml\n  hoist export -e production -o json\n" +
-			"  hoist export -f tree --format cloudbees --prune\n  hoist export --format sdk -f flags.json", Args: command.Takes(),
+			"  hoist export -f tree --format cloudbees --prune\n  hoist export --format sdk -f flags.json",
+		Args: command.Takes(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			n, err := a.Connect()
 			if err != nil {
 				return err
 			}
 			if src.Format == formatSDK {
-				if prune || src.SkipInvalid || cmd.Flags().Changed("hash") || cmd.Flags().Changed("attribute") || cmd.Flags().Changed("output") && a.Output != "json" {
+				if prune || src.SkipInvalid || cmd.Flags().Changed("hash") || cmd.Flags().Changed("attribute") ||
+					cmd.Flags().Changed("output") && a.Output != "json" {
 					return failure.Usage(cmd, "--format sdk always writes JSON, and takes none of the options for CloudBees trees")
 				}
 				out, err := encodeSDKFile(cmd.Context(), a, n)
@@ -133,7 +137,8 @@ func exportTree(a *command.App, src *flagfiles.Source, content fsm.Content, prun
 		return err
 	}
 	if flagfiles.IsUnify(src.Path) {
-		return failure.New("an empty folder, to export in the older format", "%s has the newer CloudBees format, which hoist reads but does not write", src.Path)
+		return failure.New("an empty folder, to export in the older format",
+			"%s has the newer CloudBees format, which hoist reads but does not write", src.Path)
 	}
 	if n := len(content.Templates); n > 0 {
 		a.Notef("note: %d template(s) are not exported, because a CloudBees tree cannot hold them", n)
@@ -177,7 +182,9 @@ func exportTree(a *command.App, src *flagfiles.Source, content fsm.Content, prun
 // assignFiles chooses the file of each flag and group, preferring the file that already defines it. Archived flags have their own folder,
 // so a flag that was archived or unarchived gets a new file. gone lists the files to delete: the old files of such flags and, with prune,
 // those of flags and groups that no longer exist.
-func assignFiles(tree fs.FS, out *cloudbees.Exported, o cloudbees.Options, prune bool) (files map[string][]byte, obsolete []string, err error) {
+func assignFiles(
+	tree fs.FS, out *cloudbees.Exported, o cloudbees.Options, prune bool,
+) (files map[string][]byte, obsolete []string, err error) {
 	existing, err := cloudbees.Import(tree, o)
 	if err != nil {
 		return nil, nil, err

@@ -65,7 +65,12 @@ func encodeSDKFile(ctx context.Context, a *command.App, n *remote.Node) ([]byte,
 
 // headRevision returns the cluster's newest revision. It fails on a server without a leader, and on a disconnected edge.
 func headRevision(ctx context.Context, n *remote.Node, epoch string) (uint64, error) {
-	frames, err := n.Sync.Follow(ctx, &hoistv1.FollowRequest{Environment: n.Environment, Epoch: epoch, Revision: stream.HeadRevision, ReportsUse: true})
+	frames, err := n.Sync.Follow(ctx, &hoistv1.FollowRequest{
+		Environment: n.Environment,
+		Epoch:       epoch,
+		Revision:    stream.HeadRevision,
+		ReportsUse:  true,
+	})
 	if err != nil {
 		return 0, err
 	}

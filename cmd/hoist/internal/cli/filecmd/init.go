@@ -57,7 +57,8 @@ func writeStarter(a *command.App, dir string) error {
 	}
 	for _, file := range files {
 		if _, err := os.Lstat(file.path); err == nil {
-			return failure.New("another folder, or hoist schema flags for only the schema", "%s already exists; nothing was written", file.path)
+			return failure.New("another folder, or hoist schema flags for only the schema",
+				"%s already exists; nothing was written", file.path)
 		} else if !errors.Is(err, fs.ErrNotExist) {
 			return failure.New("another folder", "%v", err)
 		}

@@ -57,7 +57,9 @@ func validateFiles(ctx context.Context, a *command.App, src *flagfiles.Source, a
 	}
 	if n := l.Findings.Errors(); n > 0 {
 		try := "correct the lines named above; hoist export shows the format"
-		if !allowExternal && slices.ContainsFunc(l.Findings, func(f manifest.Finding) bool { return flagfiles.IsMissingReference(f.Rule) }) {
+		if !allowExternal && slices.ContainsFunc(l.Findings, func(f manifest.Finding) bool {
+			return flagfiles.IsMissingReference(f.Rule)
+		}) {
 			try = "correct the keys; if they are defined elsewhere, run hoist validate with --allow-external"
 		}
 		return failure.New(try, "%d error(s) in %s", n, src.Path)
@@ -138,15 +140,19 @@ func Validate(a *command.App) *cobra.Command {
 	var src flagfiles.Source
 	var allowExternal bool
 	c := &cobra.Command{
-		Use: "validate", Annotations: command.Subject("DIR|FILE", "file"), Short: "Validate a folder or file of flags without a server",
+		Use:         "validate",
+		Annotations: command.Subject("DIR|FILE", "file"),
+		Short:       "Validate a folder or file of flags without a server",
 		Long: `Validate a folder or file of flags as a server would: structure, values and their schemas, weights, expressions, references and cycles.
 Nothing is sent to a server. Each finding is one line: file:line:column: severity rule: message.`,
-		Example: "  hoist validate -f examples/shop\n  hoist validate -f examples/cloudbees --format cloudbees -o json", Args: command.Takes(),
+		Example: "  hoist validate -f examples/shop\n  hoist validate -f examples/cloudbees --format cloudbees -o json",
+		Args:    command.Takes(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return validateFiles(cmd.Context(), a, &src, allowExternal)
 		},
 	}
 	src.AddFileFlags(c)
-	c.Flags().BoolVar(&allowExternal, "allow-external", false, "only warn about segments and prerequisites that the files do not define, such as those of other teams")
+	c.Flags().BoolVar(&allowExternal, "allow-external", false,
+		"only warn about segments and prerequisites that the files do not define, such as those of other teams")
 	return command.Required(a.Printing(c, "table", "json", "yaml"), "file")
 }

@@ -33,7 +33,8 @@ type evalOptions struct {
 }
 
 // Eval returns the "hoist eval" command, which evaluates on the server. With an admin or break-glass token, or with --explain, --at or
-// --since, the evaluation counts neither as flag usage nor as an exposure. Otherwise it counts like an application's call, for "hoist flag stale" and
+// --since, the evaluation counts neither as flag usage nor as an exposure. Otherwise it counts like an application's call, for "hoist flag
+// stale" and
 // for experiments.
 func Eval(a *command.App) *cobra.Command {
 	e := &evalOptions{}
@@ -159,7 +160,8 @@ func hasLongInteger(v *structpb.Value) bool {
 	if magnitude := math.Abs(v.GetNumberValue()); magnitude >= 1<<53 && magnitude < 1e20 {
 		return true
 	}
-	return slices.ContainsFunc(slices.AppendSeq(slices.Clone(v.GetListValue().GetValues()), maps.Values(v.GetStructValue().GetFields())), hasLongInteger)
+	return slices.ContainsFunc(slices.AppendSeq(slices.Clone(v.GetListValue().GetValues()), maps.Values(v.GetStructValue().GetFields())),
+		hasLongInteger)
 }
 
 // parsePair reads name=value or name:type=value.
@@ -228,7 +230,9 @@ func evaluationsView(evaluations []*hoistv1.Evaluation) output.View {
 }
 
 // explainEvaluation evaluates a flag with Explain. A revision of 0 selects the current state.
-func explainEvaluation(ctx context.Context, a *command.App, n *remote.Node, evalContext *structpb.Struct, key string, revision uint64, explain bool) error {
+func explainEvaluation(
+	ctx context.Context, a *command.App, n *remote.Node, evalContext *structpb.Struct, key string, revision uint64, explain bool,
+) error {
 	response, err := n.Eval.Explain(ctx, &hoistv1.ExplainRequest{Environment: n.Environment, Key: key, Context: evalContext, At: revision})
 	if err != nil {
 		return err
@@ -275,7 +279,8 @@ func showExplainStep(a *command.App, step *hoistv1.ExplainStep) {
 			hash = ", hash " + b.GetProfile()
 		}
 		a.Print("             split: %s %q is at %s; %s covers %s to %s (salt %q%s)\n",
-			b.GetBy(), b.GetKey(), percentOf(uint64(b.GetUnit()), 100_000), receiver, percentOf(b.GetFrom(), 1<<32), percentOf(b.GetTo(), 1<<32), b.GetSalt(), hash)
+			b.GetBy(), b.GetKey(), percentOf(uint64(b.GetUnit()), 100_000), receiver, percentOf(b.GetFrom(), 1<<32),
+			percentOf(b.GetTo(), 1<<32), b.GetSalt(), hash)
 	}
 }
 

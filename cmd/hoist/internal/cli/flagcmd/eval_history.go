@@ -19,7 +19,9 @@ import (
 )
 
 // evaluateAt implements "hoist eval --at". key is empty for all flags.
-func evaluateAt(ctx context.Context, a *command.App, n *remote.Node, evalContext *structpb.Struct, key string, at command.HistoryPoint, explain bool) error {
+func evaluateAt(
+	ctx context.Context, a *command.App, n *remote.Node, evalContext *structpb.Struct, key string, at command.HistoryPoint, explain bool,
+) error {
 	// Explain covers the recent revisions of one flag, and needs no permission for the audit log.
 	var recent error
 	if key != "" && at.Revision > 0 {
@@ -31,7 +33,12 @@ func evaluateAt(ctx context.Context, a *command.App, n *remote.Node, evalContext
 			return recent
 		}
 	}
-	response, err := n.History.EvaluateAt(ctx, &hoistv1.EvaluateAtRequest{Environment: n.Environment, At: at.RequestValue(), Context: evalContext, Key: key})
+	response, err := n.History.EvaluateAt(ctx, &hoistv1.EvaluateAtRequest{
+		Environment: n.Environment,
+		At:          at.RequestValue(),
+		Context:     evalContext,
+		Key:         key,
+	})
 	switch code := connect.CodeOf(err); {
 	case err == nil:
 	case recent != nil && code == connect.CodePermissionDenied:
@@ -47,7 +54,11 @@ func evaluateAt(ctx context.Context, a *command.App, n *remote.Node, evalContext
 		a.Notef("as of %s", at.Describe(response.GetSelectedRevision()))
 	}
 	if key != "" {
-		return showExplanation(a, &hoistv1.ExplainResponse{Evaluation: response.GetEvaluations()[0], Steps: response.GetSteps(), Position: response.GetPosition()}, explain)
+		return showExplanation(a, &hoistv1.ExplainResponse{
+			Evaluation: response.GetEvaluations()[0],
+			Steps:      response.GetSteps(),
+			Position:   response.GetPosition(),
+		}, explain)
 	}
 	v := evaluationsView(response.GetEvaluations())
 	v.Message = response
@@ -69,8 +80,16 @@ func reportUnknown(a *command.App, unknown []*hoistv1.UnknownFlag) error {
 }
 
 // listResultChanges implements "hoist eval --since". It prints one row per change, oldest first.
-func listResultChanges(ctx context.Context, a *command.App, n *remote.Node, evalContext *structpb.Struct, key string, since command.HistoryPoint, limit int32) error {
-	response, err := n.History.Changes(ctx, &hoistv1.ResultChangesRequest{Environment: n.Environment, Since: since.RequestValue(), Context: evalContext, Key: key, Limit: limit})
+func listResultChanges(
+	ctx context.Context, a *command.App, n *remote.Node, evalContext *structpb.Struct, key string, since command.HistoryPoint, limit int32,
+) error {
+	response, err := n.History.Changes(ctx, &hoistv1.ResultChangesRequest{
+		Environment: n.Environment,
+		Since:       since.RequestValue(),
+		Context:     evalContext,
+		Key:         key,
+		Limit:       limit,
+	})
 	if err != nil {
 		return command.HistoryError(err, since)
 	}
@@ -79,7 +98,11 @@ func listResultChanges(ctx context.Context, a *command.App, n *remote.Node, eval
 		cells    []string
 	}
 	var rows []row
-	v := output.View{Message: response, Header: []string{"AT", "KEY", "BEFORE", "AFTER", "CAUSE", "ACTOR", "SEQ", "REVISION", "RULE", "COMMENT"}, Wide: 3}
+	v := output.View{
+		Message: response,
+		Header:  []string{"AT", "KEY", "BEFORE", "AFTER", "CAUSE", "ACTOR", "SEQ", "REVISION", "RULE", "COMMENT"},
+		Wide:    3,
+	}
 	for _, f := range response.GetFlags() {
 		v.Names = append(v.Names, f.GetKey())
 		for _, c := range f.GetChanges() {
@@ -112,8 +135,11 @@ func resultChangeCells(key string, c *hoistv1.ResultChange) []string {
 		causes, seqs = append(causes, event.GetVerb()+" "+event.GetTarget()), append(seqs, fmt.Sprint(event.GetSeq()))
 		first = cmp.Or(first, event)
 	}
-	return []string{output.Time(c.GetAt()), key, resultText(c.GetBefore()), resultText(c.GetAfter()), strings.Join(causes, ", "), output.Attribution(first),
-		strings.Join(seqs, ","), output.Revision(c.GetRevision()), c.GetAfter().GetRuleId(), first.GetReason()}
+	return []string{
+		output.Time(c.GetAt()), key, resultText(c.GetBefore()), resultText(c.GetAfter()),
+		strings.Join(causes, ", "), output.Attribution(first),
+		strings.Join(seqs, ","), output.Revision(c.GetRevision()), c.GetAfter().GetRuleId(), first.GetReason(),
+	}
 }
 
 // resultText returns the value with its variant, such as "true (on)".
@@ -139,7 +165,8 @@ func summarizeResultChanges(a *command.App, response *hoistv1.ResultChangesRespo
 			a.Notef("%s changed %d times; only the newest %d are shown (--limit)", f.GetKey(), f.GetTotal(), shown)
 		}
 	}
-	summary := fmt.Sprintf("%d flag(s) changed for this context since %s", len(response.GetFlags()), since.Describe(response.GetSelectedRevision()))
+	summary := fmt.Sprintf("%d flag(s) changed for this context since %s", len(response.GetFlags()),
+		since.Describe(response.GetSelectedRevision()))
 	if len(reverted) > 0 {
 		summary += "; changed back: " + strings.Join(reverted, ", ")
 	}

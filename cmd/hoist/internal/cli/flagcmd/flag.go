@@ -35,7 +35,9 @@ func flagListCommand(a *command.App) *cobra.Command {
 	var watch, killed bool
 	request := &hoistv1.ListFlagsRequest{}
 	c := &cobra.Command{
-		Use: "list [FILTER...]", Aliases: []string{"ls"}, Short: "List the flags of an environment",
+		Use:     "list [FILTER...]",
+		Aliases: []string{"ls"},
+		Short:   "List the flags of an environment",
 		Long: `List the flags of an environment, sorted by key. A filter is key:PATTERN (* matches any characters, ? matches one), tag:TAG, owner:OWNER,
 kind:flag or kind:config. A word without a colon is searched for in the key, name and description. A flag must match all filters.`,
 		Example: "  hoist flag list\n  hoist flag list key:checkout.* tag:beta owner:payments\n  hoist flag list --tag checkout -o wide\n" +
@@ -221,7 +223,8 @@ func flagHistoryCommand(a *command.App) *cobra.Command {
 	var diff bool
 	request := &hoistv1.HistoryRequest{}
 	c := &cobra.Command{
-		Use: "history KEY [FROM TO]", Short: "List the versions of a flag, or compare two of them",
+		Use:   "history KEY [FROM TO]",
+		Short: "List the versions of a flag, or compare two of them",
 		Long: `List the versions of a flag or config, newest first. This also works for a deleted flag. --diff compares the versions at the revisions FROM and
 TO, or the last two.`,
 		Example: "  hoist flag history new-checkout\n  hoist flag history new-checkout -o json --limit 100\n  hoist flag history new-checkout --diff 12 15",
@@ -278,7 +281,8 @@ func showHistory(ctx context.Context, a *command.App, history historyCall, reque
 			_, lines[i], _ = strings.Cut(line, ": ")
 		}
 		v.Rows = append(v.Rows, []string{output.Revision(version.GetRevision()), output.Time(version.GetAt()),
-			output.Attribution(version), version.GetVerb(), strings.TrimSpace(version.GetEffect().GetSummary() + " " + strings.Join(lines, "; "))})
+			output.Attribution(version), version.GetVerb(),
+			strings.TrimSpace(version.GetEffect().GetSummary() + " " + strings.Join(lines, "; "))})
 	}
 	return a.Show(v)
 }

@@ -15,7 +15,9 @@ import (
 )
 
 // showVersionDiff compares the versions of a flag at two revisions, or the last two versions.
-func showVersionDiff(ctx context.Context, a *command.App, cmd *cobra.Command, n *remote.Node, request *hoistv1.HistoryRequest, revisions []string) error {
+func showVersionDiff(
+	ctx context.Context, a *command.App, cmd *cobra.Command, n *remote.Node, request *hoistv1.HistoryRequest, revisions []string,
+) error {
 	var pair [2]*hoistv1.Version
 	if len(revisions) == 0 {
 		request.Limit = 2
@@ -34,7 +36,12 @@ func showVersionDiff(ctx context.Context, a *command.App, cmd *cobra.Command, n 
 			return failure.Usage(cmd, "invalid revision %q: expected a number from hoist flag history", text)
 		}
 		// This returns the newest version up to the revision. Require an exact match, so that a typo does not compare the wrong version.
-		response, err := n.Flags.History(ctx, &hoistv1.HistoryRequest{Environment: request.GetEnvironment(), Key: request.GetKey(), Before: revision + 1, Limit: 1})
+		response, err := n.Flags.History(ctx, &hoistv1.HistoryRequest{
+			Environment: request.GetEnvironment(),
+			Key:         request.GetKey(),
+			Before:      revision + 1,
+			Limit:       1,
+		})
 		if err != nil {
 			return err
 		}
@@ -42,7 +49,11 @@ func showVersionDiff(ctx context.Context, a *command.App, cmd *cobra.Command, n 
 			pair[i] = versions[0]
 		}
 		if pair[i].GetRevision() != revision {
-			return &failure.Error{Code: failure.ExitNotFound, Message: fmt.Sprintf("flag %s has no version at revision %d", request.GetKey(), revision), Try: "hoist flag history " + request.GetKey()}
+			return &failure.Error{
+				Code:    failure.ExitNotFound,
+				Message: fmt.Sprintf("flag %s has no version at revision %d", request.GetKey(), revision),
+				Try:     "hoist flag history " + request.GetKey(),
+			}
 		}
 	}
 	if a.Output != "table" {
@@ -52,7 +63,8 @@ func showVersionDiff(ctx context.Context, a *command.App, cmd *cobra.Command, n 
 	if err != nil {
 		return err
 	}
-	a.Print("%s: revision %d (%s, %s) → %d (%s, %s)\n", request.GetKey(), pair[0].GetRevision(), output.Time(pair[0].GetAt()), output.Attribution(pair[0]),
+	a.Print("%s: revision %d (%s, %s) → %d (%s, %s)\n", request.GetKey(), pair[0].GetRevision(),
+		output.Time(pair[0].GetAt()), output.Attribution(pair[0]),
 		pair[1].GetRevision(), output.Time(pair[1].GetAt()), output.Attribution(pair[1]))
 	if len(lines) == 0 {
 		lines = []string{"the versions are identical"}

@@ -30,7 +30,8 @@ func noEffectHint(s *hoistv1.FlagState) string {
 	case !f.GetEnabled():
 		return fmt.Sprintf("no effect until the flag is enabled: hoist flag enable %s", key)
 	case ok && onlyVariant == f.GetOff() && len(s.GetExposures()) == 0 && firstOnVariant(f) != "":
-		return fmt.Sprintf("all users get %s, as if the flag were disabled: hoist flag set %s --default %s", onlyVariant, key, firstOnVariant(f))
+		return fmt.Sprintf("all users get %s, as if the flag were disabled: hoist flag set %s --default %s",
+			onlyVariant, key, firstOnVariant(f))
 	}
 	return ""
 }
@@ -83,12 +84,14 @@ func scheduleNoEffectHint(ctx context.Context, a *command.App, n *remote.Node, s
 		}
 	}
 	switch on := firstOnVariant(f); {
-	case f.GetKind() == "config", f.GetArchived(), response.GetState().GetKilled(), schedule.GetAction() != "ENABLE" && schedule.GetAction() != "DISABLE":
+	case f.GetKind() == "config", f.GetArchived(), response.GetState().GetKilled(),
+		schedule.GetAction() != "ENABLE" && schedule.GetAction() != "DISABLE":
 		return noEffectHint(response.GetState())
 	case splitOwner != "" && f.GetEnabled() && schedule.GetAction() == "DISABLE":
 		return fmt.Sprintf("%s gets no users while the flag is disabled", splitOwner)
 	case splitOwner == "" && ok && onlyVariant == f.GetOff() && on != "":
-		return fmt.Sprintf("no effect: the flag serves %s to all users, enabled or not. To serve %s at that time: --value %s instead of --%s",
+		return fmt.Sprintf(
+			"no effect: the flag serves %s to all users, enabled or not. To serve %s at that time: --value %s instead of --%s",
 			onlyVariant, on, on, map[string]string{"ENABLE": "enable", "DISABLE": "disable"}[schedule.GetAction()])
 	case f.GetEnabled() == (schedule.GetAction() == "ENABLE"):
 		return fmt.Sprintf("no effect: the flag is already %s", map[bool]string{true: "enabled", false: "disabled"}[f.GetEnabled()])

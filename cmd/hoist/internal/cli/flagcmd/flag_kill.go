@@ -29,7 +29,8 @@ func flagKillCommand(a *command.App) *cobra.Command {
 	var reason string
 	var rollouts bool
 	c := &cobra.Command{
-		Use: "kill KEY...", Short: "Kill a flag: immediately serve its off variant to all users",
+		Use:   "kill KEY...",
+		Short: "Kill a flag: immediately serve its off variant to all users",
 		Long: `Serve the off variant to all users, regardless of the flag's rules, rollouts and schedules. A rollout on the flag is aborted, and its schedules
 are suspended until they are resumed. The definition is not edited, so after "hoist flag unkill" the flag serves as before. A freeze does not
 block a kill. Several keys, --tag and --all are killed atomically. On a config, a kill aborts the rollout of its new value.
@@ -39,10 +40,20 @@ flag serves what its definition specifies.`,
 		Example: "  hoist flag kill new-checkout --reason \"payment errors since 14:02\" --wait\n  hoist flag kill --tag checkout\n  hoist flag kill --all-rollouts -e production --reason \"incident 7\"",
 	}
 	c.Flags().StringVar(&reason, "reason", "", "reason, shown with the flag while it is killed")
-	c.Flags().BoolVar(&rollouts, "all-rollouts", false, "kill no flag, but abort every rollout of the environment and suspend every schedule")
-	c, w := killSwitchCommand(a, c, fsm.Kill{}, "killed", func(ctx context.Context, n *remote.Node, s flagSelection, o *hoistv1.WriteOptions) (*hoistv1.FlagReceipt, error) {
-		return n.Flags.Kill(ctx, &hoistv1.KillRequest{Environment: n.Environment, Key: s.key, Keys: s.keys, Tag: s.tag, All: s.all, Reason: reason, Write: o})
-	})
+	c.Flags().BoolVar(&rollouts, "all-rollouts", false,
+		"kill no flag, but abort every rollout of the environment and suspend every schedule")
+	c, w := killSwitchCommand(a, c, fsm.Kill{},
+		"killed", func(ctx context.Context, n *remote.Node, s flagSelection, o *hoistv1.WriteOptions) (*hoistv1.FlagReceipt, error) {
+			return n.Flags.Kill(ctx, &hoistv1.KillRequest{
+				Environment: n.Environment,
+				Key:         s.key,
+				Keys:        s.keys,
+				Tag:         s.tag,
+				All:         s.all,
+				Reason:      reason,
+				Write:       o,
+			})
+		})
 	return withAllRollouts(a, c, w, &rollouts, &reason)
 }
 
@@ -55,16 +66,26 @@ func flagUnkillCommand(a *command.App) *cobra.Command {
 		Long:    "Undo the kill of flags, so that their rules are evaluated again. Several keys, --tag and --all are one atomic write, and one change request if approval is required.",
 		Example: "  hoist flag unkill new-checkout\n  hoist flag unkill --all -e production --change \"incident 7 is over\"",
 	}
-	c, _ = killSwitchCommand(a, c, fsm.Unkill{}, "unkilled", func(ctx context.Context, n *remote.Node, s flagSelection, o *hoistv1.WriteOptions) (*hoistv1.FlagReceipt, error) {
-		return n.Flags.Unkill(ctx, &hoistv1.UnkillRequest{Environment: n.Environment, Key: s.key, Keys: s.keys, Tag: s.tag, All: s.all, Write: o})
-	})
+	c, _ = killSwitchCommand(a, c, fsm.Unkill{},
+		"unkilled", func(ctx context.Context, n *remote.Node, s flagSelection, o *hoistv1.WriteOptions) (*hoistv1.FlagReceipt, error) {
+			return n.Flags.Unkill(ctx, &hoistv1.UnkillRequest{
+				Environment: n.Environment,
+				Key:         s.key,
+				Keys:        s.keys,
+				Tag:         s.tag,
+				All:         s.all,
+				Write:       o,
+			})
+		})
 	return c
 }
 
 // killSwitchCommand makes c act on one flag or on several. A write to one flag is reported like any other, with hints. For several flags,
 // only their number and keys are printed.
 func killSwitchCommand(a *command.App, c *cobra.Command, stateCommand fsm.Command, pastTense string,
-	call func(context.Context, *remote.Node, flagSelection, *hoistv1.WriteOptions) (*hoistv1.FlagReceipt, error)) (*cobra.Command, *command.Writing) {
+	call func(
+		context.Context, *remote.Node, flagSelection, *hoistv1.WriteOptions,
+	) (*hoistv1.FlagReceipt, error)) (*cobra.Command, *command.Writing) {
 	var w *command.Writing
 	var selection flagSelection
 	c.Flags().StringVar(&selection.tag, "tag", "", "every flag with this tag")
@@ -86,9 +107,13 @@ func killSwitchCommand(a *command.App, c *cobra.Command, stateCommand fsm.Comman
 	}
 	c.RunE = a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {
 		if len(args) == 1 {
-			return writeFlag(ctx, a, n, w, args[0], flagWrite{pastTense: pastTense, hidesFlag: pastTense == "killed", call: func(ctx context.Context, n *remote.Node, key string, o *hoistv1.WriteOptions) (*hoistv1.FlagReceipt, error) {
-				return call(ctx, n, flagSelection{key: key}, o)
-			}})
+			return writeFlag(ctx, a, n, w, args[0], flagWrite{
+				pastTense: pastTense,
+				hidesFlag: pastTense == "killed",
+				call: func(ctx context.Context, n *remote.Node, key string, o *hoistv1.WriteOptions) (*hoistv1.FlagReceipt, error) {
+					return call(ctx, n, flagSelection{key: key}, o)
+				},
+			})
 		}
 		selection.keys = args
 		response, err := command.Send(ctx, a, w, func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.FlagReceipt, error) {
@@ -142,9 +167,10 @@ func withAllRollouts(a *command.App, c *cobra.Command, w *command.Writing, all *
 		if err != nil {
 			return err
 		}
-		response, err := command.Send(cmd.Context(), a, w, func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.KillRolloutsResponse, error) {
-			return n.Rollouts.KillAll(ctx, &hoistv1.KillRolloutsRequest{Environment: n.Environment, Reason: *reason, Write: o})
-		})
+		response, err := command.Send(cmd.Context(), a, w,
+			func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.KillRolloutsResponse, error) {
+				return n.Rollouts.KillAll(ctx, &hoistv1.KillRolloutsRequest{Environment: n.Environment, Reason: *reason, Write: o})
+			})
 		if err != nil {
 			return err
 		}

@@ -19,11 +19,14 @@ func flagManifestCommand(a *command.App) *cobra.Command {
 	var scope []string
 	var clientVisible bool
 	c := &cobra.Command{
-		Use: "manifest", Annotations: command.Subject("ENV", "env"), Short: "Print the flag manifest from which the OpenFeature CLI generates typed accessors",
+		Use:         "manifest",
+		Annotations: command.Subject("ENV", "env"),
+		Short:       "Print the flag manifest from which the OpenFeature CLI generates typed accessors",
 		Long: `Print the key, type, default value and description of each flag and config, in the JSON format of the OpenFeature CLI. The default value
 is a config's value, or that of a flag's off variant. A number is an integer if its schema has "type": "integer".
 Warnings name the flags for which a generator would produce invalid code.`,
-		Example: "  hoist flag manifest -e production > flags.json\n  hoist flag manifest -f examples/shop --scope owner:payments", Args: command.Takes(),
+		Example: "  hoist flag manifest -e production > flags.json\n  hoist flag manifest -f examples/shop --scope owner:payments",
+		Args:    command.Takes(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if problems := model.Selector(scope).Check(""); len(problems) > 0 {
 				return failure.Usage(cmd, "--scope: %s", problems[0].Message)

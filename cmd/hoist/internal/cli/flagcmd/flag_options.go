@@ -32,7 +32,8 @@ func (d *definitionOptions) addFlags(c *cobra.Command) {
 	f.StringVar(&d.description, "description", "", "description of the flag")
 	f.StringVar(&d.owner, "owner", "", "team that owns the flag")
 	f.StringArrayVar(&d.tags, "tag", nil, "tag; repeat for more")
-	f.StringArrayVar(&d.variants, "variant", nil, "variant as KEY=VALUE; repeat for more. Object values are JSON; KEY alone serves the caller's default")
+	f.StringArrayVar(&d.variants, "variant", nil,
+		"variant as KEY=VALUE; repeat for more. Object values are JSON; KEY alone serves the caller's default")
 	f.StringVar(&d.off, "off", "", "variant served while the flag is disabled or killed")
 	f.StringVar(&d.serve, "default", "", "variant served when no rule matches")
 	f.StringVar(&d.split, "split", "", "percentage split served when no rule matches: on=10%,off=90%")

@@ -36,7 +36,8 @@ func flagRefsCommand(a *command.App) *cobra.Command {
 	var all bool
 	var options coderefs.Options
 	c := &cobra.Command{
-		Use: "refs DIR...", Short: "Find flag keys in source code, and list the flags that can be removed",
+		Use:   "refs DIR...",
+		Short: "Find flag keys in source code, and list the flags that can be removed",
 		Long: `Search source files for an environment's flags, and join the references with the verdicts of "hoist flag stale". For each flag that can
 be removed from the code, list the files, the lines and the value to keep. No source code is uploaded.
 
@@ -65,7 +66,8 @@ The result describes one environment, so name production with -e.`,
 	c.Flags().Int32Var(&days, "days", 30, "days without a change after which a flag can be removed")
 	c.Flags().BoolVar(&all, "all", false, "also list the flags to keep")
 	c.Flags().StringArrayVar(&options.Excludes, "exclude", nil, "skip paths that match this pattern in .gitignore syntax; repeatable")
-	c.Flags().StringArrayVar(&options.Aliases, "alias", nil, "another name of a flag in the code: KEY=NAME, or a pattern with {key}; repeatable")
+	c.Flags().StringArrayVar(&options.Aliases, "alias", nil,
+		"another name of a flag in the code: KEY=NAME, or a pattern with {key}; repeatable")
 	return a.Printing(a.Scoped(c), "table", "json", "yaml", "name")
 }
 
@@ -91,13 +93,19 @@ func fetchAllVerdicts(ctx context.Context, a *command.App, n *remote.Node, days 
 	return verdicts, nil
 }
 
-func buildRefsReport(ctx context.Context, a *command.App, n *remote.Node, days int32, dirs []string, o coderefs.Options) (refsReport, error) {
+func buildRefsReport(
+	ctx context.Context, a *command.App, n *remote.Node, days int32, dirs []string, o coderefs.Options,
+) (refsReport, error) {
 	verdicts, err := fetchAllVerdicts(ctx, a, n, days)
 	if err != nil {
 		return refsReport{}, err
 	}
 	usageDays := max(verdicts.GetCountedDays(), 1)
-	usage, err := n.Usage.List(ctx, &hoistv1.ListUsageRequest{Environment: n.Environment, Window: fmt.Sprint(usageDays, "d"), Include: []string{"unknown-keys"}})
+	usage, err := n.Usage.List(ctx, &hoistv1.ListUsageRequest{
+		Environment: n.Environment,
+		Window:      fmt.Sprint(usageDays, "d"),
+		Include:     []string{"unknown-keys"},
+	})
 	if err != nil {
 		return refsReport{}, err
 	}
@@ -114,8 +122,13 @@ func buildRefsReport(ctx context.Context, a *command.App, n *remote.Node, days i
 	if found.Files == 0 && len(found.Unsearched) == 0 { // otherwise every unused flag would appear to have no references
 		return refsReport{}, failure.New("another directory, or fewer --exclude patterns", "no text files found, apart from ignored ones")
 	}
-	report := refsReport{Environment: n.Environment, Files: found.Files, UsageDays: usageDays, Flags: coderefs.Advise(verdicts, usage.GetUnknownKeys(), found),
-		Warnings: slices.Concat(verdicts.GetWarnings(), found.Warnings, describeUnsearched(found.Unsearched))}
+	report := refsReport{
+		Environment: n.Environment,
+		Files:       found.Files,
+		UsageDays:   usageDays,
+		Flags:       coderefs.Advise(verdicts, usage.GetUnknownKeys(), found),
+		Warnings:    slices.Concat(verdicts.GetWarnings(), found.Warnings, describeUnsearched(found.Unsearched)),
+	}
 	for _, gap := range usage.GetCoverage().GetGaps() {
 		report.Warnings = append(report.Warnings, "unknown keys may be missing: "+gap.GetMessage())
 	}

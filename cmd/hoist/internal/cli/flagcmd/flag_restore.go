@@ -22,7 +22,8 @@ func flagRestoreCommand(a *command.App) *cobra.Command {
 	var revision uint64
 	var w *command.Writing
 	c := &cobra.Command{
-		Use: "restore KEY", Short: "Restore an earlier version of a flag as a new version",
+		Use:     "restore KEY",
+		Short:   "Restore an earlier version of a flag as a new version",
 		Long:    "Restore an earlier version of a flag as a new version, and show the diff. --dry-run only shows the diff.",
 		Example: "  hoist flag history new-checkout\n  hoist flag restore new-checkout --revision 42 --dry-run\n  hoist flag restore new-checkout --revision 42",
 		Args:    command.Takes("KEY"),
@@ -42,7 +43,8 @@ func flagRestoreCommand(a *command.App) *cobra.Command {
 func flagUndoCommand(a *command.App) *cobra.Command {
 	var w *command.Writing
 	c := &cobra.Command{
-		Use: "undo KEY", Short: "Revert the last change of a flag",
+		Use:   "undo KEY",
+		Short: "Revert the last change of a flag",
 		Long: `Revert the last change of a flag, regardless of its author: an edit, a kill, an unkill or a deletion. The command shows the diff; --dry-run only
 shows it. A second undo reverts the first.`,
 		Example: "  hoist flag undo new-checkout --dry-run\n  hoist flag undo new-checkout --comment \"wrong environment\"",
@@ -103,7 +105,11 @@ func fetchLastChange(ctx context.Context, a *command.App, n *remote.Node, key st
 		return nil, err
 	}
 	if len(response.GetRows()) == 0 {
-		return nil, &failure.Error{Code: failure.ExitNotFound, Message: fmt.Sprintf("no audit events found for flag %s in %s", key, n.Environment), Try: "hoist flag list"}
+		return nil, &failure.Error{
+			Code:    failure.ExitNotFound,
+			Message: fmt.Sprintf("no audit events found for flag %s in %s", key, n.Environment),
+			Try:     "hoist flag list",
+		}
 	}
 	previous, last := response.GetRows()[0], response.GetRows()[len(response.GetRows())-1]
 	if previous.GetRevision() == last.GetRevision() && previous.GetBefore() == "" && previous.GetAfter() != "" {
@@ -117,7 +123,9 @@ type historyCall func(context.Context, *hoistv1.HistoryRequest) (*hoistv1.Histor
 
 // fetchRestoreVersions returns the newest version and the version at a revision. It skips the versions in between, because each version of
 // a segment can be megabytes.
-func fetchRestoreVersions(ctx context.Context, history historyCall, env, object, key string, revision uint64) (current, target *hoistv1.Version, err error) {
+func fetchRestoreVersions(
+	ctx context.Context, history historyCall, env, object, key string, revision uint64,
+) (current, target *hoistv1.Version, err error) {
 	newest, err := history(ctx, &hoistv1.HistoryRequest{Environment: env, Key: key, Limit: 1})
 	if err != nil {
 		return nil, nil, err
@@ -129,19 +137,29 @@ func fetchRestoreVersions(ctx context.Context, history historyCall, env, object,
 	if found := older.GetVersions(); len(newest.GetVersions()) > 0 && len(found) > 0 && found[0].GetRevision() == revision {
 		return newest.GetVersions()[0], found[0], nil
 	}
-	return nil, nil, &failure.Error{Code: failure.ExitNotFound, Message: fmt.Sprintf("%s %s has no version at revision %d", object, key, revision),
-		Try: fmt.Sprintf("hoist %s history %s", object, key)}
+	return nil, nil, &failure.Error{
+		Code:    failure.ExitNotFound,
+		Message: fmt.Sprintf("%s %s has no version at revision %d", object, key, revision),
+		Try:     fmt.Sprintf("hoist %s history %s", object, key),
+	}
 }
 
 // restoreFlag prints the diff to an earlier version and restores it.
-func restoreFlag(ctx context.Context, a *command.App, n *remote.Node, w *command.Writing, key string, current, target *hoistv1.Version) error {
+func restoreFlag(
+	ctx context.Context, a *command.App, n *remote.Node, w *command.Writing, key string, current, target *hoistv1.Version,
+) error {
 	if err := showRestoreDiff(a, current, target, "flag"); err != nil {
 		return err
 	}
 	return writeFlag(ctx, a, n, w, key, flagWrite{pastTense: fmt.Sprintf("restored as of revision %d", target.GetRevision()),
 		call: func(ctx context.Context, n *remote.Node, key string, o *hoistv1.WriteOptions) (*hoistv1.FlagReceipt, error) {
 			requireShownRevision(o, current)
-			return n.Flags.Restore(ctx, &hoistv1.RestoreRequest{Environment: n.Environment, Key: key, Revision: target.GetRevision(), Write: o})
+			return n.Flags.Restore(ctx, &hoistv1.RestoreRequest{
+				Environment: n.Environment,
+				Key:         key,
+				Revision:    target.GetRevision(),
+				Write:       o,
+			})
 		}})
 }
 

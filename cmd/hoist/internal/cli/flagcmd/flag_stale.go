@@ -17,7 +17,10 @@ import (
 func flagStaleCommand(a *command.App) *cobra.Command {
 	request := &hoistv1.StaleRequest{}
 	c := &cobra.Command{
-		Use: "stale", Annotations: command.Subject("ENV", "env"), Short: "List flags that can probably be deleted, with owners and reasons", Args: command.Takes(),
+		Use:         "stale",
+		Annotations: command.Subject("ENV", "env"),
+		Short:       "List flags that can probably be deleted, with owners and reasons",
+		Args:        command.Takes(),
 		Long: `List flags that have expired, have served one result unchanged for --days, or were not used for as long, oldest first. The verdicts are:
 
   unused    nothing evaluates or needs the flag; "hoist flag refs" shows whether the code still mentions it
@@ -46,7 +49,9 @@ Flags with the tag "permanent" are never listed.`,
 			v := output.View{Message: response, Header: []string{"KEY", "OWNER", "SINCE", "VERDICT", "WHY"}}
 			for _, f := range response.GetFlags() {
 				v.Names = append(v.Names, f.GetKey())
-				v.Rows = append(v.Rows, []string{f.GetKey(), f.GetOwner(), output.Time(f.GetSince()), f.GetVerdict(), strings.Join(f.GetReasons(), "; ")})
+				v.Rows = append(v.Rows, []string{
+					f.GetKey(), f.GetOwner(), output.Time(f.GetSince()), f.GetVerdict(), strings.Join(f.GetReasons(), "; "),
+				})
 			}
 			return a.Show(v)
 		}),
@@ -62,7 +67,9 @@ func fetchVerdicts(ctx context.Context, n *remote.Node, request *hoistv1.StaleRe
 	if err != nil || response.GetCountedDays() > 0 {
 		return response, err
 	}
-	response.Warnings = []string{"the server computes no cleanup verdicts, so no removal is advised and unused flags may be missing; upgrade the server"}
+	response.Warnings = []string{
+		"the server computes no cleanup verdicts, so no removal is advised and unused flags may be missing; upgrade the server",
+	}
 	for _, f := range response.GetFlags() {
 		f.Verdict = string(cleanup.Review)
 	}
@@ -79,8 +86,16 @@ func explainNoStaleFlags(ctx context.Context, a *command.App, n *remote.Node, da
 		a.Notef("%s has no flags", n.Environment)
 		return nil
 	}
-	oldest := slices.MinFunc(all.GetFlags(), func(a, b *hoistv1.FlagState) int { return a.GetUpdatedAt().AsTime().Compare(b.GetUpdatedAt().AsTime()) })
-	a.Notef("none of the %d flags of %s is past its expiry, or unused for %d days since its last change; %s has been unchanged for longest, since %s",
-		len(all.GetFlags()), n.Environment, days, oldest.GetFlag().GetKey(), output.Time(oldest.GetUpdatedAt()))
+	oldest := slices.MinFunc(all.GetFlags(), func(a, b *hoistv1.FlagState) int {
+		return a.GetUpdatedAt().AsTime().Compare(b.GetUpdatedAt().AsTime())
+	})
+	a.Notef(
+		"none of the %d flags of %s is past its expiry, or unused for %d days since its last change; %s has been unchanged for longest, since %s",
+		len(all.GetFlags()),
+		n.Environment,
+		days,
+		oldest.GetFlag().GetKey(),
+		output.Time(oldest.GetUpdatedAt()),
+	)
 	return nil
 }

@@ -24,7 +24,9 @@ func flagUsageCommand(a *command.App) *cobra.Command {
 	var window, step time.Duration
 	var unknown, attributes bool
 	c := &cobra.Command{
-		Use: "usage [KEY]", Short: "Show which applications evaluate a flag, and which variants they get", Args: command.Between(0, "KEY"),
+		Use:   "usage [KEY]",
+		Short: "Show which applications evaluate a flag, and which variants they get",
+		Args:  command.Between(0, "KEY"),
 		Long: `Show the evaluations of a flag by variant over time, and the applications that use it directly or through a flag that depends on it.
 Without KEY, list the totals of all flags. --unknown lists evaluated keys that are not flags, and --attributes the names and types of the
 context attributes that applications send.
@@ -62,13 +64,18 @@ says when it is partial.`,
 		} else if attributes {
 			part, view = "attributes", attributesView
 		}
-		response, err := n.Usage.List(ctx, &hoistv1.ListUsageRequest{Environment: n.Environment, Window: window.String(), Include: []string{part}})
+		response, err := n.Usage.List(ctx, &hoistv1.ListUsageRequest{
+			Environment: n.Environment,
+			Window:      window.String(),
+			Include:     []string{part},
+		})
 		if err != nil {
 			return err
 		}
 		v := view(response)
 		if len(v.Rows) == 0 {
-			a.Notef("no %s in %s since %s", strings.ReplaceAll(part, "-", " "), n.Environment, output.Time(response.GetCoverage().GetSince()))
+			a.Notef("no %s in %s since %s", strings.ReplaceAll(part, "-", " "), n.Environment,
+				output.Time(response.GetCoverage().GetSince()))
 		}
 		err = a.Show(v)
 		printUsageCaveats(a, response.GetCoverage(), response.GetBulkReaders())
@@ -89,13 +96,15 @@ func showFlagUsage(a *command.App, response *hoistv1.GetUsageResponse) error {
 		return a.Show(output.View{Message: response})
 	}
 	flag := response.GetFlag()
-	a.Print("%s: %s since %s", flag.GetKey(), message.Counted(int(flag.GetEvaluations()), "evaluation"), output.Time(response.GetCoverage().GetSince()))
+	a.Print("%s: %s since %s", flag.GetKey(), message.Counted(int(flag.GetEvaluations()), "evaluation"),
+		output.Time(response.GetCoverage().GetSince()))
 	if flag.GetLastUsed() != nil {
 		a.Print(", last used %s", output.Time(flag.GetLastUsed()))
 	}
 	fmt.Fprintln(a.Stdout)
 	if len(flag.GetThrough()) > 0 {
-		a.Print("used as a prerequisite: %s of %s\n", message.Counted(int(flag.GetIndirectEvaluations()), "evaluation"), strings.Join(flag.GetThrough(), ", "))
+		a.Print("used as a prerequisite: %s of %s\n", message.Counted(int(flag.GetIndirectEvaluations()), "evaluation"),
+			strings.Join(flag.GetThrough(), ", "))
 	}
 	if len(response.GetIntervals()) > 0 {
 		fmt.Fprintln(a.Stdout)
@@ -112,7 +121,9 @@ func showFlagUsage(a *command.App, response *hoistv1.GetUsageResponse) error {
 			dependents = fmt.Sprintf("%s (%d)", strings.Join(u.GetThrough(), ", "), u.GetIndirectEvaluations())
 		}
 		total += u.GetEvaluations()
-		rows = append(rows, []string{applicationName(u), evaluationCountText(u), variantCounts(u.GetVariants()), dependents, output.Time(u.GetLastUsed())})
+		rows = append(rows, []string{
+			applicationName(u), evaluationCountText(u), variantCounts(u.GetVariants()), dependents, output.Time(u.GetLastUsed()),
+		})
 	}
 	fmt.Fprintln(a.Stdout)
 	output.Table(a.Stdout, []string{"APPLICATION", "EVALUATIONS", "VARIANTS", "THROUGH", "LAST USED"}, rows)
@@ -146,8 +157,10 @@ func printIntervals(a *command.App, response *hoistv1.GetUsageResponse) {
 func flagTotalsView(response *hoistv1.ListUsageResponse) output.View {
 	v := output.View{Message: response, Header: []string{"KEY", "EVALUATIONS", "VARIANTS", "THROUGH", "LAST USED"}}
 	for _, f := range response.GetFlags() {
-		v.Rows = append(v.Rows, []string{f.GetKey(), fmt.Sprint(f.GetEvaluations()), variantCounts(f.GetVariants()), cmp.Or(strings.Join(f.GetThrough(), ", "), "-"),
-			output.Time(f.GetLastUsed())})
+		v.Rows = append(v.Rows, []string{
+			f.GetKey(), fmt.Sprint(f.GetEvaluations()), variantCounts(f.GetVariants()), cmp.Or(strings.Join(f.GetThrough(), ", "), "-"),
+			output.Time(f.GetLastUsed()),
+		})
 	}
 	return v
 }
@@ -159,7 +172,9 @@ func unknownKeysView(response *hoistv1.ListUsageResponse) output.View {
 		if k.GetHidden() {
 			problem = "not client-visible"
 		}
-		v.Rows = append(v.Rows, []string{k.GetKey(), problem, fmt.Sprint(k.GetEvaluations()), applicationNames(k.GetApplications()), output.Time(k.GetLastUsed())})
+		v.Rows = append(v.Rows, []string{
+			k.GetKey(), problem, fmt.Sprint(k.GetEvaluations()), applicationNames(k.GetApplications()), output.Time(k.GetLastUsed()),
+		})
 	}
 	return v
 }
@@ -175,7 +190,10 @@ func attributesView(response *hoistv1.ListUsageResponse) output.View {
 			}
 			senders = append(senders, name)
 		}
-		v.Rows = append(v.Rows, []string{attribute.GetName(), strings.Join(attribute.GetTypes(), ", "), strings.Join(senders, ", "), output.Time(attribute.GetLastUsed())})
+		v.Rows = append(v.Rows, []string{
+			attribute.GetName(), strings.Join(attribute.GetTypes(), ", "), strings.Join(senders, ", "),
+			output.Time(attribute.GetLastUsed()),
+		})
 	}
 	return v
 }
@@ -184,10 +202,12 @@ func attributesView(response *hoistv1.ListUsageResponse) output.View {
 func printUsageCaveats(a *command.App, coverage *hoistv1.UsageCoverage, readers []*hoistv1.BulkReader) {
 	for _, r := range readers {
 		if r.GetRequests() > 0 {
-			a.Notef("%s made %d bulk request(s), last at %s; they are not counted by flag", applicationName(r), r.GetRequests(), output.Time(r.GetLastUsed()))
+			a.Notef("%s made %d bulk request(s), last at %s; they are not counted by flag",
+				applicationName(r), r.GetRequests(), output.Time(r.GetLastUsed()))
 		}
 		if r.GetSubscribed() {
-			a.Notef("%s received flags, last at %s, and may use them without reporting it", applicationName(r), output.Time(r.GetLastUsed()))
+			a.Notef("%s received flags, last at %s, and may use them without reporting it",
+				applicationName(r), output.Time(r.GetLastUsed()))
 		}
 	}
 	for _, gap := range coverage.GetGaps() {

@@ -143,9 +143,12 @@ func (d *definitionOptions) newFlag(cmd *cobra.Command, args []string) (*hoistv1
 
 // putFlag returns a write that replaces the whole definition.
 func putFlag(flag *hoistv1.Flag, pastTense string) flagWrite {
-	return flagWrite{pastTense: pastTense, call: func(ctx context.Context, n *remote.Node, _ string, o *hoistv1.WriteOptions) (*hoistv1.FlagReceipt, error) {
-		return n.Flags.Put(ctx, &hoistv1.PutFlagRequest{Environment: n.Environment, Flag: flag, Write: o})
-	}}
+	return flagWrite{
+		pastTense: pastTense,
+		call: func(ctx context.Context, n *remote.Node, _ string, o *hoistv1.WriteOptions) (*hoistv1.FlagReceipt, error) {
+			return n.Flags.Put(ctx, &hoistv1.PutFlagRequest{Environment: n.Environment, Flag: flag, Write: o})
+		},
+	}
 }
 
 // flagSetCommand does a read-modify-write, because the API accepts only whole definitions.
@@ -153,7 +156,8 @@ func flagSetCommand(a *command.App) *cobra.Command {
 	d := &definitionOptions{}
 	var w *command.Writing
 	c := &cobra.Command{
-		Use: "set KEY", Short: "Change fields of a flag, or replace its definition with -f",
+		Use:   "set KEY",
+		Short: "Change fields of a flag, or replace its definition with -f",
 		Long: `Change the fields given as options and keep the others. The write fails if the flag was edited concurrently. With -f the file replaces the whole
 definition, and only --if-revision guards against concurrent edits.`,
 		Example: `  hoist flag set search-v2 --split on=25%,off=75% --comment "quarter"
@@ -182,7 +186,9 @@ definition, and only --if-revision guards against concurrent edits.`,
 
 // loadFlagForEdit returns the definition to edit: the file, or the stored flag. For a stored flag it makes the write conditional on its
 // revision, so that a concurrent edit is not lost.
-func loadFlagForEdit(a *command.App, cmd *cobra.Command, n *remote.Node, d *definitionOptions, w *command.Writing, key string) (*hoistv1.Flag, error) {
+func loadFlagForEdit(
+	a *command.App, cmd *cobra.Command, n *remote.Node, d *definitionOptions, w *command.Writing, key string,
+) (*hoistv1.Flag, error) {
 	if d.file != "" {
 		flag := &hoistv1.Flag{}
 		if err := input.ReadDefinition(cmd, d.file, flag); err != nil {
@@ -262,7 +268,8 @@ func flagInChangeRequest(ctx context.Context, a *command.App, n *remote.Node, id
 		return nil, err
 	}
 	for _, item := range response.GetChange().GetItems() {
-		if item.GetKey() != stored.GetKey() || item.GetKind() != string(fsm.ItemFlag) && item.GetKind() != string(fsm.ItemConfig) || len(item.GetAfter()) == 0 {
+		if item.GetKey() != stored.GetKey() || item.GetKind() != string(fsm.ItemFlag) && item.GetKind() != string(fsm.ItemConfig) ||
+			len(item.GetAfter()) == 0 {
 			continue
 		}
 		flag, err := evaluator.DecodeFlag(item.GetAfter())

@@ -21,8 +21,10 @@ import (
 
 // Route returns the "hoist route" command.
 func Route(a *command.App) *cobra.Command {
-	return command.Noun("route", "Manage routes: traffic splits that proxies apply according to a flag", "  hoist route status shop", []string{"routes"},
-		routeCreateCommand(a), routeListCommand(a), routeGetCommand(a), routeSetSplitCommand(a), routeStatusCommand(a), routeDeleteCommand(a))
+	return command.Noun("route", "Manage routes: traffic splits that proxies apply according to a flag",
+		"  hoist route status shop", []string{"routes"},
+		routeCreateCommand(a), routeListCommand(a), routeGetCommand(a), routeSetSplitCommand(a),
+		routeStatusCommand(a), routeDeleteCommand(a))
 }
 
 func routeCreateCommand(a *command.App) *cobra.Command {
@@ -31,7 +33,9 @@ func routeCreateCommand(a *command.App) *cobra.Command {
 	var matches []string
 	var w *command.Writing
 	c := &cobra.Command{
-		Use: "create KEY", Aliases: []string{"set"}, Short: "Create a route, or change its targets",
+		Use:     "create KEY",
+		Aliases: []string{"set"},
+		Short:   "Create a route, or change its targets",
 		Long: `Create a route, through which proxies send the users of each variant of a flag to a separate target. The weights come from the flag, so
 rollouts, experiments and the kill switch all shift the traffic.
 
@@ -69,9 +73,10 @@ the flag is killed or disabled.`,
 		if err != nil {
 			return err
 		}
-		return command.Write(cmd.Context(), a, n, w, "route "+r.GetKey()+" saved", func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.RouteReceipt, error) {
-			return n.Routes.Put(ctx, &hoistv1.PutRouteRequest{Environment: n.Environment, Route: r, Write: o})
-		})
+		return command.Write(cmd.Context(), a, n, w, "route "+r.GetKey()+" saved",
+			func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.RouteReceipt, error) {
+				return n.Routes.Put(ctx, &hoistv1.PutRouteRequest{Environment: n.Environment, Route: r, Write: o})
+			})
 	}
 	c, w = a.Changing(command.Required(command.Required(command.Required(c, "to"), "user"), "flag"), fsm.PutRoute{})
 	return c
@@ -82,7 +87,9 @@ the flag is killed or disabled.`,
 func routeSetSplitCommand(a *command.App) *cobra.Command {
 	var w *command.Writing
 	c := &cobra.Command{
-		Use: "set-split KEY WEIGHTS", Short: "Set the weights of a route manually", Args: command.Takes("KEY", "WEIGHTS"),
+		Use:   "set-split KEY WEIGHTS",
+		Short: "Set the weights of a route manually",
+		Args:  command.Takes("KEY", "WEIGHTS"),
 		Long: `Set the weights by variant or by target. They become the default of the route's flag, so they also apply to SDKs and to the flag's other routes.
 As few users as possible are reassigned.`,
 		Example: "  hoist route set-split shop stable=90%,canary=10%\n  hoist route set-split shop shop-v2=100%",
@@ -150,7 +157,8 @@ func resolveVariant(r *hoistv1.Route, flag *hoistv1.Flag, name string) (string, 
 
 func routeListCommand(a *command.App) *cobra.Command {
 	c := &cobra.Command{
-		Use: "list", Aliases: []string{"ls"}, Short: "List the routes of an environment", Args: command.Takes(), Example: "  hoist route list",
+		Use: "list", Aliases: []string{"ls"}, Short: "List the routes of an environment",
+		Args: command.Takes(), Example: "  hoist route list",
 		RunE: a.Connected(func(ctx context.Context, n *remote.Node, _ []string) error {
 			response, err := n.Routes.List(ctx, &hoistv1.ListRoutesRequest{Environment: n.Environment})
 			if err != nil {
@@ -159,7 +167,9 @@ func routeListCommand(a *command.App) *cobra.Command {
 			v := output.View{Message: response, Header: []string{"KEY", "FLAG", "DESIRED", "PROXIES", "USER"}}
 			for _, r := range response.GetRoutes() {
 				v.Names = append(v.Names, r.GetKey())
-				v.Rows = append(v.Rows, []string{r.GetKey(), r.GetFlag(), routeWeightsText(r.GetWanted()), appliedProxiesText(r), r.GetUser()})
+				v.Rows = append(v.Rows, []string{
+					r.GetKey(), r.GetFlag(), routeWeightsText(r.GetWanted()), appliedProxiesText(r), r.GetUser(),
+				})
 			}
 			return a.Show(v)
 		}),
@@ -188,7 +198,8 @@ func routeWeightsText(shares []*hoistv1.RouteShare) string {
 
 func routeGetCommand(a *command.App) *cobra.Command {
 	c := &cobra.Command{
-		Use: "get KEY", Aliases: []string{"show"}, Short: "Show the targets of a route", Args: command.Takes("KEY"), Example: "  hoist route get shop",
+		Use: "get KEY", Aliases: []string{"show"}, Short: "Show the targets of a route",
+		Args: command.Takes("KEY"), Example: "  hoist route get shop",
 		RunE: a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {
 			response, err := n.Routes.Get(ctx, &hoistv1.GetRouteRequest{Environment: n.Environment, Key: args[0]})
 			if err != nil {
@@ -224,7 +235,8 @@ func stickinessText(keeps string) string {
 
 func routeStatusCommand(a *command.App) *cobra.Command {
 	c := &cobra.Command{
-		Use: "status KEY", Short: "Show the desired split of a route and the split at each proxy", Args: command.Takes("KEY"), Example: "  hoist route status shop",
+		Use: "status KEY", Short: "Show the desired split of a route and the split at each proxy",
+		Args: command.Takes("KEY"), Example: "  hoist route status shop",
 		Long: "Show the desired split of a route, the split that was read back from each proxy, and the reason for any difference.\n\n" +
 			"STICKINESS is `users` if every user gets the same variant as in the SDKs, `sessions` if the proxy chooses a variant and remembers it,\n" +
 			"and `none` if only the percentages match.",
@@ -243,7 +255,9 @@ func routeStatusCommand(a *command.App) *cobra.Command {
 				if o.GetNote() != "" {
 					state += " (" + o.GetNote() + ")"
 				}
-				v.Rows = append(v.Rows, []string{o.GetName(), o.GetKind(), stickinessText(o.GetKeeps()), routeWeightsText(o.GetApplied()), state})
+				v.Rows = append(v.Rows, []string{
+					o.GetName(), o.GetKind(), stickinessText(o.GetKeeps()), routeWeightsText(o.GetApplied()), state,
+				})
 			}
 			if a.Output == "table" {
 				switch {
@@ -253,7 +267,9 @@ func routeStatusCommand(a *command.App) *cobra.Command {
 					a.Print("desired since revision %d: %s\n\n", r.GetWantedSince(), routeWeightsText(r.GetWanted()))
 				}
 				if len(v.Rows) == 0 {
-					a.Print("no proxy has reported on this route; configure one through an edge: hoist edge --upstream URL --proxies-file FILE\n")
+					a.Print(
+						"no proxy has reported on this route; configure one through an edge: hoist edge --upstream URL --proxies-file FILE\n",
+					)
 					return nil
 				}
 			}

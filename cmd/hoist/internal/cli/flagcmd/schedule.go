@@ -42,7 +42,8 @@ func scheduleCreateCommand(a *command.App) *cobra.Command {
 	o := &scheduleOptions{}
 	var w *command.Writing
 	c := &cobra.Command{
-		Use: "create FLAG", Short: "Schedule a change of what a flag serves",
+		Use:   "create FLAG",
+		Short: "Schedule a change of what a flag serves",
 		Long: `Schedule a change of what a flag serves: at a time (--at), in a window (--at and --until), or repeatedly (--cron). The definition is not edited:
 when the schedule is deleted or its window ends, the flag serves as before. With --permanent the definition is edited instead, once.
 
@@ -78,13 +79,15 @@ twice means the first occurrence.`,
 			return err
 		}
 		schedule.Environment = n.Environment
-		response, err := command.Send(cmd.Context(), a, w, func(ctx context.Context, write *hoistv1.WriteOptions) (*hoistv1.ScheduleReceipt, error) {
-			return n.Schedules.Create(ctx, &hoistv1.CreateScheduleRequest{Schedule: schedule, Write: write})
-		})
+		response, err := command.Send(cmd.Context(), a, w,
+			func(ctx context.Context, write *hoistv1.WriteOptions) (*hoistv1.ScheduleReceipt, error) {
+				return n.Schedules.Create(ctx, &hoistv1.CreateScheduleRequest{Schedule: schedule, Write: write})
+			})
 		if err != nil {
 			return err
 		}
-		description := strings.Join(strings.Fields("schedule "+response.GetSchedule().GetId()+" of flag "+args[0]), " ") // a dry run has no id
+		// a dry run has no id
+		description := strings.Join(strings.Fields("schedule "+response.GetSchedule().GetId()+" of flag "+args[0]), " ")
 		if next := response.GetSchedule().GetNext(); next != nil {
 			description += ", due " + next.AsTime().Format(time.RFC3339) + ","
 		}
@@ -101,7 +104,15 @@ twice means the first occurrence.`,
 }
 
 func (o *scheduleOptions) build(cmd *cobra.Command, flag string) (*hoistv1.Schedule, error) {
-	m := &hoistv1.Schedule{Flag: flag, Name: o.name, Rule: o.rule, Cron: o.cron, Timezone: o.zone, Land: o.permanent, Metadata: map[string]string{}}
+	m := &hoistv1.Schedule{
+		Flag:     flag,
+		Name:     o.name,
+		Rule:     o.rule,
+		Cron:     o.cron,
+		Timezone: o.zone,
+		Land:     o.permanent,
+		Metadata: map[string]string{},
+	}
 	var err error
 	if m.Start, err = input.ParseTimeOption(cmd, "at", o.at, o.zone); err != nil {
 		return nil, err
@@ -176,7 +187,10 @@ func scheduleListCommand(a *command.App) *cobra.Command {
 					a.Notef("warning: schedule %s: %s", s.GetId(), s.GetBlocker())
 				}
 				v.Names = append(v.Names, s.GetId())
-				v.Rows = append(v.Rows, []string{s.GetId(), s.GetFlag(), scheduleActionText(s), scheduleTimeText(s), s.GetStatus(), output.Time(s.GetNext()), s.GetName(), output.ActorDescription(s.GetCreatedBy())})
+				v.Rows = append(v.Rows, []string{
+					s.GetId(), s.GetFlag(), scheduleActionText(s), scheduleTimeText(s), s.GetStatus(), output.Time(s.GetNext()),
+					s.GetName(), output.ActorDescription(s.GetCreatedBy()),
+				})
 			}
 			return a.Show(v)
 		}),
@@ -207,7 +221,8 @@ func scheduleTimeText(s *hoistv1.Schedule) string {
 
 func scheduleGetCommand(a *command.App) *cobra.Command {
 	c := &cobra.Command{
-		Use: "get ID", Aliases: []string{"show"}, Short: "Show a schedule and its past runs", Example: "  hoist flag schedule get s42", Args: command.Takes("ID"),
+		Use: "get ID", Aliases: []string{"show"}, Short: "Show a schedule and its past runs",
+		Example: "  hoist flag schedule get s42", Args: command.Takes("ID"),
 		RunE: a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {
 			s, err := n.Schedules.Get(ctx, &hoistv1.GetScheduleRequest{Environment: n.Environment, Id: args[0]})
 			if err != nil {
@@ -216,7 +231,8 @@ func scheduleGetCommand(a *command.App) *cobra.Command {
 			if a.Output != "table" {
 				return a.ShowMessage(s)
 			}
-			a.Print("%s  flag %s in %s: %s, %s  %s, next %s\n", s.GetId(), s.GetFlag(), s.GetEnvironment(), scheduleActionText(s), scheduleTimeText(s), s.GetStatus(), output.Time(s.GetNext()))
+			a.Print("%s  flag %s in %s: %s, %s  %s, next %s\n", s.GetId(), s.GetFlag(), s.GetEnvironment(),
+				scheduleActionText(s), scheduleTimeText(s), s.GetStatus(), output.Time(s.GetNext()))
 			for _, run := range s.GetRuns() {
 				line := fmt.Sprintf("  due %s  revision %d", output.Time(run.GetDue()), run.GetRevision())
 				if run.GetSkipped() > 0 {
@@ -233,18 +249,25 @@ func scheduleGetCommand(a *command.App) *cobra.Command {
 // scheduleActionCommand returns the command that pauses, resumes or deletes a schedule.
 func scheduleActionCommand(a *command.App, verb, short, pastTense string, aliases []string) *cobra.Command {
 	var w *command.Writing
-	c := &cobra.Command{Use: verb + " ID", Aliases: aliases, Short: short, Example: "  hoist flag schedule " + verb + " s42", Args: command.Takes("ID")}
+	c := &cobra.Command{
+		Use:     verb + " ID",
+		Aliases: aliases,
+		Short:   short,
+		Example: "  hoist flag schedule " + verb + " s42",
+		Args:    command.Takes("ID"),
+	}
 	c.RunE = a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {
-		return command.Write(ctx, a, n, w, "schedule "+args[0]+" "+pastTense, func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.ScheduleReceipt, error) {
-			r := &hoistv1.ScheduleRequest{Environment: n.Environment, Id: args[0], Write: o}
-			switch verb {
-			case "pause":
-				return n.Schedules.Pause(ctx, r)
-			case "resume":
-				return n.Schedules.Resume(ctx, r)
-			}
-			return n.Schedules.Delete(ctx, r)
-		})
+		return command.Write(ctx, a, n, w, "schedule "+args[0]+" "+pastTense,
+			func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.ScheduleReceipt, error) {
+				r := &hoistv1.ScheduleRequest{Environment: n.Environment, Id: args[0], Write: o}
+				switch verb {
+				case "pause":
+					return n.Schedules.Pause(ctx, r)
+				case "resume":
+					return n.Schedules.Resume(ctx, r)
+				}
+				return n.Schedules.Delete(ctx, r)
+			})
 	})
 	c, w = a.Changing(c, fsm.SwitchSchedule{})
 	return c

@@ -22,8 +22,10 @@ import (
 func Segment(a *command.App) *cobra.Command {
 	return command.Noun("segment", "Manage segments: reusable sets of users for flag rules", "  hoist segment list", []string{"segments"},
 		segmentListCommand(a), segmentGetCommand(a), segmentSetCommand(a),
-		segmentMembersCommand(a, "add", "Add users to a segment", func(r *hoistv1.EditMembersRequest, members []string) { r.Add = members }),
-		segmentMembersCommand(a, "remove", "Remove users from a segment", func(r *hoistv1.EditMembersRequest, members []string) { r.Remove = members }),
+		segmentMembersCommand(a, "add", "Add users to a segment",
+			func(r *hoistv1.EditMembersRequest, members []string) { r.Add = members }),
+		segmentMembersCommand(a, "remove", "Remove users from a segment",
+			func(r *hoistv1.EditMembersRequest, members []string) { r.Remove = members }),
 		segmentDeleteCommand(a), segmentHistoryCommand(a), segmentRestoreCommand(a),
 	)
 }
@@ -42,13 +44,18 @@ func segmentListCommand(a *command.App) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			v := output.View{Message: all, Header: []string{"KEY", "INCLUDED", "EXCLUDED", "RULES", "REVISION", "USED BY", "UPDATED", "OWNER"}, Wide: 3}
+			v := output.View{
+				Message: all,
+				Header:  []string{"KEY", "INCLUDED", "EXCLUDED", "RULES", "REVISION", "USED BY", "UPDATED", "OWNER"},
+				Wide:    3,
+			}
 			for _, s := range all.GetSegments() {
 				segment := s.GetState().GetSegment()
 				v.Names = append(v.Names, segment.GetKey())
 				v.Rows = append(v.Rows, []string{segment.GetKey(), fmt.Sprint(s.GetIncluded()), fmt.Sprint(s.GetExcluded()),
 					fmt.Sprint(len(segment.GetRules())),
-					output.Revision(s.GetState().GetRevision()), fmt.Sprint(s.GetState().GetReferrers()), output.Time(s.GetState().GetUpdatedAt()),
+					output.Revision(s.GetState().GetRevision()), fmt.Sprint(s.GetState().GetReferrers()),
+					output.Time(s.GetState().GetUpdatedAt()),
 					segment.GetOwner()})
 			}
 			return a.Show(v)
@@ -58,7 +65,9 @@ func segmentListCommand(a *command.App) *cobra.Command {
 	return a.Printing(a.Scoped(c), output.ListFormats...)
 }
 
-func listSegments(ctx context.Context, a *command.App, n *remote.Node, request *hoistv1.ListSegmentsRequest) (*hoistv1.ListSegmentsResponse, error) {
+func listSegments(
+	ctx context.Context, a *command.App, n *remote.Node, request *hoistv1.ListSegmentsRequest,
+) (*hoistv1.ListSegmentsResponse, error) {
 	all := &hoistv1.ListSegmentsResponse{}
 	request.PageSize = 1000
 	for {
@@ -189,24 +198,25 @@ func segmentSetCommand(a *command.App) *cobra.Command {
 			a.Notef("warning: the segment will be empty; to read keys from standard input, pass --keys-from -")
 		}
 		var stored *hoistv1.SegmentState // read once, because a retry must send the same request
-		return writeKeys(cmd, a, w, args[0], "set", count, func(ctx context.Context, n *remote.Node, o *hoistv1.WriteOptions) (*hoistv1.SegmentReceipt, error) {
-			if stored == nil && (keepOwner || keepBy) {
-				if stored, err = storedSegment(ctx, a, n, segment.GetKey(), membersOnly); err != nil {
-					return nil, err
+		return writeKeys(cmd, a, w, args[0], "set", count,
+			func(ctx context.Context, n *remote.Node, o *hoistv1.WriteOptions) (*hoistv1.SegmentReceipt, error) {
+				if stored == nil && (keepOwner || keepBy) {
+					if stored, err = storedSegment(ctx, a, n, segment.GetKey(), membersOnly); err != nil {
+						return nil, err
+					}
 				}
-			}
-			if keepOwner {
-				segment.Owner = stored.GetSegment().GetOwner()
-			}
-			if keepBy {
-				segment.By = stored.GetSegment().GetBy()
-			}
-			if membersOnly {
-				stored.Segment.Include, segment = segment.GetInclude(), stored.GetSegment()
-				o.ExpectedRevision = cmp.Or(o.ExpectedRevision, &stored.Revision)
-			}
-			return n.Segments.Put(ctx, &hoistv1.PutSegmentRequest{Environment: n.Environment, Segment: segment, Write: o})
-		})
+				if keepOwner {
+					segment.Owner = stored.GetSegment().GetOwner()
+				}
+				if keepBy {
+					segment.By = stored.GetSegment().GetBy()
+				}
+				if membersOnly {
+					stored.Segment.Include, segment = segment.GetInclude(), stored.GetSegment()
+					o.ExpectedRevision = cmp.Or(o.ExpectedRevision, &stored.Revision)
+				}
+				return n.Segments.Put(ctx, &hoistv1.PutSegmentRequest{Environment: n.Environment, Segment: segment, Write: o})
+			})
 	}
 	c, w = a.Changing(c, fsm.PutSegment{})
 	return c
@@ -251,7 +261,8 @@ func segmentMembersCommand(a *command.App, verb, short string, name func(r *hois
 		Args: func(cmd *cobra.Command, args []string) error {
 			// Standard input is never read implicitly: in a shell loop, an empty variable would consume the input of the loop.
 			if len(args) == 0 || len(args) == 1 && !cmd.Flags().Changed("keys-from") {
-				return failure.Usage(cmd, "KEY and at least one MEMBER are needed; use --keys-from FILE for a file, or - for standard input")
+				return failure.Usage(cmd,
+					"KEY and at least one MEMBER are needed; use --keys-from FILE for a file, or - for standard input")
 			}
 			return nil
 		},
@@ -269,11 +280,12 @@ func segmentMembersCommand(a *command.App, verb, short string, name func(r *hois
 		if members, err = keys.read(cmd, a, members, keys.path); err != nil {
 			return err
 		}
-		return writeKeys(cmd, a, w, args[0], "changed", len(members), func(ctx context.Context, n *remote.Node, o *hoistv1.WriteOptions) (*hoistv1.SegmentReceipt, error) {
-			r := &hoistv1.EditMembersRequest{Environment: n.Environment, Key: args[0], Write: o}
-			name(r, members)
-			return n.Segments.EditMembers(ctx, r)
-		})
+		return writeKeys(cmd, a, w, args[0], "changed", len(members),
+			func(ctx context.Context, n *remote.Node, o *hoistv1.WriteOptions) (*hoistv1.SegmentReceipt, error) {
+				r := &hoistv1.EditMembersRequest{Environment: n.Environment, Key: args[0], Write: o}
+				name(r, members)
+				return n.Segments.EditMembers(ctx, r)
+			})
 	}
 	c, w = a.Changing(c, fsm.EditMembers{})
 	return c
@@ -330,7 +342,12 @@ func segmentRestoreCommand(a *command.App) *cobra.Command {
 			}
 			restore := func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.SegmentReceipt, error) {
 				requireShownRevision(o, current)
-				return n.Segments.Restore(ctx, &hoistv1.RestoreRequest{Environment: n.Environment, Key: args[0], Revision: revision, Write: o})
+				return n.Segments.Restore(ctx, &hoistv1.RestoreRequest{
+					Environment: n.Environment,
+					Key:         args[0],
+					Revision:    revision,
+					Write:       o,
+				})
 			}
 			return writeSegment(ctx, a, n, w, args[0], "restored", restore)
 		}),

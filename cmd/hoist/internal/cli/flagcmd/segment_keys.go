@@ -54,7 +54,8 @@ func (k *keyFileOptions) addFlags(c *cobra.Command) {
 	f := c.Flags()
 	f.Var(keyFilePath{&k.path}, "keys-from", "file with one key per line, or CSV; - reads standard input")
 	f.StringVar(&k.options.Column, "column", "", "CSV column with the keys: its header, or its position from 1")
-	f.StringVar(&k.options.Delimiter, "delimiter", "", "CSV delimiter: one character, tab, or none to read each line literally (default: detected)")
+	f.StringVar(&k.options.Delimiter, "delimiter", "",
+		"CSV delimiter: one character, tab, or none to read each line literally (default: detected)")
 	f.BoolVar(&k.options.Header, "header", false, "skip the first row of the key file (default: detected)")
 	f.BoolVar(&k.options.NoHeader, "no-header", false, "read the first row of the key file as a key")
 }
@@ -123,7 +124,10 @@ func warnOfKeyLists(a *command.App, keys []string) {
 	if i := slices.IndexFunc(keys, func(key string) bool { return strings.Contains(key, ",") }); i >= 0 {
 		a.Notef("warning: %.80q is one key, not a list; pass each key separately, or use --keys-from", keys[i])
 	}
-	if i := slices.IndexFunc(keys, func(key string) bool { info, err := os.Stat(key); return err == nil && info.Mode().IsRegular() }); i >= 0 {
+	if i := slices.IndexFunc(keys, func(key string) bool {
+		info, err := os.Stat(key)
+		return err == nil && info.Mode().IsRegular()
+	}); i >= 0 {
 		a.Notef("warning: %.80q is used as a key; to read the file with that name, use --keys-from", keys[i])
 	}
 }
@@ -140,14 +144,15 @@ func writeKeys(cmd *cobra.Command, a *command.App, w *command.Writing, segment, 
 	if err != nil {
 		return err
 	}
-	return writeSegment(cmd.Context(), a, n, w, segment, pastTense, func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.SegmentReceipt, error) {
-		if large {
-			a.Notef("sending %d keys in one write (timeout %s)", keys, a.Timeout)
-			stop := showProgress(a, "waiting for the server")
-			defer stop()
-		}
-		return call(ctx, n, o)
-	})
+	return writeSegment(cmd.Context(), a, n, w, segment, pastTense,
+		func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.SegmentReceipt, error) {
+			if large {
+				a.Notef("sending %d keys in one write (timeout %s)", keys, a.Timeout)
+				stop := showProgress(a, "waiting for the server")
+				defer stop()
+			}
+			return call(ctx, n, o)
+		})
 }
 
 // showProgress prints the activity and the elapsed time to standard error at intervals until stop is called.

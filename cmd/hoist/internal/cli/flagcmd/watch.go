@@ -23,20 +23,21 @@ import (
 // watchEvaluations prints the results for one context, and then every change, until it is interrupted.
 func watchEvaluations(ctx context.Context, a *command.App, n *remote.Node, evalContext *structpb.Struct, keys []string) error {
 	screen, current := newLiveTable(a), map[string]*hoistv1.Evaluation{}
-	return command.Uninterrupted(ctx, command.Streamed(ctx, a, n, false, func() (*connect.ServerStreamForClient[hoistv1.WatchResponse], error) {
-		return n.Eval.Watch(ctx, &hoistv1.WatchRequest{Environment: n.Environment, Context: evalContext, Keys: keys})
-	}, func(event *hoistv1.WatchResponse) (bool, error) {
-		if !reduceToChanges(event, current) {
-			return true, nil
-		}
-		for _, e := range event.GetEvaluations() {
-			current[e.GetKey()] = e
-		}
-		for _, key := range event.GetRemoved() {
-			delete(current, key)
-		}
-		return true, showWatchUpdate(a, screen, event, current)
-	}))
+	return command.Uninterrupted(ctx,
+		command.Streamed(ctx, a, n, false, func() (*connect.ServerStreamForClient[hoistv1.WatchResponse], error) {
+			return n.Eval.Watch(ctx, &hoistv1.WatchRequest{Environment: n.Environment, Context: evalContext, Keys: keys})
+		}, func(event *hoistv1.WatchResponse) (bool, error) {
+			if !reduceToChanges(event, current) {
+				return true, nil
+			}
+			for _, e := range event.GetEvaluations() {
+				current[e.GetKey()] = e
+			}
+			for _, key := range event.GetRemoved() {
+				delete(current, key)
+			}
+			return true, showWatchUpdate(a, screen, event, current)
+		}))
 }
 
 // reduceToChanges converts a reset event to its difference from current, and reports whether there is anything to print. Every stream
@@ -103,30 +104,32 @@ type flagEvent struct {
 // watchFlags prints the flags and segments of an environment, and then every change.
 func watchFlags(ctx context.Context, a *command.App, n *remote.Node) error {
 	screen, at := newLiveTable(a), &hoistv1.FollowRequest{Environment: n.Environment}
-	return command.Uninterrupted(ctx, command.Streamed(ctx, a, n, false, func() (*connect.ServerStreamForClient[hoistv1.FollowResponse], error) {
-		return n.Sync.Follow(ctx, at)
-	}, func(frame *hoistv1.FollowResponse) (bool, error) {
-		advanceCursor(at, frame)
-		events, redraw := eventsInFrame(frame)
-		if screen.live {
-			if !redraw {
+	return command.Uninterrupted(ctx,
+		command.Streamed(ctx, a, n, false, func() (*connect.ServerStreamForClient[hoistv1.FollowResponse], error) {
+			return n.Sync.Follow(ctx, at)
+		}, func(frame *hoistv1.FollowResponse) (bool, error) {
+			advanceCursor(at, frame)
+			events, redraw := eventsInFrame(frame)
+			if screen.live {
+				if !redraw {
+					return true, nil
+				}
+				all, err := listFlags(ctx, a, n, &hoistv1.ListFlagsRequest{Environment: n.Environment})
+				if err != nil {
+					return false, err
+				}
+				v := flagsView(all)
+				screen.redraw(fmt.Sprintf("%s at revision %d, press Ctrl-C to exit", n.Environment, all.GetPosition().GetRevision()),
+					v.Header[:5], v.Rows)
 				return true, nil
 			}
-			all, err := listFlags(ctx, a, n, &hoistv1.ListFlagsRequest{Environment: n.Environment})
-			if err != nil {
-				return false, err
+			for _, e := range events {
+				if err := showFlagEvent(a, e); err != nil {
+					return false, err
+				}
 			}
-			v := flagsView(all)
-			screen.redraw(fmt.Sprintf("%s at revision %d, press Ctrl-C to exit", n.Environment, all.GetPosition().GetRevision()), v.Header[:5], v.Rows)
 			return true, nil
-		}
-		for _, e := range events {
-			if err := showFlagEvent(a, e); err != nil {
-				return false, err
-			}
-		}
-		return true, nil
-	}))
+		}))
 }
 
 // advanceCursor records where to resume the stream after this frame. Snapshots and large differences arrive in parts, and only the last

@@ -18,7 +18,8 @@ import (
 
 // Experiment returns the "hoist experiment" command.
 func Experiment(a *command.App) *cobra.Command {
-	return command.Noun("experiment", "Run A/B tests on the variants of a flag", "  hoist experiment get button-colour", []string{"experiments"},
+	return command.Noun("experiment", "Run A/B tests on the variants of a flag",
+		"  hoist experiment get button-colour", []string{"experiments"},
 		experimentCreateCommand(a), experimentListCommand(a), experimentGetCommand(a), experimentPlanCommand(a),
 		experimentActionCommand(a, "start", "Start an experiment: assign users to its variants", "started"),
 		experimentActionCommand(a, "pause", "Pause an experiment: serve the control to all users until it is resumed", "paused"),
@@ -34,7 +35,8 @@ func experimentCreateCommand(a *command.App) *cobra.Command {
 	var split, group string
 	var w *command.Writing
 	c := &cobra.Command{
-		Use: "create KEY", Short: "Create an experiment, or change one that has not started",
+		Use:   "create KEY",
+		Short: "Create an experiment, or change one that has not started",
 		Long: `Create an experiment, which assigns each user to one of several variants of a flag and compares their metrics. The first variant is the
 control, which users get today. Nothing changes for users until the experiment is started.`,
 		Example: `  hoist experiment create button-colour --flag button --split red,blue --metric sales
@@ -54,9 +56,12 @@ control, which users get today. Nothing changes for users until the experiment i
 	f.StringVar(&x.Controls, "controls", "", "the part of the flag that is split: default, or rule:ID (default: default)")
 	f.StringVar(&x.SplitBy, "split-by", "", "attribute that identifies a user (default: targetingKey)")
 	f.StringVar(&group, "group", "", "group of mutually exclusive experiments, and this experiment's percentage of its users: checkout=30%")
-	f.Uint32Var(&x.PlannedUsers, "planned-users", 0, "expected sample size of all variants together; tunes the test for it (see hoist experiment plan)")
-	f.BoolVar(&x.PlannedEnd, "planned-end", false, "run one final fixed-horizon test of the primary metric when --planned-users are counted")
-	f.StringVar(&x.MinDuration, "min-duration", "", "running time that the results must cover before a variant is called better, such as 7d")
+	f.Uint32Var(&x.PlannedUsers, "planned-users", 0,
+		"expected sample size of all variants together; tunes the test for it (see hoist experiment plan)")
+	f.BoolVar(&x.PlannedEnd, "planned-end", false,
+		"run one final fixed-horizon test of the primary metric when --planned-users are counted")
+	f.StringVar(&x.MinDuration, "min-duration", "",
+		"running time that the results must cover before a variant is called better, such as 7d")
 	f.StringVar(&x.Covariate, "covariate", "", "numeric context attribute from before the experiment, for variance reduction (CUPED)")
 	f.StringSliceVar(&x.Breakdown, "breakdown", nil, "up to three context attributes for an exploratory breakdown: country,platform")
 	c.RunE = func(cmd *cobra.Command, args []string) error {
@@ -79,9 +84,10 @@ control, which users get today. Nothing changes for users until the experiment i
 		if err != nil {
 			return err
 		}
-		if err := command.Write(cmd.Context(), a, n, w, "experiment "+x.GetKey()+" saved", func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.ExperimentReceipt, error) {
-			return n.Experiments.Put(ctx, &hoistv1.PutExperimentRequest{Environment: n.Environment, Experiment: x, Write: o})
-		}); err != nil {
+		if err := command.Write(cmd.Context(), a, n, w, "experiment "+x.GetKey()+" saved",
+			func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.ExperimentReceipt, error) {
+				return n.Experiments.Put(ctx, &hoistv1.PutExperimentRequest{Environment: n.Environment, Experiment: x, Write: o})
+			}); err != nil {
 			return err
 		}
 		a.Notef("to start it: hoist experiment start %s%s", x.GetKey(), a.Target.Options)
@@ -130,7 +136,13 @@ func parseArms(cmd *cobra.Command, text string) (arms []*hoistv1.ExperimentArm, 
 func experimentActionCommand(a *command.App, action, short, pastTense string, aliases ...string) *cobra.Command {
 	var w *command.Writing
 	var reason string
-	c := &cobra.Command{Use: action + " KEY", Aliases: aliases, Short: short, Example: "  hoist experiment " + action + " button-colour", Args: command.Takes("KEY")}
+	c := &cobra.Command{
+		Use:     action + " KEY",
+		Aliases: aliases,
+		Short:   short,
+		Example: "  hoist experiment " + action + " button-colour",
+		Args:    command.Takes("KEY"),
+	}
 	if action == "ship" {
 		c.Use, c.Example, c.Args = action+" KEY VARIANT", c.Example+" blue", command.Takes("KEY", "VARIANT")
 	}
@@ -164,11 +176,18 @@ func experimentActionCommand(a *command.App, action, short, pastTense string, al
 
 func experimentDeleteCommand(a *command.App) *cobra.Command {
 	var w *command.Writing
-	c := &cobra.Command{Use: "delete KEY", Aliases: []string{"rm"}, Short: "Delete an experiment that has not started", Example: "  hoist experiment delete button-colour", Args: command.Takes("KEY")}
+	c := &cobra.Command{
+		Use:     "delete KEY",
+		Aliases: []string{"rm"},
+		Short:   "Delete an experiment that has not started",
+		Example: "  hoist experiment delete button-colour",
+		Args:    command.Takes("KEY"),
+	}
 	c.RunE = a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {
-		return command.Write(ctx, a, n, w, "experiment "+args[0]+" deleted", func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.ExperimentReceipt, error) {
-			return n.Experiments.Delete(ctx, &hoistv1.DeleteExperimentRequest{Environment: n.Environment, Key: args[0], Write: o})
-		})
+		return command.Write(ctx, a, n, w, "experiment "+args[0]+" deleted",
+			func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.ExperimentReceipt, error) {
+				return n.Experiments.Delete(ctx, &hoistv1.DeleteExperimentRequest{Environment: n.Environment, Key: args[0], Write: o})
+			})
 	})
 	c, w = a.Changing(c, fsm.DeleteExperiment{})
 	return c
@@ -190,7 +209,10 @@ func experimentListCommand(a *command.App) *cobra.Command {
 			v := output.View{Message: response, Header: []string{"KEY", "FLAG", "STATE", "RESULT", "VARIANTS", "BY"}, Wide: 2}
 			for _, x := range response.GetExperiments() {
 				v.Names = append(v.Names, x.GetKey())
-				v.Rows = append(v.Rows, []string{x.GetKey(), x.GetFlag(), x.GetState(), x.GetResults().GetWords(), armsText(x), output.ActorDescription(x.GetCreatedBy())})
+				v.Rows = append(v.Rows, []string{
+					x.GetKey(), x.GetFlag(), x.GetState(), x.GetResults().GetWords(), armsText(x),
+					output.ActorDescription(x.GetCreatedBy()),
+				})
 			}
 			return a.Show(v)
 		}),

@@ -53,14 +53,21 @@ func groupKind(g *hoistv1.ExperimentBreakdown) string {
 
 // writeBreakdown writes a CSV line for each metric, group and variant.
 func writeBreakdown(to io.Writer, x *hoistv1.Experiment) error {
-	lines := [][]string{{"experiment", "metric", "attribute", "group", "attribute_value", "variant", "people", "value", "difference", "low", "high", "relative",
-		"e_value", "p_value", "verdict", "confidence"}}
+	lines := [][]string{
+		{
+			"experiment", "metric", "attribute", "group", "attribute_value", "variant", "people",
+			"value", "difference", "low", "high", "relative",
+			"e_value", "p_value", "verdict", "confidence",
+		},
+	}
 	for _, m := range x.GetResults().GetMetrics() {
 		for _, g := range m.GetBreakdown() {
 			for _, arm := range g.GetArms() {
 				cells := armCells(arm)
 				cells[len(cells)-1] = "exploratory" // also in the control's line
-				lines = append(lines, slices.Concat([]string{x.GetKey(), m.GetMetric().GetKey(), spreadsheetText(g.GetAttribute()), groupKind(g), spreadsheetText(g.GetValue())},
+				lines = append(lines, slices.Concat([]string{
+					x.GetKey(), m.GetMetric().GetKey(), spreadsheetText(g.GetAttribute()), groupKind(g), spreadsheetText(g.GetValue()),
+				},
 					cells, confidenceCells(arm.GetDifference())[:1]))
 			}
 		}

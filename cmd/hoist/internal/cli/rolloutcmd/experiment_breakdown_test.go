@@ -11,9 +11,15 @@ import (
 
 func TestWriteBreakdown_LabelsGroupsAndEscapesFormulas(t *testing.T) {
 	arms := []*hoistv1.ExperimentMeasured{{Variant: "red", People: 7, Value: 0.5}}
-	x := &hoistv1.Experiment{Key: "x", Results: &hoistv1.ExperimentResults{Metrics: []*hoistv1.ExperimentMetric{{Metric: &hoistv1.Metric{Key: "m"},
-		Breakdown: []*hoistv1.ExperimentBreakdown{{Attribute: "a", Value: "=1+1", Arms: arms}, {Attribute: "a", Value: "-1", Arms: arms},
-			{Attribute: "a", Other: true, Arms: arms}, {Attribute: "a", Arms: arms}}}}}}
+	x := &hoistv1.Experiment{
+		Key: "x", Results: &hoistv1.ExperimentResults{Metrics: []*hoistv1.ExperimentMetric{{Metric: &hoistv1.Metric{Key: "m"},
+			Breakdown: []*hoistv1.ExperimentBreakdown{
+				{Attribute: "a", Value: "=1+1", Arms: arms},
+				{Attribute: "a", Value: "-1", Arms: arms},
+				{Attribute: "a", Other: true, Arms: arms},
+				{Attribute: "a", Arms: arms},
+			}}}},
+	}
 	var out strings.Builder
 	require.NoError(t, writeBreakdown(&out, x))
 	const rest = ",red,7,0.5,,,,,,,exploratory,\n"

@@ -24,7 +24,10 @@ import (
 func experimentGetCommand(a *command.App) *cobra.Command {
 	var watch, history, breakdown bool
 	c := &cobra.Command{
-		Use: "get KEY", Aliases: []string{"show"}, Short: "Show the results of an experiment", Args: command.Takes("KEY"),
+		Use:     "get KEY",
+		Aliases: []string{"show"},
+		Short:   "Show the results of an experiment",
+		Args:    command.Takes("KEY"),
 		Long: `Show the results of an experiment: a summary, then each metric and variant. The test is sequential, so the results stay valid however often
 you check and whenever you stop. An interval contains the true difference at every check, at the stated confidence level. A verdict latches
 with its interval and p-value; LATEST shows the current interval. -o csv prints a line for each metric and variant.
@@ -36,7 +39,10 @@ with its interval and p-value; LATEST shows the current interval. -o csv prints 
 			show := func(x *hoistv1.Experiment) error {
 				switch {
 				case breakdown && len(x.GetBreakdown()) == 0:
-					return fmt.Errorf("experiment %q has no breakdown: its attributes must be declared before the start, with hoist experiment create --breakdown", x.GetKey())
+					return fmt.Errorf(
+						"experiment %q has no breakdown: its attributes must be declared before the start, with hoist experiment create --breakdown",
+						x.GetKey(),
+					)
 				case a.Output == "csv" && breakdown:
 					return writeBreakdown(a.Stdout, x)
 				case a.Output == "csv":
@@ -67,7 +73,9 @@ with its interval and p-value; LATEST shows the current interval. -o csv prints 
 				return n.Experiments.Watch(ctx, &hoistv1.WatchExperimentRequest{Environment: n.Environment, Key: args[0]})
 			}, func(m *hoistv1.GetExperimentResponse) (more bool, err error) {
 				x := m.GetExperiment()
-				if now := fmt.Sprint(x.GetState(), x.GetResults().GetSafeToShip()) + userCountsText(x) + receivedEventsText(x) + strings.Join(x.GetResults().GetNotes(), ""); now != summary { // skip heartbeats
+				// skip heartbeats
+				if now := fmt.Sprint(x.GetState(), x.GetResults().GetSafeToShip()) + userCountsText(x) + receivedEventsText(x) +
+					strings.Join(x.GetResults().GetNotes(), ""); now != summary {
 					summary, err = now, show(x)
 				}
 				return x.GetState() != string(model.ExperimentCompleted) && x.GetState() != string(model.ExperimentArchived), err
@@ -93,7 +101,8 @@ func userCountsText(x *hoistv1.Experiment) (text string) {
 }
 
 func showExperiment(a *command.App, x *hoistv1.Experiment) {
-	a.Print("%s\n\n%s  %s since %s  flag %s: %s\n", x.GetResults().GetWords(), x.GetKey(), x.GetState(), output.Time(x.GetSince()), x.GetFlag(), armsText(x))
+	a.Print("%s\n\n%s  %s since %s  flag %s: %s\n", x.GetResults().GetWords(), x.GetKey(),
+		x.GetState(), output.Time(x.GetSince()), x.GetFlag(), armsText(x))
 	if x.GetGroup() != "" {
 		a.Print("group %s: includes %s of the group's users\n", x.GetGroup(), output.Percent(x.GetGroupShare()))
 	}
@@ -134,7 +143,9 @@ func showExperiment(a *command.App, x *hoistv1.Experiment) {
 			if i == 0 {
 				name = m.GetMetric().GetKey()
 			}
-			row := []string{name, arm.GetVariant(), strconv.FormatUint(uint64(arm.GetPeople()), 10), valueText(m.GetMetric(), arm.GetValue())}
+			row := []string{
+				name, arm.GetVariant(), strconv.FormatUint(uint64(arm.GetPeople()), 10), valueText(m.GetMetric(), arm.GetValue()),
+			}
 			if m.GetMetric().GetPrometheus() != nil {
 				row[2] += " requests"
 			}
@@ -144,7 +155,9 @@ func showExperiment(a *command.App, x *hoistv1.Experiment) {
 			rows = append(rows, append(row, differenceCells(m.GetMetric(), arm.GetDifference())...))
 		}
 	}
-	output.Table(a.Stdout, []string{"METRIC", "VARIANT", "USERS", "VALUE", "DIFFERENCE", "CONFIDENCE", "E-VALUE", "P-VALUE", "VERDICT", "LATEST"}, rows)
+	output.Table(a.Stdout, []string{
+		"METRIC", "VARIANT", "USERS", "VALUE", "DIFFERENCE", "CONFIDENCE", "E-VALUE", "P-VALUE", "VERDICT", "LATEST",
+	}, rows)
 	a.Print("\n")
 	showShipReadiness(a, x)
 	split := x.GetResults().GetSplit()
@@ -261,12 +274,18 @@ func plotMetric(a *command.App, m *hoistv1.ExperimentMetric) {
 		for _, p := range m.GetHistory() {
 			// Points with too few events have an absolute difference, which cannot be plotted on a relative scale.
 			if d := p.GetArms()[i].GetDifference(); d != nil && d.GetRelative() == relative {
-				points = append(points, output.Interval{At: p.GetAt().AsTime().Local(), Low: scale * d.GetLow(), Estimate: scale * d.GetEstimate(), High: scale * d.GetHigh()})
+				points = append(points, output.Interval{
+					At:       p.GetAt().AsTime().Local(),
+					Low:      scale * d.GetLow(),
+					Estimate: scale * d.GetEstimate(),
+					High:     scale * d.GetHigh(),
+				})
 			}
 		}
 		lines := output.Plot(points, unit)
 		if len(lines) > 0 {
-			a.Print("\n%s: %s against %s (• difference, ░ its interval)\n", m.GetMetric().GetKey(), arm.GetVariant(), m.GetArms()[0].GetVariant())
+			a.Print("\n%s: %s against %s (• difference, ░ its interval)\n", m.GetMetric().GetKey(),
+				arm.GetVariant(), m.GetArms()[0].GetVariant())
 		}
 		for _, line := range lines {
 			a.Print("%s\n", line)
@@ -285,7 +304,12 @@ func formatNumber(v float64, digits int) string { return strconv.FormatFloat(v, 
 
 // writeResults writes a line for each metric and variant, or with history for each point in time too.
 func writeResults(to io.Writer, x *hoistv1.Experiment, history bool) error {
-	lines := [][]string{{"experiment", "metric", "variant", "people", "value", "difference", "low", "high", "relative", "e_value", "p_value", "verdict", "unit"}}
+	lines := [][]string{
+		{
+			"experiment", "metric", "variant", "people", "value", "difference", "low", "high",
+			"relative", "e_value", "p_value", "verdict", "unit",
+		},
+	}
 	if history {
 		lines[0] = append(lines[0], "at", "confidence")
 	} else {
@@ -299,7 +323,8 @@ func writeResults(to io.Writer, x *hoistv1.Experiment, history bool) error {
 		}
 		add := func(arms []*hoistv1.ExperimentMeasured, more ...string) {
 			for _, arm := range arms {
-				lines = append(lines, slices.Concat([]string{x.GetKey(), m.GetMetric().GetKey()}, armCells(arm), more, confidenceCells(arm.GetDifference()), analysisCells(arm))[:len(lines[0])])
+				lines = append(lines, slices.Concat([]string{x.GetKey(), m.GetMetric().GetKey()}, armCells(arm), more,
+					confidenceCells(arm.GetDifference()), analysisCells(arm))[:len(lines[0])])
 			}
 		}
 		if !history {
@@ -323,7 +348,10 @@ func confidenceCells(d *hoistv1.ExperimentDifference) []string {
 		cells[1] = at.AsTime().Format(time.RFC3339)
 	}
 	if l := d.GetLatest(); l != nil {
-		copy(cells[2:], []string{formatNumber(l.GetEstimate(), -1), formatNumber(l.GetLow(), -1), formatNumber(l.GetHigh(), -1), strconv.FormatBool(l.GetRelative())})
+		copy(cells[2:], []string{
+			formatNumber(l.GetEstimate(), -1), formatNumber(l.GetLow(), -1), formatNumber(l.GetHigh(), -1),
+			strconv.FormatBool(l.GetRelative()),
+		})
 	}
 	return cells
 }
@@ -341,7 +369,9 @@ func analysisCells(arm *hoistv1.ExperimentMeasured) []string {
 // armCells returns the columns from variant to verdict, at full precision.
 func armCells(arm *hoistv1.ExperimentMeasured) []string {
 	formatExact := func(v float64) string { return formatNumber(v, -1) }
-	cells, d := []string{arm.GetVariant(), strconv.FormatUint(uint64(arm.GetPeople()), 10), formatExact(arm.GetValue())}, arm.GetDifference()
+	cells, d := []string{
+		arm.GetVariant(), strconv.FormatUint(uint64(arm.GetPeople()), 10), formatExact(arm.GetValue()),
+	}, arm.GetDifference()
 	if d == nil {
 		return append(cells, make([]string, 7)...)
 	}
@@ -349,5 +379,6 @@ func armCells(arm *hoistv1.ExperimentMeasured) []string {
 	if d.GetFinal() {
 		eValue = ""
 	}
-	return append(cells, formatExact(d.GetEstimate()), formatExact(d.GetLow()), formatExact(d.GetHigh()), strconv.FormatBool(d.GetRelative()), eValue, formatExact(d.GetPValue()), d.GetVerdict())
+	return append(cells, formatExact(d.GetEstimate()), formatExact(d.GetLow()), formatExact(d.GetHigh()),
+		strconv.FormatBool(d.GetRelative()), eValue, formatExact(d.GetPValue()), d.GetVerdict())
 }

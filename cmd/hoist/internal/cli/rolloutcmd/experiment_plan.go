@@ -107,7 +107,9 @@ func (s *experimentSize) print(a *command.App, users int64, change float64, byDa
 func experimentPlanCommand(a *command.App) *cobra.Command {
 	s := &experimentSize{}
 	c := &cobra.Command{
-		Use: "plan", Short: "Compute the sample size and duration of an experiment", Args: command.Takes(),
+		Use:   "plan",
+		Short: "Compute the sample size and duration of an experiment",
+		Args:  command.Takes(),
 		Long: `Compute the sample size that detects a change of a rate or a mean with 80 % power, at a false alarm rate of at most 5 %. The command
 simulates the server's test and needs no server.
 
@@ -142,7 +144,12 @@ final test at that size, which needs the fewest users. Without --people-per-day 
 	f.Float64Var(&q.Rate, "rate", 0, "percentage of users who have the event today")
 	f.Float64Var(&q.Mean, "mean", 0, "for a mean or count: the current value per user, including users without the event")
 	f.Float64Var(&q.StdDev, "stddev", 0, "with --mean: the standard deviation of that value")
-	f.Float64Var(&q.Cap, "cap", 0, "with --mean: approximates the metric's cap, for lognormal values among the --rate percent of users who have one; --mean and --stddev of capped data are exact")
+	f.Float64Var(
+		&q.Cap,
+		"cap",
+		0,
+		"with --mean: approximates the metric's cap, for lognormal values among the --rate percent of users who have one; --mean and --stddev of capped data are exact",
+	)
 	f.Float64Var(&q.Correlation, "correlation", 0, "correlation of the experiment's covariate with the metric, such as 0.6")
 	f.Float64Var(&s.Change, "change", 0, "the smallest change worth detecting, in percent of the rate or mean")
 	f.Float64Var(&s.Days, "days", 0, "the duration, instead of --change: computes the smallest detectable increase")

@@ -61,10 +61,12 @@ func guardedObjects(g *hoistv1.Guard, limit int) string {
 func guardGetCommand(a *command.App) *cobra.Command {
 	var wait bool
 	c := &cobra.Command{
-		Use: "get ID", Short: "Show a guard with its measurements, or wait for its result",
+		Use:   "get ID",
+		Short: "Show a guard with its measurements, or wait for its result",
 		Long: `Show a guard with its measurements. With --wait, the exit code is its result: 0 passed, 6 reverted, 5 failed but not reverted, 10 no data,
 inconclusive or cancelled, and 7 still running after an explicit --timeout.`,
-		Example: "  hoist guard get 42\n  hoist guard get 42 --wait --timeout 20m", Args: command.Takes("ID"),
+		Example: "  hoist guard get 42\n  hoist guard get 42 --wait --timeout 20m",
+		Args:    command.Takes("ID"),
 	}
 	c.RunE = a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {
 		if wait {
@@ -98,7 +100,13 @@ func showGuard(a *command.App, g *hoistv1.Guard) error {
 	if g.GetEndedAt() != nil {
 		a.Print("ended at %s, revision %d\n", output.Time(g.GetEndedAt()), g.GetEndRevision())
 	}
-	for _, row := range [][2]string{{"summary", g.GetSummary()}, {"change", g.GetChangeId()}, {"comment", g.GetComment()}, {"reason", g.GetReason()}, {"not reverted", g.GetConflict()}} {
+	for _, row := range [][2]string{
+		{"summary", g.GetSummary()},
+		{"change", g.GetChangeId()},
+		{"comment", g.GetComment()},
+		{"reason", g.GetReason()},
+		{"not reverted", g.GetConflict()},
+	} {
 		if row[1] != "" {
 			a.Print("%s: %s\n", row[0], row[1])
 		}
@@ -114,9 +122,10 @@ func guardCancelCommand(a *command.App) *cobra.Command {
 	c := &cobra.Command{Use: "cancel ID", Short: "End a running guard and keep its write", Args: command.Takes("ID"),
 		Example: "  hoist guard cancel 42 --comment \"the errors come from the database migration\""}
 	c.RunE = a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {
-		return command.Write(ctx, a, n, w, "guard "+args[0]+" cancelled", func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.CancelGuardResponse, error) {
-			return n.Guards.Cancel(ctx, &hoistv1.CancelGuardRequest{Id: args[0], Write: o})
-		})
+		return command.Write(ctx, a, n, w, "guard "+args[0]+" cancelled",
+			func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.CancelGuardResponse, error) {
+				return n.Guards.Cancel(ctx, &hoistv1.CancelGuardRequest{Id: args[0], Write: o})
+			})
 	})
 	c, w = a.ChangingAnywhere(c, fsm.EndGuard{Cancel: true})
 	return c

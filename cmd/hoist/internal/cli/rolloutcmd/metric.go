@@ -20,7 +20,8 @@ import (
 
 // Metric returns the "hoist metric" command.
 func Metric(a *command.App) *cobra.Command {
-	return command.Noun("metric", "Define the metrics of experiments, and list metric sources", "  hoist metric put sales --event purchase", []string{"metrics"},
+	return command.Noun("metric", "Define the metrics of experiments, and list metric sources",
+		"  hoist metric put sales --event purchase", []string{"metrics"},
 		metricPutCommand(a), metricListCommand(a), metricDeleteCommand(a), metricSourcesCommand(a))
 }
 
@@ -29,7 +30,10 @@ func metricPutCommand(a *command.App) *cobra.Command {
 	var window time.Duration
 	var w *command.Writing
 	c := &cobra.Command{
-		Use: "put KEY", Aliases: []string{"create", "set"}, Short: "Create a metric, or replace its definition", Args: command.Takes("KEY"),
+		Use:     "put KEY",
+		Aliases: []string{"create", "set"},
+		Short:   "Create a metric, or replace its definition",
+		Args:    command.Takes("KEY"),
 		Long: `Create a metric, or replace its definition. Experiments that have started keep the definition that they started with. The kinds are:
 
   rate      whether the user had the event
@@ -55,7 +59,8 @@ A rate can also come from two Prometheus counters. They count requests instead o
 	f.Float64Var(&m.Threshold, "threshold", 0, "for a quantile: the value above which a user counts")
 	input.PercentFlag(f, &m.Margin, "margin", "largest difference that is negligible: percentage points of a rate, or percent of a mean")
 	f.Float64Var(&m.Cap, "cap", 0, "for a mean or count: the largest value that one user contributes; for a ratio, per denominator event")
-	f.StringVar(&m.Denominator, "denominator", "", "for a mean or count: divide by the number of events with this name, as in revenue per order")
+	f.StringVar(&m.Denominator, "denominator", "",
+		"for a mean or count: divide by the number of events with this name, as in revenue per order")
 	f.StringVar(&m.Name, "name", "", "display name")
 	f.StringVar(&counters.Address, "prometheus", "", "address of a Prometheus server to query, instead of --event")
 	f.StringVar(&counters.Source, "source", "", "name of a Prometheus server in the servers' metrics_file, instead of --prometheus")
@@ -63,9 +68,10 @@ A rate can also come from two Prometheus counters. They count requests instead o
 	f.StringVar(&counters.Total, "total", "", "with --prometheus: the counter of all requests, in the same form")
 	runPut := a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {
 		m.Key = args[0]
-		return command.Write(ctx, a, n, w, "metric "+args[0]+" saved", func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.MetricReceipt, error) {
-			return n.Experiments.PutMetric(ctx, &hoistv1.PutMetricRequest{Environment: n.Environment, Metric: m, Write: o})
-		})
+		return command.Write(ctx, a, n, w, "metric "+args[0]+" saved",
+			func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.MetricReceipt, error) {
+				return n.Experiments.PutMetric(ctx, &hoistv1.PutMetricRequest{Environment: n.Environment, Metric: m, Write: o})
+			})
 	})
 	c.RunE = func(cmd *cobra.Command, args []string) error {
 		m.Window = window.String()
@@ -75,9 +81,13 @@ A rate can also come from two Prometheus counters. They count requests instead o
 		case isZeroDuration(m.GetGrace()): // the API reads 0s as the default
 			return failure.Usage(cmd, "invalid grace period %s: expected at least 1s; omit --grace for the default of 105s", m.GetGrace())
 		case m.GetKind() == "ratio":
-			return failure.Usage(cmd, "a ratio metric is --kind mean (sum of the values) or --kind count (number of events) with --denominator EVENT")
+			return failure.Usage(cmd,
+				"a ratio metric is --kind mean (sum of the values) or --kind count (number of events) with --denominator EVENT")
 		case f.Changed("events") != usesCounters || f.Changed("total") != usesCounters:
-			return failure.Usage(cmd, "--prometheus (or --source), --events and --total must be used together; for an event that your application reports, use --event")
+			return failure.Usage(
+				cmd,
+				"--prometheus (or --source), --events and --total must be used together; for an event that your application reports, use --event",
+			)
 		case usesCounters:
 			if m.Prometheus = counters; !f.Changed("window") {
 				m.Window = ""
@@ -93,13 +103,17 @@ A rate can also come from two Prometheus counters. They count requests instead o
 
 func metricListCommand(a *command.App) *cobra.Command {
 	c := &cobra.Command{
-		Use: "list", Aliases: []string{"ls"}, Short: "List the metrics of an environment", Args: command.Takes(), Example: "  hoist metric list",
+		Use: "list", Aliases: []string{"ls"}, Short: "List the metrics of an environment",
+		Args: command.Takes(), Example: "  hoist metric list",
 		RunE: a.Connected(func(ctx context.Context, n *remote.Node, _ []string) error {
 			response, err := n.Experiments.ListMetrics(ctx, &hoistv1.ListMetricsRequest{Environment: n.Environment})
 			if err != nil {
 				return err
 			}
-			v := output.View{Message: response, Header: []string{"KEY", "KIND", "EVENT", "BETTER", "WINDOW", "MARGIN", "NAME", "GRACE", "CAP"}}
+			v := output.View{
+				Message: response,
+				Header:  []string{"KEY", "KIND", "EVENT", "BETTER", "WINDOW", "MARGIN", "NAME", "GRACE", "CAP"},
+			}
 			for _, m := range response.GetMetrics() {
 				v.Names = append(v.Names, m.GetKey())
 				event, limit := cmp.Or(m.GetEvent(), m.GetPrometheus().GetEvents()), ""
@@ -109,7 +123,10 @@ func metricListCommand(a *command.App) *cobra.Command {
 				if m.GetCap() > 0 {
 					limit = strconv.FormatFloat(m.GetCap(), 'f', -1, 64)
 				}
-				v.Rows = append(v.Rows, []string{m.GetKey(), m.GetKind(), event, m.GetGood(), m.GetWindow(), output.Percent(m.GetMargin()), m.GetName(), m.GetGrace(), limit})
+				v.Rows = append(v.Rows, []string{
+					m.GetKey(), m.GetKind(), event, m.GetGood(), m.GetWindow(), output.Percent(m.GetMargin()),
+					m.GetName(), m.GetGrace(), limit,
+				})
 			}
 			return a.Show(v)
 		}),
@@ -119,7 +136,8 @@ func metricListCommand(a *command.App) *cobra.Command {
 
 func metricSourcesCommand(a *command.App) *cobra.Command {
 	c := &cobra.Command{
-		Use: "sources", Short: "List the names of the metric sources in the server's metrics_file", Args: command.Takes(), Example: "  hoist metric sources",
+		Use: "sources", Short: "List the names of the metric sources in the server's metrics_file",
+		Args: command.Takes(), Example: "  hoist metric sources",
 		RunE: a.Connected(func(ctx context.Context, n *remote.Node, _ []string) error {
 			response, err := n.Rollouts.ListMetricSources(ctx, &hoistv1.ListMetricSourcesRequest{})
 			if err != nil {
@@ -137,11 +155,18 @@ func metricSourcesCommand(a *command.App) *cobra.Command {
 
 func metricDeleteCommand(a *command.App) *cobra.Command {
 	var w *command.Writing
-	c := &cobra.Command{Use: "delete KEY", Aliases: []string{"rm"}, Short: "Delete a metric that no draft experiment uses", Example: "  hoist metric delete sales", Args: command.Takes("KEY")}
+	c := &cobra.Command{
+		Use:     "delete KEY",
+		Aliases: []string{"rm"},
+		Short:   "Delete a metric that no draft experiment uses",
+		Example: "  hoist metric delete sales",
+		Args:    command.Takes("KEY"),
+	}
 	c.RunE = a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {
-		return command.Write(ctx, a, n, w, "metric "+args[0]+" deleted", func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.MetricReceipt, error) {
-			return n.Experiments.DeleteMetric(ctx, &hoistv1.DeleteMetricRequest{Environment: n.Environment, Key: args[0], Write: o})
-		})
+		return command.Write(ctx, a, n, w, "metric "+args[0]+" deleted",
+			func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.MetricReceipt, error) {
+				return n.Experiments.DeleteMetric(ctx, &hoistv1.DeleteMetricRequest{Environment: n.Environment, Key: args[0], Write: o})
+			})
 	})
 	c, w = a.Changing(c, fsm.DeleteMetric{})
 	return c

@@ -15,7 +15,8 @@ import (
 
 // Rollout returns the "hoist rollout" command.
 func Rollout(a *command.App) *cobra.Command {
-	return command.Noun("rollout", "Gradually release a variant or a config value, with automatic rollback based on metrics", "  hoist rollout start -f examples/pipeline/checkout.yaml --wait",
+	return command.Noun("rollout", "Gradually release a variant or a config value, with automatic rollback based on metrics",
+		"  hoist rollout start -f examples/pipeline/checkout.yaml --wait",
 		[]string{"rollouts"},
 		rolloutStartCommand(a), rolloutStatusCommand(a), rolloutListCommand(a), rolloutGetCommand(a), rolloutWatchCommand(a),
 		rolloutHistoryCommand(a), rolloutExplainCommand(a), rolloutReplayCommand(a), rolloutConvertCommand(a),
@@ -72,7 +73,8 @@ func rolloutListCommand(a *command.App) *cobra.Command {
 	var flag string
 	var live bool
 	c := &cobra.Command{
-		Use: "list", Annotations: command.Subject("FLAG", "flag"), Aliases: []string{"ls"}, Short: "List the rollouts of an environment, newest first",
+		Use: "list", Annotations: command.Subject("FLAG", "flag"), Aliases: []string{"ls"},
+		Short:   "List the rollouts of an environment, newest first",
 		Example: "  hoist rollout list\n  hoist rollout list --live -e production",
 		Args:    command.Takes(),
 		RunE: a.Connected(func(ctx context.Context, n *remote.Node, _ []string) error {

@@ -15,7 +15,11 @@ import (
 // rolloutActionCommand returns the command for one manual transition.
 func rolloutActionCommand(a *command.App, action, short, pastTense string) *cobra.Command {
 	var reason string
-	c := &cobra.Command{Use: action + " ID", Short: short, Example: "  hoist rollout " + action + ` checkout-42 --reason "requested by support"`}
+	c := &cobra.Command{
+		Use:     action + " ID",
+		Short:   short,
+		Example: "  hoist rollout " + action + ` checkout-42 --reason "requested by support"`,
+	}
 	c.Flags().StringVar(&reason, "reason", "", "reason, recorded with the rollout and in the audit log")
 	return withRolloutAction(a, c, func() string { return action }, &reason, pastTense)
 }
@@ -24,7 +28,8 @@ func rolloutPromoteCommand(a *command.App) *cobra.Command {
 	var reason string
 	var full bool
 	c := &cobra.Command{
-		Use: "promote ID", Short: "Advance to the next step; --full completes the rollout immediately",
+		Use:   "promote ID",
+		Short: "Advance to the next step; --full completes the rollout immediately",
 		Long: `End the current step and advance to the next one. --full skips all remaining steps and serves the candidate to all users; it requires --reason
 and is recorded as a manual override.`,
 		Example: "  hoist rollout promote checkout-42\n  hoist rollout promote checkout-42 --full --reason \"verified by hand\"",
@@ -46,7 +51,13 @@ func withRolloutAction(a *command.App, c *cobra.Command, action func() string, r
 	c.Args = command.Takes("ID")
 	c.RunE = a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {
 		response, err := command.Send(ctx, a, w, func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.MoveRolloutResponse, error) {
-			return n.Rollouts.Move(ctx, &hoistv1.MoveRolloutRequest{Environment: n.Environment, Id: args[0], Move: action(), Reason: *reason, Write: o})
+			return n.Rollouts.Move(ctx, &hoistv1.MoveRolloutRequest{
+				Environment: n.Environment,
+				Id:          args[0],
+				Move:        action(),
+				Reason:      *reason,
+				Write:       o,
+			})
 		})
 		if err != nil {
 			return err

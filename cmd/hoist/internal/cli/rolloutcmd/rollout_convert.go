@@ -26,7 +26,9 @@ func rolloutConvertCommand(a *command.App) *cobra.Command {
 	var files []string
 	providers := map[string]string{}
 	c := &cobra.Command{
-		Use: "convert -f ROLLOUT", Annotations: command.Subject("ROLLOUT", "file"), Short: "Convert an Argo Rollout and its AnalysisTemplates to a plan",
+		Use:         "convert -f ROLLOUT",
+		Annotations: command.Subject("ROLLOUT", "file"),
+		Short:       "Convert an Argo Rollout and its AnalysisTemplates to a plan",
 		Long: `Convert an Argo Rollout and its AnalysisTemplates to a plan on standard output. -f takes a file, a folder or - for standard input, and can
 be repeated. Unsupported fields are rejected with file, line and reason; --lenient leaves out pod and connection settings with a note.
 --provider METRIC=FILE replaces the provider of a metric; FILE holds prometheus, web or burnRate, and other metric fields, as in a plan.
@@ -46,7 +48,8 @@ be repeated. Unsupported fields are rejected with file, line and reason; --lenie
 		},
 	}
 	f := c.Flags()
-	f.StringArrayVarP(&files, "file", "f", nil, "file or folder with the Rollout and its AnalysisTemplates, or - for standard input; repeatable")
+	f.StringArrayVarP(&files, "file", "f", nil,
+		"file or folder with the Rollout and its AnalysisTemplates, or - for standard input; repeatable")
 	f.StringVar(&in.Rollout, "rollout", "", "name of the Rollout, if the input has several")
 	f.StringVar(&in.Flag, "flag", "", "flag to roll out")
 	f.StringVar(&in.Variant, "variant", "", "candidate variant")

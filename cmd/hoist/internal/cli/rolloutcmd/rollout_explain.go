@@ -35,7 +35,8 @@ func explainMetricEvidence(a *command.App, plan *model.Plan, e *hoistv1.RolloutE
 		ConsecutiveErrors: int(m.GetConsecutiveErrors()), ConsecutiveSuccess: int(m.GetConsecutiveSuccess())}
 	recorded := model.RunPhase(m.GetPhase())
 	switch recorded {
-	case model.RunCancelled, model.RunOverridden, model.RunNoData: // set by the end of the run, an operator or a deadline, not by measurements
+	case model.RunCancelled, model.RunOverridden, model.RunNoData:
+		// set by the end of the run, an operator or a deadline, not by measurements
 		return 0
 	}
 	phase, reason := state.Evaluate(by, e.GetAt().AsTime().UnixMilli())

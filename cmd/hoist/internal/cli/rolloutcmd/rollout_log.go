@@ -26,7 +26,8 @@ import (
 func fetchRolloutLog(ctx context.Context, a *command.App, n *remote.Node, id string) (*hoistv1.RolloutHistoryResponse, error) {
 	all := &hoistv1.RolloutHistoryResponse{}
 	for before := uint64(0); ; {
-		response, err := n.Rollouts.History(ctx, &hoistv1.RolloutHistoryRequest{Environment: n.Environment, Id: id, Before: before, Limit: 1000})
+		response, err := n.Rollouts.History(ctx,
+			&hoistv1.RolloutHistoryRequest{Environment: n.Environment, Id: id, Before: before, Limit: 1000})
 		if err != nil {
 			return nil, err
 		}
@@ -65,7 +66,9 @@ func showRolloutLog(ctx context.Context, a *command.App, n *remote.Node, id stri
 		at := output.Time(row.GetRow().GetAt())
 		line := func(kind, step, weight, detail string) {
 			v.Names = append(v.Names, fmt.Sprint(row.GetRow().GetSeq()))
-			v.Rows = append(v.Rows, []string{fmt.Sprint(row.GetRow().GetSeq()), at, kind, step, weight, output.ActorName(row.GetRow().GetActor()), detail})
+			v.Rows = append(v.Rows, []string{
+				fmt.Sprint(row.GetRow().GetSeq()), at, kind, step, weight, output.ActorName(row.GetRow().GetActor()), detail,
+			})
 		}
 		switch {
 		case x == nil:
@@ -74,7 +77,8 @@ func showRolloutLog(ctx context.Context, a *command.App, n *remote.Node, id stri
 			line(x.Event.Kind, fmt.Sprint(x.Event.Step), x.Event.Weight.String(), fsm.Reword(x.Event.Why))
 		default:
 			for _, m := range x.Measured {
-				line("measured", fmt.Sprint(m.Step), m.Weight.String(), fmt.Sprintf("run %d, %s: %s %s", m.Run, m.Metric, measurementValueText(&m.Measurement), m.Measurement.Verdict))
+				line("measured", fmt.Sprint(m.Step), m.Weight.String(),
+					fmt.Sprintf("run %d, %s: %s %s", m.Run, m.Metric, measurementValueText(&m.Measurement), m.Measurement.Verdict))
 			}
 		}
 	}
@@ -116,7 +120,8 @@ func explainRolloutLog(ctx context.Context, a *command.App, n *remote.Node, id s
 			x.reportMismatch("%v", err)
 		case record == nil:
 			x.missing++
-			fmt.Fprintf(x.out, "\n%s  %s: the record is not retained on this server\n", output.LocalTime(row.GetRow().GetAt().AsTime()), row.GetRow().GetVerb())
+			fmt.Fprintf(x.out, "\n%s  %s: the record is not retained on this server\n",
+				output.LocalTime(row.GetRow().GetAt().AsTime()), row.GetRow().GetVerb())
 		case record.Event != nil:
 			x.verifyEvent(record)
 		default:
@@ -141,7 +146,8 @@ func (v *logVerifier) verifyEvent(record *model.RolloutRecord) {
 	if record.Plan != nil {
 		v.verifier = &rollout.Verifier{Plan: record.Plan, Read: providers.Parse}
 	}
-	fmt.Fprintf(v.out, "\n%s  %s  step %d → %d, %s, attempt %d, %s", output.LocalTime(time.UnixMilli(e.At)), e.Kind, e.From, e.Step, e.Weight, e.Attempt,
+	fmt.Fprintf(v.out, "\n%s  %s  step %d → %d, %s, attempt %d, %s", output.LocalTime(time.UnixMilli(e.At)),
+		e.Kind, e.From, e.Step, e.Weight, e.Attempt,
 		output.ByActor(&hoistv1.Actor{Kind: string(e.Actor.Kind), Id: e.Actor.ID}))
 	if e.Rule != "" {
 		fmt.Fprintf(v.out, ", rule %s", e.Rule)
@@ -174,7 +180,8 @@ func (v *logVerifier) verifyMeasurement(m *model.MeasuredRecord) {
 		v.queries[m.Metric] = m.Query
 		fmt.Fprintf(v.out, "  %s query: %s\n", m.Metric, strings.Join(strings.Fields(m.Query), " "))
 	}
-	fmt.Fprintf(v.out, "  %s  run %d, %s at %s: %s %s\n", output.LocalTime(time.UnixMilli(m.Measurement.At)), m.Run, m.Metric, m.Weight, measurementValueText(&m.Measurement), m.Measurement.Verdict)
+	fmt.Fprintf(v.out, "  %s  run %d, %s at %s: %s %s\n", output.LocalTime(time.UnixMilli(m.Measurement.At)), m.Run,
+		m.Metric, m.Weight, measurementValueText(&m.Measurement), m.Measurement.Verdict)
 	if m.Raw != nil {
 		fmt.Fprintf(v.out, "    response: %s\n", rawResponseText(m.Raw))
 	}
@@ -207,12 +214,14 @@ func rawResponseText(raw *model.RawResponse) string {
 
 // finish prints the totals. It returns an error if there were mismatches, or if the log lacks the start record with the plan.
 func (v *logVerifier) finish(id string) error {
-	fmt.Fprintf(v.out, "\n%d verdict(s) recomputed, %d of them from raw provider responses; %d automatic transition(s) recomputed\n", v.verdicts, v.raw, v.transitions)
+	fmt.Fprintf(v.out, "\n%d verdict(s) recomputed, %d of them from raw provider responses; %d automatic transition(s) recomputed\n",
+		v.verdicts, v.raw, v.transitions)
 	if v.missing > 0 {
 		fmt.Fprintf(v.out, "%d record(s) are not retained on this server; another server may have them (--addr)\n", v.missing)
 	}
 	if v.verifier == nil {
-		return failure.New("another server with --addr", "the log of this server does not reach back to the start of %s, so its plan is unavailable", id)
+		return failure.New("another server with --addr",
+			"the log of this server does not reach back to the start of %s, so its plan is unavailable", id)
 	}
 	if v.mismatches > 0 {
 		return failure.New("hoist audit verify", "%d record(s) do not match the decisions that were made", v.mismatches)

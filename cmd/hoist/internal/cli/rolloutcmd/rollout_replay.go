@@ -20,11 +20,13 @@ import (
 func rolloutReplayCommand(a *command.App) *cobra.Command {
 	var policy string
 	c := &cobra.Command{
-		Use: "replay ID", Short: "Recompute a rollout's decisions from its records, optionally with another plan",
+		Use:   "replay ID",
+		Short: "Recompute a rollout's decisions from its records, optionally with another plan",
 		Long: `Recompute every decision of a rollout from its records: the verdict of each measurement and of each metric, and each automatic transition.
 The command fails if a result differs from the recorded one, or if a record was altered. With --policy FILE it also shows what another plan with
 the same steps would have done with the same measurements.`,
-		Example: "  hoist rollout replay checkout-42\n  hoist rollout replay checkout-42 --policy stricter.yaml", Args: command.Takes("ID"),
+		Example: "  hoist rollout replay checkout-42\n  hoist rollout replay checkout-42 --policy stricter.yaml",
+		Args:    command.Takes("ID"),
 		RunE: a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {
 			if policy == "" {
 				return replayRollout(ctx, a, n, args[0], nil)
@@ -61,7 +63,8 @@ func replayRollout(ctx context.Context, a *command.App, n *remote.Node, id strin
 		return err
 	}
 	if otherPlan != nil && len(otherPlan.ExpandedSteps()) != len(plan.ExpandedSteps()) {
-		return failure.New("a plan with the steps of "+id, "--policy: the plan has %d steps, but the rollout has %d", len(otherPlan.ExpandedSteps()), len(plan.ExpandedSteps()))
+		return failure.New("a plan with the steps of "+id, "--policy: the plan has %d steps, but the rollout has %d",
+			len(otherPlan.ExpandedSteps()), len(plan.ExpandedSteps()))
 	}
 	var events []*model.Event
 	for _, record := range r.GetRecords() {
@@ -109,7 +112,8 @@ func showReplayedEvent(a *command.App, x *rollout.Replayed) {
 	for _, mismatch := range x.Doubts {
 		a.Print("    mismatch: %s\n", mismatch)
 	}
-	if x.Other == nil || x.Again != nil && x.Other.Move == x.Again.Move && x.Other.Pause == x.Again.Pause || x.Again == nil && x.Other.Move == "" {
+	if x.Other == nil || x.Again != nil && x.Other.Move == x.Again.Move && x.Other.Pause == x.Again.Pause ||
+		x.Again == nil && x.Other.Move == "" {
 		return
 	}
 	action := x.Other.Move.Text()

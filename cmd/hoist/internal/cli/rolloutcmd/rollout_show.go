@@ -128,8 +128,10 @@ func metricLines(indent string, m *hoistv1.RolloutMetric) []string {
 	if m.GetDryRun() {
 		name += " (dry run)"
 	}
-	lines := []string{fmt.Sprintf("%s%s: %s, %d successful, %d failed, %d inconclusive, %d errors, %d without data", indent, name, m.GetPhase(),
-		m.GetSuccessful(), m.GetFailed(), m.GetInconclusive(), m.GetErrors(), m.GetNoData())}
+	lines := []string{
+		fmt.Sprintf("%s%s: %s, %d successful, %d failed, %d inconclusive, %d errors, %d without data", indent, name, m.GetPhase(),
+			m.GetSuccessful(), m.GetFailed(), m.GetInconclusive(), m.GetErrors(), m.GetNoData()),
+	}
 	list := m.GetMeasurements()
 	for i := max(0, len(list)-3); i < len(list); i++ {
 		x, newest := list[i], i == len(list)-1
@@ -174,10 +176,12 @@ func measurementText(m *hoistv1.RolloutMeasurement) string {
 func rolloutHistoryCommand(a *command.App) *cobra.Command {
 	var all bool
 	c := &cobra.Command{
-		Use: "history ID", Short: "List the events of a rollout, oldest first",
+		Use:   "history ID",
+		Short: "List the events of a rollout, oldest first",
 		Long: `List the events of a rollout. --all adds every measurement from the server's archive, and also works for old rollouts. With -o json each entry
 includes its record and the provider's response, in base64.`,
-		Example: "  hoist rollout history checkout-42\n  hoist rollout history checkout-42 --all", Args: command.Takes("ID"),
+		Example: "  hoist rollout history checkout-42\n  hoist rollout history checkout-42 --all",
+		Args:    command.Takes("ID"),
 		RunE: a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {
 			if all {
 				return showRolloutLog(ctx, a, n, args[0])
@@ -202,13 +206,15 @@ includes its record and the provider's response, in base64.`,
 func rolloutExplainCommand(a *command.App) *cobra.Command {
 	var all bool
 	c := &cobra.Command{
-		Use: "explain ID", Short: "Explain every decision of a rollout, and check it against the records",
+		Use:   "explain ID",
+		Short: "Explain every decision of a rollout, and check it against the records",
 		Long: `Show each transition of a rollout with its rule and the data behind it: queries, values and counters. Each verdict is recomputed from the
 recorded data and the plan, and the command fails if it differs from the recorded verdict.
 
 A rollout keeps its last 200 transitions, each with three measurements per metric. --all shows every measurement and its provider's response
 from the server's archive, and also works for old rollouts.`,
-		Example: "  hoist rollout explain checkout-42\n  hoist rollout explain checkout-42 --all", Args: command.Takes("ID"),
+		Example: "  hoist rollout explain checkout-42\n  hoist rollout explain checkout-42 --all",
+		Args:    command.Takes("ID"),
 		RunE: a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {
 			if all {
 				return explainRolloutLog(ctx, a, n, args[0])
@@ -230,7 +236,8 @@ func explainRollout(a *command.App, r *hoistv1.Rollout) error {
 	if err != nil {
 		return err
 	}
-	a.Print("rollout %s of flag %s, which controls %s: %s → %s, %s\n", r.GetId(), r.GetFlag(), r.GetSeat(), r.GetStable(), candidateText(r), phaseText(r))
+	a.Print("rollout %s of flag %s, which controls %s: %s → %s, %s\n", r.GetId(), r.GetFlag(),
+		r.GetSeat(), r.GetStable(), candidateText(r), phaseText(r))
 	mismatches := 0
 	for _, e := range r.GetEvents() {
 		a.Print("\n%s  %s", eventLine(e), output.ByActor(e.GetActor()))

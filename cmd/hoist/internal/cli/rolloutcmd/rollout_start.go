@@ -46,7 +46,9 @@ func rolloutStartCommand(a *command.App) *cobra.Command {
 	var supersede, enable bool
 	var from templateOptions
 	c := &cobra.Command{
-		Use: "start -f PLAN", Annotations: command.Subject("PLAN", "file"), Short: "Start a rollout from a template or a plan file; with --wait, wait until it ends",
+		Use:         "start -f PLAN",
+		Annotations: command.Subject("PLAN", "file"),
+		Short:       "Start a rollout from a template or a plan file; with --wait, wait until it ends",
 		Long: `Start a rollout. With --flag, the plan comes from the environment's default template, or from --template; give --variant for a flag and --value
 for a config. With -f, the plan comes from a file in YAML or JSON (see docs/reference/rollout-plans.md). --dry-run runs each query of the plan
 once on the server, and shows its value or warns.
@@ -80,7 +82,8 @@ A small plan. The flag must be enabled and serve a single variant by default, wh
 				return err
 			}
 			if w.wait && write.Change+write.EditChange != "" {
-				return failure.Usage(cmd, "--wait cannot be combined with a change request; after it is applied, run hoist rollout status ID --wait")
+				return failure.Usage(cmd,
+					"--wait cannot be combined with a change request; after it is applied, run hoist rollout status ID --wait")
 			}
 			request := &hoistv1.StartRolloutRequest{Supersede: supersede, Enable: enable}
 			if file != "" {
@@ -101,10 +104,11 @@ A small plan. The flag must be enabled and serve a single variant by default, wh
 					return err
 				}
 			}
-			started, err := command.Send(cmd.Context(), a, write, func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.StartRolloutResponse, error) {
-				request.Write = o
-				return n.Rollouts.Start(ctx, request)
-			})
+			started, err := command.Send(cmd.Context(), a, write,
+				func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.StartRolloutResponse, error) {
+					request.Write = o
+					return n.Rollouts.Start(ctx, request)
+				})
 			if err != nil {
 				return err
 			}
@@ -123,7 +127,9 @@ A small plan. The flag must be enabled and serve a single variant by default, wh
 }
 
 // reportStart reports a new rollout, or why none was started, and with --wait follows it.
-func reportStart(ctx context.Context, a *command.App, n *remote.Node, w *waitOptions, write *command.Writing, started *hoistv1.StartRolloutResponse) error {
+func reportStart(
+	ctx context.Context, a *command.App, n *remote.Node, w *waitOptions, write *command.Writing, started *hoistv1.StartRolloutResponse,
+) error {
 	if started.GetReceipt().GetDryRun() {
 		return reportDryRun(a, started)
 	}
@@ -219,7 +225,14 @@ func (o *templateOptions) check(cmd *cobra.Command, file string) error {
 
 // message converts the options. It reads a config to parse --value by its type, so that 30 stays a string for a string config.
 func (o *templateOptions) message(cmd *cobra.Command, n *remote.Node) (*hoistv1.TemplateStart, error) {
-	m := &hoistv1.TemplateStart{Template: o.template, Flag: o.flag, Variant: o.variant, Controls: o.controls, By: o.bucketBy, Args: map[string]string{}}
+	m := &hoistv1.TemplateStart{
+		Template: o.template,
+		Flag:     o.flag,
+		Variant:  o.variant,
+		Controls: o.controls,
+		By:       o.bucketBy,
+		Args:     map[string]string{},
+	}
 	for _, pair := range o.args {
 		name, value, ok := strings.Cut(pair, "=")
 		if _, repeated := m.GetArgs()[name]; !ok || repeated {

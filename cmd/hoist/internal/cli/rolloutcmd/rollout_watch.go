@@ -76,7 +76,8 @@ func printNewEvents(a *command.App, r *hoistv1.Rollout, seq uint64) uint64 {
 }
 
 func eventLine(e *hoistv1.RolloutEvent) string {
-	line := fmt.Sprintf("%s  %-11s step %d  %s", output.TimeOfDay(e.GetAt().AsTime()), e.GetKind(), e.GetStep(), output.Percent(e.GetWeight()))
+	line := fmt.Sprintf("%s  %-11s step %d  %s", output.TimeOfDay(e.GetAt().AsTime()),
+		e.GetKind(), e.GetStep(), output.Percent(e.GetWeight()))
 	if e.GetReason() != "" {
 		line += "  " + e.GetReason()
 	}
@@ -125,15 +126,34 @@ type metricSummary struct {
 
 // summarizeRollout extracts the outcome, the last measurement of every metric, and each manual override.
 func summarizeRollout(r *hoistv1.Rollout) rolloutSummary {
-	out := rolloutSummary{Verdict: r.GetPhase(), Rollout: r.GetId(), Flag: r.GetFlag(), Candidate: r.GetCandidate(), Attempt: r.GetAttempt(),
-		Step: r.GetStep(), Weight: r.GetWeight(), Reason: r.GetReason(), Cause: r.GetCause(), PlanHash: r.GetPlanHash(), Revision: r.GetRevision()}
+	out := rolloutSummary{
+		Verdict:   r.GetPhase(),
+		Rollout:   r.GetId(),
+		Flag:      r.GetFlag(),
+		Candidate: r.GetCandidate(),
+		Attempt:   r.GetAttempt(),
+		Step:      r.GetStep(),
+		Weight:    r.GetWeight(),
+		Reason:    r.GetReason(),
+		Cause:     r.GetCause(),
+
+		PlanHash: r.GetPlanHash(),
+		Revision: r.GetRevision(),
+	}
 	out.Value = r.GetValue().AsInterface()
 	for _, g := range r.GetGates() {
 		out.Gates = append(out.Gates, gateSummary{g.GetName(), g.GetState(), g.GetWhy()})
 	}
 	for _, run := range r.GetRuns() {
 		for _, m := range run.GetMetrics() {
-			metric := metricSummary{Name: m.GetName(), Phase: m.GetPhase(), Count: m.GetCount(), Successful: m.GetSuccessful(), Failed: m.GetFailed(), Query: m.GetQuery()}
+			metric := metricSummary{
+				Name:       m.GetName(),
+				Phase:      m.GetPhase(),
+				Count:      m.GetCount(),
+				Successful: m.GetSuccessful(),
+				Failed:     m.GetFailed(),
+				Query:      m.GetQuery(),
+			}
 			if list := m.GetMeasurements(); len(list) > 0 {
 				metric.Last = measurementText(list[len(list)-1])
 			}
@@ -142,7 +162,8 @@ func summarizeRollout(r *hoistv1.Rollout) rolloutSummary {
 	}
 	for _, e := range r.GetEvents() {
 		if e.GetOverride() {
-			out.Overrides = append(out.Overrides, fmt.Sprintf("%s by %s at step %d: %s", e.GetMove(), output.ActorName(e.GetActor()), e.GetFrom(), e.GetWhy()))
+			out.Overrides = append(out.Overrides,
+				fmt.Sprintf("%s by %s at step %d: %s", e.GetMove(), output.ActorName(e.GetActor()), e.GetFrom(), e.GetWhy()))
 		}
 	}
 	return out
@@ -157,8 +178,11 @@ func rolloutExitError(r *hoistv1.Rollout, throughPause bool) error {
 	case r.GetPhase() == "superseded":
 		return &failure.Error{Code: failure.ExitConflict, Message: "the rollout was superseded: " + r.GetCause(), Try: "hoist rollout list"}
 	case r.GetEndedAt() != nil:
-		return &failure.Error{Code: failure.ExitRolledBack, Message: fmt.Sprintf("the rollout was %s: %s", strings.ReplaceAll(r.GetPhase(), "_", " "), r.GetCause()),
-			Try: "hoist rollout explain " + id}
+		return &failure.Error{
+			Code:    failure.ExitRolledBack,
+			Message: fmt.Sprintf("the rollout was %s: %s", strings.ReplaceAll(r.GetPhase(), "_", " "), r.GetCause()),
+			Try:     "hoist rollout explain " + id,
+		}
 	case r.GetNeedsHuman() && !throughPause:
 		next := "hoist rollout resume " + id
 		if r.GetReason() == "hold" || r.GetReason() == "approval" {
@@ -167,18 +191,27 @@ func rolloutExitError(r *hoistv1.Rollout, throughPause bool) error {
 		if r.GetReason() == "approval" && len(r.GetGates()) > 0 { // promote would override the other gates too
 			next = "hoist rollout approve " + id
 		}
-		return &failure.Error{Code: failure.ExitPaused, Message: "the rollout is paused and needs an operator: " + r.GetReason(), Try: next + ", or hoist rollout abort " + id}
+		return &failure.Error{
+			Code:    failure.ExitPaused,
+			Message: "the rollout is paused and needs an operator: " + r.GetReason(),
+			Try:     next + ", or hoist rollout abort " + id,
+		}
 	}
 	status := phaseText(r)
 	if r.GetProxies() != "" {
 		status += "; it waits for proxies: " + r.GetProxies()
 	}
-	return &failure.Error{Code: failure.ExitTimeout, Message: "timed out; the rollout continues: " + status, Try: "hoist rollout status " + id + " --wait"}
+	return &failure.Error{
+		Code:    failure.ExitTimeout,
+		Message: "timed out; the rollout continues: " + status,
+		Try:     "hoist rollout status " + id + " --wait",
+	}
 }
 
 func rolloutWatchCommand(a *command.App) *cobra.Command {
 	c := &cobra.Command{
-		Use: "watch ID", Short: "Follow the steps, holds and metrics of a rollout until it ends",
+		Use:     "watch ID",
+		Short:   "Follow the steps, holds and metrics of a rollout until it ends",
 		Long:    "Follow a rollout until it ends. In a terminal its steps are redrawn; otherwise it prints one line, or with -o json one object, per event.",
 		Example: "  hoist rollout watch checkout-42\n  hoist rollout watch checkout-42 -o json | jq .kind",
 		Args:    command.Takes("ID"),

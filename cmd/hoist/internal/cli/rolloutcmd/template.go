@@ -21,7 +21,8 @@ import (
 
 // Template returns the "hoist template" command.
 func Template(a *command.App) *cobra.Command {
-	return command.Noun("template", "Manage plan templates: named rollout plans that any flag or config can use", "  hoist template put standard -f plan.yaml --default",
+	return command.Noun("template", "Manage plan templates: named rollout plans that any flag or config can use",
+		"  hoist template put standard -f plan.yaml --default",
 		[]string{"templates"}, templatePutCommand(a), templateListCommand(a), templateGetCommand(a), templateDeleteCommand(a))
 }
 
@@ -31,7 +32,10 @@ func templatePutCommand(a *command.App) *cobra.Command {
 	var file, description string
 	var isDefault bool
 	c := &cobra.Command{
-		Use: "put KEY", Aliases: []string{"create", "set"}, Short: "Create or change a template", Args: command.Takes("KEY"),
+		Use:     "put KEY",
+		Aliases: []string{"create", "set"},
+		Short:   "Create or change a template",
+		Args:    command.Takes("KEY"),
 		Long: `Create or change a template. Options that are not given keep their stored values. The file is a rollout plan (see
 docs/reference/rollout-plans.md) without name, environment, flag, controls, target.variant and target.value, which each rollout sets.
 
@@ -52,7 +56,12 @@ Rollouts that already run keep their plan. In a protected environment, and under
 			return cmp.Or(remote.RequireTemplates(ctx, n), err)
 		}
 		stored := response.GetTemplate()
-		request := &hoistv1.PutTemplateRequest{Environment: n.Environment, Key: args[0], Description: stored.GetDescription(), Default: stored.GetDefault()}
+		request := &hoistv1.PutTemplateRequest{
+			Environment: n.Environment,
+			Key:         args[0],
+			Description: stored.GetDescription(),
+			Default:     stored.GetDefault(),
+		}
 		if f.Changed("description") {
 			request.Description = description
 		}
@@ -93,7 +102,8 @@ func templatePlan(c *cobra.Command, file string, stored *hoistv1.Template) (stri
 
 func templateListCommand(a *command.App) *cobra.Command {
 	c := &cobra.Command{
-		Use: "list", Aliases: []string{"ls"}, Short: "List the templates of an environment", Args: command.Takes(), Example: "  hoist template list -e production",
+		Use: "list", Aliases: []string{"ls"}, Short: "List the templates of an environment",
+		Args: command.Takes(), Example: "  hoist template list -e production",
 		RunE: a.Connected(func(ctx context.Context, n *remote.Node, _ []string) error {
 			response, err := n.Templates.List(ctx, &hoistv1.ListTemplatesRequest{Environment: n.Environment})
 			if err != nil {
@@ -102,8 +112,10 @@ func templateListCommand(a *command.App) *cobra.Command {
 			v := output.View{Message: response, Header: []string{"KEY", "DEFAULT", "METRICS", "DESCRIPTION", "STEPS"}}
 			for _, t := range response.GetTemplates() {
 				v.Names = append(v.Names, t.GetKey())
-				v.Rows = append(v.Rows, []string{t.GetKey(), output.YesNo(t.GetDefault()), cmp.Or(strings.Join(t.GetMetrics(), ", "), "none"),
-					t.GetDescription(), strings.Join(t.GetSteps(), ", ")})
+				v.Rows = append(v.Rows, []string{
+					t.GetKey(), output.YesNo(t.GetDefault()), cmp.Or(strings.Join(t.GetMetrics(), ", "), "none"),
+					t.GetDescription(), strings.Join(t.GetSteps(), ", "),
+				})
 			}
 			return a.Show(v)
 		}),
@@ -113,7 +125,8 @@ func templateListCommand(a *command.App) *cobra.Command {
 
 func templateGetCommand(a *command.App) *cobra.Command {
 	c := &cobra.Command{
-		Use: "get KEY", Aliases: []string{"show"}, Short: "Print a template with its plan", Args: command.Takes("KEY"), Example: "  hoist template get standard",
+		Use: "get KEY", Aliases: []string{"show"}, Short: "Print a template with its plan",
+		Args: command.Takes("KEY"), Example: "  hoist template get standard",
 		RunE: a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {
 			response, err := n.Templates.Get(ctx, &hoistv1.GetTemplateRequest{Environment: n.Environment, Key: args[0]})
 			if err != nil {
@@ -132,9 +145,10 @@ func templateDeleteCommand(a *command.App) *cobra.Command {
 		Example: "  hoist template delete careful",
 	}
 	c.RunE = a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {
-		return command.Write(ctx, a, n, w, "template "+args[0]+" in "+n.Environment+" deleted", func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.TemplateReceipt, error) {
-			return n.Templates.Delete(ctx, &hoistv1.DeleteTemplateRequest{Environment: n.Environment, Key: args[0], Write: o})
-		})
+		return command.Write(ctx, a, n, w, "template "+args[0]+" in "+n.Environment+" deleted",
+			func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.TemplateReceipt, error) {
+				return n.Templates.Delete(ctx, &hoistv1.DeleteTemplateRequest{Environment: n.Environment, Key: args[0], Write: o})
+			})
 	})
 	c, w = a.Changing(c, fsm.DeleteTemplate{})
 	return c

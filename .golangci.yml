@@ -40,3 +40,14 @@ issues: # all of them at once
 formatters:
   enable:
     - gofmt
+    - golines
+  settings:
+    golines: # it splits no string literal, so those may exceed the limit
+      max-len: 140
+      tab-len: 4
+      shorten-comments: true
+      reformat-tags: false
+  exclusions:
+    generated: strict
+    paths:
+      - testdata

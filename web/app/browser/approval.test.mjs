@@ -1,18 +1,18 @@
 // The policy `rollouts: approval`, and change requests that can no longer be applied.
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { launch, serve, visit } from "./hoist.mjs";
-import { refresh, typeInto } from "./typing.mjs";
+import { launchBrowser, startDevServer, visit } from "./harness.mjs";
+import { waitForPolls, typeInto } from "./typing.mjs";
 
 const boolean = { type: "boolean", enabled: true, variants: [{ key: "on", value: true }, { key: "off", value: false }], off: "off", default: { variant: "off" } };
 const dev = { environment: "dev" };
 let hoist, browser, approver;
 
 before(async () => {
-  hoist = await serve({ flags: ["rolled", "compared", "paused", "blocked"].map((key) => ({ ...boolean, key })) });
+  hoist = await startDevServer({ flags: ["rolled", "compared", "paused", "blocked"].map((key) => ({ ...boolean, key })) });
   await hoist.call("ExperimentService/PutMetric", { ...dev, metric: { key: "orders", kind: "rate", event: "order", good: "up", window: "1h" } });
   approver = (await hoist.call("TokenService/Create", { kind: "adm", role: "approver", owner: "bob", name: "bob" })).secret;
-  browser = await launch();
+  browser = await launchBrowser();
 });
 
 after(async () => {
@@ -21,9 +21,9 @@ after(async () => {
 });
 
 const open = async (t, address, token = hoist.admin) => (await visit(t, browser, hoist.url, token, `?env=dev&${address}`)).page;
-const show = (page, address) => page.evaluate(`history.pushState(null, "", "?env=dev&${address}"); dispatchEvent(new PopStateEvent("popstate"))`);
+const navigateTo = (page, address) => page.evaluate(`history.pushState(null, "", "?env=dev&${address}"); dispatchEvent(new PopStateEvent("popstate"))`);
 const button = (scope, name) => scope.getByRole("button", { name, exact: true });
-const policy = async () => (await hoist.call("EnvironmentService/List", {})).environments.find((e) => e.key === "dev").policy;
+const storedPolicy = async () => (await hoist.call("EnvironmentService/List", {})).environments.find((e) => e.key === "dev").policy;
 
 test("rollout approval: from the policy dialog to an approved start", async (t) => {
   const plan = { name: "paused", flag: "paused", target: { variant: "on" }, steps: [{ setWeight: 5 }, { hold: "1h" }], analysis: "none" };
@@ -33,7 +33,7 @@ test("rollout approval: from the policy dialog to an approved start", async (t) 
   /** approve lets bob read, approve and apply the change request that the author's screen has moved to. */
   const approve = async (...expected) => {
     await page.getByText("Change request opened").waitFor();
-    await show(bob, `review=${new URL(page.url()).searchParams.get("review")}`);
+    await navigateTo(bob, `review=${new URL(page.url()).searchParams.get("review")}`);
     for (const text of expected) {
       await bob.getByRole("article").getByRole("listitem").getByText(text).first().waitFor();
     }
@@ -54,30 +54,30 @@ test("rollout approval: from the policy dialog to an approved start", async (t) 
     await dialog.getByText(gap).waitFor();
     await button(dialog, "Save").click();
     await row.getByText(gap).waitFor();
-    assert.equal((await policy()).rollouts, "direct");
+    assert.equal((await storedPolicy()).rollouts, "direct");
     await button(page, "Edit the policy of dev").click();
     await rollouts.selectOption("approval");
     await button(dialog, "Save").click();
     await row.getByText("Rollouts and experiments need approval").waitFor();
-    assert.equal((await policy()).rollouts, "approval");
+    assert.equal((await storedPolicy()).rollouts, "approval");
   });
 
   await t.test("starting a rollout", async () => {
-    await show(page, "start=rolled");
+    await navigateTo(page, "start=rolled");
     await button(page, "Add Prometheus metric").click();
     for (const [label, text] of Object.entries({ Name: "errors", "Prometheus address": hoist.url, Query: "{{args.cohort}}", Limit: "0.5" })) {
       await typeInto(page.getByLabel(label, { exact: true }), text);
     }
     await button(page, "Propose").click();
     await page.waitForURL(/review=/);
-    const running = async () => (await hoist.call("RolloutService/List", { ...dev, live: true })).rollouts.some((r) => r.flag === "rolled");
-    assert.equal(await running(), false);
+    const isRolloutRunning = async () => (await hoist.call("RolloutService/List", { ...dev, live: true })).rollouts.some((r) => r.flag === "rolled");
+    assert.equal(await isRolloutRunning(), false);
     await page.getByRole("article").waitFor();
     assert.equal(await page.getByRole("link", { name: /^Reviews/ }).locator(".count").count(), 0, "the author cannot approve");
     const title = await page.getByRole("heading", { level: 1 }).textContent();
     await approve(/^Metric errors must stay below/, /^30\smin$/);
-    assert.equal(await running(), true);
-    await show(page, "at=activity&view=events");
+    assert.equal(await isRolloutRunning(), true);
+    await navigateTo(page, "at=activity&view=events");
     await page.getByRole("listitem").filter({ hasText: "Change request applied" }).getByRole("link", { name: title }).waitFor();
     await page.getByText(/^Rollout holding at 5\s%/).waitFor();
     await page.getByRole("listitem").filter({ hasText: /Rollout started at 1\s%/ }).getByRole("link", { name: /^rolled/ }).click();
@@ -85,7 +85,7 @@ test("rollout approval: from the policy dialog to an approved start", async (t) 
   });
 
   await t.test("pausing is immediate, and resuming an unapproved rollout is proposed", async () => {
-    await show(page, `rollout=${paused.id}`);
+    await navigateTo(page, `rollout=${paused.id}`);
     for (const name of ["Pause", "Resume"]) {
       await button(page.getByRole("main"), name).click();
       await button(page.getByRole("dialog"), name).click();
@@ -95,11 +95,11 @@ test("rollout approval: from the policy dialog to an approved start", async (t) 
   });
 
   await t.test("starting an experiment", async () => {
-    await show(page, "compare=compared");
+    await navigateTo(page, "compare=compared");
     await button(page, "Propose").click();
     await approve(/orders/);
     assert.equal((await hoist.call("ExperimentService/Get", { ...dev, key: "compared" })).experiment.state, "RUNNING");
-    await show(page, "experiment=compared");
+    await navigateTo(page, "experiment=compared");
     await page.getByText(/Created by .*, started at/).waitFor();
   });
 });
@@ -113,8 +113,8 @@ test("review: a scheduled change request shows why it can no longer be applied",
   await page.getByRole("switch", { name: "Targeting" }).click();
   await button(page, "Turn off").click();
   await page.getByRole("status").getByText(/Warning: /).waitFor();
-  await show(page, "at=reviews");
-  await refresh(page);
+  await navigateTo(page, "at=reviews");
+  await waitForPolls(page);
   await page.getByRole("row", { name: "Launch" }).getByText("Cannot be applied").waitFor();
   await page.getByRole("link", { name: "Launch" }).click();
   await page.getByRole("alert").getByText("The flag blocked was changed after this request was made.").waitFor();
@@ -127,7 +127,7 @@ test("an applied request shows its author and title, and links to its reason", a
   await hoist.call("ChangeService/Move", { id: receipt.changeId, move: "apply" }, approver);
   const page = await open(t, "at=activity");
   await page.getByText(/admin, approved by \S+: Launch/).first().waitFor();
-  await show(page, "at=flags");
+  await navigateTo(page, "at=flags");
   await page.getByTitle(/admin, approved by \S+: Launch/).getByRole("link", { name: "admin", exact: true }).click();
   await page.getByText("ticket 4711").waitFor();
 });
@@ -147,7 +147,7 @@ test("team approval: a save that affects another team is proposed in an unprotec
   };
   await typeInto(page.getByLabel("Included"), "bob");
   await saveAsProposal();
-  await show(page, "flag=fee");
+  await navigateTo(page, "flag=fee");
   await button(page, "Add a rule").click();
   await typeInto(page.getByLabel("Add to Values of targetingKey"), "acme");
   await saveAsProposal();

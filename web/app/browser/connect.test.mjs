@@ -4,15 +4,15 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { after, before, test } from "node:test";
 import { assertAccessible } from "./accessibility.mjs";
-import { eventually, launch, serve, visit } from "./hoist.mjs";
-import { pasteInto, refresh, typeInto } from "./typing.mjs";
+import { eventually, launchBrowser, startDevServer, visit } from "./harness.mjs";
+import { pasteInto, waitForPolls, typeInto } from "./typing.mjs";
 
-const boolean = (key) => ({ key, type: "boolean", enabled: true, variants: [{ key: "on", value: true }, { key: "off", value: false }], off: "off", default: { variant: "on" } });
+const booleanFlag = (key) => ({ key, type: "boolean", enabled: true, variants: [{ key: "on", value: true }, { key: "off", value: false }], off: "off", default: { variant: "on" } });
 const phone = { viewport: { width: 375, height: 667 } };
 
 let hoist, browser;
 before(async () => {
-  [hoist, browser] = await Promise.all([serve({ flags: ["checkout", "search", "counted", "hidden"].map(boolean) }), launch()]);
+  [hoist, browser] = await Promise.all([startDevServer({ flags: ["checkout", "search", "counted", "hidden"].map(booleanFlag) }), launchBrowser()]);
 });
 after(async () => {
   await browser.close();
@@ -125,7 +125,7 @@ test("Connect verifies a pasted key, and does not report success for a flag that
 
   await Promise.all([evaluate("", web), evaluate("/hidden", web)]);
   await page.getByText("web is connected, but does not receive hidden.").waitFor();
-  await refresh(page);
+  await waitForPolls(page);
   assert.equal(await page.getByText("Evaluation received").count(), 0);
   await assertAccessible(page);
   assert.ok(!(await page.evaluate("JSON.stringify([localStorage, sessionStorage, location.href])")).includes(web));

@@ -1,9 +1,9 @@
 // Creating flags and segments, and editing their definitions.
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { launch, serve, visit } from "./hoist.mjs";
+import { launchBrowser, startDevServer, visit } from "./harness.mjs";
 import { typeInto } from "./typing.mjs";
-import { writeTests } from "./write-tests.mjs";
+import { createWriteTest } from "./write-tests.mjs";
 
 const boolean = { type: "boolean", enabled: true, variants: [{ key: "on", value: true }, { key: "off", value: false }], off: "off" };
 const byShop = { by: "shop_id", missing: "off", salt: "shops", weights: [{ variant: "on", weight: 5000 }, { variant: "off", weight: 95_000 }] };
@@ -20,8 +20,8 @@ const definitions = {
 let hoist, browser;
 
 before(async () => {
-  hoist = await serve(definitions);
-  browser = await launch();
+  hoist = await startDevServer(definitions);
+  browser = await launchBrowser();
 });
 
 after(async () => {
@@ -29,11 +29,11 @@ after(async () => {
   hoist?.stop();
 });
 
-const testWrite = writeTests(definitions, () => browser);
+const testInEachMode = createWriteTest(definitions, () => browser);
 const open = (t, address) => visit(t, browser, hoist.url, hoist.admin, address);
 
-testWrite("config: editing the value and owner keeps the other fields", async (_, { visit, stored, save }) => {
-  const was = await stored("max-items");
+testInEachMode("config: editing the value and owner keeps the other fields", async (_, { visit, storedFlag, save }) => {
+  const was = await storedFlag("max-items");
   const { page } = await visit("flag=max-items");
   await page.getByRole("button", { name: "Edit the value" }).click();
   await typeInto(page.getByLabel("Value", { exact: true }), "20 items");
@@ -44,29 +44,29 @@ testWrite("config: editing the value and owner keeps the other fields", async (_
   await page.getByRole("navigation", { name: "Flag" }).getByRole("link", { name: "Settings" }).click();
   await typeInto(page.getByLabel("Owner", { exact: true }), "growth");
   await save(page, "max-items");
-  assert.deepEqual(await stored("max-items"), { ...was, value: 0, owner: "growth" });
+  assert.deepEqual(await storedFlag("max-items"), { ...was, value: 0, owner: "growth" });
 });
 
-testWrite("split editor: keeps the bucketing settings when a percentage is cleared and retyped", async (_, { visit, stored, save }) => {
+testInEachMode("split editor: keeps the bucketing settings when a percentage is cleared and retyped", async (_, { visit, storedFlag, save }) => {
   for (const key of ["by-shop", "by-salt"]) {
-    const was = (await stored(key)).default.split;
+    const was = (await storedFlag(key)).default.split;
     const { page } = await visit(`flag=${key}`);
     await page.getByRole("button", { name: "Edit the percentages" }).click();
     await typeInto(page.getByLabel("Percentage of on"), "");
     await typeInto(page.getByLabel("Percentage of on"), "20");
     await save(page, key);
-    const is = (await stored(key)).default.split;
+    const is = (await storedFlag(key)).default.split;
     assert.deepEqual([is.by, is.missing, is.salt, is.weights[0].weight], [was.by, was.missing, was.salt, 20_000]);
   }
 });
 
-testWrite("save: accepts an imported clause without values", async (_, { visit, stored, save }) => {
-  const was = await stored("needs");
+testInEachMode("save: accepts an imported clause without values", async (_, { visit, storedFlag, save }) => {
+  const was = await storedFlag("needs");
   const { page } = await visit("flag=needs");
   await page.getByRole("button", { name: "Edit the percentages" }).click();
   await typeInto(page.getByLabel("Percentage of on"), "0");
   await save(page, "needs");
-  assert.deepEqual(await stored("needs"), { ...was, default: { variant: "off" } });
+  assert.deepEqual(await storedFlag("needs"), { ...was, default: { variant: "off" } });
 });
 
 test("default environment: skips environments added after the protected one", async (t) => {
@@ -81,27 +81,27 @@ test("default environment: skips environments added after the protected one", as
   assert.equal(await page.locator("th.here").innerText(), "production");
 });
 
-testWrite("archived flag: can be unarchived", async (_, { hoist, visit, applied }) => {
+testInEachMode("archived flag: can be unarchived", async (_, { hoist, visit, waitUntilApplied }) => {
   const { page } = await visit("flag=old");
   await page.getByRole("button", { name: "Unarchive" }).click();
   await page.getByRole("dialog").getByRole("button", { name: "Unarchive" }).click();
-  await applied(page, "Unarchived old in dev.");
-  assert.equal(await hoist.served("old"), "on");
+  await waitUntilApplied(page, "Unarchived old in dev.");
+  assert.equal(await hoist.evaluateVariant("old"), "on");
 });
 
 test("new segment: derives its key, is created or proposed in every environment, and opens its editor", async (t) => {
   const { page } = await open(t, "?env=dev&at=segments");
-  const keysIn = async (environment) => ((await hoist.call("SegmentService/List", { environment })).segments ?? []).map((s) => s.state.segment.key);
+  const segmentKeysIn = async (environment) => ((await hoist.call("SegmentService/List", { environment })).segments ?? []).map((s) => s.state.segment.key);
   await page.getByRole("button", { name: "New segment" }).click();
   await typeInto(page.locator("dialog input:focus"), "Testers");
   await page.keyboard.press("Enter");
   await page.getByText("Segment testers already exists in dev.").waitFor();
-  assert.ok(!(await keysIn("staging")).includes("testers"));
+  assert.ok(!(await segmentKeysIn("staging")).includes("testers"));
   await typeInto(page.getByLabel("Name", { exact: true }), "Shop staff");
   await page.keyboard.press("Enter");
   await page.getByRole("heading", { level: 1, name: "shop-staff" }).waitFor();
   await page.getByRole("status").getByText(/Created shop-staff in dev.*Change request opened in .*production/).waitFor();
-  assert.deepEqual([(await keysIn("dev")).includes("shop-staff"), await keysIn("production")], [true, []]);
+  assert.deepEqual([(await segmentKeysIn("dev")).includes("shop-staff"), await segmentKeysIn("production")], [true, []]);
 });
 
 test("segment editor: Discard resets the fields", async (t) => {

@@ -6,7 +6,7 @@ import { createServer, request } from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { binary, eventually, launch, listen, newContext, serve, startServer, visit } from "./hoist.mjs";
+import { binary, eventually, launchBrowser, listen, newContext, startDevServer, startServer, visit } from "./harness.mjs";
 import { typeInto } from "./typing.mjs";
 
 const variants = [{ key: "on", value: true }, { key: "off", value: false }];
@@ -14,13 +14,13 @@ const checkout = { key: "checkout", type: "boolean", enabled: true, variants, of
 let browser;
 
 before(async () => {
-  browser = await launch();
+  browser = await launchBrowser();
 });
 
 after(() => browser?.close());
 
 test("reverse proxy: the UI works under a path prefix", async (t) => {
-  const hoist = await serve({ flags: [checkout] });
+  const hoist = await startDevServer({ flags: [checkout] });
   t.after(() => hoist.stop());
   const proxy = createServer((r, answer) => {
     if (!r.url.startsWith("/flags/")) {
@@ -41,7 +41,7 @@ test("reverse proxy: the UI works under a path prefix", async (t) => {
   await page.getByRole("switch", { name: "Targeting" }).click();
   await page.getByRole("button", { name: "Turn off" }).click();
   await page.getByText("checkout is off in dev").waitFor();
-  assert.equal(await hoist.served("checkout"), "off");
+  assert.equal(await hoist.evaluateVariant("checkout"), "off");
   await page.reload();
   await page.getByRole("heading", { name: "checkout", level: 1 }).waitFor();
 });
@@ -55,9 +55,9 @@ test("quorum loss: the UI shows a banner and still shows flags", async (t) => {
   const { url } = await start("node-0");
   const [{ gossipAddr }] = JSON.parse(execFileSync(binary, ["cluster", "status", "--addr", url, "-o", "json"], { encoding: "utf8" })).members;
   const others = await Promise.all(["node-1", "node-2"].map((name) => start(name, "--join", gossipAddr)));
-  const put = () =>
+  const tryPutFlag = () =>
     fetch(`${url}/hoist.v1.FlagService/Put`, { method: "POST", headers: { "Content-Type": "application/json" }, body: JSON.stringify({ environment: "dev", flag: checkout }) }).then((r) => r.ok);
-  await eventually("the first write", put);
+  await eventually("the first write", tryPutFlag);
   const context = await newContext(browser);
   t.after(() => context.close());
   const page = await context.newPage();
@@ -77,13 +77,13 @@ test("upgrade: the UI reports an older cluster version and can still kill", asyn
   execFileSync("tar", ["-xzf", "../../cmd/hoist/testdata/17a7bf1/wal.tgz", "-C", folder]);
   let server;
   t.after(() => server?.stop());
-  const hoist = (...args) => execFileSync(binary, [...args, "--addr", server.url], { encoding: "utf8", stdio: "pipe" }).trim();
+  const runCli = (...args) => execFileSync(binary, [...args, "--addr", server.url], { encoding: "utf8", stdio: "pipe" }).trim();
   const start = async (...more) => {
     server = await startServer(["--node-name", "one", "--bootstrap-expect", "1", "--data-dir", join(folder, "wal"), ...more]);
-    hoist("health", "--current", "--wait", "--timeout", "60s");
+    runCli("health", "--current", "--wait", "--timeout", "60s");
   };
   await start("--insecure-no-auth"); // the secrets of the fixture's tokens are unknown
-  const token = hoist("token", "create", "--kind", "admin", "--role", "admin", "--everywhere", "--owner", "ann");
+  const token = runCli("token", "create", "--kind", "admin", "--role", "admin", "--everywhere", "--owner", "ann");
   await server.stop();
   await start();
 
@@ -91,7 +91,7 @@ test("upgrade: the UI reports an older cluster version and can still kill", asyn
   await page.getByRole("button", { name: /^Kill/ }).first().click();
   await page.keyboard.press("Enter");
   await page.getByText(/killed/i).first().waitFor();
-  assert.match(hoist("flag", "get", "new-checkout", "--token", token, "-o", "json"), /"killed": *true/);
+  assert.match(runCli("flag", "get", "new-checkout", "--token", token, "-o", "json"), /"killed": *true/);
   await page.locator("nav.nav").getByRole("link", { name: "Settings" }).click();
   await page.getByRole("link", { name: "Servers", exact: true }).click();
   await page.getByText(/An upgrade is in progress: .*cluster version/).waitFor();

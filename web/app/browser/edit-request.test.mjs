@@ -2,18 +2,18 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { assertAccessible } from "./accessibility.mjs";
-import { launch, serve, visit } from "./hoist.mjs";
-import { refresh, typeInto } from "./typing.mjs";
+import { launchBrowser, startDevServer, visit } from "./harness.mjs";
+import { waitForPolls, typeInto } from "./typing.mjs";
 
 const variants = [{ key: "on", value: true }, { key: "off", value: false }];
 const flag = (key, more) => ({ key, type: "boolean", enabled: true, variants, off: "off", default: { variant: "off" }, ...more });
-const pilot = (...values) => ({ rules: [{ id: "pilot", if: [{ attribute: "plan", operator: "in", values }], then: { variant: "on" } }] });
+const rulesForPlans = (...values) => ({ rules: [{ id: "pilot", if: [{ attribute: "plan", operator: "in", values }], then: { variant: "on" } }] });
 let hoist, browser, ann, bob;
 
-const tokenOf = async (owner, role) => (await hoist.call("TokenService/Create", { kind: "adm", role, owner })).secret;
+const createToken = async (owner, role) => (await hoist.call("TokenService/Create", { kind: "adm", role, owner })).secret;
 const button = (scope, name) => scope.getByRole("button", { name, exact: true });
 const propose = async (procedure, request) => (await hoist.call(procedure, { ...request, write: { changeTitle: "Pilot" } }, ann)).receipt.changeId;
-const open = async (t, id, token = ann) => (await visit(t, browser, hoist.url, token, `?env=dev&review=${id}`)).page;
+const openReview = async (t, id, token = ann) => (await visit(t, browser, hoist.url, token, `?env=dev&review=${id}`)).page;
 
 function proposeRollout(key) {
   const analysis = { background: { metrics: [{ name: "crashes", interval: "1m", outcomes: { metric: "crashes" } }] } };
@@ -21,24 +21,24 @@ function proposeRollout(key) {
   return propose("RolloutService/Start", { plan: JSON.stringify(plan), enable: true });
 }
 
-async function apply(id) {
+async function approveAndApply(id) {
   await hoist.call("ChangeService/Move", { id, move: "approve" }, bob);
   await hoist.call("ChangeService/Move", { id, move: "apply" }, bob);
 }
 
-async function update(page, id) {
+async function submitRequestUpdate(page, id) {
   await button(page, "Propose").click();
   await page.getByText("Change request updated").waitFor();
   assert.equal(new URL(page.url()).searchParams.get("review"), id);
 }
 
 before(async () => {
-  hoist = await serve({ flags: [...["returned", "conflict", "rejected", "first", "second", "timed", "deleted", "kept", "tested", "live", "extra"].map((key) => flag(key)), ...["launch", "guarded", "overtaken", "cancelled"].map((key) => flag(key, { enabled: false, default: { variant: "on" } }))], segments: [{ key: "vip", include: ["a"] }] });
-  [ann, bob] = [await tokenOf("ann", "editor"), await tokenOf("bob", "approver")];
+  hoist = await startDevServer({ flags: [...["returned", "conflict", "rejected", "first", "second", "timed", "deleted", "kept", "tested", "live", "extra"].map((key) => flag(key)), ...["launch", "guarded", "overtaken", "cancelled"].map((key) => flag(key, { enabled: false, default: { variant: "on" } }))], segments: [{ key: "vip", include: ["a"] }] });
+  [ann, bob] = [await createToken("ann", "editor"), await createToken("bob", "approver")];
   await hoist.call("ExperimentService/PutMetric", { metric: { key: "crashes", kind: "rate", event: "crash", good: "down", window: "5m" } });
   const policy = { protected: true, requiredApprovals: 1, rollouts: "approval" };
   await hoist.call("EnvironmentService/SetPolicy", { environment: "dev", policy, fields: Object.keys(policy) });
-  browser = await launch();
+  browser = await launchBrowser();
 });
 
 after(async () => {
@@ -47,71 +47,71 @@ after(async () => {
 });
 
 test("edit: merges a returned request with a later write, and keeps the discussion", async (t) => {
-  const id = (await hoist.call("FlagService/Put", { flag: flag("returned", pilot("pro")), write: { changeTitle: "returned: Earlier summary" } }, ann)).receipt.changeId;
+  const id = (await hoist.call("FlagService/Put", { flag: flag("returned", rulesForPlans("pro")), write: { changeTitle: "returned: Earlier summary" } }, ann)).receipt.changeId;
   await hoist.call("ChangeService/Move", { id, move: "request-changes", comment: "Add team" }, bob);
-  await apply(await propose("FlagService/Put", { flag: flag("returned", { description: "Later" }) }));
-  const page = await open(t, id);
+  await approveAndApply(await propose("FlagService/Put", { flag: flag("returned", { description: "Later" }) }));
+  const page = await openReview(t, id);
   await page.getByText("The flag returned was changed after this request was made.").waitFor();
   await assertAccessible(page);
   await button(page, "Edit").click();
   await button(page, "Edit rule 1").click();
   await typeInto(page.getByLabel("Add to Values of plan"), "team");
   await assertAccessible(page);
-  await update(page, id);
+  await submitRequestUpdate(page, id);
   await page.getByText("bob requested changes: “Add team”").waitFor();
   await page.getByRole("heading", { level: 1, name: /^returned: .*rule/i }).waitFor();
-  await apply(id);
-  assert.deepEqual([await hoist.served("returned", { plan: "pro" }), await hoist.served("returned", { plan: "team" })], ["on", "on"]);
+  await approveAndApply(id);
+  assert.deepEqual([await hoist.evaluateVariant("returned", { plan: "pro" }), await hoist.evaluateVariant("returned", { plan: "team" })], ["on", "on"]);
   assert.equal((await hoist.call("FlagService/Get", { key: "returned" })).state.flag.description, "Later");
 });
 
 test("edit: lets the author resolve a conflict, and excludes every editor from approving", async (t) => {
   const id = await propose("FlagService/Put", { flag: flag("conflict", { description: "Mine" }) });
-  const cid = await tokenOf("cid", "approver");
+  const cid = await createToken("cid", "approver");
   await hoist.call("FlagService/Put", { flag: flag("conflict", { description: "Mine too" }), write: { changeId: id } }, cid);
-  await apply(await propose("FlagService/Put", { flag: flag("conflict", { description: "Theirs" }) }));
-  const page = await open(t, id);
+  await approveAndApply(await propose("FlagService/Put", { flag: flag("conflict", { description: "Theirs" }) }));
+  const page = await openReview(t, id);
   await button(page, "Edit").click();
   await page.getByLabel(/^Yours/).check();
   await button(page, "Merge").click();
-  await update(page, id);
-  const editorsPage = await open(t, id, cid);
+  await submitRequestUpdate(page, id);
+  const editorsPage = await openReview(t, id, cid);
   await editorsPage.getByText("You cannot approve a request that you opened or edited.").waitFor();
   assert.equal(await editorsPage.locator("nav.nav").getByRole("link", { name: /^Reviews/ }).textContent(), "Reviews", "an edited request is not counted");
   await assert.rejects(hoist.call("ChangeService/Move", { id, move: "approve" }, cid), /cannot approve/);
-  await apply(id);
+  await approveAndApply(id);
   assert.equal((await hoist.call("FlagService/Get", { key: "conflict" })).state.flag.description, "Mine too");
 });
 
 test("edit: merges the keys of a segment", async (t) => {
   const id = await propose("SegmentService/Put", { segment: { key: "vip", include: ["a", "b"] } });
-  await apply(await propose("SegmentService/EditMembers", { key: "vip", add: ["c"] }));
-  const page = await open(t, id);
+  await approveAndApply(await propose("SegmentService/EditMembers", { key: "vip", add: ["c"] }));
+  const page = await openReview(t, id);
   await button(page, "Edit").click();
-  await update(page, id);
-  await apply(id);
+  await submitRequestUpdate(page, id);
+  await approveAndApply(id);
   assert.deepEqual((await hoist.call("SegmentService/Get", { key: "vip" })).state.segment.include.sort(), ["a", "b", "c"]);
 });
 
 test("edit: keeps the other items of a request", async (t) => {
-  const id = await propose("FlagService/Put", { flag: flag("first", pilot("pro")) });
-  await hoist.call("FlagService/Put", { flag: flag("second", pilot("pro")), write: { changeId: id } }, ann);
-  const page = await open(t, id);
+  const id = await propose("FlagService/Put", { flag: flag("first", rulesForPlans("pro")) });
+  await hoist.call("FlagService/Put", { flag: flag("second", rulesForPlans("pro")), write: { changeId: id } }, ann);
+  const page = await openReview(t, id);
   await button(page, "Edit first").click();
-  await update(page, id);
-  await apply(id);
-  assert.deepEqual([await hoist.served("first", { plan: "pro" }), await hoist.served("second", { plan: "pro" })], ["on", "on"]);
+  await submitRequestUpdate(page, id);
+  await approveAndApply(id);
+  assert.deepEqual([await hoist.evaluateVariant("first", { plan: "pro" }), await hoist.evaluateVariant("second", { plan: "pro" })], ["on", "on"]);
 });
 
 test("edit: proposes a rejected request again", async (t) => {
-  const id = await propose("FlagService/Put", { flag: flag("rejected", pilot("pro")) });
+  const id = await propose("FlagService/Put", { flag: flag("rejected", rulesForPlans("pro")) });
   await hoist.call("ChangeService/Move", { id, move: "reject", comment: "Not yet" }, bob);
-  const page = await open(t, id);
+  const page = await openReview(t, id);
   await button(page, "Edit as a new draft").click();
   await button(page, "Propose").click();
   await page.getByText("Change request opened").waitFor();
-  await apply((await hoist.call("ChangeService/List", { open: true })).changes[0].id);
-  assert.equal(await hoist.served("rejected", { plan: "pro" }), "on");
+  await approveAndApply((await hoist.call("ChangeService/List", { open: true })).changes[0].id);
+  assert.equal(await hoist.evaluateVariant("rejected", { plan: "pro" }), "on");
 });
 
 test("edit: reopens the form of a rollout, a schedule, a template and a new flag with its values", async (t) => {
@@ -127,10 +127,10 @@ test("edit: reopens the form of a rollout, a schedule, a template and a new flag
     await page.getByText("keeps its discussion").waitFor();
     await change();
     await assertAccessible(page);
-    await update(page, id);
+    await submitRequestUpdate(page, id);
     await page.getByText("ann edited it").waitFor();
     await page.getByText("bob requested changes: “Not like this”").waitFor();
-    await apply(id);
+    await approveAndApply(id);
   };
 
   await edit(rollout, async () => {
@@ -182,56 +182,56 @@ test("propose again: keeps the rollout of a conflicting or cancelled request", a
     await button(page, "Propose again").click();
     await button(page, "Propose").click();
     await page.getByText(/^Change request (updated|opened)/).waitFor();
-    await apply(new URL(page.url()).searchParams.get("review"));
+    await approveAndApply(new URL(page.url()).searchParams.get("review"));
   };
-  const stateOf = async (key) => {
+  const flagAndRolloutState = async (key) => {
     const { enabled, default: serve, description, owner } = (await hoist.call("FlagService/Get", { key })).state.flag;
     return [enabled, serve.variant, description, owner, (await hoist.call("RolloutService/List", { live: true })).rollouts.find((r) => r.flag === key)?.weight];
   };
-  const proposeWith = async (key, edited) => {
+  const proposeRolloutAndEdit = async (key, edited) => {
     const changeId = await proposeRollout(key);
     await hoist.call("FlagService/Put", { flag: flag(edited, { description: "Mine" }), write: { changeId } }, ann);
     return changeId;
   };
 
-  const overtaken = await proposeWith("overtaken", "overtaken");
-  await apply(await propose("FlagService/Put", { flag: flag("overtaken", { enabled: false, default: { variant: "on" }, owner: "search" }) }));
+  const overtaken = await proposeRolloutAndEdit("overtaken", "overtaken");
+  await approveAndApply(await propose("FlagService/Put", { flag: flag("overtaken", { enabled: false, default: { variant: "on" }, owner: "search" }) }));
   await proposeAgain(overtaken);
-  assert.deepEqual(await stateOf("overtaken"), [true, "off", "Mine", "search", 40]);
+  assert.deepEqual(await flagAndRolloutState("overtaken"), [true, "off", "Mine", "search", 40]);
 
-  const live = await proposeWith("live", "extra");
-  await apply(await propose("FlagService/Put", { flag: flag("live", { owner: "search" }) }));
+  const live = await proposeRolloutAndEdit("live", "extra");
+  await approveAndApply(await propose("FlagService/Put", { flag: flag("live", { owner: "search" }) }));
   await proposeAgain(live);
-  assert.deepEqual([await stateOf("live"), await stateOf("extra")], [[true, "off", undefined, "search", 40], [true, "off", "Mine", undefined, undefined]]);
+  assert.deepEqual([await flagAndRolloutState("live"), await flagAndRolloutState("extra")], [[true, "off", undefined, "search", 40], [true, "off", "Mine", undefined, undefined]]);
 
-  const cancelled = await proposeWith("cancelled", "cancelled");
+  const cancelled = await proposeRolloutAndEdit("cancelled", "cancelled");
   await hoist.call("ChangeService/Move", { id: cancelled, move: "cancel" }, ann);
   await proposeAgain(cancelled);
-  assert.deepEqual(await stateOf("cancelled"), [true, "off", "Mine", undefined, 40]);
+  assert.deepEqual(await flagAndRolloutState("cancelled"), [true, "off", "Mine", undefined, 40]);
 });
 
 test("propose again: resolves the conflicts of several items, of a deletion and of an experiment", async (t) => {
-  const id = await propose("FlagService/Put", { flag: flag("kept", { ...pilot("pro"), description: "Mine" }) });
+  const id = await propose("FlagService/Put", { flag: flag("kept", { ...rulesForPlans("pro"), description: "Mine" }) });
   await hoist.call("FlagService/Delete", { key: "deleted", write: { changeId: id } }, ann);
-  await apply(await propose("FlagService/Put", { flag: flag("kept", { description: "Theirs", owner: "search" }) }));
-  await apply(await propose("FlagService/Put", { flag: flag("deleted", { description: "Later" }) }));
-  const page = await open(t, id);
+  await approveAndApply(await propose("FlagService/Put", { flag: flag("kept", { description: "Theirs", owner: "search" }) }));
+  await approveAndApply(await propose("FlagService/Put", { flag: flag("deleted", { description: "Later" }) }));
+  const page = await openReview(t, id);
   await button(page, "Propose again").click();
   await page.getByText("It then overwrites later edits of kept (Description).").waitFor();
   await assertAccessible(page);
-  await update(page, id);
-  await apply(id);
+  await submitRequestUpdate(page, id);
+  await approveAndApply(id);
   const { description, owner } = (await hoist.call("FlagService/Get", { key: "kept" })).state.flag;
-  assert.deepEqual([description, owner, await hoist.served("kept", { plan: "pro" }), await hoist.served("deleted")], ["Mine", "search", "on", undefined]);
+  assert.deepEqual([description, owner, await hoist.evaluateVariant("kept", { plan: "pro" }), await hoist.evaluateVariant("deleted")], ["Mine", "search", "on", undefined]);
 
-  const draft = (on) => hoist.call("ExperimentService/Put", { experiment: { key: "tested", flag: "tested", metric: "crashes", arms: [{ variant: "off", weight: 100 - on }, { variant: "on", weight: on }] } }, ann);
-  await draft(50);
+  const putDraftExperiment = (on) => hoist.call("ExperimentService/Put", { experiment: { key: "tested", flag: "tested", metric: "crashes", arms: [{ variant: "off", weight: 100 - on }, { variant: "on", weight: on }] } }, ann);
+  await putDraftExperiment(50);
   const start = await propose("ExperimentService/Move", { key: "tested", move: "start" });
   await page.goto(`${hoist.url}/ui/?env=dev&review=${start}`);
-  await draft(10);
-  await refresh(page);
+  await putDraftExperiment(10);
+  await waitForPolls(page);
   await button(page, "Propose again").click();
-  await update(page, start);
-  await apply(start);
+  await submitRequestUpdate(page, start);
+  await approveAndApply(start);
   assert.equal((await hoist.call("ExperimentService/Get", { key: "tested" })).experiment.state, "RUNNING");
 });

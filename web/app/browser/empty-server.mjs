@@ -5,7 +5,7 @@ import { createServer } from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
-import { eventually, listen, startServer } from "./hoist.mjs";
+import { eventually, listen, startServer } from "./harness.mjs";
 
 /** startMocks serves a Slack webhook, which records its messages, and a Prometheus that returns errorRate for the variant "on". */
 async function startMocks(t) {
@@ -30,11 +30,11 @@ async function startMocks(t) {
 export async function startEmptyServer(t) {
   const mocks = await startMocks(t);
   const dir = mkdtempSync(join(tmpdir(), "hoist-empty-"));
-  const file = (name, content) => (writeFileSync(join(dir, name), content, { mode: 0o600 }), join(dir, name));
+  const writeTempFile = (name, content) => (writeFileSync(join(dir, name), content, { mode: 0o600 }), join(dir, name));
   const options = {
     "bootstrap-expect": 1,
     "data-dir": join(dir, "data"),
-    "metrics-file": file("metrics.yaml", `prometheus: {url: "${mocks.url}"}`),
+    "metrics-file": writeTempFile("metrics.yaml", `prometheus: {url: "${mocks.url}"}`),
     "notification-allowlist": "127.0.0.1",
   };
   const { url, stop } = await startServer(Object.entries(options).map(([name, value]) => `--${name}=${value}`));

@@ -1,16 +1,16 @@
 // Experiments. Users are counted only minutes after their exposure, so tests of results use mocked responses.
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { launch, serve, visit } from "./hoist.mjs";
+import { launchBrowser, startDevServer, visit } from "./harness.mjs";
 import { typeInto } from "./typing.mjs";
-import { writeTests } from "./write-tests.mjs";
+import { createWriteTest } from "./write-tests.mjs";
 
 const colours = ["red", "blue", "green"].map((key) => ({ key, value: key }));
 const button = { type: "string", enabled: true, variants: colours.slice(0, 2), default: { variant: "red" } };
 let hoist, browser;
 
 async function startServer() {
-  const server = await serve({ flags: [{ ...button, key: "button" }, { ...button, key: "headline", variants: colours }] });
+  const server = await startDevServer({ flags: [{ ...button, key: "button" }, { ...button, key: "headline", variants: colours }] });
   await server.call("ExperimentService/PutMetric", { environment: "dev", metric: { key: "returns", event: "return", kind: "rate", good: "down", window: "1h", margin: 1 } });
   const arms = colours.map(({ key }, i) => ({ variant: key, weight: i === 0 ? 34 : 33 }));
   await server.call("ExperimentService/Put", { environment: "dev", experiment: { key: "words", name: "Which words?", flag: "headline", arms, metric: "returns" } });
@@ -19,7 +19,7 @@ async function startServer() {
 
 before(async () => {
   hoist = await startServer();
-  browser = await launch();
+  browser = await launchBrowser();
 });
 
 after(async () => {
@@ -27,21 +27,21 @@ after(async () => {
   hoist?.stop();
 });
 
-const testWrite = writeTests(startServer, () => browser);
+const testInEachMode = createWriteTest(startServer, () => browser);
 const open = (t, address, options) => visit(t, browser, hoist.url, options?.token ?? hoist.admin, address, options);
 
-/** settleAndReturn applies the change request that the UI has moved to, if the mode needs one, and returns to its experiment. */
-async function settleAndReturn(page, { mode, hoist }) {
+/** applyRequestAndReturn applies the change request that the UI has moved to, if the mode needs one, and returns to its experiment. */
+async function applyRequestAndReturn(page, { mode, hoist }) {
   if (mode.protected) {
     await page.waitForURL(/review=/);
-    await mode.settle(hoist);
+    await mode.applyIfProposed(hoist);
     await page.getByRole("link", { name: "View experiment" }).click();
   }
 }
 
-const everybody = async (hoist) => new Set(await Promise.all(Array.from({ length: 40 }, (_, i) => hoist.served("button", { targetingKey: `user-${i}` }))));
+const variantsOfSampleUsers = async (hoist) => new Set(await Promise.all(Array.from({ length: 40 }, (_, i) => hoist.evaluateVariant("button", { targetingKey: `user-${i}` }))));
 
-testWrite("experiment lifecycle: create, pause, resume and ship", async (_, { hoist, mode, visit }) => {
+testInEachMode("experiment lifecycle: create, pause, resume and ship", async (_, { hoist, mode, visit }) => {
   const { page } = await visit("flag=button");
   await page.getByRole("link", { name: "Create experiment" }).click();
   await page.getByRole("button", { name: "New metric" }).click();
@@ -60,29 +60,29 @@ testWrite("experiment lifecycle: create, pause, resume and ship", async (_, { ho
   await page.goBack();
   assert.equal(await page.getByLabel("Question").inputValue(), "Does blue sell more?");
   await page.getByRole("button", { name: mode.label("Start now") }).click();
-  await settleAndReturn(page, { mode, hoist });
+  await applyRequestAndReturn(page, { mode, hoist });
   await page.getByRole("heading", { name: "Does blue sell more?" }).waitFor();
   await page.getByText("No users counted yet").waitFor();
-  assert.deepEqual(await everybody(hoist), new Set(["red", "blue"]));
-  const act = async (name, action = name) => {
+  assert.deepEqual(await variantsOfSampleUsers(hoist), new Set(["red", "blue"]));
+  const clickAndConfirm = async (name, action = name) => {
     await page.getByRole("button", { name, exact: true }).click();
     await page.getByRole("dialog").getByRole("button", { name: action, exact: true }).click();
   };
-  await act("Pause");
+  await clickAndConfirm("Pause");
   await page.getByRole("button", { name: "Resume" }).waitFor();
-  assert.deepEqual(await everybody(hoist), new Set(["red"]));
-  await act("Resume");
+  assert.deepEqual(await variantsOfSampleUsers(hoist), new Set(["red"]));
+  await clickAndConfirm("Resume");
   await page.getByRole("button", { name: "Pause" }).waitFor();
-  await act("Ship blue", mode.label("Ship blue"));
-  await settleAndReturn(page, { mode, hoist });
+  await clickAndConfirm("Ship blue", mode.label("Ship blue"));
+  await applyRequestAndReturn(page, { mode, hoist });
   await page.getByText("All users got blue when the experiment ended").waitFor();
-  assert.deepEqual(await everybody(hoist), new Set(["blue"]));
+  assert.deepEqual(await variantsOfSampleUsers(hoist), new Set(["blue"]));
   const { experiment } = await hoist.call("ExperimentService/Get", { environment: "dev", key: "button" });
   assert.deepEqual([experiment.metric, experiment.guardrails, experiment.winner], ["orders", ["returns"], "blue"]);
 });
 
-/** results returns mock results for two arms. */
-const results = (verdict, words, split) => ({
+/** mockResults returns mock results for two arms. */
+const mockResults = (verdict, words, split) => ({
   verdict, words, variant: verdict === "better" ? "blue" : "",
   split: { people: split, expected: [500, 500], wrong: verdict === "untrusted", pValue: 0.4 },
   metrics: [
@@ -92,7 +92,7 @@ const results = (verdict, words, split) => ({
 });
 
 test("experiment results: show the confidence level, latched and current numbers, and missing data", async (t) => {
-  const now = results("better", "blue is better: orders +2.1 % (0.4 to 3.8)", [501, 499]);
+  const now = mockResults("better", "blue is better: orders +2.1 % (0.4 to 3.8)", [501, 499]);
   Object.assign(now.metrics[0].arms[1].difference, { confidence: 0.975, decidedAt: "2026-01-02T03:04:00Z", latest: { relative: true, text: "+1.0 % (-0.2 to 2.2)" } });
   now.metrics.push({ metric: { key: "errors", kind: "rate" }, guardrail: true, arms: [{ variant: "red", people: 501 }, { variant: "blue", people: 499, difference: { verdict: "undecided", text: "too few events" } }] });
   Object.assign(now, { safeToShip: false, blockers: [{ variant: "blue", code: "no_events", metric: "errors", text: "guardrail errors has no events" }] });
@@ -109,7 +109,7 @@ test("experiment results: show the confidence level, latched and current numbers
 
 test("experiment results: reachable in 2 steps, and hidden after a sample ratio mismatch", async (t) => {
   const written = { key: "sales", name: "Does blue sell more?", flag: "button", environment: "dev", state: "RUNNING", moves: ["pause", "ship", "keep"], arms: [{ variant: "red", weight: 50 }, { variant: "blue", weight: 50 }] };
-  let now = results("better", "blue is better: Orders +2.1 % (0.4 to 3.8)", [501, 499]);
+  let now = mockResults("better", "blue is better: Orders +2.1 % (0.4 to 3.8)", [501, 499]);
   const { page, click, steps } = await open(t, "?env=dev");
   await page.route("**/hoist.v1.ExperimentService/List", (r) => r.fulfill({ json: { experiments: [{ ...written, results: now }] } }));
   await page.route("**/hoist.v1.ExperimentService/Get", (r) => r.fulfill({ json: { experiment: { ...written, results: now } } }));
@@ -122,7 +122,7 @@ test("experiment results: reachable in 2 steps, and hidden after a sample ratio 
   await page.getByRole("button", { name: "Save as CSV" }).click();
   assert.equal((await download).suggestedFilename(), "sales.csv");
 
-  now = results("untrusted", "do not trust this: users are split 60:40 instead of 50:50", [600, 400]);
+  now = mockResults("untrusted", "do not trust this: users are split 60:40 instead of 50:50", [600, 400]);
   await page.getByRole("heading", { name: "Results are not reliable" }).waitFor();
   assert.equal(await page.getByRole("table").count(), 0, "numbers of a wrong split mislead");
   await page.getByRole("button", { name: "Ship blue" }).click({ force: true });
@@ -131,7 +131,7 @@ test("experiment results: reachable in 2 steps, and hidden after a sample ratio 
 });
 
 test("experiment results: show notes and plot the interval over time", async (t) => {
-  const now = { ...results("better", "blue is better: Orders", [501, 499]), notes: ["errors counts requests"] };
+  const now = { ...mockResults("better", "blue is better: Orders", [501, 499]), notes: ["errors counts requests"] };
   const [metric] = now.metrics;
   const early = [metric.arms[0], { variant: "blue", difference: { estimate: 0.01, low: -0.05, high: 0.07, relative: true, text: "+1.0 % (-5.0 to 7.0)" } }];
   metric.history = [{ at: "2026-01-05T12:00:00Z", arms: early }, { at: "2026-01-09T12:00:00Z", arms: metric.arms }];
@@ -148,7 +148,7 @@ test("experiment results: show notes and plot the interval over time", async (t)
 test("ship dialog: preselects a variant only if it is proven better", async (t) => {
   const arms = colours.map(({ key }) => ({ variant: key, weight: 30 }));
   const written = { key: "sales", name: "Which sells more?", flag: "headline", environment: "dev", state: "RUNNING", moves: ["pause", "ship", "keep"], arms };
-  const proposed = async (verdict) => {
+  const openWinnerField = async (verdict) => {
     const { page } = await open(t, "?env=dev");
     const experiment = { ...written, results: { verdict, variant: "green", words: `green is ${verdict}: Orders` } };
     await page.route("**/hoist.v1.ExperimentService/Get", (r) => r.fulfill({ json: { experiment } }));
@@ -156,14 +156,14 @@ test("ship dialog: preselects a variant only if it is proven better", async (t) 
     await page.getByRole("button", { name: "Ship …" }).click();
     return page.getByLabel("Winning variant");
   };
-  assert.equal(await (await proposed("better")).inputValue(), "green");
-  const winner = await proposed("worse");
+  assert.equal(await (await openWinnerField("better")).inputValue(), "green");
+  const winner = await openWinnerField("worse");
   assert.equal(await winner.inputValue(), "");
   await winner.page().getByRole("button", { name: "Ship variant" }).click();
   assert.ok(await winner.evaluate((select) => select.matches(":invalid:focus")), "the browser asks for the missing choice");
 });
 
-testWrite("experiment draft: can be edited, started with three variants and shipped", async (_, { hoist, mode, visit }) => {
+testInEachMode("experiment draft: can be edited, started with three variants and shipped", async (_, { hoist, mode, visit }) => {
   const { page } = await visit("experiment=words");
   await page.getByRole("link", { name: "Edit" }).click();
   await typeInto(page.getByLabel("Question"), "Which headline?");
@@ -172,13 +172,13 @@ testWrite("experiment draft: can be edited, started with three variants and ship
   assert.deepEqual((await hoist.call("ExperimentService/Get", { environment: "dev", key: "words" })).experiment.arms.map((a) => a.weight), [34, 33, 33]);
   await page.getByRole("button", { name: "Start" }).click();
   await page.getByRole("dialog").getByRole("button", { name: "Start" }).click();
-  await settleAndReturn(page, { mode, hoist });
+  await applyRequestAndReturn(page, { mode, hoist });
   await page.getByRole("button", { name: "Ship …" }).click();
   await page.getByLabel("Winning variant").selectOption("green");
   await page.getByRole("button", { name: mode.label("Ship variant") }).click();
-  await settleAndReturn(page, { mode, hoist });
+  await applyRequestAndReturn(page, { mode, hoist });
   await page.getByText("All users got green when the experiment ended").waitFor();
-  assert.equal(await hoist.served("headline"), "green");
+  assert.equal(await hoist.evaluateVariant("headline"), "green");
 });
 
 test("experiment draft: keeps its weights, and asks for a new audience if its rule was deleted", async (t) => {
@@ -187,7 +187,7 @@ test("experiment draft: keeps its weights, and asks for a new audience if its ru
   const arms = [{ variant: "red", weight: 90 }, { variant: "green", weight: 5 }, { variant: "blue", weight: 5 }];
   await hoist.call("FlagService/Put", { environment: "dev", flag: flag([rule]) });
   await hoist.call("ExperimentService/Put", { environment: "dev", experiment: { key: "price", flag: "price", controls: "rule:beta", arms, metric: "returns" } });
-  const stored = async () => (await hoist.call("ExperimentService/Get", { environment: "dev", key: "price" })).experiment;
+  const storedExperiment = async () => (await hoist.call("ExperimentService/Get", { environment: "dev", key: "price" })).experiment;
   const { page } = await open(t, "?env=dev&compare=price&draft=price");
   const rename = async (name) => {
     await typeInto(page.getByLabel("Question"), name);
@@ -195,16 +195,16 @@ test("experiment draft: keeps its weights, and asks for a new audience if its ru
     await page.getByRole("heading", { name }).waitFor();
   };
   await rename("What price?");
-  assert.deepEqual((await stored()).arms, arms);
+  assert.deepEqual((await storedExperiment()).arms, arms);
 
   await hoist.call("FlagService/Put", { environment: "dev", flag: flag([]) });
   await page.getByRole("link", { name: "Edit" }).click();
   await page.getByRole("alert").getByText("price no longer has the rule beta").waitFor();
   assert.ok(await page.getByRole("button", { name: "Save as draft" }).isDisabled());
-  assert.equal((await stored()).controls, "rule:beta");
+  assert.equal((await storedExperiment()).controls, "rule:beta");
   await page.getByLabel("Audience", { exact: true }).selectOption("All users");
   await rename("What price for all users?");
-  assert.deepEqual([(await stored()).controls, (await stored()).arms], ["default", arms]);
+  assert.deepEqual([(await storedExperiment()).controls, (await storedExperiment()).arms], ["default", arms]);
 });
 
 test("metric editor: rejects ambiguous and invalid numbers", async (t) => {
@@ -283,7 +283,7 @@ test("experiment screen: shows intake and breakdown, and edits keep fields that 
   const { experiment } = await hoist.call("ExperimentService/Get", { environment: "dev", key: "cart" });
   assert.deepEqual(Object.fromEntries(Object.keys(analysis).map((field) => [field, experiment[field]])), analysis);
 
-  const now = { ...results("better", "blue is better: Orders", [501, 499]), notes: ["only 50 % of users are counted"] };
+  const now = { ...mockResults("better", "blue is better: Orders", [501, 499]), notes: ["only 50 % of users are counted"] };
   now.intake = { exposed: [5012, 4988], twoVariants: 3, metrics: [{ metric: "orders", unmatched: 12 }], rejected: [{ reason: "unknown_event", events: 431, event: "Purchased", nearest: "purchase" }, { reason: "wrong_variant", events: 2 }] };
   const [orders] = now.metrics;
   Object.assign(orders.arms[1].difference, { final: true, varianceReduction: 0.36 });

@@ -4,9 +4,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { assertAccessible } from "./accessibility.mjs";
 import { startEmptyServer } from "./empty-server.mjs";
-import { eventually, launch, visit } from "./hoist.mjs";
+import { eventually, launchBrowser, visit } from "./harness.mjs";
 import { copySnippet, hasJava, runSnippet } from "./snippets.mjs";
-import { pasteInto, refresh, typeInto } from "./typing.mjs";
+import { pasteInto, waitForPolls, typeInto } from "./typing.mjs";
 
 const flag = "new-checkout";
 
@@ -16,7 +16,7 @@ const field = (scope, label) => scope.getByLabel(label, { exact: true });
 const goTo = (page, name) => page.locator("nav.nav").getByRole("link", { name }).click();
 const selectEnvironment = (page, name) => page.getByRole("navigation", { name: "Environment" }).getByRole("link", { name }).click();
 
-async function confirm(page, action) {
+async function confirmDialog(page, action) {
   await button(page.getByRole("dialog"), action).click();
   await page.getByRole("dialog").waitFor({ state: "detached" });
 }
@@ -45,7 +45,7 @@ async function approve(page, title) {
 }
 
 test("first hour: a team of two gets from an empty server to an archived flag without the CLI", async (t) => {
-  const [{ url, token, mocks, post }, browser] = await Promise.all([startEmptyServer(t), launch()]);
+  const [{ url, token, mocks, post }, browser] = await Promise.all([startEmptyServer(t), launchBrowser()]);
   const { page: admin } = await visit(t, browser, url, token, "", { permissions: ["clipboard-read", "clipboard-write"] });
   t.after(() => browser.close());
   const dialog = admin.getByRole("dialog");
@@ -81,14 +81,14 @@ test("first hour: a team of two gets from an empty server to an archived flag wi
     await typeInto(field(dialog, "Name"), "New checkout");
     await field(dialog, "Default, while targeting is on").selectOption("off");
     await field(dialog, "Available to client-side SDKs").check();
-    await confirm(admin, "Create");
+    await confirmDialog(admin, "Create");
     await admin.getByText(`Created ${flag} in dev, staging. Change request opened in production.`).waitFor();
     assert.deepEqual((await read("EnvironmentService/List", {})).environments.map((e) => e.flags ?? 0), [1, 1, 0]);
   });
 
   await step("target a customer", async () => {
     await admin.getByRole("switch", { name: "Targeting" }).click();
-    await confirm(admin, "Turn on");
+    await confirmDialog(admin, "Turn on");
     await admin.getByRole("button", { name: "Add targets" }).click();
     await typeInto(field(admin, "Add to Targets of on"), "user-1");
     await admin.keyboard.press("Enter");
@@ -96,7 +96,7 @@ test("first hour: a team of two gets from an empty server to an archived flag wi
   });
 
   const sdks = ["Go", "Node", "Python", ...(hasJava ? ["Java"] : []), "Browser"];
-  const received = (sdk) => admin.getByText(`Evaluation received from my-${sdk.toLowerCase()}-app.`).waitFor();
+  const waitForFirstEvaluation = (sdk) => admin.getByText(`Evaluation received from my-${sdk.toLowerCase()}-app.`).waitFor();
   let outputs;
 
   await step("copy the snippet of each SDK", async () => {
@@ -115,10 +115,10 @@ test("first hour: a team of two gets from an empty server to an archived flag wi
       snippets[sdk] = await copySnippet(admin);
     }
     assert.equal(JSON.parse(await runSnippet("curl", snippets.curl)).value, true);
-    await received("curl");
+    await waitForFirstEvaluation("curl");
     await assertAccessible(admin);
     await selectSdk(admin, "Go");
-    await refresh(admin);
+    await waitForPolls(admin);
     await admin.getByText("Waiting for the first evaluation from my-go-app").waitFor();
     // The programs run during the next steps, none of which changes what user-1 gets in dev.
     outputs = Promise.all(sdks.map((sdk) => runSnippet(sdk, snippets[sdk], browser).catch((e) => e.message)));
@@ -128,11 +128,11 @@ test("first hour: a team of two gets from an empty server to an archived flag wi
     await goTo(admin, "Segments");
     await button(admin, "New segment").click();
     await typeInto(dialog.getByLabel(/^Key/), "beta");
-    await confirm(admin, "Create");
+    await confirmDialog(admin, "Create");
     await button(admin, "Upload CSV").click();
     await admin.getByLabel("CSV file").setInputFiles({ name: "beta.csv", mimeType: "text/csv", buffer: Buffer.from('Company,Customer\n"Shop, Inc.",c-17\nStore,c-42\n') });
     await dialog.getByLabel("Column with the keys").selectOption("Customer");
-    await confirm(admin, "Add keys");
+    await confirmDialog(admin, "Add keys");
     await openFlag(admin);
     await button(admin, "Add a rule").click();
     await field(admin, "Operator").selectOption("are in the segment");
@@ -153,7 +153,7 @@ test("first hour: a team of two gets from an empty server to an archived flag wi
     await dialog.getByRole("radio", { name: /^Approver/ }).check();
     await button(dialog, "Add").click();
     const secret = await dialog.locator(".secret").innerText();
-    await confirm(admin, "Done");
+    await confirmDialog(admin, "Done");
     ({ page: colleague } = await visit(t, browser, url, secret, "?env=production"));
     await goTo(admin, "Flags");
     await checklist.getByText("4 of 4 done").waitFor();
@@ -163,7 +163,7 @@ test("first hour: a team of two gets from an empty server to an archived flag wi
   await step("set production's policy", async () => {
     await button(admin, "Edit the policy of production").click();
     await typeInto(dialog.getByLabel(/^Maximum step/), "50");
-    await confirm(admin, "Save");
+    await confirmDialog(admin, "Save");
     const { policy } = (await read("EnvironmentService/List", {})).environments.at(-1);
     assert.deepEqual([policy.protected, policy.requiredApprovals, policy.maxStep], [true, 1, 50]);
   });
@@ -173,7 +173,7 @@ test("first hour: a team of two gets from an empty server to an archived flag wi
     await button(admin, "Add integration").click();
     await typeInto(dialog.getByLabel(/^Name/), "team");
     await pasteInto(dialog.getByLabel("Webhook URL"), `${mocks.url}/slack`);
-    await confirm(admin, "Add");
+    await confirmDialog(admin, "Add");
     await button(admin, "Send test").click();
     await admin.getByText("Test delivered").waitFor();
     assert.ok(mocks.slackMessages.some((message) => /test/i.test(JSON.parse(message).text)));
@@ -183,7 +183,7 @@ test("first hour: a team of two gets from an empty server to an archived flag wi
     await approve(colleague, `New flag ${flag}`);
     await openFlag(colleague);
     await colleague.getByRole("switch", { name: "Targeting" }).click();
-    await confirm(colleague, "Propose");
+    await confirmDialog(colleague, "Propose");
     const enabled = async () => Boolean((await read("FlagService/Get", { environment: "production", key: flag })).state.flag.enabled);
     assert.equal(await enabled(), false);
     await approve(admin, /targeting on/);
@@ -201,7 +201,7 @@ test("first hour: a team of two gets from an empty server to an archived flag wi
     await link(admin, "Connect an application").click();
     for (const sdk of sdks) {
       await selectSdk(admin, sdk);
-      await received(sdk);
+      await waitForFirstEvaluation(sdk);
     }
     await selectSdk(admin, "curl");
     await selectEnvironment(admin, "production");
@@ -238,7 +238,7 @@ test("first hour: a team of two gets from an empty server to an archived flag wi
     await button(admin, "New metric").click();
     await typeInto(dialog.getByLabel(/^Name/), "Orders");
     await typeInto(dialog.getByLabel(/^Event/), "purchase");
-    await confirm(admin, "Save");
+    await confirmDialog(admin, "Save");
     await admin.getByRole("radio", { name: "Use Orders as the primary metric" }).check();
     await button(admin, "Start now").click();
     await admin.getByText("No users counted yet").waitFor();
@@ -247,7 +247,7 @@ test("first hour: a team of two gets from an empty server to an archived flag wi
     await admin.getByText(`Exposed users: off ${100 - treated}, on ${treated}`).waitFor();
     await admin.getByText("Outcomes of orders: 20 matched").waitFor();
     await button(admin, "Ship on").click();
-    await confirm(admin, "Propose");
+    await confirmDialog(admin, "Propose");
     await approve(colleague, /ship/i);
     assert.equal(await countServed(), 100);
   });
@@ -258,7 +258,7 @@ test("first hour: a team of two gets from an empty server to an archived flag wi
     await link(admin.getByRole("navigation", { name: "Flag" }), "Settings").click();
     await button(admin, "Archive").click();
     await field(dialog, "All environments").check();
-    await confirm(admin, "Archive");
+    await confirmDialog(admin, "Archive");
     await admin.getByText(`Archived ${flag} in dev, staging. Change request opened in production.`).waitFor();
     await eventually("the request's title in Slack", () => mocks.slackMessages.some((message) => message.includes(`Archive ${flag}`)));
     await approve(colleague, /^Archive/);

@@ -2,9 +2,9 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { assertAccessible } from "./accessibility.mjs";
-import { launch, serve, visit } from "./hoist.mjs";
-import { pasteInto, refresh, typeInto } from "./typing.mjs";
-import { writeTests } from "./write-tests.mjs";
+import { launchBrowser, startDevServer, visit } from "./harness.mjs";
+import { pasteInto, waitForPolls, typeInto } from "./typing.mjs";
+import { createWriteTest } from "./write-tests.mjs";
 
 const boolean = { type: "boolean", enabled: true, variants: [{ key: "on", value: true }, { key: "off", value: false }], off: "off", default: { variant: "on" } };
 const blocked = { id: "blocked", if: [{ attribute: "country", operator: "in", values: ["XX"] }], then: { variant: "off" } };
@@ -21,8 +21,8 @@ const definitions = {
 let hoist, browser;
 
 before(async () => {
-  hoist = await serve(definitions);
-  browser = await launch();
+  hoist = await startDevServer(definitions);
+  browser = await launchBrowser();
 });
 
 after(async () => {
@@ -30,20 +30,20 @@ after(async () => {
   hoist?.stop();
 });
 
-const testWrite = writeTests(definitions, () => browser);
+const testInEachMode = createWriteTest(definitions, () => browser);
 const open = async (t, address, token = hoist.admin) => (await visit(t, browser, hoist.url, token, `?env=dev&${address}`)).page;
 const button = (scope, name) => scope.getByRole("button", { name, exact: true });
 const field = (page, label) => page.getByLabel(label, { exact: true });
-const tab = (page, name) => page.getByRole("navigation", { name: "Flag" }).getByRole("link", { name }).click();
-const confirm = (page, action) => button(page.getByRole("dialog"), action).click();
-const stored = async (key, environment = "dev") => (await hoist.call("FlagService/List", { environment, includeArchived: true })).flags?.find((f) => f.flag.key === key)?.flag;
+const openTab = (page, name) => page.getByRole("navigation", { name: "Flag" }).getByRole("link", { name }).click();
+const confirmDialog = (page, action) => button(page.getByRole("dialog"), action).click();
+const storedFlag = async (key, environment = "dev") => (await hoist.call("FlagService/List", { environment, includeArchived: true })).flags?.find((f) => f.flag.key === key)?.flag;
 const openChanges = async (title) => ((await hoist.call("ChangeService/List", { open: true })).changes ?? []).filter((c) => c.title === title);
 
 test("new flag: is created in all environments, retries a failure, and is archived and deleted everywhere", async (t) => {
   const page = await open(t, "");
   await button(page, "New flag").click();
   await typeInto(field(page, "Name"), "Search");
-  await confirm(page, "Create");
+  await confirmDialog(page, "Create");
   await page.getByRole("alert").getByText("Flag search already exists in dev").first().waitFor();
   await typeInto(field(page, "Name"), "Café Menu");
   await field(page, "Type").selectOption("number");
@@ -54,14 +54,14 @@ test("new flag: is created in all environments, retries a failure, and is archiv
   await field(page, "Available to client-side SDKs").check();
   await field(page, "Temporary").check();
   await page.route(/FlagService\/Put$/, (route) => (route.request().postDataJSON().environment === "staging" ? route.fulfill({ status: 500, json: { message: "disk is full" } }) : route.continue()));
-  await confirm(page, "Create");
+  await confirmDialog(page, "Create");
   await page.getByText("Failed in staging.").waitFor();
   assert.match(await page.getByRole("group", { name: "Environments" }).innerText(), /dev\s+Created\s+staging\s+disk is full\s+production\s+Change request opened/);
   await assertAccessible(page);
   await page.unrouteAll();
-  await confirm(page, "Retry");
+  await confirmDialog(page, "Retry");
   await page.getByText("Created cafe-menu in dev, staging. Change request opened in production.").waitFor();
-  const { expires, ...flag } = await stored("cafe-menu", "staging");
+  const { expires, ...flag } = await storedFlag("cafe-menu", "staging");
   const variants = [{ key: "control", value: 0 }, { key: "treatment", value: 2 }];
   assert.deepEqual(flag, { key: "cafe-menu", type: "number", name: "Café Menu", owner: "admin", tags: ["a", "b"], temporary: true, clientVisible: true, variants, off: "control", default: { variant: "control" } });
   assert.ok(new Date(expires) > new Date());
@@ -75,23 +75,23 @@ test("new flag: is created in all environments, retries a failure, and is archiv
   await hoist.call("ChangeService/Move", { id: change.id, move: "apply" });
   await button(page, "Schedule a change").click();
   await typeInto(field(page, "From"), "2040-12-31T18:05");
-  await confirm(page, "Propose");
+  await confirmDialog(page, "Propose");
   await page.getByRole("list", { name: "Pending change requests" }).getByText("targeting is on from 2040-12-31").waitFor();
 
-  await hoist.served("cafe-menu");
+  await hoist.evaluateVariant("cafe-menu");
   await page.goto(`${hoist.url}/ui/?env=dev&flag=cafe-menu&tab=settings`);
   await page.locator(".envs").getByText("loading…").first().waitFor({ state: "detached" });
   await button(page, "Archive").click();
   await page.getByRole("list", { name: "Usage" }).getByText(/^dev: Flag cafe-menu is evaluated by .*code\.$/).waitFor();
   await field(page, "All environments").check();
-  await confirm(page, "Archive");
+  await confirmDialog(page, "Archive");
   await page.getByText("Archived cafe-menu in dev, staging. Change request opened in production.").waitFor();
-  assert.deepEqual([(await stored("cafe-menu", "staging")).archived, (await stored("cafe-menu", "production")).archived], [true, undefined]);
+  assert.deepEqual([(await storedFlag("cafe-menu", "staging")).archived, (await storedFlag("cafe-menu", "production")).archived], [true, undefined]);
   await button(page, "Delete").click();
   await typeInto(page.getByLabel("to confirm"), "cafe-menu");
-  await confirm(page, "Delete");
+  await confirmDialog(page, "Delete");
   await page.getByRole("heading", { level: 1, name: "Flags" }).waitFor();
-  assert.deepEqual([await stored("cafe-menu"), (await stored("cafe-menu", "staging")).key], [undefined, "cafe-menu"]);
+  assert.deepEqual([await storedFlag("cafe-menu"), (await storedFlag("cafe-menu", "staging")).key], [undefined, "cafe-menu"]);
 
   await t.test("a config, by keyboard", async () => {
     await button(page, "New flag").press("Enter");
@@ -101,12 +101,12 @@ test("new flag: is created in all environments, retries a failure, and is archiv
     await typeInto(field(page, "Value"), "true");
     await page.keyboard.press("Enter");
     await page.getByText("Created pool.size in dev, staging.", { exact: true }).waitFor();
-    assert.deepEqual(await stored("pool.size"), { key: "pool.size", kind: "config", type: "boolean", owner: "admin", value: true });
+    assert.deepEqual(await storedFlag("pool.size"), { key: "pool.size", kind: "config", type: "boolean", owner: "admin", value: true });
   });
 });
 
-testWrite("targeting toggle: confirms with a preview and the dependent flags, and Try names the prerequisite", async (_, { hoist, mode, open, stored, save, applied }) => {
-  await hoist.served("payments");
+testInEachMode("targeting toggle: confirms with a preview and the dependent flags, and Try names the prerequisite", async (_, { hoist, mode, open, storedFlag, save, waitUntilApplied }) => {
+  await hoist.evaluateVariant("payments");
   const page = await open("flag=payments");
   await page.getByRole("button", { name: "Add targets" }).click();
   await typeInto(field(page, "Add to Targets of off"), "eve");
@@ -117,14 +117,14 @@ testWrite("targeting toggle: confirms with a preview and the dependent flags, an
   await assertAccessible(page);
   await typeInto(field(page, "Reason"), "outage");
   await page.keyboard.press("Enter");
-  await applied(page, "Targeting of payments is off");
+  await waitUntilApplied(page, "Targeting of payments is off");
   await page.getByRole("switch", { name: "Targeting", checked: false }).waitFor();
-  assert.equal((await stored("payments")).rules, undefined, "the draft is not saved with the switch");
+  assert.equal((await storedFlag("payments")).rules, undefined, "the draft is not saved with the switch");
   if (mode.protected) {
     await button(page, "Merge").click(); // the approved switch is a concurrent change to the draft
   }
   await save(page, "payments");
-  assert.deepEqual([(await stored("payments")).enabled, (await stored("payments")).rules.length], [undefined, 1]);
+  assert.deepEqual([(await storedFlag("payments")).enabled, (await storedFlag("payments")).rules.length], [undefined, 1]);
   assert.match(JSON.stringify((await hoist.call("AuditService/List", { newest: true, limit: mode.protected ? 20 : 2 })).rows), /outage/);
 
   await page.getByRole("link", { name: "wallet" }).click();
@@ -134,8 +134,8 @@ testWrite("targeting toggle: confirms with a preview and the dependent flags, an
   await assertAccessible(page);
 });
 
-testWrite("targeting: individual targets precede the rules, and a rule can be defined fully", async (_, { hoist, open, stored, save }) => {
-  await hoist.served("search", { country: "NZ" });
+testInEachMode("targeting: individual targets precede the rules, and a rule can be defined fully", async (_, { hoist, open, storedFlag, save }) => {
+  await hoist.evaluateVariant("search", { country: "NZ" });
   const page = await open("flag=search", { role: "admin" }); // only admins see the values of recent contexts
   await page.getByRole("button", { name: "Add targets" }).click();
   await typeInto(field(page, "Add to Targets of on"), "acme");
@@ -154,65 +154,65 @@ testWrite("targeting: individual targets precede the rules, and a rule can be de
   await typeInto(field(page, "Bucket by"), "shop");
   await assertAccessible(page);
   await save(page, "search");
-  const flag = await stored("search");
+  const flag = await storedFlag("search");
   const { then, ...rule } = flag.rules[2];
   assert.deepEqual(rule, { id: "eu", description: "Pilot", if: [{ attribute: "country", operator: "in", values: ["de", "fr"], ignoreCase: true }] });
   assert.deepEqual([then.split.by, then.split.weights[0], flag.default], ["shop", { variant: "on", weight: 25_000 }, { variant: "off" }]);
-  assert.equal(await hoist.served("search", { targetingKey: "acme", country: "XX" }), "on");
+  assert.equal(await hoist.evaluateVariant("search", { targetingKey: "acme", country: "XX" }), "on");
 
   await button(page, "Add a prerequisite").click();
   await typeInto(field(page, "Flag key"), "shipping");
   await page.keyboard.press("Enter");
   await save(page, "search");
-  assert.equal(await hoist.served("search", { targetingKey: "acme" }), "off");
+  assert.equal(await hoist.evaluateVariant("search", { targetingKey: "acme" }), "off");
 });
 
-testWrite("variants: values are validated against the schema, and renaming keeps the buckets", async (_, { open, stored, save }) => {
-  const was = await stored("limits");
+testInEachMode("variants: values are validated against the schema, and renaming keeps the buckets", async (_, { open, storedFlag, save }) => {
+  const was = await storedFlag("limits");
   const page = await open("flag=limits&tab=variants");
-  const rejected = async (label, text) => {
-    await confirm(page, "Done");
+  const assertFieldRejected = async (label, text) => {
+    await confirmDialog(page, "Done");
     await page.locator(".field", { has: field(page, label) }).getByText(text).waitFor();
   };
   await button(page, "Edit the variant v2").click();
   await typeInto(field(page, "Key"), "patient");
   await pasteInto(field(page, "Value"), '{"retries": 9}');
-  await rejected("Value", "at /retries: must be at most 5, got 9");
+  await assertFieldRejected("Value", "at /retries: must be at most 5, got 9");
   await assertAccessible(page);
   await pasteInto(field(page, "Value"), '{"retries": 5}');
-  await confirm(page, "Done");
+  await confirmDialog(page, "Done");
   await button(page, "Edit the schema").click();
   await pasteInto(field(page, "JSON Schema"), '{"properties": {"retries": {"maximum": 4}}}');
-  await rejected("JSON Schema", 'variant "patient" at /retries');
+  await assertFieldRejected("JSON Schema", 'variant "patient" at /retries');
   await pasteInto(field(page, "JSON Schema"), '{"required": ["retries"]}');
-  await confirm(page, "Done");
+  await confirmDialog(page, "Done");
   await button(page, "Remove the variant v3").click();
   assert.equal(await button(page, "Remove the variant patient").getAttribute("aria-disabled"), "true");
-  await tab(page, "Targeting");
+  await openTab(page, "Targeting");
   await page.getByLabel("Off variant").selectOption("patient");
   await save(page, "limits");
-  const is = await stored("limits");
+  const is = await storedFlag("limits");
   assert.deepEqual([is.variants.map((v) => [v.key, v.value.retries]), is.off, is.schema], [[["v1", 1], ["patient", 5]], "patient", { required: ["retries"] }]);
   assert.equal(JSON.stringify(is.default), JSON.stringify(was.default).replaceAll("v2", "patient"));
 });
 
-testWrite("settings: keep a concurrent save, and are read-only outside the token's scope", async (t, { hoist, mode, stored, save, writeAsColleague }) => {
+testInEachMode("settings: keep a concurrent save, and are read-only outside the token's scope", async (t, { hoist, mode, storedFlag, save, writeAsColleague }) => {
   const { secret } = await hoist.call("TokenService/Create", { kind: "adm", role: "editor", owner: "editor", name: "editor", scope: ["key:shared"] });
   await mode.configure(hoist);
   const { page } = await visit(t, browser, hoist.url, secret, "?env=dev&flag=shared&tab=settings");
   await typeInto(field(page, "Owner"), "web team");
   await field(page, "Available to client-side SDKs").check();
-  await writeAsColleague("FlagService/Put", { flag: { ...(await stored("shared")), description: "theirs" } });
-  await refresh(page);
+  await writeAsColleague("FlagService/Put", { flag: { ...(await storedFlag("shared")), description: "theirs" } });
+  await waitForPolls(page);
   await button(page, "Merge").click();
   await save(page, "shared");
-  const { owner, description, clientVisible } = await stored("shared");
+  const { owner, description, clientVisible } = await storedFlag("shared");
   assert.deepEqual([owner, description, clientVisible], ["web team", "theirs", true]);
 
   await page.goto(`${hoist.url}/ui/?env=dev&flag=unused`);
   await page.getByRole("switch").waitFor();
   for (const name of ["Targeting", "Variants", "Settings"]) {
-    await tab(page, name);
+    await openTab(page, name);
     await page.getByRole("link", { name, exact: true }).and(page.getByRole("navigation", { name: "Flag", exact: true }).locator("[aria-current]")).waitFor();
     const enabled = await page.locator(".flag-body > div :is(button, input, select, textarea):visible:enabled:not([aria-disabled=true], .hide)").evaluateAll((all) => all.map((e) => e.outerHTML));
     assert.deepEqual(enabled, [], name);

@@ -2,26 +2,26 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { assertAccessible } from "./accessibility.mjs";
-import { eventually, launch, serve, visit } from "./hoist.mjs";
+import { eventually, launchBrowser, startDevServer, visit } from "./harness.mjs";
 import { typeInto } from "./typing.mjs";
 
 const boolean = { type: "boolean", enabled: true, variants: [{ key: "on", value: true }, { key: "off", value: false }], off: "off", default: { variant: "off" } };
-const forSegment = (key) => ({ ...boolean, key, rules: [{ id: key, if: [{ operator: "segment", values: [key] }], then: { variant: "on" } }] });
+const flagForSegment = (key) => ({ ...boolean, key, rules: [{ id: key, if: [{ operator: "segment", values: [key] }], then: { variant: "on" } }] });
 const seasons = ["spring", "summer", "autumn", "winter"];
 const countryRule = (country) => ({ id: `country-${country}`, if: [{ attribute: "country", operator: "in", values: [country, "LU"] }], then: { variant: "winter" } });
 let hoist, browser;
 
 before(async () => {
-  hoist = await serve({
+  hoist = await startDevServer({
     segments: [{ key: "typed" }, { key: "excluding" }, { key: "mistyped", rules: [{ if: [{ attribute: "seats", operator: "in", values: ["5"] }] }] }],
     flags: [
-      ...["typed", "excluding", "mistyped"].map(forSegment),
+      ...["typed", "excluding", "mistyped"].map(flagForSegment),
       { ...boolean, key: "rolling" },
       { key: "theme", description: "The look of the shop", type: "string", enabled: true, variants: seasons.map((key) => ({ key, value: key })), off: "spring", default: { variant: "spring" }, rules: ["DE", "FR", "NL"].map(countryRule) },
     ],
   });
-  await hoist.served("mistyped", { seats: 5 });
-  browser = await launch();
+  await hoist.evaluateVariant("mistyped", { seats: 5 });
+  browser = await launchBrowser();
 });
 
 after(async () => {
@@ -30,7 +30,7 @@ after(async () => {
 });
 
 const open = async (t, address) => (await visit(t, browser, hoist.url, hoist.admin, `?env=dev&${address}`)).page;
-const show = (page, address) => page.evaluate(`history.pushState(null, "", "?env=dev&${address}"); dispatchEvent(new PopStateEvent("popstate"))`);
+const navigateTo = (page, address) => page.evaluate(`history.pushState(null, "", "?env=dev&${address}"); dispatchEvent(new PopStateEvent("popstate"))`);
 const button = (scope, name) => scope.getByRole("button", { name, exact: true });
 
 async function saveSegment(page, key) {
@@ -54,7 +54,7 @@ test("navigation: has eight entries, and earlier URLs lead to their screens", as
     ["at=settings&section=keys", "Applications", "SDK keys"],
     ["at=servers", "Settings", "Servers"],
   ]) {
-    await show(page, address);
+    await navigateTo(page, address);
     await page.locator(".tabs [aria-current]", { hasText: tab }).waitFor();
     assert.equal(await entries.locator("[aria-current]").innerText(), entry, address);
   }
@@ -73,7 +73,7 @@ test("flag screen: shows three rules and the default without scrolling, and no g
   await button(page, "Add targets").click();
   await typeInto(page.locator("input:focus"), "acme");
   await assertAccessible(page);
-  await show(page, "");
+  await navigateTo(page, "");
   await page.getByRole("row", { name: "theme" }).getByText("unsaved").waitFor();
 });
 
@@ -82,7 +82,7 @@ test("flag screen: the default cannot be edited while a rollout controls it", as
   await hoist.call("RolloutService/Start", { environment: "dev", plan: JSON.stringify(plan) });
   const page = await open(t, "flag=rolling");
   await page.getByRole("button", { name: "Serve on by default", disabled: true }).waitFor();
-  await show(page, "at=activity");
+  await navigateTo(page, "at=activity");
   await button(page.getByRole("complementary", { name: "Upcoming" }), "Pause rolling").click();
   await page.getByRole("dialog").waitFor();
 });
@@ -97,14 +97,14 @@ test("segment rules: numbers and booleans match, also when they exclude", async 
   await addRule("account_id", "1005");
   await addRule("beta", "true");
   await saveSegment(page, "typed");
-  const served = (key, contexts) => Promise.all(contexts.map((context) => hoist.served(key, context)));
-  assert.deepEqual(await served("typed", [{ account_id: 1005 }, { account_id: "1005" }, { beta: true }, { account_id: 1006, beta: false }]), ["on", "on", "on", "off"]);
-  await show(page, "segment=excluding");
+  const evaluateVariants = (key, contexts) => Promise.all(contexts.map((context) => hoist.evaluateVariant(key, context)));
+  assert.deepEqual(await evaluateVariants("typed", [{ account_id: 1005 }, { account_id: "1005" }, { beta: true }, { account_id: 1006, beta: false }]), ["on", "on", "on", "off"]);
+  await navigateTo(page, "segment=excluding");
   await page.getByRole("heading", { name: "excluding" }).waitFor();
   await addRule("account_id", "1005");
   await page.getByLabel("Operator").selectOption({ label: "is none of" });
   await saveSegment(page, "excluding");
-  assert.deepEqual(await served("excluding", [{ account_id: 1005 }, { account_id: 1006 }]), ["off", "on"]);
+  assert.deepEqual(await evaluateVariants("excluding", [{ account_id: 1005 }, { account_id: 1006 }]), ["off", "on"]);
 });
 
 test("segment rules: View as user reveals a value of the wrong type, and the editor repairs it", async (t) => {
@@ -115,10 +115,10 @@ test("segment rules: View as user reveals a value of the wrong type, and the edi
   await button(page, "Paste JSON").click();
   assert.equal(JSON.parse(await page.getByLabel("Context as JSON").inputValue()).seats, 5);
   await page.getByRole("row", { name: "mistyped off" }).waitFor();
-  await show(page, "segment=mistyped");
+  await navigateTo(page, "segment=mistyped");
   await button(page, "Match what they send").click();
   await saveSegment(page, "mistyped");
-  assert.equal(await hoist.served("mistyped", { seats: 5 }), "on");
+  assert.equal(await hoist.evaluateVariant("mistyped", { seats: 5 }), "on");
 });
 
 test("Activity: a bulk write is one row, and a single write shows its effect", async (t) => {

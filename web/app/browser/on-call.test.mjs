@@ -3,14 +3,14 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { OFREPProvider } from "@openfeature/ofrep-provider";
 import { OpenFeature } from "@openfeature/server-sdk";
-import { launch, serve, visit } from "./hoist.mjs";
+import { launchBrowser, startDevServer, visit } from "./harness.mjs";
 import { typeInto } from "./typing.mjs";
-import { writeTests } from "./write-tests.mjs";
+import { createWriteTest } from "./write-tests.mjs";
 
 const flag = (key, more) => ({ key, type: "boolean", enabled: true, variants: [{ key: "on", value: true }, { key: "off", value: false }], off: "off", default: { variant: "off" }, ...more });
 const on = { default: { variant: "on" } };
 const phone = { viewport: { width: 375, height: 720 }, hasTouch: true };
-const countries = (values) => ({ rules: [{ id: "countries", if: [{ attribute: "country", operator: "in", values }], then: { variant: "on" } }] });
+const rulesForCountries = (values) => ({ rules: [{ id: "countries", if: [{ attribute: "country", operator: "in", values }], then: { variant: "on" } }] });
 const definitions = {
   segments: [{ key: "large", rules: [{ if: [{ attribute: "/account/seats", operator: "gte", values: [50] }] }] }],
   flags: [
@@ -18,14 +18,14 @@ const definitions = {
     ...["first", "second", "missed", "plain-http", "by-keys", "payments", "vault", "with-a-rather-long-key"].map((key) => flag(key, on)),
     flag("checkout", { ...on, prerequisites: [{ flag: "payments", variants: ["on"] }] }),
     flag("reports", { rules: [{ id: "large", if: [{ operator: "segment", values: ["large"] }], then: { variant: "on" } }] }),
-    flag("delivery", countries(["DE", "AT", "NL", "BE", "FR", "IT"])),
+    flag("delivery", rulesForCountries(["DE", "AT", "NL", "BE", "FR", "IT"])),
   ],
 };
 let hoist, browser;
 
 before(async () => {
-  hoist = await serve(definitions);
-  browser = await launch();
+  hoist = await startDevServer(definitions);
+  browser = await launchBrowser();
 });
 
 after(async () => {
@@ -33,28 +33,28 @@ after(async () => {
   hoist?.stop();
 });
 
-const testWrite = writeTests(definitions, () => browser);
+const testInEachMode = createWriteTest(definitions, () => browser);
 const open = (t, address, options) => visit(t, browser, hoist.url, options?.token ?? hoist.admin, address, options);
-const tokenOf = async (owner, role, more) => (await hoist.call("TokenService/Create", { kind: "adm", role, owner, ...more })).secret;
+const createToken = async (owner, role, more) => (await hoist.call("TokenService/Create", { kind: "adm", role, owner, ...more })).secret;
 const row = (page, key) => page.getByRole("row", { name: key }).last();
 
-testWrite("rollout screen: a kill takes 2 steps and reaches a stock OpenFeature client", async (t, { hoist, visit }) => {
+testInEachMode("rollout screen: a kill takes 2 steps and reaches a stock OpenFeature client", async (t, { hoist, visit }) => {
   const plan = { name: "rolled", flag: "rolled", target: { variant: "on" }, steps: [{ setWeight: 100 }, { hold: "1h30m" }], analysis: "none" };
   const { rollout } = await hoist.call("RolloutService/Start", { environment: "dev", plan: JSON.stringify(plan) });
   await OpenFeature.setProviderAndWait(new OFREPProvider({ baseUrl: hoist.url, headers: [["Authorization", `Bearer ${hoist.backend}`]] }));
   t.after(() => OpenFeature.close());
-  const answer = async () => (await OpenFeature.getClient().getBooleanDetails("rolled", false, { targetingKey: "user-1" })).variant;
+  const evaluateWithSdk = async () => (await OpenFeature.getClient().getBooleanDetails("rolled", false, { targetingKey: "user-1" })).variant;
   const { page, click, steps } = await visit(`rollout=${rollout.id}`);
   await page.getByRole("list", { name: "Steps" }).getByText("1 h 30 min").waitFor();
-  assert.equal(await answer(), "on");
+  assert.equal(await evaluateWithSdk(), "on");
   await click(page.getByRole("button", { name: "Kill rolled" }));
   await click(page.getByRole("button", { name: "Kill now" }));
   await page.getByText("rolled is killed in dev.").waitFor();
-  assert.equal(await answer(), "off");
+  assert.equal(await evaluateWithSdk(), "off");
   assert.ok(steps() <= 2);
 });
 
-testWrite("experiment screen: can kill the flag", async (_, { hoist, visit }) => {
+testInEachMode("experiment screen: can kill the flag", async (_, { hoist, visit }) => {
   await hoist.call("ExperimentService/PutMetric", { environment: "dev", metric: { key: "orders", event: "purchase", kind: "rate", good: "up", window: "1h" } });
   await hoist.call("ExperimentService/Put", { environment: "dev", experiment: { key: "x", flag: "compared", arms: ["off", "on"].map((variant) => ({ variant, weight: 50 })), metric: "orders" } });
   await hoist.call("ExperimentService/Move", { environment: "dev", key: "x", move: "start" });
@@ -85,8 +85,8 @@ test("kill: works with the keyboard alone", async (t) => {
   await page.getByText("by-keys is killed in dev.").waitFor();
 });
 
-/** between runs act while the UI's next poll is held back. */
-async function between(page, act) {
+/** runBetweenPolls runs act while the UI's next poll is held back. */
+async function runBetweenPolls(page, act) {
   await new Promise((done, failed) => {
     void page.route("**/hoist.v1.EnvironmentService/List", (r) => act().then(() => r.continue()).then(done, failed), { times: 1 });
   });
@@ -94,7 +94,7 @@ async function between(page, act) {
 
 test("polling: shows two kills between polls", async (t) => {
   const { page } = await open(t, "?env=dev");
-  await between(page, async () => {
+  await runBetweenPolls(page, async () => {
     for (const key of ["first", "second"]) {
       await hoist.call("FlagService/Kill", { environment: "dev", key });
     }
@@ -106,7 +106,7 @@ test("polling: shows two kills between polls", async (t) => {
 test("polling: shows a change after its first fetch failed", async (t) => {
   const { page } = await open(t, "?env=dev");
   await page.route("**/hoist.v1.FlagService/Get", (r) => r.abort(), { times: 1 });
-  await between(page, () => hoist.call("FlagService/Kill", { environment: "dev", key: "missed" }));
+  await runBetweenPolls(page, () => hoist.call("FlagService/Kill", { environment: "dev", key: "missed" }));
   await row(page, "missed").getByText("killed by admin").waitFor();
 });
 
@@ -121,17 +121,17 @@ test("killed flag: shows the reason, and is marked on dependent flags", async (t
 });
 
 test("flag screen: shows what an active schedule serves", async (t) => {
-  const at = (ms) => new Date(Date.now() + ms).toISOString();
+  const timeFromNow = (ms) => new Date(Date.now() + ms).toISOString();
   /** The server rejects a start time in the past, so retry with a longer lead on a slow machine. */
-  const plan = (lead) =>
+  const createSchedule = (lead) =>
     hoist
-      .call("ScheduleService/Create", { schedule: { environment: "dev", flag: "night-sale", action: "SET_VALUE", targetValue: "on", start: at(lead), end: at(3_600_000) } })
-      .catch((e) => (lead < 30_000 ? plan(2 * lead) : Promise.reject(e)));
-  await plan(250);
+      .call("ScheduleService/Create", { schedule: { environment: "dev", flag: "night-sale", action: "SET_VALUE", targetValue: "on", start: timeFromNow(lead), end: timeFromNow(3_600_000) } })
+      .catch((e) => (lead < 30_000 ? createSchedule(2 * lead) : Promise.reject(e)));
+  await createSchedule(250);
   const { page } = await open(t, "?env=dev&flag=night-sale");
   await page.locator(".envs .here").getByText("on", { exact: true }).waitFor();
   await page.getByText("Currently overridden: they get on.").waitFor();
-  assert.equal(await hoist.served("night-sale"), "on");
+  assert.equal(await hoist.evaluateVariant("night-sale"), "on");
 });
 
 test("View as user: asks for the attributes of segments, and keeps the context for all flags", async (t) => {
@@ -162,13 +162,13 @@ test("Activity: names the flags that a segment change affects", async (t) => {
 
 test("Activity: lists changes for a token that cannot read the audit log", async (t) => {
   await hoist.call("FlagService/Kill", { environment: "dev", key: "vault", reason: "asks twice" });
-  const { page } = await open(t, "?env=dev&at=activity", { token: await tokenOf("olga", "operator", { environments: ["dev"] }) });
+  const { page } = await open(t, "?env=dev&at=activity", { token: await createToken("olga", "operator", { environments: ["dev"] }) });
   await page.locator("article", { hasText: /vault.*killed by admin.*asks twice/ }).waitFor();
   await page.getByText("Your token cannot read the audit log").waitFor();
 });
 
 test("health: is visible without a click, also without access to the cluster status", async (t) => {
-  const { page, steps } = await open(t, "?env=dev", { token: await tokenOf("vera", "viewer") });
+  const { page, steps } = await open(t, "?env=dev", { token: await createToken("vera", "viewer") });
   await page.getByRole("link", { name: "Up to date", exact: true }).waitFor();
   assert.equal(steps(), 0);
   await page.route("**/hoist.v1.EnvironmentService/List", async (r) => {
@@ -201,8 +201,8 @@ test("flag list: does not truncate keys on a phone", async (t) => {
 });
 
 test("review: shows the changed values of a rule, with Approve in reach on a phone", async (t) => {
-  const changed = flag("delivery", countries(["DE", "AT", "NL", "BE", "FR", "PL"]));
-  const { receipt } = await hoist.call("FlagService/Put", { environment: "dev", flag: changed, write: { changeTitle: "Poland" } }, await tokenOf("tom", "editor"));
+  const changed = flag("delivery", rulesForCountries(["DE", "AT", "NL", "BE", "FR", "PL"]));
+  const { receipt } = await hoist.call("FlagService/Put", { environment: "dev", flag: changed, write: { changeTitle: "Poland" } }, await createToken("tom", "editor"));
   const { page } = await open(t, `?env=dev&review=${receipt.changeId}`, phone);
   await page.getByText("If country is one of DE AT NL BE FR PL").waitFor();
   assert.deepEqual([await page.locator("del").allInnerTexts(), await page.locator("ins").allInnerTexts()], [["IT"], ["PL"]]);
@@ -211,7 +211,7 @@ test("review: shows the changed values of a rule, with Approve in reach on a pho
 });
 
 test("review: shows the comment of a request for changes", async (t) => {
-  const { receipt } = await hoist.call("FlagService/Put", { environment: "production", flag: flag("new"), write: { changeTitle: "New" } }, await tokenOf("tom", "editor"));
+  const { receipt } = await hoist.call("FlagService/Put", { environment: "production", flag: flag("new"), write: { changeTitle: "New" } }, await createToken("tom", "editor"));
   await hoist.call("ChangeService/Move", { id: receipt.changeId, move: "request-changes", comment: "Staff first, please" });
   const { page } = await open(t, `?env=production&review=${receipt.changeId}`);
   await page.getByText(/admin requested changes.*Staff first, please/).waitFor();
@@ -219,7 +219,7 @@ test("review: shows the comment of a request for changes", async (t) => {
 
 test("review: a pending promotion is listed, approved and applied", async (t) => {
   const request = { sourceEnvironment: "dev", targetEnvironment: "staging", promotionType: "SELECTIVE", flagIds: ["delivery"], notes: "Delivery for staging", validate: true };
-  await hoist.call("PromotionService/Create", request, await tokenOf("tom", "editor"));
+  await hoist.call("PromotionService/Create", request, await createToken("tom", "editor"));
   const { page } = await open(t, "?env=staging&at=reviews");
   await page.getByRole("link", { name: "Delivery for staging" }).click();
   await page.locator(".badge", { hasText: "Awaiting approval" }).waitFor();
@@ -234,7 +234,7 @@ test("review: a pending promotion is listed, approved and applied", async (t) =>
 });
 
 test("audit log: filters by URL and actor, and verifies the hash chain", async (t) => {
-  await hoist.call("FlagService/SetEnabled", { environment: "dev", key: "with-a-rather-long-key", enabled: false }, await tokenOf("lea", "editor"));
+  await hoist.call("FlagService/SetEnabled", { environment: "dev", key: "with-a-rather-long-key", enabled: false }, await createToken("lea", "editor"));
   await hoist.call("FlagService/SetEnabled", { environment: "dev", key: "with-a-rather-long-key", enabled: true });
   const { page } = await open(t, "?env=dev&at=activity&view=events&of=rather");
   await page.getByRole("button", { name: "Turned on" }).waitFor();

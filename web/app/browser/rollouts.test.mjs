@@ -6,9 +6,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { assertAccessible } from "./accessibility.mjs";
-import { launch, serve, visit } from "./hoist.mjs";
+import { launchBrowser, startDevServer, visit } from "./harness.mjs";
 import { pasteInto, typeInto } from "./typing.mjs";
-import { writeTests } from "./write-tests.mjs";
+import { createWriteTest } from "./write-tests.mjs";
 
 const dev = { environment: "dev" };
 const boolean = { type: "boolean", enabled: true, variants: [{ key: "on", value: true }, { key: "off", value: false }], off: "off", default: { variant: "off" } };
@@ -26,8 +26,8 @@ before(async () => {
   const sources = join(mkdtempSync(join(tmpdir(), "hoist-sources-")), "metrics.yaml");
   writeFileSync(sources, `prom: {url: "http://127.0.0.1:${prometheus.address().port}"}`);
   const flags = [...["checkout", "tracked", "ringed", "watched", "urgent"].map((key) => ({ ...boolean, key })), { key: "timeout", kind: "config", type: "number", value: 10 }];
-  hoist = await serve({ flags, segments: [{ key: "staff", include: ["ann"] }] }, ["--metrics-file", sources]);
-  browser = await launch();
+  hoist = await startDevServer({ flags, segments: [{ key: "staff", include: ["ann"] }] }, ["--metrics-file", sources]);
+  browser = await launchBrowser();
 });
 
 after(async () => {
@@ -37,18 +37,18 @@ after(async () => {
 });
 
 const open = async (t, address, options) => (await visit(t, browser, hoist.url, hoist.admin, `?env=dev&${address}`, options)).page;
-const show = (page, address) => page.evaluate(`history.pushState(null, "", "?${address}"); dispatchEvent(new PopStateEvent("popstate"))`);
+const navigateTo = (page, address) => page.evaluate(`history.pushState(null, "", "?${address}"); dispatchEvent(new PopStateEvent("popstate"))`);
 const button = (scope, name) => scope.getByRole("button", { name, exact: true });
 const field = (page, name) => page.getByLabel(name, { exact: true });
-const template = async (key) => (await hoist.call("TemplateService/Get", { ...dev, key })).template;
+const storedTemplate = async (key) => (await hoist.call("TemplateService/Get", { ...dev, key })).template;
 
-async function start(page) {
+async function startRollout(page) {
   await button(page, "Start now").click();
   await page.waitForURL(/rollout=/);
   return (await hoist.call("RolloutService/Get", { ...dev, id: new URL(page.url()).searchParams.get("rollout") })).rollout;
 }
 
-async function confirm(page, name, action = name) {
+async function clickAndConfirm(page, name, action = name) {
   await button(page.getByRole("main"), name).click();
   await button(page.getByRole("dialog"), action).click();
   await page.getByRole("dialog").waitFor({ state: "detached" });
@@ -56,7 +56,7 @@ async function confirm(page, name, action = name) {
 
 test("rollout: from the form to a rollback that is explained in a sentence", async (t) => {
   const page = await open(t, "at=rollouts");
-  const blocked = async (reason) => {
+  const assertStartBlocked = async (reason) => {
     await button(page, "Start now").click({ force: true });
     await page.locator("#blocker", { hasText: reason }).waitFor();
   };
@@ -64,24 +64,24 @@ test("rollout: from the form to a rollback that is explained in a sentence", asy
   await page.getByRole("link", { name: "checkout" }).click();
   await button(page, "Add Prometheus metric").click();
   await typeInto(field(page, "Name"), "ok");
-  await blocked("Complete or remove metric 1. Enter the query.");
+  await assertStartBlocked("Complete or remove metric 1. Enter the query.");
   await pasteInto(field(page, "Query"), 'ok{v="{{args.cohort}}"}');
   await field(page, "Unit").selectOption("ratio");
   await button(page, "Run query").click();
   await page.getByText("Today, for the stable variant: 99.5 %").waitFor();
   await field(page, "Must stay").selectOption("above");
   await typeInto(field(page, "Limit (%)"), "9%");
-  await blocked("invalid number “9%”");
+  await assertStartBlocked("invalid number “9%”");
   await typeInto(field(page, "Limit (%)"), "98,7");
   await typeInto(field(page, "Tolerated failures"), "1");
   await typeInto(field(page, "Interval"), "1s");
   await button(page, "Change the steps").click();
   await typeInto(field(page, "Percentage of step 1"), "x");
-  await blocked("Step 1: enter a percentage");
+  await assertStartBlocked("Step 1: enter a percentage");
   await typeInto(field(page, "Percentage of step 1"), "0.5");
   await assertAccessible(page);
   results.set('ok{v="on"}', 0.99);
-  const { plan } = await start(page);
+  const { plan } = await startRollout(page);
   assert.equal(plan.steps[0].setWeight, 0.5);
   const prometheus = { source: "prom", query: 'ok{v="{{args.cohort}}"}' };
   assert.deepEqual(plan.analysis.background.metrics, [{ name: "ok", interval: "1s", failureCondition: "result[0] < 0.987", failureLimit: 1, guardStable: true, unit: "ratio", prometheus }]);
@@ -96,7 +96,7 @@ test("rollout: from the form to a rollback that is explained in a sentence", asy
   await page.getByText("Rolled back automatically. ok was 80 %, below its limit of 98.7 %.").waitFor();
   await page.getByText("Query and measurements").click();
   for (const [address, ready] of [["", "Rolled back"], ["flag=checkout", /^Last rollout/], ["at=rollouts", "ok was 80 %, below its limit of 98.7 %."], ["at=activity", "ok was 80 %, below its limit of 98.7 %."], ["at=activity&view=events", "Rollout rolled back"]]) {
-    await (address && show(page, `env=dev&${address}`));
+    await (address && navigateTo(page, `env=dev&${address}`));
     await page.getByText(ready).filter({ visible: true }).first().waitFor();
     assert.doesNotMatch(await page.getByRole("main").innerText(), /failureLimit|failureCondition|result\[0\]|is done|elapsed/, address);
   }
@@ -108,12 +108,12 @@ test("start form: an event metric, rings, and a later start", async (t) => {
   await field(page, "Watch ok").uncheck();
   await button(page, "Add event metric").click();
   await typeInto(field(page, "Event"), "crash");
-  const { plan } = await start(page);
+  const { plan } = await startRollout(page);
   assert.deepEqual(plan.analysis.background.metrics, [{ name: "crash", interval: "30s", outcomes: { metric: "crash" } }]);
   const { metrics } = await hoist.call("ExperimentService/ListMetrics", dev);
   assert.deepEqual(metrics.map((m) => [m.event, m.good, m.window]), [["crash", "down", "5m0s"]]);
 
-  await show(page, "env=dev&start=ringed");
+  await navigateTo(page, "env=dev&start=ringed");
   await page.getByLabel("Rings").check();
   await field(page, "Segment of step 1").selectOption("staff");
   await page.locator("#blocker", { hasText: "cannot be used with rings" }).waitFor();
@@ -126,7 +126,7 @@ test("start form: an event metric, rings, and a later start", async (t) => {
   const { change } = await hoist.call("ChangeService/Get", { id });
   assert.deepEqual([change.status, Date.parse(change.scheduledAt)], ["SCHEDULED", await page.evaluate('Date.parse("2040-12-31T18:05")')]);
   assert.match(change.items[0].lines.join("\n"), /setRing staff/);
-  assert.equal(await hoist.served("ringed", { targetingKey: "ann" }), "off");
+  assert.equal(await hoist.evaluateVariant("ringed", { targetingKey: "ann" }), "off");
 });
 
 test("start form: keeps input for one flag, environment and user, and names the JSON path", async (t) => {
@@ -135,9 +135,9 @@ test("start form: keeps input for one flag, environment and user, and names the 
   const { secret } = await hoist.call("TokenService/Create", { kind: "adm", role: "editor", owner: "eve", name: "eve" });
   const page = await open(t, "start=urgent");
   const reasonAt = async (address) => {
-    await show(page, "env=dev&at=templates");
+    await navigateTo(page, "env=dev&at=templates");
     await page.getByRole("link", { name: "New template" }).waitFor();
-    await show(page, address);
+    await navigateTo(page, address);
     return field(page, "Reason").inputValue();
   };
   const switchUser = async (token) => {
@@ -177,10 +177,10 @@ test("templates: create, use, edit beside a colleague, propose and delete", asyn
   await button(page, "Save").click();
   await page.getByRole("heading", { name: "Template fast default" }).waitFor();
 
-  await show(page, "env=dev&start=timeout");
+  await navigateTo(page, "env=dev&start=timeout");
   await typeInto(field(page, "New value"), "20");
   await page.getByRole("row", { name: "errors below 0.05" }).getByText("0.001").waitFor();
-  const rollout = await start(page);
+  const rollout = await startRollout(page);
   await page.getByRole("link", { name: "fast" }).waitFor();
   await page.goBack();
   assert.equal(await field(page, "New value").inputValue(), "", "a submitted draft is not restored");
@@ -192,26 +192,26 @@ test("templates: create, use, edit beside a colleague, propose and delete", asyn
 
   await page.getByRole("link", { name: "Edit" }).click();
   await typeInto(field(page, "Limit of errors"), "0.1");
-  const theirs = { ...(await template("fast")).plan, resalt: true };
+  const theirs = { ...(await storedTemplate("fast")).plan, resalt: true };
   await hoist.call("TemplateService/Put", { ...dev, key: "fast", default: true, plan: JSON.stringify(theirs) });
-  await show(page, "env=dev&at=templates");
+  await navigateTo(page, "env=dev&at=templates");
   await page.getByRole("link", { name: "New template" }).waitFor();
   await page.goBack();
   assert.equal(await field(page, "Limit of errors").inputValue(), "0.1");
   await button(page, "Save").click();
   await page.getByText("Another user changed or deleted this template").waitFor();
-  assert.deepEqual((await template("fast")).plan, theirs);
+  assert.deepEqual((await storedTemplate("fast")).plan, theirs);
   await page.getByRole("link", { name: "Cancel" }).click();
   await page.getByRole("link", { name: "Edit" }).click();
   await typeInto(field(page, "Limit of errors"), "0.1");
   await button(page, "Save").click();
   await page.getByText("Saved: template fast").waitFor();
   theirs.analysis.background.metrics[0].failureCondition = "result[0] > 0.1";
-  assert.deepEqual((await template("fast")).plan, theirs);
+  assert.deepEqual((await storedTemplate("fast")).plan, theirs);
 
-  await confirm(page, "Delete");
+  await clickAndConfirm(page, "Delete");
   await page.getByText("No templates in dev").waitFor();
-  await show(page, "env=production&template=");
+  await navigateTo(page, "env=production&template=");
   await typeInto(field(page, "Key"), "slow");
   await button(page, "Propose").click();
   await page.waitForURL(/review=/);
@@ -221,10 +221,10 @@ test("templates: create, use, edit beside a colleague, propose and delete", asyn
 test("guarded changes: cancel one on the flag, and see another reverted in the list", async (t) => {
   const metrics = [{ name: "errors", scope: "global", interval: "1s", unit: "ratio", failureCondition: "result[0] > 0.05", prometheus: { source: "prom", query: "errors" } }];
   await hoist.call("TemplateService/Put", { ...dev, key: "guard", plan: JSON.stringify({ steps: [{ setWeight: 50 }, { hold: "1h" }], analysis: { background: { metrics } } }) });
-  const put = async (variant) => (await hoist.call("FlagService/Put", { ...dev, flag: { ...boolean, key: "watched", default: { variant } }, write: { guard: "1h", guardTemplate: "guard" } })).receipt.guardId;
-  const id = await put("on");
+  const putGuardedFlag = async (variant) => (await hoist.call("FlagService/Put", { ...dev, flag: { ...boolean, key: "watched", default: { variant } }, write: { guard: "1h", guardTemplate: "guard" } })).receipt.guardId;
+  const id = await putGuardedFlag("on");
   const page = await open(t, "flag=watched");
-  await confirm(page, `Cancel guard ${id}`, "Stop watching");
+  await clickAndConfirm(page, `Cancel guard ${id}`, "Stop watching");
   assert.equal((await hoist.call("GuardService/Get", { id })).guard.status, "CANCELLED");
 
   const setPolicy = (policy) => hoist.call("EnvironmentService/SetPolicy", { ...dev, policy, fields: Object.keys(policy) });
@@ -236,19 +236,19 @@ test("guarded changes: cancel one on the flag, and see another reverted in the l
   await hoist.call("ChangeService/Move", { id: changeId, move: "cancel" });
 
   const review = (await hoist.call("FlagService/Put", { ...dev, flag: { ...boolean, key: "watched" }, write: { changeTitle: "Turn off", guard: "1h", guardTemplate: "guard" } })).receipt.changeId;
-  await show(page, `env=dev&review=${review}`);
+  await navigateTo(page, `env=dev&review=${review}`);
   await page.getByRole("heading", { name: "Turn off" }).waitFor();
   await button(page, "Apply").click();
   await page.getByText("Guard: Watching.").waitFor();
-  await show(page, "env=dev&at=rollouts");
+  await navigateTo(page, "env=dev&at=rollouts");
   await page.getByRole("row", { name: "watched Watching" }).waitFor();
   await assertAccessible(page);
   results.set("errors", 0.5);
   await page.getByRole("row", { name: "watched Reverted" }).getByRole("link").click();
   await page.getByText("A metric failed, so the change was reverted. errors was 50 %, above its limit of 5 %.").waitFor();
   await assertAccessible(page);
-  assert.equal(await hoist.served("watched"), "on");
-  await show(page, `env=dev&review=${review}`);
+  assert.equal(await hoist.evaluateVariant("watched"), "on");
+  await navigateTo(page, `env=dev&review=${review}`);
   await page.locator(".badge", { hasText: "Reverted by a guard" }).waitFor();
   await page.getByText("Guard: Reverted.").waitFor();
 });
@@ -260,49 +260,49 @@ test("rollout screen: approve, pause, abort and kill at 375 px", async (t) => {
   const page = await open(t, "at=rollouts", { viewport: { width: 375, height: 667 } });
   await page.getByRole("heading", { name: "The step to 50 % needs 1 approval." }).waitFor();
   await assertAccessible(page);
-  await confirm(page, "Approve urgent", "Approve");
+  await clickAndConfirm(page, "Approve urgent", "Approve");
   await page.getByRole("row", { name: "urgent 50 %: on" }).getByRole("link").click();
   for (const [action, phase] of [["Pause", "paused"], ["Abort", "aborted"]]) {
-    await confirm(page, action);
+    await clickAndConfirm(page, action);
     assert.equal((await hoist.call("RolloutService/Get", { ...dev, id: rollout.id })).rollout.phase, phase);
   }
-  await confirm(page, "Retry");
+  await clickAndConfirm(page, "Retry");
   await assertAccessible(page);
-  await confirm(page, "Kill urgent", "Kill now");
+  await clickAndConfirm(page, "Kill urgent", "Kill now");
   await page.getByRole("heading", { name: "Aborted" }).waitFor();
   assert.equal((await hoist.call("FlagService/Get", { ...dev, key: "urgent" })).state.killed, true);
 });
 
-const testWrite = writeTests({ flags: [{ ...boolean, key: "checkout" }] }, () => browser);
+const testInEachMode = createWriteTest({ flags: [{ ...boolean, key: "checkout" }] }, () => browser);
 
-testWrite("templates and rollout actions: each write takes effect", async (_, { hoist, mode, open, applied }) => {
+testInEachMode("templates and rollout actions: each write takes effect", async (_, { hoist, mode, open, waitUntilApplied }) => {
   await hoist.call("ExperimentService/PutMetric", { ...dev, metric: { key: "crashes", kind: "rate", event: "crash", good: "down", window: "5m" } });
   const analysis = { background: { metrics: [{ name: "crashes", interval: "1m", outcomes: { metric: "crashes" } }] } };
   const plan = { name: "checkout", flag: "checkout", target: { variant: "on" }, steps: [10, 50].flatMap((setWeight) => [{ setWeight }, { hold: "1h" }]), analysis };
   const { id } = (await hoist.call("RolloutService/Start", { ...dev, plan: JSON.stringify(plan) })).rollout;
-  const templates = async () => ((await hoist.call("TemplateService/List", dev)).templates ?? []).map((t) => [t.key, t.description]);
+  const storedTemplates = async () => ((await hoist.call("TemplateService/List", dev)).templates ?? []).map((t) => [t.key, t.description]);
   const page = await open("template=");
   for (const description of ["First", "Second"]) {
     await (description === "First" ? typeInto(field(page, "Key"), "fast") : page.getByRole("link", { name: "Edit" }).click());
     await typeInto(field(page, "Description"), description);
     await button(page, mode.label("Save")).click();
-    await applied(page, "Saved: template fast");
-    assert.deepEqual(await templates(), [["fast", description]]);
-    await show(page, "env=dev&template=fast");
+    await waitUntilApplied(page, "Saved: template fast");
+    assert.deepEqual(await storedTemplates(), [["fast", description]]);
+    await navigateTo(page, "env=dev&template=fast");
   }
-  await confirm(page, "Delete", mode.label("Delete"));
-  await applied(page, "Deleted: template fast");
-  assert.deepEqual(await templates(), []);
+  await clickAndConfirm(page, "Delete", mode.label("Delete"));
+  await waitUntilApplied(page, "Deleted: template fast");
+  assert.deepEqual(await storedTemplates(), []);
 
   // A pause never needs approval.
-  const rollout = async () => (await hoist.call("RolloutService/Get", { ...dev, id })).rollout;
-  await show(page, `env=dev&rollout=${id}`);
-  await confirm(page, "Pause");
-  assert.equal((await rollout()).phase, "paused");
-  await confirm(page, "Resume");
-  await applied(page, "checkout: Running");
-  await show(page, `env=dev&rollout=${id}`);
-  await confirm(page, "Next step");
-  await applied(page, "checkout: Running");
-  assert.equal((await rollout()).weight, 50);
+  const storedRollout = async () => (await hoist.call("RolloutService/Get", { ...dev, id })).rollout;
+  await navigateTo(page, `env=dev&rollout=${id}`);
+  await clickAndConfirm(page, "Pause");
+  assert.equal((await storedRollout()).phase, "paused");
+  await clickAndConfirm(page, "Resume");
+  await waitUntilApplied(page, "checkout: Running");
+  await navigateTo(page, `env=dev&rollout=${id}`);
+  await clickAndConfirm(page, "Next step");
+  await waitUntilApplied(page, "checkout: Running");
+  assert.equal((await storedRollout()).weight, 50);
 });

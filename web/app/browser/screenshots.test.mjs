@@ -5,7 +5,7 @@ import { createServer } from "node:http";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { after, before, test } from "node:test";
-import { launch, serve, visit } from "./hoist.mjs";
+import { launchBrowser, startDevServer, visit } from "./harness.mjs";
 import { typeInto } from "./typing.mjs";
 
 const folder = process.env.PICTURES ? resolve(process.env.PICTURES) : mkdtempSync(join(tmpdir(), "hoist-pictures-"));
@@ -36,14 +36,14 @@ const flagsOf = (column) =>
 let hoist, browser, numbers;
 
 before(async () => {
-  hoist = await serve({ flags: flagsOf(0) });
-  browser = await launch();
-  const policy = (environment, guarded) => hoist.call("EnvironmentService/SetPolicy", { environment, policy: { protected: guarded }, fields: ["protected"] });
-  await policy("production", false);
+  hoist = await startDevServer({ flags: flagsOf(0) });
+  browser = await launchBrowser();
+  const setProtected = (environment, guarded) => hoist.call("EnvironmentService/SetPolicy", { environment, policy: { protected: guarded }, fields: ["protected"] });
+  await setProtected("production", false);
   for (const [column, environment] of [[1, "staging"], [2, "production"]]) {
     await hoist.call("ManifestService/Apply", { environment, manifest: { flags: flagsOf(column).map((f) => Buffer.from(JSON.stringify(f)).toString("base64")) } });
   }
-  await policy("production", true);
+  await setProtected("production", true);
   let asked = 0;
   numbers = createServer((question, answer) => answer.end(JSON.stringify({ rate: (question.url.endsWith("=off") ? 0.008 : 0.013) + 0.003 * Math.sin(asked++ / 3) })));
   await new Promise((done) => numbers.listen(0, "127.0.0.1", done));
@@ -61,8 +61,8 @@ after(async () => {
   hoist?.stop();
 });
 
-/** picture opens a URL, waits for ready, and saves a screenshot. */
-async function picture(t, name, address, ready, options = { viewport: { width: 1280, height: 840 } }) {
+/** takeScreenshot opens a URL, waits for ready, and saves a screenshot. */
+async function takeScreenshot(t, name, address, ready, options = { viewport: { width: 1280, height: 840 } }) {
   const { page } = await visit(t, browser, hoist.url, hoist.admin, address, { ...options, deviceScaleFactor: 1 });
   await ready(page);
   const image = await page.screenshot({ path: join(folder, `${name}.png`), animations: "disabled" });
@@ -70,7 +70,7 @@ async function picture(t, name, address, ready, options = { viewport: { width: 1
 }
 
 test("screenshot: flag list", (t) =>
-  picture(t, "flags", "?env=production", async (page) => {
+  takeScreenshot(t, "flags", "?env=production", async (page) => {
     await page.getByText("killed by admin").first().waitFor();
     await page.getByRole("row", { name: "size-advice" }).getByText("25 % on").first().waitFor();
     await page.getByText("The server is healthy").first().waitFor();
@@ -78,9 +78,9 @@ test("screenshot: flag list", (t) =>
 
 test("screenshot: flag editor", async (t) => {
   for (let i = 0; i < 300; i++) {
-    await hoist.served("saved-carts", { targetingKey: `user-${i}`, email: `user-${i}@${i % 7 ? "mail" : "shop"}.example` });
+    await hoist.evaluateVariant("saved-carts", { targetingKey: `user-${i}`, email: `user-${i}@${i % 7 ? "mail" : "shop"}.example` });
   }
-  await picture(t, "edit", "?env=dev&flag=search-by-photo", async (page) => {
+  await takeScreenshot(t, "edit", "?env=dev&flag=search-by-photo", async (page) => {
     await page.getByRole("button", { name: "Edit the percentages" }).click();
     await typeInto(page.getByLabel("Percentage of on"), "20");
     await page.getByText(/from 0\s%\sto 20\s%/).first().waitFor();
@@ -91,7 +91,7 @@ test("screenshot: flag editor", async (t) => {
 test("screenshot: rollout", async (t) => {
   const { rollouts } = await hoist.call("RolloutService/List", { environment: "production" });
   const wanted = process.env.PICTURES ? 25 : 2; // enough measurements for a visible plot
-  await picture(t, "rollout", `?env=production&rollout=${rollouts[0].id}`, async (page) => {
+  await takeScreenshot(t, "rollout", `?env=production&rollout=${rollouts[0].id}`, async (page) => {
     await page.getByRole("heading", { name: "Running at 5 %" }).waitFor();
     // The rollout has been measuring since the first test, so the count may be anywhere by now.
     const enough = new RegExp(`^(?!(${[...Array(wanted).keys()].join("|")}) )\\d+ measurements passed`);
@@ -102,7 +102,7 @@ test("screenshot: rollout", async (t) => {
 });
 
 test("screenshot: Activity on a phone in dark mode", (t) =>
-  picture(t, "phone", "?env=production&at=activity", async (page) => {
+  takeScreenshot(t, "phone", "?env=production&at=activity", async (page) => {
     await page.getByText("killed by admin").first().waitFor();
     await page.getByRole("heading", { name: "Recent changes" }).evaluate((heading) => globalThis.scrollBy(0, heading.getBoundingClientRect().top - 72));
   }, { viewport: { width: 375, height: 720 }, colorScheme: "dark" }));

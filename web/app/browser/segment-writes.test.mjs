@@ -2,9 +2,9 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { assertAccessible } from "./accessibility.mjs";
-import { launch, serve, visit } from "./hoist.mjs";
-import { modes, teamApproval } from "./modes.mjs";
-import { refresh, typeInto } from "./typing.mjs";
+import { launchBrowser, startDevServer, visit } from "./harness.mjs";
+import { modes, teamApproval } from "./write-modes.mjs";
+import { waitForPolls, typeInto } from "./typing.mjs";
 
 const variants = [{ key: "on", value: true }, { key: "off", value: false }];
 const rules = [{ id: "members", if: [{ operator: "segment", values: ["vip", "large"] }], then: { variant: "on" } }];
@@ -14,25 +14,25 @@ const definitions = {
 };
 let browser;
 
-before(async () => (browser = await launch()));
+before(async () => (browser = await launchBrowser()));
 after(() => browser?.close());
 
 const button = (scope, name) => scope.getByRole("button", { name, exact: true });
 
 for (const mode of [...modes, teamApproval]) {
   test(`segment writes: ${mode.name}`, async (t) => {
-    const hoist = await serve(definitions);
+    const hoist = await startDevServer(definitions);
     t.after(hoist.stop);
     const { page } = await visit(t, browser, hoist.url, await mode.configure(hoist), "?env=dev&at=segments&segment=vip");
     const dialog = page.getByRole("dialog");
     const show = (address) => page.evaluate(`history.pushState(null, "", "?env=dev&at=segments${address}"); dispatchEvent(new PopStateEvent("popstate"))`);
-    const served = (targetingKey, more) => hoist.served("rank", { targetingKey, ...more });
+    const evaluateVariant = (targetingKey, more) => hoist.evaluateVariant("rank", { targetingKey, ...more });
     const submit = async (scope, name, options) => {
       await button(scope, name).click();
       await page.locator(".toast").waitFor();
       await button(page, "Hide").click();
-      await mode.settle(hoist, options);
-      await refresh(page);
+      await mode.applyIfProposed(hoist, options);
+      await waitForPolls(page);
     };
 
     // A draft of keys and rules.
@@ -48,14 +48,14 @@ for (const mode of [...modes, teamApproval]) {
     await page.locator('.act > p[data-effect*="Users who now match"]').waitFor({ state: "attached" });
     await assertAccessible(page);
     await submit(page, mode.label("Save"));
-    assert.deepEqual([await served("ann"), await served("bob"), await served("cid", { plan: "pro" })], ["off", "on", "on"]);
+    assert.deepEqual([await evaluateVariant("ann"), await evaluateVariant("bob"), await evaluateVariant("cid", { plan: "pro" })], ["off", "on", "on"]);
 
     // A restore.
     await page.getByRole("button", { name: /bob added/ }).waitFor();
     await button(page, "Restore").click();
     await dialog.locator(".effect", { hasText: "Users who no longer match" }).waitFor();
     await submit(dialog, mode.label("Restore"));
-    assert.deepEqual([await served("ann"), await served("bob")], ["on", "off"]);
+    assert.deepEqual([await evaluateVariant("ann"), await evaluateVariant("bob")], ["on", "off"]);
 
     // An upload.
     await page.getByRole("button", { name: /ann added; bob removed/ }).waitFor();
@@ -65,7 +65,7 @@ for (const mode of [...modes, teamApproval]) {
     await dialog.locator(".effect", { hasText: /rank.*dan|dan.*rank/ }).waitFor();
     await assertAccessible(page);
     await submit(dialog, mode.label("Add keys"));
-    assert.equal(await served("dan"), "on");
+    assert.equal(await evaluateVariant("dan"), "on");
 
     // The details.
     await button(page, "Edit details").click();
@@ -79,13 +79,13 @@ for (const mode of [...modes, teamApproval]) {
     await dialog.locator(".effect", { hasText: "k0" }).waitFor();
     await submit(dialog, mode.label("Remove"));
     await button(page, "Remove k0").waitFor({ state: "detached" });
-    assert.deepEqual([await served("k0"), await served("k1")], ["off", "on"]);
+    assert.deepEqual([await evaluateVariant("k0"), await evaluateVariant("k1")], ["off", "on"]);
     await button(page, "Add or remove keys").click();
     await typeInto(dialog.getByLabel("Keys, one per line"), "eve");
     await dialog.getByLabel("Action").selectOption("replace");
     await dialog.locator("[aria-busy=false] .effect", { hasText: "k1" }).waitFor();
     await submit(dialog, mode.label("Replace all keys"));
-    assert.deepEqual([await served("k1"), await served("eve")], ["off", "on"]);
+    assert.deepEqual([await evaluateVariant("k1"), await evaluateVariant("eve")], ["off", "on"]);
 
     // A creation and a deletion.
     const exists = async () => (await hoist.call("SegmentService/List", { environment: "dev" })).segments.some((s) => s.state.segment.key === "new");

@@ -8,8 +8,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pipeline } from "node:stream";
 import { after, before, test } from "node:test";
-import { binary, eventually, launch, listen, newContext, startServer } from "./hoist.mjs";
-import { startIssuer } from "./issuers.mjs";
+import { binary, eventually, launchBrowser, listen, newContext, startServer } from "./harness.mjs";
+import { startIssuer } from "./oidc-issuers.mjs";
 
 let issuer, server, browser, url;
 
@@ -32,7 +32,7 @@ roles:
 `);
   server = await startServer(["--bootstrap-expect", "1", "--data-dir", join(folder, "data"), "--oidc-file", join(folder, "oidc.yaml")]);
   await eventually("a ready server", async () => (await fetch(`${url}/readyz`)).ok);
-  browser = await launch();
+  browser = await launchBrowser();
 });
 
 after(async () => {
@@ -46,7 +46,7 @@ after(async () => {
 async function signIn(t, who, address = "") {
   const page = await open(t, `${url}/ui/${address}`);
   await page.getByRole("link", { name: "Sign in with Example Inc." }).click();
-  return identify(page, who);
+  return logInAtIssuer(page, who);
 }
 
 /** open opens a URL in a fresh browser context. */
@@ -58,9 +58,9 @@ async function open(t, address) {
   return page;
 }
 
-/** identify fills in the issuer's own forms. */
-async function identify(page, who) {
-  await issuer.identify(page, who);
+/** logInAtIssuer fills in the issuer's own forms. */
+async function logInAtIssuer(page, who) {
+  await issuer.logIn(page, who);
   return page;
 }
 
@@ -81,18 +81,18 @@ test("SSO: a user without a mapped group sees an error", async (t) => {
   await page.getByText("no group of theirs has a role here").waitFor();
 });
 
-/** hoist runs a CLI command with the given home directory. */
-function hoist(home, ...args) {
+/** startCli runs a CLI command with the given home directory. */
+function startCli(home, ...args) {
   const child = spawn(binary, [...args, "--addr", url], { env: { PATH: process.env.PATH, HOME: home }, stdio: ["pipe", "pipe", "pipe"] });
-  const run = { child, said: "" };
-  child.stdout.on("data", (text) => (run.said += text));
-  child.stderr.on("data", (text) => (run.said += text));
+  const run = { child, output: "" };
+  child.stdout.on("data", (text) => (run.output += text));
+  child.stderr.on("data", (text) => (run.output += text));
   run.code = new Promise((resolve) => child.on("close", resolve));
-  run.says = async (pattern) => {
-    while (!pattern.test(run.said)) {
-      await Promise.race([once(child.stderr, "data"), run.code.then(() => assert.match(run.said, pattern))]);
+  run.waitForOutput = async (pattern) => {
+    while (!pattern.test(run.output)) {
+      await Promise.race([once(child.stderr, "data"), run.code.then(() => assert.match(run.output, pattern))]);
     }
-    return pattern.exec(run.said);
+    return pattern.exec(run.output);
   };
   return run;
 }
@@ -100,10 +100,10 @@ function hoist(home, ...args) {
 const newHome = () => mkdtempSync(join(tmpdir(), "hoist-home-"));
 const toOpen = /^ {2}(http\S+)$/m;
 
-/** consent opens the link that hoist login printed, checks that the codes match, and confirms. */
-async function consent(t, login, address) {
-  const page = await open(t, address ?? (await login.says(toOpen))[1]);
-  await page.getByText((await login.says(/the code (\w{4}-\w{4})/))[1]).waitFor();
+/** confirmLoginCode opens the link that hoist login printed, checks that the codes match, and confirms. */
+async function confirmLoginCode(t, login, address) {
+  const page = await open(t, address ?? (await login.waitForOutput(toOpen))[1]);
+  await page.getByText((await login.waitForOutput(/the code (\w{4}-\w{4})/))[1]).waitFor();
   await page.getByRole("button", { name: "My terminal shows this code" }).click();
   return page;
 }
@@ -111,29 +111,29 @@ async function consent(t, login, address) {
 test("hoist login: asks for consent even if the browser is signed in at the issuer", async (t) => {
   const page = await signIn(t, "ann");
   await page.locator("nav.nav").waitFor();
-  const login = hoist(newHome(), "login", "--no-browser");
+  const login = startCli(newHome(), "login", "--no-browser");
   t.after(() => login.child.kill());
-  await page.goto((await login.says(toOpen))[1]);
+  await page.goto((await login.waitForOutput(toOpen))[1]);
   await page.getByRole("link", { name: "Cancel" }).click();
   await page.locator("nav.nav").waitFor();
-  assert.equal(login.child.exitCode, null, login.said);
+  assert.equal(login.child.exitCode, null, login.output);
 });
 
 test("hoist login: signs in, acts as the user, and signs out", async (t) => {
   const home = newHome();
-  const login = hoist(home, "login", "--no-browser");
-  const page = await identify(await consent(t, login), "ann");
+  const login = startCli(home, "login", "--no-browser");
+  const page = await logInAtIssuer(await confirmLoginCode(t, login), "ann");
   await page.getByText("You are signed in").waitFor();
-  assert.equal(await login.code, 0, login.said);
-  assert.match(login.said, /signed in to \S+ as ann@example\.com/);
+  assert.equal(await login.code, 0, login.output);
+  assert.match(login.output, /signed in to \S+ as ann@example\.com/);
   const folder = join(home, ".config/hoist/tokens");
   const [file] = readdirSync(folder);
   assert.equal(statSync(join(folder, file)).mode & 0o777, 0o600);
 
-  const freeze = hoist(home, "env", "freeze", "production", "--reason", "tried");
-  assert.equal(await freeze.code, 0, freeze.said);
-  const refused = hoist(home, "env", "freeze", "dev", "--reason", "tried");
-  assert.equal(await refused.code, 4, refused.said);
+  const freeze = startCli(home, "env", "freeze", "production", "--reason", "tried");
+  assert.equal(await freeze.code, 0, freeze.output);
+  const refused = startCli(home, "env", "freeze", "dev", "--reason", "tried");
+  assert.equal(await refused.code, 4, refused.output);
   const onThePage = await signIn(t, "ann");
   await onThePage.locator("nav.nav").waitFor();
   const secret = readFileSync(join(folder, file), "utf8").trim();
@@ -145,21 +145,21 @@ test("hoist login: signs in, acts as the user, and signs out", async (t) => {
   const used = await fetch(`${url}/hoist.v1.SessionService/Open`, { method: "POST", headers: { "Content-Type": "application/json", Authorization: `Bearer ${code}` }, body: "{}" });
   assert.equal(used.status, 401, "the code in the address works once");
 
-  assert.equal(await hoist(home, "logout").code, 0);
+  assert.equal(await startCli(home, "logout").code, 0);
   assert.deepEqual(readdirSync(folder), []);
-  const over = hoist(home, "flag", "list", "--token", secret);
-  assert.equal(await over.code, 4, over.said);
+  const over = startCli(home, "flag", "list", "--token", secret);
+  assert.equal(await over.code, 4, over.output);
 });
 
 test("hoist login: accepts a pasted callback URL from a browser on another machine", async (t) => {
-  const login = hoist(newHome(), "login", "--no-browser");
-  const elsewhere = new URL((await login.says(toOpen))[1]);
+  const login = startCli(newHome(), "login", "--no-browser");
+  const elsewhere = new URL((await login.waitForOutput(toOpen))[1]);
   const unreachable = createServer((socket) => socket.resetAndDestroy()); // as the terminal is for a browser on another machine
   t.after(() => unreachable.close());
   elsewhere.searchParams.set("terminal", await listen(unreachable));
-  const page = await consent(t, login, elsewhere.href);
+  const page = await confirmLoginCode(t, login, elsewhere.href);
   const failed = page.waitForEvent("requestfailed", (r) => r.url().includes("code="));
-  await identify(page, "vic");
+  await logInAtIssuer(page, "vic");
   const ended = (await failed).url();
   const code = new URL(ended).searchParams.get("code");
   for (const verifier of [undefined, "made-up"]) {
@@ -167,14 +167,14 @@ test("hoist login: accepts a pasted callback URL from a browser on another machi
     assert.equal(taken.status, 403, "the code is of use only to the terminal that asked for it");
   }
   login.child.stdin.write("what?\n" + ended + "\n");
-  assert.equal(await login.code, 0, login.said);
-  assert.match(login.said, /invalid URL: expected one that begins with[^]*signed in to \S+ as vic@example\.com/);
+  assert.equal(await login.code, 0, login.output);
+  assert.match(login.output, /invalid URL: expected one that begins with[^]*signed in to \S+ as vic@example\.com/);
 });
 
 test("hoist login: reports why a sign-in was rejected", async (t) => {
-  const login = hoist(newHome(), "login", "--no-browser");
-  const page = await identify(await consent(t, login), "zed");
+  const login = startCli(newHome(), "login", "--no-browser");
+  const page = await logInAtIssuer(await confirmLoginCode(t, login), "zed");
   await page.getByText("You are not signed in").waitFor();
   assert.equal(await login.code, 4);
-  assert.match(login.said, /no group of theirs has a role here/);
+  assert.match(login.output, /no group of theirs has a role here/);
 });

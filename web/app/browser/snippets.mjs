@@ -35,7 +35,7 @@ export async function copySnippet(page) {
   return snippet;
 }
 
-async function shell(command, cwd, env = {}) {
+async function runShell(command, cwd, env = {}) {
   const { stdout } = await promisify(exec)(command.replaceAll("path/to/hoist", root), { cwd, env: { ...process.env, ...env }, timeout: 300_000 });
   return stdout.trim();
 }
@@ -45,7 +45,7 @@ function npmInstall({ install }, dir) {
   const [make, npm] = install.split("\n");
   assert.match(readFileSync(join(root, "Makefile"), "utf8"), new RegExp(`^checkweb:.* ${make.split(" ").at(-1)}\\b`, "m"));
   writeFileSync(join(dir, "package.json"), "{}");
-  return shell(npm, dir, { npm_config_prefer_offline: "true", npm_config_audit: "false", npm_config_fund: "false" });
+  return runShell(npm, dir, { npm_config_prefer_offline: "true", npm_config_audit: "false", npm_config_fund: "false" });
 }
 
 /** runInPage bundles the code, loads it from another origin than hoist's, and returns the first line that it logs. */
@@ -71,17 +71,17 @@ const runners = {
   Go: (snippet, dir) => {
     writeFileSync(join(dir, "go.mod"), "module example.com/app\n");
     assert.ok(snippet.code.includes(`"${/^go get (\S+)@latest$/.exec(snippet.install)[1]}"`));
-    return shell(`go work init . path/to/hoist && ${snippet.run}`, dir);
+    return runShell(`go work init . path/to/hoist && ${snippet.run}`, dir);
   },
-  Node: async (snippet, dir) => (await npmInstall(snippet, dir), shell(snippet.run, dir)),
+  Node: async (snippet, dir) => (await npmInstall(snippet, dir), runShell(snippet.run, dir)),
   Python: (snippet, dir) => {
     const project = join(root, /^pip install path\/to\/hoist(\S+)$/.exec(snippet.install)[1]);
     assert.ok(existsSync(pythonTools), "the Python environment is missing; run make bin/sdk-python3");
-    return shell(snippet.run, dir, { PATH: pythonTools + delimiter + process.env.PATH, PYTHONPATH: join(project, "src"), PYTHONDONTWRITEBYTECODE: "1" });
+    return runShell(snippet.run, dir, { PATH: pythonTools + delimiter + process.env.PATH, PYTHONPATH: join(project, "src"), PYTHONDONTWRITEBYTECODE: "1" });
   },
-  Java: (snippet, dir) => shell(snippet.run, dir, { JAVA_TOOL_OPTIONS: "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC" }),
+  Java: (snippet, dir) => runShell(snippet.run, dir, { JAVA_TOOL_OPTIONS: "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC" }),
   Browser: async (snippet, dir, browser) => (await npmInstall(snippet, dir), runInPage(browser, join(dir, snippet.file))),
-  curl: (snippet, dir) => shell(snippet.code, dir),
+  curl: (snippet, dir) => runShell(snippet.code, dir),
 };
 
 /** runSnippet runs a copied snippet in an empty directory, and returns its output. */

@@ -2,8 +2,8 @@
 // once, which hides every field that a refresh overwrites.
 import assert from "node:assert/strict";
 
-/** pollControl runs in the page. It lets a test run the UI's one-second polls at once instead of waiting for them. */
-export function pollControl() {
+/** installPollControl runs in the page. It lets a test run the UI's one-second polls at once instead of waiting for them. */
+export function installPollControl() {
   const { setTimeout, clearTimeout, fetch } = globalThis;
   const pending = new Map();
   let polls = 0;
@@ -32,17 +32,17 @@ export function pollControl() {
   };
 }
 
-/** refresh returns when the UI has polled the server count times and rendered the results. */
-export const refresh = (page, count = 2) => page.evaluate((n) => globalThis.runPolls(n), count);
+/** waitForPolls returns when the UI has polled the server count times and rendered the results. */
+export const waitForPolls = (page, count = 2) => page.evaluate((n) => globalThis.runPolls(n), count);
 
-/** enter replaces the text of a field by running write. It fails unless the field has the text and the focus two refreshes later. */
-async function enter(field, text, write) {
+/** replaceText replaces the text of a field by running write. It fails unless the field has the text and the focus two refreshes later. */
+async function replaceText(field, text, write) {
   const page = field.page();
   await field.waitFor();
   const element = await field.elementHandle(); // a label may change with the text, and a replaced element has lost the user's keys
   const state = await element.evaluate((e) => (e.focus(), e.select(), { type: e.type, value: e.value }));
   await write(page, state);
-  await refresh(page);
+  await waitForPolls(page);
   assert.deepEqual(await element.evaluate((e) => ({ text: e.value, focused: e === e.ownerDocument.activeElement })), { text, focused: true }, `${field} lost input`);
 }
 
@@ -54,7 +54,7 @@ function dateKeys(text) {
 
 /** typeInto replaces the text of a field key by key, with a refresh halfway. */
 export const typeInto = (field, text) =>
-  enter(field, text, async (page, { type, value }) => {
+  replaceText(field, text, async (page, { type, value }) => {
     const date = type === "datetime-local";
     const keys = date ? dateKeys(text) : [...text];
     if (value && !date) {
@@ -62,11 +62,11 @@ export const typeInto = (field, text) =>
     }
     for (const [i, key] of keys.entries()) {
       if (i === Math.ceil(keys.length / 2)) {
-        await refresh(page, 1);
+        await waitForPolls(page, 1);
       }
       await (date ? page.keyboard.press(key) : page.keyboard.type(key));
     }
   });
 
 /** pasteInto replaces the text of a field at once. Use it only for text that users paste, such as a token or the rows of a table. */
-export const pasteInto = (field, text) => enter(field, text, (page) => page.keyboard.insertText(text));
+export const pasteInto = (field, text) => replaceText(field, text, (page) => page.keyboard.insertText(text));

@@ -5,21 +5,21 @@ import { typeClause } from "../src/clause-types";
 import { contextOf } from "../src/context";
 import { withTargets } from "../src/flag-edits";
 
-const typed = (operator: string, values: ClauseJson["values"], types: string[]) => {
+const typedValuesAndCoerce = (operator: string, values: ClauseJson["values"], types: string[]) => {
   const { values: stored, coerce = false } = typeClause({ operator, values }, { operator }, types);
   return [stored, coerce];
 };
 
 test("typeClause: uses the reported type, and coerces where there is no single one", () => {
-  assert.deepEqual(typed("in", ["1005"], ["number"]), [[1005], false]);
-  assert.deepEqual(typed("in", [true, "true"], ["boolean"]), [[true], false]);
-  assert.deepEqual(typed("in", [1005], ["string"]), [["1005"], false]);
-  assert.deepEqual(typed("in", ["1005"], []), [["1005"], true]);
-  assert.deepEqual(typed("in", [1005], ["number", "string"]), [[1005], true]);
-  assert.deepEqual(typed("in", ["1234567890123456789"], ["number"]), [["1234567890123456789"], true]);
-  assert.deepEqual(typed("in", ["DE"], []), [["DE"], false]);
-  assert.deepEqual(typed("gte", [18], ["string"]), [[18], true]);
-  assert.deepEqual(typed("starts-with", ["42"], ["number"]), [["42"], true]);
+  assert.deepEqual(typedValuesAndCoerce("in", ["1005"], ["number"]), [[1005], false]);
+  assert.deepEqual(typedValuesAndCoerce("in", [true, "true"], ["boolean"]), [[true], false]);
+  assert.deepEqual(typedValuesAndCoerce("in", [1005], ["string"]), [["1005"], false]);
+  assert.deepEqual(typedValuesAndCoerce("in", ["1005"], []), [["1005"], true]);
+  assert.deepEqual(typedValuesAndCoerce("in", [1005], ["number", "string"]), [[1005], true]);
+  assert.deepEqual(typedValuesAndCoerce("in", ["1234567890123456789"], ["number"]), [["1234567890123456789"], true]);
+  assert.deepEqual(typedValuesAndCoerce("in", ["DE"], []), [["DE"], false]);
+  assert.deepEqual(typedValuesAndCoerce("gte", [18], ["string"]), [[18], true]);
+  assert.deepEqual(typedValuesAndCoerce("starts-with", ["42"], ["number"]), [["42"], true]);
 });
 
 test("typeClause: drops the coerce of a half-typed value, and keeps an author's options", () => {

@@ -21,8 +21,8 @@ const image = execFileSync("node_modules/.bin/buf", ["build", "../../transport/p
 const files = (JSON.parse(image) as { file: { package: string; messageType?: Message[] }[] }).file;
 const messages = new Map<string, Field[]>(files.flatMap((f) => (f.messageType ?? []).map((m) => [`.${f.package}.${m.name}`, m.field] as const)));
 
-/** samples returns a value with every field set, followed by one variation for each field at any depth. */
-function samples(typeName: string, parents: string[] = []): [path: string, value: object][] {
+/** messageSamples returns a value with every field set, followed by one variation for each field at any depth. */
+function messageSamples(typeName: string, parents: string[] = []): [path: string, value: object][] {
   const fields = (messages.get(typeName) ?? []).filter((f) => !(f.typeName === typeName && parents.includes(typeName)));
   const choices = fields.map((f) => [f.jsonName, fieldSamples(f, [...parents, typeName])] as const);
   const base = Object.fromEntries(choices.map(([name, values]) => [name, values[0]?.[1]]));
@@ -36,22 +36,22 @@ function fieldSamples(field: Field, parents: string[]): [string, unknown][] {
   const scalars: Record<string, unknown[]> = { TYPE_STRING: ["a", "b"], TYPE_BOOL: [true, false], TYPE_INT32: [1000, 2000], TYPE_UINT64: ["1000000000", "2000000000"] };
   const values = field.typeName === ".google.protobuf.Value" ? [1, "1"] : scalars[field.type];
   assert.ok(values ?? messages.has(field.typeName ?? ""), `no samples for ${field.jsonName} of type ${field.type}`);
-  const single: [string, unknown][] = values?.map((value) => ["", value]) ?? samples(field.typeName ?? "", parents);
+  const single: [string, unknown][] = values?.map((value) => ["", value]) ?? messageSamples(field.typeName ?? "", parents);
   return field.label === "LABEL_REPEATED" ? [...single.map(([path, value]): [string, unknown] => [path, [value]]), ["/length", []]] : single;
 }
 
-/** shown returns the text of one side, folded as in the view. */
-const shown = (lines: Line[]) => fold(lines, 30).map((line) => ("tokens" in line ? fold(line.tokens, 30).map((t) => ("text" in t ? t.text : "…")).join(" ") : "…")).join("\n");
+/** foldedText returns the text of one side, folded as in the view. */
+const foldedText = (lines: Line[]) => fold(lines, 30).map((line) => ("tokens" in line ? fold(line.tokens, 30).map((t) => ("text" in t ? t.text : "…")).join(" ") : "…")).join("\n");
 
-const render = (kind: DefinitionKind, before?: object, after?: object) => diffDefinitions(kind, before, after).map((d) => [d.label, shown(d.before), shown(d.after)]);
+const renderDiff = (kind: DefinitionKind, before?: object, after?: object) => diffDefinitions(kind, before, after).map((d) => [d.label, foldedText(d.before), foldedText(d.after)]);
 
 for (const [kind, typeName, atLeast] of [["flag", ".hoist.v1.Flag", 80], ["segment", ".hoist.v1.Segment", 30]] as const) {
-  const [[, base] = ["", {}], ...variations] = samples(typeName);
+  const [[, base] = ["", {}], ...variations] = messageSamples(typeName);
 
   test(`diffDefinitions: shows a change of every field of a ${kind}`, () => {
     assert.ok(variations.length >= atLeast, `only ${variations.length} variations`);
     for (const [path, changed] of variations.filter(([path]) => !path.endsWith("/ranges/length"))) {
-      for (const parts of [render(kind, base, changed), render(kind, changed, base)]) {
+      for (const parts of [renderDiff(kind, base, changed), renderDiff(kind, changed, base)]) {
         assert.ok(parts.length > 0, `${path} is not shown`);
         parts.forEach(([, before, after]) => assert.notEqual(before, after, `${path} reads the same on both sides`));
       }
@@ -61,9 +61,9 @@ for (const [kind, typeName, atLeast] of [["flag", ".hoist.v1.Flag", 80], ["segme
   // The JSON fallback covers a single hidden field. This test finds fields that are hidden behind another change of the same part.
   test(`diffDefinitions: no two versions of a ${kind} have the same diff`, () => {
     const other = JSON.parse(JSON.stringify(base).replaceAll(/"(variant|operator|salt)":"a"/g, '"$1":"z"')) as object;
-    const seen = new Map([[JSON.stringify(render(kind, other, base)), "the base"]]);
+    const seen = new Map([[JSON.stringify(renderDiff(kind, other, base)), "the base"]]);
     for (const [path, changed] of variations) {
-      const text = JSON.stringify(render(kind, other, changed));
+      const text = JSON.stringify(renderDiff(kind, other, changed));
       assert.equal(seen.get(text), undefined, `${path} has the same diff`);
       seen.set(text, path);
     }
@@ -89,25 +89,25 @@ test("diffDefinitions: sides never read the same", () => {
     [flag, { ...flag, ofALaterRelease: 3 } as FlagJson],
   ];
   for (const [before, after] of pairs) {
-    const [part, ...others] = render("flag", before, after);
+    const [part, ...others] = renderDiff("flag", before, after);
     assert.ok(part && others.length === 0, JSON.stringify(after));
     assert.notEqual(part[1], part[2]);
     assert.ok(part.join().length < 1000, "long values are folded");
   }
-  assert.match(render("flag", ...(pairs[0] ?? []))[0]?.[2] ?? "", /… other …/);
+  assert.match(renderDiff("flag", ...(pairs[0] ?? []))[0]?.[2] ?? "", /… other …/);
 });
 
 test("diffDefinitions: ignores differences between encodings", () => {
   const weights = [{ variant: "on", weight: 100_000 }];
   const stored = { ...flag, value: { a: 1, b: 2 }, default: { split: { salt: "s", weights, ranges: [{ variant: "on", from: 0, to: 2 ** 32 }] } } };
   const message = { ...flag, kind: "flag", tags: [], archived: false, value: { b: 2, a: 1 }, default: { split: { salt: "s", weights, ranges: [{ variant: "on", to: "4294967296" }] } } };
-  assert.deepEqual(render("flag", stored, message), []);
-  assert.deepEqual(render("flag", stored, { ...message, default: { split: { weights } } }), [], "the server keeps the salt and the ranges");
+  assert.deepEqual(renderDiff("flag", stored, message), []);
+  assert.deepEqual(renderDiff("flag", stored, { ...message, default: { split: { weights } } }), [], "the server keeps the salt and the ranges");
 });
 
 test("diffDefinitions: lists only the changed keys of a large segment", () => {
   const include = Array.from({ length: 200_000 }, (_, i) => `u${i}`);
-  assert.deepEqual(render("segment", { include }, { include: [...include.slice(1), "new"] }), [["Included keys", "200,000 keys\nRemoved: u0", "200,000 keys\nAdded: new"]]);
+  assert.deepEqual(renderDiff("segment", { include }, { include: [...include.slice(1), "new"] }), [["Included keys", "200,000 keys\nRemoved: u0", "200,000 keys\nAdded: new"]]);
 });
 
 test("literal: makes types and invisible characters visible", () => {

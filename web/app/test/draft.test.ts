@@ -5,7 +5,7 @@ import { addRule, buildSplit, finalizeDraft, remainderVariant, draftProblems, wi
 
 const rule = (id: string, variant = "on"): RuleJson => ({ id, if: [{ attribute: "a", operator: "in", values: [id] }], then: { variant } });
 const flag = (rules: RuleJson[], rest: object = {}): FlagJson => ({ key: "f", off: "off", variants: [{ key: "on" }, { key: "off" }], default: { variant: "off" }, rules, ...rest });
-const ids = (f: FlagJson) => f.rules?.map((r) => r.id);
+const ruleIds = (f: FlagJson) => f.rules?.map((r) => r.id);
 
 test("buildSplit: gives the remainder to one variant, and splitError reports invalid totals", () => {
   assert.equal(remainderVariant(flag([])), "off");
@@ -28,7 +28,7 @@ test("finalizeDraft: derives the ID of a new rule from its first clause", () => 
   const base = flag([rule("acme")]);
   const added = { ...addRule(base), if: [{ attribute: "targetingKey", operator: "in", values: ["acme"] }] };
   assert.equal(added.then?.variant, "on");
-  assert.deepEqual(ids(finalizeDraft({ flag: flag([rule("acme"), added]), base: { flag: base }, problems: [] })), ["acme", "acme-2"]);
+  assert.deepEqual(ruleIds(finalizeDraft({ flag: flag([rule("acme"), added]), base: { flag: base }, problems: [] })), ["acme", "acme-2"]);
   const number = { ...added, if: [{ attribute: "shop", operator: "in", values: ["17"] }] };
   assert.deepEqual(finalizeDraft({ flag: flag([number]), base: { flag: base }, problems: [] }).rules, [{ id: "shop-17", if: [{ attribute: "shop", operator: "in", values: ["17"] }], then: { variant: "on" } }]);
   assert.deepEqual(draftProblems(flag([addRule(base)])).map((p) => p.field), ["/rules/0/if/0"]);

@@ -6,28 +6,28 @@ import { trackSnippet } from "../src/track-snippet";
 
 const flag = { variants: ["a", "b", "c"].map((key) => ({ key })) };
 
-function read(change: Partial<ExperimentForm>) {
+function readFormWith(change: Partial<ExperimentForm>) {
   const form = { ...formOf(), ...change };
   return readForm(form, "test", weightsOf(form, flag, "b"));
 }
 
 test("readForm: puts the control first, and resets the weights when the variants change", () => {
   const weights = new Map([["a", "20"], ["b", "80"]]);
-  assert.deepEqual(read({ weights }).experiment.arms, [{ variant: "b", weight: 80 }, { variant: "a", weight: 20 }]);
-  assert.deepEqual(read({ weights, variants: ["a", "c"] }).experiment.arms?.map((arm) => arm.weight), [33.334, 33.333, 33.333]);
+  assert.deepEqual(readFormWith({ weights }).experiment.arms, [{ variant: "b", weight: 80 }, { variant: "a", weight: 20 }]);
+  assert.deepEqual(readFormWith({ weights, variants: ["a", "c"] }).experiment.arms?.map((arm) => arm.weight), [33.334, 33.333, 33.333]);
 });
 
 test("readForm: allocates partial traffic in a group", () => {
-  const groupOf = (change: Partial<ExperimentForm>) => [read(change).experiment.group, read(change).experiment.groupShare];
+  const groupOf = (change: Partial<ExperimentForm>) => [readFormWith(change).experiment.group, readFormWith(change).experiment.groupShare];
   assert.deepEqual([groupOf({}), groupOf({ traffic: "12,5" }), groupOf({ group: " cart " })], [["", 0], ["test", 12.5], ["cart", 100]]);
 });
 
 test("readForm: reports invalid fields", () => {
-  assert.deepEqual(Object.values(read({}).errors).filter(Boolean), []);
-  assert.match(read({ weights: new Map([["a", "20"], ["b", "70"]]) }).errors.weights ?? "", /add up to 90/);
-  assert.match(read({ weights: new Map([["a", ""], ["b", "100"]]) }).errors.weights ?? "", /Invalid percentage for a/);
-  assert.equal(Object.values(read({ traffic: "0", plannedUsers: "10,000", breakdown: "a,b,c,d" }).errors).filter(Boolean).length, 3);
-  assert.match(read({ plannedEnd: true }).errors.plannedUsers ?? "", /needs the number/);
+  assert.deepEqual(Object.values(readFormWith({}).errors).filter(Boolean), []);
+  assert.match(readFormWith({ weights: new Map([["a", "20"], ["b", "70"]]) }).errors.weights ?? "", /add up to 90/);
+  assert.match(readFormWith({ weights: new Map([["a", ""], ["b", "100"]]) }).errors.weights ?? "", /Invalid percentage for a/);
+  assert.equal(Object.values(readFormWith({ traffic: "0", plannedUsers: "10,000", breakdown: "a,b,c,d" }).errors).filter(Boolean).length, 3);
+  assert.match(readFormWith({ plannedEnd: true }).errors.plannedUsers ?? "", /needs the number/);
 });
 
 test("describeEvidence: formats extreme values and final tests", () => {

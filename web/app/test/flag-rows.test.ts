@@ -4,14 +4,14 @@ import type { FlagJson } from "../src/api/hoist/v1/flag_pb";
 import { columnsOf, rowsOf, sortRows, targetingOf } from "../src/flag-rows";
 import { summarizeServed, unmetPrerequisite } from "../src/served";
 
-const byKey = (...all: FlagJson[]) => new Map(all.map((flag) => [flag.key ?? "", { flag }]));
+const statesByKey = (...all: FlagJson[]) => new Map(all.map((flag) => [flag.key ?? "", { flag }]));
 
 const flag = (more: FlagJson): FlagJson => ({ type: "boolean", enabled: true, variants: [{ key: "on", value: true }, { key: "off", value: false }], off: "off", default: { variant: "off" }, ...more });
 
 test("sortRows: puts rows without a value last in both directions", () => {
-  const flags = new Map([["dev", byKey({ key: "c", owner: "team-10" }, { key: "a" })], ["qa", byKey({ key: "a", owner: "hidden" }, { key: "b", owner: "team-9" })]]);
-  const sorted = (descending: boolean) => sortRows(rowsOf(flags, ["dev", "qa"]), (row) => row.state.flag?.owner, descending).map((row) => row.key).join("");
-  assert.deepEqual([sorted(false), sorted(true)], ["bca", "cba"]);
+  const flags = new Map([["dev", statesByKey({ key: "c", owner: "team-10" }, { key: "a" })], ["qa", statesByKey({ key: "a", owner: "hidden" }, { key: "b", owner: "team-9" })]]);
+  const keysSortedByOwner = (descending: boolean) => sortRows(rowsOf(flags, ["dev", "qa"]), (row) => row.state.flag?.owner, descending).map((row) => row.key).join("");
+  assert.deepEqual([keysSortedByOwner(false), keysSortedByOwner(true)], ["bca", "cba"]);
 });
 
 test("columnsOf: always includes the selected environment, and ignores deleted ones", () => {
@@ -35,9 +35,9 @@ test("summarizeServed: counts rules that are too many or have no useful name", (
 });
 
 test("unmetPrerequisite: finds each reason, also indirectly", () => {
-  const needs = (key: string) => ({ prerequisites: [{ flag: key, variants: ["on"] }] });
+  const withPrerequisite = (key: string) => ({ prerequisites: [{ flag: key, variants: ["on"] }] });
   const on = { default: { variant: "on" } };
-  const flags = byKey(flag({ key: "live", ...on }), flag({ key: "disabled", enabled: false }), flag({ key: "old", archived: true }), flag({ key: "middle", ...on, ...needs("disabled") }), flag({ key: "loop", ...on, ...needs("loop") }), flag({ key: "idle" }));
-  const reasons = ["live", "disabled", "old", "middle", "absent", "loop", "idle"].map((key) => unmetPrerequisite(flag(needs(key)), (name) => flags.get(name), (state) => state.flag ?? {}));
+  const flags = statesByKey(flag({ key: "live", ...on }), flag({ key: "disabled", enabled: false }), flag({ key: "old", archived: true }), flag({ key: "middle", ...on, ...withPrerequisite("disabled") }), flag({ key: "loop", ...on, ...withPrerequisite("loop") }), flag({ key: "idle" }));
+  const reasons = ["live", "disabled", "old", "middle", "absent", "loop", "idle"].map((key) => unmetPrerequisite(flag(withPrerequisite(key)), (name) => flags.get(name), (state) => state.flag ?? {}));
   assert.deepEqual(reasons, [undefined, "disabled is turned off", "old is archived", "disabled is turned off", "absent does not exist", undefined, "idle never serves on"]);
 });

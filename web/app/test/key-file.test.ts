@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { decodeFile, type Delimiter, extractKeys, guessLayout, parseTable } from "../src/key-file";
 import { editMembers } from "../src/member-edit";
 
-function read(text: string, column?: number, delimiter?: Delimiter) {
+function readKeys(text: string, column?: number, delimiter?: Delimiter) {
   const table = parseTable(text, delimiter);
   const layout = guessLayout(table);
   return extractKeys(table, column ?? layout.column ?? assert.fail("the column is ambiguous"), layout.header);
@@ -20,25 +20,25 @@ test("decodeFile: reads byte order marks and rejects other encodings", () => {
 });
 
 test("extractKeys: handles delimiters, quotes, headers and mixed line endings", () => {
-  assert.deepEqual(read('name;Customer ID\r\n"Acme; Inc.";"00123"\n"B ""x"", Ltd";7\r').keys, ["00123", "7"]);
-  assert.deepEqual(read("plan\tuser_id\nfree\t u1 \n").keys, ["u1"]);
-  assert.deepEqual(read("sep=;\nid;amount\n1;2,5\n").keys, ["1"]);
-  assert.deepEqual(read("ann\nuser-1\nuser-2").keys, ["ann", "user-1", "user-2"], "a first row that may be a key is kept");
-  assert.deepEqual(read("cn=ann,ou=sales\n", 0, "none").keys, ["cn=ann,ou=sales"]);
+  assert.deepEqual(readKeys('name;Customer ID\r\n"Acme; Inc.";"00123"\n"B ""x"", Ltd";7\r').keys, ["00123", "7"]);
+  assert.deepEqual(readKeys("plan\tuser_id\nfree\t u1 \n").keys, ["u1"]);
+  assert.deepEqual(readKeys("sep=;\nid;amount\n1;2,5\n").keys, ["1"]);
+  assert.deepEqual(readKeys("ann\nuser-1\nuser-2").keys, ["ann", "user-1", "user-2"], "a first row that may be a key is kept");
+  assert.deepEqual(readKeys("cn=ann,ou=sales\n", 0, "none").keys, ["cn=ann,ou=sales"]);
   assert.deepEqual(guessLayout(parseTable("id,email\n1,a@shop.example")), { header: true, column: undefined });
   assert.deepEqual(guessLayout(parseTable("Kunde;Nummer\nAcme;17")), { header: true, column: undefined });
-  assert.deepEqual(read("").keys, []);
+  assert.deepEqual(readKeys("").keys, []);
 });
 
 test("extractKeys: reports every row that it skips", () => {
-  assert.deepEqual(read("\nid,plan\n1,a\n\n,b\n1,c\n2\n3,d\n4,e\n", 0), { keys: ["1", "2", "3", "4"], blank: [1, 4, 5], duplicates: [6], short: [7], error: "" });
+  assert.deepEqual(readKeys("\nid,plan\n1,a\n\n,b\n1,c\n2\n3,d\n4,e\n", 0), { keys: ["1", "2", "3", "4"], blank: [1, 4, 5], duplicates: [6], short: [7], error: "" });
 });
 
 test("extractKeys: rejects rows whose key cannot be trusted", () => {
-  assert.match(read("id\nGlobex\nAcme, Inc.").error, /^Row 3 has 2 columns/);
-  assert.match(read('id\n"a\nb\nc').error, /^Row 2 has an unmatched quote/);
-  assert.match(read('id\n"a\nb"').error, /^Row 2 has a line break/);
-  assert.match(read("id\n1.23457E+11").error, /^Row 2 .* rounded/);
+  assert.match(readKeys("id\nGlobex\nAcme, Inc.").error, /^Row 3 has 2 columns/);
+  assert.match(readKeys('id\n"a\nb\nc').error, /^Row 2 has an unmatched quote/);
+  assert.match(readKeys('id\n"a\nb"').error, /^Row 2 has a line break/);
+  assert.match(readKeys("id\n1.23457E+11").error, /^Row 2 .* rounded/);
 });
 
 test("editMembers: adds, removes and replaces, and moves keys of the other list only on request", () => {

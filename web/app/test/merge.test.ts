@@ -6,10 +6,10 @@ import { mergeFlag, mergeSegment } from "../src/merge";
 const clause = (attribute: string, values: (string | number)[], operator = "in"): ClauseJson => ({ attribute, operator, values });
 const rule = (id: string, variant = "on", clauses: ClauseJson[] = [clause("a", [id])]): RuleJson => ({ id, if: clauses, then: { variant } });
 const flag = (rest: FlagJson): FlagJson => ({ key: "f", variants: [{ key: "on" }, { key: "off" }], default: { variant: "off" }, rules: [], ...rest });
-const rules = (...ids: string[]): FlagJson => ({ rules: ids.map((id) => rule(id)) });
-const when = (...clauses: ClauseJson[]): FlagJson => ({ rules: [rule("r", "on", clauses)] });
+const withRules = (...ids: string[]): FlagJson => ({ rules: ids.map((id) => rule(id)) });
+const withClauses = (...clauses: ClauseJson[]): FlagJson => ({ rules: [rule("r", "on", clauses)] });
 const split = (on: number, rest: object = {}): ServeJson => ({ split: { weights: [{ variant: "on", weight: on }, { variant: "off", weight: 100_000 - on }], ...rest } });
-const value = (v: Record<string, number | number[]>): FlagJson => ({ variants: [{ key: "v", value: v }] });
+const withVariantValue = (v: Record<string, number | number[]>): FlagJson => ({ variants: [{ key: "v", value: v }] });
 const [de, pro, adult] = [clause("country", ["DE"]), clause("plan", ["pro"]), clause("age", [18], "gte")];
 const derived = { salt: "s", ranges: [{ variant: "on", to: "7" }] };
 
@@ -18,15 +18,15 @@ test("mergeFlag: keeps independent edits of both sides", () => {
     "fields": [{ owner: "x", name: "n" }, { owner: "x", enabled: true }, { owner: "ann", name: "n" }, { owner: "ann", enabled: true }],
     "tags": [{ tags: ["a", "b"] }, { tags: ["b", "mine"] }, { tags: ["a", "b", "theirs"] }, { tags: ["b", "theirs", "mine"] }],
     "variants": [{ variants: [] }, { variants: [{ key: "m" }] }, { variants: [{ key: "t" }] }, { variants: [{ key: "m" }, { key: "t" }] }],
-    "keys of a JSON value": [value({ a: 1, b: 1 }), value({ b: 1, a: 2 }), value({ a: 1, b: 3, c: 4 }), value({ a: 2, b: 3, c: 4 })],
-    "rule order": [rules("a", "b", "c"), rules("c", "mine", "a"), rules("a", "b", "c", "theirs"), rules("c", "theirs", "mine", "a")],
-    "their rule order": [rules("a", "b"), rules("new", "a", "b"), rules("b", "a"), rules("new", "b", "a")],
-    "values of a clause": [when(clause("c", ["DE", "AT"])), when(clause("c", ["AT", "LU"])), when(clause("c", ["DE", "AT", "LI"])), when(clause("c", ["AT", "LI", "LU"]))],
-    "a clause that moved": [when(pro, de), when(pro, clause("country", ["DE", "LU"])), when(clause("country", ["DE", "LI"])), when(clause("country", ["DE", "LI", "LU"]))],
-    "new clauses": [when(de), when(de, pro), when(de, adult), when(de, pro, adult)],
-    "the same new clause": [when(de), when(de, pro), when(adult, de, pro), when(adult, de, pro)],
-    "clauses of a group": [when({ operator: "any", clauses: [de] }), when({ operator: "any", clauses: [de, pro] }), when({ operator: "any", clauses: [adult, de] }), when({ operator: "any", clauses: [adult, de, pro] })],
-    "clauses and result": [when(de), when(de, pro), { rules: [rule("r", "off", [de])] }, { rules: [rule("r", "off", [de, pro])] }],
+    "keys of a JSON value": [withVariantValue({ a: 1, b: 1 }), withVariantValue({ b: 1, a: 2 }), withVariantValue({ a: 1, b: 3, c: 4 }), withVariantValue({ a: 2, b: 3, c: 4 })],
+    "rule order": [withRules("a", "b", "c"), withRules("c", "mine", "a"), withRules("a", "b", "c", "theirs"), withRules("c", "theirs", "mine", "a")],
+    "their rule order": [withRules("a", "b"), withRules("new", "a", "b"), withRules("b", "a"), withRules("new", "b", "a")],
+    "values of a clause": [withClauses(clause("c", ["DE", "AT"])), withClauses(clause("c", ["AT", "LU"])), withClauses(clause("c", ["DE", "AT", "LI"])), withClauses(clause("c", ["AT", "LI", "LU"]))],
+    "a clause that moved": [withClauses(pro, de), withClauses(pro, clause("country", ["DE", "LU"])), withClauses(clause("country", ["DE", "LI"])), withClauses(clause("country", ["DE", "LI", "LU"]))],
+    "new clauses": [withClauses(de), withClauses(de, pro), withClauses(de, adult), withClauses(de, pro, adult)],
+    "the same new clause": [withClauses(de), withClauses(de, pro), withClauses(adult, de, pro), withClauses(adult, de, pro)],
+    "clauses of a group": [withClauses({ operator: "any", clauses: [de] }), withClauses({ operator: "any", clauses: [de, pro] }), withClauses({ operator: "any", clauses: [adult, de] }), withClauses({ operator: "any", clauses: [adult, de, pro] })],
+    "clauses and result": [withClauses(de), withClauses(de, pro), { rules: [rule("r", "off", [de])] }, { rules: [rule("r", "off", [de, pro])] }],
     "the same weights": [{}, { default: split(10) }, { default: split(10, derived) }, { default: split(10, derived) }],
     "weights and attribute": [{ default: split(5, derived) }, { default: split(10, { salt: "s" }) }, { default: split(5, { ...derived, by: "shop" }) }, { default: split(10, { salt: "s", by: "shop" }) }],
   };
@@ -38,17 +38,17 @@ test("mergeFlag: keeps independent edits of both sides", () => {
 test("mergeFlag: reports contradicting edits and applies the chosen side", () => {
   const cases: [label: string, base: FlagJson, mine: FlagJson, theirs: FlagJson][] = [
     ["Owner", { owner: "x" }, {}, { owner: "ann" }],
-    ["Variant v, value, a", value({ a: [1] }), value({ a: [1, 2] }), value({ a: [1, 3] })],
+    ["Variant v, value, a", withVariantValue({ a: [1] }), withVariantValue({ a: [1, 2] }), withVariantValue({ a: [1, 3] })],
     ["Default", {}, { default: split(10) }, { default: split(20) }],
     ["Default", {}, { default: split(10) }, { default: { variant: "on" } }],
-    ["Rule order", rules("a", "b", "c"), rules("b", "a", "c"), rules("a", "c", "b")],
-    ["Rule r", when(de), when(de, pro), {}],
-    ["Rule r", when(de), {}, when(de, pro)],
-    ["Rule r, result", when(de), { rules: [rule("r", "x", [de])] }, { rules: [rule("r", "y", [de])] }],
-    ["Rule r, clause 1", when(adult), when(clause("age", [21], "gte")), when(clause("age", [16], "gte"))],
-    ["Rule r, clause 1", when(de), when(clause("country", ["DE", "LU"])), when({ ...de, negate: true })],
-    ["Rule r, clause 1", when(de), when(clause("region", ["DE"])), when(clause("country", ["DE", "LI"]))],
-    ["Rule r, clause 2", when(pro, de), when(pro), when(pro, clause("country", ["LI"]))],
+    ["Rule order", withRules("a", "b", "c"), withRules("b", "a", "c"), withRules("a", "c", "b")],
+    ["Rule r", withClauses(de), withClauses(de, pro), {}],
+    ["Rule r", withClauses(de), {}, withClauses(de, pro)],
+    ["Rule r, result", withClauses(de), { rules: [rule("r", "x", [de])] }, { rules: [rule("r", "y", [de])] }],
+    ["Rule r, clause 1", withClauses(adult), withClauses(clause("age", [21], "gte")), withClauses(clause("age", [16], "gte"))],
+    ["Rule r, clause 1", withClauses(de), withClauses(clause("country", ["DE", "LU"])), withClauses({ ...de, negate: true })],
+    ["Rule r, clause 1", withClauses(de), withClauses(clause("region", ["DE"])), withClauses(clause("country", ["DE", "LI"]))],
+    ["Rule r, clause 2", withClauses(pro, de), withClauses(pro), withClauses(pro, clause("country", ["LI"]))],
   ];
   for (const [label, base, mine, theirs] of cases) {
     for (const [side, expected] of [["mine", mine], ["theirs", theirs]] as const) {

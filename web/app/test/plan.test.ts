@@ -4,7 +4,7 @@ import { expandSteps, newPlanForm, type Plan, planError, planFormOf, planOf, pre
 import { metricErrors, metricFormOf, metricOf, metricsOf, newMetricForm, type PlanMetric, withUnit } from "../src/plan-metric";
 import { planDuration } from "../src/rollout-steps";
 
-const json = (value: unknown): unknown => JSON.parse(JSON.stringify(value));
+const jsonRoundTrip = (value: unknown): unknown => JSON.parse(JSON.stringify(value));
 const prometheus = { source: "prom", query: 'errors{v="{{args.cohort}}"}\n', timeout: "5s" };
 
 const errors: PlanMetric = { name: "Errors", interval: "1m0s", unit: "ratio", failureCondition: "len(result) > 0 && result[0] >= 0.070", failureLimit: 3, initialDelay: "1m0s", guardStable: true, prometheus };
@@ -27,14 +27,14 @@ test("planOf: an unedited form returns its plan unchanged", () => {
   for (const [plan, expandedSteps] of plans) {
     const form = planFormOf({ plan: plan as never, expandedSteps });
     assert.equal(planError(form), "");
-    assert.deepEqual(json(planOf(form)), plan);
+    assert.deepEqual(jsonRoundTrip(planOf(form)), plan);
   }
 });
 
 test("planOf: edited steps replace generated ones", () => {
   const form = planFormOf({ plan: { generate: { list: [10], hold: "24h0m0s" }, analysis: "none" }, expandedSteps: expandSteps([{ weight: "10", wait: "24h" }]) });
   assert.deepEqual(form.steps, [{ weight: "10", wait: "1d" }]);
-  assert.deepEqual(json(planOf({ ...form, steps: [{ weight: "", segment: "staff", wait: "" }, { weight: "0,5", wait: "1h 30m" }] })), {
+  assert.deepEqual(jsonRoundTrip(planOf({ ...form, steps: [{ weight: "", segment: "staff", wait: "" }, { weight: "0,5", wait: "1h 30m" }] })), {
     strategy: "rings",
     rings: [{ name: "staff", segments: ["staff"] }],
     steps: [{ setRing: "staff" }, { approval: { count: 1 } }, { setWeight: 0.5 }, { hold: "5400s" }],

@@ -4,11 +4,11 @@ import { relativeMargin, splitVerdict, csv, freeKey, describeVerdict, axisRange 
 import { numberIn } from "../src/values";
 
 test("splitVerdict: separates the headline from the explanation", () => {
-  const says = (results: object, state = "RUNNING") => splitVerdict({ state, results });
-  assert.deepEqual(says({ verdict: "better", variant: "a: b", words: "a: b is better: sales +2.1 % (0.4 to 3.8)" }), { says: "a: b is better", why: "Sales +2.1 % (0.4 to 3.8)" });
-  assert.deepEqual(says({ verdict: "undecided", words: "not decided yet; about 6 days at this rate" }), { says: "Not decided yet", why: "About 6 days at this rate" });
-  assert.deepEqual(says({ verdict: "untrusted", words: "do not trust this: users are split 52:48 instead of 50:50" }), { says: "Results are not reliable", why: "Users are split 52:48 instead of 50:50" });
-  assert.deepEqual(says({ verdict: "nobody", words: "not started" }, "DRAFT"), { says: "Not started", why: "" });
+  const splitVerdictOf = (results: object, state = "RUNNING") => splitVerdict({ state, results });
+  assert.deepEqual(splitVerdictOf({ verdict: "better", variant: "a: b", words: "a: b is better: sales +2.1 % (0.4 to 3.8)" }), { says: "a: b is better", why: "Sales +2.1 % (0.4 to 3.8)" });
+  assert.deepEqual(splitVerdictOf({ verdict: "undecided", words: "not decided yet; about 6 days at this rate" }), { says: "Not decided yet", why: "About 6 days at this rate" });
+  assert.deepEqual(splitVerdictOf({ verdict: "untrusted", words: "do not trust this: users are split 52:48 instead of 50:50" }), { says: "Results are not reliable", why: "Users are split 52:48 instead of 50:50" });
+  assert.deepEqual(splitVerdictOf({ verdict: "nobody", words: "not started" }, "DRAFT"), { says: "Not started", why: "" });
 });
 
 test("relativeMargin: has the sign of the harmful direction", () => {
@@ -27,9 +27,9 @@ test("axisRange: a wide guardrail interval does not hide the primary metric", ()
 });
 
 test("describeVerdict: labels each verdict", () => {
-  const words = (difference: object, guardrail = false, state = "RUNNING") => describeVerdict({ state }, { guardrail }, { variant: "blue", difference }).text;
+  const describeDifference = (difference: object, guardrail = false, state = "RUNNING") => describeVerdict({ state }, { guardrail }, { variant: "blue", difference }).text;
   assert.deepEqual(
-    [words({ verdict: "worse" }), words({ verdict: "undecided", safe: true }), words({ verdict: "undecided" }), words({ verdict: "undecided" }, true), words({ verdict: "undecided" }, false, "COMPLETED")],
+    [describeDifference({ verdict: "worse" }), describeDifference({ verdict: "undecided", safe: true }), describeDifference({ verdict: "undecided" }), describeDifference({ verdict: "undecided" }, true), describeDifference({ verdict: "undecided" }, false, "COMPLETED")],
     ["worse with blue", "within the margin", "not decided", "no difference detected", "no difference detected"],
   );
 });

@@ -61,16 +61,16 @@ test("choosePair: follows the policies", () => {
 });
 
 test("groupItems: offers an unchanged flag whose nested segment differs", () => {
-  const uses = (segment: string) => [{ if: [{ operator: "segment", values: [segment] }] }];
+  const rulesUsingSegment = (segment: string) => [{ if: [{ operator: "segment", values: [segment] }] }];
   const items = [{ kind: "segment", key: "inner", change: "modified" }, { kind: "segment", key: "unused", change: "added" }, { kind: "flag", key: "old", change: "removed" }];
-  const { candidates, rest } = groupItems(items, [{ key: "f", rules: uses("outer") }, { key: "g" }], [{ key: "outer", rules: uses("inner") }]);
+  const { candidates, rest } = groupItems(items, [{ key: "f", rules: rulesUsingSegment("outer") }, { key: "g" }], [{ key: "outer", rules: rulesUsingSegment("inner") }]);
   assert.deepEqual([candidates, rest], [[{ key: "f", kind: "flag", items: [items[0]] }], items.slice(1)]);
 });
 
 test("describePlanLine: describes metrics, and keeps compound conditions", () => {
-  const describe = (line: string) => describePlanLine(line).replaceAll("\u00a0", " ");
-  assert.equal(describe('metric {"name":"errors","failureCondition":"result > 2","failureLimit":1,"guardStable":true}'), "Metric errors must stay below 2. 1 failure is tolerated. The stable variant is measured too.");
-  assert.match(describe('metric {"name":"e","failureCondition":"result > 2 && false"} (dry run: its result is ignored)'), /^Report only.*fails if result > 2 && false/);
+  const describeLine = (line: string) => describePlanLine(line).replaceAll("\u00a0", " ");
+  assert.equal(describeLine('metric {"name":"errors","failureCondition":"result > 2","failureLimit":1,"guardStable":true}'), "Metric errors must stay below 2. 1 failure is tolerated. The stable variant is measured too.");
+  assert.match(describeLine('metric {"name":"e","failureCondition":"result > 2 && false"} (dry run: its result is ignored)'), /^Report only.*fails if result > 2 && false/);
 });
 
 test("describeBlocker: names the environment that changed", () => {
@@ -81,7 +81,7 @@ test("describeBlocker: names the environment that changed", () => {
 test("describeStepEvent: reports an advance only if the audience grew", () => {
   const steps = [{ kind: "setWeight", weight: 20 }, { kind: "hold", weight: 20 }, { kind: "setWeight", weight: 50 }];
   const events = [{ revision: "2", move: "advance", kind: "holding", step: 1 }, { revision: "3", move: "advance", kind: "step", from: 1, step: 2 }];
-  const label = (revision: string) => describeStepEvent({ verb: "rollout.advance", target: "rollout/r", revision }, { steps, events }).label.replaceAll("\u00a0", " ");
-  assert.deepEqual(["1", "2", "3"].map(label), ["Rollout progress recorded", "Rollout holding at 20 %", "Rollout advanced from 20 % to 50 %"]);
+  const stepEventLabel = (revision: string) => describeStepEvent({ verb: "rollout.advance", target: "rollout/r", revision }, { steps, events }).label.replaceAll("\u00a0", " ");
+  assert.deepEqual(["1", "2", "3"].map(stepEventLabel), ["Rollout progress recorded", "Rollout holding at 20 %", "Rollout advanced from 20 % to 50 %"]);
   assert.equal(describeEvent({ verb: "rollout.land", target: "flag/f" }), "Flag updated by its rollout");
 });

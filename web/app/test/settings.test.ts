@@ -4,8 +4,8 @@ import { ApiError } from "../src/api";
 import { fieldSaver, sameValue } from "../src/field-save";
 import { compactDuration, type Policy, policyForm, policyOf } from "../src/policy";
 
-/** store is a server that holds one policy. beforeWrite runs between a saver's read and its write. */
-function store(opened: Policy) {
+/** createPolicyStore is a server that holds one policy. beforeWrite runs between a saver's read and its write. */
+function createPolicyStore(opened: Policy) {
   const server = { value: opened, revision: 1, written: [] as string[][], beforeWrite: () => {} };
   const change = (changes: Policy) => Object.assign(server, { value: { ...server.value, ...changes }, revision: server.revision + 1 });
   const save = fieldSaver<Policy, string>({
@@ -25,7 +25,7 @@ function store(opened: Policy) {
 }
 
 test("fieldSaver: writes only edited fields, and keeps concurrent changes of the others", async () => {
-  const { server, change, save } = store({ requiredApprovals: 1 });
+  const { server, change, save } = createPolicyStore({ requiredApprovals: 1 });
   await save({ requiredApprovals: 1, approvers: [], protected: false });
   change({ protected: true });
   await save({ requiredApprovals: 2, approvers: [], protected: false });
@@ -33,7 +33,7 @@ test("fieldSaver: writes only edited fields, and keeps concurrent changes of the
 });
 
 test("fieldSaver: reports each concurrent change of an edited field once, even between read and write", async () => {
-  const { server, change, save } = store({ requiredApprovals: 1 });
+  const { server, change, save } = createPolicyStore({ requiredApprovals: 1 });
   server.beforeWrite = () => server.revision === 1 && change({ requiredApprovals: 3 });
   await assert.rejects(save({ requiredApprovals: 2 }), /another user changed requiredApprovals/);
   change({ requiredApprovals: 4 });
@@ -44,7 +44,7 @@ test("fieldSaver: reports each concurrent change of an edited field once, even b
 });
 
 test("fieldSaver: gives up if the revision never settles", async () => {
-  const { server, change, save } = store({});
+  const { server, change, save } = createPolicyStore({});
   server.beforeWrite = () => change({});
   await assert.rejects(save({ protected: true }), /outdated/);
 });

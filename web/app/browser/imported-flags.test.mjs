@@ -1,9 +1,9 @@
 // Imported flags are shown as sentences, and an edit changes only the edited fields.
 import assert from "node:assert/strict";
 import { after, before } from "node:test";
-import { launch } from "./hoist.mjs";
+import { launchBrowser } from "./harness.mjs";
 import { typeInto } from "./typing.mjs";
-import { writeTests } from "./write-tests.mjs";
+import { createWriteTest } from "./write-tests.mjs";
 
 const conditions = (countries) => [
   { operator: "any", clauses: [{ attribute: "country", operator: "in", values: countries, scalar: true }, { attribute: "orders", operator: "gt", values: [2], as: "size" }] },
@@ -14,12 +14,12 @@ const variants = [{ key: "on", value: true }, { key: "off", value: false }];
 const flag = { key: "checkout", type: "boolean", enabled: true, variants, off: "off", rules: [{ id: "some", if: conditions(["DE"]), then }], default: { variant: "off" } };
 let browser;
 
-before(async () => (browser = await launch()));
+before(async () => (browser = await launchBrowser()));
 after(() => browser?.close());
 
-const testWrite = writeTests({ flags: [flag] }, () => browser);
+const testInEachMode = createWriteTest({ flags: [flag] }, () => browser);
 
-testWrite("imported flag: clause groups, clause options and fall-through weights survive an edit", async (_, { open, save, stored }) => {
+testInEachMode("imported flag: clause groups, clause options and fall-through weights survive an edit", async (_, { open, save, storedFlag }) => {
   const page = await open("flag=checkout");
   await page.getByText("If (country is DE or the number of orders is more than 2) and zip is not 10115 (or is missing)").waitFor();
   await page.getByRole("img", { name: /the result of the next rule 90/ }).waitFor();
@@ -28,7 +28,7 @@ testWrite("imported flag: clause groups, clause options and fall-through weights
   await typeInto(page.getByLabel("Add to Values of country"), "AT");
   await typeInto(page.getByLabel("Percentage of on"), "25");
   await save(page, "checkout");
-  const [rule] = (await stored("checkout")).rules;
+  const [rule] = (await storedFlag("checkout")).rules;
   assert.deepEqual(rule.if, conditions(["DE", "AT"]));
   assert.deepEqual(rule.then.split.weights, [{ variant: "on", weight: 25_000 }, { weight: 75_000 }]);
 });

@@ -3,16 +3,16 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { after, before, test } from "node:test";
 import { assertAccessible } from "./accessibility.mjs";
-import { binary, launch, serve, visit } from "./hoist.mjs";
-import { modes } from "./modes.mjs";
+import { binary, launchBrowser, startDevServer, visit } from "./harness.mjs";
+import { modes } from "./write-modes.mjs";
 import { typeInto } from "./typing.mjs";
 
 const variants = [{ key: "on", value: true }, { key: "off", value: false }];
 let hoist, browser;
 
 before(async () => {
-  hoist = await serve({ flags: [{ key: "checkout", type: "boolean", enabled: true, variants, off: "off", default: { variant: "off" } }] });
-  browser = await launch();
+  hoist = await startDevServer({ flags: [{ key: "checkout", type: "boolean", enabled: true, variants, off: "off", default: { variant: "off" } }] });
+  browser = await launchBrowser();
 });
 
 after(async () => {
@@ -29,7 +29,7 @@ test("preview: shows the affected users before a save", async (t) => {
   await page.getByText("no contexts were sampled in the last hour").waitFor();
   await page.getByText("only with the option sampleContexts").waitFor();
   for (const [i, plan] of ["pro", "free", "pro", "free"].entries()) {
-    await hoist.served("checkout", { targetingKey: `user-${i}`, plan });
+    await hoist.evaluateVariant("checkout", { targetingKey: `user-${i}`, plan });
   }
   await typeInto(page.getByLabel("Reason for the change"), "Those who pay");
   await typeInto(page.getByLabel("Add to Values of plan"), "team");
@@ -38,11 +38,11 @@ test("preview: shows the affected users before a save", async (t) => {
   await page.getByRole("row", { name: "“plan is one of pro, team” off → on 2" }).waitFor();
   await page.getByText("Show users").click();
   assert.deepEqual((await page.locator("details li").allInnerTexts()).sort(), ["user-0", "user-2"]);
-  assert.equal(await hoist.served("checkout", { targetingKey: "user-0", plan: "pro" }), "off", "nothing is saved yet");
+  assert.equal(await hoist.evaluateVariant("checkout", { targetingKey: "user-0", plan: "pro" }), "off", "nothing is saved yet");
 });
 
 test("preview: names the applications that the sample does not cover", async (t) => {
-  const own = await serve({ flags: [{ key: "pilot", type: "boolean", enabled: true, variants, off: "off", default: { variant: "off" } }] });
+  const own = await startDevServer({ flags: [{ key: "pilot", type: "boolean", enabled: true, variants, off: "off", default: { variant: "off" } }] });
   t.after(own.stop);
   for (const [application, count, sampledContexts] of [["web", 6, [btoa('{"targetingKey":"ann"}')]], ["checkout-api", 93, []], ["YSSKLAJM9RAp", 1, []]]) {
     const usage = { id: { session: application, sequence: 1 }, applications: [{ application, counts: [{ flag: "pilot", variant: "off", count }], sampledContexts }] };
@@ -67,7 +67,7 @@ test("preview: names the applications that the sample does not cover", async (t)
 
 for (const mode of modes) {
   test(`effect: begins a draft, a restore and a schedule (${mode.name})`, async (t) => {
-    const own = await serve({ flags: [{ key: "pilot", type: "boolean", enabled: false, variants, off: "off", default: { variant: "on" } }] });
+    const own = await startDevServer({ flags: [{ key: "pilot", type: "boolean", enabled: false, variants, off: "off", default: { variant: "on" } }] });
     t.after(own.stop);
     const { page } = await visit(t, browser, own.url, await mode.configure(own), "?env=dev&flag=pilot", { timezoneId: "Asia/Tokyo" });
     const dialog = page.getByRole("dialog");
@@ -78,18 +78,18 @@ for (const mode of modes) {
       await button(scope, mode.label(name)).click();
       await page.locator(".toast").waitFor();
       await button(page, "Hide").click();
-      await mode.settle(own);
+      await mode.applyIfProposed(own);
     };
     await button(page, "Add a rule").click();
     await typeInto(page.getByLabel("Add to Values"), "acme");
     await button(page, "Turn it on too").click();
     await submit(page, "Save", "Users who match no rule get on instead of off.");
-    assert.equal(await own.served("pilot"), "on");
+    assert.equal(await own.evaluateVariant("pilot"), "on");
 
     await page.getByRole("link", { name: "History" }).click();
     await button(page, "Restore").click();
     await submit(dialog, "Restore", /After: off for everyone/);
-    assert.equal(await own.served("pilot"), "off");
+    assert.equal(await own.evaluateVariant("pilot"), "off");
 
     await page.getByRole("link", { name: "Targeting" }).click();
     await page.getByRole("switch", { name: "Targeting", checked: false }).waitFor();
@@ -124,10 +124,10 @@ test("preview: a further edit aborts the pending request", async (t) => {
 test("review: previews segment changes, and does not show disable or unkill as a deletion", async (t) => {
   const flag = (key, more) => ({ key, type: "boolean", enabled: true, variants, off: "off", default: { variant: "off" }, ...more });
   const rules = [{ id: "beta", if: [{ operator: "segment", values: ["beta"] }], then: { variant: "on" } }];
-  const own = await serve({ flags: [flag("search", { rules }), flag("chat", { rules }), flag("banner"), flag("killed")], segments: [{ key: "beta", include: ["user-0"] }] });
+  const own = await startDevServer({ flags: [flag("search", { rules }), flag("chat", { rules }), flag("banner"), flag("killed")], segments: [{ key: "beta", include: ["user-0"] }] });
   t.after(own.stop);
   for (const i of [0, 1, 2]) {
-    await own.served("search", { targetingKey: `user-${i}` });
+    await own.evaluateVariant("search", { targetingKey: `user-${i}` });
   }
   await own.call("FlagService/Kill", { key: "killed", reason: "errors" });
   const { changeId } = (await own.call("SegmentService/EditMembers", { key: "beta", add: ["user-1"], write: { changeTitle: "One more tester" } })).receipt;
@@ -140,7 +140,7 @@ test("review: previews segment changes, and does not show disable or unkill as a
   await page.locator("output", { hasText: /^1$/ }).waitFor();
   await page.getByRole("row", { name: "search by the rule beta off → on 1" }).waitFor();
   await page.getByRole("row", { name: "chat by the rule beta off → on 1" }).waitFor();
-  assert.equal(await own.served("search"), "off", "nothing is applied yet");
+  assert.equal(await own.evaluateVariant("search"), "off", "nothing is applied yet");
 
   const application = execFileSync(binary, ["token", "create", "--kind", "server", "-e", "staging", "--addr", own.url, "--token", own.admin], { encoding: "utf8" });
   await own.call("EvaluationService/EvaluateAll", { environment: "staging", context: { targetingKey: "user-0" } }, application.trim());
@@ -153,9 +153,9 @@ test("review: previews segment changes, and does not show disable or unkill as a
 });
 
 test("review: a scheduled launch shows its effect, and counts the users who are affected later", async (t) => {
-  const own = await serve({ flags: [{ key: "pilot", type: "boolean", enabled: false, variants, off: "off", default: { variant: "on" } }] });
+  const own = await startDevServer({ flags: [{ key: "pilot", type: "boolean", enabled: false, variants, off: "off", default: { variant: "on" } }] });
   t.after(own.stop);
-  await own.served("pilot");
+  await own.evaluateVariant("pilot");
   const schedule = { environment: "dev", flag: "pilot", action: "ENABLE", start: "2099-03-01T06:00:00Z" };
   const { changeId } = (await own.call("ScheduleService/Create", { schedule, write: { changeTitle: "Launch" } })).receipt;
   const { page } = await visit(t, browser, own.url, own.admin, `?env=dev&review=${changeId}`);

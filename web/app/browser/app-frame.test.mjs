@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { gzipSync } from "node:zlib";
 import { assertAccessible } from "./accessibility.mjs";
-import { launch, serve, visit } from "./hoist.mjs";
+import { launchBrowser, startDevServer, visit } from "./harness.mjs";
 import { typeInto } from "./typing.mjs";
 
 const variants = [{ key: "on", value: true }, { key: "off", value: false }];
@@ -12,7 +12,7 @@ let hoist, browser;
 before(async () => {
   const flags = ["beta-banner", "checkout", "search"].map((key) => ({ key, type: "boolean", enabled: true, variants, off: "off", default: { variant: "on" } }));
   flags[0].prerequisites = [{ flag: "search", variants: ["on"] }];
-  [hoist, browser] = await Promise.all([serve({ flags, segments: [{ key: "beta-testers", include: ["user-1"] }] }), launch()]);
+  [hoist, browser] = await Promise.all([startDevServer({ flags, segments: [{ key: "beta-testers", include: ["user-1"] }] }), launchBrowser()]);
 });
 
 after(async () => {
@@ -21,7 +21,7 @@ after(async () => {
 });
 
 const open = (t, address = "?env=dev") => visit(t, browser, hoist.url, hoist.admin, address);
-const heading = (page, name) => page.getByRole("heading", { level: 1, name }).waitFor();
+const waitForHeading = (page, name) => page.getByRole("heading", { level: 1, name }).waitFor();
 
 test("first screen: loads at most 60 kB of compressed script", async (t) => {
   const { page } = await open(t);
@@ -37,7 +37,7 @@ test("screens: a failed download is reported, and Reload recovers", async (t) =>
   await page.route(/\/ui\/activity-\w+\.js$/, (route) => route.abort(), { times: 1 });
   await page.getByRole("navigation", { name: "Screens" }).getByRole("link", { name: "Activity" }).click();
   await page.getByRole("alert").getByRole("button", { name: "Reload" }).click();
-  await heading(page, "Activity");
+  await waitForHeading(page, "Activity");
 });
 
 test("search: finds segments, flags and screens by keyboard", async (t) => {
@@ -49,36 +49,36 @@ test("search: finds segments, flags and screens by keyboard", async (t) => {
   await assertAccessible(page);
   await page.keyboard.press("ArrowDown");
   await page.keyboard.press("Enter");
-  await heading(page, "beta-testers");
+  await waitForHeading(page, "beta-testers");
   for (const [text, title] of [["checkout", "checkout"], ["aud", "Activity"]]) {
     await typeInto(search, text);
     await page.keyboard.press("Enter");
-    await heading(page, title);
+    await waitForHeading(page, title);
   }
 });
 
 test("shortcuts: j and k move through rows until they are turned off in the help", async (t) => {
   const { page } = await open(t);
-  const focused = () => page.evaluate("document.activeElement.closest('tr')?.querySelector('a').textContent");
+  const focusedRowKey = () => page.evaluate("document.activeElement.closest('tr')?.querySelector('a').textContent");
   await page.locator("tr.flag").nth(2).waitFor();
   for (const key of "jjjk") {
     await page.keyboard.press(key);
   }
-  assert.equal(await focused(), "checkout");
+  assert.equal(await focusedRowKey(), "checkout");
   await page.keyboard.press("?");
   await page.getByLabel("Use single-key shortcuts").uncheck();
   await assertAccessible(page);
   await page.reload();
   await page.locator("tr.flag").first().waitFor();
   await page.keyboard.press("j");
-  assert.equal(await focused(), undefined);
+  assert.equal(await focusedRowKey(), undefined);
 });
 
 test("environment: the URL names it, an unknown one shows no flags, and six get a menu", async (t) => {
   const { page } = await open(t, "");
   await page.waitForURL(/env=dev/);
   await page.goto(`${hoist.url}/ui/?env=prodution&flag=checkout`);
-  await heading(page, "Environment not found");
+  await waitForHeading(page, "Environment not found");
   assert.equal(await page.getByRole("button", { name: /Kill/ }).count(), 0);
   for (const key of ["qa-1", "qa-2", "qa-3"]) {
     await hoist.call("EnvironmentService/Create", { key });

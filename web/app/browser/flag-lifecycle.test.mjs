@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { assertAccessible } from "./accessibility.mjs";
-import { launch, serve, visit } from "./hoist.mjs";
-import { modes } from "./modes.mjs";
+import { launchBrowser, startDevServer, visit } from "./harness.mjs";
+import { modes } from "./write-modes.mjs";
 import { typeInto } from "./typing.mjs";
 
 const dev = { environment: "dev" };
@@ -12,12 +12,12 @@ const newFlag = { type: "boolean", variants: [{ key: "on", value: true }, { key:
 const button = (scope, name) => scope.getByRole("button", { name, exact: true });
 let browser;
 
-before(async () => (browser = await launch()));
+before(async () => (browser = await launchBrowser()));
 after(() => browser?.close());
 
 for (const mode of modes) {
   test(`release of a flag (${mode.name})`, async (t) => {
-    const hoist = await serve({ flags: [{ ...newFlag, key: "checkout" }, { ...newFlag, key: "search", enabled: true }, { ...newFlag, key: "banner", enabled: true, default: { variant: "off" } }] });
+    const hoist = await startDevServer({ flags: [{ ...newFlag, key: "checkout" }, { ...newFlag, key: "search", enabled: true }, { ...newFlag, key: "banner", enabled: true, default: { variant: "off" } }] });
     t.after(hoist.stop);
     await hoist.call("ExperimentService/PutMetric", { ...dev, metric: { key: "crashes", kind: "rate", event: "crash", good: "down", window: "5m" } });
     const plan = { steps: [{ setWeight: 10 }, { hold: "1h" }, { setWeight: 50 }, { hold: "2h" }], analysis: { background: { metrics: [{ name: "crashes", interval: "1m", outcomes: { metric: "crashes" } }] } } };
@@ -27,7 +27,7 @@ for (const mode of modes) {
     const { page, click, steps } = await visit(t, browser, hoist.url, await mode.configure(hoist, { role: "operator" }), "?env=dev&flag=checkout");
     const dialog = page.getByRole("dialog");
     const show = (address) => page.evaluate(`history.pushState(null, "", "?env=dev&${address}"); dispatchEvent(new PopStateEvent("popstate"))`);
-    const countOn = async (flag) => (await Promise.all(Array.from({ length: 60 }, (_, i) => hoist.served(flag, { targetingKey: `user-${i}` })))).filter((v) => v === "on").length;
+    const countOn = async (flag) => (await Promise.all(Array.from({ length: 60 }, (_, i) => hoist.evaluateVariant(flag, { targetingKey: `user-${i}` })))).filter((v) => v === "on").length;
 
     await t.test("a new flag reaches a guarded rollout in five clicks, and never serves all users", async () => {
       const revisionOf = async () => Number((await hoist.call("FlagService/Get", { ...dev, key: "checkout" })).state.revision);
@@ -69,7 +69,7 @@ for (const mode of modes) {
       await button(dialog, "Retry").click();
       await (mode.protected ? page.getByText(/^Currently: Aborted/) : page.getByRole("heading", { name: "Running at 10 %" })).waitFor();
       await assertAccessible(page);
-      await mode.settle(hoist);
+      await mode.applyIfProposed(hoist);
       assert.equal(await countOn("checkout"), served);
     });
 
@@ -81,20 +81,20 @@ for (const mode of modes) {
       await assertAccessible(page);
       await button(dialog, "Kill now").click();
       await button(page, "Unkill").click();
-      assert.equal(await hoist.served("search"), "off");
+      assert.equal(await hoist.evaluateVariant("search"), "off");
       await typeInto(dialog.getByLabel("Reason"), "fixed");
       await assertAccessible(page);
       await button(dialog, mode.label("Unkill")).click();
       await dialog.waitFor({ state: "detached" });
       if (mode.protected) {
-        assert.equal(await hoist.served("search"), "off");
+        assert.equal(await hoist.evaluateVariant("search"), "off");
         await page.getByRole("link", { name: "Unkill search" }).click();
         await page.getByRole("article").getByText(/^Killed by ann at .*“timeouts”/).waitFor();
         await page.getByText("Before: off for everyone. After: on for everyone.").waitFor();
         await assertAccessible(page);
       }
-      await mode.settle(hoist);
-      assert.equal(await hoist.served("search"), "on");
+      await mode.applyIfProposed(hoist);
+      assert.equal(await hoist.evaluateVariant("search"), "on");
     });
 
     await t.test("the review of Ship shows the result", async () => {
@@ -109,7 +109,7 @@ for (const mode of modes) {
         assert.match(await page.getByRole("link", { name: "View experiment" }).getAttribute("href"), /experiment=banner/);
         await assertAccessible(page);
       }
-      await mode.settle(hoist);
+      await mode.applyIfProposed(hoist);
       assert.equal(await countOn("banner"), 60);
     });
   });

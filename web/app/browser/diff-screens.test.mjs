@@ -3,19 +3,19 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { after, before, test } from "node:test";
 import { assertAccessible } from "./accessibility.mjs";
-import { launch, serve, visit } from "./hoist.mjs";
-import { refresh, typeInto } from "./typing.mjs";
+import { launchBrowser, startDevServer, visit } from "./harness.mjs";
+import { waitForPolls, typeInto } from "./typing.mjs";
 
 const boolean = { type: "boolean", enabled: true, variants: [{ key: "on", value: true }, { key: "off", value: false }], off: "off", default: { variant: "off" } };
-const forCountries = (...values) => ({ rules: [{ id: "countries", if: [{ attribute: "country", operator: "in", values }], then: { variant: "on" } }] });
+const rulesForCountries = (...values) => ({ rules: [{ id: "countries", if: [{ attribute: "country", operator: "in", values }], then: { variant: "on" } }] });
 const forTesters = { rules: [{ id: "testers", if: [{ operator: "segment", values: ["testers"] }], then: { variant: "on" } }] };
 const phone = { viewport: { width: 375, height: 720 }, hasTouch: true, timezoneId: "Asia/Tokyo" };
 let hoist, browser, editor;
 
 before(async () => {
-  hoist = await serve({ flags: [{ ...boolean, key: "delivery", ...forCountries("DE") }, { ...boolean, key: "search", ...forTesters }], segments: [{ key: "testers", include: ["ann"] }] });
-  editor = await tokenOf("ann", "editor");
-  browser = await launch();
+  hoist = await startDevServer({ flags: [{ ...boolean, key: "delivery", ...rulesForCountries("DE") }, { ...boolean, key: "search", ...forTesters }], segments: [{ key: "testers", include: ["ann"] }] });
+  editor = await createToken("ann", "editor");
+  browser = await launchBrowser();
 });
 
 after(async () => {
@@ -23,21 +23,21 @@ after(async () => {
   hoist?.stop();
 });
 
-const tokenOf = async (owner, role, more) => (await hoist.call("TokenService/Create", { kind: "adm", role, owner, ...more })).secret;
+const createToken = async (owner, role, more) => (await hoist.call("TokenService/Create", { kind: "adm", role, owner, ...more })).secret;
 const open = async (t, address, token = hoist.admin, options = {}) => (await visit(t, browser, hoist.url, token, address, options)).page;
-const show = (page, address) => page.evaluate(`history.pushState(null, "", "${address}"); dispatchEvent(new PopStateEvent("popstate"))`);
+const navigateTo = (page, address) => page.evaluate(`history.pushState(null, "", "${address}"); dispatchEvent(new PopStateEvent("popstate"))`);
 const button = (scope, name) => scope.getByRole("button", { name, exact: true });
-const put = (environment, key, fields, write, token) => hoist.call("FlagService/Put", { environment, flag: { ...boolean, key, ...fields }, write }, token);
-const stored = async (environment, key) => (await hoist.call("FlagService/Get", { environment, key })).state;
+const putFlag = (environment, key, fields, write, token) => hoist.call("FlagService/Put", { environment, flag: { ...boolean, key, ...fields }, write }, token);
+const storedFlagState = async (environment, key) => (await hoist.call("FlagService/Get", { environment, key })).state;
 const setPolicy = (environment, policy) => hoist.call("EnvironmentService/SetPolicy", { environment, policy, fields: Object.keys(policy) });
-const lastEvent = async () => (await hoist.call("AuditService/List", { newest: true, limit: 1 })).rows[0];
+const lastAuditEvent = async () => (await hoist.call("AuditService/List", { newest: true, limit: 1 })).rows[0];
 
 /** advanceClock writes tokens until the time of the audit log has advanced, and returns that time. */
 async function advanceClock() {
-  const { at } = await lastEvent();
+  const { at } = await lastAuditEvent();
   for (;;) {
-    await tokenOf("vera", "viewer");
-    const event = await lastEvent();
+    await createToken("vera", "viewer");
+    const event = await lastAuditEvent();
     if (event.at !== at) {
       return event.at;
     }
@@ -51,9 +51,9 @@ async function assertMarked(scope, removed, added) {
 }
 
 test("review: an approver is notified, and approves and applies on a phone", async (t) => {
-  const page = await open(t, "?env=dev&at=reviews&show=waiting", await tokenOf("bob", "approver"), phone);
+  const page = await open(t, "?env=dev&at=reviews&show=waiting", await createToken("bob", "approver"), phone);
   await page.getByText("No reviews are waiting for you").waitFor();
-  const { changeId: id } = (await put("production", "gifts", forCountries("DE"), { changeTitle: "Gift cards" }, editor)).receipt;
+  const { changeId: id } = (await putFlag("production", "gifts", rulesForCountries("DE"), { changeTitle: "Gift cards" }, editor)).receipt;
   await page.getByRole("status").getByText("ann requests approval in production: Gift cards").waitFor();
   await button(page, "Hide").tap();
   await page.getByRole("link", { name: "Gift cards" }).tap();
@@ -61,7 +61,7 @@ test("review: an approver is notified, and approves and applies on a phone", asy
   assert.match(page.url(), /env=production/);
 
   await t.test("an edit by the author must be read first", async () => {
-    await put("production", "gifts", forCountries("FR"), { changeId: id }, editor);
+    await putFlag("production", "gifts", rulesForCountries("FR"), { changeId: id }, editor);
     await page.getByText("The diff has changed since you opened this screen").waitFor();
     assert.equal(await page.getByRole("button", { name: /^Approve/ }).count(), 0);
     await button(page, "I have read the new diff").tap();
@@ -79,16 +79,16 @@ test("review: an approver is notified, and approves and applies on a phone", asy
   await assertAccessible(page);
   await button(page, "Approve and apply").tap();
   await page.locator(".badge", { hasText: /^Applied$/ }).waitFor();
-  assert.deepEqual((await stored("production", "gifts")).flag.rules[0].if[0].values, ["FR"]);
+  assert.deepEqual((await storedFlagState("production", "gifts")).flag.rules[0].if[0].values, ["FR"]);
 });
 
 test("review: the author cannot approve, requests a reviewer, and schedules the approved request", async (t) => {
-  const { changeId: id } = (await put("production", "later", {}, { changeTitle: "Later" })).receipt;
+  const { changeId: id } = (await putFlag("production", "later", {}, { changeTitle: "Later" })).receipt;
   const page = await open(t, `?env=dev&review=${id}`, hoist.admin, { timezoneId: "Asia/Tokyo" });
   await page.getByText("You cannot approve a request that you opened").waitFor();
   assert.equal(await page.getByRole("button", { name: /^(Approve|Reject)/ }).count(), 0);
   await page.waitForURL(/env=production/);
-  const bob = await tokenOf("bob", "approver");
+  const bob = await createToken("bob", "approver");
   const inbox = await open(t, "?env=dev&at=reviews&show=waiting", bob);
   await button(page, "Choose reviewers").click();
   await typeInto(page.getByRole("textbox", { name: "Reviewers" }), "Bob\nqa");
@@ -113,7 +113,7 @@ test("promotions: one source feeds two regions", async (t) => {
 
   await t.test("a failed comparison is not shown as up to date", async () => {
     await page.route("**/hoist.v1.PromotionService/Compare", (route) => route.abort());
-    await show(page, "?env=eu&at=pipeline");
+    await navigateTo(page, "?env=eu&at=pipeline");
     await page.getByText("Could not load the comparison").waitFor();
     assert.equal(await page.getByRole("main").getByText(/up to date/).count(), 0);
     await page.unroute("**/hoist.v1.PromotionService/Compare");
@@ -154,7 +154,7 @@ test("promotions: one source feeds two regions", async (t) => {
   });
 
   await t.test("any two environments can be compared", async () => {
-    await show(page, "?env=eu&at=pipeline");
+    await navigateTo(page, "?env=eu&at=pipeline");
     await page.getByLabel("Target").selectOption("production");
     await page.getByText("The policy of production does not allow promotions from dev").waitFor();
     await button(page, "delivery").waitFor();
@@ -176,8 +176,8 @@ test("history: shows the diff of a segment version, and restores it", async (t) 
 });
 
 test("audit log: filters, shows a diff, and exports what matches", async (t) => {
-  await put("dev", "audited", forCountries("DE"));
-  await put("dev", "audited", forCountries("DE", "PL"), { comment: "=HYPERLINK(1)" });
+  await putFlag("dev", "audited", rulesForCountries("DE"));
+  await putFlag("dev", "audited", rulesForCountries("DE", "PL"), { comment: "=HYPERLINK(1)" });
   await hoist.call("FlagService/Kill", { environment: "dev", key: "audited" });
   const page = await open(t, "?env=dev&at=activity&view=events&of=audited", hoist.admin, { timezoneId: "Asia/Tokyo" });
   await button(page, "Killed").waitFor();
@@ -200,7 +200,7 @@ test("Activity: finds the cause, kills and reverts on a phone", async (t) => {
   // The range starts at a millisecond in which no flag was written.
   const since = await advanceClock();
   await advanceClock();
-  await put("dev", "delivery", forCountries("FR"), { comment: "typo" }, editor);
+  await putFlag("dev", "delivery", rulesForCountries("FR"), { comment: "typo" }, editor);
   await hoist.call("SegmentService/EditMembers", { environment: "dev", key: "testers", remove: ["ann"] });
   const page = await open(t, `?env=dev&at=activity&since=${since}`, hoist.admin, phone);
   const dialog = page.getByRole("dialog");
@@ -223,7 +223,7 @@ test("Activity: finds the cause, kills and reverts on a phone", async (t) => {
     await assertMarked(dialog, [], ["ann"]);
     await button(dialog, "Restore").tap();
     await page.getByText("Changed back").waitFor();
-    assert.equal(await hoist.served("search", { targetingKey: "ann" }), "on");
+    assert.equal(await hoist.evaluateVariant("search", { targetingKey: "ann" }), "on");
     await button(page, "Kill delivery").tap();
     await button(dialog, "Kill now").tap();
     await button(page, "Unkill delivery").waitFor();
@@ -234,23 +234,23 @@ test("Activity: finds the cause, kills and reverts on a phone", async (t) => {
     await assertMarked(dialog, ["FR"], ["DE"]);
     await dialog.locator(".effect", { hasText: "DE" }).waitFor();
     await assertAccessible(page);
-    await put("dev", "delivery", forCountries("IT"));
+    await putFlag("dev", "delivery", rulesForCountries("IT"));
     await button(dialog, "Revert").tap();
     await dialog.getByText("Nothing was reverted").waitFor();
     await button(dialog, "Cancel").tap();
     await setPolicy("dev", { protected: true, requiredApprovals: 0 });
-    await refresh(page);
+    await waitForPolls(page);
     await button(page, "Revert environment").tap();
     await assertMarked(dialog, ["IT"], ["DE"]);
     await button(dialog, "Propose").tap();
     await button(page, "Apply").tap();
     await page.locator(".badge", { hasText: /^Applied$/ }).waitFor();
-    const { flag, killed } = await stored("dev", "delivery");
+    const { flag, killed } = await storedFlagState("dev", "delivery");
     assert.deepEqual([flag.rules[0].if[0].values, killed], [["DE"], true]);
   });
 
   await t.test("a range before the retained history is marked", async () => {
-    await show(page, "?env=dev&at=activity");
+    await navigateTo(page, "?env=dev&at=activity");
     await page.waitForURL(/since=/);
     await typeInto(page.getByLabel("Since", { exact: true }), "2020-01-01T13:30");
     await page.getByText(/The history of dev begins on .* To revert it, choose a later time/).waitFor();
@@ -265,8 +265,8 @@ test("Activity: finds the cause, kills and reverts on a phone", async (t) => {
 
   await t.test("a token for one environment sees the changed definitions", async (t) => {
     await setPolicy("dev", { protected: false });
-    await put("dev", "search", {});
-    const limited = await open(t, `?env=dev&at=activity&since=${since}`, await tokenOf("olga", "operator", { environments: ["dev"] }));
+    await putFlag("dev", "search", {});
+    const limited = await open(t, `?env=dev&at=activity&since=${since}`, await createToken("olga", "operator", { environments: ["dev"] }));
     await limited.getByText("Your token cannot read the audit log").waitFor();
     await limited.getByRole("article", { name: "flag search" }).getByRole("button", { name: "diff" }).click();
     await limited.getByRole("article", { name: "flag search" }).getByText("Rule 1: testers").waitFor();

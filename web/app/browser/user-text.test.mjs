@@ -1,36 +1,36 @@
 // User text is rendered as text on every screen, including markup, quotes, right-to-left marks and maximum lengths.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { launch, serve, visit } from "./hoist.mjs";
+import { launchBrowser, startDevServer, visit } from "./harness.mjs";
 
-const odd = (length, marks = "") => `<img src=x onerror=alert(1)>"'${marks}שלום`.padEnd(length, "W");
+const markupText = (length, marks = "") => `<img src=x onerror=alert(1)>"'${marks}שלום`.padEnd(length, "W");
 
 /** The server rejects these characters in names and reasons, but accepts them in values. */
 const marks = "\u200f\u202e";
 
 test("user text: never becomes markup, widens a screen or loads a resource", async (t) => {
-  const [short, compared, long] = [odd(100), odd(1000, marks), odd(10_000, marks)];
-  const about = { name: short, description: odd(1000), owner: short };
-  const flag = { ...about, key: "k".repeat(100), type: "string", enabled: true, tags: [odd(50)], variants: [{ key: "a", value: long }, { key: "b", value: "" }], off: "a", default: { variant: "a" },
-    rules: [{ id: "r", description: odd(400), if: [{ attribute: short, operator: "in", values: [compared] }], then: { variant: "b" } }] };
-  const hoist = await serve({
-    segments: [{ key: "people", name: short, description: odd(1000), include: [short], rules: [{ if: [{ attribute: short, operator: "in", values: [compared] }] }] }],
+  const [short, compared, long] = [markupText(100), markupText(1000, marks), markupText(10_000, marks)];
+  const about = { name: short, description: markupText(1000), owner: short };
+  const flag = { ...about, key: "k".repeat(100), type: "string", enabled: true, tags: [markupText(50)], variants: [{ key: "a", value: long }, { key: "b", value: "" }], off: "a", default: { variant: "a" },
+    rules: [{ id: "r", description: markupText(400), if: [{ attribute: short, operator: "in", values: [compared] }], then: { variant: "b" } }] };
+  const hoist = await startDevServer({
+    segments: [{ key: "people", name: short, description: markupText(1000), include: [short], rules: [{ if: [{ attribute: short, operator: "in", values: [compared] }] }] }],
     flags: [flag, { ...flag, key: "killed" }, { ...about, key: "config", kind: "config", type: "string", value: long }],
   });
   t.after(hoist.stop);
   const dev = { environment: "dev" };
   const { secret } = await hoist.call("TokenService/Create", { kind: "adm", role: "operator", owner: short, name: short });
   await hoist.call("TokenService/Create", { kind: "srv", environments: ["dev"], name: short });
-  await hoist.call("FlagService/Kill", { ...dev, key: "killed", reason: odd(400) }, secret);
+  await hoist.call("FlagService/Kill", { ...dev, key: "killed", reason: markupText(400) }, secret);
   const plan = { name: "plan", flag: flag.key, target: { variant: "b" }, steps: [{ setWeight: 10 }, { hold: "1h" }], analysis: "none" };
   const { rollout } = await hoist.call("RolloutService/Start", { ...dev, plan: JSON.stringify(plan) }, secret);
-  await hoist.call("RolloutService/Move", { ...dev, id: rollout.id, move: "pause", reason: odd(400) }, secret);
+  await hoist.call("RolloutService/Move", { ...dev, id: rollout.id, move: "pause", reason: markupText(400) }, secret);
   const { receipt } = await hoist.call("FlagService/Put", { environment: "production", flag, write: { changeTitle: short } }, secret);
-  await hoist.call("ChangeService/Move", { id: receipt.changeId, move: "approve", comment: odd(400) });
-  await hoist.call("PromotionService/Create", { sourceEnvironment: "dev", targetEnvironment: "staging", promotionType: "FULL", notes: odd(400), validate: true }, secret);
-  await hoist.call("RolloutService/Freeze", { ...dev, reason: odd(400) }, secret);
+  await hoist.call("ChangeService/Move", { id: receipt.changeId, move: "approve", comment: markupText(400) });
+  await hoist.call("PromotionService/Create", { sourceEnvironment: "dev", targetEnvironment: "staging", promotionType: "FULL", notes: markupText(400), validate: true }, secret);
+  await hoist.call("RolloutService/Freeze", { ...dev, reason: markupText(400) }, secret);
 
-  const browser = await launch();
+  const browser = await launchBrowser();
   const { page } = await visit(t, browser, hoist.url, hoist.admin, "?env=dev").finally(() => t.after(() => browser.close()));
   const wrong = [];
   page.on("request", (r) => r.url().startsWith(hoist.url) || wrong.push(`loads ${r.url()}`));

@@ -3,9 +3,9 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { after, before, test } from "node:test";
 import { assertAccessible } from "./accessibility.mjs";
-import { launch, serve, visit } from "./hoist.mjs";
-import { refresh, typeInto } from "./typing.mjs";
-import { writeTests } from "./write-tests.mjs";
+import { launchBrowser, startDevServer, visit } from "./harness.mjs";
+import { waitForPolls, typeInto } from "./typing.mjs";
+import { createWriteTest } from "./write-tests.mjs";
 
 const variants = [{ key: "on", value: true }, { key: "off", value: false }];
 const flag = (key, more) => ({ key, type: "boolean", enabled: true, variants, off: "off", default: { variant: "off" }, ...more });
@@ -21,8 +21,8 @@ const definitions = {
 let hoist, browser;
 
 before(async () => {
-  hoist = await serve(definitions);
-  browser = await launch();
+  hoist = await startDevServer(definitions);
+  browser = await launchBrowser();
 });
 
 after(async () => {
@@ -30,14 +30,14 @@ after(async () => {
   hoist?.stop();
 });
 
-const testWrite = writeTests(definitions, () => browser);
+const testInEachMode = createWriteTest(definitions, () => browser);
 const open = async (t, address) => (await visit(t, browser, hoist.url, hoist.admin, address)).page;
 
 const button = (scope, name) => scope.getByRole("button", { name, exact: true });
 
 const storedSegment = async (key, environment = "dev") => (await hoist.call("SegmentService/Get", { environment, key })).state.segment;
 
-async function upload(page, text) {
+async function uploadKeyFile(page, text) {
   await button(page, "Upload CSV").click();
   await page.getByLabel("CSV file").setInputFiles({ name: "keys.csv", mimeType: "text/csv", buffer: Buffer.from(text) });
   return page.getByRole("dialog");
@@ -46,7 +46,7 @@ async function upload(page, text) {
 test("segment: uploads, searches, edits and replaces 100,000 keys", async (t) => {
   const page = await open(t, "?env=dev&segment=customers");
   const rows = Array.from({ length: 100_001 }, (_, i) => `"Shop; ${i}";${String(i).padStart(6, "0")}`);
-  const dialog = await upload(page, ["\ufeffName;Number", ...rows, "", "Again;000001"].join("\r\n"));
+  const dialog = await uploadKeyFile(page, ["\ufeffName;Number", ...rows, "", "Again;000001"].join("\r\n"));
   await button(dialog, "Add keys").click();
   await dialog.getByText("Choose the column with the keys.").waitFor();
   await dialog.getByLabel("Column with the keys").selectOption("Number");
@@ -55,7 +55,7 @@ test("segment: uploads, searches, edits and replaces 100,000 keys", async (t) =>
   await assertAccessible(page);
   await button(dialog, "Add keys").click();
   await page.getByText("1 to 20 of 100,001 keys").waitFor();
-  assert.deepEqual([await hoist.served("invoices", { targetingKey: "099999" }), await hoist.served("invoices", { targetingKey: "000007" })], ["on", "off"]);
+  assert.deepEqual([await hoist.evaluateVariant("invoices", { targetingKey: "099999" }), await hoist.evaluateVariant("invoices", { targetingKey: "000007" })], ["on", "off"]);
 
   await typeInto(page.getByLabel("Find a key"), "0999");
   await page.getByText("0999 is in neither list.").waitFor();
@@ -80,14 +80,14 @@ test("segment: uploads, searches, edits and replaces 100,000 keys", async (t) =>
 });
 
 test("segment: proposes an upload in a protected environment, edits the owner, and deletes in all environments", async (t) => {
-  const protect = (on) => hoist.call("EnvironmentService/SetPolicy", { environment: "production", policy: { protected: on }, fields: ["protected"] });
-  await protect(false);
+  const setProductionProtected = (on) => hoist.call("EnvironmentService/SetPolicy", { environment: "production", policy: { protected: on }, fields: ["protected"] });
+  await setProductionProtected(false);
   for (const environment of ["dev", "staging", "production"]) {
     await hoist.call("SegmentService/Put", { environment, segment: { key: "trial", include: ["u1"] } });
   }
-  await protect(true);
+  await setProductionProtected(true);
   const page = await open(t, "?env=production&segment=trial");
-  const dialog = await upload(page, "id\nu2\n");
+  const dialog = await uploadKeyFile(page, "id\nu2\n");
   await dialog.getByText("1 to add").waitFor();
   await button(dialog, "Propose").click();
   await page.getByText("Change request opened.").waitFor();
@@ -109,14 +109,14 @@ test("segment: proposes an upload in a protected environment, edits the owner, a
   assert.equal((await hoist.call("SegmentService/List", { environment: "staging" })).segments, undefined);
 });
 
-testWrite("experiment form: replaces a split, plans the size, saves every option, and shows a working track snippet", async (_, { hoist, mode, open, applied }) => {
+testInEachMode("experiment form: replaces a split, plans the size, saves every option, and shows a working track snippet", async (_, { hoist, mode, open, waitUntilApplied }) => {
   await hoist.call("ExperimentService/PutMetric", { environment: "dev", metric: { key: "orders", event: "purchase", kind: "rate", good: "up", window: "24h" } });
   const page = await open("compare=banner");
   await button(page, "Choose the control").click();
   await button(page.getByRole("dialog"), mode.label("Replace split")).click();
   await page.getByRole("dialog").waitFor({ state: "detached" });
-  await mode.settle(hoist);
-  await refresh(page);
+  await mode.applyIfProposed(hoist);
+  await waitForPolls(page);
   await typeInto(page.getByLabel("Percentage of off"), "80");
   await page.getByRole("alert").getByText("add up to 130").waitFor();
   await button(page, "Sample size calculator").click();
@@ -128,7 +128,7 @@ testWrite("experiment form: replaces a split, plans the size, saves every option
   await button(page, "Use: With a final test").click();
   await assertAccessible(page);
   await button(page, mode.label("Start now")).click();
-  await applied(page, "No users counted yet");
+  await waitUntilApplied(page, "No users counted yet");
   await (mode.protected && page.getByRole("link", { name: "View experiment" }).click());
   await page.getByRole("heading", { name: "No users counted yet" }).waitFor();
   const { experiment: x } = await hoist.call("ExperimentService/Get", { environment: "dev", key: "b2" });
@@ -139,7 +139,7 @@ testWrite("experiment form: replaces a split, plans the size, saves every option
   );
 
   await page.getByLabel("SDK", { exact: true }).selectOption("curl");
-  await refresh(page);
+  await waitForPolls(page);
   const snippet = await page.getByRole("region", { name: "Track events" }).locator("pre").innerText();
   const response = execFileSync("sh", ["-c", snippet], { env: { ...process.env, HOIST_TOKEN: hoist.backend }, encoding: "utf8", stdio: "pipe" });
   assert.match(response, /"result":\s*"counted",\s*"events":\s*1\b/);
@@ -148,7 +148,7 @@ testWrite("experiment form: replaces a split, plans the size, saves every option
 
 const rowKeys = (page) => page.locator("tr.flag th a").allInnerTexts();
 
-testWrite("flag list: filters, sorts, and tags, promotes, archives and unarchives a selection", async (_, { hoist, open, applied }) => {
+testInEachMode("flag list: filters, sorts, and tags, promotes, archives and unarchives a selection", async (_, { hoist, open, waitUntilApplied }) => {
   await hoist.call("EnvironmentService/SetPolicy", { environment: "staging", policy: { requiredApprovals: 0 }, fields: ["requiredApprovals"] });
   const page = await open("");
   const dialog = page.getByRole("dialog");
@@ -168,7 +168,7 @@ testWrite("flag list: filters, sorts, and tags, promotes, archives and unarchive
   await typeInto(dialog.getByLabel("Tags to add"), "q4");
   await dialog.getByLabel("q3").check();
   await button(dialog, "Save").click();
-  await applied(page, "Tags saved in dev.");
+  await waitUntilApplied(page, "Tags saved in dev.");
   assert.deepEqual((await flagsIn("dev")).map((f) => f.tags), [undefined, ["billing", "q4"], ["billing", "q4"]]);
   assert.equal(await page.locator(".when span", { hasText: /^ann/ }).first().evaluate((span) => span.scrollWidth <= span.clientWidth), true, "the author is cut");
 
@@ -184,12 +184,12 @@ testWrite("flag list: filters, sorts, and tags, promotes, archives and unarchive
   await page.getByLabel("Select refunds").check();
   await button(page, "Archive 1 flag").click();
   await button(dialog, "Archive").click();
-  await applied(page, "Archived refunds in dev.");
+  await waitUntilApplied(page, "Archived refunds in dev.");
   await page.getByRole("link", { name: "Archived 1" }).click();
   await page.getByLabel("Select refunds").check();
   await button(page, "Unarchive 1 flag").click();
   await button(dialog, "Unarchive").click();
-  await applied(page, "Unarchived refunds in dev.");
+  await waitUntilApplied(page, "Unarchived refunds in dev.");
   await page.getByRole("link", { name: "Archived 0" }).waitFor();
   assert.equal((await flagsIn("dev")).length, 3);
 });

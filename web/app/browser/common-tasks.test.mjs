@@ -5,9 +5,9 @@ import { readFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { after, before, test } from "node:test";
 import { assertAccessible } from "./accessibility.mjs";
-import { binary, launch, newContext, serve, signIn, visit } from "./hoist.mjs";
+import { binary, launchBrowser, newContext, startDevServer, signIn, visit } from "./harness.mjs";
 import { pasteInto, typeInto } from "./typing.mjs";
-import { writeTests } from "./write-tests.mjs";
+import { createWriteTest } from "./write-tests.mjs";
 
 const markup = `<img src=x onerror=document.title=1> "it's" שלום`;
 const variants = [{ key: "on", value: true }, { key: "off", value: false }];
@@ -27,12 +27,12 @@ const flags = {
   ],
 };
 
-let hoist, url, admin, backend, call, served, browser;
+let hoist, url, admin, backend, call, evaluateVariant, browser;
 
 before(async () => {
-  browser = await launch(); // first: the link that the server prints is valid for a minute
-  hoist = await serve(flags);
-  ({ url, admin, backend, call, served } = hoist);
+  browser = await launchBrowser(); // first: the link that the server prints is valid for a minute
+  hoist = await startDevServer(flags);
+  ({ url, admin, backend, call, evaluateVariant } = hoist);
 });
 
 after(async () => {
@@ -40,7 +40,7 @@ after(async () => {
   hoist?.stop();
 });
 
-const testWrite = writeTests(flags, () => browser);
+const testInEachMode = createWriteTest(flags, () => browser);
 const open = (t, address, options) => visit(t, browser, url, options?.token ?? admin, address, options);
 
 test("sign-in: the link that hoist dev prints works", async (t) => {
@@ -120,38 +120,38 @@ test("Try: explain a result in 1 step", async (t) => {
   assert.match(await page.locator(".decides").innerText(), /email ends with @shop.example/);
 });
 
-testWrite("split editor: serve 10 % in 2 steps", async (_, { hoist, visit, applied }) => {
+testInEachMode("split editor: serve 10 % in 2 steps", async (_, { hoist, visit, waitUntilApplied }) => {
   const { page, click, fill, steps } = await visit("flag=checkout");
   await click(page.getByRole("button", { name: "Edit the percentages" }));
   await fill(page.getByLabel("Percentage of on"), "10");
   await page.keyboard.press("Enter");
-  await applied(page, "Saved: checkout");
+  await waitUntilApplied(page, "Saved: checkout");
   assert.ok(steps() <= 2);
   let on = 0;
   for (let i = 0; i < 300; i++) {
-    on += (await hoist.served("checkout", { targetingKey: `user-${i}` })) === "on";
+    on += (await hoist.evaluateVariant("checkout", { targetingKey: `user-${i}` })) === "on";
   }
   assert.ok(on > 5 && on < 70, `${on} of 300`);
 });
 
-testWrite("individual targets: target one user in 3 steps", async (_, { hoist, mode, visit, applied }) => {
+testInEachMode("individual targets: target one user in 3 steps", async (_, { hoist, mode, visit, waitUntilApplied }) => {
   const { page, click, fill, steps } = await visit("flag=search");
   await click(page.getByRole("button", { name: "Add targets" }));
   await fill(page.getByLabel("Add to Targets of on"), "acme");
   await click(page.getByRole("button", { name: mode.label("Save") }));
-  await applied(page, "Saved: search");
+  await waitUntilApplied(page, "Saved: search");
   assert.ok(steps() <= 3);
-  assert.deepEqual([await hoist.served("search", { targetingKey: "acme" }), await hoist.served("search")], ["on", "off"]);
+  assert.deepEqual([await hoist.evaluateVariant("search", { targetingKey: "acme" }), await hoist.evaluateVariant("search")], ["on", "off"]);
 });
 
-testWrite("schedules: schedule a change in 4 steps", async (_, { hoist, mode, visit, applied }) => {
+testInEachMode("schedules: schedule a change in 4 steps", async (_, { hoist, mode, visit, waitUntilApplied }) => {
   const { page, click, fill, steps } = await visit("flag=search");
   const friday = new Date();
   friday.setDate(friday.getDate() + 1 + ((11 - friday.getDay()) % 7));
   await click(page.getByRole("button", { name: "Schedule a change" }));
   await fill(page.getByLabel("From"), `${friday.toLocaleDateString("sv")}T18:00`);
   await click(page.getByRole("button", { name: mode.label("Create schedule") }));
-  await applied(page, "The default serves on");
+  await waitUntilApplied(page, "The default serves on");
   await page.getByRole("cell", { name: "The default serves on" }).waitFor();
   assert.ok(steps() <= 4);
   const { schedules } = await hoist.call("ScheduleService/List", { environment: "dev", flag: "search" });
@@ -159,12 +159,12 @@ testWrite("schedules: schedule a change in 4 steps", async (_, { hoist, mode, vi
   await page.getByRole("button", { name: "Remove", exact: true }).click();
   await page.getByRole("dialog").getByRole("button", { name: mode.label("Remove"), exact: true }).click();
   if (mode.protected) {
-    await applied(page);
+    await waitUntilApplied(page);
   }
   await page.getByRole("cell", { name: "The default serves on" }).waitFor({ state: "detached" });
 });
 
-testWrite("rule editor: reorders by keyboard and merges a concurrent save", async (_, { hoist, visit, save, writeAsColleague }) => {
+testInEachMode("rule editor: reorders by keyboard and merges a concurrent save", async (_, { hoist, visit, save, writeAsColleague }) => {
   const { page } = await visit("flag=ordered");
   await page.getByRole("button", { name: "Move rule 2" }).press("Alt+ArrowUp");
   await page.locator(".rule").first().getByText("second.example").waitFor();
@@ -185,7 +185,7 @@ test("rule editor: shows a validation problem at its field", async (t) => {
   await page.locator(".rule.open").getByText("not a semantic version").waitFor();
 });
 
-testWrite("rollout: start with a guard in 4 steps, then pause, resume, advance, abort and retry", async (t, { hoist, mode, visit }) => {
+testInEachMode("rollout: start with a guard in 4 steps, then pause, resume, advance, abort and retry", async (t, { hoist, mode, visit }) => {
   const numbers = createServer((_, answer) => answer.end('{"errorRate": 0.01}'));
   await new Promise((done) => numbers.listen(0, "127.0.0.1", done));
   t.after(() => numbers.close());
@@ -195,10 +195,10 @@ testWrite("rollout: start with a guard in 4 steps, then pause, resume, advance, 
   await hoist.call("RolloutService/Start", { environment: "dev", plan: JSON.stringify(before) });
 
   const { page, click, steps } = await visit("flag=rolled");
-  /** settleAndReturn applies the change request that the UI shows, if any, and goes to the rollout. */
-  const settleAndReturn = async () => {
+  /** applyRequestAndReturn applies the change request that the UI shows, if any, and goes to the rollout. */
+  const applyRequestAndReturn = async () => {
     if (page.url().includes("review=")) {
-      await mode.settle(hoist);
+      await mode.applyIfProposed(hoist);
       const [{ id }] = (await hoist.call("RolloutService/List", { environment: "dev", flag: "rolled" })).rollouts;
       await page.goto(`${hoist.url}/ui/?env=dev&rollout=${id}`);
     }
@@ -208,7 +208,7 @@ testWrite("rollout: start with a guard in 4 steps, then pause, resume, advance, 
   await page.getByRole("checkbox", { name: "Watch error-rate" }).waitFor();
   await click(page.getByRole("button", { name: mode.label("Start now") }));
   await page.waitForURL(/rollout=|review=/);
-  await settleAndReturn();
+  await applyRequestAndReturn();
   await page.getByRole("heading", { name: "Running at 10 %" }).waitFor();
   assert.ok(steps() <= 4);
   await page.getByRole("img", { name: "error-rate: new 0.01, limit 0.05" }).waitFor();
@@ -217,24 +217,24 @@ testWrite("rollout: start with a guard in 4 steps, then pause, resume, advance, 
     await page.getByRole("dialog").getByRole("button", { name: button }).click();
     await page.getByRole("dialog").waitFor({ state: "detached" });
     assert.equal(page.url().includes("review="), mode.protected && ["Next step", "Retry"].includes(button), button);
-    await settleAndReturn();
+    await applyRequestAndReturn();
     await page.getByRole("heading", { name: state, exact: true }).waitFor();
   }
 });
 
-testWrite("flag list: kill in 2 steps, then unkill", async (_, { hoist, visit, applied }) => {
+testInEachMode("flag list: kill in 2 steps, then unkill", async (_, { hoist, visit, waitUntilApplied }) => {
   const { page, click, steps } = await visit("");
-  assert.equal(await hoist.served("banner"), "on");
+  assert.equal(await hoist.evaluateVariant("banner"), "on");
   await click(page.getByRole("button", { name: "Kill banner", exact: true }).last());
   await page.keyboard.press("Enter");
   await page.getByText("killed by ann").last().waitFor();
-  assert.equal(await hoist.served("banner"), "off");
+  assert.equal(await hoist.evaluateVariant("banner"), "off");
   assert.ok(steps() <= 2);
   await page.getByRole("button", { name: "Unkill banner" }).last().click();
   await page.keyboard.press("Enter");
-  await applied(page, "banner serves its rules again");
+  await waitUntilApplied(page, "banner serves its rules again");
   await page.getByRole("button", { name: "Kill banner", exact: true }).last().waitFor();
-  assert.equal(await hoist.served("banner"), "on");
+  assert.equal(await hoist.evaluateVariant("banner"), "on");
 });
 
 test("flag list: compare environments in 1 step", async (t) => {
@@ -266,11 +266,11 @@ test("flag list: archive ten stale flags in 4 steps", async (t) => {
   const { flags: left } = await call("FlagService/List", { environment: "dev", query: "old-" });
   assert.deepEqual(left ?? [], []);
 
-  const policy = (guarded) => call("EnvironmentService/SetPolicy", { environment: "staging", policy: { protected: guarded }, fields: ["protected"] });
+  const setStagingProtected = (guarded) => call("EnvironmentService/SetPolicy", { environment: "staging", policy: { protected: guarded }, fields: ["protected"] });
   for (const flag of old.slice(0, 2)) {
     await call("FlagService/Put", { environment: "staging", flag });
   }
-  await policy(true);
+  await setStagingProtected(true);
   await page.reload(); // otherwise the page learns of the policy only at its next poll
   await page.getByRole("navigation", { name: "Environment" }).getByRole("link", { name: "staging" }).click();
   await page.getByLabel("Select all 2").check();
@@ -280,21 +280,21 @@ test("flag list: archive ten stale flags in 4 steps", async (t) => {
   const { changes } = await call("ChangeService/List", { environment: "staging", open: true });
   assert.equal(changes.length, 1);
   await call("ChangeService/Move", { id: changes[0].id, move: "cancel" });
-  await policy(false);
+  await setStagingProtected(false);
   for (const { key } of old.slice(0, 2)) {
     await call("FlagService/Delete", { environment: "staging", key });
   }
 });
 
-testWrite("history: revert a change in 3 steps", async (_, { hoist, mode, visit, applied }) => {
+testInEachMode("history: revert a change in 3 steps", async (_, { hoist, mode, visit, waitUntilApplied }) => {
   await hoist.call("FlagService/SetEnabled", { environment: "dev", key: "undone", enabled: false });
-  assert.equal(await hoist.served("undone"), "off");
+  assert.equal(await hoist.evaluateVariant("undone"), "off");
   const { page, click, steps } = await visit("flag=undone&tab=history");
   await click(page.getByRole("button", { name: "Restore" }).first());
   await click(page.getByRole("dialog").getByRole("button", { name: mode.label("Restore") }));
-  await applied(page, "undone is restored");
+  await waitUntilApplied(page, "undone is restored");
   assert.ok(steps() <= 3);
-  assert.equal(await hoist.served("undone"), "on");
+  assert.equal(await hoist.evaluateVariant("undone"), "on");
 });
 
 test("dialog: opens before the next key event", async (t) => {
@@ -344,13 +344,13 @@ test("promotions: promote ten flags in 4 steps, then revert", async (t) => {
   await click(page.getByRole("button", { name: "Promote", exact: true }));
   await page.getByText("staging is up to date with dev").waitFor();
   assert.ok(steps() <= 4);
-  const count = async () => (await call("FlagService/List", { environment: "staging" })).flags?.length ?? 0;
-  assert.ok((await count()) >= 10);
+  const countStagingFlags = async () => (await call("FlagService/List", { environment: "staging" })).flags?.length ?? 0;
+  assert.ok((await countStagingFlags()) >= 10);
   await page.getByRole("table", { name: "Recent promotions" }).getByRole("link").click();
   await page.getByRole("button", { name: "Revert" }).click();
   await page.getByRole("dialog").getByRole("button", { name: "Revert" }).click();
   await page.locator(".badge", { hasText: "Reverted" }).waitFor();
-  assert.equal(await count(), 0);
+  assert.equal(await countStagingFlags(), 0);
 });
 
 test("segments: find the referrers in 2 steps, then edit the members", async (t) => {
@@ -362,7 +362,7 @@ test("segments: find the referrers in 2 steps, then edit the members", async (t)
   await typeInto(page.getByLabel("Included"), "user-1\nuser-7");
   await page.getByRole("button", { name: "Save" }).click();
   await page.getByText("Saved: testers").waitFor();
-  assert.deepEqual([await served("for-testers", { targetingKey: "user-7" }), await served("for-testers", { targetingKey: "user-8" })], ["on", "off"]);
+  assert.deepEqual([await evaluateVariant("for-testers", { targetingKey: "user-7" }), await evaluateVariant("for-testers", { targetingKey: "user-8" })], ["on", "off"]);
 });
 
 test("Activity: kill and freeze on a phone", async (t) => {
@@ -373,7 +373,7 @@ test("Activity: kill and freeze on a phone", async (t) => {
   await page.getByRole("button", { name: "Kill at-night" }).tap();
   await page.getByRole("button", { name: "Kill now" }).tap();
   await page.getByRole("button", { name: "Unkill at-night" }).waitFor();
-  assert.equal(await served("at-night"), "off");
+  assert.equal(await evaluateVariant("at-night"), "off");
   await page.getByRole("button", { name: "Freeze dev" }).tap();
   await page.getByRole("button", { name: "Freeze", exact: true }).tap();
   await page.getByText("dev is frozen.").first().waitFor();
@@ -416,7 +416,7 @@ test("permissions: the UI's role table matches the server's", async () => {
 });
 
 test("empty states: every list has one", async (t) => {
-  const empty = await serve({ flags: [] });
+  const empty = await startDevServer({ flags: [] });
   t.after(() => empty.stop());
   const { context, page } = await signIn(browser, empty.url, empty.admin);
   t.after(() => context.close());

@@ -8,7 +8,7 @@ import { basename, join } from "node:path";
 import { createInterface } from "node:readline";
 import { setTimeout } from "node:timers/promises";
 import { chromium } from "playwright-core";
-import { pasteInto, pollControl, typeInto } from "./typing.mjs";
+import { pasteInto, installPollControl, typeInto } from "./typing.mjs";
 
 export const binary = process.env.HOIST_BINARY ?? "../../bin/hoist";
 
@@ -59,12 +59,12 @@ export async function startServer(args) {
   return { url, stop: () => (server.stdin.end(), closed) };
 }
 
-/** launch starts Chromium with background networking off, so that it does not check for updates, and without an emulated GPU. */
-export const launch = () =>
+/** launchBrowser starts Chromium with background networking off, so that it does not check for updates, and without an emulated GPU. */
+export const launchBrowser = () =>
   chromium.launch({ executablePath: findBrowser(), env: { ...process.env, LANGUAGE: "en_US" }, args: ["--disable-gpu", "--disable-software-rasterizer", "--disable-background-networking", "--disable-component-update", "--disable-sync", "--no-first-run"] });
 
-/** serve starts `hoist dev` with these definitions and arguments. It returns the URL, an admin token, a server token and API helpers. */
-export async function serve(definitions, args = []) {
+/** startDevServer starts `hoist dev` with these definitions and arguments. It returns the URL, an admin token, a server token and API helpers. */
+export async function startDevServer(definitions, args = []) {
   const file = join(mkdtempSync(join(tmpdir(), "hoist-page-")), "flags.json");
   writeFileSync(file, JSON.stringify(definitions));
   const server = spawn(binary, ["dev", file, "--http", "127.0.0.1:0", "--stop-with-stdin", ...args], { stdio: ["pipe", "pipe", "pipe"] });
@@ -96,8 +96,8 @@ export async function serve(definitions, args = []) {
     return body;
   };
 
-  /** served evaluates a flag through OFREP and returns the variant. */
-  const served = async (key, context = {}) => {
+  /** evaluateVariant evaluates a flag through OFREP and returns the variant. */
+  const evaluateVariant = async (key, context = {}) => {
     const answer = await fetch(`${url}/ofrep/v1/evaluate/flags/${key}`, {
       method: "POST",
       headers: { Authorization: `Bearer ${backend}`, "Content-Type": "application/json" },
@@ -106,14 +106,14 @@ export async function serve(definitions, args = []) {
     return (await answer.json()).variant;
   };
 
-  return { url, link, admin, backend, call, served, stop: () => server.stdin.end() };
+  return { url, link, admin, backend, call, evaluateVariant, stop: () => server.stdin.end() };
 }
 
 /** newContext returns a fresh browser context. Its timeout exceeds the longest poll interval of the UI, and delays only failing tests. */
 export async function newContext(browser, options) {
   const context = await browser.newContext(options);
   context.setDefaultTimeout(120_000);
-  await context.addInitScript(pollControl);
+  await context.addInitScript(installPollControl);
   const build = process.env.HOIST_UI_DIR;
   if (build) {
     await context.route(/\/ui\/[^/?]+\.(js|css)$/, (route) => route.fulfill({ path: join(build, basename(route.request().url())) }));

@@ -5,12 +5,12 @@ import { createServer } from "node:http";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { Provider } from "oidc-provider";
-import { listen } from "./hoist.mjs";
+import { listen } from "./harness.mjs";
 
 const groups = { ann: ["operators", "staff"], vic: ["staff"], zed: ["guests"] };
 const password = "only for tests";
 
-async function library(callback) {
+async function startOidcProvider(callback) {
   const server = createServer();
   const url = `http://127.0.0.1:${await listen(server)}`;
   const provider = new Provider(url, {
@@ -21,15 +21,15 @@ async function library(callback) {
     cookies: { keys: ["only for tests"] },
   });
   server.on("request", provider.callback());
-  const identify = async (page, who) => {
-    await submit(page, "login", who);
+  const logIn = async (page, who) => {
+    await submitLoginForm(page, "login", who);
     await page.getByRole("button", { name: "Continue" }).click();
   };
-  return { url, identify, stop: () => server.close().closeAllConnections() };
+  return { url, logIn, stop: () => server.close().closeAllConnections() };
 }
 
-/** keycloak starts Keycloak, configured as described in docs/operations/sign-in.md. */
-async function keycloak(callback) {
+/** startKeycloak starts Keycloak, configured as described in docs/operations/sign-in.md. */
+async function startKeycloak(callback) {
   const home = process.env.KEYCLOAK ?? "";
   const mapper = { name: "groups", protocol: "openid-connect", protocolMapper: "oidc-group-membership-mapper",
     config: { "claim.name": "groups", "full.path": "false", "id.token.claim": "true" } };
@@ -58,14 +58,14 @@ async function keycloak(callback) {
     server.on("exit", () => reject(new Error("Keycloak did not start")));
   });
   rmSync(realm);
-  return { url, identify: (page, who) => submit(page, "username", who), stop: () => server.kill() };
+  return { url, logIn: (page, who) => submitLoginForm(page, "username", who), stop: () => server.kill() };
 }
 
-async function submit(page, field, who) {
+async function submitLoginForm(page, field, who) {
   await page.locator(`input[name=${field}]`).fill(who);
   await page.locator("input[name=password]").fill(password);
   await page.keyboard.press("Enter");
 }
 
 /** startIssuer returns the issuer's URL, a function that completes its login forms, and a function that stops it. */
-export const startIssuer = process.env.KEYCLOAK ? keycloak : library;
+export const startIssuer = process.env.KEYCLOAK ? startKeycloak : startOidcProvider;

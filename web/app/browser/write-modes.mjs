@@ -20,10 +20,10 @@ function createMode(name, policy, { authorScope, approverScope } = {}) {
     label: (direct) => (fullPolicy.protected ? "Propose" : direct),
 
     /**
-     * settle makes a write take effect. Call it once the UI has reported the write. If the write needs approval, it asserts that exactly one
+     * applyIfProposed makes a write take effect. Call it once the UI has reported the write. If the write needs approval, it asserts that exactly one
      * change request is open, and lets "bob" approve and apply it. Otherwise it asserts that none is open.
      */
-    async settle(hoist, { environment = "dev", affectsOtherTeam = true } = {}) {
+    async applyIfProposed(hoist, { environment = "dev", affectsOtherTeam = true } = {}) {
       const { changes = [] } = await hoist.call("ChangeService/List", { environment, open: true });
       const requests = changes.filter((c) => c.kind === "edit");
       assert.equal(requests.length, fullPolicy.protected || (fullPolicy.teamApproval && affectsOtherTeam) ? 1 : 0, `open change requests (${name})`);

@@ -1,17 +1,17 @@
 // The gates of a rollout on its screen.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { launch, serve, visit } from "./hoist.mjs";
+import { launchBrowser, startDevServer, visit } from "./harness.mjs";
 
 test("gates: all are listed, and an approval opens only its own gate", async (t) => {
   const flag = { type: "boolean", enabled: true, variants: [{ key: "on", value: true }, { key: "off", value: false }], off: "off", default: { variant: "off" } };
-  const hoist = await serve({ flags: [{ ...flag, key: "checkout" }, { ...flag, key: "api" }] });
+  const hoist = await startDevServer({ flags: [{ ...flag, key: "checkout" }, { ...flag, key: "api" }] });
   t.after(hoist.stop);
   const gates = [{ name: "sign-off", approval: { of: ["bob"] } }, { name: "backend", rollout: { flag: "api" } }, { name: "rules", policy: {} }];
   const plan = { name: "checkout", flag: "checkout", target: { variant: "on" }, steps: [{ gates }, { setWeight: 50 }, { hold: "1h" }], analysis: "none" };
   const { rollout } = await hoist.call("RolloutService/Start", { environment: "dev", plan: JSON.stringify(plan) });
   const { secret } = await hoist.call("TokenService/Create", { kind: "adm", role: "approver", owner: "bob", name: "bob" });
-  const browser = await launch();
+  const browser = await launchBrowser();
   t.after(() => browser.close());
   const { page } = await visit(t, browser, hoist.url, secret, `?env=dev&rollout=${rollout.id}`);
   const listed = page.getByRole("region", { name: "Gates" }).getByRole("listitem");

@@ -2,22 +2,22 @@
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { after, before, test } from "node:test";
-import { launch, serve, visit } from "./hoist.mjs";
-import { pasteInto, refresh, typeInto } from "./typing.mjs";
-import { writeTests } from "./write-tests.mjs";
+import { launchBrowser, startDevServer, visit } from "./harness.mjs";
+import { pasteInto, waitForPolls, typeInto } from "./typing.mjs";
+import { createWriteTest } from "./write-tests.mjs";
 
 const boolean = { type: "boolean", enabled: true, variants: [{ key: "on", value: true }, { key: "off", value: false }], off: "off", default: { variant: "off" } };
-const countries = (...values) => ({ attribute: "country", operator: "in", values });
-const german = (...values) => ({ id: "german", if: [countries(...values)], then: { variant: "on" } });
+const countryClause = (...values) => ({ attribute: "country", operator: "in", values });
+const germanRule = (...values) => ({ id: "german", if: [countryClause(...values)], then: { variant: "on" } });
 const oddKeys = ["cn=ann,ou=sales", "Acme, Inc.", " padded ", "tab\there", "two\nlines"];
 const definitions = {
   segments: [
     { key: "partners", include: oddKeys, exclude: ["Globex, Ltd."] },
-    ...["fields", "shared", "rejected", "slow"].map((key) => ({ key, rules: [{ if: [countries("DE")] }] })),
+    ...["fields", "shared", "rejected", "slow"].map((key) => ({ key, rules: [{ if: [countryClause("DE")] }] })),
   ],
   flags: [
     ...["check", "checkout", "guarded", "earlier", "attribute", "slow"].map((key) => ({ ...boolean, key })),
-    ...["fields", "shared", "contested"].map((key) => ({ ...boolean, key, rules: [german("DE", "AT")] })),
+    ...["fields", "shared", "contested"].map((key) => ({ ...boolean, key, rules: [germanRule("DE", "AT")] })),
     { key: "layout", type: "object", enabled: true, tags: ["a, b"], variants: [{ key: "a", value: { shop: 1 } }], default: { variant: "a" } },
     { key: "footer", kind: "config", type: "string", value: "one\r\ntwo" },
   ],
@@ -25,11 +25,11 @@ const definitions = {
 let hoist, browser;
 
 before(async () => {
-  hoist = await serve(definitions);
+  hoist = await startDevServer(definitions);
   const metrics = [{ name: "errors", interval: "1h", failureCondition: "result[0] > 0.05", prometheus: { address: hoist.url, query: 'errors{variant="{{args.cohort}}"}' } }];
   const plan = { name: "earlier", flag: "earlier", target: { variant: "on" }, steps: [{ setWeight: 5 }, { hold: "1h" }], analysis: { background: { startingStep: 1, metrics } } };
   await hoist.call("RolloutService/Start", { environment: "dev", plan: JSON.stringify(plan) });
-  browser = await launch();
+  browser = await launchBrowser();
 });
 
 after(async () => {
@@ -37,7 +37,7 @@ after(async () => {
   hoist?.stop();
 });
 
-const testWrite = writeTests(definitions, () => browser);
+const testInEachMode = createWriteTest(definitions, () => browser);
 const open = async (t, address, options) => (await visit(t, browser, hoist.url, hoist.admin, `?env=dev&${address}`, options)).page;
 const button = (page, name) => page.getByRole("button", { name, exact: true });
 const storedFlag = async (key) => (await hoist.call("FlagService/Get", { environment: "dev", key })).state.flag;
@@ -118,14 +118,14 @@ test("text fields: every field of every screen keeps its text and focus across r
   }
 });
 
-testWrite("rule editor: saves the typed attribute while the field still has the focus", async (t, { hoist, open, applied }) => {
+testInEachMode("rule editor: saves the typed attribute while the field still has the focus", async (t, { hoist, open, waitUntilApplied }) => {
   const page = await open("flag=attribute");
   await button(page, "Add a rule").click();
   await typeInto(page.getByLabel("Add to Values"), "pro");
   await typeInto(page.getByLabel("Attribute", { exact: true }), "subscription_plan");
   await page.keyboard.press("Enter");
-  await applied(page, "Saved: attribute");
-  assert.equal(await hoist.served("attribute", { subscription_plan: "pro" }), "on");
+  await waitUntilApplied(page, "Saved: attribute");
+  assert.equal(await hoist.evaluateVariant("attribute", { subscription_plan: "pro" }), "on");
 
   await t.test("Discard resets a typed percentage", async () => {
     await page.getByRole("button", { name: "Edit the percentages" }).click();
@@ -171,36 +171,36 @@ test("experiment form: typing past another flag's key keeps the other fields", a
   await page.locator("#missing", { hasText: "Choose a flag." }).waitFor();
 });
 
-testWrite("merge: two edits of one list are both kept", async (t, { hoist, mode, open, stored, save, writeAsColleague }) => {
+testInEachMode("merge: two edits of one list are both kept", async (t, { hoist, mode, open, storedFlag, save, writeAsColleague }) => {
   const page = await open("flag=shared");
   await button(page, "Edit rule 1").click();
   await typeInto(page.getByLabel("Add to Values"), "LU");
-  await writeAsColleague("FlagService/Put", { flag: { ...boolean, key: "shared", rules: [german("DE", "AT", "LI")] } });
-  await refresh(page);
+  await writeAsColleague("FlagService/Put", { flag: { ...boolean, key: "shared", rules: [germanRule("DE", "AT", "LI")] } });
+  await waitForPolls(page);
   await button(page, "Merge").click();
   await save(page, "shared");
-  assert.deepEqual((await stored("shared")).rules, [german("DE", "AT", "LI", "LU")]);
+  assert.deepEqual((await storedFlag("shared")).rules, [germanRule("DE", "AT", "LI", "LU")]);
 
   await t.test("in a segment", async () => {
     await page.goto(`${hoist.url}/ui/?env=dev&at=segments&segment=shared`);
     await typeInto(page.getByLabel("Add to Values"), "LU");
-    await writeAsColleague("SegmentService/Put", { segment: { key: "shared", rules: [{ if: [countries("DE", "LI")] }] } });
+    await writeAsColleague("SegmentService/Put", { segment: { key: "shared", rules: [{ if: [countryClause("DE", "LI")] }] } });
     await button(page, mode.label("Save")).click();
     await button(page, "Merge").click();
     await save(page, "shared");
-    assert.deepEqual((await storedSegment("shared", hoist)).rules, [{ if: [countries("DE", "LI", "LU")] }]);
+    assert.deepEqual((await storedSegment("shared", hoist)).rules, [{ if: [countryClause("DE", "LI", "LU")] }]);
   });
 });
 
-testWrite("merge: contradicting edits show both values and need a choice", async (_, { open, stored, save, writeAsColleague }) => {
+testInEachMode("merge: contradicting edits show both values and need a choice", async (_, { open, storedFlag, save, writeAsColleague }) => {
   const page = await open("flag=contested");
   await button(page, "Edit rule 1").click();
   await typeInto(page.getByLabel("Add to Values"), "Grand-Duchy-of-Luxembourg"); // its chip wraps the line, which must not swallow the next click
   await page.getByRole("button", { name: "Edit the percentages" }).click();
   await typeInto(page.getByLabel("Percentage of on"), "10");
-  const rules = [{ ...german(), if: [{ ...countries("DE", "AT"), negate: true }] }];
+  const rules = [{ ...germanRule(), if: [{ ...countryClause("DE", "AT"), negate: true }] }];
   await writeAsColleague("FlagService/Put", { flag: { ...boolean, key: "contested", rules, default: { variant: "on" } } });
-  await refresh(page);
+  await waitForPolls(page);
   await page.getByRole("group", { name: "Default" }).getByLabel("Saved: on").check();
   await button(page, "Merge").press("Enter");
   await page.getByText("Choose a version for each conflict.").waitFor();
@@ -209,11 +209,11 @@ testWrite("merge: contradicting edits show both values and need a choice", async
   await button(page, "Merge").click();
   assert.equal(await page.getByLabel("Percentage of on").inputValue(), "100");
   await save(page, "contested");
-  const flag = await stored("contested");
-  assert.deepEqual([flag.rules, flag.default], [[german("DE", "AT", "Grand-Duchy-of-Luxembourg")], { variant: "on" }]);
+  const flag = await storedFlag("contested");
+  assert.deepEqual([flag.rules, flag.default], [[germanRule("DE", "AT", "Grand-Duchy-of-Luxembourg")], { variant: "on" }]);
 });
 
-testWrite("lists: a line is one item, and untouched lines are saved unchanged", async (t, { hoist, open, stored, save }) => {
+testInEachMode("lists: a line is one item, and untouched lines are saved unchanged", async (t, { hoist, open, storedFlag, save }) => {
   const page = await open("at=segments&segment=partners");
   const append = async (label, line) => pasteInto(page.getByLabel(label), `${await page.getByLabel(label).inputValue()}\n${line}`);
   const row = '"00123";ann@shop.example;free';
@@ -231,7 +231,7 @@ testWrite("lists: a line is one item, and untouched lines are saved unchanged", 
     await page.goto(`${hoist.url}/ui/?env=dev&flag=layout&tab=settings`);
     await typeInto(page.getByLabel("Add to Tags"), "c");
     await save(page, "layout");
-    assert.deepEqual((await stored("layout")).tags, ["a, b", "c"]);
+    assert.deepEqual((await storedFlag("layout")).tags, ["a, b", "c"]);
   });
 
   await t.test("a string with carriage returns", async () => {
@@ -241,13 +241,13 @@ testWrite("lists: a line is one item, and untouched lines are saved unchanged", 
     await typeInto(field, (await field.inputValue()).replace("two", "2"));
     await button(page, "Done").click();
     await save(page, "footer");
-    assert.equal((await stored("footer")).value, "one\r\n2");
+    assert.equal((await storedFlag("footer")).value, "one\r\n2");
   });
 });
 
 test("save: every rejection is shown", async (t) => {
   const page = await open(t, "flag=layout&tab=variants", { viewport: { width: 375, height: 720 } });
-  const rejected = (scope, text) => page.locator(scope).getByRole("alert").getByText(text).waitFor();
+  const waitForAlert = (scope, text) => page.locator(scope).getByRole("alert").getByText(text).waitFor();
 
   await t.test("a variant's key and value, before the dialog closes", async () => {
     await button(page, "Add a variant").click();
@@ -255,14 +255,14 @@ test("save: every rejection is shown", async (t) => {
       await typeInto(page.getByLabel("Key", { exact: true }), key);
       await typeInto(page.getByLabel("Value", { exact: true }), value);
       await button(page, "Done").click();
-      await rejected("dialog", error);
+      await waitForAlert("dialog", error);
     }
   });
 
   await t.test("a variant that the server rejects in a dry run", async () => {
     await typeInto(page.getByLabel("Value", { exact: true }), "1");
     await button(page, "Done").click();
-    await rejected("dialog", "not of the flag's type");
+    await waitForAlert("dialog", "not of the flag's type");
     await button(page, "Cancel").click();
   });
 
@@ -270,8 +270,8 @@ test("save: every rejection is shown", async (t) => {
     await page.getByRole("navigation", { name: "Flag" }).getByRole("link", { name: "Settings" }).click();
     await pasteInto(page.getByLabel("Owner", { exact: true }), "a\u202eb");
     await page.keyboard.press("Enter");
-    await refresh(page);
-    await rejected("aside", /^Owner: /);
+    await waitForPolls(page);
+    await waitForAlert("aside", /^Owner: /);
     const box = await page.locator("aside").getByRole("alert").boundingBox();
     assert.ok(box.y >= 0 && box.y + box.height < 720, "the error is on the screen");
     await page.setViewportSize({ width: 1440, height: 900 });
@@ -287,9 +287,9 @@ test("save: every rejection is shown", async (t) => {
     await typeInto(page.getByLabel("Included"), "u");
     await typeInto(page.getByLabel("Excluded"), "u");
     await button(page, "Save").click();
-    await rejected(".rule", "DE");
-    await rejected(".cols", "in both lists");
-    await rejected("aside", "Rule 1, clause 1, value 1: ");
+    await waitForAlert(".rule", "DE");
+    await waitForAlert(".cols", "in both lists");
+    await waitForAlert("aside", "Rule 1, clause 1, value 1: ");
     await button(page, "Discard").click();
   });
 
@@ -300,11 +300,11 @@ test("save: every rejection is shown", async (t) => {
       await typeInto(page.getByLabel(label, { exact: true }), text);
     }
     await button(page, "Start now").click();
-    await rejected("aside", /address/);
+    await waitForAlert("aside", /address/);
     await hoist.call("ExperimentService/PutMetric", { environment: "dev", metric: { key: "orders", kind: "rate", event: "order", good: "up", window: "1h" } });
     await page.goto(`${hoist.url}/ui/?env=dev&compare=check`);
     await pasteInto(page.getByLabel("Question"), "x".repeat(600));
     await button(page, "Start now").click();
-    await rejected("aside", /^Name: /);
+    await waitForAlert("aside", /^Name: /);
   });
 });

@@ -24,6 +24,9 @@ export class ApiError extends Error {
   }
 }
 
+/** isNotFound reports whether e is the API's error for an object that does not exist. */
+export const isNotFound = (e: unknown): e is ApiError => e instanceof ApiError && e.code.endsWith("NOT_FOUND");
+
 interface ConnectError {
   code?: string;
   message?: string;

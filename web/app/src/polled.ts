@@ -1,4 +1,5 @@
 import { useEffect, useState } from "preact/hooks";
+import { isNotFound } from "./api";
 import { errorText } from "./parts/dialog";
 
 interface PollOptions {
@@ -7,10 +8,19 @@ interface PollOptions {
   version?: number;
 }
 
+interface Polled<T> {
+  known: T | undefined;
+  error: string;
+  /** The error is that the object does not exist. */
+  missing: boolean;
+  put: (now: T | undefined) => void;
+}
+
 /** usePolled calls ask every second while the tab is visible. If a request fails, the last result is kept and error is set. */
-export function usePolled<T>(ask: () => Promise<T | undefined>, about: string, { intervalMs = 1000, version }: PollOptions = {}): { known: T | undefined; error: string; put: (now: T | undefined) => void } {
+export function usePolled<T>(ask: () => Promise<T | undefined>, about: string, { intervalMs = 1000, version }: PollOptions = {}): Polled<T> {
   const [known, put] = useState<T | undefined>();
   const [error, setError] = useState("");
+  const [missing, setMissing] = useState(false);
   useEffect(() => put(undefined), [about]);
   useEffect(() => {
     let timer = 0;
@@ -22,10 +32,12 @@ export function usePolled<T>(ask: () => Promise<T | undefined>, about: string, {
           if (!stale) {
             put(now);
             setError("");
+            setMissing(false);
           }
         } catch (e) {
           if (!stale) {
             setError(errorText(e));
+            setMissing(isNotFound(e));
           }
         }
       }
@@ -39,5 +51,5 @@ export function usePolled<T>(ask: () => Promise<T | undefined>, about: string, {
       clearTimeout(timer);
     };
   }, [about, version]);
-  return { known, error, put };
+  return { known, error, missing, put };
 }

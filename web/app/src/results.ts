@@ -18,11 +18,25 @@ export const describeWeights = (x: ExperimentJson) => (x.arms ?? []).map((a) => 
 
 const headlines: Record<string, string> = { nobody: "No users counted yet", undecided: "Not decided yet", untrusted: "Results are not reliable" };
 
+function verdictHeadline({ state, results }: ExperimentJson): string {
+  const { verdict = "", variant = "", metrics = [], blockers = [] } = results ?? {};
+  if (state === "DRAFT") {
+    return "Not started";
+  }
+  if (verdict === "undecided" && blockers.some((b) => b.code === "no_events" && b.metric === metrics[0]?.metric?.key)) {
+    return "No data";
+  }
+  if (verdict === "undecided" && (state === "COMPLETED" || state === "ARCHIVED")) {
+    return "Ended without a verdict";
+  }
+  return headlines[verdict] ?? `${variant} is ${verdict}`;
+}
+
 /** splitVerdict splits the server's result summary into a headline and its explanation. */
 export function splitVerdict(x: ExperimentJson): { says: string; why: string } {
   const { verdict = "", variant = "", words = "" } = x.results ?? {};
   const about = `${variant} is ${verdict}: `; // the variant may contain a colon
-  const says = x.state === "DRAFT" ? "Not started" : words.startsWith("no data") ? "No data" : words.startsWith("ended without") ? "Ended without a verdict" : (headlines[verdict] ?? about.slice(0, -2));
+  const says = verdictHeadline(x);
   const why = words.startsWith(about) ? words.slice(about.length) : words.replace(/^[^:;]*[:;]? */, "");
   const unsafe = verdict === "better" && x.results?.safeToShip === false;
   return { says: unsafe ? `${says}, but not safe to ship` : says, why: why.charAt(0).toUpperCase() + why.slice(1) };

@@ -1,6 +1,6 @@
 // The client-side cache of all flags in all environments. It polls the server for changes once a second.
 import { computed, signal } from "@preact/signals";
-import { api, ApiError, token } from "./api";
+import { api, ApiError, token, isNotFound } from "./api";
 import type { AuditRowJson } from "./api/hoist/v1/audit_pb";
 import type { ChangeJson } from "./api/hoist/v1/change_pb";
 import type { ClusterStatusResponseJson } from "./api/hoist/v1/cluster_pb";
@@ -104,7 +104,7 @@ export async function refresh(env: string, key: string): Promise<void> {
   try {
     cacheFlag(env, (await api.read("FlagService/Get", { environment: env, key })).state);
   } catch (e) {
-    if (!(e instanceof ApiError) || !e.code.endsWith("NOT_FOUND")) {
+    if (!isNotFound(e)) {
       throw e;
     }
     const all = new Map(flags.value.get(env)); // copy after the request, because other flags may have been updated meanwhile

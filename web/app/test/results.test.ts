@@ -11,6 +11,18 @@ test("splitVerdict: separates the headline from the explanation", () => {
   assert.deepEqual(splitVerdictOf({ verdict: "nobody", words: "not started" }, "DRAFT"), { says: "Not started", why: "" });
 });
 
+test("splitVerdict: takes the headline from the state and the blockers, whatever the wording", () => {
+  const headline = (state: string, metric?: string) => {
+    const blockers = metric ? [{ code: "no_events", metric }] : [];
+    return splitVerdict({ state, results: { verdict: "undecided", words: "any text", metrics: [{ metric: { key: "sales" } }], blockers } }).says;
+  };
+  assert.equal(headline("RUNNING", "sales"), "No data");
+  assert.equal(headline("COMPLETED", "sales"), "No data");
+  assert.equal(headline("RUNNING", "a-guardrail"), "Not decided yet");
+  assert.equal(headline("PAUSED"), "Not decided yet");
+  assert.equal(headline("COMPLETED"), "Ended without a verdict");
+});
+
 test("relativeMargin: has the sign of the harmful direction", () => {
   const arms = [{ value: 0.2 }];
   assert.equal(relativeMargin({ metric: { kind: "rate", good: "up", margin: 1 }, arms })?.toFixed(3), "-0.050");

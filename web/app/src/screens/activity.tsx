@@ -1,6 +1,6 @@
 // The Activity screen: what changed in an environment since a point in time and what comes next, with kill, revert and freeze.
 import { useEffect, useState } from "preact/hooks";
-import { api, ApiError } from "../api";
+import { api, isNotFound } from "../api";
 import type { DiffRevertResponseJson } from "../api/hoist/v1/history_pb";
 import { href, query, setParameter } from "../address";
 import { useLoaded } from "../loaded";
@@ -37,7 +37,7 @@ async function loadBaseline(env: string, since: string): Promise<Baseline> {
   try {
     return { plan: await api.read("HistoryService/DiffRevert", { environment: env, at: since }) };
   } catch (e) {
-    if (!(e instanceof ApiError && e.code.endsWith("NOT_FOUND"))) {
+    if (!isNotFound(e)) {
       throw e;
     }
     const [, event, at] = /(was created|history begins) at (\S+) \(revision/.exec(e.message) ?? [];

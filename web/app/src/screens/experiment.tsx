@@ -93,12 +93,12 @@ export function State({ x }: { x: ExperimentJson }) {
 export function Experiment() {
   const key = query.value.get("experiment") ?? "";
   const env = currentEnv();
-  const { known: x, error, put } = usePolled(async () => (await api.read("ExperimentService/Get", { environment: env, key })).experiment, `${env}/${key}`);
+  const { known: x, error, missing, put } = usePolled(async () => (await api.read("ExperimentService/Get", { environment: env, key })).experiment, `${env}/${key}`);
   if (!x) {
     return error ? (
       <div class="empty">
         <h1>
-          Experiment {key} {/not found/.test(error) ? "not found" : "could not be loaded"} in {env}
+          Experiment {key} {missing ? "not found" : "could not be loaded"} in {env}
         </h1>
         <p class="muted">{error}</p>
         <a class="btn" href={screen({ at: "experiments" })}>

@@ -1,6 +1,6 @@
 // Replaces the content of a change request with the same writes, based on the current versions. That resolves its conflicts.
 // The writes of a request that has ended go into a new request.
-import { api, ApiError } from "../api";
+import { api, isNotFound } from "../api";
 import type { ChangedItemJson, ChangeJson } from "../api/hoist/v1/change_pb";
 import type { FlagJson } from "../api/hoist/v1/flag_pb";
 import { decodeRecord } from "../diff";
@@ -23,7 +23,7 @@ type Merge<T> = (base: T, mine: T, theirs: T, choices?: ReadonlyMap<string, Side
 async function mergeItem<T extends object>(item: ChangedItemJson, merge: Merge<T>, load: Promise<T | undefined>): Promise<[T, string[]]> {
   const [before, after] = [item.before, item.after].map((record) => decodeRecord<T>(record) ?? ({} as T)) as [T, T];
   const current = await load.catch((e: unknown) => {
-    if (!(e instanceof ApiError && e.code.endsWith("NOT_FOUND"))) {
+    if (!isNotFound(e)) {
       throw e;
     }
   });

@@ -1,6 +1,6 @@
 // The screen of one segment: its keys, its rules and the flags that use it.
 import { useEffect, useState } from "preact/hooks";
-import { api, ApiError } from "../api";
+import { api, ApiError, isNotFound } from "../api";
 import type { ProblemJson } from "../api/hoist/v1/common_pb";
 import type { SegmentJson, SegmentStateJson } from "../api/hoist/v1/segment_pb";
 import { query, screen } from "../address";
@@ -64,7 +64,7 @@ function useSegment(env: string, key: string, paused: boolean) {
       cancelled = true;
     };
   }, [environment.value?.revision, paused, state?.revision]);
-  return { state, setState, reload, error: failure ? errorText(failure) : "", missing: failure instanceof ApiError && failure.code.endsWith("NOT_FOUND") };
+  return { state, setState, reload, error: failure ? errorText(failure) : "", missing: isNotFound(failure) };
 }
 
 /** A dry run uploads all keys. Beyond this many, it is sent on request and not after every edit. */

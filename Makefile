@@ -365,8 +365,10 @@ bench-failover: build ## Kill the leader a hundred times, restart nodes in turn,
 lint: ## Run the linters over all Go, shell, Python and JavaScript, tests too (installs them the first time)
 	@tools/lint.sh
 
-fmt: ## Format every Go file
+fmt: ## Format every Go file, and the web UI (needs Node)
 	gofmt -w $$(git ls-files '*.go')
+	test -x tools/node_modules/.bin/prettier || npm ci --prefix tools --no-audit --no-fund --ignore-scripts --loglevel error
+	tools/node_modules/.bin/prettier --write --log-level warn web/app
 
 vet: ## Run go vet
 	$(GO) vet ./...

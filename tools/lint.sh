@@ -55,6 +55,7 @@ else
 	mapfile -t programs < <(git ls-files '*.js' '*.mjs' '*.jsx' ':!web/dist')
 	lint tools/node_modules/.bin/eslint -c tools/eslint.config.mjs "${programs[@]}"
 	lint tools/node_modules/.bin/tsc -p tools
+	lint tools/node_modules/.bin/prettier --check --log-level warn web/app
 fi
 
 exit $failed

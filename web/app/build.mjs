@@ -59,8 +59,18 @@ if (process.argv[2] === "test") {
   const outdir = mkdtempSync("node_modules/.test-");
   try {
     const entryPoints = readdirSync("test").map((f) => join("test", f));
-    await esbuild.build({ entryPoints, outdir, bundle: true, format: "esm", platform: "node", outExtension: { ".js": ".mjs" }, jsx: "automatic", jsxImportSource: "preact" });
-    process.exitCode = spawnSync(process.execPath, ["--test", ...readdirSync(outdir).map((f) => join(outdir, f))], { stdio: "inherit" }).status ?? 1;
+    await esbuild.build({
+      entryPoints,
+      outdir,
+      bundle: true,
+      format: "esm",
+      platform: "node",
+      outExtension: { ".js": ".mjs" },
+      jsx: "automatic",
+      jsxImportSource: "preact",
+    });
+    process.exitCode =
+      spawnSync(process.execPath, ["--test", ...readdirSync(outdir).map((f) => join(outdir, f))], { stdio: "inherit" }).status ?? 1;
   } finally {
     rmSync(outdir, { recursive: true });
   }

@@ -12,16 +12,27 @@ export default ts.config(
     languageOptions: { parserOptions: { projectService: true } },
     rules: {
       "@typescript-eslint/no-misused-promises": ["error", { checksVoidReturn: false }], // event handlers may be async
-      "@typescript-eslint/no-floating-promises": ["error", { allowForKnownSafeCalls: [{ from: "package", name: "test", package: "node:test" }] }],
+      "@typescript-eslint/no-floating-promises": [
+        "error",
+        { allowForKnownSafeCalls: [{ from: "package", name: "test", package: "node:test" }] },
+      ],
       "@typescript-eslint/no-unused-vars": ["error", { ignoreRestSiblings: true }],
       "no-restricted-syntax": [
         "error",
         {
-          selector: "JSXOpeningElement[name.name=/^(input|textarea)$/]:not(:has(JSXAttribute[name.name='type'][value.value=/^(checkbox|radio)$/])) > JSXAttribute[name.name='onChange']",
+          selector:
+            "JSXOpeningElement[name.name=/^(input|textarea)$/]:not(:has(JSXAttribute[name.name='type'][value.value=/^(checkbox|radio)$/])) > JSXAttribute[name.name='onChange']",
           message: "Use onInput: onChange fires on blur, and the next refresh would overwrite the typed text.",
         },
-        { selector: "JSXAttribute[name.name='maxLength']", message: "maxLength silently truncates pasted text. Show the server's error instead." },
-        { selector: "Identifier[name='sendWrite'], Property[key.name='changeTitle'], Property[key.name='write'] Property[key.name='changeId']", message: "Use write from write.ts, which decides whether a write is proposed." },
+        {
+          selector: "JSXAttribute[name.name='maxLength']",
+          message: "maxLength silently truncates pasted text. Show the server's error instead.",
+        },
+        {
+          selector:
+            "Identifier[name='sendWrite'], Property[key.name='changeTitle'], Property[key.name='write'] Property[key.name='changeId']",
+          message: "Use write from write.ts, which decides whether a write is proposed.",
+        },
       ],
     },
   },
@@ -30,7 +41,13 @@ export default ts.config(
   {
     files: ["browser/*.test.mjs"],
     rules: {
-      "no-restricted-syntax": ["error", { selector: "CallExpression > MemberExpression[property.name=/^(fill|type|pressSequentially)$/]", message: "Use typeInto or pasteInto from typing.mjs." }],
+      "no-restricted-syntax": [
+        "error",
+        {
+          selector: "CallExpression > MemberExpression[property.name=/^(fill|type|pressSequentially)$/]",
+          message: "Use typeInto or pasteInto from typing.mjs.",
+        },
+      ],
     },
   },
 );

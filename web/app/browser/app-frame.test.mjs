@@ -6,13 +6,26 @@ import { assertAccessible } from "./accessibility.mjs";
 import { launchBrowser, startDevServer, visit } from "./harness.mjs";
 import { typeInto } from "./typing.mjs";
 
-const variants = [{ key: "on", value: true }, { key: "off", value: false }];
+const variants = [
+  { key: "on", value: true },
+  { key: "off", value: false },
+];
 let hoist, browser;
 
 before(async () => {
-  const flags = ["beta-banner", "checkout", "search"].map((key) => ({ key, type: "boolean", enabled: true, variants, off: "off", default: { variant: "on" } }));
+  const flags = ["beta-banner", "checkout", "search"].map((key) => ({
+    key,
+    type: "boolean",
+    enabled: true,
+    variants,
+    off: "off",
+    default: { variant: "on" },
+  }));
   flags[0].prerequisites = [{ flag: "search", variants: ["on"] }];
-  [hoist, browser] = await Promise.all([startDevServer({ flags, segments: [{ key: "beta-testers", include: ["user-1"] }] }), launchBrowser()]);
+  [hoist, browser] = await Promise.all([
+    startDevServer({ flags, segments: [{ key: "beta-testers", include: ["user-1"] }] }),
+    launchBrowser(),
+  ]);
 });
 
 after(async () => {
@@ -26,7 +39,14 @@ const waitForHeading = (page, name) => page.getByRole("heading", { level: 1, nam
 test("first screen: loads at most 60 kB of compressed script", async (t) => {
   const { page } = await open(t);
   await page.locator("tr.flag").first().waitFor();
-  const scripts = await page.evaluate(() => Promise.all(performance.getEntriesByType("resource").filter((r) => r.name.endsWith(".js")).map(async (r) => (await fetch(r.name)).text())));
+  const scripts = await page.evaluate(() =>
+    Promise.all(
+      performance
+        .getEntriesByType("resource")
+        .filter((r) => r.name.endsWith(".js"))
+        .map(async (r) => (await fetch(r.name)).text()),
+    ),
+  );
   const size = scripts.reduce((sum, script) => sum + gzipSync(script).length, 0);
   t.diagnostic(`${size} bytes in ${scripts.length} files`);
   assert.ok(size > 10_000 && size <= 60_000, `${size} bytes`);
@@ -50,7 +70,10 @@ test("search: finds segments, flags and screens by keyboard", async (t) => {
   await page.keyboard.press("ArrowDown");
   await page.keyboard.press("Enter");
   await waitForHeading(page, "beta-testers");
-  for (const [text, title] of [["checkout", "checkout"], ["aud", "Activity"]]) {
+  for (const [text, title] of [
+    ["checkout", "checkout"],
+    ["aud", "Activity"],
+  ]) {
     await typeInto(search, text);
     await page.keyboard.press("Enter");
     await waitForHeading(page, title);

@@ -4,13 +4,25 @@ import { after, before, test } from "node:test";
 import { launchBrowser, startDevServer, visit } from "./harness.mjs";
 import { waitForPolls, typeInto } from "./typing.mjs";
 
-const boolean = { type: "boolean", enabled: true, variants: [{ key: "on", value: true }, { key: "off", value: false }], off: "off", default: { variant: "off" } };
+const boolean = {
+  type: "boolean",
+  enabled: true,
+  variants: [
+    { key: "on", value: true },
+    { key: "off", value: false },
+  ],
+  off: "off",
+  default: { variant: "off" },
+};
 const dev = { environment: "dev" };
 let hoist, browser, approver;
 
 before(async () => {
   hoist = await startDevServer({ flags: ["rolled", "compared", "paused", "blocked"].map((key) => ({ ...boolean, key })) });
-  await hoist.call("ExperimentService/PutMetric", { ...dev, metric: { key: "orders", kind: "rate", event: "order", good: "up", window: "1h" } });
+  await hoist.call("ExperimentService/PutMetric", {
+    ...dev,
+    metric: { key: "orders", kind: "rate", event: "order", good: "up", window: "1h" },
+  });
   approver = (await hoist.call("TokenService/Create", { kind: "adm", role: "approver", owner: "bob", name: "bob" })).secret;
   browser = await launchBrowser();
 });
@@ -21,7 +33,8 @@ after(async () => {
 });
 
 const open = async (t, address, token = hoist.admin) => (await visit(t, browser, hoist.url, token, `?env=dev&${address}`)).page;
-const navigateTo = (page, address) => page.evaluate(`history.pushState(null, "", "?env=dev&${address}"); dispatchEvent(new PopStateEvent("popstate"))`);
+const navigateTo = (page, address) =>
+  page.evaluate(`history.pushState(null, "", "?env=dev&${address}"); dispatchEvent(new PopStateEvent("popstate"))`);
 const button = (scope, name) => scope.getByRole("button", { name, exact: true });
 const storedPolicy = async () => (await hoist.call("EnvironmentService/List", {})).environments.find((e) => e.key === "dev").policy;
 
@@ -65,22 +78,39 @@ test("rollout approval: from the policy dialog to an approved start", async (t) 
   await t.test("starting a rollout", async () => {
     await navigateTo(page, "start=rolled");
     await button(page, "Add Prometheus metric").click();
-    for (const [label, text] of Object.entries({ Name: "errors", "Prometheus address": hoist.url, Query: "{{args.cohort}}", Limit: "0.5" })) {
+    for (const [label, text] of Object.entries({
+      Name: "errors",
+      "Prometheus address": hoist.url,
+      Query: "{{args.cohort}}",
+      Limit: "0.5",
+    })) {
       await typeInto(page.getByLabel(label, { exact: true }), text);
     }
     await button(page, "Propose").click();
     await page.waitForURL(/review=/);
-    const isRolloutRunning = async () => (await hoist.call("RolloutService/List", { ...dev, live: true })).rollouts.some((r) => r.flag === "rolled");
+    const isRolloutRunning = async () =>
+      (await hoist.call("RolloutService/List", { ...dev, live: true })).rollouts.some((r) => r.flag === "rolled");
     assert.equal(await isRolloutRunning(), false);
     await page.getByRole("article").waitFor();
-    assert.equal(await page.getByRole("link", { name: /^Reviews/ }).locator(".count").count(), 0, "the author cannot approve");
+    assert.equal(
+      await page
+        .getByRole("link", { name: /^Reviews/ })
+        .locator(".count")
+        .count(),
+      0,
+      "the author cannot approve",
+    );
     const title = await page.getByRole("heading", { level: 1 }).textContent();
     await approve(/^Metric errors must stay below/, /^30\smin$/);
     assert.equal(await isRolloutRunning(), true);
     await navigateTo(page, "at=activity&view=events");
     await page.getByRole("listitem").filter({ hasText: "Change request applied" }).getByRole("link", { name: title }).waitFor();
     await page.getByText(/^Rollout holding at 5\s%/).waitFor();
-    await page.getByRole("listitem").filter({ hasText: /Rollout started at 1\s%/ }).getByRole("link", { name: /^rolled/ }).click();
+    await page
+      .getByRole("listitem")
+      .filter({ hasText: /Rollout started at 1\s%/ })
+      .getByRole("link", { name: /^rolled/ })
+      .click();
     await page.getByText(/requested by .*, started at/).waitFor();
   });
 
@@ -105,14 +135,27 @@ test("rollout approval: from the policy dialog to an approved start", async (t) 
 });
 
 test("review: a scheduled change request shows why it can no longer be applied", async (t) => {
-  await hoist.call("EnvironmentService/SetPolicy", { ...dev, policy: { protected: false, requiredApprovals: 1 }, fields: ["protected", "requiredApprovals"] });
-  const { changeId: id } = (await hoist.call("FlagService/Put", { ...dev, flag: { ...boolean, key: "blocked", default: { variant: "on" } }, write: { changeTitle: "Launch" } })).receipt;
+  await hoist.call("EnvironmentService/SetPolicy", {
+    ...dev,
+    policy: { protected: false, requiredApprovals: 1 },
+    fields: ["protected", "requiredApprovals"],
+  });
+  const { changeId: id } = (
+    await hoist.call("FlagService/Put", {
+      ...dev,
+      flag: { ...boolean, key: "blocked", default: { variant: "on" } },
+      write: { changeTitle: "Launch" },
+    })
+  ).receipt;
   await hoist.call("ChangeService/Move", { id, move: "approve" }, approver);
   await hoist.call("ChangeService/Move", { id, move: "schedule", scheduledAt: "2040-01-01T00:00:00Z" });
   const page = await open(t, "flag=blocked");
   await page.getByRole("switch", { name: "Targeting" }).click();
   await button(page, "Turn off").click();
-  await page.getByRole("status").getByText(/Warning: /).waitFor();
+  await page
+    .getByRole("status")
+    .getByText(/Warning: /)
+    .waitFor();
   await navigateTo(page, "at=reviews");
   await waitForPolls(page);
   await page.getByRole("row", { name: "Launch" }).getByText("Cannot be applied").waitFor();
@@ -122,13 +165,23 @@ test("review: a scheduled change request shows why it can no longer be applied",
 });
 
 test("an applied request shows its author and title, and links to its reason", async (t) => {
-  const { receipt } = await hoist.call("FlagService/Put", { ...dev, flag: { ...boolean, key: "launched" }, write: { changeTitle: "Launch", comment: "ticket 4711" } });
+  const { receipt } = await hoist.call("FlagService/Put", {
+    ...dev,
+    flag: { ...boolean, key: "launched" },
+    write: { changeTitle: "Launch", comment: "ticket 4711" },
+  });
   await hoist.call("ChangeService/Move", { id: receipt.changeId, move: "approve" }, approver);
   await hoist.call("ChangeService/Move", { id: receipt.changeId, move: "apply" }, approver);
   const page = await open(t, "at=activity");
-  await page.getByText(/admin, approved by \S+: Launch/).first().waitFor();
+  await page
+    .getByText(/admin, approved by \S+: Launch/)
+    .first()
+    .waitFor();
   await navigateTo(page, "at=flags");
-  await page.getByTitle(/admin, approved by \S+: Launch/).getByRole("link", { name: "admin", exact: true }).click();
+  await page
+    .getByTitle(/admin, approved by \S+: Launch/)
+    .getByRole("link", { name: "admin", exact: true })
+    .click();
   await page.getByText("ticket 4711").waitFor();
 });
 
@@ -136,8 +189,15 @@ test("team approval: a save that affects another team is proposed in an unprotec
   await hoist.call("SegmentService/Put", { ...dev, segment: { key: "vip", owner: "payments", include: ["ann"] } });
   await hoist.call("FlagService/Put", { ...dev, flag: { ...boolean, key: "fee", owner: "payments" } });
   const rules = [{ id: "vip", if: [{ operator: "segment", values: ["vip"] }], then: { variant: "on" } }];
-  await hoist.call("FlagService/Put", { ...dev, flag: { ...boolean, key: "rank", owner: "search", rules, prerequisites: [{ flag: "fee", variants: ["on"] }] } });
-  await hoist.call("EnvironmentService/SetPolicy", { ...dev, policy: { protected: false, teamApproval: true }, fields: ["protected", "teamApproval"] });
+  await hoist.call("FlagService/Put", {
+    ...dev,
+    flag: { ...boolean, key: "rank", owner: "search", rules, prerequisites: [{ flag: "fee", variants: ["on"] }] },
+  });
+  await hoist.call("EnvironmentService/SetPolicy", {
+    ...dev,
+    policy: { protected: false, teamApproval: true },
+    fields: ["protected", "teamApproval"],
+  });
   const { secret } = await hoist.call("TokenService/Create", { kind: "adm", role: "editor", owner: "pat", scope: ["owner:payments"] });
   const page = await open(t, "at=segments&segment=vip", secret);
   const saveAsProposal = async () => {

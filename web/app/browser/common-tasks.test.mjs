@@ -10,20 +10,75 @@ import { pasteInto, typeInto } from "./typing.mjs";
 import { createWriteTest } from "./write-tests.mjs";
 
 const markup = `<img src=x onerror=document.title=1> "it's" שלום`;
-const variants = [{ key: "on", value: true }, { key: "off", value: false }];
+const variants = [
+  { key: "on", value: true },
+  { key: "off", value: false },
+];
 const flags = {
   segments: [{ key: "testers", include: ["user-1"] }],
   flags: [
-    { key: "for-testers", type: "boolean", enabled: true, variants, off: "off", default: { variant: "off" }, rules: [{ id: "testers", if: [{ operator: "segment", values: ["testers"] }], then: { variant: "on" } }] },
-    ...["at-night", "undone", "a2", "a3"].map((key) => ({ key, type: "boolean", enabled: true, variants, off: "off", default: { variant: "on" } })),
-    { key: "checkout", type: "boolean", enabled: true, variants, off: "off", description: "The new checkout", owner: "payments", tags: ["shop"], default: { variant: "off" },
-      rules: [{ id: "staff", if: [{ attribute: "email", operator: "ends-with", values: ["@shop.example"] }], then: { variant: "on" } }] },
+    {
+      key: "for-testers",
+      type: "boolean",
+      enabled: true,
+      variants,
+      off: "off",
+      default: { variant: "off" },
+      rules: [{ id: "testers", if: [{ operator: "segment", values: ["testers"] }], then: { variant: "on" } }],
+    },
+    ...["at-night", "undone", "a2", "a3"].map((key) => ({
+      key,
+      type: "boolean",
+      enabled: true,
+      variants,
+      off: "off",
+      default: { variant: "on" },
+    })),
+    {
+      key: "checkout",
+      type: "boolean",
+      enabled: true,
+      variants,
+      off: "off",
+      description: "The new checkout",
+      owner: "payments",
+      tags: ["shop"],
+      default: { variant: "off" },
+      rules: [{ id: "staff", if: [{ attribute: "email", operator: "ends-with", values: ["@shop.example"] }], then: { variant: "on" } }],
+    },
     { key: "search", type: "boolean", enabled: true, variants, off: "off", default: { variant: "off" } },
-    { key: "ordered", type: "boolean", enabled: true, variants, off: "off", default: { variant: "off" },
-      rules: ["first", "second"].map((id) => ({ id, if: [{ attribute: "email", operator: "ends-with", values: [`@${id}.example`] }], then: { variant: "on" } })) },
-    ...["rolled", "rolled-before"].map((key) => ({ key, type: "boolean", enabled: true, variants, off: "off", default: { variant: "off" } })),
+    {
+      key: "ordered",
+      type: "boolean",
+      enabled: true,
+      variants,
+      off: "off",
+      default: { variant: "off" },
+      rules: ["first", "second"].map((id) => ({
+        id,
+        if: [{ attribute: "email", operator: "ends-with", values: [`@${id}.example`] }],
+        then: { variant: "on" },
+      })),
+    },
+    ...["rolled", "rolled-before"].map((key) => ({
+      key,
+      type: "boolean",
+      enabled: true,
+      variants,
+      off: "off",
+      default: { variant: "off" },
+    })),
     { key: "banner", type: "boolean", enabled: true, variants, off: "off", default: { variant: "on" } },
-    { key: "odd", type: "string", enabled: true, name: markup, owner: markup, tags: [markup], variants: [{ key: "a", value: markup }], default: { variant: "a" } },
+    {
+      key: "odd",
+      type: "string",
+      enabled: true,
+      name: markup,
+      owner: markup,
+      tags: [markup],
+      variants: [{ key: "a", value: markup }],
+      default: { variant: "a" },
+    },
   ],
 };
 
@@ -67,7 +122,10 @@ test("sign-in: rejects invalid and non-admin tokens at the field", async (t) => 
 });
 
 test("sign-in: the link of hoist ui works only once", async (t) => {
-  const address = execFileSync(binary, ["ui", "--print", "--addr", url], { encoding: "utf8", env: { ...process.env, HOIST_TOKEN: admin } }).trim();
+  const address = execFileSync(binary, ["ui", "--print", "--addr", url], {
+    encoding: "utf8",
+    env: { ...process.env, HOIST_TOKEN: admin },
+  }).trim();
   const context = await newContext(browser);
   t.after(() => context.close());
   const page = await context.newPage();
@@ -157,7 +215,10 @@ testInEachMode("schedules: schedule a change in 4 steps", async (_, { hoist, mod
   const { schedules } = await hoist.call("ScheduleService/List", { environment: "dev", flag: "search" });
   assert.equal(new Date(schedules[0].start).getHours(), 18);
   await page.getByRole("button", { name: "Remove", exact: true }).click();
-  await page.getByRole("dialog").getByRole("button", { name: mode.label("Remove"), exact: true }).click();
+  await page
+    .getByRole("dialog")
+    .getByRole("button", { name: mode.label("Remove"), exact: true })
+    .click();
   if (mode.protected) {
     await waitUntilApplied(page);
   }
@@ -173,7 +234,10 @@ testInEachMode("rule editor: reorders by keyboard and merges a concurrent save",
   await page.getByRole("button", { name: "Merge" }).click();
   await save(page, "ordered");
   const { state } = await hoist.call("FlagService/Get", { environment: "dev", key: "ordered" });
-  assert.deepEqual(state.flag.rules.map((r) => r.id), ["second", "first"]);
+  assert.deepEqual(
+    state.flag.rules.map((r) => r.id),
+    ["second", "first"],
+  );
   assert.equal(state.flag.enabled ?? false, false);
 });
 
@@ -185,42 +249,60 @@ test("rule editor: shows a validation problem at its field", async (t) => {
   await page.locator(".rule.open").getByText("not a semantic version").waitFor();
 });
 
-testInEachMode("rollout: start with a guard in 4 steps, then pause, resume, advance, abort and retry", async (t, { hoist, mode, visit }) => {
-  const numbers = createServer((_, answer) => answer.end('{"errorRate": 0.01}'));
-  await new Promise((done) => numbers.listen(0, "127.0.0.1", done));
-  t.after(() => numbers.close());
-  const web = { url: `http://127.0.0.1:${numbers.address().port}/?variant={{args.cohort}}`, jsonPath: "$.errorRate" };
-  const analysis = { background: { startingStep: 1, metrics: [{ name: "error-rate", interval: "1s", failureCondition: "result > 0.05", web }] } };
-  const before = { kind: "RolloutPlan", name: "before", flag: "rolled-before", target: { variant: "on" }, steps: [{ setWeight: 5 }, { hold: "1h" }, { setWeight: 100 }, { hold: "1h" }], analysis };
-  await hoist.call("RolloutService/Start", { environment: "dev", plan: JSON.stringify(before) });
+testInEachMode(
+  "rollout: start with a guard in 4 steps, then pause, resume, advance, abort and retry",
+  async (t, { hoist, mode, visit }) => {
+    const numbers = createServer((_, answer) => answer.end('{"errorRate": 0.01}'));
+    await new Promise((done) => numbers.listen(0, "127.0.0.1", done));
+    t.after(() => numbers.close());
+    const web = { url: `http://127.0.0.1:${numbers.address().port}/?variant={{args.cohort}}`, jsonPath: "$.errorRate" };
+    const analysis = {
+      background: { startingStep: 1, metrics: [{ name: "error-rate", interval: "1s", failureCondition: "result > 0.05", web }] },
+    };
+    const before = {
+      kind: "RolloutPlan",
+      name: "before",
+      flag: "rolled-before",
+      target: { variant: "on" },
+      steps: [{ setWeight: 5 }, { hold: "1h" }, { setWeight: 100 }, { hold: "1h" }],
+      analysis,
+    };
+    await hoist.call("RolloutService/Start", { environment: "dev", plan: JSON.stringify(before) });
 
-  const { page, click, steps } = await visit("flag=rolled");
-  /** applyRequestAndReturn applies the change request that the UI shows, if any, and goes to the rollout. */
-  const applyRequestAndReturn = async () => {
-    if (page.url().includes("review=")) {
-      await mode.applyIfProposed(hoist);
-      const [{ id }] = (await hoist.call("RolloutService/List", { environment: "dev", flag: "rolled" })).rollouts;
-      await page.goto(`${hoist.url}/ui/?env=dev&rollout=${id}`);
-    }
-  };
-  await click(page.getByRole("link", { name: "Roll out" }));
-  await click(page.getByLabel("Quick"));
-  await page.getByRole("checkbox", { name: "Watch error-rate" }).waitFor();
-  await click(page.getByRole("button", { name: mode.label("Start now") }));
-  await page.waitForURL(/rollout=|review=/);
-  await applyRequestAndReturn();
-  await page.getByRole("heading", { name: "Running at 10 %" }).waitFor();
-  assert.ok(steps() <= 4);
-  await page.getByRole("img", { name: "error-rate: new 0.01, limit 0.05" }).waitFor();
-  for (const [button, state] of [["Pause", "Paused at 10 %"], ["Resume", "Running at 10 %"], ["Next step", "Running at 50 %"], ["Abort", "Aborted"], ["Retry", "Running at 10 %"]]) {
-    await page.getByRole("main").getByRole("button", { name: button }).click();
-    await page.getByRole("dialog").getByRole("button", { name: button }).click();
-    await page.getByRole("dialog").waitFor({ state: "detached" });
-    assert.equal(page.url().includes("review="), mode.protected && ["Next step", "Retry"].includes(button), button);
+    const { page, click, steps } = await visit("flag=rolled");
+    /** applyRequestAndReturn applies the change request that the UI shows, if any, and goes to the rollout. */
+    const applyRequestAndReturn = async () => {
+      if (page.url().includes("review=")) {
+        await mode.applyIfProposed(hoist);
+        const [{ id }] = (await hoist.call("RolloutService/List", { environment: "dev", flag: "rolled" })).rollouts;
+        await page.goto(`${hoist.url}/ui/?env=dev&rollout=${id}`);
+      }
+    };
+    await click(page.getByRole("link", { name: "Roll out" }));
+    await click(page.getByLabel("Quick"));
+    await page.getByRole("checkbox", { name: "Watch error-rate" }).waitFor();
+    await click(page.getByRole("button", { name: mode.label("Start now") }));
+    await page.waitForURL(/rollout=|review=/);
     await applyRequestAndReturn();
-    await page.getByRole("heading", { name: state, exact: true }).waitFor();
-  }
-});
+    await page.getByRole("heading", { name: "Running at 10 %" }).waitFor();
+    assert.ok(steps() <= 4);
+    await page.getByRole("img", { name: "error-rate: new 0.01, limit 0.05" }).waitFor();
+    for (const [button, state] of [
+      ["Pause", "Paused at 10 %"],
+      ["Resume", "Running at 10 %"],
+      ["Next step", "Running at 50 %"],
+      ["Abort", "Aborted"],
+      ["Retry", "Running at 10 %"],
+    ]) {
+      await page.getByRole("main").getByRole("button", { name: button }).click();
+      await page.getByRole("dialog").getByRole("button", { name: button }).click();
+      await page.getByRole("dialog").waitFor({ state: "detached" });
+      assert.equal(page.url().includes("review="), mode.protected && ["Next step", "Retry"].includes(button), button);
+      await applyRequestAndReturn();
+      await page.getByRole("heading", { name: state, exact: true }).waitFor();
+    }
+  },
+);
 
 testInEachMode("flag list: kill in 2 steps, then unkill", async (_, { hoist, visit, waitUntilApplied }) => {
   const { page, click, steps } = await visit("");
@@ -240,7 +322,10 @@ testInEachMode("flag list: kill in 2 steps, then unkill", async (_, { hoist, vis
 test("flag list: compare environments in 1 step", async (t) => {
   const { page, click, steps } = await open(t, "?env=staging");
   await call("FlagService/Put", { environment: "staging", flag: flags.flags.find((f) => f.key === "banner") });
-  await call("FlagService/Put", { environment: "staging", flag: { ...flags.flags.find((f) => f.key === "search"), default: { variant: "on" } } });
+  await call("FlagService/Put", {
+    environment: "staging",
+    flag: { ...flags.flags.find((f) => f.key === "search"), default: { variant: "on" } },
+  });
   await click(page.getByRole("link", { name: "Differs 1" }));
   await page.getByRole("row", { name: "search" }).getByText("differs:").waitFor({ state: "attached" });
   assert.equal(await page.locator("tr.flag").count(), 1);
@@ -251,7 +336,16 @@ test("flag list: compare environments in 1 step", async (t) => {
 });
 
 test("flag list: archive ten stale flags in 4 steps", async (t) => {
-  const old = Array.from({ length: 10 }, (_, i) => ({ key: `old-${i}`, type: "boolean", enabled: true, variants, off: "off", temporary: true, expires: "2020-01-01", default: { variant: "on" } }));
+  const old = Array.from({ length: 10 }, (_, i) => ({
+    key: `old-${i}`,
+    type: "boolean",
+    enabled: true,
+    variants,
+    off: "off",
+    temporary: true,
+    expires: "2020-01-01",
+    default: { variant: "on" },
+  }));
   for (const flag of old) {
     await call("FlagService/Put", { environment: "dev", flag });
   }
@@ -266,7 +360,8 @@ test("flag list: archive ten stale flags in 4 steps", async (t) => {
   const { flags: left } = await call("FlagService/List", { environment: "dev", query: "old-" });
   assert.deepEqual(left ?? [], []);
 
-  const setStagingProtected = (guarded) => call("EnvironmentService/SetPolicy", { environment: "staging", policy: { protected: guarded }, fields: ["protected"] });
+  const setStagingProtected = (guarded) =>
+    call("EnvironmentService/SetPolicy", { environment: "staging", policy: { protected: guarded }, fields: ["protected"] });
   for (const flag of old.slice(0, 2)) {
     await call("FlagService/Put", { environment: "staging", flag });
   }
@@ -362,7 +457,10 @@ test("segments: find the referrers in 2 steps, then edit the members", async (t)
   await typeInto(page.getByLabel("Included"), "user-1\nuser-7");
   await page.getByRole("button", { name: "Save" }).click();
   await page.getByText("Saved: testers").waitFor();
-  assert.deepEqual([await evaluateVariant("for-testers", { targetingKey: "user-7" }), await evaluateVariant("for-testers", { targetingKey: "user-8" })], ["on", "off"]);
+  assert.deepEqual(
+    [await evaluateVariant("for-testers", { targetingKey: "user-7" }), await evaluateVariant("for-testers", { targetingKey: "user-8" })],
+    ["on", "off"],
+  );
 });
 
 test("Activity: kill and freeze on a phone", async (t) => {
@@ -392,7 +490,10 @@ test("permissions: a viewer sees disabled buttons with the required role", async
   assert.equal(await page.getByRole("dialog").count(), 0);
   await page.getByRole("button", { name: "Add a rule needs editor" }).waitFor();
   await page.setViewportSize({ width: 375, height: 720 });
-  assert.ok(await page.evaluate("document.documentElement.scrollWidth <= innerWidth"), "the names of the roles make the page wider than a phone");
+  assert.ok(
+    await page.evaluate("document.documentElement.scrollWidth <= innerWidth"),
+    "the names of the roles make the page wider than a phone",
+  );
   await page.setViewportSize({ width: 1440, height: 900 });
   await page.getByRole("navigation", { name: "Screens" }).getByRole("link", { name: "Settings" }).click();
   await page.getByRole("button", { name: "New environment needs admin" }).waitFor();
@@ -420,7 +521,13 @@ test("empty states: every list has one", async (t) => {
   t.after(() => empty.stop());
   const { context, page } = await signIn(browser, empty.url, empty.admin);
   t.after(() => context.close());
-  for (const [screen, words] of Object.entries({ Flags: "No flags", Rollouts: "No rollouts in dev", Experiments: "No experiments in dev", Segments: "No segments in dev", Reviews: "No open reviews" })) {
+  for (const [screen, words] of Object.entries({
+    Flags: "No flags",
+    Rollouts: "No rollouts in dev",
+    Experiments: "No experiments in dev",
+    Segments: "No segments in dev",
+    Reviews: "No open reviews",
+  })) {
     await page.getByRole("navigation", { name: "Screens" }).getByRole("link", { name: screen }).click();
     await page.getByText(words).first().waitFor();
   }
@@ -450,7 +557,8 @@ for (const [name, options] of Object.entries({
   test(`accessibility: every screen passes axe ${name}`, async (t) => {
     const { page } = await open(t, "?env=dev", options);
     const check = (address) => assertAccessible(page, address);
-    const show = (address) => page.evaluate(`history.pushState(null, "", ${JSON.stringify(address)}); dispatchEvent(new PopStateEvent("popstate"))`);
+    const show = (address) =>
+      page.evaluate(`history.pushState(null, "", ${JSON.stringify(address)}); dispatchEvent(new PopStateEvent("popstate"))`);
     await check("flags");
     for (const [address, heading] of Object.entries({
       "?env=dev&at=activity": "Activity",

@@ -7,12 +7,25 @@ import { assertAccessible } from "./accessibility.mjs";
 import { eventually, launchBrowser, startDevServer, visit } from "./harness.mjs";
 import { pasteInto, waitForPolls, typeInto } from "./typing.mjs";
 
-const booleanFlag = (key) => ({ key, type: "boolean", enabled: true, variants: [{ key: "on", value: true }, { key: "off", value: false }], off: "off", default: { variant: "on" } });
+const booleanFlag = (key) => ({
+  key,
+  type: "boolean",
+  enabled: true,
+  variants: [
+    { key: "on", value: true },
+    { key: "off", value: false },
+  ],
+  off: "off",
+  default: { variant: "on" },
+});
 const phone = { viewport: { width: 375, height: 667 } };
 
 let hoist, browser;
 before(async () => {
-  [hoist, browser] = await Promise.all([startDevServer({ flags: ["checkout", "search", "counted", "hidden"].map(booleanFlag) }), launchBrowser()]);
+  [hoist, browser] = await Promise.all([
+    startDevServer({ flags: ["checkout", "search", "counted", "hidden"].map(booleanFlag) }),
+    launchBrowser(),
+  ]);
 });
 after(async () => {
   await browser.close();
@@ -22,7 +35,11 @@ after(async () => {
 const createToken = async (request) => (await hoist.call("TokenService/Create", { environments: ["dev"], ...request })).secret;
 
 const evaluate = (path, token, headers = {}) =>
-  fetch(`${hoist.url}/ofrep/v1/evaluate/flags${path}`, { method: "POST", headers: { Authorization: `Bearer ${token}`, "Content-Type": "application/json", ...headers }, body: '{"context":{"targetingKey":"u"}}' });
+  fetch(`${hoist.url}/ofrep/v1/evaluate/flags${path}`, {
+    method: "POST",
+    headers: { Authorization: `Bearer ${token}`, "Content-Type": "application/json", ...headers },
+    body: '{"context":{"targetingKey":"u"}}',
+  });
 
 /** startApplication runs the Node SDK in a process of its own, and returns when the server lists it. */
 async function startApplication(t, application) {
@@ -36,7 +53,9 @@ async function startApplication(t, application) {
   const exited = once(child, "exit");
   t.after(() => (child.kill("SIGCONT"), child.stdin.end(), exited));
   await Promise.race([once(child.stdout, "data"), exited.then(() => assert.fail("the application did not start; run make package-node"))]);
-  await eventually(application, async () => (await hoist.call("DeliveryService/ListClients", { environment: "dev" })).clients?.some((c) => c.application === application));
+  await eventually(application, async () =>
+    (await hoist.call("DeliveryService/ListClients", { environment: "dev" })).clients?.some((c) => c.application === application),
+  );
   return child;
 }
 
@@ -85,9 +104,15 @@ test("Usage shows evaluations by variant, changes and applications, also without
   for (const token of [hoist.admin, await createToken({ kind: "adm", role: "viewer", owner: "viewer" })]) {
     const { page } = await visit(t, browser, hoist.url, token, "?env=dev&flag=counted&tab=usage");
     await page.getByRole("list", { name: "Changes in this period" }).getByText("Killed").waitFor();
-    assert.deepEqual(await page.getByRole("list", { name: "Evaluations by variant" }).getByRole("listitem").allTextContents(), ["on 3", "off 1"]);
+    assert.deepEqual(await page.getByRole("list", { name: "Evaluations by variant" }).getByRole("listitem").allTextContents(), [
+      "on 3",
+      "off 1",
+    ]);
     assert.match(await page.getByRole("row", { name: /shop/ }).innerText(), /^<b>shop<\/b>\s+4\s+off 1, on 3/);
-    await page.getByText(/Last evaluated \d+\s(s|min) ago/).first().waitFor();
+    await page
+      .getByText(/Last evaluated \d+\s(s|min) ago/)
+      .first()
+      .waitFor();
     assert.equal(await page.getByText("cannot read the audit log").count(), token === hoist.admin ? 0 : 1);
     await assertAccessible(page);
 
@@ -99,12 +124,27 @@ test("Usage shows evaluations by variant, changes and applications, also without
 });
 
 test("Connect verifies a pasted key, and does not report success for a flag that browsers cannot see", async (t) => {
-  const [staging, web] = await Promise.all([createToken({ kind: "cli", environments: ["staging"] }), createToken({ kind: "cli", name: "web", origins: ["https://shop.example.com"] })]);
-  const { page } = await visit(t, browser, hoist.url, await createToken({ kind: "adm", role: "editor", owner: "editor" }), "?env=dev&connect=hidden&sdk=browser", phone);
+  const [staging, web] = await Promise.all([
+    createToken({ kind: "cli", environments: ["staging"] }),
+    createToken({ kind: "cli", name: "web", origins: ["https://shop.example.com"] }),
+  ]);
+  const { page } = await visit(
+    t,
+    browser,
+    hoist.url,
+    await createToken({ kind: "adm", role: "editor", owner: "editor" }),
+    "?env=dev&connect=hidden&sdk=browser",
+    phone,
+  );
   await page.getByText("hidden is not available to client-side SDKs.").waitFor();
   assert.equal(await page.getByRole("button", { name: "Create client-side key" }).getAttribute("aria-disabled"), "true");
   const field = page.getByLabel("Or paste an existing key");
-  for (const [key, error] of [[hoist.admin, "This is a personal token"], [hoist.backend, "Paste a client-side SDK key"], [staging, "This key is for staging."], [`${web}x`, "The server rejected this key"]]) {
+  for (const [key, error] of [
+    [hoist.admin, "This is a personal token"],
+    [hoist.backend, "Paste a client-side SDK key"],
+    [staging, "This key is for staging."],
+    [`${web}x`, "The server rejected this key"],
+  ]) {
     await pasteInto(field, key);
     await page.keyboard.press("Enter");
     await page.getByText(error).waitFor();

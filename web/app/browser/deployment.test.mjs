@@ -9,7 +9,10 @@ import { after, before, test } from "node:test";
 import { binary, eventually, launchBrowser, listen, newContext, startDevServer, startServer, visit } from "./harness.mjs";
 import { typeInto } from "./typing.mjs";
 
-const variants = [{ key: "on", value: true }, { key: "off", value: false }];
+const variants = [
+  { key: "on", value: true },
+  { key: "off", value: false },
+];
 const checkout = { key: "checkout", type: "boolean", enabled: true, variants, off: "off", default: { variant: "on" } };
 let browser;
 
@@ -48,15 +51,30 @@ test("reverse proxy: the UI works under a path prefix", async (t) => {
 
 test("quorum loss: the UI shows a banner and still shows flags", async (t) => {
   const start = async (name, ...more) => {
-    const server = await startServer(["--node-name", name, "--bootstrap-expect", "3", "--insecure-no-auth", "--data-dir", mkdtempSync(join(tmpdir(), "hoist-most-")), ...more]);
+    const server = await startServer([
+      "--node-name",
+      name,
+      "--bootstrap-expect",
+      "3",
+      "--insecure-no-auth",
+      "--data-dir",
+      mkdtempSync(join(tmpdir(), "hoist-most-")),
+      ...more,
+    ]);
     t.after(() => server.stop());
     return server;
   };
   const { url } = await start("node-0");
-  const [{ gossipAddr }] = JSON.parse(execFileSync(binary, ["cluster", "status", "--addr", url, "-o", "json"], { encoding: "utf8" })).members;
+  const [{ gossipAddr }] = JSON.parse(
+    execFileSync(binary, ["cluster", "status", "--addr", url, "-o", "json"], { encoding: "utf8" }),
+  ).members;
   const others = await Promise.all(["node-1", "node-2"].map((name) => start(name, "--join", gossipAddr)));
   const tryPutFlag = () =>
-    fetch(`${url}/hoist.v1.FlagService/Put`, { method: "POST", headers: { "Content-Type": "application/json" }, body: JSON.stringify({ environment: "dev", flag: checkout }) }).then((r) => r.ok);
+    fetch(`${url}/hoist.v1.FlagService/Put`, {
+      method: "POST",
+      headers: { "Content-Type": "application/json" },
+      body: JSON.stringify({ environment: "dev", flag: checkout }),
+    }).then((r) => r.ok);
   await eventually("the first write", tryPutFlag);
   const context = await newContext(browser);
   t.after(() => context.close());
@@ -90,7 +108,10 @@ test("upgrade: the UI reports an older cluster version and can still kill", asyn
   const { page } = await visit(t, browser, server.url, token, "?env=dev&flag=new-checkout");
   await page.getByRole("button", { name: /^Kill/ }).first().click();
   await page.keyboard.press("Enter");
-  await page.getByText(/killed/i).first().waitFor();
+  await page
+    .getByText(/killed/i)
+    .first()
+    .waitFor();
   assert.match(runCli("flag", "get", "new-checkout", "--token", token, "-o", "json"), /"killed": *true/);
   await page.locator("nav.nav").getByRole("link", { name: "Settings" }).click();
   await page.getByRole("link", { name: "Servers", exact: true }).click();

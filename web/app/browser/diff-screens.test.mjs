@@ -6,14 +6,31 @@ import { assertAccessible } from "./accessibility.mjs";
 import { launchBrowser, startDevServer, visit } from "./harness.mjs";
 import { waitForPolls, typeInto } from "./typing.mjs";
 
-const boolean = { type: "boolean", enabled: true, variants: [{ key: "on", value: true }, { key: "off", value: false }], off: "off", default: { variant: "off" } };
-const rulesForCountries = (...values) => ({ rules: [{ id: "countries", if: [{ attribute: "country", operator: "in", values }], then: { variant: "on" } }] });
+const boolean = {
+  type: "boolean",
+  enabled: true,
+  variants: [
+    { key: "on", value: true },
+    { key: "off", value: false },
+  ],
+  off: "off",
+  default: { variant: "off" },
+};
+const rulesForCountries = (...values) => ({
+  rules: [{ id: "countries", if: [{ attribute: "country", operator: "in", values }], then: { variant: "on" } }],
+});
 const forTesters = { rules: [{ id: "testers", if: [{ operator: "segment", values: ["testers"] }], then: { variant: "on" } }] };
 const phone = { viewport: { width: 375, height: 720 }, hasTouch: true, timezoneId: "Asia/Tokyo" };
 let hoist, browser, editor;
 
 before(async () => {
-  hoist = await startDevServer({ flags: [{ ...boolean, key: "delivery", ...rulesForCountries("DE") }, { ...boolean, key: "search", ...forTesters }], segments: [{ key: "testers", include: ["ann"] }] });
+  hoist = await startDevServer({
+    flags: [
+      { ...boolean, key: "delivery", ...rulesForCountries("DE") },
+      { ...boolean, key: "search", ...forTesters },
+    ],
+    segments: [{ key: "testers", include: ["ann"] }],
+  });
   editor = await createToken("ann", "editor");
   browser = await launchBrowser();
 });
@@ -25,9 +42,11 @@ after(async () => {
 
 const createToken = async (owner, role, more) => (await hoist.call("TokenService/Create", { kind: "adm", role, owner, ...more })).secret;
 const open = async (t, address, token = hoist.admin, options = {}) => (await visit(t, browser, hoist.url, token, address, options)).page;
-const navigateTo = (page, address) => page.evaluate(`history.pushState(null, "", "${address}"); dispatchEvent(new PopStateEvent("popstate"))`);
+const navigateTo = (page, address) =>
+  page.evaluate(`history.pushState(null, "", "${address}"); dispatchEvent(new PopStateEvent("popstate"))`);
 const button = (scope, name) => scope.getByRole("button", { name, exact: true });
-const putFlag = (environment, key, fields, write, token) => hoist.call("FlagService/Put", { environment, flag: { ...boolean, key, ...fields }, write }, token);
+const putFlag = (environment, key, fields, write, token) =>
+  hoist.call("FlagService/Put", { environment, flag: { ...boolean, key, ...fields }, write }, token);
 const storedFlagState = async (environment, key) => (await hoist.call("FlagService/Get", { environment, key })).state;
 const setPolicy = (environment, policy) => hoist.call("EnvironmentService/SetPolicy", { environment, policy, fields: Object.keys(policy) });
 const lastAuditEvent = async () => (await hoist.call("AuditService/List", { newest: true, limit: 1 })).rows[0];
@@ -115,7 +134,13 @@ test("promotions: one source feeds two regions", async (t) => {
     await page.route("**/hoist.v1.PromotionService/Compare", (route) => route.abort());
     await navigateTo(page, "?env=eu&at=pipeline");
     await page.getByText("Could not load the comparison").waitFor();
-    assert.equal(await page.getByRole("main").getByText(/up to date/).count(), 0);
+    assert.equal(
+      await page
+        .getByRole("main")
+        .getByText(/up to date/)
+        .count(),
+      0,
+    );
     await page.unroute("**/hoist.v1.PromotionService/Compare");
     await button(page, "Retry").click();
   });
@@ -128,7 +153,10 @@ test("promotions: one source feeds two regions", async (t) => {
   await button(page.getByRole("dialog"), "Promote").click();
   await page.getByText("eu is up to date with dev").waitFor();
   await page.getByRole("status").getByText("It can be applied to us after approval").waitFor();
-  assert.deepEqual((await hoist.call("PromotionService/List", {})).promotions.map((p) => `${p.targetEnvironment} ${p.status} ${p.notes}`), ["us VALIDATED Both", "eu COMPLETED Both"]);
+  assert.deepEqual(
+    (await hoist.call("PromotionService/List", {})).promotions.map((p) => `${p.targetEnvironment} ${p.status} ${p.notes}`),
+    ["us VALIDATED Both", "eu COMPLETED Both"],
+  );
 
   await t.test("a flag is listed if only its segment differs", async () => {
     await hoist.call("SegmentService/EditMembers", { environment: "dev", key: "testers", add: ["bob"] });
@@ -188,7 +216,9 @@ test("audit log: filters, shows a diff, and exports what matches", async (t) => 
   await assertMarked(page, ["is"], ["is one of", "PL"]);
   await assertAccessible(page);
   const [download] = await Promise.all([page.waitForEvent("download"), button(page, "Export CSV").click()]);
-  const lines = readFileSync(await download.path(), "utf8").trim().split("\r\n");
+  const lines = readFileSync(await download.path(), "utf8")
+    .trim()
+    .split("\r\n");
   assert.equal(lines.length, 3);
   assert.match(lines[2], /"flag.put","flag\/audited","admin",.*"'=HYPERLINK\(1\)"/);
   await typeInto(page.getByLabel("Until"), "2020-01-01T09:00");
@@ -215,7 +245,10 @@ test("Activity: finds the cause, kills and reverts on a phone", async (t) => {
     await typeInto(page.getByLabel("Targeting key"), "ann");
     await page.keyboard.press("Enter");
     await page.getByText("1 flag changed for this user.").waitFor();
-    await page.getByRole("article", { name: "flag search" }).getByText(/on\s+→ off/).waitFor();
+    await page
+      .getByRole("article", { name: "flag search" })
+      .getByText(/on\s+→ off/)
+      .waitFor();
     await typeInto(page.getByLabel("Other attributes"), '{"country":"DE"}');
     await page.keyboard.press("Enter");
     await page.getByText("2 flags changed for this user.").waitFor();
@@ -258,7 +291,9 @@ test("Activity: finds the cause, kills and reverts on a phone", async (t) => {
     assert.equal(await button(page, "Revert environment").count(), 0);
     assert.equal(await page.getByText("does not reach back").count(), 0);
     // The response of a server that has dropped its oldest events.
-    await page.route("**/hoist.v1.AuditService/List", (r) => (r.request().postDataJSON().limit === 1 ? r.fulfill({ json: { rows: [{ seq: "900" }] } }) : r.fallback()));
+    await page.route("**/hoist.v1.AuditService/List", (r) =>
+      r.request().postDataJSON().limit === 1 ? r.fulfill({ json: { rows: [{ seq: "900" }] } }) : r.fallback(),
+    );
     await page.reload();
     await page.getByText("The retained history does not reach back to Jan 1, 2020, 13:30 GMT+9").waitFor();
   });

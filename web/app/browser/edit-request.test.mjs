@@ -5,14 +5,20 @@ import { assertAccessible } from "./accessibility.mjs";
 import { launchBrowser, startDevServer, visit } from "./harness.mjs";
 import { waitForPolls, typeInto } from "./typing.mjs";
 
-const variants = [{ key: "on", value: true }, { key: "off", value: false }];
+const variants = [
+  { key: "on", value: true },
+  { key: "off", value: false },
+];
 const flag = (key, more) => ({ key, type: "boolean", enabled: true, variants, off: "off", default: { variant: "off" }, ...more });
-const rulesForPlans = (...values) => ({ rules: [{ id: "pilot", if: [{ attribute: "plan", operator: "in", values }], then: { variant: "on" } }] });
+const rulesForPlans = (...values) => ({
+  rules: [{ id: "pilot", if: [{ attribute: "plan", operator: "in", values }], then: { variant: "on" } }],
+});
 let hoist, browser, ann, bob;
 
 const createToken = async (owner, role) => (await hoist.call("TokenService/Create", { kind: "adm", role, owner })).secret;
 const button = (scope, name) => scope.getByRole("button", { name, exact: true });
-const propose = async (procedure, request) => (await hoist.call(procedure, { ...request, write: { changeTitle: "Pilot" } }, ann)).receipt.changeId;
+const propose = async (procedure, request) =>
+  (await hoist.call(procedure, { ...request, write: { changeTitle: "Pilot" } }, ann)).receipt.changeId;
 const openReview = async (t, id, token = ann) => (await visit(t, browser, hoist.url, token, `?env=dev&review=${id}`)).page;
 
 function proposeRollout(key) {
@@ -33,7 +39,15 @@ async function submitRequestUpdate(page, id) {
 }
 
 before(async () => {
-  hoist = await startDevServer({ flags: [...["returned", "conflict", "rejected", "first", "second", "timed", "deleted", "kept", "tested", "live", "extra"].map((key) => flag(key)), ...["launch", "guarded", "overtaken", "cancelled"].map((key) => flag(key, { enabled: false, default: { variant: "on" } }))], segments: [{ key: "vip", include: ["a"] }] });
+  hoist = await startDevServer({
+    flags: [
+      ...["returned", "conflict", "rejected", "first", "second", "timed", "deleted", "kept", "tested", "live", "extra"].map((key) =>
+        flag(key),
+      ),
+      ...["launch", "guarded", "overtaken", "cancelled"].map((key) => flag(key, { enabled: false, default: { variant: "on" } })),
+    ],
+    segments: [{ key: "vip", include: ["a"] }],
+  });
   [ann, bob] = [await createToken("ann", "editor"), await createToken("bob", "approver")];
   await hoist.call("ExperimentService/PutMetric", { metric: { key: "crashes", kind: "rate", event: "crash", good: "down", window: "5m" } });
   const policy = { protected: true, requiredApprovals: 1, rollouts: "approval" };
@@ -47,7 +61,13 @@ after(async () => {
 });
 
 test("edit: merges a returned request with a later write, and keeps the discussion", async (t) => {
-  const id = (await hoist.call("FlagService/Put", { flag: flag("returned", rulesForPlans("pro")), write: { changeTitle: "returned: Earlier summary" } }, ann)).receipt.changeId;
+  const id = (
+    await hoist.call(
+      "FlagService/Put",
+      { flag: flag("returned", rulesForPlans("pro")), write: { changeTitle: "returned: Earlier summary" } },
+      ann,
+    )
+  ).receipt.changeId;
   await hoist.call("ChangeService/Move", { id, move: "request-changes", comment: "Add team" }, bob);
   await approveAndApply(await propose("FlagService/Put", { flag: flag("returned", { description: "Later" }) }));
   const page = await openReview(t, id);
@@ -61,7 +81,10 @@ test("edit: merges a returned request with a later write, and keeps the discussi
   await page.getByText("bob requested changes: “Add team”").waitFor();
   await page.getByRole("heading", { level: 1, name: /^returned: .*rule/i }).waitFor();
   await approveAndApply(id);
-  assert.deepEqual([await hoist.evaluateVariant("returned", { plan: "pro" }), await hoist.evaluateVariant("returned", { plan: "team" })], ["on", "on"]);
+  assert.deepEqual(
+    [await hoist.evaluateVariant("returned", { plan: "pro" }), await hoist.evaluateVariant("returned", { plan: "team" })],
+    ["on", "on"],
+  );
   assert.equal((await hoist.call("FlagService/Get", { key: "returned" })).state.flag.description, "Later");
 });
 
@@ -77,7 +100,14 @@ test("edit: lets the author resolve a conflict, and excludes every editor from a
   await submitRequestUpdate(page, id);
   const editorsPage = await openReview(t, id, cid);
   await editorsPage.getByText("You cannot approve a request that you opened or edited.").waitFor();
-  assert.equal(await editorsPage.locator("nav.nav").getByRole("link", { name: /^Reviews/ }).textContent(), "Reviews", "an edited request is not counted");
+  assert.equal(
+    await editorsPage
+      .locator("nav.nav")
+      .getByRole("link", { name: /^Reviews/ })
+      .textContent(),
+    "Reviews",
+    "an edited request is not counted",
+  );
   await assert.rejects(hoist.call("ChangeService/Move", { id, move: "approve" }, cid), /cannot approve/);
   await approveAndApply(id);
   assert.equal((await hoist.call("FlagService/Get", { key: "conflict" })).state.flag.description, "Mine too");
@@ -100,7 +130,10 @@ test("edit: keeps the other items of a request", async (t) => {
   await button(page, "Edit first").click();
   await submitRequestUpdate(page, id);
   await approveAndApply(id);
-  assert.deepEqual([await hoist.evaluateVariant("first", { plan: "pro" }), await hoist.evaluateVariant("second", { plan: "pro" })], ["on", "on"]);
+  assert.deepEqual(
+    [await hoist.evaluateVariant("first", { plan: "pro" }), await hoist.evaluateVariant("second", { plan: "pro" })],
+    ["on", "on"],
+  );
 });
 
 test("edit: proposes a rejected request again", async (t) => {
@@ -116,8 +149,27 @@ test("edit: proposes a rejected request again", async (t) => {
 
 test("edit: reopens the form of a rollout, a schedule, a template and a new flag with its values", async (t) => {
   const rollout = await proposeRollout("launch");
-  const schedule = await propose("ScheduleService/Create", { schedule: { environment: "dev", flag: "timed", action: "SET_VALUE", targetValue: "on", start: "2040-01-01T12:00:00Z", end: "2040-03-01T12:00:00Z" } });
-  const created = await propose("FlagService/Put", { flag: flag("created", { enabled: false, description: "Kept", type: "number", variants: [{ key: "on", value: 1 }, { key: "off", value: 0 }] }) });
+  const schedule = await propose("ScheduleService/Create", {
+    schedule: {
+      environment: "dev",
+      flag: "timed",
+      action: "SET_VALUE",
+      targetValue: "on",
+      start: "2040-01-01T12:00:00Z",
+      end: "2040-03-01T12:00:00Z",
+    },
+  });
+  const created = await propose("FlagService/Put", {
+    flag: flag("created", {
+      enabled: false,
+      description: "Kept",
+      type: "number",
+      variants: [
+        { key: "on", value: 1 },
+        { key: "off", value: 0 },
+      ],
+    }),
+  });
   const { page } = await visit(t, browser, hoist.url, ann, "?env=dev&flag=created");
   await page.getByRole("list", { name: "Pending change requests" }).getByRole("link", { name: "Pilot" }).waitFor();
   const edit = async (id, change) => {
@@ -143,10 +195,17 @@ test("edit: reopens the form of a rollout, a schedule, a template and a new flag
 
   await edit(schedule, () => typeInto(page.getByLabel("From"), "2040-02-01T09:00"));
   const { schedules } = await hoist.call("ScheduleService/List", { environment: "dev", flag: "timed" });
-  assert.deepEqual(schedules.map((s) => [s.targetValue, Date.parse(s.start), Date.parse(s.end)]), [["on", Date.parse("2040-02-01T09:00"), Date.parse("2040-03-01T12:00:00Z")]]);
+  assert.deepEqual(
+    schedules.map((s) => [s.targetValue, Date.parse(s.start), Date.parse(s.end)]),
+    [["on", Date.parse("2040-02-01T09:00"), Date.parse("2040-03-01T12:00:00Z")]],
+  );
   assert.match((await hoist.call("ChangeService/Get", { id: schedule })).change.title, /2040-02-01 09:00/);
 
-  const template = await propose("TemplateService/Put", { key: "slow", default: true, plan: JSON.stringify({ steps: [{ setWeight: 3 }, { hold: "2h" }], analysis: "none" }) });
+  const template = await propose("TemplateService/Put", {
+    key: "slow",
+    default: true,
+    plan: JSON.stringify({ steps: [{ setWeight: 3 }, { hold: "2h" }], analysis: "none" }),
+  });
   await edit(template, () => typeInto(page.getByLabel("Description"), "Slow"));
   const saved = (await hoist.call("TemplateService/Get", { key: "slow" })).template;
   assert.deepEqual([saved.description, saved.default, saved.expandedSteps[0].weight], ["Slow", true, 3]);
@@ -158,7 +217,11 @@ test("edit: reopens the form of a rollout, a schedule, a template and a new flag
 
 test("edit: cannot make a request skip its rollout", async (t) => {
   const id = await proposeRollout("guarded");
-  await hoist.call("FlagService/Put", { flag: flag("guarded", { description: "More than the start form has" }), write: { changeId: id } }, ann);
+  await hoist.call(
+    "FlagService/Put",
+    { flag: flag("guarded", { description: "More than the start form has" }), write: { changeId: id } },
+    ann,
+  );
   const { page } = await visit(t, browser, hoist.url, ann, `?env=dev&review=${id}`, { viewport: { width: 375, height: 750 } });
   await button(page, "Edit guarded").click();
   await button(page, "Serve on by default").click();
@@ -186,7 +249,13 @@ test("propose again: keeps the rollout of a conflicting or cancelled request", a
   };
   const flagAndRolloutState = async (key) => {
     const { enabled, default: serve, description, owner } = (await hoist.call("FlagService/Get", { key })).state.flag;
-    return [enabled, serve.variant, description, owner, (await hoist.call("RolloutService/List", { live: true })).rollouts.find((r) => r.flag === key)?.weight];
+    return [
+      enabled,
+      serve.variant,
+      description,
+      owner,
+      (await hoist.call("RolloutService/List", { live: true })).rollouts.find((r) => r.flag === key)?.weight,
+    ];
   };
   const proposeRolloutAndEdit = async (key, edited) => {
     const changeId = await proposeRollout(key);
@@ -195,14 +264,22 @@ test("propose again: keeps the rollout of a conflicting or cancelled request", a
   };
 
   const overtaken = await proposeRolloutAndEdit("overtaken", "overtaken");
-  await approveAndApply(await propose("FlagService/Put", { flag: flag("overtaken", { enabled: false, default: { variant: "on" }, owner: "search" }) }));
+  await approveAndApply(
+    await propose("FlagService/Put", { flag: flag("overtaken", { enabled: false, default: { variant: "on" }, owner: "search" }) }),
+  );
   await proposeAgain(overtaken);
   assert.deepEqual(await flagAndRolloutState("overtaken"), [true, "off", "Mine", "search", 40]);
 
   const live = await proposeRolloutAndEdit("live", "extra");
   await approveAndApply(await propose("FlagService/Put", { flag: flag("live", { owner: "search" }) }));
   await proposeAgain(live);
-  assert.deepEqual([await flagAndRolloutState("live"), await flagAndRolloutState("extra")], [[true, "off", undefined, "search", 40], [true, "off", "Mine", undefined, undefined]]);
+  assert.deepEqual(
+    [await flagAndRolloutState("live"), await flagAndRolloutState("extra")],
+    [
+      [true, "off", undefined, "search", 40],
+      [true, "off", "Mine", undefined, undefined],
+    ],
+  );
 
   const cancelled = await proposeRolloutAndEdit("cancelled", "cancelled");
   await hoist.call("ChangeService/Move", { id: cancelled, move: "cancel" }, ann);
@@ -222,9 +299,27 @@ test("propose again: resolves the conflicts of several items, of a deletion and 
   await submitRequestUpdate(page, id);
   await approveAndApply(id);
   const { description, owner } = (await hoist.call("FlagService/Get", { key: "kept" })).state.flag;
-  assert.deepEqual([description, owner, await hoist.evaluateVariant("kept", { plan: "pro" }), await hoist.evaluateVariant("deleted")], ["Mine", "search", "on", undefined]);
+  assert.deepEqual(
+    [description, owner, await hoist.evaluateVariant("kept", { plan: "pro" }), await hoist.evaluateVariant("deleted")],
+    ["Mine", "search", "on", undefined],
+  );
 
-  const putDraftExperiment = (on) => hoist.call("ExperimentService/Put", { experiment: { key: "tested", flag: "tested", metric: "crashes", arms: [{ variant: "off", weight: 100 - on }, { variant: "on", weight: on }] } }, ann);
+  const putDraftExperiment = (on) =>
+    hoist.call(
+      "ExperimentService/Put",
+      {
+        experiment: {
+          key: "tested",
+          flag: "tested",
+          metric: "crashes",
+          arms: [
+            { variant: "off", weight: 100 - on },
+            { variant: "on", weight: on },
+          ],
+        },
+      },
+      ann,
+    );
   await putDraftExperiment(50);
   const start = await propose("ExperimentService/Move", { key: "tested", move: "start" });
   await page.goto(`${hoist.url}/ui/?env=dev&review=${start}`);

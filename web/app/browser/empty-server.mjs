@@ -43,7 +43,11 @@ export async function startEmptyServer(t) {
     rmSync(dir, { recursive: true });
   });
   const post = async (path, body, token) => {
-    const response = await fetch(url + path, { method: "POST", headers: { "Content-Type": "application/json", ...(token && { Authorization: `Bearer ${token}` }) }, body: JSON.stringify(body) });
+    const response = await fetch(url + path, {
+      method: "POST",
+      headers: { "Content-Type": "application/json", ...(token && { Authorization: `Bearer ${token}` }) },
+      body: JSON.stringify(body),
+    });
     return { ok: response.ok, ...(await response.json()) };
   };
   // With a fixed seed and request ID, every attempt returns the same token.

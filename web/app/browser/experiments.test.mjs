@@ -10,10 +10,21 @@ const button = { type: "string", enabled: true, variants: colours.slice(0, 2), d
 let hoist, browser;
 
 async function startServer() {
-  const server = await startDevServer({ flags: [{ ...button, key: "button" }, { ...button, key: "headline", variants: colours }] });
-  await server.call("ExperimentService/PutMetric", { environment: "dev", metric: { key: "returns", event: "return", kind: "rate", good: "down", window: "1h", margin: 1 } });
+  const server = await startDevServer({
+    flags: [
+      { ...button, key: "button" },
+      { ...button, key: "headline", variants: colours },
+    ],
+  });
+  await server.call("ExperimentService/PutMetric", {
+    environment: "dev",
+    metric: { key: "returns", event: "return", kind: "rate", good: "down", window: "1h", margin: 1 },
+  });
   const arms = colours.map(({ key }, i) => ({ variant: key, weight: i === 0 ? 34 : 33 }));
-  await server.call("ExperimentService/Put", { environment: "dev", experiment: { key: "words", name: "Which words?", flag: "headline", arms, metric: "returns" } });
+  await server.call("ExperimentService/Put", {
+    environment: "dev",
+    experiment: { key: "words", name: "Which words?", flag: "headline", arms, metric: "returns" },
+  });
   return server;
 }
 
@@ -39,7 +50,8 @@ async function applyRequestAndReturn(page, { mode, hoist }) {
   }
 }
 
-const variantsOfSampleUsers = async (hoist) => new Set(await Promise.all(Array.from({ length: 40 }, (_, i) => hoist.evaluateVariant("button", { targetingKey: `user-${i}` }))));
+const variantsOfSampleUsers = async (hoist) =>
+  new Set(await Promise.all(Array.from({ length: 40 }, (_, i) => hoist.evaluateVariant("button", { targetingKey: `user-${i}` }))));
 
 testInEachMode("experiment lifecycle: create, pause, resume and ship", async (_, { hoist, mode, visit }) => {
   const { page } = await visit("flag=button");
@@ -83,32 +95,83 @@ testInEachMode("experiment lifecycle: create, pause, resume and ship", async (_,
 
 /** mockResults returns mock results for two arms. */
 const mockResults = (verdict, words, split) => ({
-  verdict, words, variant: verdict === "better" ? "blue" : "",
+  verdict,
+  words,
+  variant: verdict === "better" ? "blue" : "",
   split: { people: split, expected: [500, 500], wrong: verdict === "untrusted", pValue: 0.4 },
   metrics: [
-    { metric: { key: "orders", name: "Orders", kind: "rate", event: "purchase", good: "up", window: "24h" },
-      arms: [{ variant: "red", people: split[0], value: 0.3 }, { variant: "blue", people: split[1], value: 0.306, difference: { estimate: 0.021, low: 0.004, high: 0.038, relative: true, verdict: "better", eValue: 44, pValue: 0.01, text: "+2.1 % (0.4 to 3.8)" } }] },
+    {
+      metric: { key: "orders", name: "Orders", kind: "rate", event: "purchase", good: "up", window: "24h" },
+      arms: [
+        { variant: "red", people: split[0], value: 0.3 },
+        {
+          variant: "blue",
+          people: split[1],
+          value: 0.306,
+          difference: {
+            estimate: 0.021,
+            low: 0.004,
+            high: 0.038,
+            relative: true,
+            verdict: "better",
+            eValue: 44,
+            pValue: 0.01,
+            text: "+2.1 % (0.4 to 3.8)",
+          },
+        },
+      ],
+    },
   ],
 });
 
 test("experiment results: show the confidence level, latched and current numbers, and missing data", async (t) => {
   const now = mockResults("better", "blue is better: orders +2.1 % (0.4 to 3.8)", [501, 499]);
-  Object.assign(now.metrics[0].arms[1].difference, { confidence: 0.975, decidedAt: "2026-01-02T03:04:00Z", latest: { relative: true, text: "+1.0 % (-0.2 to 2.2)" } });
-  now.metrics.push({ metric: { key: "errors", kind: "rate" }, guardrail: true, arms: [{ variant: "red", people: 501 }, { variant: "blue", people: 499, difference: { verdict: "undecided", text: "too few events" } }] });
-  Object.assign(now, { safeToShip: false, blockers: [{ variant: "blue", code: "no_events", metric: "errors", text: "guardrail errors has no events" }] });
+  Object.assign(now.metrics[0].arms[1].difference, {
+    confidence: 0.975,
+    decidedAt: "2026-01-02T03:04:00Z",
+    latest: { relative: true, text: "+1.0 % (-0.2 to 2.2)" },
+  });
+  now.metrics.push({
+    metric: { key: "errors", kind: "rate" },
+    guardrail: true,
+    arms: [
+      { variant: "red", people: 501 },
+      { variant: "blue", people: 499, difference: { verdict: "undecided", text: "too few events" } },
+    ],
+  });
+  Object.assign(now, {
+    safeToShip: false,
+    blockers: [{ variant: "blue", code: "no_events", metric: "errors", text: "guardrail errors has no events" }],
+  });
   const { page } = await open(t, "?env=dev&experiment=sales");
-  await page.route("**/hoist.v1.ExperimentService/Get", (r) => r.fulfill({ json: { experiment: { key: "sales", state: "RUNNING", moves: ["ship"], arms: now.metrics[0].arms, results: now } } }));
+  await page.route("**/hoist.v1.ExperimentService/Get", (r) =>
+    r.fulfill({ json: { experiment: { key: "sales", state: "RUNNING", moves: ["ship"], arms: now.metrics[0].arms, results: now } } }),
+  );
   const warning = "blue is not safe to ship: guardrail errors has no events";
   await page.getByRole("heading", { name: "blue is better, but not safe to ship" }).waitFor();
   await page.getByRole("list", { name: "Checks" }).getByText(warning).waitFor();
-  assert.match(await page.getByRole("row", { name: "Orders" }).innerText(), /\+2\.1 %[^]*97\.5\s% confidence interval\s+p-value 0\.01, e-value 44\s+decided at Jan[^]*now \+1\.0 % \(−0\.2 to 2\.2\)/);
+  assert.match(
+    await page.getByRole("row", { name: "Orders" }).innerText(),
+    /\+2\.1 %[^]*97\.5\s% confidence interval\s+p-value 0\.01, e-value 44\s+decided at Jan[^]*now \+1\.0 % \(−0\.2 to 2\.2\)/,
+  );
   assert.doesNotMatch(await page.getByRole("main").innerText(), /no difference detected/);
   await page.getByRole("button", { name: "Ship blue" }).click();
   await page.getByRole("dialog").getByText(warning).waitFor();
 });
 
 test("experiment results: reachable in 2 steps, and hidden after a sample ratio mismatch", async (t) => {
-  const written = { key: "sales", name: "Does blue sell more?", flag: "button", environment: "dev", state: "RUNNING", moves: ["pause", "ship", "keep"], arms: [{ variant: "red", weight: 50 }, { variant: "blue", weight: 50 }] };
+  const written = {
+    key: "sales",
+    name: "Does blue sell more?",
+    flag: "button",
+    environment: "dev",
+    state: "RUNNING",
+    moves: ["pause", "ship", "keep"],
+    arms: [
+      { variant: "red", weight: 50 },
+      { variant: "blue", weight: 50 },
+    ],
+  };
   let now = mockResults("better", "blue is better: Orders +2.1 % (0.4 to 3.8)", [501, 499]);
   const { page, click, steps } = await open(t, "?env=dev");
   await page.route("**/hoist.v1.ExperimentService/List", (r) => r.fulfill({ json: { experiments: [{ ...written, results: now }] } }));
@@ -117,7 +180,10 @@ test("experiment results: reachable in 2 steps, and hidden after a sample ratio 
   await click(page.getByRole("link", { name: "Does blue sell more?" }));
   await page.getByRole("heading", { name: "blue is better" }).waitFor();
   assert.ok(steps() <= 2);
-  assert.match(await page.getByRole("row", { name: "Orders" }).innerText(), /30\s%[^]*501 users[^]*30\.6\s%[^]*499 users[^]*\+2\.1 % \(0\.4 to 3\.8\)[^]*better with blue/);
+  assert.match(
+    await page.getByRole("row", { name: "Orders" }).innerText(),
+    /30\s%[^]*501 users[^]*30\.6\s%[^]*499 users[^]*\+2\.1 % \(0\.4 to 3\.8\)[^]*better with blue/,
+  );
   const download = page.waitForEvent("download");
   await page.getByRole("button", { name: "Save as CSV" }).click();
   assert.equal((await download).suggestedFilename(), "sales.csv");
@@ -133,21 +199,40 @@ test("experiment results: reachable in 2 steps, and hidden after a sample ratio 
 test("experiment results: show notes and plot the interval over time", async (t) => {
   const now = { ...mockResults("better", "blue is better: Orders", [501, 499]), notes: ["errors counts requests"] };
   const [metric] = now.metrics;
-  const early = [metric.arms[0], { variant: "blue", difference: { estimate: 0.01, low: -0.05, high: 0.07, relative: true, text: "+1.0 % (-5.0 to 7.0)" } }];
-  metric.history = [{ at: "2026-01-05T12:00:00Z", arms: early }, { at: "2026-01-09T12:00:00Z", arms: metric.arms }];
+  const early = [
+    metric.arms[0],
+    { variant: "blue", difference: { estimate: 0.01, low: -0.05, high: 0.07, relative: true, text: "+1.0 % (-5.0 to 7.0)" } },
+  ];
+  metric.history = [
+    { at: "2026-01-05T12:00:00Z", arms: early },
+    { at: "2026-01-09T12:00:00Z", arms: metric.arms },
+  ];
   const { page } = await open(t, "?env=dev");
-  await page.route("**/hoist.v1.ExperimentService/Get", (r) => r.fulfill({ json: { experiment: { key: "sales", state: "RUNNING", arms: metric.arms, results: now } } }));
+  await page.route("**/hoist.v1.ExperimentService/Get", (r) =>
+    r.fulfill({ json: { experiment: { key: "sales", state: "RUNNING", arms: metric.arms, results: now } } }),
+  );
   await page.goto(`${hoist.url}/ui/?env=dev&experiment=sales`);
   await page.getByRole("list", { name: "Notes" }).getByText("errors counts requests").waitFor();
   const plots = page.getByRole("region", { name: "Over time" });
   await plots.getByText("+2.1 % (0.4 to 3.8)").waitFor();
-  await plots.getByRole("img", { name: "Orders: blue against red" }).locator(".u-over").hover({ position: { x: 20, y: 20 } });
+  await plots
+    .getByRole("img", { name: "Orders: blue against red" })
+    .locator(".u-over")
+    .hover({ position: { x: 20, y: 20 } });
   await plots.getByText("+1.0 % (−5.0 to 7.0)").waitFor();
 });
 
 test("ship dialog: preselects a variant only if it is proven better", async (t) => {
   const arms = colours.map(({ key }) => ({ variant: key, weight: 30 }));
-  const written = { key: "sales", name: "Which sells more?", flag: "headline", environment: "dev", state: "RUNNING", moves: ["pause", "ship", "keep"], arms };
+  const written = {
+    key: "sales",
+    name: "Which sells more?",
+    flag: "headline",
+    environment: "dev",
+    state: "RUNNING",
+    moves: ["pause", "ship", "keep"],
+    arms,
+  };
   const openWinnerField = async (verdict) => {
     const { page } = await open(t, "?env=dev");
     const experiment = { ...written, results: { verdict, variant: "green", words: `green is ${verdict}: Orders` } };
@@ -169,7 +254,10 @@ testInEachMode("experiment draft: can be edited, started with three variants and
   await typeInto(page.getByLabel("Question"), "Which headline?");
   await page.getByRole("button", { name: "Save as draft" }).click();
   await page.getByRole("heading", { name: "Which headline?" }).waitFor();
-  assert.deepEqual((await hoist.call("ExperimentService/Get", { environment: "dev", key: "words" })).experiment.arms.map((a) => a.weight), [34, 33, 33]);
+  assert.deepEqual(
+    (await hoist.call("ExperimentService/Get", { environment: "dev", key: "words" })).experiment.arms.map((a) => a.weight),
+    [34, 33, 33],
+  );
   await page.getByRole("button", { name: "Start" }).click();
   await page.getByRole("dialog").getByRole("button", { name: "Start" }).click();
   await applyRequestAndReturn(page, { mode, hoist });
@@ -184,9 +272,16 @@ testInEachMode("experiment draft: can be edited, started with three variants and
 test("experiment draft: keeps its weights, and asks for a new audience if its rule was deleted", async (t) => {
   const flag = (rules) => ({ ...button, key: "price", variants: colours, rules });
   const rule = { id: "beta", if: [{ attribute: "plan", operator: "in", values: ["beta"] }], then: { variant: "red" } };
-  const arms = [{ variant: "red", weight: 90 }, { variant: "green", weight: 5 }, { variant: "blue", weight: 5 }];
+  const arms = [
+    { variant: "red", weight: 90 },
+    { variant: "green", weight: 5 },
+    { variant: "blue", weight: 5 },
+  ];
   await hoist.call("FlagService/Put", { environment: "dev", flag: flag([rule]) });
-  await hoist.call("ExperimentService/Put", { environment: "dev", experiment: { key: "price", flag: "price", controls: "rule:beta", arms, metric: "returns" } });
+  await hoist.call("ExperimentService/Put", {
+    environment: "dev",
+    experiment: { key: "price", flag: "price", controls: "rule:beta", arms, metric: "returns" },
+  });
   const storedExperiment = async () => (await hoist.call("ExperimentService/Get", { environment: "dev", key: "price" })).experiment;
   const { page } = await open(t, "?env=dev&compare=price&draft=price");
   const rename = async (name) => {
@@ -262,12 +357,27 @@ test("experiment screen: shows a viewer the role that each button needs", async 
 
 test("experiment screen: shows intake and breakdown, and edits keep fields that the forms do not show", async (t) => {
   const metric = { key: "basket", event: "purchase", kind: "mean", good: "up", window: "1h", cap: 500, denominator: "order", grace: "2h" };
-  const analysis = { plannedUsers: 5000, plannedEnd: true, minDuration: "168h0m0s", covariate: "spend", breakdown: ["country"], guardrails: ["returns"], pauseOnGuardrail: true };
-  const arms = [{ variant: "red", weight: 50 }, { variant: "blue", weight: 50 }];
+  const analysis = {
+    plannedUsers: 5000,
+    plannedEnd: true,
+    minDuration: "168h0m0s",
+    covariate: "spend",
+    breakdown: ["country"],
+    guardrails: ["returns"],
+    pauseOnGuardrail: true,
+  };
+  const arms = [
+    { variant: "red", weight: 50 },
+    { variant: "blue", weight: 50 },
+  ];
   await hoist.call("FlagService/Put", { environment: "dev", flag: { ...button, key: "cart" } });
   await hoist.call("ExperimentService/PutMetric", { environment: "dev", metric });
-  await hoist.call("ExperimentService/Put", { environment: "dev", experiment: { key: "cart", flag: "cart", arms, metric: "basket", ...analysis } });
-  const storedMetric = async () => (await hoist.call("ExperimentService/ListMetrics", { environment: "dev" })).metrics.find((m) => m.key === "basket");
+  await hoist.call("ExperimentService/Put", {
+    environment: "dev",
+    experiment: { key: "cart", flag: "cart", arms, metric: "basket", ...analysis },
+  });
+  const storedMetric = async () =>
+    (await hoist.call("ExperimentService/ListMetrics", { environment: "dev" })).metrics.find((m) => m.key === "basket");
   const before = await storedMetric();
   const { page } = await open(t, "?env=dev&at=experiments");
   await page.getByRole("button", { name: "Edit basket" }).click();
@@ -284,14 +394,37 @@ test("experiment screen: shows intake and breakdown, and edits keep fields that 
   assert.deepEqual(Object.fromEntries(Object.keys(analysis).map((field) => [field, experiment[field]])), analysis);
 
   const now = { ...mockResults("better", "blue is better: Orders", [501, 499]), notes: ["only 50 % of users are counted"] };
-  now.intake = { exposed: [5012, 4988], twoVariants: 3, metrics: [{ metric: "orders", unmatched: 12 }], rejected: [{ reason: "unknown_event", events: 431, event: "Purchased", nearest: "purchase" }, { reason: "wrong_variant", events: 2 }] };
+  now.intake = {
+    exposed: [5012, 4988],
+    twoVariants: 3,
+    metrics: [{ metric: "orders", unmatched: 12 }],
+    rejected: [
+      { reason: "unknown_event", events: 431, event: "Purchased", nearest: "purchase" },
+      { reason: "wrong_variant", events: 2 },
+    ],
+  };
   const [orders] = now.metrics;
   Object.assign(orders.arms[1].difference, { final: true, varianceReduction: 0.36 });
-  orders.breakdown = [{ attribute: "country", value: "<b>DE", arms: orders.arms }, { attribute: "country", other: true, arms: orders.arms }, { attribute: "country", arms: orders.arms }];
+  orders.breakdown = [
+    { attribute: "country", value: "<b>DE", arms: orders.arms },
+    { attribute: "country", other: true, arms: orders.arms },
+    { attribute: "country", arms: orders.arms },
+  ];
   const reason = 'guardrail "returns" is significantly worse with "blue"';
-  await page.route("**/hoist.v1.ExperimentService/Get", (r) => r.fulfill({ json: { experiment: { ...experiment, state: "PAUSED", reason, results: now } } }));
+  await page.route("**/hoist.v1.ExperimentService/Get", (r) =>
+    r.fulfill({ json: { experiment: { ...experiment, state: "PAUSED", reason, results: now } } }),
+  );
   await page.reload();
-  assert.match(await page.getByRole("region", { name: "Incoming events" }).innerText(), /red 5,012, blue 4,988[^]*two variants: 3[^]*0 matched, 12 without an exposure[^]*431 rejected as unknown_event: “Purchased” is nearest to “purchase”[^]*2 rejected as wrong_variant/);
-  assert.match(await page.getByRole("region", { name: "Breakdown (exploratory)" }).innerText(), /country: <b>DE[^]*\+2\.1 %[^]*\(other values\)[^]*\(missing\)/);
-  assert.match(await page.getByRole("main").innerText(), /Paused: guardrail "returns"[^]*only 50 % of users[^]*final test[^]*variance reduced by 36\s%/);
+  assert.match(
+    await page.getByRole("region", { name: "Incoming events" }).innerText(),
+    /red 5,012, blue 4,988[^]*two variants: 3[^]*0 matched, 12 without an exposure[^]*431 rejected as unknown_event: “Purchased” is nearest to “purchase”[^]*2 rejected as wrong_variant/,
+  );
+  assert.match(
+    await page.getByRole("region", { name: "Breakdown (exploratory)" }).innerText(),
+    /country: <b>DE[^]*\+2\.1 %[^]*\(other values\)[^]*\(missing\)/,
+  );
+  assert.match(
+    await page.getByRole("main").innerText(),
+    /Paused: guardrail "returns"[^]*only 50 % of users[^]*final test[^]*variance reduced by 36\s%/,
+  );
 });

@@ -58,7 +58,8 @@ test("first hour: a team of two gets from an empty server to an archived flag wi
   const sdkKeys = {};
   const evaluate = (env, targetingKey) => post(`/ofrep/v1/evaluate/flags/${flag}`, { context: { targetingKey } }, sdkKeys[env]);
   const users = Array.from({ length: 100 }, (_, i) => `visitor-${i}`);
-  const countServed = async () => (await Promise.all(users.map((user) => evaluate("production", user)))).filter((result) => result.value).length;
+  const countServed = async () =>
+    (await Promise.all(users.map((user) => evaluate("production", user)))).filter((result) => result.value).length;
 
   /** step runs a subtest, and ends the test if it fails, because every step builds on the previous ones. */
   const step = async (name, run) => {
@@ -83,7 +84,10 @@ test("first hour: a team of two gets from an empty server to an archived flag wi
     await field(dialog, "Available to client-side SDKs").check();
     await confirmDialog(admin, "Create");
     await admin.getByText(`Created ${flag} in dev, staging. Change request opened in production.`).waitFor();
-    assert.deepEqual((await read("EnvironmentService/List", {})).environments.map((e) => e.flags ?? 0), [1, 1, 0]);
+    assert.deepEqual(
+      (await read("EnvironmentService/List", {})).environments.map((e) => e.flags ?? 0),
+      [1, 1, 0],
+    );
   });
 
   await step("target a customer", async () => {
@@ -130,7 +134,9 @@ test("first hour: a team of two gets from an empty server to an archived flag wi
     await typeInto(dialog.getByLabel(/^Key/), "beta");
     await confirmDialog(admin, "Create");
     await button(admin, "Upload CSV").click();
-    await admin.getByLabel("CSV file").setInputFiles({ name: "beta.csv", mimeType: "text/csv", buffer: Buffer.from('Company,Customer\n"Shop, Inc.",c-17\nStore,c-42\n') });
+    await admin
+      .getByLabel("CSV file")
+      .setInputFiles({ name: "beta.csv", mimeType: "text/csv", buffer: Buffer.from('Company,Customer\n"Shop, Inc.",c-17\nStore,c-42\n') });
     await dialog.getByLabel("Column with the keys").selectOption("Customer");
     await confirmDialog(admin, "Add keys");
     await openFlag(admin);
@@ -139,7 +145,12 @@ test("first hour: a team of two gets from an empty server to an archived flag wi
     await typeInto(admin.getByLabel("Add to Segments"), "beta");
     await admin.keyboard.press("Enter");
     await save(admin);
-    assert.deepEqual(await Promise.all(["user-1", "c-17", "c-42", "c-43"].map(async (user) => (await evaluate("dev", user)).value)), [true, true, true, false]);
+    assert.deepEqual(await Promise.all(["user-1", "c-17", "c-42", "c-43"].map(async (user) => (await evaluate("dev", user)).value)), [
+      true,
+      true,
+      true,
+      false,
+    ]);
   });
 
   let colleague;
@@ -191,7 +202,10 @@ test("first hour: a team of two gets from an empty server to an archived flag wi
   });
 
   await step("see the first evaluation of each SDK", async () => {
-    assert.deepEqual(await outputs, sdks.map((sdk) => `${flag}: ${sdk === "Python" ? "True" : "true"}`));
+    assert.deepEqual(
+      await outputs,
+      sdks.map((sdk) => `${flag}: ${sdk === "Python" ? "True" : "true"}`),
+    );
     await goTo(admin, "Flags");
     await selectEnvironment(admin, "dev");
     await admin.getByRole("table").waitFor();
@@ -229,7 +243,9 @@ test("first hour: a team of two gets from an empty server to an archived flag wi
     mocks.errorRate = 0.2;
     await admin.getByText("Rolled back", { exact: true }).first().waitFor();
     assert.equal(await countServed(), 0);
-    await eventually("the Slack message", () => mocks.slackMessages.some((message) => /rolled back/i.test(message) && message.includes(flag)));
+    await eventually("the Slack message", () =>
+      mocks.slackMessages.some((message) => /rolled back/i.test(message) && message.includes(flag)),
+    );
   });
 
   await step("run an experiment and ship its treatment", async () => {
@@ -243,7 +259,11 @@ test("first hour: a team of two gets from an empty server to an archived flag wi
     await button(admin, "Start now").click();
     await admin.getByText("No users counted yet").waitFor();
     const treated = await countServed();
-    await post("/api/v1/events", { outcomes: users.slice(0, 20).map((targetingKey) => ({ event: "purchase", units: { targetingKey } })) }, sdkKeys.production);
+    await post(
+      "/api/v1/events",
+      { outcomes: users.slice(0, 20).map((targetingKey) => ({ event: "purchase", units: { targetingKey } })) },
+      sdkKeys.production,
+    );
     await admin.getByText(`Exposed users: off ${100 - treated}, on ${treated}`).waitFor();
     await admin.getByText("Outcomes of orders: 20 matched").waitFor();
     await button(admin, "Ship on").click();
@@ -254,7 +274,11 @@ test("first hour: a team of two gets from an empty server to an archived flag wi
 
   await step("archive the flag everywhere", async () => {
     await openFlag(admin, "Usage");
-    await admin.getByRole("list", { name: "Changes in this period" }).getByText(/Experiment (started|ended)/).first().waitFor();
+    await admin
+      .getByRole("list", { name: "Changes in this period" })
+      .getByText(/Experiment (started|ended)/)
+      .first()
+      .waitFor();
     await link(admin.getByRole("navigation", { name: "Flag" }), "Settings").click();
     await button(admin, "Archive").click();
     await field(dialog, "All environments").check();
@@ -262,6 +286,9 @@ test("first hour: a team of two gets from an empty server to an archived flag wi
     await admin.getByText(`Archived ${flag} in dev, staging. Change request opened in production.`).waitFor();
     await eventually("the request's title in Slack", () => mocks.slackMessages.some((message) => message.includes(`Archive ${flag}`)));
     await approve(colleague, /^Archive/);
-    assert.deepEqual([(await evaluate("dev", "user-1")).errorCode, (await evaluate("production", "user-1")).errorCode], ["FLAG_NOT_FOUND", "FLAG_NOT_FOUND"]);
+    assert.deepEqual(
+      [(await evaluate("dev", "user-1")).errorCode, (await evaluate("production", "user-1")).errorCode],
+      ["FLAG_NOT_FOUND", "FLAG_NOT_FOUND"],
+    );
   });
 });

@@ -8,7 +8,15 @@ import { typeInto } from "./typing.mjs";
 
 const dev = { environment: "dev" };
 /** As New flag creates it: targeting is off, and the default is the new variant. */
-const newFlag = { type: "boolean", variants: [{ key: "on", value: true }, { key: "off", value: false }], off: "off", default: { variant: "on" } };
+const newFlag = {
+  type: "boolean",
+  variants: [
+    { key: "on", value: true },
+    { key: "off", value: false },
+  ],
+  off: "off",
+  default: { variant: "on" },
+};
 const button = (scope, name) => scope.getByRole("button", { name, exact: true });
 let browser;
 
@@ -17,17 +25,50 @@ after(() => browser?.close());
 
 for (const mode of modes) {
   test(`release of a flag (${mode.name})`, async (t) => {
-    const hoist = await startDevServer({ flags: [{ ...newFlag, key: "checkout" }, { ...newFlag, key: "search", enabled: true }, { ...newFlag, key: "banner", enabled: true, default: { variant: "off" } }] });
+    const hoist = await startDevServer({
+      flags: [
+        { ...newFlag, key: "checkout" },
+        { ...newFlag, key: "search", enabled: true },
+        { ...newFlag, key: "banner", enabled: true, default: { variant: "off" } },
+      ],
+    });
     t.after(hoist.stop);
-    await hoist.call("ExperimentService/PutMetric", { ...dev, metric: { key: "crashes", kind: "rate", event: "crash", good: "down", window: "5m" } });
-    const plan = { steps: [{ setWeight: 10 }, { hold: "1h" }, { setWeight: 50 }, { hold: "2h" }], analysis: { background: { metrics: [{ name: "crashes", interval: "1m", outcomes: { metric: "crashes" } }] } } };
+    await hoist.call("ExperimentService/PutMetric", {
+      ...dev,
+      metric: { key: "crashes", kind: "rate", event: "crash", good: "down", window: "5m" },
+    });
+    const plan = {
+      steps: [{ setWeight: 10 }, { hold: "1h" }, { setWeight: 50 }, { hold: "2h" }],
+      analysis: { background: { metrics: [{ name: "crashes", interval: "1m", outcomes: { metric: "crashes" } }] } },
+    };
     await hoist.call("TemplateService/Put", { ...dev, key: "standard", default: true, plan: JSON.stringify(plan) });
-    await hoist.call("ExperimentService/Put", { ...dev, experiment: { key: "banner", flag: "banner", metric: "crashes", arms: [{ variant: "off", weight: 50 }, { variant: "on", weight: 50 }] } });
+    await hoist.call("ExperimentService/Put", {
+      ...dev,
+      experiment: {
+        key: "banner",
+        flag: "banner",
+        metric: "crashes",
+        arms: [
+          { variant: "off", weight: 50 },
+          { variant: "on", weight: 50 },
+        ],
+      },
+    });
     await hoist.call("ExperimentService/Move", { ...dev, key: "banner", move: "start" });
-    const { page, click, steps } = await visit(t, browser, hoist.url, await mode.configure(hoist, { role: "operator" }), "?env=dev&flag=checkout");
+    const { page, click, steps } = await visit(
+      t,
+      browser,
+      hoist.url,
+      await mode.configure(hoist, { role: "operator" }),
+      "?env=dev&flag=checkout",
+    );
     const dialog = page.getByRole("dialog");
-    const show = (address) => page.evaluate(`history.pushState(null, "", "?env=dev&${address}"); dispatchEvent(new PopStateEvent("popstate"))`);
-    const countOn = async (flag) => (await Promise.all(Array.from({ length: 60 }, (_, i) => hoist.evaluateVariant(flag, { targetingKey: `user-${i}` })))).filter((v) => v === "on").length;
+    const show = (address) =>
+      page.evaluate(`history.pushState(null, "", "?env=dev&${address}"); dispatchEvent(new PopStateEvent("popstate"))`);
+    const countOn = async (flag) =>
+      (await Promise.all(Array.from({ length: 60 }, (_, i) => hoist.evaluateVariant(flag, { targetingKey: `user-${i}` })))).filter(
+        (v) => v === "on",
+      ).length;
 
     await t.test("a new flag reaches a guarded rollout in five clicks, and never serves all users", async () => {
       const revisionOf = async () => Number((await hoist.call("FlagService/Get", { ...dev, key: "checkout" })).state.revision);
@@ -55,7 +96,11 @@ for (const mode of modes) {
       const served = await countOn("checkout");
       assert.ok(served < 25, `${served} of 60 users are in a step of 10 %`);
       const [rollout] = (await hoist.call("RolloutService/List", { ...dev, live: true })).rollouts;
-      assert.deepEqual([rollout.id, rollout.weight, rollout.template], [`checkout-${await revisionOf()}`, 10, "standard"], "one revision enables the flag and starts the rollout");
+      assert.deepEqual(
+        [rollout.id, rollout.weight, rollout.template],
+        [`checkout-${await revisionOf()}`, 10, "standard"],
+        "one revision enables the flag and starts the rollout",
+      );
 
       await show(`rollout=${rollout.id}`);
       await button(page.getByRole("main"), "Abort").click();
@@ -63,7 +108,11 @@ for (const mode of modes) {
       await page.getByRole("heading", { name: "Aborted" }).waitFor();
       assert.equal(await countOn("checkout"), 0);
       const { endedAt } = (await hoist.call("RolloutService/Get", { ...dev, id: rollout.id })).rollout;
-      assert.equal(Date.parse(await page.locator("[aria-current=step] time").getAttribute("datetime")), Date.parse(endedAt), "the timeline shows when it ended");
+      assert.equal(
+        Date.parse(await page.locator("[aria-current=step] time").getAttribute("datetime")),
+        Date.parse(endedAt),
+        "the timeline shows when it ended",
+      );
       await assertAccessible(page);
       await button(page.getByRole("main"), "Retry").click();
       await button(dialog, "Retry").click();
@@ -89,7 +138,10 @@ for (const mode of modes) {
       if (mode.protected) {
         assert.equal(await hoist.evaluateVariant("search"), "off");
         await page.getByRole("link", { name: "Unkill search" }).click();
-        await page.getByRole("article").getByText(/^Killed by ann at .*“timeouts”/).waitFor();
+        await page
+          .getByRole("article")
+          .getByText(/^Killed by ann at .*“timeouts”/)
+          .waitFor();
         await page.getByText("Before: off for everyone. After: on for everyone.").waitFor();
         await assertAccessible(page);
       }

@@ -44,7 +44,9 @@ export async function listen(server) {
 /** startServer starts `hoist server` on ports that the kernel chooses. It returns the API's URL, and a function that stops the server. */
 export async function startServer(args) {
   const addresses = ["--http", "--peer", "--gossip"].map((option) => `${option}=127.0.0.1:0`);
-  const server = spawn(binary, ["server", ...addresses, "--disk-ballast=0", "--stop-with-stdin", ...args], { stdio: ["pipe", "ignore", "pipe"] });
+  const server = spawn(binary, ["server", ...addresses, "--disk-ballast=0", "--stop-with-stdin", ...args], {
+    stdio: ["pipe", "ignore", "pipe"],
+  });
   const closed = once(server, "close");
   const url = await new Promise((resolve, reject) => {
     createInterface({ input: server.stderr }).on("line", (line) => {
@@ -61,7 +63,18 @@ export async function startServer(args) {
 
 /** launchBrowser starts Chromium with background networking off, so that it does not check for updates, and without an emulated GPU. */
 export const launchBrowser = () =>
-  chromium.launch({ executablePath: findBrowser(), env: { ...process.env, LANGUAGE: "en_US" }, args: ["--disable-gpu", "--disable-software-rasterizer", "--disable-background-networking", "--disable-component-update", "--disable-sync", "--no-first-run"] });
+  chromium.launch({
+    executablePath: findBrowser(),
+    env: { ...process.env, LANGUAGE: "en_US" },
+    args: [
+      "--disable-gpu",
+      "--disable-software-rasterizer",
+      "--disable-background-networking",
+      "--disable-component-update",
+      "--disable-sync",
+      "--no-first-run",
+    ],
+  });
 
 /** startDevServer starts `hoist dev` with these definitions and arguments. It returns the URL, an admin token, a server token and API helpers. */
 export async function startDevServer(definitions, args = []) {

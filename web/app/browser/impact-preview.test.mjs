@@ -7,11 +7,16 @@ import { binary, launchBrowser, startDevServer, visit } from "./harness.mjs";
 import { modes } from "./write-modes.mjs";
 import { typeInto } from "./typing.mjs";
 
-const variants = [{ key: "on", value: true }, { key: "off", value: false }];
+const variants = [
+  { key: "on", value: true },
+  { key: "off", value: false },
+];
 let hoist, browser;
 
 before(async () => {
-  hoist = await startDevServer({ flags: [{ key: "checkout", type: "boolean", enabled: true, variants, off: "off", default: { variant: "off" } }] });
+  hoist = await startDevServer({
+    flags: [{ key: "checkout", type: "boolean", enabled: true, variants, off: "off", default: { variant: "off" } }],
+  });
   browser = await launchBrowser();
 });
 
@@ -42,24 +47,44 @@ test("preview: shows the affected users before a save", async (t) => {
 });
 
 test("preview: names the applications that the sample does not cover", async (t) => {
-  const own = await startDevServer({ flags: [{ key: "pilot", type: "boolean", enabled: true, variants, off: "off", default: { variant: "off" } }] });
+  const own = await startDevServer({
+    flags: [{ key: "pilot", type: "boolean", enabled: true, variants, off: "off", default: { variant: "off" } }],
+  });
   t.after(own.stop);
-  for (const [application, count, sampledContexts] of [["web", 6, [btoa('{"targetingKey":"ann"}')]], ["checkout-api", 93, []], ["YSSKLAJM9RAp", 1, []]]) {
-    const usage = { id: { session: application, sequence: 1 }, applications: [{ application, counts: [{ flag: "pilot", variant: "off", count }], sampledContexts }] };
-    await own.call("SyncService/ReportUse", { environment: "dev", status: { client: { session: application, application }, sequence: 1 }, usage }, own.backend);
+  for (const [application, count, sampledContexts] of [
+    ["web", 6, [btoa('{"targetingKey":"ann"}')]],
+    ["checkout-api", 93, []],
+    ["YSSKLAJM9RAp", 1, []],
+  ]) {
+    const usage = {
+      id: { session: application, sequence: 1 },
+      applications: [{ application, counts: [{ flag: "pilot", variant: "off", count }], sampledContexts }],
+    };
+    await own.call(
+      "SyncService/ReportUse",
+      { environment: "dev", status: { client: { session: application, application }, sequence: 1 }, usage },
+      own.backend,
+    );
   }
   const { page } = await visit(t, browser, own.url, own.admin, "?env=dev&flag=pilot");
   await page.getByRole("button", { name: "Add a rule" }).click();
   await typeInto(page.getByLabel("Add to Values"), "acme");
   const assertCoverage = async () => {
-    await page.getByText(/^Not covered: checkout-api \(93\s% of the evaluations\), YSSKLAJM9RAp .*\. An application without a name is listed by the ID of its key\.$/).waitFor();
+    await page
+      .getByText(
+        /^Not covered: checkout-api \(93\s% of the evaluations\), YSSKLAJM9RAp .*\. An application without a name is listed by the ID of its key\.$/,
+      )
+      .waitFor();
     await page.getByText("The sample covers web.").waitFor();
     await page.getByText("only with the option sampleContexts").waitFor();
     await assertAccessible(page);
   };
   await assertCoverage();
   const { changeId } = (await own.call("FlagService/SetEnabled", { key: "pilot", enabled: false, write: { changeTitle: "Stop" } })).receipt;
-  await own.call("FlagService/Put", { flag: { key: "pilot", type: "boolean", enabled: true, variants, off: "off", default: { variant: "on" } }, write: { changeId } });
+  await own.call("FlagService/Put", {
+    flag: { key: "pilot", type: "boolean", enabled: true, variants, off: "off", default: { variant: "on" } },
+    write: { changeId },
+  });
   await page.evaluate(`history.pushState(null, "", "?env=dev&review=${changeId}"); dispatchEvent(new PopStateEvent("popstate"))`);
   await page.getByRole("heading", { name: "Affected users" }).waitFor();
   await assertCoverage();
@@ -67,7 +92,9 @@ test("preview: names the applications that the sample does not cover", async (t)
 
 for (const mode of modes) {
   test(`effect: begins a draft, a restore and a schedule (${mode.name})`, async (t) => {
-    const own = await startDevServer({ flags: [{ key: "pilot", type: "boolean", enabled: false, variants, off: "off", default: { variant: "on" } }] });
+    const own = await startDevServer({
+      flags: [{ key: "pilot", type: "boolean", enabled: false, variants, off: "off", default: { variant: "on" } }],
+    });
     t.after(own.stop);
     const { page } = await visit(t, browser, own.url, await mode.configure(own), "?env=dev&flag=pilot", { timezoneId: "Asia/Tokyo" });
     const dialog = page.getByRole("dialog");
@@ -124,13 +151,18 @@ test("preview: a further edit aborts the pending request", async (t) => {
 test("review: previews segment changes, and does not show disable or unkill as a deletion", async (t) => {
   const flag = (key, more) => ({ key, type: "boolean", enabled: true, variants, off: "off", default: { variant: "off" }, ...more });
   const rules = [{ id: "beta", if: [{ operator: "segment", values: ["beta"] }], then: { variant: "on" } }];
-  const own = await startDevServer({ flags: [flag("search", { rules }), flag("chat", { rules }), flag("banner"), flag("killed")], segments: [{ key: "beta", include: ["user-0"] }] });
+  const own = await startDevServer({
+    flags: [flag("search", { rules }), flag("chat", { rules }), flag("banner"), flag("killed")],
+    segments: [{ key: "beta", include: ["user-0"] }],
+  });
   t.after(own.stop);
   for (const i of [0, 1, 2]) {
     await own.evaluateVariant("search", { targetingKey: `user-${i}` });
   }
   await own.call("FlagService/Kill", { key: "killed", reason: "errors" });
-  const { changeId } = (await own.call("SegmentService/EditMembers", { key: "beta", add: ["user-1"], write: { changeTitle: "One more tester" } })).receipt;
+  const { changeId } = (
+    await own.call("SegmentService/EditMembers", { key: "beta", add: ["user-1"], write: { changeTitle: "One more tester" } })
+  ).receipt;
   await own.call("FlagService/SetEnabled", { key: "banner", enabled: false, write: { changeId } });
   await own.call("FlagService/Unkill", { key: "killed", write: { changeId } });
 
@@ -142,18 +174,31 @@ test("review: previews segment changes, and does not show disable or unkill as a
   await page.getByRole("row", { name: "chat by the rule beta off → on 1" }).waitFor();
   assert.equal(await own.evaluateVariant("search"), "off", "nothing is applied yet");
 
-  const application = execFileSync(binary, ["token", "create", "--kind", "server", "-e", "staging", "--addr", own.url, "--token", own.admin], { encoding: "utf8" });
+  const application = execFileSync(
+    binary,
+    ["token", "create", "--kind", "server", "-e", "staging", "--addr", own.url, "--token", own.admin],
+    { encoding: "utf8" },
+  );
   await own.call("EvaluationService/EvaluateAll", { environment: "staging", context: { targetingKey: "user-0" } }, application.trim());
-  const { promotion } = await own.call("PromotionService/Create", { sourceEnvironment: "dev", targetEnvironment: "staging", promotionType: "FULL" });
+  const { promotion } = await own.call("PromotionService/Create", {
+    sourceEnvironment: "dev",
+    targetEnvironment: "staging",
+    promotionType: "FULL",
+  });
   const promoted = await own.call("EvaluationService/Preview", { environment: "staging", changeId: promotion.id });
-  assert.deepEqual(promoted.groups.map((g) => `${g.flag} ${g.after}`), ["banner off", "chat on", "killed off", "search on"]);
+  assert.deepEqual(
+    promoted.groups.map((g) => `${g.flag} ${g.after}`),
+    ["banner off", "chat on", "killed off", "search on"],
+  );
   await assert.rejects(own.call("EvaluationService/Preview", { environment: "staging", changeId }), /staging has no such change request/);
   await own.call("ChangeService/Move", { id: changeId, move: "apply" });
   await assert.rejects(own.call("EvaluationService/Preview", { environment: "dev", changeId }), /nothing left to apply/);
 });
 
 test("review: a scheduled launch shows its effect, and counts the users who are affected later", async (t) => {
-  const own = await startDevServer({ flags: [{ key: "pilot", type: "boolean", enabled: false, variants, off: "off", default: { variant: "on" } }] });
+  const own = await startDevServer({
+    flags: [{ key: "pilot", type: "boolean", enabled: false, variants, off: "off", default: { variant: "on" } }],
+  });
   t.after(own.stop);
   await own.evaluateVariant("pilot");
   const schedule = { environment: "dev", flag: "pilot", action: "ENABLE", start: "2099-03-01T06:00:00Z" };

@@ -6,7 +6,16 @@ import { launchBrowser, startDevServer, visit } from "./harness.mjs";
 import { pasteInto, waitForPolls, typeInto } from "./typing.mjs";
 import { createWriteTest } from "./write-tests.mjs";
 
-const boolean = { type: "boolean", enabled: true, variants: [{ key: "on", value: true }, { key: "off", value: false }], off: "off", default: { variant: "off" } };
+const boolean = {
+  type: "boolean",
+  enabled: true,
+  variants: [
+    { key: "on", value: true },
+    { key: "off", value: false },
+  ],
+  off: "off",
+  default: { variant: "off" },
+};
 const countryClause = (...values) => ({ attribute: "country", operator: "in", values });
 const germanRule = (...values) => ({ id: "german", if: [countryClause(...values)], then: { variant: "on" } });
 const oddKeys = ["cn=ann,ou=sales", "Acme, Inc.", " padded ", "tab\there", "two\nlines"];
@@ -18,7 +27,14 @@ const definitions = {
   flags: [
     ...["check", "checkout", "guarded", "earlier", "attribute", "slow"].map((key) => ({ ...boolean, key })),
     ...["fields", "shared", "contested"].map((key) => ({ ...boolean, key, rules: [germanRule("DE", "AT")] })),
-    { key: "layout", type: "object", enabled: true, tags: ["a, b"], variants: [{ key: "a", value: { shop: 1 } }], default: { variant: "a" } },
+    {
+      key: "layout",
+      type: "object",
+      enabled: true,
+      tags: ["a, b"],
+      variants: [{ key: "a", value: { shop: 1 } }],
+      default: { variant: "a" },
+    },
     { key: "footer", kind: "config", type: "string", value: "one\r\ntwo" },
   ],
 };
@@ -26,8 +42,21 @@ let hoist, browser;
 
 before(async () => {
   hoist = await startDevServer(definitions);
-  const metrics = [{ name: "errors", interval: "1h", failureCondition: "result[0] > 0.05", prometheus: { address: hoist.url, query: 'errors{variant="{{args.cohort}}"}' } }];
-  const plan = { name: "earlier", flag: "earlier", target: { variant: "on" }, steps: [{ setWeight: 5 }, { hold: "1h" }], analysis: { background: { startingStep: 1, metrics } } };
+  const metrics = [
+    {
+      name: "errors",
+      interval: "1h",
+      failureCondition: "result[0] > 0.05",
+      prometheus: { address: hoist.url, query: 'errors{variant="{{args.cohort}}"}' },
+    },
+  ];
+  const plan = {
+    name: "earlier",
+    flag: "earlier",
+    target: { variant: "on" },
+    steps: [{ setWeight: 5 }, { hold: "1h" }],
+    analysis: { background: { startingStep: 1, metrics } },
+  };
   await hoist.call("RolloutService/Start", { environment: "dev", plan: JSON.stringify(plan) });
   browser = await launchBrowser();
 });
@@ -49,7 +78,11 @@ async function save(page, key) {
 }
 
 test("text fields: every field of every screen keeps its text and focus across refreshes", async (t) => {
-  const { receipt } = await hoist.call("FlagService/Put", { environment: "production", flag: { ...boolean, key: "proposed" }, write: { changeTitle: "Proposed" } });
+  const { receipt } = await hoist.call("FlagService/Put", {
+    environment: "production",
+    flag: { ...boolean, key: "proposed" },
+    write: { changeTitle: "Proposed" },
+  });
   const page = await open(t, "");
   const choose = (label, option) => () => page.getByLabel(label).selectOption(option);
   // Each form has the files that render its fields, its address, the buttons and steps that reveal it, its number of text fields, and
@@ -60,7 +93,12 @@ test("text fields: every field of every screen keeps its text and focus across r
     ["connect connect-key", "connect=check", [], 3],
     ["flag-bulk", "", [() => page.getByRole("checkbox", { name: "Select checkout" }).first().check(), "Edit tags"], 1, "dialog"],
     ["dialog fields new-flag", "", ["New flag", choose("Type", "JSON")], 9, "dialog"],
-    ["rule-editor clause-editor split-editor chips unsaved try", "flag=fields", ["Add targets", "Edit rule 1", "And …", "Edit the percentages for all other users"], 12],
+    [
+      "rule-editor clause-editor split-editor chips unsaved try",
+      "flag=fields",
+      ["Add targets", "Edit rule 1", "And …", "Edit the percentages for all other users"],
+      12,
+    ],
     ["value-dialogs", "flag=layout&tab=variants", ["Add a variant"], 2, "dialog"],
     ["prerequisites", "flag=layout", ["Add a prerequisite"], 1, "dialog"],
     ["flag-removal", "flag=layout&tab=settings", ["Archive"], 1, "dialog"],
@@ -70,7 +108,12 @@ test("text fields: every field of every screen keeps its text and focus across r
     ["segments", "at=segments", [], 1],
     ["compare experiment-variants experiment-planner", "compare=", ["Sample size calculator"], 15],
     ["segment-dialogs", "at=segments", ["New segment"], 5, "dialog"],
-    ["start-steps start-metrics start-metric-fields start-submit", "start=check", [() => page.getByLabel("Quick").check(), "Change the steps", "Add Prometheus metric"], 15],
+    [
+      "start-steps start-metrics start-metric-fields start-submit",
+      "start=check",
+      [() => page.getByLabel("Quick").check(), "Change the steps", "Add Prometheus metric"],
+      15,
+    ],
     ["start", "start=footer", [], 4],
     ["start-flag", "start=", [], 1],
     ["template-editor", "template=", [], 3],
@@ -113,28 +156,33 @@ test("text fields: every field of every screen keeps its text and focus across r
   const covered = new Set(["sign-in", "segment-keys", ...forms.flatMap(([files]) => files.split(" "))]);
   const hasTextField = /<(textarea|TextField|ListField|input(?!\s+type="(checkbox|radio)"))\b/;
   for (const folder of ["src/parts", "src/screens"]) {
-    const missing = readdirSync(folder).filter((file) => hasTextField.test(readFileSync(`${folder}/${file}`, "utf8")) && !covered.has(file.replace(".tsx", "")));
+    const missing = readdirSync(folder).filter(
+      (file) => hasTextField.test(readFileSync(`${folder}/${file}`, "utf8")) && !covered.has(file.replace(".tsx", "")),
+    );
     assert.deepEqual(missing, [], "add the text fields of these files to this test");
   }
 });
 
-testInEachMode("rule editor: saves the typed attribute while the field still has the focus", async (t, { hoist, open, waitUntilApplied }) => {
-  const page = await open("flag=attribute");
-  await button(page, "Add a rule").click();
-  await typeInto(page.getByLabel("Add to Values"), "pro");
-  await typeInto(page.getByLabel("Attribute", { exact: true }), "subscription_plan");
-  await page.keyboard.press("Enter");
-  await waitUntilApplied(page, "Saved: attribute");
-  assert.equal(await hoist.evaluateVariant("attribute", { subscription_plan: "pro" }), "on");
+testInEachMode(
+  "rule editor: saves the typed attribute while the field still has the focus",
+  async (t, { hoist, open, waitUntilApplied }) => {
+    const page = await open("flag=attribute");
+    await button(page, "Add a rule").click();
+    await typeInto(page.getByLabel("Add to Values"), "pro");
+    await typeInto(page.getByLabel("Attribute", { exact: true }), "subscription_plan");
+    await page.keyboard.press("Enter");
+    await waitUntilApplied(page, "Saved: attribute");
+    assert.equal(await hoist.evaluateVariant("attribute", { subscription_plan: "pro" }), "on");
 
-  await t.test("Discard resets a typed percentage", async () => {
-    await page.getByRole("button", { name: "Edit the percentages" }).click();
-    await typeInto(page.getByLabel("Percentage of on"), "0.0004");
-    await page.getByRole("alert").getByText("at most three decimals").waitFor();
-    await button(page, "Discard").click();
-    assert.equal(await page.getByLabel("Percentage of on").inputValue(), "0");
-  });
-});
+    await t.test("Discard resets a typed percentage", async () => {
+      await page.getByRole("button", { name: "Edit the percentages" }).click();
+      await typeInto(page.getByLabel("Percentage of on"), "0.0004");
+      await page.getByRole("alert").getByText("at most three decimals").waitFor();
+      await button(page, "Discard").click();
+      assert.equal(await page.getByLabel("Percentage of on").inputValue(), "0");
+    });
+  },
+);
 
 test("save: keeps edits that are made while the request is in flight", async (t) => {
   const page = await open(t, "flag=slow");
@@ -152,7 +200,10 @@ test("save: keeps edits that are made while the request is in flight", async (t)
   await typeInto(page.getByLabel("Add to Values"), "ann");
   await saveWhile(() => typeInto(page.getByLabel("Add to Values"), "bob"));
   await save(page, "slow");
-  assert.deepEqual((await storedFlag("slow")).rules.map((r) => [r.id, r.if[0].values]), [["ann", ["ann", "bob"]]]);
+  assert.deepEqual(
+    (await storedFlag("slow")).rules.map((r) => [r.id, r.if[0].values]),
+    [["ann", ["ann", "bob"]]],
+  );
 
   await page.goto(`${hoist.url}/ui/?env=dev&at=segments&segment=slow`);
   await typeInto(page.getByLabel("Included"), "ann");
@@ -251,7 +302,10 @@ test("save: every rejection is shown", async (t) => {
 
   await t.test("a variant's key and value, before the dialog closes", async () => {
     await button(page, "Add a variant").click();
-    for (const [key, value, error] of [["Variant B", "{}", "Invalid key “Variant B”"], ["b", '{"id":9007199254740993}', "9007199254740993 is too large"]]) {
+    for (const [key, value, error] of [
+      ["Variant B", "{}", "Invalid key “Variant B”"],
+      ["b", '{"id":9007199254740993}', "9007199254740993 is too large"],
+    ]) {
       await typeInto(page.getByLabel("Key", { exact: true }), key);
       await typeInto(page.getByLabel("Value", { exact: true }), value);
       await button(page, "Done").click();
@@ -301,7 +355,10 @@ test("save: every rejection is shown", async (t) => {
     }
     await button(page, "Start now").click();
     await waitForAlert("aside", /address/);
-    await hoist.call("ExperimentService/PutMetric", { environment: "dev", metric: { key: "orders", kind: "rate", event: "order", good: "up", window: "1h" } });
+    await hoist.call("ExperimentService/PutMetric", {
+      environment: "dev",
+      metric: { key: "orders", kind: "rate", event: "order", good: "up", window: "1h" },
+    });
     await page.goto(`${hoist.url}/ui/?env=dev&compare=check`);
     await pasteInto(page.getByLabel("Question"), "x".repeat(600));
     await button(page, "Start now").click();

@@ -5,19 +5,49 @@ import { assertAccessible } from "./accessibility.mjs";
 import { eventually, launchBrowser, startDevServer, visit } from "./harness.mjs";
 import { typeInto } from "./typing.mjs";
 
-const boolean = { type: "boolean", enabled: true, variants: [{ key: "on", value: true }, { key: "off", value: false }], off: "off", default: { variant: "off" } };
-const flagForSegment = (key) => ({ ...boolean, key, rules: [{ id: key, if: [{ operator: "segment", values: [key] }], then: { variant: "on" } }] });
+const boolean = {
+  type: "boolean",
+  enabled: true,
+  variants: [
+    { key: "on", value: true },
+    { key: "off", value: false },
+  ],
+  off: "off",
+  default: { variant: "off" },
+};
+const flagForSegment = (key) => ({
+  ...boolean,
+  key,
+  rules: [{ id: key, if: [{ operator: "segment", values: [key] }], then: { variant: "on" } }],
+});
 const seasons = ["spring", "summer", "autumn", "winter"];
-const countryRule = (country) => ({ id: `country-${country}`, if: [{ attribute: "country", operator: "in", values: [country, "LU"] }], then: { variant: "winter" } });
+const countryRule = (country) => ({
+  id: `country-${country}`,
+  if: [{ attribute: "country", operator: "in", values: [country, "LU"] }],
+  then: { variant: "winter" },
+});
 let hoist, browser;
 
 before(async () => {
   hoist = await startDevServer({
-    segments: [{ key: "typed" }, { key: "excluding" }, { key: "mistyped", rules: [{ if: [{ attribute: "seats", operator: "in", values: ["5"] }] }] }],
+    segments: [
+      { key: "typed" },
+      { key: "excluding" },
+      { key: "mistyped", rules: [{ if: [{ attribute: "seats", operator: "in", values: ["5"] }] }] },
+    ],
     flags: [
       ...["typed", "excluding", "mistyped"].map(flagForSegment),
       { ...boolean, key: "rolling" },
-      { key: "theme", description: "The look of the shop", type: "string", enabled: true, variants: seasons.map((key) => ({ key, value: key })), off: "spring", default: { variant: "spring" }, rules: ["DE", "FR", "NL"].map(countryRule) },
+      {
+        key: "theme",
+        description: "The look of the shop",
+        type: "string",
+        enabled: true,
+        variants: seasons.map((key) => ({ key, value: key })),
+        off: "spring",
+        default: { variant: "spring" },
+        rules: ["DE", "FR", "NL"].map(countryRule),
+      },
     ],
   });
   await hoist.evaluateVariant("mistyped", { seats: 5 });
@@ -30,7 +60,8 @@ after(async () => {
 });
 
 const open = async (t, address) => (await visit(t, browser, hoist.url, hoist.admin, `?env=dev&${address}`)).page;
-const navigateTo = (page, address) => page.evaluate(`history.pushState(null, "", "?env=dev&${address}"); dispatchEvent(new PopStateEvent("popstate"))`);
+const navigateTo = (page, address) =>
+  page.evaluate(`history.pushState(null, "", "?env=dev&${address}"); dispatchEvent(new PopStateEvent("popstate"))`);
 const button = (scope, name) => scope.getByRole("button", { name, exact: true });
 
 async function saveSegment(page, key) {
@@ -41,7 +72,16 @@ async function saveSegment(page, key) {
 test("navigation: has eight entries, and earlier URLs lead to their screens", async (t) => {
   const page = await open(t, "at=audit&of=theme");
   const entries = page.getByRole("navigation", { name: "Screens" });
-  assert.deepEqual(await entries.getByRole("link").allInnerTexts(), ["Flags", "Segments", "Rollouts", "Experiments", "Reviews", "Activity", "Applications", "Settings"]);
+  assert.deepEqual(await entries.getByRole("link").allInnerTexts(), [
+    "Flags",
+    "Segments",
+    "Rollouts",
+    "Experiments",
+    "Reviews",
+    "Activity",
+    "Applications",
+    "Settings",
+  ]);
   assert.equal(new URL(page.url()).search, "?env=dev&at=activity&of=theme&view=events");
   for (const [address, entry, tab] of [
     ["at=now", "Activity", "Changes"],
@@ -78,7 +118,13 @@ test("flag screen: shows three rules and the default without scrolling, and no g
 });
 
 test("flag screen: the default cannot be edited while a rollout controls it", async (t) => {
-  const plan = { name: "rolling", flag: "rolling", target: { variant: "on" }, steps: [{ setWeight: 10 }, { hold: "1h" }], analysis: "none" };
+  const plan = {
+    name: "rolling",
+    flag: "rolling",
+    target: { variant: "on" },
+    steps: [{ setWeight: 10 }, { hold: "1h" }],
+    analysis: "none",
+  };
   await hoist.call("RolloutService/Start", { environment: "dev", plan: JSON.stringify(plan) });
   const page = await open(t, "flag=rolling");
   await page.getByRole("button", { name: "Serve on by default", disabled: true }).waitFor();
@@ -98,7 +144,10 @@ test("segment rules: numbers and booleans match, also when they exclude", async 
   await addRule("beta", "true");
   await saveSegment(page, "typed");
   const evaluateVariants = (key, contexts) => Promise.all(contexts.map((context) => hoist.evaluateVariant(key, context)));
-  assert.deepEqual(await evaluateVariants("typed", [{ account_id: 1005 }, { account_id: "1005" }, { beta: true }, { account_id: 1006, beta: false }]), ["on", "on", "on", "off"]);
+  assert.deepEqual(
+    await evaluateVariants("typed", [{ account_id: 1005 }, { account_id: "1005" }, { beta: true }, { account_id: 1006, beta: false }]),
+    ["on", "on", "on", "off"],
+  );
   await navigateTo(page, "segment=excluding");
   await page.getByRole("heading", { name: "excluding" }).waitFor();
   await addRule("account_id", "1005");
@@ -108,7 +157,9 @@ test("segment rules: numbers and booleans match, also when they exclude", async 
 });
 
 test("segment rules: View as user reveals a value of the wrong type, and the editor repairs it", async (t) => {
-  await eventually("the attribute's type", async () => (await hoist.call("UsageService/List", { environment: "dev", include: ["attributes"] })).attributes?.some((a) => a.name === "seats"));
+  await eventually("the attribute's type", async () =>
+    (await hoist.call("UsageService/List", { environment: "dev", include: ["attributes"] })).attributes?.some((a) => a.name === "seats"),
+  );
   const page = await open(t, "at=try");
   await typeInto(page.getByLabel("Targeting key"), "ann");
   await typeInto(page.getByLabel("seats"), "5");
@@ -125,7 +176,18 @@ test("Activity: a bulk write is one row, and a single write shows its effect", a
   const editor = (await hoist.call("TokenService/Create", { kind: "adm", role: "editor", owner: "lea" })).secret;
   await hoist.call("FlagService/Put", { environment: "staging", flag: { ...boolean, key: "launch" } });
   await hoist.call("FlagService/Put", { environment: "staging", flag: { ...boolean, key: "launch", default: { variant: "on" } } }, editor);
-  await hoist.call("PromotionService/Create", { sourceEnvironment: "dev", targetEnvironment: "staging", promotionType: "SELECTIVE", flagIds: ["typed", "excluding", "theme"], notes: "All at once", validate: true }, editor);
+  await hoist.call(
+    "PromotionService/Create",
+    {
+      sourceEnvironment: "dev",
+      targetEnvironment: "staging",
+      promotionType: "SELECTIVE",
+      flagIds: ["typed", "excluding", "theme"],
+      notes: "All at once",
+      validate: true,
+    },
+    editor,
+  );
   const { page } = await visit(t, browser, hoist.url, hoist.admin, "?env=staging&at=reviews");
   await page.getByRole("link", { name: "All at once" }).click();
   await button(page, "Approve and apply").click();

@@ -31,23 +31,49 @@ async function startOidcProvider(callback) {
 /** startKeycloak starts Keycloak, configured as described in docs/operations/sign-in.md. */
 async function startKeycloak(callback) {
   const home = process.env.KEYCLOAK ?? "";
-  const mapper = { name: "groups", protocol: "openid-connect", protocolMapper: "oidc-group-membership-mapper",
-    config: { "claim.name": "groups", "full.path": "false", "id.token.claim": "true" } };
+  const mapper = {
+    name: "groups",
+    protocol: "openid-connect",
+    protocolMapper: "oidc-group-membership-mapper",
+    config: { "claim.name": "groups", "full.path": "false", "id.token.claim": "true" },
+  };
   const realm = join(home, "data/import/hoist-test.json");
   mkdirSync(join(home, "data/import"), { recursive: true });
-  writeFileSync(realm, JSON.stringify({
-    realm: "hoist",
-    enabled: true,
-    groups: [{ name: "operators" }, { name: "staff" }, { name: "guests" }],
-    clients: [{ clientId: "hoist", secret: "a secret", redirectUris: [callback], protocolMappers: [mapper] }],
-    users: Object.entries(groups).map(([name, groups]) => ({ username: name, enabled: true, email: `${name}@example.com`, emailVerified: true,
-      firstName: name, lastName: name, credentials: [{ type: "password", value: password }], groups })),
-  }));
-  const server = spawn(join(home, "bin/kc.sh"), ["start-dev", "--db=dev-mem", "--import-realm", "--http-host=127.0.0.1", "--http-port=0",
-    "--spi-storage--sssd--enabled=false", "--log-level=error,io.quarkus:info"], {
-    stdio: ["ignore", "pipe", "inherit"],
-    env: { ...process.env, JAVA_OPTS_APPEND: "-XX:TieredStopAtLevel=1" }, // faster startup
-  });
+  writeFileSync(
+    realm,
+    JSON.stringify({
+      realm: "hoist",
+      enabled: true,
+      groups: [{ name: "operators" }, { name: "staff" }, { name: "guests" }],
+      clients: [{ clientId: "hoist", secret: "a secret", redirectUris: [callback], protocolMappers: [mapper] }],
+      users: Object.entries(groups).map(([name, groups]) => ({
+        username: name,
+        enabled: true,
+        email: `${name}@example.com`,
+        emailVerified: true,
+        firstName: name,
+        lastName: name,
+        credentials: [{ type: "password", value: password }],
+        groups,
+      })),
+    }),
+  );
+  const server = spawn(
+    join(home, "bin/kc.sh"),
+    [
+      "start-dev",
+      "--db=dev-mem",
+      "--import-realm",
+      "--http-host=127.0.0.1",
+      "--http-port=0",
+      "--spi-storage--sssd--enabled=false",
+      "--log-level=error,io.quarkus:info",
+    ],
+    {
+      stdio: ["ignore", "pipe", "inherit"],
+      env: { ...process.env, JAVA_OPTS_APPEND: "-XX:TieredStopAtLevel=1" }, // faster startup
+    },
+  );
   const url = await new Promise((resolve, reject) => {
     createInterface({ input: server.stdout }).on("line", (line) => {
       const address = /Listening on: (http:\/\/127\.0\.0\.1:\d+)/.exec(line)?.[1];

@@ -7,10 +7,23 @@ import { launchBrowser, startDevServer, visit } from "./harness.mjs";
 import { typeInto } from "./typing.mjs";
 import { createWriteTest } from "./write-tests.mjs";
 
-const flag = (key, more) => ({ key, type: "boolean", enabled: true, variants: [{ key: "on", value: true }, { key: "off", value: false }], off: "off", default: { variant: "off" }, ...more });
+const flag = (key, more) => ({
+  key,
+  type: "boolean",
+  enabled: true,
+  variants: [
+    { key: "on", value: true },
+    { key: "off", value: false },
+  ],
+  off: "off",
+  default: { variant: "off" },
+  ...more,
+});
 const on = { default: { variant: "on" } };
 const phone = { viewport: { width: 375, height: 720 }, hasTouch: true };
-const rulesForCountries = (values) => ({ rules: [{ id: "countries", if: [{ attribute: "country", operator: "in", values }], then: { variant: "on" } }] });
+const rulesForCountries = (values) => ({
+  rules: [{ id: "countries", if: [{ attribute: "country", operator: "in", values }], then: { variant: "on" } }],
+});
 const definitions = {
   segments: [{ key: "large", rules: [{ if: [{ attribute: "/account/seats", operator: "gte", values: [50] }] }] }],
   flags: [
@@ -39,11 +52,18 @@ const createToken = async (owner, role, more) => (await hoist.call("TokenService
 const row = (page, key) => page.getByRole("row", { name: key }).last();
 
 testInEachMode("rollout screen: a kill takes 2 steps and reaches a stock OpenFeature client", async (t, { hoist, visit }) => {
-  const plan = { name: "rolled", flag: "rolled", target: { variant: "on" }, steps: [{ setWeight: 100 }, { hold: "1h30m" }], analysis: "none" };
+  const plan = {
+    name: "rolled",
+    flag: "rolled",
+    target: { variant: "on" },
+    steps: [{ setWeight: 100 }, { hold: "1h30m" }],
+    analysis: "none",
+  };
   const { rollout } = await hoist.call("RolloutService/Start", { environment: "dev", plan: JSON.stringify(plan) });
   await OpenFeature.setProviderAndWait(new OFREPProvider({ baseUrl: hoist.url, headers: [["Authorization", `Bearer ${hoist.backend}`]] }));
   t.after(() => OpenFeature.close());
-  const evaluateWithSdk = async () => (await OpenFeature.getClient().getBooleanDetails("rolled", false, { targetingKey: "user-1" })).variant;
+  const evaluateWithSdk = async () =>
+    (await OpenFeature.getClient().getBooleanDetails("rolled", false, { targetingKey: "user-1" })).variant;
   const { page, click, steps } = await visit(`rollout=${rollout.id}`);
   await page.getByRole("list", { name: "Steps" }).getByText("1 h 30 min").waitFor();
   assert.equal(await evaluateWithSdk(), "on");
@@ -55,8 +75,14 @@ testInEachMode("rollout screen: a kill takes 2 steps and reaches a stock OpenFea
 });
 
 testInEachMode("experiment screen: can kill the flag", async (_, { hoist, visit }) => {
-  await hoist.call("ExperimentService/PutMetric", { environment: "dev", metric: { key: "orders", event: "purchase", kind: "rate", good: "up", window: "1h" } });
-  await hoist.call("ExperimentService/Put", { environment: "dev", experiment: { key: "x", flag: "compared", arms: ["off", "on"].map((variant) => ({ variant, weight: 50 })), metric: "orders" } });
+  await hoist.call("ExperimentService/PutMetric", {
+    environment: "dev",
+    metric: { key: "orders", event: "purchase", kind: "rate", good: "up", window: "1h" },
+  });
+  await hoist.call("ExperimentService/Put", {
+    environment: "dev",
+    experiment: { key: "x", flag: "compared", arms: ["off", "on"].map((variant) => ({ variant, weight: 50 })), metric: "orders" },
+  });
   await hoist.call("ExperimentService/Move", { environment: "dev", key: "x", move: "start" });
   const { page } = await visit("experiment=x");
   await page.getByRole("button", { name: "Kill compared" }).click();
@@ -88,7 +114,14 @@ test("kill: works with the keyboard alone", async (t) => {
 /** runBetweenPolls runs act while the UI's next poll is held back. */
 async function runBetweenPolls(page, act) {
   await new Promise((done, failed) => {
-    void page.route("**/hoist.v1.EnvironmentService/List", (r) => act().then(() => r.continue()).then(done, failed), { times: 1 });
+    void page.route(
+      "**/hoist.v1.EnvironmentService/List",
+      (r) =>
+        act()
+          .then(() => r.continue())
+          .then(done, failed),
+      { times: 1 },
+    );
   });
 }
 
@@ -125,7 +158,16 @@ test("flag screen: shows what an active schedule serves", async (t) => {
   /** The server rejects a start time in the past, so retry with a longer lead on a slow machine. */
   const createSchedule = (lead) =>
     hoist
-      .call("ScheduleService/Create", { schedule: { environment: "dev", flag: "night-sale", action: "SET_VALUE", targetValue: "on", start: timeFromNow(lead), end: timeFromNow(3_600_000) } })
+      .call("ScheduleService/Create", {
+        schedule: {
+          environment: "dev",
+          flag: "night-sale",
+          action: "SET_VALUE",
+          targetValue: "on",
+          start: timeFromNow(lead),
+          end: timeFromNow(3_600_000),
+        },
+      })
       .catch((e) => (lead < 30_000 ? createSchedule(2 * lead) : Promise.reject(e)));
   await createSchedule(250);
   const { page } = await open(t, "?env=dev&flag=night-sale");
@@ -144,10 +186,17 @@ test("View as user: asks for the attributes of segments, and keeps the context f
 });
 
 test("routes: show the split and proxies that failed to apply it", async (t) => {
-  const targets = [{ variant: "off", target: "v1" }, { variant: "on", target: "v2" }];
+  const targets = [
+    { variant: "off", target: "v1" },
+    { variant: "on", target: "v2" },
+  ];
   await hoist.call("RouteService/Put", { environment: "dev", route: { key: "shop", flag: "routed", user: "X-User", targets } });
   const edge = (await hoist.call("TokenService/Create", { kind: "edg", environments: ["dev"] })).secret;
-  await hoist.call("RouteService/Report", { environment: "dev", reports: [{ route: "shop", output: { name: "front", kind: "haproxy", problem: "no backend v2" } }] }, edge);
+  await hoist.call(
+    "RouteService/Report",
+    { environment: "dev", reports: [{ route: "shop", output: { name: "front", kind: "haproxy", problem: "no backend v2" } }] },
+    edge,
+  );
   const { page } = await open(t, "?env=dev&flag=routed");
   const routes = page.getByRole("region", { name: "Routes", exact: true });
   await routes.getByText("shop: v1 100 %").waitFor();
@@ -157,7 +206,10 @@ test("routes: show the split and proxies that failed to apply it", async (t) => 
 test("Activity: names the flags that a segment change affects", async (t) => {
   await hoist.call("SegmentService/EditMembers", { environment: "dev", key: "large", add: ["user-5"] });
   const { page } = await open(t, "?env=dev&at=activity");
-  await page.getByRole("article", { name: "segment large" }).getByText(/reports.*user-5/).waitFor();
+  await page
+    .getByRole("article", { name: "segment large" })
+    .getByText(/reports.*user-5/)
+    .waitFor();
 });
 
 test("Activity: lists changes for a token that cannot read the audit log", async (t) => {
@@ -197,12 +249,22 @@ test("flag screen: the second tap on the bar of a draft does not reach Kill", as
 test("flag list: does not truncate keys on a phone", async (t) => {
   const { page } = await open(t, "?env=dev", phone);
   await page.getByText("Recently changed").waitFor();
-  assert.ok(await page.getByRole("link", { name: "checkout" }).last().evaluate((a) => a.scrollWidth <= a.clientWidth), "the key is cut");
+  assert.ok(
+    await page
+      .getByRole("link", { name: "checkout" })
+      .last()
+      .evaluate((a) => a.scrollWidth <= a.clientWidth),
+    "the key is cut",
+  );
 });
 
 test("review: shows the changed values of a rule, with Approve in reach on a phone", async (t) => {
   const changed = flag("delivery", rulesForCountries(["DE", "AT", "NL", "BE", "FR", "PL"]));
-  const { receipt } = await hoist.call("FlagService/Put", { environment: "dev", flag: changed, write: { changeTitle: "Poland" } }, await createToken("tom", "editor"));
+  const { receipt } = await hoist.call(
+    "FlagService/Put",
+    { environment: "dev", flag: changed, write: { changeTitle: "Poland" } },
+    await createToken("tom", "editor"),
+  );
   const { page } = await open(t, `?env=dev&review=${receipt.changeId}`, phone);
   await page.getByText("If country is one of DE AT NL BE FR PL").waitFor();
   assert.deepEqual([await page.locator("del").allInnerTexts(), await page.locator("ins").allInnerTexts()], [["IT"], ["PL"]]);
@@ -211,14 +273,25 @@ test("review: shows the changed values of a rule, with Approve in reach on a pho
 });
 
 test("review: shows the comment of a request for changes", async (t) => {
-  const { receipt } = await hoist.call("FlagService/Put", { environment: "production", flag: flag("new"), write: { changeTitle: "New" } }, await createToken("tom", "editor"));
+  const { receipt } = await hoist.call(
+    "FlagService/Put",
+    { environment: "production", flag: flag("new"), write: { changeTitle: "New" } },
+    await createToken("tom", "editor"),
+  );
   await hoist.call("ChangeService/Move", { id: receipt.changeId, move: "request-changes", comment: "Staff first, please" });
   const { page } = await open(t, `?env=production&review=${receipt.changeId}`);
   await page.getByText(/admin requested changes.*Staff first, please/).waitFor();
 });
 
 test("review: a pending promotion is listed, approved and applied", async (t) => {
-  const request = { sourceEnvironment: "dev", targetEnvironment: "staging", promotionType: "SELECTIVE", flagIds: ["delivery"], notes: "Delivery for staging", validate: true };
+  const request = {
+    sourceEnvironment: "dev",
+    targetEnvironment: "staging",
+    promotionType: "SELECTIVE",
+    flagIds: ["delivery"],
+    notes: "Delivery for staging",
+    validate: true,
+  };
   await hoist.call("PromotionService/Create", request, await createToken("tom", "editor"));
   const { page } = await open(t, "?env=staging&at=reviews");
   await page.getByRole("link", { name: "Delivery for staging" }).click();
@@ -228,13 +301,22 @@ test("review: a pending promotion is listed, approved and applied", async (t) =>
   await page.locator(".badge", { hasText: /^Applied$/ }).waitFor();
   assert.equal((await hoist.call("FlagService/Get", { environment: "staging", key: "delivery" })).state.flag.key, "delivery");
   const id = new URL(page.url()).searchParams.get("review");
-  await page.route("**/hoist.v1.ChangeService/Get", (route) => route.fulfill({ status: 404, json: { code: "not_found", message: "not found" } }));
+  await page.route("**/hoist.v1.ChangeService/Get", (route) =>
+    route.fulfill({ status: 404, json: { code: "not_found", message: "not found" } }),
+  );
   await page.getByRole("link", { name: "Activity" }).click();
-  await page.getByRole("link", { name: `promotion ${id}` }).first().waitFor();
+  await page
+    .getByRole("link", { name: `promotion ${id}` })
+    .first()
+    .waitFor();
 });
 
 test("audit log: filters by URL and actor, and verifies the hash chain", async (t) => {
-  await hoist.call("FlagService/SetEnabled", { environment: "dev", key: "with-a-rather-long-key", enabled: false }, await createToken("lea", "editor"));
+  await hoist.call(
+    "FlagService/SetEnabled",
+    { environment: "dev", key: "with-a-rather-long-key", enabled: false },
+    await createToken("lea", "editor"),
+  );
   await hoist.call("FlagService/SetEnabled", { environment: "dev", key: "with-a-rather-long-key", enabled: true });
   const { page } = await open(t, "?env=dev&at=activity&view=events&of=rather");
   await page.getByRole("button", { name: "Turned on" }).waitFor();

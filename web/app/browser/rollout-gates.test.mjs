@@ -4,11 +4,35 @@ import { test } from "node:test";
 import { launchBrowser, startDevServer, visit } from "./harness.mjs";
 
 test("gates: all are listed, and an approval opens only its own gate", async (t) => {
-  const flag = { type: "boolean", enabled: true, variants: [{ key: "on", value: true }, { key: "off", value: false }], off: "off", default: { variant: "off" } };
-  const hoist = await startDevServer({ flags: [{ ...flag, key: "checkout" }, { ...flag, key: "api" }] });
+  const flag = {
+    type: "boolean",
+    enabled: true,
+    variants: [
+      { key: "on", value: true },
+      { key: "off", value: false },
+    ],
+    off: "off",
+    default: { variant: "off" },
+  };
+  const hoist = await startDevServer({
+    flags: [
+      { ...flag, key: "checkout" },
+      { ...flag, key: "api" },
+    ],
+  });
   t.after(hoist.stop);
-  const gates = [{ name: "sign-off", approval: { of: ["bob"] } }, { name: "backend", rollout: { flag: "api" } }, { name: "rules", policy: {} }];
-  const plan = { name: "checkout", flag: "checkout", target: { variant: "on" }, steps: [{ gates }, { setWeight: 50 }, { hold: "1h" }], analysis: "none" };
+  const gates = [
+    { name: "sign-off", approval: { of: ["bob"] } },
+    { name: "backend", rollout: { flag: "api" } },
+    { name: "rules", policy: {} },
+  ];
+  const plan = {
+    name: "checkout",
+    flag: "checkout",
+    target: { variant: "on" },
+    steps: [{ gates }, { setWeight: 50 }, { hold: "1h" }],
+    analysis: "none",
+  };
   const { rollout } = await hoist.call("RolloutService/Start", { environment: "dev", plan: JSON.stringify(plan) });
   const { secret } = await hoist.call("TokenService/Create", { kind: "adm", role: "approver", owner: "bob", name: "bob" });
   const browser = await launchBrowser();

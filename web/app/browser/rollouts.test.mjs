@@ -11,21 +11,37 @@ import { pasteInto, typeInto } from "./typing.mjs";
 import { createWriteTest } from "./write-tests.mjs";
 
 const dev = { environment: "dev" };
-const boolean = { type: "boolean", enabled: true, variants: [{ key: "on", value: true }, { key: "off", value: false }], off: "off", default: { variant: "off" } };
+const boolean = {
+  type: "boolean",
+  enabled: true,
+  variants: [
+    { key: "on", value: true },
+    { key: "off", value: false },
+  ],
+  off: "off",
+  default: { variant: "off" },
+};
 /** The result of each query. Any other query has no data. */
-const results = new Map([['ok{v="off"}', 0.995], ["errors", 0.001]]);
+const results = new Map([
+  ['ok{v="off"}', 0.995],
+  ["errors", 0.001],
+]);
 let hoist, browser, prometheus;
 
 before(async () => {
   prometheus = createServer(async (request, response) => {
-    const query = new URL(request.url, "http://mock").searchParams.get("query") ?? new URLSearchParams((await request.toArray()).join("")).get("query");
+    const query =
+      new URL(request.url, "http://mock").searchParams.get("query") ?? new URLSearchParams((await request.toArray()).join("")).get("query");
     const result = results.has(query) ? [{ metric: {}, value: [Date.now() / 1000, String(results.get(query))] }] : [];
     response.end(JSON.stringify({ status: "success", data: { resultType: "vector", result } }));
   });
   await new Promise((listening) => prometheus.listen(0, "127.0.0.1", listening));
   const sources = join(mkdtempSync(join(tmpdir(), "hoist-sources-")), "metrics.yaml");
   writeFileSync(sources, `prom: {url: "http://127.0.0.1:${prometheus.address().port}"}`);
-  const flags = [...["checkout", "tracked", "ringed", "watched", "urgent"].map((key) => ({ ...boolean, key })), { key: "timeout", kind: "config", type: "number", value: 10 }];
+  const flags = [
+    ...["checkout", "tracked", "ringed", "watched", "urgent"].map((key) => ({ ...boolean, key })),
+    { key: "timeout", kind: "config", type: "number", value: 10 },
+  ];
   hoist = await startDevServer({ flags, segments: [{ key: "staff", include: ["ann"] }] }, ["--metrics-file", sources]);
   browser = await launchBrowser();
 });
@@ -37,7 +53,8 @@ after(async () => {
 });
 
 const open = async (t, address, options) => (await visit(t, browser, hoist.url, hoist.admin, `?env=dev&${address}`, options)).page;
-const navigateTo = (page, address) => page.evaluate(`history.pushState(null, "", "?${address}"); dispatchEvent(new PopStateEvent("popstate"))`);
+const navigateTo = (page, address) =>
+  page.evaluate(`history.pushState(null, "", "?${address}"); dispatchEvent(new PopStateEvent("popstate"))`);
 const button = (scope, name) => scope.getByRole("button", { name, exact: true });
 const field = (page, name) => page.getByLabel(name, { exact: true });
 const storedTemplate = async (key) => (await hoist.call("TemplateService/Get", { ...dev, key })).template;
@@ -84,7 +101,9 @@ test("rollout: from the form to a rollback that is explained in a sentence", asy
   const { plan } = await startRollout(page);
   assert.equal(plan.steps[0].setWeight, 0.5);
   const prometheus = { source: "prom", query: 'ok{v="{{args.cohort}}"}' };
-  assert.deepEqual(plan.analysis.background.metrics, [{ name: "ok", interval: "1s", failureCondition: "result[0] < 0.987", failureLimit: 1, guardStable: true, unit: "ratio", prometheus }]);
+  assert.deepEqual(plan.analysis.background.metrics, [
+    { name: "ok", interval: "1s", failureCondition: "result[0] < 0.987", failureLimit: 1, guardStable: true, unit: "ratio", prometheus },
+  ]);
 
   await page.getByRole("img", { name: "ok: new 99 %, stable 99.5 %, limit 98.7 %" }).waitFor();
   assert.equal(await page.getByRole("list", { name: "Steps" }).locator("time").count(), 6);
@@ -95,7 +114,13 @@ test("rollout: from the form to a rollback that is explained in a sentence", asy
   results.set('ok{v="on"}', 0.8);
   await page.getByText("Rolled back automatically. ok was 80 %, below its limit of 98.7 %.").waitFor();
   await page.getByText("Query and measurements").click();
-  for (const [address, ready] of [["", "Rolled back"], ["flag=checkout", /^Last rollout/], ["at=rollouts", "ok was 80 %, below its limit of 98.7 %."], ["at=activity", "ok was 80 %, below its limit of 98.7 %."], ["at=activity&view=events", "Rollout rolled back"]]) {
+  for (const [address, ready] of [
+    ["", "Rolled back"],
+    ["flag=checkout", /^Last rollout/],
+    ["at=rollouts", "ok was 80 %, below its limit of 98.7 %."],
+    ["at=activity", "ok was 80 %, below its limit of 98.7 %."],
+    ["at=activity&view=events", "Rollout rolled back"],
+  ]) {
     await (address && navigateTo(page, `env=dev&${address}`));
     await page.getByText(ready).filter({ visible: true }).first().waitFor();
     assert.doesNotMatch(await page.getByRole("main").innerText(), /failureLimit|failureCondition|result\[0\]|is done|elapsed/, address);
@@ -111,7 +136,10 @@ test("start form: an event metric, rings, and a later start", async (t) => {
   const { plan } = await startRollout(page);
   assert.deepEqual(plan.analysis.background.metrics, [{ name: "crash", interval: "30s", outcomes: { metric: "crash" } }]);
   const { metrics } = await hoist.call("ExperimentService/ListMetrics", dev);
-  assert.deepEqual(metrics.map((m) => [m.event, m.good, m.window]), [["crash", "down", "5m0s"]]);
+  assert.deepEqual(
+    metrics.map((m) => [m.event, m.good, m.window]),
+    [["crash", "down", "5m0s"]],
+  );
 
   await navigateTo(page, "env=dev&start=ringed");
   await page.getByLabel("Rings").check();
@@ -153,7 +181,10 @@ test("start form: keeps input for one flag, environment and user, and names the 
   await button(page, "Run query").click();
   await page.getByText("No data. Check that the JSON path matches a value in the response.").waitFor();
   await typeInto(field(page, "Reason"), "mine");
-  assert.deepEqual([await reasonAt("env=dev&start=watched"), await reasonAt("env=qa&start=urgent"), await reasonAt("env=dev&start=urgent")], ["", "", "mine"]);
+  assert.deepEqual(
+    [await reasonAt("env=dev&start=watched"), await reasonAt("env=qa&start=urgent"), await reasonAt("env=dev&start=urgent")],
+    ["", "", "mine"],
+  );
   assert.equal(await field(page, "JSON path").inputValue(), "$.missing");
   await assertAccessible(page);
   await switchUser(secret);
@@ -219,9 +250,29 @@ test("templates: create, use, edit beside a colleague, propose and delete", asyn
 });
 
 test("guarded changes: cancel one on the flag, and see another reverted in the list", async (t) => {
-  const metrics = [{ name: "errors", scope: "global", interval: "1s", unit: "ratio", failureCondition: "result[0] > 0.05", prometheus: { source: "prom", query: "errors" } }];
-  await hoist.call("TemplateService/Put", { ...dev, key: "guard", plan: JSON.stringify({ steps: [{ setWeight: 50 }, { hold: "1h" }], analysis: { background: { metrics } } }) });
-  const putGuardedFlag = async (variant) => (await hoist.call("FlagService/Put", { ...dev, flag: { ...boolean, key: "watched", default: { variant } }, write: { guard: "1h", guardTemplate: "guard" } })).receipt.guardId;
+  const metrics = [
+    {
+      name: "errors",
+      scope: "global",
+      interval: "1s",
+      unit: "ratio",
+      failureCondition: "result[0] > 0.05",
+      prometheus: { source: "prom", query: "errors" },
+    },
+  ];
+  await hoist.call("TemplateService/Put", {
+    ...dev,
+    key: "guard",
+    plan: JSON.stringify({ steps: [{ setWeight: 50 }, { hold: "1h" }], analysis: { background: { metrics } } }),
+  });
+  const putGuardedFlag = async (variant) =>
+    (
+      await hoist.call("FlagService/Put", {
+        ...dev,
+        flag: { ...boolean, key: "watched", default: { variant } },
+        write: { guard: "1h", guardTemplate: "guard" },
+      })
+    ).receipt.guardId;
   const id = await putGuardedFlag("on");
   const page = await open(t, "flag=watched");
   await clickAndConfirm(page, `Cancel guard ${id}`, "Stop watching");
@@ -229,13 +280,21 @@ test("guarded changes: cancel one on the flag, and see another reverted in the l
 
   const setPolicy = (policy) => hoist.call("EnvironmentService/SetPolicy", { ...dev, policy, fields: Object.keys(policy) });
   await setPolicy({ guard: "1h", guardTemplate: "guard" });
-  const { changeId } = (await hoist.call("FlagService/Put", { ...dev, flag: { ...boolean, key: "unwatched" }, write: { changeTitle: "Default guard" } })).receipt;
+  const { changeId } = (
+    await hoist.call("FlagService/Put", { ...dev, flag: { ...boolean, key: "unwatched" }, write: { changeTitle: "Default guard" } })
+  ).receipt;
   await page.goto(`${hoist.url}/ui/?env=dev&review=${changeId}`);
   await page.getByText("By default, dev guards a change for 1h after it is applied.").waitFor();
   await setPolicy({ guard: "off", guardTemplate: "" });
   await hoist.call("ChangeService/Move", { id: changeId, move: "cancel" });
 
-  const review = (await hoist.call("FlagService/Put", { ...dev, flag: { ...boolean, key: "watched" }, write: { changeTitle: "Turn off", guard: "1h", guardTemplate: "guard" } })).receipt.changeId;
+  const review = (
+    await hoist.call("FlagService/Put", {
+      ...dev,
+      flag: { ...boolean, key: "watched" },
+      write: { changeTitle: "Turn off", guard: "1h", guardTemplate: "guard" },
+    })
+  ).receipt.changeId;
   await navigateTo(page, `env=dev&review=${review}`);
   await page.getByRole("heading", { name: "Turn off" }).waitFor();
   await button(page, "Apply").click();
@@ -255,14 +314,23 @@ test("guarded changes: cancel one on the flag, and see another reverted in the l
 
 test("rollout screen: approve, pause, abort and kill at 375 px", async (t) => {
   const { secret } = await hoist.call("TokenService/Create", { kind: "adm", role: "editor", owner: "bob", name: "bob" });
-  const plan = { name: "urgent", flag: "urgent", target: { variant: "on" }, steps: [{ setWeight: 5 }, { approval: {} }, { setWeight: 50 }, { hold: "1h" }], analysis: "none" };
+  const plan = {
+    name: "urgent",
+    flag: "urgent",
+    target: { variant: "on" },
+    steps: [{ setWeight: 5 }, { approval: {} }, { setWeight: 50 }, { hold: "1h" }],
+    analysis: "none",
+  };
   const { rollout } = await hoist.call("RolloutService/Start", { ...dev, plan: JSON.stringify(plan) }, secret);
   const page = await open(t, "at=rollouts", { viewport: { width: 375, height: 667 } });
   await page.getByRole("heading", { name: "The step to 50 % needs 1 approval." }).waitFor();
   await assertAccessible(page);
   await clickAndConfirm(page, "Approve urgent", "Approve");
   await page.getByRole("row", { name: "urgent 50 %: on" }).getByRole("link").click();
-  for (const [action, phase] of [["Pause", "paused"], ["Abort", "aborted"]]) {
+  for (const [action, phase] of [
+    ["Pause", "paused"],
+    ["Abort", "aborted"],
+  ]) {
     await clickAndConfirm(page, action);
     assert.equal((await hoist.call("RolloutService/Get", { ...dev, id: rollout.id })).rollout.phase, phase);
   }
@@ -276,9 +344,18 @@ test("rollout screen: approve, pause, abort and kill at 375 px", async (t) => {
 const testInEachMode = createWriteTest({ flags: [{ ...boolean, key: "checkout" }] }, () => browser);
 
 testInEachMode("templates and rollout actions: each write takes effect", async (_, { hoist, mode, open, waitUntilApplied }) => {
-  await hoist.call("ExperimentService/PutMetric", { ...dev, metric: { key: "crashes", kind: "rate", event: "crash", good: "down", window: "5m" } });
+  await hoist.call("ExperimentService/PutMetric", {
+    ...dev,
+    metric: { key: "crashes", kind: "rate", event: "crash", good: "down", window: "5m" },
+  });
   const analysis = { background: { metrics: [{ name: "crashes", interval: "1m", outcomes: { metric: "crashes" } }] } };
-  const plan = { name: "checkout", flag: "checkout", target: { variant: "on" }, steps: [10, 50].flatMap((setWeight) => [{ setWeight }, { hold: "1h" }]), analysis };
+  const plan = {
+    name: "checkout",
+    flag: "checkout",
+    target: { variant: "on" },
+    steps: [10, 50].flatMap((setWeight) => [{ setWeight }, { hold: "1h" }]),
+    analysis,
+  };
   const { id } = (await hoist.call("RolloutService/Start", { ...dev, plan: JSON.stringify(plan) })).rollout;
   const storedTemplates = async () => ((await hoist.call("TemplateService/List", dev)).templates ?? []).map((t) => [t.key, t.description]);
   const page = await open("template=");

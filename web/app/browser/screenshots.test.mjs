@@ -10,8 +10,18 @@ import { typeInto } from "./typing.mjs";
 
 const folder = process.env.PICTURES ? resolve(process.env.PICTURES) : mkdtempSync(join(tmpdir(), "hoist-pictures-"));
 
-const variants = [{ key: "on", value: true }, { key: "off", value: false }];
-const split = (on) => ({ split: { weights: [{ variant: "on", weight: on * 1000 }, { variant: "off", weight: 100_000 - on * 1000 }] } });
+const variants = [
+  { key: "on", value: true },
+  { key: "off", value: false },
+];
+const split = (on) => ({
+  split: {
+    weights: [
+      { variant: "on", weight: on * 1000 },
+      { variant: "off", weight: 100_000 - on * 1000 },
+    ],
+  },
+});
 const staff = [{ id: "staff", if: [{ attribute: "email", operator: "ends-with", values: ["@shop.example"] }], then: { variant: "on" } }];
 /** Name, owner, and what dev, staging and production serve: a percentage, "staff", or undefined if the flag does not exist there. */
 const table = {
@@ -30,7 +40,19 @@ const flagsOf = (column) =>
     const share = gets[column];
     return share === undefined
       ? []
-      : [{ key, name, owner, type: "boolean", enabled: true, variants, off: "off", rules: share === "staff" ? staff : [], default: share === 100 ? { variant: "on" } : share === "staff" || share === 0 ? { variant: "off" } : split(share) }];
+      : [
+          {
+            key,
+            name,
+            owner,
+            type: "boolean",
+            enabled: true,
+            variants,
+            off: "off",
+            rules: share === "staff" ? staff : [],
+            default: share === 100 ? { variant: "on" } : share === "staff" || share === 0 ? { variant: "off" } : split(share),
+          },
+        ];
   });
 
 let hoist, browser, numbers;
@@ -38,19 +60,43 @@ let hoist, browser, numbers;
 before(async () => {
   hoist = await startDevServer({ flags: flagsOf(0) });
   browser = await launchBrowser();
-  const setProtected = (environment, guarded) => hoist.call("EnvironmentService/SetPolicy", { environment, policy: { protected: guarded }, fields: ["protected"] });
+  const setProtected = (environment, guarded) =>
+    hoist.call("EnvironmentService/SetPolicy", { environment, policy: { protected: guarded }, fields: ["protected"] });
   await setProtected("production", false);
-  for (const [column, environment] of [[1, "staging"], [2, "production"]]) {
-    await hoist.call("ManifestService/Apply", { environment, manifest: { flags: flagsOf(column).map((f) => Buffer.from(JSON.stringify(f)).toString("base64")) } });
+  for (const [column, environment] of [
+    [1, "staging"],
+    [2, "production"],
+  ]) {
+    await hoist.call("ManifestService/Apply", {
+      environment,
+      manifest: { flags: flagsOf(column).map((f) => Buffer.from(JSON.stringify(f)).toString("base64")) },
+    });
   }
   await setProtected("production", true);
   let asked = 0;
-  numbers = createServer((question, answer) => answer.end(JSON.stringify({ rate: (question.url.endsWith("=off") ? 0.008 : 0.013) + 0.003 * Math.sin(asked++ / 3) })));
+  numbers = createServer((question, answer) =>
+    answer.end(JSON.stringify({ rate: (question.url.endsWith("=off") ? 0.008 : 0.013) + 0.003 * Math.sin(asked++ / 3) })),
+  );
   await new Promise((done) => numbers.listen(0, "127.0.0.1", done));
   const web = { url: `http://127.0.0.1:${numbers.address().port}/?variant={{args.cohort}}`, jsonPath: "$.rate" };
   const conditions = { "failed-payments": "result > 0.03", "slow-requests": "result > 4 * stable" };
-  const metrics = Object.entries(conditions).map(([name, failureCondition]) => ({ name, interval: "1s", failureCondition, failureLimit: 3, unit: "ratio", guardStable: true, web }));
-  const plan = { kind: "RolloutPlan", name: "new-checkout", flag: "new-checkout", target: { variant: "on" }, steps: [1, 5, 25, 50, 100].flatMap((setWeight) => [{ setWeight }, { hold: setWeight === 1 ? "3s" : "30m" }]), analysis: { background: { startingStep: 1, metrics } } };
+  const metrics = Object.entries(conditions).map(([name, failureCondition]) => ({
+    name,
+    interval: "1s",
+    failureCondition,
+    failureLimit: 3,
+    unit: "ratio",
+    guardStable: true,
+    web,
+  }));
+  const plan = {
+    kind: "RolloutPlan",
+    name: "new-checkout",
+    flag: "new-checkout",
+    target: { variant: "on" },
+    steps: [1, 5, 25, 50, 100].flatMap((setWeight) => [{ setWeight }, { hold: setWeight === 1 ? "3s" : "30m" }]),
+    analysis: { background: { startingStep: 1, metrics } },
+  };
   await hoist.call("RolloutService/Start", { environment: "production", plan: JSON.stringify(plan) });
   await hoist.call("FlagService/Kill", { environment: "production", key: "product-videos", reason: "videos do not load" });
 });
@@ -70,11 +116,17 @@ async function takeScreenshot(t, name, address, ready, options = { viewport: { w
 }
 
 test("screenshot: flag list", (t) =>
-  takeScreenshot(t, "flags", "?env=production", async (page) => {
-    await page.getByText("killed by admin").first().waitFor();
-    await page.getByRole("row", { name: "size-advice" }).getByText("25 % on").first().waitFor();
-    await page.getByText("The server is healthy").first().waitFor();
-  }, { viewport: { width: 1280, height: 620 } }));
+  takeScreenshot(
+    t,
+    "flags",
+    "?env=production",
+    async (page) => {
+      await page.getByText("killed by admin").first().waitFor();
+      await page.getByRole("row", { name: "size-advice" }).getByText("25 % on").first().waitFor();
+      await page.getByText("The server is healthy").first().waitFor();
+    },
+    { viewport: { width: 1280, height: 620 } },
+  ));
 
 test("screenshot: flag editor", async (t) => {
   for (let i = 0; i < 300; i++) {
@@ -83,7 +135,10 @@ test("screenshot: flag editor", async (t) => {
   await takeScreenshot(t, "edit", "?env=dev&flag=search-by-photo", async (page) => {
     await page.getByRole("button", { name: "Edit the percentages" }).click();
     await typeInto(page.getByLabel("Percentage of on"), "20");
-    await page.getByText(/from 0\s%\sto 20\s%/).first().waitFor();
+    await page
+      .getByText(/from 0\s%\sto 20\s%/)
+      .first()
+      .waitFor();
     await page.getByText("users get a different result").waitFor();
   });
 });
@@ -97,12 +152,23 @@ test("screenshot: rollout", async (t) => {
     const enough = new RegExp(`^(?!(${[...Array(wanted).keys()].join("|")}) )\\d+ measurements passed`);
     await page.getByText(enough).first().waitFor();
     await page.getByRole("region", { name: "failed-payments" }).getByRole("img", { name: "limit 3 %" }).waitFor();
-    await page.getByRole("region", { name: "slow-requests" }).getByText(/stable [\d.]+\s%/).waitFor();
+    await page
+      .getByRole("region", { name: "slow-requests" })
+      .getByText(/stable [\d.]+\s%/)
+      .waitFor();
   });
 });
 
 test("screenshot: Activity on a phone in dark mode", (t) =>
-  takeScreenshot(t, "phone", "?env=production&at=activity", async (page) => {
-    await page.getByText("killed by admin").first().waitFor();
-    await page.getByRole("heading", { name: "Recent changes" }).evaluate((heading) => globalThis.scrollBy(0, heading.getBoundingClientRect().top - 72));
-  }, { viewport: { width: 375, height: 720 }, colorScheme: "dark" }));
+  takeScreenshot(
+    t,
+    "phone",
+    "?env=production&at=activity",
+    async (page) => {
+      await page.getByText("killed by admin").first().waitFor();
+      await page
+        .getByRole("heading", { name: "Recent changes" })
+        .evaluate((heading) => globalThis.scrollBy(0, heading.getBoundingClientRect().top - 72));
+    },
+    { viewport: { width: 375, height: 720 }, colorScheme: "dark" },
+  ));

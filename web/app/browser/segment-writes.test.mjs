@@ -6,11 +6,17 @@ import { launchBrowser, startDevServer, visit } from "./harness.mjs";
 import { modes, teamApproval } from "./write-modes.mjs";
 import { waitForPolls, typeInto } from "./typing.mjs";
 
-const variants = [{ key: "on", value: true }, { key: "off", value: false }];
+const variants = [
+  { key: "on", value: true },
+  { key: "off", value: false },
+];
 const rules = [{ id: "members", if: [{ operator: "segment", values: ["vip", "large"] }], then: { variant: "on" } }];
 const definitions = {
   flags: [{ key: "rank", owner: "search", type: "boolean", enabled: true, variants, off: "off", default: { variant: "off" }, rules }],
-  segments: [{ key: "vip", owner: "payments", include: ["ann"] }, { key: "large", owner: "payments", include: Array.from({ length: 510 }, (_, i) => `k${i}`) }],
+  segments: [
+    { key: "vip", owner: "payments", include: ["ann"] },
+    { key: "large", owner: "payments", include: Array.from({ length: 510 }, (_, i) => `k${i}`) },
+  ],
 };
 let browser;
 
@@ -25,7 +31,8 @@ for (const mode of [...modes, teamApproval]) {
     t.after(hoist.stop);
     const { page } = await visit(t, browser, hoist.url, await mode.configure(hoist), "?env=dev&at=segments&segment=vip");
     const dialog = page.getByRole("dialog");
-    const show = (address) => page.evaluate(`history.pushState(null, "", "?env=dev&at=segments${address}"); dispatchEvent(new PopStateEvent("popstate"))`);
+    const show = (address) =>
+      page.evaluate(`history.pushState(null, "", "?env=dev&at=segments${address}"); dispatchEvent(new PopStateEvent("popstate"))`);
     const evaluateVariant = (targetingKey, more) => hoist.evaluateVariant("rank", { targetingKey, ...more });
     const submit = async (scope, name, options) => {
       await button(scope, name).click();
@@ -48,7 +55,10 @@ for (const mode of [...modes, teamApproval]) {
     await page.locator('.act > p[data-effect*="Users who now match"]').waitFor({ state: "attached" });
     await assertAccessible(page);
     await submit(page, mode.label("Save"));
-    assert.deepEqual([await evaluateVariant("ann"), await evaluateVariant("bob"), await evaluateVariant("cid", { plan: "pro" })], ["off", "on", "on"]);
+    assert.deepEqual(
+      [await evaluateVariant("ann"), await evaluateVariant("bob"), await evaluateVariant("cid", { plan: "pro" })],
+      ["off", "on", "on"],
+    );
 
     // A restore.
     await page.getByRole("button", { name: /bob added/ }).waitFor();
@@ -88,7 +98,8 @@ for (const mode of [...modes, teamApproval]) {
     assert.deepEqual([await evaluateVariant("k1"), await evaluateVariant("eve")], ["off", "on"]);
 
     // A creation and a deletion.
-    const exists = async () => (await hoist.call("SegmentService/List", { environment: "dev" })).segments.some((s) => s.state.segment.key === "new");
+    const exists = async () =>
+      (await hoist.call("SegmentService/List", { environment: "dev" })).segments.some((s) => s.state.segment.key === "new");
     await show("");
     await button(page, "New segment").click();
     await typeInto(dialog.getByLabel("Name"), "New");

@@ -7,15 +7,31 @@ import { launchBrowser, startDevServer, visit } from "./harness.mjs";
 import { waitForPolls, typeInto } from "./typing.mjs";
 import { createWriteTest } from "./write-tests.mjs";
 
-const variants = [{ key: "on", value: true }, { key: "off", value: false }];
+const variants = [
+  { key: "on", value: true },
+  { key: "off", value: false },
+];
 const flag = (key, more) => ({ key, type: "boolean", enabled: true, variants, off: "off", default: { variant: "off" }, ...more });
 const rules = [{ if: [{ attribute: "plan", operator: "in", values: ["team"] }] }];
 const definitions = {
   segments: [{ key: "customers", owner: "sales", exclude: ["000007"], rules }],
   flags: [
-    flag("invoices", { owner: "pay ments", tags: ["billing"], rules: [{ id: "customers", if: [{ operator: "segment", values: ["customers"] }], then: { variant: "on" } }] }),
+    flag("invoices", {
+      owner: "pay ments",
+      tags: ["billing"],
+      rules: [{ id: "customers", if: [{ operator: "segment", values: ["customers"] }], then: { variant: "on" } }],
+    }),
     flag("refunds", { owner: "pay", tags: ["billing", "q3"] }),
-    flag("banner", { default: { split: { weights: [{ variant: "on", weight: 30_000 }, { variant: "off", weight: 70_000 }] } } }),
+    flag("banner", {
+      default: {
+        split: {
+          weights: [
+            { variant: "on", weight: 30_000 },
+            { variant: "off", weight: 70_000 },
+          ],
+        },
+      },
+    }),
   ],
 };
 let hoist, browser;
@@ -50,12 +66,21 @@ test("segment: uploads, searches, edits and replaces 100,000 keys", async (t) =>
   await button(dialog, "Add keys").click();
   await dialog.getByText("Choose the column with the keys.").waitFor();
   await dialog.getByLabel("Column with the keys").selectOption("Number");
-  assert.match(await dialog.getByRole("list", { name: "Summary" }).innerText(), /100,001 keys read[^]*without a key skipped: row 100003[^]*1 duplicate skipped: row 100004[^]*100,000 to add/);
+  assert.match(
+    await dialog.getByRole("list", { name: "Summary" }).innerText(),
+    /100,001 keys read[^]*without a key skipped: row 100003[^]*1 duplicate skipped: row 100004[^]*100,000 to add/,
+  );
   await dialog.getByLabel("Also move 1 excluded key (000007)").waitFor();
   await assertAccessible(page);
   await button(dialog, "Add keys").click();
   await page.getByText("1 to 20 of 100,001 keys").waitFor();
-  assert.deepEqual([await hoist.evaluateVariant("invoices", { targetingKey: "099999" }), await hoist.evaluateVariant("invoices", { targetingKey: "000007" })], ["on", "off"]);
+  assert.deepEqual(
+    [
+      await hoist.evaluateVariant("invoices", { targetingKey: "099999" }),
+      await hoist.evaluateVariant("invoices", { targetingKey: "000007" }),
+    ],
+    ["on", "off"],
+  );
 
   await typeInto(page.getByLabel("Find a key"), "0999");
   await page.getByText("0999 is in neither list.").waitFor();
@@ -76,11 +101,18 @@ test("segment: uploads, searches, edits and replaces 100,000 keys", async (t) =>
   await dialog.getByText("2 to add, 100,000 to remove.").waitFor();
   await button(dialog, "Replace all keys").click();
   await page.getByLabel("Included, by targetingKey (2)").waitFor();
-  assert.deepEqual(await storedSegment("customers"), { key: "customers", owner: "sales", include: ["a, b", "c"], exclude: ["000007"], rules });
+  assert.deepEqual(await storedSegment("customers"), {
+    key: "customers",
+    owner: "sales",
+    include: ["a, b", "c"],
+    exclude: ["000007"],
+    rules,
+  });
 });
 
 test("segment: proposes an upload in a protected environment, edits the owner, and deletes in all environments", async (t) => {
-  const setProductionProtected = (on) => hoist.call("EnvironmentService/SetPolicy", { environment: "production", policy: { protected: on }, fields: ["protected"] });
+  const setProductionProtected = (on) =>
+    hoist.call("EnvironmentService/SetPolicy", { environment: "production", policy: { protected: on }, fields: ["protected"] });
   await setProductionProtected(false);
   for (const environment of ["dev", "staging", "production"]) {
     await hoist.call("SegmentService/Put", { environment, segment: { key: "trial", include: ["u1"] } });
@@ -109,90 +141,149 @@ test("segment: proposes an upload in a protected environment, edits the owner, a
   assert.equal((await hoist.call("SegmentService/List", { environment: "staging" })).segments, undefined);
 });
 
-testInEachMode("experiment form: replaces a split, plans the size, saves every option, and shows a working track snippet", async (_, { hoist, mode, open, waitUntilApplied }) => {
-  await hoist.call("ExperimentService/PutMetric", { environment: "dev", metric: { key: "orders", event: "purchase", kind: "rate", good: "up", window: "24h" } });
-  const page = await open("compare=banner");
-  await button(page, "Choose the control").click();
-  await button(page.getByRole("dialog"), mode.label("Replace split")).click();
-  await page.getByRole("dialog").waitFor({ state: "detached" });
-  await mode.applyIfProposed(hoist);
-  await waitForPolls(page);
-  await typeInto(page.getByLabel("Percentage of off"), "80");
-  await page.getByRole("alert").getByText("add up to 130").waitFor();
-  await button(page, "Sample size calculator").click();
-  const fields = { "Percentage of on": "20", "Traffic, in": "40", "Mutual exclusion": "cart", "Randomization unit": "org", "Covariate (": "spend", "Breakdown attributes": "os, plan", "Experiment key": "b2", "Baseline rate": "4", "Minimum detectable": "10" };
-  for (const [label, text] of Object.entries(fields)) {
-    await typeInto(page.getByLabel(label), text);
-  }
-  await page.keyboard.press("Enter");
-  await button(page, "Use: With a final test").click();
-  await assertAccessible(page);
-  await button(page, mode.label("Start now")).click();
-  await waitUntilApplied(page, "No users counted yet");
-  await (mode.protected && page.getByRole("link", { name: "View experiment" }).click());
-  await page.getByRole("heading", { name: "No users counted yet" }).waitFor();
-  const { experiment: x } = await hoist.call("ExperimentService/Get", { environment: "dev", key: "b2" });
-  const { plannedEnd } = await hoist.call("ExperimentService/Plan", { environment: "dev", rate: 4, change: 10, treatments: 1, weights: [80, 20] });
-  assert.deepEqual(
-    [x.state, x.arms, x.group, x.groupShare, x.splitBy, x.covariate, x.breakdown, x.plannedUsers, x.plannedEnd],
-    ["RUNNING", [{ variant: "off", weight: 80 }, { variant: "on", weight: 20 }], "cart", 40, "org", "spend", ["os", "plan"], plannedEnd.users, true],
-  );
+testInEachMode(
+  "experiment form: replaces a split, plans the size, saves every option, and shows a working track snippet",
+  async (_, { hoist, mode, open, waitUntilApplied }) => {
+    await hoist.call("ExperimentService/PutMetric", {
+      environment: "dev",
+      metric: { key: "orders", event: "purchase", kind: "rate", good: "up", window: "24h" },
+    });
+    const page = await open("compare=banner");
+    await button(page, "Choose the control").click();
+    await button(page.getByRole("dialog"), mode.label("Replace split")).click();
+    await page.getByRole("dialog").waitFor({ state: "detached" });
+    await mode.applyIfProposed(hoist);
+    await waitForPolls(page);
+    await typeInto(page.getByLabel("Percentage of off"), "80");
+    await page.getByRole("alert").getByText("add up to 130").waitFor();
+    await button(page, "Sample size calculator").click();
+    const fields = {
+      "Percentage of on": "20",
+      "Traffic, in": "40",
+      "Mutual exclusion": "cart",
+      "Randomization unit": "org",
+      "Covariate (": "spend",
+      "Breakdown attributes": "os, plan",
+      "Experiment key": "b2",
+      "Baseline rate": "4",
+      "Minimum detectable": "10",
+    };
+    for (const [label, text] of Object.entries(fields)) {
+      await typeInto(page.getByLabel(label), text);
+    }
+    await page.keyboard.press("Enter");
+    await button(page, "Use: With a final test").click();
+    await assertAccessible(page);
+    await button(page, mode.label("Start now")).click();
+    await waitUntilApplied(page, "No users counted yet");
+    await (mode.protected && page.getByRole("link", { name: "View experiment" }).click());
+    await page.getByRole("heading", { name: "No users counted yet" }).waitFor();
+    const { experiment: x } = await hoist.call("ExperimentService/Get", { environment: "dev", key: "b2" });
+    const { plannedEnd } = await hoist.call("ExperimentService/Plan", {
+      environment: "dev",
+      rate: 4,
+      change: 10,
+      treatments: 1,
+      weights: [80, 20],
+    });
+    assert.deepEqual(
+      [x.state, x.arms, x.group, x.groupShare, x.splitBy, x.covariate, x.breakdown, x.plannedUsers, x.plannedEnd],
+      [
+        "RUNNING",
+        [
+          { variant: "off", weight: 80 },
+          { variant: "on", weight: 20 },
+        ],
+        "cart",
+        40,
+        "org",
+        "spend",
+        ["os", "plan"],
+        plannedEnd.users,
+        true,
+      ],
+    );
 
-  await page.getByLabel("SDK", { exact: true }).selectOption("curl");
-  await waitForPolls(page);
-  const snippet = await page.getByRole("region", { name: "Track events" }).locator("pre").innerText();
-  const response = execFileSync("sh", ["-c", snippet], { env: { ...process.env, HOIST_TOKEN: hoist.backend }, encoding: "utf8", stdio: "pipe" });
-  assert.match(response, /"result":\s*"counted",\s*"events":\s*1\b/);
-  await assertAccessible(page);
-});
+    await page.getByLabel("SDK", { exact: true }).selectOption("curl");
+    await waitForPolls(page);
+    const snippet = await page.getByRole("region", { name: "Track events" }).locator("pre").innerText();
+    const response = execFileSync("sh", ["-c", snippet], {
+      env: { ...process.env, HOIST_TOKEN: hoist.backend },
+      encoding: "utf8",
+      stdio: "pipe",
+    });
+    assert.match(response, /"result":\s*"counted",\s*"events":\s*1\b/);
+    await assertAccessible(page);
+  },
+);
 
 const rowKeys = (page) => page.locator("tr.flag th a").allInnerTexts();
 
-testInEachMode("flag list: filters, sorts, and tags, promotes, archives and unarchives a selection", async (_, { hoist, open, waitUntilApplied }) => {
-  await hoist.call("EnvironmentService/SetPolicy", { environment: "staging", policy: { requiredApprovals: 0 }, fields: ["requiredApprovals"] });
-  const page = await open("");
-  const dialog = page.getByRole("dialog");
-  const flagsIn = async (environment) => ((await hoist.call("FlagService/List", { environment })).flags ?? []).map((f) => f.flag);
-  await button(page, "Owner").click();
-  await page.locator("th[aria-sort=ascending]", { hasText: "Owner" }).waitFor();
-  assert.deepEqual(await rowKeys(page), ["refunds", "invoices", "banner"]);
-  await page.keyboard.press("j");
-  await page.keyboard.press("j");
-  assert.equal(await page.locator(":focus").innerText(), "invoices");
-  await page.getByLabel("Select all 3").check();
-  await page.getByLabel("Filter by tag").selectOption("billing");
-  await page.getByText("2 selected").waitFor();
-  await assertAccessible(page);
+testInEachMode(
+  "flag list: filters, sorts, and tags, promotes, archives and unarchives a selection",
+  async (_, { hoist, open, waitUntilApplied }) => {
+    await hoist.call("EnvironmentService/SetPolicy", {
+      environment: "staging",
+      policy: { requiredApprovals: 0 },
+      fields: ["requiredApprovals"],
+    });
+    const page = await open("");
+    const dialog = page.getByRole("dialog");
+    const flagsIn = async (environment) => ((await hoist.call("FlagService/List", { environment })).flags ?? []).map((f) => f.flag);
+    await button(page, "Owner").click();
+    await page.locator("th[aria-sort=ascending]", { hasText: "Owner" }).waitFor();
+    assert.deepEqual(await rowKeys(page), ["refunds", "invoices", "banner"]);
+    await page.keyboard.press("j");
+    await page.keyboard.press("j");
+    assert.equal(await page.locator(":focus").innerText(), "invoices");
+    await page.getByLabel("Select all 3").check();
+    await page.getByLabel("Filter by tag").selectOption("billing");
+    await page.getByText("2 selected").waitFor();
+    await assertAccessible(page);
 
-  await button(page, "Edit tags").click();
-  await typeInto(dialog.getByLabel("Tags to add"), "q4");
-  await dialog.getByLabel("q3").check();
-  await button(dialog, "Save").click();
-  await waitUntilApplied(page, "Tags saved in dev.");
-  assert.deepEqual((await flagsIn("dev")).map((f) => f.tags), [undefined, ["billing", "q4"], ["billing", "q4"]]);
-  assert.equal(await page.locator(".when span", { hasText: /^ann/ }).first().evaluate((span) => span.scrollWidth <= span.clientWidth), true, "the author is cut");
+    await button(page, "Edit tags").click();
+    await typeInto(dialog.getByLabel("Tags to add"), "q4");
+    await dialog.getByLabel("q3").check();
+    await button(dialog, "Save").click();
+    await waitUntilApplied(page, "Tags saved in dev.");
+    assert.deepEqual(
+      (await flagsIn("dev")).map((f) => f.tags),
+      [undefined, ["billing", "q4"], ["billing", "q4"]],
+    );
+    assert.equal(
+      await page
+        .locator(".when span", { hasText: /^ann/ })
+        .first()
+        .evaluate((span) => span.scrollWidth <= span.clientWidth),
+      true,
+      "the author is cut",
+    );
 
-  await page.getByLabel("Filter by owner").selectOption("pay");
-  await page.getByLabel("Select all 1").check();
-  await button(page, "Promote").click();
-  await dialog.getByText("refunds").first().waitFor();
-  await assertAccessible(page);
-  await button(dialog, "Promote").click();
-  await page.getByText("refunds promoted to staging.").waitFor();
-  assert.deepEqual((await flagsIn("staging")).map((f) => f.key), ["refunds"]);
+    await page.getByLabel("Filter by owner").selectOption("pay");
+    await page.getByLabel("Select all 1").check();
+    await button(page, "Promote").click();
+    await dialog.getByText("refunds").first().waitFor();
+    await assertAccessible(page);
+    await button(dialog, "Promote").click();
+    await page.getByText("refunds promoted to staging.").waitFor();
+    assert.deepEqual(
+      (await flagsIn("staging")).map((f) => f.key),
+      ["refunds"],
+    );
 
-  await page.getByLabel("Select refunds").check();
-  await button(page, "Archive 1 flag").click();
-  await button(dialog, "Archive").click();
-  await waitUntilApplied(page, "Archived refunds in dev.");
-  await page.getByRole("link", { name: "Archived 1" }).click();
-  await page.getByLabel("Select refunds").check();
-  await button(page, "Unarchive 1 flag").click();
-  await button(dialog, "Unarchive").click();
-  await waitUntilApplied(page, "Unarchived refunds in dev.");
-  await page.getByRole("link", { name: "Archived 0" }).waitFor();
-  assert.equal((await flagsIn("dev")).length, 3);
-});
+    await page.getByLabel("Select refunds").check();
+    await button(page, "Archive 1 flag").click();
+    await button(dialog, "Archive").click();
+    await waitUntilApplied(page, "Archived refunds in dev.");
+    await page.getByRole("link", { name: "Archived 1" }).click();
+    await page.getByLabel("Select refunds").check();
+    await button(page, "Unarchive 1 flag").click();
+    await button(dialog, "Unarchive").click();
+    await waitUntilApplied(page, "Unarchived refunds in dev.");
+    await page.getByRole("link", { name: "Archived 0" }).waitFor();
+    assert.equal((await flagsIn("dev")).length, 3);
+  },
+);
 
 test("flag list: remembers 12 environment columns, and does not count what it could not load", async (t) => {
   for (let i = 4; i <= 12; i++) {

@@ -3,7 +3,10 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { eventually, launchBrowser, startDevServer, visit } from "./harness.mjs";
 
-const variants = [{ key: "on", value: true }, { key: "off", value: false }];
+const variants = [
+  { key: "on", value: true },
+  { key: "off", value: false },
+];
 const booleanFlag = (key, more) => ({ key, type: "boolean", enabled: true, variants, off: "off", default: { variant: "off" }, ...more });
 const rolloutPlan = (flag, more) =>
   JSON.stringify({ name: flag, flag, target: { variant: "on" }, steps: [{ setWeight: 40 }, { hold: "1h" }], analysis: "none", ...more });
@@ -13,7 +16,8 @@ let hoist, browser;
 const open = async (t, address) => (await visit(t, browser, hoist.url, hoist.admin, `?${address}`)).page;
 const button = (scope, name) => scope.getByRole("button", { name, exact: true });
 const putFlag = (environment, key, more, write) => hoist.call("FlagService/Put", { environment, flag: booleanFlag(key, more), write });
-const propose = async (procedure, request) => (await hoist.call(procedure, { ...request, write: { changeTitle: "Proposal" } })).receipt.changeId;
+const propose = async (procedure, request) =>
+  (await hoist.call(procedure, { ...request, write: { changeTitle: "Proposal" } })).receipt.changeId;
 
 before(async () => {
   hoist = await startDevServer({ flags: ["planned", "killed", "replaced", "blocked"].map((key) => booleanFlag(key)) });
@@ -26,21 +30,40 @@ after(async () => {
 });
 
 test("review: rewords the lines of a rollout plan", async (t) => {
-  const metric = { name: "errors", interval: "1m", failureCondition: "result[0] > 0.5", prometheus: { address: hoist.url, query: "{{args.cohort}}" } };
-  const plan = rolloutPlan("planned", { analysis: { background: { metrics: [metric, { ...metric, name: "trial" }] }, dryRun: ["trial"] }, onFailure: "pause" });
+  const metric = {
+    name: "errors",
+    interval: "1m",
+    failureCondition: "result[0] > 0.5",
+    prometheus: { address: hoist.url, query: "{{args.cohort}}" },
+  };
+  const plan = rolloutPlan("planned", {
+    analysis: { background: { metrics: [metric, { ...metric, name: "trial" }] }, dryRun: ["trial"] },
+    onFailure: "pause",
+  });
   const page = await open(t, `env=dev&review=${await propose("RolloutService/Start", { plan })}`);
   const item = page.getByRole("article", { name: /^rollout/ });
   await item.getByText("Moves the default of planned to on.").waitFor();
   await item.getByText(/^Report only, the result is ignored: Metric trial must stay below/).waitFor();
   await item.getByText(/^A failed metric pauses it/).waitFor();
-  assert.equal(await item.getByRole("listitem").filter({ hasText: /setWeight|, complete$/ }).count(), 0, "the ladder replaces the line of steps");
+  assert.equal(
+    await item
+      .getByRole("listitem")
+      .filter({ hasText: /setWeight|, complete$/ })
+      .count(),
+    0,
+    "the ladder replaces the line of steps",
+  );
 });
 
 test("propose again: keeps an unkill and the replacement of a live rollout", async (t) => {
   await hoist.call("FlagService/Kill", { key: "killed" });
   await hoist.call("RolloutService/Start", { plan: rolloutPlan("replaced") });
   const id = await propose("FlagService/Unkill", { key: "killed" });
-  await hoist.call("RolloutService/Start", { plan: rolloutPlan("replaced", { name: "successor" }), supersede: true, write: { changeId: id } });
+  await hoist.call("RolloutService/Start", {
+    plan: rolloutPlan("replaced", { name: "successor" }),
+    supersede: true,
+    write: { changeId: id },
+  });
   await hoist.call("ChangeService/Move", { id, move: "cancel" });
   const page = await open(t, `env=dev&review=${id}`);
   await button(page, "Propose again").click();
@@ -60,7 +83,13 @@ test("review: links to the flag that blocks a request", async (t) => {
 test("review: names the environment that made a promotion stale", async (t) => {
   await hoist.call("EnvironmentService/Create", { key: "gone" });
   await putFlag("gone", "promoted");
-  const request = { sourceEnvironment: "gone", targetEnvironment: "staging", promotionType: "SELECTIVE", flagIds: ["promoted"], validate: true };
+  const request = {
+    sourceEnvironment: "gone",
+    targetEnvironment: "staging",
+    promotionType: "SELECTIVE",
+    flagIds: ["promoted"],
+    validate: true,
+  };
   const { promotion } = await hoist.call("PromotionService/Create", request);
   await hoist.call("EnvironmentService/Delete", { key: "gone" });
   const page = await open(t, `env=staging&review=${promotion.id}`);

@@ -9,14 +9,29 @@ import { assertAccessible } from "./accessibility.mjs";
 import { launchBrowser, startDevServer, signIn } from "./harness.mjs";
 import { pasteInto, typeInto } from "./typing.mjs";
 
-const boolean = { type: "boolean", enabled: true, variants: [{ key: "on", value: true }, { key: "off", value: false }], off: "off", default: { variant: "on" } };
+const boolean = {
+  type: "boolean",
+  enabled: true,
+  variants: [
+    { key: "on", value: true },
+    { key: "off", value: false },
+  ],
+  off: "off",
+  default: { variant: "on" },
+};
 const dev = { environment: "dev" };
 const received = [];
 const pageErrors = [];
 let hoist, browser, page, dialog, receiver, receiverUrl;
 
 before(async () => {
-  hoist = await startDevServer({ flags: [{ ...boolean, key: "checkout", owner: "payments" }, { ...boolean, key: "search" }], segments: [{ key: "vip", include: ["a"] }] });
+  hoist = await startDevServer({
+    flags: [
+      { ...boolean, key: "checkout", owner: "payments" },
+      { ...boolean, key: "search" },
+    ],
+    segments: [{ key: "vip", include: ["a"] }],
+  });
   receiver = createServer(async (request, response) => {
     received.push({ url: request.url, headers: request.headers, body: await text(request) });
     response.writeHead(request.url === "/hook" ? 200 : 404).end();
@@ -36,12 +51,20 @@ after(async () => {
   assert.deepEqual(pageErrors, []);
 });
 
-const navigateTo = (address) => page.evaluate(`history.pushState(null, "", "?env=dev&at=settings&${address}"); dispatchEvent(new PopStateEvent("popstate"))`);
+const navigateTo = (address) =>
+  page.evaluate(`history.pushState(null, "", "?env=dev&at=settings&${address}"); dispatchEvent(new PopStateEvent("popstate"))`);
 const clickButton = (name, scope = page) => scope.getByRole("button", { name, exact: true }).click();
 const row = (name) => page.getByRole("row").filter({ has: page.getByRole("rowheader", { name }) });
 const storedEnvironment = async (key) => (await hoist.call("EnvironmentService/List", {})).environments.find((e) => e.key === key);
 const tokenForSecret = async (secret) => (await hoist.call("TokenService/Self", {}, secret)).token;
-const httpStatusWithToken = async (secret) => (await fetch(`${hoist.url}/hoist.v1.TokenService/Self`, { method: "POST", headers: { Authorization: `Bearer ${secret}`, "Content-Type": "application/json" }, body: "{}" })).status;
+const httpStatusWithToken = async (secret) =>
+  (
+    await fetch(`${hoist.url}/hoist.v1.TokenService/Self`, {
+      method: "POST",
+      headers: { Authorization: `Bearer ${secret}`, "Content-Type": "application/json" },
+      body: "{}",
+    })
+  ).status;
 
 /** fillFields types into the dialog's fields, each found by the start of its label. */
 async function fillFields(fields) {
@@ -72,7 +95,13 @@ test("members: a colleague acts as themself until they are offboarded", async ()
   await clickButton("Add member");
   await fillFields({ "User name": " " });
   await submitRejected("Add", "User name: enter");
-  await fillFields({ "User name": "bob", Email: "bob@example.com", "Add to Scope": "owner:payments", "Add to Approver groups": "sre", Expiry: "30" });
+  await fillFields({
+    "User name": "bob",
+    Email: "bob@example.com",
+    "Add to Scope": "owner:payments",
+    "Add to Approver groups": "sre",
+    Expiry: "30",
+  });
   await dialog.getByRole("radio", { name: "Approver" }).check();
   await dialog.getByLabel("All environments").uncheck();
   await submitRejected("Add", "choose at least one");
@@ -81,11 +110,18 @@ test("members: a colleague acts as themself until they are offboarded", async ()
   await assertAccessible(page);
   const secret = await submitForSecret("Add");
   const token = await tokenForSecret(secret);
-  assert.deepEqual([token.owner, token.email, token.role, token.environments, token.scope, token.groups], ["bob", "bob@example.com", "approver", ["dev", "production"], ["owner:payments"], ["sre"]]);
+  assert.deepEqual(
+    [token.owner, token.email, token.role, token.environments, token.scope, token.groups],
+    ["bob", "bob@example.com", "approver", ["dev", "production"], ["owner:payments"], ["sre"]],
+  );
   assert.equal(Math.round((Date.parse(token.expires) - Date.parse(token.createdAt)) / 86_400_000), 30);
   await row(/^bob/).getByText("Approver in dev, production, limited to owner:payments").waitFor();
 
-  const { receipt } = await hoist.call("FlagService/Put", { environment: "production", flag: { ...boolean, key: "new", owner: "payments" }, write: { changeTitle: "New flag" } });
+  const { receipt } = await hoist.call("FlagService/Put", {
+    environment: "production",
+    flag: { ...boolean, key: "new", owner: "payments" },
+    write: { changeTitle: "New flag" },
+  });
   await hoist.call("ChangeService/Move", { id: receipt.changeId, move: "approve" }, secret);
   const { secret: key } = await hoist.call("TokenService/Create", { kind: "srv", name: "shop", owner: "bob", environments: ["dev"] });
   await clickButton("Offboard bob");
@@ -108,7 +144,10 @@ test("keys: a scoped client key, and a service token with its own identity", asy
   await fillFields({ Name: "web", "Add to Allowed origins": "https://a.example", "Add to Scope": "key:check*", "Rate limit": "200" });
   const secret = await submitForSecret("Create");
   const key = await tokenForSecret(secret);
-  assert.deepEqual([key.kind, key.environments, key.origins, key.scope, key.rate, key.expires], ["cli", ["dev"], ["https://a.example"], ["key:check*"], 200, undefined]);
+  assert.deepEqual(
+    [key.kind, key.environments, key.origins, key.scope, key.rate, key.expires],
+    ["cli", ["dev"], ["https://a.example"], ["key:check*"], 200, undefined],
+  );
   await clickButton("Revoke web", page.getByRole("table", { name: "SDK keys" }));
   await submit("Revoke");
   assert.equal(await httpStatusWithToken(secret), 401);
@@ -132,13 +171,29 @@ test("policy: keeps concurrent changes of other fields, and reports those of edi
   await assertAccessible(page);
   await setPolicy({ temporaryOwner: true });
   // This save arrives after the form has checked for conflicts, so only the server can detect it.
-  await page.route("**/hoist.v1.EnvironmentService/SetPolicy", (route) => setPolicy({ requiredApprovals: 3 }).then(() => route.continue()), { times: 1 });
+  await page.route(
+    "**/hoist.v1.EnvironmentService/SetPolicy",
+    (route) => setPolicy({ requiredApprovals: 3 }).then(() => route.continue()),
+    { times: 1 },
+  );
   await submitRejected("Save", "another user changed Required approvals to “3”");
   assert.equal((await storedEnvironment("staging")).policy.requiredApprovals, 3);
   await submit("Save");
   const { policy } = await storedEnvironment("staging");
-  assert.deepEqual(policy, { requiredApprovals: 2, approvers: ["pay"], approverScopes: { pay: { terms: ["owner:payments"] } }, allowFrom: ["dev", "production"], protected: true, maxStep: 12.5, rollouts: "approval", temporaryOwner: true, guard: "off" });
-  await row(/^staging/).getByText("2 approvals from pay").waitFor();
+  assert.deepEqual(policy, {
+    requiredApprovals: 2,
+    approvers: ["pay"],
+    approverScopes: { pay: { terms: ["owner:payments"] } },
+    allowFrom: ["dev", "production"],
+    protected: true,
+    maxStep: 12.5,
+    rollouts: "approval",
+    temporaryOwner: true,
+    guard: "off",
+  });
+  await row(/^staging/)
+    .getByText("2 approvals from pay")
+    .waitFor();
 });
 
 test("environments: clone with kills, reorder, budget, freeze and delete", async () => {
@@ -162,7 +217,11 @@ test("environments: clone with kills, reorder, budget, freeze and delete", async
   await clickButton("Edit budget");
   await fillFields({ Period: "7d" });
   const concurrent = JSON.stringify({ objective: 0.9995, address: receiverUrl, bad: "bad[{{window}}]", total: "other[{{window}}]" });
-  await page.route("**/hoist.v1.RolloutService/SetBudget", (route) => hoist.call("RolloutService/SetBudget", { environment: "qa", budget: concurrent }).then(() => route.continue()), { times: 1 });
+  await page.route(
+    "**/hoist.v1.RolloutService/SetBudget",
+    (route) => hoist.call("RolloutService/SetBudget", { environment: "qa", budget: concurrent }).then(() => route.continue()),
+    { times: 1 },
+  );
   await submit("Save");
   const { budget } = await budgetStatus();
   assert.deepEqual([budget.objective, budget.period, budget.address, budget.total], [0.9995, "168h0m0s", receiverUrl, "other[{{window}}]"]);
@@ -188,7 +247,10 @@ test("environments: clone with kills, reorder, budget, freeze and delete", async
   await page.locator('[aria-label="Move qa up"]:focus').waitFor();
   await page.keyboard.press("Enter");
   await submit("Save");
-  assert.deepEqual((await hoist.call("EnvironmentService/List", {})).environments.map((e) => e.key), ["dev", "qa", "staging", "production"]);
+  assert.deepEqual(
+    (await hoist.call("EnvironmentService/List", {})).environments.map((e) => e.key),
+    ["dev", "qa", "staging", "production"],
+  );
 
   await navigateTo("environment=production");
   await page.getByRole("heading", { name: "production" }).waitFor();
@@ -222,14 +284,20 @@ test("integrations: add, test, repair and delete a signed webhook", async () => 
   assert.equal(await dialog.getByLabel("Webhook URL").inputValue(), "");
   await pasteInto(dialog.getByLabel("Webhook URL"), `${receiverUrl}/hook`);
   const settings = { format: "json", events: ["flag.killed"], owners: ["payments"], description: "<b>concurrent</b>" };
-  assert.deepEqual((await hoist.call("NotificationService/Get", { key: "ci" })).target.settings, { format: "json", events: settings.events, owners: settings.owners });
+  assert.deepEqual((await hoist.call("NotificationService/Get", { key: "ci" })).target.settings, {
+    format: "json",
+    events: settings.events,
+    owners: settings.owners,
+  });
   await hoist.call("NotificationService/Update", { key: "ci", settings });
   await submit("Save");
   assert.deepEqual((await hoist.call("NotificationService/Get", { key: "ci" })).target.settings, settings);
   await clickButton("Send test");
   await page.getByText("Test delivered").waitFor();
   const { headers, body } = received.find((request) => request.url === "/hook");
-  const signature = createHmac("sha256", secret).update(`${headers["webhook-id"]}.${headers["webhook-timestamp"]}.${body}`).digest("base64");
+  const signature = createHmac("sha256", secret)
+    .update(`${headers["webhook-id"]}.${headers["webhook-timestamp"]}.${body}`)
+    .digest("base64");
   assert.ok(headers["webhook-signature"].includes(signature), "the edit kept the secret");
   await page.getByRole("table", { name: "Last deliveries" }).getByText("Delivered").waitFor();
   await page.getByText(settings.description).waitFor();
@@ -284,5 +352,9 @@ test("environments: a clone into a protected environment is proposed", async () 
   await submit("Clone");
   await page.getByText("production is protected, so a change request with the copy was opened.").waitFor();
   const [{ id }] = (await hoist.call("ChangeService/List", { environment: "production", open: true })).changes;
-  assert.deepEqual((await hoist.call("ChangeService/Get", { id })).change.items.map((item) => item.key).sort(), ["checkout", "search", "vip"]);
+  assert.deepEqual((await hoist.call("ChangeService/Get", { id })).change.items.map((item) => item.key).sort(), [
+    "checkout",
+    "search",
+    "vip",
+  ]);
 });

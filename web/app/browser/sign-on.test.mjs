@@ -21,7 +21,9 @@ before(async () => {
   issuer = await startIssuer(`${url}/ui/callback`);
   const folder = mkdtempSync(join(tmpdir(), "hoist-sign-on-"));
   writeFileSync(join(folder, "secret"), "a secret\n");
-  writeFileSync(join(folder, "oidc.yaml"), `issuer: ${issuer.url}
+  writeFileSync(
+    join(folder, "oidc.yaml"),
+    `issuer: ${issuer.url}
 client_id: hoist
 client_secret_file: ${join(folder, "secret")}
 url: ${url}
@@ -29,7 +31,8 @@ name: Example Inc.
 roles:
   - {group: staff, role: viewer}
   - {group: operators, role: operator, environments: [production]}
-`);
+`,
+  );
   server = await startServer(["--bootstrap-expect", "1", "--data-dir", join(folder, "data"), "--oidc-file", join(folder, "oidc.yaml")]);
   await eventually("a ready server", async () => (await fetch(`${url}/readyz`)).ok);
   browser = await launchBrowser();
@@ -70,7 +73,9 @@ test("SSO: groups map to roles per environment", async (t) => {
   assert.equal(new URL(page.url()).search, "?at=rollouts&env=staging");
   await page.reload();
   await page.locator("nav.nav").waitFor();
-  const self = await page.evaluate(`fetch("../hoist.v1.TokenService/Self", { method: "POST", headers: { "Content-Type": "application/json" }, body: "{}" }).then((r) => r.json())`);
+  const self = await page.evaluate(
+    `fetch("../hoist.v1.TokenService/Self", { method: "POST", headers: { "Content-Type": "application/json" }, body: "{}" }).then((r) => r.json())`,
+  );
   assert.equal(self.actor.id, "ann@example.com");
   const may = Object.fromEntries(self.environments.map((e) => [e.environment, e.verbs.includes("flag.kill")]));
   assert.deepEqual(may, { dev: false, staging: false, production: true });
@@ -137,12 +142,23 @@ test("hoist login: signs in, acts as the user, and signs out", async (t) => {
   const onThePage = await signIn(t, "ann");
   await onThePage.locator("nav.nav").waitFor();
   const secret = readFileSync(join(folder, file), "utf8").trim();
-  const list = await fetch(`${url}/hoist.v1.SessionService/List`, { method: "POST", headers: { "Content-Type": "application/json", Authorization: `Bearer ${secret}` }, body: "{}" });
+  const list = await fetch(`${url}/hoist.v1.SessionService/List`, {
+    method: "POST",
+    headers: { "Content-Type": "application/json", Authorization: `Bearer ${secret}` },
+    body: "{}",
+  });
   const names = (await list.json()).sessions.map((s) => s.name);
-  assert.ok(names.some((n) => n.startsWith("hoist/")) && names.some((n) => n.startsWith("Mozilla/")), `${names}: both are keys to one token, so approvals count once`);
+  assert.ok(
+    names.some((n) => n.startsWith("hoist/")) && names.some((n) => n.startsWith("Mozilla/")),
+    `${names}: both are keys to one token, so approvals count once`,
+  );
 
   const code = new URL(page.url()).searchParams.get("code");
-  const used = await fetch(`${url}/hoist.v1.SessionService/Open`, { method: "POST", headers: { "Content-Type": "application/json", Authorization: `Bearer ${code}` }, body: "{}" });
+  const used = await fetch(`${url}/hoist.v1.SessionService/Open`, {
+    method: "POST",
+    headers: { "Content-Type": "application/json", Authorization: `Bearer ${code}` },
+    body: "{}",
+  });
   assert.equal(used.status, 401, "the code in the address works once");
 
   assert.equal(await startCli(home, "logout").code, 0);
@@ -163,7 +179,11 @@ test("hoist login: accepts a pasted callback URL from a browser on another machi
   const ended = (await failed).url();
   const code = new URL(ended).searchParams.get("code");
   for (const verifier of [undefined, "made-up"]) {
-    const taken = await fetch(`${url}/ui/session`, { method: "POST", headers: { Authorization: `Bearer ${code}` }, body: JSON.stringify({ noCookies: true, verifier }) });
+    const taken = await fetch(`${url}/ui/session`, {
+      method: "POST",
+      headers: { Authorization: `Bearer ${code}` },
+      body: JSON.stringify({ noCookies: true, verifier }),
+    });
     assert.equal(taken.status, 403, "the code is of use only to the terminal that asked for it");
   }
   login.child.stdin.write("what?\n" + ended + "\n");

@@ -36,7 +36,11 @@ export async function copySnippet(page) {
 }
 
 async function runShell(command, cwd, env = {}) {
-  const { stdout } = await promisify(exec)(command.replaceAll("path/to/hoist", root), { cwd, env: { ...process.env, ...env }, timeout: 300_000 });
+  const { stdout } = await promisify(exec)(command.replaceAll("path/to/hoist", root), {
+    cwd,
+    env: { ...process.env, ...env },
+    timeout: 300_000,
+  });
   return stdout.trim();
 }
 
@@ -53,12 +57,16 @@ async function runInPage(browser, entry) {
   const { outputFiles } = await esbuild.build({ entryPoints: [entry], bundle: true, format: "esm", write: false });
   const site = createServer((request, response) => {
     const script = request.url === "/flags.js";
-    response.writeHead(200, { "Content-Type": script ? "text/javascript" : "text/html" }).end(script ? outputFiles[0].text : '<script type="module" src="/flags.js"></script>');
+    response
+      .writeHead(200, { "Content-Type": script ? "text/javascript" : "text/html" })
+      .end(script ? outputFiles[0].text : '<script type="module" src="/flags.js"></script>');
   });
   await new Promise((listening) => site.listen(0, "127.0.0.1", listening));
   const page = await browser.newPage();
   try {
-    const logged = new Promise((resolve, reject) => page.on("console", (line) => line.type() === "log" && resolve(line.text())).on("pageerror", reject));
+    const logged = new Promise((resolve, reject) =>
+      page.on("console", (line) => line.type() === "log" && resolve(line.text())).on("pageerror", reject),
+    );
     return (await Promise.all([logged, page.goto(`http://localhost:${site.address().port}/`)]))[0];
   } finally {
     await page.close();
@@ -77,7 +85,11 @@ const runners = {
   Python: (snippet, dir) => {
     const project = join(root, /^pip install path\/to\/hoist(\S+)$/.exec(snippet.install)[1]);
     assert.ok(existsSync(pythonTools), "the Python environment is missing; run make bin/sdk-python3");
-    return runShell(snippet.run, dir, { PATH: pythonTools + delimiter + process.env.PATH, PYTHONPATH: join(project, "src"), PYTHONDONTWRITEBYTECODE: "1" });
+    return runShell(snippet.run, dir, {
+      PATH: pythonTools + delimiter + process.env.PATH,
+      PYTHONPATH: join(project, "src"),
+      PYTHONDONTWRITEBYTECODE: "1",
+    });
   },
   Java: (snippet, dir) => runShell(snippet.run, dir, { JAVA_TOOL_OPTIONS: "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC" }),
   Browser: async (snippet, dir, browser) => (await npmInstall(snippet, dir), runInPage(browser, join(dir, snippet.file))),

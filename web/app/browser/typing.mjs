@@ -43,7 +43,11 @@ async function replaceText(field, text, write) {
   const state = await element.evaluate((e) => (e.focus(), e.select(), { type: e.type, value: e.value }));
   await write(page, state);
   await waitForPolls(page);
-  assert.deepEqual(await element.evaluate((e) => ({ text: e.value, focused: e === e.ownerDocument.activeElement })), { text, focused: true }, `${field} lost input`);
+  assert.deepEqual(
+    await element.evaluate((e) => ({ text: e.value, focused: e === e.ownerDocument.activeElement })),
+    { text, focused: true },
+    `${field} lost input`,
+  );
 }
 
 /** dateKeys returns the keys for a date and time such as 2030-12-31T18:00, in the browser's en-US layout. */

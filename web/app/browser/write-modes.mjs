@@ -1,7 +1,8 @@
 // The ways in which a write takes effect. A test of a write runs once for each mode, so that none works only without approval.
 import assert from "node:assert/strict";
 
-const createToken = async (hoist, owner, role, more) => (await hoist.call("TokenService/Create", { kind: "adm", role, owner, ...more })).secret;
+const createToken = async (hoist, owner, role, more) =>
+  (await hoist.call("TokenService/Create", { kind: "adm", role, owner, ...more })).secret;
 
 function createMode(name, policy, { authorScope, approverScope } = {}) {
   const fullPolicy = { protected: false, requiredApprovals: 0, teamApproval: false, rollouts: "direct", ...policy };
@@ -26,9 +27,17 @@ function createMode(name, policy, { authorScope, approverScope } = {}) {
     async applyIfProposed(hoist, { environment = "dev", affectsOtherTeam = true } = {}) {
       const { changes = [] } = await hoist.call("ChangeService/List", { environment, open: true });
       const requests = changes.filter((c) => c.kind === "edit");
-      assert.equal(requests.length, fullPolicy.protected || (fullPolicy.teamApproval && affectsOtherTeam) ? 1 : 0, `open change requests (${name})`);
+      assert.equal(
+        requests.length,
+        fullPolicy.protected || (fullPolicy.teamApproval && affectsOtherTeam) ? 1 : 0,
+        `open change requests (${name})`,
+      );
       for (const { id } of requests) {
-        await hoist.call("ChangeService/Move", { id, move: "approve" }, await createToken(hoist, "bob", "approver", { scope: approverScope }));
+        await hoist.call(
+          "ChangeService/Move",
+          { id, move: "approve" },
+          await createToken(hoist, "bob", "approver", { scope: approverScope }),
+        );
         await hoist.call("ChangeService/Move", { id, move: "apply" });
       }
     },
@@ -38,4 +47,8 @@ function createMode(name, policy, { authorScope, approverScope } = {}) {
 export const modes = [createMode("direct", {}), createMode("protected", { protected: true, requiredApprovals: 1, rollouts: "approval" })];
 
 /** Under team approval, the author belongs to the team "payments". A write needs approval if it affects a flag of the team "search". */
-export const teamApproval = createMode("team approval", { teamApproval: true }, { authorScope: ["owner:payments"], approverScope: ["owner:search"] });
+export const teamApproval = createMode(
+  "team approval",
+  { teamApproval: true },
+  { authorScope: ["owner:payments"], approverScope: ["owner:search"] },
+);

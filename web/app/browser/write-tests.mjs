@@ -10,11 +10,15 @@ const environment = "dev";
 function createModeHelpers(t, browser, hoist, mode) {
   let token;
   /** visitAsAuthor signs in as ann. By default she is an operator, so a write that skipped the approval could pass as an emergency change. */
-  const visitAsAuthor = async (address, { role = "operator", ...options } = {}) => visit(t, browser, hoist.url, (token ??= await mode.configure(hoist, { role })), `?env=${environment}&${address}`, options);
+  const visitAsAuthor = async (address, { role = "operator", ...options } = {}) =>
+    visit(t, browser, hoist.url, (token ??= await mode.configure(hoist, { role })), `?env=${environment}&${address}`, options);
 
   /** waitUntilApplied waits for the UI to show done, or else to report a change request. It returns when the write has taken effect. */
   const waitUntilApplied = async (page, done) => {
-    await page.getByText(mode.protected ? "Change request opened" : done).first().waitFor();
+    await page
+      .getByText(mode.protected ? "Change request opened" : done)
+      .first()
+      .waitFor();
     await mode.applyIfProposed(hoist);
     await waitForPolls(page);
   };

@@ -10,13 +10,19 @@ export interface ObjectEvents {
 }
 
 /** groupEvents groups events, given newest first, by flag and segment. owners maps other targets, such as a rollout, to their flag. */
-export function groupEvents(events: AuditRowJson[], owners: ReadonlyMap<string, string>): { objects: ObjectEvents[]; others: AuditRowJson[] } {
+export function groupEvents(
+  events: AuditRowJson[],
+  owners: ReadonlyMap<string, string>,
+): { objects: ObjectEvents[]; others: AuditRowJson[] } {
   const groups = new Map<string, AuditRowJson[]>();
   const others: AuditRowJson[] = [];
   for (const event of events) {
     const target = (owners.get(event.target ?? "") ?? event.target ?? "").replace(/^config\//, "flag/");
     if (/^(flag|segment)\//.test(target)) {
-      groups.set(target, groups.get(target) ?? []).get(target)?.push(event);
+      groups
+        .set(target, groups.get(target) ?? [])
+        .get(target)
+        ?.push(event);
     } else {
       others.push(event);
     }
@@ -32,12 +38,21 @@ export function foldBulkWrites(objects: ObjectEvents[]): ObjectEvents[][] {
   const writes = new Map<string, ObjectEvents[]>();
   for (const object of objects) {
     const write = object.events[0]?.revision ?? object.target;
-    writes.set(write, writes.get(write) ?? []).get(write)?.push(object);
+    writes
+      .set(write, writes.get(write) ?? [])
+      .get(write)
+      ?.push(object);
   }
   return [...writes.values()].flatMap((written) => (written.length >= minBulk ? [written] : written.map((object) => [object])));
 }
 
-const rolloutVerbs: Record<string, string> = { paused: "pause", rolled_back: "rollback", aborted: "abort", completed: "land", superseded: "supersede" };
+const rolloutVerbs: Record<string, string> = {
+  paused: "pause",
+  rolled_back: "rollback",
+  aborted: "abort",
+  completed: "land",
+  superseded: "supersede",
+};
 
 /**
  * eventsFromState stands in for the audit log if the token cannot read it. It covers the last write of each flag, its kill or experiment,
@@ -50,8 +65,27 @@ export function eventsFromState(states: FlagStateJson[], rollouts: RolloutJson[]
       const verb = owner === "kill" ? "flag.kill" : owner.startsWith("experiment/") ? "experiment.put" : "";
       return verb ? [{ target, verb, at, actor: by, reason, revision: written }] : [];
     });
-    return [{ target, verb: "flag.put", at: updatedAt, actor: updatedBy, origin, revision, ...(revision === createdRevision ? { after: "created" } : { before: "changed" }) }, ...overrides];
+    return [
+      {
+        target,
+        verb: "flag.put",
+        at: updatedAt,
+        actor: updatedBy,
+        origin,
+        revision,
+        ...(revision === createdRevision ? { after: "created" } : { before: "changed" }),
+      },
+      ...overrides,
+    ];
   });
-  const ofRollouts = rollouts.map((r): AuditRowJson => ({ target: `rollout/${r.id}`, environment: r.environment, verb: `rollout.${rolloutVerbs[r.phase ?? ""] ?? "advance"}`, at: r.endedAt ?? r.since, revision: r.revision }));
-  return [...ofRollouts, ...ofFlags].filter((e) => Date.parse(e.at ?? "") >= Date.parse(since)).sort((a, b) => Number(b.revision) - Number(a.revision));
+  const ofRollouts = rollouts.map((r): AuditRowJson => ({
+    target: `rollout/${r.id}`,
+    environment: r.environment,
+    verb: `rollout.${rolloutVerbs[r.phase ?? ""] ?? "advance"}`,
+    at: r.endedAt ?? r.since,
+    revision: r.revision,
+  }));
+  return [...ofRollouts, ...ofFlags]
+    .filter((e) => Date.parse(e.at ?? "") >= Date.parse(since))
+    .sort((a, b) => Number(b.revision) - Number(a.revision));
 }

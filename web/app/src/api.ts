@@ -57,16 +57,28 @@ async function send<Response>(procedure: string, request: object, signal?: Abort
   }
   const error = body as ConnectError;
   const info = error.details?.find((d) => d.type === "hoist.v1.ErrorInfo")?.debug;
-  throw new ApiError(error.message ?? `The server responded with status ${answer.status}.`, info?.code ?? error.code ?? String(answer.status), info?.problems);
+  throw new ApiError(
+    error.message ?? `The server responded with status ${answer.status}.`,
+    info?.code ?? error.code ?? String(answer.status),
+    info?.problems,
+  );
 }
 
 /** read sends a query once, without retries. */
-function read<P extends ReadProcedure>(procedure: P, request: Procedures[P]["request"], signal?: AbortSignal): Promise<Procedures[P]["response"]> {
+function read<P extends ReadProcedure>(
+  procedure: P,
+  request: Procedures[P]["request"],
+  signal?: AbortSignal,
+): Promise<Procedures[P]["response"]> {
   return send(procedure, request, signal);
 }
 
 /** readAs sends a query with another token than the user's. */
-function readAs<P extends ReadProcedure>(bearer: string, procedure: P, request: Procedures[P]["request"]): Promise<Procedures[P]["response"]> {
+function readAs<P extends ReadProcedure>(
+  bearer: string,
+  procedure: P,
+  request: Procedures[P]["request"],
+): Promise<Procedures[P]["response"]> {
   return send(procedure, request, undefined, bearer);
 }
 
@@ -74,7 +86,10 @@ function readAs<P extends ReadProcedure>(bearer: string, procedure: P, request: 
 const requestId = () => Array.from(crypto.getRandomValues(new Uint8Array(16)), (byte) => byte.toString(16).padStart(2, "0")).join("");
 
 /** sendWrite retries a write with exponential backoff. All attempts use one request ID, so it is applied at most once. Only write.ts calls it. */
-export async function sendWrite<P extends WriteProcedure>(procedure: P, request: Procedures[P]["request"] & { write?: WriteOptionsJson }): Promise<Procedures[P]["response"]> {
+export async function sendWrite<P extends WriteProcedure>(
+  procedure: P,
+  request: Procedures[P]["request"] & { write?: WriteOptionsJson },
+): Promise<Procedures[P]["response"]> {
   const once = { ...request, write: { ...request.write, requestId: requestId() } };
   for (let pause = 250; ; pause *= 2) {
     try {

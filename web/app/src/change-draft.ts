@@ -13,7 +13,8 @@ import { cacheFlag } from "./store";
 import type { Proposal } from "./write";
 
 /** isEditable reports whether a request can be edited. For a request that was not applied and has ended, the edit is a new proposal. */
-export const isEditable = (change: ChangeJson): boolean => change.kind === "edit" && (allows(change, "edit") || ["REJECTED", "FAILED", "CANCELLED"].includes(change.status ?? ""));
+export const isEditable = (change: ChangeJson): boolean =>
+  change.kind === "edit" && (allows(change, "edit") || ["REJECTED", "FAILED", "CANCELLED"].includes(change.status ?? ""));
 
 /** requestOf returns the request that an edit updates, or undefined if the edit is a new proposal. */
 export function requestOf(change: ChangeJson, whole: boolean): EditedRequest | undefined {
@@ -29,7 +30,13 @@ export function editableItems(change: ChangeJson): ChangedItemJson[] {
   if (!isEditable(change) || !keepsOtherItems) {
     return [];
   }
-  return items.filter((item) => ["flag", "config", "segment"].includes(item.kind ?? "") && item.before && item.after && !items.some((other) => other !== item && other.key === item.key && other.kind === item.kind));
+  return items.filter(
+    (item) =>
+      ["flag", "config", "segment"].includes(item.kind ?? "") &&
+      item.before &&
+      item.after &&
+      !items.some((other) => other !== item && other.key === item.key && other.kind === item.kind),
+  );
 }
 
 /** editItem merges an item with the current version, and goes to the draft. If they conflict, the draft's merge notice shows both sides. */
@@ -38,18 +45,31 @@ export async function editItem(change: ChangeJson, { kind, key = "", ...item }: 
   const request = requestOf(change, change.items?.length === 1);
   const existing = kind === "segment" ? segmentDraftOf(env, key) : draftOf(env, key);
   if (existing) {
-    toast.value = existing.request?.id === id ? undefined : { harm: true, text: `${key} has unsaved edits. Save or discard them, and then edit the request.` };
+    toast.value =
+      existing.request?.id === id
+        ? undefined
+        : { harm: true, text: `${key} has unsaved edits. Save or discard them, and then edit the request.` };
   } else if (kind === "segment") {
     const { state = {} } = await api.read("SegmentService/Get", { environment: env, key });
     const [before = {}, after = {}] = [item.before, item.after].map((record) => decodeRecord<SegmentJson>(record));
     const { merged, conflicts } = mergeSegment(before, after, state.segment ?? {});
-    keepSegment(env, key, conflicts.length === 0 ? { segment: merged, base: state, request } : { segment: after, base: { segment: before, revision: baseRevision }, request });
+    keepSegment(
+      env,
+      key,
+      conflicts.length === 0
+        ? { segment: merged, base: state, request }
+        : { segment: after, base: { segment: before, revision: baseRevision }, request },
+    );
   } else {
     const { state = {} } = await api.read("FlagService/Get", { environment: env, key });
     const [before = {}, after = {}] = [item.before, item.after].map((record) => decodeRecord<FlagJson>(record));
     const { merged, conflicts } = mergeFlag(before, after, state.flag ?? {});
     cacheFlag(env, state);
-    keepDraft(env, key, { ...(conflicts.length === 0 ? { flag: merged, base: state } : { flag: after, base: { flag: before, revision: baseRevision } }), problems: [], request });
+    keepDraft(env, key, {
+      ...(conflicts.length === 0 ? { flag: merged, base: state } : { flag: after, base: { flag: before, revision: baseRevision } }),
+      problems: [],
+      request,
+    });
   }
   navigate(screen(kind === "segment" ? { env, at: "segments", segment: key } : { env, flag: key }));
 }
@@ -64,7 +84,9 @@ export async function proposalFor(request: EditedRequest | undefined, title: str
   }
   const { change = {} } = await api.read("ChangeService/Get", { id: request.id });
   if (change.diffHash !== request.diffHash || !allows(change, "edit")) {
-    throw new Error("Nothing was proposed: the request was edited, scheduled or closed after you opened this draft. Discard the draft, and open the request again.");
+    throw new Error(
+      "Nothing was proposed: the request was edited, scheduled or closed after you opened this draft. Discard the draft, and open the request again.",
+    );
   }
   return { replaces: request.id, whole: request.whole, title: rename ? title : undefined };
 }

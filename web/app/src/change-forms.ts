@@ -8,23 +8,34 @@ import type { StoredSchedule } from "./schedule-text";
 /** onlyEnables reports whether an item is the write with which a rollout turns targeting on. */
 function onlyEnables(item: ChangedItemJson): boolean {
   const [before, after] = [item.before, item.after].map((record) => decodeRecord<FlagJson>(record));
-  return Boolean(before && after && !before.enabled) && summarizeDiff("flag", { ...before, enabled: true, default: { variant: before?.off } }, after).length === 0;
+  return (
+    Boolean(before && after && !before.enabled) &&
+    summarizeDiff("flag", { ...before, enabled: true, default: { variant: before?.off } }, after).length === 0
+  );
 }
 
 /** proposedRollout returns the rollout that a request starts, if the start form can replace the whole request. */
 export function proposedRollout({ items = [] }: ChangeJson): { flag: string; item: ChangedItemJson } | undefined {
   const item = items.find((i) => i.kind === "rollout" && i.change === "added");
   const flag = decodeRecord<{ flag: string }>(item?.after)?.flag;
-  return item && flag && items.every((i) => i === item || (i.kind === "flag" && i.key === flag && onlyEnables(i))) ? { flag, item } : undefined;
+  return item && flag && items.every((i) => i === item || (i.kind === "flag" && i.key === flag && onlyEnables(i)))
+    ? { flag, item }
+    : undefined;
 }
 
-const soleCreation = ({ items = [] }: ChangeJson, ...kinds: string[]) => items.find((i) => items.length === 1 && i.change === "added" && kinds.includes(i.kind ?? ""));
+const soleCreation = ({ items = [] }: ChangeJson, ...kinds: string[]) =>
+  items.find((i) => items.length === 1 && i.change === "added" && kinds.includes(i.kind ?? ""));
 
 /** proposedSchedule returns the schedule that a request creates, if the schedule dialog has a field for each of its settings. */
 export function proposedSchedule(change: ChangeJson): StoredSchedule | undefined {
   const schedule = decodeRecord<StoredSchedule>(soleCreation(change, "schedule")?.after);
   const fields = ["id", "flag", "action", "variant", "start", "end", "zone", "land"];
-  return schedule?.action && schedule.action !== "SET_PERCENTAGE" && Boolean(schedule.land) === !schedule.end && Object.keys(schedule).every((name) => fields.includes(name)) ? schedule : undefined;
+  return schedule?.action &&
+    schedule.action !== "SET_PERCENTAGE" &&
+    Boolean(schedule.land) === !schedule.end &&
+    Object.keys(schedule).every((name) => fields.includes(name))
+    ? schedule
+    : undefined;
 }
 
 /** proposedFlag returns the flag or config that a request creates, if the New flag dialog shows everything that it serves. */
@@ -36,5 +47,7 @@ export function proposedFlag(change: ChangeJson): FlagJson | undefined {
 /** proposedTemplate returns the template that a request creates or edits, if that is all it does. */
 export function proposedTemplate({ items = [] }: ChangeJson): TemplateJson | undefined {
   const [item] = items;
-  return items.length === 1 && item?.kind === "template" && item.after ? { ...decodeRecord<TemplateJson>(item.after), expandedSteps: item.steps } : undefined;
+  return items.length === 1 && item?.kind === "template" && item.after
+    ? { ...decodeRecord<TemplateJson>(item.after), expandedSteps: item.steps }
+    : undefined;
 }

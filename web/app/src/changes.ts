@@ -133,7 +133,9 @@ export function describeEvent(row: AuditRowJson): string {
   if (row.verb === "rollout.land" && row.target?.startsWith("flag/")) {
     return "Flag updated by its rollout";
   }
-  return row.verb?.endsWith(".put") && !row.before && row.after ? describeVerb(row.verb).replace(/Changed|(?<= )(changed|saved)/, (word) => (word === "Changed" ? "Created" : "created")) : describeVerb(row.verb);
+  return row.verb?.endsWith(".put") && !row.before && row.after
+    ? describeVerb(row.verb).replace(/Changed|(?<= )(changed|saved)/, (word) => (word === "Changed" ? "Created" : "created"))
+    : describeVerb(row.verb);
 }
 
 /** The verbs and their labels, grouped by the kind of object. */

@@ -47,7 +47,9 @@ export function typeClause(edited: ClauseJson, previous: ClauseJson, types: stri
   const { coerce, ...clause } = edited;
   if (clause.operator === "in" && clause.values && !coerce && !clause.as && !clause.scalar && !clause.ignoreCase) {
     const retyped = clause.attribute !== previous.attribute; // the types of the previous attribute no longer apply
-    clause.values = [...new Set(clause.values.map((v) => asReported(valueText(v), types) ?? (retyped && typeof v !== "object" ? valueText(v) : v)))];
+    clause.values = [
+      ...new Set(clause.values.map((v) => asReported(valueText(v), types) ?? (retyped && typeof v !== "object" ? valueText(v) : v))),
+    ];
   }
   return needsCoercion(clause, types) || (coerce && !needsCoercion(previous, types)) ? { ...clause, coerce: true } : clause;
 }

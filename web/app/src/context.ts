@@ -8,7 +8,8 @@ import { parseValue } from "./values";
 
 export type Context = NonNullable<ExplainRequestJson["context"]>;
 
-const flattenGroups = (c: ClauseJson): ClauseJson[] => (c.operator === "any" || c.operator === "all" ? (c.clauses ?? []).flatMap(flattenGroups) : [c]);
+const flattenGroups = (c: ClauseJson): ClauseJson[] =>
+  c.operator === "any" || c.operator === "all" ? (c.clauses ?? []).flatMap(flattenGroups) : [c];
 
 /**
  * clausesOf returns all clauses of a flag and of the segments that it uses. The bucketing attributes of splits and segments are returned as
@@ -17,16 +18,21 @@ const flattenGroups = (c: ClauseJson): ClauseJson[] => (c.operator === "any" || 
 export function clausesOf(flag: FlagJson, segments: SegmentJson[]): ClauseJson[] {
   const seen = new Set<SegmentJson>();
   const within = (rules: { if?: ClauseJson[] }[] | undefined): ClauseJson[] =>
-    (rules ?? []).flatMap((r) => r.if ?? []).flatMap(flattenGroups).flatMap((c) => {
-      const named = c.operator === "segment" ? segments.filter((s) => !seen.has(s) && c.values?.includes(s.key ?? "")) : [];
-      named.forEach((s) => seen.add(s));
-      return [c, ...named.flatMap((s) => [{ attribute: s.by }, ...within(s.rules)])];
-    });
+    (rules ?? [])
+      .flatMap((r) => r.if ?? [])
+      .flatMap(flattenGroups)
+      .flatMap((c) => {
+        const named = c.operator === "segment" ? segments.filter((s) => !seen.has(s) && c.values?.includes(s.key ?? "")) : [];
+        named.forEach((s) => seen.add(s));
+        return [c, ...named.flatMap((s) => [{ attribute: s.by }, ...within(s.rules)])];
+      });
   return [...within(flag.rules), ...[flag.default, ...(flag.rules ?? []).map((r) => r.then)].map((s) => ({ attribute: s?.split?.by }))];
 }
 
 /** attributesOf returns the attributes that the clauses read, except targetingKey. It skips prerequisites, whose attribute is a flag key. */
-export const attributesOf = (clauses: ClauseJson[]) => [...new Set(clauses.flatMap((c) => (c.operator !== "prerequisite" && c.attribute && c.attribute !== "targetingKey" ? [c.attribute] : [])))];
+export const attributesOf = (clauses: ClauseJson[]) => [
+  ...new Set(clauses.flatMap((c) => (c.operator !== "prerequisite" && c.attribute && c.attribute !== "targetingKey" ? [c.attribute] : []))),
+];
 
 const numericOperators = new Set(["lt", "lte", "gt", "gte", "modulo"]);
 
@@ -44,7 +50,9 @@ function coerceAttribute(text: string, clause: ClauseJson | undefined, reported:
     return sent;
   }
   const values = clause?.values ?? [];
-  const asNumber = (numericOperators.has(clause?.operator ?? "") && clause?.as !== "text") || (values.length > 0 && values.every((v) => typeof v === "number"));
+  const asNumber =
+    (numericOperators.has(clause?.operator ?? "") && clause?.as !== "text") ||
+    (values.length > 0 && values.every((v) => typeof v === "number"));
   if (asNumber && text.trim() !== "" && Number.isFinite(Number(text))) {
     return Number(text);
   }
@@ -54,14 +62,38 @@ function coerceAttribute(text: string, clause: ClauseJson | undefined, reported:
 /** setPath returns a copy of the context with the nested field set. */
 function setPath(into: Context, [name = "", ...deeper]: string[], value: Context[string]): Context {
   const there = into[name];
-  return { ...into, [name]: deeper.length === 0 ? value : setPath(there && typeof there === "object" && !Array.isArray(there) ? there : {}, deeper, value) };
+  return {
+    ...into,
+    [name]: deeper.length === 0 ? value : setPath(there && typeof there === "object" && !Array.isArray(there) ? there : {}, deeper, value),
+  };
 }
 
 /** contextOf returns the context that an application would send. A name such as /account/plan is a JSON pointer. */
-export function contextOf(texts: Record<string, string>, clauses: ClauseJson[], typesOf: (attribute: string) => string[] = () => []): Context {
+export function contextOf(
+  texts: Record<string, string>,
+  clauses: ClauseJson[],
+  typesOf: (attribute: string) => string[] = () => [],
+): Context {
   return Object.entries(texts).reduce<Context>((context, [name, text]) => {
-    const path = name.startsWith("/") ? name.split("/").slice(1).map((part) => part.replaceAll("~1", "/").replaceAll("~0", "~")) : [name];
-    return text === "" ? context : setPath(context, path, name === "targetingKey" ? text : coerceAttribute(text, clauses.find((c) => c.attribute === name && c.operator), typesOf(name)));
+    const path = name.startsWith("/")
+      ? name
+          .split("/")
+          .slice(1)
+          .map((part) => part.replaceAll("~1", "/").replaceAll("~0", "~"))
+      : [name];
+    return text === ""
+      ? context
+      : setPath(
+          context,
+          path,
+          name === "targetingKey"
+            ? text
+            : coerceAttribute(
+                text,
+                clauses.find((c) => c.attribute === name && c.operator),
+                typesOf(name),
+              ),
+        );
   }, {});
 }
 

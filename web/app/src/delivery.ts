@@ -10,7 +10,8 @@ export interface DeliverySummary {
   reporting: number;
 }
 
-export const totalClients = ({ current = 0, lagging = 0, silent = 0, unconfirmed = 0 }: ClientCountsJson = {}): number => current + lagging + silent + unconfirmed;
+export const totalClients = ({ current = 0, lagging = 0, silent = 0, unconfirmed = 0 }: ClientCountsJson = {}): number =>
+  current + lagging + silent + unconfirmed;
 
 /** summarizeDelivery counts silent clients as missing, although the server does not wait for them: they may still serve old flags. */
 export function summarizeDelivery({ confirmed, counts, partial = [] }: WaitForDeliveryResponseJson): DeliverySummary {
@@ -19,11 +20,18 @@ export function summarizeDelivery({ confirmed, counts, partial = [] }: WaitForDe
   const reporting = total - unconfirmed;
   const progress = `${current.toLocaleString("en")} of ${counted(total, "client")}`;
   if (!confirmed || current < reporting) {
-    const headline = total === 0 ? "Delivery is not confirmed." : `Delivery is not confirmed yet: it has reached ${progress}${partial.length > 0 ? " that are known" : ""}.`;
+    const headline =
+      total === 0
+        ? "Delivery is not confirmed."
+        : `Delivery is not confirmed yet: it has reached ${progress}${partial.length > 0 ? " that are known" : ""}.`;
     return { state: "waiting", headline, reporting };
   }
   if (current === 0) {
-    return { state: "unverified", headline: `All servers have the change, but ${total === 0 ? "no client is connected" : "no client can confirm it"}.`, reporting };
+    return {
+      state: "unverified",
+      headline: `All servers have the change, but ${total === 0 ? "no client is connected" : "no client can confirm it"}.`,
+      reporting,
+    };
   }
   return { state: "confirmed", headline: `Confirmed by ${progress}.`, reporting };
 }

@@ -17,7 +17,8 @@ export interface Line {
   changed?: boolean;
 }
 
-export const isObject = (value: unknown): value is Record<string, unknown> => typeof value === "object" && value !== null && !Array.isArray(value);
+export const isObject = (value: unknown): value is Record<string, unknown> =>
+  typeof value === "object" && value !== null && !Array.isArray(value);
 
 /** Characters that are invisible or that look like a space, and runs of spaces. */
 const invisible = /[\p{C}\p{Default_Ignorable_Code_Point}]|(?! )\p{Z}|(?<= ) /gu;

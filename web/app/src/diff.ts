@@ -27,23 +27,36 @@ export const decodeRecord = <T = Definition>(record: string | undefined): T | un
 /** Fields that hold user data, in which false, 0 and "" are values. */
 const dataFields = new Set(["value", "values", "schema", "metadata", "annotations", "include", "exclude"]);
 
-const implicitValues = new Map([["kind", "flag"], ["by", "targetingKey"], ["hash", "murmur3-32"]]);
+const implicitValues = new Map([
+  ["kind", "flag"],
+  ["by", "targetingKey"],
+  ["hash", "murmur3-32"],
+]);
 
 /** normalize removes fields that have their default value, so that stored records, API messages and drafts can be compared. */
 function normalize(value: unknown): unknown {
   if (!isObject(value)) {
     return Array.isArray(value) ? value.map(normalize) : value;
   }
-  const fields = Object.entries(value).map(([name, field]) => [name, dataFields.has(name) ? field : name === "from" || name === "to" ? Number(field) : normalize(field)] as const);
-  const isEmpty = (field: unknown) => !field || (Array.isArray(field) ? field.length === 0 : isObject(field) && Object.keys(field).length === 0);
-  return Object.fromEntries(fields.filter(([name, field]) => (name === "value" || name === "schema" ? field !== undefined : !isEmpty(field) && field !== implicitValues.get(name))));
+  const fields = Object.entries(value).map(
+    ([name, field]) => [name, dataFields.has(name) ? field : name === "from" || name === "to" ? Number(field) : normalize(field)] as const,
+  );
+  const isEmpty = (field: unknown) =>
+    !field || (Array.isArray(field) ? field.length === 0 : isObject(field) && Object.keys(field).length === 0);
+  return Object.fromEntries(
+    fields.filter(([name, field]) =>
+      name === "value" || name === "schema" ? field !== undefined : !isEmpty(field) && field !== implicitValues.get(name),
+    ),
+  );
 }
 
 function equal(a: unknown, b: unknown): boolean {
   if (Array.isArray(a) && Array.isArray(b)) {
     return a.length === b.length && a.every((item, i) => equal(item, b[i]));
   }
-  return isObject(a) && isObject(b) ? Object.keys(a).length === Object.keys(b).length && Object.keys(a).every((name) => Object.hasOwn(b, name) && equal(a[name], b[name])) : a === b;
+  return isObject(a) && isObject(b)
+    ? Object.keys(a).length === Object.keys(b).length && Object.keys(a).every((name) => Object.hasOwn(b, name) && equal(a[name], b[name]))
+    : a === b;
 }
 
 const labels = new Map(
@@ -67,24 +80,42 @@ const labels = new Map(
 
 const labelOf = (field: string) => labels.get(field) ?? field.charAt(0).toUpperCase() + field.slice(1);
 
-const line = (key: string, depth: number, ...parts: (string | Token)[]): Line => ({ key, depth, tokens: parts.map((part) => (typeof part === "string" ? { text: part } : part)) });
+const line = (key: string, depth: number, ...parts: (string | Token)[]): Line => ({
+  key,
+  depth,
+  tokens: parts.map((part) => (typeof part === "string" ? { text: part } : part)),
+});
 
 /** optionLines returns a line for each field that is set. Callers pass the fields that they have not described, including unknown ones. */
 const optionLines = (fields: object, depth: number): Line[] =>
   Object.entries(fields)
     .filter(([, value]) => value !== undefined)
     .sort(([a], [b]) => a.localeCompare(b))
-    .map(([name, value]) => (value === true ? line(name, depth, labelOf(name)) : line(name, depth, `${labelOf(name)}:`, valueToken(value))));
+    .map(([name, value]) =>
+      value === true ? line(name, depth, labelOf(name)) : line(name, depth, `${labelOf(name)}:`, valueToken(value)),
+    );
 
 function clauseLines({ attribute, operator, values, negate, clauses, ...options }: ClauseJson, prefix: string, depth: number): Line[] {
   const key = `clause ${attribute ?? operator}`;
   if (clauses) {
-    const subject: (string | Token)[] = operator === "some" ? [{ text: literal(attribute ?? ""), style: "name" }, negate ? "has no item where" : "has an item where"] : [`${negate ? "not " : ""}${operator} of`];
+    const subject: (string | Token)[] =
+      operator === "some"
+        ? [{ text: literal(attribute ?? ""), style: "name" }, negate ? "has no item where" : "has an item where"]
+        : [`${negate ? "not " : ""}${operator} of`];
     const rest = { ...options, values, attribute: operator === "some" ? undefined : attribute };
     return [line(key, depth, prefix, ...subject), ...optionLines(rest, depth + 1), ...conditionLines(clauses, depth + 1, "•", "•")];
   }
-  const pieces = describeClause({ attribute: attribute && literal(attribute), operator, negate, values: operator === "exists" ? values : values?.map(literal) }, Infinity);
-  const tokens = pieces.map((p): Token => (typeof p === "string" ? { text: p.trim() } : "attribute" in p ? { text: p.attribute, style: "name" } : { text: Object.values(p).join(), style: "value" }));
+  const pieces = describeClause(
+    { attribute: attribute && literal(attribute), operator, negate, values: operator === "exists" ? values : values?.map(literal) },
+    Infinity,
+  );
+  const tokens = pieces.map((p): Token =>
+    typeof p === "string"
+      ? { text: p.trim() }
+      : "attribute" in p
+        ? { text: p.attribute, style: "name" }
+        : { text: Object.values(p).join(), style: "value" },
+  );
   return [{ key, depth, tokens: [{ text: prefix }, ...tokens.filter((t) => t.text)] }, ...optionLines(options, depth + 1)];
 }
 
@@ -96,9 +127,22 @@ function serveLines({ variant, split, ...rest }: ServeJson = {}): Line[] {
   const bucket = (n: unknown) => +((100 * Number(n ?? 0)) / 2 ** 32).toFixed(3);
   return [
     ...(variant || !split ? [line("serve", 0, "Serve", variant ? valueToken(variant) : "the default in your code")] : []),
-    ...(weights ?? []).map((w) => line(`weight ${w.variant}`, 0, "Serve", w.variant ? valueToken(w.variant) : shareName(""), "to", percent((w.weight ?? 0) / 1000))),
+    ...(weights ?? []).map((w) =>
+      line(`weight ${w.variant}`, 0, "Serve", w.variant ? valueToken(w.variant) : shareName(""), "to", percent((w.weight ?? 0) / 1000)),
+    ),
     ...(by ? [line("by", 1, "Split by", { text: literal(by), style: "name" })] : []),
-    ...(ranges ? [line("ranges", 1, "Buckets:", ...ranges.map((r) => valueToken(`${r.variant ?? "next rule"} ${bucket(r.from)} to ${bucket(r.to)} %${r.down ? " from the top" : ""}`)))] : []),
+    ...(ranges
+      ? [
+          line(
+            "ranges",
+            1,
+            "Buckets:",
+            ...ranges.map((r) =>
+              valueToken(`${r.variant ?? "next rule"} ${bucket(r.from)} to ${bucket(r.to)} %${r.down ? " from the top" : ""}`),
+            ),
+          ),
+        ]
+      : []),
     ...optionLines({ ...bucketing, ...rest }, 1),
   ];
 }
@@ -110,15 +154,25 @@ function comparableServe(serve: ServeJson | undefined, other: ServeJson | undefi
   }
   const differs = (name: "salt" | "ranges") => other?.split?.[name] !== undefined && !equal(serve.split?.[name], other.split[name]);
   const { salt, ranges, ...split } = serve.split;
-  return { ...serve, split: { ...split, ...(salt && differs("salt") ? { salt } : {}), ...(ranges && differs("ranges") ? { ranges } : {}) } };
+  return {
+    ...serve,
+    split: { ...split, ...(salt && differs("salt") ? { salt } : {}), ...(ranges && differs("ranges") ? { ranges } : {}) },
+  };
 }
 
 /** compare returns the difference of one part, if there is any. If both sides would read the same, it shows their JSON. */
-function compare<T>(label: string, summary: string, before: T | undefined, after: T | undefined, describe: (value: T) => Line[]): Difference[] {
+function compare<T>(
+  label: string,
+  summary: string,
+  before: T | undefined,
+  after: T | undefined,
+  describe: (value: T) => Line[],
+): Difference[] {
   if (equal(before, after)) {
     return [];
   }
-  const sides = (format: (value: T) => Line[]) => [before, after].map((value) => (value === undefined ? [] : format(value))) as [Line[], Line[]];
+  const sides = (format: (value: T) => Line[]) =>
+    [before, after].map((value) => (value === undefined ? [] : format(value))) as [Line[], Line[]];
   const described = sides(describe);
   const [left, right] = markSides(...(equal(described[0].map(lineText), described[1].map(lineText)) ? sides(jsonLines) : described));
   return [{ label, summary, before: left, after: right }];
@@ -127,7 +181,9 @@ function compare<T>(label: string, summary: string, before: T | undefined, after
 /** compareOrder reports a change in the order of the items that both sides have. */
 function compareOrder(noun: string, before: string[], after: string[]): Difference[] {
   const common = (keys: string[], others: string[]) => keys.filter((key) => others.includes(key));
-  return compare(`${noun} order`, `${noun}s reordered`, common(before, after), common(after, before), (keys) => [{ key: "order", tokens: keys.map(valueToken) }]);
+  return compare(`${noun} order`, `${noun}s reordered`, common(before, after), common(after, before), (keys) => [
+    { key: "order", tokens: keys.map(valueToken) },
+  ]);
 }
 
 /** indexBy maps items by key. Drafts can have duplicate keys, which get a suffix. */
@@ -141,32 +197,56 @@ const unionOfKeys = (a: Map<string, unknown>, b: Map<string, unknown>) => [...ne
 
 function compareRules(before: RuleJson[] = [], after: RuleJson[] = []): Difference[] {
   const [was, is] = [indexBy(before, (r) => r.id), indexBy(after, (r) => r.id)];
-  const describe = ({ if: clauses, then, ...rest }: RuleJson) => [...conditionLines(clauses), ...serveLines(then), ...optionLines({ ...rest, id: undefined }, 0)];
+  const describe = ({ if: clauses, then, ...rest }: RuleJson) => [
+    ...conditionLines(clauses),
+    ...serveLines(then),
+    ...optionLines({ ...rest, id: undefined }, 0),
+  ];
   const changed = unionOfKeys(is, was).flatMap((id) => {
     const [old, now] = [was.get(id), is.get(id)];
     const comparable = (rule?: RuleJson, other?: RuleJson) => rule && { ...rule, then: comparableServe(rule.then, other?.then) };
     const position = (now ? after.indexOf(now) : before.indexOf(old ?? {})) + 1;
     const summary = `${!old ? "New rule" : !now ? "Rule removed" : "Rule changed"}: ${ruleName(now ?? old ?? {})}`;
-    return compare(`Rule ${position}: ${id}`, summary, comparable(old, now), comparable(now, old), describe).map((d): Difference => ({ ...d, serves: [old?.then, now?.then] }));
+    return compare(`Rule ${position}: ${id}`, summary, comparable(old, now), comparable(now, old), describe).map((d): Difference => ({
+      ...d,
+      serves: [old?.then, now?.then],
+    }));
   });
   return [...changed, ...compareOrder("Rule", [...was.keys()], [...is.keys()])];
 }
 
 function compareDefaults(before: ServeJson | undefined, after: ServeJson | undefined): Difference[] {
-  const [was, is] = [before, after].map((serve) => new Map(shares(serve).map((s) => [s.variant, s.percent]))) as [Map<string, number>, Map<string, number>];
+  const [was, is] = [before, after].map((serve) => new Map(shares(serve).map((s) => [s.variant, s.percent]))) as [
+    Map<string, number>,
+    Map<string, number>,
+  ];
   const moved = unionOfKeys(was, is).filter((v) => was.get(v) !== is.get(v));
   const weights = moved.map((v) => `${v} from ${+(was.get(v) ?? 0).toFixed(3)} to ${percent(is.get(v) ?? 0)}`).join(", ");
-  const summary = moved.length === 0 ? "Default changed" : before?.variant && after?.variant ? `Default: ${after.variant} instead of ${before.variant}` : `Default: ${weights}`;
-  return compare("Default", summary, comparableServe(before, after), comparableServe(after, before), serveLines).map((d) => ({ ...d, serves: [before, after] }));
+  const summary =
+    moved.length === 0
+      ? "Default changed"
+      : before?.variant && after?.variant
+        ? `Default: ${after.variant} instead of ${before.variant}`
+        : `Default: ${weights}`;
+  return compare("Default", summary, comparableServe(before, after), comparableServe(after, before), serveLines).map((d) => ({
+    ...d,
+    serves: [before, after],
+  }));
 }
 
 function compareVariants(before: FlagJson["variants"], after: FlagJson["variants"]): Difference[] {
   const [was, is] = [indexBy(before, (v) => v.key), indexBy(after, (v) => v.key)];
   const changed = unionOfKeys(is, was).flatMap((key) =>
-    compare(`Variant ${key}`, `${!was.has(key) ? "New variant" : !is.has(key) ? "Variant removed" : "Variant changed"}: ${key}`, was.get(key), is.get(key), ({ value, ...rest }) => [
-      ...(value === undefined ? [line("", 0, "The default in your code")] : jsonLines(value)),
-      ...optionLines({ ...rest, key: undefined }, 0),
-    ]),
+    compare(
+      `Variant ${key}`,
+      `${!was.has(key) ? "New variant" : !is.has(key) ? "Variant removed" : "Variant changed"}: ${key}`,
+      was.get(key),
+      is.get(key),
+      ({ value, ...rest }) => [
+        ...(value === undefined ? [line("", 0, "The default in your code")] : jsonLines(value)),
+        ...optionLines({ ...rest, key: undefined }, 0),
+      ],
+    ),
   );
   return [...changed, ...compareOrder("Variant", [...was.keys()], [...is.keys()])];
 }
@@ -183,11 +263,23 @@ function compareKeys(field: "include" | "exclude", before: string[] = [], after:
   }
   const side = (all: string[], keys: string[], heading: string): Line[] => [
     line("count", 0, counted(all.length, "key")),
-    ...(keys.length > 0 ? [{ key: "keys", changed: true, tokens: [{ text: heading }, ...keys.map((key) => ({ ...valueToken(key), changed: true }))] }] : []),
+    ...(keys.length > 0
+      ? [{ key: "keys", changed: true, tokens: [{ text: heading }, ...keys.map((key) => ({ ...valueToken(key), changed: true }))] }]
+      : []),
   ];
-  const list = (keys: string[], verb: string) => keys.length > 0 && `${keys.slice(0, 5).join(", ")}${keys.length > 5 ? ` and ${(keys.length - 5).toLocaleString("en")} more` : ""} ${verb}`;
-  const summary = field === "include" ? [list(added, "added"), list(removed, "removed")] : [list(added, "excluded"), list(removed, "no longer excluded")];
-  return [{ label: labelOf(field), summary: summary.filter(Boolean).join("; "), before: side(before, removed, "Removed:"), after: side(after, added, "Added:") }];
+  const list = (keys: string[], verb: string) =>
+    keys.length > 0 &&
+    `${keys.slice(0, 5).join(", ")}${keys.length > 5 ? ` and ${(keys.length - 5).toLocaleString("en")} more` : ""} ${verb}`;
+  const summary =
+    field === "include" ? [list(added, "added"), list(removed, "removed")] : [list(added, "excluded"), list(removed, "no longer excluded")];
+  return [
+    {
+      label: labelOf(field),
+      summary: summary.filter(Boolean).join("; "),
+      before: side(before, removed, "Removed:"),
+      after: side(after, added, "Added:"),
+    },
+  ];
 }
 
 /** compareFields compares the fields that have no function of their own. */
@@ -199,16 +291,23 @@ function compareFields(before: object, after: object): Difference[] {
       const summary = name === "archived" ? (is.has(name) ? "Archived" : "Unarchived") : `${label}: ${is.has(name) ? "yes" : "no"}`;
       return compare(label, summary, was.has(name), is.has(name), (on) => [line("", 0, on ? "Yes" : "No")]);
     }
-    return compare(label, `${label} changed`, was.get(name), is.get(name), (value) => (name === "tags" && Array.isArray(value) ? [{ key: "", tokens: value.map(valueToken) }] : jsonLines(value)));
+    return compare(label, `${label} changed`, was.get(name), is.get(name), (value) =>
+      name === "tags" && Array.isArray(value) ? [{ key: "", tokens: value.map(valueToken) }] : jsonLines(value),
+    );
   });
 }
 
 function compareFlags(before: FlagJson, after: FlagJson): Difference[] {
   const rest = (flag: FlagJson) => omit(flag, ["enabled", "prerequisites", "rules", "default", "variants"]);
   const prerequisiteLines = (all: NonNullable<FlagJson["prerequisites"]>) =>
-    all.flatMap(({ flag = "", variants = [], ...others }) => [line(flag, 0, { text: flag, style: "name" }, "serves", ...variants.map(valueToken)), ...optionLines(others, 1)]);
+    all.flatMap(({ flag = "", variants = [], ...others }) => [
+      line(flag, 0, { text: flag, style: "name" }, "serves", ...variants.map(valueToken)),
+      ...optionLines(others, 1),
+    ]);
   return [
-    ...compare("Targeting", after.enabled ? "Turned on" : "Turned off", Boolean(before.enabled), Boolean(after.enabled), (on) => [line("", 0, on ? "On" : "Off")]),
+    ...compare("Targeting", after.enabled ? "Turned on" : "Turned off", Boolean(before.enabled), Boolean(after.enabled), (on) => [
+      line("", 0, on ? "On" : "Off"),
+    ]),
     ...compare("Prerequisites", "Prerequisites changed", before.prerequisites, after.prerequisites, prerequisiteLines),
     ...compareRules(before.rules, after.rules),
     ...compareDefaults(before.default, after.default),
@@ -219,7 +318,8 @@ function compareFlags(before: FlagJson, after: FlagJson): Difference[] {
 
 function compareSegments(before: SegmentJson, after: SegmentJson): Difference[] {
   const rest = (segment: SegmentJson) => omit(segment, ["include", "exclude", "rules"]);
-  const ruleLines = (rules: NonNullable<SegmentJson["rules"]>) => rules.flatMap(({ if: clauses, ...others }, i) => [...conditionLines(clauses, 0, i === 0 ? "If" : "Or if"), ...optionLines(others, 1)]);
+  const ruleLines = (rules: NonNullable<SegmentJson["rules"]>) =>
+    rules.flatMap(({ if: clauses, ...others }, i) => [...conditionLines(clauses, 0, i === 0 ? "If" : "Or if"), ...optionLines(others, 1)]);
   return [
     ...compareKeys("include", before.include, after.include),
     ...compareKeys("exclude", before.exclude, after.exclude),

@@ -112,8 +112,21 @@ export function addRule(flag: FlagJson): RuleJson {
 export function deriveRuleId(rule: RuleJson): string {
   const { attribute, operator = "", negate, values = [] } = rule.if?.[0] ?? { attribute: "all-users" };
   const plain = operator === "in" || operator === "segment";
-  const words = [plain && attribute === "targetingKey" ? "" : attribute, negate && "not", !plain && operator, values.length > 0 && valueText(values[0])];
-  return words.filter(Boolean).join("-").replace(/[^A-Za-z0-9._]+/g, "-").replace(/^[^A-Za-z0-9]+/, "").slice(0, 60).replace(/-+$/, "") || "rule";
+  const words = [
+    plain && attribute === "targetingKey" ? "" : attribute,
+    negate && "not",
+    !plain && operator,
+    values.length > 0 && valueText(values[0]),
+  ];
+  return (
+    words
+      .filter(Boolean)
+      .join("-")
+      .replace(/[^A-Za-z0-9._]+/g, "-")
+      .replace(/^[^A-Za-z0-9]+/, "")
+      .slice(0, 60)
+      .replace(/-+$/, "") || "rule"
+  );
 }
 
 /** finalizeDraft returns the flag to save. New rules get an ID derived from their first clause. */
@@ -151,7 +164,10 @@ export function moveRule(flag: FlagJson, from: number, to: number): FlagJson {
 export function withValue(clause: ClauseJson, text: string): ClauseJson {
   const known = clause.values ?? [];
   let value: string | number = text;
-  if (isNumberText(text) && (numericOperators.has(clause.operator ?? "") || (known.length > 0 && known.every((v) => typeof v === "number")))) {
+  if (
+    isNumberText(text) &&
+    (numericOperators.has(clause.operator ?? "") || (known.length > 0 && known.every((v) => typeof v === "number")))
+  ) {
     value = Number(text);
   } else if ((clause.operator === "before" || clause.operator === "after") && /^\d{4}-\d\d-\d\d$/.test(text)) {
     value = `${text}T00:00:00Z`;
@@ -186,7 +202,9 @@ export function splitError(serve: ServeJson | undefined): string {
     return "Percentages must be numbers from 0 to 100, with at most three decimals.";
   }
   const below = weights.find((w) => (w.weight ?? 0) < 0);
-  return below ? `The percentages add up to ${+((100_000 - (below.weight ?? 0)) / 1000).toFixed(3)}\u00a0%. Reduce them by ${+(-(below.weight ?? 0) / 1000).toFixed(3)}\u00a0%.` : "";
+  return below
+    ? `The percentages add up to ${+((100_000 - (below.weight ?? 0)) / 1000).toFixed(3)}\u00a0%. Reduce them by ${+(-(below.weight ?? 0) / 1000).toFixed(3)}\u00a0%.`
+    : "";
 }
 
 /** duplicateTargets returns a problem for each variant that lists a targeting key of an earlier variant, because the key would have no effect. */
@@ -194,7 +212,15 @@ function duplicateTargets(flag: FlagJson): ProblemJson[] {
   const variants = new Map<string, string | undefined>();
   return targetRules(flag).flatMap((rule, i) => {
     const key = targetKeys(rule).find((k) => variants.has(k));
-    const problems = key === undefined ? [] : [{ field: `/rules/${i}`, message: `${key} is a target of both ${variants.get(key)} and ${rule.then?.variant}. Remove it from one of them.` }];
+    const problems =
+      key === undefined
+        ? []
+        : [
+            {
+              field: `/rules/${i}`,
+              message: `${key} is a target of both ${variants.get(key)} and ${rule.then?.variant}. Remove it from one of them.`,
+            },
+          ];
     targetKeys(rule).forEach((k) => variants.set(k, rule.then?.variant));
     return problems;
   });
@@ -207,8 +233,11 @@ function duplicateTargets(flag: FlagJson): ProblemJson[] {
 function reassignsUsers(flag: FlagJson, before: FlagJson, rule?: DraftRule): boolean {
   const split = (rule ? rule.then : flag.default)?.split;
   const old = (rule ? before.rules?.find((r) => r.id === rule.id)?.then : before.default)?.split;
-  const namesUnknown = (weights: WeightJson[] = [], other: FlagJson) => weights.some((w) => w.variant && !other.variants?.some((v) => v.key === w.variant));
-  return Boolean(split && old && !split.ranges && (rule?.newId?.trim() || (namesUnknown(old.weights, flag) && namesUnknown(split.weights, before))));
+  const namesUnknown = (weights: WeightJson[] = [], other: FlagJson) =>
+    weights.some((w) => w.variant && !other.variants?.some((v) => v.key === w.variant));
+  return Boolean(
+    split && old && !split.ranges && (rule?.newId?.trim() || (namesUnknown(old.weights, flag) && namesUnknown(split.weights, before))),
+  );
 }
 
 /** incompleteClauses returns a problem for each edited clause of a flag or segment that lacks its attribute or its values. */
@@ -221,15 +250,26 @@ export function incompleteClauses(rules: Pick<RuleJson, "if">[] = [], before: Pi
     return c.operator !== "exists" && !c.values?.length ? "values. Enter a value" : "";
   };
   return rules.flatMap((r, i) =>
-    (r.if ?? []).flatMap((c, j) => (!c.clauses?.length && lack(c) && !stored(c) ? [{ field: `/rules/${i}/if/${j}`, message: `Rule ${i + 1} has a clause without ${lack(c)} or remove the clause.` }] : [])),
+    (r.if ?? []).flatMap((c, j) =>
+      !c.clauses?.length && lack(c) && !stored(c)
+        ? [{ field: `/rules/${i}/if/${j}`, message: `Rule ${i + 1} has a clause without ${lack(c)} or remove the clause.` }]
+        : [],
+    ),
   );
 }
 
 /** draftProblems returns incomplete input, and edits that the server accepts although they are mistakes. The server validates everything else. */
 export function draftProblems(flag: FlagJson, before: FlagJson = {}): ProblemJson[] {
-  const serves = [...(flag.rules ?? []).map((r, i) => ({ field: `/rules/${i}/then`, serve: r.then, rule: r })), { field: "/default", serve: flag.default, rule: undefined }];
+  const serves = [
+    ...(flag.rules ?? []).map((r, i) => ({ field: `/rules/${i}/then`, serve: r.then, rule: r })),
+    { field: "/default", serve: flag.default, rule: undefined },
+  ];
   const renamed = "Save the new name and the new percentages separately. Together they would move users between variants.";
-  const wrong = serves.map(({ field, serve, rule }) => ({ field, message: splitError(serve) || (reassignsUsers(flag, before, rule) ? renamed : "") })).filter((p) => p.message);
-  const prerequisites = (flag.prerequisites ?? []).flatMap((p, i) => (p.variants?.length ? [] : [{ field: `/prerequisites/${i}`, message: `Select at least one variant of the prerequisite ${p.flag}.` }]));
+  const wrong = serves
+    .map(({ field, serve, rule }) => ({ field, message: splitError(serve) || (reassignsUsers(flag, before, rule) ? renamed : "") }))
+    .filter((p) => p.message);
+  const prerequisites = (flag.prerequisites ?? []).flatMap((p, i) =>
+    p.variants?.length ? [] : [{ field: `/prerequisites/${i}`, message: `Select at least one variant of the prerequisite ${p.flag}.` }],
+  );
   return [...wrong, ...incompleteClauses(flag.rules, before.rules), ...duplicateTargets(flag), ...prerequisites];
 }

@@ -5,7 +5,10 @@ import { withoutCommands } from "./problems";
 
 /** splitEffect returns the summary with a line for each flag, and the flags that the summary only counts. */
 export function splitEffect({ summary = "", flags = [] }: EffectJson) {
-  const text = summary.split("`").map((part, i) => (i % 2 === 1 ? part : part.replace(/\. (Flag $|Results change for \d)/g, ".\n$1"))).join("`");
+  const text = summary
+    .split("`")
+    .map((part, i) => (i % 2 === 1 ? part : part.replace(/\. (Flag $|Results change for \d)/g, ".\n$1")))
+    .join("`");
   // The summary has the first flags. Their keys cannot be searched for, because long ones are cut.
   const summarized = summary === flags[0]?.sentence ? 1 : (text.match(/^Flag `/gm)?.length ?? 0);
   return { text, omitted: flags.slice(summarized) };
@@ -20,5 +23,13 @@ export function revertNotes(notes: RevertNoteJson[] = []): string[] {
     const rollout = /: (rollout \S+ )is not stopped/.exec(message)?.[1];
     return rollout && notes.some((n) => n.kind === "skipped" && n.key === key && n.message?.includes(rollout));
   };
-  return [...new Set(notes.filter((n) => !isRepeated(n)).map((n) => `${withoutCommands(n.message ?? "").replace(/^(flag|segment) /, (kind) => kind.charAt(0).toUpperCase() + kind.slice(1))}.`))];
+  return [
+    ...new Set(
+      notes
+        .filter((n) => !isRepeated(n))
+        .map(
+          (n) => `${withoutCommands(n.message ?? "").replace(/^(flag|segment) /, (kind) => kind.charAt(0).toUpperCase() + kind.slice(1))}.`,
+        ),
+    ),
+  ];
 }

@@ -17,7 +17,8 @@ export const audiencesOf = (flag: FlagJson): Audience[] => [
   ...(flag.rules ?? []).map((r) => ({ controls: `rule:${r.id}`, label: `Users who match rule ${ruleName(r)}`, serve: r.then ?? {} })),
 ];
 
-export const isComparable = (flag: FlagJson | undefined): boolean => flag?.kind !== "config" && !flag?.archived && (flag?.variants?.length ?? 0) > 1;
+export const isComparable = (flag: FlagJson | undefined): boolean =>
+  flag?.kind !== "config" && !flag?.archived && (flag?.variants?.length ?? 0) > 1;
 
 /** ExperimentForm holds the fields as typed. */
 export interface ExperimentForm {
@@ -48,10 +49,23 @@ export interface StepProps {
   update: (change: Partial<ExperimentForm>) => void;
 }
 
-export const toggle = (list: string[], item: string): string[] => (list.includes(item) ? list.filter((other) => other !== item) : [...list, item]);
+export const toggle = (list: string[], item: string): string[] =>
+  list.includes(item) ? list.filter((other) => other !== item) : [...list, item];
 
 export function formOf(x: ExperimentJson = {}): ExperimentForm {
-  const { key = "", name = "", hypothesis = "", controls = "", metric = "", guardrails = [], pauseOnGuardrail = false, group = "", splitBy = "", plannedEnd = false, covariate = "" } = x;
+  const {
+    key = "",
+    name = "",
+    hypothesis = "",
+    controls = "",
+    metric = "",
+    guardrails = [],
+    pauseOnGuardrail = false,
+    group = "",
+    splitBy = "",
+    plannedEnd = false,
+    covariate = "",
+  } = x;
   return {
     ...{ key, name, hypothesis, controls, metric, guardrails, pauseOnGuardrail, group, splitBy, plannedEnd, covariate },
     variants: x.arms?.map((a) => a.variant ?? ""),
@@ -69,7 +83,12 @@ export function weightsOf(form: ExperimentForm, flag: FlagJson, control: string)
   const variants = [control, ...(form.variants?.filter((v) => others.includes(v)) ?? others.slice(0, 1))];
   const typed = form.weights.size === variants.length && variants.every((v) => form.weights.has(v));
   const each = Math.floor(100_000 / variants.length);
-  return new Map(variants.map((v, i) => [v, typed ? (form.weights.get(v) ?? "") : String((i === 0 ? 100_000 - each * (variants.length - 1) : each) / 1000)]));
+  return new Map(
+    variants.map((v, i) => [
+      v,
+      typed ? (form.weights.get(v) ?? "") : String((i === 0 ? 100_000 - each * (variants.length - 1) : each) / 1000),
+    ]),
+  );
 }
 
 export type FormErrors = Partial<Record<"weights" | "traffic" | "plannedUsers" | "breakdown", string>>;
@@ -86,18 +105,29 @@ function weightsError(arms: ExperimentArmJson[]): string | undefined {
 }
 
 /** readForm returns the experiment that the form describes. It is valid only if errors has no value. */
-export function readForm(form: ExperimentForm, key: string, weights: ReadonlyMap<string, string>): { experiment: ExperimentJson; errors: FormErrors } {
+export function readForm(
+  form: ExperimentForm,
+  key: string,
+  weights: ReadonlyMap<string, string>,
+): { experiment: ExperimentJson; errors: FormErrors } {
   const arms = [...weights].map(([variant, text]) => ({ variant, weight: parsePercent(text) }));
   const traffic = parsePercent(form.traffic);
   const planned = form.plannedUsers.trim();
-  const breakdown = form.breakdown.split(",").map((name) => name.trim()).filter(Boolean);
+  const breakdown = form.breakdown
+    .split(",")
+    .map((name) => name.trim())
+    .filter(Boolean);
   const guardrails = form.guardrails.filter((metric) => metric !== form.metric);
   // The server allocates traffic only within a group, so an experiment without one gets its own.
   const group = form.group.trim() || (traffic < 100 ? key : "");
   const errors = {
     weights: weightsError(arms),
     traffic: isPercentage(traffic) ? undefined : "Invalid traffic percentage: expected a number above 0 and up to 100.",
-    plannedUsers: !/^\d{0,9}$/.test(planned) ? "Invalid number of planned users: expected up to nine digits, without separators." : form.plannedEnd && !Number(planned) ? "A final test needs the number of planned users." : undefined,
+    plannedUsers: !/^\d{0,9}$/.test(planned)
+      ? "Invalid number of planned users: expected up to nine digits, without separators."
+      : form.plannedEnd && !Number(planned)
+        ? "A final test needs the number of planned users."
+        : undefined,
     breakdown: breakdown.length > 3 ? "A breakdown takes at most three attributes." : undefined,
   };
   const experiment = {

@@ -29,7 +29,12 @@ const maxAttempts = 5;
  * fieldSaver returns a function that saves the fields of a form that differ from the opened value. All other fields keep their current values.
  * If another user has changed an edited field, the function throws; calling it again then replaces that user's value.
  */
-export function fieldSaver<T extends object, Version>({ opened, read, write, describe }: FieldStore<T, Version>): (form: Partial<T>) => Promise<void> {
+export function fieldSaver<T extends object, Version>({
+  opened,
+  read,
+  write,
+  describe,
+}: FieldStore<T, Version>): (form: Partial<T>) => Promise<void> {
   const seen = { ...opened };
   return async (form) => {
     const edited = (Object.keys(form) as (keyof T & string)[]).filter((field) => !sameValue(form[field], opened[field]));
@@ -38,7 +43,9 @@ export function fieldSaver<T extends object, Version>({ opened, read, write, des
       const conflicts = edited.filter((field) => !sameValue(current[field], seen[field]) && !sameValue(current[field], form[field]));
       if (conflicts.length > 0) {
         conflicts.forEach((field) => (seen[field] = current[field]));
-        throw new Error(`Not saved: another user changed ${conflicts.map((field) => describe(field, current)).join(" and ")} while you were editing. Save again to replace that change.`);
+        throw new Error(
+          `Not saved: another user changed ${conflicts.map((field) => describe(field, current)).join(" and ")} while you were editing. Save again to replace that change.`,
+        );
       }
       try {
         await write({ ...current, ...Object.fromEntries(edited.map((field) => [field, form[field]])) }, edited, version);

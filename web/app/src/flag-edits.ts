@@ -6,7 +6,15 @@ import { targetPrefix } from "./served";
 function isTargetRule({ id = "", if: [clause, ...others] = [], then, description }: RuleJson): boolean {
   const { attribute, operator, values = [], ...options }: ClauseJson = clause ?? {};
   const plain = Object.keys(options).every((name) => name === "coerce") && values.every((v) => typeof v === "string");
-  return id.startsWith(targetPrefix) && !description && others.length === 0 && attribute === "targetingKey" && operator === "in" && plain && Boolean(then?.variant);
+  return (
+    id.startsWith(targetPrefix) &&
+    !description &&
+    others.length === 0 &&
+    attribute === "targetingKey" &&
+    operator === "in" &&
+    plain &&
+    Boolean(then?.variant)
+  );
 }
 
 /** targetRules returns the leading rules that list the targeting keys of one variant each. Any other rule ends the list. */
@@ -46,13 +54,30 @@ export function renameVariant(flag: FlagJson, from: string, to: string): FlagJso
   const rename = (key: string | undefined) => (key === from ? to : key);
   const inItem = <T extends { variant?: string }>(item: T): T => ({ ...item, variant: rename(item.variant) });
   const inServe = (serve: ServeJson | undefined): ServeJson | undefined =>
-    serve?.split ? { ...serve, split: { ...serve.split, missing: rename(serve.split.missing), weights: serve.split.weights?.map(inItem), ranges: serve.split.ranges?.map(inItem) } } : serve && inItem(serve);
-  return { ...flag, variants: flag.variants?.map((v) => ({ ...v, key: rename(v.key) })), off: rename(flag.off), rules: flag.rules?.map((r) => ({ ...r, then: inServe(r.then) })), default: inServe(flag.default) };
+    serve?.split
+      ? {
+          ...serve,
+          split: {
+            ...serve.split,
+            missing: rename(serve.split.missing),
+            weights: serve.split.weights?.map(inItem),
+            ranges: serve.split.ranges?.map(inItem),
+          },
+        }
+      : serve && inItem(serve);
+  return {
+    ...flag,
+    variants: flag.variants?.map((v) => ({ ...v, key: rename(v.key) })),
+    off: rename(flag.off),
+    rules: flag.rules?.map((r) => ({ ...r, then: inServe(r.then) })),
+    default: inServe(flag.default),
+  };
 }
 
 /** variantUses names the parts of the flag that serve a variant. A variant can be removed only if there are none. */
 export function variantUses(flag: FlagJson, variant: string): string[] {
-  const serves = (serve: ServeJson = {}) => serve.variant === variant || serve.split?.missing === variant || serve.split?.weights?.some((w) => w.variant === variant);
+  const serves = (serve: ServeJson = {}) =>
+    serve.variant === variant || serve.split?.missing === variant || serve.split?.weights?.some((w) => w.variant === variant);
   const targets = targetRules(flag).length;
   return [
     ...(flag.off === variant ? ["off variant"] : []),
@@ -61,13 +86,19 @@ export function variantUses(flag: FlagJson, variant: string): string[] {
   ];
 }
 
-const readsFlag = (clause: ClauseJson, key: string): boolean => (clause.operator === "prerequisite" && clause.attribute === key) || (clause.clauses ?? []).some((c) => readsFlag(c, key));
+const readsFlag = (clause: ClauseJson, key: string): boolean =>
+  (clause.operator === "prerequisite" && clause.attribute === key) || (clause.clauses ?? []).some((c) => readsFlag(c, key));
 
 /** dependentsOf returns the keys of the flags that depend on a flag, through prerequisites or clauses and at any depth. Nearest come first. */
 export function dependentsOf(key: string, all: FlagJson[]): string[] {
   const found = new Set([key]);
   for (const needed of found) {
-    all.filter((f) => !f.archived && (f.prerequisites?.some((p) => p.flag === needed) || f.rules?.some((r) => r.if?.some((c) => readsFlag(c, needed))))).forEach((f) => found.add(f.key ?? ""));
+    all
+      .filter(
+        (f) =>
+          !f.archived && (f.prerequisites?.some((p) => p.flag === needed) || f.rules?.some((r) => r.if?.some((c) => readsFlag(c, needed)))),
+      )
+      .forEach((f) => found.add(f.key ?? ""));
   }
   return [...found].slice(1);
 }

@@ -20,7 +20,12 @@ export function rowsOf(flags: FlagsByEnvironment, envs: string[]): Row[] {
     for (const [key, state] of flags.get(env) ?? []) {
       if (!rows.has(key)) {
         const { name = "", description = "", tags = [] } = state.flag ?? {};
-        rows.set(key, { key, state, changedAt: Date.parse(state.updatedAt ?? "") || 0, text: `${key} ${name} ${description} ${tags.join(" ")}`.toLowerCase() });
+        rows.set(key, {
+          key,
+          state,
+          changedAt: Date.parse(state.updatedAt ?? "") || 0,
+          text: `${key} ${name} ${description} ${tags.join(" ")}`.toLowerCase(),
+        });
       }
     }
   }
@@ -50,7 +55,9 @@ const collator = new Intl.Collator("en", { numeric: true });
 export function sortRows(rows: Row[], valueOf: (row: Row) => string | number | undefined, descending: boolean): Row[] {
   const valued = rows.map((row) => ({ row, value: valueOf(row) }));
   const compare = (a: string | number, b: string | number) => (typeof a === "number" ? a - Number(b) : collator.compare(a, String(b)));
-  return valued.sort(({ value: a }, { value: b }) => (a && b ? (descending ? -1 : 1) * compare(a, b) : Number(!a) - Number(!b))).map(({ row }) => row);
+  return valued
+    .sort(({ value: a }, { value: b }) => (a && b ? (descending ? -1 : 1) * compare(a, b) : Number(!a) - Number(!b)))
+    .map(({ row }) => row);
 }
 
 /** countValues returns the distinct values of the rows, sorted, with the number of rows that have each. */
@@ -69,7 +76,12 @@ export function targetingOf(flag: FlagJson): string {
   let text = targetings.get(flag);
   if (text === undefined) {
     const rules = flag.rules?.map((r) => [r.if, r.then?.variant, r.then?.split?.by, r.then?.split?.weights]);
-    text = JSON.stringify([flag.value, flag.variants, flag.off, flag.enabled && [flag.prerequisites, rules, flag.default?.variant, flag.default?.split?.by, flag.default?.split?.weights]]);
+    text = JSON.stringify([
+      flag.value,
+      flag.variants,
+      flag.off,
+      flag.enabled && [flag.prerequisites, rules, flag.default?.variant, flag.default?.split?.by, flag.default?.split?.weights],
+    ]);
     targetings.set(flag, text);
   }
   return text;

@@ -11,7 +11,11 @@ export const policyOf = (env: string | undefined) => environments.value.find((e)
 const namesMe = (c: ChangeJson) => isRequestedReviewer(c, self.value);
 
 /** The requests that the caller can approve. Those that name the caller as a reviewer come first. */
-export const waitingForMe = computed(() => reviews.value.filter((c) => awaitsApprovalBy(c, self.value, policyOf(c.environment))).sort((a, b) => Number(namesMe(b)) - Number(namesMe(a))));
+export const waitingForMe = computed(() =>
+  reviews.value
+    .filter((c) => awaitsApprovalBy(c, self.value, policyOf(c.environment)))
+    .sort((a, b) => Number(namesMe(b)) - Number(namesMe(a))),
+);
 
 /** The notifications that were due at the last update. It is undefined before the first one, whose requests are not new. */
 let known: Set<string> | undefined;
@@ -22,6 +26,8 @@ effect(() => {
   const added = due.find((c) => known && !known.has(keyOf(c)));
   known = state.value === "ready" ? new Set(due.map(keyOf)) : undefined;
   if (added && !toast.peek()?.harm) {
-    toast.value = { text: `${namesMe(added) ? "Your review is requested" : `${actorName(added.author)} requests approval`} in ${added.environment}: ${added.title}. See Reviews.` };
+    toast.value = {
+      text: `${namesMe(added) ? "Your review is requested" : `${actorName(added.author)} requests approval`} in ${added.environment}: ${added.title}. See Reviews.`,
+    };
   }
 });

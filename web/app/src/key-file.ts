@@ -38,7 +38,8 @@ const literalHint = "If the keys contain this character, choose the delimiter No
 
 /** detectDelimiter returns the delimiter that splits the first rows most consistently. */
 function detectDelimiter(text: string): Delimiter {
-  return Papa.parse(text, { delimitersToGuess: [",", ";", "\t"], preview: 10, skipEmptyLines: true, newline: "\n" }).meta.delimiter as Delimiter;
+  return Papa.parse(text, { delimitersToGuess: [",", ";", "\t"], preview: 10, skipEmptyLines: true, newline: "\n" }).meta
+    .delimiter as Delimiter;
 }
 
 /** parseTable splits a text into rows and cells. Without a delimiter, it detects one. */
@@ -47,9 +48,20 @@ export function parseTable(raw: string, chosen?: Delimiter): Table {
   const declared = /^sep=([,;\t])\n/i.exec(lines); // the first line of some Excel exports
   const text = lines.slice(declared?.[0].length);
   const delimiter = chosen ?? (declared?.[1] as Delimiter | undefined) ?? detectDelimiter(text);
-  const { data: rows, errors } = delimiter === "none" ? { data: text ? text.split("\n").map((line) => [line]) : [], errors: [] } : Papa.parse<string[]>(text, { delimiter, newline: "\n" });
+  const { data: rows, errors } =
+    delimiter === "none"
+      ? { data: text ? text.split("\n").map((line) => [line]) : [], errors: [] }
+      : Papa.parse<string[]>(text, { delimiter, newline: "\n" });
   const error = errors[0] ? `Row ${(errors[0].row ?? 0) + 1} has an unmatched quote. ${literalHint}` : "";
-  return { delimiter, rows, first: Math.max(0, rows.findIndex((row) => !isBlank(row))), error };
+  return {
+    delimiter,
+    rows,
+    first: Math.max(
+      0,
+      rows.findIndex((row) => !isBlank(row)),
+    ),
+    error,
+  };
 }
 
 const keyHeader = /^(keys?|u?u?ids?|e[-_ ]?mails?|(targeting|user|customer|account|member|org|tenant|device)s?([-_ ]?(id|key|name))?)$/i;
@@ -62,8 +74,14 @@ export function guessLayout({ rows, first }: Table): { header: boolean; column: 
   const head = (rows[first] ?? []).map((cell) => cell.trim());
   const named = head.flatMap((cell, i) => (keyHeader.test(cell) ? [i] : []));
   const below = rows.slice(first + 1, first + 11).filter((row) => !isBlank(row));
-  const differs = below.length > 0 && head.every((cell) => shapeOf(cell) === "word") && head.some((_, i) => below.every((row) => shapeOf(row[i]) !== "word"));
-  return { header: named.length > 0 || (head.length > 1 && differs), column: head.length <= 1 ? 0 : named.length === 1 ? named[0] : undefined };
+  const differs =
+    below.length > 0 &&
+    head.every((cell) => shapeOf(cell) === "word") &&
+    head.some((_, i) => below.every((row) => shapeOf(row[i]) !== "word"));
+  return {
+    header: named.length > 0 || (head.length > 1 && differs),
+    column: head.length <= 1 ? 0 : named.length === 1 ? named[0] : undefined,
+  };
 }
 
 export interface KeyReport {
@@ -85,7 +103,9 @@ function rowError(row: string[], key: string, width: number, literal: boolean): 
   if (key.includes("\n")) {
     return "has a line break inside its key. Check the quotes.";
   }
-  return !literal && /^\d(?:[.,]\d+)?E\+\d+$/.test(key) ? `has the key ${key}, which a spreadsheet has rounded. Format the column as text and export it again.` : "";
+  return !literal && /^\d(?:[.,]\d+)?E\+\d+$/.test(key)
+    ? `has the key ${key}, which a spreadsheet has rounded. Format the column as text and export it again.`
+    : "";
 }
 
 /** extractKeys returns the keys in one column. */

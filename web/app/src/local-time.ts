@@ -4,7 +4,15 @@ export const localZone = (): string => Intl.DateTimeFormat().resolvedOptions().t
 
 /** formatInstant formats a time with its date and its time zone, which defaults to the browser's. */
 export function formatInstant(at: string, timeZone?: string): string {
-  const options = { year: "numeric", month: "short", day: "numeric", hour: "2-digit", minute: "2-digit", hourCycle: "h23", timeZoneName: "short" } as const;
+  const options = {
+    year: "numeric",
+    month: "short",
+    day: "numeric",
+    hour: "2-digit",
+    minute: "2-digit",
+    hourCycle: "h23",
+    timeZoneName: "short",
+  } as const;
   const seconds = new Date(at).getUTCSeconds() > 0 ? ({ second: "2-digit" } as const) : {};
   try {
     return new Date(at).toLocaleString([], { ...options, ...seconds, timeZone: timeZone || undefined });

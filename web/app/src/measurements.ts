@@ -12,7 +12,8 @@ export interface Limit {
 }
 
 /** Matches a complete comparison of result with a number literal. It does not match `result > 2 * stable`, where 2 is not a limit. */
-const comparison = /((?:^|&&|\|\||\b(?:and|or)\b)[\s(]*(?:(?:asFloat|asInt)\()?result[\w.[\]]*\)?\s*([<>])=?\s*)(-?[\d.]+(?:e-?\d+)?)(?=[\s)]*(?:$|&&|\|\||(?:and|or)\b))/;
+const comparison =
+  /((?:^|&&|\|\||\b(?:and|or)\b)[\s(]*(?:(?:asFloat|asInt)\()?result[\w.[\]]*\)?\s*([<>])=?\s*)(-?[\d.]+(?:e-?\d+)?)(?=[\s)]*(?:$|&&|\|\||(?:and|or)\b))/;
 
 /** metricLimit returns the number that a metric's condition compares the result with, and which side of it fails. */
 export function metricLimit(m: Conditions): Limit | undefined {
@@ -24,10 +25,13 @@ export function metricLimit(m: Conditions): Limit | undefined {
 /** withLimit returns the metric with the limit in its condition replaced. */
 export function withLimit<Metric extends Conditions>(m: Metric, to: number): Metric {
   const put = (condition: string) => condition.replace(comparison, (_, before: string) => `${before}${to}`);
-  return m.failureCondition ? { ...m, failureCondition: put(m.failureCondition) } : { ...m, successCondition: put(m.successCondition ?? "") };
+  return m.failureCondition
+    ? { ...m, failureCondition: put(m.failureCondition) }
+    : { ...m, successCondition: put(m.successCondition ?? "") };
 }
 
-export const isBeyond = (value: number, limit: Limit | undefined) => limit !== undefined && (limit.harm === "above" ? value > limit.at : value < limit.at);
+export const isBeyond = (value: number, limit: Limit | undefined) =>
+  limit !== undefined && (limit.harm === "above" ? value > limit.at : value < limit.at);
 
 /** parseMeasurement returns the number in a result that the metric's condition reads, or NaN if there is no single such number. */
 export function parseMeasurement(text: string | undefined, m: Conditions): number {
@@ -51,7 +55,10 @@ export const unitSymbol = (unit: string | undefined) => (unit === "ratio" ? "%" 
 /** formatMeasurement formats a value with its unit. It rounds to the given significant digits, but never before the decimal point. */
 export function formatMeasurement(value: number, unit: string | undefined, digits = 3): string {
   const shown = value * unitScale(unit);
-  const text = shown.toLocaleString("en", Math.abs(shown) >= 10 ** digits ? { maximumFractionDigits: 0 } : { maximumSignificantDigits: digits });
+  const text = shown.toLocaleString(
+    "en",
+    Math.abs(shown) >= 10 ** digits ? { maximumFractionDigits: 0 } : { maximumSignificantDigits: digits },
+  );
   return unit ? `${text}\u00a0${unitSymbol(unit)}` : text;
 }
 

@@ -21,7 +21,13 @@ export interface MemberEdit {
 }
 
 /** editMembers applies an action with unique keys to one list. Keys that stay keep their position. */
-export function editMembers(segment: SegmentJson, list: MemberList, action: MemberAction, given: string[], moveOverlap: boolean): MemberEdit {
+export function editMembers(
+  segment: SegmentJson,
+  list: MemberList,
+  action: MemberAction,
+  given: string[],
+  moveOverlap: boolean,
+): MemberEdit {
   const before = segment[list] ?? [];
   const other = segment[otherList(list)] ?? [];
   const [inList, inOther] = [new Set(before), new Set(action === "remove" ? [] : other)];
@@ -31,5 +37,11 @@ export function editMembers(segment: SegmentJson, list: MemberList, action: Memb
   const added = action === "remove" ? [] : keys.filter((key) => !inList.has(key));
   const overlap = given.filter((key) => inOther.has(key));
   const moved = moveOverlap && overlap.length > 0 ? { [otherList(list)]: other.filter((key) => !named.has(key)) } : {};
-  return { segment: { ...segment, [list]: kept.concat(added), ...moved }, keys, added: added.length, removed: before.length - kept.length, overlap };
+  return {
+    segment: { ...segment, [list]: kept.concat(added), ...moved },
+    keys,
+    added: added.length,
+    removed: before.length - kept.length,
+    overlap,
+  };
 }

@@ -42,7 +42,10 @@ const mapVersions = <T, U>(versions: Versions<T>, f: (version: T | undefined) =>
 const nested = (label: string, name: string): string => (label ? `${label}, ${name}` : name.charAt(0).toUpperCase() + name.slice(1));
 
 /** merger takes the side that changed. If both did, combine may merge their parts; if it returns undefined, they conflict. */
-function merger<T>(kind: Conflict["kind"], combine?: (versions: [T | undefined, T, T], label: string, context: MergeContext) => T | undefined): Merger<T> {
+function merger<T>(
+  kind: Conflict["kind"],
+  combine?: (versions: [T | undefined, T, T], label: string, context: MergeContext) => T | undefined,
+): Merger<T> {
   return ([base, mine, theirs], label, context) => {
     if (equal(base, mine) || equal(mine, theirs)) {
       return theirs;
@@ -60,7 +63,12 @@ function merger<T>(kind: Conflict["kind"], combine?: (versions: [T | undefined, 
 }
 
 /** mergeFields merges an object field by field. Fields without an entry in mergers are merged as JSON values. */
-function mergeFields<T extends object>(versions: Versions<T>, label: string, context: MergeContext, mergers: { [K in keyof T]?: Merger<NonNullable<T[K]>> } = {}): T {
+function mergeFields<T extends object>(
+  versions: Versions<T>,
+  label: string,
+  context: MergeContext,
+  mergers: { [K in keyof T]?: Merger<NonNullable<T[K]>> } = {},
+): T {
   const objects = versions.map((v) => new Map(Object.entries(v ?? {})));
   const special = new Map(Object.entries(mergers) as [string, Merger<unknown>][]);
   const names = new Set(objects.flatMap((fields) => [...fields.keys()]));
@@ -95,10 +103,18 @@ function weave(order: string[], others: string[]): string[] {
 }
 
 /** mergeItems merges lists whose items have ids. With an orderLabel, two different reorderings conflict. */
-function mergeItems<T>(lists: Map<string, T>[], mergeItem: (versions: Versions<T>, id: string) => T | undefined, context: MergeContext, orderLabel?: string): T[] {
+function mergeItems<T>(
+  lists: Map<string, T>[],
+  mergeItem: (versions: Versions<T>, id: string) => T | undefined,
+  context: MergeContext,
+  orderLabel?: string,
+): T[] {
   const [base = [], mine = [], theirs = []] = lists.map((list) => [...list.keys()]);
   const orders = [base, mine, theirs].map((ids) => ids.filter((id) => lists.every((list) => list.has(id)))) as Versions<string[]>;
-  const moved = !equal(base.filter((id) => mine.includes(id)), mine.filter((id) => base.includes(id)));
+  const moved = !equal(
+    base.filter((id) => mine.includes(id)),
+    mine.filter((id) => base.includes(id)),
+  );
   const myOrder = moved && orderLabel !== undefined && equal(merger<string[]>("value")(orders, orderLabel, context), orders[1]);
   return (myOrder ? weave(mine, theirs) : weave(theirs, mine)).flatMap((id) => {
     const item = mergeItem(lists.map((list) => list.get(id)) as Versions<T>, id);
@@ -106,7 +122,8 @@ function mergeItems<T>(lists: Map<string, T>[], mergeItem: (versions: Versions<T
   });
 }
 
-const indexBy = <T>(versions: Versions<T[]>, id: (item: T) => string | undefined): Map<string, T>[] => versions.map((list = []) => new Map(list.map((item) => [id(item) ?? "", item])));
+const indexBy = <T>(versions: Versions<T[]>, id: (item: T) => string | undefined): Map<string, T>[] =>
+  versions.map((list = []) => new Map(list.map((item) => [id(item) ?? "", item])));
 
 /** terms returns the attributes and values that a clause or a segment rule mentions. */
 const terms = (item: ClauseJson & SegmentRuleJson): string[] => [
@@ -124,7 +141,11 @@ function indexBySimilarity<T extends ClauseJson & SegmentRuleJson>(versions: Ver
   return versions.map((list = []) => {
     const pairs = list.flatMap((item, i) => {
       const [json, own] = [canonical(item), terms(item)];
-      return base.map((old, j) => ({ i, j, score: (old.json === json ? 2 ** 32 : own.filter((term) => old.terms.has(term)).length) + (i === j ? 0.5 : 0) }));
+      return base.map((old, j) => ({
+        i,
+        j,
+        score: (old.json === json ? 2 ** 32 : own.filter((term) => old.terms.has(term)).length) + (i === j ? 0.5 : 0),
+      }));
     });
     const ids = new Map<number, string>();
     const taken = new Set<number>();
@@ -139,7 +160,18 @@ function indexBySimilarity<T extends ClauseJson & SegmentRuleJson>(versions: Ver
 }
 
 /** Operators whose values are alternatives. The values of the others are bounds or positional arguments. */
-const setOperators = new Set(["in", "starts-with", "ends-with", "contains", "matches", "semver-eq", "cidr", "segment", "prerequisite", "type"]);
+const setOperators = new Set([
+  "in",
+  "starts-with",
+  "ends-with",
+  "contains",
+  "matches",
+  "semver-eq",
+  "cidr",
+  "segment",
+  "prerequisite",
+  "type",
+]);
 
 const mergeClause: Merger<ClauseJson> = merger<ClauseJson>("clause", (versions, label, context) => {
   // A value that was added to "is one of" must not end up in "is none of".
@@ -150,7 +182,8 @@ const mergeClause: Merger<ClauseJson> = merger<ClauseJson>("clause", (versions, 
   return mergeFields(versions, label, context, { values: mergeSet, clauses: mergeClauses });
 });
 
-const mergeClauses: Merger<ClauseJson[]> = (versions, label, context) => mergeItems(indexBySimilarity(versions), (item, id) => mergeClause(item, nested(label, `clause ${id}`), context), context);
+const mergeClauses: Merger<ClauseJson[]> = (versions, label, context) =>
+  mergeItems(indexBySimilarity(versions), (item, id) => mergeClause(item, nested(label, `clause ${id}`), context), context);
 
 /** The weights of a split add up to 100 %, so they are merged as a whole. The server derives ranges and, at first, the salt. */
 const mergeServe: Merger<ServeJson> = merger<ServeJson>("serve", (versions, _, context) => {
@@ -165,24 +198,47 @@ const mergeRule = merger<RuleJson>("rule", (versions, label, context) =>
   mergeFields(versions, label, context, { if: mergeClauses, then: (serves) => mergeServe(serves, nested(label, "result"), context) }),
 );
 
-const mergeSegmentRule = merger<SegmentRuleJson>("rule", (versions, label, context) => mergeFields(versions, label, context, { if: mergeClauses }));
+const mergeSegmentRule = merger<SegmentRuleJson>("rule", (versions, label, context) =>
+  mergeFields(versions, label, context, { if: mergeClauses }),
+);
 
 const mergeVariant = merger<VariantJson>("value", mergeFields);
 
 /** mergeFlag applies the edits from base to mine to theirs. choices resolves conflicts by their label. */
-export function mergeFlag(base: FlagJson, mine: FlagJson, theirs: FlagJson, choices: ReadonlyMap<string, Side> = new Map()): MergeResult<FlagJson> {
+export function mergeFlag(
+  base: FlagJson,
+  mine: FlagJson,
+  theirs: FlagJson,
+  choices: ReadonlyMap<string, Side> = new Map(),
+): MergeResult<FlagJson> {
   const context: MergeContext = { choices, conflicts: [] };
   const merged = mergeFields([base, mine, theirs], "", context, {
     tags: mergeSet,
-    variants: (lists) => mergeItems(indexBy(lists, (v) => v.key), (item, key) => mergeVariant(item, `Variant ${key}`, context), context),
-    rules: (lists) => mergeItems(indexBy(lists, (r) => r.id), (item, id) => mergeRule(item, `Rule ${id}`, context), context, "Rule order"),
+    variants: (lists) =>
+      mergeItems(
+        indexBy(lists, (v) => v.key),
+        (item, key) => mergeVariant(item, `Variant ${key}`, context),
+        context,
+      ),
+    rules: (lists) =>
+      mergeItems(
+        indexBy(lists, (r) => r.id),
+        (item, id) => mergeRule(item, `Rule ${id}`, context),
+        context,
+        "Rule order",
+      ),
     default: (serves) => mergeServe(serves, "Default", context),
   });
   return { merged, conflicts: context.conflicts };
 }
 
 /** mergeSegment is mergeFlag for a segment. */
-export function mergeSegment(base: SegmentJson, mine: SegmentJson, theirs: SegmentJson, choices: ReadonlyMap<string, Side> = new Map()): MergeResult<SegmentJson> {
+export function mergeSegment(
+  base: SegmentJson,
+  mine: SegmentJson,
+  theirs: SegmentJson,
+  choices: ReadonlyMap<string, Side> = new Map(),
+): MergeResult<SegmentJson> {
   const context: MergeContext = { choices, conflicts: [] };
   const merged = mergeFields([base, mine, theirs], "", context, {
     include: mergeSet,

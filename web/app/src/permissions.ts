@@ -95,7 +95,9 @@ export function missingRole(verb: Verb, env?: string): string | undefined {
 /** outOfScope explains why the caller's scope does not allow changes to a flag or segment, or returns undefined if it does. */
 export function outOfScope(item: Owned, env?: string): string | undefined {
   const token = self.value?.token;
-  const grants = [token, ...(token?.scopedRoles ?? [])].filter((g) => g?.role && g.role !== "viewer" && (!env || !g.environments?.length || g.environments.includes(env)));
+  const grants = [token, ...(token?.scopedRoles ?? [])].filter(
+    (g) => g?.role && g.role !== "viewer" && (!env || !g.environments?.length || g.environments.includes(env)),
+  );
   if (grants.length === 0 || grants.some((g) => inScope(g?.scope, item))) {
     return undefined;
   }

@@ -7,13 +7,19 @@ import { formatSeconds, parseSeconds } from "./rollout-steps";
 const readableDuration = (text: string) => (Number.isInteger(parseSeconds(text)) ? formatSeconds(parseSeconds(text)) : text);
 
 function describeCondition(m: PlanMetric): string {
-  const conditions = [m.failureCondition && `fails if ${m.failureCondition}`, m.successCondition && `passes if ${m.successCondition}`].filter(Boolean);
+  const conditions = [
+    m.failureCondition && `fails if ${m.failureCondition}`,
+    m.successCondition && `passes if ${m.successCondition}`,
+  ].filter(Boolean);
   const limit = metricLimit(m);
   // The limit alone would hide the rest of a compound condition.
   if (limit && conditions.length === 1 && /^result(\[0\])?\s*[<>]=?\s*[-\d.e]+$/.test(m.failureCondition || m.successCondition || "")) {
     return `must stay ${limit.harm === "above" ? "below" : "above"} ${formatLimit(limit, m.unit)}`;
   }
-  return conditions.join(" and ") || (m.outcomes ? "must not be worse than the stable variant" : m.burnRate ? "must stay within its error budget" : "has no condition");
+  return (
+    conditions.join(" and ") ||
+    (m.outcomes ? "must not be worse than the stable variant" : m.burnRate ? "must stay within its error budget" : "has no condition")
+  );
 }
 
 function describeMetric(m: PlanMetric): string {
@@ -21,13 +27,32 @@ function describeMetric(m: PlanMetric): string {
   const source = m.prometheus ?? m.web;
   const origin = source?.source ?? m.prometheus?.address ?? m.web?.url;
   const query = m.prometheus?.query ?? [m.web?.path, m.web?.jsonPath].filter(Boolean).join(" ");
-  const described = ["name", "unit", "interval", "failureLimit", "failureCondition", "successCondition", "guardStable", "noData", "scope", "prometheus", "web", "outcomes"];
-  const others = Object.entries(m).flatMap(([name, value]) => (described.includes(name) ? [] : [typeof value === "object" ? name : `${name} ${value as string}`]));
+  const described = [
+    "name",
+    "unit",
+    "interval",
+    "failureLimit",
+    "failureCondition",
+    "successCondition",
+    "guardStable",
+    "noData",
+    "scope",
+    "prometheus",
+    "web",
+    "outcomes",
+  ];
+  const others = Object.entries(m).flatMap(([name, value]) =>
+    described.includes(name) ? [] : [typeof value === "object" ? name : `${name} ${value as string}`],
+  );
   const sentences = [
     `Metric ${m.name} ${describeCondition(m)}`,
     m.interval && `Measured every ${readableDuration(m.interval)}`,
     m.scope === "global" && "Covers all users",
-    failures < 0 ? "Any number of failures is tolerated" : failures === 0 ? "No failure is tolerated" : `${counted(failures, "failure")} ${failures === 1 ? "is" : "are"} tolerated`,
+    failures < 0
+      ? "Any number of failures is tolerated"
+      : failures === 0
+        ? "No failure is tolerated"
+        : `${counted(failures, "failure")} ${failures === 1 ? "is" : "are"} tolerated`,
     m.guardStable && "The stable variant is measured too",
     m.noData && (m.noData === "pass" ? "Missing data counts as healthy" : `Without data: ${m.noData}`),
     m.outcomes && `Event metric: ${m.outcomes.metric}`,

@@ -60,7 +60,14 @@ let lastId = 0;
 
 export const newMetricForm = (provider: Provider | undefined, source = ""): MetricForm => ({
   ...{ id: ++lastId, selected: true, open: true, provider, name: "", source, address: "", query: "", path: "", jsonPath: "" },
-  ...{ stays: "below", limit: "", unit: "", cohorts: "both", failures: provider === "outcomes" ? "0" : "2", interval: provider === "outcomes" ? "30s" : "1m" },
+  ...{
+    stays: "below",
+    limit: "",
+    unit: "",
+    cohorts: "both",
+    failures: provider === "outcomes" ? "0" : "2",
+    interval: provider === "outcomes" ? "30s" : "1m",
+  },
   ...{ outcome: "", event: "", good: "down", window: "5m", zeroIsHealthy: false },
 });
 
@@ -70,10 +77,29 @@ const precise = (value: number) => Number(value.toPrecision(15));
 export function metricFormOf(m: PlanMetric): MetricForm {
   const limit = metricLimit(m);
   return {
-    ...newMetricForm((["prometheus", "web", "outcomes"] as const).find((p) => m[p]), (m.prometheus ?? m.web)?.source),
-    ...{ base: m, open: false, name: m.name, address: m.prometheus?.address ?? m.web?.url ?? "", query: m.prometheus?.query ?? "", path: m.web?.path ?? "", jsonPath: m.web?.jsonPath ?? "" },
-    ...{ stays: limit?.harm === "below" ? "above" : "below", limit: limit ? String(precise(limit.at * unitScale(m.unit))) : "", unit: m.unit ?? "" },
-    ...{ failures: String(m.failureLimit ?? 0), interval: m.interval ?? "", cohorts: m.scope ? "all" : m.guardStable ? "both" : "candidate" },
+    ...newMetricForm(
+      (["prometheus", "web", "outcomes"] as const).find((p) => m[p]),
+      (m.prometheus ?? m.web)?.source,
+    ),
+    ...{
+      base: m,
+      open: false,
+      name: m.name,
+      address: m.prometheus?.address ?? m.web?.url ?? "",
+      query: m.prometheus?.query ?? "",
+      path: m.web?.path ?? "",
+      jsonPath: m.web?.jsonPath ?? "",
+    },
+    ...{
+      stays: limit?.harm === "below" ? "above" : "below",
+      limit: limit ? String(precise(limit.at * unitScale(m.unit))) : "",
+      unit: m.unit ?? "",
+    },
+    ...{
+      failures: String(m.failureLimit ?? 0),
+      interval: m.interval ?? "",
+      cohorts: m.scope ? "all" : m.guardStable ? "both" : "candidate",
+    },
     ...{ outcome: m.outcomes?.metric ?? "", zeroIsHealthy: m.noData === "pass" },
   };
 }
@@ -91,19 +117,29 @@ export const isQuery = (form: MetricForm) => form.provider === "prometheus" || f
 
 export type MetricErrors = Partial<Record<keyof MetricForm, string>>;
 
-const failing = (errors: Record<string, string | false>): MetricErrors => Object.fromEntries(Object.entries(errors).filter(([, error]) => error));
+const failing = (errors: Record<string, string | false>): MetricErrors =>
+  Object.fromEntries(Object.entries(errors).filter(([, error]) => error));
 
 /** queryErrors returns the errors that prevent the form's query from running. */
 export function queryErrors(form: MetricForm): MetricErrors {
   const field = form.provider === "prometheus" ? "query" : form.source ? "path" : "address";
   const unscoped = form.cohorts !== "all" && !/\{\{args\.(cohort|candidate)\}\}/.test(form[field] + (form.base?.web?.body ?? ""));
   return {
-    ...failing({ address: !form.source && !form.address.trim() && "Enter the address.", query: form.provider === "prometheus" && !form.query.trim() && "Enter the query." }),
-    ...failing({ [field]: unscoped && (field === "path" || form[field].trim() !== "") && "Select the variant with {{args.cohort}}, or measure all users together." }),
+    ...failing({
+      address: !form.source && !form.address.trim() && "Enter the address.",
+      query: form.provider === "prometheus" && !form.query.trim() && "Enter the query.",
+    }),
+    ...failing({
+      [field]:
+        unscoped &&
+        (field === "path" || form[field].trim() !== "") &&
+        "Select the variant with {{args.cohort}}, or measure all users together.",
+    }),
   };
 }
 
-const durationError = (label: string, text: string) => !(parseSeconds(text) >= 1) && `${label}: invalid duration “${text.trim()}”. Use a number and a unit, such as 30s or 5m.`;
+const durationError = (label: string, text: string) =>
+  !(parseSeconds(text) >= 1) && `${label}: invalid duration “${text.trim()}”. Use a number and a unit, such as 30s or 5m.`;
 
 /** metricErrors returns an error for each missing or unreadable field. */
 export function metricErrors(form: MetricForm): MetricErrors {
@@ -115,7 +151,10 @@ export function metricErrors(form: MetricForm): MetricErrors {
       event: newEvent && !form.event.trim() && "Enter the event.",
       window: newEvent && durationError("Window", form.window),
       limit: hasLimit(form) && (form.limit.trim() ? numberError("Limit", form.limit) : "Enter the limit."),
-      failures: form.failures !== String(form.base?.failureLimit) && !/^\d{1,6}$/.test(form.failures.trim()) && "Tolerated failures: enter a whole number, such as 0 or 2.",
+      failures:
+        form.failures !== String(form.base?.failureLimit) &&
+        !/^\d{1,6}$/.test(form.failures.trim()) &&
+        "Tolerated failures: enter a whole number, such as 0 or 2.",
       interval: form.interval !== (form.base && (form.base.interval ?? "")) && durationError("Interval", form.interval),
     }),
   };
@@ -127,11 +166,31 @@ function providerFields(form: MetricForm): Partial<PlanMetric> {
   const address = source ? undefined : form.address.trim();
   switch (form.provider) {
     case "prometheus":
-      return { ...scope, prometheus: { ...base?.prometheus, source: source || undefined, address, query: form.query === base?.prometheus?.query ? form.query : form.query.trim() } };
+      return {
+        ...scope,
+        prometheus: {
+          ...base?.prometheus,
+          source: source || undefined,
+          address,
+          query: form.query === base?.prometheus?.query ? form.query : form.query.trim(),
+        },
+      };
     case "web":
-      return { ...scope, web: { ...base?.web, source: source || undefined, url: address, path: (source && form.path.trim()) || undefined, jsonPath: form.jsonPath.trim() || undefined } };
+      return {
+        ...scope,
+        web: {
+          ...base?.web,
+          source: source || undefined,
+          url: address,
+          path: (source && form.path.trim()) || undefined,
+          jsonPath: form.jsonPath.trim() || undefined,
+        },
+      };
     case "outcomes":
-      return { outcomes: { metric: form.outcome }, noData: form.zeroIsHealthy ? "pass" : base?.noData === "pass" ? undefined : base?.noData };
+      return {
+        outcomes: { metric: form.outcome },
+        noData: form.zeroIsHealthy ? "pass" : base?.noData === "pass" ? undefined : base?.noData,
+      };
   }
   return {};
 }
@@ -139,12 +198,21 @@ function providerFields(form: MetricForm): Partial<PlanMetric> {
 /** metricOf returns the metric of a valid form. A new name is made unique among the taken ones. */
 export function metricOf(form: MetricForm, taken: ReadonlySet<string> = new Set()): PlanMetric {
   const name = form.name === form.base?.name ? form.name : freeKey(form.name.trim() || form.outcome || form.event, taken, "metric");
-  const m = { ...form.base, ...providerFields(form), name, unit: form.unit || undefined, interval: form.interval.replace(/\s/g, "") || undefined, failureLimit: Number(form.failures) || undefined };
+  const m = {
+    ...form.base,
+    ...providerFields(form),
+    name,
+    unit: form.unit || undefined,
+    interval: form.interval.replace(/\s/g, "") || undefined,
+    failureLimit: Number(form.failures) || undefined,
+  };
   const limit = precise(parseNumber(form.limit) / unitScale(form.unit));
   if (!hasLimit(form) || (form.base && metricLimit(form.base)?.at === limit)) {
     return m;
   }
-  return form.base ? withLimit(m, limit) : { ...m, failureCondition: `${form.provider === "web" ? "result" : "result[0]"} ${form.stays === "below" ? ">" : "<"} ${limit}` };
+  return form.base
+    ? withLimit(m, limit)
+    : { ...m, failureCondition: `${form.provider === "web" ? "result" : "result[0]"} ${form.stays === "below" ? ">" : "<"} ${limit}` };
 }
 
 export function metricsOf(forms: MetricForm[]): PlanMetric[] {
@@ -168,4 +236,9 @@ export const outcomeMetricOf = (form: MetricForm, taken: ReadonlySet<string>): M
 
 /** isSameOutcome reports whether a stored experiment metric measures exactly what a new one would. */
 export const isSameOutcome = (stored: MetricJson, wanted: MetricJson) =>
-  stored.kind === wanted.kind && stored.event === wanted.event && stored.good === wanted.good && !stored.margin && !stored.grace && parseSeconds(stored.window ?? "") === parseSeconds(wanted.window ?? "");
+  stored.kind === wanted.kind &&
+  stored.event === wanted.event &&
+  stored.good === wanted.good &&
+  !stored.margin &&
+  !stored.grace &&
+  parseSeconds(stored.window ?? "") === parseSeconds(wanted.window ?? "");

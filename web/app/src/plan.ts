@@ -11,8 +11,16 @@ import { parsePercent } from "./values";
 export function rolloutTargets(flag: FlagJson): { controls: string; words: string; from: string }[] {
   const single = (serve: ServeJson | undefined) => (serve?.variant ? serve.variant : undefined);
   const all = [
-    { controls: "default", words: flag.rules?.length ? "Users who match no rule" : "All users", from: needsEnabling(flag) ? flag.off || undefined : single(flag.default) },
-    ...(needsEnabling(flag) ? [] : (flag.rules ?? [])).map((r) => ({ controls: `rule:${r.id}`, words: `Users who match rule ${ruleName(r)}`, from: single(r.then) })),
+    {
+      controls: "default",
+      words: flag.rules?.length ? "Users who match no rule" : "All users",
+      from: needsEnabling(flag) ? flag.off || undefined : single(flag.default),
+    },
+    ...(needsEnabling(flag) ? [] : (flag.rules ?? [])).map((r) => ({
+      controls: `rule:${r.id}`,
+      words: `Users who match rule ${ruleName(r)}`,
+      from: single(r.then),
+    })),
   ];
   return all.filter((p): p is { controls: string; words: string; from: string } => p.from !== undefined);
 }
@@ -64,11 +72,23 @@ export interface PlanForm {
   base: { plan: Plan; steps?: StepForm[]; expanded: RolloutStepJson[] };
 }
 
-export const newPlanForm = (metrics: PlanMetric[] = []): PlanForm => ({ steps: presets[0].steps, metrics: metrics.map(metricFormOf), onFailure: "rollback", by: "", base: { plan: {}, expanded: [] } });
+export const newPlanForm = (metrics: PlanMetric[] = []): PlanForm => ({
+  steps: presets[0].steps,
+  metrics: metrics.map(metricFormOf),
+  onFailure: "rollback",
+  by: "",
+  base: { plan: {}, expanded: [] },
+});
 
 /** durationText formats seconds as a duration that parseSeconds reads. */
 function durationText(seconds: number): string {
-  const [size, unit] = ([[86_400, "d"], [3600, "h"], [60, "m"]] as const).find(([s]) => seconds % s === 0) ?? [1, "s"];
+  const [size, unit] = (
+    [
+      [86_400, "d"],
+      [3600, "h"],
+      [60, "m"],
+    ] as const
+  ).find(([s]) => seconds % s === 0) ?? [1, "s"];
   return `${seconds / size}${unit}`;
 }
 
@@ -81,7 +101,10 @@ function stepFormsOf(plan: Plan, expanded: RolloutStepJson[]): StepForm[] | unde
     if (!(raise?.kind === "setWeight" || (raise?.kind === "setRing" && ring)) || !(wait?.holdSeconds || wait?.approvals === 1)) {
       return undefined;
     }
-    forms.push({ ...(ring ? { weight: "", segment: ring.segments[0] } : { weight: String(raise.weight ?? 0) }), wait: wait.holdSeconds ? durationText(Number(wait.holdSeconds)) : "" });
+    forms.push({
+      ...(ring ? { weight: "", segment: ring.segments[0] } : { weight: String(raise.weight ?? 0) }),
+      wait: wait.holdSeconds ? durationText(Number(wait.holdSeconds)) : "",
+    });
   }
   return plan.blueGreen || stepsError(forms) ? undefined : forms;
 }
@@ -89,7 +112,13 @@ function stepFormsOf(plan: Plan, expanded: RolloutStepJson[]): StepForm[] | unde
 export function planFormOf(template: TemplateJson): PlanForm {
   const [plan, expanded] = [(template.plan ?? {}) as Plan, template.expandedSteps ?? []];
   const steps = stepFormsOf(plan, expanded);
-  return { steps, metrics: (analysisOf(plan).background?.metrics ?? []).map(metricFormOf), onFailure: plan.onFailure ?? "rollback", by: plan.target?.by ?? "", base: { plan, steps, expanded } };
+  return {
+    steps,
+    metrics: (analysisOf(plan).background?.metrics ?? []).map(metricFormOf),
+    onFailure: plan.onFailure ?? "rollback",
+    by: plan.target?.by ?? "",
+    base: { plan, steps, expanded },
+  };
 }
 
 /** stepsError returns why the steps are invalid, or "" if they are valid. */
@@ -137,7 +166,11 @@ export function stepsOf(form: PlanForm): RolloutStepJson[] {
 export function planError(form: PlanForm): string {
   const errors = form.metrics.map((m, i) => {
     const [error] = m.selected ? Object.values(metricErrors(m)) : [];
-    const ringError = m.selected && m.provider === "outcomes" && form.steps?.some((s) => s.segment) && "A metric of tracked events needs randomly assigned users, so it cannot be used with rings.";
+    const ringError =
+      m.selected &&
+      m.provider === "outcomes" &&
+      form.steps?.some((s) => s.segment) &&
+      "A metric of tracked events needs randomly assigned users, so it cannot be used with rings.";
     return error ? `${m.base ? `Metric ${m.base.name}` : `Complete or remove metric ${i + 1}`}. ${error}` : ringError;
   });
   return (form.steps && stepsError(form.steps)) || errors.find(Boolean) || "";
@@ -149,7 +182,10 @@ function stepFields(steps: StepForm[]): Plan {
     generate: undefined,
     strategy: rings.length > 0 ? "rings" : undefined,
     rings: rings.length > 0 ? rings : undefined,
-    steps: steps.flatMap((s) => [s.segment ? { setRing: s.segment } : { setWeight: parsePercent(s.weight) }, s.wait.trim() ? { hold: `${parseSeconds(s.wait)}s` } : { approval: { count: 1 } }]),
+    steps: steps.flatMap((s) => [
+      s.segment ? { setRing: s.segment } : { setWeight: parsePercent(s.weight) },
+      s.wait.trim() ? { hold: `${parseSeconds(s.wait)}s` } : { approval: { count: 1 } },
+    ]),
   };
 }
 
@@ -179,12 +215,20 @@ export interface Target {
 /** planFor returns the JSON of a plan that rolls out the target. */
 export function planFor(plan: Plan, { flag, controls, variant, value }: Target): string {
   const name = flag.slice(0, 80); // the prefix of the rollout's ID
-  return JSON.stringify({ kind: "RolloutPlan", ...plan, name, flag, controls: controls === "default" ? undefined : controls, target: { ...plan.target, variant, value } });
+  return JSON.stringify({
+    kind: "RolloutPlan",
+    ...plan,
+    name,
+    flag,
+    controls: controls === "default" ? undefined : controls,
+    target: { ...plan.target, variant, value },
+  });
 }
 
 /** reusableMetrics returns a plan's background metrics with its own arguments filled in, so that another plan can use them. */
 export function reusableMetrics(plan: Plan | undefined): PlanMetric[] {
   const { args = {}, background } = analysisOf(plan);
-  const fill = (_: string, value: unknown) => (typeof value === "string" ? value.replace(/\{\{ ?args\.([^ }]+) ?\}\}/g, (all, name: string) => args[name] ?? all) : value);
+  const fill = (_: string, value: unknown) =>
+    typeof value === "string" ? value.replace(/\{\{ ?args\.([^ }]+) ?\}\}/g, (all, name: string) => args[name] ?? all) : value;
   return JSON.parse(JSON.stringify(background?.metrics ?? []), fill) as PlanMetric[];
 }

@@ -41,7 +41,11 @@ export function policyValue(field: keyof Policy, policy: Policy): string {
     case "approvers":
       return policy.approvers?.join(", ") || "Any approver";
     case "approverScopes":
-      return Object.entries(policy.approverScopes ?? {}).map(([group, { terms = [] }]) => `${group}: ${terms.join(", ")}`).join("; ") || "None";
+      return (
+        Object.entries(policy.approverScopes ?? {})
+          .map(([group, { terms = [] }]) => `${group}: ${terms.join(", ")}`)
+          .join("; ") || "None"
+      );
     case "rollouts":
       return rolloutModes.get(policy.rollouts || "direct") ?? policy.rollouts ?? "";
     case "allowFrom":

@@ -17,7 +17,11 @@ interface Polled<T> {
 }
 
 /** usePolled calls ask every second while the tab is visible. If a request fails, the last result is kept and error is set. */
-export function usePolled<T>(ask: () => Promise<T | undefined>, about: string, { intervalMs = 1000, version }: PollOptions = {}): Polled<T> {
+export function usePolled<T>(
+  ask: () => Promise<T | undefined>,
+  about: string,
+  { intervalMs = 1000, version }: PollOptions = {},
+): Polled<T> {
   const [known, put] = useState<T | undefined>();
   const [error, setError] = useState("");
   const [missing, setMissing] = useState(false);

@@ -2,16 +2,38 @@
 import type { ProblemJson } from "./api/hoist/v1/common_pb";
 
 /** The name of one item, by the list that holds it. */
-const itemNames = new Map(Object.entries({ rules: "rule", if: "clause", clauses: "clause", values: "value", variants: "variant", tags: "tag", prerequisites: "prerequisite", weights: "weight", steps: "step", metrics: "metric", arms: "variant", groups: "group", origins: "origin", include: "included key", exclude: "excluded key" }));
+const itemNames = new Map(
+  Object.entries({
+    rules: "rule",
+    if: "clause",
+    clauses: "clause",
+    values: "value",
+    variants: "variant",
+    tags: "tag",
+    prerequisites: "prerequisite",
+    weights: "weight",
+    steps: "step",
+    metrics: "metric",
+    arms: "variant",
+    groups: "group",
+    origins: "origin",
+    include: "included key",
+    exclude: "excluded key",
+  }),
+);
 
 /** fieldPath removes the request's field, and the command of a change request, from a JSON pointer, so that it points into the flag or segment. */
 export const fieldPath = (p: ProblemJson): string => (p.field ?? "").replace(/^(\/commands\/\d+(?=\/))?(\/(flag|segment)(?=\/))?/, "");
 
 /** problemsAt returns the problems of a field and of everything in it. */
-export const problemsAt = (problems: ProblemJson[], field: string): ProblemJson[] => problems.filter((p) => `${fieldPath(p)}/`.startsWith(`${field}/`));
+export const problemsAt = (problems: ProblemJson[], field: string): ProblemJson[] =>
+  problems.filter((p) => `${fieldPath(p)}/`.startsWith(`${field}/`));
 
 /** messageAt joins the messages of problemsAt. It returns "" if there are none. */
-export const messageAt = (problems: ProblemJson[], field: string): string => problemsAt(problems, field).map((p) => p.message).join(" ");
+export const messageAt = (problems: ProblemJson[], field: string): string =>
+  problemsAt(problems, field)
+    .map((p) => p.message)
+    .join(" ");
 
 /** describeProblem prefixes the message with its location: /rules/0/if/1 becomes "Rule 1, clause 2". */
 export function describeProblem(p: ProblemJson): string {
@@ -24,7 +46,8 @@ export function describeProblem(p: ProblemJson): string {
 }
 
 /** Matches the commands that have an equivalent in the web UI. Cluster operations have none, and the environment dialogs reword "env policy". */
-const cliCommand = /\bhoist (change|env (?!policy)\w+|experiment|flag|guard|member|metric|notification|promotion|rollout|route|template|token list|validate)\b|--change TITLE/;
+const cliCommand =
+  /\bhoist (change|env (?!policy)\w+|experiment|flag|guard|member|metric|notification|promotion|rollout|route|template|token list|validate)\b|--change TITLE/;
 
 /** withoutCommands removes the remedies that name a CLI command from a message: "not found; `hoist route list` shows them" becomes "not found". */
 export function withoutCommands(message: string): string {

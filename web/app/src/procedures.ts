@@ -30,7 +30,11 @@ type ServiceName = Extract<keyof Generated, `${string}Service`>;
 
 /** The union of a service's unary methods, each with the procedure name that appears in its URL. */
 type UnaryMethods<Service extends string, Methods> = {
-  [Name in keyof Methods & string]: Methods[Name] extends { methodKind: "unary"; input: infer Input extends DescMessage; output: infer Output extends DescMessage }
+  [Name in keyof Methods & string]: Methods[Name] extends {
+    methodKind: "unary";
+    input: infer Input extends DescMessage;
+    output: infer Output extends DescMessage;
+  }
     ? { procedure: `${Service}/${Capitalize<Name>}`; request: MessageJsonType<Input>; response: MessageJsonType<Output> }
     : never;
 }[keyof Methods & string];

@@ -12,7 +12,8 @@ export function sourcesOf(all: EnvironmentJson[], target: string): string[] {
   return all.map((e) => e.key ?? "").filter((key) => key !== target && allowed.includes(key));
 }
 
-export const targetsOf = (all: EnvironmentJson[], source: string): string[] => all.map((e) => e.key ?? "").filter((key) => sourcesOf(all, key).includes(source));
+export const targetsOf = (all: EnvironmentJson[], source: string): string[] =>
+  all.map((e) => e.key ?? "").filter((key) => sourcesOf(all, key).includes(source));
 
 /** choosePair returns the environments to compare. An environment without a source is the source itself. */
 export function choosePair(all: EnvironmentJson[], selected: string, from: string | null): { source: string; target: string } {
@@ -32,10 +33,18 @@ export interface Candidate {
  * groupItems assigns the items of a comparison to the source's flags. A flag is also a candidate if only one of its segments differs. The rest
  * is what no selection promotes: items that only the target has, and segments that no flag uses.
  */
-export function groupItems(items: ChangedItemJson[], sourceFlags: FlagJson[], sourceSegments: SegmentJson[]): { candidates: Candidate[]; rest: ChangedItemJson[] } {
+export function groupItems(
+  items: ChangedItemJson[],
+  sourceFlags: FlagJson[],
+  sourceSegments: SegmentJson[],
+): { candidates: Candidate[]; rest: ChangedItemJson[] } {
   const promoted = items.filter((i) => i.change !== "removed");
   const segments = promoted.filter((i) => i.kind === "segment");
-  const candidates = new Map(promoted.filter((i) => i.kind !== "segment").map((i): [string, Candidate] => [i.key ?? "", { key: i.key ?? "", kind: i.kind ?? "", items: [i] }]));
+  const candidates = new Map(
+    promoted
+      .filter((i) => i.kind !== "segment")
+      .map((i): [string, Candidate] => [i.key ?? "", { key: i.key ?? "", kind: i.kind ?? "", items: [i] }]),
+  );
   for (const flag of segments.length > 0 ? sourceFlags.filter((f) => !f.archived) : []) {
     const names = clausesOf(flag, sourceSegments).flatMap((c) => (c.operator === "segment" ? (c.values ?? []) : []));
     const used = segments.filter((s) => names.includes(s.key ?? ""));

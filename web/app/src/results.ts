@@ -9,14 +9,20 @@ export const displayName = (x: { key?: string; name?: string } | undefined) => x
 export const treatments = (x: ExperimentJson) => (x.arms ?? []).slice(1).map((a) => a.variant ?? "");
 
 /** audience describes the users that the experiment splits, as a plural subject. */
-export const audience = (x: ExperimentJson) => (x.controls?.startsWith("rule:") ? `Users who match rule ${x.controls.slice(5)}` : "All users");
+export const audience = (x: ExperimentJson) =>
+  x.controls?.startsWith("rule:") ? `Users who match rule ${x.controls.slice(5)}` : "All users";
 
 export const control = (x: ExperimentJson) => x.arms?.[0]?.variant ?? "";
 
 /** describeWeights lists the variants with their percentages. */
-export const describeWeights = (x: ExperimentJson) => (x.arms ?? []).map((a) => `${percent(Number(a.weight ?? 0))} ${a.variant}`).join(", ");
+export const describeWeights = (x: ExperimentJson) =>
+  (x.arms ?? []).map((a) => `${percent(Number(a.weight ?? 0))} ${a.variant}`).join(", ");
 
-const headlines: Record<string, string> = { nobody: "No users counted yet", undecided: "Not decided yet", untrusted: "Results are not reliable" };
+const headlines: Record<string, string> = {
+  nobody: "No users counted yet",
+  undecided: "Not decided yet",
+  untrusted: "Results are not reliable",
+};
 
 function verdictHeadline({ state, results }: ExperimentJson): string {
   const { verdict = "", variant = "", metrics = [], blockers = [] } = results ?? {};
@@ -43,7 +49,8 @@ export function splitVerdict(x: ExperimentJson): { says: string; why: string } {
 }
 
 /** blockersOf returns the server's reasons against shipping a variant. */
-export const blockersOf = (x: ExperimentJson, variant: string): string[] => (x.results?.blockers ?? []).filter((b) => b.variant === variant).map((b) => b.text ?? "");
+export const blockersOf = (x: ExperimentJson, variant: string): string[] =>
+  (x.results?.blockers ?? []).filter((b) => b.variant === variant).map((b) => b.text ?? "");
 
 /** sampleRatio returns the sample ratio test to display: a failed one, or else that of all exposed users. */
 export const sampleRatio = ({ results: r }: ExperimentJson) => (r?.split?.wrong ? r.split : (r?.exposedSplit ?? r?.split));
@@ -53,7 +60,11 @@ const isRate = (m: MetricJson | undefined) => m?.kind === "rate" || m?.kind === 
 /** formatValue formats the measured value of an arm. */
 export function formatValue(m: MetricJson | undefined, arm: ExperimentMeasuredJson | undefined): string {
   const v = Number(arm?.value ?? 0);
-  return !arm?.people ? "–" : isRate(m) ? `${+(100 * v).toPrecision(3)}\u00a0%` : (+v.toPrecision(4)).toLocaleString("en", { maximumFractionDigits: 6 });
+  return !arm?.people
+    ? "–"
+    : isRate(m)
+      ? `${+(100 * v).toPrecision(3)}\u00a0%`
+      : (+v.toPrecision(4)).toLocaleString("en", { maximumFractionDigits: 6 });
 }
 
 const per = (m: MetricJson) => `per ${m.denominator || "user"}${m.cap ? `, capped at ${m.cap},` : ""}`;
@@ -67,7 +78,9 @@ const counts: Record<string, (m: MetricJson) => string> = {
 
 /** describeMetric describes what a metric measures. */
 export function describeMetric(m: MetricJson): string {
-  const what = m.prometheus ? `In Prometheus, ${m.prometheus.events} of ${m.prometheus.total}` : `${counts[m.kind ?? ""]?.(m) ?? m.event} within ${duration(m.window ?? "")}`;
+  const what = m.prometheus
+    ? `In Prometheus, ${m.prometheus.events} of ${m.prometheus.total}`
+    : `${counts[m.kind ?? ""]?.(m) ?? m.event} within ${duration(m.window ?? "")}`;
   return `${what}; ${m.good === "down" ? "lower" : "higher"} is better`;
 }
 
@@ -89,7 +102,9 @@ export function differenceHistory(m: ExperimentMetricJson, arm: number) {
   const scaled = (v: unknown) => (relative ? 100 : 1) * Number(v ?? 0);
   return (m.history ?? []).flatMap((p) => {
     const d = p.arms?.[arm]?.difference;
-    return d && Boolean(d.relative) === relative ? [{ at: Date.parse(p.at ?? "") / 1000, estimate: scaled(d.estimate), low: scaled(d.low), high: scaled(d.high), text: d.text ?? "" }] : [];
+    return d && Boolean(d.relative) === relative
+      ? [{ at: Date.parse(p.at ?? "") / 1000, estimate: scaled(d.estimate), low: scaled(d.low), high: scaled(d.high), text: d.text ?? "" }]
+      : [];
   });
 }
 
@@ -107,7 +122,8 @@ export function relativeMargin({ metric: m, arms }: ExperimentMetricJson): numbe
  * axisRange returns how far the axis extends on each side of zero. It limits wide guardrail intervals, so that the primary metric stays readable.
  */
 export function axisRange(metrics: ExperimentMetricJson[]): number {
-  const reach = (m: ExperimentMetricJson | undefined) => (m?.arms ?? []).flatMap(({ difference: d }) => (d?.relative ? [Math.abs(Number(d.low ?? 0)), Math.abs(Number(d.high ?? 0))] : []));
+  const reach = (m: ExperimentMetricJson | undefined) =>
+    (m?.arms ?? []).flatMap(({ difference: d }) => (d?.relative ? [Math.abs(Number(d.low ?? 0)), Math.abs(Number(d.high ?? 0))] : []));
   const widest = Math.min(Math.max(...metrics.flatMap(reach), 0), 4 * Math.max(...reach(metrics[0]), 0) || Infinity);
   return [0.01, 0.02, 0.04, 0.06, 0.1, 0.2, 0.4, 0.6, 1, 2, 4].find((s) => s >= widest) ?? 10;
 }
@@ -116,7 +132,8 @@ export function axisRange(metrics: ExperimentMetricJson[]): number {
 export const hasEvidence = ({ difference: d }: ExperimentMeasuredJson): boolean => d !== undefined && d.text !== "too few events";
 
 /** formatPValue treats a missing value as 0, because the API omits zeros. */
-export const formatPValue = (p: unknown): string => (Number(p ?? 0) < 0.0001 ? "p-value <\u00a00.0001" : `p-value ${+Number(p).toPrecision(2)}`);
+export const formatPValue = (p: unknown): string =>
+  Number(p ?? 0) < 0.0001 ? "p-value <\u00a00.0001" : `p-value ${+Number(p).toPrecision(2)}`;
 
 /** describeEvidence returns the p-value and e-value of an arm's difference. A final test has no e-value. */
 export function describeEvidence({ difference: d }: ExperimentMeasuredJson): string {
@@ -124,11 +141,17 @@ export function describeEvidence({ difference: d }: ExperimentMeasuredJson): str
     return "";
   }
   const e = Number(d.eValue ?? 0);
-  return d.final ? formatPValue(d.pValue) : `${formatPValue(d.pValue)}, e-value ${e > 1e6 ? ">\u00a01,000,000" : e.toLocaleString("en", { maximumSignificantDigits: 3 })}`;
+  return d.final
+    ? formatPValue(d.pValue)
+    : `${formatPValue(d.pValue)}, e-value ${e > 1e6 ? ">\u00a01,000,000" : e.toLocaleString("en", { maximumSignificantDigits: 3 })}`;
 }
 
 /** describeVerdict returns the label and icon for an arm's difference. */
-export function describeVerdict(x: ExperimentJson, m: ExperimentMetricJson, arm: ExperimentMeasuredJson): { text: string; sign: "check" | "warn" | "minus" | "clock" } {
+export function describeVerdict(
+  x: ExperimentJson,
+  m: ExperimentMetricJson,
+  arm: ExperimentMeasuredJson,
+): { text: string; sign: "check" | "warn" | "minus" | "clock" } {
   const d = arm.difference;
   if (d?.faded) {
     return { text: `${d.verdict} with ${arm.variant} earlier; the effect has faded`, sign: "warn" };
@@ -142,12 +165,21 @@ export function describeVerdict(x: ExperimentJson, m: ExperimentMetricJson, arm:
   if (!hasEvidence(arm)) {
     return { text: "not enough data", sign: "minus" };
   }
-  return x.state === "RUNNING" && !m.guardrail && !d?.final ? { text: "not decided", sign: "clock" } : { text: "no difference detected", sign: "minus" };
+  return x.state === "RUNNING" && !m.guardrail && !d?.final
+    ? { text: "not decided", sign: "clock" }
+    : { text: "no difference detected", sign: "minus" };
 }
 
 /** freeKey derives an unused key from a display name. */
 export function freeKey(name: string, taken: ReadonlySet<string>, otherwise: string): string {
-  const stem = name.normalize("NFKD").replace(/\p{M}/gu, "").replace(/[^A-Za-z0-9._-]+/g, "-").replace(/^[^A-Za-z0-9]+|-+$/g, "").toLowerCase().slice(0, 60) || otherwise;
+  const stem =
+    name
+      .normalize("NFKD")
+      .replace(/\p{M}/gu, "")
+      .replace(/[^A-Za-z0-9._-]+/g, "-")
+      .replace(/^[^A-Za-z0-9]+|-+$/g, "")
+      .toLowerCase()
+      .slice(0, 60) || otherwise;
   let key = stem;
   for (let n = 2; taken.has(key); n++) {
     key = `${stem}-${n}`;
@@ -164,11 +196,33 @@ export function csv(x: ExperimentJson): string {
   const lines = (x.results?.metrics ?? []).flatMap((m) =>
     (m.arms ?? []).map(({ variant, people = 0, value = 0, difference: d }) => [
       ...[x.key, m.metric?.key, variant, people, value],
-      ...(d ? [d.estimate ?? 0, d.low ?? 0, d.high ?? 0, d.relative ?? false, d.eValue ?? 0, d.pValue ?? 0, d.verdict] : ["", "", "", "", "", "", ""]),
+      ...(d
+        ? [d.estimate ?? 0, d.low ?? 0, d.high ?? 0, d.relative ?? false, d.eValue ?? 0, d.pValue ?? 0, d.verdict]
+        : ["", "", "", "", "", "", ""]),
       ...[m.metric?.prometheus ? "requests" : "people", d?.confidence, d?.decidedAt?.replace(/\.\d+/, "")], // the unit names of the CLI's CSV
       ...(d?.latest ? [d.latest.estimate ?? 0, d.latest.low ?? 0, d.latest.high ?? 0, d.latest.relative ?? false] : ["", "", "", ""]),
     ]),
   );
-  const head = ["experiment", "metric", "variant", "people", "value", "difference", "low", "high", "relative", "e_value", "p_value", "verdict", "unit", "confidence", "decided_at", "latest_difference", "latest_low", "latest_high", "latest_relative"];
+  const head = [
+    "experiment",
+    "metric",
+    "variant",
+    "people",
+    "value",
+    "difference",
+    "low",
+    "high",
+    "relative",
+    "e_value",
+    "p_value",
+    "verdict",
+    "unit",
+    "confidence",
+    "decided_at",
+    "latest_difference",
+    "latest_low",
+    "latest_high",
+    "latest_relative",
+  ];
   return [head, ...lines].map((line) => `${line.map(field).join(",")}\n`).join("");
 }

@@ -29,13 +29,16 @@ export const validApprovals = (c: ChangeJson) => (c.approvals ?? []).filter((a) 
 export const missingApprovals = (c: ChangeJson): number => Math.max(0, (c.requiredApprovals ?? 0) - validApprovals(c).length);
 
 /** allows reports whether the status permits an action. Promotions call apply "execute". */
-export const allows = (c: ChangeJson, action: string): boolean => Boolean(c.allowed?.some((name) => (name === "execute" ? "apply" : name) === action));
+export const allows = (c: ChangeJson, action: string): boolean =>
+  Boolean(c.allowed?.some((name) => (name === "execute" ? "apply" : name) === action));
 
 /** isBlocked reports whether something other than lapsed approvals prevents applying. */
-export const isBlocked = (c: ChangeJson): boolean => Boolean(c.blockers?.some((b) => !(b.code === "RES_STATE" && missingApprovals(c) > 0 && c.approvals?.some((a) => a.lapsed))));
+export const isBlocked = (c: ChangeJson): boolean =>
+  Boolean(c.blockers?.some((b) => !(b.code === "RES_STATE" && missingApprovals(c) > 0 && c.approvals?.some((a) => a.lapsed))));
 
 /** needsApproval is also true if the number of approvals is reached, but an approver group or a team has not approved yet. */
-export const needsApproval = (c: ChangeJson): boolean => allows(c, "approve") && !isBlocked(c) && (missingApprovals(c) > 0 || (c.status !== "SCHEDULED" && !allows(c, "apply")));
+export const needsApproval = (c: ChangeJson): boolean =>
+  allows(c, "approve") && !isBlocked(c) && (missingApprovals(c) > 0 || (c.status !== "SCHEDULED" && !allows(c, "apply")));
 
 export function reviewStatus(c: ChangeJson): string {
   if (isBlocked(c)) {
@@ -74,7 +77,8 @@ export function approvalObstacle(c: ChangeJson, me: SelfResponseJson | undefined
   return eligible ? "" : `Only members of ${groups.join(", ")} can approve in ${c.environment}.`;
 }
 
-export const hasApproved = (c: ChangeJson, me: SelfResponseJson | undefined): boolean => Boolean(me?.actor) && validApprovals(c).some((a) => samePerson(a.by, me?.actor));
+export const hasApproved = (c: ChangeJson, me: SelfResponseJson | undefined): boolean =>
+  Boolean(me?.actor) && validApprovals(c).some((a) => samePerson(a.by, me?.actor));
 
 /** awaitsApprovalBy reports whether a request needs an approval that the caller can give. */
 export function awaitsApprovalBy(c: ChangeJson, me: SelfResponseJson | undefined, policy: EnvironmentPolicyJson | undefined): boolean {
@@ -94,16 +98,36 @@ export function promotionAsChange(p: PromotionJson): ChangeJson {
   const keys = [...(p.flagIds ?? []), ...(p.configIds ?? []), ...(p.keyPatterns ?? [])];
   const what = keys.length === 0 ? "everything" : keys.length > 2 ? `${keys[0]} and ${keys.length - 1} more` : keys.join(" and ");
   const title = p.notes || `Promote ${what} from ${p.sourceEnvironment}`;
-  return { id, status, revision, createdAt, blockers, allowed, approvals, requiredApprovals, reviewers, guard, kind: "promotion", title, environment: p.targetEnvironment, author: p.createdBy };
+  return {
+    id,
+    status,
+    revision,
+    createdAt,
+    blockers,
+    allowed,
+    approvals,
+    requiredApprovals,
+    reviewers,
+    guard,
+    kind: "promotion",
+    title,
+    environment: p.targetEnvironment,
+    author: p.createdBy,
+  };
 }
 
 /** describeBlocker replaces the revision numbers of a conflict or a stale promotion with a sentence, and omits remedies that are buttons. */
 export function describeBlocker(message = ""): string {
-  const [conflict, kind = "", key, event] = /^(\w+) "([^"]+)" was (changed|deleted)\b.* at revision \d+, after the request was made;/.exec(message) ?? [];
+  const [conflict, kind = "", key, event] =
+    /^(\w+) "([^"]+)" was (changed|deleted)\b.* at revision \d+, after the request was made;/.exec(message) ?? [];
   if (conflict) {
     return `The ${kind} ${key} was ${event} after this request was made.`;
   }
-  const [stale, source, sourceNow, sourceThen, target, targetNow, targetThen] = /(\S+) is at revision (\d+), validated at (\d+); (\S+) is at revision (\d+), validated at (\d+); validate again/.exec(message) ?? [];
-  const changed = [sourceNow !== sourceThen && source, targetNow !== targetThen && target].filter(Boolean).join(" and ") || "an environment";
-  return stale ? `This promotion is out of date because ${changed} changed after it was validated. Validate it again and review the new diff.` : withoutCommands(message).replace(/^the /, "The ");
+  const [stale, source, sourceNow, sourceThen, target, targetNow, targetThen] =
+    /(\S+) is at revision (\d+), validated at (\d+); (\S+) is at revision (\d+), validated at (\d+); validate again/.exec(message) ?? [];
+  const changed =
+    [sourceNow !== sourceThen && source, targetNow !== targetThen && target].filter(Boolean).join(" and ") || "an environment";
+  return stale
+    ? `This promotion is out of date because ${changed} changed after it was validated. Validate it again and review the new diff.`
+    : withoutCommands(message).replace(/^the /, "The ");
 }

@@ -5,7 +5,8 @@ import { describeEvent } from "./changes";
 import { audience, stageAt } from "./rollout-steps";
 
 /** isStepEvent reports whether the label of an audit event depends on the rollout's steps. */
-export const isStepEvent = (row: AuditRowJson) => Boolean(row.target?.startsWith("rollout/")) && /^rollout\.(start|retry|advance|promote|skip|approve)(\.override)?$/.test(row.verb ?? "");
+export const isStepEvent = (row: AuditRowJson) =>
+  Boolean(row.target?.startsWith("rollout/")) && /^rollout\.(start|retry|advance|promote|skip|approve)(\.override)?$/.test(row.verb ?? "");
 
 /** describeStepEvent returns the label of an audit event, and whether the event is known to have kept the audience. */
 export function describeStepEvent(row: AuditRowJson, r: RolloutJson | undefined): { label: string; sameAudience?: boolean } {

@@ -7,15 +7,24 @@ const units: Record<string, number> = { s: 1, m: 60, h: 3600, d: 86_400, w: 604_
 /** parseSeconds parses a duration such as 1h30m. It returns NaN for invalid input. */
 export function parseSeconds(span: string): number {
   const parts = [...span.matchAll(/(\d+(?:\.\d+)?)([smhdw])/g)];
-  return parts.length > 0 && parts.map((p) => p[0]).join("") === span.replace(/\s/g, "") ? parts.reduce((sum, [, n, unit]) => sum + Number(n) * (units[unit ?? ""] ?? 0), 0) : Number.NaN;
+  return parts.length > 0 && parts.map((p) => p[0]).join("") === span.replace(/\s/g, "")
+    ? parts.reduce((sum, [, n, unit]) => sum + Number(n) * (units[unit ?? ""] ?? 0), 0)
+    : Number.NaN;
 }
 
 /** formatSeconds formats a duration in its two largest units, such as "2 h 30 min". */
 export function formatSeconds(seconds: number): string {
   const total = Math.max(0, Math.round(seconds));
-  const parts = Object.entries({ d: total / 86_400, h: (total / 3600) % 24, min: (total / 60) % 60, s: total % 60 }).map(([unit, n]) => (n >= 1 ? `${Math.floor(n)}\u00a0${unit}` : ""));
+  const parts = Object.entries({ d: total / 86_400, h: (total / 3600) % 24, min: (total / 60) % 60, s: total % 60 }).map(([unit, n]) =>
+    n >= 1 ? `${Math.floor(n)}\u00a0${unit}` : "",
+  );
   const first = parts.findIndex(Boolean);
-  return first < 0 ? "0\u00a0s" : parts.slice(first, first + 2).join(" ").trim();
+  return first < 0
+    ? "0\u00a0s"
+    : parts
+        .slice(first, first + 2)
+        .join(" ")
+        .trim();
 }
 
 export const isLive = (r: RolloutJson) => !["completed", "aborted", "rolled_back", "superseded"].includes(r.phase ?? "");
@@ -43,7 +52,10 @@ export function stagesOf(steps: RolloutStepJson[] = []): Stage[] {
   return stages.at(-1)?.weight === 100 ? stages : [...stages, { first: steps.length, steps: [], weight: 100 }];
 }
 
-export const stageAt = (r: RolloutJson, step = r.step ?? 0) => stagesOf(r.steps).filter((s) => s.first <= step).at(-1);
+export const stageAt = (r: RolloutJson, step = r.step ?? 0) =>
+  stagesOf(r.steps)
+    .filter((s) => s.first <= step)
+    .at(-1);
 
 /** nextStage returns undefined if only the completion is left. */
 export const nextStage = (r: RolloutJson) => stagesOf(r.steps).find((s) => s.first > (r.step ?? 0));
@@ -57,7 +69,12 @@ const holdSeconds = (steps: RolloutStepJson[]) => steps.reduce((sum, s) => sum +
 const isTimed = (s: RolloutStepJson) => s.kind === "setWeight" || s.kind === "setRing" || Boolean(s.holdSeconds);
 
 /** planDuration returns how long the steps take, as far as that is known in advance. */
-export const planDuration = (steps: RolloutStepJson[]) => (steps.every(isTimed) ? formatSeconds(holdSeconds(steps)) : holdSeconds(steps) ? `At least ${formatSeconds(holdSeconds(steps))}` : "No fixed duration");
+export const planDuration = (steps: RolloutStepJson[]) =>
+  steps.every(isTimed)
+    ? formatSeconds(holdSeconds(steps))
+    : holdSeconds(steps)
+      ? `At least ${formatSeconds(holdSeconds(steps))}`
+      : "No fixed duration";
 
 function describeWait(s: RolloutStepJson): string {
   switch (s.kind) {

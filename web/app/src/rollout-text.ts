@@ -29,12 +29,14 @@ const verdicts: Record<string, Health> = {
   Undecided: { level: "unknown", label: "collecting data" },
 };
 
-export const verdictHealth = (verdict: string | undefined): Health => verdicts[verdict ?? ""] ?? { level: "unknown", label: "not measured yet" };
+export const verdictHealth = (verdict: string | undefined): Health =>
+  verdicts[verdict ?? ""] ?? { level: "unknown", label: "not measured yet" };
 
 /** metricVerdict returns the metric's result if it has one, and otherwise the verdict of its newest measurement. */
 const metricVerdict = (m: RolloutMetricJson) => (verdicts[m.phase ?? ""] ? m.phase : m.measurements?.at(-1)?.verdict);
 
-export const metricHealth = (m: RolloutMetricJson): Health => (m.phase === "Failed" ? { level: "harm", label: "failed" } : verdictHealth(metricVerdict(m)));
+export const metricHealth = (m: RolloutMetricJson): Health =>
+  m.phase === "Failed" ? { level: "harm", label: "failed" } : verdictHealth(metricVerdict(m));
 
 /** worstMetric returns the deciding metric that matters most: first one that has ended badly, then one whose newest measurement is bad. */
 function worstMetric(metrics: RolloutMetricJson[] = []): RolloutMetricJson | undefined {
@@ -50,15 +52,30 @@ export function overallHealth(metrics: RolloutMetricJson[] | undefined): Health 
     return { level: "unknown", label: "No metrics are measured" };
   }
   const { level, label } = metricHealth(worst);
-  return { level, label: level === "ok" ? `${counted(metrics?.filter((m) => !m.dryRun).length ?? 0, "metric")} healthy` : `${worst.name}: ${label}` };
+  return {
+    level,
+    label: level === "ok" ? `${counted(metrics?.filter((m) => !m.dryRun).length ?? 0, "metric")} healthy` : `${worst.name}: ${label}`,
+  };
 }
 
 /** describeCounts says how many of a metric's measurements passed, and how many may fail. */
 export function describeCounts(m: RolloutMetricJson): string {
   const { successful = 0, failed = 0, failureLimit = 0 } = m;
-  const others = Object.entries({ failed, inconclusive: m.inconclusive, "without data": m.noData, "with a query error": m.errors }).flatMap(([label, n]) => (n ? [`${n} ${label}`] : []));
-  const tolerance = failureLimit < 0 || m.dryRun ? "" : failureLimit === 0 ? " No failure is tolerated." : ` ${counted(failureLimit, "failure")} ${failureLimit === 1 ? "is" : "are"} tolerated.`;
-  const counts = successful + others.length > 0 ? [`${counted(successful, "measurement")} passed`, ...others].join(", ") : m.measurements?.length ? "More users are needed for a verdict" : "Not measured yet";
+  const others = Object.entries({ failed, inconclusive: m.inconclusive, "without data": m.noData, "with a query error": m.errors }).flatMap(
+    ([label, n]) => (n ? [`${n} ${label}`] : []),
+  );
+  const tolerance =
+    failureLimit < 0 || m.dryRun
+      ? ""
+      : failureLimit === 0
+        ? " No failure is tolerated."
+        : ` ${counted(failureLimit, "failure")} ${failureLimit === 1 ? "is" : "are"} tolerated.`;
+  const counts =
+    successful + others.length > 0
+      ? [`${counted(successful, "measurement")} passed`, ...others].join(", ")
+      : m.measurements?.length
+        ? "More users are needed for a verdict"
+        : "Not measured yet";
   return `${counts}.${tolerance}`;
 }
 
@@ -66,7 +83,12 @@ export function describeCounts(m: RolloutMetricJson): string {
 export function rolloutStatus(r: RolloutJson): string {
   const stage = stageAt(r);
   const where = stage?.ring ? `in ${audience(stage)}` : stage?.weight ? `at ${audience(stage)}` : "before the first users";
-  const ended: Record<string, string> = { completed: "Completed", aborted: "Aborted", rolled_back: "Rolled back", superseded: "Superseded" };
+  const ended: Record<string, string> = {
+    completed: "Completed",
+    aborted: "Aborted",
+    rolled_back: "Rolled back",
+    superseded: "Superseded",
+  };
   const waiting = awaitsApproval(r) && !isResumable(r) ? "Awaiting approval" : "Paused";
   return ended[r.phase ?? ""] ?? `${r.phase === "paused" ? waiting : "Running"} ${where}`;
 }

@@ -4,13 +4,17 @@ import type { ListUsageResponseJson } from "./api/hoist/v1/usage_pb";
 
 const maxNamed = 5;
 
-export const applicationList = (names: string[]): string => names.slice(0, maxNamed).join(", ") + (names.length > maxNamed ? ` and ${names.length - maxNamed} more` : "");
+export const applicationList = (names: string[]): string =>
+  names.slice(0, maxNamed).join(", ") + (names.length > maxNamed ? ` and ${names.length - maxNamed} more` : "");
 
 /** mayBeTokenId reports whether the description of an application begins with a name that has the shape of a token ID. */
 export const mayBeTokenId = (application: string): boolean => /^(?=.{0,11}[A-Z])[A-Za-z0-9]{12}( |$)/.test(application);
 
 /** uncoveredApplications describes the applications that use the flags and contributed no context, most evaluations first. */
-export function uncoveredApplications({ flags = [], bulkReaders = [] }: ListUsageResponseJson, sampled: PreviewedApplicationJson[]): string[] {
+export function uncoveredApplications(
+  { flags = [], bulkReaders = [] }: ListUsageResponseJson,
+  sampled: PreviewedApplicationJson[],
+): string[] {
   const users = flags.flatMap((f) => f.applications ?? []);
   const total = users.reduce((sum, u) => sum + Number(u.evaluations ?? 0), 0);
   const evaluations = new Map<string, number>();
@@ -22,5 +26,7 @@ export function uncoveredApplications({ flags = [], bulkReaders = [] }: ListUsag
     }
   }
   const percentage = (count: number) => (count * 100 < total ? "less than 1" : Math.floor((count * 100) / total));
-  return [...evaluations].sort((a, b) => b[1] - a[1]).map(([name, count]) => `${name || "unnamed callers"}${count > 0 ? ` (${percentage(count)}\u00a0% of the evaluations)` : ""}`);
+  return [...evaluations]
+    .sort((a, b) => b[1] - a[1])
+    .map(([name, count]) => `${name || "unnamed callers"}${count > 0 ? ` (${percentage(count)}\u00a0% of the evaluations)` : ""}`);
 }

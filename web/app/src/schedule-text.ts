@@ -26,7 +26,10 @@ export function describeStoredSchedule(s: StoredSchedule): string[] {
   const serves = (weight = 0) => `${subject} serves ${s.variant} to ${percent(weight / 1000)} of users`;
   const time = (at: string) => formatInstant(at, s.zone);
   if (!s.action) {
-    return [...(s.levels ?? []).map((level) => `From ${time(level.at)}: ${serves(level.weight)}`), ...(s.base ? [`All other users get ${s.base}`] : [])];
+    return [
+      ...(s.levels ?? []).map((level) => `From ${time(level.at)}: ${serves(level.weight)}`),
+      ...(s.base ? [`All other users get ${s.base}`] : []),
+    ];
   }
   const actions: Record<string, string> = {
     ENABLE: "Turns targeting on",

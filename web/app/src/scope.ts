@@ -26,5 +26,10 @@ function matchesPattern(pattern: string, key: string): boolean {
 
 /** inScope reports whether any term matches the item. An empty scope is unrestricted. */
 export function inScope(scope: string[] | undefined, { key = "", owner }: Owned): boolean {
-  return !scope?.length || scope.some((term) => (term.startsWith("key:") ? matchesPattern(term.slice("key:".length), key) : Boolean(owner) && term === `owner:${owner}`));
+  return (
+    !scope?.length ||
+    scope.some((term) =>
+      term.startsWith("key:") ? matchesPattern(term.slice("key:".length), key) : Boolean(owner) && term === `owner:${owner}`,
+    )
+  );
 }

@@ -21,20 +21,88 @@ export interface NavigationEntry extends Screen {
   tabs?: Screen[];
 }
 
-const viewAsUser: Screen = { name: "try", label: "View as user", about: "Try all flags for one user", View: lazy(async () => (await import("./screens/try")).Try) };
-const templates: Screen = { name: "templates", label: "Templates", about: "Reusable rollout plans", View: lazy(async () => (await import("./screens/templates")).Templates) };
-const promotions: Screen = { name: "pipeline", label: "Promotions", about: "Compare environments and promote flags", View: lazy(async () => (await import("./screens/promotions")).Promotions) };
-const sdkKeys: Screen = { name: "keys", label: "SDK keys", about: "The keys that applications connect with", View: lazy(async () => (await import("./screens/keys")).SdkKeys) };
+const viewAsUser: Screen = {
+  name: "try",
+  label: "View as user",
+  about: "Try all flags for one user",
+  View: lazy(async () => (await import("./screens/try")).Try),
+};
+const templates: Screen = {
+  name: "templates",
+  label: "Templates",
+  about: "Reusable rollout plans",
+  View: lazy(async () => (await import("./screens/templates")).Templates),
+};
+const promotions: Screen = {
+  name: "pipeline",
+  label: "Promotions",
+  about: "Compare environments and promote flags",
+  View: lazy(async () => (await import("./screens/promotions")).Promotions),
+};
+const sdkKeys: Screen = {
+  name: "keys",
+  label: "SDK keys",
+  about: "The keys that applications connect with",
+  View: lazy(async () => (await import("./screens/keys")).SdkKeys),
+};
 
 export const navigation: NavigationEntry[] = [
   { name: "flags", label: "Flags", icon: "flag", about: "All flags in all environments", onPhone: true, View: Flags, tabs: [viewAsUser] },
-  { name: "segments", label: "Segments", icon: "people", about: "Reusable sets of users", View: lazy(async () => (await import("./screens/segments")).Segments) },
-  { name: "rollouts", label: "Rollouts", icon: "rollout", about: "Progressive releases", onPhone: true, View: lazy(async () => (await import("./screens/rollouts")).Rollouts), tabs: [templates] },
-  { name: "experiments", label: "Experiments", icon: "experiment", about: "A/B tests and their metrics", View: lazy(async () => (await import("./screens/experiments")).Experiments) },
-  { name: "reviews", label: "Reviews", icon: "review", about: "Change requests and approvals", onPhone: true, View: lazy(async () => (await import("./screens/reviews")).Reviews), tabs: [promotions] },
-  { name: "activity", label: "Activity", icon: "now", about: "Recent and upcoming changes, incidents and the audit log", onPhone: true, View: lazy(async () => (await import("./screens/activity")).Activity) },
-  { name: "clients", label: "Applications", icon: "link", about: "Connect an application; clients and SDK keys", View: lazy(async () => (await import("./screens/clients")).Clients), tabs: [sdkKeys] },
-  { name: "settings", label: "Settings", icon: "settings", about: "Environments, members, tokens, integrations and servers", View: lazy(async () => (await import("./screens/settings")).Settings) },
+  {
+    name: "segments",
+    label: "Segments",
+    icon: "people",
+    about: "Reusable sets of users",
+    View: lazy(async () => (await import("./screens/segments")).Segments),
+  },
+  {
+    name: "rollouts",
+    label: "Rollouts",
+    icon: "rollout",
+    about: "Progressive releases",
+    onPhone: true,
+    View: lazy(async () => (await import("./screens/rollouts")).Rollouts),
+    tabs: [templates],
+  },
+  {
+    name: "experiments",
+    label: "Experiments",
+    icon: "experiment",
+    about: "A/B tests and their metrics",
+    View: lazy(async () => (await import("./screens/experiments")).Experiments),
+  },
+  {
+    name: "reviews",
+    label: "Reviews",
+    icon: "review",
+    about: "Change requests and approvals",
+    onPhone: true,
+    View: lazy(async () => (await import("./screens/reviews")).Reviews),
+    tabs: [promotions],
+  },
+  {
+    name: "activity",
+    label: "Activity",
+    icon: "now",
+    about: "Recent and upcoming changes, incidents and the audit log",
+    onPhone: true,
+    View: lazy(async () => (await import("./screens/activity")).Activity),
+  },
+  {
+    name: "clients",
+    label: "Applications",
+    icon: "link",
+    about: "Connect an application; clients and SDK keys",
+    View: lazy(async () => (await import("./screens/clients")).Clients),
+    tabs: [sdkKeys],
+  },
+  {
+    name: "settings",
+    label: "Settings",
+    icon: "settings",
+    about: "Environments, members, tokens, integrations and servers",
+    View: lazy(async () => (await import("./screens/settings")).Settings),
+  },
 ];
 
 export const screens: Screen[] = navigation.flatMap((entry) => [entry, ...(entry.tabs ?? [])]);
@@ -59,7 +127,12 @@ const detailScreens: DetailScreen[] = [
   { parameter: "start", parent: "rollouts", View: lazy(async () => (await import("./screens/start")).Start) },
   { parameter: "connect", parent: "clients", View: lazy(async () => (await import("./screens/connect")).Connect) },
   { parameter: "segment", parent: "segments", View: lazy(async () => (await import("./screens/segment")).Segment) },
-  { parameter: "experiment", parent: "experiments", local: true, View: lazy(async () => (await import("./screens/experiment")).Experiment) },
+  {
+    parameter: "experiment",
+    parent: "experiments",
+    local: true,
+    View: lazy(async () => (await import("./screens/experiment")).Experiment),
+  },
   { parameter: "compare", parent: "experiments", View: lazy(async () => (await import("./screens/compare")).Compare) },
 ];
 
@@ -70,4 +143,5 @@ export const currentScreenName = (): string => currentDetail()?.parent ?? query.
 
 export const currentScreen = (): Screen | undefined => screens.find((s) => s.name === currentScreenName());
 
-export const currentEntry = (): NavigationEntry | undefined => navigation.find((entry) => [entry, ...(entry.tabs ?? [])].some((s) => s.name === currentScreenName()));
+export const currentEntry = (): NavigationEntry | undefined =>
+  navigation.find((entry) => [entry, ...(entry.tabs ?? [])].some((s) => s.name === currentScreenName()));

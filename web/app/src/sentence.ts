@@ -41,11 +41,17 @@ function listValues(list: unknown[], wrap: (value: string) => Piece, max: number
   return list.length > max ? [...shown, ` and ${list.length - max} more`] : shown;
 }
 
-const joinClauses = (clauses: ClauseJson[] | undefined, word: string, max: number): Piece[] => (clauses ?? []).flatMap((c, i) => (i === 0 ? describeClause(c, max) : [word, ...describeClause(c, max)]));
+const joinClauses = (clauses: ClauseJson[] | undefined, word: string, max: number): Piece[] =>
+  (clauses ?? []).flatMap((c, i) => (i === 0 ? describeClause(c, max) : [word, ...describeClause(c, max)]));
 
 /** describeClause describes a clause with at most max of its values. */
 export function describeClause(clause: ClauseJson, max = 5): Piece[] {
-  return [...(clause.as === "size" ? ["the number of "] : []), ...comparison(clause, max), ...(clause.ignoreCase ? [" (ignoring case)"] : []), ...(clause.ifMissing ? [" (or is missing)"] : [])];
+  return [
+    ...(clause.as === "size" ? ["the number of "] : []),
+    ...comparison(clause, max),
+    ...(clause.ignoreCase ? [" (ignoring case)"] : []),
+    ...(clause.ifMissing ? [" (or is missing)"] : []),
+  ];
 }
 
 function comparison(clause: ClauseJson, max: number): Piece[] {
@@ -59,9 +65,18 @@ function comparison(clause: ClauseJson, max: number): Piece[] {
     case "all":
       return [clause.negate ? "not (" : "(", ...joinClauses(clause.clauses, clause.operator === "any" ? " or " : " and ", max), ")"];
     case "some":
-      return [attribute, clause.negate ? " has no item where (" : " has an item where (", ...joinClauses(clause.clauses, " and ", max), ")"];
+      return [
+        attribute,
+        clause.negate ? " has no item where (" : " has an item where (",
+        ...joinClauses(clause.clauses, " and ", max),
+        ")",
+      ];
     case "share":
-      return [attribute, clause.negate ? " is not in the bucket range " : " is in the bucket range ", ...values(list, (value) => ({ value }))];
+      return [
+        attribute,
+        clause.negate ? " is not in the bucket range " : " is in the bucket range ",
+        ...values(list, (value) => ({ value })),
+      ];
     case "type":
       return [attribute, clause.negate ? " is not of type " : " is of type ", ...values(list, (value) => ({ value }))];
     case "modulo":
@@ -70,7 +85,10 @@ function comparison(clause: ClauseJson, max: number): Piece[] {
       return [attribute, (list[0] === false) !== Boolean(clause.negate) ? " is missing" : " exists"];
     case "prerequisite":
       if (list.length === 0) {
-        return [{ flag: clause.attribute ?? "" }, clause.negate ? " serves any variant" : " serves a variant from an empty list (never matches)"];
+        return [
+          { flag: clause.attribute ?? "" },
+          clause.negate ? " serves any variant" : " serves a variant from an empty list (never matches)",
+        ];
       }
       return [{ flag: clause.attribute ?? "" }, clause.negate ? " does not serve " : " serves ", ...values(list, (value) => ({ value }))];
   }
@@ -79,7 +97,7 @@ function comparison(clause: ClauseJson, max: number): Piece[] {
     return [attribute, ` ${clause.negate ? "not " : ""}${clause.operator} `, ...values(list, (value) => ({ value }))];
   }
   const many = list.length > 1;
-  const verb = clause.negate ? ((many && words.manyNot) || words.not) : ((many && words.many) || words.holds);
+  const verb = clause.negate ? (many && words.manyNot) || words.not : (many && words.many) || words.holds;
   const tail = clause.operator === "semver-lte" && !clause.negate ? " or older" : "";
   return [attribute, ` ${verb} `, ...values(list, (value) => ({ value })), tail].filter((p) => p !== "");
 }
@@ -119,7 +137,14 @@ export function describeClauses(rule: RuleJson, max = 5): Piece[] {
   return joinClauses(rule.if, " and ", max);
 }
 
-const systems: Record<string, string> = { launchdarkly: "LaunchDarkly", unleash: "Unleash", flagd: "flagd", growthbook: "GrowthBook", flagsmith: "Flagsmith", goff: "GO Feature Flag" };
+const systems: Record<string, string> = {
+  launchdarkly: "LaunchDarkly",
+  unleash: "Unleash",
+  flagd: "flagd",
+  growthbook: "GrowthBook",
+  flagsmith: "Flagsmith",
+  goff: "GO Feature Flag",
+};
 
 /** describeBucketing describes the non-default bucketing settings of a split. It returns "" if there are none. */
 export function describeBucketing({ by, hash, missing }: SplitJson = {}): string {
@@ -145,6 +170,11 @@ const readings: Record<string, string> = {
 
 /** describeClauseOptions describes the options of a clause that the editor has no fields for. */
 export const describeClauseOptions = (c: ClauseJson) =>
-  [c.as && (readings[c.as] ?? `Reads the attribute as ${c.as}.`), c.scalar && "A list counts as missing.", c.ifMissing && "Also matches if the attribute is missing.", describeBucketing({ hash: c.hash })]
+  [
+    c.as && (readings[c.as] ?? `Reads the attribute as ${c.as}.`),
+    c.scalar && "A list counts as missing.",
+    c.ifMissing && "Also matches if the attribute is missing.",
+    describeBucketing({ hash: c.hash }),
+  ]
     .filter(Boolean)
     .join(" ");

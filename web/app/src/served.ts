@@ -51,7 +51,9 @@ const idPart = (text: string) => text.replace(/[^A-Za-z0-9._]+/g, "-").replace(/
 export function givenName({ id = "", if: [first] = [] }: RuleJson): string {
   const stem = id.replace(/-\d+$/, "");
   const value = idPart(valueText(first?.values?.[0] ?? "")).slice(0, 60);
-  const fromValue = (first?.attribute === "targetingKey" || first?.operator === "segment") && [id, stem].some((name) => name === value || name === `not-${value}`);
+  const fromValue =
+    (first?.attribute === "targetingKey" || first?.operator === "segment") &&
+    [id, stem].some((name) => name === value || name === `not-${value}`);
   const fromAttribute = first?.attribute && id.startsWith(`${idPart(first.attribute)}-`);
   return fromValue || fromAttribute || /^(new:.*|(true|false|rule|all-users)?[\d.-]*)$/.test(id) ? "" : id;
 }
@@ -71,7 +73,9 @@ function audienceName(rule: RuleJson): string {
 
 /** ruleName returns the label of a rule: its audience, its description, or else its clauses in quotes. */
 export function ruleName(rule: RuleJson): string {
-  const clauses = describeClauses(rule, 3).map((piece) => (piece === " " ? ", " : typeof piece === "string" ? piece : Object.values(piece).join(""))); // a space separates values
+  const clauses = describeClauses(rule, 3).map((piece) =>
+    piece === " " ? ", " : typeof piece === "string" ? piece : Object.values(piece).join(""),
+  ); // a space separates values
   return audienceName(rule) || rule.description || (clauses.length > 0 ? `“${clauses.join("")}”` : rule.id || "for all users");
 }
 
@@ -86,13 +90,23 @@ function summarizeBoolean(flag: FlagJson, served: Share[]): ServedSummary {
   const winners = (flag.rules ?? []).filter((r) => shares(r.then).some((s) => isOn(flag, s.variant)));
   const losers = (flag.rules ?? []).filter((r) => shares(r.then).every((s) => !isOn(flag, s.variant)));
   if (on >= 100) {
-    return { shape: "all", text: losers.length === 0 ? "on" : nameRules(losers) ? `on, but not for ${nameRules(losers)}` : `on, except for ${counted(losers.length, "rule")}` };
+    return {
+      shape: "all",
+      text:
+        losers.length === 0
+          ? "on"
+          : nameRules(losers)
+            ? `on, but not for ${nameRules(losers)}`
+            : `on, except for ${counted(losers.length, "rule")}`,
+    };
   }
   if (on > 0) {
     return { shape: "share", share: on, text: `${percent(on)} on${flag.rules?.length ? ` + ${counted(flag.rules.length, "rule")}` : ""}` };
   }
   const partly = winners.some((r) => shares(r.then).some((s) => !isOn(flag, s.variant))) ? "partly " : "";
-  return winners.length > 0 ? { shape: "some", text: nameRules(winners) ? `${nameRules(winners)} only` : `${partly}on for ${counted(winners.length, "rule")}` } : { shape: "none", text: "off" };
+  return winners.length > 0
+    ? { shape: "some", text: nameRules(winners) ? `${nameRules(winners)} only` : `${partly}on for ${counted(winners.length, "rule")}` }
+    : { shape: "none", text: "off" };
 }
 
 function formatShares(served: Share[]): string {
@@ -108,12 +122,21 @@ function withPercentage(flag: FlagJson, serve: ServeJson | undefined, variant: s
   const others = shares(serve).filter((s) => s.variant !== variant);
   const rest = others.length > 0 ? others : [{ variant: flag.variants?.find((v) => v.key !== variant)?.key ?? "", percent: 100 }];
   const sum = rest.reduce((all, s) => all + s.percent, 0);
-  return { split: { weights: [{ variant, weight: share * 1000 }, ...rest.map((s) => ({ variant: s.variant, weight: (s.percent * (100 - share) * 1000) / sum }))] } };
+  return {
+    split: {
+      weights: [
+        { variant, weight: share * 1000 },
+        ...rest.map((s) => ({ variant: s.variant, weight: (s.percent * (100 - share) * 1000) / sum })),
+      ],
+    },
+  };
 }
 
 /** replaceServe returns the flag with the serve of a rule replaced, or the default if no rule is given. */
 const replaceServe = (flag: FlagJson, rule: string | undefined, next: (serve: ServeJson | undefined) => ServeJson): FlagJson =>
-  rule ? { ...flag, rules: flag.rules?.map((r) => (r.id === rule ? { ...r, then: next(r.then) } : r)) } : { ...flag, default: next(flag.default) };
+  rule
+    ? { ...flag, rules: flag.rules?.map((r) => (r.id === rule ? { ...r, then: next(r.then) } : r)) }
+    : { ...flag, default: next(flag.default) };
 
 function applySchedule(flag: FlagJson, s: ScheduleJson): FlagJson {
   const variant = typeof s.targetValue === "string" ? s.targetValue : undefined;
@@ -122,7 +145,9 @@ function applySchedule(flag: FlagJson, s: ScheduleJson): FlagJson {
     case "DISABLE":
       return { ...flag, enabled: s.action === "ENABLE" };
     case "SET_PERCENTAGE":
-      return replaceServe(flag, s.rule, (serve) => withPercentage(flag, serve, variant ?? flag.variants?.find((v) => v.key !== flag.off)?.key ?? "", Number(s.targetPercentage ?? 0)));
+      return replaceServe(flag, s.rule, (serve) =>
+        withPercentage(flag, serve, variant ?? flag.variants?.find((v) => v.key !== flag.off)?.key ?? "", Number(s.targetPercentage ?? 0)),
+      );
     default:
       return flag.kind === "config" ? { ...flag, value: s.targetValue } : replaceServe(flag, s.rule, () => ({ variant }));
   }
@@ -130,10 +155,15 @@ function applySchedule(flag: FlagJson, s: ScheduleJson): FlagJson {
 
 /** applyOverrides returns the flag as it is currently served. Rollouts and active schedules override a definition without editing it. */
 export function applyOverrides(declared: FlagJson, running: RolloutJson[], active: ScheduleJson[]): FlagJson {
-  return running.reduce((flag, { seat, candidate = "", weight, rings }) => {
-    const moved = weight ? replaceServe(flag, /^rule:(.*)/.exec(seat ?? "")?.[1], (serve) => withPercentage(flag, serve, candidate, Number(weight))) : flag;
-    return { ...moved, rules: [...(moved.rules ?? []), ...(rings ?? []).map((id) => ({ id, then: { variant: candidate } }))] };
-  }, active.reduce(applySchedule, declared));
+  return running.reduce(
+    (flag, { seat, candidate = "", weight, rings }) => {
+      const moved = weight
+        ? replaceServe(flag, /^rule:(.*)/.exec(seat ?? "")?.[1], (serve) => withPercentage(flag, serve, candidate, Number(weight)))
+        : flag;
+      return { ...moved, rules: [...(moved.rules ?? []), ...(rings ?? []).map((id) => ({ id, then: { variant: candidate } }))] };
+    },
+    active.reduce(applySchedule, declared),
+  );
 }
 
 /** summarizeServed returns a summary of what the flag serves, including overrides. */
@@ -161,14 +191,22 @@ export function summarizeServed(state: FlagStateJson, running: RolloutJson[] = [
   if (flag.type === "boolean") {
     return summarizeBoolean(flag, served);
   }
-  return { shape: "value", text: flag.rules?.length ? `${formatShares(served)} + ${counted(flag.rules.length, "rule")}` : formatShares(served) };
+  return {
+    shape: "value",
+    text: flag.rules?.length ? `${formatShares(served)} + ${counted(flag.rules.length, "rule")}` : formatShares(served),
+  };
 }
 
 /**
  * unmetPrerequisite returns why no user meets the prerequisites of a flag, such as "payments is killed", or undefined if some users may.
  * servedOf applies a flag's overrides.
  */
-export function unmetPrerequisite(flag: FlagJson, find: (key: string) => FlagStateJson | undefined, servedOf: (state: FlagStateJson) => FlagJson, visited = new Set<string>()): string | undefined {
+export function unmetPrerequisite(
+  flag: FlagJson,
+  find: (key: string) => FlagStateJson | undefined,
+  servedOf: (state: FlagStateJson) => FlagJson,
+  visited = new Set<string>(),
+): string | undefined {
   for (const { flag: key = "", variants = [] } of flag.prerequisites ?? []) {
     const state = find(key);
     if (!state) {
@@ -181,7 +219,12 @@ export function unmetPrerequisite(flag: FlagJson, find: (key: string) => FlagSta
     }
     // The variants of an experiment are not part of the flag's state.
     const inExperiment = state.exposures?.some((e) => e.owner?.startsWith("experiment/"));
-    if (!inExperiment && ![other.default, ...(other.rules ?? []).map((r) => r.then)].some((serve) => shares(serve).some((s) => variants.includes(s.variant)) || variants.includes(serve?.split?.missing ?? ""))) {
+    if (
+      !inExperiment &&
+      ![other.default, ...(other.rules ?? []).map((r) => r.then)].some(
+        (serve) => shares(serve).some((s) => variants.includes(s.variant)) || variants.includes(serve?.split?.missing ?? ""),
+      )
+    ) {
       return `${key} never serves ${variants.join(" or ")}`;
     }
     const indirect = visited.has(key) ? undefined : unmetPrerequisite(other, find, servedOf, visited.add(key));

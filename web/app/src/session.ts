@@ -17,7 +17,12 @@ interface SessionResponse {
   detail?: string;
 }
 
-async function sendRequest(path: string, method: string, credential: string, body?: object): Promise<{ status: number; body: SessionResponse }> {
+async function sendRequest(
+  path: string,
+  method: string,
+  credential: string,
+  body?: object,
+): Promise<{ status: number; body: SessionResponse }> {
   const headers: Record<string, string> = credential ? { Authorization: `Bearer ${credential}` } : {};
   const answer = await fetch(path, { method, headers, body: body && JSON.stringify(body) }).catch(() => undefined);
   return { status: answer?.status ?? 0, body: ((await answer?.json().catch(() => ({}))) ?? {}) as SessionResponse };

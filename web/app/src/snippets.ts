@@ -153,7 +153,16 @@ const curl = ({ url, key, flag, application }: SnippetInput) => `curl -sS ${shel
 export const clonePath = "path/to/hoist";
 
 export const sdks: [Sdk, ...Sdk[]] = [
-  { name: "go", label: "Go", kind: "srv", requires: "Needs Go 1.26 or later. Run it in your module.", install: "go get github.com/hoistflags/hoist/transport/client@latest", file: "main.go", run: "go run main.go", code: go },
+  {
+    name: "go",
+    label: "Go",
+    kind: "srv",
+    requires: "Needs Go 1.26 or later. Run it in your module.",
+    install: "go get github.com/hoistflags/hoist/transport/client@latest",
+    file: "main.go",
+    run: "go run main.go",
+    code: go,
+  },
   {
     name: "node",
     label: "Node",
@@ -164,12 +173,22 @@ export const sdks: [Sdk, ...Sdk[]] = [
     run: "node main.mjs",
     code: node,
   },
-  { name: "python", label: "Python", kind: "srv", requires: "Needs Python 3.10 or later.", install: `pip install ${clonePath}/sdk/python`, file: "main.py", run: "python3 main.py", code: python },
+  {
+    name: "python",
+    label: "Python",
+    kind: "srv",
+    requires: "Needs Python 3.10 or later.",
+    install: `pip install ${clonePath}/sdk/python`,
+    file: "main.py",
+    run: "python3 main.py",
+    code: python,
+  },
   {
     name: "java",
     label: "Java",
     kind: "srv",
-    requires: "Needs Java 17 or later, and Maven. It installs io.github.hoistflags:hoistflags in your local Maven repository, and prints the version.",
+    requires:
+      "Needs Java 17 or later, and Maven. It installs io.github.hoistflags:hoistflags in your local Maven repository, and prints the version.",
     install: `make -C ${clonePath} package-java`,
     file: "Main.java",
     run: `java -cp ${clonePath}/sdk/java/target/hoistflags.jar Main.java`,
@@ -184,7 +203,13 @@ export const sdks: [Sdk, ...Sdk[]] = [
     file: "flags.js",
     code: browser,
   },
-  { name: "curl", label: "curl", kind: "srv", requires: "The server evaluates the flag. OpenFeature's OFREP providers for other languages send the same request.", code: curl },
+  {
+    name: "curl",
+    label: "curl",
+    kind: "srv",
+    requires: "The server evaluates the flag. OpenFeature's OFREP providers for other languages send the same request.",
+    code: curl,
+  },
 ];
 
 /** parseServerUrl returns the URL without a trailing slash, or undefined if it is not a plain HTTP or HTTPS URL. */

@@ -70,7 +70,9 @@ export function summarizeIn(env: string, of: FlagStateJson): ServedSummary {
   const own = summarizeServed(of, rolloutsOf(env, key), activeSchedulesOf(env, key));
   const servedOf = ({ flag = {} }: FlagStateJson) => applyOverrides(flag, rolloutsOf(env, flag.key), activeSchedulesOf(env, flag.key));
   const unmet = unmetPrerequisite(of.flag ?? {}, (other) => flags.value.get(env)?.get(other), servedOf);
-  return unmet && own.shape !== "killed" && own.shape !== "none" ? { shape: type === "boolean" ? "none" : "value", text: `${off || "the default in your code"}: ${unmet}` } : own;
+  return unmet && own.shape !== "killed" && own.shape !== "none"
+    ? { shape: type === "boolean" ? "none" : "value", text: `${off || "the default in your code"}: ${unmet}` }
+    : own;
 }
 
 let epoch = "";
@@ -79,7 +81,7 @@ let followsAudit = true; // false if the token cannot read the audit log; change
 
 async function loadFlags(env: string): Promise<void> {
   const all = new Map<string, FlagStateJson>();
-  for (let pageToken = ""; ; ) {
+  for (let pageToken = ""; ;) {
     const page = await api.read("FlagService/List", { environment: env, pageSize: 1000, pageToken, includeArchived: true });
     for (const f of page.flags ?? []) {
       all.set(f.flag?.key ?? "", f);
@@ -94,7 +96,10 @@ async function loadFlags(env: string): Promise<void> {
 
 /** loadOverrides fetches the running rollouts and active schedules of an environment. */
 async function loadOverrides(env: string): Promise<void> {
-  const [{ rollouts: running }, { schedules: planned }] = await Promise.all([api.read("RolloutService/List", { environment: env, live: true }), api.read("ScheduleService/List", { environment: env })]);
+  const [{ rollouts: running }, { schedules: planned }] = await Promise.all([
+    api.read("RolloutService/List", { environment: env, live: true }),
+    api.read("ScheduleService/List", { environment: env }),
+  ]);
   schedules.value = new Map(schedules.value).set(env, planned?.filter((s) => s.status === "active") ?? []);
   rollouts.value = new Map(rollouts.value).set(env, running ?? []);
 }
@@ -121,7 +126,10 @@ export function cacheFlag(env: string, now: FlagStateJson | undefined): void {
 }
 
 export async function loadReviews(): Promise<void> {
-  const [{ changes }, ...waiting] = await Promise.all([api.read("ChangeService/List", { open: true }), ...["VALIDATED", "APPROVED", "SCHEDULED"].map((status) => api.read("PromotionService/List", { status }))] as const);
+  const [{ changes }, ...waiting] = await Promise.all([
+    api.read("ChangeService/List", { open: true }),
+    ...["VALIDATED", "APPROVED", "SCHEDULED"].map((status) => api.read("PromotionService/List", { status })),
+  ] as const);
   const promotions = waiting
     .flatMap((answer) => answer.promotions ?? [])
     .filter((p) => p.requiredApprovals || p.scheduledAt)

@@ -26,8 +26,13 @@ export function trackKill(env: string, keys: string[], receipt: ReceiptJson | un
 
 /** describeDependents names the flags whose result a kill may change too. */
 function describeDependents(env: string, key: string): string {
-  const keys = dependentsOf(key, [...(flags.value.get(env)?.values() ?? [])].flatMap((f) => f.flag ?? []));
-  return keys.length === 0 ? "" : ` Dependent flags may change too: ${keys.slice(0, 5).join(", ")}${keys.length > 5 ? ` and ${keys.length - 5} more` : ""}.`;
+  const keys = dependentsOf(
+    key,
+    [...(flags.value.get(env)?.values() ?? [])].flatMap((f) => f.flag ?? []),
+  );
+  return keys.length === 0
+    ? ""
+    : ` Dependent flags may change too: ${keys.slice(0, 5).join(", ")}${keys.length > 5 ? ` and ${keys.length - 5} more` : ""}.`;
 }
 
 /** KilledBy says who killed a flag, when and why. */
@@ -35,7 +40,13 @@ export function KilledBy({ kill: { by, at, reason } }: { kill: NonNullable<FlagS
   return (
     <>
       Killed by {actorName(by)} at <When at={at} />
-      {reason ? <>: “<bdi>{reason}</bdi>”</> : "."}
+      {reason ? (
+        <>
+          : “<bdi>{reason}</bdi>”
+        </>
+      ) : (
+        "."
+      )}
     </>
   );
 }
@@ -63,7 +74,9 @@ export function kill(env: string, key: string, off: string | undefined): void {
 export function unkill(env: string, key: string): void {
   openDialog({
     title: `Unkill ${key}?`,
-    text: isProtected(env) ? `This opens a change request. The flag stays killed in ${env} until the request is approved and applied.` : `The flag serves its rules again in ${env}.`,
+    text: isProtected(env)
+      ? `This opens a change request. The flag stays killed in ${env} until the request is approved and applied.`
+      : `The flag serves its rules again in ${env}.`,
     field: { label: "Reason" },
     action: isProtected(env) ? "Propose" : "Unkill",
     act: async (comment) => {

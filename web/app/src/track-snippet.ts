@@ -16,7 +16,12 @@ const shellQuote = (text: string) => `'${text.replaceAll("'", `'\\''`)}'`;
 export function trackSnippet(language: TrackLanguage, events: TrackedEvent[], unit: string, origin: string): string {
   if (language === "curl") {
     const outcomes = events.map(({ event, valued }) => ({ event, ...(valued ? { value: 20 } : {}), units: { [unit]: "user-1" } }));
-    return [`curl ${origin}/api/v1/events`, `-H "Authorization: Bearer $HOIST_TOKEN"`, "-H 'Content-Type: application/json'", `-d ${shellQuote(JSON.stringify({ outcomes }))}`].join(" \\\n  ");
+    return [
+      `curl ${origin}/api/v1/events`,
+      `-H "Authorization: Bearer $HOIST_TOKEN"`,
+      "-H 'Content-Type: application/json'",
+      `-d ${shellQuote(JSON.stringify({ outcomes }))}`,
+    ].join(" \\\n  ");
   }
   const call = ({ event, valued }: TrackedEvent) => {
     const [name, value] = [JSON.stringify(event), valued ? 20 : 1];

@@ -34,7 +34,8 @@ export function parseValue(type: string | undefined, text: string, example = '{"
 }
 
 /** isExact reports whether a number literal survives as a JavaScript number: it is finite, and an integer is not rounded. */
-export const isExact = (literal: string): boolean => (/^[-+]?\d+$/.test(literal) ? Number.isSafeInteger(Number(literal)) : Number.isFinite(Number(literal)));
+export const isExact = (literal: string): boolean =>
+  /^[-+]?\d+$/.test(literal) ? Number.isSafeInteger(Number(literal)) : Number.isFinite(Number(literal));
 
 /** checkLossless throws if JSON.parse alters valid JSON: it rounds large integers and drops duplicate keys. */
 function checkLossless(json: string): void {
@@ -69,7 +70,9 @@ export function numberError(field: string, text: string): string {
   if (/^[-+]?\d+,\d{3}$/.test(typed)) {
     return `${field}: “${typed}” can mean two numbers. Leave the comma out, or write a point before the decimals.`;
   }
-  return /^[-+]?(\d+\.?|\d*[.,]\d+)(e[-+]?\d+)?$/i.test(typed) && isExact(typed.replace(",", ".")) ? "" : `${field}: invalid number “${typed}”. Write it like 1500 or 0.5, without a unit.`;
+  return /^[-+]?(\d+\.?|\d*[.,]\d+)(e[-+]?\d+)?$/i.test(typed) && isExact(typed.replace(",", "."))
+    ? ""
+    : `${field}: invalid number “${typed}”. Write it like 1500 or 0.5, without a unit.`;
 }
 
 /** parseNumber returns NaN for a text that numberError rejects. */

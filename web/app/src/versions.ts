@@ -14,7 +14,12 @@ export interface ObjectRef {
 /** loadVersions returns versions newest first. With upTo, it starts at the version that was current at that revision. */
 export async function loadVersions({ kind, env, key }: ObjectRef, limit: number, upTo?: string): Promise<VersionJson[]> {
   const before = upTo === undefined ? undefined : String(BigInt(upTo) + 1n);
-  const { versions } = await api.read(kind === "segment" ? "SegmentService/History" : "FlagService/History", { environment: env, key, limit, before });
+  const { versions } = await api.read(kind === "segment" ? "SegmentService/History" : "FlagService/History", {
+    environment: env,
+    key,
+    limit,
+    before,
+  });
   return versions ?? [];
 }
 
@@ -29,7 +34,12 @@ export async function loadEvents(filter: AuditFilterJson, limit: number): Promis
   const events: AuditRowJson[] = [];
   for (;;) {
     const size = Math.min(1000, limit - events.length);
-    const { rows = [] } = await api.read("AuditService/List", { newest: events.length === 0, before: events.at(-1)?.seq, limit: size, filter });
+    const { rows = [] } = await api.read("AuditService/List", {
+      newest: events.length === 0,
+      before: events.at(-1)?.seq,
+      limit: size,
+      filter,
+    });
     events.push(...rows.reverse());
     if (rows.length < size || events.length >= limit) {
       return events;

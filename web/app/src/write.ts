@@ -12,7 +12,8 @@ const policyOf = (env: string) => environments.value.find((e) => e.key === env)?
 export const isProtected = (env: string): boolean => Boolean(policyOf(env)?.protected);
 
 /** rolloutsNeedApproval treats a value of a later release like "approval". A server of an older release reports none. */
-export const rolloutsNeedApproval = (policy: EnvironmentPolicyJson | undefined): boolean => Boolean(policy?.rollouts) && policy?.rollouts !== "direct";
+export const rolloutsNeedApproval = (policy: EnvironmentPolicyJson | undefined): boolean =>
+  Boolean(policy?.rollouts) && policy?.rollouts !== "direct";
 
 export const launchesNeedApproval = (env: string): boolean => rolloutsNeedApproval(policyOf(env));
 
@@ -21,11 +22,24 @@ export const templatesNeedApproval = (env: string): boolean => isProtected(env) 
 /** The writes that a change request can contain. */
 type Proposable = Extract<
   WriteProcedure,
-  Exclude<`${"Flag" | "Segment" | "Schedule" | "Template" | "Route" | "Manifest" | "History"}Service/${string}` & WriteProcedure, `FlagService/Kill${string}`> | "RolloutService/Start" | "RolloutService/Move" | "ExperimentService/Move"
+  | Exclude<
+      `${"Flag" | "Segment" | "Schedule" | "Template" | "Route" | "Manifest" | "History"}Service/${string}` & WriteProcedure,
+      `FlagService/Kill${string}`
+    >
+  | "RolloutService/Start"
+  | "RolloutService/Move"
+  | "ExperimentService/Move"
 >;
 
 /** Proposal describes the change request that a write opens or replaces. A string is its title. */
-export type Proposal = string | { title: string; /** Opens a request even if the write needs no approval. */ always?: boolean } | { replaces: string; /** Renames the request. */ title?: string; /** Drops the other writes of the request, and its conflicts. */ whole?: boolean };
+export type Proposal =
+  | string
+  | { title: string; /** Opens a request even if the write needs no approval. */ always?: boolean }
+  | {
+      replaces: string;
+      /** Renames the request. */ title?: string;
+      /** Drops the other writes of the request, and its conflicts. */ whole?: boolean;
+    };
 
 /** Written is added to every response. A dry run opens no request, so its receipt does not show whether the write needs one. */
 export interface Written {
@@ -38,7 +52,9 @@ export interface Written {
  * server would accept it as an emergency change if it has a reason and only reduces exposure.
  */
 function editsEnvironment(procedure: WriteProcedure, { move, enable }: { move?: string; enable?: boolean }): boolean {
-  return procedure === "ExperimentService/Move" ? move === "ship" || move === "keep" : !procedure.startsWith("RolloutService/") || Boolean(enable);
+  return procedure === "ExperimentService/Move"
+    ? move === "ship" || move === "keep"
+    : !procedure.startsWith("RolloutService/") || Boolean(enable);
 }
 
 const maxTitleLength = 120;
@@ -46,13 +62,31 @@ const maxTitleLength = 120;
 /** shortenTitle ends a title that is too long after a word, with an ellipsis. */
 function shortenTitle(title: string): string {
   const characters = [...title];
-  return characters.length <= maxTitleLength ? title : `${characters.slice(0, maxTitleLength - 1).join("").replace(/[;,:]? \S{0,30}$/, "")}…`;
+  return characters.length <= maxTitleLength
+    ? title
+    : `${characters
+        .slice(0, maxTitleLength - 1)
+        .join("")
+        .replace(/[;,:]? \S{0,30}$/, "")}…`;
 }
 
 /** write applies a write or proposes it. The compiler requires a proposal for every write that can need approval. */
-export async function write<P extends WriteProcedure>(procedure: P, request: Procedures[P]["request"], ...[proposal]: P extends Proposable ? [Proposal] : []): Promise<Procedures[P]["response"] & Written> {
-  const fields = request as { environment?: string; schedule?: { environment?: string }; move?: string; enable?: boolean; write?: WriteOptionsJson };
-  const send = async (options?: WriteOptionsJson) => ({ ...(await sendWrite(procedure, { ...request, write: { ...fields.write, ...options } })), proposed: Boolean(options) });
+export async function write<P extends WriteProcedure>(
+  procedure: P,
+  request: Procedures[P]["request"],
+  ...[proposal]: P extends Proposable ? [Proposal] : []
+): Promise<Procedures[P]["response"] & Written> {
+  const fields = request as {
+    environment?: string;
+    schedule?: { environment?: string };
+    move?: string;
+    enable?: boolean;
+    write?: WriteOptionsJson;
+  };
+  const send = async (options?: WriteOptionsJson) => ({
+    ...(await sendWrite(procedure, { ...request, write: { ...fields.write, ...options } })),
+    proposed: Boolean(options),
+  });
   const wanted: Exclude<Proposal, string> | undefined = typeof proposal === "string" ? { title: proposal } : proposal;
   if (!wanted) {
     return send();
@@ -76,7 +110,10 @@ export async function write<P extends WriteProcedure>(procedure: P, request: Pro
 }
 
 /** dryRun checks a write as write would send it, without applying or proposing it. The receipt has the write's effect. */
-export function dryRun<P extends WriteProcedure>(procedure: P, request: Procedures[P]["request"]): Promise<Procedures[P]["response"] & Written> {
+export function dryRun<P extends WriteProcedure>(
+  procedure: P,
+  request: Procedures[P]["request"],
+): Promise<Procedures[P]["response"] & Written> {
   const proposal = (procedure.startsWith("PromotionService/") ? [] : ["Dry run"]) as P extends Proposable ? [Proposal] : [];
   return write(procedure, { ...request, write: { dryRun: true } }, ...proposal);
 }

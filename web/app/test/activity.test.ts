@@ -4,7 +4,18 @@ import { eventsFromState } from "../src/activity";
 
 test("eventsFromState: lists a kill and a rollback, but not the override of a schedule", () => {
   const at = "2030-01-01T10:00:00Z";
-  const state = { flag: { key: "f" }, revision: "1", updatedAt: "2020-01-01T00:00:00Z", exposures: [{ owner: "schedule/ended", at, revision: "5" }, { owner: "kill", at, revision: "6" }] };
+  const state = {
+    flag: { key: "f" },
+    revision: "1",
+    updatedAt: "2020-01-01T00:00:00Z",
+    exposures: [
+      { owner: "schedule/ended", at, revision: "5" },
+      { owner: "kill", at, revision: "6" },
+    ],
+  };
   const events = eventsFromState([state], [{ id: "f-2", phase: "rolled_back", endedAt: at, revision: "7" }], "2030-01-01T09:00:00Z");
-  assert.deepEqual(events.map((e) => e.verb), ["rollout.rollback", "flag.kill"]);
+  assert.deepEqual(
+    events.map((e) => e.verb),
+    ["rollout.rollback", "flag.kill"],
+  );
 });

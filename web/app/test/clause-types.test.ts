@@ -33,7 +33,12 @@ test("typeClause: drops the coerce of a half-typed value, and keeps an author's 
 
 test("typeClause: a value does not keep the type of the previous attribute", () => {
   const seats = { attribute: "seats", operator: "in", values: [5] };
-  assert.deepEqual(typeClause({ ...seats, attribute: "seats_paid" }, seats, []), { attribute: "seats_paid", operator: "in", values: ["5"], coerce: true });
+  assert.deepEqual(typeClause({ ...seats, attribute: "seats_paid" }, seats, []), {
+    attribute: "seats_paid",
+    operator: "in",
+    values: ["5"],
+    coerce: true,
+  });
   assert.deepEqual(typeClause({ ...seats, negate: true }, seats, []), { ...seats, negate: true });
 });
 
@@ -43,6 +48,12 @@ test("withTargets: a numeric targeting key matches in both types", () => {
 
 test("contextOf: sends an attribute in its reported type, whatever the clause compares", () => {
   const types: Record<string, string[]> = { id: ["number"], beta: ["boolean"], age: ["string"] };
-  const clauses = [{ attribute: "id", operator: "in", values: ["1005"] }, { attribute: "age", operator: "gte", values: [18] }];
-  assert.deepEqual(contextOf({ id: "1005", beta: "true", age: "20" }, clauses, (name) => types[name] ?? []), { id: 1005, beta: true, age: "20" });
+  const clauses = [
+    { attribute: "id", operator: "in", values: ["1005"] },
+    { attribute: "age", operator: "gte", values: [18] },
+  ];
+  assert.deepEqual(
+    contextOf({ id: "1005", beta: "true", age: "20" }, clauses, (name) => types[name] ?? []),
+    { id: 1005, beta: true, age: "20" },
+  );
 });

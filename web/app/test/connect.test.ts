@@ -11,10 +11,19 @@ test("summarizeDelivery claims only what clients have confirmed", () => {
   };
   assert.equal(summary({ confirmed: true, counts: { current: 2, unconfirmed: 1 } }), "confirmed: Confirmed by 2 of 3 clients.");
   assert.equal(summary({ counts: { current: 2, lagging: 1 } }), "waiting: Delivery is not confirmed yet: it has reached 2 of 3 clients.");
-  assert.equal(summary({ confirmed: true, counts: { current: 2, silent: 1 } }), "waiting: Delivery is not confirmed yet: it has reached 2 of 3 clients.");
-  assert.equal(summary({ counts: { current: 2 }, partial: ["server b is unreachable"] }), "waiting: Delivery is not confirmed yet: it has reached 2 of 2 clients that are known.");
+  assert.equal(
+    summary({ confirmed: true, counts: { current: 2, silent: 1 } }),
+    "waiting: Delivery is not confirmed yet: it has reached 2 of 3 clients.",
+  );
+  assert.equal(
+    summary({ counts: { current: 2 }, partial: ["server b is unreachable"] }),
+    "waiting: Delivery is not confirmed yet: it has reached 2 of 2 clients that are known.",
+  );
   assert.equal(summary({ confirmed: true }), "unverified: All servers have the change, but no client is connected.");
-  assert.equal(summary({ confirmed: true, counts: { unconfirmed: 4 } }), "unverified: All servers have the change, but no client can confirm it.");
+  assert.equal(
+    summary({ confirmed: true, counts: { unconfirmed: 4 } }),
+    "unverified: All servers have the change, but no client can confirm it.",
+  );
   assert.equal(summary({}), "waiting: Delivery is not confirmed.");
 });
 
@@ -23,7 +32,8 @@ test("columnsOf fills the steps without evaluations, and includes the current st
     { start: "2030-01-01T10:15:00Z", variants: { on: "2", "": "1" } },
     { start: "2030-01-01T11:00:00Z", variants: { off: "7" } },
   ];
-  const totals = (list: typeof intervals) => columnsOf({ intervals: list, stepSeconds: "900", coverage: { since: "2030-01-01T10:00:00Z" } }, 3_600_000).map((c) => c.total);
+  const totals = (list: typeof intervals) =>
+    columnsOf({ intervals: list, stepSeconds: "900", coverage: { since: "2030-01-01T10:00:00Z" } }, 3_600_000).map((c) => c.total);
   assert.deepEqual(totals(intervals), [0, 3, 0, 0, 7]);
   assert.deepEqual(totals([]), [0, 0, 0, 0, 0]);
 });
@@ -41,5 +51,11 @@ test("parseServerUrl accepts one HTTP URL with an optional path", () => {
 });
 
 test("isApplicationName rejects names that the server would change", () => {
-  assert.deepEqual(["shop-v2.1", "", "(other)", "a [client token]", "a".repeat(129)].map(isApplicationName), [true, false, false, false, false]);
+  assert.deepEqual(["shop-v2.1", "", "(other)", "a [client token]", "a".repeat(129)].map(isApplicationName), [
+    true,
+    false,
+    false,
+    false,
+    false,
+  ]);
 });

@@ -4,15 +4,46 @@ import type { FlagJson, RuleJson } from "../src/api/hoist/v1/flag_pb";
 import { addRule, buildSplit, finalizeDraft, remainderVariant, draftProblems, withValue, splitError } from "../src/draft";
 
 const rule = (id: string, variant = "on"): RuleJson => ({ id, if: [{ attribute: "a", operator: "in", values: [id] }], then: { variant } });
-const flag = (rules: RuleJson[], rest: object = {}): FlagJson => ({ key: "f", off: "off", variants: [{ key: "on" }, { key: "off" }], default: { variant: "off" }, rules, ...rest });
+const flag = (rules: RuleJson[], rest: object = {}): FlagJson => ({
+  key: "f",
+  off: "off",
+  variants: [{ key: "on" }, { key: "off" }],
+  default: { variant: "off" },
+  rules,
+  ...rest,
+});
 const ruleIds = (f: FlagJson) => f.rules?.map((r) => r.id);
 
 test("buildSplit: gives the remainder to one variant, and splitError reports invalid totals", () => {
   assert.equal(remainderVariant(flag([])), "off");
-  assert.deepEqual(buildSplit({ label: "l" }, ["on", "off"], new Map([["on", 10]]), "off"), { label: "l", split: { weights: [{ variant: "on", weight: 10_000 }, { variant: "off", weight: 90_000 }] } });
+  assert.deepEqual(buildSplit({ label: "l" }, ["on", "off"], new Map([["on", 10]]), "off"), {
+    label: "l",
+    split: {
+      weights: [
+        { variant: "on", weight: 10_000 },
+        { variant: "off", weight: 90_000 },
+      ],
+    },
+  });
   assert.deepEqual(buildSplit(undefined, ["on", "off"], new Map([["on", 100]]), "off"), { variant: "on" });
-  assert.deepEqual(buildSplit({ split: { by: "company", salt: "s", ranges: [] } }, ["on", "off"], new Map([["on", 0.001]]), "off").split?.by, "company");
-  assert.equal(splitError(buildSplit(undefined, ["a", "b", "off"], new Map([["a", 95], ["b", 10]]), "off")), "The percentages add up to 105\u00a0%. Reduce them by 5\u00a0%.");
+  assert.deepEqual(
+    buildSplit({ split: { by: "company", salt: "s", ranges: [] } }, ["on", "off"], new Map([["on", 0.001]]), "off").split?.by,
+    "company",
+  );
+  assert.equal(
+    splitError(
+      buildSplit(
+        undefined,
+        ["a", "b", "off"],
+        new Map([
+          ["a", 95],
+          ["b", 10],
+        ]),
+        "off",
+      ),
+    ),
+    "The percentages add up to 105\u00a0%. Reduce them by 5\u00a0%.",
+  );
   assert.match(splitError(buildSplit(undefined, ["a", "off"], new Map([["a", Number("x")]]), "off")), /numbers from 0 to 100/);
 });
 
@@ -30,6 +61,11 @@ test("finalizeDraft: derives the ID of a new rule from its first clause", () => 
   assert.equal(added.then?.variant, "on");
   assert.deepEqual(ruleIds(finalizeDraft({ flag: flag([rule("acme"), added]), base: { flag: base }, problems: [] })), ["acme", "acme-2"]);
   const number = { ...added, if: [{ attribute: "shop", operator: "in", values: ["17"] }] };
-  assert.deepEqual(finalizeDraft({ flag: flag([number]), base: { flag: base }, problems: [] }).rules, [{ id: "shop-17", if: [{ attribute: "shop", operator: "in", values: ["17"] }], then: { variant: "on" } }]);
-  assert.deepEqual(draftProblems(flag([addRule(base)])).map((p) => p.field), ["/rules/0/if/0"]);
+  assert.deepEqual(finalizeDraft({ flag: flag([number]), base: { flag: base }, problems: [] }).rules, [
+    { id: "shop-17", if: [{ attribute: "shop", operator: "in", values: ["17"] }], then: { variant: "on" } },
+  ]);
+  assert.deepEqual(
+    draftProblems(flag([addRule(base)])).map((p) => p.field),
+    ["/rules/0/if/0"],
+  );
 });

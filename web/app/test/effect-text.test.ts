@@ -17,5 +17,9 @@ test("revertNotes: names a rollout that blocks a flag once", () => {
     { kind: "override", key: "a", message: "flag a: it stays killed" },
     { kind: "override", key: "b", message: "flag b: rollout b-3 is not stopped and still controls its default" },
   ];
-  assert.deepEqual(revertNotes(notes), ["Flag a is not reverted: rollout a-2 needs it; abort the rollout first.", "Flag a: it stays killed.", "Flag b: rollout b-3 is not stopped and still controls its default."]);
+  assert.deepEqual(revertNotes(notes), [
+    "Flag a is not reverted: rollout a-2 needs it; abort the rollout first.",
+    "Flag a: it stays killed.",
+    "Flag b: rollout b-3 is not stopped and still controls its default.",
+  ]);
 });

@@ -6,8 +6,15 @@ import { deriveRuleId, draftProblems, type DraftRule, finalizeDraft } from "../s
 import { dependentsOf, keyFromName, renameVariant, targetRules, variantUses, withTargets } from "../src/flag-edits";
 import { describeClause } from "../src/sentence";
 
-const weights = [{ variant: "on", weight: 10_000 }, { variant: "off", weight: 90_000 }];
-const rule: RuleJson = { id: "r", if: [{ attribute: "a", operator: "exists" }], then: { split: { missing: "on", weights, ranges: [{ variant: "on", to: "9" }] } } };
+const weights = [
+  { variant: "on", weight: 10_000 },
+  { variant: "off", weight: 90_000 },
+];
+const rule: RuleJson = {
+  id: "r",
+  if: [{ attribute: "a", operator: "exists" }],
+  then: { split: { missing: "on", weights, ranges: [{ variant: "on", to: "9" }] } },
+};
 const flag: FlagJson = { key: "f", variants: [{ key: "on" }, { key: "off" }], off: "off", rules: [rule], default: { variant: "off" } };
 const ruleIds = (rules: RuleJson[] = []) => rules.map((r) => r.id);
 
@@ -15,13 +22,19 @@ test("withTargets: puts targets before the rules, and leaves no trace when they 
   const both = withTargets(withTargets(flag, "on", ["a", "a"]), "off", ["b"]);
   assert.deepEqual([ruleIds(both.rules), both.rules?.[0]?.if?.[0]?.values], [["targets-on", "targets-off", "r"], ["a"]]);
   assert.deepEqual(withTargets(withTargets(both, "on", []), "off", []), flag);
-  assert.deepEqual(draftProblems(withTargets(both, "off", ["a"]), flag).map((p) => p.field), ["/rules/1"]);
+  assert.deepEqual(
+    draftProblems(withTargets(both, "off", ["a"]), flag).map((p) => p.field),
+    ["/rules/1"],
+  );
 });
 
 test("targetRules: ignores rules that are not plain lists of keys at the top", () => {
   const target = withTargets(flag, "on", ["a"]).rules?.[0] ?? {};
   const negated = { ...target, if: [{ ...target.if?.[0], negate: true }] };
-  assert.deepEqual([[rule, target], [negated], [{ ...target, id: "vip" }]].flatMap((rules) => targetRules({ rules })), []);
+  assert.deepEqual(
+    [[rule, target], [negated], [{ ...target, id: "vip" }]].flatMap((rules) => targetRules({ rules })),
+    [],
+  );
   assert.deepEqual(ruleIds(withTargets({ rules: [negated] }, "on", ["b"]).rules), ["targets-on-2", "targets-on"]);
 });
 
@@ -34,7 +47,14 @@ test("draftProblems: rejects a rename together with new percentages", () => {
   const renamed: DraftRule = { ...rule, newId: "s" };
   const then = { split: { weights } };
   const problemFields = (draft: FlagJson) => draftProblems(draft, flag).map((p) => p.field);
-  assert.deepEqual([problemFields({ ...flag, rules: [renamed] }), problemFields(renameVariant(flag, "on", "new")), problemFields({ ...flag, rules: [{ ...rule, then }] })], [[], [], []]);
+  assert.deepEqual(
+    [
+      problemFields({ ...flag, rules: [renamed] }),
+      problemFields(renameVariant(flag, "on", "new")),
+      problemFields({ ...flag, rules: [{ ...rule, then }] }),
+    ],
+    [[], [], []],
+  );
   assert.deepEqual(problemFields({ ...flag, rules: [{ ...renamed, then }] }), ["/rules/0/then"]);
   assert.deepEqual(problemFields(renameVariant({ ...flag, rules: [{ ...rule, then }] }, "on", "new")), ["/rules/0/then"]);
   assert.deepEqual(finalizeDraft({ flag: { ...flag, rules: [renamed] }, base: { flag }, problems: [] }).rules, [{ ...rule, id: "s" }]);
@@ -43,7 +63,15 @@ test("draftProblems: rejects a rename together with new percentages", () => {
 test("dependentsOf: follows prerequisites and nested clauses, and skips archived flags", () => {
   const flagWithPrerequisite = (key: string, other: string): FlagJson => ({ key, prerequisites: [{ flag: other }] });
   const nested = { key: "c", rules: [{ if: [{ operator: "any", clauses: [{ operator: "prerequisite", attribute: "b" }] }] }] };
-  assert.deepEqual(dependentsOf("a", [nested, flagWithPrerequisite("b", "a"), { ...flagWithPrerequisite("d", "a"), archived: true }, flagWithPrerequisite("e", "d")]), ["b", "c"]);
+  assert.deepEqual(
+    dependentsOf("a", [
+      nested,
+      flagWithPrerequisite("b", "a"),
+      { ...flagWithPrerequisite("d", "a"), archived: true },
+      flagWithPrerequisite("e", "d"),
+    ]),
+    ["b", "c"],
+  );
 });
 
 test("keyFromName: returns a valid key or nothing", () => {
@@ -51,8 +79,15 @@ test("keyFromName: returns a valid key or nothing", () => {
 });
 
 test("deriveRuleId: names the attribute and the operator", () => {
-  const clauses = [{ attribute: "beta", operator: "in", values: [true] }, { attribute: "age", operator: "gte", values: [18] }, { operator: "segment", negate: true, values: ["staff"] }];
-  assert.deepEqual(clauses.map((c) => deriveRuleId({ if: [c] })), ["beta-true", "age-gte-18", "not-staff"]);
+  const clauses = [
+    { attribute: "beta", operator: "in", values: [true] },
+    { attribute: "age", operator: "gte", values: [18] },
+    { operator: "segment", negate: true, values: ["staff"] },
+  ];
+  assert.deepEqual(
+    clauses.map((c) => deriveRuleId({ if: [c] })),
+    ["beta-true", "age-gte-18", "not-staff"],
+  );
 });
 
 test("describeClause: quotes a value that contains a comma", () => {

@@ -6,11 +6,27 @@ import { summarizeServed, unmetPrerequisite } from "../src/served";
 
 const statesByKey = (...all: FlagJson[]) => new Map(all.map((flag) => [flag.key ?? "", { flag }]));
 
-const flag = (more: FlagJson): FlagJson => ({ type: "boolean", enabled: true, variants: [{ key: "on", value: true }, { key: "off", value: false }], off: "off", default: { variant: "off" }, ...more });
+const flag = (more: FlagJson): FlagJson => ({
+  type: "boolean",
+  enabled: true,
+  variants: [
+    { key: "on", value: true },
+    { key: "off", value: false },
+  ],
+  off: "off",
+  default: { variant: "off" },
+  ...more,
+});
 
 test("sortRows: puts rows without a value last in both directions", () => {
-  const flags = new Map([["dev", statesByKey({ key: "c", owner: "team-10" }, { key: "a" })], ["qa", statesByKey({ key: "a", owner: "hidden" }, { key: "b", owner: "team-9" })]]);
-  const keysSortedByOwner = (descending: boolean) => sortRows(rowsOf(flags, ["dev", "qa"]), (row) => row.state.flag?.owner, descending).map((row) => row.key).join("");
+  const flags = new Map([
+    ["dev", statesByKey({ key: "c", owner: "team-10" }, { key: "a" })],
+    ["qa", statesByKey({ key: "a", owner: "hidden" }, { key: "b", owner: "team-9" })],
+  ]);
+  const keysSortedByOwner = (descending: boolean) =>
+    sortRows(rowsOf(flags, ["dev", "qa"]), (row) => row.state.flag?.owner, descending)
+      .map((row) => row.key)
+      .join("");
   assert.deepEqual([keysSortedByOwner(false), keysSortedByOwner(true)], ["bca", "cba"]);
 });
 
@@ -20,13 +36,20 @@ test("columnsOf: always includes the selected environment, and ignores deleted o
 });
 
 test("targetingOf: compares clauses, and ignores salts and descriptions", () => {
-  const targeting = (value: string, salt: string) => targetingOf(flag({ description: salt, rules: [{ if: [{ values: [value] }], then: { split: { salt, weights: [{ variant: "on", weight: 100_000 }] } } }] }));
+  const targeting = (value: string, salt: string) =>
+    targetingOf(
+      flag({
+        description: salt,
+        rules: [{ if: [{ values: [value] }], then: { split: { salt, weights: [{ variant: "on", weight: 100_000 }] } } }],
+      }),
+    );
   assert.equal(targeting("DE", "1"), targeting("DE", "2"));
   assert.notEqual(targeting("DE", "1"), targeting("FR", "1"));
 });
 
 test("summarizeServed: counts rules that are too many or have no useful name", () => {
-  const summary = (ids: string[], more: FlagJson = {}, variant = "on") => summarizeServed({ flag: flag({ rules: ids.map((id) => ({ id, then: { variant } })), ...more }) }).text;
+  const summary = (ids: string[], more: FlagJson = {}, variant = "on") =>
+    summarizeServed({ flag: flag({ rules: ids.map((id) => ({ id, then: { variant } })), ...more }) }).text;
   assert.equal(summary(["staff", "beta"]), "staff, beta only");
   assert.equal(summary(["a", "b", "c"]), "on for 3 rules");
   assert.equal(summary(["true", "18"]), "on for 2 rules");
@@ -37,7 +60,28 @@ test("summarizeServed: counts rules that are too many or have no useful name", (
 test("unmetPrerequisite: finds each reason, also indirectly", () => {
   const withPrerequisite = (key: string) => ({ prerequisites: [{ flag: key, variants: ["on"] }] });
   const on = { default: { variant: "on" } };
-  const flags = statesByKey(flag({ key: "live", ...on }), flag({ key: "disabled", enabled: false }), flag({ key: "old", archived: true }), flag({ key: "middle", ...on, ...withPrerequisite("disabled") }), flag({ key: "loop", ...on, ...withPrerequisite("loop") }), flag({ key: "idle" }));
-  const reasons = ["live", "disabled", "old", "middle", "absent", "loop", "idle"].map((key) => unmetPrerequisite(flag(withPrerequisite(key)), (name) => flags.get(name), (state) => state.flag ?? {}));
-  assert.deepEqual(reasons, [undefined, "disabled is turned off", "old is archived", "disabled is turned off", "absent does not exist", undefined, "idle never serves on"]);
+  const flags = statesByKey(
+    flag({ key: "live", ...on }),
+    flag({ key: "disabled", enabled: false }),
+    flag({ key: "old", archived: true }),
+    flag({ key: "middle", ...on, ...withPrerequisite("disabled") }),
+    flag({ key: "loop", ...on, ...withPrerequisite("loop") }),
+    flag({ key: "idle" }),
+  );
+  const reasons = ["live", "disabled", "old", "middle", "absent", "loop", "idle"].map((key) =>
+    unmetPrerequisite(
+      flag(withPrerequisite(key)),
+      (name) => flags.get(name),
+      (state) => state.flag ?? {},
+    ),
+  );
+  assert.deepEqual(reasons, [
+    undefined,
+    "disabled is turned off",
+    "old is archived",
+    "disabled is turned off",
+    "absent does not exist",
+    undefined,
+    "idle never serves on",
+  ]);
 });

@@ -24,5 +24,14 @@ test("withValue: keeps text that a number would alter", () => {
 });
 
 test("parsePercent: does not round or guess", () => {
-  assert.deepEqual(["12.345", "0,25", "5.", "0.0004", "1,000", "0x10", "5%", ""].map(parsePercent), [12.345, 0.25, 5, NaN, NaN, NaN, NaN, NaN]);
+  assert.deepEqual(["12.345", "0,25", "5.", "0.0004", "1,000", "0x10", "5%", ""].map(parsePercent), [
+    12.345,
+    0.25,
+    5,
+    NaN,
+    NaN,
+    NaN,
+    NaN,
+    NaN,
+  ]);
 });

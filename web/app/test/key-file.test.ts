@@ -31,7 +31,13 @@ test("extractKeys: handles delimiters, quotes, headers and mixed line endings", 
 });
 
 test("extractKeys: reports every row that it skips", () => {
-  assert.deepEqual(readKeys("\nid,plan\n1,a\n\n,b\n1,c\n2\n3,d\n4,e\n", 0), { keys: ["1", "2", "3", "4"], blank: [1, 4, 5], duplicates: [6], short: [7], error: "" });
+  assert.deepEqual(readKeys("\nid,plan\n1,a\n\n,b\n1,c\n2\n3,d\n4,e\n", 0), {
+    keys: ["1", "2", "3", "4"],
+    blank: [1, 4, 5],
+    duplicates: [6],
+    short: [7],
+    error: "",
+  });
 });
 
 test("extractKeys: rejects rows whose key cannot be trusted", () => {
@@ -43,7 +49,23 @@ test("extractKeys: rejects rows whose key cannot be trusted", () => {
 
 test("editMembers: adds, removes and replaces, and moves keys of the other list only on request", () => {
   const segment = { owner: "web", include: ["a", "b"], exclude: ["x", "y"] };
-  assert.deepEqual(editMembers(segment, "include", "add", ["b", "c", "x"], false), { segment: { ...segment, include: ["a", "b", "c"] }, keys: ["b", "c"], added: 1, removed: 0, overlap: ["x"] });
-  assert.deepEqual(editMembers(segment, "include", "replace", ["x", "b"], true).segment, { owner: "web", include: ["b", "x"], exclude: ["y"] });
-  assert.deepEqual(editMembers(segment, "exclude", "remove", ["x", "a"], true), { segment: { ...segment, exclude: ["y"] }, keys: ["x", "a"], added: 0, removed: 1, overlap: [] });
+  assert.deepEqual(editMembers(segment, "include", "add", ["b", "c", "x"], false), {
+    segment: { ...segment, include: ["a", "b", "c"] },
+    keys: ["b", "c"],
+    added: 1,
+    removed: 0,
+    overlap: ["x"],
+  });
+  assert.deepEqual(editMembers(segment, "include", "replace", ["x", "b"], true).segment, {
+    owner: "web",
+    include: ["b", "x"],
+    exclude: ["y"],
+  });
+  assert.deepEqual(editMembers(segment, "exclude", "remove", ["x", "a"], true), {
+    segment: { ...segment, exclude: ["y"] },
+    keys: ["x", "a"],
+    added: 0,
+    removed: 1,
+    overlap: [],
+  });
 });

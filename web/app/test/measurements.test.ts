@@ -20,7 +20,10 @@ test("metricLimit: accepts only a direct comparison of result with a number", ()
 });
 
 test("withLimit: replaces only the limit", () => {
-  assert.equal(withLimit({ failureCondition: "len(result) > 0 && result[0] > 0.05" }, 0.1).failureCondition, "len(result) > 0 && result[0] > 0.1");
+  assert.equal(
+    withLimit({ failureCondition: "len(result) > 0 && result[0] > 0.05" }, 0.1).failureCondition,
+    "len(result) > 0 && result[0] > 0.1",
+  );
 });
 
 test("parseMeasurement: returns the number that the condition reads", () => {
@@ -40,5 +43,8 @@ test("parseMeasurement: returns the number that the condition reads", () => {
 
 test("formatResult: rounds, but never onto the limit", () => {
   const m = { failureCondition: "result > 0.02", unit: "ratio" };
-  assert.deepEqual(["0.0061234", "0.0200004", "123.456", '"down"', "[]", "[NaN NaN]"].map((text) => formatResult(text, m)), ["0.612\u00a0%", "2.00004\u00a0%", "12,346\u00a0%", '"down"', "", ""]);
+  assert.deepEqual(
+    ["0.0061234", "0.0200004", "123.456", '"down"', "[]", "[NaN NaN]"].map((text) => formatResult(text, m)),
+    ["0.612\u00a0%", "2.00004\u00a0%", "12,346\u00a0%", '"down"', "", ""],
+  );
 });

@@ -7,7 +7,16 @@ import { planDuration } from "../src/rollout-steps";
 const jsonRoundTrip = (value: unknown): unknown => JSON.parse(JSON.stringify(value));
 const prometheus = { source: "prom", query: 'errors{v="{{args.cohort}}"}\n', timeout: "5s" };
 
-const errors: PlanMetric = { name: "Errors", interval: "1m0s", unit: "ratio", failureCondition: "len(result) > 0 && result[0] >= 0.070", failureLimit: 3, initialDelay: "1m0s", guardStable: true, prometheus };
+const errors: PlanMetric = {
+  name: "Errors",
+  interval: "1m0s",
+  unit: "ratio",
+  failureCondition: "len(result) > 0 && result[0] >= 0.070",
+  failureLimit: 3,
+  initialDelay: "1m0s",
+  guardStable: true,
+  prometheus,
+};
 const once: PlanMetric = { name: "once", successCondition: "result[0] < 2 * stable[0]", failureLimit: -1, noData: "fail", prometheus };
 const metrics: PlanMetric[] = [
   errors,
@@ -20,7 +29,10 @@ const metrics: PlanMetric[] = [
 test("planOf: an unedited form returns its plan unchanged", () => {
   const analysis = { args: { job: "shop" }, dryRun: ["burn"], background: { repeat: "once", metrics } };
   const plans: [Plan, ReturnType<typeof expandSteps>][] = [
-    [{ generate: { list: [10], hold: "1h0m0s" }, analysis, notify: ["webhook:chat"], target: { by: "org" }, onFailure: "pause" }, expandSteps([{ weight: "10", wait: "1h" }])],
+    [
+      { generate: { list: [10], hold: "1h0m0s" }, analysis, notify: ["webhook:chat"], target: { by: "org" }, onFailure: "pause" },
+      expandSteps([{ weight: "10", wait: "1h" }]),
+    ],
     [{ steps: [{ gates: [] }], analysis: "none" }, [{ kind: "gates", names: ["hours"] }]],
     [{ strategy: "blueGreen", blueGreen: {}, analysis: {} }, [{ kind: "analysis", names: ["smoke"] }]],
   ];
@@ -32,14 +44,28 @@ test("planOf: an unedited form returns its plan unchanged", () => {
 });
 
 test("planOf: edited steps replace generated ones", () => {
-  const form = planFormOf({ plan: { generate: { list: [10], hold: "24h0m0s" }, analysis: "none" }, expandedSteps: expandSteps([{ weight: "10", wait: "24h" }]) });
-  assert.deepEqual(form.steps, [{ weight: "10", wait: "1d" }]);
-  assert.deepEqual(jsonRoundTrip(planOf({ ...form, steps: [{ weight: "", segment: "staff", wait: "" }, { weight: "0,5", wait: "1h 30m" }] })), {
-    strategy: "rings",
-    rings: [{ name: "staff", segments: ["staff"] }],
-    steps: [{ setRing: "staff" }, { approval: { count: 1 } }, { setWeight: 0.5 }, { hold: "5400s" }],
-    analysis: "none",
+  const form = planFormOf({
+    plan: { generate: { list: [10], hold: "24h0m0s" }, analysis: "none" },
+    expandedSteps: expandSteps([{ weight: "10", wait: "24h" }]),
   });
+  assert.deepEqual(form.steps, [{ weight: "10", wait: "1d" }]);
+  assert.deepEqual(
+    jsonRoundTrip(
+      planOf({
+        ...form,
+        steps: [
+          { weight: "", segment: "staff", wait: "" },
+          { weight: "0,5", wait: "1h 30m" },
+        ],
+      }),
+    ),
+    {
+      strategy: "rings",
+      rings: [{ name: "staff", segments: ["staff"] }],
+      steps: [{ setRing: "staff" }, { approval: { count: 1 } }, { setWeight: 0.5 }, { hold: "5400s" }],
+      analysis: "none",
+    },
+  );
 });
 
 test("stepsError: names the step", () => {
@@ -53,7 +79,10 @@ test("stepsError: names the step", () => {
 });
 
 test("planDuration: is the sum of the holds", () => {
-  assert.deepEqual(presets.slice(0, 2).map((p) => planDuration(expandSteps(p.steps)).replace(/\s/g, " ")), ["2 h 30 min", "At least 3 d 1 h"]);
+  assert.deepEqual(
+    presets.slice(0, 2).map((p) => planDuration(expandSteps(p.steps)).replace(/\s/g, " ")),
+    ["2 h 30 min", "At least 3 d 1 h"],
+  );
 });
 
 test("metricOf: converts a percentage, and changes only the limit of an existing condition", () => {
@@ -66,7 +95,10 @@ test("metricOf: converts a percentage, and changes only the limit of an existing
 
 test("metricsOf: omits unselected metrics, and never reuses a name", () => {
   const added = { ...newMetricForm("prometheus"), name: "once", limit: "1" };
-  assert.deepEqual(metricsOf([added, { ...metricFormOf(errors), selected: false }, metricFormOf(once), added]).map((m) => m.name), ["once-2", "once", "once-3"]);
+  assert.deepEqual(
+    metricsOf([added, { ...metricFormOf(errors), selected: false }, metricFormOf(once), added]).map((m) => m.name),
+    ["once-2", "once", "once-3"],
+  );
 });
 
 test("metricErrors: an empty form, and a query for all users, are incomplete", () => {
@@ -77,6 +109,8 @@ test("metricErrors: an empty form, and a query for all users, are incomplete", (
 });
 
 test("reusableMetrics: fills in the plan's own arguments only", () => {
-  const plan = { analysis: { args: { job: 'a"b' }, background: { metrics: [{ name: "m", prometheus: { query: "{{ args.job }} {{args.cohort}}" } }] } } };
+  const plan = {
+    analysis: { args: { job: 'a"b' }, background: { metrics: [{ name: "m", prometheus: { query: "{{ args.job }} {{args.cohort}}" } }] } },
+  };
   assert.equal(reusableMetrics(plan)[0]?.prometheus?.query, 'a"b {{args.cohort}}');
 });

@@ -4,7 +4,10 @@ import { describeProblem, withoutCommands, withoutOperation } from "../src/probl
 
 test("withoutCommands: removes only the remedies that the web UI offers too", () => {
   assert.equal(withoutCommands("route not found; `hoist route list` shows them"), "route not found");
-  assert.equal(withoutCommands("flag a is named by 1 token(s); it fails (see hoist token list)"), "flag a is named by 1 token(s); it fails");
+  assert.equal(
+    withoutCommands("flag a is named by 1 token(s); it fails (see hoist token list)"),
+    "flag a is named by 1 token(s); it fails",
+  );
   assert.equal(withoutCommands("it needs version 5; run hoist cluster finalize"), "it needs version 5; run hoist cluster finalize");
 });
 

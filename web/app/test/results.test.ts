@@ -5,16 +5,26 @@ import { numberIn } from "../src/values";
 
 test("splitVerdict: separates the headline from the explanation", () => {
   const splitVerdictOf = (results: object, state = "RUNNING") => splitVerdict({ state, results });
-  assert.deepEqual(splitVerdictOf({ verdict: "better", variant: "a: b", words: "a: b is better: sales +2.1 % (0.4 to 3.8)" }), { says: "a: b is better", why: "Sales +2.1 % (0.4 to 3.8)" });
-  assert.deepEqual(splitVerdictOf({ verdict: "undecided", words: "not decided yet; about 6 days at this rate" }), { says: "Not decided yet", why: "About 6 days at this rate" });
-  assert.deepEqual(splitVerdictOf({ verdict: "untrusted", words: "do not trust this: users are split 52:48 instead of 50:50" }), { says: "Results are not reliable", why: "Users are split 52:48 instead of 50:50" });
+  assert.deepEqual(splitVerdictOf({ verdict: "better", variant: "a: b", words: "a: b is better: sales +2.1 % (0.4 to 3.8)" }), {
+    says: "a: b is better",
+    why: "Sales +2.1 % (0.4 to 3.8)",
+  });
+  assert.deepEqual(splitVerdictOf({ verdict: "undecided", words: "not decided yet; about 6 days at this rate" }), {
+    says: "Not decided yet",
+    why: "About 6 days at this rate",
+  });
+  assert.deepEqual(splitVerdictOf({ verdict: "untrusted", words: "do not trust this: users are split 52:48 instead of 50:50" }), {
+    says: "Results are not reliable",
+    why: "Users are split 52:48 instead of 50:50",
+  });
   assert.deepEqual(splitVerdictOf({ verdict: "nobody", words: "not started" }, "DRAFT"), { says: "Not started", why: "" });
 });
 
 test("splitVerdict: takes the headline from the state and the blockers, whatever the wording", () => {
   const headline = (state: string, metric?: string) => {
     const blockers = metric ? [{ code: "no_events", metric }] : [];
-    return splitVerdict({ state, results: { verdict: "undecided", words: "any text", metrics: [{ metric: { key: "sales" } }], blockers } }).says;
+    return splitVerdict({ state, results: { verdict: "undecided", words: "any text", metrics: [{ metric: { key: "sales" } }], blockers } })
+      .says;
   };
   assert.equal(headline("RUNNING", "sales"), "No data");
   assert.equal(headline("COMPLETED", "sales"), "No data");
@@ -39,9 +49,16 @@ test("axisRange: a wide guardrail interval does not hide the primary metric", ()
 });
 
 test("describeVerdict: labels each verdict", () => {
-  const describeDifference = (difference: object, guardrail = false, state = "RUNNING") => describeVerdict({ state }, { guardrail }, { variant: "blue", difference }).text;
+  const describeDifference = (difference: object, guardrail = false, state = "RUNNING") =>
+    describeVerdict({ state }, { guardrail }, { variant: "blue", difference }).text;
   assert.deepEqual(
-    [describeDifference({ verdict: "worse" }), describeDifference({ verdict: "undecided", safe: true }), describeDifference({ verdict: "undecided" }), describeDifference({ verdict: "undecided" }, true), describeDifference({ verdict: "undecided" }, false, "COMPLETED")],
+    [
+      describeDifference({ verdict: "worse" }),
+      describeDifference({ verdict: "undecided", safe: true }),
+      describeDifference({ verdict: "undecided" }),
+      describeDifference({ verdict: "undecided" }, true),
+      describeDifference({ verdict: "undecided" }, false, "COMPLETED"),
+    ],
     ["worse with blue", "within the margin", "not decided", "no difference detected", "no difference detected"],
   );
 });
@@ -54,15 +71,46 @@ test("freeKey: derives an unused key from a name", () => {
 
 test("csv: quotes fields and keeps full precision", () => {
   const quoted = 'a"b';
-  const x = { key: "x", results: { metrics: [{ metric: { key: "m" }, arms: [{ variant: quoted, people: 2, value: 0.5 }, { variant: "c", people: 3, difference: { estimate: 0.1, relative: true, verdict: "better", confidence: 0.95, decidedAt: "2030-01-01T00:00:00.500Z", latest: { estimate: 0.2, high: 0.3 } } }] }] } };
-  assert.deepEqual(csv(x).split("\n").slice(1), ['x,m,"a""b",2,0.5,,,,,,,,people,,,,,,', "x,m,c,3,0,0.1,0,0,true,0,0,better,people,0.95,2030-01-01T00:00:00Z,0.2,0,0.3,false", ""]);
+  const x = {
+    key: "x",
+    results: {
+      metrics: [
+        {
+          metric: { key: "m" },
+          arms: [
+            { variant: quoted, people: 2, value: 0.5 },
+            {
+              variant: "c",
+              people: 3,
+              difference: {
+                estimate: 0.1,
+                relative: true,
+                verdict: "better",
+                confidence: 0.95,
+                decidedAt: "2030-01-01T00:00:00.500Z",
+                latest: { estimate: 0.2, high: 0.3 },
+              },
+            },
+          ],
+        },
+      ],
+    },
+  };
+  assert.deepEqual(csv(x).split("\n").slice(1), [
+    'x,m,"a""b",2,0.5,,,,,,,,people,,,,,,',
+    "x,m,c,3,0,0.1,0,0,true,0,0,better,people,0.95,2030-01-01T00:00:00Z,0.2,0,0.3,false",
+    "",
+  ]);
 });
 
 test("describeVerdict: missing data is not reported as no difference", () => {
   for (const difference of [undefined, { verdict: "undecided", text: "too few events" }]) {
     assert.equal(describeVerdict({ state: "COMPLETED" }, { guardrail: true }, { difference }).text, "not enough data");
   }
-  assert.deepEqual(splitVerdict({ results: { verdict: "undecided", words: "no data: orders has no events" } }), { says: "No data", why: "Orders has no events" });
+  assert.deepEqual(splitVerdict({ results: { verdict: "undecided", words: "no data: orders has no events" } }), {
+    says: "No data",
+    why: "Orders has no events",
+  });
 });
 
 test("numberIn: parses unambiguous numbers and names the field in errors", () => {

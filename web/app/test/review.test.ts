@@ -10,8 +10,18 @@ import { awaitsApprovalBy, describeBlocker, missingApprovals, reviewStatus } fro
 import { describeStepEvent } from "../src/rollout-audit";
 import { describeStoredSchedule } from "../src/schedule-text";
 
-const pending: ChangeJson = { environment: "production", status: "PENDING", author: { id: "ann" }, requiredApprovals: 2, allowed: ["approve", "cancel"] };
-const approver = (id: string, groups?: string[]) => ({ actor: { id }, token: { groups }, environments: [{ environment: "production", verbs: ["change.approve"] }] });
+const pending: ChangeJson = {
+  environment: "production",
+  status: "PENDING",
+  author: { id: "ann" },
+  requiredApprovals: 2,
+  allowed: ["approve", "cancel"],
+};
+const approver = (id: string, groups?: string[]) => ({
+  actor: { id },
+  token: { groups },
+  environments: [{ environment: "production", verbs: ["change.approve"] }],
+});
 
 test("awaitsApprovalBy: excludes everyone whose approval would not count", () => {
   assert.equal(awaitsApprovalBy(pending, approver("bob"), {}), true);
@@ -25,8 +35,16 @@ test("awaitsApprovalBy: excludes everyone whose approval would not count", () =>
 });
 
 test("reviewStatus: does not count lapsed approvals", () => {
-  const lapsed = { ...pending, status: "APPROVED", approvals: [{ by: { id: "bob" }, lapsed: true }, { by: { id: "cid" } }], blockers: [{ code: "RES_STATE" }] };
-  assert.deepEqual([missingApprovals(lapsed), reviewStatus(lapsed), awaitsApprovalBy(lapsed, approver("bob"), {})], [1, "Awaiting approval", true]);
+  const lapsed = {
+    ...pending,
+    status: "APPROVED",
+    approvals: [{ by: { id: "bob" }, lapsed: true }, { by: { id: "cid" } }],
+    blockers: [{ code: "RES_STATE" }],
+  };
+  assert.deepEqual(
+    [missingApprovals(lapsed), reviewStatus(lapsed), awaitsApprovalBy(lapsed, approver("bob"), {})],
+    [1, "Awaiting approval", true],
+  );
 });
 
 test("auditCsv: neutralizes formulas and keeps quotes, commas and line breaks", () => {
@@ -36,7 +54,12 @@ test("auditCsv: neutralizes formulas and keeps quotes, commas and line breaks", 
 });
 
 test("describeEvent: distinguishes a creation from a change", () => {
-  const rows = [{ verb: "flag.put", after: "a" }, { verb: "flag.put", before: "a", after: "b" }, { verb: "metric.put", after: "a" }, { verb: "rollout.land" }];
+  const rows = [
+    { verb: "flag.put", after: "a" },
+    { verb: "flag.put", before: "a", after: "b" },
+    { verb: "metric.put", after: "a" },
+    { verb: "rollout.land" },
+  ];
   assert.deepEqual(rows.map(describeEvent), ["Created", "Changed", "Metric created", "Rollout completed"]);
 });
 
@@ -45,11 +68,22 @@ test("local time: converts in the local zone, and rejects ambiguous input", () =
   assert.equal(fromLocalInput("2030-07-01T13:30"), "2030-07-01T11:30:00Z");
   assert.equal(toLocalInput("2030-01-01T12:30:00Z"), "2030-01-01T13:30");
   assert.equal(fromLocalInput("2030-03-31T02:30"), undefined, "the clocks skip this time");
-  assert.deepEqual(["13:30", "2030-07-01T13:30", "1400", "2030-07-01T13:30+02:00"].map(parseInstant), [undefined, undefined, undefined, "2030-07-01T11:30:00Z"]);
+  assert.deepEqual(["13:30", "2030-07-01T13:30", "1400", "2030-07-01T13:30+02:00"].map(parseInstant), [
+    undefined,
+    undefined,
+    undefined,
+    "2030-07-01T11:30:00Z",
+  ]);
 });
 
 test("describeStoredSchedule: shows times in the schedule's zone", () => {
-  const [action, start, effect] = describeStoredSchedule({ action: "SET_VALUE", variant: "on", start: "2027-01-01T17:00:00.000Z", zone: "Asia/Tokyo", land: true });
+  const [action, start, effect] = describeStoredSchedule({
+    action: "SET_VALUE",
+    variant: "on",
+    start: "2027-01-01T17:00:00.000Z",
+    zone: "Asia/Tokyo",
+    land: true,
+  });
   assert.deepEqual([action, effect], ["The default serves on", "Edits the flag permanently"]);
   assert.match(start ?? "", /02:00 (GMT\+9|JST)/);
 });
@@ -57,31 +91,63 @@ test("describeStoredSchedule: shows times in the schedule's zone", () => {
 test("choosePair: follows the policies", () => {
   const all = [{ key: "dev" }, { key: "staging" }, { key: "eu" }, { key: "us", policy: { allowFrom: ["staging"] } }];
   assert.deepEqual(targetsOf(all, "staging"), ["eu", "us"]);
-  assert.deepEqual([choosePair(all, "dev", null), choosePair(all, "us", "gone"), choosePair(all, "dev", "us")].map((p) => `${p.source} ${p.target}`), ["dev staging", "staging us", "us dev"]);
+  assert.deepEqual(
+    [choosePair(all, "dev", null), choosePair(all, "us", "gone"), choosePair(all, "dev", "us")].map((p) => `${p.source} ${p.target}`),
+    ["dev staging", "staging us", "us dev"],
+  );
 });
 
 test("groupItems: offers an unchanged flag whose nested segment differs", () => {
   const rulesUsingSegment = (segment: string) => [{ if: [{ operator: "segment", values: [segment] }] }];
-  const items = [{ kind: "segment", key: "inner", change: "modified" }, { kind: "segment", key: "unused", change: "added" }, { kind: "flag", key: "old", change: "removed" }];
-  const { candidates, rest } = groupItems(items, [{ key: "f", rules: rulesUsingSegment("outer") }, { key: "g" }], [{ key: "outer", rules: rulesUsingSegment("inner") }]);
+  const items = [
+    { kind: "segment", key: "inner", change: "modified" },
+    { kind: "segment", key: "unused", change: "added" },
+    { kind: "flag", key: "old", change: "removed" },
+  ];
+  const { candidates, rest } = groupItems(
+    items,
+    [{ key: "f", rules: rulesUsingSegment("outer") }, { key: "g" }],
+    [{ key: "outer", rules: rulesUsingSegment("inner") }],
+  );
   assert.deepEqual([candidates, rest], [[{ key: "f", kind: "flag", items: [items[0]] }], items.slice(1)]);
 });
 
 test("describePlanLine: describes metrics, and keeps compound conditions", () => {
   const describeLine = (line: string) => describePlanLine(line).replaceAll("\u00a0", " ");
-  assert.equal(describeLine('metric {"name":"errors","failureCondition":"result > 2","failureLimit":1,"guardStable":true}'), "Metric errors must stay below 2. 1 failure is tolerated. The stable variant is measured too.");
-  assert.match(describeLine('metric {"name":"e","failureCondition":"result > 2 && false"} (dry run: its result is ignored)'), /^Report only.*fails if result > 2 && false/);
+  assert.equal(
+    describeLine('metric {"name":"errors","failureCondition":"result > 2","failureLimit":1,"guardStable":true}'),
+    "Metric errors must stay below 2. 1 failure is tolerated. The stable variant is measured too.",
+  );
+  assert.match(
+    describeLine('metric {"name":"e","failureCondition":"result > 2 && false"} (dry run: its result is ignored)'),
+    /^Report only.*fails if result > 2 && false/,
+  );
 });
 
 test("describeBlocker: names the environment that changed", () => {
-  assert.match(describeBlocker("staging is at revision 38, validated at 38; production is at revision 164, validated at 35; validate again"), /^This promotion is out of date because production changed after/);
+  assert.match(
+    describeBlocker("staging is at revision 38, validated at 38; production is at revision 164, validated at 35; validate again"),
+    /^This promotion is out of date because production changed after/,
+  );
   assert.equal(describeBlocker("it is frozen"), "it is frozen");
 });
 
 test("describeStepEvent: reports an advance only if the audience grew", () => {
-  const steps = [{ kind: "setWeight", weight: 20 }, { kind: "hold", weight: 20 }, { kind: "setWeight", weight: 50 }];
-  const events = [{ revision: "2", move: "advance", kind: "holding", step: 1 }, { revision: "3", move: "advance", kind: "step", from: 1, step: 2 }];
-  const stepEventLabel = (revision: string) => describeStepEvent({ verb: "rollout.advance", target: "rollout/r", revision }, { steps, events }).label.replaceAll("\u00a0", " ");
-  assert.deepEqual(["1", "2", "3"].map(stepEventLabel), ["Rollout progress recorded", "Rollout holding at 20 %", "Rollout advanced from 20 % to 50 %"]);
+  const steps = [
+    { kind: "setWeight", weight: 20 },
+    { kind: "hold", weight: 20 },
+    { kind: "setWeight", weight: 50 },
+  ];
+  const events = [
+    { revision: "2", move: "advance", kind: "holding", step: 1 },
+    { revision: "3", move: "advance", kind: "step", from: 1, step: 2 },
+  ];
+  const stepEventLabel = (revision: string) =>
+    describeStepEvent({ verb: "rollout.advance", target: "rollout/r", revision }, { steps, events }).label.replaceAll("\u00a0", " ");
+  assert.deepEqual(["1", "2", "3"].map(stepEventLabel), [
+    "Rollout progress recorded",
+    "Rollout holding at 20 %",
+    "Rollout advanced from 20 % to 50 %",
+  ]);
   assert.equal(describeEvent({ verb: "rollout.land", target: "flag/f" }), "Flag updated by its rollout");
 });

@@ -8,34 +8,67 @@ import { overallHealth, rolloutStatus } from "../src/rollout-text";
 
 const normalizeSpaces = (text: string) => text.replace(/\s/g, " ");
 const timeAtMinute = (n: number) => new Date(n * 60_000).toISOString();
-const steps = expandSteps([{ weight: "", segment: "staff", wait: "10m" }, { weight: "10", wait: "20m" }, { weight: "50", wait: "" }]);
+const steps = expandSteps([
+  { weight: "", segment: "staff", wait: "10m" },
+  { weight: "10", wait: "20m" },
+  { weight: "50", wait: "" },
+]);
 const holding: RolloutJson = { flag: "f", candidate: "on", phase: "holding", attempt: 2, step: 1, holdEnd: timeAtMinute(10), steps };
 const metric = (name: string, verdict: string, more: RolloutMetricJson = {}, value = "[0.2]"): RolloutMetricJson => ({
-  ...{ name, phase: "Running", unit: "ratio", failureCondition: "result[0] > 0.01", measurements: [{ verdict, value, stable: "[0.1]", detail: "RAW" }] },
+  ...{
+    name,
+    phase: "Running",
+    unit: "ratio",
+    failureCondition: "result[0] > 0.01",
+    measurements: [{ verdict, value, stable: "[0.1]", detail: "RAW" }],
+  },
   ...more,
 });
 
 test("stepTimes: estimates only while the rollout advances on its own", () => {
-  const events = [{ attempt: 1, at: timeAtMinute(-99) }, { attempt: 2, at: timeAtMinute(0) }, { attempt: 2, step: 1, at: timeAtMinute(0) }];
-  const stepMinutes = (r: RolloutJson, now = 1) => Array.from(stepTimes({ ...holding, events, ...r }, now * 60_000), (at) => at && at / 60_000);
+  const events = [
+    { attempt: 1, at: timeAtMinute(-99) },
+    { attempt: 2, at: timeAtMinute(0) },
+    { attempt: 2, step: 1, at: timeAtMinute(0) },
+  ];
+  const stepMinutes = (r: RolloutJson, now = 1) =>
+    Array.from(stepTimes({ ...holding, events, ...r }, now * 60_000), (at) => at && at / 60_000);
   assert.deepEqual(stepMinutes({}), [0, 0, 10, 10, 30, 30, undefined]);
-  for (const stopped of [stepMinutes({ phase: "paused" }), stepMinutes({ freeze: {} }), stepMinutes({ phase: "aborted" }), stepMinutes({ evidenceMissing: ["m"] }, 11)]) {
+  for (const stopped of [
+    stepMinutes({ phase: "paused" }),
+    stepMinutes({ freeze: {} }),
+    stepMinutes({ phase: "aborted" }),
+    stepMinutes({ evidenceMissing: ["m"] }, 11),
+  ]) {
     assert.deepEqual(stopped.filter(Boolean), []);
   }
 });
 
 test("rolloutStatus: distinguishes a pending approval from a pause", () => {
   assert.equal(rolloutStatus(holding), "Running in ring staff");
-  const status = (...reasons: string[]) => normalizeSpaces(rolloutStatus({ ...holding, phase: "paused", step: 3, waits: reasons.map((reason) => ({ reason })) }));
-  assert.deepEqual([status("approval"), status("approval", "manual"), status("manual")], ["Awaiting approval at 10 %", "Paused at 10 %", "Paused at 10 %"]);
+  const status = (...reasons: string[]) =>
+    normalizeSpaces(rolloutStatus({ ...holding, phase: "paused", step: 3, waits: reasons.map((reason) => ({ reason })) }));
+  assert.deepEqual(
+    [status("approval"), status("approval", "manual"), status("manual")],
+    ["Awaiting approval at 10 %", "Paused at 10 %", "Paused at 10 %"],
+  );
 });
 
 test("overallHealth: is not ok while any deciding metric lacks a success", () => {
   const ok = metric("a", "Successful");
-  const levels = [[], [ok, { name: "b", phase: "Pending" }], [ok, metric("b", "NoData")], [ok, metric("b", "Error")], [ok, metric("b", "Failed", { dryRun: true })]].map((m) => overallHealth(m).level);
+  const levels = [
+    [],
+    [ok, { name: "b", phase: "Pending" }],
+    [ok, metric("b", "NoData")],
+    [ok, metric("b", "Error")],
+    [ok, metric("b", "Failed", { dryRun: true })],
+  ].map((m) => overallHealth(m).level);
   assert.deepEqual(levels, ["unknown", "unknown", "unknown", "harm", "ok"]);
 });
 
 test("reasonOf: omits the messages of the controller", () => {
-  assert.deepEqual([{ kind: "system" }, { kind: "user" }].map((actor) => reasonOf({ verb: "rollout.abort", actor, reason: "RAW" })), ["", "RAW"]);
+  assert.deepEqual(
+    [{ kind: "system" }, { kind: "user" }].map((actor) => reasonOf({ verb: "rollout.abort", actor, reason: "RAW" })),
+    ["", "RAW"],
+  );
 });

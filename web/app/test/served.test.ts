@@ -6,7 +6,17 @@ import { duration } from "../src/format";
 import { describeClause, describeBucketing } from "../src/sentence";
 
 const boolean: FlagStateJson = {
-  flag: { key: "f", type: "boolean", enabled: true, off: "off", variants: [{ key: "on", value: true }, { key: "off", value: false }], default: { variant: "off" } },
+  flag: {
+    key: "f",
+    type: "boolean",
+    enabled: true,
+    off: "off",
+    variants: [
+      { key: "on", value: true },
+      { key: "off", value: false },
+    ],
+    default: { variant: "off" },
+  },
 };
 const flagStateWith = (flag: object, state: object = {}): FlagStateJson => ({ ...boolean, ...state, flag: { ...boolean.flag, ...flag } });
 const split = (...weights: [string, number][]) => ({ split: { weights: weights.map(([variant, weight]) => ({ variant, weight })) } });
@@ -22,10 +32,14 @@ test("summarizeServed: describes each kind of flag state", () => {
     staff: summarizeServed(flagStateWith({ rules: [staff] })).text,
     exception: summarizeServed(flagStateWith({ default: { variant: "on" }, rules: [{ ...staff, then: { variant: "off" } }] })).text,
     killed: summarizeServed(flagStateWith({}, { killed: true, exposures: [{ owner: "kill", by: { id: "ann" } }] })).text,
-    killedOnSchedule: summarizeServed(flagStateWith({}, { killed: true, exposures: [{ owner: "kill", by: { kind: "system", id: "pilot" } }] })).text,
+    killedOnSchedule: summarizeServed(
+      flagStateWith({}, { killed: true, exposures: [{ owner: "kill", by: { kind: "system", id: "pilot" } }] }),
+    ).text,
     experiment: summarizeServed(flagStateWith({}, { exposures: [{ owner: "experiment/faster" }] })).text,
     config: summarizeServed(flagStateWith({ kind: "config", value: 99 })).text,
-    colours: summarizeServed(flagStateWith({ type: "string", variants: [{ key: "blue" }, { key: "red" }], default: split(["blue", 50_000], ["red", 50_000]) })).text,
+    colours: summarizeServed(
+      flagStateWith({ type: "string", variants: [{ key: "blue" }, { key: "red" }], default: split(["blue", 50_000], ["red", 50_000]) }),
+    ).text,
     rollout: summarizeServed(boolean, [{ seat: "default", candidate: "on", weight: 25 }]).text,
   };
   assert.deepEqual(texts, {
@@ -46,7 +60,9 @@ test("summarizeServed: describes each kind of flag state", () => {
 });
 
 test("summarizeServed: mentions the rules beside a split, and never a generated rule ID", () => {
-  const rules = [{ id: "country-DE", if: [{ attribute: "country", operator: "in", values: ["DE", "FR", "NL"] }], then: { variant: "off" } }];
+  const rules = [
+    { id: "country-DE", if: [{ attribute: "country", operator: "in", values: ["DE", "FR", "NL"] }], then: { variant: "off" } },
+  ];
   assert.equal(summarizeServed(flagStateWith({ rules, default: split(["on", 1000], ["off", 99_000]) })).text, "1\u00a0% on + 1 rule");
   assert.equal(summarizeServed(flagStateWith({ rules, default: { variant: "on" } })).text, "on, except for 1 rule");
 });
@@ -71,8 +87,14 @@ test("describeClause: renders clauses as sentences", () => {
     describeClause(clause)
       .map((p) => (typeof p === "string" ? p : Object.values(p)[0]))
       .join("");
-  assert.equal(describeTestClause({ attribute: "email", operator: "ends-with", values: ["@shop.example"] }), "email ends with @shop.example");
-  assert.equal(describeTestClause({ attribute: "country", operator: "in", negate: true, values: ["DE", "AT"] }), "country is none of DE AT");
+  assert.equal(
+    describeTestClause({ attribute: "email", operator: "ends-with", values: ["@shop.example"] }),
+    "email ends with @shop.example",
+  );
+  assert.equal(
+    describeTestClause({ attribute: "country", operator: "in", negate: true, values: ["DE", "AT"] }),
+    "country is none of DE AT",
+  );
   assert.equal(describeTestClause({ attribute: "age", operator: "gte", values: [18] }), "age is at least 18");
   assert.equal(describeTestClause({ operator: "segment", values: ["beta"], negate: true }), "they are not in beta");
   assert.equal(describeTestClause({ attribute: "x", operator: "exists" }), "x exists");

@@ -50,10 +50,20 @@ test("fieldSaver: gives up if the revision never settles", async () => {
 });
 
 test("policyOf: an untouched form equals the policy", () => {
-  const full: Policy = { requiredApprovals: 2, approvers: ["b ", "constructor", "a"], approverScopes: { a: { terms: ["key:a.*"] }, "b ": { terms: ["owner:b"] } }, guard: "24h0m0s", maxStep: 12.345, rollouts: "later" };
+  const full: Policy = {
+    requiredApprovals: 2,
+    approvers: ["b ", "constructor", "a"],
+    approverScopes: { a: { terms: ["key:a.*"] }, "b ": { terms: ["owner:b"] } },
+    guard: "24h0m0s",
+    maxStep: 12.345,
+    rollouts: "later",
+  };
   for (const policy of [full, { maxStep: 100, guard: "off" }]) {
     const saved = policyOf(policyForm(policy), policy);
-    assert.deepEqual((Object.keys(saved) as (keyof Policy)[]).filter((field) => !sameValue(saved[field], policy[field])), []);
+    assert.deepEqual(
+      (Object.keys(saved) as (keyof Policy)[]).filter((field) => !sameValue(saved[field], policy[field])),
+      [],
+    );
   }
   assert.equal(policyOf({ ...policyForm(full), guard: "" }, full).guard, "off");
 });
@@ -72,5 +82,13 @@ test("policyOf: names the field of invalid input", () => {
 });
 
 test("compactDuration: drops only zero units", () => {
-  assert.deepEqual(["720h0m0s", "36h0m0s", "1h30m0s", "10m0s", "1m30s", "30s", "24h0m5s"].map(compactDuration), ["30d", "36h", "1h30m", "10m", "1m30s", "30s", "24h0m5s"]);
+  assert.deepEqual(["720h0m0s", "36h0m0s", "1h30m0s", "10m0s", "1m30s", "30s", "24h0m5s"].map(compactDuration), [
+    "30d",
+    "36h",
+    "1h30m",
+    "10m",
+    "1m30s",
+    "30s",
+    "24h0m5s",
+  ]);
 });

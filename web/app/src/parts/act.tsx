@@ -23,12 +23,32 @@ interface Props {
 }
 
 /** ActionButton stays visible but disabled if the caller lacks the permission, and names the required role. */
-export function ActionButton({ verb, env, of, href, class: kind = "btn", label, type = "button", busy, disabled, describedBy, onClick, children }: Props) {
+export function ActionButton({
+  verb,
+  env,
+  of,
+  href,
+  class: kind = "btn",
+  label,
+  type = "button",
+  busy,
+  disabled,
+  describedBy,
+  onClick,
+  children,
+}: Props) {
   const role = missingRole(verb, env);
   const why = whyNotAllowed(verb, env, of);
   if (why) {
     return (
-      <button class={kind} type="button" aria-label={label} aria-disabled="true" title={why} onClick={() => (toast.value = { harm: true, text: why })}>
+      <button
+        class={kind}
+        type="button"
+        aria-label={label}
+        aria-disabled="true"
+        title={why}
+        onClick={() => (toast.value = { harm: true, text: why })}
+      >
         {children}
         {!/quiet/.test(kind) && <span class="needs">{role ? `needs ${role}` : "out of scope"}</span>}
       </button>
@@ -42,7 +62,15 @@ export function ActionButton({ verb, env, of, href, class: kind = "btn", label, 
     );
   }
   return (
-    <button class={kind} type={type} aria-label={label} aria-busy={busy} aria-disabled={disabled} aria-describedby={describedBy} onClick={onClick}>
+    <button
+      class={kind}
+      type={type}
+      aria-label={label}
+      aria-busy={busy}
+      aria-disabled={disabled}
+      aria-describedby={describedBy}
+      onClick={onClick}
+    >
       {children}
     </button>
   );

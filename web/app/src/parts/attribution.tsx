@@ -10,7 +10,8 @@ export type Write = Pick<AuditRowJson, "actor" | "origin">;
 export const authorNames = ({ actor, origin }: Write): string => (origin?.authors ?? [actor]).map(actorName).join(" and ");
 
 /** attributionPrefix returns "AUTHOR, approved by APPROVER", or only the author if there were no approvals. */
-const attributionPrefix = (write: Write): string => [authorNames(write), write.origin?.approvers?.map(actorName).join(" and ")].filter(Boolean).join(", approved by ");
+const attributionPrefix = (write: Write): string =>
+  [authorNames(write), write.origin?.approvers?.map(actorName).join(" and ")].filter(Boolean).join(", approved by ");
 
 /** attributionText is Attribution as plain text. */
 export const attributionText = (write: Write): string => attributionPrefix(write) + (write.origin ? `: ${write.origin.title}` : "");
@@ -21,7 +22,11 @@ export function Attribution({ write }: { write: Write }) {
   return (
     <>
       {attributionPrefix(write)}
-      {origin && <>: <a href={screen({ review: origin.changeId })}>{origin.title}</a></>}
+      {origin && (
+        <>
+          : <a href={screen({ review: origin.changeId })}>{origin.title}</a>
+        </>
+      )}
     </>
   );
 }

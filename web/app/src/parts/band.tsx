@@ -19,7 +19,12 @@ interface Props {
   hover: (index: number | undefined) => void;
 }
 
-const columns = (points: Interval[]): uPlot.AlignedData => [points.map((p) => p.at), points.map((p) => p.high), points.map((p) => p.low), points.map((p) => p.estimate)];
+const columns = (points: Interval[]): uPlot.AlignedData => [
+  points.map((p) => p.at),
+  points.map((p) => p.high),
+  points.map((p) => p.low),
+  points.map((p) => p.estimate),
+];
 
 /** yRange includes zero and ignores the first quarter of the intervals, which are so wide that they would flatten the rest. */
 function yRange(points: Interval[]): [number, number] {
@@ -32,7 +37,9 @@ function yRange(points: Interval[]): [number, number] {
 /** formatTick formats an axis time. Midnight is shown as a date. */
 function formatTick(at: number, step: number): string {
   const date = new Date(at * 1000);
-  return step >= 86_400 || formatClock(at, true) === "00:00:00" ? date.toLocaleDateString("en", { month: "short", day: "numeric" }) : formatClock(at, step < 60);
+  return step >= 86_400 || formatClock(at, true) === "00:00:00"
+    ? date.toLocaleDateString("en", { month: "short", day: "numeric" })
+    : formatClock(at, step < 60);
 }
 
 function draw(parent: HTMLElement, props: { current: Props }): uPlot {
@@ -52,7 +59,12 @@ function draw(parent: HTMLElement, props: { current: Props }): uPlot {
       scales: { y: { range: () => yRange(props.current.points) } },
       axes: [
         { ...axis, grid: { show: false }, size: 24, space: 60, values: (_, at, _axis, _space, step) => at.map((t) => formatTick(t, step)) },
-        { ...axis, size: 56, space: 28, values: (_, at) => at.map((v) => (v === 0 ? "0" : `${v > 0 ? "+" : "−"}${formatAxisNumber(Math.abs(v))}${props.current.unit}`)) },
+        {
+          ...axis,
+          size: 56,
+          space: 28,
+          values: (_, at) => at.map((v) => (v === 0 ? "0" : `${v > 0 ? "+" : "−"}${formatAxisNumber(Math.abs(v))}${props.current.unit}`)),
+        },
       ],
       series: [{}, edge, { ...edge }, { ...edge, stroke: colour.new, width: 2.25 }],
       bands: [{ series: [1, 2], fill: colour.band }],

@@ -11,8 +11,10 @@ const paths = {
   now: "M1.5 8.5h3L7 3.5l3 9 1.8-4h2.7",
   pipeline: "M1.5 8h13M2 6h3v4H2zM11 6h3v4h-3z",
   experiment: "M6.5 2h3M7 2v4.2L3 13a.8.8 0 0 0 .7 1.2h8.6A.8.8 0 0 0 13 13L9 6.2V2M5 10h6",
-  people: "M3.5 5.5a2.5 2.5 0 1 0 5 0a2.5 2.5 0 1 0-5 0M1.5 13.5c.4-2.5 2.2-4 4.5-4s4.1 1.5 4.5 4M10.5 3.3a2.5 2.5 0 0 1 0 4.4M12.3 10c1.2.6 2 1.8 2.2 3.5",
-  settings: "M2 4.5h6M12 4.5h2M2 11.5h2M8 11.5h6M8.3 4.5a1.75 1.75 0 1 0 3.5 0a1.75 1.75 0 1 0-3.5 0M4.3 11.5a1.75 1.75 0 1 0 3.5 0a1.75 1.75 0 1 0-3.5 0",
+  people:
+    "M3.5 5.5a2.5 2.5 0 1 0 5 0a2.5 2.5 0 1 0-5 0M1.5 13.5c.4-2.5 2.2-4 4.5-4s4.1 1.5 4.5 4M10.5 3.3a2.5 2.5 0 0 1 0 4.4M12.3 10c1.2.6 2 1.8 2.2 3.5",
+  settings:
+    "M2 4.5h6M12 4.5h2M2 11.5h2M8 11.5h6M8.3 4.5a1.75 1.75 0 1 0 3.5 0a1.75 1.75 0 1 0-3.5 0M4.3 11.5a1.75 1.75 0 1 0 3.5 0a1.75 1.75 0 1 0-3.5 0",
   more: "M3 8h.1M8 8h.1M13 8h.1",
   stop: "M5 1.5h6L14.5 5v6L11 14.5H5L1.5 11V5z",
   check: "m3 8.5 3.3 3.3L13 4.8",
@@ -91,7 +93,10 @@ export const Patterns = () => (
 /** Bar draws a split. at marks the bucket of one user, in percent. */
 export function Bar({ pieces, off, at }: { pieces: Piece[]; off?: string; at?: number }) {
   const variants = [...new Set(pieces.map((p) => p.variant))];
-  const totals = variants.map((v) => ({ variant: v, percent: pieces.filter((p) => p.variant === v).reduce((sum, p) => sum + p.percent, 0) }));
+  const totals = variants.map((v) => ({
+    variant: v,
+    percent: pieces.filter((p) => p.variant === v).reduce((sum, p) => sum + p.percent, 0),
+  }));
   return (
     <>
       <svg class="bar" role="img" aria-label={totals.map((t) => `${shareName(t.variant)} ${percent(t.percent)}`).join(", ")}>

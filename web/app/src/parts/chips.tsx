@@ -23,9 +23,25 @@ interface Props {
 /** A longer list is folded. Its last values stay visible, because new values are added there. */
 const maxChips = 30;
 
-const splitAtCommas = (value: string): string[] => value.split(",").map((part) => part.trim()).filter(Boolean);
+const splitAtCommas = (value: string): string[] =>
+  value
+    .split(",")
+    .map((part) => part.trim())
+    .filter(Boolean);
 
-export function Chips({ label, values, known = values, put, remove, list, wrong, describedBy, focus, placeholder = "Enter a value", commas }: Props) {
+export function Chips({
+  label,
+  values,
+  known = values,
+  put,
+  remove,
+  list,
+  wrong,
+  describedBy,
+  focus,
+  placeholder = "Enter a value",
+  commas,
+}: Props) {
   const [unfolded, setUnfolded] = useState(false);
   const field = useRef<HTMLInputElement>(null);
   /** The number of values before the one being typed. Typed text is part of the list immediately, without Enter. */
@@ -45,7 +61,10 @@ export function Chips({ label, values, known = values, put, remove, list, wrong,
   const isList = (value: string) => !commas && value.includes(",") && !known.includes(value);
   const firstList = values.findIndex(isList);
   const splitLists = () => {
-    put(firstList, values.slice(firstList).flatMap((value) => (isList(value) ? splitAtCommas(value) : [value])));
+    put(
+      firstList,
+      values.slice(firstList).flatMap((value) => (isList(value) ? splitAtCommas(value) : [value])),
+    );
     end();
     field.current?.focus();
   };
@@ -57,7 +76,13 @@ export function Chips({ label, values, known = values, put, remove, list, wrong,
         </button>
       )}
       {values.slice(folded, before).map((value, i) => (
-        <button key={value} type="button" class={known.includes(value) ? undefined : "new"} aria-label={`Remove ${value}`} onClick={() => remove(folded + i)}>
+        <button
+          key={value}
+          type="button"
+          class={known.includes(value) ? undefined : "new"}
+          aria-label={`Remove ${value}`}
+          onClick={() => remove(folded + i)}
+        >
           {quoteList(value)} <span aria-hidden="true">×</span>
         </button>
       ))}

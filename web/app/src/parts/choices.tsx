@@ -30,7 +30,14 @@ interface FieldProps<T> {
 }
 
 /** SelectField takes its options as pairs of value and label. */
-export function SelectField({ id, label, value, change, hint, options }: FieldProps<string> & { options: Iterable<readonly [string, string]> }) {
+export function SelectField({
+  id,
+  label,
+  value,
+  change,
+  hint,
+  options,
+}: FieldProps<string> & { options: Iterable<readonly [string, string]> }) {
   return (
     <div class="field">
       <label for={id}>{label}</label>
@@ -51,7 +58,11 @@ export function CheckField({ id, label, value, change, hint, group }: FieldProps
   const common = { id, checked: value, "aria-describedby": hint ? `${id}-hint` : undefined };
   return (
     <div class="check-field">
-      {group ? <input type="radio" name={group} {...common} onChange={() => change(true)} /> : <input type="checkbox" {...common} onChange={(e) => change(e.currentTarget.checked)} />}
+      {group ? (
+        <input type="radio" name={group} {...common} onChange={() => change(true)} />
+      ) : (
+        <input type="checkbox" {...common} onChange={(e) => change(e.currentTarget.checked)} />
+      )}
       <label for={id}>{label}</label>
       <Hint id={id} text={hint} />
     </div>
@@ -65,7 +76,13 @@ export function CheckList({ id, label, value, change, hint, options }: FieldProp
       <legend class="label">{label}</legend>
       <div class="check-list">
         {[...new Set([...options, ...value])].map((option, i) => (
-          <CheckField key={option} id={`${id}-${i}`} label={option} value={value.includes(option)} change={(on) => change(on ? [...value, option] : value.filter((v) => v !== option))} />
+          <CheckField
+            key={option}
+            id={`${id}-${i}`}
+            label={option}
+            value={value.includes(option)}
+            change={(on) => change(on ? [...value, option] : value.filter((v) => v !== option))}
+          />
         ))}
       </div>
       <Hint id={id} text={hint} />

@@ -34,7 +34,12 @@ export function CopyButton({ text, label }: Props) {
       <span class="muted small" role="status">
         {result && (result.copied ? "Copied" : "The browser did not allow copying. Select the text instead.")}
       </span>
-      <button class="btn" type="button" aria-label={`Copy ${label}`} onClick={() => void copyText(text).then((copied) => setLast({ text, copied }))}>
+      <button
+        class="btn"
+        type="button"
+        aria-label={`Copy ${label}`}
+        onClick={() => void copyText(text).then((copied) => setLast({ text, copied }))}
+      >
         <Icon name={result?.copied ? "check" : "copy"} />
         Copy
       </button>

@@ -49,7 +49,11 @@ export const toast = signal<{ text: string; harm?: boolean } | undefined>(undefi
 /** onDemand runs an action that imports its code first, such as opening a dialog, and reports a failure in a toast. */
 export function onDemand(action: () => Promise<unknown>): void {
   action().catch((e: unknown) => {
-    toast.value = { harm: true, text: e instanceof ApiError ? errorText(e) : `This part of the page could not be loaded. Reload the page and try again. ${errorText(e)}` };
+    toast.value = {
+      harm: true,
+      text:
+        e instanceof ApiError ? errorText(e) : `This part of the page could not be loaded. Reload the page and try again. ${errorText(e)}`,
+    };
   });
 }
 
@@ -126,7 +130,13 @@ function Dialog({ question }: { question: DialogOptions }) {
     }
   };
   return (
-    <dialog class={question.wide ? "dialog wide" : "dialog"} ref={dialog} aria-labelledby="question" onCancel={warnOfUnsaved} onClose={() => (currentDialog.value = dialogQueue.shift())}>
+    <dialog
+      class={question.wide ? "dialog wide" : "dialog"}
+      ref={dialog}
+      aria-labelledby="question"
+      onCancel={warnOfUnsaved}
+      onClose={() => (currentDialog.value = dialogQueue.shift())}
+    >
       <form onSubmit={submit} onInput={() => (unsaved.current = true)}>
         <div class="stack">
           <h3 id="question">{question.title}</h3>
@@ -136,14 +146,26 @@ function Dialog({ question }: { question: DialogOptions }) {
         {question.field && (
           <div class="field">
             <label for="answer">{question.field.label}</label>
-            <input id="answer" autofocus required={question.field.required} value={answer} onInput={(e) => setAnswer(e.currentTarget.value)} />
+            <input
+              id="answer"
+              autofocus
+              required={question.field.required}
+              value={answer}
+              onInput={(e) => setAnswer(e.currentTarget.value)}
+            />
           </div>
         )}
         {question.more?.()}
         {question.confirm !== undefined && (
           <div class="field">
             <label for="confirm">Type {question.confirm} to confirm</label>
-            <input id="confirm" autocomplete="off" spellcheck={false} value={typedName} onInput={(e) => setTypedName(e.currentTarget.value)} />
+            <input
+              id="confirm"
+              autocomplete="off"
+              spellcheck={false}
+              value={typedName}
+              onInput={(e) => setTypedName(e.currentTarget.value)}
+            />
           </div>
         )}
         <ErrorMessage text={error} reveal />
@@ -153,7 +175,11 @@ function Dialog({ question }: { question: DialogOptions }) {
               {busy ? "Close" : (question.dismiss ?? "Cancel")}
             </button>
           )}
-          <button class={question.danger ? "btn danger now" : "btn primary"} aria-busy={busy} autofocus={!question.field && !question.more && question.confirm === undefined}>
+          <button
+            class={question.danger ? "btn danger now" : "btn primary"}
+            aria-busy={busy}
+            autofocus={!question.field && !question.more && question.confirm === undefined}
+          >
             {question.icon && <Icon name={question.icon} />}
             {question.action}
           </button>
@@ -164,7 +190,9 @@ function Dialog({ question }: { question: DialogOptions }) {
 }
 
 export function Overlays() {
-  const text = [toast.value?.text, ...writeWarnings.value.map((warning) => `Warning: ${withoutCommands(warning)}`)].filter(Boolean).join("\n");
+  const text = [toast.value?.text, ...writeWarnings.value.map((warning) => `Warning: ${withoutCommands(warning)}`)]
+    .filter(Boolean)
+    .join("\n");
   const harm = toast.value?.harm || writeWarnings.value.length > 0;
   return (
     <>

@@ -11,7 +11,8 @@ const initialLimit = 30;
 
 const isGap = (item: object): item is Gap => "omitted" in item;
 
-const gapText = ({ omitted, differing }: Gap) => `… ${omitted.toLocaleString("en")} ${differing === 0 ? "unchanged" : differing === omitted ? "more changes" : `more, ${differing.toLocaleString("en")} of them changed`}`;
+const gapText = ({ omitted, differing }: Gap) =>
+  `… ${omitted.toLocaleString("en")} ${differing === 0 ? "unchanged" : differing === omitted ? "more changes" : `more, ${differing.toLocaleString("en")} of them changed`}`;
 
 interface SideProps {
   side: "before" | "after";
@@ -24,7 +25,8 @@ interface SideProps {
 }
 
 /** visible folds a list. After "Show more", unchanged items are shown too, as far as the limit allows. */
-const visible = <T extends { changed?: boolean }>(items: T[], limit: number) => (limit > initialLimit && items.length <= limit ? items : fold(items, limit));
+const visible = <T extends { changed?: boolean }>(items: T[], limit: number) =>
+  limit > initialLimit && items.length <= limit ? items : fold(items, limit);
 
 function Side({ side, lines, limit, serve, off, alone }: SideProps) {
   const Mark = side === "before" ? "del" : "ins";
@@ -43,7 +45,10 @@ function Side({ side, lines, limit, serve, off, alone }: SideProps) {
           <p class="diff-line muted">{gapText(line)}</p>
         ) : (
           <p class={`diff-line depth-${Math.min(line.depth ?? 0, 4)}${line.changed && !alone ? " changed" : ""}`}>
-            {visible(line.tokens, limit).map((t) => [isGap(t) ? <span class="muted">{gapText(t)}</span> : token(t), !isGap(t) && t.continues ? "" : " "])}
+            {visible(line.tokens, limit).map((t) => [
+              isGap(t) ? <span class="muted">{gapText(t)}</span> : token(t),
+              !isGap(t) && t.continues ? "" : " ",
+            ])}
           </p>
         ),
       )}
@@ -54,7 +59,9 @@ function Side({ side, lines, limit, serve, off, alone }: SideProps) {
 
 function Part({ difference, before, after }: { difference: Difference; before?: Definition; after?: Definition }) {
   const [limit, setLimit] = useState(initialLimit);
-  const folded = [difference.before, difference.after].some((lines) => visible(lines, limit).some((line) => isGap(line) || visible(line.tokens, limit).some(isGap)));
+  const folded = [difference.before, difference.after].some((lines) =>
+    visible(lines, limit).some((line) => isGap(line) || visible(line.tokens, limit).some(isGap)),
+  );
   const alone = !before || !after;
   return (
     <div class={alone ? "diff-part alone-side" : "diff-part"} role="group" aria-label={difference.label}>
@@ -66,8 +73,26 @@ function Part({ difference, before, after }: { difference: Difference; before?: 
           </button>
         )}
       </p>
-      {before && <Side side="before" lines={difference.before} limit={limit} serve={difference.serves?.[0]} off={(before as FlagJson).off} alone={alone} />}
-      {after && <Side side="after" lines={difference.after} limit={limit} serve={difference.serves?.[1]} off={(after as FlagJson).off} alone={alone} />}
+      {before && (
+        <Side
+          side="before"
+          lines={difference.before}
+          limit={limit}
+          serve={difference.serves?.[0]}
+          off={(before as FlagJson).off}
+          alone={alone}
+        />
+      )}
+      {after && (
+        <Side
+          side="after"
+          lines={difference.after}
+          limit={limit}
+          serve={difference.serves?.[1]}
+          off={(after as FlagJson).off}
+          alone={alone}
+        />
+      )}
     </div>
   );
 }
@@ -79,7 +104,9 @@ export function Diff({ kind, before, after }: { kind: DefinitionKind; before: De
   const parts = useMemo(() => differences.map((d) => <Part key={d.label} difference={d} before={before} after={after} />), [differences]);
   return (
     <div class="diff" role="group" aria-label="Diff" tabIndex={0}>
-      {!before && after && <p class="diff-note">{differences.length > 0 ? "Created with this definition:" : "Created, with an empty definition."}</p>}
+      {!before && after && (
+        <p class="diff-note">{differences.length > 0 ? "Created with this definition:" : "Created, with an empty definition."}</p>
+      )}
       {before && !after && <p class="diff-note">Deleted. Its last definition:</p>}
       {differences.length === 0 && Boolean(before) === Boolean(after) && <p class="diff-note">The definitions are identical.</p>}
       {parts}

@@ -35,11 +35,25 @@ interface TextFieldProps {
 }
 
 export function TextField({ id, label, value, change, rows, placeholder, required, focus, error, hint, spellcheck }: TextFieldProps) {
-  const common = { id, value, placeholder, required, spellcheck, autofocus: focus, autocomplete: "off", "aria-invalid": Boolean(error), "aria-describedby": error ? `${id}-error` : hint ? `${id}-hint` : undefined };
+  const common = {
+    id,
+    value,
+    placeholder,
+    required,
+    spellcheck,
+    autofocus: focus,
+    autocomplete: "off",
+    "aria-invalid": Boolean(error),
+    "aria-describedby": error ? `${id}-error` : hint ? `${id}-hint` : undefined,
+  };
   return (
     <div class="field">
       <label for={id}>{label}</label>
-      {rows ? <textarea {...common} rows={rows} onInput={(e) => change(e.currentTarget.value)} /> : <input {...common} onInput={(e) => change(e.currentTarget.value)} />}
+      {rows ? (
+        <textarea {...common} rows={rows} onInput={(e) => change(e.currentTarget.value)} />
+      ) : (
+        <input {...common} onInput={(e) => change(e.currentTarget.value)} />
+      )}
       <ErrorMessage id={`${id}-error`} text={error} />
       {hint && (
         <p class="small muted" id={`${id}-hint`} aria-live="polite">
@@ -68,7 +82,11 @@ export function ListField({ items, stored = [], change, ...field }: ListFieldPro
       {...field}
       spellcheck={false}
       value={current ? typed.text : formatLines(items)}
-      hint={rows.length > 0 ? `${subject} separators or quotes. Each line is saved as one item, exactly as shown. From a table, paste a single column.` : undefined}
+      hint={
+        rows.length > 0
+          ? `${subject} separators or quotes. Each line is saved as one item, exactly as shown. From a table, paste a single column.`
+          : undefined
+      }
       change={(text) => {
         const next = parseLines(text, stored);
         setTyped({ text, items: next });

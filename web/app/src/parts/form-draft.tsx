@@ -22,7 +22,11 @@ export interface FormDraft<T> {
  */
 export function useFormDraft<T extends object>(subject: string[], initial: () => T): FormDraft<T> {
   // The user is read once, because signing out clears it before the form unmounts.
-  const [form] = useState((): { user: unknown; blank: T; key: string; edited?: T; restoredKey?: string } => ({ user: self.peek()?.actor, blank: initial(), key: "" }));
+  const [form] = useState((): { user: unknown; blank: T; key: string; edited?: T; restoredKey?: string } => ({
+    user: self.peek()?.actor,
+    blank: initial(),
+    key: "",
+  }));
   const [, setRenders] = useState(0);
   form.key = JSON.stringify([form.user, query.peek().get("tenant"), subject]);
   if (!form.edited) {
@@ -49,7 +53,13 @@ export function useFormDraft<T extends object>(subject: string[], initial: () =>
     setRenders((n) => n + 1);
   };
   const values = current();
-  return { values, update, field: (name) => [values[name], (value) => update({ ...current(), [name]: value })], restored: form.restoredKey !== undefined, discard };
+  return {
+    values,
+    update,
+    field: (name) => [values[name], (value) => update({ ...current(), [name]: value })],
+    restored: form.restoredKey !== undefined,
+    discard,
+  };
 }
 
 /** RestoredNotice reports that a form shows earlier input, and offers to discard it. */

@@ -34,7 +34,12 @@ export function Ladder({ steps, times = [], rollout, low }: Props) {
   const stages = stagesOf(steps);
   const label = rollout ? "Steps" : "Planned steps";
   return (
-    <div class="scroll" role="group" aria-label={`Timeline${rollout ? ` of ${rollout.id}` : ""}`} tabIndex={stages.length > 6 ? 0 : undefined}>
+    <div
+      class="scroll"
+      role="group"
+      aria-label={`Timeline${rollout ? ` of ${rollout.id}` : ""}`}
+      tabIndex={stages.length > 6 ? 0 : undefined}
+    >
       <ol class={low ? "ladder low" : "ladder"} aria-label={label}>
         {stages.map((stage) => {
           const [kind, state] = stageState(stage, rollout);
@@ -64,7 +69,16 @@ export function Thumbnail({ steps, rollout }: Pick<Props, "steps" | "rollout">) 
     <svg class="thumbnail" aria-hidden="true">
       {stages.map((stage, i) => {
         const height = Math.max(barHeight(stage), 6);
-        return <rect key={i} class={rollout && (stageState(stage, rollout)[0] || "gone")} x={`${(100 * i) / stages.length}%`} width={`${90 / stages.length}%`} y={`${100 - height}%`} height={`${height}%`} />;
+        return (
+          <rect
+            key={i}
+            class={rollout && (stageState(stage, rollout)[0] || "gone")}
+            x={`${(100 * i) / stages.length}%`}
+            width={`${90 / stages.length}%`}
+            y={`${100 - height}%`}
+            height={`${height}%`}
+          />
+        );
       })}
     </svg>
   );

@@ -16,5 +16,9 @@ export function LoadState({ of, what }: { of: Loaded<unknown>; what: string }) {
       </div>
     );
   }
-  return of.data === undefined ? <p class="muted" aria-busy="true">Loading {what}…</p> : null;
+  return of.data === undefined ? (
+    <p class="muted" aria-busy="true">
+      Loading {what}…
+    </p>
+  ) : null;
 }

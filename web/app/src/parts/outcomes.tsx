@@ -17,7 +17,11 @@ export type Outcomes = ReadonlyMap<string, Outcome>;
 export const succeeded = (outcome: Outcome | undefined): boolean => outcome !== undefined && !outcome.error;
 
 /** writeInEach writes in every environment that has not succeeded yet, and throws if any fails. Call it again to retry those. */
-export async function writeInEach(envs: string[], outcomes: Signal<Outcomes>, write: (env: string) => Promise<ReceiptJson | undefined>): Promise<void> {
+export async function writeInEach(
+  envs: string[],
+  outcomes: Signal<Outcomes>,
+  write: (env: string) => Promise<ReceiptJson | undefined>,
+): Promise<void> {
   for (const env of envs.filter((e) => !succeeded(outcomes.value.get(e)))) {
     const outcome = await write(env).then(
       (receipt) => ({ changeId: receipt?.changeId }),
@@ -33,8 +37,17 @@ export async function writeInEach(envs: string[], outcomes: Signal<Outcomes>, wr
 
 /** summarizeOutcomes returns a sentence such as "Created a in dev. Change request opened in production." */
 export function summarizeOutcomes(done: string, outcomes: Outcomes): string {
-  const envs = (proposed: boolean) => [...outcomes].filter(([, o]) => succeeded(o) && Boolean(o.changeId) === proposed).map(([env]) => env).join(", ");
-  return [envs(false) && `${done} in ${envs(false)}.`, envs(true) && `Change request opened in ${envs(true)}. It takes effect after approval.`].filter(Boolean).join(" ");
+  const envs = (proposed: boolean) =>
+    [...outcomes]
+      .filter(([, o]) => succeeded(o) && Boolean(o.changeId) === proposed)
+      .map(([env]) => env)
+      .join(", ");
+  return [
+    envs(false) && `${done} in ${envs(false)}.`,
+    envs(true) && `Change request opened in ${envs(true)}. It takes effect after approval.`,
+  ]
+    .filter(Boolean)
+    .join(" ");
 }
 
 interface EnvironmentChoiceProps {
@@ -77,7 +90,9 @@ export function EnvironmentChoice({ options, selected, change, outcomes, done }:
               {outcome?.changeId ? (
                 <a href={screen({ env, review: outcome.changeId })}>Change request opened</a>
               ) : (
-                <span>{outcome ? (outcome.error ?? done) : (unavailable ?? (isProtected(env) ? "Protected: opens a change request" : ""))}</span>
+                <span>
+                  {outcome ? (outcome.error ?? done) : (unavailable ?? (isProtected(env) ? "Protected: opens a change request" : ""))}
+                </span>
               )}
             </span>
           </div>

@@ -24,11 +24,17 @@ interface Props {
 const height = 176;
 
 /** formatAxisNumber formats a number for an axis label. */
-export const formatAxisNumber = (value: number) => (Math.abs(value) >= 1000 ? value.toLocaleString("en", { notation: "compact" }) : String(+value.toPrecision(3)));
+export const formatAxisNumber = (value: number) =>
+  Math.abs(value) >= 1000 ? value.toLocaleString("en", { notation: "compact" }) : String(+value.toPrecision(3));
 
 /** formatClock formats a Unix time as a time of day. */
 export const formatClock = (at: number, seconds: boolean) =>
-  new Date(at * 1000).toLocaleTimeString([], { hour: "2-digit", minute: "2-digit", ...(seconds ? { second: "2-digit" } : {}), hourCycle: "h23" });
+  new Date(at * 1000).toLocaleTimeString([], {
+    hour: "2-digit",
+    minute: "2-digit",
+    ...(seconds ? { second: "2-digit" } : {}),
+    hourCycle: "h23",
+  });
 
 /** colours resolves the current theme's colours, because a canvas cannot use CSS custom properties. */
 function colours(parent: HTMLElement) {
@@ -37,7 +43,17 @@ function colours(parent: HTMLElement) {
     probe.style.color = `var(--${name})`;
     return getComputedStyle(probe).color;
   };
-  const found = { new: read("accent"), old: read("ink-2"), text: read("ink-2"), line: read("line"), raise: read("line-strong"), limit: read("danger"), harm: read("danger-soft"), band: read("accent-soft"), edge: read("accent-2") };
+  const found = {
+    new: read("accent"),
+    old: read("ink-2"),
+    text: read("ink-2"),
+    line: read("line"),
+    raise: read("line-strong"),
+    limit: read("danger"),
+    harm: read("danger-soft"),
+    band: read("accent-soft"),
+    edge: read("accent-2"),
+  };
   probe.remove();
   return found;
 }
@@ -82,8 +98,19 @@ function draw(parent: HTMLElement, props: { current: Props }): uPlot {
         },
       },
       axes: [
-        { ...axis, grid: { show: false }, size: 24, space: 80, values: (u, at) => at.map((t) => formatClock(t, (u.scales.x?.max ?? 0) - (u.scales.x?.min ?? 0) < 300)) },
-        { ...axis, size: (_, labels) => 16 + 7 * Math.max(4, ...(labels ?? []).map((label) => label.length)), space: 30, values: (_, at) => at.map((value) => format(value)) },
+        {
+          ...axis,
+          grid: { show: false },
+          size: 24,
+          space: 80,
+          values: (u, at) => at.map((t) => formatClock(t, (u.scales.x?.max ?? 0) - (u.scales.x?.min ?? 0) < 300)),
+        },
+        {
+          ...axis,
+          size: (_, labels) => 16 + 7 * Math.max(4, ...(labels ?? []).map((label) => label.length)),
+          space: 30,
+          values: (_, at) => at.map((value) => format(value)),
+        },
       ],
       series: [
         {},
@@ -101,8 +128,16 @@ function draw(parent: HTMLElement, props: { current: Props }): uPlot {
               u.ctx.fillRect(left, limit.harm === "above" ? top : y, width, limit.harm === "above" ? y - top : top + high - y);
               u.ctx.fillStyle = colour.limit;
               u.ctx.fillRect(left, y, width, 1.5 * devicePixelRatio);
-              Object.assign(u.ctx, { font: axis.font.replace("12px", `${12 * devicePixelRatio}px`), textAlign: "left", textBaseline: "middle" });
-              u.ctx.fillText(`limit ${format(limit.at)}`, left + 6 * devicePixelRatio, y + (limit.harm === "above" ? -9 : 11) * devicePixelRatio);
+              Object.assign(u.ctx, {
+                font: axis.font.replace("12px", `${12 * devicePixelRatio}px`),
+                textAlign: "left",
+                textBaseline: "middle",
+              });
+              u.ctx.fillText(
+                `limit ${format(limit.at)}`,
+                left + 6 * devicePixelRatio,
+                y + (limit.harm === "above" ? -9 : 11) * devicePixelRatio,
+              );
             }
             raises.filter((at) => at >= (u.scales.x?.min ?? 0)).forEach((at) => vertical(u, at));
           },
@@ -121,7 +156,11 @@ const columns = (points: Point[]): uPlot.AlignedData => {
 };
 
 /** usePlot returns a ref for the plot's container. It keeps the plot in sync with the container's width, the colour scheme and the points. */
-export function usePlot<P extends { points: unknown[] }>(props: P, make: (parent: HTMLElement, props: { current: P }) => uPlot, data: (points: P["points"]) => uPlot.AlignedData) {
+export function usePlot<P extends { points: unknown[] }>(
+  props: P,
+  make: (parent: HTMLElement, props: { current: P }) => uPlot,
+  data: (points: P["points"]) => uPlot.AlignedData,
+) {
   const box = useRef<HTMLDivElement>(null);
   const plot = useRef<uPlot | undefined>(undefined);
   const current = useRef(props);

@@ -30,7 +30,15 @@ export function TimeField({ id, label, value, change, required }: Props) {
   return (
     <div class="field">
       <label for={id}>{label}</label>
-      <input id={id} type="datetime-local" value={typed?.text ?? toLocalInput(value)} aria-invalid={Boolean(typed)} aria-describedby={typed && `${id}-error`} onInput={read} onBlur={read} />
+      <input
+        id={id}
+        type="datetime-local"
+        value={typed?.text ?? toLocalInput(value)}
+        aria-invalid={Boolean(typed)}
+        aria-describedby={typed && `${id}-error`}
+        onInput={read}
+        onBlur={read}
+      />
       <ErrorMessage id={`${id}-error`} text={typed && `Enter a complete date and time that exists in ${localZone()}.`} />
     </div>
   );

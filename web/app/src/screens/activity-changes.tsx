@@ -36,12 +36,19 @@ async function loadRange(env: string, since: string) {
   rollouts.forEach((r) => owners.set(`rollout/${r.id}`, `flag/${r.flag}`));
   experiments.forEach((x) => owners.set(`experiment/${x.key}`, `flag/${x.flag}`));
   guards.forEach((g) => g.objectCount === 1 && owners.set(`guard/${g.id}`, g.objects?.[0] ?? ""));
-  return { events: events.slice(0, maxEvents).filter((e) => !reportVerbs.has(e.verb ?? "")), truncated: events.length > maxEvents, owners, rollouts, guards };
+  return {
+    events: events.slice(0, maxEvents).filter((e) => !reportVerbs.has(e.verb ?? "")),
+    truncated: events.length > maxEvents,
+    owners,
+    rollouts,
+    guards,
+  };
 }
 
 type Range = Awaited<ReturnType<typeof loadRange>>;
 
-const writesDefinition = (e: AuditRowJson) => /^(flag|segment)\.(put|delete|enable|disable|archive|unarchive|restore|members)$/.test(e.verb ?? "");
+const writesDefinition = (e: AuditRowJson) =>
+  /^(flag|segment)\.(put|delete|enable|disable|archive|unarchive|restore|members)$/.test(e.verb ?? "");
 
 /** changeFromEvents derives the change of a definition from its events, newest first. It covers objects that a revert of the environment skips. */
 function changeFromEvents(events: AuditRowJson[]): DefinitionChange | undefined {
@@ -81,14 +88,28 @@ function ObjectRow({ env, range, plan, planPending, target, events, index }: Row
   const summary = summaryOf(range, events);
   const effect = !summary && latest && writesDefinition(latest) && (kind === "flag" || index < maxSegmentEffects);
   return (
-    <ChangedObject object={object} at={latest?.at} change={change} details={events.length > 0 && (() => <EventList events={events} />)} count={events.length}>
+    <ChangedObject
+      object={object}
+      at={latest?.at}
+      change={change}
+      details={events.length > 0 && (() => <EventList events={events} />)}
+      count={events.length}
+    >
       {latest ? (
         <>
           <p>
-            {summary || <b class={latest.verb === "flag.kill" ? "killed" : undefined}><EventLabel row={latest} />.</b>}{" "}
+            {summary || (
+              <b class={latest.verb === "flag.kill" ? "killed" : undefined}>
+                <EventLabel row={latest} />.
+              </b>
+            )}{" "}
             {effect && <VersionEffect object={object} revision={latest.revision ?? "0"} />}
           </p>
-          {(!summary || latest.actor?.kind !== "system") && <p class="small muted"><EventAuthor row={latest} /></p>}
+          {(!summary || latest.actor?.kind !== "system") && (
+            <p class="small muted">
+              <EventAuthor row={latest} />
+            </p>
+          )}
         </>
       ) : (
         <p>The definition changed.</p>
@@ -98,14 +119,22 @@ function ObjectRow({ env, range, plan, planPending, target, events, index }: Row
 }
 
 const describeCounts = (objects: ObjectEvents[]) =>
-  ["flag", "segment"].map((kind) => [objects.filter((o) => o.target.startsWith(`${kind}/`)).length, kind] as const).filter(([n]) => n > 0).map(([n, kind]) => counted(n, kind)).join(" and ");
+  ["flag", "segment"]
+    .map((kind) => [objects.filter((o) => o.target.startsWith(`${kind}/`)).length, kind] as const)
+    .filter(([n]) => n > 0)
+    .map(([n, kind]) => counted(n, kind))
+    .join(" and ");
 
 function BulkRow({ objects, ...props }: RowProps & { objects: ObjectEvents[] }) {
   const event = objects[0]?.events[0] ?? {};
   return (
     <li>
       <When at={event.at} />
-      <Disclosure summary={<b>{describeCounts(objects)} changed in one write</b>} note={<EventAuthor row={event} />} details={() => <Rows {...props} rows={objects.map((o) => [o])} />} />
+      <Disclosure
+        summary={<b>{describeCounts(objects)} changed in one write</b>}
+        note={<EventAuthor row={event} />}
+        details={() => <Rows {...props} rows={objects.map((o) => [o])} />}
+      />
     </li>
   );
 }
@@ -114,7 +143,17 @@ function Rows({ rows, ...props }: RowProps & { rows: ObjectEvents[][] }) {
   const [limit, setLimit] = useState(25);
   return (
     <ol class="timeline activity">
-      {rows.slice(0, limit).map(([first, ...rest], i) => first && (rest.length > 0 ? <BulkRow key={`write ${first.events[0]?.revision}`} {...props} objects={[first, ...rest]} /> : <ObjectRow key={first.target} {...props} {...first} index={i} />))}
+      {rows
+        .slice(0, limit)
+        .map(
+          ([first, ...rest], i) =>
+            first &&
+            (rest.length > 0 ? (
+              <BulkRow key={`write ${first.events[0]?.revision}`} {...props} objects={[first, ...rest]} />
+            ) : (
+              <ObjectRow key={first.target} {...props} {...first} index={i} />
+            )),
+        )}
       {rows.length > limit && (
         <li class="plain">
           <button class="link" type="button" onClick={() => setLimit(limit * 4)}>
@@ -126,28 +165,61 @@ function Rows({ rows, ...props }: RowProps & { rows: ObjectEvents[][] }) {
   );
 }
 
-export function AllChanges({ env, since, plan, planPending }: { env: string; since: string; plan?: DiffRevertResponseJson; planPending: boolean }) {
+export function AllChanges({
+  env,
+  since,
+  plan,
+  planPending,
+}: {
+  env: string;
+  since: string;
+  plan?: DiffRevertResponseJson;
+  planPending: boolean;
+}) {
   const loaded = useLoaded(() => loadRange(env, since), `${env} ${since}`, latestRevision.value);
   const range = loaded.data;
   const readsAudit = !missingRole("audit.read");
   if (!range || (!readsAudit && !flags.value.has(env))) {
     return <LoadState of={{ ...loaded, data: undefined }} what="the changes" />;
   }
-  const grouped = groupEvents(readsAudit ? range.events : eventsFromState([...(flags.value.get(env)?.values() ?? [])], range.rollouts, since), range.owners);
+  const grouped = groupEvents(
+    readsAudit ? range.events : eventsFromState([...(flags.value.get(env)?.values() ?? [])], range.rollouts, since),
+    range.owners,
+  );
   const known = new Set(grouped.objects.map((o) => o.target));
-  const withoutEvents = (plan?.changes ?? []).filter((c) => definitionKind(c.object)).map((c) => `${definitionKind(c.object)}/${c.key}`).filter((target) => !known.has(target));
+  const withoutEvents = (plan?.changes ?? [])
+    .filter((c) => definitionKind(c.object))
+    .map((c) => `${definitionKind(c.object)}/${c.key}`)
+    .filter((target) => !known.has(target));
   const [key = "", actor = ""] = ["of", "who"].map((name) => (query.value.get(name) ?? "").trim());
   const hasKey = (target = "") => parseTarget(target).key.toLowerCase().includes(key.toLowerCase());
   const byActor = (e: AuditRowJson) => [e.actor, ...(e.origin?.authors ?? [])].some((by) => by && actorName(by) === actor);
-  const objects = [...grouped.objects, ...withoutEvents.map((target) => ({ target, events: [] }))].filter((o) => hasKey(o.target) && (!actor || o.events.some(byActor)));
+  const objects = [...grouped.objects, ...withoutEvents.map((target) => ({ target, events: [] }))].filter(
+    (o) => hasKey(o.target) && (!actor || o.events.some(byActor)),
+  );
   const others = grouped.others.filter((e) => hasKey(e.target) && (!actor || byActor(e)));
-  const none = key || actor ? "No changes match the filter." : readsAudit && plan ? "No flag or segment changed in this range." : planPending ? "Checking the history…" : "No changes were found in the available history.";
+  const none =
+    key || actor
+      ? "No changes match the filter."
+      : readsAudit && plan
+        ? "No flag or segment changed in this range."
+        : planPending
+          ? "Checking the history…"
+          : "No changes were found in the available history.";
   return (
     <>
       <LoadState of={loaded} what="the changes" />
-      {!readsAudit && <p class="note">Your token cannot read the audit log. This list has only the last change of each flag and rollout, and no schedules.</p>}
-      {range.truncated && <p class="note">Only the newest {counted(maxEvents, "event")} are listed. Choose a later time to see a complete list.</p>}
-      <p class="muted" aria-live="polite">{objects.length > 0 ? `${describeCounts(objects)} changed.` : none}</p>
+      {!readsAudit && (
+        <p class="note">
+          Your token cannot read the audit log. This list has only the last change of each flag and rollout, and no schedules.
+        </p>
+      )}
+      {range.truncated && (
+        <p class="note">Only the newest {counted(maxEvents, "event")} are listed. Choose a later time to see a complete list.</p>
+      )}
+      <p class="muted" aria-live="polite">
+        {objects.length > 0 ? `${describeCounts(objects)} changed.` : none}
+      </p>
       <Rows key={since} env={env} range={range} plan={plan} planPending={planPending} rows={foldBulkWrites(objects)} />
       {others.length > 0 && (
         <section class="stack" aria-labelledby="other-events">

@@ -36,7 +36,10 @@ async function exportCsv(filter: AuditFilterJson): Promise<void> {
   if (rows.length > maxExported) {
     throw new Error(`More than ${counted(maxExported, "event")} match. Choose a shorter time range.`);
   }
-  const link = Object.assign(document.createElement("a"), { href: URL.createObjectURL(new Blob([auditCsv(rows.reverse())], { type: "text/csv" })), download: `hoist-audit-${filter.environment ?? "all"}.csv` });
+  const link = Object.assign(document.createElement("a"), {
+    href: URL.createObjectURL(new Blob([auditCsv(rows.reverse())], { type: "text/csv" })),
+    download: `hoist-audit-${filter.environment ?? "all"}.csv`,
+  });
   link.click();
   URL.revokeObjectURL(link.href);
   toast.value = { text: `Exported ${counted(rows.length, "event")}.` };
@@ -57,7 +60,8 @@ function TaskButton({ label, task }: { label: string; task: () => Promise<void> 
 }
 
 /** loadTokenNames returns the names of tokens by ID. */
-const loadTokenNames = async () => new Map((await api.read("TokenService/List", { ended: true })).tokens?.map((t) => [t.id ?? "", t.name || t.owner || (t.id ?? "")]));
+const loadTokenNames = async () =>
+  new Map((await api.read("TokenService/List", { ended: true })).tokens?.map((t) => [t.id ?? "", t.name || t.owner || (t.id ?? "")]));
 
 function Events({ filter }: { filter: AuditFilterJson }) {
   const everywhere = !filter.environment;
@@ -69,7 +73,9 @@ function Events({ filter }: { filter: AuditFilterJson }) {
   const oldest = useLoaded(async () => (await api.read("AuditService/List", { limit: 1 })).rows?.[0]?.at, "").data;
   return (
     <div class="stack">
-      {oldest && filter.since && Date.parse(filter.since) < Date.parse(oldest) && <p class="note">The retained audit log begins on {formatInstant(oldest)}. Earlier events are not available.</p>}
+      {oldest && filter.since && Date.parse(filter.since) < Date.parse(oldest) && (
+        <p class="note">The retained audit log begins on {formatInstant(oldest)}. Earlier events are not available.</p>
+      )}
       <LoadState of={events} what="the audit log" />
       <EventList events={rows} initially={Infinity} showTarget showEnvironment={everywhere} tokens={tokens.data} />
       {events.data?.length === 0 && <p class="muted">No audit events match the filter.</p>}
@@ -89,7 +95,12 @@ export function AllEvents({ env, since }: { env: string; since: string | undefin
   const [key = "", user = "", verb = ""] = ["of", "who", "action"].map((name) => (query.value.get(name) ?? "").trim());
   const until = parseInstant(query.value.get("until"));
   const filter = { environment: everywhere ? undefined : env, keyPattern: key && `*${key}*`, user, verb, since, until };
-  const error = query.value.has("until") && !until ? "The link has an invalid end time. Choose a time." : since && until && Date.parse(until) <= Date.parse(since) ? "The end of the time range must be after its start." : "";
+  const error =
+    query.value.has("until") && !until
+      ? "The link has an invalid end time. Choose a time."
+      : since && until && Date.parse(until) <= Date.parse(since)
+        ? "The end of the time range must be after its start."
+        : "";
   if (missingRole("audit.read")) {
     return <p class="note">Only a token for all environments can read the audit log. Each flag and segment has its own history.</p>;
   }

@@ -31,7 +31,12 @@ function NetDiff({ object, revision, created }: { object: ObjectRef; revision: s
   return (
     <>
       <LoadState of={ends} what="the diff" />
-      {ends.data && (ends.data.known ? <Diff kind={object.kind} before={ends.data.before} after={ends.data.after} /> : <p class="muted">The earlier version is no longer retained.</p>)}
+      {ends.data &&
+        (ends.data.known ? (
+          <Diff kind={object.kind} before={ends.data.before} after={ends.data.after} />
+        ) : (
+          <p class="muted">The earlier version is no longer retained.</p>
+        ))}
     </>
   );
 }
@@ -63,7 +68,13 @@ export function definitionChange(plan: DiffRevertResponseJson | undefined, { kin
 export function RevertButton({ object, change, named }: { object: ObjectRef; change: DefinitionChange | undefined; named?: boolean }) {
   const state = object.kind === "flag" ? flags.value.get(object.env)?.get(object.key) : undefined;
   return change && !change.created ? (
-    <ActionButton verb={`${object.kind}.restore`} env={object.env} of={state?.flag} label={`Revert ${object.key}`} onClick={() => onDemand(() => revertObject(object, change.revision))}>
+    <ActionButton
+      verb={`${object.kind}.restore`}
+      env={object.env}
+      of={state?.flag}
+      label={`Revert ${object.key}`}
+      onClick={() => onDemand(() => revertObject(object, change.revision))}
+    >
       Revert {named && <span class="variant">{object.key}</span>}
     </ActionButton>
   ) : null;
@@ -97,7 +108,11 @@ export function ChangedObject({ object, at, change, details, count = 0, children
           {children}
           {(details || change) && (
             <Disclosure
-              summary={<span class="muted">{[details && counted(count, "event"), change && (details ? "diff" : "Diff")].filter(Boolean).join(" and ")}</span>}
+              summary={
+                <span class="muted">
+                  {[details && counted(count, "event"), change && (details ? "diff" : "Diff")].filter(Boolean).join(" and ")}
+                </span>
+              }
               details={() => (
                 <>
                   {change && <NetDiff object={object} {...change} />}
@@ -117,7 +132,14 @@ export function ChangedObject({ object, at, change, details, count = 0, children
             state &&
             state.flag?.kind !== "config" &&
             !state.flag?.archived && (
-              <ActionButton verb="flag.kill" env={env} of={state.flag} class="btn danger" label={`Kill ${key}`} onClick={() => kill(env, key, state.flag?.off)}>
+              <ActionButton
+                verb="flag.kill"
+                env={env}
+                of={state.flag}
+                class="btn danger"
+                label={`Kill ${key}`}
+                onClick={() => kill(env, key, state.flag?.off)}
+              >
                 <Icon name="stop" />
                 Kill
               </ActionButton>

@@ -67,19 +67,38 @@ function upcomingChanges(env: string, running: RolloutJson[], plans: ScheduleJso
           toast.value = { text: errorText(e), harm: true };
         }
       };
-      return { id: `plan-${s.id}`, name: s.flag ?? "", href: screen({ flag: s.flag }), at, what: <b>{describeSchedule(s)}</b>, about: `${until(at)}, scheduled by ${actorName(s.createdBy)}`, pause: { verb: "schedule.pause", run: () => void pause() } };
+      return {
+        id: `plan-${s.id}`,
+        name: s.flag ?? "",
+        href: screen({ flag: s.flag }),
+        at,
+        what: <b>{describeSchedule(s)}</b>,
+        about: `${until(at)}, scheduled by ${actorName(s.createdBy)}`,
+        pause: { verb: "schedule.pause", run: () => void pause() },
+      };
     });
   const requests = reviews.value
     .filter((c) => c.environment === env && c.status === "SCHEDULED")
     .map(({ id, title = "", scheduledAt: at = "", ...c }): Entry => {
       const what = <b>{reviewStatus(c) === "Scheduled" ? "The request is applied" : reviewStatus(c)}</b>;
-      return { id: `request-${id}`, name: title, href: screen({ review: id }), at, what, about: `${until(at)}, proposed by ${actorName(c.author)}` };
+      return {
+        id: `request-${id}`,
+        name: title,
+        href: screen({ review: id }),
+        at,
+        what,
+        about: `${until(at)}, proposed by ${actorName(c.author)}`,
+      };
     });
   return [...steps, ...planned, ...requests].sort((a, b) => Date.parse(a.at) - Date.parse(b.at));
 }
 
 export function Upcoming({ env }: { env: string }) {
-  const schedules = useLoaded(async () => (await api.read("ScheduleService/List", { environment: env })).schedules ?? [], env, environment.value?.revision);
+  const schedules = useLoaded(
+    async () => (await api.read("ScheduleService/List", { environment: env })).schedules ?? [],
+    env,
+    environment.value?.revision,
+  );
   const entries = upcomingChanges(env, rollouts.value.get(env) ?? [], schedules.data ?? [], schedules.reload);
   return (
     <aside class="stack" aria-labelledby="upcoming">
@@ -103,7 +122,11 @@ export function Upcoming({ env }: { env: string }) {
           </li>
         ))}
       </ol>
-      {entries.length > maxEntries && <p class="small muted">These are the next {maxEntries} of {entries.length.toLocaleString("en")}.</p>}
+      {entries.length > maxEntries && (
+        <p class="small muted">
+          These are the next {maxEntries} of {entries.length.toLocaleString("en")}.
+        </p>
+      )}
     </aside>
   );
 }

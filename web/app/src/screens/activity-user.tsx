@@ -94,17 +94,32 @@ function ResultChange({ change, flag, env, plan }: { change: ResultChangeJson; f
 }
 
 function Results({ env, since, plan, context }: Range & { context: Context }) {
-  const results = useLoaded(() => api.read("HistoryService/Changes", { environment: env, since, context }), JSON.stringify([env, since, context]), environment.value?.revision);
+  const results = useLoaded(
+    () => api.read("HistoryService/Changes", { environment: env, since, context }),
+    JSON.stringify([env, since, context]),
+    environment.value?.revision,
+  );
   const { flags: changed = [], unknown = [], notes = [] } = results.data ?? {};
   const [limit, setLimit] = useState(25);
   const newestFirst = [...changed].sort((a, b) => Number(b.changes?.at(-1)?.revision) - Number(a.changes?.at(-1)?.revision));
   return (
     <>
       <LoadState of={results} what="the results" />
-      {[...notes.map((note) => `Part of the range is not covered: ${note}.`), ...unknown.map((f) => `The results of ${f.key} are unknown for part of the range: ${f.reason}.`)].map((note) => (
-        <p key={note} class="note">{note}</p>
+      {[
+        ...notes.map((note) => `Part of the range is not covered: ${note}.`),
+        ...unknown.map((f) => `The results of ${f.key} are unknown for part of the range: ${f.reason}.`),
+      ].map((note) => (
+        <p key={note} class="note">
+          {note}
+        </p>
       ))}
-      {results.data && <p class="muted" aria-live="polite">{changed.length > 0 ? `${counted(changed.length, "flag")} changed for this user.` : `No ${unknown.length > 0 ? "other " : ""}flag changed for this user.`}</p>}
+      {results.data && (
+        <p class="muted" aria-live="polite">
+          {changed.length > 0
+            ? `${counted(changed.length, "flag")} changed for this user.`
+            : `No ${unknown.length > 0 ? "other " : ""}flag changed for this user.`}
+        </p>
+      )}
       <ol class="timeline activity">
         {newestFirst.slice(0, limit).map(({ key = "", changes = [], total = 0, changedBack }) => {
           const object: ObjectRef = { kind: "flag", env, key };
@@ -115,7 +130,11 @@ function Results({ env, since, plan, context }: Range & { context: Context }) {
                   <ResultChange key={change.revision} change={change} flag={key} env={env} plan={plan} />
                 ))}
               </ol>
-              {total > changes.length && <p class="small muted">These are the newest {changes.length} of {counted(total, "change")}.</p>}
+              {total > changes.length && (
+                <p class="small muted">
+                  These are the newest {changes.length} of {counted(total, "change")}.
+                </p>
+              )}
               {changedBack && <p class="small muted">Changed back: the user now gets the same result as at the start of the range.</p>}
             </ChangedObject>
           );
@@ -137,7 +156,9 @@ export function UserChanges(range: Range) {
   const fields = typed ?? { key, attributes };
   const { context, error } = readContext(key, attributes);
   if (missingRole("audit.read")) {
-    return <p class="note">The results of one user are reconstructed from the audit log, which only a token for all environments can read.</p>;
+    return (
+      <p class="note">The results of one user are reconstructed from the audit log, which only a token for all environments can read.</p>
+    );
   }
   const used = attributesOf([...(flags.value.get(range.env)?.values() ?? [])].flatMap((state) => clausesOf(state.flag ?? {}, [])));
   const submit = (e: Event) => {
@@ -148,7 +169,13 @@ export function UserChanges(range: Range) {
   return (
     <>
       <form class="activity-user" onSubmit={submit}>
-        <TextField id="user" label="Targeting key" value={fields.key} change={(text) => setTyped({ ...fields, key: text })} spellcheck={false} />
+        <TextField
+          id="user"
+          label="Targeting key"
+          value={fields.key}
+          change={(text) => setTyped({ ...fields, key: text })}
+          spellcheck={false}
+        />
         <TextField
           id="attributes"
           label="Other attributes (JSON)"

@@ -82,7 +82,11 @@ function Changes({ env, since }: { env: string; since: string }) {
           )}
         </div>
         {baseline.error && <LoadState of={baseline} what="the earlier definitions" />}
-        {query.value.has("user") ? <UserChanges env={env} since={since} plan={plan} /> : <AllChanges env={env} since={since} plan={plan} planPending={!baseline.data && !baseline.error} />}
+        {query.value.has("user") ? (
+          <UserChanges env={env} since={since} plan={plan} />
+        ) : (
+          <AllChanges env={env} since={since} plan={plan} planPending={!baseline.data && !baseline.error} />
+        )}
         {created && <p class="small muted">{gap} To revert it, choose a later time.</p>}
       </div>
       <Upcoming env={env} />
@@ -106,10 +110,19 @@ export function Activity() {
       setSince(minutesAgo(presets["12 h"]));
     }
   }, [given, view]);
-  const error = given !== null && !since ? "The link has an invalid start time. Choose a time." : since && Date.parse(since) > Date.now() ? `That time is in the future. Times are in ${localZone()}.` : "";
+  const error =
+    given !== null && !since
+      ? "The link has an invalid start time. Choose a time."
+      : since && Date.parse(since) > Date.now()
+        ? `That time is in the future. Times are in ${localZone()}.`
+        : "";
   const views = [
     { name: "changes", label: "Changes", parameters: {} },
-    { name: "user", label: "One user", parameters: { user: query.value.get("user") ?? "", attributes: query.value.get("attributes") ?? undefined } },
+    {
+      name: "user",
+      label: "One user",
+      parameters: { user: query.value.get("user") ?? "", attributes: query.value.get("attributes") ?? undefined },
+    },
     { name: "events", label: "All events", parameters: { view: "events" } },
   ];
   return (
@@ -141,11 +154,17 @@ export function Activity() {
               </button>
             ))}
           </div>
-          {view !== "user" && <TextField id="filter" label="Flag or segment" value={query.value.get("of") ?? ""} change={setParameter("of")} />}
-          {view !== "user" && <TextField id="actor" label="Actor (exact name)" value={query.value.get("who") ?? ""} change={setParameter("who")} />}
+          {view !== "user" && (
+            <TextField id="filter" label="Flag or segment" value={query.value.get("of") ?? ""} change={setParameter("of")} />
+          )}
+          {view !== "user" && (
+            <TextField id="actor" label="Actor (exact name)" value={query.value.get("who") ?? ""} change={setParameter("who")} />
+          )}
         </div>
         <ErrorMessage text={error} />
-        {view === "events" ? (since || given === null) && <AllEvents env={env} since={since} /> : !error && since && <Changes env={env} since={since} />}
+        {view === "events"
+          ? (since || given === null) && <AllEvents env={env} since={since} />
+          : !error && since && <Changes env={env} since={since} />}
       </div>
     </>
   );

@@ -20,7 +20,11 @@ import { EventLabel, sharedRead } from "./event-label";
 /** RequestTitle falls back to the kind and ID of the request if it cannot be read, for example because it has expired. */
 function RequestTitle({ id, fallback }: { id: string; fallback: string }) {
   const open = reviews.value.find((c) => c.id === id);
-  const stored = useLoaded(async () => (open ? undefined : (await sharedRead(`change/${id}`, () => api.read("ChangeService/Get", { id }))).change), id, open ? "open" : "closed");
+  const stored = useLoaded(
+    async () => (open ? undefined : (await sharedRead(`change/${id}`, () => api.read("ChangeService/Get", { id }))).change),
+    id,
+    open ? "open" : "closed",
+  );
   const change = open ?? stored.data;
   return <>{change?.title || change?.items?.[0]?.key || (change || stored.error ? `${fallback} ${id}` : "loading…")}</>;
 }
@@ -44,7 +48,10 @@ export function Target({ row, tokens }: { row: AuditRowJson; tokens?: ReadonlyMa
 
 /** VersionDiff shows the version of a flag or segment that an event wrote, compared with the version before it. */
 function VersionDiff({ object, row }: { object: ObjectRef; row: AuditRowJson }) {
-  const versions = useLoaded(async () => (await loadVersions(object, 2, row.revision)).map((v) => ({ revision: v.revision, definition: decodeRecord(v.record) })), row.seq ?? "");
+  const versions = useLoaded(
+    async () => (await loadVersions(object, 2, row.revision)).map((v) => ({ revision: v.revision, definition: decodeRecord(v.record) })),
+    row.seq ?? "",
+  );
   const [written, previous] = versions.data ?? [];
   if (!versions.data) {
     return <LoadState of={versions} what="the diff" />;
@@ -73,7 +80,17 @@ function RequestDiff({ id }: { id: string }) {
 function EventDetails({ row }: { row: AuditRowJson }) {
   const target = parseTarget(row.target);
   const kind = definitionKind(target.kind);
-  const facts = { Time: formatInstant(row.at ?? ""), Environment: row.environment, Request: row.origin && <Attribution write={row} />, Reason: reasonOf(row) || row.origin?.reason, "Approved by": row.approvals, Email: row.actor?.email, "Action name": row.verb, Revision: row.revision, "Correlation ID": row.correlationId };
+  const facts = {
+    Time: formatInstant(row.at ?? ""),
+    Environment: row.environment,
+    Request: row.origin && <Attribution write={row} />,
+    Reason: reasonOf(row) || row.origin?.reason,
+    "Approved by": row.approvals,
+    Email: row.actor?.email,
+    "Action name": row.verb,
+    Revision: row.revision,
+    "Correlation ID": row.correlationId,
+  };
   return (
     <>
       {kind && row.environment && <VersionDiff object={{ kind, env: row.environment, key: target.key }} row={row} />}
@@ -89,7 +106,11 @@ export function EventAuthor({ row }: { row: AuditRowJson }) {
   return (
     <>
       {row.actor && <Attribution write={row} />}
-      {reasonOf(row) && <>: <bdi>{reasonOf(row)}</bdi></>}
+      {reasonOf(row) && (
+        <>
+          : <bdi>{reasonOf(row)}</bdi>
+        </>
+      )}
     </>
   );
 }
@@ -111,10 +132,19 @@ export function EventList({ events, initially = 5, showTarget, showEnvironment, 
         <li key={e.seq ?? i}>
           <When at={e.at} />
           <Disclosure
-            summary={<span class={e.verb === "flag.kill" ? "killed" : undefined}><EventLabel row={e} /></span>}
+            summary={
+              <span class={e.verb === "flag.kill" ? "killed" : undefined}>
+                <EventLabel row={e} />
+              </span>
+            }
             note={
               <>
-                {showTarget && <><Target row={e} tokens={tokens} />{showEnvironment && e.environment && ` in ${e.environment}`}, </>}
+                {showTarget && (
+                  <>
+                    <Target row={e} tokens={tokens} />
+                    {showEnvironment && e.environment && ` in ${e.environment}`},{" "}
+                  </>
+                )}
                 <EventAuthor row={e} />
               </>
             }

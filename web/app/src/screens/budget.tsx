@@ -15,13 +15,37 @@ import { Detail, Section, settingsChanged, useSettings } from "./settings-sectio
 /** A budget as the form shows it. The objective is a percentage. */
 type BudgetForm = Record<"objective" | "period" | "interval" | "source" | "address" | "bad" | "total", string>;
 
-const labels: BudgetForm = { objective: "Objective", period: "Period", interval: "Measurement interval", source: "Metric source", address: "Prometheus address", bad: "Query for failed requests", total: "Query for all requests" };
+const labels: BudgetForm = {
+  objective: "Objective",
+  period: "Period",
+  interval: "Measurement interval",
+  source: "Metric source",
+  address: "Prometheus address",
+  bad: "Query for failed requests",
+  total: "Query for all requests",
+};
 
 /** scale multiplies without binary rounding errors, so that 99.9 % is 0.999. */
 const scale = (value: number, factor: number): number => Number((value * factor).toPrecision(12));
 
-function budgetForm({ objective, period = "", interval = "", source = "", address = "", bad = "", total = "" }: BudgetJson = {}): BudgetForm {
-  return { objective: objective ? String(scale(Number(objective), 100)) : "", period: compactDuration(period), interval: compactDuration(interval), source, address, bad, total };
+function budgetForm({
+  objective,
+  period = "",
+  interval = "",
+  source = "",
+  address = "",
+  bad = "",
+  total = "",
+}: BudgetJson = {}): BudgetForm {
+  return {
+    objective: objective ? String(scale(Number(objective), 100)) : "",
+    period: compactDuration(period),
+    interval: compactDuration(interval),
+    source,
+    address,
+    bad,
+    total,
+  };
 }
 
 function budgetDocument({ objective, source, address, ...rest }: BudgetForm): string {
@@ -29,14 +53,29 @@ function budgetDocument({ objective, source, address, ...rest }: BudgetForm): st
   if (!(percent > 0 && percent < 100)) {
     throw new Error(`${labels.objective}: enter a percentage above 0 and below 100, such as 99.9.`);
   }
-  const strings = Object.entries({ ...rest, ...(source ? { source } : { address }) }).map(([field, text]) => [field, text.trim() || undefined]);
+  const strings = Object.entries({ ...rest, ...(source ? { source } : { address }) }).map(([field, text]) => [
+    field,
+    text.trim() || undefined,
+  ]);
   return JSON.stringify({ objective: scale(percent, 0.01), ...Object.fromEntries(strings) });
 }
 
 function SourceField({ source, change }: { source: string; change: (source: string) => void }) {
-  const { data: known = [], error } = useSettings(async () => (await api.read("RolloutService/ListMetricSources", {})).names ?? [], "sources");
+  const { data: known = [], error } = useSettings(
+    async () => (await api.read("RolloutService/ListMetricSources", {})).names ?? [],
+    "sources",
+  );
   const options = [...new Set(["", ...known, source])].map((name) => [name, name || "Another Prometheus server"] as const);
-  return <SelectField id="budget-source" label={labels.source} options={options} hint={error && `Could not load the metric sources: ${error}`} value={source} change={change} />;
+  return (
+    <SelectField
+      id="budget-source"
+      label={labels.source}
+      options={options}
+      hint={error && `Could not load the metric sources: ${error}`}
+      value={source}
+      change={change}
+    />
+  );
 }
 
 function editBudget(env: string, budget: BudgetJson | undefined): void {
@@ -45,13 +84,24 @@ function editBudget(env: string, budget: BudgetJson | undefined): void {
     opened: budgetForm(budget),
     describe: (field, current) => `${labels[field]} to “${current[field]}”`,
     read: async () => {
-      const { budget: current = {} } = await api.read("RolloutService/GetBudget", { environment: env, read: { consistency: "CONSISTENCY_LINEARIZABLE" } });
+      const { budget: current = {} } = await api.read("RolloutService/GetBudget", {
+        environment: env,
+        read: { consistency: "CONSISTENCY_LINEARIZABLE" },
+      });
       return { value: budgetForm(current), version: current };
     },
     write: (merged, _, expected) => write("RolloutService/SetBudget", { environment: env, budget: budgetDocument(merged), expected }),
   });
   const text = (field: keyof BudgetForm, options: { hint?: string; placeholder?: string; rows?: number; focus?: boolean }) => (
-    <TextField id={`budget-${field}`} label={labels[field]} required spellcheck={false} value={form.value[field]} change={(value) => form.set({ [field]: value })} {...options} />
+    <TextField
+      id={`budget-${field}`}
+      label={labels[field]}
+      required
+      spellcheck={false}
+      value={form.value[field]}
+      change={(value) => form.set({ [field]: value })}
+      {...options}
+    />
   );
   openDialog({
     title: `Error budget of ${env}`,
@@ -67,7 +117,11 @@ function editBudget(env: string, budget: BudgetJson | undefined): void {
         </div>
         {!form.value.source && text("address", { placeholder: "http://prometheus:9090" })}
         {text("bad", { rows: 2, placeholder: 'sum(rate(http_requests_total{code=~"5.."}[{{window}}]))' })}
-        {text("total", { rows: 2, placeholder: "sum(rate(http_requests_total[{{window}}]))", hint: "In both queries, write {{window}} for the range." })}
+        {text("total", {
+          rows: 2,
+          placeholder: "sum(rate(http_requests_total[{{window}}]))",
+          hint: "In both queries, write {{window}} for the range.",
+        })}
       </>
     ),
     action: "Save",

@@ -10,7 +10,9 @@ import { type Comparison, comparisonGroups, describeClauseOptions } from "../sen
 import { valueText as text } from "../served";
 import { type Suggestion, useAttributeSuggestions, useIsUnreported, useReportedTypes, useValueSuggestions } from "../suggestions";
 
-export const FieldProblems = ({ id, problems }: { id?: string; problems: ProblemJson[] }) => <ErrorMessage id={id} text={problems.map((p) => p.message).join(" ")} />;
+export const FieldProblems = ({ id, problems }: { id?: string; problems: ProblemJson[] }) => (
+  <ErrorMessage id={id} text={problems.map((p) => p.message).join(" ")} />
+);
 
 interface ClauseEditorProps {
   clause: ClauseJson;
@@ -82,7 +84,17 @@ export const Suggestions = ({ id, items }: { id: string; items: Suggestion[] }) 
 );
 
 /** AttributeInput reports the trimmed text, but keeps showing the typed spaces: the next key may follow one. */
-export function AttributeInput({ label, attribute, placeholder, change }: { label: string; attribute: string; placeholder?: string; change: (attribute: string) => void }) {
+export function AttributeInput({
+  label,
+  attribute,
+  placeholder,
+  change,
+}: {
+  label: string;
+  attribute: string;
+  placeholder?: string;
+  change: (attribute: string) => void;
+}) {
   const [typed, setTyped] = useState(attribute);
   const list = useId();
   return (
@@ -127,7 +139,11 @@ function OperatorSelect({ clause, change }: Pick<ClauseEditorProps, "clause" | "
   const choose = (comparison: Comparison | undefined) => comparison && change(withComparison(clause, comparison));
   return (
     <select aria-label="Operator" value={String(chosen)} onChange={(e) => choose(comparisons[Number(e.currentTarget.value)])}>
-      {chosen < 0 && <option value="-1">{importedOperators[clause.operator ?? ""]?.[clause.negate ? 1 : 0] ?? `${clause.negate ? "not " : ""}${clause.operator}`}</option>}
+      {chosen < 0 && (
+        <option value="-1">
+          {importedOperators[clause.operator ?? ""]?.[clause.negate ? 1 : 0] ?? `${clause.negate ? "not " : ""}${clause.operator}`}
+        </option>
+      )}
       {Object.entries(comparisonGroups).map(([group, choices]) => (
         <optgroup key={group} label={group}>
           {choices.map((c) => (
@@ -152,12 +168,21 @@ function ComparisonEditor({ clause, word, before, fresh, problems, change: store
   const values = (clause.values ?? []).map(text);
   const suggestions = useValueSuggestions(clause).filter((s) => !values.slice(0, -1).includes(s.value));
   const unreported = useIsUnreported(operator === "prerequisite" || /^\/?item(\/|$)/.test(attribute) ? "" : attribute);
-  const notes = [describeClauseOptions(clause), unreported && `No application has reported the attribute ${attribute} in the last 24 hours.`].filter(Boolean).join(" ");
+  const notes = [
+    describeClauseOptions(clause),
+    unreported && `No application has reported the attribute ${attribute} in the last 24 hours.`,
+  ]
+    .filter(Boolean)
+    .join(" ");
   return (
     <>
       <div class="cond">
         <span>{word}</span>
-        {segment ? <b class="they">they</b> : <AttributeInput label="Attribute" attribute={attribute} change={(typed) => change({ ...clause, attribute: typed })} />}
+        {segment ? (
+          <b class="they">they</b>
+        ) : (
+          <AttributeInput label="Attribute" attribute={attribute} change={(typed) => change({ ...clause, attribute: typed })} />
+        )}
         <OperatorSelect clause={clause} change={change} />
         {operator === "exists" ? (
           <span />
@@ -186,7 +211,11 @@ function ComparisonEditor({ clause, word, before, fresh, problems, change: store
         <div class="small muted dialect inline">
           {caseOperators.has(operator) && (
             <label class="check">
-              <input type="checkbox" checked={Boolean(clause.ignoreCase)} onChange={(e) => change({ ...clause, ignoreCase: e.currentTarget.checked || undefined })} />
+              <input
+                type="checkbox"
+                checked={Boolean(clause.ignoreCase)}
+                onChange={(e) => change({ ...clause, ignoreCase: e.currentTarget.checked || undefined })}
+              />
               Ignore case
             </label>
           )}

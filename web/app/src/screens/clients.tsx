@@ -13,9 +13,27 @@ import { CurrentEpochDelivery } from "./delivery";
 import { Gaps } from "./usage-gaps";
 
 const states: { name: "current" | "lagging" | "silent" | "unconfirmed"; label: string; icon: IconName; badge: string; about: string }[] = [
-  { name: "lagging", label: "Lagging", icon: "warn", badge: "badge harm", about: "Has not confirmed the last change, or cannot read a flag." },
-  { name: "silent", label: "Silent", icon: "clock", badge: "badge wait", about: "Has not reported for 60 s. It has crashed, or may still serve old flags." },
-  { name: "unconfirmed", label: "Unconfirmed", icon: "minus", badge: "badge", about: "Does not report revisions: OFREP, flagd, Unleash and earlier releases." },
+  {
+    name: "lagging",
+    label: "Lagging",
+    icon: "warn",
+    badge: "badge harm",
+    about: "Has not confirmed the last change, or cannot read a flag.",
+  },
+  {
+    name: "silent",
+    label: "Silent",
+    icon: "clock",
+    badge: "badge wait",
+    about: "Has not reported for 60 s. It has crashed, or may still serve old flags.",
+  },
+  {
+    name: "unconfirmed",
+    label: "Unconfirmed",
+    icon: "minus",
+    badge: "badge",
+    about: "Does not report revisions: OFREP, flagd, Unleash and earlier releases.",
+  },
   { name: "current", label: "Current", icon: "check", badge: "badge live", about: "Serves the last change." },
 ];
 
@@ -29,7 +47,12 @@ const searchText = (c: ClientJson) => [c.name, c.applicationVersion, sdkOf(c), c
 
 function ClientRow({ client: c }: { client: ClientJson }) {
   const state = states.find((s) => s.name === c.state);
-  const details = [c.applicationVersion && `version ${c.applicationVersion}`, c.tokenName && `key ${c.tokenName}`, c.address, (c.connections ?? 0) > 1 && `${c.connections} streams`];
+  const details = [
+    c.applicationVersion && `version ${c.applicationVersion}`,
+    c.tokenName && `key ${c.tokenName}`,
+    c.address,
+    (c.connections ?? 0) > 1 && `${c.connections} streams`,
+  ];
   return (
     <tr>
       <th scope="row">
@@ -51,7 +74,13 @@ function ClientRow({ client: c }: { client: ClientJson }) {
   );
 }
 
-function ClientList({ list: { clients = [], counts = {}, partial = [] }, loadMore }: { list: ListClientsResponseJson; loadMore: () => void }) {
+function ClientList({
+  list: { clients = [], counts = {}, partial = [] },
+  loadMore,
+}: {
+  list: ListClientsResponseJson;
+  loadMore: () => void;
+}) {
   const text = query.value.get("find") ?? "";
   const only = states.find((s) => s.name === query.value.get("only"));
   const words = text.toLowerCase().split(/\s+/);
@@ -70,7 +99,14 @@ function ClientList({ list: { clients = [], counts = {}, partial = [] }, loadMor
       <div class="filters">
         <form class="find" role="search" aria-label="Clients" onSubmit={(e) => e.preventDefault()}>
           <Icon name="search" />
-          <input id="filter" type="search" aria-label="Filter clients" placeholder="Application, SDK, key or address" value={text} onInput={(e) => navigate(href({ find: e.currentTarget.value || undefined }), true)} />
+          <input
+            id="filter"
+            type="search"
+            aria-label="Filter clients"
+            placeholder="Application, SDK, key or address"
+            value={text}
+            onInput={(e) => navigate(href({ find: e.currentTarget.value || undefined }), true)}
+          />
         </form>
         <nav class="seg" aria-label="States">
           <a href={href({ only: undefined })} aria-current={only ? undefined : "true"}>
@@ -87,7 +123,9 @@ function ClientList({ list: { clients = [], counts = {}, partial = [] }, loadMor
       {rows.length === 0 ? (
         <div class="empty">
           <h2>{total === 0 ? `No client of ${currentEnv()} is known` : "No clients match this filter"}</h2>
-          <p class="muted">{total === 0 ? "Applications appear here while they are connected." : "Try another state or fewer search terms."}</p>
+          <p class="muted">
+            {total === 0 ? "Applications appear here while they are connected." : "Try another state or fewer search terms."}
+          </p>
         </div>
       ) : (
         <div class="scroll" role="region" tabIndex={0} aria-label="List of clients">
@@ -158,14 +196,22 @@ function RevisionCheck({ env }: { env: string }) {
 }
 
 function UnknownKeys({ env }: { env: string }) {
-  const { known, error } = usePolled(() => api.read("UsageService/List", { environment: env, include: ["unknown-keys"] }), env, { intervalMs: 10_000 });
+  const { known, error } = usePolled(() => api.read("UsageService/List", { environment: env, include: ["unknown-keys"] }), env, {
+    intervalMs: 10_000,
+  });
   const keys = known?.unknownKeys ?? [];
   return (
     <section class="stack" aria-labelledby="unknown-keys">
       <h2 id="unknown-keys">Unknown flag keys</h2>
       <ErrorMessage text={error && `Unknown keys could not be loaded. ${error}`} />
       <Gaps coverage={known?.coverage} />
-      {known && <p class="small muted">{keys.length > 0 ? "In the last 24 hours, applications evaluated these keys and got the default in their code." : "No unknown key was reported in the last 24 hours."}</p>}
+      {known && (
+        <p class="small muted">
+          {keys.length > 0
+            ? "In the last 24 hours, applications evaluated these keys and got the default in their code."
+            : "No unknown key was reported in the last 24 hours."}
+        </p>
+      )}
       {keys.length > 0 && (
         <div class="scroll" role="region" tabIndex={0} aria-label="List of unknown flag keys">
           <table class="table client-table">
@@ -206,7 +252,10 @@ function UnknownKeys({ env }: { env: string }) {
 export function Clients() {
   const env = currentEnv();
   const [limit, setLimit] = useState(pageSize);
-  const { known, error } = usePolled(() => api.read("DeliveryService/ListClients", { environment: env, limit }), env, { intervalMs: 2000, version: limit });
+  const { known, error } = usePolled(() => api.read("DeliveryService/ListClients", { environment: env, limit }), env, {
+    intervalMs: 2000,
+    version: limit,
+  });
   return (
     <>
       <div class="title">
@@ -220,7 +269,13 @@ export function Clients() {
         </a>
       </div>
       <div class="stack wide">
-        {error ? <ErrorMessage text={`Clients could not be loaded. ${error}`} /> : known ? <ClientList list={known} loadMore={() => setLimit(limit + pageSize)} /> : <p class="muted">Loading…</p>}
+        {error ? (
+          <ErrorMessage text={`Clients could not be loaded. ${error}`} />
+        ) : known ? (
+          <ClientList list={known} loadMore={() => setLimit(limit + pageSize)} />
+        ) : (
+          <p class="muted">Loading…</p>
+        )}
         <RevisionCheck key={env} env={env} />
         <UnknownKeys env={env} />
       </div>

@@ -24,7 +24,9 @@ import { Frozen, useFreezes } from "./freeze";
 function Step({ number, title, children }: { number: number; title: string; children: ComponentChildren }) {
   return (
     <li>
-      <span class="n" aria-hidden="true">{number}</span>
+      <span class="n" aria-hidden="true">
+        {number}
+      </span>
       <section class="stack" aria-labelledby={`step-${number}`}>
         <h2 id={`step-${number}`}>{title}</h2>
         {children}
@@ -37,17 +39,33 @@ function Step({ number, title, children }: { number: number; title: string; chil
 function groupHint(group: string, experiments: ExperimentJson[]): string {
   const members = experiments.filter((x) => group && x.group === group && (x.state === "RUNNING" || x.state === "PAUSED"));
   const allocated = members.reduce((sum, x) => sum + Number(x.groupShare ?? 0), 0);
-  return members.length > 0 ? `${percent(100 - allocated)} is free. In this group: ${members.map(displayName).join(", ")}.` : "Experiments in one group have no users in common.";
+  return members.length > 0
+    ? `${percent(100 - allocated)} is free. In this group: ${members.map(displayName).join(", ")}.`
+    : "Experiments in one group have no users in common.";
 }
 
 type TextName = { [Name in keyof ExperimentForm]-?: ExperimentForm[Name] extends string ? Name : never }[keyof ExperimentForm];
 
-function Form({ env, draft, known, reload }: { env: string; draft: ExperimentJson | undefined; known: ExperimentData; reload: () => void }) {
+function Form({
+  env,
+  draft,
+  known,
+  reload,
+}: {
+  env: string;
+  draft: ExperimentJson | undefined;
+  known: ExperimentData;
+  reload: () => void;
+}) {
   const flagKey = draft?.flag ?? query.value.get("compare") ?? "";
   const found = flags.value.get(env)?.get(flagKey);
   const state = isComparable(found?.flag) ? found : undefined;
   // revision is the version that the form was filled from. A save fails if a colleague has edited the draft since.
-  const input = useFormDraft(["experiment", env, flagKey, draft?.key ?? ""], () => ({ flagKey, revision: draft?.revision ?? "0", ...formOf(draft) }));
+  const input = useFormDraft(["experiment", env, flagKey, draft?.key ?? ""], () => ({
+    flagKey,
+    revision: draft?.revision ?? "0",
+    ...formOf(draft),
+  }));
   const typed = input.values;
   const [planning, setPlanning] = useState(false);
   const [error, setError] = useState("");
@@ -58,7 +76,12 @@ function Form({ env, draft, known, reload }: { env: string; draft: ExperimentJso
   const primary = metrics.find((m) => m.key === typed.metric) ?? metrics.find((m) => m.good === "up") ?? metrics[0];
   // Another flag resets the choices that depend on the flag, and keeps the rest.
   const reset = typed.flagKey === flagKey ? {} : { flagKey, controls: "", variants: undefined, weights: new Map<string, string>() };
-  const form = { ...typed, ...reset, metric: primary?.key ?? "", guardrails: typed.guardrails.filter((key) => metrics.some((m) => m.key === key)) };
+  const form = {
+    ...typed,
+    ...reset,
+    metric: primary?.key ?? "",
+    guardrails: typed.guardrails.filter((key) => metrics.some((m) => m.key === key)),
+  };
   const update = (change: Partial<ExperimentForm>) => input.update({ ...form, ...change });
   const field = (name: TextName) => ({ id: `experiment-${name}`, value: form[name], change: (text: string) => update({ [name]: text }) });
 
@@ -68,7 +91,17 @@ function Form({ env, draft, known, reload }: { env: string; draft: ExperimentJso
   const derivedKey = freeKey(flagKey, new Set(experiments.map((x) => x.key ?? "")), "experiment");
   const key = form.key.trim() || derivedKey;
   const { experiment, errors } = readForm(form, key, weights);
-  const choice = !state ? "a flag" : !audience ? "an audience" : !control ? "the control" : weights.size < 2 ? "at least one treatment" : !primary ? "a primary metric" : "";
+  const choice = !state
+    ? "a flag"
+    : !audience
+      ? "an audience"
+      : !control
+        ? "the control"
+        : weights.size < 2
+          ? "at least one treatment"
+          : !primary
+            ? "a primary metric"
+            : "";
   const missing = choice ? `Choose ${choice}.` : (Object.values(errors).find(Boolean) ?? "");
   const percentages = (experiment.arms ?? []).map((a) => Number(a.weight));
 
@@ -79,9 +112,16 @@ function Form({ env, draft, known, reload }: { env: string; draft: ExperimentJso
     setBusy(start ? "start" : "save");
     setError("");
     try {
-      await write("ExperimentService/Put", { environment: env, experiment: { ...experiment, flag: flagKey, controls: audience?.controls }, write: { expectedRevision: typed.revision } });
+      await write("ExperimentService/Put", {
+        environment: env,
+        experiment: { ...experiment, flag: flagKey, controls: audience?.controls },
+        write: { expectedRevision: typed.revision },
+      });
       try {
-        if (start && showProposal((await write("ExperimentService/Move", { environment: env, key, move: "start" }, `Start experiment ${key}`)).receipt)) {
+        if (
+          start &&
+          showProposal((await write("ExperimentService/Move", { environment: env, key, move: "start" }, `Start experiment ${key}`)).receipt)
+        ) {
           return;
         }
       } catch (err) {
@@ -92,7 +132,13 @@ function Form({ env, draft, known, reload }: { env: string; draft: ExperimentJso
       navigate(screen({ experiment: key }));
     } catch (err) {
       const code = err instanceof ApiError ? err.code : "";
-      setError(code === "EXISTS" ? `Experiment ${key} already exists. Choose another key.` : code === "CONFLICT" && draft ? "Another user has changed this draft, so nothing was saved. Reload the page to edit their version." : errorText(err));
+      setError(
+        code === "EXISTS"
+          ? `Experiment ${key} already exists. Choose another key.`
+          : code === "CONFLICT" && draft
+            ? "Another user has changed this draft, so nothing was saved. Reload the page to edit their version."
+            : errorText(err),
+      );
     }
     setBusy("");
   };
@@ -109,16 +155,36 @@ function Form({ env, draft, known, reload }: { env: string; draft: ExperimentJso
           <Step number={1} title="Variants">
             {!draft && <ChooseFlag env={env} flag={flagKey} />}
             {draft && !state && <ErrorMessage text={`The flag ${flagKey} was deleted or archived, or has only one variant.`} />}
-            {state && <VariantsStep env={env} state={state} audience={audience} weights={weights} error={errors.weights} form={form} update={update} />}
+            {state && (
+              <VariantsStep
+                env={env}
+                state={state}
+                audience={audience}
+                weights={weights}
+                error={errors.weights}
+                form={form}
+                update={update}
+              />
+            )}
           </Step>
           <Step number={2} title="Metrics">
             <MetricsStep env={env} metrics={metrics} reload={reload} form={form} update={update} />
           </Step>
           <Step number={3} title="Traffic">
             <div class="field-row">
-              <TextField {...field("traffic")} label="Traffic, in percent" hint="All other users get the control and are not counted." error={errors.traffic} />
+              <TextField
+                {...field("traffic")}
+                label="Traffic, in percent"
+                hint="All other users get the control and are not counted."
+                error={errors.traffic}
+              />
               <TextField {...field("group")} label="Mutual exclusion group (optional)" hint={groupHint(form.group.trim(), experiments)} />
-              <TextField {...field("splitBy")} label="Randomization unit" placeholder="targetingKey" hint="The attribute that identifies a user, such as account_id." />
+              <TextField
+                {...field("splitBy")}
+                label="Randomization unit"
+                placeholder="targetingKey"
+                hint="The attribute that identifies a user, such as account_id."
+              />
             </div>
           </Step>
           <Step number={4} title="Sample size and analysis">
@@ -127,14 +193,40 @@ function Form({ env, draft, known, reload }: { env: string; draft: ExperimentJso
                 Sample size calculator
               </button>
             </div>
-            {planning && <Planner env={env} metric={primary} weights={percentages.length > 1 ? percentages : [50, 50]} use={(plannedUsers, plannedEnd) => update({ plannedUsers, plannedEnd })} />}
+            {planning && (
+              <Planner
+                env={env}
+                metric={primary}
+                weights={percentages.length > 1 ? percentages : [50, 50]}
+                use={(plannedUsers, plannedEnd) => update({ plannedUsers, plannedEnd })}
+              />
+            )}
             <div class="field-row">
-              <TextField {...field("plannedUsers")} label="Planned users (optional)" hint="In all variants together. The test is most sensitive at this size." error={errors.plannedUsers} />
-              <TextField {...field("minDuration")} label="Minimum duration (optional)" placeholder="7d" hint="No variant is called better earlier. A week covers weekly cycles and short novelty effects." />
+              <TextField
+                {...field("plannedUsers")}
+                label="Planned users (optional)"
+                hint="In all variants together. The test is most sensitive at this size."
+                error={errors.plannedUsers}
+              />
+              <TextField
+                {...field("minDuration")}
+                label="Minimum duration (optional)"
+                placeholder="7d"
+                hint="No variant is called better earlier. A week covers weekly cycles and short novelty effects."
+              />
             </div>
             <div class="field-row">
-              <TextField {...field("covariate")} label="Covariate (optional)" hint="A numeric attribute from before the experiment, for variance reduction (CUPED)." />
-              <TextField {...field("breakdown")} label="Breakdown attributes (optional)" hint="Up to three, separated by commas, such as country, platform. SDKs send only those in their exposureAttributes option." error={errors.breakdown} />
+              <TextField
+                {...field("covariate")}
+                label="Covariate (optional)"
+                hint="A numeric attribute from before the experiment, for variance reduction (CUPED)."
+              />
+              <TextField
+                {...field("breakdown")}
+                label="Breakdown attributes (optional)"
+                hint="Up to three, separated by commas, such as country, platform. SDKs send only those in their exposureAttributes option."
+                error={errors.breakdown}
+              />
             </div>
             <label class="inline">
               <input type="checkbox" checked={form.plannedEnd} onChange={() => update({ plannedEnd: !form.plannedEnd })} />
@@ -146,11 +238,14 @@ function Form({ env, draft, known, reload }: { env: string; draft: ExperimentJso
           <form class="panel stack" onSubmit={submit}>
             <h2 id="go">5&ensp;Start</h2>
             <ul class="facts">
-              {state && !state.flag?.enabled && <Fact icon="warn">Targeting of {flagKey} is off. Save a draft, and turn targeting on before you start.</Fact>}
+              {state && !state.flag?.enabled && (
+                <Fact icon="warn">Targeting of {flagKey} is off. Save a draft, and turn targeting on before you start.</Fact>
+              )}
               {state?.killed && <Fact icon="warn">{flagKey} is killed. Save a draft, and unkill the flag before you start.</Fact>}
               {weights.size > 1 && !errors.weights && !errors.traffic && (
                 <Fact icon="people">
-                  {experiment.group && `${percent(Number(experiment.groupShare))} of the audience takes part, in the group ${experiment.group}: `}
+                  {experiment.group &&
+                    `${percent(Number(experiment.groupShare))} of the audience takes part, in the group ${experiment.group}: `}
                   {describeWeights(experiment)}. Each user keeps their variant.
                 </Fact>
               )}
@@ -162,14 +257,34 @@ function Form({ env, draft, known, reload }: { env: string; draft: ExperimentJso
             <ErrorMessage text={error} reveal />
             <div class="act">
               <p>{missing || [...weights.keys()].join(" or ")}</p>
-              <ActionButton verb="experiment.put" env={env} of={state?.flag} busy={busy === "save"} disabled={Boolean(missing)} onClick={() => void save(false)}>
+              <ActionButton
+                verb="experiment.put"
+                env={env}
+                of={state?.flag}
+                busy={busy === "save"}
+                disabled={Boolean(missing)}
+                onClick={() => void save(false)}
+              >
                 Save as draft
               </ActionButton>
-              <ActionButton verb="experiment.start" env={env} of={state?.flag} class="btn primary" type="submit" busy={busy === "start"} disabled={Boolean(missing)} describedBy={missing ? "missing" : undefined}>
+              <ActionButton
+                verb="experiment.start"
+                env={env}
+                of={state?.flag}
+                class="btn primary"
+                type="submit"
+                busy={busy === "start"}
+                disabled={Boolean(missing)}
+                describedBy={missing ? "missing" : undefined}
+              >
                 {launchesNeedApproval(env) ? "Propose" : "Start now"}
               </ActionButton>
             </div>
-            {missing && <p class="small muted" id="missing">{missing}</p>}
+            {missing && (
+              <p class="small muted" id="missing">
+                {missing}
+              </p>
+            )}
           </form>
         </aside>
       </div>
@@ -192,8 +307,14 @@ export function Compare() {
         </div>
       </div>
       <LoadState of={flags.value.has(env) ? loaded : { ...loaded, data: undefined }} what="flags and metrics" />
-      {gone && <p class="note">{env} has no draft {draftKey}. It was started or deleted.</p>}
-      {loaded.data && !gone && flags.value.has(env) && <Form key={`${env}/${draft?.key}`} env={env} draft={draft} known={loaded.data} reload={loaded.reload} />}
+      {gone && (
+        <p class="note">
+          {env} has no draft {draftKey}. It was started or deleted.
+        </p>
+      )}
+      {loaded.data && !gone && flags.value.has(env) && (
+        <Form key={`${env}/${draft?.key}`} env={env} draft={draft} known={loaded.data} reload={loaded.reload} />
+      )}
     </>
   );
 }

@@ -40,10 +40,14 @@ function setKey(env: string, kind: Kind, key: SdkKey | undefined): void {
 /** verifyKey returns the token of a pasted secret, and throws unless it has this kind and environment. */
 async function verifyKey(secret: string, env: string, kind: Kind): Promise<TokenJson> {
   if (!new RegExp(`^hst_${kind}_[\\w-]+$`).test(secret)) {
-    throw new Error(`${secret.startsWith("hst_adm_") ? "This is a personal token, which does not belong in code." : "Invalid key."} Paste a ${kindNames[kind]} SDK key, which starts with hst_${kind}_.`);
+    throw new Error(
+      `${secret.startsWith("hst_adm_") ? "This is a personal token, which does not belong in code." : "Invalid key."} Paste a ${kindNames[kind]} SDK key, which starts with hst_${kind}_.`,
+    );
   }
   const { token } = await api.readAs(secret, "TokenService/Self", {}).catch((e: unknown) => {
-    throw e instanceof ApiError && e.code.startsWith("AUTH") ? new Error("The server rejected this key. It is incomplete, revoked or expired.") : e;
+    throw e instanceof ApiError && e.code.startsWith("AUTH")
+      ? new Error("The server rejected this key. It is incomplete, revoked or expired.")
+      : e;
   });
   if (!token) {
     throw new Error("This server runs without authentication, so it cannot verify the key.");
@@ -88,7 +92,13 @@ function KeyForm({ env, kind, name }: Props) {
       throw new Error("Allowed origins: enter the origin of your page, such as https://app.example.com.");
     }
     const seed = btoa(String.fromCharCode(...crypto.getRandomValues(new Uint8Array(32)))); // a retry then returns the same secret
-    const { secret = "", token = {} } = await write("TokenService/Create", { kind, name, environments: [env], origins: kind === "cli" ? origins : [], seed });
+    const { secret = "", token = {} } = await write("TokenService/Create", {
+      kind,
+      name,
+      environments: [env],
+      origins: kind === "cli" ? origins : [],
+      seed,
+    });
     return { secret, token, created: true };
   });
   const paste = submit("paste", async () => ({ secret: pasted.trim(), token: await verifyKey(pasted.trim(), env, kind), created: false }));
@@ -108,7 +118,15 @@ function KeyForm({ env, kind, name }: Props) {
         <ErrorMessage text={errors.create} />
       </form>
       <form class="stack" onSubmit={paste}>
-        <TextField id="connect-key" label="Or paste an existing key" placeholder={`hst_${kind}_…`} spellcheck={false} value={pasted} error={errors.paste} change={setPasted} />
+        <TextField
+          id="connect-key"
+          label="Or paste an existing key"
+          placeholder={`hst_${kind}_…`}
+          spellcheck={false}
+          value={pasted}
+          error={errors.paste}
+          change={setPasted}
+        />
         <div class="btns">
           <button class="btn" aria-busy={busy === "paste"}>
             Use this key
@@ -131,7 +149,8 @@ export function KeyStep(props: Props) {
       <CodeBlock label="the SDK key" text={key.secret} />
       <p class="small muted">
         <b>{name || id}</b> is a {kindNames[kind]} key for {env}. {key.created && "It cannot be shown again after a reload. "}
-        {kind === "cli" && (origins?.length ? `It works on pages from ${origins.join(", ")}. ` : <b>It allows no origin, so browsers cannot use it. </b>)}
+        {kind === "cli" &&
+          (origins?.length ? `It works on pages from ${origins.join(", ")}. ` : <b>It allows no origin, so browsers cannot use it. </b>)}
         {scope?.length ? <b>It receives only the flags that match {scope.join(", ")}. </b> : null}
         <button class="link" type="button" onClick={() => setKey(env, kind, undefined)}>
           Use another key

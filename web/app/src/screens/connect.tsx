@@ -30,9 +30,15 @@ const isHidden = (sdk: Sdk, flag: FlagJson) => sdk.kind === "cli" && !flag.clien
 /** FirstEvaluation waits for one application. Browsers request all flags at once, and are counted under the name of their key. */
 function FirstEvaluation({ env, flag, sdk, application }: { env: string; flag: FlagJson; sdk: Sdk; application: string }) {
   const key = flag.key ?? "";
-  const { known, error } = usePolled(() => api.read("UsageService/List", { environment: env, keys: [key], window: "1h", include: ["flags"] }), `${env}/${key}`);
+  const { known, error } = usePolled(
+    () => api.read("UsageService/List", { environment: env, keys: [key], window: "1h", include: ["flags"] }),
+    `${env}/${key}`,
+  );
   const clientSide = sdk.kind === "cli";
-  const users = [...(known?.flags?.[0]?.applications?.filter((a) => Number(a.evaluations ?? 0) > 0) ?? []), ...(known?.bulkReaders?.filter((r) => r.clientToken && Number(r.requests ?? 0) > 0) ?? [])];
+  const users = [
+    ...(known?.flags?.[0]?.applications?.filter((a) => Number(a.evaluations ?? 0) > 0) ?? []),
+    ...(known?.bulkReaders?.filter((r) => r.clientToken && Number(r.requests ?? 0) > 0) ?? []),
+  ];
   const own = users.find((u) => u.application === application && Boolean(u.clientToken) === clientSide);
   const others = [...new Set(users.filter((u) => u !== own && (!u.clientToken || flag.clientVisible)).map((u) => u.application))];
   const arrived = own && !isHidden(sdk, flag);
@@ -111,13 +117,30 @@ function Steps({ env, flag, flagKeys }: { env: string; flag: FlagJson; flagKeys:
               ))}
             </select>
           </div>
-          <TextField id="connect-name" label="Application name" spellcheck={false} value={name} change={setName} error={application ? undefined : "Use up to 128 letters, digits, dots, dashes and underscores. Start with a letter or digit."} />
-          <TextField id="connect-url" label="URL of a server or edge" spellcheck={false} value={typedUrl} change={setUrl} error={url ? undefined : "Enter one URL, such as https://flags.example.com."} />
+          <TextField
+            id="connect-name"
+            label="Application name"
+            spellcheck={false}
+            value={name}
+            change={setName}
+            error={application ? undefined : "Use up to 128 letters, digits, dots, dashes and underscores. Start with a letter or digit."}
+          />
+          <TextField
+            id="connect-url"
+            label="URL of a server or edge"
+            spellcheck={false}
+            value={typedUrl}
+            change={setUrl}
+            error={url ? undefined : "Enter one URL, such as https://flags.example.com."}
+          />
         </div>
         {sdk.kind === "srv" && sdk.install && (
           <label class="plan-check">
             <input type="checkbox" checked={sampleContexts} onChange={(e) => setSampleContexts(e.currentTarget.checked)} />
-            <span>Send sampled contexts, so that previews include this application's users. Their keys and attribute values leave the application.</span>
+            <span>
+              Send sampled contexts, so that previews include this application's users. Their keys and attribute values leave the
+              application.
+            </span>
           </label>
         )}
       </Step>
@@ -137,17 +160,21 @@ function Steps({ env, flag, flagKeys }: { env: string; flag: FlagJson; flagKeys:
           <p class="note harm" role="alert">
             <Icon name="warn" />
             <span>
-              <b>{flag.key} is not available to client-side SDKs.</b> In {env}, browsers get the default in your code. Turn on “Available to client-side SDKs” in{" "}
-              <a href={screen({ flag: flag.key, tab: "settings" })}>the flag's settings</a>.
+              <b>{flag.key} is not available to client-side SDKs.</b> In {env}, browsers get the default in your code. Turn on “Available to
+              client-side SDKs” in <a href={screen({ flag: flag.key, tab: "settings" })}>the flag's settings</a>.
             </span>
           </p>
         )}
         {key && url && application ? (
           <>
             <p class="small muted">
-              {sdk.file ? `Save this as ${sdk.file}${sdk.run ? "" : ", and load it as a module in your page"}.` : sdk.requires} {sdk.kind === "srv" && sdk.file && "Move the key to your secret store before you commit the code."}
+              {sdk.file ? `Save this as ${sdk.file}${sdk.run ? "" : ", and load it as a module in your page"}.` : sdk.requires}{" "}
+              {sdk.kind === "srv" && sdk.file && "Move the key to your secret store before you commit the code."}
             </p>
-            <CodeBlock label="the code" text={sdk.code({ url, key: key.secret, flag: flag.key ?? "", type: flag.type ?? "", application, sampleContexts })} />
+            <CodeBlock
+              label="the code"
+              text={sdk.code({ url, key: key.secret, flag: flag.key ?? "", type: flag.type ?? "", application, sampleContexts })}
+            />
             {sdk.run && <CodeBlock label="the run command" text={sdk.run} />}
           </>
         ) : (
@@ -155,7 +182,11 @@ function Steps({ env, flag, flagKeys }: { env: string; flag: FlagJson; flagKeys:
         )}
       </Step>
       <Step id="verify" title="Verify the connection">
-        {key && reportedAs ? <FirstEvaluation key={`${env}/${flag.key}`} env={env} flag={flag} sdk={sdk} application={reportedAs} /> : <p class="muted">The first evaluation will appear here.</p>}
+        {key && reportedAs ? (
+          <FirstEvaluation key={`${env}/${flag.key}`} env={env} flag={flag} sdk={sdk} application={reportedAs} />
+        ) : (
+          <p class="muted">The first evaluation will appear here.</p>
+        )}
       </Step>
     </ol>
   );

@@ -72,10 +72,14 @@ function Progress({ write, onSettled }: DeliveryProps) {
         <Icon name={error ? "warn" : summary?.state === "confirmed" ? "check" : summary?.state === "unverified" ? "minus" : "clock"} />
         <span>{error ? `Delivery cannot be confirmed. ${error}` : (summary?.headline ?? "Checking the delivery…")}</span>
       </p>
-      {Boolean(summary?.reporting) && <progress aria-label="Clients that have confirmed" value={current} max={totalClients(result?.counts)} />}
+      {Boolean(summary?.reporting) && (
+        <progress aria-label="Clients that have confirmed" value={current} max={totalClients(result?.counts)} />
+      )}
       {result && (
         <ul>
-          {result.partial?.map((reason) => <li key={reason}>Incomplete view: {reason}.</li>)}
+          {result.partial?.map((reason) => (
+            <li key={reason}>Incomplete view: {reason}.</li>
+          ))}
           {named.map((c) => (
             <li key={c.name}>
               <b>{c.name}</b>: {describeClient(c)}
@@ -92,7 +96,9 @@ function Progress({ write, onSettled }: DeliveryProps) {
   );
 }
 
-const Delivery = ({ write, onSettled }: DeliveryProps) => <Progress key={`${write.env}/${write.epoch}/${write.revision}`} write={write} onSettled={onSettled} />;
+const Delivery = ({ write, onSettled }: DeliveryProps) => (
+  <Progress key={`${write.env}/${write.epoch}/${write.revision}`} write={write} onSettled={onSettled} />
+);
 
 /** KillBanner follows the last kill that was made in this tab. While clients lag, it stays on every screen, unless it is dismissed or the flags are unkilled. */
 export function KillBanner() {
@@ -121,7 +127,9 @@ export function KillBanner() {
   return (
     <section class="note kill-banner" aria-label="Delivery of the kill">
       <div>
-        <b role="alert">{count === 1 ? `${killed[0] ?? write.keys[0]} is` : `${counted(count, "flag")} are`} killed in {write.env}.</b>
+        <b role="alert">
+          {count === 1 ? `${killed[0] ?? write.keys[0]} is` : `${counted(count, "flag")} are`} killed in {write.env}.
+        </b>
         <Delivery write={write} onSettled={() => (settled.current = write)} />
       </div>
       <button class="btn quiet" type="button" onClick={() => (lastKill.value = undefined)}>

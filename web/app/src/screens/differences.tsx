@@ -13,21 +13,29 @@ import { KilledBy } from "../switch";
 import { ExperimentVerdict } from "./experiment-verdict";
 
 /** definitionKind returns how an item is compared, or undefined if it is not a definition. */
-export const definitionKind = (kind: string | undefined): DefinitionKind | undefined => (kind === "segment" ? kind : kind === "flag" || kind === "config" ? "flag" : undefined);
+export const definitionKind = (kind: string | undefined): DefinitionKind | undefined =>
+  kind === "segment" ? kind : kind === "flag" || kind === "config" ? "flag" : undefined;
 
 const capitalize = (text: string) => text.charAt(0).toUpperCase() + text.slice(1);
 
 /** Description shows an item that has no two versions to compare, such as a kill, a schedule or the plan of a rollout. */
 function Description({ item }: { item: ChangedItemJson }) {
   const record = definitionKind(item.kind) ? undefined : decodeRecord<unknown>(item.after);
-  const lines = item.kind === "schedule" && record ? describeStoredSchedule(record) : (item.lines ?? []).filter((line) => !(item.steps && line.startsWith("steps: "))).map((line) => (item.kind === "rollout" || item.kind === "template" ? describePlanLine(line) : line));
+  const lines =
+    item.kind === "schedule" && record
+      ? describeStoredSchedule(record)
+      : (item.lines ?? [])
+          .filter((line) => !(item.steps && line.startsWith("steps: ")))
+          .map((line) => (item.kind === "rollout" || item.kind === "template" ? describePlanLine(line) : line));
   return (
     <>
       {item.steps && <Ladder steps={item.steps} low />}
       <ul>
         {item.change === "removed" && <li>Deleted</li>}
         {lines.map((line, i) => (
-          <li key={i}>{item.kind === "rollout" && describePlanTarget(line) ? <CodeText text={describePlanTarget(line)} /> : capitalize(line)}</li>
+          <li key={i}>
+            {item.kind === "rollout" && describePlanTarget(line) ? <CodeText text={describePlanTarget(line)} /> : capitalize(line)}
+          </li>
         ))}
       </ul>
       {record !== undefined && (
@@ -54,10 +62,17 @@ function Differences({ item, env, linked = true, compared }: Options & { item: C
   // Kill and unkill do not change the definition, so their items have none. Do not show them as deletions.
   const kind = item.after || (item.change === "removed" && item.before) ? definitionKind(item.kind) : undefined;
   const { before, after, summary } = useMemo(() => {
-    const [before, after] = kind ? [decodeRecord(item.before), compared && kind === "flag" ? withoutRanges(decodeRecord(item.after)) : decodeRecord(item.after)] : [];
+    const [before, after] = kind
+      ? [decodeRecord(item.before), compared && kind === "flag" ? withoutRanges(decodeRecord(item.after)) : decodeRecord(item.after)]
+      : [];
     return { before, after, summary: kind ? summarizeDiff(kind, before, after) : [] };
   }, [kind, item.before, item.after]);
-  const kill = item.lines?.includes("no longer killed") && flags.value.get(env ?? "")?.get(item.key ?? "")?.exposures?.find((e) => e.owner === "kill");
+  const kill =
+    item.lines?.includes("no longer killed") &&
+    flags.value
+      .get(env ?? "")
+      ?.get(item.key ?? "")
+      ?.exposures?.find((e) => e.owner === "kill");
   const link = item.kind === "segment" ? { at: "segments", segment: item.key } : definitionKind(item.kind) && { flag: item.key };
   return (
     <article class="change" aria-label={`${item.kind} ${item.key}`}>

@@ -23,7 +23,10 @@ export function usePreview<T>(load: (signal: AbortSignal) => Promise<T>, inputs:
   useEffect(() => {
     const request = new AbortController();
     const send = async () => {
-      const outcome = await load(request.signal).then((data) => ({ data }), (e: unknown) => ({ error: errorText(e) }));
+      const outcome = await load(request.signal).then(
+        (data) => ({ data }),
+        (e: unknown) => ({ error: errorText(e) }),
+      );
       if (!request.signal.aborted) {
         setResult({ inputs, ...outcome });
       }
@@ -64,13 +67,20 @@ export function Effect({ effect }: { effect: EffectJson }) {
 export function PreviewedEffect({ of: { data, error, pending } }: { of: Preview<{ effect?: EffectJson } | undefined> }) {
   return (
     <div class="previewed" aria-live="polite" aria-busy={pending}>
-      {data?.effect ? <Effect effect={data.effect} /> : <p class="muted">{error ? `The effect cannot be computed. ${error}` : pending ? "Computing the effect…" : "The effect is not known."}</p>}
+      {data?.effect ? (
+        <Effect effect={data.effect} />
+      ) : (
+        <p class="muted">
+          {error ? `The effect cannot be computed. ${error}` : pending ? "Computing the effect…" : "The effect is not known."}
+        </p>
+      )}
     </div>
   );
 }
 
 /** effectOf returns the effect that a dry run reports. */
-export const effectOf = ({ receipt }: Written): { effect?: EffectJson } => (receipt?.changed ? receipt : { effect: { summary: "Nothing changes." } });
+export const effectOf = ({ receipt }: Written): { effect?: EffectJson } =>
+  receipt?.changed ? receipt : { effect: { summary: "Nothing changes." } };
 
 /** WriteEffect shows the effect that a dry run reports. It repeats the dry run whenever one of the inputs changes. */
 export function WriteEffect({ dryRun, inputs = [] }: { dryRun: () => Promise<Written>; inputs?: unknown[] }) {

@@ -13,7 +13,9 @@ import { write } from "../write";
 import { readEnvironment, readEnvironments } from "./policy-form";
 import { environmentKeys, settingsChanged } from "./settings-section";
 
-const NameField = ({ name, change }: { name: string; change: (name: string) => void }) => <TextField id="environment-name" label="Display name (optional)" value={name} change={change} />;
+const NameField = ({ name, change }: { name: string; change: (name: string) => void }) => (
+  <TextField id="environment-name" label="Display name (optional)" value={name} change={change} />
+);
 
 export function createEnvironment(): void {
   const form = formState({ name: "" });
@@ -47,7 +49,9 @@ async function killedFlags(environment: string): Promise<string[]> {
  * manifest, so it repeats them.
  */
 async function copyContent(source: string, target: string): Promise<string> {
-  const { manifest: { flags: definitions = [], segments = [], templates = [] } = {} } = await api.read("ManifestService/Export", { environment: source });
+  const { manifest: { flags: definitions = [], segments = [], templates = [] } = {} } = await api.read("ManifestService/Export", {
+    environment: source,
+  });
   if (definitions.length + segments.length + templates.length === 0) {
     return `Created: ${target}`;
   }
@@ -79,7 +83,12 @@ export function cloneEnvironment(source: string): void {
     more: () => (
       <>
         <NameField name={form.value.name} change={(name) => form.set({ name })} />
-        <CheckField id="clone-policy" label="Copy the policy too" value={form.value.withPolicy} change={(withPolicy) => form.set({ withPolicy })} />
+        <CheckField
+          id="clone-policy"
+          label="Copy the policy too"
+          value={form.value.withPolicy}
+          change={(withPolicy) => form.set({ withPolicy })}
+        />
       </>
     ),
     action: "Clone",
@@ -109,7 +118,9 @@ function defaultsChanged(before: EnvironmentJson[], after: EnvironmentJson[]): s
   return after.flatMap(({ key, policy = {} }) => {
     const earlier = before.find((e) => e.key === key)?.policy ?? {};
     const fields = (["requiredApprovals", "allowFrom"] as const).filter((field) => !sameValue(earlier[field], policy[field]));
-    return fields.length > 0 ? [`${key}: ${fields.map((field) => `${policyLabels[field].toLowerCase()} now ${policyValue(field, policy)}`).join(", ")}`] : [];
+    return fields.length > 0
+      ? [`${key}: ${fields.map((field) => `${policyLabels[field].toLowerCase()} now ${policyValue(field, policy)}`).join(", ")}`]
+      : [];
   });
 }
 
@@ -122,7 +133,13 @@ function OrderList({ order, change }: { order: string[]; change: (order: string[
       requestAnimationFrame(() => button.focus()); // an element loses the focus when it is moved
     };
     return (
-      <button type="button" class="btn quiet" aria-label={`Move ${key} ${direction}`} aria-disabled={blocked} onClick={(e) => blocked || move(e.currentTarget)}>
+      <button
+        type="button"
+        class="btn quiet"
+        aria-label={`Move ${key} ${direction}`}
+        aria-disabled={blocked}
+        onClick={(e) => blocked || move(e.currentTarget)}
+      >
         {direction === "up" ? "Up" : "Down"}
       </button>
     );
@@ -152,7 +169,9 @@ export function orderEnvironments(): void {
       return (
         <>
           <OrderList order={order} change={(next) => form.set({ order: next })} />
-          {order[0] !== opened[0] && <p class="note harm">As the first environment, {order[0]} requires no approvals unless its policy sets a number.</p>}
+          {order[0] !== opened[0] && (
+            <p class="note harm">As the first environment, {order[0]} requires no approvals unless its policy sets a number.</p>
+          )}
         </>
       );
     },

@@ -19,7 +19,9 @@ const readStatus = (environment: string) => api.read("RolloutService/GetBudget",
 
 function PolicySummary({ policy = {} }: { policy: Policy | undefined }) {
   const { requiredApprovals, approvers } = policy;
-  const approvals = requiredApprovals && `${counted(requiredApprovals, "approval")}${approvers?.length ? ` from ${approvers.join(", ")}` : ""}${policy.protected ? "" : " for promotions"}.`;
+  const approvals =
+    requiredApprovals &&
+    `${counted(requiredApprovals, "approval")}${approvers?.length ? ` from ${approvers.join(", ")}` : ""}${policy.protected ? "" : " for promotions"}.`;
   return (
     <>
       {policy.protected ? <b>Protected. </b> : "Edits apply immediately. "}
@@ -56,10 +58,22 @@ function RowActions({ environment, freezes = [] }: { environment: EnvironmentJso
   const action = frozen ? "Unfreeze" : "Freeze";
   return (
     <>
-      <ActionButton verb="environment.policy" env={key} class="btn quiet" label={`Edit the policy of ${key}`} onClick={() => editPolicy(environment)}>
+      <ActionButton
+        verb="environment.policy"
+        env={key}
+        class="btn quiet"
+        label={`Edit the policy of ${key}`}
+        onClick={() => editPolicy(environment)}
+      >
         Edit
       </ActionButton>
-      <ActionButton verb={frozen ? "environment.unfreeze" : "environment.freeze"} env={key} class="btn quiet" label={`${action} ${key}`} onClick={() => (frozen ? unfreeze(key) : freeze(key))}>
+      <ActionButton
+        verb={frozen ? "environment.unfreeze" : "environment.freeze"}
+        env={key}
+        class="btn quiet"
+        label={`${action} ${key}`}
+        onClick={() => (frozen ? unfreeze(key) : freeze(key))}
+      >
         {action}
       </ActionButton>
     </>
@@ -68,7 +82,10 @@ function RowActions({ environment, freezes = [] }: { environment: EnvironmentJso
 
 function EnvironmentList() {
   const keys = environmentKeys();
-  const statuses = useSettings(async () => new Map(await Promise.all(keys.map(async (key) => [key, await readStatus(key)] as const))), `${keys.join()} ${freezeChanges.value}`);
+  const statuses = useSettings(
+    async () => new Map(await Promise.all(keys.map(async (key) => [key, await readStatus(key)] as const))),
+    `${keys.join()} ${freezeChanges.value}`,
+  );
   const statusOf = ({ key = "" }: EnvironmentJson) => statuses.data?.get(key);
   const actions = (
     <>
@@ -83,7 +100,11 @@ function EnvironmentList() {
     </>
   );
   return (
-    <Section title="Environments" about="Listed in promotion order. Open an environment to set its error budget, or to clone or delete it." actions={actions}>
+    <Section
+      title="Environments"
+      about="Listed in promotion order. Open an environment to set its error budget, or to clone or delete it."
+      actions={actions}
+    >
       {statuses.error && <SettingsState of={statuses} noun="freezes and error budgets" />}
       <SettingsTable
         label="Environments"
@@ -102,7 +123,10 @@ function EnvironmentList() {
           },
           { title: "Policy", cell: (e) => <PolicySummary policy={e.policy} /> },
           { title: policyLabels.allowFrom, cell: (e) => e.policy?.allowFrom?.join(", ") || <span class="muted">none</span> },
-          { title: "Status", cell: (e) => (statuses.data || statuses.error) && <EnvironmentStatus env={e.key ?? ""} status={statusOf(e)} /> },
+          {
+            title: "Status",
+            cell: (e) => (statuses.data || statuses.error) && <EnvironmentStatus env={e.key ?? ""} status={statusOf(e)} />,
+          },
         ]}
         actions={(e) => <RowActions environment={e} freezes={statusOf(e)?.freezes} />}
       />
@@ -118,7 +142,11 @@ function Freezes({ env, freezes }: { env: string; freezes: FreezeJson[] }) {
     </ActionButton>
   );
   return (
-    <Section title="Freezes" about={freezes.length === 0 && "None. A freeze holds rollouts and schedules; kills and aborts still work."} actions={action}>
+    <Section
+      title="Freezes"
+      about={freezes.length === 0 && "None. A freeze holds rollouts and schedules; kills and aborts still work."}
+      actions={action}
+    >
       <SettingsTable
         label="Freezes"
         rows={freezes.length > 0 ? freezes : undefined}
@@ -126,14 +154,24 @@ function Freezes({ env, freezes }: { env: string; freezes: FreezeJson[] }) {
         empty=""
         columns={[
           { title: "Covers", cell: (f) => freezeSubject(env, f) },
-          { title: "Reason", cell: (f) => (f.kind === "budget" ? "The error budget is exhausted" : `${f.kind === "window" ? "Planned: " : ""}${f.reason ?? ""}`) },
+          {
+            title: "Reason",
+            cell: (f) =>
+              f.kind === "budget" ? "The error budget is exhausted" : `${f.kind === "window" ? "Planned: " : ""}${f.reason ?? ""}`,
+          },
           { title: "By", cell: (f) => actorName(f.by) },
           { title: "Since", cell: (f) => <When at={f.since} /> },
           { title: "Until", cell: (f) => (f.until ? <When at={f.until} /> : f.kind === "budget" ? "the budget recovers" : "unfrozen") },
         ]}
         actions={(f) =>
           f.kind !== "budget" && (
-            <ActionButton verb="environment.unfreeze" env={env} class="btn quiet" label={`Unfreeze ${freezeSubject(env, f)}`} onClick={() => unfreeze(env, f)}>
+            <ActionButton
+              verb="environment.unfreeze"
+              env={env}
+              class="btn quiet"
+              label={`Unfreeze ${freezeSubject(env, f)}`}
+              onClick={() => unfreeze(env, f)}
+            >
               Unfreeze
             </ActionButton>
           )
@@ -168,10 +206,17 @@ function Environment({ environment }: { environment: EnvironmentJson }) {
   );
   return (
     <div class="stack environment-settings">
-      <Section title={key} about={[name !== key && name, counted(flags, "flag"), counted(segments, "segment")].filter(Boolean).join(", ")} actions={environmentActions} />
+      <Section
+        title={key}
+        about={[name !== key && name, counted(flags, "flag"), counted(segments, "segment")].filter(Boolean).join(", ")}
+        actions={environmentActions}
+      />
       <Section title="Policy" about={policyGaps(policy).join(" ")} actions={policyActions}>
         <dl class="pairs settings-pairs">
-          {(Object.keys(policyLabels) as (keyof Policy)[]).flatMap((field) => [<dt key={field}>{policyLabels[field]}</dt>, <dd key={`${field} value`}>{policyValue(field, policy)}</dd>])}
+          {(Object.keys(policyLabels) as (keyof Policy)[]).flatMap((field) => [
+            <dt key={field}>{policyLabels[field]}</dt>,
+            <dd key={`${field} value`}>{policyValue(field, policy)}</dd>,
+          ])}
         </dl>
       </Section>
       <SettingsState of={status} noun="freezes and error budget" />
@@ -187,5 +232,9 @@ export function Environments() {
     return <EnvironmentList />;
   }
   const environment = environments.value.find((e) => e.key === key);
-  return environment ? <Environment environment={environment} /> : <p class="empty muted">Environment {key} not found. It may have been deleted, or your token does not cover it.</p>;
+  return environment ? (
+    <Environment environment={environment} />
+  ) : (
+    <p class="empty muted">Environment {key} not found. It may have been deleted, or your token does not cover it.</p>
+  );
 }

@@ -17,7 +17,9 @@ export function sharedRead<T>(key: string, read: () => Promise<T>): Promise<T> {
 /** loadRolloutOf returns the rollout of a step event, and undefined for other events. */
 export async function loadRolloutOf(row: AuditRowJson): Promise<RolloutJson | undefined> {
   const request = { environment: row.environment, id: row.target?.slice("rollout/".length) };
-  return isStepEvent(row) ? (await sharedRead(`${row.environment} ${row.target}`, () => api.read("RolloutService/Get", request))).rollout : undefined;
+  return isStepEvent(row)
+    ? (await sharedRead(`${row.environment} ${row.target}`, () => api.read("RolloutService/Get", request))).rollout
+    : undefined;
 }
 
 /** EventLabel falls back to the label of the verb if the rollout cannot be read, for example because it is no longer retained. */

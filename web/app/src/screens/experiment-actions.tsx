@@ -51,19 +51,35 @@ function confirmMove(x: ExperimentJson, name: Move, then: (x: ExperimentJson | u
   const several = name === "ship" && treatments(x).length > 1;
   const proven = x.results?.verdict === "better" ? x.results.variant : undefined; // for any other verdict, results.variant is the worse variant
   const best = signal((several ? proven : treatments(x)[0]) ?? "");
-  const ends = isProtected(env) ? "This opens a change request. The experiment ends when the request is approved and applied." : "This ends the experiment.";
+  const ends = isProtected(env)
+    ? "This opens a change request. The experiment ends when the request is approved and applied."
+    : "This ends the experiment.";
   const questions: Record<Move, { action: string; text: string; done: string; reason?: boolean }> = {
     start: { action: "Start", text: `${audience(x)} are split: ${describeWeights(x)}. Each user keeps their variant.`, done: "Started." },
-    pause: { action: "Pause", text: `${audience(x)} get \`${control(x)}\` until the experiment is resumed.`, done: "Paused.", reason: true },
+    pause: {
+      action: "Pause",
+      text: `${audience(x)} get \`${control(x)}\` until the experiment is resumed.`,
+      done: "Paused.",
+      reason: true,
+    },
     resume: { action: "Resume", text: "Users get the same variants as before the pause.", done: "Resumed." },
-    ship: { action: several ? "Ship variant" : `Ship ${best.value}`, text: several ? `${ends} Its whole audience gets the chosen variant.` : `${ends} ${audience(x)} get \`${best.value}\`.`, done: "Shipped.", reason: true },
+    ship: {
+      action: several ? "Ship variant" : `Ship ${best.value}`,
+      text: several ? `${ends} Its whole audience gets the chosen variant.` : `${ends} ${audience(x)} get \`${best.value}\`.`,
+      done: "Shipped.",
+      reason: true,
+    },
     keep: { action: `Keep ${control(x)}`, text: `${ends} ${audience(x)} get \`${control(x)}\`.`, done: "Ended.", reason: true },
     archive: { action: "Archive", text: "The experiment moves to the archive. Its results are kept.", done: "Archived." },
   };
   const q = questions[name];
   openDialog({
     title: `${q.action}: ${questionName(x)}?`,
-    text: <CodeText text={`${q.text}${launchesNeedApproval(env) && (name === "start" || name === "resume") ? " If this needs approval, a change request is opened instead." : ""}`} />,
+    text: (
+      <CodeText
+        text={`${q.text}${launchesNeedApproval(env) && (name === "start" || name === "resume") ? " If this needs approval, a change request is opened instead." : ""}`}
+      />
+    ),
     field: q.reason ? { label: "Reason" } : undefined,
     more: name === "ship" ? () => <ShipChoice x={x} chosen={best} /> : undefined,
     action: finalMoves.has(name) && isProtected(env) ? "Propose" : q.action,
@@ -131,7 +147,11 @@ export function Actions({ x, then }: { x: ExperimentJson; then: (x: ExperimentJs
             env={env}
             class={name === "start" || (name === "ship" && x.results?.safeToShip) ? "btn primary" : "btn"}
             disabled={off}
-            onClick={() => (off ? (toast.value = { harm: true, text: "The sample ratio check failed, so the results cannot show which variant is better." }) : confirmMove(x, name, then))}
+            onClick={() =>
+              off
+                ? (toast.value = { harm: true, text: "The sample ratio check failed, so the results cannot show which variant is better." })
+                : confirmMove(x, name, then)
+            }
           >
             {words}
             {about[name] && <span class="variant">{about[name]}</span>}

@@ -41,11 +41,14 @@ export function Intake({ x }: { x: ExperimentJson }) {
       </div>
       {intake ? (
         <ul class="facts">
-          <Fact icon={intake.exposed?.some(Boolean) ? "check" : "warn"}>Exposed users: {(x.arms ?? []).map((a, i) => `${a.variant} ${count(intake.exposed?.[i])}`).join(", ")}</Fact>
+          <Fact icon={intake.exposed?.some(Boolean) ? "check" : "warn"}>
+            Exposed users: {(x.arms ?? []).map((a, i) => `${a.variant} ${count(intake.exposed?.[i])}`).join(", ")}
+          </Fact>
           {Boolean(intake.twoVariants) && <Fact icon="warn">Users seen in two variants: {count(intake.twoVariants)}</Fact>}
           {(intake.metrics ?? []).map((m) => (
             <Fact key={m.metric} icon={m.matched || m.belowThreshold ? "check" : m.unmatched ? "warn" : "minus"}>
-              Outcomes of {m.metric}: {count(m.matched)} matched, {count(m.unmatched)} without an exposure{m.belowThreshold ? `, ${count(m.belowThreshold)} below the limit` : ""}
+              Outcomes of {m.metric}: {count(m.matched)} matched, {count(m.unmatched)} without an exposure
+              {m.belowThreshold ? `, ${count(m.belowThreshold)} below the limit` : ""}
             </Fact>
           ))}
           {(intake.rejected ?? []).map((r) => (

@@ -6,7 +6,13 @@ import { Icon } from "../parts/basics";
 import { describeMetric, displayName } from "../results";
 import { editMetric } from "./metric-editor";
 
-export function MetricsStep({ env, metrics, reload, form, update }: StepProps & { env: string; metrics: MetricJson[]; reload: () => void }) {
+export function MetricsStep({
+  env,
+  metrics,
+  reload,
+  form,
+  update,
+}: StepProps & { env: string; metrics: MetricJson[]; reload: () => void }) {
   return (
     <>
       <p class="small muted">The primary metric decides the experiment. Guardrail metrics must not get worse.</p>
@@ -26,10 +32,23 @@ export function MetricsStep({ env, metrics, reload, form, update }: StepProps & 
             {metrics.map((m) => (
               <tr key={m.key}>
                 <td>
-                  <input type="radio" name="decides" aria-label={`Use ${displayName(m)} as the primary metric`} checked={m.key === form.metric} onChange={() => update({ metric: m.key })} />
+                  <input
+                    type="radio"
+                    name="decides"
+                    aria-label={`Use ${displayName(m)} as the primary metric`}
+                    checked={m.key === form.metric}
+                    onChange={() => update({ metric: m.key })}
+                  />
                 </td>
                 <td>
-                  {m.key !== form.metric && <input type="checkbox" aria-label={`Use ${displayName(m)} as a guardrail`} checked={form.guardrails.includes(m.key ?? "")} onChange={() => update({ guardrails: toggle(form.guardrails, m.key ?? "") })} />}
+                  {m.key !== form.metric && (
+                    <input
+                      type="checkbox"
+                      aria-label={`Use ${displayName(m)} as a guardrail`}
+                      checked={form.guardrails.includes(m.key ?? "")}
+                      onChange={() => update({ guardrails: toggle(form.guardrails, m.key ?? "") })}
+                    />
+                  )}
                 </td>
                 <th scope="row">{displayName(m)}</th>
                 <td class="who">{describeMetric(m)}</td>

@@ -24,7 +24,9 @@ function fieldsOf(isMean: boolean, capped: boolean, byDays: boolean): Field[] {
   ];
   return [
     ...(isMean ? [...mean, ...(capped ? [rate] : [])] : [rate]),
-    byDays ? { name: "days", label: "Duration, in days", hint: "How long the experiment may run." } : { name: "change", label: "Minimum detectable effect", hint: "In percent of the baseline: 10 means 4.4 instead of 4." },
+    byDays
+      ? { name: "days", label: "Duration, in days", hint: "How long the experiment may run." }
+      : { name: "change", label: "Minimum detectable effect", hint: "In percent of the baseline: 10 means 4.4 instead of 4." },
     { name: "usersPerDay", label: "New users per day", hint: "Users who enter the experiment, in all variants.", optional: !byDays },
     { name: "correlation", label: "Correlation", hint: "Of the covariate with the metric, such as 0.6.", optional: true },
   ];
@@ -38,7 +40,13 @@ const designs = [
 
 function formatDuration({ users = 0 }: ExperimentSizeJson, perDay: number): string {
   const days = users / perDay;
-  return !perDay ? "–" : days > 3650 ? "over ten years" : days < 1 ? counted(Math.ceil(24 * days), "hour") : counted(Math.round(days), "day");
+  return !perDay
+    ? "–"
+    : days > 3650
+      ? "over ten years"
+      : days < 1
+        ? counted(Math.ceil(24 * days), "hour")
+        : counted(Math.round(days), "day");
 }
 
 interface Props {
@@ -55,7 +63,12 @@ export function Planner({ env, metric, weights, use }: Props) {
   const [typed, setTyped] = useState<Partial<Record<Field["name"], string>>>({});
   const [byDays, setByDays] = useState(false);
   const [busy, setBusy] = useState(false);
-  const [last, setLast] = useState<{ inputs: string; request?: PlanExperimentRequestJson; plan?: PlanExperimentResponseJson; error?: string }>();
+  const [last, setLast] = useState<{
+    inputs: string;
+    request?: PlanExperimentRequestJson;
+    plan?: PlanExperimentResponseJson;
+    error?: string;
+  }>();
   const isMean = metric?.kind === "mean" || metric?.kind === "count";
   const fields = fieldsOf(isMean, Boolean(metric?.cap), byDays);
   const inputs = JSON.stringify([typed, byDays, weights, isMean, metric?.cap]);
@@ -67,7 +80,9 @@ export function Planner({ env, metric, weights, use }: Props) {
     }
     setBusy(true);
     try {
-      const numbers = fields.filter((f) => !f.optional || typed[f.name]?.trim()).map((f) => [f.name, numberIn(f.label, typed[f.name] ?? "")] as const);
+      const numbers = fields
+        .filter((f) => !f.optional || typed[f.name]?.trim())
+        .map((f) => [f.name, numberIn(f.label, typed[f.name] ?? "")] as const);
       const next = { environment: env, treatments, weights: unequal ? weights : [], cap: metric?.cap, ...Object.fromEntries(numbers) };
       setLast({ inputs, request: next, plan: await api.read("ExperimentService/Plan", next) });
     } catch (err) {
@@ -86,12 +101,26 @@ export function Planner({ env, metric, weights, use }: Props) {
           </select>
         </div>
         {fields.map(({ name, label, hint, optional }) => (
-          <TextField key={name} id={`plan-${name}`} label={optional ? `${label} (optional)` : label} hint={hint} required={!optional} value={typed[name] ?? ""} change={(text) => setTyped({ ...typed, [name]: text })} />
+          <TextField
+            key={name}
+            id={`plan-${name}`}
+            label={optional ? `${label} (optional)` : label}
+            hint={hint}
+            required={!optional}
+            value={typed[name] ?? ""}
+            change={(text) => setTyped({ ...typed, [name]: text })}
+          />
         ))}
       </div>
       <div class="btns">
-        <button class="btn" aria-busy={busy}>Calculate</button>
-        <span class="small muted">For 80 % power, a 5 % error rate and {treatments + 1} variants with {unequal ? weights.map((w) => percent(w)).join(", ") : "equal percentages"}.{Boolean(metric?.cap) && " The effect of the cap is an approximation."}</span>
+        <button class="btn" aria-busy={busy}>
+          Calculate
+        </button>
+        <span class="small muted">
+          For 80 % power, a 5 % error rate and {treatments + 1} variants with{" "}
+          {unequal ? weights.map((w) => percent(w)).join(", ") : "equal percentages"}.
+          {Boolean(metric?.cap) && " The effect of the cap is an approximation."}
+        </span>
       </div>
       <ErrorMessage text={error} />
       <div aria-live="polite">
@@ -100,10 +129,18 @@ export function Planner({ env, metric, weights, use }: Props) {
             <thead>
               <tr>
                 <th scope="col">Design</th>
-                <th scope="col" class="num">Users</th>
-                <th scope="col" class="num who">Per variant</th>
-                <th scope="col" class="num">{byDays ? "Effect" : "Duration"}</th>
-                <th scope="col"><span class="hide">Actions</span></th>
+                <th scope="col" class="num">
+                  Users
+                </th>
+                <th scope="col" class="num who">
+                  Per variant
+                </th>
+                <th scope="col" class="num">
+                  {byDays ? "Effect" : "Duration"}
+                </th>
+                <th scope="col">
+                  <span class="hide">Actions</span>
+                </th>
               </tr>
             </thead>
             <tbody>
@@ -113,10 +150,23 @@ export function Planner({ env, metric, weights, use }: Props) {
                   <tr key={name}>
                     <th scope="row">{label}</th>
                     <td class="num">{users.toLocaleString("en")}</td>
-                    <td class="num who">{unequal ? weights.map((w) => Math.round((users * w) / 100).toLocaleString("en")).join(" : ") : (users / (treatments + 1)).toLocaleString("en")}</td>
-                    <td class="num">{byDays ? `+${percent(Number(change))}` : formatDuration({ users }, Number(request?.usersPerDay ?? 0))}</td>
+                    <td class="num who">
+                      {unequal
+                        ? weights.map((w) => Math.round((users * w) / 100).toLocaleString("en")).join(" : ")
+                        : (users / (treatments + 1)).toLocaleString("en")}
+                    </td>
                     <td class="num">
-                      <button class="btn" type="button" aria-label={`Use: ${label}`} onClick={() => use(name === "sequential" ? "" : String(users), name === "plannedEnd")}>Use</button>
+                      {byDays ? `+${percent(Number(change))}` : formatDuration({ users }, Number(request?.usersPerDay ?? 0))}
+                    </td>
+                    <td class="num">
+                      <button
+                        class="btn"
+                        type="button"
+                        aria-label={`Use: ${label}`}
+                        onClick={() => use(name === "sequential" ? "" : String(users), name === "plannedEnd")}
+                      >
+                        Use
+                      </button>
                     </td>
                   </tr>
                 );

@@ -1,7 +1,20 @@
 // The results table of an experiment and its sample ratio check.
 import type { ExperimentJson, ExperimentMeasuredJson, ExperimentMetricJson } from "../api/hoist/v1/experiment_pb";
 import { Bar, Icon, When } from "../parts/basics";
-import { axisRange, control, describeEvidence, describeMetric, describeVerdict, displayName, formatPValue, formatValue, relativeMargin, sampleRatio, treatments, unit } from "../results";
+import {
+  axisRange,
+  control,
+  describeEvidence,
+  describeMetric,
+  describeVerdict,
+  displayName,
+  formatPValue,
+  formatValue,
+  relativeMargin,
+  sampleRatio,
+  treatments,
+  unit,
+} from "../results";
 import { percent } from "../served";
 
 /** Range draws the confidence interval of a difference, on an axis shared by all metrics. An arrow marks an end beyond the axis. */
@@ -33,7 +46,10 @@ function Measured({ metric, arm }: { metric: ExperimentMetricJson; arm: Experime
   return (
     <td class="num who">
       {formatValue(metric.metric, arm)}
-      <span class="muted counted">{(arm?.people ?? 0).toLocaleString("en")} {unit(metric.metric)}{arm?.capped ? `, ${arm.capped.toLocaleString("en")} capped` : ""}</span>
+      <span class="muted counted">
+        {(arm?.people ?? 0).toLocaleString("en")} {unit(metric.metric)}
+        {arm?.capped ? `, ${arm.capped.toLocaleString("en")} capped` : ""}
+      </span>
     </td>
   );
 }
@@ -47,7 +63,10 @@ export function Numbers({ x }: { x: ExperimentJson }) {
     <section class="stack" aria-labelledby="all">
       <div class="head">
         <h2 id="all">Results</h2>
-        <span class="muted small">Each bar is the confidence interval of the difference. If it includes 0, there may be no effect{metrics.some((m) => m.metric?.margin) ? ". The red line is the margin" : ""}</span>
+        <span class="muted small">
+          Each bar is the confidence interval of the difference. If it includes 0, there may be no effect
+          {metrics.some((m) => m.metric?.margin) ? ". The red line is the margin" : ""}
+        </span>
       </div>
       <table class="table trial">
         <thead>
@@ -161,7 +180,8 @@ export function SampleRatio({ x }: { x: ExperimentJson }) {
           : `Passed: the split of ${all.toLocaleString("en")} users is consistent with ${planned}.`}
       </p>
       <p class="small muted">
-        Users: {(x.arms ?? []).map((a, i) => `${a.variant} ${(people[i] ?? 0).toLocaleString("en")}`).join(", ")}. {formatPValue(pValue)}; the check fails below 0.001.
+        Users: {(x.arms ?? []).map((a, i) => `${a.variant} ${(people[i] ?? 0).toLocaleString("en")}`).join(", ")}. {formatPValue(pValue)};
+        the check fails below 0.001.
       </p>
     </section>
   );

@@ -6,7 +6,10 @@ import { type TrackedEvent, type TrackLanguage, trackLanguages, trackSnippet } f
 
 function eventsOf(metrics: MetricJson[]): TrackedEvent[] {
   const names = new Set(metrics.flatMap((m) => [m.event ?? "", m.denominator ?? ""]).filter(Boolean));
-  return [...names].map((event) => ({ event, valued: metrics.some((m) => m.event === event && (m.kind === "mean" || m.kind === "quantile")) }));
+  return [...names].map((event) => ({
+    event,
+    valued: metrics.some((m) => m.event === event && (m.kind === "mean" || m.kind === "quantile")),
+  }));
 }
 
 export function Tracking({ x }: { x: ExperimentJson }) {
@@ -24,11 +27,16 @@ export function Tracking({ x }: { x: ExperimentJson }) {
         <h2 id="tracking">Track events</h2>
         <div class="inline end">
           <select aria-label="SDK" value={language} onChange={(e) => setLanguage(e.currentTarget.value as TrackLanguage)}>
-            {trackLanguages.map((name) => <option key={name}>{name}</option>)}
+            {trackLanguages.map((name) => (
+              <option key={name}>{name}</option>
+            ))}
           </select>
         </div>
       </div>
-      <CodeBlock label="the track snippet" text={trackSnippet(language, events, unit, new URL("..", location.href).href.replace(/\/$/, ""))} />
+      <CodeBlock
+        label="the track snippet"
+        text={trackSnippet(language, events, unit, new URL("..", location.href).href.replace(/\/$/, ""))}
+      />
       <p class="small muted">
         Evaluating {x.flag} reports the exposure. Report each event with the same <code>{unit}</code> as that evaluation.
         {language === "curl" && " HOIST_TOKEN is a server-side SDK key of this environment."}

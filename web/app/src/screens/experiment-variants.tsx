@@ -15,12 +15,25 @@ import { isProtected, reportWrite, write } from "../write";
 export function ChooseFlag({ env, flag }: { env: string; flag: string }) {
   const keys = [...(flags.value.get(env)?.values() ?? [])].filter((f) => isComparable(f.flag)).map((f) => f.flag?.key ?? "");
   const invalid = Boolean(flag) && !keys.includes(flag);
-  const reason = flags.value.get(env)?.has(flag) ? `${flag} cannot be used: an experiment needs a flag that is not archived and has at least two variants.` : `Flag ${flag} not found in ${env}.`;
+  const reason = flags.value.get(env)?.has(flag)
+    ? `${flag} cannot be used: an experiment needs a flag that is not archived and has at least two variants.`
+    : `Flag ${flag} not found in ${env}.`;
   return (
     <div class="field">
       <label for="compared">Flag</label>
-      <input id="compared" list="comparable" autocomplete="off" value={flag} aria-invalid={invalid} onInput={(e) => navigate(href({ compare: e.currentTarget.value }), true)} />
-      <datalist id="comparable">{keys.map((key) => <option key={key} value={key} />)}</datalist>
+      <input
+        id="compared"
+        list="comparable"
+        autocomplete="off"
+        value={flag}
+        aria-invalid={invalid}
+        onInput={(e) => navigate(href({ compare: e.currentTarget.value }), true)}
+      />
+      <datalist id="comparable">
+        {keys.map((key) => (
+          <option key={key} value={key} />
+        ))}
+      </datalist>
       <ErrorMessage text={invalid ? reason : undefined} />
     </div>
   );
@@ -28,11 +41,15 @@ export function ChooseFlag({ env, flag }: { env: string; flag: string }) {
 
 /** replaceSplit edits the flag so that an audience gets one variant. An experiment needs that variant as its control. */
 function replaceSplit(env: string, { flag = {}, revision }: FlagStateJson, { controls, serve }: Audience): void {
-  const largest = shares(serve).filter((s) => s.variant).sort((a, b) => b.percent - a.percent)[0];
+  const largest = shares(serve)
+    .filter((s) => s.variant)
+    .sort((a, b) => b.percent - a.percent)[0];
   const control = signal(largest?.variant ?? flag.variants?.[0]?.key ?? "");
   const edited = (): FlagJson => {
     const then = { variant: control.value };
-    return controls === "default" ? { ...flag, default: then } : { ...flag, rules: flag.rules?.map((r) => (`rule:${r.id}` === controls ? { ...r, then } : r)) };
+    return controls === "default"
+      ? { ...flag, default: then }
+      : { ...flag, rules: flag.rules?.map((r) => (`rule:${r.id}` === controls ? { ...r, then } : r)) };
   };
   openDialog({
     title: `Replace the split of ${flag.key}?`,
@@ -43,7 +60,9 @@ function replaceSplit(env: string, { flag = {}, revision }: FlagStateJson, { con
         <div class="field">
           <label for="control">Control</label>
           <select id="control" value={control.value} onChange={(e) => (control.value = e.currentTarget.value)}>
-            {flag.variants?.map((v) => <option key={v.key}>{v.key}</option>)}
+            {flag.variants?.map((v) => (
+              <option key={v.key}>{v.key}</option>
+            ))}
           </select>
         </div>
         <Diff kind="flag" before={flag} after={edited()} />
@@ -51,7 +70,11 @@ function replaceSplit(env: string, { flag = {}, revision }: FlagStateJson, { con
     ),
     action: isProtected(env) ? "Propose" : "Replace split",
     act: async () => {
-      const { state, receipt } = await write("FlagService/Put", { environment: env, flag: edited(), write: { expectedRevision: revision } }, `Serve ${control.value} as the control of ${flag.key}`);
+      const { state, receipt } = await write(
+        "FlagService/Put",
+        { environment: env, flag: edited(), write: { expectedRevision: revision } },
+        `Serve ${control.value} as the control of ${flag.key}`,
+      );
       cacheFlag(env, state);
       reportWrite(receipt, `Saved: ${flag.key}`);
     },
@@ -74,13 +97,23 @@ export function VariantsStep({ env, state, audience, weights, error, form, updat
   const others = (flag.variants ?? []).map((v) => v.key ?? "").filter((v) => v !== control);
   return (
     <>
-      {!audience && <ErrorMessage text={`${flag.key} no longer has the rule ${form.controls.slice("rule:".length)}. Choose another audience.`} />}
+      {!audience && (
+        <ErrorMessage text={`${flag.key} no longer has the rule ${form.controls.slice("rule:".length)}. Choose another audience.`} />
+      )}
       {(!audience || audiences.length > 1) && (
         <div class="field">
           <label for="audience">Audience</label>
           <select id="audience" value={audience?.controls ?? ""} onChange={(e) => update({ controls: e.currentTarget.value })}>
-            {!audience && <option value="" disabled>Choose</option>}
-            {audiences.map((a) => <option key={a.controls} value={a.controls}>{a.label}</option>)}
+            {!audience && (
+              <option value="" disabled>
+                Choose
+              </option>
+            )}
+            {audiences.map((a) => (
+              <option key={a.controls} value={a.controls}>
+                {a.label}
+              </option>
+            ))}
           </select>
         </div>
       )}
@@ -88,7 +121,11 @@ export function VariantsStep({ env, state, audience, weights, error, form, updat
         <div class="note">
           <Icon name="warn" />
           <div>
-            {audience.label} get {shares(audience.serve).map((s) => `${percent(s.percent)} ${shareName(s.variant)}`).join(", ") || "no variant"}. An experiment starts from one variant, the control.
+            {audience.label} get{" "}
+            {shares(audience.serve)
+              .map((s) => `${percent(s.percent)} ${shareName(s.variant)}`)
+              .join(", ") || "no variant"}
+            . An experiment starts from one variant, the control.
           </div>
           <ActionButton verb="flag.put" env={env} of={flag} onClick={() => replaceSplit(env, state, audience)}>
             Choose the control
@@ -100,7 +137,9 @@ export function VariantsStep({ env, state, audience, weights, error, form, updat
           <thead>
             <tr>
               <th scope="col">Variant</th>
-              <th scope="col" class="num">Percentage</th>
+              <th scope="col" class="num">
+                Percentage
+              </th>
             </tr>
           </thead>
           <tbody>
@@ -108,14 +147,26 @@ export function VariantsStep({ env, state, audience, weights, error, form, updat
               <tr key={variant}>
                 <th scope="row">
                   <label class="inline">
-                    <input type="checkbox" disabled={variant === control} checked={weights.has(variant)} onChange={() => update({ variants: toggle([...weights.keys()], variant) })} />
+                    <input
+                      type="checkbox"
+                      disabled={variant === control}
+                      checked={weights.has(variant)}
+                      onChange={() => update({ variants: toggle([...weights.keys()], variant) })}
+                    />
                     {variant}
                     {variant === control && <span class="muted">control, served today</span>}
                   </label>
                 </th>
                 <td class="num">
                   {weights.has(variant) && (
-                    <input aria-label={`Percentage of ${variant}`} inputMode="decimal" autocomplete="off" aria-invalid={Boolean(error)} value={weights.get(variant)} onInput={(e) => update({ weights: new Map(weights).set(variant, e.currentTarget.value) })} />
+                    <input
+                      aria-label={`Percentage of ${variant}`}
+                      inputMode="decimal"
+                      autocomplete="off"
+                      aria-invalid={Boolean(error)}
+                      value={weights.get(variant)}
+                      onInput={(e) => update({ weights: new Map(weights).set(variant, e.currentTarget.value) })}
+                    />
                   )}
                 </td>
               </tr>

@@ -6,7 +6,10 @@ import { LoadState } from "../parts/load-state";
 import { splitVerdict } from "../results";
 
 export function ExperimentVerdict({ env, experiment }: { env: string | undefined; experiment: string }) {
-  const loaded = useLoaded(async () => (await api.read("ExperimentService/Get", { environment: env, key: experiment })).experiment, `${env}/${experiment}`);
+  const loaded = useLoaded(
+    async () => (await api.read("ExperimentService/Get", { environment: env, key: experiment })).experiment,
+    `${env}/${experiment}`,
+  );
   const verdict = loaded.data && splitVerdict(loaded.data);
   return verdict ? (
     <p>

@@ -69,7 +69,9 @@ function Shipping({ x, variant }: { x: ExperimentJson; variant: string }) {
   const reasons = blockersOf(x, variant);
   const harmed = x.results?.blockers?.some((b) => b.variant === variant && b.code === "guardrail_worse");
   return reasons.length === 0 ? (
-    <Fact icon="check"><code>{variant}</code> is safe to ship</Fact>
+    <Fact icon="check">
+      <code>{variant}</code> is safe to ship
+    </Fact>
   ) : (
     <Fact icon={harmed || variant === x.results?.variant ? "warn" : "minus"}>
       <code>{variant}</code> is not safe to ship: {reasons.join("; ")}
@@ -93,7 +95,12 @@ export function State({ x }: { x: ExperimentJson }) {
 export function Experiment() {
   const key = query.value.get("experiment") ?? "";
   const env = currentEnv();
-  const { known: x, error, missing, put } = usePolled(async () => (await api.read("ExperimentService/Get", { environment: env, key })).experiment, `${env}/${key}`);
+  const {
+    known: x,
+    error,
+    missing,
+    put,
+  } = usePolled(async () => (await api.read("ExperimentService/Get", { environment: env, key })).experiment, `${env}/${key}`);
   if (!x) {
     return error ? (
       <div class="empty">
@@ -106,7 +113,9 @@ export function Experiment() {
         </a>
       </div>
     ) : (
-      <p class="muted" aria-busy="true">Loading the experiment…</p>
+      <p class="muted" aria-busy="true">
+        Loading the experiment…
+      </p>
     );
   }
   const { says, why } = splitVerdict(x);
@@ -119,7 +128,9 @@ export function Experiment() {
         <div>
           <h1>{displayName(x)}</h1>
           <p>
-            <State x={x} /> {x.state === "DRAFT" ? "Will split" : "Splits"} {audience(x).replace(/^./, (first) => first.toLowerCase())} of <a href={screen({ flag: x.flag })}>{x.flag}</a>: {describeWeights(x)}. Created by {actorName(x.createdBy)}{x.startedAt && ", started"} at <When at={x.startedAt ?? x.createdAt} />
+            <State x={x} /> {x.state === "DRAFT" ? "Will split" : "Splits"} {audience(x).replace(/^./, (first) => first.toLowerCase())} of{" "}
+            <a href={screen({ flag: x.flag })}>{x.flag}</a>: {describeWeights(x)}. Created by {actorName(x.createdBy)}
+            {x.startedAt && ", started"} at <When at={x.startedAt ?? x.createdAt} />
           </p>
         </div>
         <Actions x={x} then={(now) => now && put({ ...x, ...now })} />
@@ -139,7 +150,11 @@ export function Experiment() {
             {counts && !untrusted && (
               <ul class="facts" aria-label="Checks">
                 {x.results?.safeToShip !== undefined && treatments(x).map((v) => <Shipping key={v} x={x} variant={v} />)}
-                {sampleRatio(x)?.people?.some(Boolean) ? <Fact icon="check">Sample ratio check (SRM) passed</Fact> : <Fact icon="minus">Sample ratio not checked: no users were counted</Fact>}
+                {sampleRatio(x)?.people?.some(Boolean) ? (
+                  <Fact icon="check">Sample ratio check (SRM) passed</Fact>
+                ) : (
+                  <Fact icon="minus">Sample ratio not checked: no users were counted</Fact>
+                )}
               </ul>
             )}
           </div>

@@ -21,7 +21,10 @@ export interface ExperimentData {
 /** useExperiments loads the experiments and metrics of an environment, and reloads them when its revision changes. */
 export function useExperiments(env: string): Loaded<ExperimentData> {
   const load = async () => {
-    const [{ experiments = [] }, { metrics = [] }] = await Promise.all([api.read("ExperimentService/List", { environment: env }), api.read("ExperimentService/ListMetrics", { environment: env })]);
+    const [{ experiments = [] }, { metrics = [] }] = await Promise.all([
+      api.read("ExperimentService/List", { environment: env }),
+      api.read("ExperimentService/ListMetrics", { environment: env }),
+    ]);
     return { experiments, metrics };
   };
   return useLoaded(load, env, environment.value?.revision);
@@ -82,10 +85,22 @@ function Metrics({ env, known, again }: { env: string; known: ExperimentData; ag
                     .join(", ") || <span class="muted">unused</span>}
                 </td>
                 <td class="num">
-                  <ActionButton verb="metric.put" env={env} class="btn quiet" label={`Edit ${displayName(m)}`} onClick={() => editMetric(env, known.metrics, m, again)}>
+                  <ActionButton
+                    verb="metric.put"
+                    env={env}
+                    class="btn quiet"
+                    label={`Edit ${displayName(m)}`}
+                    onClick={() => editMetric(env, known.metrics, m, again)}
+                  >
                     Edit
                   </ActionButton>
-                  <ActionButton verb="metric.delete" env={env} class="btn quiet" label={`Delete ${displayName(m)}`} onClick={() => dropMetric(env, m, again)}>
+                  <ActionButton
+                    verb="metric.delete"
+                    env={env}
+                    class="btn quiet"
+                    label={`Delete ${displayName(m)}`}
+                    onClick={() => dropMetric(env, m, again)}
+                  >
                     Delete
                   </ActionButton>
                 </td>

@@ -14,7 +14,11 @@ import { currentEnv, environments } from "../store";
 
 export function NewFlagButton() {
   return (
-    <ActionButton verb="flag.put" env={currentEnv()} onClick={() => onDemand(async () => (await import("./new-flag")).newFlag(currentEnv()))}>
+    <ActionButton
+      verb="flag.put"
+      env={currentEnv()}
+      onClick={() => onDemand(async () => (await import("./new-flag")).newFlag(currentEnv()))}
+    >
       Create a flag
     </ActionButton>
   );
@@ -22,12 +26,17 @@ export function NewFlagButton() {
 
 /** hasUsage reports whether an application has evaluated a flag in any environment. */
 async function hasUsage(): Promise<boolean> {
-  const lists = await Promise.all(environments.value.filter((e) => e.flags).map((e) => api.read("UsageService/List", { environment: e.key, window: "30d", include: ["flags"] })));
+  const lists = await Promise.all(
+    environments.value
+      .filter((e) => e.flags)
+      .map((e) => api.read("UsageService/List", { environment: e.key, window: "30d", include: ["flags"] })),
+  );
   return lists.some((usage) => usage.flags?.some((f) => f.lastUsed) || usage.bulkReaders?.some((r) => Number(r.requests ?? 0) > 0));
 }
 
 /** hasColleague returns undefined if the caller may not list members. */
-const hasColleague = async () => (missingRole("token.read") ? undefined : ((await api.read("MemberService/List", {})).members?.length ?? 0) > 1);
+const hasColleague = async () =>
+  missingRole("token.read") ? undefined : ((await api.read("MemberService/List", {})).members?.length ?? 0) > 1;
 
 interface Item {
   title: string;
@@ -49,10 +58,25 @@ export function Checklist() {
     </a>
   );
   const items: Item[] = [
-    { title: "Environments", text: all.length > 0 ? `You have ${names}.` : "Each environment has its own targeting and SDK keys.", done: all.length > 0, action: link("Manage environments", { at: "settings", section: "environments" }) },
+    {
+      title: "Environments",
+      text: all.length > 0 ? `You have ${names}.` : "Each environment has its own targeting and SDK keys.",
+      done: all.length > 0,
+      action: link("Manage environments", { at: "settings", section: "environments" }),
+    },
     { title: "Flag", text: "A flag controls which users get a feature.", done: all.some((e) => e.flags), action: <NewFlagButton /> },
-    { title: "Application", text: "Copy a working program for Go, Node, Python, Java, a browser or curl.", done: connected.known, action: link("Connect an application", { connect: "" }) },
-    { title: "Colleague", text: "Changes in a protected environment need the approval of a second member.", done: colleague.known, action: link("Add a colleague", { at: "settings", section: "members" }) },
+    {
+      title: "Application",
+      text: "Copy a working program for Go, Node, Python, Java, a browser or curl.",
+      done: connected.known,
+      action: link("Connect an application", { connect: "" }),
+    },
+    {
+      title: "Colleague",
+      text: "Changes in a protected environment need the approval of a second member.",
+      done: colleague.known,
+      action: link("Add a colleague", { at: "settings", section: "members" }),
+    },
   ];
   const done = items.filter((item) => item.done).length;
   useLayoutEffect(() => {

@@ -25,7 +25,11 @@ export function editTags(current: string, keys: string[], done: () => void): voi
   const outcomes = signal<Outcomes>(new Map());
   const unavailable = (env: string) => {
     const found = flagsIn(env, keys);
-    return !flags.value.has(env) ? "Loading…" : found.length === 0 ? "Not defined" : found.map((flag) => whyNotAllowed("flag.put", env, flag)).find(Boolean);
+    return !flags.value.has(env)
+      ? "Loading…"
+      : found.length === 0
+        ? "Not defined"
+        : found.map((flag) => whyNotAllowed("flag.put", env, flag)).find(Boolean);
   };
   const options = () => environments.value.map(({ key: env = "" }) => ({ env, unavailable: unavailable(env) }));
   const targets = () => selected.value.filter((env) => !unavailable(env));
@@ -43,14 +47,28 @@ export function editTags(current: string, keys: string[], done: () => void): voi
             <legend class="label">Tags to remove</legend>
             {existingTags().map((tag) => (
               <label class="inline" key={tag}>
-                <input type="checkbox" checked={remove.value.includes(tag)} onChange={(e) => (remove.value = e.currentTarget.checked ? [...remove.value, tag] : remove.value.filter((t) => t !== tag))} />
+                <input
+                  type="checkbox"
+                  checked={remove.value.includes(tag)}
+                  onChange={(e) =>
+                    (remove.value = e.currentTarget.checked ? [...remove.value, tag] : remove.value.filter((t) => t !== tag))
+                  }
+                />
                 {tag}
               </label>
             ))}
           </fieldset>
         )}
-        <EnvironmentChoice options={options()} selected={selected.value} change={(envs) => (selected.value = envs)} outcomes={outcomes.value} done="Saved" />
-        {targets().some((env) => flagsIn(env, keys).length < keys.length) && <p class="small muted">Some of the flags are not defined in every selected environment. They are skipped there.</p>}
+        <EnvironmentChoice
+          options={options()}
+          selected={selected.value}
+          change={(envs) => (selected.value = envs)}
+          outcomes={outcomes.value}
+          done="Saved"
+        />
+        {targets().some((env) => flagsIn(env, keys).length < keys.length) && (
+          <p class="small muted">Some of the flags are not defined in every selected environment. They are skipped there.</p>
+        )}
       </>
     ),
     action: "Save",
@@ -84,7 +102,10 @@ export function promoteFlags(source: string, keys: string[], done: () => void): 
   const compare = async () => {
     const requested = target.value;
     result.value = {};
-    const loaded = await loadComparison(source, requested).then((comparison) => ({ comparison }), (e: unknown) => ({ error: errorText(e) }));
+    const loaded = await loadComparison(source, requested).then(
+      (comparison) => ({ comparison }),
+      (e: unknown) => ({ error: errorText(e) }),
+    );
     if (target.value === requested) {
       result.value = loaded;
     }
@@ -92,7 +113,13 @@ export function promoteFlags(source: string, keys: string[], done: () => void): 
   const Preview = () => {
     const { comparison, error } = result.value;
     if (!comparison) {
-      return error ? <ErrorMessage text={`Could not compare the environments: ${error}`} /> : <p class="muted" aria-busy="true">Comparing…</p>;
+      return error ? (
+        <ErrorMessage text={`Could not compare the environments: ${error}`} />
+      ) : (
+        <p class="muted" aria-busy="true">
+          Comparing…
+        </p>
+      );
     }
     const promoted = new Set(picked().map((c) => c.key));
     const skipped = keys.filter((key) => !promoted.has(key));
@@ -101,7 +128,9 @@ export function promoteFlags(source: string, keys: string[], done: () => void): 
         <PromotionEffect comparison={comparison} picked={picked()} />
         {skipped.length > 0 && (
           <ul class="facts">
-            <Fact icon="minus">Skipped, because {source} has no change to promote: {listKeys(skipped)}</Fact>
+            <Fact icon="minus">
+              Skipped, because {source} has no change to promote: {listKeys(skipped)}
+            </Fact>
           </ul>
         )}
         <ItemList items={[...new Set(picked().flatMap((c) => c.items))]} env={target.value} linked={false} />
@@ -119,7 +148,9 @@ export function promoteFlags(source: string, keys: string[], done: () => void): 
         <div class="field">
           <label for="promotion-target">Target environment</label>
           <select id="promotion-target" value={target.value} onChange={(e) => ((target.value = e.currentTarget.value), void compare())}>
-            {targets.map((env) => <option key={env}>{env}</option>)}
+            {targets.map((env) => (
+              <option key={env}>{env}</option>
+            ))}
           </select>
         </div>
         <Preview />

@@ -20,12 +20,23 @@ export function openColumns(shown: string[], choose: (envs: string[] | undefined
         {chosen.value && (
           <>
             <label class="inline">
-              <input type="checkbox" checked={chosen.value.length === names.length} onChange={(e) => (chosen.value = e.currentTarget.checked ? names : [currentEnv()])} />
+              <input
+                type="checkbox"
+                checked={chosen.value.length === names.length}
+                onChange={(e) => (chosen.value = e.currentTarget.checked ? names : [currentEnv()])}
+              />
               <b>All environments</b>
             </label>
             {names.map((env) => (
               <label class="inline" key={env}>
-                <input type="checkbox" disabled={env === currentEnv()} checked={chosen.value?.includes(env)} onChange={(e) => (chosen.value = names.filter((name) => (name === env ? e.currentTarget.checked : chosen.value?.includes(name))))} />
+                <input
+                  type="checkbox"
+                  disabled={env === currentEnv()}
+                  checked={chosen.value?.includes(env)}
+                  onChange={(e) =>
+                    (chosen.value = names.filter((name) => (name === env ? e.currentTarget.checked : chosen.value?.includes(name))))
+                  }
+                />
                 {env}
               </label>
             ))}

@@ -20,7 +20,15 @@ function Owner({ flag: { owner = "" }, problems, change }: DetailProps) {
     setTyped(text);
     change({ owner: text.trim() || undefined });
   };
-  return <TextField id="flag-owner" label="Owner" value={typed.trim() === owner ? typed : owner} change={type} error={messageAt(problems, "/owner")} />;
+  return (
+    <TextField
+      id="flag-owner"
+      label="Owner"
+      value={typed.trim() === owner ? typed : owner}
+      change={type}
+      error={messageAt(problems, "/owner")}
+    />
+  );
 }
 
 /** defaultExpiry returns the date in 90 days. */
@@ -33,7 +41,14 @@ export function DetailFields({ flag, problems, change, savedTags }: DetailProps 
   const expiryError = messageAt(problems, "/expires");
   return (
     <>
-      <TextField id="flag-description" label="Description" rows={2} value={flag.description ?? ""} change={(text) => change({ description: text || undefined })} error={messageAt(problems, "/description")} />
+      <TextField
+        id="flag-description"
+        label="Description"
+        rows={2}
+        value={flag.description ?? ""}
+        change={(text) => change({ description: text || undefined })}
+        error={messageAt(problems, "/description")}
+      />
       <div class="field-pair">
         <Owner flag={flag} problems={problems} change={change} />
         <div class="field">
@@ -50,7 +65,12 @@ export function DetailFields({ flag, problems, change, savedTags }: DetailProps 
       </div>
       <div class="option">
         <label class="check">
-          <input type="checkbox" aria-describedby="flag-visible-hint" checked={Boolean(flag.clientVisible)} onChange={(e) => change({ clientVisible: e.currentTarget.checked || undefined })} />
+          <input
+            type="checkbox"
+            aria-describedby="flag-visible-hint"
+            checked={Boolean(flag.clientVisible)}
+            onChange={(e) => change({ clientVisible: e.currentTarget.checked || undefined })}
+          />
           Available to client-side SDKs
         </label>
         <p class="small muted" id="flag-visible-hint">
@@ -59,14 +79,34 @@ export function DetailFields({ flag, problems, change, savedTags }: DetailProps 
       </div>
       <div class="option">
         <label class="check">
-          <input type="checkbox" checked={Boolean(flag.temporary)} onChange={(e) => change(e.currentTarget.checked ? { temporary: true, expires: flag.expires ?? defaultExpiry() } : { temporary: undefined, expires: undefined })} />
+          <input
+            type="checkbox"
+            checked={Boolean(flag.temporary)}
+            onChange={(e) =>
+              change(
+                e.currentTarget.checked
+                  ? { temporary: true, expires: flag.expires ?? defaultExpiry() }
+                  : { temporary: undefined, expires: undefined },
+              )
+            }
+          />
           Temporary
         </label>
-        <p class="small muted">The flag is listed as stale after its expiry date. It is still served. A flag with the tag “permanent” is never listed.</p>
+        <p class="small muted">
+          The flag is listed as stale after its expiry date. It is still served. A flag with the tag “permanent” is never listed.
+        </p>
         {(flag.temporary || flag.expires || editingDate) && (
           <div class="inline">
             <label for="flag-expires">Expiry date</label>
-            <input type="date" id="flag-expires" max="9999-12-31" aria-invalid={Boolean(expiryError)} value={flag.expires ?? ""} onFocus={() => setEditingDate(true)} onInput={(e) => change({ expires: e.currentTarget.value || undefined })} />
+            <input
+              type="date"
+              id="flag-expires"
+              max="9999-12-31"
+              aria-invalid={Boolean(expiryError)}
+              value={flag.expires ?? ""}
+              onFocus={() => setEditingDate(true)}
+              onInput={(e) => change({ expires: e.currentTarget.value || undefined })}
+            />
           </div>
         )}
         <ErrorMessage text={expiryError} />

@@ -15,21 +15,33 @@ import { type Proposal, write } from "../write";
 export type Removal = "archive" | "unarchive" | "delete";
 
 const wording = {
-  archive: { action: "Archive", done: "Archived", text: "An archived flag is not served, so applications use the default in their code. Its definition and history are kept, and you can unarchive it." },
+  archive: {
+    action: "Archive",
+    done: "Archived",
+    text: "An archived flag is not served, so applications use the default in their code. Its definition and history are kept, and you can unarchive it.",
+  },
   unarchive: { action: "Unarchive", done: "Unarchived", text: "An unarchived flag is served again, with the targeting that it had." },
-  delete: { action: "Delete", done: "Deleted", text: "A deleted flag is not served, so applications use the default in their code. Its usage data is erased." },
+  delete: {
+    action: "Delete",
+    done: "Deleted",
+    text: "A deleted flag is not served, so applications use the default in their code. Its usage data is erased.",
+  },
 };
 
 /** affectedKeys returns the flags that the removal would change in an environment. Dependent flags come first, because they block the others. */
 function affectedKeys(removal: Removal, env: string, keys: string[]): string[] {
-  const found = keys.flatMap((key) => flags.value.get(env)?.get(key)?.flag ?? []).filter((f) => removal === "delete" || Boolean(f.archived) !== (removal === "archive"));
+  const found = keys
+    .flatMap((key) => flags.value.get(env)?.get(key)?.flag ?? [])
+    .filter((f) => removal === "delete" || Boolean(f.archived) !== (removal === "archive"));
   const active = found.map((f) => ({ ...f, archived: false }));
   const ranked = found.map(({ key = "" }) => ({ key, dependents: dependentsOf(key, active).length }));
   return ranked.sort((a, b) => (removal === "unarchive" ? -1 : 1) * (a.dependents - b.dependents)).map((f) => f.key);
 }
 
 const send = (removal: Removal, environment: string, key: string, options: WriteOptionsJson, proposal: Proposal) =>
-  removal === "delete" ? write("FlagService/Delete", { environment, key, write: options }, proposal) : write("FlagService/SetArchived", { environment, key, archived: removal === "archive", write: options }, proposal);
+  removal === "delete"
+    ? write("FlagService/Delete", { environment, key, write: options }, proposal)
+    : write("FlagService/SetArchived", { environment, key, archived: removal === "archive", write: options }, proposal);
 
 /** The number of flags per environment that get a dry run before the confirmation. */
 const maxChecked = 20;
@@ -38,7 +50,10 @@ const maxChecked = 20;
 const asSentence = (warning: string) =>
   warning
     .replace(/ \(see hoist [a-z ]+\)$/, "")
-    .replace(/^(?:in use|possibly in use|trigger|partial data): (.)(.*)$/s, (_, first: string, rest: string) => `${first.toUpperCase()}${rest}.`);
+    .replace(
+      /^(?:in use|possibly in use|trigger|partial data): (.)(.*)$/s,
+      (_, first: string, rest: string) => `${first.toUpperCase()}${rest}.`,
+    );
 
 /** Warnings shows what dry runs report for one environment: applications that use the flags, and reasons why the write would fail. */
 function Warnings({ removal, env, keys }: { removal: Removal; env: string; keys: string[] }) {
@@ -49,7 +64,9 @@ function Warnings({ removal, env, keys }: { removal: Removal; env: string; keys:
       const dependents = dependentsOf(key, all);
       const blocking = dependents.filter((other) => !keys.includes(other));
       if (blocking.length > 0) {
-        return [`${key} cannot be ${removal}d while other flags depend on it: ${blocking.slice(0, 10).join(", ")}${blocking.length > 10 ? ", …" : ""}. Remove the dependency first.`];
+        return [
+          `${key} cannot be ${removal}d while other flags depend on it: ${blocking.slice(0, 10).join(", ")}${blocking.length > 10 ? ", …" : ""}. Remove the dependency first.`,
+        ];
       }
       if (dependents.length > 0) {
         return [`${key} was not checked for use, because selected flags depend on it.`]; // its dry run would fail
@@ -90,16 +107,33 @@ export function removeFlags(removal: Removal, current: string, keys: string[], d
   const unavailable = (env: string) => {
     const affected = affectedKeys(removal, env, keys);
     if (affected.length === 0) {
-      return !flags.value.has(env) ? "Loading…" : keys.some((key) => flags.value.get(env)?.has(key)) ? (removal === "archive" ? "Already archived" : "Not archived") : "Not defined";
+      return !flags.value.has(env)
+        ? "Loading…"
+        : keys.some((key) => flags.value.get(env)?.has(key))
+          ? removal === "archive"
+            ? "Already archived"
+            : "Not archived"
+          : "Not defined";
     }
-    return affected.map((key) => whyNotAllowed(removal === "delete" ? "flag.delete" : "flag.archive", env, flags.value.get(env)?.get(key)?.flag)).find(Boolean);
+    return affected
+      .map((key) => whyNotAllowed(removal === "delete" ? "flag.delete" : "flag.archive", env, flags.value.get(env)?.get(key)?.flag))
+      .find(Boolean);
   };
   const options = () => environments.value.map(({ key: env = "" }) => ({ env, unavailable: unavailable(env) }));
-  const pending = () => options().filter((o) => !o.unavailable && selected.value.includes(o.env) && !succeeded(outcomes.value.get(o.env))).map((o) => o.env);
+  const pending = () =>
+    options()
+      .filter((o) => !o.unavailable && selected.value.includes(o.env) && !succeeded(outcomes.value.get(o.env)))
+      .map((o) => o.env);
   const removeIn = async (env: string) => {
     for (const key of affectedKeys(removal, env, keys).filter((k) => !proposals.get(env)?.keys.includes(k))) {
       const open = proposals.get(env);
-      const { state, receipt } = await send(removal, env, key, { comment: comment.value.trim() }, open ? { replaces: open.receipt.changeId ?? "" } : `${words.action} ${subject}`);
+      const { state, receipt } = await send(
+        removal,
+        env,
+        key,
+        { comment: comment.value.trim() },
+        open ? { replaces: open.receipt.changeId ?? "" } : `${words.action} ${subject}`,
+      );
       if (receipt && (open || receipt.changeId)) {
         proposals.set(env, { receipt: open?.receipt ?? receipt, keys: [...(open?.keys ?? []), key] });
       } else if (removal === "delete") {
@@ -119,8 +153,19 @@ export function removeFlags(removal: Removal, current: string, keys: string[], d
     confirm: removal === "delete" ? subject : undefined,
     more: () => (
       <>
-        {keys.length > 1 && <p class="small key-list">{keys.slice(0, 50).join(", ")}{keys.length > 50 && ` and ${keys.length - 50} more`}</p>}
-        <EnvironmentChoice options={options()} selected={selected.value} change={(envs) => (selected.value = envs)} outcomes={outcomes.value} done={words.done} />
+        {keys.length > 1 && (
+          <p class="small key-list">
+            {keys.slice(0, 50).join(", ")}
+            {keys.length > 50 && ` and ${keys.length - 50} more`}
+          </p>
+        )}
+        <EnvironmentChoice
+          options={options()}
+          selected={selected.value}
+          change={(envs) => (selected.value = envs)}
+          outcomes={outcomes.value}
+          done={words.done}
+        />
         {removal !== "unarchive" && (
           <ul class="facts" aria-label="Usage" aria-live="polite">
             {pending().map((env) => (

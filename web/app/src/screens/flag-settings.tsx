@@ -28,7 +28,13 @@ function Lifecycle({ editor: { env, state } }: { editor: FlagEditor }) {
             Archive
           </ActionButton>
         )}
-        <ActionButton verb="flag.delete" env={env} of={state.flag} class="btn danger" onClick={() => removeFlags("delete", env, [key], leaveIfDeleted)}>
+        <ActionButton
+          verb="flag.delete"
+          env={env}
+          of={state.flag}
+          class="btn danger"
+          onClick={() => removeFlags("delete", env, [key], leaveIfDeleted)}
+        >
           Delete
         </ActionButton>
       </div>
@@ -53,7 +59,13 @@ export function FlagSettings({ editor, save }: { editor: FlagEditor; save: () =>
           <span class="muted small">{readOnly ?? `These settings apply to ${env}. A promotion copies them.`}</span>
         </div>
         <fieldset class="flag-form" aria-labelledby="details" disabled={Boolean(readOnly)}>
-          <TextField id="flag-name" label="Name" value={flag.name ?? ""} change={(name) => change({ name: name || undefined })} error={messageAt(problems, "/name")} />
+          <TextField
+            id="flag-name"
+            label="Name"
+            value={flag.name ?? ""}
+            change={(name) => change({ name: name || undefined })}
+            error={messageAt(problems, "/name")}
+          />
           <DetailFields flag={flag} savedTags={before.tags} problems={problems} change={change} />
         </fieldset>
         <button class="hide" tabIndex={-1} aria-hidden="true" />

@@ -15,22 +15,25 @@ import { removeFlags } from "./flag-removal";
 import { describeSchedule } from "./schedules";
 
 /** experimentOf returns the key of the experiment that currently overrides the flag. */
-export const experimentOf = (state: FlagStateJson) => state.exposures?.find((e) => e.owner?.startsWith("experiment/"))?.owner?.slice("experiment/".length);
+export const experimentOf = (state: FlagStateJson) =>
+  state.exposures?.find((e) => e.owner?.startsWith("experiment/"))?.owner?.slice("experiment/".length);
 
 export function EnvironmentSummaries({ env, flag }: { env: string; flag: string }) {
   const all = environments.value.map(({ key = "" }) => key);
   const absent = all.filter((key) => flags.value.get(key)?.has(flag) === false);
   return (
     <dl class="envs">
-      {all.filter((key) => !absent.includes(key)).map((key) => {
-        const there = flags.value.get(key)?.get(flag);
-        return (
-          <div key={key} class={key === env ? "here" : undefined}>
-            <dt>{key}</dt>
-            <dd>{there ? <ServedLabel gets={summarizeIn(key, there)} /> : "loading…"}</dd>
-          </div>
-        );
-      })}
+      {all
+        .filter((key) => !absent.includes(key))
+        .map((key) => {
+          const there = flags.value.get(key)?.get(flag);
+          return (
+            <div key={key} class={key === env ? "here" : undefined}>
+              <dt>{key}</dt>
+              <dd>{there ? <ServedLabel gets={summarizeIn(key, there)} /> : "loading…"}</dd>
+            </div>
+          );
+        })}
       {absent.length > 0 && (
         <div title={absent.join(", ")}>
           <dt>{absent.length > 3 ? `${absent.length} others` : absent.join(", ")}</dt>
@@ -45,8 +48,14 @@ const rollbackNoticeMs = 7 * 86_400_000;
 
 /** RecentRollback shows the flag's latest rollout for a week if it was rolled back. */
 function RecentRollback({ env, flag }: { env: string; flag: string }) {
-  const live = rolloutsOf(env, flag).map((r) => r.id).join();
-  const loaded = useLoaded(async () => (await api.read("RolloutService/List", { environment: env, flag })).rollouts ?? [], `${env}/${flag}`, live);
+  const live = rolloutsOf(env, flag)
+    .map((r) => r.id)
+    .join();
+  const loaded = useLoaded(
+    async () => (await api.read("RolloutService/List", { environment: env, flag })).rollouts ?? [],
+    `${env}/${flag}`,
+    live,
+  );
   const [latest] = [...(loaded.data ?? [])].sort((a, b) => Number(b.revision) - Number(a.revision));
   if (loaded.error) {
     return <LoadState of={loaded} what="the earlier rollouts" />;
@@ -55,7 +64,10 @@ function RecentRollback({ env, flag }: { env: string; flag: string }) {
     <p class="note harm">
       <Icon name="back" />
       <span>
-        <b>Last rollout, <When at={latest.endedAt} />:</b> {latest.summary} <a href={screen({ rollout: latest.id })}>View rollout</a>
+        <b>
+          Last rollout, <When at={latest.endedAt} />:
+        </b>{" "}
+        {latest.summary} <a href={screen({ rollout: latest.id })}>View rollout</a>
       </span>
     </p>
   ) : null;
@@ -83,7 +95,10 @@ export function Overrides({ env, state }: { env: string; state: FlagStateJson })
         <p class="note harm">
           <Icon name="stop" />
           <span>
-            <b>All users get <Variant name={off} />.</b> <KilledBy kill={killed} />
+            <b>
+              All users get <Variant name={off} />.
+            </b>{" "}
+            <KilledBy kill={killed} />
           </span>
         </p>
       )}
@@ -93,7 +108,11 @@ export function Overrides({ env, state }: { env: string; state: FlagStateJson })
           <span>
             A rollout serves {candidateName(r)} to {r.rings?.map((ring) => `ring ${ring}, `)}
             {r.rings && "and to "}
-            {percent(Number(r.weight ?? 0))} {r.seat?.startsWith("rule:") ? `of the users who match rule ${ruleName(state.flag?.rules?.find((rule) => `rule:${rule.id}` === r.seat) ?? { id: r.seat.slice("rule:".length) })} ` : ""}now. {r.phase === "paused" && `${r.summary} `}
+            {percent(Number(r.weight ?? 0))}{" "}
+            {r.seat?.startsWith("rule:")
+              ? `of the users who match rule ${ruleName(state.flag?.rules?.find((rule) => `rule:${rule.id}` === r.seat) ?? { id: r.seat.slice("rule:".length) })} `
+              : ""}
+            now. {r.phase === "paused" && `${r.summary} `}
             <a href={screen({ rollout: r.id })}>View rollout</a>
           </span>
         </p>
@@ -103,7 +122,13 @@ export function Overrides({ env, state }: { env: string; state: FlagStateJson })
         <p class="note" key={s.id}>
           <Icon name="clock" />
           <span>
-            <b>{describeSchedule(s)}</b> for now, as scheduled by {actorName(s.createdBy)}.{s.end && <> The schedule ends at <When at={s.end} />.</>}
+            <b>{describeSchedule(s)}</b> for now, as scheduled by {actorName(s.createdBy)}.
+            {s.end && (
+              <>
+                {" "}
+                The schedule ends at <When at={s.end} />.
+              </>
+            )}
           </span>
         </p>
       ))}
@@ -136,12 +161,19 @@ const versionOf = (change: ChangeJson) => `${change.id}@${change.revision}`;
 async function loadAffectedFlags(change: ChangeJson): Promise<void> {
   if (!affectedFlags.has(versionOf(change))) {
     const { id } = change;
-    const loaded = change.kind === "promotion" ? (await api.read("PromotionService/Get", { id })).promotion : (await api.read("ChangeService/Get", { id })).change;
+    const loaded =
+      change.kind === "promotion"
+        ? (await api.read("PromotionService/Get", { id })).promotion
+        : (await api.read("ChangeService/Get", { id })).change;
     affectedFlags.set(versionOf(change), (loaded?.items ?? []).map(flagOf));
   }
 }
 
-const statuses: Record<string, string> = { APPROVED: "Approved, not yet applied", CHANGES_REQUESTED: "Changes requested", SCHEDULED: "Scheduled" };
+const statuses: Record<string, string> = {
+  APPROVED: "Approved, not yet applied",
+  CHANGES_REQUESTED: "Changes requested",
+  SCHEDULED: "Scheduled",
+};
 
 /** PendingChanges lists the open change requests and promotions that would change a flag. */
 export function PendingChanges({ env, flag }: { env: string; flag: string }) {
@@ -157,8 +189,13 @@ export function PendingChanges({ env, flag }: { env: string; flag: string }) {
             <li key={c.id}>
               <Icon name="review" />
               <span>
-                <b>{c.blockers?.length ? "Cannot be applied" : (statuses[c.status ?? ""] ?? "Waiting for approval")}:</b> <a href={screen({ review: c.id })}>{c.title}</a>, by {actorName(c.author)}
-                {c.scheduledAt && <>, for <When at={c.scheduledAt} /></>}
+                <b>{c.blockers?.length ? "Cannot be applied" : (statuses[c.status ?? ""] ?? "Waiting for approval")}:</b>{" "}
+                <a href={screen({ review: c.id })}>{c.title}</a>, by {actorName(c.author)}
+                {c.scheduledAt && (
+                  <>
+                    , for <When at={c.scheduledAt} />
+                  </>
+                )}
               </span>
             </li>
           ))}

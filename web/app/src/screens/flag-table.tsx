@@ -15,7 +15,9 @@ export type Line = Row | { heading: string; count: number };
 /** differsBetween reports whether two environments both have a flag and serve it differently. */
 export function differsBetween(key: string, env: string, other: string | undefined): boolean {
   const [a, b] = [flags.value.get(env)?.get(key), flags.value.get(other ?? "")?.get(key)];
-  return Boolean(other && a?.flag && b?.flag && (targetingOf(a.flag) !== targetingOf(b.flag) || summarizeIn(env, a).text !== summarizeIn(other, b).text));
+  return Boolean(
+    other && a?.flag && b?.flag && (targetingOf(a.flag) !== targetingOf(b.flag) || summarizeIn(env, a).text !== summarizeIn(other, b).text),
+  );
 }
 
 /** The number of lines that are rendered above and below the viewport. */
@@ -28,7 +30,11 @@ function useVisible(lines: Line[]) {
   const measure = () => {
     const top = body.current?.getBoundingClientRect().top ?? 0;
     const height = body.current?.querySelector("tr.flag")?.getBoundingClientRect().height ?? 36;
-    const next = { first: Math.max(0, Math.floor(-top / height) - overscan), count: Math.ceil(innerHeight / height) + 2 * overscan, height };
+    const next = {
+      first: Math.max(0, Math.floor(-top / height) - overscan),
+      count: Math.ceil(innerHeight / height) + 2 * overscan,
+      height,
+    };
     setAt((now) => (now.first === next.first && now.count === next.count && now.height === next.height ? now : next));
   };
   useLayoutEffect(measure, [lines.length]);
@@ -41,7 +47,13 @@ function useVisible(lines: Line[]) {
     };
   }, []);
   const first = Math.min(at.first, Math.max(0, lines.length - at.count));
-  return { body, first, shown: lines.slice(first, first + at.count), above: first * at.height, below: Math.max(0, lines.length - first - at.count) * at.height };
+  return {
+    body,
+    first,
+    shown: lines.slice(first, first + at.count),
+    above: first * at.height,
+    below: Math.max(0, lines.length - first - at.count) * at.height,
+  };
 }
 
 // Avoid colspan: narrow screens hide some columns, and a cell that spans them would take width from the key column.
@@ -70,7 +82,9 @@ const keyTail = 10;
 
 function KeyLink({ flag }: { flag: string }) {
   return flag.length <= 2 * keyTail ? (
-    <a href={screen({ flag })} title={flag}>{flag}</a>
+    <a href={screen({ flag })} title={flag}>
+      {flag}
+    </a>
   ) : (
     <a class="long-key" href={screen({ flag })} title={flag} aria-label={flag}>
       <span>{flag.slice(0, -keyTail)}</span>
@@ -87,12 +101,18 @@ function ServedCell({ flag, env, previous }: { flag: string; env: string; previo
         <span class="differs">
           {differsBetween(flag, env, previous) && (
             <>
-              <span aria-hidden="true" title={`Differs from ${previous}`}>≠</span>
+              <span aria-hidden="true" title={`Differs from ${previous}`}>
+                ≠
+              </span>
               <span class="hide">differs: </span>
             </>
           )}
         </span>
-        {state ? <ServedLabel gets={summarizeIn(env, state)} /> : <span class="muted">{flags.value.has(env) ? "not defined" : "loading…"}</span>}
+        {state ? (
+          <ServedLabel gets={summarizeIn(env, state)} />
+        ) : (
+          <span class="muted">{flags.value.has(env) ? "not defined" : "loading…"}</span>
+        )}
         {env === currentEnv() && <Progress flag={flag} />}
       </span>
     </td>
@@ -103,10 +123,16 @@ function KillButton({ flag: key }: { flag: string }) {
   const env = currentEnv();
   const { flag, killed } = flags.value.get(env)?.get(key) ?? {};
   if (killed) {
-    return <ActionButton verb="flag.unkill" env={env} of={flag} class="btn quiet" label={`Unkill ${key}`} onClick={() => unkill(env, key)}>Unkill</ActionButton>;
+    return (
+      <ActionButton verb="flag.unkill" env={env} of={flag} class="btn quiet" label={`Unkill ${key}`} onClick={() => unkill(env, key)}>
+        Unkill
+      </ActionButton>
+    );
   }
   return !flag || flag.archived || flag.kind === "config" ? null : (
-    <ActionButton verb="flag.kill" env={env} class="btn quiet row-kill" label={`Kill ${key}`} onClick={() => kill(env, key, flag.off)}>Kill</ActionButton>
+    <ActionButton verb="flag.kill" env={env} class="btn quiet row-kill" label={`Kill ${key}`} onClick={() => kill(env, key, flag.off)}>
+      Kill
+    </ActionButton>
   );
 }
 
@@ -134,25 +160,42 @@ function FlagRow({ row: { key, state }, columns, selected, select, notes }: Prop
       <th scope="row">
         <div class="flag-name">
           <label class="select-row">
-            <input type="checkbox" aria-label={`Select ${key}`} checked={selected.has(key)} onChange={(e) => select([key], e.currentTarget.checked)} />
+            <input
+              type="checkbox"
+              aria-label={`Select ${key}`}
+              checked={selected.has(key)}
+              onChange={(e) => select([key], e.currentTarget.checked)}
+            />
           </label>
           <KeyLink flag={key} />
           {draftOf(currentEnv(), key) && <span class="badge wait">unsaved</span>}
-          <span class="muted" title={note}>{note}</span>
+          <span class="muted" title={note}>
+            {note}
+          </span>
           {tags.length > 0 && (
             <span class="row-tags" title={tags.join(", ")}>
-              {tags.slice(0, maxTags).map((tag) => <span key={tag} class="tag">{tag}</span>)}
+              {tags.slice(0, maxTags).map((tag) => (
+                <span key={tag} class="tag">
+                  {tag}
+                </span>
+              ))}
               {tags.length > maxTags && <span class="tag more">+{tags.length - maxTags}</span>}
             </span>
           )}
         </div>
       </th>
-      {columns.map((env, i) => <ServedCell key={env} flag={key} env={env} previous={columns[i - 1]} />)}
-      <td class="owner" title={owner}>{owner}</td>
+      {columns.map((env, i) => (
+        <ServedCell key={env} flag={key} env={env} previous={columns[i - 1]} />
+      ))}
+      <td class="owner" title={owner}>
+        {owner}
+      </td>
       <td class="last">
         <div class="when">
           <Ago at={state.updatedAt} />
-          <span title={write && attributionText(write)}>{write && (write.origin ? <a href={screen({ review: write.origin.changeId })}>{authorNames(write)}</a> : authorNames(write))}</span>
+          <span title={write && attributionText(write)}>
+            {write && (write.origin ? <a href={screen({ review: write.origin.changeId })}>{authorNames(write)}</a> : authorNames(write))}
+          </span>
         </div>
       </td>
       <td class="num">
@@ -163,14 +206,31 @@ function FlagRow({ row: { key, state }, columns, selected, select, notes }: Prop
 }
 
 /** SortHeader sorts by its column on a click, and reverses the order on the next. Times start with the newest. */
-function SortHeader({ column, sort, kind, label, children }: { column: string; sort: string; kind?: string; label: string; children?: ComponentChildren }) {
+function SortHeader({
+  column,
+  sort,
+  kind,
+  label,
+  children,
+}: {
+  column: string;
+  sort: string;
+  kind?: string;
+  label: string;
+  children?: ComponentChildren;
+}) {
   const first = column === "changed" ? `-${column}` : column;
   const next = sort === column ? `-${column}` : sort === `-${column}` ? column : first;
   return (
     <th scope="col" class={kind} aria-sort={sort === column ? "ascending" : sort === `-${column}` ? "descending" : undefined}>
       <div>
         {children}
-        <button class="sort" type="button" title={`Sort by ${label}`} onClick={() => navigate(href({ sort: next === "key" ? undefined : next }), true)}>
+        <button
+          class="sort"
+          type="button"
+          title={`Sort by ${label}`}
+          onClick={() => navigate(href({ sort: next === "key" ? undefined : next }), true)}
+        >
           {label}
         </button>
       </div>
@@ -188,7 +248,9 @@ export function FlagTable(props: Props) {
         <caption class="hide">Flags and what they serve in each environment</caption>
         <colgroup>
           <col class="c-key" />
-          {columns.map((env) => <col key={env} class={env === currentEnv() ? "c-here" : "c-env"} />)}
+          {columns.map((env) => (
+            <col key={env} class={env === currentEnv() ? "c-here" : "c-env"} />
+          ))}
           <col class="c-owner" />
           <col class="c-when" />
           <col class="c-act" />
@@ -197,10 +259,18 @@ export function FlagTable(props: Props) {
           <tr>
             <SortHeader column="key" sort={sort} label="Flag">
               <label class="select-row">
-                <input type="checkbox" aria-label={`Select all ${keys.length.toLocaleString("en")}`} checked={count === keys.length} indeterminate={count > 0 && count < keys.length} onChange={(e) => select(keys, e.currentTarget.checked)} />
+                <input
+                  type="checkbox"
+                  aria-label={`Select all ${keys.length.toLocaleString("en")}`}
+                  checked={count === keys.length}
+                  indeterminate={count > 0 && count < keys.length}
+                  onChange={(e) => select(keys, e.currentTarget.checked)}
+                />
               </label>
             </SortHeader>
-            {columns.map((env) => <SortHeader key={env} column={`env:${env}`} sort={sort} kind={env === currentEnv() ? "env here" : "env"} label={env} />)}
+            {columns.map((env) => (
+              <SortHeader key={env} column={`env:${env}`} sort={sort} kind={env === currentEnv() ? "env here" : "env"} label={env} />
+            ))}
             <SortHeader column="owner" sort={sort} kind="owner" label="Owner" />
             <SortHeader column="changed" sort={sort} kind="last" label="Last change" />
             <th scope="col">

@@ -62,7 +62,11 @@ function Actions({ env, state }: Props) {
         </ActionButton>
       )}
       {environments.value.length > 1 && (
-        <button class="btn long" type="button" onClick={() => onDemand(async () => (await import("./flag-bulk")).promoteFlags(env, [key], () => undefined))}>
+        <button
+          class="btn long"
+          type="button"
+          onClick={() => onDemand(async () => (await import("./flag-bulk")).promoteFlags(env, [key], () => undefined))}
+        >
           Promote
         </button>
       )}

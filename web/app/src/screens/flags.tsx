@@ -30,7 +30,10 @@ const verdictLabels: Record<string, string> = { unused: "Unused", constant: "Con
 /** loadStale returns the verdict and the reasons of each stale flag by key, and why unused flags may be missing. */
 async function loadStale(env: string): Promise<{ notes: ReadonlyMap<string, string>; warnings: string[] }> {
   const { flags: stale = [], warnings = [] } = await api.read("FlagService/Stale", { environment: env });
-  return { notes: new Map(stale.map((f) => [f.key ?? "", `${verdictLabels[f.verdict ?? ""] ?? "Review"}: ${(f.reasons ?? []).join("; ")}`])), warnings };
+  return {
+    notes: new Map(stale.map((f) => [f.key ?? "", `${verdictLabels[f.verdict ?? ""] ?? "Review"}: ${(f.reasons ?? []).join("; ")}`])),
+    warnings,
+  };
 }
 
 /** A view is a tab of the list. Its rows are undefined until the data that it needs is loaded. */
@@ -50,7 +53,11 @@ function viewsOf(all: Row[], env: string, neighbor: string | undefined, stale: R
     { name: "rolling", label: "Rolling out", rows: here && running && active.filter((r) => running.some((x) => x.flag === r.key)) },
     { name: "killed", label: "Killed", rows: here && active.filter((r) => here.get(r.key)?.killed) },
     { name: "stale", label: "Stale", rows: here && stale && active.filter((r) => stale.has(r.key)) },
-    { name: "differs", label: "Differs", rows: here && (!neighbor || flags.value.has(neighbor)) ? active.filter((r) => differsBetween(r.key, env, neighbor)) : undefined },
+    {
+      name: "differs",
+      label: "Differs",
+      rows: here && (!neighbor || flags.value.has(neighbor)) ? active.filter((r) => differsBetween(r.key, env, neighbor)) : undefined,
+    },
     { name: "archived", label: "Archived", rows: here && all.filter((r) => r.state.flag?.archived) },
   ];
 }
@@ -65,7 +72,11 @@ function sortBy(rows: Row[], sort: string): Row[] {
   if (column === "key") {
     return sort === column ? rows : [...rows].reverse();
   }
-  return sortRows(rows, column === "changed" ? (row) => row.changedAt : column === "owner" ? (row) => row.state.flag?.owner : served, sort !== column);
+  return sortRows(
+    rows,
+    column === "changed" ? (row) => row.changedAt : column === "owner" ? (row) => row.state.flag?.owner : served,
+    sort !== column,
+  );
 }
 
 /** The size and maximum age of the "Recently changed" group. */
@@ -73,18 +84,35 @@ const recent = { most: 5, days: 7 };
 
 function linesOf(rows: Row[], grouped: boolean): Line[] {
   const since = Date.now() - recent.days * 86_400_000;
-  const changed = grouped && rows.length > 2 * recent.most ? sortRows(rows.filter((r) => r.changedAt > since), (r) => r.changedAt, true).slice(0, recent.most) : [];
-  return changed.length === 0 ? rows : [{ heading: "Recently changed", count: changed.length }, ...changed, { heading: "By key", count: rows.length }, ...rows];
+  const changed =
+    grouped && rows.length > 2 * recent.most
+      ? sortRows(
+          rows.filter((r) => r.changedAt > since),
+          (r) => r.changedAt,
+          true,
+        ).slice(0, recent.most)
+      : [];
+  return changed.length === 0
+    ? rows
+    : [{ heading: "Recently changed", count: changed.length }, ...changed, { heading: "By key", count: rows.length }, ...rows];
 }
 
 /** Picker filters by one exact value, which it keeps in the URL parameter name. */
 function Picker({ name, options }: { name: "tag" | "owner"; options: [string, number][] }) {
   const value = query.value.get(name) ?? "";
   return options.length === 0 && !value ? null : (
-    <select aria-label={`Filter by ${name}`} value={value} onChange={(e) => navigate(href({ [name]: e.currentTarget.value || undefined }), true)}>
+    <select
+      aria-label={`Filter by ${name}`}
+      value={value}
+      onChange={(e) => navigate(href({ [name]: e.currentTarget.value || undefined }), true)}
+    >
       <option value="">All {name}s</option>
       {value && !options.some(([option]) => option === value) && <option value={value}>{value} (0)</option>}
-      {options.map(([option, count]) => <option key={option} value={option}>{option} ({count.toLocaleString("en")})</option>)}
+      {options.map(([option, count]) => (
+        <option key={option} value={option}>
+          {option} ({count.toLocaleString("en")})
+        </option>
+      ))}
     </select>
   );
 }
@@ -102,11 +130,21 @@ function BulkActions({ env, keys, archived, clear }: { env: string; keys: string
           Promote
         </button>
       )}
-      <ActionButton verb="flag.archive" env={env} onClick={() => onDemand(async () => (await import("./flag-removal")).removeFlags(archived ? "unarchive" : "archive", env, keys, clear))}>
+      <ActionButton
+        verb="flag.archive"
+        env={env}
+        onClick={() =>
+          onDemand(async () => (await import("./flag-removal")).removeFlags(archived ? "unarchive" : "archive", env, keys, clear))
+        }
+      >
         {archived ? "Unarchive" : "Archive"} {counted(keys.length, "flag")}
       </ActionButton>
       {archived && (
-        <ActionButton verb="flag.delete" env={env} onClick={() => onDemand(async () => (await import("./flag-removal")).removeFlags("delete", env, keys, clear))}>
+        <ActionButton
+          verb="flag.delete"
+          env={env}
+          onClick={() => onDemand(async () => (await import("./flag-removal")).removeFlags("delete", env, keys, clear))}
+        >
           Delete
         </ActionButton>
       )}
@@ -141,13 +179,18 @@ export function Flags() {
   const all = useMemo(() => rowsOf(flags.value, [env, ...names]), [flags.value, env, names.join()]);
   const views = useMemo(() => viewsOf(all, env, neighbor, stale.data?.notes), [all, neighbor, rollouts.value, stale.data]);
 
-  const [text = "", tag, owner, only, sort = "key"] = ["find", "tag", "owner", "only", "sort"].map((name) => query.value.get(name) || undefined);
+  const [text = "", tag, owner, only, sort = "key"] = ["find", "tag", "owner", "only", "sort"].map(
+    (name) => query.value.get(name) || undefined,
+  );
   const view = views.find((v) => v.name === only) ?? views[0];
   const tags = useMemo(() => countValues(view?.rows ?? [], (f) => f.tags ?? []), [view]);
   const owners = useMemo(() => countValues(view?.rows ?? [], (f) => (f.owner ? [f.owner] : [])), [view]);
   const { keys, lines } = useMemo(() => {
     const fits = matcher(text);
-    const rows = sortBy((view?.rows ?? []).filter((r) => fits(r) && (!tag || r.state.flag?.tags?.includes(tag)) && (!owner || r.state.flag?.owner === owner)), sort);
+    const rows = sortBy(
+      (view?.rows ?? []).filter((r) => fits(r) && (!tag || r.state.flag?.tags?.includes(tag)) && (!owner || r.state.flag?.owner === owner)),
+      sort,
+    );
     return { keys: rows.map((r) => r.key), lines: linesOf(rows, !text && !tag && !owner && !view?.name && sort === "key") };
   }, [view, text, tag, owner, sort]);
 
@@ -165,7 +208,12 @@ export function Flags() {
     <>
       <div class="title">
         <h1>Flags</h1>
-        <ActionButton verb="flag.put" env={env} class="btn primary" onClick={() => onDemand(async () => (await import("./new-flag")).newFlag(env))}>
+        <ActionButton
+          verb="flag.put"
+          env={env}
+          class="btn primary"
+          onClick={() => onDemand(async () => (await import("./new-flag")).newFlag(env))}
+        >
           <Icon name="plus" />
           New flag
         </ActionButton>
@@ -174,14 +222,28 @@ export function Flags() {
       <div class="filters flag-filters">
         <form class="find" role="search" aria-label="Flags" onSubmit={(e) => e.preventDefault()}>
           <Icon name="search" />
-          <input id="filter" type="search" aria-label="Filter flags" placeholder="Key, name, description or tag" value={text} onInput={(e) => navigate(href({ find: e.currentTarget.value || undefined }), true)} />
+          <input
+            id="filter"
+            type="search"
+            aria-label="Filter flags"
+            placeholder="Key, name, description or tag"
+            value={text}
+            onInput={(e) => navigate(href({ find: e.currentTarget.value || undefined }), true)}
+          />
           <kbd>/</kbd>
         </form>
         <Picker name="tag" options={tags} />
         <Picker name="owner" options={owners} />
         {names.length > 1 && (
-          <button class="btn choose-columns" type="button" onClick={() => onDemand(async () => (await import("./flag-columns")).openColumns(columns, chooseColumns))}>
-            Columns <span class="muted">{columns.length} of {names.length}</span>
+          <button
+            class="btn choose-columns"
+            type="button"
+            onClick={() => onDemand(async () => (await import("./flag-columns")).openColumns(columns, chooseColumns))}
+          >
+            Columns{" "}
+            <span class="muted">
+              {columns.length} of {names.length}
+            </span>
           </button>
         )}
       </div>
@@ -193,17 +255,40 @@ export function Flags() {
             </a>
           ))}
         </nav>
-        {view?.name === "differs" && neighbor && <span class="muted small">Flags that {env} and {neighbor} serve differently</span>}
+        {view?.name === "differs" && neighbor && (
+          <span class="muted small">
+            Flags that {env} and {neighbor} serve differently
+          </span>
+        )}
       </div>
-      {picked.length > 0 && <BulkActions env={env} keys={picked} archived={view?.name === "archived"} clear={() => setSelection({ env, keys: new Set() })} />}
+      {picked.length > 0 && (
+        <BulkActions env={env} keys={picked} archived={view?.name === "archived"} clear={() => setSelection({ env, keys: new Set() })} />
+      )}
       {view?.name === "stale" && stale.error && <LoadState of={stale} what="stale flags" />}
-      {view?.name === "stale" && stale.data?.warnings.map((warning) => <p key={warning} class="small muted">Note: {warning}.</p>)}
+      {view?.name === "stale" &&
+        stale.data?.warnings.map((warning) => (
+          <p key={warning} class="small muted">
+            Note: {warning}.
+          </p>
+        ))}
       {loading ? (
-        !(view?.name === "stale" && stale.error) && <p class="muted" aria-busy="true">Loading flags…</p>
+        !(view?.name === "stale" && stale.error) && (
+          <p class="muted" aria-busy="true">
+            Loading flags…
+          </p>
+        )
       ) : keys.length === 0 ? (
         <NoFlags none={all.length === 0} />
       ) : (
-        <FlagTable lines={lines} keys={keys} columns={columns} sort={sort} selected={selected} select={select} notes={view?.name === "stale" ? stale.data?.notes : undefined} />
+        <FlagTable
+          lines={lines}
+          keys={keys}
+          columns={columns}
+          sort={sort}
+          selected={selected}
+          select={select}
+          notes={view?.name === "stale" ? stale.data?.notes : undefined}
+        />
       )}
     </>
   );

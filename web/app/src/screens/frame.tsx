@@ -24,7 +24,8 @@ export function Logo() {
 const maxEnvironmentLinks = 5;
 
 /** isProduction reports whether an environment is the last protected one, or is named like production. */
-const isProduction = (env: string) => /(^|[-_.])prod/i.test(env) || environments.value.filter((e) => e.policy?.protected).at(-1)?.key === env;
+const isProduction = (env: string) =>
+  /(^|[-_.])prod/i.test(env) || environments.value.filter((e) => e.policy?.protected).at(-1)?.key === env;
 
 /** missingEnvironment returns the environment in the URL if it does not exist, or the token does not cover it. */
 function missingEnvironment(): string | undefined {
@@ -45,7 +46,12 @@ function Environments() {
   const selected = missingEnvironment() ? "" : currentEnv();
   if (environments.value.length > maxEnvironmentLinks) {
     return (
-      <select class="env-menu" aria-label="Selected environment" value={selected} onChange={(e) => navigate(href({ env: e.currentTarget.value, ...elsewhere }))}>
+      <select
+        class="env-menu"
+        aria-label="Selected environment"
+        value={selected}
+        onChange={(e) => navigate(href({ env: e.currentTarget.value, ...elsewhere }))}
+      >
         {!selected && <option value="">Choose an environment</option>}
         {environments.value.map((e) => (
           <option key={e.key} value={e.key}>
@@ -107,7 +113,10 @@ function NavigationLink({ name, icon, label, kind }: { name: string; icon: IconN
   const count = counts[name]?.();
   return (
     <li class={kind}>
-      <a href={screen(name === "flags" ? {} : { at: name })} aria-current={(currentEntry()?.name ?? currentScreenName()) === name ? "page" : undefined}>
+      <a
+        href={screen(name === "flags" ? {} : { at: name })}
+        aria-current={(currentEntry()?.name ?? currentScreenName()) === name ? "page" : undefined}
+      >
         <Icon name={icon} />
         {label}
         {Boolean(count) && (
@@ -126,7 +135,9 @@ function CurrentUser() {
   const { token: mine, actor } = self.value ?? {};
   const role = mine?.role !== actorName(actor) && mine?.role;
   const scoped = (mine?.scopedRoles ?? []).map((r) => `${r.role} of ${r.scope?.join(", ")}`);
-  const text = [actorName(actor), mine?.scope?.length ? `${mine.role} of ${mine.scope.join(", ")}` : role, ...scoped].filter(Boolean).join(", ");
+  const text = [actorName(actor), mine?.scope?.length ? `${mine.role} of ${mine.scope.join(", ")}` : role, ...scoped]
+    .filter(Boolean)
+    .join(", ");
   return (
     <div class="me">
       <span class="muted who-am-i" title={text}>
@@ -147,7 +158,11 @@ function CurrentUser() {
 /** Banner warns that the data is stale because the server is unreachable or has no quorum. */
 function Banner() {
   const age = staleSeconds.value || Number(cluster.value?.position?.ageMs ?? 0) / 1000;
-  const text = pollError.value || (staleSeconds.value || (cluster.value && !cluster.value.leader) ? `This server cannot reach a quorum. The data shown is ${formatSpan(age)} old.` : "");
+  const text =
+    pollError.value ||
+    (staleSeconds.value || (cluster.value && !cluster.value.leader)
+      ? `This server cannot reach a quorum. The data shown is ${formatSpan(age)} old.`
+      : "");
   return text ? (
     <div class="note loud" role="status">
       <Icon name="warn" />

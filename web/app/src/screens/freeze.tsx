@@ -33,11 +33,14 @@ export function useFreezes(env: string): FreezeJson[] {
 type Extent = Pick<FreezeJson, "of" | "flag">;
 
 /** freezeSubject names what a freeze covers. */
-export const freezeSubject = (env: string, { of, flag }: Extent): string => (of === "cluster" ? "all tenants" : of === "tenant" ? "all environments" : of === "flag" ? `${flag} in ${env}` : env);
+export const freezeSubject = (env: string, { of, flag }: Extent): string =>
+  of === "cluster" ? "all tenants" : of === "tenant" ? "all environments" : of === "flag" ? `${flag} in ${env}` : env;
 
 export function freeze(env: string): void {
   const form = formState({ of: "", flag: "", length: "", planned: false });
-  const extents = ["", "tenant", ...(self.value?.token?.everywhere ? ["cluster"] : [])].map((of) => [of, freezeSubject(env, { of })] as const);
+  const extents = ["", "tenant", ...(self.value?.token?.everywhere ? ["cluster"] : [])].map(
+    (of) => [of, freezeSubject(env, { of })] as const,
+  );
   openDialog({
     title: `Freeze ${env}?`,
     text: "Until the freeze ends, no rollout starts or advances and no schedule runs. Kill and Abort still work.",
@@ -46,10 +49,29 @@ export function freeze(env: string): void {
       <details>
         <summary>Duration and extent</summary>
         <div class="stack freeze-options">
-          <TextField id="freeze-length" label="Duration, such as 2h" placeholder="Until it is unfrozen" value={form.value.length} change={(length) => form.set({ length })} />
-          <SelectField id="freeze-of" label="Covers" options={[...extents, ["flag", "one flag"]]} value={form.value.of} change={(of) => form.set({ of })} />
-          {form.value.of === "flag" && <TextField id="freeze-flag" label="Flag key" value={form.value.flag} change={(flag) => form.set({ flag })} />}
-          <CheckField id="freeze-planned" label="Planned window, not an incident" value={form.value.planned} change={(planned) => form.set({ planned })} />
+          <TextField
+            id="freeze-length"
+            label="Duration, such as 2h"
+            placeholder="Until it is unfrozen"
+            value={form.value.length}
+            change={(length) => form.set({ length })}
+          />
+          <SelectField
+            id="freeze-of"
+            label="Covers"
+            options={[...extents, ["flag", "one flag"]]}
+            value={form.value.of}
+            change={(of) => form.set({ of })}
+          />
+          {form.value.of === "flag" && (
+            <TextField id="freeze-flag" label="Flag key" value={form.value.flag} change={(flag) => form.set({ flag })} />
+          )}
+          <CheckField
+            id="freeze-planned"
+            label="Planned window, not an incident"
+            value={form.value.planned}
+            change={(planned) => form.set({ planned })}
+          />
         </div>
       </details>
     ),
@@ -73,7 +95,9 @@ export const unfreeze = (env: string, { of, flag }: Extent = {}) =>
     act: async () => {
       const { freeze: remaining } = await write("RolloutService/Unfreeze", { environment: env, of, flag });
       freezeChanges.value++;
-      toast.value = remaining ? { text: `This freeze has ended, but another one still covers ${freezeSubject(env, remaining)}.`, harm: true } : { text: `Unfrozen: ${freezeSubject(env, { of, flag })}` };
+      toast.value = remaining
+        ? { text: `This freeze has ended, but another one still covers ${freezeSubject(env, remaining)}.`, harm: true }
+        : { text: `Unfrozen: ${freezeSubject(env, { of, flag })}` };
     },
   });
 
@@ -101,7 +125,15 @@ export function Frozen({ env, freezes }: { env: string; freezes: FreezeJson[] })
           <Icon name="pause" />
           <div>
             <b>
-              {f.flag || (f.of === "tenant" || f.of === "cluster" ? "Every environment" : env)} is frozen{f.until ? <>, until <When at={f.until} /></> : ""}.
+              {f.flag || (f.of === "tenant" || f.of === "cluster" ? "Every environment" : env)} is frozen
+              {f.until ? (
+                <>
+                  , until <When at={f.until} />
+                </>
+              ) : (
+                ""
+              )}
+              .
             </b>{" "}
             {actorName(f.by)}
             {f.reason && <>: “{f.reason}”</>}

@@ -41,8 +41,10 @@ export function Guard() {
           <h1>Guarded change of {guardSubject(g)}</h1>
           <p>
             Made by {actorName(g.author)} in {env} at <When at={g.startedAt} />
-            {g.comment ? `: “${g.comment}”.` : "."} The metrics come from the template <a href={screen({ env, template: g.template })}>{g.template}</a>
-            {g.byPolicy ? ", because the environment guards all changes" : ""}. {g.changeId && <a href={screen({ env, review: g.changeId })}>View the change request</a>}
+            {g.comment ? `: “${g.comment}”.` : "."} The metrics come from the template{" "}
+            <a href={screen({ env, template: g.template })}>{g.template}</a>
+            {g.byPolicy ? ", because the environment guards all changes" : ""}.{" "}
+            {g.changeId && <a href={screen({ env, review: g.changeId })}>View the change request</a>}
           </p>
         </div>
         <CancelGuard guard={g} />

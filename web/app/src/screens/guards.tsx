@@ -12,7 +12,15 @@ import { usePolled } from "../polled";
 import { latestRevision } from "../store";
 import { write } from "../write";
 
-const labels: Record<string, string> = { RUNNING: "Watching", PASSED: "Passed", REVERTED: "Reverted", CONFLICT: "Not reverted", NO_DATA: "No data", INCONCLUSIVE: "Inconclusive", CANCELLED: "Cancelled" };
+const labels: Record<string, string> = {
+  RUNNING: "Watching",
+  PASSED: "Passed",
+  REVERTED: "Reverted",
+  CONFLICT: "Not reverted",
+  NO_DATA: "No data",
+  INCONCLUSIVE: "Inconclusive",
+  CANCELLED: "Cancelled",
+};
 
 const isRunning = (g: GuardJson) => g.status === "RUNNING";
 
@@ -39,7 +47,13 @@ export function CancelGuard({ guard: g, quiet }: { guard: GuardJson; quiet?: boo
       },
     });
   return isRunning(g) ? (
-    <ActionButton verb="guard.cancel" env={g.environment} class={quiet ? "btn quiet" : "btn"} label={`Cancel guard ${g.id}`} onClick={cancel}>
+    <ActionButton
+      verb="guard.cancel"
+      env={g.environment}
+      class={quiet ? "btn quiet" : "btn"}
+      label={`Cancel guard ${g.id}`}
+      onClick={cancel}
+    >
       Cancel guard
     </ActionButton>
   ) : null;
@@ -47,7 +61,10 @@ export function CancelGuard({ guard: g, quiet }: { guard: GuardJson; quiet?: boo
 
 /** useGuards polls slowly, because the list can be long. A new revision polls at once. */
 const useGuards = (env: string) =>
-  usePolled(async () => (await api.read("GuardService/List", { environment: env })).guards ?? [], env, { intervalMs: 5000, version: Number(latestRevision.value) });
+  usePolled(async () => (await api.read("GuardService/List", { environment: env })).guards ?? [], env, {
+    intervalMs: 5000,
+    version: Number(latestRevision.value),
+  });
 
 export function GuardedChanges({ env }: { env: string }) {
   const { known = [], error } = useGuards(env);
@@ -103,8 +120,17 @@ export function FlagGuards({ env, state }: { env: string; state: FlagStateJson }
   const { known = [], error } = useGuards(env);
   const names = [`flag/${state.flag?.key}`, `config/${state.flag?.key}`];
   // A guard names only the first objects of a large write, so the revisions are compared too.
-  const own = known.filter((g) => g.objects?.some((o) => names.includes(o)) || g.writeRevision === state.revision || (g.status === "REVERTED" && g.endRevision === state.revision));
-  const shown = own.filter((g, i) => isRunning(g) || (i === 0 && g.status !== "PASSED" && g.status !== "CANCELLED" && Date.now() - Date.parse(g.endedAt ?? "") < 86_400_000));
+  const own = known.filter(
+    (g) =>
+      g.objects?.some((o) => names.includes(o)) ||
+      g.writeRevision === state.revision ||
+      (g.status === "REVERTED" && g.endRevision === state.revision),
+  );
+  const shown = own.filter(
+    (g, i) =>
+      isRunning(g) ||
+      (i === 0 && g.status !== "PASSED" && g.status !== "CANCELLED" && Date.now() - Date.parse(g.endedAt ?? "") < 86_400_000),
+  );
   return (
     <>
       <ErrorMessage text={error && `Could not check whether a change of this flag is guarded: ${error}`} />

@@ -38,7 +38,10 @@ interface Page {
 /** loadPage merges the versions up to a revision with the audit events that created no version, such as kills. */
 async function loadPage(ref: ObjectRef, size: number, upTo: string | undefined): Promise<Page> {
   const filter = { environment: ref.env, target: `${ref.kind}/${ref.key}` };
-  const [versions, audit] = await Promise.all([loadVersions(ref, size + 1, upTo), missingRole("audit.read") ? undefined : api.read("AuditService/List", { newest: true, limit: 200, filter })]);
+  const [versions, audit] = await Promise.all([
+    loadVersions(ref, size + 1, upTo),
+    missingRole("audit.read") ? undefined : api.read("AuditService/List", { newest: true, limit: 200, filter }),
+  ]);
   const rows = audit?.rows ?? [];
   const definitions = versions.map((v) => decodeRecord(v.record));
   const entries = versions.slice(0, size).map((version, i): Entry => {
@@ -51,9 +54,14 @@ async function loadPage(ref: ObjectRef, size: number, upTo: string | undefined):
     return { event, version, sides, summary: summarizeDiff(ref.kind, sides.before, sides.after).join("; ") || describeVerb(version.verb) };
   });
   const [oldest, newest] = [Number(versions[size]?.revision ?? 0), Number(upTo ?? Infinity)];
-  const others = rows.filter((r) => Number(r.revision) > oldest && Number(r.revision) <= newest && !versions.some((v) => v.revision === r.revision));
+  const others = rows.filter(
+    (r) => Number(r.revision) > oldest && Number(r.revision) <= newest && !versions.some((v) => v.revision === r.revision),
+  );
   return {
-    entries: [...entries, ...others.map((event) => ({ event, summary: describeEvent(event) + (reasonOf(event) && `: ${reasonOf(event)}`) }))].sort((a, b) => Number(b.event.revision) - Number(a.event.revision)),
+    entries: [
+      ...entries,
+      ...others.map((event) => ({ event, summary: describeEvent(event) + (reasonOf(event) && `: ${reasonOf(event)}`) })),
+    ].sort((a, b) => Number(b.event.revision) - Number(a.event.revision)),
     current: versions[0],
     next: versions[size]?.revision,
   };
@@ -80,12 +88,23 @@ function HistoryPage({ object, revision, upTo, current }: PageProps) {
           <When at={event.at} />
           <Disclosure
             summary={<span class={event.verb === "flag.kill" ? "killed" : undefined}>{summary}</span>}
-            note={<><Attribution write={event} />{event.origin?.reason ? ` (${event.origin.reason})` : version && reasonOf(event) && `: ${reasonOf(event)}`}</>}
+            note={
+              <>
+                <Attribution write={event} />
+                {event.origin?.reason ? ` (${event.origin.reason})` : version && reasonOf(event) && `: ${reasonOf(event)}`}
+              </>
+            }
             actions={
               version?.record &&
               newest &&
               version.record !== newest.record && (
-                <ActionButton verb={`${object.kind}.restore`} env={object.env} of={object.kind === "flag" ? flags.value.get(object.env)?.get(object.key)?.flag : undefined} class="btn quiet" onClick={() => confirmRestore(object, newest, version)}>
+                <ActionButton
+                  verb={`${object.kind}.restore`}
+                  env={object.env}
+                  of={object.kind === "flag" ? flags.value.get(object.env)?.get(object.key)?.flag : undefined}
+                  class="btn quiet"
+                  onClick={() => confirmRestore(object, newest, version)}
+                >
                   Restore
                 </ActionButton>
               )
@@ -132,8 +151,13 @@ function ObjectHistory({ object, revision }: { object: ObjectRef; revision: stri
 }
 
 export function History({ env, flag, revision }: { env: string; flag: string; revision?: string }) {
-  const overrides = flags.value.get(env)?.get(flag)?.exposures?.map((e) => e.revision);
+  const overrides = flags.value
+    .get(env)
+    ?.get(flag)
+    ?.exposures?.map((e) => e.revision);
   return <ObjectHistory object={{ kind: "flag", env, key: flag }} revision={`${revision} ${overrides?.join()}`} />;
 }
 
-export const SegmentHistory = ({ env, segment, revision = "" }: { env: string; segment: string; revision?: string }) => <ObjectHistory object={{ kind: "segment", env, key: segment }} revision={revision} />;
+export const SegmentHistory = ({ env, segment, revision = "" }: { env: string; segment: string; revision?: string }) => (
+  <ObjectHistory object={{ kind: "segment", env, key: segment }} revision={revision} />
+);

@@ -11,9 +11,14 @@ import { currentEnv } from "../store";
 import { type Preview, usePreview } from "./effect";
 
 /** useImpactPreview requests the impact preview of a draft. It has no data if the draft is incomplete, or if the caller may not preview. */
-export function useImpactPreview(env: string, draft: { flag: FlagJson } | { changeId: string }, complete: boolean): Preview<PreviewResponseJson | undefined> {
+export function useImpactPreview(
+  env: string,
+  draft: { flag: FlagJson } | { changeId: string },
+  complete: boolean,
+): Preview<PreviewResponseJson | undefined> {
   const enabled = complete && !missingRole("flag.preview", env);
-  const load = async (signal: AbortSignal) => (enabled ? api.read("EvaluationService/Preview", { environment: env, ...draft }, signal) : undefined);
+  const load = async (signal: AbortSignal) =>
+    enabled ? api.read("EvaluationService/Preview", { environment: env, ...draft }, signal) : undefined;
   const preview = usePreview(load, [env, JSON.stringify(draft), enabled]);
   return enabled ? preview : { pending: false };
 }
@@ -33,15 +38,24 @@ const reasons: Record<string, string> = { DISABLED: "Targeting is off", PREREQUI
 function Coverage({ flag, answer }: { flag?: FlagJson; answer: PreviewResponseJson }) {
   const env = currentEnv();
   const keys = flag ? [flag.key ?? ""] : (answer.effect?.flags ?? []).map((f) => f.key ?? "");
-  const usage = useLoaded(async () => (keys.length > 0 ? api.read("UsageService/List", { environment: env, keys, window: "1h", include: ["flags"] }) : {}), `${env} ${keys.join()}`, String(answer.people));
+  const usage = useLoaded(
+    async () => (keys.length > 0 ? api.read("UsageService/List", { environment: env, keys, window: "1h", include: ["flags"] }) : {}),
+    `${env} ${keys.join()}`,
+    String(answer.people),
+  );
   const sampled = answer.applications ?? [];
   const uncovered = uncoveredApplications(usage.data ?? {}, sampled);
   return (
     <ul class="facts coverage" aria-label="Sample">
-      <Fact icon="people">{sampled.length > 0 ? `The sample covers ${applicationList(sampled.map((a) => a.name || "unnamed callers"))}.` : "No users can be counted: no contexts were sampled in the last hour."}</Fact>
+      <Fact icon="people">
+        {sampled.length > 0
+          ? `The sample covers ${applicationList(sampled.map((a) => a.name || "unnamed callers"))}.`
+          : "No users can be counted: no contexts were sampled in the last hour."}
+      </Fact>
       {uncovered.length > 0 && (
         <Fact icon="warn">
-          <b>Not covered:</b> {applicationList(uncovered)}.{uncovered.some(mayBeTokenId) && " An application without a name is listed by the ID of its key."}
+          <b>Not covered:</b> {applicationList(uncovered)}.
+          {uncovered.some(mayBeTokenId) && " An application without a name is listed by the ID of its key."}
         </Fact>
       )}
       {usage.error && <Fact icon="warn">Other applications may be missing from the sample. {usage.error}</Fact>}
@@ -60,7 +74,11 @@ export function Impact({ flag, answer }: { flag?: FlagJson; answer: PreviewRespo
   const { people = 0, changed = 0, changedLater, groups = [], examples = [] } = answer;
   const shown = changedLater ?? changed;
   if (people === 0) {
-    return answer.off ? <p class="small muted">No users can be counted: this server does not keep recent contexts.</p> : <Coverage flag={flag} answer={answer} />;
+    return answer.off ? (
+      <p class="small muted">No users can be counted: this server does not keep recent contexts.</p>
+    ) : (
+      <Coverage flag={flag} answer={answer} />
+    );
   }
   const who = (rule: string | undefined) => {
     const found = flag?.rules?.find((r) => r.id === rule);
@@ -72,7 +90,8 @@ export function Impact({ flag, answer }: { flag?: FlagJson; answer: PreviewRespo
       <div class="answer" aria-live="polite">
         <output>{count(shown)}</output>
         <span>
-          {people === 1 ? "of 1 recent user" : `of the last ${count(people)} users`} {shown === 1 && people === 1 ? "gets" : "get"} a different result
+          {people === 1 ? "of 1 recent user" : `of the last ${count(people)} users`} {shown === 1 && people === 1 ? "gets" : "get"} a
+          different result
           {changedLater !== undefined && ` later, and ${count(changed)} at once`}
         </span>
       </div>
@@ -96,7 +115,13 @@ export function Impact({ flag, answer }: { flag?: FlagJson; answer: PreviewRespo
                   {!flag && g.ruleId && <span class="muted what"> by the rule {g.ruleId}</span>}
                 </th>
                 <td>
-                  {g.before === g.after ? <b>another value</b> : <>{variant(g.before)} → <b>{variant(g.after)}</b></>}
+                  {g.before === g.after ? (
+                    <b>another value</b>
+                  ) : (
+                    <>
+                      {variant(g.before)} → <b>{variant(g.after)}</b>
+                    </>
+                  )}
                 </td>
                 <td class="num">{count(g.people)}</td>
               </tr>

@@ -38,10 +38,15 @@ function Status({ state = "", detail }: { state: string | undefined; detail: str
   );
 }
 
-const typeOf = (target: NotificationTargetJson): string => formats.get(target.settings?.format ?? "")?.name ?? target.settings?.format ?? "";
+const typeOf = (target: NotificationTargetJson): string =>
+  formats.get(target.settings?.format ?? "")?.name ?? target.settings?.format ?? "";
 
 function describeFilters({ events, environments, owners, severity }: NotificationSettingsJson = {}): string {
-  const limits = [environments?.length && `in ${environments.join(", ")}`, owners?.length && `owned by ${owners.join(", ")}`, severity && severity !== "info" && `at least ${severity}`];
+  const limits = [
+    environments?.length && `in ${environments.join(", ")}`,
+    owners?.length && `owned by ${owners.join(", ")}`,
+    severity && severity !== "info" && `at least ${severity}`,
+  ];
   return [events?.join(", ") || "All events", ...limits].filter(Boolean).join("; ");
 }
 
@@ -52,7 +57,10 @@ function testResult(key: string | undefined, delivery: NotificationDeliveryJson 
     return { text: `Test delivered to ${key}.` };
   }
   const pending = !delivery || delivery.result === "queued";
-  return { text: pending ? `The test of ${key} has no result yet. Check its deliveries.` : `Test failed for ${key}: ${outcomeOf(delivery)}`, harm: true };
+  return {
+    text: pending ? `The test of ${key} has no result yet. Check its deliveries.` : `Test failed for ${key}: ${outcomeOf(delivery)}`,
+    harm: true,
+  };
 }
 
 function TestButton({ target: { key }, quiet }: { target: NotificationTargetJson; quiet?: boolean }) {
@@ -68,7 +76,13 @@ function TestButton({ target: { key }, quiet }: { target: NotificationTargetJson
     settingsChanged();
   };
   return (
-    <ActionButton verb="notification.test" class={quiet ? "btn quiet" : "btn primary"} label={quiet ? `Send test to ${key}` : undefined} busy={busy} onClick={() => void (busy || send())}>
+    <ActionButton
+      verb="notification.test"
+      class={quiet ? "btn quiet" : "btn primary"}
+      label={quiet ? `Send test to ${key}` : undefined}
+      busy={busy}
+      onClick={() => void (busy || send())}
+    >
       Send test
     </ActionButton>
   );
@@ -157,7 +171,9 @@ const MissingKey = () => (
   <div class="panel stack" id="missing-secrets-key">
     <h3>Integrations need a secrets key</h3>
     <p>
-      hoist encrypts webhook URLs, and this server has no key for that. A single server creates its own, or logs why it could not. For a cluster, an operator must create one key, copy it to every server, and start each server with <code>--secrets-key-file secrets.key</code>.
+      hoist encrypts webhook URLs, and this server has no key for that. A single server creates its own, or logs why it could not. For a
+      cluster, an operator must create one key, copy it to every server, and start each server with{" "}
+      <code>--secrets-key-file secrets.key</code>.
     </p>
     <CodeBlock text="openssl rand -hex 32 > secrets.key" label="the command" />
   </div>
@@ -172,7 +188,13 @@ function IntegrationList() {
       title="Integrations"
       about="Notify Slack, Microsoft Teams or a webhook of kills, rollouts, change requests and other events."
       actions={
-        <ActionButton verb="notification.create" class="btn primary" disabled={keyless} describedBy={keyless ? "missing-secrets-key" : undefined} onClick={() => keyless || editIntegration()}>
+        <ActionButton
+          verb="notification.create"
+          class="btn primary"
+          disabled={keyless}
+          describedBy={keyless ? "missing-secrets-key" : undefined}
+          onClick={() => keyless || editIntegration()}
+        >
           Add integration
         </ActionButton>
       }
@@ -196,7 +218,17 @@ function IntegrationList() {
           },
           { title: "Type", cell: typeOf },
           { title: "Sends", cell: (target) => describeFilters(target.settings) },
-          { title: "Status", cell: ({ status }) => <Status state={status?.state} detail={[status?.error, status?.queued && `${status.queued} queued`, status?.dropped && `${status.dropped} dropped`].filter(Boolean).join("; ")} /> },
+          {
+            title: "Status",
+            cell: ({ status }) => (
+              <Status
+                state={status?.state}
+                detail={[status?.error, status?.queued && `${status.queued} queued`, status?.dropped && `${status.dropped} dropped`]
+                  .filter(Boolean)
+                  .join("; ")}
+              />
+            ),
+          },
         ]}
         actions={(target) => (
           <>

@@ -7,7 +7,25 @@ import { openDialog } from "../parts/dialog";
 import { TextField } from "../parts/fields";
 import { currentEnv, self } from "../store";
 import { type Column, Detail, environmentKeys, SettingsState, Section, SettingsTable } from "./settings-section";
-import { type Access, callerScope, countIn, createToken, EnvironmentsField, environmentsOf, Expiry, ExpiryField, expiryOf, RevokeButton, RoleField, roleName, ScopeField, Secret, tokenEnvironments, tokenName, useTokens } from "./tokens";
+import {
+  type Access,
+  callerScope,
+  countIn,
+  createToken,
+  EnvironmentsField,
+  environmentsOf,
+  Expiry,
+  ExpiryField,
+  expiryOf,
+  RevokeButton,
+  RoleField,
+  roleName,
+  ScopeField,
+  Secret,
+  tokenEnvironments,
+  tokenName,
+  useTokens,
+} from "./tokens";
 
 const sdkKinds = new Map([
   ["srv", { name: "Server-side", hint: "For backends. It receives all flags with their rules, so keep it secret." }],
@@ -21,7 +39,16 @@ const serviceKinds = new Map([
 ]);
 
 function KindField({ kinds, kind, change }: { kinds: typeof sdkKinds; kind: string; change: (kind: string) => void }) {
-  return <SelectField id="token-kind" label="Type" options={[...kinds].map(([key, { name }]) => [key, name])} hint={kinds.get(kind)?.hint} value={kind} change={change} />;
+  return (
+    <SelectField
+      id="token-kind"
+      label="Type"
+      options={[...kinds].map(([key, { name }]) => [key, name])}
+      hint={kinds.get(kind)?.hint}
+      value={kind}
+      change={change}
+    />
+  );
 }
 
 /** createSdkKey opens the dialog for a new server-side ("srv") or client-side ("cli") key. */
@@ -38,14 +65,33 @@ export function createSdkKey(initialKind = "srv", env = currentEnv()): void {
         <>
           <div class="field-pair">
             <KindField kinds={sdkKinds} kind={kind} change={(next) => form.set({ kind: next })} />
-            <SelectField id="token-env" label="Environment" options={environmentKeys().map((key) => [key, key])} value={environment} change={(next) => form.set({ environment: next })} />
+            <SelectField
+              id="token-env"
+              label="Environment"
+              options={environmentKeys().map((key) => [key, key])}
+              value={environment}
+              change={(next) => form.set({ environment: next })}
+            />
           </div>
           {kind === "cli" && (
-            <TermsField id="token-origins" label="Allowed origins" hint="Such as https://app.example.com or http://localhost:*. Without an origin, browsers cannot use the key." value={origins} change={(next) => form.set({ origins: next })} />
+            <TermsField
+              id="token-origins"
+              label="Allowed origins"
+              hint="Such as https://app.example.com or http://localhost:*. Without an origin, browsers cannot use the key."
+              value={origins}
+              change={(next) => form.set({ origins: next })}
+            />
           )}
           <ScopeField effect="Limits the flags that the application receives." scope={scope} change={(next) => form.set({ scope: next })} />
           <div class="field-pair">
-            <TextField id="token-rate" label="Rate limit" placeholder="No limit" hint="Evaluations per second on each server." value={rate} change={(text) => form.set({ rate: text })} />
+            <TextField
+              id="token-rate"
+              label="Rate limit"
+              placeholder="No limit"
+              hint="Evaluations per second on each server."
+              value={rate}
+              change={(text) => form.set({ rate: text })}
+            />
             <ExpiryField days={days} change={(text) => form.set({ days: text })} />
           </div>
         </>
@@ -54,7 +100,15 @@ export function createSdkKey(initialKind = "srv", env = currentEnv()): void {
     action: "Create",
     act: async (name) => {
       const { kind, environment, scope, origins, rate, days } = form.value;
-      const request = { kind, name, environments: [environment], scope, origins: kind === "cli" ? origins : [], rate: countIn("Rate limit", rate, 2 ** 32 - 1), expiresInMs: expiryOf(days) };
+      const request = {
+        kind,
+        name,
+        environments: [environment],
+        scope,
+        origins: kind === "cli" ? origins : [],
+        rate: countIn("Rate limit", rate, 2 ** 32 - 1),
+        expiresInMs: expiryOf(days),
+      };
       await createToken(request, `SDK key ${name}`, (secret) => <Secret text={secret} label="the SDK key" />);
     },
   });
@@ -62,7 +116,16 @@ export function createSdkKey(initialKind = "srv", env = currentEnv()): void {
 
 function createServiceToken(): void {
   const access: Access = { role: "editor", environments: undefined };
-  const form = formState({ ...access, kind: "adm", owner: "", scope: callerScope(), groups: [] as string[], actAs: false, everywhere: false, days: "" });
+  const form = formState({
+    ...access,
+    kind: "adm",
+    owner: "",
+    scope: callerScope(),
+    groups: [] as string[],
+    actAs: false,
+    everywhere: false,
+    days: "",
+  });
   const clusterWide = () => form.value.kind === "adm" && form.value.everywhere;
   openDialog({
     title: "New service token",
@@ -75,17 +138,47 @@ function createServiceToken(): void {
         <>
           <div class="field-pair">
             <KindField kinds={serviceKinds} kind={kind} change={(next) => form.set({ kind: next })} />
-            <TextField id="token-owner" label="Owner (optional)" hint="The user in the audit log. By default, the token's name." value={owner} change={(text) => form.set({ owner: text })} />
+            <TextField
+              id="token-owner"
+              label="Owner (optional)"
+              hint="The user in the audit log. By default, the token's name."
+              value={owner}
+              change={(text) => form.set({ owner: text })}
+            />
           </div>
           {kind === "adm" && <RoleField role={role} change={(next) => form.set({ role: next })} />}
           {!clusterWide() && <EnvironmentsField chosen={environments} change={(next) => form.set({ environments: next })} />}
-          {kind === "adm" && !everywhere && <ScopeField effect="Limits the flags and segments that the token can change." scope={scope} change={(next) => form.set({ scope: next })} />}
+          {kind === "adm" && !everywhere && (
+            <ScopeField
+              effect="Limits the flags and segments that the token can change."
+              scope={scope}
+              change={(next) => form.set({ scope: next })}
+            />
+          )}
           <div class="field-pair">
-            {kind === "adm" && <TermsField id="token-groups" label="Approver groups" value={groups} change={(next) => form.set({ groups: next })} />}
+            {kind === "adm" && (
+              <TermsField id="token-groups" label="Approver groups" value={groups} change={(next) => form.set({ groups: next })} />
+            )}
             <ExpiryField days={days} change={(text) => form.set({ days: text })} />
           </div>
-          {kind === "adm" && <CheckField id="token-act-as" label="Act on behalf of users" hint="For a gateway that names the user in X-User-ID." value={actAs} change={(on) => form.set({ actAs: on })} />}
-          {kind === "adm" && self.value?.token?.everywhere && <CheckField id="token-cluster" label="Cluster-wide" hint="Valid for every tenant and for cluster operations." value={everywhere} change={(on) => form.set({ everywhere: on })} />}
+          {kind === "adm" && (
+            <CheckField
+              id="token-act-as"
+              label="Act on behalf of users"
+              hint="For a gateway that names the user in X-User-ID."
+              value={actAs}
+              change={(on) => form.set({ actAs: on })}
+            />
+          )}
+          {kind === "adm" && self.value?.token?.everywhere && (
+            <CheckField
+              id="token-cluster"
+              label="Cluster-wide"
+              hint="Valid for every tenant and for cluster operations."
+              value={everywhere}
+              change={(on) => form.set({ everywhere: on })}
+            />
+          )}
         </>
       );
     },
@@ -96,14 +189,22 @@ function createServiceToken(): void {
         throw new Error("Name: enter what will use this token."); // without an owner, the token would act as the caller
       }
       const permissions = kind === "adm" ? { role, groups, actAs, everywhere, scope: everywhere ? [] : scope } : {};
-      const request = { kind, name, owner: owner.trim() || name, environments: clusterWide() ? [] : environmentsOf(environments), expiresInMs: expiryOf(days), ...permissions };
+      const request = {
+        kind,
+        name,
+        owner: owner.trim() || name,
+        environments: clusterWide() ? [] : environmentsOf(environments),
+        expiresInMs: expiryOf(days),
+        ...permissions,
+      };
       await createToken(request, `Service token ${name}`, (secret) => <Secret text={secret} label="the token" />);
     },
   });
 }
 
 /** The API does not mark service tokens. An admin token counts as one if it has a name but no email address, or acts for other users. */
-const isServiceToken = (token: TokenJson): boolean => (token.kind === "adm" ? Boolean(token.actAs || (token.name && !token.email)) : serviceKinds.has(token.kind ?? ""));
+const isServiceToken = (token: TokenJson): boolean =>
+  token.kind === "adm" ? Boolean(token.actAs || (token.name && !token.email)) : serviceKinds.has(token.kind ?? "");
 
 function tokenColumns(typeOf: (token: TokenJson) => string | undefined, detailOf: (token: TokenJson) => string): Column<TokenJson>[] {
   const twoLines = (first: preact.ComponentChild, second: preact.ComponentChild) => [first, <Detail key="detail">{second}</Detail>];
@@ -112,14 +213,20 @@ function tokenColumns(typeOf: (token: TokenJson) => string | undefined, detailOf
     { title: "Type", cell: (token) => twoLines(typeOf(token), detailOf(token)) },
     { title: "Environments", cell: tokenEnvironments },
     { title: "Scope", cell: (token) => token.scope?.join(", ") || <span class="muted">all flags</span> },
-    { title: "Created", cell: (token) => twoLines(<When key="at" at={token.createdAt} />, token.createdBy?.id && `by ${actorName(token.createdBy)}`) },
+    {
+      title: "Created",
+      cell: (token) => twoLines(<When key="at" at={token.createdAt} />, token.createdBy?.id && `by ${actorName(token.createdBy)}`),
+    },
     { title: "Expires", cell: (token) => <Expiry token={token} /> },
   ];
 }
 
 const sdkColumns = tokenColumns(
   (token) => sdkKinds.get(token.kind ?? "")?.name,
-  (token) => [token.kind === "cli" && (token.origins?.join(", ") || "native apps only"), token.rate && `at most ${token.rate}/s`].filter(Boolean).join("; "),
+  (token) =>
+    [token.kind === "cli" && (token.origins?.join(", ") || "native apps only"), token.rate && `at most ${token.rate}/s`]
+      .filter(Boolean)
+      .join("; "),
 );
 
 const serviceColumns = tokenColumns(
@@ -144,7 +251,13 @@ export function SdkKeys() {
       </div>
       <div class="stack">
         <SettingsState of={tokens} noun="SDK keys" />
-        <SettingsTable label="SDK keys" rows={tokens.data?.filter((token) => sdkKinds.has(token.kind ?? ""))} columns={sdkColumns} empty="No SDK keys yet. Create one for each application." {...tokenRows} />
+        <SettingsTable
+          label="SDK keys"
+          rows={tokens.data?.filter((token) => sdkKinds.has(token.kind ?? ""))}
+          columns={sdkColumns}
+          empty="No SDK keys yet. Create one for each application."
+          {...tokenRows}
+        />
       </div>
     </>
   );
@@ -163,7 +276,13 @@ export function ServiceTokens() {
       }
     >
       <SettingsState of={tokens} noun="service tokens" />
-      <SettingsTable label="Service tokens" rows={tokens.data?.filter(isServiceToken)} columns={serviceColumns} empty="No service tokens." {...tokenRows} />
+      <SettingsTable
+        label="Service tokens"
+        rows={tokens.data?.filter(isServiceToken)}
+        columns={serviceColumns}
+        empty="No service tokens."
+        {...tokenRows}
+      />
     </Section>
   );
 }

@@ -19,7 +19,9 @@ export function EmergencyActions({ env, flag, children }: { env: string; flag: s
         {children}
         <div>
           <dt>{state.killed ? "Killed" : "Kill"}</dt>
-          <dd>All users get <Variant name={state.flag?.off} />, regardless of the flag's rules.</dd>
+          <dd>
+            All users get <Variant name={state.flag?.off} />, regardless of the flag's rules.
+          </dd>
         </div>
       </dl>
       <KillDelivery env={env} state={state} />

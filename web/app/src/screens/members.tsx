@@ -11,10 +11,26 @@ import { TextField } from "../parts/fields";
 import { environments, self } from "../store";
 import { offboard } from "./offboard";
 import { Detail, SettingsState, Section, SettingsTable, useSettings } from "./settings-section";
-import { callerScope, createToken, EnvironmentsField, environmentsOf, Expiry, ExpiryField, expiryOf, RevokeButton, RoleField, roleName, ScopeField, Secret, tokenEnvironments, tokenName } from "./tokens";
+import {
+  callerScope,
+  createToken,
+  EnvironmentsField,
+  environmentsOf,
+  Expiry,
+  ExpiryField,
+  expiryOf,
+  RevokeButton,
+  RoleField,
+  roleName,
+  ScopeField,
+  Secret,
+  tokenEnvironments,
+  tokenName,
+} from "./tokens";
 
 /** personalTokens returns the tokens with which a member signs in. The SDK keys and triggers that the member owns have their own sections. */
-const personalTokens = (member: TenantMemberJson): TokenJson[] => member.tokens?.filter((token) => token.kind === "adm" || token.kind === "brk") ?? [];
+const personalTokens = (member: TenantMemberJson): TokenJson[] =>
+  member.tokens?.filter((token) => token.kind === "adm" || token.kind === "brk") ?? [];
 
 const sameUser = (a: string | undefined, b: string): boolean => a?.toLowerCase() === b.trim().toLowerCase();
 
@@ -40,24 +56,48 @@ function addMember(members: TenantMemberJson[], member?: TenantMemberJson): void
     groups: last?.groups ?? [],
     days: last?.expires ? String(Math.ceil((Date.parse(last.expires) - Date.parse(last.createdAt ?? "")) / 86_400_000)) : "",
   });
-  const knownGroups = [...new Set([...members.flatMap((m) => m.groups ?? []), ...environments.value.flatMap((e) => e.policy?.approvers ?? [])])].sort();
+  const knownGroups = [
+    ...new Set([...members.flatMap((m) => m.groups ?? []), ...environments.value.flatMap((e) => e.policy?.approvers ?? [])]),
+  ].sort();
   openDialog({
     title: member ? `New token for ${member.user}` : "Add member",
-    text: member ? "The permissions of a token cannot be edited. To change them, create a new token and revoke the old one." : "The member signs in with a personal token, which you get in the next step.",
+    text: member
+      ? "The permissions of a token cannot be edited. To change them, create a new token and revoke the old one."
+      : "The member signs in with a personal token, which you get in the next step.",
     wide: true,
     more: () => {
       const { user, email, role, environments: chosen, scope, groups, days } = form.value;
       return (
         <>
           <div class="field-pair">
-            {!member && <TextField id="member-user" label="User name" required focus value={user} hint={userHint(user, members)} change={(text) => form.set({ user: text })} />}
+            {!member && (
+              <TextField
+                id="member-user"
+                label="User name"
+                required
+                focus
+                value={user}
+                hint={userHint(user, members)}
+                change={(text) => form.set({ user: text })}
+              />
+            )}
             <TextField id="member-email" label="Email (optional)" value={email} change={(text) => form.set({ email: text })} />
           </div>
           <RoleField role={role} change={(next) => form.set({ role: next })} />
           <EnvironmentsField chosen={chosen} change={(next) => form.set({ environments: next })} />
-          <ScopeField effect="Limits the flags and segments that the member can change." scope={scope} change={(next) => form.set({ scope: next })} />
+          <ScopeField
+            effect="Limits the flags and segments that the member can change."
+            scope={scope}
+            change={(next) => form.set({ scope: next })}
+          />
           <div class="field-pair">
-            <TermsField id="member-groups" label="Approver groups" value={groups} suggestions={knownGroups} change={(next) => form.set({ groups: next })} />
+            <TermsField
+              id="member-groups"
+              label="Approver groups"
+              value={groups}
+              suggestions={knownGroups}
+              change={(next) => form.set({ groups: next })}
+            />
             <ExpiryField days={days} change={(text) => form.set({ days: text })} />
           </div>
         </>
@@ -70,12 +110,22 @@ function addMember(members: TenantMemberJson[], member?: TenantMemberJson): void
       if (!owner) {
         throw new Error("User name: enter the user who will use this token."); // the server's default is the caller
       }
-      const request = { kind: "adm", owner, email: email.trim(), role, environments: environmentsOf(chosen), scope, groups, expiresInMs: expiryOf(days) };
+      const request = {
+        kind: "adm",
+        owner,
+        email: email.trim(),
+        role,
+        environments: environmentsOf(chosen),
+        scope,
+        groups,
+        expiresInMs: expiryOf(days),
+      };
       await createToken(request, `Token for ${owner}`, (secret) => (
         <>
           <Secret text={secret} label="the token" />
           <p>
-            Send it to <b>{owner}</b> over a private channel. They sign in with it at <code>{new URL(".", location.href).href}</code>, or set it as <code>HOIST_TOKEN</code> for the CLI.
+            Send it to <b>{owner}</b> over a private channel. They sign in with it at <code>{new URL(".", location.href).href}</code>, or
+            set it as <code>HOIST_TOKEN</code> for the CLI.
           </p>
         </>
       ));
@@ -102,8 +152,16 @@ function MemberAccess({ member }: { member: TenantMemberJson }) {
       {tokens.map((token) => (
         <li key={token.id}>
           <div>
-            {(token.role || token.kind === "brk") && <Grant role={token.kind === "brk" ? "Break-glass" : roleName(token.role)} where={tokenEnvironments(token)} scope={token.scope} />}
-            {token.scopedRoles?.map((scoped, i) => <Grant key={i} role={roleName(scoped.role)} where={tokenEnvironments(scoped)} scope={scoped.scope} />)}
+            {(token.role || token.kind === "brk") && (
+              <Grant
+                role={token.kind === "brk" ? "Break-glass" : roleName(token.role)}
+                where={tokenEnvironments(token)}
+                scope={token.scope}
+              />
+            )}
+            {token.scopedRoles?.map((scoped, i) => (
+              <Grant key={i} role={roleName(scoped.role)} where={tokenEnvironments(scoped)} scope={scoped.scope} />
+            ))}
             <Detail>
               Token {tokenName(token)}
               {token.actAs && ", acts for other users"}
@@ -147,7 +205,11 @@ const LastActivity = ({ at }: { at: string | undefined }) =>
 
 export function Members() {
   const [former, setFormer] = useState(false);
-  const loaded = useSettings(async () => (await api.read("MemberService/List", { all: former })).members ?? [], String(former), "token.read");
+  const loaded = useSettings(
+    async () => (await api.read("MemberService/List", { all: former })).members ?? [],
+    String(former),
+    "token.read",
+  );
   const members = loaded.data?.filter((member) => former || !member.tokens?.length || personalTokens(member).length > 0);
   return (
     <Section
@@ -173,10 +235,20 @@ export function Members() {
         ]}
         actions={(member) => (
           <>
-            <ActionButton verb="token.create" class="btn quiet" label={`New token for ${member.user}`} onClick={() => addMember(members ?? [], member)}>
+            <ActionButton
+              verb="token.create"
+              class="btn quiet"
+              label={`New token for ${member.user}`}
+              onClick={() => addMember(members ?? [], member)}
+            >
               New token
             </ActionButton>
-            <ActionButton verb="member.offboard" class="btn quiet" label={`Offboard ${member.user}`} onClick={() => void offboard(member.user ?? "")}>
+            <ActionButton
+              verb="member.offboard"
+              class="btn quiet"
+              label={`Offboard ${member.user}`}
+              onClick={() => void offboard(member.user ?? "")}
+            >
               Offboard
             </ActionButton>
           </>

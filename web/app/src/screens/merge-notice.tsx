@@ -7,7 +7,11 @@ import { Icon } from "../parts/basics";
 import { describeClause, describeClauses } from "../sentence";
 import { Sentence } from "./rules";
 
-const serveText = (serve: ServeJson): string => serve.variant || shares(serve).map((s) => `${percent(s.percent)} ${shareName(s.variant)}`).join(", ");
+const serveText = (serve: ServeJson): string =>
+  serve.variant ||
+  shares(serve)
+    .map((s) => `${percent(s.percent)} ${shareName(s.variant)}`)
+    .join(", ");
 
 function ConflictValue({ kind, value }: { kind: Conflict["kind"]; value: unknown }) {
   if (value === undefined) {
@@ -43,14 +47,20 @@ export function MergeNotice<T>({ headline, changes, merge, apply }: MergeNoticeP
   return (
     <div class="note merge" id="merge">
       <p role="alert">
-        <Icon name="warn" /> <b>{headline} while you were editing:</b> {changes.join("; ")}. {conflicts.length > 0 ? "Some of your edits conflict with that version." : "Merging keeps their edits and yours."}
+        <Icon name="warn" /> <b>{headline} while you were editing:</b> {changes.join("; ")}.{" "}
+        {conflicts.length > 0 ? "Some of your edits conflict with that version." : "Merging keeps their edits and yours."}
       </p>
       {conflicts.map((c) => (
         <fieldset key={c.label}>
           <legend>{c.label}</legend>
           {(["theirs", "mine"] as const).map((side) => (
             <label key={side}>
-              <input type="radio" name={c.label} checked={choices.get(c.label) === side} onChange={() => setChoices(new Map(choices).set(c.label, side))} />
+              <input
+                type="radio"
+                name={c.label}
+                checked={choices.get(c.label) === side}
+                onChange={() => setChoices(new Map(choices).set(c.label, side))}
+              />
               <span>
                 {side === "mine" ? "Yours" : "Saved"}: <ConflictValue kind={c.kind} value={c[side]} />
               </span>
@@ -59,7 +69,13 @@ export function MergeNotice<T>({ headline, changes, merge, apply }: MergeNoticeP
         </fieldset>
       ))}
       <div class="btns">
-        <button class="btn" type="button" aria-disabled={unresolved > 0} aria-describedby={unresolved > 0 ? "unresolved" : undefined} onClick={() => unresolved === 0 && apply(merged)}>
+        <button
+          class="btn"
+          type="button"
+          aria-disabled={unresolved > 0}
+          aria-describedby={unresolved > 0 ? "unresolved" : undefined}
+          onClick={() => unresolved === 0 && apply(merged)}
+        >
           Merge
         </button>
         {unresolved > 0 && <span id="unresolved">Choose a version for each conflict.</span>}

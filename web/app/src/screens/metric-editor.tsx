@@ -26,8 +26,23 @@ const isSum = (kind: string) => kind === "mean" || kind === "count";
 const marginLabel = (kind: string) => `Margin, in ${isSum(kind) ? "percent" : "percentage points"}`;
 
 export function editMetric(env: string, known: MetricJson[], old: MetricJson | undefined, then: (key: string) => void): void {
-  const fields = signal({ events: "", total: "", ...old?.prometheus, address: old?.prometheus?.source || old?.prometheus?.address || "", cap: String(old?.cap ?? ""), denominator: old?.denominator ?? "", event: old?.event ?? "", kind: old?.prometheus ? "prometheus" : (old?.kind ?? "rate"), threshold: String(old?.threshold ?? ""), good: old?.good ?? "up", window: old?.window || "24h", grace: old?.grace ?? "", margin: String(old?.margin ?? "") });
-  const put = (name: keyof typeof fields.value) => (e: { currentTarget: { value: string } }) => (fields.value = { ...fields.value, [name]: e.currentTarget.value });
+  const fields = signal({
+    events: "",
+    total: "",
+    ...old?.prometheus,
+    address: old?.prometheus?.source || old?.prometheus?.address || "",
+    cap: String(old?.cap ?? ""),
+    denominator: old?.denominator ?? "",
+    event: old?.event ?? "",
+    kind: old?.prometheus ? "prometheus" : (old?.kind ?? "rate"),
+    threshold: String(old?.threshold ?? ""),
+    good: old?.good ?? "up",
+    window: old?.window || "24h",
+    grace: old?.grace ?? "",
+    margin: String(old?.margin ?? ""),
+  });
+  const put = (name: keyof typeof fields.value) => (e: { currentTarget: { value: string } }) =>
+    (fields.value = { ...fields.value, [name]: e.currentTarget.value });
   openDialog({
     title: old ? `Edit ${displayName(old)}` : "New metric",
     text: old ? "Experiments that have started keep the previous definition." : "A metric counts an event that your application reports.",
@@ -40,7 +55,14 @@ export function editMetric(env: string, known: MetricJson[], old: MetricJson | u
             counterFields.map(([name, label, example]) => (
               <div class="field" key={name}>
                 <label for={`metric-${name}`}>{label}</label>
-                <input id={`metric-${name}`} required autocomplete="off" placeholder={example} value={fields.value[name]} onInput={put(name)} />
+                <input
+                  id={`metric-${name}`}
+                  required
+                  autocomplete="off"
+                  placeholder={example}
+                  value={fields.value[name]}
+                  onInput={put(name)}
+                />
               </div>
             ))
           ) : (
@@ -110,9 +132,23 @@ export function editMetric(env: string, known: MetricJson[], old: MetricJson | u
       const { event, kind, threshold, good, window, grace, margin, address, events, total, cap, denominator } = fields.value;
       const key = old?.key ?? freeKey(name, new Set(known.map((m) => m.key ?? "")), "metric");
       const limit = kind === "quantile" ? { threshold: numberIn("Limit", threshold) } : {};
-      const source = kind === "prometheus" ? { kind: "rate", prometheus: { [address.includes(":") ? "address" : "source"]: address.trim(), events, total } } : { kind, event: event.trim(), window: window.replace(/\s/g, ""), grace: grace.replace(/\s/g, "") };
+      const source =
+        kind === "prometheus"
+          ? { kind: "rate", prometheus: { [address.includes(":") ? "address" : "source"]: address.trim(), events, total } }
+          : { kind, event: event.trim(), window: window.replace(/\s/g, ""), grace: grace.replace(/\s/g, "") };
       const sums = isSum(kind) ? { cap: numberIn("Cap", cap.trim() || "0"), denominator: denominator.trim() } : {};
-      await write("ExperimentService/PutMetric", { environment: env, metric: { key, ...(name === key ? {} : { name }), ...source, good, margin: numberIn(marginLabel(kind), margin.trim() || "0"), ...limit, ...sums } });
+      await write("ExperimentService/PutMetric", {
+        environment: env,
+        metric: {
+          key,
+          ...(name === key ? {} : { name }),
+          ...source,
+          good,
+          margin: numberIn(marginLabel(kind), margin.trim() || "0"),
+          ...limit,
+          ...sums,
+        },
+      });
       toast.value = { text: `Saved: ${name}` };
       then(key);
     },

@@ -24,7 +24,10 @@ function merge(known: Measurements, more: [string, RolloutMeasurementJson][]): M
   const added = more.filter(([name, x]) => !known.get(name)?.some((old) => timeOf(old) === timeOf(x)));
   const all = new Map(known);
   for (const name of new Set(added.map(([name]) => name))) {
-    all.set(name, [...(known.get(name) ?? []), ...added.flatMap(([other, x]) => (other === name ? [x] : []))].sort((a, b) => timeOf(a) - timeOf(b)));
+    all.set(
+      name,
+      [...(known.get(name) ?? []), ...added.flatMap(([other, x]) => (other === name ? [x] : []))].sort((a, b) => timeOf(a) - timeOf(b)),
+    );
   }
   return added.length > 0 ? all : known;
 }
@@ -34,8 +37,12 @@ const maxLogEntries = 200;
 
 async function loadLog(environment: string, id: string): Promise<[string, RolloutMeasurementJson][]> {
   const { rows = [] } = await api.read("RolloutService/History", { environment, id, limit: maxLogEntries });
-  const records = rows.flatMap((row) => (row.record ? [JSON.parse(new TextDecoder().decode(Uint8Array.from(atob(row.record), (c) => c.charCodeAt(0)))) as LogRecord] : []));
-  return records.flatMap((record) => record.measured ?? []).map(({ metric, measurement }) => [metric, { ...measurement, at: new Date(measurement.at).toISOString() }]);
+  const records = rows.flatMap((row) =>
+    row.record ? [JSON.parse(new TextDecoder().decode(Uint8Array.from(atob(row.record), (c) => c.charCodeAt(0)))) as LogRecord] : [],
+  );
+  return records
+    .flatMap((record) => record.measured ?? [])
+    .map(({ metric, measurement }) => [metric, { ...measurement, at: new Date(measurement.at).toISOString() }]);
 }
 
 /**
@@ -46,7 +53,9 @@ export function useMeasurements(r: RolloutJson): Measurements {
   const [seen, setSeen] = useState<Measurements>(new Map());
   const { data: logged } = useLoaded(() => loadLog(r.environment ?? "", r.id ?? ""), r.id ?? "");
   useEffect(() => {
-    const newest = (r.runs ?? []).flatMap((run) => run.metrics ?? []).flatMap((m) => (m.measurements ?? []).map((x): [string, RolloutMeasurementJson] => [m.name ?? "", x]));
+    const newest = (r.runs ?? [])
+      .flatMap((run) => run.metrics ?? [])
+      .flatMap((m) => (m.measurements ?? []).map((x): [string, RolloutMeasurementJson] => [m.name ?? "", x]));
     setSeen((known) => merge(known, newest));
   }, [r]);
   useEffect(() => setSeen((known) => merge(known, logged ?? [])), [logged]);
@@ -63,7 +72,16 @@ function Ticks({ measurements }: { measurements: RolloutMeasurementJson[] }) {
     <svg class="ticks" aria-hidden="true">
       {shown.map((x, i) => {
         const { level } = verdictHealth(x.verdict);
-        return <rect key={x.at} class={level === "harm" ? "bad" : level === "ok" ? undefined : "none"} x={`${i * slot}%`} width={`${slot * 0.7}%`} y={level === "harm" ? 0 : 6} height={level === "harm" ? 12 : 5} />;
+        return (
+          <rect
+            key={x.at}
+            class={level === "harm" ? "bad" : level === "ok" ? undefined : "none"}
+            x={`${i * slot}%`}
+            width={`${slot * 0.7}%`}
+            y={level === "harm" ? 0 : 6}
+            height={level === "harm" ? 12 : 5}
+          />
+        );
       })}
     </svg>
   );
@@ -73,12 +91,25 @@ const maxRows = 20;
 
 function Details({ metric: m, measurements }: { metric: RolloutMetricJson; measurements: RolloutMeasurementJson[] }) {
   const detail = measurements.at(-1)?.detail;
-  const fields = { Query: m.query, "Fails if": m.failureCondition, "Passes if": m.successCondition, "Latest result": m.provider === "outcomes" || m.provider === "burnRate" ? detail : "" };
+  const fields = {
+    Query: m.query,
+    "Fails if": m.failureCondition,
+    "Passes if": m.successCondition,
+    "Latest result": m.provider === "outcomes" || m.provider === "burnRate" ? detail : "",
+  };
   return (
     <details>
       <summary>{m.query ? "Query and measurements" : "Measurements"}</summary>
       <dl class="pairs">
-        {Object.entries(fields).map(([label, text]) => text && [<dt key={label}>{label}</dt>, <dd key={text}><code>{text}</code></dd>])}
+        {Object.entries(fields).map(
+          ([label, text]) =>
+            text && [
+              <dt key={label}>{label}</dt>,
+              <dd key={text}>
+                <code>{text}</code>
+              </dd>,
+            ],
+        )}
       </dl>
       <table class="table wraps">
         <thead>
@@ -91,14 +122,17 @@ function Details({ metric: m, measurements }: { metric: RolloutMetricJson; measu
           </tr>
         </thead>
         <tbody>
-          {measurements.slice(-maxRows).reverse().map((x) => (
-            <tr key={x.at}>
-              <th scope="row">{formatClock(timeOf(x) / 1000, true)}</th>
-              <td>{formatResult(x.value, m) || "–"}</td>
-              <td>{formatResult(x.stable, m) || "–"}</td>
-              <td>{verdictHealth(x.verdict).label}</td>
-            </tr>
-          ))}
+          {measurements
+            .slice(-maxRows)
+            .reverse()
+            .map((x) => (
+              <tr key={x.at}>
+                <th scope="row">{formatClock(timeOf(x) / 1000, true)}</th>
+                <td>{formatResult(x.value, m) || "–"}</td>
+                <td>{formatResult(x.stable, m) || "–"}</td>
+                <td>{verdictHealth(x.verdict).label}</td>
+              </tr>
+            ))}
         </tbody>
       </table>
       {measurements.length > maxRows && <p class="small muted">The newest {counted(maxRows, "measurement")}.</p>}
@@ -118,7 +152,10 @@ interface Props {
 export function Metric({ metric: m, measurements, raises = [], cohort }: Props) {
   const [hovered, setHovered] = useState<Point | undefined>();
   const last = measurements.at(-1);
-  const points = useMemo(() => measurements.map((x) => ({ at: timeOf(x) / 1000, value: parseMeasurement(x.value, m), stable: parseMeasurement(x.stable, m) })), [measurements.length, last?.at]);
+  const points = useMemo(
+    () => measurements.map((x) => ({ at: timeOf(x) / 1000, value: parseMeasurement(x.value, m), stable: parseMeasurement(x.stable, m) })),
+    [measurements.length, last?.at],
+  );
   const shown = (hovered && measurements.find((x) => timeOf(x) / 1000 === hovered.at)) ?? last;
   const limit = metricLimit(m);
   const [value, stable] = [shown?.value, shown?.stable].map((text) => formatResult(text, m) || "no value");
@@ -157,7 +194,8 @@ export function Metric({ metric: m, measurements, raises = [], cohort }: Props) 
       )}
       {last && <Ticks measurements={measurements} />}
       <p class="small muted">
-        {describeCounts(m)} {measurements.length > 0 && (m.count ?? 0) > measurements.length && `Only the newest ${measurements.length} are shown.`}
+        {describeCounts(m)}{" "}
+        {measurements.length > 0 && (m.count ?? 0) > measurements.length && `Only the newest ${measurements.length} are shown.`}
       </p>
       {last?.verdict === "Error" && <ErrorMessage text={`The last query failed: ${last.detail}`} />}
       <Details metric={m} measurements={measurements} />

@@ -47,8 +47,22 @@ const keyOf = (form: Form) => form.key?.trim() ?? keyFromName(form.details.name 
 /** initialVariants serves the current behaviour while targeting is off. */
 const initialVariants = (type: string): Pick<Form, "variants" | "on" | "off"> =>
   type === "boolean"
-    ? { variants: [{ key: "on", text: "true" }, { key: "off", text: "false" }], on: 0, off: 1 }
-    : { variants: [{ key: "control", text: "" }, { key: "treatment", text: "" }], on: 0, off: 0 };
+    ? {
+        variants: [
+          { key: "on", text: "true" },
+          { key: "off", text: "false" },
+        ],
+        on: 0,
+        off: 1,
+      }
+    : {
+        variants: [
+          { key: "control", text: "" },
+          { key: "treatment", text: "" },
+        ],
+        on: 0,
+        off: 0,
+      };
 
 /** parseForm returns the flag, and the problems of fields that cannot be parsed. */
 function parseForm(form: Form): { flag: FlagJson; problems: ProblemJson[] } {
@@ -75,7 +89,8 @@ function parseForm(form: Form): { flag: FlagJson; problems: ProblemJson[] } {
 
 function VariantRows({ form, change }: { form: Form; change: Change }) {
   const { variants, problems } = form;
-  const put = (i: number, fields: Partial<Form["variants"][number]>) => change({ variants: variants.map((v, j) => (j === i ? { ...v, ...fields } : v)) });
+  const put = (i: number, fields: Partial<Form["variants"][number]>) =>
+    change({ variants: variants.map((v, j) => (j === i ? { ...v, ...fields } : v)) });
   const remove = (i: number) => {
     const shift = (index: number) => (index === i ? 0 : index > i ? index - 1 : index);
     change({ variants: variants.filter((_, j) => j !== i), on: shift(form.on), off: shift(form.off) });
@@ -86,8 +101,22 @@ function VariantRows({ form, change }: { form: Form; change: Change }) {
       <legend class="label">Variants</legend>
       {variants.map((v, i) => (
         <div key={i}>
-          <input aria-label={`Key of variant ${i + 1}`} placeholder="Key" autocomplete="off" aria-invalid={Boolean(messageAt(problems, `/variants/${i}/key`))} value={v.key} onInput={(e) => put(i, { key: e.currentTarget.value })} />
-          <Value aria-label={`Value of variant ${i + 1}`} placeholder={form.type === "string" ? "Empty string" : "Value"} autocomplete="off" aria-invalid={Boolean(messageAt(problems, `/variants/${i}/value`))} value={v.text} onInput={(e: { currentTarget: { value: string } }) => put(i, { text: e.currentTarget.value })} />
+          <input
+            aria-label={`Key of variant ${i + 1}`}
+            placeholder="Key"
+            autocomplete="off"
+            aria-invalid={Boolean(messageAt(problems, `/variants/${i}/key`))}
+            value={v.key}
+            onInput={(e) => put(i, { key: e.currentTarget.value })}
+          />
+          <Value
+            aria-label={`Value of variant ${i + 1}`}
+            placeholder={form.type === "string" ? "Empty string" : "Value"}
+            autocomplete="off"
+            aria-invalid={Boolean(messageAt(problems, `/variants/${i}/value`))}
+            value={v.text}
+            onInput={(e: { currentTarget: { value: string } }) => put(i, { text: e.currentTarget.value })}
+          />
           {variants.length > 1 && (
             <button class="btn quiet" type="button" aria-label={`Remove variant ${i + 1}`} onClick={() => remove(i)}>
               ×
@@ -96,7 +125,11 @@ function VariantRows({ form, change }: { form: Form; change: Change }) {
           <ErrorMessage text={messageAt(problems, `/variants/${i}`)} />
         </div>
       ))}
-      <button class="btn quiet" type="button" onClick={() => change({ variants: [...variants, { key: uniqueName("treatment", new Set(variants.map((v) => v.key))), text: "" }] })}>
+      <button
+        class="btn quiet"
+        type="button"
+        onClick={() => change({ variants: [...variants, { key: uniqueName("treatment", new Set(variants.map((v) => v.key))), text: "" }] })}
+      >
         <Icon name="plus" />
         Add a variant
       </button>
@@ -110,19 +143,60 @@ function Definition({ form, change }: { form: Form; change: Change }) {
   return (
     <>
       <div class="field-pair">
-        <TextField id="flag-name" label="Name" focus value={form.details.name ?? ""} change={(name) => change({ details: { ...form.details, name } })} error={messageAt(form.problems, "/name")} />
-        <TextField id="flag-key" label="Key" spellcheck={false} value={form.key ?? keyOf(form)} change={(key) => change({ key })} error={messageAt(form.problems, "/key")} hint="Used in code. It cannot be changed later." />
-        <SelectField id="flag-kind" label="Kind" value={form.config ? "config" : "flag"} options={Object.entries(kinds)} change={(kind) => change({ config: kind === "config" })} />
+        <TextField
+          id="flag-name"
+          label="Name"
+          focus
+          value={form.details.name ?? ""}
+          change={(name) => change({ details: { ...form.details, name } })}
+          error={messageAt(form.problems, "/name")}
+        />
+        <TextField
+          id="flag-key"
+          label="Key"
+          spellcheck={false}
+          value={form.key ?? keyOf(form)}
+          change={(key) => change({ key })}
+          error={messageAt(form.problems, "/key")}
+          hint="Used in code. It cannot be changed later."
+        />
+        <SelectField
+          id="flag-kind"
+          label="Kind"
+          value={form.config ? "config" : "flag"}
+          options={Object.entries(kinds)}
+          change={(kind) => change({ config: kind === "config" })}
+        />
         <SelectField id="flag-type" label="Type" value={form.type} options={Object.entries(types)} change={setType} />
       </div>
       {form.config ? (
-        <TextField id="flag-value" label="Value" rows={form.type === "object" ? 4 : undefined} value={form.value} change={(value) => change({ value })} error={messageAt(form.problems, "/value")} hint="A config is served as soon as it is created." />
+        <TextField
+          id="flag-value"
+          label="Value"
+          rows={form.type === "object" ? 4 : undefined}
+          value={form.value}
+          change={(value) => change({ value })}
+          error={messageAt(form.problems, "/value")}
+          hint="A config is served as soon as it is created."
+        />
       ) : (
         <>
           {form.type !== "boolean" && <VariantRows form={form} change={change} />}
           <div class="field-pair">
-            <SelectField id="flag-off" label="Off variant, while targeting is off" value={String(form.off)} options={keys} change={(i) => change({ off: Number(i) })} />
-            <SelectField id="flag-on" label="Default, while targeting is on" value={String(form.on)} options={keys} change={(i) => change({ on: Number(i) })} />
+            <SelectField
+              id="flag-off"
+              label="Off variant, while targeting is off"
+              value={String(form.off)}
+              options={keys}
+              change={(i) => change({ off: Number(i) })}
+            />
+            <SelectField
+              id="flag-on"
+              label="Default, while targeting is on"
+              value={String(form.on)}
+              options={keys}
+              change={(i) => change({ on: Number(i) })}
+            />
           </div>
         </>
       )}
@@ -139,7 +213,11 @@ function defaultOwner(): string | undefined {
 
 async function create(env: string, flag: FlagJson, request?: EditedRequest) {
   try {
-    const { state, receipt } = await write("FlagService/Put", { environment: env, flag, write: { expectedRevision: "0" } }, await proposalFor(request, `New ${flag.kind ?? "flag"} ${flag.key}`, true));
+    const { state, receipt } = await write(
+      "FlagService/Put",
+      { environment: env, flag, write: { expectedRevision: "0" } },
+      await proposalFor(request, `New ${flag.kind ?? "flag"} ${flag.key}`, true),
+    );
     cacheFlag(env, state);
     return receipt;
   } catch (e) {
@@ -152,7 +230,10 @@ async function findProblems(form: Form, envs: string[]): Promise<ProblemJson[]> 
   const { flag, problems } = parseForm(form);
   const taken = envs.filter((env) => flags.value.get(env)?.has(flag.key ?? ""));
   if (taken.length > 0) {
-    problems.push({ field: "/key", message: `Flag ${flag.key} already exists in ${taken.join(", ")}. Choose another key, or deselect ${taken.length === 1 ? "that environment" : "those environments"}.` });
+    problems.push({
+      field: "/key",
+      message: `Flag ${flag.key} already exists in ${taken.join(", ")}. Choose another key, or deselect ${taken.length === 1 ? "that environment" : "those environments"}.`,
+    });
   }
   return problems.length > 0 ? problems : validateFlag(envs[0] ?? "", flag);
 }
@@ -176,10 +257,17 @@ function Fields({ form, change, disabled }: { form: Form; change: Change; disabl
 }
 
 /** editNewFlag opens the dialog with the flag that a change request creates. */
-export function editNewFlag(env: string, { key, kind, type = "boolean", value, variants, off, default: serve, ...details }: FlagJson, request: EditedRequest | undefined, done: () => void): void {
+export function editNewFlag(
+  env: string,
+  { key, kind, type = "boolean", value, variants, off, default: serve, ...details }: FlagJson,
+  request: EditedRequest | undefined,
+  done: () => void,
+): void {
   const textOf = (v: unknown) => (v === undefined ? "" : typeof v === "string" ? v : JSON.stringify(v));
   const indexOf = (variant: string | undefined) => variants?.findIndex((v) => v.key === variant) ?? 0;
-  const rows = variants ? { variants: variants.map((v) => ({ ...v, key: v.key ?? "", text: textOf(v.value) })), on: indexOf(serve?.variant), off: indexOf(off) } : initialVariants(type);
+  const rows = variants
+    ? { variants: variants.map((v) => ({ ...v, key: v.key ?? "", text: textOf(v.value) })), on: indexOf(serve?.variant), off: indexOf(off) }
+    : initialVariants(type);
   const form = signal<Form>({ details, key, config: kind === "config", type, value: textOf(value), ...rows, envs: [env], problems: [] });
   const change: Change = (fields) => (form.value = { ...form.value, problems: [], ...fields });
   openDialog({
@@ -208,8 +296,19 @@ export function editNewFlag(env: string, { key, kind, type = "boolean", value, v
 /** newFlag opens the dialog. Afterwards it shows the flag, in the environment current if it was created there. */
 export function newFlag(current: string): void {
   const options = () => environments.value.map(({ key: env = "" }) => ({ env, unavailable: whyNotAllowed("flag.put", env) }));
-  const available = () => options().filter((o) => !o.unavailable).map((o) => o.env);
-  const form = signal<Form>({ details: { owner: defaultOwner() }, config: false, type: "boolean", value: "", ...initialVariants("boolean"), envs: available(), problems: [] });
+  const available = () =>
+    options()
+      .filter((o) => !o.unavailable)
+      .map((o) => o.env);
+  const form = signal<Form>({
+    details: { owner: defaultOwner() },
+    config: false,
+    type: "boolean",
+    value: "",
+    ...initialVariants("boolean"),
+    envs: available(),
+    problems: [],
+  });
   const outcomes: Signal<Outcomes> = signal(new Map());
   const change: Change = (fields) => (form.value = { ...form.value, problems: [], ...fields });
   const started = () => [...outcomes.value.values()].some(succeeded);
@@ -221,7 +320,13 @@ export function newFlag(current: string): void {
       <>
         {/* A retry must create the same flag as in the environments that succeeded. */}
         <Fields form={form.value} change={change} disabled={started()} />
-        <EnvironmentChoice options={options()} selected={form.value.envs} change={(envs) => change({ envs })} outcomes={outcomes.value} done="Created" />
+        <EnvironmentChoice
+          options={options()}
+          selected={form.value.envs}
+          change={(envs) => change({ envs })}
+          outcomes={outcomes.value}
+          done="Created"
+        />
       </>
     ),
     get action() {

@@ -8,11 +8,15 @@ import { write } from "../write";
 import { settingsChanged } from "./settings-section";
 import { roleName, tokenEnvironments, tokenName } from "./tokens";
 
-const kinds = new Map(Object.entries({ srv: "server-side SDK key", cli: "client-side SDK key", edg: "edge token", brk: "break-glass token", trg: "trigger" }));
+const kinds = new Map(
+  Object.entries({ srv: "server-side SDK key", cli: "client-side SDK key", edg: "edge token", brk: "break-glass token", trg: "trigger" }),
+);
 
-const describeToken = (token: TokenJson): string => `${tokenName(token)}: ${kinds.get(token.kind ?? "") ?? `${roleName(token.role).toLowerCase()} token of ${token.owner}`} in ${tokenEnvironments(token)}`;
+const describeToken = (token: TokenJson): string =>
+  `${tokenName(token)}: ${kinds.get(token.kind ?? "") ?? `${roleName(token.role).toLowerCase()} token of ${token.owner}`} in ${tokenEnvironments(token)}`;
 
-const describeItem = ({ kind, subject, id, environment }: PendingItemJson): string => `${subject || id}: ${kind === "change" ? "change request" : kind} in ${environment}`;
+const describeItem = ({ kind, subject, id, environment }: PendingItemJson): string =>
+  `${subject || id}: ${kind === "change" ? "change request" : kind} in ${environment}`;
 
 function Effects({ title, items }: { title: string; items: string[] | undefined }) {
   return items?.length ? (
@@ -32,13 +36,18 @@ function Report({ report }: { report: OffboardReportJson }) {
   const revoked = [...(report.revokedTokens ?? []).map(describeToken), ...sessions];
   return (
     <>
-      {report.revokedTokens?.some((token) => token.id === self.value?.token?.id) && <p class="note harm">You are offboarding yourself, and will be signed out.</p>}
+      {report.revokedTokens?.some((token) => token.id === self.value?.token?.id) && (
+        <p class="note harm">You are offboarding yourself, and will be signed out.</p>
+      )}
       <Effects title="Revoked immediately" items={revoked.length > 0 ? revoked : ["Nothing: the user has no valid personal token."]} />
       <Effects title="Approvals that no longer count" items={report.voidApprovals?.map(describeItem)} />
       <Effects title="Can never sign in again through" items={report.blockedIssuers} />
       <Effects title="Still valid: keys that the user owns. Replace them." items={report.serviceTokens?.map(describeToken)} />
       <Effects title="Still valid: tokens whose secrets the user may have" items={report.createdTokens?.map(describeToken)} />
-      <Effects title="Still receiving events: integrations whose URL or secret the user may know" items={report.notificationTargets?.map(({ id, subject }) => `${id}: ${subject}`)} />
+      <Effects
+        title="Still receiving events: integrations whose URL or secret the user may know"
+        items={report.notificationTargets?.map(({ id, subject }) => `${id}: ${subject}`)}
+      />
       <Effects title="Still in effect: started or last written by the user" items={report.authored?.map(describeItem)} />
       <Effects title="Open work to review or cancel" items={report.pending?.map(describeItem)} />
       <Effects title="Not offboarded: members with the same email address" items={report.relatedUsers} />

@@ -24,13 +24,20 @@ function DifferencePlot({ metric, arm }: { metric: ExperimentMetricJson; arm: nu
           </li>
         </ul>
       )}
-      <Band label={`${title}, from ${points[0]?.text} to ${points.at(-1)?.text}`} points={points} unit={isRelative(metric, arm) ? "\u00a0%" : ""} hover={setOver} />
+      <Band
+        label={`${title}, from ${points[0]?.text} to ${points.at(-1)?.text}`}
+        points={points}
+        unit={isRelative(metric, arm) ? "\u00a0%" : ""}
+        hover={setOver}
+      />
     </div>
   );
 }
 
 export function OverTime({ x }: { x: ExperimentJson }) {
-  const plots = (x.results?.metrics ?? []).flatMap((metric) => (metric.arms ?? []).map((_, arm) => ({ metric, arm }))).filter(({ metric, arm }) => differenceHistory(metric, arm).length > 1);
+  const plots = (x.results?.metrics ?? [])
+    .flatMap((metric) => (metric.arms ?? []).map((_, arm) => ({ metric, arm })))
+    .filter(({ metric, arm }) => differenceHistory(metric, arm).length > 1);
   if (plots.length === 0) {
     return null;
   }

@@ -21,7 +21,8 @@ export function policyGaps(policy: Policy = {}): string[] {
 }
 
 /** readEnvironments returns the environments as the leader has them, which the cache may not yet. */
-export const readEnvironments = async (): Promise<EnvironmentJson[]> => (await api.read("EnvironmentService/List", { read: { consistency: "CONSISTENCY_LINEARIZABLE" } })).environments ?? [];
+export const readEnvironments = async (): Promise<EnvironmentJson[]> =>
+  (await api.read("EnvironmentService/List", { read: { consistency: "CONSISTENCY_LINEARIZABLE" } })).environments ?? [];
 
 export async function readEnvironment(key: string): Promise<EnvironmentJson> {
   const found = (await readEnvironments()).find((e) => e.key === key);
@@ -40,7 +41,12 @@ function ApproverGroups({ groups, change }: { groups: PolicyForm["groups"]; chan
         <div class="approver-group" key={i}>
           <TextField id={`group-${i}`} label={`Group ${i + 1}`} required value={name} change={(text) => edit(i, { name: text })} />
           <ScopeField id={`group-scope-${i}`} label={`Scope of group ${i + 1}`} scope={scope} change={(next) => edit(i, { scope: next })} />
-          <button type="button" class="btn quiet" aria-label={`Remove group ${i + 1}`} onClick={() => change(groups.filter((_, other) => other !== i))}>
+          <button
+            type="button"
+            class="btn quiet"
+            aria-label={`Remove group ${i + 1}`}
+            onClick={() => change(groups.filter((_, other) => other !== i))}
+          >
             Remove
           </button>
         </div>
@@ -49,7 +55,11 @@ function ApproverGroups({ groups, change }: { groups: PolicyForm["groups"]; chan
         <button type="button" class="btn" onClick={() => change([...groups, { name: "", scope: [] }])}>
           Add group
         </button>
-        <span class="small muted">{groups.length > 0 ? "A scope, such as owner:payments, limits what a group may approve." : "Without groups, any approver may approve."}</span>
+        <span class="small muted">
+          {groups.length > 0
+            ? "A scope, such as owner:payments, limits what a group may approve."
+            : "Without groups, any approver may approve."}
+        </span>
       </div>
     </fieldset>
   );
@@ -60,11 +70,33 @@ function PolicyFields({ env, value, set }: { env: string; value: PolicyForm; set
   const modes = new Map([...rolloutModes, [value.rollouts, policyValue("rollouts", { rollouts: value.rollouts })]]); // keeps a value of a later release
   return (
     <>
-      <CheckField id="policy-protected" label={policyLabels.protected} hint="Flags and segments change only through change requests and promotions." value={value.protected} change={protect} />
+      <CheckField
+        id="policy-protected"
+        label={policyLabels.protected}
+        hint="Flags and segments change only through change requests and promotions."
+        value={value.protected}
+        change={protect}
+      />
       <div class="field-pair">
-        <TextField id="policy-approvals" label={policyLabels.requiredApprovals} required focus hint="For each change request and promotion. The author does not count." value={value.approvals} change={(approvals) => set({ approvals })} />
+        <TextField
+          id="policy-approvals"
+          label={policyLabels.requiredApprovals}
+          required
+          focus
+          hint="For each change request and promotion. The author does not count."
+          value={value.approvals}
+          change={(approvals) => set({ approvals })}
+        />
         {/* A server of an older release does not have this setting. */}
-        {value.rollouts && <SelectField id="policy-rollouts" label={policyLabels.rollouts} options={modes} value={value.rollouts} change={(rollouts) => set({ rollouts })} />}
+        {value.rollouts && (
+          <SelectField
+            id="policy-rollouts"
+            label={policyLabels.rollouts}
+            options={modes}
+            value={value.rollouts}
+            change={(rollouts) => set({ rollouts })}
+          />
+        )}
       </div>
       {policyGaps({ protected: value.protected, requiredApprovals: Number(value.approvals), rollouts: value.rollouts }).map((gap) => (
         <p class="note" key={gap}>
@@ -72,16 +104,54 @@ function PolicyFields({ env, value, set }: { env: string; value: PolicyForm; set
         </p>
       ))}
       <ApproverGroups groups={value.groups} change={(groups) => set({ groups })} />
-      <CheckField id="policy-teams" label={policyLabels.teamApproval} hint="Editing a segment or prerequisite needs the approval of other teams whose flags use it." value={value.teamApproval} change={(teamApproval) => set({ teamApproval })} />
-      <CheckList id="policy-sources" label={policyLabels.allowFrom} options={environmentKeys().filter((key) => key !== env)} value={value.allowFrom} change={(allowFrom) => set({ allowFrom })} />
+      <CheckField
+        id="policy-teams"
+        label={policyLabels.teamApproval}
+        hint="Editing a segment or prerequisite needs the approval of other teams whose flags use it."
+        value={value.teamApproval}
+        change={(teamApproval) => set({ teamApproval })}
+      />
+      <CheckList
+        id="policy-sources"
+        label={policyLabels.allowFrom}
+        options={environmentKeys().filter((key) => key !== env)}
+        value={value.allowFrom}
+        change={(allowFrom) => set({ allowFrom })}
+      />
       <fieldset class="stack field-group">
         <legend>Safeguards</legend>
         <div class="field-pair">
-          <TextField id="policy-guard" label={policyLabels.guard} placeholder="Off" hint="A duration such as 15m. A write is reverted if a metric fails within it." value={value.guard} change={(guard) => set({ guard })} />
-          <TextField id="policy-template" label={policyLabels.guardTemplate} placeholder="The default template" hint="Its metrics are used by guards that name no template." value={value.guardTemplate} change={(guardTemplate) => set({ guardTemplate })} />
-          <TextField id="policy-step" label={`${policyLabels.maxStep}, in percent`} required hint="The largest increase of a variant's percentage in one change." value={value.maxStep} change={(maxStep) => set({ maxStep })} />
+          <TextField
+            id="policy-guard"
+            label={policyLabels.guard}
+            placeholder="Off"
+            hint="A duration such as 15m. A write is reverted if a metric fails within it."
+            value={value.guard}
+            change={(guard) => set({ guard })}
+          />
+          <TextField
+            id="policy-template"
+            label={policyLabels.guardTemplate}
+            placeholder="The default template"
+            hint="Its metrics are used by guards that name no template."
+            value={value.guardTemplate}
+            change={(guardTemplate) => set({ guardTemplate })}
+          />
+          <TextField
+            id="policy-step"
+            label={`${policyLabels.maxStep}, in percent`}
+            required
+            hint="The largest increase of a variant's percentage in one change."
+            value={value.maxStep}
+            change={(maxStep) => set({ maxStep })}
+          />
         </div>
-        <CheckField id="policy-owner" label={policyLabels.temporaryOwner} value={value.temporaryOwner} change={(temporaryOwner) => set({ temporaryOwner })} />
+        <CheckField
+          id="policy-owner"
+          label={policyLabels.temporaryOwner}
+          value={value.temporaryOwner}
+          change={(temporaryOwner) => set({ temporaryOwner })}
+        />
       </fieldset>
     </>
   );

@@ -20,15 +20,31 @@ export function addPrerequisite({ env, flag, change }: FlagEditor): void {
   const typed = signal("");
   const all = flagsIn(env);
   const cyclic = new Set([flag.key, ...dependentsOf(flag.key ?? "", all)]);
-  const candidates = all.filter((f) => !f.archived && f.kind !== "config" && !cyclic.has(f.key) && !flag.prerequisites?.some((p) => p.flag === f.key));
+  const candidates = all.filter(
+    (f) => !f.archived && f.kind !== "config" && !cyclic.has(f.key) && !flag.prerequisites?.some((p) => p.flag === f.key),
+  );
   openDialog({
     title: `Add a prerequisite to ${flag.key}`,
     text: `Unless the other flag is on and serves a required variant, ${flag.key} serves its off variant.`,
     more: () => (
       <div class="field">
         <label for="prerequisite">Flag key</label>
-        <input id="prerequisite" list="prerequisite-flags" autofocus required autocomplete="off" value={typed.value} onInput={(e) => (typed.value = e.currentTarget.value)} />
-        <Suggestions id="prerequisite-flags" items={candidates.filter((f) => f.key?.includes(typed.value.trim())).slice(0, 200).map((f) => ({ value: f.key ?? "", hint: f.name }))} />
+        <input
+          id="prerequisite"
+          list="prerequisite-flags"
+          autofocus
+          required
+          autocomplete="off"
+          value={typed.value}
+          onInput={(e) => (typed.value = e.currentTarget.value)}
+        />
+        <Suggestions
+          id="prerequisite-flags"
+          items={candidates
+            .filter((f) => f.key?.includes(typed.value.trim()))
+            .slice(0, 200)
+            .map((f) => ({ value: f.key ?? "", hint: f.name }))}
+        />
       </div>
     ),
     action: "Add",
@@ -36,7 +52,11 @@ export function addPrerequisite({ env, flag, change }: FlagEditor): void {
       const key = typed.value.trim();
       const required = candidates.find((f) => f.key === key);
       if (!required) {
-        const reason = cyclic.has(key) ? "it would create a cycle" : all.some((f) => f.key === key) ? "it is archived, a config or already a prerequisite" : `flag not found in ${env}`;
+        const reason = cyclic.has(key)
+          ? "it would create a cycle"
+          : all.some((f) => f.key === key)
+            ? "it is archived, a config or already a prerequisite"
+            : `flag not found in ${env}`;
         throw new Error(`Invalid prerequisite “${key}”: ${reason}.`);
       }
       const variant = required.variants?.find((v) => v.key !== required.off) ?? required.variants?.[0];
@@ -53,7 +73,12 @@ export function Prerequisites({ editor, steps }: { editor: FlagEditor; steps: Ex
     const required = flags.value.get(env)?.get(p.flag ?? "");
     const chosen = p.variants ?? [];
     const step = steps.find((s) => s.kind === "prerequisite" && s.id === p.flag);
-    const choose = (variant: string, checked: boolean) => change({ prerequisites: list.map((old) => (old === p ? { ...p, variants: checked ? [...chosen, variant] : chosen.filter((v) => v !== variant) } : old)) });
+    const choose = (variant: string, checked: boolean) =>
+      change({
+        prerequisites: list.map((old) =>
+          old === p ? { ...p, variants: checked ? [...chosen, variant] : chosen.filter((v) => v !== variant) } : old,
+        ),
+      });
     return (
       <li key={p.flag} class={step?.outcome === "no-match" ? "rule prerequisite decides" : "rule prerequisite"}>
         <Icon name="link" />
@@ -78,7 +103,14 @@ export function Prerequisites({ editor, steps }: { editor: FlagEditor; steps: Ex
           <ErrorMessage text={messageAt(problems, `/prerequisites/${i}`)} />
         </div>
         <div class="btns">
-          <ActionButton verb="flag.put" env={env} of={state.flag} class="btn quiet" label={`Remove the prerequisite ${p.flag}`} onClick={() => change({ prerequisites: orAbsent(list.filter((old) => old !== p)) })}>
+          <ActionButton
+            verb="flag.put"
+            env={env}
+            of={state.flag}
+            class="btn quiet"
+            label={`Remove the prerequisite ${p.flag}`}
+            onClick={() => change({ prerequisites: orAbsent(list.filter((old) => old !== p)) })}
+          >
             Remove
           </ActionButton>
         </div>

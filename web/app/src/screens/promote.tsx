@@ -23,16 +23,20 @@ export interface Comparison extends ReturnType<typeof groupItems> {
 }
 
 export async function loadComparison(source: string, target: string): Promise<Comparison> {
-  const { items = [], sourceRevision, targetRevision } = await api.read("PromotionService/Compare", { sourceEnvironment: source, targetEnvironment: target });
+  const {
+    items = [],
+    sourceRevision,
+    targetRevision,
+  } = await api.read("PromotionService/Compare", { sourceEnvironment: source, targetEnvironment: target });
   const [flags, segments]: [FlagJson[], SegmentJson[]] = [[], []];
   if (items.some((i) => i.kind === "segment")) {
     // The flags in the cache may be older than the comparison, or not loaded yet.
-    for (let pageToken: string | undefined = ""; pageToken !== undefined; ) {
+    for (let pageToken: string | undefined = ""; pageToken !== undefined;) {
       const page: ListFlagsResponseJson = await api.read("FlagService/List", { environment: source, pageSize: 1000, pageToken });
       flags.push(...(page.flags ?? []).map((f) => f.flag ?? {}));
       pageToken = page.nextPageToken;
     }
-    for (let pageToken: string | undefined = ""; pageToken !== undefined; ) {
+    for (let pageToken: string | undefined = ""; pageToken !== undefined;) {
       const page: ListSegmentsResponseJson = await api.read("SegmentService/List", { environment: source, pageSize: 1000, pageToken });
       segments.push(...(page.segments ?? []).map((s) => s.state?.segment ?? {}));
       pageToken = page.nextPageToken;
@@ -43,14 +47,23 @@ export async function loadComparison(source: string, target: string): Promise<Co
 
 function promotionOf({ source, target }: Comparison, picked: Candidate[]) {
   const keys = (kind: string) => picked.filter((c) => c.kind === kind).map((c) => c.key);
-  return { sourceEnvironment: source, targetEnvironment: target, promotionType: "SELECTIVE", flagIds: keys("flag"), configIds: keys("config"), validate: true };
+  return {
+    sourceEnvironment: source,
+    targetEnvironment: target,
+    promotionType: "SELECTIVE",
+    flagIds: keys("flag"),
+    configIds: keys("config"),
+    validate: true,
+  };
 }
 
 /** PromotionEffect shows what promoting the picked flags does to the users of the target. */
 export function PromotionEffect({ comparison, picked }: { comparison: Comparison; picked: Candidate[] }) {
   const request = promotionOf(comparison, picked);
   const inputs = [JSON.stringify(request), comparison.sourceRevision, comparison.targetRevision];
-  return picked.length === 0 || missingRole("promotion.open", comparison.target) ? null : <WriteEffect dryRun={() => dryRun("PromotionService/Create", request)} inputs={inputs} />;
+  return picked.length === 0 || missingRole("promotion.open", comparison.target) ? null : (
+    <WriteEffect dryRun={() => dryRun("PromotionService/Create", request)} inputs={inputs} />
+  );
 }
 
 /** promote creates a promotion, and executes it if it needs no approval and both environments are still as compared. It returns the outcome. */
@@ -67,7 +80,9 @@ export async function promote(comparison: Comparison, picked: Candidate[], notes
   }
   if (validation?.sourceRevision !== sourceRevision || validation?.targetRevision !== targetRevision) {
     await write("PromotionService/Move", { id, move: "cancel" });
-    throw new Error(`Not promoted to ${target}: ${source} or ${target} has changed since the comparison. Check the new diff, and promote again.`);
+    throw new Error(
+      `Not promoted to ${target}: ${source} or ${target} has changed since the comparison. Check the new diff, and promote again.`,
+    );
   }
   await write("PromotionService/Move", { id, move: "execute" });
   return `${picked.length === 1 ? picked[0]?.key : counted(picked.length, "flag")} promoted to ${target}.`;
@@ -75,7 +90,11 @@ export async function promote(comparison: Comparison, picked: Candidate[], notes
 
 /** confirmTargets shows the diff of each target, because the list shows only one. Each target gets its own promotion. */
 function confirmTargets(comparisons: Comparison[], keys: Set<string>, notes: string, done: () => void): void {
-  const plans = comparisons.map((comparison) => ({ comparison, picked: comparison.candidates.filter((c) => keys.has(c.key)), outcome: "" }));
+  const plans = comparisons.map((comparison) => ({
+    comparison,
+    picked: comparison.candidates.filter((c) => keys.has(c.key)),
+    outcome: "",
+  }));
   const needsApproval = (env: string) => Boolean(policyOf(env)?.requiredApprovals);
   openDialog({
     title: `Promote to ${counted(plans.length, "environment")}?`,
@@ -126,7 +145,12 @@ export function PromoteForm({ comparison, picked, done }: { comparison: Comparis
     setError("");
     try {
       if (alsoTo.length > 0) {
-        confirmTargets([comparison, ...(await Promise.all(alsoTo.map((env) => loadComparison(source, env))))], new Set(picked.map((c) => c.key)), reason.trim(), finish);
+        confirmTargets(
+          [comparison, ...(await Promise.all(alsoTo.map((env) => loadComparison(source, env))))],
+          new Set(picked.map((c) => c.key)),
+          reason.trim(),
+          finish,
+        );
       } else {
         toast.value = { text: await promote(comparison, picked, reason.trim()) };
         finish();
@@ -136,7 +160,10 @@ export function PromoteForm({ comparison, picked, done }: { comparison: Comparis
     }
     setBusy(false);
   };
-  const heading = picked.length === 0 ? "Select flags to promote" : `${counted(picked.length, "flag")} to ${alsoTo.length > 0 ? counted(alsoTo.length + 1, "environment") : target}`;
+  const heading =
+    picked.length === 0
+      ? "Select flags to promote"
+      : `${counted(picked.length, "flag")} to ${alsoTo.length > 0 ? counted(alsoTo.length + 1, "environment") : target}`;
   return (
     <form class="panel stack" onSubmit={submit}>
       <h2>{heading}</h2>
@@ -147,7 +174,12 @@ export function PromoteForm({ comparison, picked, done }: { comparison: Comparis
           <legend class="label">Also promote to</legend>
           {siblings.map((env) => (
             <label key={env} class="inline">
-              <input type="checkbox" checked={alsoTo.includes(env)} onChange={(e) => setAlsoTo(siblings.filter((s) => (s === env ? e.currentTarget.checked : alsoTo.includes(s))))} /> {env}
+              <input
+                type="checkbox"
+                checked={alsoTo.includes(env)}
+                onChange={(e) => setAlsoTo(siblings.filter((s) => (s === env ? e.currentTarget.checked : alsoTo.includes(s))))}
+              />{" "}
+              {env}
             </label>
           ))}
         </fieldset>

@@ -25,20 +25,26 @@ const declaredRevisions = (...keys: string[]) => keys.map((key) => environmentOf
 function PathLink({ source, target, current }: { source: string; target: string; current: boolean }) {
   const count = async () => {
     const hash = environmentOf(source)?.declaredHash;
-    return hash && hash === environmentOf(target)?.declaredHash ? 0 : ((await api.read("PromotionService/Compare", { sourceEnvironment: source, targetEnvironment: target })).items?.length ?? 0);
+    return hash && hash === environmentOf(target)?.declaredHash
+      ? 0
+      : ((await api.read("PromotionService/Compare", { sourceEnvironment: source, targetEnvironment: target })).items?.length ?? 0);
   };
   const { data, error } = useLoaded(count, `${source} ${target}`, declaredRevisions(source, target));
   return (
     <a href={href({ env: target, from: source })} aria-current={current ? "true" : undefined}>
       <b>{target}</b>
-      <span class="muted">{error ? "comparison failed" : data === undefined ? "comparing…" : data === 0 ? "no differences" : counted(data, "difference")}</span>
+      <span class="muted">
+        {error ? "comparison failed" : data === undefined ? "comparing…" : data === 0 ? "no differences" : counted(data, "difference")}
+      </span>
     </a>
   );
 }
 
 /** Paths lists each source with the environments that it feeds. */
 function Paths({ source, target }: { source: string; target: string }) {
-  const groups = environments.value.map((e) => ({ from: e.key ?? "", targets: targetsOf(environments.value, e.key ?? "") })).filter((g) => g.targets.length > 0);
+  const groups = environments.value
+    .map((e) => ({ from: e.key ?? "", targets: targetsOf(environments.value, e.key ?? "") }))
+    .filter((g) => g.targets.length > 0);
   return (
     <nav class="paths" aria-label="Promotion paths">
       {groups.map(({ from, targets }) => (
@@ -74,8 +80,14 @@ function Summary({ candidate }: { candidate: Candidate }) {
   const { changes, before, after } = useMemo(() => {
     const own = candidate.items.find((i) => i.kind !== "segment");
     const [was, is] = [decodeRecord<FlagJson>(own?.before), withoutRanges(decodeRecord(own?.after))];
-    const segments = candidate.items.filter((i) => i !== own).map((i) => `Segment ${i.key} ${i.change === "added" ? "created" : "changed"}`);
-    return { changes: [...(own ? summarizeDiff("flag", was, is) : []), ...segments], before: was && summarizeServed({ flag: was }), after: is && summarizeServed({ flag: is }) };
+    const segments = candidate.items
+      .filter((i) => i !== own)
+      .map((i) => `Segment ${i.key} ${i.change === "added" ? "created" : "changed"}`);
+    return {
+      changes: [...(own ? summarizeDiff("flag", was, is) : []), ...segments],
+      before: was && summarizeServed({ flag: was }),
+      after: is && summarizeServed({ flag: is }),
+    };
   }, [candidate]);
   return (
     <span class="promotion-summary">
@@ -92,10 +104,18 @@ function Summary({ candidate }: { candidate: Candidate }) {
 }
 
 /** blockReason returns why a flag cannot be promoted now, or "" if it can. */
-const blockReason = (target: string, key: string) => (rolloutsOf(target, key).length > 0 ? `Has a running rollout in ${target}` : flags.value.get(target)?.get(key)?.killed ? `Killed in ${target}` : "");
+const blockReason = (target: string, key: string) =>
+  rolloutsOf(target, key).length > 0
+    ? `Has a running rollout in ${target}`
+    : flags.value.get(target)?.get(key)?.killed
+      ? `Killed in ${target}`
+      : "";
 
 function Recent({ source, target }: { source: string; target: string }) {
-  const load = async () => ((await api.read("PromotionService/List", { sourceEnvironment: source, targetEnvironment: target, pageSize: 40 })).promotions ?? []).map(promotionAsChange);
+  const load = async () =>
+    (
+      (await api.read("PromotionService/List", { sourceEnvironment: source, targetEnvironment: target, pageSize: 40 })).promotions ?? []
+    ).map(promotionAsChange);
   const recent = useLoaded(load, "", latestRevision.value);
   return recent.data?.length === 0 && !recent.error ? null : (
     <section class="stack" aria-labelledby="recent">
@@ -128,19 +148,39 @@ function Comparison({ source, target }: { source: string; target: string }) {
       <section class="stack" aria-labelledby="ready">
         <h2 id="ready">{allowed ? "Ready to promote" : "Differences"}</h2>
         <LoadState of={comparison} what="the comparison" />
-        {comparison.data && candidates.length === 0 && <p class="muted">{rest.length === 0 ? `${target} is up to date with ${source}.` : `No flags to promote from ${source} to ${target}.`}</p>}
+        {comparison.data && candidates.length === 0 && (
+          <p class="muted">
+            {rest.length === 0 ? `${target} is up to date with ${source}.` : `No flags to promote from ${source} to ${target}.`}
+          </p>
+        )}
         {candidates.length > 0 && (
           <>
             <div class="filters">
               {allowed && (
                 <label class="inline">
-                  <input type="checkbox" checked={allSelected} onChange={() => select(selectable.map((c) => c.key), !allSelected)} />
+                  <input
+                    type="checkbox"
+                    checked={allSelected}
+                    onChange={() =>
+                      select(
+                        selectable.map((c) => c.key),
+                        !allSelected,
+                      )
+                    }
+                  />
                   Select all {selectable.length}
                 </label>
               )}
               <div class="find end">
                 <Icon name="search" />
-                <input id="filter" type="search" aria-label="Filter by key" placeholder="Filter by key" value={filter} onInput={(e) => setFilter(e.currentTarget.value)} />
+                <input
+                  id="filter"
+                  type="search"
+                  aria-label="Filter by key"
+                  placeholder="Filter by key"
+                  value={filter}
+                  onInput={(e) => setFilter(e.currentTarget.value)}
+                />
               </div>
             </div>
             <ul class="timeline candidates">
@@ -148,8 +188,19 @@ function Comparison({ source, target }: { source: string; target: string }) {
                 const blocked = blockReason(target, c.key);
                 return (
                   <li key={c.key}>
-                    <input type="checkbox" aria-label={`Promote ${c.key}`} disabled={!allowed || Boolean(blocked)} checked={selected.has(c.key) && !blocked} onChange={(e) => select([c.key], e.currentTarget.checked)} />
-                    <Disclosure summary={<b>{c.key}</b>} note={<Summary candidate={c} />} actions={blocked && <span class="muted">{blocked}</span>} details={() => <ItemList items={c.items} env={source} compared />} />
+                    <input
+                      type="checkbox"
+                      aria-label={`Promote ${c.key}`}
+                      disabled={!allowed || Boolean(blocked)}
+                      checked={selected.has(c.key) && !blocked}
+                      onChange={(e) => select([c.key], e.currentTarget.checked)}
+                    />
+                    <Disclosure
+                      summary={<b>{c.key}</b>}
+                      note={<Summary candidate={c} />}
+                      actions={blocked && <span class="muted">{blocked}</span>}
+                      details={() => <ItemList items={c.items} env={source} compared />}
+                    />
                   </li>
                 );
               })}
@@ -171,7 +222,15 @@ function Comparison({ source, target }: { source: string; target: string }) {
                 {rest.map((i) => (
                   <li key={`${i.kind} ${i.key}`}>
                     <span>
-                      <a href={screen({ env: i.change === "removed" ? target : source, ...(i.kind === "segment" ? { segment: i.key } : { flag: i.key }) })}>{i.key}</a>: {i.kind}, {i.change === "modified" ? "differs" : `only in ${i.change === "removed" ? target : source}`}
+                      <a
+                        href={screen({
+                          env: i.change === "removed" ? target : source,
+                          ...(i.kind === "segment" ? { segment: i.key } : { flag: i.key }),
+                        })}
+                      >
+                        {i.key}
+                      </a>
+                      : {i.kind}, {i.change === "modified" ? "differs" : `only in ${i.change === "removed" ? target : source}`}
                     </span>
                   </li>
                 ))}
@@ -184,11 +243,19 @@ function Comparison({ source, target }: { source: string; target: string }) {
         {!allowed ? (
           <p class="note">
             <span>
-              The policy of {target} does not allow promotions from {source}. An admin can change that under <a href={screen({ at: "settings" })}>Settings</a>.
+              The policy of {target} does not allow promotions from {source}. An admin can change that under{" "}
+              <a href={screen({ at: "settings" })}>Settings</a>.
             </span>
           </p>
         ) : (
-          comparison.data && candidates.length > 0 && <PromoteForm comparison={comparison.data} picked={candidates.filter((c) => selected.has(c.key) && !blockReason(target, c.key))} done={() => setSelected(new Set())} />
+          comparison.data &&
+          candidates.length > 0 && (
+            <PromoteForm
+              comparison={comparison.data}
+              picked={candidates.filter((c) => selected.has(c.key) && !blockReason(target, c.key))}
+              done={() => setSelected(new Set())}
+            />
+          )
         )}
       </aside>
       <Recent source={source} target={target} />
@@ -217,7 +284,8 @@ export function Promotions() {
         <div>
           <h1>Promotions</h1>
           <p>
-            From {source} to {target}. {approvals > 0 ? `A promotion needs ${counted(approvals, "approval")}.` : "A promotion needs no approval."}
+            From {source} to {target}.{" "}
+            {approvals > 0 ? `A promotion needs ${counted(approvals, "approval")}.` : "A promotion needs no approval."}
           </p>
         </div>
         <div class="btns">

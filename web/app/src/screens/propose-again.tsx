@@ -36,7 +36,10 @@ async function mergeItem<T extends object>(item: ChangedItemJson, merge: Merge<T
 
 /** rolloutOf returns the plan of an item that starts a rollout, and the request's edit of the rollout's flag. */
 function rolloutOf(item: ChangedItemJson, items: ChangedItemJson[]) {
-  const plan = item.kind === "rollout" && item.change === "added" ? decodeRecord<{ flag: string; seat?: string; target?: { variant?: string } }>(item.after) : undefined;
+  const plan =
+    item.kind === "rollout" && item.change === "added"
+      ? decodeRecord<{ flag: string; seat?: string; target?: { variant?: string } }>(item.after)
+      : undefined;
   const edit = items.find((i) => definitionKind(i.kind) === "flag" && i.key === plan?.flag);
   const [before, after] = [edit?.before, edit?.after].map((record) => decodeRecord<FlagJson>(record));
   return plan && { plan, before, after, controlsDefault: (plan.seat || "default") === "default" };
@@ -58,7 +61,11 @@ function startsFirst(item: ChangedItemJson, items: ChangedItemJson[]): boolean {
 }
 
 /** rebuilder returns a function that rebuilds the write of an item, or undefined if the item does not contain all of that write. */
-function rebuilder(environment: string, item: ChangedItemJson, items: ChangedItemJson[]): (() => RebuiltWrite | Promise<RebuiltWrite>) | undefined {
+function rebuilder(
+  environment: string,
+  item: ChangedItemJson,
+  items: ChangedItemJson[],
+): (() => RebuiltWrite | Promise<RebuiltWrite>) | undefined {
   const [kind, target, line] = [definitionKind(item.kind), { environment, key: item.key }, item.lines?.[0] ?? ""];
   const [, move, variant, reason] = /^([\w-]+)(?: ([^\s:]+))?(?:: (.*))?$/s.exec(line) ?? [];
   if (kind && item.change === "removed") {
@@ -66,13 +73,21 @@ function rebuilder(environment: string, item: ChangedItemJson, items: ChangedIte
   }
   if (kind === "flag" && item.after) {
     return async () => {
-      const [flag, overwrites] = await mergeItem<FlagJson>(item, mergeFlag, api.read("FlagService/Get", target).then((r) => r.state?.flag));
+      const [flag, overwrites] = await mergeItem<FlagJson>(
+        item,
+        mergeFlag,
+        api.read("FlagService/Get", target).then((r) => r.state?.flag),
+      );
       return { overwrites, send: (p) => write("FlagService/Put", { environment, flag }, p) };
     };
   }
   if (kind === "segment" && item.after) {
     return async () => {
-      const [segment, overwrites] = await mergeItem(item, mergeSegment, api.read("SegmentService/Get", target).then((r) => r.state?.segment));
+      const [segment, overwrites] = await mergeItem(
+        item,
+        mergeSegment,
+        api.read("SegmentService/Get", target).then((r) => r.state?.segment),
+      );
       return { overwrites, send: (p) => write("SegmentService/Put", { environment, segment }, p) };
     };
   }
@@ -85,7 +100,14 @@ function rebuilder(environment: string, item: ChangedItemJson, items: ChangedIte
   const rollout = rolloutOf(item, items);
   if (rollout) {
     const enable = startsFirst(item, items) && rollout.controlsDefault && Boolean(rollout.after?.enabled) && !rollout.before?.enabled;
-    return () => ({ send: (p) => write("RolloutService/Start", { environment, plan: JSON.stringify(rollout.plan), enable, supersede: line === "start, and replace a live rollout" }, p) });
+    return () => ({
+      send: (p) =>
+        write(
+          "RolloutService/Start",
+          { environment, plan: JSON.stringify(rollout.plan), enable, supersede: line === "start, and replace a live rollout" },
+          p,
+        ),
+    });
   }
   if (item.kind === "rollout" && item.change !== "added" && move) {
     return () => ({ send: (p) => write("RolloutService/Move", { environment, id: item.key, move, reason }, p) });
@@ -94,7 +116,9 @@ function rebuilder(environment: string, item: ChangedItemJson, items: ChangedIte
 
 /** canProposeAgain requires one item per object, because each item is merged with the current version on its own. */
 export const canProposeAgain = ({ environment = "", items = [] }: ChangeJson): boolean =>
-  items.length > 0 && items.every((item) => rebuilder(environment, item, items)) && new Set(items.map((item) => `${item.kind}/${item.key}`)).size === items.length;
+  items.length > 0 &&
+  items.every((item) => rebuilder(environment, item, items)) &&
+  new Set(items.map((item) => `${item.kind}/${item.key}`)).size === items.length;
 
 export async function proposeAgain(change: ChangeJson, done: () => void): Promise<void> {
   const { title = "", environment = "", items = [] } = change;
@@ -103,7 +127,9 @@ export async function proposeAgain(change: ChangeJson, done: () => void): Promis
   const writes = await Promise.all(ordered.map(async (item) => ({ key: item.key, ...(await rebuilder(environment, item, items)?.()) })));
   const overwritten = writes.filter((w) => w.overwrites?.length).map((w) => `${w.key} (${w.overwrites?.join("; ")})`);
   const versions = `the current ${items.length === 1 ? "version of its item" : "versions of its items"}`;
-  const result = request ? `The request is updated to ${versions}. It keeps its discussion and loses its approvals.` : `A new request is opened, based on ${versions}.`;
+  const result = request
+    ? `The request is updated to ${versions}. It keeps its discussion and loses its approvals.`
+    : `A new request is opened, based on ${versions}.`;
   let id = request?.id ?? "";
   let sent = 0;
   openDialog({
@@ -119,7 +145,15 @@ export async function proposeAgain(change: ChangeJson, done: () => void): Promis
           sent++;
         }
       } catch (e) {
-        throw sent === 0 ? e : new Error(`${errorText(e)} The request now lacks ${counted(writes.length - sent, "item")}: ${writes.slice(sent).map((w) => w.key).join(", ")}. Choose Propose to retry.`, { cause: e });
+        throw sent === 0
+          ? e
+          : new Error(
+              `${errorText(e)} The request now lacks ${counted(writes.length - sent, "item")}: ${writes
+                .slice(sent)
+                .map((w) => w.key)
+                .join(", ")}. Choose Propose to retry.`,
+              { cause: e },
+            );
       } finally {
         done();
       }

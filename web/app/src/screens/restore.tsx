@@ -14,7 +14,14 @@ export function confirmRestore({ kind, env, key }: ObjectRef, current: VersionJs
   const [before, after] = [decodeRecord(current.record), decodeRecord(earlier.record)];
   const proposal = isProtected(env);
   const saved = formatInstant(earlier.at ?? "");
-  const override = kind === "segment" ? "" : flags.value.get(env)?.get(key)?.killed ? " The flag stays killed." : rolloutsOf(env, key).length > 0 ? " Its rollout continues." : "";
+  const override =
+    kind === "segment"
+      ? ""
+      : flags.value.get(env)?.get(key)?.killed
+        ? " The flag stays killed."
+        : rolloutsOf(env, key).length > 0
+          ? " Its rollout continues."
+          : "";
   const version = { environment: env, key, revision: earlier.revision };
   openDialog({
     title: `Restore this version of ${key}?`,
@@ -27,7 +34,9 @@ export function confirmRestore({ kind, env, key }: ObjectRef, current: VersionJs
     act: async (comment) => {
       const request = { ...version, write: { expectedRevision: before ? current.revision : "0", comment } };
       const title = `${key}: restore an earlier version`;
-      const response: FlagReceiptJson = await (kind === "segment" ? write("SegmentService/Restore", request, title) : write("FlagService/Restore", request, title));
+      const response: FlagReceiptJson = await (kind === "segment"
+        ? write("SegmentService/Restore", request, title)
+        : write("FlagService/Restore", request, title));
       cacheFlag(env, response.state);
       reportWrite(response.receipt, `${key} is restored.`);
     },

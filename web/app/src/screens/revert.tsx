@@ -24,7 +24,10 @@ async function loadItem(env: string, plan: DiffRevertResponseJson, change: Manif
     return item;
   }
   const recordAt = async (revision = "0") => (await loadVersions({ kind, env, key: change.key ?? "" }, 1, revision))[0]?.record;
-  const [before, after] = await Promise.all([recordAt(plan.environmentRevision), change.action === "delete" ? undefined : recordAt(plan.selectedRevision)]);
+  const [before, after] = await Promise.all([
+    recordAt(plan.environmentRevision),
+    change.action === "delete" ? undefined : recordAt(plan.selectedRevision),
+  ]);
   return before === after ? item : { ...item, before, after };
 }
 
@@ -59,9 +62,15 @@ export async function confirmEnvironmentRevert(env: string, at: string): Promise
     action: propose ? "Propose" : "Revert",
     danger: !propose,
     act: async (comment) => {
-      const revert = write("HistoryService/Revert", { environment: env, at, write: { expectedRevision: plan.environmentRevision, comment } }, `Revert to ${time}`);
+      const revert = write(
+        "HistoryService/Revert",
+        { environment: env, at, write: { expectedRevision: plan.environmentRevision, comment } },
+        `Revert to ${time}`,
+      );
       const { receipt } = await revert.catch((e: unknown) => {
-        throw e instanceof ApiError && e.code === "CONFLICT" ? new Error(`Nothing was reverted: ${env} has changed since this diff was made. Cancel, and open the revert again.`) : e;
+        throw e instanceof ApiError && e.code === "CONFLICT"
+          ? new Error(`Nothing was reverted: ${env} has changed since this diff was made. Cancel, and open the revert again.`)
+          : e;
       });
       if (!showProposal(receipt)) {
         toast.value = { text: `${env} is reverted to ${time}.` };
@@ -72,11 +81,20 @@ export async function confirmEnvironmentRevert(env: string, at: string): Promise
 
 /** confirmPromotionRevert shows what a revert restores. Items that were edited since the promotion are overwritten only after a second confirmation. */
 export async function confirmPromotionRevert(id: string, done: () => void): Promise<void> {
-  const [{ promotion = {} }, { items: edited = [] }] = await Promise.all([api.read("PromotionService/Get", { id }), api.read("PromotionService/Drift", { id })]);
+  const [{ promotion = {} }, { items: edited = [] }] = await Promise.all([
+    api.read("PromotionService/Get", { id }),
+    api.read("PromotionService/Drift", { id }),
+  ]);
   const env = promotion.targetEnvironment;
   const items = (promotion.items ?? []).map((item): ChangedItemJson => {
     const edit = edited.find((e) => e.key === item.key && definitionKind(e.kind) === definitionKind(item.kind));
-    return { kind: item.kind, key: item.key, before: edit ? edit.after : item.after, after: item.before, change: item.before ? "modified" : "removed" };
+    return {
+      kind: item.kind,
+      key: item.key,
+      before: edit ? edit.after : item.after,
+      after: item.before,
+      change: item.before ? "modified" : "removed",
+    };
   });
   openDialog({
     title: "Revert this promotion?",
@@ -101,7 +119,12 @@ export async function confirmPromotionRevert(id: string, done: () => void): Prom
         throw new Error(`Nothing was reverted: ${env} has changed since this diff was made. Cancel, and open the revert again.`);
       }
       const response = await write("PromotionService/Move", { id, move: "rollback", comment, force: edited.length > 0 });
-      toast.value = { text: response.promotion?.status === "ROLLED_BACK" ? `The promotion to ${env} is reverted.` : "Revert requested. It runs when enough approvers have requested it too." };
+      toast.value = {
+        text:
+          response.promotion?.status === "ROLLED_BACK"
+            ? `The promotion to ${env} is reverted.`
+            : "Revert requested. It runs when enough approvers have requested it too.",
+      };
       done();
     },
   });

@@ -14,14 +14,31 @@ import { errorText, onDemand, openDialog, toast } from "../parts/dialog";
 import { ErrorMessage, TextField } from "../parts/fields";
 import { missingRole } from "../permissions";
 import { policyValue } from "../policy";
-import { allows, approvalObstacle, describeBlocker, hasApproved, isBlocked, missingApprovals, needsApproval, reviewStatus, validApprovals } from "../review-status";
+import {
+  allows,
+  approvalObstacle,
+  describeBlocker,
+  hasApproved,
+  isBlocked,
+  missingApprovals,
+  needsApproval,
+  reviewStatus,
+  validApprovals,
+} from "../review-status";
 import { self } from "../store";
 import { write } from "../write";
 import { guardStatus } from "./guards";
 import { confirmPromotionRevert } from "./revert";
 import { Remedies } from "./review-remedies";
 
-const results = { approve: "Approved", "request-changes": "Changes requested", reject: "Rejected", apply: "Applied", cancel: "Cancelled", validate: "Validated" };
+const results = {
+  approve: "Approved",
+  "request-changes": "Changes requested",
+  reject: "Rejected",
+  apply: "Applied",
+  cancel: "Cancelled",
+  validate: "Validated",
+};
 
 type Action = keyof typeof results;
 
@@ -54,7 +71,14 @@ function confirmSchedule(change: ChangeJson, done: () => void): void {
     more: () => (
       <div class="field">
         <label for="apply-at">Apply at ({localZone()})</label>
-        <input id="apply-at" type="datetime-local" required autofocus value={time.value} onInput={(e) => (time.value = e.currentTarget.value)} />
+        <input
+          id="apply-at"
+          type="datetime-local"
+          required
+          autofocus
+          value={time.value}
+          onInput={(e) => (time.value = e.currentTarget.value)}
+        />
       </div>
     ),
     action: "Schedule",
@@ -78,10 +102,24 @@ function confirmReviewers(change: ChangeJson, done: () => void): void {
   openDialog({
     title: "Request a review",
     text: "Reviewers who can approve are notified. Other approvers can still approve.",
-    more: () => <TextField id="reviewers" label="Reviewers" hint="One user name, email address or approver group per line." rows={3} focus spellcheck={false} value={names.value} change={(text) => (names.value = text)} />,
+    more: () => (
+      <TextField
+        id="reviewers"
+        label="Reviewers"
+        hint="One user name, email address or approver group per line."
+        rows={3}
+        focus
+        spellcheck={false}
+        value={names.value}
+        change={(text) => (names.value = text)}
+      />
+    ),
     action: "Request review",
     act: async () => {
-      const reviewers = names.value.split("\n").map((name) => name.trim()).filter(Boolean);
+      const reviewers = names.value
+        .split("\n")
+        .map((name) => name.trim())
+        .filter(Boolean);
       await write("ChangeService/Move", { id: change.id, move: "request-review", reviewers });
       toast.value = { text: reviewers.length > 0 ? `Review requested from ${reviewers.join(", ")}.` : "No reviewers are requested." };
       done();
@@ -104,16 +142,28 @@ function Approvals({ change, promotion, obstacle }: { change: ChangeJson; promot
       ))}
       {needsApproval(change) && (
         <Fact icon="clock">
-          {missing > 0 ? `Needs ${counted(missing, validApprovals(change).length > 0 ? "more approval" : "approval")} from ${groups.length > 0 ? `members of ${groups.join(", ")}` : "any approver"}.` : "Needs the approval of another team or approver group."} {obstacle}
+          {missing > 0
+            ? `Needs ${counted(missing, validApprovals(change).length > 0 ? "more approval" : "approval")} from ${groups.length > 0 ? `members of ${groups.join(", ")}` : "any approver"}.`
+            : "Needs the approval of another team or approver group."}{" "}
+          {obstacle}
         </Fact>
       )}
       {needsApproval(change) && change.reviewers && <Fact icon="person">Requested reviewers: {change.reviewers.join("; ")}</Fact>}
-      {change.status === "SCHEDULED" && change.scheduledAt && <Fact icon="clock">Scheduled for {formatInstant(change.scheduledAt, change.timezone)}.</Fact>}
+      {change.status === "SCHEDULED" && change.scheduledAt && (
+        <Fact icon="clock">Scheduled for {formatInstant(change.scheduledAt, change.timezone)}.</Fact>
+      )}
       {change.executedAt && <Fact icon="check">Applied on {formatInstant(change.executedAt)}.</Fact>}
-      {guard?.duration && !guard.id && <Fact icon="warn">{guard.duration === "off" ? "The author has turned off the guard for this change." : `Guarded for ${guard.duration} after it is applied.`}</Fact>}
+      {guard?.duration && !guard.id && (
+        <Fact icon="warn">
+          {guard.duration === "off"
+            ? "The author has turned off the guard for this change."
+            : `Guarded for ${guard.duration} after it is applied.`}
+        </Fact>
+      )}
       {!guard && defaultGuard !== "Off" && change.kind !== "review" && allows(change, "cancel") && (
         <Fact icon="clock">
-          By default, {change.environment} guards a change for {defaultGuard} after it is applied. Rollouts, and changes that only turn flags off, are exempt.
+          By default, {change.environment} guards a change for {defaultGuard} after it is applied. Rollouts, and changes that only turn
+          flags off, are exempt.
         </Fact>
       )}
       {guard?.id && (
@@ -122,7 +172,10 @@ function Approvals({ change, promotion, obstacle }: { change: ChangeJson; promot
         </Fact>
       )}
       {change.status === "COMPLETED" && Boolean(promotion?.rollbackRequests?.length) && (
-        <Fact icon="back">Revert requested by {promotion?.rollbackRequests?.map((r) => actorName(r.by)).join(", ")}. It runs when enough approvers have requested it too.</Fact>
+        <Fact icon="back">
+          Revert requested by {promotion?.rollbackRequests?.map((r) => actorName(r.by)).join(", ")}. It runs when enough approvers have
+          requested it too.
+        </Fact>
       )}
       {change.cause && <Fact icon="warn">{describeBlocker(change.cause)}</Fact>}
     </ul>
@@ -162,8 +215,20 @@ export function ReviewActions({ change, promotion, acknowledge, done }: Props) {
     setBusy("");
     done();
   };
-  const button = (action: Action, label: string, primary = false, perform = () => send(change, action, comment).then(() => `${results[action]}: ${change.title}`)) => (
-    <ActionButton key={label} verb={`change.${action}`} env={env} class={primary ? "btn primary" : "btn"} busy={busy === label} onClick={() => void run(label, action, perform)}>
+  const button = (
+    action: Action,
+    label: string,
+    primary = false,
+    perform = () => send(change, action, comment).then(() => `${results[action]}: ${change.title}`),
+  ) => (
+    <ActionButton
+      key={label}
+      verb={`change.${action}`}
+      env={env}
+      class={primary ? "btn primary" : "btn"}
+      busy={busy === label}
+      onClick={() => void run(label, action, perform)}
+    >
       {label}
     </ActionButton>
   );
@@ -191,7 +256,8 @@ export function ReviewActions({ change, promotion, acknowledge, done }: Props) {
         )}
       </div>
       <Approvals change={change} promotion={promotion} obstacle={obstacle} />
-      {isBlocked(change) && [...new Set(change.blockers?.map((b) => describeBlocker(b.message)))].map((text) => <ErrorMessage key={text} text={text} />)}
+      {isBlocked(change) &&
+        [...new Set(change.blockers?.map((b) => describeBlocker(b.message)))].map((text) => <ErrorMessage key={text} text={text} />)}
       {acknowledge && <ErrorMessage text="The diff has changed since you opened this screen. Read it again before you continue." reveal />}
       {(allows(change, "cancel") || allows(change, "approve")) && (
         <div class="field">

@@ -22,7 +22,10 @@ function formOf(change: ChangeJson, done: () => void): { verb: Verb; open: () =>
   }
   if (schedule) {
     const open = async () => {
-      const [{ newSchedule }, { state }] = await Promise.all([import("./schedules"), api.read("FlagService/Get", { environment: env, key: schedule.flag })]);
+      const [{ newSchedule }, { state }] = await Promise.all([
+        import("./schedules"),
+        api.read("FlagService/Get", { environment: env, key: schedule.flag }),
+      ]);
       newSchedule(env, state?.flag ?? {}, done, { schedule, request });
     };
     return { verb: "schedule.put", open: () => onDemand(open) };
@@ -40,11 +43,20 @@ export function Remedies({ change, done }: { change: ChangeJson; done: () => voi
   const asNew = allows(change, "edit") ? "" : " as a new draft";
   const offersProposal = allows(change, "edit") ? needsEdit : isEditable(change) && (change.items?.length ?? 0) > 1;
   const experiments = needsEdit ? (change.items ?? []).filter((item) => item.kind === "experiment") : [];
-  const blockedFlags = isBlocked(change) && !primary ? blockers.flatMap((b) => (b.code !== "FROZEN" && /\bflag "([^"]+)"/.exec(b.message ?? "")?.[1]) || []) : [];
+  const blockedFlags =
+    isBlocked(change) && !primary
+      ? blockers.flatMap((b) => (b.code !== "FROZEN" && /\bflag "([^"]+)"/.exec(b.message ?? "")?.[1]) || [])
+      : [];
   return (
     <>
       {items.map((item) => (
-        <ActionButton key={`${item.kind}/${item.key}`} verb={item.kind === "segment" ? "segment.put" : "flag.put"} env={env} class={primary ? "btn primary" : "btn remedy"} onClick={() => onDemand(() => editItem(change, item))}>
+        <ActionButton
+          key={`${item.kind}/${item.key}`}
+          verb={item.kind === "segment" ? "segment.put" : "flag.put"}
+          env={env}
+          class={primary ? "btn primary" : "btn remedy"}
+          onClick={() => onDemand(() => editItem(change, item))}
+        >
           {`Edit${items.length === 1 && change.items?.length === 1 ? "" : ` ${item.key}`}${asNew}`}
         </ActionButton>
       ))}
@@ -54,7 +66,12 @@ export function Remedies({ change, done }: { change: ChangeJson; done: () => voi
         </ActionButton>
       )}
       {offersProposal && !form && items.length === 0 && canProposeAgain(change) && (
-        <ActionButton verb="change.edit" env={env} class={needsEdit ? "btn primary" : "btn remedy"} onClick={() => onDemand(() => proposeAgain(change, done))}>
+        <ActionButton
+          verb="change.edit"
+          env={env}
+          class={needsEdit ? "btn primary" : "btn remedy"}
+          onClick={() => onDemand(() => proposeAgain(change, done))}
+        >
           Propose again
         </ActionButton>
       )}

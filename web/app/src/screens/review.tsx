@@ -82,15 +82,21 @@ function ReviewDetails({ change, promotion, reload }: { change: ChangeJson; prom
   const edited = Boolean(readHash) && readHash !== change.diffHash && allows(change, "cancel");
   const items = change.items ?? [];
   const open = allows(change, "cancel");
-  const verb = change.kind === "review" ? "used emergency access to change" : `${open ? "proposes" : "proposed"} to ${promotion ? "promote" : "change"}`;
-  const warnings = open ? [...(promotion?.validation?.findings ?? []), ...(change.warnings ?? []).map((message) => ({ message, severity: "warning" }))] : [];
+  const verb =
+    change.kind === "review"
+      ? "used emergency access to change"
+      : `${open ? "proposes" : "proposed"} to ${promotion ? "promote" : "change"}`;
+  const warnings = open
+    ? [...(promotion?.validation?.findings ?? []), ...(change.warnings ?? []).map((message) => ({ message, severity: "warning" }))]
+    : [];
   return (
     <>
       <div class="title">
         <div>
           <h1>{change.title || "Untitled change request"}</h1>
           <p>
-            {actorName(change.author)} {verb} {counted(items.length, "item")} {promotion ? `from ${promotion.sourceEnvironment} to` : "in"} {change.environment}.
+            {actorName(change.author)} {verb} {counted(items.length, "item")} {promotion ? `from ${promotion.sourceEnvironment} to` : "in"}{" "}
+            {change.environment}.
           </p>
           {change.notes && change.notes !== change.title && <p class="review-notes">{change.notes}</p>}
         </div>
@@ -106,12 +112,19 @@ function ReviewDetails({ change, promotion, reload }: { change: ChangeJson; prom
               <span>{withoutCommands(w.message ?? "")}</span>
             </p>
           ))}
-          {items.length === 0 && <p class="muted">{open ? "This request changes nothing." : "The diff of this request is not available."}</p>}
+          {items.length === 0 && (
+            <p class="muted">{open ? "This request changes nothing." : "The diff of this request is not available."}</p>
+          )}
           <ItemList items={items} env={change.environment} />
           <AffectedUsers key={change.diffHash} change={change} />
         </section>
         <aside class="stack sticky" aria-labelledby="decide">
-          <ReviewActions change={change} promotion={promotion} acknowledge={edited ? () => setReadHash(change.diffHash) : undefined} done={reload} />
+          <ReviewActions
+            change={change}
+            promotion={promotion}
+            acknowledge={edited ? () => setReadHash(change.diffHash) : undefined}
+            done={reload}
+          />
         </aside>
         <Activity change={change} />
       </div>
@@ -135,7 +148,11 @@ export function Review() {
   return (
     <>
       <LoadState of={review} what="the review" />
-      {review.data ? <ReviewDetails key={id} {...review.data} reload={reload} /> : review.error && <a href={screen({ at: "reviews" })}>All reviews</a>}
+      {review.data ? (
+        <ReviewDetails key={id} {...review.data} reload={reload} />
+      ) : (
+        review.error && <a href={screen({ at: "reviews" })}>All reviews</a>
+      )}
     </>
   );
 }

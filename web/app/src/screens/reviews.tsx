@@ -7,7 +7,16 @@ import { waitingForMe } from "../inbox";
 import { useLoaded } from "../loaded";
 import { actorName, When } from "../parts/basics";
 import { LoadState } from "../parts/load-state";
-import { allows, isBlocked, isRequestedReviewer, needsApproval, promotionAsChange, reviewStatus, samePerson, validApprovals } from "../review-status";
+import {
+  allows,
+  isBlocked,
+  isRequestedReviewer,
+  needsApproval,
+  promotionAsChange,
+  reviewStatus,
+  samePerson,
+  validApprovals,
+} from "../review-status";
 import { latestRevision, reviews, self } from "../store";
 
 export function StatusBadge({ change }: { change: ChangeJson }) {
@@ -26,9 +35,15 @@ export function ReviewTable({ list, label }: { list: ChangeJson[]; label: string
         <thead>
           <tr>
             <th scope="col">Change</th>
-            <th scope="col" class="who">Environment</th>
-            <th scope="col" class="who">Author</th>
-            <th scope="col" class="who">Approvals</th>
+            <th scope="col" class="who">
+              Environment
+            </th>
+            <th scope="col" class="who">
+              Author
+            </th>
+            <th scope="col" class="who">
+              Approvals
+            </th>
             <th scope="col">Status</th>
           </tr>
         </thead>
@@ -36,7 +51,8 @@ export function ReviewTable({ list, label }: { list: ChangeJson[]; label: string
           {list.slice(0, limit).map((c) => (
             <tr key={c.id}>
               <th scope="row" class="why">
-                <a href={screen({ review: c.id, env: c.environment })}>{c.title || "Untitled change request"}</a> {needsApproval(c) && isRequestedReviewer(c, self.value) && <span class="tag">Requested from you</span>}
+                <a href={screen({ review: c.id, env: c.environment })}>{c.title || "Untitled change request"}</a>{" "}
+                {needsApproval(c) && isRequestedReviewer(c, self.value) && <span class="tag">Requested from you</span>}
                 <span class="by muted">
                   {c.environment}, {actorName(c.author)}
                 </span>
@@ -48,7 +64,9 @@ export function ReviewTable({ list, label }: { list: ChangeJson[]; label: string
                   <When at={c.createdAt} />
                 </span>
               </td>
-              <td class="who">{c.requiredApprovals ? `${validApprovals(c).length} of ${c.requiredApprovals}` : <span class="muted">Not required</span>}</td>
+              <td class="who">
+                {c.requiredApprovals ? `${validApprovals(c).length} of ${c.requiredApprovals}` : <span class="muted">Not required</span>}
+              </td>
               <td>
                 <StatusBadge change={c} />
               </td>
@@ -68,9 +86,14 @@ export function ReviewTable({ list, label }: { list: ChangeJson[]; label: string
 }
 
 async function loadClosed(): Promise<ChangeJson[]> {
-  const [{ changes = [] }, { promotions = [] }] = await Promise.all([api.read("ChangeService/List", {}), api.read("PromotionService/List", { pageSize: 100 })]);
+  const [{ changes = [] }, { promotions = [] }] = await Promise.all([
+    api.read("ChangeService/List", {}),
+    api.read("PromotionService/List", { pageSize: 100 }),
+  ]);
   const isClosed = (c: ChangeJson) => !allows(c, "cancel") && !allows(c, "approve");
-  return [...changes, ...promotions.map(promotionAsChange)].filter(isClosed).sort((a, b) => Date.parse(b.createdAt ?? "") - Date.parse(a.createdAt ?? ""));
+  return [...changes, ...promotions.map(promotionAsChange)]
+    .filter(isClosed)
+    .sort((a, b) => Date.parse(b.createdAt ?? "") - Date.parse(a.createdAt ?? ""));
 }
 
 function Closed() {
@@ -78,7 +101,8 @@ function Closed() {
   return (
     <>
       <LoadState of={closed} what="closed reviews" />
-      {closed.data && (closed.data.length > 0 ? <ReviewTable list={closed.data} label="Closed" /> : <p class="muted">No closed reviews.</p>)}
+      {closed.data &&
+        (closed.data.length > 0 ? <ReviewTable list={closed.data} label="Closed" /> : <p class="muted">No closed reviews.</p>)}
     </>
   );
 }
@@ -88,7 +112,12 @@ export function Reviews() {
   const views = [
     { name: undefined, label: "Open", list: open, empty: "No open reviews" },
     { name: "waiting", label: "Waiting for me", list: waitingForMe.value, empty: "No reviews are waiting for you" },
-    { name: "mine", label: "Opened by me", list: open.filter((c) => samePerson(c.author, self.value?.actor)), empty: "You have no open requests" },
+    {
+      name: "mine",
+      label: "Opened by me",
+      list: open.filter((c) => samePerson(c.author, self.value?.actor)),
+      empty: "You have no open requests",
+    },
     { name: "closed", label: "Closed" },
   ];
   const view = views.find((v) => v.name === query.value.get("show")) ?? views[0];
@@ -118,7 +147,8 @@ export function Reviews() {
           <div class="empty">
             <h2>{view.empty}</h2>
             <p class="muted">
-              Saving in a protected environment opens a change request. Approval policies are under <a href={screen({ at: "settings" })}>Settings</a>.
+              Saving in a protected environment opens a change request. Approval policies are under{" "}
+              <a href={screen({ at: "settings" })}>Settings</a>.
             </p>
           </div>
         )}

@@ -14,18 +14,52 @@ type Move = "pause" | "resume" | "promote" | "approve" | "abort" | "retry" | "sk
 function afterStep(r: RolloutJson): string {
   const next = nextStage(r);
   const step = (r.step ?? 0) + 1;
-  return next?.first === step ? `moves to ${audience(next)}` : step >= (r.steps?.length ?? 0) ? "completes" : `starts its next step at ${audience(stageAt(r))}`;
+  return next?.first === step
+    ? `moves to ${audience(next)}`
+    : step >= (r.steps?.length ?? 0)
+      ? "completes"
+      : `starts its next step at ${audience(stageAt(r))}`;
 }
 
 export const moves: Record<Move, { action: string; icon: IconName; text: (r: RolloutJson) => string; reason?: "optional" | "required" }> = {
-  pause: { action: "Pause", icon: "pause", text: (r) => `The rollout stays at ${audience(stageAt(r))} until it is resumed.`, reason: "optional" },
+  pause: {
+    action: "Pause",
+    icon: "pause",
+    text: (r) => `The rollout stays at ${audience(stageAt(r))} until it is resumed.`,
+    reason: "optional",
+  },
   resume: { action: "Resume", icon: "skip", text: () => "The rollout continues with its current step." },
-  promote: { action: "Next step", icon: "skip", text: (r) => `The rollout ${afterStep(r)} now, ${r.gates?.length ? "regardless of its gates. This is recorded as an override" : "without waiting for the hold, approvals or metrics"}.` },
-  approve: { action: "Approve", icon: "check", text: (r) => `The rollout ${afterStep(r)} when it has enough approvals${r.gates?.length ? " and every gate is open" : ""}.` },
+  promote: {
+    action: "Next step",
+    icon: "skip",
+    text: (r) =>
+      `The rollout ${afterStep(r)} now, ${r.gates?.length ? "regardless of its gates. This is recorded as an override" : "without waiting for the hold, approvals or metrics"}.`,
+  },
+  approve: {
+    action: "Approve",
+    icon: "check",
+    text: (r) => `The rollout ${afterStep(r)} when it has enough approvals${r.gates?.length ? " and every gate is open" : ""}.`,
+  },
   retry: { action: "Retry", icon: "rollout", text: () => "The rollout restarts at its first step." },
-  abort: { action: "Abort", icon: "back", text: (r) => `The users in this rollout get ${stableName(r)} again immediately.`, reason: "optional" },
-  skip: { action: "Skip a step", icon: "skip", text: () => "The rollout ends its current step and omits the next one. This is recorded as an override.", reason: "required" },
-  "promote-full": { action: "Complete now", icon: "check", text: (r) => `The rollout serves ${candidateName(r)} to 100\u00a0% and completes, without its remaining steps and metrics. It cannot be aborted afterwards.`, reason: "required" },
+  abort: {
+    action: "Abort",
+    icon: "back",
+    text: (r) => `The users in this rollout get ${stableName(r)} again immediately.`,
+    reason: "optional",
+  },
+  skip: {
+    action: "Skip a step",
+    icon: "skip",
+    text: () => "The rollout ends its current step and omits the next one. This is recorded as an override.",
+    reason: "required",
+  },
+  "promote-full": {
+    action: "Complete now",
+    icon: "check",
+    text: (r) =>
+      `The rollout serves ${candidateName(r)} to 100\u00a0% and completes, without its remaining steps and metrics. It cannot be aborted afterwards.`,
+    reason: "required",
+  },
   dismiss: { action: "End the preview", icon: "back", text: (r) => `The preview audience gets ${stableName(r)} again.` },
 };
 
@@ -42,7 +76,11 @@ export function confirmMove(r: RolloutJson, name: Move, then?: Then): void {
     action: m.action,
     danger: name === "abort",
     act: async (why) => {
-      const moved = await write("RolloutService/Move", { environment: env, id: r.id, move: name, reason: why, write: { comment: why } }, `${m.action}: rollout of ${r.flag}`);
+      const moved = await write(
+        "RolloutService/Move",
+        { environment: env, id: r.id, move: name, reason: why, write: { comment: why } },
+        `${m.action}: rollout of ${r.flag}`,
+      );
       if (!showProposal(moved.receipt)) {
         then?.(moved.rollout);
         toast.value = { text: `${r.flag}: ${moved.rollout ? rolloutStatus(moved.rollout) : "done"}.` };
@@ -54,7 +92,13 @@ export function confirmMove(r: RolloutJson, name: Move, then?: Then): void {
 /** cannotApprove returns why the signed-in user cannot approve the current step, or "". */
 export function cannotApprove(r: RolloutJson): string {
   const me = self.value?.actor?.id;
-  return !me ? "" : r.by?.id === me ? "You requested this rollout, so another approver must approve it." : r.approvals?.some((a) => a.id === me) ? "You have approved this step." : "";
+  return !me
+    ? ""
+    : r.by?.id === me
+      ? "You requested this rollout, so another approver must approve it."
+      : r.approvals?.some((a) => a.id === me)
+        ? "You have approved this step."
+        : "";
 }
 
 /** mainMoves returns the actions that apply to the rollout now, the most likely one first. */
@@ -62,16 +106,40 @@ export function mainMoves(r: RolloutJson): Move[] {
   if (!isLive(r)) {
     return r.phase === "aborted" || r.phase === "rolled_back" ? ["retry", ...(r.rings?.length ? (["dismiss"] as const) : [])] : [];
   }
-  return [...(awaitsApproval(r) && !cannotApprove(r) ? (["approve"] as const) : []), isResumable(r) ? "resume" : "pause", "promote", "abort"];
+  return [
+    ...(awaitsApproval(r) && !cannotApprove(r) ? (["approve"] as const) : []),
+    isResumable(r) ? "resume" : "pause",
+    "promote",
+    "abort",
+  ];
 }
 
 /** MoveButton names the flag in its accessible name if named is set, for screens with several rollouts. */
-export function MoveButton({ rollout: r, move, then, quiet, named }: { rollout: RolloutJson; move: Move; then?: Then; quiet?: boolean; named?: boolean }) {
+export function MoveButton({
+  rollout: r,
+  move,
+  then,
+  quiet,
+  named,
+}: {
+  rollout: RolloutJson;
+  move: Move;
+  then?: Then;
+  quiet?: boolean;
+  named?: boolean;
+}) {
   const { action, icon } = moves[move];
   const env = r.environment || currentEnv();
   const kind = quiet ? "btn quiet" : move === "abort" ? "btn danger" : move === "approve" ? "btn primary" : "btn";
   return (
-    <ActionButton verb={`rollout.${move}`} env={env} of={flags.value.get(env)?.get(r.flag ?? "")?.flag} class={kind} label={named ? `${action} ${r.flag}` : undefined} onClick={() => confirmMove(r, move, then)}>
+    <ActionButton
+      verb={`rollout.${move}`}
+      env={env}
+      of={flags.value.get(env)?.get(r.flag ?? "")?.flag}
+      class={kind}
+      label={named ? `${action} ${r.flag}` : undefined}
+      onClick={() => confirmMove(r, move, then)}
+    >
       {!quiet && <Icon name={icon} />}
       {action}
     </ActionButton>

@@ -21,7 +21,14 @@ const gateIcons: Record<string, "check" | "pause" | undefined> = { open: "check"
 /** Gate keeps the response of a queried server out of the sentence. */
 function Gate({ gate: g }: { gate: RolloutGateJson }) {
   const queried = g.kind === "web" || g.kind === "prometheus";
-  const why = g.state === "pending" ? "it has not been checked yet" : !queried ? g.why : g.state === "open" ? "its query passes" : "its query does not pass";
+  const why =
+    g.state === "pending"
+      ? "it has not been checked yet"
+      : !queried
+        ? g.why
+        : g.state === "open"
+          ? "its query passes"
+          : "its query does not pass";
   return (
     <Fact icon={gateIcons[g.state ?? ""] ?? "clock"}>
       {g.state === "open" ? `${g.name} is open` : <b>{`${g.name} is ${g.state}`}</b>}: {why}
@@ -45,10 +52,15 @@ function latestMetrics(r: RolloutJson, since: number): RolloutMetricJson[] {
 function logEntries(r: RolloutJson, seen: Measurements): { at: string; text: string }[] {
   const events = r.events ?? [];
   const failures = latestMetrics(r, 0).flatMap((m) =>
-    (seen.get(m.name ?? "") ?? []).filter((x, i, all) => x.verdict === "Failed" && all[i - 1]?.verdict !== "Failed").map((x) => ({ at: x.at ?? "", text: x.summary ?? `${m.name} failed at ${formatResult(x.value, m) || "an empty result"}.` })),
+    (seen.get(m.name ?? "") ?? [])
+      .filter((x, i, all) => x.verdict === "Failed" && all[i - 1]?.verdict !== "Failed")
+      .map((x) => ({ at: x.at ?? "", text: x.summary ?? `${m.name} failed at ${formatResult(x.value, m) || "an empty result"}.` })),
   );
   const transitions = events.filter((_, i) => events[i + 1]?.kind !== "completed").map((e) => ({ at: e.at ?? "", text: e.summary ?? "" })); // a completion records two events
-  return [...failures, ...transitions].filter((entry) => entry.text).reverse().sort((a, b) => Date.parse(b.at) - Date.parse(a.at));
+  return [...failures, ...transitions]
+    .filter((entry) => entry.text)
+    .reverse()
+    .sort((a, b) => Date.parse(b.at) - Date.parse(a.at));
 }
 
 function Status({ rollout: r }: { rollout: RolloutJson }) {
@@ -95,11 +107,18 @@ function Details({ rollout: r, error, put }: { rollout: RolloutJson; error: stri
       <div class="title rollout-title">
         <div>
           <h1>
-            <a href={screen({ flag: r.flag })}>{r.flag}</a>: {r.value === undefined ? `from ${r.stable} to` : "to the value"} {candidateLabel(r)}
+            <a href={screen({ flag: r.flag })}>{r.flag}</a>: {r.value === undefined ? `from ${r.stable} to` : "to the value"}{" "}
+            {candidateLabel(r)}
           </h1>
           <p>
             Rollout {r.id} in {env}, requested by {actorName(r.by)}, started at <When at={r.createdAt} />
-            {r.template && <> from the template <a href={screen({ template: r.template })}>{r.template}</a></>}.{r.seat?.startsWith("rule:") && ` It applies to the users who match rule ${r.seat.slice("rule:".length)}.`}
+            {r.template && (
+              <>
+                {" "}
+                from the template <a href={screen({ template: r.template })}>{r.template}</a>
+              </>
+            )}
+            .{r.seat?.startsWith("rule:") && ` It applies to the users who match rule ${r.seat.slice("rule:".length)}.`}
           </p>
         </div>
         {mainMoves(r).length > 0 && (
@@ -152,7 +171,13 @@ function Details({ rollout: r, error, put }: { rollout: RolloutJson; error: stri
             </div>
             <div class="plots">
               {metrics.map((m) => (
-                <Metric key={m.name} metric={m} cohort={m.global ? "all users" : "new"} measurements={(seen.get(m.name ?? "") ?? []).filter((x) => Date.parse(x.at ?? "") >= since)} raises={raises} />
+                <Metric
+                  key={m.name}
+                  metric={m}
+                  cohort={m.global ? "all users" : "new"}
+                  measurements={(seen.get(m.name ?? "") ?? []).filter((x) => Date.parse(x.at ?? "") >= since)}
+                  raises={raises}
+                />
               ))}
             </div>
           </section>
@@ -199,7 +224,10 @@ function Details({ rollout: r, error, put }: { rollout: RolloutJson; error: stri
 
 export function Rollout() {
   const [env, id] = [currentEnv(), query.value.get("rollout") ?? ""];
-  const { known, error, put } = usePolled(async () => (await api.read("RolloutService/Get", { environment: env, id })).rollout, `${env}/${id}`);
+  const { known, error, put } = usePolled(
+    async () => (await api.read("RolloutService/Get", { environment: env, id })).rollout,
+    `${env}/${id}`,
+  );
   if (known?.id === id) {
     return <Details key={id} rollout={known} error={error} put={put} />;
   }

@@ -20,11 +20,15 @@ const day = 86_400_000;
 
 /** needsAttention reports whether a rollout waits for an operator, or was rolled back in the last day and has no successor. */
 const needsAttention = (r: RolloutJson, all: RolloutJson[]) =>
-  isLive(r) ? Boolean(r.needsHuman || r.stalled) || r.reason === "manual" || r.reason === "unseen" : r.phase === "rolled_back" && Date.now() - Date.parse(r.endedAt ?? "") < day && all.find((other) => other.flag === r.flag) === r;
+  isLive(r)
+    ? Boolean(r.needsHuman || r.stalled) || r.reason === "manual" || r.reason === "unseen"
+    : r.phase === "rolled_back" && Date.now() - Date.parse(r.endedAt ?? "") < day && all.find((other) => other.flag === r.flag) === r;
 
 function Case({ rollout: r }: { rollout: RolloutJson }) {
   const [first] = mainMoves(r);
-  const shown = isLive(r) ? [...(first === "pause" ? (r.reason === "hold" ? (["promote"] as const) : []) : first ? [first] : []), "abort" as const] : mainMoves(r);
+  const shown = isLive(r)
+    ? [...(first === "pause" ? (r.reason === "hold" ? (["promote"] as const) : []) : first ? [first] : []), "abort" as const]
+    : mainMoves(r);
   return (
     <article class="case split" aria-label={`Rollout ${r.id}`}>
       <div class="stack">
@@ -41,7 +45,8 @@ function Case({ rollout: r }: { rollout: RolloutJson }) {
         </div>
         <h2>{r.summary}</h2>
         <p>
-          {actorName(r.by)} requested the rollout of {candidateName(r)}, which started at <When at={r.createdAt} />. {r.outcome} {awaitsApproval(r) && cannotApprove(r)}
+          {actorName(r.by)} requested the rollout of {candidateName(r)}, which started at <When at={r.createdAt} />. {r.outcome}{" "}
+          {awaitsApproval(r) && cannotApprove(r)}
         </p>
         <Ladder steps={r.steps ?? []} rollout={r} low />
       </div>
@@ -75,7 +80,11 @@ function InProgress({ rollout: r }: { rollout: RolloutJson }) {
       <td>
         <HealthLabel health={overallHealth(r.metrics)} />
       </td>
-      <td>{nextAt === undefined ? r.summary : `${next ? audience(next) : "Completion"} ${nextAt > now ? `in ${formatSeconds((nextAt - now) / 1000)}` : "is due"}`}</td>
+      <td>
+        {nextAt === undefined
+          ? r.summary
+          : `${next ? audience(next) : "Completion"} ${nextAt > now ? `in ${formatSeconds((nextAt - now) / 1000)}` : "is due"}`}
+      </td>
       <td class="who">{allAt === undefined ? "–" : <When at={new Date(allAt).toISOString()} />}</td>
       <td class="num">
         <MoveButton rollout={r} move="pause" quiet named />
@@ -131,13 +140,23 @@ export function Rollouts() {
   const { known: all, error } = usePolled(async () => (await api.read("RolloutService/List", { environment: env })).rollouts ?? [], env);
   const attention = all?.filter((r) => needsAttention(r, all)) ?? [];
   const rest = all?.filter((r) => !attention.includes(r)) ?? [];
-  const [running, finished] = [rest.filter(isLive), rest.filter((r) => !isLive(r)).sort((a, b) => Date.parse(b.endedAt ?? "") - Date.parse(a.endedAt ?? ""))];
+  const [running, finished] = [
+    rest.filter(isLive),
+    rest.filter((r) => !isLive(r)).sort((a, b) => Date.parse(b.endedAt ?? "") - Date.parse(a.endedAt ?? "")),
+  ];
   return (
     <>
       <div class="title">
         <div>
           <h1>Rollouts</h1>
-          <p>{!all ? error ? "" : "Loading…" : all.length > 0 && `${counted(attention.length, "rollout")} ${attention.length === 1 ? "needs" : "need"} attention, and ${running.length} ${running.length === 1 ? "is" : "are"} in progress.`}</p>
+          <p>
+            {!all
+              ? error
+                ? ""
+                : "Loading…"
+              : all.length > 0 &&
+                `${counted(attention.length, "rollout")} ${attention.length === 1 ? "needs" : "need"} attention, and ${running.length} ${running.length === 1 ? "is" : "are"} in progress.`}
+          </p>
         </div>
         <ActionButton verb="rollout.start" env={env} href={screen({ start: "" })}>
           <Icon name="plus" />

@@ -5,7 +5,8 @@ import { percent } from "../served";
 import { Fact } from "../parts/basics";
 import { usePolled } from "../polled";
 
-const formatSplit = (shares: RouteShareJson[] | undefined) => (shares ?? []).map((s) => `${s.target} ${percent(Number(s.percent ?? 0))}`).join(", ");
+const formatSplit = (shares: RouteShareJson[] | undefined) =>
+  (shares ?? []).map((s) => `${s.target} ${percent(Number(s.percent ?? 0))}`).join(", ");
 
 function Route({ route }: { route: RouteJson }) {
   return (
@@ -22,7 +23,14 @@ function Route({ route }: { route: RouteJson }) {
         const behind = Number(o.revision ?? 0) < Number(route.wantedSince ?? 0);
         return (
           <Fact key={o.name} icon={o.problem ? "warn" : behind ? "clock" : "check"}>
-            {o.name} {o.problem ? <b>failed to apply the route: {o.problem}</b> : behind ? `has not applied the latest split yet, and sends ${formatSplit(o.applied)}` : "is in sync"}
+            {o.name}{" "}
+            {o.problem ? (
+              <b>failed to apply the route: {o.problem}</b>
+            ) : behind ? (
+              `has not applied the latest split yet, and sends ${formatSplit(o.applied)}`
+            ) : (
+              "is in sync"
+            )}
             {o.note && `; ${o.note}`}
           </Fact>
         );

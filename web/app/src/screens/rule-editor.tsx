@@ -67,7 +67,15 @@ export function RuleFields({ flag, rule, n, before, lock, problems, change, remo
         </select>
       </div>
       {lock && <p class="small muted">{lock}</p>}
-      {divide && !lock && <Split flag={flag} serve={rule.then} before={before?.then} change={(then) => change({ ...rule, then })} focus={!before?.then?.split} />}
+      {divide && !lock && (
+        <Split
+          flag={flag}
+          serve={rule.then}
+          before={before?.then}
+          change={(then) => change({ ...rule, then })}
+          focus={!before?.then?.split}
+        />
+      )}
       <div class="field-pair">
         <TextField
           id={`rule-${n}-name`}
@@ -78,11 +86,24 @@ export function RuleFields({ flag, rule, n, before, lock, problems, change, remo
           change={(typed) => change({ ...rule, newId: typed === savedId ? undefined : typed })}
           error={messageAt(problems, `/rules/${n}/id`)}
         />
-        <TextField id={`rule-${n}-description`} label="Rule description" value={rule.description ?? ""} change={(typed) => change({ ...rule, description: typed || undefined })} />
+        <TextField
+          id={`rule-${n}-description`}
+          label="Rule description"
+          value={rule.description ?? ""}
+          change={(typed) => change({ ...rule, description: typed || undefined })}
+        />
       </div>
-      <FieldProblems problems={problemsAt(problems, `/rules/${n}`).filter((p) => !ownFields.some((field) => problemsAt([p], `/rules/${n}/${field}`).length > 0))} />
+      <FieldProblems
+        problems={problemsAt(problems, `/rules/${n}`).filter(
+          (p) => !ownFields.some((field) => problemsAt([p], `/rules/${n}/${field}`).length > 0),
+        )}
+      />
       <div class="btns">
-        <button class="btn quiet" type="button" onClick={() => change({ ...rule, if: [...clauses, { attribute: "", operator: "in", values: [] }] })}>
+        <button
+          class="btn quiet"
+          type="button"
+          onClick={() => change({ ...rule, if: [...clauses, { attribute: "", operator: "in", values: [] }] })}
+        >
           <Icon name="plus" />
           And …
         </button>

@@ -62,7 +62,17 @@ function Row({ n, says, about, serve, instead, off, step, fields, changed, actio
 }
 
 /** DefaultChoice selects the variant that the default serves, or opens the editor of its percentages. */
-function DefaultChoice({ editor: { flag, change, readOnly }, audience, splitting, toggle }: { editor: FlagEditor; audience: string; splitting: boolean; toggle: () => void }) {
+function DefaultChoice({
+  editor: { flag, change, readOnly },
+  audience,
+  splitting,
+  toggle,
+}: {
+  editor: FlagEditor;
+  audience: string;
+  splitting: boolean;
+  toggle: () => void;
+}) {
   const variants = (flag.variants ?? []).map((v) => v.key ?? "");
   const current = splitting ? undefined : flag.default?.variant;
   const choose = (variant: string) => {
@@ -91,7 +101,13 @@ function DefaultChoice({ editor: { flag, change, readOnly }, audience, splitting
           ))}
         </select>
       )}
-      <button type="button" class={current ? undefined : "chosen"} aria-label={`Edit the percentages for ${audience.toLowerCase()}`} aria-expanded={splitting} onClick={toggle}>
+      <button
+        type="button"
+        class={current ? undefined : "chosen"}
+        aria-label={`Edit the percentages for ${audience.toLowerCase()}`}
+        aria-expanded={splitting}
+        onClick={toggle}
+      >
         Percentages
       </button>
     </fieldset>
@@ -114,7 +130,8 @@ export function Rules({ editor, steps, children }: { editor: FlagEditor; steps: 
   });
   const now = state.killed ? flag : applyOverrides(flag, rolloutsOf(env, key), activeSchedulesOf(env, key));
   /** lockOf returns why the default or a rule's result cannot be edited, or "". */
-  const lockOf = (seat: string) => (rolloutsOf(env, key).some((r) => r.seat === seat) ? "A rollout controls this. Complete or abort it first." : "");
+  const lockOf = (seat: string) =>
+    rolloutsOf(env, key).some((r) => r.seat === seat) ? "A rollout controls this. Complete or abort it first." : "";
   const instead = (declared: ServeJson | undefined, serve: ServeJson | undefined) => (same(declared, serve) ? undefined : serve);
   const toggle = (id: string) => {
     const next = new Set(open);
@@ -186,11 +203,25 @@ export function Rules({ editor, steps, children }: { editor: FlagEditor; steps: 
           }
           action={
             <>
-              <ActionButton verb="flag.put" env={env} of={state.flag} class="btn quiet" label={`${editing ? "Close" : "Edit"} rule ${i + 1}`} onClick={() => toggle(id)}>
+              <ActionButton
+                verb="flag.put"
+                env={env}
+                of={state.flag}
+                class="btn quiet"
+                label={`${editing ? "Close" : "Edit"} rule ${i + 1}`}
+                onClick={() => toggle(id)}
+              >
                 {editing ? "Close" : wrong ? "Correct" : "Edit"}
               </ActionButton>
               {rules.length > first + 1 && !editor.readOnly && (
-                <button class="btn quiet grip" type="button" draggable aria-label={`Move rule ${i + 1}, Alt and arrow keys`} onDragStart={() => setDragged(id)} onDragEnd={() => setDragged("")}>
+                <button
+                  class="btn quiet grip"
+                  type="button"
+                  draggable
+                  aria-label={`Move rule ${i + 1}, Alt and arrow keys`}
+                  onDragStart={() => setDragged(id)}
+                  onDragEnd={() => setDragged("")}
+                >
                   <Icon name="grip" />
                 </button>
               )}
@@ -236,7 +267,14 @@ export function Rules({ editor, steps, children }: { editor: FlagEditor; steps: 
                 </>
               )
             }
-            action={<DefaultChoice editor={{ ...editor, readOnly: editor.readOnly || lockOf("default") }} audience={defaultAudience} splitting={splitting} toggle={() => toggle("")} />}
+            action={
+              <DefaultChoice
+                editor={{ ...editor, readOnly: editor.readOnly || lockOf("default") }}
+                audience={defaultAudience}
+                splitting={splitting}
+                toggle={() => toggle("")}
+              />
+            }
           />
         </li>
       </ol>

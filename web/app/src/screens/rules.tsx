@@ -10,7 +10,17 @@ export function Sentence({ pieces }: { pieces: Words[] }) {
   return (
     <>
       {pieces.map((p) =>
-        typeof p === "string" ? p : "attribute" in p ? <b>{p.attribute}</b> : "value" in p ? <code>{p.value}</code> : <a href={"flag" in p ? screen({ flag: p.flag }) : screen({ at: "segments", segment: p.segment })}>{"flag" in p ? p.flag : p.segment}</a>,
+        typeof p === "string" ? (
+          p
+        ) : "attribute" in p ? (
+          <b>{p.attribute}</b>
+        ) : "value" in p ? (
+          <code>{p.value}</code>
+        ) : (
+          <a href={"flag" in p ? screen({ flag: p.flag }) : screen({ at: "segments", segment: p.segment })}>
+            {"flag" in p ? p.flag : p.segment}
+          </a>
+        ),
       )}
     </>
   );
@@ -22,7 +32,11 @@ function piecesOf(serve: ServeJson | undefined): Piece[] {
   const whole = 2 ** 32;
   if (ranges.length > 0) {
     return ranges
-      .map((r) => ({ variant: r.variant ?? "", from: (100 * Number(r.from ?? 0)) / whole, percent: (100 * (Number(r.to ?? 0) - Number(r.from ?? 0))) / whole }))
+      .map((r) => ({
+        variant: r.variant ?? "",
+        from: (100 * Number(r.from ?? 0)) / whole,
+        percent: (100 * (Number(r.to ?? 0) - Number(r.from ?? 0))) / whole,
+      }))
       .sort((a, b) => a.from - b.from);
   }
   let from = 0;

@@ -35,15 +35,32 @@ export function describeSchedule(s: ScheduleJson): string {
 }
 
 /** newSchedule opens the dialog. With proposed, it starts from the schedule of a change request. */
-export function newSchedule(env: string, flag: FlagJson, then: () => void, proposed?: { schedule: StoredSchedule; request?: EditedRequest }): void {
+export function newSchedule(
+  env: string,
+  flag: FlagJson,
+  then: () => void,
+  proposed?: { schedule: StoredSchedule; request?: EditedRequest },
+): void {
   const { schedule: given, request } = proposed ?? {};
   const defaultShares = shares(flag.default);
-  const variants = (flag.variants ?? []).map((v) => v.key ?? "").filter((v) => defaultShares.length > 1 || v === given?.variant || v !== defaultShares[0]?.variant);
+  const variants = (flag.variants ?? [])
+    .map((v) => v.key ?? "")
+    .filter((v) => defaultShares.length > 1 || v === given?.variant || v !== defaultShares[0]?.variant);
   const choices: [string, ScheduleJson][] = [
     ...variants.map((v): [string, ScheduleJson] => [`the default serves ${v}`, { action: "SET_VALUE", targetValue: v }]),
-    given?.action === "DISABLE" || (flag.enabled && given?.action !== "ENABLE") ? ["targeting is off", { action: "DISABLE" }] : ["targeting is on", { action: "ENABLE" }],
+    given?.action === "DISABLE" || (flag.enabled && given?.action !== "ENABLE")
+      ? ["targeting is off", { action: "DISABLE" }]
+      : ["targeting is on", { action: "ENABLE" }],
   ];
-  const what = signal(String(given ? choices.findIndex(([, s]) => s.action === given.action && s.targetValue === given.variant) : flag.enabled ? 0 : choices.length - 1));
+  const what = signal(
+    String(
+      given
+        ? choices.findIndex(([, s]) => s.action === given.action && s.targetValue === given.variant)
+        : flag.enabled
+          ? 0
+          : choices.length - 1,
+    ),
+  );
   const start = signal(toLocalInput(given?.start));
   const end = signal(toLocalInput(given?.end));
   const chosen = () => choices[Number(what.value)] ?? ["", {}];
@@ -59,7 +76,10 @@ export function newSchedule(env: string, flag: FlagJson, then: () => void, propo
     title: `Schedule a change to ${flag.key}`,
     effect: () =>
       start.value ? (
-        <WriteEffect dryRun={async () => dryRun("ScheduleService/Create", { schedule: buildSchedule() })} inputs={[what.value, start.value, end.value]} />
+        <WriteEffect
+          dryRun={async () => dryRun("ScheduleService/Create", { schedule: buildSchedule() })}
+          inputs={[what.value, start.value, end.value]}
+        />
       ) : (
         <p class="previewed muted">Choose a time to see the effect.</p>
       ),
@@ -68,7 +88,15 @@ export function newSchedule(env: string, flag: FlagJson, then: () => void, propo
       <>
         <div class="field">
           <label for="plan-start">From</label>
-          <input id="plan-start" type="datetime-local" required autofocus min={toLocalInput(new Date().toISOString())} value={start.value} onInput={(e) => (start.value = e.currentTarget.value)} />
+          <input
+            id="plan-start"
+            type="datetime-local"
+            required
+            autofocus
+            min={toLocalInput(new Date().toISOString())}
+            value={start.value}
+            onInput={(e) => (start.value = e.currentTarget.value)}
+          />
         </div>
         <div class="field">
           <label for="plan-what">Change</label>
@@ -82,7 +110,13 @@ export function newSchedule(env: string, flag: FlagJson, then: () => void, propo
         </div>
         <div class="field">
           <label for="plan-end">Until (leave empty for a permanent change)</label>
-          <input id="plan-end" type="datetime-local" min={start.value} value={end.value} onInput={(e) => (end.value = e.currentTarget.value)} />
+          <input
+            id="plan-end"
+            type="datetime-local"
+            min={start.value}
+            value={end.value}
+            onInput={(e) => (end.value = e.currentTarget.value)}
+          />
         </div>
         <EditedRequestNote request={request} />
       </>
@@ -101,7 +135,11 @@ export function newSchedule(env: string, flag: FlagJson, then: () => void, propo
 }
 
 export function Schedules({ env, flag }: { env: string; flag: FlagJson }) {
-  const loaded = useLoaded(() => api.read("ScheduleService/List", { environment: env, flag: flag.key }), `${env}/${flag.key}`, environment.value?.revision);
+  const loaded = useLoaded(
+    () => api.read("ScheduleService/List", { environment: env, flag: flag.key }),
+    `${env}/${flag.key}`,
+    environment.value?.revision,
+  );
   const list = loaded.data?.schedules?.filter((s) => s.status !== "ended") ?? [];
   const confirm = (method: "Pause" | "Resume" | "Delete", s: ScheduleJson, action: string, done: string) => {
     const request = { environment: env, id: s.id };
@@ -129,7 +167,11 @@ export function Schedules({ env, flag }: { env: string; flag: FlagJson }) {
       </div>
       <LoadState of={loaded} what="the schedules" />
       {list.length === 0 ? (
-        loaded.data && <p class="muted">This flag has no schedules.{isProtected(env) && " A proposed schedule appears here once its change request is applied."}</p>
+        loaded.data && (
+          <p class="muted">
+            This flag has no schedules.{isProtected(env) && " A proposed schedule appears here once its change request is applied."}
+          </p>
+        )
       ) : (
         <table class="table">
           <thead>
@@ -150,7 +192,12 @@ export function Schedules({ env, flag }: { env: string; flag: FlagJson }) {
                 <td>
                   {s.status === "active" ? (
                     <>
-                      now{s.end && <>, until <When at={s.end} /></>}
+                      now
+                      {s.end && (
+                        <>
+                          , until <When at={s.end} />
+                        </>
+                      )}
                     </>
                   ) : s.status === "paused" || s.status === "suspended" ? (
                     "paused"
@@ -165,15 +212,33 @@ export function Schedules({ env, flag }: { env: string; flag: FlagJson }) {
                 <td class="who">{actorName(s.createdBy)}</td>
                 <td class="num">
                   {s.status === "paused" || s.status === "suspended" ? (
-                    <ActionButton verb="schedule.resume" env={env} of={flag} class="btn quiet" onClick={() => confirm("Resume", s, "Resume", "Resumed.")}>
+                    <ActionButton
+                      verb="schedule.resume"
+                      env={env}
+                      of={flag}
+                      class="btn quiet"
+                      onClick={() => confirm("Resume", s, "Resume", "Resumed.")}
+                    >
                       Resume
                     </ActionButton>
                   ) : (
-                    <ActionButton verb="schedule.pause" env={env} of={flag} class="btn quiet" onClick={() => confirm("Pause", s, "Pause", "Paused.")}>
+                    <ActionButton
+                      verb="schedule.pause"
+                      env={env}
+                      of={flag}
+                      class="btn quiet"
+                      onClick={() => confirm("Pause", s, "Pause", "Paused.")}
+                    >
                       Pause
                     </ActionButton>
                   )}
-                  <ActionButton verb="schedule.drop" env={env} of={flag} class="btn quiet" onClick={() => confirm("Delete", s, "Remove", "Removed.")}>
+                  <ActionButton
+                    verb="schedule.drop"
+                    env={env}
+                    of={flag}
+                    class="btn quiet"
+                    onClick={() => confirm("Delete", s, "Remove", "Removed.")}
+                  >
                     Remove
                   </ActionButton>
                 </td>

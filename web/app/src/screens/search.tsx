@@ -41,11 +41,19 @@ function useRemote(env: string, wanted: string): { results: Result[]; failed: bo
     }
     const request = new AbortController();
     const put = (results: Result[], failed: boolean) => request.signal.aborted || setFound({ env, results, failed });
-    Promise.all([api.read("SegmentService/List", { environment: env, query: wanted }, request.signal), api.read("ExperimentService/List", { environment: env }, request.signal)]).then(
+    Promise.all([
+      api.read("SegmentService/List", { environment: env, query: wanted }, request.signal),
+      api.read("ExperimentService/List", { environment: env }, request.signal),
+    ]).then(
       ([{ segments = [] }, { experiments = [] }]) =>
         put(
           [
-            ...segments.map(({ state }) => ({ kind: "segment", label: state?.segment?.key ?? "", about: state?.segment?.name, href: screen({ segment: state?.segment?.key }) })),
+            ...segments.map(({ state }) => ({
+              kind: "segment",
+              label: state?.segment?.key ?? "",
+              about: state?.segment?.name,
+              href: screen({ segment: state?.segment?.key }),
+            })),
             ...experiments.map((x) => ({ kind: "experiment", label: x.key ?? "", about: x.name, href: screen({ experiment: x.key }) })),
           ],
           false,
@@ -59,7 +67,12 @@ function useRemote(env: string, wanted: string): { results: Result[]; failed: bo
 
 function localResults(env: string): Result[] {
   return [
-    ...[...(flags.value.get(env) ?? [])].map(([key, state]) => ({ kind: "flag", label: key, about: state.flag?.name, href: screen({ flag: key }) })),
+    ...[...(flags.value.get(env) ?? [])].map(([key, state]) => ({
+      kind: "flag",
+      label: key,
+      about: state.flag?.name,
+      href: screen({ flag: key }),
+    })),
     ...screens.map((s) => ({ kind: "screen", label: s.label, about: s.about, href: screen({ at: s.name }) })),
   ];
 }
@@ -70,8 +83,17 @@ export function Search() {
   const [chosen, setChosen] = useState(""); // by URL, so that results that arrive later do not move the selection
   const wanted = text.trim().toLowerCase();
   const remote = useRemote(currentEnv(), wanted);
-  const results = wanted && open ? [...best([...localResults(currentEnv()), ...remote.results], wanted), { kind: "list", label: `Filter flags by “${text.trim()}”`, href: screen({ find: text.trim() }) }] : [];
-  const active = Math.max(results.findIndex((r) => r.href === chosen), 0);
+  const results =
+    wanted && open
+      ? [
+          ...best([...localResults(currentEnv()), ...remote.results], wanted),
+          { kind: "list", label: `Filter flags by “${text.trim()}”`, href: screen({ find: text.trim() }) },
+        ]
+      : [];
+  const active = Math.max(
+    results.findIndex((r) => r.href === chosen),
+    0,
+  );
   const go = (result: Result | undefined) => {
     if (result) {
       setText("");

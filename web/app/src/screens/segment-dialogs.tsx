@@ -25,27 +25,44 @@ export async function listSegments(env: string, query = ""): Promise<SegmentSumm
   return all;
 }
 
-export const findSegment = async (env: string, key: string): Promise<SegmentSummaryJson | undefined> => (await listSegments(env, key)).find((s) => s.state?.segment?.key === key);
+export const findSegment = async (env: string, key: string): Promise<SegmentSummaryJson | undefined> =>
+  (await listSegments(env, key)).find((s) => s.state?.segment?.key === key);
 
 const detailFields = [
   { name: "name", label: "Name", focus: true },
   { name: "description", label: "Description" },
   { name: "owner", label: "Owner", hint: "The responsible team." },
-  { name: "by", label: "Attribute", placeholder: "targetingKey", hint: "The context attribute that is compared with the keys, such as account_id." },
+  {
+    name: "by",
+    label: "Attribute",
+    placeholder: "targetingKey",
+    hint: "The context attribute that is compared with the keys, such as account_id.",
+  },
 ] as const;
 
 /** createDetailsForm returns the fields of a segment's details, and a function that returns the edited ones. */
 function createDetailsForm(segment: SegmentJson) {
   const typed = signal<Record<string, string>>({});
   return {
-    render: () => detailFields.map(({ name, ...field }) => <TextField key={name} id={`segment-${name}`} {...field} value={typed.value[name] ?? segment[name] ?? ""} change={(text) => (typed.value = { ...typed.value, [name]: text })} />),
+    render: () =>
+      detailFields.map(({ name, ...field }) => (
+        <TextField
+          key={name}
+          id={`segment-${name}`}
+          {...field}
+          value={typed.value[name] ?? segment[name] ?? ""}
+          change={(text) => (typed.value = { ...typed.value, [name]: text })}
+        />
+      )),
     edits: (): SegmentJson => Object.fromEntries(Object.entries(typed.value).map(([name, text]) => [name, text.trim()])),
   };
 }
 
 async function create(env: string, segment: SegmentJson) {
   try {
-    return (await write("SegmentService/Put", { environment: env, segment, write: { expectedRevision: "0" } }, `New segment ${segment.key}`)).receipt;
+    return (
+      await write("SegmentService/Put", { environment: env, segment, write: { expectedRevision: "0" } }, `New segment ${segment.key}`)
+    ).receipt;
   } catch (e) {
     throw e instanceof ApiError && e.code === "EXISTS" ? new Error(`Segment ${segment.key} already exists in ${env}.`) : e;
   }
@@ -72,11 +89,24 @@ export function newSegment(current: string): void {
           <fieldset class="flag-form" disabled={started()}>
             <div class="field-pair">
               {name}
-              <TextField id="segment-key" label="Key" spellcheck={false} value={key()} change={(text) => (typedKey.value = text)} hint="Used in rules. It cannot be changed later." />
+              <TextField
+                id="segment-key"
+                label="Key"
+                spellcheck={false}
+                value={key()}
+                change={(text) => (typedKey.value = text)}
+                hint="Used in rules. It cannot be changed later."
+              />
             </div>
             {details}
           </fieldset>
-          <EnvironmentChoice options={options} selected={selected.value} change={(envs) => (selected.value = envs)} outcomes={outcomes.value} done="Created" />
+          <EnvironmentChoice
+            options={options}
+            selected={selected.value}
+            change={(envs) => (selected.value = envs)}
+            outcomes={outcomes.value}
+            done="Created"
+          />
         </>
       );
     },
@@ -93,7 +123,9 @@ export function newSegment(current: string): void {
         // Checked before anything is written, so that a taken key does not leave the segment in only some environments.
         const taken = (await Promise.all(envs.map(async (env) => ((await findSegment(env, segment.key)) ? [env] : [])))).flat();
         if (taken.length > 0) {
-          throw new Error(`Segment ${segment.key} already exists in ${taken.join(", ")}. Choose another key, or deselect ${taken.length === 1 ? "that environment" : "those environments"}.`);
+          throw new Error(
+            `Segment ${segment.key} already exists in ${taken.join(", ")}. Choose another key, or deselect ${taken.length === 1 ? "that environment" : "those environments"}.`,
+          );
         }
       }
       await writeInEach(envs, outcomes, (env) => create(env, segment));
@@ -120,9 +152,15 @@ export function editDetails(env: string, opened: SegmentJson, reload: () => Prom
       const contested = detailFields.filter(({ name }) => name in edits && segment[name] !== seen[name]);
       seen = segment;
       if (contested.length > 0) {
-        throw new Error(`Another user changed ${contested.map(({ name, label }) => `${label} to “${segment[name] ?? ""}”`).join(" and ")}. Submit again to overwrite that.`);
+        throw new Error(
+          `Another user changed ${contested.map(({ name, label }) => `${label} to “${segment[name] ?? ""}”`).join(" and ")}. Submit again to overwrite that.`,
+        );
       }
-      const { receipt } = await write("SegmentService/Put", { environment: env, segment: { ...segment, ...edits }, write: { expectedRevision: revision } }, `Details of segment ${opened.key}`);
+      const { receipt } = await write(
+        "SegmentService/Put",
+        { environment: env, segment: { ...segment, ...edits }, write: { expectedRevision: revision } },
+        `Details of segment ${opened.key}`,
+      );
       reportWrite(receipt, `Saved: ${opened.key}`);
       await reload();
     },
@@ -134,7 +172,11 @@ async function findCopy(env: string, key: string): Promise<{ env: string; revisi
   try {
     const { segment, revision, referrers = [] } = (await findSegment(env, key))?.state ?? {};
     const users = `${referrers.slice(0, 3).join(", ").replaceAll("/", " ")}${referrers.length > 3 ? ` and ${referrers.length - 3} more` : ""}`;
-    return { env, revision, unavailable: !segment ? "Not defined" : users ? `Used by ${users}` : whyNotAllowed("segment.delete", env, segment) };
+    return {
+      env,
+      revision,
+      unavailable: !segment ? "Not defined" : users ? `Used by ${users}` : whyNotAllowed("segment.delete", env, segment),
+    };
   } catch (e) {
     return { env, unavailable: `Could not be checked: ${errorText(e)}` };
   }
@@ -149,7 +191,15 @@ export async function deleteSegment(current: string, key: string): Promise<void>
     title: `Delete segment ${key}?`,
     text: "A segment can be deleted only where no flag or segment uses it. Its history is kept.",
     wide: true,
-    more: () => <EnvironmentChoice options={copies} selected={selected.value} change={(envs) => (selected.value = envs)} outcomes={outcomes.value} done="Deleted" />,
+    more: () => (
+      <EnvironmentChoice
+        options={copies}
+        selected={selected.value}
+        change={(envs) => (selected.value = envs)}
+        outcomes={outcomes.value}
+        done="Deleted"
+      />
+    ),
     action: "Delete",
     danger: true,
     act: async () => {
@@ -157,12 +207,20 @@ export async function deleteSegment(current: string, key: string): Promise<void>
       if (targets.length === 0) {
         throw new Error("Select an environment in which the segment can be deleted.");
       }
-      await writeInEach(targets.map((c) => c.env), outcomes, async (env) => {
-        const expectedRevision = targets.find((c) => c.env === env)?.revision;
-        const { receipt } = await write("SegmentService/Delete", { environment: env, key, write: { expectedRevision } }, `Delete segment ${key}`);
-        keepSegment(env, key, undefined);
-        return receipt;
-      });
+      await writeInEach(
+        targets.map((c) => c.env),
+        outcomes,
+        async (env) => {
+          const expectedRevision = targets.find((c) => c.env === env)?.revision;
+          const { receipt } = await write(
+            "SegmentService/Delete",
+            { environment: env, key, write: { expectedRevision } },
+            `Delete segment ${key}`,
+          );
+          keepSegment(env, key, undefined);
+          return receipt;
+        },
+      );
       toast.value = { text: summarizeOutcomes(`Deleted ${key}`, outcomes.value) };
       const here = outcomes.value.get(current);
       if (succeeded(here) && !here?.changeId) {

@@ -15,7 +15,12 @@ import { WriteEffect } from "./effect";
 
 const maxFileBytes = 256 << 20;
 
-const delimiters: [Delimiter, string][] = [[",", "Comma"], [";", "Semicolon"], ["\t", "Tab"], ["none", "None: each line is one key"]];
+const delimiters: [Delimiter, string][] = [
+  [",", "Comma"],
+  [";", "Semicolon"],
+  ["\t", "Tab"],
+  ["none", "None: each line is one key"],
+];
 
 const actions: Record<MemberAction, string> = { add: "Add keys", remove: "Remove keys", replace: "Replace all keys" };
 
@@ -30,8 +35,13 @@ function createSource(fromFile: boolean) {
   const delimiter = signal<Delimiter | undefined>(fromFile ? undefined : "none");
   const overrides = signal<{ header?: boolean; column?: number }>({});
   const table = computed(() => (text.value === undefined ? undefined : parseTable(text.value, delimiter.value)));
-  const layout = computed(() => ({ ...(fromFile && table.value ? guessLayout(table.value) : { header: false, column: 0 }), ...overrides.value }));
-  const report = computed(() => (table.value && layout.value.column !== undefined ? extractKeys(table.value, layout.value.column, layout.value.header) : undefined));
+  const layout = computed(() => ({
+    ...(fromFile && table.value ? guessLayout(table.value) : { header: false, column: 0 }),
+    ...overrides.value,
+  }));
+  const report = computed(() =>
+    table.value && layout.value.column !== undefined ? extractKeys(table.value, layout.value.column, layout.value.header) : undefined,
+  );
   return { text, fileError, delimiter, overrides, table, layout, report };
 }
 
@@ -71,14 +81,24 @@ function FileLayout({ source, table }: { source: Source; table: Table }) {
         <div class="field">
           <label for="key-column">Column with the keys</label>
           <select id="key-column" value={column ?? ""} onChange={(e) => override({ column: Number(e.currentTarget.value) })}>
-            <option value="" disabled>Choose a column</option>
-            {names.map((name, i) => <option key={i} value={i}>{name}</option>)}
+            <option value="" disabled>
+              Choose a column
+            </option>
+            {names.map((name, i) => (
+              <option key={i} value={i}>
+                {name}
+              </option>
+            ))}
           </select>
         </div>
         <div class="field">
           <label for="key-delimiter">Delimiter</label>
           <select id="key-delimiter" value={table.delimiter} onChange={(e) => chooseDelimiter(e.currentTarget.value)}>
-            {delimiters.map(([value, name]) => <option key={value} value={value}>{name}</option>)}
+            {delimiters.map(([value, name]) => (
+              <option key={value} value={value}>
+                {name}
+              </option>
+            ))}
           </select>
         </div>
       </div>
@@ -89,11 +109,23 @@ function FileLayout({ source, table }: { source: Source; table: Table }) {
       <div class="scroll" role="region" tabIndex={0} aria-label="First rows">
         <table class="table csv-preview">
           <thead>
-            <tr>{names.map((name, i) => <th key={i} scope="col" class={i === column ? "chosen" : undefined}>{name}</th>)}</tr>
+            <tr>
+              {names.map((name, i) => (
+                <th key={i} scope="col" class={i === column ? "chosen" : undefined}>
+                  {name}
+                </th>
+              ))}
+            </tr>
           </thead>
           <tbody>
             {table.rows.slice(table.first + Number(header), table.first + Number(header) + 3).map((row, n) => (
-              <tr key={n}>{names.map((_, i) => <td key={i} class={i === column ? "chosen" : undefined}>{row[i]}</td>)}</tr>
+              <tr key={n}>
+                {names.map((_, i) => (
+                  <td key={i} class={i === column ? "chosen" : undefined}>
+                    {row[i]}
+                  </td>
+                ))}
+              </tr>
             ))}
           </tbody>
         </table>
@@ -108,28 +140,56 @@ function Summary({ report, edit, list, action }: { report: KeyReport; edit: Memb
   const suspicious = useMemo(() => tableRows(keys, []), [keys]);
   return (
     <ul class="facts" aria-label="Summary" aria-live="polite">
-      <Fact icon="check">{counted(keys.length, "key")} read: {listed(keys)}</Fact>
-      {blank.length > 0 && <Fact icon="warn">{counted(blank.length, "row")} without a key skipped: {rowNumbers(blank)}</Fact>}
-      {duplicates.length > 0 && <Fact icon="warn">{counted(duplicates.length, "duplicate")} skipped: {rowNumbers(duplicates)}</Fact>}
+      <Fact icon="check">
+        {counted(keys.length, "key")} read: {listed(keys)}
+      </Fact>
+      {blank.length > 0 && (
+        <Fact icon="warn">
+          {counted(blank.length, "row")} without a key skipped: {rowNumbers(blank)}
+        </Fact>
+      )}
+      {duplicates.length > 0 && (
+        <Fact icon="warn">
+          {counted(duplicates.length, "duplicate")} skipped: {rowNumbers(duplicates)}
+        </Fact>
+      )}
       {short.length > 0 && <Fact icon="warn">Fewer columns than in the first row: {rowNumbers(short)}. Check the delimiter.</Fact>}
-      {suspicious.length > 0 && <Fact icon="warn">{counted(suspicious.length, "key")} with separators or quotes, used exactly as written: {suspicious[0]}</Fact>}
-      {unchanged > 0 && <Fact icon={action === "remove" ? "warn" : "minus"}>{counted(unchanged, "key")} {action === "remove" ? "not found" : "already"} in the list</Fact>}
+      {suspicious.length > 0 && (
+        <Fact icon="warn">
+          {counted(suspicious.length, "key")} with separators or quotes, used exactly as written: {suspicious[0]}
+        </Fact>
+      )}
+      {unchanged > 0 && (
+        <Fact icon={action === "remove" ? "warn" : "minus"}>
+          {counted(unchanged, "key")} {action === "remove" ? "not found" : "already"} in the list
+        </Fact>
+      )}
       <Fact icon="people">
-        <b>{edit.added.toLocaleString("en")} to add, {edit.removed.toLocaleString("en")} to remove.</b> The segment will have {counted(edit.segment[list]?.length ?? 0, `${listNames[list]} key`)}.
+        <b>
+          {edit.added.toLocaleString("en")} to add, {edit.removed.toLocaleString("en")} to remove.
+        </b>{" "}
+        The segment will have {counted(edit.segment[list]?.length ?? 0, `${listNames[list]} key`)}.
       </Fact>
     </ul>
   );
 }
 
 /** editKeys opens the dialog. reload returns the current segment; it is called after a write and after a conflict. */
-export function editKeys(env: string, opened: SegmentStateJson, fromFile: boolean, reload: () => Promise<SegmentStateJson | undefined>): void {
+export function editKeys(
+  env: string,
+  opened: SegmentStateJson,
+  fromFile: boolean,
+  reload: () => Promise<SegmentStateJson | undefined>,
+): void {
   const key = opened.segment?.key ?? "";
   const state = signal(opened);
   const source = createSource(fromFile);
   const list = signal<MemberList>("include");
   const action = signal<MemberAction>("add");
   const move = signal(false);
-  const edit = computed(() => editMembers(state.value.segment ?? {}, list.value, action.value, source.report.value?.keys ?? [], move.value));
+  const edit = computed(() =>
+    editMembers(state.value.segment ?? {}, list.value, action.value, source.report.value?.keys ?? [], move.value),
+  );
   const inputError = () => source.fileError.value || source.table.value?.error || source.report.value?.error;
 
   const send = (submit: typeof write | typeof dryRun) => {
@@ -146,7 +206,10 @@ export function editKeys(env: string, opened: SegmentStateJson, fromFile: boolea
     title: fromFile ? `Upload CSV to ${key}` : `Add or remove keys of ${key}`,
     effect: () =>
       !inputError() && source.report.value?.keys.length ? (
-        <WriteEffect dryRun={async () => (edit.value.added + edit.value.removed > 0 ? send(dryRun) : { proposed: false })} inputs={[edit.value]} />
+        <WriteEffect
+          dryRun={async () => (edit.value.added + edit.value.removed > 0 ? send(dryRun) : { proposed: false })}
+          inputs={[edit.value]}
+        />
       ) : (
         <p class="previewed muted">{fromFile ? "Choose a file and its column" : "Enter keys"} to see the effect.</p>
       ),
@@ -157,17 +220,35 @@ export function editKeys(env: string, opened: SegmentStateJson, fromFile: boolea
         {fromFile ? (
           <div class="field">
             <label for="key-file">CSV file</label>
-            <input id="key-file" type="file" accept=".csv,.tsv,.txt,text/csv,text/plain" autofocus onInput={(e) => void readFile(source, e.currentTarget)} />
+            <input
+              id="key-file"
+              type="file"
+              accept=".csv,.tsv,.txt,text/csv,text/plain"
+              autofocus
+              onInput={(e) => void readFile(source, e.currentTarget)}
+            />
           </div>
         ) : (
-          <TextField id="key-lines" label="Keys, one per line" rows={6} focus spellcheck={false} value={source.text.value ?? ""} change={(text) => (source.text.value = text)} />
+          <TextField
+            id="key-lines"
+            label="Keys, one per line"
+            rows={6}
+            focus
+            spellcheck={false}
+            value={source.text.value ?? ""}
+            change={(text) => (source.text.value = text)}
+          />
         )}
         {fromFile && source.table.value && source.table.value.rows.length > 0 && <FileLayout source={source} table={source.table.value} />}
         <div class="field-row">
           <div class="field">
             <label for="key-action">Action</label>
             <select id="key-action" value={action.value} onChange={(e) => (action.value = e.currentTarget.value as MemberAction)}>
-              {Object.entries(actions).map(([value, name]) => <option key={value} value={value}>{name}</option>)}
+              {Object.entries(actions).map(([value, name]) => (
+                <option key={value} value={value}>
+                  {name}
+                </option>
+              ))}
             </select>
           </div>
           <div class="field">
@@ -179,11 +260,14 @@ export function editKeys(env: string, opened: SegmentStateJson, fromFile: boolea
           </div>
         </div>
         <ErrorMessage text={inputError()} />
-        {!inputError() && source.report.value && source.report.value.keys.length > 0 && <Summary report={source.report.value} edit={edit.value} list={list.value} action={action.value} />}
+        {!inputError() && source.report.value && source.report.value.keys.length > 0 && (
+          <Summary report={source.report.value} edit={edit.value} list={list.value} action={action.value} />
+        )}
         {!inputError() && edit.value.overlap.length > 0 && (
           <label class="inline">
             <input type="checkbox" checked={move.value} onChange={() => (move.value = !move.value)} />
-            Also move {counted(edit.value.overlap.length, `${listNames[otherList(list.value)]} key`)} ({listed(edit.value.overlap)}) to this list. Otherwise they are skipped.
+            Also move {counted(edit.value.overlap.length, `${listNames[otherList(list.value)]} key`)} ({listed(edit.value.overlap)}) to this
+            list. Otherwise they are skipped.
           </label>
         )}
       </>
@@ -198,7 +282,9 @@ export function editKeys(env: string, opened: SegmentStateJson, fromFile: boolea
       } else if (source.table.value && !source.report.value) {
         throw new Error("Choose the column with the keys.");
       } else if (!source.report.value?.keys.length) {
-        throw new Error(!fromFile ? "Enter at least one key." : source.table.value ? "The file has no keys in this column." : "Choose a file.");
+        throw new Error(
+          !fromFile ? "Enter at least one key." : source.table.value ? "The file has no keys in this column." : "Choose a file.",
+        );
       } else if (added + removed === 0) {
         throw new Error("These keys would not change the segment.");
       }

@@ -21,11 +21,13 @@ function Membership({ segment, member }: { segment: SegmentJson; member: string 
     <p class="note">
       <Icon name={list === "include" ? "check" : "minus"} />
       <span>
-        <code>{member}</code> {list === "include" ? <b>is in the segment.</b> : dependsOnRules ? <b>is in neither list.</b> : <b>is not in the segment.</b>}
+        <code>{member}</code>{" "}
+        {list === "include" ? <b>is in the segment.</b> : dependsOnRules ? <b>is in neither list.</b> : <b>is not in the segment.</b>}
         {list === "exclude" && " It is excluded, whatever the rules match."}
         {dependsOnRules && (
           <>
-            {" "}A rule can still include it, depending on the user's attributes: <a href={screen({ at: "try" })}>view as that user</a>.
+            {" "}
+            A rule can still include it, depending on the user's attributes: <a href={screen({ at: "try" })}>view as that user</a>.
           </>
         )}
       </span>
@@ -36,15 +38,23 @@ function Membership({ segment, member }: { segment: SegmentJson; member: string 
 function confirmRemoval(env: string, state: SegmentStateJson, list: MemberList, member: string, reload: () => Promise<unknown>): void {
   const { segment = {}, revision } = state;
   const edit = { environment: env, key: segment.key, remove: [member] };
-  const put = () => ({ environment: env, segment: { ...segment, exclude: segment.exclude?.filter((key) => key !== member) }, write: { expectedRevision: revision } });
+  const put = () => ({
+    environment: env,
+    segment: { ...segment, exclude: segment.exclude?.filter((key) => key !== member) },
+    write: { expectedRevision: revision },
+  });
   openDialog({
     title: `Remove ${member}?`,
-    effect: () => <WriteEffect dryRun={() => (list === "include" ? dryRun("SegmentService/EditMembers", edit) : dryRun("SegmentService/Put", put()))} />,
+    effect: () => (
+      <WriteEffect dryRun={() => (list === "include" ? dryRun("SegmentService/EditMembers", edit) : dryRun("SegmentService/Put", put()))} />
+    ),
     text: `The key is removed from the ${listNames[list]} keys of ${segment.key} in ${env}.`,
     action: isProtected(env) ? "Propose" : "Remove",
     act: async () => {
       const title = `Remove a key: segment ${segment.key}`;
-      const { receipt } = await (list === "include" ? write("SegmentService/EditMembers", edit, title) : write("SegmentService/Put", put(), title));
+      const { receipt } = await (list === "include"
+        ? write("SegmentService/EditMembers", edit, title)
+        : write("SegmentService/Put", put(), title));
       reportWrite(receipt, `Removed: ${member}`);
       await reload();
     },
@@ -67,7 +77,9 @@ export function MemberSearch({ env, state, paged, whenSaved, reload }: Props) {
   const term = text.trim();
   const [included = [], excluded = []] = useMemo(() => {
     const lower = term.toLowerCase();
-    return [segment.include ?? [], segment.exclude ?? []].map((keys) => (term && paged ? keys.filter((key) => key.toLowerCase().includes(lower)) : keys));
+    return [segment.include ?? [], segment.exclude ?? []].map((keys) =>
+      term && paged ? keys.filter((key) => key.toLowerCase().includes(lower)) : keys,
+    );
   }, [segment, term, paged]);
   const total = included.length + excluded.length;
   const lastPage = Math.max(0, Math.ceil(total / pageSize) - 1);
@@ -84,7 +96,13 @@ export function MemberSearch({ env, state, paged, whenSaved, reload }: Props) {
   );
   return (
     <div class="stack" onKeyDown={(e) => e.key === "Enter" && e.target instanceof HTMLInputElement && e.preventDefault()}>
-      <TextField id="filter" label={paged ? "Find a key, or a part of one" : "Find a key"} spellcheck={false} value={text} change={(next) => setSearch({ text: next, page: 0 })} />
+      <TextField
+        id="filter"
+        label={paged ? "Find a key, or a part of one" : "Find a key"}
+        spellcheck={false}
+        value={text}
+        change={(next) => setSearch({ text: next, page: 0 })}
+      />
       <div aria-live="polite">{term && <Membership segment={segment} member={term} />}</div>
       {paged && total > 0 && (
         <>
@@ -93,16 +111,27 @@ export function MemberSearch({ env, state, paged, whenSaved, reload }: Props) {
               <tr>
                 <th scope="col">Key</th>
                 <th scope="col">List</th>
-                <th scope="col"><span class="hide">Actions</span></th>
+                <th scope="col">
+                  <span class="hide">Actions</span>
+                </th>
               </tr>
             </thead>
             <tbody>
               {rows.map(([list, member]) => (
                 <tr key={member}>
-                  <th scope="row"><code>{member}</code></th>
+                  <th scope="row">
+                    <code>{member}</code>
+                  </th>
                   <td>{listNames[list]}</td>
                   <td class="num">
-                    <ActionButton verb="segment.put" env={env} of={segment} class="btn quiet" label={`Remove ${member}`} onClick={() => whenSaved(() => confirmRemoval(env, state, list, member, reload))}>
+                    <ActionButton
+                      verb="segment.put"
+                      env={env}
+                      of={segment}
+                      class="btn quiet"
+                      label={`Remove ${member}`}
+                      onClick={() => whenSaved(() => confirmRemoval(env, state, list, member, reload))}
+                    >
                       Remove
                     </ActionButton>
                   </td>
@@ -112,7 +141,8 @@ export function MemberSearch({ env, state, paged, whenSaved, reload }: Props) {
           </table>
           <nav class="head" aria-label="Pages">
             <span class="muted small">
-              {(from + 1).toLocaleString("en")} to {(from + rows.length).toLocaleString("en")} of {counted(total, term ? "matching key" : "key")}
+              {(from + 1).toLocaleString("en")} to {(from + rows.length).toLocaleString("en")} of{" "}
+              {counted(total, term ? "matching key" : "key")}
             </span>
             <div class="btns">
               {pageButton("First", 0)}

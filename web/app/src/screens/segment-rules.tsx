@@ -29,7 +29,8 @@ export function SegmentRules({ rules, saved, problems, setRules }: Props) {
         <ol class="rules">
           {rules.map((rule, i) => {
             const clauses = rule.if ?? [];
-            const put = (next: typeof clauses) => setRules(next.length > 0 ? rules.map((r, j) => (j === i ? { ...r, if: next } : r)) : rules.filter((_, j) => j !== i));
+            const put = (next: typeof clauses) =>
+              setRules(next.length > 0 ? rules.map((r, j) => (j === i ? { ...r, if: next } : r)) : rules.filter((_, j) => j !== i));
             return (
               <li class="rule" key={i}>
                 <span class="n">{i + 1}</span>
@@ -48,7 +49,12 @@ export function SegmentRules({ rules, saved, problems, setRules }: Props) {
                   ))}
                 </div>
                 <div class="btns">
-                  <button class="btn quiet" type="button" aria-label={`Add a clause to rule ${i + 1}`} onClick={() => put([...clauses, clause])}>
+                  <button
+                    class="btn quiet"
+                    type="button"
+                    aria-label={`Add a clause to rule ${i + 1}`}
+                    onClick={() => put([...clauses, clause])}
+                  >
                     Add a clause
                   </button>
                 </div>

@@ -58,7 +58,10 @@ function useSegment(env: string, key: string, paused: boolean) {
       return summary?.revision === state.revision ? { ...summary, segment: state.segment } : fetchSegment();
     };
     if (!paused) {
-      follow().then((next) => cancelled || accept(next), (e: unknown) => cancelled || setFailure(e));
+      follow().then(
+        (next) => cancelled || accept(next),
+        (e: unknown) => cancelled || setFailure(e),
+      );
     }
     return () => {
       cancelled = true;
@@ -74,7 +77,10 @@ const maxPreviewedKeys = 10_000;
 function useDraftEffect(env: string, segment: SegmentJson | undefined) {
   const [requested, setRequested] = useState<SegmentJson>();
   const waits = requested !== segment && (segment?.include?.length ?? 0) + (segment?.exclude?.length ?? 0) > maxPreviewedKeys;
-  const preview = usePreview(async () => (segment && !waits ? effectOf(await dryRun("SegmentService/Put", { environment: env, segment })) : undefined), [segment, waits]);
+  const preview = usePreview(
+    async () => (segment && !waits ? effectOf(await dryRun("SegmentService/Put", { environment: env, segment })) : undefined),
+    [segment, waits],
+  );
   return { preview, request: waits ? () => setRequested(segment) : undefined };
 }
 
@@ -139,7 +145,11 @@ function SegmentEditor({ env, segmentKey: key }: { env: string; segmentKey: stri
     setFailure(undefined);
     try {
       const comment = reason.trim();
-      const { receipt } = await write("SegmentService/Put", { environment: env, segment: draft, write: { expectedRevision: base.revision, comment } }, await proposalFor(stored.request, comment || `Segment ${key}`));
+      const { receipt } = await write(
+        "SegmentService/Put",
+        { environment: env, segment: draft, write: { expectedRevision: base.revision, comment } },
+        await proposalFor(stored.request, comment || `Segment ${key}`),
+      );
       setReason((current) => (current === reason ? "" : current));
       const next = receipt?.changeId ? base : { ...base, segment: draft, revision: receipt?.objectRevision };
       const current = segmentDraftOf(env, key); // it may have been edited during the request
@@ -167,8 +177,10 @@ function SegmentEditor({ env, segmentKey: key }: { env: string; segmentKey: stri
       change={(items) => setDraft({ ...draft, [list]: items })}
     />
   );
-  const whenSaved = (action: () => void) => (stored ? void (toast.value = { harm: true, text: "Save or discard your edits of this segment first." }) : action());
-  const editKeys = (fromFile: boolean) => () => whenSaved(() => onDemand(async () => (await import("./segment-keys")).editKeys(env, state, fromFile, reload)));
+  const whenSaved = (action: () => void) =>
+    stored ? void (toast.value = { harm: true, text: "Save or discard your edits of this segment first." }) : action();
+  const editKeys = (fromFile: boolean) => () =>
+    whenSaved(() => onDemand(async () => (await import("./segment-keys")).editKeys(env, state, fromFile, reload)));
   return (
     <form onSubmit={submit}>
       <div class="title">
@@ -191,7 +203,11 @@ function SegmentEditor({ env, segmentKey: key }: { env: string; segmentKey: stri
           <section class="stack" aria-labelledby="lists">
             <div class="head">
               <h2 id="lists">Members</h2>
-              {large && <span class="muted small">{counted(included, "key")} included, {excluded.toLocaleString("en")} excluded</span>}
+              {large && (
+                <span class="muted small">
+                  {counted(included, "key")} included, {excluded.toLocaleString("en")} excluded
+                </span>
+              )}
               <div class="btns">
                 {large && (
                   <ActionButton verb="segment.put" env={env} of={saved} onClick={editKeys(false)}>
@@ -211,7 +227,12 @@ function SegmentEditor({ env, segmentKey: key }: { env: string; segmentKey: stri
             )}
             <MemberSearch env={env} state={state} paged={large} whenSaved={whenSaved} reload={reload} />
           </section>
-          <SegmentRules rules={draft.rules ?? []} saved={saved.rules ?? []} problems={problems} setRules={(rules) => setDraft({ ...draft, rules })} />
+          <SegmentRules
+            rules={draft.rules ?? []}
+            saved={saved.rules ?? []}
+            problems={problems}
+            setRules={(rules) => setDraft({ ...draft, rules })}
+          />
           {!large || historyRequested ? (
             <SegmentHistory env={env} segment={key} revision={state.revision} />
           ) : (
@@ -224,14 +245,22 @@ function SegmentEditor({ env, segmentKey: key }: { env: string; segmentKey: stri
         </div>
         <aside class="stack sticky" aria-labelledby="used">
           <h2 id="used">Used by</h2>
-          <p>{state.referrers?.length ? <Referrers names={state.referrers} /> : <span class="muted">No flag or segment uses this segment.</span>}</p>
+          <p>
+            {state.referrers?.length ? (
+              <Referrers names={state.referrers} />
+            ) : (
+              <span class="muted">No flag or segment uses this segment.</span>
+            )}
+          </p>
           <dl class="pairs">
             <dt>Owner</dt>
             <dd>{saved.owner || <span class="muted">none</span>}</dd>
             <dt>Attribute</dt>
             <dd>{saved.by || "targetingKey"}</dd>
             <dt>Last change</dt>
-            <dd><When at={state.updatedAt} /></dd>
+            <dd>
+              <When at={state.updatedAt} />
+            </dd>
           </dl>
           {stored && (
             <div class="panel stack">
@@ -263,7 +292,16 @@ function SegmentEditor({ env, segmentKey: key }: { env: string; segmentKey: stri
                 <button class="btn" type="button" onClick={() => setDraft(undefined)}>
                   Discard
                 </button>
-                <ActionButton verb="segment.put" env={env} of={saved} class="btn primary" type="submit" busy={busy} disabled={blocked} describedBy={overtaken ? "merge" : incomplete && "mend"}>
+                <ActionButton
+                  verb="segment.put"
+                  env={env}
+                  of={saved}
+                  class="btn primary"
+                  type="submit"
+                  busy={busy}
+                  disabled={blocked}
+                  describedBy={overtaken ? "merge" : incomplete && "mend"}
+                >
                   {stored.request || isProtected(env) ? "Propose" : "Save"}
                 </ActionButton>
               </div>

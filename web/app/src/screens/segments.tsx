@@ -57,7 +57,14 @@ export function Segments() {
         <div class="filters">
           <div class="find">
             <Icon name="search" />
-            <input id="filter" type="search" aria-label="Filter segments" placeholder="Key, name or owner" value={text} onInput={(e) => navigate(href({ find: e.currentTarget.value || undefined }), true)} />
+            <input
+              id="filter"
+              type="search"
+              aria-label="Filter segments"
+              placeholder="Key, name or owner"
+              value={text}
+              onInput={(e) => navigate(href({ find: e.currentTarget.value || undefined }), true)}
+            />
           </div>
           {shown.length === 0 && <p class="muted">No segments match “{text}”.</p>}
         </div>
@@ -67,12 +74,22 @@ export function Segments() {
           <thead>
             <tr>
               <th scope="col">Segment</th>
-              <th scope="col" class="num">Included</th>
-              <th scope="col" class="num who">Excluded</th>
-              <th scope="col" class="num who">Rules</th>
+              <th scope="col" class="num">
+                Included
+              </th>
+              <th scope="col" class="num who">
+                Excluded
+              </th>
+              <th scope="col" class="num who">
+                Rules
+              </th>
               <th scope="col">Used by</th>
-              <th scope="col" class="who">Owner</th>
-              <th scope="col" class="who">Changed</th>
+              <th scope="col" class="who">
+                Owner
+              </th>
+              <th scope="col" class="who">
+                Changed
+              </th>
             </tr>
           </thead>
           <tbody>
@@ -87,7 +104,9 @@ export function Segments() {
                 <td class="num who">{segment.rules?.length ?? 0}</td>
                 <td>{referrers?.length ? <Referrers names={referrers} limit={3} /> : <span class="muted">unused</span>}</td>
                 <td class="who">{segment.owner}</td>
-                <td class="who"><Ago at={updatedAt} /></td>
+                <td class="who">
+                  <Ago at={updatedAt} />
+                </td>
               </tr>
             ))}
           </tbody>

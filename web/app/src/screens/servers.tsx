@@ -25,7 +25,12 @@ export function Servers() {
     return (
       <div class="empty">
         <h2>Servers</h2>
-        <p>{pollError.value || (staleSeconds.value ? `This server has had no contact with a quorum for ${formatSpan(staleSeconds.value)}.` : "This server is up to date.")}</p>
+        <p>
+          {pollError.value ||
+            (staleSeconds.value
+              ? `This server has had no contact with a quorum for ${formatSpan(staleSeconds.value)}.`
+              : "This server is up to date.")}
+        </p>
         <p class="muted">To see every server, sign in with a token for the whole cluster.</p>
       </div>
     );
@@ -58,7 +63,11 @@ export function Servers() {
                 <td>
                   <span class={m.health === "alive" ? "verdict" : "verdict harm"}>
                     <Icon name={m.health === "alive" ? "check" : "warn"} />
-                    {m.health === "alive" ? "healthy" : m.lastContactMs && Number(m.lastContactMs) > 0 ? `unreachable for ${formatSpan(Number(m.lastContactMs) / 1000)}` : "unreachable"}
+                    {m.health === "alive"
+                      ? "healthy"
+                      : m.lastContactMs && Number(m.lastContactMs) > 0
+                        ? `unreachable for ${formatSpan(Number(m.lastContactMs) / 1000)}`
+                        : "unreachable"}
                   </span>
                 </td>
                 <td>{roles[m.role ?? ""] ?? m.role}</td>

@@ -26,14 +26,20 @@ export interface Polled<T> extends Loaded<T> {
 /** useSettings loads settings, which change rarely, every five seconds and after each write. It sends no request that the caller may not make. */
 export function useSettings<T>(load: () => Promise<T>, about: string, verb?: Verb): Polled<T> {
   const role = verb && missingRole(verb);
-  const { known, error } = usePolled(async () => (role ? undefined : load()), `${about} ${role}`, { intervalMs: 5000, version: writes.value });
+  const { known, error } = usePolled(async () => (role ? undefined : load()), `${about} ${role}`, {
+    intervalMs: 5000,
+    version: writes.value,
+  });
   return { data: known, error, role, reload: () => settingsChanged() };
 }
 
 export const environmentKeys = (): string[] => environments.value.map((e) => e.key ?? "");
 
 /** flagOwners returns the owners of the flags in all environments, sorted. */
-export const flagOwners = (): string[] => [...new Set([...flags.value.values()].flatMap((all) => [...all.values()].map((state) => state.flag?.owner ?? "")))].filter(Boolean).sort();
+export const flagOwners = (): string[] =>
+  [...new Set([...flags.value.values()].flatMap((all) => [...all.values()].map((state) => state.flag?.owner ?? "")))]
+    .filter(Boolean)
+    .sort();
 
 interface SectionProps {
   title: string;
@@ -59,7 +65,11 @@ export function Section({ title, about, actions, children }: SectionProps) {
 
 /** SettingsState explains why data is missing or outdated. It renders nothing while the data is current. */
 export function SettingsState({ of, noun }: { of: Polled<unknown>; noun: string }) {
-  return of.role ? <p class="note">{`Listing ${noun} requires the ${of.role} role in all environments.`}</p> : <LoadState of={of} what={`the ${noun}`} />;
+  return of.role ? (
+    <p class="note">{`Listing ${noun} requires the ${of.role} role in all environments.`}</p>
+  ) : (
+    <LoadState of={of} what={`the ${noun}`} />
+  );
 }
 
 export interface Column<T> {

@@ -15,7 +15,12 @@ function Bucketing({ flag, split, change }: { flag: FlagJson; split: SplitJson; 
     <div class="inline small muted bucketing">
       <label class="inline">
         Bucket by
-        <AttributeInput label="Bucket by" placeholder="targetingKey" attribute={split.by ?? ""} change={(by) => change({ ...split, by: by || undefined })} />
+        <AttributeInput
+          label="Bucket by"
+          placeholder="targetingKey"
+          attribute={split.by ?? ""}
+          change={(by) => change({ ...split, by: by || undefined })}
+        />
       </label>
       <label class="inline">
         If it is missing
@@ -68,7 +73,14 @@ export function Split({ flag, serve, before, change, focus }: SplitProps) {
   const type = (variant: string, value: string) => {
     setTexts(new Map(texts).set(variant, value));
     // While a field is empty, the draft may collapse to a single variant. Take the bucketing settings from the saved split then.
-    change(buildSplit(serve?.split || !before?.split ? serve : before, variants, new Map(typed.map((v) => [v, parse(v === variant ? value : textOf(v))])), rest));
+    change(
+      buildSplit(
+        serve?.split || !before?.split ? serve : before,
+        variants,
+        new Map(typed.map((v) => [v, parse(v === variant ? value : textOf(v))])),
+        rest,
+      ),
+    );
   };
   const wrong = splitError(serve);
   return (

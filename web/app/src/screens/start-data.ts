@@ -19,7 +19,11 @@ export interface Catalog {
 const listOutcomes = async (environment: string) => (await api.read("ExperimentService/ListMetrics", { environment })).metrics ?? [];
 
 export async function loadCatalog(env: string): Promise<Catalog> {
-  const [{ templates = [] }, { names = [] }, outcomes] = await Promise.all([api.read("TemplateService/List", { environment: env }), api.read("RolloutService/ListMetricSources", {}), listOutcomes(env)]);
+  const [{ templates = [] }, { names = [] }, outcomes] = await Promise.all([
+    api.read("TemplateService/List", { environment: env }),
+    api.read("RolloutService/ListMetricSources", {}),
+    listOutcomes(env),
+  ]);
   return { env, templates, sources: names, outcomes };
 }
 
@@ -27,7 +31,9 @@ export async function loadCatalog(env: string): Promise<Catalog> {
 export async function loadRecentMetrics(environment: string): Promise<PlanMetric[]> {
   const { rollouts = [] } = await api.read("RolloutService/List", { environment });
   const details = await Promise.all(rollouts.slice(0, 5).map(({ id }) => api.read("RolloutService/Get", { environment, id })));
-  return details.flatMap((d) => reusableMetrics(d.rollout?.plan)).filter((m, i, all) => all.findIndex((other) => other.name === m.name) === i);
+  return details
+    .flatMap((d) => reusableMetrics(d.rollout?.plan))
+    .filter((m, i, all) => all.findIndex((other) => other.name === m.name) === i);
 }
 
 /** createOutcomeMetrics creates an experiment metric for each new event, unless an equal one exists, and returns a form that refers to them. */
@@ -60,16 +66,36 @@ export interface QueryRunner {
  * queryRunner runs queries through a dry run of a start. No user has the new variant yet, so it also measures the stable one. Where only
  * templates start without approval, the server runs only a template's own queries.
  */
-export function queryRunner(environment: string, target: Target, args: Record<string, string>, template: TemplateStartJson | undefined, enable: boolean): QueryRunner {
+export function queryRunner(
+  environment: string,
+  target: Target,
+  args: Record<string, string>,
+  template: TemplateStartJson | undefined,
+  enable: boolean,
+): QueryRunner {
   const policy = environments.value.find((e) => e.key === environment)?.policy;
   const run = async (metric: PlanMetric) => {
     const metrics = [{ ...metric, guardStable: !metric.scope }];
-    const plan = planFor({ generate: { linear: { step: Math.max(1, Number(policy?.maxStep || 100)) }, hold: "1h" }, analysis: { args, background: { startingStep: 1, metrics } } }, target);
+    const plan = planFor(
+      {
+        generate: { linear: { step: Math.max(1, Number(policy?.maxStep || 100)) }, hold: "1h" },
+        analysis: { args, background: { startingStep: 1, metrics } },
+      },
+      target,
+    );
     const start = template && policy?.rollouts === "templates" ? { fromTemplate: template } : { plan };
-    const { probes, proposed } = await write("RolloutService/Start", { environment, ...start, enable, supersede: true, write: { dryRun: true } }, "Validation");
+    const { probes, proposed } = await write(
+      "RolloutService/Start",
+      { environment, ...start, enable, supersede: true, write: { dryRun: true } },
+      "Validation",
+    );
     const probe = probes?.find((p) => p.name === `metric ${metric.name}`);
     if (!probe) {
-      throw new Error(proposed ? `Queries cannot run before the start, because this rollout needs approval in ${environment}.` : "The server did not run the query, because you cannot start this rollout directly.");
+      throw new Error(
+        proposed
+          ? `Queries cannot run before the start, because this rollout needs approval in ${environment}.`
+          : "The server did not run the query, because you cannot start this rollout directly.",
+      );
     }
     return probe;
   };

@@ -20,7 +20,8 @@ export function flagBlocker({ flag = {}, killed }: FlagStateJson): string {
           killed && "It is killed. Unkill it first.",
           (flag.variants?.length ?? 0) < 2 && "It has only one variant. Add the new variant first.",
           !flag.enabled && !flag.off && "Users outside the rollout need an off variant. Choose one first.",
-          rolloutTargets(flag).length === 0 && "A rollout replaces one variant with another. First make a rule or the default serve a single variant.",
+          rolloutTargets(flag).length === 0 &&
+            "A rollout replaces one variant with another. First make a rule or the default serve a single variant.",
         ]),
   ];
   return reasons.find(Boolean) || "";
@@ -31,7 +32,9 @@ const maxListed = 20;
 export function ChooseFlag({ env }: { env: string }) {
   const [filter, setFilter] = useState("");
   const all = flags.value.get(env);
-  const matches = [...(all?.values() ?? [])].filter(({ flag }) => !flag?.archived && `${flag?.key} ${flag?.name ?? ""}`.toLowerCase().includes(filter.trim().toLowerCase()));
+  const matches = [...(all?.values() ?? [])].filter(
+    ({ flag }) => !flag?.archived && `${flag?.key} ${flag?.name ?? ""}`.toLowerCase().includes(filter.trim().toLowerCase()),
+  );
   const found = [...matches.filter((s) => !flagBlocker(s)), ...matches.filter(flagBlocker)];
   return (
     <>
@@ -55,7 +58,15 @@ export function ChooseFlag({ env }: { env: string }) {
           ))}
         </ul>
         <p class="muted" role="status">
-          {!all ? "Loading…" : found.length > maxListed ? `${(found.length - maxListed).toLocaleString("en")} more. Type to narrow the list.` : found.length > 0 ? "" : filter ? "No flag matches." : `There are no flags in ${env}.`}
+          {!all
+            ? "Loading…"
+            : found.length > maxListed
+              ? `${(found.length - maxListed).toLocaleString("en")} more. Type to narrow the list.`
+              : found.length > 0
+                ? ""
+                : filter
+                  ? "No flag matches."
+                  : `There are no flags in ${env}.`}
         </p>
       </div>
     </>
@@ -86,14 +97,32 @@ export function StartFromFile({ env }: { env: string }) {
       <RestoredNotice of={draft} />
       <div class="split">
         <div class="stack plan-text">
-          <TextField id="plan-file" label="Plan, in YAML or JSON" rows={18} spellcheck={false} placeholder={example} value={plan} change={setPlan} />
+          <TextField
+            id="plan-file"
+            label="Plan, in YAML or JSON"
+            rows={18}
+            spellcheck={false}
+            placeholder={example}
+            value={plan}
+            change={setPlan}
+          />
           <label class="plan-check">
             <input type="checkbox" checked={supersede} onChange={(e) => setSupersede(e.currentTarget.checked)} />
             <span>Supersede a rollout that controls the same rule or default</span>
           </label>
         </div>
         <aside class="stack sticky" aria-labelledby="go">
-          <StartPanel env={env} title="Start a rollout from a plan file" blocker={plan.trim() ? "" : "Paste a plan."} proposes={launchesNeedApproval(env)} later={later} setLater={setLater} reason={draft.field("comment")} submitted={draft.discard} request={() => Promise.resolve({ plan, supersede })} />
+          <StartPanel
+            env={env}
+            title="Start a rollout from a plan file"
+            blocker={plan.trim() ? "" : "Paste a plan."}
+            proposes={launchesNeedApproval(env)}
+            later={later}
+            setLater={setLater}
+            reason={draft.field("comment")}
+            submitted={draft.discard}
+            request={() => Promise.resolve({ plan, supersede })}
+          />
         </aside>
       </div>
     </>

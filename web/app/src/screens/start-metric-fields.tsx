@@ -39,17 +39,33 @@ export function MetricFields({ form, catalog, change, showMissing, children }: P
   const errors = metricErrors(form);
   const id = (name: string) => `metric-${form.id}-${name}`;
   const text = (name: TextName, label: string, more: { placeholder?: string; hint?: string; rows?: number } = {}) => (
-    <TextField key={name} id={id(name)} label={label} spellcheck={false} {...more} value={form[name]} error={showMissing || form[name] ? errors[name] : undefined} change={(typed) => change({ [name]: typed })} />
+    <TextField
+      key={name}
+      id={id(name)}
+      label={label}
+      spellcheck={false}
+      {...more}
+      value={form[name]}
+      error={showMissing || form[name] ? errors[name] : undefined}
+      change={(typed) => change({ [name]: typed })}
+    />
   );
   const choice = (name: ChoiceName, label: string, options: [string, string, ...string[]][], hint?: string) => (
     <div class="field" key={name}>
       <label for={id(name)}>{label}</label>
-      <select id={id(name)} value={form[name]} aria-describedby={hint && `${id(name)}-hint`} onChange={(e) => change(name === "unit" ? withUnit(form, e.currentTarget.value) : { [name]: e.currentTarget.value })}>
-        {[...options, ...(options.some(([value]) => value === form[name]) ? [] : [[form[name], form[name] || "Address"]])].map(([value, words]) => (
-          <option key={value} value={value}>
-            {words}
-          </option>
-        ))}
+      <select
+        id={id(name)}
+        value={form[name]}
+        aria-describedby={hint && `${id(name)}-hint`}
+        onChange={(e) => change(name === "unit" ? withUnit(form, e.currentTarget.value) : { [name]: e.currentTarget.value })}
+      >
+        {[...options, ...(options.some(([value]) => value === form[name]) ? [] : [[form[name], form[name] || "Address"]])].map(
+          ([value, words]) => (
+            <option key={value} value={value}>
+              {words}
+            </option>
+          ),
+        )}
       </select>
       {hint && (
         <p class="small muted" id={`${id(name)}-hint`}>
@@ -61,37 +77,66 @@ export function MetricFields({ form, catalog, change, showMissing, children }: P
   if (form.provider === "outcomes") {
     const usable = catalog.outcomes.filter((m) => (m.kind === "rate" || m.kind === "quantile") && !m.prometheus);
     const chosen = usable.find((m) => m.key === form.outcome);
-    const hint = chosen && `Counts the event ${chosen.event} for ${duration(chosen.window ?? "")} after a user's first exposure. Each step lasts at least that long.`;
+    const hint =
+      chosen &&
+      `Counts the event ${chosen.event} for ${duration(chosen.window ?? "")} after a user's first exposure. Each step lasts at least that long.`;
     return (
       <>
-        <p class="small muted">hoist compares how many users of each variant have the event, and fails the metric if the new variant is significantly worse. Report the event with the SDK's track call.</p>
-        {usable.length + form.outcome.length > 0 && choice("outcome", "Metric", [["", "New metric for an event"], ...usable.map((m): [string, string] => [m.key ?? "", displayName(m)])], hint)}
+        <p class="small muted">
+          hoist compares how many users of each variant have the event, and fails the metric if the new variant is significantly worse.
+          Report the event with the SDK's track call.
+        </p>
+        {usable.length + form.outcome.length > 0 &&
+          choice(
+            "outcome",
+            "Metric",
+            [["", "New metric for an event"], ...usable.map((m): [string, string] => [m.key ?? "", displayName(m)])],
+            hint,
+          )}
         {!form.outcome && (
           <div class="plan-fields">
             {text("event", "Event", { placeholder: "checkout-error" })}
-            {choice("good", "The event is", [["down", "Bad, such as an error"], ["up", "Good, such as a purchase"]])}
+            {choice("good", "The event is", [
+              ["down", "Bad, such as an error"],
+              ["up", "Good, such as a purchase"],
+            ])}
             {text("window", "Window", { hint: "How long a user's events count. Each step lasts at least that long." })}
           </div>
         )}
         <label class="plan-check">
           <input type="checkbox" checked={form.zeroIsHealthy} onChange={(e) => change({ zeroIsHealthy: e.currentTarget.checked })} />
-          <span>Continue even if the event never arrives. Otherwise the rollout waits for it, because a misspelt name looks like zero errors.</span>
+          <span>
+            Continue even if the event never arrives. Otherwise the rollout waits for it, because a misspelt name looks like zero errors.
+          </span>
         </label>
       </>
     );
   }
   const web = form.provider === "web";
   const cohortHint = "{{args.cohort}} is replaced by the variant, and {{args.flag}} by the flag's key.";
-  const addressHint = catalog.sources.length === 0 ? "The servers have no named metric sources. An operator can define them in metrics_file." : undefined;
+  const addressHint =
+    catalog.sources.length === 0 ? "The servers have no named metric sources. An operator can define them in metrics_file." : undefined;
   return (
     <>
       <div class="plan-fields">
         {text("name", "Name", { placeholder: "error-rate" })}
-        {isQuery(form) && (catalog.sources.length > 0 || form.source) && choice("source", "Metric source", catalog.sources.map((name) => [name, name]))}
-        {form.provider === "prometheus" && !form.source && text("address", "Prometheus address", { placeholder: "http://prometheus:9090", hint: addressHint })}
+        {isQuery(form) &&
+          (catalog.sources.length > 0 || form.source) &&
+          choice(
+            "source",
+            "Metric source",
+            catalog.sources.map((name) => [name, name]),
+          )}
+        {form.provider === "prometheus" &&
+          !form.source &&
+          text("address", "Prometheus address", { placeholder: "http://prometheus:9090", hint: addressHint })}
       </div>
-      {form.provider === "prometheus" && text("query", "Query", { rows: 2, placeholder: 'sum(rate(errors_total{variant="{{args.cohort}}"}[5m]))', hint: cohortHint })}
-      {web && (form.source ? text("path", "Path", { placeholder: "/health?variant={{args.cohort}}", hint: cohortHint }) : text("address", "URL", { placeholder: "https://example.com/health?variant={{args.cohort}}", hint: cohortHint }))}
+      {form.provider === "prometheus" &&
+        text("query", "Query", { rows: 2, placeholder: 'sum(rate(errors_total{variant="{{args.cohort}}"}[5m]))', hint: cohortHint })}
+      {web &&
+        (form.source
+          ? text("path", "Path", { placeholder: "/health?variant={{args.cohort}}", hint: cohortHint })
+          : text("address", "URL", { placeholder: "https://example.com/health?variant={{args.cohort}}", hint: cohortHint }))}
       <div class="plan-fields">
         {web && text("jsonPath", "JSON path", { placeholder: "$.errorRate" })}
         {isQuery(form) && choice("cohorts", "Measure", cohorts, cohorts.find(([value]) => value === form.cohorts)?.[2])}
@@ -99,7 +144,11 @@ export function MetricFields({ form, catalog, change, showMissing, children }: P
       </div>
       {children}
       <div class="plan-fields narrow">
-        {!form.base && choice("stays", "Must stay", [["below", "below"], ["above", "above"]])}
+        {!form.base &&
+          choice("stays", "Must stay", [
+            ["below", "below"],
+            ["above", "above"],
+          ])}
         {hasLimit(form) && text("limit", `${form.base ? `Must stay ${form.stays}` : "Limit"}${form.unit && ` (${unitSymbol(form.unit)})`}`)}
         {text("failures", "Tolerated failures")}
         {text("interval", "Interval")}

@@ -19,7 +19,10 @@ function Today({ form, runner }: { form: MetricForm; runner: QueryRunner }) {
     setResult({ query, error });
     if (!error) {
       const metric = metricOf({ ...form, limit: "0", failures: "0", interval: "1m" });
-      const done = await runner.run(metric).then((probe) => ({ probe }), (e: unknown) => ({ error: errorText(e) }));
+      const done = await runner.run(metric).then(
+        (probe) => ({ probe }),
+        (e: unknown) => ({ error: errorText(e) }),
+      );
       setResult((now) => (now?.query === query ? { query, ...done } : now));
     }
   };
@@ -29,18 +32,34 @@ function Today({ form, runner }: { form: MetricForm; runner: QueryRunner }) {
   const metric = metricOf(form);
   const value = [probe?.stable, probe?.value].find((text) => formatResult(text, metric));
   const problem = error ?? (probe?.verdict === "Error" ? `The query failed: ${probe.detail}` : "");
-  const noDataHint = form.provider === "web" ? "Check that the JSON path matches a value in the response." : "Check the metric's name and labels.";
+  const noDataHint =
+    form.provider === "web" ? "Check that the JSON path matches a value in the response." : "Check the metric's name and labels.";
   const beyond = !Number.isNaN(parseNumber(form.limit)) && isBeyond(parseMeasurement(value, metric), metricLimit(metric));
   return (
     <div class="today">
       {(form.open || problem || (result && result.query !== query)) && (
-        <button class="btn" type="button" aria-busy={busy} aria-label={form.open ? undefined : `Run query of ${form.name}`} onClick={() => void run()}>
+        <button
+          class="btn"
+          type="button"
+          aria-busy={busy}
+          aria-label={form.open ? undefined : `Run query of ${form.name}`}
+          onClick={() => void run()}
+        >
           Run query
         </button>
       )}
       <span role="status">
         {busy && !form.open && <span class="muted">Loading…</span>}
-        {probe && !problem && (value ? <>{form.open && `Today${value === probe.stable ? ", for the stable variant" : ""}: `}<b>{formatResult(value, metric)}</b></> : `No data${form.open ? `. ${noDataHint}` : ""}`)}
+        {probe &&
+          !problem &&
+          (value ? (
+            <>
+              {form.open && `Today${value === probe.stable ? ", for the stable variant" : ""}: `}
+              <b>{formatResult(value, metric)}</b>
+            </>
+          ) : (
+            `No data${form.open ? `. ${noDataHint}` : ""}`
+          ))}
         {beyond && !problem && <span class="killed"> (already beyond the limit)</span>}
       </span>
       <ErrorMessage text={problem} />
@@ -53,13 +72,31 @@ function Condition({ form, change }: { form: MetricForm; change?: (changes: Part
   const { base, name, stays, limit, unit } = form;
   if (!hasLimit(form)) {
     const condition = base?.failureCondition || base?.successCondition;
-    return condition ? <span>{base.failureCondition ? "fails if" : "passes if"} <code>{condition}</code></span> : <span>{base?.outcomes ? "not worse than the stable variant" : "within its error budget"}</span>;
+    return condition ? (
+      <span>
+        {base.failureCondition ? "fails if" : "passes if"} <code>{condition}</code>
+      </span>
+    ) : (
+      <span>{base?.outcomes ? "not worse than the stable variant" : "within its error budget"}</span>
+    );
   }
   const error = form.selected ? metricErrors(form).limit : "";
   return (
     <>
       <span class="inline">
-        {stays} {change ? <input inputMode="decimal" aria-label={`Limit of ${name}`} aria-invalid={Boolean(error)} value={limit} onInput={(e) => change({ limit: e.currentTarget.value })} /> : limit} {unitSymbol(unit)}
+        {stays}{" "}
+        {change ? (
+          <input
+            inputMode="decimal"
+            aria-label={`Limit of ${name}`}
+            aria-invalid={Boolean(error)}
+            value={limit}
+            onInput={(e) => change({ limit: e.currentTarget.value })}
+          />
+        ) : (
+          limit
+        )}{" "}
+        {unitSymbol(unit)}
       </span>
       <ErrorMessage text={error} />
     </>
@@ -94,21 +131,33 @@ export function MetricTable({ forms, change, runner }: TableProps) {
             <th scope="row">
               {change ? (
                 <label class="plan-check">
-                  <input type="checkbox" aria-label={`Watch ${form.name}`} checked={form.selected} onChange={() => change(form.id, { selected: !form.selected })} />
+                  <input
+                    type="checkbox"
+                    aria-label={`Watch ${form.name}`}
+                    checked={form.selected}
+                    onChange={() => change(form.id, { selected: !form.selected })}
+                  />
                   <span>{form.name}</span>
                 </label>
               ) : (
                 form.name
               )}
             </th>
-            {runner && <td>{isQuery(form) ? <Today form={form} runner={runner} /> : <span class="muted">measured after the start</span>}</td>}
+            {runner && (
+              <td>{isQuery(form) ? <Today form={form} runner={runner} /> : <span class="muted">measured after the start</span>}</td>
+            )}
             <td>
               <Condition form={form} change={change && ((changes) => change(form.id, changes))} />
             </td>
             <td class="who">{form.failures === "-1" ? "unlimited" : form.failures}</td>
             {change && (
               <td class="num">
-                <button class="btn quiet" type="button" aria-label={`Edit ${form.name}`} onClick={() => change(form.id, { open: true, selected: true })}>
+                <button
+                  class="btn quiet"
+                  type="button"
+                  aria-label={`Edit ${form.name}`}
+                  onClick={() => change(form.id, { open: true, selected: true })}
+                >
                   Edit
                 </button>
               </td>
@@ -180,7 +229,12 @@ export function EditMetrics({ forms, change, catalog, runner, showMissing }: Pro
             class="btn"
             type="button"
             onClick={() => {
-              const form = newMetricForm(provider, provider === "outcomes" ? "" : (catalog.sources.find((name) => /prom/i.test(name) === (provider === "prometheus")) ?? catalog.sources[0]));
+              const form = newMetricForm(
+                provider,
+                provider === "outcomes"
+                  ? ""
+                  : (catalog.sources.find((name) => /prom/i.test(name) === (provider === "prometheus")) ?? catalog.sources[0]),
+              );
               change([...forms, form]);
               setFocusOn(firstField(form.id));
             }}

@@ -12,7 +12,19 @@ import { type PlanForm, type StepForm, stepsError, stepsOf } from "../plan";
 import { planDuration, plannedTimes } from "../rollout-steps";
 import { parsePercent } from "../values";
 
-export function PlanCard({ name, about, steps, checked, choose }: { name: string; about?: string; steps: RolloutStepJson[]; checked: boolean; choose: () => void }) {
+export function PlanCard({
+  name,
+  about,
+  steps,
+  checked,
+  choose,
+}: {
+  name: string;
+  about?: string;
+  steps: RolloutStepJson[];
+  checked: boolean;
+  choose: () => void;
+}) {
   return (
     <label>
       <input type="radio" name="plan" checked={checked} onChange={choose} />
@@ -27,7 +39,7 @@ export function PlanCard({ name, about, steps, checked, choose }: { name: string
 function SegmentChoice({ env, step, value, change }: { env: string; step: number; value: string; change: (segment: string) => void }) {
   const { data: keys, error } = useLoaded(async () => {
     const all: string[] = [];
-    for (let pageToken: string | undefined = ""; pageToken !== undefined; ) {
+    for (let pageToken: string | undefined = ""; pageToken !== undefined;) {
       const page: ListSegmentsResponseJson = await api.read("SegmentService/List", { environment: env, pageSize: 1000, pageToken });
       all.push(...(page.segments ?? []).map((s) => s.state?.segment?.key ?? ""));
       pageToken = page.nextPageToken || undefined;
@@ -54,7 +66,9 @@ function EditSteps({ env, steps, change }: { env: string; steps: StepForm[]; cha
   const addPercentage = () => {
     const [last, before] = [steps.at(-1), steps.at(-2)].map((s) => parsePercent(s?.weight ?? "") || 0) as [number, number];
     const added = (weight: number) => ({ weight: String(+weight.toFixed(3)), wait: "10m" });
-    change(last < 100 ? [...steps, added(Math.min(100, last * 2 || 1))] : [...steps.slice(0, -1), added((before + 100) / 2), ...steps.slice(-1)]);
+    change(
+      last < 100 ? [...steps, added(Math.min(100, last * 2 || 1))] : [...steps.slice(0, -1), added((before + 100) / 2), ...steps.slice(-1)],
+    );
   };
   return (
     <>
@@ -72,7 +86,13 @@ function EditSteps({ env, steps, change }: { env: string; steps: StepForm[]; cha
               <td>
                 {s.segment === undefined ? (
                   <span class="inline">
-                    <input inputMode="decimal" aria-label={`Percentage of step ${i + 1}`} value={s.weight} onInput={(e) => put(i, { weight: e.currentTarget.value })} />%
+                    <input
+                      inputMode="decimal"
+                      aria-label={`Percentage of step ${i + 1}`}
+                      value={s.weight}
+                      onInput={(e) => put(i, { weight: e.currentTarget.value })}
+                    />
+                    %
                   </span>
                 ) : (
                   <SegmentChoice env={env} step={i + 1} value={s.segment} change={(segment) => put(i, { segment })} />
@@ -82,7 +102,12 @@ function EditSteps({ env, steps, change }: { env: string; steps: StepForm[]; cha
                 <input aria-label={`Duration of step ${i + 1}`} value={s.wait} onInput={(e) => put(i, { wait: e.currentTarget.value })} />
               </td>
               <td class="num">
-                <button class="btn quiet" type="button" aria-label={`Remove step ${i + 1}`} onClick={() => change(steps.filter((_, j) => j !== i))}>
+                <button
+                  class="btn quiet"
+                  type="button"
+                  aria-label={`Remove step ${i + 1}`}
+                  onClick={() => change(steps.filter((_, j) => j !== i))}
+                >
                   Remove
                 </button>
               </td>
@@ -95,7 +120,11 @@ function EditSteps({ env, steps, change }: { env: string; steps: StepForm[]; cha
           <Icon name="plus" />
           Add a step
         </button>
-        <button class="btn" type="button" onClick={() => change([...steps.slice(0, rings), { weight: "", segment: "", wait: "1d" }, ...steps.slice(rings)])}>
+        <button
+          class="btn"
+          type="button"
+          onClick={() => change([...steps.slice(0, rings), { weight: "", segment: "", wait: "1d" }, ...steps.slice(rings)])}
+        >
           <Icon name="plus" />
           Add a ring
         </button>
@@ -141,7 +170,14 @@ export function Timeline({ env, form, change, start }: { env: string; form: Plan
 export function PlanOptions({ form, change, fixed }: { form: PlanForm; change: (form: PlanForm) => void; fixed?: boolean }) {
   return (
     <div class="plan-fields">
-      <TextField id="plan-by" label="Bucket by" placeholder="targetingKey" hint="Users with the same value of this attribute get the same variant." value={form.by} change={(by) => change({ ...form, by })} />
+      <TextField
+        id="plan-by"
+        label="Bucket by"
+        placeholder="targetingKey"
+        hint="Users with the same value of this attribute get the same variant."
+        value={form.by}
+        change={(by) => change({ ...form, by })}
+      />
       {!fixed && (
         <div class="field">
           <label for="plan-failure">If a metric fails</label>

@@ -19,7 +19,13 @@ import { EditedRequestNote } from "./edited-request";
 async function startNow(request: StartRolloutRequestJson, title: string, edited?: EditedRequest): Promise<void> {
   const { rollout, receipt, warnings = [] } = await write("RolloutService/Start", request, await proposalFor(edited, title, true));
   if (!showProposal(receipt, Boolean(edited))) {
-    toast.value = { text: [rollout ? `The rollout of ${rollout.flag} has started.` : "No rollout started, because the flag already serves this.", ...warnings.map((w) => `Warning: ${w}`)].join("\n"), harm: !rollout || warnings.length > 0 };
+    toast.value = {
+      text: [
+        rollout ? `The rollout of ${rollout.flag} has started.` : "No rollout started, because the flag already serves this.",
+        ...warnings.map((w) => `Warning: ${w}`),
+      ].join("\n"),
+      harm: !rollout || warnings.length > 0,
+    };
     navigate(screen(rollout ? { rollout: rollout.id } : { at: "rollouts" }));
   }
 }
@@ -28,7 +34,11 @@ async function startNow(request: StartRolloutRequestJson, title: string, edited?
 async function startLater(request: StartRolloutRequestJson, title: string, at: string, edited?: EditedRequest): Promise<void> {
   const when = formatInstant(at);
   const timed = `${[...title].slice(0, 80).join("")} on ${when}`;
-  const { receipt } = await write("RolloutService/Start", request, edited ? await proposalFor(edited, timed, true) : { title: timed, always: true });
+  const { receipt } = await write(
+    "RolloutService/Start",
+    request,
+    edited ? await proposalFor(edited, timed, true) : { title: timed, always: true },
+  );
   const id = receipt?.changeId;
   try {
     const { change } = await api.read("ChangeService/Get", { id, read: { minRevision: receipt?.revision } });
@@ -36,7 +46,10 @@ async function startLater(request: StartRolloutRequestJson, title: string, at: s
       await write("ChangeService/Move", { id, move: "schedule", scheduledAt: at, timezone: localZone() });
       toast.value = { text: `The rollout is scheduled for ${when}.` };
     } else {
-      toast.value = { text: `Change request ${edited ? "updated" : "opened"}. The rollout is not scheduled yet: schedule the request for ${when} once it is approved.`, harm: true };
+      toast.value = {
+        text: `Change request ${edited ? "updated" : "opened"}. The rollout is not scheduled yet: schedule the request for ${when} once it is approved.`,
+        harm: true,
+      };
     }
   } catch (e) {
     toast.value = { text: `The change request was ${edited ? "updated" : "opened"}, but it is not scheduled. ${errorText(e)}`, harm: true };
@@ -70,7 +83,21 @@ interface Props {
   children?: ComponentChildren;
 }
 
-export function StartPanel({ env, of, title, blocker: given, proposes, edited, later, setLater, reason: [comment, setComment], submitted, attempt, request, children }: Props) {
+export function StartPanel({
+  env,
+  of,
+  title,
+  blocker: given,
+  proposes,
+  edited,
+  later,
+  setLater,
+  reason: [comment, setComment],
+  submitted,
+  attempt,
+  request,
+  children,
+}: Props) {
   const [error, setError] = useState("");
   const [busy, setBusy] = useState(false);
   const at = fromLocalInput(later ?? "") ?? "";
@@ -99,13 +126,21 @@ export function StartPanel({ env, of, title, blocker: given, proposes, edited, l
       {children}
       {(reviewed || (proposes && later === undefined)) && (
         <ul class="facts">
-          <Fact icon="lock">{reviewed ? `A later start is a change request, which needs approval in ${env}. Schedule it once it is approved.` : `This rollout needs approval in ${env}. It starts when the change request is applied, so all times shift.`}</Fact>
+          <Fact icon="lock">
+            {reviewed
+              ? `A later start is a change request, which needs approval in ${env}. Schedule it once it is approved.`
+              : `This rollout needs approval in ${env}. It starts when the change request is applied, so all times shift.`}
+          </Fact>
         </ul>
       )}
       <EditedRequestNote request={edited} />
       <TextField id="why" label="Reason" value={comment} change={setComment} />
       <label class="plan-check">
-        <input type="checkbox" checked={later !== undefined} onChange={(e) => setLater(e.currentTarget.checked ? toLocalInput(new Date(Date.now() + 3_600_000).toISOString()) : undefined)} />
+        <input
+          type="checkbox"
+          checked={later !== undefined}
+          onChange={(e) => setLater(e.currentTarget.checked ? toLocalInput(new Date(Date.now() + 3_600_000).toISOString()) : undefined)}
+        />
         <span>Start later</span>
       </label>
       {later !== undefined && (
@@ -116,7 +151,16 @@ export function StartPanel({ env, of, title, blocker: given, proposes, edited, l
       )}
       <ErrorMessage text={error} reveal />
       <div class="act">
-        <ActionButton verb="rollout.start" env={env} of={of} class="btn primary" type="submit" busy={busy} disabled={Boolean(blocker)} describedBy={blocker ? "blocker" : undefined}>
+        <ActionButton
+          verb="rollout.start"
+          env={env}
+          of={of}
+          class="btn primary"
+          type="submit"
+          busy={busy}
+          disabled={Boolean(blocker)}
+          describedBy={blocker ? "blocker" : undefined}
+        >
           {reviewed ? "Propose" : later !== undefined ? "Schedule" : proposes || edited ? "Propose" : "Start now"}
         </ActionButton>
         {blocker && (

@@ -20,7 +20,21 @@ import { TextField } from "../parts/fields";
 import { type FormDraft, RestoredNotice, useFormDraft } from "../parts/form-draft";
 import { Ladder } from "../parts/ladder";
 import { LoadState } from "../parts/load-state";
-import { analysisOf, expandSteps, needsEnabling, newPlanForm, planError, planFor, planFormOf, planOf, type PlanForm, presets, rolloutTargets, stepsOf, type Target } from "../plan";
+import {
+  analysisOf,
+  expandSteps,
+  needsEnabling,
+  newPlanForm,
+  planError,
+  planFor,
+  planFormOf,
+  planOf,
+  type PlanForm,
+  presets,
+  rolloutTargets,
+  stepsOf,
+  type Target,
+} from "../plan";
 import { metricsOf, type PlanMetric } from "../plan-metric";
 import { plannedTimes, stagesOf } from "../rollout-steps";
 import { valueText } from "../served";
@@ -75,13 +89,26 @@ function useTarget({ flag = {} }: FlagStateJson, draft: FormDraft<Input>): { tar
     } catch (e) {
       error = errorText(e);
     }
-    const fields = <TextField id="new-value" label="New value" rows={flag.type === "object" ? 6 : undefined} hint={`The current value is ${valueText(flag.value).slice(0, 200)}.`} value={to ?? ""} error={to && error} change={setTo} />;
+    const fields = (
+      <TextField
+        id="new-value"
+        label="New value"
+        rows={flag.type === "object" ? 6 : undefined}
+        hint={`The current value is ${valueText(flag.value).slice(0, 200)}.`}
+        value={to ?? ""}
+        error={to && error}
+        change={setTo}
+      />
+    );
     return { target: { flag: key, controls: "default", value }, error: to === undefined ? "Enter the new value." : error, fields };
   }
   const places = rolloutTargets(flag);
   const place = controls ? places.find((p) => p.controls === controls) : places[0];
   const others = (flag.variants ?? []).map((v) => v.key ?? "").filter((v) => v !== place?.from);
-  const variant = to === undefined ? (others.find((v) => !flag.enabled && v === flag.default?.variant) ?? others.find((v) => v !== flag.off) ?? others[0]) : others.find((v) => v === to);
+  const variant =
+    to === undefined
+      ? (others.find((v) => !flag.enabled && v === flag.default?.variant) ?? others.find((v) => v !== flag.off) ?? others[0])
+      : others.find((v) => v === to);
   // A colleague's edit can remove what was chosen. Another audience or variant must not take its place unnoticed.
   const error = !place ? "Choose the audience." : !variant ? "Choose the new variant." : "";
   const fields = (
@@ -107,7 +134,11 @@ function useTarget({ flag = {} }: FlagStateJson, draft: FormDraft<Input>): { tar
 }
 
 /** selection returns the state of the form while it starts from a template. */
-const selection = (template: TemplateJson) => ({ template, form: planFormOf(template), args: analysisOf(planFormOf(template).base.plan).args ?? {} });
+const selection = (template: TemplateJson) => ({
+  template,
+  form: planFormOf(template),
+  args: analysisOf(planFormOf(template).base.plan).args ?? {},
+});
 
 /** inputOf returns the state of the form for the rollout of a change request. */
 function inputOf(change: ChangeJson): Input {
@@ -127,10 +158,32 @@ async function loadRequest(id: string, env: string, flag: string): Promise<Chang
   return change;
 }
 
-function StartForm({ state, catalog, recent, change }: { state: FlagStateJson; catalog: Catalog; recent: PlanMetric[]; change?: ChangeJson }) {
+function StartForm({
+  state,
+  catalog,
+  recent,
+  change,
+}: {
+  state: FlagStateJson;
+  catalog: Catalog;
+  recent: PlanMetric[];
+  change?: ChangeJson;
+}) {
   const { env, templates } = catalog;
   const edited = change && requestOf(change, true);
-  const draft = useFormDraft<Input>(["rollout", env, state.flag?.key ?? "", change?.id ?? "", change?.diffHash ?? ""], () => (change ? inputOf(change) : { controls: "", custom: newPlanForm(recent), chosen: templates.filter((t) => t.default).map(selection).at(0), comment: "" }));
+  const draft = useFormDraft<Input>(["rollout", env, state.flag?.key ?? "", change?.id ?? "", change?.diffHash ?? ""], () =>
+    change
+      ? inputOf(change)
+      : {
+          controls: "",
+          custom: newPlanForm(recent),
+          chosen: templates
+            .filter((t) => t.default)
+            .map(selection)
+            .at(0),
+          comment: "",
+        },
+  );
   const { target, error: targetError, fields } = useTarget(state, draft);
   const [custom, setCustom] = draft.field("custom");
   const [chosen, setChosen] = draft.field("chosen");
@@ -145,19 +198,32 @@ function StartForm({ state, catalog, recent, change }: { state: FlagStateJson; c
   const steps = stepsOf(form);
   const start = later ? Date.parse(later) || undefined : Date.now();
   const allAt = planError(form) ? undefined : plannedTimes(steps, start)[stagesOf(steps).at(-1)?.first ?? 0];
-  const watched = chosen?.template.metrics ?? [...new Set([...steps.flatMap((s) => (s.kind === "analysis" ? (s.names ?? []) : [])), ...metricsOf(form.metrics.filter((m) => m.name || m.outcome || m.event)).map((m) => m.name)])];
+  const watched = chosen?.template.metrics ?? [
+    ...new Set([
+      ...steps.flatMap((s) => (s.kind === "analysis" ? (s.names ?? []) : [])),
+      ...metricsOf(form.metrics.filter((m) => m.name || m.outcome || m.event)).map((m) => m.name),
+    ]),
+  ];
   const running = rolloutsOf(env, target.flag).find((r) => (r.seat || "default") === target.controls);
   const fromTemplate = chosen && { ...target, template: chosen.template.key, by: form.by.trim(), args: chosen.args };
-  const unchanged = chosen && JSON.stringify([form.by.trim(), chosen.args]) === JSON.stringify([form.base.plan.target?.by ?? "", selection(chosen.template).args]);
+  const unchanged =
+    chosen &&
+    JSON.stringify([form.by.trim(), chosen.args]) === JSON.stringify([form.base.plan.target?.by ?? "", selection(chosen.template).args]);
   const enable = needsEnabling(state.flag);
   const rules = state.flag?.rules?.length ?? 0;
-  const runner = flagBlocker(state) || targetError ? undefined : queryRunner(env, target, chosen?.args ?? analysisOf(form.base.plan).args ?? {}, fromTemplate, enable);
+  const runner =
+    flagBlocker(state) || targetError
+      ? undefined
+      : queryRunner(env, target, chosen?.args ?? analysisOf(form.base.plan).args ?? {}, fromTemplate, enable);
   const thaw = freezes.every((f) => f.until) ? Math.max(...freezes.map((f) => Date.parse(f.until ?? ""))) : Infinity;
-  const proposes = (enable && isProtected(env)) || (launchesNeedApproval(env) && (enable || !(policy?.rollouts === "templates" && unchanged)));
+  const proposes =
+    (enable && isProtected(env)) || (launchesNeedApproval(env) && (enable || !(policy?.rollouts === "templates" && unchanged)));
   const blockers = [
     flagBlocker(state) && `${target.flag} cannot be rolled out. ${flagBlocker(state)}`,
     targetError,
-    chosen && !templates.some(isChosen) && `The template ${chosen.template.key} was changed or deleted after you chose it. Choose the steps again.`,
+    chosen &&
+      !templates.some(isChosen) &&
+      `The template ${chosen.template.key} was changed or deleted after you chose it. Choose the steps again.`,
     chosen ? "" : planError(form),
     watched.length === 0 && policy?.protected && `${env} is protected, so a rollout needs at least one guardrail metric.`,
     running && !supersede && "Another rollout controls this audience. Supersede it, or abort it first.",
@@ -186,7 +252,14 @@ function StartForm({ state, catalog, recent, change }: { state: FlagStateJson; c
               <fieldset class="choices templates">
                 <legend class="label">Templates, with their own metrics</legend>
                 {templates.map((t) => (
-                  <PlanCard key={t.key} name={`${t.key}${t.default ? " (default)" : ""}`} about={t.description} steps={t.expandedSteps ?? []} checked={isChosen(t)} choose={() => setChosen(selection(t))} />
+                  <PlanCard
+                    key={t.key}
+                    name={`${t.key}${t.default ? " (default)" : ""}`}
+                    about={t.description}
+                    steps={t.expandedSteps ?? []}
+                    checked={isChosen(t)}
+                    choose={() => setChosen(selection(t))}
+                  />
                 ))}
               </fieldset>
             )}
@@ -214,7 +287,10 @@ function StartForm({ state, catalog, recent, change }: { state: FlagStateJson; c
                     type="button"
                     onClick={() => {
                       const { base } = chosen.form;
-                      setCustom({ ...chosen.form, base: { ...base, plan: { ...base.plan, analysis: { ...analysisOf(base.plan), args: chosen.args } } } });
+                      setCustom({
+                        ...chosen.form,
+                        base: { ...base, plan: { ...base.plan, analysis: { ...analysisOf(base.plan), args: chosen.args } } },
+                      });
                       setChosen(undefined);
                     }}
                   >
@@ -227,17 +303,43 @@ function StartForm({ state, catalog, recent, change }: { state: FlagStateJson; c
               <Timeline env={env} form={custom} change={setCustom} start={start} />
             )}
           </Section>
-          <Section n={3} title="Guardrail metrics" note={`If a metric fails more often than tolerated, the rollout ${form.onFailure === "pause" ? "pauses" : "rolls back"} automatically.`}>
-            {!chosen && form.metrics.some((m) => recent.some((r) => same(r, m.base))) && <p class="small muted">These metrics come from recent rollouts in {env}. Clear those that do not apply to this flag.</p>}
-            {chosen ? <MetricTable forms={form.metrics} runner={runner} /> : <EditMetrics forms={form.metrics} change={(metrics) => setCustom({ ...custom, metrics })} catalog={catalog} runner={runner} showMissing={attempted} />}
+          <Section
+            n={3}
+            title="Guardrail metrics"
+            note={`If a metric fails more often than tolerated, the rollout ${form.onFailure === "pause" ? "pauses" : "rolls back"} automatically.`}
+          >
+            {!chosen && form.metrics.some((m) => recent.some((r) => same(r, m.base))) && (
+              <p class="small muted">These metrics come from recent rollouts in {env}. Clear those that do not apply to this flag.</p>
+            )}
+            {chosen ? (
+              <MetricTable forms={form.metrics} runner={runner} />
+            ) : (
+              <EditMetrics
+                forms={form.metrics}
+                change={(metrics) => setCustom({ ...custom, metrics })}
+                catalog={catalog}
+                runner={runner}
+                showMissing={attempted}
+              />
+            )}
             {chosen && watched.length === 0 && <p class="muted">This template has no metrics.</p>}
           </Section>
           <Section n={4} title="Options">
-            <PlanOptions form={form} fixed={Boolean(chosen)} change={(next) => (chosen ? setChosen({ ...chosen, form: next }) : setCustom(next))} />
+            <PlanOptions
+              form={form}
+              fixed={Boolean(chosen)}
+              change={(next) => (chosen ? setChosen({ ...chosen, form: next }) : setCustom(next))}
+            />
             {chosen ? (
               <div class="plan-fields">
                 {Object.entries(chosen.args).map(([name, value], i) => (
-                  <TextField key={name} id={`argument-${i}`} label={`Argument ${name}`} value={value} change={(text) => setChosen({ ...chosen, args: { ...chosen.args, [name]: text } })} />
+                  <TextField
+                    key={name}
+                    id={`argument-${i}`}
+                    label={`Argument ${name}`}
+                    value={value}
+                    change={(text) => setChosen({ ...chosen, args: { ...chosen.args, [name]: text } })}
+                  />
                 ))}
               </div>
             ) : (
@@ -258,11 +360,17 @@ function StartForm({ state, catalog, recent, change }: { state: FlagStateJson; c
             proposes={proposes}
             edited={edited}
             later={later}
-            setLater={(time) => setLater(time && later === undefined && Number.isFinite(thaw) ? toLocalInput(new Date(thaw + 60_000).toISOString()) : time)}
+            setLater={(time) =>
+              setLater(time && later === undefined && Number.isFinite(thaw) ? toLocalInput(new Date(thaw + 60_000).toISOString()) : time)
+            }
             reason={draft.field("comment")}
             submitted={draft.discard}
             attempt={() => setAttempted(true)}
-            request={async () => ({ enable, supersede: supersede && Boolean(running), ...(fromTemplate ? { fromTemplate } : { plan: planFor(await finishedPlan(), target) }) })}
+            request={async () => ({
+              enable,
+              supersede: supersede && Boolean(running),
+              ...(fromTemplate ? { fromTemplate } : { plan: planFor(await finishedPlan(), target) }),
+            })}
           >
             {allAt !== undefined && (
               <div class="answer">
@@ -275,11 +383,16 @@ function StartForm({ state, catalog, recent, change }: { state: FlagStateJson; c
             <ul class="facts">
               {enable && state.flag?.off && (
                 <Fact icon={rules > 0 ? "warn" : "flag"}>
-                  Targeting is turned on with the start. {rules > 0 && `Its ${counted(rules, "rule")} ${rules === 1 ? "applies" : "apply"} at once, even after a rollback. `}
+                  Targeting is turned on with the start.{" "}
+                  {rules > 0 && `Its ${counted(rules, "rule")} ${rules === 1 ? "applies" : "apply"} at once, even after a rollback. `}
                   {rules > 0 ? "Other users" : "Users"} keep <code>{state.flag.off}</code> until the rollout reaches them.
                 </Fact>
               )}
-              {watched.length > 0 ? <Fact icon="check">Guarded by {watched.join(", ")}.</Fact> : !planError(form) && <Fact icon="warn">There are no guardrail metrics, so nothing rolls back automatically.</Fact>}
+              {watched.length > 0 ? (
+                <Fact icon="check">Guarded by {watched.join(", ")}.</Fact>
+              ) : (
+                !planError(form) && <Fact icon="warn">There are no guardrail metrics, so nothing rolls back automatically.</Fact>
+              )}
               {steps.some((s) => s.kind === "approval") && <Fact icon="person">A step waits for an approver other than you.</Fact>}
               <Fact icon="back">You can abort the rollout until it completes.</Fact>
             </ul>
@@ -291,7 +404,10 @@ function StartForm({ state, catalog, recent, change }: { state: FlagStateJson; c
 }
 
 function StartFlag({ env, flagKey, request }: { env: string; flagKey: string; request: string | null }) {
-  const loaded = useLoaded(() => Promise.all([loadCatalog(env), loadRecentMetrics(env), request ? loadRequest(request, env, flagKey) : undefined]), env);
+  const loaded = useLoaded(
+    () => Promise.all([loadCatalog(env), loadRecentMetrics(env), request ? loadRequest(request, env, flagKey) : undefined]),
+    env,
+  );
   const all = flags.value.get(env);
   const state = all?.get(flagKey);
   if (all && !state) {
@@ -331,5 +447,11 @@ function StartFlag({ env, flagKey, request }: { env: string; flagKey: string; re
 
 export function Start() {
   const [env, key, request] = [currentEnv(), query.value.get("start") ?? "", query.value.get("request")];
-  return key ? <StartFlag key={`${env}/${key}/${request}`} env={env} flagKey={key} request={request} /> : query.value.has("plan") ? <StartFromFile key={env} env={env} /> : <ChooseFlag env={env} />;
+  return key ? (
+    <StartFlag key={`${env}/${key}/${request}`} env={env} flagKey={key} request={request} />
+  ) : query.value.has("plan") ? (
+    <StartFromFile key={env} env={env} />
+  ) : (
+    <ChooseFlag env={env} />
+  );
 }

@@ -18,7 +18,10 @@ const maxNamed = 20;
 function Consequences({ env, flag }: { env: string; flag: FlagJson }) {
   const key = flag.key ?? "";
   const impact = useImpact(env, { flag }, true);
-  const dependents = dependentsOf(key, [...(flags.value.get(env)?.values() ?? [])].flatMap((f) => f.flag ?? []));
+  const dependents = dependentsOf(
+    key,
+    [...(flags.value.get(env)?.values() ?? [])].flatMap((f) => f.flag ?? []),
+  );
   return (
     <>
       {flag.enabled && <p>{describeServe(flag.default, flag.rules?.length ? "Users who match no rule" : "All users")}</p>}
@@ -27,8 +30,10 @@ function Consequences({ env, flag }: { env: string; flag: FlagJson }) {
         <p class={flag.enabled ? "note" : "note harm"}>
           <Icon name="link" />
           <span>
-            <b>{dependents.length === 1 ? "1 flag depends" : `${dependents.length} flags depend`} on this flag:</b> {dependents.slice(0, maxNamed).join(", ")}
-            {dependents.length > maxNamed && ` and ${dependents.length - maxNamed} more`}. {!flag.enabled && "A flag whose prerequisite is off serves its own off variant. "}The preview does not count those changes.
+            <b>{dependents.length === 1 ? "1 flag depends" : `${dependents.length} flags depend`} on this flag:</b>{" "}
+            {dependents.slice(0, maxNamed).join(", ")}
+            {dependents.length > maxNamed && ` and ${dependents.length - maxNamed} more`}.{" "}
+            {!flag.enabled && "A flag whose prerequisite is off serves its own off variant. "}The preview does not count those changes.
           </span>
         </p>
       )}
@@ -45,7 +50,13 @@ function confirmToggle({ env, state: opened }: FlagEditor): void {
     title: `Turn targeting ${word} for ${key}?`,
     text: (
       <>
-        {enabled ? `The rules apply in ${env}.` : <>All users in {env} get <Variant name={off} />. The rules are kept.</>}
+        {enabled ? (
+          `The rules apply in ${env}.`
+        ) : (
+          <>
+            All users in {env} get <Variant name={off} />. The rules are kept.
+          </>
+        )}
         {isProtected(env) && (enabled ? " This needs approval." : " This needs approval; Kill does not.")}
       </>
     ),
@@ -54,12 +65,18 @@ function confirmToggle({ env, state: opened }: FlagEditor): void {
     action: isProtected(env) ? "Propose" : `Turn ${word}`,
     act: async (comment) => {
       const expectedRevision = shown().revision;
-      const send = write("FlagService/SetEnabled", { environment: env, key, enabled, write: { expectedRevision, comment } }, `${key}: turn targeting ${word}`);
+      const send = write(
+        "FlagService/SetEnabled",
+        { environment: env, key, enabled, write: { expectedRevision, comment } },
+        `${key}: turn targeting ${word}`,
+      );
       const { state, receipt } = await send.catch(async (e: unknown) => {
         if (e instanceof ApiError && e.code === "CONFLICT") {
           await refresh(env, key);
         }
-        throw shown().revision === expectedRevision ? e : new Error("Another user has just changed this flag. Check the preview, then confirm again.");
+        throw shown().revision === expectedRevision
+          ? e
+          : new Error("Another user has just changed this flag. Check the preview, then confirm again.");
       });
       const draft = draftOf(env, key);
       if (draft && state && !receipt?.changeId && draft.base.revision === expectedRevision) {
@@ -75,10 +92,29 @@ export function TargetingToggle({ editor }: { editor: FlagEditor }) {
   const { env, state, flag, readOnly, change } = editor;
   const { enabled = false, off, archived } = state.flag ?? {};
   const denied = whyNotAllowed(enabled ? "flag.disable" : "flag.enable", env, state.flag);
-  const status = archived ? "Nothing is served while the flag is archived." : state.killed ? "The kill overrides this switch until the flag is unkilled." : enabled ? "The targets and rules below apply." : <>Serves <Variant name={off} /> to everyone.</>;
+  const status = archived ? (
+    "Nothing is served while the flag is archived."
+  ) : state.killed ? (
+    "The kill overrides this switch until the flag is unkilled."
+  ) : enabled ? (
+    "The targets and rules below apply."
+  ) : (
+    <>
+      Serves <Variant name={off} /> to everyone.
+    </>
+  );
   return (
     <section class="toggle" aria-labelledby="targeting">
-      <button class="switch" type="button" role="switch" aria-label="Targeting" aria-checked={enabled} aria-disabled={Boolean(denied)} title={denied} onClick={() => (denied ? (toast.value = { harm: true, text: denied }) : confirmToggle(editor))} />
+      <button
+        class="switch"
+        type="button"
+        role="switch"
+        aria-label="Targeting"
+        aria-checked={enabled}
+        aria-disabled={Boolean(denied)}
+        title={denied}
+        onClick={() => (denied ? (toast.value = { harm: true, text: denied }) : confirmToggle(editor))}
+      />
       <div>
         <h2 id="targeting">Targeting is {enabled ? "on" : "off"}</h2>
         <p>{status}</p>

@@ -18,7 +18,9 @@ export function Targets({ editor, steps, adding }: { editor: FlagEditor; steps: 
   const [touched, setTouched] = useState<string[]>([]);
   const rules = targetRules(flag);
   const variants = (flag.variants ?? []).map((v) => v.key ?? "");
-  const shown = variants.filter((v, i) => (adding && (i === 0 || variants.length <= maxEmptyRows)) || touched.includes(v) || rules.some((r) => r.then?.variant === v));
+  const shown = variants.filter(
+    (v, i) => (adding && (i === 0 || variants.length <= maxEmptyRows)) || touched.includes(v) || rules.some((r) => r.then?.variant === v),
+  );
   const problems = [...editor.problems, ...draftProblems(flag, before)];
   const show = (variant: string) => setTouched([...new Set([...touched, variant])]);
   const put = (variant: string, keys: string[]) => {
@@ -33,9 +35,11 @@ export function Targets({ editor, steps, adding }: { editor: FlagEditor; steps: 
         {adding && shown.length < variants.length && (
           <select class="end add" aria-label="Add targets for a variant" value="" onChange={(e) => show(e.currentTarget.value)}>
             <option value="">Add targets for…</option>
-            {variants.filter((v) => !shown.includes(v)).map((v) => (
-              <option key={v}>{v}</option>
-            ))}
+            {variants
+              .filter((v) => !shown.includes(v))
+              .map((v) => (
+                <option key={v}>{v}</option>
+              ))}
           </select>
         )}
       </div>
@@ -55,9 +59,17 @@ export function Targets({ editor, steps, adding }: { editor: FlagEditor; steps: 
               values={keys}
               known={targetKeys(targetRules(before).find((r) => r.then?.variant === variant))}
               put={(kept, texts) => put(variant, [...keys.slice(0, kept), ...texts])}
-              remove={(index) => put(variant, keys.filter((_, j) => j !== index))}
+              remove={(index) =>
+                put(
+                  variant,
+                  keys.filter((_, j) => j !== index),
+                )
+              }
               wrong={Boolean(error)}
-              focus={adding && variant === (variants.find((v) => shown.includes(v) && !targetRules(before).some((r) => r.then?.variant === v)) ?? shown[0])}
+              focus={
+                adding &&
+                variant === (variants.find((v) => shown.includes(v) && !targetRules(before).some((r) => r.then?.variant === v)) ?? shown[0])
+              }
             />
             <ErrorMessage text={error} />
             {matches && (

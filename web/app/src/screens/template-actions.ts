@@ -18,10 +18,19 @@ function reportTemplate({ receipt, warnings = [] }: { receipt?: ReceiptJson; war
 }
 
 /** putTemplate fails if the template no longer has the revision. The revision "0" creates a template. */
-export async function putTemplate(env: string, template: PutTemplateRequestJson, revision: string, request?: EditedRequest): Promise<string | undefined> {
+export async function putTemplate(
+  env: string,
+  template: PutTemplateRequestJson,
+  revision: string,
+  request?: EditedRequest,
+): Promise<string | undefined> {
   checkKey(template.key ?? "");
   const title = `${revision === "0" ? "Create" : "Edit"} template ${template.key}`;
-  const response = await write("TemplateService/Put", { ...template, environment: env, write: { expectedRevision: revision } }, await proposalFor(request, title, true));
+  const response = await write(
+    "TemplateService/Put",
+    { ...template, environment: env, write: { expectedRevision: revision } },
+    await proposalFor(request, title, true),
+  );
   return reportTemplate(response, `Saved: template ${template.key}`);
 }
 
@@ -47,7 +56,10 @@ export function deleteTemplate(env: string, { key, revision, default: isDefault 
     action: templatesNeedApproval(env) ? "Propose" : "Delete",
     danger: true,
     act: async () => {
-      const review = reportTemplate(await write("TemplateService/Delete", { environment: env, key, write: { expectedRevision: revision } }, `Delete template ${key}`), `Deleted: template ${key}`);
+      const review = reportTemplate(
+        await write("TemplateService/Delete", { environment: env, key, write: { expectedRevision: revision } }, `Delete template ${key}`),
+        `Deleted: template ${key}`,
+      );
       navigate(screen(review ? { review } : { at: "templates" }));
     },
   });

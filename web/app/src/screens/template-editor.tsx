@@ -65,14 +65,25 @@ function Form({ catalog, stored, proposed, request }: Loaded) {
     } catch (e) {
       const conflicts = e instanceof ApiError && e.code === "CONFLICT";
       setConflict(conflicts && stored !== undefined);
-      setError(!conflicts ? errorText(e) : stored ? "Another user changed or deleted this template after you opened it. Your edits are not saved." : `A template with the key ${key.trim()} already exists.`);
+      setError(
+        !conflicts
+          ? errorText(e)
+          : stored
+            ? "Another user changed or deleted this template after you opened it. Your edits are not saved."
+            : `A template with the key ${key.trim()} already exists.`,
+      );
     }
     setBusy(false);
   };
   const save = (e: Event) => {
     e.preventDefault();
     void run(async (plan) => {
-      const review = await putTemplate(env, { key: key.trim(), description: description.trim(), default: isDefault, plan }, draft.values.revision, request);
+      const review = await putTemplate(
+        env,
+        { key: key.trim(), description: description.trim(), default: isDefault, plan },
+        draft.values.revision,
+        request,
+      );
       draft.discard();
       if (!showProposal({ changeId: review }, Boolean(request))) {
         navigate(screen({ template: key.trim() }));
@@ -89,7 +100,13 @@ function Form({ catalog, stored, proposed, request }: Loaded) {
               <fieldset class="choices">
                 <legend class="hide">Preset</legend>
                 {presets.map((p) => (
-                  <PlanCard key={p.name} {...p} steps={expandSteps(p.steps)} checked={form.steps === p.steps} choose={() => setForm({ ...form, steps: p.steps })} />
+                  <PlanCard
+                    key={p.name}
+                    {...p}
+                    steps={expandSteps(p.steps)}
+                    checked={form.steps === p.steps}
+                    choose={() => setForm({ ...form, steps: p.steps })}
+                  />
                 ))}
               </fieldset>
             )}
@@ -100,7 +117,12 @@ function Form({ catalog, stored, proposed, request }: Loaded) {
               <h2 id="metrics">Guardrail metrics</h2>
               <span class="muted small">Metrics that measure all users together can also guard a single change.</span>
             </div>
-            <EditMetrics forms={form.metrics} change={(metrics) => setForm({ ...form, metrics })} catalog={catalog} showMissing={attempted} />
+            <EditMetrics
+              forms={form.metrics}
+              change={(metrics) => setForm({ ...form, metrics })}
+              catalog={catalog}
+              showMissing={attempted}
+            />
           </section>
           <section class="stack" aria-labelledby="options">
             <h2 id="options">Options</h2>
@@ -115,7 +137,15 @@ function Form({ catalog, stored, proposed, request }: Loaded) {
         </div>
       ) : (
         <div class="plan-text">
-          <TextField id="plan-text" label="Plan, in YAML or JSON" rows={28} spellcheck={false} hint="Leave out name, flag, controls and the target's variant: each rollout sets them." value={text} change={setText} />
+          <TextField
+            id="plan-text"
+            label="Plan, in YAML or JSON"
+            rows={28}
+            spellcheck={false}
+            hint="Leave out name, flag, controls and the target's variant: each rollout sets them."
+            value={text}
+            change={setText}
+          />
         </div>
       )}
       <aside class="stack sticky" aria-label="Save">
@@ -153,7 +183,10 @@ function Form({ catalog, stored, proposed, request }: Loaded) {
 }
 
 async function load(env: string, key: string, request: string | null): Promise<Loaded> {
-  const [catalog, { change }] = await Promise.all([loadCatalog(env), request ? api.read("ChangeService/Get", { id: request }) : { change: undefined }]);
+  const [catalog, { change }] = await Promise.all([
+    loadCatalog(env),
+    request ? api.read("ChangeService/Get", { id: request }) : { change: undefined },
+  ]);
   if (!change) {
     return { catalog, stored: key ? (await api.read("TemplateService/Get", { environment: env, key })).template : undefined };
   }

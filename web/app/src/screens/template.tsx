@@ -27,14 +27,22 @@ function Uses({ env, template: t, rollouts }: { env: string; template: TemplateJ
       <h2 id="uses">Used by</h2>
       <ul class="facts">
         {t.default && <Fact icon="check">Rollouts and guards in {env} that name no template.</Fact>}
-        {guardsAllChanges(t) && <Fact icon="lock">The policy of {env}, which guards every change for {duration(environment.value?.policy?.guard ?? "")}.</Fact>}
+        {guardsAllChanges(t) && (
+          <Fact icon="lock">
+            The policy of {env}, which guards every change for {duration(environment.value?.policy?.guard ?? "")}.
+          </Fact>
+        )}
         {own.slice(0, maxListed).map((r) => (
           <Fact key={r.id} icon="rollout">
             <a href={screen({ rollout: r.id })}>{r.flag}</a>: {rolloutStatus(r)}, started <When at={r.createdAt} />
           </Fact>
         ))}
       </ul>
-      <p class="small muted">{own.length === 0 ? "No recent rollout was started from this template." : `${own.length > maxListed ? `And ${own.length - maxListed} earlier rollouts. ` : ""}A rollout keeps the plan that it started with.`}</p>
+      <p class="small muted">
+        {own.length === 0
+          ? "No recent rollout was started from this template."
+          : `${own.length > maxListed ? `And ${own.length - maxListed} earlier rollouts. ` : ""}A rollout keeps the plan that it started with.`}
+      </p>
     </aside>
   );
 }
@@ -75,7 +83,11 @@ function View({ env, template: t, rollouts }: { env: string; template: TemplateJ
           <section class="stack" aria-labelledby="metrics">
             <div class="head">
               <h2 id="metrics">Guardrail metrics</h2>
-              <span class="muted small">{t.metrics ? `If a metric fails more often than tolerated, the rollout ${form.onFailure === "pause" ? "pauses" : "rolls back"}.` : "None. Nothing rolls back automatically."}</span>
+              <span class="muted small">
+                {t.metrics
+                  ? `If a metric fails more often than tolerated, the rollout ${form.onFailure === "pause" ? "pauses" : "rolls back"}.`
+                  : "None. Nothing rolls back automatically."}
+              </span>
             </div>
             <MetricTable forms={form.metrics} />
             {inSteps.length > 0 && <p class="small">Measured in analysis steps: {inSteps.join(", ")}.</p>}
@@ -115,5 +127,9 @@ function StoredTemplate({ env, templateKey }: { env: string; templateKey: string
 
 export function Template() {
   const [env, key, request] = [currentEnv(), query.value.get("template") ?? "", query.value.get("request")];
-  return !key || query.value.has("edit") ? <TemplateEditor key={`${env}/${key}/${request}`} env={env} templateKey={key} request={request} /> : <StoredTemplate env={env} templateKey={key} />;
+  return !key || query.value.has("edit") ? (
+    <TemplateEditor key={`${env}/${key}/${request}`} env={env} templateKey={key} request={request} />
+  ) : (
+    <StoredTemplate env={env} templateKey={key} />
+  );
 }

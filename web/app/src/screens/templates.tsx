@@ -14,13 +14,13 @@ import { currentEnv, environment } from "../store";
 
 /** useTemplates polls the templates of an environment, and the rollouts that may have used them. */
 export const useTemplates = (env: string) =>
-  usePolled(
-    async (): Promise<{ templates: TemplateJson[]; rollouts: RolloutJson[] }> => {
-      const [{ templates = [] }, { rollouts = [] }] = await Promise.all([api.read("TemplateService/List", { environment: env }), api.read("RolloutService/List", { environment: env })]);
-      return { templates, rollouts };
-    },
-    env,
-  );
+  usePolled(async (): Promise<{ templates: TemplateJson[]; rollouts: RolloutJson[] }> => {
+    const [{ templates = [] }, { rollouts = [] }] = await Promise.all([
+      api.read("TemplateService/List", { environment: env }),
+      api.read("RolloutService/List", { environment: env }),
+    ]);
+    return { templates, rollouts };
+  }, env);
 
 /** guardsAllChanges reports whether the selected environment's policy guards every write with this template. */
 export function guardsAllChanges(t: TemplateJson): boolean {
@@ -31,7 +31,11 @@ export function guardsAllChanges(t: TemplateJson): boolean {
 function describeUse(t: TemplateJson, rollouts: RolloutJson[]): string {
   const own = rollouts.filter((r) => r.template === t.key);
   const live = own.filter(isLive).length;
-  return [own.length > 0 && `${counted(own.length, "rollout")}${live ? ` (${live} running)` : ""}`, guardsAllChanges(t) && "guards all changes"].filter(Boolean).join(", ") || "No recent rollout";
+  return (
+    [own.length > 0 && `${counted(own.length, "rollout")}${live ? ` (${live} running)` : ""}`, guardsAllChanges(t) && "guards all changes"]
+      .filter(Boolean)
+      .join(", ") || "No recent rollout"
+  );
 }
 
 export function Templates() {

@@ -12,11 +12,13 @@ import { numberIn } from "../values";
 import { write } from "../write";
 import { environmentKeys, flagOwners, type Polled, settingsChanged, useSettings } from "./settings-section";
 
-export const useTokens = (): Polled<TokenJson[]> => useSettings(async () => (await api.read("TokenService/List", {})).tokens ?? [], "tokens", "token.read");
+export const useTokens = (): Polled<TokenJson[]> =>
+  useSettings(async () => (await api.read("TokenService/List", {})).tokens ?? [], "tokens", "token.read");
 
 export const tokenName = (token: TokenJson): string => token.name || token.id || "";
 
-export const tokenEnvironments = (token: TokenJson): string => (token.everywhere ? "all tenants" : token.environments?.join(", ") || "all environments");
+export const tokenEnvironments = (token: TokenJson): string =>
+  token.everywhere ? "all tenants" : token.environments?.join(", ") || "all environments";
 
 export function Expiry({ token: { expires } }: { token: TokenJson }) {
   return expires ? (
@@ -39,14 +41,37 @@ export function countIn(field: string, text: string, max: number): number {
 
 export const expiryOf = (days: string): string => String(countIn("Expiry", days, 36_500) * 86_400_000);
 
-export const ExpiryField = ({ days, change }: { days: string; change: (days: string) => void }) => <TextField id="token-days" label="Expiry, in days" placeholder="Never" value={days} change={change} />;
+export const ExpiryField = ({ days, change }: { days: string; change: (days: string) => void }) => (
+  <TextField id="token-days" label="Expiry, in days" placeholder="Never" value={days} change={change} />
+);
 
 /** callerScope returns the caller's scope. A scoped admin can create only tokens within it, so forms start with it. */
 export const callerScope = (): string[] => self.value?.token?.scope ?? [];
 
-export function ScopeField({ id = "token-scope", label = "Scope", effect, scope, change }: { id?: string; label?: string; effect?: string; scope: string[]; change: (scope: string[]) => void }) {
+export function ScopeField({
+  id = "token-scope",
+  label = "Scope",
+  effect,
+  scope,
+  change,
+}: {
+  id?: string;
+  label?: string;
+  effect?: string;
+  scope: string[];
+  change: (scope: string[]) => void;
+}) {
   const hint = effect && `${effect} Use terms such as owner:payments or key:checkout.*. Empty means all.`;
-  return <TermsField id={id} label={label} hint={hint} value={scope} change={change} suggestions={flagOwners().map((owner) => `owner:${owner}`)} />;
+  return (
+    <TermsField
+      id={id}
+      label={label}
+      hint={hint}
+      value={scope}
+      change={change}
+      suggestions={flagOwners().map((owner) => `owner:${owner}`)}
+    />
+  );
 }
 
 export interface Access {
@@ -76,10 +101,21 @@ export function RoleField({ role, change }: { role: string; change: (role: strin
   );
 }
 
-export function EnvironmentsField({ chosen, change }: { chosen: Access["environments"]; change: (chosen: Access["environments"]) => void }) {
+export function EnvironmentsField({
+  chosen,
+  change,
+}: {
+  chosen: Access["environments"];
+  change: (chosen: Access["environments"]) => void;
+}) {
   return (
     <>
-      <CheckField id="token-everywhere" label="All environments, including future ones" value={!chosen} change={(all) => change(all ? undefined : [])} />
+      <CheckField
+        id="token-everywhere"
+        label="All environments, including future ones"
+        value={!chosen}
+        change={(all) => change(all ? undefined : [])}
+      />
       {chosen && <CheckList id="token-environments" label="Environments" options={environmentKeys()} value={chosen} change={change} />}
     </>
   );
@@ -106,10 +142,22 @@ export function Secret({ text, label }: { text: string; label: string }) {
 }
 
 /** createToken creates a token, and shows its secret after the current dialog has closed. */
-export async function createToken(request: CreateTokenRequestJson, title: string, show: (secret: string) => ComponentChildren): Promise<void> {
+export async function createToken(
+  request: CreateTokenRequestJson,
+  title: string,
+  show: (secret: string) => ComponentChildren,
+): Promise<void> {
   const { secret = "" } = await write("TokenService/Create", { ...request, seed: newSeed() });
   settingsChanged();
-  openDialog({ title, text: "Copy it now. It is not shown again.", wide: true, more: () => show(secret), action: "Done", informs: true, act: () => Promise.resolve() });
+  openDialog({
+    title,
+    text: "Copy it now. It is not shown again.",
+    wide: true,
+    more: () => show(secret),
+    action: "Done",
+    informs: true,
+    act: () => Promise.resolve(),
+  });
 }
 
 function revoke(token: TokenJson, name: string): void {

@@ -23,7 +23,10 @@ function TriggerUsage({ secret }: { secret: string }) {
   return (
     <>
       <Secret text={`${endpoint}?token=${secret}`} label="the URL" />
-      <p>Let your alerting system send a POST request to this URL. If it can set headers, send the token as below instead, because proxies may log URLs. This dry run tests the trigger and changes nothing:</p>
+      <p>
+        Let your alerting system send a POST request to this URL. If it can set headers, send the token as below instead, because proxies
+        may log URLs. This dry run tests the trigger and changes nothing:
+      </p>
       <CodeBlock text={`curl -X POST '${endpoint}?dryRun=true' \\\n  -H 'Authorization: Bearer ${secret}'`} label="the dry run" />
     </>
   );
@@ -41,10 +44,28 @@ function createTrigger(env: string, flag?: string): void {
       return (
         <>
           <div class="field-pair">
-            <SelectField id="trigger-env" label="Environment" options={environmentKeys().map((key) => [key, key])} value={environment} change={(next) => form.set({ environment: next })} />
-            <SelectField id="trigger-action" label="Action" options={actions} value={action} change={(next) => form.set({ action: next })} />
+            <SelectField
+              id="trigger-env"
+              label="Environment"
+              options={environmentKeys().map((key) => [key, key])}
+              value={environment}
+              change={(next) => form.set({ environment: next })}
+            />
+            <SelectField
+              id="trigger-action"
+              label="Action"
+              options={actions}
+              value={action}
+              change={(next) => form.set({ action: next })}
+            />
           </div>
-          <TermsField id="trigger-flags" label="Flags" value={keys} suggestions={[...(flags.value.get(environment)?.keys() ?? [])]} change={(next) => form.set({ keys: next })} />
+          <TermsField
+            id="trigger-flags"
+            label="Flags"
+            value={keys}
+            suggestions={[...(flags.value.get(environment)?.keys() ?? [])]}
+            change={(next) => form.set({ keys: next })}
+          />
           <ExpiryField days={days} change={(text) => form.set({ days: text })} />
         </>
       );
@@ -55,7 +76,11 @@ function createTrigger(env: string, flag?: string): void {
       if (keys.length === 0) {
         throw new Error("Flags: enter the key of at least one flag.");
       }
-      await createToken({ kind: "trg", name, environments: [environment], action, flags: keys, expiresInMs: expiryOf(days) }, `URL of trigger ${name}`, (secret) => <TriggerUsage secret={secret} />);
+      await createToken(
+        { kind: "trg", name, environments: [environment], action, flags: keys, expiresInMs: expiryOf(days) },
+        `URL of trigger ${name}`,
+        (secret) => <TriggerUsage secret={secret} />,
+      );
     },
   });
 }
@@ -63,7 +88,11 @@ function createTrigger(env: string, flag?: string): void {
 /** LastFired shows the trigger's newest audit event. Dry runs, duplicate alerts and resolved alerts write none. */
 function LastFired({ trigger }: { trigger: TokenJson }) {
   const filter = { target: `token/${trigger.id}`, verb: "trigger.fire", since: trigger.createdAt };
-  const { known, error } = usePolled(async () => (await api.read("AuditService/List", { newest: true, limit: 1, filter })).rows ?? [], filter.target, { intervalMs: 15_000 });
+  const { known, error } = usePolled(
+    async () => (await api.read("AuditService/List", { newest: true, limit: 1, filter })).rows ?? [],
+    filter.target,
+    { intervalMs: 15_000 },
+  );
   const last = known?.at(-1);
   if (error) {
     return <span class="killed">Unknown: {error}</span>;
@@ -84,7 +113,9 @@ function TriggerFlags({ trigger }: { trigger: TokenJson }) {
   return (
     <ul class="trigger-flags">
       {trigger.flags?.map((key) => (
-        <li key={key}>{existing && !existing.has(key) ? <span class="killed">{key} (deleted)</span> : <a href={screen({ env, flag: key })}>{key}</a>}</li>
+        <li key={key}>
+          {existing && !existing.has(key) ? <span class="killed">{key} (deleted)</span> : <a href={screen({ env, flag: key })}>{key}</a>}
+        </li>
       ))}
     </ul>
   );
@@ -93,7 +124,9 @@ function TriggerFlags({ trigger }: { trigger: TokenJson }) {
 /** Triggers lists all triggers of the tenant or, with env and flag, those that act on one flag. */
 export function Triggers({ env, flag }: { env?: string; flag?: string }) {
   const tokens = useTokens();
-  const rows = tokens.data?.filter((token) => token.kind === "trg" && (!flag || (token.environments?.[0] === env && token.flags?.includes(flag))));
+  const rows = tokens.data?.filter(
+    (token) => token.kind === "trg" && (!flag || (token.environments?.[0] === env && token.flags?.includes(flag))),
+  );
   return (
     <Section
       title="Triggers"
@@ -109,7 +142,11 @@ export function Triggers({ env, flag }: { env?: string; flag?: string }) {
         label="Triggers"
         rows={rows}
         rowKey={(trigger) => trigger.id}
-        empty={flag ? `No triggers for this flag in ${env}.` : "No triggers yet. They work with Alertmanager, Datadog, Sentry, PagerDuty and any other webhook sender."}
+        empty={
+          flag
+            ? `No triggers for this flag in ${env}.`
+            : "No triggers yet. They work with Alertmanager, Datadog, Sentry, PagerDuty and any other webhook sender."
+        }
         columns={[
           { title: "Name", cell: (trigger) => <b>{tokenName(trigger)}</b> },
           { title: "Environment", cell: (trigger) => trigger.environments?.[0] },

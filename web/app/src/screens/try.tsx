@@ -96,7 +96,9 @@ export const unmetReason = (step: ExplainStepJson): string => step.why?.split(";
 
 /** useExplanation explains the evaluation of one flag for the typed context. */
 export const useExplanation = (key: string, state: FlagStateJson | undefined) =>
-  useEvaluation(withPrerequisites(state?.flag ?? {}), `${key} ${state?.revision}`, (context) => api.read("EvaluationService/Explain", { environment: currentEnv(), key, context }));
+  useEvaluation(withPrerequisites(state?.flag ?? {}), `${key} ${state?.revision}`, (context) =>
+    api.read("EvaluationService/Explain", { environment: currentEnv(), key, context }),
+  );
 
 /** describeOutcome describes why a rule did or did not match. It returns undefined for a rule that was not evaluated. */
 export function describeOutcome(step: ExplainStepJson | undefined): { text: string; decides: boolean } | undefined {
@@ -105,13 +107,22 @@ export function describeOutcome(step: ExplainStepJson | undefined): { text: stri
   }
   if (step.outcome === "match") {
     const at = step.bucket && (100 * (step.bucket.hash ?? 0)) / 2 ** 32;
-    return { decides: true, text: at === undefined ? "Matches" : `Matches: the bucket of ${step.bucket?.key} is at ${at.toFixed(1)}\u00a0%, which serves ${step.bucket?.variant}` };
+    return {
+      decides: true,
+      text:
+        at === undefined
+          ? "Matches"
+          : `Matches: the bucket of ${step.bucket?.key} is at ${at.toFixed(1)}\u00a0%, which serves ${step.bucket?.variant}`,
+    };
   }
   const failed = step.clauses?.find((c) => !c.result);
   if (failed) {
     return { decides: false, text: `Does not match: ${describeMismatch(failed)}` };
   }
-  return { decides: false, text: step.bucket ? `Matches, but the bucket of ${step.bucket.key} falls through to the next rule` : `Does not apply: ${step.why}` };
+  return {
+    decides: false,
+    text: step.bucket ? `Matches, but the bucket of ${step.bucket.key} falls through to the next rule` : `Does not apply: ${step.why}`,
+  };
 }
 
 /** describeMismatch describes why a clause did not match. */
@@ -121,7 +132,10 @@ function describeMismatch(c: ExplainClauseJson): string {
       return `${evaluatedKey.value} is ${c.negate ? "" : "not "}in ${c.asked?.replace(/[["\]]/g, "")}`;
     case "any":
     case "all":
-      return (c.clauses ?? []).filter((inner) => Boolean(inner.result) === Boolean(c.negate)).map((inner) => (c.negate ? `${inner.attribute || "a group"} matches` : describeMismatch(inner))).join(", and ");
+      return (c.clauses ?? [])
+        .filter((inner) => Boolean(inner.result) === Boolean(c.negate))
+        .map((inner) => (c.negate ? `${inner.attribute || "a group"} matches` : describeMismatch(inner)))
+        .join(", and ");
     case "prerequisite":
       return `${c.attribute} serves ${c.seen || "nothing"}`;
   }
@@ -135,14 +149,23 @@ function describeMismatch(c: ExplainClauseJson): string {
 function ContextForm({ clauses }: { clauses: ClauseJson[] }) {
   const json = jsonContext.value;
   const typed = contextOf(typedContext.value, clauses, useReportedTypes());
-  const toggle = () => (jsonContext.value = json !== undefined ? undefined : Object.keys(typed).length > 0 ? JSON.stringify(typed, null, 2) : "");
+  const toggle = () =>
+    (jsonContext.value = json !== undefined ? undefined : Object.keys(typed).length > 0 ? JSON.stringify(typed, null, 2) : "");
   return (
     <>
       {json === undefined ? (
         <Attributes names={attributesOf(clauses)} />
       ) : (
         <div class="code-field">
-          <TextField id="context-json" label="Context as JSON" rows={7} spellcheck={false} placeholder='{"targetingKey": "user-1", "plan": "pro"}' value={json} change={(text) => (jsonContext.value = text)} />
+          <TextField
+            id="context-json"
+            label="Context as JSON"
+            rows={7}
+            spellcheck={false}
+            placeholder='{"targetingKey": "user-1", "plan": "pro"}'
+            value={json}
+            change={(text) => (jsonContext.value = text)}
+          />
         </div>
       )}
       <button class="link small context-mode" type="button" onClick={toggle}>
@@ -171,7 +194,15 @@ function Attributes({ names }: { names: string[] }) {
   );
 }
 
-export function TryPanel({ flag, edited, tried: { answer, error, clauses } }: { flag: FlagJson; edited: boolean; tried: ReturnType<typeof useExplanation> }) {
+export function TryPanel({
+  flag,
+  edited,
+  tried: { answer, error, clauses },
+}: {
+  flag: FlagJson;
+  edited: boolean;
+  tried: ReturnType<typeof useExplanation>;
+}) {
   const result = answer?.evaluation;
   const unmet = answer?.steps?.find((s) => s.kind === "prerequisite" && s.outcome === "no-match");
   return (
@@ -213,7 +244,9 @@ export function Try() {
   const env = currentEnv();
   const known = flags.value.get(env);
   const all = useMemo(() => [...(known?.values() ?? [])].flatMap((s) => s.flag ?? []), [known]);
-  const { answer, error, clauses } = useEvaluation(all, "", (context) => api.read("EvaluationService/EvaluateAll", { environment: env, context }));
+  const { answer, error, clauses } = useEvaluation(all, "", (context) =>
+    api.read("EvaluationService/EvaluateAll", { environment: env, context }),
+  );
   const text = query.value.get("find") ?? "";
   const found = (answer?.evaluations ?? []).filter((e) => e.key?.toLowerCase().includes(text.trim().toLowerCase()));
   return (
@@ -231,7 +264,14 @@ export function Try() {
         </aside>
         {answer ? (
           <section class="stack" aria-label="Flags">
-            <input id="filter" type="search" aria-label="Filter flags" placeholder="Flag key" value={text} onInput={(e) => navigate(href({ find: e.currentTarget.value || undefined }), true)} />
+            <input
+              id="filter"
+              type="search"
+              aria-label="Filter flags"
+              placeholder="Flag key"
+              value={text}
+              onInput={(e) => navigate(href({ find: e.currentTarget.value || undefined }), true)}
+            />
             <table class="table wraps results-by-flag">
               <thead>
                 <tr>
@@ -257,7 +297,11 @@ export function Try() {
                 })}
               </tbody>
             </table>
-            {found.length > maxFlags && <p class="small muted">These are the first {maxFlags} of {found.length.toLocaleString("en")}. Type a part of a key to find the others.</p>}
+            {found.length > maxFlags && (
+              <p class="small muted">
+                These are the first {maxFlags} of {found.length.toLocaleString("en")}. Type a part of a key to find the others.
+              </p>
+            )}
           </section>
         ) : (
           <div class="empty">

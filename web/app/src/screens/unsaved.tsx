@@ -32,7 +32,11 @@ export async function save(env: string, key: string): Promise<void> {
   const generated = `${key}: ${summarizeDiff("flag", draft.base.flag, flag).join("; ")}`;
   keepDraft(env, key, { ...draft, problems: [], error: undefined });
   try {
-    const { state, receipt } = await write("FlagService/Put", { environment: env, flag, write: { expectedRevision: draft.base.revision, comment } }, await proposalFor(draft.request, draft.request ? generated : comment || generated, hasGeneratedTitle));
+    const { state, receipt } = await write(
+      "FlagService/Put",
+      { environment: env, flag, write: { expectedRevision: draft.base.revision, comment } },
+      await proposalFor(draft.request, draft.request ? generated : comment || generated, hasGeneratedTitle),
+    );
     const current = draftOf(env, key);
     if (!current || current.flag === draft.flag) {
       keepDraft(env, key, undefined);
@@ -51,7 +55,11 @@ export async function save(env: string, key: string): Promise<void> {
       }
     }
     const current = draftOf(env, key);
-    keepDraft(env, key, current && { ...current, problems: e instanceof ApiError && current.flag === draft.flag ? e.problems : [], error: errorText(e) });
+    keepDraft(
+      env,
+      key,
+      current && { ...current, problems: e instanceof ApiError && current.flag === draft.flag ? e.problems : [], error: errorText(e) },
+    );
   }
 }
 
@@ -114,22 +122,37 @@ export function Unsaved({ env, state, draft, busy, save }: UnsavedProps) {
       {open.length === 0 && !overtaken && <PreviewedEffect of={preview} />}
       <Diff kind="flag" before={draft.base.flag} after={flag} />
       <ul class="facts">
-        {!draft.flag.enabled && flag.kind !== "config" && !(same(flag.rules, draft.base.flag?.rules) && same(flag.default, draft.base.flag?.default)) && (
-          <Fact icon="warn">
-            Targeting is off, so the rules have no effect yet. Once it is on, users who match no rule get <CodeText text={shares(flag.default).map((s) => `\`${s.variant}\``).join(" or ")} />.{" "}
-            <button class="link" type="button" onClick={() => keepDraft(env, key, { ...draft, flag: { ...draft.flag, enabled: true } })}>
-              Turn it on too
-            </button>
-          </Fact>
+        {!draft.flag.enabled &&
+          flag.kind !== "config" &&
+          !(same(flag.rules, draft.base.flag?.rules) && same(flag.default, draft.base.flag?.default)) && (
+            <Fact icon="warn">
+              Targeting is off, so the rules have no effect yet. Once it is on, users who match no rule get{" "}
+              <CodeText
+                text={shares(flag.default)
+                  .map((s) => `\`${s.variant}\``)
+                  .join(" or ")}
+              />
+              .{" "}
+              <button class="link" type="button" onClick={() => keepDraft(env, key, { ...draft, flag: { ...draft.flag, enabled: true } })}>
+                Turn it on too
+              </button>
+            </Fact>
+          )}
+        {draft.base.flag?.clientVisible && !flag.clientVisible && (
+          <Fact icon="warn">Browsers and mobile apps will get the default in their code. The preview does not count them.</Fact>
         )}
-        {draft.base.flag?.clientVisible && !flag.clientVisible && <Fact icon="warn">Browsers and mobile apps will get the default in their code. The preview does not count them.</Fact>}
       </ul>
       {touched && <Impact flag={flag} answer={touched} />}
       {overtaken && <ConcurrentEdit env={env} draft={draft} state={state} />}
       <EditedRequestNote request={draft.request} />
       <div class="field">
         <label for="why">Reason for the change</label>
-        <input id="why" autocomplete="off" value={draft.comment ?? ""} onInput={(e) => keepDraft(env, key, { ...draft, comment: e.currentTarget.value })} />
+        <input
+          id="why"
+          autocomplete="off"
+          value={draft.comment ?? ""}
+          onInput={(e) => keepDraft(env, key, { ...draft, comment: e.currentTarget.value })}
+        />
       </div>
       <ErrorMessage text={draft.error} reveal />
       <div class="act">
@@ -141,7 +164,12 @@ export function Unsaved({ env, state, draft, busy, save }: UnsavedProps) {
         <button class="btn" type="button" onClick={() => keepDraft(env, key, undefined)}>
           Discard
         </button>
-        <button class="btn primary" aria-busy={busy} aria-disabled={overtaken || open.length > 0} aria-describedby={overtaken ? "merge" : open.length > 0 ? "mend" : undefined}>
+        <button
+          class="btn primary"
+          aria-busy={busy}
+          aria-disabled={overtaken || open.length > 0}
+          aria-describedby={overtaken ? "merge" : open.length > 0 ? "mend" : undefined}
+        >
           {draft.request || isProtected(env) ? "Propose" : "Save"}
         </button>
       </div>

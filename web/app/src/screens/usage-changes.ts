@@ -25,9 +25,22 @@ export interface Changes {
 const maxEvents = 200;
 
 /** Events of rollouts and experiments that do not change what the flag serves. */
-const ignoredVerbs = new Set(["rollout.gates", "rollout.approve", "rollout.dismiss", "experiment.put", "experiment.outcomes", "experiment.archive", "experiment.delete"]);
+const ignoredVerbs = new Set([
+  "rollout.gates",
+  "rollout.approve",
+  "rollout.dismiss",
+  "experiment.put",
+  "experiment.outcomes",
+  "experiment.archive",
+  "experiment.delete",
+]);
 
-const toChange = (at: string | undefined, verb: string | undefined, who: Write): Change => ({ at: at ?? "", what: describeVerb(verb), who, kill: verb === "flag.kill" });
+const toChange = (at: string | undefined, verb: string | undefined, who: Write): Change => ({
+  at: at ?? "",
+  what: describeVerb(verb),
+  who,
+  kill: verb === "flag.kill",
+});
 
 const byTime = (list: Change[]) => list.sort((a, b) => Date.parse(a.at) - Date.parse(b.at));
 
@@ -47,13 +60,21 @@ export async function loadChanges(environment: string, state: FlagStateJson, sin
     return loadVersions(environment, state);
   }
   const flag = state.flag?.key;
-  const [{ rollouts = [] }, { experiments = [] }] = await Promise.all([api.read("RolloutService/List", { environment, flag }), api.read("ExperimentService/List", { environment })]);
+  const [{ rollouts = [] }, { experiments = [] }] = await Promise.all([
+    api.read("RolloutService/List", { environment, flag }),
+    api.read("ExperimentService/List", { environment }),
+  ]);
   const targets = [
     `flag/${flag}`,
     ...rollouts.filter((r) => !r.endedAt || Date.parse(r.endedAt) >= Date.parse(since)).map((r) => `rollout/${r.id}`),
     ...experiments.filter((e) => e.flag === flag).map((e) => `experiment/${e.key}`),
   ];
-  const pages = await Promise.all(targets.map(async (target) => (await api.read("AuditService/List", { newest: true, limit: maxEvents, filter: { environment, target, since } })).rows ?? []));
+  const pages = await Promise.all(
+    targets.map(
+      async (target) =>
+        (await api.read("AuditService/List", { newest: true, limit: maxEvents, filter: { environment, target, since } })).rows ?? [],
+    ),
+  );
   const rows = pages.flat().filter((row) => !ignoredVerbs.has(row.verb ?? ""));
   const rolloutRevisions = new Set(rows.filter((row) => row.target?.startsWith("rollout/")).map((row) => row.revision));
   const changes = await Promise.all(

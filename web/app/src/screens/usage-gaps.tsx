@@ -11,7 +11,11 @@ export function Gaps({ coverage }: { coverage: UsageCoverageJson | undefined }) 
       <Icon name="warn" />
       <div>
         <b>Usage is partial.</b> A missing count does not prove that there was no use.
-        <ul>{coverage.gaps?.map((gap, i) => <li key={i}>{gap.message}</li>)}</ul>
+        <ul>
+          {coverage.gaps?.map((gap, i) => (
+            <li key={i}>{gap.message}</li>
+          ))}
+        </ul>
       </div>
     </div>
   );

@@ -15,7 +15,13 @@ interface Props {
   changes: Change[];
 }
 
-const formatTime = (at: number, withDate: boolean) => new Date(at).toLocaleString([], { ...(withDate ? { day: "numeric", month: "short" } : {}), hour: "2-digit", minute: "2-digit", hourCycle: "h23" });
+const formatTime = (at: number, withDate: boolean) =>
+  new Date(at).toLocaleString([], {
+    ...(withDate ? { day: "numeric", month: "short" } : {}),
+    hour: "2-digit",
+    minute: "2-digit",
+    hourCycle: "h23",
+  });
 
 /** Markers that are closer than this fraction of the width share one number. */
 const markerDistance = 0.06;
@@ -88,7 +94,18 @@ export function UsageGraph({ columns, stepMs, variants, off, changes }: Props) {
     return served.flatMap((v) => {
       const height = (100 * (c.counts.get(v) ?? 0)) / top;
       y -= height;
-      return height > 0 ? [<rect key={`${c.start}/${v}`} class={variantClass(v, variants, off)} x={`${(i + 0.1) * width}%`} width={`${0.8 * width}%`} y={`${y}%`} height={`${height}%`} />] : [];
+      return height > 0
+        ? [
+            <rect
+              key={`${c.start}/${v}`}
+              class={variantClass(v, variants, off)}
+              x={`${(i + 0.1) * width}%`}
+              width={`${0.8 * width}%`}
+              y={`${y}%`}
+              height={`${height}%`}
+            />,
+          ]
+        : [];
     });
   };
   const point = (e: PointerEvent) => {
@@ -149,7 +166,10 @@ export function UsageGraph({ columns, stepMs, variants, off, changes }: Props) {
                 {group.changes.length > 5 && <li class="muted">{counted(group.changes.length - 5, "earlier change")}</li>}
                 {group.changes.slice(-5).map((c, n) => (
                   <li key={n}>
-                    <When at={c.at} /> <span class={c.kill ? "killed" : undefined}>{c.what}</span> <span class="muted">· <Attribution write={c.who} /></span>
+                    <When at={c.at} /> <span class={c.kill ? "killed" : undefined}>{c.what}</span>{" "}
+                    <span class="muted">
+                      · <Attribution write={c.who} />
+                    </span>
                   </li>
                 ))}
               </ul>

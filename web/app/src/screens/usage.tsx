@@ -35,8 +35,15 @@ const number = (count: string | undefined) => Number(count ?? 0).toLocaleString(
 function ApplicationRow({ user, bulk }: { user: FlagUserJson | BulkReaderJson; bulk?: boolean }) {
   const { evaluations, variants = {}, through = [], uncounted, requests } = user as FlagUserJson & BulkReaderJson;
   const details = bulk
-    ? [Number(requests ?? 0) > 0 ? `Requested all flags ${counted(Number(requests), "time")}` : "Receives all flags", "its use of this flag is unknown"]
-    : [...Object.entries(variants).map(([v, n]) => `${variantLabel(v)} ${number(n)}`), through.length > 0 && `as a prerequisite of ${through.join(", ")}`, uncounted && "also without counts, from an earlier SDK release"];
+    ? [
+        Number(requests ?? 0) > 0 ? `Requested all flags ${counted(Number(requests), "time")}` : "Receives all flags",
+        "its use of this flag is unknown",
+      ]
+    : [
+        ...Object.entries(variants).map(([v, n]) => `${variantLabel(v)} ${number(n)}`),
+        through.length > 0 && `as a prerequisite of ${through.join(", ")}`,
+        uncounted && "also without counts, from an earlier SDK release",
+      ];
   return (
     <tr>
       <th scope="row">
@@ -89,19 +96,32 @@ function Applications({ usage }: { usage: GetUsageResponseJson }) {
 function Graph({ env, state, usage, period }: Props & { usage: GetUsageResponseJson; period: Period }) {
   const { key, off, variants = [] } = state.flag ?? {};
   const version = Number(environments.value.find((e) => e.key === env)?.revision);
-  const changes = usePolled(() => loadChanges(env, state, usage.coverage?.since ?? ""), `${env}/${key}/${period.hours}`, { intervalMs: 60_000, version });
+  const changes = usePolled(() => loadChanges(env, state, usage.coverage?.since ?? ""), `${env}/${key}/${period.hours}`, {
+    intervalMs: 60_000,
+    version,
+  });
   const columns = columnsOf(usage, period.hours * 3_600_000);
   const names = [...new Set([...variants.map((v) => v.key ?? ""), ...columns.flatMap((c) => [...c.counts.keys()])])];
   return (
     <>
-      <UsageGraph columns={columns} stepMs={Number(usage.stepSeconds) * 1000} variants={names} off={off} changes={changes.known?.list ?? []} />
+      <UsageGraph
+        columns={columns}
+        stepMs={Number(usage.stepSeconds) * 1000}
+        variants={names}
+        off={off}
+        changes={changes.known?.list ?? []}
+      />
       {changes.known?.missing && <p class="small muted">{changes.known.missing}</p>}
       <ErrorMessage text={changes.error && `Changes could not be loaded, so markers may be missing. ${changes.error}`} />
     </>
   );
 }
 
-const loadUsage = async (env: string, key: string, period: Period, step: string = period.steps[0]) => ({ period, step, usage: await api.read("UsageService/Get", { environment: env, key, window: `${period.hours}h`, step }) });
+const loadUsage = async (env: string, key: string, period: Period, step: string = period.steps[0]) => ({
+  period,
+  step,
+  usage: await api.read("UsageService/Get", { environment: env, key, window: `${period.hours}h`, step }),
+});
 
 /** loadFitting returns the usage in the shortest of 30 days, 24 hours and one hour that contains all evaluations. */
 async function loadFitting(env: string, key: string) {
@@ -138,7 +158,11 @@ export function LastEvaluated({ env, state }: Props) {
   }
   if (at) {
     return (
-      <a class="last-evaluated" href={href({ tab: "usage" })} title={`${counted(Number(known.usage.flag?.evaluations ?? 0), "evaluation")} in the last ${known.period.label}`}>
+      <a
+        class="last-evaluated"
+        href={href({ tab: "usage" })}
+        title={`${counted(Number(known.usage.flag?.evaluations ?? 0), "evaluation")} in the last ${known.period.label}`}
+      >
         <Sparkline {...known} />
         <span>
           Last evaluated <Ago at={at} /> ago
@@ -149,13 +173,21 @@ export function LastEvaluated({ env, state }: Props) {
   if (Date.now() - Date.parse(state.updatedAt ?? "") < 30 * 86_400_000) {
     return <span title="Counts are kept for 30 days">No evaluations reported</span>; // the flag may be younger than that
   }
-  return <span>{known.month.coverage?.partial || known.month.bulkReaders?.length ? "No evaluation reported in 30 days" : "Not evaluated in 30 days"}</span>;
+  return (
+    <span>
+      {known.month.coverage?.partial || known.month.bulkReaders?.length ? "No evaluation reported in 30 days" : "Not evaluated in 30 days"}
+    </span>
+  );
 }
 
 export function Usage({ env, state }: Props) {
   const key = state.flag?.key ?? "";
   const [chosen, select] = useState<{ period: Period; step: string }>();
-  const { known, error } = usePolled(() => (chosen ? loadUsage(env, key, chosen.period, chosen.step) : loadFitting(env, key)), `${env}/${key}/${chosen?.period.hours}/${chosen?.step}`, { intervalMs: 5000 });
+  const { known, error } = usePolled(
+    () => (chosen ? loadUsage(env, key, chosen.period, chosen.step) : loadFitting(env, key)),
+    `${env}/${key}/${chosen?.period.hours}/${chosen?.step}`,
+    { intervalMs: 5000 },
+  );
   const { period, step } = chosen ?? known ?? { period: periods[0], step: periods[0].steps[0] };
   const flag = known?.usage.flag;
   const selectPeriod = (next: Period = period) => select({ period: next, step: next.steps[0] });
@@ -165,7 +197,8 @@ export function Usage({ env, state }: Props) {
         <div class="head">
           <h2 id="evaluations">Evaluations</h2>
           <p class="small muted">
-            {flag && `${number(flag.evaluations)} in this period${flag.indirectEvaluations ? `, and ${number(flag.indirectEvaluations)} of flags that depend on it` : ""}`}
+            {flag &&
+              `${number(flag.evaluations)} in this period${flag.indirectEvaluations ? `, and ${number(flag.indirectEvaluations)} of flags that depend on it` : ""}`}
           </p>
           <div class="inline end">
             <select aria-label="Period" value={period.hours} onChange={(e) => selectPeriod(periods[e.currentTarget.selectedIndex])}>
@@ -176,11 +209,13 @@ export function Usage({ env, state }: Props) {
               ))}
             </select>
             <select aria-label="Interval" value={step} onChange={(e) => select({ period, step: e.currentTarget.value })}>
-              {[...period.steps].sort((a, b) => b.slice(-1).localeCompare(a.slice(-1)) || parseInt(a) - parseInt(b)).map((s) => (
-                <option key={s} value={s}>
-                  per {duration(s)}
-                </option>
-              ))}
+              {[...period.steps]
+                .sort((a, b) => b.slice(-1).localeCompare(a.slice(-1)) || parseInt(a) - parseInt(b))
+                .map((s) => (
+                  <option key={s} value={s}>
+                    per {duration(s)}
+                  </option>
+                ))}
             </select>
           </div>
         </div>

@@ -10,7 +10,8 @@ import { describeProblem, fieldPath, problemsAt } from "../problems";
 import { valueText } from "../served";
 import { checkKey, parseValue } from "../values";
 
-export const formatValue = (value: unknown): string => (value === undefined ? "" : typeof value === "object" ? JSON.stringify(value, null, 2) : valueText(value));
+export const formatValue = (value: unknown): string =>
+  value === undefined ? "" : typeof value === "object" ? JSON.stringify(value, null, 2) : valueText(value);
 
 /** valueProblems validates only the values and the schema, because other parts of the draft may be incomplete. */
 function valueProblems({ env, state }: FlagEditor, { key, kind, type, owner, schema, value, variants }: FlagJson): Promise<ProblemJson[]> {
@@ -61,15 +62,28 @@ export function editValue(editor: FlagEditor, variant?: VariantJson): void {
     return key;
   };
   const withVariant = (key: string, value: VariantJson["value"]): FlagJson =>
-    variant ? renameVariant({ ...flag, variants: variants.map((v) => (v === variant ? { ...v, value } : v)) }, variant.key ?? "", key) : { ...flag, variants: [...variants, { key, value }] };
+    variant
+      ? renameVariant({ ...flag, variants: variants.map((v) => (v === variant ? { ...v, value } : v)) }, variant.key ?? "", key)
+      : { ...flag, variants: [...variants, { key, value }] };
   openDialog({
     title: config ? `Value of ${flag.key}` : variant ? `Variant ${variant.key}` : `New variant of ${flag.key}`,
-    text: config ? "You can preview the affected users before you save." : variant ? "A new key also applies to the rules, the default and the off variant. Users keep their values." : "The variant is not served until a rule or a split uses it.",
+    text: config
+      ? "You can preview the affected users before you save."
+      : variant
+        ? "A new key also applies to the rules, the default and the off variant. Users keep their values."
+        : "The variant is not served until a rule or a split uses it.",
     wide: rows !== undefined,
     more: () => (
       <div class="stack code-field">
         {!config && <TextField id="variant-key" label="Key" focus spellcheck={false} {...keyInput.props()} />}
-        <TextField id="flag-value" label={escaped ? "Value, as a JSON string" : "Value"} rows={rows} focus={config} spellcheck={false} {...valueInput.props()} />
+        <TextField
+          id="flag-value"
+          label={escaped ? "Value, as a JSON string" : "Value"}
+          rows={rows}
+          focus={config}
+          spellcheck={false}
+          {...valueInput.props()}
+        />
         {flag.schema && (
           <details>
             <summary>Schema</summary>

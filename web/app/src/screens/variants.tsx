@@ -94,10 +94,25 @@ export function Variants({ editor }: { editor: FlagEditor }) {
                 <ErrorMessage text={messageAt(problems, `/variants/${i}`)} />
               </div>
               <div class="btns">
-                <ActionButton verb="flag.put" env={env} of={state.flag} class="btn quiet" label={`Edit the variant ${key}`} onClick={() => editValue(editor, v)}>
+                <ActionButton
+                  verb="flag.put"
+                  env={env}
+                  of={state.flag}
+                  class="btn quiet"
+                  label={`Edit the variant ${key}`}
+                  onClick={() => editValue(editor, v)}
+                >
                   Edit
                 </ActionButton>
-                <ActionButton verb="flag.put" env={env} of={state.flag} class="btn quiet" label={`Remove the variant ${key}`} disabled={uses.length > 0} onClick={() => remove(key, uses)}>
+                <ActionButton
+                  verb="flag.put"
+                  env={env}
+                  of={state.flag}
+                  class="btn quiet"
+                  label={`Remove the variant ${key}`}
+                  disabled={uses.length > 0}
+                  onClick={() => remove(key, uses)}
+                >
                   Remove
                 </ActionButton>
               </div>

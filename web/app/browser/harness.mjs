@@ -12,7 +12,9 @@ import { pasteInto, installPollControl, typeInto } from "./typing.mjs";
 
 export const binary = process.env.HOIST_BINARY ?? "../../bin/hoist";
 
-/** findBrowser returns the path of Chromium. It prefers the headless shell, which needs half the CPU time. CHROMIUM overrides the search. */
+/**
+ * findBrowser returns the path of Chromium. It prefers the headless shell, which needs half the CPU time. CHROMIUM overrides the search.
+ */
 function findBrowser() {
   for (const name of [process.env.CHROMIUM, "chromium-headless-shell", "chromium", "chromium-browser", "google-chrome"].filter(Boolean)) {
     try {
@@ -76,7 +78,10 @@ export const launchBrowser = () =>
     ],
   });
 
-/** startDevServer starts `hoist dev` with these definitions and arguments. It returns the URL, an admin token, a server token and API helpers. */
+/**
+ * startDevServer starts `hoist dev` with these definitions and arguments. It returns the URL, an admin token, a server token and API
+ * helpers.
+ */
 export async function startDevServer(definitions, args = []) {
   const file = join(mkdtempSync(join(tmpdir(), "hoist-page-")), "flags.json");
   writeFileSync(file, JSON.stringify(definitions));

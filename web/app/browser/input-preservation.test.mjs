@@ -246,7 +246,8 @@ testInEachMode("merge: two edits of one list are both kept", async (t, { hoist, 
 testInEachMode("merge: contradicting edits show both values and need a choice", async (_, { open, storedFlag, save, writeAsColleague }) => {
   const page = await open("flag=contested");
   await button(page, "Edit rule 1").click();
-  await typeInto(page.getByLabel("Add to Values"), "Grand-Duchy-of-Luxembourg"); // its chip wraps the line, which must not swallow the next click
+  // Its chip wraps the line, which must not swallow the next click.
+  await typeInto(page.getByLabel("Add to Values"), "Grand-Duchy-of-Luxembourg");
   await page.getByRole("button", { name: "Edit the percentages" }).click();
   await typeInto(page.getByLabel("Percentage of on"), "10");
   const rules = [{ ...germanRule(), if: [{ ...countryClause("DE", "AT"), negate: true }] }];

@@ -52,7 +52,10 @@ test("flag list: renders 2,000 flags within 1 s and filters them within 200 ms",
   /** threadTimeMs returns the page's CPU time in milliseconds, which unlike wall time barely depends on machine load. */
   const threadTimeMs = async () =>
     1000 * (await devtools.send("Performance.getMetrics")).metrics.find((m) => m.name === "ThreadTime").value;
-  /** lowestCpuTime returns the lowest CPU time of up to 20 runs, and stops once it is below the limit. A shared core can only slow a run down. */
+  /**
+   * lowestCpuTime returns the lowest CPU time of up to 20 runs, and stops once it is below the limit. A shared core can only slow a run
+   * down.
+   */
   const lowestCpuTime = async (limit, act) => {
     await act(); // so that every measured run has text to delete
     let best = Infinity;

@@ -21,8 +21,8 @@ function createMode(name, policy, { authorScope, approverScope } = {}) {
     label: (direct) => (fullPolicy.protected ? "Propose" : direct),
 
     /**
-     * applyIfProposed makes a write take effect. Call it once the UI has reported the write. If the write needs approval, it asserts that exactly one
-     * change request is open, and lets "bob" approve and apply it. Otherwise it asserts that none is open.
+     * applyIfProposed makes a write take effect. Call it once the UI has reported the write. If the write needs approval, it asserts that
+     * exactly one change request is open, and lets "bob" approve and apply it. Otherwise it asserts that none is open.
      */
     async applyIfProposed(hoist, { environment = "dev", affectsOtherTeam = true } = {}) {
       const { changes = [] } = await hoist.call("ChangeService/List", { environment, open: true });

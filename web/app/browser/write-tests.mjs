@@ -6,10 +6,15 @@ import { waitForPolls } from "./typing.mjs";
 
 const environment = "dev";
 
-/** createModeHelpers returns what a test needs to behave alike in every mode. The policy applies from the first visit, so write fixtures before. */
+/**
+ * createModeHelpers returns what a test needs to behave alike in every mode. The policy applies from the first visit, so write fixtures
+ * before.
+ */
 function createModeHelpers(t, browser, hoist, mode) {
   let token;
-  /** visitAsAuthor signs in as ann. By default she is an operator, so a write that skipped the approval could pass as an emergency change. */
+  /**
+   * visitAsAuthor signs in as ann. By default she is an operator, so a write that skipped the approval could pass as an emergency change.
+   */
   const visitAsAuthor = async (address, { role = "operator", ...options } = {}) =>
     visit(t, browser, hoist.url, (token ??= await mode.configure(hoist, { role })), `?env=${environment}&${address}`, options);
 

@@ -4,8 +4,8 @@ import type { ErrorInfoJson, ProblemJson, ReceiptJson, WriteOptionsJson } from "
 import type { Procedures, ReadProcedure, WriteProcedure } from "./procedures";
 
 /**
- * The bearer token, used when there is no session cookie: the cluster has no quorum, or the browser rejects the cookie. It is kept in memory
- * only, so that no credential reaches browser storage.
+ * The bearer token, used when there is no session cookie: the cluster has no quorum, or the browser rejects the cookie. It is kept in
+ * memory only, so that no credential reaches browser storage.
  */
 export const token = signal("");
 
@@ -85,7 +85,10 @@ function readAs<P extends ReadProcedure>(
 /** requestId avoids crypto.randomUUID, which is unavailable on plain HTTP. */
 const requestId = () => Array.from(crypto.getRandomValues(new Uint8Array(16)), (byte) => byte.toString(16).padStart(2, "0")).join("");
 
-/** sendWrite retries a write with exponential backoff. All attempts use one request ID, so it is applied at most once. Only write.ts calls it. */
+/**
+ * sendWrite retries a write with exponential backoff. All attempts use one request ID, so it is applied at most once. Only write.ts calls
+ * it.
+ */
 export async function sendWrite<P extends WriteProcedure>(
   procedure: P,
   request: Procedures[P]["request"] & { write?: WriteOptionsJson },

@@ -29,14 +29,19 @@ export function clausesOf(flag: FlagJson, segments: SegmentJson[]): ClauseJson[]
   return [...within(flag.rules), ...[flag.default, ...(flag.rules ?? []).map((r) => r.then)].map((s) => ({ attribute: s?.split?.by }))];
 }
 
-/** attributesOf returns the attributes that the clauses read, except targetingKey. It skips prerequisites, whose attribute is a flag key. */
+/**
+ * attributesOf returns the attributes that the clauses read, except targetingKey. It skips prerequisites, whose attribute is a flag key.
+ */
 export const attributesOf = (clauses: ClauseJson[]) => [
   ...new Set(clauses.flatMap((c) => (c.operator !== "prerequisite" && c.attribute && c.attribute !== "targetingKey" ? [c.attribute] : []))),
 ];
 
 const numericOperators = new Set(["lt", "lte", "gt", "gte", "modulo"]);
 
-/** coerceAttribute converts typed text to the type that applications report, or else to the type that the clause compares. Lists are entered as JSON. */
+/**
+ * coerceAttribute converts typed text to the type that applications report, or else to the type that the clause compares. Lists are entered
+ * as JSON.
+ */
 function coerceAttribute(text: string, clause: ClauseJson | undefined, reported: string[]): Context[string] {
   if (/^\[.*\]$/.test(text)) {
     try {

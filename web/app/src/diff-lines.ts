@@ -26,8 +26,8 @@ const invisible = /[\p{C}\p{Default_Ignorable_Code_Point}]|(?! )\p{Z}|(?<= ) /gu
 const escapeUnits = (text: string) => text.replace(/[^]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`);
 
 /**
- * literal formats a JSON value so that different values look different. A string is quoted unless it cannot be mistaken for another type, and
- * invisible characters are escaped.
+ * literal formats a JSON value so that different values look different. A string is quoted unless it cannot be mistaken for another type,
+ * and invisible characters are escaped.
  */
 export function literal(value: unknown): string {
   const json = JSON.stringify(value ?? null).replace(invisible, escapeUnits);
@@ -71,7 +71,9 @@ function findMissing(items: string[], others: string[]): boolean[] {
   });
 }
 
-/** findChanged reports for each item whether others lacks it, or has it in another position among the common items. It takes linear time. */
+/**
+ * findChanged reports for each item whether others lacks it, or has it in another position among the common items. It takes linear time.
+ */
 export function findChanged(items: string[], others: string[]): boolean[] {
   const onlyThere = findMissing(others, items);
   const common = others.filter((_, i) => !onlyThere[i]);

@@ -147,7 +147,10 @@ function serveLines({ variant, split, ...rest }: ServeJson = {}): Line[] {
   ];
 }
 
-/** comparableServe omits the salt and the bucket ranges unless both sides have them and they differ. The server keeps them if a write has none. */
+/**
+ * comparableServe omits the salt and the bucket ranges unless both sides have them and they differ. The server keeps them if a write has
+ * none.
+ */
 function comparableServe(serve: ServeJson | undefined, other: ServeJson | undefined): ServeJson | undefined {
   if (!serve?.split) {
     return serve;

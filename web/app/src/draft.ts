@@ -207,7 +207,10 @@ export function splitError(serve: ServeJson | undefined): string {
     : "";
 }
 
-/** duplicateTargets returns a problem for each variant that lists a targeting key of an earlier variant, because the key would have no effect. */
+/**
+ * duplicateTargets returns a problem for each variant that lists a targeting key of an earlier variant, because the key would have no
+ * effect.
+ */
 function duplicateTargets(flag: FlagJson): ProblemJson[] {
   const variants = new Map<string, string | undefined>();
   return targetRules(flag).flatMap((rule, i) => {
@@ -258,7 +261,10 @@ export function incompleteClauses(rules: Pick<RuleJson, "if">[] = [], before: Pi
   );
 }
 
-/** draftProblems returns incomplete input, and edits that the server accepts although they are mistakes. The server validates everything else. */
+/**
+ * draftProblems returns incomplete input, and edits that the server accepts although they are mistakes. The server validates everything
+ * else.
+ */
 export function draftProblems(flag: FlagJson, before: FlagJson = {}): ProblemJson[] {
   const serves = [
     ...(flag.rules ?? []).map((r, i) => ({ field: `/rules/${i}/then`, serve: r.then, rule: r })),

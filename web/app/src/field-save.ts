@@ -26,8 +26,8 @@ interface FieldStore<T, Version> {
 const maxAttempts = 5;
 
 /**
- * fieldSaver returns a function that saves the fields of a form that differ from the opened value. All other fields keep their current values.
- * If another user has changed an edited field, the function throws; calling it again then replaces that user's value.
+ * fieldSaver returns a function that saves the fields of a form that differ from the opened value. All other fields keep their current
+ * values. If another user has changed an edited field, the function throws; calling it again then replaces that user's value.
  */
 export function fieldSaver<T extends object, Version>({
   opened,

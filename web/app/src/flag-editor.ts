@@ -39,7 +39,9 @@ export function editorOf(env: string, state: FlagStateJson): FlagEditor {
   };
 }
 
-/** validateFlag returns the problems that the server finds in a dry run. Other failures, such as a freeze, are reported by the real write. */
+/**
+ * validateFlag returns the problems that the server finds in a dry run. Other failures, such as a freeze, are reported by the real write.
+ */
 export async function validateFlag(env: string, flag: FlagJson): Promise<ProblemJson[]> {
   try {
     await dryRun("FlagService/Put", { environment: env, flag });

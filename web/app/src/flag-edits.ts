@@ -89,7 +89,9 @@ export function variantUses(flag: FlagJson, variant: string): string[] {
 const readsFlag = (clause: ClauseJson, key: string): boolean =>
   (clause.operator === "prerequisite" && clause.attribute === key) || (clause.clauses ?? []).some((c) => readsFlag(c, key));
 
-/** dependentsOf returns the keys of the flags that depend on a flag, through prerequisites or clauses and at any depth. Nearest come first. */
+/**
+ * dependentsOf returns the keys of the flags that depend on a flag, through prerequisites or clauses and at any depth. Nearest come first.
+ */
 export function dependentsOf(key: string, all: FlagJson[]): string[] {
   const found = new Set([key]);
   for (const needed of found) {

@@ -71,7 +71,10 @@ export function countValues(rows: Row[], valuesOf: (flag: FlagJson) => string[])
 
 const targetings = new WeakMap<FlagJson, string>();
 
-/** targetingOf returns a string that is equal for flags with the same targeting. It omits salts and ranges, which each environment sets itself. */
+/**
+ * targetingOf returns a string that is equal for flags with the same targeting. It omits salts and ranges, which each environment sets
+ * itself.
+ */
 export function targetingOf(flag: FlagJson): string {
   let text = targetings.get(flag);
   if (text === undefined) {

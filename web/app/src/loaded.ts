@@ -17,8 +17,8 @@ interface Loader<T> {
 }
 
 /**
- * useLoaded calls load whenever subject or version changes. A new subject discards the data at once, so that it is never shown for the wrong
- * subject. A new version keeps the data, and waits for a pending request, so that frequent writes cannot starve a slow one.
+ * useLoaded calls load whenever subject or version changes. A new subject discards the data at once, so that it is never shown for the
+ * wrong subject. A new version keeps the data, and waits for a pending request, so that frequent writes cannot starve a slow one.
  */
 export function useLoaded<T>(load: () => Promise<T>, subject: string, version = ""): Loaded<T> {
   const loader = useMemo((): Loader<T> => ({ error: "", pending: false }), [subject]);

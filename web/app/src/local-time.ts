@@ -17,11 +17,15 @@ export function formatInstant(at: string, timeZone?: string): string {
   try {
     return new Date(at).toLocaleString([], { ...options, ...seconds, timeZone: timeZone || undefined });
   } catch {
-    return new Date(at).toLocaleString([], { ...options, ...seconds }); // the browser does not know the zone; the result names the one that it uses
+    // The browser does not know the zone; the result names the one that it uses.
+    return new Date(at).toLocaleString([], { ...options, ...seconds });
   }
 }
 
-/** parseInstant returns a time in UTC, or undefined unless the text is an RFC 3339 time. Without an offset, a shared link would be ambiguous. */
+/**
+ * parseInstant returns a time in UTC, or undefined unless the text is an RFC 3339 time. Without an offset, a shared link would be
+ * ambiguous.
+ */
 export function parseInstant(text: string | null): string | undefined {
   const valid = text && /^\d{4}-\d\d-\d\dT\d\d:\d\d(:\d\d(\.\d+)?)?(Z|[+-]\d\d:\d\d)$/.test(text) && !Number.isNaN(Date.parse(text));
   return valid ? new Date(text).toISOString().replace(".000Z", "Z") : undefined;

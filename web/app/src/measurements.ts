@@ -71,5 +71,6 @@ export function formatResult(text: string | undefined, m: Conditions & { unit?: 
     return /^\[?(NaN ?)*\]?$/.test(text ?? "") ? "" : (text ?? "");
   }
   const rounded = formatMeasurement(value, m.unit);
-  return limit && rounded === formatLimit(limit, m.unit) ? formatMeasurement(value, m.unit, 8) : rounded; // rounding must not hide the side of the limit
+  // Rounding must not hide the side of the limit.
+  return limit && rounded === formatLimit(limit, m.unit) ? formatMeasurement(value, m.unit, 8) : rounded;
 }

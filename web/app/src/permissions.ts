@@ -3,8 +3,8 @@ import { inScope, type Owned } from "./scope";
 import { self } from "./store";
 
 /**
- * The minimum role for each action. It is used only for hints, because the server enforces permissions. A browser test compares this table with
- * the server's.
+ * The minimum role for each action. It is used only for hints, because the server enforces permissions. A browser test compares this table
+ * with the server's.
  */
 export const roles = {
   "flag.put": "editor",

@@ -22,7 +22,10 @@ const itemNames = new Map(
   }),
 );
 
-/** fieldPath removes the request's field, and the command of a change request, from a JSON pointer, so that it points into the flag or segment. */
+/**
+ * fieldPath removes the request's field, and the command of a change request, from a JSON pointer, so that it points into the flag or
+ * segment.
+ */
 export const fieldPath = (p: ProblemJson): string => (p.field ?? "").replace(/^(\/commands\/\d+(?=\/))?(\/(flag|segment)(?=\/))?/, "");
 
 /** problemsAt returns the problems of a field and of everything in it. */
@@ -45,17 +48,25 @@ export function describeProblem(p: ProblemJson): string {
   return location ? `${location.charAt(0).toUpperCase()}${location.slice(1)}: ${p.message}` : (p.message ?? "");
 }
 
-/** Matches the commands that have an equivalent in the web UI. Cluster operations have none, and the environment dialogs reword "env policy". */
+/**
+ * Matches the commands that have an equivalent in the web UI. Cluster operations have none, and the environment dialogs reword "env
+ * policy".
+ */
 const cliCommand =
   /\bhoist (change|env (?!policy)\w+|experiment|flag|guard|member|metric|notification|promotion|rollout|route|template|token list|validate)\b|--change TITLE/;
 
-/** withoutCommands removes the remedies that name a CLI command from a message: "not found; `hoist route list` shows them" becomes "not found". */
+/**
+ * withoutCommands removes the remedies that name a CLI command from a message: "not found; `hoist route list` shows them" becomes "not
+ * found".
+ */
 export function withoutCommands(message: string): string {
   const clauses = message.replace(/ \([^()]*\)/g, (aside) => (cliCommand.test(aside) ? "" : aside)).split("; ");
   return clauses.filter((clause, i) => i === 0 || !cliCommand.test(clause)).join("; ");
 }
 
-/** withoutOperation removes the API's verb and tenant from an error message: `flag.put flag "a" in default/dev: …` becomes `Flag "a": …`. */
+/**
+ * withoutOperation removes the API's verb and tenant from an error message: `flag.put flag "a" in default/dev: …` becomes `Flag "a": …`.
+ */
 export function withoutOperation(message: string): string {
   const [prefix, kind = "", quoted, last] = /^[a-z-]+\.[a-z-]+ ([a-z]+) (?:("[^"]*") in \S+|[^\s/]+\/(\S+)): /.exec(message) ?? [];
   return prefix ? `${kind.charAt(0).toUpperCase()}${kind.slice(1)} ${quoted ?? last}: ${message.slice(prefix.length)}` : message;

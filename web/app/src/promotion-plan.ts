@@ -30,8 +30,8 @@ export interface Candidate {
 }
 
 /**
- * groupItems assigns the items of a comparison to the source's flags. A flag is also a candidate if only one of its segments differs. The rest
- * is what no selection promotes: items that only the target has, and segments that no flag uses.
+ * groupItems assigns the items of a comparison to the source's flags. A flag is also a candidate if only one of its segments differs. The
+ * rest is what no selection promotes: items that only the target has, and segments that no flag uses.
  */
 export function groupItems(
   items: ChangedItemJson[],

@@ -94,8 +94,8 @@ export function isRelative(m: ExperimentMetricJson, arm: number): boolean {
 }
 
 /**
- * differenceHistory returns an arm's difference over time, in percent if it is relative. It omits points in another unit, which occur while there
- * are few events.
+ * differenceHistory returns an arm's difference over time, in percent if it is relative. It omits points in another unit, which occur while
+ * there are few events.
  */
 export function differenceHistory(m: ExperimentMetricJson, arm: number) {
   const relative = isRelative(m, arm);
@@ -119,7 +119,8 @@ export function relativeMargin({ metric: m, arms }: ExperimentMetricJson): numbe
 }
 
 /**
- * axisRange returns how far the axis extends on each side of zero. It limits wide guardrail intervals, so that the primary metric stays readable.
+ * axisRange returns how far the axis extends on each side of zero. It limits wide guardrail intervals, so that the primary metric stays
+ * readable.
  */
 export function axisRange(metrics: ExperimentMetricJson[]): number {
   const reach = (m: ExperimentMetricJson | undefined) =>
@@ -199,7 +200,8 @@ export function csv(x: ExperimentJson): string {
       ...(d
         ? [d.estimate ?? 0, d.low ?? 0, d.high ?? 0, d.relative ?? false, d.eValue ?? 0, d.pValue ?? 0, d.verdict]
         : ["", "", "", "", "", "", ""]),
-      ...[m.metric?.prometheus ? "requests" : "people", d?.confidence, d?.decidedAt?.replace(/\.\d+/, "")], // the unit names of the CLI's CSV
+      // The unit names of the CLI's CSV.
+      ...[m.metric?.prometheus ? "requests" : "people", d?.confidence, d?.decidedAt?.replace(/\.\d+/, "")],
       ...(d?.latest ? [d.latest.estimate ?? 0, d.latest.low ?? 0, d.latest.high ?? 0, d.latest.relative ?? false] : ["", "", "", ""]),
     ]),
   );

@@ -116,7 +116,9 @@ export function promotionAsChange(p: PromotionJson): ChangeJson {
   };
 }
 
-/** describeBlocker replaces the revision numbers of a conflict or a stale promotion with a sentence, and omits remedies that are buttons. */
+/**
+ * describeBlocker replaces the revision numbers of a conflict or a stale promotion with a sentence, and omits remedies that are buttons.
+ */
 export function describeBlocker(message = ""): string {
   const [conflict, kind = "", key, event] =
     /^(\w+) "([^"]+)" was (changed|deleted)\b.* at revision \d+, after the request was made;/.exec(message) ?? [];

@@ -1,7 +1,10 @@
 // Sign-in and sign-out. The session is an HttpOnly cookie, so it survives a reload and scripts cannot read it.
 import { ApiError, token } from "./api";
 
-/** keepsCookies reports whether the browser accepts a cookie like the session cookie. Browsers reject it on plain HTTP, some even on localhost. */
+/**
+ * keepsCookies reports whether the browser accepts a cookie like the session cookie. Browsers reject it on plain HTTP, some even on
+ * localhost.
+ */
 function keepsCookies(): boolean {
   const name = "__Host-hoist-try";
   const rest = "; Path=/; Secure; SameSite=Strict";
@@ -43,8 +46,8 @@ export async function signOut(): Promise<void> {
 }
 
 /**
- * signInByLink redeems the one-time code that `hoist ui` puts in the URL fragment, and removes it from the URL. It returns an error message or
- * "".
+ * signInByLink redeems the one-time code that `hoist ui` puts in the URL fragment, and removes it from the URL. It returns an error message
+ * or "".
  */
 export async function signInByLink(): Promise<string> {
   let code = /^#code=(.+)$/.exec(location.hash)?.[1];

@@ -41,8 +41,8 @@ export const staleSeconds = signal(0);
 const staleAfter = 5;
 
 /**
- * defaultEnvironment returns the last environment that has flags, which is usually production. New environments are appended, so it prefers those
- * up to the last protected environment. Without any flags, it returns the first environment.
+ * defaultEnvironment returns the last environment that has flags, which is usually production. New environments are appended, so it prefers
+ * those up to the last protected environment. Without any flags, it returns the first environment.
  */
 function defaultEnvironment(all: EnvironmentJson[]): string {
   const pipeline = all.slice(0, all.map((e) => Boolean(e.policy?.protected)).lastIndexOf(true) + 1);

@@ -64,7 +64,10 @@ export function checkKey(key: string): void {
   }
 }
 
-/** numberError returns why the text of a field cannot be read as a number, or "" if it can. A decimal comma is accepted unless it is ambiguous. */
+/**
+ * numberError returns why the text of a field cannot be read as a number, or "" if it can. A decimal comma is accepted unless it is
+ * ambiguous.
+ */
 export function numberError(field: string, text: string): string {
   const typed = text.trim();
   if (/^[-+]?\d+,\d{3}$/.test(typed)) {

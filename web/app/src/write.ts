@@ -93,7 +93,8 @@ export async function write<P extends WriteProcedure>(
   }
   const changeTitle = wanted.title && shortenTitle(wanted.title);
   if ("replaces" in wanted) {
-    // Several writes have no single revision. The server rejects an addition if any of their objects has changed since the request was made.
+    // Several writes have no single revision. The server rejects an addition if any of their objects has changed since the request was
+    // made.
     return send({ changeId: wanted.replaces, changeTitle, ...(wanted.whole ? { replaceChange: true } : { expectedRevision: undefined }) });
   }
   if (!wanted.always && !(isProtected(fields.environment ?? fields.schedule?.environment ?? "") && editsEnvironment(procedure, fields))) {

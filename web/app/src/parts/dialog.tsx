@@ -71,7 +71,9 @@ function hideToast(): void {
 }
 addEventListener("click", hideToast, { capture: true });
 
-/** errorText returns the message of an error, or its validation problems. The server's hint is omitted, because it is written for the CLI. */
+/**
+ * errorText returns the message of an error, or its validation problems. The server's hint is omitted, because it is written for the CLI.
+ */
 export function errorText(e: unknown): string {
   if (!(e instanceof ApiError)) {
     return e instanceof Error ? e.message : String(e);

@@ -17,8 +17,8 @@ export interface FormDraft<T> {
 }
 
 /**
- * useFormDraft holds the values of a form, and stores edited values when the form unmounts. They are restored only for the same subject (form,
- * environment and object), tenant and user. Unless the form is remounted, values that are being edited carry over to a new subject.
+ * useFormDraft holds the values of a form, and stores edited values when the form unmounts. They are restored only for the same subject
+ * (form, environment and object), tenant and user. Unless the form is remounted, values that are being edited carry over to a new subject.
  */
 export function useFormDraft<T extends object>(subject: string[], initial: () => T): FormDraft<T> {
   // The user is read once, because signing out clears it before the form unmounts.

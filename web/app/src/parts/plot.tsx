@@ -155,7 +155,9 @@ const columns = (points: Point[]): uPlot.AlignedData => {
   return [points.map((p) => p.at), known(points.map((p) => p.value)), known(points.map((p) => p.stable))];
 };
 
-/** usePlot returns a ref for the plot's container. It keeps the plot in sync with the container's width, the colour scheme and the points. */
+/**
+ * usePlot returns a ref for the plot's container. It keeps the plot in sync with the container's width, the colour scheme and the points.
+ */
 export function usePlot<P extends { points: unknown[] }>(
   props: P,
   make: (parent: HTMLElement, props: { current: P }) => uPlot,

@@ -50,13 +50,19 @@ type Range = Awaited<ReturnType<typeof loadRange>>;
 const writesDefinition = (e: AuditRowJson) =>
   /^(flag|segment)\.(put|delete|enable|disable|archive|unarchive|restore|members)$/.test(e.verb ?? "");
 
-/** changeFromEvents derives the change of a definition from its events, newest first. It covers objects that a revert of the environment skips. */
+/**
+ * changeFromEvents derives the change of a definition from its events, newest first. It covers objects that a revert of the environment
+ * skips.
+ */
 function changeFromEvents(events: AuditRowJson[]): DefinitionChange | undefined {
   const first = events.filter((e) => e.seq && writesDefinition(e)).at(-1);
   return first && { revision: String(Number(first.revision) - 1), created: !first.before };
 }
 
-/** summaryOf returns the server's sentence about the rollout or guard behind an event. It describes the present, so it fits only their last event. */
+/**
+ * summaryOf returns the server's sentence about the rollout or guard behind an event. It describes the present, so it fits only their last
+ * event.
+ */
 function summaryOf({ rollouts, guards }: Range, events: AuditRowJson[]): string | undefined {
   const latest = events.filter((e) => e.revision === events[0]?.revision);
   const rollout = rollouts.find((r) => latest.some((e) => e.target === `rollout/${r.id}`));

@@ -100,7 +100,10 @@ const Delivery = ({ write, onSettled }: DeliveryProps) => (
   <Progress key={`${write.env}/${write.epoch}/${write.revision}`} write={write} onSettled={onSettled} />
 );
 
-/** KillBanner follows the last kill that was made in this tab. While clients lag, it stays on every screen, unless it is dismissed or the flags are unkilled. */
+/**
+ * KillBanner follows the last kill that was made in this tab. While clients lag, it stays on every screen, unless it is dismissed or the
+ * flags are unkilled.
+ */
 export function KillBanner() {
   const write = lastKill.value;
   const states = flags.value.get(write?.env ?? "");

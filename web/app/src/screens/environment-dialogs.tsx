@@ -68,7 +68,8 @@ async function copyContent(source: string, target: string): Promise<string> {
 
 async function copyPolicy(source: string, target: string): Promise<void> {
   const { policy = {} } = await readEnvironment(source);
-  const fields = [...new Set([...Object.keys(policy), "protected", "requiredApprovals"])]; // a response omits false and 0, which are not always the defaults
+  // A response omits false and 0, which are not always the defaults.
+  const fields = [...new Set([...Object.keys(policy), "protected", "requiredApprovals"])];
   await write("EnvironmentService/SetPolicy", { environment: target, policy, fields });
 }
 

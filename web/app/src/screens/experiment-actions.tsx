@@ -49,7 +49,8 @@ function ShipChoice({ x, chosen }: { x: ExperimentJson; chosen: Signal<string> }
 function confirmMove(x: ExperimentJson, name: Move, then: (x: ExperimentJson | undefined) => void): void {
   const env = x.environment || currentEnv();
   const several = name === "ship" && treatments(x).length > 1;
-  const proven = x.results?.verdict === "better" ? x.results.variant : undefined; // for any other verdict, results.variant is the worse variant
+  // For any other verdict, results.variant is the worse variant.
+  const proven = x.results?.verdict === "better" ? x.results.variant : undefined;
   const best = signal((several ? proven : treatments(x)[0]) ?? "");
   const ends = isProtected(env)
     ? "This opens a change request. The experiment ends when the request is approved and applied."

@@ -15,7 +15,9 @@ interface Field {
   optional?: boolean;
 }
 
-/** fieldsOf returns the inputs that a metric needs. A cap makes the distribution of a mean depend on the percentage of users with a value. */
+/**
+ * fieldsOf returns the inputs that a metric needs. A cap makes the distribution of a mean depend on the percentage of users with a value.
+ */
 function fieldsOf(isMean: boolean, capped: boolean, byDays: boolean): Field[] {
   const rate: Field = { name: "rate", label: "Baseline rate, in percent", hint: "Users who have the event today.", optional: isMean };
   const mean: Field[] = [
@@ -72,7 +74,8 @@ export function Planner({ env, metric, weights, use }: Props) {
   const isMean = metric?.kind === "mean" || metric?.kind === "count";
   const fields = fieldsOf(isMean, Boolean(metric?.cap), byDays);
   const inputs = JSON.stringify([typed, byDays, weights, isMean, metric?.cap]);
-  const { request, plan, error } = last?.inputs === inputs ? last : { request: undefined, plan: undefined, error: undefined }; // a result is shown only for its own inputs
+  // A result is shown only for its own inputs.
+  const { request, plan, error } = last?.inputs === inputs ? last : { request: undefined, plan: undefined, error: undefined };
   const calculate = async (e: Event) => {
     e.preventDefault();
     if (busy) {

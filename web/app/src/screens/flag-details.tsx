@@ -13,7 +13,9 @@ interface DetailProps {
   change: (fields: FlagJson) => void;
 }
 
-/** Scopes compare owners exactly, so the owner is stored trimmed. The field keeps showing typed spaces, because the next key may follow one. */
+/**
+ * Scopes compare owners exactly, so the owner is stored trimmed. The field keeps showing typed spaces, because the next key may follow one.
+ */
 function Owner({ flag: { owner = "" }, problems, change }: DetailProps) {
   const [typed, setTyped] = useState(owner);
   const type = (text: string) => {

@@ -28,7 +28,10 @@ const wording = {
   },
 };
 
-/** affectedKeys returns the flags that the removal would change in an environment. Dependent flags come first, because they block the others. */
+/**
+ * affectedKeys returns the flags that the removal would change in an environment. Dependent flags come first, because they block the
+ * others.
+ */
 function affectedKeys(removal: Removal, env: string, keys: string[]): string[] {
   const found = keys
     .flatMap((key) => flags.value.get(env)?.get(key)?.flag ?? [])

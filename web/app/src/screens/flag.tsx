@@ -30,7 +30,9 @@ interface Props {
 
 const doubleTapMs = 600;
 
-/** useDraftJustEnded reports whether the flag had a draft a moment ago. On a phone, Kill then takes the place of the draft's Save button. */
+/**
+ * useDraftJustEnded reports whether the flag had a draft a moment ago. On a phone, Kill then takes the place of the draft's Save button.
+ */
 function useDraftJustEnded(env: string, key: string): boolean {
   const drafting = Boolean(draftOf(env, key));
   const [recent, setRecent] = useState(drafting);

@@ -40,7 +40,8 @@ function Environments() {
   useEffect(() => {
     const chosen = bar.current?.querySelector("[aria-current]");
     if (bar.current && chosen) {
-      bar.current.scrollLeft += chosen.getBoundingClientRect().right - bar.current.getBoundingClientRect().right + 2; // scroll the selected environment into view
+      // Scroll the selected environment into view.
+      bar.current.scrollLeft += chosen.getBoundingClientRect().right - bar.current.getBoundingClientRect().right + 2;
     }
   }, [currentEnv()]);
   const selected = missingEnvironment() ? "" : currentEnv();

@@ -28,7 +28,9 @@ import {
   tokenName,
 } from "./tokens";
 
-/** personalTokens returns the tokens with which a member signs in. The SDK keys and triggers that the member owns have their own sections. */
+/**
+ * personalTokens returns the tokens with which a member signs in. The SDK keys and triggers that the member owns have their own sections.
+ */
 const personalTokens = (member: TenantMemberJson): TokenJson[] =>
   member.tokens?.filter((token) => token.kind === "adm" || token.kind === "brk") ?? [];
 

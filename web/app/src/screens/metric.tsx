@@ -46,8 +46,8 @@ async function loadLog(environment: string, id: string): Promise<[string, Rollou
 }
 
 /**
- * useMeasurements merges the measurements in the server's log with those from polling, because a rollout itself holds only the last ten. A server
- * without a data directory has no log, so its plots begin with those ten.
+ * useMeasurements merges the measurements in the server's log with those from polling, because a rollout itself holds only the last ten. A
+ * server without a data directory has no log, so its plots begin with those ten.
  */
 export function useMeasurements(r: RolloutJson): Measurements {
   const [seen, setSeen] = useState<Measurements>(new Map());

@@ -67,7 +67,8 @@ function ApproverGroups({ groups, change }: { groups: PolicyForm["groups"]; chan
 
 function PolicyFields({ env, value, set }: { env: string; value: PolicyForm; set: (changes: Partial<PolicyForm>) => void }) {
   const protect = (on: boolean) => set({ protected: on, rollouts: on && value.rollouts === "direct" ? "approval" : value.rollouts });
-  const modes = new Map([...rolloutModes, [value.rollouts, policyValue("rollouts", { rollouts: value.rollouts })]]); // keeps a value of a later release
+  // Keeps a value of a later release.
+  const modes = new Map([...rolloutModes, [value.rollouts, policyValue("rollouts", { rollouts: value.rollouts })]]);
   return (
     <>
       <CheckField

@@ -66,7 +66,9 @@ export function PromotionEffect({ comparison, picked }: { comparison: Comparison
   );
 }
 
-/** promote creates a promotion, and executes it if it needs no approval and both environments are still as compared. It returns the outcome. */
+/**
+ * promote creates a promotion, and executes it if it needs no approval and both environments are still as compared. It returns the outcome.
+ */
 export async function promote(comparison: Comparison, picked: Candidate[], notes: string): Promise<string> {
   const { source, target, sourceRevision, targetRevision } = comparison;
   const request = { ...promotionOf(comparison, picked), notes };

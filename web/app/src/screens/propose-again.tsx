@@ -46,8 +46,8 @@ function rolloutOf(item: ChangedItemJson, items: ChangedItemJson[]) {
 }
 
 /**
- * startsFirst reports whether an item is a rollout that needs none of the other items. It is sent before them, so that a failure cannot leave
- * the request without its rollout, and the server rejects a merged flag that would skip the steps.
+ * startsFirst reports whether an item is a rollout that needs none of the other items. It is sent before them, so that a failure cannot
+ * leave the request without its rollout, and the server rejects a merged flag that would skip the steps.
  */
 function startsFirst(item: ChangedItemJson, items: ChangedItemJson[]): boolean {
   const rollout = rolloutOf(item, items);

@@ -79,7 +79,10 @@ export async function confirmEnvironmentRevert(env: string, at: string): Promise
   });
 }
 
-/** confirmPromotionRevert shows what a revert restores. Items that were edited since the promotion are overwritten only after a second confirmation. */
+/**
+ * confirmPromotionRevert shows what a revert restores. Items that were edited since the promotion are overwritten only after a second
+ * confirmation.
+ */
 export async function confirmPromotionRevert(id: string, done: () => void): Promise<void> {
   const [{ promotion = {} }, { items: edited = [] }] = await Promise.all([
     api.read("PromotionService/Get", { id }),

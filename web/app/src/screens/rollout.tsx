@@ -48,7 +48,9 @@ function latestMetrics(r: RolloutJson, since: number): RolloutMetricJson[] {
   return [...new Map(runs.flatMap((run) => run.metrics ?? []).map((m) => [m.name, m])).values()];
 }
 
-/** logEntries returns the events and the first of each series of failed measurements, newest first. Archived measurements have no summary. */
+/**
+ * logEntries returns the events and the first of each series of failed measurements, newest first. Archived measurements have no summary.
+ */
 function logEntries(r: RolloutJson, seen: Measurements): { at: string; text: string }[] {
   const events = r.events ?? [];
   const failures = latestMetrics(r, 0).flatMap((m) =>
@@ -56,7 +58,8 @@ function logEntries(r: RolloutJson, seen: Measurements): { at: string; text: str
       .filter((x, i, all) => x.verdict === "Failed" && all[i - 1]?.verdict !== "Failed")
       .map((x) => ({ at: x.at ?? "", text: x.summary ?? `${m.name} failed at ${formatResult(x.value, m) || "an empty result"}.` })),
   );
-  const transitions = events.filter((_, i) => events[i + 1]?.kind !== "completed").map((e) => ({ at: e.at ?? "", text: e.summary ?? "" })); // a completion records two events
+  // A completion records two events.
+  const transitions = events.filter((_, i) => events[i + 1]?.kind !== "completed").map((e) => ({ at: e.at ?? "", text: e.summary ?? "" }));
   return [...failures, ...transitions]
     .filter((entry) => entry.text)
     .reverse()

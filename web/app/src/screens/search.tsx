@@ -17,7 +17,9 @@ interface Result {
 /** The maximum number of results of each kind. */
 const maxPerKind = 6;
 
-/** best returns the matching results: exact matches first, then prefixes, then other matches of the label, then those of the description. */
+/**
+ * best returns the matching results: exact matches first, then prefixes, then other matches of the label, then those of the description.
+ */
 function best(candidates: Result[], wanted: string): Result[] {
   const rank = ({ label, about = "" }: Result) => {
     const name = label.toLowerCase();

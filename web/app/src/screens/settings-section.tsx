@@ -23,7 +23,10 @@ export interface Polled<T> extends Loaded<T> {
   role?: string;
 }
 
-/** useSettings loads settings, which change rarely, every five seconds and after each write. It sends no request that the caller may not make. */
+/**
+ * useSettings loads settings, which change rarely, every five seconds and after each write. It sends no request that the caller may not
+ * make.
+ */
 export function useSettings<T>(load: () => Promise<T>, about: string, verb?: Verb): Polled<T> {
   const role = verb && missingRole(verb);
   const { known, error } = usePolled(async () => (role ? undefined : load()), `${about} ${role}`, {

@@ -36,7 +36,9 @@ export async function loadRecentMetrics(environment: string): Promise<PlanMetric
     .filter((m, i, all) => all.findIndex((other) => other.name === m.name) === i);
 }
 
-/** createOutcomeMetrics creates an experiment metric for each new event, unless an equal one exists, and returns a form that refers to them. */
+/**
+ * createOutcomeMetrics creates an experiment metric for each new event, unless an equal one exists, and returns a form that refers to them.
+ */
 export async function createOutcomeMetrics(environment: string, form: PlanForm): Promise<PlanForm> {
   const metrics = [];
   for (const m of form.metrics) {

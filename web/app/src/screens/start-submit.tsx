@@ -30,7 +30,9 @@ async function startNow(request: StartRolloutRequestJson, title: string, edited?
   }
 }
 
-/** startLater opens a change request and schedules it. One that needs approval can only be scheduled afterwards, so its title has the time. */
+/**
+ * startLater opens a change request and schedules it. One that needs approval can only be scheduled afterwards, so its title has the time.
+ */
 async function startLater(request: StartRolloutRequestJson, title: string, at: string, edited?: EditedRequest): Promise<void> {
   const when = formatInstant(at);
   const timed = `${[...title].slice(0, 80).join("")} on ${when}`;

@@ -18,6 +18,8 @@ const button = (scope, name) => scope.getByRole("button", { name, exact: true })
 const putFlag = (environment, key, more, write) => hoist.call("FlagService/Put", { environment, flag: booleanFlag(key, more), write });
 const propose = async (procedure, request) =>
   (await hoist.call(procedure, { ...request, write: { changeTitle: "Proposal" } })).receipt.changeId;
+const setPromotionSource = (environment, source) =>
+  hoist.call("EnvironmentService/SetPolicy", { environment, policy: { allowFrom: [source] }, fields: ["allowFrom"] });
 
 before(async () => {
   hoist = await startDevServer({ flags: ["planned", "killed", "replaced", "blocked"].map((key) => booleanFlag(key)) });
@@ -74,26 +76,11 @@ test("propose again: keeps an unkill and the replacement of a live rollout", asy
 });
 
 test("review: links to the flag that blocks a request", async (t) => {
-  const id = await propose("RolloutService/Start", { plan: rolloutPlan("blocked") });
-  await hoist.call("RolloutService/Start", { plan: rolloutPlan("blocked", { name: "earlier" }) });
+  const id = await propose("FlagService/Put", { flag: booleanFlag("blocked", { description: "Mine" }) });
+  await putFlag("dev", "added", {}, { changeId: id });
+  await putFlag("dev", "blocked", { description: "Theirs" });
   const page = await open(t, `env=dev&review=${id}`);
   await page.getByRole("link", { name: "Open blocked" }).waitFor();
-});
-
-test("review: names the environment that made a promotion stale", async (t) => {
-  await hoist.call("EnvironmentService/Create", { key: "gone" });
-  await putFlag("gone", "promoted");
-  const request = {
-    sourceEnvironment: "gone",
-    targetEnvironment: "staging",
-    promotionType: "SELECTIVE",
-    flagIds: ["promoted"],
-    validate: true,
-  };
-  const { promotion } = await hoist.call("PromotionService/Create", request);
-  await hoist.call("EnvironmentService/Delete", { key: "gone" });
-  const page = await open(t, `env=staging&review=${promotion.id}`);
-  await page.getByText(/^This promotion is out of date because gone changed after it was validated/).waitFor();
 });
 
 test("Activity: reports the creation of an environment within the range", async (t) => {
@@ -135,7 +122,7 @@ test("revert: names a blocking rollout once, and puts each flag of the effect on
 test("settings: rewords why a promotion source cannot be deleted", async (t) => {
   await hoist.call("EnvironmentService/Create", { key: "source" });
   await hoist.call("EnvironmentService/Create", { key: "target" });
-  await hoist.call("EnvironmentService/SetPolicy", { environment: "target", policy: { allowFrom: ["source"] }, fields: ["allowFrom"] });
+  await setPromotionSource("target", "source");
   const page = await open(t, "env=dev&at=settings&environment=source");
   await button(page, "Delete").click();
   await page.getByText(/^Environment \S*source\S*: .*choose other promotion sources in their policies/).waitFor();

@@ -107,10 +107,9 @@ test("describeVerdict: missing data is not reported as no difference", () => {
   for (const difference of [undefined, { verdict: "undecided", text: "too few events" }]) {
     assert.equal(describeVerdict({ state: "COMPLETED" }, { guardrail: true }, { difference }).text, "not enough data");
   }
-  assert.deepEqual(splitVerdict({ results: { verdict: "undecided", words: "no data: orders has no events" } }), {
-    says: "No data",
-    why: "Orders has no events",
-  });
+  const [metrics, blockers] = [[{ metric: { key: "orders" } }], [{ code: "no_events", metric: "orders" }]];
+  const results = { verdict: "undecided", words: "no data: orders has no events", metrics, blockers };
+  assert.deepEqual(splitVerdict({ results }), { says: "No data", why: "Orders has no events" });
 });
 
 test("numberIn: parses unambiguous numbers and names the field in errors", () => {

@@ -238,7 +238,9 @@ test("flag screen: the second tap on the bar of a draft does not reach Kill", as
   await page.evaluate("document.activeElement.blur()");
   const { x, y, width, height } = await page.locator(".act .primary").boundingBox();
   const tapped = await page.evaluate(`new Promise((resolve) => {
-    new MutationObserver(() => document.querySelector(".act") || resolve(document.elementFromPoint(${x + width - 10}, ${y + height / 2}).className)).observe(document.body, { childList: true, subtree: true });
+    const classAtButton = () => document.elementFromPoint(${x + width - 10}, ${y + height / 2}).className;
+      const observer = new MutationObserver(() => document.querySelector(".act") || resolve(classAtButton()));
+      observer.observe(document.body, { childList: true, subtree: true });
     document.querySelector(".act .btn").click();
   })`);
   assert.match(tapped, /thumb/);

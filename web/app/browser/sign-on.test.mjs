@@ -74,7 +74,8 @@ test("SSO: groups map to roles per environment", async (t) => {
   await page.reload();
   await page.locator("nav.nav").waitFor();
   const self = await page.evaluate(
-    `fetch("../hoist.v1.TokenService/Self", { method: "POST", headers: { "Content-Type": "application/json" }, body: "{}" }).then((r) => r.json())`,
+    `fetch("../hoist.v1.TokenService/Self", { method: "POST", headers: { "Content-Type": "application/json" }, body: "{}" })
+      .then((r) => r.json())`,
   );
   assert.equal(self.actor.id, "ann@example.com");
   const may = Object.fromEntries(self.environments.map((e) => [e.environment, e.verbs.includes("flag.kill")]));

@@ -94,7 +94,9 @@ test("user text: never becomes markup, widens a screen or loads a resource", asy
       await page.setViewportSize({ width, height: 800 });
       if (await page.evaluate("document.documentElement.scrollWidth > innerWidth")) {
         const culprit = await page.evaluate(
-          `[...document.querySelectorAll("main *")].find((e) => e.getBoundingClientRect().right > innerWidth && !e.closest(".scroll"))?.outerHTML.slice(0, 80)`,
+          `[...document.querySelectorAll("main *")]
+            .find((e) => e.getBoundingClientRect().right > innerWidth && !e.closest(".scroll"))
+            ?.outerHTML.slice(0, 80)`,
         );
         wrong.push(`${screen.slice(0, 30)} is wider than ${width}: ${culprit}`);
       }

@@ -30,5 +30,8 @@ const formulaStart = /(?<=^|[;\t\r\n])(?=[\s"]*[=+\-@＝＋－＠])/g;
 const cell = (text = "") => `"${text.replace(formulaStart, "'").replaceAll('"', '""')}"`;
 
 /** auditCsv starts with a byte order mark, without which Excel does not read UTF-8. */
-export const auditCsv = (rows: AuditRowJson[]): string =>
-  `\ufeff${[Object.keys(columns), ...rows.map((row) => Object.values(columns).map((column) => column(row)))].map((cells) => `${cells.map((text) => cell(text)).join(",")}\r\n`).join("")}`;
+export function auditCsv(rows: AuditRowJson[]): string {
+  const table = [Object.keys(columns), ...rows.map((row) => Object.values(columns).map((column) => column(row)))];
+  const lines = table.map((cells) => `${cells.map((text) => cell(text)).join(",")}\r\n`);
+  return `\ufeff${lines.join("")}`;
+}

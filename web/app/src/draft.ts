@@ -202,9 +202,9 @@ export function splitError(serve: ServeJson | undefined): string {
     return "Percentages must be numbers from 0 to 100, with at most three decimals.";
   }
   const below = weights.find((w) => (w.weight ?? 0) < 0);
-  return below
-    ? `The percentages add up to ${+((100_000 - (below.weight ?? 0)) / 1000).toFixed(3)}\u00a0%. Reduce them by ${+(-(below.weight ?? 0) / 1000).toFixed(3)}\u00a0%.`
-    : "";
+  const excess = -(below?.weight ?? 0);
+  const toPercent = (weight: number) => +(weight / 1000).toFixed(3);
+  return below ? `The percentages add up to ${toPercent(100_000 + excess)}\u00a0%. Reduce them by ${toPercent(excess)}\u00a0%.` : "";
 }
 
 /**

@@ -43,9 +43,8 @@ export function fieldSaver<T extends object, Version>({
       const conflicts = edited.filter((field) => !sameValue(current[field], seen[field]) && !sameValue(current[field], form[field]));
       if (conflicts.length > 0) {
         conflicts.forEach((field) => (seen[field] = current[field]));
-        throw new Error(
-          `Not saved: another user changed ${conflicts.map((field) => describe(field, current)).join(" and ")} while you were editing. Save again to replace that change.`,
-        );
+        const changed = conflicts.map((field) => describe(field, current)).join(" and ");
+        throw new Error(`Not saved: another user changed ${changed} while you were editing. Save again to replace that change.`);
       }
       try {
         await write({ ...current, ...Object.fromEntries(edited.map((field) => [field, form[field]])) }, edited, version);

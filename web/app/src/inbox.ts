@@ -26,8 +26,9 @@ effect(() => {
   const added = due.find((c) => known && !known.has(keyOf(c)));
   known = state.value === "ready" ? new Set(due.map(keyOf)) : undefined;
   if (added && !toast.peek()?.harm) {
+    const headline = namesMe(added) ? "Your review is requested" : `${actorName(added.author)} requests approval`;
     toast.value = {
-      text: `${namesMe(added) ? "Your review is requested" : `${actorName(added.author)} requests approval`} in ${added.environment}: ${added.title}. See Reviews.`,
+      text: `${headline} in ${added.environment}: ${added.title}. See Reviews.`,
     };
   }
 });

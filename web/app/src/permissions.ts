@@ -101,7 +101,8 @@ export function outOfScope(item: Owned, env?: string): string | undefined {
   if (grants.length === 0 || grants.some((g) => inScope(g?.scope, item))) {
     return undefined;
   }
-  return `${item.key} is outside your scope (${grants.flatMap((g) => g?.scope).join(", ")}). Ask ${item.owner || "an admin"} to make the change.`;
+  const scopes = grants.flatMap((g) => g?.scope).join(", ");
+  return `${item.key} is outside your scope (${scopes}). Ask ${item.owner || "an admin"} to make the change.`;
 }
 
 /** whyNotAllowed explains why the caller's role or scope does not allow an action, or returns undefined if they do. */

@@ -39,7 +39,12 @@ function call(getters: Getters, { flag, type }: SnippetInput, context = ""): str
 
 function go(input: SnippetInput): string {
   const object = input.type === "object";
-  const value = `flags.${call({ boolean: ["Bool", "false"], string: ["String", '""'], number: ["Float", "0"], object: ["Object", "evaluator.Value{}"] }, input, "user")}`;
+  const evaluation = call(
+    { boolean: ["Bool", "false"], string: ["String", '""'], number: ["Float", "0"], object: ["Object", "evaluator.Value{}"] },
+    input,
+    "user",
+  );
+  const value = `flags.${evaluation}`;
   return `package main
 
 import (
@@ -75,7 +80,13 @@ func main() {
 `;
 }
 
-const node = (input: SnippetInput) => `import { Client } from "hoistflags";
+const node = (input: SnippetInput) => {
+  const evaluation = call(
+    { boolean: ["boolean", "false"], string: ["string", '""'], number: ["number", "0"], object: ["object", "{}"] },
+    input,
+    "user",
+  );
+  return `import { Client } from "hoistflags";
 
 // Keep one client for the life of the process.
 const flags = await Client.open({
@@ -85,13 +96,20 @@ const flags = await Client.open({
 });
 
 const user = { targetingKey: "user-1" };
-const value = flags.${call({ boolean: ["boolean", "false"], string: ["string", '""'], number: ["number", "0"], object: ["object", "{}"] }, input, "user")};
+const value = flags.${evaluation};
 console.log(${quote(`${input.flag}:`)}, value);
 
 await flags.close();
 `;
+};
 
-const python = (input: SnippetInput) => `from hoistflags import Client
+const python = (input: SnippetInput) => {
+  const evaluation = call(
+    { boolean: ["boolean", "False"], string: ["string", '""'], number: ["number", "0"], object: ["object", "{}"] },
+    input,
+    "user",
+  );
+  return `from hoistflags import Client
 
 # Keep one client for the life of the process.
 with Client(
@@ -102,11 +120,18 @@ with Client(
     flags.wait_ready()
 
     user = {"targetingKey": "user-1"}
-    value = flags.${call({ boolean: ["boolean", "False"], string: ["string", '""'], number: ["number", "0"], object: ["object", "{}"] }, input, "user")}
+    value = flags.${evaluation}
     print(${quote(`${input.flag}:`)}, value)
 `;
+};
 
-const java = (input: SnippetInput) => `import com.github.hoistflags.Context;
+const java = (input: SnippetInput) => {
+  const evaluation = call(
+    { boolean: ["getBoolean", "false"], string: ["getString", '""'], number: ["getDouble", "0"], object: ["getObject", "Map.of()"] },
+    input,
+    "user",
+  );
+  return `import com.github.hoistflags.Context;
 import com.github.hoistflags.HoistClient;
 import com.github.hoistflags.Options;
 ${input.type === "object" ? "import java.util.Map;\n" : ""}
@@ -120,14 +145,25 @@ public class Main {
     // Keep one client for the life of the process.
     try (HoistClient flags = HoistClient.open(options)) {
       Context user = Context.of("user-1");
-      var value = flags.${call({ boolean: ["getBoolean", "false"], string: ["getString", '""'], number: ["getDouble", "0"], object: ["getObject", "Map.of()"] }, input, "user")};
+      var value = flags.${evaluation};
       System.out.println(${quote(`${input.flag}: `)} + value);
     }
   }
 }
 `;
+};
 
-const browser = (input: SnippetInput) => `import { OpenFeature } from "@openfeature/web-sdk";
+const browser = (input: SnippetInput) => {
+  const evaluation = call(
+    {
+      boolean: ["getBooleanValue", "false"],
+      string: ["getStringValue", '""'],
+      number: ["getNumberValue", "0"],
+      object: ["getObjectValue", "{}"],
+    },
+    input,
+  );
+  return `import { OpenFeature } from "@openfeature/web-sdk";
 import { HoistProvider } from "hoistflags-browser";
 
 const provider = new HoistProvider({
@@ -138,9 +174,10 @@ await OpenFeature.setProviderAndWait(provider, { targetingKey: "user-1" });
 
 // Browsers get only flags that are available to client-side SDKs.
 const flags = OpenFeature.getClient();
-const value = flags.${call({ boolean: ["getBooleanValue", "false"], string: ["getStringValue", '""'], number: ["getNumberValue", "0"], object: ["getObjectValue", "{}"] }, input)};
+const value = flags.${evaluation};
 console.log(${quote(`${input.flag}:`)}, value);
 `;
+};
 
 const curl = ({ url, key, flag, application }: SnippetInput) => `curl -sS ${shellQuote(`${url}/ofrep/v1/evaluate/flags/${flag}`)} \\
   -H ${shellQuote(`Authorization: Bearer ${key}`)} \\

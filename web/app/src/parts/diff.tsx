@@ -11,8 +11,11 @@ const initialLimit = 30;
 
 const isGap = (item: object): item is Gap => "omitted" in item;
 
-const gapText = ({ omitted, differing }: Gap) =>
-  `… ${omitted.toLocaleString("en")} ${differing === 0 ? "unchanged" : differing === omitted ? "more changes" : `more, ${differing.toLocaleString("en")} of them changed`}`;
+const gapText = ({ omitted, differing }: Gap) => {
+  const kind =
+    differing === 0 ? "unchanged" : differing === omitted ? "more changes" : `more, ${differing.toLocaleString("en")} of them changed`;
+  return `… ${omitted.toLocaleString("en")} ${kind}`;
+};
 
 interface SideProps {
   side: "before" | "after";

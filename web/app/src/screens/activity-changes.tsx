@@ -204,14 +204,19 @@ export function AllChanges({
     (o) => hasKey(o.target) && (!actor || o.events.some(byActor)),
   );
   const others = grouped.others.filter((e) => hasKey(e.target) && (!actor || byActor(e)));
-  const none =
-    key || actor
-      ? "No changes match the filter."
-      : readsAudit && plan
-        ? "No flag or segment changed in this range."
-        : planPending
-          ? "Checking the history…"
-          : "No changes were found in the available history.";
+  const describeEmptyList = () => {
+    if (key || actor) {
+      return "No changes match the filter.";
+    }
+    if (readsAudit && plan) {
+      return "No flag or segment changed in this range.";
+    }
+    if (planPending) {
+      return "Checking the history…";
+    }
+    return "No changes were found in the available history.";
+  };
+  const none = describeEmptyList();
   return (
     <>
       <LoadState of={loaded} what="the changes" />

@@ -166,6 +166,7 @@ export function UserChanges(range: Range) {
     navigate(href({ user: fields.key.trim(), attributes: fields.attributes.trim() || undefined }), true);
     setTyped(undefined);
   };
+  const usedHint = used.length > 0 ? ` Flags read ${used.slice(0, 8).join(", ")}${used.length > 8 ? " and more" : ""}.` : "";
   return (
     <>
       <form class="activity-user" onSubmit={submit}>
@@ -183,7 +184,7 @@ export function UserChanges(range: Range) {
           change={(text) => setTyped({ ...fields, attributes: text })}
           spellcheck={false}
           error={error}
-          hint={`Enter the attributes that the user had, such as {"country": "DE"}.${used.length > 0 ? ` Flags read ${used.slice(0, 8).join(", ")}${used.length > 8 ? " and more" : ""}.` : ""}`}
+          hint={`Enter the attributes that the user had, such as {"country": "DE"}.${usedHint}`}
         />
         <button class="btn primary">Show changes</button>
       </form>

@@ -256,6 +256,15 @@ export function Clients() {
     intervalMs: 2000,
     version: limit,
   });
+  const renderList = () => {
+    if (error) {
+      return <ErrorMessage text={`Clients could not be loaded. ${error}`} />;
+    }
+    if (known) {
+      return <ClientList list={known} loadMore={() => setLimit(limit + pageSize)} />;
+    }
+    return <p class="muted">Loading…</p>;
+  };
   return (
     <>
       <div class="title">
@@ -269,13 +278,7 @@ export function Clients() {
         </a>
       </div>
       <div class="stack wide">
-        {error ? (
-          <ErrorMessage text={`Clients could not be loaded. ${error}`} />
-        ) : known ? (
-          <ClientList list={known} loadMore={() => setLimit(limit + pageSize)} />
-        ) : (
-          <p class="muted">Loading…</p>
-        )}
+        {renderList()}
         <RevisionCheck key={env} env={env} />
         <UnknownKeys env={env} />
       </div>

@@ -91,17 +91,22 @@ function Form({
   const derivedKey = freeKey(flagKey, new Set(experiments.map((x) => x.key ?? "")), "experiment");
   const key = form.key.trim() || derivedKey;
   const { experiment, errors } = readForm(form, key, weights);
-  const choice = !state
-    ? "a flag"
-    : !audience
-      ? "an audience"
-      : !control
-        ? "the control"
-        : weights.size < 2
-          ? "at least one treatment"
-          : !primary
-            ? "a primary metric"
-            : "";
+  const missingChoice = () => {
+    if (!state) {
+      return "a flag";
+    }
+    if (!audience) {
+      return "an audience";
+    }
+    if (!control) {
+      return "the control";
+    }
+    if (weights.size < 2) {
+      return "at least one treatment";
+    }
+    return !primary ? "a primary metric" : "";
+  };
+  const choice = missingChoice();
   const missing = choice ? `Choose ${choice}.` : (Object.values(errors).find(Boolean) ?? "");
   const percentages = (experiment.arms ?? []).map((a) => Number(a.weight));
 

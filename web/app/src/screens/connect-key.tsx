@@ -40,9 +40,8 @@ function setKey(env: string, kind: Kind, key: SdkKey | undefined): void {
 /** verifyKey returns the token of a pasted secret, and throws unless it has this kind and environment. */
 async function verifyKey(secret: string, env: string, kind: Kind): Promise<TokenJson> {
   if (!new RegExp(`^hst_${kind}_[\\w-]+$`).test(secret)) {
-    throw new Error(
-      `${secret.startsWith("hst_adm_") ? "This is a personal token, which does not belong in code." : "Invalid key."} Paste a ${kindNames[kind]} SDK key, which starts with hst_${kind}_.`,
-    );
+    const problem = secret.startsWith("hst_adm_") ? "This is a personal token, which does not belong in code." : "Invalid key.";
+    throw new Error(`${problem} Paste a ${kindNames[kind]} SDK key, which starts with hst_${kind}_.`);
   }
   const { token } = await api.readAs(secret, "TokenService/Self", {}).catch((e: unknown) => {
     throw e instanceof ApiError && e.code.startsWith("AUTH")

@@ -42,29 +42,36 @@ function FirstEvaluation({ env, flag, sdk, application }: { env: string; flag: F
   const own = users.find((u) => u.application === application && Boolean(u.clientToken) === clientSide);
   const others = [...new Set(users.filter((u) => u !== own && (!u.clientToken || flag.clientVisible)).map((u) => u.application))];
   const arrived = own && !isHidden(sdk, flag);
+  const renderStatus = () => {
+    if (arrived) {
+      return (
+        <>
+          <b>Evaluation received from {application}.</b>{" "}
+          <span aria-live="off">
+            {clientSide ? "It requested all client-side flags" : `It evaluated ${key}`} <Ago at={own.lastUsed} /> ago.
+          </span>
+        </>
+      );
+    }
+    if (own) {
+      return (
+        <b>
+          {application} is connected, but does not receive {key}.
+        </b>
+      );
+    }
+    return (
+      <>
+        <b>Waiting for the first evaluation from {application}…</b>
+        {!clientSide && sdk.install && " An SDK reports when it is closed, and otherwise within 25 s."}
+      </>
+    );
+  };
   return (
     <>
       <div class={arrived ? "note arrived" : "note"} role="status">
         <Icon name={arrived ? "check" : own ? "warn" : "clock"} />
-        <div>
-          {arrived ? (
-            <>
-              <b>Evaluation received from {application}.</b>{" "}
-              <span aria-live="off">
-                {clientSide ? "It requested all client-side flags" : `It evaluated ${key}`} <Ago at={own.lastUsed} /> ago.
-              </span>
-            </>
-          ) : own ? (
-            <b>
-              {application} is connected, but does not receive {key}.
-            </b>
-          ) : (
-            <>
-              <b>Waiting for the first evaluation from {application}…</b>
-              {!clientSide && sdk.install && " An SDK reports when it is closed, and otherwise within 25 s."}
-            </>
-          )}
-        </div>
+        <div>{renderStatus()}</div>
       </div>
       <ErrorMessage text={error && `Evaluations cannot be checked. ${error}`} />
       {!own && <Gaps coverage={known?.coverage} />}
@@ -198,6 +205,27 @@ export function Connect() {
   const flagKeys = [...(all?.entries() ?? [])].flatMap(([key, s]) => (s.flag?.archived ? [] : [key])).sort();
   const wanted = query.value.get("connect") || flagKeys[0];
   const flag = wanted && flagKeys.includes(wanted) ? all?.get(wanted)?.flag : undefined;
+  const renderContent = () => {
+    if (flag) {
+      return <Steps env={env} flag={flag} flagKeys={flagKeys} />;
+    }
+    if (!all) {
+      return <p class="muted">Loading…</p>;
+    }
+    return (
+      <div class="empty">
+        <h2>{wanted ? `${wanted} is archived or does not exist in ${env}` : `There are no flags in ${env} yet`}</h2>
+        <p class="muted">The example program evaluates one of your flags.</p>
+        {flagKeys.length > 0 ? (
+          <a class="btn" href={href({ connect: "" })}>
+            Choose another flag
+          </a>
+        ) : (
+          <NewFlagButton />
+        )}
+      </div>
+    );
+  };
   return (
     <>
       <div class="title">
@@ -206,23 +234,7 @@ export function Connect() {
           <p>Evaluate a flag of {env} from your code. Each environment has its own SDK keys.</p>
         </div>
       </div>
-      {flag ? (
-        <Steps env={env} flag={flag} flagKeys={flagKeys} />
-      ) : !all ? (
-        <p class="muted">Loading…</p>
-      ) : (
-        <div class="empty">
-          <h2>{wanted ? `${wanted} is archived or does not exist in ${env}` : `There are no flags in ${env} yet`}</h2>
-          <p class="muted">The example program evaluates one of your flags.</p>
-          {flagKeys.length > 0 ? (
-            <a class="btn" href={href({ connect: "" })}>
-              Choose another flag
-            </a>
-          ) : (
-            <NewFlagButton />
-          )}
-        </div>
-      )}
+      {renderContent()}
     </>
   );
 }

@@ -58,7 +58,8 @@ async function copyContent(source: string, target: string): Promise<string> {
   const request = { environment: target, manifest: { flags: definitions, segments, templates } };
   const killed = await killedFlags(source);
   if ((await write("ManifestService/Apply", request, `Clone ${source}`)).proposed) {
-    return `${target} is protected, so a change request with the copy was opened.${killed.length > 0 ? ` It does not include the kills of ${killed.join(", ")}.` : ""}`;
+    const killsNote = killed.length > 0 ? ` It does not include the kills of ${killed.join(", ")}.` : "";
+    return `${target} is protected, so a change request with the copy was opened.${killsNote}`;
   }
   for (const key of killed) {
     await write("FlagService/Kill", { environment: target, key, reason: `Killed in ${source}` });
@@ -207,7 +208,9 @@ export async function deleteEnvironment({ key = "", flags = 0, segments = 0 }: E
   }
   openDialog({
     title: `Delete ${key}?`,
-    text: `This deletes ${counted(flags, "flag")} and ${counted(segments, "segment")} with their history. Only the audit log remains. This cannot be undone.`,
+    text:
+      `This deletes ${counted(flags, "flag")} and ${counted(segments, "segment")} with their history. ` +
+      `Only the audit log remains. This cannot be undone.`,
     confirm: key,
     action: "Delete",
     danger: true,

@@ -19,9 +19,9 @@ const readStatus = (environment: string) => api.read("RolloutService/GetBudget",
 
 function PolicySummary({ policy = {} }: { policy: Policy | undefined }) {
   const { requiredApprovals, approvers } = policy;
+  const fromApprovers = approvers?.length ? ` from ${approvers.join(", ")}` : "";
   const approvals =
-    requiredApprovals &&
-    `${counted(requiredApprovals, "approval")}${approvers?.length ? ` from ${approvers.join(", ")}` : ""}${policy.protected ? "" : " for promotions"}.`;
+    requiredApprovals && `${counted(requiredApprovals, "approval")}${fromApprovers}${policy.protected ? "" : " for promotions"}.`;
   return (
     <>
       {policy.protected ? <b>Protected. </b> : "Edits apply immediately. "}

@@ -74,13 +74,13 @@ function confirmMove(x: ExperimentJson, name: Move, then: (x: ExperimentJson | u
     archive: { action: "Archive", text: "The experiment moves to the archive. Its results are kept.", done: "Archived." },
   };
   const q = questions[name];
+  const approvalNote =
+    launchesNeedApproval(env) && (name === "start" || name === "resume")
+      ? " If this needs approval, a change request is opened instead."
+      : "";
   openDialog({
     title: `${q.action}: ${questionName(x)}?`,
-    text: (
-      <CodeText
-        text={`${q.text}${launchesNeedApproval(env) && (name === "start" || name === "resume") ? " If this needs approval, a change request is opened instead." : ""}`}
-      />
-    ),
+    text: <CodeText text={`${q.text}${approvalNote}`} />,
     field: q.reason ? { label: "Reason" } : undefined,
     more: name === "ship" ? () => <ShipChoice x={x} chosen={best} /> : undefined,
     action: finalMoves.has(name) && isProtected(env) ? "Propose" : q.action,

@@ -42,13 +42,13 @@ const designs = [
 
 function formatDuration({ users = 0 }: ExperimentSizeJson, perDay: number): string {
   const days = users / perDay;
-  return !perDay
-    ? "–"
-    : days > 3650
-      ? "over ten years"
-      : days < 1
-        ? counted(Math.ceil(24 * days), "hour")
-        : counted(Math.round(days), "day");
+  if (!perDay) {
+    return "–";
+  }
+  if (days > 3650) {
+    return "over ten years";
+  }
+  return days < 1 ? counted(Math.ceil(24 * days), "hour") : counted(Math.round(days), "day");
 }
 
 interface Props {

@@ -176,7 +176,8 @@ export function SampleRatio({ x }: { x: ExperimentJson }) {
       <Bar pieces={pieces} off={control(x)} at={pieces.length === 2 ? Number(x.arms?.[0]?.weight ?? 0) : undefined} />
       <p class="small muted">
         {wrong
-          ? `Sample ratio mismatch: the split should be ${planned}. This happens by chance in fewer than 1 in 1,000 experiments. Check whether one variant crashes or redirects users before the exposure is reported.`
+          ? `Sample ratio mismatch: the split should be ${planned}. This happens by chance in fewer than 1 in 1,000 experiments. ` +
+            `Check whether one variant crashes or redirects users before the exposure is reported.`
           : `Passed: the split of ${all.toLocaleString("en")} users is consistent with ${planned}.`}
       </p>
       <p class="small muted">

@@ -87,6 +87,8 @@ const states: Record<string, { words: string; kind: string }> = {
   ARCHIVED: { words: "Archived", kind: "badge" },
 };
 
+const lowerFirst = (text: string) => text.replace(/^./, (first) => first.toLowerCase());
+
 export function State({ x }: { x: ExperimentJson }) {
   const s = states[x.state ?? ""];
   return <span class={s?.kind ?? "badge"}>{s?.words ?? x.state}</span>;
@@ -128,7 +130,7 @@ export function Experiment() {
         <div>
           <h1>{displayName(x)}</h1>
           <p>
-            <State x={x} /> {x.state === "DRAFT" ? "Will split" : "Splits"} {audience(x).replace(/^./, (first) => first.toLowerCase())} of{" "}
+            <State x={x} /> {x.state === "DRAFT" ? "Will split" : "Splits"} {lowerFirst(audience(x))} of{" "}
             <a href={screen({ flag: x.flag })}>{x.flag}</a>: {describeWeights(x)}. Created by {actorName(x.createdBy)}
             {x.startedAt && ", started"} at <When at={x.startedAt ?? x.createdAt} />
           </p>

@@ -67,9 +67,9 @@ function Warnings({ removal, env, keys }: { removal: Removal; env: string; keys:
       const dependents = dependentsOf(key, all);
       const blocking = dependents.filter((other) => !keys.includes(other));
       if (blocking.length > 0) {
-        return [
-          `${key} cannot be ${removal}d while other flags depend on it: ${blocking.slice(0, 10).join(", ")}${blocking.length > 10 ? ", …" : ""}. Remove the dependency first.`,
-        ];
+        const ellipsis = blocking.length > 10 ? ", …" : "";
+        const listed = blocking.slice(0, 10).join(", ");
+        return [`${key} cannot be ${removal}d while other flags depend on it: ${listed}${ellipsis}. Remove the dependency first.`];
       }
       if (dependents.length > 0) {
         return [`${key} was not checked for use, because selected flags depend on it.`]; // its dry run would fail
@@ -110,13 +110,13 @@ export function removeFlags(removal: Removal, current: string, keys: string[], d
   const unavailable = (env: string) => {
     const affected = affectedKeys(removal, env, keys);
     if (affected.length === 0) {
-      return !flags.value.has(env)
-        ? "Loading…"
-        : keys.some((key) => flags.value.get(env)?.has(key))
-          ? removal === "archive"
-            ? "Already archived"
-            : "Not archived"
-          : "Not defined";
+      if (!flags.value.has(env)) {
+        return "Loading…";
+      }
+      if (keys.some((key) => flags.value.get(env)?.has(key))) {
+        return removal === "archive" ? "Already archived" : "Not archived";
+      }
+      return "Not defined";
     }
     return affected
       .map((key) => whyNotAllowed(removal === "delete" ? "flag.delete" : "flag.archive", env, flags.value.get(env)?.get(key)?.flag))

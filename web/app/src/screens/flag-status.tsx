@@ -73,6 +73,10 @@ function RecentRollback({ env, flag }: { env: string; flag: string }) {
   ) : null;
 }
 
+/** targetRuleName returns the name of the rule that a rollout target such as "rule:beta" refers to. */
+const targetRuleName = (state: FlagStateJson, target: string) =>
+  ruleName(state.flag?.rules?.find((rule) => `rule:${rule.id}` === target) ?? { id: target.slice("rule:".length) });
+
 /** Overrides shows why the flag serves something other than its rules: archival, a kill, a rollout, a schedule or an experiment. */
 export function Overrides({ env, state }: { env: string; state: FlagStateJson }) {
   const { key = "", off, archived } = state.flag ?? {};
@@ -109,9 +113,7 @@ export function Overrides({ env, state }: { env: string; state: FlagStateJson })
             A rollout serves {candidateName(r)} to {r.rings?.map((ring) => `ring ${ring}, `)}
             {r.rings && "and to "}
             {percent(Number(r.weight ?? 0))}{" "}
-            {r.seat?.startsWith("rule:")
-              ? `of the users who match rule ${ruleName(state.flag?.rules?.find((rule) => `rule:${rule.id}` === r.seat) ?? { id: r.seat.slice("rule:".length) })} `
-              : ""}
+            {r.seat?.startsWith("rule:") ? `of the users who match rule ${targetRuleName(state, r.seat)} ` : ""}
             now. {r.phase === "paused" && `${r.summary} `}
             <a href={screen({ rollout: r.id })}>View rollout</a>
           </span>

@@ -204,6 +204,31 @@ export function Flags() {
   };
   const picked = keys.filter((key) => selected.has(key));
   const loading = !view?.rows || (keys.length === 0 && names.some((name) => !flags.value.has(name)));
+  const renderList = () => {
+    if (loading) {
+      return (
+        !(view?.name === "stale" && stale.error) && (
+          <p class="muted" aria-busy="true">
+            Loading flags…
+          </p>
+        )
+      );
+    }
+    if (keys.length === 0) {
+      return <NoFlags none={all.length === 0} />;
+    }
+    return (
+      <FlagTable
+        lines={lines}
+        keys={keys}
+        columns={columns}
+        sort={sort}
+        selected={selected}
+        select={select}
+        notes={view?.name === "stale" ? stale.data?.notes : undefined}
+      />
+    );
+  };
   return (
     <>
       <div class="title">
@@ -271,25 +296,7 @@ export function Flags() {
             Note: {warning}.
           </p>
         ))}
-      {loading ? (
-        !(view?.name === "stale" && stale.error) && (
-          <p class="muted" aria-busy="true">
-            Loading flags…
-          </p>
-        )
-      ) : keys.length === 0 ? (
-        <NoFlags none={all.length === 0} />
-      ) : (
-        <FlagTable
-          lines={lines}
-          keys={keys}
-          columns={columns}
-          sort={sort}
-          selected={selected}
-          select={select}
-          notes={view?.name === "stale" ? stale.data?.notes : undefined}
-        />
-      )}
+      {renderList()}
     </>
   );
 }

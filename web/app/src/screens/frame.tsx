@@ -93,13 +93,19 @@ function Health() {
   }
   const servers = (status.members ?? []).filter((m) => m.role !== "gossip-only");
   const bad = servers.filter((m) => m.health !== "alive");
-  const text = !status.leader
-    ? "No leader"
-    : bad.length > 0
-      ? `${bad.map((m) => m.name).join(", ")} ${bad.length === 1 ? "is" : "are"} unreachable`
-      : servers.length === 1
-        ? "The server is healthy"
-        : `All ${servers.length}\u00a0servers are healthy`;
+  const describeHealth = () => {
+    if (!status.leader) {
+      return "No leader";
+    }
+    if (bad.length > 0) {
+      return `${bad.map((m) => m.name).join(", ")} ${bad.length === 1 ? "is" : "are"} unreachable`;
+    }
+    if (servers.length === 1) {
+      return "The server is healthy";
+    }
+    return `All ${servers.length}\u00a0servers are healthy`;
+  };
+  const text = describeHealth();
   return <HealthLink fine={Boolean(status.leader) && bad.length === 0} text={text} />;
 }
 

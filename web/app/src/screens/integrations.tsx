@@ -89,9 +89,10 @@ function TestButton({ target: { key }, quiet }: { target: NotificationTargetJson
 }
 
 function deleteIntegration({ key, status }: NotificationTargetJson): void {
+  const queuedNote = status?.queued ? `, and loses ${counted(Number(status.queued), "queued notification")}` : "";
   openDialog({
     title: `Delete ${key}?`,
-    text: `It receives no further notifications${status?.queued ? `, and loses ${counted(Number(status.queued), "queued notification")}` : ""}. Its URL and secret cannot be recovered.`,
+    text: `It receives no further notifications${queuedNote}. Its URL and secret cannot be recovered.`,
     action: "Delete",
     danger: true,
     act: async () => {

@@ -160,6 +160,7 @@ export function Metric({ metric: m, measurements, raises = [], cohort }: Props) 
   const limit = metricLimit(m);
   const [value, stable] = [shown?.value, shown?.stable].map((text) => formatResult(text, m) || "no value");
   const compared = measurements.some((x) => x.stable);
+  const limitLabel = limit ? `, limit ${formatLimit(limit, m.unit)}` : "";
   return (
     <section class="metric" aria-label={m.name}>
       <div class="head">
@@ -184,7 +185,7 @@ export function Metric({ metric: m, measurements, raises = [], cohort }: Props) 
       )}
       {points.some((p) => Number.isFinite(p.value) || Number.isFinite(p.stable)) && (
         <Plot
-          label={`${m.name}: ${cohort} ${value}${compared ? `, stable ${stable}` : ""}${limit ? `, limit ${formatLimit(limit, m.unit)}` : ""}`}
+          label={`${m.name}: ${cohort} ${value}${compared ? `, stable ${stable}` : ""}${limitLabel}`}
           points={points}
           limit={limit}
           format={(n) => formatMeasurement(n, m.unit, 6)}

@@ -230,9 +230,10 @@ async function findProblems(form: Form, envs: string[]): Promise<ProblemJson[]> 
   const { flag, problems } = parseForm(form);
   const taken = envs.filter((env) => flags.value.get(env)?.has(flag.key ?? ""));
   if (taken.length > 0) {
+    const those = taken.length === 1 ? "that environment" : "those environments";
     problems.push({
       field: "/key",
-      message: `Flag ${flag.key} already exists in ${taken.join(", ")}. Choose another key, or deselect ${taken.length === 1 ? "that environment" : "those environments"}.`,
+      message: `Flag ${flag.key} already exists in ${taken.join(", ")}. Choose another key, or deselect ${those}.`,
     });
   }
   return problems.length > 0 ? problems : validateFlag(envs[0] ?? "", flag);

@@ -12,8 +12,10 @@ const kinds = new Map(
   Object.entries({ srv: "server-side SDK key", cli: "client-side SDK key", edg: "edge token", brk: "break-glass token", trg: "trigger" }),
 );
 
-const describeToken = (token: TokenJson): string =>
-  `${tokenName(token)}: ${kinds.get(token.kind ?? "") ?? `${roleName(token.role).toLowerCase()} token of ${token.owner}`} in ${tokenEnvironments(token)}`;
+const describeToken = (token: TokenJson): string => {
+  const kind = kinds.get(token.kind ?? "") ?? `${roleName(token.role).toLowerCase()} token of ${token.owner}`;
+  return `${tokenName(token)}: ${kind} in ${tokenEnvironments(token)}`;
+};
 
 const describeItem = ({ kind, subject, id, environment }: PendingItemJson): string =>
   `${subject || id}: ${kind === "change" ? "change request" : kind} in ${environment}`;

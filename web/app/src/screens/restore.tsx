@@ -14,14 +14,16 @@ export function confirmRestore({ kind, env, key }: ObjectRef, current: VersionJs
   const [before, after] = [decodeRecord(current.record), decodeRecord(earlier.record)];
   const proposal = isProtected(env);
   const saved = formatInstant(earlier.at ?? "");
-  const override =
-    kind === "segment"
-      ? ""
-      : flags.value.get(env)?.get(key)?.killed
-        ? " The flag stays killed."
-        : rolloutsOf(env, key).length > 0
-          ? " Its rollout continues."
-          : "";
+  const describeOverride = () => {
+    if (kind === "segment") {
+      return "";
+    }
+    if (flags.value.get(env)?.get(key)?.killed) {
+      return " The flag stays killed.";
+    }
+    return rolloutsOf(env, key).length > 0 ? " Its rollout continues." : "";
+  };
+  const override = describeOverride();
   const version = { environment: env, key, revision: earlier.revision };
   openDialog({
     title: `Restore this version of ${key}?`,

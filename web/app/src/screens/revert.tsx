@@ -42,10 +42,11 @@ export async function confirmEnvironmentRevert(env: string, at: string): Promise
     return;
   }
   const propose = isProtected(env);
+  const subject = propose ? "This opens a change request that changes" : "This changes";
   openDialog({
     title: `Revert ${env} to ${time}?`,
     effect: () => plan.effect && <Effect effect={plan.effect} />,
-    text: `${propose ? "This opens a change request that changes" : "This changes"} ${counted(items.length, "item")} in one atomic write. Kills, rollouts and experiments stay in effect.`,
+    text: `${subject} ${counted(items.length, "item")} in one atomic write. Kills, rollouts and experiments stay in effect.`,
     wide: true,
     field: { label: "Reason" },
     more: () => (

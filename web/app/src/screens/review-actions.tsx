@@ -132,6 +132,7 @@ function Approvals({ change, promotion, obstacle }: { change: ChangeJson; promot
   const groups = policyOf(change.environment)?.approvers ?? [];
   const { guard } = change;
   const defaultGuard = policyValue("guard", policyOf(change.environment) ?? {});
+  const approvers = groups.length > 0 ? `members of ${groups.join(", ")}` : "any approver";
   return (
     <ul class="facts">
       {change.approvals?.map((a, i) => (
@@ -143,7 +144,7 @@ function Approvals({ change, promotion, obstacle }: { change: ChangeJson; promot
       {needsApproval(change) && (
         <Fact icon="clock">
           {missing > 0
-            ? `Needs ${counted(missing, validApprovals(change).length > 0 ? "more approval" : "approval")} from ${groups.length > 0 ? `members of ${groups.join(", ")}` : "any approver"}.`
+            ? `Needs ${counted(missing, validApprovals(change).length > 0 ? "more approval" : "approval")} from ${approvers}.`
             : "Needs the approval of another team or approver group."}{" "}
           {obstacle}
         </Fact>

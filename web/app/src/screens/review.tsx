@@ -89,14 +89,14 @@ function ReviewDetails({ change, promotion, reload }: { change: ChangeJson; prom
   const warnings = open
     ? [...(promotion?.validation?.findings ?? []), ...(change.warnings ?? []).map((message) => ({ message, severity: "warning" }))]
     : [];
+  const direction = promotion ? `from ${promotion.sourceEnvironment} to` : "in";
   return (
     <>
       <div class="title">
         <div>
           <h1>{change.title || "Untitled change request"}</h1>
           <p>
-            {actorName(change.author)} {verb} {counted(items.length, "item")} {promotion ? `from ${promotion.sourceEnvironment} to` : "in"}{" "}
-            {change.environment}.
+            {actorName(change.author)} {verb} {counted(items.length, "item")} {direction} {change.environment}.
           </p>
           {change.notes && change.notes !== change.title && <p class="review-notes">{change.notes}</p>}
         </div>

@@ -121,6 +121,23 @@ export function Reviews() {
     { name: "closed", label: "Closed" },
   ];
   const view = views.find((v) => v.name === query.value.get("show")) ?? views[0];
+  const renderList = () => {
+    if (!view?.list) {
+      return <Closed />;
+    }
+    if (view.list.length > 0) {
+      return <ReviewTable key={view.label} list={view.list} label={view.label} />;
+    }
+    return (
+      <div class="empty">
+        <h2>{view.empty}</h2>
+        <p class="muted">
+          Saving in a protected environment opens a change request. Approval policies are under{" "}
+          <a href={screen({ at: "settings" })}>Settings</a>.
+        </p>
+      </div>
+    );
+  };
   return (
     <>
       <div class="title">
@@ -139,19 +156,7 @@ export function Reviews() {
             ))}
           </nav>
         </div>
-        {!view?.list ? (
-          <Closed />
-        ) : view.list.length > 0 ? (
-          <ReviewTable key={view.label} list={view.list} label={view.label} />
-        ) : (
-          <div class="empty">
-            <h2>{view.empty}</h2>
-            <p class="muted">
-              Saving in a protected environment opens a change request. Approval policies are under{" "}
-              <a href={screen({ at: "settings" })}>Settings</a>.
-            </p>
-          </div>
-        )}
+        {renderList()}
       </div>
     </>
   );

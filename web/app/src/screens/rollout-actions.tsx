@@ -32,8 +32,12 @@ export const moves: Record<Move, { action: string; icon: IconName; text: (r: Rol
   promote: {
     action: "Next step",
     icon: "skip",
-    text: (r) =>
-      `The rollout ${afterStep(r)} now, ${r.gates?.length ? "regardless of its gates. This is recorded as an override" : "without waiting for the hold, approvals or metrics"}.`,
+    text: (r) => {
+      const manner = r.gates?.length
+        ? "regardless of its gates. This is recorded as an override"
+        : "without waiting for the hold, approvals or metrics";
+      return `The rollout ${afterStep(r)} now, ${manner}.`;
+    },
   },
   approve: {
     action: "Approve",
@@ -57,7 +61,8 @@ export const moves: Record<Move, { action: string; icon: IconName; text: (r: Rol
     action: "Complete now",
     icon: "check",
     text: (r) =>
-      `The rollout serves ${candidateName(r)} to 100\u00a0% and completes, without its remaining steps and metrics. It cannot be aborted afterwards.`,
+      `The rollout serves ${candidateName(r)} to 100\u00a0% and completes, without its remaining steps and metrics. ` +
+      `It cannot be aborted afterwards.`,
     reason: "required",
   },
   dismiss: { action: "End the preview", icon: "back", text: (r) => `The preview audience gets ${stableName(r)} again.` },
@@ -92,13 +97,13 @@ export function confirmMove(r: RolloutJson, name: Move, then?: Then): void {
 /** cannotApprove returns why the signed-in user cannot approve the current step, or "". */
 export function cannotApprove(r: RolloutJson): string {
   const me = self.value?.actor?.id;
-  return !me
-    ? ""
-    : r.by?.id === me
-      ? "You requested this rollout, so another approver must approve it."
-      : r.approvals?.some((a) => a.id === me)
-        ? "You have approved this step."
-        : "";
+  if (!me) {
+    return "";
+  }
+  if (r.by?.id === me) {
+    return "You requested this rollout, so another approver must approve it.";
+  }
+  return r.approvals?.some((a) => a.id === me) ? "You have approved this step." : "";
 }
 
 /** mainMoves returns the actions that apply to the rollout now, the most likely one first. */

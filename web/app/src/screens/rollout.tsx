@@ -21,14 +21,16 @@ const gateIcons: Record<string, "check" | "pause" | undefined> = { open: "check"
 /** Gate keeps the response of a queried server out of the sentence. */
 function Gate({ gate: g }: { gate: RolloutGateJson }) {
   const queried = g.kind === "web" || g.kind === "prometheus";
-  const why =
-    g.state === "pending"
-      ? "it has not been checked yet"
-      : !queried
-        ? g.why
-        : g.state === "open"
-          ? "its query passes"
-          : "its query does not pass";
+  const describeReason = () => {
+    if (g.state === "pending") {
+      return "it has not been checked yet";
+    }
+    if (!queried) {
+      return g.why;
+    }
+    return g.state === "open" ? "its query passes" : "its query does not pass";
+  };
+  const why = describeReason();
   return (
     <Fact icon={gateIcons[g.state ?? ""] ?? "clock"}>
       {g.state === "open" ? `${g.name} is open` : <b>{`${g.name} is ${g.state}`}</b>}: {why}

@@ -144,19 +144,19 @@ export function Rollouts() {
     rest.filter(isLive),
     rest.filter((r) => !isLive(r)).sort((a, b) => Date.parse(b.endedAt ?? "") - Date.parse(a.endedAt ?? "")),
   ];
+  const summary = () => {
+    if (!all) {
+      return error ? "" : "Loading…";
+    }
+    const needing = `${counted(attention.length, "rollout")} ${attention.length === 1 ? "needs" : "need"} attention`;
+    return all.length > 0 && `${needing}, and ${running.length} ${running.length === 1 ? "is" : "are"} in progress.`;
+  };
   return (
     <>
       <div class="title">
         <div>
           <h1>Rollouts</h1>
-          <p>
-            {!all
-              ? error
-                ? ""
-                : "Loading…"
-              : all.length > 0 &&
-                `${counted(attention.length, "rollout")} ${attention.length === 1 ? "needs" : "need"} attention, and ${running.length} ${running.length === 1 ? "is" : "are"} in progress.`}
-          </p>
+          <p>{summary()}</p>
         </div>
         <ActionButton verb="rollout.start" env={env} href={screen({ start: "" })}>
           <Icon name="plus" />

@@ -9,19 +9,22 @@ import { describeClauses, describeBucketing, type Piece as Words } from "../sent
 export function Sentence({ pieces }: { pieces: Words[] }) {
   return (
     <>
-      {pieces.map((p) =>
-        typeof p === "string" ? (
-          p
-        ) : "attribute" in p ? (
-          <b>{p.attribute}</b>
-        ) : "value" in p ? (
-          <code>{p.value}</code>
-        ) : (
+      {pieces.map((p) => {
+        if (typeof p === "string") {
+          return p;
+        }
+        if ("attribute" in p) {
+          return <b>{p.attribute}</b>;
+        }
+        if ("value" in p) {
+          return <code>{p.value}</code>;
+        }
+        return (
           <a href={"flag" in p ? screen({ flag: p.flag }) : screen({ at: "segments", segment: p.segment })}>
             {"flag" in p ? p.flag : p.segment}
           </a>
-        ),
-      )}
+        );
+      })}
     </>
   );
 }

@@ -27,8 +27,10 @@ export function describeSchedule(s: ScheduleJson): string {
       return "Targeting is on";
     case "DISABLE":
       return "Targeting is off";
-    case "SET_PERCENTAGE":
-      return `${percent(Number(s.targetPercentage ?? 0))} of users get ${s.targetValue === undefined ? "the feature" : text(s.targetValue)}`;
+    case "SET_PERCENTAGE": {
+      const served = s.targetValue === undefined ? "the feature" : text(s.targetValue);
+      return `${percent(Number(s.targetPercentage ?? 0))} of users get ${served}`;
+    }
     default:
       return `${who} ${text(s.targetValue)}`;
   }
@@ -134,6 +136,25 @@ export function newSchedule(
   });
 }
 
+function renderNextRun(s: ScheduleJson) {
+  if (s.status === "active") {
+    return (
+      <>
+        now
+        {s.end && (
+          <>
+            , until <When at={s.end} />
+          </>
+        )}
+      </>
+    );
+  }
+  if (s.status === "paused" || s.status === "suspended") {
+    return "paused";
+  }
+  return <When at={s.next ?? s.start} />;
+}
+
 export function Schedules({ env, flag }: { env: string; flag: FlagJson }) {
   const loaded = useLoaded(
     () => api.read("ScheduleService/List", { environment: env, flag: flag.key }),
@@ -189,22 +210,7 @@ export function Schedules({ env, flag }: { env: string; flag: FlagJson }) {
           <tbody>
             {list.map((s) => (
               <tr key={s.id}>
-                <td>
-                  {s.status === "active" ? (
-                    <>
-                      now
-                      {s.end && (
-                        <>
-                          , until <When at={s.end} />
-                        </>
-                      )}
-                    </>
-                  ) : s.status === "paused" || s.status === "suspended" ? (
-                    "paused"
-                  ) : (
-                    <When at={s.next ?? s.start} />
-                  )}
-                </td>
+                <td>{renderNextRun(s)}</td>
                 <td>
                   {describeSchedule(s)}
                   <ErrorMessage text={s.blocker && `The next run will be skipped: ${s.blocker}`} />

@@ -123,9 +123,8 @@ export function newSegment(current: string): void {
         // Checked before anything is written, so that a taken key does not leave the segment in only some environments.
         const taken = (await Promise.all(envs.map(async (env) => ((await findSegment(env, segment.key)) ? [env] : [])))).flat();
         if (taken.length > 0) {
-          throw new Error(
-            `Segment ${segment.key} already exists in ${taken.join(", ")}. Choose another key, or deselect ${taken.length === 1 ? "that environment" : "those environments"}.`,
-          );
+          const those = taken.length === 1 ? "that environment" : "those environments";
+          throw new Error(`Segment ${segment.key} already exists in ${taken.join(", ")}. Choose another key, or deselect ${those}.`);
         }
       }
       await writeInEach(envs, outcomes, (env) => create(env, segment));
@@ -152,9 +151,8 @@ export function editDetails(env: string, opened: SegmentJson, reload: () => Prom
       const contested = detailFields.filter(({ name }) => name in edits && segment[name] !== seen[name]);
       seen = segment;
       if (contested.length > 0) {
-        throw new Error(
-          `Another user changed ${contested.map(({ name, label }) => `${label} to “${segment[name] ?? ""}”`).join(" and ")}. Submit again to overwrite that.`,
-        );
+        const changed = contested.map(({ name, label }) => `${label} to “${segment[name] ?? ""}”`).join(" and ");
+        throw new Error(`Another user changed ${changed}. Submit again to overwrite that.`);
       }
       const { receipt } = await write(
         "SegmentService/Put",
@@ -171,7 +169,8 @@ export function editDetails(env: string, opened: SegmentJson, reload: () => Prom
 async function findCopy(env: string, key: string): Promise<{ env: string; revision?: string; unavailable?: string }> {
   try {
     const { segment, revision, referrers = [] } = (await findSegment(env, key))?.state ?? {};
-    const users = `${referrers.slice(0, 3).join(", ").replaceAll("/", " ")}${referrers.length > 3 ? ` and ${referrers.length - 3} more` : ""}`;
+    const others = referrers.length > 3 ? ` and ${referrers.length - 3} more` : "";
+    const users = `${referrers.slice(0, 3).join(", ").replaceAll("/", " ")}${others}`;
     return {
       env,
       revision,

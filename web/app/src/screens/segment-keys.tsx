@@ -202,6 +202,7 @@ export function editKeys(
       : submit("SegmentService/Put", { environment: env, segment, write: { expectedRevision: state.value.revision } }, title);
   };
 
+  const approvalNote = isProtected(env) ? ` ${env} is protected, so this opens a change request.` : "";
   openDialog({
     title: fromFile ? `Upload CSV to ${key}` : `Add or remove keys of ${key}`,
     effect: () =>
@@ -213,7 +214,7 @@ export function editKeys(
       ) : (
         <p class="previewed muted">{fromFile ? "Choose a file and its column" : "Enter keys"} to see the effect.</p>
       ),
-    text: `Keys are compared with ${opened.segment?.by || "the targeting key"}. Rules are kept.${isProtected(env) ? ` ${env} is protected, so this opens a change request.` : ""}`,
+    text: `Keys are compared with ${opened.segment?.by || "the targeting key"}. Rules are kept.${approvalNote}`,
     wide: true,
     more: () => (
       <>

@@ -16,7 +16,18 @@ function tolerance({ clusterName, leader, quorum = 0, canLose = 0 }: NonNullable
   if (canLose > 0) {
     return `${subject} can lose ${counted(canLose, "server")} and still accept changes.`;
   }
-  return `${subject} ${quorum === 1 ? "has one server. If it stops" : "has no server to spare. If another one stops"}, nothing can be changed, and SDKs keep serving the flags that they have.`;
+  const risk = quorum === 1 ? "has one server. If it stops" : "has no server to spare. If another one stops";
+  return `${subject} ${risk}, nothing can be changed, and SDKs keep serving the flags that they have.`;
+}
+
+function describeHealth(m: { health?: string; lastContactMs?: string }): string {
+  if (m.health === "alive") {
+    return "healthy";
+  }
+  if (m.lastContactMs && Number(m.lastContactMs) > 0) {
+    return `unreachable for ${formatSpan(Number(m.lastContactMs) / 1000)}`;
+  }
+  return "unreachable";
 }
 
 export function Servers() {
@@ -63,11 +74,7 @@ export function Servers() {
                 <td>
                   <span class={m.health === "alive" ? "verdict" : "verdict harm"}>
                     <Icon name={m.health === "alive" ? "check" : "warn"} />
-                    {m.health === "alive"
-                      ? "healthy"
-                      : m.lastContactMs && Number(m.lastContactMs) > 0
-                        ? `unreachable for ${formatSpan(Number(m.lastContactMs) / 1000)}`
-                        : "unreachable"}
+                    {describeHealth(m)}
                   </span>
                 </td>
                 <td>{roles[m.role ?? ""] ?? m.role}</td>

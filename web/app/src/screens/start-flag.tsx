@@ -36,6 +36,18 @@ export function ChooseFlag({ env }: { env: string }) {
     ({ flag }) => !flag?.archived && `${flag?.key} ${flag?.name ?? ""}`.toLowerCase().includes(filter.trim().toLowerCase()),
   );
   const found = [...matches.filter((s) => !flagBlocker(s)), ...matches.filter(flagBlocker)];
+  const listStatus = () => {
+    if (!all) {
+      return "Loading…";
+    }
+    if (found.length > maxListed) {
+      return `${(found.length - maxListed).toLocaleString("en")} more. Type to narrow the list.`;
+    }
+    if (found.length > 0) {
+      return "";
+    }
+    return filter ? "No flag matches." : `There are no flags in ${env}.`;
+  };
   return (
     <>
       <div class="title">
@@ -58,15 +70,7 @@ export function ChooseFlag({ env }: { env: string }) {
           ))}
         </ul>
         <p class="muted" role="status">
-          {!all
-            ? "Loading…"
-            : found.length > maxListed
-              ? `${(found.length - maxListed).toLocaleString("en")} more. Type to narrow the list.`
-              : found.length > 0
-                ? ""
-                : filter
-                  ? "No flag matches."
-                  : `There are no flags in ${env}.`}
+          {listStatus()}
         </p>
       </div>
     </>

@@ -79,7 +79,8 @@ export function MetricFields({ form, catalog, change, showMissing, children }: P
     const chosen = usable.find((m) => m.key === form.outcome);
     const hint =
       chosen &&
-      `Counts the event ${chosen.event} for ${duration(chosen.window ?? "")} after a user's first exposure. Each step lasts at least that long.`;
+      `Counts the event ${chosen.event} for ${duration(chosen.window ?? "")} after a user's first exposure. ` +
+        `Each step lasts at least that long.`;
     return (
       <>
         <p class="small muted">

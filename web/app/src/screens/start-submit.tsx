@@ -49,7 +49,9 @@ async function startLater(request: StartRolloutRequestJson, title: string, at: s
       toast.value = { text: `The rollout is scheduled for ${when}.` };
     } else {
       toast.value = {
-        text: `Change request ${edited ? "updated" : "opened"}. The rollout is not scheduled yet: schedule the request for ${when} once it is approved.`,
+        text:
+          `Change request ${edited ? "updated" : "opened"}. ` +
+          `The rollout is not scheduled yet: schedule the request for ${when} once it is approved.`,
         harm: true,
       };
     }

@@ -230,6 +230,7 @@ function StartForm({
     freezes.length > 0 && later === undefined && !proposes && !edited && "No rollout starts during a freeze. Select “Start later”.",
   ];
   const finishedPlan = async () => planOf(await createOutcomeMetrics(env, custom));
+  const failureAction = form.onFailure === "pause" ? "pauses" : "rolls back";
   return (
     <>
       <Frozen env={env} freezes={freezes} />
@@ -306,7 +307,7 @@ function StartForm({
           <Section
             n={3}
             title="Guardrail metrics"
-            note={`If a metric fails more often than tolerated, the rollout ${form.onFailure === "pause" ? "pauses" : "rolls back"} automatically.`}
+            note={`If a metric fails more often than tolerated, the rollout ${failureAction} automatically.`}
           >
             {!chosen && form.metrics.some((m) => recent.some((r) => same(r, m.base))) && (
               <p class="small muted">These metrics come from recent rollouts in {env}. Clear those that do not apply to this flag.</p>

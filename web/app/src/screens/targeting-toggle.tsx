@@ -92,17 +92,23 @@ export function TargetingToggle({ editor }: { editor: FlagEditor }) {
   const { env, state, flag, readOnly, change } = editor;
   const { enabled = false, off, archived } = state.flag ?? {};
   const denied = whyNotAllowed(enabled ? "flag.disable" : "flag.enable", env, state.flag);
-  const status = archived ? (
-    "Nothing is served while the flag is archived."
-  ) : state.killed ? (
-    "The kill overrides this switch until the flag is unkilled."
-  ) : enabled ? (
-    "The targets and rules below apply."
-  ) : (
-    <>
-      Serves <Variant name={off} /> to everyone.
-    </>
-  );
+  const describeStatus = () => {
+    if (archived) {
+      return "Nothing is served while the flag is archived.";
+    }
+    if (state.killed) {
+      return "The kill overrides this switch until the flag is unkilled.";
+    }
+    if (enabled) {
+      return "The targets and rules below apply.";
+    }
+    return (
+      <>
+        Serves <Variant name={off} /> to everyone.
+      </>
+    );
+  };
+  const status = describeStatus();
   return (
     <section class="toggle" aria-labelledby="targeting">
       <button

@@ -22,6 +22,7 @@ const maxListed = 20;
 
 function Uses({ env, template: t, rollouts }: { env: string; template: TemplateJson; rollouts: RolloutJson[] }) {
   const own = rollouts.filter((r) => r.template === t.key);
+  const earlierNote = own.length > maxListed ? `And ${own.length - maxListed} earlier rollouts. ` : "";
   return (
     <aside class="stack" aria-labelledby="uses">
       <h2 id="uses">Used by</h2>
@@ -41,7 +42,7 @@ function Uses({ env, template: t, rollouts }: { env: string; template: TemplateJ
       <p class="small muted">
         {own.length === 0
           ? "No recent rollout was started from this template."
-          : `${own.length > maxListed ? `And ${own.length - maxListed} earlier rollouts. ` : ""}A rollout keeps the plan that it started with.`}
+          : `${earlierNote}A rollout keeps the plan that it started with.`}
       </p>
     </aside>
   );

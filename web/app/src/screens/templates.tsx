@@ -41,6 +41,55 @@ function describeUse(t: TemplateJson, rollouts: RolloutJson[]): string {
 export function Templates() {
   const env = currentEnv();
   const { known, error } = useTemplates(env);
+  const renderList = () => {
+    if (!known) {
+      return !error && <p class="muted">Loading the templates…</p>;
+    }
+    if (known.templates.length === 0) {
+      return (
+        <div class="empty">
+          <h2>No templates in {env}</h2>
+          <p class="muted">With a default template, starting a guarded rollout takes one click.</p>
+        </div>
+      );
+    }
+    return (
+      <table class="table wraps rollout-table">
+        <thead>
+          <tr>
+            <th scope="col">Template</th>
+            <th scope="col">Steps</th>
+            <th scope="col">Guardrail metrics</th>
+            <th scope="col">Used by</th>
+            <th scope="col" class="who">
+              Changed
+            </th>
+          </tr>
+        </thead>
+        <tbody>
+          {known.templates.map((t) => (
+            <tr key={t.key}>
+              <th scope="row">
+                <a href={screen({ template: t.key })}>{t.key}</a> {t.default && <span class="badge live">default</span>}
+                <p class="muted">{t.description}</p>
+              </th>
+              <td>
+                <span class="progress">
+                  <Thumbnail steps={t.expandedSteps ?? []} />
+                  {planDuration(t.expandedSteps ?? [])}
+                </span>
+              </td>
+              <td>{t.metrics?.join(", ") ?? "No metrics"}</td>
+              <td>{describeUse(t, known.rollouts)}</td>
+              <td class="who">
+                <When at={t.updatedAt} /> <span class="muted">{actorName(t.updatedBy)}</span>
+              </td>
+            </tr>
+          ))}
+        </tbody>
+      </table>
+    );
+  };
   return (
     <>
       <div class="title">
@@ -54,49 +103,7 @@ export function Templates() {
         </ActionButton>
       </div>
       <ErrorMessage text={error && `Could not ${known ? "refresh" : "load"} the templates: ${error}`} />
-      {!known ? (
-        !error && <p class="muted">Loading the templates…</p>
-      ) : known.templates.length === 0 ? (
-        <div class="empty">
-          <h2>No templates in {env}</h2>
-          <p class="muted">With a default template, starting a guarded rollout takes one click.</p>
-        </div>
-      ) : (
-        <table class="table wraps rollout-table">
-          <thead>
-            <tr>
-              <th scope="col">Template</th>
-              <th scope="col">Steps</th>
-              <th scope="col">Guardrail metrics</th>
-              <th scope="col">Used by</th>
-              <th scope="col" class="who">
-                Changed
-              </th>
-            </tr>
-          </thead>
-          <tbody>
-            {known.templates.map((t) => (
-              <tr key={t.key}>
-                <th scope="row">
-                  <a href={screen({ template: t.key })}>{t.key}</a> {t.default && <span class="badge live">default</span>}
-                  <p class="muted">{t.description}</p>
-                </th>
-                <td>
-                  <span class="progress">
-                    <Thumbnail steps={t.expandedSteps ?? []} />
-                    {planDuration(t.expandedSteps ?? [])}
-                  </span>
-                </td>
-                <td>{t.metrics?.join(", ") ?? "No metrics"}</td>
-                <td>{describeUse(t, known.rollouts)}</td>
-                <td class="who">
-                  <When at={t.updatedAt} /> <span class="muted">{actorName(t.updatedBy)}</span>
-                </td>
-              </tr>
-            ))}
-          </tbody>
-        </table>
-      )}
+      {renderList()}
     </>
   );
 }

@@ -198,7 +198,8 @@ export function Usage({ env, state }: Props) {
           <h2 id="evaluations">Evaluations</h2>
           <p class="small muted">
             {flag &&
-              `${number(flag.evaluations)} in this period${flag.indirectEvaluations ? `, and ${number(flag.indirectEvaluations)} of flags that depend on it` : ""}`}
+              `${number(flag.evaluations)} in this period` +
+                (flag.indirectEvaluations ? `, and ${number(flag.indirectEvaluations)} of flags that depend on it` : "")}
           </p>
           <div class="inline end">
             <select aria-label="Period" value={period.hours} onChange={(e) => selectPeriod(periods[e.currentTarget.selectedIndex])}>

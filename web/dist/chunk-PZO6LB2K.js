@@ -1,1 +1,0 @@
-import{e as r,f as o,ia as f}from"./chunk-TE2TFOPT.js";function v(c,i,{intervalMs:l=1e3,version:a}={}){let[m,n]=r(),[T,s]=r("");return o(()=>n(void 0),[i]),o(()=>{let u=0,e=!1,d=async()=>{if(!document.hidden)try{let t=await c();e||(n(t),s(""))}catch(t){e||s(f(t))}e||(u=window.setTimeout(d,l))};return d(),()=>{e=!0,clearTimeout(u)}},[i,a]),{known:m,error:T,put:n}}export{v as a};

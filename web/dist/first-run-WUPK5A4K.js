@@ -1,1 +1,0 @@
-import{a,b}from"./chunk-BIW5VUDQ.js";import"./chunk-UJPJ5CHD.js";import"./chunk-PZO6LB2K.js";import"./chunk-QJSYCTHB.js";import"./chunk-XUMWLC7C.js";import"./chunk-ZWAL6363.js";import"./chunk-TE2TFOPT.js";export{b as Checklist,a as NewFlagButton};

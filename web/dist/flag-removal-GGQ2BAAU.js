@@ -1,1 +1,0 @@
-import{a}from"./chunk-2QL6MF7S.js";import"./chunk-5TFAOOFS.js";import"./chunk-WECPXPLK.js";import"./chunk-EYWPSOJL.js";import"./chunk-AVZT52ZZ.js";import"./chunk-RS4PD3JS.js";import"./chunk-W7NFXJ2C.js";import"./chunk-XUMWLC7C.js";import"./chunk-ZWAL6363.js";import"./chunk-TE2TFOPT.js";export{a as removeFlags};

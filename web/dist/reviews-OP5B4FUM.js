@@ -1,1 +1,0 @@
-import{a,b,c}from"./chunk-ESQJLZ66.js";import"./chunk-LZ5D237U.js";import"./chunk-2NCF2NQW.js";import"./chunk-NLFJJN6N.js";import"./chunk-ZWAL6363.js";import"./chunk-TE2TFOPT.js";export{b as ReviewTable,c as Reviews,a as StatusBadge};

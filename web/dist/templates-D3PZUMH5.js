@@ -1,1 +1,0 @@
-import{a,b,c}from"./chunk-D5LJR6P3.js";import"./chunk-PZO6LB2K.js";import"./chunk-LQQLWYW3.js";import"./chunk-UPZDWKAZ.js";import"./chunk-QJSYCTHB.js";import"./chunk-XUMWLC7C.js";import"./chunk-ZWAL6363.js";import"./chunk-TE2TFOPT.js";export{c as Templates,b as guardsAllChanges,a as useTemplates};

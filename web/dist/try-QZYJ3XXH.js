@@ -1,1 +1,0 @@
-import{a,b,c,d,e,f}from"./chunk-IZ3YNMHF.js";import"./chunk-RNVJQKDQ.js";import"./chunk-7HXZ5ESJ.js";import"./chunk-RS4PD3JS.js";import"./chunk-W7NFXJ2C.js";import"./chunk-XUMWLC7C.js";import"./chunk-ZWAL6363.js";import"./chunk-TE2TFOPT.js";export{f as Try,e as TryPanel,d as describeOutcome,a as typedContext,b as unmetReason,c as useExplanation};

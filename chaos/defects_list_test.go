@@ -20,11 +20,11 @@ func writeDefects() []defect {
 			scenario: "late controller", invariants: []int{chaos.OneController}},
 		{name: "early-acknowledgement", symptom: "writes are acknowledged before they are committed",
 			folder: "cluster", edits: []sourceEdit{
-				{`future := w.node.raft().Apply(data, timeout)`, `future := w.node.raft().Apply(data, timeout)
+				{`future := pr.node.raft().Apply(data, timeout)`, `future := pr.node.raft().Apply(data, timeout)
 				if PLANTED {
-					soon := w.node.raft().LastIndex() + 1
-					w.appends.release(len(data))
-					return attempt{receipt: fsm.Receipt{Epoch: w.node.cfg.Store.State().Epoch(), Revision: soon, Object: soon, Changed: true}}
+					soon := pr.node.raft().LastIndex() + 1
+					pr.appends.release(len(data))
+					return attempt{receipt: fsm.Receipt{Epoch: pr.node.cfg.Store.State().Epoch(), Revision: soon, Object: soon, Changed: true}}
 				}`},
 			},
 			scenario: "write to an isolated leader", invariants: []int{chaos.Durable, chaos.ResponsesMatchLog}},
@@ -42,17 +42,17 @@ func writeDefects() []defect {
 			},
 			scenario: "batch from an old revision", invariants: []int{chaos.ResponsesMatchLog}},
 		{name: "order-of-a-map", symptom: "the result depends on map iteration order",
-			folder: "fsm", edits: []sourceEdit{{`d.deferredEdit = d.deferrableEdit()`, `if PLANTED {
+			folder: "fsm", edits: []sourceEdit{{`r.deferredEdit = r.deferrableEdit()`, `if PLANTED {
 					unordered := map[int]*itemEdit{}
-					for i, t := range d.changedEdits {
+					for i, t := range r.changedEdits {
 						unordered[i] = t
 					}
-					d.changedEdits = nil
+					r.changedEdits = nil
 					for _, t := range unordered {
-						d.changedEdits = append(d.changedEdits, t)
+						r.changedEdits = append(r.changedEdits, t)
 					}
 				}
-				d.deferredEdit = d.deferrableEdit()`}},
+				r.deferredEdit = r.deferrableEdit()`}},
 			scenario: "batches of many flags", invariants: []int{chaos.EqualHashes}},
 		{name: "clock-read-in-apply", symptom: "the state machine reads the clock",
 			folder: "fsm", edits: []sourceEdit{{`s.now = max(s.now, p.At)`, `s.now = max(s.now, p.At)
@@ -62,8 +62,8 @@ func writeDefects() []defect {
 			scenario: "a write under slow lines", invariants: []int{chaos.EqualHashes}},
 		{name: "no-audit-row", symptom: "a kill leaves no audit event",
 			folder: "fsm", edits: []sourceEdit{
-				{`func (d editRecorder) audit(t *itemEdit, verb string, before, after *item, reason string) {`,
-					`func (d editRecorder) audit(t *itemEdit, verb string, before, after *item, reason string) {
+				{`func (r editRecorder) audit(t *itemEdit, verb string, before, after *item, reason string) {`,
+					`func (r editRecorder) audit(t *itemEdit, verb string, before, after *item, reason string) {
 				if PLANTED && verb == verbKill {
 					return
 				}`},
@@ -71,16 +71,16 @@ func writeDefects() []defect {
 			},
 			scenario: "kill switch", invariants: []int{chaos.ResponsesMatchLog}},
 		{name: "promotion-in-part", symptom: "a promotion leaves its last item behind",
-			folder: "fsm", edits: []sourceEdit{{`image, err := m.promoteItem(p, &p.steps[i])`, `if PLANTED && i > 0 && i == len(p.steps)-1 {
+			folder: "fsm", edits: []sourceEdit{{`image, err := ct.promoteItem(p, &p.steps[i])`, `if PLANTED && i > 0 && i == len(p.steps)-1 {
 					break
 				}
-				image, err := m.promoteItem(p, &p.steps[i])`}},
+				image, err := ct.promoteItem(p, &p.steps[i])`}},
 			scenario: "a promotion of three flags", invariants: []int{chaos.AtomicPromotions}},
 		{name: "rollback-in-part", symptom: "the rollback of a promotion reverts only one item",
-			folder: "fsm", edits: []sourceEdit{{`if err := m.restoreImage(&m.change.detail.images[i]); err != nil {`, `if PLANTED && i > 0 {
+			folder: "fsm", edits: []sourceEdit{{`if err := ct.restoreImage(&ct.change.detail.images[i]); err != nil {`, `if PLANTED && i > 0 {
 					break
 				}
-				if err := m.restoreImage(&m.change.detail.images[i]); err != nil {`}},
+				if err := ct.restoreImage(&ct.change.detail.images[i]); err != nil {`}},
 			scenario: "a promotion and its rollback", invariants: []int{chaos.AtomicPromotions}},
 	}
 }
@@ -122,10 +122,10 @@ func readDefects() []defect {
 	return nil`}},
 			scenario: "stream over an installed snapshot", invariants: []int{chaos.StreamedState}},
 		{name: "served-forgotten", symptom: "a node forgets at boot what it had served",
-			folder: "cluster", edits: []sourceEdit{{`n.progress.saved = p.Index`, `if PLANTED {
+			folder: "cluster", edits: []sourceEdit{{`s.progress.saved = p.Index`, `if PLANTED {
 					p.Index = 0
 				}
-				n.progress.saved = p.Index`}},
+				s.progress.saved = p.Index`}},
 			scenario: "restart without quorum", invariants: []int{chaos.MonotonicReads}},
 		{name: "snapshot-without-requests", symptom: "snapshots leave out the request table",
 			folder: "fsm", edits: []sourceEdit{
@@ -152,9 +152,9 @@ func readDefects() []defect {
 			scenario: "reads at a server that comes back", invariants: []int{chaos.BoundedStaleness}},
 		{name: "write-before-sync", symptom: "a write counts before it is on disk",
 			folder: "cluster", edits: []sourceEdit{
-				{`func (s *GuardedLog) StoreLogs(logs []*raft.Log) error {`, `func (s *GuardedLog) StoreLogs(logs []*raft.Log) error {
+				{`func (l *GuardedLog) StoreLogs(logs []*raft.Log) error {`, `func (l *GuardedLog) StoreLogs(logs []*raft.Log) error {
 				if PLANTED {
-					go func() { _ = s.LogStore.StoreLogs(logs) }()
+					go func() { _ = l.LogStore.StoreLogs(logs) }()
 					return nil
 				}`},
 			},
@@ -165,9 +165,9 @@ func readDefects() []defect {
 func rolloutDefects() []defect {
 	return []defect{
 		{name: "abort-keeps-revision", symptom: "an abort leaves the revision of its rollout",
-			folder: "fsm", edits: []sourceEdit{{`r.UpdatedAt, r.Revision = s.now, s.index`, `r.UpdatedAt = s.now
-				if !PLANTED || r.Phase != PhaseAborted {
-					r.Revision = s.index
+			folder: "fsm", edits: []sourceEdit{{`r.UpdatedAt, r.Revision = t.now, t.index`, `r.UpdatedAt = t.now
+				if !PLANTED || r.Phase != model.PhaseAborted {
+					r.Revision = t.index
 				}`}},
 			scenario: "abort", invariants: []int{chaos.AbortIsFinal}},
 		{name: "own-clock-believed", symptom: "a new leader believes its own clock",
@@ -180,10 +180,10 @@ func rolloutDefects() []defect {
 			scenario: "failover to a wrong clock", invariants: []int{chaos.FullHolds}},
 		{name: "allocated-anew", symptom: "raising a weight reassigns users",
 			folder: "fsm", edits: []sourceEdit{
-				{`return evaluator.Serve{Label: d.label, Split: &evaluator.Split{By: d.attribute`, `if PLANTED && weight > All/2 {
-					old = evaluator.Reallocate(nil, []evaluator.Weight{{Variant: d.stable, Weight: int(All / 2)}, {Variant: d.candidate, Weight: int(All / 2)}})
+				{`return evaluator.Serve{Label: b.label, Split: &evaluator.Split{By: b.attribute`, `if PLANTED && weight > All/2 {
+					old = evaluator.Reallocate(nil, []evaluator.Weight{{Variant: b.stable, Weight: int(All / 2)}, {Variant: b.candidate, Weight: int(All / 2)}})
 				}
-				return evaluator.Serve{Label: d.label, Split: &evaluator.Split{By: d.attribute`},
+				return evaluator.Serve{Label: b.label, Split: &evaluator.Split{By: b.attribute`},
 			},
 			scenario: "ladder over a half", invariants: []int{chaos.StickyVariants}},
 		{name: "abort-keeps-override", symptom: "an abort leaves what the rollout serves",
@@ -195,9 +195,9 @@ func rolloutDefects() []defect {
 			},
 			scenario: "abort in the middle", invariants: []int{chaos.AbortIsFinal}},
 		{name: "data-ends-pause", symptom: "data that comes back ends a pause",
-			folder: "fsm", edits: []sourceEdit{{`func (m *Transition) endNoDataWait() {`, `func (m *Transition) endNoDataWait() {
+			folder: "fsm", edits: []sourceEdit{{`func (t *Transition) endNoDataWait() {`, `func (t *Transition) endNoDataWait() {
 				if PLANTED {
-					m.releaseWaits()
+					t.releaseWaits()
 				}`}},
 			scenario: "a pause and a gap", invariants: []int{chaos.PausesLast}},
 		{name: "disabled-flag-goes-on", symptom: "a rollout advances while no user can get its candidate",
@@ -278,20 +278,20 @@ func diskDefects() []defect {
 			folder: "cluster", edits: []sourceEdit{skipStatement("w.onTimeout()")}, test: hangs,
 		},
 		{name: "hanging-disk-leads-on", symptom: "a node with a hanging disk sends heartbeats until it has ended", folder: "cluster",
-			edits: []sourceEdit{{"hangAfter)})\n\t\ts.Isolate()", "hangAfter)})\nif !PLANTED {\ns.Isolate()\n}"}}, test: hangs},
+			edits: []sourceEdit{{"hangAfter),\n\t\t})\n\t\tl.Isolate()", "hangAfter),\n\t\t})\nif !PLANTED {\nl.Isolate()\n}"}}, test: hangs},
 		{
 			name: "failing-disk-unseen", symptom: "a second failed write within a minute ends nothing", folder: "cluster",
 			edits: []sourceEdit{{"if again {", "if again && !PLANTED {"}}, test: fails,
 		},
 		{name: "failing-vote-reaches-raft", symptom: "the error of a term or a vote reaches raft", folder: "cluster",
-			edits: []sourceEdit{forceTrue("err == nil || s.End == nil || errors.Is(err, errStoreClosed)")}, test: fails},
+			edits: []sourceEdit{forceTrue("err == nil || l.End == nil || errors.Is(err, errStoreClosed)")}, test: fails},
 		{
 			name: "no-threshold", symptom: "free space is not compared with the thresholds", folder: "cluster",
 			edits: []sourceEdit{forceFalse("!was && usable < full:")}, test: fillsUp,
 		},
 		{
 			name: "full-disk-leads-on", symptom: "a leader with a full disk keeps leading", folder: "cluster",
-			edits: []sourceEdit{skipStatement("sp.node.spawn(sp.yieldLeadership)")}, test: fillsUp,
+			edits: []sourceEdit{skipStatement("m.node.spawn(m.yieldLeadership)")}, test: fillsUp,
 		},
 		{
 			name: "no-ballast", symptom: "no space is reserved for recovery", folder: "cluster",
@@ -303,15 +303,15 @@ func diskDefects() []defect {
 		},
 		{name: "full-disk-takes-writes", symptom: "a leader with a full disk takes writes", folder: "cluster",
 			edits: []sourceEdit{
-				{"if !sp.full.Load() {\n\t\treturn attempt{}, true", "if PLANTED || !sp.full.Load() {\n\t\treturn attempt{}, true"},
+				{"if !m.full.Load() {\n\t\treturn attempt{}, true", "if PLANTED || !m.full.Load() {\n\t\treturn attempt{}, true"},
 			}, test: rejects},
 		{name: "ballast-kept", symptom: "the reserved space is not given up when a write finds no space", folder: "cluster",
-			edits: []sourceEdit{forceTrue("sp.node.stores.Room.Ballast() == 0 {")}, test: noSpace},
+			edits: []sourceEdit{forceTrue("m.node.stores.Room.Ballast() == 0 {")}, test: noSpace},
 		{name: "vote-not-waited-for", symptom: "a vote that finds no space is an error like any other", folder: "cluster",
-			edits: []sourceEdit{forceFalse("op == opSet && IsFull(err) && !s.isClosed()")}, test: noSpace},
+			edits: []sourceEdit{forceFalse("op == opSet && IsFull(err) && !l.isClosed()")}, test: noSpace},
 		{
 			name: "log-not-shortened", symptom: "a node with a full disk keeps its long log",
-			folder: "cluster", edits: []sourceEdit{forceFalse("!sp.compacted {")},
+			folder: "cluster", edits: []sourceEdit{forceFalse("!m.compacted {")},
 			test: "TestDiskFull_CompactsLog",
 		},
 	}
@@ -330,7 +330,7 @@ func recoveryDefects() []defect {
 			name: "old-addresses-dialled", symptom: "servers are dialled where the configuration says, whatever gossip knows",
 			folder: "cluster",
 			edits: []sourceEdit{
-				{`a := ps.node.gossip.peerAddress(id); a != ""`, `a := ps.node.gossip.peerAddress(id); a != "" && !PLANTED`},
+				{`a := m.node.gossip.peerAddress(id); a != ""`, `a := m.node.gossip.peerAddress(id); a != "" && !PLANTED`},
 			}, test: addresses,
 		},
 		{name: "old-addresses-kept", symptom: "new addresses do not get into the configuration", folder: "cluster",
@@ -358,7 +358,7 @@ func recoveryDefects() []defect {
 			test:  "TestFollower_RestartsRaftAfterTruncationWithoutAppend",
 		},
 		{name: "corrupt-data-kept", symptom: "corrupt data is an error at start and nothing more", folder: "cluster",
-			edits: []sourceEdit{forceTrue(`!errors.As(err, &corrupt) || n.cfg.DataDir == ""`)}, test: comesBack},
+			edits: []sourceEdit{forceTrue(`!errors.As(err, &corrupt) || s.cfg.DataDir == ""`)}, test: comesBack},
 		{name: "log-gap-unseen", symptom: "a log with a gap after the snapshot is served", folder: "cluster",
 			edits: []sourceEdit{
 				forceFalse("first > from:"),
@@ -392,7 +392,7 @@ func recoveryDefects() []defect {
 		},
 		{
 			name: "removed-not-told", symptom: "a removed server is not told by the leader", folder: "cluster",
-			edits: []sourceEdit{skipStatement("ps.stopRemoved(s)")}, test: removed,
+			edits: []sourceEdit{skipStatement("m.stopRemoved(s)")}, test: removed,
 		},
 		{name: "removal-forgotten", symptom: "a removed server does not remember it over a restart", folder: "cluster",
 			edits: []sourceEdit{{"files.WriteFile(removedFile,", "files.WriteFile(removedFile+plantedSuffix(PLANTED),"}}, test: removed},
@@ -407,8 +407,8 @@ func regressionDefects() []defect {
 			folder: "transport",
 			edits: []sourceEdit{
 				{
-					"func (l Unfailing) Write(b []byte) (int, error) {",
-					"func (l Unfailing) Write(b []byte) (int, error) {\nif PLANTED {\nreturn l.ResponseWriter.Write(b)\n}",
+					"func (u Unfailing) Write(b []byte) (int, error) {",
+					"func (u Unfailing) Write(b []byte) (int, error) {\nif PLANTED {\nreturn u.ResponseWriter.Write(b)\n}",
 				},
 			},
 			test: "TestFollow_DisconnectedSubscriberDoesNotPanic",

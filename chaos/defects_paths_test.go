@@ -31,7 +31,7 @@ func pathDefects() []defect {
 			},
 			test: suite + "server/ofrep/fast"},
 		{name: "fast-path-skips-exposure", symptom: "the fast path of Connect reports no exposures", folder: "transport",
-			edits: []sourceEdit{skipStatement("p.server.environments.Exposed(env, flag.Key(), &whole, &j.call.Context)")}, test: suite +
+			edits: []sourceEdit{skipStatement("e.server.environments.Exposed(env, flag.Key(), &whole, &j.call.Context)")}, test: suite +
 				"server/connect-proto/fast"},
 		{
 			name: "fast-path-other-value", symptom: "the fast path reads booleans and numbers of a protobuf context as null",

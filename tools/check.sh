@@ -10,7 +10,9 @@ if [ ${#files[@]} = 0 ]; then
 	echo "no Go file differs from ${1:-the last commit}; name an older one: make check BASE=main"
 	exit
 fi
-gofmt -l -w "${files[@]}"
+[ -x bin/golangci-lint ] || go build -C tools -o "$PWD/bin/golangci-lint" github.com/golangci/golangci-lint/v2/cmd/golangci-lint
+linter=$PWD/bin/golangci-lint failed=0
+"$linter" fmt "${files[@]}"
 
 module() { # module FOLDER: the folder of the go.mod it belongs to
 	local folder=$1
@@ -22,8 +24,6 @@ for folder in $(printf '%s\n' "${files[@]}" | grep -v '/testdata/' | xargs -r -n
 	root=$(module "$folder")
 	packages[$root]+=" ./$(realpath --relative-to="$root" "$folder")"
 done
-[ -x bin/golangci-lint ] || go build -C tools -o "$PWD/bin/golangci-lint" github.com/golangci/golangci-lint/v2/cmd/golangci-lint
-linter=$PWD/bin/golangci-lint failed=0
 for root in "${!packages[@]}"; do
 	read -ra changed <<<"${packages[$root]}"
 	(cd "$root" && "$linter" run "${changed[@]}") & # go vet is among its linters; it works while the tests wait

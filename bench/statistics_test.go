@@ -43,9 +43,8 @@ func runGrowthBookStatistics(t *testing.T, python string, blocks []statistics.Bl
 	t.Helper()
 	var in bytes.Buffer
 	for _, b := range blocks {
-		if err := json.NewEncoder(&in).Encode([]int64{
-			b.Control.People, b.Control.Events, b.Treatment.People, b.Treatment.Events,
-		}); err != nil {
+		blockCounts := []int64{b.Control.People, b.Control.Events, b.Treatment.People, b.Treatment.Events}
+		if err := json.NewEncoder(&in).Encode(blockCounts); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -200,9 +200,11 @@ func findSurvivingMutants(t *testing.T, sample []mutant, edited sourceFiles, pac
 			mutex.Lock()
 			mutants := slices.DeleteFunc(slices.Clone(alive), func(m mutant) bool { return stageOf(s, m) != stage })
 			mutex.Unlock()
-			if len(mutants) > 0 && s.binary == "" &&
-				!t.Run(s.folder, func(t *testing.T) { s.buildAndRecordCoverage(t, edited, binaries) }) && s.binary == "" {
-				return
+			if len(mutants) > 0 && s.binary == "" {
+				passed := t.Run(s.folder, func(t *testing.T) { s.buildAndRecordCoverage(t, edited, binaries) })
+				if !passed && s.binary == "" {
+					return
+				}
 			}
 			forEachConcurrently(mutants, 3, func(m mutant) {
 				mutex.Lock()

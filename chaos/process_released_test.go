@@ -176,9 +176,10 @@ func runRollingUpgrade(t *testing.T, older, this string) {
 	known := stateVersionOf(t, w, "n1")
 	began := time.Now()
 	stop := chaos.Load{World: w, History: h, Seed: 1, Pause: 50 * time.Millisecond, Follow: 1}.Start(t.Context())
-	for i, step := range []struct{ node, binary string }{
+	steps := []struct{ node, binary string }{
 		{"n1", this}, {"n2", this}, {"n1", older}, {"n1", this}, {"n3", this}, {"n2", older}, {"n2", this},
-	} {
+	}
+	for i, step := range steps {
 		require.NoError(t, w.Stop(step.node))
 		mu.Lock()
 		runs[step.node] = step.binary

@@ -136,9 +136,10 @@ func readAtElection(s *scenarioEnv) {
 	cut, late := make(chan struct{}), time.Now().Add(5*time.Second)
 	go func() { // the entry was replicated, but its commit index will not be
 		defer close(cut)
-		for arrived := before; (arrived == before || arrived < s.logLength(leader)) &&
-			time.Now().Before(late); time.Sleep(time.Millisecond) {
+		arrived := before
+		for (arrived == before || arrived < s.logLength(leader)) && time.Now().Before(late) {
 			arrived = max(s.logLength(rest[0]), s.logLength(rest[1]))
+			time.Sleep(time.Millisecond)
 		}
 		for _, node := range rest {
 			_ = s.Line(leader, node, chaos.Line{Cut: true}) // cannot fail

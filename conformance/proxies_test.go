@@ -59,9 +59,10 @@ func TestProxies_RouteUsersByDecisionEndpoint(t *testing.T) {
 			file := filepath.Join(folder, proxy.file)
 			places := []string{`HOIST_TOKEN"`, hoist.serverToken + `"`, ":8000 {", ":" + port + " {"}
 			places = append(places, "200ms", "30s", "0.2s", "30s") // a slow machine must not look like an outage
-			for shown, address := range map[string]string{
+			addresses := map[string]string{
 				"7700": strings.TrimPrefix(hoist.url, "http://"), "8000": free, "8001": version("stable"), "8002": version("canary"),
-			} {
+			}
+			for shown, address := range addresses {
 				places = append(places, "127.0.0.1:"+shown, address, "127.0.0.1, port_value: "+shown,
 					strings.Replace(address, ":", ", port_value: ", 1))
 			}

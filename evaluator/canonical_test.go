@@ -70,8 +70,8 @@ func generateValue(t *rapid.T, depth int) evaluator.Value {
 	case k == 1:
 		return evaluator.Bool(rapid.Bool().Draw(t, "bool"))
 	case k == 2:
-		return evaluator.Number(rapid.OneOf(rapid.Float64(),
-			rapid.Map(rapid.IntRange(-1<<53+1, 1<<53-1), func(i int) float64 { return float64(i) })).Draw(t, "number"))
+		integers := rapid.Map(rapid.IntRange(-1<<53+1, 1<<53-1), func(i int) float64 { return float64(i) })
+		return evaluator.Number(rapid.OneOf(rapid.Float64(), integers).Draw(t, "number"))
 	case k == 3:
 		return evaluator.String(rapid.String().Draw(t, "text"))
 	}

@@ -106,11 +106,12 @@ func TestEvaluate_NeverAllocates(t *testing.T) {
 	} {
 		s := snapshotOf(t, flagWithRule("f", clause),
 			`{"key":"s","by":"a","include":["1","x"],"rules":[{"if":[{"attribute":"a","operator":"exists"}]}]}`)
-		for _, value := range []string{
+		attributeValues := []string{
 			`"` + long + `"`, `"ABCD"`, `1.5`, `12345678901`, `1e300`, `"1e999"`,
 			`"2026-01-01T00:00:00+05:30"`, `"yesterday"`, `"1.2.3-rc.1"`, `"1.x"`,
 			`"10.1.2.3:80"`, `"::ffff:10.0.0.1"`, `"10.0.0"`, `["x",1,null,{}]`, `true`, `null`, `{}`,
-		} {
+		}
+		for _, value := range attributeValues {
 			c := parseContext(t, `{"targetingKey":"u","a":`+value+`,"o":{"p":`+value+`}}`)
 			if value == `"1e999"` && strings.Contains(clause, `"gt"`) {
 				continue // strconv reports numbers beyond float64 with an allocated error

@@ -28,9 +28,10 @@ func TestIntern_SharesEqualResults(t *testing.T) {
 	}
 	first := served("a", "blue", "grey", "paying", "")
 	require.Same(t, first, served("b", "blue", "black", "paying", ""))
-	for _, other := range []*evaluator.Result{
+	otherResults := []*evaluator.Result{
 		served("c", "red", "grey", "paying", ""), served("d", "blue", "grey", "pro", ""), served("e", "blue", "grey", "paying", "canary"),
-	} {
+	}
+	for _, other := range otherResults {
 		require.NotSame(t, first, other)
 	}
 }

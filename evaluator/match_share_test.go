@@ -71,9 +71,10 @@ func TestSelectedFraction_EqualsSharePercentage(t *testing.T) {
 func TestContextKey_MatchesSplitKey(t *testing.T) {
 	var c evaluator.Context
 	require.NoError(t, evaluator.ParseContext([]byte(`{"targetingKey":"ann","plan":"pro","account":{"id":7,"a/b":"x"}}`), &c))
-	for by, want := range map[string]string{
+	expectedByAttribute := map[string]string{
 		"": "ann", "/targetingKey": "ann", "plan": "pro", "/account/id": "7", "/account/a~1b": "x", "account": "", "/plan/id": "", "/": "",
-	} {
+	}
+	for by, want := range expectedByAttribute {
 		got, ok := c.Key(by)
 		require.Equal(t, want, got, by)
 		require.Equal(t, want != "", ok, by)

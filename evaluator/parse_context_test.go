@@ -44,9 +44,10 @@ func TestParseContext_ResetsReusedContext(t *testing.T) {
 }
 
 func TestParseContext_DistinguishesAbsentAndEmptyKey(t *testing.T) {
-	for text, canonical := range map[string]string{
+	canonicalForms := map[string]string{
 		`{}`: `{}`, `{"targetingKey":null}`: `{}`, `{"targetingKey":""}`: `{"targetingKey":""}`,
-	} {
+	}
+	for text, canonical := range canonicalForms {
 		c, err := tryParseContext(text)
 		require.NoError(t, err)
 		require.Empty(t, c.TargetingKey)
@@ -124,11 +125,12 @@ func TestParseContextIn_ReadsRequestBody(t *testing.T) {
 	require.False(t, found)
 	require.Empty(t, c.TargetingKey)
 
-	for text, code := range map[string]string{
+	errorCodes := map[string]string{
 		`{`: "PARSE_ERROR", `{"context":{}} 1`: "PARSE_ERROR", `{"context":1}`: "INVALID_CONTEXT", `[]`: "INVALID_CONTEXT",
 		`{"context":{},"context":{}}`: "PARSE_ERROR", `{"x":1,"x":2}`: "PARSE_ERROR",
 		`{"context":{"targetingKey":7}}`: "INVALID_CONTEXT", `{"context":null}`: "INVALID_CONTEXT",
-	} {
+	}
+	for text, code := range errorCodes {
 		_, err := evaluator.ParseContextIn([]byte(text), "context", c)
 		var wrong *evaluator.ContextError
 		require.ErrorAs(t, err, &wrong, text)
@@ -138,12 +140,13 @@ func TestParseContextIn_ReadsRequestBody(t *testing.T) {
 
 // The scanner must accept the same inputs as the strict library decoder and produce the same values.
 func FuzzParseContext(f *testing.F) {
-	for _, seed := range []string{
+	seeds := []string{
 		`{}`, `{"targetingKey":"u","a":[1,2.5e3,-0,{"b":null}],"c":"\ud83d\ude00\u00e9"}`,
 		`{"a":1,"a":2}`, `{"a":"\ud800"}`, `[1]`, `{"a":1e999}`,
 		`{"a":123456789012345678}`, "{\"a\":\"\xc3\x28\"}", ` {"a" : true , "b":false}`,
 		`{"targetingKey":""}`, `{"a":tru}`, `{"a":"\x"}`, `{"a":-}`, `{"a":1.}`,
-	} {
+	}
+	for _, seed := range seeds {
 		f.Add([]byte(seed))
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {

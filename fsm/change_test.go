@@ -342,11 +342,12 @@ func TestTransitionChange_ConflictWithEvictedBaseVersion(t *testing.T) {
 func TestProtection_EditsNeedChangeRequest(t *testing.T) {
 	n := newNode(t)
 	flag := fsm.PutFlag{Scope: production, Flag: decodeFlag(t, flagServingOn("a", ""))}
-	for _, c := range []fsm.Command{
+	commands := []fsm.Command{
 		flag, fsm.Batch{Scope: production, Commands: []fsm.Command{flag}}, fsm.SetEnabled{Scope: production, Key: "a", Enabled: true},
 		fsm.PutSegment{Scope: production, Segment: putSegmentCommand(t, segmentJSON("s")).(fsm.PutSegment).Segment},
 		fsm.Stage{Scope: production, Change: "c", Commands: []fsm.Command{flag}},
-	} {
+	}
+	for _, c := range commands {
 		e := n.requireRejected(model.KindProtected, c)
 		require.Contains(t, e.Detail, "--change TITLE")
 	}

@@ -188,7 +188,7 @@ func requireDecodersAgree(t require.TestingT, body []byte) {
 }
 
 func FuzzDecodeFastPath(f *testing.F) {
-	for _, body := range []string{
+	bodies := []string{
 		`{"flag":{"key":"a","type":"boolean"}}`, `{"tenant":"t","environment":"e","flag":{"key":"a"}}`, `{"flag":{"key":"a"},"flag":{}}`,
 		`{"flag":{"key":"a"},"x":1}`, `{"tenant":"t","tenant":"u","flag":{}}`, `{"environment":"e","flag":{}}}`,
 		`{"flag":{}} `, `{,"flag":{}}`, `{"tenant":"t" "flag":{}}`,
@@ -196,7 +196,8 @@ func FuzzDecodeFastPath(f *testing.F) {
 		`{"tenant":"t","since":7,"commands":[{"type":6,"body":{"flag":{}}},{"type":6,"body":{"flag":{}}}]}`,
 		`{"environment":"e","change":"c","part":0,"last":false,"commands":[{"type":6,"body":{"flag":{"key":"a"}}}]}`,
 		`{"change":"c","part":07,"last":false,"commands":[{"type":6,"body":{"flag":{}}}]}`,
-	} {
+	}
+	for _, body := range bodies {
 		f.Add([]byte(body))
 	}
 	f.Fuzz(func(t *testing.T, body []byte) { requireDecodersAgree(t, body) })

@@ -56,10 +56,11 @@ func TestPrecompute_CommitOfFlagsMatchesPlainApply(t *testing.T) {
 				require.NoError(t, plain.apply(p).Err)
 				require.NoError(t, n.apply(p).Err)
 			}
-			for _, first := range []fsm.Command{
+			firstCommands := []fsm.Command{
 				putFlagCommand(t, flagServingOn("killed", "")), putFlagCommand(t, flagServingOn("same", "")),
 				putFlagCommand(t, flagServingOn("other", "")), kill("killed"),
-			} {
+			}
+			for _, first := range firstCommands {
 				both(n.proposal(first))
 			}
 			parts := n.proposalsOf(largeApplyBatch(t, c.inside...))

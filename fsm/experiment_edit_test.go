@@ -35,10 +35,11 @@ func TestExperiment_EditsBeforeVersion4ReplayUnchanged(t *testing.T) {
 	n := nodeAtOldestVersion(t)
 	n.raiseStateVersion(3)
 	n.putFlags(flagServingRed("button"))
-	for _, c := range []fsm.Command{
+	commands := []fsm.Command{
 		putMetricCommand("sales"), putMetricCommand("errors"), fsm.PutExperiment{Scope: dev, Plan: colorExperimentPlan()},
 		experimentTransition(model.ExperimentStart),
-	} {
+	}
+	for _, c := range commands {
 		n.mustApply(c)
 	}
 	n.putFlags(strings.NewReplacer(`"b"`, `"navy"`, `"default"`, `"rules":[{"id":"all","if":[],"then":{"variant":"red"}}],"default"`).
@@ -76,12 +77,13 @@ func TestExperiment_RecordsAudienceEdits(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			n, plan := nodeWithDraftExperiment(t), colorExperimentPlan()
 			plan.Controls = "rule:beta"
-			for _, setup := range []fsm.Command{
+			setupCommands := []fsm.Command{
 				putFlagCommand(t, flagServingRed("gate")), segment("staff", `"include":["ann"]`),
 				segment("later", `"include":["ann"]`), segment("inner", `"include":["ann"]`),
 				segment("beta", `"rules":[{"if":`+inSegment("inner")+`}]`), button(), fsm.PutExperiment{Scope: dev, Plan: plan},
 				experimentTransition(model.ExperimentStart), c.edit,
-			} {
+			}
+			for _, setup := range setupCommands {
 				n.mustApply(setup)
 			}
 			var want model.AudienceEdits

@@ -95,10 +95,11 @@ func TestTransitionExperiment_TransitionMatrix(t *testing.T) {
 		model.ExperimentCompleted: {model.ExperimentArchive: model.ExperimentArchived},
 	}
 	for state, way := range to {
-		for _, m := range []model.ExperimentAction{
+		actions := []model.ExperimentAction{
 			model.ExperimentStart, model.ExperimentPause, model.ExperimentResume, model.ExperimentShip,
 			model.ExperimentKeep, model.ExperimentArchive,
-		} {
+		}
+		for _, m := range actions {
 			t.Run(fmt.Sprintf("%s %s", state, m), func(t *testing.T) {
 				n := nodeWithDraftExperiment(t)
 				for _, before := range way {

@@ -101,9 +101,10 @@ func TestGuard_PassesOnlyIfWriteWasServed(t *testing.T) {
 
 func TestGuard_IgnoresLaggingClientsIfNoResultChanges(t *testing.T) {
 	n := nodeWithGuardTemplate(t)
-	for write, want := range map[fsm.Command]model.GuardStatus{
+	statusByWrite := map[fsm.Command]model.GuardStatus{
 		editDescriptionCommand(t, "a", "text"): model.GuardPassed, fsm.SetEnabled{Scope: dev, Key: "b"}: model.GuardInconclusive,
-	} {
+	}
+	for write, want := range statusByWrite {
 		id := n.applyGuarded(write)
 		n.observeGuard(fsm.GuardObservation{ID: id, Delivery: model.GuardLagging})
 		assert.Equal(t, want, n.passGuard(id).Status, write.Verb())

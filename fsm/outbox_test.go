@@ -223,10 +223,11 @@ func requireSameStateAfterReload(t *testing.T, n *node) {
 }
 
 func TestOutbox_ValidatesReceiverNames(t *testing.T) {
-	for list, field := range map[string]string{
+	fieldByList := map[string]string{
 		`["releases"]`: "/notify/0", `["webhook:a","webhook:a"]`: "/notify/1", `["webhook:a b"]`: "/notify/0",
 		`["webhook:http://x/"]`: "/notify/0",
-	} {
+	}
+	for list, field := range fieldByList {
 		p := decodePlan(t,
 			`{"name":"p","flag":"f","target":{"variant":"on"},"analysis":"none","steps":[{"setWeight":5},{"hold":{}}],"notify":`+list+`}`)
 		problems := p.Check()

@@ -57,9 +57,10 @@ func TestRetry_ReturnsOriginalError(t *testing.T) {
 	conflict := n.proposal(fsm.SetEnabled{Scope: dev, Key: "payments"})
 	conflict.ExpectedRevision = &one
 	missing := n.proposal(fsm.DeleteFlag{Scope: dev, Key: "nothing"})
-	for kind, p := range map[model.Kind]*fsm.Proposal{
+	proposals := map[model.Kind]*fsm.Proposal{
 		model.KindInvalid: dangling, model.KindConflict: conflict, model.KindNotFound: missing,
-	} {
+	}
+	for kind, p := range proposals {
 		first := n.requireProposalRejected(kind, p)
 		n.putFlags(flagServingOn("nothing", "")) // the missing flag exists now, but the stored error remains
 		second := n.requireProposalRejected(kind, p)

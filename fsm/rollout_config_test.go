@@ -53,9 +53,10 @@ func nodeWithConfigRollout(t *testing.T) (*node, string) {
 }
 
 func TestConfigRollout_ReachesAllUsersForEveryType(t *testing.T) {
-	for _, c := range [][3]string{
+	cases := [][3]string{
 		{"number", "30", "45.5"}, {"boolean", "true", "false"}, {"string", `"30s"`, `""`}, {"object", `{"a":1}`, `{"a":[null,2]}`},
-	} {
+	}
+	for _, c := range cases {
 		t.Run(c[0], func(t *testing.T) {
 			n, old, next := newNode(t), c[1], c[2]
 			n.putFlags(configJSON(c[0], old, ""))

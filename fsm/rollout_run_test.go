@@ -94,9 +94,10 @@ func TestAnalysis_RunEndsWithWorstMetric(t *testing.T) {
 
 // Completing before any measurement cancels the run instead of marking it successful.
 func TestAnalysis_CompletionWithoutMeasurementsCancelsRun(t *testing.T) {
-	for verdict, want := range map[model.Verdict]model.RunPhase{
+	phaseByVerdict := map[model.Verdict]model.RunPhase{
 		model.VerdictSuccessful: model.RunSuccessful, model.VerdictNoData: model.RunCancelled,
-	} {
+	}
+	for verdict, want := range phaseByVerdict {
 		n := newNode(t)
 		n.putFlags(flagServingOff("f"))
 		id := n.startRollout(planWithMetric(t, 0, `[{"setWeight":10},{"hold":{}}]`))

@@ -178,10 +178,11 @@ func TestRollout_RepeatedAbortIsIdempotent(t *testing.T) {
 	require.Equal(t, before, n.store.State().DomainHash())
 	require.Equal(t, model.PhaseRolledBack, n.rollout(id).Phase)
 	require.Len(t, n.rollout(id).History(), 2)
-	for _, m := range []model.RolloutAction{
+	actions := []model.RolloutAction{
 		model.RolloutActionPause, model.RolloutActionResume, model.RolloutActionPromote,
 		model.RolloutActionSkip, model.RolloutActionApprove,
-	} {
+	}
+	for _, m := range actions {
 		if m != model.RolloutActionPause {
 			require.Contains(t,
 				n.requireRejected(model.KindIllegal, fsm.TransitionRollout{Scope: dev, ID: id, Move: m, Reason: "x"}).Detail, "rolled_back")

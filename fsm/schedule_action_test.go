@@ -202,9 +202,10 @@ func TestSchedule_ResumeAppliesLatestMissedRun(t *testing.T) {
 }
 
 func TestKill_SuspendsSchedulesUntilResumed(t *testing.T) {
-	for name, kill := range map[string]fsm.Command{
+	killCommands := map[string]fsm.Command{
 		"one flag": fsm.Kill{Scope: dev, Key: "a"}, "all rollouts": fsm.KillRollouts{Scope: dev},
-	} {
+	}
+	for name, kill := range killCommands {
 		t.Run(name, func(t *testing.T) {
 			n := newNode(t)
 			n.putFlags(flagServingOn("a", ""))

@@ -16,9 +16,10 @@ func TestCheckSupported_NewFlagFeaturesNeedTheirVersion(t *testing.T) {
 	passes := putFlagCommand(t,
 		flagServingOn("tried", `,"rules":[{"id":"r","then":{"split":{"weights":[{"variant":"on","weight":10000},{"weight":90000}]}}}]`))
 	n := nodeAtOldestVersion(t)
-	for _, c := range []fsm.Command{
+	commands := []fsm.Command{
 		flag, segment, passes, fsm.Batch{Scope: dev, Commands: []fsm.Command{putFlagCommand(t, flagServingOn("plain", "")), flag}},
-	} {
+	}
+	for _, c := range commands {
 		require.ErrorContains(t, n.store.State().CheckSupported(c), "it needs cluster version 3, and version 1 is in force", c.Verb())
 	}
 	n.raiseStateVersion(3)

@@ -39,9 +39,10 @@ func TestTeamApproval_CoversRings(t *testing.T) {
 }
 
 func TestTeamApproval_DoesNotShrinkWithTheAuthor(t *testing.T) {
-	for name, flag := range map[string]string{
+	definitions := map[string]string{
 		"owned": ownedBy("search", flagUsingSegments("rank", "vip")), "without an owner": flagUsingSegments("rank", "vip"),
-	} {
+	}
+	for name, flag := range definitions {
 		t.Run(name, func(t *testing.T) {
 			n := nodeWithTeamApproval(t, flag)
 			colleague, editor := n.createScopedToken("colleague", model.RoleEditor, "key:*"),

@@ -82,10 +82,11 @@ func TestTemplate_RejectsFieldsOfASingleRollout(t *testing.T) {
 func TestTemplate_NeedsStateVersion4(t *testing.T) {
 	n := nodeAtOldestVersion(t)
 	n.raiseStateVersion(3)
-	for _, c := range []fsm.Command{
+	commands := []fsm.Command{
 		putTemplateCommand(t, "a", false), fsm.DeleteTemplate{Scope: dev, Key: "a"}, startFromTemplateCommand(t, "f"),
 		fsm.StartRollout{Scope: dev, Plan: configPlan(t, "45")},
-	} {
+	}
+	for _, c := range commands {
 		require.ErrorContains(t, n.store.State().CheckSupported(c), "needs cluster version 4", c.Verb())
 	}
 }

@@ -178,11 +178,12 @@ func TestBreakGlass_OnlyReducesExposure(t *testing.T) {
 	e := n.requireProposalRejected(model.KindInvalid, n.proposalFrom(brk, fsm.Kill{Scope: dev, Key: "checkout"}))
 	require.Contains(t, e.Problems.Error(), "reason")
 	require.NoError(t, n.apply(n.proposalFrom(brk, fsm.Kill{Scope: dev, Key: "checkout", Reason: "errors"})).Err)
-	for _, c := range []fsm.Command{
+	commands := []fsm.Command{
 		fsm.Unkill{Scope: dev, Key: "checkout"},
 		fsm.SetEnabled{Scope: dev, Key: "checkout", Enabled: true},
 		putFlagCommand(t, flagServingOn("x", "")),
-	} {
+	}
+	for _, c := range commands {
 		p := n.proposalFrom(brk, c)
 		p.Comment = "please"
 		n.requireProposalRejected(model.KindDenied, p)

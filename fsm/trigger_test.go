@@ -64,9 +64,10 @@ func TestFireTrigger_ActsOncePerAlert(t *testing.T) {
 	require.NoError(t, n.store.Load(bytes.NewReader(saved)))
 	require.False(t, n.fireTrigger(trigger, newAlert("x", 1), newAlert("y", 1)))
 	require.False(t, n.unkillFlag("a"))
-	for name, alerts := range map[string][]model.Alert{
+	cases := map[string][]model.Alert{
 		"a new start": {newAlert("x", 2)}, "a new member": {newAlert("x", 1), newAlert("z", 1)}, "no ID": {{}}, "no ID again": {{}},
-	} {
+	}
+	for name, alerts := range cases {
 		n.fireTrigger(trigger, alerts...)
 		require.True(t, n.unkillFlag("a"), name)
 	}
@@ -103,9 +104,10 @@ func TestFireTrigger_EvictionNeverRefires(t *testing.T) {
 }
 
 func TestFireTrigger_PausesAndAbortsOnlyItsRollouts(t *testing.T) {
-	for action, phase := range map[model.TriggerAction]model.Phase{
+	phaseByAction := map[model.TriggerAction]model.Phase{
 		model.TriggerPause: model.PhasePaused, model.TriggerAbort: model.PhaseAborted,
-	} {
+	}
+	for action, phase := range phaseByAction {
 		n := newNode(t)
 		n.putFlags(flagServingOff("f"), flagServingOff("g"))
 		trigger := n.createTrigger("t", action, "f")
@@ -168,12 +170,13 @@ func TestCreateToken_ValidatesTrigger(t *testing.T) {
 	}
 	everywhere, server := triggerGrant(model.TriggerKill, "a"), triggerGrant(model.TriggerKill, "a")
 	everywhere.Environments, server.Kind = nil, model.TokenServer
-	for want, g := range map[string]model.Grant{
+	grantByError := map[string]model.Grant{
 		"expected kill, pause or abort": triggerGrant("unkill", "a"), "1 to 100 flags": triggerGrant(model.TriggerKill),
 		"named twice": triggerGrant(model.TriggerKill, "a", "a"), "invalid key": triggerGrant(model.TriggerKill,
 			"*"), "is a config": triggerGrant(model.TriggerKill, "limit"),
 		"exactly one environment": everywhere, "only a trigger token": server,
-	} {
+	}
+	for want, g := range grantByError {
 		require.ErrorContains(t, n.requireRejected(model.KindInvalid, create(g)), want)
 	}
 	n.requireRejected(model.KindNotFound, create(triggerGrant(model.TriggerPause, "a", "typo")))

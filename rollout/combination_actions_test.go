@@ -469,8 +469,8 @@ func (o *operator) revertEnvironment() {
 
 func (o *operator) rollBackPromotion() {
 	force := o.chance(50)
-	if c, ok := pickRecent(o.random,
-		slices.DeleteFunc(o.lastFrame().env.Changes(), func(c *fsm.Change) bool { return c.Status != fsm.ChangeCompleted })); ok {
+	completed := slices.DeleteFunc(o.lastFrame().env.Changes(), func(c *fsm.Change) bool { return c.Status != fsm.ChangeCompleted })
+	if c, ok := pickRecent(o.random, completed); ok {
 		o.send(fsm.TransitionChange{Scope: dev, ID: c.ID, Move: fsm.ChangeActionRollback, Force: force}, nil,
 			"promotion rollback %s --force=%t", changeName(c), force).undoesTo = c.Executed - 1
 	}

@@ -164,8 +164,8 @@ func checkPassWasServed(g guardedWrite) error {
 }
 
 func checkPassWasDelivered(g guardedWrite) error {
-	if late := g.deliveryTime(g.Revision).Sub(g.write.at); g.Status == model.GuardPassed &&
-		g.write.served != g.beforeWrite.served && late > g.until.Sub(g.write.at)/2 {
+	late := g.deliveryTime(g.Revision).Sub(g.write.at)
+	if g.Status == model.GuardPassed && g.write.served != g.beforeWrite.served && late > g.until.Sub(g.write.at)/2 {
 		return fmt.Errorf("the clients lacked its write for %s", late.Round(time.Second))
 	}
 	return nil
@@ -214,8 +214,8 @@ func checkConflictHasCause(g guardedWrite) error {
 		return nil
 	}
 	for _, f := range g.lifetime()[1:] {
-		if other := f.endedGuard(); other != nil && other.Revision < g.Revision &&
-			other.Failed > 0 && other.Status != model.GuardReverted &&
+		other := f.endedGuard()
+		if other != nil && other.Revision < g.Revision && other.Failed > 0 && other.Status != model.GuardReverted &&
 			slices.ContainsFunc(other.Objects, func(object string) bool { return slices.Contains(g.Objects, object) }) {
 			return nil
 		}

@@ -181,8 +181,8 @@ func checkRolloutEvidence(tr *trace) error {
 
 func checkFreezes(tr *trace) error {
 	for before, f := range tr.entries {
-		if action, _ := f.command.(fsm.TransitionRollout); !f.automatic || f.served == before.served ||
-			f.endedGuard() != nil || action.Move == model.RolloutActionRollback {
+		action, _ := f.command.(fsm.TransitionRollout)
+		if !f.automatic || f.served == before.served || f.endedGuard() != nil || action.Move == model.RolloutActionRollback {
 			continue
 		}
 		for i, key := range flagKeys {

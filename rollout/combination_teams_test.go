@@ -87,8 +87,8 @@ func checkTeamApproval(tr *trace) error {
 				f.served[i] == before.withWritesOf(team, f.configuration).evaluateAll()[i] {
 				continue
 			}
-			if c := f.appliedChange(); c == nil ||
-				!slices.ContainsFunc(c.Approvals, func(a fsm.ChangeApproval) bool { return a.By.Owner == team }) {
+			isByTeam := func(a fsm.ChangeApproval) bool { return a.By.Owner == team }
+			if c := f.appliedChange(); c == nil || !slices.ContainsFunc(c.Approvals, isByTeam) {
 				return fmt.Errorf("revision %d changed %s without the approval of %s: %s", f.revision,
 					flag, team, before.served.changesTo(f.served))
 			}

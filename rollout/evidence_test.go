@@ -105,9 +105,10 @@ func TestVerifier_AcceptsVerdictsOfEarlierReleases(t *testing.T) {
 	verifier := &rollout.Verifier{
 		Plan: plan, Read: func(_ *model.Metric, raw []byte) (any, error) { return decodeJSON(t, string(raw)), nil },
 	}
-	for recorded, valid := range map[model.Verdict]bool{
+	verdicts := map[model.Verdict]bool{
 		model.VerdictNoData: true, model.VerdictSuccessful: true, model.VerdictFailed: false,
-	} {
+	}
+	for recorded, valid := range verdicts {
 		for _, raw := range []*model.RawResponse{nil, model.NewRawResponse([]byte(`"NaN"`))} {
 			got := verifier.Measured(&model.MeasuredRecord{Run: 1, Kind: model.RunBackground, Metric: "m", Raw: raw,
 				Measurement: model.Measurement{Verdict: recorded, Value: `"NaN"`}})
@@ -118,9 +119,10 @@ func TestVerifier_AcceptsVerdictsOfEarlierReleases(t *testing.T) {
 
 func TestBurnRate_EmptyWindowIsNoData(t *testing.T) {
 	const source = `interval: 10s, burnRate: {address: "http://p", objective: 0.999, bad: 'e{v="{{args.cohort}}"}[{{window}}]', total: 't[{{window}}]'}`
-	for noData, want := range map[string]model.Phase{
+	phaseByNoData := map[string]model.Phase{
 		"wait": model.PhasePaused, "fail": model.PhaseRolledBack, "pass": model.PhaseCompleted,
-	} {
+	}
+	for noData, want := range phaseByNoData {
 		withController(t, func(w *world) {
 			w.createFlag("f")
 			w.setProvider(func(q rollout.Query) (rollout.Response, error) {

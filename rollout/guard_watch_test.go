@@ -54,9 +54,10 @@ func TestGuard_DefaultKeepsWriteIfMetricWasFailing(t *testing.T) {
 }
 
 func TestGuard_CountsTimeUnderKill(t *testing.T) {
-	for killed, want := range map[time.Duration]model.GuardStatus{
+	statusByKillTime := map[time.Duration]model.GuardStatus{
 		28 * time.Second: model.GuardPassed, 32 * time.Second: model.GuardInconclusive,
-	} {
+	}
+	for killed, want := range statusByKillTime {
 		withController(t, func(w *world) {
 			w.enableDefaultGuard()
 			w.createFlag("f")

@@ -254,9 +254,10 @@ func TestGuardedRollout_RejectsInvalidPlans(t *testing.T) {
 	require.ErrorContains(t, parse(`{name: a, flag: a, target: {variant: "on"}, steps: [{setWeight: 100}, {hold: 1m}],
 		analysis: {background: {metrics: [{name: errors, interval: 10s, outcomes: {metric: errors}}]}}}`),
 		"no control group to compare with")
-	for _, steps := range []string{
+	stepLists := []string{
 		`[{hold: 1m}, {setWeight: 10}, {hold: 1m}]`, `[{setWeight: 10}, {hold: 1m}, {setWeight: 0}, {hold: 1m}]`,
-	} {
+	}
+	for _, steps := range stepLists {
 		require.ErrorContains(t, parse(`{name: a, flag: a, target: {variant: "on"}, steps: `+steps+`,
 			analysis: {background: {metrics: [{name: errors, interval: 10s, outcomes: {metric: errors}}]}}}`),
 			"no users have the new variant in step")

@@ -131,8 +131,8 @@ func TestGuardedRollout_WaitsForReturningUsers(t *testing.T) {
 				id := s.startRollout(strings.NewReplacer("10m", "4m", "setWeight: 10}", "setWeight: 20}").
 					Replace(fmt.Sprintf(outcomePlanFormat, ", noData: pass", "")))
 				reportedAt, waited := map[string]time.Time{}, false
-				for end := time.Now().Add(3 * time.Hour); s.rollout(id).Phase.Live() &&
-					time.Now().Before(end); s.advanceTime(5 * time.Second) {
+				end := time.Now().Add(3 * time.Hour)
+				for ; s.rollout(id).Phase.Live() && time.Now().Before(end); s.advanceTime(5 * time.Second) {
 					r, events := s.rollout(id), collector.Events{SentAt: time.Now()}
 					live, _ := s.store.Live(dev.Tenant, dev.Environment)
 					for range 80 {

@@ -222,9 +222,10 @@ func TestOutbox_DropsQueueOfGoneReceiver(t *testing.T) {
 }
 
 func TestOutbox_HonorsRetryAfter(t *testing.T) {
-	for asks, gets := range map[time.Duration]time.Duration{
+	delays := map[time.Duration]time.Duration{
 		20 * time.Minute: 20 * time.Minute, 48 * time.Hour: time.Hour, time.Millisecond: 0,
-	} {
+	}
+	for asks, gets := range delays {
 		withReceiver(t, func(w *world, b *fakeReceiver) {
 			b.respondWith(func(*fsm.Notification) error {
 				return &rollout.RetryAfterError{For: asks, Err: errors.New("it answers 503")}

@@ -153,11 +153,12 @@ func TestTargets_FilterByTenantEventEnvironmentAndSeverity(t *testing.T) {
 		w.mustApply(fsm.CreateEnvironment{Tenant: "acme", Environment: "qa"})
 		w.addTarget("default/late", "ok", fsm.NotificationSettings{})
 		w.advanceTime(3 * time.Second)
-		for queue, want := range map[string]string{
+		expectedByQueue := map[string]string{
 			"acme/all": "environment.created", "default/dev": "flag.created flag.killed", "default/staging": "",
 			"default/events": strings.Repeat("notification.created ", 3) +
 				"flag.created notification.created", "default/critical": "flag.killed", "default/late": "",
-		} {
+		}
+		for queue, want := range expectedByQueue {
 			require.Equal(t, want, b.takeKinds(queue), queue)
 		}
 	})

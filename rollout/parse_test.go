@@ -31,9 +31,10 @@ func TestParsePlan_RejectsExpensivePatterns(t *testing.T) {
 	}
 	_, err := ParsePlan([]byte(plan("[err.*, 'errors|latency']")))
 	require.NoError(t, err)
-	for _, list := range []string{
+	lists := []string{
 		"['(([a-z]{100}){10})*', errors]", "['" + strings.Repeat("x|", 100) + "errors']", "[" + strings.Repeat("errors, ", 51) + "]",
-	} {
+	}
+	for _, list := range lists {
 		_, err := ParsePlan([]byte(plan(list)))
 		require.ErrorContains(t, err, "at most", list)
 	}

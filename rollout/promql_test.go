@@ -21,9 +21,10 @@ func TestReturnsScalar(t *testing.T) {
 
 // A condition that can never be evaluated causes a warning at the start. It is not an error, because the metric may be a dry run.
 func TestWarnings_ScalarConditionOnVector(t *testing.T) {
-	for condition, query := range map[string]string{
+	queryByCondition := map[string]string{
 		"result > 0.05": "errors", "result[0] > 0.05": "", "len(result) > 0": "", "isNaN(result) || result > 2 * stable": "errors",
-	} {
+	}
+	for condition, query := range queryByCondition {
 		p := &model.Plan{Analysis: model.Analysis{Background: &model.Background{Metrics: []model.Metric{
 			{Name: "errors", FailureCondition: condition, Prometheus: &model.Prometheus{Query: "sum(errors)"}},
 			{Name: "scalar", FailureCondition: condition, Prometheus: &model.Prometheus{Query: "scalar(sum(errors))"}},

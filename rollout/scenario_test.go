@@ -218,9 +218,10 @@ func TestProgressDeadline_CountsOnlyStuckTime(t *testing.T) {
 		require.Equal(t, model.PhaseCompleted, w.rollout(id).Phase)
 		require.NotContains(t, eventKinds(w.rollout(id)), "stalled", "holds do not count")
 	})
-	for on, want := range map[string]model.Phase{
+	phaseByAction := map[string]model.Phase{
 		"none": model.PhaseHolding, "rollback": model.PhaseRolledBack, "pause": model.PhasePaused,
-	} {
+	}
+	for on, want := range phaseByAction {
 		withController(t, func(w *world) {
 			w.createFlag("f")
 			id := w.startRollout(plan(on))

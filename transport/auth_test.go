@@ -53,9 +53,10 @@ func TestAuth_RejectsInvalidCredentials(t *testing.T) {
 		require.Equal(t, "Bearer", a.Header.Get("WWW-Authenticate"), name)
 		require.Equal(t, "application/problem+json", a.Header.Get("Content-Type"), name)
 	}
-	for _, headers := range [][]string{
+	headerSets := [][]string{
 		apitest.BearerHeader(good), {"X-API-Key", good}, {"Authorization", "bearer " + good, "X-API-Key", good},
-	} {
+	}
+	for _, headers := range headerSets {
 		require.Equal(t, http.StatusOK, apitest.Do(t, "GET", web.URL+flagsURL, "", headers...).Status)
 	}
 }

@@ -64,9 +64,10 @@ func startStallingUpstream(t *testing.T, frames ...*hoistv1.FollowResponse) (*ht
 	first.GetSnapshot().Records = append(first.GetSnapshot().Records, flagRecord("dependent", dependent, 5))
 	up.setFollowHandler(func(_ *hoistv1.FollowRequest, send func(*hoistv1.FollowResponse)) error {
 		up.setFollowHandler(func(*hoistv1.FollowRequest, func(*hoistv1.FollowResponse)) error { return errors.New("unavailable") })
-		for _, m := range append([]*hoistv1.FollowResponse{
+		allFrames := append([]*hoistv1.FollowResponse{
 			first, progressFrame("e", 5), differenceFrame(5, 6, flagRecord("newer", "?", 6)),
-		}, frames...) {
+		}, frames...)
+		for _, m := range allFrames {
 			send(m)
 			time.Sleep(time.Millisecond) // the bubble's clock advances once the subscriber is idle or stalled
 		}

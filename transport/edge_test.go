@@ -29,9 +29,10 @@ func TestEdge_RespondsLikeServer(t *testing.T) {
 	web, _ := apitest.StartServer(t, apitest.NewGoldenNode(t))
 	edge := apitest.StartEdge(t, web.URL)
 	second := apitest.StartEdge(t, edge)
-	for _, body := range []string{
+	bodies := []string{
 		`{"context":{"targetingKey":"user-1","country":"DE"}}`, `{"context":{}}`, `{"context":{"targetingKey":""`,
-	} {
+	}
+	for _, body := range bodies {
 		for _, path := range []string{"theme", "split", "dark", "legacy", "hidden", "banner", "nothing", ""} {
 			path = strings.TrimSuffix("/ofrep/v1/evaluate/flags/"+path, "/")
 			want := apitest.Post(t, web.URL+path, body)

@@ -35,10 +35,11 @@ func TestFollow_MixesRecompiledAndIncrementalEdits(t *testing.T) {
 				[]string{"edge", "node", "node"}[i]))
 		}
 		waitForStreamsToCatchUp()
-		for step, edit := range []fsm.EditMembers{
+		edits := []fsm.EditMembers{
 			{Add: keys(1100, 1101)}, {Add: keys(2000, 4200), Remove: keys(0, 5)}, {Add: keys(5000, 5500)},
 			{Remove: keys(5000, 5001)}, {Remove: keys(2000, 4200)},
-		} {
+		}
+		for step, edit := range edits {
 			edit.Scope, edit.Key = apitest.DevScope, "staff"
 			c.node.Write(t, edit)
 			c.node.Write(t,

@@ -437,9 +437,10 @@ func (s *parityServer) sendREST(t *testing.T, request, token string, v parityVar
 	if revision := v.options.ExpectedRevision; revision != nil {
 		r.Header.Set("If-Match", fmt.Sprintf(`"%d"`, *revision))
 	}
-	for name, value := range map[string]string{
+	optionHeaders := map[string]string{
 		"Hoist-Comment": v.options.Comment, "Hoist-Change": v.options.ChangeTitle, "Hoist-Guard": v.options.Guard,
-	} {
+	}
+	for name, value := range optionHeaders {
 		if value != "" {
 			r.Header.Set(name, value)
 		}

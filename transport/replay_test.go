@@ -162,8 +162,8 @@ func writeEndpoints(t *testing.T, s *transport.Server) (patterns []string) {
 		if rest && method != http.MethodGet && strings.HasPrefix(path, "/api/v1/") && !fsm.Reads(verb) {
 			patterns = append(patterns, pattern)
 		}
-		if service, name, ok := strings.Cut(strings.TrimPrefix(pattern, "/hoist.v1."), "/"); !rest &&
-			ok && strings.HasPrefix(pattern, "/hoist.v1.") {
+		service, name, ok := strings.Cut(strings.TrimPrefix(pattern, "/hoist.v1."), "/")
+		if !rest && ok && strings.HasPrefix(pattern, "/hoist.v1.") {
 			found, err := protoregistry.GlobalFiles.FindDescriptorByName(protoreflect.FullName("hoist.v1." + service))
 			require.NoError(t, err)
 			method := found.(protoreflect.ServiceDescriptor).Methods().ByName(protoreflect.Name(name))

@@ -144,10 +144,11 @@ func TestSDK_ReportsCauseOfMissingData(t *testing.T) {
 		break
 	}
 	require.NoError(t, c.Close())
-	for _, cfg := range []client.Config{
+	configs := []client.Config{
 		{}, {Addr: "ftp://x"}, {Addr: "http://x", StaleAfter: -1}, {Addr: "http://x", StaleAfter: 30, StartEmpty: true},
 		{Addr: "http://x", WhenStale: 9},
-	} {
+	}
+	for _, cfg := range configs {
 		_, err := client.Open(t.Context(), cfg)
 		require.Error(t, err)
 	}

@@ -38,9 +38,10 @@ func alertmanagerBody(status string, count int) string {
 }
 
 func TestTrigger_FiresOnceOverRESTAndConnect(t *testing.T) {
-	for name, configure := range map[string]func(*transport.Config){
+	configurations := map[string]func(*transport.Config){
 		"with authentication": apitest.WithAuth, "without": func(*transport.Config) {},
-	} {
+	}
+	for name, configure := range configurations {
 		t.Run(name, func(t *testing.T) {
 			n, secret := nodeWithTrigger(t)
 			web, _ := apitest.StartServer(t, n, configure)
@@ -175,10 +176,11 @@ func TestTrigger_SecretIsNeverRecorded(t *testing.T) {
 		c.Logger = slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	})
 	url, seen := web.URL+"/api/v1/trigger?token="+secret, ""
-	for _, a := range []apitest.Response{
+	responses := []apitest.Response{
 		apitest.Post(t, url, `{"title":"`+url+`"}`), apitest.Post(t, url+"x", ""), apitest.Post(t, url+"&typo=1", ""),
 		apitest.Do(t, http.MethodGet, url, ""), apitest.Do(t, http.MethodGet, web.URL+"/metrics", ""),
-	} {
+	}
+	for _, a := range responses {
 		seen += fmt.Sprint(a)
 	}
 	n.RevokeToken(t, "alarm")

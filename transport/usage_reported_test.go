@@ -205,10 +205,11 @@ func TestUsage_ReportPermissions(t *testing.T) {
 		require.Equal(t, 200, report(token, `{"flags":["theme","unknown","theme"],"whole":true}`).Status)
 		require.Equal(t, 403, report(token, `{"environment":"staging","flags":["theme"]}`).Status)
 	}
-	for _, token := range []string{
+	tokens := []string{
 		n.CreateToken(t, "adm", model.Grant{Role: model.RoleAdmin}), n.CreateToken(t, "cli", apitest.ClientGrant()),
 		n.CreateToken(t, "brk", model.Grant{Kind: model.TokenBreakGlass, Environments: []string{"dev"}}),
-	} {
+	}
+	for _, token := range tokens {
 		got := report(token, `{"flags":["theme"]}`)
 		require.Equal(t, 403, got.Status, got.Body)
 		require.Contains(t, got.Body, "use a server token")

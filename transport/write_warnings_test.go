@@ -128,9 +128,10 @@ func TestWarnings_RemovingFlagInUse(t *testing.T) {
 					require.Contains(t, warnings[0], inUse)
 				}
 				var id string
-				for _, o := range []*hoistv1.WriteOptions{
+				writeOptions := []*hoistv1.WriteOptions{
 					{DryRun: true}, {DryRun: true, ChangeTitle: "clean up"}, {ChangeTitle: "clean up"},
-				} {
+				}
+				for _, o := range writeOptions {
 					receipt, err := write(f, o)
 					check(receipt.GetWarnings(), err)
 					id = receipt.GetChangeId()

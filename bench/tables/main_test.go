@@ -54,8 +54,8 @@ func TestGoals_RejectOutputWithoutMeasurements(t *testing.T) {
 }
 
 func TestCheckNames_RejectsUnknownName(t *testing.T) {
-	if err := checkNames([]string{"ofrep", "baselines", "baselines/grpc", "baselines/nope"}); err == nil ||
-		!strings.Contains(err.Error(), `"baselines/nope"`) {
+	err := checkNames([]string{"ofrep", "baselines", "baselines/grpc", "baselines/nope"})
+	if err == nil || !strings.Contains(err.Error(), `"baselines/nope"`) {
 		t.Fatalf("got %v", err)
 	}
 }

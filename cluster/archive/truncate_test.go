@@ -12,9 +12,10 @@ import (
 )
 
 func TestTruncateAfter_KeepsPrefixAndSetsRestAside(t *testing.T) {
-	for name, at := range map[string]uint64{
+	positions := map[string]uint64{
 		"in the last file": 33_000, "in a full file": 20_000, "between files": 16_384, "at the beginning": 0,
-	} {
+	}
+	for name, at := range positions {
 		t.Run(name, func(t *testing.T) {
 			if testing.Short() && at != 20_000 {
 				t.Skip("one cut is enough for the race detector, under which filling an archive takes seconds")

@@ -229,9 +229,10 @@ func TestDisk_HangFailsNodeAndTriggersFailover(t *testing.T) {
 // Raft makes a leader step down when it cannot write. But the node could be reelected, as a follower it would request the same entries
 // forever, and a failed term write would make Raft panic.
 func TestDisk_FailingLeaderIsReplaced(t *testing.T) {
-	for name, fail := range map[string]func(*clustertest.Disk, error){
+	failures := map[string]func(*clustertest.Disk, error){
 		"entries": (*clustertest.Disk).Fail, "terms too": (*clustertest.Disk).FailAll,
-	} {
+	}
+	for name, fail := range failures {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := clustertest.Start(t, clustertest.Options{Logger: testLogger()})

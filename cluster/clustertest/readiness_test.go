@@ -60,9 +60,10 @@ func TestReadiness_CatchesUpBeforeServing(t *testing.T) {
 
 // Without any reachable peer, a server serves its local data and reports its age.
 func TestReadiness_ServesWithTrueAgeWhenIsolated(t *testing.T) {
-	for profile, patience := range map[cluster.Profile]time.Duration{
+	timeouts := map[cluster.Profile]time.Duration{
 		cluster.ProfileLAN: 3 * time.Second, cluster.ProfileWAN: 15 * time.Second,
-	} {
+	}
+	for profile, patience := range timeouts {
 		t.Run(string(profile), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := clustertest.Start(t, clustertest.Options{Profile: profile})

@@ -59,8 +59,8 @@ func findImpureUses(t *testing.T, path string) []string {
 	ast.Inspect(file, func(n ast.Node) bool {
 		switch n := n.(type) {
 		case *ast.SelectorExpr:
-			if on, ok := n.X.(*ast.Ident); ok && clock != "" && on.Name == clock &&
-				slices.Contains([]string{"Now", "Since", "Until"}, n.Sel.Name) {
+			on, ok := n.X.(*ast.Ident)
+			if ok && clock != "" && on.Name == clock && slices.Contains([]string{"Now", "Since", "Until"}, n.Sel.Name) {
 				found = append(found, "reads the clock with time."+n.Sel.Name)
 			}
 		case *ast.GoStmt:

@@ -61,12 +61,13 @@ func requireRoundTripResults(
 // Native hoist flags give the same results in flagd's Go engine, for attributes of any type.
 func TestFlagdExport_MatchesGoEngine(t *testing.T) {
 	text, n := "flags:\n", 0
-	for _, clause := range []string{
+	clauses := []string{
 		`in, values: [pro, 1, false]`, `in, values: [a, b, c, "7", pro, 1, 2, 3, 4, 5]`, `in, values: [5, true], coerce: true`,
 		`starts-with, values: [pr, ü]`, `ends-with, values: [ro]`, `contains, values: [r]`,
 		`gte, values: [5]`, `gte, values: [1], as: number`,
 		`modulo, values: [3, 2]`, `gt, values: [p], as: text`,
-	} {
+	}
+	for _, clause := range clauses {
 		for _, more := range []string{"", ", negate: true", ", scalar: true", ", scalar: true, ifMissing: true"} {
 			text += fmt.Sprintf(
 				`  - {key: %s, type: number, enabled: true, variants: [{key: a, value: 1}, {key: b, value: 2}], default: {variant: b},
@@ -81,10 +82,11 @@ func TestFlagdExport_MatchesGoEngine(t *testing.T) {
 	require.NoError(t, err)
 	var q engineInput
 	var want []map[string]flagResult
-	for _, x := range (list{
+	attributeValues := list{
 		nil, "", "pro", "über", "5", "5x", "true", 0, 1, 5, 7, -1, 2.5, true, false, object{"n": 2},
 		list{}, list{0, "pro"}, list{nil, true, list{}},
-	}) {
+	}
+	for _, x := range attributeValues {
 		var context evaluator.Context
 		require.NoError(t, evaluator.ParseContext(encodeJSON(t, object{"x": x}), &context))
 		responses := map[string]flagResult{}

@@ -212,9 +212,8 @@ func (d *deployment) evaluateAllFlags(t *testing.T, users []string) map[string][
 // sumMetric returns the sum of a metric's series that contain all labels.
 func (d *deployment) sumMetric(t *testing.T, url, name string, labels ...string) (sum int) {
 	for line := range strings.Lines(string(sendRequest(t, http.MethodGet, url+"/metrics", d.adminToken, ""))) {
-		if strings.HasPrefix(line, name+"{") && !slices.ContainsFunc(labels, func(label string) bool {
-			return !strings.Contains(line, label)
-		}) {
+		isMissing := func(label string) bool { return !strings.Contains(line, label) }
+		if strings.HasPrefix(line, name+"{") && !slices.ContainsFunc(labels, isMissing) {
 			n, err := strconv.Atoi(strings.TrimSpace(line[strings.LastIndexByte(line, ' '):]))
 			require.NoError(t, err)
 			sum += n

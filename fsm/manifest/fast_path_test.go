@@ -117,9 +117,10 @@ func TestFastPath_MatchesLibraryOnMutatedFiles(t *testing.T) {
 }
 
 func TestFastPath_JSONNeedsNoNodes(t *testing.T) {
-	for _, text := range []string{
+	documents := []string{
 		jsonFile, "\ufeff\n" + strings.ReplaceAll(jsonFile, "\n", "\r\n"), strings.ReplaceAll(jsonFile, "\n", ""),
-	} {
+	}
+	for _, text := range documents {
 		requireFastPathMatchesLibrary(t, text)
 		p := readSources([]Source{{Data: []byte(text)}}, false)
 		require.Empty(t, p.findings)
@@ -134,9 +135,10 @@ func TestFastPath_SimpleFilesNeedNoNodes(t *testing.T) {
 	content, _ := Parse(Source{Data: []byte(simpleYAMLFile)})
 	exported, err := Export(content)
 	require.NoError(t, err)
-	for _, text := range []string{
+	documents := []string{
 		simpleYAMLFile, "---\n" + simpleYAMLFile, "\ufeff" + strings.ReplaceAll(simpleYAMLFile, "\n", "\r\n"), string(exported),
-	} {
+	}
+	for _, text := range documents {
 		requireFastPathMatchesLibrary(t, text)
 		p := readSources([]Source{{Data: []byte(text)}}, false)
 		require.Len(t, p.objects, 4)

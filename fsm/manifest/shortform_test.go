@@ -35,9 +35,10 @@ func TestParse_ShortFormEqualsLongForm(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			var records []string
-			for _, text := range []string{
+			documents := []string{
 				"flags: [{key: a, " + c.long + "}]", "flags: [{key: a, " + c.short + "}]", "flags:\n- {key: a, " + c.short + "}\n",
-			} {
+			}
+			for _, text := range documents {
 				content, findings := Parse(Source{Data: []byte(text)})
 				require.False(t, findings.Failed(), findings.String())
 				records = append(records, string(content.Flags[0].Canonical()))

@@ -39,10 +39,11 @@ func TestSyntax_ReportsPositionAndReason(t *testing.T) {
 
 // A failed export leaves an empty file, which would otherwise delete flags.
 func TestParse_RejectsEmptyFile(t *testing.T) {
-	for text, sound := range map[string]bool{
+	documents := map[string]bool{
 		"": false, "# flags:\n": false, "---\n---\n": false, "{}\n": false, "flags: []\n": true, "segments:\n": true,
 		"---\n---\nflags: []\n": true,
-	} {
+	}
+	for text, sound := range documents {
 		_, findings := manifest.Parse(manifest.Source{Name: "f.yaml", Data: []byte(text)})
 		require.Equal(t, sound, len(findings) == 0, "%q: %v", text, findings)
 	}
@@ -52,9 +53,10 @@ func TestParse_RejectsEmptyFile(t *testing.T) {
 func TestParse_AcceptsGeneratedJSON(t *testing.T) {
 	const text = `{"flags": [{"key": "a", "type": "string", "variants": [{"key": "x", "value": "%s"}, {"key": "y", "value": "y"}],
 		"default": {"split": {"weights": [{"variant": "x", "weight": 50000.0}, {"variant": "y", "weight": 50000.00}]}}}]}`
-	for escaped, want := range map[string]string{
+	escapes := map[string]string{
 		`\ud83d\ude00 \u00e9`: "\U0001F600 é", `\\ud83d\\ude00 \uD83D\uDE00`: `\ud83d\ude00 ` + "\U0001F600",
-	} {
+	}
+	for escaped, want := range escapes {
 		content, findings := manifest.Parse(manifest.Source{Name: "f.json", Data: []byte(strings.Replace(text, "%s", escaped, 1))})
 		require.Empty(t, findings)
 		require.Equal(t, want, content.Flags[0].Variants[0].Value.AsString())

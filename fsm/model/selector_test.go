@@ -14,10 +14,11 @@ import (
 
 func TestSelector_Check(t *testing.T) {
 	require.Empty(t, model.Selector{"key:*", "key:checkout.*-v2", "owner:Team Payments", "owner:@acme/search"}.Check("/scope"))
-	for _, term := range []string{
+	terms := []string{
 		"", "checkout", "Key:a", "key:", "key:a?", "key:a b", "key:.a", "owner:", "owner: a", "owner:pay*", "owner:a\nb",
 		"owner:\xff", "owner:" + strings.Repeat("a", 257),
-	} {
+	}
+	for _, term := range terms {
 		problems := model.Selector{"key:a", term}.Check("/scope")
 		require.Len(t, problems, 1, "%q", term)
 		require.Equal(t, "/scope/1", problems[0].Field)

@@ -67,9 +67,10 @@ func TestLoad_PrefersEmbeddedDatabase(t *testing.T) {
 
 	daily, err := rollout.NewCalendar("0 9 * * *", "Europe/Berlin")
 	require.NoError(t, err)
-	for now, want := range map[string]string{
+	cases := map[string]string{
 		"2030-12-24T00:00:00Z": "2030-12-24T08:00:00Z", "2030-07-01T00:00:00Z": "2030-07-01T07:00:00Z",
-	} {
+	}
+	for now, want := range cases {
 		from, err := time.Parse(time.RFC3339, now)
 		require.NoError(t, err)
 		next, err := daily.Next(from)
@@ -79,9 +80,10 @@ func TestLoad_PrefersEmbeddedDatabase(t *testing.T) {
 }
 
 func TestLoad_ValidatesNames(t *testing.T) {
-	for name, want := range map[string]string{
+	zoneNames := map[string]string{
 		"": "UTC", "UTC": "UTC", "America/New_York": "America/New_York", "US/Pacific": "US/Pacific", "Moon/Base": "Moon/Base",
-	} {
+	}
+	for name, want := range zoneNames {
 		location, err := zone.Load(name)
 		require.NoError(t, err, name)
 		require.Equal(t, want, location.String())

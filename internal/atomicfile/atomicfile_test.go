@@ -91,8 +91,9 @@ func TestWrite_SyncsFileAndDirectories(t *testing.T) {
 	output, err := traced.CombinedOutput()
 	require.NoError(t, err, string(output))
 	var calls []string
-	for _, m := range regexp.MustCompile(`(fsync|rename).*?[<"](DIR[^>"]*)`).
-		FindAllStringSubmatch(strings.ReplaceAll(string(output), dir, "DIR"), -1) {
+	matches := regexp.MustCompile(`(fsync|rename).*?[<"](DIR[^>"]*)`).
+		FindAllStringSubmatch(strings.ReplaceAll(string(output), dir, "DIR"), -1)
+	for _, m := range matches {
 		calls = append(calls, m[1]+" "+m[2])
 	}
 	require.Equal(t, []string{"fsync DIR/a", "fsync DIR", "fsync DIR/a/b/file.tmp", "rename DIR/a/b/file.tmp", "fsync DIR/a/b"},

@@ -30,10 +30,11 @@ func TestParse_AcceptsGoUnitsDaysAndWeeks(t *testing.T) {
 }
 
 func TestParse_RejectsInvalidInput(t *testing.T) {
-	for _, text := range []string{
+	inputs := []string{
 		"", "7", "d", ".d", "7d0", "7 d", "7days", "7D", "1y", "1mo", "1..5d", "1d-1h", "--1d", "1,5d", "P7D", "7d\n",
 		"106752d", "15251w", "106751d24h", "99999999999999999999d",
-	} {
+	}
+	for _, text := range inputs {
 		_, err := duration.Parse(text)
 		assert.ErrorContains(t, err, "invalid duration "+strconv.Quote(text))
 	}

@@ -163,9 +163,8 @@ func (c claimChecker) checkStatements(key string, d *difference) {
 			if a.values != nil {
 				related = hasValue(user, a.attribute, a.values) && (a.exact || related)
 			}
-			if !related || slices.ContainsFunc(a.earlier, func(e *decision) bool {
-				return applies(after, e, user) && !assignedResult(e.serve, user).next
-			}) {
+			decidesUser := func(e *decision) bool { return applies(after, e, user) && !assignedResult(e.serve, user).next }
+			if !related || slices.ContainsFunc(a.earlier, decidesUser) {
 				continue
 			}
 			covered = true

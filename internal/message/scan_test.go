@@ -169,8 +169,8 @@ func (s *scanner) reachable(queue []types.Object) map[types.Object]bool {
 	seen := map[types.Object]bool{}
 	for ; len(queue) > 0; queue = queue[1:] {
 		object := queue[0]
-		if seen[object] || s.declarations[object] == nil ||
-			slices.ContainsFunc(neverStored, func(p string) bool { return matchesName(p, s.names[object]) }) {
+		matchesObject := func(p string) bool { return matchesName(p, s.names[object]) }
+		if seen[object] || s.declarations[object] == nil || slices.ContainsFunc(neverStored, matchesObject) {
 			continue
 		}
 		seen[object] = true

@@ -79,10 +79,11 @@ func TestSetCAFile_Formats(t *testing.T) {
 		require.NoError(t, SetCAFile(writeCAFile(t, content)), name)
 		require.True(t, want.Equal(TLSConfig().RootCAs), "%s: the system's CAs and the file's", name)
 	}
-	for content, want := range map[string]string{
+	errorByContent := map[string]string{
 		"": "no PEM certificate", "\x30\x82\x03": "no PEM certificate", ca + ca[:200]: "certificate 2 is truncated",
 		"-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n" + ca: "certificate 1: x509",
-	} {
+	}
+	for content, want := range errorByContent {
 		require.ErrorContains(t, CheckCAFile(writeCAFile(t, content)), want)
 	}
 }

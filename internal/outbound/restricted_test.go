@@ -71,9 +71,10 @@ func TestAllowlist_Entries(t *testing.T) {
 	} {
 		require.Equal(t, c.allowed, mustParseAllowlist(t, c.entry).Check(c.host, netip.MustParseAddr(c.address)) == nil, c)
 	}
-	for _, entry := range []string{
+	entries := []string{
 		"", "*", "*.", "10.0.0.0/33", "10.0.0", "hooks.test:443", "https://hooks.test", "a.*.test", "::ffff:10.0.0.1",
-	} {
+	}
+	for _, entry := range entries {
 		_, err := ParseAllowlist([]string{entry})
 		require.ErrorContains(t, err, "invalid entry", entry)
 	}

@@ -13,9 +13,10 @@ import (
 
 func TestCompile_MatchesLikeRegexp(t *testing.T) {
 	inputs := []string{"", "1", "abc", "ABC1", "äöü", "abc\n", "x\nabc", "abc)", " abc", "abcd"}
-	for _, text := range []string{
+	patterns := []string{
 		`^\pL{3}$`, `(?i)^\pL{3}1$`, `^\pL{3}$|^1$`, `(?m)^\pL{3}$`, `^\pL{3}\Q)`, `\pL{4}|`, `^(?P<a>\pL{3})?$`,
-	} {
+	}
+	for _, text := range patterns {
 		compiled, err := pattern.Compile(text)
 		require.NoError(t, err)
 		require.NotEqual(t, text, compiled.String(), "the pattern is too small to test the rewrite")
@@ -36,9 +37,10 @@ func TestCompile_KeepsOrdinaryPatternsFast(t *testing.T) {
 }
 
 func TestMeasure_BoundsRetainedMemory(t *testing.T) {
-	for _, text := range []string{
+	costlyPatterns := []string{
 		`^\pL{990}1$`, `^\pL{250}$`, `^(\pL\b){60}$`, "^" + strings.Repeat(`\pL`, 80) + "$", `(?i)^[\pL\pN]{1,120}$`,
-	} {
+	}
+	for _, text := range costlyPatterns {
 		size, err := pattern.Measure(text)
 		require.NoError(t, err)
 		var before, after runtime.MemStats

@@ -59,16 +59,18 @@ func TestRoundTrip_SendsTokenOnlyToItsURL(t *testing.T) {
 
 func TestRoundTrip_RejectsUnlistedAddresses(t *testing.T) {
 	b := mustParseRegistry(t, "prometheus: {url: 'https://Metrics.example.com/prom/'}")
-	for _, address := range []string{
+	allowedAddresses := []string{
 		"https://metrics.example.com/prom", "https://metrics.example.com:443/prom/api/v1/query", "https://{{args.host}}/",
-	} {
+	}
+	for _, address := range allowedAddresses {
 		require.NoError(t, b.Covers(address), address)
 	}
-	for _, address := range []string{
+	rejectedAddresses := []string{
 		"http://metrics.example.com/prom", "https://metrics.example.com/", "https://metrics.example.com:8443/prom",
 		"https://metrics.example.com/prom/../admin", "https://metrics.example.com/prom/%2e%2e/admin",
 		"https://metrics.example.com.evil.test/prom",
-	} {
+	}
+	for _, address := range rejectedAddresses {
 		require.ErrorContains(t, b.Covers(address), "not under any url in the servers' metrics_file", address)
 	}
 	other := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { t.Error("it was asked") }))
@@ -96,9 +98,10 @@ func TestRoundTrip_UsesEnvironmentProxy(t *testing.T) {
 	near := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "directly") }))
 	defer near.Close()
 	b := mustParseRegistry(t, "far: {url: 'http://metrics.test/prom'}\nnear: {url: '"+near.URL+"'}")
-	for address, want := range map[string]string{
+	routeByAddress := map[string]string{
 		"http://metrics.test/prom/x": "through the proxy to http://metrics.test/prom/x", near.URL: "directly",
-	} {
+	}
+	for address, want := range routeByAddress {
 		got, err := httpGet(t, b, address)
 		require.NoError(t, err)
 		require.Equal(t, want, got)
@@ -126,16 +129,18 @@ func TestParse_ReportsInvalidProviders(t *testing.T) {
 
 func TestCovers_RejectsAmbiguousAddress(t *testing.T) {
 	const file = "shop: {url: 'https://mimir.test/prom'}\nads: {url: '%s'}"
-	for _, same := range []string{
+	sameAddresses := []string{
 		"https://mimir.test/prom", "https://mimir.test/prom/", "HTTPS://Mimir.test/prom",
 		"https://mimir.test:443/prom", "https://mimir.test/pr%6fm",
-	} {
+	}
+	for _, same := range sameAddresses {
 		require.ErrorContains(t, mustParseRegistry(t, fmt.Sprintf(file, same)).Covers("https://mimir.test/prom"),
 			"sources ads and shop have the same url", same)
 	}
-	for _, other := range []string{
+	otherAddresses := []string{
 		"http://mimir.test/prom", "https://mimir.test:8443/prom", "https://mimir.test/prom/ads", "https://mimir.test",
-	} {
+	}
+	for _, other := range otherAddresses {
 		require.NoError(t, mustParseRegistry(t, fmt.Sprintf(file, other)).Covers("https://mimir.test/prom"), other)
 	}
 	_, err := access.Parse([]byte("shop: {url: 'https://mimir.test', headers: {X-Scope-OrgID: shop, x-scope-orgid: ads}}"))

@@ -86,10 +86,11 @@ func TestGuard_AppliesToSourcesAndTokenEndpoints(t *testing.T) {
 	}
 	require.ErrorContains(t, get("", "source://s"), "guarded")
 	for _, address := range []string{"source://s", forbidden.URL} {
-		for _, settings := range []string{
+		cases := []string{
 			"allow_post: true", "header_files: {A: " + secret + "}", "basic_auth: {username: u, password_file: " + secret + "}",
 			"sigv4: {region: r, access_key_id: a, secret_access_key_file: " + secret + "}",
-		} {
+		}
+		for _, settings := range cases {
 			require.ErrorContains(t, get(settings, address), "guarded", settings)
 		}
 		require.Regexp(t, "token endpoint: .*guarded",

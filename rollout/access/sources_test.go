@@ -69,17 +69,19 @@ func TestRoundTrip_ResolvesNamedSources(t *testing.T) {
 			"Shop_1: {url: '%s/prom/', headers: {X-Scope-OrgID: shop}}\nads: {url: '%[1]s/prom', header_files: {X-Scope-OrgID: %s}}",
 			echo, writeSecretFile(t, "1")))
 	require.Equal(t, []string{"Shop_1", "ads"}, b.Names())
-	for address, want := range map[string]string{
+	cases := map[string]string{
 		"source://Shop_1": "shop /prom/", "source://Shop_1/a%2Fb?x=1": "shop /prom/a%2Fb?x=1", "source://ads?x=1": "1 /prom?x=1",
-	} {
+	}
+	for address, want := range cases {
 		got, err := httpGet(t, b, address)
 		require.NoError(t, err)
 		require.Equal(t, want, got)
 	}
-	for address, want := range map[string]string{
+	errorByAddress := map[string]string{
 		"source://typo/{{args.x}}": "which has Shop_1, ads", "source://ads/../admin": "leaves the url",
 		"source://ads/%2e%2e/admin": "leaves the url", echo + "/prom/x": "sources Shop_1 and ads have the same url",
-	} {
+	}
+	for address, want := range errorByAddress {
 		require.ErrorContains(t, b.Covers(address), want)
 		_, err := httpGet(t, b, address)
 		require.ErrorContains(t, err, want)
@@ -97,9 +99,10 @@ func TestRoundTrip_PostNeedsPermission(t *testing.T) {
 		return web.New(b).Query(t.Context(), rollout.Query{Address: address, Post: true, Body: "{}", ContentType: "application/json"})
 	}
 	b := mustParseRegistry(t, fmt.Sprintf("open: {url: '%s/open', allow_post: true}\nshut: {url: '%[1]s/shut'}", echo))
-	for address, b := range map[string]*access.Registry{
+	registryByAddress := map[string]*access.Registry{
 		"source://shut": b, "source://shut/api/v1/query": b, echo + "/shut": b, echo: none,
-	} {
+	}
+	for address, b := range registryByAddress {
 		require.ErrorContains(t, b.Allows(model.MetricProvider{Address: address, Post: true}), "allow_post")
 		_, err := post(b, address)
 		require.ErrorContains(t, err, "allow_post")
@@ -122,8 +125,8 @@ func TestOAuth2_CachesAndRenewsToken(t *testing.T) {
 	})
 	metrics := startServer(t, func(w http.ResponseWriter, r *http.Request) {
 		var n int32
-		if _, err := fmt.Sscanf(r.Header.Get("Authorization"), "Bearer token-%d", &n); err != nil ||
-			n < oldest.Load() || r.FormValue("query") != "up" {
+		_, scanErr := fmt.Sscanf(r.Header.Get("Authorization"), "Bearer token-%d", &n)
+		if scanErr != nil || n < oldest.Load() || r.FormValue("query") != "up" {
 			w.WriteHeader(http.StatusUnauthorized)
 			return
 		}
@@ -155,10 +158,11 @@ func TestOAuth2_CachesAndRenewsToken(t *testing.T) {
 
 func TestSigV4_SignsQueryAndBody(t *testing.T) {
 	t.Setenv("AWS_EC2_METADATA_DISABLED", "true")
-	for name, value := range map[string]string{
+	variables := map[string]string{
 		"AWS_ACCESS_KEY_ID": "AKID", "AWS_SECRET_ACCESS_KEY": secret, "AWS_SESSION_TOKEN": "session", "AWS_PROFILE": "",
 		"AWS_CONFIG_FILE": os.DevNull, "AWS_SHARED_CREDENTIALS_FILE": os.DevNull,
-	} {
+	}
+	for name, value := range variables {
 		t.Setenv(name, value)
 	}
 	// The mock signs the request as it arrived, so any change after signing is a mismatch.
@@ -242,11 +246,12 @@ func TestRoundTrip_RedactsEchoedSecrets(t *testing.T) {
 		}
 	})
 	path := writeSecretFile(t, secret)
-	for _, settings := range []string{
+	cases := []string{
 		"bearer_token_file: " + path, "basic_auth: {username: u, password_file: " + path + "}", "headers: {X-Api-Key: s3cr3t-inline}",
 		"header_files: {X-Api-Key: " + writeSecretFile(t, "Token "+secret) + "}", "oauth2: {token_url: '" +
 			echo + "/token', client_id: c, client_secret_file: " + path + "}",
-	} {
+	}
+	for _, settings := range cases {
 		b := mustParseRegistry(t, "s: {url: '"+echo+"', "+settings+"}")
 		for _, mode := range []string{"ok", "error", "redirect"} {
 			got, err := prometheus.New(b).Query(t.Context(), rollout.Query{Address: "source://s/" + mode, Text: "up"})
@@ -259,10 +264,11 @@ func TestRoundTrip_RedactsEchoedSecrets(t *testing.T) {
 }
 
 func TestRoundTrip_RedactsEveryJSONSpelling(t *testing.T) {
-	for _, spelling := range []string{
+	spellings := []string{
 		`s3cr3t+a/b\u003d1`, `s3cr3t\u002Ba\/b\u003D1`, `\u00733cr3t+a/b=1`,
 		`s3cr3t\u00252Ba%2Fb%3D1`, `{\"token\":\"s3cr3t+a/b\\u003d1\"}`,
-	} {
+	}
+	for _, spelling := range spellings {
 		for _, status := range []int{http.StatusOK, http.StatusUnauthorized} {
 			address := startServer(t, func(w http.ResponseWriter, _ *http.Request) {
 				w.WriteHeader(status)
@@ -294,9 +300,10 @@ func TestOAuth2_ErrorsRevealNothingAndRedirectsAreNotFollowed(t *testing.T) {
 		w.WriteHeader(http.StatusUnauthorized)
 		fmt.Fprintf(w, `{"error":"invalid_client","error_description":%q}`, r.FormValue("client_secret"))
 	})
-	for tokenURL, want := range map[string]string{
+	errorByURL := map[string]string{
 		tokens + "/redirect": "307", tokens: "401 Unauthorized invalid_client", "http://" + closed[0]: "connection refused",
-	} {
+	}
+	for tokenURL, want := range errorByURL {
 		_, err := httpGet(t, mustParseRegistry(t, oauthSourceYAML(unreached, tokenURL, writeSecretFile(t, secret))), "source://s")
 		require.ErrorContains(t, err, want)
 		require.NotRegexp(t, `s3cr3t|127\.0\.0\.1`, err.Error())

@@ -205,9 +205,10 @@ func TestConvert_DryRunAppliesToOneAnalysis(t *testing.T) {
 }
 
 func TestConvert_ZeroPauseIsNotManual(t *testing.T) {
-	for duration, want := range map[string]model.Duration{
+	durations := map[string]model.Duration{
 		"duration: 0": 1000, `duration: "0"`: 1000, "duration: 0s": 1000, "duration: 5": 5000, "": 0, "duration: null": 0,
-	} {
+	}
+	for duration, want := range durations {
 		plan, notes, err := convertCanary(t,
 			"      steps: [{setWeight: 5}, {pause: {"+duration+"}}, {setWeight: 50}, {pause: {duration: 1m}}]", nil)
 		require.NoError(t, err, duration)

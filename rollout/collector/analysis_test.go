@@ -179,10 +179,11 @@ func TestIngest_UnusableAttributesAreReported(t *testing.T) {
 	c := newCluster(t)
 	current := c.restartWithAnalysis(model.ExperimentPlan{Metric: "purchases", Covariate: "spend", Breakdown: []string{"country", "plan"}})
 	s := c.startLeader()
-	for i, attributes := range []map[string]string{
+	attributeSets := []map[string]string{
 		{"spend": "much"}, {"spend": "NaN"}, {"spend": "1e10"}, {"country": strings.Repeat("x", 65)},
 		{"country": "\x1b[2J"}, {"country": "a\nb"}, {"country": "\xff"},
-	} {
+	}
+	for i, attributes := range attributeSets {
 		require.Equal(t, map[collector.Result]int{collector.Counted: 1, collector.BadAttribute: 1},
 			s.sendEvents(collector.Events{Exposures: []collector.Exposure{exposureWithAttributes(i, attributes)}}), "%q", attributes)
 	}

@@ -103,9 +103,10 @@ func TestRolloutResultOf_NamesTheMisspeltEvent(t *testing.T) {
 // Every user converts 50 ms after the evaluation.
 func TestIngest_ToleratesImpreciseTimestamps(t *testing.T) {
 	const users = 200
-	for behind, want := range map[time.Duration]collector.Result{
+	resultByLag := map[time.Duration]collector.Result{
 		0: collector.Counted, 2 * time.Second: collector.Counted, 5 * time.Second: collector.BeforeExposure,
-	} {
+	}
+	for behind, want := range resultByLag {
 		t.Run(fmt.Sprint("whole seconds of a clock that is behind by ", behind), func(t *testing.T) {
 			c := newCluster(t)
 			s := c.startLeader()

@@ -11,9 +11,10 @@ import (
 )
 
 func TestAccount_ToleranceMovesOnlyTheStartOfTheWindow(t *testing.T) {
-	for offset, want := range map[float64]outcomes.Match{
+	matchByOffset := map[float64]outcomes.Match{
 		-3.1: outcomes.BeforeExposure, -3: outcomes.InWindow, 300: outcomes.InWindow, 300.15: outcomes.AfterWindow,
-	} {
+	}
+	for offset, want := range matchByOffset {
 		for _, outcomeFirst := range []bool{false, true} {
 			a := outcomes.New(outcomes.Config{
 				Start: startTime, Arms: 2, Metrics: []outcomes.Metric{purchaseMetric}, Tolerance: 3 * time.Second,

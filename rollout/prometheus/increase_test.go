@@ -67,9 +67,10 @@ func TestRealPrometheus_IncreaseCountsEveryRequestOnce(t *testing.T) {
 		require.Equal(t, map[string]int64{"steady": 38, "restarts": 50, "replaced": 33, "unscraped": 40}, all)
 		require.EqualValues(t, 2, bad, "the first error makes its series")
 	}
-	for series, want := range map[model.Counter]string{
+	expectedBySeries := map[model.Counter]string{
 		"seconds": "grew by 0.25", "nothing": "grew by NaN", "negative": "grew by -1", "bad{v=}": "parse error",
-	} {
+	}
+	for series, want := range expectedBySeries {
 		c.Events = "sum by (v) (" + series + ")"
 		_, _, err := source.Increase(t.Context(), c, minute(0), minute(1))
 		require.ErrorContains(t, err, want)

@@ -132,9 +132,10 @@ func TestRealPrometheus_RetentionShorterThanBudgetPeriod(t *testing.T) {
 	require.NoError(t, err, "%s", output)
 	address := startPrometheus(t, binary, dir, "")
 	sources := rollout.Sources{Prometheus: prometheus.New(http.DefaultTransport)}
-	for period, words := range map[model.Duration]string{
+	expectedByPeriod := map[model.Duration]string{
 		96 * 3_600_000: `of 4 days for 99% spent, counted over about (1.9|2|2.1) days:`, 45 * 3_600_000: "of 1.9 days for 99% spent; burn",
-	} {
+	}
+	for period, words := range expectedByPeriod {
 		budget := &model.Budget{
 			Objective: 0.99, Period: period, Address: address, Bad: "0 * rate(requests_total[{{window}}])",
 			Total: "rate(requests_total[{{window}}])",

@@ -27,10 +27,11 @@ const (
 
 func TestParseLine_RejectsDamagedLine(t *testing.T) {
 	require.Equal(t, quarterSplitLine, mustParseLine(t, quarterSplitLine).Line())
-	for _, text := range []string{
+	inputs := []string{
 		"", quarterSplitLine + ",x", quarterSplitLine + "|x", "7|one|u||v1|5,v1",
 		"7|one|u||v1|0,v1,0,v2", "7|one|u||v1|0,", "7|one|u|z|v1|0,v1",
-	} {
+	}
+	for _, text := range inputs {
 		_, err := ParseLine("shop", text)
 		require.Error(t, err, text)
 	}

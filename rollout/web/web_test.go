@@ -79,9 +79,10 @@ func TestVerifier_PlainText(t *testing.T) {
 	metric := model.Metric{Name: "health", SuccessCondition: `result == "OK"`, Web: &model.Web{}}
 	plan := &model.Plan{Steps: []model.Step{{Analysis: &model.StepAnalysis{Metrics: []model.Metric{metric}}}}}
 	v := &rollout.Verifier{Plan: plan, Read: func(_ *model.Metric, raw []byte) (any, error) { return web.Read(raw, "") }}
-	for verdict, accepted := range map[model.Verdict]bool{
+	verdicts := map[model.Verdict]bool{
 		model.VerdictSuccessful: true, model.VerdictError: true, model.VerdictFailed: false,
-	} {
+	}
+	for verdict, accepted := range verdicts {
 		got := v.Measured(&model.MeasuredRecord{
 			Kind: model.RunInline, Metric: "health", Measurement: model.Measurement{Verdict: verdict},
 			Raw: model.NewRawResponse([]byte("OK")),

@@ -146,9 +146,10 @@ func TestListeners_AppliesFilters(t *testing.T) {
 
 // A name that the state machine rejects would block all subscribers. A receiver without events is used only if a plan can name it.
 func TestParse_SubscriberNameMustBeKey(t *testing.T) {
-	for name, good := range map[string]bool{
+	names := map[string]bool{
 		"on-call": true, "On.Call_2": true, "On Call Team": false, "-a": false, "": false, "é": false, strings.Repeat("a", 129): false,
-	} {
+	}
+	for name, good := range names {
 		for events, rejected := range map[string]bool{"": false, `, events: ["*"]`: !good} {
 			_, err := webhook.Parse(fmt.Appendf(nil, `%q: {url: "https://x.example/", format: slack%s}`, name, events))
 			if rejected {
@@ -162,7 +163,7 @@ func TestParse_SubscriberNameMustBeKey(t *testing.T) {
 
 // A pattern that matches nothing is rejected, because its receiver would get no notifications. All event types in the manual are known.
 func TestParse_ValidatesEventPatterns(t *testing.T) {
-	for _, pattern := range []string{
+	validPatterns := []string{
 		"*", "*.*", "flag.*", "*.frozen", "rollout.paused", "rollout.no-data", "rollout.caught_up",
 		"rollout.kill-all", "route.*", "route.created",
 		"route.changed", "route.deleted", "segment.changed", "flag.created", "flag.restored",
@@ -170,13 +171,15 @@ func TestParse_ValidatesEventPatterns(t *testing.T) {
 		"change.overridden", "change.failed", "change.sent_back", "promotion.executed",
 		"promotion.rollback_requested", "review.approved", "experiment.shipped",
 		"schedule.moved", "metric.created", "token.revoked", "tenant.created",
-	} {
+	}
+	for _, pattern := range validPatterns {
 		require.True(t, rollout.KnownEvent(pattern), pattern)
 	}
-	for _, pattern := range []string{
+	invalidPatterns := []string{
 		"", "rollout.paussed", "rollout.pause", "rollout.killed", "route.killed", "routes.*",
 		"flag.executed", "session.*", "person.*", "batch.*", "*.kill", "killed",
-	} {
+	}
+	for _, pattern := range invalidPatterns {
 		require.False(t, rollout.KnownEvent(pattern), pattern)
 	}
 }

@@ -51,10 +51,11 @@ func TestTargets_DeliversEachFormatSigned(t *testing.T) {
 		w.WriteHeader(http.StatusAccepted)
 	}))
 	defer receiver.Close()
-	for format, want := range map[string]string{
+	expectedByFormat := map[string]string{
 		"json": `"type":"notification.test"`, "slack": `"text":"Test of notification target chat in tenant acme"`,
 		"teams": "AdaptiveCard",
-	} {
+	}
+	for format, want := range expectedByFormat {
 		status, err := targets.DeliverTo(t.Context(), encryptedTarget(keys, format, receiver.URL), testNotification)
 		require.NoError(t, err)
 		require.Equal(t, http.StatusAccepted, status)
@@ -115,21 +116,22 @@ func TestTargets_ErrorsRevealNoPartOfTheURL(t *testing.T) {
 
 func TestTargets_CheckNamesTheField(t *testing.T) {
 	targets, _ := newTargets(t)
-	for _, address := range []string{
+	addresses := []string{
 		"", "hooks.test/hidden", "ftp://hooks.test/hidden", "https://:443/hidden",
 		"https://hooks.test/hidden\n", "https://hooks.test/hid den",
 		"https://hooks.test:65536/hidden", "https://hooks.test/%hidden", "http://10.0.0.1/hidden",
 		"http://[::ffff:127.0.0.1]/hidden", "http://localhost/hidden",
 		"https://hooks.test/" + strings.Repeat("hidden", 400),
-	} {
+	}
+	for _, address := range addresses {
 		problems := targets.Check(nil, &address, nil)
 		require.Len(t, problems, 1, address)
 		require.Equal(t, "/url", problems[0].Field)
 		require.NotContains(t, problems[0].Message, "hidden")
 	}
 	var fields []string
-	for _, p := range targets.Check(&fsm.NotificationSettings{Severity: "high", Events: []string{"flag.*", "flag.kill"}},
-		nil, new("short")) {
+	invalidSettings := &fsm.NotificationSettings{Severity: "high", Events: []string{"flag.*", "flag.kill"}}
+	for _, p := range targets.Check(invalidSettings, nil, new("short")) {
 		fields = append(fields, p.Field)
 	}
 	require.Equal(t, []string{"/settings/format", "/settings/severity", "/settings/events/1", "/secret"}, fields)

@@ -110,10 +110,11 @@ func TestParseSecrets_AlsoDecodesUnprefixedSecret(t *testing.T) {
 	h.Set(webhook.HeaderTimestamp, "1614265330")
 	h.Set(webhook.HeaderSignature, "v1,KQp30oI5ChkNgKNTREmOoGR0UFvztupinZfUy9XZ0FM=")
 	require.NoError(t, webhook.Verify(secrets, h, []byte(`{"test": 2432232314}`), time.Unix(1614265330, 0)))
-	for text, keys := range map[string]int{
+	keyCounts := map[string]int{
 		plain: 2, plain + "\n" + signingSecret: 4, "not base64, but long enough": 1, "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw": 1,
 		"whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSwAA": 1, "MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSwAA": 2,
-	} {
+	}
+	for text, keys := range keyCounts {
 		secrets, err := webhook.ParseSecrets(text)
 		require.NoError(t, err, text)
 		require.Len(t, secrets, keys, text)
@@ -172,10 +173,11 @@ func TestDeliver_SucceedsOnlyOn2xx(t *testing.T) {
 }
 
 func TestDeliver_ReturnsRetryAfter(t *testing.T) {
-	for after, want := range map[string]time.Duration{
+	delays := map[string]time.Duration{
 		"": 0, "120": 2 * time.Minute, "-1": 0, "soon": 0, "Tue, 22 Dec 2026 10:30:00 GMT": 30 * time.Minute,
 		"Tue, 22 Dec 2026 09:00:00 GMT": 0, "99999999999999999999": 0,
-	} {
+	}
+	for after, want := range delays {
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("Date", "Tue, 22 Dec 2026 10:00:00 GMT") // the date is relative to the receiver's clock
 			w.Header().Set("Retry-After", after)

@@ -204,9 +204,10 @@ func (p *faultProxy) sendUpstream(ctx context.Context, r *http.Request, body []b
 		return nil, err
 	}
 	out.Header = r.Header.Clone()
-	for _, name := range []string{
+	headerNames := []string{
 		"Accept-Encoding", "Connect-Accept-Encoding", "Connect-Timeout-Ms", "Connection", "Upgrade", "Http2-Settings",
-	} {
+	}
+	for _, name := range headerNames {
 		out.Header.Del(name)
 	}
 	return upstreamTransport.RoundTrip(out)

@@ -232,10 +232,10 @@ func TestStream_UnreadableFlag(t *testing.T) {
 				c.waitForCurrent() // every new stream causes a status report
 				require.Equal(s, []string{"added", "search"}, c.status().Unreadable)
 				waitFor(s, "a status report that lists the flags", func() bool {
-					return slices.ContainsFunc(recordedMessages[*hoistv1.ReportUseRequest](s.proxy),
-						func(r *hoistv1.ReportUseRequest) bool {
-							return r.GetStatus().GetUnreadableCount() == 2 && slices.Contains(r.GetStatus().GetUnreadable(), "search")
-						})
+					reports := recordedMessages[*hoistv1.ReportUseRequest](s.proxy)
+					return slices.ContainsFunc(reports, func(r *hoistv1.ReportUseRequest) bool {
+						return r.GetStatus().GetUnreadableCount() == 2 && slices.Contains(r.GetStatus().GetUnreadable(), "search")
+					})
 				})
 
 				s.killFlag("search")

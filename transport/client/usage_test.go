@@ -60,9 +60,10 @@ func BenchmarkCounting(b *testing.B) {
 		for pb.Next() {
 			baseline, keysOnly, counted := round(plain, nil), round(plain, keys), round(counting, nil)
 			mu.Lock()
-			for unit, ns := range map[string]float64{
+			timings := map[string]float64{
 				"no-reports-ns": baseline, "keys-add-ns": keysOnly - baseline, "counting-adds-ns": counted - baseline,
-			} {
+			}
+			for unit, ns := range timings {
 				samples[unit] = append(samples[unit], ns)
 			}
 			mu.Unlock()

@@ -47,8 +47,9 @@ func TestOFREP_EqualETagsMeanEqualBodies(t *testing.T) {
 					time.Sleep(time.Duration(rapid.IntRange(1, 30).Draw(rt, "minutes")) * time.Minute)
 				}
 				attributes := map[string]any{}
-				for _, name := range rapid.SliceOfNDistinct(rapid.SampledFrom([]string{"targetingKey", "country", "a", "b"}),
-					0, 4, rapid.ID).Draw(rt, "names") {
+				names := rapid.SliceOfNDistinct(rapid.SampledFrom([]string{"targetingKey", "country", "a", "b"}),
+					0, 4, rapid.ID).Draw(rt, "names")
+				for _, name := range names {
 					attributes[name] = rapid.SampledFrom([]string{"FR", "user-1", "user-2", ""}).Draw(rt, "value")
 				}
 				body, err := json.Marshal(map[string]any{"context": attributes})

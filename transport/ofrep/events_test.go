@@ -51,10 +51,11 @@ func TestOFREPEvents_Golden(t *testing.T) {
 			for _, on := range []bool{false, true, false} {
 				n.Write(t, fsm.SetEnabled{Scope: apitest.DevScope, Key: "theme", Enabled: on})
 			}
-			for _, last := range []string{
+			lastEventIDs := []string{
 				apitest.Epoch + ".42", apitest.Epoch + ".44", apitest.Epoch + ".45", apitest.Epoch + ".45-0000000000000000",
 				"X.9", apitest.Epoch + ".99", "garbage", apitest.Epoch + ".x",
-			} {
+			}
+			for _, last := range lastEventIDs {
 				s := apitest.OpenEventStream(t, web, uri, "Last-Event-ID", last).ReadPreamble()
 				require.Equal(t, apitest.Epoch+".45", s.ReadEventPosition(), last)
 				s.Close()
@@ -115,9 +116,10 @@ func TestOFREPEvents_Golden(t *testing.T) {
 			require.Equal(t, 200, reached.Status)
 			require.EqualValues(t, 43, apitest.JSONField(t, reached.Body, "metadata", "hoist.revision"))
 			require.Equal(t, 6*time.Second, time.Since(began))
-			for _, ignored := range []string{
+			ignoredQueries := []string{
 				"?flagConfigEtag=%22X.99%22", "?flagConfigEtag=nonsense", "?flagConfigEtag=%", "?flagConfigLastModified=1",
-			} {
+			}
+			for _, ignored := range ignoredQueries {
 				require.Equal(t, 200, apitest.EvaluateBulk(t, web, ignored).Status, ignored)
 			}
 			require.Equal(t, 6*time.Second, time.Since(began))

@@ -17,9 +17,10 @@ func TestREST_DryRunNeverWrites(t *testing.T) {
 	n.PutFlagJSON(t, apitest.PayFlagJSON)
 	web, _ := apitest.StartServer(t, n)
 	flag := web.URL + "/api/v1/config/feature-flags/pay"
-	for text, status := range map[string]int{
+	statusByValue := map[string]int{
 		"true": 200, "True": 200, "TRUE": 200, "1": 200, "yes": 200, "on": 200, "": 400, "maybe": 400, "true&dryRun=false": 400,
-	} {
+	}
+	for text, status := range statusByValue {
 		for _, write := range []struct{ method, url, body string }{
 			{http.MethodDelete, flag, ""}, {http.MethodPost, flag + "/toggle", ""}, {http.MethodPost, flag + "/kill", ""},
 			{http.MethodPut, web.URL + "/api/v1/config/environments/dev/policy", `{"protected":true}`},
@@ -42,15 +43,17 @@ func TestREST_ParsesBooleanParametersConsistently(t *testing.T) {
 	n.PutFlagJSON(t, strings.Replace(apitest.PayFlagJSON, `"key":"pay"`, `"key":"old","archived":true`, 1))
 	web, _ := apitest.StartServer(t, n)
 	flags := web.URL + "/api/v1/config/feature-flags"
-	for query, want := range map[string][]string{
+	expectedByQuery := map[string][]string{
 		"archived=True": {"old", "pay"}, "archived=1": {"old", "pay"}, "archived=no": {"pay"},
 		"archived=&enabled=": {"pay"}, "enabled=False": {}, "enabled=Yes": {"pay"},
-	} {
+	}
+	for query, want := range expectedByQuery {
 		require.Equal(t, want, append([]string{}, apitest.ItemKeys(t, apitest.Do(t, http.MethodGet, flags+"?"+query, "").Body)...), query)
 	}
-	for _, path := range []string{
+	paths := []string{
 		"/api/v1/config/feature-flags?archived=x", "/api/v1/config/feature-flags?enabled=x", "/api/v1/rollouts?live=x",
-	} {
+	}
+	for _, path := range paths {
 		require.Equal(t, http.StatusBadRequest, apitest.Do(t, http.MethodGet, web.URL+path, "").Status, path)
 	}
 	require.Equal(t, http.StatusBadRequest, apitest.Do(t, http.MethodPost, web.URL+"/api/v1/rollouts?supersede=x", "{}").Status)

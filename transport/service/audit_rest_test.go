@@ -131,11 +131,12 @@ func TestAuditREST_Filters(t *testing.T) {
 
 func TestAuditREST_NamesInvalidParameter(t *testing.T) {
 	web, _ := apitest.StartServer(t, apitest.NewNode(t))
-	for query, name := range map[string]string{
+	parameterByQuery := map[string]string{
 		"?page=x": "page", "?size=0": "size", "?limit=1001": "limit", "?cursor=x": "cursor", "?start=yesterday": "start",
 		"/range?start=2026-01-02T00:00:00Z&end=2026-01-01T00:00:00Z": "end", "?page=1000&size=1000": "page",
 		"/versions/none/diff?from=x&to=1": "from",
-	} {
+	}
+	for query, name := range parameterByQuery {
 		got := apitest.Do(t, "GET", web.URL+"/api/v1/config/audit"+query, "")
 		require.Equal(t, http.StatusBadRequest, got.Status, got.Body)
 		require.Contains(t, apitest.JSONField(t, got.Body, "detail"), name)

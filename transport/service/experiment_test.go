@@ -111,10 +111,11 @@ func TestSplitsREST_RoundTrip(t *testing.T) {
 	split := n.Flag(t, "button").Default.Split
 	require.Equal(t, [2]string{"account", "rox-md5"}, [2]string{split.By, split.Hash})
 
-	for body, code := range map[string]int{
+	statusByBody := map[string]int{
 		`{"weights":{"red":50,"blue":40}}`: 422, `{"weights":{"red":50,"pink":50}}`: 422, `{"weights":{}}`: 422,
 		`{"weights":{"red":-1,"blue":101}}`: 400, `null`: 400,
-	} {
+	}
+	for body, code := range statusByBody {
 		a := apitest.Do(t, http.MethodPut, at, body)
 		require.Equal(t, code, a.Status, "%s: %s", body, a.Body)
 	}

@@ -86,9 +86,10 @@ func TestWrite_FailsRetryablyWhenServerCannotCatchUp(t *testing.T) {
 		got := apitest.Post(t, url+"/api/v1/config/configs/import", configImport, "Idempotency-Key", "k")
 		require.Equal(t, http.StatusServiceUnavailable, got.Status, got.Body)
 		require.Contains(t, got.Body, code)
-		for procedure, body := range map[string]string{
+		bodyByProcedure := map[string]string{
 			hoistv1connect.FlagServiceKillProcedure: `{"keys":["late"]}`, hoistv1connect.RolloutServiceKillAllProcedure: `{}`,
-		} {
+		}
+		for procedure, body := range bodyByProcedure {
 			got = apitest.Post(t, url+procedure, body)
 			require.Equal(t, http.StatusOK, got.Status, "a kill does not wait: %s", got.Body)
 		}

@@ -41,9 +41,10 @@ func TestMemoryLimit_RejectsLargeRequestsAndAcceptsSmallOnes(t *testing.T) {
 		"before it is written": flags(1000, "matches", `"a{200}"`),
 	} {
 		t.Run(when, func(t *testing.T) {
-			for _, how := range [][]connect.ClientOption{
+			optionSets := [][]connect.ClientOption{
 				nil, {connect.WithProtoJSON()}, {connect.WithSendGzip()}, {connect.WithGRPCWeb()},
-			} {
+			}
+			for _, how := range optionSets {
 				_, err := hoistv1connect.NewManifestServiceClient(web.Client(), web.URL, how...).Apply(t.Context(), request)
 				apitest.RequireConnectError(t, err, connect.CodeResourceExhausted, "TOO_LARGE")
 				require.ErrorContains(t, err, "send less at once")
@@ -136,10 +137,11 @@ func TestMemoryLimit_LargeResponsesArePagedOrRejected(t *testing.T) {
 		require.Contains(t, fmt.Sprintf("%.500s", apitest.Do(t, "GET", full.URL+config+path, "", "X-Tenant-ID", "default").Body),
 			"MiB of memory", path)
 	}
-	for procedure, body := range map[string]string{
+	bodyByProcedure := map[string]string{
 		"SegmentService/List": `{}`, "SegmentService/Get": `{"key":"long"}`, "SegmentService/History": `{"key":"long"}`,
 		"ManifestService/Export": `{}`, "PromotionService/Compare": `{"sourceEnvironment":"dev","targetEnvironment":"staging"}`,
-	} {
+	}
+	for procedure, body := range bodyByProcedure {
 		require.Contains(t, fmt.Sprintf("%.300s", apitest.Post(t, full.URL+"/hoist.v1."+procedure, body).Body), "MiB of memory", procedure)
 	}
 	require.Equal(t, http.StatusOK, apitest.Do(t, "GET", full.URL+config+"feature-flags", "").Status)

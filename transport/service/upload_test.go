@@ -17,9 +17,10 @@ import (
 // flags.
 func FuzzExtractFlags(f *testing.F) {
 	m := &hoistv1.Manifest{Flags: [][]byte{[]byte("a"), {}, []byte("bc"), make([]byte, 130), []byte("d")}, Segments: [][]byte{[]byte("s")}}
-	for _, request := range []proto.Message{
+	requests := []proto.Message{
 		&hoistv1.ApplyRequest{Environment: "dev", Manifest: m, Prune: true}, &hoistv1.DiffRequest{Manifest: m},
-	} {
+	}
+	for _, request := range requests {
 		body, err := proto.Marshal(request)
 		require.NoError(f, err)
 		taken, _ := extractFlags(bufio.NewReader(bytes.NewReader(body)))

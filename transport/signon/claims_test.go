@@ -20,16 +20,18 @@ func identifyFromClaims(t *testing.T, settings, payload string) (*Config, *User,
 }
 
 func TestIdentify_EmailVerification(t *testing.T) {
-	for _, payload := range []string{
+	payloads := []string{
 		`{}`, `{"email_verified":true}`, `{"email_verified":"true"}`, `{"email_verified":"True"}`, `{"xms_edov":"1"}`,
-	} {
+	}
+	for _, payload := range payloads {
 		_, _, err := identifyFromClaims(t, "", payload)
 		require.NoError(t, err, payload)
 	}
-	for _, payload := range []string{
+	rejectedPayloads := []string{
 		`{"email_verified":false}`, `{"email_verified":"false"}`, `{"email_verified":0}`, `{"email_verified":null}`,
 		`{"email_verified":""}`, `{"email_verified":[true]}`, `{"xms_edov":false}`, `{"email_verified":true,"xms_edov":"0"}`,
-	} {
+	}
+	for _, payload := range rejectedPayloads {
 		_, _, err := identifyFromClaims(t, "", payload)
 		require.ErrorContains(t, err, "trust_unverified_email", payload)
 		_, _, err = identifyFromClaims(t, "trust_unverified_email: true", payload)
@@ -111,9 +113,10 @@ func TestAccess_ScopedRoleIsNotABaseRole(t *testing.T) {
 	require.Equal(t, []string{"pay"}, grant.Groups)
 	require.Equal(t, []model.ScopedRole{{Role: model.RoleAdmin, Scope: model.Selector{"owner:payments"}}}, c.ScopedRoles(ann))
 
-	for scope, want := range map[string]string{
+	errorByScope := map[string]string{
 		"[]": "the scope is empty", "": "the scope is empty", "[payments]": "expected key:PATTERN or owner:NAME",
-	} {
+	}
+	for scope, want := range errorByScope {
 		_, err = readConfig(t, baseConfigYAML+"  - group: pay\n    role: admin\n    scope: "+scope)
 		require.ErrorContains(t, err, want, scope)
 	}

@@ -170,9 +170,10 @@ func TestAppendEvaluate_MatchesEncodeResult(t *testing.T) {
 		`{"key":"k","type":"boolean","enabled":true,"metadata":{"m":1.5,"s":"\"ü\"","b":false,"e":""},"variants":[{"key":"on","value":true},{"key":"off","value":false}],"default":{"variant":"on"}}`,
 	)
 	var values []evaluator.Value
-	for _, text := range []string{
+	literals := []string{
 		`true`, `false`, `0`, `-1.5`, `1e300`, `9007199254740991`, `""`, `"a\"\u0001ü"`, `{}`, `{"a":[1,null,{"b":"c"}]}`, `[]`, `null`,
-	} {
+	}
+	for _, text := range literals {
 		var v evaluator.Value
 		require.NoError(t, v.UnmarshalJSON([]byte(text)))
 		values = append(values, v)
@@ -186,9 +187,10 @@ func TestAppendEvaluate_MatchesEncodeResult(t *testing.T) {
 	}
 	for _, f := range []*evaluator.Compiled{plain, rich} {
 		for _, r := range results {
-			for _, at := range []wire.Position{
+			positions := []wire.Position{
 				{}, {Epoch: "e", Revision: math.MaxUint64, AgeMs: math.MaxInt64}, {Epoch: "e", Revision: 1, AgeMs: -1},
-			} {
+			}
+			for _, at := range positions {
 				want := &hoistv1.EvaluateResponse{Evaluation: wire.EncodeResult(f.Key(), f, r),
 					Position: &hoistv1.Position{Epoch: at.Epoch, Revision: at.Revision, AgeMs: at.AgeMs}}
 				var got hoistv1.EvaluateResponse

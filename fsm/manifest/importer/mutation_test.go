@@ -55,8 +55,8 @@ func TestImport_MutatedDocumentFailsOrCompiles(t *testing.T) {
 		require.NoError(t, json.NewDecoder(bytes.NewReader(data)).Decode(&head))
 		read := 0
 		for _, seed := range proptest.Seeds(t, 30) {
-			if result, err := systems[system].Import(toJSON(t, mutateDocument(rand.New(rand.NewPCG(seed, 0)), head.Document)),
-				importer.Options{}); err == nil {
+			mutated := toJSON(t, mutateDocument(rand.New(rand.NewPCG(seed, 0)), head.Document))
+			if result, err := systems[system].Import(mutated, importer.Options{}); err == nil {
 				_, err = importer.Snapshot(result.Content)
 				require.NoError(t, err, "%s, seed %d", system, seed)
 				read++

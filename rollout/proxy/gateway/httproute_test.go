@@ -143,9 +143,9 @@ func TestScaleWeights_FitEveryTwoWaySplit(t *testing.T) {
 		}
 		small, rounded := scaleWeights(weights, 999)
 		offBy := float64(small["canary"])/float64(small["stable"]+small["canary"]) - float64(canary)/100_000
-		if max(small["stable"], small["canary"]) > 999 || (small["canary"] > 0) != (canary > 0) ||
-			(small["stable"] > 0) != (canary < 100_000) ||
-			max(offBy, -offBy) > 0.001 || rounded && canary%100 == 0 {
+		tooLarge := max(small["stable"], small["canary"]) > 999
+		backendsDiffer := (small["canary"] > 0) != (canary > 0) || (small["stable"] > 0) != (canary < 100_000)
+		if tooLarge || backendsDiffer || max(offBy, -offBy) > 0.001 || rounded && canary%100 == 0 {
 			t.Fatalf("%v became %v with max_weight 999", weights, small)
 		}
 	}

@@ -178,8 +178,9 @@ func requireSameChanges(t *testing.T, served []servedState, p *Past, subject *ev
 	for _, key := range randomFlagKeys {
 		var want, got []string
 		for i, s := range served[1:] {
-			if before, after := describeEvaluation(served[i].env.Snapshot(), key, subject),
-				describeEvaluation(s.env.Snapshot(), key, subject); before != after {
+			before := describeEvaluation(served[i].env.Snapshot(), key, subject)
+			after := describeEvaluation(s.env.Snapshot(), key, subject)
+			if before != after {
 				want = append(want, fmt.Sprint(s.revision, " ", before, " ", after))
 			}
 		}
@@ -245,10 +246,11 @@ func TestLoad_MatchesServedSnapshots(t *testing.T) {
 				require.Equal(t, c.complete, unknown == 0, "%d results are unknown", unknown)
 			}
 			if c.complete && proptest.UsesDefaultSeed() {
-				for _, verb := range []string{
+				verbs := []string{
 					"flag.put", "flag.delete", "flag.kill", "segment.put", "segment.members",
 					"rollout.start", "experiment.start", "schedule.move",
-				} {
+				}
+				for _, verb := range verbs {
 					require.Positive(t, causes[verb], "no result changed by %s: %v", verb, causes)
 				}
 			}

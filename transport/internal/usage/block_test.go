@@ -94,9 +94,10 @@ func BenchmarkBlock_FullHour(b *testing.B) {
 	}
 	memory, data := heap()-before, full.encode()
 	require.Len(b, full.applications, 50, "no application is folded")
-	for name, s := range map[string]selection{
+	selections := map[string]selection{
 		"one flag": {keep: func(key recordKey) bool { return key.created == 7 }}, "all flags": {anonymous: true},
-	} {
+	}
+	for name, s := range selections {
 		b.Run("read "+name, func(b *testing.B) {
 			for b.Loop() {
 				decoded, err := decodeBlock(data, s)

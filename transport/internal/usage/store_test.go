@@ -43,8 +43,8 @@ func TestStore_MatchesModelAcrossHoursAndDays(t *testing.T) {
 			}
 			all = append(all, e)
 			s := c.servers[random.IntN(2)]
-			if s.reportUsage(applicationUsage(e.application, "fresh", e.variant, e.n),
-				applicationUsage("noise", "search", "on", 1)); random.IntN(3) > 0 {
+			s.reportUsage(applicationUsage(e.application, "fresh", e.variant, e.n), applicationUsage("noise", "search", "on", 1))
+			if random.IntN(3) > 0 {
 				s.runMaintenance()
 			}
 			q := [][2]time.Duration{

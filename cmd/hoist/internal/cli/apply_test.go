@@ -67,8 +67,8 @@ func TestApply_WarnsAboutNewerChanges(t *testing.T) {
   - {key: banner, kind: config, type: string, value: hello}
 `)
 	mustRun(t, "apply", files)
-	mustRun(t, "rollout", "start", "-f",
-		writeTempFile(t, "plan.yaml", `{kind: RolloutPlan, name: checkout, flag: checkout, target: {variant: "on"}, analysis: none,
+	mustRun(t, "rollout", "start",
+		"-f", writeTempFile(t, "plan.yaml", `{kind: RolloutPlan, name: checkout, flag: checkout, target: {variant: "on"}, analysis: none,
  steps: [{setWeight: 50}, {hold: {}}]}`))
 	mustRun(t, "rollout", "promote", strings.TrimSpace(mustRun(t, "rollout", "list", "-o", "name")),
 		"--full", "--reason", "measured elsewhere")

@@ -35,9 +35,11 @@ func TestWaitForClients_StoppedEdgeAndRestartedServers_Long(t *testing.T) {
 	require.NoError(t, err)
 	lagging := func() string { // on a starved machine, other clients may lag too for a while
 		t.Helper()
-		return hoisttest.MustTimeOut(t,
-			[]string{"written at revision", "served by 1 of 3 clients of dev\n  lagging: ", " on eu-1 (at revision",
-				"lagging: shop on behind via eu-1"}, "flag", "kill", "checkout", "--wait-for", "clients").Stderr
+		fragments := []string{
+			"written at revision", "served by 1 of 3 clients of dev\n  lagging: ", " on eu-1 (at revision",
+			"lagging: shop on behind via eu-1",
+		}
+		return hoisttest.MustTimeOut(t, fragments, "flag", "kill", "checkout", "--wait-for", "clients").Stderr
 	}
 	mustRun(t, "flag", "kill", "checkout", "--wait")
 	_, hint, _ := strings.Cut(lagging(), "try: hoist ")

@@ -129,8 +129,8 @@ func TestClusterRestore_NamesRevertedWrite(t *testing.T) {
 	var errors atomic.Int32
 	source := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, errors.Load()) }))
 	defer source.Close()
-	mustRun(t, "template", "put", "standard", "--default", "-f",
-		writeTempFile(t, "plan.yaml", `{steps: [{setWeight: 50}, {hold: 1m}], analysis: {background: {metrics: [
+	mustRun(t, "template", "put", "standard", "--default",
+		"-f", writeTempFile(t, "plan.yaml", `{steps: [{setWeight: 50}, {hold: 1m}], analysis: {background: {metrics: [
         {name: errors, scope: global, interval: 1s, failureCondition: result > 0.05, web: {url: "`+source.URL+`"}}]}}}`))
 	mustRun(t, "flag", "create", "beta", "--default", "off", "--enabled")
 	mustRun(t, "flag", "set", "beta", "--default", "on", "--guard", "1h")
@@ -159,9 +159,10 @@ func TestClusterRestore_NewClusterLacksSourcesAndClients(t *testing.T) {
 	mustRun(t, "cluster", "restore", path, "--yes")
 	hoisttest.Setenv(t, "HOIST_TOKEN", token)
 	findings := mustFail(t, failure.ExitFailed, "2 of", "doctor").Stdout
-	for _, object := range []string{
+	patterns := []string{
 		`problem +the default guard \(template standard\)`, `warning +template spare`, `problem +rollout \S+ of flag beta`,
-	} {
+	}
+	for _, object := range patterns {
 		require.Regexp(t, object+` in dev cannot measure: the metric source "rates" is missing on `, findings)
 	}
 	mustFail(t, failure.ExitTimeout, "was restored without its list of clients",

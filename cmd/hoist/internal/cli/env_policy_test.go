@@ -174,10 +174,11 @@ func TestApply_KeepsAShippedWinner(t *testing.T) {
 		`flags: [{key: button, type: string, enabled: true, variants: [{key: red, value: red}, {key: blue, value: blue}], default: {variant: red}}]`,
 	)
 	mustRun(t, "apply", "-f", files)
-	for _, line := range []string{
+	commandLines := []string{
 		"metric put sales --event purchase", "experiment create colour --flag button --split red,blue --metric sales",
 		"experiment start colour", "experiment ship colour blue", "experiment archive colour",
-	} {
+	}
+	for _, line := range commandLines {
 		mustRun(t, strings.Fields(line)...)
 	}
 	require.Contains(t, runHoist(t, "apply", "-f", files).Stderr, "flag button serves blue since experiment colour was shipped")
@@ -273,9 +274,10 @@ func TestIfRevision_WarnsWhereItCannotDetectConcurrentWrites(t *testing.T) {
 		require.Zero(t, got.Code, "%s: %s", line, got.Stderr)
 		require.Contains(t, got.Stderr, "warning: the expected revision", line)
 	}
-	for _, line := range []string{
+	commandLines := []string{
 		"env policy --max-step 100", "metric put sales --event order --if-revision 0", "flag enable beta --if-revision " + revision,
-	} {
+	}
+	for _, line := range commandLines {
 		got := runHoist(t, strings.Fields(line)...)
 		require.Zero(t, got.Code, "%s: %s", line, got.Stderr)
 		require.NotContains(t, got.Stderr, "expected revision", line)
@@ -301,9 +303,10 @@ func TestChange_WarnsAboutTooFewApprovers(t *testing.T) {
 	require.NotEmpty(t, warnings("promotion create --from dev --to staging"))
 	require.Regexp(t, `requires 2 approval.*1 known user`, warnings("env policy --approvals 2 --dry-run"))
 
-	for _, line := range []string{
+	tokenOptions := []string{
 		"--role editor --owner eve", "--role approver --owner sam -e staging", "--role approver --owner ann --scope owner:search",
-	} {
+	}
+	for _, line := range tokenOptions {
 		warnings(token + line)
 	}
 	warnings("token revoke " + strings.TrimSpace(createToken(t, "rex", "approver")) + " --reason left")

@@ -122,9 +122,10 @@ func TestMetricPut_ValidatesPrometheusMetric(t *testing.T) {
 		}, more...)
 	}
 	const good = `sum by (v) (bad{flag="{{args.flag}}"})`
-	for _, query := range []string{
+	queries := []string{
 		"bad", "sum(bad)", "sum by (v) (rate(bad[1m]))", "sum by (v, pod) (bad)", "sum by (v) ()", `sum by (v) (a{b="c"} + d{e="f"})`,
-	} {
+	}
+	for _, query := range queries {
 		mustFail(t, failure.ExitFailed, "write a counter by variant, without rate or increase", put(query)...)
 	}
 	mustFail(t, failure.ExitFailed, "the only arguments are", put(`sum by (v) (bad{v="{{args.cohort}}"})`)...)
@@ -199,8 +200,8 @@ func TestExperiment_FlagEditsAndRestoresWarnAboutExperiment(t *testing.T) {
 	requireOutput(t, "experiment/dearer gets no users while the flag is disabled",
 		"flag", "schedule", "create", "price", "--disable", "--at", "2190-01-01T00:00:00Z")
 
-	mustRun(t, "flag", "set", "price", "-f",
-		writeTempFile(t, "flag.yaml", `{key: price, type: string, enabled: true, off: old, default: {variant: old},
+	mustRun(t, "flag", "set", "price",
+		"-f", writeTempFile(t, "flag.yaml", `{key: price, type: string, enabled: true, off: old, default: {variant: old},
 		variants: [{key: old, value: "10"}, {key: new, value: "12"}], rules: [{id: nl, if: [{attribute: country, operator: in, values: [NL]}], then: {variant: old}}]}`))
 	requireOutput(t, "the audience was edited during the experiment (edits: 1; latest: flag/price at 20", "experiment", "get", "dearer")
 

@@ -125,10 +125,11 @@ func TestStaleServer_ReadsWarnAndWritesFail(t *testing.T) {
 		}
 	})
 	t.Run("verdicts and read-modify-write commands fail", func(t *testing.T) {
-		for _, line := range []string{
+		commandLines := []string{
 			"diff " + shopExampleDir, "diff -o json " + shopExampleDir, "promotion diff dev staging",
 			"flag set gift-cards --description x", "flag undo gift-cards",
-		} {
+		}
+		for _, line := range commandLines {
 			code, stderr := run(line, stale)
 			require.Equal(t, failure.ExitUnavailable, code, "%s: %s", line, stderr)
 		}
@@ -178,8 +179,8 @@ func TestAddressList_FailsOver(t *testing.T) {
 func TestAddressList_WritesOnce(t *testing.T) {
 	node := startDevServer(t)
 	t.Run("a lost response is replayed by the next server", func(t *testing.T) {
-		require.Contains(t, mustRun(t, "flag", "create", "once", "-o", "json", "--addr",
-			startResponseDroppingProxy(t, node, "/Put", 1).URL+","+node), `"replayed": true`)
+		require.Contains(t, mustRun(t, "flag", "create", "once", "-o", "json",
+			"--addr", startResponseDroppingProxy(t, node, "/Put", 1).URL+","+node), `"replayed": true`)
 	})
 	t.Run("a later rejection does not hide an unknown outcome", func(t *testing.T) {
 		mustFail(t, failure.ExitFailed, "whether the write was applied", "flag", "kill", "once", "--timeout", "1s",

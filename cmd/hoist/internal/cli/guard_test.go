@@ -59,12 +59,13 @@ func parseGuardID(t *testing.T, text string) string {
 func TestGuard_WaitReturnsResultAsExitCode(t *testing.T) {
 	startDevServerWithGuardTemplates(t)
 	before := mustRun(t, "export")
-	for _, write := range [][]string{
+	writes := [][]string{
 		{"flag", "enable", "beta"},
 		{"flag", "delete", "beta"},
 		{"segment", "create", "staff"},
 		{"apply", "-f", hoisttest.ShopExampleDir},
-	} {
+	}
+	for _, write := range writes {
 		got := mustFail(t, failure.ExitRolledBack, "reverted the write",
 			append(write, "--guard", "1m", "--guard-template", "failing", "--wait")...)
 		assert.Contains(t, got.Stderr, "already fails")

@@ -39,10 +39,11 @@ func TestParseWeights_WithoutUnit(t *testing.T) {
 
 func TestTimes_AcceptCommonNotations(t *testing.T) {
 	c := &cobra.Command{}
-	for _, text := range []string{
+	inputs := []string{
 		"2040-01-01T09:00:00Z", "2040-01-01T09:00Z", "2040-01-01 09:00Z", "2040-01-01 09:00:00Z", "2040-01-01 09:00 Z",
 		"2040-01-01 10:00 +01:00", "2040-01-01t09:00z", " 2040-01-01 10:00:00+01:00 ",
-	} {
+	}
+	for _, text := range inputs {
 		at, err := input.ParseTimeOption(c, "at", text, "")
 		require.NoError(t, err, text)
 		require.Equal(t, "2040-01-01T09:00:00Z", at.AsTime().Format("2006-01-02T15:04:05Z07:00"), text)
@@ -64,8 +65,8 @@ func TestHints_MatchTheCause(t *testing.T) {
 		"flag", "create", "retries", "--type", "int", "--variant", "few=1")
 	mustFail(t, failure.ExitUsage, `invalid type "int"`, "flag", "create", "retries", "--kind", "config", "--type", "int", "--value", "1")
 	mustRun(t, "segment", "set", "beta", "--include", "user-7")
-	mustRun(t, "flag", "create", "-f",
-		writeTempFile(t, "uses.yaml", `{key: uses, type: boolean, variants: [{key: "on", value: true}, {key: "off", value: false}],
+	mustRun(t, "flag", "create",
+		"-f", writeTempFile(t, "uses.yaml", `{key: uses, type: boolean, variants: [{key: "on", value: true}, {key: "off", value: false}],
 default: {variant: "off"}, rules: [{id: r, if: [{operator: segment, values: [beta]}], then: {variant: "on"}}]}`))
 	used := mustFail(t, failure.ExitConflict, "flag/uses", "segment", "delete", "beta")
 	require.NotContains(t, used.Stderr, "read it again")

@@ -73,8 +73,8 @@ func TestEnvRevert_ConfirmsAndCanBeUndone(t *testing.T) {
 	require.Contains(t, got.Stdout, "with 1 change(s), 1 skipped")
 	require.NotContains(t, mustRun(t, "flag", "list"), "added")
 	require.Contains(t, mustRun(t, "audit", "list"), "reverted to revision "+good)
-	mustRun(t, "env", "revert", "dev", "--yes", "--at",
-		regexp.MustCompile(`to undo it: hoist env revert dev --at (\d+)`).FindStringSubmatch(got.Stderr)[1])
+	mustRun(t, "env", "revert", "dev", "--yes",
+		"--at", regexp.MustCompile(`to undo it: hoist env revert dev --at (\d+)`).FindStringSubmatch(got.Stderr)[1])
 	require.Contains(t, mustRun(t, "flag", "list"), "added")
 }
 

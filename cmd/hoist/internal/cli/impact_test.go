@@ -37,9 +37,10 @@ func TestImpact_InDiffAndChangeRequest(t *testing.T) {
 	}
 	const summary, typo = "33.3% of recent contexts (1 of 3) would get another result", `did you mean "plan"?`
 	comment := mustFail(t, different, typo, "diff", files, "--impact", "-o", "markdown").Stdout
-	for _, want := range []string{
+	fragments := []string{
 		"```diff\n~ flag checkout", typo, summary, "| `checkout` | rule `pro` | `off` → `on` | 1 | 33.3% |", "covers only `@shop` (3)",
-	} {
+	}
+	for _, want := range fragments {
 		require.Contains(t, comment, want)
 	}
 	require.NotContains(t, comment, "user-0", "an admin's comment must not publish targeting keys")

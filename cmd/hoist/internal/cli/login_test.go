@@ -32,9 +32,10 @@ func TestLogin_SavesSessionsPerAddress(t *testing.T) {
 	require.NoError(t, remote.SaveSession(hoisttest.Variables(t), "https://flags.example.com", "two"))
 	require.Equal(t, "one", remote.SavedToken(hoisttest.Variables(t), "https://flags.example.com/a/"))
 	require.Equal(t, "two", remote.SavedToken(hoisttest.Variables(t), "https://flags.example.com"))
-	for _, other := range []string{
+	otherAddresses := []string{
 		"flags.example.com", "http://flags.example.com", "https://flags.example.com:7700", "https://flags.example.com/b",
-	} {
+	}
+	for _, other := range otherAddresses {
 		require.Empty(t, remote.SavedToken(hoisttest.Variables(t), other), other)
 	}
 	require.NoError(t, remote.ForgetSession(hoisttest.Variables(t), "https://flags.example.com", "another"))

@@ -79,10 +79,11 @@ func TestMember_OffboardListsRemainingObjects(t *testing.T) {
 	require.Contains(t, mustRun(t, "notification", "get", "feed"), "url      set by zed")
 
 	report := mustRun(t, "member", "offboard", "zed")
-	for _, want := range []string{
+	patterns := []string{
 		`feed[ -]+URL\n`, `indirect[ -]+URL\n`, `signed[ -]+secret\n`, `freeze.* staging +migration`, `kill +legacy`,
 		tokenID(second), tokenID(third),
-	} {
+	}
+	for _, want := range patterns {
 		require.Regexp(t, want, report)
 	}
 	for _, absent := range []string{"unrelated", "replaced", tokenID(unrelated), tokenID(bot)} {

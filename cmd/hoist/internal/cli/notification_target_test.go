@@ -80,13 +80,15 @@ func TestNotification_Lifecycle(t *testing.T) {
 		token := func(args ...string) string {
 			return strings.TrimSpace(mustRun(t, append([]string{"token", "create", "--kind", "adm", "--owner", "ann"}, args...)...))
 		}
-		for _, limited := range []string{
+		limitedTokens := []string{
 			token("--role", "operator"), token("--role", "admin", "-e", "dev"), token("--role", "admin", "--scope", "owner:payments"),
-		} {
-			for _, args := range [][]string{
+		}
+		for _, limited := range limitedTokens {
+			commands := [][]string{
 				{"list"}, {"test", "pay"}, {"delete", "pay"}, {"update", "pay", "--url", working},
 				{"create", "new", "--format", "slack", "--url", working},
-			} {
+			}
+			for _, args := range commands {
 				require.Equal(t, failure.ExitDenied,
 					runHoist(t, append([]string{"notification", "--token", limited}, args...)...).Code, args)
 			}

@@ -44,8 +44,8 @@ func TestRollout_NotifiesWebhooks(t *testing.T) {
 	mustFail(t, failure.ExitFailed, "/notify/0",
 		"rollout", "start", "-f", writePlanFile(t, "steps: [{setWeight: 10}, {hold: {}}]\nanalysis: none\nnotify: [webhook:nobody]\n"))
 
-	got := runHoist(t, "rollout", "start", "-f",
-		writePlanFile(t, "steps: [{setWeight: 10}, {hold: {}}]\nanalysis: none\nnotify: [webhook:releases]\n"), "--wait")
+	got := runHoist(t, "rollout", "start",
+		"-f", writePlanFile(t, "steps: [{setWeight: 10}, {hold: {}}]\nanalysis: none\nnotify: [webhook:releases]\n"), "--wait")
 	require.Equal(t, failure.ExitPaused, got.Code, got.Stderr)
 	require.Contains(t, <-heard, `"type":"rollout.started"`)
 	require.Contains(t, <-heard, `"reason":"hold","needsHuman":true`)
@@ -86,8 +86,8 @@ func TestEnvBudget_FreezesWhenExhausted(t *testing.T) {
 	spent.Store(true)
 	path := writeTempFile(t, "budget.yaml",
 		"objective: 0.999\naddress: "+prometheus.URL+"\nbad: sum(rate(e[{{window}}]))\ntotal: sum(rate(t[{{window}}]))\n")
-	mustFail(t, failure.ExitUsage, "/bad", "env", "budget", "-f",
-		writeTempFile(t, "bad.yaml", "objective: 0.999\naddress: "+prometheus.URL+"\nbad: e\ntotal: t[{{window}}]\n"))
+	mustFail(t, failure.ExitUsage, "/bad", "env", "budget",
+		"-f", writeTempFile(t, "bad.yaml", "objective: 0.999\naddress: "+prometheus.URL+"\nbad: e\ntotal: t[{{window}}]\n"))
 	mustRun(t, "env", "budget", "-f", path)
 	require.Eventually(t, func() bool {
 		return strings.Contains(mustRun(t, "env", "budget"), "exhausted: 200.0% of the budget of 30 days")

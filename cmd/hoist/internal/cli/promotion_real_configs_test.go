@@ -125,9 +125,10 @@ func TestPromotion_BetweenRealEnvironments_Long(t *testing.T) {
 			source, target := environment(want.Source), environment(want.Target)
 			var diff struct{ Added, Modified, Removed diffItems }
 			p.call("ann", "GET", "/promotions/diff?source="+source+"&target="+target, "", &diff)
-			for kind, expected := range map[string]struct{ Added, Modified, Removed []string }{
+			expectedByKind := map[string]struct{ Added, Modified, Removed []string }{
 				"flag": want.Flags, "segment": want.TargetGroups,
-			} {
+			}
+			for kind, expected := range expectedByKind {
 				require.Equal(t, expected.Added, diff.Added.namesOfKind(kind), kind)
 				require.Equal(t, expected.Modified, diff.Modified.namesOfKind(kind), kind)
 				require.Equal(t, expected.Removed, diff.Removed.namesOfKind(kind), kind)

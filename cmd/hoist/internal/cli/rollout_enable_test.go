@@ -66,8 +66,8 @@ func TestRolloutStart_EnableWithOneApproval(t *testing.T) {
 			mustRun(t, "flag", "create", "beta", "--default", "on")
 			byAddress := strings.Replace(templatePlanText(url), "setWeight: 50", "setWeight: 10", 1)
 			mustRun(t, "template", "put", "address", "-f", writeTempFile(t, "plan.yaml", byAddress))
-			mustRun(t, "template", "put", "named", "--default", "-f",
-				writeTempFile(t, "plan.yaml", strings.Replace(byAddress, `url: "`+url, `source: rates, path: "`, 1)))
+			mustRun(t, "template", "put", "named", "--default",
+				"-f", writeTempFile(t, "plan.yaml", strings.Replace(byAddress, `url: "`+url, `source: rates, path: "`, 1)))
 			mustRun(t, "env", "policy", "--protected", "--approvals", "1", "--rollouts", policy)
 			start := []string{"rollout", "start", "--flag", "beta", "--variant", "on", "--enable"}
 

@@ -121,10 +121,11 @@ analysis:
 	require.Equal(t, "error-rate", r.Metrics[0].Name)
 	require.EqualValues(t, 2, r.Metrics[0].Failed)
 	told := mustRun(t, "rollout", "explain", r.Rollout)
-	for _, words := range []string{
+	fragments := []string{
 		"rule D2", "0.31 Failed", "fails if: result > 0.05", provider.URL + "/on",
 		"recomputed: Failed, because more failures than failureLimit",
-	} {
+	}
+	for _, words := range fragments {
 		require.Contains(t, told, words)
 	}
 }
@@ -172,10 +173,11 @@ analysis: {background: {metrics: [{name: error-rate, interval: 1s, failureLimit:
 	var r rolloutSummary
 	require.NoError(t, json.Unmarshal([]byte(got.Stdout), &r))
 	told := mustRun(t, "rollout", "explain", r.Rollout, "--all")
-	for _, words := range []string{
+	responseFragments := []string{
 		`response: {"errors": 0.01, "answer": 1}`, `response: {"errors": 0.31, "answer": 4}`, "error-rate query: " + provider.URL + "/on",
 		"rolled_back", "recomputed: rollback by rule D2", "4 verdict(s) recomputed, 4 of them from raw provider responses",
-	} {
+	}
+	for _, words := range responseFragments {
 		require.Contains(t, told, words)
 	}
 	require.Contains(t, mustRun(t, "rollout", "history", r.Rollout, "--all"), "run 1, error-rate: 0.31 Failed")

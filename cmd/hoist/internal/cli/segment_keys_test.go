@@ -120,8 +120,8 @@ func TestSegmentKeys_ReportsLikelyMistakes(t *testing.T) {
 	t.Parallel()
 	startDevServer(t)
 	first, second := writeTempFile(t, "a.txt", "001\n002\n"), writeTempFile(t, "b.txt", "1\n002\n")
-	mustRun(t, "segment", "set", "-f",
-		writeTempFile(t, "beta.yaml", "{key: beta, rules: [{if: [{attribute: plan, operator: in, values: [team]}]}]}"), "beta")
+	mustRun(t, "segment", "set",
+		"-f", writeTempFile(t, "beta.yaml", "{key: beta, rules: [{if: [{attribute: plan, operator: in, values: [team]}]}]}"), "beta")
 	for _, option := range []string{"--keys-from", "--exclude-from"} {
 		require.Equal(t, failure.ExitUsage, runHoist(t, "segment", "set", "beta", option, first, option, second).Code)
 	}

@@ -40,9 +40,10 @@ func usersServedNew(t *testing.T, key string) (users []int) {
 func TestApply_ShortAndLongFormAreInterchangeable(t *testing.T) {
 	t.Parallel()
 	startDevServer(t)
-	for key, forms := range map[string][2]string{
+	formsByKey := map[string][2]string{
 		"long-first": {longFormFlag, shortFormFlag}, "short-first": {shortFormFlag, longFormFlag},
-	} {
+	}
+	for key, forms := range formsByKey {
 		mustRun(t, "apply", writeFlagFile(t, forms[0], key))
 		stored, other := mustRun(t, "export"), writeFlagFile(t, forms[1], key)
 		mustRun(t, "diff", other) // exit code 0: no change
@@ -84,8 +85,8 @@ func TestFlagCreate_ShortFormFileEqualsDefaults(t *testing.T) {
 
 	mustRun(t, "flag", "set", "a", "-f", hoisttest.WriteTempFile(t, "a.yaml", `{type: boolean, default: {split: {on: 12.5%, off: 87.5%}}}`))
 	require.Contains(t, mustRun(t, "export"), `{variant: "on", weight: 12500}`)
-	mustFail(t, failure.ExitFailed, "/default/split: the percentages add up to 10%", "flag", "set", "a", "-f",
-		hoisttest.WriteTempFile(t, "a.yaml", `{type: boolean, default: {split: {on: 10%}}}`))
+	mustFail(t, failure.ExitFailed, "/default/split: the percentages add up to 10%", "flag", "set", "a",
+		"-f", hoisttest.WriteTempFile(t, "a.yaml", `{type: boolean, default: {split: {on: 10%}}}`))
 }
 
 func TestInit_WritesAFolderThatWorks(t *testing.T) {

@@ -55,9 +55,10 @@ func TestRolloutStart_FromTemplate(t *testing.T) {
 
 	require.Regexp(t, `metric errors +Successful +0.01 +`+url+`/shop\?v=on`, mustRun(t, append(start, "--dry-run")...))
 	require.EqualValues(t, 1, requests.Load())
-	for service, warning := range map[string]string{
+	warnings := map[string]string{
 		"failing": "does not pass now: its value is 0.2", "empty": "has no data", "absent": "cannot be measured",
-	} {
+	}
+	for service, warning := range warnings {
 		require.Contains(t, runHoist(t, append(start, "--dry-run", "--arg", "service="+service)...).Stderr,
 			"warning: metric errors "+warning)
 	}
@@ -73,8 +74,8 @@ func TestRolloutStart_PolicyTemplates(t *testing.T) {
 	approver := startProtectedDevServer(t)
 	url, requests := startErrorRateSource(t)
 	mustRun(t, "env", "policy", "--rollouts", "templates")
-	id := openChangeRequest(t, "template", "put", "standard", "--default", "-f",
-		hoisttest.WriteTempFile(t, "plan.yaml", templatePlanText(url)))
+	id := openChangeRequest(t, "template", "put", "standard", "--default",
+		"-f", hoisttest.WriteTempFile(t, "plan.yaml", templatePlanText(url)))
 	require.Contains(t, mustRun(t, "change", "approve", id, "--token", approver), "result > 0.05")
 	mustRun(t, "change", "apply", id)
 

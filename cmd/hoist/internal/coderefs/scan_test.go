@@ -139,9 +139,10 @@ func TestScan_ReportsUnsearchedPaths(t *testing.T) {
 	require.NoError(t, os.Symlink("a.go", "app/inside"))
 	require.NoError(t, os.Mkdir("app/lib", 0o700))
 	gitlink := "-C app update-index --add --cacheinfo 160000," + strings.Repeat("1", 40)
-	for _, args := range []string{
+	gitCommands := []string{
 		"init app", "-C app add .", gitlink + ",lib", gitlink + ",ignored", "init app/ignored", "-C app/ignored add .",
-	} {
+	}
+	for _, args := range gitCommands {
 		require.NoError(t, exec.Command("git", strings.Fields(args)...).Run(), args)
 	}
 	require.NoError(t, os.Remove("app/sparse.go"))
@@ -176,8 +177,8 @@ func TestScan_IgnoresWhatGitIgnores(t *testing.T) {
 		t.Skip("git is not installed")
 	}
 	files := map[string]string{".gitignore": "*.log\r\n!keep.log\n/top\nbuild/\napp/**/gen\n", "app/.gitignore": "local.*\n!app.log\n"}
-	for _, name := range strings.Fields(
-		"a.go a.log keep.log top app/top app/app.log app/b.log app/local.go app/build/x app/p/gen/x app/p/x local.go") {
+	const fileNames = "a.go a.log keep.log top app/top app/app.log app/b.log app/local.go app/build/x app/p/gen/x app/p/x local.go"
+	for _, name := range strings.Fields(fileNames) {
 		files[name] = "a-flag"
 	}
 	chdirToTempTree(t, files)

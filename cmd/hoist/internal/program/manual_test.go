@@ -87,8 +87,8 @@ func TestManual_LinksResolveAndLinesFit(t *testing.T) {
 			if target != "" {
 				path = filepath.ToSlash(filepath.Join(filepath.Dir(page), target))
 			}
-			if _, err := os.Stat(repositoryRoot + path); err != nil ||
-				anchor != "" && !slices.Contains(headingAnchors(pages[path]), anchor) {
+			_, statErr := os.Stat(repositoryRoot + path)
+			if statErr != nil || anchor != "" && !slices.Contains(headingAnchors(pages[path]), anchor) {
 				t.Errorf("%s: broken link %s", page, match[1])
 			}
 		}

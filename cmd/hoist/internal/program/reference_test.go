@@ -107,8 +107,8 @@ func commandReference(root *cobra.Command) string {
 			commands = append(commands, c)
 			for _, f := range visibleOptions(c) {
 				uses[optionRow(f, true)]++
-				if other := shared[f.Name]; uses[optionRow(f, true)] >= sharedFrom &&
-					(other == nil || uses[optionRow(f, true)] > uses[optionRow(other, true)]) {
+				count, other := uses[optionRow(f, true)], shared[f.Name]
+				if count >= sharedFrom && (other == nil || count > uses[optionRow(other, true)]) {
 					shared[f.Name] = f
 				}
 			}

@@ -104,10 +104,11 @@ func TestRecipes_DecideRollouts(t *testing.T) {
 			t.Setenv(name, "")
 		}
 	}
-	for name, value := range map[string]string{
+	variables := map[string]string{
 		"AWS_EC2_METADATA_DISABLED": "true", "AWS_ACCESS_KEY_ID": "AKID", "AWS_SECRET_ACCESS_KEY": "aws-secret",
 		"AWS_CONFIG_FILE": os.DevNull, "AWS_SHARED_CREDENTIALS_FILE": os.DevNull,
-	} {
+	}
+	for name, value := range variables {
 		t.Setenv(name, value)
 	}
 	const basic = "Basic aG9pc3Q6dGhlLXNlY3JldA=="

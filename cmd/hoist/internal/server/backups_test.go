@@ -184,12 +184,13 @@ func TestBackups_ContinueAfterFutureTimestamp(t *testing.T) {
 func TestOpenBucket_ValidatesAddress(t *testing.T) {
 	t.Setenv("AWS_ACCESS_KEY_ID", "a")
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "b")
-	for address, ok := range map[string]bool{
+	addresses := map[string]bool{
 		"https://s3.example.com/bucket": true, "https://s3.example.com/bucket/a/b/": true, "https://s3.example.com/": false,
 		"https://s3.example.com/b": false, "https://s3.example.com/my bucket": false,
 		"s3://bucket/a": false, "s3.example.com/bucket": false, "https://a:b@s3.example.com/bucket": false,
 		"https://s3.example.com/bucket?x=1": false,
-	} {
+	}
+	for address, ok := range addresses {
 		_, err := openBucket("backup_s3", address)
 		require.Equal(t, ok, err == nil, address)
 	}

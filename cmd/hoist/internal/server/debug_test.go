@@ -53,10 +53,11 @@ func TestDebugBundle_HasDiagnosticsAndNoSecrets(t *testing.T) {
 		require.Equal(t, "hoist-debug/one", path.Dir(head.Name))
 		found[path.Base(head.Name)] = string(data)
 	}
-	for name, words := range map[string]string{
+	expectedContents := map[string]string{
 		"status.json": `"clusterId"`, "settings.json": "gossip_key_file", "log.txt": `"serving"`, "metrics.txt": "hoist_raft_term",
 		"goroutine.txt": "goroutine 1", "heap.pprof": "", "files.txt": "node.json", "build.json": "processors",
-	} {
+	}
+	for name, words := range expectedContents {
 		require.Contains(t, found, name)
 		require.Contains(t, found[name], words)
 	}

@@ -64,9 +64,10 @@ site: {keys: [site], file: %[4]q}`, old.URL, secondToken, second, site)))
 		require.Contains(t, mustRun(t, "eval", key, "--addr", edge), value)
 	}
 
-	for key, value := range map[string]string{
+	expectedValues := map[string]string{
 		"plain": "first", "old.a": "second", "old.moved": "first", "old.pay.a": "second", "site": "file",
-	} {
+	}
+	for key, value := range expectedValues {
 		serves(key, value)
 		require.Contains(t, askAs("TEST_CLIENT_TOKEN", key), "404 Not Found")
 	}

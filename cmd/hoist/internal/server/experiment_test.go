@@ -29,9 +29,10 @@ func startPrometheusWithErrorRates(t *testing.T) (url string) {
 	}
 	var samples strings.Builder
 	began, data := time.Now().Add(-time.Minute), filepath.Join(t.TempDir(), "data")
-	for series, each := range map[string]int{
+	increments := map[string]int{
 		`variant="red",code="200"`: 99, `variant="red",code="500"`: 1, `variant="blue",code="200"`: 97, `variant="blue",code="500"`: 3,
-	} {
+	}
+	for series, each := range increments {
 		for n := range 300 {
 			fmt.Fprintf(&samples, "requests_total{flag=\"button\",%s} %d %d\n", series, n*each, began.Unix()+int64(15*n))
 		}
@@ -109,10 +110,11 @@ func TestExperiment_DecidedByRealPrometheus(t *testing.T) {
 	mustRun(t, "experiment", "keep", "colour")
 
 	shown := mustRun(t, "experiment", "get", "colour", "--watch")
-	for _, want := range []string{
+	fragments := []string{
 		"blue is worse: errors +200.0 %", "note: errors counts requests in Prometheus, not users",
 		"split: not checked", "errors: blue against red", "░",
-	} {
+	}
+	for _, want := range fragments {
 		require.Contains(t, shown, want)
 	}
 	require.Regexp(t,

@@ -99,8 +99,8 @@ func TestOutboundCA_ImportAndEdge(t *testing.T) {
 
 	require.NoError(t, outbound.SetCAFile(""))
 	edge, _, _ := startEdge(t, "--upstream", upstream, "--insecure-no-auth", "--data-dir", t.TempDir(),
-		"--outbound-ca-file", s.caFile, "--sources-file",
-		writeTempFile(t, "sources.yaml",
+		"--outbound-ca-file", s.caFile,
+		"--sources-file", writeTempFile(t, "sources.yaml",
 			fmt.Sprintf("a: {keys: [a], ofrep: {url: '%[1]s/old', timeout: 5s}}\nb: {keys: [b], hoist: {urls: ['%[1]s/other']}}", s.url)))
 	waitFor(t, "the edge queries the OFREP source", func() bool {
 		runHoist(t, "eval", "a", "--addr", edge)

@@ -73,8 +73,10 @@ func TestGuardedRollout_DecidedByOutcomesOverNetwork(t *testing.T) {
 				if program.BoolDetails("checkout", false, evaluator.NewContext(user)).Variant == c.badFor {
 					program.Track("error", evaluator.NewContext(user), 1)
 				}
-			} else if response := sendRequest(t, http.MethodPost, url+"/ofrep/v1/evaluate/flags/checkout",
-				`{"context":{"targetingKey":"`+user+`"}}`); strings.Contains(response, `"variant":"`+c.badFor+`"`) {
+				continue
+			}
+			response := sendRequest(t, http.MethodPost, url+"/ofrep/v1/evaluate/flags/checkout", `{"context":{"targetingKey":"`+user+`"}}`)
+			if strings.Contains(response, `"variant":"`+c.badFor+`"`) {
 				require.Contains(t, sendRequest(t, http.MethodPost, url+"/api/v1/events",
 					`{"outcomes": [{"event": "error", "units": {"targetingKey": "`+user+`"}}]}`), `"counted"`)
 			}

@@ -106,10 +106,11 @@ func TestSettings_EmptyValues(t *testing.T) {
 		hoisttest.Setenv(t, o.variable(), "")
 	}
 	mustRun(t, "config", "check")
-	for _, line := range []string{
+	commandLines := []string{
 		"flag kill checkout --env", "flag list --token", "flag list --addr", "flag kill checkout --change", "audit list --flag",
 		"flag schedule create checkout --rule", "dev --data-dir", "edge --upstream", "doctor --data-dir", "config check --config",
-	} {
+	}
+	for _, line := range commandLines {
 		mustFail(t, failure.ExitUsage, "is empty", append(strings.Fields(line), "")...)
 	}
 }
@@ -133,10 +134,11 @@ func TestSettings_TrimWhitespace(t *testing.T) {
 
 	hoisttest.Setenv(t, "HOIST_SERVER__DATA_DIR", "/data\n")
 	hoisttest.Setenv(t, "HOIST_SERVER__DISK_RESERVE", " 1GiB")
-	for _, join := range [][]string{
+	joinOptions := [][]string{
 		{"--join", "a:1, b:2"}, {"--config", writeTempFile(t, "hoist.yaml", "join: 'a:1, b:2 '\n")},
 		{"--config", writeTempFile(t, "hoist.yaml", "join: [' a:1', 'b:2 ']\n")},
-	} {
+	}
+	for _, join := range joinOptions {
 		var values map[string]any
 		require.NoError(t, json.Unmarshal([]byte(mustRun(t, append([]string{"config", "check", "-o", "json"}, join...)...)), &values))
 		require.Equal(t, []any{"a:1", "b:2"}, values["join"])
@@ -146,9 +148,10 @@ func TestSettings_TrimWhitespace(t *testing.T) {
 }
 
 func TestSettings_ArchiveRetention(t *testing.T) {
-	for text, want := range map[string]time.Duration{
+	durations := map[string]time.Duration{
 		"": 0, "unlimited": 0, "0": 0, "400d": 400 * 24 * time.Hour, "1.5d": 36 * time.Hour, "72h": 72 * time.Hour, "1h2d": 49 * time.Hour,
-	} {
+	}
+	for text, want := range durations {
 		got, err := (&settings{ArchiveRetention: text}).archiveRetention()
 		require.NoError(t, err, text)
 		require.Equal(t, want, got, text)

@@ -190,8 +190,7 @@ func TestResources_UpdateAndReplace(t *testing.T) {
 	require.Equal(t, map[string]string{
 		"terraform_data.late": "create", "hoist_token.x": "replace", "hoist_environment.x": "update", "hoist_template.x": "update",
 		"hoist_segment.x": "update", "hoist_notification_target.x": "update", "hoist_flag.x": "update", "hoist_flag.plain": "update",
-	},
-		w.apply().changes)
+	}, w.apply().changes)
 	require.Contains(t, w.callAPI("TokenService/Get", `{"id":"`+oldToken+`"}`), "revokedAt")
 	require.Contains(t, w.flagJSON("theme"), `"weight":50000`)
 	require.Contains(t, w.flagJSON("plain"), `"enabled":true`)

@@ -71,9 +71,8 @@ func mayRejectRead(ops []Op, starts markTimes, rejected Op) bool {
 	if rejected.Result.Code != string(model.KindBehind) && rejected.Result.Code != string(apierror.KindNotReady) {
 		return false
 	}
-	if rejected.Call < int64(soloStartDelay) || slices.ContainsFunc(starts[rejected.Node], func(at int64) bool {
-		return at <= rejected.Return && rejected.Call-at < int64(soloStartDelay)
-	}) {
+	isRecentStart := func(at int64) bool { return at <= rejected.Return && rejected.Call-at < int64(soloStartDelay) }
+	if rejected.Call < int64(soloStartDelay) || slices.ContainsFunc(starts[rejected.Node], isRecentStart) {
 		return true
 	}
 	return slices.ContainsFunc(ops, func(op Op) bool {

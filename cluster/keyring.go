@@ -72,13 +72,8 @@ func (k *keyring) open() error {
 		}
 		switch {
 		case slices.Contains(last.Removed, KeyID(configured)):
-			k.node.log.Warn(
-				"the configured gossip key was removed from the keyring, which takes precedence: put the new key into the key file of every server",
-				"configured",
-				KeyID(configured),
-				"used",
-				last.ids()[0],
-			)
+			const message = "the configured gossip key was removed from the keyring, which takes precedence: put the new key into the key file of every server"
+			k.node.log.Warn(message, "configured", KeyID(configured), "used", last.ids()[0])
 			k.saved = last
 		case slices.Contains(last.Keys, k.saved.Keys[0]):
 			k.saved = last

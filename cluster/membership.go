@@ -162,9 +162,8 @@ func (ms *membership) updateMembers(ctx context.Context, l *leadership) error {
 			if old, ok := ms.findPredecessor(s, servers, now); ok {
 				ms.node.log.Info("replacing an unreachable server with a new server of the same name",
 					"name", ms.nameOf(string(s.ID)), "new", s.ID, "old", old)
-				if err := ms.changeConfiguration(ctx, func() raft.IndexFuture {
-					return ms.node.raft().RemoveServer(old, 0, changeEnqueueTimeout)
-				}); err != nil {
+				remove := func() raft.IndexFuture { return ms.node.raft().RemoveServer(old, 0, changeEnqueueTimeout) }
+				if err := ms.changeConfiguration(ctx, remove); err != nil {
 					return fmt.Errorf("remove server %s, which %s replaces: %w", old, s.ID, err)
 				}
 			}

@@ -24,9 +24,7 @@ func newMetrics() *metrics {
 			Name:    "hoist_fsync_duration_seconds",
 			Help:    "Latency of one durable write to the log store. Above 0.25 s the disk slows all writes down: transfer leadership, or use a faster disk.",
 			Buckets: buckets,
-		}, []string{
-			"op",
-		}),
+		}, []string{"op"}),
 		apply: prometheus.NewHistogram(prometheus.HistogramOpts{
 			Name:    "hoist_apply_duration_seconds",
 			Help:    "Time to apply and publish one batch of committed entries. It depends on the flags that are written: if it grows, make smaller writes.",

@@ -24,15 +24,8 @@ func (j *joiner) quarantine(why *storage.CorruptError) error {
 		}
 	}
 	q := storage.NewQuarantine(dir, why)
-	j.node.log.Error(
-		"the data of this server is corrupt and was quarantined; it rejoins its cluster as a new server once a majority of the others is running",
-		"because",
-		why,
-		"old_server",
-		q.ServerID,
-		"directory",
-		filepath.Join(j.node.cfg.DataDir, q.Directory),
-	)
+	const message = "the data of this server is corrupt and was quarantined; it rejoins its cluster as a new server once a majority of the others is running"
+	j.node.log.Error(message, "because", why, "old_server", q.ServerID, "directory", filepath.Join(j.node.cfg.DataDir, q.Directory))
 	return q.Execute(dir)
 }
 

@@ -100,9 +100,8 @@ func (ct *changeTransition) collectRollbackApproval(c TransitionChange) bool {
 		return Can(s, a.By, c.Verb(), c.target()) == nil && ct.checkScope(a.By, c.Verb()) == nil
 	}
 	same := func(a ChangeApproval) bool { return a.Hash == currentHash && s.sameApprover(a.By, ct.actor()) }
-	if ct.noop = slices.ContainsFunc(ct.change.Undo, func(a ChangeApproval) bool {
-		return a.Hash == currentHash && a.By == ct.actor()
-	}); !ct.noop {
+	isDuplicate := func(a ChangeApproval) bool { return a.Hash == currentHash && a.By == ct.actor() }
+	if ct.noop = slices.ContainsFunc(ct.change.Undo, isDuplicate); !ct.noop {
 		ct.change.Undo = append(slices.DeleteFunc(slices.Clone(ct.change.Undo), same),
 			ChangeApproval{By: ct.actor(), At: s.now, Comment: c.Comment, Hash: currentHash})
 	}

@@ -249,9 +249,8 @@ func (c *Change) ValidApprovals() int { return c.countValidApprovals(model.SameA
 func (c *Change) countValidApprovals(same func(a, b model.Actor) bool) int {
 	n := 0
 	for i, a := range c.Approvals {
-		if a.Hash == c.Hash && !slices.ContainsFunc(c.Approvals[:i], func(b ChangeApproval) bool {
-			return b.Hash == c.Hash && same(a.By, b.By)
-		}) {
+		isDuplicate := func(b ChangeApproval) bool { return b.Hash == c.Hash && same(a.By, b.By) }
+		if a.Hash == c.Hash && !slices.ContainsFunc(c.Approvals[:i], isDuplicate) {
 			n++
 		}
 	}

@@ -209,13 +209,13 @@ func (d guardDraft) checkDefaultGuard(c Command) error {
 	if err == nil {
 		return nil
 	}
-	return withDetail(&model.Error{
+	invalid := &model.Error{
 		Kind:     model.KindInvalid,
 		Op:       c.Verb(),
 		Target:   c.target().String(),
 		Problems: problem("/policy/guard", "policy.guard", causeText(err)),
-	},
-		textf("the policy of %s guards writes by default, which needs a usable template", d.env.key))
+	}
+	return withDetail(invalid, textf("the policy of %s guards writes by default, which needs a usable template", d.env.key))
 }
 
 // start stores a guard from prepare. A nil guard is a no-op.

@@ -130,13 +130,13 @@ func (put PutNotificationTarget) findOld(d *draft) (*NotificationTarget, error) 
 		if others[at].Key != put.Key {
 			return nil, keyCaseError(put.target(), put.Key, others[at].Key)
 		}
-		return nil, withDetail(&model.Error{
+		conflict := &model.Error{
 			Kind:     model.KindExists,
 			Op:       put.Verb(),
 			Target:   put.target().String(),
 			Revision: others[at].Revision,
-		},
-			textf("it already exists; choose another key, or change it with `hoist notification update`"))
+		}
+		return nil, withDetail(conflict, textf("it already exists; choose another key, or change it with `hoist notification update`"))
 	}
 	if len(others) >= maxNotificationTargets {
 		return nil, limitError(put, textf("the tenant has %d notification targets; delete some", maxNotificationTargets))
@@ -265,13 +265,13 @@ func (test TestNotificationTarget) apply(d *draft) error {
 	if r, ok := d.state.Receiver(t.TestQueue()); ok && len(r.queue) >= maxQueuedTests {
 		return limitError(test, textf("%d tests of this target have no result yet; try again in a minute", maxQueuedTests))
 	}
-	d.state.enqueueNotification(Notification{
+	notification := Notification{
 		Kind:    test.Verb(),
 		Tenant:  t.Tenant,
 		Subject: nodeName(model.ObjectNotification, t.Key),
 		Actor:   d.proposal.Actor,
-	},
-		[]string{t.TestQueue()})
+	}
+	d.state.enqueueNotification(notification, []string{t.TestQueue()})
 	auditNotificationTarget(d, test, t, t)
 	return nil
 }

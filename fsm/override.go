@@ -268,10 +268,10 @@ func (b *historicalSnapshotBuilder) overridesOf(key string) ([]model.Override, e
 }
 
 func (b *historicalSnapshotBuilder) missingError(kind model.ObjectKind, key, reason string) error {
-	return withDetail(&model.Error{
+	notFound := &model.Error{
 		Kind:     model.KindNotFound,
 		Target:   model.Scope{Tenant: b.env.tenant, Environment: b.env.key}.Target(kind, key).String(),
 		Revision: b.env.revision,
-	},
-		textf("its definition at revision %d is not available: %s", b.revision, reason))
+	}
+	return withDetail(notFound, textf("its definition at revision %d is not available: %s", b.revision, reason))
 }

@@ -445,8 +445,8 @@ func (p *promotionPlan) controlledKeys() (keys []string) {
 // flagFreeze returns the freeze of a flag that the promotion changes, or nil.
 func (p *promotionPlan) flagFreeze() *model.Frozen {
 	for _, f := range p.target.freezes {
-		if _, isPromoted := slices.BinarySearchFunc(p.steps, promotionStep{kind: model.ObjectFlag, key: f.Flag},
-			promotionStep.compare); f.Of == model.OfFlag && isPromoted {
+		step := promotionStep{kind: model.ObjectFlag, key: f.Flag}
+		if _, isPromoted := slices.BinarySearchFunc(p.steps, step, promotionStep.compare); f.Of == model.OfFlag && isPromoted {
 			return f
 		}
 	}

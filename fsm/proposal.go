@@ -85,9 +85,8 @@ func (p *Proposal) Encode() []byte {
 		bits |= proposalHasVerdict
 	}
 	b = append(b, proposalVersion, bits)
-	for _, s := range []string{
-		p.RequestID, p.Actor.Kind, p.Actor.ID, p.Actor.Email, p.Actor.Token, p.Actor.Owner, p.Correlation, p.Comment,
-	} {
+	fields := []string{p.RequestID, p.Actor.Kind, p.Actor.ID, p.Actor.Email, p.Actor.Token, p.Actor.Owner, p.Correlation, p.Comment}
+	for _, s := range fields {
 		b = appendString(b, s)
 	}
 	b = binary.AppendVarint(b, p.At)

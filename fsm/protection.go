@@ -254,8 +254,9 @@ func findExcessiveStep(previous, is *evaluator.Flag, step int) (field string, te
 		for _, unmet := range [][]string{nil, alternativesToShares(slices.Concat(before, now), false, false)} {
 			fractionBefore, fractionAfter :=
 				evaluator.SelectedFraction(assumeUnmet(before, unmet, false)), evaluator.SelectedFraction(assumeUnmet(now, unmet, false))
-			if field, text = compare(fmt.Sprintf("/rules/%d/then", i), old, &is.Rules[i].Then,
-				fractionBefore, fractionAfter); text != (messageText{}) {
+			pointer := fmt.Sprintf("/rules/%d/then", i)
+			field, text = compare(pointer, old, &is.Rules[i].Then, fractionBefore, fractionAfter)
+			if text != (messageText{}) {
 				return field, text
 			}
 		}

@@ -116,9 +116,8 @@ func (s *State) segmentBytes(e *Environment, c Command) (bytes int) {
 // changeSegmentBytes is segmentBytes for an action on a change request or a promotion.
 func (s *State) changeSegmentBytes(e *Environment, move TransitionChange) (bytes int) {
 	change, ok := e.Change(move.ID)
-	if !ok || !slices.Contains([]ChangeAction{
-		ChangeActionValidate, ChangeActionApply, ChangeActionSchedule, ChangeActionDue, ChangeActionRollback,
-	}, move.Move) {
+	actions := []ChangeAction{ChangeActionValidate, ChangeActionApply, ChangeActionSchedule, ChangeActionDue, ChangeActionRollback}
+	if !ok || !slices.Contains(actions, move.Move) {
 		return 0
 	}
 	if move.Move == ChangeActionRollback && change.detail != nil {

@@ -68,9 +68,8 @@ func (s *State) LastOverride(e *Environment, flag string) (owner string, at int6
 				continue
 			}
 			events := s.audit.events
-			if n, found := slices.BinarySearchFunc(events, past[i+1].from, func(a model.Audit, index uint64) int {
-				return cmp.Compare(a.Index, index)
-			}); found {
+			compareIndex := func(a model.Audit, index uint64) int { return cmp.Compare(a.Index, index) }
+			if n, found := slices.BinarySearchFunc(events, past[i+1].from, compareIndex); found {
 				return o.Owner, events[n].At
 			}
 			return o.Owner, o.At

@@ -262,9 +262,8 @@ func (s *State) mayAddValues(c Command) bool {
 
 func (s *State) changeMayAddValues(move TransitionChange) bool {
 	e, ok := s.Environment(move.Tenant, move.Environment)
-	if !ok || !slices.Contains([]ChangeAction{
-		ChangeActionValidate, ChangeActionApply, ChangeActionSchedule, ChangeActionDue, ChangeActionRollback,
-	}, move.Move) {
+	actions := []ChangeAction{ChangeActionValidate, ChangeActionApply, ChangeActionSchedule, ChangeActionDue, ChangeActionRollback}
+	if !ok || !slices.Contains(actions, move.Move) {
 		return false
 	}
 	c, ok := e.Change(move.ID)

@@ -155,9 +155,8 @@ func literalType(node ast.Node) string {
 	case *ast.UnaryNode:
 		return literalType(n.Node)
 	case *ast.ArrayNode:
-		if len(n.Nodes) > 0 && !slices.ContainsFunc(n.Nodes, func(item ast.Node) bool {
-			return literalType(item) != literalType(n.Nodes[0])
-		}) {
+		hasOtherType := func(item ast.Node) bool { return literalType(item) != literalType(n.Nodes[0]) }
+		if len(n.Nodes) > 0 && !slices.ContainsFunc(n.Nodes, hasOtherType) {
 			return literalType(n.Nodes[0])
 		}
 	}

@@ -68,10 +68,11 @@ func Decide(now time.Time, r *model.Rollout, g Gates) Decision {
 	}
 	c.collectConditions()
 	// Rules are in priority order: roll back, wait, advance. checkEarlyAdvance precedes checkStepPending because it shortens a hold.
-	for _, rule := range []func() (Decision, bool){
+	rules := []func() (Decision, bool){
 		c.checkFailure, c.checkDeadline, c.checkInconclusive, c.checkPaused, c.checkBlocked,
 		c.checkEarlyAdvance, c.checkStepPending, c.checkEvidence,
-	} {
+	}
+	for _, rule := range rules {
 		if d, ok := rule(); ok {
 			d.Conditions = c.conditions
 			return d

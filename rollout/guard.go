@@ -50,8 +50,8 @@ func (s *session) reconcileGuards(now time.Time, env *fsm.Environment) time.Time
 
 // endGuard proposes the end of a guard. The state machine derives the result, and rejects a second attempt.
 func (s *session) endGuard(now time.Time, at objectKey) time.Time {
-	if err := s.controller.propose(s.ctx, s.term, nil,
-		fsm.EndGuard{Scope: model.Scope{Tenant: at.tenant, Environment: at.environment}, ID: at.id}); err != nil {
+	end := fsm.EndGuard{Scope: model.Scope{Tenant: at.tenant, Environment: at.environment}, ID: at.id}
+	if err := s.controller.propose(s.ctx, s.term, nil, end); err != nil {
 		if !isExpectedRejection(err) {
 			s.controller.Logger.Warn("cannot end a guard; trying again", "guard", at.id, "error", err)
 		}

@@ -153,8 +153,8 @@ func (s *session) expireFreezes(now time.Time, env *fsm.Environment) time.Time {
 	if until := time.UnixMilli(at); now.Before(until) {
 		return until
 	}
-	if err := s.controller.propose(s.ctx, s.term, nil,
-		fsm.Unfreeze{Expired: true, Scope: model.Scope{Tenant: env.Tenant(), Environment: env.Key()}}); err != nil {
+	unfreeze := fsm.Unfreeze{Expired: true, Scope: model.Scope{Tenant: env.Tenant(), Environment: env.Key()}}
+	if err := s.controller.propose(s.ctx, s.term, nil, unfreeze); err != nil {
 		return now.Add(retryAfter)
 	}
 	return now.Add(idle) // the state change wakes the loop for the next freeze

@@ -134,9 +134,8 @@ func (e *fastEvaluation) setHeader(h http.Header, r *http.Request, format callFo
 }
 
 func grpcAcceptsGzip(r *http.Request) bool {
-	for name := range strings.FieldsFuncSeq(auth.Header(r.Header, "Grpc-Accept-Encoding", ""), func(c rune) bool {
-		return c == ',' || c == ' '
-	}) {
+	isSeparator := func(c rune) bool { return c == ',' || c == ' ' }
+	for name := range strings.FieldsFuncSeq(auth.Header(r.Header, "Grpc-Accept-Encoding", ""), isSeparator) {
 		if name == "gzip" {
 			return true
 		}

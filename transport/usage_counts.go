@@ -115,8 +115,8 @@ func (u *usageReporter) receive(ctx context.Context, r *hoistv1.ReportUseRequest
 	}
 	// Behind a load balancer, the subscriber can be ahead of this server, which would take its newest flags for unknown keys.
 	if epoch, _ := u.environments.Source.At(p.Scope); batch != nil && r.GetStatus().GetEpoch() == epoch {
-		if err := source.AwaitRevision(ctx, u.environments.Source, p.Scope,
-			r.GetStatus().GetRevision(), source.MinRevisionWait); err != nil {
+		revision := r.GetStatus().GetRevision()
+		if err := source.AwaitRevision(ctx, u.environments.Source, p.Scope, revision, source.MinRevisionWait); err != nil {
 			return nil, err
 		}
 	}

@@ -164,14 +164,9 @@ func (j *Journal) addSize(bytes int64) {
 		return
 	}
 	j.warned = true
-	j.cfg.Log.Warn(
-		"the events of experiments and rollouts are near their size limit on this disk; beyond it, new events are lost when this server stops. "+
-			"End the oldest experiment or rollout that is no longer needed",
-		"bytes",
-		j.size,
-		"room",
-		j.cfg.Room,
-	)
+	const message = "the events of experiments and rollouts are near their size limit on this disk; beyond it, new events are lost when this server stops. " +
+		"End the oldest experiment or rollout that is no longer needed"
+	j.cfg.Log.Warn(message, "bytes", j.size, "room", j.cfg.Room)
 }
 
 // nearlyFull reports whether more than 80 % of the size limit is used.

@@ -198,8 +198,8 @@ func (p *Port) acceptHandshake(conn net.Conn) (byte, error) {
 	}
 	// A rejected server also gets a response, so that it can log the reason.
 	reason := p.checkHello(theirs)
-	if err := writeHello(conn, nil,
-		hello{Cluster: p.cfg.Cluster, ClusterID: p.cfg.ClusterID(), From: p.cfg.ServerID, Rejection: reason}); err != nil {
+	reply := hello{Cluster: p.cfg.Cluster, ClusterID: p.cfg.ClusterID(), From: p.cfg.ServerID, Rejection: reason}
+	if err := writeHello(conn, nil, reply); err != nil {
 		return 0, err
 	}
 	if reason != "" {

@@ -49,9 +49,8 @@ func (a *Audit) AppendFields(b []byte) []byte {
 	b = binary.AppendUvarint(binary.AppendUvarint(b, a.Seq), a.Index)
 	b = binary.AppendVarint(b, a.At)
 	b = AppendActor(b, a.Actor)
-	for _, s := range [...]string{
-		a.RequestID, a.Correlation, a.Tenant, a.Environment, a.Verb, a.Target, a.Before, a.After, a.Reason, a.Approvals,
-	} {
+	fields := [...]string{a.RequestID, a.Correlation, a.Tenant, a.Environment, a.Verb, a.Target, a.Before, a.After, a.Reason, a.Approvals}
+	for _, s := range fields {
 		b = AppendString(b, s)
 	}
 	return b

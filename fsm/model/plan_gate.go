@@ -76,9 +76,10 @@ func (g *Gate) Metric() *Metric {
 // setKinds returns the names of the gate kinds that are set.
 func (g *Gate) setKinds() (set []string) {
 	names := []string{"window", "approval", "policy", "rollout", "delivery", "web", "prometheus"}
-	for i, is := range []bool{
+	present := []bool{
 		g.Window != nil, g.Approval != nil, g.Policy != nil, g.Rollout != nil, g.Delivery != nil, g.Web != nil, g.Prometheus != nil,
-	} {
+	}
+	for i, is := range present {
 		if is {
 			set = append(set, names[i])
 		}

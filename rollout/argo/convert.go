@@ -173,13 +173,16 @@ func (c *converter) plan(root field) *model.Plan {
 
 // blueGreen converts the stages before and after the switch. The plan's strategy generates the steps.
 func (c *converter) blueGreen(p *model.Plan, f field) {
-	f.checkFields([]string{
-		"autoPromotionEnabled", "autoPromotionSeconds", "prePromotionAnalysis", "postPromotionAnalysis", "activeService", "previewService",
-	},
+	f.checkFields(
+		[]string{
+			"autoPromotionEnabled", "autoPromotionSeconds", "prePromotionAnalysis", "postPromotionAnalysis", "activeService",
+			"previewService",
+		},
 		[]string{
 			"previewReplicaCount", "scaleDownDelaySeconds", "scaleDownDelayRevisionLimit", "abortScaleDownDelaySeconds", "antiAffinity",
 			"activeMetadata", "previewMetadata", "maxUnavailable",
-		})
+		},
+	)
 	if f.get("activeService").exists() || f.get("previewService").exists() {
 		c.note("activeService and previewService name Kubernetes services and were left out; the variants of the flag take their place")
 	}

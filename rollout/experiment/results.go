@@ -202,9 +202,8 @@ func (r *Results) decide(x *model.Experiment, now int64) {
 
 // best returns the treatment with the best current value of the primary metric. A treatment whose effect has faded comes last.
 func (r *Results) best(among []string) string {
-	if lasting := slices.DeleteFunc(slices.Clone(among), func(variant string) bool {
-		return r.arm(0, variant).Difference.Faded
-	}); len(lasting) > 0 {
+	hasFaded := func(variant string) bool { return r.arm(0, variant).Difference.Faded }
+	if lasting := slices.DeleteFunc(slices.Clone(among), hasFaded); len(lasting) > 0 {
 		among = lasting
 	}
 	return slices.MaxFunc(among, func(a, b string) int {

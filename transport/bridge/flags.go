@@ -99,9 +99,8 @@ func Members(s *evaluator.Snapshot, key string) (evaluator.Clause, error) {
 
 // Pieces returns a split's ranges in hash order, merging adjacent ranges of the same variant.
 func Pieces(split *evaluator.Split) (pieces []evaluator.Range) {
-	for _, r := range slices.SortedFunc(slices.Values(split.Ranges), func(a, b evaluator.Range) int {
-		return cmp.Compare(a.From, b.From)
-	}) {
+	byStart := func(a, b evaluator.Range) int { return cmp.Compare(a.From, b.From) }
+	for _, r := range slices.SortedFunc(slices.Values(split.Ranges), byStart) {
 		if n := len(pieces); n > 0 && pieces[n-1].Variant == r.Variant {
 			pieces[n-1].To = r.To
 		} else {

@@ -54,35 +54,29 @@ func New(registry prometheus.Registerer, version string) (*Set, error) {
 		evaluations: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "hoist_evaluations_total",
 			Help: "Evaluations served by this server. A high count with the reason ERROR means that an application evaluates a flag that is missing or has another type.",
-		},
-			[]string{
-				"tenant", "environment", "reason", "door",
-			}),
+		}, []string{"tenant", "environment", "reason", "door"}),
 		duration: prometheus.NewHistogramVec(prometheus.HistogramOpts{
 			Name:    "hoist_evaluation_duration_seconds",
 			Help:    "Time inside the evaluator; one in 64 single evaluations is timed. Above 0.1 ms look for flags with very many rules.",
-			Buckets: prometheus.ExponentialBuckets(50e-9, 4, 12)}, []string{"door"}),
+			Buckets: prometheus.ExponentialBuckets(50e-9, 4, 12),
+		}, []string{"door"}),
 		Requests: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "hoist_rpc_requests_total",
 			Help: "Finished calls by result code. unavailable and internal indicate server problems; most other codes indicate caller errors.",
-		},
-			[]string{
-				"procedure", "code",
-			}),
+		}, []string{"procedure", "code"}),
 		Latency: prometheus.NewHistogramVec(prometheus.HistogramOpts{
 			Name:    "hoist_rpc_duration_seconds",
 			Help:    "Duration of unary calls. Writes include the disk sync of a quorum: compare with hoist_fsync_duration_seconds.",
-			Buckets: prometheus.ExponentialBuckets(0.0001, 3, 11)}, []string{"procedure"}),
+			Buckets: prometheus.ExponentialBuckets(0.0001, 3, 11),
+		}, []string{"procedure"}),
 		Streams: prometheus.NewGaugeVec(prometheus.GaugeOpts{
 			Name: "hoist_streams",
-			Help: "Open streams. Each one takes some memory: spread them over servers or edges when memory is short."}, []string{"door"}),
+			Help: "Open streams. Each one takes some memory: spread them over servers or edges when memory is short.",
+		}, []string{"door"}),
 		LeftOut: prometheus.NewGaugeVec(prometheus.GaugeOpts{
 			Name: "hoist_flags_left_out",
 			Help: "Flags omitted from the last document for flagd or Unleash clients, which use their code default instead. The log has the reason.",
-		},
-			[]string{
-				"tenant", "environment", "protocol",
-			}),
+		}, []string{"tenant", "environment", "protocol"}),
 		lag: prometheus.NewHistogram(prometheus.HistogramOpts{
 			Name:    "hoist_stream_lag_revisions",
 			Help:    "Revisions by which a subscriber was behind when it received a difference. High values mean that it reads slowly or was disconnected.",
@@ -101,11 +95,13 @@ func New(registry prometheus.Registerer, version string) (*Set, error) {
 	build := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name:        "hoist_build_info",
 		Help:        "The build of this process; always 1. Several versions at once mean that an upgrade is in progress.",
-		ConstLabels: prometheus.Labels{"version": version, "go": runtime.Version()}}, func() float64 { return 1 })
+		ConstLabels: prometheus.Labels{"version": version, "go": runtime.Version()},
+	}, func() float64 { return 1 })
 	var failed []error
-	for _, c := range []prometheus.Collector{
+	collectors := []prometheus.Collector{
 		m.evaluations, m.duration, m.Requests, m.Latency, m.Streams, m.LeftOut, m.lag, m.propagation, build,
-	} {
+	}
+	for _, c := range collectors {
 		failed = append(failed, registry.Register(c))
 	}
 	return m, errors.Join(failed...)

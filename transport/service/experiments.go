@@ -121,10 +121,8 @@ func (s experimentService) Watch(
 		}
 		// Stored experiments are immutable, so a different pointer means a change. When idle, the experiment is resent as a heartbeat.
 		if x != sent || idle {
-			if err := out.Send(&hoistv1.GetExperimentResponse{
-				Experiment: s.message(state, env, x, true),
-				Position:   s.position(state),
-			}); err != nil {
+			response := &hoistv1.GetExperimentResponse{Experiment: s.message(state, env, x, true), Position: s.position(state)}
+			if err := out.Send(response); err != nil {
 				return apierror.SlowConsumer(ctx, err)
 			}
 			sent = x

@@ -171,9 +171,8 @@ func parseDate(s scalar) (time.Time, bool) {
 		}
 		return time.UnixMilli(int64(s.number)).UTC(), true
 	}
-	for _, layout := range []string{
-		time.RFC3339, time.DateOnly, "2006-01-02 15:04:05Z07:00", "2006-01-02T15:04Z07:00", "2006-01-02T15:04:05Z0700",
-	} {
+	layouts := []string{time.RFC3339, time.DateOnly, "2006-01-02 15:04:05Z07:00", "2006-01-02T15:04Z07:00", "2006-01-02T15:04:05Z0700"}
+	for _, layout := range layouts {
 		if t, err := time.Parse(layout, strings.TrimSpace(s.text)); err == nil {
 			return t.UTC(), true
 		}

@@ -37,10 +37,8 @@ func (l *load) StreamLoadStats(stream loadv3.LoadReportingService_StreamLoadStat
 		return err
 	}
 	// Request all clusters, because Envoy ignores a named cluster that it does not have yet.
-	if err := stream.Send(&loadv3.LoadStatsResponse{
-		SendAllClusters:       true,
-		LoadReportingInterval: durationpb.New(time.Second),
-	}); err != nil {
+	response := &loadv3.LoadStatsResponse{SendAllClusters: true, LoadReportingInterval: durationpb.New(time.Second)}
+	if err := stream.Send(response); err != nil {
 		return err
 	}
 	r := l.join(first.GetNode())

@@ -89,9 +89,8 @@ func (p *Past) Changes(
 			f.last, f.lastKnown = f.first, f.firstKnown
 		}
 	}
-	if err := p.log.scan(ctx, p.point, p.env, p.seq, func(write []model.Written) error {
-		return cmp.Or(ctx.Err(), t.step(write))
-	}); err != nil {
+	step := func(write []model.Written) error { return cmp.Or(ctx.Err(), t.step(write)) }
+	if err := p.log.scan(ctx, p.point, p.env, p.seq, step); err != nil {
 		return nil, nil, err
 	}
 	for _, flag := range slices.Sorted(maps.Keys(t.flags)) {
@@ -154,8 +153,8 @@ func (t *tracker) step(write []model.Written) error {
 		result, unknown := t.evaluate(n.key)
 		if unknown == "" && f.lastKnown && !result.same(f.last) {
 			f.Total++
-			if f.Changes = append(f.Changes,
-				Change{write[0].Index, write[0].At, f.last, result, t.causesOf(n.key, before, causes)}); len(f.Changes) > t.limit {
+			f.Changes = append(f.Changes, Change{write[0].Index, write[0].At, f.last, result, t.causesOf(n.key, before, causes)})
+			if len(f.Changes) > t.limit {
 				f.Changes = f.Changes[1:]
 			} else if t.kept++; t.kept > maxChanges {
 				return &model.Error{Kind: model.KindInvalid, Op: "list changes since", Target: t.past.point.String(),

@@ -132,9 +132,8 @@ func (c Comparison) Run(ctx context.Context, sample Sample) (*hoistv1.PreviewRes
 			}
 		}
 	}
-	for _, g := range largest(groups, func(g group) []string {
-		return []string{g.flag, g.rule, g.before, g.after, g.beforeRule, g.reason}
-	}) {
+	sortKey := func(g group) []string { return []string{g.flag, g.rule, g.before, g.after, g.beforeRule, g.reason} }
+	for _, g := range largest(groups, sortKey) {
 		out.Groups = append(out.Groups, &hoistv1.PreviewedGroup{Flag: g.flag, RuleId: g.rule, BeforeRuleId: g.beforeRule, Reason: g.reason,
 			Before: g.before, After: g.after, People: groups[g]})
 	}

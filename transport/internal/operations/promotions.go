@@ -41,8 +41,8 @@ func (changes Changes) OpenPromotion(
 	if r.GetValidate() {
 		// Validation is a separate write. Its request ID is derived from the first, so a retry of the call repeats neither.
 		req.Options = &hoistv1.WriteOptions{RequestId: partID(receipt.GetRequestId(), 0), Comment: req.Options.GetComment()}
-		if receipt, err = changes.Move(ctx, req, FindPromotion,
-			fsm.TransitionChange{ID: opened.ID, Move: fsm.ChangeActionValidate}); err != nil {
+		validate := fsm.TransitionChange{ID: opened.ID, Move: fsm.ChangeActionValidate}
+		if receipt, err = changes.Move(ctx, req, FindPromotion, validate); err != nil {
 			return nil, nil, err
 		}
 	}
@@ -119,10 +119,11 @@ func FindPromotion(state *fsm.State, caller auth.Caller, id string) (*fsm.Enviro
 // reveal which environments exist.
 func validateEndpoints(state *fsm.State, caller auth.Caller, c fsm.OpenPromotion) error {
 	var problems model.Problems
-	for _, end := range []struct{ field, key, verb string }{
+	ends := []struct{ field, key, verb string }{
 		{"/sourceEnvironment", c.Source, fsm.VerbReadConfig},
 		{"/targetEnvironment", c.Environment, c.Verb()},
-	} {
+	}
+	for _, end := range ends {
 		message := ""
 		if end.key == "" {
 			message = "an environment is required"

@@ -133,9 +133,8 @@ func isUnsettled(g *model.Guard) bool {
 func (wr *writer) reportEarlierGuards(req Request, builder commandBuilder, m *hoistv1.Receipt) {
 	state := wr.store.State()
 	if m.GetReplayed() && req.guard.environment == "" {
-		if !slices.ContainsFunc(state.Environments(req.Caller.Tenant), func(e *fsm.Environment) bool {
-			return slices.ContainsFunc(e.Guards(), isUnsettled)
-		}) {
+		hasUnsettledGuard := func(e *fsm.Environment) bool { return slices.ContainsFunc(e.Guards(), isUnsettled) }
+		if !slices.ContainsFunc(state.Environments(req.Caller.Tenant), hasUnsettledGuard) {
 			return
 		}
 		if _, err := builder.build(state); err != nil { // it notes the objects

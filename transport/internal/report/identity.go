@@ -27,11 +27,12 @@ type Identity struct {
 
 // Check returns an error that names the first invalid field.
 func (id Identity) Check() error {
-	for _, field := range [][2]string{
+	fields := [][2]string{
 		{"Application", id.Application},
 		{"ApplicationVersion", id.ApplicationVersion},
 		{"Instance", id.Instance},
-	} {
+	}
+	for _, field := range fields {
 		if value := strings.TrimSpace(field[1]); counter.Clip(value, maxNameBytes) != value ||
 			strings.ContainsFunc(value, unicode.IsControl) {
 			return fmt.Errorf("invalid %s %q: expected one line of at most %d bytes", field[0], value, maxNameBytes)

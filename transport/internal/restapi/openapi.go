@@ -162,14 +162,15 @@ func addRequestVariants(d *schema.Definitions) {
 	d.Copy("OneTimeSchedule", "RecurringSchedule").Required = []string{"flagId", "action", "cron"}
 	d.Get("OneTimeSchedule").Required = []string{"flagId", "action", "startTime"}
 
-	for name, action := range map[string]string{
+	actionBySchema := map[string]string{
 		"Nothing":      "validate",
 		"Agreement":    "approve",
 		"Refusal":      "reject",
 		"ExecuteMove":  "execute",
 		"ScheduleMove": "schedule",
 		"RollbackMove": "rollback",
-	} {
+	}
+	for name, action := range actionBySchema {
 		request := d.Copy("ChangeMove", name)
 		for field, actions := range changeActionFields {
 			if !slices.Contains(strings.Fields(actions), action) {

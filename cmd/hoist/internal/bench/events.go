@@ -52,8 +52,8 @@ event was counted.`,
 			if err := q.check(cmd); err != nil {
 				return err
 			}
-			if all := float64(q.users) +
-				float64(q.events)*float64(q.rounds)*q.duration.Seconds(); min(q.users, q.events, q.rate) < batchEvents || all > maxEvents {
+			total := float64(q.users) + float64(q.events)*float64(q.rounds)*q.duration.Seconds()
+			if min(q.users, q.events, q.rate) < batchEvents || total > maxEvents {
 				return failure.Usage(cmd,
 					"--people, --events and --rate must be at least %d, and a run sends at most %d events", batchEvents, maxEvents)
 			}

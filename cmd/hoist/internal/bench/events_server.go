@@ -72,9 +72,11 @@ func (s *eventServer) startExperiment(ctx context.Context, a *command.App) error
 		Metric: &hoistv1.Metric{Key: "sales", Kind: "rate", Event: "purchase", Good: "up", Window: "168h"}}); err != nil {
 		return err
 	}
-	if _, err := api.Put(ctx,
-		&hoistv1.PutExperimentRequest{Environment: env, Experiment: &hoistv1.Experiment{Key: "bench", Flag: "static", Metric: "sales",
-			Arms: []*hoistv1.ExperimentArm{{Variant: "on", Weight: 50}, {Variant: "off", Weight: 50}}}}); err != nil {
+	experiment := &hoistv1.Experiment{
+		Key: "bench", Flag: "static", Metric: "sales",
+		Arms: []*hoistv1.ExperimentArm{{Variant: "on", Weight: 50}, {Variant: "off", Weight: 50}},
+	}
+	if _, err := api.Put(ctx, &hoistv1.PutExperimentRequest{Environment: env, Experiment: experiment}); err != nil {
 		return err
 	}
 	if _, err := api.Move(ctx, &hoistv1.MoveExperimentRequest{Environment: env, Key: "bench", Move: "start"}); err != nil {

@@ -87,9 +87,8 @@ func (c *grpcConn) call(request []byte, body io.Writer) error {
 		}
 		c.received = 0
 	}
-	if err := errors.Join(
-		c.frames.WriteHeaders(http2.HeadersFrameParam{StreamID: c.stream, BlockFragment: c.block.Bytes(), EndHeaders: true}),
-		c.frames.WriteData(c.stream, true, request), c.out.Flush()); err != nil {
+	headers := http2.HeadersFrameParam{StreamID: c.stream, BlockFragment: c.block.Bytes(), EndHeaders: true}
+	if err := errors.Join(c.frames.WriteHeaders(headers), c.frames.WriteData(c.stream, true, request), c.out.Flush()); err != nil {
 		return err
 	}
 	c.stream, c.status, c.message = c.stream+2, "", ""

@@ -99,11 +99,11 @@ func (e *Exporter) registerMetrics() error {
 		Help: "Accepted events that are missing from the export."}, []string{"reason"})
 	e.dropped.WithLabelValues(dropBufferFull)
 	e.dropped.WithLabelValues(dropDiskError)
+	bufferedBytes := func() float64 { return float64(e.buffer.size.Load()) }
 	buffered := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "hoist_export_buffer_bytes",
 		Help: "Size of the events that wait for upload.",
-	},
-		func() float64 { return float64(e.buffer.size.Load()) })
+	}, bufferedBytes)
 	r := e.cfg.Registry
 	return errors.Join(r.Register(e.exported), r.Register(e.failures), r.Register(e.dropped), r.Register(buffered))
 }

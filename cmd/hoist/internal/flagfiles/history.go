@@ -63,8 +63,8 @@ func (h *History) Read(ctx context.Context, a *command.App, c Commit) (*Loaded, 
 		return nil, err
 	}
 	own := []string{"GIT_INDEX_FILE=" + filepath.Join(h.scratch, "index"), "GIT_WORK_TREE=" + snapshot.Path}
-	if _, err := h.git(ctx, own, "read-tree", "--reset", "-u", "--no-sparse-checkout",
-		"--no-recurse-submodules", c.ID+":"+h.Folder); err != nil {
+	tree := c.ID + ":" + h.Folder
+	if _, err := h.git(ctx, own, "read-tree", "--reset", "-u", "--no-sparse-checkout", "--no-recurse-submodules", tree); err != nil {
 		return nil, err
 	}
 	l, err := Read(a, &snapshot)

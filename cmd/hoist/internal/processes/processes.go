@@ -53,11 +53,8 @@ func New(dir string, count int) ([]*Server, error) {
 		if err := os.MkdirAll(c.Dir, 0o700); err != nil {
 			return nil, fmt.Errorf("creating the directory of %s: %w", c.Name, err)
 		}
-		if c.Node, err = remote.Dial(remote.Target{
-			Addr:        c.HTTP,
-			Tenant:      remote.DefaultTenant,
-			Environment: remote.DefaultEnvironment,
-		}); err != nil {
+		target := remote.Target{Addr: c.HTTP, Tenant: remote.DefaultTenant, Environment: remote.DefaultEnvironment}
+		if c.Node, err = remote.Dial(target); err != nil {
 			return nil, err
 		}
 		all = append(all, c)

@@ -74,9 +74,10 @@ type SavedContext struct {
 // Resolve fills the fields that options did not set. A token saved by "hoist login", "hoist dev" or the demo is the last fallback, and is
 // looked up by address.
 func (t *Target) Resolve(vars input.Variables) error {
-	for _, o := range []struct{ name, value string }{
+	options := []struct{ name, value string }{
 		{"--context", t.Context}, {"--addr", strings.Join(Addresses(t.Addr), ",")}, {"--tenant", t.Tenant},
-	} {
+	}
+	for _, o := range options {
 		if o.value != "" {
 			t.Options += " " + o.name + " " + o.value
 		}

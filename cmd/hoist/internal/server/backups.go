@@ -101,17 +101,17 @@ func newBackups(s *settings, registry *prometheus.Registry, logger *slog.Logger)
 			failures:  failures,
 		})
 	}
+	oldestSuccess := func() float64 {
+		oldest := all[0].written.Load()
+		for _, b := range all {
+			oldest = min(oldest, b.written.Load())
+		}
+		return float64(oldest)
+	}
 	written := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "hoist_backup_last_success_timestamp_seconds",
 		Help: "Unix time of this server's last verified backup; with two destinations, the older of the two. If it gets old, check the log.",
-	},
-		func() float64 {
-			oldest := all[0].written.Load()
-			for _, b := range all {
-				oldest = min(oldest, b.written.Load())
-			}
-			return float64(oldest)
-		})
+	}, oldestSuccess)
 	interval := prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "hoist_backup_interval_seconds",
 		Help: "The backup_every setting of this server."}, every.Seconds)
 	incomplete := prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "hoist_backup_archives_incomplete",
@@ -207,15 +207,8 @@ func (b *backupScheduler) load(file []byte, revision uint64) error {
 		claim := b.memory.Claim()
 		defer claim.Release()
 		if short, ok := errors.AsType[*limit.MemoryError](claim.Need(b.memory.Held())); ok {
-			b.logger.Warn(
-				"the backup was compared with the written data, but there is not enough memory to test a restore; give the server more memory",
-				"place",
-				b.to.String(),
-				"needs_bytes",
-				short.Needs,
-				"free_bytes",
-				max(short.Free, 0),
-			)
+			const message = "the backup was compared with the written data, but there is not enough memory to test a restore; give the server more memory"
+			b.logger.Warn(message, "place", b.to.String(), "needs_bytes", short.Needs, "free_bytes", max(short.Free, 0))
 			return nil
 		}
 	}

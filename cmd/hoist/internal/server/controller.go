@@ -242,9 +242,7 @@ func newOutboxMeter(store *fsm.Store) outboxMeter {
 		prometheus.NewDesc(
 			"hoist_notices_waiting",
 			"Notifications that have not been delivered yet. If this keeps growing, the receiver is down, and notifications will eventually be dropped.",
-			[]string{
-				"receiver",
-			},
+			[]string{"receiver"},
 			nil,
 		),
 		prometheus.NewDesc("hoist_notices_dropped_total",

@@ -70,9 +70,8 @@ func (d *devFiles) load(ctx context.Context, a *command.App, n *remote.Node, sta
 	for again := 0; again < 5 && client.Info(err).GetCode() == string(model.KindConflict); again++ {
 		done, err = d.send(ctx, a, n, statesEffect)
 	}
-	if !d.allowExternal && slices.ContainsFunc(client.Info(err).GetProblems(), func(p *hoistv1.Problem) bool {
-		return flagfiles.IsMissingReference(p.GetCode())
-	}) {
+	isMissingReference := func(p *hoistv1.Problem) bool { return flagfiles.IsMissingReference(p.GetCode()) }
+	if !d.allowExternal && slices.ContainsFunc(client.Info(err).GetProblems(), isMissingReference) {
 		return nil, failure.New("correct the keys; if they are defined elsewhere, run hoist dev with --allow-external",
 			"%s", failure.From(err).Message)
 	}

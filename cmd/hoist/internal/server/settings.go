@@ -428,9 +428,14 @@ func (s *settings) check() error {
 	if s.BootstrapExpect < 0 {
 		return failure.New("--bootstrap-expect 3", "invalid bootstrap_expect %d: must not be negative", s.BootstrapExpect)
 	}
-	if err := cmp.Or(checkNoAuth(s.HTTP, s.InsecureNoAuth), checkPrefix(s.PublicPrefix), checkPublicURL(s.PublicURL),
-		checkTLS(s.certificateFiles(), s.TLSMinVersion)); err != nil {
-		return err
+	checkErr := cmp.Or(
+		checkNoAuth(s.HTTP, s.InsecureNoAuth),
+		checkPrefix(s.PublicPrefix),
+		checkPublicURL(s.PublicURL),
+		checkTLS(s.certificateFiles(), s.TLSMinVersion),
+	)
+	if checkErr != nil {
+		return checkErr
 	}
 	if (!remote.Loopback(s.Peer) || !remote.Loopback(s.Gossip)) && s.GossipKeyFile == "" && !s.Insecure {
 		return failure.New("--gossip-key-file KEY with 64 hex digits (from openssl rand -hex 32), or --insecure on a trusted network",

@@ -115,9 +115,10 @@ func settingOrEnv(setting types.String, variable string) string {
 }
 
 func (hoistProvider) Resources(context.Context) (out []func() resource.Resource) {
-	for _, t := range []*objectType{
+	objectTypes := []*objectType{
 		tenantType, environmentType, policyType, tokenType, triggerType, notificationTargetType, templateType, segmentType, flagType,
-	} {
+	}
+	for _, t := range objectTypes {
 		out = append(out, func() resource.Resource { return &objectResource{objectType: t} })
 	}
 	return out

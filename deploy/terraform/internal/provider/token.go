@@ -23,8 +23,7 @@ var grantFields = fieldsOf[hoistv1.CreateTokenRequest](map[string]trait{
 	"environments": restricts,
 	"scope":        restricts,
 	"origins":      restricts,
-},
-	"expires_in_ms", "seed", "write").with(replaces)
+}, "expires_in_ms", "seed", "write").with(replaces)
 
 var credentialFields = fieldList{
 	tenantField,

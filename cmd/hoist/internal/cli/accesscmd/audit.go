@@ -165,9 +165,8 @@ func auditTailCommand(a *command.App) *cobra.Command {
 			after, outage := head.GetHeadSeq(), command.Outage{App: a, Node: n, Responded: true}
 			for {
 				pause := time.Second
-				if after, err = forEachAuditEvent(cmd.Context(), a, n, filter, after, func(r *hoistv1.AuditRow) error {
-					return printAuditEvent(a, r)
-				}); err == nil {
+				printEvent := func(r *hoistv1.AuditRow) error { return printAuditEvent(a, r) }
+				if after, err = forEachAuditEvent(cmd.Context(), a, n, filter, after, printEvent); err == nil {
 					outage.Reset()
 				} else if err, pause = outage.Wait(cmd.Context(), err), 0; err != nil {
 					return command.Uninterrupted(cmd.Context(), err)

@@ -307,8 +307,8 @@ func transitionChange(
 	if err != nil {
 		return err
 	}
-	if err := a.Report(ctx, n, w, response,
-		fmt.Sprintf("change request %s %s: %s", r.GetId(), pastTense, response.GetChange().GetStatus())); err != nil {
+	summary := fmt.Sprintf("change request %s %s: %s", r.GetId(), pastTense, response.GetChange().GetStatus())
+	if err := a.Report(ctx, n, w, response, summary); err != nil {
 		return err
 	}
 	if a.Output != "table" {

@@ -57,8 +57,8 @@ clients that never connected cannot be listed.`,
 				a.Notef("%s: %d current, %d lagging, %d silent, %d unconfirmed", n.Environment, counts.GetCurrent(),
 					counts.GetLagging(), counts.GetSilent(), counts.GetUnconfirmed())
 			}
-			if total := counts.GetCurrent() + counts.GetLagging() + counts.GetSilent() +
-				counts.GetUnconfirmed(); int(total) > len(response.GetClients()) {
+			total := counts.GetCurrent() + counts.GetLagging() + counts.GetSilent() + counts.GetUnconfirmed()
+			if int(total) > len(response.GetClients()) {
 				a.Notef("%d of %d clients are shown; raise --limit for more", len(response.GetClients()), total)
 			}
 			for _, reason := range response.GetPartial() {

@@ -72,8 +72,8 @@ func recoverCluster(a *command.App, cmd *cobra.Command, r recoverOptions) error 
 	if !r.force {
 		return nil
 	}
-	if err := requireConfirmation(a, cmd, r.yes,
-		fmt.Sprintf("Start a new cluster from %s and lose all writes that it lacks?", r.dataDir)); err != nil {
+	question := fmt.Sprintf("Start a new cluster from %s and lose all writes that it lacks?", r.dataDir)
+	if err := requireConfirmation(a, cmd, r.yes, question); err != nil {
 		return err
 	}
 	result, err := cluster.Recover(r.dataDir)

@@ -105,11 +105,12 @@ func restoreCluster(
 	}
 	const part = 512 << 10
 	for rest := file; len(rest) > 0; rest = rest[min(part, len(rest)):] {
-		if err := stream.Send(&hoistv1.RestoreBackupRequest{
+		request := &hoistv1.RestoreBackupRequest{
 			Part:      rest[:min(part, len(rest))],
 			KeepKills: options.KeepKills,
 			Freeze:    options.Freeze,
-		}); err != nil {
+		}
+		if err := stream.Send(request); err != nil {
 			break // CloseAndReceive returns the cause
 		}
 	}

@@ -248,12 +248,13 @@ func notificationListCommand(a *command.App) *cobra.Command {
 
 func describeFilters(s *hoistv1.NotificationSettings) string {
 	var parts []string
-	for _, filter := range [][2]string{
+	filters := [][2]string{
 		{"events", strings.Join(s.GetEvents(), ",")},
 		{"environments", strings.Join(s.GetEnvironments(), ",")},
 		{"owners", strings.Join(s.GetOwners(), ",")},
 		{"severity", s.GetSeverity()},
-	} {
+	}
+	for _, filter := range filters {
 		if filter[1] != "" {
 			parts = append(parts, filter[0]+"="+filter[1])
 		}

@@ -57,9 +57,8 @@ func validateFiles(ctx context.Context, a *command.App, src *flagfiles.Source, a
 	}
 	if n := l.Findings.Errors(); n > 0 {
 		try := "correct the lines named above; hoist export shows the format"
-		if !allowExternal && slices.ContainsFunc(l.Findings, func(f manifest.Finding) bool {
-			return flagfiles.IsMissingReference(f.Rule)
-		}) {
+		isMissingReference := func(f manifest.Finding) bool { return flagfiles.IsMissingReference(f.Rule) }
+		if !allowExternal && slices.ContainsFunc(l.Findings, isMissingReference) {
 			try = "correct the keys; if they are defined elsewhere, run hoist validate with --allow-external"
 		}
 		return failure.New(try, "%d error(s) in %s", n, src.Path)

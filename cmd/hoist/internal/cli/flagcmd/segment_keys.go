@@ -124,10 +124,11 @@ func warnOfKeyLists(a *command.App, keys []string) {
 	if i := slices.IndexFunc(keys, func(key string) bool { return strings.Contains(key, ",") }); i >= 0 {
 		a.Notef("warning: %.80q is one key, not a list; pass each key separately, or use --keys-from", keys[i])
 	}
-	if i := slices.IndexFunc(keys, func(key string) bool {
+	isFile := func(key string) bool {
 		info, err := os.Stat(key)
 		return err == nil && info.Mode().IsRegular()
-	}); i >= 0 {
+	}
+	if i := slices.IndexFunc(keys, isFile); i >= 0 {
 		a.Notef("warning: %.80q is used as a key; to read the file with that name, use --keys-from", keys[i])
 	}
 }

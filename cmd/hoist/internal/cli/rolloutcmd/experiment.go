@@ -84,10 +84,10 @@ control, which users get today. Nothing changes for users until the experiment i
 		if err != nil {
 			return err
 		}
-		if err := command.Write(cmd.Context(), a, n, w, "experiment "+x.GetKey()+" saved",
-			func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.ExperimentReceipt, error) {
-				return n.Experiments.Put(ctx, &hoistv1.PutExperimentRequest{Environment: n.Environment, Experiment: x, Write: o})
-			}); err != nil {
+		save := func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.ExperimentReceipt, error) {
+			return n.Experiments.Put(ctx, &hoistv1.PutExperimentRequest{Environment: n.Environment, Experiment: x, Write: o})
+		}
+		if err := command.Write(cmd.Context(), a, n, w, "experiment "+x.GetKey()+" saved", save); err != nil {
 			return err
 		}
 		a.Notef("to start it: hoist experiment start %s%s", x.GetKey(), a.Target.Options)

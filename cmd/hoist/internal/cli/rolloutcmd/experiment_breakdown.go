@@ -65,10 +65,10 @@ func writeBreakdown(to io.Writer, x *hoistv1.Experiment) error {
 			for _, arm := range g.GetArms() {
 				cells := armCells(arm)
 				cells[len(cells)-1] = "exploratory" // also in the control's line
-				lines = append(lines, slices.Concat([]string{
+				labels := []string{
 					x.GetKey(), m.GetMetric().GetKey(), spreadsheetText(g.GetAttribute()), groupKind(g), spreadsheetText(g.GetValue()),
-				},
-					cells, confidenceCells(arm.GetDifference())[:1]))
+				}
+				lines = append(lines, slices.Concat(labels, cells, confidenceCells(arm.GetDifference())[:1]))
 			}
 		}
 	}

@@ -74,8 +74,9 @@ with its interval and p-value; LATEST shows the current interval. -o csv prints 
 			}, func(m *hoistv1.GetExperimentResponse) (more bool, err error) {
 				x := m.GetExperiment()
 				// skip heartbeats
-				if now := fmt.Sprint(x.GetState(), x.GetResults().GetSafeToShip()) + userCountsText(x) + receivedEventsText(x) +
-					strings.Join(x.GetResults().GetNotes(), ""); now != summary {
+				now := fmt.Sprint(x.GetState(), x.GetResults().GetSafeToShip()) + userCountsText(x) + receivedEventsText(x) +
+					strings.Join(x.GetResults().GetNotes(), "")
+				if now != summary {
 					summary, err = now, show(x)
 				}
 				return x.GetState() != string(model.ExperimentCompleted) && x.GetState() != string(model.ExperimentArchived), err

@@ -100,13 +100,14 @@ func showGuard(a *command.App, g *hoistv1.Guard) error {
 	if g.GetEndedAt() != nil {
 		a.Print("ended at %s, revision %d\n", output.Time(g.GetEndedAt()), g.GetEndRevision())
 	}
-	for _, row := range [][2]string{
+	details := [][2]string{
 		{"summary", g.GetSummary()},
 		{"change", g.GetChangeId()},
 		{"comment", g.GetComment()},
 		{"reason", g.GetReason()},
 		{"not reverted", g.GetConflict()},
-	} {
+	}
+	for _, row := range details {
 		if row[1] != "" {
 			a.Print("%s: %s\n", row[0], row[1])
 		}

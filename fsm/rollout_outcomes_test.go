@@ -24,31 +24,29 @@ func nodeWithOutcomeRollout(t *testing.T) (*node, string) {
 	return n, n.startRollout(decodePlan(t, outcomePlanJSON))
 }
 
-func (n *node) recordRolloutOutcomes(id string, attempt int, seq uint64, until, people int64) fsm.Outcome {
-	return n.apply(&fsm.Proposal{
-		Actor: model.Actor{Kind: model.ActorSystem},
-		Command: n.encode(fsm.RecordOutcomes{Scope: dev, Rollout: id, Attempt: attempt, Blocks: []model.OutcomeBlock{
-			{
-				Metric: "errors", Seq: seq, Until: until, Arms: []model.OutcomeCount{{People: people}, {People: 1}},
-				Evidence: []model.OutcomeEvidence{{Worse: 5}},
-			}}}),
-	})
-}
-
 func TestRecordOutcomes_CountsRolloutUsersPerWeight(t *testing.T) {
 	n, id := nodeWithOutcomeRollout(t)
 	require.Equal(t, "experiment/rollout/"+id, n.evaluate("f").Label, "programs report whom they show a variant")
+	// Each block also has one user of the candidate, and adds 5 to the evidence of harm.
+	record := func(attempt int, seq uint64, until, stableUsers int64) error {
+		block := model.OutcomeBlock{
+			Metric: "errors", Seq: seq, Until: until, Arms: []model.OutcomeCount{{People: stableUsers}, {People: 1}},
+			Evidence: []model.OutcomeEvidence{{Worse: 5}},
+		}
+		command := fsm.RecordOutcomes{Scope: dev, Rollout: id, Attempt: attempt, Blocks: []model.OutcomeBlock{block}}
+		return n.apply(&fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem}, Command: n.encode(command)}).Err
+	}
 	first := n.now + 1
 	n.now += 10
-	require.NoError(t, n.recordRolloutOutcomes(id, 1, 1, first, 9).Err)
-	require.NoError(t, n.recordRolloutOutcomes(id, 1, 1, first, 9).Err, "it came already")
-	require.ErrorContains(t, n.recordRolloutOutcomes(id, 1, 3, first, 9).Err, "is missing before block")
+	require.NoError(t, record(1, 1, first, 9))
+	require.NoError(t, record(1, 1, first, 9), "it came already")
+	require.ErrorContains(t, record(1, 3, first, 9), "is missing before block")
 	n.transitionRollout(id, model.RolloutActionPromote)
 	n.transitionRollout(id, model.RolloutActionPromote)
-	require.NoError(t, n.recordRolloutOutcomes(id, 1, 2, first+1, 7).Err, "some are counted after the weight changed")
+	require.NoError(t, record(1, 2, first+1, 7), "some are counted after the weight changed")
 	r := n.rollout(id)
 	require.Equal(t, []int64{16, 2}, r.Rounds[0].People)
-	require.NoError(t, n.recordRolloutOutcomes(id, 1, 3, n.now+1000, 0).Err)
+	require.NoError(t, record(1, 3, n.now+1000, 0))
 	r = n.rollout(id)
 	require.Equal(t, []int64{0, 1}, r.Rounds[1].People)
 	require.EqualValues(t, 0, r.Compared[0].Arms[0].People, "another weight selects other users")
@@ -60,7 +58,7 @@ func TestRecordOutcomes_CountsRolloutUsersPerWeight(t *testing.T) {
 
 	n.transitionRollout(id, model.RolloutActionAbort)
 	n.transitionRollout(id, model.RolloutActionRetry)
-	require.NoError(t, n.recordRolloutOutcomes(id, 1, 1, n.now+1000, 9).Err, "of the attempt before")
+	require.NoError(t, record(1, 1, n.now+1000, 9), "of the attempt before")
 	require.Zero(t, n.rollout(id).Compared[0].Seq)
 }
 
@@ -109,5 +107,5 @@ func addSampleOutcomeRollout(n *node) {
 	p.Flag, p.Name = "compared", "compared"
 	id := n.startRollout(p)
 	n.now += 10
-	require.NoError(n.t, n.recordRolloutOutcomes(id, 1, 1, n.now, 9).Err)
+	require.NoError(n.t, record(1, 1, n.now, 9))
 }

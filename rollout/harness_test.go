@@ -51,7 +51,7 @@ func withController(t *testing.T, test func(w *world)) {
 	withNotifier(t, nil, test)
 }
 
-// withNotifier is like within, with a Notifier.
+// withNotifier is like withController, with a Notifier.
 func withNotifier(t *testing.T, m rollout.Notifier, test func(w *world)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {

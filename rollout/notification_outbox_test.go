@@ -76,7 +76,7 @@ var completedRolloutEvents = []string{
 
 func refuseConnection(*fsm.Notification) error { return errors.New("connection refused") }
 
-// withReceiver is like within, with a receiver.
+// withReceiver is like withController, with a receiver.
 func withReceiver(t *testing.T, test func(w *world, b *fakeReceiver)) {
 	t.Helper()
 	b := &fakeReceiver{}

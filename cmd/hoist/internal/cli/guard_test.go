@@ -72,7 +72,7 @@ func TestGuard_WaitReturnsResultAsExitCode(t *testing.T) {
 		require.Equal(t, before, mustRun(t, "export"), write)
 	}
 	empty := parseGuardID(t, runHoist(t, "flag", "create", "other", "--guard", "1s", "--guard-template", "empty").Stderr)
-	assert.Contains(t, mustFail(t, 0, "passed", "flag", "enable", "beta", "--guard", "1s", "--wait").Stdout, "enabled at revision")
+	assert.Contains(t, mustRunWithStderr(t, "passed", "flag", "enable", "beta", "--guard", "1s", "--wait").Stdout, "enabled at revision")
 	assert.Contains(t, mustFail(t, failure.ExitPaused, "unverified", "guard", "get", empty, "--wait").Stdout, "NO_DATA  dev  flag/other")
 
 	running := parseGuardID(t, runHoist(t, "flag", "disable", "beta", "--guard", "1d").Stderr)
@@ -116,7 +116,7 @@ func TestGuard_RepeatedWriteReturnsEarlierResult(t *testing.T) {
 
 	running := parseGuardID(t, runHoist(t, "flag", "disable", "beta", "--guard", "1d").Stderr)
 	hoisttest.MustTimeOut(t, []string{"guard " + running + " is still running"}, "flag", "disable", "beta", "--guard", "1d", "--wait")
-	mustFail(t, 0, "can revert flag beta", "flag", "disable", "beta", "--guard", "off")
+	mustRunWithStderr(t, "can revert flag beta", "flag", "disable", "beta", "--guard", "off")
 }
 
 func TestGuard_RepeatedPruneReturnsEarlierResult(t *testing.T) {
@@ -138,7 +138,7 @@ func TestUndo_OfDeletionKeepsKill(t *testing.T) {
 	mustRun(t, "flag", "create", "beta", "--default", "on", "--enabled")
 	mustRun(t, "flag", "kill", "beta")
 	mustRun(t, "flag", "delete", "beta")
-	mustFail(t, 0, "killed", "flag", "undo", "beta")
+	mustRunWithStderr(t, "killed", "flag", "undo", "beta")
 	mustFail(t, failure.ExitFailed, "was its creation", "flag", "undo", "beta")
 	assert.Contains(t, mustRun(t, "eval", "beta"), "false")
 }
@@ -152,7 +152,7 @@ func TestUndo_WarnsAboutKillsAndIsNotGuarded(t *testing.T) {
 	mustRun(t, "flag", "kill", "beta")
 	mustRun(t, "env", "policy", "--guard", "1m", "--guard-template", "failing")
 	for _, options := range [][]string{{"--dry-run"}, {"--change", "undo"}, nil} {
-		mustFail(t, 0, "removes its dependency on killed flag beta", append([]string{"flag", "undo", "checkout"}, options...)...)
+		mustRunWithStderr(t, "removes its dependency on killed flag beta", append([]string{"flag", "undo", "checkout"}, options...)...)
 	}
 	assert.Empty(t, mustRun(t, "guard", "list", "-o", "name"))
 }
@@ -163,7 +163,11 @@ func TestFreeze_NamesHeldChangeRequests(t *testing.T) {
 	mustRun(t, "flag", "create", "beta", "--default", "on")
 	id := strings.Fields(mustRun(t, "flag", "enable", "beta", "--change", "launch"))[2]
 	mustRun(t, "change", "schedule", id, "--at", "2099-01-01T00:00:00Z")
-	assert.Contains(t, mustFail(t, 0, "will wait for the end of the freeze", "env", "freeze", "dev", "--reason", "incident").Stderr, id)
+	assert.Contains(
+		t,
+		mustRunWithStderr(t, "will wait for the end of the freeze", "env", "freeze", "dev", "--reason", "incident").Stderr,
+		id,
+	)
 	assert.Contains(t, mustRun(t, "change", "get", id), "frozen")
 }
 
@@ -187,10 +191,10 @@ func TestGuard_UnusableGuardWritesNothing(t *testing.T) {
 	require.Equal(t, before, mustRun(t, "audit", "list"))
 
 	queries := source.queries.Load()
-	mustFail(t, 0, "a kill is never reverted", "flag", "kill", "beta", "--guard", "1m", "--guard-template", "down")
+	mustRunWithStderr(t, "a kill is never reverted", "flag", "kill", "beta", "--guard", "1m", "--guard-template", "down")
 	assert.Equal(t, queries, source.queries.Load(), "a kill waits for no query")
 	mustRun(t, "env", "policy", "--guard", "1m", "--guard-template", "down")
-	mustFail(t, 0, "reverts this write if a metric fails", "flag", "enable", "beta") // the default is not tested first
+	mustRunWithStderr(t, "reverts this write if a metric fails", "flag", "enable", "beta") // the default is not tested first
 
 	old := httptest.NewServer(http.NotFoundHandler())
 	defer old.Close()

@@ -7,6 +7,7 @@ var (
 	isolateConfig         = hoisttest.IsolateConfig
 	startDevServer        = hoisttest.StartDevServer
 	mustRun               = hoisttest.MustRun
+	mustRunWithStderr     = hoisttest.MustRunWithStderr
 	writeTempFile         = hoisttest.WriteTempFile
 	runHoist              = hoisttest.Run
 	jsonField             = hoisttest.JSONField

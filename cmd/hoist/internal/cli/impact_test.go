@@ -53,10 +53,10 @@ func TestImpact_InDiffAndChangeRequest(t *testing.T) {
 		require.Contains(t, shown, typo)
 	}
 	require.Contains(t, mustRun(t, "change", "get", id, "-o", "json", "--impact"), `"changed": 1`)
-	mustFail(t, 0, `warning: in use: flag checkout is evaluated by "@shop"`, "flag", "archive", "checkout")
+	mustRunWithStderr(t, `warning: in use: flag checkout is evaluated by "@shop"`, "flag", "archive", "checkout")
 
 	useToken(t, createToken(t, "vera", "viewer"))
-	require.NotContains(t, mustFail(t, 0, "needs the role editor", "change", "get", id).Stdout, "Impact")
+	require.NotContains(t, mustRunWithStderr(t, "needs the role editor", "change", "get", id).Stdout, "Impact")
 	require.NotContains(t, mustFail(t, 4, "this needs editor", "change", "get", id, "--impact", "-o", "json").Stderr, "default/",
 		"the request is rejected before its environment is known")
 }

@@ -118,6 +118,12 @@ func MustRun(t *testing.T, args ...string) string {
 	return got.Stdout
 }
 
+// MustRunWithStderr runs a command that must succeed and print words to standard error.
+func MustRunWithStderr(t *testing.T, words string, args ...string) Result {
+	t.Helper()
+	return MustFail(t, 0, words, args...)
+}
+
 // MustFail runs a command that must exit with code and print words to standard error.
 func MustFail(t *testing.T, code int, words string, args ...string) Result {
 	t.Helper()

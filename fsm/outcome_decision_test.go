@@ -92,7 +92,12 @@ func TestRecordOutcomes_AcceptedEvents(t *testing.T) {
 
 	n.transitionRollout(id, model.RolloutActionAbort)
 	n.transitionRollout(id, model.RolloutActionRetry)
-	require.NoError(t, n.recordRolloutOutcomes(id, 2, 1, n.now+1000, 9).Err)
+	block := model.OutcomeBlock{
+		Metric: "errors", Seq: 1, Until: n.now + 1000, Arms: []model.OutcomeCount{{People: 9}, {People: 1}},
+		Evidence: []model.OutcomeEvidence{{Worse: 5}},
+	}
+	secondAttempt := fsm.RecordOutcomes{Scope: dev, Rollout: id, Attempt: 2, Blocks: []model.OutcomeBlock{block}}
+	require.NoError(t, n.apply(&fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem}, Command: n.encode(secondAttempt)}).Err)
 	require.True(t, n.rollout(id).Compared[0].Accepted, "in the next attempt")
 }
 

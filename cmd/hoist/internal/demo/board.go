@@ -4,11 +4,14 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 	"unicode/utf8"
+
+	"golang.org/x/term"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
@@ -23,7 +26,7 @@ type board struct {
 
 	mu         sync.Mutex
 	events     []string // the most recent events
-	pinned     []string // latest status of each canary and experiment, by slot
+	pinned     []string // latest status of each rollout and experiment
 	before     []int64  // evaluations per server at the last redraw
 	at         time.Time
 	frameLines int // lines in the last frame
@@ -35,13 +38,16 @@ func newBoard(a *command.App, r *demonstration) *board {
 		r:      r,
 		live:   a.Output == "table" && output.IsTerminal(a.Stdout),
 		before: make([]int64, len(r.children)),
-		pinned: make([]string, 4),
 		at:     time.Now(),
 	}
 }
 
-// pin returns a function like logf whose line stays on screen until its next call.
-func (b *board) pin(slot int) func(string, ...any) {
+// pin adds a status line, and returns a function like logf whose line stays on screen until its next call.
+func (b *board) pin() func(string, ...any) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	slot := len(b.pinned)
+	b.pinned = append(b.pinned, "")
 	return func(format string, args ...any) {
 		if !b.live {
 			b.logf(format, args...)
@@ -108,14 +114,36 @@ func (b *board) draw(ctx context.Context) {
 		fmt.Fprintf(&frame, "; leader killed %d times", b.kills())
 	}
 	fmt.Fprintf(&frame, "\n%s\n\n", b.r.endMessage())
-	for _, event := range append(slices.Clone(b.pinned), b.events...) {
-		for _, line := range wrapWords(event, 78) {
-			fmt.Fprintln(&frame, line)
-		}
+	// A frame that scrolls cannot be replaced. The cursor needs the last line.
+	for _, line := range b.statusLines(b.terminalHeight() - 1 - bytes.Count(frame.Bytes(), []byte("\n"))) {
+		fmt.Fprintln(&frame, line)
 	}
 	frame.WriteString("\x1b[?7h") // enable line wrapping
 	b.frameLines = bytes.Count(frame.Bytes(), []byte("\n"))
 	_, _ = b.app.Stdout.Write(frame.Bytes()) // a closed terminal is not an error
+}
+
+// statusLines returns at most limit lines: the pinned lines, and then the newest events that fit. The caller must hold b.mu.
+func (b *board) statusLines(limit int) []string {
+	for events := b.events; ; events = events[1:] {
+		var lines []string
+		for _, text := range slices.Concat(b.pinned, events) {
+			lines = append(lines, wrapWords(text, 78)...)
+		}
+		if len(lines) <= limit || len(events) == 0 {
+			return lines[:min(len(lines), max(limit, 0))]
+		}
+	}
+}
+
+// terminalHeight returns the number of rows of the terminal, or 24 if it is unknown.
+func (b *board) terminalHeight() int {
+	if file, ok := b.app.Stdout.(*os.File); ok {
+		if _, height, err := term.GetSize(int(file.Fd())); err == nil && height > 0 {
+			return height
+		}
+	}
+	return 24
 }
 
 // wrapWords wraps text at word boundaries to the given width.

@@ -16,3 +16,11 @@ func TestWrapWords_WrapsLongLines(t *testing.T) {
 		require.Equal(t, want, wrapWords(text, 30))
 	}
 }
+
+func TestBoard_DropsOldestEventsToFitTerminal(t *testing.T) {
+	b := &board{pinned: []string{"first", "", "second"}, events: []string{"old", "new"}}
+	require.Equal(t, []string{"first", "second", "old", "new"}, b.statusLines(4))
+	require.Equal(t, []string{"first", "second", "new"}, b.statusLines(3))
+	require.Equal(t, []string{"first"}, b.statusLines(1))
+	require.Empty(t, b.statusLines(-1))
+}

@@ -1,7 +1,6 @@
 package demo
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -77,19 +76,10 @@ func (c *canary) run(ctx context.Context) {
 	for w := range canaryWorkers {
 		users.Go(func() { c.simulateUsers(using, client, w) })
 	}
-	lastSeq, quiet := uint64(0), newQuietApp() // suppress reconnect messages: servers are killed on purpose
+	quiet := newQuietApp() // suppress reconnect messages: servers are killed on purpose
 	for ctx.Err() == nil {
 		err := quiet.FollowRollout(ctx, c.shop.admin, c.id, false, func(r *hoistv1.Rollout) bool {
 			c.rollout = r
-			newest := ""
-			for _, e := range r.GetEvents() {
-				if e.GetSeq() > lastSeq {
-					lastSeq, newest = e.GetSeq(), cmp.Or(e.GetSummary(), newest)
-				}
-			}
-			if newest != "" {
-				c.logf("canary %s: %s", c.flag, newest)
-			}
 			return true
 		})
 		if err == nil {

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"sync"
 	"time"
@@ -22,6 +23,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/timing"
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/internal/secrets"
 )
 
 // The flags that the shop rolls out in production.
@@ -71,7 +73,8 @@ func Command(a *command.App) *cobra.Command {
 		Long: `Start three server processes on loopback with the installation of a web shop: flags in three environments, simulated
 applications, a change request to approve, a schedule and a rollout that takes a day. Two canaries advance from 10 to 50 to 100 percent
 based on the shop's error rate: one is healthy and completes, and the other is broken and rolls back automatically. Of two experiments, one
-finds a better variant in a minute or two, and the other has no difference to find. You can change any flag in the web UI.
+finds a better variant in a minute or two, and the other has no difference to find. You can change any flag in the web UI. A
+simulated approver approves your change requests and promotions after a few seconds.
 
 The checks run in the tenant demo-checks: they evaluate flags at a fixed rate on all servers, write continuously, and toggle a flag from
 another process. --chaos also kills and restarts the leader every few seconds. Without it, writes slow down after three minutes. The demo
@@ -144,7 +147,7 @@ func runDemo(ctx context.Context, a *command.App, r *demonstration) (err error) 
 		}
 		err = os.RemoveAll(dir)
 	}()
-	if err := startCluster(ctx, a, r); err != nil {
+	if err := startCluster(ctx, a, r, dir); err != nil {
 		return err
 	}
 	for _, c := range r.children {
@@ -176,13 +179,17 @@ func runDemo(ctx context.Context, a *command.App, r *demonstration) (err error) 
 	return showResult(a, result)
 }
 
-// startCluster starts the servers, creates the first tokens, and waits until the cluster accepts all commands.
-func startCluster(ctx context.Context, a *command.App, r *demonstration) (err error) {
+// startCluster creates a secrets key in dir, starts the servers, creates the first tokens, and waits until all commands are accepted.
+func startCluster(ctx context.Context, a *command.App, r *demonstration, dir string) (err error) {
+	keyFile := filepath.Join(dir, "secrets.key")
+	if err := os.WriteFile(keyFile, secrets.NewKey(), 0o600); err != nil {
+		return fmt.Errorf("creating the demo's secrets key: %w", err)
+	}
 	a.Notef("Starting %d servers …", len(r.children))
 	a.Timeout = 20 * time.Second
 	for _, c := range r.children {
 		c.Log, c.NeedsTokens = r.log, true
-		c.Variables = append(c.Variables, "HOIST_SERVER__ARCHIVE_RETENTION="+archiveRetention)
+		c.Variables = append(c.Variables, "HOIST_SERVER__ARCHIVE_RETENTION="+archiveRetention, "HOIST_SERVER__SECRETS_KEY_FILE="+keyFile)
 		if r.duration == 0 { // the level info logs every write
 			c.Variables = append(c.Variables, "HOIST_SERVER__LOG_LEVEL=warn")
 		}
@@ -266,7 +273,7 @@ func runLoad(ctx context.Context, a *command.App, r *demonstration) error {
 	r.traffic, r.writes = newTraffic(r.children, r.rate), newWriteVerifier(r.children)
 	r.subscribers, r.flipper = newSubscribers(r.children), &flipper{children: r.children}
 	board := newBoard(a, r)
-	r.healthy.logf, r.poisoned.logf, r.effect.logf, r.none.logf = board.pin(0), board.pin(1), board.pin(2), board.pin(3)
+	r.healthy.logf, r.poisoned.logf = board.logf, board.logf
 	r.killer = &killer{children: r.children, writes: r.writes, counter: r.writes.addCounter(), every: r.killEvery, logf: board.logf}
 	untilInterrupt := ctx
 	r.startedAt = time.Now()
@@ -280,10 +287,17 @@ func runLoad(ctx context.Context, a *command.App, r *demonstration) error {
 	// The subscribers and the board outlive the writers, so that they see the last writes.
 	watching, stopWatching := context.WithCancel(context.WithoutCancel(ctx))
 	var watchers, workers sync.WaitGroup
+	for _, flag := range []string{longRolloutFlag, healthyFlag, brokenFlag} {
+		status := &rolloutStatus{flag: flag, node: r.shop.admin, logf: board.pin()}
+		watchers.Go(func() { pollUntilDone(watching, rolloutStatusInterval, status.poll, board.logf) })
+	}
+	approver := &simulatedApprover{node: r.shop.nodes[approvers], logf: board.logf}
+	workers.Go(func() { pollUntilDone(ctx, approvalInterval, approver.poll, board.logf) })
 	for _, c := range []*canary{r.healthy, r.poisoned} { // they stop when their rollouts end
 		workers.Go(func() { c.run(untilInterrupt) })
 	}
 	for _, e := range []*demoExperiment{r.effect, r.none} {
+		e.logf = board.pin()
 		workers.Go(func() { e.run(ctx, r.pace) })
 	}
 	watchers.Go(func() { r.subscribers.run(watching) })

@@ -27,7 +27,7 @@ var shopFiles embed.FS
 
 const (
 	production = "production"
-	approvers  = "release-managers" // approve the teams' change requests
+	approvers  = "release-managers" // approve the change requests of the teams and of the visitor
 	visitor    = "admin"            // the owner of the token that signs the visitor in
 )
 
@@ -36,6 +36,7 @@ type teamWork struct {
 	Teams        []string       `yaml:"teams"`
 	Edits        []flagEdit     `yaml:"edits"`
 	Schedules    []flagSchedule `yaml:"schedules"`
+	Triggers     []flagTrigger  `yaml:"triggers"`
 	Applications []application  `yaml:"applications"`
 }
 
@@ -54,6 +55,12 @@ type flagSchedule struct {
 	Name   string `yaml:"name"`
 	InDays int    `yaml:"inDays"`
 	Days   int    `yaml:"days"`
+}
+
+type flagTrigger struct {
+	Flag   string `yaml:"flag"`
+	Name   string `yaml:"name"`
+	Action string `yaml:"action"`
 }
 
 // installation is the shop that a visitor sees, in the default tenant. Its teams write through the public API with their own tokens.
@@ -107,6 +114,13 @@ func installShop(ctx context.Context, admin remote.Target, metricsAddress string
 	for _, schedule := range in.Schedules {
 		if err := in.createSchedule(ctx, schedule); err != nil {
 			return nil, fmt.Errorf("scheduling %s: %w", schedule.Flag, err)
+		}
+	}
+	for _, trigger := range in.Triggers {
+		request := &hoistv1.CreateTokenRequest{Kind: "trg", Name: trigger.Name, Action: trigger.Action, Flags: []string{trigger.Flag},
+			Environments: []string{production}}
+		if _, err := createToken(ctx, in.admin, request); err != nil {
+			return nil, fmt.Errorf("creating the trigger %s: %w", trigger.Name, err)
 		}
 	}
 	for _, edit := range in.Edits {

@@ -43,6 +43,7 @@ func TestOpenShop_CreatesTeamInstallation(t *testing.T) {
 	require.Contains(t, mustRun(t, "flag", "schedule", "list", "-e", production), "flash-sale-banner")
 	require.Contains(t, mustRun(t, "rollout", "list", "--live", "-e", production, "-o", "name"), longRolloutFlag)
 	require.Equal(t, 2, strings.Count(mustRun(t, "experiment", "list", "-e", production), "RUNNING"))
+	require.Contains(t, mustRun(t, "token", "list"), "database-overload")
 
 	open := strings.Fields(mustRun(t, "change", "list", "--open", "-e", production, "-o", "name"))
 	require.Len(t, open, 1)

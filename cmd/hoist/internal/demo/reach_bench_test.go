@@ -37,7 +37,7 @@ func newFollowedCluster(b *testing.B) *followedCluster {
 			require.NoError(b, c.Stop())
 		}
 	})
-	require.NoError(b, startCluster(b.Context(), a, r))
+	require.NoError(b, startCluster(b.Context(), a, r, b.TempDir()))
 	require.NoError(b, prepareChecks(b.Context(), children))
 	x := &followedCluster{b: b, n: children[0].Node, children: children, followers: newSubscribers(children)}
 	_, err = x.n.Flags.Put(b.Context(), &hoistv1.PutFlagRequest{

@@ -22,6 +22,7 @@ func printWelcome(ctx context.Context, a *command.App, r *demonstration, n *remo
            The link works once, within a minute.
   New link %[3]s ui --addr %[4]s
   Look at  Reviews      a change request is waiting for your approval
+                        %[11]s (simulated) approves your own requests
            Rollouts     %[5]s advances, %[6]s rolls back
            Experiments  %[7]s finds a winner in a minute or two
   Try      %[3]s flag list -e production --addr %[4]s
@@ -29,6 +30,6 @@ func printWelcome(ctx context.Context, a *command.App, r *demonstration, n *remo
            server  %[9]s (dev)
            client  %[10]s (dev)
 `, len(r.shop.flags), link, os.Args[0], n.Addr, longRolloutFlag, brokenFlag, r.effect.flag,
-		r.tokens.Admin, r.tokens.Server, r.tokens.Client)
+		r.tokens.Admin, r.tokens.Server, r.tokens.Client, approvers)
 	return nil
 }

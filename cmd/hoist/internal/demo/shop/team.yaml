@@ -24,6 +24,10 @@ edits:
 schedules:
   - {flag: flash-sale-banner, name: Two-day flash sale, inDays: 3, days: 2}
 
+# A trigger lets an alert act on a flag in production. The demo sends no alerts.
+triggers:
+  - {flag: product-recommendations, name: database-overload, action: kill}
+
 # Applications evaluate the flags of these owners with the Go SDK, apart from the flags of experiments.
 applications:
   - {name: storefront, version: 5.4.1, environment: production, instances: 2, visitsPerSecond: 100, owners: [growth, platform, search]}

@@ -36,7 +36,7 @@ func TestManual_ListsEveryMetricAndExitCode(t *testing.T) {
 	inTables := func(page, pattern string) []string {
 		return uniqueSubmatches(pages[page], `(?m)^\| `+pattern+` \|`)
 	}
-	require.Equal(t, findInSourceCode(t, `"(hoist_[a-z_]+)",\s*(?:Help: )?"`), inTables("docs/reference/metrics.md", "`(hoist_[a-z_]+)`"))
+	require.Equal(t, findInSourceCode(t, `"(hoist_[a-z_]+)",\s*(?:Help: +)?"`), inTables("docs/reference/metrics.md", "`(hoist_[a-z_]+)`"))
 	require.Equal(t, findInSourceCode(t, `(?m)^\s+[eE]xit[A-Z]\w+\s+= (\d+)\b`), inTables("docs/reference/commands.md", `(\d+)`))
 }
 

@@ -79,16 +79,36 @@ type AffectedFlag struct {
 // Affected returns the flags whose results can change, sorted by key. If limit is positive, it examines at most that many written items and
 // returns at most that many flags. complete is false if further flags may be affected.
 func (w *WriteEffect) Affected(limit int) (flags []AffectedFlag, complete bool) {
+	return w.findAffected(limit, func(model.ObjectKind, string) bool { return false })
+}
+
+// AffectedWithExistingLimit is Affected, except that the limit applies only to items that exist both before and after the write. It returns
+// all flags that the write is known to create or delete, and these cannot displace any other flag.
+func (w *WriteEffect) AffectedWithExistingLimit(limit int) (flags []AffectedFlag, complete bool) {
+	return w.findAffected(limit, func(kind model.ObjectKind, key string) bool { return w.Creates(kind, key) || w.Deletes(kind, key) })
+}
+
+// findAffected implements Affected. Exempt items do not count towards the limit.
+func (w *WriteEffect) findAffected(limit int, isExempt func(model.ObjectKind, string) bool) (flags []AffectedFlag, complete bool) {
 	nodes, complete := w.written()
 	slices.Sort(nodes)
-	if nodes = slices.Compact(nodes); limit > 0 && len(nodes) > limit {
-		nodes, complete = nodes[:limit], false
+	admit := func(count *int, kind model.ObjectKind, key string) bool {
+		if limit <= 0 || isExempt(kind, key) {
+			return true
+		}
+		*count++
+		complete = complete && *count <= limit
+		return *count <= limit
 	}
+	var examined, added int
+	nodes = slices.DeleteFunc(slices.Compact(nodes), func(node string) bool {
+		kind, key := splitNode(node)
+		return !admit(&examined, kind, key)
+	})
 	places := map[string]int{} // in flags, by key
 	add := func(key string) *AffectedFlag {
 		at, ok := places[key]
-		if !ok && limit > 0 && len(flags) == limit {
-			complete = false
+		if !ok && !admit(&added, model.ObjectFlag, key) {
 			return nil
 		}
 		if !ok {
@@ -113,6 +133,32 @@ func (w *WriteEffect) Affected(limit int) (flags []AffectedFlag, complete bool) 
 	}
 	slices.SortFunc(flags, func(a, b AffectedFlag) int { return strings.Compare(a.Key, b.Key) })
 	return flags, complete
+}
+
+// Creates reports whether the write is known to create a flag or segment.
+func (w *WriteEffect) Creates(kind model.ObjectKind, key string) bool {
+	return existsOnlyIn(w.After, w.Before, kind, key)
+}
+
+// Deletes reports whether the write is known to delete a flag or segment.
+func (w *WriteEffect) Deletes(kind model.ObjectKind, key string) bool {
+	return existsOnlyIn(w.Before, w.After, kind, key)
+}
+
+func existsOnlyIn(view, other *EnvironmentView, kind model.ObjectKind, key string) bool {
+	present, _ := view.version(kind, key)
+	absent, known := other.version(kind, key)
+	return present != nil && absent == nil && known
+}
+
+// HasCompleteHistory reports whether the history still has every item that the write touched, before and after the write.
+func (w *WriteEffect) HasCompleteHistory() bool {
+	nodes, complete := w.written()
+	return complete && !slices.ContainsFunc(nodes, func(node string) bool {
+		_, knownBefore := w.Before.version(splitNode(node))
+		_, knownAfter := w.After.version(splitNode(node))
+		return !knownBefore || !knownAfter
+	})
 }
 
 // owners returns the owners of a flag or segment before and after the write, sorted.

@@ -13,9 +13,20 @@ import (
 )
 
 // diffOf returns the first lines of the diff of the items that a receiver sees, as "hoist apply" prints them, and whether there may be
-// more.
+// more. Deleted and created items come last, so that they cannot displace a change to an existing item.
 func diffOf(write *fsm.WriteEffect, view *receiverView) (lines []string, more bool) {
+	var modified, deleted, created []string
 	for _, node := range write.WrittenNodes() {
+		switch kind, key, _ := strings.Cut(node, "/"); {
+		case write.Creates(model.ObjectKind(kind), key):
+			created = append(created, node)
+		case write.Deletes(model.ObjectKind(kind), key):
+			deleted = append(deleted, node)
+		default:
+			modified = append(modified, node)
+		}
+	}
+	for _, node := range slices.Concat(modified, deleted, created) {
 		var own, owners []string
 		if kind, key, _ := strings.Cut(node, "/"); kind == string(model.ObjectFlag) {
 			own, owners = flagDiff(write, key)

@@ -55,14 +55,18 @@ func TestNotifier_StatesEffectOfWritesAndRequests(t *testing.T) {
 		require.Equal(t, launch, c.newestNotification(t, "flag.enabled").Summary)
 		require.Contains(t, c.newestNotification(t, "flag.killed").Summary, "off variant to everyone")
 
+		w.mustApply(putBooleanCommand(t, "z", ""))
+		w.advanceTime(2 * time.Second)
 		batch := fsm.Batch{Scope: dev}
 		for i := range 30 {
 			batch.Commands = append(batch.Commands, putBooleanCommand(t, fmt.Sprint("g", i), ""))
 		}
+		batch.Commands = append(batch.Commands, putBooleanCommand(t, "z", `,"enabled":true`))
 		w.mustApply(batch)
 		w.advanceTime(2 * time.Second)
 		many := c.newestNotification(t, "changes")
 		require.Len(t, many.Diff, 20)
+		require.Equal(t, "flag z: enabled false → true", many.Diff[0], "new flags do not displace an existing one")
 		require.True(t, many.MoreDiff)
 	})
 }

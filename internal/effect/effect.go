@@ -14,24 +14,25 @@ import (
 	"github.com/hoistflags/hoist/internal/phrase"
 )
 
-// The sentences for a write that changes no result, and for a flag whose earlier state is lost.
+// The sentences for a write that changes no result, and for an existing and a new flag whose state at the write is lost.
 const (
-	None    = "No user is affected."
-	Unknown = "Results may change; the history no longer has the details."
+	None            = "No user is affected."
+	Unknown         = "Results may change; the history no longer has the details."
+	UnknownCreation = "New flag; the history no longer has the details."
 )
 
 // The limits of an effect. The reference states them.
 const (
 	maxExamined     = 1000 // flags that are compared
 	maxListed       = 100  // flags in Effect.Flags
-	maxSummarized   = 3    // flags whose sentences are in the summary; more created flags than this share one sentence
+	maxSummarized   = 3    // flags whose sentences are in the summary; more created or deleted flags than this share one sentence
 	maxSummaryBytes = 2000
 )
 
 // Effect is what one write does to users.
 type Effect struct {
 	Summary  string
-	Flags    []Flag // the flags whose results can change: written ones, their dependents, then summarized creations, each sorted by key
+	Flags    []Flag // the flags whose results can change: sorted by rank and then by key
 	Count    int    // of such flags, including those that Flags omits
 	Complete bool   // false if flags that were not examined may be affected as well
 }
@@ -57,20 +58,25 @@ func Describe(write *fsm.WriteEffect, options Options) *Effect {
 	if options.Limit == 0 {
 		options.Limit = maxExamined
 	}
-	affected, complete := write.Affected(options.Limit)
+	affected, complete := write.AffectedWithExistingLimit(options.Limit)
 	if options.Visible != nil {
 		affected = slices.DeleteFunc(affected, func(a fsm.AffectedFlag) bool { return !options.Visible(a) })
 	}
 	e, d := &Effect{Complete: complete}, &describer{write: write, now: options.Now}
-	created := d.findCreations(affected, complete)
-	slices.SortStableFunc(affected, func(a, b fsm.AffectedFlag) int { return rank(a, created) - rank(b, created) })
-	stated := 0 // the first flags, which are not summarized as created
-	for _, a := range affected {
+	b := findBulk(write, affected)
+	slices.SortStableFunc(affected, func(x, y fsm.AffectedFlag) int { return b.rank(x) - b.rank(y) })
+	stated := 0 // the first flags, which are not summarized as created or deleted
+	for i, a := range affected {
+		isSummarized := b.rank(a) >= rankSummarizedDeletion
+		if isSummarized && i >= options.Limit { // the summary covers the remaining flags, but Count does not
+			e.Complete = false
+			break
+		}
 		sentence, later := d.describeFlag(a.Key)
 		if sentence == "" {
 			continue
 		}
-		if !created.summarizes(a.Key) {
+		if !isSummarized {
 			stated++
 		}
 		if e.Count++; len(e.Flags) == maxListed {
@@ -86,37 +92,27 @@ func Describe(write *fsm.WriteEffect, options Options) *Effect {
 		}
 		e.Flags = append(e.Flags, f)
 	}
-	e.Summary = e.summarize(created.text(), stated, write.Routes())
+	e.Summary = e.summarize(b.text(), stated, complete, write.Routes())
 	return e
 }
 
 // Unexamined returns the effect of a write that is not examined at all.
 func Unexamined() *Effect {
 	e := &Effect{}
-	e.Summary = e.summarize("", 0, nil)
+	e.Summary = e.summarize("", 0, false, nil)
 	return e
 }
 
-// rank orders Effect.Flags. Summarized creations come last, so that they cannot displace a change to an existing flag.
-func rank(a fsm.AffectedFlag, created creations) int {
-	switch {
-	case created.summarizes(a.Key):
-		return 2
-	case a.Written:
-		return 0
-	}
-	return 1
-}
-
-// summarize joins the sentence about the created flags, if there is one, and the sentences of the first flags. stated is the number of
-// flags that creationsText does not cover. summarize omits the key only if the write affects nothing but the flag that it changed.
-func (e *Effect) summarize(creationsText string, stated int, routes []string) string {
-	isAlone := e.Count == 1 && e.Complete && creationsText == "" && len(routes) == 0
+// summarize joins the sentences about the created and deleted flags, if any, and the sentences of the first flags. stated is the number of
+// flags that bulkText does not cover, and complete reports whether there are no others. summarize omits the key only if the write affects
+// nothing but the flag that it changed.
+func (e *Effect) summarize(bulkText string, stated int, complete bool, routes []string) string {
+	isAlone := e.Count == 1 && complete && bulkText == "" && len(routes) == 0
 	if isAlone && e.Flags[0].Written && len(e.Flags[0].Sentence) <= maxSummaryBytes {
 		return e.Flags[0].Sentence
 	}
 	var parts []string
-	size := len(creationsText)
+	size := len(bulkText)
 	for _, f := range e.Flags[:min(stated, maxSummarized)] {
 		if size += len(f.Line()) + 1; size > maxSummaryBytes {
 			break
@@ -124,14 +120,14 @@ func (e *Effect) summarize(creationsText string, stated int, routes []string) st
 		parts = append(parts, f.Line())
 	}
 	rest := stated - len(parts)
-	if creationsText != "" {
-		parts = slices.Insert(parts, 0, creationsText)
+	if bulkText != "" {
+		parts = slices.Insert(parts, 0, bulkText)
 	}
 	if rest > 0 {
 		parts = append(parts,
 			fmt.Sprintf("Results change for %d%s %s.", rest, ifTrue(len(parts) > 0, " more"), plural(rest, "flag", "flags")))
 	}
-	if !e.Complete {
+	if !complete {
 		parts = append(parts, choose(len(parts) > 0, "Further flags may be affected; not all were examined.",
 			"Flags may be affected; not all were examined."))
 	}

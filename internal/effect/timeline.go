@@ -85,7 +85,7 @@ func (d *describer) describeUnknown(key string) string {
 	if after := d.write.After.Flag(key); after.Definition == nil && !after.Unknown {
 		return "After: " + result{}.text(false) + " for everyone."
 	}
-	return Unknown
+	return choose(d.write.Creates(model.ObjectFlag, key), UnknownCreation, Unknown)
 }
 
 // visibilityText reports that client tokens gain or lose a flag.

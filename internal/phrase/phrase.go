@@ -25,6 +25,8 @@ const (
 	SourceError = "the source reports an error"
 	// FlagSubject precedes the quoted key at the start of a flag's sentence, in the summary of an effect.
 	FlagSubject = "Flag "
+	// BulkCreation begins the summary of an effect that counts the created flags instead of quoting their sentences.
+	BulkCreation = "Creates "
 	// IncludedMembers labels the line of a diff that counts the changes to the included members of a segment.
 	IncludedMembers = "included"
 )

@@ -14,6 +14,7 @@ func TestPhrases_MatchReleasedServers(t *testing.T) {
 		"partial data: usage is unknown": UsageUnknown,
 		"no such environment":            UnknownEnvironment,
 		"Flag ":                          FlagSubject,
+		"Creates ":                       BulkCreation,
 		"there is no flag":               UnknownFlag,
 		"template.get":                   TemplateLookup,
 		"send the same write":            ChangeRequestAdvice,

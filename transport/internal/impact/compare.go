@@ -133,23 +133,31 @@ func (c Comparison) Run(ctx context.Context, sample Sample) (*hoistv1.PreviewRes
 		}
 	}
 	sortKey := func(g group) []string { return []string{g.flag, g.rule, g.before, g.after, g.beforeRule, g.reason} }
-	for _, g := range largest(groups, sortKey) {
+	isNew := func(key string) bool { return c.changeOf(key) == "added" }
+	for _, g := range largest(groups, sortKey, func(g group) bool { return isNew(g.flag) }) {
 		out.Groups = append(out.Groups, &hoistv1.PreviewedGroup{Flag: g.flag, RuleId: g.rule, BeforeRuleId: g.beforeRule, Reason: g.reason,
 			Before: g.before, After: g.after, People: groups[g]})
 	}
-	for _, key := range largest(flags, func(key string) []string { return []string{key} }) {
+	for _, key := range largest(flags, func(key string) []string { return []string{key} }, isNew) {
 		out.Flags = append(out.Flags, &hoistv1.PreviewedFlag{Key: key, People: flags[key], Change: c.changeOf(key)})
 	}
-	for _, key := range largest(laterFlags, func(key string) []string { return []string{key} }) {
+	for _, key := range largest(laterFlags, func(key string) []string { return []string{key} }, isNew) {
 		out.LaterFlags = append(out.LaterFlags, &hoistv1.PreviewedFlag{Key: key, People: laterFlags[key], Change: c.laterChangeOf(key)})
 	}
-	for _, o := range largest(origins, func(o source.Origin) []string { return []string{o.Application, fmt.Sprint(o.ClientToken)} }) {
+	for _, o := range largest(origins, func(o source.Origin) []string { return []string{o.Application, fmt.Sprint(o.ClientToken)} }, nil) {
 		out.Applications = append(out.Applications,
 			&hoistv1.PreviewedApplication{Name: o.Application, ClientToken: o.ClientToken, People: origins[o]})
 	}
 	if len(groups) > maxListed {
-		out.Gaps = append(out.Gaps,
-			fmt.Sprintf("only the %d largest of %d groups in %d flags are listed", maxListed, len(groups), len(flags)))
+		out.Gaps = append(
+			out.Gaps,
+			fmt.Sprintf(
+				"only %d of %d groups in %d flags are listed: the largest, preferring existing flags",
+				maxListed,
+				len(groups),
+				len(flags),
+			),
+		)
 	}
 	return out, nil
 }
@@ -166,14 +174,19 @@ func (c Comparison) countLater(user *evaluator.Context, counts map[string]uint32
 	return counted != ""
 }
 
-// largest returns at most maxListed keys, by descending count and then by name.
-func largest[K comparable](counts map[K]uint32, name func(K) []string) []K {
+// largest returns at most maxListed keys, by descending count and then by name. It omits the keys of new flags first. isNew may be nil.
+func largest[K comparable](counts map[K]uint32, name func(K) []string, isNew func(K) bool) []K {
 	keys := slices.SortedFunc(maps.Keys(counts), func(a, b K) int {
 		if order := cmp.Compare(counts[b], counts[a]); order != 0 {
 			return order
 		}
 		return slices.Compare(name(a), name(b))
 	})
+	for i := len(keys) - 1; isNew != nil && i >= 0 && len(keys) > maxListed; i-- {
+		if isNew(keys[i]) {
+			keys = slices.Delete(keys, i, i+1)
+		}
+	}
 	return keys[:min(len(keys), maxListed)]
 }
 

@@ -30,3 +30,13 @@ func TestComparison_ReportsThatItRanOutOfTime(t *testing.T) {
 		require.Equal(t, []string{"only 9 of 100 contexts were compared within the time limit"}, got.GetGaps())
 	})
 }
+
+func TestLargest_OmitsNewFlagsFirst(t *testing.T) {
+	counts := map[int]uint32{}
+	for key := range maxListed + 5 {
+		counts[key] = uint32(key)
+	}
+	keys := largest(counts, func(int) []string { return nil }, func(key int) bool { return key > 0 })
+	require.Len(t, keys, maxListed)
+	require.Equal(t, []int{6, 0}, keys[maxListed-2:])
+}

@@ -108,7 +108,9 @@ func VersionEffects(env *fsm.Environment, object model.ObjectKind, key string, v
 			continue
 		}
 		e := effect.Describe(env.EffectAt(v.Revision).Of(object, key), effect.Options{Limit: maxQuickFlags})
-		if !slices.ContainsFunc(e.Flags, func(f effect.Flag) bool { return f.Key == key && f.Sentence == effect.Unknown }) {
+		if !slices.ContainsFunc(e.Flags, func(f effect.Flag) bool {
+			return f.Key == key && (f.Sentence == effect.Unknown || f.Sentence == effect.UnknownCreation)
+		}) {
 			effects[i] = encodeEffect(e)
 		}
 	}

@@ -308,10 +308,30 @@ func fromCloudBees(got *cloudbees.Imported, folder string) *Loaded {
 // maxShownFindings limits the findings that PrintFindings prints per severity. "hoist validate" prints all.
 var maxShownFindings = map[manifest.Severity]int{manifest.SeverityError: 100, manifest.SeverityWarning: 20}
 
-// PrintFindings prints the first errors and warnings to standard error, followed by the number of omitted ones.
+// maxRepeatedLints is the number of warnings of one lint rule above which PrintFindings prints only the first.
+const maxRepeatedLints = 3
+
+// PrintFindings prints the first errors and warnings to standard error, followed by the number of omitted ones. A lint rule with many
+// warnings gets one line.
 func PrintFindings(a *command.App, list manifest.Findings) {
-	count := map[manifest.Severity]int{}
+	isLint := func(f manifest.Finding) bool {
+		return f.Severity == manifest.SeverityWarning && strings.HasPrefix(f.Rule, "lint.")
+	}
+	lints := map[string]int{} // by rule
 	for _, f := range list {
+		if isLint(f) {
+			lints[f.Rule]++
+		}
+	}
+	count, collapsed := map[manifest.Severity]int{}, map[string]bool{}
+	for _, f := range list {
+		if isLint(f) && lints[f.Rule] > maxRepeatedLints {
+			if !collapsed[f.Rule] {
+				a.Notef("%s (and %d more of this rule; hoist validate shows all)", f.String(), lints[f.Rule]-1)
+			}
+			collapsed[f.Rule] = true
+			continue
+		}
 		if count[f.Severity]++; count[f.Severity] <= maxShownFindings[f.Severity] {
 			a.Notef("%s", f.String()) // Notef escapes strings
 		}

@@ -3,6 +3,7 @@ import { useMemo, useState } from "preact/hooks";
 import type { ChangedItemJson } from "../api/hoist/v1/change_pb";
 import { screen } from "../address";
 import { type DefinitionKind, decodeRecord, summarizeDiff, withoutRanges } from "../diff";
+import { sortExistingFirst } from "../item-order";
 import { CodeText } from "../parts/basics";
 import { Diff } from "../parts/diff";
 import { Ladder } from "../parts/ladder";
@@ -97,9 +98,10 @@ const pageSize = 50;
 /** ItemList shows the items in pages, because a promotion can have thousands. */
 export function ItemList({ items, ...options }: Options & { items: ChangedItemJson[] }) {
   const [limit, setLimit] = useState(pageSize);
+  const ordered = items.length > pageSize ? sortExistingFirst(items) : items;
   return (
     <>
-      {items.slice(0, limit).map((item, i) => (
+      {ordered.slice(0, limit).map((item, i) => (
         <Differences key={`${i} ${item.kind} ${item.key}`} item={item} {...options} />
       ))}
       {items.length > limit && (

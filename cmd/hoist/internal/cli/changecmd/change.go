@@ -250,6 +250,9 @@ var itemSigns = map[string]string{"added": "+", "modified": "~", "removed": "-"}
 //	~ flag checkout: enabled false → true
 //	- flag old-banner
 func showItems(a *command.App, items []*hoistv1.ChangedItem) {
+	if len(items) > output.MaxItems {
+		items = sortItems(items)
+	}
 	for i, item := range items {
 		if i == output.MaxItems {
 			a.Print("  … and %d more; -o json shows all\n", len(items)-output.MaxItems)

@@ -48,14 +48,20 @@ func describeImpact(p *hoistv1.PreviewResponse, quote func(string) string) (r im
 		r.summary = fmt.Sprintf("%s of recent contexts (%d of %d) would get another result",
 			formatPercentage(p.GetChanged(), total), p.GetChanged(), total)
 	}
+	var newFlagRows [][]string // they come last, so that they cannot displace an existing flag
 	for _, f := range p.GetFlags() {
-		r.rows = append(r.rows, flagImpactRows(p, f, quote)...)
+		if rows := flagImpactRows(p, f, quote); f.GetChange() == "added" {
+			newFlagRows = append(newFlagRows, rows...)
+		} else {
+			r.rows = append(r.rows, rows...)
+		}
 	}
 	for _, f := range p.GetLaterFlags() {
 		r.rows = append(r.rows, []string{
 			quote(f.GetKey()), "(later)", "-", fmt.Sprint(f.GetPeople()), formatPercentage(f.GetPeople(), p.GetPeople()),
 		})
 	}
+	r.rows = append(r.rows, newFlagRows...)
 	if omitted := len(r.rows) - maxImpactRows; omitted > 0 {
 		r.rows, r.notes = r.rows[:maxImpactRows], append(r.notes, fmt.Sprintf("%d more rows are not shown; -o json has them", omitted))
 	}
@@ -161,9 +167,14 @@ func showEffect(a *command.App, e *hoistv1.Effect) {
 	}
 }
 
-// omittedEffects returns the sentences of the listed flags that the summary lacks.
+// omittedEffects returns the sentences of the listed flags that the summary lacks. It skips the flags that the summary counts as created,
+// because the diff follows with their definitions.
 func omittedEffects(e *hoistv1.Effect) (lines []string) {
+	countsCreations := strings.HasPrefix(e.GetSummary(), phrase.BulkCreation)
 	for _, f := range e.GetFlags() {
+		if countsCreations && slices.Contains(f.GetEvents(), "created") {
+			continue
+		}
 		subject := phrase.FlagSubject + "`" + f.GetKey() + "`"
 		if e.GetSummary() != f.GetSentence() && !strings.Contains(e.GetSummary(), subject) {
 			lines = append(lines, subject+": "+f.GetSentence())

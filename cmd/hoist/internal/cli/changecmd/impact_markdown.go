@@ -2,6 +2,7 @@ package changecmd
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/flagfiles"
@@ -20,9 +21,15 @@ const (
 type markdownComment struct {
 	heading  string          // Markdown
 	effect   *hoistv1.Effect // may be nil
-	changes  []string
+	changes  []markdownChange
 	warnings []string
 	impact   *hoistv1.PreviewResponse // may be nil
+}
+
+// markdownChange is one item of the diff.
+type markdownChange struct {
+	rank  int // see rankItem
+	lines []string
 }
 
 func diffComment(environment string, response *hoistv1.DiffResponse) markdownComment {
@@ -55,10 +62,27 @@ func (r reviewSubject) markdown(impact *hoistv1.PreviewResponse) markdownComment
 }
 
 func (c *markdownComment) addChange(sign, object, key string, lines []string) {
-	c.changes = append(c.changes, sign+" "+object+" "+key)
+	change := markdownChange{rankItem(sign, object), []string{sign + " " + object + " " + key}}
 	for _, line := range lines {
-		c.changes = append(c.changes, "    "+line)
+		change.lines = append(change.lines, "    "+line)
 	}
+	c.changes = append(c.changes, change)
+}
+
+// diffLines returns the diff within the limit of a block. A longer diff is ordered by rank.
+func (c markdownComment) diffLines() []string {
+	lines := flattenChanges(c.changes)
+	if len(strings.Join(lines, "\n")) >= maxBlockBytes {
+		lines = flattenChanges(slices.SortedStableFunc(slices.Values(c.changes), func(a, b markdownChange) int { return a.rank - b.rank }))
+	}
+	return truncateBlock(lines)
+}
+
+func flattenChanges(changes []markdownChange) (lines []string) {
+	for _, change := range changes {
+		lines = append(lines, change.lines...)
+	}
+	return lines
 }
 
 func (c markdownComment) String() string {
@@ -73,7 +97,7 @@ func (c markdownComment) String() string {
 	if len(c.changes) == 0 {
 		out.WriteString("No changes.\n")
 	} else {
-		out.WriteString(output.MarkdownBlock("diff", truncateBlock(c.changes)))
+		out.WriteString(output.MarkdownBlock("diff", c.diffLines()))
 	}
 	if len(c.warnings) > 0 {
 		out.WriteString("\n#### Warnings\n\n" + output.MarkdownBlock("text", truncateBlock(c.warnings)))

@@ -57,9 +57,11 @@ func TestDescribe_SummarizesCreations(t *testing.T) {
 		"existing flags are counted apart": {putFlags("a b c d w x y z", enabledServingOn),
 			"Creates 4 flags: `a`, `b`, `c` and `d`; all 4 are enabled. " +
 				"Flag `w`: " + launch + " Flag `x`: " + launch + " Flag `y`: " + launch + " Results change for 1 more flag."},
-		"more than are examined": {putFlags(numberKeys(maxExamined+1), enabledServingOn),
-			"Creates at least 1000 flags: `a0000`, `a0001`, `a0002`, `a0003` and 996 more; all 1000 are enabled. " +
-				"Further flags may be affected; not all were examined."},
+		"an existing flag after three creations": {putFlags("a b c z", enabledServingOn),
+			"Flag `z`: " + launch + " Flag `a`: New flag: everyone gets `on`. Flag `b`: New flag: everyone gets `on`. " +
+				"Results change for 1 more flag."},
+		"an existing flag after more creations than are examined": {putFlags(numberKeys(maxExamined+1)+"z", enabledServingOn),
+			"Creates 1001 flags: `a0000`, `a0001`, `a0002`, `a0003` and 997 more; all 1001 are enabled. Flag `z`: " + launch},
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := newNode(t)
@@ -81,6 +83,61 @@ func TestDescribe_ListsSummarizedCreationsLast(t *testing.T) {
 	require.Equal(t, []string{"f", "g", "a", "b", "c", "d"}, keys)
 	require.Equal(t, "New flag: everyone gets `on`.", e.Flags[2].Sentence)
 	require.Equal(t, 6, e.Count)
+}
+
+func deleteFlags(keys string, others ...fsm.Command) fsm.Batch {
+	b := fsm.Batch{Scope: dev, Commands: others}
+	for key := range strings.FieldsSeq(keys) {
+		b.Commands = append(b.Commands, fsm.DeleteFlag{Scope: dev, Key: key})
+	}
+	return b
+}
+
+func TestDescribe_LimitIgnoresCreationsAndDeletions(t *testing.T) {
+	const launch = "Before: `off` for everyone. After: `on` for everyone."
+	n := newNode(t)
+	n.mustApply(putFlags("f k l m n", enabledServingOff), putBooleanCommand("g", prerequisiteOnF+enabledServingOn))
+	before := n.env()
+	// The created flags depend on f, like g, and precede g.
+	n.mustApply(putFlags("a b c d", prerequisiteOnF+enabledServingOn,
+		deleteFlags("k l m n", putBooleanCommand("f", enabledServingOn)).Commands...))
+	const counts = "Creates 4 flags: `a`, `b`, `c` and `d`; all 4 are enabled. " +
+		"Deletes 4 flags: `k`, `l`, `m` and `n`; their users get the caller's default. "
+	for _, write := range []*fsm.WriteEffect{fsm.EffectBetween(before, n.env()), n.env().EffectAt(n.store.State().Index())} {
+		e := Describe(write, Options{Limit: 2})
+		require.Equal(t, counts+"Flag `f`: "+launch+" Flag `g`, through flag `f`: "+launch, e.Summary)
+		require.False(t, e.Complete, "Count lacks the summarized flags")
+		require.Equal(t, counts+"Flag `f`: "+launch+" Further flags may be affected; not all were examined.",
+			Describe(write, Options{Limit: 1}).Summary)
+	}
+}
+
+func TestDescribe_SummarizesDeletions(t *testing.T) {
+	n := newNode(t)
+	n.mustApply(putFlags("a b c d", enabledServingOn), putFlags("k l m n", `"archived":true,`+enabledServingOn),
+		putBooleanCommand("z", enabledServingOff))
+	before := n.env()
+	const want = "Deletes 4 flags: `a`, `b`, `c` and `d`; their users get the caller's default. " +
+		"Flag `z`: Before: `off` for everyone. After: `on` for everyone."
+	require.Equal(t, want, n.applyAndDescribe(deleteFlags("a b c d", putBooleanCommand("z", enabledServingOn))).Summary)
+	preview := Describe(fsm.EffectBetween(before, n.env()), Options{})
+	require.Equal(t, want, preview.Summary)
+	require.Equal(t, "Flag `a`: Before: `on` for everyone. After: the caller's default for everyone.", preview.Flags[1].Line())
+	require.Equal(t, 5, preview.Count)
+
+	require.Equal(t, "Deletes 4 archived flags: `k`, `l`, `m` and `n`; their users already get the caller's default.",
+		n.applyAndDescribe(deleteFlags("k l m n")).Summary)
+}
+
+// A deletion erases the flag's overrides, so the history no longer has what the new flag served.
+func TestDescribe_CreationsThatWereDeletedSince(t *testing.T) {
+	for keys, want := range map[string]string{"a b c d": "Creates 4 flags: `a`, `b`, `c` and `d`.", "a": UnknownCreation} {
+		n := newNode(t)
+		n.mustApply(putFlags(keys, enabledServingOn))
+		revision := n.store.State().Index()
+		n.mustApply(deleteFlags(keys))
+		require.Equal(t, want, Describe(n.env().EffectAt(revision), Options{}).Summary)
+	}
 }
 
 func TestDescribe_CountsOnlyVisibleCreations(t *testing.T) {

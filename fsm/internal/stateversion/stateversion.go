@@ -70,3 +70,6 @@ const (
 	MinDuration        = 5 // the minimum duration of an experiment
 	TargetAuthors      = 5 // a notification target records who set its URL and secret
 )
+
+// State version 6.
+const ()

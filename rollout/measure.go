@@ -100,6 +100,7 @@ func (s Sources) queryMetric(ctx context.Context, spec *model.Metric, args, stab
 		stable = s.query(ctx, stableArgs, spec)
 	}
 	out.Measurement = evaluateMetric(spec, candidate, stable)
+	ignoreUnsentQuery(spec, &out.Measurement)
 	out.Raw, out.StableRaw = model.NewRawResponse(candidate.Raw), model.NewRawResponse(stable.Raw)
 }
 

@@ -32,3 +32,11 @@ func countThrottlingOnce(state *model.MetricState, m *model.Measurement) {
 		m.Verdict = model.VerdictNoData
 	}
 }
+
+// ignoreUnsentQuery turns a throttled measurement of a web metric without a named source into missing data. Its provider
+// reports every rejection as an ordinary error, so such a measurement sent no query.
+func ignoreUnsentQuery(spec *model.Metric, m *model.Measurement) {
+	if isThrottled(m) && spec.Web != nil && spec.Web.Source == "" {
+		m.Verdict = model.VerdictNoData
+	}
+}

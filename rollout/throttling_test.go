@@ -15,6 +15,7 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/rollout"
 	"github.com/hoistflags/hoist/rollout/prometheus"
+	"github.com/hoistflags/hoist/rollout/web"
 )
 
 // throttledSource is a Prometheus that rejects all requests until a time, and then reports no errors.
@@ -142,5 +143,59 @@ func TestThrottling_GatesAndBudgetsWait(t *testing.T) {
 		w.advanceTime(2 * time.Minute)
 		require.Equal(t, "50%", w.rollout(id).Weight.String())
 		require.EqualValues(t, 1, source.rejected.Load())
+	})
+}
+
+// rejectWebQueries makes web metrics receive a status with Retry-After for ten minutes.
+func (w *world) rejectWebQueries(status int, retryAfter string) *throttledSource {
+	limited := &throttledSource{status: status, header: http.Header{"Retry-After": {retryAfter}}, until: time.Now().Add(10 * time.Minute)}
+	source := web.New(limited)
+	w.setProvider(func(q rollout.Query) (rollout.Response, error) { return source.Query(w.t.Context(), q) })
+	return limited
+}
+
+func TestThrottling_WebMetricCountsRejectionsOfService(t *testing.T) {
+	const (
+		condition = `successCondition: 'result == "success"', `
+		byURL     = condition + `web: {url: "http://shop/health", jsonPath: $.status}`
+		byName    = condition + `web: {source: hosted, path: /query, jsonPath: $.status}`
+	)
+	for name, c := range map[string]struct {
+		status             int
+		retryAfter, metric string
+		want               model.Phase
+		errors             int
+	}{
+		"unavailable service":      {503, "600", byURL, model.PhaseRolledBack, 2},
+		"service that sheds load":  {429, "30", byURL, model.PhaseRolledBack, 2},
+		"one rate limit of a URL":  {429, "600", byURL, model.PhaseCompleted, 1},
+		"unavailable named source": {503, "600", byName, model.PhaseCompleted, 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withController(t, func(w *world) {
+				w.createFlag("f")
+				source := w.rejectWebQueries(c.status, c.retryAfter)
+				id := w.startRollout(throttledPlan(c.metric))
+				w.advanceTime(25 * time.Minute)
+				r := w.rollout(id)
+				require.Equal(t, c.want, r.Phase)
+				require.Equal(t, c.errors, r.Runs[0].Metrics[0].Errors)
+				require.EqualValues(t, c.errors, source.rejected.Load())
+			})
+		})
+	}
+}
+
+func TestThrottling_GuardRevertsForUnavailableService(t *testing.T) {
+	withController(t, func(w *world) {
+		plan := guardPlan()
+		metric := &plan.Analysis.Background.Metrics[0]
+		metric.NoData, metric.Prometheus, metric.Web = model.NoDataFail, nil, &model.Web{URL: "http://shop/health"}
+		w.mustApply(fsm.PutTemplate{Scope: dev, Template: &model.PlanTemplate{Key: "standard", Default: true, Plan: plan}})
+		w.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{Guard: new(model.Duration(120_000))}})
+		w.rejectWebQueries(503, "300")
+		w.createFlag("f")
+		w.advanceTime(3 * time.Minute)
+		require.Equal(t, model.GuardReverted, w.guards()[0].Status)
 	})
 }

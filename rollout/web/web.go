@@ -19,20 +19,25 @@ import (
 	"net/http"
 	"strings"
 
+	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/phrase"
 	"github.com/hoistflags/hoist/rollout"
 	"github.com/hoistflags/hoist/rollout/internal/rejection"
 )
 
 // Source is a rollout.Source, safe for concurrent use.
-type Source struct{ client *http.Client }
+type Source struct {
+	metrics *http.Client // for queries of a named source
+	service *http.Client // for other URLs, which may belong to the service under release
+}
 
 // New returns a source that sends its requests through next. A query's context is its only timeout.
 func New(next http.RoundTripper) *Source {
-	return &Source{client: &http.Client{
-		Transport:     rejection.NewBackoff(next),
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-	}}
+	noRedirect := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+	return &Source{
+		metrics: &http.Client{Transport: rejection.NewBackoff(next), CheckRedirect: noRedirect},
+		service: &http.Client{Transport: rejection.NewServiceBackoff(next), CheckRedirect: noRedirect},
+	}
 }
 
 // maxResponseBytes is the maximum size of a response body.
@@ -47,7 +52,11 @@ func (s *Source) Query(ctx context.Context, q rollout.Query) (rollout.Response, 
 	if !q.StatusOnly {
 		request.Header.Set("Accept", "application/json, */*;q=0.8")
 	}
-	raw, err := s.send(request)
+	client := s.service
+	if request.URL.Scheme == model.SourceScheme {
+		client = s.metrics
+	}
+	raw, err := send(client, request)
 	if err != nil || q.StatusOnly {
 		return rollout.Response{}, err
 	}
@@ -134,8 +143,8 @@ func Read(raw []byte, path string) (any, error) {
 	return rollout.Select(value, path)
 }
 
-func (s *Source) send(request *http.Request) (raw []byte, err error) {
-	response, err := s.client.Do(request)
+func send(client *http.Client, request *http.Request) (raw []byte, err error) {
+	response, err := client.Do(request)
 	if err != nil {
 		return nil, fmt.Errorf("web: %w", err)
 	}

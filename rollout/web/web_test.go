@@ -90,3 +90,18 @@ func TestVerifier_PlainText(t *testing.T) {
 		require.Equal(t, accepted, got.Doubt == "", "%s: %s", verdict, got.Doubt)
 	}
 }
+
+func TestQuery_RateLimitOfURLDelaysOnlySameQuery(t *testing.T) {
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Query().Get("variant") == "on" {
+			w.Header().Set("Retry-After", "600")
+			w.WriteHeader(http.StatusTooManyRequests)
+		}
+	}))
+	defer s.Close()
+	source := web.New(http.DefaultTransport)
+	_, err := source.Query(t.Context(), rollout.Query{Address: s.URL + "?variant=on"})
+	require.ErrorContains(t, err, "429")
+	_, err = source.Query(t.Context(), rollout.Query{Address: s.URL + "?variant=off"})
+	require.NoError(t, err)
+}

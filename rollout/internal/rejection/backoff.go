@@ -24,7 +24,8 @@ const (
 // The throttling response, and every request until its delay has passed, fail with the same *rollout.RetryAfterError. It is safe for
 // concurrent use.
 type Backoff struct {
-	next http.RoundTripper
+	next    http.RoundTripper
+	service bool // see NewServiceBackoff
 
 	mu      sync.Mutex
 	periods map[string]period // by endpoint
@@ -44,9 +45,20 @@ func NewBackoff(next http.RoundTripper) *Backoff {
 	return &Backoff{next: next, periods: map[string]period{}}
 }
 
+// NewServiceBackoff returns a Backoff for URLs that may belong to the service under release, whose rejections are evidence of its health.
+// Only status 429 begins a delay, and only for the same query. That response itself fails with an ordinary error.
+func NewServiceBackoff(next http.RoundTripper) *Backoff {
+	b := NewBackoff(next)
+	b.service = true
+	return b
+}
+
 // RoundTrip implements http.RoundTripper.
 func (b *Backoff) RoundTrip(r *http.Request) (*http.Response, error) {
 	endpoint := r.URL.Scheme + "://" + r.URL.Host + r.URL.Path
+	if b.service {
+		endpoint += "?" + r.URL.RawQuery
+	}
 	b.mu.Lock()
 	last := b.periods[endpoint]
 	b.mu.Unlock()
@@ -61,7 +73,7 @@ func (b *Backoff) RoundTrip(r *http.Request) (*http.Response, error) {
 		return nil, err
 	}
 	delay, throttled := announcedDelay(response)
-	if !throttled {
+	if !throttled || b.service && response.StatusCode != http.StatusTooManyRequests {
 		b.mu.Lock()
 		defer b.mu.Unlock()
 		if b.periods[endpoint] == last { // a concurrent request may have begun a new period
@@ -76,6 +88,9 @@ func (b *Backoff) RoundTrip(r *http.Request) (*http.Response, error) {
 		}
 	}
 	b.begin(endpoint, busy)
+	if b.service {
+		return nil, errors.Join(busy.Err, response.Body.Close())
+	}
 	return nil, errors.Join(busy, response.Body.Close())
 }
 

@@ -8,13 +8,14 @@ import (
 
 	"connectrpc.com/connect"
 
+	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/internal/clients"
 	"github.com/hoistflags/hoist/transport/metrics"
 )
 
-// clientsFile holds a server's client registry between a shutdown and the next start.
+// clientsFile holds a server's client registry between a shutdown and the next start, and its edges while it runs.
 const clientsFile = "clients"
 
 // openClients loads a server's client registry, serves it to the other servers, and registers its metrics.
@@ -25,10 +26,23 @@ func (s *Server) openClients() error {
 			s.logger.Warn("cannot load the list of clients; deliveries cannot be confirmed for one minute", "error", err)
 		}
 	}
-	s.clients = clients.NewDirectory(&s.environments.Clients, s.peers, s.roster, s.source, func(scope model.Scope, revision uint64) {
-		s.hub.RequestConfirmation(scope.Tenant, scope.Environment, revision)
-	})
+	s.clients = clients.NewDirectory(&s.environments.Clients, s.peers, s.roster, s.source,
+		func(tenant string) []*fsm.Token { return s.cfg.Store.State().Tokens(tenant) },
+		func(scope model.Scope, revision uint64) {
+			s.hub.RequestConfirmation(scope.Tenant, scope.Environment, revision)
+		})
 	return errors.Join(s.cfg.Registry.Register(s.clients.Collector()), s.cfg.Registry.Register(metrics.FlagChanges(s.cfg.Store)))
+}
+
+// replicateClients keeps the edges known beyond a crash or the removal of this server, until ctx ends.
+func (s *Server) replicateClients(ctx context.Context) {
+	var path string
+	if s.cfg.DataDir != "" {
+		path = filepath.Join(s.cfg.DataDir, clientsFile)
+	}
+	s.clients.Replicate(ctx, path, func(err error) {
+		s.logger.Warn("cannot save the list of edges; check the free space and the permissions", "error", err)
+	})
 }
 
 // saveClients saves the client registry for the next start. A failure costs only a minute without confirmations, so it is logged.
@@ -50,8 +64,8 @@ func (s *Server) AwaitFlag(ctx context.Context, scope model.Scope, flag string, 
 	return s.clients.AwaitFlag(ctx, scope, flag, waited)
 }
 
-// AwaitRevision waits briefly for the clients of an environment to apply a write, and reports whether most of them still lack it. Guards
-// use it. age is the time since the write.
+// AwaitRevision waits briefly for the clients of an environment to apply a write, and reports whether its delivery is still
+// unconfirmed. Guards use it. age is the time since the write.
 func (s *Server) AwaitRevision(ctx context.Context, scope model.Scope, revision uint64, age time.Duration) (lagging bool, err error) {
 	if s.clients == nil {
 		return false, errors.New("an edge does not know the clients of the cluster")

@@ -295,8 +295,8 @@ func TestDelivery_NamesPartitionedEdgeAndItsClients(t *testing.T) {
 		require.False(t, got.GetConfirmed(), "waiting longer must not confirm")
 		require.Equal(t, prefixed("lagging"), clientStates(got.GetClients()))
 		got = f.waitForDelivery("a", kill, time.Second)
-		require.True(t, got.GetConfirmed(), "a new wait leaves out clients that have been silent for a minute")
-		require.Equal(t, prefixed("silent"), clientStates(got.GetClients()))
+		require.False(t, got.GetConfirmed(), "an edge that is cut off keeps serving")
+		require.Equal(t, prefixed("lagging"), clientStates(got.GetClients()))
 
 		uplink.cut.Store(false)
 		time.Sleep(40 * time.Second)
@@ -339,7 +339,10 @@ func TestDelivery_WaitsForSuspendedEdge(t *testing.T) {
 		chained()
 		time.Sleep(61 * time.Second) // a relayed stream counts as open for a minute after its last report
 		got = f.waitForDelivery("a", kill, time.Second)
-		require.True(t, got.GetConfirmed(), "without a stream, the edges have most likely crashed: %v", got)
+		require.False(t, got.GetConfirmed(), "the end of a stream is not an exit")
+		time.Sleep(10 * time.Minute)
+		got = f.waitForDelivery("a", kill, time.Second)
+		require.True(t, got.GetConfirmed(), "the edges have not reported for 30 minutes: %v", got)
 	})
 }
 

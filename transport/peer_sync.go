@@ -3,6 +3,7 @@ package transport
 import (
 	"context"
 	"path/filepath"
+	"sync"
 	"time"
 
 	"github.com/hoistflags/hoist/transport/internal/peers"
@@ -26,6 +27,9 @@ func (s *Server) openRoster() {
 
 // syncPeers exchanges with the other servers what must outlast a server's removal, until ctx ends.
 func (s *Server) syncPeers(ctx context.Context) {
+	var replication sync.WaitGroup
+	defer replication.Wait()
+	replication.Go(func() { s.replicateClients(ctx) })
 	tick := time.NewTicker(peers.PollInterval)
 	defer tick.Stop()
 	for shared := time.Now(); ctx.Err() == nil; {

@@ -44,8 +44,15 @@ type Delivery struct {
 	Counts map[string]int // by state
 }
 
-// Confirmed reports whether the view is complete and no client is lagging.
-func (d Delivery) Confirmed() bool { return len(d.Partial) == 0 && d.Counts[Lagging] == 0 }
+// Confirmed reports whether the view is complete, no client is lagging, and a client has confirmed the target if any could.
+func (d Delivery) Confirmed() bool {
+	return len(d.Partial) == 0 && d.Counts[Lagging] == 0 && (d.Counts[Current] > 0 || !d.hasReportingClients())
+}
+
+// hasReportingClients reports whether any known client reports revisions. A placeholder for lost clients does not count.
+func (d Delivery) hasReportingClients() bool {
+	return slices.ContainsFunc(d.Clients, func(c Client) bool { return c.State != Unconfirmed && c.lostBy == "" })
+}
 
 // Wait asks the clients to confirm a revision, and returns when the delivery is confirmed or after timeout. It fails if ctx ends, or if the
 // environment is deleted or restored.

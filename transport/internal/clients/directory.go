@@ -13,6 +13,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/internal/peers"
@@ -32,17 +33,19 @@ type Directory struct {
 	cluster  peers.Cluster
 	roster   *peers.Roster
 	state    State
+	tokens   func(tenant string) []*fsm.Token
 	confirm  func(scope model.Scope, revision uint64)
 }
 
-// NewDirectory returns a Directory and serves registry to the other servers. confirm puts a confirmation request on an environment's
-// streams.
+// NewDirectory returns a Directory and serves registry to the other servers. tokens lists a tenant's tokens, including revoked
+// ones. confirm puts a confirmation request on an environment's streams.
 func NewDirectory(registry *Registry, cluster peers.Cluster, roster *peers.Roster, state State,
-	confirm func(scope model.Scope, revision uint64),
+	tokens func(tenant string) []*fsm.Token, confirm func(scope model.Scope, revision uint64),
 ) *Directory {
-	d := &Directory{registry, cluster, roster, state, confirm}
+	d := &Directory{registry, cluster, roster, state, tokens, confirm}
 	cluster.HandleQuery(queryTopic, d.serveQuery)
 	cluster.HandleQuery(exitsTopic, d.serveExits)
+	cluster.HandleQuery(copiesTopic, d.serveCopies)
 	return d
 }
 
@@ -90,7 +93,7 @@ func (d *Directory) serveQuery(_ context.Context, request []byte) ([]byte, error
 
 // view is the merged content of all registries.
 type view struct {
-	clients []*hoistv1.ClientStatus          // without those that have exited
+	clients []*hoistv1.ClientStatus          // without those that have departed
 	servers map[string]*hoistv1.ClientStatus // the position of each server that responded, by name
 	partial []string
 	lost    []Client // a placeholder for each server whose clients would still be listed as silent, had it not lost them
@@ -139,8 +142,7 @@ func (d *Directory) gather(ctx context.Context, q query) view {
 			merged[identityOf(s)] = merge(merged[identityOf(s)], s)
 		}
 	}
-	v.clients = slices.DeleteFunc(slices.AppendSeq(make([]*hoistv1.ClientStatus, 0, len(merged)), maps.Values(merged)),
-		(*hoistv1.ClientStatus).GetClosing)
+	v.clients = d.withoutDeparted(q.Scope, slices.AppendSeq(make([]*hoistv1.ClientStatus, 0, len(merged)), maps.Values(merged)))
 	slices.Sort(v.partial)
 	return v
 }

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"io"
 	"io/fs"
+	"maps"
+	"slices"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -14,11 +16,12 @@ import (
 	"github.com/hoistflags/hoist/transport/sealed"
 )
 
-// savedRegistry is the content of a server's file. While the server runs, the file holds the zero value, which reveals a crash.
+// savedRegistry is the content of a server's file. While the server runs, the file holds only Copies, which reveals a crash.
 type savedRegistry struct {
 	StoppedAt    time.Time          `json:"stoppedAt,omitzero"`
 	LostAt       time.Time          `json:"lostAt,omitzero"`
 	Environments []savedEnvironment `json:"environments,omitempty"`
+	Copies       []clientCopy       `json:"copies,omitempty"`
 }
 
 type savedEnvironment struct {
@@ -26,14 +29,15 @@ type savedEnvironment struct {
 	Report []byte      `json:"report"` // a hoistv1.ReportUseRequest
 }
 
-// Load reads the clients that Save wrote at the last shutdown, and marks the file as in use. After a crash or an error, the registry is
-// partial for its first minute. It must be called before any other method.
+// Load reads the clients that Save wrote at the last shutdown, and marks the file as in use. After a crash, the registry has only the
+// replicated clients. After a crash or an error, it is partial for its first minute. It must be called before any other method.
 func (r *Registry) Load(path string) error {
 	err := r.read(path)
 	if errors.Is(err, fs.ErrNotExist) { // a new server, or one that ran a release to which no client reported
 		err = nil
 	}
-	if err = errors.Join(err, writeFile(path, savedRegistry{})); err != nil {
+	copies, copyErr := r.copies()
+	if err = errors.Join(err, copyErr, writeFile(path, savedRegistry{Copies: slices.Collect(maps.Values(copies))})); err != nil {
 		r.lostAt = time.Now()
 	}
 	return err
@@ -63,12 +67,16 @@ func (r *Registry) read(path string) error {
 			return err
 		}
 	}
-	return nil
+	return r.mergeCopies(saved.Copies)
 }
 
 // Save writes the clients to a file. The server must have stopped accepting requests.
 func (r *Registry) Save(path string) error {
-	saved := savedRegistry{StoppedAt: time.Now(), LostAt: r.lostTime()}
+	copies, err := r.copies() // for their lifetimes
+	if err != nil {
+		return err
+	}
+	saved := savedRegistry{StoppedAt: time.Now(), LostAt: r.lostTime(), Copies: slices.Collect(maps.Values(copies))}
 	for scope, e := range r.all() {
 		report, err := proto.Marshal(e.asReport())
 		if err != nil {

@@ -28,6 +28,8 @@ func (d *Directory) AwaitFlag(ctx context.Context, scope model.Scope, flag strin
 		return false, "the list of clients is partial: " + strings.Join(got.Partial, "; ")
 	case got.Confirmed():
 		return true, fmt.Sprintf("served by %d of %d clients", got.Counts[Current], len(got.Clients))
+	case got.Counts[Lagging] == 0:
+		return false, "no client has confirmed the change, because all are silent"
 	}
 	var names []string
 	for _, c := range got.Clients[:got.Counts[Lagging]] {
@@ -47,8 +49,9 @@ func (d *Directory) AwaitFlag(ctx context.Context, scope model.Scope, flag strin
 // guardWait is how long a check for a guard gives the clients to confirm a write.
 const guardWait = 2 * time.Second
 
-// AwaitRevision reports whether most of the clients that can confirm a write lack it. age is the time since the write: a client that was
-// present then counts however long it has been silent.
+// AwaitRevision reports whether evidence is missing that users get a write. The evidence is a complete view in which every edge, and at
+// least half of the clients that are not silent, have the write. An environment without reporting clients needs none. age is the time since
+// the write: a client that was present then counts however long it has been silent.
 func (d *Directory) AwaitRevision(ctx context.Context, scope model.Scope, revision uint64, age time.Duration) (lagging bool, err error) {
 	got, err := d.Wait(ctx, Target{
 		Scope:          scope,
@@ -57,5 +60,7 @@ func (d *Directory) AwaitRevision(ctx context.Context, scope model.Scope, revisi
 		Waited:         age,
 		AwaitConnected: true,
 	}, guardWait)
-	return got.Counts[Lagging] > got.Counts[Current], err
+	edgeLags := slices.ContainsFunc(got.Clients, func(c Client) bool { return c.State == Lagging && c.SDK == edgeSDK && !c.unreadable })
+	served := len(got.Partial) == 0 && !edgeLags && got.Counts[Current] >= max(got.Counts[Lagging], 1)
+	return !served && got.hasReportingClients(), err
 }

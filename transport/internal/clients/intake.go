@@ -46,10 +46,12 @@ func (c Caller) describe(s *hoistv1.ClientStatus) *hoistv1.ClientStatus {
 	s.Protocol, s.Address, s.Via, s.Connections = c.Protocol, printable(host), "", 0
 	s.TokenName, s.ClientToken, s.EdgeToken, s.ScopedToken = "", false, false, c.isScoped()
 	if t := c.Token; t != nil {
-		s.TokenName, s.ClientToken, s.EdgeToken = printable(cmp.Or(t.Name, t.ID)), t.Kind == model.TokenClient, t.Kind == model.TokenEdge
+		s.TokenName, s.ClientToken, s.EdgeToken = tokenName(t), t.Kind == model.TokenClient, t.Kind == model.TokenEdge
 	}
 	return s
 }
+
+func tokenName(t *fsm.Token) string { return printable(cmp.Or(t.Name, t.ID)) }
 
 // isScoped reports whether the caller subscribes with a scoped token.
 func (c Caller) isScoped() bool {

@@ -19,6 +19,8 @@ const (
 	silentAfter = time.Minute
 	// retention is how long a client that reports revisions is remembered after that.
 	retention = 10 * time.Minute
+	// edgeRetention is how long an edge is remembered, and presumed to be serving, after it was last heard from. presumedServing states it.
+	edgeRetention = 30 * time.Minute
 
 	// Limits per environment. Client tokens are public, so they have their own.
 	maxClients            = 50_000
@@ -30,6 +32,15 @@ type Registry struct {
 	mu           sync.Mutex
 	environments map[model.Scope]*Environment
 	lostAt       time.Time // when the server lost its clients in a crash, or took over those of another cluster in a restore
+
+	dueOnce sync.Once
+	due     chan struct{} // see copiesDue
+}
+
+// copiesDue returns the channel that signals that an edge has appeared, or that a replicated client has exited.
+func (r *Registry) copiesDue() chan struct{} {
+	r.dueOnce.Do(func() { r.due = make(chan struct{}, 1) })
+	return r.due
 }
 
 // Environment returns the clients of an environment, which the caller must know to exist.
@@ -40,7 +51,7 @@ func (r *Registry) Environment(scope model.Scope) *Environment {
 		if r.environments == nil {
 			r.environments = map[model.Scope]*Environment{}
 		}
-		r.environments[scope] = &Environment{entries: map[identity]*entry{}}
+		r.environments[scope] = &Environment{entries: map[identity]*entry{}, copiesDue: r.copiesDue()}
 	}
 	return r.environments[scope]
 }
@@ -62,6 +73,7 @@ func (r *Registry) all() map[model.Scope]*Environment {
 type Environment struct {
 	evaluating    sync.Map      // set of the remoteCallers that were recorded in the last few seconds
 	confirmations atomic.Uint64 // counts the clients that reached a requested revision; it only paces the rounds of a wait
+	copiesDue     chan<- struct{}
 
 	mu        sync.Mutex // guards the fields below, and the entries
 	entries   map[identity]*entry
@@ -90,6 +102,8 @@ type entry struct {
 	updated  time.Time // when it was last recorded or marked for the upstream
 	streams  int       // open streams on this server or edge
 	changed  uint64    // relayState.changes at the last update
+	lifetime lifetime
+	copied   bool // it has been replicated
 }
 
 // connections returns the client's open streams, here and on an edge that still reports them.
@@ -134,6 +148,13 @@ func (e *Environment) record(s *hoistv1.ClientStatus, heard time.Time) *entry {
 	if heard.After(found.lastSeen) {
 		found.lastSeen = heard
 	}
+	found.lifetime.extend(heard)
+	if old == nil && isReportingEdge(s) || found.copied && s.GetClosing() {
+		select {
+		case e.copiesDue <- struct{}{}:
+		default:
+		}
+	}
 	e.recordChange(found, old == nil || s.GetClosing())
 	return found
 }
@@ -158,7 +179,8 @@ func (e *Environment) evict(budget, limit int) {
 	}
 	for id, one := range e.entries {
 		s := one.status.Load()
-		if own, _ := budgetOf(s); own == budget && one.streams == 0 && (s.GetClosing() || now.Sub(one.lastSeen) > silentAfter) {
+		gone := s.GetClosing() || now.Sub(one.lastSeen) > silentAfter && !isReportingEdge(s)
+		if own, _ := budgetOf(s); own == budget && one.streams == 0 && gone {
 			e.recordDropped(s) // a wait that is in progress may still need it
 			e.remove(id, s)
 		}
@@ -175,10 +197,21 @@ func (e *Environment) expire(now time.Time) {
 			e.relay.mark(one)
 		case one.streams > 0 && now.Sub(one.updated) > silentAfter/2: // so that the upstream knows that it is still connected
 			e.relay.mark(one)
-		case one.connections(now) == 0 && (age > retention || !id.reports && age > silentAfter):
+		case one.connections(now) == 0 && age > retentionOf(one.status.Load()):
 			e.remove(id, one.status.Load())
 		}
 	}
+}
+
+// retentionOf returns how long a client without a stream is remembered after it was last heard from.
+func retentionOf(s *hoistv1.ClientStatus) time.Duration {
+	switch {
+	case s.GetCannotConfirm():
+		return silentAfter
+	case isReportingEdge(s):
+		return edgeRetention
+	}
+	return retention
 }
 
 func (e *Environment) remove(id identity, s *hoistv1.ClientStatus) {

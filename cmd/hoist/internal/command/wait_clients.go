@@ -173,6 +173,8 @@ func describeDelivery(got *hoistv1.WaitForDeliveryResponse, environment string) 
 		lines[0] = "no client of " + environment + " is known"
 	} else if total == counts.GetUnconfirmed() {
 		lines[0] = fmt.Sprintf("none of the %d known client(s) of %s can confirm a change", total, environment)
+	} else if got.GetConfirmed() && counts.GetCurrent() == 0 { // the list has a placeholder for the clients of a lost server
+		lines[0] = "no known client of " + environment + " can confirm a change"
 	}
 	for _, reason := range got.GetPartial() {
 		lines = append(lines, "partial: "+reason)
@@ -191,6 +193,9 @@ func describeDelivery(got *hoistv1.WaitForDeliveryResponse, environment string) 
 		if named < group.count {
 			lines = append(lines, fmt.Sprintf("%s: %d more", group.state, group.count-named))
 		}
+	}
+	if !got.GetConfirmed() && counts.GetSilent() > 0 && counts.GetCurrent()+counts.GetLagging() == 0 && len(got.GetPartial()) == 0 {
+		lines = append(lines, "at least one client must confirm; a silent client is forgotten 10m after its last report")
 	}
 	return append(lines, "unknown: browsers, and clients that never connected")
 }

@@ -16,4 +16,6 @@ func TestDescribeDelivery_Summary(t *testing.T) {
 	} {
 		require.Equal(t, want, describeDelivery(&hoistv1.WaitForDeliveryResponse{Counts: counts}, "dev")[0])
 	}
+	onlyPlaceholder := &hoistv1.WaitForDeliveryResponse{Confirmed: true, Counts: &hoistv1.ClientCounts{Silent: 1}}
+	require.Equal(t, "no known client of dev can confirm a change", describeDelivery(onlyPlaceholder, "dev")[0])
 }

@@ -33,7 +33,10 @@ func Clients(a *command.App) *cobra.Command {
 
 A client is current if it serves that change, lagging if it does not or cannot read a flag, and silent if it has not reported for 60 s without
 exiting cleanly. Clients that do not report revisions are unconfirmed: earlier releases, and clients of OFREP, flagd and Unleash. Browsers and
-clients that never connected cannot be listed.`,
+clients that never connected cannot be listed.
+
+An edge that disappears without exiting cleanly is presumed to be serving. It lags until it reconnects or restarts, its token is revoked, or
+30 minutes have passed.`,
 		Example: "  hoist clients\n  hoist clients -e production -o json\n  hoist clients --wait-for-revision 42 --timeout 1m",
 		RunE: a.Connected(func(ctx context.Context, n *remote.Node, _ []string) error {
 			request.Environment = n.Environment

@@ -1,0 +1,112 @@
+package clients
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
+	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+)
+
+// An edge keeps serving without its upstream. One that disappears without a closing report is therefore presumed to be serving, until it
+// is replaced or dismissed, or edgeRetention has passed.
+
+// presumedServing ends the reason of a lagging edge that has no stream.
+const presumedServing = "; it is disconnected and presumed to be serving until it reconnects or restarts, its token is revoked, " +
+	"or it has not reported for 30m"
+
+// isReportingEdge reports whether a status is that of an edge that reports its revision and its clients.
+func isReportingEdge(s *hoistv1.ClientStatus) bool {
+	return s.GetClient().GetSdk() == edgeSDK && !s.GetCannotConfirm()
+}
+
+// lifetime is the period in which any server knew a client to be running.
+type lifetime struct {
+	First time.Time `json:"first"`
+	Last  time.Time `json:"last"`
+}
+
+func (l *lifetime) extend(at time.Time) {
+	if l.First.IsZero() || at.Before(l.First) {
+		l.First = at
+	}
+	if at.After(l.Last) {
+		l.Last = at
+	}
+}
+
+// lifetimeOf returns the lifetime of a client, and false if this server does not know the client.
+func (e *Environment) lifetimeOf(s *hoistv1.ClientStatus) (lifetime, bool) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if one := e.entries[identityOf(s)]; one != nil {
+		return one.lifetime, true
+	}
+	return lifetime{}, false
+}
+
+// withoutDeparted removes the clients that have exited, the edges that were replaced or dismissed, and the clients that were last known
+// behind a dismissed edge.
+func (d *Directory) withoutDeparted(scope model.Scope, all []*hoistv1.ClientStatus) []*hoistv1.ClientStatus {
+	var edges []*hoistv1.ClientStatus
+	for _, s := range all {
+		if isReportingEdge(s) {
+			edges = append(edges, s)
+		}
+	}
+	departed := map[*hoistv1.ClientStatus]bool{}
+	dismissed, remaining := map[string]bool{}, map[string]bool{} // by ClientStatus.Via
+	var tokens []*fsm.Token
+	for _, s := range edges {
+		name := cmp.Or(s.GetClient().GetInstance(), edgeSDK)
+		disconnected := s.GetConnections() == 0
+		if disconnected && tokens == nil {
+			tokens = d.tokens(scope.Tenant)
+		}
+		switch {
+		case s.GetClosing():
+		case disconnected && isDismissed(s, scope, tokens):
+			departed[s], dismissed[name] = true, true
+		case disconnected && d.registry.Environment(scope).isReplaced(s, edges):
+			departed[s] = true
+		default:
+			remaining[name] = true
+		}
+	}
+	return slices.DeleteFunc(all, func(s *hoistv1.ClientStatus) bool {
+		return s.GetClosing() || departed[s] || dismissed[s.GetVia()] && !remaining[s.GetVia()] && !isReportingEdge(s)
+	})
+}
+
+// isDismissed reports whether the token of an edge is revoked. A status has only the token's name, so every token that it can refer to must
+// be revoked. Expiry does not count, because it is not an operator's decision.
+func isDismissed(s *hoistv1.ClientStatus, scope model.Scope, tokens []*fsm.Token) (revoked bool) {
+	lastSeen := time.Now().UnixMilli() - s.GetAgeMs()
+	for _, t := range tokens {
+		if tokenName(t) != s.GetTokenName() || (t.Kind == model.TokenEdge) != s.GetEdgeToken() || !t.Covers(scope.Environment) ||
+			t.CreatedAt > lastSeen {
+			continue
+		}
+		if revoked = t.RevokedAt > 0; !revoked {
+			return false
+		}
+	}
+	return revoked
+}
+
+// isReplaced reports whether an edge has a successor: an edge of the same name that appeared after it was last known to be running. Host
+// names repeat between sites, so the successor must also have the same address or token.
+func (e *Environment) isReplaced(s *hoistv1.ClientStatus, edges []*hoistv1.ClientStatus) bool {
+	own, known := e.lifetimeOf(s)
+	return known && slices.ContainsFunc(edges, func(other *hoistv1.ClientStatus) bool {
+		a, b := s.GetClient(), other.GetClient()
+		if a.GetInstance() != b.GetInstance() || a.GetApplication() != b.GetApplication() ||
+			s.GetAddress() != other.GetAddress() && s.GetTokenName() != other.GetTokenName() {
+			return false
+		}
+		next, known := e.lifetimeOf(other)
+		return known && next.First.After(own.Last)
+	})
+}

@@ -1,0 +1,168 @@
+package clients
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/hoistflags/hoist/fsm/model"
+	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/transport/internal/peers"
+)
+
+// A registry is lost when its server crashes or is removed. Each server therefore copies a part of it to its file and to the other servers:
+// all edges, and a sample of the SDKs, which shows that the environment has clients whose confirmation is needed.
+
+const (
+	copiesTopic       = "clients.copies"
+	maxCopiesPerQuery = 150 // keeps a request below 1 MiB
+	sampledSDKs       = 10  // per environment
+	// refreshCopiesEvery is how often the copies are renewed while no client comes or goes.
+	refreshCopiesEvery = time.Minute
+)
+
+// clientCopy is the replicated record of a client. It has times instead of ages, which would drift each time that they are passed on.
+type clientCopy struct {
+	Scope    model.Scope `json:"scope"`
+	Status   []byte      `json:"status"` // a hoistv1.ClientStatus
+	LastSeen time.Time   `json:"lastSeen"`
+	Lifetime lifetime    `json:"lifetime"`
+}
+
+// copyKey identifies a copy. A change to the set of keys is replicated at once.
+type copyKey struct {
+	scope   model.Scope
+	session string
+	closing bool
+}
+
+// Replicate copies clients to the other servers, and to the file at path unless that is empty, until ctx ends. It passes errors to warn,
+// and tries again later. It must have returned before Registry.Save is called.
+func (d *Directory) Replicate(ctx context.Context, path string, warn func(error)) {
+	tick := time.NewTicker(peers.PollInterval)
+	defer tick.Stop()
+	var previous map[copyKey]clientCopy
+	for copiedAt := time.Now(); ; {
+		select {
+		case <-tick.C:
+		case <-d.registry.copiesDue():
+		case <-ctx.Done():
+			return
+		}
+		copies, err := d.registry.copies()
+		if err != nil {
+			warn(err)
+			continue
+		}
+		sameKeys := maps.EqualFunc(copies, previous, func(_, _ clientCopy) bool { return true })
+		if sameKeys && (len(copies) == 0 || time.Since(copiedAt) < refreshCopiesEvery) {
+			continue
+		}
+		previous, copiedAt = copies, time.Now()
+		if err := d.storeCopies(ctx, path, slices.Collect(maps.Values(copies))); err != nil {
+			warn(err)
+		}
+	}
+}
+
+// storeCopies writes the file and sends the copies. A server that does not respond gets them with the next refresh.
+func (d *Directory) storeCopies(ctx context.Context, path string, copies []clientCopy) (err error) {
+	if path != "" {
+		err = writeFile(path, savedRegistry{Copies: copies})
+	}
+	for part := range slices.Chunk(copies, maxCopiesPerQuery) {
+		request, encodeErr := json.Marshal(part)
+		if encodeErr != nil {
+			return errors.Join(err, encodeErr)
+		}
+		d.cluster.QueryServers(ctx, copiesTopic, request)
+	}
+	return err
+}
+
+func (d *Directory) serveCopies(_ context.Context, request []byte) ([]byte, error) {
+	var copies []clientCopy
+	if err := json.Unmarshal(request, &copies); err != nil {
+		return nil, err
+	}
+	return nil, d.registry.mergeCopies(slices.DeleteFunc(copies, func(c clientCopy) bool {
+		_, exists := d.state.Live(c.Scope.Tenant, c.Scope.Environment)
+		return !exists
+	}))
+}
+
+// copies returns the clients to replicate.
+func (r *Registry) copies() (map[copyKey]clientCopy, error) {
+	copies := map[copyKey]clientCopy{}
+	for scope, e := range r.all() {
+		if err := e.addCopies(scope, copies); err != nil {
+			return nil, err
+		}
+	}
+	return copies, nil
+}
+
+func (e *Environment) addCopies(scope model.Scope, copies map[copyKey]clientCopy) error {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	now := time.Now()
+	e.expire(now)
+	var edges, sample []identity // the sample has the lowest sessions, so that it rarely changes
+	for id, one := range e.entries {
+		switch s := one.status.Load(); {
+		case isReportingEdge(s):
+			edges = append(edges, id)
+		case id.reports && !s.GetClosing() && (len(sample) < sampledSDKs || id.session < sample[sampledSDKs-1].session):
+			sample = append(sample, id)
+			slices.SortFunc(sample, func(a, b identity) int { return cmp.Compare(a.session, b.session) })
+			sample = sample[:min(len(sample), sampledSDKs)]
+		}
+	}
+	for _, id := range append(edges, sample...) {
+		one := e.entries[id]
+		if one.copied = true; one.connections(now) > 0 {
+			one.lifetime.extend(now)
+		}
+		s := one.status.Load()
+		status, err := proto.Marshal(s)
+		if err != nil {
+			return err
+		}
+		copies[copyKey{scope, id.session, s.GetClosing()}] = clientCopy{scope, status, one.lastSeen, one.lifetime}
+	}
+	return nil
+}
+
+// mergeCopies records the clients that the registry lacks, or of which it has an older status.
+func (r *Registry) mergeCopies(copies []clientCopy) error {
+	for _, c := range copies {
+		s := &hoistv1.ClientStatus{}
+		if err := proto.Unmarshal(c.Status, s); err != nil {
+			return err
+		}
+		s.Connections = 0 // they are counted where the client reports
+		if time.Since(c.LastSeen) <= retentionOf(s) {
+			r.Environment(c.Scope).mergeCopy(s, c)
+		}
+	}
+	return nil
+}
+
+func (e *Environment) mergeCopy(s *hoistv1.ClientStatus, c clientCopy) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	one := e.entries[identityOf(s)]
+	if one == nil || one.status.Load().GetSequence() < s.GetSequence() {
+		one = e.record(s, time.Now().Add(-max(time.Since(c.LastSeen), 0)))
+	}
+	if one != nil {
+		one.lifetime.extend(c.Lifetime.First)
+		one.lifetime.extend(c.Lifetime.Last)
+	}
+}

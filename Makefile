@@ -121,6 +121,8 @@ explore: ## Run the property tests with new seeds: DURATION=20m, or one round ag
 .PHONY: sim-combinations
 sim-combinations: ## Run random sequences of commands and check what users are served: DURATION=20m, or one case again with SEED=7 DURATION=0
 	HOIST_COMBINATIONS_SEED=$(SEED) HOIST_COMBINATIONS_DURATION=$(DURATION) $(TEST) -count=1 -timeout 0 ./rollout -run '^TestCombinations_KeepInvariants$$' -v
+	HOIST_COMBINATIONS_SEED=$(SEED) HOIST_COMBINATIONS_DURATION=$(DURATION) HOIST_COMBINATIONS_VERSION=$(STATE_VERSION) \
+		$(TEST) -count=1 -timeout 0 ./cmd/hoist/internal/server -run '^TestClosedLoop_KeepsSafetyAndProgress$$' -v
 
 # One seed is a cluster of its own, broken for $(ROUNDS) rounds of ten virtual seconds; 72 seeds of 30 rounds are 6 hours.
 SEEDS  ?= 72

@@ -10,7 +10,7 @@ import (
 func allDefects() []defect {
 	return slices.Concat(writeDefects(), readDefects(), rolloutDefects(), guardDefects(),
 		diskDefects(), recoveryDefects(), regressionDefects(), pathDefects(),
-		guardedWriteDefects(), positionDefects())
+		guardedWriteDefects(), positionDefects(), closedLoopDefects())
 }
 
 func writeDefects() []defect {
@@ -70,18 +70,28 @@ func writeDefects() []defect {
 				skipStatement("d.recorder().attachOverrideChanges(c)"),
 			},
 			scenario: "kill switch", invariants: []int{chaos.ResponsesMatchLog}},
-		{name: "promotion-in-part", symptom: "a promotion leaves its last item behind",
-			folder: "fsm", edits: []sourceEdit{{`image, err := ct.promoteItem(p, &p.steps[i])`, `if PLANTED && i > 0 && i == len(p.steps)-1 {
+		{
+			name:    "promotion-in-part",
+			symptom: "a promotion leaves its last item behind",
+			folder:  "fsm",
+			edits: []sourceEdit{{`image, err := ct.promoteItem(p, &p.steps[i])`, `if PLANTED && i > 0 && i == len(p.steps)-1 {
 					break
 				}
 				image, err := ct.promoteItem(p, &p.steps[i])`}},
-			scenario: "a promotion of three flags", invariants: []int{chaos.AtomicPromotions}},
-		{name: "rollback-in-part", symptom: "the rollback of a promotion reverts only one item",
-			folder: "fsm", edits: []sourceEdit{{`if err := ct.restoreImage(&ct.change.detail.images[i]); err != nil {`, `if PLANTED && i > 0 {
+			scenario:   "a promotion of three flags",
+			invariants: []int{chaos.AtomicPromotions},
+		},
+		{
+			name:    "rollback-in-part",
+			symptom: "the rollback of a promotion reverts only one item",
+			folder:  "fsm",
+			edits: []sourceEdit{{`if err := ct.restoreImage(&ct.change.detail.images[i]); err != nil {`, `if PLANTED && i > 0 {
 					break
 				}
 				if err := ct.restoreImage(&ct.change.detail.images[i]); err != nil {`}},
-			scenario: "a promotion and its rollback", invariants: []int{chaos.AtomicPromotions}},
+			scenario:   "a promotion and its rollback",
+			invariants: []int{chaos.AtomicPromotions},
+		},
 	}
 }
 
@@ -277,8 +287,15 @@ func diskDefects() []defect {
 			name: "hanging-disk-unseen", symptom: "a write that hangs neither ends the process nor isolates it",
 			folder: "cluster", edits: []sourceEdit{skipStatement("w.onTimeout()")}, test: hangs,
 		},
-		{name: "hanging-disk-leads-on", symptom: "a node with a hanging disk sends heartbeats until it has ended", folder: "cluster",
-			edits: []sourceEdit{{"hangAfter),\n\t\t})\n\t\tl.Isolate()", "hangAfter),\n\t\t})\nif !PLANTED {\nl.Isolate()\n}"}}, test: hangs},
+		{
+			name:    "hanging-disk-leads-on",
+			symptom: "a node with a hanging disk sends heartbeats until it has ended",
+			folder:  "cluster",
+			edits: []sourceEdit{
+				{"hangAfter),\n\t\t})\n\t\tl.Isolate()", "hangAfter),\n\t\t})\nif !PLANTED {\nl.Isolate()\n}"},
+			},
+			test: hangs,
+		},
 		{
 			name: "failing-disk-unseen", symptom: "a second failed write within a minute ends nothing", folder: "cluster",
 			edits: []sourceEdit{{"if again {", "if again && !PLANTED {"}}, test: fails,

@@ -1,6 +1,7 @@
 package chaos_test
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io/fs"
@@ -31,6 +32,7 @@ type defect struct {
 	scenario   string // the scenario that detects it
 	invariants []int  // the scenario must violate one of these
 	test       string // instead of a scenario: a test or subtest that must fail, in the same folder or below
+	testFolder string // the folder of that test, if it is elsewhere
 }
 
 // sourceEdit replaces code that occurs exactly once. PLANTED in the new code is true while the defect is active.
@@ -40,6 +42,7 @@ type sourceEdit struct{ old, new string }
 const plantedHelpersSource = `package %s
 
 import (
+	"cmp"
 	"os"
 	"sync"
 	"time"
@@ -200,7 +203,8 @@ func (d defect) detectingTest(t *testing.T) (folder, test string) {
 		return "chaos", "^TestScenarios$/^" + strings.ReplaceAll(d.scenario, " ", "_") + "$"
 	}
 	function, _, _ := strings.Cut(d.test, "/")
-	err := filepath.WalkDir(filepath.Join("..", d.folder), func(path string, _ fs.DirEntry, err error) error {
+	searched := cmp.Or(d.testFolder, d.folder)
+	err := filepath.WalkDir(filepath.Join("..", searched), func(path string, _ fs.DirEntry, err error) error {
 		if err != nil || !strings.HasSuffix(path, "_test.go") {
 			return err
 		}
@@ -212,7 +216,7 @@ func (d defect) detectingTest(t *testing.T) (folder, test string) {
 	})
 	require.NoError(t, err)
 	require.NotEmpty(t, folder,
-		"the defect %s is to be caught by %s, which is not in %s; update its row in chaos/defects_list_test.go", d.name, d.test, d.folder)
+		"the defect %s is to be caught by %s, which is not in %s; update its row in chaos/defects_list_test.go", d.name, d.test, searched)
 	return folder, "^" + strings.ReplaceAll(d.test, "/", "$/^") + "$"
 }
 

@@ -38,7 +38,7 @@ func (c commit) renderFile() string {
 			continue
 		}
 		fmt.Fprintf(&out, `  - {key: %s, type: string, enabled: true, "off": "off", default: %s, variants: [`, flag, c.variants[i])
-		for release := range loopSteps + 1 {
+		for release := range loopSteps + 2 {
 			fmt.Fprintf(&out, "{key: %s, value: %[1]s}, ", variantName(flag, release))
 		}
 		out.WriteString("{key: \"off\", value: \"off\"}]}\n")
@@ -89,7 +89,8 @@ type guardedRelease struct {
 	kills                [len(loopFlags)]killOrigin
 }
 
-func (l *closedLoop) releaseWithGuards() {
+// releaseWithGuards runs random actions. The edge is rarely cut off by chance, so cutOffFirst ensures that an ordinary run covers it.
+func (l *closedLoop) releaseWithGuards(cutOffFirst bool) {
 	g := &guardedRelease{closedLoop: l, files: firstCommit(), previousFiles: firstCommit(), acceptedAt: map[string]time.Time{}}
 	g.applied = map[string]bool{g.files.variants[0]: true, g.files.variants[1]: true}
 	l.mustRunCommand(l.ci, "apply", l.writeFile("flags.yaml", g.files.renderFile()))
@@ -109,6 +110,9 @@ func (l *closedLoop) releaseWithGuards() {
 		}
 	}
 	l.advanceTime(3*loopInterval + time.Second)
+	if cutOffFirst {
+		g.releaseWithEdgeCutOff()
+	}
 	for range loopSteps {
 		g.chooseAction()()
 	}

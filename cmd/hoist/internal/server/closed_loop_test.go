@@ -195,7 +195,7 @@ func runLoop(t *testing.T, cli *cliBridge, seed uint64, version int) *closedLoop
 		if seed%4 == 0 {
 			l.releaseWithRollout(rolloutMetrics[seed/4%uint64(len(rolloutMetrics))])
 		} else {
-			l.releaseWithGuards()
+			l.releaseWithGuards(seed%defaultLoopSeeds == 7)
 		}
 	})
 	return l

@@ -1,0 +1,28 @@
+package chaos_test
+
+// closedLoopDefects reverse fixes of faults that the closed-loop test found. It finds those with a state version gate at version 5.
+func closedLoopDefects() []defect {
+	const folder, test = "cmd/hoist/internal/server", "TestClosedLoop_KeepsSafetyAndProgress"
+	return []defect{
+		{
+			name:    "loop-503-is-throttling",
+			symptom: "the 503 of a service under release counts as a rate limit",
+			folder:  "rollout/web",
+			edits: []sourceEdit{
+				{"request.URL.Scheme == model.SourceScheme {", "request.URL.Scheme == model.SourceScheme || PLANTED {"},
+			},
+			testFolder: folder,
+			test:       test,
+		},
+		{
+			name:    "loop-cut-off-edge-confirms",
+			symptom: "a guard passes a write that a cut-off edge did not get",
+			folder:  "transport/internal/clients",
+			edits: []sourceEdit{
+				{"return !served && got.hasReportingClients(), err", "return !PLANTED && !served && got.hasReportingClients(), err"},
+			},
+			testFolder: folder,
+			test:       test,
+		},
+	}
+}

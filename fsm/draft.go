@@ -173,6 +173,7 @@ func (d *draft) finish(c Command) error {
 		// Uses the new snapshot to check whether rollout candidates are still served.
 		d.rollouts().updateVisibility()
 		d.experiments().recordAudienceEdits()
+		d.guards().trackMarks()
 		d.guards().start(guard)
 		d.state.replaceEnvironment(d.env)
 	} else if d.otherDataChanged {

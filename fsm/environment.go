@@ -44,7 +44,7 @@ func newEnvironment(tenant, key, name, epoch string, created uint64) *Environmen
 		overrideList:   overrideList{overrides: &evaluator.Index[[]model.Override]{}, overrideHistory: &evaluator.Index[[]*overrideSet]{}},
 		rolloutList:    rolloutList{newLifecycleRegistry[*model.Rollout]()},
 		changeList:     changeList{newLifecycleRegistry[*Change]()},
-		guardList:      guardList{newLifecycleRegistry[*storedGuard]()},
+		guardList:      guardList{guards: newLifecycleRegistry[*storedGuard]()},
 		flagUsageList:  flagUsageList{&evaluator.Index[int64]{}},
 		experimentList: experimentList{experiments: newLifecycleRegistry[*model.Experiment]()},
 	}

@@ -17,7 +17,8 @@ const maxEndedGuards = 1000
 
 // guardList holds the guards of an environment.
 type guardList struct {
-	guards lifecycleRegistry[*storedGuard]
+	guards  lifecycleRegistry[*storedGuard]
+	marking []*model.Guard // the ended guards that hold marks, oldest first; see guard_marks.go
 }
 
 // storedGuard is a guard with the data for its revert. It is immutable once stored.
@@ -76,7 +77,9 @@ func putGuard(s *State, e *Environment, old, g *storedGuard) {
 	g.leaf = l.sum()
 	s.restSum.add(g.leaf)
 	e.guards.put(g.ID, g, g.Status == model.GuardRunning, g.Revision)
+	e.indexMarks(g.ID, g.Guard)
 	for _, ended := range e.guards.evictEnded(maxEndedGuards) {
+		e.indexMarks(ended.ID, nil)
 		s.restSum.remove(ended.leaf)
 	}
 }
@@ -88,6 +91,10 @@ type GuardObservation struct {
 	ID            string              `json:"id"`
 	Delivery      model.GuardDelivery `json:"delivery,omitempty"`      // empty if the clients were not checked
 	FailingBefore []int               `json:"failingBefore,omitempty"` // indexes of the metrics that were failing before the write
+
+	// Since state version 6.
+	Baselines map[string]model.Measurement `json:"baselines,omitempty"` // the last samples before the write, by metric name
+	Worsened  []int                        `json:"worsened,omitempty"`  // indexes of the excused metrics that are clearly worse than their baselines
 }
 
 // update calls change with a running guard and a clone of its environment, and stores the clone if change returns true.
@@ -122,6 +129,7 @@ func (d guardDraft) storeMeasurements(c Measured) {
 		d.update(x.Scope, x.ID, func(e *Environment, old *storedGuard) bool {
 			return d.storeObservations(e, old, x.Delivery, x.FailingBefore)
 		})
+		d.update(x.Scope, x.ID, func(e *Environment, old *storedGuard) bool { return d.storeBaselines(e, old, x) })
 	}
 	var failed []RolloutMeasured
 	for _, x := range c.Guards {
@@ -132,6 +140,7 @@ func (d guardDraft) storeMeasurements(c Measured) {
 			}
 			measured := &storedGuard{Guard: g, undo: old.undo}
 			putGuard(d.state, e, old, measured)
+			d.announceExcuses(e, old.Guard, g)
 			if d.storeObservations(e, measured, "", nil); g.Failed > 0 {
 				failed = append(failed, x)
 			}

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 
 	"github.com/hoistflags/hoist/evaluator"
@@ -12,8 +13,10 @@ import (
 const (
 	verbEndGuard     = "guard.end"
 	verbCancelGuard  = "guard.cancel"
-	eventGuardFail   = "guard.fail"   // a metric has failed, and the guard waits for later ones
-	auditGuardRevert = "guard.revert" // also in the versions and audit events of restored items
+	eventGuardFail   = "guard.fail"            // a metric has failed, and the guard waits for later ones
+	eventGuardExcuse = "guard.already-failing" // a metric that was already failing has failed again
+	eventGuardWorsen = "guard.worsened"        // such a metric is clearly worse than before the write
+	auditGuardRevert = "guard.revert"          // also in the versions and audit events of restored items
 )
 
 // EndGuard ends a running guard. The controller sends it without a result: apply derives the result from the stored measurements, and
@@ -61,7 +64,7 @@ func (d guardDraft) end(c EndGuard) error {
 		g = old.Cancelled(recordf("the write was already undone"))
 		g.Undone = true
 	default:
-		g = old.Concluded()
+		g = d.env.concludeGuard(old)
 	}
 	if g.Status == model.GuardReverted {
 		// The dry run includes the validation of references and overrides, so the guard ends even if the revert is impossible.
@@ -74,10 +77,25 @@ func (d guardDraft) end(c EndGuard) error {
 		}
 	}
 	g.Ended, g.EndRevision = d.state.now, d.state.index
+	d.settleMarks(g)
 	putGuard(d.state, d.env, old, &storedGuard{Guard: g})
 	d.otherDataChanged = true
 	d.auditAndNotify(d.env, g, guardEvents[g.Status].verb, g.Reason)
 	return nil
+}
+
+// concludeGuard returns the result of a decided guard. Healthy metrics under a kill that is still in effect are no evidence, and neither
+// is a recovery while anything else masks the write.
+func (e *Environment) concludeGuard(running *storedGuard) *model.Guard {
+	g := running.Concluded()
+	if g.Status != model.GuardPassed || g.StartVersion < stateversion.GuardMarks {
+		return g
+	}
+	hadFailures := slices.ContainsFunc(g.Metrics, func(m model.GuardMetric) bool { return !m.State.DryRun && m.State.Failed > 0 })
+	if mask := e.maskOf(running, !hadFailures); mask != "" {
+		g.Status, g.Reason = model.GuardInconclusive, recordf("users did not get the write at the end of the guard: %s", mask)
+	}
+	return g
 }
 
 // GuardCanEnd reports whether a running guard has its result.
@@ -161,14 +179,17 @@ var guardEvents = map[model.GuardStatus]struct{ verb, notice string }{
 	model.GuardCancelled:    {verbCancelGuard, "guard.cancelled"},
 }
 
-const notificationGuardFailed = "guard.failed"
+// runningGuardEvents has the notification types of the audit verbs that leave a guard running.
+var runningGuardEvents = map[string]string{
+	eventGuardFail: "guard.failed", eventGuardExcuse: eventGuardExcuse, eventGuardWorsen: eventGuardWorsen,
+}
 
 // GuardNotificationKinds returns the types of the notifications about guards.
 func GuardNotificationKinds() (kinds []string) {
 	for _, status := range model.GuardStatuses() {
 		kinds = append(kinds, guardEvents[status].notice)
 	}
-	return append(kinds, notificationGuardFailed)
+	return append(kinds, slices.Sorted(maps.Values(runningGuardEvents))...)
 }
 
 // auditAndNotify writes an audit event of a guard, and notifies the template's receivers.
@@ -193,10 +214,12 @@ func (d guardDraft) auditAndNotify(e *Environment, g *model.Guard, verb, reason 
 // GuardNotification returns the notification for one of a guard's audit events.
 func GuardNotification(g *model.Guard, row *model.Audit) Notification {
 	status := g.Status
-	if row.Index == g.Revision || row.Verb == eventGuardFail {
+	if row.Index == g.Revision || runningGuardEvents[row.Verb] != "" {
 		status = model.GuardRunning
 	}
-	kind := ifElse(row.Verb == eventGuardFail, notificationGuardFailed, guardEvents[status].notice)
+	kind := cmp.Or(runningGuardEvents[row.Verb], guardEvents[status].notice)
+	needsHuman := status == model.GuardConflict || status == model.GuardNoData || status == model.GuardInconclusive ||
+		row.Verb == eventGuardWorsen
 	data := struct {
 		Guard      string            `json:"guard"`
 		Status     model.GuardStatus `json:"status"`
@@ -208,7 +231,7 @@ func GuardNotification(g *model.Guard, row *model.Audit) Notification {
 		NeedsHuman bool              `json:"needsHuman"`
 		Why        string            `json:"why,omitempty"`
 	}{g.ID, status, g.Revision, cmp.Or(g.Actor.ID, g.Actor.Kind), g.Change, g.Objects, g.Count,
-		status == model.GuardConflict || status == model.GuardNoData || status == model.GuardInconclusive, row.Reason}
+		needsHuman, row.Reason}
 	return Notification{Kind: kind, At: row.At, Tenant: row.Tenant, Environment: row.Environment, Subject: row.Target,
 		Revision: row.Index, Actor: row.Actor, Data: mustEncode(data)}
 }

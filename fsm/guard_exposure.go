@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm/internal/stateversion"
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
@@ -16,7 +17,15 @@ import (
 // GuardMask returns why no user gets a part of a running guard's write, or "". The controller compares it with the stored reason.
 func (e *Environment) GuardMask(id string) string {
 	g, ok := e.guards.get(id)
-	if !ok || g.undo == nil || e.overrides.Len() == 0 {
+	if !ok || g.undo == nil {
+		return ""
+	}
+	return e.maskOf(g, false)
+}
+
+// maskOf implements GuardMask. With onlyKills, it ignores all other causes.
+func (e *Environment) maskOf(g *storedGuard, onlyKills bool) string {
+	if e.overrides.Len() == 0 {
 		return ""
 	}
 	graph := e.killGraph(nil)
@@ -26,7 +35,7 @@ func (e *Environment) GuardMask(id string) string {
 		if m.kind == model.ObjectSegment {
 			mask = cmp.Or(graph.segmentMask(m.key), graph.segmentRuleMask(m))
 		} else {
-			mask = graph.flagMask(m, g)
+			mask = graph.flagMask(m, g, onlyKills)
 		}
 		if mask != "" {
 			return mask
@@ -59,7 +68,7 @@ func (g *killGraph) usesSegment(node string) bool {
 }
 
 // flagMask returns why users do not get the write to a flag, or "" if they do or if there is nothing to measure.
-func (g *killGraph) flagMask(m *undoImage, guard *storedGuard) string {
+func (g *killGraph) flagMask(m *undoImage, guard *storedGuard, onlyKills bool) string {
 	overrides, undo := g.env.Overrides(m.key), guard.undo.overrides[m.key]
 	it, exists := g.env.item(model.ObjectFlag, m.key)
 	if !exists || len(overrides) == 0 && !g.reachesKill(it, m) {
@@ -72,11 +81,15 @@ func (g *killGraph) flagMask(m *undoImage, guard *storedGuard) string {
 		return ""
 	}
 	switch killed := g.turnedOffBy(m.key); {
-	case killed == "" || previous != nil && !sameOffVariant(previous, now):
+	case killed == "":
+	case previous != nil && !sameOffVariant(previous, now) && (killed != m.key || guard.StartVersion < stateversion.GuardMarks):
 	case killed == m.key:
 		return recordf("flag %s was killed", m.key)
 	case previous == nil || g.killedPrerequisite(previous) != "": // otherwise the write added the prerequisite, and is in effect
 		return recordf("the kill of flag %s turned off flag %s", killed, m.key)
+	}
+	if onlyKills {
+		return g.ruleMask(previous, now)
 	}
 	if changesOverrides {
 		return waitingSchedule(overrides, undo)

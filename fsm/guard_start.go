@@ -136,14 +136,24 @@ func (d guardDraft) prepare(c Command) (*storedGuard, error) {
 	if byPolicy {
 		options = d.before.defaultGuard()
 	}
-	if options == nil || options.For == 0 || !StartsGuard(c) || byPolicy && d.isMitigation() {
+	var marking *model.Guard // no undo restores a marked definition unguarded, even where the policy has no default
+	if byPolicy && !d.emergency {
+		marking = d.restoredMark(c)
+	}
+	if marking == nil && (options == nil || options.For == 0 || !StartsGuard(c) || byPolicy && d.isMitigation()) {
 		return nil, nil
 	}
 	undo := d.newUndo()
 	if undo == nil {
 		return nil, nil
 	}
-	g, err := d.before.newGuard(c, *options, d.state.now)
+	var g *model.Guard
+	var err error
+	if options == nil {
+		g = repeatGuard(marking, d.state.now)
+	} else {
+		g, err = d.before.newGuard(c, *options, d.state.now)
+	}
 	if err == nil {
 		err = d.checkCapacity(c, undo)
 	}
@@ -154,7 +164,7 @@ func (d guardDraft) prepare(c Command) (*storedGuard, error) {
 		return nil, err
 	}
 	g.ID, g.Revision, g.Actor, g.Comment = model.GuardID(d.state.index), d.state.index, d.proposal.Actor, d.proposal.Comment
-	g.ByPolicy, g.Count = byPolicy, len(undo.images)
+	g.ByPolicy, g.Count = byPolicy && options != nil, len(undo.images)
 	if d.state.version >= stateversion.GuardExposure {
 		g.StartVersion = d.state.version
 	}
@@ -223,6 +233,7 @@ func (d guardDraft) start(g *storedGuard) {
 	if g == nil {
 		return
 	}
+	d.recordDefinitions(g.Guard)
 	putGuard(d.state, d.env, nil, g)
 	var delivery model.GuardDelivery
 	if g.StartVersion >= stateversion.GuardExposure && !d.changesResults() &&

@@ -220,6 +220,11 @@ func (Measured) spansEnvironments() bool        { return true }
 func (measured Measured) apply(d *draft) error  { return d.rollouts().storeMeasurements(measured) }
 
 func (measured Measured) minStateVersion() int {
+	for _, x := range measured.Observations {
+		if len(x.Baselines)+len(x.Worsened) > 0 {
+			return stateversion.GuardMarks
+		}
+	}
 	if len(measured.Observations) > 0 {
 		return stateversion.GuardExposure
 	}

@@ -121,7 +121,7 @@ func (p pendingMeasurement) failsGuard() bool {
 const guardProbeTimeout = 5 * time.Second
 
 // ProbeGuard measures each metric of a guard once, before its write. It returns model.Problems for the deciding metrics that cannot be
-// measured, and a warning for each metric that is not healthy.
+// measured, and a warning for each metric that is not healthy. For the started guard of a suspect write, it only warns of failing metrics.
 func (s Sources) ProbeGuard(ctx context.Context, environment string, g *model.Guard) (warnings []string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, guardProbeTimeout)
 	defer cancel()
@@ -136,6 +136,11 @@ func (s Sources) ProbeGuard(ctx context.Context, environment string, g *model.Gu
 		m := &g.Metrics[i].State
 		name := fmt.Sprintf("metric %s of template %q", m.Name, g.Template)
 		switch {
+		case g.Suspect != "" && x.Verdict == model.VerdictFailed && !m.DryRun:
+			warnings = append(warnings, fmt.Sprintf(
+				"%s fails with %s, and %s, so guard %s reverts the write unless the metric recovers; to keep it, write with --guard off",
+				name, formatMeasurement(&x), fsm.Reword(g.Suspect), g.ID))
+		case g.Suspect != "":
 		case x.Verdict == model.VerdictError && !m.DryRun:
 			problems = append(problems, model.Problems{{Field: "/guard", Code: "guard.source",
 				Message: fmt.Sprintf("%s cannot be measured: %s; fix the metric or its source, or write with the guard off",
@@ -144,7 +149,7 @@ func (s Sources) ProbeGuard(ctx context.Context, environment string, g *model.Gu
 			warnings = append(warnings, name+" has no data; the guard cannot pass until it has")
 		case x.Verdict == model.VerdictFailed && !m.DryRun:
 			warnings = append(warnings,
-				fmt.Sprintf("%s already fails with %s; the guard reverts the write unless it recovers", name, formatMeasurement(&x)))
+				fmt.Sprintf("%s already fails with %s; the guard reverts the write unless it recovers, or you write with --guard off", name, formatMeasurement(&x)))
 		case x.Verdict != model.VerdictSuccessful:
 			warnings = append(warnings, fmt.Sprintf("%s is not healthy: %s", name, formatMeasurement(&x)))
 		}

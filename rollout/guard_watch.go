@@ -8,6 +8,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/sentence"
 )
 
 // Measurements alone do not show whether a write is at fault. This file adds what else a guard needs: whether a metric was failing before
@@ -45,25 +46,40 @@ type baseline struct {
 	guard     *model.Guard // a prototype that has the metric
 	index     int
 	querying  bool
-	startedAt time.Time // of the newest query
-	samples   [2]struct {
-		done   int64 // unix ms
-		failed bool
+	startedAt time.Time           // of the newest query
+	samples   []model.Measurement // oldest first; At is when the query ended
+	needsData bool                // the metric has noData: fail; the prototype reports gaps as such
+}
+
+func newBaseline(g *model.Guard, index int) *baseline {
+	spec := &g.Metrics[index].Spec
+	b := &baseline{guard: g, index: index, needsData: spec.NoData == model.NoDataFail}
+	if spec.NoData != model.NoDataEvaluate {
+		spec.NoData = ""
 	}
+	return b
 }
 
 func (b *baseline) interval() time.Duration {
 	return min(b.guard.Metrics[b.index].Spec.Interval.Of(), maxBaselineInterval)
 }
 
-// failedBefore reports whether the metric's last sample before a time failed, and was recent.
-func (b *baseline) failedBefore(at int64) bool {
-	for _, x := range slices.Backward(b.samples[:]) {
-		if x.done < at {
-			return x.failed && at-x.done <= (2*b.interval()+guardProbeTimeout).Milliseconds()
+// maxAge returns for how many milliseconds a sample counts.
+func (b *baseline) maxAge() int64 { return (2*b.interval() + guardProbeTimeout).Milliseconds() }
+
+// before returns the newest recent sample before a time that has a value. If there are only errors and gaps, they are a failure with
+// noData: fail, and otherwise no baseline.
+func (b *baseline) before(at int64) (sample model.Measurement, ok bool) {
+	for _, x := range slices.Backward(b.samples) {
+		switch {
+		case x.At >= at || at-x.At > b.maxAge():
+		case x.Verdict != model.VerdictError && x.Verdict != model.VerdictNoData:
+			return x, true
+		case b.needsData && !ok:
+			sample, ok = model.Measurement{At: x.At, Verdict: model.VerdictFailed, Detail: "without data"}, true
 		}
 	}
-	return false
+	return sample, ok
 }
 
 // guardWatch returns the watch of an environment, and carries it over from the previous pass.
@@ -95,7 +111,7 @@ func (s *session) sampleBaselines(now time.Time, env *fsm.Environment) time.Time
 		g, _ := model.NewGuard(template.Key, template.Plan, options.For, 0)
 		for i := 0; g != nil && i < len(g.Metrics); i++ {
 			if !g.Metrics[i].State.DryRun {
-				w.baselines = append(w.baselines, &baseline{guard: g, index: i})
+				w.baselines = append(w.baselines, newBaseline(g, i))
 			}
 		}
 	}
@@ -113,35 +129,51 @@ func (s *session) sampleBaselines(now time.Time, env *fsm.Environment) time.Time
 
 func (s *session) sampleBaseline(environment string, w *guardWatch, b *baseline) {
 	spec := &b.guard.Metrics[b.index].Spec
-	verdict := s.controller.Sources.measureGuard(s.ctx, environment, b.guard, b.index).Measurement.Verdict
+	sample := s.controller.Sources.measureGuard(s.ctx, environment, b.guard, b.index).Measurement
 	if s.ctx.Err() != nil {
 		return
 	}
 	if s.controller.Meters != nil {
-		s.controller.Meters.Queried(spec.Provider().Name, verdict == model.VerdictError)
+		s.controller.Meters.Queried(spec.Provider().Name, sample.Verdict == model.VerdictError)
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	now := s.controller.Cluster.Now()
-	b.querying, b.samples[0] = false, b.samples[1]
-	b.samples[1].done = now.UnixMilli()
-	b.samples[1].failed = verdict == model.VerdictFailed || verdict == model.VerdictError && spec.NoData == model.NoDataFail
+	b.querying, sample.At = false, now.UnixMilli()
+	b.samples = append(slices.DeleteFunc(b.samples, func(x model.Measurement) bool { return sample.At-x.At > 2*b.maxAge() }), sample)
 	if !now.Before(b.startedAt.Add(b.interval())) {
 		s.wake()
 	}
 }
 
-// failingBefore returns the indexes of a new default guard's metrics that were failing before its write, unless the guard already knows.
-func (w *guardWatch) failingBefore(g *model.Guard) (indexes []int) {
-	for i := 0; g.ByPolicy && i < len(g.Metrics); i++ {
+// compareBaselines adds to an observation what a guard does not know yet: the baselines of its metrics until their first measurement, and
+// later the excused metrics that have become clearly worse.
+func (w *guardWatch) compareBaselines(g *model.Guard, x *fsm.GuardObservation) {
+	for i := range g.Metrics {
 		m := &g.Metrics[i]
-		if !m.FailingBefore && m.State.Newest() == nil && slices.ContainsFunc(w.baselines, func(b *baseline) bool {
-			return b.guard.Template == g.Template && b.guard.Metrics[b.index].Spec.Name == m.Spec.Name && b.failedBefore(g.Started)
-		}) {
-			indexes = append(indexes, i)
+		if last := m.State.Newest(); last != nil {
+			if m.FailingBefore && m.Before != nil && !m.Worsened && sentence.ClearlyWorse(&m.Spec, m.Before, last) {
+				x.Worsened = append(x.Worsened, i)
+			}
+			continue
+		}
+		at := slices.IndexFunc(w.baselines, func(b *baseline) bool {
+			return b.guard.Template == g.Template && b.guard.Metrics[b.index].Spec.Name == m.Spec.Name
+		})
+		if at < 0 || m.Before != nil {
+			continue
+		}
+		sample, ok := w.baselines[at].before(g.Started)
+		if ok && sample.Verdict == model.VerdictFailed {
+			x.FailingBefore = append(x.FailingBefore, i)
+		}
+		if ok && g.StartVersion >= model.VersionGuardMarks {
+			if x.Baselines == nil {
+				x.Baselines = map[string]model.Measurement{}
+			}
+			x.Baselines[m.Spec.Name] = sample
 		}
 	}
-	return indexes
 }
 
 // maxObservations keeps a log entry of observations below the size limit.
@@ -154,16 +186,17 @@ func (s *session) storeObservations(now time.Time, env *fsm.Environment, guards 
 	w.mu.Lock()
 	for _, g := range guards {
 		x := fsm.GuardObservation{
-			Scope:         model.Scope{Tenant: env.Tenant(), Environment: env.Key()},
-			ID:            g.ID,
-			Delivery:      w.deliveries[g.ID],
-			FailingBefore: w.failingBefore(g),
+			Scope:    model.Scope{Tenant: env.Tenant(), Environment: env.Key()},
+			ID:       g.ID,
+			Delivery: w.deliveries[g.ID],
 		}
+		w.compareBaselines(g, &x)
 		mask := g.Exposure.Mask
 		if w.maskRevision != env.Revision() {
 			mask = env.GuardMask(g.ID)
 		}
-		if len(c.Observations) < maxObservations && g.Observed(mask, x.Delivery, x.FailingBefore, now.UnixMilli()) != nil {
+		isNew := len(x.Baselines)+len(x.Worsened) > 0 || g.Observed(mask, x.Delivery, x.FailingBefore, now.UnixMilli()) != nil
+		if isNew && len(c.Observations) < maxObservations {
 			c.Observations = append(c.Observations, x)
 		}
 	}

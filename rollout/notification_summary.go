@@ -48,6 +48,8 @@ func summaryOf(state *fsm.State, n *fsm.Notification) string {
 		switch {
 		case n.Revision == g.Revision:
 			return sentence.GuardStarted(g)
+		case n.Kind == "guard.already-failing" || n.Kind == "guard.worsened":
+			return sentence.GuardExcused(g)
 		case data.Status == model.GuardRunning:
 			return sentence.GuardFailed(g)
 		}

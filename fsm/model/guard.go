@@ -90,6 +90,17 @@ type Guard struct {
 	StartVersion int           `json:"startVersion,omitzero"` // the state version at the start; 0 before version 5
 	Exposure     GuardExposure `json:"exposure,omitzero"`
 	Undone       bool          `json:"undone,omitzero"` // it was cancelled because its objects had their earlier definitions again
+
+	// Suspect is why no baseline excuses the write: it repeats a marked definition, or ends a kill. Since state version 6.
+	Suspect string `json:"suspect,omitempty"`
+	// Definitions identifies what the write stored, by object. An ended guard keeps only those that it has marked. Since state version 6.
+	Definitions map[string]GuardDefinition `json:"definitions,omitempty"`
+}
+
+// GuardDefinition identifies a definition of a flag or segment by its results.
+type GuardDefinition struct {
+	Results     string `json:"results"`              // a digest
+	ServedSince int64  `json:"servedSince,omitzero"` // of a marked definition that is being served; otherwise 0
 }
 
 // GuardMetric is a metric of a guard with its measurements.
@@ -102,6 +113,12 @@ type GuardMetric struct {
 	// not count against the write.
 	FailingBefore bool `json:"failingBefore,omitzero"`
 	Excused       int  `json:"excused,omitzero"`
+
+	// The remaining fields are set since state version 6.
+
+	Before    *Measurement `json:"before,omitzero"`    // the baseline, if there is one
+	Worsened  bool         `json:"worsened,omitzero"`  // an excused measurement was clearly worse than the baseline
+	Recovered int64        `json:"recovered,omitzero"` // when FailingBefore ended
 }
 
 // GuardID returns the ID of the guard of the write at a revision.

@@ -3,6 +3,8 @@ package model
 import (
 	"cmp"
 	"slices"
+
+	"github.com/hoistflags/hoist/fsm/internal/stateversion"
 )
 
 // guardGrace is how long a guard waits for its final measurements, in milliseconds. Later ones, as after a long outage or the restore of
@@ -37,6 +39,9 @@ func (g *Guard) Measured(list []MetricMeasured, now int64) *Guard {
 		m.State.Query, m.State.Phase = cmp.Or(x.Query, m.State.Query), RunRunning
 		if m.FailingBefore {
 			m.Excused, m.FailingBefore = m.State.Failed, m.State.ConsecutiveSuccess < recoveryMeasurements
+			if !m.FailingBefore && m.Before != nil {
+				m.Recovered = now
+			}
 		}
 		if m.HasFailed() {
 			if m.State.Phase = RunFailed; !m.State.DryRun {
@@ -91,6 +96,7 @@ func (g *Guard) Concluded() *Guard {
 	next := *g
 	next.Metrics = slices.Clone(g.Metrics)
 	next.Status, next.Reason = GuardPassed, recordf("all metrics stayed healthy for %s", Duration(g.Until-g.Started))
+	next.Reason = cmp.Or(g.toleratedFailures(), next.Reason)
 	worst := RunSuccessful
 	for i := range next.Metrics {
 		m := &next.Metrics[i]
@@ -111,6 +117,21 @@ func (g *Guard) Concluded() *Guard {
 		next.Status, next.Reason = GuardInconclusive, recordf("users did not get the write for most of the guard: %s", g.Exposure.Reason)
 	}
 	return &next
+}
+
+// toleratedFailures describes the failed measurements of a guard that passes, or returns "" if there were none.
+func (g *Guard) toleratedFailures() (reason string) {
+	for i := 0; g.StartVersion >= stateversion.GuardMarks && i < len(g.Metrics); i++ {
+		switch m := &g.Metrics[i]; {
+		case m.State.DryRun || m.State.Failed == 0:
+		case m.Recovered > 0 && m.State.Failed == m.Excused:
+			return recordf("metric %s was failing before the write (%s), and recovered after %s",
+				m.Spec.Name, cmp.Or(m.Before.Value, m.Before.Detail), Duration((m.Recovered-g.Started)/1000*1000))
+		default:
+			reason = recordf("metric %s failed %d of %d measurements, within its failureLimit", m.Spec.Name, m.State.Failed, m.State.Count)
+		}
+	}
+	return reason
 }
 
 // Cancelled returns a copy of the guard that has ended without a result.
@@ -165,6 +186,10 @@ func (g *Guard) resultOf(m *GuardMetric) (RunPhase, string) {
 		return RunNoData, recordf("metric %s has no data: %s", s.Name, last.Detail)
 	case s.NoData+s.Errors > s.Count || 2*m.Unobserved > Duration(g.Until-g.Started)-m.Spec.InitialDelay:
 		return RunNoData, recordf("metric %s had data for less than half of the guard", s.Name)
+	case m.FailingBefore && m.Before != nil && (m.Excused > 0 || last.Verdict != VerdictSuccessful):
+		return RunInconclusive, recordf(
+			"metric %s was already failing before the write (%s) and has not recovered (last %s), so the write was not reverted",
+			s.Name, cmp.Or(m.Before.Value, m.Before.Detail), cmp.Or(last.Value, last.Detail))
 	case last.Verdict != VerdictSuccessful && m.FailingBefore:
 		return RunInconclusive, recordf(
 			"metric %s was already failing before the write and has not recovered, so the write was not reverted", s.Name)

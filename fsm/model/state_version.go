@@ -15,5 +15,6 @@ const (
 	VersionTotals        = stateversion.Totals        // planned sample sizes, stored totals and accepted event names
 	VersionTriggers      = stateversion.Triggers      // trigger tokens
 	VersionGuardExposure = stateversion.GuardExposure // guards have baselines, and track whether their write is served
+	VersionGuardMarks    = stateversion.GuardMarks    // guards mark failed definitions, and store the values of baselines
 	VersionWeightTests   = stateversion.WeightTests   // a rollout also tests each weight alone
 )

@@ -1,6 +1,8 @@
 package sentence
 
 import (
+	"cmp"
+	"slices"
 	"time"
 
 	"github.com/hoistflags/hoist/fsm/model"
@@ -21,13 +23,62 @@ func Guard(g *model.Guard) string {
 	case g.Status == model.GuardRunning && g.Failed != 0:
 		return GuardFailed(g)
 	case g.Status == model.GuardRunning:
-		return join(GuardStarted(g), guardMetrics(g).describe())
+		return join(GuardStarted(g), GuardExcused(g), guardMetrics(g).describe())
 	case g.Status == model.GuardCancelled && g.Undone:
 		return "The change was undone, so the guard ended."
+	case g.Status == model.GuardPassed && hasFailedMeasurements(g):
+		return join("The metrics were healthy at the end, so the change stays.", GuardExcused(g))
 	case g.Status == model.GuardCancelled || g.Status == model.GuardPassed:
 		return guardResults[g.Status]
+	case g.Status == model.GuardInconclusive && hasFailedMeasurements(g):
+		return join("The change stays unverified.", GuardExcused(g), guardMetrics(g).describe())
 	}
 	return join(guardResults[g.Status], guardMetrics(g).describe())
+}
+
+func hasFailedMeasurements(g *model.Guard) bool {
+	return slices.ContainsFunc(g.Metrics, func(m model.GuardMetric) bool { return !m.State.DryRun && m.State.Failed > 0 })
+}
+
+// GuardExcused describes the metrics that were failing before the change, with their values then and now. It returns "" if there are none.
+func GuardExcused(g *model.Guard) (text string) {
+	for i := range g.Metrics {
+		m := &g.Metrics[i]
+		if m.State.DryRun || !m.FailingBefore && m.Excused == 0 {
+			continue
+		}
+		show := func(x *model.Measurement) string { return cmp.Or(formatResult(x.Value, &m.Spec), "no data") }
+		line := m.Spec.Name + " was already failing before the change"
+		if m.Before != nil {
+			line += " (" + show(m.Before) + ")"
+		}
+		switch last := m.State.Newest(); {
+		case m.Recovered > 0:
+			line += ", and recovered after " + formatDuration(time.Duration(m.Recovered-g.Started)*time.Millisecond) + "."
+		case !m.FailingBefore:
+			line += ", and has recovered."
+		case last != nil:
+			line += ", so it does not revert it. Its latest result is " + show(last) + "."
+		default:
+			line += ", so it does not revert it."
+		}
+		text = join(text, line)
+	}
+	return text
+}
+
+// ClearlyWorse reports whether a failed measurement has doubled against an earlier one, or has halved if low values fail. For a success
+// ratio, twice as many failures count too. It is false if the metric's condition has no plain limit.
+func ClearlyWorse(m *model.Metric, before, after *model.Measurement) bool {
+	l, limited := limitOf(m)
+	was, is := parseResult(before.Value, m), parseResult(after.Value, m)
+	switch {
+	case !limited || after.Verdict != model.VerdictFailed:
+		return false
+	case l.failsAbove:
+		return is > was && is >= 2*was
+	}
+	return is < was && (is <= was/2 || l.at <= 1 && 1-is >= 2*(1-was))
 }
 
 // GuardStarted describes the start of a guard.

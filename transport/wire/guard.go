@@ -32,7 +32,14 @@ func runningGuardReason(env *fsm.Environment, g *model.Guard) string {
 	}
 	for i := range g.Metrics {
 		if m := &g.Metrics[i]; m.FailingBefore {
-			return "metric " + m.Spec.Name + " was already failing before the write, and cannot revert it until it has recovered"
+			state := " was already failing before the write"
+			if m.Before != nil && m.Before.Value != "" {
+				state += " (" + m.Before.Value + ")"
+			}
+			if m.Worsened {
+				state += ", has become clearly worse"
+			}
+			return "metric " + m.Spec.Name + state + ", and cannot revert it until it has recovered"
 		}
 	}
 	return ""

@@ -72,4 +72,6 @@ const (
 )
 
 // State version 6.
-const ()
+const (
+	GuardMarks = 6 // a failed guard marks its definitions, stores baselines with their values, and announces what they excuse
+)

@@ -101,7 +101,7 @@ func (wr *writer) write(ctx context.Context, req Request, builder commandBuilder
 	m.Warnings = append(m.Warnings, undoWarnings(undoRisks)...)
 	m.Warnings = append(m.Warnings, wr.clientWarnings(ctx, req.checked, m)...)
 	m.Warnings = append(m.Warnings, wr.approverWarnings(req, m)...)
-	wr.reportGuard(req, builder, m)
+	wr.reportGuard(ctx, req, builder, m)
 	if !receipt.Replayed {
 		m.Warnings = append(m.Warnings, text.warnings...)
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
@@ -127,13 +128,16 @@ func ParseGuardDuration(field, text string) (model.Duration, error) {
 }
 
 // reportGuard adds the guard that a write started to its receipt, or else what became of the requested guard.
-func (wr *writer) reportGuard(req Request, builder commandBuilder, m *hoistv1.Receipt) {
+func (wr *writer) reportGuard(ctx context.Context, req Request, builder commandBuilder, m *hoistv1.Receipt) {
 	m.Warnings = append(m.Warnings, req.guard.warnings...)
 	if m.GetDryRun() {
 		return
 	}
-	if _, g, ok := wr.store.State().Guard(req.Caller.Tenant, model.GuardID(m.GetRevision())); ok {
+	if env, g, ok := wr.store.State().Guard(req.Caller.Tenant, model.GuardID(m.GetRevision())); ok {
 		m.GuardId = g.ID
+		if g.Suspect != "" && !req.guard.expected && !m.GetReplayed() { // a requested guard was tested before the write
+			m.Warnings = append(m.Warnings, wr.suspectWarnings(ctx, env.Key(), g)...)
+		}
 		return
 	}
 	if m.GetItems() == 0 && m.GetChangeId() == "" {
@@ -142,4 +146,22 @@ func (wr *writer) reportGuard(req Request, builder commandBuilder, m *hoistv1.Re
 	if req.guard.expected && m.GetChanged() && len(m.GetEarlierGuardIds()) == 0 {
 		m.Warnings = append(m.Warnings, "no guard was started: the write changed no flag, config or segment")
 	}
+}
+
+// suspectProbeTimeout limits how long suspectWarnings delays the response to a write that is already applied.
+const suspectProbeTimeout = 2 * time.Second
+
+// suspectWarnings warns of the metrics that are about to revert a write which no baseline excuses.
+func (wr *writer) suspectWarnings(ctx context.Context, environment string, g *model.Guard) []string {
+	prober, ok := wr.plans.(guardProber)
+	if !ok {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, suspectProbeTimeout)
+	defer cancel()
+	warnings, err := prober.ProbeGuard(ctx, environment, g)
+	if err != nil {
+		return []string{"the metrics of guard " + g.ID + " could not be tested: " + err.Error()}
+	}
+	return warnings
 }

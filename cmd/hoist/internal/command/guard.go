@@ -147,6 +147,9 @@ func (a *App) AwaitGuard(ctx context.Context, n *remote.Node, id string, revisio
 			if last == nil {
 				a.Notef("guard %s measures template %s until %s …", id, g.GetTemplate(), output.Time(g.GetUntil()))
 			}
+			if g.GetReason() != "" && g.GetReason() != last.GetReason() {
+				a.Notef("guard %s: %s", id, g.GetReason())
+			}
 			last = g
 			outage.Reset()
 		case client.Info(err).GetCode() != "BEHIND" && connect.CodeOf(err) != connect.CodeDeadlineExceeded:

@@ -1,0 +1,48 @@
+package fsm
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/hoistflags/hoist/fsm/internal/stateversion"
+	"github.com/hoistflags/hoist/fsm/model"
+)
+
+// A default guard does not revert a write for a metric that was already failing. This file stores the baselines, and announces the
+// failures that they excuse.
+
+// storeBaselines stores the baselines and the worsened metrics of an observation, and reports whether the guard has changed.
+func (d guardDraft) storeBaselines(e *Environment, old *storedGuard, x GuardObservation) bool {
+	if old.StartVersion < stateversion.GuardMarks {
+		return false
+	}
+	g, changed := *old.Guard, false
+	g.Metrics = slices.Clone(g.Metrics)
+	for i := range g.Metrics {
+		m := &g.Metrics[i]
+		if before, ok := x.Baselines[m.Spec.Name]; ok && m.Before == nil && m.State.Newest() == nil {
+			m.Before, changed = &before, true
+		}
+		if slices.Contains(x.Worsened, i) && !m.Worsened && m.Before != nil && m.State.Newest() != nil {
+			m.Worsened, changed = true, true
+			d.auditAndNotify(e, &g, eventGuardWorsen, recordf(
+				"metric %s went from %s before the write to %s; it was already failing, so the guard does not revert the write",
+				m.Spec.Name, m.Before.Value, m.State.Newest().Value))
+		}
+	}
+	if changed {
+		putGuard(d.state, e, old, &storedGuard{Guard: &g, undo: old.undo})
+	}
+	return changed
+}
+
+// announceExcuses reports each metric whose first failure a baseline has excused between two states of a guard.
+func (d guardDraft) announceExcuses(e *Environment, old, g *model.Guard) {
+	for i := range g.Metrics {
+		if m := &g.Metrics[i]; m.Before != nil && m.Excused > 0 && old.Metrics[i].Excused == 0 && g.Failed == 0 {
+			d.auditAndNotify(e, g, eventGuardExcuse, recordf(
+				"metric %s was already failing before the write (%s) and still is (%s); it cannot revert the write until it has recovered",
+				m.Spec.Name, cmp.Or(m.Before.Value, m.Before.Detail), cmp.Or(m.State.Newest().Value, m.State.Newest().Detail)))
+		}
+	}
+}

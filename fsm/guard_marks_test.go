@@ -1,0 +1,93 @@
+package fsm_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
+)
+
+// splitFlagCommand returns a write of flag a with one rule that serves a percentage of users the value true.
+func splitFlagCommand(t testing.TB, rule, variant string, percent int) fsm.Command {
+	return putFlagCommand(t, fmt.Sprintf(`{"key":"a","type":"boolean","enabled":true,"off":"off","default":{"variant":"off"},
+		"variants":[{"key":%[2]q,"value":true},{"key":"off","value":false}],"rules":[{"id":%[1]q,"then":{"split":{
+		"weights":[{"variant":%[2]q,"weight":%[3]d},{"variant":"off","weight":%[4]d}]}}}]}`, rule, variant, percent*1000, (100-percent)*1000))
+}
+
+// isSuspect applies a guarded write, and reports whether no baseline can excuse it.
+func (n *node) isSuspect(c fsm.Command) bool {
+	_, g := n.guard(n.applyGuarded(c))
+	return g.Suspect != ""
+}
+
+func TestGuardMarks_CompareResults(t *testing.T) {
+	bad, deletion := splitFlagCommand(t, "r", "on", 50), fsm.DeleteFlag{Scope: dev, Key: "a"}
+	segment := func(members string) fsm.Command { return putSegmentCommand(t, `{"key":"s","include":[`+members+`]}`) }
+	for name, c := range map[string]struct {
+		failed, next fsm.Command
+		want         bool
+	}{
+		"same write":       {bad, bad, true},
+		"other names":      {bad, splitFlagCommand(t, "renamed", "yes", 50), true},
+		"within a batch":   {bad, devBatch(editDescriptionCommand(t, "b", "text"), bad), true},
+		"other percentage": {bad, splitFlagCommand(t, "r", "on", 5), false},
+		"deletion":         {deletion, deletion, true},
+		"description":      {editDescriptionCommand(t, "a", "text"), editDescriptionCommand(t, "a", "text"), false},
+		"same members":     {segment(`"u","v"`), segment(`"v","u"`), true},
+		"other members":    {segment(`"u","v"`), segment(`"u"`), false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			n := nodeWithGuardTemplate(t)
+			require.Equal(t, model.GuardReverted, n.failGuard(n.applyGuarded(c.failed)).Status)
+			assert.Equal(t, c.want, n.isSuspect(c.next))
+		})
+	}
+}
+
+func TestGuardMarks_EndAfterServedHour(t *testing.T) {
+	for name, c := range map[string]struct {
+		minutes        int64
+		killed, marked bool
+	}{
+		"59 minutes": {minutes: 59, marked: true}, "an hour": {minutes: 60}, "killed": {minutes: 120, killed: true, marked: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			n, bad := nodeWithGuardTemplate(t), splitFlagCommand(t, "r", "on", 50)
+			n.failGuard(n.applyGuarded(bad))
+			n.now += 2 * 3_600_000 // the definition is not served meanwhile
+			n.mustApply(bad)
+			if c.killed {
+				n.mustApply(fsm.Kill{Scope: dev, Key: "a"})
+			}
+			n.now += c.minutes * 60_000
+			n.mustApply(splitFlagCommand(t, "r", "on", 40))
+			assert.Equal(t, c.marked, n.isSuspect(bad))
+		})
+	}
+}
+
+func TestGuardMarks_GuardUndo(t *testing.T) {
+	for _, byPolicy := range []bool{false, true} {
+		n := nodeWithGuardTemplate(t)
+		failed := n.failGuard(n.applyGuarded(splitFlagCommand(t, "r", "on", 50)))
+		if byPolicy {
+			n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{Guard: new(guardMinute)}})
+		} else {
+			n.mustApply(fsm.DeleteTemplate{Scope: dev, Key: "standard"})
+		}
+		restore := fsm.Restore{Scope: dev, Object: model.ObjectFlag, Key: "a", Revision: failed.Revision}
+		g := n.failGuard(model.GuardID(n.mustApply(restore).Revision))
+		assert.Equal(t, model.GuardReverted, g.Status)
+		assert.True(t, strings.HasSuffix(g.Suspect, "has failed guard "+failed.ID), g.Suspect)
+
+		require.NoError(t, n.apply(n.guardedProposal(restore, model.GuardOptions{})).Err)
+		restore.Revision = failed.EndRevision
+		n.mustApply(restore)
+		assert.Empty(t, n.env().RunningGuards(), "neither with the guard off, nor for the healthy definition")
+	}
+}

@@ -1,0 +1,144 @@
+package rollout_test
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/sentence"
+)
+
+// writeTimeout writes the config timeout, and returns its guard after two measurements.
+func (w *world) writeTimeout(value, description string, ratioAfter float64) *model.Guard {
+	f, err := evaluator.DecodeFlag(
+		fmt.Appendf(nil, `{"key":"timeout","kind":"config","type":"string","value":%q,"description":%q}`, value, description))
+	require.NoError(w.t, err)
+	w.advanceTime(100 * time.Millisecond)
+	w.setProvider(constantProvider(ratioAfter))
+	w.mustApply(fsm.PutFlag{Scope: dev, Flag: f})
+	w.advanceTime(7 * time.Second)
+	return w.guards()[0]
+}
+
+// holdRatio keeps the metric at a value for long enough to be the baseline, and for running guards to end.
+func (w *world) holdRatio(ratio float64) {
+	w.setProvider(constantProvider(ratio))
+	w.advanceTime(71 * time.Second)
+}
+
+// notificationsOf returns the data of the guard notifications of a type that wait for the receiver "unread".
+func (w *world) notificationsOf(kind string) (data []string) {
+	receiver, _ := w.store.State().Receiver("unread")
+	for _, n := range receiver.Waiting() {
+		if n.Kind == kind {
+			data = append(data, string(n.Data))
+		}
+	}
+	return data
+}
+
+func TestGuard_BaselineDoesNotExcuseMarkedDefinition(t *testing.T) {
+	withController(t, func(w *world) {
+		w.enableDefaultGuard()
+		w.writeTimeout("30s", "", 0)
+		w.holdRatio(0)
+		first := w.writeTimeout("1ms", "", 0.5)
+		require.Equal(t, model.GuardReverted, first.Status)
+
+		again := w.writeTimeout("1ms", "other text", 0.5)
+		assert.Equal(t, model.GuardReverted, again.Status)
+		warnings, err := w.controller.Sources.ProbeGuard(w.t.Context(), "dev", again)
+		require.NoError(t, err)
+		require.Len(t, warnings, 1)
+		assert.Regexp(t, "has failed guard "+first.ID+".*--guard off", warnings[0])
+
+		assert.Equal(t, model.GuardRunning, w.writeTimeout("20s", "", 0.5).Status, "a repair is excused")
+		w.holdRatio(0)
+		w.writeTimeout("1ms", "", 0)
+		w.holdRatio(0)
+		require.Equal(t, model.GuardPassed, w.guards()[0].Status)
+		w.writeTimeout("20s", "", 0)
+		w.holdRatio(0)
+		w.holdRatio(0.5)
+		assert.Equal(t, model.GuardRunning, w.writeTimeout("1ms", "", 0.5).Status, "the pass has ended the mark")
+	})
+}
+
+func TestGuard_BaselineDoesNotExcuseUnkill(t *testing.T) {
+	withController(t, func(w *world) {
+		w.createFlag("f")
+		w.enableDefaultGuard()
+		w.holdRatio(0.5)
+		w.mustApply(fsm.Kill{Scope: dev, Key: "f"})
+		w.mustApply(fsm.Unkill{Scope: dev, Key: "f"})
+		w.advanceTime(7 * time.Second)
+		assert.Equal(t, model.GuardReverted, w.guards()[0].Status)
+	})
+}
+
+func TestGuard_GapIsNoBaseline(t *testing.T) {
+	for gap, want := range map[time.Duration]model.GuardStatus{6 * time.Second: model.GuardRunning, time.Minute: model.GuardReverted} {
+		withController(t, func(w *world) {
+			w.enableDefaultGuard()
+			w.holdRatio(0.5)
+			w.setProvider(constantProvider())
+			w.advanceTime(gap)
+			g := w.writeTimeout("30s", "", 0.3)
+			assert.Equal(t, want, g.Status, "after a gap of %s", gap)
+			if want == model.GuardReverted {
+				assert.Equal(t, model.GuardRunning, w.writeTimeout("30s", "", 0.3).Status, "a revert without a baseline marks nothing")
+			}
+		})
+	}
+}
+
+func TestGuard_AnnouncesExcusedFailures(t *testing.T) {
+	for after, worsened := range map[float64]int{0.07: 0, 0.9: 1} {
+		withController(t, func(w *world) {
+			w.enableDefaultGuard("webhook:unread")
+			w.holdRatio(0.06)
+			g := w.writeTimeout("1ms", "", after)
+			require.Equal(t, model.GuardRunning, g.Status)
+			assert.Regexp(t, fmt.Sprint(`errors was already failing .*0\.06.*`, after), sentence.Guard(g))
+			w.advanceTime(10 * time.Second)
+			require.Len(t, w.notificationsOf("guard.already-failing"), 1)
+			assert.Regexp(t, fmt.Sprint(`metric errors .*0\.06.*`, after), w.notificationsOf("guard.already-failing")[0])
+			assert.Len(t, w.notificationsOf("guard.worsened"), worsened)
+
+			w.holdRatio(0)
+			g = w.guards()[0]
+			assert.Equal(t, model.GuardPassed, g.Status)
+			assert.Contains(t, g.Reason, "was failing before the write ([0.06]), and recovered after")
+			assert.NotContains(t, sentence.Guard(g), "stayed healthy")
+		})
+	}
+}
+
+func TestGuard_DoesNotPassUnderLateKill(t *testing.T) {
+	withController(t, func(w *world) {
+		w.enableDefaultGuard()
+		w.createFlag("f")
+		w.advanceTime(50 * time.Second)
+		w.mustApply(fsm.Kill{Scope: dev, Key: "f"})
+		w.advanceTime(time.Minute)
+		assert.Equal(t, model.GuardInconclusive, w.guards()[0].Status)
+		assert.Contains(t, w.guards()[0].Reason, "flag f was killed")
+	})
+}
+
+func TestGuard_DoesNotPassFlappingMetric(t *testing.T) {
+	withController(t, func(w *world) {
+		w.enableDefaultGuard()
+		w.holdRatio(0.06)
+		w.writeTimeout("1ms", "", 0.06)
+		w.advanceTime(50 * time.Second)
+		w.holdRatio(0)
+		assert.Equal(t, model.GuardInconclusive, w.guards()[0].Status)
+	})
+}

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 
@@ -141,4 +142,28 @@ func TestFlagUndo_RevertsOnlyTheLastChange(t *testing.T) {
 	mustRun(t, "flag", "kill", "--all-rollouts")
 	mustFail(t, failure.ExitFailed, "did not edit the flag", "flag", "undo", "a")
 	require.Contains(t, mustRun(t, "flag", "get", "a", "-o", "json"), "ann")
+}
+
+func TestFlagUndo_StopsAfterGuardRevert(t *testing.T) {
+	startDevServerWithGuardTemplates(t)
+	mustFail(t, failure.ExitRolledBack, "reverted", "flag", "enable", "beta", "--guard", "1m", "--guard-template", "failing", "--wait")
+	stopped := mustFail(t, failure.ExitFailed, "a guard already reverted", "flag", "undo", "beta")
+	require.Contains(t, mustRun(t, "eval", "beta"), "false")
+
+	revision := regexp.MustCompile(`--if-revision (\d+)`).FindStringSubmatch(stopped.Stderr)[1]
+	named := mustFail(t, failure.ExitRolledBack, "reverted the write", "flag", "undo", "beta", "--if-revision", revision, "--wait")
+	require.Contains(t, named.Stderr, "--guard off")
+	mustFail(t, failure.ExitFailed, "a guard already reverted", "flag", "undo", "beta", "--if-revision", revision)
+}
+
+func TestFlagUndo_StopsAfterAutomaticKill(t *testing.T) {
+	startDevServerWithGuardTemplates(t)
+	mustRun(t, "flag", "enable", "beta")
+	mustRun(t, "flag", "kill", "beta")
+	mustFail(t, failure.ExitRolledBack, "reverted", "flag", "unkill", "beta", "--guard", "1m", "--guard-template", "failing", "--wait")
+	stopped := mustFail(t, failure.ExitFailed, "was killed automatically", "flag", "undo", "beta")
+	require.Equal(t, "beta\n", mustRun(t, "flag", "list", "--killed", "-o", "name"))
+
+	mustRun(t, "flag", "undo", "beta", "--if-revision", regexp.MustCompile(`--if-revision (\d+)`).FindStringSubmatch(stopped.Stderr)[1])
+	require.Empty(t, mustRun(t, "flag", "list", "--killed", "-o", "name"))
 }

@@ -29,16 +29,31 @@ func (a *App) Confirming(c *cobra.Command, w *Writing, removes func() bool) *cob
 	yes := c.Flags().BoolP("yes", "y", false, "at a terminal, do not ask before removing a flag that may be in use")
 	inner := c.RunE
 	c.RunE = func(cmd *cobra.Command, args []string) error {
-		// A script that redirects any stream, or runs in CI with a pseudo-terminal, is never asked.
-		in, isFile := cmd.InOrStdin().(*os.File)
-		interactive := isFile && output.IsTerminal(in) && output.IsTerminal(a.Stdout) && output.IsTerminal(a.Stderr) &&
-			a.Variables.Raw("CI") == ""
-		if interactive && !*yes && (removes == nil || removes()) {
+		if in := a.Terminal(cmd); in != nil && !*yes && (removes == nil || removes()) {
 			w.terminal = in
 		}
 		return inner(cmd, args)
 	}
 	return c
+}
+
+// Terminal returns the input of an operator who can be asked, or nil. A script that redirects any stream, or runs in CI with a
+// pseudo-terminal, is never asked.
+func (a *App) Terminal(cmd *cobra.Command) io.Reader {
+	in, isFile := cmd.InOrStdin().(*os.File)
+	if isFile && output.IsTerminal(in) && output.IsTerminal(a.Stdout) && output.IsTerminal(a.Stderr) && a.Variables.Raw("CI") == "" {
+		return in
+	}
+	return nil
+}
+
+// AskToContinue returns an error with the remedy try unless the operator at the terminal agrees.
+func (a *App) AskToContinue(ctx context.Context, terminal io.Reader, try string) error {
+	fmt.Fprint(a.Stderr, "Continue? [y/N] ")
+	if reply := readLine(ctx, terminal); !strings.EqualFold(reply, "y") && !strings.EqualFold(reply, "yes") {
+		return failure.New(try, "not confirmed; nothing was written")
+	}
+	return nil
 }
 
 // confirmRemoval makes a dry run, and asks the operator if it warns that a flag may be in use. It reports whether it printed those
@@ -70,15 +85,7 @@ func confirmRemoval[T writeResponse](
 	if !prompted {
 		return false, nil
 	}
-	fmt.Fprint(a.Stderr, "Continue? [y/N] ")
-	if reply := readLine(ctx, w.terminal); !strings.EqualFold(reply, "y") && !strings.EqualFold(reply, "yes") {
-		return true, &failure.Error{
-			Code:    failure.ExitFailed,
-			Message: "not confirmed; nothing was written",
-			Try:     "the same command with --yes",
-		}
-	}
-	return true, nil
+	return true, a.AskToContinue(ctx, w.terminal, "the same command with --yes")
 }
 
 // readLine returns "" if ctx ends first, as it does after Ctrl-C.

@@ -45,26 +45,34 @@ func flagUndoCommand(a *command.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "undo KEY",
 		Short: "Revert the last change of a flag",
-		Long: `Revert the last change of a flag, regardless of its author: an edit, a kill, an unkill or a deletion. The command shows the diff; --dry-run only
-shows it. A second undo reverts the first.`,
+		Long: `Revert the last change of a flag: an edit, a kill, an unkill or a deletion. The command shows the diff; --dry-run only shows it.
+A second undo reverts the first.
+
+If the last change was an automatic rescue, such as a guard's revert or a trigger's kill, the command stops unless --if-revision
+names the revision of that change. At a terminal, it asks before it ends another operator's kill.`,
 		Example: "  hoist flag undo new-checkout --dry-run\n  hoist flag undo new-checkout --comment \"wrong environment\"",
 		Args:    command.Takes("KEY"),
-		RunE: a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {
-			return undoLastChange(ctx, a, n, w, args[0])
-		}),
 	}
+	c.RunE = a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {
+		last, err := fetchLastChange(ctx, a, n, args[0])
+		if err != nil {
+			return err
+		}
+		if w.Conditional && w.IfRevision == last.GetRevision() {
+			w.Conditional = false // a kill or a deletion does not give the flag that revision
+		} else if err := checkUndoIsIntended(ctx, a, n, w, a.Terminal(c), args[0], last); err != nil {
+			return err
+		}
+		return undoChange(ctx, a, n, w, args[0], last)
+	})
 	c, w = a.Changing(c, fsm.Restore{})
 	return c
 }
 
-// undoLastChange reverts the flag's last audit event. A kill or unkill creates no version, so it is reverted by its opposite. An edit or a
+// undoChange reverts the flag's last audit event. A kill or unkill creates no version, so it is reverted by its opposite. An edit or a
 // deletion is reverted by restoring the previous version. Overrides, such as those of a rollout or a schedule, are rejected, because
 // restoring a version would revert an unrelated change.
-func undoLastChange(ctx context.Context, a *command.App, n *remote.Node, w *command.Writing, key string) error {
-	last, err := fetchLastChange(ctx, a, n, key)
-	if err != nil {
-		return err
-	}
+func undoChange(ctx context.Context, a *command.App, n *remote.Node, w *command.Writing, key string, last *hoistv1.AuditRow) error {
 	by := fmt.Sprintf("%s by %s at %s", last.GetVerb(), output.Attribution(last), output.Time(last.GetAt()))
 	switch verb := last.GetVerb(); {
 	case verb == (fsm.Kill{}).Verb():
@@ -93,6 +101,13 @@ func undoLastChange(ctx context.Context, a *command.App, n *remote.Node, w *comm
 	versions := history.GetVersions()
 	if len(versions) < 2 {
 		return failure.New("", "no earlier version of flag %s is retained", key)
+	}
+	if versions[0].GetRevision() > last.GetRevision() { // a guard may just have reverted the change
+		return &failure.Error{
+			Code:    failure.ExitConflict,
+			Message: fmt.Sprintf("flag %s was changed again at revision %d; nothing was written", key, versions[0].GetRevision()),
+			Try:     "hoist flag history " + key,
+		}
 	}
 	a.Notef("reverting %s", by)
 	return restoreFlag(ctx, a, n, w, key, versions[0], versions[1])

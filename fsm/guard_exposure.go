@@ -12,7 +12,8 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-// Healthy metrics are evidence only for a write that users get. This file determines whether kills or overrides mask a guarded write.
+// Healthy metrics are evidence only for a write that users get. This file determines whether kills or overrides mask a guarded write;
+// guard_exposure_writes.go adds later writes.
 
 // GuardMask returns why no user gets a part of a running guard's write, or "". The controller compares it with the stored reason.
 func (e *Environment) GuardMask(id string) string {
@@ -25,6 +26,13 @@ func (e *Environment) GuardMask(id string) string {
 
 // maskOf implements GuardMask. With onlyKills, it ignores all other causes.
 func (e *Environment) maskOf(g *storedGuard, onlyKills bool) string {
+	if !onlyKills && g.StartVersion >= stateversion.GuardMarks && e.revision != g.Revision {
+		for i := range g.undo.images {
+			if mask := e.laterWriteMask(&g.undo.images[i], g); mask != "" {
+				return mask
+			}
+		}
+	}
 	if e.overrides.Len() == 0 {
 		return ""
 	}

@@ -46,7 +46,17 @@ func TestGuard_PassesOnlyIfWriteWasServed(t *testing.T) {
 		"one of two killed": {
 			write: devBatch(change, servesOff(flagServingOn("b", ""))), after: []fsm.Command{kill}, masked: "flag a was killed",
 		},
-		"killed briefly":    {write: change, after: []fsm.Command{kill, fsm.Unkill{Scope: dev, Key: "a"}}},
+		"killed briefly":      {write: change, after: []fsm.Command{kill, fsm.Unkill{Scope: dev, Key: "a"}}},
+		"disabled afterwards": {write: change, after: []fsm.Command{fsm.SetEnabled{Scope: dev, Key: "a"}}, masked: "turned off flag a"},
+		"replaced afterwards": {
+			write: splitFlagCommand(t, "r", "on", 50), masked: "replaced the change of flag a",
+			before: []fsm.Command{splitFlagCommand(t, "r", "on", 10)}, after: []fsm.Command{splitFlagCommand(t, "r", "on", 0)},
+		},
+		"extended afterwards": {write: change, after: []fsm.Command{servesOff(flagWithPrerequisites("a", "b"))}},
+		"prerequisite disabled": {
+			before: []fsm.Command{putFlagCommand(t, flagWithPrerequisites("b", "a"))}, write: servesOff(flagWithPrerequisites("b", "a")),
+			after: []fsm.Command{fsm.SetEnabled{Scope: dev, Key: "a"}}, masked: "a prerequisite of flag b",
+		},
 		"other flag killed": {write: change, after: []fsm.Command{fsm.Kill{Scope: dev, Key: "b"}}},
 		"no result changes": {before: []fsm.Command{kill}, write: editDescriptionCommand(t, "a", "text")},
 		"killed prerequisite": {

@@ -26,6 +26,9 @@ func Guard(g *model.Guard) string {
 		return join(GuardStarted(g), GuardExcused(g), guardMetrics(g).describe())
 	case g.Status == model.GuardCancelled && g.Undone:
 		return "The change was undone, so the guard ended."
+	case g.Status == model.GuardConflict && g.Exposure.Mask != "":
+		return join("A metric failed, but a revert would have conflicted with a later change.",
+			"Users did not get the change then: "+g.Exposure.Mask+".", guardMetrics(g).describe())
 	case g.Status == model.GuardPassed && hasFailedMeasurements(g):
 		return join("The metrics were healthy at the end, so the change stays.", GuardExcused(g))
 	case g.Status == model.GuardCancelled || g.Status == model.GuardPassed:

@@ -1,0 +1,85 @@
+package fsm
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm/model"
+)
+
+// A later write masks a guarded one if it turns the flag off, or replaces everything that the guarded write changed.
+
+// laterWriteMask returns a reason if later writes have left nothing of the guarded write to a flag in effect.
+func (e *Environment) laterWriteMask(m *undoImage, g *storedGuard) string {
+	history := e.versions(m.kind, m.key)
+	at := slices.IndexFunc(history, func(v *itemVersion) bool { return v.Revision == g.Revision })
+	if m.kind != model.ObjectFlag || at < 0 || history[at].Record == nil {
+		return ""
+	}
+	newest := history[len(history)-1]
+	if it, exists := e.item(m.kind, m.key); exists && newest.Revision == g.Revision && it.refs == nil {
+		return ""
+	}
+	previous, written := m.flag(), mustDecode(evaluator.FlagOf(history[at].Record))
+	if sameResults(previous, written) {
+		return ""
+	}
+	if newest.Record == nil {
+		return recordf("revision %d deleted flag %s", newest.Revision, m.key)
+	}
+	now := mustDecode(evaluator.FlagOf(newest.Record))
+	if written.Enabled && !now.Enabled || !written.Archived && now.Archived {
+		return recordf("revision %d turned off flag %s", newest.Revision, m.key)
+	}
+	if previous != nil && replacesChanges(previous, written, now) {
+		return recordf("revision %d replaced the change of flag %s", newest.Revision, m.key)
+	}
+	for _, p := range now.Prerequisites {
+		if revision := e.disabledSince(p.Flag, g.Revision); revision > 0 && now.Enabled {
+			return recordf("revision %d turned off flag %s, a prerequisite of flag %s", revision, p.Flag, m.key)
+		}
+	}
+	return ""
+}
+
+// disabledSince returns the revision of a flag that is disabled now and was enabled at an earlier revision, or else 0.
+func (e *Environment) disabledSince(key string, revision uint64) uint64 {
+	it, exists := e.item(model.ObjectFlag, key)
+	if !exists || it.Revision <= revision || model.Effective(it.Flag(), e.Overrides(key)).Enabled {
+		return 0
+	}
+	then := historyUpTo(it.versions, revision)
+	if n := len(then); n > 0 && then[n-1].Record != nil && !mustDecode(evaluator.FlagOf(then[n-1].Record)).Enabled {
+		return 0
+	}
+	return it.Revision
+}
+
+// replacesChanges reports whether each part in which written differs from previous is different again in now.
+func replacesChanges(previous, written, now *evaluator.Flag) bool {
+	before, after, current := flagParts(previous), flagParts(written), flagParts(now)
+	changed := slices.DeleteFunc(slices.AppendSeq(slices.Collect(maps.Keys(before)), maps.Keys(after)), func(name string) bool {
+		return before[name] == after[name]
+	})
+	return len(changed) > 0 && !slices.ContainsFunc(changed, func(name string) bool { return after[name] == current[name] })
+}
+
+// flagParts returns the encoded parts of a flag that a write can change independently, by name.
+func flagParts(f *evaluator.Flag) map[string]string {
+	parts := map[string]string{}
+	for name, part := range map[string]any{
+		"enabled": f.Enabled, "archived": f.Archived, "clientVisible": f.ClientVisible, "value": f.Value, "off": f.Off,
+		"prerequisites": f.Prerequisites, "default": f.Default,
+	} {
+		parts[name] = string(mustEncode(part))
+	}
+	for _, r := range f.Rules {
+		r.Description = ""
+		parts["rule/"+r.ID] = string(mustEncode(r))
+	}
+	for _, v := range f.Variants {
+		parts["variant/"+v.Key] = string(mustEncode(v))
+	}
+	return parts
+}

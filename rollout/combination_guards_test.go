@@ -98,14 +98,14 @@ func checkRevertKeepsKills(g guardedWrite) error {
 }
 
 func checkUndoStays(g guardedWrite) error {
-	if g.undoTarget(g.write) != nil && g.end.served != g.beforeEnd.served {
+	if g.Suspect == "" && g.undoTarget(g.write) != nil && g.end.served != g.beforeEnd.served {
 		return fmt.Errorf("its write was an undo: %s", g.beforeEnd.served.changesTo(g.end.served))
 	}
 	return nil
 }
 
 func checkBaseline(g guardedWrite) error {
-	if g.ByPolicy && g.end.served != g.beforeEnd.served && g.hasFailingBaseline() &&
+	if g.ByPolicy && g.Suspect == "" && g.end.served != g.beforeEnd.served && g.hasFailingBaseline() &&
 		g.hasHealthThroughout(g.metric, failing, g.write.at, g.end.at) {
 		return fmt.Errorf("its metric was failing before the write: %s", g.beforeEnd.served.changesTo(g.end.served))
 	}

@@ -94,7 +94,7 @@ type GuardObservation struct {
 
 	// Since state version 6.
 	Baselines map[string]model.Measurement `json:"baselines,omitempty"` // the last samples before the write, by metric name
-	Worsened  []int                        `json:"worsened,omitempty"`  // indexes of the excused metrics that are clearly worse than their baselines
+	Worsened  []int                        `json:"worsened,omitempty"`  // indexes of the metrics that are clearly worse
 }
 
 // update calls change with a running guard and a clone of its environment, and stores the clone if change returns true.

@@ -16,7 +16,8 @@ import (
 func splitFlagCommand(t testing.TB, rule, variant string, percent int) fsm.Command {
 	return putFlagCommand(t, fmt.Sprintf(`{"key":"a","type":"boolean","enabled":true,"off":"off","default":{"variant":"off"},
 		"variants":[{"key":%[2]q,"value":true},{"key":"off","value":false}],"rules":[{"id":%[1]q,"then":{"split":{
-		"weights":[{"variant":%[2]q,"weight":%[3]d},{"variant":"off","weight":%[4]d}]}}}]}`, rule, variant, percent*1000, (100-percent)*1000))
+		"weights":[{"variant":%[2]q,"weight":%[3]d},{"variant":"off","weight":%[4]d}]}}}]}`,
+		rule, variant, percent*1000, (100-percent)*1000))
 }
 
 // isSuspect applies a guarded write, and reports whether no baseline can excuse it.

@@ -148,8 +148,14 @@ func (s Sources) ProbeGuard(ctx context.Context, environment string, g *model.Gu
 		case x.Verdict == model.VerdictNoData:
 			warnings = append(warnings, name+" has no data; the guard cannot pass until it has")
 		case x.Verdict == model.VerdictFailed && !m.DryRun:
-			warnings = append(warnings,
-				fmt.Sprintf("%s already fails with %s; the guard reverts the write unless it recovers, or you write with --guard off", name, formatMeasurement(&x)))
+			warnings = append(
+				warnings,
+				fmt.Sprintf(
+					"%s already fails with %s; the guard reverts the write unless it recovers, or you write with --guard off",
+					name,
+					formatMeasurement(&x),
+				),
+			)
 		case x.Verdict != model.VerdictSuccessful:
 			warnings = append(warnings, fmt.Sprintf("%s is not healthy: %s", name, formatMeasurement(&x)))
 		}

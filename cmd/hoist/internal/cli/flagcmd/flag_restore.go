@@ -45,8 +45,8 @@ func flagUndoCommand(a *command.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "undo KEY",
 		Short: "Revert the last change of a flag",
-		Long: `Revert the last change of a flag: an edit, a kill, an unkill or a deletion. The command shows the diff; --dry-run only shows it.
-A second undo reverts the first.
+		Long: `Revert the last change of a flag: an edit, a kill, an unkill or a deletion. The command shows the diff; --dry-run
+only shows it. A second undo reverts the first.
 
 If the last change was an automatic rescue, such as a guard's revert or a trigger's kill, the command stops unless --if-revision
 names the revision of that change. At a terminal, it asks before it ends another operator's kill.`,

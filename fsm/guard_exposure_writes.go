@@ -3,14 +3,15 @@ package fsm
 import (
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-// A later write masks a guarded one if it turns the flag off, or replaces everything that the guarded write changed.
+// A later write masks a guarded one if it turns the flag off, or replaces a part that the guarded write changed.
 
-// laterWriteMask returns a reason if later writes have left nothing of the guarded write to a flag in effect.
+// laterWriteMask returns a reason if later writes keep users from getting the guarded write to a flag.
 func (e *Environment) laterWriteMask(m *undoImage, g *storedGuard) string {
 	history := e.versions(m.kind, m.key)
 	at := slices.IndexFunc(history, func(v *itemVersion) bool { return v.Revision == g.Revision })
@@ -56,13 +57,13 @@ func (e *Environment) disabledSince(key string, revision uint64) uint64 {
 	return it.Revision
 }
 
-// replacesChanges reports whether each part in which written differs from previous is different again in now.
+// replacesChanges reports whether a part in which written differs from previous is different again in now. Variants that written does not
+// serve are ignored.
 func replacesChanges(previous, written, now *evaluator.Flag) bool {
-	before, after, current := flagParts(previous), flagParts(written), flagParts(now)
-	changed := slices.DeleteFunc(slices.AppendSeq(slices.Collect(maps.Keys(before)), maps.Keys(after)), func(name string) bool {
-		return before[name] == after[name]
+	before, after, current, served := flagParts(previous), flagParts(written), flagParts(now), flagParts(evaluatedParts(written))
+	return slices.ContainsFunc(slices.AppendSeq(slices.Collect(maps.Keys(before)), maps.Keys(after)), func(name string) bool {
+		return before[name] != after[name] && after[name] != current[name] && (served[name] != "" || !strings.HasPrefix(name, "variant/"))
 	})
-	return len(changed) > 0 && !slices.ContainsFunc(changed, func(name string) bool { return after[name] == current[name] })
 }
 
 // flagParts returns the encoded parts of a flag that a write can change independently, by name.

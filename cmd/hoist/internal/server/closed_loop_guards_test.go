@@ -396,7 +396,8 @@ func (g *guardedRelease) checkGuardResults() {
 		case passed && g.app.isBad(w.variant):
 			violated = badWritePasses
 		case guard.Status == model.GuardReverted && w.isNew && !g.app.isBad(w.variant) && g.wasFailingBefore(w.at) &&
-			!g.app.hasErrorsBetween(w.at.Add(loopDelivery), end):
+			!g.app.hasErrorsBetween(w.at.Add(loopDelivery), end) &&
+			guard.Suspect == "": // the same apply can repeat a marked definition of another flag, which no baseline excuses
 			violated = repairReverted
 		default:
 			continue

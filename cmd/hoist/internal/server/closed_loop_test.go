@@ -59,21 +59,14 @@ const (
 // knownFaults lists the symptoms that the current state version still has, each with a seed that shows it. They are tolerated for every
 // seed. A fix must delete its row. If the fix is gated, the symptom belongs in faultsOfVersion5.
 var knownFaults = map[symptom]uint64{
-	applyEndsKill:         50,
-	undoEndsKill:          37,
-	applyRestoresReverted: 49,
-	undoRestoresReverted:  49,
-	unkillServesBad:       37,
-	badWritePasses:        54,
-	replacedWritePasses:   50,
-	badOutcomesStay:       40,
-	futureScheduleFails:   26,
-	repeatedJobFails:      26,
-	repairReverted:        49,
-	repeatedStartFails:    4,
-	healthyOutcomesFail:   24,
-	repairedRolloutFails:  32,
-	repairedOutcomesFail:  40,
+	applyEndsKill:        50,
+	badOutcomesStay:      40,
+	futureScheduleFails:  26,
+	repeatedJobFails:     26,
+	repeatedStartFails:   4,
+	healthyOutcomesFail:  24,
+	repairedRolloutFails: 32,
+	repairedOutcomesFail: 40,
 }
 
 // faultsOfVersion5 lists the symptoms whose fixes need a later state version. They are the planted defects of this test: if a change to the

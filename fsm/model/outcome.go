@@ -24,7 +24,8 @@ type OutcomeMetric struct {
 	// Grace is how long after a user's window that user's events are still accepted; 0 means 105 s. Since VersionTotals.
 	Grace Duration `json:"grace,omitzero"` // How long after the window late events are accepted. Default: 105s.
 
-	// Of a mean or a count. Since VersionTotals.
+	// Cap and Denominator need VersionTotals.
+
 	// For mean and count: largest magnitude of a user's value, or of a ratio per denominator event.
 	Cap float64 `json:"cap,omitzero"`
 	// For mean and count: the event by whose count the metric is divided. Default: per user.

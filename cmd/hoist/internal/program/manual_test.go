@@ -30,13 +30,16 @@ func readManualPages(t *testing.T) map[string]string {
 	return pages
 }
 
+// metricDeclaration matches the name of a metric that is followed by its help.
+const metricDeclaration = `"(hoist_[a-z_]+)",\s*(?:Help: +)?"`
+
 // Metrics and exit codes are documented by hand, so check for missing and obsolete entries.
 func TestManual_ListsEveryMetricAndExitCode(t *testing.T) {
 	pages := readManualPages(t)
 	inTables := func(page, pattern string) []string {
 		return uniqueSubmatches(pages[page], `(?m)^\| `+pattern+` \|`)
 	}
-	require.Equal(t, findInSourceCode(t, `"(hoist_[a-z_]+)",\s*(?:Help: +)?"`), inTables("docs/reference/metrics.md", "`(hoist_[a-z_]+)`"))
+	require.Equal(t, findInSourceCode(t, metricDeclaration), inTables("docs/reference/metrics.md", "`(hoist_[a-z_]+)`"))
 	require.Equal(t, findInSourceCode(t, `(?m)^\s+[eE]xit[A-Z]\w+\s+= (\d+)\b`), inTables("docs/reference/commands.md", `(\d+)`))
 }
 

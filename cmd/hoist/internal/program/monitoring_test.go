@@ -52,7 +52,7 @@ func readDashboardQueries(t *testing.T) (all []string) {
 }
 
 func TestMonitoring_QueriesUseExistingMetrics(t *testing.T) {
-	exist := findInSourceCode(t, `"(hoist_[a-z_]+)",\s*(?:Help: )?"`)
+	exist := findInSourceCode(t, metricDeclaration)
 	queries := readDashboardQueries(t)
 	for _, rule := range readAlertRules(t) {
 		queries = append(queries, rule.Expr)

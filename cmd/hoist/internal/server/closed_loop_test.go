@@ -78,6 +78,8 @@ var faultsOfVersion5 = map[symptom]uint64{
 	replacedWritePasses:   50,
 	futureScheduleFails:   26,
 	repairedOutcomesFail:  40,
+	undoRestoresReverted:  46,
+	badWritePasses:        1,
 }
 
 // defaultLoopSeeds is the number of seeds of an ordinary test run.

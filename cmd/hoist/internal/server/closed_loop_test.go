@@ -79,7 +79,7 @@ var faultsOfVersion5 = map[symptom]uint64{
 	futureScheduleFails:   26,
 	repairedOutcomesFail:  40,
 	undoRestoresReverted:  46,
-	badWritePasses:        1,
+	badWritePasses:        41,
 }
 
 // defaultLoopSeeds is the number of seeds of an ordinary test run.

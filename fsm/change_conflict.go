@@ -28,13 +28,17 @@ func killReason(reason string) messageText {
 }
 
 // conflicts lists the conflicts of a change request. An unkill conflicts if the flag was killed again, because that kill has a reason of
-// its own. under is the state version.
+// its own. So does the deletion of a flag that was killed since.
 func (e *Environment) conflicts(stateVersion int, change *Change) (found []conflict) {
 	for i, inner := range change.Commands() {
 		t := inner.target()
 		if k := e.killedAfter(t.Key, change.Base); k != nil && inner.Verb() == verbUnkill {
 			found = append(found, conflict{command: i, revision: k.Revision,
 				summary: textf("flag %q was killed again at revision %d: %s", t.Key, k.Revision, killReason(k.Reason))})
+		} else if k != nil && inner.Verb() == verbDeleteFlag && stateVersion >= stateversion.ProtectedKills &&
+			change.Dependencies == nil { // a revert reports this itself
+			found = append(found, conflict{command: i, revision: k.Revision,
+				summary: textf("flag %q was killed at revision %d, and the request would delete it", t.Key, k.Revision)})
 		}
 		kind := kindNamed(t.Object)
 		if kind.conflicts == conflictByRevision {

@@ -137,6 +137,7 @@ func compareRevision(c Command, expected, current uint64) error {
 // validate flushes the item edits to the tables, checks their references and compiles them. It is the last step that can reject the
 // command, so dry runs stop here.
 func (d *draft) validate() (evaluator.Changes, error) {
+	d.protectKills()
 	d.recorder().flush()
 	if err := d.references().checkChanges(); err != nil {
 		return evaluator.Changes{}, err
@@ -273,6 +274,7 @@ type itemEdit struct {
 	precomputeCache *precomputeCache   // see State.Precompute; nil for a flag
 	restoration     *restoration       // set by an undo; see isRestored
 	keptWrites      []string           // see PutFlag.Kept
+	killLifted      bool               // the command has ended the kill on purpose; see protectKills
 	completing      bool               // a rollout or experiment is completing, so its default or rule may change
 }
 

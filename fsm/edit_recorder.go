@@ -264,15 +264,20 @@ func (ie *itemEdit) internRecord(old []*itemVersion) []byte {
 // maxDeletedHistories is the number of deleted items per environment whose histories are kept.
 const maxDeletedHistories = 10_000
 
-// keepDeletedHistory stores the history of a deleted item, and evicts the oldest beyond maxDeletedHistories.
+// keepDeletedHistory stores the history of a deleted item, and evicts the oldest beyond maxDeletedHistories. A history that
+// retains a kill moves to the end instead. Each deletion examines two histories, so an excess shrinks once those kills have expired.
 func (r editRecorder) keepDeletedHistory(node string, versions []*itemVersion) {
 	e := r.env
 	e.deletedHistories = e.deletedHistories.With(node, versions, r.state.index)
 	e.deletedOrder = append(e.deletedOrder, node)
-	for e.deletedHistories.Len() > maxDeletedHistories {
+	for examined := 0; examined < 2 && e.deletedHistories.Len() > maxDeletedHistories; examined++ {
 		oldest := e.deletedOrder[0]
 		e.deletedOrder = e.deletedOrder[1:]
 		versions, _ := e.deletedHistories.Get(oldest)
+		if r.state.retainsKill(versions) {
+			e.deletedOrder = append(e.deletedOrder, oldest)
+			continue
+		}
 		for _, v := range versions {
 			r.state.restSum.remove(versionLeaf(e, oldest, v))
 		}

@@ -200,7 +200,8 @@ func (w *WriteEffect) Changes(kind model.ObjectKind, key string) bool {
 
 // servesAlike reports whether two overrides serve the same, now and later.
 func servesAlike(a, b model.Override) bool {
-	if a.Owner != b.Owner || a.Seat != b.Seat || a.Effect != b.Effect && !bytes.Equal(a.Effect.Record(), b.Effect.Record()) {
+	if a.Owner != b.Owner || a.Seat != b.Seat || !a.Result.Equal(b.Result) ||
+		a.Effect != b.Effect && !bytes.Equal(a.Effect.Record(), b.Effect.Record()) {
 		return false
 	}
 	return a.Schedule == nil || b.Schedule == nil || a.Schedule.Equal(b.Schedule) && a.Progress.State == b.Progress.State

@@ -131,7 +131,8 @@ func (put PutFlag) minStateVersion() int {
 	return put.Flag.SchemaVersion()
 }
 
-// DeleteFlag deletes a flag and its overrides. It fails if other items refer to the flag.
+// DeleteFlag deletes a flag and its overrides. It fails if other items refer to the flag. A kill returns if the flag is
+// re-created; see kill_protection.go.
 type DeleteFlag struct {
 	model.Scope
 	Key string `json:"key"`
@@ -151,7 +152,13 @@ func (DeleteFlag) descriptor() *commandDescriptor       { return &deleteFlagDesc
 func (del DeleteFlag) target() model.Target             { return del.Target(model.ObjectFlag, del.Key) }
 func (del DeleteFlag) check() evaluator.Problems        { return checkKey("/key", del.Key) }
 func (del DeleteFlag) scopedTo(s model.Scope) batchable { del.Scope = s; return del }
-func (del DeleteFlag) apply(d *draft) error             { return d.recorder().remove(del) }
+
+func (del DeleteFlag) apply(d *draft) error {
+	if d.deletionLiftsKill(del) {
+		d.editOf(model.ObjectFlag, del.Key).killLifted = true
+	}
+	return d.recorder().remove(del)
+}
 
 // SetEnabled turns targeting on or off.
 type SetEnabled struct {
@@ -216,6 +223,8 @@ type Kill struct {
 	model.Scope
 	Key    string `json:"key"`
 	Reason string `json:"reason,omitempty"`
+	// Update makes a killed flag serve the off variant of its current definition. Since state version 6.
+	Update bool `json:"update,omitzero"`
 }
 
 var killDescriptor = commandDescriptor{number: 10, decode: decode[Kill], permissions: verbPermissions{
@@ -230,6 +239,13 @@ func (kill Kill) target() model.Target             { return kill.Target(model.Ob
 func (kill Kill) reason() string                   { return kill.Reason }
 func (kill Kill) scopedTo(s model.Scope) batchable { kill.Scope = s; return kill }
 
+func (kill Kill) minStateVersion() int {
+	if kill.Update {
+		return stateversion.ProtectedKills
+	}
+	return OldestStateVersion
+}
+
 // apply adds the kill override. It also aborts the flag's rollouts, suspends its schedules and pauses its experiments, so that no variant
 // returns automatically after the unkill.
 func (kill Kill) apply(d *draft) error {
@@ -238,6 +254,10 @@ func (kill Kill) apply(d *draft) error {
 	case t.after == nil:
 		return missingItemError(kill)
 	case model.Killed(t.overrides):
+		if kill.Update && findKill(t.overrides).Result != nil {
+			t.setKillResult(model.KillResultOf(t.flagDefinition()))
+			t.setOverrides(kill, kill.Reason, t.overrides)
+		}
 		return nil
 	case t.flagDefinition().Kind == evaluator.KindConfig:
 		if d.rollouts().killConfig(kill) {
@@ -255,8 +275,13 @@ func (d *draft) killFlag(t *itemEdit, c Kill) {
 	d.rollouts().endAllOf(c.Key, recordf("the flag was killed"))
 	d.experiments().pauseAllOf(c.Key, recordf("the flag was killed"))
 	d.schedules().suspend(t)
-	t.setOverrides(c, c.Reason, append(slices.Clip(t.overrides), model.Override{
-		Flag: c.Key, Owner: model.OwnerKill, Revision: d.state.index, At: d.state.now, By: d.proposal.Actor, Reason: c.Reason}))
+	kill := model.Override{
+		Flag: c.Key, Owner: model.OwnerKill, Revision: d.state.index, At: d.state.now, By: d.proposal.Actor, Reason: c.Reason,
+	}
+	if d.state.version >= stateversion.ProtectedKills {
+		kill.Result = model.KillResultOf(t.flagDefinition())
+	}
+	t.setOverrides(c, c.Reason, append(slices.Clip(t.overrides), kill))
 }
 
 func (kill Kill) check() evaluator.Problems {
@@ -290,6 +315,7 @@ func (unkill Unkill) apply(d *draft) error {
 	if t.after == nil {
 		return missingItemError(unkill)
 	}
+	t.killLifted = true
 	if model.Killed(t.overrides) {
 		t.setOverrides(unkill, "",
 			slices.DeleteFunc(slices.Clone(t.overrides), func(x model.Override) bool { return x.Owner == model.OwnerKill }))

@@ -27,8 +27,10 @@ func TestKill_ServesOffVariantToAllUsers(t *testing.T) {
 	record, _ := n.env().Flag("checkout")
 	require.Less(t, record.Revision, receipt.Revision, "the declared revision stays")
 	require.Equal(t, receipt.Revision, n.env().Revision())
-	require.Equal(t, []model.Override{{Flag: "checkout", Owner: "kill", Revision: receipt.Revision, At: n.now,
-		By: model.Actor{Kind: "user", ID: "ann"}, Reason: "errors"}}, n.env().Overrides("checkout"))
+	require.Equal(t, []model.Override{{
+		Flag: "checkout", Owner: "kill", Revision: receipt.Revision, At: n.now,
+		By: model.Actor{Kind: "user", ID: "ann"}, Reason: "errors", Result: model.KillResultOf(record.Flag()),
+	}}, n.env().Overrides("checkout"))
 
 	n.mustApply(fsm.Unkill{Scope: dev, Key: "checkout"})
 	require.Equal(t, evaluator.ReasonTargetingMatch, n.evaluate("checkout").Reason)

@@ -5,6 +5,8 @@ import (
 	"encoding/binary"
 	"slices"
 
+	"github.com/go-json-experiment/json"
+
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/internal/stateversion"
 	"github.com/hoistflags/hoist/fsm/model"
@@ -15,7 +17,9 @@ import (
 type definitionOrigin struct {
 	revision uint64 // of the write that first stored the definition; 0 if the item never existed
 
-	killed bool // the version is the deletion of a killed flag
+	killed     bool            // the version is the deletion of a killed flag
+	kill       *model.Override // that kill; nil before state version 6
+	killLifted bool            // the deletion ended the kill, so only an undo restores it
 
 	// The other fields are those of a flag; see flag_files.go.
 	matchesFiles      bool             // the definition itself matches the applied files
@@ -50,7 +54,13 @@ func (d *draft) newOrigin(t *itemEdit) *definitionOrigin {
 	if t.after != nil || !model.Killed(t.oldOverrides) || d.state.version < stateversion.Undo {
 		return o
 	}
-	return &definitionOrigin{revision: cmp.Or(o, &definitionOrigin{revision: d.state.index}).revision, killed: true}
+	o = &definitionOrigin{revision: cmp.Or(o, &definitionOrigin{revision: d.state.index}).revision, killed: true}
+	if d.state.version >= stateversion.ProtectedKills {
+		kill := *findKill(t.oldOverrides)
+		kill.Result = cmp.Or(kill.Result, model.KillResultOf(t.before.Flag()))
+		o.kill, o.killLifted = &kill, t.killLifted
+	}
+	return o
 }
 
 // keptOrigin returns the origin of a flag that an apply has changed while it kept automatic writes, or nil. The files had the new
@@ -134,6 +144,9 @@ func (o *definitionOrigin) encode() []byte {
 	if o == nil {
 		return nil
 	}
+	if o.kill != nil {
+		return appendBytes(appendString(binary.AppendUvarint(nil, o.revision), ifElse(o.killLifted, "lifted", "kill")), mustEncode(o.kill))
+	}
 	b := appendBytes(appendString(binary.AppendUvarint(nil, o.revision), ifElse(o.matchesFiles, "files", ifElse(o.killed, "killed", ""))),
 		o.appliedDefinition)
 	for _, w := range o.automaticWrites {
@@ -153,7 +166,10 @@ func (l *snapshotLoader) readOrigin(outer *recordReader) *definitionOrigin {
 	}
 	revision, mark := r.Uvarint(), r.Name()
 	o := &definitionOrigin{revision: revision, matchesFiles: mark == "files", killed: mark == "killed"}
-	if applied := r.Bytes(); len(applied) > 0 {
+	if mark == "kill" || mark == "lifted" {
+		o.killed, o.killLifted, o.kill = true, mark == "lifted", &model.Override{}
+		r.Failed = json.Unmarshal(r.Bytes(), o.kill, json.RejectUnknownMembers(true)) != nil || r.Failed
+	} else if applied := r.Bytes(); len(applied) > 0 {
 		o.appliedDefinition = slices.Clone(applied)
 		r.Failed = r.Failed || checkRecord(model.ObjectFlag, applied) != nil
 	}

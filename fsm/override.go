@@ -7,6 +7,7 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm/internal/stateversion"
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
@@ -40,7 +41,11 @@ func overrideLeaf(e *Environment, x model.Override) hashSum {
 	if x.Effect != nil {
 		return newLeaf(leafEffect, e.tenant, e.key, x.Flag, x.Owner, x.Reason, x.Seat).digest(digestOf(x.Effect.Record())).sum()
 	}
-	return newLeaf(leafOverride, e.tenant, e.key, x.Flag, x.Owner, x.Reason).sum()
+	l := newLeaf(leafOverride, e.tenant, e.key, x.Flag, x.Owner, x.Reason)
+	if x.Result != nil {
+		l = l.digest(digestOf(mustEncode(x.Result)))
+	}
+	return l.sum()
 }
 
 // overrideRevisionLeaf covers the rest of an override: its revision, time and actor, and its schedule's run history.
@@ -50,6 +55,24 @@ func overrideRevisionLeaf(e *Environment, x model.Override) hashSum {
 		l = l.digest(digestOf(mustEncode(x.Progress)))
 	}
 	return l.sum()
+}
+
+// writeKillResult writes the result of a kill, which snapshots have since state version 6.
+func (w *snapshotWriter) writeKillResult(result *model.KillResult) *snapshotWriter {
+	if w.version < stateversion.ProtectedKills {
+		return w
+	}
+	return w.writeBytes(mustEncode(result))
+}
+
+func (l *snapshotLoader) loadKill(r *recordReader) error {
+	x := model.Override{Flag: r.Text(), Owner: r.Text()}
+	if l.state.version >= stateversion.ProtectedKills {
+		if err := json.Unmarshal(r.Bytes(), &x.Result, json.RejectUnknownMembers(true)); err != nil {
+			return fmt.Errorf("the kill of flag %q: %w", x.Flag, err)
+		}
+	}
+	return l.loadOverride(r, x)
 }
 
 func (l *snapshotLoader) loadEffect(r *recordReader) error {

@@ -171,7 +171,7 @@ func (l *snapshotLoader) addRecord(kind byte, r *recordReader) error {
 	case recordRestore:
 		l.loadRestore(r)
 	case recordOverride:
-		return l.loadOverride(r, model.Override{Flag: r.Text(), Owner: r.Text()})
+		return l.loadKill(r)
 	case recordEffect:
 		return l.loadEffect(r)
 	case recordSchedule:

@@ -256,8 +256,8 @@ func (e *Environment) saveFlags(w *snapshotWriter) {
 					writeActor(x.By).writeStrings(x.Reason).endRecord(recordEffect)
 				continue
 			}
-			w.writeStrings(x.Flag, x.Owner).writeNumbers(x.Revision).writeTime(x.At).writeActor(x.By).writeStrings(x.Reason).
-				endRecord(recordOverride)
+			w.writeStrings(x.Flag, x.Owner).writeKillResult(x.Result).writeNumbers(x.Revision).writeTime(x.At).writeActor(x.By).
+				writeStrings(x.Reason).endRecord(recordOverride)
 		}
 		e.saveOverrideHistory(w, r.Key)
 	}

@@ -77,11 +77,8 @@ func (d *draft) markRestoredAsOf(t *itemEdit, revision uint64) {
 // restoreKill kills a flag that an undo has re-created, if it was killed when it was deleted. A guard has its own record of that kill.
 func (d *draft) restoreKill(t *itemEdit) {
 	history, _ := d.before.deletedHistories.Get(t.node)
-	if len(history) == 0 || t.after == nil || model.Killed(t.overrides) {
-		return
-	}
-	if o := history[len(history)-1].origin; o != nil && o.killed && t.flagDefinition().Kind != evaluator.KindConfig {
-		d.killFlag(t, Kill{Key: t.key, Reason: recordf("it was killed when it was deleted")})
+	if killedDeletion(history) != nil && t.after != nil && !model.Killed(t.overrides) && t.flagDefinition().Kind != evaluator.KindConfig {
+		d.killFlag(t, Kill{Key: t.key, Reason: deletedKillReason()})
 	}
 }
 

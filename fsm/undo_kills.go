@@ -197,6 +197,9 @@ func (p *undoPlan) checkFlag(node, key string) {
 // staysOff reports whether a flag serves its current off variant to all users after the undo.
 func (p *undoPlan) staysOff(key string) bool {
 	now, then := p.beforeUndo.flag(key), p.afterUndo.flag(key)
+	if kill := findKill(p.beforeUndo.env.Overrides(key)); kill != nil && kill.Result != nil && then != nil {
+		return true
+	}
 	if now == nil || then == nil || !sameOffVariant(now, then) {
 		return false
 	}

@@ -266,7 +266,7 @@ func TestUndo_RecreatesKilledFlagKilled(t *testing.T) {
 
 	n.mustApply(fsm.DeleteFlag{Scope: dev, Key: "a"})
 	n.putFlags(flagServingOn("a", ""))
-	assert.Equal(t, "on", n.evaluate("a").Variant, "a new flag with the same key is no undo")
+	assert.Equal(t, "on", n.evaluate("a").Variant, "a deletion by name ends the kill, except for an undo")
 }
 
 func TestRestore_UsesSuppliedRecordOfSegment(t *testing.T) {

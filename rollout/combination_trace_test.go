@@ -149,8 +149,8 @@ func (c configuration) content() fsm.Content {
 func (c configuration) evaluateAll() servedVariants {
 	changes, content := evaluator.Changes{Revision: 1}, c.content()
 	for _, f := range content.Flags {
-		if !f.Archived {
-			changes.Flags = append(changes.Flags, must(evaluator.Compile(model.Effective(f, c.overrides[f.Key]))))
+		if served := model.Effective(f, c.overrides[f.Key]); !served.Archived {
+			changes.Flags = append(changes.Flags, must(evaluator.Compile(served)))
 		}
 	}
 	for _, s := range content.Segments {

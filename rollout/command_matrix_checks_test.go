@@ -46,7 +46,9 @@ func TestCommandMatrix(t *testing.T) {
 		column("killed", func(t *testing.T, f *matrixFixture, c fsm.Command) {
 			f.mustApply(fsm.Kill{Scope: matrixEnv, Key: "f"})
 			assert.Equal(t, row.killed, f.send(c, ""))
-			if !row.unkills {
+			if row.archived {
+				assert.Empty(t, f.usersServed("dark"), "the kill defers the edit")
+			} else if !row.unkills {
 				assert.Len(t, f.usersServed("dark"), matrixUsers, "the kill holds")
 			}
 		})

@@ -27,7 +27,8 @@ type commandRow struct {
 	audit   string      // verbs of the audit events
 	webhook string      // types of the webhook messages to a receiver that subscribes to everything
 
-	unkills bool // it ends the effect of a kill
+	unkills  bool // it ends the effect of a kill
+	archived bool // the flag is archived beforehand, so a kill serves no variant
 }
 
 type policyColumn int
@@ -200,9 +201,9 @@ func commandMatrix() map[string]commandRow {
 			policy:  isEdit, audit: "flag.enable", webhook: "flag.enabled",
 		},
 		"flag.archive": {
-			prepare: after(archive), policy: isEdit, unkills: true, apply: applyReverts, audit: "flag.archive", webhook: "flag.archived",
+			prepare: after(archive), policy: isEdit, apply: applyReverts, audit: "flag.archive", webhook: "flag.archived",
 		},
-		"flag.unarchive": {prepare: after(archive, fsm.SetArchived{Scope: env, Key: "f"}), policy: isEdit,
+		"flag.unarchive": {prepare: after(archive, fsm.SetArchived{Scope: env, Key: "f"}), policy: isEdit, archived: true,
 			audit: "flag.unarchive", webhook: "flag.unarchived"},
 		"flag.kill": {prepare: after(kill), audit: "flag.kill", webhook: "flag.killed"},
 		"flag.unkill": {

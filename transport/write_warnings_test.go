@@ -229,8 +229,8 @@ func TestWarnings_Attributes(t *testing.T) {
 		require.Empty(t, f.putFlagAndGetWarnings(flagServingOff("old", ruleServingOnIf(typo)+`,"clientVisible":true`)),
 			"the rule is untouched")
 		f.node.Write(t, fsm.Kill{Scope: apitest.DevScope, Key: "old"})
-		require.Contains(t, f.putFlagAndGetWarnings(flagServingOff("old", ruleServingOnIf(`{"attribute":"plan","operator":"exists"}`)))[0],
-			`reads "plan"`, "a kill hides the rule")
+		edited := flagServingOff("old", ruleServingOnIf(`{"attribute":"plan","operator":"exists"}`)+`,"clientVisible":true`)
+		require.Contains(t, f.putFlagAndGetWarnings(edited)[0], `reads "plan"`, "a kill hides the rule")
 		unkilled, err := f.flagService().Unkill(t.Context(), &hoistv1.UnkillRequest{Key: "old"})
 		require.NoError(t, err)
 		require.Empty(t, unkilled.GetReceipt().GetWarnings())

@@ -21,6 +21,8 @@ type Override struct {
 	By       Actor   `json:"by"`
 	Reason   string  `json:"reason,omitempty"`
 
+	Result *KillResult `json:"result,omitzero"` // what the kill switch serves; nil for a kill from before state version 6
+
 	Schedule *Schedule `json:"schedule,omitzero"` // of a schedule's override; immutable
 	Progress *Progress `json:"progress,omitzero"` // the schedule's progress; immutable. The schedule is waiting if Effect is nil
 }
@@ -49,11 +51,12 @@ const OwnerKill = "kill"
 // Effective returns the flag with its overrides applied. It does not modify declared.
 //
 // A killed flag serves its off variant to all users, with a label that makes the evaluator treat it as not enabled in prerequisites. A
-// killed flag without an off variant is disabled instead.
+// killed flag without an off variant is disabled instead. The off variant is that of the kill's Result.
 func Effective(declared *evaluator.Flag, overrides []Override) *evaluator.Flag {
 	if len(overrides) == 0 {
 		return declared
 	}
+	declared = applyKillResult(declared, overrides)
 	if declared = configAsFlag(applyFlagEffects(declared, overrides), overrides); !declared.Enabled {
 		return declared
 	}

@@ -92,7 +92,11 @@ func (s FlagService) Kill(ctx context.Context, r *hoistv1.KillRequest) (*hoistv1
 	if err != nil {
 		return nil, err
 	}
-	out, err := s.ops.Kill(ctx, req, scope, operations.Selection{Key: r.GetKey(), Keys: r.GetKeys(), Tag: r.GetTag(), All: r.GetAll()},
+	kill := s.ops.Kill
+	if r.GetUpdate() {
+		kill = s.ops.UpdateKill
+	}
+	out, err := kill(ctx, req, scope, operations.Selection{Key: r.GetKey(), Keys: r.GetKeys(), Tag: r.GetTag(), All: r.GetAll()},
 		r.GetReason())
 	if err != nil {
 		return nil, err

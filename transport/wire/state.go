@@ -35,9 +35,11 @@ func EncodeFlagState(r *fsm.FlagRecord, flag *evaluator.Flag, exposures []model.
 		Killed: Killed(exposures), Findings: EncodeProblems(append(lintWithOverrides(flag, exposures), flag.LintExpiry(now)...)),
 	}
 	for _, x := range exposures {
-		m.Exposures = append(m.Exposures, &hoistv1.Exposure{
-			Owner: x.Owner, Revision: x.Revision, At: millis(x.At), By: EncodeActor(x.By), Reason: x.Reason,
-		})
+		exposure := &hoistv1.Exposure{Owner: x.Owner, Revision: x.Revision, At: millis(x.At), By: EncodeActor(x.By), Reason: x.Reason}
+		if x.Result != nil && !x.Result.Equal(model.KillResultOf(flag)) {
+			exposure.ServedVariant = new(x.Result.Variant)
+		}
+		m.Exposures = append(m.Exposures, exposure)
 	}
 	return m
 }

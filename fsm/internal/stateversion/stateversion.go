@@ -73,5 +73,6 @@ const (
 
 // State version 6.
 const (
-	GuardMarks = 6 // a failed guard marks its definitions, stores baselines with their values, and announces what they excuse
+	GuardMarks     = 6 // a failed guard marks its definitions, stores baselines with their values, and announces what they excuse
+	ProtectedKills = 6 // a kill stores what it serves, and outlasts the deletion of its flag
 )

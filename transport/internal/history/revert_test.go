@@ -31,9 +31,7 @@ func TestRevert_KeepsOverrides(t *testing.T) {
 			edit := f.putFlagCommand("f", "a", "")
 			edit.Flag.Off = "b"
 			return []fsm.Command{edit, killCommand("f")}
-		}, serves: map[string]string{"f": "b"}, notes: []string{
-			"flag f is not reverted: it is killed, and its earlier definition would change what the kill serves", "stays killed",
-		}},
+		}, serves: map[string]string{"f": "b"}, notes: []string{"stays killed"}},
 		"created and killed, with dependencies": {later: func() []fsm.Command {
 			return []fsm.Command{
 				putSegmentCommand("s", "u"), f.putFlagCommand("base", "a", ruleServingBToSegment("s")),

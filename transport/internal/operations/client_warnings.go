@@ -66,7 +66,9 @@ type writeCheck func(context.Context, *fsm.State, impact.Write) []string
 // isUrgent reports whether a command is a response to an incident, whose caller must not wait for any check.
 func isUrgent(cmd fsm.Command) bool {
 	switch c := cmd.(type) {
-	case fsm.Kill, fsm.KillRollouts, fsm.FireTrigger:
+	case fsm.Kill:
+		return !c.Update
+	case fsm.KillRollouts, fsm.FireTrigger:
 		return true
 	case fsm.TransitionRollout:
 		return c.Move == model.RolloutActionPause || c.Move == model.RolloutActionAbort
@@ -106,9 +108,9 @@ func (wr *writer) clientWarnings(ctx context.Context, w *checkedWrite, receipt *
 	if w.before == nil {
 		return w.urgent
 	}
-	state, check := w.simulated, wr.checker.Review
+	state, check := w.simulated, withKillWarnings(wr.checker.Review)
 	if state == nil {
-		state, check = wr.store.State(), wr.checker.Written
+		state, check = wr.store.State(), withKillWarnings(wr.checker.Written)
 	}
 	before, existed := w.environmentBefore()
 	after, exists := state.Environment(w.target.Tenant, w.target.Environment)
@@ -163,7 +165,7 @@ func (changes Changes) Review(ctx context.Context, v *ChangeView) (effect *hoist
 		warnings = undoWarnings(state.UndoRisksOf(apply))
 	}
 	return preview.effect(), slices.Concat(warnings, changes.shipWarnings(state, env, c),
-		preview.warnings(ctx, changes.checker.Review, state))
+		preview.warnings(ctx, withKillWarnings(changes.checker.Review), state))
 }
 
 // warnings checks a pending request against clients.

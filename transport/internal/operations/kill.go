@@ -31,6 +31,18 @@ func (items Items) Kill(ctx context.Context, req Request, scope model.Scope, fla
 	})
 }
 
+// UpdateKill is Kill for named flags. A flag that is already killed then serves the off variant of its current definition.
+func (items Items) UpdateKill(
+	ctx context.Context, req Request, scope model.Scope, flags Selection, reason string,
+) (*hoistv1.FlagReceipt, error) {
+	if flags.Tag != "" || flags.All {
+		return nil, FieldProblem("/update", "kill.update", "an update changes what killed flags serve; name them by key")
+	}
+	return items.writeSelection(ctx, req, scope, flags, false, func(key string) fsm.Command {
+		return fsm.Kill{Scope: scope, Key: key, Reason: reason, Update: true}
+	})
+}
+
 // Unkill removes the kill override of the selected flags.
 func (items Items) Unkill(ctx context.Context, req Request, scope model.Scope, flags Selection) (*hoistv1.FlagReceipt, error) {
 	return items.writeSelection(ctx, req, scope, flags, true, func(key string) fsm.Command { return fsm.Unkill{Scope: scope, Key: key} })
@@ -99,7 +111,7 @@ func selectKeys(env *fsm.Environment, tag string, killed bool) (keys []string, e
 		}
 		tagged = true
 		killable := f.Kind != evaluator.KindConfig || env.RollsOutConfig(f.Key)
-		if !f.Archived && killable && wire.Killed(env.Overrides(f.Key)) == killed {
+		if !model.Effective(f, env.Overrides(f.Key)).Archived && killable && wire.Killed(env.Overrides(f.Key)) == killed {
 			keys = append(keys, f.Key)
 		}
 	}

@@ -123,7 +123,7 @@ func (m Manifests) reviewDiff(
 		}
 		if err == nil {
 			out.Effect = describeEffect(fsm.EffectBetween(env, after))
-			warnings = m.checker.Review(ctx, state, impact.Write{
+			warnings = withKillWarnings(m.checker.Review)(ctx, state, impact.Write{
 				Before:   env,
 				After:    after,
 				Revision: state.Index() + 1,

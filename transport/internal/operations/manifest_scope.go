@@ -13,8 +13,8 @@ import (
 // maxUnprunedNames limits the items that the warning about a partial prune lists.
 const maxUnprunedNames = 20
 
-// limitPruning removes the deletions that are outside the actor's scope, and returns a warning that names their items. Other commands
-// remain, so that a file that edits another team's item fails the write.
+// limitPruning removes the deletions that are outside the actor's scope or that a kill prevents, and returns warnings that name their
+// items. Other commands remain, so that a file that edits another team's item fails the write.
 func limitPruning(
 	state *fsm.State, env *fsm.Environment, by model.Actor, commands []fsm.Command,
 ) ([]fsm.Command, []*hoistv1.ManifestWarning) {
@@ -30,16 +30,17 @@ func limitPruning(
 		}
 		return false
 	})
+	commands, warnings := skipKilledFlags(env, commands)
 	if len(left) == 0 {
-		return commands, nil
+		return commands, warnings
 	}
 	names := strings.Join(left[:min(len(left), maxUnprunedNames)], ", ")
 	if more := len(left) - maxUnprunedNames; more > 0 {
 		names += fmt.Sprintf(" and %d more", more)
 	}
-	return commands, []*hoistv1.ManifestWarning{{Kind: "scope",
+	return commands, append(warnings, &hoistv1.ManifestWarning{Kind: "scope",
 		Message: fmt.Sprintf("%d item(s) are not in the files but are not pruned, because they are outside your scope: %s",
-			len(left), names)}}
+			len(left), names)})
 }
 
 // adoptInScope is Environment.Adopt without the flags that the actor may not write. Files may hold unchanged flags of other teams.

@@ -2,6 +2,7 @@ package operator
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -67,8 +68,15 @@ func (o *operator) apply(ctx context.Context, set *flagSet, all []*flagSet) (str
 			}
 		}
 	}
-	if err := o.prune(ctx, set, all); err != nil {
+	killed, err := o.prune(ctx, set, all)
+	if err != nil {
 		return "", err
+	}
+	if len(killed) > 0 {
+		warning := "killed flags and their dependencies are not pruned: " + strings.Join(killed, ", ")
+		if message += "; " + warning; set.deleted() { // a deleted FlagSet has no status
+			o.log.Warn(set.String(), "message", warning)
+		}
 	}
 	return message, pendingApproval(set)
 }
@@ -138,18 +146,23 @@ func (o *operator) put(ctx context.Context, set *flagSet, manifest *hoistv1.Mani
 }
 
 // prune stops managing objects that were removed from the spec. With spec.prune it deletes them, unless they have moved to another FlagSet.
-func (o *operator) prune(ctx context.Context, set *flagSet, all []*flagSet) error {
+// It returns the killed flags, which it skips. They and their dependencies remain managed, so they are deleted after an unkill.
+func (o *operator) prune(ctx context.Context, set *flagSet, all []*flagSet) (killed []string, err error) {
 	// hoist rejects the deletion of a referenced object, so retry failed deletions as long as others succeed.
 	for rest := set.removed(); len(rest) > 0; {
 		var failed []object
-		var last error
+		var errs []error
 		for _, name := range rest {
 			moved := slices.ContainsFunc(all, func(other *flagSet) bool {
 				return other.Spec.Environment == set.Spec.Environment && name.among(other.declared())
 			})
 			if set.Spec.Prune && !moved {
-				if err := o.delete(ctx, set, name); err != nil {
-					failed, last = append(failed, name), err
+				switch err := o.delete(ctx, set, name); {
+				case errors.Is(err, errKilled):
+					killed = append(killed, strings.TrimPrefix(string(name), "flag "))
+					continue
+				case err != nil:
+					failed, errs = append(failed, name), append(errs, err)
 					continue
 				}
 			}
@@ -158,19 +171,31 @@ func (o *operator) prune(ctx context.Context, set *flagSet, all []*flagSet) erro
 			}
 		}
 		if len(failed) == len(rest) {
-			return last
+			for _, err := range slices.Backward(errs) {
+				if len(killed) == 0 || connect.CodeOf(err) != connect.CodeAborted { // a killed flag still refers to its dependencies
+					return nil, err
+				}
+			}
+			break
 		}
 		rest = failed
 	}
-	return nil
+	return killed, nil
 }
+
+// errKilled is the result of deleting a killed flag. Without the flag, applications would serve the default in their code.
+var errKilled = errors.New("the flag is killed")
 
 // delete first checks that the object exists, because a protected environment would require approval even for a no-op.
 func (o *operator) delete(ctx context.Context, set *flagSet, name object) (err error) {
 	env := set.Spec.Environment
 	var remove writeFunc
 	if kind, key, _ := strings.Cut(string(name), " "); kind == "flag" {
-		_, err = o.hoist.Flags.Get(ctx, &hoistv1.GetFlagRequest{Environment: env, Key: key, Read: linearizable})
+		var flag *hoistv1.GetFlagResponse
+		flag, err = o.hoist.Flags.Get(ctx, &hoistv1.GetFlagRequest{Environment: env, Key: key, Read: linearizable})
+		if flag.GetState().GetKilled() {
+			return errKilled
+		}
 		remove = func(ctx context.Context, options *hoistv1.WriteOptions) (writeResponse, error) {
 			return o.hoist.Flags.Delete(ctx, &hoistv1.DeleteFlagRequest{Environment: env, Key: key, Write: options})
 		}

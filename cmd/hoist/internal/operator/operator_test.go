@@ -85,7 +85,7 @@ func TestOperator_WithRealAPIServer_Long(t *testing.T) {
 	hoisttest.MustFail(t, 1, "ClusterRole", "operator", "-A", "--kubeconfig", k.KubeconfigOf(t, "default", "hoist-operator"))
 	finishTokenRotation := k.startTokenRotation(t)
 
-	t.Run("the example of the manual is applied, a kill stays, and all goes with it", func(t *testing.T) {
+	t.Run("the example of the manual is applied, a kill stays, also when the FlagSet is deleted", func(t *testing.T) {
 		k.startOperator(t, "200ms")
 		page, err := os.ReadFile(repositoryRoot + "docs/operations/kubernetes.md")
 		require.NoError(t, err)
@@ -101,6 +101,15 @@ func TestOperator_WithRealAPIServer_Long(t *testing.T) {
 		})
 		require.Contains(t, hoisttest.MustRun(t, "eval", "new-checkout", "-c", "targetingKey=user-7"), "false")
 
+		k.Kubectl(t, "", "patch", "flagset", "checkout", "--type=merge", "-p", `{"spec":{"flags":[],"segments":[]}}`)
+		require.Contains(t, k.waitForReason(t, "checkout", "Applied"), "are not pruned: new-checkout")
+		k.Kubectl(t, "", "delete", "flagset", "checkout", "--timeout=40s")
+		require.Contains(t, hoisttest.MustRun(t, "eval", "new-checkout", "-c", "targetingKey=user-7"), "false")
+
+		k.Kubectl(t, strings.TrimPrefix(strings.Split(string(page), "```")[1], "yaml"), "apply", "-f", "-")
+		k.waitForReason(t, "checkout", "Applied")
+		require.Contains(t, hoisttest.MustRun(t, "eval", "new-checkout", "-c", "targetingKey=user-7"), "false")
+		hoisttest.MustRun(t, "flag", "unkill", "new-checkout")
 		k.Kubectl(t, "", "delete", "flagset", "checkout", "--timeout=40s")
 		require.NotContains(t, exportEnvironment(t, "dev"), "beta")
 	})

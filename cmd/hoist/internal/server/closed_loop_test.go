@@ -59,7 +59,6 @@ const (
 // knownFaults lists the symptoms that the current state version still has, each with a seed that shows it. They are tolerated for every
 // seed. A fix must delete its row. If the fix is gated, the symptom belongs in faultsOfVersion5.
 var knownFaults = map[symptom]uint64{
-	applyEndsKill:        50,
 	badOutcomesStay:      40,
 	futureScheduleFails:  26,
 	repeatedJobFails:     26,
@@ -72,10 +71,9 @@ var knownFaults = map[symptom]uint64{
 // faultsOfVersion5 lists the symptoms whose fixes need a later state version. They are the planted defects of this test: if a change to the
 // actors or to a check hides one of them, the test has become weaker.
 var faultsOfVersion5 = map[symptom]uint64{
-	applyEndsKill:         50,
 	applyRestoresReverted: 49,
 	unkillServesBad:       37,
-	replacedWritePasses:   50,
+	replacedWritePasses:   6,
 	futureScheduleFails:   26,
 	repairedOutcomesFail:  40,
 	undoRestoresReverted:  46,

@@ -90,6 +90,11 @@ func (d *devFiles) reload(ctx context.Context, a *command.App, n *remote.Node) e
 	if err != nil {
 		return err
 	}
+	for _, w := range done.GetWarnings() {
+		if w.GetKind() == "killed" {
+			a.Notef("warning: %s", w.GetMessage())
+		}
+	}
 	changes := max(len(done.GetChanges()), int(done.GetReceipt().GetItems())) // the response to a retry has only the number
 	a.Notef("%s: reloaded, %s", d.path, message.Counted(changes, "change"))
 	return nil

@@ -950,11 +950,14 @@ func (x *FlagState) GetOrigin() *ChangeOrigin {
 type Exposure struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The override's source: kill, or a rollout, experiment or schedule, such as rollout/checkout-42.
-	Owner         string                 `protobuf:"bytes,1,opt,name=owner,proto3" json:"owner,omitempty"`
-	Revision      uint64                 `protobuf:"varint,2,opt,name=revision,proto3" json:"revision,omitempty"`
-	At            *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=at,proto3" json:"at,omitempty"`
-	By            *Actor                 `protobuf:"bytes,4,opt,name=by,proto3" json:"by,omitempty"`
-	Reason        string                 `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"`
+	Owner    string                 `protobuf:"bytes,1,opt,name=owner,proto3" json:"owner,omitempty"`
+	Revision uint64                 `protobuf:"varint,2,opt,name=revision,proto3" json:"revision,omitempty"`
+	At       *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=at,proto3" json:"at,omitempty"`
+	By       *Actor                 `protobuf:"bytes,4,opt,name=by,proto3" json:"by,omitempty"`
+	Reason   string                 `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"`
+	// Set for a kill that defers an edit: the variant that it still serves. Empty for the default in
+	// the caller's code.
+	ServedVariant *string `protobuf:"bytes,6,opt,name=served_variant,json=servedVariant,proto3,oneof" json:"served_variant,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1020,6 +1023,13 @@ func (x *Exposure) GetBy() *Actor {
 func (x *Exposure) GetReason() string {
 	if x != nil {
 		return x.Reason
+	}
+	return ""
+}
+
+func (x *Exposure) GetServedVariant() string {
+	if x != nil && x.ServedVariant != nil {
+		return *x.ServedVariant
 	}
 	return ""
 }
@@ -1716,9 +1726,12 @@ type KillRequest struct {
 	// Displayed with the flag while it is killed.
 	Reason string `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
 	// Kills several flags atomically, selected by keys, by tag, or all.
-	Keys          []string      `protobuf:"bytes,4,rep,name=keys,proto3" json:"keys,omitempty"`
-	Tag           string        `protobuf:"bytes,5,opt,name=tag,proto3" json:"tag,omitempty"`
-	All           bool          `protobuf:"varint,6,opt,name=all,proto3" json:"all,omitempty"`
+	Keys []string `protobuf:"bytes,4,rep,name=keys,proto3" json:"keys,omitempty"`
+	Tag  string   `protobuf:"bytes,5,opt,name=tag,proto3" json:"tag,omitempty"`
+	All  bool     `protobuf:"varint,6,opt,name=all,proto3" json:"all,omitempty"`
+	// A flag that is already killed serves the off variant of its current definition, instead of the
+	// one that it had when it was killed. Needs key or keys. A warning shows both values.
+	Update        bool          `protobuf:"varint,7,opt,name=update,proto3" json:"update,omitempty"`
 	Write         *WriteOptions `protobuf:"bytes,15,opt,name=write,proto3" json:"write,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1792,6 +1805,13 @@ func (x *KillRequest) GetTag() string {
 func (x *KillRequest) GetAll() bool {
 	if x != nil {
 		return x.All
+	}
+	return false
+}
+
+func (x *KillRequest) GetUpdate() bool {
+	if x != nil {
+		return x.Update
 	}
 	return false
 }
@@ -2640,13 +2660,15 @@ const file_hoist_v1_flag_proto_rawDesc = "" +
 	"\bfindings\x18\a \x03(\v2\x11.hoist.v1.ProblemR\bfindings\x12.\n" +
 	"\n" +
 	"updated_by\x18\b \x01(\v2\x0f.hoist.v1.ActorR\tupdatedBy\x12.\n" +
-	"\x06origin\x18\t \x01(\v2\x16.hoist.v1.ChangeOriginR\x06origin\"\xa1\x01\n" +
+	"\x06origin\x18\t \x01(\v2\x16.hoist.v1.ChangeOriginR\x06origin\"\xe0\x01\n" +
 	"\bExposure\x12\x14\n" +
 	"\x05owner\x18\x01 \x01(\tR\x05owner\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x12*\n" +
 	"\x02at\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\x12\x1f\n" +
 	"\x02by\x18\x04 \x01(\v2\x0f.hoist.v1.ActorR\x02by\x12\x16\n" +
-	"\x06reason\x18\x05 \x01(\tR\x06reason\"\xfe\x01\n" +
+	"\x06reason\x18\x05 \x01(\tR\x06reason\x12*\n" +
+	"\x0eserved_variant\x18\x06 \x01(\tH\x00R\rservedVariant\x88\x01\x01B\x11\n" +
+	"\x0f_served_variant\"\xfe\x01\n" +
 	"\aVersion\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x12*\n" +
 	"\x02at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\x12%\n" +
@@ -2704,14 +2726,15 @@ const file_hoist_v1_flag_proto_rawDesc = "" +
 	"\x04keys\x18\x02 \x03(\tR\x04keys\x12\x10\n" +
 	"\x03add\x18\x03 \x03(\tR\x03add\x12\x16\n" +
 	"\x06remove\x18\x04 \x03(\tR\x06remove\x12,\n" +
-	"\x05write\x18\x0f \x01(\v2\x16.hoist.v1.WriteOptionsR\x05write\"\xbf\x01\n" +
+	"\x05write\x18\x0f \x01(\v2\x16.hoist.v1.WriteOptionsR\x05write\"\xd7\x01\n" +
 	"\vKillRequest\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\x12\x12\n" +
 	"\x04keys\x18\x04 \x03(\tR\x04keys\x12\x10\n" +
 	"\x03tag\x18\x05 \x01(\tR\x03tag\x12\x10\n" +
-	"\x03all\x18\x06 \x01(\bR\x03all\x12,\n" +
+	"\x03all\x18\x06 \x01(\bR\x03all\x12\x16\n" +
+	"\x06update\x18\a \x01(\bR\x06update\x12,\n" +
 	"\x05write\x18\x0f \x01(\v2\x16.hoist.v1.WriteOptionsR\x05write\"\xa9\x01\n" +
 	"\rUnkillRequest\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12\x10\n" +
@@ -2936,6 +2959,7 @@ func file_hoist_v1_flag_proto_init() {
 		return
 	}
 	file_hoist_v1_common_proto_init()
+	file_hoist_v1_flag_proto_msgTypes[10].OneofWrappers = []any{}
 	file_hoist_v1_flag_proto_msgTypes[12].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{

@@ -193,6 +193,7 @@ type ManifestWarning struct {
 	// kept: a rollout or schedule modified the flag and the files are older, so it is left unchanged.
 	// overwritten: an operator edited the flag, and the files differ.
 	// clients: only from Diff, and without a flag; see Receipt.warnings.
+	// killed: the flag is killed, so it, or an item that it depends on, is not pruned.
 	// scope: without a flag; items that are outside the caller's scope.
 	Kind          string `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"`
 	Message       string `protobuf:"bytes,3,opt,name=message,proto3" json:"message,omitempty"`

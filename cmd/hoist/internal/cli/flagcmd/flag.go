@@ -143,7 +143,7 @@ func typeText(f *hoistv1.Flag) string {
 // stateText returns a flag's state as one word. The order of the cases matters, because an archived or killed flag may also be enabled.
 func stateText(s *hoistv1.FlagState) string {
 	switch {
-	case s.GetFlag().GetArchived():
+	case s.GetFlag().GetArchived() && !defersEdit(s):
 		return "archived"
 	case s.GetKilled():
 		return "killed"
@@ -171,6 +171,9 @@ func definitionSummary(s *hoistv1.FlagState) string {
 	f := s.GetFlag()
 	if f.GetKind() == "config" {
 		return output.Value(f.GetValue())
+	}
+	if defersEdit(s) {
+		return "off variant before the edit: " + variantOrDefault(killOf(s).GetServedVariant())
 	}
 	if s.GetKilled() || !f.GetEnabled() {
 		return "off variant: " + variantOrDefault(f.GetOff())

@@ -13,6 +13,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -27,7 +28,7 @@ type flagSelection struct {
 // flagKillCommand is the emergency switch. Freezes, protection and concurrent edits never block it.
 func flagKillCommand(a *command.App) *cobra.Command {
 	var reason string
-	var rollouts bool
+	var rollouts, update bool
 	c := &cobra.Command{
 		Use:   "kill KEY...",
 		Short: "Kill a flag: immediately serve its off variant to all users",
@@ -35,11 +36,15 @@ func flagKillCommand(a *command.App) *cobra.Command {
 are suspended until they are resumed. The definition is not edited, so after "hoist flag unkill" the flag serves as before. A freeze does not
 block a kill. Several keys, --tag and --all are killed atomically. On a config, a kill aborts the rollout of its new value.
 
+Edits of a killed flag are stored, but do not change what it serves, and neither does a repeated kill. --update makes the kill serve the off
+variant of the current definition, and shows both values; preview it with --dry-run.
+
 --all-rollouts takes no KEY and kills no flag. It atomically aborts every rollout and suspends every schedule of the environment, so that each
 flag serves what its definition specifies.`,
 		Example: "  hoist flag kill new-checkout --reason \"payment errors since 14:02\" --wait\n  hoist flag kill --tag checkout\n  hoist flag kill --all-rollouts -e production --reason \"incident 7\"",
 	}
 	c.Flags().StringVar(&reason, "reason", "", "reason, shown with the flag while it is killed")
+	c.Flags().BoolVar(&update, "update", false, "if the flag is already killed, serve the off variant of its current definition")
 	c.Flags().BoolVar(&rollouts, "all-rollouts", false,
 		"kill no flag, but abort every rollout of the environment and suspend every schedule")
 	c, w := killSwitchCommand(a, c, fsm.Kill{},
@@ -51,6 +56,7 @@ flag serves what its definition specifies.`,
 				Tag:         s.tag,
 				All:         s.all,
 				Reason:      reason,
+				Update:      update,
 				Write:       o,
 			})
 		})
@@ -132,6 +138,22 @@ func killSwitchCommand(a *command.App, c *cobra.Command, stateCommand fsm.Comman
 	return c, w
 }
 
+// killOf returns the kill among a flag's overrides, or nil.
+func killOf(s *hoistv1.FlagState) *hoistv1.Exposure {
+	for _, x := range s.GetExposures() {
+		if x.GetOwner() == model.OwnerKill {
+			return x
+		}
+	}
+	return nil
+}
+
+// defersEdit reports whether a flag's kill serves another result than its definition specifies.
+func defersEdit(s *hoistv1.FlagState) bool {
+	kill := killOf(s)
+	return kill != nil && kill.ServedVariant != nil
+}
+
 // withAllRollouts implements --all-rollouts for "hoist flag kill". With that option the command takes no flag and calls a different API
 // method, so both Args and RunE are wrapped.
 func withAllRollouts(a *command.App, c *cobra.Command, w *command.Writing, all *bool, reason *string) *cobra.Command {
@@ -140,7 +162,7 @@ func withAllRollouts(a *command.App, c *cobra.Command, w *command.Writing, all *
 		if !*all {
 			return checkArgs(cmd, args)
 		}
-		for _, option := range []string{"all", "tag"} {
+		for _, option := range []string{"all", "tag", "update"} {
 			if cmd.Flags().Changed(option) {
 				return failure.Usage(cmd, "--all-rollouts kills no flag; omit --%s, or run two commands", option)
 			}

@@ -66,6 +66,14 @@ func writeFlag(ctx context.Context, a *command.App, n *remote.Node, w *command.W
 	if f := response.GetState().GetFlag(); write.pastTense == "killed" && f.GetKind() == "config" {
 		result = fmt.Sprintf("rollout of config %s in %s aborted; all users get %s", key, n.Environment, output.Value(f.GetValue()))
 	}
+	if kill := killOf(response.GetState()); kill != nil && write.pastTense == "killed" && !response.GetReceipt().GetChanged() {
+		if a.Output == "table" { // in JSON it remains the revision of the definition, for --if-revision
+			response.Receipt.ObjectRevision = kill.GetRevision()
+		}
+		if defersEdit(response.GetState()) {
+			hint = fmt.Sprintf("the kill defers an edit; to see both values: hoist flag kill %s --update --dry-run", key)
+		}
+	}
 	if err := a.Report(ctx, n, w, response, result); err != nil {
 		return err
 	}

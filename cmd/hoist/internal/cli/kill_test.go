@@ -1,0 +1,100 @@
+package cli
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
+)
+
+const releaseWithPayments = `
+segments: [{key: beta, include: [user-1]}]
+flags:
+  - {key: base, type: boolean, enabled: true, default: "on"}
+  - key: payments
+    type: boolean
+    enabled: true
+    prerequisites: [{flag: base, variants: ["on"]}]
+    rules: [{id: beta, if: [{operator: segment, values: [beta]}], then: {variant: "on"}}]
+    default: "on"
+`
+
+// runForOutput runs a command that must succeed, and returns its result together with its warnings.
+func runForOutput(t *testing.T, args ...string) string {
+	t.Helper()
+	r := runHoist(t, args...)
+	require.Zero(t, r.Code, r.Stderr)
+	return r.Stdout + r.Stderr
+}
+
+func TestApply_PruneSkipsKilledFlag(t *testing.T) {
+	t.Parallel()
+	startDevServer(t)
+	release, empty := writeTempFile(t, "flags.yaml", releaseWithPayments), writeTempFile(t, "flags.yaml", "flags: []")
+	mustRun(t, "apply", release)
+	mustRun(t, "flag", "kill", "payments")
+	for _, command := range []string{"diff", "apply"} {
+		out := runForOutput(t, command, empty, "--prune")
+		require.Contains(t, out, "flag payments is not pruned, because it is killed")
+		require.Contains(t, out, "flag base is not pruned, because the killed flag payments depends on it")
+		require.Contains(t, out, "segment beta is not pruned")
+	}
+	require.Contains(t, mustRun(t, "eval", "payments"), "false")
+	mustRun(t, "flag", "unkill", "payments")
+	mustRun(t, "apply", empty, "--prune")
+	require.Empty(t, mustRun(t, "flag", "list", "-o", "name"))
+}
+
+func TestChangeApply_DoesNotPruneFlagKilledSince(t *testing.T) {
+	t.Parallel()
+	startDevServer(t)
+	mustRun(t, "apply", writeTempFile(t, "flags.yaml", releaseWithPayments))
+	mustRun(t, "env", "policy", "--approvals", "0")
+	mustRun(t, "apply", writeTempFile(t, "flags.yaml", "flags: []"), "--prune", "--change", "roll back")
+	mustRun(t, "flag", "kill", "payments")
+	id := strings.TrimSpace(mustRun(t, "change", "list", "-o", "name"))
+	require.Contains(t, runForOutput(t, "change", "get", id), `flag "payments" was killed at revision`)
+	mustFail(t, failure.ExitConflict, "conflict", "change", "apply", id)
+	require.Contains(t, mustRun(t, "eval", "payments"), "false")
+}
+
+func TestApply_WarnsThatDeletedFlagReturnsKilled(t *testing.T) {
+	t.Parallel()
+	startDevServer(t)
+	release := writeTempFile(t, "flags.yaml", releaseWithPayments)
+	editor := createToken(t, "ci", "editor")
+	mustRun(t, "apply", release)
+	mustRun(t, "flag", "kill", "payments")
+	mustRun(t, "flag", "delete", "payments", "--token", editor)
+	const warning = "flag payments was killed when it was deleted, so it is re-created killed"
+	require.Contains(t, runHoist(t, "diff", release).Stderr, warning)
+	require.Contains(t, runForOutput(t, "apply", release), warning)
+	require.Contains(t, mustRun(t, "eval", "payments"), "false")
+
+	mustRun(t, "flag", "delete", "payments")
+	require.NotContains(t, runForOutput(t, "apply", release), "killed")
+	require.Contains(t, mustRun(t, "eval", "payments"), "true")
+}
+
+func TestFlagKill_DefersEditUntilUpdate(t *testing.T) {
+	t.Parallel()
+	startDevServer(t)
+	mustRun(t, "flag", "create", "a", "--enabled")
+	revision := regexp.MustCompile(`revision \d+`).FindString(mustRun(t, "flag", "kill", "a"))
+	require.Contains(t, runForOutput(t, "flag", "set", "a", "--off", "on"),
+		"flag a still serves off (false). The edit to on (true) takes effect when the kill ends, or now with: hoist flag kill a --update")
+	repeated := runForOutput(t, "flag", "kill", "a")
+	require.Contains(t, repeated, "no change, "+revision+"\n")
+	require.Contains(t, repeated, "the kill defers an edit")
+	require.Contains(t, mustRun(t, "flag", "list"), "off variant before the edit: off")
+
+	const bothValues = "now serves on (true) instead of off (false)"
+	require.Contains(t, runForOutput(t, "flag", "kill", "a", "--update", "--dry-run"), bothValues)
+	mustFail(t, failure.ExitFailed, "name them by key", "flag", "kill", "--all", "--update")
+	require.Contains(t, mustRun(t, "eval", "a"), "false")
+	require.Contains(t, runForOutput(t, "flag", "kill", "a", "--update"), bothValues)
+	require.Contains(t, mustRun(t, "eval", "a"), "true")
+}

@@ -1,0 +1,155 @@
+package fsm_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/internal/stateversion"
+	"github.com/hoistflags/hoist/fsm/model"
+)
+
+// putEditedFlag returns a write of flagServingOn("f") with replacements in its JSON.
+func putEditedFlag(t *testing.T, oldAndNew ...string) fsm.Command {
+	return putFlagCommand(t, strings.NewReplacer(oldAndNew...).Replace(flagServingOn("f", "")))
+}
+
+func (n *node) requireKillServesFalse() {
+	n.t.Helper()
+	for range 2 {
+		result := n.evaluate("f")
+		require.True(n.t, model.Killed(n.env().Overrides("f")))
+		require.Equal(n.t, "off", result.Variant)
+		require.Equal(n.t, "false", string(result.Value.AppendJSON(nil)))
+		n.reloadFromSnapshot()
+	}
+}
+
+func TestKill_DefersEdits(t *testing.T) {
+	for name, edit := range map[string]fsm.Command{
+		"off variant":     putEditedFlag(t, `"off":"off"`, `"off":"on"`),
+		"no off variant":  putEditedFlag(t, `"off":"off",`, ``),
+		"off value":       putEditedFlag(t, `"value":false`, `"value":true`, `"value":true`, `"value":false`),
+		"renamed variant": putEditedFlag(t, `"key":"off"`, `"key":"no"`, `"off":"off"`, `"off":"no"`),
+		"disabled":        putEditedFlag(t, `"off":"off"`, `"off":"on"`, `"enabled":true`, `"enabled":false`),
+		"archived":        fsm.SetArchived{Scope: dev, Key: "f", Archived: true},
+	} {
+		for _, end := range []fsm.Command{fsm.Unkill{Scope: dev, Key: "f"}, fsm.Kill{Scope: dev, Key: "f", Update: true}} {
+			t.Run(name+"/"+end.Verb(), func(t *testing.T) {
+				n, unprotected := newNode(t), newNode(t)
+				n.putFlags(flagServingOn("f", ""))
+				n.mustApply(fsm.Kill{Scope: dev, Key: "f"})
+				assert.True(t, n.mustApply(edit).Changed)
+				assert.False(t, n.mustApply(fsm.Kill{Scope: dev, Key: "f"}).Changed)
+				n.requireKillServesFalse()
+
+				unprotected.putFlags(flagServingOn("f", ""))
+				unprotected.mustApply(edit)
+				unprotected.mustApply(end)
+				assert.True(t, n.mustApply(end).Changed)
+				want, got := unprotected.evaluate("f"), n.evaluate("f")
+				want.Revision = got.Revision
+				assert.Equal(t, want, got)
+				assert.False(t, n.mustApply(end).Changed)
+			})
+		}
+	}
+}
+
+func TestKill_FromEarlierVersionIsProtectedAfterUpgrade(t *testing.T) {
+	edit, deletion := putEditedFlag(t, `"off":"off"`, `"off":"on"`), fsm.DeleteFlag{Scope: dev, Key: "f"}
+	newKilledNode := func() *node {
+		n := nodeAtOldestVersion(t)
+		n.raiseStateVersion(stateversion.ProtectedKills - 1)
+		n.putFlags(flagServingOn("f", ""))
+		n.mustApply(fsm.Kill{Scope: dev, Key: "f"})
+		return n
+	}
+	n := newKilledNode()
+	require.Error(t, n.store.State().CheckSupported(fsm.Kill{Scope: dev, Key: "f", Update: true}))
+	n.mustApply(edit)
+	assert.Equal(t, "on", n.evaluate("f").Variant, "the released rule")
+
+	n = newKilledNode()
+	n.raiseStateVersion(stateversion.ProtectedKills)
+	n.mustApply(edit)
+	n.requireKillServesFalse()
+
+	n = newKilledNode()
+	n.mustApply(deletion)
+	n.raiseStateVersion(stateversion.ProtectedKills)
+	n.putFlags(flagServingOn("f", ""))
+	n.requireKillServesFalse()
+}
+
+func TestKill_RevertOfUnkillServesWhatTheKillServed(t *testing.T) {
+	n := nodeWithGuardTemplate(t)
+	n.putFlags(flagServingOn("f", ""))
+	n.mustApply(fsm.Kill{Scope: dev, Key: "f"})
+	n.mustApply(putEditedFlag(t, `"off":"off"`, `"off":"on"`))
+	require.Equal(t, model.GuardReverted, n.failGuard(n.applyGuarded(fsm.Unkill{Scope: dev, Key: "f"})).Status)
+	n.requireKillServesFalse()
+}
+
+func TestKill_OutlastsDeletion(t *testing.T) {
+	deletion := fsm.DeleteFlag{Scope: dev, Key: "f"}
+	recreation := putEditedFlag(t, `"off":"off"`, `"off":"on"`)
+	for name, c := range map[string]struct {
+		role   model.Role
+		write  fsm.Command
+		lifted bool
+	}{
+		"by an editor":           {model.RoleEditor, deletion, false},
+		"in one batch":           {model.RoleEditor, devBatch(deletion, recreation), false},
+		"from files":             {model.RoleAdmin, fsm.Batch{Scope: dev, Files: true, Commands: []fsm.Command{deletion}}, false},
+		"by name by an operator": {model.RoleOperator, deletion, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			n := newNode(t)
+			n.putFlags(flagServingOn("f", ""))
+			n.mustApply(fsm.Kill{Scope: dev, Key: "f", Reason: "double charges"})
+			p := n.proposal(c.write)
+			p.Actor = n.createToken("ci", model.Grant{Role: c.role})
+			require.NoError(t, n.apply(p).Err)
+			n.reloadFromSnapshot()
+			n.mustApply(recreation)
+			if !c.lifted {
+				n.requireKillServesFalse()
+				kill := n.env().Overrides("f")[0]
+				assert.Equal(t, []string{"ann", "double charges"}, []string{kill.By.ID, kill.Reason})
+				n.mustApply(fsm.Unkill{Scope: dev, Key: "f"})
+			}
+			assert.Equal(t, "on", n.evaluate("f").Variant)
+		})
+	}
+}
+
+func TestKill_OfDeletedFlagIsKeptFor30Days(t *testing.T) {
+	const day = 24 * 3_600_000
+	for days, killed := range map[int64]bool{29: true, 31: false} {
+		n := newNode(t)
+		n.putFlags(flagServingOn("f", ""))
+		n.mustApply(fsm.Kill{Scope: dev, Key: "f"})
+		n.mustApply(fsm.Batch{Scope: dev, Files: true, Commands: []fsm.Command{fsm.DeleteFlag{Scope: dev, Key: "f"}}})
+		n.now += days * day
+		for batch := range 11 { // more deletions than an environment keeps histories for
+			var puts, deletions []fsm.Command
+			for i := range 1000 {
+				key := fmt.Sprintf("s-%d-%d", batch, i)
+				puts = append(puts, fsm.PutSegment{Scope: dev, Segment: &evaluator.Segment{Key: key}})
+				deletions = append(deletions, fsm.DeleteSegment{Scope: dev, Key: key})
+			}
+			n.mustApply(devBatch(puts...))
+			n.mustApply(devBatch(deletions...))
+		}
+		n.reloadFromSnapshot()
+		assert.Empty(t, n.env().History(model.ObjectSegment, "s-0-0"))
+		n.putFlags(flagServingOn("f", ""))
+		assert.Equal(t, killed, model.Killed(n.env().Overrides("f")), "after %d days", days)
+	}
+}

@@ -1,0 +1,76 @@
+package operations
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/transport/internal/impact"
+)
+
+// maxKillWarnings limits the warnings about killed flags, because REST returns each in a header.
+const maxKillWarnings = 10
+
+// withKillWarnings returns a check that first reports how the write interacts with kills.
+func withKillWarnings(check writeCheck) writeCheck {
+	return func(ctx context.Context, state *fsm.State, w impact.Write) []string {
+		var warnings []string
+		for _, node := range fsm.EffectBetween(w.Before, w.After).WrittenNodes() {
+			if key, isFlag := strings.CutPrefix(node, string(model.ObjectFlag)+"/"); isFlag {
+				warnings = append(warnings, killWarnings(w.Before, w.After, key)...)
+			}
+		}
+		if more := len(warnings) - maxKillWarnings; more > 0 {
+			warnings = append(warnings[:maxKillWarnings], fmt.Sprintf("killed: %d more warnings about killed flags", more))
+		}
+		return append(warnings, check(ctx, state, w)...)
+	}
+}
+
+// killWarnings reports that a flag was re-created killed, that its kill defers an edit, or that its kill was updated.
+func killWarnings(before, after *fsm.Environment, key string) (warnings []string) {
+	overrides := after.Overrides(key)
+	if !model.Killed(overrides) {
+		return nil
+	}
+	record, _ := after.Flag(key)
+	flag := record.Flag()
+	served, declared := model.KillResultOf(model.Effective(flag, overrides)), model.KillResultOf(flag)
+	if old, existed := before.Flag(key); !existed {
+		warnings = append(warnings, fmt.Sprintf(
+			"killed: flag %s was killed when it was deleted, so it is re-created killed; to end the kill: hoist flag unkill %[1]s", key))
+	} else if earlier := before.Overrides(key); model.Killed(earlier) {
+		if was := model.KillResultOf(model.Effective(old.Flag(), earlier)); !was.Equal(served) {
+			return []string{fmt.Sprintf("killed: the kill of flag %s now serves %s instead of %s",
+				key, describeKillResult(served, was), describeKillResult(was, served))}
+		}
+	}
+	if !served.Equal(declared) {
+		warnings = append(warnings, fmt.Sprintf(
+			"killed: flag %s still serves %s. The edit to %s takes effect when the kill ends, or now with: hoist flag kill %[1]s --update",
+			key, describeKillResult(served, declared), describeKillResult(declared, served)))
+	}
+	return warnings
+}
+
+// describeKillResult describes r, such as "off (false)". It mentions the visibility only if that of other differs.
+func describeKillResult(r, other *model.KillResult) string {
+	text := "the default in your code"
+	switch {
+	case r.Archived:
+		return text + " (archived)"
+	case r.Value != nil:
+		text = fmt.Sprintf("%s (%.200s)", r.Variant, r.Value.AppendJSON(nil))
+	case r.Variant != "":
+		text = r.Variant + " (" + text + ")"
+	}
+	switch {
+	case r.ClientVisible == other.ClientVisible:
+		return text
+	case r.ClientVisible:
+		return text + " with clientVisible"
+	}
+	return text + " without clientVisible"
+}

@@ -31,7 +31,7 @@ var (
 	secondPutRevision = firstPutRevision + 1
 )
 
-func newHistoryFixture(t *testing.T) *historyFixture {
+func historyWithTwoPutsOfKeyA(t *testing.T) *historyFixture {
 	x := &historyFixture{t: t, history: chaos.NewHistory(time.Now()), store: fsm.NewStore()}
 	for _, c := range fsm.BootstrapCommands("s1", "c", "e") {
 		x.applySystemCommand(1, c)
@@ -75,8 +75,8 @@ func (f *historyFixture) recordPut(key, value string) chaos.Op {
 	return op
 }
 
-// recordRead records the result of a read.
-func (f *historyFixture) recordRead(kind chaos.Kind, revision, object uint64, value string) {
+// recordReadOfKeyA records the result of a read.
+func (f *historyFixture) recordReadOfKeyA(kind chaos.Kind, revision, object uint64, value string) {
 	f.now += nanosPerSecond
 	f.history.Add(chaos.Op{
 		Client: 2, Node: "n1", Call: f.now - nanosPerSecond/2, Return: f.now, Outcome: chaos.OK, Epoch: "e", Revision: revision,
@@ -95,9 +95,9 @@ func (f *historyFixture) violatedInvariants() (numbers []int) {
 }
 
 func TestCheck_AcceptsValidHistory(t *testing.T) {
-	x := newHistoryFixture(t)
-	x.recordRead(chaos.Read, secondPutRevision, secondPutRevision, "two")
-	x.recordRead(chaos.Stale, secondPutRevision, secondPutRevision, "two")
+	x := historyWithTwoPutsOfKeyA(t)
+	x.recordReadOfKeyA(chaos.Read, secondPutRevision, secondPutRevision, "two")
+	x.recordReadOfKeyA(chaos.Stale, secondPutRevision, secondPutRevision, "two")
 	env, _ := x.store.State().Environment(fsm.DefaultTenant, chaos.Registers)
 	x.history.AddFrame(chaos.Frame{
 		Environment: chaos.Registers, Epoch: "e", Revision: secondPutRevision, Digest: chaos.Digest(env.Snapshot()), At: x.now,
@@ -118,10 +118,10 @@ func TestCheck_DetectsEachViolation(t *testing.T) {
 		spoil  func(x *historyFixture)
 	}{
 		"a linearizable read shows what was replaced": {chaos.Linearizable, func(x *historyFixture) {
-			x.recordRead(chaos.Read, firstPutRevision, firstPutRevision, "one")
+			x.recordReadOfKeyA(chaos.Read, firstPutRevision, firstPutRevision, "one")
 		}},
 		"a read returns a value that was never written": {chaos.Linearizable, func(x *historyFixture) {
-			x.recordRead(chaos.Read, secondPutRevision, secondPutRevision, "three")
+			x.recordReadOfKeyA(chaos.Read, secondPutRevision, secondPutRevision, "three")
 		}},
 		"an answer names another revision": {chaos.ResponsesMatchLog, func(x *historyFixture) {
 			op := x.recordPut("b", "one")
@@ -146,8 +146,8 @@ func TestCheck_DetectsEachViolation(t *testing.T) {
 		}},
 		"two entries at one index": {chaos.Durable, func(x *historyFixture) { x.dump.Clashes = []string{"n2 applied another entry"} }},
 		"a local read goes back": {chaos.MonotonicReads, func(x *historyFixture) {
-			x.recordRead(chaos.Stale, secondPutRevision, secondPutRevision, "two")
-			x.recordRead(chaos.Stale, firstPutRevision, firstPutRevision, "one")
+			x.recordReadOfKeyA(chaos.Stale, secondPutRevision, secondPutRevision, "two")
+			x.recordReadOfKeyA(chaos.Stale, firstPutRevision, firstPutRevision, "one")
 		}},
 		"an answer is older than it says": {chaos.BoundedStaleness, func(x *historyFixture) {
 			age := int64(time.Millisecond)
@@ -191,7 +191,7 @@ func TestCheck_DetectsEachViolation(t *testing.T) {
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			x := newHistoryFixture(t)
+			x := historyWithTwoPutsOfKeyA(t)
 			c.spoil(x)
 			require.Contains(t, x.violatedInvariants(), c.breaks)
 		})
@@ -200,8 +200,8 @@ func TestCheck_DetectsEachViolation(t *testing.T) {
 
 // A stored history gives the same violations again, and its shortest prefix ends at the violation.
 func TestCheck_StoredHistoryGivesSameResult(t *testing.T) {
-	x := newHistoryFixture(t)
-	x.recordRead(chaos.Stale, secondPutRevision, secondPutRevision, "wrong")
+	x := historyWithTwoPutsOfKeyA(t)
+	x.recordReadOfKeyA(chaos.Stale, secondPutRevision, secondPutRevision, "wrong")
 	wrong := x.now
 	for i := range 50 {
 		x.recordPut("b", fmt.Sprint("v", i))
@@ -224,7 +224,7 @@ func TestCheck_StoredHistoryGivesSameResult(t *testing.T) {
 func TestCheck_AllowsEitherOutcomeOfUnknownWrite(t *testing.T) {
 	for name, seen := range map[string]string{"it happened": "maybe", "it did not": "two"} {
 		t.Run(name, func(t *testing.T) {
-			x := newHistoryFixture(t)
+			x := historyWithTwoPutsOfKeyA(t)
 			in := chaos.Input{Kind: chaos.Put, Environment: chaos.Registers, Key: "a", Value: "maybe"}
 			x.history.Add(chaos.Op{
 				Client: 3, Request: "open", Input: in, Outcome: chaos.Unknown, Call: x.now, Return: x.now + nanosPerSecond,
@@ -236,7 +236,7 @@ func TestCheck_AllowsEitherOutcomeOfUnknownWrite(t *testing.T) {
 			}
 			revision := x.store.State().Index()
 			x.now += 2 * nanosPerSecond
-			x.recordRead(chaos.Read, revision, revision, seen)
+			x.recordReadOfKeyA(chaos.Read, revision, revision, seen)
 			require.Empty(t, x.violatedInvariants())
 		})
 	}

@@ -40,7 +40,7 @@ func goBuilds(t *testing.T) (oldest, newest string) {
 
 func TestGoVersions_RollingUpgradeLosesNoWrite(t *testing.T) {
 	oldest, newest := goBuilds(t)
-	runRollingUpgrade(t, oldest, newest)
+	testRollingUpgrade(t, oldest, newest)
 }
 
 // encodingCase is a flag whose bytes or validity could depend on the JSON library, the Unicode tables or the regexp parser of a Go release.

@@ -159,11 +159,11 @@ func TestReleases_RollingUpgradeLosesNoWrite(t *testing.T) {
 	require.NotEmpty(t, releases)
 	for _, release := range releases {
 		commit := filepath.Base(filepath.Dir(release))
-		t.Run(commit, func(t *testing.T) { runRollingUpgrade(t, releasedBinary(t, commit), hoistBinary(t)) })
+		t.Run(commit, func(t *testing.T) { testRollingUpgrade(t, releasedBinary(t, commit), hoistBinary(t)) })
 	}
 }
 
-func runRollingUpgrade(t *testing.T, older, this string) {
+func testRollingUpgrade(t *testing.T, older, this string) {
 	var mu sync.Mutex
 	runs := map[string]string{}
 	h := chaos.NewHistory(time.Now())

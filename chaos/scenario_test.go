@@ -164,8 +164,8 @@ func (s *scenarioEnv) applyRolloutAction(id string, m model.RolloutAction) {
 	s.performOp(s.waitForLeader(), chaos.Input{Kind: chaos.Move, Environment: chaos.Rollouts, Key: id, Value: string(m)})
 }
 
-// playAndCheck plays a scenario and checks its history.
-func (s scenario) playAndCheck(t *testing.T) *chaos.Report {
+// runAndCheckHistory plays a scenario and checks its history.
+func (s scenario) runAndCheckHistory(t *testing.T) *chaos.Report {
 	report := &chaos.Report{Trial: chaos.Trial{Seed: 1}}
 	synctest.Test(t, func(t *testing.T) {
 		h := chaos.NewHistory(time.Now())
@@ -187,7 +187,7 @@ func TestScenarios(t *testing.T) {
 	for _, d := range allScenarios() {
 		t.Run(d.name, func(t *testing.T) {
 			t.Parallel()
-			for _, v := range d.playAndCheck(t).Violations {
+			for _, v := range d.runAndCheckHistory(t).Violations {
 				t.Error(v)
 			}
 		})

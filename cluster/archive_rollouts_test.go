@@ -17,8 +17,8 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-// startMeasuredRollout starts a rollout on a node and returns a function that records one measurement.
-func startMeasuredRollout(t *testing.T, node *cluster.Node, store *fsm.Store) func() {
+// startRolloutWithMeasureFunc starts a rollout on a node and returns a function that records one measurement.
+func startRolloutWithMeasureFunc(t *testing.T, node *cluster.Node, store *fsm.Store) func() {
 	t.Helper()
 	dev := model.Scope{Tenant: "default", Environment: "dev"}
 	plan := &model.Plan{}
@@ -75,7 +75,7 @@ func TestRolloutArchive_KeepsMeasurementResults(t *testing.T) {
 	config := cluster.Config{Store: store, DataDir: dir, Logger: testLogger()}
 	node, err := cluster.Open(t.Context(), config)
 	require.NoError(t, err)
-	measure := startMeasuredRollout(t, node, store)
+	measure := startRolloutWithMeasureFunc(t, node, store)
 	for range 300 {
 		measure()
 	}
@@ -98,7 +98,7 @@ func TestRolloutArchive_BackfillsAfterSnapshotInstall(t *testing.T) {
 	})
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, first.Close()) })
-	measure := startMeasuredRollout(t, first, firstStore)
+	measure := startRolloutWithMeasureFunc(t, first, firstStore)
 	for range 40 { // fewer events than the state retains
 		measure()
 	}
@@ -133,7 +133,7 @@ func TestRolloutArchive_TruncatedByRestore(t *testing.T) {
 	require.NoError(t, a.Close())
 	node, err := cluster.Open(t.Context(), cluster.Config{Store: store, DataDir: dir, Logger: testLogger()})
 	require.NoError(t, err)
-	measure := startMeasuredRollout(t, node, store)
+	measure := startRolloutWithMeasureFunc(t, node, store)
 	measure()
 	require.NoError(t, node.Close())
 	requireCompleteRolloutArchive(t, dir, 2)

@@ -76,7 +76,7 @@ func TestRestore_BringsArchivesToEveryServer_Long(t *testing.T) {
 	t.Parallel()
 	source, store := openNode(t, cluster.Config{})
 	writeAuditEvents(t, source, 9000) // more than the state holds
-	measure := startMeasuredRollout(t, source, store)
+	measure := startRolloutWithMeasureFunc(t, source, store)
 	for range 20 {
 		measure()
 	}

@@ -38,7 +38,7 @@ func TestOpen_NeverServesDataWithFlippedBit_Long(t *testing.T) {
 	t.Parallel()
 	random := rand.New(rand.NewPCG(proptest.Seeds(t, 1)[0], 0))
 	for _, log := range []storage.LogKind{storage.Bolt, storage.WAL} {
-		dir, before := populatedDataDir(t, log)
+		dir, before := dataDirWithTwoSnapshotsAndLog(t, log)
 		for _, path := range listFilesRecursively(t, dir) {
 			places, heads := writtenOffsets(t, filepath.Join(dir, path))
 			for i := range min(bitFlipCount(path), len(places)) {
@@ -50,15 +50,15 @@ func TestOpen_NeverServesDataWithFlippedBit_Long(t *testing.T) {
 					damaged := filepath.Join(t.TempDir(), "data")
 					require.NoError(t, os.CopyFS(damaged, os.DirFS(dir)))
 					flipBit(t, filepath.Join(damaged, path), at, bit)
-					t.Log(openCorruptDataDir(t, damaged, alone, before))
+					t.Log(testStartOnCorruptDataDir(t, damaged, alone, before))
 				})
 			}
 		}
 	}
 }
 
-// openCorruptDataDir starts a server on a corrupt directory, checks the outcome and returns a description of it.
-func openCorruptDataDir(t *testing.T, dir string, alone bool, before string) string {
+// testStartOnCorruptDataDir starts a server on a corrupt directory, checks the outcome and returns a description of it.
+func testStartOnCorruptDataDir(t *testing.T, dir string, alone bool, before string) string {
 	config := cluster.Config{Store: fsm.NewStore(), DataDir: dir, Logger: testLogger(), DiskBallast: -1, BootstrapExpect: 1}
 	if !alone {
 		config.PeerAddr, config.GossipAddr, config.BootstrapExpect, config.Join =
@@ -87,12 +87,12 @@ func openCorruptDataDir(t *testing.T, dir string, alone bool, before string) str
 
 // With an empty segment table, raft-wal would start a new log on top of the old segment files.
 func TestOpen_EmptySegmentTableIsCorrupt(t *testing.T) {
-	dir, before := populatedDataDir(t, storage.WAL)
+	dir, before := dataDirWithTwoSnapshotsAndLog(t, storage.WAL)
 	for _, alone := range []bool{true, false} {
 		damaged := filepath.Join(t.TempDir(), "data")
 		require.NoError(t, os.CopyFS(damaged, os.DirFS(dir)))
 		require.NoError(t, os.Remove(filepath.Join(damaged, "wal", "wal-meta.db")))
-		outcome := openCorruptDataDir(t, damaged, alone, before)
+		outcome := testStartOnCorruptDataDir(t, damaged, alone, before)
 		require.Equal(t, !alone, outcome == "quarantined", outcome)
 	}
 }
@@ -112,7 +112,7 @@ func startClosingListener(t *testing.T) string {
 
 // A newer release may store more keys next to terms and votes. A downgrade must not treat them as corruption.
 func TestOpen_AcceptsStableKeysOfNewerRelease(t *testing.T) {
-	dir, before := populatedDataDir(t, storage.Bolt)
+	dir, before := dataDirWithTwoSnapshotsAndLog(t, storage.Bolt)
 	keep := func(value string) {
 		bolt, err := raftboltdb.New(raftboltdb.Options{Path: filepath.Join(dir, "raft.db"), MsgpackUseNewTimeFormat: true})
 		require.NoError(t, err)
@@ -120,9 +120,9 @@ func TestOpen_AcceptsStableKeysOfNewerRelease(t *testing.T) {
 	}
 	sum := crc32.Checksum([]byte("Newer"+"value"), crc32.MakeTable(crc32.Castagnoli))
 	keep("value\x00\x00" + string(binary.BigEndian.AppendUint32(nil, sum)))
-	require.Equal(t, "the same state", openCorruptDataDir(t, dir, true, before))
+	require.Equal(t, "the same state", testStartOnCorruptDataDir(t, dir, true, before))
 	keep("value")
-	require.Contains(t, openCorruptDataDir(t, dir, true, before), "unexpected key")
+	require.Contains(t, testStartOnCorruptDataDir(t, dir, true, before), "unexpected key")
 }
 
 // auditFingerprint identifies the whole write history, because audit events are hash-chained.
@@ -131,8 +131,8 @@ func auditFingerprint(s *fsm.Store) string {
 	return fmt.Sprint(seq, " ", hash)
 }
 
-// populatedDataDir creates a data directory with two snapshots and log entries after them.
-func populatedDataDir(t *testing.T, log storage.LogKind) (dir, state string) {
+// dataDirWithTwoSnapshotsAndLog creates a data directory with two snapshots and log entries after them.
+func dataDirWithTwoSnapshotsAndLog(t *testing.T, log storage.LogKind) (dir, state string) {
 	dir = t.TempDir()
 	config := cluster.Config{Store: fsm.NewStore(), DataDir: dir, LogStore: log, Logger: testLogger(), DiskBallast: -1, BootstrapExpect: 1}
 	node, err := cluster.Open(t.Context(), config)
@@ -142,7 +142,7 @@ func populatedDataDir(t *testing.T, log storage.LogKind) (dir, state string) {
 		return err == nil
 	}, time.Minute, time.Millisecond)
 	for range 2 {
-		writeFlags(t, node)
+		writeTwentyFlags(t, node)
 		_, err := node.Snapshot(t.Context())
 		require.NoError(t, err)
 	}

@@ -43,11 +43,11 @@ func TestConfig_RequiresKeyForNonLoopbackAddress(t *testing.T) {
 
 func TestOpen_ReplaysSnapshotAndLog(t *testing.T) {
 	for _, log := range []storage.LogKind{storage.Bolt, storage.WAL} {
-		t.Run(string(log), func(t *testing.T) { requireSnapshotAndLogReplayed(t, log) })
+		t.Run(string(log), func(t *testing.T) { testRestartReplaysSnapshotAndLog(t, log) })
 	}
 }
 
-func requireSnapshotAndLogReplayed(t *testing.T, log storage.LogKind) {
+func testRestartReplaysSnapshotAndLog(t *testing.T, log storage.LogKind) {
 	dir := t.TempDir()
 	config := func(store *fsm.Store) cluster.Config {
 		return cluster.Config{Store: store, DataDir: dir, LogStore: log, TrailingLogs: 1, Logger: testLogger()}

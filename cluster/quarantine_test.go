@@ -65,9 +65,9 @@ func TestQuarantine_NodeRejoinsAsNewServer(t *testing.T) {
 	for name, d := range corruptions() {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			members := startRestartableNodes(t)
+			members := startThreeRestartableNodes(t)
 			victim := members[2]
-			writeFlags(t, members[0].node)
+			writeTwentyFlags(t, members[0].node)
 			_, err := victim.node.Snapshot(t.Context())
 			require.NoError(t, err)
 			old := victim.node.Status().NodeID
@@ -98,9 +98,9 @@ func TestQuarantine_NodeRejoinsAsNewServer(t *testing.T) {
 // A log that ends before the applied index is internally consistent. Only the separately stored applied index reveals the loss.
 func TestQuarantine_DetectsLostLogTail(t *testing.T) {
 	t.Parallel()
-	members := startRestartableNodes(t)
+	members := startThreeRestartableNodes(t)
 	victim := members[2]
-	writeFlags(t, members[0].node)
+	writeTwentyFlags(t, members[0].node)
 	applied := members[0].config.Store.State().Index()
 	require.Eventually(t, func() bool { return victim.config.Store.State().Index() >= applied }, time.Minute, 10*time.Millisecond)
 	old := victim.node.Status().NodeID
@@ -120,9 +120,9 @@ func TestQuarantine_DetectsLostLogTail(t *testing.T) {
 // The process crashed midway through the quarantine: the identity has been moved, but the old log has not.
 func TestQuarantine_ResumesAfterCrash(t *testing.T) {
 	t.Parallel()
-	members := startRestartableNodes(t)
+	members := startThreeRestartableNodes(t)
 	victim := members[2]
-	writeFlags(t, members[0].node)
+	writeTwentyFlags(t, members[0].node)
 	applied := members[0].config.Store.State().Index()
 	require.NoError(t, victim.node.Close())
 	in := func(name ...string) string { return filepath.Join(append([]string{victim.config.DataDir}, name...)...) }
@@ -160,7 +160,7 @@ func TestQuarantine_SkippedWithoutPeers(t *testing.T) {
 			}
 			node, err := open()
 			require.NoError(t, err)
-			writeFlags(t, node)
+			writeTwentyFlags(t, node)
 			require.NoError(t, node.Close())
 			harm(t, dir)
 			_, err = open()
@@ -183,8 +183,8 @@ func TestQuarantine_WaitsForQuorumInsteadOfBootstrapping(t *testing.T) {
 	t.Parallel()
 	for _, victims := range []int{2, 3} {
 		t.Run(fmt.Sprint(victims, " of three"), func(t *testing.T) {
-			members := startRestartableNodes(t)
-			writeFlags(t, members[0].node)
+			members := startThreeRestartableNodes(t)
+			writeTwentyFlags(t, members[0].node)
 			for _, m := range members {
 				require.Eventually(t, func() bool {
 					_, err := os.Stat(filepath.Join(m.config.DataDir, "members.json"))
@@ -230,8 +230,8 @@ func (n *restartableNode) open(t *testing.T) {
 	require.NoError(t, err)
 }
 
-// startRestartableNodes starts three on-disk members over loopback with aggressive log compaction, and waits for the first write.
-func startRestartableNodes(t *testing.T) (members []*restartableNode) {
+// startThreeRestartableNodes starts three on-disk members over loopback with aggressive log compaction, and waits for the first write.
+func startThreeRestartableNodes(t *testing.T) (members []*restartableNode) {
 	addresses, err := freeport.Addresses(6) // a member keeps its ports across restarts
 	require.NoError(t, err)
 	for i := range 3 {
@@ -251,8 +251,8 @@ func startRestartableNodes(t *testing.T) (members []*restartableNode) {
 	return members
 }
 
-// writeFlags writes a few flags.
-func writeFlags(t *testing.T, n *cluster.Node) {
+// writeTwentyFlags writes a few flags.
+func writeTwentyFlags(t *testing.T, n *cluster.Node) {
 	for i := range 20 {
 		_, err := n.Propose(t.Context(), putFlagProposal(t, fmt.Sprint("some-", i)))
 		require.NoError(t, err)

@@ -36,7 +36,7 @@ func TestRestoreWith_NoServerPublishesStateWithoutKillOrFreeze(t *testing.T) {
 	})
 	at := slices.IndexFunc(nodes, func(n *cluster.Node) bool { return n.Status().Role == "leader" })
 	leader := nodes[at]
-	startMeasuredRollout(t, leader, stores[at])() // starts a rollout of the flag f
+	startRolloutWithMeasureFunc(t, leader, stores[at])() // starts a rollout of the flag f
 	_, file, err := leader.Backup()
 	require.NoError(t, err)
 	proposeAsUser(t, leader, fsm.Kill{Scope: devScope, Key: "f", Reason: "corrupts carts"})

@@ -39,8 +39,8 @@ func hasFlag(s *fsm.State, key string) bool {
 
 func TestRestore_ReachesEveryNodeWithNewEpoch(t *testing.T) {
 	t.Parallel()
-	members := startRestartableNodes(t)
-	writeFlags(t, members[0].node)
+	members := startThreeRestartableNodes(t)
+	writeTwentyFlags(t, members[0].node)
 	for _, m := range members { // wait until every member has the data
 		_, err := m.node.ReadIndex(t.Context())
 		require.NoError(t, err)
@@ -93,7 +93,7 @@ func TestReadBackup_RejectsModifiedFile(t *testing.T) {
 	node, err := cluster.Open(t.Context(), cluster.Config{Store: fsm.NewStore(), Logger: testLogger()})
 	require.NoError(t, err)
 	defer func() { require.NoError(t, node.Close()) }()
-	writeFlags(t, node)
+	writeTwentyFlags(t, node)
 	_, file, err := node.Backup()
 	require.NoError(t, err)
 	file[len(file)-9] ^= 1
@@ -120,7 +120,7 @@ func TestRestore_IntoAnotherCluster(t *testing.T) {
 	}
 	from, _ := open()
 	for range 3 {
-		writeFlags(t, from)
+		writeTwentyFlags(t, from)
 	}
 	manifest, file, err := from.Backup()
 	require.NoError(t, err)
@@ -148,8 +148,8 @@ func TestRestore_IntoAnotherCluster(t *testing.T) {
 
 func TestRecover_SurvivorFormsNewCluster(t *testing.T) {
 	t.Parallel()
-	members := startRestartableNodes(t)
-	writeFlags(t, members[0].node)
+	members := startThreeRestartableNodes(t)
+	writeTwentyFlags(t, members[0].node)
 	receipt, err := members[1].node.Propose(t.Context(), putFlagProposal(t, "last"))
 	require.NoError(t, err)
 	_, err = members[2].node.ReadIndex(t.Context())

@@ -135,12 +135,12 @@ func TestGuards_PassOnlyOnEvidence(t *testing.T) {
 	}
 	var rows sync.WaitGroup
 	for _, p := range guardProviders() {
-		rows.Go(func() { t.Run(p.name, p.run) })
+		rows.Go(func() { t.Run(p.name, p.testEveryScenario) })
 	}
 	rows.Wait()
 }
 
-func (p guardProvider) run(t *testing.T) {
+func (p guardProvider) testEveryScenario(t *testing.T) {
 	skipUnlessInstalled(t, p.programs...)
 	for _, s := range requiredScenarios {
 		require.Contains(t, p.want, s)

@@ -52,12 +52,12 @@ type proxyFixture struct {
 	stopServer, stopEdge  func()
 }
 
-// forEachProxy runs a test with each proxy. The test may edit the files before it calls up.
-func forEachProxy(t *testing.T, proxies []realProxy, test func(*testing.T, *proxyFixture)) {
+// forEachProxyWithShopRoute runs a test with each proxy. The test may edit the files before it calls up.
+func forEachProxyWithShopRoute(t *testing.T, proxies []realProxy, test func(*testing.T, *proxyFixture)) {
 	for _, proxy := range proxies {
 		t.Run(proxy.name, func(t *testing.T) {
 			t.Parallel()
-			test(t, newProxyFixture(t, proxy))
+			test(t, newProxyFixtureWithShopRoute(t, proxy))
 		})
 	}
 }
@@ -70,7 +70,7 @@ func socketFolder(t *testing.T) string {
 	return folder
 }
 
-func newProxyFixture(t *testing.T, proxy realProxy) *proxyFixture {
+func newProxyFixtureWithShopRoute(t *testing.T, proxy realProxy) *proxyFixture {
 	skipUnlessInstalled(t, proxy.command[0])
 	if _, err := os.Stat(proxy.requiredFile); err != nil {
 		t.Skipf("%s is not installed: %v", proxy.name, err)
@@ -111,13 +111,13 @@ func newProxyFixture(t *testing.T, proxy realProxy) *proxyFixture {
 			r.writeFile(file.Name(), places.Replace(string(text)))
 		}
 	}
-	r.createRoute("stable=shop-v1,canary=shop-v2")
+	r.createShopRouteForCheckout("stable=shop-v1,canary=shop-v2")
 	return r
 }
 
 func (f *proxyFixture) runCLI(args ...string) string { return f.server.runCLI(f.t, args...) }
 
-func (f *proxyFixture) createRoute(to string, options ...string) {
+func (f *proxyFixture) createShopRouteForCheckout(to string, options ...string) {
 	f.runCLI(append([]string{"route", "create", "shop", "--flag", "checkout", "--user", "cookie:uid", "--to", to}, options...)...)
 }
 
@@ -176,11 +176,11 @@ func (f *proxyFixture) setCanaryPercent(percent int) {
 	f.t.Helper()
 	f.runCLI("route", "set-split", "shop", fmt.Sprintf("stable=%d%%,canary=%d%%", 100-percent, percent))
 	f.waitForRouteStatus("in effect")
-	waitFor(f.t, "the proxy serves", func() bool { return f.requestBackend() == "stable" || f.requestBackend() == "canary" })
+	waitFor(f.t, "the proxy serves", func() bool { return f.backendReachedBy() == "stable" || f.backendReachedBy() == "canary" })
 }
 
-// requestBackend returns the backend that a request with these headers reaches, or an error message.
-func (f *proxyFixture) requestBackend(headers ...string) string {
+// backendReachedBy returns the backend that a request with these headers reaches, or an error message.
+func (f *proxyFixture) backendReachedBy(headers ...string) string {
 	request, _ := http.NewRequest(http.MethodGet, "http://"+f.listenAddress+"/cart?item=1", nil)
 	for _, header := range headers {
 		name, value, _ := strings.Cut(header, ": ")

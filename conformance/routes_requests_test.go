@@ -75,8 +75,8 @@ func (f *proxyFixture) decisionVariant(headers []string) string {
 
 func TestRoutes_ReadCookiesLikeTheDecisionEndpoint(t *testing.T) {
 	t.Parallel()
-	forEachProxy(t, []realProxy{haproxy, envoy, nginx, nginxSplitClients}, func(t *testing.T, r *proxyFixture) {
-		r.createRoute("stable=shop-v1,canary=shop-v2", "--match", "cookie:beta=yes:canary")
+	forEachProxyWithShopRoute(t, []realProxy{haproxy, envoy, nginx, nginxSplitClients}, func(t *testing.T, r *proxyFixture) {
+		r.createShopRouteForCheckout("stable=shop-v1,canary=shop-v2", "--match", "cookie:beta=yes:canary")
 		r.startEdgeAndProxy()
 		r.setCanaryPercent(50)
 		flags, err := client.Open(t.Context(), client.Config{Addr: r.server.url, Token: r.server.serverToken})
@@ -85,7 +85,7 @@ func TestRoutes_ReadCookiesLikeTheDecisionEndpoint(t *testing.T) {
 		require.NoError(t, flags.Ready(t.Context()))
 		for _, c := range cookieCases {
 			if c.plain || r.name != nginxSplitClients.name {
-				matched := r.requestBackend(cookieHeaders(c.headers, "beta", "yes")...) == "canary"
+				matched := r.backendReachedBy(cookieHeaders(c.headers, "beta", "yes")...) == "canary"
 				assert.Equal(t, c.want == "VALUE", matched, "match in %q", c.headers)
 			}
 			if r.name == nginxSplitClients.name { // it has its own hash
@@ -100,20 +100,20 @@ func TestRoutes_ReadCookiesLikeTheDecisionEndpoint(t *testing.T) {
 				}
 				headers := cookieHeaders(c.headers, "uid", id)
 				want, proxied, decided =
-					append(want, variant), append(proxied, r.requestBackend(headers...)), append(decided, r.decisionVariant(headers))
+					append(want, variant), append(proxied, r.backendReachedBy(headers...)), append(decided, r.decisionVariant(headers))
 			}
 			assert.Equal(t, want, proxied, "proxy, user in %q", c.headers)
 			assert.Equal(t, want, decided, "/decision, user in %q", c.headers)
 		}
 		r.setCanaryPercent(99)
-		require.Equal(t, "stable", r.requestBackend(`Cookie: uid=""`), "an empty value identifies no user")
+		require.Equal(t, "stable", r.backendReachedBy(`Cookie: uid=""`), "an empty value identifies no user")
 	})
 }
 
 // The route has the most matches, and the longest names and values, that `hoist route create` accepts.
 func TestRoutes_LargestRouteFitsTheDefaultLimitsOfProxies(t *testing.T) {
 	t.Parallel()
-	forEachProxy(t, []realProxy{haproxy, envoy, nginx, nginxSplitClients}, func(t *testing.T, r *proxyFixture) {
+	forEachProxyWithShopRoute(t, []realProxy{haproxy, envoy, nginx, nginxSplitClients}, func(t *testing.T, r *proxyFixture) {
 		var options, requests []string
 		for i := range 20 {
 			name, value := fmt.Sprintf("x%0127d", i), "a."+strings.Repeat("f", []int{126, 40, 41, 42, 43, 44, 45}[i/2%7])
@@ -124,16 +124,16 @@ func TestRoutes_LargestRouteFitsTheDefaultLimitsOfProxies(t *testing.T) {
 					append(options, "--match", "cookie:"+name+"="+value+":canary"), append(requests, "Cookie: "+name+`="`+value+`"`)
 			}
 		}
-		r.createRoute("stable=shop-v1,canary=shop-v2", options...)
+		r.createShopRouteForCheckout("stable=shop-v1,canary=shop-v2", options...)
 		if r.name == nginxSplitClients.name { // the longest route name that the manual allows with nginx's defaults
 			r.replaceInFile(r.proxiesFile, "[shop]", "[shop, "+strings.Repeat("r", 40)+"]")
 		}
 		r.startEdgeAndProxy()
 		r.setCanaryPercent(0)
 		for _, header := range requests {
-			require.Equal(t, "canary", r.requestBackend(header), header)
-			require.Equal(t, "stable", r.requestBackend(strings.Replace(header, "a.", "ax", 1)), header)
-			require.Equal(t, "stable", r.requestBackend(strings.Replace(header, "ff", "fff", 1)), header)
+			require.Equal(t, "canary", r.backendReachedBy(header), header)
+			require.Equal(t, "stable", r.backendReachedBy(strings.Replace(header, "a.", "ax", 1)), header)
+			require.Equal(t, "stable", r.backendReachedBy(strings.Replace(header, "ff", "fff", 1)), header)
 		}
 		if r.name == nginxSplitClients.name { // a restarted edge reads the split back from the file that it wrote
 			before := r.readFile("nginx/hoist.conf")
@@ -156,7 +156,7 @@ func serveWebSocket(version string) http.Handler {
 
 func TestRoutes_WebSocketsFollowTheSplitAndSurviveAKill(t *testing.T) {
 	t.Parallel()
-	forEachProxy(t, []realProxy{haproxy, envoy}, func(t *testing.T, r *proxyFixture) {
+	forEachProxyWithShopRoute(t, []realProxy{haproxy, envoy}, func(t *testing.T, r *proxyFixture) {
 		r.startEdgeAndProxy()
 		r.setCanaryPercent(50)
 		dial := func(user int) *websocket.Conn {
@@ -174,14 +174,14 @@ func TestRoutes_WebSocketsFollowTheSplitAndSurviveAKill(t *testing.T) {
 			require.NoError(t, websocket.Message.Receive(c, &reply))
 			return reply
 		}
-		variants := r.server.variantsFromSDK(t)
+		variants := r.server.checkoutVariantsFromSDK(t)
 		for user, want := range variants[:16] {
 			require.Equal(t, want+" ping\n", echo(dial(user)))
 		}
 		canaryUser := slices.Index(variants, "canary")
 		open := dial(canaryUser)
 		r.runCLI("flag", "kill", "checkout")
-		waitFor(t, "the kill takes effect", func() bool { return r.requestBackend(userCookieHeader(canaryUser)) == "stable" })
+		waitFor(t, "the kill takes effect", func() bool { return r.backendReachedBy(userCookieHeader(canaryUser)) == "stable" })
 		require.Equal(t, "canary ping\n", echo(open))
 		require.Equal(t, "stable ping\n", echo(dial(canaryUser)))
 	})

@@ -34,8 +34,8 @@ func userID(i int) string {
 
 func userCookieHeader(i int) string { return "Cookie: theme=dark; uid=" + url.PathEscape(userID(i)) }
 
-// variantsFromSDK returns each user's variant according to the Go SDK.
-func (s server) variantsFromSDK(t *testing.T) []string {
+// checkoutVariantsFromSDK returns each user's variant according to the Go SDK.
+func (s server) checkoutVariantsFromSDK(t *testing.T) []string {
 	flags, err := client.Open(t.Context(), client.Config{Addr: s.url, Token: s.serverToken})
 	require.NoError(t, err)
 	defer flags.Close()
@@ -54,7 +54,7 @@ func (f *proxyFixture) backendsOfUsers() []string {
 	for first := range 16 {
 		visitors.Go(func() {
 			for i := first; i < len(sides); i += 16 {
-				sides[i] = f.requestBackend(userCookieHeader(i))
+				sides[i] = f.backendReachedBy(userCookieHeader(i))
 			}
 		})
 	}
@@ -70,7 +70,7 @@ func (f *proxyFixture) startLoad() (stop func() (sent, failed int64)) {
 	for range 20 {
 		visitors.Go(func() {
 			for pace := time.Tick(20 * time.Millisecond); ctx.Err() == nil; <-pace {
-				if got := f.requestBackend(userCookieHeader(int(sent.Add(1)))); got != "stable" && got != "canary" {
+				if got := f.backendReachedBy(userCookieHeader(int(sent.Add(1)))); got != "stable" && got != "canary" {
 					failed.Add(1)
 				}
 			}
@@ -82,12 +82,12 @@ func (f *proxyFixture) startLoad() (stop func() (sent, failed int64)) {
 // Percentages are correct, users get the SDK's variant, raising a percentage removes no user, and all of that holds while hoist is down.
 func TestRoutes_KeepUsersInTheirVariant(t *testing.T) {
 	t.Parallel()
-	forEachProxy(t, []realProxy{haproxy, envoy, nginx, nginxSplitClients}, func(t *testing.T, r *proxyFixture) {
+	forEachProxyWithShopRoute(t, []realProxy{haproxy, envoy, nginx, nginxSplitClients}, func(t *testing.T, r *proxyFixture) {
 		r.startEdgeAndProxy()
 		before := make([]string, userCount)
 		for _, step := range []struct{ percent, within float64 }{{1, 0.4}, {10, 1.2}, {50, 2}} {
 			r.setCanaryPercent(int(step.percent))
-			want, canaries := r.server.variantsFromSDK(t), 0.0
+			want, canaries := r.server.checkoutVariantsFromSDK(t), 0.0
 			if step.percent == 50 {
 				r.stopServer()
 				r.stopEdge()
@@ -112,7 +112,7 @@ func TestRoutes_KeepUsersInTheirVariant(t *testing.T) {
 		}
 		r.startProxy()
 		waitFor(t, "a proxy starts while no server is there", func() bool {
-			return r.requestBackend(userCookieHeader(slices.Index(before, "canary"))) == "canary"
+			return r.backendReachedBy(userCookieHeader(slices.Index(before, "canary"))) == "canary"
 		})
 	})
 }
@@ -121,7 +121,7 @@ func TestRoutes_MatchOFREPAndDecisionEndpoint(t *testing.T) {
 	t.Parallel()
 	s := startDevServer(t, "../examples/proxies/flags.yaml")
 	s.runCLI(t, "flag", "set", "checkout", "--split", "stable=50%,canary=50%")
-	for i, want := range s.variantsFromSDK(t) {
+	for i, want := range s.checkoutVariantsFromSDK(t) {
 		require.Equal(t, want, s.evaluateVariant(t, "checkout", userID(i)), userID(i))
 		question, _ := http.NewRequest(http.MethodGet, s.url+"/decision/checkout", nil)
 		question.Header = http.Header{"Authorization": {"Bearer " + s.serverToken}, "Hoist-Attributes": {"targetingKey=cookie:uid"},
@@ -135,21 +135,21 @@ func TestRoutes_MatchOFREPAndDecisionEndpoint(t *testing.T) {
 
 func TestRoutes_ApplyMatchesUntilKill(t *testing.T) {
 	t.Parallel()
-	forEachProxy(t, []realProxy{haproxy, envoy, nginx, nginxSplitClients}, func(t *testing.T, r *proxyFixture) {
-		r.createRoute("stable=shop-v1,canary=shop-v2", "--user", "X-User", "--match", "cookie:beta=no:stable",
+	forEachProxyWithShopRoute(t, []realProxy{haproxy, envoy, nginx, nginxSplitClients}, func(t *testing.T, r *proxyFixture) {
+		r.createShopRouteForCheckout("stable=shop-v1,canary=shop-v2", "--user", "X-User", "--match", "cookie:beta=no:stable",
 			"--match", "X-Canary=always:canary")
 		r.startEdgeAndProxy()
 		r.setCanaryPercent(99)
-		require.Equal(t, "canary", r.requestBackend("X-User: ann"))
-		require.Equal(t, "stable", r.requestBackend(), "nobody")
-		require.Equal(t, "stable", r.requestBackend("X-Hoist-Target: shop-v2"), "visitors do not choose")
-		require.Equal(t, "canary", r.requestBackend("X-Canary: always"))
-		require.Equal(t, "stable", r.requestBackend("X-Canary: always2"))
-		require.Equal(t, "stable", r.requestBackend("X-User: ann", "X-Canary: always", "Cookie: a=b; beta=no"), "the first match decides")
-		require.Equal(t, "canary", r.requestBackend("X-User: ann", "Cookie: nobeta=no"))
+		require.Equal(t, "canary", r.backendReachedBy("X-User: ann"))
+		require.Equal(t, "stable", r.backendReachedBy(), "nobody")
+		require.Equal(t, "stable", r.backendReachedBy("X-Hoist-Target: shop-v2"), "visitors do not choose")
+		require.Equal(t, "canary", r.backendReachedBy("X-Canary: always"))
+		require.Equal(t, "stable", r.backendReachedBy("X-Canary: always2"))
+		require.Equal(t, "stable", r.backendReachedBy("X-User: ann", "X-Canary: always", "Cookie: a=b; beta=no"), "the first match decides")
+		require.Equal(t, "canary", r.backendReachedBy("X-User: ann", "Cookie: nobeta=no"))
 		if r.name != nginxSplitClients.name {
-			require.Equal(t, "stable", r.requestBackend("X-User: ann", "X-User: ann"), "a header that is there twice")
-			require.Equal(t, "canary", r.requestBackend("X-User: ann", "Cookie: beta=no; beta=no"), "a cookie that is there twice")
+			require.Equal(t, "stable", r.backendReachedBy("X-User: ann", "X-User: ann"), "a header that is there twice")
+			require.Equal(t, "canary", r.backendReachedBy("X-User: ann", "Cookie: beta=no; beta=no"), "a cookie that is there twice")
 			require.Contains(t, r.waitForRouteStatus("in effect"), " users ")
 			r.replaceInFile("flags.yaml", "default: stable",
 				"default: {split: {hash: rox-md5, weights: [{variant: stable, weight: 70000}, {variant: canary, weight: 30000}]}}")
@@ -157,13 +157,13 @@ func TestRoutes_ApplyMatchesUntilKill(t *testing.T) {
 		}
 		require.Contains(t, r.waitForRouteStatus("in effect"), " none ")
 		r.runCLI("flag", "kill", "checkout")
-		waitFor(t, "a kill applies to all users", func() bool { return r.requestBackend("X-User: ann", "X-Canary: always") == "stable" })
+		waitFor(t, "a kill applies to all users", func() bool { return r.backendReachedBy("X-User: ann", "X-Canary: always") == "stable" })
 	})
 }
 
 // With -v it prints the time from sending a write to the first request that follows it, which includes the commit.
 func TestRoutes_SwitchWithoutFailedRequests(t *testing.T) {
-	forEachProxy(t, []realProxy{haproxy, envoy, nginx}, func(t *testing.T, r *proxyFixture) {
+	forEachProxyWithShopRoute(t, []realProxy{haproxy, envoy, nginx}, func(t *testing.T, r *proxyFixture) {
 		r.startEdgeAndProxy()
 		r.setCanaryPercent(0)
 		stop, began := r.startLoad(), time.Now()
@@ -179,7 +179,7 @@ func TestRoutes_SwitchWithoutFailedRequests(t *testing.T) {
 			require.NoError(t, err)
 			response.Body.Close()
 			require.Equal(t, http.StatusOK, response.StatusCode)
-			for r.requestBackend(userCookieHeader(0)) != to {
+			for r.backendReachedBy(userCookieHeader(0)) != to {
 				require.Less(t, time.Since(sent), time.Minute)
 			}
 			took = append(took, time.Since(sent))
@@ -194,7 +194,7 @@ func TestRoutes_SwitchWithoutFailedRequests(t *testing.T) {
 
 func TestRoutes_RollBackOnProxyErrorCounts(t *testing.T) {
 	t.Parallel()
-	forEachProxy(t, []realProxy{haproxy, envoy}, func(t *testing.T, r *proxyFixture) {
+	forEachProxyWithShopRoute(t, []realProxy{haproxy, envoy}, func(t *testing.T, r *proxyFixture) {
 		r.startEdgeAndProxy()
 		r.waitForRouteStatus("in effect")
 		defer r.startLoad()()
@@ -209,21 +209,21 @@ func TestRoutes_RollBackOnProxyErrorCounts(t *testing.T) {
 
 func TestRoutes_ReportMissingTarget(t *testing.T) {
 	t.Parallel()
-	forEachProxy(t, []realProxy{haproxy, envoy}, func(t *testing.T, r *proxyFixture) {
+	forEachProxyWithShopRoute(t, []realProxy{haproxy, envoy}, func(t *testing.T, r *proxyFixture) {
 		r.startEdgeAndProxy()
 		r.setCanaryPercent(100)
-		r.createRoute("stable=shop-v1,canary=shop-v3")
+		r.createShopRouteForCheckout("stable=shop-v1,canary=shop-v3")
 		require.Contains(t, r.waitForRouteStatus(
 			map[string]string{"haproxy": "no backend shop-v3", "envoy": "target shop-v3 not found"}[r.name]), "shop-v2 100%")
-		require.Equal(t, "canary", r.requestBackend(userCookieHeader(0)))
+		require.Equal(t, "canary", r.backendReachedBy(userCookieHeader(0)))
 		r.runCLI("flag", "kill", "checkout")
-		waitFor(t, "a kill does not need it", func() bool { return r.requestBackend(userCookieHeader(0)) == "stable" })
+		waitFor(t, "a kill does not need it", func() bool { return r.backendReachedBy(userCookieHeader(0)) == "stable" })
 	})
 }
 
 func TestRoutes_CorrectRestartedProxyWithOldSplit(t *testing.T) {
 	t.Parallel()
-	forEachProxy(t, []realProxy{haproxy, nginx, nginxSplitClients}, func(t *testing.T, r *proxyFixture) {
+	forEachProxyWithShopRoute(t, []realProxy{haproxy, nginx, nginxSplitClients}, func(t *testing.T, r *proxyFixture) {
 		file := map[string]string{"haproxy": "haproxy/routes.map", "nginx": "nginx/shop.route", "split_clients": "nginx/hoist.conf"}[r.name]
 		r.startEdgeAndProxy()
 		r.setCanaryPercent(100)
@@ -233,13 +233,13 @@ func TestRoutes_CorrectRestartedProxyWithOldSplit(t *testing.T) {
 		r.writeFile(file, old)
 		r.startProxy()
 		r.waitForRouteStatus("corrected after a restart")
-		waitFor(t, "it has the new split", func() bool { return r.requestBackend(userCookieHeader(0)) == "stable" })
+		waitFor(t, "it has the new split", func() bool { return r.backendReachedBy(userCookieHeader(0)) == "stable" })
 	})
 }
 
 func TestRoutes_ReportFailedReload(t *testing.T) {
 	t.Parallel()
-	r := newProxyFixture(t, nginxSplitClients)
+	r := newProxyFixtureWithShopRoute(t, nginxSplitClients)
 	r.startEdgeAndProxy()
 	r.setCanaryPercent(100)
 	r.replaceInFile("nginx-split-clients.conf", "events", "evnets")
@@ -251,7 +251,7 @@ func TestRoutes_ReportFailedReload(t *testing.T) {
 
 func TestRoutes_ReportEnvoyRejection(t *testing.T) {
 	t.Parallel()
-	r := newProxyFixture(t, envoy)
+	r := newProxyFixtureWithShopRoute(t, envoy)
 	r.replaceInFile(r.proxiesFile, "targets:", "targets:\n    own: []")
 	taken, err := net.Listen("tcp", r.listenAddress)
 	require.NoError(t, err)
@@ -262,16 +262,16 @@ func TestRoutes_ReportEnvoyRejection(t *testing.T) {
 	r.waitForRouteStatus("no xDS client")
 	r.startProxy()
 	r.setCanaryPercent(100)
-	r.createRoute("stable=shop-v1,canary=own")
+	r.createShopRouteForCheckout("stable=shop-v1,canary=own")
 	require.Regexp(t, `shop-v2 100% +Envoy client "envoy-1" rejected .*'own'`, r.waitForRouteStatus("NACK"))
-	require.Equal(t, "canary", r.requestBackend(userCookieHeader(0)))
+	require.Equal(t, "canary", r.backendReachedBy(userCookieHeader(0)))
 	r.runCLI("flag", "kill", "checkout")
 	r.waitForRouteStatus("in effect")
 }
 
 func TestRoutes_ReachCustomEnvoyListenerOverMutualTLS(t *testing.T) {
 	t.Parallel()
-	r := newProxyFixture(t, envoy)
+	r := newProxyFixtureWithShopRoute(t, envoy)
 	_, err := certificate.Make(r.folder, certificate.Subject{Names: []string{"edge"}},
 		certificate.Subject{Names: []string{"envoy"}, Client: true})
 	require.NoError(t, err)
@@ -301,15 +301,15 @@ func TestRoutes_ReachCustomEnvoyListenerOverMutualTLS(t *testing.T) {
 `)
 	r.startEdgeAndProxy()
 	r.setCanaryPercent(50)
-	for i, want := range r.server.variantsFromSDK(t)[:100] {
-		require.Equal(t, want, r.requestBackend(userCookieHeader(i)), userID(i))
+	for i, want := range r.server.checkoutVariantsFromSDK(t)[:100] {
+		require.Equal(t, want, r.backendReachedBy(userCookieHeader(i)), userID(i))
 	}
 }
 
 // Writing the file is not enough: nginx must be running and must have loaded it.
 func TestRoutes_ReadBackFromNginx(t *testing.T) {
 	t.Parallel()
-	r := newProxyFixture(t, nginx)
+	r := newProxyFixtureWithShopRoute(t, nginx)
 	r.startEdgeAndProxy()
 	r.setCanaryPercent(100)
 	r.stopProxy()

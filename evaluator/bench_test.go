@@ -51,10 +51,13 @@ func coreBenchCases() []benchCase {
 		{name: "split half", flag: `{"key":"f",` + onOffFields + `,"default":` + evenSplitJSON + `}`},
 		{
 			name: "list of 10000",
-			flag: flagWithRule("f", `{"attribute":"targetingKey","operator":"in","values":[`+quotedStringList("user-", 10_000)+`]}`),
+			flag: flagServingOnIfClauses(
+				"f",
+				`{"attribute":"targetingKey","operator":"in","values":[`+quotedStringList("user-", 10_000)+`]}`,
+			),
 		},
 		{
-			name: "segment of 10000", flag: flagWithRule("f", `{"operator":"segment","values":["s"]}`),
+			name: "segment of 10000", flag: flagServingOnIfClauses("f", `{"operator":"segment","values":["s"]}`),
 			more: []string{`{"key":"s","include":[` + quotedStringList("user-", 10_000) + `]}`},
 		},
 		{
@@ -71,7 +74,7 @@ func benchSnapshot(t testing.TB, s benchCase) *evaluator.Snapshot {
 	for i := range 1000 {
 		texts = append(texts, fmt.Sprintf(`{"key":"other-%d",%s,"default":{"variant":"on"}}`, i, onOffFields))
 	}
-	return snapshotOf(t, texts...)
+	return snapshotAtRevision7(t, texts...)
 }
 
 // mustNotAllocate fails the benchmark if run allocates.

@@ -44,7 +44,7 @@ func readCases(t testing.TB, path string) (caseFile, *evaluator.Snapshot) {
 	for _, definition := range append(file.Flags, file.Segments...) {
 		texts = append(texts, string(definition))
 	}
-	return file, snapshotOf(t, texts...)
+	return file, snapshotAtRevision7(t, texts...)
 }
 
 func (e expectation) requireMatches(t testing.TB, r evaluator.Result) {

@@ -20,9 +20,9 @@ func fieldsAndCodes(p evaluator.Problems) []string {
 	return list
 }
 
-func flagWithClause(clause string) string { return flagWithRule("f", clause) }
+func flagFServingOnIf(clause string) string { return flagServingOnIfClauses("f", clause) }
 
-func flagWithSplit(split string) string {
+func flagFWithSplit(split string) string {
 	return `{"key":"f",` + onOffFields + `,"default":{"split":{` + split + `}}}`
 }
 
@@ -87,48 +87,48 @@ func TestFlagCheck_ReportsFieldAndCode(t *testing.T) {
 			"both variant and split", `{"key":"f",` + onOffFields + `,"default":{"variant":"on","split":{` + evenWeights + `}}}`,
 			"/default flag.serve.both",
 		},
-		{"weights sum", flagWithSplit(`"weights":[{"variant":"on","weight":50000}]`), "/default/split/weights flag.weights.sum"},
-		{"no weights", flagWithSplit(`"weights":[]`), "/default/split/weights flag.weights.sum"},
-		{"negative weight", flagWithSplit(`"weights":[{"variant":"on","weight":-1},{"variant":"off","weight":100001}]`),
+		{"weights sum", flagFWithSplit(`"weights":[{"variant":"on","weight":50000}]`), "/default/split/weights flag.weights.sum"},
+		{"no weights", flagFWithSplit(`"weights":[]`), "/default/split/weights flag.weights.sum"},
+		{"negative weight", flagFWithSplit(`"weights":[{"variant":"on","weight":-1},{"variant":"off","weight":100001}]`),
 			"/default/split/weights/0/weight flag.weights.range /default/split/weights/1/weight flag.weights.range"},
-		{"weight twice", flagWithSplit(`"weights":[{"variant":"on","weight":50000},{"variant":"on","weight":50000}]`),
+		{"weight twice", flagFWithSplit(`"weights":[{"variant":"on","weight":50000},{"variant":"on","weight":50000}]`),
 			"/default/split/weights/1/variant flag.weights.duplicate"},
-		{"weight of an unknown variant", flagWithSplit(`"weights":[{"variant":"blue","weight":100000}]`),
+		{"weight of an unknown variant", flagFWithSplit(`"weights":[{"variant":"blue","weight":100000}]`),
 			"/default/split/weights/0/variant flag.variant.unknown"},
-		{"unknown hash", flagWithSplit(`"hash":"crc","` + evenWeights[1:]), "/default/split/hash flag.split.hash"},
-		{"unknown missing variant", flagWithSplit(`"missing":"blue","` + evenWeights[1:]), "/default/split/missing flag.variant.unknown"},
+		{"unknown hash", flagFWithSplit(`"hash":"crc","` + evenWeights[1:]), "/default/split/hash flag.split.hash"},
+		{"unknown missing variant", flagFWithSplit(`"missing":"blue","` + evenWeights[1:]), "/default/split/missing flag.variant.unknown"},
 		{
 			"ranges with a gap",
-			flagWithSplit(evenWeights +
+			flagFWithSplit(evenWeights +
 				`,"ranges":[{"variant":"on","from":0,"to":2147483648},{"variant":"off","from":2147483649,"to":4294967296}]`),
 			"/default/split/ranges flag.ranges.cover",
 		},
 		{
 			"ranges that overlap",
-			flagWithSplit(evenWeights +
+			flagFWithSplit(evenWeights +
 				`,"ranges":[{"variant":"on","from":0,"to":2147483648},{"variant":"off","from":2147483647,"to":4294967296}]`),
 			"/default/split/ranges flag.ranges.cover",
 		},
 		{
 			"ranges that end early",
-			flagWithSplit(evenWeights +
+			flagFWithSplit(evenWeights +
 				`,"ranges":[{"variant":"on","from":0,"to":2147483648},{"variant":"off","from":2147483648,"to":4294967295}]`),
 			"/default/split/ranges flag.ranges.cover",
 		},
 		{
 			"ranges of other sizes",
-			flagWithSplit(evenWeights +
+			flagFWithSplit(evenWeights +
 				`,"ranges":[{"variant":"on","from":0,"to":1147483648},{"variant":"off","from":1147483648,"to":4294967296}]`),
 			"/default/split/ranges flag.ranges.size /default/split/ranges flag.ranges.size",
 		},
 		{
 			"range of a variant without weight",
-			flagWithSplit(`"weights":[{"variant":"on","weight":100000}],"ranges":[{"variant":"off","from":0,"to":4294967296}]`),
+			flagFWithSplit(`"weights":[{"variant":"on","weight":100000}],"ranges":[{"variant":"off","from":0,"to":4294967296}]`),
 			"/default/split/ranges/0/variant flag.ranges.variant",
 		},
 		{
 			"range beyond the space",
-			flagWithSplit(`"weights":[{"variant":"on","weight":100000}],"ranges":[{"variant":"on","from":0,"to":4294967297}]`),
+			flagFWithSplit(`"weights":[{"variant":"on","weight":100000}],"ranges":[{"variant":"on","from":0,"to":4294967297}]`),
 			"/default/split/ranges/0 flag.ranges.order",
 		},
 		{"own prerequisite", flag(`"prerequisites":[{"flag":"f","variants":["on"]}]`), "/prerequisites/0/flag flag.prerequisites.self"},
@@ -147,32 +147,32 @@ func TestFlagCheck_ReportsFieldAndCode(t *testing.T) {
 			flag(`"rules":[` + repeat(65, func(i int) string { return fmt.Sprintf(`{"id":"r%d","then":{"variant":"on"}}`, i) }) + `]`),
 			"/rules flag.rules.many",
 		},
-		{"33 clauses", flagWithClause(repeat(33, func(int) string { return `{"attribute":"a","operator":"exists"}` })),
+		{"33 clauses", flagFServingOnIf(repeat(33, func(int) string { return `{"attribute":"a","operator":"exists"}` })),
 			"/rules/0/if flag.clauses.many"},
-		{"unknown operator", flagWithClause(`{"attribute":"a","operator":"eq","values":[1]}`), "/rules/0/if/0/operator flag.operator"},
-		{"no attribute", flagWithClause(`{"operator":"in","values":[1]}`), "/rules/0/if/0/attribute flag.attribute.missing"},
-		{"bad pointer", flagWithClause(`{"attribute":"/a~2","operator":"in","values":[1]}`), "/rules/0/if/0/attribute flag.attribute"},
-		{"exists with values", flagWithClause(`{"attribute":"a","operator":"exists","values":[1]}`),
+		{"unknown operator", flagFServingOnIf(`{"attribute":"a","operator":"eq","values":[1]}`), "/rules/0/if/0/operator flag.operator"},
+		{"no attribute", flagFServingOnIf(`{"operator":"in","values":[1]}`), "/rules/0/if/0/attribute flag.attribute.missing"},
+		{"bad pointer", flagFServingOnIf(`{"attribute":"/a~2","operator":"in","values":[1]}`), "/rules/0/if/0/attribute flag.attribute"},
+		{"exists with values", flagFServingOnIf(`{"attribute":"a","operator":"exists","values":[1]}`),
 			"/rules/0/if/0/values flag.clause.field"},
-		{"exists with ifMissing", flagWithClause(`{"attribute":"a","operator":"exists","ifMissing":true}`),
+		{"exists with ifMissing", flagFServingOnIf(`{"attribute":"a","operator":"exists","ifMissing":true}`),
 			"/rules/0/if/0/ifMissing flag.clause.field"},
-		{"segment with an attribute", flagWithClause(`{"attribute":"a","operator":"segment","values":["s"]}`),
+		{"segment with an attribute", flagFServingOnIf(`{"attribute":"a","operator":"segment","values":["s"]}`),
 			"/rules/0/if/0/attribute flag.clause.field"},
-		{"ignoreCase of numbers", flagWithClause(`{"attribute":"a","operator":"lt","values":[1],"ignoreCase":true}`),
+		{"ignoreCase of numbers", flagFServingOnIf(`{"attribute":"a","operator":"lt","values":[1],"ignoreCase":true}`),
 			"/rules/0/if/0/ignoreCase flag.clause.field"},
-		{"coerce of a prerequisite", flagWithClause(`{"attribute":"g","operator":"prerequisite","values":["on"],"coerce":true}`),
+		{"coerce of a prerequisite", flagFServingOnIf(`{"attribute":"g","operator":"prerequisite","values":["on"],"coerce":true}`),
 			"/rules/0/if/0/coerce flag.clause.field"},
-		{"in with an object", flagWithClause(`{"attribute":"a","operator":"in","values":[{}]}`), "/rules/0/if/0/values/0 flag.value.type"},
-		{"empty prefix", flagWithClause(`{"attribute":"a","operator":"starts-with","values":["x",""]}`),
+		{"in with an object", flagFServingOnIf(`{"attribute":"a","operator":"in","values":[{}]}`), "/rules/0/if/0/values/0 flag.value.type"},
+		{"empty prefix", flagFServingOnIf(`{"attribute":"a","operator":"starts-with","values":["x",""]}`),
 			"/rules/0/if/0/values/1 flag.value.type"},
-		{"number as text", flagWithClause(`{"attribute":"a","operator":"lt","values":["1"]}`), "/rules/0/if/0/values/0 flag.value.type"},
-		{"date without zone", flagWithClause(`{"attribute":"a","operator":"before","values":["2026-01-01"]}`),
+		{"number as text", flagFServingOnIf(`{"attribute":"a","operator":"lt","values":["1"]}`), "/rules/0/if/0/values/0 flag.value.type"},
+		{"date without zone", flagFServingOnIf(`{"attribute":"a","operator":"before","values":["2026-01-01"]}`),
 			"/rules/0/if/0/values/0 flag.value.date"},
-		{"version with v", flagWithClause(`{"attribute":"a","operator":"semver-eq","values":["v1.0.0"]}`),
+		{"version with v", flagFServingOnIf(`{"attribute":"a","operator":"semver-eq","values":["v1.0.0"]}`),
 			"/rules/0/if/0/values/0 flag.value.version"},
-		{"version of four parts", flagWithClause(`{"attribute":"a","operator":"semver-eq","values":["1.0.0.0"],"coerce":true}`),
+		{"version of four parts", flagFServingOnIf(`{"attribute":"a","operator":"semver-eq","values":["1.0.0.0"],"coerce":true}`),
 			"/rules/0/if/0/values/0 flag.value.version"},
-		{"mapped prefix", flagWithClause(`{"attribute":"a","operator":"cidr","values":["::ffff:10.0.0.0/104"]}`),
+		{"mapped prefix", flagFServingOnIf(`{"attribute":"a","operator":"cidr","values":["::ffff:10.0.0.0/104"]}`),
 			"/rules/0/if/0/values/0 flag.value.cidr"},
 		{
 			"a weight without a variant in a default",
@@ -185,25 +185,25 @@ func TestFlagCheck_ReportsFieldAndCode(t *testing.T) {
 				`,"rules":[{"id":"r","then":{"split":{"weights":[{"weight":100000}]}}}],"default":{"variant":"off"}}`,
 			"/rules/0/then/split/weights/0/variant flag.weights.variant",
 		},
-		{"share of whom", flagWithClause(`{"attribute":"a","operator":"share","values":["20%"]}`), "/rules/0/if/0/salt flag.salt.missing"},
-		{"salt of a list", flagWithClause(`{"attribute":"a","operator":"in","values":["x"],"salt":"s"}`),
+		{"share of whom", flagFServingOnIf(`{"attribute":"a","operator":"share","values":["20%"]}`), "/rules/0/if/0/salt flag.salt.missing"},
+		{"salt of a list", flagFServingOnIf(`{"attribute":"a","operator":"in","values":["x"],"salt":"s"}`),
 			"/rules/0/if/0/salt flag.clause.field"},
-		{"prefix too long", flagWithClause(`{"attribute":"a","operator":"cidr","values":["10.0.0.0/33"]}`),
+		{"prefix too long", flagFServingOnIf(`{"attribute":"a","operator":"cidr","values":["10.0.0.0/33"]}`),
 			"/rules/0/if/0/values/0 flag.value.cidr"},
-		{"look-ahead", flagWithClause(`{"attribute":"a","operator":"matches","values":["a(?=b)"]}`), "/rules/0/if/0/values/0 flag.pattern"},
-		{"back-reference", flagWithClause(`{"attribute":"a","operator":"matches","values":["(a)\\1"]}`),
+		{"look-ahead", flagFServingOnIf(`{"attribute":"a","operator":"matches","values":["a(?=b)"]}`), "/rules/0/if/0/values/0 flag.pattern"},
+		{"back-reference", flagFServingOnIf(`{"attribute":"a","operator":"matches","values":["(a)\\1"]}`),
 			"/rules/0/if/0/values/0 flag.pattern"},
-		{"long pattern", flagWithClause(`{"attribute":"a","operator":"matches","values":["` + strings.Repeat("a", 257) + `"]}`),
+		{"long pattern", flagFServingOnIf(`{"attribute":"a","operator":"matches","values":["` + strings.Repeat("a", 257) + `"]}`),
 			"/rules/0/if/0/values/0 flag.pattern.long"},
-		{"costly pattern", flagWithClause(`{"attribute":"a","operator":"matches","values":["a{300}"]}`),
+		{"costly pattern", flagFServingOnIf(`{"attribute":"a","operator":"matches","values":["a{300}"]}`),
 			"/rules/0/if/0/values/0 flag.pattern.cost"},
-		{"five patterns", flagWithClause(`{"attribute":"a","operator":"matches","values":["a","b","c","d","e"]}`),
+		{"five patterns", flagFServingOnIf(`{"attribute":"a","operator":"matches","values":["a","b","c","d","e"]}`),
 			"/rules/0/if/0/values/4 flag.patterns"},
-		{"long value", flagWithClause(`{"attribute":"a","operator":"in","values":["` + strings.Repeat("a", 1025) + `"]}`),
+		{"long value", flagFServingOnIf(`{"attribute":"a","operator":"in","values":["` + strings.Repeat("a", 1025) + `"]}`),
 			"/rules/0/if/0/values/0 flag.value.size"},
-		{"10,001 values", flagWithClause(`{"attribute":"a","operator":"in","values":[` + strings.Repeat("1,", 10_000) + `1]}`),
+		{"10,001 values", flagFServingOnIf(`{"attribute":"a","operator":"in","values":[` + strings.Repeat("1,", 10_000) + `1]}`),
 			"/rules/0/if/0/values flag.values.many"},
-		{"bad segment key", flagWithClause(`{"operator":"segment","values":["a b"]}`), "/rules/0/if/0/values/0 flag.key"},
+		{"bad segment key", flagFServingOnIf(`{"operator":"segment","values":["a b"]}`), "/rules/0/if/0/values/0 flag.key"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			f := decodeFlag(t, c.text)
@@ -215,7 +215,7 @@ func TestFlagCheck_ReportsFieldAndCode(t *testing.T) {
 	}
 	require.Empty(t, decodeFlag(t, kind("object", `{"key":"a","value":`+deep+`}`)).Check(), "32 levels")
 	require.Empty(t, decodeFlag(t, flag(`"temporary":true,"expires":"2026-12-31","metadata":{"a":1,"b":"x","c":true}`)).Check())
-	require.Empty(t, decodeFlag(t, flagWithClause(`{"attribute":"a","operator":"in","values":[]}`)).Check(), "no values are allowed")
+	require.Empty(t, decodeFlag(t, flagFServingOnIf(`{"attribute":"a","operator":"in","values":[]}`)).Check(), "no values are allowed")
 }
 
 func TestSegmentCheck_ReportsFieldAndCode(t *testing.T) {
@@ -281,7 +281,7 @@ func TestFlagCheck_SuggestsOperator(t *testing.T) {
 		"notExists": "use exists with negate: true; ", "isNotOneOf": "use in with negate: true; ", "regex": "use matches; ",
 		"semverLte": "use semver-lte; ", ">=": "use gte; ", "": "use one of in, starts-with, ", "nothing": "use one of in, ",
 	} {
-		message := decodeFlag(t, flagWithClause(`{"attribute":"a","operator":"`+name+`","values":["x"]}`)).Check().Error()
+		message := decodeFlag(t, flagFServingOnIf(`{"attribute":"a","operator":"`+name+`","values":["x"]}`)).Check().Error()
 		require.Contains(t, message, want, name)
 		require.Contains(t, message, "semver-gte, cidr, share, exists, segment, prerequisite", name)
 	}
@@ -298,7 +298,7 @@ func TestLint_ReportsWarnings(t *testing.T) {
 	require.Empty(t, f.LintExpiry(time.Date(2026, 5, 1, 23, 0, 0, 0, time.UTC)))
 	require.Equal(t, []string{"/expires lint.expired"}, fieldsAndCodes(f.LintExpiry(time.Date(2026, 5, 2, 0, 0, 0, 0, time.UTC))))
 	segments := []*evaluator.Segment{{Key: "used"}, {Key: "unused"}}
-	user := decodeFlag(t, flagWithClause(`{"operator":"segment","values":["used"]}`))
+	user := decodeFlag(t, flagFServingOnIf(`{"operator":"segment","values":["used"]}`))
 	require.Equal(t, []string{"unused"}, evaluator.UnusedSegments([]*evaluator.Flag{user}, segments))
 }
 

@@ -17,11 +17,11 @@ func TestEvaluate_StopsCyclesAtDepthLimit(t *testing.T) {
 		return fmt.Sprintf(`{"key":%q,%s,"prerequisites":[{"flag":%q,"variants":["on"]}],"default":{"variant":"on"}}`,
 			key, onOffFields, other)
 	}
-	s := snapshotOf(t, needs("a", "b"), needs("b", "a"),
-		flagWithRule("asks", `{"operator":"segment","values":["x"]}`),
+	s := snapshotAtRevision7(t, needs("a", "b"), needs("b", "a"),
+		flagServingOnIfClauses("asks", `{"operator":"segment","values":["x"]}`),
 		`{"key":"x","rules":[{"if":[{"operator":"segment","values":["y"]}]}]}`,
 		`{"key":"y","rules":[{"if":[{"operator":"segment","values":["x"]}]}]}`,
-		flagWithRule("through", `{"operator":"segment","values":["z"]}`),
+		flagServingOnIfClauses("through", `{"operator":"segment","values":["z"]}`),
 		`{"key":"z","rules":[{"if":[{"attribute":"through","operator":"prerequisite","values":["on"]}]}]}`)
 	c := evaluator.NewContext("u")
 	require.Equal(t, evaluator.ReasonPrerequisiteFailed, s.Evaluate("a", c).Reason)
@@ -45,9 +45,13 @@ func TestEvaluate_SupportsMaximumDepth(t *testing.T) {
 		if i > 0 {
 			text = fmt.Sprintf(`{"key":"s%d","rules":[{"if":[{"operator":"segment","values":["s%d"]}]}]}`, i, i-1)
 		}
-		texts = append(texts, text, flagWithRule(fmt.Sprintf("in-s%d", i), fmt.Sprintf(`{"operator":"segment","values":["s%d"]}`, i)))
+		texts = append(
+			texts,
+			text,
+			flagServingOnIfClauses(fmt.Sprintf("in-s%d", i), fmt.Sprintf(`{"operator":"segment","values":["s%d"]}`, i)),
+		)
 	}
-	s, c := snapshotOf(t, texts...), evaluator.NewContext("u")
+	s, c := snapshotAtRevision7(t, texts...), evaluator.NewContext("u")
 	require.Equal(t, "on", s.Evaluate("f8", c).Variant, "eight flags below it")
 	require.Equal(t, evaluator.ReasonPrerequisiteFailed, s.Evaluate("f9", c).Reason)
 	require.Equal(t, "on", s.Evaluate("in-s3", c).Variant, "four segments")
@@ -69,15 +73,18 @@ func TestEvaluate_TerminatesOnPrerequisiteLattice(t *testing.T) {
 				level, i, onOffFields, strings.Join(needs, ",")))
 		}
 	}
-	s, c := snapshotOf(t, texts...), evaluator.NewContext("u")
+	s, c := snapshotAtRevision7(t, texts...), evaluator.NewContext("u")
 	require.Equal(t, "on", s.Evaluate("l2-0", c).Variant)
 	require.Equal(t, evaluator.ReasonPrerequisiteFailed, s.Evaluate("l7-0", c).Reason)
 	requireNoAllocations(t, func() { s.Evaluate("l7-0", c) })
 }
 
 func TestEvaluate_ResolvesReferencesLate(t *testing.T) {
-	s := snapshotOf(t, `{"key":"f",`+onOffFields+`,"prerequisites":[{"flag":"later","variants":["on"]}],"default":{"variant":"on"}}`,
-		flagWithRule("g", `{"operator":"segment","values":["later"],"negate":true}`))
+	s := snapshotAtRevision7(
+		t,
+		`{"key":"f",`+onOffFields+`,"prerequisites":[{"flag":"later","variants":["on"]}],"default":{"variant":"on"}}`,
+		flagServingOnIfClauses("g", `{"operator":"segment","values":["later"],"negate":true}`),
+	)
 	c := evaluator.NewContext("u")
 	require.Equal(t, evaluator.ReasonPrerequisiteFailed, s.Evaluate("f", c).Reason)
 	require.Equal(t, "on", s.Evaluate("g", c).Variant)
@@ -104,7 +111,7 @@ func TestEvaluate_NeverAllocates(t *testing.T) {
 		`{"attribute":"/o/p","operator":"in","values":["x"]}`,
 		`{"operator":"segment","values":["s"]}`,
 	} {
-		s := snapshotOf(t, flagWithRule("f", clause),
+		s := snapshotAtRevision7(t, flagServingOnIfClauses("f", clause),
 			`{"key":"s","by":"a","include":["1","x"],"rules":[{"if":[{"attribute":"a","operator":"exists"}]}]}`)
 		attributeValues := []string{
 			`"` + long + `"`, `"ABCD"`, `1.5`, `12345678901`, `1e300`, `"1e999"`,

@@ -30,7 +30,7 @@ func requireGolden(t *testing.T, name string, got []byte) {
 
 // This covers the content of explanations. TestEvaluate_SharedCases checks that their results equal those of Evaluate.
 func TestExplain_MatchesGoldenFile(t *testing.T) {
-	s := snapshotOf(
+	s := snapshotAtRevision7(
 		t,
 		`{"key":"checkout","type":"string","enabled":true,"off":"old","variants":[{"key":"old","value":"classic"},{"key":"new","value":"express"}],
 		  "prerequisites":[{"flag":"payments","variants":["on"]}],
@@ -64,7 +64,7 @@ func TestExplain_MatchesGoldenFile(t *testing.T) {
 
 // During an outage, the explanation must name the kill instead of claiming that the flag has no rules.
 func TestExplain_NamesKill(t *testing.T) {
-	s := snapshotOf(t, `{"key":"killed",`+onOffFields+`,"default":{"variant":"off","label":"kill"}}`,
+	s := snapshotAtRevision7(t, `{"key":"killed",`+onOffFields+`,"default":{"variant":"off","label":"kill"}}`,
 		`{"key":"behind",`+onOffFields+`,"prerequisites":[{"flag":"killed","variants":["on"]}],"default":{"variant":"on"}}`)
 	c := evaluator.NewContext("u")
 	require.Equal(t, "the flag is killed; this flag serves its off variant off", s.Explain("killed", c).Steps[0].Why)
@@ -72,7 +72,10 @@ func TestExplain_NamesKill(t *testing.T) {
 }
 
 func TestExplain_TruncatesLongValueLists(t *testing.T) {
-	s := snapshotOf(t, flagWithRule("f", `{"attribute":"plan","operator":"in","negate":true,"values":[`+quotedStringList("p", 12)+`]}`))
+	s := snapshotAtRevision7(
+		t,
+		flagServingOnIfClauses("f", `{"attribute":"plan","operator":"in","negate":true,"values":[`+quotedStringList("p", 12)+`]}`),
+	)
 	clause := s.Explain("f", evaluator.NewContext("u")).Steps[0].Clauses[0]
 	require.Equal(t, `["p0","p1","p2","p3","p4"] and 7 more`, clause.Asked)
 	require.True(t, clause.Negate)
@@ -123,7 +126,7 @@ func TestExplain_DiagnosesCause(t *testing.T) {
 		{`{"attribute":"nothing","operator":"in","values":["pro"]}`, `{"account":{"plan":"pro"}}`,
 			`nothing in is false: the attribute or prerequisite result is missing`},
 	} {
-		s := snapshotOf(t, flagWithRule("f", c.clause), staff)
+		s := snapshotAtRevision7(t, flagServingOnIfClauses("f", c.clause), staff)
 		why := s.Explain("f", parseContext(t, c.context)).Steps[0].Why
 		require.Contains(t, why, c.want, c.clause)
 		if strings.HasSuffix(c.want, "false") || strings.HasSuffix(c.want, "missing") {

@@ -33,8 +33,8 @@ func compileSegment(t testing.TB, text string) *evaluator.CompiledSegment {
 	return c
 }
 
-// snapshotOf compiles flags and segments, distinguished by their fields, into a snapshot at revision 7.
-func snapshotOf(t testing.TB, texts ...string) *evaluator.Snapshot {
+// snapshotAtRevision7 compiles flags and segments, distinguished by their fields, into a snapshot at revision 7.
+func snapshotAtRevision7(t testing.TB, texts ...string) *evaluator.Snapshot {
 	t.Helper()
 	changes := evaluator.Changes{Revision: 7, At: 1000}
 	for _, text := range texts {
@@ -59,8 +59,8 @@ func parseContext(t testing.TB, text string) *evaluator.Context {
 // onOffFields holds the JSON fields of an enabled boolean flag with the variants on and off.
 const onOffFields = `"type":"boolean","enabled":true,"off":"off","variants":[{"key":"on","value":true},{"key":"off","value":false}]`
 
-// flagWithRule is a boolean flag with one rule, whose clauses are given.
-func flagWithRule(key, clauses string) string {
+// flagServingOnIfClauses is a boolean flag with one rule, whose clauses are given.
+func flagServingOnIfClauses(key, clauses string) string {
 	return `{"key":"` + key + `",` + onOffFields + `,"rules":[{"id":"r","if":[` + clauses +
 		`],"then":{"variant":"on"}}],"default":{"variant":"off"}}`
 }

@@ -17,7 +17,10 @@ func TestShareOperator_ValidatesPercentageSyntax(t *testing.T) {
 		"100.001%": false, "0-101%": false, "20": false, "20 %": false, "20%-40%": false, "-20%": false, "1e1%": false,
 		"0.0005%": false, "5.%": false, ".5%": false, "%": false, "": false, "٢%": false,
 	} {
-		problems := decodeFlag(t, flagWithRule("f", fmt.Sprintf(`{"attribute":"a","operator":"share","values":[%q],"salt":"s"}`, text))).
+		problems := decodeFlag(
+			t,
+			flagServingOnIfClauses("f", fmt.Sprintf(`{"attribute":"a","operator":"share","values":[%q],"salt":"s"}`, text)),
+		).
 			Check()
 		require.Equal(t, good, len(problems) == 0, "%q: %v", text, problems)
 		if !good {
@@ -33,10 +36,10 @@ func TestShareOperator_UsesSameBucketsAsSplit(t *testing.T) {
 		from := rapid.IntRange(0, 99_999).Draw(rt, "from")
 		to := rapid.IntRange(from+1, 100_000).Draw(rt, "to")
 		percent := func(units int) string { return fmt.Sprintf("%d.%03d", units/1000, units%1000) }
-		s := snapshotOf(t,
-			flagWithRule("share", fmt.Sprintf(`{"attribute":"targetingKey","operator":"share","values":["%s-%s%%"],"salt":%q}`,
+		s := snapshotAtRevision7(t,
+			flagServingOnIfClauses("share", fmt.Sprintf(`{"attribute":"targetingKey","operator":"share","values":["%s-%s%%"],"salt":%q}`,
 				percent(from), percent(to), salt)),
-			flagWithRule("first",
+			flagServingOnIfClauses("first",
 				fmt.Sprintf(`{"attribute":"targetingKey","operator":"share","values":["%s%%"],"salt":%q}`, percent(to), salt)),
 			fmt.Sprintf(
 				`{"key":"split",%s,"default":{"split":{"salt":%q,"weights":[{"variant":"on","weight":%d},{"variant":"off","weight":%d}]}}}`,

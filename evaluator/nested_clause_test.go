@@ -26,7 +26,7 @@ func TestFlagCheck_RejectsInvalidClauseOptions(t *testing.T) {
 		{`{"attribute":"a","operator":"share","values":["1%"],"salt":"s","hash":"goff/0"}`, "/hash"},
 		{`{"attribute":"a","operator":"share","values":["1%"],"salt":"s","hash":"flagsmith/5"}`, "/hash"},
 	} {
-		f, err := evaluator.DecodeFlag([]byte(flagWithRule("f", c[0])))
+		f, err := evaluator.DecodeFlag([]byte(flagServingOnIfClauses("f", c[0])))
 		require.NoError(t, err)
 		problems := f.Check()
 		require.Len(t, problems, 1, c[0])

@@ -23,7 +23,11 @@ func TestOperators_ManualExamplesMatch(t *testing.T) {
 			more += `,"salt":"early-adopters"`
 		}
 		clause := `{"attribute":"a","operator":"` + operator + `","values":` + cmp.Or(values, "[]") + more + `}`
-		return snapshotOf(t, flagWithRule("f", clause)).Evaluate("f", parseContext(t, `{"a":`+attribute+`}`)).Variant == "on"
+		return snapshotAtRevision7(
+			t,
+			flagServingOnIfClauses("f", clause),
+		).Evaluate("f", parseContext(t, `{"a":`+attribute+`}`)).
+			Variant == "on"
 	}
 	var named []string
 	for _, cells := range operatorTableRow.FindAllStringSubmatch(string(page), -1) {

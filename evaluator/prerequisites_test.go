@@ -15,12 +15,12 @@ func TestVisitPrerequisites_VisitsOnlyEvaluatedFlags(t *testing.T) {
 	}
 	needs := func(key string) string { return fmt.Sprintf(`{"flag":%q,"variants":["on"]}`, key) }
 	const clause = `{"attribute":"yes","operator":"prerequisite","values":["on"]}`
-	s := snapshotOf(t, serves("yes", "on", ""), serves("no", "off", ""),
+	s := snapshotAtRevision7(t, serves("yes", "on", ""), serves("no", "off", ""),
 		serves("direct", "on", needs("yes")), serves("indirect", "on", needs("direct")),
 		serves("stops", "on", needs("no")+","+needs("yes")),
-		flagWithRule("clause", clause), flagWithRule("group", `{"operator":"any","clauses":[`+clause+`]}`),
-		flagWithRule("unreached", `{"attribute":"plan","operator":"exists"},`+clause),
-		flagWithRule("segments", `{"operator":"segment","values":["outer"]}`),
+		flagServingOnIfClauses("clause", clause), flagServingOnIfClauses("group", `{"operator":"any","clauses":[`+clause+`]}`),
+		flagServingOnIfClauses("unreached", `{"attribute":"plan","operator":"exists"},`+clause),
+		flagServingOnIfClauses("segments", `{"operator":"segment","values":["outer"]}`),
 		`{"key":"outer","rules":[{"if":[{"operator":"segment","values":["inner"]}]}]}`, `{"key":"inner","rules":[{"if":[`+clause+`]}]}`)
 	c := evaluator.NewContext("ann")
 	for key, want := range map[string][]string{

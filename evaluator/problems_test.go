@@ -15,7 +15,7 @@ func TestFlagCheck_ExplainsWrongWeightSum(t *testing.T) {
 		`[{"variant":"on","weight":50000}]`:                                   "the weights add up to 50 %, not 100 %; add 50 % (weight 50000) to one of them",
 		`[{"variant":"on","weight":100000},{"variant":"off","weight":33333}]`: "the weights add up to 133.333 %, not 100 %; subtract 33.333 % (weight 33333) from one of them",
 	} {
-		f, err := evaluator.DecodeFlag([]byte(flagWithSplit(`"weights":` + weights)))
+		f, err := evaluator.DecodeFlag([]byte(flagFWithSplit(`"weights":` + weights)))
 		require.NoError(t, err)
 		problems := f.Check()
 		require.Len(t, problems, 1)

@@ -15,7 +15,7 @@ import (
 // labeledEvenSplit serves on to half of the users who have a targeting key, with the label x.
 const labeledEvenSplit = `{"split":{"missing":"off","weights":[{"variant":"on","weight":50000},{"variant":"off","weight":50000}]},"label":"x"}`
 
-func flagWithLabeledSplit(more string) string {
+func flagFWithLabeledSplit(more string) string {
 	return `{"key":"f",` + onOffFields + more + `,"default":` + labeledEvenSplit + `}`
 }
 
@@ -41,52 +41,52 @@ func TestUnreachableReason_NamesTheCause(t *testing.T) {
 		want  string // substring of the reason; empty if the variant is reachable
 		items []string
 	}{
-		"nothing":         {"", []string{flagWithLabeledSplit("")}},
-		"a rule for some": {"", []string{flagWithLabeledSplit(behind(country))}},
+		"nothing":         {"", []string{flagFWithLabeledSplit("")}},
+		"a rule for some": {"", []string{flagFWithLabeledSplit(behind(country))}},
 		"disabled": {"the flag is disabled", []string{
-			strings.Replace(flagWithLabeledSplit(""), `"enabled":true`, `"enabled":false`, 1),
+			strings.Replace(flagFWithLabeledSplit(""), `"enabled":true`, `"enabled":false`, 1),
 		}},
-		"a rule without conditions": {`rule "front" stands before it`, []string{flagWithLabeledSplit(`,"rules":[` + allUsers + `]`)}},
+		"a rule without conditions": {`rule "front" stands before it`, []string{flagFWithLabeledSplit(`,"rules":[` + allUsers + `]`)}},
 		"a rule that splits": {`rule "front"`, []string{
-			flagWithLabeledSplit(`,"rules":[{"id":"front","then":{"split":{"weights":[{"variant":"on","weight":100000}]}}}]`),
+			flagFWithLabeledSplit(`,"rules":[{"id":"front","then":{"split":{"weights":[{"variant":"on","weight":100000}]}}}]`),
 		}},
 		"a rule for all with a key": {`rule "front"`, []string{
-			flagWithLabeledSplit(behind(`{"attribute":"targetingKey","operator":"exists"}`)),
+			flagFWithLabeledSplit(behind(`{"attribute":"targetingKey","operator":"exists"}`)),
 		}},
 		"a rule for all but a few": {"", []string{
-			flagWithLabeledSplit(behind(`{"operator":"segment","values":["few"],"negate":true}`)),
+			flagFWithLabeledSplit(behind(`{"operator":"segment","values":["few"],"negate":true}`)),
 			`{"key":"few","include":["user-1","user-2","user-3"]}`,
 		}},
 		"a rule that excludes no user": {`rule "front"`, []string{
-			flagWithLabeledSplit(behind(`{"operator":"segment","values":["none"],"negate":true}`)), `{"key":"none"}`,
+			flagFWithLabeledSplit(behind(`{"operator":"segment","values":["none"],"negate":true}`)), `{"key":"none"}`,
 		}},
 		"a prerequisite that is off": {"its prerequisite p is disabled", []string{
-			flagWithLabeledSplit(`,"prerequisites":[{"flag":"p","variants":["on"]}]`),
+			flagFWithLabeledSplit(`,"prerequisites":[{"flag":"p","variants":["on"]}]`),
 			`{"key":"p","type":"boolean","off":"off","variants":[{"key":"on","value":true},{"key":"off","value":false}],"default":{"variant":"on"}}`,
 		}},
 		"a killed prerequisite": {"its prerequisite p is killed", []string{
-			flagWithLabeledSplit(`,"prerequisites":[{"flag":"p","variants":["off"]}]`),
+			flagFWithLabeledSplit(`,"prerequisites":[{"flag":"p","variants":["off"]}]`),
 			`{"key":"p",` + onOffFields + `,"default":{"variant":"off","label":"kill"}}`,
 		}},
 		"a prerequisite never so": {"its prerequisite p serves nobody on", []string{
-			flagWithLabeledSplit(`,"prerequisites":[{"flag":"p","variants":["on"]}]`),
+			flagFWithLabeledSplit(`,"prerequisites":[{"flag":"p","variants":["on"]}]`),
 			`{"key":"p",` + onOffFields +
 				`,"rules":[{"id":"r","if":[{"operator":"segment","values":["none"]}],"then":{"variant":"on"}}],"default":{"variant":"off"}}`,
 			`{"key":"none"}`,
 		}},
 		"a prerequisite for some": {"", []string{
-			flagWithLabeledSplit(`,"prerequisites":[{"flag":"p","variants":["on"]}]`), flagWithRule("p", country),
+			flagFWithLabeledSplit(`,"prerequisites":[{"flag":"p","variants":["on"]}]`), flagServingOnIfClauses("p", country),
 		}},
 		"a rule that passes some on": {"", []string{
-			flagWithLabeledSplit(
+			flagFWithLabeledSplit(
 				`,"rules":[{"id":"front","then":{"split":{"weights":[{"variant":"off","weight":50000},{"weight":50000}]}}}]`),
 		}},
 		"a rule for who has another": {"", []string{
-			flagWithLabeledSplit(behind(`{"attribute":"p","operator":"prerequisite","values":["on"]}`)),
+			flagFWithLabeledSplit(behind(`{"attribute":"p","operator":"prerequisite","values":["on"]}`)),
 			`{"key":"p",` + onOffFields + `,"default":{"split":{"by":"other","weights":[{"variant":"on","weight":100000}]}}}`,
 		}},
 		"a prerequisite of that": {"its prerequisite p serves nobody on", []string{
-			flagWithLabeledSplit(`,"prerequisites":[{"flag":"p","variants":["on"]}]`),
+			flagFWithLabeledSplit(`,"prerequisites":[{"flag":"p","variants":["on"]}]`),
 			`{"key":"p",` + onOffFields + `,"prerequisites":[{"flag":"q","variants":["on"]}],"default":{"variant":"on"}}`,
 			`{"key":"q",` + onOffFields + `,"default":{"variant":"off"}}`,
 		}},
@@ -102,7 +102,7 @@ func TestUnreachableReason_NamesTheCause(t *testing.T) {
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := snapshotOf(t, c.items...)
+			s := snapshotAtRevision7(t, c.items...)
 			got := s.UnreachableReason("f", "x", "on", "")
 			require.Contains(t, got, c.want)
 			require.Equal(t, c.want == "", got == "", got)
@@ -147,7 +147,7 @@ func TestUnreachableReason_HasNoFalsePositives(t *testing.T) {
 			return pick(key, `{"key":"`+key+`"}`, `{"key":"`+key+`","include":["user-7"]}`,
 				`{"key":"`+key+`","exclude":["user-7"],"rules":[{"if":[{"attribute":"targetingKey","operator":"exists"}]}]}`)
 		}
-		s := snapshotOf(t, flag("f", needs), p, q, segment("s"), segment("u"))
+		s := snapshotAtRevision7(t, flag("f", needs), p, q, segment("s"), segment("u"))
 		if why := s.UnreachableReason("f", "x", "on", ""); why != "" && anyUserGetsCandidate(s) {
 			rt.Fatalf("reported as unreachable, although a user gets it: %s", why)
 		}

@@ -83,9 +83,10 @@ func generateWeights(t *rapid.T, label string, variants []string) []evaluator.We
 	return list
 }
 
-// variantPerUnit returns the first letter of each grid unit's variant. It first checks that the ranges cover the space exactly and are
+// variantInitialPerGridUnit returns the first letter of each grid unit's variant. It first checks that the ranges cover the space exactly
+// and are
 // aligned to the grid.
-func variantPerUnit(t require.TestingT, ranges []evaluator.Range) string {
+func variantInitialPerGridUnit(t require.TestingT, ranges []evaluator.Range) string {
 	sorted := slices.SortedFunc(slices.Values(ranges), func(a, b evaluator.Range) int { return cmp.Compare(a.From, b.From) })
 	owner := make([]byte, 0, gridUnits)
 	end := uint64(0)
@@ -123,7 +124,7 @@ func TestReallocate_KeepsInvariantsOverAnyHistory(t *testing.T) {
 			given := slices.Clone(ranges)
 			got := evaluator.Reallocate(ranges, next)
 			require.Equal(t, given, ranges, "the old ranges are not changed")
-			after := variantPerUnit(t, got)
+			after := variantInitialPerGridUnit(t, got)
 			for _, w := range next {
 				require.Equal(t, w.Weight, strings.Count(after, w.Variant), "sizes are the weights")
 			}
@@ -147,7 +148,11 @@ func TestReallocate_KeepsInvariantsOverAnyHistory(t *testing.T) {
 				require.Equal(t, falls, moved, "the arithmetic minimum")
 			}
 			shuffled := rapid.Permutation(next).Draw(t, "shuffled")
-			require.True(t, after == variantPerUnit(t, evaluator.Reallocate(got, shuffled)), "reordering the list moves no users")
+			require.True(
+				t,
+				after == variantInitialPerGridUnit(t, evaluator.Reallocate(got, shuffled)),
+				"reordering the list moves no users",
+			)
 			ranges, before, old = got, after, next
 		}
 	})
@@ -161,7 +166,16 @@ func TestReallocate_TwoVariantsDependOnlyOnWeights(t *testing.T) {
 			ranges = evaluator.Reallocate(ranges, generateWeights(t, "cut", variants))
 		}
 		last := generateWeights(t, "last", variants)
-		require.True(t, variantPerUnit(t, evaluator.Reallocate(nil, last)) == variantPerUnit(t, evaluator.Reallocate(ranges, last)))
+		require.True(
+			t,
+			variantInitialPerGridUnit(
+				t,
+				evaluator.Reallocate(nil, last),
+			) == variantInitialPerGridUnit(
+				t,
+				evaluator.Reallocate(ranges, last),
+			),
+		)
 	})
 }
 
@@ -181,8 +195,8 @@ func TestReallocate_RaisingAndLoweringRestoresAssignment(t *testing.T) {
 		raised := slices.Clone(list)
 		raised[riser].Weight += n
 		raised[payer].Weight -= n
-		before := variantPerUnit(t, ranges)
-		after := variantPerUnit(t, evaluator.Reallocate(evaluator.Reallocate(ranges, raised), list))
+		before := variantInitialPerGridUnit(t, ranges)
+		after := variantInitialPerGridUnit(t, evaluator.Reallocate(evaluator.Reallocate(ranges, raised), list))
 		for k := range before {
 			if (before[k] == variants[riser][0]) != (after[k] == variants[riser][0]) {
 				t.Fatalf("unit %d changed hands", k)
@@ -229,7 +243,7 @@ func TestReallocate_JoinsPiecesWithoutReassigningUsers(t *testing.T) {
 	list := percentWeights("a", 50, "b", 50)
 	joined := evaluator.Reallocate(pieces, list)
 	require.Len(t, joined, 1000)
-	require.True(t, variantPerUnit(t, pieces) == variantPerUnit(t, joined))
+	require.True(t, variantInitialPerGridUnit(t, pieces) == variantInitialPerGridUnit(t, joined))
 }
 
 // The tolerance is five standard deviations of the binomial distribution.

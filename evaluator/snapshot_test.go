@@ -202,7 +202,7 @@ func TestSnapshotFlags_IncludesTwoChangesOfOneRevision(t *testing.T) {
 }
 
 func TestSince_IsEmptyForFutureRevision(t *testing.T) {
-	s := snapshotOf(t, `{"key":"f",`+onOffFields+`,"default":{"variant":"on"}}`)
+	s := snapshotAtRevision7(t, `{"key":"f",`+onOffFields+`,"default":{"variant":"on"}}`)
 	d, ok := s.Since(900)
 	require.True(t, ok)
 	require.True(t, d.Empty())
@@ -211,7 +211,7 @@ func TestSince_IsEmptyForFutureRevision(t *testing.T) {
 
 func TestSnapshotWith_IgnoresUnchangedRecords(t *testing.T) {
 	const text = `{"key":"f",` + onOffFields + `,"default":{"variant":"on"}}`
-	s := snapshotOf(t, text)
+	s := snapshotAtRevision7(t, text)
 	prose := compileFlag(t, strings.Replace(text, `"key":"f"`, `"key":"f","description":"other words"`, 1))
 	require.Same(t, s, s.With(evaluator.Changes{Revision: 8, Flags: []*evaluator.Compiled{prose}, RemovedFlags: []string{"nobody"}}))
 }
@@ -287,8 +287,8 @@ func TestClosureRevision_FollowsDependencies(t *testing.T) {
 	s := snapshotAfterPut(evaluator.EmptySnapshot("e"), t,
 		`{"key":"base",`+onOffFields+`,"default":{"variant":"on"}}`,
 		`{"key":"top",`+onOffFields+`,"prerequisites":[{"flag":"base","variants":["on"]}],"default":{"variant":"on"}}`,
-		flagWithRule("member", `{"operator":"segment","values":["g"]}`),
-		flagWithRule("alone", `{"attribute":"a","operator":"exists"}`))
+		flagServingOnIfClauses("member", `{"operator":"segment","values":["g"]}`),
+		flagServingOnIfClauses("alone", `{"attribute":"a","operator":"exists"}`))
 	s = s.With(evaluator.Changes{Revision: 5, Segments: []*evaluator.CompiledSegment{
 		compileSegment(t, `{"key":"g","rules":[{"if":[{"attribute":"base","operator":"prerequisite","values":["on"]}]}]}`)}})
 	s = s.With(evaluator.Changes{

@@ -61,7 +61,7 @@ func BenchmarkApplyMany(b *testing.B) {
 	proposals := make([]*fsm.Proposal, len(parts))
 	entries := make([]fsm.Entry, len(parts))
 	for i, c := range parts {
-		proposals[i] = n.proposal(c)
+		proposals[i] = n.proposalFromAnn(c)
 		proposals[i].At = n.now
 		entries[i] = fsm.Entry{Index: n.store.State().Index() + 1 + uint64(i), Term: 1, Data: proposals[i].Encode()}
 	}

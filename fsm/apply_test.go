@@ -34,7 +34,7 @@ func TestLeaderEstablished_OnlyFirstSetsClusterIdentity(t *testing.T) {
 	require.Equal(t, epoch, n.store.State().Epoch())
 	require.Equal(t, clusterID, n.store.State().ClusterID())
 	require.EqualValues(t, 5, n.store.State().EstablishedTerm())
-	require.Equal(t, epoch, n.env().Snapshot().Epoch())
+	require.Equal(t, epoch, n.devEnv().Snapshot().Epoch())
 }
 
 func TestApply_RejectsWritesBeforeFirstLeader(t *testing.T) {
@@ -48,23 +48,23 @@ func TestPutFlag_DisabledByDefault(t *testing.T) {
 	n.putFlags(
 		`{"key":"checkout","type":"boolean","variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off","default":{"variant":"on"}}`,
 	)
-	r := n.evaluate("checkout")
+	r := n.evaluateForUser1("checkout")
 	require.Equal(t, evaluator.ReasonDisabled, r.Reason)
 	require.Equal(t, "off", r.Variant)
 	require.False(t, r.Value.AsBool())
 
 	receipt := n.mustApply(fsm.SetEnabled{Scope: dev, Key: "checkout", Enabled: true})
 	require.True(t, receipt.Changed)
-	require.True(t, n.evaluate("checkout").Value.AsBool())
-	require.Equal(t, n.store.State().Index(), n.evaluate("checkout").Revision)
+	require.True(t, n.evaluateForUser1("checkout").Value.AsBool())
+	require.Equal(t, n.store.State().Index(), n.evaluateForUser1("checkout").Revision)
 }
 
 func TestSetEnabled_DisabledFlagSkipsTargeting(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(flagServingOn("checkout", `,"rules":[{"id":"all","then":{"variant":"on"}}]`))
-	require.Equal(t, evaluator.ReasonTargetingMatch, n.evaluate("checkout").Reason)
+	require.Equal(t, evaluator.ReasonTargetingMatch, n.evaluateForUser1("checkout").Reason)
 	n.mustApply(fsm.SetEnabled{Scope: dev, Key: "checkout"})
-	r := n.evaluate("checkout")
+	r := n.evaluateForUser1("checkout")
 	require.Equal(t, evaluator.ReasonDisabled, r.Reason)
 	require.Equal(t, "off", r.Variant)
 }
@@ -73,7 +73,7 @@ func TestSetEnabled_DisabledFlagSkipsTargeting(t *testing.T) {
 func TestPutFlag_KeepsVariantWithoutValue(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(`{"key":"title","type":"string","enabled":true,"variants":[{"key":"in-code"}],"default":{"variant":"in-code"}}`)
-	r := n.evaluate("title")
+	r := n.evaluateForUser1("title")
 	require.False(t, r.HasValue)
 	require.Equal(t, "in-code", r.Variant)
 	require.Empty(t, r.ErrorCode)
@@ -83,11 +83,11 @@ func TestSetArchived_KeepsFlagButStopsServing(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(flagServingOn("checkout", ""))
 	n.mustApply(fsm.SetArchived{Scope: dev, Key: "checkout", Archived: true})
-	require.Equal(t, evaluator.ErrorFlagNotFound, n.evaluate("checkout").ErrorCode)
-	require.Len(t, n.env().Flags(), 1)
-	require.True(t, n.env().Content().Flags[0].Archived)
+	require.Equal(t, evaluator.ErrorFlagNotFound, n.evaluateForUser1("checkout").ErrorCode)
+	require.Len(t, n.devEnv().Flags(), 1)
+	require.True(t, n.devEnv().Content().Flags[0].Archived)
 	n.mustApply(fsm.SetArchived{Scope: dev, Key: "checkout"})
-	require.True(t, n.evaluate("checkout").Value.AsBool())
+	require.True(t, n.evaluateForUser1("checkout").Value.AsBool())
 }
 
 func TestApply_IdenticalWriteIsNoOp(t *testing.T) {
@@ -112,8 +112,8 @@ func TestApply_IdenticalWriteIsNoOp(t *testing.T) {
 	require.Equal(t, first.DomainHash(), n.store.State().DomainHash())
 	seq, _ := n.store.State().AuditHead()
 	require.EqualValues(t, 1, seq)
-	require.Equal(t, first.Index(), n.env().Revision())
-	require.Len(t, n.env().History(model.ObjectFlag, "checkout"), 1)
+	require.Equal(t, first.Index(), n.devEnv().Revision())
+	require.Len(t, n.devEnv().History(model.ObjectFlag, "checkout"), 1)
 }
 
 func TestPutFlag_RejectsTypeOrKindChange(t *testing.T) {
@@ -133,17 +133,17 @@ func TestPutFlag_RejectsCaseCollision(t *testing.T) {
 	n.requireRejected(model.KindInvalid, fsm.Batch{
 		Scope: dev, Commands: []fsm.Command{putFlagCommand(t, flagServingOn("a", "")), putFlagCommand(t, flagServingOn("A", ""))},
 	})
-	_, ok := n.env().Flag("Checkout")
+	_, ok := n.devEnv().Flag("Checkout")
 	require.False(t, ok)
 	n.mustApply(fsm.Batch{
 		Scope: dev, Commands: []fsm.Command{fsm.DeleteFlag{Scope: dev, Key: "checkout"}, putFlagCommand(t, flagServingOn("Checkout", ""))},
 	})
-	_, ok = n.env().Flag("Checkout")
+	_, ok = n.devEnv().Flag("Checkout")
 	require.True(t, ok, "a rename within one batch")
 	n.mustApply(fsm.Batch{
 		Scope: dev, Commands: []fsm.Command{fsm.DeleteFlag{Scope: dev, Key: "Checkout"}, putFlagCommand(t, flagServingOn("checkout", ""))},
 	})
-	require.Equal(t, 1, n.env().Snapshot().Len())
+	require.Equal(t, 1, n.devEnv().Snapshot().Len())
 }
 
 func TestPutFlag_InvalidDefinitionReportsFields(t *testing.T) {
@@ -181,7 +181,7 @@ func TestCreate_TenantsAndEnvironments(t *testing.T) {
 	require.True(t, ok)
 	n.mustApply(fsm.PutFlag{Scope: model.Scope{Tenant: "acme", Environment: "qa"}, Flag: decodeFlag(t, flagServingOn("checkout", ""))})
 	require.Equal(t, 1, live.Snapshot().Len(), "the pointer handed out before follows")
-	require.Zero(t, n.env().Snapshot().Len())
+	require.Zero(t, n.devEnv().Snapshot().Len())
 	n.requireRejected(model.KindExists, fsm.CreateTenant{Tenant: "acme", Name: "Other"})
 	n.requireRejected(model.KindInvalid, fsm.CreateEnvironment{Tenant: "acme", Environment: "no good"})
 }
@@ -189,23 +189,25 @@ func TestCreate_TenantsAndEnvironments(t *testing.T) {
 func TestExpectedRevision_RejectsSecondWriter(t *testing.T) {
 	n := newNode(t)
 	none, created := uint64(0), uint64(3)
-	p := n.proposal(putFlagCommand(t, flagServingOn("checkout", "")))
+	p := n.proposalFromAnn(putFlagCommand(t, flagServingOn("checkout", "")))
 	p.ExpectedRevision = &none
 	require.NoError(t, n.apply(p).Err)
 
-	again := n.proposal(putFlagCommand(t, flagServingOn("checkout", `,"name":"other"`)))
+	again := n.proposalFromAnn(putFlagCommand(t, flagServingOn("checkout", `,"name":"other"`)))
 	again.ExpectedRevision = &none
 	require.Equal(t, created, n.requireProposalRejected(model.KindExists, again).Revision)
 
 	first, second :=
-		n.proposal(fsm.SetEnabled{Scope: dev, Key: "checkout"}), n.proposal(putFlagCommand(t, flagServingOn("checkout", `,"name":"late"`)))
+		n.proposalFromAnn(
+			fsm.SetEnabled{Scope: dev, Key: "checkout"},
+		), n.proposalFromAnn(putFlagCommand(t, flagServingOn("checkout", `,"name":"late"`)))
 	first.ExpectedRevision, second.ExpectedRevision = &created, &created
 	require.NoError(t, n.apply(first).Err)
 	e := n.requireProposalRejected(model.KindConflict, second)
 	require.EqualValues(t, 5, e.Revision)
 
 	n.mustApply(fsm.DeleteFlag{Scope: dev, Key: "checkout"})
-	gone := n.proposal(putFlagCommand(t, flagServingOn("checkout", "")))
+	gone := n.proposalFromAnn(putFlagCommand(t, flagServingOn("checkout", "")))
 	gone.ExpectedRevision = &created
 	n.requireProposalRejected(model.KindConflict, gone)
 }
@@ -215,13 +217,13 @@ func TestBatch_IsAtomicAtOneRevision(t *testing.T) {
 	receipt := n.mustApply(fsm.Batch{Scope: dev, Commands: []fsm.Command{
 		putFlagCommand(t, flagWithPrerequisites("checkout", "payments")), putFlagCommand(t, flagServingOn("payments", ""))}})
 	require.True(t, receipt.Changed)
-	for _, r := range n.env().Flags() {
+	for _, r := range n.devEnv().Flags() {
 		require.Equal(t, receipt.Revision, r.Revision)
 	}
 	require.Len(t, n.store.State().Audit(0, 10), 2)
 	n.requireRejected(model.KindNotFound, fsm.Batch{Scope: dev, Commands: []fsm.Command{
 		fsm.SetEnabled{Scope: dev, Key: "checkout"}, fsm.DeleteFlag{Scope: dev, Key: "nothing"}}})
-	require.True(t, n.evaluate("checkout").Value.AsBool())
+	require.True(t, n.evaluateForUser1("checkout").Value.AsBool())
 	n.requireRejected(model.KindInvalid, fsm.Batch{Scope: dev, Commands: []fsm.Command{fsm.CreateTenant{Tenant: "x"}}})
 	elsewhere := model.Scope{Tenant: "default", Environment: "production"}
 	n.requireRejected(model.KindInvalid, fsm.Batch{Scope: dev, Commands: []fsm.Command{fsm.Kill{Scope: elsewhere, Key: "checkout"}}})
@@ -231,7 +233,7 @@ func TestApply_FencesControllerOfEarlierTerm(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(flagServingOn("checkout", ""))
 	n.term = 4
-	p := n.proposal(fsm.SetEnabled{Scope: dev, Key: "checkout"})
+	p := n.proposalFromAnn(fsm.SetEnabled{Scope: dev, Key: "checkout"})
 	p.ControllerTerm = 2
 	n.requireProposalRejected(model.KindFenced, p)
 	_, stored := n.store.State().StoredOutcome(p)
@@ -244,10 +246,10 @@ func TestApply_SystemCommandsNeedSystemActor(t *testing.T) {
 	n := newNode(t)
 	for _, c := range []fsm.Command{fsm.RaiseVersion{Version: 1}, fsm.Checksum{}, fsm.LeaderEstablished{}} {
 		n.requireRejected(model.KindDenied, c)
-		require.Error(t, n.store.State().Admit(n.proposal(c)))
+		require.Error(t, n.store.State().Admit(n.proposalFromAnn(c)))
 		n.requireRejected(model.KindDenied, fsm.Batch{Scope: dev, Commands: []fsm.Command{c}}) // each nested command is authorized
 	}
-	require.NoError(t, n.store.State().Admit(n.proposal(fsm.CreateTenant{Tenant: "acme"})))
+	require.NoError(t, n.store.State().Admit(n.proposalFromAnn(fsm.CreateTenant{Tenant: "acme"})))
 }
 
 func TestApply_TimeIsMonotonic(t *testing.T) {
@@ -258,7 +260,7 @@ func TestApply_TimeIsMonotonic(t *testing.T) {
 	n.now -= 900
 	n.mustApply(fsm.SetEnabled{Scope: dev, Key: "checkout"})
 	require.Equal(t, now, n.store.State().Now())
-	r, _ := n.env().Flag("checkout")
+	r, _ := n.devEnv().Flag("checkout")
 	require.Equal(t, now, r.UpdatedAt)
 }
 
@@ -285,15 +287,15 @@ func TestTry_ReturnsOutcomeWithoutChanges(t *testing.T) {
 	// three audit events leave spare capacity for a fourth
 	n.putFlags(flagServingOn("checkout", ""), flagServingOn("a", ""), flagServingOn("b", ""))
 	state, full := n.store.State(), n.store.State().FullHash()
-	receipt, err := state.Try(n.proposal(fsm.DeleteFlag{Scope: dev, Key: "checkout"}))
+	receipt, err := state.Try(n.proposalFromAnn(fsm.DeleteFlag{Scope: dev, Key: "checkout"}))
 	require.NoError(t, err)
 	require.True(t, receipt.Changed)
-	_, err = state.Try(n.proposal(putFlagCommand(t, flagWithPrerequisites("cart", "nothing"))))
+	_, err = state.Try(n.proposalFromAnn(putFlagCommand(t, flagWithPrerequisites("cart", "nothing"))))
 	require.ErrorContains(t, err, "does not exist")
 	require.Equal(t, full, n.store.State().FullHash())
 	require.NoError(t, model.VerifyAudit("", n.store.State().Audit(0, 10)))
 	n.putFlags(flagServingOn("cart", ""))
-	_, err = state.Try(n.proposal(fsm.DeleteFlag{Scope: dev, Key: "checkout"})) // on an outdated state
+	_, err = state.Try(n.proposalFromAnn(fsm.DeleteFlag{Scope: dev, Key: "checkout"})) // on an outdated state
 	require.NoError(t, err)
 	rows := n.store.State().Audit(0, 10)
 	_, head := n.store.State().AuditHead()

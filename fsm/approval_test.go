@@ -16,8 +16,8 @@ type pendingPromotion struct {
 	id       string
 }
 
-// newPendingPromotion returns a validated promotion by ann that waits for approvals.
-func newPendingPromotion(t *testing.T) *pendingPromotion {
+// annsPromotionOfFlagAToStaging returns a validated promotion by ann that waits for approvals.
+func annsPromotionOfFlagAToStaging(t *testing.T) *pendingPromotion {
 	n := newNode(t)
 	n.putFlags(flagServingOn("a", ""))
 	p := &pendingPromotion{
@@ -49,22 +49,22 @@ func (p *pendingPromotion) revokeToken(actor model.Actor) {
 
 // An approver whose token was revoked while the request was open can approve again with a new token.
 func TestApproval_CanBeRepeatedWithNewToken(t *testing.T) {
-	p := newPendingPromotion(t)
+	p := annsPromotionOfFlagAToStaging(t)
 	p.mustApplyBy(p.bob, p.transitionCommand(fsm.ChangeActionApprove))
 	p.revokeToken(p.bob)
 	e := p.requireProposalRejected(model.KindState, p.proposalFrom(p.ann, p.transitionCommand(fsm.ChangeActionApply)))
 	require.Contains(t, e.Detail, "request more")
 	again := p.createToken("bobB", model.Grant{Role: model.RoleApprover, Owner: "bob"})
 	require.True(t, p.mustApplyBy(again, p.transitionCommand(fsm.ChangeActionApprove)).Changed)
-	require.Len(t, p.change(staging, p.id).Approvals, 1, "he is one person")
+	require.Len(t, p.changeRequest(staging, p.id).Approvals, 1, "he is one person")
 	require.False(t, p.mustApplyBy(again, p.transitionCommand(fsm.ChangeActionApprove)).Changed)
 	p.mustApplyBy(p.ann, p.transitionCommand(fsm.ChangeActionApply))
-	require.Equal(t, fsm.ChangeCompleted, p.change(staging, p.id).Status)
+	require.Equal(t, fsm.ChangeCompleted, p.changeRequest(staging, p.id).Status)
 }
 
 // Authorship belongs to the user, not the token, so the author can apply the request with a newer token.
 func TestApproval_AuthorAppliesWithNewToken(t *testing.T) {
-	p := newPendingPromotion(t)
+	p := annsPromotionOfFlagAToStaging(t)
 	p.mustApplyBy(p.bob, p.transitionCommand(fsm.ChangeActionApprove))
 	p.revokeToken(p.ann)
 	again := p.createToken("annB", model.Grant{Role: model.RoleEditor, Owner: "ann"})
@@ -74,12 +74,12 @@ func TestApproval_AuthorAppliesWithNewToken(t *testing.T) {
 	p.mustApplyBy(again, later)
 	p.now += 60_000
 	require.NoError(t, p.runDueChange(staging, p.id).Err)
-	require.Equal(t, fsm.ChangeCompleted, p.change(staging, p.id).Status, p.change(staging, p.id).Cause)
+	require.Equal(t, fsm.ChangeCompleted, p.changeRequest(staging, p.id).Status, p.changeRequest(staging, p.id).Cause)
 }
 
 // If the author has lost the permission, no user can apply the request.
 func TestApproval_RejectsAuthorWithoutPermission(t *testing.T) {
-	p := newPendingPromotion(t)
+	p := annsPromotionOfFlagAToStaging(t)
 	p.mustApplyBy(p.bob, p.transitionCommand(fsm.ChangeActionApprove))
 	p.revokeToken(p.ann)
 	p.createToken("annB", model.Grant{Role: model.RoleViewer, Owner: "ann"})
@@ -108,10 +108,10 @@ func TestApproval_FollowsRelaxedPolicy(t *testing.T) {
 	n.mustApplyAsUser("ann", changeTransition(staging, id, fsm.ChangeActionValidate))
 	n.mustApplyAsUser("bob", changeTransition(staging, id, fsm.ChangeActionApprove))
 	needs(1)
-	require.Contains(t, n.store.State().WithRequiredApprovals(n.envAt(staging), n.change(staging, id)).ActionNames(),
+	require.Contains(t, n.store.State().WithRequiredApprovals(n.envAt(staging), n.changeRequest(staging, id)).ActionNames(),
 		"execute", "readers see the reason")
 	n.mustApplyAsUser("ann", changeTransition(staging, id, fsm.ChangeActionApply))
-	require.Equal(t, fsm.ChangeCompleted, n.change(staging, id).Status)
+	require.Equal(t, fsm.ChangeCompleted, n.changeRequest(staging, id).Status)
 
 	needs(1)
 	edit = n.openChangeAsUser("ann", staging, fsm.OpenChange{
@@ -127,11 +127,11 @@ func (p *pendingPromotion) requestRollback(actor model.Actor, force bool) bool {
 	c := p.transitionCommand(fsm.ChangeActionRollback)
 	c.Force = force
 	p.mustApplyBy(actor, c)
-	return p.change(staging, p.id).Status == fsm.ChangeRolledBack
+	return p.changeRequest(staging, p.id).Status == fsm.ChangeRolledBack
 }
 
 func newCompletedPromotion(t *testing.T) (p *pendingPromotion, ed model.Actor) {
-	p = newPendingPromotion(t)
+	p = annsPromotionOfFlagAToStaging(t)
 	p.mustApplyBy(p.bob, p.transitionCommand(fsm.ChangeActionApprove))
 	p.mustApplyBy(p.ann, p.transitionCommand(fsm.ChangeActionApply))
 	return p, p.createToken("ed", model.Grant{Role: model.RoleEditor})
@@ -191,7 +191,7 @@ func TestUnkill_InChangeRequestConflictsWithLaterKill(t *testing.T) {
 func TestRolloutApproval_IgnoresRevokedApprover(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(flagServingOff("f"))
-	id := n.startRollout(planWithSteps(t, `[{"setWeight":10},{"approval":{"count":2}},{"setWeight":50},{"hold":{}}]`))
+	id := n.startRollout(planForFlagF(t, `[{"setWeight":10},{"approval":{"count":2}},{"setWeight":50},{"hold":{}}]`))
 	n.transitionAsController(id, model.RolloutActionAdvance)
 	approver := func(name, owner string) model.Actor {
 		return n.createToken(name, model.Grant{Role: model.RoleApprover, Owner: owner})
@@ -212,7 +212,7 @@ func TestRolloutApproval_IgnoresRevokedApprover(t *testing.T) {
 func TestRolloutApproval_RejectsUserWhoRetried(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(flagServingOff("f"))
-	id := n.startRollout(planWithSteps(t, `[{"setWeight":10},{"approval":{"count":1}},{"setWeight":50},{"hold":{}}]`))
+	id := n.startRollout(planForFlagF(t, `[{"setWeight":10},{"approval":{"count":1}},{"setWeight":50},{"hold":{}}]`))
 	n.transitionRollout(id, model.RolloutActionAbort)
 	n.mustApplyAsUser("bob", fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionRetry})
 	n.transitionAsController(id, model.RolloutActionAdvance)
@@ -241,7 +241,7 @@ func TestEmergency_IgnoresOpenRequestLimit(t *testing.T) {
 	require.Equal(t, fsm.ChangeReview, review.Kind)
 	require.True(t, review.Open())
 	n.mustApplyAsUser("bob", changeTransition(dev, review.ID, fsm.ChangeActionApprove))
-	require.False(t, n.change(dev, review.ID).Open())
+	require.False(t, n.changeRequest(dev, review.ID).Open())
 	n.mustApplyAsUser("ann", changeTransition(dev, n.envAt(dev).Changes()[1].ID, fsm.ChangeActionCancel))
 	n.mustApply(fsm.OpenChange{Scope: dev, Title: "t", Commands: []fsm.Command{fsm.SetEnabled{Scope: dev, Key: "a"}}})
 	restored := fsm.NewStore()

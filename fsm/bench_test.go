@@ -45,7 +45,7 @@ func BenchmarkApplyOneFlag(b *testing.B) {
 				entries := make([]fsm.Entry, b.N)
 				base := n.store.State().Index()
 				for i := range entries {
-					p := n.proposal(command(i))
+					p := n.proposalFromAnn(command(i))
 					p.At = n.now
 					entries[i] = fsm.Entry{Index: base + 1 + uint64(i), Term: 1, Data: p.Encode()}
 				}
@@ -72,7 +72,7 @@ func BenchmarkApplyBatch(b *testing.B) {
 	entries := make([]fsm.Entry, b.N)
 	base := n.store.State().Index()
 	for i := range entries {
-		p := n.proposal(fsm.SetEnabled{Scope: dev, Key: fmt.Sprintf("service.feature-%06d", i%flags), Enabled: i/flags%2 == 1})
+		p := n.proposalFromAnn(fsm.SetEnabled{Scope: dev, Key: fmt.Sprintf("service.feature-%06d", i%flags), Enabled: i/flags%2 == 1})
 		p.At = n.now
 		entries[i] = fsm.Entry{Index: base + 1 + uint64(i), Term: 1, Data: p.Encode()}
 	}
@@ -146,7 +146,7 @@ func BenchmarkCommit(b *testing.B) {
 		n := newNode(b)
 		var slowest time.Duration
 		for i, c := range parts {
-			p := n.proposal(c)
+			p := n.proposalFromAnn(c)
 			begin := time.Now()
 			require.NoError(b, n.apply(p).Err)
 			took := time.Since(begin)
@@ -171,7 +171,7 @@ func BenchmarkLargeSegment(b *testing.B) {
 		n := newNode(b)
 		var slowest time.Duration
 		for _, c := range parts {
-			p := n.proposal(c)
+			p := n.proposalFromAnn(c)
 			begin := time.Now()
 			require.NoError(b, n.apply(p).Err)
 			slowest = max(slowest, time.Since(begin))
@@ -185,13 +185,13 @@ func BenchmarkRequestRows(b *testing.B) {
 	n := nodeWithFlags(b, 100)
 	n.log = nil
 	for i := 0; i < 262_200; i++ {
-		p := n.proposal(fsm.SetEnabled{Scope: dev, Key: "service.feature-000001", Enabled: i%2 == 0})
+		p := n.proposalFromAnn(fsm.SetEnabled{Scope: dev, Key: "service.feature-000001", Enabled: i%2 == 0})
 		p.At = n.now
 		n.store.Apply([]fsm.Entry{{Index: n.store.State().Index() + 1, Term: 1, Data: p.Encode()}})
 	}
 	entries := make([]fsm.Entry, b.N)
 	for i := range entries {
-		p := n.proposal(fsm.SetEnabled{Scope: dev, Key: "service.feature-000001", Enabled: i%2 == 0})
+		p := n.proposalFromAnn(fsm.SetEnabled{Scope: dev, Key: "service.feature-000001", Enabled: i%2 == 0})
 		entries[i] = fsm.Entry{Index: n.store.State().Index() + 1 + uint64(i), Term: 1, Data: p.Encode()}
 	}
 	b.ReportAllocs()

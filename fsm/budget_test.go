@@ -13,7 +13,7 @@ func errorBudget() *model.Budget {
 	return &model.Budget{Objective: 0.999, Address: "http://p:9090", Bad: "bad[{{window}}]", Total: "total[{{window}}]"}
 }
 
-func (n *node) reportBurn(of uint64, b model.Burn) fsm.Outcome {
+func (n *node) reportBurnForBudgetRevision(of uint64, b model.Burn) fsm.Outcome {
 	return n.apply(&fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem, ID: "pilot"}, ControllerTerm: n.term,
 		Command: n.encode(fsm.BudgetMeasured{Scope: dev, Of: of, Burn: b})})
 }
@@ -26,31 +26,31 @@ func TestBudget_ExhaustionFreezesEnvironment(t *testing.T) {
 	of := n.mustApply(fsm.PutBudget{Scope: dev, Budget: errorBudget()}).Revision
 	require.False(t, n.mustApply(fsm.PutBudget{Scope: dev, Budget: errorBudget()}).Changed, "the same budget keeps how it does")
 
-	require.NoError(t, n.reportBurn(of, model.Burn{Tier: model.BurnPage, Numbers: "80%"}).Err)
-	require.Nil(t, n.env().Frozen(), "a paging alert does not freeze operators, but the controller does not advance")
-	require.NoError(t, n.reportBurn(of, model.Burn{Tier: model.BurnExhausted, Numbers: "101%"}).Err)
-	e := n.requireRejected(model.KindFrozen, fsm.StartRollout{Scope: dev, Plan: planWithSteps(t, `[{"setWeight":50},{"hold":{}}]`)})
+	require.NoError(t, n.reportBurnForBudgetRevision(of, model.Burn{Tier: model.BurnPage, Numbers: "80%"}).Err)
+	require.Nil(t, n.devEnv().Frozen(), "a paging alert does not freeze operators, but the controller does not advance")
+	require.NoError(t, n.reportBurnForBudgetRevision(of, model.Burn{Tier: model.BurnExhausted, Numbers: "101%"}).Err)
+	e := n.requireRejected(model.KindFrozen, fsm.StartRollout{Scope: dev, Plan: planForFlagF(t, `[{"setWeight":50},{"hold":{}}]`)})
 	require.Contains(t, e.Detail, "error budget is spent: 101%")
 	require.Contains(t, e.Detail, "is frozen by hoist until its error budget recovers")
 
 	n.mustApply(fsm.Unfreeze{Scope: dev})
-	require.NotNil(t, n.env().Frozen(), "operators lift manual freezes")
+	require.NotNil(t, n.devEnv().Frozen(), "operators lift manual freezes")
 	n.mustApply(fsm.Freeze{Scope: dev, Reason: "incident", For: 1000})
-	require.Len(t, n.env().Freezes(), 2)
+	require.Len(t, n.devEnv().Freezes(), 2)
 	n.mustApply(fsm.Unfreeze{Scope: dev})
 
-	require.NoError(t, n.reportBurn(of, model.Burn{Failing: "connection refused"}).Err)
-	_, burn, _ := n.env().Budget()
+	require.NoError(t, n.reportBurnForBudgetRevision(of, model.Burn{Failing: "connection refused"}).Err)
+	_, burn, _ := n.devEnv().Budget()
 	require.Equal(t, model.BurnExhausted, burn.Tier, "not knowing changes nothing")
-	require.NotNil(t, n.env().Frozen())
+	require.NotNil(t, n.devEnv().Frozen())
 	requireSameStateAfterReload(t, n)
 
-	require.NoError(t, n.reportBurn(of, model.Burn{Numbers: "99%"}).Err)
-	require.Nil(t, n.env().Frozen())
+	require.NoError(t, n.reportBurnForBudgetRevision(of, model.Burn{Numbers: "99%"}).Err)
+	require.Nil(t, n.devEnv().Frozen())
 	require.Equal(t, domain, n.store.State().DomainHash())
-	require.NoError(t, n.reportBurn(of, model.Burn{Tier: model.BurnExhausted, Numbers: "102%"}).Err)
+	require.NoError(t, n.reportBurnForBudgetRevision(of, model.Burn{Tier: model.BurnExhausted, Numbers: "102%"}).Err)
 	n.mustApply(fsm.PutBudget{Scope: dev})
-	require.Empty(t, n.env().Freezes(), "without a budget nothing is spent")
+	require.Empty(t, n.devEnv().Freezes(), "without a budget nothing is spent")
 }
 
 func TestBudgetMeasured_DropsStaleAndUnauthorizedMeasurements(t *testing.T) {
@@ -59,8 +59,8 @@ func TestBudgetMeasured_DropsStaleAndUnauthorizedMeasurements(t *testing.T) {
 	other := errorBudget()
 	other.Objective = 0.9
 	n.mustApply(fsm.PutBudget{Scope: dev, Budget: other})
-	require.False(t, n.reportBurn(old, model.Burn{Tier: model.BurnExhausted}).Receipt.Changed)
-	require.Nil(t, n.env().Frozen())
+	require.False(t, n.reportBurnForBudgetRevision(old, model.Burn{Tier: model.BurnExhausted}).Receipt.Changed)
+	require.Nil(t, n.devEnv().Frozen())
 	n.requireRejected(model.KindDenied, fsm.BudgetMeasured{Scope: dev, Of: old})
 	n.term = 2
 	require.Equal(t, model.KindFenced, errorKind(n.apply(&fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem}, ControllerTerm: 1,
@@ -88,8 +88,8 @@ func TestBudgetMeasured_DropsMeasurementOfRemovedBudget(t *testing.T) {
 	n := newNode(t)
 	removed := n.mustApply(fsm.PutBudget{Scope: dev, Budget: errorBudget()}).Revision
 	n.mustApply(fsm.PutBudget{Scope: dev})
-	out := n.reportBurn(removed, model.Burn{Tier: model.BurnExhausted})
+	out := n.reportBurnForBudgetRevision(removed, model.Burn{Tier: model.BurnExhausted})
 	require.NoError(t, out.Err)
 	require.False(t, out.Receipt.Changed)
-	require.Nil(t, n.env().Frozen())
+	require.Nil(t, n.devEnv().Frozen())
 }

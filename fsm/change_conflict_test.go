@@ -13,14 +13,14 @@ import (
 func (n *node) blockerKinds(scope model.Scope, id string) (kinds []model.Kind) {
 	n.t.Helper()
 	saved := n.saveSnapshot()
-	for _, e := range n.store.State().Blockers(n.envAt(scope), n.change(scope, id), userActor("dan")) {
+	for _, e := range n.store.State().Blockers(n.envAt(scope), n.changeRequest(scope, id), userActor("dan")) {
 		kinds = append(kinds, e.Kind)
 	}
 	require.Equal(n.t, saved, n.saveSnapshot())
 	return kinds
 }
 
-func scheduleChangeCommand(n *node, scope model.Scope, id string, ms int64) fsm.TransitionChange {
+func scheduleChangeInMillisCommand(n *node, scope model.Scope, id string, ms int64) fsm.TransitionChange {
 	c := changeTransition(scope, id, fsm.ChangeActionSchedule)
 	c.At = n.now + ms
 	return c
@@ -36,14 +36,14 @@ func TestBlockers_MatchTheErrorOfApplyAndSchedule(t *testing.T) {
 		"flag edited":                  {fsm.SetEnabled{Scope: dev, Key: "button"}, model.KindConflict},
 		"flag deleted":                 {fsm.DeleteFlag{Scope: dev, Key: "button"}, model.KindConflict},
 		"segment deleted":              {fsm.DeleteSegment{Scope: dev, Key: "beta"}, model.KindInvalid},
-		"experiment takes the default": {experimentTransition(model.ExperimentStart), model.KindConflict},
+		"experiment takes the default": {colorExperimentTransition(model.ExperimentStart), model.KindConflict},
 		"policy limits the step":       {fsm.SetPolicy{Scope: dev, Policy: model.Policy{MaxStep: new(10_000)}}, model.KindInvalid},
 		"policy needs more approvals":  {fsm.SetPolicy{Scope: dev, Policy: model.Policy{RequiredApprovals: new(2)}}, model.KindState},
 		"approver's token revoked":     {fsm.RevokeToken{Tenant: dev.Tenant, ID: tokenID("bob")}, model.KindState},
 		"author's token revoked":       {fsm.RevokeToken{Tenant: dev.Tenant, ID: tokenID("ann")}, model.KindDenied},
 	} {
 		t.Run(name, func(t *testing.T) {
-			n := nodeWithDraftExperiment(t)
+			n := nodeWithDraftColorExperiment(t)
 			n.mustApply(putSegmentCommand(t, segmentJSON("beta")))
 			n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{RequiredApprovals: new(1)}})
 			ann, bob :=
@@ -52,7 +52,7 @@ func TestBlockers_MatchTheErrorOfApplyAndSchedule(t *testing.T) {
 				Scope: dev, Title: "t", Commands: []fsm.Command{putFlagCommand(t, serveBlue)},
 			}))
 			require.NoError(t, out.Err)
-			change, _ := n.env().Opened(out.Receipt.Revision)
+			change, _ := n.devEnv().Opened(out.Receipt.Revision)
 			require.Empty(t, n.blockerKinds(dev, change.ID), "a missing approval is not a blocker")
 			require.NoError(t, n.apply(n.proposalFrom(bob, changeTransition(dev, change.ID, fsm.ChangeActionApprove))).Err)
 			require.Empty(t, n.blockerKinds(dev, change.ID))
@@ -60,21 +60,21 @@ func TestBlockers_MatchTheErrorOfApplyAndSchedule(t *testing.T) {
 			n.mustApply(c.write)
 			require.Equal(t, []model.Kind{c.kind}, n.blockerKinds(dev, change.ID))
 			n.requireProposalRejected(c.kind, n.proposalFrom(userActor("dan"), changeTransition(dev, change.ID, fsm.ChangeActionApply)))
-			n.requireProposalRejected(c.kind, n.proposalFrom(userActor("dan"), scheduleChangeCommand(n, dev, change.ID, 1000)))
+			n.requireProposalRejected(c.kind, n.proposalFrom(userActor("dan"), scheduleChangeInMillisCommand(n, dev, change.ID, 1000)))
 		})
 	}
 }
 
 func TestBlockers_ScheduledRequestIsCheckedAtItsTime(t *testing.T) {
-	n := nodeWithDraftExperiment(t)
+	n := nodeWithDraftColorExperiment(t)
 	n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{RequiredApprovals: new(2)}})
-	id := n.openApprovedRequest(experimentTransition(model.ExperimentStart))
+	id := n.openApprovedRequest(colorExperimentTransition(model.ExperimentStart))
 	n.mustApply(fsm.Freeze{Scope: dev, Reason: "short", For: 60_000})
 	require.Equal(t, []model.Kind{model.KindFrozen}, n.blockerKinds(dev, id))
-	n.requireRejected(model.KindFrozen, scheduleChangeCommand(n, dev, id, 30_000))
-	n.mustApply(scheduleChangeCommand(n, dev, id, 120_000))
+	n.requireRejected(model.KindFrozen, scheduleChangeInMillisCommand(n, dev, id, 30_000))
+	n.mustApply(scheduleChangeInMillisCommand(n, dev, id, 120_000))
 	require.Empty(t, n.blockerKinds(dev, id), "the freeze ends first")
-	require.NotNil(t, n.env().Frozen())
+	require.NotNil(t, n.devEnv().Frozen())
 
 	n.mustApply(fsm.Freeze{Scope: dev, Reason: "longer", For: 600_000})
 	require.Equal(t, []model.Kind{model.KindFrozen}, n.blockerKinds(dev, id))
@@ -87,7 +87,7 @@ func TestBlockers_ScheduledPromotion(t *testing.T) {
 	}{
 		"source edited":          {putFlagCommand(t, flagServingOn("other", "")), model.KindStale},
 		"flag frozen":            {fsm.Freeze{Scope: staging, Of: model.OfFlag, Flag: "f", Reason: "r"}, model.KindFrozen},
-		"rollout takes the flag": {fsm.StartRollout{Scope: staging, Plan: planWithSteps(t, stepsWithManualHold)}, model.KindConflict},
+		"rollout takes the flag": {fsm.StartRollout{Scope: staging, Plan: planForFlagF(t, stepsWithManualHold)}, model.KindConflict},
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := newNode(t)
@@ -99,7 +99,7 @@ func TestBlockers_ScheduledPromotion(t *testing.T) {
 			require.Equal(t, []model.Kind{c.kind}, n.blockerKinds(staging, id))
 			n.now += 2 * hourMillis
 			require.NoError(t, n.runDueChange(staging, id).Err)
-			require.Contains(t, n.change(staging, id).Cause, string(c.kind))
+			require.Contains(t, n.changeRequest(staging, id).Cause, string(c.kind))
 		})
 	}
 }
@@ -112,6 +112,6 @@ func TestScheduleChange_Version3AcceptsAConflict(t *testing.T) {
 		Scope: dev, Title: "t", Commands: []fsm.Command{putFlagCommand(t, flagServingOn("f", ""))},
 	})
 	n.mustApply(fsm.SetEnabled{Scope: dev, Key: "f"})
-	n.mustApply(scheduleChangeCommand(n, dev, id, 1000))
+	n.mustApply(scheduleChangeInMillisCommand(n, dev, id, 1000))
 	require.Equal(t, []model.Kind{model.KindConflict}, n.blockerKinds(dev, id), "reads report it under every state version")
 }

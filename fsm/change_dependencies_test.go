@@ -52,19 +52,19 @@ func TestStalePromotion_OnlyRelatedWritesCount(t *testing.T) {
 				n := newNode(t)
 				n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{RequiredApprovals: new(1), AllowFrom: &[]string{"staging"}}})
 				n.mustApply(devBatch(putSegmentCommand(t, segmentJSON("s")), putSegmentCommand(t, segmentJSON("deep"))))
-				n.putFlags(flagUsingSegments("base", "deep"), flagServingOff("f"), flagWithPrerequisites("user", "f"),
+				n.putFlags(flagServingOffToSegments("base", "deep"), flagServingOff("f"), flagWithPrerequisites("user", "f"),
 					flagServingOff("other"), flagServingOff("ringed"))
 				n.mustApply(ringRolloutCommand(t, dev, "ringed", "s"))
 				edits := []fsm.Command{
 					fsm.PutSegment{Segment: putSegmentCommand(t, `{"key":"s","include":["new"]}`).(fsm.PutSegment).Segment},
 					fsm.PutFlag{
-						Flag: decodeFlag(t, `{"prerequisites":[{"flag":"base","variants":["on"]}],`+flagUsingSegments("f", "s")[1:]),
+						Flag: decodeFlag(t, `{"prerequisites":[{"flag":"base","variants":["on"]}],`+flagServingOffToSegments("f", "s")[1:]),
 					},
 				}
 				id, errorKind := "", model.KindConflict
 				if kind == "revert" {
 					id = n.openChangeAsUser("ann", dev,
-						changeRequestCommand(append(edits, fsm.Revert{Base: n.env().DeclaredRevision(), To: 2})...))
+						changeRequestCommand(append(edits, fsm.Revert{Base: n.devEnv().DeclaredRevision(), To: 2})...))
 				} else {
 					n.putFlagsIn(staging, flagServingOn("base", ""))
 					n.mustApply(fsm.Batch{Scope: staging, Commands: edits})
@@ -76,7 +76,7 @@ func TestStalePromotion_OnlyRelatedWritesCount(t *testing.T) {
 				n.mustApply(c.meanwhile)
 				requireSameStateAfterReload(t, n)
 				if c.want == "" {
-					_, err := n.store.State().AfterChange(n.env(), id)
+					_, err := n.store.State().AfterChange(n.devEnv(), id)
 					require.NoError(t, err)
 					require.Empty(t, n.blockerKinds(dev, id))
 					require.Equal(t, 2, n.mustApply(changeTransition(dev, id, fsm.ChangeActionApply)).Items)
@@ -85,8 +85,8 @@ func TestStalePromotion_OnlyRelatedWritesCount(t *testing.T) {
 				require.Contains(t, n.requireRejected(errorKind, changeTransition(dev, id, fsm.ChangeActionApply)).Detail, c.want)
 				if kind == "promotion" {
 					n.mustApplyAsUser("ann", changeTransition(dev, id, fsm.ChangeActionValidate))
-					require.Empty(t, n.change(dev, id).Approvals)
-					require.False(t, n.store.State().Stale(n.env(), n.change(dev, id)))
+					require.Empty(t, n.changeRequest(dev, id).Approvals)
+					require.False(t, n.store.State().Stale(n.devEnv(), n.changeRequest(dev, id)))
 				}
 			})
 		}
@@ -132,7 +132,7 @@ func TestPromotion_FiveTeamsShareStaging(t *testing.T) {
 		}
 		n.now = schedule.At
 		require.NoError(t, n.runDueChange(to, teams[0].promotion).Err)
-		require.Equal(t, fsm.ChangeCompleted, n.change(to, teams[0].promotion).Status)
+		require.Equal(t, fsm.ChangeCompleted, n.changeRequest(to, teams[0].promotion).Status)
 	}
 	require.Equal(t, len(teams), n.envAt(production).Snapshot().Len())
 }

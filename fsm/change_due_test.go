@@ -34,18 +34,18 @@ func TestScheduledChange_WaitsForFreeze(t *testing.T) {
 				c.freeze.Environment = ""
 			}
 			n.mustApply(c.freeze)
-			assert.Equal(t, c.held, len(n.store.State().Blockers(n.env(), n.change(dev, id), userActor("ann"))) > 0)
+			assert.Equal(t, c.held, len(n.store.State().Blockers(n.devEnv(), n.changeRequest(dev, id), userActor("ann"))) > 0)
 
 			n.now += 60_000
 			if c.held {
-				_, due := n.env().NextChange()
+				_, due := n.devEnv().NextChange()
 				assert.False(t, due)
 				require.ErrorContains(t, n.runDueChange(dev, id).Err, "frozen")
-				require.Equal(t, "on", n.evaluate("a").Variant)
+				require.Equal(t, "on", n.evaluateForUser1("a").Variant)
 				n.mustApply(fsm.Unfreeze{Scope: c.freeze.Scope, Of: c.freeze.Of, Flag: c.freeze.Flag})
 			}
 			require.NoError(t, n.runDueChange(dev, id).Err)
-			assert.Equal(t, "off", n.evaluate("a").Variant)
+			assert.Equal(t, "off", n.evaluateForUser1("a").Variant)
 		})
 	}
 }

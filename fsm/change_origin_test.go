@@ -30,9 +30,9 @@ func TestChangeOrigin_NamesAuthorsApproversAndReason(t *testing.T) {
 		fsm.Unkill{Scope: dev, Key: "f"},
 	}
 	revision := n.applyWithComment("ann", "ticket 4711", changeRequestCommand(commands[0])).Revision
-	opened, _ := n.env().Opened(revision)
+	opened, _ := n.devEnv().Opened(revision)
 	n.applyWithComment("pat", "also the segment", fsm.EditChange{Scope: dev, ID: opened.ID, Commands: commands})
-	require.Equal(t, "ticket 4711\nalso the segment", n.change(dev, opened.ID).Notes)
+	require.Equal(t, "ticket 4711\nalso the segment", n.changeRequest(dev, opened.ID).Notes)
 	n.mustApplyAsUser("bob", changeTransition(dev, opened.ID, fsm.ChangeActionApprove))
 	n.mustApplyAsUser("bob", changeTransition(dev, opened.ID, fsm.ChangeActionApply))
 
@@ -65,7 +65,7 @@ func TestChangeOrigin_NamesAuthorsApproversAndReason(t *testing.T) {
 func TestChangeOrigin_OfPromotion(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(flagServingOn("f", ""))
-	id := n.runPromotion(promotionCommand(dev, staging, fsm.PromotionFull))
+	id := n.openApproveAndApplyPromotion(promotionCommand(dev, staging, fsm.PromotionFull))
 	require.Equal(t, id, n.envAt(staging).History(model.ObjectFlag, "f")[0].Origin.ChangeID)
 	n.mustApplyAsUser("ann", changeTransition(staging, id, fsm.ChangeActionRollback))
 	require.Nil(t, n.envAt(staging).History(model.ObjectFlag, "f")[0].Origin, "the approvers did not approve the rollback")
@@ -75,9 +75,9 @@ func TestChangeOrigin_IsNotStoredBeforeStateVersion5(t *testing.T) {
 	n := nodeAtOldestVersion(t)
 	n.raiseStateVersion(4)
 	revision := n.applyWithComment("ann", "ticket 4711", changeRequestCommand(putFlagCommand(t, flagServingOn("f", "")))).Revision
-	opened, _ := n.env().Opened(revision)
+	opened, _ := n.devEnv().Opened(revision)
 	require.Empty(t, opened.Notes)
 	applied := n.mustApplyAsUser("bob", changeTransition(dev, opened.ID, fsm.ChangeActionApply)).Revision
-	require.Nil(t, n.env().History(model.ObjectFlag, "f")[0].Origin)
-	require.Equal(t, []model.Actor{userActor("ann")}, n.env().AppliedAt(applied).Authors)
+	require.Nil(t, n.devEnv().History(model.ObjectFlag, "f")[0].Origin)
+	require.Equal(t, []model.Actor{userActor("ann")}, n.devEnv().AppliedAt(applied).Authors)
 }

@@ -15,13 +15,13 @@ func (p *pendingPromotion) requestReviewCommand(names ...string) fsm.RequestRevi
 }
 
 func TestRequestReview_ReplacesReviewersAndKeepsApprovals(t *testing.T) {
-	p := newPendingPromotion(t)
+	p := annsPromotionOfFlagAToStaging(t)
 	first := p.mustApplyBy(p.ann, p.requestReviewCommand("cid", "Cid ", "release managers"))
 	require.False(t, p.mustApplyBy(p.ann, p.requestReviewCommand("cid", "release managers")).Changed)
 	p.mustApplyBy(p.bob, p.transitionCommand(fsm.ChangeActionApprove)) // bob was not requested
 	p.mustApplyBy(p.ann, p.requestReviewCommand("dan"))
 
-	c := p.change(staging, p.id)
+	c := p.changeRequest(staging, p.id)
 	require.Equal(t, []string{"dan"}, c.Reviewers)
 	require.Equal(t, "reviewers: dan", c.Events[len(c.Events)-1].Comment)
 	then, whole := c.AsOf(first.Revision)
@@ -35,7 +35,7 @@ func TestRequestReview_ReplacesReviewersAndKeepsApprovals(t *testing.T) {
 }
 
 func TestRequestReview_RejectsInvalidRequests(t *testing.T) {
-	p := newPendingPromotion(t)
+	p := annsPromotionOfFlagAToStaging(t)
 	p.requireProposalRejected(model.KindDenied,
 		p.proposalFrom(p.createToken("vera", model.Grant{Role: model.RoleViewer}), p.requestReviewCommand("bob")))
 	for _, names := range [][]string{{" "}, {"a\x00"}, slices.Repeat([]string{"bob"}, 21)} {

@@ -18,7 +18,7 @@ func TestOpenChange_SegmentWritesMayExceedTheUsualSize(t *testing.T) {
 	}
 	put := fsm.PutSegment{Scope: dev, Segment: segment}
 	open := func(n *node, commands ...fsm.Command) error {
-		return n.apply(n.proposal(fsm.OpenChange{Scope: dev, Title: "customers", Commands: commands})).Err
+		return n.apply(n.proposalFromAnn(fsm.OpenChange{Scope: dev, Title: "customers", Commands: commands})).Err
 	}
 	old := nodeAtOldestVersion(t)
 	old.raiseStateVersion(3)

@@ -25,7 +25,7 @@ func (n *node) createChangeInStatus(kind fsm.ChangeKind, status fsm.ChangeStatus
 			}
 			n.mustApplyAsUser(actor, c)
 		}
-		require.Equal(n.t, status, n.change(staging, id).Status)
+		require.Equal(n.t, status, n.changeRequest(staging, id).Status)
 		return id
 	}
 	if kind == fsm.ChangePromotion {
@@ -119,7 +119,7 @@ func TestTransitionChange_TransitionMatrix(t *testing.T) {
 					}
 					allowed := slices.Contains(strings.Fields(names), string(move))
 					if !allowed {
-						before := n.change(staging, id)
+						before := n.changeRequest(staging, id)
 						e := n.requireProposalRejected(model.KindState, n.proposalFrom(userActor("cid"), command))
 						require.Equal(t, string(status), e.State)
 						offered := names
@@ -132,7 +132,7 @@ func TestTransitionChange_TransitionMatrix(t *testing.T) {
 						require.ElementsMatch(t, strings.Fields(offered), e.Allowed)
 						require.Contains(t, e.Target,
 							map[fsm.ChangeKind]string{fsm.ChangePromotion: "promotion", fsm.ChangeEdit: "change"}[kind])
-						require.Equal(t, before, n.change(staging, id))
+						require.Equal(t, before, n.changeRequest(staging, id))
 						return
 					}
 					require.NoError(t, n.apply(n.proposalFrom(userActor("cid"), command)).Err)
@@ -158,7 +158,7 @@ func TestTransitionChange_ScheduledPromotionRunsOnce(t *testing.T) {
 	n.now += 4_000_000
 	first := n.runDueChange(staging, id)
 	require.NoError(t, first.Err, "the earlier rejection is not replayed")
-	require.Equal(t, fsm.ChangeCompleted, n.change(staging, id).Status)
+	require.Equal(t, fsm.ChangeCompleted, n.changeRequest(staging, id).Status)
 	again := n.runDueChange(staging, id)
 	require.Error(t, again.Err, "there is nothing due any more")
 	require.Equal(t, 1, n.envAt(staging).Snapshot().Len())
@@ -166,8 +166,8 @@ func TestTransitionChange_ScheduledPromotionRunsOnce(t *testing.T) {
 	require.False(t, ok)
 
 	failed := n.createChangeInStatus(fsm.ChangePromotion, fsm.ChangeFailed)
-	require.Equal(t, fsm.ChangeFailed, n.change(staging, failed).Status)
-	require.Contains(t, n.change(staging, failed).Cause, "PROM_STALE")
+	require.Equal(t, fsm.ChangeFailed, n.changeRequest(staging, failed).Status)
+	require.Contains(t, n.changeRequest(staging, failed).Cause, "PROM_STALE")
 }
 
 // Approvals are bound to a diff. When an approval and an edit race, the second one sees a changed request.
@@ -178,7 +178,7 @@ func TestTransitionChange_ApprovalRacesWithEdit(t *testing.T) {
 	id := n.openChangeAsUser("ann", staging, fsm.OpenChange{
 		Scope: staging, Title: "t", Commands: []fsm.Command{fsm.SetEnabled{Scope: staging, Key: "a"}},
 	})
-	seen := n.change(staging, id).Hash
+	seen := n.changeRequest(staging, id).Hash
 	approve := changeTransition(staging, id, fsm.ChangeActionApprove)
 	approve.Hash = seen
 	edit := fsm.EditChange{Scope: staging, ID: id, Commands: []fsm.Command{fsm.SetArchived{Scope: staging, Key: "a", Archived: true}}}
@@ -186,14 +186,14 @@ func TestTransitionChange_ApprovalRacesWithEdit(t *testing.T) {
 	n.mustApplyAsUser("ann", edit)
 	e := n.requireProposalRejected(model.KindConflict, n.proposalFrom(userActor("cid"), approve))
 	require.Contains(t, e.Detail, "the diff differs")
-	require.Empty(t, n.change(staging, id).Approvals, "bob agreed to another diff")
-	require.Equal(t, fsm.ChangePending, n.change(staging, id).Status)
-	approve.Hash = n.change(staging, id).Hash
+	require.Empty(t, n.changeRequest(staging, id).Approvals, "bob agreed to another diff")
+	require.Equal(t, fsm.ChangePending, n.changeRequest(staging, id).Status)
+	approve.Hash = n.changeRequest(staging, id).Hash
 	n.mustApplyAsUser("bob", approve)
-	require.Equal(t, fsm.ChangePending, n.change(staging, id).Status, "one of two")
+	require.Equal(t, fsm.ChangePending, n.changeRequest(staging, id).Status, "one of two")
 	require.False(t, n.mustApplyAsUser("bob", approve).Changed, "no approver counts twice")
 	n.mustApplyAsUser("cid", approve)
-	require.Equal(t, fsm.ChangeApproved, n.change(staging, id).Status)
+	require.Equal(t, fsm.ChangeApproved, n.changeRequest(staging, id).Status)
 	stale := edit
 	n.mustApplyAsUser("ann", stale)
 	n.requireProposalRejected(model.KindState, n.proposalFrom(userActor("ann"), changeTransition(staging, id, fsm.ChangeActionApply)))
@@ -221,7 +221,7 @@ func TestTransitionChange_ApproverEligibility(t *testing.T) {
 	n.requireProposalRejected(model.KindSelfApproval, n.proposalFrom(annToo, approve))
 	n.requireProposalRejected(model.KindDenied, n.proposalFrom(bob, approve))
 	require.NoError(t, n.apply(n.proposalFrom(cid, approve)).Err)
-	require.Equal(t, fsm.ChangeApproved, n.change(staging, id).Status)
+	require.Equal(t, fsm.ChangeApproved, n.changeRequest(staging, id).Status)
 
 	n.mustApply(fsm.RevokeToken{Tenant: dev.Tenant, ID: cid.Token})
 	e := n.requireProposalRejected(model.KindState, n.proposalFrom(ann, changeTransition(staging, id, fsm.ChangeActionApply)))
@@ -251,7 +251,7 @@ func TestEditChange_EditorCannotApprove(t *testing.T) {
 			approver = "third"
 		}
 		n.mustApplyAsUser(approver, approve)
-		require.Equal(t, fsm.ChangeApproved, n.change(staging, id).Status)
+		require.Equal(t, fsm.ChangeApproved, n.changeRequest(staging, id).Status)
 	}
 }
 
@@ -273,7 +273,7 @@ func TestPromotion_RevalidationNeedsSecondUser(t *testing.T) {
 	n.requireProposalRejected(model.KindSelfApproval,
 		n.proposalFrom(userActor("bob"), changeTransition(staging, id, fsm.ChangeActionApply)))
 	n.mustApplyAsUser("ann", changeTransition(staging, id, fsm.ChangeActionApply))
-	require.Equal(t, fsm.ChangeCompleted, n.change(staging, id).Status)
+	require.Equal(t, fsm.ChangeCompleted, n.changeRequest(staging, id).Status)
 }
 
 // A later write is not overwritten. The error names both revisions and both values.
@@ -283,7 +283,7 @@ func TestTransitionChange_ApplyConflictsWithLaterWrite(t *testing.T) {
 	id := n.openChangeAsUser("ann", staging, fsm.OpenChange{Scope: staging, Title: "t", Commands: []fsm.Command{
 		fsm.PutFlag{Scope: staging, Flag: decodeFlag(t, flagServingOn("a", `,"owner":"two"`))}}})
 	n.mustApplyAsUser("bob", changeTransition(staging, id, fsm.ChangeActionApprove))
-	base := n.change(staging, id).Base
+	base := n.changeRequest(staging, id).Base
 	n.mustApply(fsm.PutFlag{Scope: staging, Flag: decodeFlag(t, flagServingOn("b", ""))}) // an unrelated write is no conflict
 	n.mustApply(fsm.PutFlag{Scope: staging, Flag: decodeFlag(t, flagServingOn("a", `,"owner":"three"`))})
 	e := n.requireProposalRejected(model.KindConflict,
@@ -291,7 +291,7 @@ func TestTransitionChange_ApplyConflictsWithLaterWrite(t *testing.T) {
 	require.Contains(t, e.Detail, fmt.Sprintf("based on revision %d", base))
 	require.Contains(t, e.Problems.Error(), `"owner":"one"`)
 	require.Contains(t, e.Problems.Error(), `"owner":"three"`)
-	require.Equal(t, fsm.ChangeApproved, n.change(staging, id).Status)
+	require.Equal(t, fsm.ChangeApproved, n.changeRequest(staging, id).Status)
 }
 
 // Large versions are evicted early. The error must not describe them as absent.
@@ -399,14 +399,14 @@ func TestEmergency_ReducesExposureAndOpensReview(t *testing.T) {
 }
 
 func TestKill_OfSeveralFlagsWithBreakGlassToken(t *testing.T) {
-	n := nodeWithGuardTemplate(t)
+	n := nodeWithGuardTemplateAndFlagsAB(t)
 	brk := n.createToken("brk", model.Grant{Kind: model.TokenBreakGlass, Owner: "bea"})
 	kill := func(key, reason string) fsm.Command { return fsm.Kill{Scope: dev, Key: key, Reason: reason} }
 	n.requireProposalRejected(model.KindDenied, n.proposalFrom(brk, devBatch(kill("a", "outage"), editDescriptionCommand(t, "b", "text"))))
 	n.requireProposalRejected(model.KindInvalid, n.proposalFrom(brk, devBatch(kill("a", ""), kill("b", ""))))
 	require.NoError(t, n.apply(n.proposalFrom(brk, devBatch(kill("a", "outage"), kill("b", "outage")))).Err)
-	require.Equal(t, []string{"off", "off"}, []string{n.evaluate("a").Variant, n.evaluate("b").Variant})
-	require.Equal(t, "outage", n.env().Changes()[0].Notes, "the kill is reviewed afterwards")
+	require.Equal(t, []string{"off", "off"}, []string{n.evaluateForUser1("a").Variant, n.evaluateForUser1("b").Variant})
+	require.Equal(t, "outage", n.devEnv().Changes()[0].Notes, "the kill is reviewed afterwards")
 }
 
 func TestPolicy_MaxStepAndTemporaryOwner(t *testing.T) {
@@ -452,9 +452,9 @@ func addSampleChanges(n *node) {
 	n.mustApply(fsm.OrderEnvironments{Tenant: "acme", Environments: []string{"dev", "qa", "staging", "production"}})
 	n.mustApply(fsm.PutFlag{Scope: ground, Flag: decodeFlag(t, flagServingOn("a", ""))})
 	n.mustApply(fsm.PutFlag{Scope: qa, Flag: decodeFlag(t, flagServingOn("old", ""))})
-	id := n.runPromotion(promotionCommand(ground, qa, fsm.PromotionFull))
+	id := n.openApproveAndApplyPromotion(promotionCommand(ground, qa, fsm.PromotionFull))
 	n.mustApplyAsUser("ann", changeTransition(qa, id, fsm.ChangeActionRollback))
-	n.runPromotion(promotionCommand(ground, qa, fsm.PromotionPattern, "a*"))
+	n.openApproveAndApplyPromotion(promotionCommand(ground, qa, fsm.PromotionPattern, "a*"))
 	edit := n.openChangeAsUser("ann", qa, fsm.OpenChange{
 		Scope: qa, Title: "t", Commands: []fsm.Command{fsm.SetEnabled{Scope: qa, Key: "a"}},
 	})

@@ -15,7 +15,7 @@ const largeBatchFlagCount = 1500
 // largeApplyBatch returns an apply that changes the flag "killed", leaves "same" as it is, and adds a segment and many flags.
 func largeApplyBatch(t *testing.T, more ...fsm.Command) fsm.Batch {
 	commands := []fsm.Command{
-		putStaffCommand([]string{"ann"}), putFlagCommand(t, flagServingOn("killed", `,"owner":"payments"`)),
+		putStaffExcludingEveCommand([]string{"ann"}), putFlagCommand(t, flagServingOn("killed", `,"owner":"payments"`)),
 		putFlagCommand(t, flagServingOn("same", "")),
 	}
 	for i := range largeBatchFlagCount {
@@ -44,7 +44,7 @@ func TestPrecompute_CommitOfFlagsMatchesPlainApply(t *testing.T) {
 		"kill of another flag":      {overtaking: []fsm.Command{kill("other")}, reused: true},
 		"unkill of a changed flag":  {overtaking: []fsm.Command{fsm.Unkill{Scope: dev, Key: "killed"}}, reused: true},
 		"disable":                   {overtaking: []fsm.Command{fsm.SetEnabled{Scope: dev, Key: "same"}}},
-		"segment write":             {overtaking: []fsm.Command{putStaffCommand([]string{"bob"})}},
+		"segment write":             {overtaking: []fsm.Command{putStaffExcludingEveCommand([]string{"bob"})}},
 		"key in another case":       {overtaking: []fsm.Command{putFlagCommand(t, flagServingOn("feature-0007", ""))}, rejected: true},
 		"deletion inside":           {inside: []fsm.Command{fsm.DeleteFlag{Scope: dev, Key: "other"}}},
 		"kill inside":               {inside: []fsm.Command{kill("same")}, overtaking: []fsm.Command{kill("other")}},
@@ -61,7 +61,7 @@ func TestPrecompute_CommitOfFlagsMatchesPlainApply(t *testing.T) {
 				putFlagCommand(t, flagServingOn("other", "")), kill("killed"),
 			}
 			for _, first := range firstCommands {
-				both(n.proposal(first))
+				both(n.proposalFromAnn(first))
 			}
 			parts := n.proposalsOf(largeApplyBatch(t, c.inside...))
 			commit := parts[len(parts)-1]
@@ -72,7 +72,7 @@ func TestPrecompute_CommitOfFlagsMatchesPlainApply(t *testing.T) {
 			estimate := n.store.State().CommitMemory(commit.Command)
 			n.store.State().Precompute(commit)
 			for _, other := range c.overtaking {
-				both(n.proposal(other))
+				both(n.proposalFromAnn(other))
 			}
 
 			var want, got fsm.Outcome
@@ -82,7 +82,7 @@ func TestPrecompute_CommitOfFlagsMatchesPlainApply(t *testing.T) {
 			require.Equal(t, c.rejected, got.Err != nil, got.Err)
 			require.Equal(t, plain.store.State().FullHash(), n.store.State().FullHash())
 			for _, key := range []string{"killed", "same", "other", "Feature-0007"} {
-				require.Equal(t, plain.evaluate(key), n.evaluate(key), key)
+				require.Equal(t, plain.evaluateForUser1(key), n.evaluateForUser1(key), key)
 			}
 			if c.reused {
 				require.Less(t, bytes, plainBytes*9/10)

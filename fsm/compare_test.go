@@ -45,7 +45,7 @@ func TestPromotion_NewRuleGetsFreshRanges(t *testing.T) {
 	n.putFlags(flag("theme", rule(20_000, 70_000, 10_000)))
 	n.putFlags(flag("theme", rule(60_000, 10_000, 30_000))) // reassigns few users, so the ranges differ from a fresh layout
 	n.mustApply(fsm.PutFlag{Scope: staging, Flag: decodeFlag(t, flag("theme", ""))})
-	n.runPromotion(promotionCommand(dev, staging, fsm.PromotionFull))
+	n.openApproveAndApplyPromotion(promotionCommand(dev, staging, fsm.PromotionFull))
 
 	n.putFlags(flag("fresh", rule(60_000, 10_000, 30_000)))
 	places := func(scope model.Scope, key string) any {

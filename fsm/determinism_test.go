@@ -117,14 +117,14 @@ func TestHashes_DependOnContentOnly(t *testing.T) {
 	a.putFlags(flagServingOn("x", ""), flagServingOn("y", ""))
 	b.putFlags(flagServingOn("y", `,"name":"first"`), flagServingOn("z", ""), flagServingOn("x", ""), flagServingOn("y", ""))
 	b.mustApply(fsm.DeleteFlag{Scope: dev, Key: "z"})
-	require.Equal(t, a.env().DeclaredHash(), b.env().DeclaredHash())
+	require.Equal(t, a.devEnv().DeclaredHash(), b.devEnv().DeclaredHash())
 	require.Equal(t, a.store.State().DomainHash(), b.store.State().DomainHash())
 	require.NotEqual(t, a.store.State().FullHash(), b.store.State().FullHash())
 	staging := model.Scope{Tenant: "default", Environment: "staging"}
 	a.mustApply(fsm.PutFlag{Scope: staging, Flag: decodeFlag(t, flagServingOn("x", ""))})
 	a.mustApply(fsm.PutFlag{Scope: staging, Flag: decodeFlag(t, flagServingOn("y", ""))})
 	e, _ := a.store.State().Environment("default", "staging")
-	require.Equal(t, a.env().DeclaredHash(), e.DeclaredHash(), "the same content in another environment")
+	require.Equal(t, a.devEnv().DeclaredHash(), e.DeclaredHash(), "the same content in another environment")
 }
 
 func TestChecksum_DetectsDivergence(t *testing.T) {
@@ -154,19 +154,19 @@ func TestChecksum_DetectsDivergence(t *testing.T) {
 func TestRaiseVersion_UnknownVersionIsFatal(t *testing.T) {
 	n := newNode(t)
 	ignorable, fatal := []byte{1, 99, 128, '{', '}'}, []byte{1, 99, 0, '{', '}'}
-	p := n.proposal(putFlagCommand(t, flagServingOn("checkout", "")))
+	p := n.proposalFromAnn(putFlagCommand(t, flagServingOn("checkout", "")))
 	p.Command = ignorable
 	require.NoError(t, n.apply(p).Err)
 
 	unknownField := append(n.encode(fsm.DeleteFlag{Scope: dev, Key: "x"})[:3:3], `{"key":"x","force":true}`...)
 	for _, data := range [][]byte{fatal, unknownField, {7}, {}} {
 		at, hash := n.store.State().Index(), n.store.State().FullHash()
-		p := n.proposal(putFlagCommand(t, flagServingOn("checkout", "")))
+		p := n.proposalFromAnn(putFlagCommand(t, flagServingOn("checkout", "")))
 		p.Command = data
 		next := *p
 		out := n.store.Apply([]fsm.Entry{
 			{Index: at + 1, Term: 1, Data: next.Encode()},
-			{Index: at + 2, Term: 1, Data: n.proposal(putFlagCommand(t, flagServingOn("x", ""))).Encode()},
+			{Index: at + 2, Term: 1, Data: n.proposalFromAnn(putFlagCommand(t, flagServingOn("x", ""))).Encode()},
 		})
 		for _, o := range out {
 			var stop *model.UnsupportedEntryError

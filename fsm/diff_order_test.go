@@ -13,7 +13,7 @@ import (
 
 func TestMerge_ReorderedSplitCountsAsUnchanged(t *testing.T) {
 	files := func(reversed bool) fsm.Content {
-		content := flagFileContent(t, "v1 v1")
+		content := fileOfFWithDefaultAndRule(t, "v1 v1")
 		weights := []evaluator.Weight{{Variant: "v1", Weight: 90_000}, {Variant: "v2", Weight: 10_000}}
 		if reversed {
 			slices.Reverse(weights)
@@ -23,14 +23,14 @@ func TestMerge_ReorderedSplitCountsAsUnchanged(t *testing.T) {
 		return content
 	}
 	n := newNode(t)
-	n.applyFiles(files(false), false)
-	n.advanceScheduleAt(10, "f",
+	n.applyFilesAndReportDrift(files(false), false)
+	n.advanceScheduleAtMinute(10, "f",
 		n.createSchedule(model.Schedule{Flag: "f", Action: model.ActionValue, Variant: "v3", Start: instantAfterMinutes(10), Land: true}))
-	require.Equal(t, "kept default", n.applyFiles(files(true), false))
-	require.Equal(t, "v3", n.evaluate("f").Variant)
+	require.Equal(t, "kept default", n.applyFilesAndReportDrift(files(true), false))
+	require.Equal(t, "v3", n.evaluateForUser1("f").Variant)
 
 	// An edit that the files contain too, in another order, is neither overwritten nor reported.
 	n.mustApply(fsm.PutFlag{Scope: dev, Flag: files(false).Flags[0]})
-	require.Len(t, n.env().Adopt(dev, files(true)), 1)
-	require.Empty(t, n.applyFiles(files(true), false))
+	require.Len(t, n.devEnv().Adopt(dev, files(true)), 1)
+	require.Empty(t, n.applyFilesAndReportDrift(files(true), false))
 }

@@ -19,21 +19,21 @@ func TestDiff_ApplyingItYieldsTarget(t *testing.T) {
 		applyRandomLog(rt, source, 25)
 		applyRandomLog(rt, target, 25)
 		target.endRolloutsAndExperiments()
-		to := source.env().Content()
-		if commands := fsm.Diff(dev, target.env(), to, true); len(commands) > 0 {
-			out := target.apply(target.proposal(fsm.Batch{Scope: dev, Commands: commands}))
+		to := source.devEnv().Content()
+		if commands := fsm.Diff(dev, target.devEnv(), to, true); len(commands) > 0 {
+			out := target.apply(target.proposalFromAnn(fsm.Batch{Scope: dev, Commands: commands}))
 			require.NoError(rt, out.Err)
 			require.True(rt, out.Receipt.Changed)
 		}
-		require.Empty(rt, fsm.Diff(dev, target.env(), to, true))
-		require.Equal(rt, source.env().DeclaredHash(), target.env().DeclaredHash())
+		require.Empty(rt, fsm.Diff(dev, target.devEnv(), to, true))
+		require.Equal(rt, source.devEnv().DeclaredHash(), target.devEnv().DeclaredHash())
 	})
 }
 
 // endRolloutsAndExperiments releases the defaults and rules that rollouts and experiments control, so that they can be edited.
 func (n *node) endRolloutsAndExperiments() {
 	n.mustApply(fsm.KillRollouts{Scope: dev})
-	for _, experiment := range n.env().Experiments() {
+	for _, experiment := range n.devEnv().Experiments() {
 		if experiment.State.Live() {
 			n.mustApply(fsm.TransitionExperiment{Scope: dev, Key: experiment.Key, Move: model.ExperimentKeep})
 		}
@@ -43,17 +43,21 @@ func (n *node) endRolloutsAndExperiments() {
 func TestDiff_AppliesOnlyAfterExperimentEnds(t *testing.T) {
 	source := newNode(t)
 	source.putFlags(strings.Replace(flagServingRed("button"), `{"variant":"red"}`, `{"variant":"green"}`, 1))
-	to := source.env().Content()
+	to := source.devEnv().Content()
 	for _, actions := range [][]model.ExperimentAction{{model.ExperimentStart}, {model.ExperimentStart, model.ExperimentPause}} {
-		target := nodeWithDraftExperiment(t)
+		target := nodeWithDraftColorExperiment(t)
 		for _, action := range actions {
-			target.mustApply(experimentTransition(action))
+			target.mustApply(colorExperimentTransition(action))
 		}
-		batch := fsm.Batch{Scope: dev, Commands: fsm.Diff(dev, target.env(), to, true)}
-		require.ErrorContains(t, target.apply(target.proposal(batch)).Err, `experiment "colours" controls the default of flag "button"`)
+		batch := fsm.Batch{Scope: dev, Commands: fsm.Diff(dev, target.devEnv(), to, true)}
+		require.ErrorContains(
+			t,
+			target.apply(target.proposalFromAnn(batch)).Err,
+			`experiment "colours" controls the default of flag "button"`,
+		)
 		target.endRolloutsAndExperiments()
 		target.mustApply(batch)
-		require.Empty(t, fsm.Diff(dev, target.env(), to, true))
+		require.Empty(t, fsm.Diff(dev, target.devEnv(), to, true))
 	}
 }
 
@@ -62,14 +66,14 @@ func TestDiff_CommandsApplyOneByOne(t *testing.T) {
 	proptest.Check(t, func(rt *rapid.T) {
 		source, target := newNode(t), newNode(t)
 		applyRandomLog(rt, source, 25)
-		for _, c := range fsm.Diff(dev, nil, source.env().Content(), false) {
-			require.NoError(rt, target.apply(target.proposal(c)).Err)
+		for _, c := range fsm.Diff(dev, nil, source.devEnv().Content(), false) {
+			require.NoError(rt, target.apply(target.proposalFromAnn(c)).Err)
 		}
-		require.Equal(rt, source.env().DeclaredHash(), target.env().DeclaredHash())
-		for _, c := range fsm.Diff(dev, target.env(), fsm.Content{}, true) {
-			require.NoError(rt, target.apply(target.proposal(c)).Err)
+		require.Equal(rt, source.devEnv().DeclaredHash(), target.devEnv().DeclaredHash())
+		for _, c := range fsm.Diff(dev, target.devEnv(), fsm.Content{}, true) {
+			require.NoError(rt, target.apply(target.proposalFromAnn(c)).Err)
 		}
-		require.Zero(rt, target.env().Snapshot().Len())
+		require.Zero(rt, target.devEnv().Snapshot().Len())
 	})
 }
 
@@ -78,12 +82,12 @@ func TestDiff_IgnoresOmittedSaltsAndRanges(t *testing.T) {
 	open := `{"key":"checkout","type":"boolean","variants":[{"key":"on","value":true},{"key":"off","value":false}],
 		"default":{"split":{"weights":[{"variant":"on","weight":20000},{"variant":"off","weight":80000}]}}}`
 	n.putFlags(open)
-	require.Empty(t, fsm.Diff(dev, n.env(), fsm.Content{Flags: n.env().Content().Flags}, true))
+	require.Empty(t, fsm.Diff(dev, n.devEnv(), fsm.Content{Flags: n.devEnv().Content().Flags}, true))
 	to := fsm.Content{}
 	to.Flags = append(to.Flags, decodeFlag(t, open))
-	require.Empty(t, fsm.Diff(dev, n.env(), to, true))
+	require.Empty(t, fsm.Diff(dev, n.devEnv(), to, true))
 	to.Flags[0].Enabled = true
-	require.Equal(t, []fsm.Command{fsm.SetEnabled{Scope: dev, Key: "checkout", Enabled: true}}, fsm.Diff(dev, n.env(), to, true))
+	require.Equal(t, []fsm.Command{fsm.SetEnabled{Scope: dev, Key: "checkout", Enabled: true}}, fsm.Diff(dev, n.devEnv(), to, true))
 }
 
 func TestDiff_OrdersReferrersBeforeRemovals(t *testing.T) {
@@ -91,27 +95,27 @@ func TestDiff_OrdersReferrersBeforeRemovals(t *testing.T) {
 	n.putFlags(flagServingOn("api", ""), flagWithPrerequisites("checkout", "api")) // by key alone the order would be wrong
 	to := fsm.Content{}
 	to.Flags = append(to.Flags, decodeFlag(t, flagServingOn("api", `,"archived":true`)), decodeFlag(t, flagServingOn("checkout", "")))
-	for _, c := range fsm.Diff(dev, n.env(), to, true) {
+	for _, c := range fsm.Diff(dev, n.devEnv(), to, true) {
 		n.mustApply(c)
 	}
-	require.Empty(t, fsm.Diff(dev, n.env(), to, true))
+	require.Empty(t, fsm.Diff(dev, n.devEnv(), to, true))
 
 	n.mustApply(fsm.SetArchived{Scope: dev, Key: "api"})
 	n.putFlags(flagWithPrerequisites("checkout", "api"))
-	for _, c := range fsm.Diff(dev, n.env(), fsm.Content{}, true) { // referrers are deleted first
+	for _, c := range fsm.Diff(dev, n.devEnv(), fsm.Content{}, true) { // referrers are deleted first
 		n.mustApply(c)
 	}
 	n.putFlags(flagServingOn("cart", ""))
 	to.Flags = nil
 	to.Flags = append(to.Flags, decodeFlag(t, flagServingOn("Cart", "")))
-	for _, c := range fsm.Diff(dev, n.env(), to, true) {
+	for _, c := range fsm.Diff(dev, n.devEnv(), to, true) {
 		n.mustApply(c)
 	}
-	require.Empty(t, fsm.Diff(dev, n.env(), to, true))
+	require.Empty(t, fsm.Diff(dev, n.devEnv(), to, true))
 }
 
 func TestDiff_WithoutPruneDeletesNothing(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(flagServingOn("checkout", ""))
-	require.Empty(t, fsm.Diff(dev, n.env(), fsm.Content{}, false))
+	require.Empty(t, fsm.Diff(dev, n.devEnv(), fsm.Content{}, false))
 }

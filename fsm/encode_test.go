@@ -73,8 +73,8 @@ func TestEncodeCommand_SmallCommandsStaySmall(t *testing.T) {
 		fsm.SetEnabled{Scope: model.Scope{Tenant: "default", Environment: "production"}, Key: "checkout-with-a-long-name", Enabled: true},
 		fsm.Kill{Scope: model.Scope{Tenant: "default", Environment: "production"}, Key: "checkout-with-a-long-name"},
 	} {
-		p := n.proposal(c)
-		p.RequestID = uuid7(startMillis, 1)
+		p := n.proposalFromAnn(c)
+		p.RequestID = uuid7WithMillisAndSeq(startMillis, 1)
 		p.At = startMillis
 		require.LessOrEqual(t, len(p.Encode()), 200)
 	}
@@ -104,7 +104,7 @@ func TestAdmit_RejectsMalformedCommands(t *testing.T) {
 		"flag is missing": append([]byte{1, 6, 0}, `{`+scope+`"flag":null}`...),
 	} {
 		t.Run(name, func(t *testing.T) {
-			p := n.proposal(fsm.CreateTenant{Tenant: "x"})
+			p := n.proposalFromAnn(fsm.CreateTenant{Tenant: "x"})
 			p.Command = data
 			var e *model.Error
 			require.ErrorAs(t, n.store.State().Admit(p), &e)

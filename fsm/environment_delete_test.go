@@ -131,10 +131,10 @@ func TestDeleteEnvironment_RemovesAllHashLeaves(t *testing.T) {
 		})
 		applyRandomLog(r, n, 30)
 		n.mustApply(fsm.KillRollouts{Scope: dev})
-		for _, x := range n.env().Experiments() {
-			n.apply(n.proposal(fsm.TransitionExperiment{Scope: dev, Key: x.Key, Move: model.ExperimentArchive}))
+		for _, x := range n.devEnv().Experiments() {
+			n.apply(n.proposalFromAnn(fsm.TransitionExperiment{Scope: dev, Key: x.Key, Move: model.ExperimentArchive}))
 		}
-		out := n.apply(n.proposal(fsm.DeleteEnvironment{Tenant: dev.Tenant, Environment: dev.Environment}))
+		out := n.apply(n.proposalFromAnn(fsm.DeleteEnvironment{Tenant: dev.Tenant, Environment: dev.Environment}))
 		if out.Err != nil {
 			r.Skip(out.Err)
 		}

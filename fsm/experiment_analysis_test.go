@@ -31,7 +31,7 @@ func TestCheckSupported_AnalysisOptionsNeedVersion4(t *testing.T) {
 }
 
 func TestRecordOutcomes_BoundsAndSavesTheBreakdown(t *testing.T) {
-	n, _ := nodeWithOutcomeRollout(t)
+	n, _ := nodeWithOutcomeRolloutOfF(t)
 	n.putFlags(flagServingOff("analysed"))
 	plan := model.ExperimentPlan{
 		Key: "analysed", Flag: "analysed", Metric: "scraped", PlannedUsers: 100, PlannedEnd: true,

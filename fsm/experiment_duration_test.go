@@ -14,7 +14,7 @@ func TestMinDuration_IsBoundedAndNeedsStateVersion5(t *testing.T) {
 	require.ErrorContains(t, plan.Check(), "expected 1s to 365d")
 	plan.MinDuration = 1000
 	put := fsm.PutExperiment{Scope: dev, Plan: plan}
-	nodeWithDraftExperiment(t).mustApply(put)
+	nodeWithDraftColorExperiment(t).mustApply(put)
 
 	n := bootstrapNode(t, []fsm.Command{fsm.BootstrapCommands("a", clusterID, epoch)[0], fsm.RaiseVersion{Version: 4}})
 	require.Error(t, n.store.State().CheckSupported(put))

@@ -14,8 +14,8 @@ func TestExperiment_RejectsEditOfComparedValue(t *testing.T) {
 	edit := func(pairs ...string) fsm.Command {
 		return putFlagCommand(t, strings.NewReplacer(pairs...).Replace(flagServingRed("button")))
 	}
-	n := nodeWithDraftExperiment(t)
-	n.mustApply(experimentTransition(model.ExperimentStart))
+	n := nodeWithDraftColorExperiment(t)
+	n.mustApply(colorExperimentTransition(model.ExperimentStart))
 	for _, then := range []model.ExperimentAction{model.ExperimentPause, model.ExperimentKeep} {
 		for name, c := range map[string]fsm.Command{
 			"a treatment": edit(`"b"`, `"navy"`),
@@ -26,7 +26,7 @@ func TestExperiment_RejectsEditOfComparedValue(t *testing.T) {
 			require.Contains(t, n.requireRejected(model.KindConflict, c).Detail, `experiment "colours"`, name)
 		}
 		n.mustApply(edit(`"g"}`, `"g"},{"key":"other","value":"`+string(then)+`"}`))
-		n.mustApply(experimentTransition(then))
+		n.mustApply(colorExperimentTransition(then))
 	}
 	n.mustApply(edit(`"b"`, `"navy"`))
 }
@@ -36,8 +36,8 @@ func TestExperiment_EditsBeforeVersion4ReplayUnchanged(t *testing.T) {
 	n.raiseStateVersion(3)
 	n.putFlags(flagServingRed("button"))
 	commands := []fsm.Command{
-		putMetricCommand("sales"), putMetricCommand("errors"), fsm.PutExperiment{Scope: dev, Plan: colorExperimentPlan()},
-		experimentTransition(model.ExperimentStart),
+		putRateMetricCommand("sales"), putRateMetricCommand("errors"), fsm.PutExperiment{Scope: dev, Plan: colorExperimentPlan()},
+		colorExperimentTransition(model.ExperimentStart),
 	}
 	for _, c := range commands {
 		n.mustApply(c)
@@ -72,16 +72,16 @@ func TestExperiment_RecordsAudienceEdits(t *testing.T) {
 		"variant of an earlier rule":   {button(`{"variant":"green"}`, `{"variant":"blue"}`), ""},
 		"clauses of a later rule":      {button(`["later"]`, `["staff"]`), ""},
 		"a segment of a later rule":    {segment("later", `"include":["bob"]`), ""},
-		"a pause, which edits nothing": {experimentTransition(model.ExperimentPause), ""},
+		"a pause, which edits nothing": {colorExperimentTransition(model.ExperimentPause), ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			n, plan := nodeWithDraftExperiment(t), colorExperimentPlan()
+			n, plan := nodeWithDraftColorExperiment(t), colorExperimentPlan()
 			plan.Controls = "rule:beta"
 			setupCommands := []fsm.Command{
 				putFlagCommand(t, flagServingRed("gate")), segment("staff", `"include":["ann"]`),
 				segment("later", `"include":["ann"]`), segment("inner", `"include":["ann"]`),
 				segment("beta", `"rules":[{"if":`+inSegment("inner")+`}]`), button(), fsm.PutExperiment{Scope: dev, Plan: plan},
-				experimentTransition(model.ExperimentStart), c.edit,
+				colorExperimentTransition(model.ExperimentStart), c.edit,
 			}
 			for _, setup := range setupCommands {
 				n.mustApply(setup)

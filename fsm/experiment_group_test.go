@@ -14,18 +14,18 @@ import (
 	"github.com/hoistflags/hoist/internal/proptest"
 )
 
-// nodeWithGroupFlags has a flag for each of four experiments of one group.
-func nodeWithGroupFlags(t testing.TB) *node {
+// nodeWithFourFlagsAndSalesMetric has a flag for each of four experiments of one group.
+func nodeWithFourFlagsAndSalesMetric(t testing.TB) *node {
 	n := newNode(t)
-	n.mustApply(putMetricCommand("sales"))
+	n.mustApply(putRateMetricCommand("sales"))
 	for i := range 4 {
 		n.putFlags(flagServingRed(fmt.Sprint("flag-", i)))
 	}
 	return n
 }
 
-// groupExperimentCommand returns an experiment that compares red with blue on the i-th flag, with a percentage of the group "shop".
-func groupExperimentCommand(i int, share model.Percent) fsm.PutExperiment {
+// putGroupExperimentWithPercent returns an experiment that compares red with blue on the i-th flag, with a percentage of the group "shop".
+func putGroupExperimentWithPercent(i int, share model.Percent) fsm.PutExperiment {
 	return fsm.PutExperiment{
 		Scope: dev, Plan: &model.ExperimentPlan{
 			Key: fmt.Sprint("x-", i), Flag: fmt.Sprint("flag-", i), Metric: "sales", Group: "shop", GroupShare: share,
@@ -53,9 +53,9 @@ func (n *node) experimentsOfUser(user string) (experiments []string) {
 }
 
 func TestExperimentGroup_AllocatesPercentage(t *testing.T) {
-	n := nodeWithGroupFlags(t)
-	n.mustApply(groupExperimentCommand(0, 30_000))
-	n.mustApply(groupExperimentCommand(1, 50_000))
+	n := nodeWithFourFlagsAndSalesMetric(t)
+	n.mustApply(putGroupExperimentWithPercent(0, 30_000))
+	n.mustApply(putGroupExperimentWithPercent(1, 50_000))
 	n.mustApply(groupExperimentTransition(0, model.ExperimentStart))
 	n.mustApply(groupExperimentTransition(1, model.ExperimentStart))
 	count := map[string]int{}
@@ -67,7 +67,7 @@ func TestExperimentGroup_AllocatesPercentage(t *testing.T) {
 	require.InDelta(t, 3000, count["x-0"], 200)
 	require.InDelta(t, 5000, count["x-1"], 200)
 
-	n.mustApply(groupExperimentCommand(2, 30_000))
+	n.mustApply(putGroupExperimentWithPercent(2, 30_000))
 	e := n.requireRejected(model.KindConflict, groupExperimentTransition(2, model.ExperimentStart))
 	require.Equal(
 		t,
@@ -79,7 +79,7 @@ func TestExperimentGroup_AllocatesPercentage(t *testing.T) {
 	n.mustApply(groupExperimentTransition(0, model.ExperimentKeep))
 	n.mustApply(groupExperimentTransition(2, model.ExperimentStart))
 
-	other := groupExperimentCommand(3, 1_000)
+	other := putGroupExperimentWithPercent(3, 1_000)
 	other.Plan.SplitBy = "account"
 	n.mustApply(other)
 	require.Contains(t, n.requireRejected(model.KindConflict, groupExperimentTransition(3, model.ExperimentStart)).Detail,
@@ -90,7 +90,7 @@ func TestExperimentGroup_AllocatesPercentage(t *testing.T) {
 // percentage.
 func TestExperimentGroup_ExperimentsNeverOverlap(t *testing.T) {
 	proptest.Check(t, func(rt *rapid.T) {
-		n := nodeWithGroupFlags(t)
+		n := nodeWithFourFlagsAndSalesMetric(t)
 		running := map[int]model.Percent{}
 		at := map[string]string{} // experiment by user
 		for range rapid.IntRange(1, 12).Draw(rt, "moves") {
@@ -99,19 +99,19 @@ func TestExperimentGroup_ExperimentsNeverOverlap(t *testing.T) {
 				n.mustApply(groupExperimentTransition(i, model.ExperimentKeep))
 				n.mustApply(groupExperimentTransition(i, model.ExperimentArchive))
 				delete(running, i)
-			} else if x, ok := n.env().Experiment(fmt.Sprint("x-", i)); !ok || x.State == model.ExperimentDraft {
+			} else if x, ok := n.devEnv().Experiment(fmt.Sprint("x-", i)); !ok || x.State == model.ExperimentDraft {
 				share := model.Percent(rapid.IntRange(1, 100_000).Draw(rt, "share"))
 				free := model.All
 				for _, taken := range running {
 					free -= taken
 				}
-				n.mustApply(groupExperimentCommand(i, share))
+				n.mustApply(putGroupExperimentWithPercent(i, share))
 				if share > free {
 					n.requireRejected(model.KindConflict, groupExperimentTransition(i, model.ExperimentStart))
 					continue
 				}
 				n.mustApply(groupExperimentTransition(i, model.ExperimentStart))
-				x, _ := n.env().Experiment(fmt.Sprint("x-", i))
+				x, _ := n.devEnv().Experiment(fmt.Sprint("x-", i))
 				require.Equal(rt, share, model.BucketsSize(x.Places))
 				running[i] = share
 			}
@@ -121,7 +121,7 @@ func TestExperimentGroup_ExperimentsNeverOverlap(t *testing.T) {
 				require.LessOrEqual(rt, len(in), 1, user)
 				now := strings.Join(in, "")
 				if previous := at[user]; previous != "" && previous != now {
-					x, _ := n.env().Experiment(previous)
+					x, _ := n.devEnv().Experiment(previous)
 					require.False(rt, x.State.Live(), "%s left %s while it runs", user, previous)
 				}
 				at[user] = now

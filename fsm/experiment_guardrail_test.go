@@ -10,12 +10,12 @@ import (
 )
 
 func TestPauseOnGuardrail_PausesOncePerVerdictDespiteFreeze(t *testing.T) {
-	n, plan := nodeWithDraftExperiment(t), colorExperimentPlan()
+	n, plan := nodeWithDraftColorExperiment(t), colorExperimentPlan()
 	plan.PauseOnGuardrail = true
 	n.mustApply(fsm.PutExperiment{Scope: dev, Plan: plan})
-	n.mustApply(experimentTransition(model.ExperimentStart))
+	n.mustApply(colorExperimentTransition(model.ExperimentStart))
 	provenWorse := func(seq uint64, arm int) model.ExperimentState {
-		require.NoError(t, n.recordOutcomes(model.OutcomeBlock{
+		require.NoError(t, n.recordColorExperimentOutcomes(model.OutcomeBlock{
 			Metric: "errors", Seq: seq, Arms: make([]model.OutcomeCount, 3), Verdicts: []model.OutcomeVerdict{{Arm: arm, Worse: true}},
 		}).Err)
 		return n.colorExperiment().State
@@ -23,11 +23,11 @@ func TestPauseOnGuardrail_PausesOncePerVerdictDespiteFreeze(t *testing.T) {
 	n.mustApply(fsm.Freeze{Scope: dev, Reason: "incident"})
 	require.Equal(t, model.ExperimentPaused, provenWorse(1, 1))
 	require.Equal(t, `guardrail "errors" is significantly worse with "blue"`, n.colorExperiment().Why)
-	for user, variant := range n.variantsByUser() {
+	for user, variant := range n.buttonVariantsByUser() {
 		require.Equal(t, "red", variant, user)
 	}
 	n.mustApply(fsm.Unfreeze{Scope: dev})
-	n.mustApply(experimentTransition(model.ExperimentResume))
+	n.mustApply(colorExperimentTransition(model.ExperimentResume))
 	require.Equal(t, model.ExperimentRunning, provenWorse(2, 1))
 	require.Equal(t, model.ExperimentPaused, provenWorse(3, 2), "another treatment")
 }

@@ -23,7 +23,7 @@ func flagServingRed(key string) string {
 	)
 }
 
-func putMetricCommand(key string) fsm.PutMetric {
+func putRateMetricCommand(key string) fsm.PutMetric {
 	return fsm.PutMetric{
 		Scope: dev, Metric: &model.OutcomeMetric{Key: key, Kind: model.OutcomeRate, Event: key, Good: model.GoodUp, Window: 60_000},
 	}
@@ -39,16 +39,16 @@ func colorExperimentPlan() *model.ExperimentPlan {
 		}}
 }
 
-func nodeWithDraftExperiment(t testing.TB) *node {
+func nodeWithDraftColorExperiment(t testing.TB) *node {
 	n := newNode(t)
 	n.putFlags(flagServingRed("button"))
-	n.mustApply(putMetricCommand("sales"))
-	n.mustApply(putMetricCommand("errors"))
+	n.mustApply(putRateMetricCommand("sales"))
+	n.mustApply(putRateMetricCommand("errors"))
 	n.mustApply(fsm.PutExperiment{Scope: dev, Plan: colorExperimentPlan()})
 	return n
 }
 
-func experimentTransition(m model.ExperimentAction) fsm.TransitionExperiment {
+func colorExperimentTransition(m model.ExperimentAction) fsm.TransitionExperiment {
 	c := fsm.TransitionExperiment{Scope: dev, Key: "colours", Move: m}
 	if m == model.ExperimentShip {
 		c.Variant = "blue"
@@ -58,12 +58,12 @@ func experimentTransition(m model.ExperimentAction) fsm.TransitionExperiment {
 
 func (n *node) colorExperiment() *model.Experiment {
 	n.t.Helper()
-	x, ok := n.env().Experiment("colours")
+	x, ok := n.devEnv().Experiment("colours")
 	require.True(n.t, ok)
 	return x
 }
 
-func (n *node) variantsByUser() map[string]string {
+func (n *node) buttonVariantsByUser() map[string]string {
 	live, _ := n.store.Live(dev.Tenant, dev.Environment)
 	out := map[string]string{}
 	for i := range 10_000 {
@@ -101,18 +101,18 @@ func TestTransitionExperiment_TransitionMatrix(t *testing.T) {
 		}
 		for _, m := range actions {
 			t.Run(fmt.Sprintf("%s %s", state, m), func(t *testing.T) {
-				n := nodeWithDraftExperiment(t)
+				n := nodeWithDraftColorExperiment(t)
 				for _, before := range way {
-					n.mustApply(experimentTransition(before))
+					n.mustApply(colorExperimentTransition(before))
 				}
 				require.Equal(t, state, n.colorExperiment().State)
 				after, possible := legal[state][m]
 				if !possible {
-					e := n.requireRejected(model.KindState, experimentTransition(m))
+					e := n.requireRejected(model.KindState, colorExperimentTransition(m))
 					require.Equal(t, string(state), e.State)
 					return
 				}
-				n.mustApply(experimentTransition(m))
+				n.mustApply(colorExperimentTransition(m))
 				require.Equal(t, after, n.colorExperiment().State)
 			})
 		}
@@ -122,49 +122,49 @@ func TestTransitionExperiment_TransitionMatrix(t *testing.T) {
 // A user's variant is their arm. A pause serves the control to all users, and a resume restores the same assignment. Shipping takes effect
 // for all users in one entry.
 func TestExperiment_EvaluationMatchesAssignment(t *testing.T) {
-	n := nodeWithDraftExperiment(t)
-	n.mustApply(experimentTransition(model.ExperimentStart))
-	first, count := n.variantsByUser(), map[string]int{}
+	n := nodeWithDraftColorExperiment(t)
+	n.mustApply(colorExperimentTransition(model.ExperimentStart))
+	first, count := n.buttonVariantsByUser(), map[string]int{}
 	for _, variant := range first {
 		count[variant]++
 	}
 	require.InDelta(t, 5000, count["red"], 200)
 	require.InDelta(t, 3000, count["blue"], 200)
 	require.InDelta(t, 2000, count["green"], 200)
-	n.mustApply(experimentTransition(model.ExperimentPause))
-	for _, variant := range n.variantsByUser() {
+	n.mustApply(colorExperimentTransition(model.ExperimentPause))
+	for _, variant := range n.buttonVariantsByUser() {
 		require.Equal(t, "red", variant)
 	}
-	n.mustApply(experimentTransition(model.ExperimentResume))
-	require.Equal(t, first, n.variantsByUser())
+	n.mustApply(colorExperimentTransition(model.ExperimentResume))
+	require.Equal(t, first, n.buttonVariantsByUser())
 	require.Len(t, n.colorExperiment().Rounds, 2)
 
 	before := len(n.log)
-	n.mustApply(experimentTransition(model.ExperimentShip))
+	n.mustApply(colorExperimentTransition(model.ExperimentShip))
 	require.Len(t, n.log, before+1)
-	for _, variant := range n.variantsByUser() {
+	for _, variant := range n.buttonVariantsByUser() {
 		require.Equal(t, "blue", variant)
 	}
 	require.Equal(t, "blue", n.colorExperiment().Winner)
-	require.Empty(t, n.env().Overrides("button"))
-	f, _ := n.env().Flag("button")
+	require.Empty(t, n.devEnv().Overrides("button"))
+	f, _ := n.devEnv().Flag("button")
 	require.Equal(t, "blue", f.Flag().Default.Variant)
 }
 
 func TestExperiment_KeepRestoresOriginalState(t *testing.T) {
-	n := nodeWithDraftExperiment(t)
-	declared := n.env().DeclaredHash()
-	n.mustApply(experimentTransition(model.ExperimentStart))
-	n.mustApply(experimentTransition(model.ExperimentKeep))
+	n := nodeWithDraftColorExperiment(t)
+	declared := n.devEnv().DeclaredHash()
+	n.mustApply(colorExperimentTransition(model.ExperimentStart))
+	n.mustApply(colorExperimentTransition(model.ExperimentKeep))
 	require.Equal(t, "red", n.colorExperiment().Winner)
-	require.Equal(t, declared, n.env().DeclaredHash())
-	require.Equal(t, "red", n.evaluate("button").Variant)
+	require.Equal(t, declared, n.devEnv().DeclaredHash())
+	require.Equal(t, "red", n.evaluateForUser1("button").Variant)
 }
 
 func TestExperiment_ControlsItsRuleExclusively(t *testing.T) {
-	n := nodeWithDraftExperiment(t)
-	n.mustApply(experimentTransition(model.ExperimentStart))
-	plan := planWithSteps(t, `[{"setWeight":50},{"hold":{}}]`)
+	n := nodeWithDraftColorExperiment(t)
+	n.mustApply(colorExperimentTransition(model.ExperimentStart))
+	plan := planForFlagF(t, `[{"setWeight":50},{"hold":{}}]`)
 	plan.Flag, plan.Target.Variant = "button", "blue"
 	for name, c := range map[string]fsm.Command{
 		"rollout":   fsm.StartRollout{Scope: dev, Plan: plan, Supersede: true},
@@ -191,35 +191,35 @@ func TestExperiment_ControlsItsRuleExclusively(t *testing.T) {
 func TestKill_PausesExperiment(t *testing.T) {
 	for name, c := range map[string]fsm.Command{"kill": fsm.Kill{Scope: dev, Key: "button"}, "kill all": fsm.KillRollouts{Scope: dev}} {
 		t.Run(name, func(t *testing.T) {
-			n := nodeWithDraftExperiment(t)
-			n.mustApply(experimentTransition(model.ExperimentStart))
+			n := nodeWithDraftColorExperiment(t)
+			n.mustApply(colorExperimentTransition(model.ExperimentStart))
 			n.mustApply(c)
 			require.Equal(t, model.ExperimentPaused, n.colorExperiment().State)
 			if name == "kill" {
-				n.requireRejected(model.KindConflict, experimentTransition(model.ExperimentResume))
+				n.requireRejected(model.KindConflict, colorExperimentTransition(model.ExperimentResume))
 				n.mustApply(fsm.Unkill{Scope: dev, Key: "button"})
 			}
-			require.Equal(t, "red", n.evaluate("button").Variant)
-			n.mustApply(experimentTransition(model.ExperimentResume))
+			require.Equal(t, "red", n.evaluateForUser1("button").Variant)
+			n.mustApply(colorExperimentTransition(model.ExperimentResume))
 		})
 	}
 }
 
 func TestFreeze_BlocksExperimentActionsThatRaiseExposure(t *testing.T) {
-	n := nodeWithDraftExperiment(t)
+	n := nodeWithDraftColorExperiment(t)
 	n.mustApply(fsm.Freeze{Scope: dev, Reason: "incident"})
-	n.requireRejected(model.KindFrozen, experimentTransition(model.ExperimentStart))
+	n.requireRejected(model.KindFrozen, colorExperimentTransition(model.ExperimentStart))
 	n.mustApply(fsm.Unfreeze{Scope: dev})
-	n.mustApply(experimentTransition(model.ExperimentStart))
+	n.mustApply(colorExperimentTransition(model.ExperimentStart))
 	n.mustApply(fsm.Freeze{Scope: dev, Reason: "incident"})
-	n.requireRejected(model.KindFrozen, experimentTransition(model.ExperimentShip))
-	n.mustApply(experimentTransition(model.ExperimentPause))
-	n.requireRejected(model.KindFrozen, experimentTransition(model.ExperimentResume))
-	n.mustApply(experimentTransition(model.ExperimentKeep))
+	n.requireRejected(model.KindFrozen, colorExperimentTransition(model.ExperimentShip))
+	n.mustApply(colorExperimentTransition(model.ExperimentPause))
+	n.requireRejected(model.KindFrozen, colorExperimentTransition(model.ExperimentResume))
+	n.mustApply(colorExperimentTransition(model.ExperimentKeep))
 }
 
 func TestPutExperiment_Validation(t *testing.T) {
-	n := nodeWithDraftExperiment(t)
+	n := nodeWithDraftColorExperiment(t)
 	for code, spoil := range map[string]func(*model.ExperimentPlan){
 		"experiment.sum":           func(p *model.ExperimentPlan) { p.Arms[0].Weight = 40_000 },
 		"experiment.arms":          func(p *model.ExperimentPlan) { p.Arms = p.Arms[:1] },
@@ -245,11 +245,11 @@ func TestPutExperiment_Validation(t *testing.T) {
 	n.mustApply(fsm.DeleteMetric{Scope: dev, Key: "sales"})
 }
 
-func outcomeCounts(people, events int64) []model.OutcomeCount {
+func threeArmsWithUsersAndEvents(people, events int64) []model.OutcomeCount {
 	return []model.OutcomeCount{{People: people, Events: events}, {People: people, Events: events + 1}, {People: people, Events: events}}
 }
 
-func (n *node) recordOutcomes(blocks ...model.OutcomeBlock) fsm.Outcome {
+func (n *node) recordColorExperimentOutcomes(blocks ...model.OutcomeBlock) fsm.Outcome {
 	return n.apply(&fsm.Proposal{
 		Actor:   model.Actor{Kind: model.ActorSystem},
 		Command: n.encode(fsm.RecordOutcomes{Scope: dev, Experiment: "colours", Round: 1, Blocks: blocks}),
@@ -261,15 +261,15 @@ func TestRecordOutcomes_CountsEachBlockOnce(t *testing.T) {
 	blocks := func() (list []model.OutcomeBlock) {
 		for i := range 5 {
 			list = append(list, model.OutcomeBlock{
-				Metric: "sales", Seq: uint64(i + 1), Until: int64(i), Arms: outcomeCounts(int64(10*i+10), int64(i)),
+				Metric: "sales", Seq: uint64(i + 1), Until: int64(i), Arms: threeArmsWithUsersAndEvents(int64(10*i+10), int64(i)),
 				Evidence: []model.OutcomeEvidence{{Better: 3 - int64(i), Worse: int64(i)}, {Safe: 7}},
 			})
 		}
 		return list
 	}()
-	want := nodeWithDraftExperiment(t)
-	want.mustApply(experimentTransition(model.ExperimentStart))
-	require.NoError(t, want.recordOutcomes(blocks...).Err)
+	want := nodeWithDraftColorExperiment(t)
+	want.mustApply(colorExperimentTransition(model.ExperimentStart))
+	require.NoError(t, want.recordColorExperimentOutcomes(blocks...).Err)
 	sales := want.colorExperiment().Metrics[0]
 	require.EqualValues(t, 150, sales.Arms[0].People)
 	require.EqualValues(t, 15, sales.Arms[1].Events)
@@ -278,13 +278,13 @@ func TestRecordOutcomes_CountsEachBlockOnce(t *testing.T) {
 	require.EqualValues(t, 6, sales.Evidence[0].Better.Most, "what was once proven stays proven")
 
 	proptest.Check(t, func(rt *rapid.T) {
-		n := nodeWithDraftExperiment(t)
-		n.mustApply(experimentTransition(model.ExperimentStart))
+		n := nodeWithDraftColorExperiment(t)
+		n.mustApply(colorExperimentTransition(model.ExperimentStart))
 		for n.colorExperiment().Metrics[0].Seq < 5 {
 			from := rapid.IntRange(0, 4).Draw(rt, "from")
 			sent := blocks[from:rapid.IntRange(from, 5).Draw(rt, "to")]
 			before := n.colorExperiment()
-			out := n.recordOutcomes(sent...)
+			out := n.recordColorExperimentOutcomes(sent...)
 			if early := len(sent) > 0 && sent[0].Seq > before.Metrics[0].Seq+1; early {
 				require.ErrorContains(rt, out.Err, "is missing before block")
 				require.Same(rt, before, n.colorExperiment())
@@ -300,57 +300,63 @@ func TestRecordOutcomes_CountsEachBlockOnce(t *testing.T) {
 }
 
 func TestRecordOutcomes_RejectsInvalidBlocks(t *testing.T) {
-	n := nodeWithDraftExperiment(t)
-	n.mustApply(experimentTransition(model.ExperimentStart))
+	n := nodeWithDraftColorExperiment(t)
+	n.mustApply(colorExperimentTransition(model.ExperimentStart))
 	revision := n.colorExperiment().Revision
 	for name, b := range map[string]model.OutcomeBlock{
-		"no number":       {Metric: "sales", Arms: outcomeCounts(1, 0)},
-		"negative":        {Metric: "sales", Seq: 1, Arms: outcomeCounts(-1, 0)},
-		"more than all":   {Metric: "sales", Seq: 1, Arms: outcomeCounts(1, 2)},
-		"unknown metric":  {Metric: "none", Seq: 1, Arms: outcomeCounts(1, 0)},
-		"one arm missing": {Metric: "sales", Seq: 1, Arms: outcomeCounts(1, 0)[:2]},
+		"no number":       {Metric: "sales", Arms: threeArmsWithUsersAndEvents(1, 0)},
+		"negative":        {Metric: "sales", Seq: 1, Arms: threeArmsWithUsersAndEvents(-1, 0)},
+		"more than all":   {Metric: "sales", Seq: 1, Arms: threeArmsWithUsersAndEvents(1, 2)},
+		"unknown metric":  {Metric: "none", Seq: 1, Arms: threeArmsWithUsersAndEvents(1, 0)},
+		"one arm missing": {Metric: "sales", Seq: 1, Arms: threeArmsWithUsersAndEvents(1, 0)[:2]},
 	} {
-		require.Error(t, n.recordOutcomes(b).Err, name)
+		require.Error(t, n.recordColorExperimentOutcomes(b).Err, name)
 	}
-	out := n.apply(n.proposal(fsm.RecordOutcomes{Scope: dev, Experiment: "colours", Round: 1}))
+	out := n.apply(n.proposalFromAnn(fsm.RecordOutcomes{Scope: dev, Experiment: "colours", Round: 1}))
 	require.ErrorContains(t, out.Err, "only the cluster itself may do this")
-	require.NoError(t, n.recordOutcomes(model.OutcomeBlock{Metric: "sales", Seq: 1, Arms: outcomeCounts(9, 1)}).Err)
+	require.NoError(
+		t,
+		n.recordColorExperimentOutcomes(model.OutcomeBlock{Metric: "sales", Seq: 1, Arms: threeArmsWithUsersAndEvents(9, 1)}).Err,
+	)
 	require.Equal(t, revision, n.colorExperiment().Revision, "recorded outcomes do not conflict with an operator's writes")
-	n.mustApply(experimentTransition(model.ExperimentKeep))
-	require.NoError(t, n.recordOutcomes(model.OutcomeBlock{Metric: "sales", Seq: 2, Arms: outcomeCounts(9, 1)}).Err)
+	n.mustApply(colorExperimentTransition(model.ExperimentKeep))
+	require.NoError(
+		t,
+		n.recordColorExperimentOutcomes(model.OutcomeBlock{Metric: "sales", Seq: 2, Arms: threeArmsWithUsersAndEvents(9, 1)}).Err,
+	)
 	require.EqualValues(t, 9, n.colorExperiment().Metrics[0].Arms[0].People, "who is counted late is not")
 }
 
 // In a protected environment, shipping needs an approval, and pausing works directly.
 func TestExperiment_ShipNeedsApprovalWhenProtected(t *testing.T) {
-	n := nodeWithDraftExperiment(t)
-	n.mustApply(experimentTransition(model.ExperimentStart))
+	n := nodeWithDraftColorExperiment(t)
+	n.mustApply(colorExperimentTransition(model.ExperimentStart))
 	n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{Protected: ptr(true), RequiredApprovals: ptr(1)}})
-	n.requireRejected(model.KindProtected, experimentTransition(model.ExperimentShip))
-	n.requireRejected(model.KindProtected, experimentTransition(model.ExperimentKeep))
-	n.mustApply(experimentTransition(model.ExperimentPause))
-	n.mustApply(experimentTransition(model.ExperimentResume))
+	n.requireRejected(model.KindProtected, colorExperimentTransition(model.ExperimentShip))
+	n.requireRejected(model.KindProtected, colorExperimentTransition(model.ExperimentKeep))
+	n.mustApply(colorExperimentTransition(model.ExperimentPause))
+	n.mustApply(colorExperimentTransition(model.ExperimentResume))
 	id := n.openChangeAsUser("ann", dev, fsm.OpenChange{
-		Scope: dev, Title: "blue sells more", Commands: []fsm.Command{experimentTransition(model.ExperimentShip)},
+		Scope: dev, Title: "blue sells more", Commands: []fsm.Command{colorExperimentTransition(model.ExperimentShip)},
 	})
 	require.Equal(t, model.ExperimentRunning, n.colorExperiment().State)
 	n.mustApplyAsUser("bob", changeTransition(dev, id, fsm.ChangeActionApprove))
 	n.mustApplyAsUser("ann", changeTransition(dev, id, fsm.ChangeActionApply))
 	require.Equal(t, model.ExperimentCompleted, n.colorExperiment().State)
-	require.Equal(t, "blue", n.evaluate("button").Variant)
+	require.Equal(t, "blue", n.evaluateForUser1("button").Variant)
 }
 
 func TestExperiment_MaxStepLimitsTreatment(t *testing.T) {
-	n := nodeWithDraftExperiment(t)
+	n := nodeWithDraftColorExperiment(t)
 	n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{MaxStep: ptr(25_000)}})
-	e := n.requireRejected(model.KindInvalid, experimentTransition(model.ExperimentStart))
+	e := n.requireRejected(model.KindInvalid, colorExperimentTransition(model.ExperimentStart))
 	require.Contains(t, e.Detail, `"blue" would rise from 0% to 30% at once, and the limit is 25%`)
 }
 
 func TestExperiment_SurvivesSnapshot(t *testing.T) {
-	n := nodeWithDraftExperiment(t)
-	n.mustApply(experimentTransition(model.ExperimentStart))
-	require.NoError(t, n.recordOutcomes(model.OutcomeBlock{
+	n := nodeWithDraftColorExperiment(t)
+	n.mustApply(colorExperimentTransition(model.ExperimentStart))
+	require.NoError(t, n.recordColorExperimentOutcomes(model.OutcomeBlock{
 		Metric: "errors", Seq: 1, Arms: []model.OutcomeCount{{People: 3, Sum: .1, Squares: 1e300}, {}, {}},
 	}).Err)
 	restored := fsm.NewStore()
@@ -364,18 +370,18 @@ func TestExperiment_SurvivesSnapshot(t *testing.T) {
 // addSampleExperiments has every command of experiments.
 func addSampleExperiments(n *node) {
 	n.putFlags(flagServingRed("button"))
-	n.mustApply(putMetricCommand("sales"))
-	n.mustApply(putMetricCommand("errors"))
-	n.mustApply(putMetricCommand("unused"))
+	n.mustApply(putRateMetricCommand("sales"))
+	n.mustApply(putRateMetricCommand("errors"))
+	n.mustApply(putRateMetricCommand("unused"))
 	n.mustApply(fsm.DeleteMetric{Scope: dev, Key: "unused"})
 	n.mustApply(fsm.PutExperiment{Scope: dev, Plan: colorExperimentPlan()})
 	again := colorExperimentPlan()
 	again.Key = "again"
 	n.mustApply(fsm.PutExperiment{Scope: dev, Plan: again})
 	n.mustApply(fsm.DeleteExperiment{Scope: dev, Key: "again"})
-	n.mustApply(experimentTransition(model.ExperimentStart))
-	require.NoError(n.t, n.recordOutcomes(model.OutcomeBlock{
-		Metric: "sales", Seq: 1, Until: n.now, Arms: outcomeCounts(100, 10), Evidence: make([]model.OutcomeEvidence, 2),
+	n.mustApply(colorExperimentTransition(model.ExperimentStart))
+	require.NoError(n.t, n.recordColorExperimentOutcomes(model.OutcomeBlock{
+		Metric: "sales", Seq: 1, Until: n.now, Arms: threeArmsWithUsersAndEvents(100, 10), Evidence: make([]model.OutcomeEvidence, 2),
 	}).Err)
 }
 

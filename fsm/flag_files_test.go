@@ -13,8 +13,8 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-// flagFileContent returns the file content of a flag with the given default, rule and enabled state.
-func flagFileContent(t testing.TB, said string) fsm.Content {
+// fileOfFWithDefaultAndRule returns the file content of a flag with the given default, rule and enabled state.
+func fileOfFWithDefaultAndRule(t testing.TB, said string) fsm.Content {
 	part := strings.Fields(said)
 	return fsm.Content{Flags: []*evaluator.Flag{decodeFlag(t, fmt.Sprintf(`{"key":"f","type":"string","enabled":%t,"off":"v1",
 		"variants":[{"key":"v1","value":"1"},{"key":"v2","value":"2"},{"key":"v3","value":"3"}],
@@ -22,11 +22,13 @@ func flagFileContent(t testing.TB, said string) fsm.Content {
 		len(part) == 2, part[1], part[0]))}}
 }
 
-// applyFiles simulates `hoist apply` and returns what it reported about the flag.
-func (n *node) applyFiles(files fsm.Content, force bool) (said string) {
-	merged, outOfBand := n.env().Merge(files, force)
-	commands := append(n.store.State().MarkKept(fsm.Diff(dev, n.env(), merged, false), merged, outOfBand), n.env().Adopt(dev, files)...)
-	n.mustApply(fsm.Batch{Scope: dev, Since: n.env().Revision(), Files: true, Commands: commands})
+// applyFilesAndReportDrift simulates `hoist apply` and returns what it reported about the flag.
+func (n *node) applyFilesAndReportDrift(files fsm.Content, force bool) (said string) {
+	merged, outOfBand := n.devEnv().Merge(files, force)
+	commands := append(
+		n.store.State().MarkKept(fsm.Diff(dev, n.devEnv(), merged, false), merged, outOfBand),
+		n.devEnv().Adopt(dev, files)...)
+	n.mustApply(fsm.Batch{Scope: dev, Since: n.devEnv().Revision(), Files: true, Commands: commands})
 	for _, o := range outOfBand {
 		if o.Kept {
 			said += " kept " + o.Seat
@@ -40,23 +42,25 @@ func (n *node) applyFiles(files fsm.Content, force bool) (said string) {
 func TestMerge_KeepsAutomaticWrites(t *testing.T) {
 	complete := func(rolloutTarget, variant string) func(*node) {
 		return func(n *node) {
-			p := planWithSteps(t, `[{"setWeight":50},{"hold":{}}]`)
+			p := planForFlagF(t, `[{"setWeight":50},{"hold":{}}]`)
 			p.Seat, p.Target.Variant = rolloutTarget, variant
 			n.transitionRollout(n.startRollout(p), model.RolloutActionPromoteFull)
 		}
 	}
 	disable := func(n *node) {
 		id := n.createSchedule(model.Schedule{Flag: "f", Action: model.ActionDisable, Start: instantAfterMinutes(10), Land: true})
-		n.advanceScheduleAt(10, "f", id)
+		n.advanceScheduleAtMinute(10, "f", id)
 	}
 	edit := func(said string) func(*node) {
-		return func(n *node) { n.mustApply(fsm.PutFlag{Scope: dev, Flag: flagFileContent(t, said).Flags[0]}) }
+		return func(n *node) { n.mustApply(fsm.PutFlag{Scope: dev, Flag: fileOfFWithDefaultAndRule(t, said).Flags[0]}) }
 	}
-	files := func(said string) func(*node) { return func(n *node) { n.applyFiles(flagFileContent(t, said), false) } }
+	files := func(said string) func(*node) {
+		return func(n *node) { n.applyFilesAndReportDrift(fileOfFWithDefaultAndRule(t, said), false) }
+	}
 	change := func(said string) func(*node) {
 		return func(n *node) {
 			id := n.openChangeAsUser("ann", dev, fsm.OpenChange{
-				Scope: dev, Title: "t", Files: true, Commands: fsm.Diff(dev, n.env(), flagFileContent(t, said), false),
+				Scope: dev, Title: "t", Files: true, Commands: fsm.Diff(dev, n.devEnv(), fileOfFWithDefaultAndRule(t, said), false),
 			})
 			n.mustApplyAsUser("ann", changeTransition(dev, id, fsm.ChangeActionApply))
 		}
@@ -143,12 +147,12 @@ func TestMerge_KeepsAutomaticWrites(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := newNode(t)
-			require.Empty(t, n.applyFiles(flagFileContent(t, "v1 v1"), false))
+			require.Empty(t, n.applyFilesAndReportDrift(fileOfFWithDefaultAndRule(t, "v1 v1"), false))
 			for _, happened := range c.since {
 				happened(n)
 			}
-			require.Equal(t, c.said, n.applyFiles(flagFileContent(t, c.files), c.force))
-			record, _ := n.env().Flag("f")
+			require.Equal(t, c.said, n.applyFilesAndReportDrift(fileOfFWithDefaultAndRule(t, c.files), c.force))
+			record, _ := n.devEnv().Flag("f")
 			f := record.Flag()
 			got := f.Default.Variant + " " + f.Rules[0].Then.Variant
 			if !f.Enabled {
@@ -167,15 +171,15 @@ func TestMerge_KeepsAutomaticWrites(t *testing.T) {
 func TestMerge_InfersBaseWithoutFileMarks(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(flagServingOff("f"), flagServingOff("g"))
-	n.transitionRollout(n.startRollout(planWithSteps(t, `[{"setWeight":50},{"hold":{}}]`)), model.RolloutActionPromoteFull)
+	n.transitionRollout(n.startRollout(planForFlagF(t, `[{"setWeight":50},{"hold":{}}]`)), model.RolloutActionPromoteFull)
 	files := fsm.Content{Flags: []*evaluator.Flag{decodeFlag(t, flagServingOff("f")), decodeFlag(t, flagServingOff("g"))}}
-	require.Equal(t, "kept default", n.applyFiles(files, false))
-	require.Equal(t, "on", n.evaluate("f").Variant)
+	require.Equal(t, "kept default", n.applyFilesAndReportDrift(files, false))
+	require.Equal(t, "on", n.evaluateForUser1("f").Variant)
 }
 
 func TestAdopt_SkipsFlagThatFilesNeverApplied(t *testing.T) {
 	n := newNode(t)
-	files := flagFileContent(t, "v1 v1")
+	files := fileOfFWithDefaultAndRule(t, "v1 v1")
 	n.mustApply(fsm.PutFlag{Scope: dev, Flag: files.Flags[0]})
-	require.Empty(t, n.env().Adopt(dev, files), "applying identical files writes nothing")
+	require.Empty(t, n.devEnv().Adopt(dev, files), "applying identical files writes nothing")
 }

@@ -30,7 +30,7 @@ func TestFreeze_CoversFlagEnvironmentTenantOrCluster(t *testing.T) {
 			n.mustApply(fsm.PutFlag{Scope: other, Flag: decodeFlag(t, flagServingOff("f"))})
 			n.mustApply(fsm.Freeze{Scope: dev, Of: c.of, Flag: c.flag, Reason: "incident 7"})
 			start := func(scope model.Scope, flag string, refused bool) {
-				p := planWithSteps(t, `[{"setWeight":50},{"hold":{}}]`)
+				p := planForFlagF(t, `[{"setWeight":50},{"hold":{}}]`)
 				p.Flag = flag
 				if refused {
 					e := n.requireRejected(model.KindFrozen, fsm.StartRollout{Scope: scope, Plan: p})
@@ -53,7 +53,7 @@ func TestFreeze_CoversFlagEnvironmentTenantOrCluster(t *testing.T) {
 			requireSameStateAfterReload(t, n)
 
 			n.mustApply(fsm.Unfreeze{Scope: dev, Of: c.of, Flag: c.flag})
-			require.Empty(t, n.env().Freezes())
+			require.Empty(t, n.devEnv().Freezes())
 			late, _ = n.store.State().Environment("acme", "late")
 			require.Empty(t, late.Freezes())
 			if c.f {
@@ -67,7 +67,7 @@ func TestFreeze_CoversFlagEnvironmentTenantOrCluster(t *testing.T) {
 func TestFreeze_OverlapExtendsHoldOnce(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(flagServingOff("f"))
-	id := n.startRollout(planWithSteps(t, `[{"setWeight":50},{"hold":"1h"}]`))
+	id := n.startRollout(planForFlagF(t, `[{"setWeight":50},{"hold":"1h"}]`))
 	n.transitionAsController(id, model.RolloutActionAdvance)
 	end := n.rollout(id).HoldEnd
 	at := func(second int64, c fsm.Command) {
@@ -81,7 +81,7 @@ func TestFreeze_OverlapExtendsHoldOnce(t *testing.T) {
 	require.EqualValues(t, end+100_000, n.rollout(id).HoldEnd, "what the others cover is counted with them")
 	at(600, fsm.SetEnabled{Scope: dev, Key: "f", Enabled: true}) // advances the time past the second freeze
 	require.EqualValues(t, end+200_000, n.rollout(id).HoldEnd)
-	require.Len(t, n.env().Freezes(), 1)
+	require.Len(t, n.devEnv().Freezes(), 1)
 	at(700, fsm.Unfreeze{Scope: dev, Of: model.OfTenant})
 	require.EqualValues(t, end+600_000, n.rollout(id).HoldEnd, "from 100 to 700")
 }
@@ -91,12 +91,12 @@ func TestFrozen_ReturnsFreezeThatEndsLast(t *testing.T) {
 	n.putFlags(flagServingOff("f"))
 	n.mustApply(fsm.Freeze{Scope: dev, Reason: "short", For: 60_000})
 	n.mustApply(fsm.Freeze{Scope: dev, Of: model.OfTenant, Reason: "long", For: 600_000})
-	require.Equal(t, "long", n.env().Frozen().Reason)
+	require.Equal(t, "long", n.devEnv().Frozen().Reason)
 	n.mustApply(fsm.Freeze{Scope: dev, Of: model.OfFlag, Flag: "f", Reason: "open"})
-	require.Equal(t, "long", n.env().Frozen().Reason)
-	require.Equal(t, "open", n.env().FrozenFor("f").Reason)
+	require.Equal(t, "long", n.devEnv().Frozen().Reason)
+	require.Equal(t, "open", n.devEnv().FrozenFor("f").Reason)
 	n.mustApply(fsm.Unfreeze{Scope: dev, Expired: true})
-	require.Len(t, n.env().Freezes(), 3, "nothing is over yet")
+	require.Len(t, n.devEnv().Freezes(), 3, "nothing is over yet")
 	n.requireRejected(model.KindNotFound, fsm.Freeze{Scope: dev, Of: model.OfFlag, Flag: "none", Reason: "r"})
 	n.requireRejected(model.KindInvalid, fsm.Freeze{Scope: dev, Of: "planet", Reason: "r"})
 	n.requireRejected(model.KindInvalid, fsm.Freeze{Scope: dev, Kind: model.FreezeBudget, Reason: "r"})
@@ -116,20 +116,20 @@ func TestFreeze_IsNotReplacedByAnotherActorOrKind(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			n := newNode(t)
 			n.putFlags(flagServingOff("f"))
-			id := n.startRollout(planWithSteps(t, `[{"setWeight":50},{"hold":"1h"}]`))
+			id := n.startRollout(planForFlagF(t, `[{"setWeight":50},{"hold":"1h"}]`))
 			n.transitionAsController(id, model.RolloutActionAdvance)
 			end := n.rollout(id).HoldEnd
 			n.mustApply(fsm.Freeze{Scope: dev, Reason: "incident 7"})
 			since := n.now
 			n.now += 10_000
 			n.mustApplyAsUser(second.by, fsm.Freeze{Scope: dev, Kind: second.kind, Reason: "a while", For: 60_000})
-			require.Len(t, n.env().Freezes(), second.left)
+			require.Len(t, n.devEnv().Freezes(), second.left)
 			requireSameStateAfterReload(t, n)
 			n.now += 120_000
 			n.putFlags(flagServingOff("g")) // advances the time
-			require.Equal(t, second.left == 2, n.env().Frozen() != nil)
+			require.Equal(t, second.left == 2, n.devEnv().Frozen() != nil)
 			n.mustApply(fsm.Unfreeze{Scope: dev})
-			require.Empty(t, n.env().Freezes())
+			require.Empty(t, n.devEnv().Freezes())
 			if second.left == 2 {
 				require.Equal(t, end+n.now-since, n.rollout(id).HoldEnd, "the time is counted once")
 			}
@@ -145,11 +145,11 @@ func TestFreeze_BlocksPromotionOfFrozenFlag(t *testing.T) {
 	n.mustApply(fsm.Freeze{Scope: staging, Of: model.OfFlag, Flag: "a", Reason: "legal asks"})
 	id := n.openChangeAsUser("ann", staging, promotionCommand(dev, staging, fsm.PromotionFull))
 	n.mustApplyAsUser("ann", changeTransition(staging, id, fsm.ChangeActionValidate))
-	require.Contains(t, fmt.Sprint(n.change(staging, id).Promotion.Validation.Findings), "legal asks")
+	require.Contains(t, fmt.Sprint(n.changeRequest(staging, id).Promotion.Validation.Findings), "legal asks")
 	n.mustApplyAsUser("bob", changeTransition(staging, id, fsm.ChangeActionApprove))
 	e := n.requireProposalRejected(model.KindFrozen, n.proposalFrom(userActor("ann"), changeTransition(staging, id, fsm.ChangeActionApply)))
 	require.Contains(t, e.Detail, `the flag "a" is frozen`)
-	n.runPromotion(promotionCommand(dev, staging, fsm.PromotionSelective, "b"))
+	n.openApproveAndApplyPromotion(promotionCommand(dev, staging, fsm.PromotionSelective, "b"))
 	n.mustApply(fsm.Unfreeze{Scope: staging, Of: model.OfFlag, Flag: "a"})
-	n.runPromotion(promotionCommand(dev, staging, fsm.PromotionFull))
+	n.openApproveAndApplyPromotion(promotionCommand(dev, staging, fsm.PromotionFull))
 }

@@ -53,7 +53,7 @@ func generateRolloutCommand(t *rapid.T, n *node) fsm.Command {
 	case 2:
 		return fsm.KillRollouts{Scope: dev}
 	case 3:
-		if all := n.env().Rollouts(); len(all) > 0 {
+		if all := n.devEnv().Rollouts(); len(all) > 0 {
 			return fsm.TransitionRollout{
 				Scope: dev, ID: rapid.SampledFrom(all).Draw(t, "which").ID, Reason: "r", Move: rapid.SampledFrom([]model.RolloutAction{
 					model.RolloutActionPause, model.RolloutActionResume, model.RolloutActionPromote, model.RolloutActionPromoteFull,
@@ -73,7 +73,7 @@ func generateExperimentCommand(t *rapid.T) fsm.Command {
 	key := rapid.SampledFrom([]string{"a", "b", "c"}).Draw(t, "experiment")
 	switch rapid.IntRange(0, 4).Draw(t, "kind") {
 	case 0:
-		return putMetricCommand(key)
+		return putRateMetricCommand(key)
 	case 1:
 		return fsm.PutExperiment{
 			Scope: dev, Plan: &model.ExperimentPlan{Key: key, Flag: rapid.SampledFrom([]string{"a", "b", "c"}).Draw(t, "flag"), Metric: "a",
@@ -139,15 +139,15 @@ func applyRandomLog(t *rapid.T, n *node, length int) {
 				n.apply(rapid.SampledFrom(sent).Draw(t, "retry"))
 			}
 		case 3:
-			n.apply(n.proposal(generateRolloutCommand(t, n)))
+			n.apply(n.proposalFromAnn(generateRolloutCommand(t, n)))
 		case 4:
-			n.apply(n.proposal(generateExperimentCommand(t)))
+			n.apply(n.proposalFromAnn(generateExperimentCommand(t)))
 		case 2:
 			n.now += rapid.SampledFrom([]int64{-500, 60_000, 13 * 3600_000}).Draw(t, "time")
 		default:
-			p := n.proposal(generateCommand(t, 1))
+			p := n.proposalFromAnn(generateCommand(t, 1))
 			if rapid.Bool().Draw(t, "v7") {
-				p.RequestID = uuid7(n.now, n.requestCount)
+				p.RequestID = uuid7WithMillisAndSeq(n.now, n.requestCount)
 			}
 			sent = append(sent, p)
 			n.apply(p)

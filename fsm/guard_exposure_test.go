@@ -23,7 +23,7 @@ func (n *node) passGuard(id string) *model.Guard {
 		n.now = max(n.now, g.Started+after)
 		n.measureGuard(id, model.VerdictSuccessful)
 	}
-	return n.endGuard(id)
+	return n.reloadAndEndGuard(id)
 }
 
 func TestGuard_PassesOnlyIfWriteWasServed(t *testing.T) {
@@ -31,7 +31,7 @@ func TestGuard_PassesOnlyIfWriteWasServed(t *testing.T) {
 		return putFlagCommand(t, strings.Replace(definition, `"default":{"variant":"on"}`, `"default":{"variant":"off"}`, 1))
 	}
 	kill, change := fsm.Kill{Scope: dev, Key: "a"}, servesOff(flagServingOn("a", ""))
-	schedule := fsm.PutSchedule{Scope: dev, Schedule: twoLevelSchedule("a")}
+	schedule := fsm.PutSchedule{Scope: dev, Schedule: scheduleHalfOffAt10mAllAt20m("a")}
 	usesSegment := putFlagCommand(t,
 		flagServingOn("a", `,"rules":[{"id":"s","if":[{"operator":"segment","values":["s"]}],"then":{"variant":"off"}}]`))
 	for name, c := range map[string]struct {
@@ -83,16 +83,16 @@ func TestGuard_PassesOnlyIfWriteWasServed(t *testing.T) {
 		"unused segment": {before: []fsm.Command{kill}, write: putSegmentCommand(t, `{"key":"s"}`)},
 	} {
 		t.Run(name, func(t *testing.T) {
-			n := nodeWithGuardTemplate(t)
+			n := nodeWithGuardTemplateAndFlagsAB(t)
 			for _, command := range c.before {
 				n.mustApply(command)
 			}
 			if c.overridden {
-				n.advanceScheduleAt(10, "a", n.createSchedule(model.Schedule{
+				n.advanceScheduleAtMinute(10, "a", n.createSchedule(model.Schedule{
 					Flag: "a", Action: model.ActionValue, Variant: "on", Start: instantAfterMinutes(10), End: instantAfterMinutes(20),
 				}))
 			}
-			id := n.applyGuarded(c.write)
+			id := n.applyWithOneMinuteGuard(c.write)
 			for _, command := range c.after {
 				n.mustApply(command)
 				n.observeGuard(fsm.GuardObservation{ID: id})
@@ -104,48 +104,56 @@ func TestGuard_PassesOnlyIfWriteWasServed(t *testing.T) {
 			}
 			assert.Equal(t, model.GuardInconclusive, g.Status)
 			assert.Contains(t, g.Reason, c.masked)
-			assert.Same(t, g, n.env().LastGuard(model.ObjectKind(strings.Split(g.Objects[0], "/")[0]), strings.Split(g.Objects[0], "/")[1]))
+			assert.Same(
+				t,
+				g,
+				n.devEnv().LastGuard(model.ObjectKind(strings.Split(g.Objects[0], "/")[0]), strings.Split(g.Objects[0], "/")[1]),
+			)
 		})
 	}
 }
 
 func TestGuard_IgnoresLaggingClientsIfNoResultChanges(t *testing.T) {
-	n := nodeWithGuardTemplate(t)
+	n := nodeWithGuardTemplateAndFlagsAB(t)
 	statusByWrite := map[fsm.Command]model.GuardStatus{
 		editDescriptionCommand(t, "a", "text"): model.GuardPassed, fsm.SetEnabled{Scope: dev, Key: "b"}: model.GuardInconclusive,
 	}
 	for write, want := range statusByWrite {
-		id := n.applyGuarded(write)
+		id := n.applyWithOneMinuteGuard(write)
 		n.observeGuard(fsm.GuardObservation{ID: id, Delivery: model.GuardLagging})
 		assert.Equal(t, want, n.passGuard(id).Status, write.Verb())
 	}
 }
 
 func TestGuard_FailureIsAnnouncedAndWaitIsBounded(t *testing.T) {
-	n := nodeWithGuardTemplate(t)
-	first, second := n.applyGuarded(editDescriptionCommand(t, "a", "bad")), n.applyGuarded(editDescriptionCommand(t, "a", "repair"))
+	n := nodeWithGuardTemplateAndFlagsAB(t)
+	first, second := n.applyWithOneMinuteGuard(
+		editDescriptionCommand(t, "a", "bad"),
+	), n.applyWithOneMinuteGuard(
+		editDescriptionCommand(t, "a", "repair"),
+	)
 	n.measureGuard(first, model.VerdictFailed)
 	receiver, _ := n.store.State().Receiver("on-call")
 	notice := receiver.Waiting()[2]
 	assert.Equal(t, "guard.failed", notice.Kind)
 	assert.Contains(t, string(notice.Data), "waits up to 35s for guard "+second)
 
-	assert.False(t, n.env().GuardCanEnd(first, n.now+34_000))
+	assert.False(t, n.devEnv().GuardCanEnd(first, n.now+34_000))
 	n.now += 35_000
-	assert.Equal(t, model.GuardConflict, n.endGuard(first).Status)
+	assert.Equal(t, model.GuardConflict, n.reloadAndEndGuard(first).Status)
 
-	repaired := n.env().DeclaredHash()
+	repaired := n.devEnv().DeclaredHash()
 	assert.Contains(t, n.failGuard(second).Conflict, "has failed guard "+first)
-	assert.Equal(t, repaired, n.env().DeclaredHash(), "a definition that has failed its guard is not restored")
+	assert.Equal(t, repaired, n.devEnv().DeclaredHash(), "a definition that has failed its guard is not restored")
 }
 
 func TestGuard_DescriptionDoesNotVerifyUnservedWrite(t *testing.T) {
-	n := nodeWithGuardTemplate(t)
+	n := nodeWithGuardTemplateAndFlagsAB(t)
 	servesOff := strings.Replace(flagServingOn("a", ""), `"default":{"variant":"on"}`, `"default":{"variant":"off"}`, 1)
 	described := func(text string) string {
 		f := decodeFlag(t, servesOff)
 		f.Description = text
-		return n.applyGuarded(fsm.PutFlag{Scope: dev, Flag: f})
+		return n.applyWithOneMinuteGuard(fsm.PutFlag{Scope: dev, Flag: f})
 	}
 	n.mustApply(fsm.Kill{Scope: dev, Key: "a"})
 	require.Equal(t, model.GuardInconclusive, n.passGuard(described("")).Status)
@@ -159,7 +167,7 @@ func TestGuard_DescriptionDoesNotVerifyUnservedWrite(t *testing.T) {
 }
 
 func TestGuardMask_IsEmptyForUnknownGuard(t *testing.T) {
-	n := nodeWithGuardTemplate(t)
+	n := nodeWithGuardTemplateAndFlagsAB(t)
 	n.mustApply(fsm.Kill{Scope: dev, Key: "a"})
-	require.Empty(t, n.env().GuardMask(model.GuardID(1)))
+	require.Empty(t, n.devEnv().GuardMask(model.GuardID(1)))
 }

@@ -22,7 +22,7 @@ func splitFlagCommand(t testing.TB, rule, variant string, percent int) fsm.Comma
 
 // isSuspect applies a guarded write, and reports whether no baseline can excuse it.
 func (n *node) isSuspect(c fsm.Command) bool {
-	_, g := n.guard(n.applyGuarded(c))
+	_, g := n.guard(n.applyWithOneMinuteGuard(c))
 	return g.Suspect != ""
 }
 
@@ -43,8 +43,8 @@ func TestGuardMarks_CompareResults(t *testing.T) {
 		"other members":    {segment(`"u","v"`), segment(`"u"`), false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			n := nodeWithGuardTemplate(t)
-			require.Equal(t, model.GuardReverted, n.failGuard(n.applyGuarded(c.failed)).Status)
+			n := nodeWithGuardTemplateAndFlagsAB(t)
+			require.Equal(t, model.GuardReverted, n.failGuard(n.applyWithOneMinuteGuard(c.failed)).Status)
 			assert.Equal(t, c.want, n.isSuspect(c.next))
 		})
 	}
@@ -58,8 +58,8 @@ func TestGuardMarks_EndAfterServedHour(t *testing.T) {
 		"59 minutes": {minutes: 59, marked: true}, "an hour": {minutes: 60}, "killed": {minutes: 120, killed: true, marked: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			n, bad := nodeWithGuardTemplate(t), splitFlagCommand(t, "r", "on", 50)
-			n.failGuard(n.applyGuarded(bad))
+			n, bad := nodeWithGuardTemplateAndFlagsAB(t), splitFlagCommand(t, "r", "on", 50)
+			n.failGuard(n.applyWithOneMinuteGuard(bad))
 			n.now += 2 * 3_600_000 // the definition is not served meanwhile
 			n.mustApply(bad)
 			if c.killed {
@@ -74,8 +74,8 @@ func TestGuardMarks_EndAfterServedHour(t *testing.T) {
 
 func TestGuardMarks_GuardUndo(t *testing.T) {
 	for _, byPolicy := range []bool{false, true} {
-		n := nodeWithGuardTemplate(t)
-		failed := n.failGuard(n.applyGuarded(splitFlagCommand(t, "r", "on", 50)))
+		n := nodeWithGuardTemplateAndFlagsAB(t)
+		failed := n.failGuard(n.applyWithOneMinuteGuard(splitFlagCommand(t, "r", "on", 50)))
 		if byPolicy {
 			n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{Guard: new(guardMinute)}})
 		} else {
@@ -89,6 +89,6 @@ func TestGuardMarks_GuardUndo(t *testing.T) {
 		require.NoError(t, n.apply(n.guardedProposal(restore, model.GuardOptions{})).Err)
 		restore.Revision = failed.EndRevision
 		n.mustApply(restore)
-		assert.Empty(t, n.env().RunningGuards(), "neither with the guard off, nor for the healthy definition")
+		assert.Empty(t, n.devEnv().RunningGuards(), "neither with the guard off, nor for the healthy definition")
 	}
 }

@@ -31,8 +31,9 @@ func guardTemplateCommand(scope model.Scope, key string, metrics ...model.Metric
 	}
 }
 
-// nodeWithGuardTemplate returns a node whose environment dev has a default template with one global metric, and the flags a and b.
-func nodeWithGuardTemplate(t *testing.T) *node {
+// nodeWithGuardTemplateAndFlagsAB returns a node whose environment dev has a default template with one global metric, and the flags a and
+// b.
+func nodeWithGuardTemplateAndFlagsAB(t *testing.T) *node {
 	n := newNode(t)
 	n.mustApply(guardTemplateCommand(dev, "standard", globalMetric("errors")))
 	n.putFlags(flagServingOn("a", ""), flagServingOn("b", ""))
@@ -40,13 +41,13 @@ func nodeWithGuardTemplate(t *testing.T) *node {
 }
 
 func (n *node) guardedProposal(c fsm.Command, o model.GuardOptions) *fsm.Proposal {
-	p := n.proposal(c)
+	p := n.proposalFromAnn(c)
 	p.Guard = &o
 	return p
 }
 
-// applyGuarded applies a command with a guard of one minute, and returns the ID that its guard has, if it has one.
-func (n *node) applyGuarded(c fsm.Command) string {
+// applyWithOneMinuteGuard applies a command with a guard of one minute, and returns the ID that its guard has, if it has one.
+func (n *node) applyWithOneMinuteGuard(c fsm.Command) string {
 	n.t.Helper()
 	out := n.apply(n.guardedProposal(c, model.GuardOptions{For: guardMinute}))
 	require.NoError(n.t, out.Err)
@@ -71,8 +72,8 @@ func (n *node) measureGuard(id string, verdict model.Verdict) {
 		Metrics: []model.MetricMeasured{{Measurement: model.Measurement{Verdict: verdict, Value: "[0.5]"}}}}}}))
 }
 
-// endGuard restarts the node from a snapshot, so that every test also covers the stored form, and then ends the guard.
-func (n *node) endGuard(id string) *model.Guard {
+// reloadAndEndGuard restarts the node from a snapshot, so that every test also covers the stored form, and then ends the guard.
+func (n *node) reloadAndEndGuard(id string) *model.Guard {
 	n.t.Helper()
 	require.NoError(n.t, n.store.Load(bytes.NewReader(n.saveSnapshot())))
 	scope, _ := n.guard(id)
@@ -85,7 +86,7 @@ func (n *node) endGuard(id string) *model.Guard {
 func (n *node) failGuard(id string) *model.Guard {
 	n.t.Helper()
 	n.measureGuard(id, model.VerdictFailed)
-	return n.endGuard(id)
+	return n.reloadAndEndGuard(id)
 }
 
 // editDescriptionCommand returns a write of the flag with a description.
@@ -117,7 +118,7 @@ func TestGuard_RevertRestoresEveryKindOfWrite(t *testing.T) {
 	}
 	kill := fsm.Kill{Scope: dev, Key: "a", Reason: "incident"}
 	scheduled := putFlagCommand(t, flagServingOn("s", ""))
-	schedule := fsm.PutSchedule{Scope: dev, Schedule: twoLevelSchedule("s")}
+	schedule := fsm.PutSchedule{Scope: dev, Schedule: scheduleHalfOffAt10mAllAt20m("s")}
 	for name, c := range map[string]struct {
 		setup []fsm.Command
 		write fsm.Command
@@ -150,12 +151,12 @@ func TestGuard_RevertRestoresEveryKindOfWrite(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			n := nodeWithGuardTemplate(t)
+			n := nodeWithGuardTemplateAndFlagsAB(t)
 			for _, setup := range c.setup {
 				n.mustApply(setup)
 			}
 			before := n.store.State().DomainHash()
-			id := n.applyGuarded(c.write)
+			id := n.applyWithOneMinuteGuard(c.write)
 			require.NotEqual(t, before, n.store.State().DomainHash())
 			g := n.failGuard(id)
 			require.Equal(t, model.GuardReverted, g.Status, g.Conflict)
@@ -167,17 +168,17 @@ func TestGuard_RevertRestoresEveryKindOfWrite(t *testing.T) {
 }
 
 func TestGuard_RevertsStagedWrite(t *testing.T) {
-	n := nodeWithGuardTemplate(t)
-	before := n.env().DeclaredHash()
-	parts, err := fsm.Split(bigBatch(t), "large")
+	n := nodeWithGuardTemplateAndFlagsAB(t)
+	before := n.devEnv().DeclaredHash()
+	parts, err := fsm.Split(batchOf601FlagsAndBetaSegment(t), "large")
 	require.NoError(t, err)
 	for _, stage := range parts[:len(parts)-1] {
 		n.mustApply(stage)
 	}
-	g := n.failGuard(n.applyGuarded(parts[len(parts)-1]))
+	g := n.failGuard(n.applyWithOneMinuteGuard(parts[len(parts)-1]))
 	assert.Equal(t, model.GuardReverted, g.Status)
-	assert.Equal(t, []int{20, len(bigBatch(t).Commands)}, []int{len(g.Objects), g.Count})
-	assert.Equal(t, before, n.env().DeclaredHash())
+	assert.Equal(t, []int{20, len(batchOf601FlagsAndBetaSegment(t).Commands)}, []int{len(g.Objects), g.Count})
+	assert.Equal(t, before, n.devEnv().DeclaredHash())
 }
 
 func TestGuard_ConflictChangesNothingAndNotifies(t *testing.T) {
@@ -210,8 +211,8 @@ func TestGuard_ConflictChangesNothingAndNotifies(t *testing.T) {
 			[]fsm.Command{kill}, "what the kill serves"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			n := nodeWithGuardTemplate(t)
-			id := n.applyGuarded(c.write)
+			n := nodeWithGuardTemplateAndFlagsAB(t)
+			id := n.applyWithOneMinuteGuard(c.write)
 			for _, later := range c.later {
 				n.mustApply(later)
 			}
@@ -228,15 +229,15 @@ func TestGuard_ConflictChangesNothingAndNotifies(t *testing.T) {
 }
 
 func TestGuard_RevertKeepsKills(t *testing.T) {
-	n := nodeWithGuardTemplate(t)
-	before := n.env().DeclaredHash()
-	id := n.applyGuarded(devBatch(editDescriptionCommand(t, "a", "1"), fsm.Kill{Scope: dev, Key: "b"}))
+	n := nodeWithGuardTemplateAndFlagsAB(t)
+	before := n.devEnv().DeclaredHash()
+	id := n.applyWithOneMinuteGuard(devBatch(editDescriptionCommand(t, "a", "1"), fsm.Kill{Scope: dev, Key: "b"}))
 	n.mustApply(fsm.Kill{Scope: dev, Key: "a"})
 	assert.Equal(t, model.GuardReverted, n.failGuard(id).Status)
-	assert.Equal(t, before, n.env().DeclaredHash())
-	assert.Equal(t, []string{model.OwnerKill, model.OwnerKill}, []string{n.evaluate("a").Label, n.evaluate("b").Label})
+	assert.Equal(t, before, n.devEnv().DeclaredHash())
+	assert.Equal(t, []string{model.OwnerKill, model.OwnerKill}, []string{n.evaluateForUser1("a").Label, n.evaluateForUser1("b").Label})
 
-	id = n.applyGuarded(fsm.Unkill{Scope: dev, Key: "a"})
+	id = n.applyWithOneMinuteGuard(fsm.Unkill{Scope: dev, Key: "a"})
 	n.mustApply(fsm.Kill{Scope: dev, Key: "a"})
 	n.mustApply(fsm.Unkill{Scope: dev, Key: "a"})
 	assert.Contains(t, n.failGuard(id).Conflict, "killed and unkilled again")
@@ -244,8 +245,12 @@ func TestGuard_RevertKeepsKills(t *testing.T) {
 
 func TestGuard_OverlappingGuards(t *testing.T) {
 	start := func(t *testing.T) (n *node, first, second string) {
-		n = nodeWithGuardTemplate(t)
-		first, second = n.applyGuarded(editDescriptionCommand(t, "a", "1")), n.applyGuarded(editDescriptionCommand(t, "a", "2"))
+		n = nodeWithGuardTemplateAndFlagsAB(t)
+		first, second = n.applyWithOneMinuteGuard(
+			editDescriptionCommand(t, "a", "1"),
+		), n.applyWithOneMinuteGuard(
+			editDescriptionCommand(t, "a", "2"),
+		)
 		n.measureGuard(second, model.VerdictSuccessful)
 		n.measureGuard(first, model.VerdictFailed)
 		require.ErrorContains(t, n.applyAsController(fsm.EndGuard{Scope: dev, ID: first}), "no result yet")
@@ -254,13 +259,13 @@ func TestGuard_OverlappingGuards(t *testing.T) {
 	t.Run("both fail", func(t *testing.T) {
 		n, first, second := start(t)
 		assert.Equal(t, model.GuardReverted, n.failGuard(second).Status)
-		assert.Equal(t, model.GuardReverted, n.endGuard(first).Status)
-		assert.Equal(t, nodeWithGuardTemplate(t).env().DeclaredHash(), n.env().DeclaredHash())
+		assert.Equal(t, model.GuardReverted, n.reloadAndEndGuard(first).Status)
+		assert.Equal(t, nodeWithGuardTemplateAndFlagsAB(t).devEnv().DeclaredHash(), n.devEnv().DeclaredHash())
 	})
 	t.Run("the later write is healthy", func(t *testing.T) {
 		n, first, second := start(t)
 		n.measureGuard(second, model.VerdictSuccessful)
-		assert.Equal(t, model.GuardConflict, n.endGuard(first).Status)
+		assert.Equal(t, model.GuardConflict, n.reloadAndEndGuard(first).Status)
 	})
 }
 
@@ -299,13 +304,13 @@ func TestGuard_ResultFollowsMeasurements(t *testing.T) {
 		"inconclusive": {during: []model.Verdict{ok, unclear}, final: ok, want: model.GuardInconclusive},
 	} {
 		t.Run(name, func(t *testing.T) {
-			n, metric := nodeWithGuardTemplate(t), globalMetric("errors")
+			n, metric := nodeWithGuardTemplateAndFlagsAB(t), globalMetric("errors")
 			if c.change != nil {
 				c.change(&metric)
 			}
 			n.mustApply(guardTemplateCommand(dev, "standard", metric))
-			id := n.applyGuarded(editDescriptionCommand(t, "a", "1"))
-			written := n.env().DeclaredHash()
+			id := n.applyWithOneMinuteGuard(editDescriptionCommand(t, "a", "1"))
+			written := n.devEnv().DeclaredHash()
 			for _, verdict := range c.during {
 				n.measureGuard(id, verdict)
 				n.now += int64(guardMinute) / int64(len(c.during))
@@ -313,25 +318,25 @@ func TestGuard_ResultFollowsMeasurements(t *testing.T) {
 			require.ErrorContains(t, n.applyAsController(fsm.EndGuard{Scope: dev, ID: id}), "no result yet", "the end must be measured")
 			n.now += int64(c.late)
 			n.measureGuard(id, c.final)
-			assert.Equal(t, c.want, n.endGuard(id).Status)
-			assert.Equal(t, c.want != model.GuardReverted, written == n.env().DeclaredHash())
+			assert.Equal(t, c.want, n.reloadAndEndGuard(id).Status)
+			assert.Equal(t, c.want != model.GuardReverted, written == n.devEnv().DeclaredHash())
 		})
 	}
 }
 
 func TestGuard_CancelKeepsWrite(t *testing.T) {
-	n := nodeWithGuardTemplate(t)
-	id := n.applyGuarded(editDescriptionCommand(t, "a", "1"))
-	written := n.env().DeclaredHash()
+	n := nodeWithGuardTemplateAndFlagsAB(t)
+	id := n.applyWithOneMinuteGuard(editDescriptionCommand(t, "a", "1"))
+	written := n.devEnv().DeclaredHash()
 	n.measureGuard(id, model.VerdictFailed)
 	assert.True(t, n.mustApply(fsm.EndGuard{Scope: dev, ID: id, Cancel: true}).Changed)
 	assert.False(t, n.mustApply(fsm.EndGuard{Scope: dev, ID: id, Cancel: true}).Changed)
 	assert.ErrorContains(t, n.applyAsController(fsm.EndGuard{Scope: dev, ID: id}), "already ended as CANCELLED")
-	assert.Equal(t, written, n.env().DeclaredHash())
+	assert.Equal(t, written, n.devEnv().DeclaredHash())
 }
 
 func TestGuard_UnusableGuardRejectsWrite(t *testing.T) {
-	n := nodeWithGuardTemplate(t)
+	n := nodeWithGuardTemplateAndFlagsAB(t)
 	cohort, perFlag, slow := globalMetric("cohort"), globalMetric("per-flag"), globalMetric("slow")
 	cohort.Scope, cohort.Prometheus.Query, perFlag.Prometheus.Query, slow.FailureLimit = "", "{{args.cohort}}", "{{ args.flag }}", 3
 	n.mustApply(guardTemplateCommand(dev, "rollouts-only", cohort, perFlag))
@@ -365,16 +370,16 @@ func TestGuard_UnusableGuardRejectsWrite(t *testing.T) {
 
 func TestGuard_StartsWhenChangeIsApplied(t *testing.T) {
 	setup := func(t *testing.T, open fsm.Command) (*node, string) {
-		n := nodeWithGuardTemplate(t)
+		n := nodeWithGuardTemplateAndFlagsAB(t)
 		n.mustApply(fsm.SetPolicy{Scope: production, Policy: model.Policy{Protected: new(false), AllowFrom: &[]string{"dev"}}})
 		n.mustApply(guardTemplateCommand(production, "standard", globalMetric("errors")))
 		n.mustApply(fsm.SetPolicy{Scope: production, Policy: model.Policy{Protected: new(true)}})
-		n.applyGuarded(open)
+		n.applyWithOneMinuteGuard(open)
 		require.Empty(t, n.envAt(production).Guards())
 		return n, n.envAt(production).Changes()[0].ID
 	}
 	revert := func(t *testing.T, n *node, id string) {
-		g := n.failGuard(model.GuardID(n.change(production, id).Executed))
+		g := n.failGuard(model.GuardID(n.changeRequest(production, id).Executed))
 		assert.Equal(t, []string{"REVERTED", id, "ann"}, []string{string(g.Status), g.Change, g.Actor.ID})
 		assert.Empty(t, n.envAt(production).Flags())
 	}
@@ -395,32 +400,32 @@ func TestGuard_StartsWhenChangeIsApplied(t *testing.T) {
 		n.mustApplyAsUser("bob", changeTransition(production, id, fsm.ChangeActionApprove))
 		n.mustApplyAsUser("ann", changeTransition(production, id, fsm.ChangeActionApply))
 		revert(t, n, id)
-		assert.Equal(t, fsm.ChangeRolledBack, n.change(production, id).Status)
+		assert.Equal(t, fsm.ChangeRolledBack, n.changeRequest(production, id).Status)
 	})
 }
 
 func TestGuard_PolicyDefault(t *testing.T) {
 	policy := fsm.SetPolicy{Scope: dev, Policy: model.Policy{Guard: new(guardMinute)}}
 	assert.ErrorContains(t, newNode(t).requireRejected(model.KindInvalid, policy), "no default template")
-	n := nodeWithGuardTemplate(t)
+	n := nodeWithGuardTemplateAndFlagsAB(t)
 	n.mustApply(policy)
 	n.requireRejected(model.KindInvalid, fsm.DeleteTemplate{Scope: dev, Key: "standard"})
 
 	n.mustApply(fsm.Kill{Scope: dev, Key: "a"})
 	n.mustApply(fsm.SetEnabled{Scope: dev, Key: "b"})
 	require.NoError(t, n.apply(n.guardedProposal(editDescriptionCommand(t, "a", "1"), model.GuardOptions{})).Err)
-	require.Empty(t, n.env().Guards(), "kills, disables and writes with the guard off")
+	require.Empty(t, n.devEnv().Guards(), "kills, disables and writes with the guard off")
 
 	g := n.failGuard(model.GuardID(n.mustApply(editDescriptionCommand(t, "a", "2")).Revision))
 	assert.True(t, g.ByPolicy)
-	assert.Len(t, n.env().Guards(), 1, "a revert is not guarded")
+	assert.Len(t, n.devEnv().Guards(), 1, "a revert is not guarded")
 
 	for i := range 1000 {
 		n.mustApply(editDescriptionCommand(t, "b", fmt.Sprint(i)))
 	}
 	assert.ErrorContains(t, n.requireRejected(model.KindInvalid, editDescriptionCommand(t, "b", "one too many")), "at most 1000 guards")
 	n.mustApply(devBatch(editDescriptionCommand(t, "b", "with a kill"), fsm.Kill{Scope: dev, Key: "b"}))
-	assert.Equal(t, model.OwnerKill, n.evaluate("b").Label)
+	assert.Equal(t, model.OwnerKill, n.evaluateForUser1("b").Label)
 }
 
 func TestGuard_PassesOnlyWithDataForHalfOfItsDuration(t *testing.T) {
@@ -436,10 +441,10 @@ func TestGuard_PassesOnlyWithDataForHalfOfItsDuration(t *testing.T) {
 		"source fails for too long": {outage: 40, timeout: 1, want: model.GuardNoData},
 	} {
 		t.Run(name, func(t *testing.T) {
-			n, metric := nodeWithGuardTemplate(t), globalMetric("errors")
+			n, metric := nodeWithGuardTemplateAndFlagsAB(t), globalMetric("errors")
 			metric.Interval = 1000
 			n.mustApply(guardTemplateCommand(dev, "standard", metric))
-			id := n.applyGuarded(editDescriptionCommand(t, "a", "1"))
+			id := n.applyWithOneMinuteGuard(editDescriptionCommand(t, "a", "1"))
 			const outageStart = 8
 			for second := 1; second <= max(60, outageStart+c.outage+1); second++ {
 				n.now += 1000
@@ -450,16 +455,16 @@ func TestGuard_PassesOnlyWithDataForHalfOfItsDuration(t *testing.T) {
 					n.measureGuard(id, model.VerdictError)
 				}
 			}
-			assert.Equal(t, c.want, n.endGuard(id).Status)
+			assert.Equal(t, c.want, n.reloadAndEndGuard(id).Status)
 		})
 	}
 }
 
 func TestGuard_PolicyDefaultSkipsRolloutCompletion(t *testing.T) {
-	n := nodeWithGuardTemplate(t)
+	n := nodeWithGuardTemplateAndFlagsAB(t)
 	n.putFlags(flagServingOff("f"))
 	n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{Guard: new(guardMinute)}})
-	n.transitionRollout(n.startRollout(planWithSteps(t, `[{"setWeight":50},{"hold":{}}]`)), model.RolloutActionPromoteFull)
-	require.Equal(t, "on", n.evaluate("f").Variant)
-	require.Empty(t, n.env().Guards())
+	n.transitionRollout(n.startRollout(planForFlagF(t, `[{"setWeight":50},{"hold":{}}]`)), model.RolloutActionPromoteFull)
+	require.Equal(t, "on", n.evaluateForUser1("f").Variant)
+	require.Empty(t, n.devEnv().Guards())
 }

@@ -60,8 +60,8 @@ func (n *node) encode(c fsm.Command) []byte {
 	return b
 }
 
-// proposal returns what the API would send: a user, a new request ID and the next millisecond.
-func (n *node) proposal(c fsm.Command) *fsm.Proposal {
+// proposalFromAnn returns what the API would send: a user, a new request ID and the next millisecond.
+func (n *node) proposalFromAnn(c fsm.Command) *fsm.Proposal {
 	n.requestCount++
 	return &fsm.Proposal{
 		RequestID: fmt.Sprintf("request-%d", n.requestCount), Actor: model.Actor{Kind: "user", ID: "ann"}, Command: n.encode(c),
@@ -78,7 +78,7 @@ func (n *node) apply(p *fsm.Proposal) fsm.Outcome {
 
 func (n *node) mustApply(c fsm.Command) fsm.Receipt {
 	n.t.Helper()
-	out := n.apply(n.proposal(c))
+	out := n.apply(n.proposalFromAnn(c))
 	require.NoError(n.t, out.Err)
 	return out.Receipt
 }
@@ -86,7 +86,7 @@ func (n *node) mustApply(c fsm.Command) fsm.Receipt {
 // requireRejected applies a command that must fail, and asserts that the domain hash is unchanged.
 func (n *node) requireRejected(kind model.Kind, c fsm.Command) *model.Error {
 	n.t.Helper()
-	return n.requireProposalRejected(kind, n.proposal(c))
+	return n.requireProposalRejected(kind, n.proposalFromAnn(c))
 }
 
 func (n *node) requireProposalRejected(kind model.Kind, p *fsm.Proposal) *model.Error {
@@ -105,13 +105,13 @@ func (n *node) requireProposalRejected(kind model.Kind, p *fsm.Proposal) *model.
 	return e
 }
 
-func (n *node) env() *fsm.Environment {
+func (n *node) devEnv() *fsm.Environment {
 	e, ok := n.store.State().Environment(dev.Tenant, dev.Environment)
 	require.True(n.t, ok)
 	return e
 }
 
-func (n *node) evaluate(key string, attributes ...evaluator.Attribute) evaluator.Result {
+func (n *node) evaluateForUser1(key string, attributes ...evaluator.Attribute) evaluator.Result {
 	live, ok := n.store.Live(dev.Tenant, dev.Environment)
 	require.True(n.t, ok)
 	return live.Snapshot().Evaluate(key, &evaluator.Context{TargetingKey: "user-1", Attributes: attributes})

@@ -18,7 +18,7 @@ func TestHistory_KeepsAndRestoresTwentyVersions(t *testing.T) {
 	for i := range 25 {
 		n.putFlags(flagServingOn("checkout", fmt.Sprintf(`,"name":"v%d"`, i)))
 	}
-	history := n.env().History(model.ObjectFlag, "checkout")
+	history := n.devEnv().History(model.ObjectFlag, "checkout")
 	require.Len(t, history, 20)
 	require.Contains(t, string(history[0].Record), "v24")
 	require.Contains(t, string(history[19].Record), "v5")
@@ -26,22 +26,22 @@ func TestHistory_KeepsAndRestoresTwentyVersions(t *testing.T) {
 	require.Equal(t, "ann", history[0].Actor.ID)
 
 	n.mustApply(fsm.Restore{Scope: dev, Object: model.ObjectFlag, Key: "checkout", Revision: history[10].Revision})
-	r, _ := n.env().Flag("checkout")
+	r, _ := n.devEnv().Flag("checkout")
 	require.Equal(t, string(history[10].Record), string(r.Record))
-	require.Equal(t, "flag.restore", n.env().History(model.ObjectFlag, "checkout")[0].Verb)
+	require.Equal(t, "flag.restore", n.devEnv().History(model.ObjectFlag, "checkout")[0].Verb)
 }
 
 func TestRestore_RecreatesDeletedFlag(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(flagServingOn("checkout", ""))
 	n.mustApply(fsm.DeleteFlag{Scope: dev, Key: "checkout"})
-	history := n.env().History(model.ObjectFlag, "checkout")
+	history := n.devEnv().History(model.ObjectFlag, "checkout")
 	require.Len(t, history, 2)
 	require.Nil(t, history[0].Record)
 	n.requireRejected(model.KindInvalid, fsm.Restore{Scope: dev, Object: model.ObjectFlag, Key: "checkout", Revision: history[0].Revision})
 	n.mustApply(fsm.Restore{Scope: dev, Object: model.ObjectFlag, Key: "checkout", Revision: history[1].Revision})
-	require.True(t, n.evaluate("checkout").Value.AsBool())
-	require.Len(t, n.env().History(model.ObjectFlag, "checkout"), 3)
+	require.True(t, n.evaluateForUser1("checkout").Value.AsBool())
+	require.Len(t, n.devEnv().History(model.ObjectFlag, "checkout"), 3)
 
 	restored := fsm.NewStore()
 	require.NoError(t, restored.Load(bytes.NewReader(n.saveSnapshot())), "its history is kept once")
@@ -53,7 +53,7 @@ func TestHistory_CoversSegments(t *testing.T) {
 	first := n.mustApply(putSegmentCommand(t, segmentJSON("beta")))
 	n.mustApply(putSegmentCommand(t, `{"key":"beta","include":["user-2"]}`))
 	n.mustApply(fsm.Restore{Scope: dev, Object: model.ObjectSegment, Key: "beta", Revision: first.Revision})
-	s, _ := n.env().Segment("beta")
+	s, _ := n.devEnv().Segment("beta")
 	require.Equal(t, []string{"user-1"}, s.Segment().Include)
 }
 
@@ -75,7 +75,7 @@ func TestHistory_IsBoundedBySize(t *testing.T) {
 			n.mustApply(c)
 		}
 	}
-	require.Less(t, len(n.env().History(model.ObjectSegment, "beta")), 6)
+	require.Less(t, len(n.devEnv().History(model.ObjectSegment, "beta")), 6)
 }
 
 // Restoring a version also restores its ranges, and so its assignment of users.
@@ -90,14 +90,14 @@ func TestPutFlag_WeightChangeReassignsFewestUsers(t *testing.T) {
 		in := map[string]bool{}
 		for i := range 5000 {
 			key := fmt.Sprintf("user-%d", i)
-			r := n.env().Snapshot().Evaluate("checkout", &evaluator.Context{TargetingKey: key})
+			r := n.devEnv().Snapshot().Evaluate("checkout", &evaluator.Context{TargetingKey: key})
 			require.Equal(t, evaluator.ReasonSplit, r.Reason)
 			in[key] = r.Value.AsBool()
 		}
 		return in
 	}
 	n.putFlags(split(10_000))
-	r, _ := n.env().Flag("checkout")
+	r, _ := n.devEnv().Flag("checkout")
 	require.Equal(t, "checkout/default", r.Flag().Default.Split.Salt)
 	require.NotEmpty(t, r.Flag().Default.Split.Ranges)
 	ten := users()
@@ -118,7 +118,7 @@ func TestPutFlag_InheritsChangedSalt(t *testing.T) {
 	}
 	n.putFlags(with(`"salt":"old-name",`, ""))
 	n.putFlags(with("", `,"name":"renamed"`))
-	r, _ := n.env().Flag("checkout")
+	r, _ := n.devEnv().Flag("checkout")
 	require.Equal(t, "old-name", r.Flag().Default.Split.Salt)
 }
 
@@ -134,7 +134,7 @@ func TestAudit_RecordsEveryChange(t *testing.T) {
 	}
 	var last model.Audit
 	for i, c := range calls {
-		p := n.proposal(c)
+		p := n.proposalFromAnn(c)
 		p.Comment = "because"
 		require.NoError(t, n.apply(p).Err)
 		rows := n.store.State().Audit(uint64(i), 100)

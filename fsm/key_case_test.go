@@ -77,7 +77,7 @@ func TestSameApprover_IgnoresSpelling(t *testing.T) {
 					fsm.PutSegment{Scope: staging, Segment: putSegmentCommand(t, segmentJSON("s")).(fsm.PutSegment).Segment},
 				},
 			})
-			p := n.proposal(changeTransition(staging, id, fsm.ChangeActionApprove))
+			p := n.proposalFromAnn(changeTransition(staging, id, fsm.ChangeActionApprove))
 			p.Actor.ID = name
 			err := n.apply(p).Err
 			require.Equal(t, approves, err == nil, "%q: %v", name, err)
@@ -96,7 +96,7 @@ func TestApproval_SpellingsOfOneUserCountOnce(t *testing.T) {
 	})
 	n.mustApplyAsUser("bob", changeTransition(staging, id, fsm.ChangeActionApprove))
 	n.mustApplyAsUser("Bob", changeTransition(staging, id, fsm.ChangeActionApprove))
-	require.Equal(t, fsm.ChangeApproved, n.change(staging, id).Status)
+	require.Equal(t, fsm.ChangeApproved, n.changeRequest(staging, id).Status)
 	n.raiseStateVersion(2)
 	n.requireRejected(model.KindState, changeTransition(staging, id, fsm.ChangeActionApply))
 	n.mustApplyAsUser("carl", changeTransition(staging, id, fsm.ChangeActionApprove))

@@ -22,8 +22,8 @@ func putEditedFlag(t *testing.T, oldAndNew ...string) fsm.Command {
 func (n *node) requireKillServesFalse() {
 	n.t.Helper()
 	for range 2 {
-		result := n.evaluate("f")
-		require.True(n.t, model.Killed(n.env().Overrides("f")))
+		result := n.evaluateForUser1("f")
+		require.True(n.t, model.Killed(n.devEnv().Overrides("f")))
 		require.Equal(n.t, "off", result.Variant)
 		require.Equal(n.t, "false", string(result.Value.AppendJSON(nil)))
 		n.reloadFromSnapshot()
@@ -52,7 +52,7 @@ func TestKill_DefersEdits(t *testing.T) {
 				unprotected.mustApply(edit)
 				unprotected.mustApply(end)
 				assert.True(t, n.mustApply(end).Changed)
-				want, got := unprotected.evaluate("f"), n.evaluate("f")
+				want, got := unprotected.evaluateForUser1("f"), n.evaluateForUser1("f")
 				want.Revision = got.Revision
 				assert.Equal(t, want, got)
 				assert.False(t, n.mustApply(end).Changed)
@@ -73,7 +73,7 @@ func TestKill_FromEarlierVersionIsProtectedAfterUpgrade(t *testing.T) {
 	n := newKilledNode()
 	require.Error(t, n.store.State().CheckSupported(fsm.Kill{Scope: dev, Key: "f", Update: true}))
 	n.mustApply(edit)
-	assert.Equal(t, "on", n.evaluate("f").Variant, "the released rule")
+	assert.Equal(t, "on", n.evaluateForUser1("f").Variant, "the released rule")
 
 	n = newKilledNode()
 	n.raiseStateVersion(stateversion.ProtectedKills)
@@ -88,11 +88,11 @@ func TestKill_FromEarlierVersionIsProtectedAfterUpgrade(t *testing.T) {
 }
 
 func TestKill_RevertOfUnkillServesWhatTheKillServed(t *testing.T) {
-	n := nodeWithGuardTemplate(t)
+	n := nodeWithGuardTemplateAndFlagsAB(t)
 	n.putFlags(flagServingOn("f", ""))
 	n.mustApply(fsm.Kill{Scope: dev, Key: "f"})
 	n.mustApply(putEditedFlag(t, `"off":"off"`, `"off":"on"`))
-	require.Equal(t, model.GuardReverted, n.failGuard(n.applyGuarded(fsm.Unkill{Scope: dev, Key: "f"})).Status)
+	require.Equal(t, model.GuardReverted, n.failGuard(n.applyWithOneMinuteGuard(fsm.Unkill{Scope: dev, Key: "f"})).Status)
 	n.requireKillServesFalse()
 }
 
@@ -113,18 +113,18 @@ func TestKill_OutlastsDeletion(t *testing.T) {
 			n := newNode(t)
 			n.putFlags(flagServingOn("f", ""))
 			n.mustApply(fsm.Kill{Scope: dev, Key: "f", Reason: "double charges"})
-			p := n.proposal(c.write)
+			p := n.proposalFromAnn(c.write)
 			p.Actor = n.createToken("ci", model.Grant{Role: c.role})
 			require.NoError(t, n.apply(p).Err)
 			n.reloadFromSnapshot()
 			n.mustApply(recreation)
 			if !c.lifted {
 				n.requireKillServesFalse()
-				kill := n.env().Overrides("f")[0]
+				kill := n.devEnv().Overrides("f")[0]
 				assert.Equal(t, []string{"ann", "double charges"}, []string{kill.By.ID, kill.Reason})
 				n.mustApply(fsm.Unkill{Scope: dev, Key: "f"})
 			}
-			assert.Equal(t, "on", n.evaluate("f").Variant)
+			assert.Equal(t, "on", n.evaluateForUser1("f").Variant)
 		})
 	}
 }
@@ -148,8 +148,8 @@ func TestKill_OfDeletedFlagIsKeptFor30Days(t *testing.T) {
 			n.mustApply(devBatch(deletions...))
 		}
 		n.reloadFromSnapshot()
-		assert.Empty(t, n.env().History(model.ObjectSegment, "s-0-0"))
+		assert.Empty(t, n.devEnv().History(model.ObjectSegment, "s-0-0"))
 		n.putFlags(flagServingOn("f", ""))
-		assert.Equal(t, killed, model.Killed(n.env().Overrides("f")), "after %d days", days)
+		assert.Equal(t, killed, model.Killed(n.devEnv().Overrides("f")), "after %d days", days)
 	}
 }

@@ -12,8 +12,8 @@ import (
 
 const stepsWithManualHold = `[{"setWeight":10},{"hold":{}},{"setWeight":50},{"hold":"1h"},{"approval":{}}]`
 
-// enableLaunchApproval protects dev and requires two approvals, also for launches.
-func (n *node) enableLaunchApproval() {
+// protectDevWithTwoLaunchApprovals protects dev and requires two approvals, also for launches.
+func (n *node) protectDevWithTwoLaunchApprovals() {
 	n.mustApply(fsm.SetPolicy{
 		Scope: dev, Policy: model.Policy{Protected: new(true), RequiredApprovals: new(2), Rollouts: new(model.RolloutsApproval)},
 	})
@@ -28,18 +28,18 @@ func (n *node) openApprovedRequest(commands ...fsm.Command) string {
 	return id
 }
 
-// applyApproved runs the commands through an approved change request that bob applies, and returns the revision.
-func (n *node) applyApproved(commands ...fsm.Command) uint64 {
+// applyViaApprovedRequest runs the commands through an approved change request that bob applies, and returns the revision.
+func (n *node) applyViaApprovedRequest(commands ...fsm.Command) uint64 {
 	n.t.Helper()
 	return n.mustApplyAsUser("bob", changeTransition(dev, n.openApprovedRequest(commands...), fsm.ChangeActionApply)).Revision
 }
 
-// nodeWithApprovedRollout returns a node with a rollout that was started through a change request and waits at its manual hold.
-func nodeWithApprovedRollout(t *testing.T) (*node, string) {
+// nodeWithApprovedRolloutAtHold returns a node with a rollout that was started through a change request and waits at its manual hold.
+func nodeWithApprovedRolloutAtHold(t *testing.T) (*node, string) {
 	n := newNode(t)
 	n.putFlags(flagServingOff("f"))
-	n.enableLaunchApproval()
-	id := model.RolloutID("p", n.applyApproved(fsm.StartRollout{Plan: planWithMetric(t, 0, stepsWithManualHold)}))
+	n.protectDevWithTwoLaunchApprovals()
+	id := model.RolloutID("p", n.applyViaApprovedRequest(fsm.StartRollout{Plan: planForFWithMetricFromStep(t, 0, stepsWithManualHold)}))
 	n.transitionAsController(id, model.RolloutActionAdvance)
 	return n, id
 }
@@ -51,8 +51,8 @@ func rolloutTransition(id string, move model.RolloutAction) fsm.TransitionRollou
 func TestLaunchApproval_StartNeedsEveryApproval(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(flagServingOff("f"))
-	n.enableLaunchApproval()
-	start := fsm.StartRollout{Scope: dev, Plan: planWithMetric(t, 0, stepsWithManualHold)}
+	n.protectDevWithTwoLaunchApprovals()
+	start := fsm.StartRollout{Scope: dev, Plan: planForFWithMetricFromStep(t, 0, stepsWithManualHold)}
 	n.requireRejected(model.KindProtected, start)
 	n.requireRejected(model.KindProtected, fsm.Batch{Scope: dev, Commands: []fsm.Command{start}})
 	n.requireRejected(model.KindProtected, fsm.Stage{Scope: dev, Change: "large", Commands: []fsm.Command{start}})
@@ -60,7 +60,7 @@ func TestLaunchApproval_StartNeedsEveryApproval(t *testing.T) {
 	id := n.openChangeAsUser("ann", dev, fsm.OpenChange{Scope: dev, Title: "launch", Commands: []fsm.Command{start}})
 	n.mustApplyAsUser("bob", changeTransition(dev, id, fsm.ChangeActionApprove))
 	n.requireRejected(model.KindState, changeTransition(dev, id, fsm.ChangeActionApply))
-	require.Empty(t, n.env().Rollouts())
+	require.Empty(t, n.devEnv().Rollouts())
 	require.Zero(t, n.percentServedOn("f"))
 
 	n.mustApplyAsUser("cy", changeTransition(dev, id, fsm.ChangeActionApprove))
@@ -70,11 +70,11 @@ func TestLaunchApproval_StartNeedsEveryApproval(t *testing.T) {
 	n.now += 1000
 	require.NoError(t, n.runDueChange(dev, id).Err)
 	require.InDelta(t, 10, n.percentServedOn("f"), 2)
-	require.Equal(t, "ann", n.env().Rollouts()[0].By.ID, "the author starts it, not the controller that applies the request")
+	require.Equal(t, "ann", n.devEnv().Rollouts()[0].By.ID, "the author starts it, not the controller that applies the request")
 }
 
 func TestLaunchApproval_CoversThePlanAndNothingElse(t *testing.T) {
-	n, id := nodeWithApprovedRollout(t)
+	n, id := nodeWithApprovedRolloutAtHold(t)
 	n.transitionRollout(id, model.RolloutActionPause)
 	n.transitionRollout(id, model.RolloutActionResume)
 	n.requireRejected(model.KindProtected, rolloutTransition(id, model.RolloutActionSkip))
@@ -84,7 +84,7 @@ func TestLaunchApproval_CoversThePlanAndNothingElse(t *testing.T) {
 	n.mustApply(promote) // ends the manual hold
 	n.transitionAsController(id, model.RolloutActionAdvance)
 	n.requireRejected(model.KindProtected, promote) // would cut the timed hold short
-	n.applyApproved(promote)
+	n.applyViaApprovedRequest(promote)
 	n.requireRejected(model.KindProtected, promote) // would skip the approval step
 	// ann is the author, although bob applied the request
 	n.requireRejected(model.KindDenied, rolloutTransition(id, model.RolloutActionApprove))
@@ -93,29 +93,29 @@ func TestLaunchApproval_CoversThePlanAndNothingElse(t *testing.T) {
 	n.requireRejected(model.KindProtected, rolloutTransition(id, model.RolloutActionRetry))
 	n.requireRejected(model.KindProtected, rolloutTransition(id, model.RolloutActionPromoteFull))
 	require.Zero(t, n.percentServedOn("f"))
-	n.applyApproved(rolloutTransition(id, model.RolloutActionRetry))
+	n.applyViaApprovedRequest(rolloutTransition(id, model.RolloutActionRetry))
 	require.InDelta(t, 10, n.percentServedOn("f"), 2)
 }
 
 func TestLaunchApproval_PromoteDoesNotOverrideAFailedMetric(t *testing.T) {
-	n, id := nodeWithApprovedRollout(t)
+	n, id := nodeWithApprovedRolloutAtHold(t)
 	require.NoError(t, n.apply(n.controllerProposal(id, model.RolloutActionHold, model.ReasonFailed)).Err)
 	n.requireRejected(model.KindProtected, rolloutTransition(id, model.RolloutActionPromote))
 }
 
 func TestLaunchApproval_ResumeNeedsApprovalOnce(t *testing.T) {
-	n := nodeWithDraftExperiment(t)
-	n.mustApply(experimentTransition(model.ExperimentStart))
-	n.enableLaunchApproval()
-	n.mustApply(experimentTransition(model.ExperimentPause))
-	n.requireRejected(model.KindProtected, experimentTransition(model.ExperimentResume))
-	n.applyApproved(experimentTransition(model.ExperimentResume))
-	n.mustApply(experimentTransition(model.ExperimentPause))
-	n.mustApply(experimentTransition(model.ExperimentResume))
+	n := nodeWithDraftColorExperiment(t)
+	n.mustApply(colorExperimentTransition(model.ExperimentStart))
+	n.protectDevWithTwoLaunchApprovals()
+	n.mustApply(colorExperimentTransition(model.ExperimentPause))
+	n.requireRejected(model.KindProtected, colorExperimentTransition(model.ExperimentResume))
+	n.applyViaApprovedRequest(colorExperimentTransition(model.ExperimentResume))
+	n.mustApply(colorExperimentTransition(model.ExperimentPause))
+	n.mustApply(colorExperimentTransition(model.ExperimentResume))
 
 	n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{RequiredApprovals: new(3)}})
-	n.mustApply(experimentTransition(model.ExperimentPause))
-	n.requireRejected(model.KindProtected, experimentTransition(model.ExperimentResume))
+	n.mustApply(colorExperimentTransition(model.ExperimentPause))
+	n.requireRejected(model.KindProtected, colorExperimentTransition(model.ExperimentResume))
 }
 
 func TestLaunchApproval_ChangeAfterApprovalConflicts(t *testing.T) {
@@ -128,38 +128,38 @@ func TestLaunchApproval_ChangeAfterApprovalConflicts(t *testing.T) {
 		"candidate value before the start": func(t *testing.T) (*node, string, func()) {
 			n := newNode(t)
 			n.putFlags(flagServingOff("f"))
-			n.enableLaunchApproval()
-			return n, n.openApprovedRequest(fsm.StartRollout{Plan: planWithMetric(t, 0, stepsWithManualHold)}), func() {
-				n.applyApproved(otherValue)
+			n.protectDevWithTwoLaunchApprovals()
+			return n, n.openApprovedRequest(fsm.StartRollout{Plan: planForFWithMetricFromStep(t, 0, stepsWithManualHold)}), func() {
+				n.applyViaApprovedRequest(otherValue)
 			}
 		},
 		"candidate value before a retry": func(t *testing.T) (*node, string, func()) {
-			n, id := nodeWithApprovedRollout(t)
+			n, id := nodeWithApprovedRolloutAtHold(t)
 			n.transitionRollout(id, model.RolloutActionAbort)
-			return n, n.openApprovedRequest(rolloutTransition(id, model.RolloutActionRetry)), func() { n.applyApproved(otherValue) }
+			return n, n.openApprovedRequest(rolloutTransition(id, model.RolloutActionRetry)), func() { n.applyViaApprovedRequest(otherValue) }
 		},
 		"rollback before promote-full": func(t *testing.T) (*node, string, func()) {
-			n, id := nodeWithApprovedRollout(t)
+			n, id := nodeWithApprovedRolloutAtHold(t)
 			return n, n.openApprovedRequest(rolloutTransition(id, model.RolloutActionPromoteFull)), func() {
 				n.transitionAsController(id, model.RolloutActionRollback)
 			}
 		},
 		"failed metric before promote-full": func(t *testing.T) (*node, string, func()) {
-			n, id := nodeWithApprovedRollout(t)
+			n, id := nodeWithApprovedRolloutAtHold(t)
 			return n, n.openApprovedRequest(rolloutTransition(id, model.RolloutActionPromoteFull)), func() {
 				require.NoError(t, n.apply(n.controllerProposal(id, model.RolloutActionHold, model.ReasonFailed)).Err)
 			}
 		},
 		"another step before skip": func(t *testing.T) (*node, string, func()) {
-			n, id := nodeWithApprovedRollout(t)
+			n, id := nodeWithApprovedRolloutAtHold(t)
 			return n, n.openApprovedRequest(rolloutTransition(id, model.RolloutActionSkip)), func() {
 				n.transitionRollout(id, model.RolloutActionPromote)
 			}
 		},
 		"draft edited and edited back": func(t *testing.T) (*node, string, func()) {
-			n := nodeWithDraftExperiment(t)
-			n.enableLaunchApproval()
-			return n, n.openApprovedRequest(experimentTransition(model.ExperimentStart)), func() {
+			n := nodeWithDraftColorExperiment(t)
+			n.protectDevWithTwoLaunchApprovals()
+			return n, n.openApprovedRequest(colorExperimentTransition(model.ExperimentStart)), func() {
 				other := colorExperimentPlan()
 				other.Arms[0].Weight, other.Arms[1].Weight = 1000, 79_000
 				n.mustApply(fsm.PutExperiment{Scope: dev, Plan: other})
@@ -167,9 +167,9 @@ func TestLaunchApproval_ChangeAfterApprovalConflicts(t *testing.T) {
 			}
 		},
 		"draft deleted and created again": func(t *testing.T) (*node, string, func()) {
-			n := nodeWithDraftExperiment(t)
-			n.enableLaunchApproval()
-			return n, n.openApprovedRequest(experimentTransition(model.ExperimentStart)), func() {
+			n := nodeWithDraftColorExperiment(t)
+			n.protectDevWithTwoLaunchApprovals()
+			return n, n.openApprovedRequest(colorExperimentTransition(model.ExperimentStart)), func() {
 				n.mustApply(fsm.DeleteExperiment{Scope: dev, Key: "colours"})
 				n.mustApply(fsm.PutExperiment{Scope: dev, Plan: colorExperimentPlan()})
 			}
@@ -186,10 +186,10 @@ func TestLaunchApproval_ChangeAfterApprovalConflicts(t *testing.T) {
 }
 
 func TestLaunchApproval_MetricIsLockedWhileTheRequestIsOpen(t *testing.T) {
-	n := nodeWithDraftExperiment(t)
-	n.enableLaunchApproval()
-	id := n.openApprovedRequest(experimentTransition(model.ExperimentStart))
-	weaker := putMetricCommand("errors")
+	n := nodeWithDraftColorExperiment(t)
+	n.protectDevWithTwoLaunchApprovals()
+	id := n.openApprovedRequest(colorExperimentTransition(model.ExperimentStart))
+	weaker := putRateMetricCommand("errors")
 	weaker.Metric.Event = "never-sent"
 	require.Contains(t, n.requireRejected(model.KindConflict, weaker).Detail, id)
 	n.mustApplyAsUser("ann", changeTransition(dev, id, fsm.ChangeActionApply))
@@ -198,7 +198,7 @@ func TestLaunchApproval_MetricIsLockedWhileTheRequestIsOpen(t *testing.T) {
 
 func TestLaunchApproval_OnlyAdminsChangeTheSetting(t *testing.T) {
 	n := newNode(t)
-	n.enableLaunchApproval()
+	n.protectDevWithTwoLaunchApprovals()
 	off := fsm.SetPolicy{Scope: dev, Policy: model.Policy{Rollouts: new(model.RolloutsDirect)}}
 	for _, role := range []model.Role{model.RoleEditor, model.RoleApprover, model.RoleOperator} {
 		n.requireProposalRejected(model.KindDenied, n.proposalFrom(n.createToken(string(role), model.Grant{Role: role}), off))
@@ -209,7 +209,7 @@ func TestLaunchApproval_OnlyAdminsChangeTheSetting(t *testing.T) {
 }
 
 func TestLaunchApproval_RequestHoldsOnlyLaunches(t *testing.T) {
-	n, id := nodeWithApprovedRollout(t)
+	n, id := nodeWithApprovedRolloutAtHold(t)
 	for _, move := range []model.RolloutAction{model.RolloutActionApprove, model.RolloutActionPause, model.RolloutActionAbort} {
 		n.requireRejected(model.KindInvalid, fsm.OpenChange{Scope: dev, Title: "t", Commands: []fsm.Command{rolloutTransition(id, move)}})
 	}
@@ -222,22 +222,28 @@ func TestLaunchApproval_RequestHoldsOnlyLaunches(t *testing.T) {
 func TestLaunchApproval_LaunchesRunAfterEdits(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(flagServingOff("f"))
-	start, remove := fsm.StartRollout{Scope: dev, Plan: planWithMetric(t, 0, stepsWithManualHold)}, fsm.DeleteFlag{Scope: dev, Key: "f"}
+	start, remove := fsm.StartRollout{
+		Scope: dev,
+		Plan:  planForFWithMetricFromStep(t, 0, stepsWithManualHold),
+	}, fsm.DeleteFlag{
+		Scope: dev,
+		Key:   "f",
+	}
 	n.requireRejected(model.KindInvalid, fsm.Batch{Scope: dev, Commands: []fsm.Command{start, remove}})
 	n.requireRejected(model.KindInvalid, fsm.OpenChange{Scope: dev, Title: "t", Commands: []fsm.Command{start, remove}})
 
 	id := n.openChangeAsUser("ann", dev, fsm.OpenChange{Scope: dev, Title: "t", Commands: []fsm.Command{start}})
-	joined, err := n.change(dev, id).With(n.env(), putFlagCommand(t, flagServingOn("other", "")))
+	joined, err := n.changeRequest(dev, id).With(n.devEnv(), putFlagCommand(t, flagServingOn("other", "")))
 	require.NoError(t, err)
 	n.mustApply(fsm.EditChange{Scope: dev, ID: id, Commands: joined.Commands})
 	n.mustApply(changeTransition(dev, id, fsm.ChangeActionApply))
-	require.Len(t, n.env().LiveRollouts(), 1)
+	require.Len(t, n.devEnv().LiveRollouts(), 1)
 }
 
 func TestLaunchApproval_NeedsStateVersion4(t *testing.T) {
 	n := nodeAtOldestVersion(t)
 	n.raiseStateVersion(3)
-	start := []fsm.Command{fsm.StartRollout{Scope: dev, Plan: planWithSteps(t, stepsWithManualHold)}}
+	start := []fsm.Command{fsm.StartRollout{Scope: dev, Plan: planForFlagF(t, stepsWithManualHold)}}
 	commands := []fsm.Command{
 		fsm.SetPolicy{Scope: dev, Policy: model.Policy{Rollouts: new(model.RolloutsDirect)}},
 		fsm.Batch{Scope: dev, Commands: start},
@@ -253,7 +259,7 @@ func TestLaunchApproval_NeedsStateVersion4(t *testing.T) {
 func TestRetry_ChecksTheCurrentPolicy(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(flagServingOff("f"))
-	id := n.startRollout(planWithSteps(t, stepsWithManualHold))
+	id := n.startRollout(planForFlagF(t, stepsWithManualHold))
 	n.transitionRollout(id, model.RolloutActionAbort)
 	n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{Protected: new(true)}})
 	require.Equal(t, "/analysis", n.requireRejected(model.KindInvalid, rolloutTransition(id, model.RolloutActionRetry)).Problems[0].Field)
@@ -265,7 +271,7 @@ func addSampleLaunches(n *node) {
 	n.mustApply(fsm.CreateEnvironment{Tenant: scope.Tenant, Environment: scope.Environment})
 	n.mustApply(fsm.PutFlag{Scope: scope, Flag: decodeFlag(n.t, flagServingOff("f"))})
 	n.mustApply(fsm.SetPolicy{Scope: scope, Policy: model.Policy{Rollouts: new(model.RolloutsApproval)}})
-	start := fsm.StartRollout{Scope: scope, Plan: planWithSteps(n.t, stepsWithManualHold)}
+	start := fsm.StartRollout{Scope: scope, Plan: planForFlagF(n.t, stepsWithManualHold)}
 	n.requireRejected(model.KindProtected, start)
 	id := n.openChangeAsUser("ann", scope, fsm.OpenChange{Scope: scope, Title: "launch", Commands: []fsm.Command{start}})
 	n.mustApplyAsUser("bob", changeTransition(scope, id, fsm.ChangeActionApprove))
@@ -282,7 +288,7 @@ func TestStage_RolloutInFragmentsNeedsStateVersion4(t *testing.T) {
 	n.raiseStateVersion(3)
 	n.putFlags(flagServingOff("f"))
 	stage := fsm.Stage{
-		Scope: dev, Change: "plan", Fragment: n.encode(fsm.StartRollout{Scope: dev, Plan: planWithSteps(t, stepsWithManualHold)}),
+		Scope: dev, Change: "plan", Fragment: n.encode(fsm.StartRollout{Scope: dev, Plan: planForFlagF(t, stepsWithManualHold)}),
 		Last: true,
 	}
 	require.Equal(t, model.Problems{{Field: "/commands/0", Code: "command.batch", Message: "rollout.start cannot be part of a batch"}},

@@ -11,7 +11,7 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-func createTargetCommand(tenant, key string) fsm.PutNotificationTarget {
+func createSlackTargetCommand(tenant, key string) fsm.PutNotificationTarget {
 	return fsm.PutNotificationTarget{Tenant: tenant, Key: key, Create: true, Settings: &fsm.NotificationSettings{Format: "slack"},
 		URL: &fsm.Encrypted{KeyID: "old", Data: "url"}}
 }
@@ -54,8 +54,8 @@ func (n *node) requireSnapshotLoads() {
 }
 
 func addSampleNotificationTargets(n *node) {
-	chat := n.mustApply(createTargetCommand(dev.Tenant, "chat"))
-	n.mustApply(createTargetCommand(dev.Tenant, "gone"))
+	chat := n.mustApply(createSlackTargetCommand(dev.Tenant, "chat"))
+	n.mustApply(createSlackTargetCommand(dev.Tenant, "gone"))
 	require.NoError(n.t, n.enqueueKillNotification(true, "default/chat", "default/gone"))
 	n.recordOldestDelivery("default/chat", "the receiver returned 503")
 	n.mustApply(fsm.TestNotificationTarget{Tenant: dev.Tenant, Key: "chat"})
@@ -82,7 +82,7 @@ func TestNotificationTarget_RevisionsRevealDrift(t *testing.T) {
 		c.Tenant, c.Key = dev.Tenant, "chat"
 		return n.mustApply(c)
 	}
-	created := n.mustApply(createTargetCommand(dev.Tenant, "chat")).Revision
+	created := n.mustApply(createSlackTargetCommand(dev.Tenant, "chat")).Revision
 	require.False(t,
 		update(fsm.PutNotificationTarget{Settings: &fsm.NotificationSettings{Format: "slack"}, Secret: &fsm.Encrypted{}}).Changed)
 	signed := update(fsm.PutNotificationTarget{Secret: &fsm.Encrypted{KeyID: "old", Data: "secret"}}).Revision
@@ -104,13 +104,13 @@ func TestNotificationTarget_RevisionsRevealDrift(t *testing.T) {
 }
 
 func TestNotificationTarget_Rejections(t *testing.T) {
-	require.Error(t, nodeAtOldestVersion(t).store.State().CheckSupported(createTargetCommand(dev.Tenant, "chat")))
+	require.Error(t, nodeAtOldestVersion(t).store.State().CheckSupported(createSlackTargetCommand(dev.Tenant, "chat")))
 	n := newNode(t)
-	n.mustApply(createTargetCommand(dev.Tenant, "chat"))
-	n.requireRejected(model.KindExists, createTargetCommand(dev.Tenant, "chat"))
-	n.requireRejected(model.KindInvalid, createTargetCommand(dev.Tenant, "Chat"))
-	n.requireRejected(model.KindInvalid, createTargetCommand(dev.Tenant, "chat/test"))
-	n.requireRejected(model.KindNotFound, createTargetCommand("acme", "chat"))
+	n.mustApply(createSlackTargetCommand(dev.Tenant, "chat"))
+	n.requireRejected(model.KindExists, createSlackTargetCommand(dev.Tenant, "chat"))
+	n.requireRejected(model.KindInvalid, createSlackTargetCommand(dev.Tenant, "Chat"))
+	n.requireRejected(model.KindInvalid, createSlackTargetCommand(dev.Tenant, "chat/test"))
+	n.requireRejected(model.KindNotFound, createSlackTargetCommand("acme", "chat"))
 	n.requireRejected(model.KindNotFound, fsm.PutNotificationTarget{Tenant: dev.Tenant, Key: "other"})
 	for field, settings := range map[string]*fsm.NotificationSettings{
 		"/secret":                  {Format: "json"},
@@ -120,7 +120,7 @@ func TestNotificationTarget_Rejections(t *testing.T) {
 		require.Equal(t, field, n.requireRejected(model.KindInvalid,
 			fsm.PutNotificationTarget{Tenant: dev.Tenant, Key: "chat", Settings: settings}).Problems[0].Field)
 	}
-	stale := n.proposal(fsm.DeleteNotificationTarget{Tenant: dev.Tenant, Key: "chat"})
+	stale := n.proposalFromAnn(fsm.DeleteNotificationTarget{Tenant: dev.Tenant, Key: "chat"})
 	stale.ExpectedRevision = new(uint64(1))
 	n.requireProposalRejected(model.KindConflict, stale)
 	for range 5 {
@@ -133,7 +133,7 @@ func TestNotificationTarget_QueuesAreIndependent(t *testing.T) {
 	n := newNode(t)
 	var targets, files []string
 	for i := range 70 {
-		n.mustApply(createTargetCommand(dev.Tenant, fmt.Sprint("t", i)))
+		n.mustApply(createSlackTargetCommand(dev.Tenant, fmt.Sprint("t", i)))
 		targets, files = append(targets, fmt.Sprint("default/t", i)), append(files, fmt.Sprint("file", i))
 	}
 	require.NoError(t, n.enqueueKillNotification(false, targets...))
@@ -151,8 +151,8 @@ func TestNotificationTarget_QueuesAreIndependent(t *testing.T) {
 func TestNotificationTarget_GetsOnlyItsTenantAndEndsWithIt(t *testing.T) {
 	n := newNode(t)
 	n.mustApply(fsm.CreateTenant{Tenant: "acme"})
-	n.mustApply(createTargetCommand("acme", "chat"))
-	n.mustApply(createTargetCommand(dev.Tenant, "chat"))
+	n.mustApply(createSlackTargetCommand("acme", "chat"))
+	n.mustApply(createSlackTargetCommand(dev.Tenant, "chat"))
 	require.NoError(t, n.enqueueKillNotification(false, "acme/chat", "default/chat", "default/deleted"))
 	require.Len(t, n.store.State().Receivers(), 1)
 	require.Len(t, n.queuedNotifications("default/chat"), 1)
@@ -167,7 +167,7 @@ func TestNotificationTarget_GetsOnlyItsTenantAndEndsWithIt(t *testing.T) {
 
 func TestNotificationTarget_KeepsLastDeliveries(t *testing.T) {
 	n := newNode(t)
-	n.mustApply(createTargetCommand(dev.Tenant, "chat"))
+	n.mustApply(createSlackTargetCommand(dev.Tenant, "chat"))
 	for range 25 {
 		require.NoError(t, n.enqueueKillNotification(false, "default/chat"))
 		n.recordOldestDelivery("default/chat", "down")
@@ -187,7 +187,7 @@ func TestNotificationTarget_KeepsLastDeliveries(t *testing.T) {
 
 func TestEnqueueNotifications_ProtectsTheCursorOfTargets(t *testing.T) {
 	n := newNode(t)
-	n.mustApply(createTargetCommand(dev.Tenant, "chat"))
+	n.mustApply(createSlackTargetCommand(dev.Tenant, "chat"))
 	head, _ := n.store.State().AuditHead()
 	require.Equal(t, head+1, n.store.State().NextToNotify(), "the first target starts the cursor")
 	require.Equal(t, model.KindConflict, errorKind(n.enqueueNotifications(fsm.EnqueueNotifications{From: head + 1}).Err),
@@ -203,13 +203,15 @@ func TestNotificationTarget_KeepsAuthorsAcrossAnUpgrade(t *testing.T) {
 			n.apply(&fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem}, Command: n.encode(fsm.RaiseVersion{Version: version})}).Err)
 	}
 	edit := func(key string) {
-		p := n.proposal(fsm.PutNotificationTarget{Tenant: dev.Tenant, Key: key, Settings: &fsm.NotificationSettings{Format: "teams"}})
+		p := n.proposalFromAnn(
+			fsm.PutNotificationTarget{Tenant: dev.Tenant, Key: key, Settings: &fsm.NotificationSettings{Format: "teams"}},
+		)
 		p.Actor.ID = "editor"
 		require.NoError(t, n.apply(p).Err)
 	}
 	raise(4)
-	n.mustApply(createTargetCommand(dev.Tenant, "early"))
-	n.mustApply(createTargetCommand(dev.Tenant, "late"))
+	n.mustApply(createSlackTargetCommand(dev.Tenant, "early"))
+	n.mustApply(createSlackTargetCommand(dev.Tenant, "late"))
 	creator := n.notificationTarget("late").UpdatedBy
 	edit("early")
 	require.Zero(t, n.notificationTarget("late").URLSetBy, "state version 4 stores no author")

@@ -11,8 +11,8 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-// notifyingPlan returns a plan for the flag f with two notification receivers.
-func notifyingPlan(t testing.TB, list string) *model.Plan {
+// planNotifyingReleasesAndAlerts returns a plan for the flag f with two notification receivers.
+func planNotifyingReleasesAndAlerts(t testing.TB, list string) *model.Plan {
 	t.Helper()
 	return decodePlan(t,
 		`{"name":"p","flag":"f","target":{"variant":"on"},"analysis":"none","notify":["webhook:releases","webhook:alerts"],"steps":`+
@@ -69,7 +69,7 @@ func TestEnqueueNotifications_EnqueuesEachChangeOnce(t *testing.T) {
 func TestOutbox_OneNotificationPerEventAndReceiver(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(flagServingOff("f"))
-	id := n.startRollout(notifyingPlan(t, `[{"setWeight":50},{"hold":"3s"},{"setWeight":100},{"hold":{}}]`))
+	id := n.startRollout(planNotifyingReleasesAndAlerts(t, `[{"setWeight":50},{"hold":"3s"},{"setWeight":100},{"hold":{}}]`))
 	n.transitionAsController(id, model.RolloutActionAdvance)
 	n.mustApply(fsm.Freeze{Scope: dev, Reason: "incident"})
 	n.mustApply(fsm.Freeze{Scope: dev, Reason: "still", For: 60_000})
@@ -105,7 +105,7 @@ func TestOutbox_OneNotificationPerEventAndReceiver(t *testing.T) {
 func TestRecordDeliveries_RemovesDeliveredOnce(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(flagServingOff("f"))
-	id := n.startRollout(notifyingPlan(t, `[{"setWeight":50},{"hold":"3s"}]`))
+	id := n.startRollout(planNotifyingReleasesAndAlerts(t, `[{"setWeight":50},{"hold":"3s"}]`))
 	n.transitionAsController(id, model.RolloutActionAdvance)
 	r, _ := n.store.State().Receiver("releases")
 	first, second := r.Waiting()[0].Seq, r.Waiting()[1].Seq
@@ -180,7 +180,7 @@ func TestOutbox_IsBoundedAndCountsDrops(t *testing.T) {
 	}
 	n := newNode(t)
 	n.putFlags(flagServingOff("f"))
-	id := n.startRollout(notifyingPlan(t, `[{"setWeight":50},{"hold":{}}]`))
+	id := n.startRollout(planNotifyingReleasesAndAlerts(t, `[{"setWeight":50},{"hold":{}}]`))
 	for range 600 {
 		n.transitionRollout(id, model.RolloutActionPause)
 		n.transitionRollout(id, model.RolloutActionResume)
@@ -199,7 +199,7 @@ func TestOutbox_EvictsIdleReceivers(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(flagServingOff("f"))
 	for i := range 70 {
-		p := notifyingPlan(t, `[{"setWeight":50},{"hold":{}}]`)
+		p := planNotifyingReleasesAndAlerts(t, `[{"setWeight":50},{"hold":{}}]`)
 		p.Notify = []string{fmt.Sprintf("webhook:r-%02d", i)}
 		id := n.startRollout(p)
 		n.transitionRollout(id, model.RolloutActionAbort)

@@ -12,7 +12,7 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-func blockWithVerdicts(seq uint64, until int64, verdicts ...model.OutcomeVerdict) []model.OutcomeBlock {
+func blockWithSeqUntilAndVerdicts(seq uint64, until int64, verdicts ...model.OutcomeVerdict) []model.OutcomeBlock {
 	return []model.OutcomeBlock{
 		{
 			Metric: "errors", Seq: seq, Until: until, Arms: []model.OutcomeCount{{People: 90, Events: 1}, {People: 10, Events: 9}},
@@ -26,11 +26,13 @@ func (n *node) applyAsSystem(c fsm.Command) error {
 }
 
 func TestRecordOutcomes_StoresTheTotalsOfTheFirstVerdict(t *testing.T) {
-	n, id := nodeWithOutcomeRollout(t)
+	n, id := nodeWithOutcomeRolloutOfF(t)
 	worse := model.OutcomeVerdict{Arm: 1, Worse: true}
 	record := func(seq uint64, verdicts ...model.OutcomeVerdict) error {
 		n.now += 10
-		return n.applyAsSystem(fsm.RecordOutcomes{Scope: dev, Rollout: id, Attempt: 1, Blocks: blockWithVerdicts(seq, n.now, verdicts...)})
+		return n.applyAsSystem(
+			fsm.RecordOutcomes{Scope: dev, Rollout: id, Attempt: 1, Blocks: blockWithSeqUntilAndVerdicts(seq, n.now, verdicts...)},
+		)
 	}
 	require.NoError(t, record(1))
 	n.transitionRollout(id, model.RolloutActionPromote)
@@ -39,7 +41,7 @@ func TestRecordOutcomes_StoresTheTotalsOfTheFirstVerdict(t *testing.T) {
 	require.NoError(t, record(2, worse))
 	decidedAt := n.rollout(id).Compared[0].Until
 	require.NoError(t, record(3, worse))
-	one := blockWithVerdicts(0, 0)[0].Arms
+	one := blockWithSeqUntilAndVerdicts(0, 0)[0].Arms
 	require.Equal(t, []model.OutcomeDecision{{OutcomeVerdict: worse, Until: decidedAt, Arms: one, Strata: [][]model.OutcomeCount{one}}},
 		n.rollout(id).Compared[0].Decisions)
 
@@ -57,9 +59,12 @@ func TestCheckSupported_NewOutcomeFieldsNeedVersion4(t *testing.T) {
 	n := nodeAtOldestVersion(t)
 	n.raiseStateVersion(3)
 	state := n.store.State()
-	require.NoError(t, state.CheckSupported(fsm.RecordOutcomes{Blocks: blockWithVerdicts(1, 1)}))
-	require.ErrorContains(t, state.CheckSupported(fsm.RecordOutcomes{Blocks: blockWithVerdicts(1, 1, model.OutcomeVerdict{Arm: 1})}),
-		"it needs cluster version 4")
+	require.NoError(t, state.CheckSupported(fsm.RecordOutcomes{Blocks: blockWithSeqUntilAndVerdicts(1, 1)}))
+	require.ErrorContains(
+		t,
+		state.CheckSupported(fsm.RecordOutcomes{Blocks: blockWithSeqUntilAndVerdicts(1, 1, model.OutcomeVerdict{Arm: 1})}),
+		"it needs cluster version 4",
+	)
 	require.ErrorContains(t, state.CheckSupported(fsm.RecordOutcomes{Accepted: []string{"error"}}), "it needs cluster version 4")
 	require.ErrorContains(t, state.CheckSupported(fsm.RecordOutcomes{Intake: &model.Intake{}}), "it needs cluster version 4")
 	passing := decodePlan(t, strings.Replace(outcomePlanJSON, `"interval"`, `"noData":"pass","interval"`, 1))
@@ -70,7 +75,7 @@ func TestCheckSupported_NewOutcomeFieldsNeedVersion4(t *testing.T) {
 }
 
 func TestRecordOutcomes_AcceptedEvents(t *testing.T) {
-	n, id := nodeWithOutcomeRollout(t)
+	n, id := nodeWithOutcomeRolloutOfF(t)
 	accept := func(names ...string) error { return n.applyAsSystem(fsm.RecordOutcomes{Scope: dev, Accepted: names}) }
 	require.NoError(t, accept("purchase"))
 	require.False(t, n.rollout(id).Compared[0].Accepted)
@@ -114,7 +119,7 @@ func addSampleDecision(n *node) {
 	require.NoError(n.t, n.applyAsSystem(fsm.RecordOutcomes{Scope: dev, Accepted: []string{"error"}}))
 	n.now += 10
 	require.NoError(n.t, n.applyAsSystem(fsm.RecordOutcomes{
-		Scope: dev, Rollout: id, Attempt: 1, Blocks: blockWithVerdicts(1, n.now, model.OutcomeVerdict{Arm: 1, Worse: true}),
+		Scope: dev, Rollout: id, Attempt: 1, Blocks: blockWithSeqUntilAndVerdicts(1, n.now, model.OutcomeVerdict{Arm: 1, Worse: true}),
 		Intake: &model.Intake{Exposed: []int64{90, 10}, Outcomes: []model.OutcomeIntake{{Matched: 10, Unmatched: 1}},
 			Rejected: []model.Rejection{{Reason: "unknown_event", Events: 2, Event: "eror", Nearest: "error", Distance: 1}}},
 	}))

@@ -10,10 +10,10 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 )
 
-// variantAtRevision is the variant that a flag served to user-1 at a revision.
-func (n *node) variantAtRevision(key string, revision uint64) string {
+// user1VariantAtRevision is the variant that a flag served to user-1 at a revision.
+func (n *node) user1VariantAtRevision(key string, revision uint64) string {
 	n.t.Helper()
-	snapshot, err := n.env().Past(key, revision)
+	snapshot, err := n.devEnv().Past(key, revision)
 	require.NoError(n.t, err)
 	about := evaluator.Context{TargetingKey: "user-1"}
 	return snapshot.Evaluate(key, &about).Variant
@@ -36,13 +36,13 @@ func TestPastSnapshot_IncludesDefinitionsAndOverrides(t *testing.T) {
 	disabled := n.index()
 
 	check := func() {
-		require.Equal(t, "on", n.variantAtRevision("checkout", declared))
-		require.Equal(t, "off", n.variantAtRevision("checkout", killed), "the prerequisite was killed")
-		require.Equal(t, "on", n.variantAtRevision("checkout", back))
-		require.Equal(t, "off", n.variantAtRevision("checkout", disabled))
-		_, err := n.env().Past("checkout", 1)
+		require.Equal(t, "on", n.user1VariantAtRevision("checkout", declared))
+		require.Equal(t, "off", n.user1VariantAtRevision("checkout", killed), "the prerequisite was killed")
+		require.Equal(t, "on", n.user1VariantAtRevision("checkout", back))
+		require.Equal(t, "off", n.user1VariantAtRevision("checkout", disabled))
+		_, err := n.devEnv().Past("checkout", 1)
 		require.ErrorContains(t, err, "the oldest retained version is from revision")
-		_, err = n.env().Past("nothing", declared)
+		_, err = n.devEnv().Past("nothing", declared)
 		require.ErrorContains(t, err, "the key does not exist")
 	}
 	check()
@@ -60,9 +60,9 @@ func TestPastSnapshot_ReportsEndOfHistory(t *testing.T) {
 		n.mustApply(fsm.Kill{Scope: dev, Key: "checkout"})
 		n.mustApply(fsm.Unkill{Scope: dev, Key: "checkout"})
 	}
-	_, err := n.env().Past("checkout", early)
+	_, err := n.devEnv().Past("checkout", early)
 	require.ErrorContains(t, err, "its kills, rollouts and schedules are kept from revision")
-	require.Equal(t, "off", n.variantAtRevision("checkout", n.index()-1))
+	require.Equal(t, "off", n.user1VariantAtRevision("checkout", n.index()-1))
 }
 
 func TestPastSnapshot_FailsForDeletedFlag(t *testing.T) {
@@ -71,14 +71,14 @@ func TestPastSnapshot_FailsForDeletedFlag(t *testing.T) {
 	n.mustApply(fsm.Kill{Scope: dev, Key: "checkout"})
 	killed := n.index()
 	n.mustApply(fsm.DeleteFlag{Scope: dev, Key: "checkout"})
-	_, err := n.env().Past("checkout", killed)
+	_, err := n.devEnv().Past("checkout", killed)
 	require.ErrorContains(t, err, "deleted since")
-	_, err = n.env().Past("checkout", n.index())
+	_, err = n.devEnv().Past("checkout", n.index())
 	require.ErrorContains(t, err, "it had been deleted")
 	n.putFlags(flagServingOn("checkout", ""))
-	_, err = n.env().Past("checkout", killed)
+	_, err = n.devEnv().Past("checkout", killed)
 	require.ErrorContains(t, err, "deleted since")
-	require.Equal(t, "on", n.variantAtRevision("checkout", n.index()))
+	require.Equal(t, "on", n.user1VariantAtRevision("checkout", n.index()))
 }
 
 // Deleting a flag that was once killed must remove its override history from the hash. Otherwise snapshots fail to load.

@@ -15,19 +15,19 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-// longKeys returns keys of 300 bytes, so that a few thousand make a large write.
-func longKeys(from, to int) (keys []string) {
+// longKeysInRange returns keys of 300 bytes, so that a few thousand make a large write.
+func longKeysInRange(from, to int) (keys []string) {
 	for i := from; i < to; i++ {
 		keys = append(keys, fmt.Sprintf("%0300d", i))
 	}
 	return keys
 }
 
-func editStaffCommand(add, remove []string) fsm.EditMembers {
+func addAndRemoveStaffCommand(add, remove []string) fsm.EditMembers {
 	return fsm.EditMembers{Scope: dev, Key: "staff", Add: add, Remove: remove}
 }
 
-func putStaffCommand(keys []string) fsm.PutSegment {
+func putStaffExcludingEveCommand(keys []string) fsm.PutSegment {
 	return fsm.PutSegment{Scope: dev, Segment: &evaluator.Segment{Key: "staff", Include: keys, Exclude: []string{"eve"}}}
 }
 
@@ -36,7 +36,7 @@ func (n *node) proposalsOf(c fsm.Command) (proposals []*fsm.Proposal) {
 	parts, err := fsm.Split(c, fmt.Sprint("write-", n.requestCount))
 	require.NoError(n.t, err)
 	for _, part := range parts {
-		proposals = append(proposals, n.proposal(part))
+		proposals = append(proposals, n.proposalFromAnn(part))
 	}
 	return proposals
 }
@@ -44,7 +44,7 @@ func (n *node) proposalsOf(c fsm.Command) (proposals []*fsm.Proposal) {
 // One node precomputes, often on an outdated state or during Apply, and restarts in the middle of writes. The other only applies.
 func TestPrecompute_NeverChangesResults(t *testing.T) {
 	plain, n, random := newNode(t), newNode(t), rand.New(rand.NewPCG(34, 0))
-	want := putStaffCommand(longKeys(0, 1500)).Segment
+	want := putStaffExcludingEveCommand(longKeysInRange(0, 1500)).Segment
 	var contested []string // a key of the write, which another write toggles after the precomputation
 	apply := func(p *fsm.Proposal) error {
 		out, expected := n.apply(p), plain.apply(p)
@@ -65,11 +65,11 @@ func TestPrecompute_NeverChangesResults(t *testing.T) {
 			if last := i >= len(proposals)-2; last && random.IntN(8) == 0 {
 				require.NoError(t, n.store.Load(bytes.NewReader(n.saveSnapshot())))
 			} else if last && contested != nil && random.IntN(3) > 0 {
-				other := editStaffCommand(contested, nil)
+				other := addAndRemoveStaffCommand(contested, nil)
 				if slices.Contains(want.Include, contested[0]) {
-					other = editStaffCommand(nil, contested)
+					other = addAndRemoveStaffCommand(nil, contested)
 				}
-				require.NoError(t, apply(n.proposal(other)))
+				require.NoError(t, apply(n.proposalFromAnn(other)))
 				want = other.On(want)
 			}
 			err = apply(p)
@@ -82,9 +82,9 @@ func TestPrecompute_NeverChangesResults(t *testing.T) {
 	require.NoError(t, write(fsm.PutSegment{Scope: dev, Segment: want}))
 	for step := range 18 {
 		from := random.IntN(3000)
-		keys := longKeys(from, from+[]int{3, 400, 3600}[random.IntN(3)])
+		keys := longKeysInRange(from, from+[]int{3, 400, 3600}[random.IntN(3)])
 		contested = keys[:1]
-		switch add, remove := editStaffCommand(keys, nil), editStaffCommand([]string{"ann"}, keys); step % 6 {
+		switch add, remove := addAndRemoveStaffCommand(keys, nil), addAndRemoveStaffCommand([]string{"ann"}, keys); step % 6 {
 		case 0, 1:
 			require.NoError(t, write(add))
 			want = add.On(want)
@@ -92,18 +92,18 @@ func TestPrecompute_NeverChangesResults(t *testing.T) {
 			require.NoError(t, write(remove))
 			want = remove.On(want)
 		case 3:
-			require.Error(t, write(editStaffCommand(append(keys, "eve"), nil)))
+			require.Error(t, write(addAndRemoveStaffCommand(append(keys, "eve"), nil)))
 		case 4:
-			half := editStaffCommand(nil, keys[:len(keys)/2])
+			half := addAndRemoveStaffCommand(nil, keys[:len(keys)/2])
 			require.NoError(t, write(fsm.Batch{Scope: dev, Commands: []fsm.Command{add, half}}))
 			want = half.On(add.On(want))
 		default:
-			whole := putStaffCommand(longKeys(from, from+4000))
+			whole := putStaffExcludingEveCommand(longKeysInRange(from, from+4000))
 			require.NoError(t, write(whole))
 			want = whole.Segment
 		}
-		stored, _ := n.env().Segment("staff")
-		served, _, _ := n.env().Snapshot().Segment("staff")
+		stored, _ := n.devEnv().Segment("staff")
+		served, _, _ := n.devEnv().Snapshot().Segment("staff")
 		require.True(t, bytes.Equal(want.Canonical(), stored.Record), "stored after step %d", step)
 		require.True(t, bytes.Equal(want.Canonical(), served.Record()), "served after step %d", step)
 	}
@@ -125,27 +125,27 @@ func TestPrecompute_LeavesLittleWorkForApply(t *testing.T) {
 		}
 		return receipt
 	}
-	n.mustApply(putStaffCommand(longKeys(0, 10)))
-	first := write("many keys added to a short list", editStaffCommand(longKeys(10, 6000), nil))
-	write("many keys removed", editStaffCommand(nil, longKeys(0, 4000)))
+	n.mustApply(putStaffExcludingEveCommand(longKeysInRange(0, 10)))
+	first := write("many keys added to a short list", addAndRemoveStaffCommand(longKeysInRange(10, 6000), nil))
+	write("many keys removed", addAndRemoveStaffCommand(nil, longKeysInRange(0, 4000)))
 	write("restore", fsm.Restore{Scope: dev, Object: model.ObjectSegment, Key: "staff", Revision: first.Revision})
-	write("many keys added to a long list", editStaffCommand(longKeys(8000, 12_000), nil))
+	write("many keys added to a long list", addAndRemoveStaffCommand(longKeysInRange(8000, 12_000), nil))
 	for from := 12_000; from < 15_000; from += 300 {
-		write("medium edit", editStaffCommand(longKeys(from, from+300), nil))
+		write("medium edit", addAndRemoveStaffCommand(longKeysInRange(from, from+300), nil))
 	}
-	write("whole segment", putStaffCommand(longKeys(0, 9000)))
+	write("whole segment", putStaffExcludingEveCommand(longKeysInRange(0, 9000)))
 	opened := write("change request", fsm.OpenChange{
-		Scope: dev, Title: "staff", Commands: []fsm.Command{putStaffCommand(longKeys(1, 9001))},
+		Scope: dev, Title: "staff", Commands: []fsm.Command{putStaffExcludingEveCommand(longKeysInRange(1, 9001))},
 	})
-	change, _ := n.env().Opened(opened.Revision)
+	change, _ := n.devEnv().Opened(opened.Revision)
 	write("applied change request", fsm.TransitionChange{Scope: dev, ID: change.ID, Move: fsm.ChangeActionApply})
-	require.Equal(t, longKeys(1, 9001), staffMembers(n))
+	require.Equal(t, longKeysInRange(1, 9001), staffMembers(n))
 }
 
 // An edit that is too large for the overlay is recompiled, but must still be stored as a delta, or released logs would replay differently.
 func TestEditMembers_StoresRecompiledEditAsDelta(t *testing.T) {
 	n := newNode(t)
-	for _, c := range []fsm.Command{putStaffCommand(longKeys(0, 5000)), editStaffCommand(nil, longKeys(0, 3600))} {
+	for _, c := range []fsm.Command{putStaffExcludingEveCommand(longKeysInRange(0, 5000)), addAndRemoveStaffCommand(nil, longKeysInRange(0, 3600))} {
 		for _, p := range n.proposalsOf(c) {
 			require.NoError(t, n.apply(p).Err)
 		}
@@ -156,27 +156,27 @@ func TestEditMembers_StoresRecompiledEditAsDelta(t *testing.T) {
 }
 
 func TestSegmentLoad_ClassifiesCommands(t *testing.T) {
-	n, s := nodeWithStaffSegment(t, 30_000)
+	n, s := nodeWithStaffSegmentOfSize(t, 30_000)
 	load := func(c fsm.Command) fsm.SegmentLoad { return n.store.State().SegmentLoad(n.encode(c)) }
 	kill := fsm.Kill{Scope: dev, Key: "a"}
 	require.Equal(t, fsm.SegmentLoadNone, load(kill))
 	require.Equal(t, fsm.SegmentLoadNone, load(fsm.Batch{Scope: dev, Commands: []fsm.Command{kill}}))
 	require.Equal(t, fsm.SegmentLoadLight, load(fsm.PutSegment{Scope: dev, Segment: &evaluator.Segment{Key: "small"}}))
-	require.Equal(t, fsm.SegmentLoadLight, load(editStaffCommand([]string{"ann"}, nil)))
-	require.Equal(t, fsm.SegmentLoadHeavy, load(editStaffCommand(nil, s.Include[:2000])))
-	n.mustApply(editStaffCommand(nil, s.Include[:2000]))
-	require.Equal(t, fsm.SegmentLoadHeavy, load(editStaffCommand([]string{"ann"}, nil)), "concurrent edits could fill the overlay")
+	require.Equal(t, fsm.SegmentLoadLight, load(addAndRemoveStaffCommand([]string{"ann"}, nil)))
+	require.Equal(t, fsm.SegmentLoadHeavy, load(addAndRemoveStaffCommand(nil, s.Include[:2000])))
+	n.mustApply(addAndRemoveStaffCommand(nil, s.Include[:2000]))
+	require.Equal(t, fsm.SegmentLoadHeavy, load(addAndRemoveStaffCommand([]string{"ann"}, nil)), "concurrent edits could fill the overlay")
 }
 
 func TestSegmentLoad_RollbackOfPromotionCountsReplacedSegment(t *testing.T) {
-	n, _ := nodeWithStaffSegment(t, 30_000)
+	n, _ := nodeWithStaffSegmentOfSize(t, 30_000)
 	n.putFlags(flagServingOn("f", `,"rules":[{"id":"staff","if":[{"operator":"segment","values":["staff"]}],"then":{"variant":"off"}}]`))
-	id := n.runPromotion(promotionCommand(dev, staging, fsm.PromotionFull))
+	id := n.openApproveAndApplyPromotion(promotionCommand(dev, staging, fsm.PromotionFull))
 	require.Equal(t, fsm.SegmentLoadHeavy, n.store.State().SegmentLoad(n.encode(changeTransition(staging, id, fsm.ChangeActionRollback))))
 }
 
 func TestSegmentLoad_PromotionCountsOnlySegmentsThatDiffer(t *testing.T) {
-	n, _ := nodeWithStaffSegment(t, 30_000)
+	n, _ := nodeWithStaffSegmentOfSize(t, 30_000)
 	n.mustApply(fsm.PutSegment{Scope: staging, Segment: &evaluator.Segment{Key: "staff"}})
 	id := n.openChangeAsUser("ann", staging, promotionCommand(dev, staging, fsm.PromotionFull))
 	require.Equal(t, fsm.SegmentLoadHeavy, n.store.State().SegmentLoad(n.encode(changeTransition(staging, id, fsm.ChangeActionValidate))))

@@ -32,7 +32,7 @@ func TestDecode_ReturnsStoredFlag(t *testing.T) {
 	n.putFlags(flagServingOn("a", `,"tags":["z","b"],"owner":"x"`))
 	for i := range 4 {
 		n.mustApply(fsm.SetEnabled{Scope: dev, Key: "a", Enabled: i%2 == 0})
-		record, ok := n.env().Flag("a")
+		record, ok := n.devEnv().Flag("a")
 		require.True(t, ok)
 		require.Equal(t, record.Flag(), n.store.State().Decode(record))
 	}
@@ -48,7 +48,7 @@ func TestDryRun_DoesNotModifySharedPages(t *testing.T) {
 		fsm.SetEnabled{Scope: dev, Key: "b", Enabled: true},
 		fsm.OpenChange{Scope: dev, Title: "a goes off", Commands: []fsm.Command{fsm.SetEnabled{Scope: dev, Key: "a", Enabled: false}}},
 	} {
-		p := n.proposal(c)
+		p := n.proposalFromAnn(c)
 		p.At = n.now
 		entries = append(entries, fsm.Entry{Index: n.store.State().Index() + 1 + uint64(i), Term: 1, Data: p.Encode()})
 	}
@@ -63,9 +63,9 @@ func TestDryRun_DoesNotModifySharedPages(t *testing.T) {
 }
 
 func flagRecords(t *testing.T, n *node, key string) (declared, served string) {
-	record, ok := n.env().Flag(key)
+	record, ok := n.devEnv().Flag(key)
 	require.True(t, ok)
-	compiled, _, ok := n.env().Snapshot().Flag(key)
+	compiled, _, ok := n.devEnv().Snapshot().Flag(key)
 	require.True(t, ok)
 	return string(record.Record), string(compiled.Record())
 }

@@ -38,8 +38,8 @@ func (n *node) envAt(scope model.Scope) *fsm.Environment {
 	return e
 }
 
-// change returns the current version of a change request.
-func (n *node) change(scope model.Scope, id string) *fsm.Change {
+// changeRequest returns the current version of a change request.
+func (n *node) changeRequest(scope model.Scope, id string) *fsm.Change {
 	n.t.Helper()
 	c, ok := n.envAt(scope).Change(id)
 	require.True(n.t, ok)
@@ -70,18 +70,18 @@ func changeTransition(scope model.Scope, id string, move fsm.ChangeAction) fsm.T
 	return fsm.TransitionChange{Scope: scope, ID: id, Move: move, Comment: "because"}
 }
 
-// runPromotion promotes as ann, approved by bob, and executes.
-func (n *node) runPromotion(c fsm.OpenPromotion) string {
+// openApproveAndApplyPromotion promotes as ann, approved by bob, and executes.
+func (n *node) openApproveAndApplyPromotion(c fsm.OpenPromotion) string {
 	n.t.Helper()
 	id := n.openChangeAsUser("ann", c.Scope, c)
 	n.mustApplyAsUser("ann", changeTransition(c.Scope, id, fsm.ChangeActionValidate))
-	change := n.change(c.Scope, id)
+	change := n.changeRequest(c.Scope, id)
 	require.Equal(n.t, fsm.ChangeValidated, change.Status, "%+v", change.Promotion.Validation)
 	if change.Required > 0 {
 		n.mustApplyAsUser("bob", changeTransition(c.Scope, id, fsm.ChangeActionApprove))
 	}
 	n.mustApplyAsUser("ann", changeTransition(c.Scope, id, fsm.ChangeActionApply))
-	require.Equal(n.t, fsm.ChangeCompleted, n.change(c.Scope, id).Status)
+	require.Equal(n.t, fsm.ChangeCompleted, n.changeRequest(c.Scope, id).Status)
 	return id
 }
 
@@ -92,16 +92,16 @@ func fillWithRandomContent(t *rapid.T, n *node, scope model.Scope, size int) {
 		switch c := c.(type) {
 		case fsm.PutFlag:
 			c.Scope = scope
-			n.apply(n.proposal(c))
+			n.apply(n.proposalFromAnn(c))
 		case fsm.SetArchived:
 			c.Scope = scope
-			n.apply(n.proposal(c))
+			n.apply(n.proposalFromAnn(c))
 		case fsm.PutSegment:
 			c.Scope = scope
-			n.apply(n.proposal(c))
+			n.apply(n.proposalFromAnn(c))
 		case fsm.SetEnabled:
 			c.Scope = scope
-			n.apply(n.proposal(c))
+			n.apply(n.proposalFromAnn(c))
 		}
 	}
 }
@@ -129,7 +129,7 @@ func TestPromotion_Properties(t *testing.T) {
 		}
 		id := n.openChangeAsUser("ann", staging, promotionCommand(dev, staging, fsm.PromotionFull))
 		n.mustApplyAsUser("ann", changeTransition(staging, id, fsm.ChangeActionValidate))
-		if n.change(staging, id).Status == fsm.ChangeInvalid {
+		if n.changeRequest(staging, id).Status == fsm.ChangeInvalid {
 			return // for example, two keys that differ only in case
 		}
 		before := target.DeclaredHash()
@@ -153,20 +153,20 @@ func TestPromotion_SelectiveChangesOnlyListedItems(t *testing.T) {
 	n := newNode(t)
 	n.mustApply(putSegmentCommand(t, segmentJSON("beta")))
 	n.putFlags(flagServingOn("payments", ""), flagWithPrerequisites("checkout", "payments"),
-		flagServingOn("other", ""), flagUsingSegments("new-page", "beta"))
+		flagServingOn("other", ""), flagServingOffToSegments("new-page", "beta"))
 	id := n.openChangeAsUser("ann", staging, promotionCommand(dev, staging, fsm.PromotionSelective, "checkout", "nowhere"))
 	n.mustApplyAsUser("ann", changeTransition(staging, id, fsm.ChangeActionValidate))
-	v := n.change(staging, id).Promotion.Validation
+	v := n.changeRequest(staging, id).Promotion.Validation
 	require.False(t, v.Valid)
-	require.Equal(t, fsm.ChangeInvalid, n.change(staging, id).Status)
+	require.Equal(t, fsm.ChangeInvalid, n.changeRequest(staging, id).Status)
 	require.Contains(t, fmt.Sprint(v.Findings), "dependency-missing")
 	require.Contains(t, fmt.Sprint(v.Findings), "checkout needs payments")
 	require.Contains(t, fmt.Sprint(v.Findings), "item-missing")
 	require.Zero(t, n.envAt(staging).Snapshot().Len())
 
-	n.runPromotion(promotionCommand(dev, staging, fsm.PromotionSelective, "checkout", "payments"))
+	n.openApproveAndApplyPromotion(promotionCommand(dev, staging, fsm.PromotionSelective, "checkout", "payments"))
 	require.Equal(t, 2, n.envAt(staging).Snapshot().Len())
-	n.runPromotion(promotionCommand(dev, staging, fsm.PromotionSelective, "new-page"))
+	n.openApproveAndApplyPromotion(promotionCommand(dev, staging, fsm.PromotionSelective, "new-page"))
 	_, travelled := n.envAt(staging).Segment("beta")
 	require.True(t, travelled, "a segment travels with the flag that names it")
 	_, other := n.envAt(staging).Flag("other")
@@ -185,7 +185,7 @@ func TestPromotion_PatternsAreGlobs(t *testing.T) {
 	} {
 		id := n.openChangeAsUser("ann", staging, promotionCommand(dev, staging, fsm.PromotionPattern, pattern))
 		var got []string
-		for _, item := range n.store.State().Items(n.envAt(staging), n.change(staging, id)) {
+		for _, item := range n.store.State().Items(n.envAt(staging), n.changeRequest(staging, id)) {
 			got = append(got, item.Key)
 		}
 		require.Equal(t, want, got, pattern)
@@ -204,7 +204,7 @@ func TestPromotion_FullIsOneRevision(t *testing.T) {
 		n.putFlags(flagServingOn(fmt.Sprintf("flag-%03d", i), ""))
 	}
 	n.putFlags(split(10_000))
-	n.runPromotion(promotionCommand(dev, staging, fsm.PromotionFull))
+	n.openApproveAndApplyPromotion(promotionCommand(dev, staging, fsm.PromotionFull))
 	n.mustApply(fsm.DeleteFlag{Scope: staging, Key: "theme"}) // make staging's ranges differ from dev's, by allocating off first
 	n.mustApply(fsm.PutFlag{
 		Scope: staging,
@@ -224,14 +224,14 @@ func TestPromotion_FullIsOneRevision(t *testing.T) {
 		return on
 	}
 	before, from, hash := served(staging), n.envAt(staging).Snapshot().Revision(), n.envAt(staging).DeclaredHash()
-	id := n.runPromotion(promotionCommand(dev, staging, fsm.PromotionFull))
+	id := n.openApproveAndApplyPromotion(promotionCommand(dev, staging, fsm.PromotionFull))
 	now := n.envAt(staging).Snapshot()
 	d, ok := now.Since(from)
 	require.True(t, ok)
 	require.Len(t, d.Flags, 2)
 	for _, f := range d.Flags {
 		_, revision, _ := now.Flag(f.Key())
-		require.Equal(t, n.change(staging, id).Executed, revision)
+		require.Equal(t, n.changeRequest(staging, id).Executed, revision)
 	}
 	gone, ok := n.envAt(staging).Flag("flag-007")
 	require.True(t, ok)
@@ -242,10 +242,10 @@ func TestPromotion_FullIsOneRevision(t *testing.T) {
 	n.mustApplyAsUser("ann", changeTransition(staging, id, fsm.ChangeActionRollback))
 	require.Equal(t, hash, n.envAt(staging).DeclaredHash())
 	require.Equal(t, before, served(staging), "users return to their buckets")
-	first := n.change(staging, id)
+	first := n.changeRequest(staging, id)
 	require.False(t, n.mustApplyAsUser("ann", changeTransition(staging, id, fsm.ChangeActionRollback)).Changed,
 		"a second rollback is the first")
-	require.Equal(t, first, n.change(staging, id))
+	require.Equal(t, first, n.changeRequest(staging, id))
 }
 
 func TestPromotion_ExecutionIsBoundToValidation(t *testing.T) {
@@ -258,15 +258,15 @@ func TestPromotion_ExecutionIsBoundToValidation(t *testing.T) {
 	require.Zero(t, n.envAt(staging).Snapshot().Len())
 	n.mustApplyAsUser("bob", changeTransition(staging, id, fsm.ChangeActionApprove))
 	n.putFlags(flagServingOn("b", ""))
-	require.True(t, n.store.State().Stale(n.envAt(staging), n.change(staging, id)))
+	require.True(t, n.store.State().Stale(n.envAt(staging), n.changeRequest(staging, id)))
 	e := n.requireProposalRejected(model.KindStale, n.proposalFrom(userActor("ann"), changeTransition(staging, id, fsm.ChangeActionApply)))
 	require.Contains(t, e.Detail, "its diff has changed")
 	n.mustApplyAsUser("ann", changeTransition(staging, id, fsm.ChangeActionValidate))
-	require.Equal(t, fsm.ChangeValidated, n.change(staging, id).Status)
-	require.Empty(t, n.change(staging, id).Approvals, "approvals were for another diff")
+	require.Equal(t, fsm.ChangeValidated, n.changeRequest(staging, id).Status)
+	require.Empty(t, n.changeRequest(staging, id).Approvals, "approvals were for another diff")
 
 	n.mustApply(fsm.Kill{Scope: dev, Key: "a"}) // overrides do not count
-	require.False(t, n.store.State().Stale(n.envAt(staging), n.change(staging, id)))
+	require.False(t, n.store.State().Stale(n.envAt(staging), n.changeRequest(staging, id)))
 }
 
 func TestPromotion_FindsRemovedParts(t *testing.T) {
@@ -281,7 +281,7 @@ func TestPromotion_FindsRemovedParts(t *testing.T) {
 	}
 	id := n.openChangeAsUser("ann", staging, promotionCommand(dev, staging, fsm.PromotionFull))
 	n.mustApplyAsUser("ann", changeTransition(staging, id, fsm.ChangeActionValidate))
-	v := n.change(staging, id).Promotion.Validation
+	v := n.changeRequest(staging, id).Promotion.Validation
 	require.True(t, v.Valid)
 	require.Equal(t, []fsm.Finding{
 		{Severity: fsm.SeverityWarning, Code: "removal", Kind: fsm.ItemFlag, Key: "a", Message: `flag a loses its owner "x"`},
@@ -295,9 +295,9 @@ func TestRollback_ReportsDrift(t *testing.T) {
 	n.putFlags(flagServingOn("a", ""), flagServingOn("b", ""))
 	n.mustApply(fsm.PutFlag{Scope: staging, Flag: decodeFlag(t, flagServingOn("a", `,"owner":"x"`))})
 	before := n.envAt(staging).DeclaredHash()
-	id := n.runPromotion(promotionCommand(dev, staging, fsm.PromotionFull))
+	id := n.openApproveAndApplyPromotion(promotionCommand(dev, staging, fsm.PromotionFull))
 	n.mustApply(fsm.SetEnabled{Scope: staging, Key: "a"})
-	drift, kept := n.envAt(staging).Drift(n.change(staging, id))
+	drift, kept := n.envAt(staging).Drift(n.changeRequest(staging, id))
 	require.True(t, kept)
 	require.Len(t, drift, 1)
 	require.Equal(t, "a", drift[0].Key)
@@ -307,8 +307,8 @@ func TestRollback_ReportsDrift(t *testing.T) {
 
 	again := n.openChangeAsUser("ann", staging, promotionCommand(dev, staging, fsm.PromotionFull))
 	n.mustApplyAsUser("ann", changeTransition(staging, again, fsm.ChangeActionValidate))
-	require.Contains(t, fmt.Sprint(n.change(staging, again).Promotion.Validation.Findings), "drift")
-	require.True(t, n.change(staging, again).Promotion.Validation.Valid, "it warns")
+	require.Contains(t, fmt.Sprint(n.changeRequest(staging, again).Promotion.Validation.Findings), "drift")
+	require.True(t, n.changeRequest(staging, again).Promotion.Validation.Valid, "it warns")
 
 	force := changeTransition(staging, id, fsm.ChangeActionRollback)
 	force.Force = true

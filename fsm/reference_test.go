@@ -10,7 +10,7 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-func flagUsingSegments(key string, segments ...string) string {
+func flagServingOffToSegments(key string, segments ...string) string {
 	values := ""
 	for i, s := range segments {
 		if i > 0 {
@@ -33,7 +33,7 @@ func TestReferences_DanglingIsRejectedWithPointer(t *testing.T) {
 	n.putFlags(flagServingOn("payments", ""))
 	for definition, field := range map[string]string{
 		flagWithPrerequisites("checkout", "payments", "nothing"):                                  "/prerequisites/1/flag",
-		flagUsingSegments("checkout", "beta"):                                                     "/rules/0/if/0/values/0",
+		flagServingOffToSegments("checkout", "beta"):                                              "/rules/0/if/0/values/0",
 		flagServingOn("checkout", `,"prerequisites":[{"flag":"payments","variants":["purple"]}]`): "/prerequisites/0/flag",
 		flagServingOn("checkout",
 			`,"rules":[{"id":"r","if":[{"operator":"prerequisite","attribute":"nothing","values":["on"]}],"then":{"variant":"off"}}]`): "/rules/0/if/0/attribute",
@@ -64,7 +64,7 @@ func TestReferences_DiamondIsAllowed(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(flagServingOn("d", ""), flagWithPrerequisites("b", "d"),
 		flagWithPrerequisites("c", "d"), flagWithPrerequisites("a", "b", "c"))
-	require.Equal(t, []string{"flag/b", "flag/c"}, n.env().Referrers(model.ObjectFlag, "d"))
+	require.Equal(t, []string{"flag/b", "flag/c"}, n.devEnv().Referrers(model.ObjectFlag, "d"))
 }
 
 func TestReferences_DepthIsLimited(t *testing.T) {
@@ -89,7 +89,7 @@ func TestReferences_BlockRemovalOfTarget(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(flagServingOn("payments", ""), flagWithPrerequisites("checkout", "payments"))
 	n.mustApply(putSegmentCommand(t, segmentJSON("beta")))
-	n.putFlags(flagUsingSegments("cart", "beta"))
+	n.putFlags(flagServingOffToSegments("cart", "beta"))
 	for _, c := range []fsm.Command{
 		fsm.DeleteFlag{Scope: dev, Key: "payments"},
 		fsm.SetArchived{Scope: dev, Key: "payments", Archived: true},
@@ -105,7 +105,7 @@ func TestReferences_BlockRemovalOfTarget(t *testing.T) {
 	n.mustApply(fsm.Batch{
 		Scope: dev, Commands: []fsm.Command{fsm.DeleteSegment{Scope: dev, Key: "beta"}, fsm.DeleteFlag{Scope: dev, Key: "cart"}},
 	})
-	require.Empty(t, n.env().Referrers(model.ObjectSegment, "beta"))
+	require.Empty(t, n.devEnv().Referrers(model.ObjectSegment, "beta"))
 }
 
 func TestReferences_RejectArchivedPrerequisite(t *testing.T) {

@@ -13,15 +13,15 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-// uuid7 makes a UUIDv7 of the given unix ms.
-func uuid7(ms int64, n int) string {
+// uuid7WithMillisAndSeq makes a UUIDv7 of the given unix ms.
+func uuid7WithMillisAndSeq(ms int64, n int) string {
 	h := fmt.Sprintf("%012x", ms)
 	return fmt.Sprintf("%s-%s-7%03x-8000-%012x", h[:8], h[8:12], n&0xfff, n)
 }
 
 func TestRetry_ReturnsOriginalRevision(t *testing.T) {
 	n := newNode(t)
-	p := n.proposal(putFlagCommand(t, flagServingOn("checkout", "")))
+	p := n.proposalFromAnn(putFlagCommand(t, flagServingOn("checkout", "")))
 	first := n.apply(p)
 	require.NoError(t, first.Err)
 	n.mustApply(fsm.SetEnabled{Scope: dev, Key: "checkout"})
@@ -43,7 +43,7 @@ func TestRetry_ReturnsOriginalRevision(t *testing.T) {
 func TestRetry_OfConditionalWriteDoesNotConflict(t *testing.T) {
 	n := newNode(t)
 	none := uint64(0)
-	p := n.proposal(putFlagCommand(t, flagServingOn("checkout", "")))
+	p := n.proposalFromAnn(putFlagCommand(t, flagServingOn("checkout", "")))
 	p.ExpectedRevision = &none
 	require.NoError(t, n.apply(p).Err)
 	require.NoError(t, n.apply(p).Err)
@@ -53,10 +53,10 @@ func TestRetry_ReturnsOriginalError(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(flagServingOn("payments", ""))
 	one := uint64(1)
-	dangling := n.proposal(putFlagCommand(t, flagWithPrerequisites("checkout", "nothing")))
-	conflict := n.proposal(fsm.SetEnabled{Scope: dev, Key: "payments"})
+	dangling := n.proposalFromAnn(putFlagCommand(t, flagWithPrerequisites("checkout", "nothing")))
+	conflict := n.proposalFromAnn(fsm.SetEnabled{Scope: dev, Key: "payments"})
 	conflict.ExpectedRevision = &one
-	missing := n.proposal(fsm.DeleteFlag{Scope: dev, Key: "nothing"})
+	missing := n.proposalFromAnn(fsm.DeleteFlag{Scope: dev, Key: "nothing"})
 	proposals := map[model.Kind]*fsm.Proposal{
 		model.KindInvalid: dangling, model.KindConflict: conflict, model.KindNotFound: missing,
 	}
@@ -73,7 +73,7 @@ func TestRetry_ReturnsOriginalError(t *testing.T) {
 
 func TestRequestID_ReuseIsRejected(t *testing.T) {
 	n := newNode(t)
-	p := n.proposal(putFlagCommand(t, flagServingOn("checkout", "")))
+	p := n.proposalFromAnn(putFlagCommand(t, flagServingOn("checkout", "")))
 	require.NoError(t, n.apply(p).Err)
 	other := *p
 	other.Command = n.encode(fsm.DeleteFlag{Scope: dev, Key: "checkout"})
@@ -89,8 +89,8 @@ func TestRequestID_ReuseIsRejected(t *testing.T) {
 func TestRequestID_ExpiresAfterOneDay(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(flagServingOn("checkout", ""))
-	p := n.proposal(fsm.SetEnabled{Scope: dev, Key: "checkout"})
-	p.RequestID = uuid7(n.now, 1)
+	p := n.proposalFromAnn(fsm.SetEnabled{Scope: dev, Key: "checkout"})
+	p.RequestID = uuid7WithMillisAndSeq(n.now, 1)
 	require.NoError(t, n.apply(p).Err)
 
 	n.now += 24 * 3600 * 1000
@@ -100,21 +100,21 @@ func TestRequestID_ExpiresAfterOneDay(t *testing.T) {
 	_, held := n.store.State().StoredOutcome(p)
 	require.False(t, held)
 	n.requireProposalRejected(model.KindRequestExpired, p)
-	require.True(t, n.evaluate("checkout").Value.AsBool(), "never executed a second time")
+	require.True(t, n.evaluateForUser1("checkout").Value.AsBool(), "never executed a second time")
 }
 
 func TestRequestID_FromFutureIsRejected(t *testing.T) {
 	n := newNode(t)
-	p := n.proposal(putFlagCommand(t, flagServingOn("checkout", "")))
-	p.RequestID = uuid7(n.now+6*60*1000, 1)
+	p := n.proposalFromAnn(putFlagCommand(t, flagServingOn("checkout", "")))
+	p.RequestID = uuid7WithMillisAndSeq(n.now+6*60*1000, 1)
 	n.requireProposalRejected(model.KindInvalid, p)
-	p.RequestID = uuid7(n.now+4*60*1000, 1)
+	p.RequestID = uuid7WithMillisAndSeq(n.now+4*60*1000, 1)
 	require.NoError(t, n.apply(p).Err)
 }
 
 func TestRequestID_IsRequiredForUsers(t *testing.T) {
 	n := newNode(t)
-	p := n.proposal(putFlagCommand(t, flagServingOn("checkout", "")))
+	p := n.proposalFromAnn(putFlagCommand(t, flagServingOn("checkout", "")))
 	p.RequestID = ""
 	n.requireProposalRejected(model.KindInvalid, p)
 	require.Error(t, n.store.State().Admit(p))
@@ -124,7 +124,7 @@ func TestRequestID_IsRequiredForUsers(t *testing.T) {
 func TestRetry_IsMatchedByFingerprint(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(flagServingOn("checkout", ""))
-	p := n.proposal(fsm.SetEnabled{Scope: dev, Key: "checkout"})
+	p := n.proposalFromAnn(fsm.SetEnabled{Scope: dev, Key: "checkout"})
 	p.Fingerprint = []byte("sixteen bytes in")
 	first := n.apply(p)
 	require.NoError(t, first.Err)
@@ -137,7 +137,7 @@ func TestRetry_IsMatchedByFingerprint(t *testing.T) {
 	require.True(t, second.Receipt.Replayed)
 	second.Receipt.Replayed = false
 	require.Equal(t, first.Receipt, second.Receipt)
-	require.False(t, n.evaluate("checkout").Value.AsBool(), "it was not switched again")
+	require.False(t, n.evaluateForUser1("checkout").Value.AsBool(), "it was not switched again")
 
 	other := *p
 	other.Fingerprint = []byte("sixteen other by")
@@ -148,7 +148,7 @@ func TestRetry_IsMatchedByFingerprint(t *testing.T) {
 	none := *p
 	none.Fingerprint = nil
 	n.requireProposalRejected(model.KindRequestReused, &none)
-	short := n.proposal(fsm.SetEnabled{Scope: dev, Key: "checkout"})
+	short := n.proposalFromAnn(fsm.SetEnabled{Scope: dev, Key: "checkout"})
 	short.Fingerprint = []byte("short")
 	require.Error(t, n.store.State().Admit(short))
 
@@ -164,7 +164,7 @@ func TestRetry_ReturnsStoredAPIError(t *testing.T) {
 		Allowed: []string{"validate", "cancel"}, Problems: model.Problems{{Field: "/a", Code: "b", Message: "c"}}}
 	c, ok := fsm.NewRecordRejection(dev.Tenant, said)
 	require.True(t, ok)
-	p, before := n.proposal(c), n.store.State().DomainHash()
+	p, before := n.proposalFromAnn(c), n.store.State().DomainHash()
 	rows, _ := n.store.State().AuditHead()
 	require.Equal(t, said, n.apply(p).Err)
 	require.Equal(t, before, n.store.State().DomainHash())
@@ -185,7 +185,7 @@ func TestRetry_ReturnsStoredAPIError(t *testing.T) {
 		_, ok := fsm.NewRecordRejection(dev.Tenant, &model.Error{Kind: kind})
 		require.False(t, ok, kind)
 	}
-	wrong := n.proposal(fsm.RecordRejection{Tenant: dev.Tenant, Kind: model.KindNoQuorum})
+	wrong := n.proposalFromAnn(fsm.RecordRejection{Tenant: dev.Tenant, Kind: model.KindNoQuorum})
 	require.Error(t, n.store.State().Admit(wrong))
 }
 
@@ -197,7 +197,7 @@ func TestRequestTable_BoundsErrorText(t *testing.T) {
 	n := newNode(t)
 	reject := func(e *model.Error) (*fsm.Proposal, *model.Error) {
 		c, _ := fsm.NewRecordRejection(dev.Tenant, e)
-		p := n.proposal(c)
+		p := n.proposalFromAnn(c)
 		require.Error(t, n.apply(p).Err)
 		out, ok := n.store.State().StoredOutcome(p)
 		require.True(t, ok)
@@ -222,7 +222,7 @@ func TestRequestTable_BoundsErrorText(t *testing.T) {
 	oldest, _ := reject(&model.Error{Kind: model.KindNotFound, Detail: "gone"})
 	for range 16_384 {
 		c, _ := fsm.NewRecordRejection(dev.Tenant, &model.Error{Kind: model.KindNotFound, Detail: "gone too"})
-		require.Error(t, n.apply(n.proposal(c)).Err)
+		require.Error(t, n.apply(n.proposalFromAnn(c)).Err)
 	}
 	out, ok := n.store.State().StoredOutcome(oldest)
 	require.True(t, ok)
@@ -248,9 +248,9 @@ func TestCommit_RetryDropsItsStagedParts(t *testing.T) {
 		parts, err := fsm.Split(fsm.Batch{Scope: dev, Since: uint64(i + 1), Commands: commands}, name)
 		require.NoError(t, err)
 		for _, part := range parts[:len(parts)-1] {
-			require.NoError(t, n.apply(n.proposal(part)).Err)
+			require.NoError(t, n.apply(n.proposalFromAnn(part)).Err)
 		}
-		commits = append(commits, n.proposal(parts[len(parts)-1]))
+		commits = append(commits, n.proposalFromAnn(parts[len(parts)-1]))
 		commits[i].RequestID, commits[i].Fingerprint = "import", []byte("sixteen bytes in")
 	}
 	first := n.apply(commits[0])

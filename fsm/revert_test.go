@@ -12,7 +12,7 @@ import (
 
 // revertDeletingFlag returns the batch of a revert that deletes a flag.
 func revertDeletingFlag(n *node, key string) fsm.Batch {
-	return fsm.Batch{Scope: dev, Commands: []fsm.Command{fsm.DeleteFlag{Key: key}, fsm.Revert{Base: n.env().DeclaredRevision(), To: 2}}}
+	return fsm.Batch{Scope: dev, Commands: []fsm.Command{fsm.DeleteFlag{Key: key}, fsm.Revert{Base: n.devEnv().DeclaredRevision(), To: 2}}}
 }
 
 func addSampleRevert(n *node) {
@@ -42,7 +42,7 @@ func TestRevert_RejectsOutdatedChangeRequest(t *testing.T) {
 				return
 			}
 			n.mustApply(changeTransition(dev, id, fsm.ChangeActionApply))
-			_, exists := n.env().Flag("new")
+			_, exists := n.devEnv().Flag("new")
 			require.False(t, exists)
 		})
 	}

@@ -9,9 +9,9 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-// planWithGates is a plan for the flag f that begins with these gates.
-func planWithGates(t testing.TB, gates string) *model.Plan {
-	return planWithSteps(t, `[{"gates":[`+gates+`]},{"setWeight":50},{"hold":"1h"}]`)
+// planForFWithGates is a plan for the flag f that begins with these gates.
+func planForFWithGates(t testing.TB, gates string) *model.Plan {
+	return planForFlagF(t, `[{"gates":[`+gates+`]},{"setWeight":50},{"hold":"1h"}]`)
 }
 
 // evaluateGates proposes a gate evaluation as the controller does, and returns the verdicts.
@@ -32,7 +32,7 @@ func TestGate_NeedsTwoOfThreeApprovals(t *testing.T) {
 	approver := model.Grant{Role: model.RoleApprover}
 	bob, cy, di, eve := n.createToken("bob", approver), n.createToken("cy", approver),
 		n.createToken("di", approver), n.createToken("eve", approver)
-	id := n.startRollout(planWithGates(t, `{"name":"sign-off","approval":{"count":2,"of":["Bob","cy","di"]}}`))
+	id := n.startRollout(planForFWithGates(t, `{"name":"sign-off","approval":{"count":2,"of":["Bob","cy","di"]}}`))
 	require.True(t, n.rollout(id).NeedsHuman())
 	require.ErrorContains(t, n.approveRolloutAs(eve, id),
 		"no gate of this step accepts your approval; gate sign-off: 0 of 2 approvals; ask Bob, cy, di")
@@ -57,7 +57,7 @@ func TestGate_DeliveryNeedsStateVersion4(t *testing.T) {
 	n := nodeAtOldestVersion(t)
 	n.raiseStateVersion(3)
 	generated := &model.Plan{Generate: &model.Generator{Delivery: true}}
-	for _, plan := range []*model.Plan{planWithGates(t, `{"name":"d","delivery":{}}`), generated} {
+	for _, plan := range []*model.Plan{planForFWithGates(t, `{"name":"d","delivery":{}}`), generated} {
 		require.ErrorContains(t, n.store.State().CheckSupported(fsm.StartRollout{Scope: dev, Plan: plan}), "needs cluster version 4")
 	}
 }
@@ -65,7 +65,7 @@ func TestGate_DeliveryNeedsStateVersion4(t *testing.T) {
 func TestGate_UsesCurrentPolicy(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(flagServingOff("f"))
-	id := n.startRollout(planWithGates(t, `{"name":"rules","policy":{}}`))
+	id := n.startRollout(planForFWithGates(t, `{"name":"rules","policy":{}}`))
 	require.True(t, n.rollout(id).Gates.Open())
 	n.mustApply(fsm.SetPolicy{
 		Scope: dev, Policy: model.Policy{RequiredApprovals: new(1), Approvers: &[]string{"sre"}, MaxStep: new(20_000)},
@@ -85,8 +85,8 @@ func TestGate_WaitsForAnotherRollout(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(flagServingOff("f"), flagServingOff("api"))
 	id := n.startRollout(
-		planWithGates(t, `{"name":"half","rollout":{"flag":"api","weight":50}},{"name":"all","rollout":{"flag":"api","variant":"on"}}`))
-	p, other := planWithMetric(t, 0, `[{"setWeight":10},{"hold":{}},{"setWeight":50},{"hold":{}}]`), ""
+		planForFWithGates(t, `{"name":"half","rollout":{"flag":"api","weight":50}},{"name":"all","rollout":{"flag":"api","variant":"on"}}`))
+	p, other := planForFWithMetricFromStep(t, 0, `[{"setWeight":10},{"hold":{}},{"setWeight":50},{"hold":{}}]`), ""
 	p.Flag = "api"
 	moves := func(list ...model.RolloutAction) func() {
 		return func() {
@@ -127,8 +127,8 @@ func TestGate_WaitsForProxiesOfAnotherRollout(t *testing.T) {
 	n.putFlags(flagServingOff("f"), flagServingOff("api"))
 	n.mustApply(fsm.PutRoute{Scope: dev, Plan: &model.RoutePlan{Key: "api", Flag: "api", User: "X-User",
 		Targets: []model.RouteTarget{{Variant: "off", Target: "v1"}, {Variant: "on", Target: "v2"}}}})
-	id := n.startRollout(planWithGates(t, `{"name":"half","rollout":{"flag":"api","weight":50}}`))
-	p := planWithSteps(t, `[{"setWeight":50},{"hold":"1h"}]`)
+	id := n.startRollout(planForFWithGates(t, `{"name":"half","rollout":{"flag":"api","weight":50}}`))
+	p := planForFlagF(t, `[{"setWeight":50},{"hold":"1h"}]`)
 	p.Flag = "api"
 	other := n.startRollout(p)
 	require.Equal(t, "rollout "+other+" waits until its proxies have taken 50%", n.evaluateGates(id)[0].Why)
@@ -141,7 +141,7 @@ func TestStartRollout_RejectsUnsatisfiableGate(t *testing.T) {
 	n.putFlags(flagServingOff("f"), flagServingOff("api"))
 	bob := n.createToken("bob", model.Grant{Role: model.RoleEditor, Environments: []string{"dev"}})
 	start := func(gate string) fsm.Command {
-		return fsm.StartRollout{Scope: dev, Plan: planWithGates(t, `{"name":"g",`+gate+`}`)}
+		return fsm.StartRollout{Scope: dev, Plan: planForFWithGates(t, `{"name":"g",`+gate+`}`)}
 	}
 	for gate, want := range map[string]string{
 		`"rollout":{"flag":"apy"}`:                  `there is no flag "apy" in "dev"`,
@@ -158,7 +158,7 @@ func TestStartRollout_RejectsUnsatisfiableGate(t *testing.T) {
 // addSampleGates has a rollout that waits at gates.
 func addSampleGates(n *node) {
 	n.putFlags(flagServingOff("gated"))
-	p := planWithGates(
+	p := planForFWithGates(
 		n.t,
 		`{"name":"hours","window":{"days":["mon"]}},{"name":"rules","policy":{}},{"name":"other","rollout":{"flag":"compared","weight":10}}`,
 	)
@@ -169,8 +169,8 @@ func addSampleGates(n *node) {
 func TestGate_ClosesWhenOtherFlagIsDisabled(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(flagServingOff("f"), flagServingOff("api"))
-	id := n.startRollout(planWithGates(t, `{"name":"api","rollout":{"flag":"api","variant":"on"}}`))
-	other := planWithSteps(t, `[{"setWeight":50},{"hold":{}}]`)
+	id := n.startRollout(planForFWithGates(t, `{"name":"api","rollout":{"flag":"api","variant":"on"}}`))
+	other := planForFlagF(t, `[{"setWeight":50},{"hold":{}}]`)
 	other.Flag = "api"
 	n.transitionRollout(n.startRollout(other), model.RolloutActionPromoteFull)
 	require.Equal(t, "every gate is open", n.evaluateGates(id).String())

@@ -38,7 +38,7 @@ func TestRolloutLog_HasEveryEventAndResponse(t *testing.T) {
 	n.putFlags(flagServingOff("f"))
 	var rows []model.Written
 	keep := func() { rows = append(rows, n.store.State().RolloutLog().NewEvents()...) }
-	id := n.startRollout(planWithMetric(t, 0, `[{"setWeight":10},{"hold":{}}]`))
+	id := n.startRollout(planForFWithMetricFromStep(t, 0, `[{"setWeight":10},{"hold":{}}]`))
 	keep()
 	n.recordRawMeasurement(id, []byte(`{"value":[1,"0"]}`))
 	keep()
@@ -84,7 +84,7 @@ func TestRolloutLog_ResponsesAreNotRetained(t *testing.T) {
 	}
 	n := newNode(t)
 	n.putFlags(flagServingOff("f"))
-	id := n.startRollout(planWithMetric(t, 0, `[{"setWeight":10},{"hold":{}}]`))
+	id := n.startRollout(planForFWithMetricFromStep(t, 0, `[{"setWeight":10},{"hold":{}}]`))
 	answer := []byte(strings.Repeat("answer ", model.MaxRawResponse))
 	for range 300 {
 		n.recordRawMeasurement(id, answer)
@@ -104,7 +104,7 @@ func TestRolloutLog_ResponsesAreNotRetained(t *testing.T) {
 func TestRolloutLog_ContinuesAfterSnapshot(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(flagServingOff("f"))
-	id := n.startRollout(planWithMetric(t, 0, `[{"setWeight":10},{"hold":{}}]`))
+	id := n.startRollout(planForFWithMetricFromStep(t, 0, `[{"setWeight":10},{"hold":{}}]`))
 	for range 600 {
 		n.recordRawMeasurement(id, []byte("1"))
 	}
@@ -128,7 +128,7 @@ func TestRolloutLog_ContinuesAfterSnapshot(t *testing.T) {
 func TestMeasured_DroppedAndOversizedResponses(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(flagServingOff("f"))
-	id := n.startRollout(planWithMetric(t, 0, `[{"setWeight":10},{"hold":{}}]`))
+	id := n.startRollout(planForFWithMetricFromStep(t, 0, `[{"setWeight":10},{"hold":{}}]`))
 	late := n.rollout(id).OpenRuns()[0].ID
 	n.transitionRollout(id, model.RolloutActionAbort)
 	measured := func(raw *model.RawResponse) fsm.Measured {

@@ -13,8 +13,8 @@ import (
 const outcomePlanJSON = `{"name":"p","flag":"f","target":{"variant":"on"},"steps":[{"setWeight":10},{"hold":"1h"},{"setWeight":100},{"hold":"1h"}],
 	"analysis":{"background":{"metrics":[{"name":"errors","interval":"10s","outcomes":{"metric":"errors"}}]}}}`
 
-// nodeWithOutcomeRollout returns a rollout with an outcome metric.
-func nodeWithOutcomeRollout(t *testing.T) (*node, string) {
+// nodeWithOutcomeRolloutOfF returns a rollout with an outcome metric.
+func nodeWithOutcomeRolloutOfF(t *testing.T) (*node, string) {
 	n := newNode(t)
 	n.putFlags(flagServingOff("f"))
 	n.mustApply(fsm.PutMetric{
@@ -25,8 +25,8 @@ func nodeWithOutcomeRollout(t *testing.T) (*node, string) {
 }
 
 func TestRecordOutcomes_CountsRolloutUsersPerWeight(t *testing.T) {
-	n, id := nodeWithOutcomeRollout(t)
-	require.Equal(t, "experiment/rollout/"+id, n.evaluate("f").Label, "programs report whom they show a variant")
+	n, id := nodeWithOutcomeRolloutOfF(t)
+	require.Equal(t, "experiment/rollout/"+id, n.evaluateForUser1("f").Label, "programs report whom they show a variant")
 	// Each block also has one user of the candidate, and adds 5 to the evidence of harm.
 	record := func(attempt int, seq uint64, until, stableUsers int64) error {
 		block := model.OutcomeBlock{
@@ -63,7 +63,7 @@ func TestRecordOutcomes_CountsRolloutUsersPerWeight(t *testing.T) {
 }
 
 func TestRecordOutcomes_KeepsTheTotalsOfTheCurrentWeight(t *testing.T) {
-	n, id := nodeWithOutcomeRollout(t)
+	n, id := nodeWithOutcomeRolloutOfF(t)
 	report := func(round int, seq uint64, verdicts ...model.OutcomeVerdict) fsm.RecordOutcomes {
 		return fsm.RecordOutcomes{Scope: dev, Rollout: id, Attempt: 1, Weight: &model.WeightReport{Round: round, Exposed: []int64{90, 10},
 			Blocks: []model.OutcomeBlock{

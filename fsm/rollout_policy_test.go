@@ -21,7 +21,7 @@ func TestMaxStep_RejectsLargeRolloutSteps(t *testing.T) {
 		`[{"setWeight":10},{"hold":"1h"}]`:                                                "/steps",
 		`[{"setWeight":50},{"hold":"1h"},{"setWeight":5},{"setWeight":60},{"hold":"1h"}]`: "/steps/3/setWeight",
 	} {
-		e := n.requireRejected(model.KindInvalid, fsm.StartRollout{Scope: dev, Plan: planWithSteps(t, list)})
+		e := n.requireRejected(model.KindInvalid, fsm.StartRollout{Scope: dev, Plan: planForFlagF(t, list)})
 		require.Equal(t, field, e.Problems[0].Field, list)
 		require.Equal(t, "policy.max-step", e.Problems[0].Code)
 	}
@@ -29,7 +29,7 @@ func TestMaxStep_RejectsLargeRolloutSteps(t *testing.T) {
 		Scope: dev, Plan: decodePlan(t,
 			`{"name":"p","flag":"f","target":{"variant":"on"},"strategy":"blueGreen","analysis":"none","blueGreen":{}}`),
 	})
-	id := n.startRollout(planWithSteps(t, `[{"setWeight":10},{"hold":"1h"},{"setWeight":60},{"hold":"1h"}]`))
+	id := n.startRollout(planForFlagF(t, `[{"setWeight":10},{"hold":"1h"},{"setWeight":60},{"hold":"1h"}]`))
 	n.requireRejected(model.KindInvalid, fsm.TransitionRollout{
 		Scope: dev, ID: id, Move: model.RolloutActionPromoteFull, Reason: "in a hurry",
 	})
@@ -37,7 +37,7 @@ func TestMaxStep_RejectsLargeRolloutSteps(t *testing.T) {
 
 	protected := true
 	n.mustApply(fsm.SetPolicy{Scope: dev, Reset: true, Policy: model.Policy{Protected: &protected}})
-	e := n.requireRejected(model.KindInvalid, fsm.StartRollout{Scope: dev, Plan: planWithSteps(t, `[{"setWeight":10},{"hold":"1h"}]`)})
+	e := n.requireRejected(model.KindInvalid, fsm.StartRollout{Scope: dev, Plan: planForFlagF(t, `[{"setWeight":10},{"hold":"1h"}]`)})
 	require.Equal(t, "/analysis", e.Problems[0].Field)
-	n.startRollout(planWithMetric(t, 0, `[{"setWeight":10},{"hold":"1h"}]`))
+	n.startRollout(planForFWithMetricFromStep(t, 0, `[{"setWeight":10},{"hold":"1h"}]`))
 }

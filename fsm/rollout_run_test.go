@@ -100,7 +100,7 @@ func TestAnalysis_CompletionWithoutMeasurementsCancelsRun(t *testing.T) {
 	for verdict, want := range phaseByVerdict {
 		n := newNode(t)
 		n.putFlags(flagServingOff("f"))
-		id := n.startRollout(planWithMetric(t, 0, `[{"setWeight":10},{"hold":{}}]`))
+		id := n.startRollout(planForFWithMetricFromStep(t, 0, `[{"setWeight":10},{"hold":{}}]`))
 		n.transitionAsController(id, model.RolloutActionAdvance)
 		n.recordVerdicts(id, verdict)
 		n.transitionRollout(id, model.RolloutActionPromote)
@@ -112,7 +112,7 @@ func TestAnalysis_CompletionWithoutMeasurementsCancelsRun(t *testing.T) {
 func TestHold_NeedsEvidenceSinceLastIncrease(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(flagServingOff("f"))
-	id := n.startRollout(planWithMetric(t, 0, `[{"setWeight":10},{"hold":"10s"},{"setWeight":20},{"hold":"10s"}]`))
+	id := n.startRollout(planForFWithMetricFromStep(t, 0, `[{"setWeight":10},{"hold":"10s"},{"setWeight":20},{"hold":"10s"}]`))
 	n.transitionAsController(id, model.RolloutActionAdvance)
 	n.now += 60 * secondMillis
 	require.Contains(t, n.requireProposalRejected(model.KindIllegal, n.controllerProposal(id, model.RolloutActionAdvance, "")).Detail,
@@ -132,7 +132,7 @@ func TestHold_NeedsEvidenceSinceLastIncrease(t *testing.T) {
 func TestResume_AfterInconclusiveRestartsMeasurement(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(flagServingOff("f"))
-	id := n.startRollout(planWithMetric(t, 0, `[{"setWeight":10},{"hold":"10s"}]`))
+	id := n.startRollout(planForFWithMetricFromStep(t, 0, `[{"setWeight":10},{"hold":"10s"}]`))
 	n.transitionAsController(id, model.RolloutActionAdvance)
 	n.recordVerdicts(id, model.VerdictInconclusive)
 	require.NoError(t, n.apply(n.controllerProposal(id, model.RolloutActionHold, model.ReasonInconclusive)).Err)

@@ -27,16 +27,16 @@ func decodePlan(t testing.TB, body string) *model.Plan {
 	return p
 }
 
-// planWithSteps is a plan for the flag f without gates.
-func planWithSteps(t testing.TB, list string) *model.Plan {
+// planForFlagF is a plan for the flag f without gates.
+func planForFlagF(t testing.TB, list string) *model.Plan {
 	t.Helper()
 	return decodePlan(t, `{"name":"p","flag":"f","target":{"variant":"on"},"analysis":"none","steps":`+list+`}`)
 }
 
 const errorMetricJSON = `{"name":"errors","interval":"10s","failureCondition":"result > 0.1","prometheus":{"address":"http://p:9090","query":"q{{args.cohort}}"}}`
 
-// planWithMetric returns a plan for the flag f with one background metric that starts at the given step.
-func planWithMetric(t testing.TB, from int, list string) *model.Plan {
+// planForFWithMetricFromStep returns a plan for the flag f with one background metric that starts at the given step.
+func planForFWithMetricFromStep(t testing.TB, from int, list string) *model.Plan {
 	t.Helper()
 	return decodePlan(t, fmt.Sprintf(`{"name":"p","flag":"f","target":{"variant":"on"},"steps":%s,
 		"analysis":{"background":{"startingStep":%d,"metrics":[%s]}}}`, list, from, errorMetricJSON))
@@ -51,7 +51,7 @@ func (n *node) startRollout(p *model.Plan) string {
 
 func (n *node) rollout(id string) *model.Rollout {
 	n.t.Helper()
-	r, ok := n.env().Rollout(id)
+	r, ok := n.devEnv().Rollout(id)
 	require.True(n.t, ok)
 	return r
 }
@@ -110,17 +110,17 @@ func eventKinds(r *model.Rollout) (out []string) {
 func TestRollout_HoldAbortAndRetryFromFirstStep(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(flagServingOff("f"))
-	id := n.startRollout(planWithSteps(t, `[{"setWeight":50},{"hold":"3s"}]`))
+	id := n.startRollout(planForFlagF(t, `[{"setWeight":50},{"hold":"3s"}]`))
 	require.InDelta(t, 50, n.percentServedOn("f"), 1.5)
 	n.transitionAsController(id, model.RolloutActionAdvance)
 	require.Equal(t, model.PhaseHolding, n.rollout(id).Phase)
-	declared := n.env().DeclaredHash()
+	declared := n.devEnv().DeclaredHash()
 
 	n.transitionRollout(id, model.RolloutActionAbort)
 	require.Equal(t, model.PhaseAborted, n.rollout(id).Phase)
 	require.Zero(t, n.percentServedOn("f"))
-	require.Empty(t, n.env().Overrides("f"))
-	require.Equal(t, declared, n.env().DeclaredHash(), "a rollout never edits what was declared")
+	require.Empty(t, n.devEnv().Overrides("f"))
+	require.Equal(t, declared, n.devEnv().DeclaredHash(), "a rollout never edits what was declared")
 
 	n.transitionRollout(id, model.RolloutActionRetry)
 	require.Equal(t, 2, n.rollout(id).Attempt)
@@ -129,8 +129,8 @@ func TestRollout_HoldAbortAndRetryFromFirstStep(t *testing.T) {
 	n.now += 3 * secondMillis
 	n.transitionAsController(id, model.RolloutActionComplete)
 	require.Equal(t, model.PhaseCompleted, n.rollout(id).Phase)
-	require.Empty(t, n.env().Overrides("f"))
-	record, _ := n.env().Flag("f")
+	require.Empty(t, n.devEnv().Overrides("f"))
+	record, _ := n.devEnv().Flag("f")
 	require.Equal(t, "on", record.Flag().Default.Variant)
 	require.Equal(t, []string{"step", "holding", "aborted", "step", "holding", "step", "completed"}, eventKinds(n.rollout(id)))
 }
@@ -164,7 +164,7 @@ func TestRollout_RepeatedAbortIsIdempotent(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(flagServingOff("f"))
 	before := n.store.State().DomainHash()
-	id := n.startRollout(planWithSteps(t, `[{"setWeight":10},{"hold":{}}]`))
+	id := n.startRollout(planForFlagF(t, `[{"setWeight":10},{"hold":{}}]`))
 	require.NotEqual(t, before, n.store.State().DomainHash())
 	n.apply(n.controllerProposal(id, model.RolloutActionRollback, ""))
 	require.Equal(t, before, n.store.State().DomainHash(), "the declaration is the last known good")
@@ -193,7 +193,7 @@ func TestRollout_RepeatedAbortIsIdempotent(t *testing.T) {
 func TestRollout_RejectsStaleAndFencedActions(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(flagServingOff("f"))
-	id := n.startRollout(planWithSteps(t, `[{"setWeight":10},{"hold":"1s"},{"setWeight":20},{"hold":"1s"}]`))
+	id := n.startRollout(planForFlagF(t, `[{"setWeight":10},{"hold":"1s"},{"setWeight":20},{"hold":"1s"}]`))
 	old := n.controllerProposal(id, model.RolloutActionAdvance, "")
 	n.term++
 	n.requireProposalRejected(model.KindFenced, old)
@@ -213,14 +213,14 @@ func TestRollout_RejectsStaleAndFencedActions(t *testing.T) {
 	n.now += 10 * secondMillis
 	n.requireProposalRejected(model.KindConflict, raced)
 	require.Zero(t, n.percentServedOn("f"))
-	signIn := n.proposal(fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionAdvance, Seq: 1})
+	signIn := n.proposalFromAnn(fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionAdvance, Seq: 1})
 	n.requireProposalRejected(model.KindDenied, signIn)
 }
 
 func TestRollout_ControlsItsRuleExclusively(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(flagServingOff("f"))
-	p := planWithSteps(t, `[{"setWeight":50},{"hold":{}}]`)
+	p := planForFlagF(t, `[{"setWeight":50},{"hold":{}}]`)
 	id := n.startRollout(p)
 	require.Contains(t, n.requireRejected(model.KindConflict, fsm.StartRollout{Scope: dev, Plan: p}).Detail, "rollout/"+id)
 	n.requireRejected(model.KindConflict, fsm.DeleteFlag{Scope: dev, Key: "f"})
@@ -228,22 +228,22 @@ func TestRollout_ControlsItsRuleExclusively(t *testing.T) {
 	n.mustApply(putFlagCommand(t, flagServingOff("f")[:len(flagServingOff("f"))-1]+`,"description":"everything else may change"}`))
 	out := n.mustApply(fsm.StartRollout{Scope: dev, Plan: p, Supersede: true})
 	require.Equal(t, model.PhaseSuperseded, n.rollout(id).Phase)
-	require.Len(t, n.env().Overrides("f"), 1)
-	require.Equal(t, "rollout/"+model.RolloutID("p", out.Revision), n.env().Overrides("f")[0].Owner)
+	require.Len(t, n.devEnv().Overrides("f"), 1)
+	require.Equal(t, "rollout/"+model.RolloutID("p", out.Revision), n.devEnv().Overrides("f")[0].Owner)
 }
 
 func TestKill_AbortsRolloutPermanently(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(flagServingOff("f"), flagServingOff("g"))
-	id := n.startRollout(planWithSteps(t, `[{"setWeight":50},{"hold":{}}]`))
+	id := n.startRollout(planForFlagF(t, `[{"setWeight":50},{"hold":{}}]`))
 	n.mustApply(fsm.Kill{Scope: dev, Key: "f", Reason: "incident"})
 	require.Equal(t, model.PhaseAborted, n.rollout(id).Phase)
-	require.Equal(t, "kill", n.evaluate("f").Label)
+	require.Equal(t, "kill", n.evaluateForUser1("f").Label)
 	n.mustApply(fsm.Unkill{Scope: dev, Key: "f"})
-	require.Empty(t, n.env().Overrides("f"))
+	require.Empty(t, n.devEnv().Overrides("f"))
 	require.Zero(t, n.percentServedOn("f"))
 
-	p := planWithSteps(t, `[{"setWeight":50},{"hold":{}}]`)
+	p := planForFlagF(t, `[{"setWeight":50},{"hold":{}}]`)
 	first := n.startRollout(p)
 	p2 := *p
 	p2.Flag, p2.Name = "g", "q"
@@ -260,7 +260,7 @@ func TestKill_AbortsRolloutPermanently(t *testing.T) {
 func TestFreeze_BlocksIncreasesAndExtendsHolds(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(flagServingOff("f"))
-	id := n.startRollout(planWithSteps(t, `[{"setWeight":10},{"hold":"60s"}]`))
+	id := n.startRollout(planForFlagF(t, `[{"setWeight":10},{"hold":"60s"}]`))
 	n.transitionAsController(id, model.RolloutActionAdvance)
 	end := n.rollout(id).HoldEnd
 	n.mustApply(fsm.Freeze{Scope: dev, Reason: "incident 7", For: model.Duration(7 * 60 * secondMillis)})
@@ -269,10 +269,10 @@ func TestFreeze_BlocksIncreasesAndExtendsHolds(t *testing.T) {
 	require.Contains(t, n.requireProposalRejected(model.KindFrozen, n.controllerProposal(id, model.RolloutActionAdvance, "")).Detail,
 		"incident 7")
 	n.requireRejected(model.KindFrozen, fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionPromote})
-	n.requireRejected(model.KindFrozen, fsm.StartRollout{Scope: dev, Plan: planWithSteps(t, `[{"setWeight":10},{"hold":"60s"}]`)})
+	n.requireRejected(model.KindFrozen, fsm.StartRollout{Scope: dev, Plan: planForFlagF(t, `[{"setWeight":10},{"hold":"60s"}]`)})
 	n.now = frozenAt + 8*60*secondMillis
 	n.putFlags(flagServingOff("other")) // any entry advances the time
-	require.Nil(t, n.env().Frozen(), "it ends by itself")
+	require.Nil(t, n.devEnv().Frozen(), "it ends by itself")
 	require.Equal(t, end+7*60*secondMillis, n.rollout(id).HoldEnd)
 	require.Equal(t, []string{"step", "holding", "caught_up"}, eventKinds(n.rollout(id)))
 }
@@ -282,7 +282,7 @@ func TestRollout_IncreaseKeepsExposedUsers(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(flagServingOff("f"))
 	n.mustApply(putSegmentCommand(t, `{"key":"staff","include":["user-7"]}`))
-	p := planWithSteps(t, `[{"setRing":"internal"},{"hold":"1s"},{"setWeight":10},{"hold":"1s"},{"setWeight":40},{"hold":"1s"}]`)
+	p := planForFlagF(t, `[{"setRing":"internal"},{"hold":"1s"},{"setWeight":10},{"hold":"1s"},{"setWeight":40},{"hold":"1s"}]`)
 	p.Strategy, p.Rings = model.StrategyRings, []model.PlanRing{{Name: "internal", Segments: []string{"staff"}}}
 	id := n.startRollout(p)
 	in := func() map[int]bool {
@@ -321,11 +321,11 @@ func TestRollout_BlueGreenSwitchesAtomically(t *testing.T) {
 	n.transitionAsController(id, model.RolloutActionAdvance)
 	require.Equal(t, model.ReasonApproval, n.rollout(id).Reason)
 	n.requireRejected(model.KindDenied, fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionApprove})
-	p := n.proposal(fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionApprove})
+	p := n.proposalFromAnn(fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionApprove})
 	p.Actor.ID = "bob"
 	require.NoError(t, n.apply(p).Err)
 	require.InDelta(t, 100, n.percentServedOn("f"), 0)
-	record, _ := n.env().Flag("f")
+	record, _ := n.devEnv().Flag("f")
 	require.Equal(t, "off", record.Flag().Default.Variant)
 	n.transitionAsController(id, model.RolloutActionAdvance)
 	n.transitionRollout(id, model.RolloutActionAbort)
@@ -341,8 +341,8 @@ func TestRollout_BlueGreenSwitchesAtomically(t *testing.T) {
 	n.transitionRollout(id, model.RolloutActionPromoteFull) // its own preview does not block it
 	require.Equal(t, model.PhaseCompleted, n.rollout(id).Phase)
 	require.Empty(t, n.rollout(id).Cause)
-	require.Empty(t, n.env().Overrides("f"))
-	require.Empty(t, n.env().LiveRollouts())
+	require.Empty(t, n.devEnv().Overrides("f"))
+	require.Empty(t, n.devEnv().LiveRollouts())
 	require.InDelta(t, 100, n.percentServedOn("f"), 0)
 }
 
@@ -353,7 +353,7 @@ func TestRollout_RollbackWindowSkipsSteps(t *testing.T) {
 		{"key":"v4","value":"4"},{"key":"v5","value":"5"}],"off":"v1","default":{"variant":"v1"}}`
 	n.putFlags(flag)
 	to := func(v string) model.Phase {
-		p := planWithSteps(t, `[{"setWeight":10},{"hold":{}}]`)
+		p := planForFlagF(t, `[{"setWeight":10},{"hold":{}}]`)
 		p.Target.Variant, p.RollbackWindow = v, &model.RollbackWindow{Landings: 2}
 		id := n.startRollout(p)
 		phase := n.rollout(id).Phase
@@ -380,10 +380,10 @@ func TestRollout_RollbackWindowSkipsSteps(t *testing.T) {
 func TestRollout_SurvivesSnapshot(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(flagServingOff("f"), flagServingOff("g"))
-	id := n.startRollout(planWithMetric(t, 0, `[{"setWeight":12.5},{"hold":"60s"}]`))
+	id := n.startRollout(planForFWithMetricFromStep(t, 0, `[{"setWeight":12.5},{"hold":"60s"}]`))
 	n.recordVerdicts(id, model.VerdictSuccessful, model.VerdictFailed)
 	n.mustApply(fsm.Freeze{Scope: dev, Reason: "later", For: 60_000})
-	p := planWithSteps(t, `[{"setWeight":50},{"hold":"3s"}]`)
+	p := planForFlagF(t, `[{"setWeight":50},{"hold":"3s"}]`)
 	p.Flag = "g"
 	n.requireRejected(model.KindFrozen, fsm.StartRollout{Scope: dev, Plan: p})
 	saved := n.saveSnapshot()
@@ -406,7 +406,7 @@ func TestRollout_SurvivesSnapshot(t *testing.T) {
 func TestRollout_CannotCompleteOnKilledFlag(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(flagServingOff("f"))
-	id := n.startRollout(planWithSteps(t, `[{"setWeight":50},{"hold":{}}]`))
+	id := n.startRollout(planForFlagF(t, `[{"setWeight":50},{"hold":{}}]`))
 	n.mustApply(fsm.Kill{Scope: dev, Key: "f", Reason: "errors"})
 	full := fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionPromoteFull, Reason: "the wrong one"}
 	require.Contains(t, n.requireRejected(model.KindInvalid, full).Problems.Error(), "unkill it first")

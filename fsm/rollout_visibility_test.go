@@ -20,7 +20,7 @@ func TestCandidateReachability_DependsOnStateVersion(t *testing.T) {
 	f := flagServingOff("f")
 	n.putFlags(required, f[:len(f)-1]+
 		`,"rules":[{"id":"front","if":[{"attribute":"p","operator":"prerequisite","values":["on"]}],"then":{"variant":"off"}}]}`)
-	id := n.startRollout(planWithSteps(t, `[{"setWeight":10},{"hold":"60s"}]`))
+	id := n.startRollout(planForFlagF(t, `[{"setWeight":10},{"hold":"60s"}]`))
 	require.Equal(t, model.ReasonUnseen, n.rollout(id).Reason, "users with a company match the earlier rule")
 	n.raiseStateVersion(3)
 	require.Empty(t, n.rollout(id).Reason, "users without a company get the candidate")

@@ -12,7 +12,7 @@ import (
 // transitionRolloutAs performs an action as a user other than the one who started the rollout.
 func (n *node) transitionRolloutAs(signIn, id string, m model.RolloutAction, reason string) {
 	n.t.Helper()
-	p := n.proposal(fsm.TransitionRollout{Scope: dev, ID: id, Move: m, Reason: reason})
+	p := n.proposalFromAnn(fsm.TransitionRollout{Scope: dev, ID: id, Move: m, Reason: reason})
 	p.Actor.ID = signIn
 	out := n.apply(p)
 	require.NoError(n.t, out.Err)
@@ -56,7 +56,7 @@ func TestPause_IsIndependentOfOtherWaitReasons(t *testing.T) {
 			t.Run(name, func(t *testing.T) {
 				n := newNode(t)
 				n.putFlags(flagServingOff("f"))
-				id := n.startRollout(planWithMetric(t, 1, `[{"setWeight":10},`+c.step+`,{"setWeight":100},{"hold":"1h"}]`))
+				id := n.startRollout(planForFWithMetricFromStep(t, 1, `[{"setWeight":10},`+c.step+`,{"setWeight":100},{"hold":"1h"}]`))
 				n.transitionAsController(id, model.RolloutActionAdvance)
 				n.recordVerdicts(id, model.VerdictSuccessful)
 				if first {
@@ -95,12 +95,12 @@ func TestPause_IsIndependentOfOtherWaitReasons(t *testing.T) {
 func TestPause_IsTrackedPerUser(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(flagServingOff("f"))
-	id := n.startRollout(planWithSteps(t, `[{"setWeight":10},{"hold":{}}]`))
+	id := n.startRollout(planForFlagF(t, `[{"setWeight":10},{"hold":{}}]`))
 	n.transitionAsController(id, model.RolloutActionAdvance)
 	n.transitionRolloutAs("bob", id, model.RolloutActionPause, "one")
 	n.transitionRolloutAs("carl", id, model.RolloutActionPause, "two")
 	n.transitionRolloutAs("bob", id, model.RolloutActionPause, "three")
-	again := n.proposal(fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionPause, Reason: "three"})
+	again := n.proposalFromAnn(fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionPause, Reason: "three"})
 	again.Actor.ID = "bob"
 	require.False(t, n.apply(again).Receipt.Changed)
 	var all []string
@@ -117,7 +117,7 @@ func TestPause_IsTrackedPerUser(t *testing.T) {
 func TestHold_RunsFullDurationDespiteWaits(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(flagServingOff("f"))
-	id := n.startRollout(planWithMetric(t, 1, `[{"setWeight":10},{"hold":"1h"}]`))
+	id := n.startRollout(planForFWithMetricFromStep(t, 1, `[{"setWeight":10},{"hold":"1h"}]`))
 	n.transitionAsController(id, model.RolloutActionAdvance)
 	n.recordVerdicts(id, model.VerdictSuccessful)
 	end, began := n.rollout(id).HoldEnd, n.now
@@ -172,7 +172,7 @@ func TestCandidateReachability_UnreachableCandidateIsNotMeasuredOrCompleted(t *t
 			if name[:3] == "its" {
 				n.putFlags(flagServingOff("f")[:len(flagServingOff("f"))-1] + `,"prerequisites":[{"flag":"p","variants":["on"]}]}`)
 			}
-			id := n.startRollout(planWithMetric(t, 1, `[{"setWeight":10},{"hold":"1h"}]`))
+			id := n.startRollout(planForFWithMetricFromStep(t, 1, `[{"setWeight":10},{"hold":"1h"}]`))
 			n.transitionAsController(id, model.RolloutActionAdvance)
 			n.recordVerdicts(id, model.VerdictSuccessful)
 			n.mustApply(c.hide)
@@ -200,7 +200,7 @@ func TestCandidateReachability_UnreachableCandidateIsNotMeasuredOrCompleted(t *t
 func TestAnalysis_MostlyErrorsIsNotEvidence(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(flagServingOff("f"))
-	id := n.startRollout(planWithMetric(t, 1, `[{"setWeight":10},{"hold":"60s"},{"setWeight":20},{"hold":"60s"}]`))
+	id := n.startRollout(planForFWithMetricFromStep(t, 1, `[{"setWeight":10},{"hold":"60s"},{"setWeight":20},{"hold":"60s"}]`))
 	n.transitionAsController(id, model.RolloutActionAdvance)
 	n.recordVerdicts(id, model.VerdictError, model.VerdictError, model.VerdictSuccessful)
 	n.now += 60 * secondMillis
@@ -226,7 +226,9 @@ func TestReplay_Version1WaitsKeepTheirHash(t *testing.T) {
 // buildVersion1WaitLog builds a version 1 log, in which each wait reason replaces the previous one and hidden candidates are ignored.
 func buildVersion1WaitLog(t *testing.T, n *node) {
 	n.putFlags(flagServingOff("f"), flagServingOff("g"))
-	id := n.startRollout(planWithMetric(t, 1, `[{"setWeight":10},{"hold":"60s"},{"approval":{}},{"setWeight":20},{"hold":"60s"}]`))
+	id := n.startRollout(
+		planForFWithMetricFromStep(t, 1, `[{"setWeight":10},{"hold":"60s"},{"approval":{}},{"setWeight":20},{"hold":"60s"}]`),
+	)
 	n.transitionAsController(id, model.RolloutActionAdvance)
 	n.recordVerdicts(id, model.VerdictError, model.VerdictError, model.VerdictSuccessful, model.VerdictNoData)
 	n.transitionRolloutAs("bob", id, model.RolloutActionPause, "the database is being moved")
@@ -249,7 +251,7 @@ func buildVersion1WaitLog(t *testing.T, n *node) {
 	n.now += 90 * secondMillis
 	n.transitionAsController(id, model.RolloutActionComplete)
 	require.Equal(t, model.PhaseCompleted, n.rollout(id).Phase)
-	other := planWithSteps(t, `[{"setWeight":10},{"hold":"60s"},{"setWeight":20},{"hold":"60s"}]`)
+	other := planForFlagF(t, `[{"setWeight":10},{"hold":"60s"},{"setWeight":20},{"hold":"60s"}]`)
 	other.Flag = "g"
 	left := n.startRollout(other)
 	n.transitionAsController(left, model.RolloutActionAdvance)
@@ -260,10 +262,10 @@ func buildVersion1WaitLog(t *testing.T, n *node) {
 func TestRaiseVersion_MigratesWaitingRollouts(t *testing.T) {
 	n := nodeAtOldestVersion(t)
 	n.putFlags(flagServingOff("f"), flagServingOff("g"))
-	paused := n.startRollout(planWithMetric(t, 0, `[{"setWeight":10},{"hold":"60s"}]`))
+	paused := n.startRollout(planForFWithMetricFromStep(t, 0, `[{"setWeight":10},{"hold":"60s"}]`))
 	n.transitionAsController(paused, model.RolloutActionAdvance)
 	n.transitionRolloutAs("bob", paused, model.RolloutActionPause, "until tomorrow")
-	p := planWithSteps(t, `[{"setWeight":10},{"hold":"60s"}]`)
+	p := planForFlagF(t, `[{"setWeight":10},{"hold":"60s"}]`)
 	p.Flag = "g"
 	hidden := n.startRollout(p)
 	n.mustApply(fsm.SetEnabled{Scope: dev, Key: "g"})
@@ -285,7 +287,7 @@ func TestRaiseVersion_MigratesWaitingRollouts(t *testing.T) {
 func TestNotification_NamesNewestWaitReason(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(flagServingOff("f"))
-	p := planWithMetric(t, 0, `[{"setWeight":10},{"hold":"60s"}]`)
+	p := planForFWithMetricFromStep(t, 0, `[{"setWeight":10},{"hold":"60s"}]`)
 	p.Notify = []string{"webhook:releases"}
 	id := n.startRollout(p)
 	n.transitionRolloutAs("bob", id, model.RolloutActionPause, "until tomorrow")

@@ -18,7 +18,7 @@ func shopRoutePlan() *model.RoutePlan {
 		Targets: []model.RouteTarget{{Variant: "red", Target: "v1"}, {Variant: "blue", Target: "v2"}}}
 }
 
-func nodeWithRoute(t testing.TB) *node {
+func nodeWithShopRouteOnButtonFlag(t testing.TB) *node {
 	n := newNode(t)
 	n.putFlags(flagServingRed("button"))
 	n.mustApply(fsm.PutRoute{Scope: dev, Plan: shopRoutePlan()})
@@ -27,7 +27,7 @@ func nodeWithRoute(t testing.TB) *node {
 
 func (n *node) shopRoute() *model.Route {
 	n.t.Helper()
-	r, ok := n.env().Route("shop")
+	r, ok := n.devEnv().Route("shop")
 	require.True(n.t, ok)
 	return r
 }
@@ -59,10 +59,10 @@ func TestRoute_MatchesFlagEvaluation(t *testing.T) {
 			n.putFlags(blue(35_000))
 		}, "[{v1 65%} {v2 35%}]"},
 		{"an experiment", func(n *node) {
-			n.mustApply(putMetricCommand("sales"))
-			n.mustApply(putMetricCommand("errors"))
+			n.mustApply(putRateMetricCommand("sales"))
+			n.mustApply(putRateMetricCommand("errors"))
 			n.mustApply(fsm.PutExperiment{Scope: dev, Plan: colorExperimentPlan()})
-			n.mustApply(experimentTransition(model.ExperimentStart))
+			n.mustApply(colorExperimentTransition(model.ExperimentStart))
 		}, "[{v1 70%} {v2 30%}]"},
 		{"a kill", func(n *node) { n.putFlags(blue(50_000)); n.mustApply(fsm.Kill{Scope: dev, Key: "button"}) }, "[{v1 100%}]"},
 		{"a prerequisite that no user meets", func(n *node) {
@@ -72,9 +72,9 @@ func TestRoute_MatchesFlagEvaluation(t *testing.T) {
 		}, "[{v2 100%}]"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			n := nodeWithRoute(t)
+			n := nodeWithShopRouteOnButtonFlag(t)
 			c.do(n)
-			split, _, err := n.shopRoute().DesiredSplit(n.env().Snapshot())
+			split, _, err := n.shopRoute().DesiredSplit(n.devEnv().Snapshot())
 			require.NoError(t, err)
 			require.Equal(t, c.shares, fmt.Sprint(split.Shares()))
 			for i := range 2000 {
@@ -83,7 +83,7 @@ func TestRoute_MatchesFlagEvaluation(t *testing.T) {
 				for split.Pieces[at].From > evaluator.Bucket(split.Salt, user) {
 					at--
 				}
-				want := n.shopRoute().Target(n.env().Snapshot().Evaluate("button", evaluator.NewContext(user)).Variant)
+				want := n.shopRoute().Target(n.devEnv().Snapshot().Evaluate("button", evaluator.NewContext(user)).Variant)
 				require.Equal(t, want, split.Pieces[at].Target, user)
 			}
 		})
@@ -92,17 +92,17 @@ func TestRoute_MatchesFlagEvaluation(t *testing.T) {
 
 // Deleting the flag must not redirect traffic. The route reports that it has no split.
 func TestRoute_ReportsMissingFlag(t *testing.T) {
-	n := nodeWithRoute(t)
+	n := nodeWithShopRouteOnButtonFlag(t)
 	n.mustApply(fsm.SetArchived{Scope: dev, Key: "button", Archived: true})
-	_, _, err := n.shopRoute().DesiredSplit(n.env().Snapshot())
+	_, _, err := n.shopRoute().DesiredSplit(n.devEnv().Snapshot())
 	require.EqualError(t, err, `flag "button" is archived, so the last split stays`)
 	n.mustApply(fsm.DeleteFlag{Scope: dev, Key: "button"})
-	_, _, err = n.shopRoute().DesiredSplit(n.env().Snapshot())
+	_, _, err = n.shopRoute().DesiredSplit(n.devEnv().Snapshot())
 	require.EqualError(t, err, `flag "button" is missing, so the last split stays`)
 }
 
 func TestPutRoute_Validation(t *testing.T) {
-	n := nodeWithRoute(t)
+	n := nodeWithShopRouteOnButtonFlag(t)
 	for field, change := range map[string]func(p *model.RoutePlan){
 		"/flag":              func(p *model.RoutePlan) { p.Flag = "none" },
 		"/user":              func(p *model.RoutePlan) { p.User = "" },
@@ -121,7 +121,7 @@ func TestPutRoute_Validation(t *testing.T) {
 
 // Reports are stored with the route without changing its revision, and an output can be removed.
 func TestReportRoutes_StoresOutputStatus(t *testing.T) {
-	n := nodeWithRoute(t)
+	n := nodeWithShopRouteOnButtonFlag(t)
 	revision := n.shopRoute().Revision
 	n.mustApply(reportRouteCommand(model.RouteOutput{
 		Name: "web-1", Kind: "haproxy", Revision: revision, Shares: []model.RouteShare{{Target: "v1", Share: model.All}},
@@ -141,7 +141,7 @@ func TestReportRoutes_StoresOutputStatus(t *testing.T) {
 	requireSameState(t, n.store.State(), restored.State())
 	n.mustApply(fsm.DeleteRoute{Scope: dev, Key: "shop"})
 	n.mustApply(reportRouteCommand(model.RouteOutput{Name: "web-1", Kind: "haproxy"}))
-	require.Empty(t, n.env().Routes())
+	require.Empty(t, n.devEnv().Routes())
 }
 
 // addSampleRoutes has every command of routes.
@@ -185,11 +185,11 @@ func TestRoute_NeedsChangeRequestWhenProtected(t *testing.T) {
 
 func TestRoute_MatchesApplyOnlyWhileFlagIsOn(t *testing.T) {
 	for _, off := range []fsm.Command{fsm.Kill{Scope: dev, Key: "button"}, fsm.SetEnabled{Scope: dev, Key: "button"}} {
-		n, plan := nodeWithRoute(t), shopRoutePlan()
+		n, plan := nodeWithShopRouteOnButtonFlag(t), shopRoutePlan()
 		plan.Matches = []model.RouteMatch{{On: "X-Canary", Value: "always", Variant: "blue"}}
 		n.mustApply(fsm.PutRoute{Scope: dev, Plan: plan})
 		matches := func() []model.TargetMatch {
-			split, err := n.shopRoute().Split(n.env().Snapshot())
+			split, err := n.shopRoute().Split(n.devEnv().Snapshot())
 			require.NoError(t, err)
 			return split.Matches
 		}
@@ -209,10 +209,10 @@ func TestRoute_ReportsUnsupportedTargeting(t *testing.T) {
 		`"default":{"split":{"weights":[{"variant":"red","weight":90000},{"variant":"green","weight":10000}]}}}`: "variant green has no target, so it goes to v1",
 		`"default":{"variant":"blue"},"prerequisites":[{"flag":"base","variants":["green"]}]}`:                   "all requests go to v1, because a prerequisite of the flag fails for a request without attributes",
 	} {
-		n := nodeWithRoute(t)
+		n := nodeWithShopRouteOnButtonFlag(t)
 		n.putFlags(flagServingRed("base"))
 		n.putFlags(button + rest)
-		split, err := n.shopRoute().Split(n.env().Snapshot())
+		split, err := n.shopRoute().Split(n.devEnv().Snapshot())
 		require.NoError(t, err)
 		require.Equal(t, want, split.Note)
 	}
@@ -220,11 +220,11 @@ func TestRoute_ReportsUnsupportedTargeting(t *testing.T) {
 
 func TestRoute_CountsRequestsAtIntervalOfTrafficMetric(t *testing.T) {
 	for interval, want := range map[string]model.Duration{"2s": 2000, "1h": model.SlowestCount} {
-		n := nodeWithRoute(t)
-		require.Zero(t, shopRoutePlan().CountEvery(n.env().LiveRollouts()))
+		n := nodeWithShopRouteOnButtonFlag(t)
+		require.Zero(t, shopRoutePlan().CountEvery(n.devEnv().LiveRollouts()))
 		n.startRollout(decodePlan(t,
 			`{"name":"p","flag":"button","target":{"variant":"blue"},"steps":[{"setWeight":10},{"hold":{}}],"analysis":{"background":
 			{"metrics":[{"name":"errors","interval":"`+interval+`","failureCondition":"result > 0.1","traffic":{"route":"shop"}}]}}}`))
-		require.Equal(t, want, shopRoutePlan().CountEvery(n.env().LiveRollouts()), interval)
+		require.Equal(t, want, shopRoutePlan().CountEvery(n.devEnv().LiveRollouts()), interval)
 	}
 }

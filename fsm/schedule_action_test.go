@@ -19,7 +19,7 @@ func (n *node) createSchedule(s model.Schedule) string {
 
 func (n *node) scheduleOverride(id string) model.Override {
 	n.t.Helper()
-	for _, x := range n.env().Scheduled() {
+	for _, x := range n.devEnv().Scheduled() {
 		if x.Schedule.ID == id {
 			return x
 		}
@@ -28,7 +28,7 @@ func (n *node) scheduleOverride(id string) model.Override {
 	return model.Override{}
 }
 
-func (n *node) advanceScheduleAt(minutes int, flag, id string) {
+func (n *node) advanceScheduleAtMinute(minutes int, flag, id string) {
 	n.t.Helper()
 	n.now = startMillis + int64(minutes)*60_000
 	require.NoError(n.t, n.apply(&fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem},
@@ -64,7 +64,7 @@ func TestSchedule_EveryActionUsesOverride(t *testing.T) {
 			return live.Snapshot().Evaluate("timeout", evaluator.NewContext("u")).Value == value
 		}},
 		"percentage": {model.Schedule{Flag: "a", Action: model.ActionPercentage, Weight: 25_000}, func(n *node) bool {
-			off := len(n.usersServedOff("a"))
+			off := len(n.usersServedOffOf1000("a"))
 			return off > 700 && off < 800
 		}},
 	} {
@@ -75,19 +75,19 @@ func TestSchedule_EveryActionUsesOverride(t *testing.T) {
 				`{"key":"dark","type":"boolean","variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off","default":{"variant":"on"}}`,
 				`{"key":"timeout","kind":"config","type":"string","value":"180s"}`,
 			)
-			declared := n.env().DeclaredHash()
+			declared := n.devEnv().DeclaredHash()
 			c.schedule.Start = instantAfterMinutes(10)
 			id := n.createSchedule(c.schedule)
 			require.False(t, c.served(n))
 			require.Equal(t, "waiting", new(n.scheduleOverride(id)).ScheduleStatus())
-			n.advanceScheduleAt(9, c.schedule.Flag, id)
+			n.advanceScheduleAtMinute(9, c.schedule.Flag, id)
 			require.False(t, c.served(n), "too early")
-			n.advanceScheduleAt(10, c.schedule.Flag, id)
+			n.advanceScheduleAtMinute(10, c.schedule.Flag, id)
 			require.True(t, c.served(n))
 			require.Equal(t, "active", new(n.scheduleOverride(id)).ScheduleStatus())
 			n.mustApply(fsm.DropSchedule{Scope: dev, Flag: c.schedule.Flag, ID: id})
 			require.False(t, c.served(n))
-			require.Equal(t, declared, n.env().DeclaredHash(), "the flag stays as it was written")
+			require.Equal(t, declared, n.devEnv().DeclaredHash(), "the flag stays as it was written")
 		})
 	}
 }
@@ -95,26 +95,26 @@ func TestSchedule_EveryActionUsesOverride(t *testing.T) {
 func TestSchedule_WindowStartsAndEndsOnce(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(flagServingOn("a", ""))
-	declared := n.env().DeclaredHash()
+	declared := n.devEnv().DeclaredHash()
 	id := n.createSchedule(model.Schedule{
 		Flag: "a", Action: model.ActionValue, Variant: "off", Start: instantAfterMinutes(10), End: instantAfterMinutes(20),
 	})
-	n.advanceScheduleAt(10, "a", id)
-	require.Len(t, n.usersServedOff("a"), 1000)
-	n.advanceScheduleAt(20, "a", id)
-	require.Empty(t, n.usersServedOff("a"))
-	revision := n.env().Revision()
-	n.advanceScheduleAt(30, "a", id)
-	require.Equal(t, revision, n.env().Revision(), "nothing is left")
+	n.advanceScheduleAtMinute(10, "a", id)
+	require.Len(t, n.usersServedOffOf1000("a"), 1000)
+	n.advanceScheduleAtMinute(20, "a", id)
+	require.Empty(t, n.usersServedOffOf1000("a"))
+	revision := n.devEnv().Revision()
+	n.advanceScheduleAtMinute(30, "a", id)
+	require.Equal(t, revision, n.devEnv().Revision(), "nothing is left")
 	require.Equal(t, "ended", new(n.scheduleOverride(id)).ScheduleStatus())
 
 	missed := n.createSchedule(model.Schedule{
 		Flag: "a", Action: model.ActionValue, Variant: "off", Start: instantAfterMinutes(40), End: instantAfterMinutes(50),
 	})
-	n.advanceScheduleAt(60, "a", missed)
-	require.Empty(t, n.usersServedOff("a"))
+	n.advanceScheduleAtMinute(60, "a", missed)
+	require.Empty(t, n.usersServedOffOf1000("a"))
 	require.Len(t, n.scheduleOverride(missed).Progress.Runs, 2, "both ends are on record")
-	require.Equal(t, declared, n.env().DeclaredHash())
+	require.Equal(t, declared, n.devEnv().DeclaredHash())
 }
 
 func TestSchedule_RecurringTimesComeFromLog(t *testing.T) {
@@ -126,21 +126,21 @@ func TestSchedule_RecurringTimesComeFromLog(t *testing.T) {
 		c.Scope, c.Flag, c.ID = dev, "a", id
 		require.NoError(t, n.apply(&fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem}, Command: n.encode(c)}).Err)
 	}
-	due, ok := n.env().NextSchedule()
+	due, ok := n.devEnv().NextSchedule()
 	require.True(t, ok)
 	require.True(t, due.At.IsZero(), "the leader says when it comes first")
 	move(fsm.AdvanceSchedule{Next: instantAfterMinutes(10)})
-	require.Empty(t, n.usersServedOff("a"))
+	require.Empty(t, n.usersServedOffOf1000("a"))
 	n.now = startMillis + 13*60_000
 	move(fsm.AdvanceSchedule{Due: instantAfterMinutes(10), At: instantAfterMinutes(13), Next: instantAfterMinutes(14), Skipped: 3})
-	require.Len(t, n.usersServedOff("a"), 1000)
+	require.Len(t, n.usersServedOffOf1000("a"), 1000)
 	p := n.scheduleOverride(id).Progress
 	require.Equal(t, instantAfterMinutes(14), p.Next)
 	require.Equal(t, 3, p.Runs[0].Skipped)
 	require.Equal(t, instantAfterMinutes(13), p.Runs[1].At)
-	revision := n.env().Revision()
+	revision := n.devEnv().Revision()
 	move(fsm.AdvanceSchedule{Due: instantAfterMinutes(10), At: instantAfterMinutes(13), Next: instantAfterMinutes(14), Skipped: 3})
-	require.Equal(t, revision, n.env().Revision(), "a second leader that saw the same comes too late")
+	require.Equal(t, revision, n.devEnv().Revision(), "a second leader that saw the same comes too late")
 }
 
 func TestSchedule_LaterReplacesEarlier(t *testing.T) {
@@ -148,10 +148,10 @@ func TestSchedule_LaterReplacesEarlier(t *testing.T) {
 	n.putFlags(flagServingOn("a", ""))
 	off := n.createSchedule(model.Schedule{Flag: "a", Action: model.ActionDisable, Start: instantAfterMinutes(10)})
 	on := n.createSchedule(model.Schedule{Flag: "a", Action: model.ActionEnable, Start: instantAfterMinutes(20)})
-	n.advanceScheduleAt(10, "a", off)
+	n.advanceScheduleAtMinute(10, "a", off)
 	_, reason := n.variantAndReason("a")
 	require.Equal(t, evaluator.ReasonDisabled, reason)
-	n.advanceScheduleAt(20, "a", on)
+	n.advanceScheduleAtMinute(20, "a", on)
 	v, _ := n.variantAndReason("a")
 	require.Equal(t, "on", v)
 	require.Equal(t, "ended", new(n.scheduleOverride(off)).ScheduleStatus())
@@ -162,10 +162,10 @@ func TestSchedule_YieldsToControllingOwner(t *testing.T) {
 	n.putFlags(flagServingOff("f"))
 	s := model.Schedule{Flag: "f", Action: model.ActionValue, Variant: "on", Start: instantAfterMinutes(10)}
 	waits := n.createSchedule(s)
-	rollout := n.startRollout(planWithSteps(t, `[{"setWeight":50},{"hold":{}}]`))
+	rollout := n.startRollout(planForFlagF(t, `[{"setWeight":50},{"hold":{}}]`))
 	err := n.requireRejected(model.KindConflict, fsm.PutSchedule{Scope: dev, Schedule: &s})
 	require.ErrorContains(t, err, "rollout/"+rollout)
-	n.advanceScheduleAt(10, "f", waits)
+	n.advanceScheduleAtMinute(10, "f", waits)
 	run := n.scheduleOverride(waits).Progress.Runs[0]
 	require.Equal(t, 1, run.Skipped)
 	require.Contains(t, run.Why, "rollout/"+rollout)
@@ -177,13 +177,13 @@ func TestSchedule_PermanentRunWritesDefinition(t *testing.T) {
 	id := n.createSchedule(model.Schedule{
 		Flag: "a", Action: model.ActionPercentage, Weight: 25_000, Start: instantAfterMinutes(10), Land: true,
 	})
-	n.advanceScheduleAt(10, "a", id)
-	f, _ := n.env().Flag("a")
+	n.advanceScheduleAtMinute(10, "a", id)
+	f, _ := n.devEnv().Flag("a")
 	require.Equal(t, 25_000, f.Flag().Default.Split.Weights[0].Weight)
 	require.Equal(t, "ended", new(n.scheduleOverride(id)).ScheduleStatus())
 	id = n.createSchedule(model.Schedule{Flag: "a", Action: model.ActionDisable, Start: instantAfterMinutes(20), Land: true})
-	n.advanceScheduleAt(20, "a", id)
-	f, _ = n.env().Flag("a")
+	n.advanceScheduleAtMinute(20, "a", id)
+	f, _ = n.devEnv().Flag("a")
 	require.False(t, f.Flag().Enabled)
 }
 
@@ -192,7 +192,7 @@ func TestSchedule_ResumeAppliesLatestMissedRun(t *testing.T) {
 	n.putFlags(flagServingOn("a", ""))
 	id := n.createSchedule(model.Schedule{Flag: "a", Action: model.ActionDisable, Start: instantAfterMinutes(10)})
 	n.mustApply(fsm.SwitchSchedule{Scope: dev, Flag: "a", ID: id})
-	n.advanceScheduleAt(15, "a", id)
+	n.advanceScheduleAtMinute(15, "a", id)
 	v, _ := n.variantAndReason("a")
 	require.Equal(t, "on", v)
 	n.mustApply(fsm.SwitchSchedule{Scope: dev, Flag: "a", ID: id, Running: true})
@@ -211,16 +211,16 @@ func TestKill_SuspendsSchedulesUntilResumed(t *testing.T) {
 			n.putFlags(flagServingOn("a", ""))
 			active := n.createSchedule(model.Schedule{Flag: "a", Action: model.ActionValue, Variant: "off", Start: instantAfterMinutes(1)})
 			waiting := n.createSchedule(model.Schedule{Flag: "a", Action: model.ActionDisable, Start: instantAfterMinutes(10)})
-			n.advanceScheduleAt(1, "a", active)
+			n.advanceScheduleAtMinute(1, "a", active)
 			n.mustApply(kill)
 			n.mustApply(fsm.Unkill{Scope: dev, Key: "a"})
-			n.advanceScheduleAt(20, "a", waiting)
-			require.Empty(t, n.usersServedOff("a"), "the declaration")
+			n.advanceScheduleAtMinute(20, "a", waiting)
+			require.Empty(t, n.usersServedOffOf1000("a"), "the declaration")
 			for _, id := range []string{active, waiting} {
 				require.Equal(t, "suspended", new(n.scheduleOverride(id)).ScheduleStatus())
 			}
 			n.mustApply(fsm.SwitchSchedule{Scope: dev, Flag: "a", ID: active, Running: true})
-			require.Len(t, n.usersServedOff("a"), 1000)
+			require.Len(t, n.usersServedOffOf1000("a"), 1000)
 		})
 	}
 }

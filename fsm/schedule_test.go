@@ -18,8 +18,8 @@ func instantAfterMinutes(minutes int) string {
 	return time.UnixMilli(startMillis).Add(time.Duration(minutes) * time.Minute).UTC().Format(model.InstantLayout)
 }
 
-// twoLevelSchedule returns a schedule that serves off to 50 % of users after ten minutes, and to all after twenty.
-func twoLevelSchedule(flag string) *model.Schedule {
+// scheduleHalfOffAt10mAllAt20m returns a schedule that serves off to 50 % of users after ten minutes, and to all after twenty.
+func scheduleHalfOffAt10mAllAt20m(flag string) *model.Schedule {
 	return &model.Schedule{Flag: flag, Variant: "off", Base: "on", Salt: "s",
 		Levels: []model.Level{{At: instantAfterMinutes(10), Weight: 50_000}, {At: instantAfterMinutes(20), Weight: 100_000}}}
 }
@@ -30,8 +30,8 @@ func (n *node) advanceSchedule(flag string) fsm.Outcome {
 	})
 }
 
-// usersServedOff returns the users, out of a thousand, who get off.
-func (n *node) usersServedOff(flag string) map[string]bool {
+// usersServedOffOf1000 returns the users, out of a thousand, who get off.
+func (n *node) usersServedOffOf1000(flag string) map[string]bool {
 	live, _ := n.store.Live(dev.Tenant, dev.Environment)
 	out := map[string]bool{}
 	for i := range 1000 {
@@ -46,11 +46,11 @@ func (n *node) usersServedOff(flag string) map[string]bool {
 func TestSchedule_AdvancesAtLevelTimes(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(flagServingOn("a", ""))
-	declared := n.env().DeclaredHash()
-	n.mustApply(fsm.PutSchedule{Scope: dev, Schedule: twoLevelSchedule("a")})
-	require.Equal(t, declared, n.env().DeclaredHash(), "the declaration is not touched")
-	require.Empty(t, n.usersServedOff("a"))
-	due, ok := n.env().NextSchedule()
+	declared := n.devEnv().DeclaredHash()
+	n.mustApply(fsm.PutSchedule{Scope: dev, Schedule: scheduleHalfOffAt10mAllAt20m("a")})
+	require.Equal(t, declared, n.devEnv().DeclaredHash(), "the declaration is not touched")
+	require.Empty(t, n.usersServedOffOf1000("a"))
+	due, ok := n.devEnv().NextSchedule()
 	require.True(t, ok)
 	require.Equal(t, instantAfterMinutes(10), due.At.Format(model.InstantLayout))
 
@@ -60,7 +60,7 @@ func TestSchedule_AdvancesAtLevelTimes(t *testing.T) {
 
 	n.now = startMillis + 10*60_000
 	require.NoError(t, n.advanceSchedule("a").Err)
-	half := n.usersServedOff("a")
+	half := n.usersServedOffOf1000("a")
 	require.InDelta(t, 500, len(half), 60)
 	moved := n.store.State().DomainHash()
 	require.NoError(t, n.advanceSchedule("a").Err)
@@ -68,35 +68,35 @@ func TestSchedule_AdvancesAtLevelTimes(t *testing.T) {
 
 	n.now = startMillis + 30*60_000
 	require.NoError(t, n.advanceSchedule("a").Err)
-	require.Len(t, n.usersServedOff("a"), 1000)
-	_, ok = n.env().NextSchedule()
+	require.Len(t, n.usersServedOffOf1000("a"), 1000)
+	_, ok = n.devEnv().NextSchedule()
 	require.False(t, ok)
 
 	n.mustApply(fsm.DropSchedule{Scope: dev, Flag: "a"})
-	require.Empty(t, n.usersServedOff("a"))
-	require.Equal(t, declared, n.env().DeclaredHash())
+	require.Empty(t, n.usersServedOffOf1000("a"))
+	require.Equal(t, declared, n.devEnv().DeclaredHash())
 }
 
 func TestSchedule_SkipsToLatestPastLevel(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(flagServingOn("a", ""))
 	n.now = startMillis + 15*60_000
-	n.mustApply(fsm.PutSchedule{Scope: dev, Schedule: twoLevelSchedule("a")})
-	require.InDelta(t, 500, len(n.usersServedOff("a")), 60)
-	require.Empty(t, fsm.Diff(dev, n.env(), n.env().Content(), true), "what stands there is no difference")
+	n.mustApply(fsm.PutSchedule{Scope: dev, Schedule: scheduleHalfOffAt10mAllAt20m("a")})
+	require.InDelta(t, 500, len(n.usersServedOffOf1000("a")), 60)
+	require.Empty(t, fsm.Diff(dev, n.devEnv(), n.devEnv().Content(), true), "what stands there is no difference")
 }
 
 func TestSchedule_IncreaseKeepsExposedUsers(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(flagServingOn("a", ""))
-	s := twoLevelSchedule("a")
+	s := scheduleHalfOffAt10mAllAt20m("a")
 	s.Levels[1].Weight = 80_000
 	n.now = startMillis + 10*60_000
 	n.mustApply(fsm.PutSchedule{Scope: dev, Schedule: s})
-	half := n.usersServedOff("a")
+	half := n.usersServedOffOf1000("a")
 	n.now = startMillis + 20*60_000
 	require.NoError(t, n.advanceSchedule("a").Err)
-	more := n.usersServedOff("a")
+	more := n.usersServedOffOf1000("a")
 	require.Greater(t, len(more), len(half))
 	for key := range half {
 		require.True(t, more[key])
@@ -109,29 +109,29 @@ func TestKill_TakesPrecedenceOverSchedule(t *testing.T) {
 		`{"key":"a","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"on","default":{"variant":"on"}}`,
 	)
 	n.now = startMillis + 30*60_000
-	n.mustApply(fsm.PutSchedule{Scope: dev, Schedule: twoLevelSchedule("a")})
-	require.Len(t, n.usersServedOff("a"), 1000)
+	n.mustApply(fsm.PutSchedule{Scope: dev, Schedule: scheduleHalfOffAt10mAllAt20m("a")})
+	require.Len(t, n.usersServedOffOf1000("a"), 1000)
 	n.mustApply(fsm.Kill{Scope: dev, Key: "a"})
-	require.Empty(t, n.usersServedOff("a"))
+	require.Empty(t, n.usersServedOffOf1000("a"))
 	n.mustApply(fsm.Unkill{Scope: dev, Key: "a"})
-	require.Empty(t, n.usersServedOff("a"), "a kill suspends schedules; unkill gives the declaration back and nothing else")
+	require.Empty(t, n.usersServedOffOf1000("a"), "a kill suspends schedules; unkill gives the declaration back and nothing else")
 	n.mustApply(fsm.SwitchSchedule{Scope: dev, Flag: "a", Running: true})
-	require.Len(t, n.usersServedOff("a"), 1000)
+	require.Len(t, n.usersServedOffOf1000("a"), 1000)
 }
 
 func TestSchedule_MustMatchFlag(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(flagServingOn("a", ""))
-	n.requireRejected(model.KindNotFound, fsm.PutSchedule{Scope: dev, Schedule: twoLevelSchedule("none")})
-	other := twoLevelSchedule("a")
+	n.requireRejected(model.KindNotFound, fsm.PutSchedule{Scope: dev, Schedule: scheduleHalfOffAt10mAllAt20m("none")})
+	other := scheduleHalfOffAt10mAllAt20m("a")
 	other.Base, other.Variant = "off", "on"
 	n.requireRejected(model.KindConflict, fsm.PutSchedule{Scope: dev, Schedule: other})
-	other = twoLevelSchedule("a")
+	other = scheduleHalfOffAt10mAllAt20m("a")
 	other.Rule = "none"
 	n.requireRejected(model.KindConflict, fsm.PutSchedule{Scope: dev, Schedule: other})
 	n.requireRejected(model.KindInvalid, fsm.PutSchedule{Scope: dev, Schedule: &model.Schedule{Flag: "a", Variant: "on", Base: "off",
 		Levels: []model.Level{{At: instantAfterMinutes(2)}, {At: instantAfterMinutes(1)}}}})
-	n.mustApply(fsm.PutSchedule{Scope: dev, Schedule: twoLevelSchedule("a")})
+	n.mustApply(fsm.PutSchedule{Scope: dev, Schedule: scheduleHalfOffAt10mAllAt20m("a")})
 	changed := decodeFlag(t, flagServingOn("a", ""))
 	changed.Default = &evaluator.Serve{Variant: "off"}
 	n.requireRejected(model.KindConflict, fsm.PutFlag{Scope: dev, Flag: changed})
@@ -142,62 +142,62 @@ func TestSchedule_MustMatchFlag(t *testing.T) {
 func TestFreeze_DelaysSchedules(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(flagServingOn("a", ""), flagServingOn("b", ""))
-	n.mustApply(fsm.PutSchedule{Scope: dev, Schedule: twoLevelSchedule("a")})
+	n.mustApply(fsm.PutSchedule{Scope: dev, Schedule: scheduleHalfOffAt10mAllAt20m("a")})
 	n.mustApply(fsm.Freeze{Scope: dev, Reason: "audit"})
-	n.requireRejected(model.KindFrozen, fsm.PutSchedule{Scope: dev, Schedule: twoLevelSchedule("b")})
+	n.requireRejected(model.KindFrozen, fsm.PutSchedule{Scope: dev, Schedule: scheduleHalfOffAt10mAllAt20m("b")})
 	n.now = startMillis + 30*60_000
 	require.Error(t, n.advanceSchedule("a").Err)
-	require.Empty(t, n.usersServedOff("a"))
+	require.Empty(t, n.usersServedOffOf1000("a"))
 	n.mustApply(fsm.Unfreeze{Scope: dev})
 	require.NoError(t, n.advanceSchedule("a").Err)
-	require.Len(t, n.usersServedOff("a"), 1000, "what was missed is one move")
+	require.Len(t, n.usersServedOffOf1000("a"), 1000, "what was missed is one move")
 }
 
 func TestSchedule_SurvivesSnapshot(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(flagServingOn("a", ""))
 	n.now = startMillis + 10*60_000
-	n.mustApply(fsm.PutSchedule{Scope: dev, Schedule: twoLevelSchedule("a")})
+	n.mustApply(fsm.PutSchedule{Scope: dev, Schedule: scheduleHalfOffAt10mAllAt20m("a")})
 	loaded := fsm.NewStore()
 	require.NoError(t, loaded.Load(bytes.NewReader(n.saveSnapshot())))
 	requireSameState(t, n.store.State(), loaded.State())
-	require.Equal(t, n.usersServedOff("a"), (&node{t: t, store: loaded}).usersServedOff("a"))
+	require.Equal(t, n.usersServedOffOf1000("a"), (&node{t: t, store: loaded}).usersServedOffOf1000("a"))
 }
 
 func TestDiff_CoversSchedulesOfListedFlags(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(flagServingOn("a", ""), flagServingOn("b", ""))
-	n.mustApply(fsm.PutSchedule{Scope: dev, Schedule: twoLevelSchedule("a")})
-	n.mustApply(fsm.PutSchedule{Scope: dev, Schedule: twoLevelSchedule("b")})
-	content := fsm.Content{Flags: n.env().Content().Flags[:1]}
-	require.Empty(t, fsm.Diff(dev, n.env(), content, false), "unstated schedules stay")
+	n.mustApply(fsm.PutSchedule{Scope: dev, Schedule: scheduleHalfOffAt10mAllAt20m("a")})
+	n.mustApply(fsm.PutSchedule{Scope: dev, Schedule: scheduleHalfOffAt10mAllAt20m("b")})
+	content := fsm.Content{Flags: n.devEnv().Content().Flags[:1]}
+	require.Empty(t, fsm.Diff(dev, n.devEnv(), content, false), "unstated schedules stay")
 	content.StatesSchedules = true
-	require.Equal(t, []fsm.Command{fsm.DropSchedule{Scope: dev, Flag: "a"}}, fsm.Diff(dev, n.env(), content, false))
-	content.Schedules = []*model.Schedule{twoLevelSchedule("a")}
-	require.Empty(t, fsm.Diff(dev, n.env(), content, false))
-	for _, c := range fsm.Diff(dev, n.env(), content, true) {
+	require.Equal(t, []fsm.Command{fsm.DropSchedule{Scope: dev, Flag: "a"}}, fsm.Diff(dev, n.devEnv(), content, false))
+	content.Schedules = []*model.Schedule{scheduleHalfOffAt10mAllAt20m("a")}
+	require.Empty(t, fsm.Diff(dev, n.devEnv(), content, false))
+	for _, c := range fsm.Diff(dev, n.devEnv(), content, true) {
 		n.mustApply(c)
 	}
-	require.Len(t, n.env().Schedules(), 1, "a deleted flag takes its schedule with it")
+	require.Len(t, n.devEnv().Schedules(), 1, "a deleted flag takes its schedule with it")
 }
 
 func TestSchedule_PermanentRunSkipsSuspendedFileSchedule(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(flagServingOn("f", ""))
-	n.mustApply(fsm.PutSchedule{Scope: dev, Schedule: twoLevelSchedule("f")})
+	n.mustApply(fsm.PutSchedule{Scope: dev, Schedule: scheduleHalfOffAt10mAllAt20m("f")})
 	n.mustApply(fsm.Kill{Scope: dev, Key: "f"})
 	id := n.createSchedule(model.Schedule{Flag: "f", Action: model.ActionValue, Variant: "off", Start: instantAfterMinutes(5), Land: true})
-	n.advanceScheduleAt(5, "f", id)
-	_, due := n.env().NextSchedule()
+	n.advanceScheduleAtMinute(5, "f", id)
+	_, due := n.devEnv().NextSchedule()
 	require.False(t, due, "the run is not proposed again")
-	f, _ := n.env().Flag("f")
+	f, _ := n.devEnv().Flag("f")
 	require.Equal(t, "on", f.Flag().Default.Variant)
 }
 
 func TestSchedule_RejectsUnknownVariant(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(flagServingOn("a", ""))
-	s := twoLevelSchedule("a")
+	s := scheduleHalfOffAt10mAllAt20m("a")
 	s.Variant = "blue"
 	require.Contains(t, n.requireRejected(model.KindConflict, fsm.PutSchedule{Scope: dev, Schedule: s}).Detail,
 		`"blue", which the flag does not have`)

@@ -10,8 +10,8 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-// nodeWithTeamApproval returns a node with team approval, in which payments owns the segment vip and the flag f.
-func nodeWithTeamApproval(t *testing.T, flags ...string) *node {
+// teamApprovalNodeWithPaymentsFAndVIP returns a node with team approval, in which payments owns the segment vip and the flag f.
+func teamApprovalNodeWithPaymentsFAndVIP(t *testing.T, flags ...string) *node {
 	n := newNode(t)
 	n.mustApply(putSegmentCommand(t, ownedBy("payments", segmentJSON("vip"))))
 	n.putFlags(append(flags, ownedBy("payments", flagServingOff("f")))...)
@@ -28,7 +28,7 @@ func (n *node) notifiedOwners() []string {
 }
 
 func TestTeamApproval_CoversRings(t *testing.T) {
-	n := nodeWithTeamApproval(t, ownedBy("search", flagServingOff("rank")))
+	n := teamApprovalNodeWithPaymentsFAndVIP(t, ownedBy("search", flagServingOff("rank")))
 	n.mustApply(ringRolloutCommand(t, dev, "rank", "vip"))
 	require.Contains(t, n.requireRejected(model.KindProtected, addToVIP).Detail, `flag "rank" (owner search) uses segment "vip"`)
 	id := n.openChangeAsUser("ann", dev, changeRequestCommand(addToVIP))
@@ -40,11 +40,11 @@ func TestTeamApproval_CoversRings(t *testing.T) {
 
 func TestTeamApproval_DoesNotShrinkWithTheAuthor(t *testing.T) {
 	definitions := map[string]string{
-		"owned": ownedBy("search", flagUsingSegments("rank", "vip")), "without an owner": flagUsingSegments("rank", "vip"),
+		"owned": ownedBy("search", flagServingOffToSegments("rank", "vip")), "without an owner": flagServingOffToSegments("rank", "vip"),
 	}
 	for name, flag := range definitions {
 		t.Run(name, func(t *testing.T) {
-			n := nodeWithTeamApproval(t, flag)
+			n := teamApprovalNodeWithPaymentsFAndVIP(t, flag)
 			colleague, editor := n.createScopedToken("colleague", model.RoleEditor, "key:*"),
 				n.createScopedToken("editor", model.RoleEditor, "owner:payments")
 			id := n.openChangeAs(colleague, dev, changeRequestCommand(fsm.SetEnabled{Scope: dev, Key: "f"}))
@@ -55,13 +55,13 @@ func TestTeamApproval_DoesNotShrinkWithTheAuthor(t *testing.T) {
 			require.Contains(t, n.requireRejected(model.KindState, changeTransition(dev, id, fsm.ChangeActionApply)).Detail, `flag "rank"`)
 		})
 	}
-	n := nodeWithTeamApproval(t, ownedBy("search", flagUsingSegments("rank", "vip")))
+	n := teamApprovalNodeWithPaymentsFAndVIP(t, ownedBy("search", flagServingOffToSegments("rank", "vip")))
 	n.requireProposalRejected(model.KindProtected,
 		n.proposalFrom(n.createScopedToken("both", model.RoleEditor, "owner:payments", "owner:search"), addToVIP))
 }
 
 func TestTeamApproval_FollowsTheEffect(t *testing.T) {
-	n := nodeWithTeamApproval(t, ownedBy("search", flagUsingSegments("rank", "vip")))
+	n := teamApprovalNodeWithPaymentsFAndVIP(t, ownedBy("search", flagServingOffToSegments("rank", "vip")))
 	described := func(text string) fsm.Command {
 		return putSegmentCommand(t, `{"description":"`+text+`",`+ownedBy("payments", segmentJSON("vip"))[1:])
 	}
@@ -73,10 +73,10 @@ func TestTeamApproval_FollowsTheEffect(t *testing.T) {
 }
 
 func TestTeamApproval_FollowsReferencesThatPromotionAdds(t *testing.T) {
-	n := nodeWithTeamApproval(t, ownedBy("search", flagServingOff("rank")))
+	n := teamApprovalNodeWithPaymentsFAndVIP(t, ownedBy("search", flagServingOff("rank")))
 	n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{TeamApproval: new(true), AllowFrom: &[]string{"staging"}}})
 	n.mustApply(fsm.PutSegment{Scope: staging, Segment: &evaluator.Segment{Key: "vip", Owner: "payments", Include: []string{"added"}}})
-	n.putFlagsIn(staging, ownedBy("search", flagUsingSegments("rank", "vip")))
+	n.putFlagsIn(staging, ownedBy("search", flagServingOffToSegments("rank", "vip")))
 	id := n.openChangeAsUser("ann", dev, promotionCommand(staging, dev, fsm.PromotionSelective, "rank"))
 	n.mustApply(changeTransition(dev, id, fsm.ChangeActionValidate))
 	require.Contains(t, n.requireRejected(model.KindState, changeTransition(dev, id, fsm.ChangeActionApply)).Detail,
@@ -84,7 +84,11 @@ func TestTeamApproval_FollowsReferencesThatPromotionAdds(t *testing.T) {
 }
 
 func TestOwnersOf_IncludesAffectedTeams(t *testing.T) {
-	n := nodeWithTeamApproval(t, ownedBy("search", flagUsingSegments("rank", "vip")), ownedBy("ads", flagServingOff("banner")))
+	n := teamApprovalNodeWithPaymentsFAndVIP(
+		t,
+		ownedBy("search", flagServingOffToSegments("rank", "vip")),
+		ownedBy("ads", flagServingOff("banner")),
+	)
 	both := []string{"payments", "search"}
 	id := n.openChangeAsUser("ann", dev, changeRequestCommand(addToVIP))
 	require.Equal(t, both, n.notifiedOwners())

@@ -52,24 +52,24 @@ func changeRequestCommand(commands ...fsm.Command) fsm.OpenChange {
 func addSampleScopes(n *node) {
 	n.mustApply(putSegmentCommand(n.t, ownedBy("payments", segmentJSON("pay.vip"))))
 	editor := n.createScopedToken("payeditor", model.RoleEditor, "owner:payments", "key:pay.*")
-	n.mustApplyAs(editor, putFlagCommand(n.t, ownedBy("payments", flagUsingSegments("pay.fee", "pay.vip"))))
+	n.mustApplyAs(editor, putFlagCommand(n.t, ownedBy("payments", flagServingOffToSegments("pay.fee", "pay.vip"))))
 	n.requireDenied(editor, putFlagCommand(n.t, flagServingOn("elsewhere", "")))
 	n.mustApplyAs(editor, promotionCommand(dev, staging, fsm.PromotionPattern, "pay.*"))
 	n.mustApply(fsm.SetPolicy{Scope: model.Scope{Tenant: "acme", Environment: "qa"}, Policy: model.Policy{Approvers: &[]string{"pay"},
 		ApproverScopes: &map[string]model.Selector{"pay": {"owner:payments"}}, TeamApproval: new(true)}})
-	user := signInCommand("payuser", model.RoleViewer)
+	user := signInWithRoleAndDevEditor("payuser", model.RoleViewer)
 	user.ScopedRoles = []model.ScopedRole{{Role: model.RoleOperator, Scope: model.Selector{"owner:payments"}}}
 	require.NoError(n.t, n.signIn(user))
 }
 
 // Each write is denied to an admin of another team, and then succeeds for an admin of the owning team.
 func TestScope_LimitsEveryWrite(t *testing.T) {
-	startPlan := func(n *node) string { return n.startRollout(planWithSteps(t, `[{"setWeight":10},{"hold":"1h"}]`)) }
+	startPlan := func(n *node) string { return n.startRollout(planForFlagF(t, `[{"setWeight":10},{"hold":"1h"}]`)) }
 	only := func(c fsm.Command) func(*node) fsm.Command { return func(*node) fsm.Command { return c } }
 	after := func(first, c fsm.Command) func(*node) fsm.Command {
 		return func(n *node) fsm.Command { n.mustApply(first); return c }
 	}
-	disable, schedule := fsm.SetEnabled{Scope: dev, Key: "f"}, fsm.PutSchedule{Scope: dev, Schedule: twoLevelSchedule("g")}
+	disable, schedule := fsm.SetEnabled{Scope: dev, Key: "f"}, fsm.PutSchedule{Scope: dev, Schedule: scheduleHalfOffAt10mAllAt20m("g")}
 	experiment, route := fsm.PutExperiment{Scope: dev, Plan: colorExperimentPlan()}, fsm.PutRoute{Scope: dev, Plan: shopRoutePlan()}
 	freeze := fsm.Freeze{Scope: dev, Of: model.OfFlag, Flag: "f", Reason: "r"}
 	for name, build := range map[string]func(*node) fsm.Command{
@@ -89,28 +89,28 @@ func TestScope_LimitsEveryWrite(t *testing.T) {
 		"batch":          only(devBatch(disable)),
 		"request":        only(changeRequestCommand(disable)),
 		"schedule":       only(schedule),
-		"start rollout":  only(fsm.StartRollout{Scope: dev, Plan: planWithSteps(t, `[{"setWeight":10},{"hold":"1h"}]`)}),
+		"start rollout":  only(fsm.StartRollout{Scope: dev, Plan: planForFlagF(t, `[{"setWeight":10},{"hold":"1h"}]`)}),
 		"pause rollout":  func(n *node) fsm.Command { return rolloutTransition(startPlan(n), model.RolloutActionPause) },
 		"abort rollout":  func(n *node) fsm.Command { return rolloutTransition(startPlan(n), model.RolloutActionAbort) },
 		"experiment":     only(experiment),
-		"start test":     after(experiment, experimentTransition(model.ExperimentStart)),
+		"start test":     after(experiment, colorExperimentTransition(model.ExperimentStart)),
 		"delete test":    after(experiment, fsm.DeleteExperiment{Scope: dev, Key: "colours"}),
 		"route":          only(route),
 		"delete route":   after(route, fsm.DeleteRoute{Scope: dev, Key: "shop"}),
 		"promotion":      only(promotionCommand(dev, staging, fsm.PromotionSelective, "f")),
 		"trigger":        only(fsm.CreateToken{ID: tokenID("t"), Digest: tokenDigest("t"), Grant: triggerGrant(model.TriggerKill, "f")}),
 		"restore deleted": func(n *node) fsm.Command {
-			f, _ := n.env().Flag("f")
+			f, _ := n.devEnv().Flag("f")
 			n.mustApply(fsm.DeleteFlag{Scope: dev, Key: "f"})
 			return fsm.Restore{Scope: dev, Object: model.ObjectFlag, Key: "f", Revision: f.Revision}
 		},
 		"cancel guard": func(n *node) fsm.Command {
 			n.mustApply(guardTemplateCommand(dev, "standard", globalMetric("errors")))
-			return fsm.EndGuard{Scope: dev, ID: n.applyGuarded(fsm.DeleteFlag{Scope: dev, Key: "f"}), Cancel: true}
+			return fsm.EndGuard{Scope: dev, ID: n.applyWithOneMinuteGuard(fsm.DeleteFlag{Scope: dev, Key: "f"}), Cancel: true}
 		},
 		"cancel guard of a schedule": func(n *node) fsm.Command {
 			n.mustApply(guardTemplateCommand(dev, "standard", globalMetric("errors")))
-			return fsm.EndGuard{Scope: dev, ID: n.applyGuarded(devBatch(schedule)), Cancel: true}
+			return fsm.EndGuard{Scope: dev, ID: n.applyWithOneMinuteGuard(devBatch(schedule)), Cancel: true}
 		},
 		"apply request": func(n *node) fsm.Command {
 			return changeTransition(dev, n.openChangeAsUser("ann", dev, changeRequestCommand(disable)), fsm.ChangeActionApply)
@@ -133,7 +133,7 @@ func TestScope_LimitsEveryWrite(t *testing.T) {
 			}
 		},
 		"roll back promotion": func(n *node) fsm.Command {
-			return changeTransition(staging, n.runPromotion(promotionCommand(dev, staging, fsm.PromotionSelective, "f")),
+			return changeTransition(staging, n.openApproveAndApplyPromotion(promotionCommand(dev, staging, fsm.PromotionSelective, "f")),
 				fsm.ChangeActionRollback)
 		},
 	} {
@@ -142,8 +142,8 @@ func TestScope_LimitsEveryWrite(t *testing.T) {
 			n.putFlags(ownedBy("payments", flagServingOff("f")), ownedBy("payments", flagServingOn("g", "")),
 				ownedBy("payments", flagServingRed("button")))
 			n.mustApply(putSegmentCommand(t, ownedBy("payments", segmentJSON("vip"))))
-			n.mustApply(putMetricCommand("sales"))
-			n.mustApply(putMetricCommand("errors"))
+			n.mustApply(putRateMetricCommand("sales"))
+			n.mustApply(putRateMetricCommand("errors"))
 			c := build(n)
 			detail := n.requireDenied(n.createScopedToken("search", model.RoleAdmin, "owner:search", "key:shared"), c)
 			require.Contains(t, detail, "(owner payments)")
@@ -178,7 +178,7 @@ func TestScope_OwnerChangeNeedsBothSides(t *testing.T) {
 func TestScope_StagedWritesAndLongSegments(t *testing.T) {
 	n := newNode(t)
 	commit := func(a model.Actor, name string) error {
-		parts, err := fsm.PartsUnder(fsm.StateVersion, bigBatch(t), name)
+		parts, err := fsm.PartsUnder(fsm.StateVersion, batchOf601FlagsAndBetaSegment(t), name)
 		require.NoError(t, err)
 		require.Greater(t, len(parts), 1)
 		for _, part := range parts {
@@ -194,7 +194,7 @@ func TestScope_StagedWritesAndLongSegments(t *testing.T) {
 		`flag "flag-100"`)
 	require.NoError(t, commit(n.createScopedToken("wide", model.RoleEditor, "key:flag-*", "key:beta", "key:last"), "two"))
 
-	record, _ := n.env().Segment("beta")
+	record, _ := n.devEnv().Segment("beta")
 	beta := record.Segment()
 	beta.Owner = "payments"
 	n.mustApply(fsm.PutSegment{Scope: dev, Segment: beta})
@@ -204,7 +204,7 @@ func TestScope_StagedWritesAndLongSegments(t *testing.T) {
 		n.mustApplyAs(payments, fsm.EditMembers{Scope: dev, Key: "beta", Add: []string{fmt.Sprint("new-", i)}})
 	}
 	require.Contains(t, n.requireDenied(search, fsm.EditMembers{Scope: dev, Key: "beta", Add: []string{"x"}}), "(owner payments)")
-	served, _, _ := n.env().Snapshot().Segment("beta")
+	served, _, _ := n.devEnv().Snapshot().Segment("beta")
 	require.NotContains(t, string(served.Record()), "owner", "subscribers of earlier releases reject unknown fields")
 	requireSameStateWhenPrepared(t, n)
 	requireSameStateAfterReload(t, n)
@@ -213,9 +213,9 @@ func TestScope_StagedWritesAndLongSegments(t *testing.T) {
 func TestScope_TemplatesAndMetricsMatchByKey(t *testing.T) {
 	n := newNode(t)
 	editor := n.createScopedToken("editor", model.RoleEditor, "owner:payments", "key:pay.*")
-	n.mustApplyAs(editor, putMetricCommand("pay.sales"))
+	n.mustApplyAs(editor, putRateMetricCommand("pay.sales"))
 	n.mustApplyAs(editor, putTemplateCommand(t, "pay.canary", false))
-	require.Contains(t, n.requireDenied(editor, putMetricCommand("sales")), "only a key: term")
+	require.Contains(t, n.requireDenied(editor, putRateMetricCommand("sales")), "only a key: term")
 	require.Contains(t, n.requireDenied(editor, putTemplateCommand(t, "canary", false)), "only a key: term")
 	require.Contains(t, n.requireDenied(editor, putTemplateCommand(t, "pay.canary", true)), "affects all teams")
 	n.mustApply(putTemplateCommand(t, "pay.canary", true))
@@ -259,16 +259,16 @@ func TestScope_AdminCannotEscape(t *testing.T) {
 	})
 	n.putFlags(ownedBy("search", flagServingOff("f")))
 	trigger, _ := n.store.State().Token(tokenID("alarm"))
-	n.fireTrigger(trigger.Actor("", ""), newAlert("a", startMillis))
-	require.False(t, model.Killed(n.env().Overrides("f")), "another team has taken it over")
-	require.True(t, model.Killed(n.env().Overrides("g")))
+	n.fireTrigger(trigger.Actor("", ""), alertStartingAt("a", startMillis))
+	require.False(t, model.Killed(n.devEnv().Overrides("f")), "another team has taken it over")
+	require.True(t, model.Killed(n.devEnv().Overrides("g")))
 	n.mustApplyAs(admin, fsm.RevokeToken{Tenant: dev.Tenant, ID: trigger.ID})
 }
 
 func TestScope_SignInRolesDoNotMix(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(ownedBy("payments", flagServingOff("pay")), ownedBy("search", flagServingOff("rank")), flagServingOff("other"))
-	in := signInCommand("ann", model.RoleViewer)
+	in := signInWithRoleAndDevEditor("ann", model.RoleViewer)
 	in.Roles, in.ScopedRoles = map[string]model.Role{"staging": model.RoleEditor}, []model.ScopedRole{
 		{Role: model.RoleEditor, Scope: model.Selector{"owner:search"}},
 		{Role: model.RoleAdmin, Environments: []string{"dev"}, Scope: model.Selector{"owner:payments"}}}
@@ -295,7 +295,7 @@ func TestScope_SignInRolesDoNotMix(t *testing.T) {
 	}
 	require.ErrorContains(t, emergency("rank"), "outside your scope (owner:payments)")
 	require.NoError(t, emergency("pay"))
-	review := changeTransition(dev, n.env().Changes()[0].ID, fsm.ChangeActionApprove)
+	review := changeTransition(dev, n.devEnv().Changes()[0].ID, fsm.ChangeActionApprove)
 	n.requireDenied(n.createScopedToken("search", model.RoleApprover, "owner:search"), review)
 	n.mustApplyAs(n.createScopedToken("payments", model.RoleApprover, "owner:payments"), review)
 	requireSameStateAfterReload(t, n)
@@ -307,12 +307,12 @@ func TestScope_AuthorIsCheckedAgainWhenDue(t *testing.T) {
 	editor := n.createScopedToken("editor", model.RoleEditor, "owner:payments")
 	id := n.openChangeAs(editor, dev, changeRequestCommand(fsm.PutRoute{Scope: dev, Plan: shopRoutePlan()}))
 	waiting := n.openChangeAs(editor, dev, changeRequestCommand(fsm.PutRoute{Scope: dev, Plan: shopRoutePlan()}))
-	n.mustApplyAs(editor, scheduleChangeCommand(n, dev, id, 1000))
+	n.mustApplyAs(editor, scheduleChangeInMillisCommand(n, dev, id, 1000))
 	n.putFlags(ownedBy("search", flagServingRed("button")))
 	n.now += 1000
 	require.NoError(t, n.runDueChange(dev, id).Err)
-	require.Equal(t, fsm.ChangeFailed, n.change(dev, id).Status)
-	require.Contains(t, n.change(dev, id).Cause, "outside your scope")
+	require.Equal(t, fsm.ChangeFailed, n.changeRequest(dev, id).Status)
+	require.Contains(t, n.changeRequest(dev, id).Cause, "outside your scope")
 	require.Contains(t, n.requireRejected(model.KindDenied, changeTransition(dev, waiting, fsm.ChangeActionApply)).Detail,
 		"its author no longer has the permission")
 	n.mustApplyAs(editor, changeTransition(dev, waiting, fsm.ChangeActionCancel))
@@ -327,7 +327,7 @@ func TestScope_NarrowsPromotion(t *testing.T) {
 	editor := n.createScopedToken("editor", model.RoleEditor, "owner:payments")
 	id := n.openChangeAs(editor, staging, promotionCommand(dev, staging, fsm.PromotionFull))
 	n.mustApplyAs(editor, changeTransition(staging, id, fsm.ChangeActionValidate))
-	v := n.change(staging, id).Promotion.Validation
+	v := n.changeRequest(staging, id).Promotion.Validation
 	require.Equal(t, []int{1, 0, 0}, []int{v.Added, v.Modified, v.Removed})
 	require.Contains(t, v.Findings[0].Message, "flag/disputed, flag/old, flag/rank")
 	n.mustApplyAs(n.createScopedToken("approver", model.RoleApprover, "key:pay"), changeTransition(staging, id, fsm.ChangeActionApprove))
@@ -352,7 +352,7 @@ func TestApproverScopes_EachItemNeedsItsApprovers(t *testing.T) {
 	one := n.openChangeAsUser("ann", dev, changeRequestCommand(fsm.SetEnabled{Scope: dev, Key: "f"}))
 	require.Contains(t, n.requireDenied(find, changeTransition(dev, one, fsm.ChangeActionApprove)), "(owner:search)")
 
-	rollout := n.startRollout(planWithGates(t, `{"name":"sign-off","policy":{}}`))
+	rollout := n.startRollout(planForFWithGates(t, `{"name":"sign-off","policy":{}}`))
 	require.ErrorContains(t, n.approveRolloutAs(find, rollout), "no gate of this step accepts your approval")
 	require.NoError(t, n.approveRolloutAs(pay, rollout))
 	n.transitionRollout(rollout, model.RolloutActionAbort)
@@ -360,32 +360,32 @@ func TestApproverScopes_EachItemNeedsItsApprovers(t *testing.T) {
 	both := n.openChangeAsUser("ann", dev,
 		changeRequestCommand(fsm.SetEnabled{Scope: dev, Key: "f"}, fsm.SetEnabled{Scope: dev, Key: "rank"}))
 	n.mustApplyAs(pay, changeTransition(dev, both, fsm.ChangeActionApprove))
-	require.Equal(t, fsm.ChangePending, n.change(dev, both).Status)
+	require.Equal(t, fsm.ChangePending, n.changeRequest(dev, both).Status)
 	require.Equal(t, []model.Kind{model.KindState}, n.blockerKinds(dev, both))
 	require.Contains(t, n.requireRejected(model.KindState, changeTransition(dev, both, fsm.ChangeActionApply)).Detail,
 		`flag "rank" (owner search) has 0 of 1 approvals`)
 	n.mustApplyAs(find, changeTransition(dev, both, fsm.ChangeActionApprove))
-	require.Equal(t, fsm.ChangeApproved, n.change(dev, both).Status)
+	require.Equal(t, fsm.ChangeApproved, n.changeRequest(dev, both).Status)
 	n.mustApply(changeTransition(dev, both, fsm.ChangeActionApply))
 }
 
 func TestTeamApproval_NeedsEachTeamThatUsesTheItem(t *testing.T) {
 	n := newNode(t)
 	n.mustApply(putSegmentCommand(t, ownedBy("payments", segmentJSON("vip"))))
-	n.putFlags(ownedBy("payments", flagUsingSegments("f", "vip")), ownedBy("search", flagWithPrerequisites("rank", "f")),
-		ownedBy("ads", flagUsingSegments("banner", "vip")),
-		ownedBy("payments", flagServingOff("alone")), ownedBy("gone", flagUsingSegments("old", "vip")))
+	n.putFlags(ownedBy("payments", flagServingOffToSegments("f", "vip")), ownedBy("search", flagWithPrerequisites("rank", "f")),
+		ownedBy("ads", flagServingOffToSegments("banner", "vip")),
+		ownedBy("payments", flagServingOff("alone")), ownedBy("gone", flagServingOffToSegments("old", "vip")))
 	n.mustApply(fsm.SetArchived{Scope: dev, Key: "old", Archived: true})
 	editor := n.createScopedToken("editor", model.RoleOperator, "owner:payments")
 	require.Equal(t, map[string][]string{"ads": {"banner"}, "search": {"rank"}},
-		n.store.State().OtherTeams(n.env(), editor, model.ObjectSegment, "vip"))
+		n.store.State().OtherTeams(n.devEnv(), editor, model.ObjectSegment, "vip"))
 	n.mustApplyAs(editor, fsm.EditMembers{Scope: dev, Key: "vip", Add: []string{"before the policy"}})
 
 	n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{TeamApproval: new(true)}})
-	edit, rollout := fsm.EditMembers{Scope: dev, Key: "vip", Add: []string{"x"}}, planWithSteps(t, `[{"setWeight":10},{"hold":"1h"}]`)
+	edit, rollout := fsm.EditMembers{Scope: dev, Key: "vip", Add: []string{"x"}}, planForFlagF(t, `[{"setWeight":10},{"hold":"1h"}]`)
 	rollout.Target.Variant = "off"
 	for _, c := range []fsm.Command{
-		edit, devBatch(edit), fsm.SetEnabled{Scope: dev, Key: "f"}, fsm.PutSchedule{Scope: dev, Schedule: twoLevelSchedule("f")},
+		edit, devBatch(edit), fsm.SetEnabled{Scope: dev, Key: "f"}, fsm.PutSchedule{Scope: dev, Schedule: scheduleHalfOffAt10mAllAt20m("f")},
 		fsm.StartRollout{Scope: dev, Plan: rollout},
 	} {
 		require.Contains(t, n.requireProposalRejected(model.KindProtected, n.proposalFrom(editor, c)).Detail,
@@ -403,10 +403,10 @@ func TestTeamApproval_NeedsEachTeamThatUsesTheItem(t *testing.T) {
 	require.Contains(t, n.requireProposalRejected(model.KindState, n.proposalFrom(editor, apply)).Detail,
 		`flag "banner" (owner ads) uses segment "vip"`)
 	n.mustApplyAs(n.createToken("ads", model.Grant{Role: model.RoleApprover, Groups: []string{"ads"}}), approve)
-	require.Equal(t, fsm.ChangePending, n.change(dev, id).Status)
+	require.Equal(t, fsm.ChangePending, n.changeRequest(dev, id).Status)
 	search := n.createScopedToken("search", model.RoleApprover, "owner:search")
 	n.mustApplyAs(search, approve)
-	require.Equal(t, fsm.ChangeApproved, n.change(dev, id).Status)
+	require.Equal(t, fsm.ChangeApproved, n.changeRequest(dev, id).Status)
 
 	n.mustApply(fsm.RevokeToken{Tenant: dev.Tenant, ID: search.Token})
 	require.Contains(t, n.requireProposalRejected(model.KindState, n.proposalFrom(editor, apply)).Detail, "(owner search)")
@@ -417,7 +417,7 @@ func TestTeamApproval_NeedsEachTeamThatUsesTheItem(t *testing.T) {
 func TestScope_NeedsStateVersion4(t *testing.T) {
 	n := nodeAtOldestVersion(t)
 	n.raiseStateVersion(3)
-	user := signInCommand("ann", model.RoleViewer)
+	user := signInWithRoleAndDevEditor("ann", model.RoleViewer)
 	user.ScopedRoles = []model.ScopedRole{{Role: model.RoleEditor, Scope: model.Selector{"owner:a"}}}
 	for _, c := range []fsm.Command{
 		user, devBatch(putSegmentCommand(t, `{"key":"s","owner":"a"}`)),

@@ -16,7 +16,7 @@ import (
 
 func staffMembers(n *node) []string {
 	n.t.Helper()
-	r, ok := n.env().Segment("staff")
+	r, ok := n.devEnv().Segment("staff")
 	require.True(n.t, ok)
 	return r.Segment().Include
 }
@@ -32,9 +32,9 @@ func TestEditMembers_AddsAndRemovesKeys(t *testing.T) {
 	})
 	n.mustApply(edit([]string{"cid", "ann", "cid", "dan"}, []string{"bob"}))
 	require.Equal(t, []string{"ann", "cid", "dan"}, staffMembers(n))
-	before := n.env().Revision()
+	before := n.devEnv().Revision()
 	n.mustApply(edit([]string{"ann"}, []string{"nobody"}))
-	require.Equal(t, before, n.env().Revision(), "nothing changed")
+	require.Equal(t, before, n.devEnv().Revision(), "nothing changed")
 	require.Contains(t, n.requireRejected(model.KindInvalid, edit([]string{"eve"}, nil)).Error(), "both lists")
 	for _, wrong := range []fsm.EditMembers{edit(nil, nil), edit([]string{"x"}, []string{"x"}), edit([]string{"y", "x"}, []string{"x"}),
 		edit([]string{"x"}, []string{"y", "x"}), edit([]string{""}, nil)} {
@@ -90,21 +90,21 @@ func TestEditMembers_LongListMatchesShortList(t *testing.T) {
 					edit.Remove = append(edit.Remove, key)
 				}
 			}
-			before := n.env().Revision()
+			before := n.devEnv().Revision()
 			changed := n.mustApply(edit).Changed
 			want = edit.On(want)
-			stored, _ := n.env().Segment("staff")
+			stored, _ := n.devEnv().Segment("staff")
 			require.Equal(t, string(want.Canonical()), string(stored.Record))
 			compiled, err := evaluator.CompileSegment(want)
 			require.NoError(t, err)
-			served, _, _ := n.env().Snapshot().Segment("staff")
+			served, _, _ := n.devEnv().Snapshot().Segment("staff")
 			require.Equal(t, string(compiled.Record()), string(served.Record()))
 			require.Equal(t, compiled.Included(), served.Included())
 			_, edited := served.EditSince(before)
 			require.True(t, edited || !changed)
 			for _, key := range keys {
 				context := evaluator.NewContext(key)
-				require.Equal(t, fmt.Sprint(slices.Contains(want.Include, key)), n.env().Snapshot().Evaluate("in", context).Variant, key)
+				require.Equal(t, fmt.Sprint(slices.Contains(want.Include, key)), n.devEnv().Snapshot().Evaluate("in", context).Variant, key)
 			}
 		}
 		for _, wrong := range append([]string{"", fmt.Sprintf("%513d", 1)}, want.Exclude...) {
@@ -116,14 +116,14 @@ func TestEditMembers_LongListMatchesShortList(t *testing.T) {
 				fsm.EditMembers{Key: "staff", Add: []string{"y"}},
 			},
 		})
-		served, _, _ := n.env().Snapshot().Segment("staff")
+		served, _, _ := n.devEnv().Snapshot().Segment("staff")
 		require.Contains(t, string(served.Record()), `"x","y"]`)
 		require.NoError(t, fsm.NewStore().Load(bytes.NewReader(n.saveSnapshot())), "the hashes follow from the records")
 	}
 }
 
-// nodeWithStaffSegment returns a node with a segment of the given size.
-func nodeWithStaffSegment(t *testing.T, keys int) (*node, *evaluator.Segment) {
+// nodeWithStaffSegmentOfSize returns a node with a segment of the given size.
+func nodeWithStaffSegmentOfSize(t *testing.T, keys int) (*node, *evaluator.Segment) {
 	t.Helper()
 	n, s := newNode(t), &evaluator.Segment{Key: "staff"}
 	for i := range keys {
@@ -142,7 +142,7 @@ func swapMemberCommand(i int) fsm.EditMembers {
 }
 
 func TestWholeRecord_RebuildsEveryVersionFromDeltas(t *testing.T) {
-	n, want := nodeWithStaffSegment(t, 15_000)
+	n, want := nodeWithStaffSegmentOfSize(t, 15_000)
 	rows, whole := slices.Clone(n.store.State().NewEvents()), 0 // newest first
 	restarted := fsm.NewStore()
 	for i := range 1100 {
@@ -173,7 +173,7 @@ func TestWholeRecord_RebuildsEveryVersionFromDeltas(t *testing.T) {
 }
 
 func TestEditMembers_ComparesByContent(t *testing.T) {
-	n, want := nodeWithStaffSegment(t, 1100)
+	n, want := nodeWithStaffSegmentOfSize(t, 1100)
 	stored := func(scope model.Scope) []byte {
 		t.Helper()
 		require.NoError(t, fsm.NewStore().Load(bytes.NewReader(n.saveSnapshot())))
@@ -184,26 +184,32 @@ func TestEditMembers_ComparesByContent(t *testing.T) {
 		want = swapMemberCommand(i).On(want)
 		versions[n.mustApply(swapMemberCommand(i)).Revision] = want.Canonical()
 	}
-	history := n.env().History(model.ObjectSegment, "staff")
+	history := n.devEnv().History(model.ObjectSegment, "staff")
 	require.Len(t, history, 20)
 	for _, v := range history {
-		then, _, _ := n.env().At(model.ObjectSegment, "staff", v.Revision)
+		then, _, _ := n.devEnv().At(model.ObjectSegment, "staff", v.Revision)
 		require.Equal(t, versions[v.Revision], v.Record)
 		require.Equal(t, versions[v.Revision], then.Record)
 	}
-	require.Empty(t, fsm.Diff(dev, n.env(), fsm.Content{Segments: []*evaluator.Segment{want}}, true))
+	require.Empty(t, fsm.Diff(dev, n.devEnv(), fsm.Content{Segments: []*evaluator.Segment{want}}, true))
 	require.False(t, n.mustApply(fsm.PutSegment{Scope: dev, Segment: want}).Changed)
 
-	n.runPromotion(promotionCommand(dev, staging, fsm.PromotionFull))
+	n.openApproveAndApplyPromotion(promotionCommand(dev, staging, fsm.PromotionFull))
 	require.Equal(t, want.Canonical(), stored(staging))
-	require.Equal(t, n.env().DeclaredHash(), n.envAt(staging).DeclaredHash())
-	require.Empty(t, fsm.Compare(n.env(), n.envAt(staging)).Entries)
+	require.Equal(t, n.devEnv().DeclaredHash(), n.envAt(staging).DeclaredHash())
+	require.Empty(t, fsm.Compare(n.devEnv(), n.envAt(staging)).Entries)
 
 	tester := fsm.EditMembers{Scope: staging, Key: "staff", Add: []string{"tester"}}
 	n.mustApply(tester)
-	differs := fsm.Compare(n.env(), n.envAt(staging)).Entries[0]
+	differs := fsm.Compare(n.devEnv(), n.envAt(staging)).Entries[0]
 	require.Equal(t, [][]byte{want.Canonical(), tester.On(want).Canonical()}, [][]byte{differs.Source, differs.Target})
-	n.mustApply(changeTransition(staging, n.runPromotion(promotionCommand(dev, staging, fsm.PromotionFull)), fsm.ChangeActionRollback))
+	n.mustApply(
+		changeTransition(
+			staging,
+			n.openApproveAndApplyPromotion(promotionCommand(dev, staging, fsm.PromotionFull)),
+			fsm.ChangeActionRollback,
+		),
+	)
 	require.Equal(t, tester.On(want).Canonical(), stored(staging))
 
 	n.mustApply(fsm.DeleteSegment{Scope: dev, Key: "staff"})

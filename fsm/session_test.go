@@ -32,7 +32,7 @@ func (n *node) addSampleSessions() {
 	require.NoError(n.t, n.apply(n.proposalFrom(ann, page)).Err)
 	require.NoError(n.t, n.apply(n.proposalFrom(ann, openSessionCommand(ann, "other"))).Err)
 	require.NoError(n.t, n.apply(n.proposalFrom(ann, closeSessionCommand(ann, "other"))).Err)
-	require.NoError(n.t, n.signIn(signInCommand("pat", model.RoleViewer)))
+	require.NoError(n.t, n.signIn(signInWithRoleAndDevEditor("pat", model.RoleViewer)))
 }
 
 func (n *node) sessionNames(a model.Actor) (names []string) {

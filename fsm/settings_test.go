@@ -21,7 +21,7 @@ func TestSettingsHash_RejectsOutdatedWrites(t *testing.T) {
 		},
 	}
 	for _, write := range writes {
-		read := n.store.State().SettingsHash(n.env())
+		read := n.store.State().SettingsHash(n.devEnv())
 		n.putFlags(flagServingOn("flag-"+read[:8], ""))
 		require.True(t, n.mustApply(write(read)).Changed, "a flag does not change the hash")
 		n.requireRejected(model.KindConflict, write(read))

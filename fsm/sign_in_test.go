@@ -11,8 +11,8 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-// signInCommand returns the sign-in of a user with the given role, who is also an editor in dev.
-func signInCommand(name string, role model.Role) fsm.SignIn {
+// signInWithRoleAndDevEditor returns the sign-in of a user with the given role, who is also an editor in dev.
+func signInWithRoleAndDevEditor(name string, role model.Role) fsm.SignIn {
 	return fsm.SignIn{
 		ID: tokenID(name), Digest: tokenDigest(name), Issuer: "https://login.example.com", Subject: "subject of " + name, For: hourMillis,
 		Grant:   model.Grant{Tenant: dev.Tenant, Kind: model.TokenAdmin, Owner: name, Role: role},
@@ -27,7 +27,7 @@ func (n *node) signIn(c fsm.SignIn) error {
 
 func TestSignIn_ReusesOneTokenPerUser(t *testing.T) {
 	n := newNode(t)
-	require.NoError(t, n.signIn(signInCommand("ann", model.RoleViewer)))
+	require.NoError(t, n.signIn(signInWithRoleAndDevEditor("ann", model.RoleViewer)))
 	ann, _ := n.store.State().Token(tokenID("ann"))
 	in := func(environment string) error {
 		return ann.Allows("flag.put", model.Target{Tenant: dev.Tenant, Environment: environment})
@@ -35,7 +35,7 @@ func TestSignIn_ReusesOneTokenPerUser(t *testing.T) {
 	require.NoError(t, in("dev"))
 	require.ErrorContains(t, in("production"), "has the role viewer; this needs editor")
 
-	later := signInCommand("ann", model.RoleOperator)
+	later := signInWithRoleAndDevEditor("ann", model.RoleOperator)
 	later.Roles, later.Session.ID, later.Digest = nil, tokenID("second"), tokenDigest("unused")
 	require.NoError(t, n.signIn(later))
 	again, _ := n.store.State().Token(tokenID("ann"))
@@ -54,18 +54,18 @@ func TestSignIn_Rejections(t *testing.T) {
 		require.True(t, errors.As(n.signIn(c), &e))
 		require.Contains(t, e.Detail, reason)
 	}
-	require.NoError(t, n.signIn(signInCommand("ann", model.RoleViewer)))
-	other := signInCommand("eve", model.RoleViewer)
+	require.NoError(t, n.signIn(signInWithRoleAndDevEditor("ann", model.RoleViewer)))
+	other := signInWithRoleAndDevEditor("eve", model.RoleViewer)
 	other.Owner = "Ann"
 	refused(other, "another account of the issuer signed in as Ann before")
 	n.mustApply(fsm.RevokeToken{Tenant: dev.Tenant, ID: tokenID("ann"), Reason: "left"})
-	refused(signInCommand("ann", model.RoleViewer), "was revoked")
+	refused(signInWithRoleAndDevEditor("ann", model.RoleViewer), "was revoked")
 	for i := range 10_000 { // reach the token limit, so that ended tokens are evicted
 		n.mustApply(fsm.CreateToken{
 			ID: tokenID(fmt.Sprintf("t%05dx", i)), Digest: tokenDigest("t"), For: 1,
 			Grant: model.Grant{Tenant: dev.Tenant, Kind: model.TokenServer, Owner: "ops", Environments: []string{"dev"}},
 		})
 	}
-	refused(signInCommand("ann", model.RoleViewer), "was revoked")
-	n.requireRejected(model.KindDenied, signInCommand("bob", model.RoleAdmin))
+	refused(signInWithRoleAndDevEditor("ann", model.RoleViewer), "was revoked")
+	n.requireRejected(model.KindDenied, signInWithRoleAndDevEditor("bob", model.RoleAdmin))
 }

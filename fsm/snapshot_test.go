@@ -84,7 +84,7 @@ func buildSampleLog(t *testing.T) *node {
 			"rules":[{"id":"beta","if":[{"operator":"segment","values":["beta"]}],"then":{"split":{"weights":[{"variant":"new","weight":25000},{"variant":"old","weight":75000}]}}}],
 			"default":{"variant":"old"}}`,
 	)
-	payments, _ := n.env().Flag("payments")
+	payments, _ := n.devEnv().Flag("payments")
 	n.mustApply(fsm.SetEnabled{Scope: dev, Key: "payments"})
 	n.mustApply(fsm.SetArchived{Scope: dev, Key: "timeout", Archived: true})
 	n.mustApply(fsm.Kill{Scope: dev, Key: "search", Reason: "errors"})
@@ -103,8 +103,8 @@ func buildSampleLog(t *testing.T) *node {
 	n.mustApply(fsm.Commit{Scope: dev, Change: "small", Parts: 1, Hash: hex.EncodeToString(committed[:])})
 	n.mustApply(fsm.Stage{Scope: dev, Change: "open", Commands: []fsm.Command{putFlagCommand(t, flagServingOn("open", ""))}})
 	n.mustApply(fsm.Stage{Scope: dev, Change: "cut", Fragment: []byte{1, 6, 0}}) // both stay uncommitted
-	n.mustApply(fsm.PutSchedule{Scope: dev, Schedule: twoLevelSchedule("payments")})
-	n.mustApply(fsm.PutSchedule{Scope: dev, Schedule: twoLevelSchedule("timed")})
+	n.mustApply(fsm.PutSchedule{Scope: dev, Schedule: scheduleHalfOffAt10mAllAt20m("payments")})
+	n.mustApply(fsm.PutSchedule{Scope: dev, Schedule: scheduleHalfOffAt10mAllAt20m("timed")})
 	n.mustApply(fsm.DropSchedule{Scope: dev, Flag: "timed"})
 	n.mustApply(fsm.PutSchedule{
 		Scope: dev, Schedule: &model.Schedule{Flag: "timed", Action: model.ActionDisable, Cron: "0 9 * * *", Zone: "Europe/Berlin"},
@@ -116,11 +116,11 @@ func buildSampleLog(t *testing.T) *node {
 	})
 	n.mustApply(fsm.SwitchSchedule{Scope: dev, Flag: "timed", ID: model.ScheduleID(n.store.State().Index(), 1)})
 	n.putFlags(flagServingOff("f"), flagServingOff("g"), flagServingOff("h"))
-	id := n.startRollout(planWithMetric(t, 1, `[{"setWeight":12.5},{"hold":"1h"},{"setWeight":50},{"approval":{"count":2}}]`))
+	id := n.startRollout(planForFWithMetricFromStep(t, 1, `[{"setWeight":12.5},{"hold":"1h"},{"setWeight":50},{"approval":{"count":2}}]`))
 	n.transitionAsController(id, model.RolloutActionAdvance)
 	n.recordVerdicts(id, model.VerdictSuccessful, model.VerdictNoData)
 	n.recordRawMeasurement(id, []byte("sample"))
-	completed, ended := planWithSteps(t, `[{"setWeight":50},{"hold":{}}]`), planWithSteps(t, `[{"setWeight":5},{"hold":{}}]`)
+	completed, ended := planForFlagF(t, `[{"setWeight":50},{"hold":{}}]`), planForFlagF(t, `[{"setWeight":5},{"hold":{}}]`)
 	completed.Name, completed.Flag, ended.Name, ended.Flag = "completed", "g", "ended", "h"
 	n.transitionRollout(n.startRollout(completed), model.RolloutActionPromoteFull)
 	n.startRollout(ended)
@@ -138,10 +138,10 @@ func buildSampleLog(t *testing.T) *node {
 	n.mustApply(fsm.Freeze{Scope: dev, Of: model.OfCluster, Kind: model.FreezeWindow, Reason: "sample everywhere", For: 1000})
 	n.mustApply(fsm.Unfreeze{Scope: dev, Of: model.OfCluster})
 	of := n.mustApply(fsm.PutBudget{Scope: dev, Budget: errorBudget()}).Revision
-	require.NoError(t, n.reportBurn(of, model.Burn{Tier: model.BurnExhausted, Numbers: "sample"}).Err)
-	require.NoError(t, n.reportBurn(of, model.Burn{Tier: model.BurnPage, Numbers: "sample", Long: 3_600_000}).Err)
+	require.NoError(t, n.reportBurnForBudgetRevision(of, model.Burn{Tier: model.BurnExhausted, Numbers: "sample"}).Err)
+	require.NoError(t, n.reportBurnForBudgetRevision(of, model.Burn{Tier: model.BurnPage, Numbers: "sample", Long: 3_600_000}).Err)
 	n.mustApply(fsm.Unfreeze{Scope: dev})
-	heard := notifyingPlan(t, `[{"setWeight":5},{"hold":{}}]`)
+	heard := planNotifyingReleasesAndAlerts(t, `[{"setWeight":5},{"hold":{}}]`)
 	heard.Name, heard.Flag = "heard", "g"
 	heard.Target.Variant = "off"
 	n.startRollout(heard)
@@ -153,7 +153,7 @@ func buildSampleLog(t *testing.T) *node {
 		Kind: model.KindState, Op: "promotion.approve", Target: "p", Detail: "it is a draft", State: "DRAFT",
 		Allowed: []string{"validate"}, Problems: model.Problems{{Field: "/a", Code: "b", Message: "c"}},
 	})
-	copied := n.proposal(refused)
+	copied := n.proposalFromAnn(refused)
 	copied.Fingerprint = []byte("sixteen bytes in")
 	n.requireProposalRejected(model.KindState, copied)
 	n.mustApply(fsm.Batch{Scope: dev, Files: true, Commands: []fsm.Command{putFlagCommand(t, flagServingOn("filed", ""))}})
@@ -278,7 +278,7 @@ func FuzzLoad(f *testing.F) {
 // Items are compiled in parallel batches, and each override must still find its flag.
 func TestLoad_ManyItemsWithOverrides(t *testing.T) {
 	n := newNode(t)
-	parts, err := fsm.Split(bigBatch(t), "change")
+	parts, err := fsm.Split(batchOf601FlagsAndBetaSegment(t), "change")
 	require.NoError(t, err)
 	for _, c := range parts {
 		n.mustApply(c)
@@ -292,9 +292,9 @@ func TestLoad_ManyItemsWithOverrides(t *testing.T) {
 	requireSameState(t, n.store.State(), restored.State())
 	live, ok := restored.Live(dev.Tenant, dev.Environment)
 	require.True(t, ok)
-	require.Equal(t, n.env().Snapshot().Len(), live.Snapshot().Len())
+	require.Equal(t, n.devEnv().Snapshot().Len(), live.Snapshot().Len())
 	for _, key := range []string{"flag-000", "flag-001", "flag-256"} {
-		require.Equal(t, n.evaluate(key), live.Snapshot().Evaluate(key, &evaluator.Context{TargetingKey: "user-1"}), key)
+		require.Equal(t, n.evaluateForUser1(key), live.Snapshot().Evaluate(key, &evaluator.Context{TargetingKey: "user-1"}), key)
 	}
 }
 

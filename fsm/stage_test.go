@@ -19,8 +19,8 @@ import (
 	"github.com/hoistflags/hoist/internal/proptest"
 )
 
-// bigBatch is about 500 KiB of flags and one segment that alone is larger than an entry.
-func bigBatch(t testing.TB) fsm.Batch {
+// batchOf601FlagsAndBetaSegment is about 500 KiB of flags and one segment that alone is larger than an entry.
+func batchOf601FlagsAndBetaSegment(t testing.TB) fsm.Batch {
 	var commands []fsm.Command
 	for i := range 600 {
 		commands = append(commands,
@@ -31,7 +31,7 @@ func bigBatch(t testing.TB) fsm.Batch {
 		members[i] = fmt.Sprintf("user-%d", i)
 	}
 	commands = append(commands, fsm.PutSegment{Scope: dev, Segment: &evaluator.Segment{Key: "beta", Include: members}},
-		putFlagCommand(t, flagUsingSegments("last", "beta")))
+		putFlagCommand(t, flagServingOffToSegments("last", "beta")))
 	return fsm.Batch{Scope: dev, Commands: commands}
 }
 
@@ -44,13 +44,13 @@ func TestSplit_KeepsSmallWriteWhole(t *testing.T) {
 
 func TestSplit_LargeWriteCommitsAtomically(t *testing.T) {
 	n := newNode(t)
-	parts, err := fsm.Split(bigBatch(t), "change")
+	parts, err := fsm.Split(batchOf601FlagsAndBetaSegment(t), "change")
 	require.NoError(t, err)
 	require.Greater(t, len(parts), 5)
-	require.ErrorContains(t, n.store.State().Admit(n.proposal(bigBatch(t))), "Split")
+	require.ErrorContains(t, n.store.State().Admit(n.proposalFromAnn(batchOf601FlagsAndBetaSegment(t))), "Split")
 	domain := n.store.State().DomainHash()
 	for _, c := range parts[:len(parts)-1] {
-		p := n.proposal(c)
+		p := n.proposalFromAnn(c)
 		require.LessOrEqual(t, len(p.Encode()), fsm.MaxEntry)
 		require.NoError(t, n.store.State().Admit(p))
 		require.NoError(t, n.apply(p).Err)
@@ -61,9 +61,9 @@ func TestSplit_LargeWriteCommitsAtomically(t *testing.T) {
 
 	receipt := n.mustApply(parts[len(parts)-1])
 	require.True(t, receipt.Changed)
-	require.Equal(t, 601, n.env().Snapshot().Len())
-	require.Equal(t, receipt.Revision, n.env().Snapshot().Revision())
-	require.False(t, n.evaluate("last").Value.AsBool(), "user-1 is in the segment")
+	require.Equal(t, 601, n.devEnv().Snapshot().Len())
+	require.Equal(t, receipt.Revision, n.devEnv().Snapshot().Revision())
+	require.False(t, n.evaluateForUser1("last").Value.AsBool(), "user-1 is in the segment")
 	restored.Apply(n.log)
 	requireSameState(t, n.store.State(), restored.State())
 
@@ -81,12 +81,12 @@ func TestSplit_FragmentsOversizedFlag(t *testing.T) {
 	for _, c := range parts {
 		n.mustApply(c)
 	}
-	require.Equal(t, *text("c"), n.evaluate("page").Value)
+	require.Equal(t, *text("c"), n.evaluateForUser1("page").Value)
 }
 
 func TestCommit_RejectsMismatchedParts(t *testing.T) {
 	n := newNode(t)
-	parts, err := fsm.Split(bigBatch(t), "change")
+	parts, err := fsm.Split(batchOf601FlagsAndBetaSegment(t), "change")
 	require.NoError(t, err)
 	commit := parts[len(parts)-1].(fsm.Commit)
 	n.requireRejected(model.KindNotFound, commit)
@@ -105,7 +105,7 @@ func TestCommit_RejectsMismatchedParts(t *testing.T) {
 
 func TestStage_ExpiresAfterTenMinutes(t *testing.T) {
 	n := newNode(t)
-	parts, err := fsm.Split(bigBatch(t), "change")
+	parts, err := fsm.Split(batchOf601FlagsAndBetaSegment(t), "change")
 	require.NoError(t, err)
 	for _, c := range parts[:len(parts)-1] {
 		n.mustApply(c)
@@ -116,7 +116,7 @@ func TestStage_ExpiresAfterTenMinutes(t *testing.T) {
 
 func TestCommit_DanglingReferenceStoresNothing(t *testing.T) {
 	n := newNode(t)
-	b := bigBatch(t)
+	b := batchOf601FlagsAndBetaSegment(t)
 	b.Commands = append(b.Commands, putFlagCommand(t, flagWithPrerequisites("checkout", "nothing")))
 	parts, err := fsm.Split(b, "change")
 	require.NoError(t, err)
@@ -124,12 +124,12 @@ func TestCommit_DanglingReferenceStoresNothing(t *testing.T) {
 		n.mustApply(c)
 	}
 	n.requireRejected(model.KindInvalid, parts[len(parts)-1])
-	require.Zero(t, n.env().Snapshot().Len())
+	require.Zero(t, n.devEnv().Snapshot().Len())
 }
 
 func TestStage_LimitsConcurrentWrites(t *testing.T) {
 	n := newNode(t)
-	parts, err := fsm.Split(bigBatch(t), "change")
+	parts, err := fsm.Split(batchOf601FlagsAndBetaSegment(t), "change")
 	require.NoError(t, err)
 	stage := parts[0].(fsm.Stage)
 	for i := range 8 {
@@ -155,7 +155,7 @@ func TestCommit_AppliesTwoPutsOfOneFlagInOrder(t *testing.T) {
 	staged.mustApply(stage)
 	hash := sha256.Sum256(append(make([]byte, 32), staged.encode(stage)...))
 	staged.mustApply(fsm.Commit{Scope: dev, Change: "change", Parts: 1, Hash: hex.EncodeToString(hash[:])})
-	require.Equal(t, direct.env().DeclaredHash(), staged.env().DeclaredHash())
+	require.Equal(t, direct.devEnv().DeclaredHash(), staged.devEnv().DeclaredHash())
 }
 
 // Precomputation during staging is only a cache. The commit must equal one batch of the same commands, regardless of intervening writes.
@@ -171,24 +171,24 @@ func TestCommit_EqualsBatchDespiteInterveningWrites(t *testing.T) {
 		}
 		stage := fsm.Stage{Scope: dev, Change: "change", Commands: commands}
 		encoded := staged.encode(stage)
-		if staged.apply(staged.proposal(stage)).Err != nil {
+		if staged.apply(staged.proposalFromAnn(stage)).Err != nil {
 			rt.Skip("rejected without reading the state")
 		}
 		direct.now, direct.requestCount = staged.now, staged.requestCount
 		for range rapid.IntRange(0, 3).Draw(rt, "meanwhile") {
 			c := generateCommand(rt, 0)
-			staged.apply(staged.proposal(c))
-			direct.apply(direct.proposal(c))
+			staged.apply(staged.proposalFromAnn(c))
+			direct.apply(direct.proposalFromAnn(c))
 		}
 		hash := sha256.Sum256(append(make([]byte, 32), encoded...))
-		a := staged.apply(staged.proposal(fsm.Commit{Scope: dev, Change: "change", Parts: 1, Hash: hex.EncodeToString(hash[:])}))
-		b := direct.apply(direct.proposal(fsm.Batch{Scope: dev, Commands: commands}))
+		a := staged.apply(staged.proposalFromAnn(fsm.Commit{Scope: dev, Change: "change", Parts: 1, Hash: hex.EncodeToString(hash[:])}))
+		b := direct.apply(direct.proposalFromAnn(fsm.Batch{Scope: dev, Commands: commands}))
 		require.Equal(rt, a.Err == nil, b.Err == nil, "%v %v", a.Err, b.Err)
 		require.Equal(rt, a.Receipt.Changed, b.Receipt.Changed)
-		require.Equal(rt, direct.env().DeclaredHash(), staged.env().DeclaredHash())
+		require.Equal(rt, direct.devEnv().DeclaredHash(), staged.devEnv().DeclaredHash())
 		require.Equal(rt, direct.store.State().DomainHash(), staged.store.State().DomainHash())
 		for _, key := range []string{"a", "b", "c", "A"} {
-			require.Equal(rt, direct.evaluate(key).Variant, staged.evaluate(key).Variant)
+			require.Equal(rt, direct.evaluateForUser1(key).Variant, staged.evaluateForUser1(key).Variant)
 		}
 	})
 }
@@ -196,7 +196,7 @@ func TestCommit_EqualsBatchDespiteInterveningWrites(t *testing.T) {
 func TestBatch_SinceConflictNamesObject(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(flagServingOn("a", ""), flagServingOn("b", ""))
-	since := n.env().Revision()
+	since := n.devEnv().Revision()
 	n.mustApply(fsm.SetEnabled{Scope: dev, Key: "b", Enabled: false})
 	change := []fsm.Command{fsm.SetEnabled{Key: "a"}, fsm.SetArchived{Key: "b", Archived: true}}
 	e := n.requireRejected(model.KindConflict, fsm.Batch{Scope: dev, Since: since, Commands: change})
@@ -208,13 +208,13 @@ func TestBatch_SinceConflictNamesObject(t *testing.T) {
 		Scope: dev, Since: since, Commands: []fsm.Command{putFlagCommand(t, flagServingOn("b", ""))},
 	})
 	require.Contains(t, e.Target, `"b"`, "what was deleted meanwhile moved, too")
-	n.mustApply(fsm.Batch{Scope: dev, Since: n.env().Revision(), Commands: []fsm.Command{putFlagCommand(t, flagServingOn("b", ""))}})
+	n.mustApply(fsm.Batch{Scope: dev, Since: n.devEnv().Revision(), Commands: []fsm.Command{putFlagCommand(t, flagServingOn("b", ""))}})
 }
 
 func TestCommit_SinceConflictNamesObject(t *testing.T) {
 	n := newNode(t)
 	n.putFlags(flagServingOn("a", ""))
-	since := n.env().Revision()
+	since := n.devEnv().Revision()
 	var commands []fsm.Command
 	for i := range 2000 {
 		commands = append(commands, putFlagCommand(t, flagServingOn(fmt.Sprintf("flag-%d", i), "")))
@@ -229,7 +229,7 @@ func TestCommit_SinceConflictNamesObject(t *testing.T) {
 	n.mustApply(fsm.SetArchived{Scope: dev, Key: "a", Archived: true})
 	e := n.requireRejected(model.KindConflict, parts[len(parts)-1])
 	require.Contains(t, e.Target, `"a"`)
-	require.Len(t, n.env().Flags(), 1, "nothing is half applied")
+	require.Len(t, n.devEnv().Flags(), 1, "nothing is half applied")
 }
 
 // Prepared entries give the same state and outcomes: for new flags, existing flags that inherit ranges, invalid definitions and all other
@@ -241,14 +241,14 @@ func TestPrepare_DoesNotAffectResults(t *testing.T) {
 			"default":{"split":{%s"weights":[{"variant":"on","weight":30000},{"variant":"off","weight":70000}]}}}`, key, salt)
 	}
 	n.putFlags(split("stands", `"salt":"old-name",`))
-	batch := bigBatch(t)
+	batch := batchOf601FlagsAndBetaSegment(t)
 	batch.Commands = append(batch.Commands, putFlagCommand(t, split("stands", "")), putFlagCommand(t, split("new", "")))
 	parts, err := fsm.Split(batch, "change")
 	require.NoError(t, err)
 	for _, c := range parts {
 		n.mustApply(c)
 	}
-	stands, ok := n.env().Flag("stands")
+	stands, ok := n.devEnv().Flag("stands")
 	require.True(t, ok)
 	require.Contains(t, string(stands.Record), "old-name")
 	n.mustApply(fsm.Kill{Scope: dev, Key: "flag-003"})
@@ -314,7 +314,7 @@ func TestStage_CompressedPartsGiveSameStateEverywhere(t *testing.T) {
 			require.Equal(t, leader.store.State().FullHash(), follower.State().FullHash())
 			require.Equal(t, leader.store.State().FullHash(), starting.State().FullHash())
 		}
-		require.Equal(t, plain.env().DeclaredHash(), leader.env().DeclaredHash())
+		require.Equal(t, plain.devEnv().DeclaredHash(), leader.devEnv().DeclaredHash())
 	}
 }
 

@@ -30,7 +30,7 @@ func TestStaleFlags_ListsFlagsWithReasons(t *testing.T) {
 		`,"temporary":true,"expires":"2001-01-01","owner":"team"`), neverEnabledFlag("forgotten"), neverEnabledFlag("used"))
 	stale := func(days int) map[string]string {
 		out := map[string]string{}
-		for _, s := range n.env().Stale(n.store.State().Now(), days) {
+		for _, s := range n.devEnv().Stale(n.store.State().Now(), days) {
 			out[s.Flag.Key] = strings.Join(s.Reasons, "; ")
 		}
 		return out
@@ -51,10 +51,10 @@ func TestStaleFlags_ListsFlagsWithReasons(t *testing.T) {
 	require.NoError(t, loaded.Load(bytes.NewReader(n.saveSnapshot())))
 	requireSameState(t, n.store.State(), loaded.State())
 	n.mustApply(fsm.DeleteFlag{Scope: dev, Key: "used"})
-	_, ok := n.env().Used("used")
+	_, ok := n.devEnv().Used("used")
 	require.False(t, ok)
-	revision := n.env().Revision()
+	revision := n.devEnv().Revision()
 	n.recordUse(fsm.RecordUse{Flags: []string{"everybody"}, Whole: true})
-	require.Equal(t, revision, n.env().Revision(), "once a day is enough")
+	require.Equal(t, revision, n.devEnv().Revision(), "once a day is enough")
 	n.requireRejected(model.KindDenied, fsm.RecordUse{Scope: dev, Flags: []string{"everybody"}})
 }

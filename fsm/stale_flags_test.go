@@ -33,7 +33,7 @@ func TestStaleFlags_CountsIndirectUse(t *testing.T) {
 
 	stale := func() (keys []string, reasons map[string]string) {
 		reasons = map[string]string{}
-		for _, s := range n.env().Stale(n.now, 30) {
+		for _, s := range n.devEnv().Stale(n.now, 30) {
 			keys, reasons[s.Flag.Key] = append(keys, s.Flag.Key), strings.Join(s.Reasons, "; ")
 		}
 		return keys, reasons

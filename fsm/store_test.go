@@ -98,7 +98,7 @@ func TestApply_PublishesInOrderOncePerBatch(t *testing.T) {
 		entries := make([]fsm.Entry, 0, 10)
 		for i := range 10 {
 			key := string(rune('a' + i))
-			p := n.proposal(putFlagCommand(t, flagServingOn(key, "")))
+			p := n.proposalFromAnn(putFlagCommand(t, flagServingOn(key, "")))
 			entries = append(entries, fsm.Entry{Index: uint64(3 + i), Term: 1, Data: p.Encode()})
 		}
 		wakes := make(chan int, 10)

@@ -13,7 +13,7 @@ import (
 
 // planTemplate returns a template with a manual hold, one background metric and one argument.
 func planTemplate(t testing.TB, key string, isDefault bool) *model.PlanTemplate {
-	p := planWithMetric(t, 0, stepsWithManualHold)
+	p := planForFWithMetricFromStep(t, 0, stepsWithManualHold)
 	p.Name, p.Flag, p.Target, p.Analysis.Args = "", "", model.PlanTarget{}, map[string]string{"service": "shop"}
 	return &model.PlanTemplate{Key: key, Default: isDefault, Plan: p}
 }
@@ -28,8 +28,8 @@ func startFromTemplateCommand(t testing.TB, flag string) fsm.StartRollout {
 	}
 }
 
-// nodeWithTemplatePolicy returns a node with the flag f, the template standard and the policy rollouts=templates.
-func nodeWithTemplatePolicy(t *testing.T, protected bool) *node {
+// nodeWithFlagFAndTemplatePolicy returns a node with the flag f, the template standard and the policy rollouts=templates.
+func nodeWithFlagFAndTemplatePolicy(t *testing.T, protected bool) *node {
 	n := newNode(t)
 	n.putFlags(flagServingOff("f"))
 	n.mustApply(putTemplateCommand(t, "standard", true))
@@ -52,7 +52,7 @@ func addSampleTemplates(n *node) {
 
 func TestTemplate_OneDefaultSurvivesASnapshot(t *testing.T) {
 	n := newNode(t)
-	_, err := n.env().ResolveTemplate("")
+	_, err := n.devEnv().ResolveTemplate("")
 	require.ErrorContains(t, err, "dev has no default template")
 	n.mustApply(putTemplateCommand(t, "slow", true))
 	n.mustApply(putTemplateCommand(t, "fast", true))
@@ -68,7 +68,7 @@ func TestTemplate_OneDefaultSurvivesASnapshot(t *testing.T) {
 }
 
 func TestTemplate_RejectsFieldsOfASingleRollout(t *testing.T) {
-	p := planWithMetric(t, 0, `[{"setWeight":10}]`)
+	p := planForFWithMetricFromStep(t, 0, `[{"setWeight":10}]`)
 	p.Environment, p.Seat = "dev", "rule:beta"
 	var fields []string
 	for _, problem := range (&model.PlanTemplate{Key: "k", Plan: p}).Check() {
@@ -84,7 +84,7 @@ func TestTemplate_NeedsStateVersion4(t *testing.T) {
 	n.raiseStateVersion(3)
 	commands := []fsm.Command{
 		putTemplateCommand(t, "a", false), fsm.DeleteTemplate{Scope: dev, Key: "a"}, startFromTemplateCommand(t, "f"),
-		fsm.StartRollout{Scope: dev, Plan: configPlan(t, "45")},
+		fsm.StartRollout{Scope: dev, Plan: planForConfigCWithValue(t, "45")},
 	}
 	for _, c := range commands {
 		require.ErrorContains(t, n.store.State().CheckSupported(c), "needs cluster version 4", c.Verb())
@@ -92,7 +92,7 @@ func TestTemplate_NeedsStateVersion4(t *testing.T) {
 }
 
 func TestTemplatePolicy_OnlyTheUnchangedPlanStartsDirectly(t *testing.T) {
-	n := nodeWithTemplatePolicy(t, true)
+	n := nodeWithFlagFAndTemplatePolicy(t, true)
 	for name, change := range map[string]func(*fsm.StartRollout){
 		"no template":      func(c *fsm.StartRollout) { c.Template = "" },
 		"unknown template": func(c *fsm.StartRollout) { c.Template = "other" },
@@ -110,7 +110,7 @@ func TestTemplatePolicy_OnlyTheUnchangedPlanStartsDirectly(t *testing.T) {
 }
 
 func TestTemplatePolicy_ActionsMustFollowThePlan(t *testing.T) {
-	n := nodeWithTemplatePolicy(t, true)
+	n := nodeWithFlagFAndTemplatePolicy(t, true)
 	id := model.RolloutID("f", n.mustApply(startFromTemplateCommand(t, "f")).Revision)
 	n.transitionAsController(id, model.RolloutActionAdvance)
 	n.requireRejected(model.KindProtected, rolloutTransition(id, model.RolloutActionSkip))
@@ -126,48 +126,48 @@ func TestTemplatePolicy_ActionsMustFollowThePlan(t *testing.T) {
 
 	stricter := putTemplateCommand(t, "standard", true)
 	stricter.Template.Plan.Analysis.Background.Metrics[0].FailureCondition = "result > 0.01"
-	n.applyApproved(stricter)
+	n.applyViaApprovedRequest(stricter)
 	n.requireRejected(model.KindProtected, rolloutTransition(id, model.RolloutActionRetry))
 }
 
 func TestTemplatePolicy_ApprovalIgnoresTemplates(t *testing.T) {
-	n := nodeWithTemplatePolicy(t, true)
-	n.enableLaunchApproval()
+	n := nodeWithFlagFAndTemplatePolicy(t, true)
+	n.protectDevWithTwoLaunchApprovals()
 	n.requireRejected(model.KindProtected, startFromTemplateCommand(t, "f"))
 }
 
 func TestTemplatePolicy_EditsNeedApprovalEvenWithoutProtection(t *testing.T) {
-	n := nodeWithTemplatePolicy(t, false)
+	n := nodeWithFlagFAndTemplatePolicy(t, false)
 	put, remove := putTemplateCommand(t, "weak", false), fsm.DeleteTemplate{Scope: dev, Key: "standard"}
 	for _, c := range []fsm.Command{put, remove, fsm.Batch{Scope: dev, Commands: []fsm.Command{put}}} {
 		n.requireRejected(model.KindProtected, c)
 	}
-	n.applyApproved(put, remove)
-	require.Equal(t, []*model.PlanTemplate{put.Template}, n.env().Templates())
+	n.applyViaApprovedRequest(put, remove)
+	require.Equal(t, []*model.PlanTemplate{put.Template}, n.devEnv().Templates())
 }
 
 func TestTemplate_EmergencyWriteCannotEditIt(t *testing.T) {
-	n := nodeWithTemplatePolicy(t, true)
+	n := nodeWithFlagFAndTemplatePolicy(t, true)
 	n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{Rollouts: new(model.RolloutsDirect)}})
 	for _, c := range []fsm.Command{putTemplateCommand(t, "weak", false), fsm.DeleteTemplate{Scope: dev, Key: "standard"}} {
-		p := n.proposal(c)
+		p := n.proposalFromAnn(c)
 		p.Comment = "incident"
 		require.Contains(t, n.requireProposalRejected(model.KindProtected, p).Detail, "can only reduce exposure")
 	}
 }
 
 func TestTemplate_ChangeRequestConflictsWithALaterEdit(t *testing.T) {
-	n := nodeWithTemplatePolicy(t, true)
+	n := nodeWithFlagFAndTemplatePolicy(t, true)
 	first, second := putTemplateCommand(t, "standard", true), putTemplateCommand(t, "standard", true)
 	first.Template.Description, second.Template.Description = "first", "second"
 	id := n.openApprovedRequest(first)
-	n.applyApproved(second)
+	n.applyViaApprovedRequest(second)
 	require.Equal(t, "change.moved",
 		n.requireRejected(model.KindConflict, changeTransition(dev, id, fsm.ChangeActionApply)).Problems[0].Code)
 }
 
 func TestTemplatePolicy_LocksOutcomeMetrics(t *testing.T) {
-	n := nodeWithTemplatePolicy(t, true)
+	n := nodeWithFlagFAndTemplatePolicy(t, true)
 	put := putTemplateCommand(t, "outcomes", false)
 	put.Template.Plan.Analysis.Background.Metrics = []model.Metric{
 		{Name: "errors", Interval: 1000, Outcomes: &model.Outcomes{Metric: "errors"}},
@@ -175,8 +175,8 @@ func TestTemplatePolicy_LocksOutcomeMetrics(t *testing.T) {
 	open := fsm.OpenChange{Scope: dev, Title: "t", Commands: []fsm.Command{put}}
 	require.Equal(t, "template.metric", n.requireRejected(model.KindInvalid, open).Problems[0].Code)
 
-	n.mustApply(putMetricCommand("errors"))
-	weaker := putMetricCommand("errors")
+	n.mustApply(putRateMetricCommand("errors"))
+	weaker := putRateMetricCommand("errors")
 	weaker.Metric.Event = "never-sent"
 	id := n.openApprovedRequest(put)
 	require.Contains(t, n.requireRejected(model.KindConflict, weaker).Detail, id)
@@ -192,16 +192,16 @@ func TestDiff_Templates(t *testing.T) {
 	n := newNode(t)
 	n.mustApply(putTemplateCommand(t, "old", true))
 	n.mustApply(putTemplateCommand(t, "same", false))
-	require.Empty(t, fsm.Diff(dev, n.env(), fsm.Content{}, true), "files without a templates list leave them alone")
+	require.Empty(t, fsm.Diff(dev, n.devEnv(), fsm.Content{}, true), "files without a templates list leave them alone")
 
 	edited := planTemplate(t, "same", true)
 	edited.Plan.Steps[3].Hold.For = 60_000
 	files := fsm.Content{StatesTemplates: true, Templates: []*model.PlanTemplate{edited}}
-	require.Len(t, fsm.Diff(dev, n.env(), files, false), 1)
-	commands := fsm.Diff(dev, n.env(), files, true)
+	require.Len(t, fsm.Diff(dev, n.devEnv(), files, false), 1)
+	commands := fsm.Diff(dev, n.devEnv(), files, true)
 	require.Equal(t, []fsm.Command{fsm.DeleteTemplate{Scope: dev, Key: "old"}, fsm.PutTemplate{Scope: dev, Template: edited}}, commands)
 	require.Equal(t, []string{"default (none) → true", `plan/steps/3/hold "1h0m0s" → "1m0s"`, "replaces old as the default"},
-		fsm.DiffCommand(n.env(), commands[1], math.MaxUint64).Lines)
-	n.mustApply(fsm.Batch{Scope: dev, Since: n.env().Revision(), Files: true, Commands: commands})
-	require.Empty(t, fsm.Diff(dev, n.env(), files, true))
+		fsm.DiffCommand(n.devEnv(), commands[1], math.MaxUint64).Lines)
+	n.mustApply(fsm.Batch{Scope: dev, Since: n.devEnv().Revision(), Files: true, Commands: commands})
+	require.Empty(t, fsm.Diff(dev, n.devEnv(), files, true))
 }

@@ -37,7 +37,7 @@ func TestOffboardMember_RevokesPersonalTokensInOneEntry(t *testing.T) {
 	n.createToken("edge", model.Grant{Owner: "ann", Kind: model.TokenEdge})
 	n.createToken("inShop", model.Grant{Tenant: "shop", Owner: "ann", Role: model.RoleAdmin})
 	n.createToken("anne", model.Grant{Role: model.RoleEditor})
-	signIn := signInCommand("sso", model.RoleViewer)
+	signIn := signInWithRoleAndDevEditor("sso", model.RoleViewer)
 	signIn.Owner = "ann@example.com"
 	require.NoError(t, n.signIn(signIn))
 	head, _ := n.store.State().AuditHead()
@@ -95,15 +95,15 @@ func TestOffboardMember_KeepsAnAdminAndOtherTenants(t *testing.T) {
 
 func TestOffboardMember_VoidsPendingApprovals(t *testing.T) {
 	for _, throughGateway := range []bool{false, true} {
-		p := newPendingPromotion(t)
+		p := annsPromotionOfFlagAToStaging(t)
 		approver := p.bob
 		if throughGateway {
 			approver = p.createToken("gateway", model.Grant{Role: model.RoleApprover, ActAs: true})
 			approver.ID = "Bob"
 		}
 		p.mustApplyBy(approver, p.transitionCommand(fsm.ChangeActionApprove))
-		p.putFlags(configJSON("number", "1", ""))
-		gated := planWithSteps(t, `[{"approval":{"count":2}},{"setWeight":100},{"hold":{}}]`)
+		p.putFlags(configCWithTypeAndValue("number", "1", ""))
+		gated := planForFlagF(t, `[{"approval":{"count":2}},{"setWeight":100},{"hold":{}}]`)
 		gated.Flag, gated.Target = "c", valueTarget(t, "2")
 		id := p.startRollout(gated)
 		approve := fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionApprove}

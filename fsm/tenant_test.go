@@ -91,7 +91,7 @@ func TestDeleteTenant_RejectsWhileInUse(t *testing.T) {
 func TestDeleteTenant_ChecksExpectedRevision(t *testing.T) {
 	n := newNode(t)
 	at := func(revision uint64) *fsm.Proposal {
-		p := n.proposal(deleteShopTenant)
+		p := n.proposalFromAnn(deleteShopTenant)
 		p.ExpectedRevision = &revision
 		return p
 	}

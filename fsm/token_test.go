@@ -38,7 +38,7 @@ func (n *node) createToken(name string, g model.Grant) model.Actor {
 
 // proposalFrom returns a proposal from the given actor.
 func (n *node) proposalFrom(a model.Actor, c fsm.Command) *fsm.Proposal {
-	p := n.proposal(c)
+	p := n.proposalFromAnn(c)
 	p.Actor = a
 	return p
 }
@@ -57,7 +57,7 @@ func (n *node) addSampleTokens() {
 	require.NoError(n.t, n.apply(n.proposalFrom(gateway, fsm.SetEnabled{Scope: dev, Key: "payments", Enabled: true})).Err)
 	n.mustApply(fsm.RevokeToken{Tenant: dev.Tenant, ID: tokenID("gateway"), Reason: "left"})
 	n.putFlags(flagServingOn("alarmed", ""))
-	n.fireTrigger(n.createTrigger("alarm", model.TriggerKill, "alarmed"), newAlert("a", startMillis))
+	n.fireTrigger(n.createTrigger("alarm", model.TriggerKill, "alarmed"), alertStartingAt("a", startMillis))
 }
 
 func TestBootstrapToken_SucceedsOnce(t *testing.T) {

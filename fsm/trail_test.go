@@ -19,7 +19,7 @@ func TestTrail_ShowsEveryAuditEventWithRecord(t *testing.T) {
 	index := n.store.State().Index()
 	for i := range 60 {
 		index++
-		p := n.proposal(fsm.SetEnabled{Scope: dev, Key: "a", Enabled: i%2 == 1})
+		p := n.proposalFromAnn(fsm.SetEnabled{Scope: dev, Key: "a", Enabled: i%2 == 1})
 		p.At, p.RequestID = startMillis, fmt.Sprintf("r%d", i)
 		entries = append(entries, fsm.Entry{Index: index, Term: 1, Data: p.Encode()})
 	}

@@ -25,7 +25,7 @@ func (n *node) createTrigger(name string, action model.TriggerAction, flags ...s
 	return n.createToken(name, triggerGrant(action, flags...))
 }
 
-func newAlert(fingerprint string, startsAt int64) model.Alert {
+func alertStartingAt(fingerprint string, startsAt int64) model.Alert {
 	return model.Alert{AlertID: model.AlertID{Fingerprint: fingerprint, StartsAt: startsAt}, Name: "Errors"}
 }
 
@@ -49,30 +49,35 @@ func TestFireTrigger_ActsOncePerAlert(t *testing.T) {
 	trigger := n.createTrigger("t", model.TriggerKill, "a", "b")
 	tokens := n.store.State().TokensRevision()
 	seq, _ := n.store.State().AuditHead()
-	require.True(t, n.fireTrigger(trigger, newAlert("x", 1)))
+	require.True(t, n.fireTrigger(trigger, alertStartingAt("x", 1)))
 	events := n.store.State().Audit(seq, 10)
 	require.Len(t, events, 3)
 	for _, e := range events {
 		require.Equal(t, `alert "Errors"`, e.Reason, e.Verb)
 		require.Equal(t, model.ActorTrigger, e.Actor.Kind)
 	}
-	require.True(t, n.fireTrigger(trigger, newAlert("y", 1)), "an alert that finds the flags killed is remembered")
+	require.True(t, n.fireTrigger(trigger, alertStartingAt("y", 1)), "an alert that finds the flags killed is remembered")
 	require.Equal(t, []bool{true, true, false}, []bool{n.unkillFlag("a"), n.unkillFlag("b"), n.unkillFlag("other")})
 
 	saved := n.saveSnapshot()
 	n.store = fsm.NewStore()
 	require.NoError(t, n.store.Load(bytes.NewReader(saved)))
-	require.False(t, n.fireTrigger(trigger, newAlert("x", 1), newAlert("y", 1)))
+	require.False(t, n.fireTrigger(trigger, alertStartingAt("x", 1), alertStartingAt("y", 1)))
 	require.False(t, n.unkillFlag("a"))
 	cases := map[string][]model.Alert{
-		"a new start": {newAlert("x", 2)}, "a new member": {newAlert("x", 1), newAlert("z", 1)}, "no ID": {{}}, "no ID again": {{}},
+		"a new start": {
+			alertStartingAt("x", 2),
+		},
+		"a new member": {alertStartingAt("x", 1), alertStartingAt("z", 1)},
+		"no ID":        {{}},
+		"no ID again":  {{}},
 	}
 	for name, alerts := range cases {
 		n.fireTrigger(trigger, alerts...)
 		require.True(t, n.unkillFlag("a"), name)
 	}
 	require.Equal(t, tokens, n.store.State().TokensRevision(), "edges are not sent their tokens again")
-	n.fireTrigger(n.createTrigger("u", model.TriggerKill, "a"), newAlert("x", 1))
+	n.fireTrigger(n.createTrigger("u", model.TriggerKill, "a"), alertStartingAt("x", 1))
 	require.True(t, n.unkillFlag("a"), "each trigger has its own history")
 }
 
@@ -82,7 +87,7 @@ func TestFireTrigger_EvictionNeverRefires(t *testing.T) {
 	trigger := n.createTrigger("t", model.TriggerKill, "a")
 	storm := func(from int64) (alerts []model.Alert) {
 		for i := range int64(model.MaxAlerts + 1) {
-			a := newAlert(fmt.Sprintf("%016x", i), from+i)
+			a := alertStartingAt(fmt.Sprintf("%016x", i), from+i)
 			a.Name = strings.Repeat("n", model.MaxAlertName)
 			alerts = append(alerts, a)
 		}
@@ -90,17 +95,17 @@ func TestFireTrigger_EvictionNeverRefires(t *testing.T) {
 	}
 	require.NoError(t, n.store.State().Admit(n.proposalFrom(trigger, fsm.FireTrigger{Scope: dev, Alerts: storm(startMillis)})),
 		"the largest command fits in an entry")
-	n.fireTrigger(trigger, newAlert("old", startMillis-5000))
+	n.fireTrigger(trigger, alertStartingAt("old", startMillis-5000))
 	n.fireTrigger(trigger, storm(startMillis-2000)...)
 	n.fireTrigger(trigger, storm(2*startMillis)...) // from a sender with a wrong clock
 	token, _ := n.store.State().Token(trigger.Token)
 	require.Len(t, token.Received.Alerts, model.MaxAlerts)
 	require.True(t, n.unkillFlag("a"))
-	require.False(t, n.fireTrigger(trigger, newAlert("old", startMillis-5000)))
+	require.False(t, n.fireTrigger(trigger, alertStartingAt("old", startMillis-5000)))
 	require.False(t, n.fireTrigger(trigger, storm(startMillis-2000)...))
-	require.True(t, n.fireTrigger(trigger, newAlert("new", n.now)))
+	require.True(t, n.fireTrigger(trigger, alertStartingAt("new", n.now)))
 	require.True(t, n.unkillFlag("a"))
-	require.False(t, n.fireTrigger(trigger, newAlert("new", n.now-2)))
+	require.False(t, n.fireTrigger(trigger, alertStartingAt("new", n.now-2)))
 }
 
 func TestFireTrigger_PausesAndAbortsOnlyItsRollouts(t *testing.T) {
@@ -113,19 +118,19 @@ func TestFireTrigger_PausesAndAbortsOnlyItsRollouts(t *testing.T) {
 		trigger := n.createTrigger("t", action, "f")
 		require.False(t, n.fireTrigger(trigger, model.Alert{}), "there is no rollout")
 		const ladder = `[{"setWeight":10},{"hold":"1h"}]`
-		other := planWithSteps(t, ladder)
+		other := planForFlagF(t, ladder)
 		other.Name, other.Flag = "other", "g"
-		id, otherID := n.startRollout(planWithSteps(t, ladder)), n.startRollout(other)
+		id, otherID := n.startRollout(planForFlagF(t, ladder)), n.startRollout(other)
 		before := n.rollout(otherID)
-		n.fireTrigger(trigger, newAlert("x", 1))
+		n.fireTrigger(trigger, alertStartingAt("x", 1))
 		require.Equal(t, phase, n.rollout(id).Phase)
 		require.Same(t, before, n.rollout(otherID))
 		require.False(t, n.unkillFlag("f"))
-		n.fireTrigger(trigger, newAlert("y", 1))
+		n.fireTrigger(trigger, alertStartingAt("y", 1))
 		n.transitionRollout(id, map[model.TriggerAction]model.RolloutAction{
 			model.TriggerPause: model.RolloutActionResume, model.TriggerAbort: model.RolloutActionRetry,
 		}[action])
-		n.fireTrigger(trigger, newAlert("x", 1), newAlert("y", 1))
+		n.fireTrigger(trigger, alertStartingAt("x", 1), alertStartingAt("y", 1))
 		require.NotEqual(t, phase, n.rollout(id).Phase)
 	}
 }
@@ -135,11 +140,11 @@ func TestFireTrigger_SkipsDeletedFlags(t *testing.T) {
 	n.putFlags(flagServingOn("a", ""), flagServingOn("b", ""))
 	trigger := n.createTrigger("t", model.TriggerKill, "a", "b")
 	n.mustApply(fsm.DeleteFlag{Scope: dev, Key: "a"})
-	n.fireTrigger(trigger, newAlert("x", 1))
+	n.fireTrigger(trigger, alertStartingAt("x", 1))
 	require.True(t, n.unkillFlag("b"))
 	n.mustApply(fsm.DeleteFlag{Scope: dev, Key: "b"})
 	n.requireProposalRejected(model.KindNotFound,
-		n.proposalFrom(trigger, fsm.FireTrigger{Scope: dev, Alerts: []model.Alert{newAlert("y", 1)}}))
+		n.proposalFrom(trigger, fsm.FireTrigger{Scope: dev, Alerts: []model.Alert{alertStartingAt("y", 1)}}))
 }
 
 func TestTriggerToken_HasOnePermission(t *testing.T) {

@@ -21,18 +21,18 @@ func undoMethods() map[string]func(n *node, write fsm.Batch) {
 	}
 	return map[string]func(*node, fsm.Batch){
 		"guard": func(n *node, write fsm.Batch) {
-			require.Equal(n.t, model.GuardReverted, n.failGuard(n.applyGuarded(write)).Status)
+			require.Equal(n.t, model.GuardReverted, n.failGuard(n.applyWithOneMinuteGuard(write)).Status)
 		},
 		"restore": func(n *node, write fsm.Batch) {
-			previous, _ := n.env().Flag("f")
+			previous, _ := n.devEnv().Flag("f")
 			n.mustApply(write)
 			n.mustApply(restore(previous.Revision))
 		},
 		"environment revert": func(n *node, write fsm.Batch) {
-			previous, _ := n.env().Flag("f")
+			previous, _ := n.devEnv().Flag("f")
 			n.mustApply(write)
 			n.mustApply(devBatch(fsm.PutFlag{Scope: dev, Flag: previous.Flag()},
-				fsm.Revert{Scope: dev, Base: n.env().DeclaredRevision(), To: previous.Revision}))
+				fsm.Revert{Scope: dev, Base: n.devEnv().DeclaredRevision(), To: previous.Revision}))
 		},
 	}
 }
@@ -41,83 +41,87 @@ func (n *node) reloadFromSnapshot() {
 	require.NoError(n.t, n.store.Load(bytes.NewReader(n.saveSnapshot())))
 }
 
-// nodeWithCompletedRollout returns a node whose files serve v1, and where a rollout has since completed with v2.
-func nodeWithCompletedRollout(t *testing.T) *node {
-	n := nodeWithGuardTemplate(t)
-	n.applyFiles(flagFileContent(t, "v1 v1"), false)
-	p := planWithSteps(t, `[{"setWeight":50},{"hold":{}}]`)
+// nodeWithFRolledOutFromV1ToV2 returns a node whose files serve v1, and where a rollout has since completed with v2.
+func nodeWithFRolledOutFromV1ToV2(t *testing.T) *node {
+	n := nodeWithGuardTemplateAndFlagsAB(t)
+	n.applyFilesAndReportDrift(fileOfFWithDefaultAndRule(t, "v1 v1"), false)
+	p := planForFlagF(t, `[{"setWeight":50},{"hold":{}}]`)
 	p.Target.Variant = "v2"
 	n.transitionRollout(n.startRollout(p), model.RolloutActionPromoteFull)
 	return n
 }
 
-func (n *node) filesBatch(said string) fsm.Batch {
-	return fsm.Batch{Scope: dev, Files: true, Commands: fsm.Diff(dev, n.env(), flagFileContent(n.t, said), false)}
+func (n *node) batchOfFWithDefaultAndRule(said string) fsm.Batch {
+	return fsm.Batch{Scope: dev, Files: true, Commands: fsm.Diff(dev, n.devEnv(), fileOfFWithDefaultAndRule(n.t, said), false)}
 }
 
 func TestUndo_LaterApplyKeepsRolloutResult(t *testing.T) {
 	for name, undo := range undoMethods() {
 		t.Run(name, func(t *testing.T) {
-			n := nodeWithCompletedRollout(t)
+			n := nodeWithFRolledOutFromV1ToV2(t)
 			for range 3 {
-				undo(n, n.filesBatch("v3 v1"))
+				undo(n, n.batchOfFWithDefaultAndRule("v3 v1"))
 				n.reloadFromSnapshot()
-				assert.Equal(t, "kept default", n.applyFiles(flagFileContent(t, "v1 v1"), false))
-				require.Equal(t, "v2", n.evaluate("f").Variant)
+				assert.Equal(t, "kept default", n.applyFilesAndReportDrift(fileOfFWithDefaultAndRule(t, "v1 v1"), false))
+				require.Equal(t, "v2", n.evaluateForUser1("f").Variant)
 			}
-			n.applyFiles(flagFileContent(t, "v3 v1"), false)
-			assert.Equal(t, "v3", n.evaluate("f").Variant, "a change of the files still wins")
+			n.applyFilesAndReportDrift(fileOfFWithDefaultAndRule(t, "v3 v1"), false)
+			assert.Equal(t, "v3", n.evaluateForUser1("f").Variant, "a change of the files still wins")
 		})
 	}
 }
 
 func TestUndo_PromotionRollbackKeepsRolloutResult(t *testing.T) {
-	n := nodeWithCompletedRollout(t)
+	n := nodeWithFRolledOutFromV1ToV2(t)
 	n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{AllowFrom: &[]string{"staging"}}})
-	n.mustApply(fsm.PutFlag{Scope: staging, Flag: flagFileContent(t, "v3 v1").Flags[0]})
-	id := n.runPromotion(promotionCommand(staging, dev, fsm.PromotionSelective, "f"))
-	require.Equal(t, "v3", n.evaluate("f").Variant)
+	n.mustApply(fsm.PutFlag{Scope: staging, Flag: fileOfFWithDefaultAndRule(t, "v3 v1").Flags[0]})
+	id := n.openApproveAndApplyPromotion(promotionCommand(staging, dev, fsm.PromotionSelective, "f"))
+	require.Equal(t, "v3", n.evaluateForUser1("f").Variant)
 	n.reloadFromSnapshot()
 	n.mustApplyAsUser("ann", changeTransition(dev, id, fsm.ChangeActionRollback))
-	n.applyFiles(flagFileContent(t, "v1 v1"), false)
-	assert.Equal(t, "v2", n.evaluate("f").Variant)
+	n.applyFilesAndReportDrift(fileOfFWithDefaultAndRule(t, "v1 v1"), false)
+	assert.Equal(t, "v2", n.evaluateForUser1("f").Variant)
 }
 
 func TestUndo_RevertsChainLongerThanHistory(t *testing.T) {
-	n := nodeWithCompletedRollout(t)
+	n := nodeWithFRolledOutFromV1ToV2(t)
 	var ids []string
 	for i := range 45 {
-		ids = append(ids, n.applyGuarded(n.filesBatch([]string{"v3 v1", "v3 v2", "v1 v3"}[i%3])))
+		ids = append(ids, n.applyWithOneMinuteGuard(n.batchOfFWithDefaultAndRule([]string{"v3 v1", "v3 v2", "v1 v3"}[i%3])))
 	}
 	for i := len(ids) - 1; i >= 0; i-- {
 		require.Equal(t, model.GuardReverted, n.failGuard(ids[i]).Status, "write %d", i)
 	}
-	assert.Equal(t, "kept default", n.applyFiles(flagFileContent(t, "v1 v1"), false))
-	assert.Equal(t, "v2", n.evaluate("f").Variant)
+	assert.Equal(t, "kept default", n.applyFilesAndReportDrift(fileOfFWithDefaultAndRule(t, "v1 v1"), false))
+	assert.Equal(t, "v2", n.evaluateForUser1("f").Variant)
 }
 
 func TestUndo_IsExemptFromDefaultGuard(t *testing.T) {
 	for name, undo := range undoMethods() {
 		t.Run(name, func(t *testing.T) {
-			n := nodeWithCompletedRollout(t)
+			n := nodeWithFRolledOutFromV1ToV2(t)
 			n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{Guard: new(guardMinute)}})
-			undo(n, n.filesBatch("v3 v1"))
-			assert.Len(t, n.env().Guards(), 1, "only the write is guarded")
+			undo(n, n.batchOfFWithDefaultAndRule("v3 v1"))
+			assert.Len(t, n.devEnv().Guards(), 1, "only the write is guarded")
 		})
 	}
-	n := nodeWithCompletedRollout(t)
+	n := nodeWithFRolledOutFromV1ToV2(t)
 	n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{Guard: new(guardMinute)}})
 	supplied := fsm.Restore{
-		Scope: dev, Object: model.ObjectFlag, Key: "f", Revision: 1, Record: string(flagFileContent(t, "v3 v3").Flags[0].Canonical()),
+		Scope:    dev,
+		Object:   model.ObjectFlag,
+		Key:      "f",
+		Revision: 1,
+		Record:   string(fileOfFWithDefaultAndRule(t, "v3 v3").Flags[0].Canonical()),
 	}
 	n.mustApply(supplied)
-	assert.Equal(t, "v3", n.evaluate("f").Variant)
-	assert.Empty(t, n.env().Guards(), "a version that only the archive has")
+	assert.Equal(t, "v3", n.evaluateForUser1("f").Variant)
+	assert.Empty(t, n.devEnv().Guards(), "a version that only the archive has")
 
-	first := n.env().History(model.ObjectFlag, "f")[1]
+	first := n.devEnv().History(model.ObjectFlag, "f")[1]
 	n.mustApply(devBatch(fsm.Restore{Scope: dev, Object: model.ObjectFlag, Key: "f", Revision: first.Revision},
 		editDescriptionCommand(t, "a", "no undo")))
-	assert.Len(t, n.env().Guards(), 1, "an undo does not exempt the rest of its batch")
+	assert.Len(t, n.devEnv().Guards(), 1, "an undo does not exempt the rest of its batch")
 
 	supplied.Key = "a"
 	assert.ErrorContains(t, fsm.Check(supplied), `expected the definition of flag "a"`)
@@ -170,20 +174,20 @@ func TestUndo_NeverServesVariantThatKillTurnedOff(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			n := nodeWithGuardTemplate(t)
+			n := nodeWithGuardTemplateAndFlagsAB(t)
 			n.mustApply(devBatch(c.before...))
 			target := fsm.TargetOf(c.write)
 			restore := fsm.Restore{
-				Scope: dev, Object: target.Object, Key: target.Key, Revision: n.env().History(target.Object, target.Key)[0].Revision,
+				Scope: dev, Object: target.Object, Key: target.Key, Revision: n.devEnv().History(target.Object, target.Key)[0].Revision,
 			}
-			id := n.applyGuarded(c.write)
-			require.Equal(t, "on", n.evaluate("f").Variant)
+			id := n.applyWithOneMinuteGuard(c.write)
+			require.Equal(t, "on", n.evaluateForUser1("f").Variant)
 			n.mustApply(fsm.Kill{Scope: dev, Key: "a"})
-			require.Equal(t, "off", n.evaluate("f").Variant)
+			require.Equal(t, "off", n.evaluateForUser1("f").Variant)
 
 			manual := fmt.Sprint(n.store.State().UndoRisksOf(restore))
 			g := n.failGuard(id)
-			assert.Equal(t, "off", n.evaluate("f").Variant)
+			assert.Equal(t, "off", n.evaluateForUser1("f").Variant)
 			if c.risk == "" {
 				assert.Equal(t, model.GuardReverted, g.Status)
 				assert.Equal(t, "[]", manual)
@@ -193,19 +197,19 @@ func TestUndo_NeverServesVariantThatKillTurnedOff(t *testing.T) {
 			assert.Contains(t, g.Conflict, c.risk)
 			assert.Contains(t, manual, c.risk)
 			n.mustApply(restore)
-			assert.Equal(t, "on", n.evaluate("f").Variant, "the warning is true, and a manual undo proceeds")
+			assert.Equal(t, "on", n.evaluateForUser1("f").Variant, "the warning is true, and a manual undo proceeds")
 		})
 	}
 }
 
 func TestUndo_PromotionRollbackWarnsAboutKills(t *testing.T) {
-	n := nodeWithGuardTemplate(t)
+	n := nodeWithGuardTemplateAndFlagsAB(t)
 	n.putFlags(flagServingOn("f", ""))
 	n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{AllowFrom: &[]string{"staging"}}})
 	for _, definition := range []string{flagServingOn("a", ""), flagServingOn("new", ""), flagWithPrerequisites("f", "a")} {
 		n.mustApply(fsm.PutFlag{Scope: staging, Flag: decodeFlag(t, definition)})
 	}
-	id := n.runPromotion(promotionCommand(staging, dev, fsm.PromotionSelective, "f", "new"))
+	id := n.openApproveAndApplyPromotion(promotionCommand(staging, dev, fsm.PromotionSelective, "f", "new"))
 	n.mustApply(devBatch(fsm.Kill{Scope: dev, Key: "a"}, fsm.Kill{Scope: dev, Key: "new"}))
 	risks := n.store.State().UndoRisksOf(changeTransition(dev, id, fsm.ChangeActionRollback))
 	require.Len(t, risks, 2)
@@ -214,67 +218,67 @@ func TestUndo_PromotionRollbackWarnsAboutKills(t *testing.T) {
 }
 
 func TestUndo_GuardOfUndoneWriteRaisesNoAlarm(t *testing.T) {
-	n := nodeWithGuardTemplate(t)
-	previous, _ := n.env().Flag("a")
+	n := nodeWithGuardTemplateAndFlagsAB(t)
+	previous, _ := n.devEnv().Flag("a")
 	restore := fsm.Restore{Scope: dev, Object: model.ObjectFlag, Key: "a", Revision: previous.Revision}
-	id := n.applyGuarded(editDescriptionCommand(t, "a", "1"))
+	id := n.applyWithOneMinuteGuard(editDescriptionCommand(t, "a", "1"))
 	n.mustApply(restore)
 	assert.Equal(t, model.GuardCancelled, n.failGuard(id).Status)
-	assert.Nil(t, n.env().LastGuard(model.ObjectFlag, "a"))
+	assert.Nil(t, n.devEnv().LastGuard(model.ObjectFlag, "a"))
 
 	n.mustApply(fsm.Kill{Scope: dev, Key: "b"})
-	id = n.applyGuarded(fsm.Unkill{Scope: dev, Key: "b"})
+	id = n.applyWithOneMinuteGuard(fsm.Unkill{Scope: dev, Key: "b"})
 	n.mustApply(fsm.Kill{Scope: dev, Key: "b"})
 	assert.Equal(t, model.GuardCancelled, n.passGuard(id).Status, "an undone write does not pass either")
 
-	before := n.env().DeclaredHash()
-	id = n.applyGuarded(devBatch(editDescriptionCommand(t, "a", "2"), editDescriptionCommand(t, "b", "2")))
+	before := n.devEnv().DeclaredHash()
+	id = n.applyWithOneMinuteGuard(devBatch(editDescriptionCommand(t, "a", "2"), editDescriptionCommand(t, "b", "2")))
 	n.mustApply(restore)
 	assert.Equal(t, model.GuardReverted, n.failGuard(id).Status, "the rest of the write is reverted")
-	assert.Equal(t, before, n.env().DeclaredHash())
+	assert.Equal(t, before, n.devEnv().DeclaredHash())
 
-	id = n.applyGuarded(editDescriptionCommand(t, "a", "3"))
-	restore.Revision = n.env().Revision()
+	id = n.applyWithOneMinuteGuard(editDescriptionCommand(t, "a", "3"))
+	restore.Revision = n.devEnv().Revision()
 	n.mustApply(editDescriptionCommand(t, "a", "4"))
 	n.mustApply(restore)
 	assert.Equal(t, model.GuardReverted, n.failGuard(id).Status, "a later write that was undone is no conflict")
-	assert.Equal(t, before, n.env().DeclaredHash())
+	assert.Equal(t, before, n.devEnv().DeclaredHash())
 }
 
 func TestUndo_RecreatesKilledFlagKilled(t *testing.T) {
 	for name, undo := range undoMethods() {
 		t.Run(name, func(t *testing.T) {
-			n := nodeWithGuardTemplate(t)
+			n := nodeWithGuardTemplateAndFlagsAB(t)
 			n.putFlags(flagServingOn("f", ""))
 			deletion := devBatch(fsm.DeleteFlag{Scope: dev, Key: "f"})
 			n.mustApply(fsm.Kill{Scope: dev, Key: "f"})
 			undo(n, deletion)
-			assert.Equal(t, "off", n.evaluate("f").Variant)
+			assert.Equal(t, "off", n.evaluateForUser1("f").Variant)
 
 			n.mustApply(fsm.Unkill{Scope: dev, Key: "f"})
 			undo(n, deletion)
-			assert.Equal(t, "on", n.evaluate("f").Variant)
+			assert.Equal(t, "on", n.evaluateForUser1("f").Variant)
 		})
 	}
-	n := nodeWithGuardTemplate(t)
-	previous, _ := n.env().Flag("a")
+	n := nodeWithGuardTemplateAndFlagsAB(t)
+	previous, _ := n.devEnv().Flag("a")
 	n.mustApply(fsm.Kill{Scope: dev, Key: "a"})
 	n.mustApply(fsm.DeleteFlag{Scope: dev, Key: "a"})
 	n.reloadFromSnapshot()
 	n.mustApply(fsm.Restore{Scope: dev, Object: model.ObjectFlag, Key: "a", Revision: previous.Revision})
-	assert.Equal(t, "off", n.evaluate("a").Variant, "a snapshot keeps the kill of a deleted flag")
+	assert.Equal(t, "off", n.evaluateForUser1("a").Variant, "a snapshot keeps the kill of a deleted flag")
 
 	n.mustApply(fsm.DeleteFlag{Scope: dev, Key: "a"})
 	n.putFlags(flagServingOn("a", ""))
-	assert.Equal(t, "on", n.evaluate("a").Variant, "a deletion by name ends the kill, except for an undo")
+	assert.Equal(t, "on", n.evaluateForUser1("a").Variant, "a deletion by name ends the kill, except for an undo")
 }
 
 func TestRestore_UsesSuppliedRecordOfSegment(t *testing.T) {
 	n := newNode(t)
 	n.mustApply(putSegmentCommand(t, `{"key":"staff","include":["ann"]}`))
 	n.putFlags(flagServingOn("f", `,"rules":[{"id":"staff","if":[{"operator":"segment","values":["staff"]}],"then":{"variant":"off"}}]`))
-	require.Equal(t, "on", n.evaluate("f").Variant)
+	require.Equal(t, "on", n.evaluateForUser1("f").Variant)
 	old := &evaluator.Segment{Key: "staff", Include: []string{"user-1"}}
 	n.mustApply(fsm.Restore{Scope: dev, Object: model.ObjectSegment, Key: "staff", Revision: 1, Record: string(old.Canonical())})
-	require.Equal(t, "off", n.evaluate("f").Variant)
+	require.Equal(t, "off", n.evaluateForUser1("f").Variant)
 }

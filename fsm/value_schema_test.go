@@ -14,12 +14,12 @@ import (
 	"github.com/hoistflags/hoist/internal/format/valueschema"
 )
 
-// boundedConfigCommand returns a write of the config c with a value and a maximum.
-func boundedConfigCommand(t testing.TB, value, maximum int) fsm.Command {
-	return putFlagCommand(t, configJSON("number", fmt.Sprint(value), fmt.Sprintf(`,"schema":{"maximum":%d}`, maximum)))
+// putConfigCWithValueAndMax returns a write of the config c with a value and a maximum.
+func putConfigCWithValueAndMax(t testing.TB, value, maximum int) fsm.Command {
+	return putFlagCommand(t, configCWithTypeAndValue("number", fmt.Sprint(value), fmt.Sprintf(`,"schema":{"maximum":%d}`, maximum)))
 }
 
-func scheduleValueCommand(t testing.TB, value string) fsm.PutSchedule {
+func scheduleConfigCValueCommand(t testing.TB, value string) fsm.PutSchedule {
 	return fsm.PutSchedule{
 		Scope: dev, Schedule: &model.Schedule{
 			Flag: "c", Action: model.ActionValue, Value: valueTarget(t, value).Value, Start: instantAfterMinutes(600), Land: true,
@@ -27,17 +27,17 @@ func scheduleValueCommand(t testing.TB, value string) fsm.PutSchedule {
 	}
 }
 
-// submitValidated proposes as the leader does.
-func (n *node) submitValidated(p *fsm.Proposal) error {
+// validateAndApply proposes as the leader does.
+func (n *node) validateAndApply(p *fsm.Proposal) error {
 	p.At = n.now
 	return n.store.State().SubmitValidated(p, valueschema.Compiler(n.t.Context()), func(p *fsm.Proposal) error { return n.apply(p).Err })
 }
 
-// mustSubmit submits commands that must succeed, and returns the revision of the last.
-func (n *node) mustSubmit(commands ...fsm.Command) uint64 {
+// mustValidateAndApply submits commands that must succeed, and returns the revision of the last.
+func (n *node) mustValidateAndApply(commands ...fsm.Command) uint64 {
 	n.t.Helper()
 	for _, c := range commands {
-		require.NoError(n.t, n.submitValidated(n.proposal(c)))
+		require.NoError(n.t, n.validateAndApply(n.proposalFromAnn(c)))
 	}
 	return n.index()
 }
@@ -48,7 +48,7 @@ func (n *node) requireSchemaViolation(c fsm.Command, text string) {
 	n.t.Helper()
 	before := n.index()
 	var e *model.Error
-	require.ErrorAs(n.t, n.submitValidated(n.proposal(c)), &e)
+	require.ErrorAs(n.t, n.validateAndApply(n.proposalFromAnn(c)), &e)
 	require.Equal(n.t, model.KindInvalid, e.Kind)
 	require.ErrorContains(n.t, e, text)
 	require.Equal(n.t, before, n.index())
@@ -58,8 +58,8 @@ func (n *node) requireSchemaViolation(c fsm.Command, text string) {
 // submitApprovedChange opens a change request in dev and approves it.
 func (n *node) submitApprovedChange(commands ...fsm.Command) string {
 	n.t.Helper()
-	revision := n.mustSubmit(fsm.OpenChange{Scope: dev, Title: "t", Commands: commands})
-	change, ok := n.env().Opened(revision)
+	revision := n.mustValidateAndApply(fsm.OpenChange{Scope: dev, Title: "t", Commands: commands})
+	change, ok := n.devEnv().Opened(revision)
 	require.True(n.t, ok)
 	if change.Status != fsm.ChangeApproved {
 		n.mustApplyAsUser("bob", changeTransition(dev, change.ID, fsm.ChangeActionApprove))
@@ -68,7 +68,7 @@ func (n *node) submitApprovedChange(commands ...fsm.Command) string {
 }
 
 func addSampleValueSchemas(n *node) {
-	n.mustSubmit(putFlagCommand(n.t, `{"key":"retries","kind":"config","type":"number","value":3,"schema":{"maximum":5}}`))
+	n.mustValidateAndApply(putFlagCommand(n.t, `{"key":"retries","kind":"config","type":"number","value":3,"schema":{"maximum":5}}`))
 	n.requireRejected(model.KindConflict,
 		putFlagCommand(n.t, `{"key":"retries","kind":"config","type":"number","value":4,"schema":{"maximum":5}}`))
 }
@@ -77,16 +77,16 @@ func TestValueSchema_CoversEveryWrite(t *testing.T) {
 	tooLarge := "must be at most 50, got 60"
 	for name, run := range map[string]func(t *testing.T, n *node){
 		"edit": func(t *testing.T, n *node) {
-			n.requireSchemaViolation(boundedConfigCommand(t, 60, 50), "/value: "+tooLarge)
+			n.requireSchemaViolation(putConfigCWithValueAndMax(t, 60, 50), "/value: "+tooLarge)
 		},
 		"batch": func(t *testing.T, n *node) {
-			n.requireSchemaViolation(devBatch(putFlagCommand(t, flagServingOn("a", "")), boundedConfigCommand(t, 60, 50)), tooLarge)
+			n.requireSchemaViolation(devBatch(putFlagCommand(t, flagServingOn("a", "")), putConfigCWithValueAndMax(t, 60, 50)), tooLarge)
 		},
 		"rollout": func(t *testing.T, n *node) {
-			n.requireSchemaViolation(fsm.StartRollout{Scope: dev, Plan: configPlan(t, "60")}, "/value: requested rollout: "+tooLarge)
+			n.requireSchemaViolation(fsm.StartRollout{Scope: dev, Plan: planForConfigCWithValue(t, "60")}, "/value: requested rollout: "+tooLarge)
 		},
 		"schedule": func(t *testing.T, n *node) {
-			n.requireSchemaViolation(scheduleValueCommand(t, "60"), "/value: requested schedule: "+tooLarge)
+			n.requireSchemaViolation(scheduleConfigCValueCommand(t, "60"), "/value: requested schedule: "+tooLarge)
 		},
 		"variant": func(t *testing.T, n *node) {
 			n.requireSchemaViolation(putFlagCommand(t,
@@ -100,78 +100,78 @@ func TestValueSchema_CoversEveryWrite(t *testing.T) {
 				"/schema/type")
 		},
 		"staged write": func(t *testing.T, n *node) {
-			batch := devBatch(boundedConfigCommand(t, 60, 50))
+			batch := devBatch(putConfigCWithValueAndMax(t, 60, 50))
 			for i := range 200 {
 				batch.Commands = append(batch.Commands, editDescriptionCommand(t, fmt.Sprint("f", i), strings.Repeat("x", 1000)))
 			}
 			parts, err := fsm.Split(batch, "large")
 			require.NoError(t, err)
 			require.Greater(t, len(parts), 1)
-			n.mustSubmit(parts[:len(parts)-1]...)
+			n.mustValidateAndApply(parts[:len(parts)-1]...)
 			n.requireSchemaViolation(parts[len(parts)-1], tooLarge)
 		},
 		"tightening over the value": func(t *testing.T, n *node) {
-			n.requireSchemaViolation(boundedConfigCommand(t, 30, 20), "at most 20, got 30")
+			n.requireSchemaViolation(putConfigCWithValueAndMax(t, 30, 20), "at most 20, got 30")
 		},
 		"tightening over a rollout": func(t *testing.T, n *node) {
-			id := model.RolloutID(configPlan(t, "45").Name, n.mustSubmit(fsm.StartRollout{Scope: dev, Plan: configPlan(t, "45")}))
-			n.requireSchemaViolation(boundedConfigCommand(t, 30, 40), "/schema: rollout "+id+": must be at most 40, got 45")
+			id := model.RolloutID(planForConfigCWithValue(t, "45").Name, n.mustValidateAndApply(fsm.StartRollout{Scope: dev, Plan: planForConfigCWithValue(t, "45")}))
+			n.requireSchemaViolation(putConfigCWithValueAndMax(t, 30, 40), "/schema: rollout "+id+": must be at most 40, got 45")
 			n.transitionRollout(id, model.RolloutActionAbort)
-			n.mustSubmit(boundedConfigCommand(t, 30, 40))
+			n.mustValidateAndApply(putConfigCWithValueAndMax(t, 30, 40))
 			n.requireSchemaViolation(fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionRetry, Reason: "again"}, "got 45")
 		},
 		"tightening over a schedule": func(t *testing.T, n *node) {
-			id := model.ScheduleID(n.mustSubmit(scheduleValueCommand(t, "45")), 1)
-			n.requireSchemaViolation(boundedConfigCommand(t, 30, 40), "/schema: schedule "+id+": must be at most 40, got 45")
-			n.advanceScheduleAt(600, "c", id)
-			requireConfigValue(t, n.env().Snapshot(), "45")
-			n.mustSubmit(boundedConfigCommand(t, 30, 40))
+			id := model.ScheduleID(n.mustValidateAndApply(scheduleConfigCValueCommand(t, "45")), 1)
+			n.requireSchemaViolation(putConfigCWithValueAndMax(t, 30, 40), "/schema: schedule "+id+": must be at most 40, got 45")
+			n.advanceScheduleAtMinute(600, "c", id)
+			requireConfigValue(t, n.devEnv().Snapshot(), "45")
+			n.mustValidateAndApply(putConfigCWithValueAndMax(t, 30, 40))
 		},
 		"restore of a tighter schema": func(t *testing.T, n *node) {
 			old := n.index()
-			n.mustSubmit(boundedConfigCommand(t, 30, 100), scheduleValueCommand(t, "60"))
+			n.mustValidateAndApply(putConfigCWithValueAndMax(t, 30, 100), scheduleConfigCValueCommand(t, "60"))
 			n.requireSchemaViolation(fsm.Restore{Scope: dev, Object: model.ObjectFlag, Key: "c", Revision: old}, tooLarge)
 		},
 		"opening a change request": func(t *testing.T, n *node) {
 			n.requireSchemaViolation(fsm.OpenChange{
-				Scope: dev, Title: "t", Commands: []fsm.Command{boundedConfigCommand(t, 60, 50)},
+				Scope: dev, Title: "t", Commands: []fsm.Command{putConfigCWithValueAndMax(t, 60, 50)},
 			}, tooLarge)
 			n.requireSchemaViolation(fsm.EditChange{
-				Scope: dev, ID: n.submitApprovedChange(boundedConfigCommand(t, 31, 50)),
-				Commands: []fsm.Command{scheduleValueCommand(t, "60")},
+				Scope: dev, ID: n.submitApprovedChange(putConfigCWithValueAndMax(t, 31, 50)),
+				Commands: []fsm.Command{scheduleConfigCValueCommand(t, "60")},
 			}, tooLarge)
 		},
 		"applying a change request": func(t *testing.T, n *node) {
-			id := n.submitApprovedChange(boundedConfigCommand(t, 30, 40))
-			n.mustSubmit(scheduleValueCommand(t, "45"))
+			id := n.submitApprovedChange(putConfigCWithValueAndMax(t, 30, 40))
+			n.mustValidateAndApply(scheduleConfigCValueCommand(t, "45"))
 			n.requireSchemaViolation(changeTransition(dev, id, fsm.ChangeActionApply), "got 45")
 			n.requireSchemaViolation(fsm.TransitionChange{Scope: dev, ID: id, Move: fsm.ChangeActionSchedule, At: n.now + 1000}, "got 45")
-			after, err := n.store.State().AfterChange(n.env(), id)
+			after, err := n.store.State().AfterChange(n.devEnv(), id)
 			require.NoError(t, err)
-			require.ErrorContains(t, fsm.InvalidValues(n.env(), after, valueschema.Compiler(t.Context())), "got 45")
+			require.ErrorContains(t, fsm.InvalidValues(n.devEnv(), after, valueschema.Compiler(t.Context())), "got 45")
 		},
 		"promotion": func(t *testing.T, n *node) {
-			there := scheduleValueCommand(t, "60")
+			there := scheduleConfigCValueCommand(t, "60")
 			there.Scope = staging
-			n.mustSubmit(fsm.PutFlag{Scope: staging, Flag: decodeFlag(t, configJSON("number", "1", ""))})
+			n.mustValidateAndApply(fsm.PutFlag{Scope: staging, Flag: decodeFlag(t, configCWithTypeAndValue("number", "1", ""))})
 			id := n.openChangeAsUser("ann", staging, promotionCommand(dev, staging, fsm.PromotionFull))
-			n.mustSubmit(changeTransition(staging, id, fsm.ChangeActionValidate))
+			n.mustValidateAndApply(changeTransition(staging, id, fsm.ChangeActionValidate))
 			n.mustApplyAsUser("bob", changeTransition(staging, id, fsm.ChangeActionApprove))
-			schedule := model.ScheduleID(n.mustSubmit(there), 1)
+			schedule := model.ScheduleID(n.mustValidateAndApply(there), 1)
 			n.requireSchemaViolation(changeTransition(staging, id, fsm.ChangeActionApply), tooLarge)
 
 			second := n.openChangeAsUser("ann", staging, promotionCommand(dev, staging, fsm.PromotionFull))
-			n.mustSubmit(changeTransition(staging, second, fsm.ChangeActionValidate))
-			require.Equal(t, fsm.ChangeInvalid, n.change(staging, second).Status)
-			require.Contains(t, fmt.Sprint(n.change(staging, second).Promotion.Validation.Findings), tooLarge)
+			n.mustValidateAndApply(changeTransition(staging, second, fsm.ChangeActionValidate))
+			require.Equal(t, fsm.ChangeInvalid, n.changeRequest(staging, second).Status)
+			require.Contains(t, fmt.Sprint(n.changeRequest(staging, second).Promotion.Validation.Findings), tooLarge)
 
-			n.mustSubmit(fsm.DropSchedule{Scope: staging, Flag: "c", ID: schedule}, changeTransition(staging, id, fsm.ChangeActionApply))
+			n.mustValidateAndApply(fsm.DropSchedule{Scope: staging, Flag: "c", ID: schedule}, changeTransition(staging, id, fsm.ChangeActionApply))
 			n.requireSchemaViolation(there, tooLarge)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := newNode(t)
-			n.mustSubmit(boundedConfigCommand(t, 30, 50))
+			n.mustValidateAndApply(putConfigCWithValueAndMax(t, 30, 50))
 			run(t, n)
 			replayed := fsm.NewStore()
 			replayed.Apply(n.log)
@@ -183,19 +183,19 @@ func TestValueSchema_CoversEveryWrite(t *testing.T) {
 func TestValueSchema_DueChangeAppliesOrFailsWithCause(t *testing.T) {
 	for value, status := range map[string]fsm.ChangeStatus{"35": fsm.ChangeApplied, "45": fsm.ChangeFailed} {
 		n := newNode(t)
-		n.mustSubmit(boundedConfigCommand(t, 30, 50))
-		id := n.submitApprovedChange(boundedConfigCommand(t, 30, 40))
-		n.mustSubmit(fsm.TransitionChange{Scope: dev, ID: id, Move: fsm.ChangeActionSchedule, At: n.now + 1000},
-			scheduleValueCommand(t, value))
+		n.mustValidateAndApply(putConfigCWithValueAndMax(t, 30, 50))
+		id := n.submitApprovedChange(putConfigCWithValueAndMax(t, 30, 40))
+		n.mustValidateAndApply(fsm.TransitionChange{Scope: dev, ID: id, Move: fsm.ChangeActionSchedule, At: n.now + 1000},
+			scheduleConfigCValueCommand(t, value))
 		n.now += 2000
 		require.Error(t, n.runDueChange(dev, id).Err, "without a verdict")
-		require.Equal(t, fsm.ChangeScheduled, n.change(dev, id).Status)
-		require.NoError(t, n.submitValidated(&fsm.Proposal{
+		require.Equal(t, fsm.ChangeScheduled, n.changeRequest(dev, id).Status)
+		require.NoError(t, n.validateAndApply(&fsm.Proposal{
 			RequestID: "promotion/" + id + "/execute", Actor: model.Actor{Kind: model.ActorSystem, ID: "pilot"},
 			ControllerTerm: n.term, Command: n.encode(fsm.TransitionChange{Scope: dev, ID: id, Move: fsm.ChangeActionDue}),
 		}))
-		require.Equal(t, status, n.change(dev, id).Status)
-		require.Equal(t, status == fsm.ChangeFailed, strings.Contains(n.change(dev, id).Cause, "at most 40, got 45"))
+		require.Equal(t, status, n.changeRequest(dev, id).Status)
+		require.Equal(t, status == fsm.ChangeFailed, strings.Contains(n.changeRequest(dev, id).Cause, "at most 40, got 45"))
 	}
 }
 
@@ -204,17 +204,17 @@ func TestSubmitValidated_ValidatesAgainAfterConcurrentWrite(t *testing.T) {
 		before, concurrent, write fsm.Command
 		invalid                   bool
 	}{
-		"schema tightened": {boundedConfigCommand(t, 30, 50), boundedConfigCommand(t, 30, 40), scheduleValueCommand(t, "45"), true},
-		"schema added": {putFlagCommand(t, configJSON("number", "30", "")),
-			boundedConfigCommand(t, 30, 40), scheduleValueCommand(t, "45"), true},
-		"schedule added":         {boundedConfigCommand(t, 30, 50), scheduleValueCommand(t, "45"), boundedConfigCommand(t, 30, 40), true},
-		"schema changed, passes": {boundedConfigCommand(t, 30, 50), boundedConfigCommand(t, 30, 46), scheduleValueCommand(t, "45"), false},
+		"schema tightened": {putConfigCWithValueAndMax(t, 30, 50), putConfigCWithValueAndMax(t, 30, 40), scheduleConfigCValueCommand(t, "45"), true},
+		"schema added": {putFlagCommand(t, configCWithTypeAndValue("number", "30", "")),
+			putConfigCWithValueAndMax(t, 30, 40), scheduleConfigCValueCommand(t, "45"), true},
+		"schedule added":         {putConfigCWithValueAndMax(t, 30, 50), scheduleConfigCValueCommand(t, "45"), putConfigCWithValueAndMax(t, 30, 40), true},
+		"schema changed, passes": {putConfigCWithValueAndMax(t, 30, 50), putConfigCWithValueAndMax(t, 30, 46), scheduleConfigCValueCommand(t, "45"), false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := newNode(t)
-			n.mustSubmit(c.before)
-			outdated, p := n.store.State(), n.proposal(c.write)
-			n.mustSubmit(c.concurrent)
+			n.mustValidateAndApply(c.before)
+			outdated, p := n.store.State(), n.proposalFromAnn(c.write)
+			n.mustValidateAndApply(c.concurrent)
 			hash := n.store.State().DomainHash()
 			err := outdated.SubmitValidated(p, valueschema.Compiler(t.Context()), func(p *fsm.Proposal) error { return n.apply(p).Err })
 			require.Equal(t, c.invalid, hash == n.store.State().DomainHash())
@@ -229,7 +229,7 @@ func TestSubmitValidated_ValidatesAgainAfterConcurrentWrite(t *testing.T) {
 
 // A later release of the library may reject what was stored. That must not block a retry or any action that reduces exposure.
 func TestValueSchema_NeverBlocksSafetyActions(t *testing.T) {
-	n := nodeWithGuardTemplate(t)
+	n := nodeWithGuardTemplateAndFlagsAB(t)
 	unblocked := func(p *fsm.Proposal) {
 		t.Helper()
 		require.NoError(t,
@@ -238,57 +238,60 @@ func TestValueSchema_NeverBlocksSafetyActions(t *testing.T) {
 			}, func(p *fsm.Proposal) error { return n.apply(p).Err }))
 	}
 	flag := flagServingOn("f", `,"schema":{"type":"boolean"}`)
-	first := n.proposal(boundedConfigCommand(t, 20, 50))
-	require.NoError(t, n.submitValidated(first))
-	n.mustSubmit(boundedConfigCommand(t, 30, 50), putFlagCommand(t, flag))
+	first := n.proposalFromAnn(putConfigCWithValueAndMax(t, 20, 50))
+	require.NoError(t, n.validateAndApply(first))
+	n.mustValidateAndApply(putConfigCWithValueAndMax(t, 30, 50), putFlagCommand(t, flag))
 	unblocked(first)
-	unblocked(n.proposal(fsm.Kill{Scope: dev, Key: "f"}))
-	unblocked(n.proposal(putFlagCommand(t, strings.Replace(flag, `"enabled":true,`, "", 1))))
-	unblocked(n.proposal(fsm.SetEnabled{Scope: dev, Key: "f", Enabled: true}))
-	unblocked(n.proposal(fsm.SetEnabled{Scope: dev, Key: "f"}))
+	unblocked(n.proposalFromAnn(fsm.Kill{Scope: dev, Key: "f"}))
+	unblocked(n.proposalFromAnn(putFlagCommand(t, strings.Replace(flag, `"enabled":true,`, "", 1))))
+	unblocked(n.proposalFromAnn(fsm.SetEnabled{Scope: dev, Key: "f", Enabled: true}))
+	unblocked(n.proposalFromAnn(fsm.SetEnabled{Scope: dev, Key: "f"}))
 	for _, end := range []func(id string) *fsm.Proposal{
 		func(id string) *fsm.Proposal { return n.controllerProposal(id, model.RolloutActionRollback, "") },
 		func(id string) *fsm.Proposal {
-			return n.proposal(fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionAbort})
+			return n.proposalFromAnn(fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionAbort})
 		},
-		func(string) *fsm.Proposal { return n.proposal(fsm.Kill{Scope: dev, Key: "c"}) },
+		func(string) *fsm.Proposal { return n.proposalFromAnn(fsm.Kill{Scope: dev, Key: "c"}) },
 	} {
-		id := model.RolloutID(configPlan(t, "45").Name, n.mustSubmit(fsm.StartRollout{Scope: dev, Plan: configPlan(t, "45")}))
+		id := model.RolloutID(
+			planForConfigCWithValue(t, "45").Name,
+			n.mustValidateAndApply(fsm.StartRollout{Scope: dev, Plan: planForConfigCWithValue(t, "45")}),
+		)
 		unblocked(n.controllerProposal(id, model.RolloutActionAdvance, ""))
-		unblocked(n.proposal(fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionPause}))
-		unblocked(n.proposal(fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionResume}))
+		unblocked(n.proposalFromAnn(fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionPause}))
+		unblocked(n.proposalFromAnn(fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionResume}))
 		unblocked(end(id))
-		requireConfigValue(t, n.env().Snapshot(), "30")
+		requireConfigValue(t, n.devEnv().Snapshot(), "30")
 	}
-	require.NoError(t, n.submitValidated(n.guardedProposal(boundedConfigCommand(t, 60, 100), model.GuardOptions{For: guardMinute})))
+	require.NoError(t, n.validateAndApply(n.guardedProposal(putConfigCWithValueAndMax(t, 60, 100), model.GuardOptions{For: guardMinute})))
 	require.Equal(t, model.GuardReverted, n.failGuard(model.GuardID(n.index())).Status)
-	requireConfigValue(t, n.env().Snapshot(), "30")
+	requireConfigValue(t, n.devEnv().Snapshot(), "30")
 }
 
 func TestValueSchema_IsStoredButNotServed(t *testing.T) {
 	n := newNode(t)
-	n.mustSubmit(boundedConfigCommand(t, 30, 50))
+	n.mustValidateAndApply(putConfigCWithValueAndMax(t, 30, 50))
 	require.NoError(t, n.store.Load(bytes.NewReader(n.saveSnapshot())))
-	stored, _ := n.env().Flag("c")
+	stored, _ := n.devEnv().Flag("c")
 	require.Contains(t, string(stored.Record), `"schema":{"maximum":50}`)
-	served, _, _ := n.env().Snapshot().Flag("c")
-	require.JSONEq(t, configJSON("number", "30", ""), string(served.Record()))
+	served, _, _ := n.devEnv().Snapshot().Flag("c")
+	require.JSONEq(t, configCWithTypeAndValue("number", "30", ""), string(served.Record()))
 	require.Equal(t, evaluator.FirstSchemaVersion, served.SchemaVersion())
 
 	old := nodeAtOldestVersion(t)
 	old.raiseStateVersion(3)
-	require.ErrorContains(t, old.store.State().Admit(old.proposal(boundedConfigCommand(t, 30, 50))), "cluster version 4")
+	require.ErrorContains(t, old.store.State().Admit(old.proposalFromAnn(putConfigCWithValueAndMax(t, 30, 50))), "cluster version 4")
 }
 
 func TestSubmitValidated_GivesUpIfSchemaKeepsChanging(t *testing.T) {
 	n := newNode(t)
-	n.mustSubmit(boundedConfigCommand(t, 30, 50))
+	n.mustValidateAndApply(putConfigCWithValueAndMax(t, 30, 50))
 	attempts := 0
-	err := n.store.State().SubmitValidated(n.proposal(scheduleValueCommand(t, "45")),
+	err := n.store.State().SubmitValidated(n.proposalFromAnn(scheduleConfigCValueCommand(t, "45")),
 		valueschema.Compiler(t.Context()), func(p *fsm.Proposal) error {
 			attempts++
 			require.Less(t, attempts, 20)
-			n.mustSubmit(boundedConfigCommand(t, 30, 50+attempts))
+			n.mustValidateAndApply(putConfigCWithValueAndMax(t, 30, 50+attempts))
 			return n.apply(p).Err
 		})
 	require.Error(t, err)

@@ -45,12 +45,12 @@ func (w *world) putErrorBudget() {
 // The leader freezes the environment when the budget is exhausted, and unfreezes it when the budget recovers.
 func TestBudget_FreezesWhenExhausted(t *testing.T) {
 	withController(t, func(w *world) {
-		w.createFlag("f")
+		w.createFlagServingOff("f")
 		w.putErrorBudget()
 		w.advanceTime(10 * time.Second)
 		require.Equal(t, model.BurnNone, w.budgetBurn().Tier)
 		require.Contains(t, w.budgetBurn().Numbers, "0.0% of the budget of 30 days")
-		w.setProvider(errorRatioProvider(map[string]float64{"2592000s": 0.00102}))
+		w.setMetricProvider(errorRatioProvider(map[string]float64{"2592000s": 0.00102}))
 		w.advanceTime(time.Minute)
 		require.NotNil(t, devFreeze(w))
 		require.Contains(t, devFreeze(w).Reason, "102.0% of the budget of 30 days for 99.9% spent")
@@ -59,7 +59,7 @@ func TestBudget_FreezesWhenExhausted(t *testing.T) {
 		_, err = w.tryApply(fsm.StartRollout{Scope: dev, Plan: plan})
 		require.ErrorContains(t, err, "error budget is spent")
 
-		w.setProvider(func(rollout.Query) (rollout.Response, error) {
+		w.setMetricProvider(func(rollout.Query) (rollout.Response, error) {
 			return rollout.Response{}, errors.New("connection refused")
 		})
 		entries := w.logLength()
@@ -68,7 +68,7 @@ func TestBudget_FreezesWhenExhausted(t *testing.T) {
 		require.Contains(t, w.budgetBurn().Failing, "connection refused")
 		require.LessOrEqual(t, w.logLength(), entries+1, "a failure is said once")
 
-		w.setProvider(errorRatioProvider(nil))
+		w.setMetricProvider(errorRatioProvider(nil))
 		w.advanceTime(time.Minute)
 		require.Nil(t, devFreeze(w))
 		require.Empty(t, w.budgetBurn().Failing)
@@ -89,13 +89,13 @@ func devFreeze(w *world) *model.Frozen {
 // A fast burn prevents rollouts from advancing, but their holds keep running.
 func TestBudget_FastBurnBlocksRolloutWithHealthyMetrics(t *testing.T) {
 	withController(t, func(w *world) {
-		w.createFlag("f")
+		w.createFlagServingOff("f")
 		w.putErrorBudget()
 		w.advanceTime(50 * time.Second)
 		id := w.startRollout(strings.ReplaceAll(canaryPlan, "http://p", "http://q")) // the rollout's own metric is healthy
 		w.advanceTime(5 * time.Second)
 		burning := errorRatioProvider(map[string]float64{"1h": 0.02, "5m": 0.02})
-		w.setProvider(burning)
+		w.setMetricProvider(burning)
 		w.advanceTime(3 * time.Minute)
 		r := w.rollout(id)
 		require.Equal(t, 1, r.Step, "it did not advance")
@@ -104,7 +104,7 @@ func TestBudget_FastBurnBlocksRolloutWithHealthyMetrics(t *testing.T) {
 		d := rollout.Decide(time.Now(), r, rollout.Gates{Burn: w.budgetBurn()})
 		require.Equal(t, rolloutrule.Blocked, d.Rule)
 		require.Equal(t, rollout.BudgetBurning, d.Conditions[0].Name)
-		w.setProvider(errorRatioProvider(nil))
+		w.setMetricProvider(errorRatioProvider(nil))
 		w.advanceTime(2 * time.Minute)
 		require.Greater(t, w.rollout(id).Step, 1, "the hold was served meanwhile")
 	})
@@ -113,7 +113,7 @@ func TestBudget_FastBurnBlocksRolloutWithHealthyMetrics(t *testing.T) {
 // The progress deadline does not run while a budget burns, so it must not determine the wake time.
 func TestDecide_WakesForMeasurementsDuringBurn(t *testing.T) {
 	withController(t, func(w *world) {
-		w.createFlag("f")
+		w.createFlagServingOff("f")
 		id := w.startRollout("name: p\nflag: f\ntarget: {variant: \"on\"}\nsteps: [{setWeight: 10}, {analysis: {metrics: [" +
 			fmt.Sprintf(countedMetricFormat, 1000) + "]}}]\n")
 		w.advanceTime(7 * time.Second)
@@ -129,21 +129,21 @@ func TestDecide_WakesForMeasurementsDuringBurn(t *testing.T) {
 // A burn that begins after a weight increase is attributed to a rollout that has no metrics.
 func TestBudget_FastBurnRollsBackRolloutWithoutMetrics(t *testing.T) {
 	withController(t, func(w *world) {
-		w.createFlag("f")
+		w.createFlagServingOff("f")
 		w.putErrorBudget()
 		id := w.startRollout(planWithoutMetrics)
 		w.advanceTime(5 * time.Second)
-		w.setProvider(errorRatioProvider(map[string]float64{"6h": 0.007, "30m": 0.007}))
+		w.setMetricProvider(errorRatioProvider(map[string]float64{"6h": 0.007, "30m": 0.007}))
 		w.advanceTime(time.Minute)
 		require.Equal(t, model.PhaseRolledBack, w.rollout(id).Phase)
 		require.Contains(t, w.rollout(id).Cause, "error budget is burning since the last raise")
 	})
 	withController(t, func(w *world) {
-		w.createFlag("f")
+		w.createFlagServingOff("f")
 		id := w.startRollout(planWithoutMetrics)
 		w.advanceTime(7 * time.Hour) // the last weight increase is older than the window
 		w.putErrorBudget()
-		w.setProvider(errorRatioProvider(map[string]float64{"6h": 0.007, "30m": 0.007}))
+		w.setMetricProvider(errorRatioProvider(map[string]float64{"6h": 0.007, "30m": 0.007}))
 		w.advanceTime(time.Minute)
 		require.Equal(t, model.PhaseHolding, w.rollout(id).Phase)
 	})
@@ -151,7 +151,7 @@ func TestBudget_FastBurnRollsBackRolloutWithoutMetrics(t *testing.T) {
 
 func TestBudget_NotSpentWithoutRequests(t *testing.T) {
 	withController(t, func(w *world) {
-		w.setProvider(constantProvider(math.NaN()))
+		w.setMetricProvider(constantProvider(math.NaN()))
 		w.putErrorBudget()
 		w.advanceTime(2 * time.Minute)
 		require.Equal(t, model.BurnNone, w.budgetBurn().Tier)
@@ -163,15 +163,15 @@ func TestBudget_NotSpentWithoutRequests(t *testing.T) {
 // Lost data or a renamed metric is no evidence that the budget has recovered.
 func TestBudget_MissingSeriesKeepsFreeze(t *testing.T) {
 	withController(t, func(w *world) {
-		w.setProvider(constantProvider(0.5))
+		w.setMetricProvider(constantProvider(0.5))
 		w.putErrorBudget()
 		w.advanceTime(2 * time.Minute)
 		require.NotNil(t, devFreeze(w))
-		w.setProvider(constantProvider())
+		w.setMetricProvider(constantProvider())
 		w.advanceTime(2 * time.Minute)
 		require.NotNil(t, devFreeze(w))
 		require.Contains(t, w.budgetBurn().Failing, "the total query finds no series in 30 days")
-		w.setProvider(constantProvider(math.NaN()))
+		w.setMetricProvider(constantProvider(math.NaN()))
 		w.advanceTime(2 * time.Minute)
 		require.Nil(t, devFreeze(w), "nothing was asked for, so nothing failed")
 	})

@@ -30,7 +30,7 @@ func TestWarnings_AnalysisStepThatCannotSucceed(t *testing.T) {
 		"strategy: blueGreen\nblueGreen: {preview: {segments: [qa]}, preAnalysis: {metrics: [" + endless + "]}}":  true,
 		"strategy: blueGreen\nblueGreen: {preview: {segments: [qa]}, postAnalysis: {metrics: [" + endless + "]}}": true,
 	} {
-		p, err := rollout.ParsePlan([]byte(planHeader + plan))
+		p, err := rollout.ParsePlan([]byte(planHeaderForFlagF + plan))
 		require.NoError(t, err, plan)
 		require.Equal(t, warns, strings.Contains(fmt.Sprint(rollout.Warnings(p)), "metric endless has an interval but no count"), plan)
 		require.Equal(t, warns, len(rollout.Warnings(p)) > 0, plan)

@@ -28,7 +28,7 @@ func TestHold_NeverEndsEarlyUnderClockSkew(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			withController(t, func(w *world) {
-				w.createFlag("f")
+				w.createFlagServingOff("f")
 				w.mu.Lock()
 				w.clockDrift = c.drift
 				w.mu.Unlock()
@@ -62,7 +62,7 @@ func TestHold_NeverEndsEarlyUnderClockSkew(t *testing.T) {
 // The state machine rejects an advance before the hold has elapsed, regardless of the proposer's clock.
 func TestHold_StateMachineRejectsEarlyAdvance(t *testing.T) {
 	withController(t, func(w *world) {
-		w.createFlag("f")
+		w.createFlagServingOff("f")
 		id := w.startRollout(canaryPlan)
 		w.advanceTime(30 * time.Second)
 		r := w.rollout(id)

@@ -47,7 +47,7 @@ type operator struct {
 func newOperator(t *testing.T, s sequence) *operator {
 	pager := &subscriber{wants: func(e *rollout.Event) bool { return rollout.SeverityOf(e.Type) == rollout.Critical }}
 	o := &operator{world: newWorldAt(t, pager, s.version), trace: trace{pager: pager}, sequence: s, files: initialFiles()}
-	o.setProvider(o.respondToQuery)
+	o.setMetricProvider(o.respondToQuery)
 	for _, scope := range []model.Scope{dev, promotionSource} {
 		o.mustApply(fsm.Batch{Scope: scope, Files: true, Commands: fsm.Diff(scope, nil, o.files, false)})
 	}
@@ -215,7 +215,7 @@ func (o *operator) restart() {
 	require.NoError(o.t, o.store.State().Save(&snapshot))
 	require.NoError(o.t, o.store.Load(&snapshot))
 	o.restarts = append(o.restarts, time.Now())
-	o.failOver()
+	o.electNewLeader()
 	o.advanceAndRecord(2 * time.Second)
 }
 

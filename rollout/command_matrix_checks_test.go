@@ -27,7 +27,7 @@ func TestCommandMatrix(t *testing.T) {
 	for name, row := range commandMatrix() {
 		column := func(column string, check func(*testing.T, *matrixFixture, fsm.Command)) {
 			t.Run(name+"/"+column, func(t *testing.T) {
-				f := newMatrixFixture(t)
+				f := newMatrixFixtureWithFlagF(t)
 				c := row.prepare(f)
 				require.Equal(t, strings.Fields(name)[0], c.Verb())
 				check(t, f, c)
@@ -143,7 +143,7 @@ func (row commandRow) checkEmergency(t *testing.T, f *matrixFixture, c fsm.Comma
 }
 
 func TestNotifier_ScheduleEventFallsBackToFlagChanged(t *testing.T) {
-	f := newMatrixFixture(t)
+	f := newMatrixFixtureWithFlagF(t)
 	pause := commandMatrix()["schedule.pause"].prepare(f)
 	seq, _ := f.state().AuditHead()
 	f.mustApply(pause)

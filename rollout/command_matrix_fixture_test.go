@@ -59,7 +59,7 @@ type matrixFixture struct {
 	err    error       // of the last command
 }
 
-func newMatrixFixture(t *testing.T) *matrixFixture {
+func newMatrixFixtureWithFlagF(t *testing.T) *matrixFixture {
 	f := &matrixFixture{t: t, store: fsm.NewStore(), now: matrixStart}
 	f.mustApply(fsm.BootstrapCommands("a", matrixID, matrixID)...)
 	f.mustApply(fsm.PutFlag{Scope: matrixSource, Flag: matrixFlag("new")}, matrixMetric("sales"))

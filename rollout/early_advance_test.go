@@ -18,7 +18,7 @@ var earlyPromotePlan = strings.ReplaceAll(canaryPlan, "interval: 10s", "interval
 // Complete evidence ends a hold early. Each weight needs its own evidence.
 func TestEarlyAdvance_CompleteEvidenceShortensHold(t *testing.T) {
 	withController(t, func(w *world) {
-		w.createFlag("f")
+		w.createFlagServingOff("f")
 		begin := time.Now()
 		id := w.startRollout(earlyPromotePlan)
 		w.advanceTime(5 * time.Minute)
@@ -42,9 +42,9 @@ func TestEarlyAdvance_CompleteEvidenceShortensHold(t *testing.T) {
 // Without enough successes since the weight increase, the hold runs in full, and a failed measurement still causes a rollback.
 func TestEarlyAdvance_IncompleteEvidenceKeepsHold(t *testing.T) {
 	withController(t, func(w *world) {
-		w.createFlag("f")
+		w.createFlagServingOff("f")
 		queries := 0
-		w.setProvider(func(rollout.Query) (rollout.Response, error) { // never three successes in a row
+		w.setMetricProvider(func(rollout.Query) (rollout.Response, error) { // never three successes in a row
 			queries++
 			return rollout.Response{Value: []float64{[]float64{0, 0, 0.03}[queries%3]}}, nil
 		})

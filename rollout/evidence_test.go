@@ -15,8 +15,8 @@ import (
 	"github.com/hoistflags/hoist/rollout"
 )
 
-// planWithMetric is a plan with one background metric, which has the given fields.
-func planWithMetric(steps, metric string) string {
+// planForFWithStepsAndMetric is a plan with one background metric, which has the given fields.
+func planForFWithStepsAndMetric(steps, metric string) string {
 	return fmt.Sprintf("name: p\nflag: f\ntarget: {variant: \"on\"}\nsteps: [%s]\nanalysis: {background: {metrics: [{name: m, %s}]}}\n",
 		steps, metric)
 }
@@ -81,14 +81,14 @@ func TestCondition_MissingValueIsNoData(t *testing.T) {
 	} {
 		t.Run(c.fields, func(t *testing.T) {
 			withController(t, func(w *world) {
-				w.createFlag("f")
-				w.setProvider(func(q rollout.Query) (rollout.Response, error) {
+				w.createFlagServingOff("f")
+				w.setMetricProvider(func(q rollout.Query) (rollout.Response, error) {
 					if strings.HasSuffix(q.Address, "/off") {
 						return rollout.Response{Value: c.stable}, nil
 					}
 					return rollout.Response{Value: c.value}, nil
 				})
-				id := w.startRollout(planWithMetric("{setWeight: 10}, {hold: 1m}", "interval: 5s, "+c.fields+", "+webSource))
+				id := w.startRollout(planForFWithStepsAndMetric("{setWeight: 10}, {hold: 1m}", "interval: 5s, "+c.fields+", "+webSource))
 				w.advanceTime(2 * time.Second)
 				got := w.rollout(id).Runs[0].Metrics[0].Last[0]
 				require.Equal(w.t, c.want, got.Verdict, got.Detail)
@@ -100,7 +100,13 @@ func TestCondition_MissingValueIsNoData(t *testing.T) {
 
 func TestVerifier_AcceptsVerdictsOfEarlierReleases(t *testing.T) {
 	plan, err := rollout.ParsePlan(
-		[]byte(planWithMetric("{setWeight: 10}, {hold: 1m}", "interval: 5s, failureCondition: 'asFloat(result) > 0.05', "+webSource)))
+		[]byte(
+			planForFWithStepsAndMetric(
+				"{setWeight: 10}, {hold: 1m}",
+				"interval: 5s, failureCondition: 'asFloat(result) > 0.05', "+webSource,
+			),
+		),
+	)
 	require.NoError(t, err)
 	verifier := &rollout.Verifier{
 		Plan: plan, Read: func(_ *model.Metric, raw []byte) (any, error) { return decodeJSON(t, string(raw)), nil },
@@ -124,14 +130,14 @@ func TestBurnRate_EmptyWindowIsNoData(t *testing.T) {
 	}
 	for noData, want := range phaseByNoData {
 		withController(t, func(w *world) {
-			w.createFlag("f")
-			w.setProvider(func(q rollout.Query) (rollout.Response, error) {
+			w.createFlagServingOff("f")
+			w.setMetricProvider(func(q rollout.Query) (rollout.Response, error) {
 				if strings.Contains(q.Text, "[5m]") {
 					return rollout.Response{Value: []float64{math.NaN()}}, nil
 				}
 				return rollout.Response{Value: []float64{0}}, nil
 			})
-			id := w.startRollout(planWithMetric("{setWeight: 10}, {hold: 1m}", "noData: "+noData+", "+source))
+			id := w.startRollout(planForFWithStepsAndMetric("{setWeight: 10}, {hold: 1m}", "noData: "+noData+", "+source))
 			w.advanceTime(5 * time.Minute)
 			require.Equal(w.t, want, w.rollout(id).Phase, noData)
 		})
@@ -146,14 +152,14 @@ func TestDecide_HoldNeedsEvidenceUntilItsEnd(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			withController(t, func(w *world) {
-				w.createFlag("f")
-				id := w.startRollout(planWithMetric("{setWeight: 100}, {hold: 1m}",
+				w.createFlagServingOff("f")
+				id := w.startRollout(planForFWithStepsAndMetric("{setWeight: 100}, {hold: 1m}",
 					"interval: 5s, failureCondition: 'result[0] > 0.05', "+webSource))
 				w.advanceTime(32 * time.Second)
-				w.setProvider(func(rollout.Query) (rollout.Response, error) { return rollout.Response{}, outage() })
+				w.setMetricProvider(func(rollout.Query) (rollout.Response, error) { return rollout.Response{}, outage() })
 				w.advanceTime(30 * time.Second)
 				require.Equal(w.t, model.PhaseHolding, w.rollout(id).Phase)
-				w.setProvider(constantProvider(0))
+				w.setMetricProvider(constantProvider(0))
 				w.advanceTime(2 * time.Minute)
 				require.Equal(w.t, model.PhaseCompleted, w.rollout(id).Phase, "the provider is back")
 			})
@@ -164,15 +170,15 @@ func TestDecide_HoldNeedsEvidenceUntilItsEnd(t *testing.T) {
 // A query that began at 10 % returns after the raise to 100 %, where the candidate fails.
 func TestController_DropsSuccessFromBeforeRaise(t *testing.T) {
 	withController(t, func(w *world) {
-		w.createFlag("f")
-		w.setProvider(func(q rollout.Query) (rollout.Response, error) {
+		w.createFlagServingOff("f")
+		w.setMetricProvider(func(q rollout.Query) (rollout.Response, error) {
 			time.Sleep(5 * time.Second)
 			if strings.HasSuffix(q.Address, "/100") {
 				return rollout.Response{Value: 1.0}, nil
 			}
 			return rollout.Response{Value: 0.0}, nil
 		})
-		id := w.startRollout(strings.Replace(planWithMetric("{setWeight: 10}, {hold: {}}, {setWeight: 100}, {hold: 1m}",
+		id := w.startRollout(strings.Replace(planForFWithStepsAndMetric("{setWeight: 10}, {hold: {}}, {setWeight: 100}, {hold: 1m}",
 			`interval: 1h, failureCondition: 'result > 0.05', web: {url: "http://w/{{args.cohort}}/{{args.weight}}"}`),
 			"{metrics", "{startingStep: 1, metrics", 1))
 		w.advanceTime(time.Second)
@@ -189,8 +195,8 @@ func TestAdvance_ReasonNamesEvidenceOnlyWithAnalysis(t *testing.T) {
 		withoutAnalysis + "analysis: none": "step 1 is done: the hold has elapsed",
 	} {
 		withController(t, func(w *world) {
-			w.createFlag("f")
-			w.setProvider(func(rollout.Query) (rollout.Response, error) { return rollout.Response{Value: []float64{0}}, nil })
+			w.createFlagServingOff("f")
+			w.setMetricProvider(func(rollout.Query) (rollout.Response, error) { return rollout.Response{Value: []float64{0}}, nil })
 			id := w.startRollout(plan)
 			w.advanceTime(90 * time.Second)
 			var reasons []string

@@ -21,8 +21,8 @@ func TestController_LeaderFailsAroundEveryEntry(t *testing.T) {
 			entries := 0
 			run := func(killAt int, post bool) {
 				withController(t, func(w *world) {
-					w.createFlag("f")
-					w.setProvider(constantProvider(response))
+					w.createFlagServingOff("f")
+					w.setMetricProvider(constantProvider(response))
 					w.failLeaderAtEntry(killAt, post)
 					id := w.startRollout(canaryPlan)
 					w.advanceTime(5 * time.Minute)
@@ -61,7 +61,7 @@ func TestController_LeaderFailsAroundEveryEntry(t *testing.T) {
 func TestAbort_ExposureNeverRises(t *testing.T) {
 	for at := time.Second; at < 190*time.Second; at += 3700 * time.Millisecond {
 		withController(t, func(w *world) {
-			w.createFlag("f")
+			w.createFlagServingOff("f")
 			id := w.startRollout(canaryPlan)
 			w.advanceTime(at)
 			if !w.rollout(id).Phase.Live() {
@@ -82,7 +82,7 @@ func TestAbort_ExposureNeverRises(t *testing.T) {
 // A leader that was suspended during an election cannot apply a transition, because its term has ended.
 func TestController_DeposedLeaderIsFenced(t *testing.T) {
 	withController(t, func(w *world) {
-		w.createFlag("f")
+		w.createFlagServingOff("f")
 		id := w.startRollout(canaryPlan)
 		w.advanceTime(5 * time.Second)
 		r := w.rollout(id)
@@ -107,8 +107,8 @@ func TestController_DeposedLeaderIsFenced(t *testing.T) {
 // A slow provider's responses arrive after the abort and are ignored.
 func TestController_DropsMeasurementsOfEndedRun(t *testing.T) {
 	withController(t, func(w *world) {
-		w.createFlag("f")
-		w.setProvider(func(rollout.Query) (rollout.Response, error) {
+		w.createFlagServingOff("f")
+		w.setMetricProvider(func(rollout.Query) (rollout.Response, error) {
 			time.Sleep(10 * time.Second)
 			return rollout.Response{Value: []float64{0.9}}, nil
 		})

@@ -14,10 +14,10 @@ import (
 	"github.com/hoistflags/hoist/rollout"
 )
 
-const planHeader = "name: p\nflag: f\ntarget: {variant: \"on\"}\n"
+const planHeaderForFlagF = "name: p\nflag: f\ntarget: {variant: \"on\"}\n"
 
-func planWithGates(gates string) string {
-	return planHeader + "analysis: none\nsteps: [{gates: [" + gates + "]}, {setWeight: 50}, {hold: {}}]"
+func planForFWithGates(gates string) string {
+	return planHeaderForFlagF + "analysis: none\nsteps: [{gates: [" + gates + "]}, {setWeight: 50}, {hold: {}}]"
 }
 
 const prometheusUpGate = `{name: up, prometheus: {address: "http://p", query: up}, successCondition: "result[0] == 1"}`
@@ -32,9 +32,9 @@ func (w *world) gateVerdicts(id string) (out []string) {
 // Virtual time starts on Saturday, 1 January 2000, at midnight UTC.
 func TestGates_MustAllBeOpenTogether(t *testing.T) {
 	withController(t, func(w *world) {
-		w.createFlag("f")
+		w.createFlagServingOff("f")
 		id := w.startRollout(
-			planWithGates(`{name: hours, window: {from: "09:00", until: "10:00"}}, {name: rules, policy: {}}, ` + prometheusUpGate))
+			planForFWithGates(`{name: hours, window: {from: "09:00", until: "10:00"}}, {name: rules, policy: {}}, ` + prometheusUpGate))
 		w.advanceTime(time.Second)
 		require.Equal(t, []string{"hours closed: opens Sat 1 Jan 09:00 UTC", "rules open: the environment asks for no approval",
 			"up closed: the result is [0]; the gate opens when result[0] == 1"}, w.gateVerdicts(id))
@@ -45,7 +45,7 @@ func TestGates_MustAllBeOpenTogether(t *testing.T) {
 		w.advanceTime(time.Hour)
 		require.Equal(t, "gates not open: up", w.rollout(id).Waiting()[0].Why)
 		w.advanceTime(time.Hour)
-		w.setProvider(constantProvider(1))
+		w.setMetricProvider(constantProvider(1))
 		w.advanceTime(23*time.Hour - 2*time.Second)
 		require.Equal(t, "gates not open: hours", w.rollout(id).Waiting()[0].Why, "each was open once")
 		w.advanceTime(2 * time.Second)
@@ -57,8 +57,8 @@ func TestGates_MustAllBeOpenTogether(t *testing.T) {
 
 func TestGates_OpenOnlyOnCompleteSuccess(t *testing.T) {
 	withController(t, func(w *world) {
-		w.createFlag("f")
-		id := w.startRollout(planWithGates(prometheusUpGate))
+		w.createFlagServingOff("f")
+		id := w.startRollout(planForFWithGates(prometheusUpGate))
 		for why, response := range map[string]func(rollout.Query) (rollout.Response, error){
 			"has no value": constantProvider(),
 			"refused?":     func(rollout.Query) (rollout.Response, error) { return rollout.Response{}, errors.New("refused\x1b") },
@@ -66,7 +66,7 @@ func TestGates_OpenOnlyOnCompleteSuccess(t *testing.T) {
 				return rollout.Response{Value: []float64{1}, Partial: "a store is away"}, nil
 			},
 		} {
-			w.setProvider(response)
+			w.setMetricProvider(response)
 			w.advanceTime(time.Hour)
 			require.Equal(t, model.ReasonGate, w.rollout(id).Reason)
 			require.Contains(t, w.gateVerdicts(id)[0], why)
@@ -76,15 +76,15 @@ func TestGates_OpenOnlyOnCompleteSuccess(t *testing.T) {
 
 func TestGates_NewLeaderQueriesAgain(t *testing.T) {
 	withController(t, func(w *world) {
-		w.createFlag("f")
-		id := w.startRollout(planWithGates(prometheusUpGate))
+		w.createFlagServingOff("f")
+		id := w.startRollout(planForFWithGates(prometheusUpGate))
 		w.transitionRollout(id, model.RolloutActionPause)
-		w.setProvider(constantProvider(1))
+		w.setMetricProvider(constantProvider(1))
 		w.advanceTime(time.Minute)
 		require.True(t, w.rollout(id).Gates.Open())
 		require.Equal(t, model.ReasonManual, w.rollout(id).Reason, "open gates do not end a person's pause")
-		w.failOver()
-		w.setProvider(constantProvider(0))
+		w.electNewLeader()
+		w.setMetricProvider(constantProvider(0))
 		w.transitionRollout(id, model.RolloutActionResume)
 		w.advanceTime(time.Minute)
 		require.Zero(t, w.rollout(id).Weight)
@@ -93,18 +93,18 @@ func TestGates_NewLeaderQueriesAgain(t *testing.T) {
 
 func TestGates_GeneratedBeforeEveryRaiseWhileMetricsRun(t *testing.T) {
 	withController(t, func(w *world) {
-		w.createFlag("f")
-		w.setProvider(constantProvider()) // no user gets the candidate
-		id := w.startRollout(planHeader +
+		w.createFlagServingOff("f")
+		w.setMetricProvider(constantProvider()) // no user gets the candidate
+		id := w.startRollout(planHeaderForFlagF +
 			`generate: {list: [10, 50], hold: 2h, gates: [{name: hours, window: {from: "09:00", until: "10:00"}}]}
 analysis: {background: {metrics: [{name: e, interval: 10m, failureCondition: "result[0] > 0", prometheus: {address: "http://p", query: "{{args.cohort}}"}}]}}`)
 		w.advanceTime(9*time.Hour + time.Minute)
 		require.EqualValues(t, 10_000, w.rollout(id).Weight)
-		w.setProvider(constantProvider(0))
+		w.setMetricProvider(constantProvider(0))
 		w.advanceTime(30 * time.Hour)
 		require.EqualValues(t, 50_000, w.rollout(id).Weight)
 		require.Equal(t, model.ReasonGate, w.rollout(id).Reason, "the completion is a raise too")
-		w.setProvider(constantProvider(1))
+		w.setMetricProvider(constantProvider(1))
 		w.advanceTime(time.Hour)
 		require.Equal(t, model.PhaseRolledBack, w.rollout(id).Phase)
 		require.Empty(t, w.rollout(id).Gates)
@@ -127,8 +127,8 @@ func TestGates_TimeWindows(t *testing.T) {
 			w.wallClockOffset = time.Until(parseTime(t, c.now))
 			w.startTermClock()
 			w.mu.Unlock()
-			w.createFlag("f")
-			id := w.startRollout(planWithGates(`{name: w, window: {` + c.window + `}}, {name: stay, approval: {}}`))
+			w.createFlagServingOff("f")
+			id := w.startRollout(planForFWithGates(`{name: w, window: {` + c.window + `}}, {name: stay, approval: {}}`))
 			w.advanceTime(time.Second)
 			require.Equal(t, "w "+c.want, w.gateVerdicts(id)[0], c.window)
 		})
@@ -155,11 +155,14 @@ func TestGates_ReportsInvalidGates(t *testing.T) {
 		`{name: g, web: {url: "http://p", jsonPath: $.ok}}`:                                     "which result opens the gate",
 		`{name: g, prometheus: {address: "http://p", query: up}, successCondition: result > 0}`: "write result[0]",
 	} {
-		_, err := rollout.ParsePlan([]byte(planWithGates(gates)))
+		_, err := rollout.ParsePlan([]byte(planForFWithGates(gates)))
 		require.ErrorContains(t, err, want, gates)
 	}
 	_, err := rollout.ParsePlan(
-		[]byte(planHeader + "analysis: none\nsteps: [{setWeight: 5}, {gates: [" + prometheusUpGate + "]}, {setWeight: 50}, {hold: 1h}]"))
+		[]byte(
+			planHeaderForFlagF + "analysis: none\nsteps: [{setWeight: 5}, {gates: [" + prometheusUpGate + "]}, {setWeight: 50}, {hold: 1h}]",
+		),
+	)
 	require.ErrorContains(t, err, "raises again without a hold", "gates may be open at once")
 }
 
@@ -171,15 +174,15 @@ func (w *world) AwaitFlag(ctx context.Context, _ model.Scope, flag string, waite
 
 func TestGates_DeliveryDelaysTheHold(t *testing.T) {
 	withController(t, func(w *world) {
-		w.createFlag("f")
-		w.setProvider(constantProvider(1))
-		id := w.startRollout(planHeader + "analysis: none\ngenerate: {list: [10, 50], hold: 1m, delivery: true}")
+		w.createFlagServingOff("f")
+		w.setMetricProvider(constantProvider(1))
+		id := w.startRollout(planHeaderForFlagF + "analysis: none\ngenerate: {list: [10, 50], hold: 1m, delivery: true}")
 		w.advanceTime(10 * time.Minute)
 		require.Equal(t, []string{"delivery closed: f after 4m0s"}, w.gateVerdicts(id))
 		require.EqualValues(t, 10_000, w.rollout(id).Weight)
 		require.Zero(t, w.rollout(id).HoldEnd)
 
-		w.setProvider(constantProvider(0))
+		w.setMetricProvider(constantProvider(0))
 		w.advanceTime(time.Minute)
 		require.EqualValues(t, 10_000, w.rollout(id).Weight, "the hold has its full duration after the delivery")
 		w.advanceTime(3 * time.Second)

@@ -20,7 +20,7 @@ func (w *world) writeTimeout(value, description string, ratioAfter float64) *mod
 		fmt.Appendf(nil, `{"key":"timeout","kind":"config","type":"string","value":%q,"description":%q}`, value, description))
 	require.NoError(w.t, err)
 	w.advanceTime(100 * time.Millisecond)
-	w.setProvider(constantProvider(ratioAfter))
+	w.setMetricProvider(constantProvider(ratioAfter))
 	w.mustApply(fsm.PutFlag{Scope: dev, Flag: f})
 	w.advanceTime(7 * time.Second)
 	return w.guards()[0]
@@ -28,7 +28,7 @@ func (w *world) writeTimeout(value, description string, ratioAfter float64) *mod
 
 // holdRatio keeps the metric at a value for long enough to be the baseline, and for running guards to end.
 func (w *world) holdRatio(ratio float64) {
-	w.setProvider(constantProvider(ratio))
+	w.setMetricProvider(constantProvider(ratio))
 	w.advanceTime(71 * time.Second)
 }
 
@@ -45,7 +45,7 @@ func (w *world) notificationsOf(kind string) (data []string) {
 
 func TestGuard_BaselineDoesNotExcuseMarkedDefinition(t *testing.T) {
 	withController(t, func(w *world) {
-		w.enableDefaultGuard()
+		w.guardAllWritesForOneMinute()
 		w.writeTimeout("30s", "", 0)
 		w.holdRatio(0)
 		first := w.writeTimeout("1ms", "", 0.5)
@@ -72,8 +72,8 @@ func TestGuard_BaselineDoesNotExcuseMarkedDefinition(t *testing.T) {
 
 func TestGuard_BaselineDoesNotExcuseUnkill(t *testing.T) {
 	withController(t, func(w *world) {
-		w.createFlag("f")
-		w.enableDefaultGuard()
+		w.createFlagServingOff("f")
+		w.guardAllWritesForOneMinute()
 		w.holdRatio(0.5)
 		w.mustApply(fsm.Kill{Scope: dev, Key: "f"})
 		w.mustApply(fsm.Unkill{Scope: dev, Key: "f"})
@@ -85,9 +85,9 @@ func TestGuard_BaselineDoesNotExcuseUnkill(t *testing.T) {
 func TestGuard_GapIsNoBaseline(t *testing.T) {
 	for gap, want := range map[time.Duration]model.GuardStatus{6 * time.Second: model.GuardRunning, time.Minute: model.GuardReverted} {
 		withController(t, func(w *world) {
-			w.enableDefaultGuard()
+			w.guardAllWritesForOneMinute()
 			w.holdRatio(0.5)
-			w.setProvider(constantProvider())
+			w.setMetricProvider(constantProvider())
 			w.advanceTime(gap)
 			g := w.writeTimeout("30s", "", 0.3)
 			assert.Equal(t, want, g.Status, "after a gap of %s", gap)
@@ -101,7 +101,7 @@ func TestGuard_GapIsNoBaseline(t *testing.T) {
 func TestGuard_AnnouncesExcusedFailures(t *testing.T) {
 	for after, worsened := range map[float64]int{0.07: 0, 0.9: 1} {
 		withController(t, func(w *world) {
-			w.enableDefaultGuard("webhook:unread")
+			w.guardAllWritesForOneMinute("webhook:unread")
 			w.holdRatio(0.06)
 			g := w.writeTimeout("1ms", "", after)
 			require.Equal(t, model.GuardRunning, g.Status)
@@ -122,8 +122,8 @@ func TestGuard_AnnouncesExcusedFailures(t *testing.T) {
 
 func TestGuard_DoesNotPassUnderLateKill(t *testing.T) {
 	withController(t, func(w *world) {
-		w.enableDefaultGuard()
-		w.createFlag("f")
+		w.guardAllWritesForOneMinute()
+		w.createFlagServingOff("f")
 		w.advanceTime(50 * time.Second)
 		w.mustApply(fsm.Kill{Scope: dev, Key: "f"})
 		w.advanceTime(time.Minute)
@@ -134,7 +134,7 @@ func TestGuard_DoesNotPassUnderLateKill(t *testing.T) {
 
 func TestGuard_DoesNotPassFlappingMetric(t *testing.T) {
 	withController(t, func(w *world) {
-		w.enableDefaultGuard()
+		w.guardAllWritesForOneMinute()
 		w.holdRatio(0.06)
 		w.writeTimeout("1ms", "", 0.06)
 		w.advanceTime(50 * time.Second)

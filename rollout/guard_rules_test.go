@@ -25,7 +25,7 @@ func TestGuard_RevertKeepsKillOfFlagThatScheduleEnables(t *testing.T) {
 		o.advanceAndRecord(2 * time.Second)
 		f.Prerequisites = prerequisiteOn("payments")
 		write := o.send(fsm.PutFlag{Scope: dev, Flag: f}, &model.GuardOptions{For: 60_000}, "flag edit")
-		o.setProvider(constantProvider(1))
+		o.setMetricProvider(constantProvider(1))
 		o.advanceAndRecord(time.Minute)
 		require.Equal(t, model.GuardConflict, o.guards()[0].Status)
 		require.Equal(t, write.served, o.lastFrame().served)

@@ -21,8 +21,8 @@ func guardPlan(notify ...string) *model.Plan {
 		Analysis: model.Analysis{Args: map[string]string{"job": "shop"}, Background: &model.Background{Metrics: []model.Metric{metric}}}}
 }
 
-// enableDefaultGuard makes every later write in dev guarded for a minute.
-func (w *world) enableDefaultGuard(notify ...string) {
+// guardAllWritesForOneMinute makes every later write in dev guarded for a minute.
+func (w *world) guardAllWritesForOneMinute(notify ...string) {
 	w.mustApply(fsm.PutTemplate{Scope: dev, Template: &model.PlanTemplate{Key: "standard", Default: true, Plan: guardPlan(notify...)}})
 	w.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{Guard: new(model.Duration(60_000))}})
 }
@@ -38,13 +38,13 @@ func TestGuard_RevertsWithinIntervalPlusOneSecond(t *testing.T) {
 	for offset := time.Duration(0); offset < 5*time.Second; offset += 370 * time.Millisecond {
 		withController(t, func(w *world) {
 			w.providerDelay = 400 * time.Millisecond
-			w.enableDefaultGuard()
+			w.guardAllWritesForOneMinute()
 			for i := range 4 {
-				w.createFlag(fmt.Sprint("f", i))
+				w.createFlagServingOff(fmt.Sprint("f", i))
 				w.advanceTime(300 * time.Millisecond)
 			}
 			w.advanceTime(20*time.Second + offset)
-			w.setProvider(constantProvider(0.5))
+			w.setMetricProvider(constantProvider(0.5))
 			w.advanceTime(5*time.Second + 100*time.Millisecond)
 			for _, g := range w.guards() {
 				require.Equal(t, model.GuardReverted, g.Status, "guard %s, offset %s", g.ID, offset)
@@ -57,11 +57,11 @@ func TestGuard_RevertsOnceWhereverLeaderFails(t *testing.T) {
 	for entry := 1; entry <= 4; entry++ {
 		for _, committed := range []bool{false, true} {
 			withController(t, func(w *world) {
-				w.enableDefaultGuard()
+				w.guardAllWritesForOneMinute()
 				w.failLeaderAtEntry(entry, committed)
-				w.createFlag("f")
+				w.createFlagServingOff("f")
 				w.advanceTime(7 * time.Second)
-				w.setProvider(constantProvider(0.5))
+				w.setMetricProvider(constantProvider(0.5))
 				w.advanceTime(2 * time.Minute)
 				var verbs []string
 				for _, row := range w.store.State().Audit(2, 100) {
@@ -86,18 +86,18 @@ func TestGuard_EndsOnTimeAndNotifiesOnce(t *testing.T) {
 		withSubscriber(t, func(w *world, c *subscriber) {
 			c.subscribeTo(func(e *rollout.Event) bool { return model.MatchKey("guard.*", e.Type) })
 			for _, notify := range [][]string{nil, {"webhook:news"}} { // the template may name a receiver that also subscribes
-				w.setProvider(constantProvider(0))
-				w.enableDefaultGuard(notify...)
+				w.setMetricProvider(constantProvider(0))
+				w.guardAllWritesForOneMinute(notify...)
 				w.advanceTime(6 * time.Second)
-				w.setProvider(provider)
-				w.createFlag(fmt.Sprint("f", len(notify)))
+				w.setMetricProvider(provider)
+				w.createFlagServingOff(fmt.Sprint("f", len(notify)))
 				w.advanceTime(time.Minute + 100*time.Millisecond)
 				g := w.guards()[0]
 				require.NotEqual(t, model.GuardRunning, g.Status)
 				require.Equal(t, "errors{env='dev',job='shop'}", g.Metrics[0].State.Query)
 				w.advanceTime(5 * time.Second)
 			}
-			kinds, _ := c.receivedKinds()
+			kinds, _ := c.receivedKindsAndDuplicates()
 			require.Equal(t, []string{"guard.started", want, "guard.started", want}, kinds)
 			w.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{Guard: new(model.Duration(0))}})
 			w.advanceTime(time.Second)
@@ -117,11 +117,11 @@ func TestProbeGuard_ReportsUnhealthyMetrics(t *testing.T) {
 			return fmt.Sprint(warnings, err)
 		}
 		assert.Equal(t, "[] <nil>", probe())
-		w.setProvider(constantProvider())
+		w.setMetricProvider(constantProvider())
 		assert.Contains(t, probe(), `[metric errors of template "standard" has no data`)
-		w.setProvider(constantProvider(0.5))
+		w.setMetricProvider(constantProvider(0.5))
 		assert.Contains(t, probe(), "already fails with [0.5]")
-		w.setProvider(func(rollout.Query) (rollout.Response, error) {
+		w.setMetricProvider(func(rollout.Query) (rollout.Response, error) {
 			return rollout.Response{}, errors.New("connection refused")
 		})
 		assert.Contains(t, probe(), "cannot be measured: connection refused")

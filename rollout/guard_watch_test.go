@@ -34,15 +34,15 @@ func TestGuard_DefaultKeepsWriteIfMetricWasFailing(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			withController(t, func(w *world) {
-				w.enableDefaultGuard()
+				w.guardAllWritesForOneMinute()
 				w.advanceTime(time.Minute)
-				w.setProvider(constantProvider(c.before))
+				w.setMetricProvider(constantProvider(c.before))
 				w.advanceTime(7 * time.Second)
-				w.setProvider(constantProvider(c.after[0]))
-				w.createFlag("f")
+				w.setMetricProvider(constantProvider(c.after[0]))
+				w.createFlagServingOff("f")
 				for _, value := range c.after[1:] {
 					w.advanceTime(2500 * time.Millisecond)
-					w.setProvider(constantProvider(value))
+					w.setMetricProvider(constantProvider(value))
 					w.advanceTime(2500 * time.Millisecond)
 				}
 				w.advanceTime(2 * time.Minute)
@@ -59,8 +59,8 @@ func TestGuard_CountsTimeUnderKill(t *testing.T) {
 	}
 	for killed, want := range statusByKillTime {
 		withController(t, func(w *world) {
-			w.enableDefaultGuard()
-			w.createFlag("f")
+			w.guardAllWritesForOneMinute()
+			w.createFlagServingOff("f")
 			w.advanceTime(6 * time.Second)
 			w.mustApply(fsm.Kill{Scope: dev, Key: "f"})
 			w.advanceTime(killed)
@@ -87,15 +87,15 @@ func TestGuard_CountsTimeWithLaggingClients(t *testing.T) {
 		clients := &slowClients{world: w}
 		w.advanceTime(time.Second) // the controller is idle
 		w.controller.Clients = clients
-		w.enableDefaultGuard()
+		w.guardAllWritesForOneMinute()
 		for _, key := range []string{"prompt", "late", "too-late"} {
-			w.createFlag(key)
+			w.createFlagServingOff(key)
 		}
 		guards := w.guards()
 		clients.applied.Store(guards[2].Revision)
 		w.advanceTime(20 * time.Second)
 		clients.applied.Store(guards[1].Revision)
-		w.failOver()
+		w.electNewLeader()
 		w.advanceTime(20 * time.Second)
 		clients.applied.Store(guards[0].Revision)
 		w.advanceTime(time.Minute)

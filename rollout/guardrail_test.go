@@ -17,7 +17,7 @@ func TestGuardrail_NotifiesAndPausesOnce(t *testing.T) {
 	for _, pause := range []bool{true, false} {
 		t.Run(fmt.Sprint("pause=", pause), func(t *testing.T) {
 			withSubscriber(t, func(w *world, c *subscriber) {
-				w.createFlag("button")
+				w.createFlagServingOff("button")
 				for _, key := range []string{"sales", "errors"} {
 					w.mustApply(fsm.PutMetric{
 						Scope:  dev,
@@ -33,7 +33,7 @@ func TestGuardrail_NotifiesAndPausesOnce(t *testing.T) {
 				})
 				w.mustApply(fsm.TransitionExperiment{Scope: dev, Key: "x", Move: model.ExperimentStart})
 				w.advanceTime(2 * time.Second)
-				earlier, _ := c.receivedKinds()
+				earlier, _ := c.receivedKindsAndDuplicates()
 				record := func(metric string, seq uint64, worse bool) (notifications []string) {
 					w.mustApplyAsSystem(fsm.RecordOutcomes{
 						Scope: dev, Experiment: "x", Round: 1, Blocks: []model.OutcomeBlock{{Metric: metric, Seq: seq,
@@ -41,7 +41,7 @@ func TestGuardrail_NotifiesAndPausesOnce(t *testing.T) {
 							Verdicts: []model.OutcomeVerdict{{Arm: 1, Worse: worse}}}},
 					})
 					w.advanceTime(2 * time.Second)
-					kinds, _ := c.receivedKinds()
+					kinds, _ := c.receivedKindsAndDuplicates()
 					notifications, earlier = kinds[len(earlier):], kinds
 					return notifications
 				}
@@ -57,7 +57,7 @@ func TestGuardrail_NotifiesAndPausesOnce(t *testing.T) {
 				}, storeChanged.Changes[0])
 				require.Equal(t, pause, storeChanged.Changes[len(storeChanged.Changes)-1].Type == "experiment.paused", storeChanged.Changes)
 
-				w.failOver()
+				w.electNewLeader()
 				require.Empty(t, record("errors", 2, true), "a new leader repeats the block")
 				require.Empty(t, record("errors", 3, true))
 			})
@@ -69,7 +69,7 @@ func TestGuardrail_NotifiesAndPausesOnce(t *testing.T) {
 func TestShipNotifications_NameEveryBlocker(t *testing.T) {
 	for _, through := range []string{"a direct write", "a change request"} {
 		withSubscriber(t, func(w *world, c *subscriber) {
-			w.createFlag("button")
+			w.createFlagServingOff("button")
 			keys := []string{"sales", "refunds", "errors", "complaints", "crashes", "timeouts"}
 			for _, key := range keys {
 				w.mustApply(fsm.PutMetric{

@@ -169,8 +169,8 @@ func (w *world) apply(p *fsm.Proposal) fsm.Outcome {
 	return w.store.Apply([]fsm.Entry{e})[0]
 }
 
-// failOver simulates an election: 700 ms without a leader, then a new term.
-func (w *world) failOver() {
+// electNewLeader simulates an election: 700 ms without a leader, then a new term.
+func (w *world) electNewLeader() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.electLocked()
@@ -232,7 +232,7 @@ func (w *world) mustApply(c fsm.Command) fsm.Receipt {
 	return receipt
 }
 
-func (w *world) createFlag(key string) {
+func (w *world) createFlagServingOff(key string) {
 	f, err := evaluator.DecodeFlag(fmt.Appendf(nil, `{"key":%q,"type":"boolean","enabled":true,"variants":[{"key":"on","value":true},
 		{"key":"off","value":false}],"off":"off","default":{"variant":"off"}}`, key))
 	require.NoError(w.t, err)
@@ -263,7 +263,7 @@ func (w *world) advanceTime(d time.Duration) {
 	synctest.Wait()
 }
 
-func (w *world) setProvider(f func(q rollout.Query) (rollout.Response, error)) {
+func (w *world) setMetricProvider(f func(q rollout.Query) (rollout.Response, error)) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.provider = f

@@ -25,7 +25,7 @@ func TestController_ThousandRolloutsCostOneEntryPerSecond_Long(t *testing.T) {
 	withController(t, func(w *world) {
 		plan := strings.NewReplacer("hold: 60s", "hold: 1h", "startingStep: 1", "startingStep: 0").Replace(canaryPlan)
 		for i := range 1000 {
-			w.createFlag(fmt.Sprintf("f%d", i))
+			w.createFlagServingOff(fmt.Sprintf("f%d", i))
 			w.startRollout(strings.Replace(plan, "flag: f\n", fmt.Sprintf("flag: f%d\n", i), 1))
 		}
 		w.advanceTime(time.Minute)

@@ -30,8 +30,8 @@ type simulatedShop struct {
 	outsiderErrorsPerSecond int    // errors per second of users who are not in the rollout
 }
 
-// withTraffic runs a test with a shop that has a steady stream of new users.
-func withTraffic(t *testing.T, margin model.Percent, test func(s *simulatedShop)) {
+// withCheckoutShopAndErrorMargin runs a test with a shop that has a steady stream of new users.
+func withCheckoutShopAndErrorMargin(t *testing.T, margin model.Percent, test func(s *simulatedShop)) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, nil)
 		defer w.close()
@@ -43,7 +43,7 @@ func withTraffic(t *testing.T, margin model.Percent, test func(s *simulatedShop)
 		done := make(chan struct{})
 		go func() { defer close(done); s.collector.Run(ctx) }()
 		defer func() { cancel(); <-done }()
-		w.createFlag("checkout")
+		w.createFlagServingOff("checkout")
 		w.mustApply(fsm.PutMetric{
 			Scope: dev, Metric: &model.OutcomeMetric{
 				Key: "errors", Name: "checkout errors", Kind: model.OutcomeRate, Event: "error",
@@ -54,9 +54,15 @@ func withTraffic(t *testing.T, margin model.Percent, test func(s *simulatedShop)
 	})
 }
 
-// sendTraffic sends new users every second until the time limit, or until the rollout ends or needs an operator. errors is the error rate
+// sendUsersPerSecondWithErrorRates sends new users every second until the time limit, or until the rollout ends or needs an operator.
+// errors is the error rate
 // by variant.
-func (s *simulatedShop) sendTraffic(id string, each int, errors map[string]float64, most time.Duration) *model.Rollout {
+func (s *simulatedShop) sendUsersPerSecondWithErrorRates(
+	id string,
+	each int,
+	errors map[string]float64,
+	most time.Duration,
+) *model.Rollout {
 	for end := time.Now().Add(most); time.Now().Before(end); s.advanceTime(time.Second) {
 		if r := s.rollout(id); !r.Phase.Live() || r.NeedsHuman() {
 			return r
@@ -100,8 +106,8 @@ const outcomePlanFormat = `{kind: RolloutPlan, name: guarded, flag: checkout, ta
   analysis: {background: {startingStep: 1, metrics: [{name: errors, interval: 10s, outcomes: {metric: errors}%s}]}}%s}`
 
 func TestGuardedRollout_RollsBackOnHarm(t *testing.T) {
-	withTraffic(t, 0, func(s *simulatedShop) {
-		r := s.sendTraffic(s.startRollout(fmt.Sprintf(outcomePlanFormat, "", "")), 20,
+	withCheckoutShopAndErrorMargin(t, 0, func(s *simulatedShop) {
+		r := s.sendUsersPerSecondWithErrorRates(s.startRollout(fmt.Sprintf(outcomePlanFormat, "", "")), 20,
 			map[string]float64{"off": 0.02, "on": 0.2}, time.Hour)
 		require.Equal(t, model.PhaseRolledBack, r.Phase)
 		require.Regexp(t,
@@ -112,8 +118,8 @@ func TestGuardedRollout_RollsBackOnHarm(t *testing.T) {
 }
 
 func TestGuardedRollout_CompletesWithoutHarm(t *testing.T) {
-	withTraffic(t, 0, func(s *simulatedShop) {
-		r := s.sendTraffic(s.startRollout(fmt.Sprintf(outcomePlanFormat, "", "")), 20,
+	withCheckoutShopAndErrorMargin(t, 0, func(s *simulatedShop) {
+		r := s.sendUsersPerSecondWithErrorRates(s.startRollout(fmt.Sprintf(outcomePlanFormat, "", "")), 20,
 			map[string]float64{"off": 0.02, "on": 0.02}, time.Hour)
 		require.Equal(t, model.PhaseCompleted, r.Phase, r.Cause)
 		require.GreaterOrEqual(t, r.EndedAt-r.CreatedAt, (30 * time.Minute).Milliseconds())
@@ -123,17 +129,21 @@ func TestGuardedRollout_CompletesWithoutHarm(t *testing.T) {
 }
 
 func TestGuardedRollout_EndsHoldEarlyWithinMargin(t *testing.T) {
-	withTraffic(t, 5000, func(s *simulatedShop) {
-		r := s.sendTraffic(s.startRollout(fmt.Sprintf(outcomePlanFormat, ", consecutiveSuccessLimit: 1", ", earlyPromote: true")),
-			50, map[string]float64{"off": 0.02, "on": 0.02}, time.Hour)
+	withCheckoutShopAndErrorMargin(t, 5000, func(s *simulatedShop) {
+		r := s.sendUsersPerSecondWithErrorRates(
+			s.startRollout(fmt.Sprintf(outcomePlanFormat, ", consecutiveSuccessLimit: 1", ", earlyPromote: true")),
+			50,
+			map[string]float64{"off": 0.02, "on": 0.02},
+			time.Hour,
+		)
 		require.Equal(t, model.PhaseCompleted, r.Phase, r.Cause)
 		require.Less(t, r.EndedAt-r.CreatedAt, (25 * time.Minute).Milliseconds())
 	})
 }
 
 func TestGuardedRollout_ExtendsHoldUntilDecided(t *testing.T) {
-	withTraffic(t, 1000, func(s *simulatedShop) {
-		r := s.sendTraffic(s.startRollout(fmt.Sprintf(outcomePlanFormat, "", "")), 1,
+	withCheckoutShopAndErrorMargin(t, 1000, func(s *simulatedShop) {
+		r := s.sendUsersPerSecondWithErrorRates(s.startRollout(fmt.Sprintf(outcomePlanFormat, "", "")), 1,
 			map[string]float64{"off": 0.02, "on": 0.02}, 40*time.Minute)
 		require.Equal(t, model.PhaseHolding, r.Phase)
 		require.Equal(t, model.Percent(10_000), r.Weight)
@@ -145,7 +155,7 @@ func TestGuardedRollout_ExtendsHoldUntilDecided(t *testing.T) {
 
 // Users exposed just before a weight increase do not count, so a short hold is extended until some users' windows have ended.
 func TestGuardedRollout_HoldCoversMetricWindow(t *testing.T) {
-	withTraffic(t, 0, func(s *simulatedShop) {
+	withCheckoutShopAndErrorMargin(t, 0, func(s *simulatedShop) {
 		s.mustApply(fsm.PutMetric{
 			Scope: dev, Metric: &model.OutcomeMetric{
 				Key: "errors", Kind: model.OutcomeRate, Event: "error", Good: model.GoodDown,
@@ -154,17 +164,17 @@ func TestGuardedRollout_HoldCoversMetricWindow(t *testing.T) {
 		})
 		id := s.startRollout(fmt.Sprintf(outcomePlanFormat, "", ""))
 		errors := map[string]float64{"off": 0.02, "on": 0.02}
-		require.Equal(t, model.Percent(10_000), s.sendTraffic(id, 1, errors, time.Hour).Weight)
-		r := s.sendTraffic(id, 1, errors, 30*time.Minute)
+		require.Equal(t, model.Percent(10_000), s.sendUsersPerSecondWithErrorRates(id, 1, errors, time.Hour).Weight)
+		r := s.sendUsersPerSecondWithErrorRates(id, 1, errors, 30*time.Minute)
 		require.Equal(t, model.Percent(50_000), r.Weight, r.Cause)
 		require.GreaterOrEqual(t, r.Rounds[0].People[1], int64(20))
 	})
 }
 
 func TestGuardedRollout_PausesOnSampleRatioMismatch(t *testing.T) {
-	withTraffic(t, 0, func(s *simulatedShop) {
+	withCheckoutShopAndErrorMargin(t, 0, func(s *simulatedShop) {
 		s.variantLosingExposures = "on"
-		r := s.sendTraffic(s.startRollout(fmt.Sprintf(outcomePlanFormat, "", "")), 20,
+		r := s.sendUsersPerSecondWithErrorRates(s.startRollout(fmt.Sprintf(outcomePlanFormat, "", "")), 20,
 			map[string]float64{"off": 0.02, "on": 0.2}, time.Hour)
 		require.Equal(t, model.PhasePaused, r.Phase)
 		require.Equal(t, model.ReasonInconclusive, r.Reason)
@@ -174,14 +184,14 @@ func TestGuardedRollout_PausesOnSampleRatioMismatch(t *testing.T) {
 
 // The candidate fails only under full load.
 func TestGuardedRollout_FixedLimitAppliesWithoutControlGroup(t *testing.T) {
-	withTraffic(t, 0, func(s *simulatedShop) {
+	withCheckoutShopAndErrorMargin(t, 0, func(s *simulatedShop) {
 		errors := map[string]float64{"off": 0.02, "on": 0.02}
 		id := s.startRollout(fmt.Sprintf(outcomePlanFormat, ", failureCondition: result > 0.1", ""))
 		for s.rollout(id).Weight < model.All {
-			s.sendTraffic(id, 20, errors, time.Minute)
+			s.sendUsersPerSecondWithErrorRates(id, 20, errors, time.Minute)
 		}
 		errors["on"] = 0.3
-		r := s.sendTraffic(id, 20, errors, time.Hour)
+		r := s.sendUsersPerSecondWithErrorRates(id, 20, errors, time.Hour)
 		require.Equal(t, model.PhaseRolledBack, r.Phase)
 		require.Contains(t, r.Cause, "result > 0.1")
 	})
@@ -190,24 +200,24 @@ func TestGuardedRollout_FixedLimitAppliesWithoutControlGroup(t *testing.T) {
 func TestGuardedRollout_MissingEvent(t *testing.T) {
 	harmful, none := map[string]float64{"on": 0.5}, map[string]float64{}
 	t.Run("a misspelt event holds the rollout until it is corrected", func(t *testing.T) {
-		withTraffic(t, 1000, func(s *simulatedShop) {
+		withCheckoutShopAndErrorMargin(t, 1000, func(s *simulatedShop) {
 			s.errorEventName = "eror"
 			id := s.startRollout(fmt.Sprintf(outcomePlanFormat, "", ""))
-			r := s.sendTraffic(id, 20, harmful, 15*time.Minute)
+			r := s.sendUsersPerSecondWithErrorRates(id, 20, harmful, 15*time.Minute)
 			require.Equal(t, model.ReasonNoData, r.Reason)
 			require.Equal(t, model.Percent(10_000), r.Weight)
 			require.Contains(t, r.LastRun(model.RunBackground).Metrics[0].Newest().Detail, `has never accepted the event "error"`)
 			require.Zero(t, r.Compared[0].Evidence[0].Safe.Most, "missing data must not latch the margin")
 			s.errorEventName = "error"
-			r = s.sendTraffic(id, 20, harmful, time.Hour)
+			r = s.sendUsersPerSecondWithErrorRates(id, 20, harmful, time.Hour)
 			require.Equal(t, model.PhaseRolledBack, r.Phase)
 			require.Len(t, r.Rounds, 1, "the users from before the correction do not pass the step")
 		})
 	})
 	t.Run("zero errors are a measurement once an event has matched a user", func(t *testing.T) {
-		withTraffic(t, 0, func(s *simulatedShop) {
+		withCheckoutShopAndErrorMargin(t, 0, func(s *simulatedShop) {
 			id := s.startRollout(fmt.Sprintf(outcomePlanFormat, "", ""))
-			require.Equal(t, model.ReasonNoData, s.sendTraffic(id, 2, none, 15*time.Minute).Reason)
+			require.Equal(t, model.ReasonNoData, s.sendUsersPerSecondWithErrorRates(id, 2, none, 15*time.Minute).Reason)
 			probe := func(user string) {
 				_, err := s.collector.Ingest(dev, collector.Events{
 					Outcomes: []collector.Outcome{{Event: "error", Units: map[string]string{"targetingKey": user}}},
@@ -215,29 +225,42 @@ func TestGuardedRollout_MissingEvent(t *testing.T) {
 				require.NoError(t, err)
 			}
 			probe("never-exposed")
-			require.Equal(t, model.ReasonNoData, s.sendTraffic(id, 2, none, 10*time.Minute).Reason)
+			require.Equal(t, model.ReasonNoData, s.sendUsersPerSecondWithErrorRates(id, 2, none, 10*time.Minute).Reason)
 			probe(fmt.Sprint("user-", s.users))
-			require.Equal(t, model.PhaseCompleted, s.sendTraffic(id, 2, none, time.Hour).Phase)
+			require.Equal(t, model.PhaseCompleted, s.sendUsersPerSecondWithErrorRates(id, 2, none, time.Hour).Phase)
 		})
 	})
 	t.Run("noData: pass needs exposures but no event", func(t *testing.T) {
-		withTraffic(t, 5000, func(s *simulatedShop) {
+		withCheckoutShopAndErrorMargin(t, 5000, func(s *simulatedShop) {
 			id := s.startRollout(fmt.Sprintf(outcomePlanFormat, ", noData: pass", ""))
-			require.Equal(t, model.Percent(10_000), s.sendTraffic(id, 0, none, 15*time.Minute).Weight)
-			require.Equal(t, model.PhaseCompleted, s.sendTraffic(id, 5, none, time.Hour).Phase)
+			require.Equal(t, model.Percent(10_000), s.sendUsersPerSecondWithErrorRates(id, 0, none, 15*time.Minute).Weight)
+			require.Equal(t, model.PhaseCompleted, s.sendUsersPerSecondWithErrorRates(id, 5, none, time.Hour).Phase)
 		})
 	})
 	t.Run("noData: fail rolls back", func(t *testing.T) {
-		withTraffic(t, 0, func(s *simulatedShop) {
-			r := s.sendTraffic(s.startRollout(fmt.Sprintf(outcomePlanFormat, ", noData: fail", "")), 2, none, time.Hour)
+		withCheckoutShopAndErrorMargin(t, 0, func(s *simulatedShop) {
+			r := s.sendUsersPerSecondWithErrorRates(
+				s.startRollout(fmt.Sprintf(outcomePlanFormat, ", noData: fail", "")),
+				2,
+				none,
+				time.Hour,
+			)
 			require.Equal(t, model.PhaseRolledBack, r.Phase)
 			require.Contains(t, r.Cause, "no data")
 		})
 	})
 	t.Run("noDataTimeout asks an operator", func(t *testing.T) {
-		withTraffic(t, 0, func(s *simulatedShop) {
-			require.Equal(t, model.ReasonNoDataTimeout,
-				s.sendTraffic(s.startRollout(fmt.Sprintf(outcomePlanFormat, ", noDataTimeout: 5m", "")), 2, none, 20*time.Minute).Reason)
+		withCheckoutShopAndErrorMargin(t, 0, func(s *simulatedShop) {
+			require.Equal(
+				t,
+				model.ReasonNoDataTimeout,
+				s.sendUsersPerSecondWithErrorRates(
+					s.startRollout(fmt.Sprintf(outcomePlanFormat, ", noDataTimeout: 5m", "")),
+					2,
+					none,
+					20*time.Minute,
+				).Reason,
+			)
 		})
 	})
 }
@@ -262,7 +285,7 @@ func TestGuardedRollout_RejectsInvalidPlans(t *testing.T) {
 			analysis: {background: {metrics: [{name: errors, interval: 10s, outcomes: {metric: errors}}]}}}`),
 			"no users have the new variant in step")
 	}
-	withTraffic(t, 0, func(s *simulatedShop) {
+	withCheckoutShopAndErrorMargin(t, 0, func(s *simulatedShop) {
 		s.mustApply(fsm.PutMetric{
 			Scope:  dev,
 			Metric: &model.OutcomeMetric{Key: "sales", Kind: model.OutcomeMean, Event: "purchase", Good: model.GoodUp, Window: 60_000},

@@ -36,14 +36,17 @@ func TestGuardedRollout_HarmAtALaterWeight(t *testing.T) {
 		"more slow requests": {model.OutcomeMetric{Kind: model.OutcomeQuantile, Good: model.GoodDown, Threshold: 0.5}, 0.5},
 	} {
 		t.Run(name, func(t *testing.T) {
-			withTraffic(t, 0, func(s *simulatedShop) {
+			withCheckoutShopAndErrorMargin(t, 0, func(s *simulatedShop) {
 				c.metric.Key, c.metric.Event, c.metric.Window = "errors", "error", 60_000
 				s.mustApply(fsm.PutMetric{Scope: dev, Metric: &c.metric})
 				id := s.startRollout(strings.Replace(fmt.Sprintf(outcomePlanFormat, "", ""), "setWeight: 10}", "setWeight: 40}", 1))
 				for s.rollout(id).Weight < 50_000 {
-					require.True(t, s.sendTraffic(id, 50, map[string]float64{"off": 0.3, "on": 0.3}, time.Second).Phase.Live())
+					require.True(
+						t,
+						s.sendUsersPerSecondWithErrorRates(id, 50, map[string]float64{"off": 0.3, "on": 0.3}, time.Second).Phase.Live(),
+					)
 				}
-				r := s.sendTraffic(id, 2, map[string]float64{"off": 0.3, "on": c.harmful}, time.Hour)
+				r := s.sendUsersPerSecondWithErrorRates(id, 2, map[string]float64{"off": 0.3, "on": c.harmful}, time.Hour)
 				require.Equal(t, model.PhaseRolledBack, r.Phase)
 				require.Contains(t, r.Cause, "at a weight of 50%")
 				requireReplays(t, r)
@@ -53,14 +56,14 @@ func TestGuardedRollout_HarmAtALaterWeight(t *testing.T) {
 }
 
 func TestGuardedRollout_ProvesItsMarginAtEachWeight(t *testing.T) {
-	withTraffic(t, 3000, func(s *simulatedShop) {
+	withCheckoutShopAndErrorMargin(t, 3000, func(s *simulatedShop) {
 		errors := map[string]float64{"off": 0.05, "on": 0.05}
 		id := s.startRollout(fmt.Sprintf(outcomePlanFormat, ", consecutiveSuccessLimit: 1", ", earlyPromote: true"))
 		for s.rollout(id).Weight < 50_000 {
-			require.True(t, s.sendTraffic(id, 50, errors, time.Second).Phase.Live())
+			require.True(t, s.sendUsersPerSecondWithErrorRates(id, 50, errors, time.Second).Phase.Live())
 		}
 		errors["on"] = 0.29 // so few users arrive that the first 20 per variant cannot show it
-		r := s.sendTraffic(id, 1, errors, time.Hour)
+		r := s.sendUsersPerSecondWithErrorRates(id, 1, errors, time.Hour)
 		require.Equal(t, model.PhaseRolledBack, r.Phase)
 		require.Len(t, r.Rounds, 2)
 	})
@@ -68,9 +71,9 @@ func TestGuardedRollout_ProvesItsMarginAtEachWeight(t *testing.T) {
 
 func TestGuardedRollout_DecidesWithOnlyReturningUsers(t *testing.T) {
 	for rate, want := range map[float64]model.Phase{0.002: model.PhaseCompleted, 0: model.PhaseCompleted, 0.03: model.PhaseRolledBack} {
-		withTraffic(t, 0, func(s *simulatedShop) {
+		withCheckoutShopAndErrorMargin(t, 0, func(s *simulatedShop) {
 			s.returningUsers = 400 // all are exposed before the first weight has settled
-			r := s.sendTraffic(s.startRollout(strings.ReplaceAll(fmt.Sprintf(outcomePlanFormat, "", ""), "10m", "2m")),
+			r := s.sendUsersPerSecondWithErrorRates(s.startRollout(strings.ReplaceAll(fmt.Sprintf(outcomePlanFormat, "", ""), "10m", "2m")),
 				50, map[string]float64{"off": 0.002, "on": rate}, time.Hour)
 			require.Equal(t, want, r.Phase, "rate %g: %v", rate, r.Waiting())
 		})
@@ -79,13 +82,16 @@ func TestGuardedRollout_DecidesWithOnlyReturningUsers(t *testing.T) {
 
 func TestGuardedRollout_OutcomesMoveToAnotherIDAtALaterWeight(t *testing.T) {
 	for _, weight := range []model.Percent{50_000, model.All} {
-		withTraffic(t, 5000, func(s *simulatedShop) {
+		withCheckoutShopAndErrorMargin(t, 5000, func(s *simulatedShop) {
 			id := s.startRollout(strings.ReplaceAll(fmt.Sprintf(outcomePlanFormat, ", noDataTimeout: 3m", ""), "10m", "4m"))
 			for s.rollout(id).Weight < weight {
-				require.True(t, s.sendTraffic(id, 20, map[string]float64{"off": 0.03, "on": 0.03}, time.Second).Phase.Live())
+				require.True(
+					t,
+					s.sendUsersPerSecondWithErrorRates(id, 20, map[string]float64{"off": 0.03, "on": 0.03}, time.Second).Phase.Live(),
+				)
 			}
 			s.variantWithOtherID = "on"
-			r := s.sendTraffic(id, 10, map[string]float64{"off": 0.03, "on": 0.5}, time.Hour)
+			r := s.sendUsersPerSecondWithErrorRates(id, 10, map[string]float64{"off": 0.03, "on": 0.5}, time.Hour)
 			require.Equal(t, model.ReasonNoDataTimeout, r.Reason)
 			require.Equal(t, weight, r.Weight)
 			require.Contains(t, r.Waiting()[0].Why, "at this weight, most outcomes")
@@ -95,13 +101,16 @@ func TestGuardedRollout_OutcomesMoveToAnotherIDAtALaterWeight(t *testing.T) {
 }
 
 func TestGuardedRollout_OutcomesOfOtherUsersDoNotHoldLaterWeights(t *testing.T) {
-	withTraffic(t, 0, func(s *simulatedShop) {
+	withCheckoutShopAndErrorMargin(t, 0, func(s *simulatedShop) {
 		s.outsiderErrorsPerSecond = 1
 		id := s.startRollout(strings.ReplaceAll(fmt.Sprintf(outcomePlanFormat, "", ""), "10m", "4m"))
 		for s.rollout(id).Weight < 50_000 {
-			require.True(t, s.sendTraffic(id, 10, map[string]float64{"off": 0.02, "on": 0.02}, time.Second).Phase.Live())
+			require.True(
+				t,
+				s.sendUsersPerSecondWithErrorRates(id, 10, map[string]float64{"off": 0.02, "on": 0.02}, time.Second).Phase.Live(),
+			)
 		}
-		for s.sendTraffic(id, 2, map[string]float64{"off": 0.002, "on": 0.002}, 5*time.Second).Phase.Live() {
+		for s.sendUsersPerSecondWithErrorRates(id, 2, map[string]float64{"off": 0.002, "on": 0.002}, 5*time.Second).Phase.Live() {
 			require.False(t, s.rollout(id).WaitsFor(model.ReasonNoData))
 		}
 		require.Equal(t, model.PhaseCompleted, s.rollout(id).Phase)
@@ -122,7 +131,7 @@ func TestGuardedRollout_WaitsForReturningUsers(t *testing.T) {
 		"no harm":                       {10_000, 0, 0.02, model.PhaseCompleted},
 	} {
 		t.Run(name, func(t *testing.T) {
-			withTraffic(t, 0, func(s *simulatedShop) {
+			withCheckoutShopAndErrorMargin(t, 0, func(s *simulatedShop) {
 				s.mustApply(fsm.PutMetric{
 					Scope: dev, Metric: &model.OutcomeMetric{
 						Key: "errors", Kind: model.OutcomeRate, Event: "error", Good: model.GoodDown, Window: c.window,
@@ -191,13 +200,13 @@ func TestGuardedRollout_NotReady(t *testing.T) {
 		"no users are exposed": {func(*simulatedShop) {}, 0, ", noData: pass", "no users were counted", 11 * time.Minute},
 	} {
 		t.Run(name, func(t *testing.T) {
-			withTraffic(t, 0, func(s *simulatedShop) {
+			withCheckoutShopAndErrorMargin(t, 0, func(s *simulatedShop) {
 				c.setup(s)
 				id, errors := s.startRollout(fmt.Sprintf(plan, c.noData)), map[string]float64{"off": 0.02, "on": 0.3}
-				r := s.sendTraffic(id, c.users, errors, c.heldAfter)
+				r := s.sendUsersPerSecondWithErrorRates(id, c.users, errors, c.heldAfter)
 				require.Equal(t, model.ReasonNoData, r.Reason)
 				require.Contains(t, r.Waiting()[0].Why, c.reason)
-				r = s.sendTraffic(id, min(c.users, 1), errors, 20*time.Minute)
+				r = s.sendUsersPerSecondWithErrorRates(id, min(c.users, 1), errors, 20*time.Minute)
 				require.Equal(t, model.ReasonNoDataTimeout, r.Reason)
 				require.Contains(t, r.Waiting()[0].Why, c.reason)
 				require.Equal(t, model.Percent(10_000), r.Weight)
@@ -212,9 +221,9 @@ func TestRollout_NoDataPausesOnlyAfterTheFirstInterval(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			w := newWorld(t, nil)
 			defer w.close()
-			w.createFlag("f")
-			w.setProvider(constantProvider())
-			id := w.startRollout(planWithMetric("{setWeight: 10}, {hold: "+hold+"}",
+			w.createFlagServingOff("f")
+			w.setMetricProvider(constantProvider())
+			id := w.startRollout(planForFWithStepsAndMetric("{setWeight: 10}, {hold: "+hold+"}",
 				"interval: 1m, failureCondition: 'result[0] > 1', "+webSource))
 			w.advanceTime(55 * time.Second)
 			require.Len(t, w.rollout(id).MetricsWithoutData(), 1)

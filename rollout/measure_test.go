@@ -68,8 +68,8 @@ func TestMeasure_Verdicts(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			withController(t, func(w *world) {
-				w.createFlag("f")
-				w.setProvider(c.response)
+				w.createFlagServingOff("f")
+				w.setMetricProvider(c.response)
 				id := w.startRollout(
 					"name: p\nflag: f\ntarget: {variant: \"on\"}\nsteps: [{setWeight: 10}, {hold: 1m}]\nanalysis: {background: {metrics: [{name: m, interval: 5s, " +
 						c.conditions + `, web: {url: "http://w/{{args.cohort}}"}}]}}` + "\n",
@@ -103,8 +103,8 @@ func TestCondition_ExplainsEvaluationError(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			withController(t, func(w *world) {
-				w.createFlag("f")
-				w.setProvider(func(rollout.Query) (rollout.Response, error) { return rollout.Response{Value: c.value}, nil })
+				w.createFlagServingOff("f")
+				w.setMetricProvider(func(rollout.Query) (rollout.Response, error) { return rollout.Response{Value: c.value}, nil })
 				id := w.startRollout(
 					"name: p\nflag: f\ntarget: {variant: \"on\"}\nsteps: [{setWeight: 10}, {hold: 1h}]\nanalysis: {background: {metrics: [{name: m, interval: 5s, " +
 						"failureCondition: '" + c.condition + `', web: {url: "http://w/{{args.cohort}}"}}]}}` + "\n",
@@ -136,8 +136,8 @@ func TestMeasure_PartialResponseIsNotSuccess(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			withController(t, func(w *world) {
-				w.createFlag("f")
-				w.setProvider(func(rollout.Query) (rollout.Response, error) {
+				w.createFlagServingOff("f")
+				w.setMetricProvider(func(rollout.Query) (rollout.Response, error) {
 					return rollout.Response{Value: []float64{c.rate}, Raw: fmt.Append(nil, c.rate), Partial: "eu-west is unavailable"}, nil
 				})
 				id := w.startRollout(
@@ -185,8 +185,8 @@ func TestMeasure_WarnsAboutFirstOfSeveralSeries(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			withController(t, func(w *world) {
-				w.createFlag("f")
-				w.setProvider(constantProvider(c.value...))
+				w.createFlagServingOff("f")
+				w.setMetricProvider(constantProvider(c.value...))
 				id := w.startRollout(
 					"name: p\nflag: f\ntarget: {variant: \"on\"}\nsteps: [{setWeight: 10}, {hold: 1m}]\nanalysis: {background: {metrics: [{name: m, interval: 5s, failureCondition: '" +
 						c.condition + `', prometheus: {address: "http://p", query: "` + c.query + `"}}]}}` + "\n",
@@ -227,8 +227,8 @@ analysis:
 	} {
 		t.Run(name, func(t *testing.T) {
 			withController(t, func(w *world) {
-				w.createFlag("f")
-				w.setProvider(func(q rollout.Query) (rollout.Response, error) {
+				w.createFlagServingOff("f")
+				w.setMetricProvider(func(q rollout.Query) (rollout.Response, error) {
 					for window, ratio := range c.ratio {
 						if strings.Contains(q.Text, "["+window+"]") {
 							return rollout.Response{Value: []float64{ratio}}, nil

@@ -10,7 +10,7 @@ import (
 )
 
 func TestEventOf_FailedChangeCarriesTheErrorMessage(t *testing.T) {
-	f := newMatrixFixture(t)
+	f := newMatrixFixtureWithFlagF(t)
 	flag := matrixFlag("new")
 	id := f.openChange(fsm.OpenChange{
 		Scope: matrixEnv, Title: "serve new", Commands: []fsm.Command{fsm.PutFlag{Scope: matrixEnv, Flag: flag}},

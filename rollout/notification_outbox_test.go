@@ -53,9 +53,10 @@ func (r *fakeReceiver) respondWith(respond func(n *fsm.Notification) error) {
 	r.respond = respond
 }
 
-// receivedKinds returns the types of the received notifications, deduplicated by ID in order of first arrival, and the number of
+// receivedKindsAndDuplicates returns the types of the received notifications, deduplicated by ID in order of first arrival, and the number
+// of
 // duplicates.
-func (r *fakeReceiver) receivedKinds() (kinds []string, repeats int) {
+func (r *fakeReceiver) receivedKindsAndDuplicates() (kinds []string, repeats int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	seen := map[string]bool{}
@@ -85,10 +86,10 @@ func withReceiver(t *testing.T, test func(w *world, b *fakeReceiver)) {
 
 func TestOutbox_DeliversPhaseChangesOnceInOrder(t *testing.T) {
 	withReceiver(t, func(w *world, b *fakeReceiver) {
-		w.createFlag("f")
+		w.createFlagServingOff("f")
 		w.startRollout(notifyingPlan)
 		w.advanceTime(time.Minute)
-		kinds, repeats := b.receivedKinds()
+		kinds, repeats := b.receivedKindsAndDuplicates()
 		require.Equal(t, completedRolloutEvents, kinds)
 		require.Zero(t, repeats)
 		r, _ := w.store.State().Receiver("releases")
@@ -103,12 +104,12 @@ func TestOutbox_SurvivesLeaderFailure(t *testing.T) {
 	for killAt := 1; killAt <= 9; killAt++ {
 		for _, post := range []bool{false, true} {
 			withReceiver(t, func(w *world, b *fakeReceiver) {
-				w.createFlag("f")
+				w.createFlagServingOff("f")
 				w.failLeaderAtEntry(killAt, post)
 				w.startRollout(notifyingPlan)
 				w.advanceTime(2 * time.Minute)
 				at := fmt.Sprintf("killed at %d (after the entry: %v)", killAt, post)
-				kinds, repeats := b.receivedKinds()
+				kinds, repeats := b.receivedKindsAndDuplicates()
 				require.Equal(t, completedRolloutEvents, kinds, at)
 				require.LessOrEqual(t, repeats, 3, at)
 				r, _ := w.store.State().Receiver("releases")
@@ -121,7 +122,7 @@ func TestOutbox_SurvivesLeaderFailure(t *testing.T) {
 // A restore resets the sequence numbers of notifications, but delivery must continue.
 func TestOutbox_DeliversAfterRestore(t *testing.T) {
 	withReceiver(t, func(w *world, b *fakeReceiver) {
-		w.createFlag("f")
+		w.createFlagServingOff("f")
 		backup := w.store.State()
 		w.startRollout(notifyingPlan)
 		w.advanceTime(time.Minute)
@@ -129,7 +130,7 @@ func TestOutbox_DeliversAfterRestore(t *testing.T) {
 		w.advanceTime(time.Second)
 		w.startRollout(notifyingPlan)
 		w.advanceTime(time.Minute)
-		kinds, repeats := b.receivedKinds()
+		kinds, repeats := b.receivedKindsAndDuplicates()
 		require.Equal(t, slices.Concat(completedRolloutEvents, completedRolloutEvents), kinds)
 		require.Zero(t, repeats)
 	})
@@ -138,7 +139,7 @@ func TestOutbox_DeliversAfterRestore(t *testing.T) {
 func TestOutbox_DeliversBacklogAfterOutage(t *testing.T) {
 	withReceiver(t, func(w *world, b *fakeReceiver) {
 		b.respondWith(refuseConnection)
-		w.createFlag("f")
+		w.createFlagServingOff("f")
 		w.startRollout(notifyingPlan)
 		w.advanceTime(12 * time.Hour)
 		r, _ := w.store.State().Receiver("releases")
@@ -156,7 +157,7 @@ func TestOutbox_DeliversBacklogAfterOutage(t *testing.T) {
 		}
 		b.respondWith(nil)
 		w.advanceTime(6 * time.Minute)
-		kinds, repeats := b.receivedKinds()
+		kinds, repeats := b.receivedKindsAndDuplicates()
 		require.Equal(t, completedRolloutEvents, kinds)
 		require.Zero(t, repeats)
 		r, _ = w.store.State().Receiver("releases")
@@ -167,7 +168,7 @@ func TestOutbox_DeliversBacklogAfterOutage(t *testing.T) {
 func TestOutbox_DropsAndCountsExpiredNotifications(t *testing.T) {
 	withReceiver(t, func(w *world, b *fakeReceiver) {
 		b.respondWith(refuseConnection)
-		w.createFlag("f")
+		w.createFlagServingOff("f")
 		w.startRollout(notifyingPlan)
 		w.advanceTime(73 * time.Hour)
 		r, _ := w.store.State().Receiver("releases")
@@ -186,10 +187,10 @@ func TestOutbox_DropsRejectedNotification(t *testing.T) {
 			}
 			return nil
 		})
-		w.createFlag("f")
+		w.createFlagServingOff("f")
 		w.startRollout(notifyingPlan)
 		w.advanceTime(time.Minute)
-		kinds, _ := b.receivedKinds()
+		kinds, _ := b.receivedKindsAndDuplicates()
 		require.Equal(t, []string{"rollout.started", "rollout.step", "rollout.step", "rollout.completed"}, kinds)
 		r, _ := w.store.State().Receiver("releases")
 		require.EqualValues(t, 2, r.Dropped)
@@ -201,7 +202,7 @@ func TestOutbox_DropsRejectedNotification(t *testing.T) {
 func TestOutbox_DropsQueueOfGoneReceiver(t *testing.T) {
 	withReceiver(t, func(w *world, b *fakeReceiver) {
 		b.respondWith(refuseConnection)
-		w.createFlag("f")
+		w.createFlagServingOff("f")
 		w.startRollout(notifyingPlan)
 		w.advanceTime(15 * time.Second)
 		queries := 0
@@ -213,10 +214,10 @@ func TestOutbox_DropsQueueOfGoneReceiver(t *testing.T) {
 		require.Contains(t, r.DroppedWhy, "410")
 		require.LessOrEqual(t, queries, 3, "four waited already")
 		b.respondWith(nil)
-		w.createFlag("g")
+		w.createFlagServingOff("g")
 		w.startRollout(strings.Replace(notifyingPlan, "flag: f", "flag: g", 1))
 		w.advanceTime(time.Minute)
-		kinds, _ := b.receivedKinds()
+		kinds, _ := b.receivedKindsAndDuplicates()
 		require.Equal(t, completedRolloutEvents, kinds)
 	})
 }
@@ -230,7 +231,7 @@ func TestOutbox_HonorsRetryAfter(t *testing.T) {
 			b.respondWith(func(*fsm.Notification) error {
 				return &rollout.RetryAfterError{For: asks, Err: errors.New("it answers 503")}
 			})
-			w.createFlag("f")
+			w.createFlagServingOff("f")
 			w.startRollout(notifyingPlan)
 			w.advanceTime(3 * time.Hour)
 			require.Greater(t, len(b.times), 2)
@@ -248,12 +249,12 @@ func TestOutbox_HonorsRetryAfter(t *testing.T) {
 // Missing data causes one notification, not one per measurement.
 func TestOutbox_NotifiesNoDataOnce(t *testing.T) {
 	withReceiver(t, func(w *world, b *fakeReceiver) {
-		w.createFlag("f")
-		w.setProvider(constantProvider())
+		w.createFlagServingOff("f")
+		w.setMetricProvider(constantProvider())
 		id := w.startRollout(canaryPlan + "\nnotify: [webhook:releases]\n")
 		w.advanceTime(10 * time.Minute)
 		require.Equal(t, model.ReasonNoData, w.rollout(id).Reason)
-		kinds, _ := b.receivedKinds()
+		kinds, _ := b.receivedKindsAndDuplicates()
 		require.Equal(t, []string{"rollout.started", "rollout.holding", "rollout.no-data"}, kinds)
 	})
 }
@@ -262,7 +263,7 @@ func TestOutbox_NotifiesNoDataOnce(t *testing.T) {
 func TestOutbox_BatchesDeliveryResults(t *testing.T) {
 	withReceiver(t, func(w *world, b *fakeReceiver) {
 		for i := range 50 {
-			w.createFlag(fmt.Sprint("f", i))
+			w.createFlagServingOff(fmt.Sprint("f", i))
 		}
 		before := len(w.log)
 		for i := range 50 {
@@ -272,7 +273,7 @@ func TestOutbox_BatchesDeliveryResults(t *testing.T) {
 			w.mustApply(fsm.StartRollout{Scope: dev, Plan: p})
 		}
 		w.advanceTime(5 * time.Second)
-		kinds, _ := b.receivedKinds()
+		kinds, _ := b.receivedKindsAndDuplicates()
 		require.Len(t, kinds, 100)
 		w.mu.Lock()
 		defer w.mu.Unlock()

@@ -36,8 +36,8 @@ func (s *subscriber) newestNotification(t *testing.T, kind string) (data notific
 func TestNotifier_DescribesAndLinksRollouts(t *testing.T) {
 	withSubscriber(t, func(w *world, c *subscriber) {
 		w.controller.PublicURL = "https://example.com/flags"
-		w.createFlag("f")
-		w.setProvider(constantProvider(0.01))
+		w.createFlagServingOff("f")
+		w.setMetricProvider(constantProvider(0.01))
 		id := w.startRollout(canaryPlan)
 		w.advanceTime(2 * time.Second)
 		require.Regexp(t, `^Next: \d+ % after a hold of \d+ \w+, `, sentence.Rollout(w.rollout(id), sentence.Hindrances{}))
@@ -46,7 +46,7 @@ func TestNotifier_DescribesAndLinksRollouts(t *testing.T) {
 		w.advanceTime(2 * time.Second)
 		require.Contains(t, c.newestNotification(t, "rollout.paused").Summary, " paused the rollout: “lunch”")
 		w.transitionRollout(id, model.RolloutActionResume)
-		w.setProvider(constantProvider(0.4))
+		w.setMetricProvider(constantProvider(0.4))
 		w.advanceTime(time.Minute)
 
 		require.Contains(t, c.newestNotification(t, "rollout.started").Summary, " started the rollout at ")
@@ -61,11 +61,11 @@ func TestNotifier_DescribesAndLinksRollouts(t *testing.T) {
 
 func TestNotifier_DescribesGuards(t *testing.T) {
 	withSubscriber(t, func(w *world, c *subscriber) {
-		w.setProvider(constantProvider(0.01))
-		w.enableDefaultGuard()
-		w.createFlag("f")
+		w.setMetricProvider(constantProvider(0.01))
+		w.guardAllWritesForOneMinute()
+		w.createFlagServingOff("f")
 		w.advanceTime(10 * time.Second)
-		w.setProvider(constantProvider(0.5))
+		w.setMetricProvider(constantProvider(0.5))
 		w.advanceTime(10 * time.Second)
 		require.Equal(t, "The change is reverted if a metric fails within 1 min of the write.",
 			c.newestNotification(t, "guard.started").Summary)

@@ -64,7 +64,7 @@ func withTargets(t *testing.T, test func(w *world, b *fakeTargetReceiver)) {
 	withNotifier(t, b, func(w *world) { test(w, b) })
 }
 
-func (w *world) addTarget(queue, behaviour string, settings fsm.NotificationSettings) {
+func (w *world) addSlackTargetWithBehavior(queue, behaviour string, settings fsm.NotificationSettings) {
 	tenant, key, _ := strings.Cut(queue, "/")
 	settings.Format = "slack"
 	w.mustApply(fsm.PutNotificationTarget{
@@ -88,8 +88,8 @@ func ownedFlagCommand(t *testing.T, key, owner string) fsm.PutFlag {
 
 func TestTargets_FilterByOwner(t *testing.T) {
 	withTargets(t, func(w *world, b *fakeTargetReceiver) {
-		w.addTarget("default/a", "ok", fsm.NotificationSettings{Owners: []string{"a"}})
-		w.addTarget("default/b", "ok", fsm.NotificationSettings{Owners: []string{"b"}})
+		w.addSlackTargetWithBehavior("default/a", "ok", fsm.NotificationSettings{Owners: []string{"a"}})
+		w.addSlackTargetWithBehavior("default/b", "ok", fsm.NotificationSettings{Owners: []string{"b"}})
 		expect := func(what, a, other string) {
 			t.Helper()
 			w.advanceTime(3 * time.Second)
@@ -143,15 +143,15 @@ func TestTargets_FilterByOwner(t *testing.T) {
 func TestTargets_FilterByTenantEventEnvironmentAndSeverity(t *testing.T) {
 	withTargets(t, func(w *world, b *fakeTargetReceiver) {
 		w.mustApply(fsm.CreateTenant{Tenant: "acme"})
-		w.addTarget("acme/all", "ok", fsm.NotificationSettings{})
-		w.addTarget("default/events", "ok", fsm.NotificationSettings{Events: []string{"*.created"}})
-		w.addTarget("default/dev", "ok", fsm.NotificationSettings{Environments: []string{"d*"}})
-		w.addTarget("default/staging", "ok", fsm.NotificationSettings{Environments: []string{"staging"}})
-		w.addTarget("default/critical", "ok", fsm.NotificationSettings{Severity: "critical"})
-		w.createFlag("f")
+		w.addSlackTargetWithBehavior("acme/all", "ok", fsm.NotificationSettings{})
+		w.addSlackTargetWithBehavior("default/events", "ok", fsm.NotificationSettings{Events: []string{"*.created"}})
+		w.addSlackTargetWithBehavior("default/dev", "ok", fsm.NotificationSettings{Environments: []string{"d*"}})
+		w.addSlackTargetWithBehavior("default/staging", "ok", fsm.NotificationSettings{Environments: []string{"staging"}})
+		w.addSlackTargetWithBehavior("default/critical", "ok", fsm.NotificationSettings{Severity: "critical"})
+		w.createFlagServingOff("f")
 		w.mustApply(fsm.Kill{Scope: dev, Key: "f", Reason: "errors"})
 		w.mustApply(fsm.CreateEnvironment{Tenant: "acme", Environment: "qa"})
-		w.addTarget("default/late", "ok", fsm.NotificationSettings{})
+		w.addSlackTargetWithBehavior("default/late", "ok", fsm.NotificationSettings{})
 		w.advanceTime(3 * time.Second)
 		expectedByQueue := map[string]string{
 			"acme/all": "environment.created", "default/dev": "flag.created flag.killed", "default/staging": "",
@@ -168,11 +168,11 @@ func TestTargets_FailingTargetsDoNotDelayOthers(t *testing.T) {
 	withTargets(t, func(w *world, b *fakeTargetReceiver) {
 		flags := fsm.NotificationSettings{Events: []string{"flag.*"}}
 		for i := range 70 {
-			w.addTarget(fmt.Sprint("default/dead", i), []string{"hangs", "fails"}[i%2], flags)
+			w.addSlackTargetWithBehavior(fmt.Sprint("default/dead", i), []string{"hangs", "fails"}[i%2], flags)
 		}
-		w.addTarget("default/live", "ok", flags)
+		w.addSlackTargetWithBehavior("default/live", "ok", flags)
 		for _, key := range []string{"f", "g"} {
-			w.createFlag(key)
+			w.createFlagServingOff(key)
 			w.advanceTime(2 * time.Second)
 			require.Equal(t, "flag.created", b.takeKinds("default/live"))
 		}
@@ -181,8 +181,8 @@ func TestTargets_FailingTargetsDoNotDelayOthers(t *testing.T) {
 
 func TestTargets_RecordAttemptsAndRetryAfterRepair(t *testing.T) {
 	withTargets(t, func(w *world, b *fakeTargetReceiver) {
-		w.addTarget("default/chat", "fails", fsm.NotificationSettings{Events: []string{"flag.*"}})
-		w.createFlag("f")
+		w.addSlackTargetWithBehavior("default/chat", "fails", fsm.NotificationSettings{Events: []string{"flag.*"}})
+		w.createFlagServingOff("f")
 		w.advanceTime(time.Hour)
 		w.mustApply(fsm.TestNotificationTarget{Tenant: dev.Tenant, Key: "chat"})
 		w.advanceTime(10 * time.Minute)
@@ -220,7 +220,7 @@ func TestTargets_LargeWriteIsQueuedOnceAcrossLeaderFailures(t *testing.T) {
 				var commands []fsm.Command
 				for i := range teams {
 					owner := fmt.Sprint("team", i)
-					w.addTarget("default/"+owner, "ok", fsm.NotificationSettings{Owners: []string{owner}})
+					w.addSlackTargetWithBehavior("default/"+owner, "ok", fsm.NotificationSettings{Owners: []string{owner}})
 					commands = append(commands, ownedFlagCommand(t, owner, owner))
 				}
 				w.mustApply(fsm.Batch{Scope: dev, Commands: commands})
@@ -231,7 +231,7 @@ func TestTargets_LargeWriteIsQueuedOnceAcrossLeaderFailures(t *testing.T) {
 					commands = append(commands, fsm.Kill{Scope: dev, Key: fmt.Sprint("team", i), Reason: strings.Repeat("<", 300)})
 				}
 				for i := range 2 * teams {
-					w.addTarget(fmt.Sprint("default/pair", i), "ok", fsm.NotificationSettings{
+					w.addSlackTargetWithBehavior(fmt.Sprint("default/pair", i), "ok", fsm.NotificationSettings{
 						Owners: []string{fmt.Sprint("team", i%teams), fmt.Sprint("team", (i+1+i/teams)%teams)},
 					})
 				}

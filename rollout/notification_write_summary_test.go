@@ -77,7 +77,7 @@ func TestNotifier_LimitsEffectToReceiversPart(t *testing.T) {
 		w.mustApply(fsm.PutSegment{Scope: dev, Segment: &evaluator.Segment{Key: "vip", Owner: "sales"}})
 		w.mustApply(putBooleanCommand(t, "ours", `,"owner":"web","tags":["web"]`+rules))
 		w.mustApply(putBooleanCommand(t, "theirs", `,"owner":"ads"`+rules))
-		w.addTarget(dev.Tenant+"/web", "ok", fsm.NotificationSettings{Owners: []string{"web"}})
+		w.addSlackTargetWithBehavior(dev.Tenant+"/web", "ok", fsm.NotificationSettings{Owners: []string{"web"}})
 		w.advanceTime(2 * time.Second)
 		c.subscribeTo(func(e *rollout.Event) bool { return strings.Join(e.Tags(), "") == "web" })
 		w.mustApply(fsm.Batch{

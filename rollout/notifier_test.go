@@ -82,10 +82,10 @@ func TestNotifier_SendsEveryKindOfChange(t *testing.T) {
 		} {
 			step.does()
 			w.advanceTime(2 * time.Second)
-			kinds, _ := c.receivedKinds()
+			kinds, _ := c.receivedKindsAndDuplicates()
 			require.Equal(t, step.is, kinds[len(kinds)-1])
 		}
-		kinds, repeats := c.receivedKinds()
+		kinds, repeats := c.receivedKindsAndDuplicates()
 		require.Len(t, kinds, 11)
 		require.Zero(t, repeats)
 		killed := c.received[3]
@@ -111,7 +111,7 @@ func TestNotifier_OneNotificationPerWrite(t *testing.T) {
 		}
 		w.mustApply(fsm.Batch{Scope: dev, Commands: commands})
 		w.advanceTime(2 * time.Second)
-		kinds, _ := c.receivedKinds()
+		kinds, _ := c.receivedKindsAndDuplicates()
 		require.Equal(t, []string{"changes"}, kinds)
 		var data rollout.ChangeNotification
 		require.NoError(t, json.Unmarshal(c.received[0].Data, &data))
@@ -130,7 +130,7 @@ func TestNotifier_SurvivesLeaderFailure(t *testing.T) {
 				w.failLeaderAtEntry(killAt, post)
 				w.advanceTime(3 * time.Second)
 				for i := range 5 {
-					w.createFlag(fmt.Sprint("f", i))
+					w.createFlagServingOff(fmt.Sprint("f", i))
 					w.advanceTime(400 * time.Millisecond)
 				}
 				w.advanceTime(time.Minute)
@@ -154,11 +154,11 @@ func TestNotifier_SurvivesLeaderFailure(t *testing.T) {
 // A restore resets the sequence numbers of audit events and notifications to those of the backup. Later changes must be sent immediately.
 func TestNotifier_ResumesAfterRestore(t *testing.T) {
 	withSubscriber(t, func(w *world, c *subscriber) {
-		w.createFlag("f")
+		w.createFlagServingOff("f")
 		w.advanceTime(2 * time.Second)
 		backup := w.store.State()
 		for i := range 5 {
-			w.createFlag(fmt.Sprint("lost", i))
+			w.createFlagServingOff(fmt.Sprint("lost", i))
 			w.startRollout(strings.Replace(notifyingPlan, "flag: f", fmt.Sprint("flag: lost", i), 1))
 			w.advanceTime(2 * time.Second)
 		}
@@ -170,7 +170,7 @@ func TestNotifier_ResumesAfterRestore(t *testing.T) {
 		c.mu.Unlock()
 		w.mustApply(fsm.Kill{Scope: dev, Key: "f", Reason: "errors"})
 		w.advanceTime(2 * time.Second)
-		kinds, _ := c.receivedKinds()
+		kinds, _ := c.receivedKindsAndDuplicates()
 		require.Equal(t, []string{"flag.killed"}, kinds)
 	})
 }
@@ -179,11 +179,11 @@ func TestNotifier_ResumesAfterRestore(t *testing.T) {
 func TestNotifier_SendsRolloutEventsOnce(t *testing.T) {
 	for notify, times := range map[string]int{"": 1, "\nnotify: [webhook:news]\n": 1} {
 		withSubscriber(t, func(w *world, c *subscriber) {
-			w.createFlag("f")
+			w.createFlagServingOff("f")
 			c.subscribeTo(func(e *rollout.Event) bool { return strings.HasPrefix(e.Type, "rollout.") })
 			w.startRollout(strings.Replace(notifyingPlan, "notify: [webhook:releases]", "", 1) + notify)
 			w.advanceTime(time.Minute)
-			kinds, _ := c.receivedKinds()
+			kinds, _ := c.receivedKindsAndDuplicates()
 			kinds = slices.DeleteFunc(kinds, func(k string) bool { return !strings.HasPrefix(k, "rollout.") })
 			require.Equal(t, slices.Repeat(completedRolloutEvents, times), kinds)
 		})
@@ -192,20 +192,20 @@ func TestNotifier_SendsRolloutEventsOnce(t *testing.T) {
 
 func TestNotifier_WritesNothingWithoutSubscribers(t *testing.T) {
 	withSubscriber(t, func(w *world, c *subscriber) {
-		w.createFlag("f")
+		w.createFlagServingOff("f")
 		w.advanceTime(2 * time.Second)
 		c.subscribeTo(nil)
-		w.createFlag("g")
+		w.createFlagServingOff("g")
 		w.advanceTime(2 * time.Second)
 		require.Zero(t, w.store.State().NextToNotify())
 		at := w.store.State().Index()
-		w.createFlag("h")
+		w.createFlagServingOff("h")
 		w.advanceTime(time.Hour)
 		require.Equal(t, at+1, w.store.State().Index())
 		c.subscribeTo(allEvents)
-		w.createFlag("i")
+		w.createFlagServingOff("i")
 		w.advanceTime(2 * time.Minute)
-		w.createFlag("j")
+		w.createFlagServingOff("j")
 		w.advanceTime(2 * time.Second)
 		var subjects []string
 		for _, n := range c.received {
@@ -221,7 +221,7 @@ func TestNotifier_NewReceiverGetsOnlyNewEvents(t *testing.T) {
 		c.subscribeTo(func(*rollout.Event) bool { return false })
 		before := w.store.State().Index()
 		for i := range 600 {
-			w.createFlag(fmt.Sprint("old", i))
+			w.createFlagServingOff(fmt.Sprint("old", i))
 			w.advanceTime(time.Second)
 		}
 		w.advanceTime(time.Minute)
@@ -230,11 +230,11 @@ func TestNotifier_NewReceiverGetsOnlyNewEvents(t *testing.T) {
 		w.advanceTime(time.Hour)
 		require.Equal(t, at, w.store.State().Index(), "none while nothing changes")
 		c.subscribeTo(allEvents)
-		w.failOver()
+		w.electNewLeader()
 		w.advanceTime(2 * time.Second)
-		w.createFlag("new")
+		w.createFlagServingOff("new")
 		w.advanceTime(2 * time.Second)
-		kinds, _ := c.receivedKinds()
+		kinds, _ := c.receivedKindsAndDuplicates()
 		require.Equal(t, []string{"flag.created"}, kinds)
 		require.Equal(t, "flag/new", c.received[0].Subject)
 	})
@@ -254,7 +254,7 @@ func TestNotifier_OnlyFlagEventsHaveTags(t *testing.T) {
 		}
 		w.mustApply(fsm.Freeze{Scope: dev, Reason: "incident"})
 		w.advanceTime(5 * time.Second)
-		kinds, _ := c.receivedKinds()
+		kinds, _ := c.receivedKindsAndDuplicates()
 		require.Equal(t, []string{"flag.created", "flag.deleted"}, kinds)
 	})
 }

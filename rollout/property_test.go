@@ -46,13 +46,13 @@ func generatePlan(t *rapid.T) string {
 func (w *world) applyRandomFault(t *rapid.T, id string) {
 	switch rapid.IntRange(0, 9).Draw(t, "what") {
 	case 0:
-		w.failOver()
+		w.electNewLeader()
 	case 1:
 		w.mu.Lock()
 		w.failAtEntry, w.failAfterCommit = w.controllerEntries+rapid.IntRange(1, 3).Draw(t, "entries"), rapid.Bool().Draw(t, "post")
 		w.mu.Unlock()
 	case 2:
-		w.setProvider(constantProvider(rapid.SampledFrom([]float64{0, 0.1, 0.3, 0.9}).Draw(t, "value")))
+		w.setMetricProvider(constantProvider(rapid.SampledFrom([]float64{0, 0.1, 0.3, 0.9}).Draw(t, "value")))
 	case 3:
 		// a rejection is acceptable
 		_, _ = w.tryApply(fsm.Freeze{Scope: dev, Reason: "r", For: model.Duration(rapid.SampledFrom([]int64{0, 15_000}).Draw(t, "for"))})
@@ -82,7 +82,7 @@ func TestAbort_ExposureNeverRisesProperty(t *testing.T) {
 		proptest.Check(t, func(rt *rapid.T) {
 			w := newWorld(t, nil)
 			defer w.close()
-			w.createFlag("f")
+			w.createFlagServingOff("f")
 			before := w.store.State().DomainHash()
 			plan, err := rollout.ParsePlan([]byte(generatePlan(rt)))
 			require.NoError(rt, err)

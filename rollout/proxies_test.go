@@ -15,7 +15,7 @@ import (
 // A step is done only when every proxy is in sync with the flag. A failing proxy blocks the rollout, but never its rollback.
 func TestController_WaitsForProxies(t *testing.T) {
 	withController(t, func(w *world) {
-		w.createFlag("f")
+		w.createFlagServingOff("f")
 		w.mustApply(fsm.PutRoute{
 			Scope: dev, Plan: &model.RoutePlan{
 				Key: "shop", Flag: "f", User: "cookie:uid",
@@ -50,8 +50,8 @@ func TestController_WaitsForProxies(t *testing.T) {
 // Otherwise the first proxy to report would jump to the last step, and no earlier weight would have been tested.
 func TestController_WaitsForFirstProxyOfRoute(t *testing.T) {
 	withController(t, func(w *world) {
-		w.createFlag("f")
-		w.mustApply(putRouteCommand("f", "v2"))
+		w.createFlagServingOff("f")
+		w.mustApply(putShopRouteCommand("f", "v2"))
 		id := w.startRollout(planWithoutMetrics)
 		w.advanceTime(time.Hour)
 		require.EqualValues(w.t, 10_000, w.rollout(id).Weight)
@@ -73,7 +73,7 @@ analysis:
     metrics: [{name: errors, interval: 5s, failureCondition: result > 0.05 + stable, traffic: {route: shop}}]
 `
 
-func putRouteCommand(flag, canary string) fsm.PutRoute {
+func putShopRouteCommand(flag, canary string) fsm.PutRoute {
 	return fsm.PutRoute{Scope: dev, Plan: &model.RoutePlan{Key: "shop", Flag: flag, User: "cookie:uid",
 		Targets: []model.RouteTarget{{Variant: "off", Target: "v1"}, {Variant: "on", Target: canary}}}}
 }
@@ -109,10 +109,10 @@ func TestTrafficMetric_UsesProxyCounts(t *testing.T) {
 		},
 		"a target went silent": {one: silent, verdict: model.VerdictNoData, detail: "one: no calls reach v2"},
 		"the targets are one": {
-			one: counted(100, 0), edit: putRouteCommand("f", "v1"), verdict: model.VerdictError, detail: "sends both variants to v1",
+			one: counted(100, 0), edit: putShopRouteCommand("f", "v1"), verdict: model.VerdictError, detail: "sends both variants to v1",
 		},
 		"of another flag": {
-			one: counted(100, 0), edit: putRouteCommand("g", "v2"), verdict: model.VerdictError, detail: `follows flag "g"`,
+			one: counted(100, 0), edit: putShopRouteCommand("g", "v2"), verdict: model.VerdictError, detail: `follows flag "g"`,
 		},
 		"silent after errors": {
 			one:     &model.RouteTraffic{Counts: counted(100, 50).Counts, Problem: silent.Problem},
@@ -121,9 +121,9 @@ func TestTrafficMetric_UsesProxyCounts(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			withController(t, func(w *world) {
-				w.createFlag("f")
-				w.createFlag("g")
-				w.mustApply(putRouteCommand("f", "v2"))
+				w.createFlagServingOff("f")
+				w.createFlagServingOff("g")
+				w.mustApply(putShopRouteCommand("f", "v2"))
 				id := w.startRollout(trafficMetricPlan)
 				w.advanceTime(3 * time.Second)
 				require.Nil(w.t, w.rollout(id).Runs[0].Metrics[0].Newest(), "it waits for the first counts")
@@ -149,8 +149,8 @@ func TestTrafficMetric_UsesProxyCounts(t *testing.T) {
 
 func TestTrafficMetric_RequiresDistinctTargets(t *testing.T) {
 	withController(t, func(w *world) {
-		w.createFlag("f")
-		w.createFlag("g")
+		w.createFlagServingOff("f")
+		w.createFlagServingOff("g")
 		plan, err := rollout.ParsePlan([]byte(trafficMetricPlan))
 		require.NoError(w.t, err)
 		rejected := func(why string) {
@@ -158,9 +158,9 @@ func TestTrafficMetric_RequiresDistinctTargets(t *testing.T) {
 			require.ErrorContains(w.t, err, why)
 		}
 		rejected(`route "shop" not found`)
-		w.mustApply(putRouteCommand("g", "v2"))
+		w.mustApply(putShopRouteCommand("g", "v2"))
 		rejected(`follows flag "g"`)
-		w.mustApply(putRouteCommand("f", "v1"))
+		w.mustApply(putShopRouteCommand("f", "v1"))
 		rejected("sends both variants to v1")
 	})
 }

@@ -39,15 +39,15 @@ func TestReplay_ReproducesEveryTransition(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			withController(t, func(w *world) {
-				w.createFlag("f")
+				w.createFlagServingOff("f")
 				queries := 0
-				w.setProvider(func(rollout.Query) (rollout.Response, error) {
+				w.setMetricProvider(func(rollout.Query) (rollout.Response, error) {
 					queries++
 					return rollout.Response{Value: []float64{responses[queries%len(responses)]}}, nil
 				})
 				id := w.startRollout(strings.ReplaceAll(canaryPlan, "interval: 10s", "interval: 10s\n        guardStable: true"))
 				w.advanceTime(70 * time.Second)
-				w.setProvider(constantProvider(0))
+				w.setMetricProvider(constantProvider(0))
 				w.advanceTime(3 * time.Minute)
 				actions := 0
 				for _, x := range replayRollout(t, w.rollout(id), nil) {
@@ -65,8 +65,8 @@ func TestReplay_ReproducesEveryTransition(t *testing.T) {
 
 func TestReplay_DetectsAlteredRecord(t *testing.T) {
 	withController(t, func(w *world) {
-		w.createFlag("f")
-		w.setProvider(constantProvider(0.4))
+		w.createFlagServingOff("f")
+		w.setMetricProvider(constantProvider(0.4))
 		id := w.startRollout(canaryPlan)
 		w.advanceTime(2 * time.Minute)
 		r := w.rollout(id)
@@ -91,8 +91,8 @@ func TestReplay_DetectsAlteredRecord(t *testing.T) {
 // On the same measurements, a stricter plan would have rolled back and a more lenient one would not.
 func TestReplay_AlternativePlan(t *testing.T) {
 	withController(t, func(w *world) {
-		w.createFlag("f")
-		w.setProvider(constantProvider(0.015))
+		w.createFlagServingOff("f")
+		w.setMetricProvider(constantProvider(0.015))
 		id := w.startRollout(canaryPlan)
 		w.advanceTime(4 * time.Minute)
 		require.Equal(t, model.PhaseCompleted, w.rollout(id).Phase)
@@ -108,8 +108,8 @@ func TestReplay_AlternativePlan(t *testing.T) {
 		require.Contains(t, first, "metric errors is Failed")
 	})
 	withController(t, func(w *world) {
-		w.createFlag("f")
-		w.setProvider(constantProvider(0.08))
+		w.createFlagServingOff("f")
+		w.setMetricProvider(constantProvider(0.08))
 		id := w.startRollout(canaryPlan)
 		w.advanceTime(time.Minute)
 		require.Equal(t, model.PhaseRolledBack, w.rollout(id).Phase)

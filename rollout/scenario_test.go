@@ -43,7 +43,7 @@ analysis:
 // A healthy canary completes without an operator.
 func TestController_CompletesHealthyCanary(t *testing.T) {
 	withController(t, func(w *world) {
-		w.createFlag("f")
+		w.createFlagServingOff("f")
 		id := w.startRollout(canaryPlan)
 		w.advanceTime(4 * time.Minute)
 		r := w.rollout(id)
@@ -59,8 +59,8 @@ func TestController_CompletesHealthyCanary(t *testing.T) {
 // A failing canary is rolled back automatically within one interval.
 func TestController_RollsBackFailingCanary(t *testing.T) {
 	withController(t, func(w *world) {
-		w.createFlag("f")
-		w.setProvider(func(q rollout.Query) (rollout.Response, error) {
+		w.createFlagServingOff("f")
+		w.setMetricProvider(func(q rollout.Query) (rollout.Response, error) {
 			require.Equal(t, `e{c="on"}`, q.Text)
 			return rollout.Response{Value: []float64{0.4}}, nil
 		})
@@ -85,8 +85,8 @@ func TestController_RollsBackFailingCanary(t *testing.T) {
 func TestController_RollsBackWithAnyProviderText(t *testing.T) {
 	for _, message := range []string{"\x1b[31mred", "\u202eright to left", "\x00", "\xff", strings.Repeat("ü", 2000)} {
 		withController(t, func(w *world) {
-			w.createFlag("f")
-			w.setProvider(func(rollout.Query) (rollout.Response, error) {
+			w.createFlagServingOff("f")
+			w.setMetricProvider(func(rollout.Query) (rollout.Response, error) {
 				return rollout.Response{Value: []any{0.4, message}}, nil
 			})
 			id := w.startRollout(canaryPlan)
@@ -99,15 +99,15 @@ func TestController_RollsBackWithAnyProviderText(t *testing.T) {
 // Neither condition is true, so an operator must decide.
 func TestController_PausesWhenInconclusive(t *testing.T) {
 	withController(t, func(w *world) {
-		w.createFlag("f")
-		w.setProvider(constantProvider(0.03))
+		w.createFlagServingOff("f")
+		w.setMetricProvider(constantProvider(0.03))
 		id := w.startRollout(canaryPlan)
 		w.advanceTime(30 * time.Second)
 		require.Equal(t, model.ReasonInconclusive, w.rollout(id).Reason)
 		w.advanceTime(24 * time.Hour)
 		require.Equal(t, model.PhasePaused, w.rollout(id).Phase)
 		require.Equal(t, model.Percent(10_000), w.rollout(id).Weight)
-		w.setProvider(constantProvider(0))
+		w.setMetricProvider(constantProvider(0))
 		w.transitionRollout(id, model.RolloutActionResume)
 		w.advanceTime(5 * time.Minute)
 		require.Equal(t, model.PhaseCompleted, w.rollout(id).Phase)
@@ -119,8 +119,8 @@ func TestController_PausesWithoutDataAndResumes(t *testing.T) {
 	for name, nothing := range map[string][]float64{"an empty vector": {}, "NaN": {math.NaN()}} {
 		t.Run(name, func(t *testing.T) {
 			withController(t, func(w *world) {
-				w.createFlag("f")
-				w.setProvider(constantProvider(nothing...))
+				w.createFlagServingOff("f")
+				w.setMetricProvider(constantProvider(nothing...))
 				id := w.startRollout(canaryPlan)
 				w.advanceTime(10 * time.Minute)
 				r := w.rollout(id)
@@ -129,7 +129,7 @@ func TestController_PausesWithoutDataAndResumes(t *testing.T) {
 				require.Equal(t, model.Percent(10_000), r.Weight)
 				require.Zero(t, r.Runs[0].Metrics[0].Successful)
 				require.Equal(t, []string{"step", "holding", "paused"}, eventKinds(r), "one event, not one per measurement")
-				w.setProvider(constantProvider(0))
+				w.setMetricProvider(constantProvider(0))
 				w.advanceTime(5 * time.Minute)
 				require.Equal(t, model.PhaseCompleted, w.rollout(id).Phase)
 			})
@@ -139,8 +139,8 @@ func TestController_PausesWithoutDataAndResumes(t *testing.T) {
 
 func TestController_NoDataTimeoutNeedsOperator(t *testing.T) {
 	withController(t, func(w *world) {
-		w.createFlag("f")
-		w.setProvider(constantProvider())
+		w.createFlagServingOff("f")
+		w.setMetricProvider(constantProvider())
 		id := w.startRollout(canaryPlan)
 		w.advanceTime(62 * time.Minute)
 		require.Equal(t, model.ReasonNoDataTimeout, w.rollout(id).Reason)
@@ -151,8 +151,8 @@ func TestController_NoDataTimeoutNeedsOperator(t *testing.T) {
 // A rollout never advances while its provider is down, and five consecutive errors roll it back.
 func TestController_ProviderDownNeverAdvances(t *testing.T) {
 	withController(t, func(w *world) {
-		w.createFlag("f")
-		w.setProvider(func(rollout.Query) (rollout.Response, error) {
+		w.createFlagServingOff("f")
+		w.setMetricProvider(func(rollout.Query) (rollout.Response, error) {
 			return rollout.Response{}, errors.New("connection refused")
 		})
 		id := w.startRollout(canaryPlan)
@@ -169,8 +169,8 @@ func TestController_ProviderDownNeverAdvances(t *testing.T) {
 // A rollout does not roll back to a stable variant that is also failing.
 func TestController_PausesWhenBothCohortsFail(t *testing.T) {
 	withController(t, func(w *world) {
-		w.createFlag("f")
-		w.setProvider(constantProvider(0.9))
+		w.createFlagServingOff("f")
+		w.setMetricProvider(constantProvider(0.9))
 		id := w.startRollout(strings.Replace(canaryPlan, "inconclusiveLimit: 1", "guardStable: true", 1))
 		w.advanceTime(20 * time.Second)
 		require.Equal(t, model.ReasonStableUnhealthy, w.rollout(id).Reason)
@@ -184,8 +184,8 @@ func TestController_InlineAnalysisEndsItsStep(t *testing.T) {
 	plan := "name: p\nflag: f\ntarget: {variant: \"on\"}\nsteps: [{setWeight: 10}, " +
 		inline + ", {hold: {}}, " + inline + ", " + inline + "]\n"
 	withController(t, func(w *world) {
-		w.createFlag("f")
-		w.setProvider(func(rollout.Query) (rollout.Response, error) { return rollout.Response{Value: 1.0}, nil })
+		w.createFlagServingOff("f")
+		w.setMetricProvider(func(rollout.Query) (rollout.Response, error) { return rollout.Response{Value: 1.0}, nil })
 		id := w.startRollout(plan)
 		w.advanceTime(time.Hour)
 		require.Equal(t, model.ReasonHold, w.rollout(id).Reason, "no success ends an indefinite hold")
@@ -196,8 +196,8 @@ func TestController_InlineAnalysisEndsItsStep(t *testing.T) {
 		require.Equal(t, 3, w.rollout(id).RunCount)
 	})
 	withController(t, func(w *world) {
-		w.createFlag("f")
-		w.setProvider(func(rollout.Query) (rollout.Response, error) { return rollout.Response{Value: -1.0}, nil })
+		w.createFlagServingOff("f")
+		w.setMetricProvider(func(rollout.Query) (rollout.Response, error) { return rollout.Response{Value: -1.0}, nil })
 		id := w.startRollout(plan)
 		w.advanceTime(time.Minute)
 		require.Equal(t, model.PhaseRolledBack, w.rollout(id).Phase)
@@ -212,7 +212,7 @@ func TestProgressDeadline_CountsOnlyStuckTime(t *testing.T) {
 			"progressDeadline: 5s\nonDeadline: " + on + "\n"
 	}
 	withController(t, func(w *world) {
-		w.createFlag("f")
+		w.createFlagServingOff("f")
 		id := w.startRollout(canaryPlan + "progressDeadline: 5s\n")
 		w.advanceTime(5 * time.Minute)
 		require.Equal(t, model.PhaseCompleted, w.rollout(id).Phase)
@@ -223,7 +223,7 @@ func TestProgressDeadline_CountsOnlyStuckTime(t *testing.T) {
 	}
 	for on, want := range phaseByAction {
 		withController(t, func(w *world) {
-			w.createFlag("f")
+			w.createFlagServingOff("f")
 			id := w.startRollout(plan(on))
 			w.advanceTime(80 * time.Second)
 			require.Equal(t, want, w.rollout(id).Phase, on)
@@ -238,7 +238,7 @@ func TestProgressDeadline_CountsOnlyStuckTime(t *testing.T) {
 // A freeze stops the rollout and extends its hold by the duration of the freeze.
 func TestController_FreezeExtendsHold(t *testing.T) {
 	withController(t, func(w *world) {
-		w.createFlag("f")
+		w.createFlagServingOff("f")
 		id := w.startRollout(canaryPlan)
 		w.advanceTime(30 * time.Second)
 		end := w.rollout(id).HoldEnd
@@ -253,11 +253,11 @@ func TestController_FreezeExtendsHold(t *testing.T) {
 		require.Equal(t, model.PhaseCompleted, w.rollout(id).Phase)
 	})
 	withController(t, func(w *world) {
-		w.createFlag("f")
+		w.createFlagServingOff("f")
 		id := w.startRollout(canaryPlan)
 		w.advanceTime(30 * time.Second)
 		w.mustApply(fsm.Freeze{Scope: dev, Reason: "incident"})
-		w.setProvider(constantProvider(0.9))
+		w.setMetricProvider(constantProvider(0.9))
 		w.advanceTime(30 * time.Second)
 		require.Equal(t, model.PhaseRolledBack, w.rollout(id).Phase, "a rollback goes through")
 	})
@@ -290,19 +290,19 @@ blueGreen:
 		}
 	}
 	withController(t, func(w *world) {
-		w.createFlag("f")
-		w.setProvider(bad("//pre"))
+		w.createFlagServingOff("f")
+		w.setMetricProvider(bad("//pre"))
 		id := w.startRollout(plan)
 		w.advanceTime(time.Minute)
 		require.Equal(t, model.PhaseRolledBack, w.rollout(id).Phase)
 		require.Equal(t, 1, w.rollout(id).RunCount)
-		w.setProvider(bad("//post"))
+		w.setMetricProvider(bad("//post"))
 		w.transitionRollout(id, model.RolloutActionRetry)
 		w.advanceTime(5 * time.Minute)
 		require.Zero(t, w.rollout(id).Weight, "the clock of autoPromote began with the success of the analysis")
 		w.advanceTime(5*time.Minute + 30*time.Second)
 		require.Equal(t, model.PhaseRolledBack, w.rollout(id).Phase)
-		w.setProvider(bad("nobody"))
+		w.setMetricProvider(bad("nobody"))
 		w.transitionRollout(id, model.RolloutActionRetry)
 		w.advanceTime(15 * time.Minute)
 		require.Equal(t, model.All, w.rollout(id).Weight)
@@ -315,15 +315,15 @@ blueGreen:
 // onFailure: pause keeps the weight and waits for an operator. Resuming restarts the measurements.
 func TestController_PausesOnFailureIfConfigured(t *testing.T) {
 	withController(t, func(w *world) {
-		w.createFlag("f")
-		w.setProvider(constantProvider(0.9))
+		w.createFlagServingOff("f")
+		w.setMetricProvider(constantProvider(0.9))
 		id := w.startRollout(canaryPlan + "onFailure: pause\n")
 		w.advanceTime(20 * time.Second)
 		require.Equal(t, model.ReasonFailed, w.rollout(id).Reason)
 		require.Equal(t, model.Percent(10_000), w.rollout(id).Weight)
 		w.advanceTime(time.Hour)
 		require.Equal(t, []string{"step", "holding", "paused"}, eventKinds(w.rollout(id)))
-		w.setProvider(constantProvider(0))
+		w.setMetricProvider(constantProvider(0))
 		w.transitionRollout(id, model.RolloutActionResume)
 		w.advanceTime(5 * time.Minute)
 		require.Equal(t, model.PhaseCompleted, w.rollout(id).Phase)

@@ -16,7 +16,7 @@ func TestScheduledChange_AppliesOnceAcrossLeaders(t *testing.T) {
 		for _, post := range []bool{false, true} {
 			t.Run(fmt.Sprintf("killed at %d, after the entry: %v", killAt, post), func(t *testing.T) {
 				withController(t, func(w *world) {
-					w.createFlag("f")
+					w.createFlagServingOff("f")
 					opened := w.mustApply(fsm.OpenChange{
 						Scope: dev, Title: "off at noon", Commands: []fsm.Command{fsm.SetEnabled{Scope: dev, Key: "f"}},
 					})

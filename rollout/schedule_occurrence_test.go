@@ -28,7 +28,7 @@ func TestSchedule_RunsEachOccurrenceOnceAcrossLeaders(t *testing.T) {
 	for kill := range 6 {
 		for _, after := range []bool{false, true} {
 			withController(t, func(w *world) {
-				w.createFlag("a")
+				w.createFlagServingOff("a")
 				declared, _ := w.store.State().Environment(dev.Tenant, dev.Environment)
 				w.mustApply(fsm.PutSchedule{
 					Scope: dev, Schedule: &model.Schedule{
@@ -63,7 +63,7 @@ func TestSchedule_RunsEachOccurrenceOnceAcrossLeaders(t *testing.T) {
 
 func TestSchedule_RunsNewestMissedOccurrence(t *testing.T) {
 	withController(t, func(w *world) {
-		w.createFlag("a")
+		w.createFlagServingOff("a")
 		w.mustApply(fsm.PutSchedule{
 			Scope: dev, Schedule: &model.Schedule{Flag: "a", Action: model.ActionDisable, Cron: "0 * * * *", Zone: "UTC"},
 		})
@@ -92,7 +92,7 @@ func TestSchedule_RunsNewestMissedOccurrence(t *testing.T) {
 
 func TestSchedule_WaitsDuringFreeze(t *testing.T) {
 	withController(t, func(w *world) {
-		w.createFlag("a")
+		w.createFlagServingOff("a")
 		w.mustApply(fsm.PutSchedule{
 			Scope: dev, Schedule: &model.Schedule{Flag: "a", Action: model.ActionDisable, Start: instantIn(time.Hour)},
 		})

@@ -14,7 +14,7 @@ import (
 // The test runs in virtual time.
 func TestSchedule_RunsOnTime(t *testing.T) {
 	withController(t, func(w *world) {
-		w.createFlag("a")
+		w.createFlagServingOff("a")
 		env, _ := w.store.State().Environment(dev.Tenant, dev.Environment)
 		record, _ := env.Flag("a")
 		base := record.Flag().Default.Variant

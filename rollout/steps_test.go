@@ -21,7 +21,7 @@ const countedMetricFormat = `{name: m, count: %d, interval: 5s, failureCondition
 // Promote ends a long hold and a running analysis. A full promote completes an aborted rollout without creating runs that were never due.
 func TestPromote_SkipsPlannedSteps(t *testing.T) {
 	withController(t, func(w *world) {
-		w.createFlag("f")
+		w.createFlagServingOff("f")
 		step := "analysis: {metrics: [" + fmt.Sprintf(countedMetricFormat, 1000) + "]}"
 		id := w.startRollout("name: p\nflag: f\ntarget: {variant: \"on\"}\nsteps: [{setWeight: 10}, {hold: 24h}, {" +
 			step + "}, {hold: {}}, {" + step + "}]\n" +
@@ -57,7 +57,7 @@ func TestPromote_SkipsPlannedSteps(t *testing.T) {
 // The background analysis starts at its step, and continues while the rollout waits for an operator.
 func TestBackgroundAnalysis_StartsAtItsStep(t *testing.T) {
 	withController(t, func(w *world) {
-		w.createFlag("f")
+		w.createFlagServingOff("f")
 		plan := "name: p\nflag: f\ntarget: {variant: \"on\"}\nsteps: [{setWeight: 10}, {hold: 20s}, {setWeight: 50}, {hold: {}}]\n" +
 			`analysis: {background: {startingStep: 3, metrics: [{name: m, interval: 5s, failureCondition: "result[0] > 0.5", prometheus: {address: "http://p", query: "{{args.cohort}}"}}]}}` +
 			"\n"
@@ -78,8 +78,8 @@ func TestBackgroundAnalysis_StartsAtItsStep(t *testing.T) {
 		require.Equal(t, model.RunSuccessful, w.rollout(id).Runs[0].Phase)
 	})
 	withController(t, func(w *world) { // promoted before the first measurement
-		w.createFlag("f")
-		w.setProvider(func(rollout.Query) (rollout.Response, error) { return rollout.Response{}, errors.New("down") })
+		w.createFlagServingOff("f")
+		w.setMetricProvider(func(rollout.Query) (rollout.Response, error) { return rollout.Response{}, errors.New("down") })
 		id := w.startRollout("name: p\nflag: f\ntarget: {variant: \"on\"}\nsteps: [{setWeight: 10}, {hold: {}}]\n" +
 			"analysis: {background: {metrics: [" + fmt.Sprintf(countedMetricFormat, 3) + "]}}\n")
 		w.advanceTime(2 * time.Second)
@@ -91,7 +91,7 @@ func TestBackgroundAnalysis_StartsAtItsStep(t *testing.T) {
 // The plan serves a ring of users, runs an analysis of three measurements, and then serves all users.
 func TestRing_IsMeasuredThenCompletes(t *testing.T) {
 	withController(t, func(w *world) {
-		w.createFlag("f")
+		w.createFlagServingOff("f")
 		segment, err := evaluator.DecodeSegment(
 			[]byte(`{"key":"testers","rules":[{"if":[{"attribute":"agent","operator":"in","values":["tester"]}]}]}`))
 		require.NoError(t, err)
@@ -146,7 +146,7 @@ func TestController_ProviderFaultsNeverAdvance(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			withController(t, func(w *world) {
-				w.createFlag("f")
+				w.createFlagServingOff("f")
 				w.mu.Lock()
 				w.provider, w.providerDelay = c.response, c.delay
 				w.mu.Unlock()

@@ -42,12 +42,12 @@ func (w *world) throttleProvider(d time.Duration, status int, header, value stri
 	limited := &throttledSource{status: status, header: http.Header{}, until: time.Now().Add(d)}
 	limited.header.Set(header, value)
 	source := prometheus.New(limited)
-	w.setProvider(func(q rollout.Query) (rollout.Response, error) { return source.Query(w.t.Context(), q) })
+	w.setMetricProvider(func(q rollout.Query) (rollout.Response, error) { return source.Query(w.t.Context(), q) })
 	return limited
 }
 
 func throttledPlan(metric string) string {
-	return planHeader +
+	return planHeaderForFlagF +
 		"steps: [{setWeight: 10}, {hold: 5m}]\nanalysis: {background: {metrics: [{name: errors, interval: 1m, scope: global, consecutiveErrorLimit: 1, " +
 		metric + "}]}}"
 }
@@ -72,11 +72,11 @@ func TestThrottling_RolloutHoldsAndCountsOneError(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			withController(t, func(w *world) {
-				w.createFlag("f")
+				w.createFlagServingOff("f")
 				source := w.throttleProvider(10*time.Minute, c.status, c.header, c.value)
 				id := w.startRollout(throttledPlan(c.metric))
 				w.advanceTime(4 * time.Minute)
-				w.failOver()
+				w.electNewLeader()
 				w.advanceTime(6*time.Minute - time.Second)
 				r := w.rollout(id)
 				require.Equal(t, model.ReasonNoData, r.Reason)
@@ -101,7 +101,7 @@ func TestThrottling_RolloutHoldsAndCountsOneError(t *testing.T) {
 
 func TestThrottling_WaitIsBounded(t *testing.T) {
 	withController(t, func(w *world) {
-		w.createFlag("f")
+		w.createFlagServingOff("f")
 		source := w.throttleProvider(1000*time.Hour, 429, "Retry-After", "3600000")
 		id := w.startRollout(throttledPlan(throttledQuery + ", noDataTimeout: 90m"))
 		w.advanceTime(100 * time.Minute)
@@ -117,7 +117,7 @@ func TestThrottling_GuardNeitherRevertsNorPasses(t *testing.T) {
 		w.mustApply(fsm.PutTemplate{Scope: dev, Template: &model.PlanTemplate{Key: "standard", Default: true, Plan: plan}})
 		w.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{Guard: new(model.Duration(60_000))}})
 		source := w.throttleProvider(5*time.Minute, 429, "Retry-After", "300")
-		w.createFlag("f")
+		w.createFlagServingOff("f")
 		w.advanceTime(2 * time.Minute)
 		require.Equal(t, model.GuardNoData, w.guards()[0].Status)
 		require.Equal(t, 1, w.guards()[0].Metrics[0].State.Errors)
@@ -127,10 +127,10 @@ func TestThrottling_GuardNeitherRevertsNorPasses(t *testing.T) {
 
 func TestThrottling_GatesAndBudgetsWait(t *testing.T) {
 	withController(t, func(w *world) {
-		w.createFlag("f")
+		w.createFlagServingOff("f")
 		source := w.throttleProvider(10*time.Minute, 429, "Retry-After", "600")
 		id := w.startRollout(
-			planWithGates(`{name: quiet, prometheus: {address: "http://p", query: errors}, successCondition: "result[0] == 0"}`))
+			planForFWithGates(`{name: quiet, prometheus: {address: "http://p", query: errors}, successCondition: "result[0] == 0"}`))
 		w.advanceTime(time.Second)
 		w.mustApply(fsm.PutBudget{
 			Scope: dev, Budget: &model.Budget{Objective: 0.99, Address: "http://p", Bad: "b[{{window}}]", Total: "t[{{window}}]"},
@@ -150,7 +150,7 @@ func TestThrottling_GatesAndBudgetsWait(t *testing.T) {
 func (w *world) rejectWebQueries(status int, retryAfter string) *throttledSource {
 	limited := &throttledSource{status: status, header: http.Header{"Retry-After": {retryAfter}}, until: time.Now().Add(10 * time.Minute)}
 	source := web.New(limited)
-	w.setProvider(func(q rollout.Query) (rollout.Response, error) { return source.Query(w.t.Context(), q) })
+	w.setMetricProvider(func(q rollout.Query) (rollout.Response, error) { return source.Query(w.t.Context(), q) })
 	return limited
 }
 
@@ -173,7 +173,7 @@ func TestThrottling_WebMetricCountsRejectionsOfService(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			withController(t, func(w *world) {
-				w.createFlag("f")
+				w.createFlagServingOff("f")
 				source := w.rejectWebQueries(c.status, c.retryAfter)
 				id := w.startRollout(throttledPlan(c.metric))
 				w.advanceTime(25 * time.Minute)
@@ -194,7 +194,7 @@ func TestThrottling_GuardRevertsForUnavailableService(t *testing.T) {
 		w.mustApply(fsm.PutTemplate{Scope: dev, Template: &model.PlanTemplate{Key: "standard", Default: true, Plan: plan}})
 		w.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{Guard: new(model.Duration(120_000))}})
 		w.rejectWebQueries(503, "300")
-		w.createFlag("f")
+		w.createFlagServingOff("f")
 		w.advanceTime(3 * time.Minute)
 		require.Equal(t, model.GuardReverted, w.guards()[0].Status)
 	})

@@ -43,9 +43,9 @@ func TestVerifier_ReproducesEveryVerdict(t *testing.T) {
 	for name, responses := range map[string][]float64{"healthy": {0}, "poisoned": {0.4}, "half": {0.01, 0.04, 0.01}} {
 		t.Run(name, func(t *testing.T) {
 			withController(t, func(w *world) {
-				w.createFlag("f")
+				w.createFlagServingOff("f")
 				queries := 0
-				w.setProvider(func(rollout.Query) (rollout.Response, error) {
+				w.setMetricProvider(func(rollout.Query) (rollout.Response, error) {
 					queries++
 					f := responses[queries%len(responses)]
 					if queries%7 == 0 {
@@ -119,12 +119,12 @@ func TestVerifier_DetectsAlteredLog(t *testing.T) {
 func TestController_SplitsLargeMeasurementBatches(t *testing.T) {
 	withController(t, func(w *world) {
 		large := []byte(strings.Repeat("x", 1<<20))
-		w.setProvider(func(rollout.Query) (rollout.Response, error) {
+		w.setMetricProvider(func(rollout.Query) (rollout.Response, error) {
 			return rollout.Response{Value: []float64{0}, Raw: large}, nil
 		})
 		query := strings.Repeat("q", 6000)
 		for i := range 120 {
-			w.createFlag(fmt.Sprintf("f%d", i))
+			w.createFlagServingOff(fmt.Sprintf("f%d", i))
 			w.startRollout(strings.NewReplacer("flag: f\n", fmt.Sprintf("flag: f%d\n", i), `e{c=`, `e{q="`+query+`",c=`,
 				"startingStep: 1", "startingStep: 0").Replace(canaryPlan))
 		}

@@ -34,21 +34,21 @@ func TestPause_SurvivesDataGap(t *testing.T) {
 	for name, first := range map[string]bool{"paused before the gap": true, "paused within it": false} {
 		t.Run(name, func(t *testing.T) {
 			withController(t, func(w *world) {
-				w.createFlag("f")
+				w.createFlagServingOff("f")
 				id := w.startRollout(canaryPlan)
 				w.advanceTime(15 * time.Second)
 				if first {
 					w.transitionRollout(id, model.RolloutActionPause)
 				}
-				w.setProvider(constantProvider())
+				w.setMetricProvider(constantProvider())
 				w.advanceTime(30 * time.Second)
 				if !first {
 					w.transitionRollout(id, model.RolloutActionPause)
 				}
 				require.ElementsMatch(t, []model.Reason{model.ReasonManual, model.ReasonNoData}, waitReasons(w.rollout(id)))
-				w.failOver()
+				w.electNewLeader()
 				w.advanceTime(30 * time.Second)
-				w.setProvider(constantProvider(0))
+				w.setMetricProvider(constantProvider(0))
 				w.advanceTime(time.Hour)
 				r := w.rollout(id)
 				require.Equal(t, []model.Reason{model.ReasonManual}, waitReasons(r))
@@ -66,7 +66,7 @@ func TestPause_SurvivesDataGap(t *testing.T) {
 // While the flag is disabled, no queries are sent and no hold time passes. The rollout resumes automatically afterwards.
 func TestPause_WhileCandidateIsNotServed(t *testing.T) {
 	withController(t, func(w *world) {
-		w.createFlag("f")
+		w.createFlagServingOff("f")
 		id := w.startRollout(canaryPlan)
 		w.advanceTime(15 * time.Second)
 		w.mustApply(fsm.SetEnabled{Scope: dev, Key: "f"})
@@ -87,8 +87,8 @@ func TestPause_WhileCandidateIsNotServed(t *testing.T) {
 // A hold that ends with more errors than successes pauses for an operator, who can restart the measurements.
 func TestPause_OnMoreErrorsThanSuccesses(t *testing.T) {
 	withController(t, func(w *world) {
-		w.createFlag("f")
-		w.setProvider(func(rollout.Query) (rollout.Response, error) {
+		w.createFlagServingOff("f")
+		w.setMetricProvider(func(rollout.Query) (rollout.Response, error) {
 			if w.queryCount()%3 == 0 {
 				return rollout.Response{Value: []float64{0}}, nil
 			}
@@ -100,7 +100,7 @@ func TestPause_OnMoreErrorsThanSuccesses(t *testing.T) {
 		require.Equal(t, []model.Reason{model.ReasonInconclusive}, waitReasons(r))
 		require.Equal(t, model.Percent(10_000), r.Weight)
 		require.Contains(t, r.Waiting()[0].Why, "more measurements ended in errors than in successes: errors")
-		w.setProvider(constantProvider(0))
+		w.setMetricProvider(constantProvider(0))
 		w.advanceTime(time.Hour)
 		require.Equal(t, model.PhasePaused, w.rollout(id).Phase, "a person was asked")
 		w.transitionRollout(id, model.RolloutActionResume)
@@ -113,8 +113,8 @@ func TestPause_OnMoreErrorsThanSuccesses(t *testing.T) {
 // The progress deadline does not count the time of a freeze.
 func TestProgressDeadline_ExcludesFreeze(t *testing.T) {
 	withController(t, func(w *world) {
-		w.createFlag("f")
-		w.setProvider(func(rollout.Query) (rollout.Response, error) { return rollout.Response{Value: []float64{0.03}}, nil })
+		w.createFlagServingOff("f")
+		w.setMetricProvider(func(rollout.Query) (rollout.Response, error) { return rollout.Response{Value: []float64{0.03}}, nil })
 		id := w.startRollout(strings.Replace(canaryPlan, "inconclusiveLimit: 1", "inconclusiveLimit: -1", 1) + "onDeadline: rollback\n")
 		w.advanceTime(5 * time.Minute)
 		w.mustApply(fsm.Freeze{Scope: dev, Reason: "incident"})
@@ -131,7 +131,7 @@ func TestProgressDeadline_ExcludesFreeze(t *testing.T) {
 // A rollout whose prerequisite no user meets starts paused, and reports the reason.
 func TestPause_AtStartIfCandidateIsNotServed(t *testing.T) {
 	withController(t, func(w *world) {
-		w.createFlag("p")
+		w.createFlagServingOff("p")
 		f, err := evaluator.DecodeFlag(
 			[]byte(`{"key":"f","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],
 			"off":"off","prerequisites":[{"flag":"p","variants":["on"]}],"default":{"variant":"off"}}`))
@@ -147,17 +147,17 @@ func TestPause_AtStartIfCandidateIsNotServed(t *testing.T) {
 // Records that older CLIs can replay keep their original format: a pause, a gap in the data, and occasional errors.
 func TestRolloutRecords_KeepReleasedFormat(t *testing.T) {
 	withController(t, func(w *world) {
-		w.createFlag("f")
+		w.createFlagServingOff("f")
 		id := w.startRollout(canaryPlan)
 		w.advanceTime(15 * time.Second)
 		w.transitionRollout(id, model.RolloutActionPause)
 		w.advanceTime(20 * time.Second)
 		w.transitionRollout(id, model.RolloutActionResume)
-		w.setProvider(constantProvider())
+		w.setMetricProvider(constantProvider())
 		w.advanceTime(20 * time.Second)
-		w.setProvider(func(rollout.Query) (rollout.Response, error) { return rollout.Response{}, errors.New("busy") })
+		w.setMetricProvider(func(rollout.Query) (rollout.Response, error) { return rollout.Response{}, errors.New("busy") })
 		w.advanceTime(15 * time.Second)
-		w.setProvider(constantProvider(0))
+		w.setMetricProvider(constantProvider(0))
 		w.advanceTime(5 * time.Minute)
 		require.Equal(t, model.PhaseCompleted, w.rollout(id).Phase)
 		requireTransitionsReplay(t, w.rollout(id))

@@ -75,7 +75,7 @@ func TestDelivery_LostEdgeBlocksForHalfAnHour(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
-			withFleet(t, func(t *testing.T, f *fleet) {
+			withFleetServingCheckout(t, func(t *testing.T, f *fleet) {
 				stop := f.startServerOnNode("a", f.node, dir)
 				f.startServerOnNode("b", f.node, "")
 				f.startSDK("one", "http://b", f.newLink())
@@ -96,7 +96,7 @@ func TestDelivery_LostEdgeBlocksForHalfAnHour(t *testing.T) {
 
 func TestDelivery_LostEdgeOutlastsCrashesOfOnlyServer(t *testing.T) {
 	dir := t.TempDir()
-	withFleet(t, func(t *testing.T, f *fleet) {
+	withFleetServingCheckout(t, func(t *testing.T, f *fleet) {
 		stop := f.startServerOnNode("a", f.node, dir)
 		f.connectEdge("a", "lost", "berlin")()
 		for range 2 {
@@ -111,7 +111,7 @@ func TestDelivery_LostEdgeOutlastsCrashesOfOnlyServer(t *testing.T) {
 }
 
 func TestDelivery_SuccessorReplacesCrashedEdge(t *testing.T) {
-	withFleet(t, func(t *testing.T, f *fleet) {
+	withFleetServingCheckout(t, func(t *testing.T, f *fleet) {
 		f.startServerOnNode("a", f.node, "")
 		f.startServerOnNode("b", f.node, "")
 		f.connectEdge("a", "crashed", "berlin")()
@@ -127,7 +127,7 @@ func TestDelivery_SuccessorReplacesCrashedEdge(t *testing.T) {
 }
 
 func TestDelivery_ConcurrentEdgeOnSameHostIsNoSuccessor(t *testing.T) {
-	withFleet(t, func(t *testing.T, f *fleet) {
+	withFleetServingCheckout(t, func(t *testing.T, f *fleet) {
 		f.startServerOnNode("a", f.node, "")
 		f.startServerOnNode("b", f.node, "")
 		disconnect := f.connectEdge("a", "cut-off", "berlin")
@@ -140,7 +140,7 @@ func TestDelivery_ConcurrentEdgeOnSameHostIsNoSuccessor(t *testing.T) {
 }
 
 func TestDelivery_RevokedTokenDismissesEdge(t *testing.T) {
-	withFleet(t, func(t *testing.T, f *fleet) {
+	withFleetServingCheckout(t, func(t *testing.T, f *fleet) {
 		f.startServerOnNode("a", f.node, "")
 		grant := model.Grant{Kind: model.TokenEdge, Name: "berlin", Environments: []string{"dev"}}
 		f.node.CreateToken(t, "berlin", grant)
@@ -160,7 +160,7 @@ func TestDelivery_RevokedTokenDismissesEdge(t *testing.T) {
 
 func TestDelivery_SilentSDKsNeedOneConfirmation(t *testing.T) {
 	dir := t.TempDir()
-	withFleet(t, func(t *testing.T, f *fleet) {
+	withFleetServingCheckout(t, func(t *testing.T, f *fleet) {
 		stop := f.startServerOnNode("a", f.node, dir)
 		for _, session := range []string{"one", "two", "three"} {
 			f.reportClientStatus("a", &hoistv1.ClientStatus{Client: &hoistv1.ClientInfo{Session: session}, Sequence: 1})
@@ -177,7 +177,7 @@ func TestDelivery_SilentSDKsNeedOneConfirmation(t *testing.T) {
 }
 
 func TestDelivery_PartialViewBlocksGuardOnlyWithReportingClients(t *testing.T) {
-	withFleet(t, func(t *testing.T, f *fleet) {
+	withFleetServingCheckout(t, func(t *testing.T, f *fleet) {
 		f.startServerOnNode("a", f.node, "")
 		f.startServerOnNode("b", f.node, "")
 		f.setDown("b", true)

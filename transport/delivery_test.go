@@ -43,7 +43,7 @@ type fleet struct {
 
 type queryHandler = func(context.Context, []byte) ([]byte, error)
 
-func withFleet(t *testing.T, test func(t *testing.T, f *fleet)) {
+func withFleetServingCheckout(t *testing.T, test func(t *testing.T, f *fleet)) {
 	synctest.Test(t, func(t *testing.T) {
 		f := &fleet{t: t, node: apitest.NewNodeAtNewestVersion(t), network: newMemoryNetwork(), servers: map[string]*transport.Server{},
 			handlers: map[string]map[string]queryHandler{}, down: map[string]bool{}}
@@ -223,7 +223,7 @@ func clientStates(list []*hoistv1.Client) (out []string) {
 }
 
 func TestDelivery_ConfirmsThroughChainedEdges(t *testing.T) {
-	withFleet(t, func(t *testing.T, f *fleet) {
+	withFleetServingCheckout(t, func(t *testing.T, f *fleet) {
 		f.startServerOnNode("a", f.node, "")
 		f.startServerOnNode("b", f.node, "")
 		f.startEdge("outer", "b", f.newLink())
@@ -266,7 +266,7 @@ func TestDelivery_ConfirmsThroughChainedEdges(t *testing.T) {
 }
 
 func TestDelivery_NamesPartitionedEdgeAndItsClients(t *testing.T) {
-	withFleet(t, func(t *testing.T, f *fleet) {
+	withFleetServingCheckout(t, func(t *testing.T, f *fleet) {
 		f.startServerOnNode("a", f.node, "")
 		uplink, healthy := f.newLink(), f.newLink()
 		f.startEdge("outer", "a", uplink)
@@ -308,7 +308,7 @@ func TestDelivery_NamesPartitionedEdgeAndItsClients(t *testing.T) {
 
 // A suspended process keeps its stream open, but does not report.
 func TestDelivery_WaitsForSuspendedEdge(t *testing.T) {
-	withFleet(t, func(t *testing.T, f *fleet) {
+	withFleetServingCheckout(t, func(t *testing.T, f *fleet) {
 		f.startServerOnNode("a", f.node, "")
 		f.startEdge("outer", "a", f.newLink())
 		suspend := func(host, sdk, instance string) (disconnect func()) {
@@ -348,7 +348,7 @@ func TestDelivery_WaitsForSuspendedEdge(t *testing.T) {
 
 func TestDelivery_PartialViewNeverConfirms(t *testing.T) {
 	t.Run("unreachable server", func(t *testing.T) {
-		withFleet(t, func(t *testing.T, f *fleet) {
+		withFleetServingCheckout(t, func(t *testing.T, f *fleet) {
 			f.startServerOnNode("a", f.node, "")
 			f.startServerOnNode("b", f.node, "")
 			f.setDown("b", true)
@@ -358,7 +358,7 @@ func TestDelivery_PartialViewNeverConfirms(t *testing.T) {
 		})
 	})
 	t.Run("server that lacks the write", func(t *testing.T) {
-		withFleet(t, func(t *testing.T, f *fleet) {
+		withFleetServingCheckout(t, func(t *testing.T, f *fleet) {
 			f.startServerOnNode("a", f.node, "")
 			f.startServerOnNode("b", f.node.RestartedCopy(t), "")
 			kill := f.killCheckoutFlag()
@@ -373,7 +373,7 @@ func TestDelivery_PartialViewNeverConfirms(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
-			withFleet(t, func(t *testing.T, f *fleet) {
+			withFleetServingCheckout(t, func(t *testing.T, f *fleet) {
 				stop := f.startServerOnNode("a", f.node, dir)
 				require.True(t, f.waitForDelivery("a", f.killCheckoutFlag(), 0).GetConfirmed(), "a new server has lost no client")
 				running, err := os.ReadFile(filepath.Join(dir, "clients"))
@@ -403,7 +403,7 @@ func TestDelivery_PartialViewNeverConfirms(t *testing.T) {
 func TestDelivery_RemovedServerLeavesGaps(t *testing.T) {
 	for _, replaced := range []bool{false, true} {
 		dir := t.TempDir()
-		withFleet(t, func(t *testing.T, f *fleet) {
+		withFleetServingCheckout(t, func(t *testing.T, f *fleet) {
 			stopA, stopB := f.startServerOnNode("a", f.node, dir), f.startServerOnNode("b", f.node, "")
 			time.Sleep(6 * time.Second)
 			exited := &hoistv1.ClientInfo{Session: "exited"}
@@ -445,7 +445,7 @@ func TestDelivery_RemovedServerLeavesGaps(t *testing.T) {
 }
 
 func TestDelivery_DistinguishesClientsWithOneName(t *testing.T) {
-	withFleet(t, func(t *testing.T, f *fleet) {
+	withFleetServingCheckout(t, func(t *testing.T, f *fleet) {
 		f.startServerOnNode("a", f.node, "")
 		for session, instance := range map[string]string{"crashed": "pod-1", "restarted": "pod-1", "other": "pod-2"} {
 			f.reportClientStatus("a", &hoistv1.ClientStatus{
@@ -460,7 +460,7 @@ func TestDelivery_DistinguishesClientsWithOneName(t *testing.T) {
 
 func TestDelivery_RollingRestart(t *testing.T) {
 	dirs := map[string]string{"a": t.TempDir(), "b": t.TempDir()}
-	withFleet(t, func(t *testing.T, f *fleet) {
+	withFleetServingCheckout(t, func(t *testing.T, f *fleet) {
 		stops := map[string]func(){"a": f.startServerOnNode("a", f.node, dirs["a"]), "b": f.startServerOnNode("b", f.node, dirs["b"])}
 		stuck := f.newLink()
 		f.startSDK("moves", "http://a,http://b", f.newLink())
@@ -482,7 +482,7 @@ func TestDelivery_RollingRestart(t *testing.T) {
 func TestDelivery_ChecksPositionAndReadability(t *testing.T) {
 	const newer = `{"key":"newer","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off",
 		"default":{"variant":"off"},"rules":[{"id":"r","if":[{"attribute":"plan","operator":"share","salt":"s","values":["20%"]}],"then":{"variant":"on"}}]}`
-	withFleet(t, func(t *testing.T, f *fleet) {
+	withFleetServingCheckout(t, func(t *testing.T, f *fleet) {
 		f.startServerOnNode("a", f.node, "")
 		sequence := uint64(0)
 		// reason reports a status at the head, and returns why it does not confirm the write.
@@ -531,7 +531,7 @@ func TestDelivery_ChecksPositionAndReadability(t *testing.T) {
 }
 
 func TestDelivery_MetricsAndGateSeeSuspendedClient(t *testing.T) {
-	withFleet(t, func(t *testing.T, f *fleet) {
+	withFleetServingCheckout(t, func(t *testing.T, f *fleet) {
 		f.startServerOnNode("a", f.node, "")
 		f.startSDK("healthy", "http://a", f.newLink())
 		f.startEdge("edge", "a", f.newLink())

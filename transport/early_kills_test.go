@@ -49,14 +49,15 @@ func disabledFlagRecord(key string, revision uint64) *hoistv1.Record {
 		revision)
 }
 
-func differenceFrame(from, to uint64, records ...*hoistv1.Record) *hoistv1.FollowResponse {
+func differenceFrameFromTo(from, to uint64, records ...*hoistv1.Record) *hoistv1.FollowResponse {
 	return &hoistv1.FollowResponse{Frame: &hoistv1.FollowResponse_Difference{Difference: &hoistv1.Difference{
 		Epoch: "e", From: from, To: to, Upserts: records}}}
 }
 
-// startStallingUpstream serves "checkout" and "dependent" as on. It then sends a change that stalls the subscriber at revision 6 until the
+// startUpstreamStallingAtRevision6 serves "checkout" and "dependent" as on. It then sends a change that stalls the subscriber at revision 6
+// until the
 // log is closed, and the frames. Later streams fail.
-func startStallingUpstream(t *testing.T, frames ...*hoistv1.FollowResponse) (*http.Client, blockingLogWriter) {
+func startUpstreamStallingAtRevision6(t *testing.T, frames ...*hoistv1.FollowResponse) (*http.Client, blockingLogWriter) {
 	up, web := startScriptedUpstream(t)
 	dependent := strings.Replace(apitest.BoolFlagServing("dependent", "on"), `"default"`,
 		`"off":"off","prerequisites":[{"flag":"checkout","variants":["on"]}],"default"`, 1)
@@ -65,7 +66,7 @@ func startStallingUpstream(t *testing.T, frames ...*hoistv1.FollowResponse) (*ht
 	up.setFollowHandler(func(_ *hoistv1.FollowRequest, send func(*hoistv1.FollowResponse)) error {
 		up.setFollowHandler(func(*hoistv1.FollowRequest, func(*hoistv1.FollowResponse)) error { return errors.New("unavailable") })
 		allFrames := append([]*hoistv1.FollowResponse{
-			first, progressFrame("e", 5), differenceFrame(5, 6, flagRecord("newer", "?", 6)),
+			first, progressFrame("e", 5), differenceFrameFromTo(5, 6, flagRecord("newer", "?", 6)),
 		}, frames...)
 		for _, m := range allFrames {
 			send(m)
@@ -79,11 +80,11 @@ func startStallingUpstream(t *testing.T, frames ...*hoistv1.FollowResponse) (*ht
 func TestClient_AppliesKillBeforeSlowEarlierChange(t *testing.T) {
 	type frames = []*hoistv1.FollowResponse
 	reset := &hoistv1.FollowResponse{Frame: &hoistv1.FollowResponse_Reset_{Reset_: &hoistv1.Reset{}}}
-	withRemoval := differenceFrame(6, 7, disabledFlagRecord("checkout", 7))
+	withRemoval := differenceFrameFromTo(6, 7, disabledFlagRecord("checkout", 7))
 	withRemoval.GetDifference().Removals = []*hoistv1.Removal{{Kind: hoistv1.RecordKind_RECORD_KIND_FLAG, Key: "other"}}
-	firstPart := differenceFrame(6, 7, flagRecordServingOn("other", 7))
+	firstPart := differenceFrameFromTo(6, 7, flagRecordServingOn("other", 7))
 	firstPart.GetDifference().More = true
-	largePart := differenceFrame(6, 8)
+	largePart := differenceFrameFromTo(6, 8)
 	largePart.GetDifference().More = true
 	for i := range 2000 {
 		largePart.GetDifference().Upserts = append(largePart.GetDifference().Upserts, flagRecordServingOn(fmt.Sprint("other-", i), 7))
@@ -92,40 +93,40 @@ func TestClient_AppliesKillBeforeSlowEarlierChange(t *testing.T) {
 		frames        frames
 		during, after bool // the value of both flags
 	}{
-		"a kill": {frames{differenceFrame(6, 7, killedFlagRecord("checkout", 7))}, false, false},
+		"a kill": {frames{differenceFrameFromTo(6, 7, killedFlagRecord("checkout", 7))}, false, false},
 		"a kill, then an unkill": {
-			frames{differenceFrame(6, 7, killedFlagRecord("checkout", 7)), differenceFrame(7, 8, flagRecordServingOn("checkout", 8))},
+			frames{differenceFrameFromTo(6, 7, killedFlagRecord("checkout", 7)), differenceFrameFromTo(7, 8, flagRecordServingOn("checkout", 8))},
 			false,
 			true,
 		},
 		"a kill beside a later change": {
-			frames{differenceFrame(6, 8, killedFlagRecord("checkout", 7), flagRecordServingOn("other", 8))},
+			frames{differenceFrameFromTo(6, 8, killedFlagRecord("checkout", 7), flagRecordServingOn("other", 8))},
 			false,
 			false,
 		},
-		"a kill beside a large change": {frames{largePart, differenceFrame(6, 8, killedFlagRecord("checkout", 8))}, false, false},
-		"a kill within a large change": {frames{largePart, differenceFrame(6, 8, killedFlagRecord("checkout", 7))}, true, false},
-		"a disable":                    {frames{differenceFrame(6, 7, disabledFlagRecord("checkout", 7))}, false, false},
+		"a kill beside a large change": {frames{largePart, differenceFrameFromTo(6, 8, killedFlagRecord("checkout", 8))}, false, false},
+		"a kill within a large change": {frames{largePart, differenceFrameFromTo(6, 8, killedFlagRecord("checkout", 7))}, true, false},
+		"a disable":                    {frames{differenceFrameFromTo(6, 7, disabledFlagRecord("checkout", 7))}, false, false},
 		"a disable within a change": {
-			frames{differenceFrame(6, 7, disabledFlagRecord("checkout", 7), flagRecordServingOn("other", 7))},
+			frames{differenceFrameFromTo(6, 7, disabledFlagRecord("checkout", 7), flagRecordServingOn("other", 7))},
 			true,
 			false,
 		},
-		"a disable in a change's last part": {frames{firstPart, differenceFrame(6, 7, disabledFlagRecord("checkout", 7))}, true, false},
+		"a disable in a change's last part": {frames{firstPart, differenceFrameFromTo(6, 7, disabledFlagRecord("checkout", 7))}, true, false},
 		"a disable beside a removal":        {frames{withRemoval}, true, false},
-		"a kill that is already included":   {frames{differenceFrame(2, 3, killedFlagRecord("checkout", 3))}, true, true},
+		"a kill that is already included":   {frames{differenceFrameFromTo(2, 3, killedFlagRecord("checkout", 3))}, true, true},
 		"a kill of an unconfirmed history": {
-			frames{reset, checkoutSnapshotFrame("e", "on", 8), differenceFrame(8, 9, killedFlagRecord("checkout", 9))},
+			frames{reset, checkoutSnapshotFrame("e", "on", 8), differenceFrameFromTo(8, 9, killedFlagRecord("checkout", 9))},
 			true,
 			true,
 		},
 		"an earlier change of the flag, then a gap": {
-			frames{differenceFrame(6, 7, flagRecordServingOn("checkout", 7)), differenceFrame(8, 9, killedFlagRecord("checkout", 9))},
+			frames{differenceFrameFromTo(6, 7, flagRecordServingOn("checkout", 7)), differenceFrameFromTo(8, 9, killedFlagRecord("checkout", 9))},
 			false, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				web, log := startStallingUpstream(t, c.frames...)
+				web, log := startUpstreamStallingAtRevision6(t, c.frames...)
 				sdk, err := client.Open(t.Context(), client.Config{
 					Addr: "http://node", HTTPClient: web, Logger: slog.New(slog.NewTextHandler(log, nil)),
 				})
@@ -148,7 +149,7 @@ func TestClient_AppliesKillBeforeSlowEarlierChange(t *testing.T) {
 
 func TestReplica_CachesAnEarlyKill(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		web, log := startStallingUpstream(t, differenceFrame(6, 7, killedFlagRecord("checkout", 7)))
+		web, log := startUpstreamStallingAtRevision6(t, differenceFrameFromTo(6, 7, killedFlagRecord("checkout", 7)))
 		cfg := client.ReplicaConfig{Addresses: []string{"http://node"}, HTTPClient: web, CacheFile: filepath.Join(t.TempDir(), "flags"),
 			Logger: slog.New(slog.NewTextHandler(log, nil))}
 		stalled, err := client.OpenReplica(cfg)
@@ -167,7 +168,7 @@ func TestReplica_CachesAnEarlyKill(t *testing.T) {
 
 func TestEdge_AppliesKillBeforeSlowEarlierChange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		web, log := startStallingUpstream(t, differenceFrame(6, 7, killedFlagRecord("checkout", 7)))
+		web, log := startUpstreamStallingAtRevision6(t, differenceFrameFromTo(6, 7, killedFlagRecord("checkout", 7)))
 		replica, err := client.OpenReplica(client.ReplicaConfig{
 			Addresses: []string{"http://node"}, HTTPClient: web, Logger: slog.New(slog.NewTextHandler(log, nil)),
 		})

@@ -25,9 +25,9 @@ func TestFollow_MixesRecompiledAndIncrementalEdits(t *testing.T) {
 	}
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
-		c := newScopedCluster(t, dir)
+		c := startNodeAndTwoChainedEdges(t, dir)
 		c.node.Write(t, fsm.PutSegment{Scope: apitest.DevScope, Segment: &evaluator.Segment{Key: "staff", Include: keys(0, 1100)}})
-		c.putFlag("mine", "red", `,"rules":[{"id":"r","if":[{"operator":"segment","values":["staff"]}],"then":{"variant":"off"}}]`)
+		c.putFlagOwnedBy("mine", "red", `,"rules":[{"id":"r","if":[{"operator":"segment","values":["staff"]}],"then":{"variant":"off"}}]`)
 		scopes := []model.Selector{{"owner:red"}, {"owner:blue"}, nil}
 		var sdks []*client.Replica
 		for i, scope := range scopes {

@@ -18,9 +18,10 @@ import (
 	"github.com/hoistflags/hoist/transport/internal/apitest"
 )
 
-// newForkedNodes returns two histories of one epoch. In the abandoned one "checkout" stays on. In the kept one it is switched off, with the
+// forkNodesWithWriteCounts returns two histories of one epoch. In the abandoned one "checkout" stays on. In the kept one it is switched
+// off, with the
 // first revision after the fork. Each has the given number of other writes.
-func newForkedNodes(t *testing.T, abandonedWrites, keptWrites int) (abandoned, kept *apitest.Node) {
+func forkNodesWithWriteCounts(t *testing.T, abandonedWrites, keptWrites int) (abandoned, kept *apitest.Node) {
 	t.Helper()
 	abandoned = apitest.NewNode(t)
 	abandoned.PutFlagJSON(t, apitest.BoolFlagServing("checkout", "on"))
@@ -49,8 +50,14 @@ func requireSameFlags(t *testing.T, n *apitest.Node, got *evaluator.Snapshot, la
 	require.Equal(t, records(live.Snapshot()), records(got), label)
 }
 
-// readFirstFrames opens a stream and returns its frames up to the given number of progress marks.
-func readFirstFrames(t *testing.T, web *http.Client, host string, r *hoistv1.FollowRequest, marks int) (frames []*hoistv1.FollowResponse) {
+// readUntilNthProgressFrame opens a stream and returns its frames up to the given number of progress marks.
+func readUntilNthProgressFrame(
+	t *testing.T,
+	web *http.Client,
+	host string,
+	r *hoistv1.FollowRequest,
+	marks int,
+) (frames []*hoistv1.FollowResponse) {
 	t.Helper()
 	calls, err := client.OpenServices(client.ServicesConfig{Address: "http://" + host, HTTPClient: web})
 	require.NoError(t, err)
@@ -79,7 +86,7 @@ func TestRollback_ReachesEverySubscriber(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
 			synctest.Test(t, func(t *testing.T) {
-				abandoned, kept := newForkedNodes(t, c.abandoned, c.kept)
+				abandoned, kept := forkNodesWithWriteCounts(t, c.abandoned, c.kept)
 				abandoned.SkipToRevision(abandoned.Index + 1 + c.idle)
 				s := newMemoryNetwork()
 				defer s.httpClient.CloseIdleConnections()
@@ -136,7 +143,7 @@ func TestRollback_ReachesEverySubscriber(t *testing.T) {
 // An edge that is cut off still serves the abandoned history, at a higher revision.
 func TestRollback_StaleEdgeDoesNotRestoreAbandonedHistory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		abandoned, kept := newForkedNodes(t, 5, 0)
+		abandoned, kept := forkNodesWithWriteCounts(t, 5, 0)
 		s := newMemoryNetwork()
 		defer s.httpClient.CloseIdleConnections()
 		stop := s.serverStarter(t, true)("old", abandoned)
@@ -186,9 +193,9 @@ func TestFollow_ResumesWithDifferencesAfterRestart(t *testing.T) {
 		defer s.httpClient.CloseIdleConnections()
 		for host, server := range map[string]*apitest.Node{"running": n, "restarted": restarted} {
 			defer s.serverStarter(t, true)(host, server)()
-			require.Len(t, readFirstFrames(t, s.httpClient, host, current, 1)[0].GetDifference().GetUpserts(), 1, host)
-			require.Len(t, readFirstFrames(t, s.httpClient, host, behind, 1)[0].GetDifference().GetUpserts(), 2, host)
-			require.NotNil(t, readFirstFrames(t, s.httpClient, host, missedChange, 1)[0].GetReset_(), host)
+			require.Len(t, readUntilNthProgressFrame(t, s.httpClient, host, current, 1)[0].GetDifference().GetUpserts(), 1, host)
+			require.Len(t, readUntilNthProgressFrame(t, s.httpClient, host, behind, 1)[0].GetDifference().GetUpserts(), 2, host)
+			require.NotNil(t, readUntilNthProgressFrame(t, s.httpClient, host, missedChange, 1)[0].GetReset_(), host)
 		}
 	})
 }
@@ -196,7 +203,7 @@ func TestFollow_ResumesWithDifferencesAfterRestart(t *testing.T) {
 // Released subscribers send no last change, and accept a lower revision only with another epoch.
 func TestRollback_ResetsReleasedSubscribers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		abandoned, kept := newForkedNodes(t, 5, 0)
+		abandoned, kept := forkNodesWithWriteCounts(t, 5, 0)
 		s := newMemoryNetwork()
 		defer s.httpClient.CloseIdleConnections()
 		defer s.serverStarter(t, true)("node", kept)()
@@ -204,7 +211,13 @@ func TestRollback_ResetsReleasedSubscribers(t *testing.T) {
 		defer leave()
 		synctest.Wait()
 		requireReset := func(host string) {
-			frames := readFirstFrames(t, s.httpClient, host, &hoistv1.FollowRequest{Epoch: apitest.Epoch, Revision: abandoned.Index}, 2)
+			frames := readUntilNthProgressFrame(
+				t,
+				s.httpClient,
+				host,
+				&hoistv1.FollowRequest{Epoch: apitest.Epoch, Revision: abandoned.Index},
+				2,
+			)
 			require.Len(t, frames, 4, host)
 			require.Equal(t, apitest.Epoch+"-reset", frames[0].GetSnapshot().GetEpoch())
 			require.Equal(t, apitest.Epoch+"-reset", frames[1].GetProgress().GetEpoch())
@@ -216,14 +229,20 @@ func TestRollback_ResetsReleasedSubscribers(t *testing.T) {
 			kept.PutFlagJSON(t, apitest.BoolFlagServing(fmt.Sprint("kept-", i), "on"))
 		}
 		requireReset("node") // no longer ahead, but the server remembers that this position was abandoned
-		frames := readFirstFrames(t, s.httpClient, "node", &hoistv1.FollowRequest{Epoch: apitest.Epoch, Revision: kept.Index - 1}, 1)
+		frames := readUntilNthProgressFrame(
+			t,
+			s.httpClient,
+			"node",
+			&hoistv1.FollowRequest{Epoch: apitest.Epoch, Revision: kept.Index - 1},
+			1,
+		)
 		require.NotNil(t, frames[0].GetDifference())
 	})
 }
 
 func TestRollback_ChangesETagAndEventID(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		abandoned, kept := newForkedNodes(t, 1, 0)
+		abandoned, kept := forkNodesWithWriteCounts(t, 1, 0)
 		require.Equal(t, abandoned.Index, kept.Index)
 		s := newMemoryNetwork()
 		defer s.httpClient.CloseIdleConnections()
@@ -273,13 +292,19 @@ func TestRollback_ReplacesTokensOfEdges(t *testing.T) {
 		defer s.startEdgeWithAuth(t, "first", dir, edge, "http://node")()
 		defer s.startEdgeWithAuth(t, "second", dir, edge, "http://first")()
 		time.Sleep(time.Minute)
-		require.Equal(t, http.StatusOK, s.evaluationStatus(t, "second", lost))
+		require.Equal(t, http.StatusOK, s.bannerEvaluationStatus(t, "second", lost))
 		stop()
 		defer s.serverStarter(t, false)("node", kept)()
 		time.Sleep(10 * time.Second)
 		for _, host := range []string{"first", "second"} {
 			require.Equal(t, []int{200, 401, 401}, []int{
-				s.evaluationStatus(t, host, valid), s.evaluationStatus(t, host, revoked), s.evaluationStatus(t, host, lost),
+				s.bannerEvaluationStatus(
+					t,
+					host,
+					valid,
+				),
+				s.bannerEvaluationStatus(t, host, revoked),
+				s.bannerEvaluationStatus(t, host, lost),
 			}, host)
 		}
 	})

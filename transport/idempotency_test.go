@@ -113,8 +113,8 @@ func (p *nodePair) holdProposals(held bool) {
 	p.partnerArrived.Broadcast()
 }
 
-// send calls one node, as the operator ann unless the headers specify another.
-func (p *nodePair) send(node int, method, path, body string, headers ...string) apitest.Response {
+// sendToNode calls one node, as the operator ann unless the headers specify another.
+func (p *nodePair) sendToNode(node int, method, path, body string, headers ...string) apitest.Response {
 	return apitest.Do(p.t, method, p.urls[node]+"/api/v1"+path, body,
 		append([]string{"X-Tenant-ID", "default", "X-User-ID", "ann"}, headers...)...)
 }
@@ -130,16 +130,16 @@ func (p *nodePair) callConcurrently(nodes [2]int, call func(node, which int)) {
 	both.Wait()
 }
 
-func (p *nodePair) createFlagsAndSegment() {
+func (p *nodePair) createCheckoutSpareAndStaff() {
 	for _, f := range []string{apitest.CheckoutFlagJSON, strings.ReplaceAll(apitest.CheckoutFlagJSON, "checkout", "spare")} {
-		require.Equal(p.t, 201, p.send(0, "POST", "/config/feature-flags?environment=dev", f).Status)
+		require.Equal(p.t, 201, p.sendToNode(0, "POST", "/config/feature-flags?environment=dev", f).Status)
 	}
-	require.Equal(p.t, 201, p.send(0, "POST", "/config/segments?environment=dev", `{"key":"staff","include":["u1"]}`).Status)
+	require.Equal(p.t, 201, p.sendToNode(0, "POST", "/config/segments?environment=dev", `{"key":"staff","include":["u1"]}`).Status)
 }
 
-// createPromotion creates a promotion, performs the given actions on it and returns its path.
-func (p *nodePair) createPromotion(actions ...string) string {
-	made := p.send(0, "POST", "/config/promotions", apitest.PromotionBody("dev", "staging", "FULL", ""))
+// createDevToStagingPromotion creates a promotion, performs the given actions on it and returns its path.
+func (p *nodePair) createDevToStagingPromotion(actions ...string) string {
+	made := p.sendToNode(0, "POST", "/config/promotions", apitest.PromotionBody("dev", "staging", "FULL", ""))
 	require.Equal(p.t, 201, made.Status, made.Body)
 	at := "/config/promotions/" + apitest.JSONField(p.t, made.Body, "promotionId").(string)
 	for _, action := range actions {
@@ -147,7 +147,7 @@ func (p *nodePair) createPromotion(actions ...string) string {
 		if action == "approve" {
 			user = "bob"
 		}
-		done := p.send(0, "POST", at+"/"+action, "", "X-User-ID", user)
+		done := p.sendToNode(0, "POST", at+"/"+action, "", "X-User-ID", user)
 		require.Equal(p.t, 200, done.Status, done.Body)
 	}
 	return at
@@ -164,19 +164,19 @@ func TestIdempotency_ConcurrentDuplicatesExecuteOnce(t *testing.T) {
 	}
 	action := func(name, user, body string, before ...string) func(w *nodePair) (string, string, string, string) {
 		return func(w *nodePair) (string, string, string, string) {
-			return "POST", w.createPromotion(before...) + "/" + name, body, user
+			return "POST", w.createDevToStagingPromotion(before...) + "/" + name, body, user
 		}
 	}
 	plain := func(method, path, body string) func(*nodePair) (string, string, string, string) {
 		return func(*nodePair) (string, string, string, string) { return method, path, body, "ann" }
 	}
 	undo := func(w *nodePair, path string) {
-		w.send(0, "POST", path[:strings.LastIndex(path, "/")]+"/rollback", `{}`, "X-User-ID", "cid")
+		w.sendToNode(0, "POST", path[:strings.LastIndex(path, "/")]+"/rollback", `{}`, "X-User-ID", "cid")
 	}
 	touch := func(w *nodePair, _ string) {
-		w.send(0, "PUT", "/config/feature-flags/checkout?environment=dev",
+		w.sendToNode(0, "PUT", "/config/feature-flags/checkout?environment=dev",
 			strings.Replace(apitest.CheckoutFlagJSON, `"enabled":true`, `"enabled":false,"name":"other"`, 1))
-		w.send(0, "PUT", "/config/segments/staff?environment=dev", `{"key":"staff","include":["u2"]}`)
+		w.sendToNode(0, "PUT", "/config/segments/staff?environment=dev", `{"key":"staff","include":["u2"]}`)
 	}
 	for name, c := range map[string]struct {
 		call   func(w *nodePair) (method, path, body, user string)
@@ -215,12 +215,12 @@ func TestIdempotency_ConcurrentDuplicatesExecuteOnce(t *testing.T) {
 		for topology, nodes := range map[string][2]int{"one node": {0, 0}, "two nodes": {0, 1}} {
 			t.Run(name+" at "+topology, func(t *testing.T) {
 				w := newNodePair(t)
-				w.createFlagsAndSegment()
+				w.createCheckoutSpareAndStaff()
 				method, path, body, user := c.call(w)
 				before, _ := w.stores[0].State().AuditHead()
 				headers := []string{"Idempotency-Key", "k", "X-User-ID", user}
 				var got [2]apitest.Response
-				w.callConcurrently(nodes, func(node, which int) { got[which] = w.send(node, method, path, body, headers...) })
+				w.callConcurrently(nodes, func(node, which int) { got[which] = w.sendToNode(node, method, path, body, headers...) })
 				requireSameResponse(t, c.status, got[0], got[1])
 				require.NotEqual(t, got[0].Header.Get("Idempotent-Replay"), got[1].Header.Get("Idempotent-Replay"), "one of them happened")
 				rows := w.stores[0].State().Audit(before, 1000)
@@ -236,7 +236,7 @@ func TestIdempotency_ConcurrentDuplicatesExecuteOnce(t *testing.T) {
 				if c.later != nil {
 					c.later(w, path)
 				}
-				third := w.send(1, method, path, body, headers...)
+				third := w.sendToNode(1, method, path, body, headers...)
 				requireSameResponse(t, c.status, got[0], third)
 				require.Equal(t, "true", third.Header.Get("Idempotent-Replay"))
 			})
@@ -259,8 +259,8 @@ func TestIdempotency_RejectsDifferentBodyForKeyInFlight(t *testing.T) {
 	for topology, nodes := range map[string][2]int{"one node": {0, 0}, "two nodes": {0, 1}} {
 		t.Run(topology, func(t *testing.T) {
 			w := newNodePair(t)
-			w.createFlagsAndSegment()
-			at := w.createPromotion("validate", "approve")
+			w.createCheckoutSpareAndStaff()
+			at := w.createDevToStagingPromotion("validate", "approve")
 			for _, c := range []struct {
 				path   string
 				bodies [2]string
@@ -271,7 +271,7 @@ func TestIdempotency_RejectsDifferentBodyForKeyInFlight(t *testing.T) {
 				before, _ := w.stores[0].State().AuditHead()
 				var got [2]apitest.Response
 				w.callConcurrently(nodes, func(node, which int) {
-					got[which] = w.send(node, "POST", c.path, c.bodies[which], "Idempotency-Key", "k")
+					got[which] = w.sendToNode(node, "POST", c.path, c.bodies[which], "Idempotency-Key", "k")
 				})
 				if got[0].Status != http.StatusOK {
 					got[0], got[1] = got[1], got[0]
@@ -290,8 +290,8 @@ func TestIdempotency_ConcurrentDuplicatesOverConnect(t *testing.T) {
 	for topology, nodes := range map[string][2]int{"one node": {0, 0}, "two nodes": {0, 1}} {
 		t.Run(topology, func(t *testing.T) {
 			w := newNodePair(t)
-			w.createFlagsAndSegment()
-			id := strings.TrimPrefix(w.createPromotion("validate"), "/config/promotions/")
+			w.createCheckoutSpareAndStaff()
+			id := strings.TrimPrefix(w.createDevToStagingPromotion("validate"), "/config/promotions/")
 			before, _ := w.stores[0].State().AuditHead()
 			write := &hoistv1.WriteOptions{RequestId: fsm.NewRequestID(time.Now().UnixMilli(), [16]byte{1})}
 			var got [2]*hoistv1.MovePromotionResponse
@@ -317,7 +317,7 @@ func TestIdempotency_ConcurrentDuplicatesOverConnect(t *testing.T) {
 			require.Equal(t, string(fsm.ChangeApproved), got[0].GetPromotion().GetStatus())
 			require.Len(t, w.stores[0].State().Audit(before, 10), 1)
 
-			require.Equal(t, 200, w.send(0, "POST", "/config/promotions/"+id+"/execute", "").Status)
+			require.Equal(t, 200, w.sendToNode(0, "POST", "/config/promotions/"+id+"/execute", "").Status)
 			again, err := approve(nodes[1], "good")
 			require.NoError(t, err)
 			require.Equal(t, string(fsm.ChangeApproved), again.GetPromotion().GetStatus(), "as that request left it")
@@ -331,21 +331,21 @@ func TestIdempotency_ConcurrentDuplicatesOverConnect(t *testing.T) {
 // The response to a retry does not reflect later actions on the change request.
 func TestIdempotency_RetryReturnsChangeAsOfAction(t *testing.T) {
 	w := newNodePair(t)
-	w.createFlagsAndSegment()
-	at := w.createPromotion()
+	w.createCheckoutSpareAndStaff()
+	at := w.createDevToStagingPromotion()
 	responses := map[string]apitest.Response{}
 	steps := []struct{ action, user, body, status string }{
 		{"validate", "ann", "", "VALIDATED"}, {"approve", "bob", "", "APPROVED"}, {"schedule", "ann", futureScheduleBody, "SCHEDULED"},
 		{"approve", "cid", "", "SCHEDULED"},
 	}
 	for _, s := range steps {
-		got := w.send(0, "POST", at+"/"+s.action, s.body, "X-User-ID", s.user, "Idempotency-Key", s.user)
+		got := w.sendToNode(0, "POST", at+"/"+s.action, s.body, "X-User-ID", s.user, "Idempotency-Key", s.user)
 		require.Equal(t, s.status, apitest.JSONField(t, got.Body, "status"), got.Body)
 		responses[s.action+s.user] = got
 	}
-	require.Equal(t, 200, w.send(0, "DELETE", at, "").Status)
+	require.Equal(t, 200, w.sendToNode(0, "DELETE", at, "").Status)
 	for _, s := range steps {
-		again := w.send(1, "POST", at+"/"+s.action, s.body, "X-User-ID", s.user, "Idempotency-Key", s.user)
+		again := w.sendToNode(1, "POST", at+"/"+s.action, s.body, "X-User-ID", s.user, "Idempotency-Key", s.user)
 		require.Equal(t, s.status, apitest.JSONField(t, again.Body, "status"))
 		for _, name := range []string{"approvals", "requiredApprovals", "revision", "executedAt", "reason", "scheduledAt", "validation"} {
 			var was, is map[string]any

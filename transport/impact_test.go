@@ -36,7 +36,7 @@ func usersByApplication(p *hoistv1.PreviewResponse) map[string]uint32 {
 }
 
 func TestImpact_FollowsDependenciesOnEveryServer(t *testing.T) {
-	withFleet(t, func(t *testing.T, f *fleet) {
+	withFleetServingCheckout(t, func(t *testing.T, f *fleet) {
 		f.startServerWithConfig("a", nil)
 		f.startServerWithConfig("b", nil)
 		f.node.Write(t, fsm.PutSegment{Scope: apitest.DevScope, Segment: &evaluator.Segment{Key: "beta"}})
@@ -81,7 +81,7 @@ func TestImpact_FollowsDependenciesOnEveryServer(t *testing.T) {
 
 func TestImpact_IncludesOnlyContextsThatOptedIn(t *testing.T) {
 	for _, noPreview := range []bool{false, true} {
-		withFleet(t, func(t *testing.T, f *fleet) {
+		withFleetServingCheckout(t, func(t *testing.T, f *fleet) {
 			f.startServerWithConfig("a", func(c *transport.Config) { c.NoPreview = noPreview })
 			f.startEdge("private", "a", f.newLink())
 			replica, err := client.OpenReplica(client.ReplicaConfig{

@@ -48,8 +48,8 @@ func colourFlagJSON(key, rules, fallback string) string {
 		{"key":"green","value":"#0f0"}],` + rules + `"default":{"variant":"` + fallback + `"}}`
 }
 
-// newPathNode returns a node with pathFlags and one flag that is never requested by name.
-func newPathNode(t *testing.T) *apitest.Node {
+// newNodeWithPathFlags returns a node with pathFlags and one flag that is never requested by name.
+func newNodeWithPathFlags(t *testing.T) *apitest.Node {
 	n := apitest.NewNode(t)
 	n.PutFlagJSON(t, colourFlagJSON("unused", "", "red"))
 	n.Write(t, fsm.PutMetric{
@@ -153,8 +153,8 @@ func evaluateByName(t *testing.T, n *apitest.Node, c evaluationClient, user map[
 	return exposures
 }
 
-// requireUsageInLog waits, in virtual time, until usage has passed every edge and reached the log.
-func requireUsageInLog(t *testing.T, n *apitest.Node, bulk bool) {
+// waitForPathFlagUsageInLog waits, in virtual time, until usage has passed every edge and reached the log.
+func waitForPathFlagUsageInLog(t *testing.T, n *apitest.Node, bulk bool) {
 	time.Sleep(11 * time.Minute)
 	synctest.Wait()
 	env, _ := n.Store.State().Environment(apitest.DevScope.Tenant, apitest.DevScope.Environment)
@@ -247,15 +247,15 @@ func TestPaths_GiveTheSameResults(t *testing.T) {
 		for _, protocol := range evaluationProtocols {
 			for speed, fastPath := range map[string]bool{"fast": true, "plain": false} {
 				t.Run(topology+"/"+protocol.name+"/"+speed, func(t *testing.T) {
-					synctest.Test(t, func(t *testing.T) { checkEvaluationPath(t, edges, protocol, fastPath) })
+					synctest.Test(t, func(t *testing.T) { testEvaluationPath(t, edges, protocol, fastPath) })
 				})
 			}
 		}
 	}
 }
 
-func checkEvaluationPath(t *testing.T, chainLength int, protocol evaluationProtocol, fastPath bool) {
-	n, exposures, network := newPathNode(t), &exposureLog{}, newMemoryNetwork()
+func testEvaluationPath(t *testing.T, chainLength int, protocol evaluationProtocol, fastPath bool) {
+	n, exposures, network := newNodeWithPathFlags(t), &exposureLog{}, newMemoryNetwork()
 	server, err := transport.NewCore(transport.Config{Store: n.Store, Node: n, NoAuth: true, Events: exposures, NoFastPath: !fastPath})
 	require.NoError(t, err)
 	t.Cleanup(network.httpClient.CloseIdleConnections)
@@ -276,7 +276,7 @@ func checkEvaluationPath(t *testing.T, chainLength int, protocol evaluationProto
 		time.Sleep(pause)
 	}
 	slices.Sort(want)
-	requireUsageInLog(t, n, false)
+	waitForPathFlagUsageInLog(t, n, false)
 	require.Equal(t, want, exposures.sorted())
 
 	for i := pathUserCount - bulkUserCount; i < pathUserCount; i++ {
@@ -287,7 +287,7 @@ func checkEvaluationPath(t *testing.T, chainLength int, protocol evaluationProto
 		require.Equal(t, all, c.evaluateAll(t, pathUserContext(i)))
 		time.Sleep(pause)
 	}
-	requireUsageInLog(t, n, true)
+	waitForPathFlagUsageInLog(t, n, true)
 	requireEvaluationCounts(t, n, network.httpClient)
 	require.Equal(t, want, exposures.sorted(), "a request for all flags is not an exposure")
 
@@ -310,7 +310,7 @@ func TestPaths_FederatedSourceGetsTheExposures(t *testing.T) {
 	for kind, config := range map[string]string{"hoist": `hoist: {urls: [%q]}`, "ofrep": `ofrep: {url: %q, timeout: 5s}`} {
 		for _, protocol := range evaluationProtocols[:2] {
 			t.Run(kind+"/"+protocol.name, func(t *testing.T) {
-				n, exposures := newPathNode(t), &exposureLog{}
+				n, exposures := newNodeWithPathFlags(t), &exposureLog{}
 				other, _ := apitest.StartServer(t, n, func(cfg *transport.Config) { cfg.Events = exposures })
 				upstream := apitest.NewNode(t)
 				application := upstream.CreateToken(t, "app", apitest.ServerGrant())
@@ -330,7 +330,7 @@ func TestPaths_FederatedSourceGetsTheExposures(t *testing.T) {
 
 // Evaluations with an operator's token count neither as usage nor as exposures, whichever cluster has the flag.
 func TestPaths_OperatorEvaluationsAreNotReportedToAFederatedCluster(t *testing.T) {
-	n, exposures, upstream := newPathNode(t), &exposureLog{}, apitest.NewNode(t)
+	n, exposures, upstream := newNodeWithPathFlags(t), &exposureLog{}, apitest.NewNode(t)
 	other, _ := apitest.StartServer(t, n, func(cfg *transport.Config) { cfg.Events = exposures })
 	operator, application :=
 		upstream.CreateToken(t, "ann", model.Grant{Role: model.RoleViewer}), upstream.CreateToken(t, "app", apitest.ServerGrant())

@@ -117,7 +117,7 @@ func TestProtocolParity_EveryWrite(t *testing.T) {
 			connectServer, restServer := startParityServer(t, apitest.NewNode(t)), startParityServer(t, apitest.NewNode(t))
 			for _, c := range cases {
 				for _, v := range c.variants() {
-					t.Run(c.name+"/"+v.name, func(t *testing.T) { fixture.checkParity(t, connectServer, restServer, c, v) })
+					t.Run(c.name+"/"+v.name, func(t *testing.T) { fixture.testParity(t, connectServer, restServer, c, v) })
 				}
 			}
 		})
@@ -214,7 +214,7 @@ func (f *parityFixture) expand(request string, v parityVariant) string {
 	return strings.NewReplacer(append([]string{"$env", cmp.Or(v.environment, "dev"), "$text", text}, f.variables...)...).Replace(request)
 }
 
-func (f *parityFixture) checkParity(t *testing.T, connectServer, restServer *parityServer, c parityCase, v parityVariant) {
+func (f *parityFixture) testParity(t *testing.T, connectServer, restServer *parityServer, c parityCase, v parityVariant) {
 	token := f.tokens[cmp.Or(v.token, c.token, "root")]
 	restServer.reset(t, f.snapshots[v.setup])
 	before := restServer.node.Store.State()

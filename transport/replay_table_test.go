@@ -62,7 +62,7 @@ func promotionAction(action, body string, before ...string) func(*nodePair) writ
 		if action == "approve" || action == "reject" {
 			user = "bob"
 		}
-		return requestAs(user, "POST", "/api/v1"+w.createPromotion(before...)+"/"+action, body)
+		return requestAs(user, "POST", "/api/v1"+w.createDevToStagingPromotion(before...)+"/"+action, body)
 	}
 }
 
@@ -94,7 +94,7 @@ func oneTimeScheduleBody(action string) string {
 }
 
 func (p *nodePair) revisionOf(path string) string {
-	revision, _, _ := strings.Cut(strings.Trim(p.send(0, "GET", path, "").Header.Get("ETag"), `"`), "-")
+	revision, _, _ := strings.Cut(strings.Trim(p.sendToNode(0, "GET", path, "").Header.Get("ETag"), `"`), "-")
 	return revision
 }
 
@@ -257,10 +257,10 @@ func replayCases() []replayCase {
 	}
 	rows = append(rows, replayCase{
 		pattern: "DELETE /config/promotions/{id}", write: func(w *nodePair) writeRequest {
-			return restCall("DELETE", w.createPromotion("validate"), "")
+			return restCall("DELETE", w.createDevToStagingPromotion("validate"), "")
 		},
 		rejectedWrite: func(w *nodePair) writeRequest {
-			return restCall("DELETE", w.createPromotion("validate", "approve", "execute"), "")
+			return restCall("DELETE", w.createDevToStagingPromotion("validate", "approve", "execute"), "")
 		},
 	},
 		replayCase{pattern: "POST /config/promotions/{id}/validate", write: promotionAction("validate", ""), otherBody: `{}`,
@@ -365,7 +365,7 @@ func procedureReplayCases() []replayCase {
 			rejectedWrite: fixedWrite(connectCall("ScheduleService/"+name, `{"environment":"dev","id":"none"}`))}
 	}
 	promotionMove := func(w *nodePair, comment string, before ...string) writeRequest {
-		id := strings.TrimPrefix(w.createPromotion(before...), "/config/promotions/")
+		id := strings.TrimPrefix(w.createDevToStagingPromotion(before...), "/config/promotions/")
 		return requestAs("bob", "POST", "/hoist.v1.PromotionService/Move", `{"id":"`+id+`","move":"approve","comment":"`+comment+`"}`)
 	}
 	held := func(w *nodePair) string {

@@ -213,7 +213,7 @@ func checkoutSnapshotFrame(epoch, variant string, revision uint64) *hoistv1.Foll
 		Epoch: epoch, Revision: revision, Last: true, Records: checkoutRecords(variant, revision)}}}
 }
 
-func checkoutDifferenceFrame(epoch, variant string, from, to uint64) *hoistv1.FollowResponse {
+func checkoutDifferenceFromTo(epoch, variant string, from, to uint64) *hoistv1.FollowResponse {
 	return &hoistv1.FollowResponse{Frame: &hoistv1.FollowResponse_Difference{Difference: &hoistv1.Difference{
 		Epoch: epoch, From: from, To: to, Upserts: checkoutRecords(variant, to)}}}
 }
@@ -224,7 +224,7 @@ func progressFrame(epoch string, revision uint64) *hoistv1.FollowResponse {
 
 // For each upstream fault, the replica reports it, keeps serving its data, and recovers when the upstream does.
 func TestReplica_SurvivesFaultyUpstream(t *testing.T) {
-	cut := checkoutDifferenceFrame("e", "off", 5, 6)
+	cut := checkoutDifferenceFromTo("e", "off", 5, 6)
 	cut.GetDifference().Upserts[0].More = true
 	late := checkoutSnapshotFrame("e", "off", 9)
 	late.GetSnapshot().Index = 1
@@ -235,11 +235,11 @@ func TestReplica_SurvivesFaultyUpstream(t *testing.T) {
 		fresh   bool // recovery needs a snapshot
 	}{
 		"a frame is missing": {
-			fresh: true, frames: []*hoistv1.FollowResponse{checkoutDifferenceFrame("e", "off", 7, 8)},
+			fresh: true, frames: []*hoistv1.FollowResponse{checkoutDifferenceFromTo("e", "off", 7, 8)},
 			message: "from revision 7 to 8 does not continue",
 		},
 		"a frame of another epoch": {
-			fresh: true, frames: []*hoistv1.FollowResponse{checkoutDifferenceFrame("other", "off", 5, 6)}, message: "does not continue",
+			fresh: true, frames: []*hoistv1.FollowResponse{checkoutDifferenceFromTo("other", "off", 5, 6)}, message: "does not continue",
 		},
 		"a mark of another epoch": {
 			fresh: true, frames: []*hoistv1.FollowResponse{progressFrame("other", 9)}, message: "does not continue",
@@ -281,7 +281,7 @@ func TestReplica_SurvivesFaultyUpstream(t *testing.T) {
 					if request.GetEpoch() == "" {
 						send(checkoutSnapshotFrame("e", "off", 20))
 					} else {
-						send(checkoutDifferenceFrame("e", "off", request.GetRevision(), 20))
+						send(checkoutDifferenceFromTo("e", "off", request.GetRevision(), 20))
 					}
 					send(progressFrame("e", 20))
 					return nil

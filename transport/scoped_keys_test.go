@@ -39,7 +39,7 @@ type scopedCluster struct {
 	running   map[string]func() // stops a server, an edge or an SDK
 }
 
-func newScopedCluster(t *testing.T, dir string) *scopedCluster {
+func startNodeAndTwoChainedEdges(t *testing.T, dir string) *scopedCluster {
 	c := &scopedCluster{
 		memoryNetwork: newMemoryNetwork(), t: t, node: apitest.NewNodeAtNewestVersion(t), dir: dir, running: map[string]func(){},
 	}
@@ -118,8 +118,8 @@ func (c *scopedCluster) createScopedToken(name string, g model.Grant, scope ...s
 	return c.node.CreateToken(c.t, name, g)
 }
 
-// putFlag writes a client-visible flag. more is appended to its fields.
-func (c *scopedCluster) putFlag(key, owner, more string) fsm.Receipt {
+// putFlagOwnedBy writes a client-visible flag. more is appended to its fields.
+func (c *scopedCluster) putFlagOwnedBy(key, owner, more string) fsm.Receipt {
 	return c.node.PutFlagJSON(c.t, fmt.Sprintf(`{"key":%q,"owner":%q,"type":"boolean","enabled":true,"clientVisible":true,
 		"variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off","default":{"variant":"on"}%s}`, key, owner, more))
 }
@@ -222,9 +222,9 @@ func (c *scopedCluster) writeRandomly(random *rand.Rand) {
 		f.Owner = owner
 		c.node.PutFlag(c.t, &f)
 	case 2:
-		c.putFlag(key, owner, fmt.Sprintf(`,"prerequisites":[{"flag":"f%d","variants":["on"]}]`, i+1+random.IntN(6-i)))
+		c.putFlagOwnedBy(key, owner, fmt.Sprintf(`,"prerequisites":[{"flag":"f%d","variants":["on"]}]`, i+1+random.IntN(6-i)))
 	case 3:
-		c.putFlag(key, owner,
+		c.putFlagOwnedBy(key, owner,
 			fmt.Sprintf(`,"rules":[{"id":"r","if":[{"operator":"segment","values":[%q]}],"then":{"variant":"off"}}]`, segment))
 	case 4:
 		c.node.Write(c.t, fsm.EditMembers{Scope: apitest.DevScope, Key: segment, Add: []string{fmt.Sprint("new-", random.Uint32())}})
@@ -232,7 +232,7 @@ func (c *scopedCluster) writeRandomly(random *rand.Rand) {
 		c.node.Write(c.t,
 			[]fsm.Command{fsm.Kill{Scope: apitest.DevScope, Key: key}, fsm.Unkill{Scope: apitest.DevScope, Key: key}}[random.IntN(2)])
 	default:
-		c.putFlag(key, owner, "")
+		c.putFlagOwnedBy(key, owner, "")
 	}
 }
 
@@ -244,13 +244,13 @@ func TestScopedKeys_SubscriberStateEqualsFilteredState(t *testing.T) {
 			t.Parallel()
 			dir := t.TempDir()
 			synctest.Test(t, func(t *testing.T) {
-				c, random := newScopedCluster(t, dir), rand.New(rand.NewPCG(seed, 31))
+				c, random := startNodeAndTwoChainedEdges(t, dir), rand.New(rand.NewPCG(seed, 31))
 				members := make([]string, 1100) // long enough for member edits
 				for i := range members {
 					members[i] = fmt.Sprint("u", i)
 				}
 				for i := range 7 {
-					c.putFlag(fmt.Sprint("f", i), "", "")
+					c.putFlagOwnedBy(fmt.Sprint("f", i), "", "")
 				}
 				c.node.Write(t, fsm.PutSegment{Scope: apitest.DevScope, Segment: &evaluator.Segment{Key: "s0", Include: members}})
 				c.node.Write(t, fsm.PutSegment{
@@ -307,11 +307,11 @@ func TestScopedKeys_SubscriberStateEqualsFilteredState(t *testing.T) {
 // secretFlagKey and its rule must appear in no response to a key of the team red.
 const secretFlagKey = "secret"
 
-func newTeamCluster(t *testing.T, dir string) (c *scopedCluster, red string) {
-	c = newScopedCluster(t, dir)
-	c.putFlag("base", "platform", "")
-	c.putFlag("mine", "red", `,"prerequisites":[{"flag":"base","variants":["on"]}]`)
-	c.putFlag(secretFlagKey, "blue", "")
+func newClusterWithRedAndBlueFlags(t *testing.T, dir string) (c *scopedCluster, red string) {
+	c = startNodeAndTwoChainedEdges(t, dir)
+	c.putFlagOwnedBy("base", "platform", "")
+	c.putFlagOwnedBy("mine", "red", `,"prerequisites":[{"flag":"base","variants":["on"]}]`)
+	c.putFlagOwnedBy(secretFlagKey, "blue", "")
 	red = c.createScopedToken("red", apitest.ServerGrant(), "owner:red")
 	return c, red
 }
@@ -319,7 +319,7 @@ func newTeamCluster(t *testing.T, dir string) (c *scopedCluster, red string) {
 func TestScopedKeys_EveryReadPathIsFiltered(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
-		c, red := newTeamCluster(t, dir)
+		c, red := newClusterWithRedAndBlueFlags(t, dir)
 		all, browser :=
 			c.createScopedToken("all", apitest.ServerGrant()), c.createScopedToken("browser", apitest.ClientGrant(), "owner:red")
 		waitForStreamsToCatchUp()
@@ -386,7 +386,7 @@ func TestScopedKeys_EveryReadPathIsFiltered(t *testing.T) {
 func TestScopedKeys_ChangeEventsFollowTheScope(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
-		c, red := newTeamCluster(t, dir)
+		c, red := newClusterWithRedAndBlueFlags(t, dir)
 		waitForStreamsToCatchUp()
 		bulk := func(host string, headers ...string) apitest.Response {
 			return c.sendRequest("POST", host+"/ofrep/v1/evaluate/flags", apitest.OFREPRequestBody, red, headers...)
@@ -404,20 +404,20 @@ func TestScopedKeys_ChangeEventsFollowTheScope(t *testing.T) {
 		require.Empty(t, watch.Msg().GetEvaluations())
 
 		c.node.Write(t, fsm.Kill{Scope: apitest.DevScope, Key: secretFlagKey})
-		c.putFlag("later", "blue", "")
+		c.putFlagOwnedBy("later", "blue", "")
 		require.Equal(t, []string{":"}, events.ReadBlock(), "another team's change sends no event")
 		for _, host := range []string{"node", "edge", "last"} {
 			require.Equal(t, 304, bulk(host, "If-None-Match", tag).Status, host)
 		}
 
-		entered := c.putFlag(secretFlagKey, "red", "")
+		entered := c.putFlagOwnedBy(secretFlagKey, "red", "")
 		require.Contains(t, events.ReadBlock()[2], fmt.Sprintf(`%s.%d\"`, entered.Epoch, entered.Revision))
 		for watch.Receive() && len(watch.Msg().GetEvaluations()) == 0 { // heartbeats
 		}
 		require.Equal(t, secretFlagKey, watch.Msg().GetEvaluations()[0].GetKey())
 		require.Contains(t, bulk("last", "If-None-Match", tag).Body, secretFlagKey)
 
-		c.putFlag(secretFlagKey, "blue", "")
+		c.putFlagOwnedBy(secretFlagKey, "blue", "")
 		require.Contains(t, events.ReadBlock()[2], "refetchEvaluation")
 		require.True(t, watch.Receive())
 		require.Equal(t, []string{secretFlagKey}, watch.Msg().GetRemoved())
@@ -427,9 +427,9 @@ func TestScopedKeys_ChangeEventsFollowTheScope(t *testing.T) {
 func TestScopedKeys_Resume(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
-		c, red := newTeamCluster(t, dir)
+		c, red := newClusterWithRedAndBlueFlags(t, dir)
 		all := c.createScopedToken("all", apitest.ServerGrant())
-		c.putFlag("more", "red", "") // keeps the difference smaller than a snapshot
+		c.putFlagOwnedBy("more", "red", "") // keeps the difference smaller than a snapshot
 		waitForStreamsToCatchUp()
 		for _, host := range []string{"node", "last"} {
 			frames := c.readFirstFrames(host, red, &hoistv1.FollowRequest{Form: evaluator.NewestSchemaVersion, Owners: true})
@@ -451,15 +451,15 @@ func TestScopedKeys_Resume(t *testing.T) {
 			require.NotNil(t, resume(all, true, false).GetReset_(), "a scoped state is not continued without a scope")
 			require.Len(t, resume(all, false, false).GetSnapshot().GetRecords(), 4, "nor is that of a released SDK")
 
-			c.putFlag("mine", "red", "")
-			c.putFlag(secretFlagKey, "red", "")
+			c.putFlagOwnedBy("mine", "red", "")
+			c.putFlagOwnedBy(secretFlagKey, "red", "")
 			synctest.Wait()
 			d := resume(red, true, true).GetDifference()
 			require.Len(t, d.GetUpserts(), 2)
 			require.Equal(t, "base", d.GetRemovals()[0].GetKey())
 
-			c.putFlag(secretFlagKey, "blue", "")
-			c.putFlag("mine", "red", `,"prerequisites":[{"flag":"base","variants":["on"]}]`)
+			c.putFlagOwnedBy(secretFlagKey, "blue", "")
+			c.putFlagOwnedBy("mine", "red", `,"prerequisites":[{"flag":"base","variants":["on"]}]`)
 			synctest.Wait()
 		}
 	})
@@ -468,7 +468,7 @@ func TestScopedKeys_Resume(t *testing.T) {
 func TestScopedKeys_ShareFeedsAndConfirmDelivery(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
-		c, red := newTeamCluster(t, dir)
+		c, red := newClusterWithRedAndBlueFlags(t, dir)
 		admin := c.node.CreateToken(t, "admin", model.Grant{Role: model.RoleAdmin})
 		waitForStreamsToCatchUp()
 		before := c.server.Feeds()
@@ -481,7 +481,7 @@ func TestScopedKeys_ShareFeedsAndConfirmDelivery(t *testing.T) {
 		for name, write := range map[string]func() fsm.Receipt{
 			"in scope":     func() fsm.Receipt { return c.node.Write(t, fsm.Kill{Scope: apitest.DevScope, Key: "base"}) },
 			"out of scope": func() fsm.Receipt { return c.node.Write(t, fsm.Kill{Scope: apitest.DevScope, Key: secretFlagKey}) },
-			"owner":        func() fsm.Receipt { return c.putFlag(secretFlagKey, "green", "") },
+			"owner":        func() fsm.Receipt { return c.putFlagOwnedBy(secretFlagKey, "green", "") },
 		} {
 			receipt := write()
 			got := c.sendRequest("POST", "node/hoist.v1.DeliveryService/Wait",
@@ -519,7 +519,7 @@ func (allTrueProvider) Trouble() string { return "" }
 func TestScopedKeys_EdgeWithoutOwnersOrWithOtherSources(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
-		c, red := newTeamCluster(t, dir)
+		c, red := newClusterWithRedAndBlueFlags(t, dir)
 		all, byKey :=
 			c.createScopedToken("all", apitest.ServerGrant()), c.createScopedToken("bykey", apitest.ServerGrant(), "key:mine", "key:ext.a")
 		waitForStreamsToCatchUp()
@@ -528,7 +528,7 @@ func TestScopedKeys_EdgeWithoutOwnersOrWithOtherSources(t *testing.T) {
 		}
 		// A server token gets no owners, like an edge whose upstream is of an earlier release.
 		c.stop("edge")
-		c.putFlag("mine", "blue", `,"prerequisites":[{"flag":"base","variants":["on"]}]`)
+		c.putFlagOwnedBy("mine", "blue", `,"prerequisites":[{"flag":"base","variants":["on"]}]`)
 		c.startEdge("edge", "node", all, source.NewFederatedSources(map[string]*source.FederatedSource{
 			"ext.*": {Name: "other", Provider: allTrueProvider{"ext.a", "ext.b"}},
 		}))
@@ -568,7 +568,7 @@ func (er exposureRecorder) Record(_ context.Context, _ model.Scope, r *hoistv1.R
 func TestScopedKeys_ReportNothingForOtherFlags(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
-		c, red := newTeamCluster(t, dir)
+		c, red := newClusterWithRedAndBlueFlags(t, dir)
 		log := exposureRecorder{make(chan string, 2)}
 		server, err := transport.NewCore(transport.Config{Store: c.node.Store, Node: c.node, Events: log})
 		require.NoError(t, err)

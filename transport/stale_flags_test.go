@@ -79,7 +79,7 @@ func TestStale_ReportsUncertaintyOnlyForFlagsThatReaderReceives(t *testing.T) {
 }
 
 func TestStale_ReviewsFlagUntilPeriodAfterUnkill(t *testing.T) {
-	withFleet(t, func(t *testing.T, f *fleet) {
+	withFleetServingCheckout(t, func(t *testing.T, f *fleet) {
 		const day = 24 * time.Hour
 		f.node.PutFlagJSON(t, flagServingOff("switch", ""))
 		f.node.Write(t, fsm.Kill{Scope: apitest.DevScope, Key: "switch"})
@@ -88,7 +88,7 @@ func TestStale_ReviewsFlagUntilPeriodAfterUnkill(t *testing.T) {
 		time.Sleep(10 * day)
 		f.startServerWithConfig("a", nil)
 		for days, want := range map[int32]string{20: "review", 5: "constant"} {
-			got, err := f.flagService().Stale(t.Context(), &hoistv1.StaleRequest{Days: days})
+			got, err := f.flagServiceOfServerA().Stale(t.Context(), &hoistv1.StaleRequest{Days: days})
 			require.NoError(t, err)
 			verdicts := map[string]string{}
 			for _, v := range got.GetFlags() {
@@ -100,7 +100,7 @@ func TestStale_ReviewsFlagUntilPeriodAfterUnkill(t *testing.T) {
 }
 
 func TestWarnings_LargePruneSeesLatestEvaluations(t *testing.T) {
-	withFleet(t, func(t *testing.T, f *fleet) {
+	withFleetServingCheckout(t, func(t *testing.T, f *fleet) {
 		f.startServerWithConfig("a", nil)
 		batch := fsm.Batch{Scope: apitest.DevScope}
 		for i := range 1001 {

@@ -244,8 +244,8 @@ func (s *testStream) takeReceived() (string, error) {
 	return string(s.body), s.err
 }
 
-// requireDelivery checks that a change reaches the stream without any time passing.
-func (f *streamFixture) requireDelivery(s *testStream) {
+// publishAndRequireDelivery checks that a change reaches the stream without any time passing.
+func (f *streamFixture) publishAndRequireDelivery(s *testStream) {
 	f.t.Helper()
 	_, _ = s.takeReceived()
 	f.publishChange()
@@ -254,24 +254,24 @@ func (f *streamFixture) requireDelivery(s *testStream) {
 	require.NotEmpty(f.t, body)
 }
 
-// requireStalledStreamIsClosed stalls one of two streams. The other one must get every change on time.
-func (f *streamFixture) requireStalledStreamIsClosed(stall func(*testStream)) {
+// testClosingOfStalledStream stalls one of two streams. The other one must get every change on time.
+func (f *streamFixture) testClosingOfStalledStream(stall func(*testStream)) {
 	stalled, healthy := f.openStream("stalled"), f.openStream("healthy")
 	stall(stalled)
 	for range 80 {
-		f.requireDelivery(healthy)
+		f.publishAndRequireDelivery(healthy)
 	}
 	require.Equal(f.t, 2, f.openStreamCount())
 	time.Sleep(16 * time.Second) // 10 s for the write, and 5 s for closing a TLS connection
 	require.Equal(f.t, 1, f.openStreamCount())
-	f.requireDelivery(healthy)
+	f.publishAndRequireDelivery(healthy)
 }
 
 var streamScenarios = map[string]func(*testing.T, *streamFixture){
 	"an idle stream stays open": func(t *testing.T, r *streamFixture) {
 		s := r.openStream("idle")
 		time.Sleep(time.Minute)
-		r.requireDelivery(s)
+		r.publishAndRequireDelivery(s)
 	},
 	"shutdown": func(t *testing.T, r *streamFixture) {
 		s, began := r.openStream("leaving"), time.Now()
@@ -313,7 +313,7 @@ var streamScenarios = map[string]func(*testing.T, *streamFixture){
 		if strings.HasPrefix(r.kind.contentType, "application/connect") {
 			require.Contains(t, body, `"unauthenticated"`)
 		}
-		r.requireDelivery(kept)
+		r.publishAndRequireDelivery(kept)
 	},
 	"revocation of a subscriber that never catches up": func(t *testing.T, r *streamFixture) {
 		r.openStream("revoked").pause.Store(int64(100 * time.Millisecond))
@@ -332,10 +332,10 @@ var streamScenarios = map[string]func(*testing.T, *streamFixture){
 		require.Zero(t, r.openStreamCount())
 	},
 	"the connection is not read": func(_ *testing.T, r *streamFixture) {
-		r.requireStalledStreamIsClosed(func(s *testStream) { s.frozen.Store(true) })
+		r.testClosingOfStalledStream(func(s *testStream) { s.frozen.Store(true) })
 	},
 	"the body is not read": func(_ *testing.T, r *streamFixture) {
-		r.requireStalledStreamIsClosed(func(s *testStream) { s.pause.Store(int64(time.Hour)) })
+		r.testClosingOfStalledStream(func(s *testStream) { s.pause.Store(int64(time.Hour)) })
 	},
 	"the client leaves": func(t *testing.T, r *streamFixture) {
 		s, viewer, token := r.openStream("leaver"), r.newStreamClient(), r.node.CreateToken(t, "viewer", model.Grant{Role: model.RoleAdmin})

@@ -163,7 +163,7 @@ func (m *memoryNetwork) startEdgeWithAuth(t *testing.T, name, dir, token string,
 	return func() { out(); require.NoError(t, replica.Close()); require.NoError(t, keyring.Close()) }
 }
 
-func (m *memoryNetwork) evaluationStatus(t *testing.T, host, token string) int {
+func (m *memoryNetwork) bannerEvaluationStatus(t *testing.T, host, token string) int {
 	t.Helper()
 	req, err := http.NewRequestWithContext(context.Background(), "POST", "http://"+host+"/ofrep/v1/evaluate/flags/banner",
 		strings.NewReader(apitest.OFREPRequestBody))
@@ -193,34 +193,39 @@ func TestEdge_AuthenticatesWithUpstreamTokens(t *testing.T) {
 		last := s.startEdgeWithAuth(t, "last", dir, edg, "http://edge")
 		time.Sleep(time.Minute)
 		for _, host := range []string{"node", "edge", "last"} {
-			require.Equal(t, 200, s.evaluationStatus(t, host, srv), host)
-			require.Equal(t, 401, s.evaluationStatus(t, host, apitest.TokenCredential(model.TokenServer, "eve")), host)
-			require.Equal(t, 403, s.evaluationStatus(t, host, edg), host)
+			require.Equal(t, 200, s.bannerEvaluationStatus(t, host, srv), host)
+			require.Equal(t, 401, s.bannerEvaluationStatus(t, host, apitest.TokenCredential(model.TokenServer, "eve")), host)
+			require.Equal(t, 403, s.bannerEvaluationStatus(t, host, edg), host)
 		}
-		require.Equal(t, 401, s.evaluationStatus(t, "edge", elsewhere), "an edge knows no tokens of an environment that it does not follow")
+		require.Equal(
+			t,
+			401,
+			s.bannerEvaluationStatus(t, "edge", elsewhere),
+			"an edge knows no tokens of an environment that it does not follow",
+		)
 		late := n.CreateToken(t, "late", apitest.ServerGrant())
 		time.Sleep(5 * time.Second)
-		require.Equal(t, 200, s.evaluationStatus(t, "last", late), "a new token reaches the last edge")
+		require.Equal(t, 200, s.bannerEvaluationStatus(t, "last", late), "a new token reaches the last edge")
 		n.RevokeToken(t, "late")
 		time.Sleep(5 * time.Second)
-		require.Equal(t, 401, s.evaluationStatus(t, "edge", late))
-		require.Equal(t, 401, s.evaluationStatus(t, "last", late))
+		require.Equal(t, 401, s.bannerEvaluationStatus(t, "edge", late))
+		require.Equal(t, 401, s.bannerEvaluationStatus(t, "last", late))
 
 		out()
 		s.httpClient.CloseIdleConnections()
 		time.Sleep(time.Hour)
-		require.Equal(t, 200, s.evaluationStatus(t, "edge", srv), "its upstream is gone, its clients are not")
+		require.Equal(t, 200, s.bannerEvaluationStatus(t, "edge", srv), "its upstream is gone, its clients are not")
 		leave()
 		leave = s.startEdgeWithAuth(t, "edge", dir, edg, "http://node")
-		require.Equal(t, 200, s.evaluationStatus(t, "edge", srv), "nor after a restart")
-		require.Equal(t, 401, s.evaluationStatus(t, "edge", late))
+		require.Equal(t, 200, s.bannerEvaluationStatus(t, "edge", srv), "nor after a restart")
+		require.Equal(t, 401, s.bannerEvaluationStatus(t, "edge", late))
 		leave()
 		file := filepath.Join(dir, "edge.tokens")
 		kept, err := os.ReadFile(file)
 		require.NoError(t, err)
 		require.NoError(t, os.WriteFile(file, bytes.Replace(kept, []byte("dev"), []byte("dew"), 1), 0o600))
 		leave = s.startEdgeWithAuth(t, "edge", dir, edg, "http://node")
-		require.Equal(t, 503, s.evaluationStatus(t, "edge", srv), "no token in a damaged file is accepted")
+		require.Equal(t, 503, s.bannerEvaluationStatus(t, "edge", srv), "no token in a damaged file is accepted")
 		leave()
 		last()
 		s.httpClient.CloseIdleConnections()
@@ -242,18 +247,18 @@ func TestEdge_LaggingUpstreamDoesNotRestoreRevokedToken(t *testing.T) {
 		leave := s.startEdgeWithAuth(t, "edge", dir, edg, "http://node", "http://behind")
 		last := s.startEdgeWithAuth(t, "last", dir, edg, "http://edge", "http://behind")
 		time.Sleep(time.Minute)
-		require.Equal(t, 200, s.evaluationStatus(t, "last", srv))
+		require.Equal(t, 200, s.bannerEvaluationStatus(t, "last", srv))
 		n.RevokeToken(t, "srv")
 		time.Sleep(5 * time.Second)
 		outBehind := open("behind", behind)
 		out()
 		s.httpClient.CloseIdleConnections()
 		time.Sleep(time.Minute)
-		first := s.evaluationStatus(t, "edge", srv)
+		first := s.bannerEvaluationStatus(t, "edge", srv)
 		leave()
 		s.httpClient.CloseIdleConnections()
 		time.Sleep(time.Minute)
-		second := s.evaluationStatus(t, "last", srv)
+		second := s.bannerEvaluationStatus(t, "last", srv)
 		last()
 		outBehind()
 		s.httpClient.CloseIdleConnections()
@@ -276,11 +281,11 @@ func TestEdge_LeavesPartitionedUpstreamToLearnRevocation(t *testing.T) {
 		outCut := open("cut", cut)
 		leave := s.startEdgeWithAuth(t, "edge", dir, edg, "http://cut", "http://node")
 		time.Sleep(time.Minute)
-		before := s.evaluationStatus(t, "edge", srv)
+		before := s.bannerEvaluationStatus(t, "edge", srv)
 		n.RevokeToken(t, "srv")
 		out := open("node", n)
 		time.Sleep(time.Minute)
-		after := s.evaluationStatus(t, "edge", srv)
+		after := s.bannerEvaluationStatus(t, "edge", srv)
 		leave()
 		out()
 		outCut()
@@ -297,7 +302,11 @@ func TestEdge_ReturnsRetryableErrorBeforeFirstTokens(t *testing.T) {
 		s := newMemoryNetwork()
 		leave := s.startEdgeWithAuth(t, "edge", dir, apitest.TokenCredential(model.TokenEdge, "edge"), "http://node")
 		known, mistyped :=
-			s.evaluationStatus(t, "edge", apitest.TokenCredential(model.TokenServer, "srv")), s.evaluationStatus(t, "edge", "hst_srv")
+			s.bannerEvaluationStatus(
+				t,
+				"edge",
+				apitest.TokenCredential(model.TokenServer, "srv"),
+			), s.bannerEvaluationStatus(t, "edge", "hst_srv")
 		leave()
 		s.httpClient.CloseIdleConnections()
 		require.Equal(t, 503, known)
@@ -362,11 +371,11 @@ func TestEdge_KeepsServingAfterOwnTokenIsRevoked(t *testing.T) {
 		srv := n.CreateToken(t, "srv", apitest.ServerGrant())
 		leave := s.startEdgeWithAuth(t, "edge", dir, edg, "http://node")
 		time.Sleep(time.Second)
-		require.Equal(t, 200, s.evaluationStatus(t, "edge", srv))
+		require.Equal(t, 200, s.bannerEvaluationStatus(t, "edge", srv))
 		n.RevokeToken(t, "edge")
 		n.Write(t, fsm.SetEnabled{Scope: apitest.DevScope, Key: "banner"})
 		time.Sleep(time.Minute)
-		require.Equal(t, 200, s.evaluationStatus(t, "edge", srv))
+		require.Equal(t, 200, s.bannerEvaluationStatus(t, "edge", srv))
 		res, err := s.httpClient.Get("http://edge/readyz?verbose")
 		require.NoError(t, err)
 		body, err := io.ReadAll(res.Body)

@@ -18,8 +18,8 @@ import (
 	"github.com/hoistflags/hoist/transport/internal/apitest"
 )
 
-// nodeWithTrigger returns a node with the flag checkout in dev, and the secret of a trigger that kills it.
-func nodeWithTrigger(t *testing.T) (*apitest.Node, string) {
+// nodeWithCheckoutKillTrigger returns a node with the flag checkout in dev, and the secret of a trigger that kills it.
+func nodeWithCheckoutKillTrigger(t *testing.T) (*apitest.Node, string) {
 	n := apitest.NewNodeAtNewestVersion(t)
 	n.PutFlagJSON(t, apitest.CheckoutFlagJSON)
 	return n, n.CreateToken(t, "alarm", model.Grant{
@@ -27,7 +27,7 @@ func nodeWithTrigger(t *testing.T) (*apitest.Node, string) {
 	})
 }
 
-func alertmanagerBody(status string, count int) string {
+func alertmanagerBodyWithNAlerts(status string, count int) string {
 	var list []string
 	for i := range count {
 		list = append(list, fmt.Sprintf(
@@ -43,7 +43,7 @@ func TestTrigger_FiresOnceOverRESTAndConnect(t *testing.T) {
 	}
 	for name, configure := range configurations {
 		t.Run(name, func(t *testing.T) {
-			n, secret := nodeWithTrigger(t)
+			n, secret := nodeWithCheckoutKillTrigger(t)
 			web, _ := apitest.StartServer(t, n, configure)
 			url := web.URL + "/api/v1/trigger"
 			expect := func(a apitest.Response, result string, killed bool) {
@@ -51,7 +51,7 @@ func TestTrigger_FiresOnceOverRESTAndConnect(t *testing.T) {
 				require.Equal(t, result, apitest.JSONField(t, a.Body, "result"), a.Body)
 				require.Equal(t, killed, n.Write(t, fsm.Unkill{Scope: apitest.DevScope, Key: "checkout"}).Changed)
 			}
-			one, storm := alertmanagerBody("firing", 1), alertmanagerBody("firing", 2000)
+			one, storm := alertmanagerBodyWithNAlerts("firing", 1), alertmanagerBodyWithNAlerts("firing", 2000)
 			apitest.RequireHTTPError(t, apitest.Post(t, url, one), http.StatusUnauthorized, "AUTH_REQUIRED")
 			require.Equal(t, http.StatusMethodNotAllowed, apitest.Do(t, http.MethodGet, url+"?token="+secret, "").Status)
 			require.Equal(t, http.StatusBadRequest, apitest.Post(t, url+"?token="+secret, one, "Hoist-Change", "later").Status)
@@ -59,7 +59,7 @@ func TestTrigger_FiresOnceOverRESTAndConnect(t *testing.T) {
 			require.Equal(t, http.StatusForbidden,
 				apitest.Post(t, url, one, apitest.BearerHeader(n.CreateToken(t, "admin", model.Grant{Role: model.RoleAdmin}))...).Status)
 			expect(apitest.Post(t, url+"?dryRun=true&token="+secret, one), "fired", false)
-			expect(apitest.Post(t, url+"?token="+secret, alertmanagerBody("resolved", 1)), "resolved", false)
+			expect(apitest.Post(t, url+"?token="+secret, alertmanagerBodyWithNAlerts("resolved", 1)), "resolved", false)
 			expect(apitest.Post(t, url, one, apitest.BearerHeader(secret)...), "fired", true)
 			expect(apitest.Post(t, web.URL+"/hoist.v1.TokenService/Fire", fmt.Sprintf(`{"payload":%q}`, one),
 				apitest.BearerHeader(secret)...), "duplicate", false)
@@ -84,12 +84,12 @@ func TestTrigger_IncompleteNotificationFiresOrFails(t *testing.T) {
 			"16 MiB", http.StatusRequestEntityTooLarge},
 	} {
 		t.Run(name, func(t *testing.T) {
-			n, secret := nodeWithTrigger(t)
+			n, secret := nodeWithCheckoutKillTrigger(t)
 			log := &syncBuffer{}
 			web, _ := apitest.StartServer(t, n, func(c *transport.Config) { c.Logger = slog.New(slog.NewTextHandler(log, nil)) })
 			notify := func(status string) apitest.Response {
 				return apitest.Post(t, web.URL+"/api/v1/trigger?token="+secret,
-					strings.TrimSuffix(alertmanagerBody(status, 1), "]}")+c.suffix)
+					strings.TrimSuffix(alertmanagerBodyWithNAlerts(status, 1), "]}")+c.suffix)
 			}
 			fired := notify("firing")
 			require.Contains(t, fired.Header.Get("Hoist-Warning"), c.remedy, fired.Body)
@@ -110,7 +110,7 @@ func TestTrigger_IncompleteNotificationFiresOrFails(t *testing.T) {
 }
 
 func TestTrigger_IgnoresGrafanaNoDataAndNormalizesNames(t *testing.T) {
-	n, secret := nodeWithTrigger(t)
+	n, secret := nodeWithCheckoutKillTrigger(t)
 	web, _ := apitest.StartServer(t, n)
 	url := web.URL + "/api/v1/trigger?token=" + secret
 	a := apitest.Post(t, url,
@@ -124,7 +124,7 @@ func TestTrigger_IgnoresGrafanaNoDataAndNormalizesNames(t *testing.T) {
 
 // Tries the token on every procedure and route that needs one, and on the protocols that authenticate requests themselves.
 func TestTrigger_PermitsNothingElse(t *testing.T) {
-	n, secret := nodeWithTrigger(t)
+	n, secret := nodeWithCheckoutKillTrigger(t)
 	web, server := apitest.StartServer(t, n, apitest.WithAuth)
 	index, procedures := n.Store.State().Index(), mountedProcedures(server)
 	patterns := server.Verbs()
@@ -170,7 +170,7 @@ func (b *syncBuffer) Write(p []byte) (int, error) {
 }
 
 func TestTrigger_SecretIsNeverRecorded(t *testing.T) {
-	n, secret := nodeWithTrigger(t)
+	n, secret := nodeWithCheckoutKillTrigger(t)
 	log := &syncBuffer{}
 	web, _ := apitest.StartServer(t, n, apitest.WithAuth, func(c *transport.Config) {
 		c.Logger = slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelDebug}))

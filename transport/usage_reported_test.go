@@ -20,8 +20,8 @@ import (
 	"github.com/hoistflags/hoist/transport/internal/apitest"
 )
 
-// unevaluatedFlagKeys returns the flags of dev that the stale report lists as not evaluated for the given number of days.
-func unevaluatedFlagKeys(n *apitest.Node, days int) (keys []string) {
+// flagsUnevaluatedForDays returns the flags of dev that the stale report lists as not evaluated for the given number of days.
+func flagsUnevaluatedForDays(n *apitest.Node, days int) (keys []string) {
 	state := n.Store.State()
 	env, _ := state.Environment(apitest.DevScope.Tenant, apitest.DevScope.Environment)
 	for _, f := range env.Stale(max(state.Now(), time.Now().UnixMilli()), days) {
@@ -58,7 +58,7 @@ func TestUsage_IncludesEdgeAndSDKEvaluations(t *testing.T) {
 			n.PutFlagJSON(t, apitest.BoolFlagServing(key, "on"))
 		}
 		time.Sleep(50 * time.Hour) // skip ahead before any stream is open, since heartbeats would make this slow
-		require.Len(t, unevaluatedFlagKeys(n, 1), 5)
+		require.Len(t, flagsUnevaluatedForDays(n, 1), 5)
 		s := newMemoryNetwork()
 		server, err := transport.NewCore(transport.Config{Store: n.Store, Node: n, NoAuth: true})
 		require.NoError(t, err)
@@ -83,7 +83,7 @@ func TestUsage_IncludesEdgeAndSDKEvaluations(t *testing.T) {
 		}
 		time.Sleep(20 * time.Minute)
 		synctest.Wait()
-		require.Equal(t, []string{"by-nobody"}, unevaluatedFlagKeys(n, 1))
+		require.Equal(t, []string{"by-nobody"}, flagsUnevaluatedForDays(n, 1))
 		env, _ := n.Store.State().Environment(apitest.DevScope.Tenant, apitest.DevScope.Environment)
 		_, whole := env.ReadWhole()
 		require.False(t, whole, "who reports does not read the whole")
@@ -91,7 +91,7 @@ func TestUsage_IncludesEdgeAndSDKEvaluations(t *testing.T) {
 		far.Snapshot() // the caller can read any flag from a snapshot
 		time.Sleep(20 * time.Minute)
 		synctest.Wait()
-		require.Empty(t, unevaluatedFlagKeys(n, 1), "now nobody knows")
+		require.Empty(t, flagsUnevaluatedForDays(n, 1), "now nobody knows")
 		require.NoError(t, errors.Join(near.Close(), far.Close()))
 		leaveSecond()
 		leaveFirst()

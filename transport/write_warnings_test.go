@@ -66,7 +66,7 @@ func (f *fleet) evaluateAsApplication(application, server, flag, context string)
 		`{"context":`+context+`}`, "Hoist-Application", application)
 }
 
-func (f *fleet) flagService() hoistv1connect.FlagServiceClient {
+func (f *fleet) flagServiceOfServerA() hoistv1connect.FlagServiceClient {
 	return hoistv1connect.NewFlagServiceClient(f.network.httpClient, "http://a")
 }
 
@@ -77,7 +77,7 @@ func (f *fleet) putFlagAndGetWarnings(definition string) []string {
 	require.NoError(f.t, err)
 	var warnings [2][]string
 	for i, dryRun := range []bool{true, false} {
-		done, err := f.flagService().Put(f.t.Context(), &hoistv1.PutFlagRequest{
+		done, err := f.flagServiceOfServerA().Put(f.t.Context(), &hoistv1.PutFlagRequest{
 			Flag: wire.EncodeFlag(flag), Write: &hoistv1.WriteOptions{DryRun: dryRun},
 		})
 		require.NoError(f.t, err)
@@ -101,11 +101,11 @@ func TestWarnings_RemovingFlagInUse(t *testing.T) {
 	const inUse = `in use: flag checkout is evaluated by "shop" (2 evaluations in 24h`
 	for name, write := range map[string]func(f *fleet, o *hoistv1.WriteOptions) (*hoistv1.Receipt, error){
 		"delete": func(f *fleet, o *hoistv1.WriteOptions) (*hoistv1.Receipt, error) {
-			done, err := f.flagService().Delete(f.t.Context(), &hoistv1.DeleteFlagRequest{Key: "checkout", Write: o})
+			done, err := f.flagServiceOfServerA().Delete(f.t.Context(), &hoistv1.DeleteFlagRequest{Key: "checkout", Write: o})
 			return done.GetReceipt(), err
 		},
 		"archive": func(f *fleet, o *hoistv1.WriteOptions) (*hoistv1.Receipt, error) {
-			done, err := f.flagService().SetArchived(f.t.Context(), &hoistv1.SetArchivedRequest{Key: "checkout", Archived: true, Write: o})
+			done, err := f.flagServiceOfServerA().SetArchived(f.t.Context(), &hoistv1.SetArchivedRequest{Key: "checkout", Archived: true, Write: o})
 			return done.GetReceipt(), err
 		},
 		"prune": func(f *fleet, o *hoistv1.WriteOptions) (*hoistv1.Receipt, error) {
@@ -115,7 +115,7 @@ func TestWarnings_RemovingFlagInUse(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			withFleet(t, func(t *testing.T, f *fleet) {
+			withFleetServingCheckout(t, func(t *testing.T, f *fleet) {
 				f.startServerWithConfig("a", nil)
 				f.startServerWithConfig("b", nil)
 				f.node.PutFlagJSON(t, flagServingOff("unused", ""))
@@ -149,7 +149,7 @@ func TestWarnings_RemovingFlagInUse(t *testing.T) {
 }
 
 func TestWarnings_PromotionThatArchivesFlagInUse(t *testing.T) {
-	withFleet(t, func(t *testing.T, f *fleet) {
+	withFleetServingCheckout(t, func(t *testing.T, f *fleet) {
 		f.startServerWithConfig("a", nil)
 		staging := model.Scope{Tenant: fsm.DefaultTenant, Environment: "staging"}
 		old, err := evaluator.DecodeFlag([]byte(flagServingOff("old", "")))
@@ -175,10 +175,10 @@ func TestWarnings_PromotionThatArchivesFlagInUse(t *testing.T) {
 }
 
 func TestWarnings_UnusedFlagWithBulkReader(t *testing.T) {
-	withFleet(t, func(t *testing.T, f *fleet) {
+	withFleetServingCheckout(t, func(t *testing.T, f *fleet) {
 		f.startServerWithConfig("a", nil)
 		remove := func() []string {
-			done, err := f.flagService().Delete(t.Context(),
+			done, err := f.flagServiceOfServerA().Delete(t.Context(),
 				&hoistv1.DeleteFlagRequest{Key: "checkout", Write: &hoistv1.WriteOptions{DryRun: true}})
 			require.NoError(t, err)
 			return withoutPartialDataWarning(done.GetReceipt().GetWarnings())
@@ -192,7 +192,7 @@ func TestWarnings_UnusedFlagWithBulkReader(t *testing.T) {
 }
 
 func TestWarnings_Attributes(t *testing.T) {
-	withFleet(t, func(t *testing.T, f *fleet) {
+	withFleetServingCheckout(t, func(t *testing.T, f *fleet) {
 		f.startServerWithConfig("a", nil)
 		f.startServerWithConfig("b", nil)
 		const typo = `{"attribute":"contry","operator":"in","values":["DE"]}`
@@ -231,7 +231,7 @@ func TestWarnings_Attributes(t *testing.T) {
 		f.node.Write(t, fsm.Kill{Scope: apitest.DevScope, Key: "old"})
 		edited := flagServingOff("old", ruleServingOnIf(`{"attribute":"plan","operator":"exists"}`)+`,"clientVisible":true`)
 		require.Contains(t, f.putFlagAndGetWarnings(edited)[0], `reads "plan"`, "a kill hides the rule")
-		unkilled, err := f.flagService().Unkill(t.Context(), &hoistv1.UnkillRequest{Key: "old"})
+		unkilled, err := f.flagServiceOfServerA().Unkill(t.Context(), &hoistv1.UnkillRequest{Key: "old"})
 		require.NoError(t, err)
 		require.Empty(t, unkilled.GetReceipt().GetWarnings())
 
@@ -248,7 +248,7 @@ func TestWarnings_Attributes(t *testing.T) {
 }
 
 func TestWarnings_UnreadableForConnectedClients(t *testing.T) {
-	withFleet(t, func(t *testing.T, f *fleet) {
+	withFleetServingCheckout(t, func(t *testing.T, f *fleet) {
 		f.startServerWithConfig("a", nil)
 		f.startServerWithConfig("b", nil)
 		const modulo = `{"attribute":"n","operator":"modulo","values":[2,0]}`
@@ -305,18 +305,18 @@ func (m hangingMember) QueryServers(ctx context.Context, topic string, request [
 }
 
 func TestWarnings_HangingServerDelaysWritesOnlyBriefly(t *testing.T) {
-	withFleet(t, func(t *testing.T, f *fleet) {
+	withFleetServingCheckout(t, func(t *testing.T, f *fleet) {
 		var queries atomic.Int32
 		f.startServerWithConfig("a", func(c *transport.Config) { c.Peers = hangingMember{fleetMember{f, "a"}, &queries} })
 		put := func(definition string) {
 			flag, err := evaluator.DecodeFlag([]byte(definition))
 			require.NoError(t, err)
-			_, err = f.flagService().Put(t.Context(), &hoistv1.PutFlagRequest{Flag: wire.EncodeFlag(flag)})
+			_, err = f.flagServiceOfServerA().Put(t.Context(), &hoistv1.PutFlagRequest{Flag: wire.EncodeFlag(flag)})
 			require.NoError(t, err)
 		}
 		begun := time.Now()
 		put(flagServingOff("plain", ""))
-		_, err := f.flagService().Kill(t.Context(), &hoistv1.KillRequest{Key: "checkout"})
+		_, err := f.flagServiceOfServerA().Kill(t.Context(), &hoistv1.KillRequest{Key: "checkout"})
 		require.NoError(t, err)
 		require.Zero(t, queries.Load())
 
@@ -325,7 +325,7 @@ func TestWarnings_HangingServerDelaysWritesOnlyBriefly(t *testing.T) {
 		}
 		require.Equal(t, 300*time.Millisecond, time.Since(begun), "only the first write waits")
 
-		done, err := f.flagService().Delete(t.Context(), &hoistv1.DeleteFlagRequest{Key: "plain"})
+		done, err := f.flagServiceOfServerA().Delete(t.Context(), &hoistv1.DeleteFlagRequest{Key: "plain"})
 		require.NoError(t, err)
 		require.Len(t, done.GetReceipt().GetWarnings(), 1)
 		require.Regexp(t, "^partial data: usage is unknown for plain: .*server b", done.GetReceipt().GetWarnings()[0])
@@ -334,7 +334,7 @@ func TestWarnings_HangingServerDelaysWritesOnlyBriefly(t *testing.T) {
 }
 
 func TestWarnings_UnreadableRingOfLaterStep(t *testing.T) {
-	withFleet(t, func(t *testing.T, f *fleet) {
+	withFleetServingCheckout(t, func(t *testing.T, f *fleet) {
 		f.startServerWithConfig("a", nil)
 		even, err := evaluator.DecodeSegment(
 			[]byte(`{"key":"even","rules":[{"if":[{"attribute":"n","operator":"modulo","values":[2,0]}]}]}`))

@@ -17,9 +17,10 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-// startWithApplyHook starts a cluster, makes the leader write, and calls do as soon as the leader has applied the write, just before it
+// startNodesAndWriteWithApplyHook starts a cluster, makes the leader write, and calls do as soon as the leader has applied the write, just
+// before it
 // announces the commit to its followers.
-func startWithApplyHook(
+func startNodesAndWriteWithApplyHook(
 	t *testing.T, nodes int, do func(c *clustertest.Cluster, leader *clustertest.Member),
 ) (*clustertest.Cluster, *clustertest.Member) {
 	var c *clustertest.Cluster
@@ -47,7 +48,7 @@ func isLeader(m *clustertest.Member) bool {
 
 func TestLeader_StepsDownSoonAfterPartition(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, leader := startWithApplyHook(t, 3, (*clustertest.Cluster).Isolate)
+		c, leader := startNodesAndWriteWithApplyHook(t, 3, (*clustertest.Cluster).Isolate)
 		start := time.Now()
 		c.Wait("the end of its term", 10*time.Second, func() bool { return !isLeader(leader) })
 		require.Less(t, time.Since(start), 300*time.Millisecond)
@@ -59,7 +60,7 @@ func TestLeader_EstablishesTermWhileMemberIsPartitioned(t *testing.T) {
 	for round := range 4 {
 		t.Run(fmt.Sprint(round), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c, leader := startWithApplyHook(t, 3, func(c *clustertest.Cluster, leader *clustertest.Member) {
+				c, leader := startNodesAndWriteWithApplyHook(t, 3, func(c *clustertest.Cluster, leader *clustertest.Member) {
 					c.Isolate(otherMembers(c, leader)[round%2])
 				})
 				start := time.Now()
@@ -77,7 +78,7 @@ func TestLeader_EstablishesTermWhileMemberIsPartitioned(t *testing.T) {
 // A leader that is about to be deposed still reports the configuration that it could not commit.
 func TestRemove_UncommittedRemovalKeepsServer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, leader := startWithApplyHook(t, 5, func(c *clustertest.Cluster, leader *clustertest.Member) {
+		c, leader := startNodesAndWriteWithApplyHook(t, 5, func(c *clustertest.Cluster, leader *clustertest.Member) {
 			var majority []string
 			for _, m := range otherMembers(c, leader)[1:] {
 				majority = append(majority, m.Name)
@@ -91,7 +92,7 @@ func TestRemove_UncommittedRemovalKeepsServer(t *testing.T) {
 		c.Network.Heal()
 		time.Sleep(10 * time.Second)
 		require.Empty(t, kept.Node().Fatal())
-		require.Equal(t, "voter", reportedRole(kept, c.WaitLeader()))
+		require.Equal(t, "voter", roleOfMemberSeenBy(kept, c.WaitLeader()))
 	})
 }
 
@@ -146,15 +147,15 @@ func TestPropose_RejectedRetryReportsUnknownOutcome(t *testing.T) {
 // A leader with a slow disk does not notice that its term has ended, and delayed responses make it appear to have a quorum.
 func TestReadIndex_IgnoresDelayedResponses(t *testing.T) {
 	for range 20 { // elections take a random time
-		if readWithDelayedResponses(t) {
+		if testReadOnDeposedLeader(t) {
 			return
 		}
 	}
 	t.Fatal("no election was quick enough: the scenario proves nothing")
 }
 
-// readWithDelayedResponses reads on a deposed leader that still holds its lease, and reports whether that overlap occurred.
-func readWithDelayedResponses(t *testing.T) (overlapped bool) {
+// testReadOnDeposedLeader reads on a deposed leader that still holds its lease, and reports whether that overlap occurred.
+func testReadOnDeposedLeader(t *testing.T) (overlapped bool) {
 	synctest.Test(t, func(t *testing.T) {
 		var armed atomic.Pointer[clustertest.Member]
 		c := clustertest.Start(t, clustertest.Options{
@@ -200,7 +201,7 @@ func TestReadIndex_IgnoresNonVoters(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{PromoteAfter: time.Hour, Logger: testLogger()})
 		leader := c.WaitLeader()
 		m := c.Join()
-		c.Wait("the newcomer listens", 10*time.Second, func() bool { return reportedRole(m, leader) == "non-voter" })
+		c.Wait("the newcomer listens", 10*time.Second, func() bool { return roleOfMemberSeenBy(m, leader) == "non-voter" })
 		c.WaitQuiet()
 		c.Network.Partition(c.Names(), []string{leader.Name, m.Name})
 		_, err := leader.Node().ReadIndex(contextWithTimeout(t, 5*time.Second))

@@ -17,8 +17,8 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-// reportedRole returns the role of member of, as reported by member by.
-func reportedRole(of, by *clustertest.Member) string {
+// roleOfMemberSeenBy returns the role of member of, as reported by member by.
+func roleOfMemberSeenBy(of, by *clustertest.Member) string {
 	for _, m := range by.Node().Status().Members {
 		if m.Name == of.Name && m.Role != "gossip-only" {
 			return m.Role
@@ -49,10 +49,10 @@ func TestJoin_PromotesNonVoterAfterCatchUp(t *testing.T) {
 		}
 		time.Sleep(20 * time.Second) // the log is compacted, so the new server needs a snapshot
 		m := c.Join()
-		c.Wait("the newcomer listens", 10*time.Second, func() bool { return reportedRole(m, leader) == "non-voter" })
+		c.Wait("the newcomer listens", 10*time.Second, func() bool { return roleOfMemberSeenBy(m, leader) == "non-voter" })
 		c.WaitQuiet()
 		require.Equal(t, "non-voter", m.Node().Status().Role)
-		c.Wait("the newcomer votes", 20*time.Second, func() bool { return reportedRole(m, leader) == "voter" })
+		c.Wait("the newcomer votes", 20*time.Second, func() bool { return roleOfMemberSeenBy(m, leader) == "voter" })
 		c.WaitQuiet()
 		require.Equal(t, leader.State().FullHash(), m.State().FullHash())
 		require.Equal(t, leader.Node().Status().ClusterID, m.Node().Status().ClusterID)
@@ -78,12 +78,12 @@ func TestJoin_RetriesAfterUncommittedAdmission(t *testing.T) {
 		c.WaitQuiet()
 		armed.Store(leader)
 		m := c.Join()
-		c.Wait("the newcomer to believe it", 10*time.Second, func() bool { return reportedRole(m, m) == "non-voter" })
+		c.Wait("the newcomer to believe it", 10*time.Second, func() bool { return roleOfMemberSeenBy(m, m) == "non-voter" })
 		time.Sleep(5 * time.Second)
 		require.NotEqual(t, leader, c.Leader())
-		require.Empty(t, reportedRole(m, c.Leader()))
+		require.Empty(t, roleOfMemberSeenBy(m, c.Leader()))
 		c.Network.Heal()
-		c.Wait("it votes", 30*time.Second, func() bool { return reportedRole(m, c.WaitLeader()) == "voter" })
+		c.Wait("it votes", 30*time.Second, func() bool { return roleOfMemberSeenBy(m, c.WaitLeader()) == "voter" })
 		require.Empty(t, m.Node().Fatal())
 		c.WaitQuiet()
 	})
@@ -101,7 +101,7 @@ func TestRemove_RejectsQuorumLossWithCounts(t *testing.T) {
 		require.Equal(t, model.KindInvalid, errorKind(err), "%v", err)
 		require.ErrorContains(t, err, "2 voters remain, their quorum is 2, and 1 of them are healthy")
 		require.NoError(t, rest[1].Node().Remove(t.Context(), rest[0].Name, false), "any server accepts the removal of the dead server")
-		require.Empty(t, reportedRole(rest[0], leader))
+		require.Empty(t, roleOfMemberSeenBy(rest[0], leader))
 	})
 }
 
@@ -148,7 +148,7 @@ func TestRemove_StoppedServerLearnsOfRemovalOnRestart(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		c.Restart(gone)
 		require.ErrorContains(t, waitForFatalError(t, gone), "was removed")
-		require.Empty(t, reportedRole(gone, leader))
+		require.Empty(t, roleOfMemberSeenBy(gone, leader))
 	})
 }
 
@@ -223,7 +223,7 @@ func TestMembership_HandlesSwappedAddresses(t *testing.T) {
 			return maps.Equal(want, named)
 		})
 		m := c.Join()
-		c.Wait("a newcomer votes", 30*time.Second, func() bool { return reportedRole(m, c.WaitLeader()) == "voter" })
+		c.Wait("a newcomer votes", 30*time.Second, func() bool { return roleOfMemberSeenBy(m, c.WaitLeader()) == "voter" })
 	})
 }
 
@@ -238,9 +238,9 @@ func TestJoin_DoesNotReplaceRunningServer(t *testing.T) {
 			require.NoError(t, c.TryStart(copied, 0, c.Seeds()))
 			time.Sleep(10 * time.Second)
 			require.Equal(t, leader, c.Leader())
-			require.NotEmpty(t, reportedRole(m, leader))
+			require.NotEmpty(t, roleOfMemberSeenBy(m, leader))
 			require.Empty(t, m.Node().Fatal())
-			require.Empty(t, reportedRole(copied, leader))
+			require.Empty(t, roleOfMemberSeenBy(copied, leader))
 			c.Stop(copied)
 		}
 	})
@@ -288,7 +288,7 @@ func TestBootstrap_SurplusServersFormOneCluster(t *testing.T) {
 				}
 				c.Wait("all to vote", time.Minute, func() bool {
 					for _, m := range c.Members() {
-						if l := c.Leader(); l == nil || reportedRole(m, l) != "voter" && reportedRole(m, l) != "leader" {
+						if l := c.Leader(); l == nil || roleOfMemberSeenBy(m, l) != "voter" && roleOfMemberSeenBy(m, l) != "leader" {
 							return false
 						}
 					}
@@ -315,7 +315,7 @@ func TestJoin_EmptyDiskGetsNewID(t *testing.T) {
 		lost.Disk = clustertest.NewDisk()
 		time.Sleep(5 * time.Second)
 		require.NoError(t, c.TryStart(lost, 3, c.Seeds()), "bootstrap-expect is still in its unit file")
-		c.Wait("it votes again", 60*time.Second, func() bool { return reportedRole(lost, leader) == "voter" })
+		c.Wait("it votes again", 60*time.Second, func() bool { return roleOfMemberSeenBy(lost, leader) == "voter" })
 		require.NotEqual(t, old, lost.Node().Status().NodeID)
 		c.WaitQuiet()
 		for _, m := range leader.Node().Status().Members {

@@ -37,9 +37,10 @@ func servedSegmentSize(m *clustertest.Member, key string) int {
 	return 0
 }
 
-// startWithStagedSegment starts a cluster with the flag "checkout" and a staged segment "staff", and returns the proposal that commits the
+// startWithCheckoutAndStagedStaff starts a cluster with the flag "checkout" and a staged segment "staff", and returns the proposal that
+// commits the
 // segment.
-func startWithStagedSegment(t *testing.T) (*clustertest.Cluster, *fsm.Proposal) {
+func startWithCheckoutAndStagedStaff(t *testing.T) (*clustertest.Cluster, *fsm.Proposal) {
 	c := clustertest.Start(t, clustertest.Options{Logger: testLogger()})
 	leader := c.WaitLeader()
 	leader.Node().PollServers() // the leader learns that the others precompute
@@ -61,7 +62,7 @@ func proposeInBackground(t *testing.T, m *clustertest.Member, p *fsm.Proposal) <
 	return done
 }
 
-func requireConverged(t *testing.T, c *clustertest.Cluster, keys int) {
+func requireConvergedWithStaffSize(t *testing.T, c *clustertest.Cluster, keys int) {
 	c.WaitQuiet()
 	for _, m := range c.Members() {
 		require.Equal(t, keys, servedSegmentSize(m, "staff"), m.Name)
@@ -72,7 +73,7 @@ func requireConverged(t *testing.T, c *clustertest.Cluster, keys int) {
 // A frozen follower keeps the write in its preparation. A kill overtakes it, and another segment write does not.
 func TestPrecompute_DelaysOnlySegmentWrites(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, commit := startWithStagedSegment(t)
+		c, commit := startWithCheckoutAndStagedStaff(t)
 		leader := c.Leader()
 		frozen := otherMembers(c, leader)[0]
 		c.Network.Pause(frozen.Name)
@@ -86,7 +87,7 @@ func TestPrecompute_DelaysOnlySegmentWrites(t *testing.T) {
 		require.NoError(t, <-edited)
 		require.Less(t, time.Since(start), time.Second, "virtual time")
 		c.Network.Resume(frozen.Name)
-		requireConverged(t, c, stagedKeyCount+1)
+		requireConvergedWithStaffSize(t, c, stagedKeyCount+1)
 	})
 }
 
@@ -94,7 +95,7 @@ func TestPrecompute_DelaysOnlySegmentWrites(t *testing.T) {
 func TestPrecompute_KillOvertakesLargeCommit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const flags = 16_500
-		c, _ := startWithStagedSegment(t)
+		c, _ := startWithCheckoutAndStagedStaff(t)
 		leader, batch := c.Leader(), fsm.Batch{Scope: dev}
 		for i := range flags {
 			batch.Commands = append(batch.Commands, fsm.PutFlag{Scope: dev, Flag: &evaluator.Flag{Key: fmt.Sprint("limit-", i),
@@ -118,14 +119,14 @@ func TestPrecompute_KillOvertakesLargeCommit(t *testing.T) {
 		require.Equal(t, 1, served(leader))
 		require.NoError(t, <-committed)
 		c.Network.Resume(frozen.Name)
-		requireConverged(t, c, 0)
+		requireConvergedWithStaffSize(t, c, 0)
 		require.Equal(t, flags+1, served(frozen))
 	})
 }
 
 func TestPrecompute_SurvivesLeaderCrash(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, commit := startWithStagedSegment(t)
+		c, commit := startWithCheckoutAndStagedStaff(t)
 		leader := c.Leader()
 		frozen, origin := otherMembers(c, leader)[0], otherMembers(c, leader)[1]
 		c.Network.Pause(frozen.Name)
@@ -136,13 +137,13 @@ func TestPrecompute_SurvivesLeaderCrash(t *testing.T) {
 		c.Network.Resume(frozen.Name)
 		require.NoError(t, <-committed)
 		c.Restart(leader)
-		requireConverged(t, c, stagedKeyCount)
+		requireConvergedWithStaffSize(t, c, stagedKeyCount)
 	})
 }
 
 func TestPrecompute_SurvivesRestartOfAllServers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, commit := startWithStagedSegment(t)
+		c, commit := startWithCheckoutAndStagedStaff(t)
 		for _, m := range c.Members() {
 			c.Crash(m)
 		}
@@ -151,6 +152,6 @@ func TestPrecompute_SurvivesRestartOfAllServers(t *testing.T) {
 		}
 		_, err := c.WaitLeader().Node().Propose(t.Context(), commit)
 		require.NoError(t, err)
-		requireConverged(t, c, stagedKeyCount)
+		requireConvergedWithStaffSize(t, c, stagedKeyCount)
 	})
 }

@@ -79,7 +79,7 @@ func (c *journalCluster) stop(name string) {
 	require.NoError(c.t, j.Close())
 }
 
-func sortedRecords(t *testing.T, j *journal.Journal) (text string) {
+func concatSortedRecords(t *testing.T, j *journal.Journal) (text string) {
 	var pieces []string
 	require.NoError(t, j.Read(func(b []byte) { pieces = append(pieces, string(b)) }))
 	slices.Sort(pieces)
@@ -91,7 +91,7 @@ func sortedRecords(t *testing.T, j *journal.Journal) (text string) {
 
 func waitForRecords(t *testing.T, j *journal.Journal, want string) {
 	t.Helper()
-	require.Eventually(t, func() bool { return sortedRecords(t, j) == want }, time.Minute, time.Millisecond, "%q", want)
+	require.Eventually(t, func() bool { return concatSortedRecords(t, j) == want }, time.Minute, time.Millisecond, "%q", want)
 }
 
 func TestJournal_ReplicatesToAllServers(t *testing.T) {
@@ -129,7 +129,7 @@ func TestJournal_RecoversLostTailFromPeers(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, os.Truncate(files[0], info.Size()-3)) // as after a power failure
 	s.stop("b")
-	require.Equal(t, "first ", sortedRecords(t, s.start("a")))
+	require.Equal(t, "first ", concatSortedRecords(t, s.start("a")))
 	s.start("b")
 	waitForRecords(t, s.journals["a"], "first second")
 }
@@ -144,8 +144,8 @@ func TestJournal_CopiesLargeFilesInChunks(t *testing.T) {
 		require.NoError(t, a.Append([]byte(record)))
 	}
 	b := s.start("b")
-	require.Eventually(t, func() bool { return len(sortedRecords(t, b)) == len(want) }, time.Minute, 10*time.Millisecond)
-	require.Equal(t, want, sortedRecords(t, b))
+	require.Eventually(t, func() bool { return len(concatSortedRecords(t, b)) == len(want) }, time.Minute, 10*time.Millisecond)
+	require.Equal(t, want, concatSortedRecords(t, b))
 }
 
 func TestForget_DeletesOldFilesWithoutRecopying(t *testing.T) {
@@ -156,10 +156,10 @@ func TestForget_DeletesOldFilesWithoutRecopying(t *testing.T) {
 	s.stop("a")
 	a = s.start("a") // the file now belongs to an earlier process
 	a.Forget(time.Now().Add(48 * time.Hour))
-	require.Empty(t, sortedRecords(t, a))
+	require.Empty(t, concatSortedRecords(t, a))
 	require.NoError(t, a.Append([]byte("new")))
 	waitForRecords(t, b, "newold")
-	require.Equal(t, "new", sortedRecords(t, a), "it is not copied back")
+	require.Equal(t, "new", concatSortedRecords(t, a), "it is not copied back")
 }
 
 func TestJournal_WarnsOnceWhenNearlyFull(t *testing.T) {
@@ -172,7 +172,7 @@ func TestJournal_WarnsOnceWhenNearlyFull(t *testing.T) {
 	defer func() { require.NoError(t, j.Close()) }()
 	for _, step := range []struct{ bytes, warnings int }{{700, 0}, {150, 1}, {50, 1}} {
 		require.NoError(t, j.Append(make([]byte, step.bytes)))
-		sortedRecords(t, j) // flushes the buffer
+		concatSortedRecords(t, j) // flushes the buffer
 		require.Equal(t, step.warnings, strings.Count(log.String(), "near their size limit"), j.Size())
 	}
 }

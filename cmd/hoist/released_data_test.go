@@ -102,11 +102,11 @@ func TestStoredData_EveryReleaseOpensCompletely(t *testing.T) {
 	require.NoError(t, err)
 	require.NotEmpty(t, scripts)
 	for _, script := range scripts {
-		t.Run(filepath.Base(filepath.Dir(script)), func(t *testing.T) { requireReleasedDataOpens(t, filepath.Dir(script)) })
+		t.Run(filepath.Base(filepath.Dir(script)), func(t *testing.T) { testOpeningReleasedData(t, filepath.Dir(script)) })
 	}
 }
 
-func requireReleasedDataOpens(t *testing.T, released string) {
+func testOpeningReleasedData(t *testing.T, released string) {
 	var state *fsm.State
 	for _, store := range []string{"bolt", "wal"} {
 		t.Run("data directory "+store, func(t *testing.T) {

@@ -45,9 +45,9 @@ func TestSDKs_WorkWithEveryRelease(t *testing.T) {
 				"server with a current edge": {serverBinary: old, edgeBinary: current, experiments: events},
 			} {
 				t.Run(name, func(t *testing.T) {
-					d.start(t)
+					d.startWithSDKManifest(t)
 					for _, sdk := range slices.Sorted(maps.Keys(sdkApps)) {
-						t.Run(sdk, func(t *testing.T) { d.requireSDKWorks(t, sdk, events) })
+						t.Run(sdk, func(t *testing.T) { d.testSDKApplication(t, sdk, events) })
 					}
 				})
 			}
@@ -92,7 +92,7 @@ flags:
 segments: [{key: members, include: [%s]}]
 `
 
-func (d *deployment) start(t *testing.T) {
+func (d *deployment) startWithSDKManifest(t *testing.T) {
 	_, err := fmt.Fscan(startBinary(t, d.serverBinary, "dev", "--http", "127.0.0.1:0"), &d.serverURL, &d.adminToken, &d.serverToken)
 	require.NoError(t, err)
 	d.sdkURL = d.serverURL
@@ -139,7 +139,7 @@ func (d *deployment) runCLI(t *testing.T, args ...string) string {
 	return strings.TrimSpace(string(out))
 }
 
-func (d *deployment) requireSDKWorks(t *testing.T, sdk string, takesEvents bool) {
+func (d *deployment) testSDKApplication(t *testing.T, sdk string, takesEvents bool) {
 	call := sdkAppArgs{address: d.sdkURL, token: d.serverToken, gate: "gate-" + sdk}
 	for i := range sdkUserCount {
 		call.users = append(call.users, fmt.Sprintf("%s-üser-%d", sdk, i))

@@ -13,7 +13,7 @@ import (
 
 func TestDescribe_ListsChanges(t *testing.T) {
 	read := func(text string) fsm.Content {
-		content, findings := manifest.Parse(yamlSource(text))
+		content, findings := manifest.Parse(flagsYAMLFile(text))
 		require.False(t, findings.Failed(), findings.String())
 		return content
 	}

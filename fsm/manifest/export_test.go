@@ -20,7 +20,7 @@ import (
 var updateGolden = flag.Bool("update", false, "write the golden files anew")
 
 func TestExport_ProducesReadableYAML(t *testing.T) {
-	content, _ := manifest.Parse(yamlSource(manualExample))
+	content, _ := manifest.Parse(flagsYAMLFile(manualExample))
 	got, err := manifest.Export(content)
 	require.NoError(t, err)
 	path := filepath.Join("testdata", "example.yaml")
@@ -103,7 +103,7 @@ func TestExport_KeepsNonDefaultRanges(t *testing.T) {
 	out, err = manifest.Export(fsm.Content{Flags: []*evaluator.Flag{moved}})
 	require.NoError(t, err)
 	require.Contains(t, string(out), "ranges")
-	content, findings := manifest.Parse(yamlSource(string(out)))
+	content, findings := manifest.Parse(flagsYAMLFile(string(out)))
 	require.Empty(t, findings)
 	require.Equal(t, moved.Default.Split.Ranges, content.Flags[0].Default.Split.Ranges)
 }
@@ -111,7 +111,7 @@ func TestExport_KeepsNonDefaultRanges(t *testing.T) {
 func TestExport_EmptyContentIsValidManifest(t *testing.T) {
 	out, err := manifest.Export(fsm.Content{})
 	require.NoError(t, err)
-	content, findings := manifest.Parse(yamlSource(string(out)))
+	content, findings := manifest.Parse(flagsYAMLFile(string(out)))
 	require.Empty(t, findings)
 	require.Empty(t, content)
 }
@@ -163,7 +163,7 @@ func TestExport_BatchesFormOneList(t *testing.T) {
 	out, err := manifest.Export(content)
 	require.NoError(t, err)
 	require.Equal(t, 2, strings.Count("\n"+string(out), "s:\n- "), "flags and segments")
-	again, findings := manifest.Parse(yamlSource(string(out)))
+	again, findings := manifest.Parse(flagsYAMLFile(string(out)))
 	require.False(t, findings.Failed(), findings.String())
 	require.Len(t, again.Flags, 100)
 	require.Len(t, again.Segments, 100)

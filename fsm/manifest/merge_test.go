@@ -10,7 +10,7 @@ import (
 )
 
 func TestParse_ExpandsMergeKeys(t *testing.T) {
-	content, findings := manifest.Parse(yamlSource(`
+	content, findings := manifest.Parse(flagsYAMLFile(`
 x-team: &team {owner: search, description: team}
 x-switch: &switch {<<: *team, type: boolean, default: "off", description: switch}
 flags:
@@ -47,7 +47,7 @@ func TestParse_NamesTheCauseOfARejection(t *testing.T) {
 		config + "value: {}, schema: {minimum: 1e20}}]":                       `/schema/minimum: the number`,
 		"segments: [{key: s}]\nflags: [{key: a, type: boolean, expires: soon, default: 'on', rules: [{id: r, if: [{operator: segment, values: [s]}], then: 'on'}]}]": `flag.expires`,
 	} {
-		content, findings := manifest.Parse(yamlSource(text))
+		content, findings := manifest.Parse(flagsYAMLFile(text))
 		require.Len(t, findings, 1, "%s", text)
 		require.Contains(t, findings.String(), want)
 		require.Empty(t, content.Flags)
@@ -55,7 +55,7 @@ func TestParse_NamesTheCauseOfARejection(t *testing.T) {
 }
 
 func TestParse_ClampsSchemaBounds(t *testing.T) {
-	content, findings := manifest.Parse(yamlSource(`flags: [{key: a, kind: config, type: object, value: {},
+	content, findings := manifest.Parse(flagsYAMLFile(`flags: [{key: a, kind: config, type: object, value: {},
   schema: {properties: {default: {anyOf: [{minimum: -1e20, maximum: 9223372036854775807}, {maximum: 5}]}}}}]`))
 	require.Empty(t, findings)
 	require.JSONEq(t, `{"properties":{"default":{"anyOf":[{"minimum":-9007199254740991,"maximum":9007199254740991},{"maximum":5}]}}}`,

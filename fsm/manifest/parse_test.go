@@ -39,12 +39,12 @@ segments:
     rules: [{if: [{attribute: plan, operator: in, values: [pro, team]}]}]
 `
 
-func yamlSource(text string) manifest.Source {
+func flagsYAMLFile(text string) manifest.Source {
 	return manifest.Source{Name: "flags.yaml", Data: []byte(text)}
 }
 
 func TestParse_ExampleHasOneWarning(t *testing.T) {
-	content, findings := manifest.Parse(yamlSource(manualExample))
+	content, findings := manifest.Parse(flagsYAMLFile(manualExample))
 	require.Equal(t, `flags.yaml:7:76: warning lint.unserved: flag checkout: /variants/2: variant "in-code" is never served`,
 		findings.String())
 	require.Len(t, content.Flags, 3)
@@ -98,7 +98,7 @@ func TestParse_FindingsHaveLines(t *testing.T) {
 		"flag is a word":      {"flags:\n  - checkout\n" + good, "decode.type", 2},
 	} {
 		t.Run(name, func(t *testing.T) {
-			content, findings := manifest.Parse(yamlSource(c.text))
+			content, findings := manifest.Parse(flagsYAMLFile(c.text))
 			require.NotEmpty(t, findings)
 			require.True(t, findings.Failed())
 			require.Equal(t, c.code, findings[0].Rule, findings.String())
@@ -111,7 +111,7 @@ func TestParse_FindingsHaveLines(t *testing.T) {
 
 func TestParse_SyntaxErrorIsOneFinding(t *testing.T) {
 	for _, text := range []string{"flags: [", "a: b: c", "\x00", "flags:\n\t- x", "just words"} {
-		content, findings := manifest.Parse(yamlSource(text))
+		content, findings := manifest.Parse(flagsYAMLFile(text))
 		require.Len(t, findings, 1, "%q", text)
 		require.True(t, findings.Failed())
 		require.Empty(t, content.Flags)
@@ -119,7 +119,7 @@ func TestParse_SyntaxErrorIsOneFinding(t *testing.T) {
 }
 
 func TestParse_LimitsAliasExpansion(t *testing.T) {
-	content, findings := manifest.Parse(yamlSource(`flags:
+	content, findings := manifest.Parse(flagsYAMLFile(`flags:
   - {key: a, type: boolean, variants: &both [{key: "on", value: true}, {key: "off", value: false}], default: {variant: "on"}}
   - {key: b, type: boolean, variants: *both, default: {variant: "off"}}
 `))
@@ -133,13 +133,13 @@ func TestParse_LimitsAliasExpansion(t *testing.T) {
 			bomb = strings.Replace(bomb, "x%d", fmt.Sprintf("x%d", j), 1)
 		}
 	}
-	_, findings = manifest.Parse(yamlSource(bomb))
+	_, findings = manifest.Parse(flagsYAMLFile(bomb))
 	require.True(t, findings.Failed())
 	require.Less(t, len(findings), 20)
 
-	_, findings = manifest.Parse(yamlSource("flags:\n  - &loop\n    key: a\n    value: *loop\n"))
+	_, findings = manifest.Parse(flagsYAMLFile("flags:\n  - &loop\n    key: a\n    value: *loop\n"))
 	require.True(t, findings.Failed())
-	_, findings = manifest.Parse(yamlSource("flags:\n  - {key: a, value: " + strings.Repeat("[", 60) + strings.Repeat("]", 60) + "}\n"))
+	_, findings = manifest.Parse(flagsYAMLFile("flags:\n  - {key: a, value: " + strings.Repeat("[", 60) + strings.Repeat("]", 60) + "}\n"))
 	require.True(t, findings.Failed())
 }
 
@@ -147,7 +147,7 @@ func TestParse_LimitsAliasExpansion(t *testing.T) {
 func TestParse_ExcludesCycles(t *testing.T) {
 	flag := "  - {key: %s, type: string, variants: [{key: \"on\", value: yes}], default: {variant: \"on\"}, prerequisites: [{flag: %s, variants: [\"on\"]}]}\n"
 	content, findings := manifest.Parse(
-		yamlSource("flags:\n" + fmt.Sprintf(flag, "above", "b") + fmt.Sprintf(flag, "a", "b") + fmt.Sprintf(flag, "b", "c") +
+		flagsYAMLFile("flags:\n" + fmt.Sprintf(flag, "above", "b") + fmt.Sprintf(flag, "a", "b") + fmt.Sprintf(flag, "b", "c") +
 			fmt.Sprintf(flag, "c", "a") +
 			"segments:\n  - {key: s, rules: [{if: [{operator: segment, values: [s]}]}]}\n"))
 	require.Equal(t, `flags.yaml:3:5: error reference.cycle: flag a: the references form a cycle: flag a -> flag b -> flag c -> flag a
@@ -159,7 +159,7 @@ flags.yaml:7:5: error reference.cycle: segment s: the references form a cycle: s
 }
 
 func TestParse_WarnsAboutUnusedSegment(t *testing.T) {
-	content, findings := manifest.Parse(yamlSource("segments:\n  - {key: beta, include: [a]}\n"))
+	content, findings := manifest.Parse(flagsYAMLFile("segments:\n  - {key: beta, include: [a]}\n"))
 	require.Len(t, content.Segments, 1)
 	require.Equal(t, "flags.yaml:2:5: warning segment.unused: segment beta: nothing in these files refers to this segment",
 		findings.String())
@@ -190,7 +190,7 @@ func FuzzParse(f *testing.F) {
 	f.Add(manualExample)
 	f.Add("flags: [{key: a}]")
 	f.Fuzz(func(t *testing.T, text string) {
-		content, _ := manifest.Parse(yamlSource(text))
+		content, _ := manifest.Parse(flagsYAMLFile(text))
 		first, err := manifest.Export(content)
 		require.NoError(t, err)
 		again, findings := manifest.Parse(manifest.Source{Name: "again", Data: first})

@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// requireFindingAt checks that text has one finding of the rule, at the position that » marks, with and without the fast path.
-func requireFindingAt(t *testing.T, name, text, rule string) (Finding, int) {
+// requireOneFindingAtMarker checks that text has one finding of the rule, at the position that » marks, with and without the fast path.
+func requireOneFindingAtMarker(t *testing.T, name, text, rule string) (Finding, int) {
 	t.Helper()
 	before, after, _ := strings.Cut(text, "»")
 	lines := strings.Split(strings.TrimPrefix(before, "\ufeff"), "\n")
@@ -37,7 +37,7 @@ func TestParse_WarnsAboutInvalidJSONThatIsYAML(t *testing.T) {
 		`{"flags": [` + validJSONFlag + "]}\n»---\n{\"segments\": []}",
 		"f»lags:\n" + validYAMLFlag,
 	} {
-		found, flags := requireFindingAt(t, "f.json", text, "json.syntax")
+		found, flags := requireOneFindingAtMarker(t, "f.json", text, "json.syntax")
 		require.Equal(t, SeverityWarning, found.Severity)
 		require.Equal(t, 1, flags)
 		for _, name := range []string{"f.yaml", "-"} {
@@ -53,7 +53,7 @@ func TestParse_ReportsJSONSyntaxErrorsAsJSON(t *testing.T) {
 		"{\n  \"flags\": [\n    »// all: of them\n    {\"key\": \"a\"}]}\n",
 		`{"flags": [` + validJSONFlag + "»",
 	} {
-		found, _ := requireFindingAt(t, "f.json", text, "yaml.syntax")
+		found, _ := requireOneFindingAtMarker(t, "f.json", text, "yaml.syntax")
 		require.Equal(t, SeverityError, found.Severity)
 		require.Contains(t, found.Message, "invalid JSON")
 	}
@@ -76,6 +76,6 @@ func TestParse_FindingsHaveColumns(t *testing.T) {
 		if strings.Contains(text, `":`) {
 			name = "f.json"
 		}
-		requireFindingAt(t, name, text, rule)
+		requireOneFindingAtMarker(t, name, text, rule)
 	}
 }

@@ -23,7 +23,7 @@ func TestParse_ReportsAmbiguousNumbers(t *testing.T) {
 		"0b11":  "0b11 is read as a number",
 		"0":     "", "10": "", "0.5": "", "-0.5": "", "0x1f": "", "0x0b": "", "0o17": "", "1e3": "", `"01067"`: "", "12:30": "",
 	} {
-		_, findings := manifest.Parse(yamlSource(flag + number + "]}]}\n"))
+		_, findings := manifest.Parse(flagsYAMLFile(flag + number + "]}]}\n"))
 		if want == "" {
 			require.Empty(t, findings, number)
 			continue

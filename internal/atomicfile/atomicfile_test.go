@@ -17,8 +17,8 @@ import (
 	"github.com/hoistflags/hoist/internal/atomicfile"
 )
 
-// requireOnlyFile checks that the file is alone in its directory, and returns its content.
-func requireOnlyFile(t *testing.T, path string) string {
+// readSoleFileInDir checks that the file is alone in its directory, and returns its content.
+func readSoleFileInDir(t *testing.T, path string) string {
 	t.Helper()
 	entries, err := os.ReadDir(filepath.Dir(path))
 	require.NoError(t, err)
@@ -32,7 +32,7 @@ func TestWrite_ReusesTemporaryFileOfCrash(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "a*b")
 	require.NoError(t, os.WriteFile(path+atomicfile.TempSuffix, []byte("the rest of an earlier write"), 0o600))
 	require.NoError(t, atomicfile.Write(path, []byte("new"), atomicfile.Options{}))
-	require.Equal(t, "new", requireOnlyFile(t, path))
+	require.Equal(t, "new", readSoleFileInDir(t, path))
 	info, err := os.Stat(path)
 	require.NoError(t, err)
 	require.Equal(t, fs.FileMode(0o600), info.Mode())
@@ -46,7 +46,7 @@ func TestWriteFunc_KeepsOldFileOnFailure(t *testing.T) {
 		_, err := f.WriteString("half")
 		return errors.Join(err, failed)
 	}), failed)
-	require.Equal(t, "old", requireOnlyFile(t, path))
+	require.Equal(t, "old", readSoleFileInDir(t, path))
 
 	require.ErrorIs(t, atomicfile.Write(path, []byte("new"), atomicfile.Options{Verify: func(tempPath string) error {
 		data, err := os.ReadFile(tempPath)
@@ -54,7 +54,7 @@ func TestWriteFunc_KeepsOldFileOnFailure(t *testing.T) {
 		require.Equal(t, "new", string(data))
 		return failed
 	}}), failed)
-	require.Equal(t, "old", requireOnlyFile(t, path))
+	require.Equal(t, "old", readSoleFileInDir(t, path))
 
 	require.ErrorIs(t, atomicfile.Write(filepath.Join(path+"-missing", "file"), nil, atomicfile.Options{}), fs.ErrNotExist)
 }
@@ -70,7 +70,7 @@ func TestWrite_SeparatesConcurrentWritersWithRandomName(t *testing.T) {
 		})
 	}
 	writers.Wait()
-	require.Contains(t, contents, requireOnlyFile(t, path))
+	require.Contains(t, contents, readSoleFileInDir(t, path))
 }
 
 // The test runs itself under strace, because only the system calls show a sync.

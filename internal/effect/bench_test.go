@@ -19,7 +19,7 @@ func BenchmarkDescribe_OneWrite(b *testing.B) {
 	for i := range 33 {
 		n.mustApply(fsm.SetEnabled{Scope: dev, Key: fmt.Sprint("flag-", i)})
 	}
-	env := n.env()
+	env := n.devEnv()
 	for b.Loop() {
 		if e := Describe(env.EffectAt(revision).Of(model.ObjectFlag, "flag-0"), Options{}); e.Count != 1 {
 			b.Fatal(e.Summary)

@@ -14,8 +14,8 @@ import (
 	"github.com/hoistflags/hoist/internal/proptest"
 )
 
-// putFlags returns a batch that puts a flag for each of the space-separated keys, after the other commands.
-func putFlags(keys, fields string, others ...fsm.Command) fsm.Batch {
+// putBooleanFlagsBatch returns a batch that puts a flag for each of the space-separated keys, after the other commands.
+func putBooleanFlagsBatch(keys, fields string, others ...fsm.Command) fsm.Batch {
 	b := fsm.Batch{Scope: dev, Commands: others}
 	for key := range strings.FieldsSeq(keys) {
 		b.Commands = append(b.Commands, putBooleanCommand(key, fields))
@@ -37,35 +37,35 @@ func TestDescribe_SummarizesCreations(t *testing.T) {
 	withoutOff := func(key string) fsm.Command {
 		return putFlagCommand(`{"key":"` + key + `","type":"number","variants":[{"key":"a","value":1}],"default":{"variant":"a"}}`)
 	}
-	scheduled := putFlags("a b c f", disabledServingOn)
-	scheduled.Commands = append(scheduled.Commands, putScheduleCommand(model.Schedule{Action: model.ActionEnable, Start: marchInstant}))
+	scheduled := putBooleanFlagsBatch("a b c f", disabledServingOn)
+	scheduled.Commands = append(scheduled.Commands, putScheduleOfFCommand(model.Schedule{Action: model.ActionEnable, Start: marchInstant}))
 	for name, c := range map[string]struct {
 		write fsm.Batch
 		want  string
 	}{
-		"three keep their sentences": {putFlags("a b c", enabledServingOn),
+		"three keep their sentences": {putBooleanFlagsBatch("a b c", enabledServingOn),
 			"Flag `a`: New flag: everyone gets `on`. Flag `b`: New flag: everyone gets `on`. Flag `c`: New flag: everyone gets `on`."},
-		"four": {putFlags("a b c d", enabledServingOn), "Creates 4 flags: `a`, `b`, `c` and `d`; all 4 are enabled."},
-		"a config is enabled": {putFlags("b c d e f g", disabledServingOn, config),
+		"four": {putBooleanFlagsBatch("a b c d", enabledServingOn), "Creates 4 flags: `a`, `b`, `c` and `d`; all 4 are enabled."},
+		"a config is enabled": {putBooleanFlagsBatch("b c d e f g", disabledServingOn, config),
 			"Creates 7 flags: `a`, `b`, `c`, `d` and 3 more; 1 of the 7 is enabled."},
-		"flags that change no result": {putFlags("d", enabledServingOn, withoutOff("a"), withoutOff("b"), withoutOff("c")),
+		"flags that change no result": {putBooleanFlagsBatch("d", enabledServingOn, withoutOff("a"), withoutOff("b"), withoutOff("c")),
 			"Creates 4 flags: `a`, `b`, `c` and `d`; 1 of the 4 is enabled."},
 		"a schedule": {scheduled,
 			"Creates 4 flags: `a`, `b`, `c` and `f`; none of the 4 is enabled, and 1 has a schedule."},
-		"an existing flag after more creations than are listed": {putFlags(numberKeys(maxListed+1)+"z", enabledServingOn),
+		"an existing flag after more creations than are listed": {putBooleanFlagsBatch(numberKeys(maxListed+1)+"z", enabledServingOn),
 			"Creates 101 flags: `a0000`, `a0001`, `a0002`, `a0003` and 97 more; all 101 are enabled. Flag `z`: " + launch},
-		"existing flags are counted apart": {putFlags("a b c d w x y z", enabledServingOn),
+		"existing flags are counted apart": {putBooleanFlagsBatch("a b c d w x y z", enabledServingOn),
 			"Creates 4 flags: `a`, `b`, `c` and `d`; all 4 are enabled. " +
 				"Flag `w`: " + launch + " Flag `x`: " + launch + " Flag `y`: " + launch + " Results change for 1 more flag."},
-		"an existing flag after three creations": {putFlags("a b c z", enabledServingOn),
+		"an existing flag after three creations": {putBooleanFlagsBatch("a b c z", enabledServingOn),
 			"Flag `z`: " + launch + " Flag `a`: New flag: everyone gets `on`. Flag `b`: New flag: everyone gets `on`. " +
 				"Results change for 1 more flag."},
-		"an existing flag after more creations than are examined": {putFlags(numberKeys(maxExamined+1)+"z", enabledServingOn),
+		"an existing flag after more creations than are examined": {putBooleanFlagsBatch(numberKeys(maxExamined+1)+"z", enabledServingOn),
 			"Creates 1001 flags: `a0000`, `a0001`, `a0002`, `a0003` and 997 more; all 1001 are enabled. Flag `z`: " + launch},
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := newNode(t)
-			n.mustApply(putFlags("w x y z", enabledServingOff))
+			n.mustApply(putBooleanFlagsBatch("w x y z", enabledServingOff))
 			require.Equal(t, c.want, n.applyAndDescribe(c.write).Summary)
 		})
 	}
@@ -75,7 +75,7 @@ func TestDescribe_SummarizesCreations(t *testing.T) {
 func TestDescribe_ListsSummarizedCreationsLast(t *testing.T) {
 	n := newNode(t)
 	n.mustApply(putBooleanCommand("f", enabledServingOff), putBooleanCommand("g", prerequisiteOnF+enabledServingOn))
-	e := n.applyAndDescribe(putFlags("a b c d f", enabledServingOn))
+	e := n.applyAndDescribe(putBooleanFlagsBatch("a b c d f", enabledServingOn))
 	var keys []string
 	for _, f := range e.Flags {
 		keys = append(keys, f.Key)
@@ -96,14 +96,14 @@ func deleteFlags(keys string, others ...fsm.Command) fsm.Batch {
 func TestDescribe_LimitIgnoresCreationsAndDeletions(t *testing.T) {
 	const launch = "Before: `off` for everyone. After: `on` for everyone."
 	n := newNode(t)
-	n.mustApply(putFlags("f k l m n", enabledServingOff), putBooleanCommand("g", prerequisiteOnF+enabledServingOn))
-	before := n.env()
+	n.mustApply(putBooleanFlagsBatch("f k l m n", enabledServingOff), putBooleanCommand("g", prerequisiteOnF+enabledServingOn))
+	before := n.devEnv()
 	// The created flags depend on f, like g, and precede g.
-	n.mustApply(putFlags("a b c d", prerequisiteOnF+enabledServingOn,
+	n.mustApply(putBooleanFlagsBatch("a b c d", prerequisiteOnF+enabledServingOn,
 		deleteFlags("k l m n", putBooleanCommand("f", enabledServingOn)).Commands...))
 	const counts = "Creates 4 flags: `a`, `b`, `c` and `d`; all 4 are enabled. " +
 		"Deletes 4 flags: `k`, `l`, `m` and `n`; their users get the caller's default. "
-	for _, write := range []*fsm.WriteEffect{fsm.EffectBetween(before, n.env()), n.env().EffectAt(n.store.State().Index())} {
+	for _, write := range []*fsm.WriteEffect{fsm.EffectBetween(before, n.devEnv()), n.devEnv().EffectAt(n.store.State().Index())} {
 		e := Describe(write, Options{Limit: 2})
 		require.Equal(t, counts+"Flag `f`: "+launch+" Flag `g`, through flag `f`: "+launch, e.Summary)
 		require.False(t, e.Complete, "Count lacks the summarized flags")
@@ -114,13 +114,13 @@ func TestDescribe_LimitIgnoresCreationsAndDeletions(t *testing.T) {
 
 func TestDescribe_SummarizesDeletions(t *testing.T) {
 	n := newNode(t)
-	n.mustApply(putFlags("a b c d", enabledServingOn), putFlags("k l m n", `"archived":true,`+enabledServingOn),
+	n.mustApply(putBooleanFlagsBatch("a b c d", enabledServingOn), putBooleanFlagsBatch("k l m n", `"archived":true,`+enabledServingOn),
 		putBooleanCommand("z", enabledServingOff))
-	before := n.env()
+	before := n.devEnv()
 	const want = "Deletes 4 flags: `a`, `b`, `c` and `d`; their users get the caller's default. " +
 		"Flag `z`: Before: `off` for everyone. After: `on` for everyone."
 	require.Equal(t, want, n.applyAndDescribe(deleteFlags("a b c d", putBooleanCommand("z", enabledServingOn))).Summary)
-	preview := Describe(fsm.EffectBetween(before, n.env()), Options{})
+	preview := Describe(fsm.EffectBetween(before, n.devEnv()), Options{})
 	require.Equal(t, want, preview.Summary)
 	require.Equal(t, "Flag `a`: Before: `on` for everyone. After: the caller's default for everyone.", preview.Flags[1].Line())
 	require.Equal(t, 5, preview.Count)
@@ -133,17 +133,17 @@ func TestDescribe_SummarizesDeletions(t *testing.T) {
 func TestDescribe_CreationsThatWereDeletedSince(t *testing.T) {
 	for keys, want := range map[string]string{"a b c d": "Creates 4 flags: `a`, `b`, `c` and `d`.", "a": UnknownCreation} {
 		n := newNode(t)
-		n.mustApply(putFlags(keys, enabledServingOn))
+		n.mustApply(putBooleanFlagsBatch(keys, enabledServingOn))
 		revision := n.store.State().Index()
 		n.mustApply(deleteFlags(keys))
-		require.Equal(t, want, Describe(n.env().EffectAt(revision), Options{}).Summary)
+		require.Equal(t, want, Describe(n.devEnv().EffectAt(revision), Options{}).Summary)
 	}
 }
 
 func TestDescribe_CountsOnlyVisibleCreations(t *testing.T) {
 	n := newNode(t)
-	n.mustApply(putFlags("a b c d e", enabledServingOn))
-	e := Describe(n.env().EffectAt(n.store.State().Index()), Options{Visible: func(f fsm.AffectedFlag) bool { return f.Key != "a" }})
+	n.mustApply(putBooleanFlagsBatch("a b c d e", enabledServingOn))
+	e := Describe(n.devEnv().EffectAt(n.store.State().Index()), Options{Visible: func(f fsm.AffectedFlag) bool { return f.Key != "a" }})
 	require.Equal(t, "Creates 4 flags: `b`, `c`, `d` and `e`; all 4 are enabled.", e.Summary)
 }
 
@@ -161,11 +161,11 @@ func TestDescribe_IsNeverFalseForCreations(t *testing.T) {
 				batch.Commands = append(batch.Commands, fsm.PutSegment{Scope: dev, Segment: g.segment(i)})
 			}
 		}
-		before := n.env()
+		before := n.devEnv()
 		e := n.applyAndDescribe(batch)
-		write := fsm.EffectBetween(before, n.env())
+		write := fsm.EffectBetween(before, n.devEnv())
 		require.Equal(t, e.Summary, Describe(write, Options{Now: today}).Summary, "a preview and the history agree")
-		c := claimChecker{t, fmt.Sprintf("seed %d: %s", seed, e.Summary), contexts, before.Snapshot(), n.env().Snapshot()}
+		c := claimChecker{t, fmt.Sprintf("seed %d: %s", seed, e.Summary), contexts, before.Snapshot(), n.devEnv().Snapshot()}
 		enabled := 0
 		for i := range existing + created {
 			c.checkStatements(flagKey(i), (&describer{write: write}).at(moment{}).compareFlag(flagKey(i), false))

@@ -43,12 +43,12 @@ func enabledWithSplit(percent int) string {
 	return `"enabled":true,"default":` + splitJSON(percent, "")
 }
 
-func putScheduleCommand(s model.Schedule) fsm.Command {
+func putScheduleOfFCommand(s model.Schedule) fsm.Command {
 	s.Flag = "f"
 	return fsm.PutSchedule{Scope: dev, Schedule: &s}
 }
 
-func startRolloutCommand(fields string) fsm.Command {
+func startRolloutOfFCommand(fields string) fsm.Command {
 	p := &model.Plan{}
 	if err := evaluator.Decode([]byte(`{"name":"p","flag":"f","target":{"variant":"on"},"analysis":"none",`+fields+`}`), p); err != nil {
 		panic(err)
@@ -63,7 +63,7 @@ func TestDescribe_Sentences(t *testing.T) {
 	for i := range 2000 {
 		many = append(many, fmt.Sprint("user-", i))
 	}
-	rings := startRolloutCommand(
+	rings := startRolloutOfFCommand(
 		`"strategy":"rings","rings":[{"name":"staff","segments":["beta"]}],"steps":[{"hold":"1h"},{"setRing":"staff"},{"hold":"1h"}]`)
 	var six []string
 	for _, attribute := range strings.Fields("a b c d e f") {
@@ -100,8 +100,8 @@ func TestDescribe_Sentences(t *testing.T) {
 		},
 		"Nothing changes now. From 1 March, 05:00 UTC, without schedule `s4`: `off` for everyone.": {
 			putBooleanCommand("f", enabledServingOn),
-			putScheduleCommand(model.Schedule{Action: model.ActionValue, Variant: "on", Start: "2030-02-01T00:00:00.000Z"}),
-			putScheduleCommand(model.Schedule{Action: model.ActionValue, Variant: "off", Start: marchInstant, Land: true})},
+			putScheduleOfFCommand(model.Schedule{Action: model.ActionValue, Variant: "on", Start: "2030-02-01T00:00:00.000Z"}),
+			putScheduleOfFCommand(model.Schedule{Action: model.ActionValue, Variant: "off", Start: marchInstant, Land: true})},
 		"Users whose `plan` is `pro`: `on` from 100 % to 90 %; those without `org` get `off`. No other user is affected.": {
 			putBooleanCommand("f", rulesField(proPlanRule)+enabledServingOff),
 			putBooleanCommand("f",
@@ -178,14 +178,14 @@ func TestDescribe_Sentences(t *testing.T) {
 
 		"Nothing changes now. From 1 March, 06:00 +01:00: `on` for everyone.": {
 			putBooleanCommand("f", disabledServingOn),
-			putScheduleCommand(model.Schedule{Action: model.ActionEnable, Start: marchInstant, Zone: "Europe/Berlin"})},
+			putScheduleOfFCommand(model.Schedule{Action: model.ActionEnable, Start: marchInstant, Zone: "Europe/Berlin"})},
 		"Nothing changes now. From 1 March, 05:00 UTC: `off` for everyone. From 2 March 2031, 05:00 UTC: `on` for everyone.": {
 			putBooleanCommand("f", enabledServingOn),
-			putScheduleCommand(model.Schedule{Action: model.ActionDisable, Start: marchInstant, End: "2031-03-02T05:00:00.000Z"})},
+			putScheduleOfFCommand(model.Schedule{Action: model.ActionDisable, Start: marchInstant, End: "2031-03-02T05:00:00.000Z"})},
 		"Nothing changes now. After each run at `0 6 * * *`: `off` for everyone.": {
-			putBooleanCommand("f", enabledServingOn), putScheduleCommand(model.Schedule{Action: model.ActionDisable, Cron: "0 6 * * *"})},
+			putBooleanCommand("f", enabledServingOn), putScheduleOfFCommand(model.Schedule{Action: model.ActionDisable, Cron: "0 6 * * *"})},
 		"Nothing changes now. The schedule does not act on 1 March, 05:00 UTC.": {
-			putBooleanCommand("f", disabledServingOn), putScheduleCommand(model.Schedule{Action: model.ActionEnable, Start: marchInstant}),
+			putBooleanCommand("f", disabledServingOn), putScheduleOfFCommand(model.Schedule{Action: model.ActionEnable, Start: marchInstant}),
 			fsm.DropSchedule{Scope: dev, Flag: "f", ID: "s4"}},
 		"Nothing changes now. When the kill ends: `on` for everyone.": {putBooleanCommand("f", enabledServingOff),
 			kill, putBooleanCommand("f", enabledServingOn)},
@@ -193,7 +193,7 @@ func TestDescribe_Sentences(t *testing.T) {
 			putBooleanCommand("f", enabledServingOn), putBooleanCommand("g", prerequisiteOnF+enabledServingOff),
 			kill, putBooleanCommand("g", prerequisiteOnF+enabledServingOn)},
 		"All users: `on` from 0 % to 1 %. When the rollout completes: `on` for everyone.": {
-			putBooleanCommand("f", enabledServingOff), startRolloutCommand(`"steps":[{"setWeight":1},{"hold":"1h"}]`)},
+			putBooleanCommand("f", enabledServingOff), startRolloutOfFCommand(`"steps":[{"setWeight":1},{"hold":"1h"}]`)},
 		"Flag `f`, through segment `beta`: Nothing changes now. Once the rollout has added its rings: `b` gets `on`.": {
 			putSegmentCommand(`{"key":"beta","include":["a"]}`), putBooleanCommand("f", enabledServingOff), rings, add("b")},
 	} {
@@ -229,7 +229,7 @@ func TestDescribe_HidesFlagsFromTheReader(t *testing.T) {
 	n := newNode(t)
 	n.mustApply(putBooleanCommand("f", `"owner":"search",`+enabledServingOff), putBooleanCommand("secret",
 		`"owner":"payments",`+prerequisiteOnF+enabledServingOn), putBooleanCommand("f", `"owner":"search",`+enabledServingOn))
-	e := Describe(n.env().EffectAt(n.store.State().Index()), Options{
+	e := Describe(n.devEnv().EffectAt(n.store.State().Index()), Options{
 		Visible: func(f fsm.AffectedFlag) bool { return f.Owners[0] == "search" },
 	})
 	require.Equal(t, "Before: `off` for everyone. After: `on` for everyone.", e.Summary)
@@ -241,7 +241,7 @@ func TestDescribe_RingThatDependsOnItsOwnFlag(t *testing.T) {
 	n := newNode(t)
 	n.mustApply(putBooleanCommand("f", enabledServingOff),
 		putSegmentCommand(`{"key":"beta","include":["a"],"rules":[{"if":[{"operator":"prerequisite","attribute":"f","values":["on"]}]}]}`))
-	e := n.applyAndDescribe(startRolloutCommand(
+	e := n.applyAndDescribe(startRolloutOfFCommand(
 		`"strategy":"rings","rings":[{"name":"staff","segments":["beta"]}],"steps":[{"setRing":"staff"},{"hold":"1h"}]`))
 	require.Equal(t, 1, e.Count, e.Summary)
 	require.Contains(t, e.Summary, "When the rollout completes: `on` for everyone.")

@@ -56,7 +56,7 @@ func (n *node) mustApply(commands ...fsm.Command) {
 	}
 }
 
-func (n *node) env() *fsm.Environment {
+func (n *node) devEnv() *fsm.Environment {
 	env, _ := n.store.State().Environment(dev.Tenant, dev.Environment)
 	return env
 }
@@ -65,7 +65,7 @@ func (n *node) env() *fsm.Environment {
 func (n *node) applyAndDescribe(c fsm.Command) *Effect {
 	n.t.Helper()
 	n.mustApply(c)
-	return Describe(n.env().EffectAt(n.store.State().Index()), Options{Now: today})
+	return Describe(n.devEnv().EffectAt(n.store.State().Index()), Options{Now: today})
 }
 
 // putBooleanCommand puts a boolean flag with the variants on and off, and the given JSON fields.

@@ -34,16 +34,16 @@ func TestDescribe_IsNeverFalse(t *testing.T) {
 		}
 		summaries := map[uint64]string{}
 		for range 16 {
-			before, saved := n.env(), n.clone()
+			before, saved := n.devEnv(), n.clone()
 			if n.apply(g.randomWrite(before)) != nil {
 				continue
 			}
 			revision := n.store.State().Index()
-			write := fsm.EffectBetween(before, n.env())
+			write := fsm.EffectBetween(before, n.devEnv())
 			e := Describe(write, Options{Now: today})
 			summaries[revision] = e.Summary
 			c := claimChecker{
-				t, fmt.Sprintf("seed %d, revision %d: %s", seed, revision, e.Summary), contexts, before.Snapshot(), n.env().Snapshot(),
+				t, fmt.Sprintf("seed %d, revision %d: %s", seed, revision, e.Summary), contexts, before.Snapshot(), n.devEnv().Snapshot(),
 			}
 			for i := range flagCount {
 				d := (&describer{write: write}).at(moment{}).compareFlag(flagKey(i), false)
@@ -54,7 +54,7 @@ func TestDescribe_IsNeverFalse(t *testing.T) {
 			c.checkFuture(e, saved, n.clone())
 		}
 		for revision, want := range summaries { // later writes do not change the effect of an earlier one
-			require.Equal(t, want, Describe(n.env().EffectAt(revision), Options{Now: today}).Summary,
+			require.Equal(t, want, Describe(n.devEnv().EffectAt(revision), Options{Now: today}).Summary,
 				"seed %d, revision %d", seed, revision)
 		}
 	}
@@ -231,14 +231,14 @@ func (c claimChecker) checkFuture(e *Effect, without, with *node) {
 		for i := range flagCount {
 			if key := flagKey(i); !slices.ContainsFunc(e.Flags, func(f Flag) bool { return f.Key == key }) {
 				for _, user := range c.contexts {
-					c.requireHolds(evaluate(without.env().Snapshot(), key, user) == evaluate(with.env().Snapshot(), key, user),
+					c.requireHolds(evaluate(without.devEnv().Snapshot(), key, user) == evaluate(with.devEnv().Snapshot(), key, user),
 						key, user, "the result changes later")
 				}
 			}
 		}
 	}
 	for i := range flagCount {
-		if key := flagKey(i); model.Killed(without.env().Overrides(key)) && model.Killed(with.env().Overrides(key)) {
+		if key := flagKey(i); model.Killed(without.devEnv().Overrides(key)) && model.Killed(with.devEnv().Overrides(key)) {
 			without.mustApply(fsm.Unkill{Scope: dev, Key: key})
 			with.mustApply(fsm.Unkill{Scope: dev, Key: key})
 		}
@@ -247,7 +247,7 @@ func (c claimChecker) checkFuture(e *Effect, without, with *node) {
 	for day := 1; day <= scheduleDays; day++ {
 		for _, n := range []*node{without, with} {
 			n.now = today.AddDate(0, 0, day)
-			for due, ok := n.env().NextSchedule(); ok && !due.At.After(n.now); due, ok = n.env().NextSchedule() {
+			for due, ok := n.devEnv().NextSchedule(); ok && !due.At.After(n.now); due, ok = n.devEnv().NextSchedule() {
 				require.NoError(c.t, n.applyAs(model.Actor{Kind: model.ActorSystem}, due.Command(dev)))
 			}
 		}

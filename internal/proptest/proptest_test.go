@@ -34,8 +34,8 @@ func TestFixture_PrintsCases(t *testing.T) {
 	Check(t, property)
 }
 
-// runFixture runs the fixture in the directory. It returns the output, and the cases in it.
-func runFixture(t *testing.T, dir, mode string, options ...string) (output string, cases []string) {
+// runFixtureTestsInSubprocess runs the fixture in the directory. It returns the output, and the cases in it.
+func runFixtureTestsInSubprocess(t *testing.T, dir, mode string, options ...string) (output string, cases []string) {
 	t.Helper()
 	binary, err := os.Executable()
 	require.NoError(t, err)
@@ -47,20 +47,20 @@ func runFixture(t *testing.T, dir, mode string, options ...string) (output strin
 }
 
 func TestCheck_CasesDependOnlyOnSeed(t *testing.T) {
-	output, first := runFixture(t, t.TempDir(), "pass")
+	output, first := runFixtureTestsInSubprocess(t, t.TempDir(), "pass")
 	require.Len(t, first, 100)
 	require.Contains(t, output, "seeds [0 1 2] true")
-	_, second := runFixture(t, t.TempDir(), "pass")
+	_, second := runFixtureTestsInSubprocess(t, t.TempDir(), "pass")
 	require.Equal(t, first, second)
 
-	output, other := runFixture(t, t.TempDir(), "pass", "-rapid.seed=500")
+	output, other := runFixtureTestsInSubprocess(t, t.TempDir(), "pass", "-rapid.seed=500")
 	require.NotEqual(t, first, other)
 	require.Contains(t, output, "seeds [499 500 501] false")
 }
 
 func TestCheck_FailurePrintsCommandAndLeavesNoFile(t *testing.T) {
 	dir := t.TempDir()
-	output, _ := runFixture(t, dir, "fail", "-rapid.seed=7")
+	output, _ := runFixtureTestsInSubprocess(t, dir, "fail", "-rapid.seed=7")
 	require.Contains(t, output, "go test ./internal/proptest -run '^TestFixture_PrintsCases$' -rapid.seed=7\n")
 	files, err := os.ReadDir(dir)
 	require.NoError(t, err)
@@ -69,17 +69,17 @@ func TestCheck_FailurePrintsCommandAndLeavesNoFile(t *testing.T) {
 
 func TestCheck_IgnoresStaleFailFiles(t *testing.T) {
 	dir := t.TempDir()
-	_, want := runFixture(t, dir, "pass")
-	runFixture(t, dir, "save")
+	_, want := runFixtureTestsInSubprocess(t, dir, "pass")
+	runFixtureTestsInSubprocess(t, dir, "save")
 	saved, err := filepath.Glob(filepath.Join(dir, "testdata/rapid/*/*.fail"))
 	require.NoError(t, err)
 	require.Len(t, saved, 1)
-	_, got := runFixture(t, dir, "pass")
+	_, got := runFixtureTestsInSubprocess(t, dir, "pass")
 	require.Equal(t, want, got)
 }
 
 func TestCheck_RejectsRandomSeed(t *testing.T) {
-	output, cases := runFixture(t, t.TempDir(), "fail", "-rapid.seed=0")
+	output, cases := runFixtureTestsInSubprocess(t, t.TempDir(), "fail", "-rapid.seed=0")
 	require.Contains(t, output, `invalid -rapid.seed "0"`)
 	require.Empty(t, cases)
 }

@@ -42,7 +42,11 @@ func TestConvert_CanarySteps(t *testing.T) {
 		{"", "{setWeight: 100}", "100000 hold:1000", "all users at once"},
 		{"", "", "100000 hold:1000", "all users at once"},
 	} {
-		plan, notes, err := convertCanary(t, "      trafficRouting: {maxTrafficWeight: "+c.total+"}\n      steps: ["+c.steps+"]", nil)
+		plan, notes, err := convertCanaryWithSampleTemplates(
+			t,
+			"      trafficRouting: {maxTrafficWeight: "+c.total+"}\n      steps: ["+c.steps+"]",
+			nil,
+		)
 		require.NoError(t, err, c.steps)
 		require.Equal(t, c.want, stepsOutline(plan), c.steps)
 		require.Contains(t, notes, c.note, c.steps)
@@ -59,7 +63,7 @@ func TestConvert_RejectsUnsupportedSteps(t *testing.T) {
 		"      steps: [{setWieght: 1}, {pause: {}}]":                                                      "setWieght: unknown field",
 		"      steps: [{setHeaderRoute: {}}, {pause: {}}]":                                                "header routes are unsupported",
 	} {
-		_, _, err := convertCanary(t, canary, nil)
+		_, _, err := convertCanaryWithSampleTemplates(t, canary, nil)
 		require.ErrorContains(t, err, want)
 	}
 }
@@ -69,7 +73,7 @@ func TestConvert_BackgroundAnalysisFollowsItsStartingStep(t *testing.T) {
 		"{setWeight: 5}, {setWeight: 10}, {pause: {}}":  3, // after the added hold
 		"{setWeight: 5}, {pause: {}}, {setWeight: 100}": 1, // its step is left out
 	} {
-		plan, _, err := convertCanary(t, backgroundAnalysisYAML+"      steps: ["+steps+"]", nil)
+		plan, _, err := convertCanaryWithSampleTemplates(t, backgroundAnalysisYAML+"      steps: ["+steps+"]", nil)
 		require.NoError(t, err, steps)
 		require.Equal(t, want, plan.Analysis.Background.StartingStep, steps)
 	}

@@ -178,7 +178,7 @@ const (
 	latencyStepFormat      = "{analysis: {templates: [{templateName: latency}], dryRun: [{metricName: %s}]}}"
 )
 
-func convertCanary(t *testing.T, canary string, change func(*argo.Input)) (*model.Plan, string, error) {
+func convertCanaryWithSampleTemplates(t *testing.T, canary string, change func(*argo.Input)) (*model.Plan, string, error) {
 	t.Helper()
 	in := argo.Input{File: "r.yaml", Data: rolloutYAML(canary), Flag: "f", Variant: "on", Lenient: true}
 	if change != nil {
@@ -192,14 +192,14 @@ func convertCanary(t *testing.T, canary string, change func(*argo.Input)) (*mode
 func TestConvert_DryRunAppliesToOneAnalysis(t *testing.T) {
 	steps := backgroundAnalysisYAML + "      steps: [{setWeight: 5}, " + latencyStepFormat + ", {setWeight: 50}, {pause: {}}]"
 	for pattern, want := range map[string][]string{`".*"`: {"p50", "p99"}, "p9": {"p99"}, `"^p.0$"`: {"p50"}} {
-		plan, _, err := convertCanary(t, fmt.Sprintf(steps, pattern), nil)
+		plan, _, err := convertCanaryWithSampleTemplates(t, fmt.Sprintf(steps, pattern), nil)
 		require.NoError(t, err, pattern)
 		require.Equal(t, want, plan.Analysis.DryRun, pattern)
 		require.False(t, plan.DryRun("error-rate"))
 	}
-	_, _, err := convertCanary(t, fmt.Sprintf(steps, "error-rate"), nil)
+	_, _, err := convertCanaryWithSampleTemplates(t, fmt.Sprintf(steps, "error-rate"), nil)
 	require.ErrorContains(t, err, `steps[1].analysis.dryRun[0].metricName: "error-rate" matches no metric of its analysis`)
-	_, _, err = convertCanary(t, fmt.Sprintf("      steps: [{setWeight: 5}, "+latencyStepFormat+
+	_, _, err = convertCanaryWithSampleTemplates(t, fmt.Sprintf("      steps: [{setWeight: 5}, "+latencyStepFormat+
 		", {setWeight: 50}, {analysis: {templates: [{templateName: latency}]}}]", "p99"), nil)
 	require.ErrorContains(t, err, "metric p99 is dry-run here but not in another analysis")
 }
@@ -209,7 +209,7 @@ func TestConvert_ZeroPauseIsNotManual(t *testing.T) {
 		"duration: 0": 1000, `duration: "0"`: 1000, "duration: 0s": 1000, "duration: 5": 5000, "": 0, "duration: null": 0,
 	}
 	for duration, want := range durations {
-		plan, notes, err := convertCanary(t,
+		plan, notes, err := convertCanaryWithSampleTemplates(t,
 			"      steps: [{setWeight: 5}, {pause: {"+duration+"}}, {setWeight: 50}, {pause: {duration: 1m}}]", nil)
 		require.NoError(t, err, duration)
 		require.Equal(t, want, plan.Steps[1].Hold.For, duration)
@@ -219,7 +219,7 @@ func TestConvert_ZeroPauseIsNotManual(t *testing.T) {
 
 // Dropping pod settings must not shift or change the following steps.
 func TestConvert_LenientDropsPodSettings(t *testing.T) {
-	plan, notes, err := convertCanary(t, backgroundAnalysisYAML+"      trafficRouting: {nginx: {stableIngress: web}}\n"+
+	plan, notes, err := convertCanaryWithSampleTemplates(t, backgroundAnalysisYAML+"      trafficRouting: {nginx: {stableIngress: web}}\n"+
 		"      steps: [{setCanaryScale: {replicas: 1}}, {setWeight: 5}, {pause: {}}, {setCanaryScale: {matchTrafficWeight: true}}]", nil)
 	require.NoError(t, err)
 	require.Len(t, plan.Steps, 2)
@@ -232,7 +232,7 @@ func TestConvert_LenientDropsPodSettings(t *testing.T) {
 // A query that selected pods is empty until a label contains the variant, and an empty result must not pass.
 func TestConvert_ReplacesPodTemplateHash(t *testing.T) {
 	steps := backgroundAnalysisYAML + "      steps: [{setWeight: 5}, {pause: {}}, {setWeight: 50}, {pause: {}}]"
-	plan, notes, err := convertCanary(t, steps, nil)
+	plan, notes, err := convertCanaryWithSampleTemplates(t, steps, nil)
 	require.NoError(t, err)
 	m := plan.Analysis.Background.Metrics[0]
 	require.Equal(t, `errors{hash="{{args.candidate}}"}[1m]`, m.Prometheus.Query)
@@ -240,7 +240,11 @@ func TestConvert_ReplacesPodTemplateHash(t *testing.T) {
 	require.Contains(t, notes, "hash was a pod template hash and is now the name of the new variant")
 	require.Contains(t, notes, "metric error-rate evaluated empty results in Argo; it now waits for data")
 
-	plan, notes, err = convertCanary(t, steps, func(in *argo.Input) { in.Args = map[string]string{"hash": "{{args.cohort}}"} })
+	plan, notes, err = convertCanaryWithSampleTemplates(
+		t,
+		steps,
+		func(in *argo.Input) { in.Args = map[string]string{"hash": "{{args.cohort}}"} },
+	)
 	require.NoError(t, err)
 	require.Equal(t, model.NoDataEvaluate, plan.Analysis.Background.Metrics[0].NoData, "the caller says what selects the cohort")
 	require.NotContains(t, notes, "hash")
@@ -252,7 +256,7 @@ func TestConvert_ProviderOverride(t *testing.T) {
 	given := func(text string) func(*argo.Input) {
 		return func(in *argo.Input) { in.Providers = map[string][]byte{"error-rate": []byte(text)} }
 	}
-	plan, notes, err := convertCanary(t, steps,
+	plan, notes, err := convertCanaryWithSampleTemplates(t, steps,
 		given(
 			`{web: {url: "http://{{args.hash}}/{{ args.window }}/{{args.cohort}}", jsonPath: "$.{{args.window}}"}, interval: 5s, failureCondition: result > 1}`,
 		))
@@ -263,15 +267,15 @@ func TestConvert_ProviderOverride(t *testing.T) {
 	require.Equal(t, []string{"", "result > 1"}, []string{m.SuccessCondition, m.FailureCondition})
 	require.NotContains(t, notes, "no metric uses the argument window")
 
-	plan, _, err = convertCanary(t, steps,
+	plan, _, err = convertCanaryWithSampleTemplates(t, steps,
 		given(
 			`burnRate: {address: "http://p", objective: 0.99, bad: 'b{c="{{args.cohort}}"}[{{window}}]', total: 't{c="{{args.cohort}}"}[{{window}}]'}`,
 		))
 	require.NoError(t, err)
 	require.NotNil(t, plan.Analysis.Background.Metrics[0].BurnRate)
-	plan, _, err = convertCanary(t, steps, given(`{interval: 30s, outcomes: {metric: errors}}`))
+	plan, _, err = convertCanaryWithSampleTemplates(t, steps, given(`{interval: 30s, outcomes: {metric: errors}}`))
 	require.NoError(t, err)
 	require.Equal(t, &model.Outcomes{Metric: "errors"}, plan.Analysis.Background.Metrics[0].Outcomes)
-	_, _, err = convertCanary(t, steps, given(`{web: {url: "http://m"}, succesCondition: result == 1}`))
+	_, _, err = convertCanaryWithSampleTemplates(t, steps, given(`{web: {url: "http://m"}, succesCondition: result == 1}`))
 	require.ErrorContains(t, err, "--provider error-rate: /succesCondition: no such field")
 }

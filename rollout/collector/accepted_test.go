@@ -29,7 +29,7 @@ func TestRecord_StoresAcceptedEventsOfAFollower(t *testing.T) {
 		"without a unit":             {collector.Outcome{Event: "purchase"}, false},
 		"too old":                    {collector.Outcome{Event: "purchase", Units: userUnits(1), At: startTime.AddDate(0, 0, -1)}, false},
 	} {
-		c := newCluster(t)
+		c := newClusterWithCheckoutExperiment(t)
 		follower := c.startServer()
 		for range 2 {
 			follower.sendEvents(collector.Events{Outcomes: []collector.Outcome{step.outcome}})
@@ -43,8 +43,8 @@ func TestRecord_StoresAcceptedEventsOfAFollower(t *testing.T) {
 }
 
 func TestRolloutResultOf_RolloutFromBeforeTheUpgradeKeepsTheOldRule(t *testing.T) {
-	atEachVersion(t, func(t *testing.T, c *cluster, version int) {
-		id := c.startOutcomeRollout(`[{setWeight: 50}, {hold: 1h}]`)
+	forEachVersionWithExperiment(t, func(t *testing.T, c *cluster, version int) {
+		id := c.startBannerRolloutWithErrorMetric(`[{setWeight: 50}, {hold: 1h}]`)
 		s := c.startLeader()
 		s.sendEvents(collector.Events{Outcomes: []collector.Outcome{{Event: "sign-up", Units: userUnits(0)}}})
 		s.Record(t.Context())
@@ -52,7 +52,7 @@ func TestRolloutResultOf_RolloutFromBeforeTheUpgradeKeepsTheOldRule(t *testing.T
 			require.False(t, c.hasAcceptedEvent("sign-up"))
 			c.mustApply(fsm.RaiseVersion{Version: model.VersionTotals})
 		}
-		s.sendBurst("banner", c.rollout(id).Label(), "eror", [2]int{500, 500}, [2]int{0, 250})
+		s.recordUsersAndEventsPerArm("banner", c.rollout(id).Label(), "eror", [2]int{500, 500}, [2]int{0, 250})
 		require.True(t, c.hasAcceptedEvent("sign-up"))
 		w := experiment.RolloutResultOf(c.rollout(id), "errors")
 		require.Equal(t, version > 3, w.NoData)
@@ -62,8 +62,8 @@ func TestRolloutResultOf_RolloutFromBeforeTheUpgradeKeepsTheOldRule(t *testing.T
 
 // The event arrives, but with the user's ID after sign-in instead of the anonymous ID.
 func TestRecord_ConversionsOfUnexposedUsersAreNoData(t *testing.T) {
-	c := newCluster(t)
-	plan := c.prepareRolloutPlan(`[{setWeight: 50}, {hold: 1h}]`)
+	c := newClusterWithCheckoutExperiment(t)
+	plan := c.createBannerFlagAndPlan(`[{setWeight: 50}, {hold: 1h}]`)
 	c.mustApply(fsm.PutMetric{
 		Scope: dev, Metric: &model.OutcomeMetric{
 			Key: "errors", Kind: model.OutcomeRate, Event: "purchase", Good: model.GoodUp, Margin: 5000, Window: 60_000,
@@ -73,14 +73,14 @@ func TestRecord_ConversionsOfUnexposedUsersAreNoData(t *testing.T) {
 	env, _ := c.store.State().Environment(dev.Tenant, dev.Environment)
 	r, s := env.LiveRollouts()[0], c.startLeader()
 	s.sendEvents(collector.Events{Outcomes: []collector.Outcome{{Event: "purchase", Units: userUnits(-1)}}})
-	s.sendBurst("banner", r.Label(), "", [2]int{1000, 1000}, [2]int{})
-	s.sendBurst("checkout", experimentLabel, "", [2]int{1000, 1000}, [2]int{})
+	s.recordUsersAndEventsPerArm("banner", r.Label(), "", [2]int{1000, 1000}, [2]int{})
+	s.recordUsersAndEventsPerArm("checkout", experimentLabel, "", [2]int{1000, 1000}, [2]int{})
 
 	const reason = `no data: no counted user had the event "purchase"`
 	w := experiment.RolloutResultOf(c.rollout(r.ID), "errors")
 	require.Equal(t, experiment.Undecided, w.Verdict)
 	require.Contains(t, w.Words, reason)
 	require.Equal(t, experiment.Harmless, w.ExpectingNoEvents().Verdict)
-	require.Contains(t, c.results().Words, reason)
-	require.Contains(t, c.results().Notes, "purchases: 0 outcomes matched, 1 unmatched")
+	require.Contains(t, c.experimentResults().Words, reason)
+	require.Contains(t, c.experimentResults().Notes, "purchases: 0 outcomes matched, 1 unmatched")
 }

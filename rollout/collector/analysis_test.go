@@ -20,8 +20,8 @@ import (
 
 const analysedLabel = "experiment/analysed"
 
-// restartWithAnalysis replaces the running experiment with one that has these options, and returns a function that reads it.
-func (c *cluster) restartWithAnalysis(plan model.ExperimentPlan, metrics ...model.OutcomeMetric) func() *model.Experiment {
+// replaceExperimentWithPlan replaces the running experiment with one that has these options, and returns a function that reads it.
+func (c *cluster) replaceExperimentWithPlan(plan model.ExperimentPlan, metrics ...model.OutcomeMetric) func() *model.Experiment {
 	for _, m := range metrics {
 		m.Good, m.Window = model.GoodUp, model.Duration(5*time.Minute/time.Millisecond)
 		c.mustApply(fsm.PutMetric{Scope: dev, Metric: &m})
@@ -45,8 +45,8 @@ func exposureWithAttributes(i int, attributes map[string]string) collector.Expos
 
 // Events arrive twice and in random order at two servers. A third server counts them from the journal alone.
 func TestRecord_SumsOfRatiosCapsCovariatesAndBreakdowns(t *testing.T) {
-	c := newCluster(t)
-	current := c.restartWithAnalysis(model.ExperimentPlan{
+	c := newClusterWithCheckoutExperiment(t)
+	current := c.replaceExperimentWithPlan(model.ExperimentPlan{
 		Metric: "basket", Guardrails: []string{"clicks", "purchases"}, Covariate: "spend", Breakdown: []string{"country"},
 	},
 		model.OutcomeMetric{Key: "basket", Kind: model.OutcomeMean, Event: "purchase", Denominator: "purchase", Cap: 50},
@@ -145,8 +145,8 @@ func (l entryLimitedServer) Propose(ctx context.Context, p *fsm.Proposal) (fsm.R
 }
 
 func TestRecord_BreakdownIsBounded(t *testing.T) {
-	c := newCluster(t)
-	current := c.restartWithAnalysis(model.ExperimentPlan{Metric: "purchases", Breakdown: []string{"city", "b", "c"}})
+	c := newClusterWithCheckoutExperiment(t)
+	current := c.replaceExperimentWithPlan(model.ExperimentPlan{Metric: "purchases", Breakdown: []string{"city", "b", "c"}})
 	s := &server{cluster: c, isLeader: true}
 	s.Collector = collector.New(collector.Config{Store: c.store, Cluster: entryLimitedServer{s}, Now: func() time.Time { return c.now }})
 	s.SkipAssignmentCheck(true)
@@ -176,8 +176,10 @@ func TestRecord_BreakdownIsBounded(t *testing.T) {
 }
 
 func TestIngest_UnusableAttributesAreReported(t *testing.T) {
-	c := newCluster(t)
-	current := c.restartWithAnalysis(model.ExperimentPlan{Metric: "purchases", Covariate: "spend", Breakdown: []string{"country", "plan"}})
+	c := newClusterWithCheckoutExperiment(t)
+	current := c.replaceExperimentWithPlan(
+		model.ExperimentPlan{Metric: "purchases", Covariate: "spend", Breakdown: []string{"country", "plan"}},
+	)
 	s := c.startLeader()
 	attributeSets := []map[string]string{
 		{"spend": "much"}, {"spend": "NaN"}, {"spend": "1e10"}, {"country": strings.Repeat("x", 65)},
@@ -206,13 +208,13 @@ func TestIngest_UnusableAttributesAreReported(t *testing.T) {
 }
 
 func TestRecord_MisspeltDenominatorIsNoData(t *testing.T) {
-	c := newCluster(t)
-	current := c.restartWithAnalysis(model.ExperimentPlan{Metric: "basket"}, model.OutcomeMetric{
+	c := newClusterWithCheckoutExperiment(t)
+	current := c.replaceExperimentWithPlan(model.ExperimentPlan{Metric: "basket"}, model.OutcomeMetric{
 		Key: "basket", Kind: model.OutcomeMean, Event: "purchase", Denominator: "vist",
 	})
 	s := c.startLeader()
 	s.sendEvents(collector.Events{Outcomes: []collector.Outcome{{Event: "visit", Units: userUnits(1)}}})
-	s.sendBurst("checkout", analysedLabel, "purchase", [2]int{200, 200}, [2]int{50, 150})
+	s.recordUsersAndEventsPerArm("checkout", analysedLabel, "purchase", [2]int{200, 200}, [2]int{50, 150})
 	results := experiment.Of(current(), 0)
 	require.Contains(t, results.Words, `no data: no counted user had the event "vist"`)
 	require.Nil(t, results.Metrics[0].Arms[1].Difference)
@@ -221,46 +223,52 @@ func TestRecord_MisspeltDenominatorIsNoData(t *testing.T) {
 
 func TestRecord_PlannedEndRunsOneFinalTest(t *testing.T) {
 	begin := func() (*server, func() experiment.Results) {
-		c := newCluster(t)
-		current := c.restartWithAnalysis(model.ExperimentPlan{
+		c := newClusterWithCheckoutExperiment(t)
+		current := c.replaceExperimentWithPlan(model.ExperimentPlan{
 			Metric: "purchases", Guardrails: []string{"revenue"}, PlannedUsers: 2000, PlannedEnd: true,
 		})
 		return c.startLeader(), func() experiment.Results { return experiment.Of(current(), c.now.UnixMilli()) }
 	}
 	t.Run("significant", func(t *testing.T) {
 		s, results := begin()
-		s.sendBurst("checkout", analysedLabel, "purchase", [2]int{900, 900}, [2]int{90, 125})
+		s.recordUsersAndEventsPerArm("checkout", analysedLabel, "purchase", [2]int{900, 900}, [2]int{90, 125})
 		require.Regexp(t, `^not decided yet; the planned end is in about \d+ minute`, results().Words)
-		s.sendBurst("checkout", analysedLabel, "purchase", [2]int{100, 100}, [2]int{10, 10})
+		s.recordUsersAndEventsPerArm("checkout", analysedLabel, "purchase", [2]int{100, 100}, [2]int{10, 10})
 		const decided = `^on is better: purchases \+35.0 % \([\d.]+ to [\d.]+\) at 95 % confidence, at the planned end`
 		require.Regexp(t, decided+"$", results().Words)
 		d := results().Metrics[0].Arms[1].Difference
 		require.True(t, d.Final && d.E == 0 && d.P < 0.05 && d.Low > 0, "%+v", d)
 		require.False(t, results().Metrics[1].Arms[1].Difference.Final, "guardrails stay sequential")
 
-		s.sendBurst("checkout", analysedLabel, "purchase", [2]int{100, 100}, [2]int{45, 10})
+		s.recordUsersAndEventsPerArm("checkout", analysedLabel, "purchase", [2]int{100, 100}, [2]int{45, 10})
 		require.Regexp(t, decided+"; latest: 0 %", results().Words)
 	})
 	t.Run("not significant", func(t *testing.T) {
 		s, results := begin()
-		s.sendBurst("checkout", analysedLabel, "purchase", [2]int{1000, 1000}, [2]int{100, 120})
+		s.recordUsersAndEventsPerArm("checkout", analysedLabel, "purchase", [2]int{1000, 1000}, [2]int{100, 120})
 		ended := results()
 		require.Regexp(t, `^no significant difference at the planned end: purchases \+20.0 % \(-`, ended.Words)
 		require.False(t, ended.PlannedEndAt.IsZero())
 
-		s.sendBurst("checkout", analysedLabel, "purchase", [2]int{50, 50}, [2]int{0, 18}) // a second final test would be significant
+		s.recordUsersAndEventsPerArm(
+			"checkout",
+			analysedLabel,
+			"purchase",
+			[2]int{50, 50},
+			[2]int{0, 18},
+		) // a second final test would be significant
 		require.Equal(t, ended.Words, results().Words)
 		require.Equal(t, ended.PlannedEndAt, results().PlannedEndAt)
 		require.False(t, results().Metrics[0].Arms[1].Difference.Latest.Final)
 
-		s.sendBurst("checkout", analysedLabel, "purchase", [2]int{500, 500}, [2]int{150, 0})
+		s.recordUsersAndEventsPerArm("checkout", analysedLabel, "purchase", [2]int{500, 500}, [2]int{150, 0})
 		require.Equal(t, experiment.Worse, results().Verdict, "the sequential test continues")
 	})
 	t.Run("waits for enough users in each variant", func(t *testing.T) {
 		s, results := begin()
-		s.sendBurst("checkout", analysedLabel, "purchase", [2]int{2000, 5}, [2]int{200, 1})
+		s.recordUsersAndEventsPerArm("checkout", analysedLabel, "purchase", [2]int{2000, 5}, [2]int{200, 1})
 		require.True(t, results().PlannedEndAt.IsZero())
-		s.sendBurst("checkout", analysedLabel, "purchase", [2]int{15, 15}, [2]int{1, 1})
+		s.recordUsersAndEventsPerArm("checkout", analysedLabel, "purchase", [2]int{15, 15}, [2]int{1, 1})
 		require.False(t, results().PlannedEndAt.IsZero())
 	})
 }

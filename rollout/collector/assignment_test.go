@@ -32,7 +32,7 @@ func (s *server) sendExposures(exposures ...collector.Exposure) resultCounts {
 }
 
 func TestIngest_RejectsVariantThatExperimentDoesNotAssign(t *testing.T) {
-	c := newCluster(t)
+	c := newClusterWithCheckoutExperiment(t)
 	c.checksAssignments = true
 	leader, follower := c.startLeader(), c.startServer()
 	for i := range 300 {
@@ -48,7 +48,7 @@ func TestIngest_RejectsVariantThatExperimentDoesNotAssign(t *testing.T) {
 		}
 	}
 	c.now = c.now.Add(time.Hour)
-	c.advanceAndRecord()
+	c.advanceTenSecondsAndRecord()
 	x := c.experiment()
 	require.EqualValues(t, 200, x.Metrics[0].Arms[0].People+x.Metrics[0].Arms[1].People)
 	require.EqualValues(t, 200, x.Intake.TwoVariants)
@@ -56,7 +56,7 @@ func TestIngest_RejectsVariantThatExperimentDoesNotAssign(t *testing.T) {
 }
 
 func TestIngest_RejectsUsersOutsideGroupShare(t *testing.T) {
-	c := newCluster(t)
+	c := newClusterWithCheckoutExperiment(t)
 	c.checksAssignments = true
 	plan := c.experiment().ExperimentPlan
 	plan.Key, plan.Group, plan.GroupShare = "grouped", "checkout", 30_000
@@ -75,9 +75,9 @@ func TestIngest_RejectsUsersOutsideGroupShare(t *testing.T) {
 
 func TestIngest_AcceptsVariantsOfEveryRolloutWeight(t *testing.T) {
 	const users = 500
-	c := newCluster(t)
+	c := newClusterWithCheckoutExperiment(t)
 	c.checksAssignments = true
-	id := c.startOutcomeRollout(`[{setWeight: 20}, {hold: 1h}, {setWeight: 50}, {hold: 1h}]`)
+	id := c.startBannerRolloutWithErrorMetric(`[{setWeight: 20}, {hold: 1h}, {setWeight: 50}, {hold: 1h}]`)
 	s, before := c.startLeader(), c.store.State()
 	for i := range users {
 		e := evaluatedExposure(before, "banner", i)
@@ -98,13 +98,13 @@ func TestIngest_AcceptsVariantsOfEveryRolloutWeight(t *testing.T) {
 }
 
 func TestRolloutResultOf_CountsRolloutUsersInTwoVariants(t *testing.T) {
-	c := newCluster(t)
-	id := c.startOutcomeRollout(`[{setWeight: 50}, {hold: 1h}]`)
+	c := newClusterWithCheckoutExperiment(t)
+	id := c.startBannerRolloutWithErrorMetric(`[{setWeight: 50}, {hold: 1h}]`)
 	s := c.startLeader()
-	s.sendBurst("banner", c.rollout(id).Label(), "error", [2]int{100, 100}, [2]int{5, 5})
-	s.sendEvents(c.rolloutExposure(id, 1, "on"))
+	s.recordUsersAndEventsPerArm("banner", c.rollout(id).Label(), "error", [2]int{100, 100}, [2]int{5, 5})
+	s.sendEvents(c.bannerExposureOfUser(id, 1, "on"))
 	c.now = c.now.Add(time.Minute)
-	c.advanceAndRecord()
+	c.advanceTenSecondsAndRecord()
 	require.Contains(t, experiment.RolloutResultOf(c.rollout(id), "errors").Words, "users in two variants: 1")
 }
 
@@ -117,25 +117,25 @@ func TestRolloutResultOf_UnattributedErrorsAreNoData(t *testing.T) {
 		"too old":               {Units: userUnits(1), At: startTime.Add(-24 * time.Hour)},
 	} {
 		t.Run(name, func(t *testing.T) {
-			c := newCluster(t)
-			plan, s := c.prepareRolloutPlan(`[{setWeight: 50}, {hold: 1h}]`), c.startLeader()
+			c := newClusterWithCheckoutExperiment(t)
+			plan, s := c.createBannerFlagAndPlan(`[{setWeight: 50}, {hold: 1h}]`), c.startLeader()
 			s.sendEvents(collector.Events{Outcomes: []collector.Outcome{{Event: "error", Units: userUnits(0)}}})
 			s.Record(t.Context())
 			c.mustApply(fsm.StartRollout{Scope: dev, Plan: plan})
 			env, _ := c.store.State().Environment(dev.Tenant, dev.Environment)
 			r := env.LiveRollouts()[0]
-			s.sendBurst("banner", r.Label(), "error", [2]int{100, 100}, [2]int{})
+			s.recordUsersAndEventsPerArm("banner", r.Label(), "error", [2]int{100, 100}, [2]int{})
 			require.Equal(t, experiment.Harmless, experiment.RolloutResultOf(c.rollout(r.ID), "errors").Verdict,
 				"accepted earlier, and no errors since")
 
 			if outcome.Event = "error"; name == "before the exposure" {
 				outcome.At = c.now.Add(-time.Minute)
-				s.sendEvents(c.rolloutExposure(r.ID, 1000, "on"))
+				s.sendEvents(c.bannerExposureOfUser(r.ID, 1000, "on"))
 				outcome.Units = userUnits(1000)
 			}
 			s.sendEvents(collector.Events{Outcomes: []collector.Outcome{outcome}})
 			c.now = c.now.Add(time.Minute)
-			c.advanceAndRecord()
+			c.advanceTenSecondsAndRecord()
 			w := experiment.RolloutResultOf(c.rollout(r.ID), "errors")
 			require.True(t, w.NoData)
 			require.Contains(t, w.Words, `most outcomes of "error" do not match exposed users`)
@@ -145,8 +145,8 @@ func TestRolloutResultOf_UnattributedErrorsAreNoData(t *testing.T) {
 }
 
 func TestGuardedRollout_RejectsEditOfComparedValue(t *testing.T) {
-	c := newCluster(t)
-	id := c.startOutcomeRollout(`[{setWeight: 50}, {hold: 1h}]`)
+	c := newClusterWithCheckoutExperiment(t)
+	id := c.startBannerRolloutWithErrorMetric(`[{setWeight: 50}, {hold: 1h}]`)
 	flag, err := evaluator.DecodeFlag(
 		[]byte(
 			`{"key":"banner","type":"boolean","enabled":true,"variants":[{"key":"on","value":false},{"key":"off","value":true}],"off":"off","default":{"variant":"off"}}`,

@@ -48,9 +48,11 @@ type server struct {
 	forgottenBefore time.Time // argument of the last call of Forget
 }
 
-func newCluster(t *testing.T) *cluster { return newClusterAt(t, fsm.StateVersion) }
+func newClusterWithCheckoutExperiment(t *testing.T) *cluster {
+	return checkoutExperimentClusterAtVersion(t, fsm.StateVersion)
+}
 
-func newClusterAt(t *testing.T, version int) *cluster {
+func checkoutExperimentClusterAtVersion(t *testing.T, version int) *cluster {
 	c := &cluster{t: t, store: fsm.NewStore(), now: startTime}
 	c.mustApply(fsm.BootstrapCommands("a", "c", "e")[0])
 	c.mustApply(fsm.RaiseVersion{Version: version})
@@ -171,15 +173,15 @@ func userUnits(i int) map[string]string {
 	return map[string]string{"targetingKey": fmt.Sprint("user-", i)}
 }
 
-func exposureOf(i int, variant string) collector.Exposure {
+func checkoutExposureOfUser(i int, variant string) collector.Exposure {
 	return collector.Exposure{Flag: "checkout", Variant: variant, Label: experimentLabel, Units: userUnits(i)}
 }
 
 func TestIngest_ReportsResultOfEveryEvent(t *testing.T) {
-	c := newCluster(t)
+	c := newClusterWithCheckoutExperiment(t)
 	s := c.startServer()
 	exposure := func(change func(*collector.Exposure)) collector.Events {
-		e := exposureOf(1, "on")
+		e := checkoutExposureOfUser(1, "on")
 		change(&e)
 		return collector.Events{Exposures: []collector.Exposure{e}}
 	}
@@ -236,7 +238,7 @@ func TestIngest_ReportsResultOfEveryEvent(t *testing.T) {
 }
 
 func TestRecord_CountsUsersOnceAcrossLeaders(t *testing.T) {
-	c := newCluster(t)
+	c := newClusterWithCheckoutExperiment(t)
 	a, b := c.startServer(), c.startServer()
 	a.isLeader = true
 	const users = 200
@@ -245,7 +247,7 @@ func TestRecord_CountsUsersOnceAcrossLeaders(t *testing.T) {
 		if i%2 == 1 {
 			first, second = b, a
 		}
-		first.sendEvents(collector.Events{Exposures: []collector.Exposure{exposureOf(i, []string{"off", "on"}[i/2%2])}})
+		first.sendEvents(collector.Events{Exposures: []collector.Exposure{checkoutExposureOfUser(i, []string{"off", "on"}[i/2%2])}})
 		c.now = c.now.Add(time.Second)
 		if i%4 == 0 { // and the outcome arrives at the other server
 			second.sendEvents(collector.Events{
@@ -263,7 +265,7 @@ func TestRecord_CountsUsersOnceAcrossLeaders(t *testing.T) {
 	b.isLeader = true
 	b.Record(t.Context())
 	for i := range users { // all users return
-		b.sendEvents(collector.Events{Exposures: []collector.Exposure{exposureOf(i, []string{"off", "on"}[i/2%2])}})
+		b.sendEvents(collector.Events{Exposures: []collector.Exposure{checkoutExposureOfUser(i, []string{"off", "on"}[i/2%2])}})
 	}
 	c.now = startTime.Add(time.Hour)
 	b.isLeader = false
@@ -279,19 +281,27 @@ func TestRecord_CountsUsersOnceAcrossLeaders(t *testing.T) {
 }
 
 func TestRecord_PausedExperimentCountsNoExposures(t *testing.T) {
-	c := newCluster(t)
+	c := newClusterWithCheckoutExperiment(t)
 	s := c.startServer()
 	s.isLeader = true
-	s.sendEvents(collector.Events{Exposures: []collector.Exposure{exposureOf(1, "on"), exposureOf(2, "off")}})
+	s.sendEvents(collector.Events{Exposures: []collector.Exposure{checkoutExposureOfUser(1, "on"), checkoutExposureOfUser(2, "off")}})
 	c.now = c.now.Add(time.Minute)
 	c.transitionExperiment(model.ExperimentPause)
 	s.Record(t.Context())
 	require.Equal(t, map[collector.Result]int{collector.NotCompared: 1},
-		s.sendEvents(collector.Events{Exposures: []collector.Exposure{exposureOf(3, "off")}}))
+		s.sendEvents(collector.Events{Exposures: []collector.Exposure{checkoutExposureOfUser(3, "off")}}))
 	c.now = c.now.Add(time.Minute)
 	c.transitionExperiment(model.ExperimentResume)
 	s.Record(t.Context())
-	s.sendEvents(collector.Events{Exposures: []collector.Exposure{exposureOf(4, "on"), exposureOf(5, "on"), exposureOf(6, "off")}})
+	s.sendEvents(
+		collector.Events{
+			Exposures: []collector.Exposure{
+				checkoutExposureOfUser(4, "on"),
+				checkoutExposureOfUser(5, "on"),
+				checkoutExposureOfUser(6, "off"),
+			},
+		},
+	)
 	c.now = c.now.Add(time.Hour)
 	s.Record(t.Context())
 	s.Record(t.Context()) // a log entry covers one round
@@ -302,7 +312,7 @@ func TestRecord_PausedExperimentCountsNoExposures(t *testing.T) {
 
 // The primary metric reaches the new round long before the guardrail's window has passed for the users of the previous round.
 func TestRecord_CountsLongGuardrailWindowAfterPause(t *testing.T) {
-	c := newCluster(t)
+	c := newClusterWithCheckoutExperiment(t)
 	c.mustApply(fsm.PutMetric{
 		Scope: dev, Metric: &model.OutcomeMetric{
 			Key: "returns", Kind: model.OutcomeRate, Event: "return", Good: model.GoodDown,
@@ -324,7 +334,7 @@ func TestRecord_CountsLongGuardrailWindowAfterPause(t *testing.T) {
 	visitors := func(minutes int) {
 		for range minutes {
 			for _, variant := range []string{"off", "on"} {
-				e := exposureOf(sent, variant)
+				e := checkoutExposureOfUser(sent, variant)
 				e.Label = "experiment/long"
 				require.Equal(t, map[collector.Result]int{collector.Counted: 1},
 					s.sendEvents(collector.Events{Exposures: []collector.Exposure{e}}))
@@ -347,12 +357,12 @@ func TestRecord_CountsLongGuardrailWindowAfterPause(t *testing.T) {
 
 // Most purchases come from users outside the experiment. A server drops them from memory after a while, but its journal keeps them.
 func TestOpen_OldOutcomesDoNotExhaustCapacity(t *testing.T) {
-	c := newCluster(t)
+	c := newClusterWithCheckoutExperiment(t)
 	s := c.startServerWithCapacity(300)
 	s.isLeader = true
 	const users = 60
 	for i := range users {
-		s.sendEvents(collector.Events{Exposures: []collector.Exposure{exposureOf(i, []string{"off", "on"}[i%2])}})
+		s.sendEvents(collector.Events{Exposures: []collector.Exposure{checkoutExposureOfUser(i, []string{"off", "on"}[i%2])}})
 		for j := range 10 {
 			s.sendEvents(collector.Events{
 				Outcomes: []collector.Outcome{{Event: "purchase", Units: userUnits(1_000_000 + 10*i + j), Value: 1}},
@@ -365,8 +375,11 @@ func TestOpen_OldOutcomesDoNotExhaustCapacity(t *testing.T) {
 	s = c.startServerWithCapacity(300)
 	s.isLeader = true
 	for i := range users {
-		require.NotContains(t, s.sendEvents(collector.Events{Exposures: []collector.Exposure{exposureOf(i, []string{"off", "on"}[i%2])}}),
-			collector.LeftOut)
+		require.NotContains(
+			t,
+			s.sendEvents(collector.Events{Exposures: []collector.Exposure{checkoutExposureOfUser(i, []string{"off", "on"}[i%2])}}),
+			collector.LeftOut,
+		)
 	}
 	c.now = c.now.Add(time.Hour)
 	s.Record(t.Context())
@@ -375,7 +388,7 @@ func TestOpen_OldOutcomesDoNotExhaustCapacity(t *testing.T) {
 }
 
 func TestExposed_CountsOwnEvaluations(t *testing.T) {
-	c := newCluster(t)
+	c := newClusterWithCheckoutExperiment(t)
 	s := c.startServer()
 	s.isLeader = true
 	live, _ := c.store.Live(dev.Tenant, dev.Environment)
@@ -395,11 +408,11 @@ func TestExposed_CountsOwnEvaluations(t *testing.T) {
 }
 
 func TestIngest_WritesLargeBatchInChunks(t *testing.T) {
-	c := newCluster(t)
+	c := newClusterWithCheckoutExperiment(t)
 	s := c.startServer()
 	batch := collector.Events{}
 	for i := range 10_000 {
-		batch.Exposures = append(batch.Exposures, exposureOf(i, "off"))
+		batch.Exposures = append(batch.Exposures, checkoutExposureOfUser(i, "off"))
 	}
 	require.Equal(t, map[collector.Result]int{collector.Counted: 10_000}, s.sendEvents(batch))
 	require.Greater(t, len(c.records), 1)
@@ -407,9 +420,9 @@ func TestIngest_WritesLargeBatchInChunks(t *testing.T) {
 
 // A script starts an experiment and sends events immediately, before the collector's periodic refresh.
 func TestIngest_UsesCurrentState(t *testing.T) {
-	c := newCluster(t)
+	c := newClusterWithCheckoutExperiment(t)
 	s := c.startServer()
-	c.startOutcomeRollout(`[{setWeight: 10}, {hold: 10m}, {setWeight: 100}, {hold: 10m}]`)
+	c.startBannerRolloutWithErrorMetric(`[{setWeight: 10}, {hold: 10m}, {setWeight: 100}, {hold: 10m}]`)
 	failure := collector.Events{Outcomes: []collector.Outcome{{Event: "error", Units: userUnits(1)}}}
 	require.Equal(t, map[collector.Result]int{collector.Counted: 1}, s.sendEvents(failure))
 }
@@ -417,7 +430,7 @@ func TestIngest_UsesCurrentState(t *testing.T) {
 func TestCollector_CountsEventsFromExperimentStart(t *testing.T) {
 	purchase, failure := collector.Outcome{Event: "purchase", Units: userUnits(1)}, collector.Outcome{Event: "error", Units: userUnits(1)}
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t)
+		c := newClusterWithCheckoutExperiment(t)
 		s := &server{cluster: c}
 		s.Collector = collector.New(collector.Config{Store: c.store, Cluster: s, Now: func() time.Time { return c.now }})
 		require.Equal(t, map[collector.Result]int{collector.Counted: 2},
@@ -426,7 +439,7 @@ func TestCollector_CountsEventsFromExperimentStart(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		done := make(chan struct{})
 		go func() { defer close(done); s.Run(ctx) }()
-		plan := c.prepareRolloutPlan(`[{setWeight: 10}, {hold: 10m}, {setWeight: 100}, {hold: 10m}]`)
+		plan := c.createBannerFlagAndPlan(`[{setWeight: 10}, {hold: 10m}, {setWeight: 100}, {hold: 10m}]`)
 		time.Sleep(time.Second) // virtual time; the state has been idle for a while
 		c.mustApply(fsm.StartRollout{Scope: dev, Plan: plan})
 		synctest.Wait()

@@ -23,7 +23,7 @@ type countersCluster struct {
 	err           error
 }
 
-func newCountersCluster(t *testing.T, guardrails ...string) *countersCluster {
+func clusterWithPrometheusExperiment(t *testing.T, guardrails ...string) *countersCluster {
 	c := &countersCluster{
 		cluster: &cluster{t: t, store: fsm.NewStore(), now: startTime}, events: map[string]int64{"off": 1, "on": 2},
 		total: map[string]int64{"off": 10, "on": 5},
@@ -74,7 +74,7 @@ func (c *countersCluster) resultsAfter(d time.Duration) experiment.Results {
 }
 
 func TestCounters_CountEachSecondOnceAndSkipPauses(t *testing.T) {
-	c := newCountersCluster(t)
+	c := clusterWithPrometheusExperiment(t)
 	c.resultsAfter(10 * time.Minute)
 	c.err = errors.New("connection\x1brefused")
 	before := c.index
@@ -97,10 +97,10 @@ func TestCounters_CountEachSecondOnceAndSkipPauses(t *testing.T) {
 }
 
 func TestCounters_SampleRatioUsesUsersNotRequests(t *testing.T) {
-	c := newCountersCluster(t, "purchases")
+	c := clusterWithPrometheusExperiment(t, "purchases")
 	require.Equal(t, map[collector.Result]int{collector.Counted: 2, collector.UnknownEvent: 1},
 		c.leader.sendEvents(collector.Events{
-			Exposures: []collector.Exposure{exposureOf(1, "on"), exposureOf(2, "off")},
+			Exposures: []collector.Exposure{checkoutExposureOfUser(1, "on"), checkoutExposureOfUser(2, "off")},
 			Outcomes:  []collector.Outcome{{Units: userUnits(1)}},
 		}))
 	require.Equal(t, []int64{1, 1}, c.resultsAfter(time.Hour).Split.People)
@@ -115,14 +115,14 @@ func TestCounters_ReportInconsistentSeries(t *testing.T) {
 		},
 		`no request had the event so far; if some should have, check sum by (v) (bad)`: func(c *countersCluster) { c.events = nil },
 	} {
-		c := newCountersCluster(t)
+		c := clusterWithPrometheusExperiment(t)
 		spoil(c)
 		require.Contains(t, c.resultsAfter(15 * time.Minute).Notes[1], want)
 	}
 }
 
 func TestHistory_IsBoundedAndMatchesResults(t *testing.T) {
-	c := newCountersCluster(t)
+	c := clusterWithPrometheusExperiment(t)
 	message := map[int64][]experiment.Arm{}
 	const minutes = 600
 	for range minutes {

@@ -38,10 +38,10 @@ func startPeriodExporter(c *cluster, metric string, full *bool) func() []string 
 }
 
 func TestExportPeriods_FollowAnExperimentToItsEnd(t *testing.T) {
-	c, full := newCluster(t), false
+	c, full := newClusterWithCheckoutExperiment(t), false
 	export := startPeriodExporter(c, "purchases", &full)
 	require.Equal(t, []string{"RUNNING 50% 0s open"}, export())
-	c.startLeader().sendBurst("checkout", experimentLabel, "purchase", [2]int{5, 5}, [2]int{1, 1})
+	c.startLeader().recordUsersAndEventsPerArm("checkout", experimentLabel, "purchase", [2]int{5, 5}, [2]int{1, 1})
 	require.Empty(t, export(), "counting changes no period")
 	c.transitionExperiment(model.ExperimentPause)
 	require.Equal(t, []string{"PAUSED 50% 0s open"}, export())
@@ -59,10 +59,10 @@ func TestExportPeriods_FollowAnExperimentToItsEnd(t *testing.T) {
 }
 
 func TestExportPeriods_HaveTheWeightsAndCutoffsOfARollout(t *testing.T) {
-	c := newCluster(t)
-	id := c.startOutcomeRollout(`[{setWeight: 10}, {hold: 10m}, {setWeight: 90}, {hold: 10m}]`)
+	c := newClusterWithCheckoutExperiment(t)
+	id := c.startBannerRolloutWithErrorMetric(`[{setWeight: 10}, {hold: 10m}, {setWeight: 90}, {hold: 10m}]`)
 	export, leader := startPeriodExporter(c, "errors", new(bool)), c.startLeader()
-	leader.sendBurst("banner", c.rollout(id).Label(), "error", [2]int{5, 5}, [2]int{1, 1})
+	leader.recordUsersAndEventsPerArm("banner", c.rollout(id).Label(), "error", [2]int{5, 5}, [2]int{1, 1})
 	for range 2 {
 		c.mustApply(fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionPromote, Reason: "test"})
 	}

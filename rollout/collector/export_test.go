@@ -20,7 +20,7 @@ type exportingServer struct {
 	full     bool
 }
 
-func startExportingServer(c *cluster, capacity int) *exportingServer {
+func startExportingServerWithCapacity(c *cluster, capacity int) *exportingServer {
 	s := &exportingServer{server: &server{cluster: c}}
 	s.Collector = collector.New(collector.Config{Store: c.store, Cluster: s, Room: capacity, Now: func() time.Time { return c.now },
 		Export: func(_ model.Scope, _ time.Time, events *collector.Events) bool {
@@ -41,8 +41,8 @@ func assignedVariant(c *cluster, user string) string {
 }
 
 func TestExport_HasValidEventsWithCorrectedTimesAndOnlyIDs(t *testing.T) {
-	c := newCluster(t)
-	s := startExportingServer(c, 0)
+	c := newClusterWithCheckoutExperiment(t)
+	s := startExportingServerWithCapacity(c, 0)
 	c.now = c.now.Add(time.Minute)
 	sent, variant := c.now.Add(time.Hour), assignedVariant(c, "ann") // the client's clock is an hour ahead
 	context, id := map[string]string{"targetingKey": "ann", "email": "ann@example.com"}, map[string]string{"targetingKey": "ann"}
@@ -74,8 +74,8 @@ func TestExport_HasValidEventsWithCorrectedTimesAndOnlyIDs(t *testing.T) {
 }
 
 func TestExport_IncludesUsersLeftOutBySampling(t *testing.T) {
-	c := newCluster(t)
-	s := startExportingServer(c, 20)
+	c := newClusterWithCheckoutExperiment(t)
+	s := startExportingServerWithCapacity(c, 20)
 	var batch collector.Events
 	for i := range 200 {
 		user := fmt.Sprint("user-", i)
@@ -88,8 +88,8 @@ func TestExport_IncludesUsersLeftOutBySampling(t *testing.T) {
 }
 
 func TestExport_OwnEvaluationsOncePerUserAndAgainAfterDrop(t *testing.T) {
-	c := newCluster(t)
-	s := startExportingServer(c, 0)
+	c := newClusterWithCheckoutExperiment(t)
+	s := startExportingServerWithCapacity(c, 0)
 	evaluate := func(users ...string) {
 		before := len(s.exported.Exposures)
 		for _, user := range users {

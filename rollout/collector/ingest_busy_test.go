@@ -29,13 +29,13 @@ func (s *blockedServer) Counted(r collector.Result, events int) {
 
 func TestIngest_RejectsWhenBusyWithoutBlockingEvaluations(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t)
+		c := newClusterWithCheckoutExperiment(t)
 		s := &blockedServer{server: &server{cluster: c}, unblock: make(chan struct{})}
 		s.Collector = collector.New(collector.Config{Store: c.store, Cluster: s, Meters: s, Now: func() time.Time { return c.now }})
 		s.SkipAssignmentCheck(true)
 		s.Open(s)
 		batch := func(i int) collector.Events {
-			return collector.Events{Exposures: []collector.Exposure{exposureOf(i, "on")}}
+			return collector.Events{Exposures: []collector.Exposure{checkoutExposureOfUser(i, "on")}}
 		}
 		for i := range 4 {
 			go s.Ingest(dev, batch(i))

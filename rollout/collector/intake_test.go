@@ -13,8 +13,8 @@ import (
 	"github.com/hoistflags/hoist/rollout/experiment"
 )
 
-// advanceAndRecord advances the clock by one interval of Run, and lets every server record.
-func (c *cluster) advanceAndRecord() {
+// advanceTenSecondsAndRecord advances the clock by one interval of Run, and lets every server record.
+func (c *cluster) advanceTenSecondsAndRecord() {
 	c.now = c.now.Add(10 * time.Second)
 	for _, s := range c.servers {
 		s.Record(c.t.Context())
@@ -22,15 +22,20 @@ func (c *cluster) advanceAndRecord() {
 }
 
 func TestRecord_ReportsTheIntakeOfAllServers(t *testing.T) {
-	c := newCluster(t)
+	c := newClusterWithCheckoutExperiment(t)
 	leader, follower := c.startLeader(), c.startServer()
 	c.now = c.now.Add(time.Minute)
 	leader.sendEvents(collector.Events{
-		Exposures: []collector.Exposure{exposureOf(1, "off"), exposureOf(2, "on"), exposureOf(3, "on"), exposureOf(9, "blue")},
-		Outcomes:  []collector.Outcome{{Event: "checkout-opened", Units: userUnits(1)}, {Event: "purchase"}},
+		Exposures: []collector.Exposure{
+			checkoutExposureOfUser(1, "off"),
+			checkoutExposureOfUser(2, "on"),
+			checkoutExposureOfUser(3, "on"),
+			checkoutExposureOfUser(9, "blue"),
+		},
+		Outcomes: []collector.Outcome{{Event: "checkout-opened", Units: userUnits(1)}, {Event: "purchase"}},
 	})
 	follower.sendEvents(collector.Events{
-		Exposures: []collector.Exposure{exposureOf(1, "on"), exposureOf(2, "on")}, Outcomes: []collector.Outcome{
+		Exposures: []collector.Exposure{checkoutExposureOfUser(1, "on"), checkoutExposureOfUser(2, "on")}, Outcomes: []collector.Outcome{
 			{Event: "purchase", Units: userUnits(2), ID: "1"},
 			{Event: "purchase", Units: userUnits(2), ID: "1"},
 			{Event: "purchase", Units: userUnits(4)},
@@ -44,7 +49,7 @@ func TestRecord_ReportsTheIntakeOfAllServers(t *testing.T) {
 		},
 	})
 	sent := c.now
-	c.advanceAndRecord()
+	c.advanceTenSecondsAndRecord()
 	want := &model.Intake{Exposed: []int64{1, 2}, TwoVariants: 1,
 		Outcomes: []model.OutcomeIntake{
 			{Matched: 1, Unmatched: 2, Rejected: 2},
@@ -62,12 +67,12 @@ func TestRecord_ReportsTheIntakeOfAllServers(t *testing.T) {
 			{Reason: "unknown_variant", Events: 1},
 		}}
 	require.Equal(t, want, c.experiment().Intake)
-	require.Contains(t, c.results().Notes, "users exposed to more than one variant: 1; each counts for the assigned variant only")
+	require.Contains(t, c.experimentResults().Notes, "users exposed to more than one variant: 1; each counts for the assigned variant only")
 
-	late := exposureOf(4, "off")
+	late := checkoutExposureOfUser(4, "off")
 	late.At = sent
 	leader.sendEvents(collector.Events{Exposures: []collector.Exposure{late}})
-	c.advanceAndRecord()
+	c.advanceTenSecondsAndRecord()
 	want.Exposed[0], want.Outcomes[0], want.Outcomes[1] =
 		2, model.OutcomeIntake{Matched: 2, Unmatched: 1, Rejected: 2}, model.OutcomeIntake{Matched: 2, Unmatched: 1, Rejected: 2}
 	require.Equal(t, want, c.experiment().Intake, "an exposure arrived after its outcome")
@@ -75,24 +80,24 @@ func TestRecord_ReportsTheIntakeOfAllServers(t *testing.T) {
 	before := c.index
 	leader.isLeader, leader.down = false, true
 	c.startLeader()
-	c.advanceAndRecord()
+	c.advanceTenSecondsAndRecord()
 	require.Equal(t, before, c.index, "a new leader reads the journal and has nothing to add")
 }
 
 func TestRecord_StoresAnUnprintableEventNameAsText(t *testing.T) {
-	c := newCluster(t)
+	c := newClusterWithCheckoutExperiment(t)
 	c.startLeader().sendEvents(collector.Events{Outcomes: []collector.Outcome{{Event: "\x1b\u202epurchase_" + strings.Repeat("é", 5000)}}})
-	c.advanceAndRecord()
+	c.advanceTenSecondsAndRecord()
 	require.Equal(t, "purchase_"+strings.Repeat("é", 33), c.experiment().Intake.Rejected[0].Event)
 }
 
 func TestRolloutResultOf_NamesTheMisspeltEvent(t *testing.T) {
-	c := newCluster(t)
-	id := c.startOutcomeRollout(`[{setWeight: 50}, {hold: 1h}]`)
-	events := c.rolloutExposure(id, 1, "on")
+	c := newClusterWithCheckoutExperiment(t)
+	id := c.startBannerRolloutWithErrorMetric(`[{setWeight: 50}, {hold: 1h}]`)
+	events := c.bannerExposureOfUser(id, 1, "on")
 	events.Outcomes = []collector.Outcome{{Event: "eror", Units: userUnits(1)}}
 	c.startLeader().sendEvents(events)
-	c.advanceAndRecord()
+	c.advanceTenSecondsAndRecord()
 	require.Contains(
 		t,
 		experiment.RolloutResultOf(c.rollout(id), "errors").Words,
@@ -108,12 +113,12 @@ func TestIngest_ToleratesImpreciseTimestamps(t *testing.T) {
 	}
 	for behind, want := range resultByLag {
 		t.Run(fmt.Sprint("whole seconds of a clock that is behind by ", behind), func(t *testing.T) {
-			c := newCluster(t)
+			c := newClusterWithCheckoutExperiment(t)
 			s := c.startLeader()
 			c.now = c.now.Add(time.Minute)
 			for i := range users {
 				c.now = c.now.Add(87 * time.Millisecond)
-				s.sendEvents(collector.Events{Exposures: []collector.Exposure{exposureOf(i, []string{"off", "on"}[i%2])}})
+				s.sendEvents(collector.Events{Exposures: []collector.Exposure{checkoutExposureOfUser(i, []string{"off", "on"}[i%2])}})
 				c.now = c.now.Add(50 * time.Millisecond)
 				outcome := collector.Outcome{Event: "purchase", Units: userUnits(i), At: c.now.Add(-behind).Truncate(time.Second)}
 				require.Equal(t, map[collector.Result]int{want: 2}, s.sendEvents(collector.Events{Outcomes: []collector.Outcome{outcome}}))

@@ -13,8 +13,9 @@ import (
 	"github.com/hoistflags/hoist/rollout/collector"
 )
 
-// restartWithWindow replaces the running experiment by one with a rate and a mean of purchases, and returns its exposure of a user.
-func (c *cluster) restartWithWindow(window, grace time.Duration) (shownAt func(i int, at time.Time) collector.Exposure) {
+// replaceExperimentWithWindowAndGrace replaces the running experiment by one with a rate and a mean of purchases, and returns its exposure
+// of a user.
+func (c *cluster) replaceExperimentWithWindowAndGrace(window, grace time.Duration) (shownAt func(i int, at time.Time) collector.Exposure) {
 	for key, kind := range map[string]model.OutcomeKind{"purchases": model.OutcomeRate, "revenue": model.OutcomeMean} {
 		c.mustApply(fsm.PutMetric{Scope: dev, Metric: &model.OutcomeMetric{Key: key, Kind: kind, Event: "purchase", Good: model.GoodUp,
 			Window: model.Duration(window.Milliseconds()), Grace: model.Duration(grace.Milliseconds())}})
@@ -31,8 +32,8 @@ func (c *cluster) restartWithWindow(window, grace time.Duration) (shownAt func(i
 	}
 }
 
-// lateTotals returns the counted users, buyers and revenue of the experiment of restartWithWindow.
-func (c *cluster) lateTotals() (totals [3]int64) {
+// usersBuyersAndRevenue returns the counted users, buyers and revenue of the experiment of restartWithWindow.
+func (c *cluster) usersBuyersAndRevenue() (totals [3]int64) {
 	env, _ := c.store.State().Environment(dev.Tenant, dev.Environment)
 	x, _ := env.Experiment("late")
 	for arm := range 2 {
@@ -43,7 +44,7 @@ func (c *cluster) lateTotals() (totals [3]int64) {
 	return totals
 }
 
-func purchaseEvents(i int, at time.Time) collector.Events {
+func purchaseWorth3ByUser(i int, at time.Time) collector.Events {
 	return collector.Events{Outcomes: []collector.Outcome{{Event: "purchase", Units: userUnits(i), Value: 3, At: at, ID: fmt.Sprint(i)}}}
 }
 
@@ -62,16 +63,20 @@ func TestIngest_LateOutcome(t *testing.T) {
 		{"short grace period", time.Second, time.Minute, time.Hour + 2*time.Second, collector.TooOld},
 	} {
 		t.Run(step.name, func(t *testing.T) {
-			c := newCluster(t)
-			shownAt := c.restartWithWindow(time.Hour, step.grace)
+			c := newClusterWithCheckoutExperiment(t)
+			shownAt := c.replaceExperimentWithWindowAndGrace(time.Hour, step.grace)
 			s := c.startLeader()
 			s.sendExposures(shownAt(0, startTime), shownAt(1, startTime))
 			c.now = startTime.Add(step.arrives)
 			s.Record(t.Context())
-			require.Equal(t, resultCounts{step.want: 2}, s.sendEvents(purchaseEvents(1, startTime.Add(step.occurred))))
+			require.Equal(t, resultCounts{step.want: 2}, s.sendEvents(purchaseWorth3ByUser(1, startTime.Add(step.occurred))))
 			c.now = c.now.Add(7 * time.Hour)
 			c.startLeader().Record(t.Context())
-			require.Equal(t, map[bool][3]int64{true: {2, 1, 3}, false: {2, 0, 0}}[step.want == collector.Counted], c.lateTotals())
+			require.Equal(
+				t,
+				map[bool][3]int64{true: {2, 1, 3}, false: {2, 0, 0}}[step.want == collector.Counted],
+				c.usersBuyersAndRevenue(),
+			)
 		})
 	}
 }
@@ -79,8 +84,8 @@ func TestIngest_LateOutcome(t *testing.T) {
 // Exposures and outcomes arrive at two servers with independent delays. The totals hold exactly the events that were accepted.
 func TestRecord_CountsEveryAcceptedLateEvent(t *testing.T) {
 	const users, minutes = 1000, 240
-	c, random := newCluster(t), rand.New(rand.NewPCG(3, 4))
-	shownAt := c.restartWithWindow(30*time.Minute, 20*time.Minute)
+	c, random := newClusterWithCheckoutExperiment(t), rand.New(rand.NewPCG(3, 4))
+	shownAt := c.replaceExperimentWithWindowAndGrace(30*time.Minute, 20*time.Minute)
 	servers := []*server{c.startLeader(), c.startServer()}
 	var exposed, bought [users]bool
 	var arrivals [minutes][]func()
@@ -93,7 +98,7 @@ func TestRecord_CountsEveryAcceptedLateEvent(t *testing.T) {
 			require.Equal(t, first-seen <= 50, exposed[i])
 		})
 		arrivals[second] = append(arrivals[second], func() {
-			bought[i] = servers[i/2%2].sendEvents(purchaseEvents(i, at(buys)))[collector.Counted] == 2
+			bought[i] = servers[i/2%2].sendEvents(purchaseWorth3ByUser(i, at(buys)))[collector.Counted] == 2
 		})
 	}
 	for minute, due := range arrivals {
@@ -114,18 +119,18 @@ func TestRecord_CountsEveryAcceptedLateEvent(t *testing.T) {
 			want[1], want[2] = want[1]+1, want[2]+3
 		}
 	}
-	require.Equal(t, want, c.lateTotals())
+	require.Equal(t, want, c.usersBuyersAndRevenue())
 	require.Less(t, want[1], want[0])
 	require.Greater(t, want[1], int64(users/2))
 }
 
 func TestIngest_RejectsLateExposureWhoseOutcomesWereDropped(t *testing.T) {
-	c := newCluster(t)
-	shownAt := c.restartWithWindow(time.Hour, 0)
+	c := newClusterWithCheckoutExperiment(t)
+	shownAt := c.replaceExperimentWithWindowAndGrace(time.Hour, 0)
 	s := c.startServerWithCapacity(200) // 10 outcomes may wait
 	for i := range 20 {
 		c.now = startTime.Add(time.Duration(i) * time.Minute)
-		s.sendEvents(purchaseEvents(i, c.now))
+		s.sendEvents(purchaseWorth3ByUser(i, c.now))
 		s.Record(t.Context())
 	}
 	require.Equal(t, resultCounts{collector.TooOld: 1}, s.sendExposures(shownAt(3, startTime.Add(3*time.Minute))))
@@ -133,12 +138,12 @@ func TestIngest_RejectsLateExposureWhoseOutcomesWereDropped(t *testing.T) {
 }
 
 func TestIngest_AcceptsLateExposureFromBeforePause(t *testing.T) {
-	c := newCluster(t)
-	s, e := c.startServer(), exposureOf(1, "on")
+	c := newClusterWithCheckoutExperiment(t)
+	s, e := c.startServer(), checkoutExposureOfUser(1, "on")
 	c.now = startTime.Add(time.Minute)
 	c.transitionExperiment(model.ExperimentPause)
 	c.now, e.At = startTime.Add(4*time.Minute), startTime.Add(time.Second)
-	require.Equal(t, resultCounts{collector.Counted: 1, collector.NotCompared: 1}, s.sendExposures(e, exposureOf(2, "off")))
+	require.Equal(t, resultCounts{collector.Counted: 1, collector.NotCompared: 1}, s.sendExposures(e, checkoutExposureOfUser(2, "off")))
 }
 
 func TestIngest_BatchResentWithOriginalSentAt(t *testing.T) {
@@ -159,22 +164,22 @@ func TestIngest_BatchResentWithOriginalSentAt(t *testing.T) {
 		{"after the grace period", time.Minute, false, 8 * time.Hour, collector.TooOld, 0},
 	} {
 		t.Run(step.name, func(t *testing.T) {
-			c := newCluster(t)
-			shownAt := c.restartWithWindow(time.Hour, 6*time.Hour)
+			c := newClusterWithCheckoutExperiment(t)
+			shownAt := c.replaceExperimentWithWindowAndGrace(time.Hour, 6*time.Hour)
 			first, second := c.startLeader(), c.startServer()
 			c.now = startTime.Add(10 * time.Minute)
 			first.sendExposures(shownAt(0, c.now), shownAt(1, c.now))
-			batch := purchaseEvents(1, c.now.Add(step.occurred))
+			batch := purchaseWorth3ByUser(1, c.now.Add(step.occurred))
 			c.now = c.now.Add(max(step.occurred, 0) + time.Second)
 			if batch.SentAt = c.now; step.delivered {
 				first.sendEvents(batch)
 			}
 			c.now = c.now.Add(step.delay)
-			c.advanceAndRecord()
+			c.advanceTenSecondsAndRecord()
 			require.Equal(t, resultCounts{step.want: 2}, second.sendEvents(batch))
 			c.now = c.now.Add(8 * time.Hour)
-			c.advanceAndRecord()
-			require.Equal(t, [3]int64{2, step.buyers, 3 * step.buyers}, c.lateTotals())
+			c.advanceTenSecondsAndRecord()
+			require.Equal(t, [3]int64{2, step.buyers, 3 * step.buyers}, c.usersBuyersAndRevenue())
 		})
 	}
 }

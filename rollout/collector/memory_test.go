@@ -22,14 +22,14 @@ func liveHeap() int64 {
 
 func TestIngest_ExperimentsAndRolloutsShareOneBudget(t *testing.T) {
 	const budget = 2 << 20
-	c := newCluster(t)
+	c := newClusterWithCheckoutExperiment(t)
 	c.memoryBudget = func(int64) int64 { return budget }
-	id := c.startOutcomeRollout(`[{setWeight: 50}, {hold: 1h}]`)
+	id := c.startBannerRolloutWithErrorMetric(`[{setWeight: 50}, {hold: 1h}]`)
 	s, before, leftOut := c.startLeader(), liveHeap(), 0
 	for i := 0; i < 100_000; {
 		var batch collector.Events
 		for end := i + 500; i < end; i++ {
-			batch.Exposures = append(batch.Exposures, exposureOf(i, "on"), c.rolloutExposure(id, i, "on").Exposures[0])
+			batch.Exposures = append(batch.Exposures, checkoutExposureOfUser(i, "on"), c.bannerExposureOfUser(id, i, "on").Exposures[0])
 			batch.Outcomes = append(batch.Outcomes, collector.Outcome{Event: "error", Units: userUnits(-i)})
 		}
 		leftOut += s.sendEvents(batch)[collector.LeftOut]
@@ -39,32 +39,36 @@ func TestIngest_ExperimentsAndRolloutsShareOneBudget(t *testing.T) {
 		}
 	}
 	require.Positive(t, leftOut)
-	c.advanceAndRecord()
-	require.Regexp(t, `only 1 in \d+ users is counted`, strings.Join(c.results().Notes, "\n"))
+	c.advanceTenSecondsAndRecord()
+	require.Regexp(t, `only 1 in \d+ users is counted`, strings.Join(c.experimentResults().Notes, "\n"))
 	require.Regexp(t, `only 1 in \d+ users is counted`, experiment.RolloutResultOf(c.rollout(id), "errors").Words)
 }
 
 // Every user buys, and only the server that takes the purchases is short of memory.
 func TestRecord_AllServersAdoptTheSmallestSample(t *testing.T) {
 	const users = 4000
-	c := newCluster(t)
+	c := newClusterWithCheckoutExperiment(t)
 	leader := c.startLeader()
 	c.memoryBudget = func(int64) int64 { return 100 << 10 }
 	small := c.startServer()
 	c.memoryBudget = nil
 	c.now = c.now.Add(time.Hour) // reports are slow by now
-	c.advanceAndRecord()
+	c.advanceTenSecondsAndRecord()
 	for i := range users {
-		leader.sendExposures(exposureOf(i, []string{"off", "on"}[i%2]))
-		small.sendEvents(purchaseEvents(i, c.now))
+		leader.sendExposures(checkoutExposureOfUser(i, []string{"off", "on"}[i%2]))
+		small.sendEvents(purchaseWorth3ByUser(i, c.now))
 	}
-	c.advanceAndRecord()
+	c.advanceTenSecondsAndRecord()
 	halvings := c.experiment().Intake.Halvings
 	require.Positive(t, halvings)
-	require.Positive(t, c.startServer().sendExposures(exposureOf(1, "on"), exposureOf(3, "on"), exposureOf(5, "on"),
-		exposureOf(7, "on"), exposureOf(9, "on"))[collector.LeftOut], "a restarted server")
+	require.Positive(
+		t,
+		c.startServer().sendExposures(checkoutExposureOfUser(1, "on"), checkoutExposureOfUser(3, "on"), checkoutExposureOfUser(5, "on"),
+			checkoutExposureOfUser(7, "on"), checkoutExposureOfUser(9, "on"))[collector.LeftOut],
+		"a restarted server",
+	)
 	c.now = c.now.Add(time.Hour)
-	c.advanceAndRecord()
+	c.advanceTenSecondsAndRecord()
 	for _, arm := range c.experiment().Metrics[0].Arms {
 		require.InEpsilon(t, users/2>>halvings, arm.People, 0.2)
 		require.Equal(t, arm.People, arm.Events)
@@ -72,25 +76,25 @@ func TestRecord_AllServersAdoptTheSmallestSample(t *testing.T) {
 }
 
 func TestRecord_ReportsLostUsersAfterRestore(t *testing.T) {
-	c := newCluster(t)
-	id := c.startOutcomeRollout(`[{setWeight: 50}, {hold: 1h}]`)
+	c := newClusterWithCheckoutExperiment(t)
+	id := c.startBannerRolloutWithErrorMetric(`[{setWeight: 50}, {hold: 1h}]`)
 	s := c.startLeader()
-	s.sendBurst("checkout", experimentLabel, "purchase", [2]int{50, 50}, [2]int{5, 5})
-	s.sendBurst("banner", c.rollout(id).Label(), "error", [2]int{50, 50}, [2]int{5, 5})
+	s.recordUsersAndEventsPerArm("checkout", experimentLabel, "purchase", [2]int{50, 50}, [2]int{5, 5})
+	s.recordUsersAndEventsPerArm("banner", c.rollout(id).Label(), "error", [2]int{50, 50}, [2]int{5, 5})
 	s.isLeader = false
 	c.startLeader()
-	c.advanceAndRecord()
+	c.advanceTenSecondsAndRecord()
 	require.Zero(t, c.experiment().Intake.UsersLostAt, "a restart keeps the journal")
 
 	c.records, c.servers = nil, nil // a new cluster has only the state
-	require.Equal(t, resultCounts{collector.Counted: 1}, c.startLeader().sendExposures(exposureOf(1, "off")))
-	c.advanceAndRecord()
+	require.Equal(t, resultCounts{collector.Counted: 1}, c.startLeader().sendExposures(checkoutExposureOfUser(1, "off")))
+	c.advanceTenSecondsAndRecord()
 	lostAt := c.now
 	c.now = c.now.Add(time.Hour)
-	c.advanceAndRecord()
+	c.advanceTenSecondsAndRecord()
 	c.transitionExperiment(model.ExperimentKeep)
 	caveat := "returning users count twice since " + lostAt.Format(time.RFC3339)
-	require.Contains(t, c.results().Words, "some users may be counted twice")
-	require.Contains(t, strings.Join(c.results().Notes, "\n"), caveat)
+	require.Contains(t, c.experimentResults().Words, "some users may be counted twice")
+	require.Contains(t, strings.Join(c.experimentResults().Notes, "\n"), caveat)
 	require.Contains(t, experiment.RolloutResultOf(c.rollout(id), "errors").Words, caveat)
 }

@@ -14,15 +14,15 @@ import (
 	"github.com/hoistflags/hoist/rollout/outcomes"
 )
 
-// startOutcomeRollout starts a guarded rollout of another flag, whose users are counted within five minutes.
-func (c *cluster) startOutcomeRollout(steps string) (id string) {
-	c.mustApply(fsm.StartRollout{Scope: dev, Plan: c.prepareRolloutPlan(steps)})
+// startBannerRolloutWithErrorMetric starts a guarded rollout of another flag, whose users are counted within five minutes.
+func (c *cluster) startBannerRolloutWithErrorMetric(steps string) (id string) {
+	c.mustApply(fsm.StartRollout{Scope: dev, Plan: c.createBannerFlagAndPlan(steps)})
 	env, _ := c.store.State().Environment(dev.Tenant, dev.Environment)
 	return env.LiveRollouts()[0].ID
 }
 
-// prepareRolloutPlan creates the prerequisites of a rollout and returns its plan, without starting it.
-func (c *cluster) prepareRolloutPlan(steps string) *model.Plan {
+// createBannerFlagAndPlan creates the prerequisites of a rollout and returns its plan, without starting it.
+func (c *cluster) createBannerFlagAndPlan(steps string) *model.Plan {
 	flag, err := evaluator.DecodeFlag(
 		[]byte(
 			`{"key":"banner","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off","default":{"variant":"off"}}`,
@@ -48,7 +48,7 @@ func (c *cluster) rollout(id string) *model.Rollout {
 	return r
 }
 
-func (c *cluster) rolloutExposure(id string, i int, variant string) collector.Events {
+func (c *cluster) bannerExposureOfUser(id string, i int, variant string) collector.Events {
 	return collector.Events{
 		Exposures: []collector.Exposure{{Flag: "banner", Variant: variant, Label: c.rollout(id).Label(), Units: userUnits(i)}},
 	}
@@ -56,13 +56,13 @@ func (c *cluster) rolloutExposure(id string, i int, variant string) collector.Ev
 
 // A weight increase moves users from the stable variant to the candidate. Their later errors must not count against the stable variant.
 func TestRecord_CandidateErrorsDoNotCountForStable(t *testing.T) {
-	c := newCluster(t)
-	id := c.startOutcomeRollout(`[{setWeight: 10}, {hold: 10m}, {setWeight: 90}, {hold: 10m}]`)
+	c := newClusterWithCheckoutExperiment(t)
+	id := c.startBannerRolloutWithErrorMetric(`[{setWeight: 10}, {hold: 10m}, {setWeight: 90}, {hold: 10m}]`)
 	s := c.startServer()
 	s.isLeader = true
 	for i := range 20 { // one a minute with each variant
 		c.now = c.now.Add(30 * time.Second)
-		s.sendEvents(c.rolloutExposure(id, i, []string{"off", "on"}[i%2]))
+		s.sendEvents(c.bannerExposureOfUser(id, i, []string{"off", "on"}[i%2]))
 	}
 	for range 2 {
 		c.mustApply(fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionPromote, Reason: "test"})
@@ -80,9 +80,9 @@ func TestRecord_CandidateErrorsDoNotCountForStable(t *testing.T) {
 
 // The rollout is never promoted. It keeps checking for harm, but must not fill the disks.
 func TestRecord_PausedRolloutRetainsEventsForOneWeek(t *testing.T) {
-	c := newCluster(t)
+	c := newClusterWithCheckoutExperiment(t)
 	c.transitionExperiment(model.ExperimentKeep)
-	c.startOutcomeRollout(`[{setWeight: 10}, {hold: {}}, {setWeight: 100}, {hold: 10m}]`)
+	c.startBannerRolloutWithErrorMetric(`[{setWeight: 10}, {hold: {}}, {setWeight: 100}, {hold: 10m}]`)
 	s := c.startServer()
 	const day = 24 * time.Hour
 	for after, want := range map[time.Duration]time.Time{

@@ -18,20 +18,20 @@ type shippingRun struct {
 	currentExperiment func() *model.Experiment
 }
 
-func newShippingRun(t *testing.T, plan model.ExperimentPlan, guardrails ...model.OutcomeMetric) shippingRun {
-	c := newCluster(t)
+func startPurchasesExperiment(t *testing.T, plan model.ExperimentPlan, guardrails ...model.OutcomeMetric) shippingRun {
+	c := newClusterWithCheckoutExperiment(t)
 	plan.Metric = "purchases"
 	for _, m := range guardrails {
 		c.mustApply(fsm.PutMetric{Scope: dev, Metric: &m})
 		plan.Guardrails = append(plan.Guardrails, m.Key)
 	}
-	current := c.restartWithAnalysis(plan)
+	current := c.replaceExperimentWithPlan(plan)
 	return shippingRun{c.startLeader(), current}
 }
 
-// countPurchases counts users for each variant, of whom some buy. It takes 11 minutes.
-func (r shippingRun) countPurchases(users, control, treatment int) experiment.Results {
-	r.sendBurst("checkout", analysedLabel, "purchase", [2]int{users, users}, [2]int{control, treatment})
+// recordUsersAndBuyersPerArm counts users for each variant, of whom some buy. It takes 11 minutes.
+func (r shippingRun) recordUsersAndBuyersPerArm(users, control, treatment int) experiment.Results {
+	r.recordUsersAndEventsPerArm("checkout", analysedLabel, "purchase", [2]int{users, users}, [2]int{control, treatment})
 	return r.results()
 }
 
@@ -57,75 +57,75 @@ const oneHour = model.Duration(3600 * 1000)
 
 func TestMinDuration_WithholdsPositiveVerdicts(t *testing.T) {
 	t.Run("a novelty effect never latches", func(t *testing.T) {
-		r := newShippingRun(t, model.ExperimentPlan{MinDuration: oneHour})
-		early := r.countPurchases(500, 50, 150)
+		r := startPurchasesExperiment(t, model.ExperimentPlan{MinDuration: oneHour})
+		early := r.recordUsersAndBuyersPerArm(500, 50, 150)
 		require.Regexp(t, `^not decided yet; the results do not cover the minimum duration of 1h0m0s \(about 5\d minutes left\)$`,
 			early.Words)
 		requireBlockers(t, early, "min_duration")
 		require.Equal(t, experiment.Undecided, experiment.History(r.currentExperiment(), 0)[0].Arms[1].Difference.Verdict)
-		r.countPurchases(500, 150, 50)
+		r.recordUsersAndBuyersPerArm(500, 150, 50)
 		r.cluster.now = r.cluster.now.Add(time.Hour)
-		requireBlockers(t, r.countPurchases(50, 5, 5), "not_better")
+		requireBlockers(t, r.recordUsersAndBuyersPerArm(50, 5, 5), "not_better")
 	})
 	t.Run("pauses do not count", func(t *testing.T) {
-		r := newShippingRun(t, model.ExperimentPlan{MinDuration: oneHour})
-		r.countPurchases(500, 50, 150)
+		r := startPurchasesExperiment(t, model.ExperimentPlan{MinDuration: oneHour})
+		r.recordUsersAndBuyersPerArm(500, 50, 150)
 		r.transitionExperiment(model.ExperimentPause)
 		r.cluster.now = r.cluster.now.Add(5 * time.Hour)
 		requireBlockers(t, r.results(), "min_duration")
 		r.transitionExperiment(model.ExperimentResume)
-		requireBlockers(t, r.countPurchases(50, 5, 15), "min_duration")
+		requireBlockers(t, r.recordUsersAndBuyersPerArm(50, 5, 15), "min_duration")
 		r.cluster.now = r.cluster.now.Add(40 * time.Minute)
-		requireBlockers(t, r.countPurchases(50, 5, 15))
+		requireBlockers(t, r.recordUsersAndBuyersPerArm(50, 5, 15))
 		require.Len(t, r.currentExperiment().Metrics[0].Decisions, 1)
 	})
 	t.Run("without later users it ends by the clock", func(t *testing.T) {
-		r := newShippingRun(t, model.ExperimentPlan{MinDuration: oneHour})
-		r.countPurchases(500, 50, 150)
+		r := startPurchasesExperiment(t, model.ExperimentPlan{MinDuration: oneHour})
+		r.recordUsersAndBuyersPerArm(500, 50, 150)
 		r.cluster.now = r.cluster.now.Add(2 * time.Hour)
 		requireBlockers(t, r.results())
 	})
 	t.Run("an early end stays without a verdict", func(t *testing.T) {
-		r := newShippingRun(t, model.ExperimentPlan{MinDuration: oneHour})
-		r.countPurchases(500, 50, 150)
+		r := startPurchasesExperiment(t, model.ExperimentPlan{MinDuration: oneHour})
+		r.recordUsersAndBuyersPerArm(500, 50, 150)
 		r.transitionExperiment(model.ExperimentKeep)
 		r.cluster.now = r.cluster.now.Add(2 * time.Hour)
 		require.Equal(t, "ended without a verdict; the results do not cover the minimum duration of 1h0m0s", r.results().Words)
 	})
 	t.Run("harm is reported at once", func(t *testing.T) {
 		require.Equal(t, experiment.Worse,
-			newShippingRun(t, model.ExperimentPlan{MinDuration: oneHour}).countPurchases(500, 150, 50).Verdict)
+			startPurchasesExperiment(t, model.ExperimentPlan{MinDuration: oneHour}).recordUsersAndBuyersPerArm(500, 150, 50).Verdict)
 	})
 	t.Run("the planned end waits", func(t *testing.T) {
-		r := newShippingRun(t, model.ExperimentPlan{MinDuration: oneHour, PlannedUsers: 200, PlannedEnd: true})
-		require.Zero(t, r.countPurchases(500, 50, 150).PlannedEndAt)
+		r := startPurchasesExperiment(t, model.ExperimentPlan{MinDuration: oneHour, PlannedUsers: 200, PlannedEnd: true})
+		require.Zero(t, r.recordUsersAndBuyersPerArm(500, 50, 150).PlannedEndAt)
 		r.cluster.now = r.cluster.now.Add(time.Hour)
-		require.Regexp(t, `^on is better: .*, at the planned end$`, r.countPurchases(50, 5, 15).Words)
+		require.Regexp(t, `^on is better: .*, at the planned end$`, r.recordUsersAndBuyersPerArm(50, 5, 15).Words)
 	})
 }
 
 func TestResults_FadedVerdicts(t *testing.T) {
 	t.Run("better", func(t *testing.T) {
-		r := newShippingRun(t, model.ExperimentPlan{})
-		requireBlockers(t, r.countPurchases(300, 30, 100))
-		requireBlockers(t, r.countPurchases(1000, 100, 130)) // smaller, but still significant
-		faded := r.countPurchases(2000, 280, 200)
+		r := startPurchasesExperiment(t, model.ExperimentPlan{})
+		requireBlockers(t, r.recordUsersAndBuyersPerArm(300, 30, 100))
+		requireBlockers(t, r.recordUsersAndBuyersPerArm(1000, 100, 130)) // smaller, but still significant
+		faded := r.recordUsersAndBuyersPerArm(2000, 280, 200)
 		require.Equal(t, experiment.Better, faded.Verdict)
 		requireBlockers(t, faded, "faded")
 		require.Regexp(t, `latest: \+4.9 % \(-.*; not safe to ship: the effect on purchases has faded$`, faded.Words)
 	})
 	t.Run("worse", func(t *testing.T) {
-		r := newShippingRun(t, model.ExperimentPlan{})
-		r.countPurchases(300, 100, 30)
-		require.Regexp(t, `^on is worse: .*; the effect has faded$`, r.countPurchases(2000, 200, 260).Words)
+		r := startPurchasesExperiment(t, model.ExperimentPlan{})
+		r.recordUsersAndBuyersPerArm(300, 100, 30)
+		require.Regexp(t, `^on is worse: .*; the effect has faded$`, r.recordUsersAndBuyersPerArm(2000, 200, 260).Words)
 	})
 	t.Run("margin", func(t *testing.T) {
-		r := newShippingRun(t, model.ExperimentPlan{}, model.OutcomeMetric{
+		r := startPurchasesExperiment(t, model.ExperimentPlan{}, model.OutcomeMetric{
 			Key: "errors", Kind: model.OutcomeRate, Event: "error", Good: model.GoodDown, Window: 300_000, Margin: 500,
 		})
-		r.sendBurst("checkout", analysedLabel, "error", [2]int{500, 500}, [2]int{60, 5})
-		requireBlockers(t, r.countPurchases(500, 20, 100))
-		r.sendBurst("checkout", analysedLabel, "error", [2]int{500, 500}, [2]int{5, 75})
+		r.recordUsersAndEventsPerArm("checkout", analysedLabel, "error", [2]int{500, 500}, [2]int{60, 5})
+		requireBlockers(t, r.recordUsersAndBuyersPerArm(500, 20, 100))
+		r.recordUsersAndEventsPerArm("checkout", analysedLabel, "error", [2]int{500, 500}, [2]int{5, 75})
 		require.Contains(t, r.results().Words, "guardrail errors was within its margin earlier, but its estimate is now beyond it")
 		requireBlockers(t, r.results(), "faded")
 	})
@@ -133,69 +133,73 @@ func TestResults_FadedVerdicts(t *testing.T) {
 
 func TestResults_PlannedEndFollowsAnEarlierVerdict(t *testing.T) {
 	begin := func() shippingRun {
-		r := newShippingRun(t, model.ExperimentPlan{PlannedUsers: 2000, PlannedEnd: true})
-		requireBlockers(t, r.countPurchases(300, 30, 75))
+		r := startPurchasesExperiment(t, model.ExperimentPlan{PlannedUsers: 2000, PlannedEnd: true})
+		requireBlockers(t, r.recordUsersAndBuyersPerArm(300, 30, 75))
 		return r
 	}
-	confirmed := begin().countPurchases(700, 70, 140)
+	confirmed := begin().recordUsersAndBuyersPerArm(700, 70, 140)
 	require.Regexp(t, `; better at the planned end: purchases \+115.0 % \(`, confirmed.Words)
 	requireBlockers(t, confirmed)
 
 	r := begin()
-	r.countPurchases(700, 100, 60)
+	r.recordUsersAndBuyersPerArm(700, 100, 60)
 	require.Regexp(t, `; no significant difference at the planned end: purchases \+3.8 % .*; not safe to ship`,
-		r.countPurchases(100, 10, 10).Words)
+		r.recordUsersAndBuyersPerArm(100, 10, 10).Words)
 }
 
 func TestResults_GuardrailsBlockShipping(t *testing.T) {
 	refunds := model.OutcomeMetric{Key: "refunds", Kind: model.OutcomeRate, Event: "refund", Good: model.GoodDown, Window: 300_000}
 	refund := func(r shippingRun, control, treatment int) {
-		r.sendBurst("checkout", analysedLabel, "refund", [2]int{100, 100}, [2]int{control, treatment})
+		r.recordUsersAndEventsPerArm("checkout", analysedLabel, "refund", [2]int{100, 100}, [2]int{control, treatment})
 	}
 	t.Run("its window is open", func(t *testing.T) {
 		slow := refunds
 		slow.Window = 168 * oneHour
-		got := newShippingRun(t, model.ExperimentPlan{}, slow).countPurchases(500, 50, 150)
+		got := startPurchasesExperiment(t, model.ExperimentPlan{}, slow).recordUsersAndBuyersPerArm(500, 50, 150)
 		require.Equal(t, experiment.Better, got.Verdict)
 		require.Contains(t, got.Words, "; not safe to ship: guardrail refunds has no result")
 		requireBlockers(t, got, "no_result")
 	})
 	t.Run("its event never arrived", func(t *testing.T) {
-		requireBlockers(t, newShippingRun(t, model.ExperimentPlan{}, refunds).countPurchases(500, 50, 150), "no_events")
+		requireBlockers(
+			t,
+			startPurchasesExperiment(t, model.ExperimentPlan{}, refunds).recordUsersAndBuyersPerArm(500, 50, 150),
+			"no_events",
+		)
 	})
 	t.Run("its margin is open", func(t *testing.T) {
 		strict := refunds
 		strict.Margin = 100
-		r := newShippingRun(t, model.ExperimentPlan{}, strict)
+		r := startPurchasesExperiment(t, model.ExperimentPlan{}, strict)
 		refund(r, 5, 5)
-		requireBlockers(t, r.countPurchases(500, 50, 150), "margin_not_proven")
+		requireBlockers(t, r.recordUsersAndBuyersPerArm(500, 50, 150), "margin_not_proven")
 	})
 	for _, kind := range []model.OutcomeKind{model.OutcomeRate, model.OutcomeTally} {
 		t.Run("the treatment reports with another ID: "+string(kind), func(t *testing.T) {
 			m := refunds
 			m.Kind = kind
-			r := newShippingRun(t, model.ExperimentPlan{}, m)
+			r := startPurchasesExperiment(t, model.ExperimentPlan{}, m)
 			refund(r, 2, 0)
-			requireBlockers(t, r.countPurchases(500, 50, 150)) // a treatment may simply have no refunds
+			requireBlockers(t, r.recordUsersAndBuyersPerArm(500, 50, 150)) // a treatment may simply have no refunds
 			for i := range 30 {
 				r.sendEvents(collector.Events{Outcomes: []collector.Outcome{{Event: "refund", Units: userUnits(1_000_000 + i)}}})
 			}
-			requireBlockers(t, r.countPurchases(50, 5, 15), "unusable_outcomes")
+			requireBlockers(t, r.recordUsersAndBuyersPerArm(50, 5, 15), "unusable_outcomes")
 		})
 	}
 }
 
 func TestResults_NothingPositiveLatchesUntilTheEvidenceIsReady(t *testing.T) {
-	c := newCluster(t)
+	c := newClusterWithCheckoutExperiment(t)
 	c.mustApply(fsm.PutMetric{
 		Scope: dev, Metric: &model.OutcomeMetric{
 			Key: "refunds", Kind: model.OutcomeRate, Event: "refund", Good: model.GoodDown, Window: 300_000, Margin: 5000,
 		},
 	})
-	current := c.restartWithAnalysis(model.ExperimentPlan{Metric: "refunds"})
+	current := c.replaceExperimentWithPlan(model.ExperimentPlan{Metric: "refunds"})
 	r := shippingRun{c.startLeader(), current}
 	refund := func(users, control, treatment int) experiment.Results {
-		r.sendBurst("checkout", analysedLabel, "refund", [2]int{users, users}, [2]int{control, treatment})
+		r.recordUsersAndEventsPerArm("checkout", analysedLabel, "refund", [2]int{users, users}, [2]int{control, treatment})
 		return r.results()
 	}
 	for i := range 200 {
@@ -212,7 +216,7 @@ func TestResults_NothingPositiveLatchesUntilTheEvidenceIsReady(t *testing.T) {
 }
 
 func TestResults_SampleRatioOfExposuresDoesNotWaitForTheWindow(t *testing.T) {
-	r := newShippingRun(t, model.ExperimentPlan{})
+	r := startPurchasesExperiment(t, model.ExperimentPlan{})
 	var events collector.Events
 	for i := range 2000 {
 		if i%4 != 1 {
@@ -229,7 +233,7 @@ func TestResults_SampleRatioOfExposuresDoesNotWaitForTheWindow(t *testing.T) {
 }
 
 func TestResults_SampleRatioOfEachBreakdownGroup(t *testing.T) {
-	r := newShippingRun(t, model.ExperimentPlan{Breakdown: []string{"browser"}})
+	r := startPurchasesExperiment(t, model.ExperimentPlan{Breakdown: []string{"browser"}})
 	var events collector.Events
 	for i := range 4000 {
 		browser := "common"
@@ -251,7 +255,7 @@ func TestResults_SampleRatioOfEachBreakdownGroup(t *testing.T) {
 
 func TestIntake_SuggestsOnlySimilarEventNames(t *testing.T) {
 	for event, want := range map[string]string{"typo_error": "", "Purchas": "purchase", "purchase_completed": "purchase"} {
-		r := newShippingRun(t, model.ExperimentPlan{})
+		r := startPurchasesExperiment(t, model.ExperimentPlan{})
 		r.sendEvents(collector.Events{Outcomes: []collector.Outcome{{Event: event, Units: userUnits(1)}}})
 		r.Record(t.Context())
 		require.Equal(t, want, r.currentExperiment().Intake.Rejected[0].Nearest, event)

@@ -14,8 +14,8 @@ import (
 	"github.com/hoistflags/hoist/rollout/experiment"
 )
 
-// sendBurst exposes new users to "off" and "on" in one instant, and sends the event for some of them.
-func (s *server) sendBurst(flag, label, event string, users, withEvent [2]int) {
+// recordUsersAndEventsPerArm exposes new users to "off" and "on" in one instant, and sends the event for some of them.
+func (s *server) recordUsersAndEventsPerArm(flag, label, event string, users, withEvent [2]int) {
 	var events collector.Events
 	for arm, variant := range []string{"off", "on"} {
 		for i := range users[arm] {
@@ -39,43 +39,43 @@ func (c *cluster) startLeader() *server {
 	return s
 }
 
-func (c *cluster) results() experiment.Results {
+func (c *cluster) experimentResults() experiment.Results {
 	return experiment.Of(c.experiment(), c.now.UnixMilli())
 }
 
-func atEachVersion(t *testing.T, test func(t *testing.T, c *cluster, version int)) {
+func forEachVersionWithExperiment(t *testing.T, test func(t *testing.T, c *cluster, version int)) {
 	for _, version := range []int{3, model.VersionTotals} {
-		t.Run(fmt.Sprint("version ", version), func(t *testing.T) { test(t, newClusterAt(t, version), version) })
+		t.Run(fmt.Sprint("version ", version), func(t *testing.T) { test(t, checkoutExperimentClusterAtVersion(t, version), version) })
 	}
 }
 
 func TestRecord_BurstDecidesAnExperiment(t *testing.T) {
-	atEachVersion(t, func(t *testing.T, c *cluster, version int) {
+	forEachVersionWithExperiment(t, func(t *testing.T, c *cluster, version int) {
 		const decided = "on is better: purchases +50.0 % (33.5 to 68.8) at 95 % confidence"
 		s := c.startLeader()
-		s.sendBurst("checkout", experimentLabel, "purchase", [2]int{10_000, 10_000}, [2]int{1000, 1500})
+		s.recordUsersAndEventsPerArm("checkout", experimentLabel, "purchase", [2]int{10_000, 10_000}, [2]int{1000, 1500})
 		require.Equal(t, decided+
-			`; not safe to ship: guardrail slow: this environment has never accepted the event "answer"; check its name`, c.results().Words)
+			`; not safe to ship: guardrail slow: this environment has never accepted the event "answer"; check its name`, c.experimentResults().Words)
 		require.Len(t, c.experiment().Metrics[0].Decisions, version-3)
 
 		if version == 3 {
 			c.mustApply(fsm.RaiseVersion{Version: model.VersionTotals})
 		}
-		s.sendBurst("checkout", experimentLabel, "purchase", [2]int{1000, 1000}, [2]int{600, 100})
-		require.Regexp(t, `; latest: 0 % \(-\d`, c.results().Words)
-		require.Contains(t, c.results().Words, decided)
+		s.recordUsersAndEventsPerArm("checkout", experimentLabel, "purchase", [2]int{1000, 1000}, [2]int{600, 100})
+		require.Regexp(t, `; latest: 0 % \(-\d`, c.experimentResults().Words)
+		require.Contains(t, c.experimentResults().Words, decided)
 	})
 }
 
 func TestRecord_PlannedUsersTuneTheTest(t *testing.T) {
 	for planned, want := range map[int64]experiment.Verdict{0: experiment.Undecided, 400: experiment.Better} {
-		c := newCluster(t)
+		c := newClusterWithCheckoutExperiment(t)
 		plan := c.experiment().ExperimentPlan
 		plan.Key, plan.PlannedUsers, plan.Guardrails = "small", planned, nil
 		c.transitionExperiment(model.ExperimentKeep)
 		c.mustApply(fsm.PutExperiment{Scope: dev, Plan: &plan})
 		c.mustApply(fsm.TransitionExperiment{Scope: dev, Key: "small", Move: model.ExperimentStart})
-		c.startLeader().sendBurst("checkout", "experiment/small", "purchase", [2]int{200, 200}, [2]int{40, 72})
+		c.startLeader().recordUsersAndEventsPerArm("checkout", "experiment/small", "purchase", [2]int{200, 200}, [2]int{40, 72})
 		env, _ := c.store.State().Environment(dev.Tenant, dev.Environment)
 		x, _ := env.Experiment("small")
 		require.Equal(t, want, experiment.Of(x, 0).Verdict)
@@ -84,9 +84,9 @@ func TestRecord_PlannedUsersTuneTheTest(t *testing.T) {
 }
 
 func TestRecord_BurstShowsTheHarmOfARollout(t *testing.T) {
-	atEachVersion(t, func(t *testing.T, c *cluster, _ int) {
-		id := c.startOutcomeRollout(`[{setWeight: 10}, {hold: 1h}, {setWeight: 100}, {hold: 1h}]`)
-		c.startLeader().sendBurst("banner", c.rollout(id).Label(), "error", [2]int{2700, 300}, [2]int{43, 87})
+	forEachVersionWithExperiment(t, func(t *testing.T, c *cluster, _ int) {
+		id := c.startBannerRolloutWithErrorMetric(`[{setWeight: 10}, {hold: 1h}, {setWeight: 100}, {hold: 1h}]`)
+		c.startLeader().recordUsersAndEventsPerArm("banner", c.rollout(id).Label(), "error", [2]int{2700, 300}, [2]int{43, 87})
 		w := experiment.RolloutResultOf(c.rollout(id), "errors")
 		require.Equal(t, experiment.Worse, w.Verdict)
 		require.Regexp(t, `^errors: 1720.9 % more, [\d.]+ to [\d.]+ at 98 % confidence(; 130 outcomes matched, 0 unmatched)?$`, w.Words)
@@ -95,16 +95,18 @@ func TestRecord_BurstShowsTheHarmOfARollout(t *testing.T) {
 
 // Neither weight shows the harm alone. A rollout that started at version 3 has no totals of earlier weights.
 func TestRecord_RolloutCombinesItsWeights(t *testing.T) {
-	atEachVersion(t, func(t *testing.T, c *cluster, version int) {
-		id := c.startOutcomeRollout(`[{setWeight: 20}, {hold: 1h}, {setWeight: 50}, {hold: 1h}, {setWeight: 100}, {hold: 1h}]`)
+	forEachVersionWithExperiment(t, func(t *testing.T, c *cluster, version int) {
+		id := c.startBannerRolloutWithErrorMetric(
+			`[{setWeight: 20}, {hold: 1h}, {setWeight: 50}, {hold: 1h}, {setWeight: 100}, {hold: 1h}]`,
+		)
 		s := c.startLeader()
-		s.sendBurst("banner", c.rollout(id).Label(), "error", [2]int{4000, 1000}, [2]int{200, 72})
+		s.recordUsersAndEventsPerArm("banner", c.rollout(id).Label(), "error", [2]int{4000, 1000}, [2]int{200, 72})
 		require.Equal(t, experiment.Harmless, experiment.RolloutResultOf(c.rollout(id), "errors").Verdict)
 		for range 2 {
 			c.mustApply(fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionPromote, Reason: "test"})
 		}
 		require.Equal(t, model.Percent(50_000), c.rollout(id).Weight)
-		s.sendBurst("banner", c.rollout(id).Label(), "error", [2]int{1000, 1000}, [2]int{100, 144})
+		s.recordUsersAndEventsPerArm("banner", c.rollout(id).Label(), "error", [2]int{1000, 1000}, [2]int{100, 144})
 		w := experiment.RolloutResultOf(c.rollout(id), "errors")
 		if version == 3 {
 			require.Equal(t, experiment.Harmless, w.Verdict)
@@ -113,7 +115,7 @@ func TestRecord_RolloutCombinesItsWeights(t *testing.T) {
 		}
 		require.Equal(t, experiment.Worse, w.Verdict)
 		require.Contains(t, w.Words, "errors: 44.0 % more")
-		s.sendBurst("banner", c.rollout(id).Label(), "error", [2]int{1000, 1000}, [2]int{200, 100})
+		s.recordUsersAndEventsPerArm("banner", c.rollout(id).Label(), "error", [2]int{1000, 1000}, [2]int{200, 100})
 		interval, _, _ := strings.Cut(w.Words, ";")
 		require.Contains(t, experiment.RolloutResultOf(c.rollout(id), "errors").Words, interval, "the verdict latches with its interval")
 	})

@@ -44,9 +44,9 @@ func (c *cluster) usersAtWeight(id string) int64 {
 
 // rolloutAtSecondWeight starts a rollout, counts the regular users at its first weight, and raises the weight a minute before it returns.
 func rolloutAtSecondWeight(t *testing.T, version int) (c *cluster, s *server, id string) {
-	c = newClusterAt(t, version)
+	c = checkoutExperimentClusterAtVersion(t, version)
 	c.checksAssignments = true
-	id, s = c.startOutcomeRollout(increasingWeightSteps), c.startLeader()
+	id, s = c.startBannerRolloutWithErrorMetric(increasingWeightSteps), c.startLeader()
 	c.now = c.now.Add(time.Minute)
 	s.sendEvents(c.returningUserEvents(false))
 	c.now = c.now.Add(time.Hour)
@@ -63,9 +63,9 @@ func TestRecord_CountsReturningUsersAtEachWeight(t *testing.T) {
 		"a restarted server":                                     func(c *cluster, _, _ *server) *server { return c.startServer() },
 	} {
 		t.Run(name, func(t *testing.T) {
-			c := newCluster(t)
+			c := newClusterWithCheckoutExperiment(t)
 			c.checksAssignments = true
-			id, s, follower := c.startOutcomeRollout(increasingWeightSteps), c.startLeader(), c.startServer()
+			id, s, follower := c.startBannerRolloutWithErrorMetric(increasingWeightSteps), c.startLeader(), c.startServer()
 			c.now = c.now.Add(time.Minute)
 			s.sendEvents(c.returningUserEvents(false))
 			c.now = c.now.Add(time.Hour)
@@ -124,7 +124,7 @@ func TestRecord_RolloutOfVersion4KeepsItsTest(t *testing.T) {
 	s.Record(t.Context())
 	c.mustApply(fsm.RaiseVersion{Version: fsm.StateVersion})
 	c.checksAssignments, c.users = false, 1000
-	c.startLeader().sendBurst("banner", c.rollout(id).Label(), "error", [2]int{500, 500}, [2]int{10, 150})
+	c.startLeader().recordUsersAndEventsPerArm("banner", c.rollout(id).Label(), "error", [2]int{500, 500}, [2]int{10, 150})
 	w := experiment.RolloutResultOf(c.rollout(id), "errors")
 	require.Nil(t, c.rollout(id).AtWeight)
 	require.Equal(t, experiment.Worse, w.Verdict)

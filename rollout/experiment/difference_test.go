@@ -30,17 +30,17 @@ func TestDifference_FewEventsAndNoVariance(t *testing.T) {
 		verdict            experiment.Verdict
 		text               string
 	}{
-		"no events": {model.OutcomeRate, rateCount(50, 0), rateCount(50, 0), experiment.Undecided, "too few events"},
-		"one event": {model.OutcomeRate, rateCount(80, 1), rateCount(80, 0), experiment.Undecided, "too few events"},
-		"none in the treatment": {model.OutcomeRate, rateCount(600, 12), rateCount(600, 0),
+		"no events": {model.OutcomeRate, armWithUsersAndEvents(50, 0), armWithUsersAndEvents(50, 0), experiment.Undecided, "too few events"},
+		"one event": {model.OutcomeRate, armWithUsersAndEvents(80, 1), armWithUsersAndEvents(80, 0), experiment.Undecided, "too few events"},
+		"none in the treatment": {model.OutcomeRate, armWithUsersAndEvents(600, 12), armWithUsersAndEvents(600, 0),
 			experiment.Worse, "-100.0 % (-100.0 to -24.0)"},
-		"none in the control": {model.OutcomeRate, rateCount(600, 0), rateCount(600, 30),
+		"none in the control": {model.OutcomeRate, armWithUsersAndEvents(600, 0), armWithUsersAndEvents(600, 30),
 			experiment.Better, "+5.0 points (2.4 to 9.0)"},
-		"a few events": {model.OutcomeRate, rateCount(200, 8), rateCount(200, 4),
+		"a few events": {model.OutcomeRate, armWithUsersAndEvents(200, 8), armWithUsersAndEvents(200, 4),
 			experiment.Undecided, "-50.0 % (-99.4 to 1026.5)"},
-		"a large increase": {model.OutcomeRate, rateCount(600, 14), rateCount(600, 188),
+		"a large increase": {model.OutcomeRate, armWithUsersAndEvents(600, 14), armWithUsersAndEvents(600, 188),
 			experiment.Better, "+1242.9 % (463.5 to 4312.9)"},
-		"all users": {model.OutcomeRate, rateCount(500, 500), rateCount(500, 500), experiment.Undecided, "0 % (-1.5 to 1.5)"},
+		"all users": {model.OutcomeRate, armWithUsersAndEvents(500, 500), armWithUsersAndEvents(500, 500), experiment.Undecided, "0 % (-1.5 to 1.5)"},
 		"two constants": {model.OutcomeMean, spent(5000, 5000, 10), spent(5000, 5000, 12),
 			experiment.Better, "+20.0 % (19.3 to 20.7)"},
 		"an outlier in a control": {model.OutcomeMean, spent(4000, 800, 40, 1, 250_000),
@@ -48,8 +48,8 @@ func TestDifference_FewEventsAndNoVariance(t *testing.T) {
 		"a count that stops": {model.OutcomeTally, spent(4000, 800, 2), spent(4000), experiment.Worse, "-0.40 (-0.44 to -0.36)"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			x := runningExperiment([]model.OutcomeMetric{outcomeMetric("m", c.kind, model.GoodUp)}, "blue")
-			addBlock(t, x, 0, c.control, c.treatment)
+			x := runningExperimentWithRedControl([]model.OutcomeMetric{outcomeMetric("m", c.kind, model.GoodUp)}, "blue")
+			addBlockToMetricIndex(t, x, 0, c.control, c.treatment)
 			m := experiment.Of(x, hourMillis).Metrics[0]
 			d := m.Arms[1].Difference
 			require.Equal(t, c.verdict, d.Verdict)
@@ -64,15 +64,15 @@ func TestDifference_FewEventsAndNoVariance(t *testing.T) {
 }
 
 func TestDifference_LatchesWithItsIntervalAndPValue(t *testing.T) {
-	x := runningExperiment([]model.OutcomeMetric{outcomeMetric("sales", model.OutcomeRate, model.GoodUp)}, "blue")
-	addBlock(t, x, 0, rateCount(1000, 100), rateCount(1000, 100))
+	x := runningExperimentWithRedControl([]model.OutcomeMetric{outcomeMetric("sales", model.OutcomeRate, model.GoodUp)}, "blue")
+	addBlockToMetricIndex(t, x, 0, armWithUsersAndEvents(1000, 100), armWithUsersAndEvents(1000, 100))
 	require.Zero(t, treatmentDifference(x).DecidedAt)
-	addBlock(t, x, 0, rateCount(9000, 900), rateCount(9000, 1400))
+	addBlockToMetricIndex(t, x, 0, armWithUsersAndEvents(9000, 900), armWithUsersAndEvents(9000, 1400))
 	decided := *treatmentDifference(x)
 	require.Equal(t, time.UnixMilli(2), decided.DecidedAt)
 	require.Nil(t, decided.Latest)
 
-	addBlock(t, x, 0, rateCount(10_000, 1500), rateCount(10_000, 990))
+	addBlockToMetricIndex(t, x, 0, armWithUsersAndEvents(10_000, 1500), armWithUsersAndEvents(10_000, 990))
 	later := *treatmentDifference(x)
 	require.Equal(t, experiment.Undecided, later.Latest.Verdict)
 	require.True(t, later.Faded)
@@ -81,34 +81,43 @@ func TestDifference_LatchesWithItsIntervalAndPValue(t *testing.T) {
 	require.Regexp(t, `^blue is better: sales \+50.0 % \(33.5 to 68.8\) at 95 % confidence; latest: -0.4 % .*has faded`,
 		experiment.Of(x, hourMillis).Words)
 
-	addBlock(t, x, 0, rateCount(10_000, 1500), rateCount(10_000, 500))
+	addBlockToMetricIndex(t, x, 0, armWithUsersAndEvents(10_000, 1500), armWithUsersAndEvents(10_000, 500))
 	require.Equal(t, experiment.Worse, treatmentDifference(x).Verdict, "harm takes precedence")
 	require.Negative(t, treatmentDifference(x).High)
 }
 
 func TestDifference_OfAnEarlierRelease(t *testing.T) {
 	stored := func(evidence model.OutcomeProofs, arms ...model.OutcomeCount) *model.Experiment {
-		x := runningExperiment([]model.OutcomeMetric{outcomeMetric("sales", model.OutcomeRate, model.GoodUp)}, "blue")
+		x := runningExperimentWithRedControl([]model.OutcomeMetric{outcomeMetric("sales", model.OutcomeRate, model.GoodUp)}, "blue")
 		x.Metrics[0].Arms, x.Metrics[0].Evidence[0] = arms, evidence
 		x.Metrics[0].Remember()
 		return x
 	}
 	t.Run("totals without evidence are tested", func(t *testing.T) {
-		require.Equal(t, experiment.Better,
-			treatmentDifference(stored(model.OutcomeProofs{}, rateCount(10_000, 1000), rateCount(10_000, 1500))).Verdict)
+		require.Equal(
+			t,
+			experiment.Better,
+			treatmentDifference(
+				stored(model.OutcomeProofs{}, armWithUsersAndEvents(10_000, 1000), armWithUsersAndEvents(10_000, 1500)),
+			).Verdict,
+		)
 	})
 	t.Run("a verdict stays although the current test would not reach it", func(t *testing.T) {
 		evidence := statistics.Store(math.Log(50))
-		x := stored(model.OutcomeProofs{Better: model.OutcomeProof{Now: evidence, Most: evidence}}, rateCount(100, 10), rateCount(100, 30))
+		x := stored(
+			model.OutcomeProofs{Better: model.OutcomeProof{Now: evidence, Most: evidence}},
+			armWithUsersAndEvents(100, 10),
+			armWithUsersAndEvents(100, 30),
+		)
 		for range 2 {
 			r, d := experiment.Of(x, hourMillis), treatmentDifference(x)
 			require.Equal(t, experiment.Better, r.Verdict)
 			require.Zero(t, d.Low)
 			require.InDelta(t, 0.04, d.P, 1e-6)
 			require.Contains(t, r.Notes[0], "reached before cluster version 4")
-			addBlock(t, x, 0, rateCount(10, 1), rateCount(10, 1))
+			addBlockToMetricIndex(t, x, 0, armWithUsersAndEvents(10, 1), armWithUsersAndEvents(10, 1))
 		}
-		addBlock(t, x, 0, rateCount(1000, 100), rateCount(1000, 300))
+		addBlockToMetricIndex(t, x, 0, armWithUsersAndEvents(1000, 100), armWithUsersAndEvents(1000, 300))
 		require.Positive(t, treatmentDifference(x).Low, "the current test has confirmed it")
 		require.Empty(t, experiment.Of(x, hourMillis).Notes)
 	})
@@ -117,19 +126,25 @@ func TestDifference_OfAnEarlierRelease(t *testing.T) {
 func TestDifference_NoDataIsNotSafe(t *testing.T) {
 	errors := outcomeMetric("errors", model.OutcomeRate, model.GoodDown)
 	errors.Margin = 1000
-	x := runningExperiment([]model.OutcomeMetric{errors}, "blue")
-	addBlock(t, x, 0, rateCount(5000, 0), rateCount(5000, 0))
+	x := runningExperimentWithRedControl([]model.OutcomeMetric{errors}, "blue")
+	addBlockToMetricIndex(t, x, 0, armWithUsersAndEvents(5000, 0), armWithUsersAndEvents(5000, 0))
 	require.False(t, treatmentDifference(x).Safe)
 	x.Metrics[0].Accepted = true
 	require.True(t, treatmentDifference(x).Safe)
 }
 
 func TestForecast_MatchesTheTest(t *testing.T) {
-	x := runningExperiment([]model.OutcomeMetric{outcomeMetric("sales", model.OutcomeRate, model.GoodUp)}, "blue")
-	addBlock(t, x, 0, rateCount(10_000, 1000), rateCount(10_000, 1080)) // one burst, in the first ten hours
+	x := runningExperimentWithRedControl([]model.OutcomeMetric{outcomeMetric("sales", model.OutcomeRate, model.GoodUp)}, "blue")
+	addBlockToMetricIndex(
+		t,
+		x,
+		0,
+		armWithUsersAndEvents(10_000, 1000),
+		armWithUsersAndEvents(10_000, 1080),
+	) // one burst, in the first ten hours
 	forecast, hours := experiment.Of(x, 10*hourMillis).Left.Hours(), 0.0
 	for ; treatmentDifference(x).Verdict == experiment.Undecided; hours++ {
-		addBlock(t, x, 0, rateCount(1000, 100), rateCount(1000, 108))
+		addBlockToMetricIndex(t, x, 0, armWithUsersAndEvents(1000, 100), armWithUsersAndEvents(1000, 108))
 	}
 	require.InEpsilon(t, hours, forecast, 0.25)
 }

@@ -18,8 +18,8 @@ func outcomeMetric(key string, kind model.OutcomeKind, good model.Direction) mod
 	return model.OutcomeMetric{Key: key, Kind: kind, Event: key, Good: good, Window: 60_000}
 }
 
-// runningExperiment returns an experiment that compares red with other colours, at equal weights.
-func runningExperiment(metrics []model.OutcomeMetric, variants ...string) *model.Experiment {
+// runningExperimentWithRedControl returns an experiment that compares red with other colours, at equal weights.
+func runningExperimentWithRedControl(metrics []model.OutcomeMetric, variants ...string) *model.Experiment {
 	x := &model.Experiment{State: model.ExperimentRunning}
 	for _, v := range append([]string{"red"}, variants...) {
 		x.Arms = append(x.Arms, model.ExperimentArm{Variant: v, Weight: model.All / model.Percent(len(variants)+1)})
@@ -33,8 +33,8 @@ func runningExperiment(metrics []model.OutcomeMetric, variants ...string) *model
 	return x
 }
 
-// addBlock adds a block to a metric, as the cluster does.
-func addBlock(t testing.TB, x *model.Experiment, metric int, arms ...model.OutcomeCount) {
+// addBlockToMetricIndex adds a block to a metric, as the cluster does.
+func addBlockToMetricIndex(t testing.TB, x *model.Experiment, metric int, arms ...model.OutcomeCount) {
 	b := model.OutcomeBlock{Seq: x.Metrics[metric].Seq + 1, Until: x.Metrics[metric].Until + 1, Arms: arms}
 	experiment.Evidence(x.Metrics[metric], &b)
 	next, ok := x.Metrics[metric].With(b, 0)
@@ -45,7 +45,7 @@ func addBlock(t testing.TB, x *model.Experiment, metric int, arms ...model.Outco
 	}
 }
 
-func rateCount(users, events int64) model.OutcomeCount {
+func armWithUsersAndEvents(users, events int64) model.OutcomeCount {
 	return model.OutcomeCount{People: users, Events: events}
 }
 
@@ -68,65 +68,65 @@ func TestOf_SummaryMatchesVerdict(t *testing.T) {
 		"better": {
 			[]model.OutcomeMetric{sales},
 			50,
-			[][]model.OutcomeCount{{rateCount(1000, 100), rateCount(1000, 130)}},
+			[][]model.OutcomeCount{{armWithUsersAndEvents(1000, 100), armWithUsersAndEvents(1000, 130)}},
 			experiment.Better,
 			"blue is better: sales +30.0 % (4.3 to 62.5) at 95 % confidence; latest: +30.0 % (22.8 to 37.7)",
 		},
 		"worse": {
 			[]model.OutcomeMetric{sales},
 			50,
-			[][]model.OutcomeCount{{rateCount(1000, 130), rateCount(1000, 100)}},
+			[][]model.OutcomeCount{{armWithUsersAndEvents(1000, 130), armWithUsersAndEvents(1000, 100)}},
 			experiment.Worse,
 			"blue is worse: sales -23.1 % (-38.5 to -4.1) at 95 % confidence; latest: -23.1 % (-27.4 to -18.5)",
 		},
 		"fewer": {
 			[]model.OutcomeMetric{errors},
 			50,
-			[][]model.OutcomeCount{{rateCount(1000, 130), rateCount(1000, 100)}},
+			[][]model.OutcomeCount{{armWithUsersAndEvents(1000, 130), armWithUsersAndEvents(1000, 100)}},
 			experiment.Better,
 			"blue is better: errors -23.1 % (-38.5 to -4.1) at 95 % confidence; latest: -23.1 % (-27.4 to -18.5)",
 		},
 		"undecided": {
 			[]model.OutcomeMetric{sales},
 			10,
-			[][]model.OutcomeCount{{rateCount(1000, 100), rateCount(1000, 108)}},
+			[][]model.OutcomeCount{{armWithUsersAndEvents(1000, 100), armWithUsersAndEvents(1000, 108)}},
 			experiment.Undecided,
 			"not decided yet; about 4 days at this rate",
 		},
 		"equal": {
 			[]model.OutcomeMetric{sales},
 			10,
-			[][]model.OutcomeCount{{rateCount(1000, 100), rateCount(1000, 100)}},
+			[][]model.OutcomeCount{{armWithUsersAndEvents(1000, 100), armWithUsersAndEvents(1000, 100)}},
 			experiment.Undecided,
 			"not decided yet; at this rate it takes more than 90 days, because the variants hardly differ",
 		},
 		"few": {
 			[]model.OutcomeMetric{sales},
 			1,
-			[][]model.OutcomeCount{{rateCount(9, 9), rateCount(9, 0)}},
+			[][]model.OutcomeCount{{armWithUsersAndEvents(9, 9), armWithUsersAndEvents(9, 0)}},
 			experiment.Undecided,
 			"not decided yet; too few users to estimate how long it takes",
 		},
 		"wrong split": {
 			[]model.OutcomeMetric{sales},
 			50,
-			[][]model.OutcomeCount{{rateCount(1040, 100), rateCount(960, 130)}},
+			[][]model.OutcomeCount{{armWithUsersAndEvents(1040, 100), armWithUsersAndEvents(960, 130)}},
 			experiment.Untrusted,
 			"do not trust this: users are split 52:48 instead of 50:50",
 		},
 		"guardrail": {
 			[]model.OutcomeMetric{sales, errors},
 			50,
-			[][]model.OutcomeCount{{rateCount(1000, 100), rateCount(1000, 130)}, {rateCount(1000, 10), rateCount(1000, 20)}},
+			[][]model.OutcomeCount{{armWithUsersAndEvents(1000, 100), armWithUsersAndEvents(1000, 130)}, {armWithUsersAndEvents(1000, 10), armWithUsersAndEvents(1000, 20)}},
 			experiment.Worse,
 			"blue is worse: errors +100.0 % (9.4 to 282.3) at 90 % confidence; latest: +100.0 % (70.3 to 135.6)",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			x := runningExperiment(c.metrics, "blue")
+			x := runningExperimentWithRedControl(c.metrics, "blue")
 			for range c.blocks {
 				for i, arms := range c.arms {
-					addBlock(t, x, i, arms...)
+					addBlockToMetricIndex(t, x, i, arms...)
 				}
 			}
 			got := experiment.Of(x, 48*hourMillis)
@@ -137,14 +137,14 @@ func TestOf_SummaryMatchesVerdict(t *testing.T) {
 }
 
 func TestOf_MeansNeedAHundredUsersPerVariant(t *testing.T) {
-	x := runningExperiment([]model.OutcomeMetric{outcomeMetric("revenue", model.OutcomeMean, model.GoodUp)}, "blue")
+	x := runningExperimentWithRedControl([]model.OutcomeMetric{outcomeMetric("revenue", model.OutcomeMean, model.GoodUp)}, "blue")
 	spent := func(users int64, mean float64) model.OutcomeCount { // with a standard deviation of 5
 		return model.OutcomeCount{People: users, Events: users, Sum: float64(users) * mean, Squares: float64(users) * (mean*mean + 25)}
 	}
-	addBlock(t, x, 0, spent(99, 10), spent(99, 20))
+	addBlockToMetricIndex(t, x, 0, spent(99, 10), spent(99, 20))
 	require.Equal(t, experiment.Undecided, experiment.Of(x, hourMillis).Verdict)
 	require.Nil(t, treatmentDifference(x), "an interval would contradict the missing verdict")
-	addBlock(t, x, 0, spent(1, 10), spent(1, 20))
+	addBlockToMetricIndex(t, x, 0, spent(1, 10), spent(1, 20))
 	require.Contains(t, experiment.Of(x, hourMillis).Words, "blue is better: revenue +100.0 %")
 }
 
@@ -176,14 +176,14 @@ func TestOf_FalseAlarmRateWithoutEffect_Long(t *testing.T) {
 			random := rand.New(rand.NewPCG(7, 7))
 			alarms := 0
 			for range runs {
-				x := runningExperiment(c.metrics, c.variants...)
+				x := runningExperimentWithRedControl(c.metrics, c.variants...)
 				for range 50 {
 					for i, m := range c.metrics {
 						arms := make([]model.OutcomeCount, len(x.Arms))
 						for j := range arms {
 							arms[j] = randomCount(random, m.Kind, c.users)
 						}
-						addBlock(t, x, i, arms...)
+						addBlockToMetricIndex(t, x, i, arms...)
 					}
 					if v := experiment.Of(x, 0).Verdict; v == experiment.Better || v == experiment.Worse {
 						alarms++
@@ -216,17 +216,24 @@ func randomCount(random *rand.Rand, kind model.OutcomeKind, users int64) model.O
 }
 
 func TestOf_ForecastsDecisionInMinutes(t *testing.T) {
-	x := runningExperiment([]model.OutcomeMetric{outcomeMetric("sales", model.OutcomeRate, model.GoodUp)}, "blue")
+	x := runningExperimentWithRedControl([]model.OutcomeMetric{outcomeMetric("sales", model.OutcomeRate, model.GoodUp)}, "blue")
 	for range 10 {
-		addBlock(t, x, 0, rateCount(1000, 100), rateCount(1000, 108))
+		addBlockToMetricIndex(t, x, 0, armWithUsersAndEvents(1000, 100), armWithUsersAndEvents(1000, 108))
 	}
 	require.Regexp(t, `about 1\d minutes at this rate`, experiment.Of(x, hourMillis/6).Words)
 }
 
 func TestOf_PrefersATreatmentWhoseEffectLasts(t *testing.T) {
-	x := runningExperiment([]model.OutcomeMetric{outcomeMetric("sales", model.OutcomeRate, model.GoodUp)}, "blue", "green")
-	addBlock(t, x, 0, rateCount(500, 50), rateCount(500, 200), rateCount(500, 50))
-	addBlock(t, x, 0, rateCount(20_000, 2000), rateCount(20_000, 1900), rateCount(20_000, 2400))
+	x := runningExperimentWithRedControl([]model.OutcomeMetric{outcomeMetric("sales", model.OutcomeRate, model.GoodUp)}, "blue", "green")
+	addBlockToMetricIndex(t, x, 0, armWithUsersAndEvents(500, 50), armWithUsersAndEvents(500, 200), armWithUsersAndEvents(500, 50))
+	addBlockToMetricIndex(
+		t,
+		x,
+		0,
+		armWithUsersAndEvents(20_000, 2000),
+		armWithUsersAndEvents(20_000, 1900),
+		armWithUsersAndEvents(20_000, 2400),
+	)
 	got := experiment.Of(x, hourMillis)
 	require.Equal(t, "green", got.Variant)
 	require.True(t, got.SafeToShip)
@@ -234,8 +241,8 @@ func TestOf_PrefersATreatmentWhoseEffectLasts(t *testing.T) {
 }
 
 func TestOf_EndedWithoutAVerdict(t *testing.T) {
-	x := runningExperiment([]model.OutcomeMetric{outcomeMetric("sales", model.OutcomeRate, model.GoodUp)}, "blue")
-	addBlock(t, x, 0, rateCount(500, 50), rateCount(500, 50))
+	x := runningExperimentWithRedControl([]model.OutcomeMetric{outcomeMetric("sales", model.OutcomeRate, model.GoodUp)}, "blue")
+	addBlockToMetricIndex(t, x, 0, armWithUsersAndEvents(500, 50), armWithUsersAndEvents(500, 50))
 	x.State = model.ExperimentArchived
 	require.Equal(t, "ended without a verdict", experiment.Of(x, hourMillis).Words)
 }
@@ -246,8 +253,8 @@ func TestSpan_UsesSecondsBelowAMinute(t *testing.T) {
 }
 
 func TestOf_ForecastsPlannedEndWithFewEvents(t *testing.T) {
-	x := runningExperiment([]model.OutcomeMetric{outcomeMetric("sales", model.OutcomeRate, model.GoodUp)}, "blue")
+	x := runningExperimentWithRedControl([]model.OutcomeMetric{outcomeMetric("sales", model.OutcomeRate, model.GoodUp)}, "blue")
 	x.PlannedEnd, x.PlannedUsers = true, 10_000
-	addBlock(t, x, 0, rateCount(1000, 0), rateCount(1000, 1))
+	addBlockToMetricIndex(t, x, 0, armWithUsersAndEvents(1000, 0), armWithUsersAndEvents(1000, 1))
 	require.Contains(t, experiment.Of(x, hourMillis).Words, "the planned end is in about")
 }

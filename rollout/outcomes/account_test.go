@@ -25,14 +25,14 @@ func atSecond(seconds float64) time.Time {
 	return startTime.Add(time.Duration(math.Round(seconds * float64(time.Second))))
 }
 
-func newAccount(capacity int) *outcomes.Account {
+func twoArmAccountWithCapacity(capacity int) *outcomes.Account {
 	return outcomes.New(outcomes.Config{
 		Start: startTime, Arms: 2, Metrics: []outcomes.Metric{purchaseMetric, revenueMetric}, Room: capacity,
 	})
 }
 
-// metricTotals returns the totals of all users of the first hours.
-func metricTotals(a *outcomes.Account, metric int) []outcomes.Count {
+// armTotalsOfMetricIndex returns the totals of all users of the first hours.
+func armTotalsOfMetricIndex(a *outcomes.Account, metric int) []outcomes.Count {
 	blocks := a.Blocks(metric, outcomes.TimeRange{From: startTime, Until: atSecond(36000), Ends: true})
 	sum := make([]outcomes.Count, 2)
 	for _, b := range blocks {
@@ -108,11 +108,11 @@ func TestAccount_AttributionRules(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			a := newAccount(0)
+			a := twoArmAccountWithCapacity(0)
 			for _, e := range c.events {
 				addEvent(a, e)
 			}
-			require.Equal(t, c.want, metricTotals(a, c.metric))
+			require.Equal(t, c.want, armTotalsOfMetricIndex(a, c.metric))
 		})
 	}
 }
@@ -197,7 +197,7 @@ func TestAccount_IgnoresOrderAndDuplicates(t *testing.T) {
 		events := randomEvents(random, 200, 2000)
 		var before [][]outcomes.Block
 		for range 3 {
-			a := newAccount(0)
+			a := twoArmAccountWithCapacity(0)
 			for _, e := range events {
 				addEvent(a, e)
 				if random.IntN(4) == 0 {
@@ -206,7 +206,7 @@ func TestAccount_IgnoresOrderAndDuplicates(t *testing.T) {
 			}
 			var now [][]outcomes.Block
 			for metric := range 2 {
-				requireNear(t, referenceCounts(events, metric, func(uint64) bool { return true }), metricTotals(a, metric))
+				requireNear(t, referenceCounts(events, metric, func(uint64) bool { return true }), armTotalsOfMetricIndex(a, metric))
 				now = append(now, a.Blocks(metric, outcomes.TimeRange{From: startTime, Until: atSecond(1800)}))
 			}
 			if before != nil {
@@ -224,7 +224,7 @@ func TestBlocks_IndependentOfCallTimes(t *testing.T) {
 		random := rand.New(rand.NewPCG(seed, 2))
 		events := randomEvents(random, 150, 600)
 		slices.SortFunc(events, func(a, b any) int { return timeOf(a).Compare(timeOf(b)) })
-		often, once := newAccount(0), newAccount(0)
+		often, once := twoArmAccountWithCapacity(0), twoArmAccountWithCapacity(0)
 		for _, e := range events {
 			addEvent(once, e)
 		}
@@ -268,7 +268,7 @@ func timeOf(event any) time.Time {
 func TestAccount_SamplesAllArmsEquallyWhenFull(t *testing.T) {
 	random := rand.New(rand.NewPCG(7, 3))
 	events := randomEvents(random, 5000, 20000)
-	a := newAccount(2000)
+	a := twoArmAccountWithCapacity(2000)
 	for _, e := range events {
 		addEvent(a, e)
 	}
@@ -276,14 +276,14 @@ func TestAccount_SamplesAllArmsEquallyWhenFull(t *testing.T) {
 	require.Less(t, share, 0.5)
 	counted := func(user uint64) bool { return float64(user) <= share*(1<<64) }
 	for metric := range 2 {
-		requireNear(t, referenceCounts(events, metric, counted), metricTotals(a, metric))
+		requireNear(t, referenceCounts(events, metric, counted), armTotalsOfMetricIndex(a, metric))
 	}
-	arms := metricTotals(a, 0)
+	arms := armTotalsOfMetricIndex(a, 0)
 	require.InDelta(t, 1, float64(arms[0].People)/float64(arms[1].People), 0.25)
 }
 
 func TestBlocks_WaitForEveryArmUpToLimit(t *testing.T) {
-	a := newAccount(0)
+	a := twoArmAccountWithCapacity(0)
 	for i := range 100 { // one arm only, every 10 s
 		a.Expose(outcomes.Exposure{Person: uint64(i + 1), At: atSecond(float64(i * 10))})
 	}
@@ -313,7 +313,7 @@ func BenchmarkAccount(b *testing.B) {
 		runtime.GC()
 		runtime.ReadMemStats(&before)
 		b.StartTimer()
-		a := newAccount(0)
+		a := twoArmAccountWithCapacity(0)
 		for i, user := range hashes {
 			when := atSecond(float64(i) / 1000)
 			a.Expose(outcomes.Exposure{Person: user, Arm: i % 2, At: when})

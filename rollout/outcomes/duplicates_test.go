@@ -13,7 +13,7 @@ import (
 // A search of all earlier events for each new one would take minutes.
 func TestAccount_DeduplicatesManyEventsOfOneUser(t *testing.T) {
 	const events, million = 50_000, 1_000_000
-	a, random := newAccount(0), rand.New(rand.NewPCG(1, 2))
+	a, random := twoArmAccountWithCapacity(0), rand.New(rand.NewPCG(1, 2))
 	send := func(seconds float64, want outcomes.Effect) {
 		for _, event := range random.Perm(events) {
 			o := outcomes.Outcome{Person: 1, Metric: 1, At: atSecond(seconds), Value: million, Event: uint32(event)}
@@ -31,7 +31,7 @@ func TestAccount_DeduplicatesManyEventsOfOneUser(t *testing.T) {
 	require.Equal(t, outcomes.Repeated, a.RecordOutcome(outcomes.Outcome{Person: 1, At: atSecond(80), Event: 2}))
 	require.Equal(t, outcomes.Kept, a.RecordOutcome(outcomes.Outcome{Person: 1, At: atSecond(60), Event: 3}))
 	require.False(t, a.Holds(outcomes.Outcome{Person: 1, Event: 1}), "the earlier outcome has replaced it")
-	require.Equal(t, outcomes.Count{People: 1, Events: 1, Sum: events, Squares: events * events}, metricTotals(a, 1)[1])
+	require.Equal(t, outcomes.Count{People: 1, Events: 1, Sum: events, Squares: events * events}, armTotalsOfMetricIndex(a, 1)[1])
 
 	held := a.Bytes()
 	a.Forget(atSecond(3600), startTime.Add(time.Hour))
@@ -40,7 +40,7 @@ func TestAccount_DeduplicatesManyEventsOfOneUser(t *testing.T) {
 }
 
 func BenchmarkAccount_EventsOfOneUser(b *testing.B) {
-	a, event := newAccount(0), uint32(0)
+	a, event := twoArmAccountWithCapacity(0), uint32(0)
 	a.Expose(outcomes.Exposure{Person: 1, At: startTime})
 	for b.Loop() {
 		event++

@@ -29,7 +29,7 @@ func TestAccount_ToleranceMovesOnlyTheStartOfTheWindow(t *testing.T) {
 				a.RecordOutcome(o)
 			}
 			require.Equal(t, want, a.Match(o), offset)
-			require.Equal(t, want == outcomes.InWindow, metricTotals(a, 0)[0].Events == 1, offset)
+			require.Equal(t, want == outcomes.InWindow, armTotalsOfMetricIndex(a, 0)[0].Events == 1, offset)
 		}
 	}
 }
@@ -53,7 +53,7 @@ func TestAccount_ExposedAgreesWithTheBlocks(t *testing.T) {
 			}
 		}
 		perArm, several := a.Exposed()
-		require.Equal(t, []int64{metricTotals(a, 0)[0].People, metricTotals(a, 0)[1].People}, perArm)
+		require.Equal(t, []int64{armTotalsOfMetricIndex(a, 0)[0].People, armTotalsOfMetricIndex(a, 0)[1].People}, perArm)
 		require.Equal(t, inBoth, several)
 		require.Positive(t, several)
 	}

@@ -40,8 +40,8 @@ func (u *fakeUpstream) exchange(_ context.Context, reports []fsm.RouteReport) ([
 	return []Route{{Route: new(u.route)}}, nil
 }
 
-// setCanaryTarget sets the canary's target.
-func (u *fakeUpstream) setCanaryTarget(revision uint64, canary string) {
+// setRouteRevisionAndCanary sets the canary's target.
+func (u *fakeUpstream) setRouteRevisionAndCanary(revision uint64, canary string) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	u.route.Revision, u.route.RoutePlan = revision, model.RoutePlan{Key: "shop", Flag: "checkout", User: "cookie:uid",
@@ -67,12 +67,12 @@ func (u *fakeUpstream) runReconciler(ctx context.Context, live *evaluator.Live, 
 // An edge receives flags immediately but polls for routes, so a split can combine a new flag with an old route.
 func TestExchange_SkipsSplitOfOutdatedRoute(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		u, live := &fakeUpstream{}, evaluator.NewLive(snapshotServing(t, "one", 3, "stable"))
-		u.setCanaryTarget(2, "v2")
+		u, live := &fakeUpstream{}, evaluator.NewLive(snapshotWithCheckoutServing(t, "one", 3, "stable"))
+		u.setRouteRevisionAndCanary(2, "v2")
 		u.runReconciler(t.Context(), live, &memoryOutput{lines: map[string]string{}})
 		require.Len(t, u.storedOutputsAfter(exchangeInterval/4), 1)
-		u.setCanaryTarget(4, "v3")
-		live.Publish(snapshotServing(t, "one", 5, "canary"))
+		u.setRouteRevisionAndCanary(4, "v3")
+		live.Publish(snapshotWithCheckoutServing(t, "one", 5, "canary"))
 		stored := u.storedOutputsAfter(time.Minute)
 		require.Equal(t, "v3 100%", sharesText(stored[1].Shares))
 		require.Empty(t, stored[1].Note, "the proxy was not edited")
@@ -83,10 +83,10 @@ func TestExchange_SkipsSplitOfOutdatedRoute(t *testing.T) {
 func TestExchange_FetchesRoutesWhileReportsAreRejected(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		u, at := &fakeUpstream{reportError: errors.New("no leader")}, &memoryOutput{lines: map[string]string{}}
-		u.setCanaryTarget(2, "v2")
-		u.runReconciler(t.Context(), evaluator.NewLive(snapshotServing(t, "one", 3, "canary")), at)
+		u.setRouteRevisionAndCanary(2, "v2")
+		u.runReconciler(t.Context(), evaluator.NewLive(snapshotWithCheckoutServing(t, "one", 3, "canary")), at)
 		u.storedOutputsAfter(time.Minute)
-		u.setCanaryTarget(4, "v3")
+		u.setRouteRevisionAndCanary(4, "v3")
 		u.storedOutputsAfter(time.Minute)
 		states, err := at.Read(t.Context())
 		require.NoError(t, err)
@@ -97,8 +97,8 @@ func TestExchange_FetchesRoutesWhileReportsAreRejected(t *testing.T) {
 // One proxies file was copied to two machines. The healthy proxy must not mask the failing one.
 func TestExchange_ReportsNameConflict(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		u, live := &fakeUpstream{}, evaluator.NewLive(snapshotServing(t, "one", 3, "canary"))
-		u.setCanaryTarget(2, "v2")
+		u, live := &fakeUpstream{}, evaluator.NewLive(snapshotWithCheckoutServing(t, "one", 3, "canary"))
+		u.setRouteRevisionAndCanary(2, "v2")
 		u.runReconciler(t.Context(), live, &memoryOutput{lines: map[string]string{}})
 		u.storedOutputsAfter(exchangeInterval / 4)
 		second, stop := context.WithCancel(t.Context())

@@ -26,7 +26,7 @@ const (
 )
 
 func TestParseLine_RejectsDamagedLine(t *testing.T) {
-	require.Equal(t, quarterSplitLine, mustParseLine(t, quarterSplitLine).Line())
+	require.Equal(t, quarterSplitLine, mustParseShopSplit(t, quarterSplitLine).Line())
 	inputs := []string{
 		"", quarterSplitLine + ",x", quarterSplitLine + "|x", "7|one|u||v1|5,v1",
 		"7|one|u||v1|0,v1,0,v2", "7|one|u||v1|0,", "7|one|u|z|v1|0,v1",
@@ -41,7 +41,7 @@ func TestFolder_StoresAndCorrectsSplit(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "shop.json")
 	r := newTestReconciler(Folder(filepath.Dir(path)))
 	for _, corrected := range []bool{false, true} {
-		require.Equal(t, corrected, strings.Contains(r.reconcileSplit(t, mustParseLine(t, quarterSplitLine)).Note, "corrected"))
+		require.Equal(t, corrected, strings.Contains(r.reconcileSplit(t, mustParseShopSplit(t, quarterSplitLine)).Note, "corrected"))
 		text, err := os.ReadFile(path)
 		require.NoError(t, err)
 		require.JSONEq(t, quarterSplitJSON, string(text))
@@ -70,14 +70,14 @@ func TestWebhook_SendsSignedSplitUntilAccepted(t *testing.T) {
 		return newTestReconciler(output)
 	}
 	r := start()
-	require.Equal(t, "the webhook failed: the receiver returned 503", r.reconcileSplit(t, mustParseLine(t, quarterSplitLine)).Problem)
+	require.Equal(t, "the webhook failed: the receiver returned 503", r.reconcileSplit(t, mustParseShopSplit(t, quarterSplitLine)).Problem)
 	for range 2 {
-		require.Equal(t, "v1 75%, v2 25%", sharesText(r.reconcileSplit(t, mustParseLine(t, quarterSplitLine)).Shares))
+		require.Equal(t, "v1 75%, v2 25%", sharesText(r.reconcileSplit(t, mustParseShopSplit(t, quarterSplitLine)).Shares))
 		require.EqualValues(t, 2, calls.Load())
 	}
 	r = start()
-	require.Contains(t, r.reconcileSplit(t, mustParseLine(t, "6|one|cookie:uid||v1|0,v1")).Problem, "revision 7 already")
-	require.Empty(t, r.reconcileSplit(t, mustParseLine(t, quarterSplitLine)).Problem)
+	require.Contains(t, r.reconcileSplit(t, mustParseShopSplit(t, "6|one|cookie:uid||v1|0,v1")).Problem, "revision 7 already")
+	require.Empty(t, r.reconcileSplit(t, mustParseShopSplit(t, quarterSplitLine)).Problem)
 	require.EqualValues(t, 3, calls.Load(), "once more after a restart, since the receiver may be another one")
 }
 

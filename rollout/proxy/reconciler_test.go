@@ -40,8 +40,8 @@ func (o *memoryOutput) Write(_ context.Context, split *Split) error {
 	return o.failure
 }
 
-// snapshotServing returns a snapshot in which all users get one variant of the flag checkout.
-func snapshotServing(t *testing.T, epoch string, revision uint64, variant string) *evaluator.Snapshot {
+// snapshotWithCheckoutServing returns a snapshot in which all users get one variant of the flag checkout.
+func snapshotWithCheckoutServing(t *testing.T, epoch string, revision uint64, variant string) *evaluator.Snapshot {
 	t.Helper()
 	flag, err := evaluator.DecodeFlag(
 		[]byte(
@@ -71,28 +71,28 @@ func TestReconciler_WritesOnlyNewerSplits(t *testing.T) {
 		then        string
 		problem     string
 	}{
-		{name: "nothing there", serves: snapshotServing(t, "one", 7, "stable"), then: "7|one|cookie:uid||v1|0,v1"},
-		{name: "older there", there: old, serves: snapshotServing(t, "one", 7, "stable"), then: "7|one|cookie:uid||v1|0,v1"},
+		{name: "nothing there", serves: snapshotWithCheckoutServing(t, "one", 7, "stable"), then: "7|one|cookie:uid||v1|0,v1"},
+		{name: "older there", there: old, serves: snapshotWithCheckoutServing(t, "one", 7, "stable"), then: "7|one|cookie:uid||v1|0,v1"},
 		{
-			name: "newer there", there: old, serves: snapshotServing(t, "one", 4, "stable"), then: old,
+			name: "newer there", there: old, serves: snapshotWithCheckoutServing(t, "one", 4, "stable"), then: old,
 			problem: "it has the split of revision 5 already, and this edge knows revision 4 so far",
 		},
 		{
-			name: "disks rolled back", there: old, serves: snapshotAfterReset(snapshotServing(t, "one", 4, "stable")),
+			name: "disks rolled back", there: old, serves: snapshotAfterReset(snapshotWithCheckoutServing(t, "one", 4, "stable")),
 			then: "4|one|cookie:uid||v1|0,v1",
 		},
-		{name: "restored", there: old, serves: snapshotServing(t, "two", 3, "stable"), then: "3|two|cookie:uid||v1|0,v1"},
+		{name: "restored", there: old, serves: snapshotWithCheckoutServing(t, "two", 3, "stable"), then: "3|two|cookie:uid||v1|0,v1"},
 		{
-			name: "another epoch, from a file", there: old, serves: snapshotServing(t, "two", 3, "stable"), stale: true, then: old,
+			name: "another epoch, from a file", there: old, serves: snapshotWithCheckoutServing(t, "two", 3, "stable"), stale: true, then: old,
 			problem: "its split is from another cluster or restore; it stays until this edge reaches a server",
 		},
-		{name: "garbage there", there: "x", serves: snapshotServing(t, "one", 7, "stable"), then: "7|one|cookie:uid||v1|0,v1"},
+		{name: "garbage there", there: "x", serves: snapshotWithCheckoutServing(t, "one", 7, "stable"), then: "7|one|cookie:uid||v1|0,v1"},
 		{
 			name: "a flag that is gone", there: old, serves: evaluator.EmptySnapshot("one"), then: old,
 			problem: `flag "checkout" is missing, so the last split stays`,
 		},
 		{
-			name: "a proxy that rejects the split", there: old, serves: snapshotServing(t, "one", 7, "stable"),
+			name: "a proxy that rejects the split", there: old, serves: snapshotWithCheckoutServing(t, "one", 7, "stable"),
 			broken: errors.New("no backend v1"), then: old, problem: "no backend v1",
 		},
 	} {
@@ -126,7 +126,7 @@ func TestReconciler_WritesOnlyNewerSplits(t *testing.T) {
 	}
 }
 
-func mustParseLine(t *testing.T, text string) *Split {
+func mustParseShopSplit(t *testing.T, text string) *Split {
 	t.Helper()
 	split, err := ParseLine("shop", text)
 	require.NoError(t, err)
@@ -152,13 +152,13 @@ func (r *reconciler) reconcileSplit(t *testing.T, want *Split) model.RouteOutput
 func TestReconciler_ReportsOtherClusterOnSameProxy(t *testing.T) {
 	at := &memoryOutput{lines: map[string]string{}}
 	first, second := newTestReconciler(at), newTestReconciler(at)
-	one, two := mustParseLine(t, "7|one|cookie:uid||v1|0,v1"), mustParseLine(t, "9|two|cookie:uid||v2|0,v2")
+	one, two := mustParseShopSplit(t, "7|one|cookie:uid||v1|0,v1"), mustParseShopSplit(t, "9|two|cookie:uid||v2|0,v2")
 	require.Empty(t, first.reconcileSplit(t, one).Problem)
 	require.Contains(t, second.reconcileSplit(t, two).Note, "replaced a split of epoch one")
 	require.Contains(t, first.reconcileSplit(t, one).Problem, "another hoist, of epoch two, writes to it too")
 	require.Equal(t, two.Line(), at.lines["shop"])
 
-	kill := mustParseLine(t, "8|one|cookie:uid||v1|0,v1")
+	kill := mustParseShopSplit(t, "8|one|cookie:uid||v1|0,v1")
 	require.Contains(t, first.reconcileSplit(t, kill).Note, "replaced a split of epoch two", "the other one may be long gone")
 	require.Contains(t, second.reconcileSplit(t, two).Problem, "another hoist, of epoch one")
 	require.Equal(t, kill.Line(), at.lines["shop"])
@@ -166,7 +166,7 @@ func TestReconciler_ReportsOtherClusterOnSameProxy(t *testing.T) {
 
 func TestReconciler_ReportsCorrectionUntilNextSplit(t *testing.T) {
 	at := &memoryOutput{lines: map[string]string{}}
-	r, want := newTestReconciler(at), mustParseLine(t, "7|one|cookie:uid||v1|0,v1")
+	r, want := newTestReconciler(at), mustParseShopSplit(t, "7|one|cookie:uid||v1|0,v1")
 	require.Empty(t, r.reconcileSplit(t, want).Note)
 	at.lines["shop"] = "5|one|cookie:uid||v2|0,v2"
 	for range 2 {
@@ -236,7 +236,12 @@ func (*countingOutput) Count(context.Context) (map[string]Count, error) {
 
 // Each report with new counts is a log entry.
 func TestReconciler_CountsRequestsOnlyOnDemand(t *testing.T) {
-	r, split := newTestReconciler(&countingOutput{memoryOutput{lines: map[string]string{}}}), mustParseLine(t, "7|one|cookie:uid||v1|0,v1")
+	r, split := newTestReconciler(
+		&countingOutput{memoryOutput{lines: map[string]string{}}},
+	), mustParseShopSplit(
+		t,
+		"7|one|cookie:uid||v1|0,v1",
+	)
 	route := desiredRoute{Route: Route{Route: &model.Route{RoutePlan: model.RoutePlan{Key: "shop"}}}, split: split}
 	require.Nil(t, r.count(t.Context(), route, State{}))
 	route.CountEvery = time.Second

@@ -15,7 +15,9 @@ var simulationRuns = flag.Int("runs", 400, "runs of each simulated experiment; t
 
 // The reference values come from an independent simulation with 20,000 runs of 100 looks each.
 func TestSimulate_MatchesReferenceErrorRates(t *testing.T) {
-	size := func(control, treatment int64) statistics.Block { return newBlock(control, 0, treatment, 0) }
+	size := func(control, treatment int64) statistics.Block {
+		return blockOfUsersAndEventsPerArm(control, 0, treatment, 0)
+	}
 	for _, c := range []struct {
 		name               string
 		claim              statistics.Claim
@@ -63,7 +65,7 @@ func TestSimulate_MatchesReferenceErrorRates(t *testing.T) {
 }
 
 func TestDecide_GuardrailVerdicts(t *testing.T) {
-	users := newBlock(1000, 10, 1000, 10)
+	users := blockOfUsersAndEventsPerArm(1000, 10, 1000, 10)
 	ln := func(e float64) float64 { return math.Log(e) }
 	safe := func(harm, safe float64) statistics.Guardrail {
 		return statistics.Guardrail{People: users, Harm: ln(harm), Safe: ln(safe)}
@@ -82,12 +84,12 @@ func TestDecide_GuardrailVerdicts(t *testing.T) {
 		"one of two with twice as much":  {[]statistics.Guardrail{safe(1, 0), safe(40, 0)}, statistics.Harmful, 1},
 		"each must be safe":              {[]statistics.Guardrail{safe(1, 21), safe(1, 19)}, statistics.Undecided, 0},
 		"too few users for harm": {
-			[]statistics.Guardrail{{People: newBlock(1000, 1, 19, 19), Harm: 99}},
+			[]statistics.Guardrail{{People: blockOfUsersAndEventsPerArm(1000, 1, 19, 19), Harm: 99}},
 			statistics.Undecided,
 			-1,
 		},
 		"too few users for safety": {
-			[]statistics.Guardrail{safe(1, 21), {People: newBlock(19, 0, 1000, 0), Safe: 99}},
+			[]statistics.Guardrail{safe(1, 21), {People: blockOfUsersAndEventsPerArm(19, 0, 1000, 0), Safe: 99}},
 			statistics.Undecided,
 			0,
 		},

@@ -9,7 +9,7 @@ import (
 	"github.com/hoistflags/hoist/rollout/statistics"
 )
 
-func newBlock(usersA, eventsA, usersB, eventsB int64) statistics.Block {
+func blockOfUsersAndEventsPerArm(usersA, eventsA, usersB, eventsB int64) statistics.Block {
 	return statistics.Block{
 		Control: statistics.Arm{People: usersA, Events: eventsA}, Treatment: statistics.Arm{People: usersB, Events: eventsB},
 	}
@@ -27,7 +27,7 @@ func TestClaim_EvidenceReferenceValues(t *testing.T) {
 	var pairs []statistics.Block
 	control, treatment := []int64{1, 1, 1, 1, 1, 1, 0, 1, 1, 1}, []int64{0, 0, 1, 0, 1, 0, 0, 0, 0, 0}
 	for i := range control {
-		pairs = append(pairs, newBlock(1, control[i], 1, treatment[i]))
+		pairs = append(pairs, blockOfUsersAndEventsPerArm(1, control[i], 1, treatment[i]))
 	}
 	for name, c := range map[string]struct {
 		claim  statistics.Claim
@@ -37,11 +37,11 @@ func TestClaim_EvidenceReferenceValues(t *testing.T) {
 		"different, pairs": {statistics.Different(), pairs, map[int]float64{
 			1: 1, 2: 3.011246, 3: .848616, 4: 2.286948, 5: 1.570525, 6: 4.184512, 7: .662492, 8: 1.595495, 9: 4.110689, 10: 11.150295,
 		}},
-		"harm": {statistics.Harm(0), repeatBlock(newBlock(200, 2, 200, 4), 10),
+		"harm": {statistics.Harm(0), repeatBlock(blockOfUsersAndEventsPerArm(200, 2, 200, 4), 10),
 			map[int]float64{1: 1, 2: 1.41013, 3: 1.99021, 9: 15.75447, 10: 22.24199}},
-		"safe": {statistics.Safe(.01), repeatBlock(newBlock(200, 2, 200, 2), 8),
+		"safe": {statistics.Safe(.01), repeatBlock(blockOfUsersAndEventsPerArm(200, 2, 200, 2), 8),
 			map[int]float64{1: 1.020202, 2: 1.609458, 3: 2.542806, 4: 4.018591, 5: 6.351552, 6: 10.03939, 7: 15.868887, 8: 25.083764}},
-		"safe, small share": {statistics.Safe(.01), repeatBlock(newBlock(180, 2, 20, 0), 10),
+		"safe, small share": {statistics.Safe(.01), repeatBlock(blockOfUsersAndEventsPerArm(180, 2, 20, 0), 10),
 			map[int]float64{1: 1.011593, 2: 1.294883, 5: 3.718451, 9: 17.460388, 10: 25.918986}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -59,10 +59,10 @@ func TestClaim_EvidenceReferenceValues(t *testing.T) {
 }
 
 func TestClaim_BlockWithEmptyArmAddsNoEvidence(t *testing.T) {
-	before := newBlock(1000, 10, 1000, 100)
-	require.Zero(t, statistics.Harm(0).Evidence(before, newBlock(100, 1, 0, 0)))
-	require.Zero(t, statistics.Harm(0).Evidence(before, newBlock(0, 0, 100, 10)))
-	require.Positive(t, statistics.Harm(0).Evidence(before, newBlock(100, 1, 100, 10)))
+	before := blockOfUsersAndEventsPerArm(1000, 10, 1000, 100)
+	require.Zero(t, statistics.Harm(0).Evidence(before, blockOfUsersAndEventsPerArm(100, 1, 0, 0)))
+	require.Zero(t, statistics.Harm(0).Evidence(before, blockOfUsersAndEventsPerArm(0, 0, 100, 10)))
+	require.Positive(t, statistics.Harm(0).Evidence(before, blockOfUsersAndEventsPerArm(100, 1, 100, 10)))
 }
 
 func TestStore_RoundsDown(t *testing.T) {

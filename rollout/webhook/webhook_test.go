@@ -39,8 +39,8 @@ type receivedRequest struct {
 	body   []byte
 }
 
-// startReceiver starts a server that responds with a status and records its requests.
-func startReceiver(t *testing.T, status int) (registry *webhook.Registry, got *[]receivedRequest) {
+// startReleasesReceiverWithStatus starts a server that responds with a status and records its requests.
+func startReleasesReceiverWithStatus(t *testing.T, status int) (registry *webhook.Registry, got *[]receivedRequest) {
 	t.Helper()
 	got = &[]receivedRequest{}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -52,10 +52,10 @@ func startReceiver(t *testing.T, status int) (registry *webhook.Registry, got *[
 		w.WriteHeader(status)
 	}))
 	t.Cleanup(server.Close)
-	return registryWithReceiver(t, server.URL+"/hook?token=in-the-address", signingSecret), got
+	return registryWithReleasesReceiver(t, server.URL+"/hook?token=in-the-address", signingSecret), got
 }
 
-func registryWithReceiver(t *testing.T, url, keys string) *webhook.Registry {
+func registryWithReleasesReceiver(t *testing.T, url, keys string) *webhook.Registry {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "secret")
 	require.NoError(t, os.WriteFile(path, []byte(keys), 0o600))
@@ -65,7 +65,7 @@ func registryWithReceiver(t *testing.T, url, keys string) *webhook.Registry {
 }
 
 func TestDeliver_SignatureVerifies(t *testing.T) {
-	registry, got := startReceiver(t, http.StatusNoContent)
+	registry, got := startReleasesReceiverWithStatus(t, http.StatusNoContent)
 	require.NoError(t, registry.Deliver(t.Context(), pausedNotification()))
 	require.NoError(t, registry.Deliver(t.Context(), pausedNotification()))
 	first, second := (*got)[0], (*got)[1]
@@ -126,7 +126,7 @@ func TestSignature_VerifiesWithOpenssl(t *testing.T) {
 	if _, err := exec.LookPath("openssl"); err != nil {
 		t.Skip("there is no openssl here")
 	}
-	registry, got := startReceiver(t, http.StatusOK)
+	registry, got := startReleasesReceiverWithStatus(t, http.StatusOK)
 	require.NoError(t, registry.Deliver(t.Context(), pausedNotification()))
 	p := (*got)[0]
 	c := exec.CommandContext(t.Context(), "openssl", "dgst", "-sha256",
@@ -148,8 +148,14 @@ func TestDeliver_SignsWithBothSecrets(t *testing.T) {
 		body, _ = io.ReadAll(r.Body)
 	}))
 	t.Cleanup(server.Close)
-	require.NoError(t,
-		registryWithReceiver(t, server.URL, signingSecret+"\n"+strings.Repeat("n", 32)+"\n").Deliver(t.Context(), pausedNotification()))
+	require.NoError(
+		t,
+		registryWithReleasesReceiver(
+			t,
+			server.URL,
+			signingSecret+"\n"+strings.Repeat("n", 32)+"\n",
+		).Deliver(t.Context(), pausedNotification()),
+	)
 	for _, one := range []string{signingSecret, strings.Repeat("n", 32)} {
 		secrets, err := webhook.ParseSecrets(one)
 		require.NoError(t, err)
@@ -160,7 +166,7 @@ func TestDeliver_SignsWithBothSecrets(t *testing.T) {
 func TestDeliver_SucceedsOnlyOn2xx(t *testing.T) {
 	for status, final := range map[int]bool{200: false, 202: false, 302: false, 307: false, 400: true, 401: false, 404: false, 413: true,
 		422: true, 429: false, 500: false, 503: false} {
-		registry, got := startReceiver(t, status)
+		registry, got := startReleasesReceiverWithStatus(t, status)
 		err := registry.Deliver(t.Context(), pausedNotification())
 		require.Len(t, *got, 1, "a redirect is not followed")
 		if status/100 == 2 {
@@ -183,7 +189,7 @@ func TestDeliver_ReturnsRetryAfter(t *testing.T) {
 			w.Header().Set("Retry-After", after)
 			w.WriteHeader(http.StatusTooManyRequests)
 		}))
-		err := registryWithReceiver(t, server.URL, signingSecret).Deliver(t.Context(), pausedNotification())
+		err := registryWithReleasesReceiver(t, server.URL, signingSecret).Deliver(t.Context(), pausedNotification())
 		server.Close()
 		require.ErrorContains(t, err, "the receiver returned 429")
 		got := time.Duration(0)
@@ -192,7 +198,7 @@ func TestDeliver_ReturnsRetryAfter(t *testing.T) {
 		}
 		require.Equal(t, want, got, after)
 	}
-	registry, _ := startReceiver(t, http.StatusGone)
+	registry, _ := startReleasesReceiverWithStatus(t, http.StatusGone)
 	require.ErrorIs(t, registry.Deliver(t.Context(), pausedNotification()), rollout.ErrGone)
 }
 
@@ -203,7 +209,7 @@ func TestDeliver_ReportsClockSkew(t *testing.T) {
 			w.Header().Set("Date", time.Now().Add(apart).UTC().Format(http.TimeFormat))
 			w.WriteHeader(http.StatusUnauthorized)
 		}))
-		err := registryWithReceiver(t, server.URL, signingSecret).Deliver(t.Context(), pausedNotification())
+		err := registryWithReleasesReceiver(t, server.URL, signingSecret).Deliver(t.Context(), pausedNotification())
 		server.Close()
 		require.ErrorContains(t, err, "the receiver returned 401")
 		require.Equal(t, named, strings.Contains(err.Error(), "are 1h0m0s apart"), err)
@@ -216,7 +222,7 @@ func isRejected(err error) bool { return strings.Contains(err.Error(), rollout.E
 func TestDeliver_ErrorsOmitURLAndSecret(t *testing.T) {
 	closed, err := freeport.Addresses(1) // reserved, and refuses connections
 	require.NoError(t, err)
-	registry := registryWithReceiver(t, "http://"+closed[0]+"/hook/in-the-path?token=in-the-query", signingSecret)
+	registry := registryWithReleasesReceiver(t, "http://"+closed[0]+"/hook/in-the-path?token=in-the-query", signingSecret)
 	err = registry.Deliver(t.Context(), pausedNotification())
 	require.Error(t, err)
 	for _, hidden := range []string{"in-the-path", "in-the-query", signingSecret} {

@@ -10,19 +10,19 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// requireCacheRejected checks that a client serves nothing from a cache file.
-func (s *scenario) requireCacheRejected(file, why string) *client {
+// startOfflineWithRejectedCache checks that a client serves nothing from a cache file.
+func (s *scenario) startOfflineWithRejectedCache(file, why string) *client {
 	s.Helper()
 	s.proxy.closePort()
 	c := s.startClient(object{"cacheFile": file})
 	c.waitForEvent("ERROR")
-	require.Equal(s, "PROVIDER_NOT_READY", c.evaluateBoolean("checkout").ErrorCode, why)
+	require.Equal(s, "PROVIDER_NOT_READY", c.evaluateBooleanForAnn("checkout").ErrorCode, why)
 	return c
 }
 
 func TestCache_DamagedFileIsReplaced(t *testing.T) {
-	forEachLocalSDK(t, func(s *scenario) {
-		file := s.writeCacheFile()
+	forEachInProcessSDK(t, func(s *scenario) {
+		file := s.cacheFileFromEarlierClient()
 		intact, err := os.ReadFile(file)
 		require.NoError(s, err)
 		edited := bytes.Replace(intact, []byte("ann"), []byte("amy"), 1)
@@ -31,11 +31,11 @@ func TestCache_DamagedFileIsReplaced(t *testing.T) {
 		}
 		for why, content := range map[string][]byte{"empty": nil, "edited": edited} {
 			require.NoError(s, os.WriteFile(file, content, 0o600))
-			require.Len(s, s.requireCacheRejected(file, why).exitAndGrepLog("cache file"), 1, why)
+			require.Len(s, s.startOfflineWithRejectedCache(file, why).exitAndGrepLog("cache file"), 1, why)
 		}
 
 		require.NoError(s, os.WriteFile(file, intact[:len(intact)/2], 0o600))
-		c := s.requireCacheRejected(file, "truncated")
+		c := s.startOfflineWithRejectedCache(file, "truncated")
 		s.proxy.clearFaults()
 		c.waitForEvent("READY")
 		require.Len(s, c.exitAndGrepLog("cache file"), 1)
@@ -45,16 +45,16 @@ func TestCache_DamagedFileIsReplaced(t *testing.T) {
 }
 
 func TestCache_FileOfAnotherEnvironmentIsRejected(t *testing.T) {
-	forEachLocalSDK(t, func(s *scenario) {
-		file := s.writeCacheFile()
+	forEachInProcessSDK(t, func(s *scenario) {
+		file := s.cacheFileFromEarlierClient()
 		other := newScenario(s.T, s.sdk, s.server)
-		require.Len(s, other.requireCacheRejected(file, "another token").exitAndGrepLog("cache file"), 1)
+		require.Len(s, other.startOfflineWithRejectedCache(file, "another token").exitAndGrepLog("cache file"), 1)
 
 		s.startReadyClient(object{"cacheFile": file, "environment": s.environment}).exit()
 		s.proxy.closePort()
 		c := s.startClient(object{"cacheFile": file, "environment": other.environment})
 		c.waitForEvent("ERROR")
-		require.Equal(s, "PROVIDER_NOT_READY", c.evaluateBoolean("checkout").ErrorCode)
+		require.Equal(s, "PROVIDER_NOT_READY", c.evaluateBooleanForAnn("checkout").ErrorCode)
 		rotated := s.startReadyClient(object{"cacheFile": file, "environment": s.environment, "token": s.createToken("srv")})
 		rotated.requireVariant("checkout", "on")
 	})
@@ -62,8 +62,8 @@ func TestCache_FileOfAnotherEnvironmentIsRejected(t *testing.T) {
 
 // The format belongs to the SDK. A file of another SDK is either read correctly, or rejected and replaced.
 func TestCache_FileOfAnotherSDK(t *testing.T) {
-	forEachLocalSDK(t, func(s *scenario) {
-		writers := localSDKs()
+	forEachInProcessSDK(t, func(s *scenario) {
+		writers := inProcessSDKs()
 		if len(writers) == 1 {
 			writers = sdks[:1] // the Go service is installed for this
 		}
@@ -74,11 +74,11 @@ func TestCache_FileOfAnotherSDK(t *testing.T) {
 			writer := *s
 			writer.sdk = sdk
 			s.proxy.clearFaults()
-			file := writer.writeCacheFile()
+			file := writer.cacheFileFromEarlierClient()
 			s.proxy.closePort()
 			c := s.startClient(object{"cacheFile": file})
 			c.waitForEvent("ERROR")
-			result := c.evaluateBoolean("checkout")
+			result := c.evaluateBooleanForAnn("checkout")
 			s.proxy.clearFaults()
 			c.waitForVariant("checkout", "on")
 			if result.Variant != "on" {
@@ -90,9 +90,9 @@ func TestCache_FileOfAnotherSDK(t *testing.T) {
 }
 
 func TestCache_IsPrivateAndKeepsItsAge(t *testing.T) {
-	forEachLocalSDK(t, func(s *scenario) {
+	forEachInProcessSDK(t, func(s *scenario) {
 		file := filepath.Join(s.TempDir(), "new folder", "flags")
-		s.proxy.injectFaults(faults{editFrame: addProgressAge(hourMs)})
+		s.proxy.injectFaults(faults{editFrame: addProgressAgeMs(hourMs)})
 		s.startReadyClient(object{"cacheFile": file}).exit()
 		content, err := os.ReadFile(file)
 		require.NoError(s, err)
@@ -105,14 +105,14 @@ func TestCache_IsPrivateAndKeepsItsAge(t *testing.T) {
 		s.proxy.closePort()
 		c := s.startReadyClient(object{"cacheFile": file})
 		c.waitForEvent("STALE")
-		result := c.evaluateBoolean("checkout")
+		result := c.evaluateBooleanForAnn("checkout")
 		require.Equal(s, "on", result.Variant)
 		require.True(s, result.Stale)
 	})
 }
 
 func TestCache_WriteFailureIsLoggedOnce(t *testing.T) {
-	forEachLocalSDK(t, func(s *scenario) {
+	forEachInProcessSDK(t, func(s *scenario) {
 		folder := filepath.Join(s.TempDir(), "folder")
 		s.proxy.injectFaults(faults{respond: respondUnavailable})
 		c := s.startClient(object{"cacheFile": filepath.Join(folder, "flags")})
@@ -129,11 +129,11 @@ func TestCache_WriteFailureIsLoggedOnce(t *testing.T) {
 
 // The workers of an application often share one file. A worker whose server lags must not remove a kill from it.
 func TestCache_LaggingProcessKeepsNewerFile(t *testing.T) {
-	forEachLocalSDK(t, func(s *scenario) {
+	forEachInProcessSDK(t, func(s *scenario) {
 		file, slow := s.tempFilePath(), newFaultProxy(s.T, s.server.url())
 		slow.injectFaults(faults{respond: neverRespond})
 		lagging := s.startClient(object{"cacheFile": file, "addr": slow.url()})
-		slow.waitForStream(0)
+		slow.waitForStreamRequestAtIndex(0)
 		current := s.startReadyClient(object{"cacheFile": file})
 		snapshot := s.proxy.firstSnapshot()
 		s.killFlag("payments")

@@ -215,21 +215,21 @@ func (c *client) evaluate(flag, kind string, context object) serviceMessage {
 	return c.mustRequest("evaluate", request)
 }
 
-// evaluateBoolean evaluates a boolean flag for ann, who is in the segment testers.
-func (c *client) evaluateBoolean(flag string) serviceMessage {
+// evaluateBooleanForAnn evaluates a boolean flag for ann, who is in the segment testers.
+func (c *client) evaluateBooleanForAnn(flag string) serviceMessage {
 	c.s.Helper()
 	return c.evaluate(flag, "boolean", userContext("ann"))
 }
 
 func (c *client) requireVariant(flag, variant string) {
 	c.s.Helper()
-	result := c.evaluateBoolean(flag)
+	result := c.evaluateBooleanForAnn(flag)
 	require.Equal(c.s, variant, result.Variant, "flag %s: %+v", flag, result)
 }
 
 func (c *client) waitForVariant(flag, variant string) {
 	c.s.Helper()
-	waitFor(c.s, fmt.Sprintf("flag %s to serve %s", flag, variant), func() bool { return c.evaluateBoolean(flag).Variant == variant })
+	waitFor(c.s, fmt.Sprintf("flag %s to serve %s", flag, variant), func() bool { return c.evaluateBooleanForAnn(flag).Variant == variant })
 }
 
 func (c *client) track(event string, context object, value float64) {

@@ -78,7 +78,7 @@ func TestEvaluation_ErrorsServeDefaultAndAreLoggedOnce(t *testing.T) {
 
 func TestEvaluation_LongIntegerIsExactKey(t *testing.T) {
 	forEachSelectedSDK(t, func(s *scenario) {
-		s.startExperiment("--split-by account")
+		s.startColourExperimentOnButton("--split-by account")
 		c := s.startReadyClient(nil)
 		var want, got []string
 		for id := range uint64(12) { // a float64 cannot tell these apart
@@ -100,8 +100,8 @@ func TestEvaluation_LongIntegerIsExactKey(t *testing.T) {
 }
 
 func TestClientFlags_MatchServerAndRecordNoExposure(t *testing.T) {
-	forEachLocalSDK(t, func(s *scenario) {
-		s.startExperiment("")
+	forEachInProcessSDK(t, func(s *scenario) {
+		s.startColourExperimentOnButton("")
 		s.proxy.closePort()
 		c := s.startClient(nil)
 		require.Contains(s, []string{"", "null"},
@@ -148,7 +148,7 @@ func TestClientFlags_MatchServerAndRecordNoExposure(t *testing.T) {
 }
 
 func TestOffline_ServesExportedFile(t *testing.T) {
-	forEachLocalSDK(t, func(s *scenario) {
+	forEachInProcessSDK(t, func(s *scenario) {
 		s.killFlag("search")
 		file, exported := s.tempFilePath(), s.runCLI("export --format sdk")
 		require.NoError(s, os.WriteFile(file, []byte(exported), 0o600))
@@ -156,7 +156,7 @@ func TestOffline_ServesExportedFile(t *testing.T) {
 		c := s.startReadyClient(offline)
 		c.waitForEvent("READY")
 		c.requireServerResults(object{"targetingKey": "ann", "account": 1})
-		require.False(s, c.evaluateBoolean("search").Stale)
+		require.False(s, c.evaluateBooleanForAnn("search").Stale)
 		require.False(s, c.status().Connected)
 		c.track("purchase", userContext("ann"), 1)
 		require.True(s, c.mustRequest("flush", nil).Accepted)

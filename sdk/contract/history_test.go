@@ -35,11 +35,11 @@ func TestHistory_ServerCrashesAndRestarts(t *testing.T) {
 }
 
 func TestHistory_ClusterIsRestoredFromBackup(t *testing.T) {
-	forEachLocalSDKOnOwnServer(t, func(s *scenario) {
+	forEachInProcessSDKOnOwnServer(t, func(s *scenario) {
 		backup := filepath.Join(s.TempDir(), "backup")
 		s.server.runCLI(s.T, "cluster", "backup", backup)
 		s.killFlag("payments")
-		file := s.writeCacheFile()
+		file := s.cacheFileFromEarlierClient()
 		c := s.startReadyClient(nil)
 		c.waitForEvent("READY") // the listener has seen the initial flags
 		c.requireVariant("payments", "off")
@@ -62,13 +62,13 @@ func TestHistory_ClusterIsRestoredFromBackup(t *testing.T) {
 
 // After a rollback of its disk, a cluster uses the client's epoch and revision again for other changes.
 func TestHistory_DiskIsRolledBack(t *testing.T) {
-	forEachLocalSDKOnOwnServer(t, func(s *scenario) {
+	forEachInProcessSDKOnOwnServer(t, func(s *scenario) {
 		s.server.kill()
 		old := s.TempDir()
 		require.NoError(s, os.CopyFS(old, os.DirFS(s.server.dir)))
 		s.server.start(s.T)
 		s.killFlag("search")
-		file := s.writeCacheFile()
+		file := s.cacheFileFromEarlierClient()
 
 		s.server.kill()
 		s.server.dir = old
@@ -102,7 +102,7 @@ func outdatedStream(snapshot *hoistv1.SnapshotPart, epoch string, ageMs int64) [
 
 // The client has seen a kill, and then reaches a server that has not.
 func TestHistory_OutdatedServerDoesNotRevertKill(t *testing.T) {
-	forEachLocalSDK(t, func(s *scenario) {
+	forEachInProcessSDK(t, func(s *scenario) {
 		c := s.startReadyClient(nil)
 		snapshot := s.proxy.firstSnapshot()
 		s.killFlag("payments")
@@ -116,8 +116,8 @@ func TestHistory_OutdatedServerDoesNotRevertKill(t *testing.T) {
 		} {
 			s.proxy.injectFaults(faults{onlyProcedure: "Follow", respond: respondWithFrames(frames...)})
 			s.proxy.closeConnections()
-			s.proxy.waitForStream(len(s.proxy.streamRequests()) + 1) // the client has processed one replay
-			require.Equal(s, "off", c.evaluateBoolean("payments").Variant, name)
+			s.proxy.waitForStreamRequestAtIndex(len(s.proxy.streamRequests()) + 1) // the client has processed one replay
+			require.Equal(s, "off", c.evaluateBooleanForAnn("payments").Variant, name)
 			s.proxy.clearFaults() // resets the backoff
 			c.waitForCurrent()
 		}
@@ -126,8 +126,8 @@ func TestHistory_OutdatedServerDoesNotRevertKill(t *testing.T) {
 
 // A server lists a client from the start of its stream, so the client must announce its exit even if it never served that stream.
 func TestHistory_ExitIsAnnouncedAfterRejectedStream(t *testing.T) {
-	forEachLocalSDK(t, func(s *scenario) {
-		file := s.writeCacheFile()
+	forEachInProcessSDK(t, func(s *scenario) {
+		file := s.cacheFileFromEarlierClient()
 		frames := outdatedStream(s.proxy.firstSnapshot(), "earlier", hourMs)
 		frames[1].GetProgress().AcceptsReports = true
 		s.proxy.injectFaults(faults{onlyProcedure: "Follow", respond: respondWithFrames(frames...)})

@@ -48,8 +48,8 @@ func respondUnavailable(w http.ResponseWriter, _ *http.Request) {
 
 func dropFrames(*frame) []*frame { return nil }
 
-// addProgressAge makes the server appear to have been without a leader for a number of milliseconds.
-func addProgressAge(ms int64) func(*frame) []*frame {
+// addProgressAgeMs makes the server appear to have been without a leader for a number of milliseconds.
+func addProgressAgeMs(ms int64) func(*frame) []*frame {
 	return func(f *frame) []*frame {
 		if mark := f.GetProgress(); mark != nil {
 			mark.AgeMs += ms
@@ -149,8 +149,8 @@ func (p *faultProxy) streamRequests() []*hoistv1.FollowRequest {
 	return recordedMessages[*hoistv1.FollowRequest](p)
 }
 
-// waitForStream waits for the nth request for a stream, counted from 0.
-func (p *faultProxy) waitForStream(n int) *hoistv1.FollowRequest {
+// waitForStreamRequestAtIndex waits for the nth request for a stream, counted from 0.
+func (p *faultProxy) waitForStreamRequestAtIndex(n int) *hoistv1.FollowRequest {
 	p.t.Helper()
 	waitFor(p.t, "another stream", func() bool { return len(p.streamRequests()) > n })
 	return p.streamRequests()[n]

@@ -21,11 +21,11 @@ func TestRemote_DeliversChanges(t *testing.T) {
 
 		s.killFlag("search")
 		require.Equal(s, []string{"search"}, c.waitForEvent("CHANGED").Flags)
-		require.Equal(s, false, c.evaluateBoolean("search").Value)
+		require.Equal(s, false, c.evaluateBooleanForAnn("search").Value)
 
 		s.runCLI("flag delete search")
 		require.Equal(s, []string{"search"}, c.waitForEvent("CHANGED").Flags)
-		require.Equal(s, "FLAG_NOT_FOUND", c.evaluateBoolean("search").ErrorCode)
+		require.Equal(s, "FLAG_NOT_FOUND", c.evaluateBooleanForAnn("search").ErrorCode)
 	})
 }
 
@@ -83,7 +83,7 @@ func TestRemote_OutdatedServerDoesNotRevertKill(t *testing.T) {
 				s.proxy.injectFaults(faults{respond: outdated})
 				s.proxy.closeConnections()
 				c.waitForEvent("STALE")
-				s.proxy.waitForStream(len(s.proxy.streamRequests()) + 1) // the client has processed one response
+				s.proxy.waitForStreamRequestAtIndex(len(s.proxy.streamRequests()) + 1) // the client has processed one response
 				c.requireVariant("payments", "off")
 				s.proxy.clearFaults()
 				c.waitForEvent("READY")
@@ -108,7 +108,7 @@ func TestRemote_StalenessIncludesAgeOfServer(t *testing.T) {
 
 func TestRemote_ExposuresAndOutcomesAreCounted(t *testing.T) {
 	forEachRemoteSDK(t, func(s *scenario) {
-		s.startExperiment("--split-by account --breakdown country,plan")
+		s.startColourExperimentOnButton("--split-by account --breakdown country,plan")
 		c := s.startReadyClient(object{"exposureAttributes": []string{"country"}})
 		customer := func(account any) object {
 			return object{"targetingKey": "ann", "account": account, "email": privateValue, "country": "SE", "plan": "pro"}

@@ -15,8 +15,8 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
-// startExperiment splits the flag button.
-func (s *scenario) startExperiment(options string) {
+// startColourExperimentOnButton splits the flag button.
+func (s *scenario) startColourExperimentOnButton(options string) {
 	s.Helper()
 	s.runCLI("metric put sales --event purchase")
 	s.runCLI("experiment create colour --flag button --split red,blue --metric sales " + options)
@@ -111,8 +111,8 @@ func sumCounts(counts map[string]uint64) (total uint64) {
 }
 
 func TestEvents_ExposuresAndOutcomesAreCounted(t *testing.T) {
-	forEachLocalSDK(t, func(s *scenario) {
-		s.startExperiment("--split-by account --breakdown country,plan")
+	forEachInProcessSDK(t, func(s *scenario) {
+		s.startColourExperimentOnButton("--split-by account --breakdown country,plan")
 		s.applyDefinitions(`{"flags": [{"key": "dependent", "type": "string", "enabled": true, "variants": [{"key": "v", "value": "v"}],
 			"prerequisites": [{"flag": "button", "variants": ["red", "blue"]}], "default": {"variant": "v"}}]}`)
 		c := s.startReadyClient(object{"exposureAttributes": []string{"country", "email"}})
@@ -146,7 +146,7 @@ func TestEvents_ExposuresAndOutcomesAreCounted(t *testing.T) {
 
 func TestEvents_AreResentUnchanged(t *testing.T) {
 	forEachSelectedSDK(t, func(s *scenario) {
-		s.startExperiment("")
+		s.startColourExperimentOnButton("")
 		c := s.startReadyClient(nil)
 		s.proxy.injectFaults(faults{onlyProcedure: "Record", respond: respondUnavailable})
 		c.evaluate("button", "string", userContext("ann"))
@@ -164,7 +164,7 @@ func TestEvents_AreResentUnchanged(t *testing.T) {
 }
 
 func TestUsage_IsReportedPeriodically(t *testing.T) {
-	forEachLocalSDK(t, func(s *scenario) {
+	forEachInProcessSDK(t, func(s *scenario) {
 		c := s.startReadyClient(object{"application": "shop"})
 		for _, key := range []string{"ann", "ann", "zoe"} {
 			c.evaluate("checkout", "boolean", userContext(key))
@@ -182,10 +182,10 @@ func TestUsage_IsReportedPeriodically(t *testing.T) {
 }
 
 func TestUsage_RetryCountsOnce(t *testing.T) {
-	forEachLocalSDK(t, func(s *scenario) {
+	forEachInProcessSDK(t, func(s *scenario) {
 		c := s.startReadyClient(nil)
 		s.proxy.injectFaults(faults{loseResponse: "ReportUse"})
-		c.evaluateBoolean("checkout")
+		c.evaluateBooleanForAnn("checkout")
 		c.mustRequest("flush", nil)
 		s.waitForUsage("checkout", map[string]uint64{"on": 1})
 		c.evaluate("checkout", "boolean", userContext("zoe"))
@@ -205,9 +205,9 @@ func TestUsage_RetryCountsOnce(t *testing.T) {
 }
 
 func TestUsage_HonorsReportingOptions(t *testing.T) {
-	forEachLocalSDK(t, func(s *scenario) {
+	forEachInProcessSDK(t, func(s *scenario) {
 		c := s.startReadyClient(object{"reportUse": false, "sampleContexts": true})
-		c.evaluateBoolean("checkout")
+		c.evaluateBooleanForAnn("checkout")
 		c.flush()
 		c.exit()
 		require.Empty(s, recordedMessages[*hoistv1.ReportUseRequest](s.proxy))
@@ -215,7 +215,7 @@ func TestUsage_HonorsReportingOptions(t *testing.T) {
 		require.False(s, s.proxy.streamRequests()[0].GetReportsUse())
 
 		c = s.startReadyClient(object{"sampleContexts": true})
-		c.evaluateBoolean("checkout")
+		c.evaluateBooleanForAnn("checkout")
 		c.flush()
 		s.waitForUsage("checkout", map[string]uint64{"on": 1})
 		var samples [][]byte
@@ -230,7 +230,7 @@ func TestUsage_HonorsReportingOptions(t *testing.T) {
 }
 
 func TestDelivery_KillIsConfirmed(t *testing.T) {
-	forEachLocalSDK(t, func(s *scenario) {
+	forEachInProcessSDK(t, func(s *scenario) {
 		c := s.startReadyClient(object{"application": "shop", "applicationVersion": "1.2.3", "instance": "pod-1"})
 		s.waitForStatusReport()
 		s.runCLI("flag kill payments --wait-for clients")
@@ -248,7 +248,7 @@ func TestDelivery_KillIsConfirmed(t *testing.T) {
 
 func TestExit_SendsEventsAndUsage(t *testing.T) {
 	forEachSelectedSDK(t, func(s *scenario) {
-		s.startExperiment("")
+		s.startColourExperimentOnButton("")
 		c := s.startReadyClient(nil)
 		s.proxy.injectFaults(faults{onlyProcedure: "Record", respond: respondUnavailable})
 		variant := c.evaluate("button", "string", userContext("ann")).Variant
@@ -276,7 +276,7 @@ func TestExit_HangingServerLogsLostEvents(t *testing.T) {
 }
 
 func TestClose_KeepsServingAndIsIdempotent(t *testing.T) {
-	forEachLocalSDK(t, func(s *scenario) {
+	forEachInProcessSDK(t, func(s *scenario) {
 		c := s.startReadyClient(nil)
 		c.mustRequest("close", nil)
 		c.mustRequest("close", nil)

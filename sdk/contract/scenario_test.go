@@ -133,8 +133,8 @@ func (s *scenario) encodeJSON(value any) string {
 
 func (s *scenario) tempFilePath() string { return filepath.Join(s.TempDir(), "flags") }
 
-// writeCacheFile lets a client write a cache file, and returns its path.
-func (s *scenario) writeCacheFile() string {
+// cacheFileFromEarlierClient lets a client write a cache file, and returns its path.
+func (s *scenario) cacheFileFromEarlierClient() string {
 	s.Helper()
 	file := s.tempFilePath()
 	s.startReadyClient(object{"cacheFile": file}).exit()

@@ -79,7 +79,7 @@ func installAndRun(m *testing.M) (err error) {
 	}
 	defer os.RemoveAll(installDir)
 	needed := selectedSDKs
-	if local := localSDKs(); len(local) == 1 && local[0].name != sdks[0].name {
+	if local := inProcessSDKs(); len(local) == 1 && local[0].name != sdks[0].name {
 		needed = append(sdks[:1:1], selectedSDKs...) // for TestCache_FileOfAnotherSDK
 	}
 	var group errgroup.Group
@@ -94,8 +94,8 @@ func installAndRun(m *testing.M) (err error) {
 	return nil
 }
 
-// localSDKs returns the selected SDKs that evaluate in process.
-func localSDKs() []sdk {
+// inProcessSDKs returns the selected SDKs that evaluate in process.
+func inProcessSDKs() []sdk {
 	return slices.DeleteFunc(slices.Clone(selectedSDKs), func(s sdk) bool { return s.remote })
 }
 
@@ -131,9 +131,10 @@ func onOwnServer(test func(*scenario)) func(*testing.T, sdk) {
 	}
 }
 
-// forEachLocalSDK runs a scenario for the SDKs that evaluate in process, forEachRemoteSDK for the others, and forEachSelectedSDK for both.
-func forEachLocalSDK(t *testing.T, test func(*scenario)) {
-	forEachSDK(t, localSDKs(), onSharedServer(test))
+// forEachInProcessSDK runs a scenario for the SDKs that evaluate in process, forEachRemoteSDK for the others, and forEachSelectedSDK for
+// both.
+func forEachInProcessSDK(t *testing.T, test func(*scenario)) {
+	forEachSDK(t, inProcessSDKs(), onSharedServer(test))
 }
 func forEachRemoteSDK(t *testing.T, test func(*scenario)) {
 	forEachSDK(t, remoteSDKs(), onSharedServer(test))
@@ -142,9 +143,9 @@ func forEachSelectedSDK(t *testing.T, test func(*scenario)) {
 	forEachSDK(t, selectedSDKs, onSharedServer(test))
 }
 
-// forEachLocalSDKOnOwnServer is like run for scenarios that stop or restore their server.
-func forEachLocalSDKOnOwnServer(t *testing.T, test func(*scenario)) {
-	forEachSDK(t, localSDKs(), onOwnServer(test))
+// forEachInProcessSDKOnOwnServer is like run for scenarios that stop or restore their server.
+func forEachInProcessSDKOnOwnServer(t *testing.T, test func(*scenario)) {
+	forEachSDK(t, inProcessSDKs(), onOwnServer(test))
 }
 
 var cpuSlots = make(chan struct{}, runtime.GOMAXPROCS(0))

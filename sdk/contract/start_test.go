@@ -39,9 +39,9 @@ func TestStart_AddressIsNotHoist(t *testing.T) {
 			w.Write([]byte("<html>\nPlease sign in\n</html>"))
 		}})
 		c := s.startClient(nil)
-		s.proxy.waitForStream(2)
+		s.proxy.waitForStreamRequestAtIndex(2)
 		c.waitForEvent("ERROR")
-		require.Equal(s, "PROVIDER_NOT_READY", c.evaluateBoolean("checkout").ErrorCode)
+		require.Equal(s, "PROVIDER_NOT_READY", c.evaluateBooleanForAnn("checkout").ErrorCode)
 		lines := 1
 		if s.sdk.remote {
 			lines = 2 // one for each cause
@@ -52,7 +52,7 @@ func TestStart_AddressIsNotHoist(t *testing.T) {
 }
 
 func TestStart_SkipsHangingAddress(t *testing.T) {
-	forEachLocalSDK(t, func(s *scenario) {
+	forEachInProcessSDK(t, func(s *scenario) {
 		// The SDK chooses the first address at random, so both hang until it has chosen.
 		proxies := []*faultProxy{s.proxy, newFaultProxy(s.T, s.server.url())}
 		for _, p := range proxies {
@@ -60,7 +60,7 @@ func TestStart_SkipsHangingAddress(t *testing.T) {
 		}
 		c := s.startClient(object{"addr": proxies[0].url() + "," + proxies[1].url()})
 		waitFor(s, "a stream", func() bool { return len(proxies[0].streamRequests())+len(proxies[1].streamRequests()) > 0 })
-		require.Equal(s, "PROVIDER_NOT_READY", c.evaluateBoolean("checkout").ErrorCode, "an evaluation does not wait for the network")
+		require.Equal(s, "PROVIDER_NOT_READY", c.evaluateBooleanForAnn("checkout").ErrorCode, "an evaluation does not wait for the network")
 		proxies[min(1, len(proxies[0].streamRequests()))].clearFaults()
 		require.Empty(s, c.waitForReady().Error)
 		c.requireVariant("checkout", "on")
@@ -68,8 +68,8 @@ func TestStart_SkipsHangingAddress(t *testing.T) {
 }
 
 func TestStart_PrefersServerToCache(t *testing.T) {
-	forEachLocalSDK(t, func(s *scenario) {
-		file := s.writeCacheFile()
+	forEachInProcessSDK(t, func(s *scenario) {
+		file := s.cacheFileFromEarlierClient()
 		before, err := os.ReadFile(file)
 		require.NoError(s, err)
 		s.killFlag("payments")
@@ -96,8 +96,8 @@ func TestStart_PrefersServerToCache(t *testing.T) {
 }
 
 func TestStart_FallsBackToCache(t *testing.T) {
-	forEachLocalSDK(t, func(s *scenario) {
-		file := s.writeCacheFile()
+	forEachInProcessSDK(t, func(s *scenario) {
+		file := s.cacheFileFromEarlierClient()
 		s.killFlag("payments")
 
 		s.proxy.injectFaults(faults{respond: neverRespond})

@@ -15,7 +15,7 @@ import (
 var goAwayFrame = &frame{Frame: &hoistv1.FollowResponse_GoAway{GoAway: &hoistv1.GoAway{Reason: "draining", RetryWithinMs: 100}}}
 
 func TestStream_DeliversChanges(t *testing.T) {
-	forEachLocalSDK(t, func(s *scenario) {
+	forEachInProcessSDK(t, func(s *scenario) {
 		// Frame types of later releases must be ignored.
 		s.proxy.injectFaults(faults{editFrame: func(f *frame) []*frame { return []*frame{{}, f} }})
 		c := s.startReadyClient(object{"addr": s.proxy.address, "token": s.token + "\r\n"})
@@ -28,17 +28,17 @@ func TestStream_DeliversChanges(t *testing.T) {
 
 		s.killFlag("payments")
 		require.Equal(s, []string{"checkout", "payments"}, c.waitForEvent("CHANGED").Flags)
-		require.Equal(s, serviceMessage{Value: false, Variant: "off", Reason: "STATIC", Label: "kill"}, c.evaluateBoolean("payments"))
-		require.Equal(s, serviceMessage{Value: false, Variant: "off", Reason: "PREREQUISITE_FAILED"}, c.evaluateBoolean("checkout"))
+		require.Equal(s, serviceMessage{Value: false, Variant: "off", Reason: "STATIC", Label: "kill"}, c.evaluateBooleanForAnn("payments"))
+		require.Equal(s, serviceMessage{Value: false, Variant: "off", Reason: "PREREQUISITE_FAILED"}, c.evaluateBooleanForAnn("checkout"))
 
 		s.runCLI("flag delete search")
 		require.Equal(s, []string{"search"}, c.waitForEvent("CHANGED").Flags)
-		require.Equal(s, "FLAG_NOT_FOUND", c.evaluateBoolean("search").ErrorCode)
+		require.Equal(s, "FLAG_NOT_FOUND", c.evaluateBooleanForAnn("search").ErrorCode)
 	})
 }
 
 func TestStream_LargeSegmentAndItsEdits(t *testing.T) {
-	forEachLocalSDK(t, func(s *scenario) {
+	forEachInProcessSDK(t, func(s *scenario) {
 		keys := make([]string, 12_000) // more than one frame holds
 		for i := range keys {
 			keys[i] = fmt.Sprintf("größere-kundin-%085d", i)
@@ -66,7 +66,7 @@ func TestStream_LargeSegmentAndItsEdits(t *testing.T) {
 }
 
 func TestStream_KillAfterALargeChangeSurvivesARestart(t *testing.T) {
-	forEachLocalSDK(t, func(s *scenario) {
+	forEachInProcessSDK(t, func(s *scenario) {
 		file := s.tempFilePath()
 		c := s.startReadyClient(object{"cacheFile": file})
 		var held []*frame
@@ -94,7 +94,7 @@ func TestStream_KillAfterALargeChangeSurvivesARestart(t *testing.T) {
 }
 
 func TestStream_GoAwayIsNotAnError(t *testing.T) {
-	forEachLocalSDK(t, func(s *scenario) {
+	forEachInProcessSDK(t, func(s *scenario) {
 		c := s.startReadyClient(nil)
 		epoch, streams := c.status().Epoch, len(s.proxy.streamRequests())
 		var sent atomic.Bool
@@ -106,14 +106,14 @@ func TestStream_GoAwayIsNotAnError(t *testing.T) {
 		}})
 		s.killFlag("payments")
 		c.waitForVariant("payments", "off")
-		require.Equal(s, epoch, s.proxy.waitForStream(streams).GetEpoch(), "the client resumes")
+		require.Equal(s, epoch, s.proxy.waitForStreamRequestAtIndex(streams).GetEpoch(), "the client resumes")
 		require.Empty(s, c.exitAndGrepLog(""))
 		require.NotContains(s, c.eventKinds(), "ERROR")
 	})
 }
 
 func TestStream_GapForcesSnapshot(t *testing.T) {
-	forEachLocalSDK(t, func(s *scenario) {
+	forEachInProcessSDK(t, func(s *scenario) {
 		c := s.startReadyClient(nil)
 		streams := len(s.proxy.streamRequests())
 		var differences atomic.Int32
@@ -131,12 +131,12 @@ func TestStream_GapForcesSnapshot(t *testing.T) {
 		s.killFlag("search")
 		c.waitForVariant("search", "off")
 		c.waitForVariant("payments", "off")
-		require.Empty(s, s.proxy.waitForStream(streams).GetEpoch())
+		require.Empty(s, s.proxy.waitForStreamRequestAtIndex(streams).GetEpoch())
 	})
 }
 
 func TestStream_FailsOverToNextAddress(t *testing.T) {
-	forEachLocalSDK(t, func(s *scenario) {
+	forEachInProcessSDK(t, func(s *scenario) {
 		other := newFaultProxy(s.T, s.server.url())
 		other.closePort()
 		c := s.startReadyClient(object{"addr": s.proxy.url() + ", " + other.url()})
@@ -148,7 +148,7 @@ func TestStream_FailsOverToNextAddress(t *testing.T) {
 }
 
 func TestStream_HalfOpenConnection(t *testing.T) {
-	forEachLocalSDK(t, func(s *scenario) {
+	forEachInProcessSDK(t, func(s *scenario) {
 		c := s.startReadyClient(object{"staleAfterMs": 5000})
 		c.waitForEvent("READY")
 		s.proxy.blackholeConnections()
@@ -176,7 +176,7 @@ func TestStream_RevokedToken(t *testing.T) {
 		streams := len(s.proxy.streamRequests())
 		s.server.runCLI(s.T, "token", "revoke", tokenID(s.token))
 		c.waitForEvent("ERROR")
-		s.proxy.waitForStream(streams + 1)
+		s.proxy.waitForStreamRequestAtIndex(streams + 1)
 		c.requireVariant("checkout", "on")
 		require.False(s, c.status().Connected)
 		require.Len(s, c.exitAndGrepLog(s.revokedMessage()), 1)
@@ -192,7 +192,7 @@ func TestStream_RejectionAfterOutageIsLogged(t *testing.T) {
 		c.waitForEvent("ERROR")
 		s.proxy.clearFaults()
 		if s.sdk.remote { // its status stays ERROR
-			s.proxy.waitForStream(len(s.proxy.streamRequests()) + 1)
+			s.proxy.waitForStreamRequestAtIndex(len(s.proxy.streamRequests()) + 1)
 		} else {
 			c.waitForEvent("ERROR")
 		}
@@ -219,7 +219,7 @@ func TestStream_UnreadableFlag(t *testing.T) {
 		"unknown field":    replace(`"operator":"modulo"`, `"operator":"modulo","unless":true`),
 	} {
 		t.Run(name, func(t *testing.T) {
-			forEachLocalSDK(t, func(s *scenario) {
+			forEachInProcessSDK(t, func(s *scenario) {
 				s.proxy.injectFaults(fault)
 				c := s.startReadyClient(nil)
 				s.applyDefinitions(fmt.Sprintf(newer, "search"))
@@ -228,7 +228,7 @@ func TestStream_UnreadableFlag(t *testing.T) {
 				c.waitForVariant("payments", "off") // the kill may have overtaken the other changes
 				waitFor(s, "two unreadable flags", func() bool { return slices.Equal(c.status().Unreadable, []string{"added", "search"}) })
 				c.requireVariant("search", "on") // the last known definition
-				require.Equal(s, "FLAG_NOT_FOUND", c.evaluateBoolean("added").ErrorCode)
+				require.Equal(s, "FLAG_NOT_FOUND", c.evaluateBooleanForAnn("added").ErrorCode)
 				c.waitForCurrent() // every new stream causes a status report
 				require.Equal(s, []string{"added", "search"}, c.status().Unreadable)
 				waitFor(s, "a status report that lists the flags", func() bool {
@@ -249,13 +249,13 @@ func TestStream_UnreadableFlag(t *testing.T) {
 }
 
 func TestStaleness_IncludesAgeOfServer(t *testing.T) {
-	forEachLocalSDK(t, func(s *scenario) {
+	forEachInProcessSDK(t, func(s *scenario) {
 		for policy, want := range map[string]serviceMessage{
 			"serve":   {Value: "röd", Variant: "red", Reason: "STATIC", Stale: true},
 			"default": {Value: "fallback", Reason: "DEFAULT", Stale: true},
 			"error":   {Value: "fallback", Reason: "ERROR", ErrorCode: "GENERAL", Stale: true},
 		} {
-			s.proxy.injectFaults(faults{editFrame: addProgressAge(hourMs)})
+			s.proxy.injectFaults(faults{editFrame: addProgressAgeMs(hourMs)})
 			c := s.startReadyClient(object{"whenStale": policy, "staleAfterMs": hourMs / 2})
 			c.waitForEvent("STALE")
 			require.Equal(s, want, c.evaluate("button", "string", nil), policy)
@@ -269,7 +269,7 @@ func TestStaleness_IncludesAgeOfServer(t *testing.T) {
 }
 
 func TestWaitCurrent_OpensNewStream(t *testing.T) {
-	forEachLocalSDK(t, func(s *scenario) {
+	forEachInProcessSDK(t, func(s *scenario) {
 		c := s.startReadyClient(nil)
 		s.proxy.blackholeConnections()
 		s.killFlag("payments")
@@ -284,23 +284,23 @@ func TestWaitCurrent_OpensNewStream(t *testing.T) {
 }
 
 func TestStream_BufferingProxy(t *testing.T) {
-	forEachLocalSDK(t, requirePollingWhileBuffered)
+	forEachInProcessSDK(t, testPollingFallbackAndRecovery)
 }
 
 func TestStream_BufferingProxyBeforeEdge(t *testing.T) {
-	forEachLocalSDK(t, func(s *scenario) {
+	forEachInProcessSDK(t, func(s *scenario) {
 		s.proxy = newFaultProxy(s.T, s.startEdge())
-		requirePollingWhileBuffered(s)
+		testPollingFallbackAndRecovery(s)
 	})
 }
 
-func requirePollingWhileBuffered(s *scenario) {
+func testPollingFallbackAndRecovery(s *scenario) {
 	s.proxy.injectFaults(faults{bufferStream: true})
 	c := s.startReadyClient(nil)
 	s.waitForStatusReport()
 	s.runCLI("flag kill payments --wait-for clients")
 	c.requireVariant("payments", "off")
-	s.proxy.waitForStream(len(s.proxy.streamRequests()) + 2)
+	s.proxy.waitForStreamRequestAtIndex(len(s.proxy.streamRequests()) + 2)
 	require.True(s, c.status().Connected)
 	c.waitForCurrent() // it cancels a poll whose response has arrived completely
 

@@ -14,7 +14,7 @@ import (
 
 // The JDK and RE2/J have other Unicode versions than Go, so the Java SDK carries Go's tables.
 func TestUnicode_JavaTablesMatchGo(t *testing.T) {
-	requireUnicode15(t)
+	skipUnlessUnicode15(t)
 	const path = "../java/src/main/resources/com/github/hoistflags/internal/unicode.txt"
 	canonical := func(name string) string { return strings.ToLower(strings.ReplaceAll(name, "_", "")) }
 	tables := map[string]string{

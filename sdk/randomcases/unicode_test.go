@@ -15,8 +15,8 @@ import (
 
 var update = flag.Bool("update", false, "regenerate the Unicode tables of the Node and Java SDKs")
 
-// requireUnicode15 skips a test that derives the tables of an SDK from those of Go, if Go has another version than the specification.
-func requireUnicode15(t *testing.T) {
+// skipUnlessUnicode15 skips a test that derives the tables of an SDK from those of Go, if Go has another version than the specification.
+func skipUnlessUnicode15(t *testing.T) {
 	t.Helper()
 	if unicode.Version != "15.0.0" {
 		t.Skipf("the SDKs use Unicode 15, and this Go has Unicode %s; run the test with Go 1.26", unicode.Version)
@@ -25,7 +25,7 @@ func requireUnicode15(t *testing.T) {
 
 // Random cases try a few letters. This test compares all of them.
 func TestUnicode_NodeHasTheTablesOfGo(t *testing.T) {
-	requireUnicode15(t)
+	skipUnlessUnicode15(t)
 	const path = "../node/src/evaluator/unicode.ts"
 	var lower, classes []string
 	for _, r := range unicode.CaseRanges {

@@ -9,7 +9,7 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
-func flagRecord(key, more string, revision uint64) *hoistv1.Record {
+func flagRecordAtRevision(key, more string, revision uint64) *hoistv1.Record {
 	return &hoistv1.Record{Kind: hoistv1.RecordKind_RECORD_KIND_FLAG, Key: key, Revision: revision, Body: []byte(
 		`{"key":"` + key +
 			`","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off"` +
@@ -24,10 +24,10 @@ const (
 // The other records of the frame are applied, and the undecodable flag keeps its last known definition.
 func TestAssembly_IsolatesUnreadableRecords(t *testing.T) {
 	for name, newer := range map[string]*hoistv1.Record{
-		"a new member": flagRecord("newer", `,"default":{"variant":"off"},"weather":"rain"`, 2),
-		"a new operator": flagRecord("newer",
+		"a new member": flagRecordAtRevision("newer", `,"default":{"variant":"off"},"weather":"rain"`, 2),
+		"a new operator": flagRecordAtRevision("newer",
 			`,"rules":[{"id":"a","if":[{"attribute":"x","operator":"near"}],"then":{"variant":"off"}}]`+killedOffJSON, 2),
-		"a new type of values": flagRecord("newer", `,"default":7`, 2),
+		"a new type of values": flagRecordAtRevision("newer", `,"default":7`, 2),
 		"no JSON":              {Kind: hoistv1.RecordKind_RECORD_KIND_FLAG, Key: "newer", Revision: 2, Body: []byte("\x00")},
 		"left out by the node": {Kind: hoistv1.RecordKind_RECORD_KIND_FLAG, Key: "newer", Revision: 2, Form: 99},
 	} {
@@ -41,14 +41,19 @@ func TestAssembly_IsolatesUnreadableRecords(t *testing.T) {
 				return r.Value.AsBool()
 			}
 			first := &hoistv1.SnapshotPart{
-				Epoch: "e", Revision: 1, Last: true,
-				Records: []*hoistv1.Record{flagRecord("newer", defaultOnJSON, 1), flagRecord("other", defaultOnJSON, 1)},
+				Epoch:    "e",
+				Revision: 1,
+				Last:     true,
+				Records: []*hoistv1.Record{
+					flagRecordAtRevision("newer", defaultOnJSON, 1),
+					flagRecordAtRevision("other", defaultOnJSON, 1),
+				},
 			}
 			require.NoError(t, a.addSnapshotPart(first))
 			require.Empty(t, a.unread)
 
 			unknown := &hoistv1.Record{Kind: 77, Key: "thing", Revision: 2}
-			change := []*hoistv1.Record{newer, unknown, flagRecord("other", killedOffJSON, 2)}
+			change := []*hoistv1.Record{newer, unknown, flagRecordAtRevision("other", killedOffJSON, 2)}
 			require.NoError(t, a.addDifference(&hoistv1.Difference{Epoch: "e", From: 1, To: 2, Upserts: change}))
 			require.Equal(t, []any{true, false}, []any{serves("newer"), serves("other")}, "the last known state, and the kill")
 			require.Equal(t, []string{"newer", "unknown/thing"}, a.unread)
@@ -58,7 +63,7 @@ func TestAssembly_IsolatesUnreadableRecords(t *testing.T) {
 			require.NoError(t, a.addSnapshotPart(&hoistv1.SnapshotPart{Epoch: "e", Revision: 3, Last: true, Records: change}))
 			require.Equal(t, []any{true, false}, []any{serves("newer"), serves("other")})
 
-			killed := []*hoistv1.Record{flagRecord("newer", killedOffJSON, 4)}
+			killed := []*hoistv1.Record{flagRecordAtRevision("newer", killedOffJSON, 4)}
 			require.NoError(t, a.addDifference(&hoistv1.Difference{Epoch: "e", From: 3, To: 4, Upserts: killed,
 				Removals: []*hoistv1.Removal{{Kind: 77, Key: "thing"}}}))
 			require.Equal(t, false, serves("newer"))
@@ -76,10 +81,14 @@ func TestAssembly_IsolatesUnreadableRecords(t *testing.T) {
 func TestAssembly_IgnoresDifferenceThatIsAlreadyApplied(t *testing.T) {
 	a := &assembly{snapshot: evaluator.EmptySnapshot("")}
 	require.NoError(t, a.addSnapshotPart(&hoistv1.SnapshotPart{
-		Epoch: "e", Revision: 3, Last: true, Records: []*hoistv1.Record{flagRecord("f", killedOffJSON, 3)},
+		Epoch: "e", Revision: 3, Last: true, Records: []*hoistv1.Record{flagRecordAtRevision("f", killedOffJSON, 3)},
 	}))
-	require.NoError(t,
-		a.addDifference(&hoistv1.Difference{Epoch: "e", From: 1, To: 2, Upserts: []*hoistv1.Record{flagRecord("f", defaultOnJSON, 2)}}))
+	require.NoError(
+		t,
+		a.addDifference(
+			&hoistv1.Difference{Epoch: "e", From: 1, To: 2, Upserts: []*hoistv1.Record{flagRecordAtRevision("f", defaultOnJSON, 2)}},
+		),
+	)
 	require.Equal(t, "off", a.snapshot.Evaluate("f", &evaluator.Context{}).Variant, "the kill stays")
 	require.EqualValues(t, 3, a.revision)
 }
@@ -100,10 +109,10 @@ func TestAssembly_StartsBranchIfUnverifiedSnapshotDiffers(t *testing.T) {
 }
 
 func TestAssembly_RejectsTruncatedRecord(t *testing.T) {
-	first := flagRecord("a", defaultOnJSON, 1)
+	first := flagRecordAtRevision("a", defaultOnJSON, 1)
 	first.Body, first.More = first.GetBody()[:10], true
 	otherKind := &hoistv1.Record{Kind: hoistv1.RecordKind_RECORD_KIND_SEGMENT, Key: "a"}
-	for _, records := range [][]*hoistv1.Record{{first}, {first, flagRecord("b", defaultOnJSON, 1)}, {first, otherKind}} {
+	for _, records := range [][]*hoistv1.Record{{first}, {first, flagRecordAtRevision("b", defaultOnJSON, 1)}, {first, otherKind}} {
 		a := &assembly{snapshot: evaluator.EmptySnapshot("")}
 		require.EqualError(t, a.addSnapshotPart(&hoistv1.SnapshotPart{Epoch: "e", Revision: 1, Last: true, Records: records}),
 			`record "a" is truncated`)

@@ -28,8 +28,8 @@ func openSources(t *testing.T, text string) (*source.FederatedSources, error) {
 	return s.In("dev"), nil
 }
 
-// startOFREPSource opens an OFREP source with the keys a and b*.
-func startOFREPSource(t *testing.T, timeout string, h http.HandlerFunc) *source.FederatedSources {
+// startOFREPSourceWithTimeout opens an OFREP source with the keys a and b*.
+func startOFREPSourceWithTimeout(t *testing.T, timeout string, h http.HandlerFunc) *source.FederatedSources {
 	server := httptest.NewServer(h)
 	t.Cleanup(server.Close)
 	others, err := openSources(t,
@@ -65,7 +65,7 @@ func TestParse_ReportsInvalidFields(t *testing.T) {
 }
 
 func TestOFREPSource_PreservesContextAndValue(t *testing.T) {
-	others := startOFREPSource(t, "5s", func(w http.ResponseWriter, r *http.Request) {
+	others := startOFREPSourceWithTimeout(t, "5s", func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
 		fmt.Fprintf(w, `{"reason":"SPLIT","variant":%q,"value":{"ratio":1.0,"asked":%s}}`, r.Header.Get("X-Api-Key")+r.RequestURI, body)
 	})
@@ -99,7 +99,7 @@ func TestOFREPSource_ReturnsNoPartialResults(t *testing.T) {
 		{"200 without an evaluation", "5s", message(200, `{"flags":[{"key":"a","value":true},{"key":"b"}]}`)},
 		{"within 10ms", "10ms", func(_ http.ResponseWriter, r *http.Request) { io.ReadAll(r.Body); <-r.Context().Done() }},
 	} {
-		others := startOFREPSource(t, c.timeout, c.server)
+		others := startOFREPSourceWithTimeout(t, c.timeout, c.server)
 		_, err := others.Of("a").Evaluate(t.Context(), source.View{}, "a", &evaluator.Context{})
 		require.ErrorContains(t, err, c.want)
 		all, unavailable := others.EvaluateAll(t.Context(), source.View{}, &evaluator.Context{})

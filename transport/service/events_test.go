@@ -53,7 +53,7 @@ func (e *eventRecorder) takeExposures() []string {
 
 func TestExposures_RecordedForSingleEvaluationsOnly(t *testing.T) {
 	n, c := apitest.NewNode(t), &eventRecorder{}
-	n.PutExperimentFlag(t)
+	n.StartButtonExperimentOnCheckout(t)
 	n.PutFlagJSON(t,
 		strings.ReplaceAll(
 			`{"key":"plain","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off","default":{"variant":"on"}}`,
@@ -83,7 +83,7 @@ func TestExposures_RecordedForSingleEvaluationsOnly(t *testing.T) {
 // An operator's test evaluation is not an exposure. The read option makes the call bypass the fast path.
 func TestExposures_NotRecordedForOperators(t *testing.T) {
 	n, c := apitest.NewNode(t), &eventRecorder{}
-	n.PutExperimentFlag(t)
+	n.StartButtonExperimentOnCheckout(t)
 	web, _ := apitest.StartServer(t, n, apitest.WithAuth, func(cfg *transport.Config) { cfg.Events = c })
 	ann := apitest.BearerHeader(n.CreateToken(t, "ann", model.Grant{Role: model.RoleViewer}))
 	for _, read := range []string{"", `,"read":{"consistency":"CONSISTENCY_LINEARIZABLE"}`} {
@@ -149,7 +149,7 @@ func TestEventService_RecordsBatches(t *testing.T) {
 
 func TestSDK_ReportsExposuresAndOutcomes(t *testing.T) {
 	n, c := apitest.NewNode(t), &eventRecorder{}
-	n.PutExperimentFlag(t)
+	n.StartButtonExperimentOnCheckout(t)
 	web, _ := apitest.StartServer(t, n, apitest.WithAuth, func(cfg *transport.Config) { cfg.Events = c })
 	sdk, err := client.Open(t.Context(), client.Config{
 		Addr: web.URL, Token: n.CreateToken(t, "srv", apitest.ServerGrant()), Environment: "dev",

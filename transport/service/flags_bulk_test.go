@@ -11,8 +11,8 @@ import (
 	"github.com/hoistflags/hoist/transport/internal/apitest"
 )
 
-// startServerWithTwoFlags serves the flags a and b. The returned function reads a flag.
-func startServerWithTwoFlags(t *testing.T) (*client.Services, func(key string) *hoistv1.FlagState) {
+// startServerWithFlagsAAndB serves the flags a and b. The returned function reads a flag.
+func startServerWithFlagsAAndB(t *testing.T) (*client.Services, func(key string) *hoistv1.FlagState) {
 	t.Helper()
 	n := apitest.NewNodeAtNewestVersion(t)
 	n.PutFlagJSON(t, apitest.BoolFlagServing("a", "on"))
@@ -27,7 +27,7 @@ func startServerWithTwoFlags(t *testing.T) (*client.Services, func(key string) *
 }
 
 func TestEditTags_EditsAllFlagsOrNone(t *testing.T) {
-	api, get := startServerWithTwoFlags(t)
+	api, get := startServerWithFlagsAAndB(t)
 	edit := func(keys, add, remove []string) error {
 		_, err := api.Flags.EditTags(t.Context(), &hoistv1.EditTagsRequest{Keys: keys, Add: add, Remove: remove})
 		return err

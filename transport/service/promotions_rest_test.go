@@ -37,8 +37,8 @@ func (c *promotionClient) sendAs(who, method, path, body string, headers ...stri
 		append([]string{"X-Tenant-ID", "default", "X-User-ID", who, "X-User-Email", who + "@example.com"}, headers...)...)
 }
 
-// requireStatus sends a request, checks the status and returns the decoded body.
-func (c *promotionClient) requireStatus(status int, who, method, path, body string, headers ...string) map[string]any {
+// sendAndRequireStatus sends a request, checks the status and returns the decoded body.
+func (c *promotionClient) sendAndRequireStatus(status int, who, method, path, body string, headers ...string) map[string]any {
 	c.t.Helper()
 	got := c.sendAs(who, method, path, body, headers...)
 	require.Equal(c.t, status, got.Status, "%s %s: %s", method, path, got.Body)
@@ -61,7 +61,7 @@ func (c *promotionClient) putFlag(scope model.Scope, definition string) {
 // createPromotion creates a promotion as ann and returns its path.
 func (c *promotionClient) createPromotion(body string) string {
 	c.t.Helper()
-	return "/promotions/" + c.requireStatus(201, "ann", "POST", "/promotions", body)["promotionId"].(string)
+	return "/promotions/" + c.sendAndRequireStatus(201, "ann", "POST", "/promotions", body)["promotionId"].(string)
 }
 
 // An empty list would suggest that nothing matches.
@@ -113,22 +113,22 @@ func TestPromotionsREST_ValidatesRequest(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			before := d.node.Store.State().DomainHash()
-			problem := d.requireStatus(c.status, "ann", "POST", "/promotions", c.body)
+			problem := d.sendAndRequireStatus(c.status, "ann", "POST", "/promotions", c.body)
 			require.Equal(t, c.code, problem["code"], problem)
 			if c.field != "" {
 				require.Equal(t, c.field, problem["errors"].([]any)[0].(map[string]any)["field"], problem)
 			}
 			require.Equal(t, before, d.node.Store.State().DomainHash())
-			require.Len(t, d.requireStatus(200, "ann", "GET", "/promotions", "")["items"], 1, "nothing was stored")
+			require.Len(t, d.sendAndRequireStatus(200, "ann", "GET", "/promotions", "")["items"], 1, "nothing was stored")
 		})
 	}
 	require.Equal(t, "VAL_TENANT_REQUIRED", apitest.JSONField(t, apitest.Do(t, "GET", d.url+"/promotions", "").Body, "code"))
 	other := apitest.Do(t, "GET", d.url+"/promotions/"+id, "", "X-Tenant-ID", "acme")
 	require.Equal(t, http.StatusNotFound, other.Status)
-	d.requireStatus(404, "ann", "GET", "/promotions/018f0000-0000-7000-8000-000000000000", "")
-	d.requireStatus(400, "ann", "GET", "/promotions?limit=0", "")
-	d.requireStatus(400, "ann", "GET", "/promotions/diff?source=dev", "")
-	d.requireStatus(404, "ann", "GET", "/promotions/diff?source=dev&target=moon", "")
+	d.sendAndRequireStatus(404, "ann", "GET", "/promotions/018f0000-0000-7000-8000-000000000000", "")
+	d.sendAndRequireStatus(400, "ann", "GET", "/promotions?limit=0", "")
+	d.sendAndRequireStatus(400, "ann", "GET", "/promotions/diff?source=dev", "")
+	d.sendAndRequireStatus(404, "ann", "GET", "/promotions/diff?source=dev&target=moon", "")
 }
 
 // Takes a promotion through its lifecycle and tries the invalid actions in each state.
@@ -136,35 +136,40 @@ func TestPromotionsREST_DraftToRollback(t *testing.T) {
 	d := newPromotionClient(t)
 	d.putFlag(apitest.DevScope, apitest.CheckoutFlagJSON)
 	at := d.createPromotion(apitest.PromotionBody("dev", "staging", "FULL", ""))
-	problem := d.requireStatus(409, "bob", "POST", at+"/approve", `{}`)
+	problem := d.sendAndRequireStatus(409, "bob", "POST", at+"/approve", `{}`)
 	require.Equal(t, "RES_STATE", problem["code"])
 	require.Contains(t, problem["hint"], "hoist promotion get ")
 	require.Equal(t, "DRAFT", problem["currentState"])
 	require.Equal(t, []any{"validate", "cancel"}, problem["allowed"])
-	require.Equal(t, "RES_STATE", d.requireStatus(409, "ann", "POST", at+"/execute", "")["code"], "before it is approved")
+	require.Equal(t, "RES_STATE", d.sendAndRequireStatus(409, "ann", "POST", at+"/execute", "")["code"], "before it is approved")
 
-	valid := d.requireStatus(200, "ann", "POST", at+"/validate", "")
+	valid := d.sendAndRequireStatus(200, "ann", "POST", at+"/validate", "")
 	require.Equal(t, "VALIDATED", valid["status"])
 	require.Equal(t, true, valid["validation"].(map[string]any)["valid"])
-	require.Equal(t, valid["validation"], d.requireStatus(200, "ann", "POST", at+"/validate", `{}`)["validation"], "twice the same answer")
+	require.Equal(
+		t,
+		valid["validation"],
+		d.sendAndRequireStatus(200, "ann", "POST", at+"/validate", `{}`)["validation"],
+		"twice the same answer",
+	)
 	require.Equal(t, []any{map[string]any{"kind": "flag", "key": "checkout", "change": "added"}}, valid["items"])
 
-	require.Equal(t, "PERM_SELF_APPROVAL", d.requireStatus(403, "ann", "POST", at+"/approve", `{"comment":"mine"}`)["code"])
-	require.Equal(t, "RES_STATE", d.requireStatus(409, "ann", "POST", at+"/execute", "")["code"])
-	d.requireStatus(422, "bob", "POST", at+"/reject", `{}`)
-	d.requireStatus(400, "bob", "POST", at+"/approve", `{"force":true}`)
-	approved := d.requireStatus(200, "bob", "POST", at+"/approve", `{"comment":"good"}`)
+	require.Equal(t, "PERM_SELF_APPROVAL", d.sendAndRequireStatus(403, "ann", "POST", at+"/approve", `{"comment":"mine"}`)["code"])
+	require.Equal(t, "RES_STATE", d.sendAndRequireStatus(409, "ann", "POST", at+"/execute", "")["code"])
+	d.sendAndRequireStatus(422, "bob", "POST", at+"/reject", `{}`)
+	d.sendAndRequireStatus(400, "bob", "POST", at+"/approve", `{"force":true}`)
+	approved := d.sendAndRequireStatus(200, "bob", "POST", at+"/approve", `{"comment":"good"}`)
 	require.Equal(t, "APPROVED", approved["status"])
-	require.Len(t, d.requireStatus(200, "bob", "POST", at+"/approve", "")["approvals"], 1, "the same person counts once")
+	require.Len(t, d.sendAndRequireStatus(200, "bob", "POST", at+"/approve", "")["approvals"], 1, "the same person counts once")
 
 	d.putFlag(apitest.DevScope, `{"key":"late","kind":"config","type":"number","value":1}`)
-	require.Equal(t, true, d.requireStatus(200, "ann", "GET", at, "")["stale"])
-	stale := d.requireStatus(409, "ann", "POST", at+"/execute", "")
+	require.Equal(t, true, d.sendAndRequireStatus(200, "ann", "GET", at, "")["stale"])
+	stale := d.sendAndRequireStatus(409, "ann", "POST", at+"/execute", "")
 	require.Equal(t, "PROM_STALE", stale["code"])
 	require.Equal(t, "/problems/promotion-stale", stale["type"])
 	require.Contains(t, stale["detail"], "validate again")
-	require.Empty(t, d.requireStatus(200, "ann", "POST", at+"/validate", "")["approvals"], "approvals were for another diff")
-	d.requireStatus(200, "bob", "POST", at+"/approve", "")
+	require.Empty(t, d.sendAndRequireStatus(200, "ann", "POST", at+"/validate", "")["approvals"], "approvals were for another diff")
+	d.sendAndRequireStatus(200, "bob", "POST", at+"/approve", "")
 
 	done := d.sendAs("ann", "POST", at+"/execute", "", "Idempotency-Key", "once")
 	require.Equal(t, 200, done.Status, done.Body)
@@ -174,26 +179,26 @@ func TestPromotionsREST_DraftToRollback(t *testing.T) {
 	require.Equal(t, 200, again.Status)
 	require.Equal(t, "true", again.Header.Get("Idempotent-Replay"))
 	require.Equal(t, apitest.JSONField(t, done.Body, "revision"), apitest.JSONField(t, again.Body, "revision"))
-	d.requireStatus(409, "ann", "POST", at+"/execute", "", "Idempotency-Key", "twice")
-	d.requireStatus(409, "ann", "DELETE", at, "")
-	d.requireStatus(409, "bob", "POST", at+"/approve", "")
-	diff := d.requireStatus(200, "ann", "GET", "/promotions/diff?source=dev&target=staging", "")
+	d.sendAndRequireStatus(409, "ann", "POST", at+"/execute", "", "Idempotency-Key", "twice")
+	d.sendAndRequireStatus(409, "ann", "DELETE", at, "")
+	d.sendAndRequireStatus(409, "bob", "POST", at+"/approve", "")
+	diff := d.sendAndRequireStatus(200, "ann", "GET", "/promotions/diff?source=dev&target=staging", "")
 	require.Equal(t, []any{}, diff["added"])
 	require.EqualValues(t, 2, diff["unchanged"])
 
-	require.Empty(t, d.requireStatus(200, "ann", "GET", at+"/drift", "")["items"])
+	require.Empty(t, d.sendAndRequireStatus(200, "ann", "GET", at+"/drift", "")["items"])
 	d.node.Write(t, fsm.SetEnabled{Scope: model.Scope{Tenant: "default", Environment: "staging"}, Key: "checkout"})
-	require.Len(t, d.requireStatus(200, "ann", "GET", at+"/drift", "")["items"], 1)
-	drift := d.requireStatus(409, "ann", "POST", at+"/rollback", "")
+	require.Len(t, d.sendAndRequireStatus(200, "ann", "GET", at+"/drift", "")["items"], 1)
+	drift := d.sendAndRequireStatus(409, "ann", "POST", at+"/rollback", "")
 	require.Equal(t, "PROM_DRIFT", drift["code"])
 	require.Equal(t, "/flag/checkout", drift["errors"].([]any)[0].(map[string]any)["field"])
-	back := d.requireStatus(200, "ann", "POST", at+"/rollback", `{"force":true,"comment":"a mistake"}`)
+	back := d.sendAndRequireStatus(200, "ann", "POST", at+"/rollback", `{"force":true,"comment":"a mistake"}`)
 	require.Equal(t, "ROLLED_BACK", back["status"])
-	require.Equal(t, "ROLLED_BACK", d.requireStatus(200, "ann", "POST", at+"/rollback", "")["status"])
-	require.Empty(t, d.requireStatus(200, "ann", "GET", "/feature-flags?environment=staging", "")["items"])
+	require.Equal(t, "ROLLED_BACK", d.sendAndRequireStatus(200, "ann", "POST", at+"/rollback", "")["status"])
+	require.Empty(t, d.sendAndRequireStatus(200, "ann", "GET", "/feature-flags?environment=staging", "")["items"])
 
 	var events []string
-	for _, e := range d.requireStatus(200, "ann", "GET", at+"/history", "")["items"].([]any) {
+	for _, e := range d.sendAndRequireStatus(200, "ann", "GET", at+"/history", "")["items"].([]any) {
 		events = append(events, e.(map[string]any)["event"].(string))
 	}
 	require.Equal(t, []string{
@@ -206,35 +211,39 @@ func TestPromotionsREST_ScheduleAndCancel(t *testing.T) {
 	d := newPromotionClient(t)
 	d.putFlag(apitest.DevScope, apitest.CheckoutFlagJSON)
 	at := d.createPromotion(apitest.PromotionBody("dev", "staging", "PATTERN", `,"keyPatterns":["check*"]`))
-	d.requireStatus(409, "ann", "POST", at+"/schedule", `{"scheduledAt":"2100-01-01T00:00:00Z"}`)
-	d.requireStatus(200, "ann", "POST", at+"/validate", "")
-	d.requireStatus(200, "bob", "POST", at+"/approve", "")
+	d.sendAndRequireStatus(409, "ann", "POST", at+"/schedule", `{"scheduledAt":"2100-01-01T00:00:00Z"}`)
+	d.sendAndRequireStatus(200, "ann", "POST", at+"/validate", "")
+	d.sendAndRequireStatus(200, "bob", "POST", at+"/approve", "")
 	require.Equal(t, "/scheduledAt",
-		d.requireStatus(422, "ann", "POST", at+"/schedule",
+		d.sendAndRequireStatus(422, "ann", "POST", at+"/schedule",
 			`{"scheduledAt":"2001-01-01T00:00:00Z"}`)["errors"].([]any)[0].(map[string]any)["field"])
-	d.requireStatus(422, "ann", "POST", at+"/schedule", `{"scheduledAt":"tomorrow"}`)
-	d.requireStatus(422, "ann", "POST", at+"/schedule", `{}`)
-	d.requireStatus(422, "ann", "POST", at+"/schedule", `{"scheduledAt":"2100-01-01T00:00:00","timezone":"Mars/Base"}`)
-	got := d.requireStatus(200, "ann", "POST", at+"/schedule", `{"scheduledAt":"2100-01-01T01:00:00","timezone":"Europe/Berlin"}`)
+	d.sendAndRequireStatus(422, "ann", "POST", at+"/schedule", `{"scheduledAt":"tomorrow"}`)
+	d.sendAndRequireStatus(422, "ann", "POST", at+"/schedule", `{}`)
+	d.sendAndRequireStatus(422, "ann", "POST", at+"/schedule", `{"scheduledAt":"2100-01-01T00:00:00","timezone":"Mars/Base"}`)
+	got := d.sendAndRequireStatus(200, "ann", "POST", at+"/schedule", `{"scheduledAt":"2100-01-01T01:00:00","timezone":"Europe/Berlin"}`)
 	require.Equal(t, "SCHEDULED", got["status"])
 	require.Equal(t, "2100-01-01T00:00:00Z", got["scheduledAt"])
-	got = d.requireStatus(200, "ann", "POST", at+"/schedule", `{"scheduledAt":"2100-01-02T00:00:00Z"}`)
+	got = d.sendAndRequireStatus(200, "ann", "POST", at+"/schedule", `{"scheduledAt":"2100-01-02T00:00:00Z"}`)
 	require.Equal(t, "2100-01-02T00:00:00Z", got["scheduledAt"])
-	d.requireStatus(409, "ann", "POST", at+"/validate", "")
-	require.Equal(t, "CANCELLED", d.requireStatus(200, "ann", "DELETE", at, "")["status"])
-	require.Equal(t, "CANCELLED", d.requireStatus(200, "ann", "DELETE", at, "")["status"])
-	d.requireStatus(409, "ann", "POST", at+"/execute", "")
+	d.sendAndRequireStatus(409, "ann", "POST", at+"/validate", "")
+	require.Equal(t, "CANCELLED", d.sendAndRequireStatus(200, "ann", "DELETE", at, "")["status"])
+	require.Equal(t, "CANCELLED", d.sendAndRequireStatus(200, "ann", "DELETE", at, "")["status"])
+	d.sendAndRequireStatus(409, "ann", "POST", at+"/execute", "")
 
 	d.node.Write(t, fsm.Freeze{Scope: model.Scope{Tenant: "default", Environment: "staging"}, Reason: "holidays"})
 	at = d.createPromotion(apitest.PromotionBody("dev", "staging", "FULL", ""))
-	d.requireStatus(200, "ann", "POST", at+"/validate", "")
-	d.requireStatus(200, "bob", "POST", at+"/approve", "")
-	require.Contains(t, d.requireStatus(423, "ann", "POST", at+"/execute", "")["detail"], "holidays")
-	require.Len(t, d.requireStatus(200, "ann", "GET", "/promotions?status=APPROVED&target=staging&createdBy=ann&flag=checkout&limit=5",
-		"")["items"], 1)
-	page := d.requireStatus(200, "ann", "GET", "/promotions?limit=1", "")
+	d.sendAndRequireStatus(200, "ann", "POST", at+"/validate", "")
+	d.sendAndRequireStatus(200, "bob", "POST", at+"/approve", "")
+	require.Contains(t, d.sendAndRequireStatus(423, "ann", "POST", at+"/execute", "")["detail"], "holidays")
+	require.Len(
+		t,
+		d.sendAndRequireStatus(200, "ann", "GET", "/promotions?status=APPROVED&target=staging&createdBy=ann&flag=checkout&limit=5",
+			"")["items"],
+		1,
+	)
+	page := d.sendAndRequireStatus(200, "ann", "GET", "/promotions?limit=1", "")
 	require.Len(t, page["items"], 1)
-	require.Len(t, d.requireStatus(200, "ann", "GET", "/promotions?limit=1&cursor="+page["nextCursor"].(string), "")["items"], 1)
+	require.Len(t, d.sendAndRequireStatus(200, "ann", "GET", "/promotions?limit=1&cursor="+page["nextCursor"].(string), "")["items"], 1)
 }
 
 // The response must match the released format field by field.
@@ -260,10 +269,16 @@ func TestPromotionsREST_DiffFormat(t *testing.T) {
 				"targetValue":{"type":"boolean","owner":"payments","tags":["shop"],"variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off","default":{"variant":"on"}}},
 			{"key":"query.timeout","sourceValue":"180s","targetValue":"120s","kind":"config","changes":["/value"]}],
 		"removed":[{"key":"old","value":7,"kind":"config"}],"unchanged":0,"sourceRevision":5,"targetRevision":8}`, got.Body)
-	filtered := d.requireStatus(200, "ann", "GET", "/promotions/diff?source=staging&target=production&kind=config&keyPattern=query.*", "")
+	filtered := d.sendAndRequireStatus(
+		200,
+		"ann",
+		"GET",
+		"/promotions/diff?source=staging&target=production&kind=config&keyPattern=query.*",
+		"",
+	)
 	require.Empty(t, filtered["added"])
 	require.Len(t, filtered["modified"], 1)
-	require.Empty(t, d.requireStatus(200, "ann", "GET", "/promotions/diff?source=staging&target=staging", "")["modified"])
+	require.Empty(t, d.sendAndRequireStatus(200, "ann", "GET", "/promotions/diff?source=staging&target=staging", "")["modified"])
 }
 
 func TestApprovalsREST_Lifecycle(t *testing.T) {
@@ -275,38 +290,44 @@ func TestApprovalsREST_Lifecycle(t *testing.T) {
 	d.putFlag(production, apitest.CheckoutFlagJSON)
 	d.node.Write(t, fsm.SetPolicy{Scope: production, Policy: model.Policy{Protected: &on}})
 
-	protected := d.requireStatus(409, "ann", "POST", "/feature-flags/checkout/toggle?environment=production", "")
+	protected := d.sendAndRequireStatus(409, "ann", "POST", "/feature-flags/checkout/toggle?environment=production", "")
 	require.Equal(t, "ENV_PROTECTED", protected["code"])
 	require.Contains(t, protected["detail"], "Hoist-Change")
-	opened := d.requireStatus(201, "ann", "POST", "/approvals/config/query.timeout?environment=production",
+	opened := d.sendAndRequireStatus(201, "ann", "POST", "/approvals/config/query.timeout?environment=production",
 		`{"proposedValue":"60s","justification":"slow"}`)
 	require.Equal(t, "CONFIG_UPDATE", opened["changeType"])
 	require.Equal(t, "120s", opened["currentValue"])
 	require.Equal(t, "60s", opened["proposedValue"])
 	require.Equal(t, "PENDING", opened["status"])
 	at := "/approvals/" + opened["id"].(string)
-	d.requireStatus(403, "ann", "POST", at+"/approve", "")
-	d.requireStatus(409, "ann", "POST", at+"/apply", "")
-	d.requireStatus(409, "bob", "POST", at+"/approve", `{"diffHash":"00"}`)
-	d.requireStatus(200, "bob", "POST", at+"/approve", "")
-	require.Equal(t, "APPLIED", d.requireStatus(200, "ann", "POST", at+"/apply", "")["status"])
-	require.Equal(t, "60s", d.requireStatus(200, "ann", "GET", "/configs/query.timeout?environment=production", "")["value"])
+	d.sendAndRequireStatus(403, "ann", "POST", at+"/approve", "")
+	d.sendAndRequireStatus(409, "ann", "POST", at+"/apply", "")
+	d.sendAndRequireStatus(409, "bob", "POST", at+"/approve", `{"diffHash":"00"}`)
+	d.sendAndRequireStatus(200, "bob", "POST", at+"/approve", "")
+	require.Equal(t, "APPLIED", d.sendAndRequireStatus(200, "ann", "POST", at+"/apply", "")["status"])
+	require.Equal(t, "60s", d.sendAndRequireStatus(200, "ann", "GET", "/configs/query.timeout?environment=production", "")["value"])
 
-	toggled := d.requireStatus(201, "ann", "POST", "/approvals/flags/checkout/toggle?environment=production", `{"justification":"later"}`)
+	toggled := d.sendAndRequireStatus(
+		201,
+		"ann",
+		"POST",
+		"/approvals/flags/checkout/toggle?environment=production",
+		`{"justification":"later"}`,
+	)
 	require.Equal(t, "FLAG_TOGGLE", toggled["changeType"])
 	require.Equal(t, true, toggled["currentValue"])
 	require.Equal(t, false, toggled["proposedValue"])
 	held := d.sendAs("ann", "POST", "/feature-flags/checkout/toggle?environment=production", "", "Hoist-Change", "switch it off")
 	require.Equal(t, http.StatusAccepted, held.Status, held.Body)
 	require.Equal(t, "/api/v1/config/approvals/"+apitest.JSONField(t, held.Body, "changeId").(string), held.Header.Get("Location"))
-	d.requireStatus(200, "bob", "POST", "/approvals/"+toggled["id"].(string)+"/approve", "")
-	d.requireStatus(200, "ann", "POST", "/approvals/"+toggled["id"].(string)+"/apply", "")
+	d.sendAndRequireStatus(200, "bob", "POST", "/approvals/"+toggled["id"].(string)+"/approve", "")
+	d.sendAndRequireStatus(200, "ann", "POST", "/approvals/"+toggled["id"].(string)+"/apply", "")
 	second := "/approvals/" + apitest.JSONField(t, held.Body, "changeId").(string)
-	d.requireStatus(200, "bob", "POST", second+"/approve", "")
-	moved := d.requireStatus(409, "ann", "POST", second+"/apply", "")
+	d.sendAndRequireStatus(200, "bob", "POST", second+"/approve", "")
+	moved := d.sendAndRequireStatus(409, "ann", "POST", second+"/apply", "")
 	require.Contains(t, fmt.Sprint(moved["errors"]), "was", "both values are shown")
-	require.Equal(t, "CANCELLED", d.requireStatus(200, "ann", "POST", second+"/cancel", "")["status"])
-	require.Len(t, d.requireStatus(200, "ann", "GET", "/approvals?status=APPLIED", "")["items"], 2)
+	require.Equal(t, "CANCELLED", d.sendAndRequireStatus(200, "ann", "POST", second+"/cancel", "")["status"])
+	require.Len(t, d.sendAndRequireStatus(200, "ann", "GET", "/approvals?status=APPLIED", "")["items"], 2)
 	require.Equal(t, http.StatusOK,
 		d.sendAs("ann", "POST", "/feature-flags/checkout/kill?environment=production", `{"reason":"errors"}`).Status)
 }
@@ -325,7 +346,7 @@ func TestApprovalsREST_ShowsProposedSchedule(t *testing.T) {
 	require.Equal(t, http.StatusAccepted, held.Status, held.Body)
 	id := apitest.JSONField(t, held.Body, "changeId").(string)
 	require.Equal(t, "/api/v1/config/approvals/"+id, held.Header.Get("Location"))
-	shown := d.requireStatus(200, "bob", "GET", "/approvals/"+id, "")
+	shown := d.sendAndRequireStatus(200, "bob", "GET", "/approvals/"+id, "")
 	require.Equal(t, "SCHEDULE_PUT", shown["changeType"])
 	require.Nil(t, shown["currentValue"])
 	require.Equal(t, "DISABLE", shown["proposedValue"].(map[string]any)["action"])
@@ -345,15 +366,15 @@ func TestApprovalsREST_PaginationSurvivesDroppedCursor(t *testing.T) {
 	}
 	ended()
 	ended()
-	page := d.requireStatus(200, "ann", "GET", "/approvals?limit=1", "")
+	page := d.sendAndRequireStatus(200, "ann", "GET", "/approvals?limit=1", "")
 	require.NotEmpty(t, page["nextCursor"])
-	last := d.requireStatus(200, "ann", "GET", "/approvals?limit=1&cursor="+page["nextCursor"].(string), "")
+	last := d.sendAndRequireStatus(200, "ann", "GET", "/approvals?limit=1&cursor="+page["nextCursor"].(string), "")
 	require.Len(t, last["items"], 1)
 	require.NotEqual(t, page["items"], last["items"])
 	for range 1001 {
 		ended()
 	}
-	require.Empty(t, d.requireStatus(200, "ann", "GET", "/approvals?cursor="+page["nextCursor"].(string), "")["items"])
+	require.Empty(t, d.sendAndRequireStatus(200, "ann", "GET", "/approvals?cursor="+page["nextCursor"].(string), "")["items"])
 }
 
 func TestPromotionsREST_DecodeErrorsNameField(t *testing.T) {
@@ -365,7 +386,7 @@ func TestPromotionsREST_DecodeErrorsNameField(t *testing.T) {
 		{"/promotions/x/validate", `{"force":true}`, "/force"},
 		{"/feature-flags", `[]`, ""},
 	} {
-		got := d.requireStatus(400, "ann", "POST", c.path, c.body)
+		got := d.sendAndRequireStatus(400, "ann", "POST", c.path, c.body)
 		require.Len(t, got["errors"], 1, c.body)
 		require.Equal(t, c.field, got["errors"].([]any)[0].(map[string]any)["field"], c.body)
 		require.NotContains(t, got["detail"], "Go ", "errors do not name Go types")
@@ -376,10 +397,10 @@ func TestPromotionsREST_AuditsCommentOfAction(t *testing.T) {
 	d := newPromotionClient(t)
 	d.putFlag(apitest.DevScope, apitest.CheckoutFlagJSON)
 	at := d.createPromotion(apitest.PromotionBody("dev", "staging", "FULL", ""))
-	d.requireStatus(200, "ann", "POST", at+"/validate", "")
-	d.requireStatus(200, "bob", "POST", at+"/approve", "")
+	d.sendAndRequireStatus(200, "ann", "POST", at+"/validate", "")
+	d.sendAndRequireStatus(200, "bob", "POST", at+"/approve", "")
 	for _, action := range []string{"execute", "rollback"} {
-		d.requireStatus(200, "ann", "POST", at+"/"+action, `{"comment":"reason to `+action+`"}`)
+		d.sendAndRequireStatus(200, "ann", "POST", at+"/"+action, `{"comment":"reason to `+action+`"}`)
 		require.Contains(t, d.sendAs("ann", "GET", "/audit/flags/checkout?environment=staging", "").Body, "reason to "+action)
 	}
 }
@@ -387,10 +408,10 @@ func TestPromotionsREST_AuditsCommentOfAction(t *testing.T) {
 func TestChanges_RejectActionThatDoesNotApply(t *testing.T) {
 	d := newPromotionClient(t)
 	d.putFlag(apitest.DevScope, apitest.CheckoutFlagJSON)
-	id := d.requireStatus(201, "ann", "POST", "/approvals/flags/checkout/toggle?environment=dev",
+	id := d.sendAndRequireStatus(201, "ann", "POST", "/approvals/flags/checkout/toggle?environment=dev",
 		`{"justification":"later"}`)["id"].(string)
 	for _, action := range []string{"merge", "due", "rollback"} {
-		require.Contains(t, d.requireStatus(404, "ann", "POST", "/approvals/"+id+"/"+action, "")["detail"], "unknown action")
+		require.Contains(t, d.sendAndRequireStatus(404, "ann", "POST", "/approvals/"+id+"/"+action, "")["detail"], "unknown action")
 	}
 	changes := hoistv1connect.NewChangeServiceClient(http.DefaultClient, strings.TrimSuffix(d.url, "/api/v1/config"))
 	_, err := changes.Move(t.Context(), &hoistv1.MoveChangeRequest{Id: id, Move: "cancel", Reviewers: []string{"bob"}})

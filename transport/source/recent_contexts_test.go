@@ -14,16 +14,16 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
-func userContext(key, plan string) *evaluator.Context {
+func userContextWithPlan(key, plan string) *evaluator.Context {
 	return evaluator.NewContext(key, evaluator.Attribute{Name: "plan", Value: evaluator.String(plan)})
 }
 
 func TestRecentContexts_KeepsMostRecent(t *testing.T) {
 	p := newRecentContexts(contextMemoryBudget)
 	for i := range MaxContexts + 5 {
-		p.trusted.remember(Origin{}, userContext(fmt.Sprint(i), "free"))
+		p.trusted.remember(Origin{}, userContextWithPlan(fmt.Sprint(i), "free"))
 	}
-	p.trusted.remember(Origin{}, userContext("9999", "pro"))
+	p.trusted.remember(Origin{}, userContextWithPlan("9999", "pro"))
 	all := p.Contexts()
 	require.Len(t, all, MaxContexts)
 	require.NotContains(t, p.trusted.at, "4")
@@ -34,11 +34,11 @@ func TestRecentContexts_KeepsMostRecent(t *testing.T) {
 func TestRecentContexts_StaysWithinMemoryBudget(t *testing.T) {
 	const budget = 100_000
 	p := newRecentContexts(2 * budget) // half is for client tokens
-	p.trusted.remember(Origin{}, userContext("larger than anybody", strings.Repeat("x", maxContextBytes)))
+	p.trusted.remember(Origin{}, userContextWithPlan("larger than anybody", strings.Repeat("x", maxContextBytes)))
 	require.Empty(t, p.Contexts())
 	for _, size := range []int{1, 1500} { // large contexts replace the small ones of the same users
 		for i := range 1000 {
-			p.trusted.remember(Origin{}, userContext(fmt.Sprint(i), strings.Repeat("x", size)))
+			p.trusted.remember(Origin{}, userContextWithPlan(fmt.Sprint(i), strings.Repeat("x", size)))
 			held := 0
 			for _, text := range p.Contexts() {
 				held += len(text)
@@ -55,10 +55,10 @@ func TestRecentContexts_StaysWithinMemoryBudget(t *testing.T) {
 func TestRecentContexts_ExpiresAfterOneHour(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newRecentContexts(contextMemoryBudget)
-		p.Saw(userContext("ann", "free"))
-		p.Saw(userContext("bob", "free"))
+		p.Saw(userContextWithPlan("ann", "free"))
+		p.Saw(userContextWithPlan("bob", "free"))
 		time.Sleep(contextTTL / 2)
-		p.Saw(userContext("ann", "free"))
+		p.Saw(userContextWithPlan("ann", "free"))
 		time.Sleep(contextTTL/2 + time.Minute)
 		synctest.Wait()
 		require.Len(t, p.Contexts(), 1, "ann came again")
@@ -70,11 +70,11 @@ func TestRecentContexts_ExpiresAfterOneHour(t *testing.T) {
 
 func TestRecentContexts_SamplesUnderLoad(t *testing.T) {
 	p := newRecentContexts(contextMemoryBudget)
-	ann := userContext("ann", "free")
+	ann := userContextWithPlan("ann", "free")
 	p.Saw(ann)
 	require.Zero(t, testing.AllocsPerRun(samplesPerWindow/2, func() { p.Saw(ann) }), "somebody known")
 	p.trusted.left.Store(0)
-	p.Saw(userContext("bob", "free"))
+	p.Saw(userContextWithPlan("bob", "free"))
 	require.Len(t, p.Contexts(), 1, "the round is over")
 	var none *RecentContexts
 	none.Saw(ann)
@@ -96,11 +96,11 @@ func TestRecentContexts_ClientTokensDisplaceNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newRecentContexts(100_000)
 		backend, browser := Origin{Application: "backend"}, Origin{"web", true}
-		p.Record(backend, userContext("ann", "pro"))
+		p.Record(backend, userContextWithPlan("ann", "pro"))
 		for i := range 10 * samplesPerWindow {
-			p.Record(browser, userContext(fmt.Sprint(i), strings.Repeat("x", 1500)))
+			p.Record(browser, userContextWithPlan(fmt.Sprint(i), strings.Repeat("x", 1500)))
 		}
-		p.Record(backend, userContext("bob", "pro")) // in the same sampling window
+		p.Record(backend, userContextWithPlan("bob", "pro")) // in the same sampling window
 		p.AddReported(batchWithContexts(browser, `{"targetingKey":"ann","plan":"forged"}`), false)
 		p.AddReported(batchWithContexts(backend, `{"targetingKey":"bob","plan":"forged"}`), true)
 
@@ -136,7 +136,7 @@ func TestRecentContexts_ReportsUnusableSamples(t *testing.T) {
 func TestRecentContexts_TakeForUpstreamIsBounded(t *testing.T) {
 	p := newRecentContexts(contextMemoryBudget)
 	for i := range 1000 {
-		p.trusted.remember(Origin{}, userContext(fmt.Sprint(i), strings.Repeat("x", 1000)))
+		p.trusted.remember(Origin{}, userContextWithPlan(fmt.Sprint(i), strings.Repeat("x", 1000)))
 	}
 	contexts := p.TakeForUpstream()[0].GetSampledContexts()
 	require.InDelta(t, 105, len(contexts), 10)

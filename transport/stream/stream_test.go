@@ -60,8 +60,8 @@ func compileFlag(t *testing.T, key, text string) *evaluator.Compiled {
 	return compiled
 }
 
-// publishFlag publishes the next revision, in which one flag changes.
-func (e *fakeEnvironment) publishFlag(t *testing.T, key, text string) uint64 {
+// publishFlagWithValue publishes the next revision, in which one flag changes.
+func (e *fakeEnvironment) publishFlagWithValue(t *testing.T, key, text string) uint64 {
 	t.Helper()
 	now := e.live.Snapshot()
 	e.live.Publish(now.With(evaluator.Changes{
@@ -99,13 +99,13 @@ func TestHub_SubscribersShareFrames(t *testing.T) {
 		s := newFakeEnvironment()
 		h := s.newHub()
 		defer h.Close()
-		at := stream.Position{Epoch: "epoch", Revision: s.publishFlag(t, "a", "x")}
+		at := stream.Position{Epoch: "epoch", Revision: s.publishFlagWithValue(t, "a", "x")}
 		first, second := openCursor(t, h, at), openCursor(t, h, at)
 		defer first.Close()
 		defer second.Close()
 		require.NotNil(t, decodeFrame(t, nextFrame(t, first)).GetProgress())
 		require.NotNil(t, decodeFrame(t, nextFrame(t, second)).GetProgress())
-		s.publishFlag(t, "b", "y")
+		s.publishFlagWithValue(t, "b", "y")
 		require.Same(t, nextFrame(t, first), nextFrame(t, second), "encoded once")
 	})
 }
@@ -116,14 +116,14 @@ func TestCursor_CoalescesDifferenceForSlowSubscriber(t *testing.T) {
 		h := s.newHub()
 		defer h.Close()
 		for i := range 10 {
-			s.publishFlag(t, fmt.Sprint("flag-", i), "x")
+			s.publishFlagWithValue(t, fmt.Sprint("flag-", i), "x")
 		}
 		at := stream.Position{Epoch: "epoch", Revision: s.live.Snapshot().Revision()}
 		slow := openCursor(t, h, at)
 		defer slow.Close()
 		nextFrame(t, slow)
 		for i := range 1000 { // far beyond the window
-			s.publishFlag(t, "flag-1", fmt.Sprint(i))
+			s.publishFlagWithValue(t, "flag-1", fmt.Sprint(i))
 			synctest.Wait()
 		}
 		own, frames := at.Revision, 0
@@ -143,7 +143,7 @@ func TestCursor_CoalescesLargeDifferenceOnlyAfterASecond(t *testing.T) {
 			s := newFakeEnvironment()
 			h := s.newHub()
 			defer h.Close()
-			s.publishFlag(t, "first", "x")
+			s.publishFlagWithValue(t, "first", "x")
 			c := openCursor(t, h, stream.Position{Epoch: "epoch", Revision: 1})
 			defer c.Close()
 			nextFrame(t, c)
@@ -153,7 +153,7 @@ func TestCursor_CoalescesLargeDifferenceOnlyAfterASecond(t *testing.T) {
 			}
 			s.live.Publish(s.live.Snapshot().With(evaluator.Changes{Revision: 2, Flags: large}))
 			synctest.Wait()
-			s.publishFlag(t, "small", "x")
+			s.publishFlagWithValue(t, "small", "x")
 			time.Sleep(delay)
 			synctest.Wait()
 			require.Equal(t, wantTo, decodeFrame(t, nextFrame(t, c)).GetDifference().GetTo(), "after %s", delay)
@@ -167,12 +167,12 @@ func TestFeed_RebuildsSharedSnapshotAtMostEveryTenSeconds(t *testing.T) {
 		h := s.newHub()
 		defer h.Close()
 		for i := range 10 {
-			s.publishFlag(t, fmt.Sprint("flag-", i), "x")
+			s.publishFlagWithValue(t, fmt.Sprint("flag-", i), "x")
 		}
 		keepAlive := openCursor(t, h, stream.Position{})
 		defer keepAlive.Close()
 		blob := nextFrame(t, keepAlive)
-		newest := s.publishFlag(t, "flag-1", "y")
+		newest := s.publishFlagWithValue(t, "flag-1", "y")
 		second := openCursor(t, h, stream.Position{})
 		defer second.Close()
 		require.Same(t, blob, nextFrame(t, second))
@@ -191,7 +191,7 @@ func TestCursor_CatchUpTerminatesAfterRemovals(t *testing.T) {
 		h := s.newHub()
 		defer h.Close()
 		for i := range 10 {
-			s.publishFlag(t, fmt.Sprint("flag-", i), "x")
+			s.publishFlagWithValue(t, fmt.Sprint("flag-", i), "x")
 		}
 		keepAlive := openCursor(t, h, stream.Position{})
 		defer keepAlive.Close()
@@ -221,14 +221,14 @@ func TestHub_RestoreEndsAllCursors(t *testing.T) {
 		s := newFakeEnvironment()
 		h := s.newHub()
 		defer h.Close()
-		at := stream.Position{Epoch: "epoch", Revision: s.publishFlag(t, "a", "x")}
+		at := stream.Position{Epoch: "epoch", Revision: s.publishFlagWithValue(t, "a", "x")}
 		c := openCursor(t, h, at)
 		defer c.Close()
 		nextFrame(t, c)
 		s.live.Publish(evaluator.EmptySnapshot("another"))
 		_, err := c.Next(t.Context())
 		require.ErrorIs(t, err, stream.ErrRestored)
-		s.publishFlag(t, "b", "y")
+		s.publishFlagWithValue(t, "b", "y")
 		synctest.Wait()
 		require.Equal(t, []time.Duration{0}, s.propagationDelays, "the age of a backup is not how long a change took")
 	})
@@ -266,13 +266,13 @@ func TestCursor_HasPendingOnlyIfNextDoesNotWait(t *testing.T) {
 			s := newFakeEnvironment()
 			h := s.newHub()
 			defer h.Close()
-			c := openCursor(t, h, stream.Position{Epoch: "epoch", Revision: s.publishFlag(t, "a", "x")})
+			c := openCursor(t, h, stream.Position{Epoch: "epoch", Revision: s.publishFlagWithValue(t, "a", "x")})
 			defer c.Close()
 			c.ShouldConfirm = func(string, uint64) bool { return requested }
 			require.NotNil(t, decodeFrame(t, nextFrame(t, c)).GetProgress())
 			require.False(t, c.HasPending())
 
-			revision := s.publishFlag(t, "a", "y")
+			revision := s.publishFlagWithValue(t, "a", "y")
 			synctest.Wait()
 			h.RequestConfirmation("", "dev", revision)
 			synctest.Wait()
@@ -282,7 +282,7 @@ func TestCursor_HasPendingOnlyIfNextDoesNotWait(t *testing.T) {
 				require.Equal(t, revision, decodeFrame(t, nextFrame(t, c)).GetConfirm().GetRevision())
 				require.False(t, c.HasPending())
 			}
-			revision = s.publishFlag(t, "a", "z")
+			revision = s.publishFlagWithValue(t, "a", "z")
 			require.Equal(t, revision, decodeFrame(t, nextFrame(t, c)).GetDifference().GetTo())
 		})
 	}
@@ -294,12 +294,12 @@ func TestCursor_DeliversLastChangeBeforeItExpires(t *testing.T) {
 		h := s.newHub()
 		defer h.Close()
 		c, err := h.Follow(t.Context(), stream.Request{
-			Environment: "dev", At: stream.Position{Epoch: "epoch", Revision: s.publishFlag(t, "a", "x")}, Age: time.Minute,
+			Environment: "dev", At: stream.Position{Epoch: "epoch", Revision: s.publishFlagWithValue(t, "a", "x")}, Age: time.Minute,
 		})
 		require.NoError(t, err)
 		defer c.Close()
 		require.NotNil(t, decodeFrame(t, nextFrame(t, c)).GetProgress())
-		revision := s.publishFlag(t, "a", "y")
+		revision := s.publishFlagWithValue(t, "a", "y")
 		time.Sleep(2 * time.Minute)
 		var received uint64
 		for m := decodeFrame(t, nextFrame(t, c)); m.GetGoAway() == nil; m = decodeFrame(t, nextFrame(t, c)) {
@@ -314,7 +314,7 @@ func TestHub_SendsSnapshotToSubscriberWithOtherEpoch(t *testing.T) {
 		s := newFakeEnvironment()
 		h := s.newHub()
 		defer h.Close()
-		revision := s.publishFlag(t, "a", "x")
+		revision := s.publishFlagWithValue(t, "a", "x")
 		last := &stream.Change{Epoch: "epoch", Revision: revision, ChangedAt: s.live.Snapshot().ChangedAt()}
 		for _, epoch := range []string{"", "other"} {
 			c, err := h.Follow(t.Context(), stream.Request{

@@ -14,8 +14,8 @@ import (
 
 const flagConfigurationPath = "flag-configurations/Production/f.yaml"
 
-// importUnifyTree imports one environment of a small Unify tree. more adds or replaces files.
-func importUnifyTree(t *testing.T, environment string, more map[string]string) *cloudbees.Imported {
+// importSampleUnifyTreeWith imports one environment of a small Unify tree. more adds or replaces files.
+func importSampleUnifyTreeWith(t *testing.T, environment string, more map[string]string) *cloudbees.Imported {
 	t.Helper()
 	files := map[string]string{
 		"flags/f.yaml":                             "apiVersion: featuremanagement.cloudbees.io/v1alpha1\nkind: flag\nflag: f\nflagType: boolean\nlabels:\navailableValues:\n",
@@ -36,7 +36,7 @@ func importUnifyTree(t *testing.T, environment string, more map[string]string) *
 	return got
 }
 
-func configurationWithCondition(condition string) string {
+func flagFConfigWithCondition(condition string) string {
 	return "{flag: f, enabled: true, defaultValue: false, conditions: [{flagValue: true, " + condition + "}]}"
 }
 
@@ -47,16 +47,21 @@ func TestUnify_SelectsEnvironment(t *testing.T) {
 		{"qa-east", "size", "SPLIT", "null"},
 		{"QA East", "f", "STATIC", "null"},
 	} {
-		got := importUnifyTree(t, c.environment, nil)
+		got := importSampleUnifyTreeWith(t, c.environment, nil)
 		require.Empty(t, got.Findings)
 		r := environmentWith(t, got.Content).Snapshot().Evaluate(c.flag, contextWith(map[string]any{"targetingKey": "u", "pro": true}))
 		require.Equal(t, c.reason+" "+c.value, string(r.Reason)+" "+string(r.Value.AppendJSON(nil)), c)
 	}
-	got := importUnifyTree(t, "dev", nil)
+	got := importSampleUnifyTreeWith(t, "dev", nil)
 	require.Contains(t, got.Findings.String(), `["Production" "QA East"]`)
 	require.Empty(t, got.Content.Flags)
-	require.Equal(t, 2, importUnifyTree(t, "", map[string]string{flagConfigurationPath: "{flag: f}", "properties/p.yaml": "name: p"}).
-		Findings.Errors(), "of all, each once")
+	require.Equal(
+		t,
+		2,
+		importSampleUnifyTreeWith(t, "", map[string]string{flagConfigurationPath: "{flag: f}", "properties/p.yaml": "name: p"}).
+			Findings.Errors(),
+		"of all, each once",
+	)
 }
 
 // randomFormula returns a nested condition and whether it matches a user.
@@ -96,8 +101,8 @@ func TestUnify_RandomFormulasEvaluateCorrectly(t *testing.T) {
 		maps.DeleteFunc(evalContext, func(_ string, v any) bool { return v == nil })
 		text, holds := randomFormula(r, 3, evalContext)
 		for _, condition := range []string{text, "group: {name: g}"} {
-			got := importUnifyTree(t, "production", map[string]string{
-				flagConfigurationPath:  configurationWithCondition(condition),
+			got := importSampleUnifyTreeWith(t, "production", map[string]string{
+				flagConfigurationPath:  flagFConfigWithCondition(condition),
 				"target-groups/g.yaml": "{name: g, conditions: {" + text + "}}",
 			})
 			require.Zero(t, got.Findings.Errors(), got.Findings.String())
@@ -119,24 +124,24 @@ func TestUnify_SkipsInvalidFlags(t *testing.T) {
 		{rule: "key-unknown", text: "{flag: f, defaultValue: true, condition: []}"},
 		{rule: "value-type", text: "{flag: f, defaultValue: blue}"},
 		{rule: "split-sum", text: "{flag: f, defaultValue: [{percentage: 10, option: true}]}"},
-		{rule: "shape", text: configurationWithCondition("allOf: []")},
-		{rule: "shape", text: configurationWithCondition("not: " + pro + ", anyOf: [" + pro + "]")},
-		{rule: "operand-missing", text: configurationWithCondition("property: {name: n, operator: eq, operands: [1, 2]}")},
-		{rule: "group-unknown", text: configurationWithCondition("not: {group: {name: nobody}}")},
-		{rule: "dependency-unknown", text: configurationWithCondition("flag: {name: none, value: false}")},
-		{rule: "dependency-cycle", text: configurationWithCondition("not: {flag: {name: f, value: true}}")},
-		{rule: "limit", text: configurationWithCondition(wide)},
-		{"group-cycle", configurationWithCondition("group: {name: g}"), "target-groups/g.yaml",
+		{rule: "shape", text: flagFConfigWithCondition("allOf: []")},
+		{rule: "shape", text: flagFConfigWithCondition("not: " + pro + ", anyOf: [" + pro + "]")},
+		{rule: "operand-missing", text: flagFConfigWithCondition("property: {name: n, operator: eq, operands: [1, 2]}")},
+		{rule: "group-unknown", text: flagFConfigWithCondition("not: {group: {name: nobody}}")},
+		{rule: "dependency-unknown", text: flagFConfigWithCondition("flag: {name: none, value: false}")},
+		{rule: "dependency-cycle", text: flagFConfigWithCondition("not: {flag: {name: f, value: true}}")},
+		{rule: "limit", text: flagFConfigWithCondition(wide)},
+		{"group-cycle", flagFConfigWithCondition("group: {name: g}"), "target-groups/g.yaml",
 			"{name: g, conditions: {not: {group: {name: g}}}}"},
-		{"duplicate", configurationWithCondition("not: " + pro), "flag-configurations/Production/again.yaml",
-			configurationWithCondition("not: " + pro)},
-		{"type", configurationWithCondition("not: " + pro), "flags/f.yaml", "{flag: f, flagType: json}"},
+		{"duplicate", flagFConfigWithCondition("not: " + pro), "flag-configurations/Production/again.yaml",
+			flagFConfigWithCondition("not: " + pro)},
+		{"type", flagFConfigWithCondition("not: " + pro), "flags/f.yaml", "{flag: f, flagType: json}"},
 	} {
 		files := map[string]string{flagConfigurationPath: c.text}
 		if c.file != "" {
 			files[c.file] = c.other
 		}
-		got := importUnifyTree(t, "production", files)
+		got := importSampleUnifyTreeWith(t, "production", files)
 		require.Contains(t, got.Findings.String(), "error "+c.rule+":", c.text)
 		require.Len(t, got.Content.Flags, 1, c.text)
 		require.Equal(t, "size", got.Content.Flags[0].Key)

@@ -108,8 +108,12 @@ func TestImport_InvalidMetadataDoesNotExcludeFlag(t *testing.T) {
 	require.Equal(t, "ab\nc d", result.Content.Flags[0].Description)
 	require.Equal(t, "a b", result.Content.Segments[0].Name)
 
-	result, _ = mustImport(t, systems["goff"], []byte(goffDocument(`metadata: {hoist.x: 1, ticket: 12345678901234567890, team: web}`)),
-		importer.Options{})
+	result, _ = mustImport(
+		t,
+		systems["goff"],
+		[]byte(goffFlagFWithFields(`metadata: {hoist.x: 1, ticket: 12345678901234567890, team: web}`)),
+		importer.Options{},
+	)
 	require.Len(t, importedItem(t, result, "f").Notes, 2)
 	require.Equal(t, []string{"team"}, importer.Sorted(result.Content.Flags[0].Metadata))
 }
@@ -140,9 +144,14 @@ func TestImport_BooleanVariantKeepsServedName(t *testing.T) {
 func TestImport_FlagdFallsBackToTargetingKey(t *testing.T) {
 	for dialect, fallsBack := range map[string]bool{"v1": true, "v2": true, "v3": false} {
 		o := importer.Options{Dialect: dialect}
-		_, byKey := mustImport(t, systems["flagd"], []byte(flagdDocument(`{fractional: [[a, 50], [b, 50]]}`)), o)
+		_, byKey := mustImport(t, systems["flagd"], []byte(flagdFlagFWithTargeting(`{fractional: [[a, 50], [b, 50]]}`)), o)
 		for _, hashed := range []string{"{var: email}", "null"} {
-			_, snapshot := mustImport(t, systems["flagd"], []byte(flagdDocument(`{fractional: [`+hashed+`, [a, 50], [b, 50]]}`)), o)
+			_, snapshot := mustImport(
+				t,
+				systems["flagd"],
+				[]byte(flagdFlagFWithTargeting(`{fractional: [`+hashed+`, [a, 50], [b, 50]]}`)),
+				o,
+			)
 			for i := range 50 {
 				evalContext, want := evaluator.NewContext(fmt.Sprint(i)), "a"
 				if fallsBack {
@@ -175,10 +184,10 @@ func TestImport_UncommonConditions(t *testing.T) {
 
 func TestImport_FreezesFlagdTimeBasedRollout(t *testing.T) {
 	const now = 1_767_225_600 // the time that imported uses
-	_, byClock := mustImport(t, systems["flagd"], []byte(flagdDocument(fmt.Sprintf(
+	_, byClock := mustImport(t, systems["flagd"], []byte(flagdFlagFWithTargeting(fmt.Sprintf(
 		`{fractional: [[b, {"-": [{var: $flagd.timestamp}, %d]}], [a, {"-": [%d, {var: $flagd.timestamp}]}]]}`, now-300, now+700))),
 		importer.Options{})
-	_, fixed := mustImport(t, systems["flagd"], []byte(flagdDocument(`{fractional: [[b, 30], [a, 70]]}`)), importer.Options{})
+	_, fixed := mustImport(t, systems["flagd"], []byte(flagdFlagFWithTargeting(`{fractional: [[b, 30], [a, 70]]}`)), importer.Options{})
 	for i := range 200 {
 		evalContext := evaluator.NewContext(fmt.Sprint(i))
 		require.Equal(t, fixed.Evaluate("f", evalContext).Variant, byClock.Evaluate("f", evalContext).Variant)

@@ -13,7 +13,7 @@ import (
 	"github.com/hoistflags/hoist/fsm/manifest/importer"
 )
 
-func flagdDocument(targeting string) string {
+func flagdFlagFWithTargeting(targeting string) string {
 	return `{flags: {f: {state: ENABLED, variants: {a: 1, b: 2}, defaultVariant: a, targeting: ` +
 		targeting + `}}, $evaluators: {loop: {and: [{$ref: loop}, {$ref: loop}]}}}`
 }
@@ -23,12 +23,12 @@ func launchDarklyListDocument(rules string) string {
 		rules + `]}}}]`
 }
 
-func goffDocument(more string) string {
+func goffFlagFWithFields(more string) string {
 	return `f: {variations: {a: 1, b: 2}, defaultRule: {variation: a}, ` + more + `}`
 }
 
-func goffDocumentWithQuery(query string) string {
-	return goffDocument(`targeting: [{variation: b, query: '` + query + `'}]`)
+func goffFlagFWithQuery(query string) string {
+	return goffFlagFWithFields(`targeting: [{variation: b, query: '` + query + `'}]`)
 }
 
 func TestImport_ReportsInexactTranslations(t *testing.T) {
@@ -37,30 +37,30 @@ func TestImport_ReportsInexactTranslations(t *testing.T) {
 		status           importer.Status
 		note             string
 	}{
-		{"flagd", flagdDocument(`{if: [{"==": [{var: x}, {var: y}]}, b]}`), importer.LeftOut, "two attributes"},
-		{"flagd", flagdDocument(`{substr: [{var: x}, 1]}`), importer.LeftOut, "operator substr"},
-		{"flagd", flagdDocument(`{startswith: [{var: x}, a]}`), importer.LeftOut, "operator startswith is unknown"},
-		{"flagd", flagdDocument(`{fractionalEvaluation: [x, [a, 100]]}`), importer.LeftOut, "write fractional"},
-		{"flagd", flagdDocument(`{fractional: [{var: x}, [a, 1], [b, 1]]}`), importer.Different, "without x"},
-		{"flagd", flagdDocument(`{$ref: loop}`), importer.LeftOut, "refers to itself"},
-		{"flagd", flagdDocument(`{if: [{$ref: loop}, b]}`), importer.LeftOut, "refers to itself"},
-		{"flagd", flagdDocument(`{cat: [` + strings.Repeat(`{if: [{var: x}, a, b]},`, 40) + `]}`), importer.LeftOut, "too large"},
-		{"flagd", flagdDocument(`{if: [{">": [{var: $flagd.timestamp}, 1893456000]}, b]}`), importer.Different, "2030-01-01T00:00:01Z"},
-		{"flagd", flagdDocument(`{fractional: [[{if: [{var: x}, a, b]}, 1], [b, 2]]}`), importer.Different, "rounded"},
+		{"flagd", flagdFlagFWithTargeting(`{if: [{"==": [{var: x}, {var: y}]}, b]}`), importer.LeftOut, "two attributes"},
+		{"flagd", flagdFlagFWithTargeting(`{substr: [{var: x}, 1]}`), importer.LeftOut, "operator substr"},
+		{"flagd", flagdFlagFWithTargeting(`{startswith: [{var: x}, a]}`), importer.LeftOut, "operator startswith is unknown"},
+		{"flagd", flagdFlagFWithTargeting(`{fractionalEvaluation: [x, [a, 100]]}`), importer.LeftOut, "write fractional"},
+		{"flagd", flagdFlagFWithTargeting(`{fractional: [{var: x}, [a, 1], [b, 1]]}`), importer.Different, "without x"},
+		{"flagd", flagdFlagFWithTargeting(`{$ref: loop}`), importer.LeftOut, "refers to itself"},
+		{"flagd", flagdFlagFWithTargeting(`{if: [{$ref: loop}, b]}`), importer.LeftOut, "refers to itself"},
+		{"flagd", flagdFlagFWithTargeting(`{cat: [` + strings.Repeat(`{if: [{var: x}, a, b]},`, 40) + `]}`), importer.LeftOut, "too large"},
+		{"flagd", flagdFlagFWithTargeting(`{if: [{">": [{var: $flagd.timestamp}, 1893456000]}, b]}`), importer.Different, "2030-01-01T00:00:01Z"},
+		{"flagd", flagdFlagFWithTargeting(`{fractional: [[{if: [{var: x}, a, b]}, 1], [b, 2]]}`), importer.Different, "rounded"},
 		{"flagd", `flags: {f: {state: 5}}`, importer.LeftOut, "/state is a number, where a string is expected"},
-		{"goff", goffDocument(`targeting: [{percentage: {a: "50"}}]`), importer.LeftOut,
+		{"goff", goffFlagFWithFields(`targeting: [{percentage: {a: "50"}}]`), importer.LeftOut,
 			"/percentage/a is a string, where a number is expected"},
-		{"goff", goffDocument(`experimentation: {end: tomorrow}`), importer.LeftOut, `/experimentation/end: invalid time "tomorrow"`},
-		{"goff", goffDocument(`experimentation: {end: 2030-01-02}`), importer.Different, "2030-01-02T00:00:00Z"},
-		{"goff", goffDocument(`experimentation: {end: 2030-01-02 3:04:05}`), importer.Different, "2030-01-02T03:04:05Z"},
-		{"goff", goffDocument(`scheduledRollout: [{date: 2030-01-02 03:04:05+02:00}]`), importer.Different, "2030-01-02T03:04:05+02:00"},
+		{"goff", goffFlagFWithFields(`experimentation: {end: tomorrow}`), importer.LeftOut, `/experimentation/end: invalid time "tomorrow"`},
+		{"goff", goffFlagFWithFields(`experimentation: {end: 2030-01-02}`), importer.Different, "2030-01-02T00:00:00Z"},
+		{"goff", goffFlagFWithFields(`experimentation: {end: 2030-01-02 3:04:05}`), importer.Different, "2030-01-02T03:04:05Z"},
+		{"goff", goffFlagFWithFields(`scheduledRollout: [{date: 2030-01-02 03:04:05+02:00}]`), importer.Different, "2030-01-02T03:04:05+02:00"},
 		{"flagd", `flags: [{key: f, state: ENABLED}, {key: f, state: ENABLED}]`, importer.LeftOut, "two items have this key"},
 		{
 			"flagd", `flags: [{key: f, state: ENABLED, metadata: {flagSetId: a}}, {key: f, state: ENABLED, metadata: {flagSetId: b}}]`,
 			importer.LeftOut, "--project",
 		},
-		{"flagd", flagdDocument(`{fractional: [[a, {"-": [{var: $flagd.timestamp}, 5]}], [b, 1]]}`), importer.Different, "frozen"},
-		{"flagd", flagdDocument(`{if: [{"<": [{"%": [{var: $flagd.timestamp}, 86400]}, 3600]}, b]}`), importer.LeftOut, "operator %"},
+		{"flagd", flagdFlagFWithTargeting(`{fractional: [[a, {"-": [{var: $flagd.timestamp}, 5]}], [b, 1]]}`), importer.Different, "frozen"},
+		{"flagd", flagdFlagFWithTargeting(`{if: [{"<": [{"%": [{var: $flagd.timestamp}, 86400]}, 3600]}, b]}`), importer.LeftOut, "operator %"},
 		{"growthbook", `features: {f: {defaultValue: [1]}}`, importer.Different, `{"value": …}`},
 		{"growthbook", `features: {f: {rules: [{force: 1, condition: {x: {$regex: "a(?=b)"}}}]}}`, importer.LeftOut, "look-around"},
 		{"growthbook", `features: {f: {rules: [{force: 1, parentConditions: [{id: f}]}]}}`, importer.LeftOut, "cycle"},
@@ -69,7 +69,7 @@ func TestImport_ReportsInexactTranslations(t *testing.T) {
 			importer.Different, "at random on each call"},
 		{"launchdarkly", `{segments: {s: {unbounded: true}}, flags: {f: {variations: [1], fallthrough: {variation: 0},
 		  rules: [{variation: 0, clauses: [{op: segmentMatch, values: [s]}]}]}}}`, importer.LeftOut, "segment s, which is left out"},
-		{"launchdarkly", flagdDocument(`{}`), importer.LeftOut, "no variations"},
+		{"launchdarkly", flagdFlagFWithTargeting(`{}`), importer.LeftOut, "no variations"},
 		{"unleash", `features: [{name: f, environments: [{name: live, enabled: true}]}]`, importer.LeftOut, "admin API"},
 		{"growthbook", `features: {f: {rules: [{force: 1, condition: '{"x": 1}'}]}}`, importer.LeftOut, "is a string"},
 		{
@@ -78,16 +78,16 @@ func TestImport_ReportsInexactTranslations(t *testing.T) {
 				`{rollout: {seed: 1, experimentAllocation: {defaultVariation: 0}, variations: [{variation: 1, weight: 5}]}}`),
 			importer.LeftOut, "experiment",
 		},
-		{"goff", goffDocumentWithQuery(`a eq 1 AND b eq 1`), importer.Different, "may skip"},
-		{"goff", goffDocumentWithQuery(`a==1`), importer.Different, "may skip"},
-		{"goff", goffDocumentWithQuery(`a in [1, 2.5]`), importer.Different, "may skip"},
-		{"goff", goffDocument(`targeting: [{variation: b, query: "a eq 1 or\n b eq 1"}]`), importer.Different, "may skip"},
-		{"goff", goffDocumentWithQuery(`not ( a.b in ["x", "y"] ) and (c >= -1.5 or d pr)`), importer.Exact, ""},
-		{"goff", goffDocumentWithQuery(`a eq 1 and b.c pr`), importer.Different, "if b is missing,"},
-		{"goff", goffDocumentWithQuery(`not (a co 5)`), importer.LeftOut, "5 where a string"},
-		{"goff", goffDocumentWithQuery(`not (a lt true)`), importer.LeftOut, "true where a number"},
-		{"goff", goffDocumentWithQuery(`plan eq`), importer.LeftOut, "its end where a value is expected"},
-		{"goff", goffDocument(`scheduledRollout: [{date: "2030-01-01T00:00:00Z", disable: true}]`), importer.Different, "2030-01-01"},
+		{"goff", goffFlagFWithQuery(`a eq 1 AND b eq 1`), importer.Different, "may skip"},
+		{"goff", goffFlagFWithQuery(`a==1`), importer.Different, "may skip"},
+		{"goff", goffFlagFWithQuery(`a in [1, 2.5]`), importer.Different, "may skip"},
+		{"goff", goffFlagFWithFields(`targeting: [{variation: b, query: "a eq 1 or\n b eq 1"}]`), importer.Different, "may skip"},
+		{"goff", goffFlagFWithQuery(`not ( a.b in ["x", "y"] ) and (c >= -1.5 or d pr)`), importer.Exact, ""},
+		{"goff", goffFlagFWithQuery(`a eq 1 and b.c pr`), importer.Different, "if b is missing,"},
+		{"goff", goffFlagFWithQuery(`not (a co 5)`), importer.LeftOut, "5 where a string"},
+		{"goff", goffFlagFWithQuery(`not (a lt true)`), importer.LeftOut, "true where a number"},
+		{"goff", goffFlagFWithQuery(`plan eq`), importer.LeftOut, "its end where a value is expected"},
+		{"goff", goffFlagFWithFields(`scheduledRollout: [{date: "2030-01-01T00:00:00Z", disable: true}]`), importer.Different, "2030-01-01"},
 	} {
 		t.Run(c.note, func(t *testing.T) {
 			result, snapshot := mustImport(t, systems[c.system], []byte(strings.ReplaceAll(c.document, "\t", "")), importer.Options{})
@@ -102,29 +102,29 @@ func TestImport_ReportsInexactTranslations(t *testing.T) {
 // Covers constructs that neither the conformance suites nor the random generators produce.
 func TestImport_FlagsEvaluateAsWritten(t *testing.T) {
 	for _, c := range []struct{ system, document, first, second string }{
-		{"goff", goffDocumentWithQuery(`key EW "@SHOP.example"`), `[{"key":"x"}]`, `[{"key":"ann@shop.example"}]`},
-		{"goff", goffDocumentWithQuery(`a eq 1 or b eq 1 and c.d >= 1.5`),
+		{"goff", goffFlagFWithQuery(`key EW "@SHOP.example"`), `[{"key":"x"}]`, `[{"key":"ann@shop.example"}]`},
+		{"goff", goffFlagFWithQuery(`a eq 1 or b eq 1 and c.d >= 1.5`),
 			`[{"a":1},{"a":"1","c":{"d":2}}]`, `[{"custom":{"b":1,"c":{"d":2}}}]`},
-		{"goff", goffDocumentWithQuery(`plan ne "free"`), `[{},{"plan":"FREE"},{"plan":1}]`, `[{"plan":"pro"}]`},
-		{"goff", goffDocumentWithQuery(`not (plan in ["a", "b \"c"]) and x pr`), `[{},{"x":0,"plan":"b \\\"c"}]`, `[{"x":0}]`},
-		{"goff", goffDocumentWithQuery(`v gt 1.9.0 and anonymous ne true`),
+		{"goff", goffFlagFWithQuery(`plan ne "free"`), `[{},{"plan":"FREE"},{"plan":1}]`, `[{"plan":"pro"}]`},
+		{"goff", goffFlagFWithQuery(`not (plan in ["a", "b \"c"]) and x pr`), `[{},{"x":0,"plan":"b \\\"c"}]`, `[{"x":0}]`},
+		{"goff", goffFlagFWithQuery(`v gt 1.9.0 and anonymous ne true`),
 			`[{"v":"1.10"},{"v":"2.0.0","anonymous":true}]`, `[{"v":"1.10.0"}]`},
-		{"goff", goffDocumentWithQuery(`{"==": [{"var": "key"}, "k"]}`), `[{}]`, `[{"key":"k"}]`},
+		{"goff", goffFlagFWithQuery(`{"==": [{"var": "key"}, "k"]}`), `[{}]`, `[{"key":"k"}]`},
 		{
-			"goff", goffDocument(`scheduledRollout: [{date: "2020-01-01T00:00:00Z", targeting: [{query: x pr, variation: b}]}]`),
+			"goff", goffFlagFWithFields(`scheduledRollout: [{date: "2020-01-01T00:00:00Z", targeting: [{query: x pr, variation: b}]}]`),
 			`[{}]`, `[{"x":1}]`,
 		},
-		{"goff", goffDocumentWithQuery(`v ge 3.0.0-12`), `[{"v":"3.0.0-9"}]`, `[{"v":"3.0.0-rc"}]`},
-		{"goff", goffDocumentWithQuery(`n gt 5 or n eq 0`), `[{"n":5.5},{"n":-1}]`, `[{"n":6},{"n":-0.5}]`},
+		{"goff", goffFlagFWithQuery(`v ge 3.0.0-12`), `[{"v":"3.0.0-9"}]`, `[{"v":"3.0.0-rc"}]`},
+		{"goff", goffFlagFWithQuery(`n gt 5 or n eq 0`), `[{"n":5.5},{"n":-1}]`, `[{"n":6},{"n":-0.5}]`},
 		{
 			"launchdarkly",
 			launchDarklyListDocument(`{disabled: true, variation: 1}, {variation: 1, clauses: [{attribute: key, op: in, values: [k]}]}`),
 			`[{"key":"x"}]`, `[{"key":"k"}]`,
 		},
-		{"flagd", flagdDocument(`{var: x}`), `[{},{"x":"a"}]`, `[{"x":"b"}]`},
-		{"flagd", flagdDocument(`{if: [{missing: [x, y]}, b]}`), `[{"x":1,"y":1}]`, `[{"x":1}]`},
-		{"flagd", flagdDocument(`{if: [{in: [{var: x}, "de at"]}, b]}`), `[{"x":"fr"},{}]`, `[{"x":"at"}]`},
-		{"flagd", flagdDocument(`{if: [{"==": [{var: x}, 5]}, b]}`), `[{"x":"5a"}]`, `[{"x":"5.0"}]`},
+		{"flagd", flagdFlagFWithTargeting(`{var: x}`), `[{},{"x":"a"}]`, `[{"x":"b"}]`},
+		{"flagd", flagdFlagFWithTargeting(`{if: [{missing: [x, y]}, b]}`), `[{"x":1,"y":1}]`, `[{"x":1}]`},
+		{"flagd", flagdFlagFWithTargeting(`{if: [{in: [{var: x}, "de at"]}, b]}`), `[{"x":"fr"},{}]`, `[{"x":"at"}]`},
+		{"flagd", flagdFlagFWithTargeting(`{if: [{"==": [{var: x}, 5]}, b]}`), `[{"x":"5a"}]`, `[{"x":"5.0"}]`},
 		{"growthbook", `features: {f: {defaultValue: 1, rules: [{force: 2, condition: {x: {y: {z: [1]}}}}]}}`,
 			`[{"x":{"y":{"z":[1,1]}}}]`, `[{"x":{"y":{"z":[1]}}}]`},
 	} {
@@ -148,7 +148,7 @@ func TestImport_GOFeatureFlagPercentages(t *testing.T) {
 			25_000, 100_000,
 		},
 	} {
-		_, snapshot := mustImport(t, systems["goff"], []byte(goffDocument(`targeting: [{`+rule+`}]`)), importer.Options{})
+		_, snapshot := mustImport(t, systems["goff"], []byte(goffFlagFWithFields(`targeting: [{`+rule+`}]`)), importer.Options{})
 		for i := range 20_000 {
 			h := fnv.New32a()
 			fmt.Fprint(h, "f", i)

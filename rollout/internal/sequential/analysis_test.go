@@ -106,7 +106,7 @@ func TestCompare_AnalysisOptionsKeepVerdictAndIntervalsConsistent(t *testing.T) 
 func TestCompare_FinalTest(t *testing.T) {
 	test := sequential.ForPrimary(&errorRateMetric, 1, 2000).WithPlannedEnd(2000)
 	// G is 6.0, between the χ² quantile for 2.5 % and the sequential boundary.
-	totals := rateStratum(100, 1000, 135, 1000)
+	totals := stratumOfEventsAndUsersPerArm(100, 1000, 135, 1000)
 	early, _ := test.Compare(totals)
 	final, _ := test.Final().Compare(totals)
 	require.False(t, early.Significant)
@@ -115,7 +115,7 @@ func TestCompare_FinalTest(t *testing.T) {
 	require.InDelta(t, 2*math.Erfc(math.Sqrt(final.G()/2)), math.Exp(-final.LogE), 1e-12)
 	require.InDelta(t, 0.95, test.Confidence(), 1e-12)
 
-	rare, _ := test.Final().Compare(rateStratum(280, 19_800, 0, 200))
+	rare, _ := test.Final().Compare(stratumOfEventsAndUsersPerArm(280, 19_800, 0, 200))
 	require.Greater(t, rare.G(), 5.0239)
 	require.False(t, rare.Significant, "this happens in 6 % of A/A tests")
 }

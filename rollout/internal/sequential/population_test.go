@@ -38,14 +38,14 @@ var (
 	}
 )
 
-func steadyTraffic(perDay int) trafficPattern {
+func steadyUsersPerDay(perDay int) trafficPattern {
 	return trafficPattern{
 		fmt.Sprint(perDay, " users a day"), float64(perDay), func(int, time.Duration) time.Duration { return day / time.Duration(perDay) },
 	}
 }
 
-// dailyCycleTraffic has nine times as much traffic at noon as at midnight.
-func dailyCycleTraffic(perDay int) trafficPattern {
+// cyclingUsersPerDay has nine times as much traffic at noon as at midnight.
+func cyclingUsersPerDay(perDay int) trafficPattern {
 	return trafficPattern{fmt.Sprint("daily cycles, ", perDay, " a day"), float64(perDay), func(_ int, now time.Duration) time.Duration {
 		return time.Duration(float64(day) / float64(perDay) / (1 - 0.8*math.Cos(2*math.Pi*float64(now)/float64(day))))
 	}}

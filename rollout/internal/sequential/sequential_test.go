@@ -16,13 +16,13 @@ var (
 	revenueMetric   = model.OutcomeMetric{Key: "revenue", Kind: model.OutcomeMean, Good: model.GoodUp}
 )
 
-func rateStratum(eventsA, usersA, eventsB, usersB int64) sequential.Stratum {
+func stratumOfEventsAndUsersPerArm(eventsA, usersA, eventsB, usersB int64) sequential.Stratum {
 	return sequential.Stratum{
 		Control: model.OutcomeCount{People: usersA, Events: eventsA}, Treatment: model.OutcomeCount{People: usersB, Events: eventsB},
 	}
 }
 
-func meanCount(users int64, mean, deviation float64) model.OutcomeCount {
+func armWithUsersMeanAndStdDev(users int64, mean, deviation float64) model.OutcomeCount {
 	n := float64(users)
 	return model.OutcomeCount{People: users, Events: users, Sum: n * mean, Squares: n*mean*mean + (n-1)*deviation*deviation}
 }
@@ -41,13 +41,13 @@ func TestCompare_ReferenceVectors(t *testing.T) {
 		totals                               sequential.Stratum
 		tuned, g, threshold, logE, low, high float64
 	}{
-		{rateStratum(1000, 10000, 1500, 10000), 10000, 114.9652, 9.3726, 52.6629, 1.3348, 1.6877},
-		{rateStratum(26, 317, 82, 283), 10000, 45.1312, 19.7814, 7.0843, 1.4997, 10.1868},
-		{rateStratum(12, 600, 0, 600), 10000, 16.7567, 13.6543, 3.7524, 0, 0.7597},
-		{rateStratum(1, 80, 0, 80), 10000, 1.3926, 54.2373, 0.0187, 0, inf},
-		{rateStratum(14, 600, 188, 600), 10000, 208.7794, 13.6543, 50.5861, 5.6349, 44.1286},
-		{rateStratum(43, 2700, 87, 300), 500, 267.7542, 10.0828, 129.1814, 10.5933, 32.7612},
-		{rateStratum(0, 50, 0, 50), 500, 0, 11.3157, -0.4753, 0, inf},
+		{stratumOfEventsAndUsersPerArm(1000, 10000, 1500, 10000), 10000, 114.9652, 9.3726, 52.6629, 1.3348, 1.6877},
+		{stratumOfEventsAndUsersPerArm(26, 317, 82, 283), 10000, 45.1312, 19.7814, 7.0843, 1.4997, 10.1868},
+		{stratumOfEventsAndUsersPerArm(12, 600, 0, 600), 10000, 16.7567, 13.6543, 3.7524, 0, 0.7597},
+		{stratumOfEventsAndUsersPerArm(1, 80, 0, 80), 10000, 1.3926, 54.2373, 0.0187, 0, inf},
+		{stratumOfEventsAndUsersPerArm(14, 600, 188, 600), 10000, 208.7794, 13.6543, 50.5861, 5.6349, 44.1286},
+		{stratumOfEventsAndUsersPerArm(43, 2700, 87, 300), 500, 267.7542, 10.0828, 129.1814, 10.5933, 32.7612},
+		{stratumOfEventsAndUsersPerArm(0, 50, 0, 50), 500, 0, 11.3157, -0.4753, 0, inf},
 	} {
 		r, ok := sequential.ForPrimary(&errorRateMetric, 1, c.tuned).Compare(c.totals)
 		require.True(t, ok)
@@ -66,14 +66,14 @@ func TestCompare_VerdictPValueAndIntervalsAgree(t *testing.T) {
 	significant := 0
 	for i := range 3000 {
 		m, a, b := errorRateMetric, users(), users()
-		strata := []sequential.Stratum{rateStratum(events(a), a, events(b), b)}
+		strata := []sequential.Stratum{stratumOfEventsAndUsersPerArm(events(a), a, events(b), b)}
 		switch i % 3 {
 		case 1:
-			strata = append(strata, rateStratum(events(b), b, events(a), a))
+			strata = append(strata, stratumOfEventsAndUsersPerArm(events(b), b, events(a), a))
 		case 2:
 			m, strata[0] = revenueMetric, sequential.Stratum{
-				Control:   meanCount(a, random.NormFloat64()+1, 9*random.Float64()),
-				Treatment: meanCount(b, random.NormFloat64()+1, 9*random.Float64()),
+				Control:   armWithUsersMeanAndStdDev(a, random.NormFloat64()+1, 9*random.Float64()),
+				Treatment: armWithUsersMeanAndStdDev(b, random.NormFloat64()+1, 9*random.Float64()),
 			}
 		}
 		r := mustCompare(t, m, strata...)
@@ -101,22 +101,40 @@ func TestCompare_VerdictPValueAndIntervalsAgree(t *testing.T) {
 
 func TestCompare_Strata(t *testing.T) {
 	t.Run("a base rate that rises with the weight is not an effect", func(t *testing.T) {
-		require.True(t, mustCompare(t, errorRateMetric, rateStratum(99+400, 9900+5000, 1+400, 100+5000)).Significant,
+		require.True(t, mustCompare(t, errorRateMetric, stratumOfEventsAndUsersPerArm(99+400, 9900+5000, 1+400, 100+5000)).Significant,
 			"pooled totals are confounded")
-		r := mustCompare(t, errorRateMetric, rateStratum(99, 9900, 1, 100), rateStratum(400, 5000, 400, 5000))
+		r := mustCompare(
+			t,
+			errorRateMetric,
+			stratumOfEventsAndUsersPerArm(99, 9900, 1, 100),
+			stratumOfEventsAndUsersPerArm(400, 5000, 400, 5000),
+		)
 		require.False(t, r.Significant)
 		require.InDelta(t, 1, r.Ratio().Estimate, 1e-6)
 	})
 	t.Run("equal strata are equivalent to their sum", func(t *testing.T) {
-		whole, halves := mustCompare(t, errorRateMetric, rateStratum(200, 2000, 300, 2000)),
-			mustCompare(t, errorRateMetric, rateStratum(100, 1000, 150, 1000), rateStratum(100, 1000, 150, 1000))
+		whole, halves := mustCompare(t, errorRateMetric, stratumOfEventsAndUsersPerArm(200, 2000, 300, 2000)),
+			mustCompare(
+				t,
+				errorRateMetric,
+				stratumOfEventsAndUsersPerArm(100, 1000, 150, 1000),
+				stratumOfEventsAndUsersPerArm(100, 1000, 150, 1000),
+			)
 		require.InDelta(t, whole.LogE, halves.LogE, 1e-6)
 		require.InDelta(t, whole.Ratio().Low, halves.Ratio().Low, 1e-6)
 		require.InDelta(t, whole.Difference().High, halves.Difference().High, 1e-6)
 	})
 	t.Run("a stratum with one variant is ignored", func(t *testing.T) {
-		require.Equal(t, mustCompare(t, errorRateMetric, rateStratum(5, 100, 9, 100)).LogE,
-			mustCompare(t, errorRateMetric, rateStratum(5, 100, 9, 100), rateStratum(0, 0, 900, 1000)).LogE)
+		require.Equal(
+			t,
+			mustCompare(t, errorRateMetric, stratumOfEventsAndUsersPerArm(5, 100, 9, 100)).LogE,
+			mustCompare(
+				t,
+				errorRateMetric,
+				stratumOfEventsAndUsersPerArm(5, 100, 9, 100),
+				stratumOfEventsAndUsersPerArm(0, 0, 900, 1000),
+			).LogE,
+		)
 	})
 }
 
@@ -126,22 +144,22 @@ func TestCompare_NeedsUsersAndVariance(t *testing.T) {
 		totals sequential.Stratum
 		tested bool
 	}{
-		"19 users for a rate": {errorRateMetric, rateStratum(0, 5000, 19, 19), false},
-		"20 users for a rate": {errorRateMetric, rateStratum(0, 5000, 20, 20), true},
+		"19 users for a rate": {errorRateMetric, stratumOfEventsAndUsersPerArm(0, 5000, 19, 19), false},
+		"20 users for a rate": {errorRateMetric, stratumOfEventsAndUsersPerArm(0, 5000, 20, 20), true},
 		"99 users for a mean": {
-			revenueMetric, sequential.Stratum{Control: meanCount(99, 1, 1), Treatment: meanCount(5000, 9, 1)}, false,
+			revenueMetric, sequential.Stratum{Control: armWithUsersMeanAndStdDev(99, 1, 1), Treatment: armWithUsersMeanAndStdDev(5000, 9, 1)}, false,
 		},
 		"100 users for a mean": {
-			revenueMetric, sequential.Stratum{Control: meanCount(100, 1, 1), Treatment: meanCount(5000, 9, 1)}, true,
+			revenueMetric, sequential.Stratum{Control: armWithUsersMeanAndStdDev(100, 1, 1), Treatment: armWithUsersMeanAndStdDev(5000, 9, 1)}, true,
 		},
 		"only zeros": {
-			revenueMetric, sequential.Stratum{Control: meanCount(500, 0, 0), Treatment: meanCount(500, 0, 0)}, false,
+			revenueMetric, sequential.Stratum{Control: armWithUsersMeanAndStdDev(500, 0, 0), Treatment: armWithUsersMeanAndStdDev(500, 0, 0)}, false,
 		},
 		"one constant": {
-			revenueMetric, sequential.Stratum{Control: meanCount(333, 0.1, 0), Treatment: meanCount(777, 0.1, 0)}, false,
+			revenueMetric, sequential.Stratum{Control: armWithUsersMeanAndStdDev(333, 0.1, 0), Treatment: armWithUsersMeanAndStdDev(777, 0.1, 0)}, false,
 		},
 		"two different constants": {
-			revenueMetric, sequential.Stratum{Control: meanCount(5000, 10, 0), Treatment: meanCount(5000, 12, 0)}, true,
+			revenueMetric, sequential.Stratum{Control: armWithUsersMeanAndStdDev(5000, 10, 0), Treatment: armWithUsersMeanAndStdDev(5000, 12, 0)}, true,
 		},
 	} {
 		r, tested := sequential.ForPrimary(&c.metric, 1, 0).Compare(c.totals)
@@ -152,27 +170,43 @@ func TestCompare_NeedsUsersAndVariance(t *testing.T) {
 
 func TestCompare_MeansUseTheLargerVariance(t *testing.T) {
 	// Unpooled: 1/9000 + 100/1000. Pooled: about 11 × (1/9000 + 1/1000).
-	require.InDelta(t, 1/(1./9000+0.1),
-		mustCompare(t, revenueMetric, sequential.Stratum{Control: meanCount(9000, 5, 1), Treatment: meanCount(1000, 6, 10)}).G(), 1e-9)
+	require.InDelta(
+		t,
+		1/(1./9000+0.1),
+		mustCompare(
+			t,
+			revenueMetric,
+			sequential.Stratum{Control: armWithUsersMeanAndStdDev(9000, 5, 1), Treatment: armWithUsersMeanAndStdDev(1000, 6, 10)},
+		).G(),
+		1e-9,
+	)
 	pooled := (8999*100 + 999*1 + 900.) / 9999
-	require.InDelta(t, 1/(pooled*(1./9000+1./1000)),
-		mustCompare(t, revenueMetric, sequential.Stratum{Control: meanCount(9000, 5, 10), Treatment: meanCount(1000, 6, 1)}).G(), 1e-9)
+	require.InDelta(
+		t,
+		1/(pooled*(1./9000+1./1000)),
+		mustCompare(
+			t,
+			revenueMetric,
+			sequential.Stratum{Control: armWithUsersMeanAndStdDev(9000, 5, 10), Treatment: armWithUsersMeanAndStdDev(1000, 6, 1)},
+		).G(),
+		1e-9,
+	)
 }
 
 func TestResult_WithinMargin(t *testing.T) {
 	mean := func(a, b float64) sequential.Stratum {
-		return sequential.Stratum{Control: meanCount(50_000, a, 5), Treatment: meanCount(50_000, b, 5)}
+		return sequential.Stratum{Control: armWithUsersMeanAndStdDev(50_000, a, 5), Treatment: armWithUsersMeanAndStdDev(50_000, b, 5)}
 	}
 	for name, c := range map[string]struct {
 		kind                         model.OutcomeKind
 		totals                       sequential.Stratum
 		whenGoodIsUp, whenGoodIsDown bool
 	}{
-		"equal rates":            {model.OutcomeRate, rateStratum(1000, 10000, 1000, 10000), true, true},
-		"equal rates, few users": {model.OutcomeRate, rateStratum(10, 100, 10, 100), false, false},
-		"higher by the margin":   {model.OutcomeRate, rateStratum(1000, 10000, 1200, 10000), true, false},
-		"much lower":             {model.OutcomeRate, rateStratum(1000, 10000, 100, 10000), false, true},
-		"no events":              {model.OutcomeRate, rateStratum(0, 10000, 0, 10000), true, true},
+		"equal rates":            {model.OutcomeRate, stratumOfEventsAndUsersPerArm(1000, 10000, 1000, 10000), true, true},
+		"equal rates, few users": {model.OutcomeRate, stratumOfEventsAndUsersPerArm(10, 100, 10, 100), false, false},
+		"higher by the margin":   {model.OutcomeRate, stratumOfEventsAndUsersPerArm(1000, 10000, 1200, 10000), true, false},
+		"much lower":             {model.OutcomeRate, stratumOfEventsAndUsersPerArm(1000, 10000, 100, 10000), false, true},
+		"no events":              {model.OutcomeRate, stratumOfEventsAndUsersPerArm(0, 10000, 0, 10000), true, true},
 		"equal means":            {model.OutcomeMean, mean(10, 10), true, true},
 		"a mean lower by 2 %":    {model.OutcomeMean, mean(10, 9.8), false, true},
 		"equal negative means":   {model.OutcomeMean, mean(-10, -10), true, true},
@@ -210,7 +244,7 @@ func TestScore_DependsOnTotalsOnly(t *testing.T) {
 		x := newExperiment(metric, 0.5, 0)
 		x.Metrics[0].Evidence[0] = stored
 		for range blocks {
-			s := rateStratum(1000/blocks, 10000/blocks, 1500/blocks, 10000/blocks)
+			s := stratumOfEventsAndUsersPerArm(1000/blocks, 10000/blocks, 1500/blocks, 10000/blocks)
 			x.Metrics[0] = addBlock(x.Metrics[0], sequential.ForExperiment(x, 0, 1), 0, s.Control, s.Treatment)
 		}
 		return x.Metrics[0]

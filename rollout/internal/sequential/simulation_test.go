@@ -68,8 +68,8 @@ func fractionOf(runs int, trial func(random *rand.Rand) bool) float64 {
 	return float64(hits) / float64(runs)
 }
 
-// checkAndFormatFraction checks a simulated fraction against a range, allowing for sampling error, and formats it.
-func checkAndFormatFraction(t *testing.T, got, low, high float64) string {
+// assertFractionBetweenAndFormat checks a simulated fraction against a range, allowing for sampling error, and formats it.
+func assertFractionBetweenAndFormat(t *testing.T, got, low, high float64) string {
 	t.Helper()
 	noise := func(p float64) float64 { return 3 * math.Sqrt(p*(1-p)/float64(*simulationRuns)) }
 	assert.GreaterOrEqual(t, got, low-noise(low))
@@ -121,30 +121,30 @@ func TestSimulation_FalseAlarmsAndCoverage_Long(t *testing.T) {
 		{population{burstTraffic, 20_000, 0.5, [2]float64{0.1}, 0}, none},
 		{population{burstAfterTrickle, 50_000, 0.1, [2]float64{0.04}, 0}, none},
 		{population{burstAfterTrickle, 100_000, 0.01, [2]float64{0.001}, 0}, none},
-		{population{steadyTraffic(30), 2000, 0.5, [2]float64{0.2}, 0}, none},
-		{population{steadyTraffic(30), 2000, 0.1, [2]float64{0.01}, 0}, none},
-		{population{dailyCycleTraffic(1000), 2000, 0.5, [2]float64{0.5}, 0}, none},
-		{population{dailyCycleTraffic(100_000), 6000, 0.01, [2]float64{0.02}, 0}, none},
+		{population{steadyUsersPerDay(30), 2000, 0.5, [2]float64{0.2}, 0}, none},
+		{population{steadyUsersPerDay(30), 2000, 0.1, [2]float64{0.01}, 0}, none},
+		{population{cyclingUsersPerDay(1000), 2000, 0.5, [2]float64{0.5}, 0}, none},
+		{population{cyclingUsersPerDay(100_000), 6000, 0.01, [2]float64{0.02}, 0}, none},
 		{population{burstTraffic, 50_000, 0.01, [2]float64{0.02}, 2}, none},
 		{population{burstAfterTrickle, 50_000, 0.05, [2]float64{0.02}, 1.2}, none},
 		{population{burstAfterTrickle, 50_000, 0.95, [2]float64{0.02}, 2}, none},
-		{population{steadyTraffic(30), 2000, 0.5, [2]float64{0.1}, 1.2}, none},
-		{population{dailyCycleTraffic(500_000), 40_000, 0.1, [2]float64{0.02}, 1.2}, none},
+		{population{steadyUsersPerDay(30), 2000, 0.5, [2]float64{0.1}, 1.2}, none},
+		{population{cyclingUsersPerDay(500_000), 40_000, 0.1, [2]float64{0.02}, 1.2}, none},
 
 		{population{burstTraffic, 5000, 0.5, [2]float64{0.1}, 0}, end},
-		{population{steadyTraffic(30), 1000, 0.5, [2]float64{0.2}, 0}, end},
+		{population{steadyUsersPerDay(30), 1000, 0.5, [2]float64{0.2}, 0}, end},
 		{population{burstAfterTrickle, 20_000, 0.01, [2]float64{0.01}, 0}, end},
 		{population{burstAfterTrickle, 20_000, 0.1, [2]float64{0.02}, 2}, end},
 		{population{burstAfterTrickle, 20_000, 0.1, [2]float64{0.02}, 2}, analysisOptions{plannedEnd: true, cap: 200}},
-		{population{steadyTraffic(30), 1000, 0.5, [2]float64{0.2}, 0}, analysisOptions{plannedEnd: true, correlation: 0.6}},
+		{population{steadyUsersPerDay(30), 1000, 0.5, [2]float64{0.2}, 0}, analysisOptions{plannedEnd: true, correlation: 0.6}},
 		{population{burstAfterTrickle, 30_000, 0.05, [2]float64{0.02}, 0}, analysisOptions{correlation: 0.6, missing: 0.3}},
 		{
-			population{dailyCycleTraffic(500_000), 10_000, 0.5, [2]float64{0.1}, 1.2},
+			population{cyclingUsersPerDay(500_000), 10_000, 0.5, [2]float64{0.1}, 1.2},
 			analysisOptions{plannedEnd: true, correlation: 0.6, missing: 0.3},
 		},
 		{population{burstAfterTrickle, 20_000, 0.1, [2]float64{0.02}, 2}, analysisOptions{plannedEnd: true, correlation: 0.6}},
 		{population{burstAfterTrickle, 30_000, 0.1, [2]float64{0.05}, 1.2}, analysisOptions{ratio: true, scales: true}},
-		{population{steadyTraffic(30), 1000, 0.5, [2]float64{0.3}, 1.2}, analysisOptions{plannedEnd: true, ratio: true, scales: true}},
+		{population{steadyUsersPerDay(30), 1000, 0.5, [2]float64{0.3}, 1.2}, analysisOptions{plannedEnd: true, ratio: true, scales: true}},
 		{
 			population{burstAfterTrickle, 30_000, 0.1, [2]float64{0.05}, 1.2},
 			analysisOptions{plannedEnd: true, correlation: 0.6, ratio: true, scales: true},
@@ -157,7 +157,7 @@ func TestSimulation_FalseAlarmsAndCoverage_Long(t *testing.T) {
 		d.rates[1] *= 1.4
 		misses := fractionOfRuns(func(random *rand.Rand) bool { return intervalEverMissesEffect(d, random) })
 		t.Logf("| %s | %s | %g %% | %s | %d | %s | %s |", d.metricText(), d.text(), 100*d.weight, d.name, d.users,
-			checkAndFormatFraction(t, alarms, 0, 0.05), checkAndFormatFraction(t, misses, 0, 0.05))
+			assertFractionBetweenAndFormat(t, alarms, 0, 0.05), assertFractionBetweenAndFormat(t, misses, 0, 0.05))
 	}
 }
 
@@ -216,21 +216,21 @@ func TestSimulation_Power_Long(t *testing.T) {
 		analysisOptions
 		goal float64 // users over a fixed-horizon test; 0: not measured
 	}{
-		{steadyTraffic(30), 0.2, 0, 0.5, tuned, 1.8},
-		{steadyTraffic(100), 0.2, 0, 0.5, none, 0},
-		{dailyCycleTraffic(500), 0.2, 0, 0.4, tuned, 1.8},
-		{steadyTraffic(100_000), 0.1, 0, 0.2, tuned, 1.8},
-		{steadyTraffic(100_000), 0.1, 0, 0.2, none, 0},
+		{steadyUsersPerDay(30), 0.2, 0, 0.5, tuned, 1.8},
+		{steadyUsersPerDay(100), 0.2, 0, 0.5, none, 0},
+		{cyclingUsersPerDay(500), 0.2, 0, 0.4, tuned, 1.8},
+		{steadyUsersPerDay(100_000), 0.1, 0, 0.2, tuned, 1.8},
+		{steadyUsersPerDay(100_000), 0.1, 0, 0.2, none, 0},
 		{burstAfterTrickle, 0.04, 0, 0.15, tuned, 1.8},
 		{burstTraffic, 0.1, 0, 0.2, tuned, 2}, // a single look cannot stop at a favourable moment, so it misses 1.8
 		{burstTraffic, 0.1, 0, 0.2, end, 1.25},
-		{steadyTraffic(100), 0.2, 0, 0.5, end, 1.25},
-		{steadyTraffic(100_000), 0.1, 0, 0.3, end, 1.25},
-		{steadyTraffic(100_000), 0.2, 1, 0.3, end, 1.25},
-		{steadyTraffic(100_000), 0.2, 2, 0.6, analysisOptions{plannedEnd: true, cap: 500}, 1.25},
-		{steadyTraffic(100), 0.5, 0.5, 0.25, analysisOptions{plannedEnd: true, correlation: 0.6}, 0.85},
-		{steadyTraffic(100_000), 0.3, 0, 0.1, analysisOptions{plannedEnd: true, correlation: 0.6}, 0.85},
-		{steadyTraffic(100_000), 0.2, 1, 0.3, analysisOptions{tuned: true, correlation: 0.6}, 1.8},
+		{steadyUsersPerDay(100), 0.2, 0, 0.5, end, 1.25},
+		{steadyUsersPerDay(100_000), 0.1, 0, 0.3, end, 1.25},
+		{steadyUsersPerDay(100_000), 0.2, 1, 0.3, end, 1.25},
+		{steadyUsersPerDay(100_000), 0.2, 2, 0.6, analysisOptions{plannedEnd: true, cap: 500}, 1.25},
+		{steadyUsersPerDay(100), 0.5, 0.5, 0.25, analysisOptions{plannedEnd: true, correlation: 0.6}, 0.85},
+		{steadyUsersPerDay(100_000), 0.3, 0, 0.1, analysisOptions{plannedEnd: true, correlation: 0.6}, 0.85},
+		{steadyUsersPerDay(100_000), 0.2, 1, 0.3, analysisOptions{tuned: true, correlation: 0.6}, 1.8},
 	} {
 		if *simulationRuns < 100 && !c.plannedEnd {
 			continue // planning these rows takes seconds, and so few runs could not measure their power
@@ -256,7 +256,7 @@ func TestSimulation_Power_Long(t *testing.T) {
 			powerAt := func(users float64) float64 {
 				return math.Erfc((z-(z+math.Sqrt2*math.Erfinv(2*power-1))*math.Sqrt(users/float64(d.users)))/math.Sqrt2) / 2
 			}
-			checkAndFormatFraction(t, powerAt(c.goal*fixed), 0.8, 1)
+			assertFractionBetweenAndFormat(t, powerAt(c.goal*fixed), 0.8, 1)
 			overFixed = fmt.Sprintf("%.2f", float64(d.users)/fixed*math.Pow((z+z80)/(z+math.Sqrt2*math.Erfinv(2*power-1)), 2))
 		default:
 			needed := sortedTrialResults(func(random *rand.Rand) float64 { return usersToVerdict(d, 2*d.users, random) })
@@ -264,10 +264,10 @@ func TestSimulation_Power_Long(t *testing.T) {
 				decided, _ := slices.BinarySearch(needed, users+0.5)
 				return float64(decided) / float64(*simulationRuns)
 			}
-			checkAndFormatFraction(t, decidedBy(c.goal*fixed), 0.8, 1)
+			assertFractionBetweenAndFormat(t, decidedBy(c.goal*fixed), 0.8, 1)
 			power, overFixed = decidedBy(float64(d.users)), fmt.Sprintf("%.2f", needed[*simulationRuns*8/10]/fixed)
 		}
 		t.Logf("| %s | +%g %% | %s | %s | %d | %s | %s |", d.metricText(), 100*c.change, d.text(), d.name,
-			d.users, checkAndFormatFraction(t, power, 0.77, 0.85), overFixed)
+			d.users, assertFractionBetweenAndFormat(t, power, 0.77, 0.85), overFixed)
 	}
 }

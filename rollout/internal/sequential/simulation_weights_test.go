@@ -132,7 +132,7 @@ func identicalSteps(a trafficPattern, users int, rates [2]float64, weights ...fl
 
 func TestSimulation_Rollouts_Long(t *testing.T) {
 	t.Log("| guarded rollouts and margins | arrivals | measured | goal |")
-	for _, a := range []trafficPattern{steadyTraffic(30), dailyCycleTraffic(20_000)} {
+	for _, a := range []trafficPattern{steadyUsersPerDay(30), cyclingUsersPerDay(20_000)} {
 		users := sortedTrialResults(func(random *rand.Rand) float64 {
 			verdict, users := rolloutOf(errorRateMetric, identicalSteps(a, 3000, [2]float64{0.016, 0.29}, 0.1, 0.25, 0.5, 0.75)...).
 				run(random)
@@ -144,13 +144,13 @@ func TestSimulation_Rollouts_Long(t *testing.T) {
 			a.name, users[*simulationRuns/2])
 	}
 	t.Logf("| the same with 3000 users at one weight: rolled back | %s | %s | 100 %% |", burstTraffic.name,
-		checkAndFormatFraction(t, rolloutOf(errorRateMetric, population{burstTraffic, 3000, 0.1, [2]float64{0.016, 0.29}, 0}).
+		assertFractionBetweenAndFormat(t, rolloutOf(errorRateMetric, population{burstTraffic, 3000, 0.1, [2]float64{0.016, 0.29}, 0}).
 			fractionEndingWith(experiment.Worse), 1, 1))
 
-	a := dailyCycleTraffic(500_000)
+	a := cyclingUsersPerDay(500_000)
 	rolledBack := func(text string, r simulatedRollout, low, high float64, goal string) {
 		t.Logf("| %s: rolled back | %s | %s | %s |", text, a.name,
-			checkAndFormatFraction(t, r.fractionEndingWith(experiment.Worse), low, high), goal)
+			assertFractionBetweenAndFormat(t, r.fractionEndingWith(experiment.Worse), low, high), goal)
 	}
 	harmless := func(text string, r simulatedRollout) { rolledBack(text, r, 0, 0.01, "≤ 1 %") }
 	drift := rolloutOf(errorRateMetric, population{a, 5000, 0.01, [2]float64{0.01, 0.01}, 0},
@@ -186,10 +186,10 @@ func TestSimulation_Rollouts_Long(t *testing.T) {
 	guarded.Margin = 1000
 	atMargin := population{a, 20_000, 0.1, [2]float64{0.01, 0.02}, 0}
 	t.Logf("| 2 %% errors against 1 %% at a weight of 10 %%, margin 1 point: called safe | %s | %s | ≤ 5 %% |", a.name,
-		checkAndFormatFraction(t, rolloutOf(guarded, atMargin).fractionEndingWith(experiment.Harmless), 0, 0.05))
+		assertFractionBetweenAndFormat(t, rolloutOf(guarded, atMargin).fractionEndingWith(experiment.Harmless), 0, 0.05))
 	atMargin.users, atMargin.weight = 2000, 0.5
 	t.Logf("| the same among 2000 users at 50 %%, after 20000 clean users at 10 %%: called safe | %s | %s | ≤ 5 %% |", a.name,
-		checkAndFormatFraction(t,
+		assertFractionBetweenAndFormat(t,
 			rolloutOf(guarded, population{a, 20_000, 0.1, clean, 0}, atMargin).fractionEndingWith(experiment.Harmless), 0, 0.05))
 	p, sales := population{burstAfterTrickle, 100_000, 0.1, [2]float64{0.02, 0.018}, 1.2}, revenueMetric
 	sales.Margin = 10_000
@@ -197,5 +197,5 @@ func TestSimulation_Rollouts_Long(t *testing.T) {
 		return runExperiment(design{population: p}, sales, random).Metrics[0].Arms[1].Difference.Safe
 	})
 	t.Logf("| experiment, revenue 10 %% lower at a weight of 10 %%, margin 10 %%: called safe | %s | %s | ≤ 5 %% |",
-		p.name, checkAndFormatFraction(t, safe, 0, 0.05))
+		p.name, assertFractionBetweenAndFormat(t, safe, 0, 0.05))
 }

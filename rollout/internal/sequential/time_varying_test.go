@@ -13,7 +13,7 @@ import (
 // runWithDailyEffects runs an experiment on a rate of 10 % with 1,000 users a day, whose relative effect differs from day to day. It
 // reports whether the treatment is safe to ship at any look, or with onlyAtEnd after the last day.
 func runWithDailyEffects(effects []float64, minDays int, onlyAtEnd bool, random *rand.Rand) bool {
-	d := design{population: population{steadyTraffic(1000), 1000, 0.5, [2]float64{0.1}, 0}}
+	d := design{population: population{steadyUsersPerDay(1000), 1000, 0.5, [2]float64{0.1}, 0}}
 	x := d.experiment(d.metric())
 	x.State, x.MinDuration = model.ExperimentRunning, model.Duration(int64(minDays)*day.Milliseconds())
 	x.BeginRound(0)
@@ -62,7 +62,7 @@ func TestSimulation_Novelty_Long(t *testing.T) {
 			when = "after 14 days"
 		}
 		if c.goal > 0 {
-			measured, goal = checkAndFormatFraction(t, safe, 0, c.goal), fmt.Sprintf("≤ %g %%", 100*c.goal)
+			measured, goal = assertFractionBetweenAndFormat(t, safe, 0, c.goal), fmt.Sprintf("≤ %g %%", 100*c.goal)
 		}
 		t.Logf("| %s | %s | %s | %s | %s |", c.name, minimum, when, measured, goal)
 	}

@@ -15,9 +15,10 @@ import (
 	"github.com/hoistflags/hoist/rollout/proxy"
 )
 
-// shopRoute returns an HTTPRoute at generation 2 whose annotation gives shop-v2 the percentage canary. Another rule uses the backend
+// routeWithCanaryPercentAndWeights returns an HTTPRoute at generation 2 whose annotation gives shop-v2 the percentage canary. Another rule
+// uses the backend
 // "backend".
-func shopRoute(t *testing.T, canary float64, weights [2]int, parentRefs string, parents ...string) *httpRoute {
+func routeWithCanaryPercentAndWeights(t *testing.T, canary float64, weights [2]int, parentRefs string, parents ...string) *httpRoute {
 	ranges := "0,shop-v1"
 	if canary > 0 {
 		ranges += fmt.Sprintf(",%.0f,shop-v2", (1-canary/100)*(1<<32))
@@ -80,7 +81,13 @@ func TestState_IgnoresStaleStatusEntries(t *testing.T) {
 		"no parentRefs":              {"", []string{current}, "no gateway has accepted"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if problem := shopRoute(t, 10, [2]int{9, 1}, c.refs, c.parents...).state("hoist").Problem; c.problem == "" {
+			if problem := routeWithCanaryPercentAndWeights(
+				t,
+				10,
+				[2]int{9, 1},
+				c.refs,
+				c.parents...).state("hoist").
+				Problem; c.problem == "" {
 				require.NoError(t, problem)
 			} else {
 				require.ErrorContains(t, problem, c.problem)
@@ -107,7 +114,13 @@ func TestState_UnresolvedBackendBlocksOnlyIfTheSplitMayUseIt(t *testing.T) {
 	} {
 		entry := fmt.Sprintf(`{"parentRef": %s, "conditions": [{"type": "Accepted", "status": "True"},
 			{"type": "ResolvedRefs", "status": "False", "message": %q}]}`, webParentRef, c.message)
-		state := shopRoute(t, float64(c.canary), [2]int{100 - c.canary, c.canary}, webParentRef, entry).state("hoist")
+		state := routeWithCanaryPercentAndWeights(
+			t,
+			float64(c.canary),
+			[2]int{100 - c.canary, c.canary},
+			webParentRef,
+			entry,
+		).state("hoist")
 		require.Equal(t, c.inEffect, state.Problem == nil, c.message)
 		require.Contains(t, fmt.Sprint(state.Note, state.Problem), c.message)
 	}
@@ -127,7 +140,7 @@ func TestState_ComparesProportions(t *testing.T) {
 		"all zero":                  {0, [2]int{0, 0}, 999, true, true, ""},
 		"rounded":                   {0.01, [2]int{999, 1}, 999, false, false, "the percentages are rounded to fit max_weight 999"},
 	} {
-		h := shopRoute(t, c.canary, c.weights, webParentRef, parentStatusJSON(webParentRef, 2, "True"))
+		h := routeWithCanaryPercentAndWeights(t, c.canary, c.weights, webParentRef, parentStatusJSON(webParentRef, 2, "True"))
 		h.maxWeight = c.maxWeight
 		state := h.state("hoist")
 		require.Equal(t, []any{c.rewrite, c.edited, c.note}, []any{state.Rewrite, state.Editor != "", state.Note}, name)
@@ -167,7 +180,7 @@ func TestKind_ValidatesMaxWeight(t *testing.T) {
 }
 
 func TestState_NamesEditorOfRules(t *testing.T) {
-	h := shopRoute(t, 10, [2]int{50, 50}, webParentRef, parentStatusJSON(webParentRef, 2, "True"))
+	h := routeWithCanaryPercentAndWeights(t, 10, [2]int{50, 50}, webParentRef, parentStatusJSON(webParentRef, 2, "True"))
 	require.NoError(t, json.Unmarshal([]byte(`{"metadata": {"managedFields": [
 		{"manager": "hoist", "fieldsV1": {"f:spec": {"f:rules": {}}}},
 		{"manager": "controller", "fieldsV1": {"f:status": {}}},

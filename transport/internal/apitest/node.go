@@ -37,8 +37,8 @@ func (n *Node) WriteDefinitions(t *testing.T, flags, segments []json.RawMessage)
 	}
 }
 
-// PutExperimentFlag creates a flag with a running experiment that assigns 99.999 % of users to "on".
-func (n *Node) PutExperimentFlag(t testing.TB) {
+// StartButtonExperimentOnCheckout creates a flag with a running experiment that assigns 99.999 % of users to "on".
+func (n *Node) StartButtonExperimentOnCheckout(t testing.TB) {
 	n.PutFlagJSON(
 		t,
 		`{"key":"checkout","type":"boolean","enabled":true,"clientVisible":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off","default":{"variant":"off"}}`,

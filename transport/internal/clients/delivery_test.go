@@ -21,7 +21,7 @@ func TestAwaitQuiet_ExtendsPauseOnlyDuringConfirmations(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				e, began := newEnvironment(), time.Now()
+				e, began := newEnvironmentWithoutClients(), time.Now()
 				e.BeginConfirm(7)
 				for i := range 34 {
 					r := statusReport(fmt.Sprint(i))

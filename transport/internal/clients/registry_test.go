@@ -15,7 +15,7 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
-func newEnvironment() *Environment { return new(Registry).Environment(model.Scope{}) }
+func newEnvironmentWithoutClients() *Environment { return new(Registry).Environment(model.Scope{}) }
 
 func statusReport(session string) *hoistv1.ReportUseRequest {
 	return &hoistv1.ReportUseRequest{Status: &hoistv1.ClientStatus{Client: &hoistv1.ClientInfo{Session: session}, Sequence: 1}}
@@ -23,7 +23,7 @@ func statusReport(session string) *hoistv1.ReportUseRequest {
 
 func TestRegistry_Limits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		e := newEnvironment()
+		e := newEnvironmentWithoutClients()
 		for i := range 3 * maxClientTokenClients {
 			e.Polled(Caller{Protocol: OFREP, Token: &fsm.Token{ID: fmt.Sprint(i), Grant: model.Grant{Kind: model.TokenClient}}}, nil)
 		}
@@ -48,7 +48,7 @@ func TestRegistry_Limits(t *testing.T) {
 }
 
 func TestRegistry_BoundsUntrustedInput(t *testing.T) {
-	e := newEnvironment()
+	e := newEnvironmentWithoutClients()
 	require.ErrorContains(t, e.Report(Caller{}, statusReport("")), "session")
 
 	r := statusReport("s")
@@ -65,7 +65,7 @@ func TestRegistry_BoundsUntrustedInput(t *testing.T) {
 }
 
 func TestRegistry_RelaysUntilAccepted(t *testing.T) {
-	e := newEnvironment()
+	e := newEnvironmentWithoutClients()
 	e.RelayAs("outer", func() {})
 	inner := statusReport("inner")
 	inner.Status.Client.Sdk = edgeSDK
@@ -87,7 +87,7 @@ func TestRegistry_RelaysUntilAccepted(t *testing.T) {
 
 func TestRegistry_UsesUnder1KiBPerClient(t *testing.T) {
 	const count = 5000
-	e, token := newEnvironment(), &fsm.Token{ID: "t"}
+	e, token := newEnvironmentWithoutClients(), &fsm.Token{ID: "t"}
 	heap := func() int64 {
 		var stats runtime.MemStats
 		runtime.GC()

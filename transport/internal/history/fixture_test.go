@@ -23,7 +23,7 @@ type fixture struct {
 	now     int64 // time of the last entry; each entry advances it by a second
 }
 
-func newFixture(t testing.TB, version int) *fixture {
+func newFixtureAtStateVersion(t testing.TB, version int) *fixture {
 	a, err := archive.Open(t.TempDir())
 	require.NoError(t, err)
 	t.Cleanup(func() { a.Close() })
@@ -86,8 +86,8 @@ func (f *fixture) mustLoadPast(at Point) *Past {
 	return p
 }
 
-// putFlagCommand returns the command that writes a string flag with the variants a, b and off. more holds further JSON fields.
-func (f *fixture) putFlagCommand(key, serves, more string) fsm.PutFlag {
+// putFlagServingCommand returns the command that writes a string flag with the variants a, b and off. more holds further JSON fields.
+func (f *fixture) putFlagServingCommand(key, serves, more string) fsm.PutFlag {
 	flag, err := evaluator.DecodeFlag(fmt.Appendf(nil, `{"key":%q,"type":"string","enabled":true,"off":"off","default":{"variant":%q},
 		"variants":[{"key":"a","value":"A"},{"key":"b","value":"B"},{"key":"off","value":"OFF"}]%s}`, key, serves, more))
 	require.NoError(f.t, err)
@@ -99,8 +99,8 @@ func ruleServingBToSegment(segment string) string {
 	return fmt.Sprintf(`,"rules":[{"id":"members","if":[{"operator":"segment","values":[%q]}],"then":{"variant":"b"}}]`, segment)
 }
 
-// prerequisiteOn returns the JSON of a prerequisite on variant a.
-func prerequisiteOn(flag string) string {
+// prerequisiteOnVariantA returns the JSON of a prerequisite on variant a.
+func prerequisiteOnVariantA(flag string) string {
 	return fmt.Sprintf(`,"prerequisites":[{"flag":%q,"variants":["a"]}]`, flag)
 }
 
@@ -111,7 +111,7 @@ func putSegmentCommand(key string, members ...string) fsm.PutSegment {
 func killCommand(key string) fsm.Kill     { return fsm.Kill{Scope: devScope, Key: key} }
 func unkillCommand(key string) fsm.Unkill { return fsm.Unkill{Scope: devScope, Key: key} }
 
-func startRolloutCommand(flag string, weights ...model.Percent) fsm.StartRollout {
+func startRolloutToBCommand(flag string, weights ...model.Percent) fsm.StartRollout {
 	plan := &model.Plan{Name: "p", Flag: flag, Target: model.PlanTarget{Variant: "b"}, Analysis: model.Analysis{None: true}}
 	for _, w := range weights {
 		plan.Steps = append(plan.Steps, model.Step{SetWeight: &w}, model.Step{Hold: &model.Hold{}})

@@ -19,8 +19,8 @@ func (f *fixture) applyAndSkipAuditEvent(c fsm.Command) {
 }
 
 func TestLoad_RejectsPointsOutsideHistory(t *testing.T) {
-	f := newFixture(t, fsm.StateVersion)
-	first := f.mustApply(f.putFlagCommand("f", "a", ""))
+	f := newFixtureAtStateVersion(t, fsm.StateVersion)
+	first := f.mustApply(f.putFlagServingCommand("f", "a", ""))
 	early := Point{Time: time.UnixMilli(f.now - 1)}
 	_, err := f.loadPast(early)
 	require.ErrorContains(t, err, "the retained history begins at "+formatTime(f.now))
@@ -46,18 +46,18 @@ func TestLoad_RejectsPointsOutsideHistory(t *testing.T) {
 }
 
 func TestLoad_ReportsExpiredDefinitions(t *testing.T) {
-	f := newFixture(t, fsm.StateVersion)
-	expired := f.mustApply(f.putFlagCommand("busy", "a", ""), f.putFlagCommand("quiet", "a", ""),
-		f.putFlagCommand("dependent", "a", prerequisiteOn("busy")))
+	f := newFixtureAtStateVersion(t, fsm.StateVersion)
+	expired := f.mustApply(f.putFlagServingCommand("busy", "a", ""), f.putFlagServingCommand("quiet", "a", ""),
+		f.putFlagServingCommand("dependent", "a", prerequisiteOnVariantA("busy")))
 	var err error
 	f.archive, err = archive.Open(t.TempDir())
 	require.NoError(t, err)
 	defer f.archive.Close()
 	require.NoError(t, f.archive.Skip(f.store.State().AuditHead()))
 	f.restoreSnapshot(f.store.State()) // a restart drops the definitions that the state keeps with its events
-	retained := f.mustApply(f.putFlagCommand("quiet", "b", ""))
+	retained := f.mustApply(f.putFlagServingCommand("quiet", "b", ""))
 	for i := range 21 {
-		f.mustApply(f.putFlagCommand("busy", []string{"b", "a"}[i%2], `,"description":"edited"`))
+		f.mustApply(f.putFlagServingCommand("busy", []string{"b", "a"}[i%2], `,"description":"edited"`))
 	}
 	_, err = LoadSince(t.Context(), f.store.State(), f.devEnvironment(), f.archive, expired)
 	require.ErrorContains(t, err, "the retained history begins at")
@@ -76,13 +76,13 @@ func TestLoad_ReportsExpiredDefinitions(t *testing.T) {
 }
 
 func TestLoad_RejectsPeriodDiscardedByRestore(t *testing.T) {
-	f := newFixture(t, fsm.StateVersion)
-	kept := f.mustApply(f.putFlagCommand("f", "a", ""))
+	f := newFixtureAtStateVersion(t, fsm.StateVersion)
+	kept := f.mustApply(f.putFlagServingCommand("f", "a", ""))
 	backup := f.store.State()
 	f.mustApply(killCommand("f"))
 	discarded := Point{Time: time.UnixMilli(f.now)}
 	f.restoreSnapshot(backup.WithNewEpoch("restored", "cluster"))
-	f.applyWithoutArchiving(f.putFlagCommand("f", "b", ""))
+	f.applyWithoutArchiving(f.putFlagServingCommand("f", "b", ""))
 	restored := Point{Time: time.UnixMilli(f.now)}
 
 	// The archive still holds the kill, under the sequence number of the new write.
@@ -97,17 +97,22 @@ func TestLoad_RejectsPeriodDiscardedByRestore(t *testing.T) {
 }
 
 func TestChanges_NamesCauseThroughDependencies(t *testing.T) {
-	f := newFixture(t, fsm.StateVersion)
-	start := f.mustApply(putSalesMetricCommand, putSegmentCommand("beta", "other"), f.putFlagCommand("base", "a",
-		ruleServingBToSegment("beta")), f.putFlagCommand("top", "a", prerequisiteOn("base")), f.putFlagCommand("unrelated", "a", ""))
+	f := newFixtureAtStateVersion(t, fsm.StateVersion)
+	start := f.mustApply(putSalesMetricCommand, putSegmentCommand("beta", "other"), f.putFlagServingCommand(
+		"base",
+		"a",
+		ruleServingBToSegment(
+			"beta",
+		),
+	), f.putFlagServingCommand("top", "a", prerequisiteOnVariantA("base")), f.putFlagServingCommand("unrelated", "a", ""))
 	f.mustApply(fsm.Batch{
 		Scope: devScope, Commands: []fsm.Command{
-			putSegmentCommand("beta", "u"), f.putFlagCommand("unrelated", "b", ""),
-			f.putFlagCommand("top", "a", prerequisiteOn("base")+`,"description":"new"`),
+			putSegmentCommand("beta", "u"), f.putFlagServingCommand("unrelated", "b", ""),
+			f.putFlagServingCommand("top", "a", prerequisiteOnVariantA("base")+`,"description":"new"`),
 		},
 	})
 	f.mustApply(putSegmentCommand("beta", "other"), putSegmentCommand("beta", "other", "another"))
-	id := model.RolloutID("p", f.mustApply(startRolloutCommand("base", 99_999)).Revision)
+	id := model.RolloutID("p", f.mustApply(startRolloutToBCommand("base", 99_999)).Revision)
 	f.mustApply(fsm.TransitionRollout{Scope: devScope, ID: id, Move: model.RolloutActionAbort, Reason: "test"})
 	f.mustApply(putExperimentCommand("x", "base", 99_999), fsm.TransitionExperiment{Scope: devScope, Key: "x", Move: model.ExperimentStart},
 		fsm.TransitionExperiment{Scope: devScope, Key: "x", Move: model.ExperimentKeep})
@@ -144,7 +149,7 @@ func TestChanges_NamesCauseThroughDependencies(t *testing.T) {
 // BenchmarkChanges_10000Writes replays a day on 1,000 flags, each with a rule on one of 20 segments of 200 keys. A tenth of the writes edit
 // a segment, a fifth kill or unkill a flag, and the rest replace a flag.
 func BenchmarkChanges_10000Writes(b *testing.B) {
-	f := newFixture(b, fsm.StateVersion)
+	f := newFixtureAtStateVersion(b, fsm.StateVersion)
 	putSegment := func(i, round int) fsm.Command {
 		s := putSegmentCommand(fmt.Sprint("s", i%20))
 		for k := range 200 {
@@ -153,7 +158,7 @@ func BenchmarkChanges_10000Writes(b *testing.B) {
 		return s
 	}
 	putFlag := func(i, round int) fsm.Command {
-		return f.putFlagCommand(fmt.Sprint("f", i%1000), []string{"a", "b"}[round%2], ruleServingBToSegment(fmt.Sprint("s", i%20)))
+		return f.putFlagServingCommand(fmt.Sprint("f", i%1000), []string{"a", "b"}[round%2], ruleServingBToSegment(fmt.Sprint("s", i%20)))
 	}
 	for i := range 1000 {
 		f.mustApply(putSegment(i, 0), putFlag(i, 0))

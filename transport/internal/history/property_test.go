@@ -35,7 +35,7 @@ func (g commandGenerator) randomCommand() fsm.Command {
 			Scope: devScope, Commands: []fsm.Command{g.randomEdit(key), g.randomEdit(key), g.randomEdit(pickRandom(g, randomFlagKeys...))},
 		}
 	case 1:
-		return startRolloutCommand(key, 30_000, 70_000)
+		return startRolloutToBCommand(key, 30_000, 70_000)
 	case 2, 3, 4:
 		if all := g.devEnvironment().Rollouts(); len(all) > 0 {
 			newest := slices.MaxFunc(all, func(a, b *model.Rollout) int { return int(a.Revision) - int(b.Revision) })
@@ -93,8 +93,8 @@ func (g commandGenerator) randomEdit(key string) fsm.Command {
 		return pickRandom(g, fsm.EditMembers{Scope: devScope, Key: "long", Add: []string{g.randomMember()}},
 			fsm.EditMembers{Scope: devScope, Key: "long", Remove: []string{g.randomMember()}})
 	}
-	return g.putFlagCommand(key, pickRandom(g, "a", "a", "a", "b"), pickRandom(g, "", ruleServingBToSegment("small"),
-		ruleServingBToSegment("long"))+pickRandom(g, "", "", prerequisiteOn(pickRandom(g, randomFlagKeys...))))
+	return g.putFlagServingCommand(key, pickRandom(g, "a", "a", "a", "b"), pickRandom(g, "", ruleServingBToSegment("small"),
+		ruleServingBToSegment("long"))+pickRandom(g, "", "", prerequisiteOnVariantA(pickRandom(g, randomFlagKeys...))))
 }
 
 // servedState is an environment as it really was after an entry.
@@ -107,7 +107,7 @@ type servedState struct {
 // applyRandomHistory applies random commands and returns the environment after each. Halfway, the cluster moves to the newest state
 // version, and the server restarts from a snapshot.
 func applyRandomHistory(t *testing.T, seed uint64, version int) (*fixture, []servedState) {
-	f := newFixture(t, version)
+	f := newFixtureAtStateVersion(t, version)
 	g := commandGenerator{f, rand.New(rand.NewPCG(seed, 0))}
 	long := putSegmentCommand("long")
 	for i := range 1100 { // long enough to be stored as edits
@@ -122,7 +122,7 @@ func applyRandomHistory(t *testing.T, seed uint64, version int) (*fixture, []ser
 			f.restoreSnapshot(f.store.State())
 		}
 		if g.IntN(20) == 0 { // the same key in another environment
-			elsewhere := f.putFlagCommand("f0", pickRandom(g, "a", "b"), "")
+			elsewhere := f.putFlagServingCommand("f0", pickRandom(g, "a", "b"), "")
 			elsewhere.Environment = "staging"
 			f.mustApply(elsewhere)
 		}
@@ -270,7 +270,7 @@ func TestRevert_RestoresRandomHistories(t *testing.T) {
 			}
 			before := servedState{revision: f.revision(), env: f.devEnvironment()}
 			for _, target := range []servedState{pickRandom(g, served...), before} {
-				if requireReverted(t, f, target) {
+				if revertAndRequireRestored(t, f, target) {
 					complete++
 				}
 			}
@@ -281,8 +281,8 @@ func TestRevert_RestoresRandomHistories(t *testing.T) {
 	}
 }
 
-// requireReverted reverts to target, and reports whether nothing was skipped.
-func requireReverted(t *testing.T, f *fixture, target servedState) bool {
+// revertAndRequireRestored reverts to target, and reports whether nothing was skipped.
+func revertAndRequireRestored(t *testing.T, f *fixture, target servedState) bool {
 	before := f.devEnvironment()
 	plan, err := f.mustLoadPast(Point{Revision: target.revision}).Revert(t.Context(), model.Actor{})
 	require.NoError(t, err)

@@ -25,17 +25,17 @@ func TestRevert_KeepsOverrides(t *testing.T) {
 		serves  map[string]string    // variants after the revert
 		notes   []string
 	}{
-		"killed and edited": {later: func() []fsm.Command { return []fsm.Command{f.putFlagCommand("f", "b", ""), killCommand("f")} },
+		"killed and edited": {later: func() []fsm.Command { return []fsm.Command{f.putFlagServingCommand("f", "b", ""), killCommand("f")} },
 			serves: map[string]string{"f": "off"}, notes: []string{"flag f: it stays killed"}},
 		"killed with another off variant": {later: func() []fsm.Command {
-			edit := f.putFlagCommand("f", "a", "")
+			edit := f.putFlagServingCommand("f", "a", "")
 			edit.Flag.Off = "b"
 			return []fsm.Command{edit, killCommand("f")}
 		}, serves: map[string]string{"f": "b"}, notes: []string{"stays killed"}},
 		"created and killed, with dependencies": {later: func() []fsm.Command {
 			return []fsm.Command{
-				putSegmentCommand("s", "u"), f.putFlagCommand("base", "a", ruleServingBToSegment("s")),
-				f.putFlagCommand("new", "a", prerequisiteOn("base")), f.putFlagCommand("other", "a", ""), killCommand("new"),
+				putSegmentCommand("s", "u"), f.putFlagServingCommand("base", "a", ruleServingBToSegment("s")),
+				f.putFlagServingCommand("new", "a", prerequisiteOnVariantA("base")), f.putFlagServingCommand("other", "a", ""), killCommand("new"),
 			}
 		}, serves: map[string]string{"new": "off", "base": "b", "other": ""},
 			notes: []string{
@@ -55,26 +55,28 @@ func TestRevert_KeepsOverrides(t *testing.T) {
 		},
 		"replaced by a config": {later: func() []fsm.Command { return []fsm.Command{remove, config} }, serves: map[string]string{"f": "a"}},
 		"replaced by a killed flag in upper case": {
-			later:  func() []fsm.Command { return []fsm.Command{remove, f.putFlagCommand("F", "a", ""), killCommand("F")} },
+			later: func() []fsm.Command {
+				return []fsm.Command{remove, f.putFlagServingCommand("F", "a", ""), killCommand("F")}
+			},
 			serves: map[string]string{"f": "", "F": "off"}, notes: []string{
 				"flag F is not reverted", "flag f is not reverted: \"f\" differs only in case", "stays killed",
 			},
 		},
 		"rollout beside an edit": {later: func() []fsm.Command {
-			return []fsm.Command{f.putFlagCommand("f", "a", `,"description":"new"`), startRolloutCommand("f", 99_999)}
+			return []fsm.Command{f.putFlagServingCommand("f", "a", `,"description":"new"`), startRolloutToBCommand("f", 99_999)}
 		},
 			serves: map[string]string{"f": "b"}, notes: []string{"is not stopped and still controls its default"}},
 		"rollout of an edited default": {later: func() []fsm.Command {
-			return []fsm.Command{f.putFlagCommand("f", "off", ""), startRolloutCommand("f", 1)}
+			return []fsm.Command{f.putFlagServingCommand("f", "off", ""), startRolloutToBCommand("f", 1)}
 		},
 			serves: map[string]string{"f": "off"}, notes: []string{"flag f is not reverted: rollout p-", "is not stopped"}},
 		"rollout of a new flag": {later: func() []fsm.Command {
-			return []fsm.Command{f.putFlagCommand("new", "a", ""), startRolloutCommand("new", 99_999)}
+			return []fsm.Command{f.putFlagServingCommand("new", "a", ""), startRolloutToBCommand("new", 99_999)}
 		},
 			serves: map[string]string{"new": "b"}, notes: []string{"needs it; abort the rollout first", "is not stopped"}},
 		"experiment on a new flag": {later: func() []fsm.Command {
 			return []fsm.Command{
-				putSalesMetricCommand, f.putFlagCommand("new", "a", ""), putExperimentCommand("x", "new", 99_999),
+				putSalesMetricCommand, f.putFlagServingCommand("new", "a", ""), putExperimentCommand("x", "new", 99_999),
 				fsm.TransitionExperiment{Scope: devScope, Key: "x", Move: model.ExperimentStart},
 			}
 		}, serves: map[string]string{"new": "b"}, notes: []string{
@@ -87,12 +89,12 @@ func TestRevert_KeepsOverrides(t *testing.T) {
 					Schedule: &model.Schedule{Flag: flag, Action: model.ActionDisable, Start: model.Instant(f.now + 60_000)},
 				}
 			}
-			return []fsm.Command{f.putFlagCommand("new", "a", ""), disable("f"), disable("new")}
+			return []fsm.Command{f.putFlagServingCommand("new", "a", ""), disable("f"), disable("new")}
 		}, serves: map[string]string{"new": ""}, notes: []string{"is kept and can override", "is deleted with the flag"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			f = newFixture(t, cmp.Or(c.version, fsm.StateVersion))
-			at := f.mustApply(f.putFlagCommand("f", "a", ""))
+			f = newFixtureAtStateVersion(t, cmp.Or(c.version, fsm.StateVersion))
+			at := f.mustApply(f.putFlagServingCommand("f", "a", ""))
 			f.mustApply(c.later()...)
 			plan, err := f.mustLoadPast(at).Revert(t.Context(), model.Actor{})
 			require.NoError(t, err)
@@ -109,9 +111,9 @@ func TestRevert_KeepsOverrides(t *testing.T) {
 }
 
 func TestRevert_ReportsEndedOverrides(t *testing.T) {
-	f := newFixture(t, fsm.StateVersion)
-	at := f.mustApply(f.putFlagCommand("killed", "a", ""), killCommand("killed"),
-		f.putFlagCommand("released", "a", ""), startRolloutCommand("released", 10_000))
+	f := newFixtureAtStateVersion(t, fsm.StateVersion)
+	at := f.mustApply(f.putFlagServingCommand("killed", "a", ""), killCommand("killed"),
+		f.putFlagServingCommand("released", "a", ""), startRolloutToBCommand("released", 10_000))
 	id := model.RolloutID("p", at.Revision)
 	f.mustApply(unkillCommand("killed"), fsm.TransitionRollout{
 		Scope: devScope, ID: id, Move: model.RolloutActionPromoteFull, Reason: "test",
@@ -129,9 +131,9 @@ func TestRevert_ReportsEndedOverrides(t *testing.T) {
 }
 
 func TestRevert_FailsOnPolicyViolation(t *testing.T) {
-	f := newFixture(t, fsm.StateVersion)
-	at := f.mustApply(f.putFlagCommand("f", "a", `,"temporary":true,"expires":"2040-01-01"`))
-	f.mustApply(f.putFlagCommand("f", "a", `,"temporary":true,"expires":"2040-01-01","owner":"shop"`),
+	f := newFixtureAtStateVersion(t, fsm.StateVersion)
+	at := f.mustApply(f.putFlagServingCommand("f", "a", `,"temporary":true,"expires":"2040-01-01"`))
+	f.mustApply(f.putFlagServingCommand("f", "a", `,"temporary":true,"expires":"2040-01-01","owner":"shop"`),
 		fsm.SetPolicy{Scope: devScope, Policy: model.Policy{TemporaryOwner: new(true)}})
 	_, err := f.mustLoadPast(at).Revert(t.Context(), model.Actor{})
 	require.ErrorContains(t, err, "owner")
@@ -148,28 +150,28 @@ func TestRevert_WarnsAboutLostDependencyOnKilledFlag(t *testing.T) {
 		segmentChanges bool
 		want           string
 	}{
-		"prerequisite":      {now: prerequisiteOn("base"), want: removed + ", so"},
+		"prerequisite":      {now: prerequisiteOnVariantA("base"), want: removed + ", so"},
 		"clause":            {now: rule, want: removed + ", so"},
-		"through a flag":    {now: prerequisiteOn("middle"), want: removed + " through flag middle"},
+		"through a flag":    {now: prerequisiteOnVariantA("middle"), want: removed + " through flag middle"},
 		"through a segment": {now: ruleServingBToSegment("s"), want: removed + " through segment s"},
 		"in a segment": {
 			then: ruleServingBToSegment("s"), now: ruleServingBToSegment("s"), segmentChanges: true,
 			want: "segment s: the revert removes its dependency on killed flag base",
 		},
-		"clause remains": {then: rule, now: prerequisiteOn("base") + rule, want: "flag f: the revert changes its dependency"},
-		"kept":           {then: prerequisiteOn("base"), now: prerequisiteOn("base") + `,"description":"new"`},
-		"restored":       {then: prerequisiteOn("base")},
-		"not killed":     {now: prerequisiteOn("alive")},
+		"clause remains": {then: rule, now: prerequisiteOnVariantA("base") + rule, want: "flag f: the revert changes its dependency"},
+		"kept":           {then: prerequisiteOnVariantA("base"), now: prerequisiteOnVariantA("base") + `,"description":"new"`},
+		"restored":       {then: prerequisiteOnVariantA("base")},
+		"not killed":     {now: prerequisiteOnVariantA("alive")},
 	} {
 		t.Run(name, func(t *testing.T) {
-			f, put := newFixture(t, fsm.StateVersion), fsm.PutSegment{Scope: devScope, Segment: dependent}
-			f.mustApply(f.putFlagCommand("base", "a", ""), f.putFlagCommand("alive", "a", ""),
-				f.putFlagCommand("middle", "a", prerequisiteOn("base")), put)
+			f, put := newFixtureAtStateVersion(t, fsm.StateVersion), fsm.PutSegment{Scope: devScope, Segment: dependent}
+			f.mustApply(f.putFlagServingCommand("base", "a", ""), f.putFlagServingCommand("alive", "a", ""),
+				f.putFlagServingCommand("middle", "a", prerequisiteOnVariantA("base")), put)
 			if c.segmentChanges {
 				f.mustApply(putSegmentCommand("s", "u"))
 			}
-			at := f.mustApply(f.putFlagCommand("f", "a", c.then))
-			f.mustApply(put, f.putFlagCommand("f", "a", c.now), killCommand("base"))
+			at := f.mustApply(f.putFlagServingCommand("f", "a", c.then))
+			f.mustApply(put, f.putFlagServingCommand("f", "a", c.now), killCommand("base"))
 			plan, err := f.mustLoadPast(at).Revert(t.Context(), model.Actor{})
 			require.NoError(t, err)
 			if c.want == "" {

@@ -93,11 +93,11 @@ func startReporter(t *testing.T, cfg Config, mark *hoistv1.Progress) *reporterFi
 	s.close = func() { cancel(); wg.Wait() }
 	t.Cleanup(s.close)
 	s.stream = s.NewStream()
-	s.receiveFrame(1, &hoistv1.FollowResponse{Frame: &hoistv1.FollowResponse_Progress{Progress: mark}})
+	s.receiveFrameAtRevision(1, &hoistv1.FollowResponse{Frame: &hoistv1.FollowResponse_Progress{Progress: mark}})
 	return s
 }
 
-func (f *reporterFixture) receiveFrame(revision uint64, m *hoistv1.FollowResponse) {
+func (f *reporterFixture) receiveFrameAtRevision(revision uint64, m *hoistv1.FollowResponse) {
 	f.Negotiate(m)
 	f.servedMu.Lock()
 	f.served = revision
@@ -105,7 +105,7 @@ func (f *reporterFixture) receiveFrame(revision uint64, m *hoistv1.FollowRespons
 	f.stream.Observe(m, true)
 }
 
-func (f *reporterFixture) requestConfirmation(revision uint64) {
+func (f *reporterFixture) requestConfirmationOfRevision(revision uint64) {
 	f.stream.Observe(&hoistv1.FollowResponse{
 		Frame: &hoistv1.FollowResponse_Confirm{Confirm: &hoistv1.ConfirmRequest{Revision: revision}},
 	}, false)
@@ -134,13 +134,13 @@ func TestReporter_ConfirmsOnlyOnRequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := startReporter(t, Config{}, progressAcceptingReports())
 		require.Equal(t, []uint64{1}, reportedRevisions(s.firstUpstream.takeRequests()), "at the start")
-		s.receiveFrame(2, &hoistv1.FollowResponse{})
+		s.receiveFrameAtRevision(2, &hoistv1.FollowResponse{})
 		require.Empty(t, s.firstUpstream.takeRequests())
-		s.requestConfirmation(4)
+		s.requestConfirmationOfRevision(4)
 		require.Equal(t, []uint64{2}, reportedRevisions(s.firstUpstream.takeRequests()), "never a revision that is not served")
-		s.receiveFrame(4, &hoistv1.FollowResponse{})
+		s.receiveFrameAtRevision(4, &hoistv1.FollowResponse{})
 		require.Equal(t, []uint64{4}, reportedRevisions(s.firstUpstream.takeRequests()))
-		s.receiveFrame(5, &hoistv1.FollowResponse{})
+		s.receiveFrameAtRevision(5, &hoistv1.FollowResponse{})
 		require.Empty(t, s.firstUpstream.takeRequests())
 		time.Sleep(sdkInterval)
 		require.Equal(t, []uint64{5}, reportedRevisions(s.firstUpstream.takeRequests()), "an idle client is heard from too")
@@ -159,11 +159,11 @@ func TestReporter_ConfirmsDespiteFailures(t *testing.T) {
 		s.Counter().Add("f", "on", 1)
 		time.Sleep(sdkInterval)
 		require.Len(t, describeBatches(s.firstUpstream.takeRequests()), 1)
-		s.requestConfirmation(0)
+		s.requestConfirmationOfRevision(0)
 		require.Len(t, s.firstUpstream.takeRequests(), 1, "while a usage report hangs")
 
 		s.firstUpstream.failWith(connect.NewError(connect.CodeUnimplemented, errors.New("404 from a proxy")))
-		s.requestConfirmation(0)
+		s.requestConfirmationOfRevision(0)
 		require.NotEmpty(t, s.firstUpstream.takeRequests())
 		s.firstUpstream.respondWith(nil)
 		time.Sleep(time.Second)
@@ -213,7 +213,7 @@ func TestReporter_FinalReportFailsOver(t *testing.T) {
 func TestReporter_SendsOnlyKeysToEarlierReleases(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := startReporter(t, Config{}, &hoistv1.Progress{})
-		s.requestConfirmation(1)
+		s.requestConfirmationOfRevision(1)
 		for range 30 {
 			s.Counter().Add("f", "on", 1)
 			s.Counter().Unknown("typo", evaluator.NewContext("u"))
@@ -253,7 +253,7 @@ func TestReporter_EdgeConfirmsAfterItsClients(t *testing.T) {
 		s.SetDownstreamSource(func() ([]*hoistv1.ClientStatus, bool, func()) {
 			return clients, false, func() { accepted <- struct{}{} }
 		})
-		s.requestConfirmation(1)
+		s.requestConfirmationOfRevision(1)
 		got := s.firstUpstream.takeRequests()
 		require.Equal(t, []uint64{0, 0, 1}, reportedRevisions(got))
 		require.Equal(t, len(clients), len(got[0].GetDownstream())+len(got[1].GetDownstream())+len(got[2].GetDownstream()))

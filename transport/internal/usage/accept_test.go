@@ -18,75 +18,87 @@ import (
 	"github.com/hoistflags/hoist/transport/internal/usage"
 )
 
-func retryOf(batch *hoistv1.UsageBatch, age time.Duration) *hoistv1.UsageBatch {
+func retryWithAge(batch *hoistv1.UsageBatch, age time.Duration) *hoistv1.UsageBatch {
 	retry := proto.CloneOf(batch)
 	retry.Retry, retry.AgeMs = true, age.Milliseconds()
 	return retry
 }
 
 func TestAccept_CountsRetryOnce(t *testing.T) {
-	batch := usageBatch("session", 1, applicationUsage("shop", "checkout", "on", 7))
+	batch := batchWithSessionAndSequence("session", 1, applicationEvaluationCount("shop", "checkout", "on", 7))
 	for name, deliver := range map[string]func(t *testing.T, a, b *usageServer){
 		"at the same server": func(t *testing.T, a, _ *usageServer) {
-			require.NoError(t, errors.Join(a.acceptBatch(batch), a.acceptBatch(batch), a.acceptBatch(retryOf(batch, time.Second))))
+			require.NoError(t, errors.Join(a.acceptBatch(batch), a.acceptBatch(batch), a.acceptBatch(retryWithAge(batch, time.Second))))
 		},
 		"at another server": func(t *testing.T, a, b *usageServer) {
-			require.NoError(t, errors.Join(a.acceptBatch(batch), b.acceptBatch(retryOf(batch, time.Second))))
+			require.NoError(t, errors.Join(a.acceptBatch(batch), b.acceptBatch(retryWithAge(batch, time.Second))))
 		},
 		"after a restart": func(t *testing.T, a, b *usageServer) {
 			require.NoError(t, a.acceptBatch(batch))
 			a.Close()
 			a.setPartitioned(true)
-			require.ErrorContains(t, b.acceptBatch(retryOf(batch, time.Second)), "send the batch again")
+			require.ErrorContains(t, b.acceptBatch(retryWithAge(batch, time.Second)), "send the batch again")
 			a.openStore()
 			a.setPartitioned(false)
-			require.NoError(t, b.acceptBatch(retryOf(batch, time.Minute)))
+			require.NoError(t, b.acceptBatch(retryWithAge(batch, time.Minute)))
 		},
 		"before the delayed attempts": func(t *testing.T, a, b *usageServer) {
-			require.NoError(t, b.acceptBatch(retryOf(batch, 2*time.Second)))
+			require.NoError(t, b.acceptBatch(retryWithAge(batch, 2*time.Second)))
 			require.Error(t, a.acceptBatch(batch))
-			require.NoError(t, a.acceptBatch(retryOf(batch, time.Second)))
+			require.NoError(t, a.acceptBatch(retryWithAge(batch, time.Second)))
 		},
 		"back at a server that was only queried": func(t *testing.T, a, b *usageServer) {
 			missing := a.cluster.servers[2]
 			missing.setPartitioned(true)
-			require.Error(t, b.acceptBatch(retryOf(batch, time.Second)))
+			require.Error(t, b.acceptBatch(retryWithAge(batch, time.Second)))
 			missing.setPartitioned(false)
-			require.NoError(t, a.acceptBatch(retryOf(batch, 2*time.Second)))
+			require.NoError(t, a.acceptBatch(retryWithAge(batch, 2*time.Second)))
 		},
 		"when a server stays away": func(t *testing.T, a, b *usageServer) {
 			b.setPartitioned(true)
-			require.Error(t, a.acceptBatch(retryOf(batch, 4*time.Minute)))
-			require.NoError(t, a.acceptBatch(retryOf(batch, 5*time.Minute)))
+			require.Error(t, a.acceptBatch(retryWithAge(batch, 4*time.Minute)))
+			require.NoError(t, a.acceptBatch(retryWithAge(batch, 5*time.Minute)))
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			c := newCluster(t, "a", "b", "c")
+			c := newClusterWithCheckoutAndSearch(t, "a", "b", "c")
 			deliver(t, c.servers[0], c.servers[1])
 			require.EqualValues(t, 7, c.servers[0].evaluationsInLastDay("checkout"))
-			require.NoError(t, c.servers[0].acceptBatch(usageBatch("session", 2, applicationUsage("shop", "checkout", "on", 100))))
+			require.NoError(
+				t,
+				c.servers[0].acceptBatch(
+					batchWithSessionAndSequence("session", 2, applicationEvaluationCount("shop", "checkout", "on", 100)),
+				),
+			)
 			require.EqualValues(t, 107, c.servers[0].evaluationsInLastDay("checkout"))
 		})
 	}
 }
 
 func TestAccept_SessionsBelongToOneEnvironment(t *testing.T) {
-	s := newCluster(t, "a").servers[0]
-	require.NoError(t, s.Accept(t.Context(), model.Scope{Tenant: "other", Environment: "dev"}, usageBatch("session", 99)))
-	require.NoError(t, s.acceptBatch(usageBatch("session", 1, applicationUsage("shop", "checkout", "on", 7))))
+	s := newClusterWithCheckoutAndSearch(t, "a").servers[0]
+	require.NoError(t, s.Accept(t.Context(), model.Scope{Tenant: "other", Environment: "dev"}, batchWithSessionAndSequence("session", 99)))
+	require.NoError(t, s.acceptBatch(batchWithSessionAndSequence("session", 1, applicationEvaluationCount("shop", "checkout", "on", 7))))
 	require.EqualValues(t, 7, s.evaluationsInLastDay("checkout"))
 }
 
 func TestAccept_CountsAtTheTimeOfTheBatch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newCluster(t, "a").servers[0]
+		s := newClusterWithCheckoutAndSearch(t, "a").servers[0]
 		time.Sleep(70 * time.Minute)
 		for i, age := range []time.Duration{-time.Hour, 3 * time.Minute, 30 * time.Minute} {
-			require.NoError(t,
-				s.acceptBatch(retryOf(usageBatch("session", uint64(i+1), applicationUsage("shop", "checkout", "on", 1)), age)))
+			require.NoError(
+				t,
+				s.acceptBatch(
+					retryWithAge(
+						batchWithSessionAndSequence("session", uint64(i+1), applicationEvaluationCount("shop", "checkout", "on", 1)),
+						age,
+					),
+				),
+			)
 		}
 		var minutes []string
-		for _, interval := range s.getUsage("checkout", time.Hour, time.Minute).GetIntervals() {
+		for _, interval := range s.usageByWindowAndStep("checkout", time.Hour, time.Minute).GetIntervals() {
 			minutes = append(minutes, interval.GetStart().AsTime().Format("15:04"))
 		}
 		require.Equal(t, []string{"01:00", "01:07", "01:10"}, minutes)
@@ -113,31 +125,31 @@ func newEdgeRelay(t *testing.T, upstream *usageServer) (edge usage.Relays, flush
 }
 
 func TestRelay_AggregatesByApplicationAndCountsRetriesOnce(t *testing.T) {
-	c := newCluster(t, "a", "b")
+	c := newClusterWithCheckoutAndSearch(t, "a", "b")
 	edge, flush := newEdgeRelay(t, c.servers[0])
-	viaEdge, viaServer := usageBatch("one", 1, applicationUsage("shop", "checkout", "on", 1)),
-		usageBatch("two", 1, applicationUsage("shop", "checkout", "on", 20))
+	viaEdge, viaServer := batchWithSessionAndSequence("one", 1, applicationEvaluationCount("shop", "checkout", "on", 1)),
+		batchWithSessionAndSequence("two", 1, applicationEvaluationCount("shop", "checkout", "on", 20))
 	require.NoError(t, c.servers[1].acceptBatch(viaServer))
-	for _, batch := range []*hoistv1.UsageBatch{viaEdge, retryOf(viaEdge, time.Second), retryOf(viaServer, time.Second),
-		retryOf(usageBatch("three", 1, applicationUsage("billing", "checkout", "off", 300)),
-			time.Second), usageBatch("four", 1, applicationUsage("shop", "checkout", "on", 4000)),
+	for _, batch := range []*hoistv1.UsageBatch{viaEdge, retryWithAge(viaEdge, time.Second), retryWithAge(viaServer, time.Second),
+		retryWithAge(batchWithSessionAndSequence("three", 1, applicationEvaluationCount("billing", "checkout", "off", 300)),
+			time.Second), batchWithSessionAndSequence("four", 1, applicationEvaluationCount("shop", "checkout", "on", 4000)),
 		{Applications: []*hoistv1.ApplicationUsage{usage.Uncounted("shop", []string{"checkout"}, false)}}} {
 		require.NoError(t, edge.Accept(t.Context(), apitest.DevScope, batch))
 	}
 	require.Equal(t, 1, flush())
 	require.Zero(t, flush())
-	require.NoError(t, c.servers[1].acceptBatch(retryOf(viaEdge, time.Minute)))
-	users := c.servers[1].getUsage("checkout", day, time.Hour).GetFlag().GetApplications()
+	require.NoError(t, c.servers[1].acceptBatch(retryWithAge(viaEdge, time.Minute)))
+	users := c.servers[1].usageByWindowAndStep("checkout", day, time.Hour).GetFlag().GetApplications()
 	require.Equal(t, map[string]uint64{"shop": 4021, "billing": 300}, evaluationsByApplication(users))
 	require.Equal(t, []bool{false, true}, []bool{users[0].GetUncounted(), users[1].GetUncounted()})
 
 	c.servers[1].setPartitioned(true)
-	require.Error(t, edge.Accept(t.Context(), apitest.DevScope, retryOf(usageBatch("five", 1), time.Second)),
+	require.Error(t, edge.Accept(t.Context(), apitest.DevScope, retryWithAge(batchWithSessionAndSequence("five", 1), time.Second)),
 		"the client must keep an undecided batch")
 }
 
 func TestRelay_SplitsLargeUsage(t *testing.T) {
-	c := newCluster(t, "a")
+	c := newClusterWithCheckoutAndSearch(t, "a")
 	edge, flush := newEdgeRelay(t, c.servers[0])
 	var keys []string
 	for i := range 30 {
@@ -145,9 +157,9 @@ func TestRelay_SplitsLargeUsage(t *testing.T) {
 		c.PutFlagJSON(t, apitest.BoolFlagServing(keys[i], "on"))
 	}
 	for session := range 2500 {
-		batch := usageBatch(fmt.Sprint(session), 1)
+		batch := batchWithSessionAndSequence(fmt.Sprint(session), 1)
 		for _, key := range keys[session%10*3:][:3] {
-			batch.Applications = append(batch.Applications, applicationUsage(fmt.Sprint("app-", session/10%199), key, "on", 1))
+			batch.Applications = append(batch.Applications, applicationEvaluationCount(fmt.Sprint("app-", session/10%199), key, "on", 1))
 		}
 		require.NoError(t, edge.Accept(t.Context(), apitest.DevScope, batch))
 	}

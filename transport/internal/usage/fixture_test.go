@@ -37,8 +37,8 @@ type usageServer struct {
 	partitioned bool
 }
 
-// newCluster starts servers with data directories, and then creates the flags checkout and search.
-func newCluster(t *testing.T, names ...string) *cluster {
+// newClusterWithCheckoutAndSearch starts servers with data directories, and then creates the flags checkout and search.
+func newClusterWithCheckoutAndSearch(t *testing.T, names ...string) *cluster {
 	c := &cluster{Node: apitest.NewNode(t), t: t}
 	for _, name := range names {
 		c.addServer(name, t.TempDir())
@@ -96,11 +96,11 @@ func (c *cluster) devEnvironment() *fsm.Environment {
 	return env
 }
 
-func applicationUsage(application, flag, variant string, n uint64) *hoistv1.ApplicationUsage {
+func applicationEvaluationCount(application, flag, variant string, n uint64) *hoistv1.ApplicationUsage {
 	return &hoistv1.ApplicationUsage{Application: application, Counts: []*hoistv1.VariantCount{{Flag: flag, Variant: variant, Count: n}}}
 }
 
-func usageBatch(session string, sequence uint64, applications ...*hoistv1.ApplicationUsage) *hoistv1.UsageBatch {
+func batchWithSessionAndSequence(session string, sequence uint64, applications ...*hoistv1.ApplicationUsage) *hoistv1.UsageBatch {
 	return &hoistv1.UsageBatch{Id: &hoistv1.UsageBatchId{Session: session, Sequence: sequence}, Applications: applications}
 }
 
@@ -116,7 +116,7 @@ func (s *usageServer) runMaintenance() {
 	require.NoError(s.cluster.t, s.Maintain(s.cluster.t.Context()))
 }
 
-func (s *usageServer) getUsage(key string, window, step time.Duration) *hoistv1.GetUsageResponse {
+func (s *usageServer) usageByWindowAndStep(key string, window, step time.Duration) *hoistv1.GetUsageResponse {
 	flag, ok := s.cluster.devEnvironment().Flag(key)
 	require.True(s.cluster.t, ok, key)
 	return s.Get(s.cluster.t.Context(), s.cluster.devEnvironment(), flag, window, step)
@@ -124,15 +124,15 @@ func (s *usageServer) getUsage(key string, window, step time.Duration) *hoistv1.
 
 // evaluationsInLastDay returns the total of a flag over the last day.
 func (s *usageServer) evaluationsInLastDay(key string) uint64 {
-	return s.getUsage(key, day, time.Hour).GetFlag().GetEvaluations()
+	return s.usageByWindowAndStep(key, day, time.Hour).GetFlag().GetEvaluations()
 }
 
 func (s *usageServer) listUsage(q usage.Query) *hoistv1.ListUsageResponse {
 	return s.List(s.cluster.t.Context(), s.cluster.devEnvironment(), q)
 }
 
-// countFilePaths returns the paths of the server's count files.
-func (s *usageServer) countFilePaths() (paths []string) {
+// pathsOfCountFiles returns the paths of the server's count files.
+func (s *usageServer) pathsOfCountFiles() (paths []string) {
 	require.NoError(s.cluster.t, filepath.WalkDir(s.dir, func(path string, entry fs.DirEntry, err error) error {
 		if err == nil && !entry.IsDir() && entry.Name() != "status" {
 			paths = append(paths, path)

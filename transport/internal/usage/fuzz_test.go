@@ -29,7 +29,7 @@ type fuzzFixture struct {
 	env  *fsm.Environment
 }
 
-func newFuzzFixture(f *testing.F) fuzzFixture {
+func newFuzzFixtureWithCheckout(f *testing.F) fuzzFixture {
 	n := apitest.NewNode(f)
 	n.PutFlagJSON(f, apitest.BoolFlagServing("checkout", "on"))
 	env, _ := n.Store.State().Environment(apitest.DevScope.Tenant, apitest.DevScope.Environment)
@@ -65,8 +65,8 @@ func requireSameUsage(t *testing.T, want, got *hoistv1.ListUsageResponse) {
 }
 
 func sampleBatch() *hoistv1.UsageBatch {
-	return usageBatch("session", 1, applicationUsage("shop", "checkout", "on", 300),
-		applicationUsage("", "*", "subscription", 0), &hoistv1.ApplicationUsage{
+	return batchWithSessionAndSequence("session", 1, applicationEvaluationCount("shop", "checkout", "on", 300),
+		applicationEvaluationCount("", "*", "subscription", 0), &hoistv1.ApplicationUsage{
 			Application: "web\u202e\n", ClientToken: true, DroppedEvaluations: 1,
 			Counts:      []*hoistv1.VariantCount{{Flag: "checkout", Variant: "not a key", Count: 1 << 63}, {Flag: "deleted", Count: 2}},
 			UnknownKeys: []*hoistv1.UnknownKeyCount{{Key: "chekout", Count: 3}},
@@ -77,9 +77,9 @@ func sampleBatch() *hoistv1.UsageBatch {
 // FuzzReport checks that a batch counts exactly once, directly or through an edge, that its names become short and printable, and that a
 // restart changes nothing.
 func FuzzReport(f *testing.F) {
-	x := newFuzzFixture(f)
-	retried := usageBatch("edge", 7, applicationUsage("shop", "checkout", "on", math.MaxUint64),
-		applicationUsage("shop", "checkout", "off", 1))
+	x := newFuzzFixtureWithCheckout(f)
+	retried := batchWithSessionAndSequence("edge", 7, applicationEvaluationCount("shop", "checkout", "on", math.MaxUint64),
+		applicationEvaluationCount("shop", "checkout", "off", 1))
 	retried.Retry, retried.AgeMs, retried.Includes = true, 90_000, []*hoistv1.UsageBatchId{{Session: "sdk", Sequence: 2}}
 	for _, batch := range []*hoistv1.UsageBatch{sampleBatch(), retried} {
 		data, err := proto.Marshal(batch)
@@ -157,7 +157,7 @@ func isUnprintable(r rune) bool {
 // FuzzFiles opens a store on an arbitrary hour file, day file and status file, as if their checksums were valid. Queries must have a valid
 // response, the store must continue to count, and it must report the counts that it loses.
 func FuzzFiles(f *testing.F) {
-	x := newFuzzFixture(f)
+	x := newFuzzFixtureWithCheckout(f)
 	dir := usage.DirectoryOf(x.env)
 	hourFile, dayFile := dir+"/hour-2000-01-03T00", dir+"/day-2000-01-01"
 	flag, _ := x.env.Flag("checkout")
@@ -190,8 +190,14 @@ func FuzzFiles(f *testing.F) {
 				require.NoError(t, err)
 			}
 
-			require.NoError(t,
-				s.Accept(t.Context(), apitest.DevScope, usageBatch("shop", math.MaxUint64, applicationUsage("shop", "checkout", "on", 1))))
+			require.NoError(
+				t,
+				s.Accept(
+					t.Context(),
+					apitest.DevScope,
+					batchWithSessionAndSequence("shop", math.MaxUint64, applicationEvaluationCount("shop", "checkout", "on", 1)),
+				),
+			)
 			s.Close()
 			after := x.listUsage(t, x.openStore(files))
 			if name == hourFile && !usage.IsBlock(data) { // it was replaced, even if the first query skipped the invalid record

@@ -32,7 +32,7 @@ func TestStore_MatchesModelAcrossHoursAndDays(t *testing.T) {
 			n                    uint64
 		}
 		var all []evaluation
-		c, random := newCluster(t), rand.New(rand.NewPCG(1, 2))
+		c, random := newClusterWithCheckoutAndSearch(t), rand.New(rand.NewPCG(1, 2))
 		c.addServer("a", "")
 		c.addServer("b", "")
 		c.PutFlagJSON(t, apitest.BoolFlagServing("fresh", "on"))
@@ -43,7 +43,10 @@ func TestStore_MatchesModelAcrossHoursAndDays(t *testing.T) {
 			}
 			all = append(all, e)
 			s := c.servers[random.IntN(2)]
-			s.reportUsage(applicationUsage(e.application, "fresh", e.variant, e.n), applicationUsage("noise", "search", "on", 1))
+			s.reportUsage(
+				applicationEvaluationCount(e.application, "fresh", e.variant, e.n),
+				applicationEvaluationCount("noise", "search", "on", 1),
+			)
 			if random.IntN(3) > 0 {
 				s.runMaintenance()
 			}
@@ -69,7 +72,7 @@ func TestStore_MatchesModelAcrossHoursAndDays(t *testing.T) {
 					atMost[e.application] += e.n
 				}
 			}
-			response, got := c.servers[0].getUsage("fresh", q[0], q[1]), map[string]uint64{}
+			response, got := c.servers[0].usageByWindowAndStep("fresh", q[0], q[1]), map[string]uint64{}
 			for _, interval := range response.GetIntervals() {
 				for variant, n := range interval.GetVariants() {
 					got[fmt.Sprint(interval.GetStart().GetSeconds(), " ", variant)] = n
@@ -96,45 +99,45 @@ func TestStore_MatchesModelAcrossHoursAndDays(t *testing.T) {
 
 func TestStore_ExpiresFiles(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newCluster(t, "a").servers[0]
+		s := newClusterWithCheckoutAndSearch(t, "a").servers[0]
 		names := func(after time.Duration) (all []string) {
 			time.Sleep(after)
 			s.runMaintenance()
-			for _, path := range s.countFilePaths() {
+			for _, path := range s.pathsOfCountFiles() {
 				all = append(all, filepath.Base(path))
 			}
 			return all
 		}
-		s.reportUsage(applicationUsage("shop", "checkout", "on", 1))
+		s.reportUsage(applicationEvaluationCount("shop", "checkout", "on", 1))
 		require.Equal(t, []string{"hour-2000-01-01T00"}, names(0))
-		require.NoError(t, os.WriteFile(s.countFilePaths()[0]+".123", []byte("left by a crash"), 0o600))
+		require.NoError(t, os.WriteFile(s.pathsOfCountFiles()[0]+".123", []byte("left by a crash"), 0o600))
 		require.Equal(t, []string{"day-2000-01-01", "hour-2000-01-01T00"}, names(day+10*time.Minute))
 		require.Equal(t, []string{"day-2000-01-01"}, names(29*day))
-		require.EqualValues(t, 1, s.getUsage("checkout", 30*day, day).GetFlag().GetEvaluations())
+		require.EqualValues(t, 1, s.usageByWindowAndStep("checkout", 30*day, day).GetFlag().GetEvaluations())
 		require.Empty(t, names(day))
 	})
 }
 
 func TestStore_RollingRestartLosesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t, "a", "b", "c")
+		c := newClusterWithCheckoutAndSearch(t, "a", "b", "c")
 		flag, _, _ := c.devEnvironment().Snapshot().Flag("checkout")
 		for i, s := range c.servers {
-			s.reportUsage(applicationUsage("shop", "checkout", "on", 10))
+			s.reportUsage(applicationEvaluationCount("shop", "checkout", "on", 10))
 			s.Meter(apitest.DevScope).Evaluated(usage.Application{Name: "web"}, flag, "off", nil)
 			s.Close()
-			require.Error(t, s.acceptBatch(usageBatch("late", 1, applicationUsage("shop", "checkout", "on", 1))),
+			require.Error(t, s.acceptBatch(batchWithSessionAndSequence("late", 1, applicationEvaluationCount("shop", "checkout", "on", 1))),
 				"a closed store would lose the batch")
 			s.setPartitioned(true)
 			require.Equal(t, []string{"unreachable " + s.name},
-				coverageGaps(t, c.servers[(i+1)%3].getUsage("checkout", day, time.Hour).GetCoverage()))
+				coverageGaps(t, c.servers[(i+1)%3].usageByWindowAndStep("checkout", day, time.Hour).GetCoverage()))
 			time.Sleep(20 * time.Second)
 			s.openStore()
 			s.setPartitioned(false)
-			s.reportUsage(applicationUsage("shop", "checkout", "on", 100)) // joins the stored counts of the same hour
+			s.reportUsage(applicationEvaluationCount("shop", "checkout", "on", 100)) // joins the stored counts of the same hour
 		}
 		for _, s := range c.servers {
-			got := s.getUsage("checkout", day, time.Hour)
+			got := s.usageByWindowAndStep("checkout", day, time.Hour)
 			require.Equal(t, map[string]uint64{"on": 330, "off": 3}, got.GetFlag().GetVariants())
 			require.Empty(t, coverageGaps(t, got.GetCoverage()))
 		}
@@ -142,12 +145,20 @@ func TestStore_RollingRestartLosesNothing(t *testing.T) {
 }
 
 func TestStore_PartitionMakesBothSidesPartial(t *testing.T) {
-	c := newCluster(t, "a", "b", "c")
+	c := newClusterWithCheckoutAndSearch(t, "a", "b", "c")
 	for i, s := range c.servers {
-		s.reportUsage(applicationUsage("shop", "checkout", "on", 1<<i))
+		s.reportUsage(applicationEvaluationCount("shop", "checkout", "on", 1<<i))
 	}
 	c.servers[2].setPartitioned(true)
-	majority, minority := c.servers[0].getUsage("checkout", day, time.Hour), c.servers[2].getUsage("checkout", day, time.Hour)
+	majority, minority := c.servers[0].usageByWindowAndStep(
+		"checkout",
+		day,
+		time.Hour,
+	), c.servers[2].usageByWindowAndStep(
+		"checkout",
+		day,
+		time.Hour,
+	)
 	require.EqualValues(t, 3, majority.GetFlag().GetEvaluations())
 	require.Equal(t, []string{"unreachable c"}, coverageGaps(t, majority.GetCoverage()))
 	require.EqualValues(t, 4, minority.GetFlag().GetEvaluations())
@@ -158,23 +169,27 @@ func TestStore_PartitionMakesBothSidesPartial(t *testing.T) {
 
 func TestStore_CrashLosesTheLastMinuteAndReportsIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newCluster(t, "a").servers[0]
+		s := newClusterWithCheckoutAndSearch(t, "a").servers[0]
 		ctx, crash := context.WithCancel(t.Context())
 		go s.Run(ctx)
-		s.reportUsage(applicationUsage("shop", "checkout", "on", 5))
+		s.reportUsage(applicationEvaluationCount("shop", "checkout", "on", 5))
 		time.Sleep(61 * time.Second)
-		s.reportUsage(applicationUsage("shop", "checkout", "on", 70))
+		s.reportUsage(applicationEvaluationCount("shop", "checkout", "on", 70))
 		crash()
 		synctest.Wait()
 		s.openStore()
 		s.Close() // a clean restart does not erase the loss
 		s.openStore()
-		got := s.getUsage("checkout", time.Hour, time.Minute)
+		got := s.usageByWindowAndStep("checkout", time.Hour, time.Minute)
 		require.EqualValues(t, 5, got.GetFlag().GetEvaluations())
 		require.Equal(t, []string{"lost a"}, coverageGaps(t, got.GetCoverage()))
 		require.Contains(t, got.GetCoverage().GetGaps()[0].GetMessage(), "between 2000-01-01T00:01:00Z and 2000-01-01T00:01:01Z")
 		time.Sleep(62 * time.Minute)
-		require.Empty(t, coverageGaps(t, s.getUsage("checkout", time.Hour, time.Minute).GetCoverage()), "the loss precedes the window")
+		require.Empty(
+			t,
+			coverageGaps(t, s.usageByWindowAndStep("checkout", time.Hour, time.Minute).GetCoverage()),
+			"the loss precedes the window",
+		)
 	})
 }
 
@@ -186,21 +201,21 @@ func TestStore_ReportsDamagedFiles(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				s := newCluster(t, "a").servers[0]
+				s := newClusterWithCheckoutAndSearch(t, "a").servers[0]
 				for _, n := range []uint64{1, 20, 300} {
 					time.Sleep(time.Hour)
-					s.reportUsage(applicationUsage("shop", "checkout", "on", n))
+					s.reportUsage(applicationEvaluationCount("shop", "checkout", "on", n))
 				}
 				s.Close()
-				for _, path := range s.countFilePaths()[1:] { // a past hour and the current one
+				for _, path := range s.pathsOfCountFiles()[1:] { // a past hour and the current one
 					data, err := os.ReadFile(path)
 					require.NoError(t, err)
 					require.NoError(t, os.WriteFile(path, damage(data), 0o600))
 				}
 				s.openStore()
-				s.reportUsage(applicationUsage("shop", "checkout", "on", 4000))
+				s.reportUsage(applicationEvaluationCount("shop", "checkout", "on", 4000))
 				for range 2 { // from the hour files, then from the day file
-					got := s.getUsage("checkout", 7*day, time.Hour)
+					got := s.usageByWindowAndStep("checkout", 7*day, time.Hour)
 					require.EqualValues(t, 4001, got.GetFlag().GetEvaluations())
 					require.Equal(t, []string{"lost a", "lost a"}, coverageGaps(t, got.GetCoverage()))
 					time.Sleep(2 * day)
@@ -213,19 +228,19 @@ func TestStore_ReportsDamagedFiles(t *testing.T) {
 
 func TestStore_KeepsCountsWhileItCannotWrite(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t)
+		c := newClusterWithCheckoutAndSearch(t)
 		obstacle := filepath.Join(t.TempDir(), "usage")
 		require.NoError(t, os.WriteFile(obstacle, nil, 0o600))
 		s := c.addServer("a", obstacle)
 		for range 4 {
-			s.reportUsage(applicationUsage("shop", "checkout", "on", 1))
+			s.reportUsage(applicationEvaluationCount("shop", "checkout", "on", 1))
 			time.Sleep(time.Hour)
 			require.Error(t, s.Maintain(t.Context()))
 		}
-		require.True(t, s.getUsage("checkout", day, time.Hour).GetCoverage().GetPartial())
+		require.True(t, s.usageByWindowAndStep("checkout", day, time.Hour).GetCoverage().GetPartial())
 		require.NoError(t, os.Remove(obstacle))
 		s.runMaintenance()
-		got := s.getUsage("checkout", day, time.Hour)
+		got := s.usageByWindowAndStep("checkout", day, time.Hour)
 		require.EqualValues(t, 3, got.GetFlag().GetEvaluations(), "memory holds three hours")
 		require.Contains(t, coverageGaps(t, got.GetCoverage()), "lost a")
 	})
@@ -233,33 +248,33 @@ func TestStore_KeepsCountsWhileItCannotWrite(t *testing.T) {
 
 func TestStore_LateStartIsPartialOnlyForOlderFlags(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t, "a")
+		c := newClusterWithCheckoutAndSearch(t, "a")
 		time.Sleep(time.Hour)
 		upgraded := c.addServer("b", t.TempDir())
 		time.Sleep(time.Second)
 		c.PutFlagJSON(t, apitest.BoolFlagServing("checkout", "off")) // an edit does not make it new
 		c.PutFlagJSON(t, apitest.BoolFlagServing("fresh", "on"))
-		require.Equal(t, []string{"started b"}, coverageGaps(t, upgraded.getUsage("checkout", day, time.Hour).GetCoverage()))
+		require.Equal(t, []string{"started b"}, coverageGaps(t, upgraded.usageByWindowAndStep("checkout", day, time.Hour).GetCoverage()))
 		require.Equal(t, []string{"started b"},
 			coverageGaps(t, upgraded.listUsage(usage.Query{Window: day, Attributes: true}).GetCoverage()))
-		require.Empty(t, coverageGaps(t, upgraded.getUsage("fresh", day, time.Hour).GetCoverage()))
+		require.Empty(t, coverageGaps(t, upgraded.usageByWindowAndStep("fresh", day, time.Hour).GetCoverage()))
 
 		time.Sleep(2 * day)
-		require.Empty(t, coverageGaps(t, upgraded.getUsage("checkout", day, time.Hour).GetCoverage()))
+		require.Empty(t, coverageGaps(t, upgraded.usageByWindowAndStep("checkout", day, time.Hour).GetCoverage()))
 		upgraded.Close()
 		require.NoError(t, os.WriteFile(filepath.Join(upgraded.dir, "status"), []byte("damaged"), 0o600))
 		upgraded.openStore()
-		require.Equal(t, []string{"started b"}, coverageGaps(t, upgraded.getUsage("fresh", day, time.Hour).GetCoverage()))
+		require.Equal(t, []string{"started b"}, coverageGaps(t, upgraded.usageByWindowAndStep("fresh", day, time.Hour).GetCoverage()))
 	})
 }
 
 func TestStore_FreesDeletedFlags(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t, "a")
+		c := newClusterWithCheckoutAndSearch(t, "a")
 		s := c.servers[0]
 		stored := func() (all string) {
 			s.runMaintenance()
-			for _, path := range s.countFilePaths() {
+			for _, path := range s.pathsOfCountFiles() {
 				data, err := os.ReadFile(path)
 				require.NoError(t, err)
 				all += string(data)
@@ -268,32 +283,32 @@ func TestStore_FreesDeletedFlags(t *testing.T) {
 		}
 		for range 3 {
 			time.Sleep(day)
-			s.reportUsage(applicationUsage("shop", "checkout", "on", 1), applicationUsage("shop", "search", "on", 1))
+			s.reportUsage(applicationEvaluationCount("shop", "checkout", "on", 1), applicationEvaluationCount("shop", "search", "on", 1))
 			require.Contains(t, stored(), "checkout")
 		}
 		c.Write(t, fsm.DeleteFlag{Scope: apitest.DevScope, Key: "checkout"})
 		c.PutFlagJSON(t, apitest.BoolFlagServing("checkout", "on"))
-		require.Nil(t, s.getUsage("checkout", 7*day, day).GetFlag().GetLastUsed(), "a new flag does not inherit counts")
+		require.Nil(t, s.usageByWindowAndStep("checkout", 7*day, day).GetFlag().GetLastUsed(), "a new flag does not inherit counts")
 		require.NotContains(t, stored(), "checkout")
-		require.EqualValues(t, 3, s.getUsage("search", 7*day, day).GetFlag().GetEvaluations())
+		require.EqualValues(t, 3, s.usageByWindowAndStep("search", 7*day, day).GetFlag().GetEvaluations())
 
 		c.PutFlagJSON(t, apitest.BoolFlagServing("short-lived", "on"))
-		s.reportUsage(applicationUsage("shop", "short-lived", "on", 1))
+		s.reportUsage(applicationEvaluationCount("shop", "short-lived", "on", 1))
 		c.Write(t, fsm.DeleteFlag{Scope: apitest.DevScope, Key: "short-lived"})
 		require.NotContains(t, stored(), "short-lived")
 	})
 }
 
 func TestStore_FreesDeletedEnvironmentsButNotWhileReplaying(t *testing.T) {
-	c := newCluster(t, "a")
+	c := newClusterWithCheckoutAndSearch(t, "a")
 	s, scope, replaying := c.servers[0], model.Scope{Tenant: apitest.DevScope.Tenant, Environment: "preview"}, c.RestartedCopy(t)
 	replaying.Write(t, fsm.DeleteFlag{Scope: apitest.DevScope, Key: "search"})
 	c.SkipToRevision(100)
 	c.PutFlagJSON(t, apitest.BoolFlagServing("later", "on"))
 	c.Write(t, fsm.CreateEnvironment{Tenant: scope.Tenant, Environment: scope.Environment})
-	s.reportUsage(applicationUsage("shop", "later", "on", 1))
+	s.reportUsage(applicationEvaluationCount("shop", "later", "on", 1))
 	require.NoError(t, s.Accept(t.Context(), scope, &hoistv1.UsageBatch{
-		Applications: []*hoistv1.ApplicationUsage{applicationUsage("shop", "typo", "", 1)},
+		Applications: []*hoistv1.ApplicationUsage{applicationEvaluationCount("shop", "typo", "", 1)},
 	}))
 	s.Close()
 
@@ -301,22 +316,22 @@ func TestStore_FreesDeletedEnvironmentsButNotWhileReplaying(t *testing.T) {
 	for _, c.Node = range []*apitest.Node{replaying, current} {
 		s.openStore()
 		s.runMaintenance()
-		require.Len(t, s.countFilePaths(), 2)
+		require.Len(t, s.pathsOfCountFiles(), 2)
 	}
 	require.EqualValues(t, 1, s.evaluationsInLastDay("later"))
 	c.Write(t, fsm.DeleteEnvironment(scope))
 	s.runMaintenance()
-	require.Len(t, s.countFilePaths(), 1)
+	require.Len(t, s.pathsOfCountFiles(), 1)
 }
 
 func TestStore_MergesLossesOfOneServer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newCluster(t, "a").servers[0]
+		s := newClusterWithCheckoutAndSearch(t, "a").servers[0]
 		for range 3 {
 			time.Sleep(10 * time.Second)
 			s.openStore() // without Close, as after a crash
 		}
-		coverage := s.getUsage("checkout", time.Hour, time.Minute).GetCoverage()
+		coverage := s.usageByWindowAndStep("checkout", time.Hour, time.Minute).GetCoverage()
 		require.Equal(t, []string{"lost a"}, coverageGaps(t, coverage))
 		require.Contains(t, coverage.GetGaps()[0].GetMessage(),
 			"in 3 periods (30s in total) between 2000-01-01T00:00:00Z and 2000-01-01T00:00:30Z")
@@ -325,7 +340,7 @@ func TestStore_MergesLossesOfOneServer(t *testing.T) {
 
 // The check of a deletion runs after the commit, with the environment from before it.
 func TestStore_CountsUndrainedEvaluationsOfDeletedFlag(t *testing.T) {
-	c := newCluster(t, "a")
+	c := newClusterWithCheckoutAndSearch(t, "a")
 	s, before := c.servers[0], c.devEnvironment()
 	s.Meter(apitest.DevScope).Add(usage.Application{Name: "web"}, "checkout", "on", 1)
 	c.Write(t, fsm.DeleteFlag{Scope: apitest.DevScope, Key: "checkout"})
@@ -336,23 +351,23 @@ func TestStore_CountsUndrainedEvaluationsOfDeletedFlag(t *testing.T) {
 // The checksum of such a file is valid, so reading it again cannot help.
 func TestStore_CompactsDayWithUndecodableFile(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newCluster(t, "a").servers[0]
-		s.reportUsage(applicationUsage("shop", "checkout", "on", 1))
+		s := newClusterWithCheckoutAndSearch(t, "a").servers[0]
+		s.reportUsage(applicationEvaluationCount("shop", "checkout", "on", 1))
 		s.Close()
-		require.NoError(t, sealed.Write(s.countFilePaths()[0], func(w io.Writer) error {
+		require.NoError(t, sealed.Write(s.pathsOfCountFiles()[0], func(w io.Writer) error {
 			_, err := io.WriteString(w, "no block")
 			return err
 		}))
 		time.Sleep(3 * day)
 		s.openStore()
 		s.runMaintenance()
-		require.Contains(t, coverageGaps(t, s.getUsage("checkout", 7*day, time.Hour).GetCoverage()), "lost a")
+		require.Contains(t, coverageGaps(t, s.usageByWindowAndStep("checkout", 7*day, time.Hour).GetCoverage()), "lost a")
 	})
 }
 
 func TestOpen_WarnsOnlyAboutDamagedStatus(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, dir := newCluster(t, "a").servers[0], t.TempDir()
+		s, dir := newClusterWithCheckoutAndSearch(t, "a").servers[0], t.TempDir()
 		logged := func() string {
 			var log strings.Builder
 			usage.Open(usage.Config{

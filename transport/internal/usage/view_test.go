@@ -21,17 +21,17 @@ import (
 )
 
 func TestList_FollowsPrerequisites(t *testing.T) {
-	c := newCluster(t, "a")
+	c := newClusterWithCheckoutAndSearch(t, "a")
 	s := c.servers[0]
 	for _, pair := range [][2]string{{"wallet", "checkout"}, {"rewards", "wallet"}, {"retired", "checkout"}} {
 		c.PutFlagJSON(t,
 			strings.Replace(apitest.BoolFlagServing(pair[0], "on"), "{", `{"prerequisites":[{"flag":"`+pair[1]+`","variants":["on"]}],`, 1))
 	}
 	c.Write(t, fsm.SetArchived{Scope: apitest.DevScope, Key: "retired", Archived: true})
-	s.reportUsage(applicationUsage("app", "rewards", "on", 5), applicationUsage("shop", "wallet", "on", 20),
-		applicationUsage("shop", "checkout", "off", 300), applicationUsage("old", "retired", "", 1))
+	s.reportUsage(applicationEvaluationCount("app", "rewards", "on", 5), applicationEvaluationCount("shop", "wallet", "on", 20),
+		applicationEvaluationCount("shop", "checkout", "off", 300), applicationEvaluationCount("old", "retired", "", 1))
 
-	flag := s.getUsage("checkout", day, time.Hour).GetFlag()
+	flag := s.usageByWindowAndStep("checkout", day, time.Hour).GetFlag()
 	require.Equal(t, []uint64{300, 25}, []uint64{flag.GetEvaluations(), flag.GetIndirectEvaluations()})
 	var rows []string
 	for _, u := range flag.GetApplications() {
@@ -50,14 +50,14 @@ func TestList_FollowsPrerequisites(t *testing.T) {
 }
 
 func TestList_UnknownKeysAndAttributes(t *testing.T) {
-	c := newCluster(t, "a")
+	c := newClusterWithCheckoutAndSearch(t, "a")
 	s, meter := c.servers[0], c.servers[0].Meter(apitest.DevScope)
 	hidden, _, _ := c.devEnvironment().Snapshot().Flag("search")
 	shop, browser := usage.Application{Name: "shop"}, usage.Application{Name: "browser", ClientToken: true}
 	meter.NotFound(shop, "chekout", nil, evaluator.NewContext("user", evaluator.Attribute{Name: "age", Value: evaluator.Number(7)}))
 	meter.NotFound(shop, "created-later", nil, nil)
 	meter.NotFound(browser, "search", hidden, evaluator.NewContext("", evaluator.Attribute{Name: "age", Value: evaluator.String("7")}))
-	s.reportUsage(applicationUsage("stale\x1b[2J\n\u202e", "deleted", "on", 3))
+	s.reportUsage(applicationEvaluationCount("stale\x1b[2J\n\u202e", "deleted", "on", 3))
 	s.runMaintenance()
 	c.PutFlagJSON(t, apitest.BoolFlagServing("created-later", "on"))
 
@@ -76,7 +76,7 @@ func TestList_UnknownKeysAndAttributes(t *testing.T) {
 
 func TestLimits_ClientTokenCannotDisplaceServerTokens(t *testing.T) {
 	for _, throughEdge := range []bool{false, true} {
-		c := newCluster(t, "a")
+		c := newClusterWithCheckoutAndSearch(t, "a")
 		s := c.servers[0]
 		meter, flush := s.Meter(apitest.DevScope), func() int { s.evaluationsInLastDay("checkout"); return 0 }
 		if throughEdge {
@@ -104,16 +104,20 @@ func TestLimits_ClientTokenCannotDisplaceServerTokens(t *testing.T) {
 		require.Len(t, got.GetAttributes(), 101)
 		require.Equal(t, "targetingKey", got.GetAttributes()[100].GetName())
 		require.Equal(t, []string{"limit", "limit"}, coverageGaps(t, got.GetCoverage()))
-		require.Empty(t, coverageGaps(t, s.getUsage("checkout", day, time.Hour).GetCoverage()), "the counts of flags are complete")
+		require.Empty(
+			t,
+			coverageGaps(t, s.usageByWindowAndStep("checkout", day, time.Hour).GetCoverage()),
+			"the counts of flags are complete",
+		)
 	}
 }
 
 func TestLimits_ExcessApplicationsAndVariantsKeepTheirCounts(t *testing.T) {
-	s := newCluster(t, "a").servers[0]
+	s := newClusterWithCheckoutAndSearch(t, "a").servers[0]
 	for i := range 300 {
-		s.reportUsage(applicationUsage(fmt.Sprint("pod-", i), "checkout", fmt.Sprint("v", i), 1))
+		s.reportUsage(applicationEvaluationCount(fmt.Sprint("pod-", i), "checkout", fmt.Sprint("v", i), 1))
 	}
-	got := s.getUsage("checkout", day, time.Hour)
+	got := s.usageByWindowAndStep("checkout", day, time.Hour)
 	require.EqualValues(t, 300, got.GetFlag().GetEvaluations())
 	require.EqualValues(t, 200, got.GetFlag().GetVariants()["(other)"])
 	require.EqualValues(t, 100, evaluationsByApplication(got.GetFlag().GetApplications())["(other)"])
@@ -124,7 +128,7 @@ func TestLimits_ExcessApplicationsAndVariantsKeepTheirCounts(t *testing.T) {
 }
 
 func TestMeter_CountsExactlyWhileItIsRead(t *testing.T) {
-	c := newCluster(t, "a")
+	c := newClusterWithCheckoutAndSearch(t, "a")
 	s, meter := c.servers[0], c.servers[0].Meter(apitest.DevScope)
 	flag, _, _ := c.devEnvironment().Snapshot().Flag("checkout")
 	var wg sync.WaitGroup
@@ -145,7 +149,7 @@ func TestMeter_CountsExactlyWhileItIsRead(t *testing.T) {
 
 func TestMeter_FreesIdleApplications(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t, "a")
+		c := newClusterWithCheckoutAndSearch(t, "a")
 		s, meter := c.servers[0], c.servers[0].Meter(apitest.DevScope)
 		for i := range 200 {
 			meter.Add(usage.Application{Name: fmt.Sprint("job-", i)}, "search", "on", 1)
@@ -155,13 +159,13 @@ func TestMeter_FreesIdleApplications(t *testing.T) {
 		s.runMaintenance()
 		meter.Add(usage.Application{Name: "shop"}, "checkout", "on", 1)
 		require.Equal(t, map[string]uint64{"shop": 1},
-			evaluationsByApplication(s.getUsage("checkout", day, time.Hour).GetFlag().GetApplications()))
+			evaluationsByApplication(s.usageByWindowAndStep("checkout", day, time.Hour).GetFlag().GetApplications()))
 	})
 }
 
 func TestList_ReportsFlagsOutsideTokenScope(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t, "a")
+		c := newClusterWithCheckoutAndSearch(t, "a")
 		s, shop := c.servers[0], usage.Application{Name: "shop"}
 		gaps := func() []*hoistv1.UsageGap {
 			return slices.DeleteFunc(s.listUsage(usage.Query{Window: time.Hour, UnknownKeys: true}).GetCoverage().GetGaps(),

@@ -13,7 +13,7 @@ import (
 	"github.com/hoistflags/hoist/transport/client"
 )
 
-func openSDK(t *testing.T, addr, environment, token, instance string) *client.Client {
+func openShopSDKClient(t *testing.T, addr, environment, token, instance string) *client.Client {
 	t.Helper()
 	c, err := client.Open(t.Context(), client.Config{
 		Addr: addr, Environment: environment, Token: token, Application: "shop", Instance: instance,
@@ -50,7 +50,13 @@ func TestWaitForClients_CoversEveryKindOfWrite(t *testing.T) {
 	url := hoisttest.StartDevServer(t)
 	wait := func(args ...string) []string { return append(args, "--wait-for", "clients", "--timeout", "1m") }
 	require.Contains(t, mustRun(t, wait("flag", "create", "beta")...), "no client of dev is known")
-	sdk := openSDK(t, url, "staging", strings.TrimSpace(mustRun(t, "token", "create", "--kind", "server", "-e", "staging")), "pod-1")
+	sdk := openShopSDKClient(
+		t,
+		url,
+		"staging",
+		strings.TrimSpace(mustRun(t, "token", "create", "--kind", "server", "-e", "staging")),
+		"pod-1",
+	)
 	waitForCurrentClients(t, "staging", 1)
 	require.Equal(t, "shop on pod-1\n", mustRun(t, "clients", "staging", "-o", "name"))
 

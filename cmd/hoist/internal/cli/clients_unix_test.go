@@ -25,8 +25,8 @@ func TestWaitForClients_StoppedEdgeAndRestartedServers_Long(t *testing.T) {
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, edge.Kill()) })
 	hoisttest.WaitFor(t, "the edge to report", func() bool { return mustRun(t, "clients", "-o", "name") != "" })
-	openSDK(t, "http://"+edge.HTTP, "dev", "", "behind")
-	openSDK(t, "http://"+servers[0].HTTP, "dev", token("server"), "direct")
+	openShopSDKClient(t, "http://"+edge.HTTP, "dev", "", "behind")
+	openShopSDKClient(t, "http://"+servers[0].HTTP, "dev", token("server"), "direct")
 	waitForCurrentClients(t, "dev", 3)
 
 	require.NoError(t, edge.Signal(syscall.SIGSTOP))

@@ -23,9 +23,10 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
-// startResponseDroppingProxy returns a proxy to node. It forwards the nth request whose path ends in path, and then breaks the connection
+// startProxyDroppingNthResponse returns a proxy to node. It forwards the nth request whose path ends in path, and then breaks the
+// connection
 // instead of responding.
-func startResponseDroppingProxy(t *testing.T, node, path string, nth int32) *httptest.Server {
+func startProxyDroppingNthResponse(t *testing.T, node, path string, nth int32) *httptest.Server {
 	t.Helper()
 	target, err := url.Parse(node)
 	require.NoError(t, err)
@@ -44,13 +45,13 @@ func startResponseDroppingProxy(t *testing.T, node, path string, nth int32) *htt
 }
 
 func TestWrite_AppliedOnceAfterBrokenConnection(t *testing.T) {
-	server := startResponseDroppingProxy(t, startDevServer(t), "/Put", 1)
+	server := startProxyDroppingNthResponse(t, startDevServer(t), "/Put", 1)
 	require.Contains(t, mustRun(t, "flag", "create", "once", "--addr", server.URL), "flag once in dev created at revision")
 	require.Equal(t, 2, strings.Count(mustRun(t, "flag", "history", "once"), "\n"), "a header and one version")
 }
 
 func TestRead_ReportsBrokenConnection(t *testing.T) {
-	server := startResponseDroppingProxy(t, startDevServer(t), "/List", 1)
+	server := startProxyDroppingNthResponse(t, startDevServer(t), "/List", 1)
 	mustFail(t, failure.ExitUnavailable, "broke before the response", "flag", "list", "--addr", server.URL)
 }
 
@@ -60,7 +61,7 @@ func TestRolloutWatch_Reconnects(t *testing.T) {
 	mustRun(t, "rollout", "start", "-f", writeTempFile(t, "plan.yaml",
 		`{name: beta, flag: beta, target: {variant: "on"}, steps: [{setWeight: 10}, {hold: {}}], analysis: none}`))
 	id := strings.TrimSpace(mustRun(t, "rollout", "list", "-o", "name"))
-	server := startResponseDroppingProxy(t, node, "", 0)
+	server := startProxyDroppingNthResponse(t, node, "", 0)
 	a := &command.App{Stderr: io.Discard, Variables: hoisttest.Variables(t)}
 	a.Target.Addr = server.URL
 	n, err := a.Connect()
@@ -81,7 +82,7 @@ func TestRolloutWatch_Reconnects(t *testing.T) {
 
 // Watch commands survive a server restart and print no duplicates.
 func TestWatch_ReconnectsWithoutDuplicates(t *testing.T) {
-	server := startResponseDroppingProxy(t, startDevServer(t, shopExampleDir), "", 0)
+	server := startProxyDroppingNthResponse(t, startDevServer(t, shopExampleDir), "", 0)
 	values := startStreamingCommand(t, "eval", "--watch", "gift-cards", "--addr", server.URL)
 	require.Contains(t, values(), "gift-cards\tfalse")
 	flags := startStreamingCommand(t, "flag", "list", "--watch", "--addr", server.URL)
@@ -96,7 +97,7 @@ func TestWatch_ReconnectsWithoutDuplicates(t *testing.T) {
 
 func TestAuditTail_Reconnects(t *testing.T) {
 	// the first call fetches the head of the log
-	server := startResponseDroppingProxy(t, startDevServer(t, shopExampleDir), "AuditService/List", 2)
+	server := startProxyDroppingNthResponse(t, startDevServer(t, shopExampleDir), "AuditService/List", 2)
 	row, rows := make(chan string, 1), startStreamingCommand(t, "audit", "tail", "--addr", server.URL)
 	go func() { row <- rows() }()
 	for turn := 0; ; turn++ {

@@ -14,9 +14,10 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 )
 
-// startProtectedDevServer starts a server whose environment dev needs one approval and has the flag beta, and returns an approver's token.
+// startProtectedDevWithBetaAndSales starts a server whose environment dev needs one approval and has the flag beta, and returns an
+// approver's token.
 // setup runs before the environment is protected.
-func startProtectedDevServer(t *testing.T, setup ...string) (approver string) {
+func startProtectedDevWithBetaAndSales(t *testing.T, setup ...string) (approver string) {
 	startDevServer(t)
 	mustRun(t, "flag", "create", "beta", "--default", "off", "--enabled")
 	mustRun(t, "metric", "put", "sales", "--event", "purchase")
@@ -27,8 +28,9 @@ func startProtectedDevServer(t *testing.T, setup ...string) (approver string) {
 	return createToken(t, "bob", "approver")
 }
 
-// openChangeRequest checks that the policy rejects the command, follows the advice to add --change, and returns the ID of the request.
-func openChangeRequest(t *testing.T, args ...string) string {
+// requireRejectedThenOpenChange checks that the policy rejects the command, follows the advice to add --change, and returns the ID of the
+// request.
+func requireRejectedThenOpenChange(t *testing.T, args ...string) string {
 	t.Helper()
 	mustFail(t, failure.ExitConflict, "--change TITLE", args...)
 	found := regexp.MustCompile(`^change request (\S+) opened`).FindStringSubmatch(mustRun(t, append(args, "--change", "as advised")...))
@@ -37,7 +39,7 @@ func openChangeRequest(t *testing.T, args ...string) string {
 }
 
 func TestChangeRequest_ShowsShipBlockersAtEachStage(t *testing.T) {
-	approver := startProtectedDevServer(t, "experiment create x --flag beta --split off,on --metric sales", "experiment start x")
+	approver := startProtectedDevWithBetaAndSales(t, "experiment create x --flag beta --split off,on --metric sales", "experiment start x")
 	const warning = "warning: experiment x: on is not safe to ship: sales has no result yet"
 	opened := runHoist(t, "experiment", "ship", "x", "on", "--change", "ship it")
 	require.Contains(t, opened.Stderr, warning)
@@ -64,7 +66,7 @@ func TestRolloutStart_WarnsIfTheDeadlinePrecedesTheFirstResult(t *testing.T) {
 		"onDeadline: rollback\nsteps: [{setWeight: 50}, {hold: 55m}, {hold: 1m}, {setWeight: 100}, {hold: 1m}]" + background: false,
 		"steps: [{setWeight: 50}, {hold: 10s}]" + background:                                                                 false,
 	} {
-		done := runHoist(t, "rollout", "start", "-f", writePlanFile(t, plan+"\n"), "--dry-run")
+		done := runHoist(t, "rollout", "start", "-f", writeBetaPlanFile(t, plan+"\n"), "--dry-run")
 		require.Zero(t, done.Code, done.Stderr)
 		require.Equal(t, warns, strings.Contains(done.Stdout+done.Stderr, "metric m has its first result 1h2m30s after"),
 			"%s\n%s", plan, done.Stderr)
@@ -73,12 +75,12 @@ func TestRolloutStart_WarnsIfTheDeadlinePrecedesTheFirstResult(t *testing.T) {
 
 func TestChangeOption_WorksForEveryCommandThatSuggestsIt(t *testing.T) {
 	t.Parallel()
-	approver := startProtectedDevServer(t)
+	approver := startProtectedDevWithBetaAndSales(t)
 	mustRun(t, "env", "policy", "--rollouts", "approval")
 	// through runs the command through a change request, and checks what the approver is shown.
 	through := func(shown string, args ...string) string {
 		t.Helper()
-		id := openChangeRequest(t, args...)
+		id := requireRejectedThenOpenChange(t, args...)
 		require.Contains(t, mustRun(t, "change", "approve", id, "--token", approver), shown)
 		applied := runHoist(t, "change", "apply", id)
 		require.Zero(t, applied.Code, applied.Stderr)
@@ -98,7 +100,7 @@ func TestChangeOption_WorksForEveryCommandThatSuggestsIt(t *testing.T) {
 	mustRun(t, "experiment", "resume", "kept")
 	through("experiment kept: keep", "experiment", "keep", "kept")
 
-	plan := writePlanFile(t, `steps: [{setWeight: 10}, {hold: 1h}]
+	plan := writeBetaPlanFile(t, `steps: [{setWeight: 10}, {hold: 1h}]
 analysis: {background: {metrics: [{name: buys, interval: 30s, outcomes: {metric: sales}}]}}
 `)
 	mustFail(t, failure.ExitUsage, "rollout status ID --wait", "rollout", "start", "-f", plan, "--change", "t", "--wait")
@@ -134,9 +136,28 @@ func TestEnvPolicy_ReportsProtectionGaps(t *testing.T) {
 
 func TestChange_ReportsBlockers(t *testing.T) {
 	t.Parallel()
-	approver := startProtectedDevServer(t)
-	launch, spare, owner := openChangeRequest(t, "flag", "set", "beta", "--default", "on"), openChangeRequest(t, "flag", "disable", "beta"),
-		openChangeRequest(t, "flag", "set", "beta", "--owner", "web")
+	approver := startProtectedDevWithBetaAndSales(t)
+	launch, spare, owner := requireRejectedThenOpenChange(
+		t,
+		"flag",
+		"set",
+		"beta",
+		"--default",
+		"on",
+	), requireRejectedThenOpenChange(
+		t,
+		"flag",
+		"disable",
+		"beta",
+	),
+		requireRejectedThenOpenChange(
+			t,
+			"flag",
+			"set",
+			"beta",
+			"--owner",
+			"web",
+		)
 	for _, id := range []string{launch, spare, owner} {
 		mustRun(t, "change", "approve", id, "--token", approver)
 	}
@@ -157,7 +178,7 @@ func TestChange_ReportsBlockers(t *testing.T) {
 
 func TestExperimentStart_WarnsAboutTheScheduleThatItBlocks(t *testing.T) {
 	t.Parallel()
-	startProtectedDevServer(t, "flag schedule create beta --value on --at 2099-01-01T00:00:00Z",
+	startProtectedDevWithBetaAndSales(t, "flag schedule create beta --value on --at 2099-01-01T00:00:00Z",
 		"experiment create x --flag beta --split off,on --metric sales")
 	require.NotContains(t, runHoist(t, "flag", "schedule", "list").Stderr, "warning")
 	const warning = `experiment/x controls the default of flag "beta"; the schedule is skipped`
@@ -193,7 +214,13 @@ func TestEditChange_AddsAFlagEditToARolloutStart(t *testing.T) {
 	startDevServer(t)
 	mustRun(t, "flag", "create", "beta", "--default", "off", "--enabled")
 	mustRun(t, "env", "policy", "--rollouts", "approval")
-	id := openChangeRequest(t, "rollout", "start", "-f", writePlanFile(t, "steps: [{setWeight: 10}, {hold: 1h}]\nanalysis: none\n"))
+	id := requireRejectedThenOpenChange(
+		t,
+		"rollout",
+		"start",
+		"-f",
+		writeBetaPlanFile(t, "steps: [{setWeight: 10}, {hold: 1h}]\nanalysis: none\n"),
+	)
 	mustFail(t, failure.ExitFailed, "skip the steps", "flag", "set", "beta", "--default", "on", "--edit-change", id)
 	mustRun(t, "flag", "set", "beta", "--owner", "web", "--edit-change", id)
 	mustRun(t, "change", "apply", id)
@@ -206,7 +233,13 @@ func TestChangeGet_OmitsThePlanOfARolloutThatWouldNotStart(t *testing.T) {
 	startDevServer(t)
 	mustRun(t, "flag", "create", "beta", "--default", "off", "--enabled")
 	mustRun(t, "env", "policy", "--rollouts", "approval")
-	id := openChangeRequest(t, "rollout", "start", "-f", writePlanFile(t, "steps: [{setWeight: 10}, {hold: 1h}]\nanalysis: none\n"))
+	id := requireRejectedThenOpenChange(
+		t,
+		"rollout",
+		"start",
+		"-f",
+		writeBetaPlanFile(t, "steps: [{setWeight: 10}, {hold: 1h}]\nanalysis: none\n"),
+	)
 	require.Contains(t, mustRun(t, "change", "get", id), "setWeight")
 	mustRun(t, "flag", "set", "beta", "--default", "on")
 	review := mustRun(t, "change", "get", id)

@@ -180,7 +180,7 @@ func TestAddressList_WritesOnce(t *testing.T) {
 	node := startDevServer(t)
 	t.Run("a lost response is replayed by the next server", func(t *testing.T) {
 		require.Contains(t, mustRun(t, "flag", "create", "once", "-o", "json",
-			"--addr", startResponseDroppingProxy(t, node, "/Put", 1).URL+","+node), `"replayed": true`)
+			"--addr", startProxyDroppingNthResponse(t, node, "/Put", 1).URL+","+node), `"replayed": true`)
 	})
 	t.Run("a later rejection does not hide an unknown outcome", func(t *testing.T) {
 		mustFail(t, failure.ExitFailed, "whether the write was applied", "flag", "kill", "once", "--timeout", "1s",
@@ -190,7 +190,7 @@ func TestAddressList_WritesOnce(t *testing.T) {
 		var calls atomic.Int32
 		second := startMockServer(t, func(http.ResponseWriter, *http.Request) { calls.Add(1) })
 		mustFail(t, failure.ExitUnavailable,
-			"broke", "cluster", "transfer", "--addr", startResponseDroppingProxy(t, node, "/Transfer", 1).URL+","+second)
+			"broke", "cluster", "transfer", "--addr", startProxyDroppingNthResponse(t, node, "/Transfer", 1).URL+","+second)
 		require.Zero(t, calls.Load())
 	})
 }

@@ -24,9 +24,9 @@ type mockMetricSource struct {
 	queries atomic.Int32
 }
 
-// startDevServerWithGuardTemplates starts a server whose environments dev and staging have the templates healthy (the default), failing,
+// startDevWithBetaAndGuardTemplates starts a server whose environments dev and staging have the templates healthy (the default), failing,
 // empty and down.
-func startDevServerWithGuardTemplates(t *testing.T) *mockMetricSource {
+func startDevWithBetaAndGuardTemplates(t *testing.T) *mockMetricSource {
 	startDevServer(t)
 	s := &mockMetricSource{}
 	s.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -57,7 +57,7 @@ func parseGuardID(t *testing.T, text string) string {
 }
 
 func TestGuard_WaitReturnsResultAsExitCode(t *testing.T) {
-	startDevServerWithGuardTemplates(t)
+	startDevWithBetaAndGuardTemplates(t)
 	before := mustRun(t, "export")
 	writes := [][]string{
 		{"flag", "enable", "beta"},
@@ -85,7 +85,7 @@ func TestGuard_WaitReturnsResultAsExitCode(t *testing.T) {
 }
 
 func TestGuard_RepeatedWriteReturnsEarlierResult(t *testing.T) {
-	startDevServerWithGuardTemplates(t)
+	startDevWithBetaAndGuardTemplates(t)
 	files := hoisttest.WriteTempFile(t, "flags.yaml", "flags: [{key: timeout, kind: config, type: string, value: 60s}]")
 	writes := [][]string{
 		{"apply", "-f", files}, {"flag", "enable", "beta"}, {"promotion", "create", "--from", "dev", "--to", "staging", "--execute"},
@@ -120,7 +120,7 @@ func TestGuard_RepeatedWriteReturnsEarlierResult(t *testing.T) {
 }
 
 func TestGuard_RepeatedPruneReturnsEarlierResult(t *testing.T) {
-	startDevServerWithGuardTemplates(t)
+	startDevWithBetaAndGuardTemplates(t)
 	files := hoisttest.WriteTempFile(t, "flags.yaml", "flags: [{key: timeout, kind: config, type: string, value: 60s}]")
 	mustRun(t, "apply", "-f", files)
 	prune := []string{"apply", "-f", files, "--prune", "--guard", "1d"}
@@ -144,7 +144,7 @@ func TestUndo_OfDeletionKeepsKill(t *testing.T) {
 }
 
 func TestUndo_WarnsAboutKillsAndIsNotGuarded(t *testing.T) {
-	startDevServerWithGuardTemplates(t)
+	startDevWithBetaAndGuardTemplates(t)
 	mustRun(t, "flag", "create", "checkout", "--default", "on", "--enabled")
 	mustRun(t, "apply", "-f", hoisttest.WriteTempFile(t, "flags.yaml",
 		`flags: [{key: checkout, type: boolean, enabled: true, variants: {"on": true, "off": false},
@@ -172,7 +172,7 @@ func TestFreeze_NamesHeldChangeRequests(t *testing.T) {
 }
 
 func TestGuard_UnusableGuardWritesNothing(t *testing.T) {
-	source := startDevServerWithGuardTemplates(t)
+	source := startDevWithBetaAndGuardTemplates(t)
 	before := mustRun(t, "audit", "list")
 	for options, want := range map[string]string{
 		"--guard 1m --guard-template typo":           `template "typo" not found`,
@@ -202,10 +202,10 @@ func TestGuard_UnusableGuardWritesNothing(t *testing.T) {
 }
 
 func TestGuard_StartsWithChangeRequestsAndPromotions(t *testing.T) {
-	startDevServerWithGuardTemplates(t)
+	startDevWithBetaAndGuardTemplates(t)
 	failing := []string{"--guard", "1m", "--guard-template", "failing"}
 	mustRun(t, "env", "policy", "--protected", "--approvals", "1")
-	id := openChangeRequest(t, append([]string{"flag", "enable", "beta"}, failing...)...)
+	id := requireRejectedThenOpenChange(t, append([]string{"flag", "enable", "beta"}, failing...)...)
 	assert.Contains(t, mustRun(t, "change", "get", id), "guard: 1m0s with template failing")
 	mustRun(t, "change", "approve", id, "--token", createToken(t, "bob", "approver"))
 	guard := parseGuardID(t, mustFail(t, failure.ExitRolledBack, "reverted the write", "change", "apply", id, "--wait").Stderr)
@@ -219,7 +219,7 @@ func TestGuard_StartsWithChangeRequestsAndPromotions(t *testing.T) {
 }
 
 func TestGuard_OverREST(t *testing.T) {
-	startDevServerWithGuardTemplates(t)
+	startDevWithBetaAndGuardTemplates(t)
 	call := func(method, path, guard string) (*http.Response, string) {
 		r, err := http.NewRequestWithContext(t.Context(), method, hoisttest.Getenv(t, "HOIST_ADDR")+"/api/v1"+path, nil)
 		require.NoError(t, err)

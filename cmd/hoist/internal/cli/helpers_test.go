@@ -11,7 +11,7 @@ var (
 	writeTempFile         = hoisttest.WriteTempFile
 	runHoist              = hoisttest.Run
 	jsonField             = hoisttest.JSONField
-	writePlanFile         = hoisttest.WritePlanFile
+	writeBetaPlanFile     = hoisttest.WriteBetaPlanFile
 	mustFail              = hoisttest.MustFail
 	createToken           = hoisttest.CreateToken
 	startStreamingCommand = hoisttest.StartStreamingCommand

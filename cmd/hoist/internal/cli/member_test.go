@@ -46,7 +46,7 @@ func TestMember_ListAndOffboard(t *testing.T) {
 
 func TestMember_OffboardListsRemainingObjects(t *testing.T) {
 	t.Parallel()
-	url, _, _ := startWebhookReceiver(t)
+	url, _, _ := startWorkingAndBrokenWebhooks(t)
 	startDevServer(t)
 	root := hoisttest.Getenv(t, "HOIST_TOKEN")
 	createAdmin := func(owner string) string {

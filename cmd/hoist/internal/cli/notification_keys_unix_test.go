@@ -21,7 +21,7 @@ import (
 
 func TestNotification_KeysInACluster_Long(t *testing.T) {
 	oldKey, newKey := strings.Repeat("ab", 32)+"\n", strings.Repeat("cd", 32)+"\n"
-	working, _, got := startWebhookReceiver(t)
+	working, _, got := startWorkingAndBrokenWebhooks(t)
 	keyFile := func(c *processes.Server) string { return filepath.Join(c.Dir, "secrets.key") }
 	servers := startThreeServers(t, func(c *processes.Server) {
 		require.NoError(t, os.WriteFile(keyFile(c), []byte(oldKey), 0o600))

@@ -20,8 +20,9 @@ import (
 // secretMarker is part of every URL and secret in these tests. No output or file may contain it.
 const secretMarker = "xq7hiddenvalue9z"
 
-// startWebhookReceiver returns a URL that accepts notifications, and one that responds with 503. The accepted bodies are appended to got.
-func startWebhookReceiver(t *testing.T) (working, broken string, got *hoisttest.SyncBuffer) {
+// startWorkingAndBrokenWebhooks returns a URL that accepts notifications, and one that responds with 503. The accepted bodies are appended
+// to got.
+func startWorkingAndBrokenWebhooks(t *testing.T) (working, broken string, got *hoisttest.SyncBuffer) {
 	got = &hoisttest.SyncBuffer{}
 	receiver := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, err := io.ReadAll(r.Body)
@@ -47,7 +48,7 @@ func waitForOutput(t *testing.T, pattern string, args ...string) {
 
 func TestNotification_Lifecycle(t *testing.T) {
 	t.Parallel()
-	working, broken, got := startWebhookReceiver(t)
+	working, broken, got := startWorkingAndBrokenWebhooks(t)
 	startDevServer(t)
 	mustFail(t, failure.ExitUsage, "--format", "notification", "create", "pay", "--url", working)
 	mustFail(t, failure.ExitFailed, "needs a signing secret", "notification", "create", "pay", "--format", "json", "--url", working)
@@ -105,7 +106,7 @@ func TestNotification_Lifecycle(t *testing.T) {
 }
 
 func TestNotification_DevKeepsItsKeyWithItsData(t *testing.T) {
-	working, _, _ := startWebhookReceiver(t)
+	working, _, _ := startWorkingAndBrokenWebhooks(t)
 	data := filepath.Join(t.TempDir(), "data")
 	t.Run("first start", func(t *testing.T) {
 		startDevServer(t, "--data-dir", data)
@@ -116,7 +117,7 @@ func TestNotification_DevKeepsItsKeyWithItsData(t *testing.T) {
 }
 
 func TestNotification_ServerNeedsKeyAndAllowlist(t *testing.T) {
-	working, _, got := startWebhookReceiver(t)
+	working, _, got := startWorkingAndBrokenWebhooks(t)
 	isolateConfig(t)
 	create := func(address, url string) []string {
 		return []string{"notification", "create", "chat", "--format", "slack", "--url", url, "--addr", address}

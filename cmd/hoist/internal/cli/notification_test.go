@@ -42,10 +42,10 @@ func TestRollout_NotifiesWebhooks(t *testing.T) {
 	startDevServer(t, "--webhooks-file", path)
 	mustRun(t, "flag", "create", "beta", "--default", "off", "--enabled")
 	mustFail(t, failure.ExitFailed, "/notify/0",
-		"rollout", "start", "-f", writePlanFile(t, "steps: [{setWeight: 10}, {hold: {}}]\nanalysis: none\nnotify: [webhook:nobody]\n"))
+		"rollout", "start", "-f", writeBetaPlanFile(t, "steps: [{setWeight: 10}, {hold: {}}]\nanalysis: none\nnotify: [webhook:nobody]\n"))
 
 	got := runHoist(t, "rollout", "start",
-		"-f", writePlanFile(t, "steps: [{setWeight: 10}, {hold: {}}]\nanalysis: none\nnotify: [webhook:releases]\n"), "--wait")
+		"-f", writeBetaPlanFile(t, "steps: [{setWeight: 10}, {hold: {}}]\nanalysis: none\nnotify: [webhook:releases]\n"), "--wait")
 	require.Equal(t, failure.ExitPaused, got.Code, got.Stderr)
 	require.Contains(t, <-heard, `"type":"rollout.started"`)
 	require.Contains(t, <-heard, `"reason":"hold","needsHuman":true`)
@@ -93,7 +93,7 @@ func TestEnvBudget_FreezesWhenExhausted(t *testing.T) {
 		return strings.Contains(mustRun(t, "env", "budget"), "exhausted: 200.0% of the budget of 30 days")
 	}, time.Minute, 20*time.Millisecond)
 	require.Contains(t, mustRun(t, "env", "budget"), "frozen     environment automatically until the budget recovers")
-	plan := writePlanFile(t, "steps: [{setWeight: 10}, {hold: {}}]\nanalysis: none\n")
+	plan := writeBetaPlanFile(t, "steps: [{setWeight: 10}, {hold: {}}]\nanalysis: none\n")
 	mustFail(t, failure.ExitConflict, "error budget is spent", "rollout", "start", "-f", plan)
 	mustFail(t, failure.ExitConflict, "hoist env budget --remove", "rollout", "start", "-f", plan)
 	require.Contains(t, mustRun(t, "env", "budget", "--remove"), "has no error budget")

@@ -13,7 +13,7 @@ import (
 
 func TestNotFoundHint_ListsTheMissingKind(t *testing.T) {
 	startDevServer(t)
-	plan := writePlanFile(t, "steps: [{setWeight: 10}, {hold: 1h}]\nanalysis: none\n")
+	plan := writeBetaPlanFile(t, "steps: [{setWeight: 10}, {hold: 1h}]\nanalysis: none\n")
 	mustFail(t, failure.ExitNotFound, "try: hoist env list\n", "flag", "list", "-e", "missing")
 	mustFail(t, failure.ExitNotFound, "try: hoist flag list, or another environment with -e\n", "rollout", "start", "-f", plan)
 	mustFail(t, failure.ExitNotFound, "try: hoist template list\n", "template", "get", "missing")
@@ -25,7 +25,7 @@ func TestRolloutStart_DryRunDistinguishesSourceErrorFromMissingData(t *testing.T
 	for body, suggestsCheck := range map[string]bool{`{"errors": [{"message": "unknown field"}]}`: false, `{}`: true} {
 		provider := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, body) }))
 		t.Cleanup(provider.Close)
-		plan := writePlanFile(t, `steps: [{setWeight: 10}, {hold: 1h}]
+		plan := writeBetaPlanFile(t, `steps: [{setWeight: 10}, {hold: 1h}]
 analysis:
   background:
     metrics:

@@ -41,7 +41,7 @@ type promotionClient struct {
 	url string
 }
 
-func (p promotionClient) call(who, method, path, body string, into any) {
+func (p promotionClient) callAs(who, method, path, body string, into any) {
 	p.t.Helper()
 	req, err := http.NewRequestWithContext(p.t.Context(), method, p.url+"/api/v1/config"+path, strings.NewReader(body))
 	require.NoError(p.t, err)
@@ -79,7 +79,7 @@ func (i diffItems) namesOfKind(kind string) []string {
 
 func (p promotionClient) declaredHash(env string) string {
 	var e struct{ DeclaredHash string }
-	p.call("ann", "GET", "/environments/"+env, "", &e)
+	p.callAs("ann", "GET", "/environments/"+env, "", &e)
 	return e.DeclaredHash
 }
 
@@ -124,7 +124,7 @@ func TestPromotion_BetweenRealEnvironments_Long(t *testing.T) {
 			p.t = t
 			source, target := environment(want.Source), environment(want.Target)
 			var diff struct{ Added, Modified, Removed diffItems }
-			p.call("ann", "GET", "/promotions/diff?source="+source+"&target="+target, "", &diff)
+			p.callAs("ann", "GET", "/promotions/diff?source="+source+"&target="+target, "", &diff)
 			expectedByKind := map[string]struct{ Added, Modified, Removed []string }{
 				"flag": want.Flags, "segment": want.TargetGroups,
 			}
@@ -140,19 +140,19 @@ func TestPromotion_BetweenRealEnvironments_Long(t *testing.T) {
 				PromotionID, Status string
 				Validation          struct{ Findings []any }
 			}
-			p.call("ann", "POST", "/promotions",
+			p.callAs("ann", "POST", "/promotions",
 				`{"promotionType":"FULL","sourceEnvironment":"`+source+`","targetEnvironment":"`+target+`"}`, &made)
 			at := "/promotions/" + made.PromotionID
-			p.call("ann", "POST", at+"/validate", "", &made)
+			p.callAs("ann", "POST", at+"/validate", "", &made)
 			require.Equal(t, "VALIDATED", made.Status, made.Validation.Findings)
-			p.call("bob", "POST", at+"/approve", "", nil)
-			p.call("ann", "POST", at+"/execute", "", nil)
+			p.callAs("bob", "POST", at+"/approve", "", nil)
+			p.callAs("ann", "POST", at+"/execute", "", nil)
 			var empty struct{ Added, Modified, Removed []any }
-			p.call("ann", "GET", "/promotions/diff?source="+source+"&target="+target, "", &empty)
+			p.callAs("ann", "GET", "/promotions/diff?source="+source+"&target="+target, "", &empty)
 			require.Empty(t, empty.Added)
 			require.Empty(t, empty.Modified)
 			require.Empty(t, empty.Removed)
-			p.call("ann", "POST", at+"/rollback", "", nil)
+			p.callAs("ann", "POST", at+"/rollback", "", nil)
 			require.Equal(t, before, p.declaredHash(target))
 		})
 	}

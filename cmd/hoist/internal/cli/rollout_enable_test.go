@@ -12,8 +12,8 @@ import (
 
 const tenPercentPlan = "steps: [{setWeight: 10}, {hold: 1h}]\nanalysis: none\n"
 
-// countUsersServedOn returns how many of 40 users get the variant on of the flag beta.
-func countUsersServedOn(t *testing.T) (count int) {
+// countOf40UsersServedBetaOn returns how many of 40 users get the variant on of the flag beta.
+func countOf40UsersServedBetaOn(t *testing.T) (count int) {
 	t.Helper()
 	for i := range 40 {
 		if strings.Contains(mustRun(t, "eval", "beta", "-c", fmt.Sprint("targetingKey=user-", i)), "true   on") {
@@ -28,7 +28,7 @@ func TestRolloutStart_Enable(t *testing.T) {
 	t.Parallel()
 	startDevServer(t)
 	mustRun(t, "flag", "create", "beta", "--default", "on")
-	start := []string{"rollout", "start", "-f", writePlanFile(t, tenPercentPlan)}
+	start := []string{"rollout", "start", "-f", writeBetaPlanFile(t, tenPercentPlan)}
 	mustFail(t, failure.ExitFailed, "the flag is disabled", start...)
 	start = append(start, "--enable")
 
@@ -37,16 +37,16 @@ func TestRolloutStart_Enable(t *testing.T) {
 	mustRun(t, "env", "unfreeze")
 	mustRun(t, "flag", "kill", "beta", "--reason", "incident 8")
 	mustFail(t, failure.ExitFailed, "killed", start...)
-	require.Zero(t, countUsersServedOn(t))
+	require.Zero(t, countOf40UsersServedBetaOn(t))
 	mustRun(t, "flag", "unkill", "beta")
-	require.Zero(t, countUsersServedOn(t), "a rejected start does not enable the flag")
+	require.Zero(t, countOf40UsersServedBetaOn(t), "a rejected start does not enable the flag")
 
 	got := runHoist(t, start...)
 	require.Zero(t, got.Code, got.Stderr)
 	require.Contains(t, got.Stderr, "from 0 % to 10 %")
-	require.Less(t, countUsersServedOn(t), 20)
+	require.Less(t, countOf40UsersServedBetaOn(t), 20)
 	mustRun(t, "rollout", "abort", strings.Fields(got.Stdout)[1])
-	require.Zero(t, countUsersServedOn(t))
+	require.Zero(t, countOf40UsersServedBetaOn(t))
 	require.Regexp(t, `"enabled":\s*true[^$]*"default":\s*{\s*"variant":\s*"off"`, mustRun(t, "flag", "get", "beta", "-o", "json"))
 
 	mustRun(t, "flag", "disable", "beta")
@@ -77,21 +77,21 @@ func TestRolloutStart_EnableWithOneApproval(t *testing.T) {
 			mustRun(t, append(start, "--dry-run", "--change", "test")...)
 			require.Equal(t, policy == "direct", requests.Load() == 1, "a named source is queried unless the plan needs approval")
 
-			id := openChangeRequest(t, start...)
+			id := requireRejectedThenOpenChange(t, start...)
 			require.Contains(t, mustRun(t, "change", "get", id), "from 0 % to 10 %")
 			mustRun(t, "change", "approve", id, "--token", createToken(t, "bob", "approver"))
-			require.Zero(t, countUsersServedOn(t))
+			require.Zero(t, countOf40UsersServedBetaOn(t))
 
 			mustRun(t, "flag", "kill", "beta", "--reason", "incident 8")
 			mustFail(t, failure.ExitFailed, "killed", "change", "apply", id)
-			unkill := openChangeRequest(t, "flag", "unkill", "beta")
+			unkill := requireRejectedThenOpenChange(t, "flag", "unkill", "beta")
 			mustRun(t, "change", "approve", unkill, "--token", createToken(t, "eve", "approver"))
 			mustRun(t, "change", "apply", unkill)
-			require.Zero(t, countUsersServedOn(t))
+			require.Zero(t, countOf40UsersServedBetaOn(t))
 
 			mustRun(t, "change", "apply", id)
 			require.Contains(t, mustRun(t, "flag", "list"), "off + rollout/")
-			require.Less(t, countUsersServedOn(t), 20)
+			require.Less(t, countOf40UsersServedBetaOn(t), 20)
 		})
 	}
 }

@@ -28,7 +28,7 @@ type rolloutCluster struct {
 	rolloutIDs map[string]string // rollout id by flag
 }
 
-func startRolloutCluster(t *testing.T, hold string, flags ...string) *rolloutCluster {
+func startClusterWithRolloutPerFlag(t *testing.T, hold string, flags ...string) *rolloutCluster {
 	x := &rolloutCluster{t: t, servers: startThreeServers(t), rolloutIDs: map[string]string{}}
 	provider := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if strings.HasPrefix(r.URL.Path, "/bad") {
@@ -144,7 +144,7 @@ func (r *rolloutCluster) requireFaultFreeHistory(hold time.Duration) {
 
 // Kills the leader's process at ten random points during the rollouts.
 func TestRollout_SurvivesLeaderKills_Long(t *testing.T) {
-	x := startRolloutCluster(t, "4s", "good-1", "good-2", "good-3", "bad-1", "bad-2")
+	x := startClusterWithRolloutPerFlag(t, "4s", "good-1", "good-2", "good-3", "bad-1", "bad-2")
 	chance := rand.New(rand.NewPCG(7, 0))
 	for range 10 {
 		time.Sleep(time.Duration(chance.IntN(1500)) * time.Millisecond) // a random point, on purpose
@@ -158,7 +158,7 @@ func TestRollout_SurvivesLeaderKills_Long(t *testing.T) {
 
 // A leader that is suspended through an election cannot advance a rollout when it resumes, because its term has ended.
 func TestRollout_SuspendedLeaderMakesNoTransition_Long(t *testing.T) {
-	x := startRolloutCluster(t, "3s", "good-1", "bad-1")
+	x := startClusterWithRolloutPerFlag(t, "3s", "good-1", "bad-1")
 	old := x.waitForLeader()
 	require.NoError(t, old.Process().Signal(syscall.SIGSTOP))
 	awake := false

@@ -31,9 +31,9 @@ type rolloutSummary struct {
 func TestRolloutStart_ExitCodes(t *testing.T) {
 	startDevServer(t)
 	mustRun(t, "flag", "create", "beta", "--default", "off", "--enabled")
-	quick := writePlanFile(t, "steps: [{setWeight: 10}, {hold: 1s}]\nanalysis: none\n")
-	manual := writePlanFile(t, "steps: [{setWeight: 10}, {hold: {}}]\nanalysis: none\n")
-	slow := writePlanFile(t, "steps: [{setWeight: 10}, {hold: 1h}]\nanalysis: none\n")
+	quick := writeBetaPlanFile(t, "steps: [{setWeight: 10}, {hold: 1s}]\nanalysis: none\n")
+	manual := writeBetaPlanFile(t, "steps: [{setWeight: 10}, {hold: {}}]\nanalysis: none\n")
+	slow := writeBetaPlanFile(t, "steps: [{setWeight: 10}, {hold: 1h}]\nanalysis: none\n")
 
 	require.Contains(t, mustRun(t, "rollout", "start", "-f", quick, "--dry-run"), "is valid for the flag")
 	got := mustFail(t, failure.ExitPaused, "needs an operator: hold", "rollout", "start", "-f", manual, "--wait")
@@ -58,7 +58,7 @@ func TestRolloutStart_ExitCodes(t *testing.T) {
 	mustFail(t, failure.ExitConflict, "incident 7", "rollout", "promote", r.Rollout)
 	require.Contains(t, mustRun(t, "flag", "kill", "--all-rollouts", "--reason", "incident 7"), "1 rollout(s) of dev ended")
 	mustRun(t, "env", "unfreeze")
-	mustFail(t, failure.ExitUsage, "/steps/0/setWeight", "rollout", "start", "-f", writePlanFile(t, "steps: [{setWeight: 200}]\n"))
+	mustFail(t, failure.ExitUsage, "/steps/0/setWeight", "rollout", "start", "-f", writeBetaPlanFile(t, "steps: [{setWeight: 200}]\n"))
 
 	out := mustRun(t, "rollout", "start", "-f", slow, "-o", "json")
 	require.Regexp(t, `"phase": "(progressing|holding)"`, out, "it is shown as it is by now")
@@ -78,7 +78,7 @@ func TestRolloutStatus_ShowsAllWaits(t *testing.T) {
 	t.Parallel()
 	startDevServer(t)
 	mustRun(t, "flag", "create", "beta", "--default", "off", "--enabled")
-	mustRun(t, "rollout", "start", "-f", writePlanFile(t, "steps: [{setWeight: 10}, {hold: 1h}]\nanalysis: none\n"))
+	mustRun(t, "rollout", "start", "-f", writeBetaPlanFile(t, "steps: [{setWeight: 10}, {hold: 1h}]\nanalysis: none\n"))
 	id := strings.Fields(mustRun(t, "rollout", "list", "--live", "-o", "name"))[0]
 	hoisttest.WaitFor(t, "the hold has begun", func() bool {
 		return strings.Contains(mustRun(t, "rollout", "status", id), "holding at 10%")
@@ -107,7 +107,7 @@ func TestRolloutExplain_ShowsMetricValuesAndRule(t *testing.T) {
 		fmt.Fprintf(w, `{"errors": 0.31, "cohort": %q}`, r.URL.Path)
 	}))
 	defer provider.Close()
-	plan := writePlanFile(t, `steps: [{setWeight: 10}, {hold: 1h}]
+	plan := writeBetaPlanFile(t, `steps: [{setWeight: 10}, {hold: 1h}]
 analysis:
   background:
     metrics:
@@ -137,7 +137,7 @@ func TestRolloutReplay_RecomputesVerdicts(t *testing.T) {
 	provider := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { fmt.Fprint(w, `{"errors": 0.31}`) }))
 	defer provider.Close()
 	plan := func(limit string) string {
-		return writePlanFile(t, `steps: [{setWeight: 10}, {hold: 1h}]
+		return writeBetaPlanFile(t, `steps: [{setWeight: 10}, {hold: 1h}]
 analysis: {background: {metrics: [{name: error-rate, interval: 1s, failureCondition: result > `+limit+
 			`, web: {url: "`+provider.URL+`/{{args.cohort}}", jsonPath: $.errors}}]}}
 `)
@@ -151,7 +151,7 @@ analysis: {background: {metrics: [{name: error-rate, interval: 1s, failureCondit
 	require.NotContains(t, told, "doubt")
 	require.Contains(t, mustRun(t, "rollout", "replay", r.Rollout, "--policy", plan("0.5")), "with the other plan: nothing by rule D7")
 	mustFail(t, failure.ExitFailed, "the plan has 1 steps", "rollout", "replay", r.Rollout,
-		"--policy", writePlanFile(t, "steps: [{approval: {}}]\nanalysis: none\n"))
+		"--policy", writeBetaPlanFile(t, "steps: [{approval: {}}]\nanalysis: none\n"))
 	mustFail(t, failure.ExitNotFound, "no such rollout", "rollout", "replay", "none")
 }
 
@@ -165,7 +165,7 @@ func TestRolloutExplain_AllShowsEveryResponse(t *testing.T) {
 		fmt.Fprintf(w, `{"errors": %g, "answer": %d}`, []float64{0.01, 0.02, 0.31}[min(asked-1, 2)], asked)
 	}))
 	defer provider.Close()
-	plan := writePlanFile(t, `steps: [{setWeight: 10}, {hold: 1h}]
+	plan := writeBetaPlanFile(t, `steps: [{setWeight: 10}, {hold: 1h}]
 analysis: {background: {metrics: [{name: error-rate, interval: 1s, failureLimit: 1, failureCondition: result > 0.05, web: {url: "`+
 		provider.URL+`/{{args.cohort}}", jsonPath: $.errors}}]}}
 `)
@@ -190,7 +190,7 @@ func TestRolloutExplain_AllRequiresDataDirectory(t *testing.T) {
 	t.Parallel()
 	startDevServer(t)
 	mustRun(t, "flag", "create", "beta", "--default", "off", "--enabled")
-	mustRun(t, "rollout", "start", "-f", writePlanFile(t, "steps: [{setWeight: 10}, {hold: {}}]\nanalysis: none\n"))
+	mustRun(t, "rollout", "start", "-f", writeBetaPlanFile(t, "steps: [{setWeight: 10}, {hold: {}}]\nanalysis: none\n"))
 	id := strings.Fields(mustRun(t, "rollout", "list", "-o", "name"))[0]
 	mustFail(t, failure.ExitFailed, "no data directory", "rollout", "explain", id, "--all")
 }

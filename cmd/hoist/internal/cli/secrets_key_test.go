@@ -23,7 +23,7 @@ func startServerOnDataDir(t *testing.T, dir string, args ...string) *hoisttest.S
 }
 
 func TestSecretsKey_SingleServerCreatesAndKeepsIt(t *testing.T) {
-	working, _, got := startWebhookReceiver(t)
+	working, _, got := startWorkingAndBrokenWebhooks(t)
 	dir := t.TempDir()
 	path := filepath.Join(dir, "secrets.key")
 	var key []byte

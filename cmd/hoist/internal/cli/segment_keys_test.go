@@ -73,7 +73,7 @@ func TestSegmentKeys_LargeFileInProtectedEnvironment(t *testing.T) {
 	}
 	args := []string{"segment", "add", "customers", "--keys-from", writeTempFile(t, "keys.txt", keys.String())}
 	require.Contains(t, runHoist(t, append(args, "--dry-run")...).Stderr, "sending 50000 keys in one write (timeout 16s)")
-	id := openChangeRequest(t, args...)
+	id := requireRejectedThenOpenChange(t, args...)
 	require.Contains(t, mustRun(t, "change", "approve", id, "--token", createToken(t, "bob", "approver")), "and 49980 more")
 	mustRun(t, "change", "apply", id)
 	include, _ := segmentLists(t, "customers")

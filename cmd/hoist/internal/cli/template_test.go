@@ -71,10 +71,10 @@ func TestRolloutStart_FromTemplate(t *testing.T) {
 
 func TestRolloutStart_PolicyTemplates(t *testing.T) {
 	t.Parallel()
-	approver := startProtectedDevServer(t)
+	approver := startProtectedDevWithBetaAndSales(t)
 	url, requests := startErrorRateSource(t)
 	mustRun(t, "env", "policy", "--rollouts", "templates")
-	id := openChangeRequest(t, "template", "put", "standard", "--default",
+	id := requireRejectedThenOpenChange(t, "template", "put", "standard", "--default",
 		"-f", hoisttest.WriteTempFile(t, "plan.yaml", templatePlanText(url)))
 	require.Contains(t, mustRun(t, "change", "approve", id, "--token", approver), "result > 0.05")
 	mustRun(t, "change", "apply", id)
@@ -87,7 +87,7 @@ func TestRolloutStart_PolicyTemplates(t *testing.T) {
 	require.NotZero(t, runHoist(t, append(start, "--dry-run", "--token", viewer)...).Code)
 	require.Zero(t, requests.Load(), "a dry run sends only what the caller could start")
 
-	id = openChangeRequest(t, append(start, "--arg", "service=empty", "--by", "account")...)
+	id = requireRejectedThenOpenChange(t, append(start, "--arg", "service=empty", "--by", "account")...)
 	shown := mustRun(t, "change", "get", id)
 	require.Contains(t, shown, `arguments {"service":"empty"}`)
 	require.Contains(t, shown, "buckets by account")

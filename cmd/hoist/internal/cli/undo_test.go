@@ -145,7 +145,7 @@ func TestFlagUndo_RevertsOnlyTheLastChange(t *testing.T) {
 }
 
 func TestFlagUndo_StopsAfterGuardRevert(t *testing.T) {
-	startDevServerWithGuardTemplates(t)
+	startDevWithBetaAndGuardTemplates(t)
 	mustFail(t, failure.ExitRolledBack, "reverted", "flag", "enable", "beta", "--guard", "1m", "--guard-template", "failing", "--wait")
 	stopped := mustFail(t, failure.ExitFailed, "a guard already reverted", "flag", "undo", "beta")
 	require.Contains(t, mustRun(t, "eval", "beta"), "false")
@@ -157,7 +157,7 @@ func TestFlagUndo_StopsAfterGuardRevert(t *testing.T) {
 }
 
 func TestFlagUndo_StopsAfterAutomaticKill(t *testing.T) {
-	startDevServerWithGuardTemplates(t)
+	startDevWithBetaAndGuardTemplates(t)
 	mustRun(t, "flag", "enable", "beta")
 	mustRun(t, "flag", "kill", "beta")
 	mustFail(t, failure.ExitRolledBack, "reverted", "flag", "unkill", "beta", "--guard", "1m", "--guard-template", "failing", "--wait")

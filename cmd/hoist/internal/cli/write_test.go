@@ -13,7 +13,7 @@ func TestWrite_ErrorNamesTheObject(t *testing.T) {
 	t.Parallel()
 	startDevServer(t)
 	mustRun(t, "flag", "create", "beta", "--default", "off", "--enabled")
-	plan := writePlanFile(t, "steps: [{setWeight: 10}, {hold: {}}]\nanalysis: none\n")
+	plan := writeBetaPlanFile(t, "steps: [{setWeight: 10}, {hold: {}}]\nanalysis: none\n")
 	mustRun(t, "rollout", "start", "-f", plan)
 	empty := writeTempFile(t, "none.yaml", "flags: []\n")
 	mustFail(t, failure.ExitConflict, `flag "beta" in default/dev: rollout/`, "apply", "-f", empty, "--prune")

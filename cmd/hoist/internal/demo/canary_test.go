@@ -14,13 +14,13 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 )
 
-func newTestMetrics() *shopMetrics {
+func newEmptyShopMetrics() *shopMetrics {
 	return &shopMetrics{requests: map[cohort][]shopRequest{}, firstBad: map[string]time.Time{}}
 }
 
 func TestShopMetrics_RatioNeedsMinimumSample(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		shop := newTestMetrics()
+		shop := newEmptyShopMetrics()
 		for i := range minSample {
 			_, ok := shop.ratio("f", "on")
 			require.False(t, ok, "after %d requests", i)
@@ -36,23 +36,23 @@ func TestShopMetrics_RatioNeedsMinimumSample(t *testing.T) {
 	})
 }
 
-// slowNode takes a second to serve the candidate.
-type slowNode struct{}
+// oneSecondDelayTransport takes a second to serve the candidate.
+type oneSecondDelayTransport struct{}
 
-func (slowNode) RoundTrip(*http.Request) (*http.Response, error) {
+func (oneSecondDelayTransport) RoundTrip(*http.Request) (*http.Response, error) {
 	time.Sleep(time.Second)
 	return &http.Response{StatusCode: http.StatusOK, Body: io.NopCloser(strings.NewReader(`{"variant":"on"}`))}, nil
 }
 
-func TestCanary_BreaksOnTimeWhenUsersFallBehind(t *testing.T) {
+func TestCanary_FailsOnTimeDespiteSlowResponses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := &canary{
-			flag: brokenFlag, metrics: newTestMetrics(), exposed: map[int]bool{}, servers: []*remote.Node{{Base: "http://node.test"}},
+			flag: brokenFlag, metrics: newEmptyShopMetrics(), exposed: map[int]bool{}, servers: []*remote.Node{{Base: "http://node.test"}},
 		}
 		c.metrics.breaksAt = time.Now().Add(27 * time.Second)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 		defer cancel()
-		c.simulateUsers(ctx, &http.Client{Transport: slowNode{}}, 0)
+		c.simulateUsers(ctx, &http.Client{Transport: oneSecondDelayTransport{}}, 0)
 		// Each request then fails with a probability of 0.3, so 100 successes in a row are impossible in practice.
 		require.WithinRange(t, c.metrics.firstBad[brokenFlag], c.metrics.breaksAt, c.metrics.breaksAt.Add(100*time.Second))
 	})

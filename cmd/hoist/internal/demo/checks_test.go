@@ -14,8 +14,8 @@ import (
 
 // These tests verify that each of the demo's checks detects a violation.
 
-// reachable returns a processes.Server that points to the test's own server.
-func reachable(t *testing.T, url string) *processes.Server {
+// dialServer returns a processes.Server that points to the test's own server.
+func dialServer(t *testing.T, url string) *processes.Server {
 	t.Helper()
 	n, err := remote.Dial(remote.Target{
 		Addr: url, Tenant: remote.DefaultTenant, Environment: remote.DefaultEnvironment, Token: hoisttest.Getenv(t, "HOIST_TOKEN"),
@@ -24,20 +24,20 @@ func reachable(t *testing.T, url string) *processes.Server {
 	return &processes.Server{Name: "node", HTTP: url, Node: n, EvaluationToken: hoisttest.Getenv(t, "TEST_SERVER_TOKEN")}
 }
 
-// newTestVerifier returns a verifier of the test's own server, and a counter that it has incremented three times.
-func newTestVerifier(t *testing.T) (*writeVerifier, *counter) {
+// newVerifierAfterThreeWrites returns a verifier of the test's own server, and a counter that it has incremented three times.
+func newVerifierAfterThreeWrites(t *testing.T) (*writeVerifier, *counter) {
 	t.Helper()
-	v := newWriteVerifier([]*processes.Server{reachable(t, dev(t))})
+	v := newWriteVerifier([]*processes.Server{dialServer(t, startDevServer(t))})
 	mustRun(t, "env", "create", writesEnvironment)
 	c := v.addCounter()
 	for range 3 {
 		require.True(t, v.increment(t.Context(), c, 0, time.Minute))
 	}
-	requireLost(t, v, 0)
+	requireLostWriteCount(t, v, 0)
 	return v, c
 }
 
-func requireLost(t *testing.T, v *writeVerifier, want int) {
+func requireLostWriteCount(t *testing.T, v *writeVerifier, want int) {
 	t.Helper()
 	lost, err := v.lost(t.Context())
 	require.NoError(t, err)
@@ -54,40 +54,40 @@ func TestWriteVerifier_DetectsLostWrites(t *testing.T) {
 		"all writes":          {[]string{"flag", "delete", "counter-1"}, 3},
 	} {
 		t.Run(name, func(t *testing.T) {
-			v, c := newTestVerifier(t)
+			v, c := newVerifierAfterThreeWrites(t)
 			mustRun(t, append(loss.command, "-e", writesEnvironment)...)
-			requireLost(t, v, loss.lost)
+			requireLostWriteCount(t, v, loss.lost)
 			v.readBack(t.Context(), v.children[0], c, &hoistv1.Receipt{Revision: c.revision})
 			require.EqualValues(t, 1, v.backward.Load())
 
 			for range 5 { // later writes do not hide the loss
 				require.True(t, v.increment(t.Context(), c, 0, time.Minute))
 			}
-			requireLost(t, v, loss.lost)
+			requireLostWriteCount(t, v, loss.lost)
 		})
 	}
 }
 
 func TestWriteVerifier_DetectsWritesMissingOnOneServer(t *testing.T) {
-	v, _ := newTestVerifier(t)
-	v.children = append(v.children, reachable(t, dev(t)))
-	requireLost(t, v, 3)
+	v, _ := newVerifierAfterThreeWrites(t)
+	v.children = append(v.children, dialServer(t, startDevServer(t)))
+	requireLostWriteCount(t, v, 3)
 }
 
 func TestWriteVerifier_ContinuesAfterUnacknowledgedWriteWasApplied(t *testing.T) {
-	v, c := newTestVerifier(t)
+	v, c := newVerifierAfterThreeWrites(t)
 	_, err := v.children[0].Node.Flags.Put(t.Context(), c.nextWrite())
 	require.NoError(t, err)
-	requireLost(t, v, 0)
+	requireLostWriteCount(t, v, 0)
 	require.True(t, v.increment(t.Context(), c, 0, time.Minute))
-	requireLost(t, v, 0)
+	requireLostWriteCount(t, v, 0)
 	require.EqualValues(t, 5, c.value)
 	require.Zero(t, v.backward.Load())
 	require.Equal(t, "counter-1\n", mustRun(t, "flag", "list", "-e", writesEnvironment, "-o", "name"))
 }
 
 func TestWriteVerifier_CountsUnacknowledgedWriteAsUnknown(t *testing.T) {
-	v := newWriteVerifier([]*processes.Server{reachable(t, "127.0.0.1:1")})
+	v := newWriteVerifier([]*processes.Server{dialServer(t, "127.0.0.1:1")})
 	require.False(t, v.increment(t.Context(), v.addCounter(), 0, 50*time.Millisecond))
 	require.EqualValues(t, 1, v.unknown.Load())
 	require.Zero(t, v.acknowledged.Load())
@@ -103,10 +103,10 @@ func TestAppendSample_KeepsNewest(t *testing.T) {
 }
 
 func TestTraffic_CountsFailuresAndBackwardReads(t *testing.T) {
-	c := reachable(t, dev(t, shop))
+	c := dialServer(t, startDevServer(t, shopExampleDir))
 	ask := evaluationRequest{key: "payments-v2", body: []byte(`{"context":{}}`)}
 
-	alive := newTraffic([]*processes.Server{reachable(t, "127.0.0.1:1"), c}, 100)
+	alive := newTraffic([]*processes.Server{dialServer(t, "127.0.0.1:1"), c}, 100)
 	alive.timeout = time.Minute // the response arrives long before this
 	alive.evaluate(t.Context(), ask, 0)
 	require.EqualValues(t, 1, alive.done.Load(), "the next node answers")
@@ -123,7 +123,7 @@ func TestTraffic_CountsFailuresAndBackwardReads(t *testing.T) {
 }
 
 func TestFlipper_DetectsLostFlip(t *testing.T) {
-	c := reachable(t, dev(t, shop))
+	c := dialServer(t, startDevServer(t, shopExampleDir))
 	f := &flipper{children: []*processes.Server{c}, acknowledged: 1, certain: true, enabled: true}
 	lost, err := f.lost(t.Context())
 	require.NoError(t, err)

@@ -13,7 +13,7 @@ func TestDemo_SurvivesLeaderKills_Long(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts a cluster and kills its leader for a while")
 	}
-	isolate(t)
+	isolateConfig(t)
 	out := mustRun(t, "demo", "--chaos", "--duration", "6s", "--rate", "300", "--kill-every", "1s", "-o", "json")
 	var r struct {
 		Evaluations, FailedEvaluations, BackwardReads int

@@ -11,10 +11,10 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/processes"
 )
 
-// openTestShop installs the shop and the checks on the test's own server.
-func openTestShop(t *testing.T) *demonstration {
+// startDemoWithShopAndChecks installs the shop and the checks on the test's own server.
+func startDemoWithShopAndChecks(t *testing.T) *demonstration {
 	t.Helper()
-	r := &demonstration{children: []*processes.Server{reachable(t, dev(t))}}
+	r := &demonstration{children: []*processes.Server{dialServer(t, startDevServer(t))}}
 	var err error
 	r.metrics, err = startShopMetrics()
 	require.NoError(t, err)
@@ -26,7 +26,7 @@ func openTestShop(t *testing.T) *demonstration {
 }
 
 func TestOpenShop_CreatesTeamInstallation(t *testing.T) {
-	r := openTestShop(t)
+	r := startDemoWithShopAndChecks(t)
 	v := newWriteVerifier(r.children)
 	require.True(t, v.increment(t.Context(), v.addCounter(), 0, time.Minute))
 
@@ -52,14 +52,14 @@ func TestOpenShop_CreatesTeamInstallation(t *testing.T) {
 }
 
 func TestPrepareChecks_SurvivesRevokedVisitorToken(t *testing.T) {
-	r := openTestShop(t)
+	r := startDemoWithShopAndChecks(t)
 	mustRun(t, "token", "revoke", strings.Split(hoisttest.Getenv(t, "HOIST_TOKEN"), "_")[2])
 	v := newWriteVerifier(r.children)
 	require.True(t, v.increment(t.Context(), v.addCounter(), 0, time.Minute))
-	requireLost(t, v, 0)
+	requireLostWriteCount(t, v, 0)
 }
 
-func TestCanary_NoticesVisitorIntervention(t *testing.T) {
+func TestCanary_DetectsVisitorIntervention(t *testing.T) {
 	for name, c := range map[string]struct {
 		command   string
 		disturbed bool
@@ -71,7 +71,7 @@ func TestCanary_NoticesVisitorIntervention(t *testing.T) {
 		"another environment": {"flag kill image-cdn --reason test -e staging", false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := openTestShop(t)
+			r := startDemoWithShopAndChecks(t)
 			var err error
 			r.healthy.id, err = r.shop.startRollout(t.Context(), healthyFlag, "fast")
 			require.NoError(t, err)

@@ -12,7 +12,7 @@ func TestDemo_ShiftsTrafficBehindHAProxy_Long(t *testing.T) {
 	if _, err := exec.LookPath("haproxy"); err != nil || testing.Short() {
 		t.Skip("starts a cluster and HAProxy")
 	}
-	isolate(t)
+	isolateConfig(t)
 	var r proxiedResult
 	require.NoError(t, json.Unmarshal([]byte(mustRun(t, "demo", "--traffic", "--rate", "500", "-o", "json")), &r))
 	require.Empty(t, r.violations())

@@ -24,7 +24,7 @@ type lineLog []string
 func (l *lineLog) logf(format string, args ...any) { *l = append(*l, fmt.Sprintf(format, args...)) }
 
 func TestSimulatedApprover_ApprovesOnlyVisitorRequests(t *testing.T) {
-	r := openTestShop(t)
+	r := startDemoWithShopAndChecks(t)
 	var log lineLog
 	approver := &simulatedApprover{node: r.shop.nodes[approvers], logf: log.logf}
 	listOpen := func() []string {
@@ -47,7 +47,7 @@ func TestSimulatedApprover_ApprovesOnlyVisitorRequests(t *testing.T) {
 	requireApproval("change", listOpen()[0], "PENDING", "apply")
 
 	// The web UI writes with a session of the visitor's token.
-	session, err := reachable(t, r.children[0].HTTP).Node.Sessions.Open(t.Context(), &hoistv1.OpenSessionRequest{Seed: command.NewSeed()})
+	session, err := dialServer(t, r.children[0].HTTP).Node.Sessions.Open(t.Context(), &hoistv1.OpenSessionRequest{Seed: command.NewSeed()})
 	require.NoError(t, err)
 	hoisttest.UseToken(t, session.GetSecret())
 	mustRun(t, "flag", "kill", "pay-by-invoice", "-e", production, "--reason", "test")
@@ -62,7 +62,7 @@ func TestSimulatedApprover_ApprovesOnlyVisitorRequests(t *testing.T) {
 }
 
 func TestRolloutStatus_ReportsLatestEvent(t *testing.T) {
-	r := openTestShop(t)
+	r := startDemoWithShopAndChecks(t)
 	var log lineLog
 	status := &rolloutStatus{flag: longRolloutFlag, node: r.shop.admin, logf: log.logf}
 	requireEvent := func(pattern string) {
@@ -117,7 +117,7 @@ func TestPollUntilDone_LogsRepeatedErrorOnce(t *testing.T) {
 }
 
 func TestStartCluster_SharesSecretsKey_Long(t *testing.T) {
-	isolate(t)
+	isolateConfig(t)
 	dir := t.TempDir()
 	children, err := processes.New(dir, processes.ClusterSize)
 	require.NoError(t, err)

@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// WritePlanFile writes a plan for the flag beta.
-func WritePlanFile(t *testing.T, body string) string {
+// WriteBetaPlanFile writes a plan for the flag beta.
+func WriteBetaPlanFile(t *testing.T, body string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "plan.yaml")
 	require.NoError(t, os.WriteFile(path, []byte("kind: RolloutPlan\nname: beta\nflag: beta\ntarget: {variant: \"on\"}\n"+body), 0o600))

@@ -44,8 +44,8 @@ func (k kubeCluster) waitForReason(t *testing.T, name, reason string) (message s
 	return message
 }
 
-// startOperator runs the operator until the test ends, with the permissions that its manifest grants.
-func (k kubeCluster) startOperator(t *testing.T, interval string) {
+// startOperatorWithInterval runs the operator until the test ends, with the permissions that its manifest grants.
+func (k kubeCluster) startOperatorWithInterval(t *testing.T, interval string) {
 	t.Helper()
 	k.startOperatorWithKubeconfig(t, interval, k.KubeconfigOf(t, "default", "hoist-operator"))
 }
@@ -86,7 +86,7 @@ func TestOperator_WithRealAPIServer_Long(t *testing.T) {
 	finishTokenRotation := k.startTokenRotation(t)
 
 	t.Run("the example of the manual is applied, a kill stays, also when the FlagSet is deleted", func(t *testing.T) {
-		k.startOperator(t, "200ms")
+		k.startOperatorWithInterval(t, "200ms")
 		page, err := os.ReadFile(repositoryRoot + "docs/operations/kubernetes.md")
 		require.NoError(t, err)
 		k.Kubectl(t, strings.TrimPrefix(strings.Split(string(page), "```")[1], "yaml"), "apply", "-f", "-")
@@ -115,7 +115,7 @@ func TestOperator_WithRealAPIServer_Long(t *testing.T) {
 	})
 
 	t.Run("an error or suspend changes nothing, and without prune nothing is deleted", func(t *testing.T) {
-		k.startOperator(t, "1h")
+		k.startOperatorWithInterval(t, "1h")
 		k.applyFlagSet(t, "a", "environment: dev, flags: ["+configYAML("a", "first")+"]")
 		k.waitForReason(t, "a", "Applied")
 		k.applyFlagSet(t,
@@ -138,7 +138,7 @@ func TestOperator_WithRealAPIServer_Long(t *testing.T) {
 	})
 
 	t.Run("a flag has one owner and moves to another without being deleted", func(t *testing.T) {
-		k.startOperator(t, "1h")
+		k.startOperatorWithInterval(t, "1h")
 		k.applyFlagSet(t, "from", "environment: staging, prune: true, flags: ["+configYAML("shared", "mine")+"]")
 		k.waitForReason(t, "from", "Applied")
 		k.applyFlagSet(t, "to", "environment: staging, flags: ["+configYAML("shared", "yours")+"]")
@@ -161,7 +161,7 @@ func TestOperator_WithRealAPIServer_Long(t *testing.T) {
 				failing.URL,
 			)))
 		hoisttest.MustRun(t, "env", "policy", "-e", "guarded", "--guard", "1m")
-		k.startOperator(t, "200ms")
+		k.startOperatorWithInterval(t, "200ms")
 		k.applyFlagSet(t, "bad", "environment: guarded, flags: ["+configYAML("a", "harmful")+"]")
 		k.waitForReason(t, "bad", "Applied")
 		errorCount.Store(1)
@@ -171,7 +171,7 @@ func TestOperator_WithRealAPIServer_Long(t *testing.T) {
 	})
 
 	t.Run("a flag that another owner took over is not reclaimed", func(t *testing.T) {
-		k.startOperator(t, "1h")
+		k.startOperatorWithInterval(t, "1h")
 		k.applyFlagSet(t, "first", "environment: dev, flags: ["+configYAML("both", "mine")+"]")
 		k.waitForReason(t, "first", "Applied")
 		k.applyFlagSet(t, "first", "environment: dev, suspend: true")
@@ -185,7 +185,7 @@ func TestOperator_WithRealAPIServer_Long(t *testing.T) {
 	})
 
 	t.Run("a protected environment changes with an approval only", func(t *testing.T) {
-		k.startOperator(t, "200ms")
+		k.startOperatorWithInterval(t, "200ms")
 		propose := func(flags string) string {
 			k.applyFlagSet(t, "live", "environment: production, prune: true, flags: ["+flags+"]")
 			return strings.Fields(k.waitForReason(t, "live", "WaitingForApproval"))[2]

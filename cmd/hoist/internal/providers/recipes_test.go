@@ -143,7 +143,7 @@ func TestRecipes_DecideRollouts(t *testing.T) {
 			r.blocks = manualYAMLBlocks(t, name)
 		}
 		for i, s := range sourceScenarios {
-			t.Run(name+"/"+s.name, func(t *testing.T) { r.requireRolloutOutcome(t, s, r.backend(t, i)) })
+			t.Run(name+"/"+s.name, func(t *testing.T) { r.testRolloutAgainstSource(t, s, r.backend(t, i)) })
 		}
 	}
 }
@@ -155,14 +155,14 @@ func TestRecipes_PartialResponseDoesNotPass(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			source := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, reply) })
-			recipe{blocks: manualYAMLBlocks(t, name), rejection: "query timed out"}.requireRolloutOutcome(t,
+			recipe{blocks: manualYAMLBlocks(t, name), rejection: "query timed out"}.testRolloutAgainstSource(t,
 				sourceScenario{name: errorResponseScenario, want: model.PhasePaused}, source)
 		})
 	}
 }
 
-// requireRolloutOutcome runs a rollout with the recipe's first metric against a source.
-func (r recipe) requireRolloutOutcome(t *testing.T, s sourceScenario, source http.Handler) {
+// testRolloutAgainstSource runs a rollout with the recipe's first metric against a source.
+func (r recipe) testRolloutAgainstSource(t *testing.T, s sourceScenario, source http.Handler) {
 	var requests atomic.Int32
 	front := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
 		requests.Add(1)

@@ -50,8 +50,8 @@ func startDev(t *testing.T, stdout, stderr io.Writer, args ...string) {
 	})
 }
 
-// awaitText returns all output once it contains text.
-func awaitText(t *testing.T, out *syncBuffer, text string) string {
+// waitForText returns all output once it contains text.
+func waitForText(t *testing.T, out *syncBuffer, text string) string {
 	t.Helper()
 	waitFor(t, text, func() bool { return strings.Contains(out.String(), text) })
 	return strings.ReplaceAll(out.String(), "\r\n", "\n")
@@ -62,7 +62,7 @@ func startDevOnTerminal(t *testing.T, args ...string) (printed string, screen *s
 	t.Helper()
 	terminal, screen := openTerminal(t)
 	startDev(t, terminal, terminal, args...)
-	return awaitText(t, screen, "Ctrl-C stops the server.\r\n"), screen
+	return waitForText(t, screen, "Ctrl-C stops the server.\r\n"), screen
 }
 
 // runSuggestions runs the commands of a greeting in a shell with the test's variables, and returns their output.
@@ -175,14 +175,14 @@ func TestDev_StatesEffectOfSaves(t *testing.T) {
 		require.NoError(t, os.Rename(writeTempFile(t, "flags.yaml", text), filepath.Join(dir, "flags.yaml")))
 	}
 	save("flags: [{key: size, kind: config, type: number, value: 1}]")
-	awaitText(t, screen, "New flag: everyone gets `1`.\r\n")
-	awaitText(t, screen, `a\u001b[2J: reloaded, 1 change`)
+	waitForText(t, screen, "New flag: everyone gets `1`.\r\n")
+	waitForText(t, screen, `a\u001b[2J: reloaded, 1 change`)
 	save(`flags: [{key: "size\e[2J", kind: config, type: number, value: 1}]`)
-	awaitText(t, screen, "reload failed, flags are unchanged: 1 error in")
+	waitForText(t, screen, "reload failed, flags are unchanged: 1 error in")
 	save("flags: [{key: size, kind: config, type: number, value: 2}]")
-	awaitText(t, screen, "Before: `1` for everyone. After: `2` for everyone.")
+	waitForText(t, screen, "Before: `1` for everyone. After: `2` for everyone.")
 	require.NoError(t, os.Remove(filepath.Join(dir, "flags.yaml")))
-	require.NotContains(t, awaitText(t, screen, "no *.yaml"), "\x1b")
+	require.NotContains(t, waitForText(t, screen, "no *.yaml"), "\x1b")
 }
 
 func TestDev_WritesFourLinesToPipe(t *testing.T) {
@@ -190,8 +190,8 @@ func TestDev_WritesFourLinesToPipe(t *testing.T) {
 	var stdout syncBuffer
 	terminal, screen := openTerminal(t)
 	startDev(t, &stdout, terminal, hoisttest.ShopExampleDir)
-	require.Regexp(t, `^http://127.0.0.1:\d+\nhst_adm_\S+\nhst_srv_\S+\nhst_cli_\S+\n$`, awaitText(t, &stdout, "hst_cli_"))
-	printed := awaitText(t, screen, "Ctrl-C")
+	require.Regexp(t, `^http://127.0.0.1:\d+\nhst_adm_\S+\nhst_srv_\S+\nhst_cli_\S+\n$`, waitForText(t, &stdout, "hst_cli_"))
+	printed := waitForText(t, screen, "Ctrl-C")
 	require.Regexp(t, "^hoist is ready", printed)
 	require.NotRegexp(t, "hst_(adm|srv|cli)_", printed)
 }
@@ -203,5 +203,5 @@ func TestDev_GreetsIfOutputIsDiscarded(t *testing.T) {
 	t.Cleanup(func() { require.NoError(t, null.Close()) })
 	var stderr syncBuffer
 	startDev(t, null, &stderr)
-	awaitText(t, &stderr, "hoist is ready")
+	waitForText(t, &stderr, "hoist is ready")
 }

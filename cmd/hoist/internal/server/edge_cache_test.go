@@ -11,7 +11,7 @@ import (
 )
 
 func TestEdge_UsesCacheFilesOnlyAfterCacheWait(t *testing.T) {
-	upstream := startDevServer(t, writeTempFile(t, "flags.yaml", manifestWithConfigs("old", "greeting")))
+	upstream := startDevServer(t, writeTempFile(t, "flags.yaml", manifestWithValueForConfigs("old", "greeting")))
 	data := t.TempDir()
 	edge, _, stop := startEdge(t, "--upstream", upstream, "--data-dir", data)
 	mustRun(t, "health", "--current", "--wait", "--addr", edge)

@@ -17,8 +17,8 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/hoisttest"
 )
 
-// manifestWithConfigs returns a manifest whose configs all have the same value.
-func manifestWithConfigs(value string, keys ...string) string {
+// manifestWithValueForConfigs returns a manifest whose configs all have the same value.
+func manifestWithValueForConfigs(value string, keys ...string) string {
 	text := "flags:\n"
 	for _, key := range keys {
 		text += fmt.Sprintf("  - {key: %s, kind: config, type: string, value: %s}\n", key, value)
@@ -28,14 +28,17 @@ func manifestWithConfigs(value string, keys ...string) string {
 
 func TestEdge_ServesFromMultipleSources(t *testing.T) {
 	keys := []string{"plain", "old.a", "old.moved", "old.pay.a", "site"}
-	second := startDevServer(t, writeTempFile(t, "second.yaml", manifestWithConfigs("second", keys...)))
+	second := startDevServer(t, writeTempFile(t, "second.yaml", manifestWithValueForConfigs("second", keys...)))
 	secondToken := writeTempFile(t, "token", hoisttest.Getenv(t, "TEST_SERVER_TOKEN")+"\r\n")
 	target, err := url.Parse(second)
 	require.NoError(t, err)
 	old := httptest.NewServer(httputil.NewSingleHostReverseProxy(target)) // a real OFREP server that the test can stop
 	defer old.Close()
-	upstream := startDevServer(t, writeTempFile(t, "first.yaml", manifestWithConfigs("first", append(keys, "old.only-upstream")...)))
-	site := writeTempFile(t, "site.yaml", manifestWithConfigs("file", keys...))
+	upstream := startDevServer(
+		t,
+		writeTempFile(t, "first.yaml", manifestWithValueForConfigs("first", append(keys, "old.only-upstream")...)),
+	)
+	site := writeTempFile(t, "site.yaml", manifestWithValueForConfigs("file", keys...))
 	edge, log, _ := startEdge(t, "--upstream", upstream, "--data-dir", t.TempDir(),
 		"--sources-file", writeTempFile(t, "sources.yaml", fmt.Sprintf(`
 old: {keys: ["old.*"], ofrep: {url: %q, bearer_token_file: %q, timeout: 5s}}
@@ -85,9 +88,9 @@ site: {keys: [site], file: %[4]q}`, old.URL, secondToken, second, site)))
 	serves("old.moved", "first")
 	serves("old.pay.a", "second")
 
-	require.NoError(t, os.WriteFile(site, []byte(manifestWithConfigs("half", "site")+"  - {key: broken}\n"), 0o600))
+	require.NoError(t, os.WriteFile(site, []byte(manifestWithValueForConfigs("half", "site")+"  - {key: broken}\n"), 0o600))
 	waitFor(t, "the errors are logged", func() bool { return strings.Contains(log.String(), "last good version") })
 	serves("site", "file")
-	require.NoError(t, os.WriteFile(site, []byte(manifestWithConfigs("edited", "site")), 0o600))
+	require.NoError(t, os.WriteFile(site, []byte(manifestWithValueForConfigs("edited", "site")), 0o600))
 	serves("site", "edited")
 }

@@ -67,7 +67,7 @@ func TestOutboundCA_Server(t *testing.T) {
 	mustRun(t, "health", "--current", "--wait")
 	hoisttest.Setenv(t, "HOIST_TOKEN", strings.TrimSpace(mustRun(t, "token", "bootstrap", "--owner", "ann")))
 	mustRun(t, "flag", "create", "beta", "--enabled", "--default", "off", "--wait")
-	mustRun(t, "rollout", "start", "-f", hoisttest.WritePlanFile(t, fmt.Sprintf(`
+	mustRun(t, "rollout", "start", "-f", hoisttest.WriteBetaPlanFile(t, fmt.Sprintf(`
 steps:
   - setWeight: 10
   - analysis:

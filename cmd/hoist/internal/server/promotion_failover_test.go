@@ -139,8 +139,8 @@ func largeFlag(t *testing.T, key, note string) *evaluator.Flag {
 	return f
 }
 
-// writeSourceFlags fills dev with a staged write: first the parts, then the commit.
-func (r *promotionRun) writeSourceFlags() {
+// writeLargeFlagsToDev fills dev with a staged write: first the parts, then the commit.
+func (r *promotionRun) writeLargeFlagsToDev() {
 	batch := fsm.Batch{Scope: devScope}
 	for i := range flagCount {
 		batch.Commands = append(batch.Commands, fsm.PutFlag{Scope: devScope, Flag: largeFlag(r.t, fmt.Sprintf("f%d", i), "new")})
@@ -218,8 +218,8 @@ type promotionOutcome struct {
 	AuditEvents    []string          // audit events, without revisions and times
 }
 
-// waitForOutcome restarts the killed member, waits until all nodes converge, and returns their state.
-func (r *promotionRun) waitForOutcome(id string) (promotionOutcome, int) {
+// restartKilledAndWaitForOutcome restarts the killed member, waits until all nodes converge, and returns their state.
+func (r *promotionRun) restartKilledAndWaitForOutcome(id string) (promotionOutcome, int) {
 	entries, victim := r.kill.disarm()
 	if victim != nil {
 		r.stopController[victim]()
@@ -309,8 +309,8 @@ func requireAtomicSwitch(t *testing.T, v *promotionRun, seen map[string][]string
 	}
 }
 
-// writeTargetFlags gives staging a flag that the promotion changes and one that it archives.
-func (r *promotionRun) writeTargetFlags() {
+// writeOldFlagsToStaging gives staging a flag that the promotion changes and one that it archives.
+func (r *promotionRun) writeOldFlagsToStaging() {
 	r.proposeAs("ann", "standing", fsm.Batch{Scope: stagingScope, Commands: []fsm.Command{
 		fsm.PutFlag{Scope: stagingScope, Flag: largeFlag(r.t, "f0", "old")},
 		fsm.PutFlag{Scope: stagingScope, Flag: largeFlag(r.t, "old", "")}}})
@@ -320,13 +320,13 @@ func (r *promotionRun) writeTargetFlags() {
 func TestPromotion_ExecutionSurvivesLeaderKills_Long(t *testing.T) {
 	forEachKillPoint(t, func(t *testing.T, kill *leaderKillPlan) (promotionOutcome, int) {
 		v := newPromotionRun(t, kill)
-		v.writeTargetFlags()
+		v.writeOldFlagsToStaging()
 		dev, target := v.recordServedStates(devScope), v.recordServedStates(stagingScope)
 		kill.arm()
-		v.writeSourceFlags()
+		v.writeLargeFlagsToDev()
 		id := v.openApprovedPromotion()
 		v.proposeAs("ann", "execute", fsm.TransitionChange{Scope: stagingScope, ID: id, Move: fsm.ChangeActionApply})
-		got, entries := v.waitForOutcome(id)
+		got, entries := v.restartKilledAndWaitForOutcome(id)
 		requireAtomicSwitch(t, v, dev())
 		requireAtomicSwitch(t, v, target())
 		require.Equal(t, fsm.ChangeCompleted, got.Status)
@@ -337,8 +337,8 @@ func TestPromotion_ExecutionSurvivesLeaderKills_Long(t *testing.T) {
 func TestPromotion_ScheduledExecutionSurvivesLeaderKills_Long(t *testing.T) {
 	forEachKillPoint(t, func(t *testing.T, kill *leaderKillPlan) (promotionOutcome, int) {
 		v := newPromotionRun(t, kill)
-		v.writeTargetFlags()
-		v.writeSourceFlags()
+		v.writeOldFlagsToStaging()
+		v.writeLargeFlagsToDev()
 		id := v.openApprovedPromotion()
 		v.cluster.WaitQuiet()
 		seen := v.recordServedStates(stagingScope)
@@ -346,7 +346,7 @@ func TestPromotion_ScheduledExecutionSurvivesLeaderKills_Long(t *testing.T) {
 		kill.arm()
 		v.proposeAs("ann", "later", fsm.TransitionChange{Scope: stagingScope, ID: id, Move: fsm.ChangeActionSchedule, At: at.UnixMilli()})
 		time.Sleep(40 * time.Second)
-		got, entries := v.waitForOutcome(id)
+		got, entries := v.restartKilledAndWaitForOutcome(id)
 		requireAtomicSwitch(t, v, seen())
 		require.Equal(t, fsm.ChangeCompleted, got.Status)
 		env, _ := v.cluster.WaitLeader().State().Environment(stagingScope.Tenant, stagingScope.Environment)
@@ -359,8 +359,8 @@ func TestPromotion_ScheduledExecutionSurvivesLeaderKills_Long(t *testing.T) {
 func TestPromotion_RollbackSurvivesLeaderKills_Long(t *testing.T) {
 	forEachKillPoint(t, func(t *testing.T, kill *leaderKillPlan) (promotionOutcome, int) {
 		v := newPromotionRun(t, kill)
-		v.writeTargetFlags()
-		v.writeSourceFlags()
+		v.writeOldFlagsToStaging()
+		v.writeLargeFlagsToDev()
 		before := declaredHash(v, stagingScope)
 		id := v.openApprovedPromotion()
 		v.proposeAs("ann", "execute", fsm.TransitionChange{Scope: stagingScope, ID: id, Move: fsm.ChangeActionApply})
@@ -370,7 +370,7 @@ func TestPromotion_RollbackSurvivesLeaderKills_Long(t *testing.T) {
 		kill.arm()
 		v.proposeAs("ann", "back", fsm.TransitionChange{Scope: stagingScope, ID: id, Move: fsm.ChangeActionRollback})
 		v.proposeAs("ann", "back again", fsm.TransitionChange{Scope: stagingScope, ID: id, Move: fsm.ChangeActionRollback})
-		got, entries := v.waitForOutcome(id)
+		got, entries := v.restartKilledAndWaitForOutcome(id)
 		requireAtomicSwitch(t, v, seen())
 		require.Equal(t, fsm.ChangeRolledBack, got.Status)
 		require.Equal(t, before, got.DeclaredHashes[stagingScope.Environment], "the digests from before the promotion")

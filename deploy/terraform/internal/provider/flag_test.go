@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// startRollout starts a rollout that waits at 10 %, and returns its ID.
-func (w *workspace) startRollout(flag, target, controls string) string {
+// startRolloutHeldAt10Percent starts a rollout that waits at 10 %, and returns its ID.
+func (w *workspace) startRolloutHeldAt10Percent(flag, target, controls string) string {
 	w.t.Helper()
 	w.writeFile("plan.yaml", fmt.Sprintf(
 		"{kind: RolloutPlan, name: %s, flag: %[1]s, target: {%s}, controls: %q, analysis: none, steps: [{setWeight: 10}, {hold: {}}]}",
@@ -69,7 +69,15 @@ func TestFlag_KeepsLiveAndCompletedRollouts(t *testing.T) {
 	w := newWorkspace(t)
 	w.writeConfig(rolloutFlagsConfig)
 	w.apply()
-	color, limit := w.startRollout("color", "variant: green", "default"), w.startRollout("limit", "value: 7", "default")
+	color, limit := w.startRolloutHeldAt10Percent(
+		"color",
+		"variant: green",
+		"default",
+	), w.startRolloutHeldAt10Percent(
+		"limit",
+		"value: 7",
+		"default",
+	)
 	require.Empty(t, w.plan().changes)
 
 	w.replaceInConfig(`"first"`, `"second"`, `jsonencode("red")`, `jsonencode("blue")`)
@@ -85,7 +93,7 @@ func TestFlag_KeepsLiveAndCompletedRollouts(t *testing.T) {
 		w.requireApplyFails("saved").errors["hoist_flag.color"])
 	require.Regexp(t, `"third".*"value":7`, w.flagJSON("limit"))
 
-	w.completeRollout(w.startRollout("color", "variant: blue", "rule:staff"))
+	w.completeRollout(w.startRolloutHeldAt10Percent("color", "variant: blue", "rule:staff"))
 	w.replaceInConfig(`jsonencode("blue")`, `jsonencode("red")`, `"third"`, `"fourth"`,
 		`operator = "exists"`, `operator = "exists", negate = true`)
 	w.apply()

@@ -16,7 +16,7 @@ func manualExample(t *testing.T, path, heading string) string {
 	return string(regexp.MustCompile("(?s)## " + heading + "\n.*?```hcl\n(.*?)```").FindSubmatch(page)[1])
 }
 
-func guardedWorkspace(t *testing.T) *workspace {
+func newWorkspaceWithGuardExample(t *testing.T) *workspace {
 	w := newWorkspace(t)
 	w.writeConfig(manualExample(t, "reference/terraform-provider.md", "Creating a protected, guarded environment"))
 	w.env = []string{"TF_VAR_prometheus=" + receiverURL}
@@ -24,7 +24,7 @@ func guardedWorkspace(t *testing.T) *workspace {
 }
 
 func TestPolicy_GuardedEnvironmentAppliesAndIsDestroyed(t *testing.T) {
-	w := guardedWorkspace(t)
+	w := newWorkspaceWithGuardExample(t)
 	w.replaceInConfig(`key = "live"`, `guard = "1h"`+"\n"+`key = "live"`)
 	require.Regexp(t, `hoist_environment_policy.* @ guard =`, w.runTofu(false, "plan").errors["hoist_environment.live"])
 	w.replaceInConfig(`guard = "1h"`, "")
@@ -43,7 +43,7 @@ func TestPolicy_GuardedEnvironmentAppliesAndIsDestroyed(t *testing.T) {
 }
 
 func TestPolicy_ProductionIsProtectedAfterItsContents(t *testing.T) {
-	w := guardedWorkspace(t)
+	w := newWorkspaceWithGuardExample(t)
 	w.replaceInConfig(`key = "live"`, "key = \"production\"\nexisting = true\nprotected = false\nlifecycle { ignore_changes = all }",
 		`guard       = "15m"`, "guard = \"15m\"\nforce_destroy = true")
 	w.apply()

@@ -97,12 +97,7 @@ func TestRecordOutcomes_AcceptedEvents(t *testing.T) {
 
 	n.transitionRollout(id, model.RolloutActionAbort)
 	n.transitionRollout(id, model.RolloutActionRetry)
-	block := model.OutcomeBlock{
-		Metric: "errors", Seq: 1, Until: n.now + 1000, Arms: []model.OutcomeCount{{People: 9}, {People: 1}},
-		Evidence: []model.OutcomeEvidence{{Worse: 5}},
-	}
-	secondAttempt := fsm.RecordOutcomes{Scope: dev, Rollout: id, Attempt: 2, Blocks: []model.OutcomeBlock{block}}
-	require.NoError(t, n.apply(&fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem}, Command: n.encode(secondAttempt)}).Err)
+	require.NoError(t, n.recordErrors(id, errorsBlock{attempt: 2, seq: 1, until: n.now + 1000, users: []int64{9, 1}, worse: 5}))
 	require.True(t, n.rollout(id).Compared[0].Accepted, "in the next attempt")
 }
 

@@ -24,29 +24,40 @@ func nodeWithOutcomeRolloutOfF(t *testing.T) (*node, string) {
 	return n, n.startRollout(decodePlan(t, outcomePlanJSON))
 }
 
+// errorsBlock is a block of outcomes of the metric "errors".
+type errorsBlock struct {
+	attempt int
+	seq     uint64
+	until   int64
+	users   []int64 // by arm
+	worse   int64   // evidence of harm
+}
+
+func (n *node) recordErrors(rollout string, b errorsBlock) error {
+	block := model.OutcomeBlock{
+		Metric: "errors", Seq: b.seq, Until: b.until, Arms: []model.OutcomeCount{{People: b.users[0]}, {People: b.users[1]}},
+		Evidence: []model.OutcomeEvidence{{Worse: b.worse}},
+	}
+	command := fsm.RecordOutcomes{Scope: dev, Rollout: rollout, Attempt: b.attempt, Blocks: []model.OutcomeBlock{block}}
+	return n.apply(&fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem}, Command: n.encode(command)}).Err
+}
+
 func TestRecordOutcomes_CountsRolloutUsersPerWeight(t *testing.T) {
 	n, id := nodeWithOutcomeRolloutOfF(t)
 	require.Equal(t, "experiment/rollout/"+id, n.evaluateForUser1("f").Label, "programs report whom they show a variant")
-	// Each block also has one user of the candidate, and adds 5 to the evidence of harm.
-	record := func(attempt int, seq uint64, until, stableUsers int64) error {
-		block := model.OutcomeBlock{
-			Metric: "errors", Seq: seq, Until: until, Arms: []model.OutcomeCount{{People: stableUsers}, {People: 1}},
-			Evidence: []model.OutcomeEvidence{{Worse: 5}},
-		}
-		command := fsm.RecordOutcomes{Scope: dev, Rollout: id, Attempt: attempt, Blocks: []model.OutcomeBlock{block}}
-		return n.apply(&fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem}, Command: n.encode(command)}).Err
-	}
 	first := n.now + 1
 	n.now += 10
-	require.NoError(t, record(1, 1, first, 9))
-	require.NoError(t, record(1, 1, first, 9), "it came already")
-	require.ErrorContains(t, record(1, 3, first, 9), "is missing before block")
+	require.NoError(t, n.recordErrors(id, errorsBlock{attempt: 1, seq: 1, until: first, users: []int64{9, 1}, worse: 5}))
+	require.NoError(t, n.recordErrors(id, errorsBlock{attempt: 1, seq: 1, until: first, users: []int64{9, 1}, worse: 5}), "it came already")
+	require.ErrorContains(t, n.recordErrors(id, errorsBlock{attempt: 1, seq: 3, until: first, users: []int64{9, 1}, worse: 5}),
+		"is missing before block")
 	n.transitionRollout(id, model.RolloutActionPromote)
 	n.transitionRollout(id, model.RolloutActionPromote)
-	require.NoError(t, record(1, 2, first+1, 7), "some are counted after the weight changed")
+	require.NoError(t, n.recordErrors(id, errorsBlock{attempt: 1, seq: 2, until: first + 1, users: []int64{7, 1}, worse: 5}),
+		"some are counted after the weight changed")
 	r := n.rollout(id)
 	require.Equal(t, []int64{16, 2}, r.Rounds[0].People)
-	require.NoError(t, record(1, 3, n.now+1000, 0))
+	require.NoError(t, n.recordErrors(id, errorsBlock{attempt: 1, seq: 3, until: n.now + 1000, users: []int64{0, 1}, worse: 5}))
 	r = n.rollout(id)
 	require.Equal(t, []int64{0, 1}, r.Rounds[1].People)
 	require.EqualValues(t, 0, r.Compared[0].Arms[0].People, "another weight selects other users")
@@ -58,7 +69,8 @@ func TestRecordOutcomes_CountsRolloutUsersPerWeight(t *testing.T) {
 
 	n.transitionRollout(id, model.RolloutActionAbort)
 	n.transitionRollout(id, model.RolloutActionRetry)
-	require.NoError(t, record(1, 1, n.now+1000, 9), "of the attempt before")
+	require.NoError(t, n.recordErrors(id, errorsBlock{attempt: 1, seq: 1, until: n.now + 1000, users: []int64{9, 1}, worse: 5}),
+		"of the attempt before")
 	require.Zero(t, n.rollout(id).Compared[0].Seq)
 }
 
@@ -107,5 +119,5 @@ func addSampleOutcomeRollout(n *node) {
 	p.Flag, p.Name = "compared", "compared"
 	id := n.startRollout(p)
 	n.now += 10
-	require.NoError(n.t, record(1, 1, n.now, 9))
+	require.NoError(n.t, n.recordErrors(id, errorsBlock{attempt: 1, seq: 1, until: n.now, users: []int64{9, 1}, worse: 5}))
 }

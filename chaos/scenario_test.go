@@ -35,7 +35,7 @@ func (s *scenarioEnv) performOp(node string, in chaos.Input) chaos.Op {
 	return s.performOpWithID(node, fmt.Sprint("directed-", s.opCount), in)
 }
 
-// performOpWithID is like do, with a given request ID.
+// performOpWithID is like performOp, with a given request ID.
 func (s *scenarioEnv) performOpWithID(node, request string, in chaos.Input) chaos.Op {
 	s.opCount++
 	if in.Environment == "" {

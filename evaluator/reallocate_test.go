@@ -84,8 +84,7 @@ func generateWeights(t *rapid.T, label string, variants []string) []evaluator.We
 }
 
 // variantInitialPerGridUnit returns the first letter of each grid unit's variant. It first checks that the ranges cover the space exactly
-// and are
-// aligned to the grid.
+// and are aligned to the grid.
 func variantInitialPerGridUnit(t require.TestingT, ranges []evaluator.Range) string {
 	sorted := slices.SortedFunc(slices.Values(ranges), func(a, b evaluator.Range) int { return cmp.Compare(a.From, b.From) })
 	owner := make([]byte, 0, gridUnits)

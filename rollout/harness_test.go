@@ -176,7 +176,7 @@ func (w *world) electNewLeader() {
 	w.electLocked()
 }
 
-// electLocked is failOver for a caller that holds mu.
+// electLocked is electNewLeader for a caller that holds mu.
 func (w *world) electLocked() {
 	w.term++
 	w.startTermClock()
@@ -208,7 +208,7 @@ func (w *world) mustApplyAsSystem(c fsm.Command) {
 
 func (w *world) tryApply(c fsm.Command) (fsm.Receipt, error) { return w.tryApplyGuarded(c, nil) }
 
-// tryApplyGuarded is try with the caller's guard options. With nil, the policy decides.
+// tryApplyGuarded is tryApply with the caller's guard options. With nil, the policy decides.
 func (w *world) tryApplyGuarded(c fsm.Command, guard *model.GuardOptions) (fsm.Receipt, error) {
 	return w.tryApplyAs(defaultActor, c, guard)
 }

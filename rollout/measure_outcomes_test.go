@@ -55,8 +55,7 @@ func withCheckoutShopAndErrorMargin(t *testing.T, margin model.Percent, test fun
 }
 
 // sendUsersPerSecondWithErrorRates sends new users every second until the time limit, or until the rollout ends or needs an operator.
-// errors is the error rate
-// by variant.
+// errors is the error rate by variant.
 func (s *simulatedShop) sendUsersPerSecondWithErrorRates(
 	id string,
 	each int,

@@ -54,8 +54,7 @@ func (r *fakeReceiver) respondWith(respond func(n *fsm.Notification) error) {
 }
 
 // receivedKindsAndDuplicates returns the types of the received notifications, deduplicated by ID in order of first arrival, and the number
-// of
-// duplicates.
+// of duplicates.
 func (r *fakeReceiver) receivedKindsAndDuplicates() (kinds []string, repeats int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

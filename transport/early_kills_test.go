@@ -55,8 +55,7 @@ func differenceFrameFromTo(from, to uint64, records ...*hoistv1.Record) *hoistv1
 }
 
 // startUpstreamStallingAtRevision6 serves "checkout" and "dependent" as on. It then sends a change that stalls the subscriber at revision 6
-// until the
-// log is closed, and the frames. Later streams fail.
+// until the log is closed, and the frames. Later streams fail.
 func startUpstreamStallingAtRevision6(t *testing.T, frames ...*hoistv1.FollowResponse) (*http.Client, blockingLogWriter) {
 	up, web := startScriptedUpstream(t)
 	dependent := strings.Replace(apitest.BoolFlagServing("dependent", "on"), `"default"`,

@@ -19,8 +19,7 @@ import (
 )
 
 // forkNodesWithWriteCounts returns two histories of one epoch. In the abandoned one "checkout" stays on. In the kept one it is switched
-// off, with the
-// first revision after the fork. Each has the given number of other writes.
+// off, with the first revision after the fork. Each has the given number of other writes.
 func forkNodesWithWriteCounts(t *testing.T, abandonedWrites, keptWrites int) (abandoned, kept *apitest.Node) {
 	t.Helper()
 	abandoned = apitest.NewNode(t)

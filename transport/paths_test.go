@@ -168,7 +168,7 @@ func waitForPathFlagUsageInLog(t *testing.T, n *apitest.Node, bulk bool) {
 	require.Equal(t, bulk, whole, "usage of the whole environment")
 }
 
-// requireEvaluationCounts checks that the server has counted every request of checkEvaluationPath once.
+// requireEvaluationCounts checks that the server has counted every request of testEvaluationPath once.
 func requireEvaluationCounts(t *testing.T, n *apitest.Node, web *http.Client) {
 	got, err := hoistv1connect.NewUsageServiceClient(web, "http://node").List(t.Context(), &hoistv1.ListUsageRequest{})
 	require.NoError(t, err)

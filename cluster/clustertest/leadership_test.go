@@ -18,8 +18,7 @@ import (
 )
 
 // startNodesAndWriteWithApplyHook starts a cluster, makes the leader write, and calls do as soon as the leader has applied the write, just
-// before it
-// announces the commit to its followers.
+// before it announces the commit to its followers.
 func startNodesAndWriteWithApplyHook(
 	t *testing.T, nodes int, do func(c *clustertest.Cluster, leader *clustertest.Member),
 ) (*clustertest.Cluster, *clustertest.Member) {

@@ -38,8 +38,7 @@ func servedSegmentSize(m *clustertest.Member, key string) int {
 }
 
 // startWithCheckoutAndStagedStaff starts a cluster with the flag "checkout" and a staged segment "staff", and returns the proposal that
-// commits the
-// segment.
+// commits the segment.
 func startWithCheckoutAndStagedStaff(t *testing.T) (*clustertest.Cluster, *fsm.Proposal) {
 	c := clustertest.Start(t, clustertest.Options{Logger: testLogger()})
 	leader := c.WaitLeader()

@@ -211,7 +211,7 @@ func startHoist(t *testing.T, args ...string) io.Reader {
 	return startBinary(t, path, args...)
 }
 
-// startBinary is process for the binary at path.
+// startBinary is startHoist for the binary at path.
 func startBinary(t *testing.T, path string, args ...string) io.Reader {
 	t.Helper()
 	command := exec.Command(path, append(args, "--stop-with-stdin")...)

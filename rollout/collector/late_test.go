@@ -32,7 +32,7 @@ func (c *cluster) replaceExperimentWithWindowAndGrace(window, grace time.Duratio
 	}
 }
 
-// usersBuyersAndRevenue returns the counted users, buyers and revenue of the experiment of restartWithWindow.
+// usersBuyersAndRevenue returns the counted users, buyers and revenue of the experiment of replaceExperimentWithWindowAndGrace.
 func (c *cluster) usersBuyersAndRevenue() (totals [3]int64) {
 	env, _ := c.store.State().Environment(dev.Tenant, dev.Environment)
 	x, _ := env.Experiment("late")

@@ -143,7 +143,7 @@ func forEachSelectedSDK(t *testing.T, test func(*scenario)) {
 	forEachSDK(t, selectedSDKs, onSharedServer(test))
 }
 
-// forEachInProcessSDKOnOwnServer is like run for scenarios that stop or restore their server.
+// forEachInProcessSDKOnOwnServer is like forEachInProcessSDK for scenarios that stop or restore their server.
 func forEachInProcessSDKOnOwnServer(t *testing.T, test func(*scenario)) {
 	forEachSDK(t, inProcessSDKs(), onOwnServer(test))
 }

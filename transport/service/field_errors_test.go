@@ -11,7 +11,7 @@ import (
 )
 
 func TestREST_ErrorsNameTheFieldOfTheRequest(t *testing.T) {
-	n, url := startLaggingServer(t)
+	n, url := startServerThatCanLag(t)
 	n.PutFlagJSON(t, lateFlag)
 	split := apitest.Do(t, http.MethodPut, url+"/api/v1/splits/late", `{"weights":{"on":-5,"off":100}}`)
 	require.Contains(t, split.Body, "/weights/on: invalid percentage: expected a number from 0 to 100")

@@ -18,8 +18,8 @@ import (
 // laggingNode is a follower that applies an acknowledged write only when ReadIndex or Propose forces it to.
 type laggingNode struct {
 	*apitest.Node
-	pending func()
-	readErr error
+	pending      func()
+	readIndexErr error
 }
 
 func (n *laggingNode) catchUp() {
@@ -30,8 +30,8 @@ func (n *laggingNode) catchUp() {
 }
 
 func (n *laggingNode) ReadIndex(ctx context.Context) (uint64, error) {
-	if n.readErr != nil {
-		return 0, n.readErr
+	if n.readIndexErr != nil {
+		return 0, n.readIndexErr
 	}
 	n.catchUp()
 	return n.Node.ReadIndex(ctx)
@@ -42,7 +42,7 @@ func (n *laggingNode) Propose(ctx context.Context, p *fsm.Proposal) (fsm.Receipt
 	return n.Node.Propose(ctx, p)
 }
 
-func startLaggingServer(t *testing.T) (*laggingNode, string) {
+func startServerThatCanLag(t *testing.T) (*laggingNode, string) {
 	n := &laggingNode{Node: apitest.NewNode(t)}
 	web, _ := apitest.StartServer(t, n.Node, func(cfg *transport.Config) { cfg.Node = n })
 	return n, web.URL
@@ -65,7 +65,7 @@ func TestWrite_StartsFromAcknowledgedState(t *testing.T) {
 		"dry run":     {hoistv1connect.FlagServiceKillProcedure, `{"key":"late","write":{"dryRun":true}}`, `"changed"`},
 	} {
 		t.Run(name, func(t *testing.T) {
-			n, url := startLaggingServer(t)
+			n, url := startServerThatCanLag(t)
 			n.PutFlagJSON(t, `{"key":"limit","kind":"config","type":"number","value":2}`)
 			n.pending = func() {
 				n.PutFlagJSON(t, lateConfig)
@@ -80,9 +80,9 @@ func TestWrite_StartsFromAcknowledgedState(t *testing.T) {
 
 func TestWrite_FailsRetryablyWhenServerCannotCatchUp(t *testing.T) {
 	for kind, code := range map[model.Kind]string{model.KindNoQuorum: "NO_QUORUM", model.KindBehind: "NOT_READY"} {
-		n, url := startLaggingServer(t)
+		n, url := startServerThatCanLag(t)
 		n.PutFlagJSON(t, lateFlag)
-		n.readErr = &model.Error{Kind: kind}
+		n.readIndexErr = &model.Error{Kind: kind}
 		got := apitest.Post(t, url+"/api/v1/config/configs/import", configImport, "Idempotency-Key", "k")
 		require.Equal(t, http.StatusServiceUnavailable, got.Status, got.Body)
 		require.Contains(t, got.Body, code)
@@ -93,14 +93,14 @@ func TestWrite_FailsRetryablyWhenServerCannotCatchUp(t *testing.T) {
 			got = apitest.Post(t, url+procedure, body)
 			require.Equal(t, http.StatusOK, got.Status, "a kill does not wait: %s", got.Body)
 		}
-		n.readErr = nil
+		n.readIndexErr = nil
 		got = apitest.Post(t, url+"/api/v1/config/configs/import", configImport, "Idempotency-Key", "k")
 		require.Equal(t, http.StatusOK, got.Status, "the failure is not stored under the key: %s", got.Body)
 	}
 }
 
 func TestRead_ReportsAgeWithErrorOfStaleServer(t *testing.T) {
-	n, url := startLaggingServer(t)
+	n, url := startServerThatCanLag(t)
 	get := func() apitest.Response {
 		return apitest.Post(t, url+hoistv1connect.FlagServiceGetProcedure, `{"key":"late"}`)
 	}

@@ -124,7 +124,7 @@ func TestAccess_ScopedRoleIsNotABaseRole(t *testing.T) {
 
 func TestFinish_ReadsMissingClaimsFromUserInfo(t *testing.T) {
 	signIn := func(idToken, userInfo map[string]any) (*User, error) {
-		c := startIssuerWithUserInfo(t, ownURLAsIssuerName, respondWithClaims(t, idToken), userInfo)
+		c := startIssuerWithUserInfo(t, ownURLAsIssuerName, respondAsAnnWithClaims(t, idToken), userInfo)
 		c.Roles = []RoleOf{{Group: "ops", Role: model.RoleOperator}}
 		return finishSignIn(t, c, "state=s&code=c")
 	}
@@ -177,7 +177,7 @@ func TestFinish_ChecksEmailVerificationAtUserInfo(t *testing.T) {
 		"outage, xms_edov":           {idToken: object{"xms_edov": true}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			c := startIssuerWithUserInfo(t, ownURLAsIssuerName, respondWithClaims(t, test.idToken), test.userInfo, test.supported...)
+			c := startIssuerWithUserInfo(t, ownURLAsIssuerName, respondAsAnnWithClaims(t, test.idToken), test.userInfo, test.supported...)
 			if test.configure != nil {
 				test.configure(c)
 			}

@@ -80,7 +80,7 @@ func startIssuer(t *testing.T, name func(own string) string, token func(w http.R
 	return startIssuerWithUserInfo(t, name, token, nil, "sub", "email")
 }
 
-// startIssuerWithUserInfo is issuer with a UserInfo endpoint, which fails if userInfo is nil.
+// startIssuerWithUserInfo is startIssuer with a UserInfo endpoint, which fails if userInfo is nil.
 func startIssuerWithUserInfo(
 	t *testing.T, name func(own string) string, token func(w http.ResponseWriter, own string), userInfo map[string]any,
 	supportedClaims ...string,
@@ -127,7 +127,7 @@ func finishSignIn(t *testing.T, c *Config, query string) (*User, error) {
 	return user, err
 }
 
-func respondWithClaims(t *testing.T, claims map[string]any) func(http.ResponseWriter, string) {
+func respondAsAnnWithClaims(t *testing.T, claims map[string]any) func(http.ResponseWriter, string) {
 	return func(w http.ResponseWriter, own string) {
 		signer, err := jose.NewSigner(jose.SigningKey{Algorithm: jose.RS256, Key: jose.JSONWebKey{Key: signingKey, KeyID: "k"}}, nil)
 		require.NoError(t, err)
@@ -148,7 +148,7 @@ func respondWithClaims(t *testing.T, claims map[string]any) func(http.ResponseWr
 }
 
 func TestFinish_ExplainsFailedSignIn(t *testing.T) {
-	user, err := finishSignIn(t, startIssuer(t, ownURLAsIssuerName, respondWithClaims(t, map[string]any{"groups": "ops"})),
+	user, err := finishSignIn(t, startIssuer(t, ownURLAsIssuerName, respondAsAnnWithClaims(t, map[string]any{"groups": "ops"})),
 		"state=s&code=c")
 	require.NoError(t, err)
 	require.Equal(t, []string{"ops"}, user.Groups)
@@ -173,16 +173,16 @@ func TestFinish_ExplainsFailedSignIn(t *testing.T) {
 		"rejected by the issuer": {startIssuer(t, ownURLAsIssuerName, rejects),
 			"state=s&error=access_denied", "denied the sign-in: access_denied"},
 		"clock": {
-			startIssuer(t, ownURLAsIssuerName, respondWithClaims(t, map[string]any{"exp": time.Now().Add(-time.Hour).Unix()})),
+			startIssuer(t, ownURLAsIssuerName, respondAsAnnWithClaims(t, map[string]any{"exp": time.Now().Add(-time.Hour).Unix()})),
 			"state=s&code=c", "correct the clock of this server",
 		},
-		"another audience": {startIssuer(t, ownURLAsIssuerName, respondWithClaims(t, map[string]any{"aud": "other"})),
+		"another audience": {startIssuer(t, ownURLAsIssuerName, respondAsAnnWithClaims(t, map[string]any{"aud": "other"})),
 			"state=s&code=c", "cannot be trusted"},
-		"replayed": {startIssuer(t, ownURLAsIssuerName, respondWithClaims(t, map[string]any{"nonce": "m"})),
+		"replayed": {startIssuer(t, ownURLAsIssuerName, respondAsAnnWithClaims(t, map[string]any{"nonce": "m"})),
 			"state=s&code=c", "belongs to another sign-in"},
-		"nameless": {startIssuer(t, ownURLAsIssuerName, respondWithClaims(t, map[string]any{"email": nil})),
+		"nameless": {startIssuer(t, ownURLAsIssuerName, respondAsAnnWithClaims(t, map[string]any{"email": nil})),
 			"state=s&code=c", "has no claim email, and its UserInfo endpoint failed"},
-		"unverified": {startIssuer(t, ownURLAsIssuerName, respondWithClaims(t, map[string]any{"email_verified": false})),
+		"unverified": {startIssuer(t, ownURLAsIssuerName, respondAsAnnWithClaims(t, map[string]any{"email_verified": false})),
 			"state=s&code=c", "has not verified"},
 	} {
 		_, err := finishSignIn(t, c.config, c.query)
@@ -192,7 +192,7 @@ func TestFinish_ExplainsFailedSignIn(t *testing.T) {
 
 // The URL and the cookie carry all state, even behind a proxy with a path prefix and when another server handles the callback.
 func TestFinish_WorksOnAnyServer(t *testing.T) {
-	c := startIssuer(t, ownURLAsIssuerName, respondWithClaims(t, nil))
+	c := startIssuer(t, ownURLAsIssuerName, respondAsAnnWithClaims(t, nil))
 	w := httptest.NewRecorder()
 	require.NoError(t, (&Flow{Config: c}).Begin(w, httptest.NewRequest(http.MethodGet, "/ui/login", nil), "env=dev"))
 	to, err := url.Parse(w.Header().Get("Location"))

@@ -16,8 +16,7 @@ import (
 )
 
 // routeWithCanaryPercentAndWeights returns an HTTPRoute at generation 2 whose annotation gives shop-v2 the percentage canary. Another rule
-// uses the backend
-// "backend".
+// uses the backend "backend".
 func routeWithCanaryPercentAndWeights(t *testing.T, canary float64, weights [2]int, parentRefs string, parents ...string) *httpRoute {
 	ranges := "0,shop-v1"
 	if canary > 0 {

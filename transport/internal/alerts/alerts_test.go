@@ -31,7 +31,7 @@ func reserveOneMiB(bytes int64) error {
 	return nil
 }
 
-func mustReadNotification(t *testing.T, payload []byte) Notification {
+func mustReadWithinOneMiB(t *testing.T, payload []byte) Notification {
 	t.Helper()
 	n, err := Read(bytes.NewReader(payload), reserveOneMiB)
 	require.NoError(t, err)
@@ -39,36 +39,47 @@ func mustReadNotification(t *testing.T, payload []byte) Notification {
 }
 
 func readFiringAlerts(t *testing.T, payload []byte) []model.Alert {
-	return mustReadNotification(t, payload).Firing
+	return mustReadWithinOneMiB(t, payload).Firing
 }
 
-func alertJSON(status, fingerprint, startsAt string) string {
+func errorsAlertJSON(status, fingerprint, startsAt string) string {
 	return fmt.Sprintf(`{"status":%q,"fingerprint":%q,"startsAt":%q,"labels":{"alertname":"Errors","code":500}}`,
 		status, fingerprint, startsAt)
 }
 
 func TestRead_IdentifiesAlertmanagerAlerts(t *testing.T) {
 	const noon = "2026-03-01T12:00:00.5Z"
-	one := readFiringAlerts(t, alertmanagerPayload(alertJSON("firing", "a", noon), alertJSON("resolved", "b", noon)))
+	one := readFiringAlerts(t, alertmanagerPayload(errorsAlertJSON("firing", "a", noon), errorsAlertJSON("resolved", "b", noon)))
 	require.Len(t, one, 1)
 	require.Equal(t, "Errors", one[0].Name)
-	require.Equal(t, one,
-		readFiringAlerts(t, alertmanagerPayload(alertJSON("firing", "a", "2026-03-01T13:00:00.500+01:00"), alertJSON("firing", "a", noon))))
-	require.NotEqual(t, one, readFiringAlerts(t, alertmanagerPayload(alertJSON("firing", "b", noon))))
-	require.NotEqual(t, one, readFiringAlerts(t, alertmanagerPayload(alertJSON("firing", "a", "2026-03-01T12:00:01Z"))))
-	require.Empty(t, readFiringAlerts(t, alertmanagerPayload(alertJSON("resolved", "a", noon))))
+	require.Equal(
+		t,
+		one,
+		readFiringAlerts(
+			t,
+			alertmanagerPayload(errorsAlertJSON("firing", "a", "2026-03-01T13:00:00.500+01:00"), errorsAlertJSON("firing", "a", noon)),
+		),
+	)
+	require.NotEqual(t, one, readFiringAlerts(t, alertmanagerPayload(errorsAlertJSON("firing", "b", noon))))
+	require.NotEqual(t, one, readFiringAlerts(t, alertmanagerPayload(errorsAlertJSON("firing", "a", "2026-03-01T12:00:01Z"))))
+	require.Empty(t, readFiringAlerts(t, alertmanagerPayload(errorsAlertJSON("resolved", "a", noon))))
 	require.Empty(t, readFiringAlerts(t, []byte(`{"status":"resolved","alerts":[{}]}`)))
-	require.NotZero(t, readFiringAlerts(t, alertmanagerPayload(alertJSON("firing", "", noon)))[0].AlertID,
+	require.NotZero(t, readFiringAlerts(t, alertmanagerPayload(errorsAlertJSON("firing", "", noon)))[0].AlertID,
 		"the labels replace a missing fingerprint")
 	for _, start := range []string{"", "yesterday", "0001-01-01T00:00:00Z"} {
-		require.Equal(t, []model.Alert{{Name: "Errors"}}, readFiringAlerts(t, alertmanagerPayload(alertJSON("firing", "a", start))), start)
+		require.Equal(
+			t,
+			[]model.Alert{{Name: "Errors"}},
+			readFiringAlerts(t, alertmanagerPayload(errorsAlertJSON("firing", "a", start))),
+			start,
+		)
 	}
 }
 
 func TestRead_KeepsNewestOfLargeGroup(t *testing.T) {
 	var list []string
 	for i := range 2 * model.MaxAlerts {
-		list = append(list, alertJSON("firing", fmt.Sprint(i), fmt.Sprintf("2026-03-01T12:00:00.%03dZ", i)))
+		list = append(list, errorsAlertJSON("firing", fmt.Sprint(i), fmt.Sprintf("2026-03-01T12:00:00.%03dZ", i)))
 	}
 	got := readFiringAlerts(t, alertmanagerPayload(list...))
 	require.Len(t, got, model.MaxAlerts+1)
@@ -124,8 +135,12 @@ func TestRead_FieldOrderDoesNotMatter(t *testing.T) {
 func TestRead_IgnoresGrafanaDatasourceAlerts(t *testing.T) {
 	for _, name := range []string{"DatasourceNoData", "DatasourceError"} {
 		generated := `{"status":"firing","labels":{"alertname":"` + name + `","rulename":"Errors","datasource_uid":"p"}}`
-		require.Equal(t, Notification{Ignored: true}, mustReadNotification(t, alertmanagerPayload(generated)))
-		require.Equal(t, []model.Alert{{Name: "Errors"}}, readFiringAlerts(t, alertmanagerPayload(generated, alertJSON("firing", "", ""))))
+		require.Equal(t, Notification{Ignored: true}, mustReadWithinOneMiB(t, alertmanagerPayload(generated)))
+		require.Equal(
+			t,
+			[]model.Alert{{Name: "Errors"}},
+			readFiringAlerts(t, alertmanagerPayload(generated, errorsAlertJSON("firing", "", ""))),
+		)
 		require.Len(t, readFiringAlerts(t, alertmanagerPayload(`{"labels":{"alertname":"`+name+`"}}`)),
 			1, "a user's rule with that name fires")
 	}
@@ -137,7 +152,7 @@ func TestRead_FailsIfTheBodyBreaks(t *testing.T) {
 }
 
 func TestRead_KeepsAlertsBeforeAValueThatExceedsMemory(t *testing.T) {
-	n := mustReadNotification(t, alertmanagerPayload(alertJSON("firing", "", ""), `{"annotations":"`+strings.Repeat("a", 1<<20)+`"}`))
+	n := mustReadWithinOneMiB(t, alertmanagerPayload(errorsAlertJSON("firing", "", ""), `{"annotations":"`+strings.Repeat("a", 1<<20)+`"}`))
 	require.Equal(t, Notification{Firing: []model.Alert{{Name: "Errors"}}, TooLarge: true}, n)
 }
 
@@ -149,7 +164,7 @@ func TestRead_MemoryDoesNotGrowWithItems(t *testing.T) {
 	} {
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
-		require.Equal(t, Notification{Firing: []model.Alert{{}}}, mustReadNotification(t, payload), name)
+		require.Equal(t, Notification{Firing: []model.Alert{{}}}, mustReadWithinOneMiB(t, payload), name)
 		runtime.ReadMemStats(&after)
 		require.Less(t, after.TotalAlloc-before.TotalAlloc, uint64(items), name)
 	}

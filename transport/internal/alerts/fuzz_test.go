@@ -19,8 +19,8 @@ import (
 func FuzzRead(f *testing.F) {
 	const noon = "2026-03-01T12:00:00.5Z"
 	for _, payload := range []string{
-		string(alertmanagerPayload(alertJSON("firing", "a", noon), alertJSON("resolved", "b", noon),
-			alertJSON("firing", "", "2026-03-01T13:00:00+02:00"))),
+		string(alertmanagerPayload(errorsAlertJSON("firing", "a", noon), errorsAlertJSON("resolved", "b", noon),
+			errorsAlertJSON("firing", "", "2026-03-01T13:00:00+02:00"))),
 		`{"alerts":[{"labels":{"alertname":"DatasourceError","rulename":"r"}},{"status":"firing"},7],"truncatedAlerts":2,"status":"resolved"}`,
 		`{"status":"firing","status":"resolved","alerts":[{"labels":{"alertname":"` + "\xff" + `"}}]} x`,
 		`{"title":"a\n\"b\" \\ \u202e\ud83d\ude00 <hst_trg_abc_DEF123>"}`,

@@ -23,9 +23,13 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
+func startForwardingProxy(t *testing.T, node string) *httptest.Server {
+	t.Helper()
+	return startProxyDroppingNthResponse(t, node, "", 0) // requests are counted from 1
+}
+
 // startProxyDroppingNthResponse returns a proxy to node. It forwards the nth request whose path ends in path, and then breaks the
-// connection
-// instead of responding.
+// connection instead of responding.
 func startProxyDroppingNthResponse(t *testing.T, node, path string, nth int32) *httptest.Server {
 	t.Helper()
 	target, err := url.Parse(node)
@@ -61,7 +65,7 @@ func TestRolloutWatch_Reconnects(t *testing.T) {
 	mustRun(t, "rollout", "start", "-f", writeTempFile(t, "plan.yaml",
 		`{name: beta, flag: beta, target: {variant: "on"}, steps: [{setWeight: 10}, {hold: {}}], analysis: none}`))
 	id := strings.TrimSpace(mustRun(t, "rollout", "list", "-o", "name"))
-	server := startProxyDroppingNthResponse(t, node, "", 0)
+	server := startForwardingProxy(t, node)
 	a := &command.App{Stderr: io.Discard, Variables: hoisttest.Variables(t)}
 	a.Target.Addr = server.URL
 	n, err := a.Connect()
@@ -82,7 +86,7 @@ func TestRolloutWatch_Reconnects(t *testing.T) {
 
 // Watch commands survive a server restart and print no duplicates.
 func TestWatch_ReconnectsWithoutDuplicates(t *testing.T) {
-	server := startProxyDroppingNthResponse(t, startDevServer(t, shopExampleDir), "", 0)
+	server := startForwardingProxy(t, startDevServer(t, shopExampleDir))
 	values := startStreamingCommand(t, "eval", "--watch", "gift-cards", "--addr", server.URL)
 	require.Contains(t, values(), "gift-cards\tfalse")
 	flags := startStreamingCommand(t, "flag", "list", "--watch", "--addr", server.URL)

@@ -29,13 +29,17 @@ func withKillWarnings(check writeCheck) writeCheck {
 	}
 }
 
-// killWarnings reports that a flag was re-created killed, that its kill defers an edit, or that its kill was updated.
+// killWarnings reports that a killed flag was deleted or re-created, that its kill defers an edit, or that its kill was updated.
 func killWarnings(before, after *fsm.Environment, key string) (warnings []string) {
+	record, exists := after.Flag(key)
+	if !exists && model.Killed(before.Overrides(key)) {
+		return []string{fmt.Sprintf("killed: flag %s is killed; deleting it by name ends the kill if the author may unkill, "+
+			"and a new flag with this key is then served", key)}
+	}
 	overrides := after.Overrides(key)
 	if !model.Killed(overrides) {
 		return nil
 	}
-	record, _ := after.Flag(key)
 	flag := record.Flag()
 	served, declared := model.KillResultOf(model.Effective(flag, overrides)), model.KillResultOf(flag)
 	if old, existed := before.Flag(key); !existed {
@@ -43,8 +47,8 @@ func killWarnings(before, after *fsm.Environment, key string) (warnings []string
 			"killed: flag %s was killed when it was deleted, so it is re-created killed; to end the kill: hoist flag unkill %[1]s", key))
 	} else if earlier := before.Overrides(key); model.Killed(earlier) {
 		if was := model.KillResultOf(model.Effective(old.Flag(), earlier)); !was.Equal(served) {
-			return []string{fmt.Sprintf("killed: the kill of flag %s now serves %s instead of %s",
-				key, describeKillResult(served, was), describeKillResult(was, served))}
+			return []string{fmt.Sprintf("killed: the kill of flag %s changes from %s to %s",
+				key, describeKillResult(was, served), describeKillResult(served, was))}
 		}
 	}
 	if !served.Equal(declared) {

@@ -74,7 +74,7 @@ func TestApply_WarnsThatDeletedFlagReturnsKilled(t *testing.T) {
 	require.Contains(t, runForOutput(t, "apply", release), warning)
 	require.Contains(t, mustRun(t, "eval", "payments"), "false")
 
-	mustRun(t, "flag", "delete", "payments")
+	require.Contains(t, runForOutput(t, "flag", "delete", "payments"), "deleting it by name ends the kill")
 	require.NotContains(t, runForOutput(t, "apply", release), "killed")
 	require.Contains(t, mustRun(t, "eval", "payments"), "true")
 }
@@ -91,10 +91,27 @@ func TestFlagKill_DefersEditUntilUpdate(t *testing.T) {
 	require.Contains(t, repeated, "the kill defers an edit")
 	require.Contains(t, mustRun(t, "flag", "list"), "off variant before the edit: off")
 
-	const bothValues = "now serves on (true) instead of off (false)"
+	const bothValues = "changes from off (false) to on (true)"
 	require.Contains(t, runForOutput(t, "flag", "kill", "a", "--update", "--dry-run"), bothValues)
 	mustFail(t, failure.ExitFailed, "name them by key", "flag", "kill", "--all", "--update")
 	require.Contains(t, mustRun(t, "eval", "a"), "false")
 	require.Contains(t, runForOutput(t, "flag", "kill", "a", "--update"), bothValues)
 	require.Contains(t, mustRun(t, "eval", "a"), "true")
+}
+
+func TestFlagUndo_KeepsKillAfterUpdate(t *testing.T) {
+	t.Parallel()
+	startDevServer(t)
+	mustRun(t, "flag", "create", "a", "--type", "string", "--variant", "risky=RISKY", "--variant", "safe=SAFE", "--variant", "safer=SAFER",
+		"--default", "risky", "--off", "safe", "--enabled")
+	mustRun(t, "flag", "kill", "a")
+	mustRun(t, "flag", "set", "a", "--off", "safer")
+	mustRun(t, "flag", "kill", "a", "--update")
+	mustFail(t, failure.ExitFailed, "updated what its kill serves", "flag", "undo", "a")
+	require.Contains(t, mustRun(t, "eval", "a"), "SAFER")
+
+	mustRun(t, "flag", "unkill", "a")
+	mustRun(t, "flag", "kill", "a")
+	mustRun(t, "flag", "undo", "a")
+	require.Contains(t, mustRun(t, "eval", "a"), "RISKY", "the undo of a plain kill ends it")
 }

@@ -76,6 +76,9 @@ func undoChange(ctx context.Context, a *command.App, n *remote.Node, w *command.
 	by := fmt.Sprintf("%s by %s at %s", last.GetVerb(), output.Attribution(last), output.Time(last.GetAt()))
 	switch verb := last.GetVerb(); {
 	case verb == (fsm.Kill{}).Verb():
+		if err := checkKillBeganAt(ctx, n, key, last.GetRevision()); err != nil {
+			return err
+		}
 		return writeFlag(ctx, a, n, w, key, flagWrite{pastTense: "unkilled: reverted " + by,
 			call: func(ctx context.Context, n *remote.Node, key string, o *hoistv1.WriteOptions) (*hoistv1.FlagReceipt, error) {
 				return n.Flags.Unkill(ctx, &hoistv1.UnkillRequest{Environment: n.Environment, Key: key, Write: o})

@@ -49,3 +49,17 @@ func checkUndoIsIntended(
 	a.Notef("warning: this ends the kill of flag %s by %s at %s", key, output.Attribution(last), at)
 	return a.AskToContinue(ctx, terminal, anyway)
 }
+
+// checkKillBeganAt rejects the undo of "flag kill --update". Its audit event has the verb of a kill, but the kill itself is older.
+func checkKillBeganAt(ctx context.Context, n *remote.Node, key string, revision uint64) error {
+	response, err := n.Flags.Get(ctx, &hoistv1.GetFlagRequest{Environment: n.Environment, Key: key})
+	if err != nil {
+		return err
+	}
+	if began := killOf(response.GetState()).GetRevision(); began != 0 && began < revision {
+		return failure.New(
+			fmt.Sprintf("hoist flag restore and hoist flag kill %s --update, to serve the earlier value; or hoist flag unkill %[1]s", key),
+			"the last change of flag %s updated what its kill serves, and an undo would end the kill; nothing was written", key)
+	}
+	return nil
+}

@@ -42,7 +42,6 @@ type sourceEdit struct{ old, new string }
 const plantedHelpersSource = `package %s
 
 import (
-	"cmp"
 	"os"
 	"sync"
 	"time"

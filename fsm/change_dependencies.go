@@ -48,19 +48,21 @@ func (e *Environment) dependenciesOf(edits []*itemEdit) *changeDependencies {
 	declared.overrides = &evaluator.Index[[]model.Override]{}
 	w, withRings := declared.effectOfEdits(edits), e.effectOfEdits(edits)
 	affected, throughRings := map[string]bool{}, map[string]bool{}
-	collect := func(into map[string]bool, effect *WriteEffect, node string) {
-		for key := range effect.dependents(node) {
+	var changed []string
+	for _, t := range edits {
+		if len(withRings.referrers(t.node)) > 0 && w.Changes(t.kind, t.key) {
+			changed = append(changed, t.node)
+		}
+	}
+	collect := func(into map[string]bool, effect *WriteEffect) {
+		for key := range effect.Dependents(changed...) {
 			if w.After.edits[nodeName(model.ObjectFlag, key)] == nil {
 				into[key+" "+w.Before.owner(model.ObjectFlag, key)] = true
 			}
 		}
 	}
-	for _, t := range edits {
-		if len(withRings.referrers(t.node)) > 0 && w.Changes(t.kind, t.key) {
-			collect(affected, w, t.node)
-			collect(throughRings, withRings, t.node)
-		}
-	}
+	collect(affected, w)
+	collect(throughRings, withRings)
 	maps.DeleteFunc(throughRings, func(flag string, _ bool) bool { return affected[flag] })
 	return &changeDependencies{
 		Definitions:  hashSet(e.usedDefinitions(edits)),

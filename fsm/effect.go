@@ -18,6 +18,7 @@ type WriteEffect struct {
 	written        func() (nodes []string, complete bool) // the items that may differ, in any order and possibly repeated
 	rewritten      map[string]bool                        // the nodes that were written again since; nil until referrers needs them
 	extraReferrers map[string][]string                    // the references that those nodes had, by the node that they refer to
+	ringFlags      map[string][]string                    // the flag nodes with rollouts, by the segments of their rings; nil until needed
 }
 
 // EffectAt returns the effect of the write at a revision, as far as the histories of the items still reach.
@@ -73,8 +74,11 @@ type AffectedFlag struct {
 	Key     string
 	Owners  []string // its owner before and after the write, sorted; empty for a flag without an owner
 	Written bool     // the write changed the flag itself
-	Through []string // the changed flags and segments that it depends on, such as "segment/beta", sorted
+	Through []string // the first 20 changed flags and segments that it depends on, such as "segment/beta", sorted
 }
+
+// maxThrough limits AffectedFlag.Through, which would otherwise grow with the product of the written items and their dependents.
+const maxThrough = 20
 
 // Affected returns the flags whose results can change, sorted by key. If limit is positive, it examines at most that many written items and
 // returns at most that many flags. complete is false if further flags may be affected.
@@ -122,13 +126,16 @@ func (w *WriteEffect) findAffected(limit int, isExempt func(model.ObjectKind, st
 			add(key).Written = true
 		}
 	}
+	visits := newVisitBudget(maxThrough)
 	for _, node := range nodes {
-		for key := range w.dependents(node) {
+		for key := range w.dependentsWithin(visits, node, "") {
 			f := add(key)
 			if f == nil {
 				break
 			}
-			f.Through = append(f.Through, node)
+			if len(f.Through) < maxThrough {
+				f.Through = append(f.Through, node)
+			}
 		}
 	}
 	slices.SortFunc(flags, func(a, b AffectedFlag) int { return strings.Compare(a.Key, b.Key) })

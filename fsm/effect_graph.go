@@ -11,27 +11,71 @@ import (
 
 // This file finds the items that a write touched, and the flags that depend on them.
 
-// dependents yields the keys of the unarchived flags that depend on an item after the write, at any depth, nearest first. A flag that
-// depended on it only before the write was changed itself, or depends on something that was.
-func (w *WriteEffect) dependents(node string) iter.Seq[string] {
+// Dependents yields the keys of the unarchived flags that depend on any of the nodes, such as "segment/beta", after the write. A flag
+// that depended on one only before the write was changed itself, or depends on something that was. A key may be repeated.
+func (w *WriteEffect) Dependents(nodes ...string) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		visits := newVisitBudget(1)
+		for _, node := range nodes {
+			for key := range w.dependentsWithin(visits, node, "") {
+				if !yield(key) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// visitBudget keeps the walks from all items of a write linear in the size of the graph. Each walk belongs to a group, such as the owner of
+// its item. A node admits perGroup walks of each group, and twice as many in all. So a flag is reached by the first perGroup walks that
+// lead to it, and also by the first perGroup of those that are outside any one group.
+type visitBudget struct {
+	perGroup int
+	groups   map[string][]string // of the admitted walks, by node
+}
+
+func newVisitBudget(perGroup int) visitBudget { return visitBudget{perGroup, map[string][]string{}} }
+
+// admit records a visit, unless the node has had its share of them. Everything that depends on such a node has had its share too.
+func (b visitBudget) admit(node, group string) bool {
+	earlier, same := b.groups[node], 0
+	for _, other := range earlier {
+		if other == group {
+			same++
+		}
+	}
+	if same == b.perGroup || len(earlier) == 2*b.perGroup {
+		return false
+	}
+	b.groups[node] = append(earlier, group)
+	return true
+}
+
+// dependentsWithin yields the keys of the unarchived flags that depend on a node at any depth, nearest first, as far as visits admits them.
+func (w *WriteEffect) dependentsWithin(visits visitBudget, node, group string) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		queue := w.referrers(node)
 		if len(queue) == 0 {
 			return
 		}
-		seen := map[string]bool{node: true}
+		seen, isCycle := map[string]bool{node: true}, false
 		for ; len(queue) > 0; queue = queue[1:] {
 			next := queue[0]
-			kind, key := splitNode(next)
-			version, known := w.After.version(kind, key)
-			if seen[next] || known && (version == nil || version.archived) {
+			if isCycle = isCycle || next == node; seen[next] {
 				continue
 			}
 			seen[next] = true
+			kind, key := splitNode(next)
+			if version, known := w.After.version(kind, key); known && (version == nil || version.archived) || !visits.admit(next, group) {
+				continue
+			}
 			if kind == model.ObjectFlag && !yield(key) {
 				return
 			}
 			queue = append(queue, w.referrers(next)...)
+		}
+		if isCycle { // through the ring of a rollout: the walk skipped its own node, which later walks must still reach
+			clear(visits.groups)
 		}
 	}
 }
@@ -53,19 +97,24 @@ func (w *WriteEffect) referrers(node string) []string {
 }
 
 // ringReferrers returns the flags whose rollouts have a segment as a ring or a preview audience.
-func (w *WriteEffect) ringReferrers(segment string) (nodes []string) {
+func (w *WriteEffect) ringReferrers(segment string) []string {
+	if w.ringFlags != nil {
+		return w.ringFlags[segment]
+	}
 	env := w.After.env
 	ids := env.rollouts.openIDs
 	if w.After.revision < env.revision {
 		ids = env.rollouts.allIDs
 	}
+	w.ringFlags = map[string][]string{}
 	for _, id := range ids {
 		r, _ := env.Rollout(id)
-		if overrides, _ := w.After.overrides(r.Flag); slices.Contains(w.After.ringSegments(overrides), segment) {
-			nodes = append(nodes, nodeName(model.ObjectFlag, r.Flag))
+		overrides, _ := w.After.overrides(r.Flag)
+		for _, key := range w.After.ringSegments(overrides) {
+			w.ringFlags[key] = append(w.ringFlags[key], nodeName(model.ObjectFlag, r.Flag))
 		}
 	}
-	return nodes
+	return w.ringFlags[segment]
 }
 
 // addEarlierReferrers adds the references that the items had at the write, for those that were written again since.

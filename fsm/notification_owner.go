@@ -12,14 +12,74 @@ import (
 // OwnersOf returns the sorted owners of the flags and segments that an audit event concerns, as of that event. For a write that changes
 // an owner or deletes an item, they include the previous owner. They also include the owners of the flags that a write affects, and those
 // whose approval a request needs. Apply never calls it.
-func (s *State) OwnersOf(row *model.Audit) []string {
-	e, ok := s.Environment(row.Tenant, row.Environment)
-	if !ok {
-		return nil
+func (s *State) OwnersOf(row *model.Audit) []string { return s.OwnerFinder()(row) }
+
+// OwnerFinder returns OwnersOf as a function that walks the dependents of a write only once, however many audit events the write has. The
+// function is not safe for concurrent use.
+func (s *State) OwnerFinder() func(row *model.Audit) []string {
+	latest := &dependentOwners{}
+	return func(row *model.Audit) []string {
+		e, ok := s.Environment(row.Tenant, row.Environment)
+		if !ok {
+			return nil
+		}
+		o := ownerSet{state: s, env: e, revision: row.Index, found: map[string]bool{}, dependents: latest}
+		o.addNode(row.Target)
+		return slices.Sorted(maps.Keys(o.found))
 	}
-	o := ownerSet{state: s, env: e, revision: row.Index, found: map[string]bool{}}
-	o.addNode(row.Target)
-	return slices.Sorted(maps.Keys(o.found))
+}
+
+// dependentOwners caches the owners of the flags that depend on each item, at one write.
+type dependentOwners struct {
+	current, write *WriteEffect // of no write in the current environment, and of the write
+	byNode         map[string][]string
+	open           map[string]bool // the nodes whose search has begun and not ended
+}
+
+// moveTo drops the cache unless it is that of the write at the revision.
+func (d *dependentOwners) moveTo(e *Environment, revision uint64) {
+	if d.write == nil || d.write.After.env != e || d.write.After.revision != revision {
+		*d = dependentOwners{EffectBetween(e, e), e.EffectAt(revision), map[string][]string{}, map[string]bool{}}
+	}
+}
+
+// of returns the owners of the flags that depend on a node. They may be repeated.
+func (d *dependentOwners) of(node string) []string {
+	owners, ok := d.search(node)
+	if !ok {
+		for key := range d.write.Dependents(node) {
+			owners = append(owners, d.write.owners(model.ObjectFlag, key)...)
+		}
+	}
+	return owners
+}
+
+// search implements of. It fails if it meets a cycle, which the ring of a rollout can form.
+func (d *dependentOwners) search(node string) (owners []string, ok bool) {
+	if owners, ok = d.byNode[node]; ok || d.open[node] {
+		return owners, ok
+	}
+	d.open[node] = true
+	found := map[string]bool{}
+	for _, referrer := range d.write.referrers(node) {
+		kind, key := splitNode(referrer)
+		if version, known := d.write.After.version(kind, key); known && (version == nil || version.archived) {
+			continue
+		}
+		further, ok := d.search(referrer)
+		if !ok {
+			return nil, false
+		}
+		if kind == model.ObjectFlag {
+			further = append(d.write.owners(kind, key), further...)
+		}
+		for _, owner := range further {
+			found[owner] = true
+		}
+	}
+	delete(d.open, node)
+	d.byNode[node] = slices.Collect(maps.Keys(found))
+	return d.byNode[node], true
 }
 
 // UnknownOwners returns those of the owners that own no flag or segment in any environment of the tenant.
@@ -43,6 +103,8 @@ type ownerSet struct {
 	env      *Environment
 	revision uint64
 	found    map[string]bool
+
+	dependents *dependentOwners
 }
 
 func (o ownerSet) add(owner string) {
@@ -91,8 +153,16 @@ func (o ownerSet) addItem(kind model.ObjectKind, key string) {
 		o.add(history[at-1].owner())
 	}
 	// Most items have no dependents, and looking back at the revision costs more than this check.
-	if len(EffectBetween(o.env, o.env).referrers(nodeName(kind, key))) > 0 {
-		o.addAffected(o.env.EffectAt(o.revision).Of(kind, key))
+	node, d := nodeName(kind, key), o.dependents
+	if d.moveTo(o.env, o.revision); len(d.current.referrers(node)) == 0 || !d.write.Changes(kind, key) {
+		return
+	}
+	owners := d.of(node)
+	if kind == model.ObjectFlag {
+		owners = append(d.write.owners(kind, key), owners...)
+	}
+	for _, owner := range owners {
+		o.add(owner)
 	}
 }
 

@@ -32,28 +32,27 @@ func affectsDependents(c Command) bool {
 	return c.descriptor().editsEnvironment
 }
 
-// teamDependencies returns the flags of other teams that the write affects through an item, in a deterministic order. Giving the item to
-// another owner counts as affecting them, because it decides whose approval later edits need.
-func (w *WriteEffect) teamDependencies(kind model.ObjectKind, key string, authors []model.Selector) []teamDependency {
-	found := w.dependentTeams(kind, key, authors)
-	if len(found) > 0 && found[0].item.owner == w.After.owner(kind, key) && !w.Changes(kind, key) {
-		return nil
-	}
-	return found
+// affectsTeams reports whether the write affects the flags that depend on an item, if there are any. Giving the item to another owner
+// counts as affecting them, because it decides whose approval later edits need.
+func (w *WriteEffect) affectsTeams(kind model.ObjectKind, key string) bool {
+	return len(w.referrers(nodeName(kind, key))) > 0 && // this is cheaper than Changes, and most items have no dependents
+		(w.Before.owner(kind, key) != w.After.owner(kind, key) || w.Changes(kind, key))
 }
 
-// dependentTeams returns the flags of other teams that depend on an item, whether or not the write changes it. Items and flags that the
-// write creates have no earlier results, and do not count.
+// dependentTeams returns the flags of other teams that depend on an item, whether or not the write changes it, in a deterministic order. It
+// omits those that visits has had for enough other items. Items and flags that the write creates have no earlier results, and do not count.
 //
 // The owners before the write decide, and not its authors. Only a flag without an owner has no known team. It counts as another team's if
 // it is outside the scope of any author, so a further author can only add approvals.
-func (w *WriteEffect) dependentTeams(kind model.ObjectKind, key string, authors []model.Selector) (found []teamDependency) {
+func (w *WriteEffect) dependentTeams(
+	visits visitBudget, kind model.ObjectKind, key string, authors []model.Selector,
+) (found []teamDependency) {
 	before, known := w.Before.version(kind, key)
 	if known && before == nil {
 		return nil
 	}
 	item := scopeSubject{kind: kind, key: key, owner: w.Before.owner(kind, key)}
-	for dependent := range w.dependents(nodeName(kind, key)) {
+	for dependent := range w.dependentsWithin(visits, nodeName(kind, key), item.owner) {
 		version, _ := w.Before.version(model.ObjectFlag, dependent)
 		if version == nil {
 			continue
@@ -79,27 +78,38 @@ func (s *State) editorScopes(e *Environment, actors ...model.Actor) (scopes []mo
 // without an owner, which count if they are outside the actor's scope.
 func (s *State) OtherTeams(e *Environment, actor model.Actor, kind model.ObjectKind, key string) (flags map[string][]string) {
 	scopes := s.editorScopes(e, actor)
-	return e.flagsByOwner(EffectBetween(e, e).dependentTeams(kind, key, scopes), scopes)
+	w := EffectBetween(e, e)
+	if !w.involvesTeams(kind, key, scopes) {
+		return nil
+	}
+	return flagsByOwner(w.dependentTeams(newVisitBudget(1), kind, key, scopes))
 }
 
 // AffectedTeams returns the flags of other teams that a write of these authors affects. The result maps each written item, such as
-// "segment/beta", to the keys of those flags by owner.
+// "segment/beta", to the keys of those flags by owner. A flag that depends on more than 20 of the items may be listed only for the first
+// 20.
 func (s *State) AffectedTeams(w *WriteEffect, authors ...model.Actor) map[string]map[string][]string {
-	e := w.Before.env
-	scopes, teams := s.editorScopes(e, authors...), map[string]map[string][]string{}
-	nodes, _ := w.written()
-	for _, node := range nodes {
+	scopes, teams, visits := s.editorScopes(w.Before.env, authors...), map[string]map[string][]string{}, newVisitBudget(maxThrough)
+	for _, node := range w.WrittenNodes() {
 		kind, key := splitNode(node)
-		if flags := e.flagsByOwner(w.teamDependencies(kind, key, scopes), scopes); flags != nil {
+		if !w.involvesTeams(kind, key, scopes) || !w.affectsTeams(kind, key) {
+			continue
+		}
+		if flags := flagsByOwner(w.dependentTeams(visits, kind, key, scopes)); flags != nil {
 			teams[node] = flags
 		}
 	}
 	return teams
 }
 
-// flagsByOwner groups the flags that depend on one item. It returns nil if neither the item, the authors nor the policy involve teams.
-func (e *Environment) flagsByOwner(found []teamDependency, authors []model.Selector) map[string][]string {
-	if len(found) == 0 || found[0].item.owner == "" && len(slices.Concat(authors...)) == 0 && !e.needsTeamApproval() {
+// involvesTeams reports whether an item has an owner, an author has a scope, or the policy requires team approval.
+func (w *WriteEffect) involvesTeams(kind model.ObjectKind, key string, authors []model.Selector) bool {
+	return w.Before.owner(kind, key) != "" || len(slices.Concat(authors...)) > 0 || w.Before.env.needsTeamApproval()
+}
+
+// flagsByOwner groups the flags that depend on one item. It returns nil if there are none.
+func flagsByOwner(found []teamDependency) map[string][]string {
+	if len(found) == 0 {
 		return nil
 	}
 	flags := map[string][]string{}
@@ -109,20 +119,30 @@ func (e *Environment) flagsByOwner(found []teamDependency, authors []model.Selec
 	return flags
 }
 
-// teamFinder returns the function that lists the other teams' flags for each item of a write, by the rule of the state version. effect is
-// called at most once. It may return nil if the effect is unknown, and each item then counts as changed.
+// teamFinder returns the function that lists the other teams' flags for each item of a write, by the rule of the state version. A flag is
+// listed for the first item that affects it, and may be omitted for later ones. effect is called at most once. It may return nil if the
+// effect is unknown, and each item then counts as changed.
 func (d *draft) teamFinder(authors []model.Actor, effect func() *WriteEffect) func(model.ObjectKind, string) []teamDependency {
-	scopes := d.state.editorScopes(d.env, authors...)
+	scopes, visits := d.state.editorScopes(d.env, authors...), newVisitBudget(1)
 	if d.state.version < stateversion.TeamEffects {
 		return func(kind model.ObjectKind, key string) []teamDependency {
-			return d.before.teamDependenciesV4(scopes[0], kind, key)
+			return d.before.teamDependenciesV4(visits, scopes[0], kind, key)
 		}
 	}
-	find := EffectBetween(d.before, d.before).dependentTeams
-	if w := effect(); w != nil {
-		find = w.teamDependencies
+	w, searched := effect(), map[string]bool{}
+	isKnown := w != nil
+	if !isKnown {
+		w = EffectBetween(d.before, d.before)
 	}
-	return func(kind model.ObjectKind, key string) []teamDependency { return find(kind, key, scopes) }
+	return func(kind model.ObjectKind, key string) []teamDependency {
+		if searched[nodeName(kind, key)] {
+			return nil
+		}
+		if searched[nodeName(kind, key)] = true; isKnown && !w.affectsTeams(kind, key) {
+			return nil
+		}
+		return w.dependentTeams(visits, kind, key, scopes)
+	}
 }
 
 // otherTeams returns the flags of other teams that the request affects.

@@ -8,16 +8,16 @@ import (
 
 // teamDependenciesV4 is the rule of team approval in state version 4, which remains for replay. It follows only the references in
 // definitions. For an editor with a scope, it returns the flags outside the scope, and otherwise those with another owner than the item's.
-func (e *Environment) teamDependenciesV4(scope model.Selector, kind model.ObjectKind, key string) (found []teamDependency) {
+func (e *Environment) teamDependenciesV4(
+	visits visitBudget, scope model.Selector, kind model.ObjectKind, key string,
+) (found []teamDependency) {
 	queue := e.Referrers(kind, key)
 	used := scopeSubject{kind: kind, key: key, owner: e.lastOwner(kind, key)}
-	seen := map[string]bool{}
 	for i := 0; i < len(queue); i++ {
 		it, ok := e.itemByNode(queue[i])
-		if !ok || seen[queue[i]] {
+		if !ok || !visits.admit(queue[i], used.owner) {
 			continue
 		}
-		seen[queue[i]] = true
 		name, _, _ := strings.Cut(queue[i], "/")
 		x := scopeSubject{kind: model.ObjectKind(name), key: it.Key, owner: it.owner()}
 		queue = append(queue, e.Referrers(x.kind, x.key)...)

@@ -39,7 +39,7 @@ func (n *changeNotifier) listeners(state *fsm.State, row *model.Audit, e *Event)
 	if n.controller.Audience != nil {
 		names = slices.Clip(n.controller.Audience.Listeners(e))
 	}
-	owners := sync.OnceValue(func() []string { return state.OwnersOf(row) }) // lazy, because it decodes definitions
+	owners := sync.OnceValue(func() []string { return n.ownersOf(row) }) // lazy, because it decodes definitions
 	for _, t := range state.NotificationTargets(row.Tenant) {
 		if row.Index > t.Created && subscribes(&t.Settings, e, owners) {
 			names = append(names, t.Queue())

@@ -33,7 +33,7 @@ func diffOf(write *fsm.WriteEffect, view *receiverView) (lines []string, more bo
 		} else {
 			own, owners = segmentDiff(write, key)
 		}
-		if len(own) == 0 || !view.shows(node, owners, nil) {
+		if len(own) == 0 || !view.shows(node, owners, false) {
 			continue
 		}
 		for _, line := range own {

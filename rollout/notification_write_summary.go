@@ -3,6 +3,7 @@ package rollout
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -100,12 +101,12 @@ func (s summarizer) describe(view *receiverView) (out writeSummary) {
 	if write == nil {
 		return writeSummary{text: otherwise}
 	}
-	hidden := false
+	hidden, reached := false, view.reachedFlags(write)
 	e := effect.Describe(write, effect.Options{
 		Limit: maxExaminedFlags,
 		Now:   time.UnixMilli(s.row.At),
 		Visible: func(f fsm.AffectedFlag) bool {
-			visible := view.shows(flagNode(f.Key), f.Owners, f.Through)
+			visible := view.shows(flagNode(f.Key), f.Owners, reached[f.Key])
 			hidden = hidden || !visible
 			return visible
 		},
@@ -204,10 +205,26 @@ func (v *receiverView) key() string {
 	return strings.Join(parts, "\x00")
 }
 
-// shows reports whether the receiver sees a flag or segment that has these owners and depends on the changed items in through.
-func (v *receiverView) shows(node string, owners, through []string) bool {
+// reachedFlags returns the keys of the flags that depend on a changed item among the receiver's subjects.
+func (v *receiverView) reachedFlags(write *fsm.WriteEffect) map[string]bool {
+	var changed []string
+	for _, node := range slices.Sorted(maps.Keys(v.subjects)) {
+		kind, key, _ := strings.Cut(node, "/")
+		if len(changed) < maxExaminedFlags && write.Changes(model.ObjectKind(kind), key) {
+			changed = append(changed, node)
+		}
+	}
+	reached := map[string]bool{}
+	for key := range write.Dependents(changed...) {
+		reached[key] = true
+	}
+	return reached
+}
+
+// shows reports whether the receiver sees a flag or segment that has these owners. isReached is set for the flags of reachedFlags.
+func (v *receiverView) shows(node string, owners []string, isReached bool) bool {
 	switch {
-	case v.subjects != nil && !v.subjects[node] && !slices.ContainsFunc(through, func(changed string) bool { return v.subjects[changed] }):
+	case v.subjects != nil && !v.subjects[node] && !isReached:
 		return false
 	case v.audience == nil:
 		return len(v.owners) == 0 || slices.ContainsFunc(owners, func(owner string) bool { return slices.Contains(v.owners, owner) })

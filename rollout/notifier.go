@@ -57,6 +57,8 @@ type changeNotifier struct {
 	newestKill     uint64      // sequence number of the newest kill that buildBatch has seen
 	effectDeadline time.Time   // until when the current batch may compute effects
 	describing     atomic.Bool // an effect is being computed
+
+	ownersOf func(*model.Audit) []string // set during buildBatch
 }
 
 // runPass queues notifications for new audit events. It returns when to run again unless the state changes earlier.
@@ -109,6 +111,8 @@ func (n *changeNotifier) buildBatch(state *fsm.State) (next uint64, notification
 		n.controller.Logger.Warn("too many changes at once to send to webhooks; the audit log has all of them",
 			"changes", rows[0].Seq-n.next)
 	}
+	n.ownersOf = state.OwnerFinder()
+	defer func() { n.ownersOf = nil }() // it keeps the state in memory
 	n.effectDeadline = time.Now().Add(effectBudget)
 	for i := range rows {
 		if eventTypeOf(&rows[i]) == eventKilled {

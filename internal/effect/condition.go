@@ -8,9 +8,10 @@ import (
 
 // comparison compares both sides of a write at one moment.
 type comparison struct {
-	describer     *describer
-	before, after side
-	changed       map[string]bool // whether the variants of a flag differ for some user, by key
+	describer      *describer
+	before, after  side
+	changed        map[string]bool // whether the variants of a flag differ for some user, by key
+	segmentsDiffer map[string]bool // whether the members of a segment differ, by key
 }
 
 func (d *describer) at(m moment) *comparison {
@@ -133,8 +134,16 @@ func (c *comparison) referencesChanged(refs evaluator.References) bool {
 }
 
 func (c *comparison) segmentChanged(key string) bool {
-	pair := c.describer.segment(key)
-	return pair.changed || c.referencesChanged(pair.after.references())
+	changed, known := c.segmentsDiffer[key]
+	if !known {
+		pair := c.describer.segment(key)
+		changed = pair.changed || c.referencesChanged(pair.after.references())
+		if c.segmentsDiffer == nil {
+			c.segmentsDiffer = map[string]bool{}
+		}
+		c.segmentsDiffer[key] = changed
+	}
+	return changed
 }
 
 func (c *comparison) flagChanged(key string) bool {

@@ -211,13 +211,34 @@ func (s *side) compile(refs evaluator.References) bool {
 			if err != nil || !s.compile(outline.references()) {
 				return false
 			}
-			s.snapshot = s.snapshot.With(evaluator.Changes{
-				Revision: s.snapshot.Revision() + 1,
-				Segments: []*evaluator.CompiledSegment{compiled},
-			})
+			s.addSegment(compiled)
+			if len(outline.references().Segments) > 0 && !s.flatten(r.Segment) {
+				return false
+			}
 		}
 	}
 	return true
+}
+
+func (s *side) addSegment(compiled *evaluator.CompiledSegment) {
+	s.snapshot = s.snapshot.With(evaluator.Changes{Revision: s.snapshot.Revision() + 1, Segments: []*evaluator.CompiledSegment{compiled}})
+}
+
+// flatten replaces a segment with one that has the same coverage and no rules, so that each flag does not walk its nested segments again.
+func (s *side) flatten(key string) bool {
+	some, all := s.snapshot.Coverage([]evaluator.Clause{{Operator: evaluator.OpSegment, Values: []evaluator.Value{evaluator.String(key)}}})
+	if all {
+		return true
+	}
+	flat := &evaluator.Segment{Key: key}
+	if some {
+		flat.Include = []string{"included"}
+	}
+	compiled, err := evaluator.CompileSegment(flat)
+	if err == nil {
+		s.addSegment(compiled)
+	}
+	return err == nil
 }
 
 func clauseReferences(clauses []evaluator.Clause) evaluator.References {

@@ -48,14 +48,15 @@ type Flag struct {
 
 // Options select the part of an effect that is described. The zero value describes all of it.
 type Options struct {
-	Visible func(fsm.AffectedFlag) bool // reports whether the reader may see a flag; nil for all flags
-	Limit   int                         // of the flags that are examined; 0 for the default
-	Now     time.Time                   // decides whether a date needs its year; zero for the current time
+	Visible  func(fsm.AffectedFlag) bool // reports whether the reader may see a flag; nil for all flags
+	Limit    int                         // of the flags that are examined; 0 for the highest limit
+	Deadline time.Time                   // after which no more than the first 100 flags are examined; zero for none
+	Now      time.Time                   // decides whether a date needs its year; zero for the current time
 }
 
 // Describe returns the effect of a write.
 func Describe(write *fsm.WriteEffect, options Options) *Effect {
-	if options.Limit == 0 {
+	if options.Limit == 0 || options.Limit > maxExamined {
 		options.Limit = maxExamined
 	}
 	affected, complete := write.AffectedWithExistingLimit(options.Limit)
@@ -68,8 +69,9 @@ func Describe(write *fsm.WriteEffect, options Options) *Effect {
 	stated := 0 // the first flags, which are not summarized as created or deleted
 	for i, a := range affected {
 		isSummarized := b.rank(a) >= rankSummarizedDeletion
-		if isSummarized && i >= options.Limit { // the summary covers the remaining flags, but Count does not
-			e.Complete = false
+		isLate := i >= maxListed && !options.Deadline.IsZero() && time.Now().After(options.Deadline)
+		if isLate || isSummarized && i >= options.Limit {
+			e.Complete, complete = false, complete && isSummarized // the summary covers the remaining flags, but Count does not
 			break
 		}
 		sentence, later := d.describeFlag(a.Key)

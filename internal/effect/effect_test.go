@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -245,4 +246,15 @@ func TestDescribe_RingThatDependsOnItsOwnFlag(t *testing.T) {
 		`"strategy":"rings","rings":[{"name":"staff","segments":["beta"]}],"steps":[{"setRing":"staff"},{"hold":"1h"}]`))
 	require.Equal(t, 1, e.Count, e.Summary)
 	require.Contains(t, e.Summary, "When the rollout completes: `on` for everyone.")
+}
+
+func TestDescribe_StopsAtTheDeadline(t *testing.T) {
+	n := newNode(t)
+	n.mustApply(nestedSegmentsBatch(30, maxListed+1, "first"), nestedSegmentsBatch(30, 0, "second"))
+	write := n.devEnv().EffectAt(n.store.State().Index())
+	late := Describe(write, Options{Deadline: time.Unix(1, 0)})
+	require.Equal(t, maxListed, late.Count)
+	require.Contains(t, late.Summary, "Further flags may be affected")
+	require.Len(t, late.Flags[0].Through, 20)
+	require.True(t, Describe(write, Options{Deadline: time.Now().Add(time.Hour)}).Complete)
 }

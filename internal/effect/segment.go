@@ -17,13 +17,14 @@ const maxComparedBytes = 1 << 20
 type segmentOutline struct {
 	evaluator.Segment
 	record []byte // nil if it lacks edits
+	refs   evaluator.References
 }
 
 func (s *segmentOutline) references() evaluator.References {
 	if s == nil {
 		return evaluator.References{}
 	}
-	return s.References()
+	return s.refs
 }
 
 // outlineOf returns nil for a nil record. The names that it searches for cannot occur inside a string, where their quotes would be escaped.
@@ -54,7 +55,7 @@ func outlineOf(record []byte, exact bool) (*segmentOutline, error) {
 	if first >= 0 && len(s.Rules) > 0 && bytes.Contains(record[first:], []byte(`,"exclude":[`)) {
 		s.Exclude = []string{"excluded"}
 	}
-	outline := &segmentOutline{Segment: *s}
+	outline := &segmentOutline{Segment: *s, refs: s.References()}
 	if exact {
 		outline.record = record
 	}
@@ -67,6 +68,48 @@ type segmentPair struct {
 	known         bool
 	changed       bool
 	members       *listChange // nil unless the write changed only lists, and their difference is known
+
+	// The caches of segmentReach and sideReach.
+	reach       *segmentReach
+	sideReaches [2]*segmentReach
+}
+
+// segmentReach is what a segment and its nested segments refer to, before or after the write.
+type segmentReach struct {
+	flags []string
+	known bool // false if the history lacks one of the segments
+}
+
+// segmentReach walks the nested segments once per write, however many flags use them.
+func (d *describer) segmentReach(key string) segmentReach {
+	pair := d.segment(key)
+	if pair.reach == nil {
+		before, after := d.sideReach(key, false), d.sideReach(key, true)
+		pair.reach = &segmentReach{without(slices.Concat(before.flags, after.flags), nil), before.known && after.known}
+	}
+	return *pair.reach
+}
+
+// sideReach is segmentReach for one side of the write, whose segments have no cycles.
+func (d *describer) sideReach(key string, isAfter bool) segmentReach {
+	pair := d.segment(key)
+	outline, cached := pair.before, &pair.sideReaches[0]
+	if isAfter {
+		outline, cached = pair.after, &pair.sideReaches[1]
+	}
+	if *cached == nil {
+		reach, refs := &segmentReach{known: pair.known}, outline.references()
+		*cached = reach
+		for _, r := range refs.Flags {
+			reach.flags = append(reach.flags, r.Flag)
+		}
+		for _, r := range refs.Segments {
+			nested := d.sideReach(r.Segment, isAfter)
+			reach.flags, reach.known = append(reach.flags, nested.flags...), reach.known && nested.known
+		}
+		reach.flags = without(reach.flags, nil)
+	}
+	return **cached
 }
 
 func (d *describer) segment(key string) *segmentPair {

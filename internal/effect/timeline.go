@@ -103,37 +103,33 @@ func (d *describer) visibilityText(key string) string {
 // dependencies returns a flag and the flags that it depends on, before or after the write. known is false if the history lacks a part.
 func (d *describer) dependencies(key string) (flags []string, known bool) {
 	flags, known = []string{key}, true
-	var segments []string
-	add := func(refs evaluator.References) {
-		for _, r := range refs.Flags {
-			flags = appendOnce(flags, r.Flag)
-		}
-		for _, r := range refs.Segments {
-			segments = appendOnce(segments, r.Segment)
+	addSegment := func(key string) {
+		reach := d.segmentReach(key)
+		known = known && reach.known
+		for _, flag := range reach.flags {
+			flags = appendOnce(flags, flag)
 		}
 	}
-	for nextFlag, nextSegment := 0, 0; nextFlag < len(flags) || nextSegment < len(segments); {
-		if nextFlag == len(flags) {
-			pair := d.segment(segments[nextSegment])
-			nextSegment, known = nextSegment+1, known && pair.known
-			add(pair.before.references())
-			add(pair.after.references())
-			continue
-		}
+	for next := 0; next < len(flags); next++ {
 		for _, view := range []*fsm.EnvironmentView{d.write.Before, d.write.After} {
-			state := view.Flag(flags[nextFlag])
+			state := view.Flag(flags[next])
 			if known = known && !state.Unknown; state.Definition != nil {
-				add(state.Definition.References())
+				refs := state.Definition.References()
+				for _, r := range refs.Flags {
+					flags = appendOnce(flags, r.Flag)
+				}
+				for _, r := range refs.Segments {
+					addSegment(r.Segment)
+				}
 			}
 			for _, x := range state.Overrides {
 				for _, ring := range allRings(view, x) {
 					for _, segment := range ring.Segments {
-						segments = appendOnce(segments, segment)
+						addSegment(segment)
 					}
 				}
 			}
 		}
-		nextFlag++
 	}
 	return flags, known
 }

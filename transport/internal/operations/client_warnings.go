@@ -8,6 +8,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/effect"
 	"github.com/hoistflags/hoist/internal/phrase"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/internal/impact"
@@ -150,11 +151,11 @@ func duplicateWarnings(env *fsm.Environment, opened *fsm.Change, receipt *hoistv
 func isPending(c *fsm.Change) bool { return c.Open() && c.Kind != fsm.ChangeReview }
 
 // Review returns the effect of a change request or promotion, and the warnings that applying it would cause now.
-func (changes Changes) Review(ctx context.Context, v *ChangeView) (effect *hoistv1.Effect, warnings []string) {
+func (changes Changes) Review(ctx context.Context, v *ChangeView) (_ *hoistv1.Effect, warnings []string) {
 	state, env, c := v.State, v.Environment, v.Change
 	preview := new(changePreview).of(state, env, c)
 	if !isPending(c) {
-		return preview.effect(), nil
+		return preview.effect(effect.Options{}), nil
 	}
 	if !c.Oversized() {
 		apply := fsm.TransitionChange{
@@ -164,7 +165,7 @@ func (changes Changes) Review(ctx context.Context, v *ChangeView) (effect *hoist
 		}
 		warnings = undoWarnings(state.UndoRisksOf(apply))
 	}
-	return preview.effect(), slices.Concat(warnings, changes.shipWarnings(state, env, c),
+	return preview.effect(effect.Options{}), slices.Concat(warnings, changes.shipWarnings(state, env, c),
 		preview.warnings(ctx, withKillWarnings(changes.checker.Review), state))
 }
 

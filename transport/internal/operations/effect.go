@@ -2,6 +2,7 @@ package operations
 
 import (
 	"slices"
+	"time"
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
@@ -11,22 +12,37 @@ import (
 )
 
 const (
-	// maxQuickFlags limits the flags that an effect examines where it must be quick: for a kill, and for each version of a history.
+	// maxQuickFlags limits the flags that an effect examines where it must be quick: for each version of a history, and for a kill, unless
+	// it kills more flags than that.
 	maxQuickFlags = 20
-	maxThrough    = 20
+
+	// How long the response to a committed write waits for its effect, and the response to a kill.
+	effectWait       = 2 * time.Second
+	urgentEffectWait = 250 * time.Millisecond
 )
 
 func encodeEffect(e *effect.Effect) *hoistv1.Effect {
 	m := &hoistv1.Effect{Summary: e.Summary, FlagCount: uint32(e.Count), Partial: !e.Complete}
 	for _, f := range e.Flags {
 		m.Flags = append(m.Flags, &hoistv1.FlagEffect{Key: f.Key, Sentence: f.Sentence, Owners: f.Owners, Events: f.Events,
-			Through: f.Through[:min(len(f.Through), maxThrough)], Routes: f.Routes})
+			Through: f.Through, Routes: f.Routes})
 	}
 	return m
 }
 
 func describeEffect(write *fsm.WriteEffect) *hoistv1.Effect {
 	return encodeEffect(effect.Describe(write, effect.Options{}))
+}
+
+// receiptOptions limits the effect in the response to a committed write.
+func receiptOptions(w *checkedWrite, receipt *hoistv1.Receipt) effect.Options {
+	switch {
+	case receipt.GetDryRun():
+		return effect.Options{}
+	case w.isUrgent:
+		return effect.Options{Limit: max(maxQuickFlags, int(receipt.GetItems())), Deadline: time.Now().Add(urgentEffectWait)}
+	}
+	return effect.Options{Deadline: time.Now().Add(effectWait)}
 }
 
 // receiptEffect returns the effect of a write that changed flags, segments or routes, or of the change request that it leaves pending.
@@ -42,24 +58,20 @@ func (wr *writer) receiptEffect(caller auth.Caller, w *checkedWrite, receipt *ho
 	if !ok || !receipt.GetChanged() || caller.May(auth.Permission{Verb: fsm.VerbReadConfig}, env.Key()) != nil {
 		return nil
 	}
+	options := receiptOptions(w, receipt)
 	if receipt.GetItems() == 0 {
 		if c, ok := w.changeRequest(env, receipt); ok && isPending(c) && (w.before != nil || c.Kind == fsm.ChangeEdit) {
-			return w.preview.of(state, env, c).effect()
+			return w.preview.of(state, env, c).effect(options)
 		}
 		if t.Object != model.ObjectRoute {
 			return nil
 		}
 	}
-	write, options := env.EffectAt(receipt.GetRevision()), effect.Options{}
+	write := env.EffectAt(receipt.GetRevision())
 	if before, ok := w.environmentBefore(); ok && t.Object == model.ObjectRoute { // no history has a deleted route
 		write = fsm.EffectBetween(before, env)
 	} else if t.Object == model.ObjectFlag && receipt.GetItems() == 1 { // this saves the search for what was written
 		write = write.Of(t.Object, t.Key)
-	}
-	if w.isUrgent && !receipt.GetDryRun() {
-		if options.Limit = maxQuickFlags; receipt.GetItems() > maxQuickFlags {
-			return encodeEffect(effect.Unexamined())
-		}
 	}
 	return encodeEffect(effect.Describe(write, options))
 }
@@ -83,19 +95,19 @@ func (p *changePreview) of(state *fsm.State, env *fsm.Environment, c *fsm.Change
 }
 
 // effect returns what the request would do now, or what it did, or nil if that is not known.
-func (p *changePreview) effect() *hoistv1.Effect {
+func (p *changePreview) effect(options effect.Options) *hoistv1.Effect {
 	c := p.change
 	revision := c.Executed
 	switch {
 	case p.after != nil:
-		return describeEffect(fsm.EffectBetween(p.before, p.after))
+		return encodeEffect(effect.Describe(fsm.EffectBetween(p.before, p.after), options))
 	case isPending(c) && c.Oversized():
 		return encodeEffect(effect.Unexamined())
 	case c.Kind == fsm.ChangeReview:
 		revision = c.Base
 	}
 	if write := p.before.EffectAt(revision); revision > 0 && write.WroteItems() {
-		return describeEffect(write)
+		return encodeEffect(effect.Describe(write, options))
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"fmt"
 	"net/http"
 	"strings"
 	"testing"
@@ -69,4 +70,16 @@ func TestEffect_ImpactCountsLaterResults(t *testing.T) {
 	require.True(t, strings.HasPrefix(review, "Nothing changes now. From 1 March 2099, 06:00 +01:00: `on` for everyone.\n"), review)
 	require.Contains(t, review, "Impact: 100% of recent contexts (1 of 1) would get another result later, and 0 at once")
 	require.Regexp(t, `pilot +\(later\) +- +1 +100%`, review)
+}
+
+func TestEffectSummary_OfLargeKill(t *testing.T) {
+	startDevServer(t)
+	files := "flags:\n"
+	for i := range 25 {
+		files += fmt.Sprintf("- {key: f%02d, type: boolean, enabled: true, default: \"on\"}\n", i)
+	}
+	mustRun(t, "apply", hoisttest.WriteTempFile(t, "flags.yaml", files))
+	summary := runHoist(t, "flag", "kill", "--all", "--reason", "incident").Stderr
+	require.Contains(t, summary, "Flag `f00`: Before: `on` for everyone. After: `off` for everyone.")
+	require.Contains(t, summary, "Results change for 22 more flags.\n")
 }

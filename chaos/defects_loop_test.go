@@ -15,6 +15,16 @@ func closedLoopDefects() []defect {
 			test:       test,
 		},
 		{
+			name:    "loop-retry-inherits-errors",
+			symptom: "a repaired retry is rolled back for the errors of the previous attempt",
+			folder:  "rollout",
+			edits: []sourceEdit{
+				{"if window.length == 0 || age >= window.length {", "if PLANTED || window.length == 0 || age >= window.length {"},
+			},
+			testFolder: folder,
+			test:       "TestClosedLoop_CompletesRepairedRetry",
+		},
+		{
 			name:    "loop-cut-off-edge-confirms",
 			symptom: "a guard passes a write that a cut-off edge did not get",
 			folder:  "transport/internal/clients",

@@ -44,7 +44,7 @@ func (n *node) recordErrors(rollout string, b errorsBlock) error {
 
 func TestRecordOutcomes_CountsRolloutUsersPerWeight(t *testing.T) {
 	n, id := nodeWithOutcomeRolloutOfF(t)
-	require.Equal(t, "experiment/rollout/"+id, n.evaluateForUser1("f").Label, "programs report whom they show a variant")
+	require.Equal(t, "experiment/rollout/"+id+"/1/1", n.evaluateForUser1("f").Label, "programs report whom they show a variant")
 	first := n.now + 1
 	n.now += 10
 	require.NoError(t, n.recordErrors(id, errorsBlock{attempt: 1, seq: 1, until: first, users: []int64{9, 1}, worse: 5}))

@@ -144,45 +144,6 @@ func endlessAnalysisWarnings(p *model.Plan) (out []string) {
 	return out
 }
 
-// DeadlineWarnings names the outcome metrics whose first result at a weight comes after the progress deadline, if that deadline pauses or
-// rolls back. definition returns a metric of the environment by its key.
-func DeadlineWarnings(p *model.Plan, definition func(key string) (*model.OutcomeMetric, bool)) (out []string) {
-	if p.OnDeadline != model.OnRollback && p.OnDeadline != model.OnPause {
-		return nil
-	}
-	var elapsed model.Duration // at the current weight
-	bounded, warned := false, map[string]bool{}
-	for i, s := range p.ExpandedSteps() {
-		var awaited []model.Metric
-		switch b := p.Analysis.Background; {
-		case s.SetWeight != nil:
-			elapsed, bounded = 0, *s.SetWeight < model.All // without a control group no users are needed
-		case s.Analysis != nil:
-			elapsed, awaited = elapsed+model.Duration(expectedAnalysisTime(s.Analysis.Metrics)), s.Analysis.Metrics
-		case s.Hold != nil && !s.Hold.Forever():
-			if elapsed += s.Hold.For; b != nil && i >= b.StartingStep {
-				awaited = b.Metrics
-			}
-		case s.SetRing == "": // it waits for an operator or a gate
-			bounded = false
-		}
-		for _, m := range awaited {
-			if !bounded || m.Outcomes == nil || p.DryRun(m.Name) || warned[m.Name] {
-				continue
-			}
-			counted, ok := definition(m.Outcomes.Metric)
-			if deadline := elapsed + model.Duration(progressDeadline(p)); ok && deadline.Of() < firstResultAfter(counted) {
-				warned[m.Name] = true
-				out = append(out,
-					fmt.Sprintf("metric %s has its first result %s after a weight change, but in step %d onDeadline: %s applies after %s, "+
-						"even to a healthy candidate; lengthen the hold or progressDeadline, or shorten the metric's window",
-						m.Name, firstResultAfter(counted), i, p.OnDeadline, deadline))
-			}
-		}
-	}
-	return out
-}
-
 // configWarning describes when the callers that cannot be bucketed get a config's new value. Configs are often read without a context.
 func configWarning(p *model.Plan) string {
 	when := "only at the completion, after the analysis; end the plan with setWeight: 100 and a hold"

@@ -7,7 +7,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/rollout"
 )
 
@@ -34,20 +33,5 @@ func TestWarnings_AnalysisStepThatCannotSucceed(t *testing.T) {
 		require.NoError(t, err, plan)
 		require.Equal(t, warns, strings.Contains(fmt.Sprint(rollout.Warnings(p)), "metric endless has an interval but no count"), plan)
 		require.Equal(t, warns, len(rollout.Warnings(p)) > 0, plan)
-	}
-}
-
-func TestDeadlineWarnings_SkipsHoldAfterManualWait(t *testing.T) {
-	hourly := func(string) (*model.OutcomeMetric, bool) { return &model.OutcomeMetric{Window: 3_600_000}, true }
-	for steps, warnings := range map[string]int{
-		"{setWeight: 10}, {hold: 1m}":                              1,
-		"{setWeight: 10}, {hold: {}}, {hold: 1m}":                  0,
-		"{setWeight: 10}, {hold: {}}, {setWeight: 20}, {hold: 1m}": 1,
-	} {
-		plan, err := rollout.ParsePlan(
-			[]byte(`{kind: RolloutPlan, name: p, flag: f, target: {variant: "on"}, onDeadline: rollback, steps: [` + steps + `],
-  analysis: {background: {metrics: [{name: errors, interval: 30s, outcomes: {metric: errors}}]}}}`))
-		require.NoError(t, err)
-		require.Len(t, rollout.DeadlineWarnings(plan, hourly), warnings, steps)
 	}
 }

@@ -62,10 +62,15 @@ const (
 //	D10  the last step is done: complete
 //	D11  another step remains: advance
 func Decide(now time.Time, r *model.Rollout, g Gates) Decision {
-	c := &decider{now: now.UnixMilli(), r: r, gates: g, deadline: progressDeadline(r.Plan())}
+	return decideAfterWait(now, r, g, imposedWaitsEnd(r))
+}
+
+// decideAfterWait is Decide with the end of the imposed waits, in Unix milliseconds.
+func decideAfterWait(now time.Time, r *model.Rollout, g Gates, waitsEnd int64) Decision {
 	if !r.Phase.Live() {
 		return Decision{Rule: rolloutrule.Ended, Why: "the rollout has ended: " + string(r.Phase)}
 	}
+	c := &decider{now: now.UnixMilli(), r: r, gates: g, deadline: progressDeadline(r.Plan()), waitsEnd: waitsEnd}
 	c.collectConditions()
 	// Rules are in priority order: roll back, wait, advance. checkEarlyAdvance precedes checkStepPending because it shortens a hold.
 	rules := []func() (Decision, bool){
@@ -87,6 +92,7 @@ type decider struct {
 	r          *model.Rollout
 	gates      Gates
 	deadline   int64 // progress deadline of the plan, in ms
+	waitsEnd   int64 // see imposedWaitsEnd
 	stuckSince int64 // when the progress deadline started to run; 0 if it is not running
 	conditions []Condition
 }
@@ -106,7 +112,7 @@ func (dec *decider) addCondition(name, format string, args ...any) {
 // collectConditions sets the status conditions and the start of the progress deadline.
 //
 // The deadline runs from the end of a hold while a metric has no success, and in an analysis step from the time when all its measurements
-// could have finished. It does not run during a pause, a freeze or a fast burn of the error budget.
+// could have finished. It does not run during a pause, a freeze, a fast burn of the error budget or an imposed wait.
 func (dec *decider) collectConditions() {
 	r := dec.r
 	for _, run := range r.OpenRuns() {
@@ -143,8 +149,10 @@ func (dec *decider) collectConditions() {
 	}
 }
 
-// deadlineStart returns began, or the end of the latest pause or freeze if that is later. State version 1 always uses began.
+// deadlineStart returns began, or the end of the latest pause, freeze or imposed wait if that is later. State version 1 ignores pauses and
+// freezes.
 func (dec *decider) deadlineStart(began int64) int64 {
+	began = max(began, dec.waitsEnd)
 	if dec.gates.Version < 2 {
 		return began
 	}

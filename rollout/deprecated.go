@@ -1,5 +1,14 @@
 package rollout
 
+import "github.com/hoistflags/hoist/fsm/model"
+
+// DeadlineWarnings returns no warnings.
+//
+// Deprecated: the progress deadline does not run before the first result of an outcome metric, so no plan needs this warning.
+func DeadlineWarnings(*model.Plan, func(key string) (*model.OutcomeMetric, bool)) []string {
+	return nil
+}
+
 // Deprecated: use Response.
 type Answer = Response
 

@@ -80,11 +80,17 @@ func (s Sources) Measure(
 
 // measureMetric stores one measurement of spec in out.
 func (s Sources) measureMetric(ctx context.Context, environment string, r *model.Rollout, spec *model.Metric, out *model.MetricMeasured) {
-	if spec.Outcomes != nil {
-		out.Measurement = measureOutcomes(r, spec, time.Now())
-		return
+	now := time.Now()
+	query := func(m *model.Metric, into *model.MetricMeasured) {
+		s.queryMetric(ctx, m, argumentReplacer(environment, r, r.Candidate), argumentReplacer(environment, r, r.Stable), into)
 	}
-	s.queryMetric(ctx, spec, argumentReplacer(environment, r, r.Candidate), argumentReplacer(environment, r, r.Stable), out)
+	if spec.Outcomes != nil {
+		out.Measurement = measureOutcomes(r, spec, now)
+	} else {
+		query(spec, out)
+		excludePreviousAttempt(r, spec, now, query, out)
+	}
+	announceWait(r, spec, now, &out.Measurement)
 }
 
 // queryMetric measures a metric at its provider, with the arguments of the candidate cohort and, if needed, those of the stable cohort.

@@ -82,7 +82,8 @@ func usersOverdue(r *model.Rollout, spec *model.Metric, now time.Time) bool {
 	}
 	at := slices.IndexFunc(r.Compared, func(m model.MetricOutcomes) bool { return m.Metric.Key == spec.Outcomes.Metric })
 	wait := firstResultAfter(&r.Compared[at].Metric)
-	if in := r.Intake; in != nil && len(in.Exposed) == 2 && in.Exposed[0]+in.Exposed[1] > exposed[0]+exposed[1] {
+	if in := r.Intake; r.StartVersion < model.VersionExposureLabels &&
+		in != nil && len(in.Exposed) == 2 && in.Exposed[0]+in.Exposed[1] > exposed[0]+exposed[1] {
 		wait = max(wait, returningUsersLag)
 	}
 	return now.Sub(time.UnixMilli(r.Rounds[len(r.Rounds)-1].At)) > wait
@@ -95,5 +96,5 @@ func firstResultAfter(m *model.OutcomeMetric) time.Duration {
 
 const (
 	countingLag       = 30 * time.Second // for a weight to settle, a block to end and the leader to commit it
-	returningUsersLag = 30 * time.Minute // for SDKs to report again the users whom they reported before a weight settled
+	returningUsersLag = 30 * time.Minute // for SDKs to report users again, if the rollout started before VersionExposureLabels
 )

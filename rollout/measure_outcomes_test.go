@@ -32,8 +32,12 @@ type simulatedShop struct {
 
 // withCheckoutShopAndErrorMargin runs a test with a shop that has a steady stream of new users.
 func withCheckoutShopAndErrorMargin(t *testing.T, margin model.Percent, test func(s *simulatedShop)) {
+	withCheckoutShopAtVersion(t, fsm.StateVersion, margin, test)
+}
+
+func withCheckoutShopAtVersion(t *testing.T, version int, margin model.Percent, test func(s *simulatedShop)) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, nil)
+		w := newWorldAt(t, nil, version)
 		defer w.close()
 		s := &simulatedShop{
 			world: w, errorEventName: "error", collector: collector.New(collector.Config{Store: w.store, Cluster: w}),
@@ -109,8 +113,11 @@ func TestGuardedRollout_RollsBackOnHarm(t *testing.T) {
 		r := s.sendUsersPerSecondWithErrorRates(s.startRollout(fmt.Sprintf(outcomePlanFormat, "", "")), 20,
 			map[string]float64{"off": 0.02, "on": 0.2}, time.Hour)
 		require.Equal(t, model.PhaseRolledBack, r.Phase)
-		require.Regexp(t,
-			`^checkout errors: [\d.]+ % more, [\d.]+ to [\d.]+ at 99 % confidence; \d+ outcomes matched, \d+ unmatched$`, r.Cause)
+		require.Regexp(
+			t,
+			`^checkout errors: [\d.]+ % more, [\d.]+ to [\d.]+ at 99.5 % confidence, at a weight of 10%; \d+ outcomes matched, \d+ unmatched$`,
+			r.Cause,
+		)
 		require.Less(t, r.EndedAt-r.CreatedAt, (10 * time.Minute).Milliseconds(), "at 10 %% already")
 		requireReplays(t, r)
 	})

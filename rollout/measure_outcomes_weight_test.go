@@ -12,6 +12,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/sentence"
 	"github.com/hoistflags/hoist/rollout"
 	"github.com/hoistflags/hoist/rollout/collector"
 )
@@ -118,29 +119,36 @@ func TestGuardedRollout_OutcomesOfOtherUsersDoNotHoldLaterWeights(t *testing.T) 
 }
 
 // An SDK reports 500 returning users and a trickle of new ones. From 50 % on, the candidate may fail for the returning users only.
-func TestGuardedRollout_WaitsForReturningUsers(t *testing.T) {
+func TestGuardedRollout_CountsReturningUsers(t *testing.T) {
+	const v5, v6 = model.VersionWeightTests, model.VersionExposureLabels
 	for name, c := range map[string]struct {
+		version   int
 		window    model.Duration
 		quietFor  time.Duration // how long the returning users have no errors at 50 %
 		errorRate float64
 		want      model.Phase
+		within    time.Duration
 	}{
-		"harm":                          {10_000, 0, 0.6, model.PhaseRolledBack},
-		"harm after the first success":  {10_000, 3 * time.Minute, 0.6, model.PhaseRolledBack},
-		"harm within the users' window": {600_000, 0, 0.6, model.PhaseRolledBack},
-		"no harm":                       {10_000, 0, 0.02, model.PhaseCompleted},
+		"harm":                  {v6, 10_000, 0, 0.6, model.PhaseRolledBack, 8 * time.Minute},
+		"harm after the window": {v6, 10_000, time.Minute, 0.6, model.PhasePaused, 8 * time.Minute},
+		"no harm":               {v6, 10_000, 0, 0.02, model.PhaseCompleted, 13 * time.Minute},
+
+		"version 5, harm":                          {v5, 10_000, 0, 0.6, model.PhaseRolledBack, time.Hour},
+		"version 5, harm after the first success":  {v5, 10_000, 3 * time.Minute, 0.6, model.PhaseRolledBack, time.Hour},
+		"version 5, harm within the users' window": {v5, 600_000, 0, 0.6, model.PhaseRolledBack, time.Hour},
+		"version 5, no harm":                       {v5, 10_000, 0, 0.02, model.PhaseCompleted, 2 * time.Hour},
 	} {
 		t.Run(name, func(t *testing.T) {
-			withCheckoutShopAndErrorMargin(t, 0, func(s *simulatedShop) {
+			withCheckoutShopAtVersion(t, c.version, 0, func(s *simulatedShop) {
 				s.mustApply(fsm.PutMetric{
 					Scope: dev, Metric: &model.OutcomeMetric{
 						Key: "errors", Kind: model.OutcomeRate, Event: "error", Good: model.GoodDown, Window: c.window,
 					},
 				})
 				id := s.startRollout(strings.NewReplacer("10m", "4m", "setWeight: 10}", "setWeight: 20}").
-					Replace(fmt.Sprintf(outcomePlanFormat, ", noData: pass", "")))
+					Replace(fmt.Sprintf(outcomePlanFormat, "", ", onDeadline: rollback")))
 				reportedAt, waited := map[string]time.Time{}, false
-				end := time.Now().Add(3 * time.Hour)
+				end := time.Now().Add(c.within)
 				for ; s.rollout(id).Phase.Live() && time.Now().Before(end); s.advanceTime(5 * time.Second) {
 					r, events := s.rollout(id), collector.Events{SentAt: time.Now()}
 					live, _ := s.store.Live(dev.Tenant, dev.Environment)
@@ -152,13 +160,15 @@ func TestGuardedRollout_WaitsForReturningUsers(t *testing.T) {
 						}
 						result, units :=
 							live.Snapshot().Evaluate("checkout", evaluator.NewContext(user)), map[string]string{"targetingKey": user}
-						if key := user + result.Variant; time.Since(reportedAt[key]) > 15*time.Minute {
+						if key := user + result.Variant + result.Label; time.Since(reportedAt[key]) > 15*time.Minute {
 							reportedAt[key] = time.Now()
 							events.Exposures = append(events.Exposures, collector.Exposure{
 								Flag: "checkout", Variant: result.Variant, Label: result.Label, Units: units,
 							})
 						}
-						if s.users%8 != 0 && r.Weight >= 50_000 && time.Since(time.UnixMilli(r.Rounds[1].At)) >= c.quietFor {
+						if r.Weight < 50_000 {
+							rate = 0.02
+						} else if s.users%8 != 0 && time.Since(time.UnixMilli(r.Rounds[1].At)) >= c.quietFor {
 							rate = map[string]float64{"off": 0.02, "on": c.errorRate}[result.Variant]
 						}
 						if s.random.Float64() < rate {
@@ -167,12 +177,12 @@ func TestGuardedRollout_WaitsForReturningUsers(t *testing.T) {
 					}
 					_, err := s.collector.Ingest(dev, events)
 					require.NoError(t, err)
-					if run := r.LastRun(model.RunBackground); run != nil && run.Metrics[0].Newest() != nil {
-						waited = waited || strings.Contains(run.Metrics[0].Newest().Detail, "returning users")
-					}
+					status := sentence.Rollout(r, sentence.Hindrances{})
+					waited = waited || strings.HasPrefix(status, "Waiting until") && strings.Contains(status, "returning users")
 				}
-				require.Equal(t, c.want, s.rollout(id).Phase)
-				require.True(t, waited)
+				require.Equal(t, c.want, s.rollout(id).Phase, sentence.Rollout(s.rollout(id), sentence.Hindrances{}))
+				require.NotContains(t, s.rollout(id).Cause, "no progress")
+				require.Equal(t, c.version == v5, waited)
 				requireReplays(t, s.rollout(id))
 			})
 		})
@@ -231,6 +241,24 @@ func TestRollout_NoDataPausesOnlyAfterTheFirstInterval(t *testing.T) {
 			w.advanceTime(10 * time.Second)
 			require.True(t, w.rollout(id).WaitsFor(model.ReasonNoData))
 			requireReplays(t, w.rollout(id))
+		})
+	}
+}
+
+func TestGuardedRollout_DeadlineStartsAtTheFirstResult(t *testing.T) {
+	for users, want := range map[int]model.Phase{2: model.PhaseHolding, 0: model.PhaseRolledBack} {
+		withCheckoutShopAndErrorMargin(t, 0, func(s *simulatedShop) {
+			s.mustApply(fsm.PutMetric{Scope: dev, Metric: &model.OutcomeMetric{
+				Key: "errors", Kind: model.OutcomeRate, Event: "error", Good: model.GoodDown, Window: 600_000,
+			}})
+			plan := fmt.Sprintf(outcomePlanFormat, "", ", onDeadline: rollback, progressDeadline: 3m")
+			id, errors := s.startRollout(strings.ReplaceAll(plan, "10m", "1m")), map[string]float64{"off": 0.1, "on": 0.1}
+			r := s.sendUsersPerSecondWithErrorRates(id, users, errors, 12*time.Minute)
+			require.Equal(t, "Waiting until 2000-01-01T00:12:30Z at the latest for the first result of errors at this weight. "+
+				"Next: 50 % after a hold of 1 min, when errors passes.", sentence.Rollout(r, sentence.Hindrances{}))
+			r = s.sendUsersPerSecondWithErrorRates(id, users, errors, 4*time.Minute)
+			require.Equal(t, want, r.Phase)
+			requireReplays(t, r)
 		})
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/rolloutrule"
 )
 
 // Replayed is the result of re-evaluating one rollout event from its record alone.
@@ -91,7 +92,11 @@ func (rp *Replayed) checkDecision(r *model.Rollout) {
 	if e.Rule == "" {
 		return
 	}
-	d := Decide(time.UnixMilli(e.At), r, gatesOf(e))
+	var waitsEnd int64
+	if e.Rule != rolloutrule.Deadline && pauseReasonOf(e) != model.ReasonDeadline && mayImposeWait(r) {
+		waitsEnd = e.At // the record cannot show that the deadline was running
+	}
+	d := decideAfterWait(time.UnixMilli(e.At), r, gatesOf(e), waitsEnd)
 	rp.Again = &d
 	if d.Move != e.Move || d.Rule != e.Rule || d.Pause != pauseReasonOf(e) {
 		rp.addDiscrepancy("the controller would decide %s by rule %s, but %s by rule %s was recorded",
@@ -173,10 +178,10 @@ func (rp *Replayed) decideWithOtherPlan(r *model.Rollout, known map[seriesKey][]
 }
 
 // reevaluateRecorded evaluates the stored value of a measurement again. It returns false if the record lacks the full value, because the
-// query failed, the response was partial or the value was truncated.
+// query failed, the response was partial or the value was truncated, and if the value was not evaluated.
 func reevaluateRecorded(spec *model.Metric, m *model.Measurement) (model.Measurement, bool) {
 	if spec.BurnRate != nil || spec.Outcomes != nil || m.Verdict == model.VerdictError || isThrottled(m) ||
-		strings.HasPrefix(m.Detail, partialResponsePrefix) || m.StableUnhealthy && m.Stable == "" {
+		m.Verdict == model.VerdictUndecided || strings.HasPrefix(m.Detail, partialResponsePrefix) || m.StableUnhealthy && m.Stable == "" {
 		return model.Measurement{}, false
 	}
 	value, ok := parseRecordedValue(spec, m.Value)

@@ -66,6 +66,9 @@ func compareVerdicts(again model.Measurement, raw bool, m *model.Measurement) Ve
 
 // reevaluateRaw evaluates the stored raw responses again. It returns false if they are truncated or missing.
 func (v *Verifier) reevaluateRaw(spec *model.Metric, x *model.MeasuredRecord) (model.Measurement, bool) {
+	if x.Measurement.Verdict == model.VerdictUndecided { // the response includes a previous attempt
+		return model.Measurement{}, false
+	}
 	if v.Read == nil || spec.BurnRate != nil || !x.Raw.Whole() || x.StableRaw != nil && !x.StableRaw.Whole() {
 		return model.Measurement{}, false
 	}

@@ -83,7 +83,8 @@ var restrictions = []restriction{
 
 	// Formats and sentences describe definitions and need no state.
 	{
-		folder: "internal/sentence", imports: []string{"evaluator", "fsm/model", "internal/message", "internal/rolloutrule"},
+		folder:  "internal/sentence",
+		imports: []string{"evaluator", "fsm/model", "internal/message", "internal/phrase", "internal/rolloutrule"},
 		modules: noImports,
 	},
 	{folder: "internal/format", imports: []string{"internal", "evaluator", "fsm/model"}},

@@ -3,6 +3,7 @@ package model
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/internal/stateversion"
@@ -92,10 +93,24 @@ func (r *Rollout) UnreachableReason(from *evaluator.Snapshot, version int) strin
 }
 
 // Label returns the label of the rollout's evaluation results. If the rollout compares outcomes, the label starts with OwnerExperiment,
-// which makes SDKs report exposures.
+// which makes SDKs report exposures. SDKs suppress repeated exposures by label, so it then ends with the attempt and the number of weight
+// steps so far, as in experiment/rollout/checkout-42/1/2. A rollout that started before VersionExposureLabels has no such suffix.
 func (r *Rollout) Label() string {
-	if len(r.Compared) > 0 {
+	switch {
+	case len(r.Compared) == 0:
+		return r.Owner()
+	case r.StartVersion < stateversion.ExposureLabels:
 		return OwnerExperiment + r.Owner()
 	}
-	return r.Owner()
+	return fmt.Sprintf("%s%s/%d/%d", OwnerExperiment, r.Owner(), r.Attempt, len(r.Rounds))
+}
+
+// BaseLabel returns the label of an evaluation result without the attempt and the weight step of a rollout. It does not allocate.
+func BaseLabel(label string) string {
+	const prefix = OwnerExperiment + OwnerRollout
+	if rest, ok := strings.CutPrefix(label, prefix); ok {
+		id, _, _ := strings.Cut(rest, "/")
+		return label[:len(prefix)+len(id)]
+	}
+	return label
 }

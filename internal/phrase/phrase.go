@@ -23,6 +23,8 @@ const (
 	MemoryNeeded = "MiB of memory"
 	// SourceError precedes the error that a metric provider returned with a successful status, in the detail of a measurement.
 	SourceError = "the source reports an error"
+	// WaitingUntil starts the detail of a measurement that is undecided because of a wait that hoist imposes. A semicolon ends that part.
+	WaitingUntil = "waiting until "
 	// FlagSubject precedes the quoted key at the start of a flag's sentence, in the summary of an effect.
 	FlagSubject = "Flag "
 	// BulkCreation begins the summary of an effect that counts the created flags instead of quoting their sentences.

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/phrase"
 )
 
 // metric is a deciding metric with its state. Dry-run metrics are never described.
@@ -86,6 +87,9 @@ func (ms metrics) describe() string {
 	case model.VerdictNoData:
 		return m.Name + " has no data."
 	case model.VerdictUndecided:
+		if m.spec.Outcomes == nil {
+			return m.Name + " still includes the previous attempt."
+		}
 		return m.Name + " needs more users for a verdict."
 	case model.VerdictSuccessful:
 		if m.Errors > m.Successful {
@@ -110,4 +114,15 @@ func (ms metrics) withoutData() (names, explanations string) {
 		}
 	}
 	return cmp.Or(strings.Join(silent, ", "), "a metric"), explanations
+}
+
+// describeWait describes the longest wait that hoist imposes on a metric. It returns "" if there is none.
+func (ms metrics) describeWait() (longest string) {
+	for _, m := range ms {
+		if rest, ok := strings.CutPrefix(m.newest().Detail, phrase.WaitingUntil); ok && m.verdict() == model.VerdictUndecided {
+			wait, _, _ := strings.Cut(rest, ";")
+			longest = max(longest, "Waiting until "+wait+".") // the times are in RFC 3339 and UTC, so they sort as strings
+		}
+	}
+	return longest
 }

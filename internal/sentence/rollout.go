@@ -43,7 +43,7 @@ func Rollout(r *model.Rollout, h Hindrances) string {
 			text = join(text, describePause(w.Reason, list))
 		}
 	}
-	return cmp.Or(text, describeProgress(r, h, list))
+	return cmp.Or(text, join(list.describeWait(), describeProgress(r, h, list)))
 }
 
 // EndEvent returns the event that ended a rollout, or nil for a live rollout.

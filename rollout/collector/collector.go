@@ -126,7 +126,7 @@ type exposure struct {
 
 // Exposed queues an exposure for an evaluation by this server. It never blocks.
 func (c *Collector) Exposed(scope model.Scope, flag string, r *evaluator.Result, context *evaluator.Context) {
-	s := c.running.Load().labelled[labelKey{scope, r.Label}]
+	s, age := c.running.Load().findByLabel(scope, r.Label)
 	if s == nil || s.flag != flag || !s.isExposing {
 		return
 	}
@@ -143,7 +143,7 @@ func (c *Collector) Exposed(scope model.Scope, flag string, r *evaluator.Result,
 		Exposure:   outcomes.Exposure{Person: s.hashUser(key), Arm: arm, At: c.cfg.Now()},
 		attributes: s.contextAttributes(context),
 	}
-	e.assigned = s.assignedAtWeight(key, arm)
+	e.assigned = age != labelOfEarlierWeight && s.assignedAtWeight(key, arm)
 	if c.cfg.Export != nil {
 		e.unit = strings.Clone(key)
 	}

@@ -163,7 +163,7 @@ func (in *ingestion) addFinding(r Result, events int, detail string, args ...any
 
 // addExposure validates an exposure, finds its subject and adds it to the batch.
 func (in *ingestion) addExposure(e *Exposure) {
-	s := in.running.labelled[labelKey{in.scope, e.Label}]
+	s, age := in.running.findByLabel(in.scope, e.Label)
 	at, rejected := in.correctTime(e.At)
 	if rejected != "" {
 		if s != nil {
@@ -174,6 +174,9 @@ func (in *ingestion) addExposure(e *Exposure) {
 	if s == nil || s.flag != e.Flag {
 		in.classifyUnusedExposure(e)
 		return
+	}
+	if age == labelOfCurrentWeight && at.Before(s.roundStartedAt()) && s.roundStartedAt().Sub(at) <= maxClockSkew {
+		at = s.roundStartedAt() // the label proves that this clock is behind the leader's, and an SDK will not repeat the exposure
 	}
 	arm := s.arm(e.Variant)
 	id := s.unit(e.Units)
@@ -202,8 +205,7 @@ func (in *ingestion) addExposure(e *Exposure) {
 			Exposure:     outcomes.Exposure{Person: s.hashUser(id), Arm: arm, At: at},
 			attributes:   in.attributes(s, e),
 			deduplicated: in.deduplicated,
-			assigned: s.assignedAtWeight(id, arm) ||
-				in.c.skipAssignmentCheck && s.weight != nil,
+			assigned:     age != labelOfEarlierWeight && (s.assignedAtWeight(id, arm) || in.c.skipAssignmentCheck && s.weight != nil),
 		})
 		in.exportExposure(s, e, at)
 	}
@@ -221,7 +223,7 @@ func (in *ingestion) classifyUnusedExposure(e *Exposure) {
 		in.addFinding(UnknownFlag, 1, "flag %q not found", e.Flag)
 		return
 	}
-	if key, ok := strings.CutPrefix(e.Label, model.OwnerExperiment); ok && !subjectExists(env, key, e.Flag) {
+	if key, ok := strings.CutPrefix(model.BaseLabel(e.Label), model.OwnerExperiment); ok && !subjectExists(env, key, e.Flag) {
 		in.addFinding(UnknownExperiment, 1, "experiment %q not found on flag %q", key, e.Flag)
 		return
 	}
@@ -273,6 +275,9 @@ func (in *ingestion) addOutcomeForMetric(s *subject, index int, m *model.Outcome
 	case id == "":
 		in.rejectFor(s, index, NoUnit)
 		in.addFinding(NoUnit, 1, "%s identifies users by %s; send it in units", s.name, s.attribute())
+		return
+	case s.labelsWeights() && s.rollout.Attempt > 1 && at.Before(s.startedAt()): // it belongs to the previous attempt
+		in.addFinding(NotCompared, 1, "")
 		return
 	case in.tooOld(at, timing(m).OpenFor()+tolerance):
 		in.rejectFor(s, index, TooOld)

@@ -33,6 +33,8 @@ type intake struct {
 	unmatched  []outcomes.Outcome // outcomes whose exposure may still arrive
 	reportedAt time.Time
 
+	newestRound int // of the weight records that were received; reports do not reset it
+
 	badAttributes atomic.Int64 // of this server's own evaluations, which take no lock
 	withoutUnit   atomic.Int64 // this server's own evaluations that lacked the subject's attribute; needs no lock
 }

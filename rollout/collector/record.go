@@ -91,8 +91,8 @@ func (c *Collector) apply(b []byte, include func(subject uint64) bool) {
 			}
 			b = b[outcomeSize:]
 		case b[0] == weightRecord && len(b) >= weightRecordSize:
-			if use && index < len(s.arms) && s.weight != nil && s.weight.round == int(binary.BigEndian.Uint32(b[exposureSize:])) {
-				s.weight.Expose(outcomes.Exposure{Person: user, Arm: index, At: at})
+			if use && index < len(s.arms) {
+				s.applyWeightRecord(outcomes.Exposure{Person: user, Arm: index, At: at}, int(binary.BigEndian.Uint32(b[exposureSize:])))
 			}
 			b = b[weightRecordSize:]
 		case b[0] == attributeRecord:

@@ -20,7 +20,7 @@ type subject struct {
 	id         uint64 // the same on all servers
 	scope      model.Scope
 	name       string   // for messages, such as: experiment "colour"
-	label      string   // label of the evaluation results that the subject decides
+	label      string   // label of the evaluation results that the subject decides, without a suffix
 	flag       string   // the flag whose variants are compared
 	by         string   // attribute that identifies users; empty: targetingKey
 	arms       []string // variants, the control first
@@ -45,7 +45,7 @@ type subject struct {
 	weight  *weightAccount    // nil unless the subject is a rollout that tests each weight alone
 }
 
-// propagationDelay is how long a rollout's new weight may take to reach every SDK. Exposures of that time are not counted.
+// propagationDelay is how long a rollout's new weight may take to reach every SDK. The test of all weights ignores exposures of that time.
 const propagationDelay = 10 * time.Second
 
 // tolerance is how long before the first exposure an outcome may be dated: a timestamp in whole seconds from a clock that is two seconds
@@ -118,11 +118,11 @@ func (c *Collector) currentSubjects() *subjects {
 		byID:     map[uint64]*subject{},
 		byScope:  map[model.Scope][]*subject{},
 	}
-	var missed []uint64
+	var reweighted []*subject
 	for s := range subjectsOf(state) {
 		known := old.byID[s.id]
-		if s.attachWeight(known, c.cfg.Room, c.cfg.Now()) {
-			missed = append(missed, s.id)
+		if s.attachWeight(known, c.cfg.Room) && known != nil {
+			reweighted = append(reweighted, s)
 		}
 		if known != nil {
 			s.account, s.intake = known.account, known.intake
@@ -136,9 +136,11 @@ func (c *Collector) currentSubjects() *subjects {
 		now.byScope[s.scope] = append(now.byScope[s.scope], s)
 	}
 	c.running.Store(now)
-	for _, id := range missed {
+	for _, s := range reweighted {
 		c.mu.Lock()
-		c.unknown[id] = true
+		if s.intake.newestRound >= s.weight.round { // records of this weight arrived before this server knew it
+			c.unknown[s.id] = true
+		}
 		c.mu.Unlock()
 	}
 	return now
@@ -199,7 +201,7 @@ func newRolloutSubject(scope model.Scope, r *model.Rollout) *subject {
 		id:      subjectID(scope, r.Owner(), uint64(r.Attempt)),
 		scope:   scope,
 		name:    "rollout " + strconv.Quote(r.ID),
-		label:   r.Label(),
+		label:   model.BaseLabel(r.Label()),
 		flag:    r.Flag,
 		by:      r.Plan().Target.By,
 		arms:    []string{r.Stable, r.Candidate},

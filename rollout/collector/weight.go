@@ -26,16 +26,8 @@ const (
 	weightRecordSize = exposureSize + 4
 )
 
-// exposureMemory is how long an SDK suppresses the repetition of an exposure; see sdk/spec/reports.md.
-const exposureMemory = 10 * time.Minute
-
-// returningUsersLag is the time after a weight has settled within which SDKs report every active user in an exposure that counts. An SDK
-// may suppress a repetition for twice exposureMemory, after an exposure that came just too early to count.
-const returningUsersLag = 3 * exposureMemory
-
-// attachWeight sets the account of the current weight. known is the subject at an earlier revision, or nil. It reports whether the journal
-// may hold records of a weight that this server has learned of late.
-func (s *subject) attachWeight(known *subject, capacity int, now time.Time) (missedRecords bool) {
+// attachWeight sets the account of the current weight, and reports whether it is new. known is the subject at an earlier revision, or nil.
+func (s *subject) attachWeight(known *subject, capacity int) (isNew bool) {
 	if s.rollout == nil || s.rollout.AtWeight == nil {
 		return false
 	}
@@ -43,9 +35,12 @@ func (s *subject) attachWeight(known *subject, capacity int, now time.Time) (mis
 		s.weight = known.weight
 		return false
 	}
-	s.weight = &weightAccount{Account: newAccount(s, capacity), round: len(s.rounds), settledAt: s.roundStartedAt().Add(s.settleTime)}
+	s.weight = &weightAccount{Account: newAccount(s, capacity), round: len(s.rounds), settledAt: s.roundStartedAt()}
+	if !s.labelsWeights() { // only the time separates its exposures from those of the previous weight
+		s.weight.settledAt = s.weight.settledAt.Add(s.settleTime)
+	}
 	s.weight.Sample(s.storedHalvings())
-	return known != nil && now.Add(maxClockSkew).After(s.weight.settledAt)
+	return true
 }
 
 // assignedAtWeight reports whether the current weight assigns an arm to a user. Members of rings and users of stale clients may get the
@@ -55,18 +50,10 @@ func (s *subject) assignedAtWeight(id string, arm int) bool {
 }
 
 // exposeAtWeight counts an exposure at the current weight and returns its effect there. The caller holds Collector.mu.
-//
-// After a change of the weight, an SDK reports a user whose variant has changed immediately, and the others only once it has forgotten
-// their last exposure. Until then the candidate would have more users in the middle of a session, so returning users have to wait.
 func (e *exposure) exposeAtWeight(kept *recordChunks) outcomes.Effect {
 	s, w := e.subject, e.subject.weight
-	if !e.assigned || e.At.Before(w.settledAt) || w.DroppedAfter(e.At) {
+	if !e.assigned || e.At.Before(w.settledAt) || w.DroppedAfter(e.At) || e.returnsTooEarly() {
 		return outcomes.Repeated
-	}
-	if e.deduplicated && w.round > 1 && s.rollout.Weight < model.All && e.At.Before(w.settledAt.Add(exposureMemory)) {
-		if first, ok := s.account.FirstExposure(e.Person); ok && first.At.Before(w.settledAt.Truncate(time.Second)) {
-			return outcomes.Repeated
-		}
 	}
 	effect := w.Expose(e.Exposure)
 	if effect == outcomes.Kept {
@@ -74,6 +61,14 @@ func (e *exposure) exposeAtWeight(kept *recordChunks) outcomes.Effect {
 		*last = binary.BigEndian.AppendUint32(appendRecord(*last, weightRecord, s.id, e.Person, e.At, e.Arm), uint32(w.round))
 	}
 	return effect
+}
+
+// applyWeightRecord counts a weight record from another server or from the journal. The caller holds Collector.mu.
+func (s *subject) applyWeightRecord(e outcomes.Exposure, round int) {
+	s.intake.newestRound = max(s.intake.newestRound, round)
+	if s.weight != nil && s.weight.round == round {
+		s.weight.Expose(e)
+	}
 }
 
 // weightNeeds reports whether an outcome may belong to a user whom the current weight has yet to count.
@@ -113,8 +108,7 @@ func (c *Collector) weightReport(s *subject, pending *model.Intake, now time.Tim
 			Single: slices.Contains(s.rounds[w.round-1].Shares, 0)}
 		due := w.Blocks(i, stretch)
 		blocks := s.limitBlocks(due)
-		report.ReturningCounted = append(report.ReturningCounted,
-			len(blocks) == len(due) && !stretch.Until.Before(w.settledAt.Add(returningUsersLag)))
+		report.ReturningCounted = append(report.ReturningCounted, len(blocks) == len(due) && s.endsReturningWait(stretch.Until))
 		for _, b := range blocks {
 			block := newBlock(&known, b)
 			sequential.Score(known, &block, func(int) sequential.Test { return sequential.ForWeight(s.rollout, i) })

@@ -2,6 +2,7 @@ package collector_test
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -94,9 +95,58 @@ func TestRecord_CountsReturningUsersAtEachWeight(t *testing.T) {
 	}
 }
 
-// An SDK reports the users whose variant has changed at once, and the others up to ten minutes later.
-func TestRecord_SDKDeduplicationDoesNotFavourTheCandidate(t *testing.T) {
+func TestRecord_LabelSelectsAttemptAndWeight(t *testing.T) {
 	c, s, id := rolloutAtSecondWeight(t, fsm.StateVersion)
+	send := func(events collector.Events) map[collector.Result]int {
+		events.SentAt = c.now
+		results := s.sendEvents(events)
+		c.now = c.now.Add(10 * time.Minute)
+		s.Record(t.Context())
+		return results
+	}
+	lagging := c.returningUserEvents(false)
+	c.raiseWeight(id)
+	c.now = c.now.Add(time.Minute)
+	lagging.Exposures = append(lagging.Exposures,
+		collector.Exposure{Flag: "banner", Variant: "on", Label: lagging.Exposures[0].Label, Units: userUnits(1000)})
+	require.Equal(t, 1, send(lagging)[collector.Counted], "a lagging client's new user counts for the attempt")
+	require.Zero(t, c.usersAtWeight(id))
+
+	previousAttempt := c.returningUserEvents(true)
+	for i := range previousAttempt.Outcomes {
+		previousAttempt.Outcomes[i].At = c.now.Add(-time.Second)
+	}
+	c.mustApply(fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionAbort, Reason: "test"})
+	c.mustApply(fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionRetry})
+	require.Equal(t, "experiment/rollout/"+id+"/2/1", c.rollout(id).Label())
+	require.Equal(t, map[collector.Result]int{collector.NotCompared: 800}, send(previousAttempt))
+
+	c.raiseWeight(id)
+	require.Equal(t, map[collector.Result]int{collector.Counted: 400}, send(c.returningUserEvents(false)), "in the first second")
+	require.Equal(t, int64(400), c.usersAtWeight(id))
+}
+
+func TestIngest_LabelSuffixes(t *testing.T) {
+	c, s, id := rolloutAtSecondWeight(t, fsm.StateVersion)
+	exposures := c.returningUserEvents(false).Exposures
+	for i, tc := range []struct {
+		suffix string
+		want   collector.Result
+	}{
+		{"", collector.Counted}, {"/1/2", collector.Counted}, {"/1/1", collector.Repeated}, {"/1/3", collector.NotCompared},
+		{"/2/2", collector.NotCompared}, {"/", collector.NotCompared}, {"/1/x", collector.NotCompared}, {"0/1/2", collector.UnknownExperiment},
+	} {
+		e := slices.DeleteFunc(slices.Clone(exposures), func(e collector.Exposure) bool { return e.Variant == "on" })[i]
+		e.Label = "experiment/rollout/" + id + tc.suffix
+		require.Equal(t, map[collector.Result]int{tc.want: 1}, s.sendEvents(collector.Events{Exposures: []collector.Exposure{e}}), e.Label)
+	}
+}
+
+// Under state version 5, an SDK reports the users whose variant has changed at once, and the others up to ten minutes later.
+func TestRecord_SDKDeduplicationDoesNotFavourTheCandidate(t *testing.T) {
+	c, s, id := rolloutAtSecondWeight(t, model.VersionWeightTests)
+	c.mustApply(fsm.RaiseVersion{Version: fsm.StateVersion})
+	require.Equal(t, "experiment/rollout/"+id, c.rollout(id).Label(), "a running rollout keeps its rules")
 	moved := collector.Events{SentAt: c.now}
 	for _, e := range c.returningUserEvents(false).Exposures {
 		if e.Variant == "on" {

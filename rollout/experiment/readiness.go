@@ -17,7 +17,7 @@ const (
 	gapNoResult         gapKind = "no_result"         // too few users are counted, or the metric cannot be read
 	gapNoEvents         gapKind = "no_events"         // no variant has an event, and that indicates missing instrumentation
 	gapUnusableOutcomes gapKind = "unusable_outcomes" // the treatment has almost no event, and most outcomes could not be attributed
-	gapReturningUsers   gapKind = "returning_users"   // most outcomes at a rollout's weight are of users whom it has yet to count
+	gapReturningUsers   gapKind = "returning_users"   // a rollout of state version 5 has yet to count the returning users of its weight
 )
 
 // evidenceGap is one reason why a metric is not ready for a positive verdict. Its text does not name the metric.
@@ -37,6 +37,8 @@ type metricEvidence struct {
 	by      string                // attribute that identifies users; empty: targetingKey
 
 	weight *model.WeightOutcomes // of a rollout that tests each weight alone; otherwise nil
+
+	labelsWeights bool // SDKs report all users again at each weight; see model.Rollout.Label
 }
 
 // Ready reports whether the evidence about a metric and a treatment of an experiment, both given by index, can support a positive verdict.
@@ -61,7 +63,9 @@ func experimentEvidence(x *model.Experiment, metric, arm int) metricEvidence {
 // checkReadiness returns the reasons why the evidence cannot support a positive verdict, or nil if it can. Every verdict that lets a
 // treatment reach more users must pass this check. Significant harm does not need it.
 func checkReadiness(e metricEvidence) (gaps []evidenceGap) {
-	if split := checkExposureRatio(e.exposed, e.weights); split.Wrong {
+	split := checkExposureRatio(e.exposed, e.weights)
+	awaitsUsers := e.awaitsReturningUsers(split.Wrong)
+	if split.Wrong && !awaitsUsers {
 		gaps = append(gaps, evidenceGap{gapSampleRatio, fmt.Sprintf("sample ratio mismatch: exposed users are split %s", split)})
 	}
 	if text := e.missingResult(); text != "" {
@@ -74,23 +78,25 @@ func checkReadiness(e metricEvidence) (gaps []evidenceGap) {
 		gaps = append(gaps, evidenceGap{gapUnusableOutcomes, e.unusableText()})
 	case e.mostlyUnusableAtWeight():
 		gaps = append(gaps, evidenceGap{gapUnusableOutcomes, "at this weight, " + e.unmatchedText()})
+	case e.floodsAfterWindow():
+		gaps = append(gaps, evidenceGap{gapUnusableOutcomes, e.floodText()})
 	}
-	if e.awaitsReturningUsers() {
-		gaps = append(gaps, evidenceGap{gapReturningUsers, "waiting for returning users, who have most outcomes at this weight; " +
-			"SDKs report them within 30 minutes of a weight change"})
+	if awaitsUsers {
+		gaps = append(gaps, evidenceGap{gapReturningUsers,
+			"returning users are not counted yet; SDKs report them within 30 minutes of a weight change"})
 	}
 	return gaps
 }
 
-// awaitsReturningUsers reports whether a rollout's current weight has missed most outcomes, because SDKs have yet to report their users
-// again. It is false without a control group.
-func (e metricEvidence) awaitsReturningUsers() bool {
+// awaitsReturningUsers reports whether SDKs have yet to report the users of a rollout's current weight again, and that explains most of its
+// outcomes or a skewed ratio. It is false without a control group, and if the labels name the weight.
+func (e metricEvidence) awaitsReturningUsers(skewed bool) bool {
 	w := e.weight
-	if w == nil || slices.Contains(e.weights, 0) || e.metric < len(w.ReturningCounted) && w.ReturningCounted[e.metric] {
+	if w == nil || e.labelsWeights || slices.Contains(e.weights, 0) || e.metric < len(w.ReturningCounted) && w.ReturningCounted[e.metric] {
 		return false
 	}
 	o := outcomesOf(w.Intake, e.metric)
-	return o.Returning > o.MatchedAtWeight
+	return o.Returning > o.MatchedAtWeight || skewed && o.Returning > 0
 }
 
 // checkExposureRatio runs the sample ratio mismatch test on exposed users. It needs no outcomes, so it works before any window has ended.

@@ -62,7 +62,12 @@ func RolloutResultOf(r *model.Rollout, metric string) RolloutResult {
 		w.applyGaps(r, gaps)
 		w.Words, w.measuredSummary = name+w.Words, name+w.measuredSummary
 	}
-	suffix := rolloutIntakeText(r.Intake, at, !w.Enough || w.NoData || w.ExposureMismatch)
+	intake := r.Intake
+	if w.ExposureMismatch && intake != nil { // show the counts that were tested
+		tested := *intake
+		tested.Exposed, intake = evidence.exposed, &tested
+	}
+	suffix := rolloutIntakeText(intake, at, !w.Enough || w.NoData || w.ExposureMismatch)
 	for _, caveat := range countingCaveats(r.Intake) {
 		suffix += "; " + caveat
 	}
@@ -80,6 +85,8 @@ func rolloutEvidence(r *model.Rollout, metric int) metricEvidence {
 		metric:  metric,
 		weights: []model.Percent{model.All - r.Weight, r.Weight},
 		weight:  r.AtWeight,
+
+		labelsWeights: r.StartVersion >= model.VersionExposureLabels,
 	}
 	if plan := r.Plan(); plan != nil {
 		e.by = plan.Target.By
@@ -163,8 +170,8 @@ func (rr *RolloutResult) withoutComparison(m *model.OutcomeMetric, stable, candi
 	case rr.Alone:
 		return "no control group is left"
 	case stable.People+candidate.People == 0:
-		return fmt.Sprintf("no users were counted since the weight changed; users are counted %s after their first exposure, "+
-			"and exposures within 10 seconds of the change are ignored", Span(countingDelay(m)))
+		return fmt.Sprintf("no users were counted since the weight changed; users are counted %s after their first exposure",
+			Span(countingDelay(m)))
 	}
 	return fmt.Sprintf(
 		"%d users of the candidate and %d of the stable variant were counted since the weight changed; a verdict needs %d each",

@@ -63,7 +63,7 @@ func TestRolloutResultOf_VerdictsAndSummaries(t *testing.T) {
 			true, "checkout errors: no difference, -38.6 to 62.8 % at 98 % confidence"},
 		"nobody": {
 			rolloutWithOutcomes(50, 0, [2]int64{}, [2]int64{}, 0), experiment.Harmless, false,
-			"checkout errors: no users were counted since the weight changed; users are counted 7 minutes after their first exposure, and exposures within 10 seconds of the change are ignored",
+			"checkout errors: no users were counted since the weight changed; users are counted 7 minutes after their first exposure",
 		},
 		"too few": {
 			rolloutWithOutcomes(10, 0, [2]int64{90, 10}, [2]int64{5, 1}, 1), experiment.Harmless, false,
@@ -75,7 +75,7 @@ func TestRolloutResultOf_VerdictsAndSummaries(t *testing.T) {
 			true, "checkout errors: 5.0 % of 2000 users; no control group is left"},
 		"users of another weight": {
 			raised, experiment.Harmless, false,
-			"checkout errors: no users were counted since the weight changed; users are counted 7 minutes after their first exposure, and exposures within 10 seconds of the change are ignored",
+			"checkout errors: no users were counted since the weight changed; users are counted 7 minutes after their first exposure",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -109,3 +109,26 @@ func (e metricEvidence) unmatchedText() string {
 		"most outcomes of %q do not match exposed users, and few or no counted users of the new variant have one; check their %s and times",
 		e.totals.Metric.Event, cmp.Or(e.by, "targetingKey"))
 }
+
+const (
+	floodFactor = 10  // how many times the control's late outcomes per user make a flood
+	minFlood    = 100 // outcomes
+)
+
+// floodsAfterWindow reports whether the candidate's users at a rollout's current weight have far more harmful outcomes after their window
+// than the control's. A fixed set of users is counted once per weight, so the tests miss harm that begins later. Outcomes are not
+// independent, so this is no proof of harm.
+func (e metricEvidence) floodsAfterWindow() bool {
+	if !e.labelsWeights || e.totals.Metric.Good != model.GoodDown || len(e.exposed) != 2 || e.exposed[0] == 0 {
+		return false
+	}
+	o := outcomesOf(e.weight.Intake, e.metric)
+	expected := float64(o.LateControl+1) * float64(e.exposed[1]) / float64(e.exposed[0])
+	return o.LateTreatment >= max(minFlood, e.exposed[1]) && float64(o.LateTreatment) > floodFactor*expected
+}
+
+func (e metricEvidence) floodText() string {
+	o := outcomesOf(e.weight.Intake, e.metric)
+	return fmt.Sprintf("after their window, %d users of the candidate had %d outcomes of %q, and %d of the stable variant had %d; "+
+		"check the candidate, or lengthen the window", e.exposed[1], o.LateTreatment, e.totals.Metric.Event, e.exposed[0], o.LateControl)
+}

@@ -46,7 +46,7 @@ func (c *Cohorts) Count(scope model.Scope, flag string, r *evaluator.Result) {
 	if r.Label == "" {
 		return
 	}
-	rollout, ok := strings.CutPrefix(strings.TrimPrefix(r.Label, model.OwnerExperiment), model.OwnerRollout) // see model.Rollout.Label
+	rollout, ok := strings.CutPrefix(strings.TrimPrefix(model.BaseLabel(r.Label), model.OwnerExperiment), model.OwnerRollout)
 	if !ok || rollout == "" {
 		return
 	}

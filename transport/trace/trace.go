@@ -82,7 +82,7 @@ func (e *Evaluations) Done(h http.Header, scope model.Scope, flag string, revisi
 		span.SetAttributes(attribute.String("error.type", strings.ToLower(string(r.ErrorCode))))
 	}
 	// A label looks like rollout/checkout-42. A rollout that compares users has the additional prefix experiment/.
-	label := strings.Replace(r.Label, model.OwnerExperiment+model.OwnerRollout, model.OwnerRollout, 1)
+	label := strings.Replace(model.BaseLabel(r.Label), model.OwnerExperiment+model.OwnerRollout, model.OwnerRollout, 1)
 	if kind, id, ok := strings.Cut(label, "/"); ok && (kind == string(model.ObjectRollout) || kind == string(model.ObjectExperiment)) {
 		span.SetAttributes(attribute.String("hoist."+kind+".id", id))
 	}

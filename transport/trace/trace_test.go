@@ -17,11 +17,12 @@ import (
 
 func TestEvaluations_SpanNamesRolloutOrExperiment(t *testing.T) {
 	for label, want := range map[string]string{
-		"rollout/checkout-42":            "hoist.rollout.id=checkout-42",
-		"experiment/rollout/checkout-42": "hoist.rollout.id=checkout-42",
-		"experiment/colour":              "hoist.experiment.id=colour",
-		"experiment/rollout":             "hoist.experiment.id=rollout",
-		"kill":                           "",
+		"rollout/checkout-42":                "hoist.rollout.id=checkout-42",
+		"experiment/rollout/checkout-42":     "hoist.rollout.id=checkout-42",
+		"experiment/rollout/checkout-42/2/1": "hoist.rollout.id=checkout-42",
+		"experiment/colour":                  "hoist.experiment.id=colour",
+		"experiment/rollout":                 "hoist.experiment.id=rollout",
+		"kill":                               "",
 	} {
 		spans := tracetest.NewSpanRecorder()
 		otel.SetTracerProvider(sdk.NewTracerProvider(sdk.WithSpanProcessor(spans)))

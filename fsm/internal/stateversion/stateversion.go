@@ -75,4 +75,5 @@ const (
 const (
 	GuardMarks     = 6 // a failed guard marks its definitions, stores baselines with their values, and announces what they excuse
 	ProtectedKills = 6 // a kill stores what it serves, and outlasts the deletion of its flag
+	ExposureLabels = 6 // the label of a rollout that compares outcomes names its attempt and its weight step
 )

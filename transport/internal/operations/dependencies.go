@@ -39,11 +39,6 @@ type tenantPlans interface {
 	Allows(tenant string, plan *model.Plan) error
 }
 
-// deadlinePlans is an optional extension of Plans that checks a plan against the windows of its outcome metrics.
-type deadlinePlans interface {
-	DeadlineWarnings(plan *model.Plan, definition func(key string) (*model.OutcomeMetric, bool)) []string
-}
-
 // planProber is an optional interface of Plans that runs the queries of a dry run.
 type planProber interface {
 	// Probe measures each metric once with the arguments of r, and returns the results in order.

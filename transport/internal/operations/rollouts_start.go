@@ -151,11 +151,6 @@ func (rollouts Rollouts) startResponse(
 	ctx context.Context, req Request, c rolloutStart, name string, warnings []string, receipt *hoistv1.Receipt,
 ) (*hoistv1.StartRolloutResponse, error) {
 	out := &hoistv1.StartRolloutResponse{Warnings: warnings, Receipt: receipt}
-	if p, ok := rollouts.plans.(deadlinePlans); ok && c.Plan != nil {
-		if env, found := rollouts.store.State().Environment(c.Tenant, c.Environment); found {
-			out.Warnings = append(out.Warnings, p.DeadlineWarnings(c.Plan, env.Metric)...)
-		}
-	}
 	var err error
 	switch {
 	case !receipt.GetChanged():

@@ -53,26 +53,6 @@ func TestChangeRequest_ShowsShipBlockersAtEachStage(t *testing.T) {
 	}
 }
 
-func TestRolloutStart_WarnsIfTheDeadlinePrecedesTheFirstResult(t *testing.T) {
-	startDevServer(t)
-	mustRun(t, "flag", "create", "beta", "--default", "off", "--enabled")
-	mustRun(t, "metric", "put", "refunds", "--event", "refund", "--good", "down", "--window", "1h")
-	const metrics = "{metrics: [{name: m, interval: 5s, count: 2, outcomes: {metric: refunds}}]}"
-	background := "\nanalysis: {background: " + strings.Replace(metrics, "count: 2, ", "", 1) + "}"
-	for plan, warns := range map[string]bool{
-		"onDeadline: rollback\nprogressDeadline: 60s\nsteps: [{setWeight: 50}, {hold: 10s}]" + background:                    true,
-		"onDeadline: pause\nsteps: [{setWeight: 50}, {analysis: " + metrics + "}]":                                           true,
-		"onDeadline: rollback\nsteps: [{setWeight: 20}, {hold: 2h}, {setWeight: 50}, {hold: 10m}]" + background:              true,
-		"onDeadline: rollback\nsteps: [{setWeight: 50}, {hold: 55m}, {hold: 1m}, {setWeight: 100}, {hold: 1m}]" + background: false,
-		"steps: [{setWeight: 50}, {hold: 10s}]" + background:                                                                 false,
-	} {
-		done := runHoist(t, "rollout", "start", "-f", writeBetaPlanFile(t, plan+"\n"), "--dry-run")
-		require.Zero(t, done.Code, done.Stderr)
-		require.Equal(t, warns, strings.Contains(done.Stdout+done.Stderr, "metric m has its first result 1h2m30s after"),
-			"%s\n%s", plan, done.Stderr)
-	}
-}
-
 func TestChangeOption_WorksForEveryCommandThatSuggestsIt(t *testing.T) {
 	t.Parallel()
 	approver := startProtectedDevWithBetaAndSales(t)

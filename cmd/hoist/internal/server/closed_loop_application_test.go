@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -100,8 +101,12 @@ func (a *application) hasErrorsBetween(from, to time.Time) bool {
 
 // errorRatio returns the ratio of failed requests in the window that ends at a time, for the variants with a prefix. It is 0 without any.
 func (a *application) errorRatio(prefix string, at time.Time) float64 {
+	return a.errorRatioBetween(prefix, at.Add(-loopWindow), at)
+}
+
+func (a *application) errorRatioBetween(prefix string, from, to time.Time) float64 {
 	var errors, requests int
-	for _, s := range a.samplesBetween(at.Add(-loopWindow), at) {
+	for _, s := range a.samplesBetween(from, to) {
 		for variant, n := range s.requests {
 			if strings.HasPrefix(variant, prefix) {
 				errors, requests = errors+s.errors[variant], requests+n
@@ -117,9 +122,12 @@ func (a *application) RoundTrip(r *http.Request) (*http.Response, error) {
 	down := time.Now().Before(a.outageUntil)
 	a.mu.Unlock()
 	w, variant := httptest.NewRecorder(), r.URL.Query().Get("variant")
+	from, fromErr := strconv.ParseInt(r.URL.Query().Get("from"), 10, 64)
 	switch {
 	case down:
 		w.WriteHeader(http.StatusInternalServerError)
+	case r.URL.Path == "/ratio" && fromErr == nil:
+		fmt.Fprint(w, a.errorRatioBetween(variant, time.UnixMilli(from), time.Now()))
 	case r.URL.Path == "/ratio":
 		fmt.Fprint(w, a.errorRatio(variant, time.Now()))
 	case a.isBad(variant):

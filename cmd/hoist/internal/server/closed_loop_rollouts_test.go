@@ -23,7 +23,8 @@ type rolloutMetric struct {
 
 var rolloutMetrics = []rolloutMetric{
 	{
-		`failureCondition: result > 0.05, web: {url: "http://metrics.test/ratio?variant={{args.cohort}}"}`, 40, 20, time.Minute,
+		`failureCondition: result > 0.05, web: {url: "http://metrics.test/ratio?variant={{args.cohort}}&from={{time.unixMs - 30s}}"}`,
+		40, 20, time.Minute,
 		badRolloutStays, healthyRolloutFails, repairedRolloutFails,
 	},
 	{

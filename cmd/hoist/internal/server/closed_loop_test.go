@@ -59,13 +59,9 @@ const (
 // knownFaults lists the symptoms that the current state version still has, each with a seed that shows it. They are tolerated for every
 // seed. A fix must delete its row. If the fix is gated, the symptom belongs in faultsOfVersion5.
 var knownFaults = map[symptom]uint64{
-	badOutcomesStay:      40,
-	futureScheduleFails:  26,
-	repeatedJobFails:     26,
-	repeatedStartFails:   4,
-	healthyOutcomesFail:  24,
-	repairedRolloutFails: 32,
-	repairedOutcomesFail: 40,
+	futureScheduleFails: 26,
+	repeatedJobFails:    26,
+	repeatedStartFails:  4,
 }
 
 // faultsOfVersion5 lists the symptoms whose fixes need a later state version. They are the planted defects of this test: if a change to the
@@ -76,6 +72,8 @@ var faultsOfVersion5 = map[symptom]uint64{
 	replacedWritePasses:   6,
 	futureScheduleFails:   26,
 	repairedOutcomesFail:  40,
+	badOutcomesStay:       40,
+	healthyOutcomesFail:   24,
 	undoRestoresReverted:  46,
 	badWritePasses:        41,
 }
@@ -122,6 +120,15 @@ func TestClosedLoop_KeepsSafetyAndProgress(t *testing.T) {
 	t.Logf("%d seeds in %s", seed-first, time.Since(began).Round(time.Millisecond))
 	for _, s := range slices.Sorted(maps.Keys(found)) {
 		t.Logf("%s: %d seeds, first %v", s, len(found[s]), found[s][:min(len(found[s]), 8)])
+	}
+}
+
+// These seeds retry a repaired candidate within the window of its query, and while the SDK remembers its users.
+func TestClosedLoop_CompletesRepairedRetry(t *testing.T) {
+	cli := startCLIBridge(t)
+	for seed, s := range map[uint64]symptom{32: repairedRolloutFails, 40: repairedOutcomesFail} {
+		l := runLoop(t, cli, seed, fsm.StateVersion)
+		require.False(t, l.violations[s], l.transcript.String())
 	}
 }
 

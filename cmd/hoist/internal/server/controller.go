@@ -59,11 +59,6 @@ func (p plans) Parse(document []byte) (*model.Plan, []string, error) {
 	return plan, rollout.Warnings(plan), nil
 }
 
-// DeadlineWarnings returns the warnings that depend on the environment's metric definitions.
-func (plans) DeadlineWarnings(plan *model.Plan, definition func(key string) (*model.OutcomeMetric, bool)) []string {
-	return rollout.DeadlineWarnings(plan, definition)
-}
-
 // Allows returns an error if the tenant may not use one of the plan's webhooks.
 func (p plans) Allows(tenant string, plan *model.Plan) error {
 	for i, name := range plan.Receivers() {

@@ -1,0 +1,81 @@
+package rollout
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/phrase"
+)
+
+// imposedWait is a time during which hoist itself may withhold the verdict of a metric. It is no lack of progress.
+type imposedWait struct {
+	until   time.Time // zero if there is no wait; may have passed
+	subject string    // what the metric waits for
+}
+
+// imposedWaitOf returns the latest wait of a metric in the rollout's current attempt.
+func imposedWaitOf(r *model.Rollout, spec *model.Metric) imposedWait {
+	if spec.Outcomes != nil {
+		return outcomesWait(r, spec)
+	}
+	ended, retried := previousAttemptEnd(r)
+	if !retried || spec.BurnRate != nil || separatesAttempts(spec) {
+		return imposedWait{}
+	}
+	window := queryWindowOf(r, spec)
+	if window.length == 0 {
+		return imposedWait{}
+	}
+	return imposedWait{ended.Add(window.length), fmt.Sprintf("attempt %d to leave the query window of %s", r.Attempt-1, spec.Name)}
+}
+
+// outcomesWait returns the wait for the users of the current weight to be counted.
+func outcomesWait(r *model.Rollout, spec *model.Metric) imposedWait {
+	at := slices.IndexFunc(r.Compared, func(m model.MetricOutcomes) bool { return m.Metric.Key == spec.Outcomes.Metric })
+	if at < 0 || len(r.Rounds) == 0 {
+		return imposedWait{}
+	}
+	firstResult := time.UnixMilli(r.Rounds[len(r.Rounds)-1].At).Add(firstResultAfter(&r.Compared[at].Metric))
+	if w := r.AtWeight; r.StartVersion < model.VersionExposureLabels && r.Weight < model.All &&
+		w != nil && w.Intake != nil && at < len(w.Intake.Outcomes) && w.Intake.Outcomes[at].Returning > 0 {
+		return imposedWait{firstResult.Add(returningUsersLag), "the returning users of " + spec.Name}
+	}
+	return imposedWait{firstResult, "the first result of " + spec.Name + " at this weight"}
+}
+
+// announceWait prefixes the detail of an undecided measurement with its wait, if that outlasts the hold. The status of the rollout starts
+// with that part.
+func announceWait(r *model.Rollout, spec *model.Metric, now time.Time, m *model.Measurement) {
+	if m.Verdict != model.VerdictUndecided {
+		return
+	}
+	if w := imposedWaitOf(r, spec); now.Before(w.until) && (spec.Outcomes == nil || w.until.UnixMilli() > r.HoldEnd) {
+		text := fmt.Sprintf("%s%s at the latest for %s; %s", phrase.WaitingUntil, w.until.UTC().Format(time.RFC3339), w.subject, m.Detail)
+		m.Detail = sanitize(strings.TrimSuffix(text, "; "), maxOutcomesDetail)
+	}
+}
+
+// imposedWaitsEnd returns when the last wait of the deciding metrics ends, in Unix milliseconds, or 0 if there is none.
+func imposedWaitsEnd(r *model.Rollout) (end int64) {
+	for _, run := range r.OpenRuns() {
+		for i := range run.Metrics {
+			if m := &run.Metrics[i]; !m.DryRun {
+				end = max(end, imposedWaitOf(r, r.Metric(run, m)).until.UnixMilli())
+			}
+		}
+	}
+	return end
+}
+
+// mayImposeWait reports whether a rollout can have a wait. The record of an event does not hold its end.
+func mayImposeWait(r *model.Rollout) bool {
+	for _, m := range r.Plan().MetricsAt() {
+		if m.Outcomes != nil {
+			return true
+		}
+	}
+	return r.Attempt > 1
+}

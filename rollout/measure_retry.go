@@ -1,0 +1,156 @@
+package rollout
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	prometheus "github.com/prometheus/common/model"
+
+	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/duration"
+)
+
+// After a retry, a query still sees the errors of the previous attempt for as long as its window reaches back to them.
+
+const (
+	rollbackDelay     = 10 * time.Second // for the end of an attempt to reach all clients
+	longestBurnWindow = 6 * time.Hour    // of the short windows of burnTiers
+	presumedWindow    = 5 * time.Minute  // of a query that states none; used only for a warning
+)
+
+// previousAttemptEnd returns when the previous attempt's candidate was last served. ok is false in the first attempt.
+func previousAttemptEnd(r *model.Rollout) (end time.Time, ok bool) {
+	for _, e := range slices.Backward(r.History()) {
+		if e.Attempt < r.Attempt && (e.Kind == model.EventAborted || e.Kind == model.EventRolledBack) {
+			return time.UnixMilli(e.At).Add(rollbackDelay), true
+		}
+	}
+	return time.Time{}, false
+}
+
+// separatesAttempts reports whether a metric selects its data by the argument attempt.
+func separatesAttempts(spec *model.Metric) bool {
+	p := spec.Provider()
+	return strings.Contains(p.Address+p.Query+p.Body+strings.Join(p.Templates, " "), "args.attempt")
+}
+
+// excludePreviousAttempt corrects a bad measurement whose window reaches into the previous attempt. It repeats the query with a window
+// that covers only this attempt, so that a candidate that is still bad fails without a wait. A success there is no evidence, because a
+// limit may be meant for the whole window; a burn rate is a ratio, and is exempt from that.
+func excludePreviousAttempt(
+	r *model.Rollout, spec *model.Metric, now time.Time, query func(*model.Metric, *model.MetricMeasured), out *model.MetricMeasured,
+) {
+	m := &out.Measurement
+	ended, retried := previousAttemptEnd(r)
+	if !retried || m.Verdict != model.VerdictFailed && m.Verdict != model.VerdictInconclusive || separatesAttempts(spec) {
+		return
+	}
+	window, age := queryWindowOf(r, spec), now.Sub(ended)
+	if window.length == 0 && age < presumedWindow {
+		m.Detail = clip(strings.TrimPrefix(fmt.Sprintf("%s; this may include errors of attempt %d, because the query states no window; "+
+			"if the source aggregates over time, retry later or set initialDelay", m.Detail, r.Attempt-1), "; "))
+	}
+	if window.length == 0 || age >= window.length {
+		return
+	}
+	if age >= time.Second && window.shorten != nil {
+		shortened, own := window.shorten(age.Truncate(time.Second)), model.MetricMeasured{Run: out.Run, Index: out.Index}
+		shortened.NoData = "" // a short window may lack samples, which shows nothing
+		query(&shortened, &own)
+		switch v := own.Measurement.Verdict; {
+		case v == m.Verdict, v == model.VerdictInconclusive, v == model.VerdictSuccessful && spec.BurnRate != nil:
+			*out = own
+			return
+		case v == model.VerdictFailed: // the milder verdict of the whole window applies
+			return
+		}
+	}
+	m.Verdict, m.StableUnhealthy, m.Detail = model.VerdictUndecided, false, fmt.Sprintf("the result includes attempt %d", r.Attempt-1)
+}
+
+// queryWindow is how far back a metric looks.
+type queryWindow struct {
+	length  time.Duration                       // 0 if the metric does not state it
+	shorten func(to time.Duration) model.Metric // returns the metric with a shorter window; nil if that is impossible
+}
+
+var (
+	promQLRange    = regexp.MustCompile(`\[\s*(\w+)\s*\]`)
+	promQLSubquery = regexp.MustCompile(`\[\s*(\w+)\s*:\s*\w*\s*\]`)
+	timeOffset     = regexp.MustCompile(`\{\{\s*time\.\w+\s*-\s*([^{}\s]+)\s*\}\}`)
+)
+
+// queryWindowOf returns the window of a metric. Of several ranges it takes the shortest, because the longer ones are usually baselines.
+func queryWindowOf(r *model.Rollout, spec *model.Metric) queryWindow {
+	args := newArgumentReplacer(map[string]string{}, r.Plan().Analysis.Args)
+	switch {
+	case spec.BurnRate != nil:
+		return queryWindow{longestBurnWindow, func(to time.Duration) model.Metric {
+			m, burn := *spec, *spec.BurnRate
+			window := strings.NewReplacer("{{window}}", formatSeconds(to))
+			burn.Bad, burn.Total, m.BurnRate = window.Replace(args.Replace(burn.Bad)), window.Replace(args.Replace(burn.Total)), &burn
+			return m
+		}}
+	case spec.Prometheus != nil:
+		query := args.Replace(spec.Prometheus.Query)
+		ranges := durationPattern{promQLRange, parsePromQLDuration}
+		length := ranges.shortest(query)
+		if outer := (durationPattern{promQLSubquery, parsePromQLDuration}).shortest(query); outer > 0 {
+			return queryWindow{length: length + outer}
+		}
+		return queryWindow{length, func(to time.Duration) model.Metric {
+			m, p := *spec, *spec.Prometheus
+			p.Query, m.Prometheus = ranges.replace(query, length, to), &p
+			return m
+		}}
+	case spec.Web != nil:
+		url, path, body := args.Replace(spec.Web.URL), args.Replace(spec.Web.Path), args.Replace(spec.Web.Body)
+		offsets := durationPattern{timeOffset, duration.Parse}
+		length := offsets.shortest(url + path + body)
+		return queryWindow{length, func(to time.Duration) model.Metric {
+			m, w := *spec, *spec.Web
+			w.URL, w.Path, w.Body = offsets.replace(url, length, to), offsets.replace(path, length, to), offsets.replace(body, length, to)
+			m.Web = &w
+			return m
+		}}
+	}
+	return queryWindow{}
+}
+
+// durationPattern finds durations in a query. They are the first group of the pattern.
+type durationPattern struct {
+	pattern *regexp.Regexp
+	parse   func(string) (time.Duration, error)
+}
+
+// shortest returns the shortest positive duration, or 0. It skips matches that are no duration, such as a class in a regular expression.
+func (p durationPattern) shortest(query string) (shortest time.Duration) {
+	for _, match := range p.pattern.FindAllStringSubmatch(query, -1) {
+		if d, err := p.parse(match[1]); err == nil && d > 0 {
+			shortest = min(d, cmp.Or(shortest, d))
+		}
+	}
+	return shortest
+}
+
+// replace replaces every occurrence of one duration.
+func (p durationPattern) replace(query string, from, to time.Duration) string {
+	return p.pattern.ReplaceAllStringFunc(query, func(match string) string {
+		text := p.pattern.FindStringSubmatch(match)[1]
+		if d, err := p.parse(text); err != nil || d != from {
+			return match
+		}
+		return strings.Replace(match, text, formatSeconds(to), 1)
+	})
+}
+
+func parsePromQLDuration(text string) (time.Duration, error) {
+	d, err := prometheus.ParseDuration(text)
+	return time.Duration(d), err
+}
+
+func formatSeconds(d time.Duration) string { return fmt.Sprintf("%ds", d/time.Second) }

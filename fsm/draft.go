@@ -138,6 +138,7 @@ func compareRevision(c Command, expected, current uint64) error {
 // command, so dry runs stop here.
 func (d *draft) validate() (evaluator.Changes, error) {
 	d.protectKills()
+	d.schedules().endOpposingOccurrences()
 	d.recorder().flush()
 	if err := d.references().checkChanges(); err != nil {
 		return evaluator.Changes{}, err
@@ -276,6 +277,9 @@ type itemEdit struct {
 	keptWrites      []string           // see PutFlag.Kept
 	killLifted      bool               // the command has ended the kill on purpose; see protectKills
 	completing      bool               // a rollout or experiment is completing, so its default or rule may change
+
+	switched         bool     // a SetEnabled has run
+	endedOccurrences []string // owners of the schedules whose occurrences that has ended
 }
 
 // editOf returns the item edit of a flag or segment, and creates it on first use.

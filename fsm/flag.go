@@ -160,7 +160,7 @@ func (del DeleteFlag) apply(d *draft) error {
 	return d.recorder().remove(del)
 }
 
-// SetEnabled turns targeting on or off.
+// SetEnabled turns targeting on or off. It also ends a schedule's occurrence that would hide it; see schedule_occurrence.go.
 type SetEnabled struct {
 	model.Scope
 	Key     string `json:"key"`
@@ -186,7 +186,7 @@ func (set SetEnabled) apply(d *draft) error {
 			return withDetail(&model.Error{Kind: model.KindInvalid, Op: set.Verb(), Target: set.target().String()},
 				"a config always serves its value and cannot be switched; change the value or archive it")
 		}
-		f.Enabled = set.Enabled
+		f.Enabled, d.editOf(model.ObjectFlag, set.Key).switched = set.Enabled, true
 		return nil
 	})
 }

@@ -20,6 +20,7 @@ type overrideUndo struct {
 	Kill   *model.Override  `json:"kill,omitzero"`    // the removed kill
 	Before []model.Override `json:"before,omitempty"` // the schedules before the write
 	After  []model.Override `json:"after,omitempty"`  // the schedules after the write
+	Ended  []string         `json:"ended,omitempty"`  // owners of the schedules whose occurrences the write ended
 }
 
 // newUndo returns the undo data of the write, or nil if it changed nothing that a guard reverts. Kills are never included.
@@ -27,8 +28,12 @@ func (d guardDraft) newUndo() *guardUndo {
 	var images []undoImage
 	overrides := map[string]overrideUndo{}
 	for _, t := range d.changedEdits {
-		if t.changesOverridesRevertibly() {
-			undo := overrideUndo{Before: scheduleOverrides(t.oldOverrides), After: scheduleOverrides(t.overrides)}
+		if t.changesOverridesRevertibly() || len(t.endedOccurrences) > 0 {
+			undo := overrideUndo{
+				Before: scheduleOverrides(t.oldOverrides),
+				After:  scheduleOverrides(t.overrides),
+				Ended:  t.endedOccurrences,
+			}
 			if !model.Killed(t.overrides) {
 				undo.Kill = findKill(t.oldOverrides)
 			}
@@ -123,7 +128,7 @@ func (e *Environment) isObjectUndone(g *storedGuard, m *undoImage) bool {
 		return false
 	}
 	undo, overrides := g.undo.overrides[m.key], e.Overrides(m.key)
-	return m.kind == model.ObjectSegment ||
+	return m.kind == model.ObjectSegment || undo.restorableOccurrence(overrides) < 0 &&
 		(undo.Kill == nil || model.Killed(overrides)) && (sameSchedules(undo.Before, undo.After) || sameSchedules(undo.Before, overrides))
 }
 
@@ -198,6 +203,7 @@ func (d guardDraft) revertObject(c Command, g *storedGuard, m *undoImage) error 
 	if reschedules && t.after != nil {
 		d.restoreSchedules(t, undo.Before)
 	}
+	d.schedules().restoreOccurrence(t, undo)
 	if undo.Kill != nil {
 		return Kill{Scope: scopeOf(c), Key: m.key, Reason: undo.Kill.Reason}.apply(d.draft)
 	}

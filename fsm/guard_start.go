@@ -192,7 +192,8 @@ func (ie *itemEdit) killsFlag() bool {
 // it: the metrics are probably failing already, and a revert would restart the incident.
 func (d guardDraft) isMitigation() bool {
 	return d.emergency || !slices.ContainsFunc(d.changedEdits, func(t *itemEdit) bool {
-		return !t.isRestored() && (t.changesOverridesRevertibly() || t.before != t.after && !t.onlyReducesExposure())
+		return t.enablesByEndingOccurrence() ||
+			!t.isRestored() && (t.changesOverridesRevertibly() || t.before != t.after && !t.onlyReducesExposure())
 	})
 }
 

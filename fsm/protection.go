@@ -96,10 +96,12 @@ func (d policyDraft) checkEmergency(c Command) error {
 	var changed []string
 	for _, t := range d.edits {
 		declared, overridden := t.before != t.after && !t.definitionUnchanged(), t.overridesChanged()
-		if d.reduceOnly && (declared && !t.onlyReducesExposure() || overridden && !model.Killed(t.overrides)) {
+		switches := d.schedules().hasOpposingOccurrence(t)
+		if d.reduceOnly && (declared && !t.onlyReducesExposure() || overridden && !model.Killed(t.overrides) ||
+			switches && t.flagDefinition().Enabled) {
 			return d.reduceOnlyError(c)
 		}
-		if declared || overridden {
+		if declared || overridden || switches {
 			changed = append(changed, t.key)
 		}
 	}

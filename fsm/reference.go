@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -106,7 +107,7 @@ func (c referenceChecker) checkChanges() error {
 			}
 		}
 	}
-	return c.checkSegmentCase()
+	return cmp.Or(c.checkSegmentCase(), c.checkRings())
 }
 
 // checkSegmentCase rejects a new segment whose key differs from another only in case, since state version 2. Flags need no scan, because
@@ -347,9 +348,7 @@ func (c referenceChecker) checkPaths(t *itemEdit) error {
 	down := graphWalk{env: c.env, seen: map[string]referenceDepth{}}
 	below, cycle := down.depthBelow(name)
 	if cycle != nil {
-		return withDetail(&model.Error{Kind: model.KindInvalid, Target: c.targetName(t),
-			Problems: problem("", "reference.cycle", strings.Join(cycle, " -> "))},
-			textf("the references form a cycle: %s", strings.Join(cycle, " -> ")))
+		return c.cycleError(t, cycle)
 	}
 	total := below
 	if t.before != nil {
@@ -365,7 +364,18 @@ func (c referenceChecker) checkPaths(t *itemEdit) error {
 			}
 		}
 	}
-	if below.visits > maxEvaluationVisits {
+	return c.checkLimits(t, name, total)
+}
+
+func (c referenceChecker) cycleError(t *itemEdit, cycle []string) error {
+	return withDetail(&model.Error{Kind: model.KindInvalid, Target: c.targetName(t),
+		Problems: problem("", "reference.cycle", strings.Join(cycle, " -> "))},
+		textf("the references form a cycle: %s", strings.Join(cycle, " -> ")))
+}
+
+// checkLimits rejects the depth and the visits of a node if they exceed the limits.
+func (c referenceChecker) checkLimits(t *itemEdit, name string, total referenceDepth) error {
+	if total.visits > maxEvaluationVisits {
 		return c.tooManyVisits(t, name)
 	}
 	if total.flags > maxFlagDepth || total.segments > maxSegmentDepth {
@@ -415,6 +425,8 @@ type graphWalk struct {
 	env  *Environment
 	seen map[string]referenceDepth // results by node name
 	path []string                  // current path, for cycle detection
+
+	rings map[string][]referenceEdge // further edges for depthBelow, by node name; may be nil
 }
 
 // depthBelow follows references. It returns a cycle as its node names, with the first name repeated at the end.
@@ -431,7 +443,7 @@ func (w *graphWalk) depthBelow(name string) (referenceDepth, []string) {
 	}
 	w.path = append(w.path, name)
 	var deepest referenceDepth
-	for _, e := range it.referenceEdges() {
+	for _, e := range append(it.referenceEdges(), w.rings[name]...) {
 		under, cycle := w.depthBelow(e.to)
 		if cycle != nil {
 			return referenceDepth{}, cycle

@@ -370,22 +370,17 @@ func (d scheduleDraft) executeRun(t *itemEdit, at int, p model.Progress, due str
 		if err := d.writeDefinition(t, s); err != nil {
 			return p.Note(d.newOccurrence(due, 1, errorText(err).Stored))
 		}
+		if d.state.version >= stateversion.ExplicitSwitch {
+			d.takeOver(t, s)
+		}
 		return p.Note(d.newOccurrence(due, 0, recordf("made permanent")))
 	}
-	list := slices.Clone(t.overrides)
-	for i, x := range list {
-		if i != at && x.Schedule != nil && x.Seat == s.RolloutTarget() && x.Progress.On {
-			other := *x.Progress
-			other.On = false
-			list[i] = d.override(x.Schedule, other, x.By)
-		}
-	}
-	t.overrides = list
+	d.takeOver(t, s)
 	p.On = true
 	return p.Note(d.newOccurrence(due, 0, ""))
 }
 
-// writeDefinition applies the schedule's action to the flag's definition, if the policy allows it. Overrides of other schedules remain.
+// writeDefinition applies the schedule's action to the flag's definition, if the policy allows it.
 func (d scheduleDraft) writeDefinition(t *itemEdit, s *model.Schedule) error {
 	// If the policy rejects the change, restore the item edit. The caller records the error.
 	before := *t

@@ -17,5 +17,6 @@ const (
 	VersionGuardExposure  = stateversion.GuardExposure  // guards have baselines, and track whether their write is served
 	VersionGuardMarks     = stateversion.GuardMarks     // guards mark failed definitions, and store the values of baselines
 	VersionExposureLabels = stateversion.ExposureLabels // the label of a rollout names its attempt and its weight step
+	VersionExplicitSwitch = stateversion.ExplicitSwitch // an enable or a disable ends the occurrence of a schedule that would hide it
 	VersionWeightTests    = stateversion.WeightTests    // a rollout also tests each weight alone
 )

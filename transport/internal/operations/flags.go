@@ -21,13 +21,19 @@ func (items Items) SetEnabled(ctx context.Context, req Request, item ItemRef, en
 	return items.write(ctx, req, computedCommand(func(state *fsm.State) (fsm.Command, error) { return toggleCommand(state, item) }))
 }
 
-// toggleCommand returns the command that inverts the enabled state of a flag.
+// toggleCommand returns the command that inverts the enabled state of a flag, as its definition or a schedule sets it.
 func toggleCommand(state *fsm.State, item ItemRef) (fsm.SetEnabled, error) {
-	_, record, err := FindItem(state, item)
+	env, record, err := FindItem(state, item)
 	if err != nil {
 		return fsm.SetEnabled{}, err
 	}
-	return fsm.SetEnabled{Scope: item.Scope, Key: item.Key, Enabled: !record.Flag().Enabled}, nil
+	enabled := record.Flag().Enabled
+	for _, x := range env.Overrides(item.Key) {
+		if x.Effect != nil && x.Effect.Enabled != nil && state.ClusterVersion() >= model.VersionExplicitSwitch {
+			enabled = *x.Effect.Enabled
+		}
+	}
+	return fsm.SetEnabled{Scope: item.Scope, Key: item.Key, Enabled: !enabled}, nil
 }
 
 // SetArchived archives or unarchives a flag. An archived flag is stored but not served.

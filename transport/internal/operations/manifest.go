@@ -48,6 +48,7 @@ func (m Manifests) Apply(ctx context.Context, req Request, r *hoistv1.ApplyReque
 		}
 		commands, unpruned := limitPruning(state, env, req.Caller.Actor, commands)
 		out.Changes, out.Warnings = describeCommands(env, commands), append(manifestWarnings(env, overtaken), unpruned...)
+		out.Warnings = append(out.Warnings, manifestScheduleWarnings(env, merged)...)
 		commands = state.MarkKept(commands, merged, overtaken)
 		batch := fsm.Batch{Scope: scope, Since: env.Revision(), Commands: commands}
 		// Older state versions do not support Files. A change request adopts nothing, because it is not applied yet.
@@ -90,6 +91,7 @@ func (m Manifests) Diff(ctx context.Context, state *fsm.State, caller auth.Calle
 		Changes: describeCommands(env, commands), Warnings: append(manifestWarnings(env, overtaken), unpruned...),
 		EnvironmentRevision: env.Revision(), Position: m.Position(state),
 	}
+	out.Warnings = append(out.Warnings, manifestScheduleWarnings(env, merged)...)
 	return out, m.reviewDiff(ctx, caller, state, env, fsm.Batch{Scope: scope, Commands: commands}, r.GetImpact(), out)
 }
 

@@ -7,7 +7,8 @@ import { dependentsOf } from "../flag-edits";
 import { Icon, Variant } from "../parts/basics";
 import { openDialog, toast } from "../parts/dialog";
 import { whyNotAllowed } from "../permissions";
-import { cacheFlag, flags, refresh } from "../store";
+import { applyOverrides } from "../served";
+import { activeSchedulesOf, cacheFlag, flags, refresh } from "../store";
 import { isProtected, reportWrite, write } from "../write";
 import { Impact, useImpact } from "./impact";
 import { describeServe } from "./rules";
@@ -42,8 +43,12 @@ function Consequences({ env, flag }: { env: string; flag: FlagJson }) {
   );
 }
 
+/** isSwitchedOn returns the position of the switch, which a schedule can hold against the definition. */
+const isSwitchedOn = (env: string, flag: FlagJson = {}) => Boolean(applyOverrides(flag, [], activeSchedulesOf(env, flag.key)).enabled);
+
 function confirmToggle({ env, state: opened }: FlagEditor): void {
-  const { key = "", enabled: was, off } = opened.flag ?? {};
+  const { key = "", off } = opened.flag ?? {};
+  const was = isSwitchedOn(env, opened.flag);
   const [enabled, word] = [!was, was ? "off" : "on"];
   const shown = () => flags.value.get(env)?.get(key) ?? opened; // the dialog follows concurrent saves
   openDialog({
@@ -90,7 +95,8 @@ function confirmToggle({ env, state: opened }: FlagEditor): void {
 
 export function TargetingToggle({ editor }: { editor: FlagEditor }) {
   const { env, state, flag, readOnly, change } = editor;
-  const { enabled = false, off, archived } = state.flag ?? {};
+  const { off, archived } = state.flag ?? {};
+  const enabled = isSwitchedOn(env, state.flag);
   const denied = whyNotAllowed(enabled ? "flag.disable" : "flag.enable", env, state.flag);
   const describeStatus = () => {
     if (archived) {

@@ -1,6 +1,7 @@
 package filecmd
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"io/fs"
@@ -16,9 +17,11 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/flagfiles"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/manifest"
 	"github.com/hoistflags/hoist/fsm/manifest/cloudbees"
+	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
 // Export returns the "hoist export" command.
@@ -57,6 +60,7 @@ and nothing is written unless --skip-invalid is set.
 			if err != nil {
 				return err
 			}
+			noteOmittedSchedules(cmd.Context(), a, n)
 			switch {
 			case src.Format == flagfiles.FormatCloudBees && (src.Path == "" || src.Path == "-"):
 				return failure.Usage(cmd, "a CloudBees tree is written to a folder: specify it with --file")
@@ -75,6 +79,21 @@ and nothing is written unless --skip-invalid is set.
 	c.Flags().Lookup("format").Usage = "hoist, cloudbees for a CloudBees/Rollout tree, or sdk for the offline mode of SDKs"
 	c.Flags().BoolVar(&prune, "prune", false, "cloudbees: delete the files of flags and groups that no longer exist")
 	return a.Printing(a.Scoped(c), "yaml", "json")
+}
+
+// noteOmittedSchedules warns about the schedules that files cannot declare, because a copy of the environment would lack them.
+func noteOmittedSchedules(ctx context.Context, a *command.App, n *remote.Node) {
+	response, err := n.Schedules.List(ctx, &hoistv1.ListSchedulesRequest{Environment: n.Environment})
+	if err != nil {
+		a.Notef("warning: cannot check whether schedules override the exported flags: %s", failure.From(err).Message)
+		return
+	}
+	for _, s := range response.GetSchedules() {
+		if s.GetStatus() != "ended" {
+			a.Notef("warning: the export omits the %s schedule %s (%s) of flag %s, so a copy can serve something else",
+				s.GetStatus(), s.GetId(), s.GetAction(), s.GetFlag())
+		}
+	}
 }
 
 // exportNative prints the content in hoist's own format, or writes it to a file.

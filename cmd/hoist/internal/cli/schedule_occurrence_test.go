@@ -1,0 +1,46 @@
+package cli
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestFlagDisable_EndsScheduledLaunch(t *testing.T) {
+	t.Parallel()
+	startDevServer(t)
+	stderrOf := func(args ...string) string {
+		got := runHoist(t, args...)
+		require.Zero(t, got.Code, got.Stderr)
+		return got.Stderr
+	}
+	isOn := func() bool { return strings.Contains(runHoist(t, "eval", "launch", "-o", "json").Stdout, `"on"`) }
+	mustRun(t, "flag", "create", "launch", "--default", "on")
+	mustRun(t, "flag", "schedule", "create", "launch", "--enable", "--at", "2099-01-01T00:00:00Z")
+	for soon := time.Second; ; soon *= 2 { // a slow machine may miss the time
+		if runHoist(t, "flag", "schedule", "create", "launch", "--enable", "--at", time.Now().Add(soon).Format(time.RFC3339Nano)).Code == 0 {
+			break
+		}
+		require.Less(t, soon, time.Minute)
+	}
+	require.Eventually(t, isOn, time.Minute, 50*time.Millisecond)
+
+	exported, file := runHoist(t, "export"), filepath.Join(t.TempDir(), "flags.yaml")
+	require.Regexp(t, `the export omits the active schedule s\d+ \(ENABLE\) of flag launch`, exported.Stderr)
+	require.NoError(t, os.WriteFile(file, []byte(exported.Stdout), 0o600))
+	for _, hidden := range [][]string{{"diff", file}, {"apply", file}, {"flag", "set", "launch", "--default", "on"}} {
+		require.Regexp(t, `flag launch serves on to all users, because schedule s\d+ keeps it enabled`, stderrOf(hidden...), hidden)
+	}
+
+	const ends = `ends the occurrence of schedule s\d+ that kept flag launch enabled; schedule s\d+ enables it again at 2099-01-01T00:00:00Z`
+	require.Regexp(t, ends, stderrOf("flag", "disable", "launch", "--dry-run"))
+	require.Regexp(t, ends, stderrOf("flag", "disable", "launch", "--change", "stop"))
+	require.True(t, isOn())
+	require.Regexp(t, ends, stderrOf("flag", "disable", "launch"))
+	require.False(t, isOn())
+	require.NotContains(t, stderrOf("flag", "disable", "launch"), "schedule")
+}

@@ -1,0 +1,135 @@
+package fsm_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
+)
+
+// holdSwitch makes a window from minute 10 to minute 60 hold the switch of the flag a against its definition.
+func (n *node) holdSwitch(action model.Action) (id string) {
+	n.mustApply(fsm.SetEnabled{Scope: dev, Key: "a", Enabled: action == model.ActionDisable})
+	id = n.createSchedule(model.Schedule{Flag: "a", Action: action, Start: instantAfterMinutes(10), End: instantAfterMinutes(60)})
+	n.advanceScheduleAtMinute(10, "a", id)
+	return id
+}
+
+func (n *node) variantOfA() string { return n.evaluateForUser1("a").Variant }
+
+func TestSetEnabled_EndsOpposingOccurrence(t *testing.T) {
+	disable, enable := fsm.SetEnabled{Scope: dev, Key: "a"}, fsm.SetEnabled{Scope: dev, Key: "a", Enabled: true}
+	for name, c := range map[string]struct {
+		action model.Action
+		write  func(n *node)
+		want   string
+	}{
+		"disable":           {model.ActionEnable, func(n *node) { require.True(t, n.mustApply(disable).Changed) }, "off"},
+		"enable":            {model.ActionDisable, func(n *node) { n.mustApply(enable) }, "on"},
+		"the same position": {model.ActionEnable, func(n *node) { n.mustApply(enable) }, "on"},
+		"enable, disable":   {model.ActionEnable, func(n *node) { n.mustApply(enable); n.mustApply(disable) }, "off"},
+		"files": {model.ActionEnable, func(n *node) {
+			n.mustApply(enable)
+			n.mustApply(fsm.Batch{Scope: dev, Files: true, Commands: []fsm.Command{disable}})
+		}, "on"},
+		"revert of the environment": {model.ActionEnable, func(n *node) {
+			to := n.devEnv().Revision()
+			n.mustApply(enable)
+			n.mustApply(devBatch(disable, fsm.Revert{Base: n.devEnv().DeclaredRevision(), To: to}))
+		}, "on"},
+		"while suspended": {model.ActionEnable, func(n *node) {
+			n.mustApply(fsm.Kill{Scope: dev, Key: "a"})
+			n.mustApply(disable)
+			n.mustApply(fsm.Unkill{Scope: dev, Key: "a"})
+			n.mustApply(fsm.SwitchSchedule{Scope: dev, Flag: "a", ID: n.devEnv().Scheduled()[0].Schedule.ID, Running: true})
+		}, "off"},
+		"permanent run": {model.ActionEnable, func(n *node) {
+			s := model.Schedule{Flag: "a", Action: model.ActionDisable, Start: instantAfterMinutes(20), Land: true}
+			n.advanceScheduleAtMinute(20, "a", n.createSchedule(s))
+		}, "off"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			n := nodeWithGuardTemplateAndFlagsAB(t)
+			n.holdSwitch(c.action)
+			c.write(n)
+			require.Equal(t, c.want, n.variantOfA())
+		})
+	}
+}
+
+func TestSetEnabled_KeepsOccurrenceAtVersion5(t *testing.T) {
+	n := nodeAtOldestVersion(t)
+	n.raiseStateVersion(model.VersionExplicitSwitch - 1)
+	n.putFlags(flagServingOn("a", ""))
+	n.holdSwitch(model.ActionEnable)
+	require.False(t, n.mustApply(fsm.SetEnabled{Scope: dev, Key: "a"}).Changed)
+	require.Equal(t, "on", n.variantOfA())
+}
+
+func TestSetEnabled_LaterOccurrencesStillRun(t *testing.T) {
+	n := nodeWithGuardTemplateAndFlagsAB(t)
+	id := n.createSchedule(model.Schedule{Flag: "a", Action: model.ActionEnable, Cron: "*/10 * * * *", Zone: "UTC"})
+	due := ""
+	for minutes := 10; minutes <= 20; minutes += 10 {
+		n.now = startMillis + int64(minutes)*60_000
+		next := instantAfterMinutes(minutes + 10)
+		require.NoError(t, n.applyAsController(
+			fsm.AdvanceSchedule{Scope: dev, Flag: "a", ID: id, Due: due, At: instantAfterMinutes(minutes), Next: next}))
+		require.Equal(t, "on", n.variantOfA())
+		n.mustApply(fsm.SetEnabled{Scope: dev, Key: "a"})
+		require.Equal(t, "off", n.variantOfA())
+		due = next
+	}
+}
+
+func TestSetEnabled_EmergencyEndsOnlyAnEnablingOccurrence(t *testing.T) {
+	for action, reviews := range map[model.Action]int{model.ActionEnable: 1, model.ActionDisable: 0} {
+		n := nodeWithGuardTemplateAndFlagsAB(t)
+		n.holdSwitch(action)
+		n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{Protected: ptr(true)}})
+		operator := n.createToken("op", model.Grant{Role: model.RoleOperator, Owner: "olga"})
+		p := n.proposalFrom(operator, fsm.SetEnabled{Scope: dev, Key: "a", Enabled: action == model.ActionDisable})
+		p.Comment = "errors"
+		require.Equal(t, reviews == 1, n.apply(p).Err == nil)
+		require.Equal(t, "off", n.variantOfA())
+		require.Len(t, n.devEnv().Changes(), reviews)
+	}
+}
+
+func TestGuard_RevertRestoresOccurrence(t *testing.T) {
+	for name, c := range map[string]struct {
+		action      model.Action
+		windowEnded bool
+		want        string
+	}{
+		"enable":               {model.ActionDisable, false, "off"},
+		"disable":              {model.ActionEnable, false, "on"},
+		"the window has ended": {model.ActionDisable, true, "on"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			n := nodeWithGuardTemplateAndFlagsAB(t)
+			schedule := n.holdSwitch(c.action)
+			n.now = startMillis + 60*60_000 - 10_000
+			id := n.applyWithOneMinuteGuard(fsm.SetEnabled{Scope: dev, Key: "a", Enabled: c.action == model.ActionDisable})
+			if c.windowEnded {
+				n.advanceScheduleAtMinute(60, "a", schedule)
+			}
+			g := n.failGuard(id)
+			require.Equal(t, c.want, n.variantOfA())
+			require.True(t, c.windowEnded || g.Status == model.GuardReverted, g.Status)
+		})
+	}
+}
+
+func TestGuard_DefaultCoversOnlyTheEnableThatEndsAnOccurrence(t *testing.T) {
+	for action, guarded := range map[model.Action]bool{model.ActionDisable: true, model.ActionEnable: false} {
+		n := nodeWithGuardTemplateAndFlagsAB(t)
+		n.holdSwitch(action)
+		n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{Guard: ptr(model.Duration(guardMinute))}})
+		receipt := n.mustApply(fsm.SetEnabled{Scope: dev, Key: "a", Enabled: action == model.ActionDisable})
+		_, ok := n.devEnv().Guard(model.GuardID(receipt.Revision))
+		require.Equal(t, guarded, ok, action)
+	}
+}

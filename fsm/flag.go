@@ -12,6 +12,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/internal/stateversion"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/renames"
 )
 
 // Verbs of the commands that change one flag or segment. Each of these commands may be part of a Batch.
@@ -425,8 +426,16 @@ func (d *draft) putFlag(c Command, f *evaluator.Flag) error {
 	if err := d.checkPutFlag(c, t, f, old); err != nil {
 		return err
 	}
-	t.setFlag(c, f.WithRanges(old))
+	t.setFlag(c, d.state.inheritRanges(f, old))
 	return nil
+}
+
+// inheritRanges returns f with the salts and ranges that it omits, continuing those of old, which may be nil.
+func (s *State) inheritRanges(f, old *evaluator.Flag) *evaluator.Flag {
+	if s.version >= stateversion.RenamedVariants {
+		old = renames.InRanges(old, f)
+	}
+	return f.WithRanges(old)
 }
 
 // setFlag sets the definition of a touched flag. f must already have its salts and ranges.

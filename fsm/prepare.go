@@ -7,6 +7,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/renames"
 )
 
 // This file holds precomputation and caches. None of them affects the result of Apply.
@@ -94,6 +95,9 @@ func prepareFlagOn(base *item, put PutFlag) *preparedFlag {
 	if base != nil {
 		if old = base.Flag(); old.Type != put.Flag.Type || kindOf(old) != kindOf(put.Flag) {
 			return nil // the commit detects and reports the mismatch
+		}
+		if renames.Variants(old, put.Flag) != nil {
+			return nil // its ranges depend on the state version of the commit
 		}
 	}
 	f := put.Flag.WithRanges(old)

@@ -293,12 +293,12 @@ func (p *promotionPlan) keys() []string {
 
 // withTargetRanges returns the source flag with the target's bucket ranges, so that the target's users keep their variants. It returns nil
 // if there is nothing to preserve. The target then shares the source's record, so most of a promotion only copies pointers.
-func (s *promotionStep) withTargetRanges() *evaluator.Flag {
+func (s *promotionStep) withTargetRanges(state *State) *evaluator.Flag {
 	if s.kind == model.ObjectSegment || s.target == nil || !s.source.recordInfo().hasRanges ||
 		equivalentServes(s.source.Record, s.target.Record) {
 		return nil
 	}
-	return withoutRanges(s.source.Flag()).WithRanges(s.target.Flag())
+	return state.inheritRanges(withoutRanges(s.source.Flag()), s.target.Flag())
 }
 
 // hash identifies the diff by the digests of its items before and after. Approvals are bound to this hash.
@@ -372,7 +372,7 @@ func (ct *changeTransition) promoteItem(p *promotionPlan, s *promotionStep) (und
 	t.after = &item{FlagRecord: FlagRecord{Key: s.key, Record: s.source.fullVersion().Record}, refs: s.source.refs}
 	t.verb, t.flag, t.exactlyDecoded, t.segment = auditPromotionExecute, nil, false, nil
 	t.precomputed = p.precomputedFor(s)
-	if f := s.withTargetRanges(); f != nil {
+	if f := s.withTargetRanges(ct.draft.state); f != nil {
 		if record := f.Canonical(); !bytes.Equal(record, s.source.Record) { // the ranges differ
 			t.flag, t.after.Record, t.precomputed = f, record, precomputedItem{}
 		}

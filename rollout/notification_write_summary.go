@@ -117,7 +117,12 @@ func (s summarizer) describe(view *receiverView) (out writeSummary) {
 	case e.Count == 1 && e.Summary == e.Flags[0].Sentence && (len(view.events) > 1 || view.events[0].Subject != flagNode(e.Flags[0].Key)):
 		out.text = e.Flags[0].Line() // the headline does not name the flag
 	}
-	out.text = sanitize(out.text+s.experimentSummary(view), maxSummaryBytes)
+	lines := strings.Split(out.text, "\n") // the effect escapes the line breaks of user text, and limits its own length
+	lines[len(lines)-1] += s.experimentSummary(view)
+	for i, line := range lines {
+		lines[i] = sanitize(line, maxSummaryBytes)
+	}
+	out.text = strings.Join(lines, "\n")
 	out.diff, out.moreDiff = diffOf(write, view)
 	return out
 }

@@ -26,7 +26,7 @@ var layers = [][]string{
 	{"evaluator"},
 	{"fsm/internal/stateversion", "fsm/zone"},
 	{"fsm/model"},
-	{"internal/cleanup"}, // the verdicts that fsm and transport share
+	{"internal/cleanup", "internal/renames"}, // the rules that fsm shares with higher layers
 	{"fsm"},
 	{"internal/format", "internal/effect", "internal/sentence"}, // file formats and their schemas; sentences about writes and rollouts
 	{"fsm/manifest", "internal/admission"},                      // what builds or prepares a write before it is proposed
@@ -70,8 +70,17 @@ var restrictions = []restriction{
 	{folder: "evaluator", imports: []string{"evaluator", "internal/message", "internal/pattern", "internal/unicode15"},
 		modules: []string{semverModule, strictJSONModule, "github.com/twmb/murmur3"}, pure: true},
 	{folder: "internal/cleanup", imports: []string{"evaluator", "fsm/model", "internal/message"}, modules: noImports, pure: true},
-	{folder: "fsm", imports: []string{"evaluator", "fsm/model", "fsm/internal", "internal/cleanup", "internal/duration", "internal/message",
-		"internal/pattern"}, modules: []string{semverModule, strictJSONModule, "github.com/klauspost/compress"}, pure: true},
+	{folder: "internal/renames", imports: []string{"evaluator"}, modules: noImports, pure: true},
+	{folder: "fsm", imports: []string{
+		"evaluator",
+		"fsm/model",
+		"fsm/internal",
+		"internal/cleanup",
+		"internal/duration",
+		"internal/message",
+		"internal/pattern",
+		"internal/renames",
+	}, modules: []string{semverModule, strictJSONModule, "github.com/klauspost/compress"}, pure: true},
 	{folder: "fsm/zone", imports: noImports, modules: noImports},
 	{folder: "fsm/manifest"},
 	{

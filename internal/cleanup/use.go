@@ -12,6 +12,7 @@ import (
 type Counts struct {
 	Last     int64             // 0 if there were none
 	Variants map[string]uint64 // the empty name stands for results without a variant
+	NotFound bool              // callers requested the flag while it existed, and their tokens did not receive it
 }
 
 // Reader is an application that receives flags and does not report which of them it evaluates.

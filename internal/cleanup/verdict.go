@@ -131,7 +131,7 @@ func (a *Advisor) Verdict(key string) Verdict {
 	obstacles := a.obstacles(f)
 	var valueObstacles, deletionObstacles []string
 	if value != nil && !f.Archived {
-		valueObstacles = nonEmpty(exception, a.otherResults(key, value))
+		valueObstacles = nonEmpty(exception, a.otherResults(key, value), a.missedCallers(f))
 	}
 	if dependents := a.dependents(key); dependents != "" {
 		deletionObstacles = []string{"still referenced by " + dependents}
@@ -258,6 +258,21 @@ func (a *Advisor) otherResults(key string, value *Value) string {
 		return ""
 	}
 	return "callers also got " + summarize(others)
+}
+
+// missedCallers describes the callers that got the default in their code because they do not receive the flag, or returns "". An
+// application that reads flags in bulk without reports may be such a caller, unless the counts show who evaluates the flag.
+func (a *Advisor) missedCallers(f Flag) string {
+	counts := a.Counts[f.Key]
+	if counts.NotFound {
+		return "callers whose tokens do not receive it got " + codeDefault
+	}
+	for _, r := range a.Readers {
+		if len(counts.Variants) == 0 && (r.ClientToken && !f.ClientVisible || !r.Scope.Matches(f.Key, f.Owner)) {
+			return r.Name() + " does not receive it, so its users may get " + codeDefault
+		}
+	}
+	return ""
 }
 
 // dependents lists the routes, flags, segments and open changes that refer directly to a flag.

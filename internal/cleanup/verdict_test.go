@@ -108,6 +108,12 @@ func TestAdvisor_Verdict(t *testing.T) {
 			flag: targeted, other: &evaluator.Flag{Key: "dependent"}, want: Review, reason: "referenced by flag/dependent",
 		},
 
+		"not found by a caller": {
+			evidence: Evidence{Counts: map[string]Counts{"f": {NotFound: true}}}, want: Unused, reason: "got the default in their code",
+		},
+		"hidden from the only reader": {evidence: Evidence{Readers: browser}, want: Unused, reason: `"web" does not receive it`},
+		"evaluated by another reader": {evidence: Evidence{Readers: browser, Counts: served("on")}, want: Constant, keep: "on"},
+
 		"hidden from the browser": {flag: targeted, evidence: Evidence{Readers: browser}, want: Unused},
 		"visible to the browser": {
 			flag: targeted + `,"clientVisible":true`, evidence: Evidence{Readers: browser}, want: Keep, reason: `by "web"`,

@@ -54,41 +54,53 @@ func (b bulk) rank(a fsm.AffectedFlag) int {
 	return rankDependent
 }
 
-// text returns the sentences for all created and all deleted flags. It omits either if the flags are few enough for a sentence each.
-func (b bulk) text() string {
+// bulkText is the lines about all deleted and all created flags. Deletions that change results come first in a summary, and the rest last.
+type bulkText struct{ first, last string }
+
+// text omits the created or the deleted flags if they are few enough for a sentence each.
+func (b bulk) text() (t bulkText) {
 	if max(len(b.created), len(b.deleted)) <= maxSummarized {
-		return ""
+		return t
 	}
-	var parts []string
+	var last []string
 	atLeast := ifTrue(!b.write.HasCompleteHistory(), "at least ")
 	if len(b.created) > maxSummarized {
-		parts = append(parts, phrase.BulkCreation+
+		last = append(last, phrase.BulkCreation+
 			fmt.Sprintf("%s%d flags: %s%s.", atLeast, len(b.created), quoteList(b.created, "and"), b.enabledText()))
 	}
 	if len(b.deleted) > maxSummarized {
-		allArchived := !slices.ContainsFunc(b.deleted, func(key string) bool { return !b.write.Before.Flag(key).Definition.Archived })
-		parts = append(parts, fmt.Sprintf("Deletes %s%d %sflags: %s; their users %sget the caller's default.",
-			atLeast, len(b.deleted), ifTrue(allArchived, "archived "), quoteList(b.deleted, "and"), ifTrue(allArchived, "already ")))
+		if slices.ContainsFunc(b.deleted, func(key string) bool { return !b.write.Before.Flag(key).Definition.Archived }) {
+			t.first = deletionText(b.deleted, atLeast, false)
+		} else {
+			last = append(last, deletionText(b.deleted, atLeast, true))
+		}
 	}
-	return strings.Join(parts, " ")
+	t.last = strings.Join(last, "\n")
+	return t
+}
+
+func deletionText(keys []string, atLeast string, allArchived bool) string {
+	return fmt.Sprintf("Deletes %s%d %s%s: %s; %s users %sget the caller's default.", atLeast, len(keys), ifTrue(allArchived, "archived "),
+		plural(len(keys), "flag", "flags"), quoteList(keys, "and"), plural(len(keys), "its", "their"), ifTrue(allArchived, "already "))
 }
 
 // enabledText counts the created flags that are enabled or have schedules. It returns "" if the history has lost the overrides of any.
 func (b bulk) enabledText() string {
-	var enabled, scheduled int
+	var enabledKeys []string
+	scheduled := 0
 	for _, key := range b.created {
 		state := b.write.After.Flag(key)
 		if state.Unknown {
 			return ""
 		}
 		if f := model.Effective(state.Definition, state.Overrides); !f.Archived && (f.Enabled || f.Kind == evaluator.KindConfig) {
-			enabled++
+			enabledKeys = append(enabledKeys, key)
 		}
 		if slices.ContainsFunc(state.Overrides, func(x model.Override) bool { return x.Schedule != nil }) {
 			scheduled++
 		}
 	}
-	count := len(b.created)
+	count, enabled := len(b.created), len(enabledKeys)
 	subject := fmt.Sprintf("%d of the %d %s", enabled, count, plural(enabled, "is", "are"))
 	switch enabled {
 	case 0:
@@ -96,7 +108,7 @@ func (b bulk) enabledText() string {
 	case count:
 		subject = fmt.Sprintf("all %d are", count)
 	}
-	return "; " + subject + " enabled" +
+	return "; " + subject + " enabled" + ifTrue(0 < enabled && enabled < count, " ("+quoteList(enabledKeys, "and")+")") +
 		ifTrue(scheduled > 0, fmt.Sprintf(", and %d %s", scheduled, plural(scheduled, "has a schedule", "have schedules")))
 }
 

@@ -44,24 +44,24 @@ func TestDescribe_SummarizesCreations(t *testing.T) {
 		want  string
 	}{
 		"three keep their sentences": {putBooleanFlagsBatch("a b c", enabledServingOn),
-			"Flag `a`: New flag: everyone gets `on`. Flag `b`: New flag: everyone gets `on`. Flag `c`: New flag: everyone gets `on`."},
+			"Flag `a`: New flag: everyone gets `on`.\nFlag `b`: New flag: everyone gets `on`.\nFlag `c`: New flag: everyone gets `on`."},
 		"four": {putBooleanFlagsBatch("a b c d", enabledServingOn), "Creates 4 flags: `a`, `b`, `c` and `d`; all 4 are enabled."},
 		"a config is enabled": {putBooleanFlagsBatch("b c d e f g", disabledServingOn, config),
-			"Creates 7 flags: `a`, `b`, `c`, `d` and 3 more; 1 of the 7 is enabled."},
+			"Creates 7 flags: `a`, `b`, `c`, `d` and 3 more; 1 of the 7 is enabled (`a`)."},
 		"flags that change no result": {putBooleanFlagsBatch("d", enabledServingOn, withoutOff("a"), withoutOff("b"), withoutOff("c")),
-			"Creates 4 flags: `a`, `b`, `c` and `d`; 1 of the 4 is enabled."},
+			"Creates 4 flags: `a`, `b`, `c` and `d`; 1 of the 4 is enabled (`d`)."},
 		"a schedule": {scheduled,
 			"Creates 4 flags: `a`, `b`, `c` and `f`; none of the 4 is enabled, and 1 has a schedule."},
 		"an existing flag after more creations than are listed": {putBooleanFlagsBatch(numberKeys(maxListed+1)+"z", enabledServingOn),
-			"Creates 101 flags: `a0000`, `a0001`, `a0002`, `a0003` and 97 more; all 101 are enabled. Flag `z`: " + launch},
+			"Flag `z`: " + launch + "\nCreates 101 flags: `a0000`, `a0001`, `a0002`, `a0003` and 97 more; all 101 are enabled."},
 		"existing flags are counted apart": {putBooleanFlagsBatch("a b c d w x y z", enabledServingOn),
-			"Creates 4 flags: `a`, `b`, `c` and `d`; all 4 are enabled. " +
-				"Flag `w`: " + launch + " Flag `x`: " + launch + " Flag `y`: " + launch + " Results change for 1 more flag."},
+			"Flag `w`: " + launch + "\nFlag `x`: " + launch + "\nFlag `y`: " + launch + "\nResults change for 1 more flag.\n" +
+				"Creates 4 flags: `a`, `b`, `c` and `d`; all 4 are enabled."},
 		"an existing flag after three creations": {putBooleanFlagsBatch("a b c z", enabledServingOn),
-			"Flag `z`: " + launch + " Flag `a`: New flag: everyone gets `on`. Flag `b`: New flag: everyone gets `on`. " +
+			"Flag `z`: " + launch + "\nFlag `a`: New flag: everyone gets `on`.\nFlag `b`: New flag: everyone gets `on`.\n" +
 				"Results change for 1 more flag."},
 		"an existing flag after more creations than are examined": {putBooleanFlagsBatch(numberKeys(maxExamined+1)+"z", enabledServingOn),
-			"Creates 1001 flags: `a0000`, `a0001`, `a0002`, `a0003` and 997 more; all 1001 are enabled. Flag `z`: " + launch},
+			"Flag `z`: " + launch + "\nCreates 1001 flags: `a0000`, `a0001`, `a0002`, `a0003` and 997 more; all 1001 are enabled."},
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := newNode(t)
@@ -101,13 +101,15 @@ func TestDescribe_LimitIgnoresCreationsAndDeletions(t *testing.T) {
 	// The created flags depend on f, like g, and precede g.
 	n.mustApply(putBooleanFlagsBatch("a b c d", prerequisiteOnF+enabledServingOn,
 		deleteFlags("k l m n", putBooleanCommand("f", enabledServingOn)).Commands...))
-	const counts = "Creates 4 flags: `a`, `b`, `c` and `d`; all 4 are enabled. " +
-		"Deletes 4 flags: `k`, `l`, `m` and `n`; their users get the caller's default. "
+	const (
+		first = "Deletes 4 flags: `k`, `l`, `m` and `n`; their users get the caller's default.\nFlag `f`: " + launch
+		last  = "\nCreates 4 flags: `a`, `b`, `c` and `d`; all 4 are enabled."
+	)
 	for _, write := range []*fsm.WriteEffect{fsm.EffectBetween(before, n.devEnv()), n.devEnv().EffectAt(n.store.State().Index())} {
 		e := Describe(write, Options{Limit: 2})
-		require.Equal(t, counts+"Flag `f`: "+launch+" Flag `g`, through flag `f`: "+launch, e.Summary)
+		require.Equal(t, first+"\nFlag `g`, through flag `f`: "+launch+last, e.Summary)
 		require.False(t, e.Complete, "Count lacks the summarized flags")
-		require.Equal(t, counts+"Flag `f`: "+launch+" Further flags may be affected; not all were examined.",
+		require.Equal(t, first+last+"\nFurther flags may be affected; not all were examined.",
 			Describe(write, Options{Limit: 1}).Summary)
 	}
 }
@@ -117,7 +119,7 @@ func TestDescribe_SummarizesDeletions(t *testing.T) {
 	n.mustApply(putBooleanFlagsBatch("a b c d", enabledServingOn), putBooleanFlagsBatch("k l m n", `"archived":true,`+enabledServingOn),
 		putBooleanCommand("z", enabledServingOff))
 	before := n.devEnv()
-	const want = "Deletes 4 flags: `a`, `b`, `c` and `d`; their users get the caller's default. " +
+	const want = "Deletes 4 flags: `a`, `b`, `c` and `d`; their users get the caller's default.\n" +
 		"Flag `z`: Before: `off` for everyone. After: `on` for everyone."
 	require.Equal(t, want, n.applyAndDescribe(deleteFlags("a b c d", putBooleanCommand("z", enabledServingOn))).Summary)
 	preview := Describe(fsm.EffectBetween(before, n.devEnv()), Options{})
@@ -176,7 +178,7 @@ func TestDescribe_IsNeverFalseForCreations(t *testing.T) {
 		}
 		for _, f := range e.Flags {
 			if f.Key < flagKey(existing) && e.Summary != f.Sentence {
-				require.Contains(t, e.Summary, f.Line(), c.name)
+				require.Contains(t, e.Summary, strings.TrimSuffix(f.Line(), " "+noOthers), c.name)
 			}
 		}
 		if created <= 3 {
@@ -185,8 +187,12 @@ func TestDescribe_IsNeverFalseForCreations(t *testing.T) {
 		}
 		summarized++
 		count := choose(enabled == created, "all", choose(enabled == 0, "none of the", fmt.Sprint(enabled, " of the")))
-		require.Regexp(t, fmt.Sprintf("^Creates %d flags: `%s`, [^;]+; %s %[1]d (is|are) enabled[.]", created, flagKey(existing), count),
-			e.Summary, c.name)
+		require.Regexp(
+			t,
+			fmt.Sprintf("(?m)^Creates %d flags: `%s`, [^;]+; %s %[1]d (is|are) enabled[. ]", created, flagKey(existing), count),
+			e.Summary,
+			c.name,
+		)
 		require.NotContains(t, e.Summary, "New flag", c.name)
 	}
 	if proptest.UsesDefaultSeed() {

@@ -9,45 +9,72 @@ import (
 // maxClausesBytes limits a condition in a sentence. A rule with a longer one is named by its ID.
 const maxClausesBytes = 120
 
-// operatorVerbs has the wording of the operators that a sentence can state exactly, and of their negations.
-var operatorVerbs = map[string]struct{ plain, negated string }{
+// operatorVerbs has the wording of the operators that a sentence can state exactly, and of their opposites.
+var operatorVerbs = map[string]struct{ plain, opposite string }{
 	evaluator.OpIn:           {"is", "is not"},
 	evaluator.OpStartsWith:   {"starts with", "does not start with"},
 	evaluator.OpEndsWith:     {"ends with", "does not end with"},
 	evaluator.OpContains:     {"contains", "does not contain"},
 	evaluator.OpMatches:      {"matches", "does not match"},
 	evaluator.OpCIDR:         {"is in", "is not in"},
-	evaluator.OpLess:         {plain: "is less than"},
-	evaluator.OpLessEqual:    {plain: "is at most"},
-	evaluator.OpGreater:      {plain: "is more than"},
-	evaluator.OpGreaterEqual: {plain: "is at least"},
-	evaluator.OpBefore:       {plain: "is before"},
-	evaluator.OpAfter:        {plain: "is after"},
-	evaluator.OpSemverEqual:  {plain: "is version"},
-	evaluator.OpSemverLess:   {plain: "is older than version"},
-	evaluator.OpSemverLTE:    {plain: "is at most version"},
-	evaluator.OpSemverMore:   {plain: "is newer than version"},
-	evaluator.OpSemverGTE:    {plain: "is at least version"},
+	evaluator.OpLess:         {"is less than", "is at least"},
+	evaluator.OpLessEqual:    {"is at most", "is more than"},
+	evaluator.OpGreater:      {"is more than", "is at most"},
+	evaluator.OpGreaterEqual: {"is at least", "is less than"},
+	evaluator.OpBefore:       {"is before", "is not before"},
+	evaluator.OpAfter:        {"is after", "is not after"},
+	evaluator.OpSemverEqual:  {"is version", "is not version"},
+	evaluator.OpSemverLess:   {"is older than version", "is at least version"},
+	evaluator.OpSemverLTE:    {"is at most version", "is newer than version"},
+	evaluator.OpSemverMore:   {"is newer than version", "is at most version"},
+	evaluator.OpSemverGTE:    {"is at least version", "is older than version"},
 	evaluator.OpSegment:      {"are in segment", "are not in segment"},
+	evaluator.OpPrerequisite: {"get", "do not get"},
+	evaluator.OpShare:        {"are in a `share` of", "are outside a `share` of"},
 }
 
 // clausesText returns a condition as it follows "Users", such as "whose `age` is at least `18`". It returns "" if it has no short wording.
 func clausesText(clauses []evaluator.Clause) string {
 	var parts []string
 	for _, c := range clauses {
-		verbs := operatorVerbs[c.Operator]
-		verb := choose(c.Negate, verbs.negated, verbs.plain)
-		if verb == "" || c.IfMissing || c.Scalar || c.As != "" || len(c.Values) == 0 || len(c.Values) > maxNamed {
+		text := ""
+		if len(c.Values) <= maxNamed {
+			text = clauseText(c, false)
+		}
+		if text == "" {
 			return ""
 		}
-		var values []string
-		for _, v := range c.Values {
-			text, isKey := v.Key()
-			values = append(values, choose(isKey && v.Kind() == evaluator.KindString, text, string(v.AppendJSON(nil))))
-		}
-		subject := choose(c.Operator == evaluator.OpSegment, "who", "whose "+quote(c.Attribute))
-		parts = append(parts, subject+" "+verb+" "+quoteList(values, "or")+ifTrue(c.IgnoreCase, " (ignoring case)"))
+		parts = append(parts, text)
 	}
 	text := strings.Join(parts, " and ")
 	return ifTrue(len(text) <= maxClausesBytes, text)
+}
+
+// clauseText words the users who match one clause or, if failing is set, all others. It returns "" if the clause has no exact wording.
+func clauseText(c evaluator.Clause, failing bool) string {
+	verbs, isBound := operatorVerbs[c.Operator], bounds[c.Operator] != ""
+	if verbs.plain == "" || c.IfMissing || c.Scalar || c.As != "" || len(c.Values) == 0 || isBound && len(c.Values) > 1 ||
+		c.Negate && (isBound || c.Operator == evaluator.OpPrerequisite) {
+		return ""
+	}
+	verb := choose(c.Negate != failing, verbs.opposite, verbs.plain)
+	switch c.Operator {
+	case evaluator.OpSegment:
+		return "who " + verb + " " + valuesText(c)
+	case evaluator.OpPrerequisite:
+		return "who " + verb + " " + valuesText(c) + " from flag " + quote(c.Attribute)
+	case evaluator.OpShare:
+		return "who " + verb + " " + percentText(shareSize(c)) + ifTrue(c.Attribute != targetingKey, " by "+quote(c.Attribute))
+	}
+	return "whose " + quote(c.Attribute) + " " + verb + " " + valuesText(c) + ifTrue(c.IgnoreCase, " (ignoring case)") +
+		ifTrue(failing && (c.Negate || isBound), " (or missing)")
+}
+
+func valuesText(c evaluator.Clause) string {
+	var values []string
+	for _, v := range c.Values {
+		text, isKey := v.Key()
+		values = append(values, choose(isKey && v.Kind() == evaluator.KindString, text, string(v.AppendJSON(nil))))
+	}
+	return quoteList(values, "or")
 }

@@ -12,6 +12,10 @@ type comparison struct {
 	before, after  side
 	changed        map[string]bool // whether the variants of a flag differ for some user, by key
 	segmentsDiffer map[string]bool // whether the members of a segment differ, by key
+
+	newMembers map[segmentDirection][]cohort
+	newlyMet   map[string]map[direction][]cohort // by the flag and the variants of a prerequisite
+	sizes      map[string]float64                // the sizes of the differences so far, by the key of the flag
 }
 
 func (d *describer) at(m moment) *comparison {
@@ -51,65 +55,13 @@ func (c *comparison) stage(flags []string) (s Stage) {
 	return s
 }
 
-// listChange narrows a changed condition down to some values of one attribute.
-type listChange struct {
-	attribute      string
-	added, removed []string // only users with these values can have begun or ceased to match
-	addedMatch     bool     // all users with an added value match now
-	removedMiss    bool     // all users with a removed value matched, and no longer do
-}
-
-// compareConditions reports whether the same users match two lists of clauses. If not, it may be able to name the users who differ.
-func (c *comparison) compareConditions(before, after []evaluator.Clause) (same bool, change *listChange) {
-	if len(before) != len(after) {
-		return false, nil
+// compareConditions returns the users to whom a decision can apply only after the write, and those to whom it can apply only before.
+func (c *comparison) compareConditions(before, after *decision) (gained, lost []cohort) {
+	gained, lost = c.entering(before.clauses, after.clauses, toAfter), c.entering(after.clauses, before.clauses, toBefore)
+	if after.kind == prerequisiteDecision { // it applies to the users who do not match
+		return complemented(lost), complemented(gained)
 	}
-	differing := -1
-	for i := range after {
-		if before[i].Equal(after[i]) && !c.referencesChanged(clauseReferences(after[i:i+1])) {
-			continue
-		}
-		if differing >= 0 {
-			return false, nil
-		}
-		differing = i
-	}
-	if differing < 0 {
-		return true, nil
-	}
-	if change = c.clauseChange(before[differing], after[differing]); change == nil {
-		return false, nil
-	}
-	if len(after) > 1 {
-		change.addedMatch, change.removedMiss = false, false
-	}
-	return len(change.added)+len(change.removed) == 0, change
-}
-
-// clauseChange returns nil unless two clauses differ only in their own list, or in the lists of one segment.
-func (c *comparison) clauseChange(before, after evaluator.Clause) *listChange {
-	was, wasList := listedValues(before)
-	is, isList := listedValues(after)
-	if wasList && isList && before.Attribute == after.Attribute && before.Scalar == after.Scalar {
-		// Any other attribute can be a list, of which another element still matches.
-		return &listChange{attribute: after.Attribute, added: without(is, was), removed: without(was, is), addedMatch: true,
-			removedMiss: after.Attribute == targetingKey}
-	}
-	if after.Operator != evaluator.OpSegment || !before.Equal(after) {
-		return nil
-	}
-	segments := clauseReferences([]evaluator.Clause{after}).Segments
-	changed := slices.DeleteFunc(slices.Clone(segments), func(r evaluator.SegmentReference) bool { return !c.segmentChanged(r.Segment) })
-	pair := c.describer.segment(changed[0].Segment)
-	if len(changed) > 1 || pair.members == nil || c.referencesChanged(pair.after.references()) {
-		return nil
-	}
-	change := *pair.members
-	change.removedMiss = change.removedMiss && len(segments) == 1
-	if after.Negate {
-		return &listChange{attribute: change.attribute, added: change.removed, removed: change.added}
-	}
-	return &change
+	return gained, lost
 }
 
 // listedValues returns the strings of a clause that only looks its attribute up in them.

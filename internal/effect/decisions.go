@@ -11,6 +11,7 @@ import (
 const (
 	targetingKey = "targetingKey"
 	hashSpace    = 1 << 32
+	weightSum    = 100_000
 )
 
 // result is what a user gets. The zero value is the caller's default.
@@ -50,6 +51,29 @@ func (s serve) skipsBuckets() bool {
 
 // servesAll reports whether no user continues with the next rule.
 func (s serve) servesAll() bool { return !s.keyless.next && !s.skipsBuckets() }
+
+// sizeOf returns the part of the hash space that gets a result.
+func (s serve) sizeOf(r result) uint64 {
+	return overlap(s, s, func(x, _ result) bool { return x == r })
+}
+
+// overlap returns the part of the hash space in which the results of two serves satisfy a predicate.
+func overlap(a, b serve, holds func(x, y result) bool) (size uint64) {
+	for i, j, start := 0, 0, uint64(0); i < len(a.ranges) && j < len(b.ranges); {
+		x, y := a.ranges[i], b.ranges[j]
+		end := min(x.end, y.end)
+		if holds(x.result, y.result) {
+			size += end - start
+		}
+		if start = end; x.end == end {
+			i++
+		}
+		if y.end == end {
+			j++
+		}
+	}
+	return size
+}
 
 // normalized merges equal neighbours, and drops the parts of the bucketing that cannot matter. It modifies the ranges.
 func (s serve) normalized() serve {
@@ -114,6 +138,24 @@ type decision struct {
 	never   bool // it decides for no user
 }
 
+// mapResults replaces the results of the decisions, except for users who continue with the next rule. It modifies the list.
+func mapResults(decisions []decision, replace func(result) result) []decision {
+	for i, d := range decisions {
+		s := d.serve
+		s.ranges = slices.Clone(s.ranges)
+		for j, r := range s.ranges {
+			if !r.result.next {
+				s.ranges[j].result = replace(r.result)
+			}
+		}
+		if !s.keyless.next {
+			s.keyless = replace(s.keyless)
+		}
+		decisions[i].serve = s.normalized()
+	}
+	return decisions
+}
+
 type decisionKind uint8
 
 const (
@@ -132,8 +174,10 @@ type side struct {
 	visited  map[string]bool     // the flags that compile has begun
 }
 
-// decisions returns the decisions of a flag in the order of evaluation. withoutValues treats all values of a variant as equal.
-func (s *side) decisions(key string, withoutValues bool) (list []decision, off result) {
+// decisions returns the decisions of a flag in the order of evaluation. withoutValues treats all values of a variant as equal. The list
+// ends
+// at a prerequisite that no user meets, unless open has that prerequisite: the other side's decisions then have counterparts.
+func (s *side) decisions(key string, withoutValues bool, open []decision) (list []decision, off result) {
 	f := s.effective(key)
 	if f == nil || f.Archived {
 		return []decision{{kind: defaultDecision, serve: constant(result{})}}, off
@@ -146,13 +190,11 @@ func (s *side) decisions(key string, withoutValues bool) (list []decision, off r
 		return []decision{{kind: defaultDecision, serve: constant(off)}}, off
 	}
 	for _, p := range f.Prerequisites {
-		met := evaluator.Clause{Operator: evaluator.OpPrerequisite, Attribute: p.Flag}
-		for _, variant := range p.Variants {
-			met.Values = append(met.Values, evaluator.String(variant))
-		}
-		d := decision{kind: prerequisiteDecision, id: p.Flag, clauses: []evaluator.Clause{met}, serve: constant(off)}
+		required := evaluator.Clause{Operator: evaluator.OpPrerequisite, Attribute: p.Flag, Values: stringValues(p.Variants)}
+		d := decision{kind: prerequisiteDecision, id: p.Flag, clauses: []evaluator.Clause{required}, serve: constant(off)}
 		some, all := s.coverage(d.clauses)
-		if d.never = all; !some {
+		isOpen := slices.ContainsFunc(open, func(x decision) bool { return x.kind == prerequisiteDecision && x.id == p.Flag })
+		if d.never = all; !some && !isOpen {
 			return append(list, decision{kind: defaultDecision, id: d.id, serve: d.serve}), off
 		}
 		list = append(list, d)
@@ -170,6 +212,9 @@ func (s *side) decisions(key string, withoutValues bool) (list []decision, off r
 
 // coverage reports whether some users may match the clauses, and whether all do.
 func (s *side) coverage(clauses []evaluator.Clause) (some, all bool) {
+	if slices.ContainsFunc(clauses, matchesNobody) {
+		return false, false
+	}
 	refs := clauseReferences(clauses)
 	if len(refs.Flags)+len(refs.Segments) == 0 {
 		return true, len(clauses) == 0
@@ -181,6 +226,19 @@ func (s *side) coverage(clauses []evaluator.Clause) (some, all bool) {
 		return true, false
 	}
 	return s.snapshot.Coverage(clauses)
+}
+
+// matchesNobody reports whether a clause cannot match, because it compares with an empty list.
+func matchesNobody(c evaluator.Clause) bool {
+	switch {
+	case c.Negate || c.IfMissing || c.Operator == evaluator.OpExists:
+		return false
+	case c.Operator == evaluator.OpAny:
+		return !slices.ContainsFunc(c.Clauses, func(inner evaluator.Clause) bool { return !matchesNobody(inner) })
+	case c.Clauses != nil:
+		return slices.ContainsFunc(c.Clauses, matchesNobody)
+	}
+	return len(c.Values) == 0
 }
 
 // compile adds the referenced items to the snapshot, after those that they refer to. It returns false if one does not compile, or

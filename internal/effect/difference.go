@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/internal/renames"
 )
 
 // difference is how the results of one flag differ at one moment. Every user whose result differs is in the audience of a statement.
@@ -12,11 +13,14 @@ type difference struct {
 	off           result // the off variant, whose percentage a sentence leaves out
 	statements    []statement
 
+	// renamed has the new keys of the renamed variants that were served, by their old keys. The decisions have only the new keys.
+	renamed map[string]string
+
 	created  bool // the flag did not exist before the write
 	disabled bool // the created flag is disabled
 }
 
-func (d *difference) differs() bool { return len(d.statements) > 0 }
+func (d *difference) differs() bool { return len(d.statements) > 0 || len(d.renamed) > 0 }
 
 // statement says what an audience gets.
 type statement struct {
@@ -24,8 +28,10 @@ type statement struct {
 	from     *serve  // what all of them got; nil if that varies or is not stated
 	to       []serve // each of them gets one of these
 
-	// If byDefault is set, to is the default. The users to whom another rule applies get either that, or what they got before.
+	// If byDefault is set, to is the default. The users to whom another rule applies get that, or one of others. If there
+	// are no others, they get what they got before.
 	byDefault bool
+	others    []serve
 }
 
 // audience is a set of users who reach one decision: no earlier decision of its side applies to them.
@@ -33,10 +39,10 @@ type audience struct {
 	relation relation
 	decision *decision
 
-	// If values is set, the audience has only users with one of these values of the attribute, and has all of them if exact is set.
-	attribute string
-	values    []string
-	exact     bool
+	// The audience has only users whom the filter selects, and has all of them if exact is set.
+	filter
+	exact      bool
+	allMatched bool // the decision applied to all users of the filter before the write
 
 	earlier []*decision // the earlier decisions that can apply to such users
 }
@@ -56,23 +62,53 @@ type pairing struct {
 	*decision
 	partner       int // index on the other side, or -1
 	sameCondition bool
-	lists         *listChange
-	stable        bool // the same users are served by it, and the same users pass it, on both sides
+	cohorts       []cohort // the users to whom it can apply on its own side only
+	stable        bool     // the same users are served by it, and the same users pass it, on both sides
 }
 
 // compareFlag compares the decisions of a flag. withoutValues compares only the variants, which is all that dependent flags see.
 func (c *comparison) compareFlag(key string, withoutValues bool) *difference {
 	d := &difference{created: c.before.view.Flag(key).Definition == nil}
 	d.disabled = d.created && c.after.isDisabled(key)
-	d.before, _ = c.before.decisions(key, withoutValues)
-	d.after, d.off = c.after.decisions(key, withoutValues)
-	was, wasUniform := uniformResult(d.before)
-	if is, isUniform := uniformResult(d.after); isUniform {
-		if !wasUniform || was != is {
-			d.statements = []statement{{audience: audience{decision: &decision{kind: defaultDecision}}, to: []serve{constant(is)}}}
-		}
-		return d
+	d.after, d.off = c.after.decisions(key, withoutValues, nil)
+	is, isUniform := uniformResult(d.after)
+	open := d.after
+	if isUniform {
+		open = nil
 	}
+	if d.before, _ = c.before.decisions(key, withoutValues, open); !withoutValues {
+		d.applyRenames(renames.Variants(c.before.view.Flag(key).Definition, c.after.view.Flag(key).Definition))
+	}
+	if was, wasUniform := uniformResult(d.before); !isUniform {
+		c.addStatements(d)
+	} else if !wasUniform || was != is {
+		d.statements = []statement{{audience: audience{decision: &decision{kind: defaultDecision}}, to: []serve{constant(is)}}}
+	}
+	if !withoutValues {
+		if c.sizes == nil {
+			c.sizes = map[string]float64{}
+		}
+		c.sizes[key] = d.size()
+	}
+	return d
+}
+
+// applyRenames gives the results before the write their new variant keys, so that the statements are only about other changes.
+func (d *difference) applyRenames(newKeys map[string]string) {
+	if newKeys == nil {
+		return
+	}
+	d.renamed = map[string]string{}
+	mapResults(d.before, func(r result) result {
+		if key, ok := newKeys[r.variant]; ok {
+			d.renamed[r.variant], r.variant = key, key
+		}
+		return r
+	})
+}
+
+// addStatements compares the decisions of d.
+func (c *comparison) addStatements(d *difference) {
 	before, after := c.pair(d.before, d.after)
 	for j := range after {
 		d.addGain(before, after, j)
@@ -84,7 +120,6 @@ func (c *comparison) compareFlag(key string, withoutValues bool) *difference {
 	slices.SortStableFunc(d.statements, func(a, b statement) int {
 		return int(a.audience.decision.kind) - int(b.audience.decision.kind)
 	})
-	return d
 }
 
 // uniformResult returns the result if all users get the same one.
@@ -116,12 +151,13 @@ func (c *comparison) pair(was, is []decision) (before, after []pairing) {
 	for i, j := 0, 0; i < len(was) && j < len(is); {
 		switch a, b := &was[i], &is[j]; {
 		case corresponds(a, b) && longest[i][j] == longest[i+1][j+1]+1:
-			same, lists := c.compareConditions(a.clauses, b.clauses)
-			if a.never != b.never && same {
-				same, lists = false, nil
+			gained, lost := c.compareConditions(a, b)
+			if a.never != b.never && len(gained)+len(lost) == 0 {
+				gained, lost = unnamedCohort, unnamedCohort
 			}
+			same := len(gained)+len(lost) == 0
 			stable := same && (a.serve.equal(b.serve) || a.serve.servesAll() && b.serve.servesAll())
-			before[i], after[j] = pairing{a, j, same, lists, stable}, pairing{b, i, same, lists, stable}
+			before[i], after[j] = pairing{a, j, same, lost, stable}, pairing{b, i, same, gained, stable}
 			i, j = i+1, j+1
 		case longest[i][j] == longest[i][j+1]:
 			j++
@@ -147,16 +183,19 @@ func (d *difference) addGain(before, after []pairing, j int) {
 	if own.never || sameServe && own.sameCondition {
 		return
 	}
-	a := audience{relation: matches, decision: own.decision}
-	if sameServe {
-		a.relation = nowMatches
-		if own.lists != nil {
-			a.attribute, a.values, a.exact = own.lists.attribute, own.lists.added, own.lists.addedMatch
-		}
-		if own.lists != nil && len(a.values) == 0 {
-			return
-		}
+	if !sameServe {
+		d.addGainOf(audience{relation: matches, decision: own.decision}, true, before, after, j)
+		return
 	}
+	for _, x := range own.cohorts {
+		a := audience{relation: nowMatches, decision: own.decision, filter: x.filter, exact: x.inside}
+		d.addGainOf(a, !a.exact || x.outside, before, after, j)
+	}
+}
+
+// addGainOf is addGain for one audience. isNew is false if the decision may have applied to some of its users before.
+func (d *difference) addGainOf(a audience, isNew bool, before, after []pairing, j int) {
+	own := after[j]
 	a.locate(after[:j])
 	from := a.possibleServes(before, after, j)
 	if allServe(from, own.serve) {
@@ -171,9 +210,13 @@ func (d *difference) addGain(before, after []pairing, j int) {
 			s.from, s.to[0] = &before[own.partner].serve, own.serve
 		}
 	}
-	if s.from == nil || !s.from.equal(s.to[0]) {
-		d.add(s)
+	if s.from != nil && s.from.equal(s.to[0]) {
+		return
 	}
+	if !isNew {
+		s.from = nil
+	}
+	d.add(s)
 }
 
 // addLoss adds a statement for the users to whom a decision applied only before the write, unless they all get the same afterwards.
@@ -182,36 +225,38 @@ func (d *difference) addLoss(before, after []pairing, i int) {
 	if own.never || own.sameCondition || own.partner < 0 && movedUp(before, after, i) {
 		return
 	}
-	a := audience{relation: matched, decision: own.decision}
 	// A rule that now passes all its users on is as good as removed, although they still match it.
-	if own.partner >= 0 && (!after[own.partner].never || !after[own.partner].serve.skipsBuckets()) {
-		a.relation = noLongerMatches
-		if own.lists != nil {
-			a.attribute, a.values, a.exact = own.lists.attribute, own.lists.removed, own.lists.removedMiss
-		}
-		if own.lists != nil && len(a.values) == 0 {
-			return
-		}
-	}
-	a.locate(before[:i])
-	s := statement{audience: a, to: a.possibleServes(after, before, i)}
-	if allServe(s.to, own.serve) {
+	if own.partner < 0 || after[own.partner].never && after[own.partner].serve.skipsBuckets() {
+		d.addLossOf(audience{relation: matched, decision: own.decision}, true, before, after, i)
 		return
 	}
-	if from := withFallback(before, i); !from.skipsBuckets() {
+	for _, x := range own.cohorts {
+		a := audience{relation: noLongerMatches, decision: own.decision, filter: x.filter, exact: x.outside, allMatched: x.inside}
+		d.addLossOf(a, !a.exact || x.inside, before, after, i)
+	}
+}
+
+// addLossOf is addLoss for one audience. wasServed is false if the decision may not have applied to some of its users.
+func (d *difference) addLossOf(a audience, wasServed bool, before, after []pairing, i int) {
+	a.locate(before[:i])
+	s := statement{audience: a, to: a.possibleServes(after, before, i)}
+	if allServe(s.to, before[i].serve) {
+		return
+	}
+	if from := withFallback(before, i); wasServed && !from.skipsBuckets() {
 		s.from = &from
 	}
-	if fallsToDefault(s, before, after) {
-		s.to, s.byDefault = []serve{after[len(after)-1].serve}, true
+	if wasServed && fallsToDefault(s, before, after) {
+		s.preferDefault(before, after, i)
 	}
 	d.add(s)
 }
 
-// fallsToDefault reports whether the users of a lost rule either keep their result through another rule, or get what the default serves.
+// fallsToDefault reports whether the users of a lost rule get another constant from the default, unless another rule applies to them.
 func fallsToDefault(s statement, before, after []pairing) bool {
 	own, fallback := s.audience.decision, after[len(after)-1].serve
-	if len(s.to) != 2 || !own.serve.isConstant() || !fallback.isConstant() || fallback.equal(own.serve) ||
-		!slices.ContainsFunc(s.to, own.serve.equal) || !slices.ContainsFunc(s.to, fallback.equal) {
+	if len(s.to) < 2 || !own.serve.isConstant() || !fallback.isConstant() || fallback.equal(own.serve) ||
+		!slices.ContainsFunc(s.to, fallback.equal) {
 		return false
 	}
 	isPrerequisite := func(p pairing) bool { return p.kind == prerequisiteDecision }
@@ -220,6 +265,22 @@ func fallsToDefault(s statement, before, after []pairing) bool {
 	}
 	return after[len(after)-1].id == "" && !slices.ContainsFunc(before, isPrerequisite) && !slices.ContainsFunc(after, isPrerequisite) &&
 		!slices.ContainsFunc(after, isMoved)
+}
+
+// preferDefault states the default as the outcome of the loss of before[i], and the other rules as exceptions.
+func (s *statement) preferDefault(before, after []pairing, i int) {
+	own, fallback := before[i], after[len(after)-1].serve
+	if len(s.to) > 2 || !slices.ContainsFunc(s.to, own.serve.equal) {
+		if slices.ContainsFunc(before[:i], func(p pairing) bool { return !p.stable && !p.serve.equal(own.serve) }) {
+			return // some users may have had a third result
+		}
+		for j, p := range after {
+			if j != own.partner && s.audience.canMatch(p.decision) && !p.serve.equal(fallback) {
+				s.others = append(s.others, p.serve.followedBy(fallback.keyless))
+			}
+		}
+	}
+	s.to, s.byDefault = []serve{fallback}, true
 }
 
 // add resolves the splits of a statement about a few targeting keys.

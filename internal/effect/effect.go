@@ -1,16 +1,19 @@
 // Package effect states what a write does to users, as a sentence. fsm.WriteEffect finds the flags whose results can change. This package
 // compares what each of them serves before and after the write, now and at each later stage. See DESIGN.md.
 //
-// A sentence is plain text. Every key and value in it stands between backticks, and contains no backtick or control character.
+// A sentence is plain text. Every key and value in it stands between backticks, and contains no backtick or control character. A summary
+// has a line for each flag, so each of its line breaks is hoist's own.
 package effect
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/phrase"
 )
 
@@ -32,7 +35,7 @@ const (
 // Effect is what one write does to users.
 type Effect struct {
 	Summary  string
-	Flags    []Flag // the flags whose results can change: sorted by rank and then by key
+	Flags    []Flag // the flags whose results can change: sorted by rank, then by the size of the change, largest first
 	Count    int    // of such flags, including those that Flags omits
 	Complete bool   // false if flags that were not examined may be affected as well
 }
@@ -44,6 +47,9 @@ type Flag struct {
 	Routes   []string // the routes that follow the flag
 	Sentence string
 	Later    []Stage // the later stages at which its results differ
+
+	rank int
+	size float64
 }
 
 // Options select the part of an effect that is described. The zero value describes all of it.
@@ -66,7 +72,8 @@ func Describe(write *fsm.WriteEffect, options Options) *Effect {
 	e, d := &Effect{Complete: complete}, &describer{write: write, now: options.Now}
 	b := findBulk(write, affected)
 	slices.SortStableFunc(affected, func(x, y fsm.AffectedFlag) int { return b.rank(x) - b.rank(y) })
-	stated := 0 // the first flags, which are not summarized as created or deleted
+	sizes := map[string]float64{} // of the written flags, by node
+	stated := 0                   // the first flags, which are not summarized as created or deleted
 	for i, a := range affected {
 		isSummarized := b.rank(a) >= rankSummarizedDeletion
 		isLate := i >= maxListed && !options.Deadline.IsZero() && time.Now().After(options.Deadline)
@@ -81,11 +88,15 @@ func Describe(write *fsm.WriteEffect, options Options) *Effect {
 		if !isSummarized {
 			stated++
 		}
-		if e.Count++; len(e.Flags) == maxListed {
-			continue
+		f := Flag{AffectedFlag: a, Routes: write.RoutesOf(a.Key), Sentence: sentence, Later: later, rank: b.rank(a)}
+		if f.size = d.at(moment{}).sizes[a.Key]; len(later) > 0 {
+			f.size = max(f.size, assumedLater)
 		}
-		f := Flag{AffectedFlag: a, Routes: write.RoutesOf(a.Key), Sentence: sentence, Later: later}
+		if cause, ok := sizes[strings.Join(a.Through, " ")]; ok && !a.Written { // it affects no more users than its only cause
+			f.size = min(f.size, cause)
+		}
 		if a.Written {
+			sizes[string(model.ObjectFlag)+"/"+a.Key] = f.size
 			f.Events = write.Events(a.Key)
 		}
 		if len(f.Routes) > 0 {
@@ -94,40 +105,62 @@ func Describe(write *fsm.WriteEffect, options Options) *Effect {
 		}
 		e.Flags = append(e.Flags, f)
 	}
+	slices.SortStableFunc(e.Flags, compareFlags)
+	e.Count, e.Flags = len(e.Flags), e.Flags[:min(len(e.Flags), maxListed)]
 	e.Summary = e.summarize(b.text(), stated, complete, write.Routes())
 	return e
+}
+
+// compareFlags puts the largest change first. A dependent flag follows a written one only if their changes have the same size.
+func compareFlags(x, y Flag) int {
+	return cmp.Or(max(x.rank, rankDependent)-max(y.rank, rankDependent), cmp.Compare(y.size, x.size))
+}
+
+// OfDeletedEnvironment returns the effect of deleting an environment with the given flags.
+func OfDeletedEnvironment(flags []string) *Effect {
+	if len(flags) == 0 {
+		return &Effect{Summary: None, Complete: true}
+	}
+	return &Effect{Summary: deletionText(flags, "", false), Count: len(flags), Complete: true}
 }
 
 // Unexamined returns the effect of a write that is not examined at all.
 func Unexamined() *Effect {
 	e := &Effect{}
-	e.Summary = e.summarize("", 0, false, nil)
+	e.Summary = e.summarize(bulkText{}, 0, false, nil)
 	return e
 }
 
-// summarize joins the sentences about the created and deleted flags, if any, and the sentences of the first flags. stated is the number of
-// flags that bulkText does not cover, and complete reports whether there are no others. summarize omits the key only if the write affects
+// summarize returns a line for each of the first flags, between the lines about the deleted and the created flags. stated is the number of
+// flags that bulk does not cover, and complete reports whether there are no others. summarize omits the key only if the write affects
 // nothing but the flag that it changed.
-func (e *Effect) summarize(bulkText string, stated int, complete bool, routes []string) string {
-	isAlone := e.Count == 1 && complete && bulkText == "" && len(routes) == 0
+func (e *Effect) summarize(bulk bulkText, stated int, complete bool, routes []string) string {
+	isAlone := e.Count == 1 && complete && bulk == bulkText{} && len(routes) == 0
 	if isAlone && e.Flags[0].Written && len(e.Flags[0].Sentence) <= maxSummaryBytes {
 		return e.Flags[0].Sentence
 	}
 	var parts []string
-	size := len(bulkText)
+	size, coversAll := len(bulk.first)+len(bulk.last), complete && bulk == bulkText{} && len(routes) == 0
 	for _, f := range e.Flags[:min(stated, maxSummarized)] {
 		if size += len(f.Line()) + 1; size > maxSummaryBytes {
 			break
 		}
-		parts = append(parts, f.Line())
+		line, leavesOthers := strings.CutSuffix(f.Line(), " "+noOthers)
+		parts, coversAll = append(parts, line), coversAll && leavesOthers
 	}
 	rest := stated - len(parts)
-	if bulkText != "" {
-		parts = slices.Insert(parts, 0, bulkText)
+	if coversAll && rest == 0 && len(parts) > 0 {
+		return strings.Join(parts, "\n") + choose(len(parts) == 1, " ", "\n") + noOthers
+	}
+	if bulk.first != "" {
+		parts = slices.Insert(parts, 0, bulk.first)
 	}
 	if rest > 0 {
 		parts = append(parts,
 			fmt.Sprintf("Results change for %d%s %s.", rest, ifTrue(len(parts) > 0, " more"), plural(rest, "flag", "flags")))
+	}
+	if bulk.last != "" {
+		parts = append(parts, bulk.last)
 	}
 	if !complete {
 		parts = append(parts, choose(len(parts) > 0, "Further flags may be affected; not all were examined.",
@@ -140,7 +173,7 @@ func (e *Effect) summarize(bulkText string, stated int, complete bool, routes []
 	if len(parts) == 0 {
 		return None
 	}
-	return strings.Join(parts, " ")
+	return strings.Join(parts, "\n")
 }
 
 // Line returns the flag's sentence after its key and the first changed item that it depends on.

@@ -89,6 +89,9 @@ func TestDescribe_Sentences(t *testing.T) {
 		"Users who match no rule: `on` from 10 % to 95 %.": {
 			putBooleanCommand("f", rulesField(proPlanRule)+enabledWithSplit(10)),
 			putBooleanCommand("f", rulesField(proPlanRule)+enabledWithSplit(95))},
+		"Users who match no rule get `off` (before, only 95 % of them did).": {
+			putBooleanCommand("f", rulesField(proPlanRule)+enabledWithSplit(5)),
+			putBooleanCommand("f", rulesField(proPlanRule)+enabledServingOff)},
 		"All users: `on` from 95 % to 10 %.": {
 			putBooleanCommand("f", enabledWithSplit(95)), putBooleanCommand("f", enabledWithSplit(10))},
 		"All users: `on` from 100 % to 90 %; those without `account` get the caller's default.": {
@@ -129,10 +132,10 @@ func TestDescribe_Sentences(t *testing.T) {
 		"Users who match rule `adults` get `off` instead of `on`. No other user is affected.": {
 			putBooleanCommand("f", enabledServingOn),
 			putBooleanCommand("f", rulesField(strings.Replace(adultsRule, `[18]`, `[18],"ifMissing":true`, 1))+enabledServingOn)},
-		"Users whose `age` is at least `18` get `on` or `off`. No other user is affected.": {
+		"Users whose `age` is at least `18` get `on` or `off` instead of always `off`. No other user is affected.": {
 			putBooleanCommand("f", rulesField(adultsRule, proPlanRule)+enabledWithSplit(10)),
 			putBooleanCommand("f", rulesField(proPlanRule)+enabledWithSplit(10))},
-		"Users who now match rule `adults` get `off` instead of `on`. Users who no longer match rule `adults` get `on` instead of `off`. No other user is affected.": {
+		"Users whose `age` is at least `18` but less than `21` get `on` instead of `off`. No other user is affected.": {
 			putBooleanCommand("f", rulesField(adultsRule)+enabledServingOn),
 			putBooleanCommand("f", rulesField(strings.Replace(adultsRule, "18", "21", 1))+enabledServingOn)},
 		"Users whose `plan` is `pro` get `on`. No other user is affected.": {
@@ -173,7 +176,7 @@ func TestDescribe_Sentences(t *testing.T) {
 		"Flag `f`, through segment `beta`: Users whose `account` is `7` get `on`. No other user is affected.": {
 			putSegmentCommand(`{"key":"beta","by":"account","include":["1"]}`),
 			putBooleanCommand("f", rulesField(betaSegmentRule)+enabledServingOff), add("7")},
-		"Flag `f`: Before: `off` for everyone. After: `on` for everyone. Flag `g`, through flag `f`: Before: `off` for everyone. After: `on` for everyone.": {
+		"Flag `f`: Before: `off` for everyone. After: `on` for everyone.\nFlag `g`, through flag `f`: Before: `off` for everyone. After: `on` for everyone.": {
 			putBooleanCommand("f", enabledServingOff), putBooleanCommand("g", prerequisiteOnF+enabledServingOn),
 			putBooleanCommand("f", enabledServingOn)},
 
@@ -219,7 +222,7 @@ func TestDescribe_LargeWriteIsSummarized(t *testing.T) {
 	e := n.applyAndDescribe(batch(200, enabledServingOn))
 	require.Len(t, e.Flags, maxListed)
 	require.True(t, strings.HasSuffix(e.Summary,
-		"Flag `flag-0002`: Before: `off` for everyone. After: `on` for everyone. Results change for 197 more flags."), e.Summary)
+		"Flag `flag-0002`: Before: `off` for everyone. After: `on` for everyone.\nResults change for 197 more flags."), e.Summary)
 
 	e = n.applyAndDescribe(batch(maxExamined+1, `"description":"text",`+disabledServingOn))
 	require.False(t, e.Complete)

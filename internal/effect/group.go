@@ -33,7 +33,7 @@ func (d *difference) groups() (groups []group) {
 // sameOutcome tells apart statements whose wording is equal only because it is shortened.
 func sameOutcome(a, b statement) bool {
 	return a.byDefault == b.byDefault && (a.from == nil) == (b.from == nil) && (a.from == nil || a.from.equal(*b.from)) &&
-		slices.EqualFunc(a.to, b.to, serve.equal)
+		slices.EqualFunc(a.to, b.to, serve.equal) && slices.EqualFunc(a.others, b.others, serve.equal)
 }
 
 // earlier returns the decisions that can take users out of the group. A rule of the group cannot, because its users are in the group.
@@ -72,11 +72,26 @@ func (g group) subjectText() string {
 }
 
 // conditionText names the decisions that can take users out of the group.
-func (g group) conditionText() string {
-	if g[0].byDefault {
-		return ", unless another rule applies"
-	}
+func (d *difference) conditionText(g group) string {
 	a := g[0].audience
 	a.earlier = g.earlier()
-	return a.conditionText()
+	proviso, condition := a.provisoText(), a.conditionText()
+	if g[0].others != nil {
+		condition = ", unless another rule gives them " + d.exceptionsText(g[0])
+	} else if g[0].byDefault {
+		condition = ", unless another rule applies"
+	}
+	if rest, ok := strings.CutPrefix(condition, ", unless "); ok && strings.HasPrefix(proviso, ", unless ") {
+		return proviso + " or " + rest
+	}
+	return proviso + condition
+}
+
+// exceptionsText lists the results other than the default that other rules can give to the audience of a statement.
+func (d *difference) exceptionsText(s statement) string {
+	results := d.resultTexts(s.others)
+	if others := without(results, []string{d.resultText(s.to[0].keyless)}); len(others) > 0 {
+		results = others
+	}
+	return joinFirst(results, "or")
 }

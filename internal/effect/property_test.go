@@ -2,6 +2,7 @@ package effect
 
 import (
 	"bytes"
+	"cmp"
 	flagpackage "flag"
 	"fmt"
 	"math/rand/v2"
@@ -24,6 +25,7 @@ var seeds = flagpackage.Int("seeds", 25, "number of random environments in the p
 func TestDescribe_IsNeverFalse(t *testing.T) {
 	contexts, statements := sampleContexts(), 0
 	regressions := []uint64{
+		366,              // a required flag has a split, and a prerequisite of its own
 		302,              // edits a rule's condition, and makes its split pass all users on
 		4935610566272503, // schedules s9 and s19 are due at the same instant, and s19 runs first
 	}
@@ -102,6 +104,12 @@ func (c claimChecker) checkSentence(e *Effect, key string) {
 			c.requireHolds(was == is, key, user, "the result changes")
 			continue
 		}
+		if strings.Contains(e.Flags[at].Sentence, "No user gets another value.") {
+			c.requireHolds(was.value == is.value, key, user, "the value changes")
+		}
+		if strings.HasPrefix(e.Flags[at].Sentence, "Variant ") {
+			continue // checkStatements follows the renames
+		}
 		if _, after, ok := strings.Cut(e.Flags[at].Sentence, ": everyone gets "); ok {
 			require.True(c.t, strings.HasPrefix(after, is.text(false)+"."), c.name)
 		}
@@ -124,7 +132,7 @@ func (c claimChecker) checkSentence(e *Effect, key string) {
 
 // checkStatements requires that each statement holds for its whole audience, and that the audiences cover every changed result.
 func (c claimChecker) checkStatements(key string, d *difference) {
-	probes := map[*decision][2]*evaluator.Snapshot{}
+	probes, probeRules := map[*decision][2]*evaluator.Snapshot{}, map[*evaluator.Clause]*decision{}
 	applies := func(after bool, one *decision, user *evaluator.Context) bool {
 		if _, ok := probes[one]; !ok {
 			probes[one] = [2]*evaluator.Snapshot{withProbe(c.t, c.before, one), withProbe(c.t, c.after, one)}
@@ -134,6 +142,28 @@ func (c claimChecker) checkStatements(key string, d *difference) {
 			s = probes[one][1]
 		}
 		return s.Evaluate("probe", user).Variant == "applies"
+	}
+	holds := func(after bool, clauses []evaluator.Clause, user *evaluator.Context) bool {
+		if probeRules[&clauses[0]] == nil {
+			probeRules[&clauses[0]] = &decision{kind: ruleDecision, clauses: clauses}
+		}
+		return applies(after, probeRules[&clauses[0]], user)
+	}
+	singles := map[*evaluator.Clause][]evaluator.Clause{}
+	holdsOne := func(after bool, clause *evaluator.Clause, user *evaluator.Context) bool {
+		if singles[clause] == nil {
+			singles[clause] = []evaluator.Clause{*clause}
+		}
+		return holds(after, singles[clause], user)
+	}
+	selects := func(f filter, user *evaluator.Context) bool {
+		b := f.buckets
+		return (f.values == nil || hasValue(user, f.attribute, f.values)) && (f.clauses == nil || holds(true, f.clauses, user)) &&
+			(f.except == nil || !holdsOne(true, f.except, user)) &&
+			(b == nil || holdsOne(true, &b.after, user) == b.isAdded && holdsOne(false, &b.before, user) != b.isAdded)
+	}
+	for _, s := range d.statements {
+		c.checkPercentages(s.audience)
 	}
 	matchesRule := func(user *evaluator.Context) bool {
 		for i := range d.after {
@@ -145,6 +175,7 @@ func (c claimChecker) checkStatements(key string, d *difference) {
 	}
 	for _, user := range c.contexts {
 		was, is := evaluate(c.before, key, user), evaluate(c.after, key, user)
+		was.variant = cmp.Or(d.renamed[was.variant], was.variant)
 		covered := was == is
 		for _, s := range foldedStatements(d) {
 			a := s.audience
@@ -160,23 +191,54 @@ func (c claimChecker) checkStatements(key string, d *difference) {
 				}
 				related = related && !applies(!after, &partners[at], user)
 			}
-			if a.values != nil {
-				related = hasValue(user, a.attribute, a.values) && (a.exact || related)
+			if !a.isUnnamed() {
+				if a.allMatched && selects(a.filter, user) {
+					c.requireHolds(applies(false, a.decision, user), key, user, "the decision did not apply")
+				}
+				related = selects(a.filter, user) && (a.exact || related)
 			}
 			decidesUser := func(e *decision) bool { return applies(after, e, user) && !assignedResult(e.serve, user).next }
+			if related && s.others != nil { // the sentence has no other exception
+				c.requireHolds(is == s.to[0].keyless || matchesRule(user) &&
+					slices.ContainsFunc(s.others, func(other serve) bool { return assignedResult(other, user) == is }),
+					key, user, "no rule gives that result")
+			}
 			if !related || slices.ContainsFunc(a.earlier, decidesUser) {
 				continue
 			}
 			covered = true
 			gets := func(s serve, r result) bool { return assignedResult(s, user) == r || assignedResult(s, user).next }
-			keptByRule := s.byDefault && was == is && matchesRule(user)
+			keptByRule := s.byDefault && (was == is || s.others != nil) && matchesRule(user)
 			c.requireHolds(keptByRule || slices.ContainsFunc(s.to, func(to serve) bool { return gets(to, is) }),
 				key, user, "another result follows")
-			if s.from != nil && (a.values == nil || a.relation != nowMatches) {
+			if s.from != nil {
 				c.requireHolds(gets(*s.from, was), key, user, "another result preceded")
 			}
 		}
 		c.requireHolds(covered, key, user, "no statement covers the change")
+	}
+}
+
+// checkPercentages compares the percentages in the cause of an audience with a sample. It skips those that concern only a part of a flag.
+func (c claimChecker) checkPercentages(a audience) {
+	b := a.buckets
+	if b == nil || b.after.Operator != evaluator.OpShare && !strings.Contains(b.subject, "` in flag ") {
+		return
+	}
+	const sample = 400
+	for size, s := range map[*uint64]*evaluator.Snapshot{
+		&b.from: withProbe(c.t, c.before, &decision{kind: ruleDecision, clauses: []evaluator.Clause{b.before}}),
+		&b.to:   withProbe(c.t, c.after, &decision{kind: ruleDecision, clauses: []evaluator.Clause{b.after}}),
+	} {
+		count := 0
+		for i := range sample {
+			user := &evaluator.Context{}
+			require.NoError(c.t, evaluator.ParseContext(fmt.Appendf(nil, `{"targetingKey":"k%d","plan":"p%[1]d"}`, i), user))
+			if s.Evaluate("probe", user).Variant == "applies" {
+				count++
+			}
+		}
+		require.InDelta(c.t, float64(*size)/hashSpace, float64(count)/sample, 0.12, "%s\n%s", c.name, a.causeText())
 	}
 }
 
@@ -221,7 +283,7 @@ func assignedResult(s serve, user *evaluator.Context) result {
 
 func hasValue(user *evaluator.Context, attribute string, values []string) bool {
 	key, ok := user.Key(attribute)
-	isList := attribute == "plan" && !ok && len(user.Attributes) > 0 // the only list in the sample is free and pro
+	isList := attribute == "plan" && !ok && len(user.Attributes) > 1 // the only list of plans in the sample is free and pro
 	return ok && slices.Contains(values, key) || isList && (slices.Contains(values, "free") || slices.Contains(values, "pro"))
 }
 
@@ -267,10 +329,11 @@ var (
 )
 
 func sampleContexts() (contexts []*evaluator.Context) {
-	for _, key := range append([]string{"", "v0", "v1", "v2", "v3", "v4"}, userKeys...) {
-		for _, plan := range []string{"", `"free"`, `"pro"`, `"team"`, `["free","pro"]`} {
+	for n, key := range append([]string{"", "v0", "v1", "v2", "v3", "v4"}, userKeys...) {
+		for m, plan := range []string{"", `"free"`, `"pro"`, `"team"`, `["free","pro"]`} {
 			c := &evaluator.Context{}
-			if err := evaluator.ParseContext([]byte(`{`+ifTrue(plan != "", `"plan":`+plan)+`}`), c); err != nil {
+			age := []string{`"unknown"`, "10", "20", "25", "30", "[15,35]"}[(n+m)%6]
+			if err := evaluator.ParseContext([]byte(`{"age":`+age+ifTrue(plan != "", `,"plan":`+plan)+`}`), c); err != nil {
 				panic(err)
 			}
 			c.TargetingKey, contexts = key, append(contexts, c)
@@ -296,16 +359,15 @@ func (g generator) pickSome(from []string) []string {
 	return picked
 }
 
-func stringValues(texts []string) (list []evaluator.Value) {
-	for _, text := range texts {
-		list = append(list, evaluator.String(text))
-	}
-	return list
-}
-
 func (g generator) clause(flags, segments int) evaluator.Clause {
 	c := evaluator.Clause{Attribute: "plan", Operator: evaluator.OpIn, Values: stringValues(g.pickSome(plans)), Negate: g.oneIn(6)}
-	switch kind := g.IntN(4); {
+	switch kind := g.IntN(6); {
+	case kind == 4:
+		c.Attribute, c.Operator, c.Salt = targetingKey, evaluator.OpShare, "salt"
+		c = g.withOtherValues(c)
+	case kind == 5:
+		c.Attribute, c.Operator = "age", g.pick(evaluator.OpGreaterEqual, evaluator.OpLess)
+		c = g.withOtherValues(c)
 	case kind == 0:
 		c.Attribute, c.Values = targetingKey, stringValues(g.pickSome(userKeys))
 	case kind == 1 && segments > 0:
@@ -314,6 +376,44 @@ func (g generator) clause(flags, segments int) evaluator.Clause {
 		c.Attribute, c.Operator, c.Values = flagKey(g.IntN(flags)), evaluator.OpPrerequisite, stringValues(g.pickSome(variants))
 	}
 	return c
+}
+
+// withOtherValues changes the list, the percentage or the threshold of a clause.
+func (g generator) withOtherValues(c evaluator.Clause) evaluator.Clause {
+	switch {
+	case c.Operator == evaluator.OpShare:
+		c.Values, c.Salt = stringValues([]string{g.pick("10%", "50%", "95%", "30-70%")}), g.pick(c.Salt, c.Salt, c.Salt, "other")
+	case c.Attribute == "age":
+		c.Values = []evaluator.Value{evaluator.Number(float64(10 * (1 + g.IntN(3))))}
+		if g.oneIn(3) {
+			c.Operator = choose(strings.HasPrefix(c.Operator, "g"), evaluator.OpGreater, evaluator.OpLessEqual)
+		}
+	case c.Operator == evaluator.OpPrerequisite:
+		c.Values = stringValues(g.pickSome(variants))
+	case c.Operator == evaluator.OpSegment:
+		c.Values = stringValues(without([]string{slices.Max(clauseKeys(c)), g.pick(segmentKey(0), slices.Max(clauseKeys(c)))}, nil))
+	case g.oneIn(8):
+		c.Values = nil
+	default:
+		c.Values = stringValues(g.pickSome(map[string][]string{"plan": plans, targetingKey: userKeys}[c.Attribute]))
+	}
+	return c
+}
+
+// editClauses adds or removes a clause, or changes the values of some.
+func (g generator) editClauses(clauses []evaluator.Clause, flags, segments int) []evaluator.Clause {
+	switch {
+	case g.oneIn(4):
+		return append(clauses, g.clause(flags, segments))
+	case len(clauses) > 1 && g.oneIn(3):
+		return clauses[1:]
+	}
+	for n, c := range clauses {
+		if n == 0 || g.oneIn(2) {
+			clauses[n] = g.withOtherValues(c)
+		}
+	}
+	return clauses
 }
 
 func (g generator) serve(inRule bool) evaluator.Serve {
@@ -377,7 +477,14 @@ func (g generator) randomWrite(env *fsm.Environment) fsm.Command {
 	case 1:
 		record, _ := env.Segment(segmentKey(i))
 		s, other := record.Segment(), g.segment(i)
-		s.Include, s.Exclude = other.Include, other.Exclude
+		switch {
+		case len(s.Rules) == 0 || g.oneIn(3):
+			s.Include, s.Exclude = other.Include, other.Exclude
+		case g.oneIn(3):
+			s.Rules = append(s.Rules, other.Rules...)
+		default:
+			s.Rules[0].If = g.editClauses(s.Rules[0].If, i, i)
+		}
 		return fsm.PutSegment{Scope: dev, Segment: s}
 	case 2:
 		return fsm.EditMembers{Scope: dev, Key: segmentKey(i), Add: g.pickSome(userKeys[:2]), Remove: userKeys[2:3]}
@@ -417,7 +524,7 @@ func (g generator) schedule(i int) fsm.Command {
 func (g generator) randomEdit(env *fsm.Environment, i int) fsm.Command {
 	record, _ := env.Flag(flagKey(i))
 	f, other := record.Flag(), g.flag(i)
-	at, kind := g.IntN(max(len(f.Rules), 1)), g.IntN(13)
+	at, kind := g.IntN(max(len(f.Rules), 1)), g.IntN(17)
 	switch {
 	case kind == 0:
 		f = other
@@ -443,11 +550,7 @@ func (g generator) randomEdit(env *fsm.Environment, i int) fsm.Command {
 	case kind == 10:
 		f.Rules[0], f.Rules[at] = f.Rules[at], f.Rules[0]
 	default:
-		for n, c := range f.Rules[at].If {
-			if from, ok := map[string][]string{"plan": plans, targetingKey: userKeys}[c.Attribute]; ok {
-				f.Rules[at].If[n].Values = stringValues(g.pickSome(from))
-			}
-		}
+		f.Rules[at].If = g.editClauses(f.Rules[at].If, i, i+1)
 	}
 	return fsm.PutFlag{Scope: dev, Flag: f}
 }

@@ -49,6 +49,7 @@ func outlineOf(record []byte, exact bool) (*segmentOutline, error) {
 	if err != nil {
 		return nil, err
 	}
+	s.Rules = slices.DeleteFunc(s.Rules, func(r evaluator.SegmentRule) bool { return slices.ContainsFunc(r.If, matchesNobody) })
 	if include >= 0 {
 		s.Include = []string{"included"}
 	}
@@ -67,7 +68,7 @@ type segmentPair struct {
 	before, after *segmentOutline // nil if it does not exist
 	known         bool
 	changed       bool
-	members       *listChange // nil unless the write changed only lists, and their difference is known
+	lists         *listChange // nil unless the write changed the segment, and the difference of its lists is known
 
 	// The caches of segmentReach and sideReach.
 	reach       *segmentReach
@@ -124,8 +125,7 @@ func (d *describer) segment(key string) *segmentPair {
 	pair.after, errAfter = outlineOf(after, exactAfter)
 	pair.known = knownBefore && knownAfter && errBefore == nil && errAfter == nil
 	if pair.changed && pair.before != nil && pair.after != nil {
-		edit, isEdit := d.write.MemberEdit(key)
-		pair.members = pair.memberChange(edit, isEdit)
+		pair.lists = pair.compareLists(d.write.MemberEdit(key))
 	}
 	if d.segments == nil {
 		d.segments = map[string]*segmentPair{}
@@ -134,22 +134,18 @@ func (d *describer) segment(key string) *segmentPair {
 	return pair
 }
 
-// memberChange returns the keys of the users who may have joined or left the segment.
-func (p *segmentPair) memberChange(edit evaluator.MemberEdit, isEdit bool) *listChange {
-	sameRule := func(a, b evaluator.SegmentRule) bool { return slices.EqualFunc(a.If, b.If, evaluator.Clause.Equal) }
-	if p.before.By != p.after.By || !slices.EqualFunc(p.before.Rules, p.after.Rules, sameRule) {
+// listChange is the keys that a write adds to the lists of a segment, and removes from them.
+type listChange struct {
+	included, dropped    []string // of the include list
+	excluded, readmitted []string // of the exclude list
+}
+
+func (p *segmentPair) compareLists(edit evaluator.MemberEdit, isEdit bool) *listChange {
+	if cmp.Or(p.before.By, targetingKey) != cmp.Or(p.after.By, targetingKey) {
 		return nil
 	}
-	listsOnly := len(p.after.Rules) == 0
-	change := &listChange{
-		attribute:   cmp.Or(p.after.By, targetingKey),
-		added:       edit.Append,
-		removed:     edit.Remove,
-		addedMatch:  true,
-		removedMiss: listsOnly,
-	}
 	if isEdit {
-		return change
+		return &listChange{included: edit.Append, dropped: edit.Remove}
 	}
 	if p.before.record == nil || p.after.record == nil || max(len(p.before.record), len(p.after.record)) > maxComparedBytes {
 		return nil
@@ -159,13 +155,8 @@ func (p *segmentPair) memberChange(edit evaluator.MemberEdit, isEdit bool) *list
 	if errBefore != nil || errAfter != nil {
 		return nil
 	}
-	change.added, change.removed = without(is.Include, was.Include), without(was.Include, is.Include)
-	if !listsOnly { // only rules make an exclusion matter
-		readmitted := without(without(was.Exclude, is.Exclude), change.added)
-		change.added, change.addedMatch = append(change.added, readmitted...), len(readmitted) == 0
-		change.removed = append(change.removed, without(without(is.Exclude, was.Exclude), change.removed)...)
-	}
-	return change
+	return &listChange{without(is.Include, was.Include), without(was.Include, is.Include),
+		without(is.Exclude, was.Exclude), without(was.Exclude, is.Exclude)}
 }
 
 // without returns the distinct items of list that other lacks, in order.

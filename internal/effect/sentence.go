@@ -3,6 +3,7 @@ package effect
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"strconv"
@@ -14,9 +15,28 @@ import (
 // maxGroups limits the groups of statements in the sentence of one flag at one moment.
 const maxGroups = 4
 
+// noOthers ends a sentence whose statements cover every changed result.
+const noOthers = "No other user is affected."
+
 // text returns the sentence for the present, or "" if no result differs.
 func (d *difference) text() string {
-	if !d.differs() {
+	if len(d.renamed) == 0 {
+		return d.changesText()
+	}
+	return d.renamesText() + " " + cmp.Or(d.changesText(), "No user gets another value.")
+}
+
+func (d *difference) renamesText() string {
+	var parts []string
+	for _, old := range slices.Sorted(maps.Keys(d.renamed)) {
+		parts = append(parts, quote(old)+ifTrue(len(parts) == 0, " is renamed")+" to "+quote(d.renamed[old]))
+	}
+	return "Variant " + joinFirst(parts, "and") + "."
+}
+
+// changesText returns the sentence about the statements, or "" if there are none.
+func (d *difference) changesText() string {
+	if len(d.statements) == 0 {
 		return ""
 	}
 	if d.created {
@@ -32,7 +52,10 @@ func (d *difference) text() string {
 // restText returns the sentence about the users whom no statement covers, or "" if there are none or statements were left out.
 func (d *difference) restText() string {
 	coversRest := d.statements[len(d.statements)-1].audience.decision.kind == defaultDecision
-	return ifTrue(!coversRest && len(d.groups()) <= maxGroups, " No other user is affected.")
+	return ifTrue(
+		!coversRest && len(d.groups()) <= maxGroups,
+		" "+choose(len(d.renamed) == 0, noOthers, "No other user gets another value."),
+	)
 }
 
 // laterText returns the sentence that follows the name of a later moment.
@@ -43,15 +66,18 @@ func (d *difference) laterText() string {
 	if !d.differs() {
 		return "the same as without this change."
 	}
-	text := d.statementsText()
+	text := cmp.Or(d.statementsText(), d.renamesText())
 	return strings.ToLower(text[:1]) + text[1:]
 }
 
 func (d *difference) statementsText() string {
 	var parts []string
-	groups := d.groups()
+	groups, lastCause := d.groups(), ""
 	for _, g := range groups[:min(len(groups), maxGroups)] {
-		parts = append(parts, g.subjectText()+d.outcomeText(g[0])+g.conditionText()+".")
+		if cause := g[0].audience.causeText(); cause != "" && cause != lastCause {
+			parts, lastCause = append(parts, cause), cause
+		}
+		parts = append(parts, g.subjectText()+d.outcomeText(g[0])+d.conditionText(g)+".")
 	}
 	if len(groups) > maxGroups {
 		parts = append(parts, "Other users may be affected too.")
@@ -77,7 +103,7 @@ func (d *difference) beforeText() string {
 }
 
 // namesUsers reports whether the audience is described by its targeting keys alone.
-func (a *audience) namesUsers() bool { return a.exact && a.attribute == targetingKey }
+func (a *audience) namesUsers() bool { return a.attribute == targetingKey && a.onlyListsValues() }
 
 // text returns the subject of a sentence.
 func (a *audience) text() string {
@@ -85,13 +111,13 @@ func (a *audience) text() string {
 	switch {
 	case d.kind == defaultDecision:
 		return a.restText()
-	case d.kind == prerequisiteDecision:
-		return "Users who " + [...]string{"do not meet", "no longer meet", "did not meet", "now meet"}[a.relation] +
-			" prerequisite " + quote(d.id)
 	case a.namesUsers():
 		return quoteList(a.values, "and")
+	case !a.isUnnamed():
+		return a.cohortText()
 	}
-	if c := d.clauses; a.relation == matches && len(c) == 1 && c[0].Operator == evaluator.OpSegment && !c[0].Negate {
+	if c := d.clauses; a.relation == matches && len(c) == 1 && d.kind == ruleDecision && c[0].Operator == evaluator.OpSegment &&
+		!c[0].Negate {
 		var keys []string
 		for _, r := range clauseReferences(c).Segments {
 			keys = append(keys, r.Segment)
@@ -110,16 +136,19 @@ func (a *audience) matchVerb() string {
 	return [...]string{"match", "now match", "matched", "no longer match"}[a.relation]
 }
 
+// relationText returns words such as "now match rule `beta`".
+func (a *audience) relationText() string {
+	if a.decision.kind == prerequisiteDecision {
+		return [...]string{"do not meet", "no longer meet", "did not meet", "now meet"}[a.relation] + " prerequisite " + quote(
+			a.decision.id,
+		)
+	}
+	return a.matchVerb() + " rule " + quote(a.decision.id)
+}
+
 // ruleText describes the audience of a rule, as it follows "Users". It prefers the condition to the ID, which is often generated.
 func (a *audience) ruleText() string {
-	byID := "who " + a.matchVerb() + " rule " + quote(a.decision.id)
-	switch {
-	case a.values != nil:
-		return "whose " + quote(a.attribute) + " is " + quoteList(a.values, "or") + ifTrue(!a.exact, " and "+byID)
-	case a.coversRule():
-		return cmp.Or(clausesText(a.decision.clauses), byID)
-	}
-	return byID
+	return cmp.Or(a.filter.text(), ifTrue(a.coversRule(), clausesText(a.decision.clauses)), "who "+a.relationText())
 }
 
 func (a *audience) restText() string {
@@ -162,17 +191,32 @@ func (d *difference) outcomeText(s statement) string {
 	to, named := s.to[0], s.audience.attribute == targetingKey
 	switch {
 	case len(s.to) > 1 || named && !to.isConstant():
-		return choose(len(s.to) == 1 && to.skipsBuckets(), " may get ", get) + d.alternativesText(s.to)
+		return choose(len(s.to) == 1 && to.skipsBuckets(), " may get ", get) + d.alternativesText(s.to) + d.alwaysText(s)
 	case to.isConstant() && (s.from == nil || named || s.audience.relation == nowMatches && s.audience.values != nil):
 		return get + d.resultText(to.keyless)
 	case to.isConstant() && s.from.isConstant():
 		return get + d.resultText(to.keyless) + " instead of " + d.resultText(s.from.keyless)
+	case to.isConstant() && s.from.servesAll() && s.from.sizeOf(to.keyless)%hashSpace > 0:
+		return get + d.resultText(to.keyless) + " (before, only " + percentText(s.from.sizeOf(to.keyless)) + " of them did)"
 	case s.from == nil:
 		unserved := to.keyless == result{} || to.keyless.next && !to.skipsBuckets()
 		return ": " + d.percentagesText(to) + ifTrue(unserved, "; "+d.keylessText(to, to.bucketing.by)) +
 			ifTrue(to.skipsBuckets(), "; the others continue with the next rule")
 	}
 	return ": " + d.splitChangeText(*s.from, to)
+}
+
+// alwaysText returns the former result of an audience whose new results vary, or "".
+func (d *difference) alwaysText(s statement) string {
+	if s.from == nil || !s.from.isConstant() || s.audience.attribute == targetingKey {
+		return ""
+	}
+	return " instead of " + ifTrue(
+		slices.Contains(d.resultTexts(s.to), d.resultText(s.from.keyless)),
+		"always ",
+	) + d.resultText(
+		s.from.keyless,
+	)
 }
 
 // share is the part of the hash space that gets a result.
@@ -211,7 +255,10 @@ func (d *difference) percentagesText(s serve) string {
 }
 
 func (d *difference) alternativesText(serves []serve) string {
-	var parts []string
+	return joinFirst(d.resultTexts(serves), "or")
+}
+
+func (d *difference) resultTexts(serves []serve) (parts []string) {
 	for _, x := range shares(serves...) {
 		parts = appendOnce(parts, d.resultText(x.result))
 	}
@@ -220,7 +267,7 @@ func (d *difference) alternativesText(serves []serve) string {
 			parts = appendOnce(parts, d.resultText(s.keyless))
 		}
 	}
-	return joinFirst(parts, "or")
+	return parts
 }
 
 // splitChangeText compares two serves of which at least one is a split.
@@ -250,8 +297,12 @@ func (d *difference) splitChangeText(from, to serve) string {
 	bothSplit := !from.isConstant() && !to.isConstant()
 	if bothSplit && from.bucketing != to.bucketing && (from.bucketing.by != to.bucketing.by || min(len(from.ranges), len(to.ranges)) > 1) {
 		parts = append(parts, "users are assigned anew")
-	} else if moved := movedSize(from, to); moved > 0 && (len(parts) == 0 || moved > max(grown, shrunk)+hashSpace/10_000) {
-		parts = append(parts, percentText(moved)+" change their variant")
+	} else if moved := movedSize(from, to); moved > 0 && (len(parts) == 0 || moved > max(grown, shrunk)+hashSpace/10_000 || repeatsValue(is)) {
+		revalued := overlap(from, to, func(x, y result) bool { return x.value != y.value || x.next != y.next })
+		parts = append(
+			parts,
+			percentText(revalued)+choose(from.skipsBuckets() || to.skipsBuckets(), " change their result", " get another value"),
+		)
 	}
 	if from.keyless != to.keyless || bothSplit && from.bucketing.by != to.bucketing.by {
 		parts = append(parts, d.keylessText(to, cmp.Or(to.bucketing.by, from.bucketing.by)))
@@ -270,21 +321,15 @@ func (d *difference) keylessText(s serve, attribute string) string {
 }
 
 // movedSize returns how much of the hash space has different results in two serves.
-func movedSize(a, b serve) (size uint64) {
-	for i, j, start := 0, 0, uint64(0); i < len(a.ranges) && j < len(b.ranges); {
-		x, y := a.ranges[i], b.ranges[j]
-		end := min(x.end, y.end)
-		if x.result != y.result {
-			size += end - start
-		}
-		if start = end; x.end == end {
-			i++
-		}
-		if y.end == end {
-			j++
-		}
+func movedSize(a, b serve) uint64 { return overlap(a, b, func(x, y result) bool { return x != y }) }
+
+// repeatsValue reports whether two variants have the same value. Their percentages then do not tell how many users get another value.
+func repeatsValue(list []share) bool {
+	var values []string
+	for _, x := range list {
+		values = append(values, x.result.value)
 	}
-	return size
+	return len(without(values, nil)) < len(values)
 }
 
 // percentText formats a part of the hash space with the precision of a weight.

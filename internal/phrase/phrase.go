@@ -27,7 +27,7 @@ const (
 	WaitingUntil = "waiting until "
 	// FlagSubject precedes the quoted key at the start of a flag's sentence, in the summary of an effect.
 	FlagSubject = "Flag "
-	// BulkCreation begins the summary of an effect that counts the created flags instead of quoting their sentences.
+	// BulkCreation begins the line of a summary that counts the created flags instead of quoting their sentences.
 	BulkCreation = "Creates "
 	// IncludedMembers labels the line of a diff that counts the changes to the included members of a segment.
 	IncludedMembers = "included"

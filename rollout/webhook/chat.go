@@ -85,7 +85,11 @@ func headline(n *fsm.Notification, data *chatData) string {
 
 // lines returns the summary, the diff and the details. Some may be empty.
 func (data *chatData) lines() []string {
-	lines := append([]string{data.Summary}, data.Diff...)
+	lines := []string{data.Summary}
+	if len(data.Changes) > 0 { // the effect of a write has a line for each flag
+		lines = strings.Split(data.Summary, "\n")
+	}
+	lines = append(lines, data.Diff...)
 	if data.MoreDiff {
 		lines = append(lines, "The diff has more lines.")
 	}

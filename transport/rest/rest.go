@@ -296,10 +296,10 @@ func (a *Adapter) writeReply(w http.ResponseWriter, r *http.Request, state *fsm.
 	w.Write(append(out.Body, '\n')) //nolint:errcheck // the client has disconnected
 }
 
-// effectHeader quotes the summary of an effect. A proxy rejects a response with large headers, so a long summary is replaced.
+// effectHeader quotes the summary of an effect as one line. A proxy rejects a response with large headers, so a long summary is replaced.
 func effectHeader(summary string) string {
 	const maxBytes = 1024
-	if quoted := strconv.QuoteToASCII(summary); len(quoted) <= maxBytes {
+	if quoted := strconv.QuoteToASCII(strings.ReplaceAll(summary, "\n", " ")); len(quoted) <= maxBytes {
 		return quoted
 	}
 	return `"Results change; the effect is too long for a header."`

@@ -73,9 +73,10 @@ const (
 
 // State version 6.
 const (
-	GuardMarks     = 6 // a failed guard marks its definitions, stores baselines with their values, and announces what they excuse
-	ProtectedKills = 6 // a kill stores what it serves, and outlasts the deletion of its flag
-	ExposureLabels = 6 // the label of a rollout that compares outcomes names its attempt and its weight step
-	ExplicitSwitch = 6 // an enable, a disable or a permanent run ends the occurrences of schedules that would hide it
-	RingReferences = 6 // the segments of a rollout's rings count as references of its flag for cycles and limits
+	GuardMarks      = 6 // a failed guard marks its definitions, stores baselines with their values, and announces what they excuse
+	ProtectedKills  = 6 // a kill stores what it serves, and outlasts the deletion of its flag
+	ExposureLabels  = 6 // the label of a rollout that compares outcomes names its attempt and its weight step
+	ExplicitSwitch  = 6 // an enable, a disable or a permanent run ends the occurrences of schedules that would hide it
+	RingReferences  = 6 // the segments of a rollout's rings count as references of its flag for cycles and limits
+	RenamedVariants = 6 // a renamed variant keeps its bucket ranges
 )

@@ -55,8 +55,11 @@ func (wr *writer) receiptEffect(caller auth.Caller, w *checkedWrite, receipt *ho
 		state = wr.store.State()
 	}
 	env, ok := state.Environment(t.Tenant, t.Environment)
-	if !ok || !receipt.GetChanged() || caller.May(auth.Permission{Verb: fsm.VerbReadConfig}, env.Key()) != nil {
+	if !receipt.GetChanged() || caller.May(auth.Permission{Verb: fsm.VerbReadConfig}, t.Environment) != nil {
 		return nil
+	}
+	if !ok {
+		return deletedEnvironmentEffect(w)
 	}
 	options := receiptOptions(w, receipt)
 	if receipt.GetItems() == 0 {
@@ -74,6 +77,19 @@ func (wr *writer) receiptEffect(caller auth.Caller, w *checkedWrite, receipt *ho
 		write = write.Of(t.Object, t.Key)
 	}
 	return encodeEffect(effect.Describe(write, options))
+}
+
+// deletedEnvironmentEffect returns the effect of a write that deleted its environment, or nil for any other write.
+func deletedEnvironmentEffect(w *checkedWrite) *hoistv1.Effect {
+	before, existed := w.environmentBefore()
+	if !existed || w.target.Object != model.ObjectEnvironment {
+		return nil
+	}
+	var keys []string
+	for _, f := range before.Flags() {
+		keys = append(keys, f.Key)
+	}
+	return encodeEffect(effect.OfDeletedEnvironment(keys))
 }
 
 // changePreview is an environment with and without a change request. It is computed once for the effect and the warnings.

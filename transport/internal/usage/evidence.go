@@ -1,13 +1,38 @@
 package usage
 
 import (
+	"context"
+	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/internal/cleanup"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
+
+// ReadEvidence is Evidence with fresh counts from all servers, including the requests for flags that their callers did not find.
+func (s *Store) ReadEvidence(ctx context.Context, env *fsm.Environment, now int64, period time.Duration) cleanup.Evidence {
+	v := view{env: env}
+	var unknownKeys sync.WaitGroup
+	unknownKeys.Go(func() { // a query of its own, because the limits of unknown keys are no gaps in the counts of flags
+		q := Query{Window: period, UnknownKeys: true}
+		r, _ := newReadRequest(env, q, q.resolution())
+		v.block, _ = s.readCluster(ctx, r)
+	})
+	e := Evidence(env, s.List(ctx, env, Query{Window: period, Flags: true}), now, period)
+	unknownKeys.Wait()
+	for _, key := range v.keysOf(kindUnknown) {
+		flag, exists := env.Flag(key.name)
+		if exists && slices.ContainsFunc(v.records[key].cells, func(c cell) bool { return int64(c.last) >= creationTime(env, flag)/1000 }) {
+			counts := e.Counts[key.name]
+			counts.NotFound = true
+			e.Counts[key.name] = counts
+		}
+	}
+	return e
+}
 
 // Evidence returns what an environment and its counts contribute to cleanup verdicts for the period that ends at now, in unix ms. counts
 // is the response to a query for flags over that period.

@@ -29,14 +29,18 @@ type Query struct {
 	Attributes  bool
 }
 
+// resolution returns the step of the counts that cover the window, in seconds.
+func (q Query) resolution() int64 {
+	if q.Window > MaxMinuteWindow {
+		return hour
+	}
+	return minute
+}
+
 // List returns the usage of an environment on all servers, without a position. It waits for the servers until ctx ends, and at most 2 s.
 // It does not fail: the coverage of the response lists what is missing.
 func (s *Store) List(ctx context.Context, env *fsm.Environment, q Query) *hoistv1.ListUsageResponse {
-	resolution := int64(minute)
-	if q.Window > MaxMinuteWindow {
-		resolution = hour
-	}
-	r, flags := newReadRequest(env, q, resolution)
+	r, flags := newReadRequest(env, q, q.resolution())
 	b, coverage := s.readCluster(ctx, r)
 	if q.Flags && len(q.Keys) > 0 && len(r.Created) < len(flags) {
 		addGap(coverage, gapLimit, "", nil, "the last seconds may be missing, because too many flags were selected")

@@ -3,15 +3,10 @@ import type { EffectJson } from "./api/hoist/v1/common_pb";
 import type { RevertNoteJson } from "./api/hoist/v1/history_pb";
 import { withoutCommands } from "./problems";
 
-/** splitEffect returns the summary with a line for each flag, and the flags that the summary only counts. */
-export function splitEffect({ summary = "", flags = [] }: EffectJson) {
-  const text = summary
-    .split("`")
-    .map((part, i) => (i % 2 === 1 ? part : part.replace(/\. (Flag $|Results change for \d)/g, ".\n$1")))
-    .join("`");
-  // The summary has the first flags. Their keys cannot be searched for, because long ones are cut.
-  const summarized = summary === flags[0]?.sentence ? 1 : (text.match(/^Flag `/gm)?.length ?? 0);
-  return { text, omitted: flags.slice(summarized) };
+/** omittedFlags returns the flags that the summary only counts. */
+export function omittedFlags({ summary = "", flags = [] }: EffectJson) {
+  // The summary has a line for each of the first flags. Their keys cannot be searched for, because long ones are cut.
+  return flags.slice(summary === flags[0]?.sentence ? 1 : (summary.match(/^Flag `/gm)?.length ?? 0));
 }
 
 /** plainEffect returns a summary with quotation marks instead of code spans. */

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { revertNotes, splitEffect } from "../src/effect-text";
+import { omittedFlags, revertNotes } from "../src/effect-text";
 
-test("splitEffect: lists exactly the flags that the summary only counts", () => {
+test("omittedFlags: lists exactly the flags that the summary only counts", () => {
   const flags = ["k".repeat(70), "b", "c"].map((key) => ({ key, sentence: "`. Flag ` gets `on`." }));
   const lines = [`Flag \`${"k".repeat(60)}…\`: \`. Flag \` gets \`on\`.`, "Results change for 2 more flags."];
-  assert.deepEqual(splitEffect({ summary: lines.join(" "), flags }), { text: lines.join("\n"), omitted: flags.slice(1) });
-  assert.deepEqual(splitEffect({ summary: flags[1]?.sentence, flags: flags.slice(1, 2) }).omitted, []);
-  assert.deepEqual(splitEffect({ summary: "Results change for 1 flag.", flags: flags.slice(1, 2) }).omitted, flags.slice(1, 2));
+  assert.deepEqual(omittedFlags({ summary: lines.join("\n"), flags }), flags.slice(1));
+  assert.deepEqual(omittedFlags({ summary: flags[1]?.sentence, flags: flags.slice(1, 2) }), []);
+  assert.deepEqual(omittedFlags({ summary: "Results change for 1 flag.", flags: flags.slice(1, 2) }), flags.slice(1, 2));
 });
 
 test("revertNotes: names a rollout that blocks a flag once", () => {

@@ -83,3 +83,17 @@ func TestEffectSummary_OfLargeKill(t *testing.T) {
 	require.Contains(t, summary, "Flag `f00`: Before: `on` for everyone. After: `off` for everyone.")
 	require.Contains(t, summary, "Results change for 22 more flags.\n")
 }
+
+func TestEffectSummary_HasLinePerFlag(t *testing.T) {
+	startDevServer(t)
+	mustRun(t, "env", "create", "branch")
+	files := hoisttest.WriteTempFile(t, "flags.yaml", `flags:
+- {key: a, type: string, variants: {x: "1\n2"}, default: x}
+- {key: b, kind: config, type: string, value: "1\n2"}
+- {key: c, type: boolean, enabled: true, default: "on"}`)
+	const want = "Flag `b`: New flag: everyone gets `\"1\\n2\"`.\nFlag `c`: New flag: everyone gets `on`.\n"
+	require.Contains(t, runHoist(t, "diff", files, "-e", "branch").Stdout, want)
+	require.Contains(t, runHoist(t, "apply", files, "-e", "branch").Stderr, want)
+	require.Contains(t, runHoist(t, "env", "delete", "branch", "--dry-run").Stderr,
+		"Deletes 3 flags: `a`, `b` and `c`; their users get the caller's default.\n")
+}

@@ -22,18 +22,20 @@ type matcher struct {
 	keys     map[string]bool
 	byName   map[string][]string // keys by their folded names and aliases
 	byPrefix map[string][]string // keys by each of their prefixes that ends with a separator
+	bySuffix map[string][]string // keys by each of their suffixes that begins with a separator
 	folded   []byte              // a buffer
 }
 
 // newMatcher returns a matcher for keys. Each alias is KEY=NAME, or a name that contains keyPlaceholder.
 func newMatcher(keys, aliases []string) (*matcher, error) {
-	m := &matcher{keys: map[string]bool{}, byName: map[string][]string{}, byPrefix: map[string][]string{}}
+	m := &matcher{keys: map[string]bool{}, byName: map[string][]string{}, byPrefix: map[string][]string{}, bySuffix: map[string][]string{}}
 	for _, key := range keys {
 		m.keys[key] = true
 		m.addName(key, key)
 		for i := 1; i < len(key)-1; i++ {
 			if isSeparator(key[i]) {
 				m.byPrefix[key[:i+1]] = append(m.byPrefix[key[:i+1]], key)
+				m.bySuffix[key[i:]] = append(m.bySuffix[key[i:]], key)
 			}
 			if key[i] == '.' && strings.ContainsAny(key[i+1:], "-_ABCDEFGHIJKLMNOPQRSTUVWXYZ") { // a wrapper may add a namespace
 				m.addName(key[i+1:], key)
@@ -99,12 +101,36 @@ func isLiteral(w word) bool {
 		w.previous(1) == ':' && strings.IndexByte(" ([,", w.previous(2)) >= 0
 }
 
+// evaluationWords are parts of the names that code uses when it evaluates a flag.
+var evaluationWords = strings.Fields("flag feature toggle hoist enabled variant variation treatment value details")
+
+// followsEvaluation reports whether the line of a word, or a call that continues on that line, seems to evaluate a flag.
+func followsEvaluation(w word) bool {
+	text := bytes.TrimRight(w.before, " \t\r\n\"'`")
+	if !bytes.HasSuffix(text, []byte("(")) {
+		text = w.before
+	}
+	line := bytes.ToLower(text[bytes.LastIndexByte(text, '\n')+1:])
+	return slices.ContainsFunc(evaluationWords, func(part string) bool { return bytes.Contains(line, []byte(part)) })
+}
+
 // possible calls found for each key that a word may name: in another case style, as a part of a path such as flags.darkMode, or as the
-// start of a computed key.
+// start or end of a computed key.
 func (m *matcher) possible(w word, found func(key string, name []byte)) {
 	if isQuote(w.previous(1)) && (isQuote(w.after) || strings.IndexByte("${%#\\", w.after) >= 0) {
 		for _, key := range m.byPrefix[string(w.text)] {
 			found(key, w.text)
+		}
+	}
+	if isQuote(w.after) { // as in f"{provider}-checkout", provider + "-checkout" and "%s-checkout"
+		suffix, isComputed := w.text, isQuote(w.previous(1)) || w.previous(1) == '}' || w.previous(1) == ')'
+		if at := bytes.IndexAny(w.text, "-."); at > 0 && (w.previous(1) == '%' || w.previous(1) == '$') {
+			suffix, isComputed = w.text[at:], true
+		}
+		if isComputed {
+			for _, key := range m.bySuffix[string(suffix)] {
+				found(key, suffix)
+			}
 		}
 	}
 	// An import replaces the characters of a name such as "new cart" or "shop:cart" that a key cannot have.

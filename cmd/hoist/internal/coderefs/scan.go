@@ -70,11 +70,12 @@ func Scan(ctx context.Context, dirs []string, o Options) (*Result, error) {
 		names.keys[key] = true
 	}
 	s := scanner{
-		names:     names,
-		constants: constants{},
-		excluded:  gitignore.New(""),
-		seen:      map[string]bool{},
-		result:    Result{References: map[string][]Location{}},
+		names:       names,
+		constants:   constants{},
+		excluded:    gitignore.New(""),
+		seen:        map[string]bool{},
+		evaluations: map[Location]bool{},
+		result:      Result{References: map[string][]Location{}},
 	}
 	for _, pattern := range o.Excludes {
 		if s.excluded.AddPatterns([]byte(pattern), ""); len(s.excluded.Errors()) > 0 {
@@ -91,20 +92,21 @@ func Scan(ctx context.Context, dirs []string, o Options) (*Result, error) {
 	}
 	s.checkLinks()
 	for key, found := range s.result.References {
-		s.result.References[key] = onePerLine(found)
+		s.result.References[key] = onePerLine(s.doubtCommonWord(key, found))
 	}
 	s.result.Files = len(s.files)
 	return &s.result, nil
 }
 
 type scanner struct {
-	names     *matcher
-	constants constants
-	excluded  *gitignore.Matcher
-	seen      map[string]bool // absolute paths of files and directories, so that overlapping directories report each file once
-	files     []string        // the text files
-	links     []link
-	result    Result
+	names       *matcher
+	constants   constants
+	excluded    *gitignore.Matcher
+	seen        map[string]bool // absolute paths of files and directories, so that overlapping directories report each file once
+	files       []string        // the text files
+	links       []link
+	evaluations map[Location]bool // the lines with a key that seem to evaluate it
+	result      Result
 }
 
 // link is a symbolic link. Links are not followed.
@@ -260,6 +262,9 @@ func (s *scanner) scanFile(name string) error {
 		if exact {
 			s.add(key, Location{File: name, Line: w.line})
 		}
+		if exact && followsEvaluation(w) {
+			s.evaluations[Location{File: name, Line: w.line}] = true
+		}
 		if exact && isLiteral(w) {
 			s.constants.add(w, name)
 		}
@@ -300,6 +305,27 @@ func (s *scanner) add(key string, at Location) {
 	if found := s.result.References[key]; len(found) == 0 || found[len(found)-1] != at {
 		s.result.References[key] = append(found, at)
 	}
+}
+
+// doubtCommonWord handles a key of one word that the code has in many places, and so probably uses for other things too. Its references
+// become possible uses, except those that seem to evaluate it. It modifies found.
+func (s *scanner) doubtCommonWord(key string, found []Location) []Location {
+	const maxReferences = 10
+	references := 0
+	for _, at := range found {
+		if !at.Possible && at.Name == "" {
+			references++
+		}
+	}
+	if references <= maxReferences || strings.ContainsAny(key, "-._") || strings.ToLower(key) != key {
+		return found
+	}
+	for i, at := range found {
+		if !s.evaluations[at] {
+			found[i].Name, found[i].Possible = cmp.Or(at.Name, key), true
+		}
+	}
+	return found
 }
 
 // onePerLine keeps the most certain location of each line, and sorts the certain locations first.

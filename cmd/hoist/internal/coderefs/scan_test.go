@@ -243,3 +243,26 @@ func TestScan_SearchesTrackedFilesThatMatchGitignore(t *testing.T) {
 	require.NoError(t, err)
 	require.Contains(t, result.Unsearched[0].Cause, "git ls-files failed")
 }
+
+func TestScan_FindsEndOfComputedKey(t *testing.T) {
+	chdirToTempTree(t, map[string]string{"a": `f"{provider}-checkout-enabled"
+provider + '-checkout-enabled'
+Sprintf("%s-checkout-enabled", provider)
+"paypal-checkout-enabled"`})
+	result, err := Scan(t.Context(), []string{"."}, Options{Keys: []string{"stripe-checkout-enabled"}})
+	require.NoError(t, err)
+	const suffix = "-checkout-enabled"
+	require.Equal(t, []Location{{"a", 1, suffix, true}, {"a", 2, suffix, true}, {"a", 3, suffix, true}},
+		result.References["stripe-checkout-enabled"])
+}
+
+func TestScan_DoubtsCommonWord(t *testing.T) {
+	chdirToTempTree(
+		t,
+		map[string]string{"a": strings.Repeat("load(user, \"phones\")\n", 20) + "client.getBooleanValue(\n  \"phones\", false)"},
+	)
+	result, err := Scan(t.Context(), []string{"."}, Options{Keys: []string{"phones"}})
+	require.NoError(t, err)
+	require.Len(t, result.References["phones"], 21)
+	require.Equal(t, []Location{{File: "a", Line: 22}, {"a", 1, "phones", true}}, result.References["phones"][:2])
+}

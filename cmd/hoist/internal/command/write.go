@@ -17,6 +17,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/timing"
 	"github.com/hoistflags/hoist/fsm"
@@ -139,7 +140,7 @@ func Send[T writeResponse](
 		if err == nil {
 			if summary := done.GetReceipt().GetEffect().GetSummary(); summary != "" &&
 				!w.EffectShown && a.Output != "json" && a.Output != "yaml" {
-				a.Notef("%s", summary) // standard output stays as scripts parse it
+				output.PrintEffect(a.Stderr, summary) // standard output stays as scripts parse it
 			}
 			for _, warning := range done.GetReceipt().GetWarnings() {
 				if !confirmed || !needsConfirmation(warning) {

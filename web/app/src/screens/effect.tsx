@@ -1,7 +1,7 @@
 // The server's sentence about what a write does to users. Every draft, review and confirmation begins with it.
 import { useEffect, useState } from "preact/hooks";
 import type { EffectJson } from "../api/hoist/v1/common_pb";
-import { splitEffect } from "../effect-text";
+import { omittedFlags } from "../effect-text";
 import { counted } from "../format";
 import { CodeText } from "../parts/basics";
 import { errorText } from "../parts/dialog";
@@ -42,12 +42,12 @@ export function usePreview<T>(load: (signal: AbortSignal) => Promise<T>, inputs:
 
 /** Effect shows the summary, with a line for each flag in it. The flags that the summary only counts are in a disclosure. */
 export function Effect({ effect }: { effect: EffectJson }) {
-  const { text, omitted } = splitEffect(effect);
+  const omitted = omittedFlags(effect);
   const isCut = (effect.flagCount ?? 0) > (effect.flags?.length ?? 0);
   return (
     <>
       <p class="effect">
-        <CodeText text={text} />
+        <CodeText text={effect.summary ?? ""} />
       </p>
       {omitted.length > 0 && (
         <details class="small">

@@ -161,7 +161,7 @@ func showEffect(a *command.App, e *hoistv1.Effect) {
 	if e == nil {
 		return
 	}
-	a.Print("%s\n", e.GetSummary())
+	output.PrintEffect(a.Stdout, e.GetSummary())
 	for _, line := range omittedEffects(e) {
 		a.Print("  %s\n", line)
 	}
@@ -170,7 +170,7 @@ func showEffect(a *command.App, e *hoistv1.Effect) {
 // omittedEffects returns the sentences of the listed flags that the summary lacks. It skips the flags that the summary counts as created,
 // because the diff follows with their definitions.
 func omittedEffects(e *hoistv1.Effect) (lines []string) {
-	countsCreations := strings.HasPrefix(e.GetSummary(), phrase.BulkCreation)
+	countsCreations := strings.Contains("\n"+e.GetSummary(), "\n"+phrase.BulkCreation)
 	for _, f := range e.GetFlags() {
 		if countsCreations && slices.Contains(f.GetEvents(), "created") {
 			continue

@@ -89,7 +89,7 @@ func (c markdownComment) String() string {
 	var out strings.Builder
 	fmt.Fprintf(&out, "### %s\n\n", c.heading)
 	if c.effect != nil { // its user text is already in code spans
-		fmt.Fprintf(&out, "%s\n\n", c.effect.GetSummary())
+		fmt.Fprintf(&out, "%s\n\n", strings.ReplaceAll(c.effect.GetSummary(), "\n", "\n\n"))
 	}
 	if lines := omittedEffects(c.effect); len(lines) > 0 {
 		out.WriteString(output.MarkdownBlock("text", truncateBlock(lines)) + "\n")

@@ -10,6 +10,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/flagfiles"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/fsm"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
@@ -65,7 +66,7 @@ func (r *envRevert) run(cmd *cobra.Command) error {
 		return command.HistoryError(err, at)
 	}
 	if w.EffectShown = diff.GetEffect() != nil && a.Output == "table"; w.EffectShown {
-		a.Print("%s\n", diff.GetEffect().GetSummary())
+		output.PrintEffect(a.Stdout, diff.GetEffect().GetSummary())
 	}
 	flagfiles.ShowChanges(a, diff.GetChanges())
 	summary := fmt.Sprintf("%d change(s)", len(diff.GetChanges()))

@@ -285,7 +285,7 @@ func showHistory(ctx context.Context, a *command.App, history historyCall, reque
 		}
 		v.Rows = append(v.Rows, []string{output.Revision(version.GetRevision()), output.Time(version.GetAt()),
 			output.Attribution(version), version.GetVerb(),
-			strings.TrimSpace(version.GetEffect().GetSummary() + " " + strings.Join(lines, "; "))})
+			strings.TrimSpace(strings.ReplaceAll(version.GetEffect().GetSummary(), "\n", " ") + " " + strings.Join(lines, "; "))})
 	}
 	return a.Show(v)
 }

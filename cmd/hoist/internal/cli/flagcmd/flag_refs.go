@@ -19,7 +19,7 @@ import (
 const (
 	maxRefsDays = 3650
 	// maxPossibleUses is the number of possible uses that the table shows for a flag. A key that is a common word has thousands.
-	maxPossibleUses = 50
+	maxPossibleUses = 10
 )
 
 // refsReport is the output of "flag refs".

@@ -19,7 +19,8 @@ import (
 
 func rolloutReplayCommand(a *command.App) *cobra.Command {
 	var policy string
-	c := &cobra.Command{
+	var c *cobra.Command
+	c = &cobra.Command{
 		Use:   "replay ID",
 		Short: "Recompute a rollout's decisions from its records, optionally with another plan",
 		Long: `Recompute every decision of a rollout from its records: the verdict of each measurement and of each metric, and each automatic transition.
@@ -31,7 +32,7 @@ the same steps would have done with the same measurements.`,
 			if policy == "" {
 				return replayRollout(ctx, a, n, args[0], nil)
 			}
-			otherPlan, err := readPolicyFile(policy)
+			otherPlan, err := readPolicyFile(c, policy)
 			if err != nil {
 				return err
 			}
@@ -42,8 +43,8 @@ the same steps would have done with the same measurements.`,
 	return a.Printing(a.Scoped(c), "table")
 }
 
-func readPolicyFile(path string) (*model.Plan, error) {
-	text, _, err := readPlan(path)
+func readPolicyFile(cmd *cobra.Command, path string) (*model.Plan, error) {
+	text, _, err := readPlan(cmd, path)
 	if err != nil {
 		return nil, err
 	}

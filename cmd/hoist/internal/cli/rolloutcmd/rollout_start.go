@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -22,10 +21,10 @@ import (
 
 // readPlan reads and validates a plan locally, so that errors are reported without a server. It returns the document for the API, and the
 // plan's environment, if any.
-func readPlan(path string) (string, string, error) {
-	data, err := os.ReadFile(path)
+func readPlan(cmd *cobra.Command, path string) (string, string, error) {
+	data, err := input.ReadFile(cmd, path)
 	if err != nil {
-		return "", "", failure.New("another -f FILE", "cannot read the plan: %v", err)
+		return "", "", err
 	}
 	plan, err := rollout.ParsePlan(manifest.Text(data))
 	if err != nil {
@@ -87,7 +86,7 @@ A small plan. The flag must be enabled and serve a single variant by default, wh
 			}
 			request := &hoistv1.StartRolloutRequest{Supersede: supersede, Enable: enable}
 			if file != "" {
-				plan, environment, err := readPlan(file)
+				plan, environment, err := readPlan(cmd, file)
 				if err != nil {
 					return err
 				}
@@ -116,7 +115,7 @@ A small plan. The flag must be enabled and serve a single variant by default, wh
 		},
 	}
 	f := c.Flags()
-	f.StringVarP(&file, "file", "f", "", "plan file, YAML or JSON")
+	f.StringVarP(&file, "file", "f", "", "plan file in YAML or JSON, or - for standard input")
 	f.BoolVar(&supersede, "supersede", false, "replace the rollout that controls the same rule or default")
 	f.BoolVar(&enable, "enable", false, "enable a disabled flag in the same write, with its off variant as the default")
 	from.addFlags(c)

@@ -1,0 +1,81 @@
+package effect
+
+import (
+	"cmp"
+	"strings"
+
+	"github.com/hoistflags/hoist/evaluator"
+)
+
+// text returns the filter as it follows "Users", such as "whose `age` is at least `18` but less than `21`". It omits the buckets.
+func (f filter) text() string {
+	var parts []string
+	if f.values != nil {
+		parts = append(parts, "whose "+quote(f.attribute)+" is "+quoteList(f.values, "or"))
+	}
+	for _, c := range f.clauses {
+		parts = append(parts, clauseText(c, false))
+	}
+	text := strings.Join(parts, " and ")
+	switch {
+	case f.except == nil:
+		return text
+	case len(f.clauses) > 0 && bounds[f.except.Operator] != "" && areComparable(*f.except, f.clauses[len(f.clauses)-1]):
+		return text + " but " + strings.TrimPrefix(operatorVerbs[f.except.Operator].opposite, "is ") + " " + valuesText(*f.except)
+	}
+	return text + ifTrue(text != "", " but ") + clauseText(*f.except, true)
+}
+
+func shareSubject(place string) string { return "The `share` of " + place }
+
+// variantSubject names the variants that a prerequisite requires, and the decision that serves them unless it is the flag's only one.
+func variantSubject(required evaluator.Clause, a audience) string {
+	place := "flag " + quote(required.Attribute)
+	if a.decision.kind == ruleDecision {
+		place = "rule " + quote(a.decision.id) + " of " + place
+	} else if len(a.earlier) > 0 {
+		place = "the default of " + place
+	}
+	return "The percentage of " + quoteList(clauseKeys(required), "or") + " in " + place
+}
+
+// causeText returns the sentence about the percentage that defines the audience, or "".
+func (a *audience) causeText() string {
+	b := a.buckets
+	if b == nil {
+		return ""
+	}
+	subject := cmp.Or(b.subject, shareSubject("rule "+quote(a.decision.id)))
+	sizes := "from " + percentText(b.from) + " to " + percentText(b.to)
+	switch {
+	case b.added > 0 && b.removed > 0:
+		return subject + " adds " + percentText(b.added) + " of users and removes " + percentText(b.removed) + "."
+	case b.added > 0:
+		return subject + " grows " + sizes + "."
+	case b.removed > 0:
+		return subject + " shrinks " + sizes + "."
+	case b.from == b.to:
+		return subject + " selects another " + percentText(b.to) + " of users."
+	}
+	return subject + " goes " + sizes + ", and selects other users."
+}
+
+// cohortText returns the subject for an audience with a filter.
+func (a *audience) cohortText() string {
+	users := "Users"
+	if a.buckets != nil {
+		users = choose(a.buckets.isAdded, "The added users", "The removed users")
+	}
+	return strings.TrimSpace(users + " " + a.filter.text())
+}
+
+// provisoText limits an audience that is not exact to the users for whom its decision changes.
+func (a *audience) provisoText() string {
+	if a.exact || a.isUnnamed() {
+		return ""
+	}
+	if a.allMatched && a.decision.kind == ruleDecision {
+		return ", unless they still match rule " + quote(a.decision.id)
+	}
+	return ", if they " + a.relationText()
+}

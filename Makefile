@@ -377,6 +377,10 @@ bench-failover: build ## Kill the leader a hundred times, restart nodes in turn,
 bench-pauses: build ## Measure what a large write costs applications: LANGUAGES=node,edge ROWS=flags,start REPEAT=5 for a part
 	@cd bench && $(GO) run ./pauses -hoist $(abspath $(BIN)) -languages '$(LANGUAGES)' -rows '$(ROWS)' $(REPEAT:%=-rounds %)
 
+.PHONY: bench-overload
+bench-overload: build ## Measure kills and failover under overload beside a release, in six minutes: ROWS=killed,silent REPEAT=9 for a part
+	@cd bench && $(GO) run ./overload -hoist $(abspath $(BIN)) -rows '$(ROWS)' $(REPEAT:%=-rounds %)
+
 bench-python: build bin/bench-python ## Measure the Python SDK beside those of LaunchDarkly, Unleash and GrowthBook
 	@PYTHONPATH=sdk/python/src bin/bench-python/bin/python bench/python/evaluators.py $(BIN)
 

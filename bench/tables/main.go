@@ -44,6 +44,7 @@ func sections() []section {
 		{"reconnectkilled", bench("reconnect", "--kill")},
 		{"kill", bench("growth", "--rows", "kill")},
 		{"pauses", pauses},
+		{"overload", overload},
 		{"quota", bench("growth", "--rows", "quota")},
 		{"growth", bench("growth", "--rows", "apply,start,segment,evaluation,memory,environments")},
 	}
@@ -129,6 +130,12 @@ func bench(args ...string) func(string) (string, error) {
 		}
 		return "```sh\nhoist bench " + strings.Join(args, " ") + "\n```\n\n" + markdown(string(out)), nil
 	}
+}
+
+// overload is the table of the command in ../overload, under its make target.
+func overload(hoist string) (string, error) {
+	out, err := exec.Command("go", "run", "./overload", "-hoist", hoist).Output()
+	return "```sh\nmake bench-overload\n```\n\n" + string(out), said(err)
 }
 
 // pauses is the table of the command in ../pauses, under its make target.

@@ -1,0 +1,143 @@
+// Command overload measures whether kills get through when servers are overloaded or lost, and what that costs otherwise. It interleaves
+// the checkout with a release, and prints a Markdown table. It needs Linux.
+//
+//	cd bench && go run ./overload -rows killed,silent
+package main
+
+import (
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"time"
+)
+
+// benchmark holds the options of a run.
+type benchmark struct {
+	binaries [2]string // the checkout's, then the baseline's
+	loops    int
+	duration time.Duration
+	rounds   int
+}
+
+// row is one line of the table. Its figures are in the order of benchmark.binaries.
+type row struct {
+	what    string
+	figures [2]string
+	goal    string
+	met     bool
+}
+
+// measurement produces the rows that one name selects.
+type measurement struct {
+	name string
+	run  func(*benchmark) ([]row, error)
+}
+
+var measurements = []measurement{
+	{"killed", (*benchmark).measureKilledLeader},
+	{"silent", (*benchmark).measureSilentLeader},
+	{"segments", (*benchmark).measureSegments},
+	{"ofrep", (*benchmark).measureOFREP},
+	{"fanout", (*benchmark).measureFanout},
+	{"writes", (*benchmark).measureWrites},
+	{"busy", (*benchmark).measureBusyLoops},
+}
+
+func main() {
+	var names []string
+	for _, m := range measurements {
+		names = append(names, m.name)
+	}
+	b := &benchmark{}
+	flag.StringVar(&b.binaries[0], "hoist", "../bin/hoist", "the checkout's binary")
+	baseline := flag.String("baseline", "6074fd07", "the release to compare with")
+	rows := flag.String("rows", "", "some of "+strings.Join(names, ",")+" (default: all)")
+	flag.IntVar(&b.rounds, "rounds", 5, "rounds of each throughput row; a failover row has twice as many, plus one")
+	flag.IntVar(&b.loops, "loops", 32, "busy loops of the row busy")
+	flag.DurationVar(&b.duration, "duration", time.Minute, "duration of the row busy")
+	spin := flag.Bool("spin", false, "only run a busy loop until standard input is closed")
+	flag.Parse()
+	if *spin {
+		spinUntilEOF()
+		return
+	}
+	_ = os.Unsetenv("GOGC") // the figures are for the default settings
+	if err := b.run(*baseline, *rows, names); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
+	}
+}
+
+// run prints the selected rows as they are measured. A measurement that fails does not prevent the others.
+func (b *benchmark) run(baseline, rows string, known []string) (err error) {
+	selected := known
+	if rows != "" {
+		selected = strings.Split(rows, ",")
+	}
+	for _, name := range selected {
+		if !slices.Contains(known, name) {
+			return fmt.Errorf("invalid row %q: expected one of %s", name, strings.Join(known, ", "))
+		}
+	}
+	if b.rounds < 1 || b.loops < 0 || b.duration <= 0 {
+		return errors.New("invalid options: -rounds and -duration must be positive, and -loops must not be negative")
+	}
+	if b.binaries[1], err = output(exec.Command("../tools/released.sh", baseline)); err != nil {
+		return err
+	}
+	fmt.Printf("| what | checkout | `%s` | goal | met |\n|---|---|---|---|---|\n", baseline)
+	for _, m := range measurements {
+		if !slices.Contains(selected, m.name) {
+			continue
+		}
+		measured, failed := m.run(b)
+		if failed != nil {
+			err = errors.Join(err, fmt.Errorf("%s: %w", m.name, failed))
+		}
+		for _, r := range measured {
+			r.print(os.Stdout)
+		}
+	}
+	return err
+}
+
+func (r row) print(w io.Writer) {
+	met := "no"
+	if r.met {
+		met = "yes"
+	}
+	fmt.Fprintf(w, "| %s | %s | %s | %s | %s |\n", r.what, r.figures[0], r.figures[1], r.goal, met)
+}
+
+// interleave takes samples of both binaries in alternating order, so that background noise affects them equally.
+func interleave(rounds int, sample func(binary int) (float64, error)) (samples [2][]float64, err error) {
+	for round := range rounds {
+		for i := range 2 {
+			binary := (round + i) % 2
+			value, err := sample(binary)
+			if err != nil {
+				return samples, err
+			}
+			samples[binary] = append(samples[binary], value)
+		}
+	}
+	return samples, nil
+}
+
+func median(samples []float64) float64 { return slices.Sorted(slices.Values(samples))[len(samples)/2] }
+
+// output runs a command and returns its trimmed output. An error includes its standard error.
+func output(cmd *exec.Cmd) (string, error) {
+	var stderr strings.Builder
+	cmd.Stderr = &stderr
+	out, err := cmd.Output()
+	if err != nil {
+		return "", fmt.Errorf("%s: %w: %s", cmd, err, strings.TrimSpace(stderr.String()))
+	}
+	return strings.TrimSpace(string(out)), nil
+}

@@ -22,7 +22,7 @@ import (
 
 func openNode(t *testing.T, config cluster.Config) (*cluster.Node, *fsm.Store) {
 	t.Helper()
-	config.Store, config.Logger, config.Hooks.Raft = fsm.NewStore(), testLogger(), useLongRaftTimeouts
+	config.Store, config.Logger = fsm.NewStore(), testLogger()
 	if config.DataDir == "" {
 		config.DataDir = t.TempDir()
 	}

@@ -46,7 +46,7 @@ type Config struct {
 	Join            []string              // gossip addresses of servers of the cluster to join
 	DialVia         map[string]string     // maps a member's peer or gossip address to the address to dial instead, for example behind NAT
 	BootstrapExpect int                   // number of servers that create a new cluster together; 0: only join an existing one
-	Profile         Profile               // default ProfileLAN
+	Profile         Profile               // default ProfileAuto
 	Version         string                // release of this build, shown to the other servers
 	Store           *fsm.Store            // receives the applied entries; required
 	Logger          *slog.Logger          // nil disables logging
@@ -90,26 +90,43 @@ type Network struct {
 // Profile names a set of Raft timeouts.
 type Profile string
 
-// The timing profiles. WAN also suits small or busy virtual machines with long scheduling delays.
+// The timing profiles. Auto tolerates stalls of more than a second, and replaces a leader whose process has ended without waiting for a
+// timeout. LAN and WAN rely on fixed timeouts alone.
 const (
-	ProfileLAN Profile = "lan"
-	ProfileWAN Profile = "wan"
+	ProfileAuto Profile = "auto"
+	ProfileLAN  Profile = "lan"
+	ProfileWAN  Profile = "wan"
 )
 
 // timings are the timeouts of a profile.
 type timings struct {
 	// A follower starts an election after heartbeat without a leader's message. A leader steps down after lease without a quorum.
 	heartbeat, lease time.Duration
+	monitored        bool // a failoverMonitor runs
+}
+
+// lanHeartbeat is the heartbeat timeout of ProfileLAN.
+const lanHeartbeat = 300 * time.Millisecond
+
+// maxSilence returns the longest normal gap between a leader's messages. Freshness, readiness and retries depend on it, so they do not
+// become slower with a profile that only postpones elections.
+func (t timings) maxSilence() time.Duration {
+	if t.monitored {
+		return lanHeartbeat
+	}
+	return t.heartbeat
 }
 
 func (p Profile) timings() (timings, error) {
 	switch p {
+	case ProfileAuto: // no read relies on the lease, so it can be as long as Raft allows
+		return timings{heartbeat: 1500 * time.Millisecond, lease: 1500 * time.Millisecond, monitored: true}, nil
 	case ProfileLAN:
-		return timings{300 * time.Millisecond, 150 * time.Millisecond}, nil
+		return timings{heartbeat: lanHeartbeat, lease: 150 * time.Millisecond}, nil
 	case ProfileWAN:
-		return timings{1500 * time.Millisecond, 750 * time.Millisecond}, nil
+		return timings{heartbeat: 1500 * time.Millisecond, lease: 750 * time.Millisecond}, nil
 	}
-	return timings{}, fmt.Errorf("invalid profile %q: expected %q or %q", p, ProfileLAN, ProfileWAN)
+	return timings{}, fmt.Errorf("invalid profile %q: expected %q, %q or %q", p, ProfileAuto, ProfileLAN, ProfileWAN)
 }
 
 // ErrConfig wraps errors in a Config, so that the CLI can report them as usage errors.
@@ -127,6 +144,9 @@ func (c *Config) applyDefaults() error {
 		c.NodeName, _ = os.Hostname() // an empty name is allowed; the ID is displayed instead
 	}
 	if c.Profile == "" {
+		c.Profile = ProfileAuto
+	}
+	if c.Profile == ProfileAuto && c.standalone() { // there are no other servers to monitor
 		c.Profile = ProfileLAN
 	}
 	if _, err := c.Profile.timings(); err != nil {

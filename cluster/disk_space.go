@@ -137,9 +137,7 @@ func (m *diskMonitor) outOfSpace() bool {
 // pages are reused.
 func (m *diskMonitor) compactLog(rest uint64) {
 	trail := func(logs uint64) error {
-		c := m.node.raft().ReloadableConfig()
-		c.TrailingLogs = logs
-		return m.node.raft().ReloadConfig(c)
+		return m.node.runner.reload(func(c *raft.ReloadableConfig) { c.TrailingLogs = logs })
 	}
 	err := trail(min(m.node.cfg.TrailingLogs, rest))
 	if err == nil {

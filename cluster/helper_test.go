@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/hashicorp/raft"
 	"github.com/stretchr/testify/require"
 
 	"github.com/hoistflags/hoist/cluster"
@@ -50,12 +49,6 @@ func toggleFlagProposal(t testing.TB, key string, i int) *fsm.Proposal {
 	return newProposal(t, fsm.SetEnabled{Scope: dev, Key: key, Enabled: i%2 == 0})
 }
 
-// useLongRaftTimeouts sets long Raft timeouts for real-time tests. On a shared machine, scheduling delays can exceed the LAN lease, and no
-// leader would be stable.
-func useLongRaftTimeouts(c *raft.Config) {
-	c.HeartbeatTimeout, c.ElectionTimeout, c.LeaderLeaseTimeout = 600*time.Millisecond, 600*time.Millisecond, 600*time.Millisecond
-}
-
 // proposeWithRetry repeats a proposal that a leader change interrupted, as a client would. The request ID makes it apply once.
 func proposeWithRetry(t *testing.T, node *cluster.Node, p *fsm.Proposal) {
 	t.Helper()
@@ -85,7 +78,6 @@ func startThreeNodesWithStores(t testing.TB, more ...func(*cluster.Config)) (nod
 		config := cluster.Config{
 			Store: stores[i], Logger: testLogger(), NodeName: fmt.Sprint("n", i+1), DataDir: t.TempDir(),
 			PeerAddr: "127.0.0.1:0", GossipAddr: "127.0.0.1:0", BootstrapExpect: 3, Join: join,
-			Hooks: cluster.Hooks{Raft: useLongRaftTimeouts},
 		}
 		for _, change := range more {
 			change(&config)

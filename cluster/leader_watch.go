@@ -45,6 +45,9 @@ func (rr *raftRunner) watchRaft() {
 			first = false
 			rr.useProfileTimeouts()
 		}
+		if id != "" {
+			rr.elections.record(rr.node.raft().CurrentTerm(), time.Now())
+		}
 		rr.leader.set(string(id))
 		rr.node.changed.raise()
 	}

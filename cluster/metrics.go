@@ -85,10 +85,10 @@ func (s startup) registerMetrics(r prometheus.Registerer) error {
 			func() float64 { return float64(s.cfg.Store.State().Index()) }),
 		gauge("hoist_raft_is_leader",
 			"1 while this server leads. Exactly one server should.",
-			func() float64 { return truth(s.leadership.Load() != nil) }),
+			func() float64 { return truth(s.leadership.Load() != nil && s.reachableLeader() != "") }),
 		gauge("hoist_raft_has_leader",
 			"1 while this server knows a leader. If it is 0 on every server, writes fail: start the missing servers.",
-			func() float64 { _, id := s.raft().LeaderWithID(); return truth(id != "") }),
+			func() float64 { return truth(s.reachableLeader() != "") }),
 		gauge(
 			"hoist_disk_free_bytes",
 			"Free space on the disk of the data directory. Free more before it falls below disk_reserve or 5 %, where the server rejects writes.",

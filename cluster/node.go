@@ -44,6 +44,7 @@ type Node struct {
 	freshness  freshness                  // tracks the age of the local state
 
 	runner      raftRunner      // starts Raft, and restarts it after log divergence
+	failover    failoverMonitor // starts elections under ProfileAuto
 	terms       termRunner      // the leader's duties
 	proposer    proposer        // Propose
 	precompute  precomputer     // prepares large segment writes beside the log
@@ -86,7 +87,7 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 	n.terms, n.proposer, n.reads, n.ready = termRunner{node: n}, proposer{node: n}, readBatch{node: n}, readiness{node: n}
 	n.joining, n.membership, n.peers = joiner{node: n, contacted: make(chan struct{})}, membership{node: n}, peerMonitor{node: n}
 	n.restores, n.diskMonitor = restorer{node: n}, diskMonitor{node: n, writeFailed: make(chan struct{}, 1)}
-	n.archives, n.keyring = archiveSet{node: n}, keyring{node: n}
+	n.archives, n.keyring, n.failover = archiveSet{node: n}, keyring{node: n}, failoverMonitor{node: n}
 	n.progress = progressTracker{node: n, identityLock: make(chan struct{}, 1)}
 	n.precompute = precomputer{node: n, slots: semaphore.NewWeighted(fsm.MaxLightSegmentWrites)}
 	n.timings, _ = cfg.Profile.timings() // validated by applyDefaults

@@ -3,10 +3,12 @@ package cluster
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -60,6 +62,8 @@ type peerState struct {
 	Queries   bool  `json:"queries,omitempty"`   // it supports kindQuery
 
 	Precomputes bool `json:"precomputes,omitempty"` // it supports kindPrecompute
+
+	Election *electionState `json:"election,omitempty"` // nil unless it runs a failoverMonitor
 }
 
 // localState returns this server's response to a status poll.
@@ -82,31 +86,33 @@ func (m *peerMonitor) localState() peerState {
 		DiskFree: m.node.diskMonitor.free.Load(), DiskSize: m.node.diskMonitor.size.Load(), DiskFull: m.node.diskMonitor.full.Load(),
 		Upgraded: m.node.progress.sinceUpgrade().Milliseconds(), RaisesIn: raisesIn.Milliseconds(),
 		Archiving: m.node.archives.catchingUp(state.Epoch()),
-		Queries:   true, Precomputes: true,
+		Queries:   true, Precomputes: true, Election: m.node.failover.localState(),
 	}
 }
 
-// reportPercentiles is the last poll result for a server.
-type reportPercentiles struct {
+// peerReport is the last poll result for a server.
+type peerReport struct {
 	state          peerState
 	at             time.Time // time of the last response
+	requestedAt    time.Time // when the poll of that response was sent
+	refusedAt      time.Time // when the last poll was sent, if the server's port refused the connection
 	lastPollFailed bool      // the last poll got no response
 	since          time.Time // start of its current healthy period
 	wall           time.Time // its wall clock at the time of the last response
 	lag            uint64    // committed entries that it lacked
 }
 
-func (r reportPercentiles) healthy(now time.Time) bool {
+func (r peerReport) healthy(now time.Time) bool {
 	return !r.at.IsZero() && now.Sub(r.at) < healthyFor
 }
 
 // peerReports holds the latest report for each server.
 type peerReports struct {
 	mu   sync.Mutex
-	byID map[string]reportPercentiles
+	byID map[string]peerReport
 }
 
-func (r *peerReports) get(id string) reportPercentiles {
+func (r *peerReports) get(id string) peerReport {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.byID[id]
@@ -114,27 +120,32 @@ func (r *peerReports) get(id string) reportPercentiles {
 
 // recordResponse stores a poll response. commit is the local commit index when the request was sent, so that entries written during the
 // round trip do not count as lag. wall is the peer's estimated clock when the response arrived.
-func (r *peerReports) recordResponse(id string, s peerState, wall time.Time, commit uint64, now time.Time) {
+func (r *peerReports) recordResponse(id string, s peerState, wall time.Time, commit uint64, requested, now time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.byID == nil {
-		r.byID = map[string]reportPercentiles{}
+		r.byID = map[string]peerReport{}
 	}
 	old := r.byID[id]
 	if !old.healthy(now) {
 		old.since = now
 	}
-	r.byID[id] = reportPercentiles{state: s, at: now, since: old.since, wall: wall, lag: commit - min(commit, s.Last)}
+	r.byID[id] = peerReport{state: s, at: now, requestedAt: requested, since: old.since, wall: wall, lag: commit - min(commit, s.Last)}
 }
 
-// recordFailure records that a server did not respond.
-func (r *peerReports) recordFailure(id string) {
+// recordFailure records that a poll, sent at the given time, failed with err.
+func (r *peerReports) recordFailure(id string, requested time.Time, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if known, ok := r.byID[id]; ok {
-		known.lastPollFailed = true
-		r.byID[id] = known
+	if r.byID == nil {
+		r.byID = map[string]peerReport{}
 	}
+	known := r.byID[id]
+	known.lastPollFailed, known.refusedAt = true, time.Time{}
+	if errors.Is(err, syscall.ECONNREFUSED) {
+		known.refusedAt = requested
+	}
+	r.byID[id] = known
 }
 
 // departed returns the servers that responded after since and are not among members.
@@ -206,14 +217,14 @@ func (m *peerMonitor) poll(id string) (s peerState, ok bool) {
 	commit := m.node.raft().CommitIndex()
 	s, err := m.requestState(ctx, id)
 	if err != nil {
-		m.reports.recordFailure(id)
+		m.reports.recordFailure(id, start, err)
 		return s, false // its last report ages until it is unhealthy
 	}
 	m.catchUp.observe(s)
 	m.node.transport.RecordContact(id)
 	// The peer's clock advanced by about half the round trip while the response was in transit.
 	trip := time.Since(start)
-	m.reports.recordResponse(id, s, time.UnixMicro(s.Wall).Add(trip/2), commit, time.Now())
+	m.reports.recordResponse(id, s, time.UnixMicro(s.Wall).Add(trip/2), commit, start, time.Now())
 	m.checkMembership(s)
 	m.node.ready.onLeaderSeen(s)
 	return s, true
@@ -357,7 +368,7 @@ func (m *peerMonitor) handleForward(ctx context.Context, body []byte) []byte {
 		}.encode()
 	}
 	l := m.node.leadership.Load()
-	if l == nil {
+	if l == nil || m.node.reachableLeader() == "" {
 		return attempt{status: notLogged}.encode()
 	}
 	ctx, cancel := context.WithTimeout(ctx, left)

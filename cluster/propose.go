@@ -96,7 +96,7 @@ func (n *Node) Propose(ctx context.Context, p *fsm.Proposal) (fsm.Receipt, error
 
 // proposeWithRetry retries until an attempt is final, the deadline expires, or there has been no leader for too long.
 func (pr *proposer) proposeWithRetry(ctx context.Context, p *fsm.Proposal) (fsm.Receipt, error) {
-	timeout := pr.leaderWait()
+	start := time.Now()
 	var leaderless time.Time
 	maybe := false // an earlier attempt may be in the log
 	for {
@@ -120,7 +120,7 @@ func (pr *proposer) proposeWithRetry(ctx context.Context, p *fsm.Proposal) (fsm.
 		// A server that is catching up fails immediately, so that the caller tries another. Without a leader, wait long enough for an
 		// election.
 		if a.status == catchingUp || ctx.Err() != nil || pr.node.ctx.Err() != nil ||
-			!leaderless.IsZero() && time.Since(leaderless) >= timeout {
+			!leaderless.IsZero() && pr.node.leaderWaitOver(start, leaderless) {
 			return fsm.Receipt{}, pr.giveUp(a, maybe)
 		}
 		wait := time.NewTimer(retryPause)
@@ -133,18 +133,16 @@ func (pr *proposer) proposeWithRetry(ctx context.Context, p *fsm.Proposal) (fsm.
 	}
 }
 
-// leaderWait returns how long a write waits for a leader. It exceeds the duration of an election.
-func (pr *proposer) leaderWait() time.Duration { return pr.node.timings.heartbeat + time.Second }
-
 // tryOnce makes one attempt, locally on the leader or by forwarding.
 func (pr *proposer) tryOnce(ctx context.Context, p *fsm.Proposal) attempt {
 	if pr.node.ctx.Err() != nil { // until n.ctx is canceled, a closing node still forwards accepted writes to the next leader
 		return attempt{status: notLogged, err: peer.ErrClosing}
 	}
-	if l := pr.node.leadership.Load(); l != nil {
+	id := pr.node.reachableLeader() // a write that is sent without contact would end with an unknown outcome
+	if l := pr.node.leadership.Load(); l != nil && id != "" {
 		return pr.applyLocally(ctx, l, p)
 	}
-	switch _, id := pr.node.raft().LeaderWithID(); string(id) {
+	switch id {
 	case "":
 		return attempt{status: noLeader}
 	case pr.node.id():
@@ -152,14 +150,14 @@ func (pr *proposer) tryOnce(ctx context.Context, p *fsm.Proposal) attempt {
 	default:
 		// After a restart, the write would block until this server has caught up; see maxRestartLag.
 		if pr.node.hadState {
-			switch missed, known := pr.node.peers.missedEntries(ctx, string(id)); {
+			switch missed, known := pr.node.peers.missedEntries(ctx, id); {
 			case !known: // the leader has not reported its applied index yet
 				return attempt{status: notLogged}
 			case missed > maxRestartLag:
 				return attempt{status: catchingUp}
 			}
 		}
-		return pr.forward(ctx, string(id), p)
+		return pr.forward(ctx, id, p)
 	}
 }
 

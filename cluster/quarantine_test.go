@@ -238,7 +238,6 @@ func startThreeRestartableNodes(t *testing.T) (members []*restartableNode) {
 		m := &restartableNode{config: cluster.Config{
 			Logger: testLogger(), NodeName: fmt.Sprint("n", i+1), DataDir: t.TempDir(), TrailingLogs: 5,
 			PeerAddr: addresses[2*i], GossipAddr: addresses[2*i+1], BootstrapExpect: 3, Join: addresses[1:2],
-			Hooks: cluster.Hooks{Raft: useLongRaftTimeouts},
 		}}
 		m.open(t)
 		t.Cleanup(func() { require.NoError(t, m.node.Close()) })

@@ -17,6 +17,8 @@ type raftRunner struct {
 	notify       chan bool             // Raft reports that this node gained or lost leadership
 	observations chan raft.Observation // Raft reports a change of the known leader
 	leader       leaderWatch
+	elections    electionHistory
+	reloading    sync.Mutex // held by reload
 
 	restarting sync.Mutex  // held while raft is restarted, and when the node closes
 	restarts   []time.Time // restart times within the last minute
@@ -42,7 +44,7 @@ func (rr *raftRunner) raftConfig(notify chan<- bool) *raft.Config {
 	if rr.node.cfg.Hooks.Raft != nil {
 		rr.node.cfg.Hooks.Raft(c)
 		// Write only on a change: other goroutines read the timings while Raft restarts.
-		if now := (timings{c.HeartbeatTimeout, c.LeaderLeaseTimeout}); now != rr.node.timings {
+		if now := (timings{c.HeartbeatTimeout, c.LeaderLeaseTimeout, rr.node.timings.monitored}); now != rr.node.timings {
 			rr.node.timings = now
 		}
 	}
@@ -66,6 +68,7 @@ func (rr *raftRunner) startRaft() error {
 	switch {
 	case rr.node.cfg.standalone():
 		c.HeartbeatTimeout, c.ElectionTimeout, c.LeaderLeaseTimeout = singleVoterTimeout, singleVoterTimeout, singleVoterTimeout
+	case rr.node.timings.monitored: // the failoverMonitor starts the first election as soon as a quorum responds
 	case rr.node.cfg.BootstrapExpect == 1 && len(rr.node.cfg.Join) == 0:
 		c.HeartbeatTimeout, c.ElectionTimeout = c.LeaderLeaseTimeout, c.LeaderLeaseTimeout // a sole voter has no leader to wait for
 	case !rr.node.hadState:
@@ -81,12 +84,22 @@ func (rr *raftRunner) startRaft() error {
 
 // useProfileTimeouts replaces the startup timeouts with those of the profile. It is called when a leader is first known.
 func (rr *raftRunner) useProfileTimeouts() {
-	r := rr.node.raft().ReloadableConfig()
-	r.HeartbeatTimeout, r.ElectionTimeout = rr.node.timings.heartbeat, rr.node.timings.heartbeat
-	r.TrailingLogs = rr.node.cfg.TrailingLogs // compactLog may have changed it temporarily
-	if err := rr.node.raft().ReloadConfig(r); err != nil {
+	err := rr.reload(func(c *raft.ReloadableConfig) {
+		c.HeartbeatTimeout, c.ElectionTimeout = rr.node.timings.heartbeat, rr.node.timings.heartbeat
+	})
+	if err != nil {
 		rr.node.log.Warn("cannot reload the Raft configuration; the startup timeouts remain in effect", "error", err)
 	}
+}
+
+// reload changes the configuration of the running Raft instance. Concurrent calls do not undo each other's changes.
+func (rr *raftRunner) reload(change func(*raft.ReloadableConfig)) error {
+	rr.reloading.Lock()
+	defer rr.reloading.Unlock()
+	r := rr.node.raft()
+	c := r.ReloadableConfig()
+	change(&c)
+	return r.ReloadConfig(c)
 }
 
 // bootstrap creates a cluster of the given servers. Each of them calls it with the same list.

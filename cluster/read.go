@@ -54,8 +54,8 @@ func (b *readBatch) takeNext() *readRound {
 const readRoundTimeout = 2 * time.Second
 
 // ReadIndex blocks until the local state includes everything that was committed before the call, which makes a subsequent read of the Store
-// linearizable. It returns the index that it waited for. It fails with NO_QUORUM if no leader confirms an index, and with BEHIND if the
-// index is not applied before ctx ends.
+// linearizable. It returns the index that it waited for. It fails with NO_QUORUM if no leader confirms an index, with NOT_LEADER if ctx
+// ends during a slow election, and with BEHIND if the index is not applied before ctx ends.
 func (n *Node) ReadIndex(ctx context.Context) (uint64, error) {
 	if _, ok := ctx.Deadline(); !ok {
 		var cancel context.CancelFunc
@@ -88,14 +88,18 @@ func (n *Node) awaitApplied(ctx context.Context, index uint64) error {
 
 // readIndexWithRetry retries until an index is confirmed or there has been no leader for too long.
 func (b *readBatch) readIndexWithRetry(ctx context.Context) (uint64, error) {
-	deadline := time.Now().Add(b.node.proposer.leaderWait())
+	start := time.Now()
 	for {
 		changed := b.node.changed.wait()
 		round, err := b.joinRound(ctx)
 		if err == nil {
 			return round.index, nil
 		}
-		if ctx.Err() != nil || b.node.closing.Load() || time.Now().After(deadline) {
+		if ctx.Err() != nil && time.Since(start) > cutOffWait+leaderContactTimeout && b.node.electionPending() {
+			return 0, &model.Error{Kind: model.KindNotLeader, Op: "read index", Err: err,
+				Detail: "the servers are electing a leader: retry in a moment; local reads and evaluations keep working"}
+		}
+		if ctx.Err() != nil || b.node.closing.Load() || b.node.leaderWaitOver(start, start) {
 			return 0, &model.Error{Kind: model.KindNoQuorum, Op: "read index", Err: err,
 				Detail: "no leader could confirm that this state is current; local reads and evaluations keep working"}
 		}
@@ -141,11 +145,11 @@ func (b *readBatch) confirm(ctx context.Context) (index uint64, epoch string, er
 		index, err = b.confirmLocally(ctx, l)
 		return index, b.node.cfg.Store.State().Epoch(), err
 	}
-	_, id := b.node.raft().LeaderWithID()
-	if id == "" || string(id) == b.node.id() {
+	id := b.node.reachableLeader()
+	if id == "" || id == b.node.id() {
 		return 0, "", errNoLeader
 	}
-	return b.node.peers.requestReadIndex(ctx, string(id))
+	return b.node.peers.requestReadIndex(ctx, id)
 }
 
 // confirmLocally returns this leader's commit index after verifying that it has not been deposed. The term must be established; before

@@ -88,7 +88,7 @@ func (r *readiness) checkCaughtUp() {
 
 const (
 	catchUpWait   = time.Second     // how long callers wait while the node catches up with a known leader, before they get BEHIND
-	maxCallerWait = 4 * time.Second // maximum wait of a caller; with the LAN profile a leader is found sooner
+	maxCallerWait = 4 * time.Second // maximum wait of a caller; except with the WAN profile, a leader is found sooner
 )
 
 // callerWait returns how long a caller should currently wait for the node to catch up.
@@ -134,7 +134,7 @@ func (r *readiness) othersMayBeAhead() bool {
 }
 
 // leaderLossTimeout returns how long a follower can be without contact before it considers the leader lost.
-func (r *readiness) leaderLossTimeout() time.Duration { return 10 * r.node.timings.heartbeat }
+func (r *readiness) leaderLossTimeout() time.Duration { return 10 * r.node.timings.maxSilence() }
 
 // onLeaderMessage is called for every AppendEntries request, before Raft receives it.
 func (r *readiness) onLeaderMessage(a *raft.AppendEntriesRequest) {

@@ -43,6 +43,9 @@ func (s startup) open() error {
 		s.ready.markBehind(time.Now())
 	}
 	s.runBackground(s.runner.watchRaft)
+	if s.timings.monitored {
+		s.runBackground(s.failover.run)
+	}
 	s.runBackground(s.ready.runCatchUpLoop)
 	s.runBackground(s.progress.runSaveLoop)
 	s.runBackground(s.progress.runSnapshotLoop)
@@ -147,7 +150,7 @@ func (s startup) loadState() error {
 		return err
 	}
 	s.progress.saved = p.Index
-	s.freshness.start(time.Now(), s.timings.heartbeat)
+	s.freshness.start(time.Now(), s.timings.maxSilence())
 	if p.Current > 0 {
 		s.freshness.prove(s.freshness.startedAt.Add(-max(time.Since(time.UnixMilli(p.Current)), 0)))
 	}
@@ -216,8 +219,8 @@ func (s startup) openNetwork() error {
 		inner = s.network.RaftTransport(s.raftLog)
 	}
 	s.transport = peer.NewTransport(inner, s.ready.onLeaderMessage)
-	// LongestPause is half a heartbeat timeout, so that a returning server hears from the leader before it starts an election.
+	// LongestPause is half of the normal silence, so that a returning server hears from the leader before it starts an election.
 	s.transport.Behind, s.transport.Followed, s.transport.LongestPause =
-		s.terms.announcer.recheck, s.ready.onFollowerResponse, s.timings.heartbeat/2
+		s.terms.announcer.recheck, s.ready.onFollowerResponse, s.timings.maxSilence()/2
 	return openGossip(s.Node)
 }

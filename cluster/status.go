@@ -16,7 +16,7 @@ type Status struct {
 	NodeID      string
 	NodeName    string
 	Role        string // leader, follower, candidate, non-voter, joining, waiting
-	Leader      string // ID of the leader; empty if there is none
+	Leader      string // ID of the leader; empty if there is none, or contact with it is lost
 	Term        uint64
 	Commit      uint64 // the highest index known to be committed
 	Applied     uint64 // revision of the local state
@@ -31,6 +31,8 @@ type Status struct {
 	GossipAddr  string
 	Upgrade     Upgrade // progress of an upgrade, and whether a downgrade is possible
 	Members     []Member
+
+	RecentElections int // new leaders, including transfers, that this server has seen in the last ten minutes
 }
 
 // Member is a server in the Raft configuration, or one that is known only to gossip.
@@ -60,11 +62,11 @@ type Member struct {
 // first to refresh it.
 func (n *Node) Status() Status {
 	state := n.cfg.Store.State()
-	_, leader := n.raft().LeaderWithID()
+	leader := n.reachableLeader()
 	s := Status{
 		ClusterID: n.clusterID(), ClusterName: n.cfg.ClusterName, NodeID: n.id(), NodeName: n.cfg.NodeName,
-		Leader: string(leader), Term: n.raft().CurrentTerm(), Commit: n.raft().CommitIndex(), Applied: state.Index(),
-		Epoch: state.Epoch(), Age: n.Age(), Insecure: n.cfg.insecure(),
+		Leader: leader, Term: n.raft().CurrentTerm(), Commit: n.raft().CommitIndex(), Applied: state.Index(),
+		Epoch: state.Epoch(), Age: n.Age(), Insecure: n.cfg.insecure(), RecentElections: n.runner.elections.count(time.Now()),
 	}
 	if n.network != nil {
 		s.PeerAddr = n.network.Address()
@@ -74,7 +76,7 @@ func (n *Node) Status() Status {
 	}
 	s.Upgrade = n.peers.upgradeStatus()
 	if u := &s.Upgrade; u.Next > u.Version {
-		u.At = n.terms.activationTime(string(leader), u.Next)
+		u.At = n.terms.activationTime(leader, u.Next)
 	}
 	s.Members = n.membership.members()
 	// A server that is in no configuration yet is either joining, or waiting for peers to bootstrap with.
@@ -157,7 +159,7 @@ func (ms *membership) localRole(role string) string {
 	switch {
 	case role == roleNonVoter || role == roleGossip:
 		return role
-	case ms.node.raft().State() == raft.Leader:
+	case role == roleLeader:
 		return roleLeader
 	case ms.node.raft().State() == raft.Candidate:
 		return "candidate"
@@ -168,7 +170,7 @@ func (ms *membership) localRole(role string) string {
 // members lists the servers of the configuration, then those that only gossip knows.
 func (ms *membership) members() []Member {
 	now := time.Now()
-	_, leader := ms.node.raft().LeaderWithID()
+	leader := ms.node.reachableLeader()
 	var list []Member
 	known := map[string]bool{}
 	for _, s := range ms.node.servers() {
@@ -176,7 +178,7 @@ func (ms *membership) members() []Member {
 		switch {
 		case s.Suffrage != raft.Voter:
 			m.Role = roleNonVoter
-		case s.ID == leader:
+		case m.ID == leader:
 			m.Role = roleLeader
 		}
 		known[m.ID] = true

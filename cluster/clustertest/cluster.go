@@ -230,7 +230,7 @@ func (c *Cluster) TryStart(m *Member, expect int, seeds []string) error {
 		stores.Log = aroundLog{stores.Log, around}
 	}
 	node, err := cluster.Open(context.Background(), cluster.Config{
-		ClusterName: c.options.Name, NodeName: m.Name, Store: store, Profile: c.options.Profile,
+		ClusterName: c.options.Name, NodeName: m.Name, Store: store, Profile: cmp.Or(c.options.Profile, cluster.ProfileLAN),
 		PeerAdvertise: m.Advertise, BootstrapExpect: expect, Join: seeds, Logger: c.options.Logger, PromoteAfter: c.options.PromoteAfter,
 		SnapshotThreshold: c.options.SnapshotThreshold, TrailingLogs: c.options.TrailingLogs,
 		Hooks: cluster.Hooks{

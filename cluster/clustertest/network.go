@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 )
 
@@ -19,6 +20,8 @@ type Fault struct {
 	Jitter    time.Duration // maximum additional random delay, which reorders messages
 	Duplicate float64       // fraction of Raft RPCs that are delivered twice
 	CutAfter  int64         // snapshots are truncated after this many bytes
+	Refuse    bool          // connections are refused and open ones are reset, as by a firewall rule that rejects packets
+	HideCrash bool          // a connection to a node that is down times out instead of being refused
 	Only      Protocol      // restricts the fault to one protocol; empty affects all
 }
 
@@ -50,6 +53,7 @@ type Network struct {
 	paused  map[string]chan struct{} // closed when the pause is over
 	changed chan struct{}            // closed at every change of faults
 	ports   map[string]*port         // by peer address
+	owners  map[string]string        // name of the node that last listened on a peer address
 	gossips map[string]*Lossy        // by gossip address
 	timeout time.Duration            // timeout of a Raft RPC whose request or response is lost
 }
@@ -62,6 +66,7 @@ func NewNetwork(seed uint64) *Network {
 		paused:  map[string]chan struct{}{},
 		changed: make(chan struct{}),
 		ports:   map[string]*port{},
+		owners:  map[string]string{},
 		gossips: map[string]*Lossy{},
 		timeout: time.Second,
 	}
@@ -160,7 +165,7 @@ func (n *Network) delay(f Fault) {
 func (n *Network) transmit(from, to string, p Protocol) bool {
 	n.waitUnpaused(from, to)
 	f, _ := n.fault(from, to, p)
-	if f.Cut || n.chance(f.Drop) {
+	if f.Cut || f.Refuse || n.chance(f.Drop) {
 		return false
 	}
 	n.delay(f)
@@ -238,7 +243,7 @@ func (n *Network) open(name, address string) *port {
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.ports[address] = p
+	n.ports[address], n.owners[address] = p, name
 	return p
 }
 
@@ -286,7 +291,19 @@ func (a address) String() string { return string(a) }
 // dial connects two nodes by a stream that stalls while its direction is cut, as TCP does.
 func (p *port) dial(to string, timeout time.Duration) (net.Conn, error) {
 	target := p.network.find(to)
-	if target == nil {
+	p.network.mu.Lock()
+	owner := p.network.owners[to]
+	p.network.mu.Unlock()
+	out, _ := p.network.fault(p.name, owner, Raft)
+	back, _ := p.network.fault(owner, p.name, Raft)
+	switch {
+	case out.Refuse, target == nil && !out.Cut && !back.Cut && !out.HideCrash:
+		return nil, fmt.Errorf("dial %s: %w", to, syscall.ECONNREFUSED)
+	case target == nil:
+		select {
+		case <-time.After(timeout):
+		case <-p.closed:
+		}
 		return nil, fmt.Errorf("dial %s: %w", to, errUnreachable)
 	}
 	return p.connect(target, target.accepted, Raft, timeout)
@@ -354,6 +371,9 @@ func (s *stream) Write(b []byte) (int, error) {
 	}
 	for {
 		f, changed := s.port.network.fault(s.port.name, s.peer, s.protocol)
+		if f.Refuse {
+			return 0, errors.Join(syscall.ECONNRESET, s.Close())
+		}
 		if !f.Cut {
 			s.port.network.delay(Fault{Delay: f.Delay}) // no jitter: a stream keeps its order
 			return s.Conn.Write(b)

@@ -61,7 +61,7 @@ func TestReadiness_CatchesUpBeforeServing(t *testing.T) {
 // Without any reachable peer, a server serves its local data and reports its age.
 func TestReadiness_ServesWithTrueAgeWhenIsolated(t *testing.T) {
 	timeouts := map[cluster.Profile]time.Duration{
-		cluster.ProfileLAN: 3 * time.Second, cluster.ProfileWAN: 15 * time.Second,
+		cluster.ProfileAuto: 3 * time.Second, cluster.ProfileLAN: 3 * time.Second, cluster.ProfileWAN: 15 * time.Second,
 	}
 	for profile, patience := range timeouts {
 		t.Run(string(profile), func(t *testing.T) {

@@ -114,6 +114,11 @@ var errLost = errors.New("clustertest: the call timed out")
 // message as a timeout.
 func call[Q, A any](t *FaultTransport, id raft.ServerID, target raft.ServerAddress, req *Q, content []byte, resp *A) error {
 	n := t.port.network
+	select {
+	case <-t.port.closed: // a crashed process sends nothing, in particular no leadership transfer
+		return errUnreachable
+	default:
+	}
 	at := string(target)
 	if a, err := t.addresses.ServerAddr(id); err == nil {
 		at = stripServerID(string(a))

@@ -22,6 +22,7 @@ type followerProgress struct {
 	stored     uint64    // its log matches the leader's up to this index
 	commitSent uint64    // highest commit index that it has received
 	sentAt     time.Time // send time of the latest message that it acknowledged
+	ackedAt    time.Time // arrival time of its latest acknowledgement, in any term
 }
 
 // Transport wraps Raft's network transport. It observes the leader's commit index in incoming messages, and tracks each follower's progress
@@ -183,6 +184,18 @@ func (t *Transport) SetHeartbeatHandler(fastPath func(raft.RPC)) {
 	})
 }
 
+// Campaign makes the local Raft start an election at once and without a pre-vote, as in a leadership transfer. It returns false and has
+// no effect if Raft's main loop is busy, because the reason for the election may no longer hold afterwards.
+func (t *Transport) Campaign() bool {
+	request := &raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}}
+	select {
+	case t.consumer <- raft.RPC{Command: request, RespChan: make(chan raft.RPCResponse, 1)}:
+		return true
+	default:
+		return false
+	}
+}
+
 // Consumer returns the incoming messages for raft.
 func (t *Transport) Consumer() <-chan raft.RPC { return t.consumer }
 
@@ -201,6 +214,7 @@ func (t *Transport) AppendEntries(
 	}
 	t.mu.Lock()
 	k := t.followers[id]
+	k.ackedAt = time.Now()
 	if requested.After(k.sentAt) {
 		k.sentAt = requested
 	}
@@ -257,30 +271,43 @@ func (t *Transport) NeedsCommitIndex(id raft.ServerID, index uint64) bool {
 
 // FollowedSince returns the latest time T such that a quorum of voters has acknowledged a message that this leader sent at or after T.
 func (t *Transport) FollowedSince(self string, servers []raft.Server) time.Time {
+	return t.quorumTime(self, servers, func(p followerProgress) time.Time { return p.sentAt })
+}
+
+// QuorumContact returns the latest time T such that acknowledgements of a quorum of voters have arrived at or after T. Unlike
+// FollowedSince, it does not prove leadership, because an acknowledgement may have been delayed.
+func (t *Transport) QuorumContact(self string, servers []raft.Server) time.Time {
+	return t.quorumTime(self, servers, func(p followerProgress) time.Time { return p.ackedAt })
+}
+
+// quorumTime returns the latest time that a quorum of voters has reached. The time of this server is the present.
+func (t *Transport) quorumTime(self string, servers []raft.Server, timeOf func(followerProgress) time.Time) time.Time {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	var requested []time.Time
+	var times []time.Time
 	for _, s := range servers {
 		switch {
 		case s.Suffrage != raft.Voter:
 		case string(s.ID) == self:
-			requested = append(requested, time.Now())
+			times = append(times, time.Now())
 		default:
-			requested = append(requested, t.followers[s.ID].sentAt)
+			times = append(times, timeOf(t.followers[s.ID]))
 		}
 	}
-	if len(requested) == 0 {
+	if len(times) == 0 {
 		return time.Time{}
 	}
-	slices.SortFunc(requested, time.Time.Compare)
-	return requested[(len(requested)-1)/2] // a majority of the times is at least this recent
+	slices.SortFunc(times, time.Time.Compare)
+	return times[(len(times)-1)/2] // a majority of the times is at least this recent
 }
 
 // Forget resets the followers' progress at the start of a term.
 func (t *Transport) Forget() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	clear(t.followers)
+	for id, p := range t.followers {
+		t.followers[id] = followerProgress{ackedAt: p.ackedAt}
+	}
 }
 
 // Close closes the wrapped transport and stops relaying messages.

@@ -10,7 +10,7 @@ import (
 // RequestUntil sends a request to the leader. It fails with ErrNoResponse when gone is closed, which signals that the server no longer
 // leads.
 func (p *Port) RequestUntil(ctx context.Context, gone <-chan struct{}, id string, kind byte, body []byte) ([]byte, error) {
-	s, err := p.session(ctx, id, p.cfg.Address(id))
+	s, err := p.session(ctx, gone, id, p.cfg.Address(id))
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrNotSent, err)
 	}
@@ -19,7 +19,7 @@ func (p *Port) RequestUntil(ctx context.Context, gone <-chan struct{}, id string
 
 // Request sends a request to a server and returns the response. It reuses the server's session, or connects if there is none.
 func (p *Port) Request(ctx context.Context, id, address string, kind byte, body []byte) ([]byte, error) {
-	s, err := p.session(ctx, id, address)
+	s, err := p.session(ctx, nil, id, address)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrNotSent, err)
 	}
@@ -61,8 +61,8 @@ func (d *dialAttempt) needsRedial() bool {
 // dialTimeout limits a connection attempt. If the caller gives up earlier, the attempt continues for the next caller.
 const dialTimeout = 2 * time.Second
 
-// session returns the session with a server, and connects if there is none.
-func (p *Port) session(ctx context.Context, id, address string) (*session, error) {
+// session returns the session with a server, and connects if there is none. Closing gone, which may be nil, ends the wait.
+func (p *Port) session(ctx context.Context, gone <-chan struct{}, id, address string) (*session, error) {
 	if address == "" {
 		return nil, errors.New("its address is not known")
 	}
@@ -86,6 +86,8 @@ func (p *Port) session(ctx context.Context, id, address string) (*session, error
 	select {
 	case <-d.ready:
 		return d.session, d.err
+	case <-gone:
+		return nil, errors.New("it no longer leads")
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}

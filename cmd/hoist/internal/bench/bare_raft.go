@@ -94,7 +94,7 @@ func (b *bareNode) run(ctx context.Context) error {
 	return node.Shutdown().Error()
 }
 
-// open starts Raft with the timeouts of hoist's LAN profile, so that the comparison is fair. The first node bootstraps the cluster.
+// open starts Raft with the timeouts of hoist's LAN profile. The first node bootstraps the cluster.
 func (b *bareNode) open() (*raft.Raft, error) {
 	if err := os.MkdirAll(b.dir, 0o700); err != nil {
 		return nil, err

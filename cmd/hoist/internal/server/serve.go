@@ -139,7 +139,7 @@ func serve(ctx context.Context, a *command.App, s settings, reloadSettings func(
 			ClusterName: s.ClusterName, NodeName: s.NodeName, DataDir: s.DataDir, LogStore: storage.LogKind(s.LogStore),
 			PeerAddr: s.Peer, PeerAdvertise: s.PeerAdvertise, GossipAddr: s.Gossip, GossipAdvertise: s.GossipAdvertise,
 			APIAddr: s.HTTPAdvertise, GossipKey: key, Insecure: s.Insecure, Join: s.Join, BootstrapExpect: s.BootstrapExpect,
-			Profile: resolveProfile(s.Profile, os.DirFS("/"), logger), Logger: logger,
+			Profile: cluster.Profile(s.Profile), Logger: logger,
 			DiskReserve: sizes.reserve, DiskBallast: sizes.ballast, DialVia: via, DowngradeWindow: window,
 			ArchiveRetention: retention,
 		}})

@@ -131,8 +131,8 @@ func serverOptions() []option {
 			"number of servers that form a new cluster; required for its first start, not for joining an existing cluster",
 		},
 		{
-			"profile", profileAuto,
-			"timeout profile between servers: lan, wan, or auto, which is wan under a CPU quota below one core and otherwise lan",
+			"profile", string(cluster.ProfileAuto),
+			"timeout profile between servers: auto tolerates stalls and detects a crashed leader; lan and wan use fixed timeouts",
 		},
 		{"gossip_key_file", "", "file with a key of 64 hex digits, shared by all servers, that encrypts traffic between them"},
 		{"webhooks_file", "", "YAML file with webhooks for notifications about rollouts and other changes"},
@@ -391,8 +391,8 @@ func (s *settings) check() error {
 			return failure.New("--"+address.option+" 127.0.0.1:7700", "invalid %s %q: expected host:port", address.option, address.value)
 		}
 	}
-	if s.Profile != profileAuto && s.Profile != string(cluster.ProfileLAN) && s.Profile != string(cluster.ProfileWAN) {
-		return failure.New("--profile lan", "invalid profile %q: expected auto, lan or wan", s.Profile)
+	if p := cluster.Profile(s.Profile); p != cluster.ProfileAuto && p != cluster.ProfileLAN && p != cluster.ProfileWAN {
+		return failure.New("--profile auto", "invalid profile %q: expected auto, lan or wan", s.Profile)
 	}
 	if s.LogStore != "" && s.LogStore != string(storage.Bolt) && s.LogStore != string(storage.WAL) {
 		return failure.New("--log-store wal", "invalid log_store %q: expected bolt or wal", s.LogStore)

@@ -26,7 +26,7 @@ func SettingsSchema() schema.File {
 		}
 		file.Properties.Set(o.key, property)
 	}
-	schema.Property(file, "profile").Enum = schema.Enum(profileAuto, cluster.ProfileLAN, cluster.ProfileWAN)
+	schema.Property(file, "profile").Enum = schema.Enum(cluster.ProfileAuto, cluster.ProfileLAN, cluster.ProfileWAN)
 	schema.Property(file, "log_store").Enum = schema.Enum(storage.Bolt, storage.WAL)
 	definitions := schema.Reflect(nil)
 	definitions.Set("Settings", file)

@@ -29,6 +29,11 @@ func networkNemeses() []Nemesis {
 		// The leader sends but cannot receive: it must detect that it commits nothing.
 		{Name: "one-way-in", Run: injectOnce(func(w World, rng *rand.Rand) error { return oneWay(w, leaderOrRandom(w, rng), false) })},
 		{Name: "bridge", Run: injectOnce(bridge)},
+		// To one follower, the healthy leader looks like a process that has ended.
+		{Name: "firewall-follower", Run: injectOnce(func(w World, rng *rand.Rand) error {
+			a, b := leaderOrRandom(w, rng), randomFollower(w, rng)
+			return errors.Join(w.Line(a, b, Line{Refuse: true}), w.Line(b, a, Line{Refuse: true}))
+		})},
 		{Name: "flapping", Run: flapping},
 		{Name: "slow-link", Run: injectOnce(func(w World, rng *rand.Rand) error {
 			a, b := leaderOrRandom(w, rng), randomFollower(w, rng)

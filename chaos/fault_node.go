@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
+	"sync"
 	"syscall"
 	"time"
 )
@@ -11,6 +12,8 @@ import (
 func processNemeses() []Nemesis {
 	return withGroup("process", []Nemesis{
 		{Name: "kill-leader", Run: injectOnce(func(w World, rng *rand.Rand) error { return w.Crash(leaderOrRandom(w, rng)) })},
+		{Name: "kill-leader-one-witness", Run: injectOnce(crashWithOneWitness)},
+		{Name: "stalls", Run: stallAll},
 		{Name: "kill-one", Run: injectOnce(func(w World, rng *rand.Rand) error { return w.Crash(pick(rng, runningNodes(w))) })},
 		{Name: "kill-majority", Run: injectOnce(func(w World, rng *rand.Rand) error {
 			return crash(w, pickSeveral(rng, runningNodes(w), len(w.Nodes())/2+1))
@@ -38,6 +41,37 @@ func crash(w World, nodes []string) error {
 	for _, n := range nodes {
 		errs = append(errs, w.Crash(n))
 	}
+	return errors.Join(errs...)
+}
+
+// crashWithOneWitness crashes the leader. Its port refuses one follower, and the connections of the others get no such response.
+func crashWithOneWitness(w World, rng *rand.Rand) error {
+	leader, witness := leaderOrRandom(w, rng), randomFollower(w, rng)
+	var errs []error
+	for _, n := range w.Nodes() {
+		if n != leader && n != witness {
+			errs = append(errs, w.Line(n, leader, Line{HideCrash: true}))
+		}
+	}
+	return errors.Join(append(errs, w.Crash(leader))...)
+}
+
+// stallAll suspends each node independently for up to a second at a time, as an overloaded machine does.
+func stallAll(ctx context.Context, w World, rng *rand.Rand) error {
+	nodes := runningNodes(w)
+	errs := make([]error, len(nodes))
+	var all sync.WaitGroup
+	for i, node := range nodes {
+		own := rand.New(rand.NewPCG(rng.Uint64(), 0))
+		all.Go(func() {
+			for errs[i] == nil && pause(ctx, time.Duration(100+own.IntN(900))*time.Millisecond) {
+				err := w.Pause(node)
+				pause(ctx, time.Duration(1+own.IntN(1000))*time.Millisecond)
+				errs[i] = errors.Join(err, w.Resume(node))
+			}
+		})
+	}
+	all.Wait()
 	return errors.Join(errs...)
 }
 

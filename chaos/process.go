@@ -145,7 +145,7 @@ func (ps *Processes) connectAll() error {
 				return errors.Join(err, peer.Close())
 			}
 			a.proxies = append(a.proxies, peer, gossip)
-			a.via = append(a.via, b.peer+"="+peer.address(), b.gossip+"="+gossip.address())
+			a.via = append(a.via, b.peer+"="+peer.address, b.gossip+"="+gossip.address)
 		}
 	}
 	return nil
@@ -235,7 +235,20 @@ func (ps *Processes) lifecycleEvents(node string) int {
 // Line implements World.
 func (ps *Processes) Line(from, to string, l Line) error {
 	ps.lines.set(from, to, l)
-	return nil
+	return ps.updateProxies()
+}
+
+// updateProxies makes the proxies refuse or accept connections, after a process or a link has changed.
+func (ps *Processes) updateProxies() error {
+	ps.mu.Lock()
+	defer ps.mu.Unlock()
+	var errs []error
+	for _, m := range ps.nodes {
+		for _, p := range m.proxies {
+			errs = append(errs, p.mirrorTarget(ps.machine(p.to).shouldRun))
+		}
+	}
+	return errors.Join(errs...)
 }
 
 // Disk implements World. It is unsupported: disk faults need a tracer or a small file system, and have their own tests.

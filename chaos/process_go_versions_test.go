@@ -98,8 +98,8 @@ func TestGoVersions_MixedClusterHashesSameBytes(t *testing.T) {
 	h := chaos.NewHistory(time.Now())
 	data := t.TempDir()
 	w := startProcessCluster(t, h, chaos.ProcessConfig{
-		Args: []string{"--profile", "wan"}, Binaries: func(node string) string { return runs[node] },
-		Data: func(node string) string { return filepath.Join(data, node) },
+		Binaries: func(node string) string { return runs[node] },
+		Data:     func(node string) string { return filepath.Join(data, node) },
 	})
 	for _, leader := range []string{"n1", "n2"} {
 		transferLeadershipTo(t, w, leader)

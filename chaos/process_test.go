@@ -86,7 +86,8 @@ func startProcessCluster(t *testing.T, h *chaos.History, c chaos.ProcessConfig) 
 // ciFaultNames lists the faults that CI injects, in order.
 func ciFaultNames() []string {
 	return []string{
-		"kill-leader", "pause-leader", "halves", "one-way-out", "one-way-in", "bridge", "flapping", "slow-link",
+		"kill-leader", "pause-leader", "stalls", "kill-leader-one-witness", "firewall-follower",
+		"halves", "one-way-out", "one-way-in", "bridge", "flapping", "slow-link",
 		"isolate-leader", "kill-majority", "restart-storm", "power-failure", "rolling-restart",
 	}
 }
@@ -104,7 +105,7 @@ func TestProcesses_RandomFaults(t *testing.T) {
 	found, err := chaos.FindIn(append(chaos.Nemeses(), chaos.Rolling()), names)
 	require.NoError(t, err)
 	h := chaos.NewHistory(time.Now())
-	w := startProcessCluster(t, h, chaos.ProcessConfig{Binary: hoistBinary(t), Args: []string{"--profile", "wan"}})
+	w := startProcessCluster(t, h, chaos.ProcessConfig{Binary: hoistBinary(t)})
 	rng := rand.New(rand.NewPCG(seed, 7))
 	stop := chaos.Load{World: w, History: h, Seed: seed, Pause: 100 * time.Millisecond, Follow: 1}.Start(context.Background())
 	began := time.Now()

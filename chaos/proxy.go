@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/hoistflags/hoist/cluster/clustertest"
+	"github.com/hoistflags/hoist/cluster/freeport"
 )
 
 // linkTable holds the fault state of every link in a process world. Proxies consult it for each chunk that they forward.
@@ -54,47 +55,77 @@ type proxy struct {
 	lines    *linkTable
 	from, to string
 	protocol clustertest.Protocol
-	target   string // address of the destination node
-	listener net.Listener
+	target   string         // address of the destination node
+	address  string         // where it listens
 	packets  net.PacketConn // nil without UDP
 	done     chan struct{}  // closed by Close
 	wg       sync.WaitGroup
 
-	mu    sync.Mutex
-	conns map[net.Conn]struct{} // open connections of both sides; guarded by mu
+	mu       sync.Mutex
+	listener net.Listener          // nil while it refuses connections; guarded by mu
+	conns    map[net.Conn]struct{} // open connections of both sides; guarded by mu
 }
 
 // openProxy listens on a free loopback port, for UDP too if packets is set.
 func openProxy(l *linkTable, from, to string, protocol clustertest.Protocol, target string, packets bool) (*proxy, error) {
 	p := &proxy{lines: l, from: from, to: to, protocol: protocol, target: target, done: make(chan struct{}), conns: map[net.Conn]struct{}{}}
-	var err error
-	for range 20 { // the port may be free for TCP but taken for UDP
-		if p.listener, err = net.Listen("tcp", "127.0.0.1:0"); err != nil {
-			return nil, err
-		}
-		if !packets {
-			break
-		}
-		if p.packets, err = net.ListenPacket("udp", p.listener.Addr().String()); err == nil {
-			break
-		}
-		err = errors.Join(err, p.listener.Close())
-	}
+	addresses, err := freeport.Addresses(1) // the proxy must get its port back after it has refused connections
 	if err != nil {
 		return nil, err
 	}
-	p.wg.Go(p.accept)
+	p.address = addresses[0]
+	if err := p.mirrorTarget(true); err != nil {
+		return nil, err
+	}
 	if packets {
+		if p.packets, err = net.ListenPacket("udp", p.address); err != nil {
+			return nil, errors.Join(err, p.Close())
+		}
 		p.wg.Go(p.relay)
 	}
 	return p, nil
 }
 
-func (p *proxy) address() string { return p.listener.Addr().String() }
+// mirrorTarget opens or closes the listener, so that the proxy refuses connections whenever a direct connection would be refused.
+func (p *proxy) mirrorTarget(up bool) error {
+	out, _ := p.lines.of(p.from, p.to, p.protocol)
+	back, _ := p.lines.of(p.to, p.from, p.protocol)
+	refuse := out.Refuse || !up && !out.Cut && !back.Cut && !out.HideCrash
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	select {
+	case <-p.done:
+		return nil
+	default:
+	}
+	if refuse {
+		return p.disconnectLocked()
+	}
+	if p.listener == nil {
+		listener, err := net.Listen("tcp", p.address)
+		if err != nil {
+			return err
+		}
+		p.listener = listener
+		p.wg.Go(func() { p.accept(listener) })
+	}
+	return nil
+}
 
-func (p *proxy) accept() {
+// disconnectLocked closes the listener and every connection. p.mu must be held.
+func (p *proxy) disconnectLocked() (err error) {
+	if p.listener != nil {
+		err, p.listener = p.listener.Close(), nil
+	}
+	for c := range p.conns {
+		_ = c.Close() // readers and writers get an error
+	}
+	return err
+}
+
+func (p *proxy) accept(listener net.Listener) {
 	for {
-		near, err := p.listener.Accept()
+		near, err := listener.Accept()
 		if err != nil {
 			return // closed
 		}
@@ -225,7 +256,7 @@ func (p *proxy) relay() {
 			return // closed
 		}
 		line, _ := p.lines.of(p.from, p.to, p.protocol)
-		if line.Cut || line.Drop > 0 && rand.Float64() < line.Drop {
+		if line.Cut || line.Refuse || line.Drop > 0 && rand.Float64() < line.Drop {
 			continue
 		}
 		times := 1
@@ -268,12 +299,9 @@ func (p *proxy) drop(c net.Conn) {
 func (p *proxy) Close() error {
 	p.mu.Lock()
 	close(p.done)
-	err := p.listener.Close()
+	err := p.disconnectLocked()
 	if p.packets != nil {
 		err = errors.Join(err, p.packets.Close())
-	}
-	for c := range p.conns {
-		_ = c.Close() // readers and writers get an error
 	}
 	p.mu.Unlock()
 	p.wg.Wait()

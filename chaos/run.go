@@ -9,8 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/hashicorp/raft"
-
 	"github.com/hoistflags/hoist/cluster"
 	"github.com/hoistflags/hoist/cluster/clustertest"
 )
@@ -37,15 +35,18 @@ type Report struct {
 // settings returns random cluster options, their description, and the number of permanent non-voters.
 func (t Trial) settings(rng *rand.Rand) (clustertest.Options, string, int) {
 	o := clustertest.Options{Nodes: 3, Seed: t.Seed, SnapshotThreshold: []uint64{50, 100, 1000}[rng.IntN(3)],
-		TrailingLogs: []uint64{10, 1000}[rng.IntN(2)], CommitTimeout: 50 * time.Millisecond, Profile: cluster.ProfileLAN}
+		TrailingLogs: []uint64{10, 1000}[rng.IntN(2)], CommitTimeout: 50 * time.Millisecond, Profile: cluster.ProfileAuto}
 	if rng.IntN(4) == 0 {
 		o.Nodes = 5
 	}
 	if rng.IntN(8) == 0 {
 		o.CommitTimeout = 5 * time.Millisecond
 	}
-	if rng.IntN(5) == 0 {
+	switch rng.IntN(5) {
+	case 0:
 		o.Profile = cluster.ProfileWAN
+	case 1:
+		o.Profile = cluster.ProfileLAN
 	}
 	readers := 0
 	if rng.IntN(4) == 0 { // members that never vote
@@ -62,11 +63,6 @@ func (t Trial) Run(tb testing.TB) *Report {
 	// Settings and faults come from one source in a fixed order, so a seed always reproduces them.
 	rng := rand.New(rand.NewPCG(t.Seed, 7))
 	options, settings, readers := t.settings(rng)
-	options.Raft = func(c *raft.Config) {
-		if options.Profile == cluster.ProfileWAN {
-			c.HeartbeatTimeout, c.ElectionTimeout, c.LeaderLeaseTimeout = 1500*time.Millisecond, 1500*time.Millisecond, 750*time.Millisecond
-		}
-	}
 	h := NewHistory(time.Now())
 	w := NewVirtual(tb, h, options)
 	defer w.Close()

@@ -16,6 +16,12 @@ groups:
         annotations:
           summary: "{{ $labels.job }} has no leader: all writes fail"
           runbook_url: https://github.com/hoistflags/hoist/blob/main/docs/alerts.md#hoistnoleader
+      - alert: HoistFrequentElections
+        expr: max by (namespace, job) (hoist_raft_term) - max by (namespace, job) (hoist_raft_term offset 10m) > 5
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }} held {{ $value }} elections in 10 minutes"
+          runbook_url: https://github.com/hoistflags/hoist/blob/main/docs/alerts.md#hoistfrequentelections
       - alert: HoistNextFailureStopsWrites
         expr: |-
           min by (namespace, job) (hoist_cluster_can_lose) < 1

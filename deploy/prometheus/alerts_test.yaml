@@ -41,6 +41,27 @@ tests:
         alertname: HoistNoLeader
   - interval: 1m
     input_series:
+      - {series: 'hoist_raft_term{instance="a:7700",job="hoist"}', values: '7x10 8+1x5 13x15'}
+      - {series: 'hoist_raft_term{instance="b:7700",job="hoist"}', values: '7x32'} # cut off
+    alert_rule_test:
+      - eval_time: 16m
+        alertname: HoistFrequentElections
+        exp_alerts:
+          - exp_labels: {severity: warning, job: hoist}
+            exp_annotations:
+              summary: "hoist held 6 elections in 10 minutes"
+              runbook_url: https://github.com/hoistflags/hoist/blob/main/docs/alerts.md#hoistfrequentelections
+      - eval_time: 30m
+        alertname: HoistFrequentElections
+  - interval: 1m
+    input_series: # a rolling restart of five servers, and a new server that learns the term
+      - {series: 'hoist_raft_term{instance="a:7700",job="hoist"}', values: '70x10 71+1x4 75x5'}
+      - {series: 'hoist_raft_term{instance="b:7700",job="hoist"}', values: '0x14 75x5'}
+    alert_rule_test:
+      - eval_time: 16m
+        alertname: HoistFrequentElections
+  - interval: 1m
+    input_series:
       - {series: 'hoist_cluster_can_lose{instance="a:7700",job="hoist"}', values: '0x10'}
       - {series: 'hoist_cluster_voters{instance="a:7700",job="hoist"}', values: '3x10'}
     alert_rule_test:

@@ -70,6 +70,8 @@ type ClusterStatus struct {
 	CertificateExpires time.Time // expiry of the API certificate; zero if there is none
 	CertificateDue     bool      // the certificate's renewal is overdue
 
+	RecentElections int // new leaders that this server has seen in the last ten minutes
+
 	ExportProblem string // failing uploads and recent drops of the event export
 
 	NextVersion   int       // the newest state version that all servers support
@@ -125,8 +127,8 @@ func (s clusterService) Status(_ context.Context, _ *hoistv1.ClusterStatusReques
 		ClusterVersion: int32(state.ClusterVersion()), NextVersion: int32(status.NextVersion),
 		NextVersionAtMs: unixMilli(status.NextVersionAt), Upgrade: status.Upgrade,
 		CertificateExpiresMs: unixMilli(status.CertificateExpires), CertificateDue: status.CertificateDue,
-		ExportProblem: status.ExportProblem,
-		ClusterId:     status.ClusterID, ClusterName: status.ClusterName, NodeId: status.NodeID, NodeName: status.NodeName,
+		ExportProblem: status.ExportProblem, RecentElections: uint32(status.RecentElections),
+		ClusterId: status.ClusterID, ClusterName: status.ClusterName, NodeId: status.NodeID, NodeName: status.NodeName,
 		Role: status.Role, Leader: status.Leader, Term: status.Term, Commit: status.Commit, Applied: state.Index(),
 		Quorum: int32(status.Quorum), CanLose: int32(status.CanLose), Insecure: status.Insecure, InClear: status.InClear,
 		Members: memberMessages(status.Members), DomainHash: state.DomainHash(), Version: s.version,

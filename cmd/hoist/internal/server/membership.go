@@ -26,6 +26,7 @@ func (m membership) Status() service.ClusterStatus {
 		ClusterID: s.ClusterID, ClusterName: s.ClusterName, NodeID: s.NodeID, NodeName: s.NodeName, Role: s.Role,
 		Leader: s.Leader, Term: s.Term, Commit: s.Commit, Quorum: s.Quorum, CanLose: s.CanLose, Insecure: s.Insecure, InClear: m.plaintext,
 		Margin: s.Margin, Waiting: s.Waiting, NextVersion: s.Upgrade.Next, NextVersionAt: s.Upgrade.At, Upgrade: s.Upgrade.Description(),
+		RecentElections: s.RecentElections,
 	}
 	if m.certReloader != nil {
 		status.CertificateExpires, status.CertificateDue = m.certReloader.Expiry(time.Now())

@@ -101,6 +101,8 @@ type ClusterStatusResponse struct {
 	CertificateExpiresMs int64 `protobuf:"varint,24,opt,name=certificate_expires_ms,json=certificateExpiresMs,proto3" json:"certificate_expires_ms,omitempty"`
 	// The API certificate is overdue for renewal.
 	CertificateDue bool `protobuf:"varint,25,opt,name=certificate_due,json=certificateDue,proto3" json:"certificate_due,omitempty"`
+	// How many new leaders, including transfers, this server has seen in the last ten minutes.
+	RecentElections uint32 `protobuf:"varint,30,opt,name=recent_elections,json=recentElections,proto3" json:"recent_elections,omitempty"`
 	// Describes failing uploads and recent drops of this server's event export. Empty if there are
 	// none or export is off.
 	ExportProblem string `protobuf:"bytes,40,opt,name=export_problem,json=exportProblem,proto3" json:"export_problem,omitempty"`
@@ -313,6 +315,13 @@ func (x *ClusterStatusResponse) GetCertificateDue() bool {
 		return x.CertificateDue
 	}
 	return false
+}
+
+func (x *ClusterStatusResponse) GetRecentElections() uint32 {
+	if x != nil {
+		return x.RecentElections
+	}
+	return 0
 }
 
 func (x *ClusterStatusResponse) GetExportProblem() string {
@@ -1227,7 +1236,7 @@ var File_hoist_v1_cluster_proto protoreflect.FileDescriptor
 const file_hoist_v1_cluster_proto_rawDesc = "" +
 	"\n" +
 	"\x16hoist/v1/cluster.proto\x12\bhoist.v1\x1a\x15hoist/v1/common.proto\"\x16\n" +
-	"\x14ClusterStatusRequest\"\xfe\x06\n" +
+	"\x14ClusterStatusRequest\"\xa9\a\n" +
 	"\x15ClusterStatusResponse\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12!\n" +
@@ -1256,7 +1265,8 @@ const file_hoist_v1_cluster_proto_rawDesc = "" +
 	"\x12next_version_at_ms\x18\x16 \x01(\x03R\x0fnextVersionAtMs\x12\x18\n" +
 	"\aupgrade\x18\x17 \x01(\tR\aupgrade\x124\n" +
 	"\x16certificate_expires_ms\x18\x18 \x01(\x03R\x14certificateExpiresMs\x12'\n" +
-	"\x0fcertificate_due\x18\x19 \x01(\bR\x0ecertificateDue\x12%\n" +
+	"\x0fcertificate_due\x18\x19 \x01(\bR\x0ecertificateDue\x12)\n" +
+	"\x10recent_elections\x18\x1e \x01(\rR\x0frecentElections\x12%\n" +
 	"\x0eexport_problem\x18( \x01(\tR\rexportProblem\x12/\n" +
 	"\x13sampled_experiments\x18) \x01(\rR\x12sampledExperiments\"\xc4\x03\n" +
 	"\x06Member\x12\x0e\n" +

@@ -104,6 +104,7 @@ func diagnose(ctx context.Context, a *command.App, n *remote.Node) ([]cluster.Fi
 	}
 	e := &diagnosis{}
 	e.checkQuorum(s)
+	e.checkElections(s)
 	for _, m := range s.GetMembers() {
 		e.checkMember(m)
 	}

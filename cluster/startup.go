@@ -222,5 +222,8 @@ func (s startup) openNetwork() error {
 	// LongestPause is half of the normal silence, so that a returning server hears from the leader before it starts an election.
 	s.transport.Behind, s.transport.Followed, s.transport.LongestPause =
 		s.terms.announcer.recheck, s.ready.onFollowerResponse, s.timings.maxSilence()/2
+	if s.timings.monitored {
+		s.transport.LeaderDown = s.failover.leaderDown
+	}
 	return openGossip(s.Node)
 }

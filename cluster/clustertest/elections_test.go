@@ -2,10 +2,12 @@ package clustertest_test
 
 import (
 	"fmt"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/hashicorp/raft"
 	"github.com/stretchr/testify/require"
 
 	"github.com/hoistflags/hoist/cluster"
@@ -217,4 +219,30 @@ func TestElections_FirstLeaderNeedsNoTimeout(t *testing.T) {
 			require.Less(t, timeWrite(t, c.Member(0)), 500*time.Millisecond)
 		})
 	}
+}
+
+// An older release is never a witness, and its writes give up before the timeouts of the others expire.
+func TestElections_WitnessVotesForServerWithShortTimeouts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var first sync.Once
+		c := clustertest.Start(t, clustertest.Options{Profile: cluster.ProfileAuto, Raft: func(r *raft.Config) {
+			first.Do(func() {
+				r.HeartbeatTimeout, r.ElectionTimeout, r.LeaderLeaseTimeout = 300*time.Millisecond, 300*time.Millisecond, 150*time.Millisecond
+			})
+		}})
+		older := c.Member(0)
+		if waitUntilIdle(c) == older {
+			require.NoError(t, older.Node().Transfer(t.Context(), c.Member(1).Name))
+		}
+		leader := waitUntilIdle(c)
+		term := termOf(leader)
+		c.Network.Pause(leader.Name)
+		time.Sleep(time.Second)
+		c.Network.Heal()
+		require.Equal(t, term, termOf(waitUntilIdle(c)), "without evidence, the other follower stays loyal")
+
+		c.Network.Set(older.Name, leader.Name, clustertest.Fault{HideCrash: true})
+		c.Crash(leader)
+		require.Less(t, timeWrite(t, older), time.Second)
+	})
 }

@@ -44,6 +44,9 @@ type Transport struct {
 
 	Followed func() // called when a follower acknowledges a message
 
+	// LeaderDown, if set, reports whether there is evidence that this follower's leader is down. See releaseVote.
+	LeaderDown func() bool
+
 	waiters      contactWaiters // RPCs that are waiting for unreachable servers
 	leaving      atomic.Bool
 	LongestPause time.Duration // maximum backoff between attempts to reach such a server
@@ -77,6 +80,7 @@ func (t *Transport) relay() {
 					return
 				}
 			}
+			t.releaseVote(rpc)
 			if _, ok := rpc.Command.(*raft.InstallSnapshotRequest); ok {
 				rpc = t.watchInstall(rpc)
 			}
@@ -87,6 +91,21 @@ func (t *Transport) relay() {
 		case <-t.stop:
 			return
 		}
+	}
+}
+
+// releaseVote lets a follower whose leader is down vote before its own timeout expires. Raft rejects every candidate while it knows a
+// leader, with one exception for each kind of request, which is selected here. All checks of the term and the log remain.
+func (t *Transport) releaseVote(rpc raft.RPC) {
+	leaderDown := func() bool { return t.Raft.Load() != nil && t.LeaderDown != nil && t.LeaderDown() }
+	switch request := rpc.Command.(type) {
+	case *raft.RequestPreVoteRequest:
+		if leaderDown() { // Raft identifies the candidate by its ID, and stores nothing for a pre-vote
+			address, _ := t.Raft.Load().LeaderWithID()
+			request.Addr = []byte(address)
+		}
+	case *raft.RequestVoteRequest:
+		request.LeadershipTransfer = request.LeadershipTransfer || leaderDown()
 	}
 }
 

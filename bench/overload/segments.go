@@ -73,15 +73,15 @@ func measureLargeApply(binary string) (cost writeCost, err error) {
 			newFlags(referenceFlags, object{"attribute": "plan", "operator": "in", "values": []string{"pro"}}),
 		)
 		if err == nil {
-			cost, err = c.measureWrite("apply", file)
+			cost, err = c.measureWrite([]string{"apply", file})
 		}
 		return err
 	})
 	return cost, err
 }
 
-// measureRefresh measures the apply of new members, or the approval of a change request with them. The kernel counts CPU time in steps
-// of 10 ms, so a cheap write is repeated.
+// measureRefresh measures the apply of new members, or the approval and apply of a change request with them. The kernel counts CPU
+// time in steps of 10 ms, so a cheap write is repeated.
 func measureRefresh(binary string, segments int, approval bool) (total writeCost, err error) {
 	err = withCluster(binary, 1, func(c *cluster) error {
 		approver, err := c.prepareSegments(segments, approval)
@@ -94,15 +94,16 @@ func measureRefresh(binary string, segments int, approval bool) (total writeCost
 			if err != nil {
 				return err
 			}
-			command := []string{"apply", file}
+			commands := [][]string{{"apply", file}}
 			if approval {
 				opened, err := c.run("apply", file, "--change", "refresh", "--timeout", "2m")
 				if err != nil {
 					return err
 				}
-				command = []string{"change", "approve", changeID.FindString(opened), "--token", approver}
+				id := changeID.FindString(opened)
+				commands = [][]string{{"change", "approve", id, "--token", approver}, {"change", "apply", id}}
 			}
-			cost, err := c.measureWrite(command...)
+			cost, err := c.measureWrite(commands...)
 			if err != nil {
 				return err
 			}
@@ -151,8 +152,8 @@ func (c *cluster) requireMember(member string) error {
 	return err
 }
 
-// measureWrite runs a command of the CLI, and meanwhile kills a flag in another environment.
-func (c *cluster) measureWrite(args ...string) (cost writeCost, err error) {
+// measureWrite runs commands of the CLI, and meanwhile kills a flag in another environment.
+func (c *cluster) measureWrite(commands ...[]string) (cost writeCost, err error) {
 	s := c.servers[0]
 	before, err := cpuTime(s.process.Pid())
 	if err != nil {
@@ -160,8 +161,13 @@ func (c *cluster) measureWrite(args ...string) (cost writeCost, err error) {
 	}
 	start, written := time.Now(), make(chan error, 1)
 	go func() {
-		_, err := c.run(append(args, "--timeout", writeLimit.String())...)
-		written <- err
+		for _, args := range commands {
+			if _, err := c.run(append(args, "--timeout", max(writeLimit-time.Since(start), time.Second).String())...); err != nil {
+				written <- err
+				return
+			}
+		}
+		written <- nil
 	}()
 	for running := true; running; {
 		select {

@@ -44,7 +44,7 @@ func crash(w World, nodes []string) error {
 	return errors.Join(errs...)
 }
 
-// crashWithOneWitness crashes the leader. Its port refuses one follower, and the connections of the others get no such response.
+// crashWithOneWitness crashes the leader. Its port refuses the connections of only one follower.
 func crashWithOneWitness(w World, rng *rand.Rand) error {
 	leader, witness := leaderOrRandom(w, rng), randomFollower(w, rng)
 	var errs []error

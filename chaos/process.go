@@ -238,7 +238,7 @@ func (ps *Processes) Line(from, to string, l Line) error {
 	return ps.updateProxies()
 }
 
-// updateProxies makes the proxies refuse or accept connections, after a process or a link has changed.
+// updateProxies makes the proxies accept or refuse connections, after a process or a link has changed.
 func (ps *Processes) updateProxies() error {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()

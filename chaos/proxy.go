@@ -86,7 +86,7 @@ func openProxy(l *linkTable, from, to string, protocol clustertest.Protocol, tar
 	return p, nil
 }
 
-// mirrorTarget opens or closes the listener, so that the proxy refuses connections whenever a direct connection would be refused.
+// mirrorTarget opens or closes the listener, so that the proxy refuses connections whenever the target would.
 func (p *proxy) mirrorTarget(up bool) error {
 	out, _ := p.lines.of(p.from, p.to, p.protocol)
 	back, _ := p.lines.of(p.to, p.from, p.protocol)

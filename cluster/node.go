@@ -105,6 +105,10 @@ func (n *Node) isolate() {
 	if n.transport != nil {
 		go func() { _ = n.transport.Close() }() // the process is about to exit, and the cause is already logged
 	}
+	if n.network != nil { // the others need not wait for a timeout once the port refuses connections
+		_ = n.network.StopListening() // Close returns this error
+		n.network.HangUp()
+	}
 }
 
 // onConfiguration is called when a membership change is committed, and at startup for the latest one. It runs on Raft's state machine

@@ -116,6 +116,14 @@ func TestElections_ChooseFollowerWithLongerLog(t *testing.T) {
 	}
 }
 
+// The process of a server whose disk hangs may take seconds to exit.
+func TestElections_FollowHungDiskAtOnce(t *testing.T) {
+	withAutoProfile(t, 3, func(t *testing.T, c *clustertest.Cluster, leader *clustertest.Member) {
+		leader.Disk.Hang()
+		require.Less(t, timeWrite(t, otherMembers(c, leader)[0]), 2600*time.Millisecond)
+	})
+}
+
 func TestElections_FirewalledMinorityKeepsLeader(t *testing.T) {
 	for _, nodes := range []int{3, 5} {
 		for first := range 2 {
@@ -126,7 +134,7 @@ func TestElections_FirewalledMinorityKeepsLeader(t *testing.T) {
 						c.Network.Set(m.Name, leader.Name, clustertest.Fault{Refuse: true})
 						c.Network.Set(leader.Name, m.Name, clustertest.Fault{Refuse: true})
 					}
-					c.Network.Pause(leader.Name) // the other followers miss the leader too, but its port does not refuse them
+					c.Network.Pause(leader.Name) // the other followers miss the leader too, but they have no evidence
 					time.Sleep(time.Second)
 					c.Network.Resume(leader.Name)
 					time.Sleep(5 * time.Second)

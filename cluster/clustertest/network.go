@@ -20,8 +20,8 @@ type Fault struct {
 	Jitter    time.Duration // maximum additional random delay, which reorders messages
 	Duplicate float64       // fraction of Raft RPCs that are delivered twice
 	CutAfter  int64         // snapshots are truncated after this many bytes
-	Refuse    bool          // connections are refused and open ones are reset, as by a firewall rule that rejects packets
-	HideCrash bool          // a connection to a node that is down times out instead of being refused
+	Refuse    bool          // the link refuses connections and resets open ones, like a firewall that rejects packets
+	HideCrash bool          // a connection to a node that is down times out; otherwise its port refuses the connection
 	Only      Protocol      // restricts the fault to one protocol; empty affects all
 }
 

@@ -41,14 +41,15 @@ type Port struct {
 	address   string          // address that others connect to
 	raftConns chan net.Conn   // accepted connections for raft, see raftStream.Accept
 
-	mu           sync.Mutex
-	sessions     map[string]*dialAttempt // by server id and address
-	open         map[net.Conn]struct{}   // accepted connections and those dialed by Raft, while in use
-	disconnected bool                    // set by HangUp; new connections are closed immediately
-	rejectedAt   map[string]time.Time    // when a rejection was last logged, by peer
-	done         chan struct{}           // closed by Close
-	once         sync.Once
-	wg           sync.WaitGroup
+	mu            sync.Mutex
+	sessions      map[string]*dialAttempt // by server id and address
+	open          map[net.Conn]struct{}   // accepted connections and those dialed by Raft, while in use
+	disconnected  bool                    // set by HangUp; new connections are closed immediately
+	rejectedAt    map[string]time.Time    // when a rejection was last logged, by peer
+	done          chan struct{}           // closed by Close
+	once          sync.Once
+	stopListening func() error // closes the listener once
+	wg            sync.WaitGroup
 }
 
 // maxHandshakes limits the number of concurrent incoming handshakes.
@@ -58,6 +59,7 @@ const maxHandshakes = 256
 func NewPort(ctx context.Context, cfg Config) *Port {
 	p := &Port{cfg: cfg, ctx: ctx, address: cfg.Advertise, raftConns: make(chan net.Conn), sessions: map[string]*dialAttempt{},
 		open: map[net.Conn]struct{}{}, rejectedAt: map[string]time.Time{}, done: make(chan struct{})}
+	p.stopListening = sync.OnceValue(cfg.Listener.Close)
 	if p.address == "" {
 		p.address = cfg.Listener.Addr().String()
 	}
@@ -100,6 +102,9 @@ func (p *Port) accept() {
 	waiting := make(chan struct{}, maxHandshakes)
 	for {
 		conn, err := p.cfg.Listener.Accept()
+		if errors.Is(err, net.ErrClosed) {
+			return
+		}
 		if err != nil {
 			select {
 			case <-p.done:
@@ -143,6 +148,9 @@ func (p *Port) track(conn net.Conn) bool {
 	p.open[conn] = struct{}{}
 	return true
 }
+
+// StopListening makes the port refuse connections. Open connections are not affected.
+func (p *Port) StopListening() error { return p.stopListening() }
 
 // HangUp closes all connections at shutdown. Raft waits for its RPCs, and one to an unreachable server would take ten seconds.
 func (p *Port) HangUp() {
@@ -302,7 +310,7 @@ func (p *Port) Close() error {
 	var errs []error
 	p.once.Do(func() {
 		close(p.done)
-		errs = append(errs, p.cfg.Listener.Close())
+		errs = append(errs, p.StopListening())
 		p.HangUp()
 		p.mu.Lock()
 		sessions := p.sessions

@@ -67,7 +67,7 @@ func TestCluster_AcceptsWritesAnywhereAndSurvivesOneFailure_Long(t *testing.T) {
 	mustFail(t, failure.ExitTimeout, "node-2", "flag", "create", "confirmed-by-two", "--wait", "--timeout", "5s")
 
 	require.NoError(t, children[2].Kill())
-	// Wait until the leader steps down. Before that it would append the write and report an unknown outcome.
+	// Wait until the leader reports the loss of contact. Before that it would append the write and report an unknown outcome.
 	require.Eventually(t, func() bool { return strings.Contains(mustRun(t, "cluster", "status"), "none: writes fail") },
 		time.Minute, 50*time.Millisecond, "the survivor must notice that it is alone")
 	mustFail(t, failure.ExitUnavailable, "try:", "flag", "create", "no-quorum")

@@ -238,14 +238,14 @@ func (ps *Processes) Line(from, to string, l Line) error {
 	return ps.updateProxies()
 }
 
-// updateProxies makes the proxies accept or refuse connections, after a process or a link has changed.
+// updateProxies makes the proxies accept or refuse connections, after a link has changed.
 func (ps *Processes) updateProxies() error {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
 	var errs []error
 	for _, m := range ps.nodes {
 		for _, p := range m.proxies {
-			errs = append(errs, p.mirrorTarget(ps.machine(p.to).shouldRun))
+			errs = append(errs, p.mirrorTarget())
 		}
 	}
 	return errors.Join(errs...)
@@ -295,6 +295,9 @@ func (ps *Processes) Remove(ctx context.Context, node string) error {
 // Heal implements World.
 func (ps *Processes) Heal() {
 	ps.lines.heal()
+	if err := ps.updateProxies(); err != nil {
+		ps.history.Mark("failed", "", err.Error())
+	}
 	for _, node := range ps.Nodes() {
 		if err := errors.Join(ps.Resume(node), ps.Restart(node)); err != nil {
 			ps.history.Mark("failed", node, err.Error())

@@ -81,7 +81,7 @@ func (ps *Processes) Crash(node string) error {
 		return nil
 	}
 	ps.history.Mark(MarkCrash, node, "")
-	return errors.Join(process.Kill(), ps.updateProxies())
+	return process.Kill()
 }
 
 // Stop ends a process gracefully.
@@ -114,10 +114,6 @@ func (ps *Processes) stopSupervising(node string) *launcher.Process {
 
 // Restart implements World.
 func (ps *Processes) Restart(node string) error {
-	return errors.Join(ps.startIfDown(node), ps.updateProxies())
-}
-
-func (ps *Processes) startIfDown(node string) error {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
 	if m := ps.machine(node); m != nil && !m.shouldRun && !m.removed {

@@ -6,6 +6,8 @@ import (
 	"math/rand/v2"
 	"net"
 	"sync"
+	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/hoistflags/hoist/cluster/clustertest"
@@ -61,6 +63,8 @@ type proxy struct {
 	done     chan struct{}  // closed by Close
 	wg       sync.WaitGroup
 
+	targetDown atomic.Bool // the target refuses connections; set by mirrorOutage
+
 	mu       sync.Mutex
 	listener net.Listener          // nil while it refuses connections; guarded by mu
 	conns    map[net.Conn]struct{} // open connections of both sides; guarded by mu
@@ -74,7 +78,7 @@ func openProxy(l *linkTable, from, to string, protocol clustertest.Protocol, tar
 		return nil, err
 	}
 	p.address = addresses[0]
-	if err := p.mirrorTarget(true); err != nil {
+	if err := p.mirrorTarget(); err != nil {
 		return nil, err
 	}
 	if packets {
@@ -87,12 +91,12 @@ func openProxy(l *linkTable, from, to string, protocol clustertest.Protocol, tar
 }
 
 // mirrorTarget opens or closes the listener, so that the proxy refuses connections whenever the target would.
-func (p *proxy) mirrorTarget(up bool) error {
-	out, _ := p.lines.of(p.from, p.to, p.protocol)
-	back, _ := p.lines.of(p.to, p.from, p.protocol)
-	refuse := out.Refuse || !up && !out.Cut && !back.Cut && !out.HideCrash
+func (p *proxy) mirrorTarget() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	out, _ := p.lines.of(p.from, p.to, p.protocol)
+	back, _ := p.lines.of(p.to, p.from, p.protocol)
+	refuse := out.Refuse || p.targetDown.Load() && !out.Cut && !back.Cut && !out.HideCrash
 	select {
 	case <-p.done:
 		return nil
@@ -110,6 +114,20 @@ func (p *proxy) mirrorTarget(up bool) error {
 		p.wg.Go(func() { p.accept(listener) })
 	}
 	return nil
+}
+
+// mirrorOutage makes the proxy refuse connections until the target accepts them again.
+func (p *proxy) mirrorOutage() {
+	for p.wait(10 * time.Millisecond) {
+		probe, err := net.DialTimeout("tcp", p.target, time.Second)
+		if err == nil {
+			_ = probe.Close() // nothing was sent
+		}
+		p.targetDown.Store(err != nil)
+		if p.mirrorTarget() == nil && err == nil { // a port that cannot be reopened is tried again
+			return
+		}
+	}
 }
 
 // disconnectLocked closes the listener and every connection. p.mu must be held.
@@ -144,6 +162,9 @@ func (p *proxy) forward(near net.Conn) {
 		return
 	}
 	far, err := net.DialTimeout("tcp", p.target, 2*time.Second)
+	if errors.Is(err, syscall.ECONNREFUSED) && p.targetDown.CompareAndSwap(false, true) {
+		p.wg.Go(p.mirrorOutage)
+	}
 	if err != nil || !p.trackConn(far) {
 		return
 	}

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { after, before, test } from "node:test";
 import { assertAccessible } from "./accessibility.mjs";
-import { binary, launchBrowser, startDevServer, visit } from "./harness.mjs";
+import { binary, eventually, launchBrowser, startDevServer, visit } from "./harness.mjs";
 import { modes } from "./write-modes.mjs";
 import { typeInto } from "./typing.mjs";
 
@@ -208,4 +208,21 @@ test("review: a scheduled launch shows its effect, and counts the users who are 
   assert.deepEqual(await page.locator("p.effect code").allInnerTexts(), ["on"]);
   await page.getByText("of 1 recent user gets a different result later, and 0 at once").waitFor();
   assert.equal(await page.locator("output").innerText(), "1");
+});
+
+test("toggle: follows a scheduled launch, and turns the flag off", async (t) => {
+  const own = await startDevServer({
+    flags: [{ key: "pilot", type: "boolean", enabled: false, variants, off: "off", default: { variant: "on" } }],
+  });
+  t.after(own.stop);
+  await eventually("a schedule for the next second", () => {
+    const schedule = { environment: "dev", flag: "pilot", action: "ENABLE", start: new Date(Date.now() + 1000).toISOString() };
+    return own.call("ScheduleService/Create", { schedule }).catch(() => false); // a slow machine may miss the time
+  });
+  await eventually("the launch", async () => (await own.evaluateVariant("pilot")) === "on");
+  const { page } = await visit(t, browser, own.url, own.admin, "?env=dev&flag=pilot");
+  await page.getByRole("switch", { name: "Targeting", checked: true }).click();
+  await page.getByRole("button", { name: "Turn off" }).click();
+  await page.getByRole("switch", { name: "Targeting", checked: false }).waitFor();
+  assert.equal(await own.evaluateVariant("pilot"), "off");
 });

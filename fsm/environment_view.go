@@ -14,6 +14,10 @@ type EnvironmentView struct {
 	revision uint64               // latestRevision for the environment as it is
 	edits    map[string]*itemEdit // the edits of a draft, which take precedence
 	decoded  map[string]*evaluator.Flag
+
+	// The view of a Fork reads the forked nodes from fork.
+	forked map[string]bool
+	fork   *EnvironmentView
 }
 
 const (
@@ -27,6 +31,11 @@ type FlagState struct {
 	Definition *evaluator.Flag // nil if the flag does not exist; it must not be modified
 	Overrides  []model.Override
 	Unknown    bool // the history no longer has the definition or the overrides
+}
+
+// Scope returns the tenant and the key of the environment.
+func (v *EnvironmentView) Scope() model.Scope {
+	return model.Scope{Tenant: v.env.tenant, Environment: v.env.key}
 }
 
 // Flag returns the state of a flag.
@@ -71,6 +80,9 @@ func (v *EnvironmentView) Rollout(x model.Override) (*model.Rollout, bool) {
 
 // version returns nil for an item that does not exist.
 func (v *EnvironmentView) version(kind model.ObjectKind, key string) (version *itemVersion, known bool) {
+	if v.fork != nil && v.forked[nodeName(kind, key)] {
+		return v.fork.version(kind, key)
+	}
 	it, exists := v.env.item(kind, key)
 	if v.edits != nil {
 		if t, ok := v.edits[nodeName(kind, key)]; ok {
@@ -117,6 +129,9 @@ func (ie *itemEdit) editedVersion() *itemVersion {
 }
 
 func (v *EnvironmentView) overrides(flag string) (overrides []model.Override, known bool) {
+	if v.fork != nil && v.forked[nodeName(model.ObjectFlag, flag)] {
+		return v.fork.overrides(flag)
+	}
 	if v.edits != nil {
 		if t, ok := v.edits[nodeName(model.ObjectFlag, flag)]; ok {
 			return t.overrides, true

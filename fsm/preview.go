@@ -39,7 +39,6 @@ func PreviewChange(s *State, e *Environment, id string) (*evaluator.Snapshot, er
 
 // AfterChange is PreviewChange for the whole environment. Only the result's snapshot, definitions, overrides and rollouts are meaningful.
 func (s *State) AfterChange(e *Environment, id string) (*Environment, error) {
-	move := TransitionChange{Scope: model.Scope{Tenant: e.tenant, Environment: e.key}, ID: id, Move: ChangeActionApply}
 	c, ok := e.Change(id)
 	if !ok {
 		return nil, withDetail(&model.Error{Kind: model.KindNotFound, Op: "preview", Target: id},
@@ -48,14 +47,26 @@ func (s *State) AfterChange(e *Environment, id string) (*Environment, error) {
 	if !c.Open() || c.Kind == ChangeReview {
 		return nil, withDetail(&model.Error{Kind: model.KindState, Op: "preview", Target: id}, "it has nothing left to apply")
 	}
-	return s.previewEnvironment(e, c.Author, func(t *draft) error {
-		if c.Kind == ChangePromotion {
-			own := *c
-			return (&changeTransition{draft: t, command: move, previous: c, change: &own, action: move.Move}).executePromotion()
-		}
-		t.appliedChange = c
-		return t.applyBatch(c.Commands())
-	})
+	return s.previewEnvironment(e, c.Author, func(t *draft) error { return t.applyUnchecked(c) })
+}
+
+// applyUnchecked applies the content of a change request or promotion, regardless of its approvals and conflicts. It is for private copies.
+func (d *draft) applyUnchecked(c *Change) error {
+	own := *c
+	move := TransitionChange{Scope: model.Scope{Tenant: d.env.tenant, Environment: d.env.key}, ID: c.ID, Move: ChangeActionApply}
+	ct := &changeTransition{draft: d, command: move, previous: c, change: &own, action: move.Move}
+	ct.recordOrigin()
+	own.Status, own.Executed = ChangeApplied, d.state.index
+	if c.Kind == ChangePromotion {
+		own.Status = ChangeCompleted
+	}
+	d.env.changes.put(c.ID, &own, false, d.state.index)
+	d.otherDataChanged = true
+	if c.Kind == ChangePromotion {
+		return ct.executePromotion()
+	}
+	d.appliedChange = c
+	return d.applyBatch(c.Commands())
 }
 
 // AfterCommands is like AfterChange for the commands of a batch, which must have passed Check. It ignores permissions and protection.
@@ -63,7 +74,8 @@ func (s *State) AfterCommands(e *Environment, by model.Actor, commands []Command
 	return s.previewEnvironment(e, by, func(t *draft) error { return t.applyBatch(commands) })
 }
 
-// previewEnvironment returns a private copy of e as write leaves it, without audit events or the histories of the items that it changes.
+// previewEnvironment returns a private copy of e as write leaves it, without audit events. The items that it changes have a history only
+// if a request is scheduled, whose conflicts a Fork finds there.
 func (s *State) previewEnvironment(e *Environment, by model.Actor, write func(*draft) error) (*Environment, error) {
 	next := *s
 	next.index++
@@ -75,8 +87,13 @@ func (s *State) previewEnvironment(e *Environment, by model.Actor, write func(*d
 	if err != nil {
 		return nil, err
 	}
+	keepsHistories := len(e.ScheduledChanges()) > 0
 	for _, edit := range t.changedEdits {
-		if edit.after != nil && edit.after != edit.before {
+		switch {
+		case edit.after == edit.before:
+		case keepsHistories:
+			t.recorder().addVersion(edit)
+		case edit.after != nil:
 			edit.after.setVersions([]*itemVersion{edit.editedVersion()})
 		}
 	}

@@ -14,7 +14,7 @@ func checkEffectCoversChanges(tr *trace) error {
 		if f.served == before.served {
 			continue
 		}
-		e := effect.Describe(f.env.EffectAt(f.revision), effect.Options{Now: f.at})
+		e := effect.Describe(f.state, f.env.EffectAt(f.revision), effect.Options{Now: f.at})
 		for i, key := range flagKeys {
 			if f.served[i] == before.served[i] {
 				continue

@@ -140,7 +140,7 @@ func (dec *decider) collectConditions() {
 			dec.stuckSince = dec.deadlineStart(r.HoldEnd)
 		}
 	} else if s != nil && s.Analysis != nil && !r.StepDone(dec.now) {
-		dec.stuckSince = dec.deadlineStart(r.Since) + expectedAnalysisTime(s.Analysis.Metrics)
+		dec.stuckSince = dec.deadlineStart(r.Since) + model.ExpectedAnalysisTime(s.Analysis.Metrics)
 	}
 	if dec.stuckSince > 0 && dec.now-dec.stuckSince > dec.deadline {
 		dec.addCondition(Stalled, "it has made no progress for %s", model.Duration(dec.now-dec.stuckSince))
@@ -157,15 +157,6 @@ func (dec *decider) deadlineStart(began int64) int64 {
 		return began
 	}
 	return max(began, dec.r.ClockFrom)
-}
-
-// expectedAnalysisTime returns the duration of an inline analysis in milliseconds, assuming instant responses.
-func expectedAnalysisTime(metrics []model.Metric) (longest int64) {
-	for i := range metrics {
-		m := &metrics[i]
-		longest = max(longest, int64(m.InitialDelay)+int64(max(m.Count-1, 0))*int64(m.Interval))
-	}
-	return longest
 }
 
 func (dec *decider) frozen() *model.Frozen {

@@ -9,6 +9,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/fsm/zone"
+	"github.com/hoistflags/hoist/internal/calendar"
 )
 
 // gateInterval is the default polling interval of a URL or query gate.
@@ -127,11 +128,11 @@ func evaluateWindow(w *model.WindowGate, now time.Time) (open bool, why string, 
 	}
 	const day, layout = 24 * time.Hour, "Mon 2 Jan 15:04 MST"
 	from, until := w.Minutes()
-	today := wallClock(now, location).Truncate(day)
+	today := calendar.WallClock(now, location).Truncate(day)
 	// Yesterday's window may extend into today, and next week's may fall entirely into an hour that daylight saving time skips.
 	for date := today.Add(-day); date.Before(today.Add(15 * day)); date = date.Add(day) {
-		opens, closes := resolveLocalTime(date.Add(time.Duration(from)*time.Minute), location),
-			resolveLocalTime(date.Add(time.Duration(until)*time.Minute), location)
+		opens, closes := calendar.Resolve(date.Add(time.Duration(from)*time.Minute), location),
+			calendar.Resolve(date.Add(time.Duration(until)*time.Minute), location)
 		switch {
 		case !w.OpensOn(int(date.Weekday())) || !closes.After(now) || !closes.After(opens):
 		case !opens.After(now) || open && opens.Equal(changes): // consecutive whole days form one window

@@ -102,9 +102,11 @@ func (s summarizer) describe(view *receiverView) (out writeSummary) {
 		return writeSummary{text: otherwise}
 	}
 	hidden, reached := false, view.reachedFlags(write)
-	e := effect.Describe(write, effect.Options{
-		Limit: maxExaminedFlags,
-		Now:   time.UnixMilli(s.row.At),
+	request, _ := view.env.Change(view.change)
+	e := effect.Describe(s.state, write, effect.Options{
+		Request: request,
+		Limit:   maxExaminedFlags,
+		Now:     time.UnixMilli(s.row.At),
 		Visible: func(f fsm.AffectedFlag) bool {
 			visible := view.shows(flagNode(f.Key), f.Owners, reached[f.Key])
 			hidden = hidden || !visible

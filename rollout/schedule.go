@@ -10,6 +10,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/calendar"
 )
 
 // runSchedules executes the environment's next schedule if it is due, and returns when to check again. The result is cached by the
@@ -73,19 +74,17 @@ func (s *session) advanceSchedule(now time.Time, env *fsm.Environment, due fsm.D
 // withOccurrences sets the latest due occurrence and the next occurrence of a recurring schedule. An invalid cron expression, which the API
 // rejects, ends the schedule.
 func withOccurrences(c fsm.AdvanceSchedule, now time.Time, due fsm.DueSchedule) fsm.AdvanceSchedule {
-	calendar, err := NewCalendar(due.Schedule.Cron, due.Schedule.Zone)
+	cron, err := calendar.New(due.Schedule.Cron, due.Schedule.Zone)
 	if err != nil {
 		return c
 	}
-	newest := now
+	newest, start := now, time.Time{}
 	if due.At.IsZero() { // before the first occurrence
-		if start, err := time.Parse(model.InstantLayout, due.Schedule.Start); err == nil && start.After(now) {
-			newest = start.Add(-time.Millisecond) // Next is exclusive, and the start is inclusive
-		}
-	} else if newest, c.Skipped, err = calendar.Newest(due.At, now); err == nil {
+		start, _ = time.Parse(model.InstantLayout, due.Schedule.Start) // zero if the schedule has no start
+	} else if newest, c.Skipped, err = cron.Newest(due.At, now); err == nil {
 		c.At = model.Instant(newest.UnixMilli())
 	}
-	if next, err := calendar.Next(newest); err == nil {
+	if next, err := cron.First(start, newest); err == nil {
 		c.Next = model.Instant(next.UnixMilli())
 	}
 	return c

@@ -25,7 +25,7 @@ var layers = [][]string{
 	{"internal", "web", "docs", "examples"}, // utilities and embedded files
 	{"evaluator"},
 	{"fsm/internal/stateversion", "fsm/zone"},
-	{"fsm/model"},
+	{"fsm/model", "internal/calendar"},
 	{"internal/cleanup", "internal/renames"}, // the rules that fsm shares with higher layers
 	{"fsm"},
 	{"internal/format", "internal/effect", "internal/sentence"}, // file formats and their schemas; sentences about writes and rollouts

@@ -147,3 +147,12 @@ func (t *Transition) startRun(kind RunKind, metrics []Metric) {
 	// Copy the slice, because earlier versions of the rollout share it.
 	r.Runs = append(slices.Clone(r.Runs[max(0, len(r.Runs)-maxRuns+1):]), run)
 }
+
+// ExpectedAnalysisTime returns the duration of an inline analysis in milliseconds, assuming instant responses.
+func ExpectedAnalysisTime(metrics []Metric) (longest int64) {
+	for i := range metrics {
+		m := &metrics[i]
+		longest = max(longest, int64(m.InitialDelay)+int64(max(m.Count-1, 0))*int64(m.Interval))
+	}
+	return longest
+}

@@ -24,7 +24,7 @@ func BenchmarkDescribe_OneWrite(b *testing.B) {
 	}
 	env := n.devEnv()
 	for b.Loop() {
-		if e := Describe(env.EffectAt(revision).Of(model.ObjectFlag, "flag-0"), Options{}); e.Count != 1 {
+		if e := Describe(n.store.State(), env.EffectAt(revision).Of(model.ObjectFlag, "flag-0"), Options{}); e.Count != 1 {
 			b.Fatal(e.Summary)
 		}
 	}
@@ -38,7 +38,13 @@ func BenchmarkDescribe_NestedSegments(b *testing.B) {
 			n.mustApply(nestedSegmentsBatch(segments, 10*segments, "first"), nestedSegmentsBatch(segments, 0, "second"))
 			for b.Loop() {
 				write := n.devEnv().EffectAt(n.store.State().Index())
-				if e, teams := Describe(write, Options{}), n.store.State().AffectedTeams(write); e.Count == 0 || len(teams) == 0 {
+				if e, teams := Describe(
+					n.store.State(),
+					write,
+					Options{},
+				), n.store.State().
+					AffectedTeams(write); e.Count == 0 ||
+					len(teams) == 0 {
 					b.Fatal(e.Summary)
 				}
 			}

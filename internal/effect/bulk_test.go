@@ -106,11 +106,11 @@ func TestDescribe_LimitIgnoresCreationsAndDeletions(t *testing.T) {
 		last  = "\nCreates 4 flags: `a`, `b`, `c` and `d`; all 4 are enabled."
 	)
 	for _, write := range []*fsm.WriteEffect{fsm.EffectBetween(before, n.devEnv()), n.devEnv().EffectAt(n.store.State().Index())} {
-		e := Describe(write, Options{Limit: 2})
+		e := Describe(n.store.State(), write, Options{Limit: 2})
 		require.Equal(t, first+"\nFlag `g`, through flag `f`: "+launch+last, e.Summary)
 		require.False(t, e.Complete, "Count lacks the summarized flags")
 		require.Equal(t, first+last+"\nFurther flags may be affected; not all were examined.",
-			Describe(write, Options{Limit: 1}).Summary)
+			Describe(n.store.State(), write, Options{Limit: 1}).Summary)
 	}
 }
 
@@ -122,7 +122,7 @@ func TestDescribe_SummarizesDeletions(t *testing.T) {
 	const want = "Deletes 4 flags: `a`, `b`, `c` and `d`; their users get the caller's default.\n" +
 		"Flag `z`: Before: `off` for everyone. After: `on` for everyone."
 	require.Equal(t, want, n.applyAndDescribe(deleteFlags("a b c d", putBooleanCommand("z", enabledServingOn))).Summary)
-	preview := Describe(fsm.EffectBetween(before, n.devEnv()), Options{})
+	preview := Describe(n.store.State(), fsm.EffectBetween(before, n.devEnv()), Options{})
 	require.Equal(t, want, preview.Summary)
 	require.Equal(t, "Flag `a`: Before: `on` for everyone. After: the caller's default for everyone.", preview.Flags[1].Line())
 	require.Equal(t, 5, preview.Count)
@@ -138,14 +138,18 @@ func TestDescribe_CreationsThatWereDeletedSince(t *testing.T) {
 		n.mustApply(putBooleanFlagsBatch(keys, enabledServingOn))
 		revision := n.store.State().Index()
 		n.mustApply(deleteFlags(keys))
-		require.Equal(t, want, Describe(n.devEnv().EffectAt(revision), Options{}).Summary)
+		require.Equal(t, want, Describe(n.store.State(), n.devEnv().EffectAt(revision), Options{}).Summary)
 	}
 }
 
 func TestDescribe_CountsOnlyVisibleCreations(t *testing.T) {
 	n := newNode(t)
 	n.mustApply(putBooleanFlagsBatch("a b c d e", enabledServingOn))
-	e := Describe(n.devEnv().EffectAt(n.store.State().Index()), Options{Visible: func(f fsm.AffectedFlag) bool { return f.Key != "a" }})
+	e := Describe(
+		n.store.State(),
+		n.devEnv().EffectAt(n.store.State().Index()),
+		Options{Visible: func(f fsm.AffectedFlag) bool { return f.Key != "a" }},
+	)
 	require.Equal(t, "Creates 4 flags: `b`, `c`, `d` and `e`; all 4 are enabled.", e.Summary)
 }
 
@@ -166,11 +170,11 @@ func TestDescribe_IsNeverFalseForCreations(t *testing.T) {
 		before := n.devEnv()
 		e := n.applyAndDescribe(batch)
 		write := fsm.EffectBetween(before, n.devEnv())
-		require.Equal(t, e.Summary, Describe(write, Options{Now: today}).Summary, "a preview and the history agree")
+		require.Equal(t, e.Summary, Describe(n.store.State(), write, Options{Now: today}).Summary, "a preview and the history agree")
 		c := claimChecker{t, fmt.Sprintf("seed %d: %s", seed, e.Summary), contexts, before.Snapshot(), n.devEnv().Snapshot()}
 		enabled := 0
 		for i := range existing + created {
-			c.checkStatements(flagKey(i), (&describer{write: write}).at(moment{}).compareFlag(flagKey(i), false))
+			c.checkStatements(flagKey(i), (&describer{write: write}).comparison().compareFlag(flagKey(i), false))
 			c.checkSentence(e, flagKey(i))
 			if i >= existing && c.after.Evaluate(flagKey(i), contexts[0]).Reason != evaluator.ReasonDisabled {
 				enabled++

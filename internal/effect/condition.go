@@ -18,41 +18,14 @@ type comparison struct {
 	sizes      map[string]float64                // the sizes of the differences so far, by the key of the flag
 }
 
-func (d *describer) at(m moment) *comparison {
-	if c, ok := d.comparisons[m]; ok {
-		return c
-	}
-	c := &comparison{describer: d,
-		before: side{
-			view:      d.write.Before,
-			otherView: d.write.After,
-			moment:    m,
-			segment:   func(key string) *segmentOutline { return d.segment(key).before },
-		},
-		after: side{
-			view:      d.write.After,
-			otherView: d.write.Before,
-			moment:    m,
-			segment:   func(key string) *segmentOutline { return d.segment(key).after },
-		}}
-	if d.comparisons == nil {
-		d.comparisons = map[moment]*comparison{}
-	}
-	d.comparisons[m] = c
-	return c
-}
-
-// stage returns the flags as both sides serve them.
-func (c *comparison) stage(flags []string) (s Stage) {
-	for _, key := range flags {
-		if f := c.before.effective(key); f != nil {
-			s.Before = append(s.Before, f)
-		}
-		if f := c.after.effective(key); f != nil {
-			s.After = append(s.After, f)
+func (d *describer) comparison() *comparison {
+	if d.compared == nil {
+		d.compared = &comparison{describer: d,
+			before: side{view: d.write.Before, segment: func(key string) *segmentOutline { return d.segment(key).before }},
+			after:  side{view: d.write.After, segment: func(key string) *segmentOutline { return d.segment(key).after }},
 		}
 	}
-	return s
+	return d.compared
 }
 
 // compareConditions returns the users to whom a decision can apply only after the write, and those to whom it can apply only before.

@@ -166,12 +166,12 @@ const (
 
 // side is the environment before or after the write, at one moment.
 type side struct {
-	view, otherView *fsm.EnvironmentView
-	moment          moment
-	segment         func(key string) *segmentOutline
+	view    *fsm.EnvironmentView
+	segment func(key string) *segmentOutline
 
 	snapshot *evaluator.Snapshot // has the items that coverage has needed so far
 	visited  map[string]bool     // the flags that compile has begun
+	served   map[string][]string // the cache of servedWith
 }
 
 // decisions returns the decisions of a flag in the order of evaluation. withoutValues treats all values of a variant as equal. The list

@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/hoistflags/hoist/fsm"
-	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/phrase"
 )
 
@@ -57,19 +56,25 @@ type Options struct {
 	Visible  func(fsm.AffectedFlag) bool // reports whether the reader may see a flag; nil for all flags
 	Limit    int                         // of the flags that are examined; 0 for the highest limit
 	Deadline time.Time                   // after which no more than the first 100 flags are examined; zero for none
-	Now      time.Time                   // decides whether a date needs its year; zero for the current time
+	Now      time.Time                   // zero for the current time
+
+	WrittenAt int64       // the time of a past write in unix ms, at which its timeline begins; 0 for Now
+	Request   *fsm.Change // the request that the write previews; if it is open and has a start time, it is applied then
 }
 
-// Describe returns the effect of a write.
-func Describe(write *fsm.WriteEffect, options Options) *Effect {
+// Describe returns the effect of a write. state provides the tokens and policies, and is not changed.
+func Describe(state *fsm.State, write *fsm.WriteEffect, options Options) *Effect {
 	if options.Limit == 0 || options.Limit > maxExamined {
 		options.Limit = maxExamined
 	}
 	affected, complete := write.AffectedWithExistingLimit(options.Limit)
-	if options.Visible != nil {
+	future := newFuture(state, write, options)
+	affected, hasAllDeferred := future.addDeferred(write, affected, options.Limit)
+	if complete, future.delivery.affected = complete && hasAllDeferred, affected; options.Visible != nil {
+		affected = slices.Clone(affected)
 		affected = slices.DeleteFunc(affected, func(a fsm.AffectedFlag) bool { return !options.Visible(a) })
 	}
-	e, d := &Effect{Complete: complete}, &describer{write: write, now: options.Now}
+	e := &Effect{Complete: complete}
 	b := findBulk(write, affected)
 	slices.SortStableFunc(affected, func(x, y fsm.AffectedFlag) int { return b.rank(x) - b.rank(y) })
 	sizes := map[string]float64{} // of the written flags, by node
@@ -81,7 +86,7 @@ func Describe(write *fsm.WriteEffect, options Options) *Effect {
 			e.Complete, complete = false, complete && isSummarized // the summary covers the remaining flags, but Count does not
 			break
 		}
-		sentence, later := d.describeFlag(a.Key)
+		sentence, later := future.describeFlag(a.Key)
 		if sentence == "" {
 			continue
 		}
@@ -89,14 +94,14 @@ func Describe(write *fsm.WriteEffect, options Options) *Effect {
 			stated++
 		}
 		f := Flag{AffectedFlag: a, Routes: write.RoutesOf(a.Key), Sentence: sentence, Later: later, rank: b.rank(a)}
-		if f.size = d.at(moment{}).sizes[a.Key]; len(later) > 0 {
+		if f.size = future.present.comparison().sizes[a.Key]; len(later) > 0 {
 			f.size = max(f.size, assumedLater)
 		}
 		if cause, ok := sizes[strings.Join(a.Through, " ")]; ok && !a.Written { // it affects no more users than its only cause
 			f.size = min(f.size, cause)
 		}
 		if a.Written {
-			sizes[string(model.ObjectFlag)+"/"+a.Key] = f.size
+			sizes[flagNode(a.Key)] = f.size
 			f.Events = write.Events(a.Key)
 		}
 		if len(f.Routes) > 0 {

@@ -102,7 +102,7 @@ func TestDescribe_Sentences(t *testing.T) {
 		"Before: `on` for 100 % of the users with `targetingKey`. After: `on` for everyone.": {
 			putBooleanCommand("f", enabledWithSplit(100)), putBooleanCommand("f", enabledServingOn),
 		},
-		"Nothing changes now. From 1 March, 05:00 UTC, without schedule `s4`: `off` for everyone.": {
+		"Nothing changes now. From 1 March, 05:00 UTC: `off` for everyone.": {
 			putBooleanCommand("f", enabledServingOn),
 			putScheduleOfFCommand(model.Schedule{Action: model.ActionValue, Variant: "on", Start: "2030-02-01T00:00:00.000Z"}),
 			putScheduleOfFCommand(model.Schedule{Action: model.ActionValue, Variant: "off", Start: marchInstant, Land: true})},
@@ -188,7 +188,7 @@ func TestDescribe_Sentences(t *testing.T) {
 			putScheduleOfFCommand(model.Schedule{Action: model.ActionDisable, Start: marchInstant, End: "2031-03-02T05:00:00.000Z"})},
 		"Nothing changes now. After each run at `0 6 * * *`: `off` for everyone.": {
 			putBooleanCommand("f", enabledServingOn), putScheduleOfFCommand(model.Schedule{Action: model.ActionDisable, Cron: "0 6 * * *"})},
-		"Nothing changes now. The schedule does not act on 1 March, 05:00 UTC.": {
+		"Nothing changes now. The schedule does not act on 1 March, 05:00 UTC: `off` for everyone.": {
 			putBooleanCommand("f", disabledServingOn), putScheduleOfFCommand(model.Schedule{Action: model.ActionEnable, Start: marchInstant}),
 			fsm.DropSchedule{Scope: dev, Flag: "f", ID: "s4"}},
 		"Nothing changes now. When the kill ends: `on` for everyone.": {putBooleanCommand("f", enabledServingOff),
@@ -198,7 +198,7 @@ func TestDescribe_Sentences(t *testing.T) {
 			kill, putBooleanCommand("g", prerequisiteOnF+enabledServingOn)},
 		"All users: `on` from 0 % to 1 %. When the rollout completes: `on` for everyone.": {
 			putBooleanCommand("f", enabledServingOff), startRolloutOfFCommand(`"steps":[{"setWeight":1},{"hold":"1h"}]`)},
-		"Flag `f`, through segment `beta`: Nothing changes now. Once the rollout has added its rings: `b` gets `on`.": {
+		"Flag `f`, through segment `beta`: Nothing changes now. Once the rollout has added ring `staff`: `b` gets `on`.": {
 			putSegmentCommand(`{"key":"beta","include":["a"]}`), putBooleanCommand("f", enabledServingOff), rings, add("b")},
 	} {
 		n := newNode(t)
@@ -233,16 +233,16 @@ func TestDescribe_HidesFlagsFromTheReader(t *testing.T) {
 	n := newNode(t)
 	n.mustApply(putBooleanCommand("f", `"owner":"search",`+enabledServingOff), putBooleanCommand("secret",
 		`"owner":"payments",`+prerequisiteOnF+enabledServingOn), putBooleanCommand("f", `"owner":"search",`+enabledServingOn))
-	e := Describe(n.devEnv().EffectAt(n.store.State().Index()), Options{
+	e := Describe(n.store.State(), n.devEnv().EffectAt(n.store.State().Index()), Options{
 		Visible: func(f fsm.AffectedFlag) bool { return f.Owners[0] == "search" },
 	})
 	require.Equal(t, "Before: `off` for everyone. After: `on` for everyone.", e.Summary)
 	require.Equal(t, []string{"changed"}, e.Flags[0].Events)
 }
 
-// References of definitions have no cycles, but the ring of a rollout can name a segment that depends on the rollout's flag.
+// Before state version 6, the ring of a rollout can name a segment that depends on the rollout's flag.
 func TestDescribe_RingThatDependsOnItsOwnFlag(t *testing.T) {
-	n := newNode(t)
+	n := newNodeAtVersion(t, 5)
 	n.mustApply(putBooleanCommand("f", enabledServingOff),
 		putSegmentCommand(`{"key":"beta","include":["a"],"rules":[{"if":[{"operator":"prerequisite","attribute":"f","values":["on"]}]}]}`))
 	e := n.applyAndDescribe(startRolloutOfFCommand(
@@ -255,9 +255,9 @@ func TestDescribe_StopsAtTheDeadline(t *testing.T) {
 	n := newNode(t)
 	n.mustApply(nestedSegmentsBatch(30, maxListed+1, "first"), nestedSegmentsBatch(30, 0, "second"))
 	write := n.devEnv().EffectAt(n.store.State().Index())
-	late := Describe(write, Options{Deadline: time.Unix(1, 0)})
+	late := Describe(n.store.State(), write, Options{Deadline: time.Unix(1, 0)})
 	require.Equal(t, maxListed, late.Count)
 	require.Contains(t, late.Summary, "Further flags may be affected")
 	require.Len(t, late.Flags[0].Through, 20)
-	require.True(t, Describe(write, Options{Deadline: time.Now().Add(time.Hour)}).Complete)
+	require.True(t, Describe(n.store.State(), write, Options{Deadline: time.Now().Add(time.Hour)}).Complete)
 }

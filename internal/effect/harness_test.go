@@ -24,9 +24,14 @@ type node struct {
 	now   time.Time
 }
 
-func newNode(t testing.TB) *node {
+func newNode(t testing.TB) *node { return newNodeAtVersion(t, fsm.StateVersion) }
+
+func newNodeAtVersion(t testing.TB, version int) *node {
 	n := &node{t: t, store: fsm.NewStore(), now: today}
 	for _, c := range fsm.BootstrapCommands("a", "0192f000-0000-7000-8000-000000000002", "0192f000-0000-7000-8000-000000000001") {
+		if _, ok := c.(fsm.RaiseVersion); ok {
+			c = fsm.RaiseVersion{Version: version}
+		}
 		require.NoError(t, n.applyAs(model.Actor{Kind: model.ActorSystem}, c))
 	}
 	return n
@@ -65,7 +70,11 @@ func (n *node) devEnv() *fsm.Environment {
 func (n *node) applyAndDescribe(c fsm.Command) *Effect {
 	n.t.Helper()
 	n.mustApply(c)
-	return Describe(n.devEnv().EffectAt(n.store.State().Index()), Options{Now: today})
+	return n.describeLastWrite()
+}
+
+func (n *node) describeLastWrite() *Effect {
+	return Describe(n.store.State(), n.devEnv().EffectAt(n.store.State().Index()), Options{Now: today})
 }
 
 // putBooleanCommand puts a boolean flag with the variants on and off, and the given JSON fields.

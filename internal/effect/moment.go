@@ -1,117 +1,74 @@
 package effect
 
 import (
-	"cmp"
-	"slices"
-	"strings"
+	"time"
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/fsm/zone"
 )
 
-// moment names what has happened to the overrides since the write. The zero value is the present.
+// The indexes of the two sides of a write.
+const (
+	beforeSide = iota
+	afterSide
+)
+
+// moment is a point of a timeline at which something has happened.
 type moment struct {
-	until             string // schedules have run up to this instant
-	recurring         string // the recurring schedule with this owner has run
-	without           string // the override with this owner has ended
-	ringsAdded        bool
-	rolloutsCompleted bool
-	killsEnded        bool // except a kill that the write itself begins or ends
+	at     int64   // unix ms
+	causes []cause // empty for the first moment
+	sides  [2]sideState
+	prior  sideState // the side after the write, just before the moment
+
+	describer *describer // nil until the sides are compared
 }
 
-// effective returns what a flag serves at the side's moment, or nil if it does not exist.
-func (s *side) effective(key string) *evaluator.Flag {
-	m, state := s.moment, s.view.Flag(key)
-	if state.Definition == nil {
-		return nil
-	}
-	overrides := state.Overrides
-	if m != (moment{}) {
-		m.killsEnded = m.killsEnded && model.Killed(s.otherView.Flag(key).Overrides)
-		overrides = m.advance(s.view, slices.Clone(overrides))
-	}
-	return model.Effective(state.Definition, overrides).WithRanges(nil)
+// sideState is one side of a write at one time.
+type sideState struct {
+	view *fsm.EnvironmentView
+	env  *fsm.Environment // exact for the items of the timeline
 }
 
-// advance modifies the overrides.
-func (m moment) advance(view *fsm.EnvironmentView, overrides []model.Override) []model.Override {
-	overrides = slices.DeleteFunc(overrides, func(x model.Override) bool {
-		return x.Owner == m.without || m.killsEnded && x.Owner == model.OwnerKill
-	})
-	var runs []scheduleRun
-	for i, x := range overrides {
-		if r, live := view.Rollout(x); live && m.rolloutsCompleted {
-			overrides[i].Effect = &model.Effect{Serve: evaluator.Serve{Variant: r.Candidate}, Candidate: x.Effect.Candidate}
-		} else if live && m.ringsAdded {
-			overrides[i].Effect = &model.Effect{Serve: x.Effect.Serve, Rings: allRings(view, x), Candidate: x.Effect.Candidate}
-		}
-		for n, at := range pendingInstants(x) {
-			if at <= m.until {
-				runs = append(runs, scheduleRun{x, at, x.Progress.Reached + n + 1})
+// cause is a step that has run at a moment.
+type cause struct {
+	step
+	ran [2]bool // on which sides
+}
+
+// Stage is a later moment at which a flag serves something else than it would without the write. The snapshots are exact for that flag if
+// the write is the newest of its environment, as in a preview.
+type Stage struct {
+	Before, After *evaluator.Snapshot
+}
+
+// compareAt returns the describer of a moment.
+func (f *future) compareAt(m *moment) *describer {
+	if m.describer == nil {
+		m.describer = &describer{write: &fsm.WriteEffect{Before: m.sides[beforeSide].view, After: m.sides[afterSide].view}}
+		if len(f.requests) == 0 { // nothing else changes a segment
+			if f.present.segments == nil {
+				f.present.segments = map[string]*segmentPair{}
 			}
-		}
-		if x.Owner == m.recurring && recurs(x) {
-			runs = append(runs, scheduleRun{x, "", 1})
+			m.describer.segments = f.present.segments
 		}
 	}
-	slices.SortStableFunc(runs, func(a, b scheduleRun) int { // the order of fsm.Environment.NextSchedule
-		return cmp.Or(strings.Compare(a.at, b.at), strings.Compare(a.schedule.Owner, b.schedule.Owner))
-	})
-	var permanent []model.Override // they stand for edits of the definition, which every override hides
-	for _, run := range runs {
-		s := run.schedule.Schedule
-		windowEnds := s.Cron == "" && s.End != "" && run.reached == 2
-		run.schedule.Effect = s.EffectAt(&model.Progress{On: !windowEnds, Reached: run.reached})
-		overrides = slices.DeleteFunc(overrides, func(x model.Override) bool {
-			return x.Owner == run.schedule.Owner || !windowEnds && (blocks(x, run.schedule) || !s.Land && x.Seat == run.schedule.Seat)
-		})
-		if s.Land {
-			permanent = append(permanent, run.schedule)
-		} else {
-			overrides = append(overrides, run.schedule)
-		}
-	}
-	return append(permanent, overrides...)
+	return m.describer
 }
 
-// scheduleRun is one future action of a schedule.
-type scheduleRun struct {
-	schedule model.Override
-	at       string
-	reached  int // the number of the schedule's instants that have passed afterwards
+// formatTime returns a time such as "1 March, 06:00 +01:00". It has the year unless it lies in the eleven months after now.
+func formatTime(ms int64, zoneName string, now time.Time) string {
+	at, offset := time.UnixMilli(ms).UTC(), " UTC"
+	if location, err := zone.Load(zoneName); zoneName != "" && err == nil {
+		at, offset = at.In(location), " -07:00"
+	}
+	year := ifTrue(ms < now.UnixMilli() || at.After(now.AddDate(0, 11, 0)), " 2006")
+	return at.Format("2 January" + year + ", 15:04" + ifTrue(at.Second() != 0, ":05") + offset)
 }
 
-// pendingInstants returns the times at which a running schedule that does not recur will act.
-func pendingInstants(x model.Override) []string {
-	if x.Schedule == nil || x.Schedule.Cron != "" || x.Done() {
-		return nil
-	}
-	return x.Schedule.Instants()[x.Progress.Reached:]
-}
-
-func recurs(x model.Override) bool { return x.Schedule != nil && x.Schedule.Cron != "" && !x.Done() }
-
-// blocks reports whether an override makes a schedule skip its runs.
-func blocks(x, schedule model.Override) bool {
-	return x.Owner != schedule.Owner && x.Seat == schedule.Seat && x.Effect != nil && (x.Schedule == nil || x.Schedule.Declared())
-}
-
-// allRings returns the rings of an override, including those that later steps of its rollout add.
-func allRings(view *fsm.EnvironmentView, x model.Override) []model.Ring {
-	if x.Effect == nil {
-		return nil
-	}
-	live, ok := view.Rollout(x)
-	if !ok {
-		return x.Effect.Rings
-	}
-	r := *live
-	r.Rings = nil
-	for _, step := range r.Steps() {
-		if step.SetRing != "" {
-			r.Rings = appendOnce(r.Rings, step.SetRing)
-		}
-	}
-	return r.Effect(x.Effect).Rings
+// parseInstant returns a stored time, or the zero time for an empty string.
+func parseInstant(instant string) time.Time {
+	at, _ := time.Parse(model.InstantLayout, instant) // the state machine has validated it
+	return at
 }

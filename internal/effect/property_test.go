@@ -36,27 +36,26 @@ func TestDescribe_IsNeverFalse(t *testing.T) {
 		}
 		summaries := map[uint64]string{}
 		for range 16 {
-			before, saved := n.devEnv(), n.clone()
+			before := n.devEnv()
 			if n.apply(g.randomWrite(before)) != nil {
 				continue
 			}
 			revision := n.store.State().Index()
 			write := fsm.EffectBetween(before, n.devEnv())
-			e := Describe(write, Options{Now: today})
+			e := Describe(n.store.State(), write, Options{Now: today})
 			summaries[revision] = e.Summary
 			c := claimChecker{
 				t, fmt.Sprintf("seed %d, revision %d: %s", seed, revision, e.Summary), contexts, before.Snapshot(), n.devEnv().Snapshot(),
 			}
 			for i := range flagCount {
-				d := (&describer{write: write}).at(moment{}).compareFlag(flagKey(i), false)
+				d := (&describer{write: write}).comparison().compareFlag(flagKey(i), false)
 				c.checkStatements(flagKey(i), d)
 				c.checkSentence(e, flagKey(i))
 				statements += len(d.statements)
 			}
-			c.checkFuture(e, saved, n.clone())
 		}
 		for revision, want := range summaries { // later writes do not change the effect of an earlier one
-			require.Equal(t, want, Describe(n.devEnv().EffectAt(revision), Options{Now: today}).Summary,
+			require.Equal(t, want, Describe(n.store.State(), n.devEnv().EffectAt(revision), Options{Now: today}).Summary,
 				"seed %d, revision %d", seed, revision)
 		}
 	}
@@ -285,36 +284,6 @@ func hasValue(user *evaluator.Context, attribute string, values []string) bool {
 	key, ok := user.Key(attribute)
 	isList := attribute == "plan" && !ok && len(user.Attributes) > 1 // the only list of plans in the sample is free and pro
 	return ok && slices.Contains(values, key) || isList && (slices.Contains(values, "free") || slices.Contains(values, "pro"))
-}
-
-// checkFuture ends the kills and runs the schedules, with and without the write. The effect must list each flag that then differs.
-func (c claimChecker) checkFuture(e *Effect, without, with *node) {
-	compare := func() {
-		for i := range flagCount {
-			if key := flagKey(i); !slices.ContainsFunc(e.Flags, func(f Flag) bool { return f.Key == key }) {
-				for _, user := range c.contexts {
-					c.requireHolds(evaluate(without.devEnv().Snapshot(), key, user) == evaluate(with.devEnv().Snapshot(), key, user),
-						key, user, "the result changes later")
-				}
-			}
-		}
-	}
-	for i := range flagCount {
-		if key := flagKey(i); model.Killed(without.devEnv().Overrides(key)) && model.Killed(with.devEnv().Overrides(key)) {
-			without.mustApply(fsm.Unkill{Scope: dev, Key: key})
-			with.mustApply(fsm.Unkill{Scope: dev, Key: key})
-		}
-	}
-	compare()
-	for day := 1; day <= scheduleDays; day++ {
-		for _, n := range []*node{without, with} {
-			n.now = today.AddDate(0, 0, day)
-			for due, ok := n.devEnv().NextSchedule(); ok && !due.At.After(n.now); due, ok = n.devEnv().NextSchedule() {
-				require.NoError(c.t, n.applyAs(model.Actor{Kind: model.ActorSystem}, due.Command(dev)))
-			}
-		}
-		compare()
-	}
 }
 
 const flagCount, scheduleDays = 3, 4

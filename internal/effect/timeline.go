@@ -2,244 +2,236 @@ package effect
 
 import (
 	"cmp"
+	"errors"
+	"math"
 	"slices"
-	"strings"
-	"time"
 
-	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
-	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/fsm/zone"
 )
 
-// maxLaterSentences limits the later stages in the sentence of one flag.
-const maxLaterSentences = 4
+// forever is the end of a timeline that runs until nothing new can happen.
+const forever = math.MaxInt64
 
-// describer describes the flags of one write. It shares the comparisons of each stage between them.
-type describer struct {
-	write       *fsm.WriteEffect
-	now         time.Time
-	comparisons map[moment]*comparison
-	segments    map[string]*segmentPair
+// timeline is what some flags will serve from now on, with and without a write. It is the only computation of the future: the effect, the
+// status of a flag and the forecast all read it.
+type timeline struct {
+	moments []*moment // the first is the present; empty if the state could not be forked
+	isCut   bool      // the limit or a rejected step ended it early
+
+	future   *future
+	branches [2]*branch // the first is nil if there is no write to compare
+	now      int64
+
+	// A recurring schedule repeats its effect. Once it has run since the last new event it is settled, and its runs are skipped.
+	settled   map[string]bool  // by the ID of the step
+	recurring map[string]cause // the first run of each schedule since the last step that does not recur
+	isSampled bool             // runs in another order can lead to results that the moments lack
 }
 
-// Stage is a later moment at which a flag serves something else than it would without the write.
-type Stage struct {
-	Before, After []*evaluator.Flag // the flag and the flags that it depends on, with their overrides at that moment
-}
-
-// labelledMoment is a moment with its wording.
-type labelledMoment struct {
-	moment
-	label     string // for example "From 1 March, 06:00 +01:00"
-	cancelled string // the whole sentence, if the write removes the cause of the moment
-}
-
-// describeFlag returns "" if no result of the flag changes, now or later.
-func (d *describer) describeFlag(key string) (sentence string, later []Stage) {
-	flags, known := d.dependencies(key)
-	if !known {
-		return d.describeUnknown(key), nil
+// play computes the timeline of some pending changes until a time, assuming that the contingencies happen at once.
+func (f *future) play(p *pending, scenario []contingency, until int64) *timeline {
+	t := &timeline{future: f, now: f.start, settled: map[string]bool{}, recurring: map[string]cause{}}
+	err := t.fork(p, scenario)
+	if err == nil {
+		t.record(nil, sideState{})
 	}
-	now := d.at(moment{}).compareFlag(key, false)
-	var parts []string
-	var said []string
-	previous := ""
-	if now.differs() {
-		previous = now.laterText()
-		said = append(said, previous)
+	for more := true; more && err == nil; {
+		more, err = t.advance(until)
 	}
-	for _, m := range d.laterMoments(key, flags) {
-		c := d.at(m.moment)
-		diff := c.compareFlag(key, false)
-		text := diff.laterText()
-		timed := m.until != "" && m.without == "" && !m.killsEnded
-		switch {
-		case !diff.differs() && (!timed || previous == "" || m.cancelled != ""):
-			continue
-		case !diff.differs():
-			parts, previous = append(parts, m.label+": "+text), ""
+	t.isCut = err != nil
+	return t
+}
+
+func (t *timeline) fork(p *pending, scenario []contingency) error {
+	f := t.future
+	for side, view := range []*fsm.EnvironmentView{f.present.write.Before, f.present.write.After} {
+		if side == beforeSide && f.isOneSided {
 			continue
 		}
-		later = append(later, c.stage(flags))
-		if timed && text == previous || !timed && slices.Contains(said, text) {
-			continue
+		if !f.spend(stepCost + len(p.nodes)/10) {
+			return errTooLarge
 		}
-		parts, said = append(parts, cmp.Or(m.cancelled, m.label+": "+text)), append(said, text)
-		if timed {
-			previous = text
+		b := &branch{future: f, flags: p.flags, origins: map[string]string{}}
+		for _, r := range p.requests {
+			if c := []*fsm.Change{r.Before, r.After}[side]; c != nil {
+				b.requests = append(b.requests, c)
+			}
 		}
+		var ok bool
+		if b.Fork, ok = f.state.Fork(view, f.start, p.nodes, b.requests); !ok {
+			return errors.New("the history is incomplete")
+		}
+		b.Wait(f.start)
+		for _, c := range scenario {
+			if err := c.apply(b); err != nil {
+				return err
+			}
+		}
+		t.branches[side] = b
 	}
-	if len(parts) > maxLaterSentences {
-		parts = slices.Concat(parts[:maxLaterSentences-2], []string{"Further steps follow."}, parts[len(parts)-1:])
-	}
-	first := strings.TrimSpace(now.text() + " " + d.visibilityText(key))
-	if first == "" && len(parts) > 0 {
-		first = "Nothing changes now."
-	}
-	return strings.Join(append([]string{first}, parts...), " "), later
+	return nil
 }
 
-// describeUnknown describes a flag whose earlier state the history has lost, as it does for the overrides of a deleted flag.
-func (d *describer) describeUnknown(key string) string {
-	if after := d.write.After.Flag(key); after.Definition == nil && !after.Unknown {
-		return "After: " + result{}.text(false) + " for everyone."
+// eachBranch yields the sides that the timeline has.
+func (t *timeline) eachBranch(yield func(int, *branch) bool) {
+	for side, b := range t.branches {
+		if b != nil && !yield(side, b) {
+			return
+		}
 	}
-	return choose(d.write.Creates(model.ObjectFlag, key), UnknownCreation, Unknown)
 }
 
-// visibilityText reports that client tokens gain or lose a flag.
-func (d *describer) visibilityText(key string) string {
-	was, is := d.write.Before.Flag(key).Definition, d.write.After.Flag(key).Definition
+func (t *timeline) record(causes []cause, prior sideState) {
+	m := &moment{at: t.now, causes: causes, prior: prior}
+	for side, b := range t.eachBranch {
+		m.sides[side] = b.state()
+	}
+	t.moments = append(t.moments, m)
+}
+
+// advance goes to the next moment, and reports whether there was one.
+func (t *timeline) advance(until int64) (more bool, err error) {
+	next := int64(forever)
+	for _, b := range t.eachBranch {
+		if err := b.startSchedules(t.now); err != nil {
+			return false, err
+		}
+		for _, s := range b.steps() {
+			if !t.settled[s.id()] || s.due < t.now {
+				next = min(next, max(s.due, t.now))
+			}
+		}
+	}
 	switch {
-	case was == nil || is == nil || was.Archived || is.Archived || was.ClientVisible == is.ClientVisible:
-		return ""
-	case is.ClientVisible:
-		return "Client tokens now get the flag."
+	case next > until:
+		return false, t.skipRuns(until, true)
+	case next == forever:
+		return false, nil
 	}
-	return "Client tokens no longer get the flag."
-}
-
-// dependencies returns a flag and the flags that it depends on, before or after the write. known is false if the history lacks a part.
-func (d *describer) dependencies(key string) (flags []string, known bool) {
-	flags, known = []string{key}, true
-	addSegment := func(key string) {
-		reach := d.segmentReach(key)
-		known = known && reach.known
-		for _, flag := range reach.flags {
-			flags = appendOnce(flags, flag)
-		}
+	if err := t.skipRuns(next-1, until != forever); err != nil {
+		return false, err
 	}
-	for next := 0; next < len(flags); next++ {
-		for _, view := range []*fsm.EnvironmentView{d.write.Before, d.write.After} {
-			state := view.Flag(flags[next])
-			if known = known && !state.Unknown; state.Definition != nil {
-				refs := state.Definition.References()
-				for _, r := range refs.Flags {
-					flags = appendOnce(flags, r.Flag)
-				}
-				for _, r := range refs.Segments {
-					addSegment(r.Segment)
-				}
-			}
-			for _, x := range state.Overrides {
-				for _, ring := range allRings(view, x) {
-					for _, segment := range ring.Segments {
-						addSegment(segment)
-					}
-				}
-			}
-		}
-	}
-	return flags, known
-}
-
-func appendOnce(list []string, item string) []string {
-	if slices.Contains(list, item) {
-		return list
-	}
-	return append(list, item)
-}
-
-// laterMoments returns the moments at which an override of one of the flags changes what key serves, in the order of the sentence.
-func (d *describer) laterMoments(key string, flags []string) []labelledMoment {
-	var timed, others []labelledMoment
-	var kill *labelledMoment
-	add := func(list *[]labelledMoment, m labelledMoment) {
-		if !slices.ContainsFunc(*list, func(other labelledMoment) bool { return other.moment == m.moment }) {
-			*list = append(*list, m)
-		}
-	}
-	for _, view := range []*fsm.EnvironmentView{d.write.After, d.write.Before} { // the first wording of a moment is kept
-		removed := view == d.write.Before
-		for _, flag := range flags {
-			of, overrides := ifTrue(flag != key, " of "+quote(flag)), view.Flag(flag).Overrides
-			for _, x := range overrides {
-				kept := !removed && slices.ContainsFunc(d.write.Before.Flag(flag).Overrides, func(y model.Override) bool {
-					return y.Owner == x.Owner
-				})
-				kind, _, _ := strings.Cut(x.Owner, "/")
-				for _, at := range pendingInstants(x) {
-					when := d.formatInstant(at, x.Schedule.Zone)
-					add(&timed, labelledMoment{moment{until: at}, "From " + when + blockerText(overrides, x),
-						ifTrue(removed, "The schedule"+of+" does not act on "+when+".")})
-				}
-				if recurs(x) {
-					name := quote(strings.TrimSpace(x.Schedule.Cron + " " + x.Schedule.Zone))
-					add(&others, labelledMoment{moment{recurring: x.Owner}, "After each run at " + name + blockerText(overrides, x),
-						ifTrue(removed, "The schedule"+of+" no longer runs at "+name+".")})
-				}
-				if _, live := view.Rollout(x); live {
-					if !removed && len(allRings(view, x)) > len(x.Effect.Rings) {
-						add(&others, labelledMoment{
-							moment: moment{ringsAdded: true},
-							label:  "Once the rollout" + of + " has added its rings",
-						})
-					}
-					add(&others, labelledMoment{moment{rolloutsCompleted: true}, "When the rollout" + of + " completes",
-						ifTrue(removed, "The rollout"+of+" does not complete.")})
-				}
-				if kept && x.Effect != nil {
-					add(&others, labelledMoment{moment: moment{without: x.Owner}, label: "Without the " + kind + of})
-				}
-				if at, zoneName := lastPermanentRun(overrides); kept && x.Schedule != nil && !x.Schedule.Land && at != "" {
-					add(&others, labelledMoment{moment: moment{until: at, without: x.Owner},
-						label: "From " + d.formatInstant(at, zoneName) + ", without schedule " +
-							quote(strings.TrimPrefix(x.Owner, kind+"/")) + of})
-				}
-				if kept && x.Owner == model.OwnerKill && kill == nil {
-					kill = &labelledMoment{moment: moment{killsEnded: true}, label: "When the kill" + of + " ends"}
-				}
-			}
-		}
-	}
-	slices.SortFunc(timed, func(a, b labelledMoment) int { return strings.Compare(a.until, b.until) })
-	moments := append(timed, others...)
-	if kill == nil {
-		return moments
-	}
-	withoutKills := []labelledMoment{*kill}
-	for _, m := range moments {
-		m.killsEnded, m.label = true, m.label+", if the kill has ended"
-		withoutKills = append(withoutKills, m)
-	}
-	return append(moments, withoutKills...)
-}
-
-// lastPermanentRun returns when the last schedule that edits the definition runs, or "". Other schedules can hide that edit.
-func lastPermanentRun(overrides []model.Override) (at, zoneName string) {
-	for _, x := range overrides {
-		if pending := pendingInstants(x); len(pending) > 0 && x.Schedule.Land && pending[0] > at {
-			at, zoneName = pending[0], x.Schedule.Zone
-		}
-	}
-	return at, zoneName
-}
-
-// blockerText returns the condition under which a schedule runs, if something else controls its part of the flag.
-func blockerText(overrides []model.Override, schedule model.Override) string {
-	for _, x := range overrides {
-		if blocks(x, schedule) {
-			kind, _, _ := strings.Cut(x.Owner, "/")
-			return ", if the " + kind + " that controls it has ended"
-		}
-	}
-	return ""
-}
-
-// formatInstant returns a time such as "1 March, 06:00 +01:00". It has the year unless it lies in the next eleven months.
-func (d *describer) formatInstant(instant, zoneName string) string {
-	at, err := time.Parse(model.InstantLayout, instant)
+	t.now = next
+	prior, wereTimed := t.branches[afterSide].state(), t.rolloutTimes()
+	causes, err := t.runDueSteps()
 	if err != nil {
-		return quote(instant)
+		return false, err
 	}
-	offset := " UTC"
-	if location, err := zone.Load(zoneName); zoneName != "" && err == nil {
-		at, offset = at.In(location), " -07:00"
+	t.settle(causes, !slices.Equal(wereTimed, t.rolloutTimes()))
+	if len(causes) > 0 {
+		t.record(causes, prior)
 	}
-	if d.now.IsZero() {
-		d.now = time.Now()
+	return true, nil
+}
+
+// rolloutTimes returns when the rollouts advance next. A recurring schedule changes that if it hides or reveals a candidate.
+func (t *timeline) rolloutTimes() (times []int64) {
+	for _, b := range t.eachBranch {
+		for _, s := range b.steps() {
+			if s.kind == rolloutStep {
+				times = append(times, s.due)
+			}
+		}
 	}
-	year := ifTrue(at.Before(d.now) || at.After(d.now.AddDate(0, 11, 0)), " 2006")
-	return at.Format("2 January" + year + ", 15:04" + ifTrue(at.Second() != 0, ":05") + offset)
+	return times
+}
+
+// runDueSteps runs the due schedules and requests, and one step of each rollout.
+func (t *timeline) runDueSteps() (causes []cause, err error) {
+	for side, b := range t.eachBranch {
+		b.Wait(t.now)
+		done := map[string]bool{}
+		for {
+			steps := b.steps() // a step can end another
+			at := slices.IndexFunc(steps, func(s step) bool { return s.due <= t.now && !done[s.id()] })
+			if at < 0 {
+				break
+			}
+			s := steps[at]
+			ran, err := b.run(s, t.now)
+			if err != nil {
+				return nil, err
+			}
+			if done[s.id()] = true; !ran {
+				continue
+			}
+			known := slices.IndexFunc(causes, func(c cause) bool { return c.id() == s.id() })
+			if known < 0 {
+				known, causes = len(causes), append(causes, cause{})
+			}
+			causes[known].step, causes[known].ran[side] = s, true
+		}
+	}
+	return causes, nil
+}
+
+// settle notes which recurring schedules can lead to nothing new.
+func (t *timeline) settle(causes []cause, rolloutsChanged bool) {
+	if rolloutsChanged || slices.ContainsFunc(causes, func(c cause) bool { return !c.recurs() }) {
+		clear(t.recurring)
+		clear(t.settled)
+	}
+	causes = slices.DeleteFunc(slices.Clone(causes), func(c cause) bool { return !c.recurs() })
+	for i, c := range causes {
+		if _, hasRun := t.recurring[c.id()]; !hasRun {
+			t.recurring[c.id()] = c
+			clear(t.settled)
+		}
+		t.isSampled = t.isSampled || slices.ContainsFunc(causes[:i], func(other cause) bool { return other.target() == c.target() })
+	}
+	for _, c := range causes {
+		t.settled[c.id()] = true
+	}
+	t.isSampled = t.isSampled || t.dependsOnOrder()
+}
+
+// target names the part of a flag that the cause's schedule controls.
+func (c cause) target() string { return c.flag + " " + c.schedule.RolloutTarget() }
+
+// dependsOnOrder reports whether the calendar can combine the recurring schedules in more ways than one round of runs shows: schedules
+// take turns on several targets, or a schedule of one side can follow any of several others.
+func (t *timeline) dependsOnOrder() bool {
+	counts, isOneSided, alternating := map[string]int{}, map[string]bool{}, 0
+	for _, c := range t.recurring {
+		if counts[c.target()]++; counts[c.target()] == 2 {
+			alternating++
+		}
+		isOneSided[c.target()] = isOneSided[c.target()] || !t.future.isOneSided && c.ran[beforeSide] != c.ran[afterSide]
+	}
+	for target, count := range counts {
+		if count > 2 && isOneSided[target] {
+			return true
+		}
+	}
+	return alternating > 1
+}
+
+// skipRuns brings the settled schedules up to a time. The last run of each has the effect of all its runs. If isRecorded is set, those runs
+// become moments, of which only the last is exact.
+func (t *timeline) skipRuns(until int64, isRecorded bool) error {
+	type run struct {
+		step
+		at int64
+	}
+	for _, b := range t.eachBranch {
+		var runs []run
+		for _, s := range b.steps() {
+			if s.recurs() && s.due <= until && s.due >= t.now {
+				runs = append(runs, run{s, t.future.latestRun(s, until)})
+			}
+		}
+		slices.SortFunc(runs, func(a, b run) int { return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(a.id(), b.id())) })
+		for _, r := range runs {
+			prior := b.state()
+			b.Wait(r.at)
+			if _, err := b.run(r.step, r.at); err != nil {
+				return err
+			}
+			if isRecorded {
+				t.now = r.at
+				t.record([]cause{{step: r.step}}, prior)
+			}
+		}
+	}
+	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/types/known/structpb"
 
 	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/auth"
@@ -17,6 +18,7 @@ import (
 	"github.com/hoistflags/hoist/transport/internal/usage"
 	"github.com/hoistflags/hoist/transport/limit"
 	"github.com/hoistflags/hoist/transport/metrics"
+	"github.com/hoistflags/hoist/transport/rest"
 	"github.com/hoistflags/hoist/transport/source"
 	"github.com/hoistflags/hoist/transport/wire"
 )
@@ -155,8 +157,8 @@ func federatedEvaluationMessage(a source.Result) *hoistv1.Evaluation {
 	return m
 }
 
-// Explain returns an evaluation with all its steps, at the current or an earlier revision. It reveals the flag's rules and therefore
-// requires a separate permission.
+// Explain returns an evaluation with all its steps, now, at an earlier revision or at a future time. It reveals the flag's rules
+// and therefore requires a separate permission.
 func (s EvaluationService) Explain(ctx context.Context, r *hoistv1.ExplainRequest) (*hoistv1.ExplainResponse, error) {
 	input, err := s.prepareEvaluation(ctx, r.GetEnvironment(), r.GetContext(), r.GetRead())
 	if err != nil {
@@ -165,6 +167,9 @@ func (s EvaluationService) Explain(ctx context.Context, r *hoistv1.ExplainReques
 	snapshot, at := s.Places.Snapshot(input.environment)
 	if other := input.federated.Of(r.GetKey()); other != nil {
 		return nil, other.NoDefinitionError("explain", r.GetKey())
+	}
+	if r.GetFutureTime() != nil {
+		return s.explainFuture(ctx, &input, r, operations.PositionMessage(at))
 	}
 	if r.GetAt() != 0 {
 		if input.Filter != nil { // the flag or its dependencies may have been outside the scope then
@@ -183,5 +188,39 @@ func (s EvaluationService) Explain(ctx context.Context, r *hoistv1.ExplainReques
 		Evaluation: operations.EvaluationMessage(flag, snapshot.EvaluateCompiled(flag, &input.context)),
 		Steps:      wire.EncodeExplanation(snapshot.Explain(r.GetKey(), &input.context)),
 		Position:   operations.PositionMessage(at),
+	}, nil
+}
+
+// explainFuture is Explain for a future time. It reveals scheduled requests, so the caller must be allowed to read definitions.
+func (s EvaluationService) explainFuture(
+	ctx context.Context, input *evaluationInput, r *hoistv1.ExplainRequest, position *hoistv1.Position,
+) (*hoistv1.ExplainResponse, error) {
+	local, isServer := s.Places.Source.(source.Local)
+	switch {
+	case r.GetAt() != 0:
+		return nil, rest.Malformed("futureTime", "cannot be combined with at; omit one of them")
+	case !isServer:
+		return nil, rest.Malformed("futureTime", "an edge does not know the pending changes; send the request to a server")
+	}
+	caller, err := s.Auth.CallerFrom(ctx)
+	if err != nil {
+		return nil, err
+	}
+	scope := input.environment.Scope
+	if err := caller.May(auth.Permission{Verb: fsm.VerbReadConfig}, scope.Environment); err != nil {
+		return nil, err
+	}
+	if r.GetKey() == "" {
+		return nil, source.EvaluationError("", evaluator.Result{ErrorCode: evaluator.ErrorFlagNotFound})
+	}
+	out, err := operations.EvaluateFuture(local.Store.State(), scope, r.GetKey(), &input.context, "futureTime", r.GetFutureTime().AsTime())
+	if err != nil {
+		return nil, err
+	}
+	return &hoistv1.ExplainResponse{
+		Evaluation: out.GetEvaluations()[0],
+		Steps:      out.GetSteps(),
+		Forecast:   out.GetForecast(),
+		Position:   position,
 	}, nil
 }

@@ -56,6 +56,7 @@ func (s FlagService) Get(ctx context.Context, r *hoistv1.GetFlagRequest) (*hoist
 	}
 	return &hoistv1.GetFlagResponse{
 		State:    operations.EncodeFlagState(env, record, record.Flag(), env.Overrides(record.Key), operations.LeaderTime(state)),
+		Timeline: operations.FlagTimeline(state, env, record.Key),
 		Position: s.position(state),
 	}, nil
 }
@@ -193,7 +194,7 @@ func itemHistory(
 		return nil, operations.KeyNotFound("read history", r.GetKey(), env)
 	}
 	out := &hoistv1.HistoryResponse{Position: s.position(state)}
-	for i, effect := range operations.VersionEffects(env, object, r.GetKey(), versions) {
+	for i, effect := range operations.VersionEffects(state, env, object, r.GetKey(), versions) {
 		out.Versions = append(out.Versions, wire.EncodeVersion(versions[i]))
 		out.Versions[i].Effect = effect
 	}

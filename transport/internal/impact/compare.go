@@ -39,42 +39,25 @@ type laterComparison struct {
 	before, after *evaluator.Snapshot
 }
 
-// NewComparison compares all flags that a previewed write affects.
-func NewComparison(before, after *fsm.Environment) (Comparison, error) {
+// NewComparison compares all flags that a previewed write affects. request is nil unless the write is a change request.
+func NewComparison(state *fsm.State, before, after *fsm.Environment, request *fsm.Change) Comparison {
 	write := fsm.EffectBetween(before, after)
 	c := Comparison{Before: before.Snapshot(), After: after.Snapshot(), Flags: affectedKeys(write)}
-	return c, c.AddEffect(write)
+	c.AddEffect(state, write, request)
+	return c
 }
 
 // AddEffect sets Effect, and adds its later stages to the comparison.
-func (c *Comparison) AddEffect(write *fsm.WriteEffect) error {
-	c.Effect = effect.Describe(write, effect.Options{})
+func (c *Comparison) AddEffect(state *fsm.State, write *fsm.WriteEffect, request *fsm.Change) {
+	c.Effect = effect.Describe(state, write, effect.Options{Request: request})
 	for _, f := range c.Effect.Flags {
 		if _, compared := slices.BinarySearch(c.Flags, f.Key); !compared {
 			continue
 		}
 		for _, stage := range f.Later {
-			before, errBefore := withFlags(c.Before, stage.Before)
-			after, errAfter := withFlags(c.After, stage.After)
-			if err := cmp.Or(errBefore, errAfter); err != nil {
-				return fmt.Errorf("a later stage of flag %q: %w", f.Key, err)
-			}
-			c.later = append(c.later, laterComparison{f.Key, before, after})
+			c.later = append(c.later, laterComparison{f.Key, stage.Before, stage.After})
 		}
 	}
-	return nil
-}
-
-func withFlags(s *evaluator.Snapshot, flags []*evaluator.Flag) (*evaluator.Snapshot, error) {
-	changes := evaluator.Changes{Revision: s.Revision() + 1, At: s.ChangedAt()}
-	for _, f := range flags {
-		compiled, err := evaluator.Compile(f)
-		if err != nil {
-			return nil, err
-		}
-		changes.Flags = append(changes.Flags, compiled)
-	}
-	return s.With(changes), nil
 }
 
 func sameResult(a, b evaluator.Result) bool {

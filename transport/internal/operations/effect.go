@@ -1,6 +1,7 @@
 package operations
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -30,8 +31,8 @@ func encodeEffect(e *effect.Effect) *hoistv1.Effect {
 	return m
 }
 
-func describeEffect(write *fsm.WriteEffect) *hoistv1.Effect {
-	return encodeEffect(effect.Describe(write, effect.Options{}))
+func describeEffect(state *fsm.State, write *fsm.WriteEffect) *hoistv1.Effect {
+	return encodeEffect(effect.Describe(state, write, effect.Options{}))
 }
 
 // receiptOptions limits the effect in the response to a committed write.
@@ -76,7 +77,7 @@ func (wr *writer) receiptEffect(caller auth.Caller, w *checkedWrite, receipt *ho
 	} else if t.Object == model.ObjectFlag && receipt.GetItems() == 1 { // this saves the search for what was written
 		write = write.Of(t.Object, t.Key)
 	}
-	return encodeEffect(effect.Describe(write, options))
+	return encodeEffect(effect.Describe(state, write, options))
 }
 
 // deletedEnvironmentEffect returns the effect of a write that deleted its environment, or nil for any other write.
@@ -94,6 +95,7 @@ func deletedEnvironmentEffect(w *checkedWrite) *hoistv1.Effect {
 
 // changePreview is an environment with and without a change request. It is computed once for the effect and the warnings.
 type changePreview struct {
+	state         *fsm.State
 	change        *fsm.Change
 	before, after *fsm.Environment // after is nil unless the request is pending and can be applied
 }
@@ -103,7 +105,7 @@ func (p *changePreview) of(state *fsm.State, env *fsm.Environment, c *fsm.Change
 	if p.change == c && p.before == env {
 		return p
 	}
-	*p = changePreview{change: c, before: env}
+	*p = changePreview{state: state, change: c, before: env}
 	if isPending(c) && !c.Oversized() {
 		p.after, _ = state.AfterChange(env, c.ID) // its blockers or findings report why it cannot be applied
 	}
@@ -116,26 +118,28 @@ func (p *changePreview) effect(options effect.Options) *hoistv1.Effect {
 	revision := c.Executed
 	switch {
 	case p.after != nil:
-		return encodeEffect(effect.Describe(fsm.EffectBetween(p.before, p.after), options))
+		options.Request = c
+		return encodeEffect(effect.Describe(p.state, fsm.EffectBetween(p.before, p.after), options))
 	case isPending(c) && c.Oversized():
 		return encodeEffect(effect.Unexamined())
 	case c.Kind == fsm.ChangeReview:
 		revision = c.Base
 	}
 	if write := p.before.EffectAt(revision); revision > 0 && write.WroteItems() {
-		return encodeEffect(effect.Describe(write, options))
+		options.WrittenAt = cmp.Or(c.ExecutedAt, c.CreatedAt)
+		return encodeEffect(effect.Describe(p.state, write, options))
 	}
 	return nil
 }
 
 // VersionEffects returns the effect of each version of a flag or segment, or nil for a version that is too old.
-func VersionEffects(env *fsm.Environment, object model.ObjectKind, key string, versions []fsm.Version) []*hoistv1.Effect {
+func VersionEffects(state *fsm.State, env *fsm.Environment, object model.ObjectKind, key string, versions []fsm.Version) []*hoistv1.Effect {
 	effects := make([]*hoistv1.Effect, len(versions))
 	for i, v := range versions {
 		if _, kept := env.AuthorAt(object, key, v.Revision); !kept {
 			continue
 		}
-		e := effect.Describe(env.EffectAt(v.Revision).Of(object, key), effect.Options{Limit: maxQuickFlags})
+		e := effect.Describe(state, env.EffectAt(v.Revision).Of(object, key), effect.Options{Limit: maxQuickFlags, WrittenAt: v.At})
 		if !slices.ContainsFunc(e.Flags, func(f effect.Flag) bool {
 			return f.Key == key && (f.Sentence == effect.Unknown || f.Sentence == effect.UnknownCreation)
 		}) {

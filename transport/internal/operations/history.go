@@ -30,8 +30,11 @@ const (
 	clockSkew = 5 * time.Second
 )
 
-// EvaluateAt evaluates one flag or all flags as of an earlier point. It counts neither as usage nor as an exposure.
+// EvaluateAt evaluates one flag or all flags as of an earlier point or a future time. It counts neither as usage nor as an exposure.
 func (h History) EvaluateAt(ctx context.Context, scope model.Scope, r *hoistv1.EvaluateAtRequest) (*hoistv1.EvaluateAtResponse, error) {
+	if at, err := history.ParsePoint("at", r.GetAt()); err == nil && at.Time.After(currentTime(h.store.State())) {
+		return h.evaluateFuture(scope, r, at.Time)
+	}
 	at, subject, err := h.parseQuery("at", r.GetAt(), r.GetContext())
 	if err != nil {
 		return nil, err
@@ -66,6 +69,18 @@ func (h History) EvaluateAt(ctx context.Context, scope model.Scope, r *hoistv1.E
 		}
 		return nil
 	})
+}
+
+func (h History) evaluateFuture(scope model.Scope, r *hoistv1.EvaluateAtRequest, at time.Time) (*hoistv1.EvaluateAtResponse, error) {
+	state, subject := h.store.State(), &evaluator.Context{}
+	if err := wire.DecodeContext(r.GetContext(), subject); err != nil {
+		return nil, err
+	}
+	out, err := EvaluateFuture(state, scope, r.GetKey(), subject, "at", at)
+	if err == nil {
+		out.Position = h.Position(state)
+	}
+	return out, err
 }
 
 // Changes lists the flags whose result for a context has changed between a point and the response's position.
@@ -117,7 +132,7 @@ func (h History) DiffRevert(ctx context.Context, by model.Actor, scope model.Sco
 	}
 	env, _ := state.Environment(scope.Tenant, scope.Environment)
 	if after, err := state.AfterCommands(env, by, plan.Commands); err == nil { // the revert itself reports why it fails
-		diff.Effect = describeEffect(fsm.EffectBetween(env, after))
+		diff.Effect = describeEffect(state, fsm.EffectBetween(env, after))
 	}
 	return diff, nil
 }
@@ -172,7 +187,7 @@ func (h History) planRevert(
 // parsePoint parses a time or a revision, and rejects a time in the future.
 func (h History) parsePoint(field, text string) (history.Point, error) {
 	p, err := history.ParsePoint(field, text)
-	if now := max(time.Now().UnixMilli(), h.store.State().Now()); err == nil && p.Time.After(time.UnixMilli(now).Add(clockSkew)) {
+	if err == nil && p.Time.After(currentTime(h.store.State()).Add(clockSkew)) {
 		err = rest.Malformed(field, fmt.Sprintf("%s is in the future; choose an earlier time, and check its time zone", p))
 	}
 	return p, err

@@ -9,6 +9,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/effect"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/source"
 	"github.com/hoistflags/hoist/transport/wire"
@@ -218,6 +219,7 @@ func EncodeFlagState(
 	env *fsm.Environment, record *fsm.FlagRecord, flag *evaluator.Flag, overrides []model.Override, now time.Time,
 ) *hoistv1.FlagState {
 	state := wire.EncodeFlagState(record, flag, overrides, now)
+	state.Status = effect.Status(flag, overrides)
 	if author, ok := env.AuthorAt(model.ObjectFlag, record.Key, record.Revision); ok {
 		state.UpdatedBy = wire.EncodeActor(author)
 		state.Origin = wire.EncodeOrigin(env.OriginAt(model.ObjectFlag, record.Key, record.Revision))

@@ -124,7 +124,7 @@ func (m Manifests) reviewDiff(
 			}
 		}
 		if err == nil {
-			out.Effect = describeEffect(fsm.EffectBetween(env, after))
+			out.Effect = describeEffect(state, fsm.EffectBetween(env, after))
 			warnings = withKillWarnings(m.checker.Review)(ctx, state, impact.Write{
 				Before:   env,
 				After:    after,
@@ -148,7 +148,7 @@ func (m Manifests) reviewDiff(
 		return nil
 	}
 	out.Impact, err = m.previews.run(ctx, caller, batch.Scope, func() (impact.Comparison, error) {
-		return impact.NewComparison(env, after)
+		return impact.NewComparison(state, env, after, nil), nil
 	})
 	return err
 }

@@ -106,7 +106,8 @@ func (p Previewer) RunDraft(
 			if err != nil {
 				return impact.Comparison{}, err
 			}
-			return impact.NewComparison(env, after)
+			request, _ := env.Change(draft.Change)
+			return impact.NewComparison(state, env, after, request), nil
 		}
 		before, after, err := p.places.Source.Preview(scope, draft)
 		if err != nil {
@@ -127,7 +128,7 @@ func addDraftEffect(c *impact.Comparison, state *fsm.State, caller auth.Caller, 
 		return err
 	}
 	if after, rejection := state.AfterCommands(env, caller.Actor, []fsm.Command{put}); rejection == nil {
-		return c.AddEffect(fsm.EffectBetween(env, after))
+		c.AddEffect(state, fsm.EffectBetween(env, after), nil)
 	}
 	return nil
 }

@@ -41,7 +41,7 @@ func (c collection) versions(ctx context.Context, r *rest.Call) (*rest.Reply, er
 		found = found[:min(limit, len(found))]
 		out.NextCursor = strconv.FormatUint(found[len(found)-1].Revision, 10)
 	}
-	effects := operations.VersionEffects(env, c.object, r.Key, found)
+	effects := operations.VersionEffects(r.State, env, c.object, r.Key, found)
 	for i, v := range found {
 		out.Items = append(out.Items, versionBody{
 			v.Revision, effects[i].GetSummary(), formatTime(v.At), actorBodyOf(v.Actor), v.Verb, v.Record, originBodyOf(v.Origin),

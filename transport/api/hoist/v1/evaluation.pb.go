@@ -10,6 +10,7 @@ import (
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	structpb "google.golang.org/protobuf/types/known/structpb"
+	timestamppb "google.golang.org/protobuf/types/known/timestamppb"
 	reflect "reflect"
 	sync "sync"
 	unsafe "unsafe"
@@ -377,8 +378,11 @@ type ExplainRequest struct {
 	Context     *structpb.Struct       `protobuf:"bytes,3,opt,name=context,proto3" json:"context,omitempty"`
 	// Evaluates as of this earlier revision; 0 uses the current state. Returns not_found if the
 	// required versions are no longer retained. Only servers keep history; edges do not.
-	At            uint64       `protobuf:"varint,4,opt,name=at,proto3" json:"at,omitempty"`
-	Read          *ReadOptions `protobuf:"bytes,15,opt,name=read,proto3" json:"read,omitempty"`
+	At uint64 `protobuf:"varint,4,opt,name=at,proto3" json:"at,omitempty"`
+	// Alternative to at: evaluates as of this time, after the schedules, scheduled requests and
+	// rollouts that are due by then. It needs the permission to read definitions, and a server.
+	FutureTime    *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=future_time,json=futureTime,proto3" json:"future_time,omitempty"`
+	Read          *ReadOptions           `protobuf:"bytes,15,opt,name=read,proto3" json:"read,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -441,6 +445,13 @@ func (x *ExplainRequest) GetAt() uint64 {
 	return 0
 }
 
+func (x *ExplainRequest) GetFutureTime() *timestamppb.Timestamp {
+	if x != nil {
+		return x.FutureTime
+	}
+	return nil
+}
+
 func (x *ExplainRequest) GetRead() *ReadOptions {
 	if x != nil {
 		return x.Read
@@ -449,10 +460,12 @@ func (x *ExplainRequest) GetRead() *ReadOptions {
 }
 
 type ExplainResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Evaluation    *Evaluation            `protobuf:"bytes,1,opt,name=evaluation,proto3" json:"evaluation,omitempty"`
-	Steps         []*ExplainStep         `protobuf:"bytes,2,rep,name=steps,proto3" json:"steps,omitempty"`
-	Position      *Position              `protobuf:"bytes,15,opt,name=position,proto3" json:"position,omitempty"`
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	Evaluation *Evaluation            `protobuf:"bytes,1,opt,name=evaluation,proto3" json:"evaluation,omitempty"`
+	Steps      []*ExplainStep         `protobuf:"bytes,2,rep,name=steps,proto3" json:"steps,omitempty"`
+	// Set for a future time. A server that cannot evaluate one omits it.
+	Forecast      *Forecast `protobuf:"bytes,3,opt,name=forecast,proto3" json:"forecast,omitempty"`
+	Position      *Position `protobuf:"bytes,15,opt,name=position,proto3" json:"position,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -501,9 +514,71 @@ func (x *ExplainResponse) GetSteps() []*ExplainStep {
 	return nil
 }
 
+func (x *ExplainResponse) GetForecast() *Forecast {
+	if x != nil {
+		return x.Forecast
+	}
+	return nil
+}
+
 func (x *ExplainResponse) GetPosition() *Position {
 	if x != nil {
 		return x.Position
+	}
+	return nil
+}
+
+// Forecast explains the evaluations for a future time.
+type Forecast struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// What must hold for the results to come true. One sentence each.
+	Assumptions []string `protobuf:"bytes,1,rep,name=assumptions,proto3" json:"assumptions,omitempty"`
+	// For each flag whose result for the context changes until then, the last change that does so.
+	DecidingChanges []*UpcomingChange `protobuf:"bytes,2,rep,name=deciding_changes,json=decidingChanges,proto3" json:"deciding_changes,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
+}
+
+func (x *Forecast) Reset() {
+	*x = Forecast{}
+	mi := &file_hoist_v1_evaluation_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Forecast) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Forecast) ProtoMessage() {}
+
+func (x *Forecast) ProtoReflect() protoreflect.Message {
+	mi := &file_hoist_v1_evaluation_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Forecast.ProtoReflect.Descriptor instead.
+func (*Forecast) Descriptor() ([]byte, []int) {
+	return file_hoist_v1_evaluation_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *Forecast) GetAssumptions() []string {
+	if x != nil {
+		return x.Assumptions
+	}
+	return nil
+}
+
+func (x *Forecast) GetDecidingChanges() []*UpcomingChange {
+	if x != nil {
+		return x.DecidingChanges
 	}
 	return nil
 }
@@ -525,7 +600,7 @@ type ExplainStep struct {
 
 func (x *ExplainStep) Reset() {
 	*x = ExplainStep{}
-	mi := &file_hoist_v1_evaluation_proto_msgTypes[7]
+	mi := &file_hoist_v1_evaluation_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -537,7 +612,7 @@ func (x *ExplainStep) String() string {
 func (*ExplainStep) ProtoMessage() {}
 
 func (x *ExplainStep) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_evaluation_proto_msgTypes[7]
+	mi := &file_hoist_v1_evaluation_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -550,7 +625,7 @@ func (x *ExplainStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExplainStep.ProtoReflect.Descriptor instead.
 func (*ExplainStep) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_evaluation_proto_rawDescGZIP(), []int{7}
+	return file_hoist_v1_evaluation_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ExplainStep) GetKind() string {
@@ -621,7 +696,7 @@ type ExplainClause struct {
 
 func (x *ExplainClause) Reset() {
 	*x = ExplainClause{}
-	mi := &file_hoist_v1_evaluation_proto_msgTypes[8]
+	mi := &file_hoist_v1_evaluation_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -633,7 +708,7 @@ func (x *ExplainClause) String() string {
 func (*ExplainClause) ProtoMessage() {}
 
 func (x *ExplainClause) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_evaluation_proto_msgTypes[8]
+	mi := &file_hoist_v1_evaluation_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -646,7 +721,7 @@ func (x *ExplainClause) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExplainClause.ProtoReflect.Descriptor instead.
 func (*ExplainClause) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_evaluation_proto_rawDescGZIP(), []int{8}
+	return file_hoist_v1_evaluation_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ExplainClause) GetIndex() int32 {
@@ -740,7 +815,7 @@ type ExplainBucket struct {
 
 func (x *ExplainBucket) Reset() {
 	*x = ExplainBucket{}
-	mi := &file_hoist_v1_evaluation_proto_msgTypes[9]
+	mi := &file_hoist_v1_evaluation_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -752,7 +827,7 @@ func (x *ExplainBucket) String() string {
 func (*ExplainBucket) ProtoMessage() {}
 
 func (x *ExplainBucket) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_evaluation_proto_msgTypes[9]
+	mi := &file_hoist_v1_evaluation_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -765,7 +840,7 @@ func (x *ExplainBucket) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExplainBucket.ProtoReflect.Descriptor instead.
 func (*ExplainBucket) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_evaluation_proto_rawDescGZIP(), []int{9}
+	return file_hoist_v1_evaluation_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *ExplainBucket) GetBy() string {
@@ -848,7 +923,7 @@ type PreviewRequest struct {
 
 func (x *PreviewRequest) Reset() {
 	*x = PreviewRequest{}
-	mi := &file_hoist_v1_evaluation_proto_msgTypes[10]
+	mi := &file_hoist_v1_evaluation_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -860,7 +935,7 @@ func (x *PreviewRequest) String() string {
 func (*PreviewRequest) ProtoMessage() {}
 
 func (x *PreviewRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_evaluation_proto_msgTypes[10]
+	mi := &file_hoist_v1_evaluation_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -873,7 +948,7 @@ func (x *PreviewRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PreviewRequest.ProtoReflect.Descriptor instead.
 func (*PreviewRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_evaluation_proto_rawDescGZIP(), []int{10}
+	return file_hoist_v1_evaluation_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *PreviewRequest) GetEnvironment() string {
@@ -947,7 +1022,7 @@ type PreviewResponse struct {
 
 func (x *PreviewResponse) Reset() {
 	*x = PreviewResponse{}
-	mi := &file_hoist_v1_evaluation_proto_msgTypes[11]
+	mi := &file_hoist_v1_evaluation_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -959,7 +1034,7 @@ func (x *PreviewResponse) String() string {
 func (*PreviewResponse) ProtoMessage() {}
 
 func (x *PreviewResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_evaluation_proto_msgTypes[11]
+	mi := &file_hoist_v1_evaluation_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -972,7 +1047,7 @@ func (x *PreviewResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PreviewResponse.ProtoReflect.Descriptor instead.
 func (*PreviewResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_evaluation_proto_rawDescGZIP(), []int{11}
+	return file_hoist_v1_evaluation_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *PreviewResponse) GetPeople() uint32 {
@@ -1079,7 +1154,7 @@ type PreviewedFlag struct {
 
 func (x *PreviewedFlag) Reset() {
 	*x = PreviewedFlag{}
-	mi := &file_hoist_v1_evaluation_proto_msgTypes[12]
+	mi := &file_hoist_v1_evaluation_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1091,7 +1166,7 @@ func (x *PreviewedFlag) String() string {
 func (*PreviewedFlag) ProtoMessage() {}
 
 func (x *PreviewedFlag) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_evaluation_proto_msgTypes[12]
+	mi := &file_hoist_v1_evaluation_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1104,7 +1179,7 @@ func (x *PreviewedFlag) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PreviewedFlag.ProtoReflect.Descriptor instead.
 func (*PreviewedFlag) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_evaluation_proto_rawDescGZIP(), []int{12}
+	return file_hoist_v1_evaluation_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *PreviewedFlag) GetKey() string {
@@ -1142,7 +1217,7 @@ type PreviewedApplication struct {
 
 func (x *PreviewedApplication) Reset() {
 	*x = PreviewedApplication{}
-	mi := &file_hoist_v1_evaluation_proto_msgTypes[13]
+	mi := &file_hoist_v1_evaluation_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1154,7 +1229,7 @@ func (x *PreviewedApplication) String() string {
 func (*PreviewedApplication) ProtoMessage() {}
 
 func (x *PreviewedApplication) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_evaluation_proto_msgTypes[13]
+	mi := &file_hoist_v1_evaluation_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1167,7 +1242,7 @@ func (x *PreviewedApplication) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PreviewedApplication.ProtoReflect.Descriptor instead.
 func (*PreviewedApplication) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_evaluation_proto_rawDescGZIP(), []int{13}
+	return file_hoist_v1_evaluation_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *PreviewedApplication) GetName() string {
@@ -1213,7 +1288,7 @@ type PreviewedGroup struct {
 
 func (x *PreviewedGroup) Reset() {
 	*x = PreviewedGroup{}
-	mi := &file_hoist_v1_evaluation_proto_msgTypes[14]
+	mi := &file_hoist_v1_evaluation_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1225,7 +1300,7 @@ func (x *PreviewedGroup) String() string {
 func (*PreviewedGroup) ProtoMessage() {}
 
 func (x *PreviewedGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_evaluation_proto_msgTypes[14]
+	mi := &file_hoist_v1_evaluation_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1238,7 +1313,7 @@ func (x *PreviewedGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PreviewedGroup.ProtoReflect.Descriptor instead.
 func (*PreviewedGroup) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_evaluation_proto_rawDescGZIP(), []int{14}
+	return file_hoist_v1_evaluation_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *PreviewedGroup) GetRuleId() string {
@@ -1303,7 +1378,7 @@ type PreviewedPerson struct {
 
 func (x *PreviewedPerson) Reset() {
 	*x = PreviewedPerson{}
-	mi := &file_hoist_v1_evaluation_proto_msgTypes[15]
+	mi := &file_hoist_v1_evaluation_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1315,7 +1390,7 @@ func (x *PreviewedPerson) String() string {
 func (*PreviewedPerson) ProtoMessage() {}
 
 func (x *PreviewedPerson) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_evaluation_proto_msgTypes[15]
+	mi := &file_hoist_v1_evaluation_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1328,7 +1403,7 @@ func (x *PreviewedPerson) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PreviewedPerson.ProtoReflect.Descriptor instead.
 func (*PreviewedPerson) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_evaluation_proto_rawDescGZIP(), []int{15}
+	return file_hoist_v1_evaluation_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *PreviewedPerson) GetKey() string {
@@ -1365,7 +1440,7 @@ type WatchRequest struct {
 
 func (x *WatchRequest) Reset() {
 	*x = WatchRequest{}
-	mi := &file_hoist_v1_evaluation_proto_msgTypes[16]
+	mi := &file_hoist_v1_evaluation_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1377,7 +1452,7 @@ func (x *WatchRequest) String() string {
 func (*WatchRequest) ProtoMessage() {}
 
 func (x *WatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_evaluation_proto_msgTypes[16]
+	mi := &file_hoist_v1_evaluation_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1390,7 +1465,7 @@ func (x *WatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRequest.ProtoReflect.Descriptor instead.
 func (*WatchRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_evaluation_proto_rawDescGZIP(), []int{16}
+	return file_hoist_v1_evaluation_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *WatchRequest) GetEnvironment() string {
@@ -1437,7 +1512,7 @@ type WatchResponse struct {
 
 func (x *WatchResponse) Reset() {
 	*x = WatchResponse{}
-	mi := &file_hoist_v1_evaluation_proto_msgTypes[17]
+	mi := &file_hoist_v1_evaluation_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1449,7 +1524,7 @@ func (x *WatchResponse) String() string {
 func (*WatchResponse) ProtoMessage() {}
 
 func (x *WatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_evaluation_proto_msgTypes[17]
+	mi := &file_hoist_v1_evaluation_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1462,7 +1537,7 @@ func (x *WatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchResponse.ProtoReflect.Descriptor instead.
 func (*WatchResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_evaluation_proto_rawDescGZIP(), []int{17}
+	return file_hoist_v1_evaluation_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *WatchResponse) GetEvaluations() []*Evaluation {
@@ -1497,7 +1572,7 @@ var File_hoist_v1_evaluation_proto protoreflect.FileDescriptor
 
 const file_hoist_v1_evaluation_proto_rawDesc = "" +
 	"\n" +
-	"\x19hoist/v1/evaluation.proto\x12\bhoist.v1\x1a\x1cgoogle/protobuf/struct.proto\x1a\x15hoist/v1/common.proto\x1a\x13hoist/v1/flag.proto\"\x84\x03\n" +
+	"\x19hoist/v1/evaluation.proto\x12\bhoist.v1\x1a\x1cgoogle/protobuf/struct.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/common.proto\x1a\x13hoist/v1/flag.proto\"\x84\x03\n" +
 	"\n" +
 	"Evaluation\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12,\n" +
@@ -1529,19 +1604,25 @@ const file_hoist_v1_evaluation_proto_rawDesc = "" +
 	"\x04read\x18\x0f \x01(\v2\x15.hoist.v1.ReadOptionsR\x04read\"}\n" +
 	"\x13EvaluateAllResponse\x126\n" +
 	"\vevaluations\x18\x01 \x03(\v2\x14.hoist.v1.EvaluationR\vevaluations\x12.\n" +
-	"\bposition\x18\x0f \x01(\v2\x12.hoist.v1.PositionR\bposition\"\xb2\x01\n" +
+	"\bposition\x18\x0f \x01(\v2\x12.hoist.v1.PositionR\bposition\"\xef\x01\n" +
 	"\x0eExplainRequest\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x121\n" +
 	"\acontext\x18\x03 \x01(\v2\x17.google.protobuf.StructR\acontext\x12\x0e\n" +
-	"\x02at\x18\x04 \x01(\x04R\x02at\x12)\n" +
-	"\x04read\x18\x0f \x01(\v2\x15.hoist.v1.ReadOptionsR\x04read\"\xa4\x01\n" +
+	"\x02at\x18\x04 \x01(\x04R\x02at\x12;\n" +
+	"\vfuture_time\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\n" +
+	"futureTime\x12)\n" +
+	"\x04read\x18\x0f \x01(\v2\x15.hoist.v1.ReadOptionsR\x04read\"\xd4\x01\n" +
 	"\x0fExplainResponse\x124\n" +
 	"\n" +
 	"evaluation\x18\x01 \x01(\v2\x14.hoist.v1.EvaluationR\n" +
 	"evaluation\x12+\n" +
 	"\x05steps\x18\x02 \x03(\v2\x15.hoist.v1.ExplainStepR\x05steps\x12.\n" +
-	"\bposition\x18\x0f \x01(\v2\x12.hoist.v1.PositionR\bposition\"\xc1\x01\n" +
+	"\bforecast\x18\x03 \x01(\v2\x12.hoist.v1.ForecastR\bforecast\x12.\n" +
+	"\bposition\x18\x0f \x01(\v2\x12.hoist.v1.PositionR\bposition\"q\n" +
+	"\bForecast\x12 \n" +
+	"\vassumptions\x18\x01 \x03(\tR\vassumptions\x12C\n" +
+	"\x10deciding_changes\x18\x02 \x03(\v2\x18.hoist.v1.UpcomingChangeR\x0fdecidingChanges\"\xc1\x01\n" +
 	"\vExplainStep\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x18\n" +
@@ -1642,84 +1723,90 @@ func file_hoist_v1_evaluation_proto_rawDescGZIP() []byte {
 	return file_hoist_v1_evaluation_proto_rawDescData
 }
 
-var file_hoist_v1_evaluation_proto_msgTypes = make([]protoimpl.MessageInfo, 19)
+var file_hoist_v1_evaluation_proto_msgTypes = make([]protoimpl.MessageInfo, 20)
 var file_hoist_v1_evaluation_proto_goTypes = []any{
-	(*Evaluation)(nil),           // 0: hoist.v1.Evaluation
-	(*EvaluateRequest)(nil),      // 1: hoist.v1.EvaluateRequest
-	(*EvaluateResponse)(nil),     // 2: hoist.v1.EvaluateResponse
-	(*EvaluateAllRequest)(nil),   // 3: hoist.v1.EvaluateAllRequest
-	(*EvaluateAllResponse)(nil),  // 4: hoist.v1.EvaluateAllResponse
-	(*ExplainRequest)(nil),       // 5: hoist.v1.ExplainRequest
-	(*ExplainResponse)(nil),      // 6: hoist.v1.ExplainResponse
-	(*ExplainStep)(nil),          // 7: hoist.v1.ExplainStep
-	(*ExplainClause)(nil),        // 8: hoist.v1.ExplainClause
-	(*ExplainBucket)(nil),        // 9: hoist.v1.ExplainBucket
-	(*PreviewRequest)(nil),       // 10: hoist.v1.PreviewRequest
-	(*PreviewResponse)(nil),      // 11: hoist.v1.PreviewResponse
-	(*PreviewedFlag)(nil),        // 12: hoist.v1.PreviewedFlag
-	(*PreviewedApplication)(nil), // 13: hoist.v1.PreviewedApplication
-	(*PreviewedGroup)(nil),       // 14: hoist.v1.PreviewedGroup
-	(*PreviewedPerson)(nil),      // 15: hoist.v1.PreviewedPerson
-	(*WatchRequest)(nil),         // 16: hoist.v1.WatchRequest
-	(*WatchResponse)(nil),        // 17: hoist.v1.WatchResponse
-	nil,                          // 18: hoist.v1.Evaluation.MetadataEntry
-	(*structpb.Value)(nil),       // 19: google.protobuf.Value
-	(*structpb.Struct)(nil),      // 20: google.protobuf.Struct
-	(*ReadOptions)(nil),          // 21: hoist.v1.ReadOptions
-	(*Position)(nil),             // 22: hoist.v1.Position
-	(*Flag)(nil),                 // 23: hoist.v1.Flag
-	(*Effect)(nil),               // 24: hoist.v1.Effect
+	(*Evaluation)(nil),            // 0: hoist.v1.Evaluation
+	(*EvaluateRequest)(nil),       // 1: hoist.v1.EvaluateRequest
+	(*EvaluateResponse)(nil),      // 2: hoist.v1.EvaluateResponse
+	(*EvaluateAllRequest)(nil),    // 3: hoist.v1.EvaluateAllRequest
+	(*EvaluateAllResponse)(nil),   // 4: hoist.v1.EvaluateAllResponse
+	(*ExplainRequest)(nil),        // 5: hoist.v1.ExplainRequest
+	(*ExplainResponse)(nil),       // 6: hoist.v1.ExplainResponse
+	(*Forecast)(nil),              // 7: hoist.v1.Forecast
+	(*ExplainStep)(nil),           // 8: hoist.v1.ExplainStep
+	(*ExplainClause)(nil),         // 9: hoist.v1.ExplainClause
+	(*ExplainBucket)(nil),         // 10: hoist.v1.ExplainBucket
+	(*PreviewRequest)(nil),        // 11: hoist.v1.PreviewRequest
+	(*PreviewResponse)(nil),       // 12: hoist.v1.PreviewResponse
+	(*PreviewedFlag)(nil),         // 13: hoist.v1.PreviewedFlag
+	(*PreviewedApplication)(nil),  // 14: hoist.v1.PreviewedApplication
+	(*PreviewedGroup)(nil),        // 15: hoist.v1.PreviewedGroup
+	(*PreviewedPerson)(nil),       // 16: hoist.v1.PreviewedPerson
+	(*WatchRequest)(nil),          // 17: hoist.v1.WatchRequest
+	(*WatchResponse)(nil),         // 18: hoist.v1.WatchResponse
+	nil,                           // 19: hoist.v1.Evaluation.MetadataEntry
+	(*structpb.Value)(nil),        // 20: google.protobuf.Value
+	(*structpb.Struct)(nil),       // 21: google.protobuf.Struct
+	(*ReadOptions)(nil),           // 22: hoist.v1.ReadOptions
+	(*Position)(nil),              // 23: hoist.v1.Position
+	(*timestamppb.Timestamp)(nil), // 24: google.protobuf.Timestamp
+	(*UpcomingChange)(nil),        // 25: hoist.v1.UpcomingChange
+	(*Flag)(nil),                  // 26: hoist.v1.Flag
+	(*Effect)(nil),                // 27: hoist.v1.Effect
 }
 var file_hoist_v1_evaluation_proto_depIdxs = []int32{
-	19, // 0: hoist.v1.Evaluation.value:type_name -> google.protobuf.Value
-	18, // 1: hoist.v1.Evaluation.metadata:type_name -> hoist.v1.Evaluation.MetadataEntry
-	20, // 2: hoist.v1.EvaluateRequest.context:type_name -> google.protobuf.Struct
-	21, // 3: hoist.v1.EvaluateRequest.read:type_name -> hoist.v1.ReadOptions
+	20, // 0: hoist.v1.Evaluation.value:type_name -> google.protobuf.Value
+	19, // 1: hoist.v1.Evaluation.metadata:type_name -> hoist.v1.Evaluation.MetadataEntry
+	21, // 2: hoist.v1.EvaluateRequest.context:type_name -> google.protobuf.Struct
+	22, // 3: hoist.v1.EvaluateRequest.read:type_name -> hoist.v1.ReadOptions
 	0,  // 4: hoist.v1.EvaluateResponse.evaluation:type_name -> hoist.v1.Evaluation
-	22, // 5: hoist.v1.EvaluateResponse.position:type_name -> hoist.v1.Position
-	20, // 6: hoist.v1.EvaluateAllRequest.context:type_name -> google.protobuf.Struct
-	21, // 7: hoist.v1.EvaluateAllRequest.read:type_name -> hoist.v1.ReadOptions
+	23, // 5: hoist.v1.EvaluateResponse.position:type_name -> hoist.v1.Position
+	21, // 6: hoist.v1.EvaluateAllRequest.context:type_name -> google.protobuf.Struct
+	22, // 7: hoist.v1.EvaluateAllRequest.read:type_name -> hoist.v1.ReadOptions
 	0,  // 8: hoist.v1.EvaluateAllResponse.evaluations:type_name -> hoist.v1.Evaluation
-	22, // 9: hoist.v1.EvaluateAllResponse.position:type_name -> hoist.v1.Position
-	20, // 10: hoist.v1.ExplainRequest.context:type_name -> google.protobuf.Struct
-	21, // 11: hoist.v1.ExplainRequest.read:type_name -> hoist.v1.ReadOptions
-	0,  // 12: hoist.v1.ExplainResponse.evaluation:type_name -> hoist.v1.Evaluation
-	7,  // 13: hoist.v1.ExplainResponse.steps:type_name -> hoist.v1.ExplainStep
-	22, // 14: hoist.v1.ExplainResponse.position:type_name -> hoist.v1.Position
-	8,  // 15: hoist.v1.ExplainStep.clauses:type_name -> hoist.v1.ExplainClause
-	9,  // 16: hoist.v1.ExplainStep.bucket:type_name -> hoist.v1.ExplainBucket
-	8,  // 17: hoist.v1.ExplainClause.clauses:type_name -> hoist.v1.ExplainClause
-	23, // 18: hoist.v1.PreviewRequest.flag:type_name -> hoist.v1.Flag
-	21, // 19: hoist.v1.PreviewRequest.read:type_name -> hoist.v1.ReadOptions
-	14, // 20: hoist.v1.PreviewResponse.groups:type_name -> hoist.v1.PreviewedGroup
-	15, // 21: hoist.v1.PreviewResponse.examples:type_name -> hoist.v1.PreviewedPerson
-	12, // 22: hoist.v1.PreviewResponse.flags:type_name -> hoist.v1.PreviewedFlag
-	13, // 23: hoist.v1.PreviewResponse.applications:type_name -> hoist.v1.PreviewedApplication
-	22, // 24: hoist.v1.PreviewResponse.position:type_name -> hoist.v1.Position
-	24, // 25: hoist.v1.PreviewResponse.effect:type_name -> hoist.v1.Effect
-	12, // 26: hoist.v1.PreviewResponse.later_flags:type_name -> hoist.v1.PreviewedFlag
-	0,  // 27: hoist.v1.PreviewedPerson.before:type_name -> hoist.v1.Evaluation
-	0,  // 28: hoist.v1.PreviewedPerson.after:type_name -> hoist.v1.Evaluation
-	20, // 29: hoist.v1.WatchRequest.context:type_name -> google.protobuf.Struct
-	21, // 30: hoist.v1.WatchRequest.read:type_name -> hoist.v1.ReadOptions
-	0,  // 31: hoist.v1.WatchResponse.evaluations:type_name -> hoist.v1.Evaluation
-	22, // 32: hoist.v1.WatchResponse.position:type_name -> hoist.v1.Position
-	19, // 33: hoist.v1.Evaluation.MetadataEntry.value:type_name -> google.protobuf.Value
-	1,  // 34: hoist.v1.EvaluationService.Evaluate:input_type -> hoist.v1.EvaluateRequest
-	3,  // 35: hoist.v1.EvaluationService.EvaluateAll:input_type -> hoist.v1.EvaluateAllRequest
-	5,  // 36: hoist.v1.EvaluationService.Explain:input_type -> hoist.v1.ExplainRequest
-	10, // 37: hoist.v1.EvaluationService.Preview:input_type -> hoist.v1.PreviewRequest
-	16, // 38: hoist.v1.EvaluationService.Watch:input_type -> hoist.v1.WatchRequest
-	2,  // 39: hoist.v1.EvaluationService.Evaluate:output_type -> hoist.v1.EvaluateResponse
-	4,  // 40: hoist.v1.EvaluationService.EvaluateAll:output_type -> hoist.v1.EvaluateAllResponse
-	6,  // 41: hoist.v1.EvaluationService.Explain:output_type -> hoist.v1.ExplainResponse
-	11, // 42: hoist.v1.EvaluationService.Preview:output_type -> hoist.v1.PreviewResponse
-	17, // 43: hoist.v1.EvaluationService.Watch:output_type -> hoist.v1.WatchResponse
-	39, // [39:44] is the sub-list for method output_type
-	34, // [34:39] is the sub-list for method input_type
-	34, // [34:34] is the sub-list for extension type_name
-	34, // [34:34] is the sub-list for extension extendee
-	0,  // [0:34] is the sub-list for field type_name
+	23, // 9: hoist.v1.EvaluateAllResponse.position:type_name -> hoist.v1.Position
+	21, // 10: hoist.v1.ExplainRequest.context:type_name -> google.protobuf.Struct
+	24, // 11: hoist.v1.ExplainRequest.future_time:type_name -> google.protobuf.Timestamp
+	22, // 12: hoist.v1.ExplainRequest.read:type_name -> hoist.v1.ReadOptions
+	0,  // 13: hoist.v1.ExplainResponse.evaluation:type_name -> hoist.v1.Evaluation
+	8,  // 14: hoist.v1.ExplainResponse.steps:type_name -> hoist.v1.ExplainStep
+	7,  // 15: hoist.v1.ExplainResponse.forecast:type_name -> hoist.v1.Forecast
+	23, // 16: hoist.v1.ExplainResponse.position:type_name -> hoist.v1.Position
+	25, // 17: hoist.v1.Forecast.deciding_changes:type_name -> hoist.v1.UpcomingChange
+	9,  // 18: hoist.v1.ExplainStep.clauses:type_name -> hoist.v1.ExplainClause
+	10, // 19: hoist.v1.ExplainStep.bucket:type_name -> hoist.v1.ExplainBucket
+	9,  // 20: hoist.v1.ExplainClause.clauses:type_name -> hoist.v1.ExplainClause
+	26, // 21: hoist.v1.PreviewRequest.flag:type_name -> hoist.v1.Flag
+	22, // 22: hoist.v1.PreviewRequest.read:type_name -> hoist.v1.ReadOptions
+	15, // 23: hoist.v1.PreviewResponse.groups:type_name -> hoist.v1.PreviewedGroup
+	16, // 24: hoist.v1.PreviewResponse.examples:type_name -> hoist.v1.PreviewedPerson
+	13, // 25: hoist.v1.PreviewResponse.flags:type_name -> hoist.v1.PreviewedFlag
+	14, // 26: hoist.v1.PreviewResponse.applications:type_name -> hoist.v1.PreviewedApplication
+	23, // 27: hoist.v1.PreviewResponse.position:type_name -> hoist.v1.Position
+	27, // 28: hoist.v1.PreviewResponse.effect:type_name -> hoist.v1.Effect
+	13, // 29: hoist.v1.PreviewResponse.later_flags:type_name -> hoist.v1.PreviewedFlag
+	0,  // 30: hoist.v1.PreviewedPerson.before:type_name -> hoist.v1.Evaluation
+	0,  // 31: hoist.v1.PreviewedPerson.after:type_name -> hoist.v1.Evaluation
+	21, // 32: hoist.v1.WatchRequest.context:type_name -> google.protobuf.Struct
+	22, // 33: hoist.v1.WatchRequest.read:type_name -> hoist.v1.ReadOptions
+	0,  // 34: hoist.v1.WatchResponse.evaluations:type_name -> hoist.v1.Evaluation
+	23, // 35: hoist.v1.WatchResponse.position:type_name -> hoist.v1.Position
+	20, // 36: hoist.v1.Evaluation.MetadataEntry.value:type_name -> google.protobuf.Value
+	1,  // 37: hoist.v1.EvaluationService.Evaluate:input_type -> hoist.v1.EvaluateRequest
+	3,  // 38: hoist.v1.EvaluationService.EvaluateAll:input_type -> hoist.v1.EvaluateAllRequest
+	5,  // 39: hoist.v1.EvaluationService.Explain:input_type -> hoist.v1.ExplainRequest
+	11, // 40: hoist.v1.EvaluationService.Preview:input_type -> hoist.v1.PreviewRequest
+	17, // 41: hoist.v1.EvaluationService.Watch:input_type -> hoist.v1.WatchRequest
+	2,  // 42: hoist.v1.EvaluationService.Evaluate:output_type -> hoist.v1.EvaluateResponse
+	4,  // 43: hoist.v1.EvaluationService.EvaluateAll:output_type -> hoist.v1.EvaluateAllResponse
+	6,  // 44: hoist.v1.EvaluationService.Explain:output_type -> hoist.v1.ExplainResponse
+	12, // 45: hoist.v1.EvaluationService.Preview:output_type -> hoist.v1.PreviewResponse
+	18, // 46: hoist.v1.EvaluationService.Watch:output_type -> hoist.v1.WatchResponse
+	42, // [42:47] is the sub-list for method output_type
+	37, // [37:42] is the sub-list for method input_type
+	37, // [37:37] is the sub-list for extension type_name
+	37, // [37:37] is the sub-list for extension extendee
+	0,  // [0:37] is the sub-list for field type_name
 }
 
 func init() { file_hoist_v1_evaluation_proto_init() }
@@ -1729,14 +1816,14 @@ func file_hoist_v1_evaluation_proto_init() {
 	}
 	file_hoist_v1_common_proto_init()
 	file_hoist_v1_flag_proto_init()
-	file_hoist_v1_evaluation_proto_msgTypes[11].OneofWrappers = []any{}
+	file_hoist_v1_evaluation_proto_msgTypes[12].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hoist_v1_evaluation_proto_rawDesc), len(file_hoist_v1_evaluation_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   19,
+			NumMessages:   20,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -847,7 +847,9 @@ type FlagState struct {
 	// The actor of the last change to the definition.
 	UpdatedBy *Actor `protobuf:"bytes,8,opt,name=updated_by,json=updatedBy,proto3" json:"updated_by,omitempty"`
 	// The request that made the last change to the definition; absent for a direct write.
-	Origin        *ChangeOrigin `protobuf:"bytes,9,opt,name=origin,proto3" json:"origin,omitempty"`
+	Origin *ChangeOrigin `protobuf:"bytes,9,opt,name=origin,proto3" json:"origin,omitempty"`
+	// on, off, killed or archived, with the overrides applied: a schedule can turn a disabled flag on.
+	Status        string `protobuf:"bytes,10,opt,name=status,proto3" json:"status,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -945,6 +947,197 @@ func (x *FlagState) GetOrigin() *ChangeOrigin {
 	return nil
 }
 
+func (x *FlagState) GetStatus() string {
+	if x != nil {
+		return x.Status
+	}
+	return ""
+}
+
+// FlagTimeline is what a flag serves now and later. Its sentences are for display, and their
+// wording can change. Keys and values in them stand between backticks.
+type FlagTimeline struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// What the flag serves now, such as "Everyone gets `on`."
+	Serves string `protobuf:"bytes,1,opt,name=serves,proto3" json:"serves,omitempty"`
+	// The variant that all users get now; empty if users get different ones, and for a config.
+	OnlyVariant string `protobuf:"bytes,2,opt,name=only_variant,json=onlyVariant,proto3" json:"only_variant,omitempty"`
+	// At most 20: the planned changes in order, then those that have a condition. A recurring
+	// schedule is listed once for each result.
+	Upcoming []*UpcomingChange `protobuf:"bytes,3,rep,name=upcoming,proto3" json:"upcoming,omitempty"`
+	// Further changes may follow.
+	Partial       bool `protobuf:"varint,4,opt,name=partial,proto3" json:"partial,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FlagTimeline) Reset() {
+	*x = FlagTimeline{}
+	mi := &file_hoist_v1_flag_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FlagTimeline) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FlagTimeline) ProtoMessage() {}
+
+func (x *FlagTimeline) ProtoReflect() protoreflect.Message {
+	mi := &file_hoist_v1_flag_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FlagTimeline.ProtoReflect.Descriptor instead.
+func (*FlagTimeline) Descriptor() ([]byte, []int) {
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *FlagTimeline) GetServes() string {
+	if x != nil {
+		return x.Serves
+	}
+	return ""
+}
+
+func (x *FlagTimeline) GetOnlyVariant() string {
+	if x != nil {
+		return x.OnlyVariant
+	}
+	return ""
+}
+
+func (x *FlagTimeline) GetUpcoming() []*UpcomingChange {
+	if x != nil {
+		return x.Upcoming
+	}
+	return nil
+}
+
+func (x *FlagTimeline) GetPartial() bool {
+	if x != nil {
+		return x.Partial
+	}
+	return false
+}
+
+// UpcomingChange is a pending change of what a flag serves.
+type UpcomingChange struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Key of the flag.
+	Key string `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	// Absent if there is a condition. The time of a rollout's step assumes that its checks pass.
+	At *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=at,proto3" json:"at,omitempty"`
+	// IANA time zone in which the time was given; empty for UTC.
+	Zone string `protobuf:"bytes,3,opt,name=zone,proto3" json:"zone,omitempty"`
+	// schedule/ID, change/ID, promotion/ID, rollout/ID, or kill for the end of a kill.
+	Cause string `protobuf:"bytes,4,opt,name=cause,proto3" json:"cause,omitempty"`
+	// The flag that the schedule, rollout or kill belongs to, if that is a prerequisite.
+	CauseFlag string `protobuf:"bytes,5,opt,name=cause_flag,json=causeFlag,proto3" json:"cause_flag,omitempty"`
+	// Set if the cause is a recurring schedule.
+	Cron string `protobuf:"bytes,6,opt,name=cron,proto3" json:"cron,omitempty"`
+	// What must happen first, such as "if the kill has ended".
+	Condition string `protobuf:"bytes,7,opt,name=condition,proto3" json:"condition,omitempty"`
+	// What the flag serves afterwards, as a sentence.
+	Serves        string `protobuf:"bytes,8,opt,name=serves,proto3" json:"serves,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UpcomingChange) Reset() {
+	*x = UpcomingChange{}
+	mi := &file_hoist_v1_flag_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UpcomingChange) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UpcomingChange) ProtoMessage() {}
+
+func (x *UpcomingChange) ProtoReflect() protoreflect.Message {
+	mi := &file_hoist_v1_flag_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UpcomingChange.ProtoReflect.Descriptor instead.
+func (*UpcomingChange) Descriptor() ([]byte, []int) {
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *UpcomingChange) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *UpcomingChange) GetAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.At
+	}
+	return nil
+}
+
+func (x *UpcomingChange) GetZone() string {
+	if x != nil {
+		return x.Zone
+	}
+	return ""
+}
+
+func (x *UpcomingChange) GetCause() string {
+	if x != nil {
+		return x.Cause
+	}
+	return ""
+}
+
+func (x *UpcomingChange) GetCauseFlag() string {
+	if x != nil {
+		return x.CauseFlag
+	}
+	return ""
+}
+
+func (x *UpcomingChange) GetCron() string {
+	if x != nil {
+		return x.Cron
+	}
+	return ""
+}
+
+func (x *UpcomingChange) GetCondition() string {
+	if x != nil {
+		return x.Condition
+	}
+	return ""
+}
+
+func (x *UpcomingChange) GetServes() string {
+	if x != nil {
+		return x.Serves
+	}
+	return ""
+}
+
 // Exposure is an override: it changes what a flag serves without editing the flag. It is unrelated
 // to ExposureEvent.
 type Exposure struct {
@@ -964,7 +1157,7 @@ type Exposure struct {
 
 func (x *Exposure) Reset() {
 	*x = Exposure{}
-	mi := &file_hoist_v1_flag_proto_msgTypes[10]
+	mi := &file_hoist_v1_flag_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -976,7 +1169,7 @@ func (x *Exposure) String() string {
 func (*Exposure) ProtoMessage() {}
 
 func (x *Exposure) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_flag_proto_msgTypes[10]
+	mi := &file_hoist_v1_flag_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -989,7 +1182,7 @@ func (x *Exposure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Exposure.ProtoReflect.Descriptor instead.
 func (*Exposure) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{10}
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Exposure) GetOwner() string {
@@ -1054,7 +1247,7 @@ type Version struct {
 
 func (x *Version) Reset() {
 	*x = Version{}
-	mi := &file_hoist_v1_flag_proto_msgTypes[11]
+	mi := &file_hoist_v1_flag_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1066,7 +1259,7 @@ func (x *Version) String() string {
 func (*Version) ProtoMessage() {}
 
 func (x *Version) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_flag_proto_msgTypes[11]
+	mi := &file_hoist_v1_flag_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1079,7 +1272,7 @@ func (x *Version) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Version.ProtoReflect.Descriptor instead.
 func (*Version) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{11}
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Version) GetRevision() uint64 {
@@ -1161,7 +1354,7 @@ type ListFlagsRequest struct {
 
 func (x *ListFlagsRequest) Reset() {
 	*x = ListFlagsRequest{}
-	mi := &file_hoist_v1_flag_proto_msgTypes[12]
+	mi := &file_hoist_v1_flag_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1173,7 +1366,7 @@ func (x *ListFlagsRequest) String() string {
 func (*ListFlagsRequest) ProtoMessage() {}
 
 func (x *ListFlagsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_flag_proto_msgTypes[12]
+	mi := &file_hoist_v1_flag_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1186,7 +1379,7 @@ func (x *ListFlagsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListFlagsRequest.ProtoReflect.Descriptor instead.
 func (*ListFlagsRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{12}
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ListFlagsRequest) GetEnvironment() string {
@@ -1286,7 +1479,7 @@ type ListFlagsResponse struct {
 
 func (x *ListFlagsResponse) Reset() {
 	*x = ListFlagsResponse{}
-	mi := &file_hoist_v1_flag_proto_msgTypes[13]
+	mi := &file_hoist_v1_flag_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1298,7 +1491,7 @@ func (x *ListFlagsResponse) String() string {
 func (*ListFlagsResponse) ProtoMessage() {}
 
 func (x *ListFlagsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_flag_proto_msgTypes[13]
+	mi := &file_hoist_v1_flag_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1311,7 +1504,7 @@ func (x *ListFlagsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListFlagsResponse.ProtoReflect.Descriptor instead.
 func (*ListFlagsResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{13}
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ListFlagsResponse) GetFlags() []*FlagState {
@@ -1346,7 +1539,7 @@ type GetFlagRequest struct {
 
 func (x *GetFlagRequest) Reset() {
 	*x = GetFlagRequest{}
-	mi := &file_hoist_v1_flag_proto_msgTypes[14]
+	mi := &file_hoist_v1_flag_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1358,7 +1551,7 @@ func (x *GetFlagRequest) String() string {
 func (*GetFlagRequest) ProtoMessage() {}
 
 func (x *GetFlagRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_flag_proto_msgTypes[14]
+	mi := &file_hoist_v1_flag_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1371,7 +1564,7 @@ func (x *GetFlagRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetFlagRequest.ProtoReflect.Descriptor instead.
 func (*GetFlagRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{14}
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *GetFlagRequest) GetEnvironment() string {
@@ -1398,6 +1591,7 @@ func (x *GetFlagRequest) GetRead() *ReadOptions {
 type GetFlagResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	State         *FlagState             `protobuf:"bytes,1,opt,name=state,proto3" json:"state,omitempty"`
+	Timeline      *FlagTimeline          `protobuf:"bytes,2,opt,name=timeline,proto3" json:"timeline,omitempty"`
 	Position      *Position              `protobuf:"bytes,15,opt,name=position,proto3" json:"position,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1405,7 +1599,7 @@ type GetFlagResponse struct {
 
 func (x *GetFlagResponse) Reset() {
 	*x = GetFlagResponse{}
-	mi := &file_hoist_v1_flag_proto_msgTypes[15]
+	mi := &file_hoist_v1_flag_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1417,7 +1611,7 @@ func (x *GetFlagResponse) String() string {
 func (*GetFlagResponse) ProtoMessage() {}
 
 func (x *GetFlagResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_flag_proto_msgTypes[15]
+	mi := &file_hoist_v1_flag_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1430,12 +1624,19 @@ func (x *GetFlagResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetFlagResponse.ProtoReflect.Descriptor instead.
 func (*GetFlagResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{15}
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *GetFlagResponse) GetState() *FlagState {
 	if x != nil {
 		return x.State
+	}
+	return nil
+}
+
+func (x *GetFlagResponse) GetTimeline() *FlagTimeline {
+	if x != nil {
+		return x.Timeline
 	}
 	return nil
 }
@@ -1458,7 +1659,7 @@ type PutFlagRequest struct {
 
 func (x *PutFlagRequest) Reset() {
 	*x = PutFlagRequest{}
-	mi := &file_hoist_v1_flag_proto_msgTypes[16]
+	mi := &file_hoist_v1_flag_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1470,7 +1671,7 @@ func (x *PutFlagRequest) String() string {
 func (*PutFlagRequest) ProtoMessage() {}
 
 func (x *PutFlagRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_flag_proto_msgTypes[16]
+	mi := &file_hoist_v1_flag_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1483,7 +1684,7 @@ func (x *PutFlagRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutFlagRequest.ProtoReflect.Descriptor instead.
 func (*PutFlagRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{16}
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *PutFlagRequest) GetEnvironment() string {
@@ -1519,7 +1720,7 @@ type SetEnabledRequest struct {
 
 func (x *SetEnabledRequest) Reset() {
 	*x = SetEnabledRequest{}
-	mi := &file_hoist_v1_flag_proto_msgTypes[17]
+	mi := &file_hoist_v1_flag_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1531,7 +1732,7 @@ func (x *SetEnabledRequest) String() string {
 func (*SetEnabledRequest) ProtoMessage() {}
 
 func (x *SetEnabledRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_flag_proto_msgTypes[17]
+	mi := &file_hoist_v1_flag_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1544,7 +1745,7 @@ func (x *SetEnabledRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetEnabledRequest.ProtoReflect.Descriptor instead.
 func (*SetEnabledRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{17}
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *SetEnabledRequest) GetEnvironment() string {
@@ -1587,7 +1788,7 @@ type SetArchivedRequest struct {
 
 func (x *SetArchivedRequest) Reset() {
 	*x = SetArchivedRequest{}
-	mi := &file_hoist_v1_flag_proto_msgTypes[18]
+	mi := &file_hoist_v1_flag_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1599,7 +1800,7 @@ func (x *SetArchivedRequest) String() string {
 func (*SetArchivedRequest) ProtoMessage() {}
 
 func (x *SetArchivedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_flag_proto_msgTypes[18]
+	mi := &file_hoist_v1_flag_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1612,7 +1813,7 @@ func (x *SetArchivedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetArchivedRequest.ProtoReflect.Descriptor instead.
 func (*SetArchivedRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{18}
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *SetArchivedRequest) GetEnvironment() string {
@@ -1656,7 +1857,7 @@ type EditTagsRequest struct {
 
 func (x *EditTagsRequest) Reset() {
 	*x = EditTagsRequest{}
-	mi := &file_hoist_v1_flag_proto_msgTypes[19]
+	mi := &file_hoist_v1_flag_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1668,7 +1869,7 @@ func (x *EditTagsRequest) String() string {
 func (*EditTagsRequest) ProtoMessage() {}
 
 func (x *EditTagsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_flag_proto_msgTypes[19]
+	mi := &file_hoist_v1_flag_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1681,7 +1882,7 @@ func (x *EditTagsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EditTagsRequest.ProtoReflect.Descriptor instead.
 func (*EditTagsRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{19}
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *EditTagsRequest) GetEnvironment() string {
@@ -1739,7 +1940,7 @@ type KillRequest struct {
 
 func (x *KillRequest) Reset() {
 	*x = KillRequest{}
-	mi := &file_hoist_v1_flag_proto_msgTypes[20]
+	mi := &file_hoist_v1_flag_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1751,7 +1952,7 @@ func (x *KillRequest) String() string {
 func (*KillRequest) ProtoMessage() {}
 
 func (x *KillRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_flag_proto_msgTypes[20]
+	mi := &file_hoist_v1_flag_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1764,7 +1965,7 @@ func (x *KillRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KillRequest.ProtoReflect.Descriptor instead.
 func (*KillRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{20}
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *KillRequest) GetEnvironment() string {
@@ -1838,7 +2039,7 @@ type UnkillRequest struct {
 
 func (x *UnkillRequest) Reset() {
 	*x = UnkillRequest{}
-	mi := &file_hoist_v1_flag_proto_msgTypes[21]
+	mi := &file_hoist_v1_flag_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1850,7 +2051,7 @@ func (x *UnkillRequest) String() string {
 func (*UnkillRequest) ProtoMessage() {}
 
 func (x *UnkillRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_flag_proto_msgTypes[21]
+	mi := &file_hoist_v1_flag_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1863,7 +2064,7 @@ func (x *UnkillRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnkillRequest.ProtoReflect.Descriptor instead.
 func (*UnkillRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{21}
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *UnkillRequest) GetEnvironment() string {
@@ -1919,7 +2120,7 @@ type DeleteFlagRequest struct {
 
 func (x *DeleteFlagRequest) Reset() {
 	*x = DeleteFlagRequest{}
-	mi := &file_hoist_v1_flag_proto_msgTypes[22]
+	mi := &file_hoist_v1_flag_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1931,7 +2132,7 @@ func (x *DeleteFlagRequest) String() string {
 func (*DeleteFlagRequest) ProtoMessage() {}
 
 func (x *DeleteFlagRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_flag_proto_msgTypes[22]
+	mi := &file_hoist_v1_flag_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1944,7 +2145,7 @@ func (x *DeleteFlagRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteFlagRequest.ProtoReflect.Descriptor instead.
 func (*DeleteFlagRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{22}
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *DeleteFlagRequest) GetEnvironment() string {
@@ -1982,7 +2183,7 @@ type FlagReceipt struct {
 
 func (x *FlagReceipt) Reset() {
 	*x = FlagReceipt{}
-	mi := &file_hoist_v1_flag_proto_msgTypes[23]
+	mi := &file_hoist_v1_flag_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1994,7 +2195,7 @@ func (x *FlagReceipt) String() string {
 func (*FlagReceipt) ProtoMessage() {}
 
 func (x *FlagReceipt) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_flag_proto_msgTypes[23]
+	mi := &file_hoist_v1_flag_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2007,7 +2208,7 @@ func (x *FlagReceipt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FlagReceipt.ProtoReflect.Descriptor instead.
 func (*FlagReceipt) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{23}
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *FlagReceipt) GetState() *FlagState {
@@ -2047,7 +2248,7 @@ type StaleRequest struct {
 
 func (x *StaleRequest) Reset() {
 	*x = StaleRequest{}
-	mi := &file_hoist_v1_flag_proto_msgTypes[24]
+	mi := &file_hoist_v1_flag_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2059,7 +2260,7 @@ func (x *StaleRequest) String() string {
 func (*StaleRequest) ProtoMessage() {}
 
 func (x *StaleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_flag_proto_msgTypes[24]
+	mi := &file_hoist_v1_flag_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2072,7 +2273,7 @@ func (x *StaleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StaleRequest.ProtoReflect.Descriptor instead.
 func (*StaleRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{24}
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *StaleRequest) GetEnvironment() string {
@@ -2127,7 +2328,7 @@ type StaleResponse struct {
 
 func (x *StaleResponse) Reset() {
 	*x = StaleResponse{}
-	mi := &file_hoist_v1_flag_proto_msgTypes[25]
+	mi := &file_hoist_v1_flag_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2139,7 +2340,7 @@ func (x *StaleResponse) String() string {
 func (*StaleResponse) ProtoMessage() {}
 
 func (x *StaleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_flag_proto_msgTypes[25]
+	mi := &file_hoist_v1_flag_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2152,7 +2353,7 @@ func (x *StaleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StaleResponse.ProtoReflect.Descriptor instead.
 func (*StaleResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{25}
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *StaleResponse) GetFlags() []*StaleFlag {
@@ -2216,7 +2417,7 @@ type StaleFlag struct {
 
 func (x *StaleFlag) Reset() {
 	*x = StaleFlag{}
-	mi := &file_hoist_v1_flag_proto_msgTypes[26]
+	mi := &file_hoist_v1_flag_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2228,7 +2429,7 @@ func (x *StaleFlag) String() string {
 func (*StaleFlag) ProtoMessage() {}
 
 func (x *StaleFlag) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_flag_proto_msgTypes[26]
+	mi := &file_hoist_v1_flag_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2241,7 +2442,7 @@ func (x *StaleFlag) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StaleFlag.ProtoReflect.Descriptor instead.
 func (*StaleFlag) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{26}
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *StaleFlag) GetKey() string {
@@ -2327,7 +2528,7 @@ type ConstantResult struct {
 
 func (x *ConstantResult) Reset() {
 	*x = ConstantResult{}
-	mi := &file_hoist_v1_flag_proto_msgTypes[27]
+	mi := &file_hoist_v1_flag_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2339,7 +2540,7 @@ func (x *ConstantResult) String() string {
 func (*ConstantResult) ProtoMessage() {}
 
 func (x *ConstantResult) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_flag_proto_msgTypes[27]
+	mi := &file_hoist_v1_flag_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2352,7 +2553,7 @@ func (x *ConstantResult) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConstantResult.ProtoReflect.Descriptor instead.
 func (*ConstantResult) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{27}
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *ConstantResult) GetVariant() string {
@@ -2385,7 +2586,7 @@ type HistoryRequest struct {
 
 func (x *HistoryRequest) Reset() {
 	*x = HistoryRequest{}
-	mi := &file_hoist_v1_flag_proto_msgTypes[28]
+	mi := &file_hoist_v1_flag_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2397,7 +2598,7 @@ func (x *HistoryRequest) String() string {
 func (*HistoryRequest) ProtoMessage() {}
 
 func (x *HistoryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_flag_proto_msgTypes[28]
+	mi := &file_hoist_v1_flag_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2410,7 +2611,7 @@ func (x *HistoryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryRequest.ProtoReflect.Descriptor instead.
 func (*HistoryRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{28}
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *HistoryRequest) GetEnvironment() string {
@@ -2458,7 +2659,7 @@ type HistoryResponse struct {
 
 func (x *HistoryResponse) Reset() {
 	*x = HistoryResponse{}
-	mi := &file_hoist_v1_flag_proto_msgTypes[29]
+	mi := &file_hoist_v1_flag_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2470,7 +2671,7 @@ func (x *HistoryResponse) String() string {
 func (*HistoryResponse) ProtoMessage() {}
 
 func (x *HistoryResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_flag_proto_msgTypes[29]
+	mi := &file_hoist_v1_flag_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2483,7 +2684,7 @@ func (x *HistoryResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryResponse.ProtoReflect.Descriptor instead.
 func (*HistoryResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{29}
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *HistoryResponse) GetVersions() []*Version {
@@ -2513,7 +2714,7 @@ type RestoreRequest struct {
 
 func (x *RestoreRequest) Reset() {
 	*x = RestoreRequest{}
-	mi := &file_hoist_v1_flag_proto_msgTypes[30]
+	mi := &file_hoist_v1_flag_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2525,7 +2726,7 @@ func (x *RestoreRequest) String() string {
 func (*RestoreRequest) ProtoMessage() {}
 
 func (x *RestoreRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_flag_proto_msgTypes[30]
+	mi := &file_hoist_v1_flag_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2538,7 +2739,7 @@ func (x *RestoreRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreRequest.ProtoReflect.Descriptor instead.
 func (*RestoreRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{30}
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *RestoreRequest) GetEnvironment() string {
@@ -2648,7 +2849,7 @@ const file_hoist_v1_flag_proto_rawDesc = "" +
 	"\x02as\x18\n" +
 	" \x01(\tR\x02as\x12\x16\n" +
 	"\x06scalar\x18\v \x01(\bR\x06scalar\x12*\n" +
-	"\aclauses\x18\f \x03(\v2\x10.hoist.v1.ClauseR\aclauses\"\x8a\x03\n" +
+	"\aclauses\x18\f \x03(\v2\x10.hoist.v1.ClauseR\aclauses\"\xa2\x03\n" +
 	"\tFlagState\x12\"\n" +
 	"\x04flag\x18\x01 \x01(\v2\x0e.hoist.v1.FlagR\x04flag\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x12)\n" +
@@ -2660,7 +2861,24 @@ const file_hoist_v1_flag_proto_rawDesc = "" +
 	"\bfindings\x18\a \x03(\v2\x11.hoist.v1.ProblemR\bfindings\x12.\n" +
 	"\n" +
 	"updated_by\x18\b \x01(\v2\x0f.hoist.v1.ActorR\tupdatedBy\x12.\n" +
-	"\x06origin\x18\t \x01(\v2\x16.hoist.v1.ChangeOriginR\x06origin\"\xe0\x01\n" +
+	"\x06origin\x18\t \x01(\v2\x16.hoist.v1.ChangeOriginR\x06origin\x12\x16\n" +
+	"\x06status\x18\n" +
+	" \x01(\tR\x06status\"\x99\x01\n" +
+	"\fFlagTimeline\x12\x16\n" +
+	"\x06serves\x18\x01 \x01(\tR\x06serves\x12!\n" +
+	"\fonly_variant\x18\x02 \x01(\tR\vonlyVariant\x124\n" +
+	"\bupcoming\x18\x03 \x03(\v2\x18.hoist.v1.UpcomingChangeR\bupcoming\x12\x18\n" +
+	"\apartial\x18\x04 \x01(\bR\apartial\"\xe1\x01\n" +
+	"\x0eUpcomingChange\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12*\n" +
+	"\x02at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\x12\x12\n" +
+	"\x04zone\x18\x03 \x01(\tR\x04zone\x12\x14\n" +
+	"\x05cause\x18\x04 \x01(\tR\x05cause\x12\x1d\n" +
+	"\n" +
+	"cause_flag\x18\x05 \x01(\tR\tcauseFlag\x12\x12\n" +
+	"\x04cron\x18\x06 \x01(\tR\x04cron\x12\x1c\n" +
+	"\tcondition\x18\a \x01(\tR\tcondition\x12\x16\n" +
+	"\x06serves\x18\b \x01(\tR\x06serves\"\xe0\x01\n" +
 	"\bExposure\x12\x14\n" +
 	"\x05owner\x18\x01 \x01(\tR\x05owner\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x12*\n" +
@@ -2703,9 +2921,10 @@ const file_hoist_v1_flag_proto_rawDesc = "" +
 	"\x0eGetFlagRequest\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12)\n" +
-	"\x04read\x18\x0f \x01(\v2\x15.hoist.v1.ReadOptionsR\x04read\"l\n" +
+	"\x04read\x18\x0f \x01(\v2\x15.hoist.v1.ReadOptionsR\x04read\"\xa0\x01\n" +
 	"\x0fGetFlagResponse\x12)\n" +
-	"\x05state\x18\x01 \x01(\v2\x13.hoist.v1.FlagStateR\x05state\x12.\n" +
+	"\x05state\x18\x01 \x01(\v2\x13.hoist.v1.FlagStateR\x05state\x122\n" +
+	"\btimeline\x18\x02 \x01(\v2\x16.hoist.v1.FlagTimelineR\btimeline\x12.\n" +
 	"\bposition\x18\x0f \x01(\v2\x12.hoist.v1.PositionR\bposition\"\x84\x01\n" +
 	"\x0ePutFlagRequest\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12\"\n" +
@@ -2820,7 +3039,7 @@ func file_hoist_v1_flag_proto_rawDescGZIP() []byte {
 	return file_hoist_v1_flag_proto_rawDescData
 }
 
-var file_hoist_v1_flag_proto_msgTypes = make([]protoimpl.MessageInfo, 33)
+var file_hoist_v1_flag_proto_msgTypes = make([]protoimpl.MessageInfo, 35)
 var file_hoist_v1_flag_proto_goTypes = []any{
 	(*Flag)(nil),                  // 0: hoist.v1.Flag
 	(*Variant)(nil),               // 1: hoist.v1.Variant
@@ -2832,125 +3051,130 @@ var file_hoist_v1_flag_proto_goTypes = []any{
 	(*Range)(nil),                 // 7: hoist.v1.Range
 	(*Clause)(nil),                // 8: hoist.v1.Clause
 	(*FlagState)(nil),             // 9: hoist.v1.FlagState
-	(*Exposure)(nil),              // 10: hoist.v1.Exposure
-	(*Version)(nil),               // 11: hoist.v1.Version
-	(*ListFlagsRequest)(nil),      // 12: hoist.v1.ListFlagsRequest
-	(*ListFlagsResponse)(nil),     // 13: hoist.v1.ListFlagsResponse
-	(*GetFlagRequest)(nil),        // 14: hoist.v1.GetFlagRequest
-	(*GetFlagResponse)(nil),       // 15: hoist.v1.GetFlagResponse
-	(*PutFlagRequest)(nil),        // 16: hoist.v1.PutFlagRequest
-	(*SetEnabledRequest)(nil),     // 17: hoist.v1.SetEnabledRequest
-	(*SetArchivedRequest)(nil),    // 18: hoist.v1.SetArchivedRequest
-	(*EditTagsRequest)(nil),       // 19: hoist.v1.EditTagsRequest
-	(*KillRequest)(nil),           // 20: hoist.v1.KillRequest
-	(*UnkillRequest)(nil),         // 21: hoist.v1.UnkillRequest
-	(*DeleteFlagRequest)(nil),     // 22: hoist.v1.DeleteFlagRequest
-	(*FlagReceipt)(nil),           // 23: hoist.v1.FlagReceipt
-	(*StaleRequest)(nil),          // 24: hoist.v1.StaleRequest
-	(*StaleResponse)(nil),         // 25: hoist.v1.StaleResponse
-	(*StaleFlag)(nil),             // 26: hoist.v1.StaleFlag
-	(*ConstantResult)(nil),        // 27: hoist.v1.ConstantResult
-	(*HistoryRequest)(nil),        // 28: hoist.v1.HistoryRequest
-	(*HistoryResponse)(nil),       // 29: hoist.v1.HistoryResponse
-	(*RestoreRequest)(nil),        // 30: hoist.v1.RestoreRequest
-	nil,                           // 31: hoist.v1.Flag.AnnotationsEntry
-	nil,                           // 32: hoist.v1.Flag.MetadataEntry
-	(*structpb.Value)(nil),        // 33: google.protobuf.Value
-	(*timestamppb.Timestamp)(nil), // 34: google.protobuf.Timestamp
-	(*Problem)(nil),               // 35: hoist.v1.Problem
-	(*Actor)(nil),                 // 36: hoist.v1.Actor
-	(*ChangeOrigin)(nil),          // 37: hoist.v1.ChangeOrigin
-	(*Effect)(nil),                // 38: hoist.v1.Effect
-	(*ReadOptions)(nil),           // 39: hoist.v1.ReadOptions
-	(*Position)(nil),              // 40: hoist.v1.Position
-	(*WriteOptions)(nil),          // 41: hoist.v1.WriteOptions
-	(*Receipt)(nil),               // 42: hoist.v1.Receipt
+	(*FlagTimeline)(nil),          // 10: hoist.v1.FlagTimeline
+	(*UpcomingChange)(nil),        // 11: hoist.v1.UpcomingChange
+	(*Exposure)(nil),              // 12: hoist.v1.Exposure
+	(*Version)(nil),               // 13: hoist.v1.Version
+	(*ListFlagsRequest)(nil),      // 14: hoist.v1.ListFlagsRequest
+	(*ListFlagsResponse)(nil),     // 15: hoist.v1.ListFlagsResponse
+	(*GetFlagRequest)(nil),        // 16: hoist.v1.GetFlagRequest
+	(*GetFlagResponse)(nil),       // 17: hoist.v1.GetFlagResponse
+	(*PutFlagRequest)(nil),        // 18: hoist.v1.PutFlagRequest
+	(*SetEnabledRequest)(nil),     // 19: hoist.v1.SetEnabledRequest
+	(*SetArchivedRequest)(nil),    // 20: hoist.v1.SetArchivedRequest
+	(*EditTagsRequest)(nil),       // 21: hoist.v1.EditTagsRequest
+	(*KillRequest)(nil),           // 22: hoist.v1.KillRequest
+	(*UnkillRequest)(nil),         // 23: hoist.v1.UnkillRequest
+	(*DeleteFlagRequest)(nil),     // 24: hoist.v1.DeleteFlagRequest
+	(*FlagReceipt)(nil),           // 25: hoist.v1.FlagReceipt
+	(*StaleRequest)(nil),          // 26: hoist.v1.StaleRequest
+	(*StaleResponse)(nil),         // 27: hoist.v1.StaleResponse
+	(*StaleFlag)(nil),             // 28: hoist.v1.StaleFlag
+	(*ConstantResult)(nil),        // 29: hoist.v1.ConstantResult
+	(*HistoryRequest)(nil),        // 30: hoist.v1.HistoryRequest
+	(*HistoryResponse)(nil),       // 31: hoist.v1.HistoryResponse
+	(*RestoreRequest)(nil),        // 32: hoist.v1.RestoreRequest
+	nil,                           // 33: hoist.v1.Flag.AnnotationsEntry
+	nil,                           // 34: hoist.v1.Flag.MetadataEntry
+	(*structpb.Value)(nil),        // 35: google.protobuf.Value
+	(*timestamppb.Timestamp)(nil), // 36: google.protobuf.Timestamp
+	(*Problem)(nil),               // 37: hoist.v1.Problem
+	(*Actor)(nil),                 // 38: hoist.v1.Actor
+	(*ChangeOrigin)(nil),          // 39: hoist.v1.ChangeOrigin
+	(*Effect)(nil),                // 40: hoist.v1.Effect
+	(*ReadOptions)(nil),           // 41: hoist.v1.ReadOptions
+	(*Position)(nil),              // 42: hoist.v1.Position
+	(*WriteOptions)(nil),          // 43: hoist.v1.WriteOptions
+	(*Receipt)(nil),               // 44: hoist.v1.Receipt
 }
 var file_hoist_v1_flag_proto_depIdxs = []int32{
-	31, // 0: hoist.v1.Flag.annotations:type_name -> hoist.v1.Flag.AnnotationsEntry
-	32, // 1: hoist.v1.Flag.metadata:type_name -> hoist.v1.Flag.MetadataEntry
-	33, // 2: hoist.v1.Flag.value:type_name -> google.protobuf.Value
+	33, // 0: hoist.v1.Flag.annotations:type_name -> hoist.v1.Flag.AnnotationsEntry
+	34, // 1: hoist.v1.Flag.metadata:type_name -> hoist.v1.Flag.MetadataEntry
+	35, // 2: hoist.v1.Flag.value:type_name -> google.protobuf.Value
 	1,  // 3: hoist.v1.Flag.variants:type_name -> hoist.v1.Variant
 	2,  // 4: hoist.v1.Flag.prerequisites:type_name -> hoist.v1.Prerequisite
 	3,  // 5: hoist.v1.Flag.rules:type_name -> hoist.v1.Rule
 	4,  // 6: hoist.v1.Flag.default:type_name -> hoist.v1.Serve
-	33, // 7: hoist.v1.Flag.schema:type_name -> google.protobuf.Value
-	33, // 8: hoist.v1.Variant.value:type_name -> google.protobuf.Value
+	35, // 7: hoist.v1.Flag.schema:type_name -> google.protobuf.Value
+	35, // 8: hoist.v1.Variant.value:type_name -> google.protobuf.Value
 	8,  // 9: hoist.v1.Rule.if:type_name -> hoist.v1.Clause
 	4,  // 10: hoist.v1.Rule.then:type_name -> hoist.v1.Serve
 	5,  // 11: hoist.v1.Serve.split:type_name -> hoist.v1.Split
 	6,  // 12: hoist.v1.Split.weights:type_name -> hoist.v1.Weight
 	7,  // 13: hoist.v1.Split.ranges:type_name -> hoist.v1.Range
-	33, // 14: hoist.v1.Clause.values:type_name -> google.protobuf.Value
+	35, // 14: hoist.v1.Clause.values:type_name -> google.protobuf.Value
 	8,  // 15: hoist.v1.Clause.clauses:type_name -> hoist.v1.Clause
 	0,  // 16: hoist.v1.FlagState.flag:type_name -> hoist.v1.Flag
-	34, // 17: hoist.v1.FlagState.updated_at:type_name -> google.protobuf.Timestamp
-	10, // 18: hoist.v1.FlagState.exposures:type_name -> hoist.v1.Exposure
-	35, // 19: hoist.v1.FlagState.findings:type_name -> hoist.v1.Problem
-	36, // 20: hoist.v1.FlagState.updated_by:type_name -> hoist.v1.Actor
-	37, // 21: hoist.v1.FlagState.origin:type_name -> hoist.v1.ChangeOrigin
-	34, // 22: hoist.v1.Exposure.at:type_name -> google.protobuf.Timestamp
-	36, // 23: hoist.v1.Exposure.by:type_name -> hoist.v1.Actor
-	34, // 24: hoist.v1.Version.at:type_name -> google.protobuf.Timestamp
-	36, // 25: hoist.v1.Version.actor:type_name -> hoist.v1.Actor
-	37, // 26: hoist.v1.Version.origin:type_name -> hoist.v1.ChangeOrigin
-	38, // 27: hoist.v1.Version.effect:type_name -> hoist.v1.Effect
-	39, // 28: hoist.v1.ListFlagsRequest.read:type_name -> hoist.v1.ReadOptions
-	9,  // 29: hoist.v1.ListFlagsResponse.flags:type_name -> hoist.v1.FlagState
-	40, // 30: hoist.v1.ListFlagsResponse.position:type_name -> hoist.v1.Position
-	39, // 31: hoist.v1.GetFlagRequest.read:type_name -> hoist.v1.ReadOptions
-	9,  // 32: hoist.v1.GetFlagResponse.state:type_name -> hoist.v1.FlagState
-	40, // 33: hoist.v1.GetFlagResponse.position:type_name -> hoist.v1.Position
-	0,  // 34: hoist.v1.PutFlagRequest.flag:type_name -> hoist.v1.Flag
-	41, // 35: hoist.v1.PutFlagRequest.write:type_name -> hoist.v1.WriteOptions
-	41, // 36: hoist.v1.SetEnabledRequest.write:type_name -> hoist.v1.WriteOptions
-	41, // 37: hoist.v1.SetArchivedRequest.write:type_name -> hoist.v1.WriteOptions
-	41, // 38: hoist.v1.EditTagsRequest.write:type_name -> hoist.v1.WriteOptions
-	41, // 39: hoist.v1.KillRequest.write:type_name -> hoist.v1.WriteOptions
-	41, // 40: hoist.v1.UnkillRequest.write:type_name -> hoist.v1.WriteOptions
-	41, // 41: hoist.v1.DeleteFlagRequest.write:type_name -> hoist.v1.WriteOptions
-	9,  // 42: hoist.v1.FlagReceipt.state:type_name -> hoist.v1.FlagState
-	42, // 43: hoist.v1.FlagReceipt.receipt:type_name -> hoist.v1.Receipt
-	39, // 44: hoist.v1.StaleRequest.read:type_name -> hoist.v1.ReadOptions
-	26, // 45: hoist.v1.StaleResponse.flags:type_name -> hoist.v1.StaleFlag
-	40, // 46: hoist.v1.StaleResponse.position:type_name -> hoist.v1.Position
-	34, // 47: hoist.v1.StaleFlag.since:type_name -> google.protobuf.Timestamp
-	27, // 48: hoist.v1.StaleFlag.constant:type_name -> hoist.v1.ConstantResult
-	33, // 49: hoist.v1.ConstantResult.value:type_name -> google.protobuf.Value
-	39, // 50: hoist.v1.HistoryRequest.read:type_name -> hoist.v1.ReadOptions
-	11, // 51: hoist.v1.HistoryResponse.versions:type_name -> hoist.v1.Version
-	40, // 52: hoist.v1.HistoryResponse.position:type_name -> hoist.v1.Position
-	41, // 53: hoist.v1.RestoreRequest.write:type_name -> hoist.v1.WriteOptions
-	33, // 54: hoist.v1.Flag.MetadataEntry.value:type_name -> google.protobuf.Value
-	24, // 55: hoist.v1.FlagService.Stale:input_type -> hoist.v1.StaleRequest
-	12, // 56: hoist.v1.FlagService.List:input_type -> hoist.v1.ListFlagsRequest
-	14, // 57: hoist.v1.FlagService.Get:input_type -> hoist.v1.GetFlagRequest
-	16, // 58: hoist.v1.FlagService.Put:input_type -> hoist.v1.PutFlagRequest
-	17, // 59: hoist.v1.FlagService.SetEnabled:input_type -> hoist.v1.SetEnabledRequest
-	18, // 60: hoist.v1.FlagService.SetArchived:input_type -> hoist.v1.SetArchivedRequest
-	19, // 61: hoist.v1.FlagService.EditTags:input_type -> hoist.v1.EditTagsRequest
-	20, // 62: hoist.v1.FlagService.Kill:input_type -> hoist.v1.KillRequest
-	21, // 63: hoist.v1.FlagService.Unkill:input_type -> hoist.v1.UnkillRequest
-	22, // 64: hoist.v1.FlagService.Delete:input_type -> hoist.v1.DeleteFlagRequest
-	28, // 65: hoist.v1.FlagService.History:input_type -> hoist.v1.HistoryRequest
-	30, // 66: hoist.v1.FlagService.Restore:input_type -> hoist.v1.RestoreRequest
-	25, // 67: hoist.v1.FlagService.Stale:output_type -> hoist.v1.StaleResponse
-	13, // 68: hoist.v1.FlagService.List:output_type -> hoist.v1.ListFlagsResponse
-	15, // 69: hoist.v1.FlagService.Get:output_type -> hoist.v1.GetFlagResponse
-	23, // 70: hoist.v1.FlagService.Put:output_type -> hoist.v1.FlagReceipt
-	23, // 71: hoist.v1.FlagService.SetEnabled:output_type -> hoist.v1.FlagReceipt
-	23, // 72: hoist.v1.FlagService.SetArchived:output_type -> hoist.v1.FlagReceipt
-	23, // 73: hoist.v1.FlagService.EditTags:output_type -> hoist.v1.FlagReceipt
-	23, // 74: hoist.v1.FlagService.Kill:output_type -> hoist.v1.FlagReceipt
-	23, // 75: hoist.v1.FlagService.Unkill:output_type -> hoist.v1.FlagReceipt
-	23, // 76: hoist.v1.FlagService.Delete:output_type -> hoist.v1.FlagReceipt
-	29, // 77: hoist.v1.FlagService.History:output_type -> hoist.v1.HistoryResponse
-	23, // 78: hoist.v1.FlagService.Restore:output_type -> hoist.v1.FlagReceipt
-	67, // [67:79] is the sub-list for method output_type
-	55, // [55:67] is the sub-list for method input_type
-	55, // [55:55] is the sub-list for extension type_name
-	55, // [55:55] is the sub-list for extension extendee
-	0,  // [0:55] is the sub-list for field type_name
+	36, // 17: hoist.v1.FlagState.updated_at:type_name -> google.protobuf.Timestamp
+	12, // 18: hoist.v1.FlagState.exposures:type_name -> hoist.v1.Exposure
+	37, // 19: hoist.v1.FlagState.findings:type_name -> hoist.v1.Problem
+	38, // 20: hoist.v1.FlagState.updated_by:type_name -> hoist.v1.Actor
+	39, // 21: hoist.v1.FlagState.origin:type_name -> hoist.v1.ChangeOrigin
+	11, // 22: hoist.v1.FlagTimeline.upcoming:type_name -> hoist.v1.UpcomingChange
+	36, // 23: hoist.v1.UpcomingChange.at:type_name -> google.protobuf.Timestamp
+	36, // 24: hoist.v1.Exposure.at:type_name -> google.protobuf.Timestamp
+	38, // 25: hoist.v1.Exposure.by:type_name -> hoist.v1.Actor
+	36, // 26: hoist.v1.Version.at:type_name -> google.protobuf.Timestamp
+	38, // 27: hoist.v1.Version.actor:type_name -> hoist.v1.Actor
+	39, // 28: hoist.v1.Version.origin:type_name -> hoist.v1.ChangeOrigin
+	40, // 29: hoist.v1.Version.effect:type_name -> hoist.v1.Effect
+	41, // 30: hoist.v1.ListFlagsRequest.read:type_name -> hoist.v1.ReadOptions
+	9,  // 31: hoist.v1.ListFlagsResponse.flags:type_name -> hoist.v1.FlagState
+	42, // 32: hoist.v1.ListFlagsResponse.position:type_name -> hoist.v1.Position
+	41, // 33: hoist.v1.GetFlagRequest.read:type_name -> hoist.v1.ReadOptions
+	9,  // 34: hoist.v1.GetFlagResponse.state:type_name -> hoist.v1.FlagState
+	10, // 35: hoist.v1.GetFlagResponse.timeline:type_name -> hoist.v1.FlagTimeline
+	42, // 36: hoist.v1.GetFlagResponse.position:type_name -> hoist.v1.Position
+	0,  // 37: hoist.v1.PutFlagRequest.flag:type_name -> hoist.v1.Flag
+	43, // 38: hoist.v1.PutFlagRequest.write:type_name -> hoist.v1.WriteOptions
+	43, // 39: hoist.v1.SetEnabledRequest.write:type_name -> hoist.v1.WriteOptions
+	43, // 40: hoist.v1.SetArchivedRequest.write:type_name -> hoist.v1.WriteOptions
+	43, // 41: hoist.v1.EditTagsRequest.write:type_name -> hoist.v1.WriteOptions
+	43, // 42: hoist.v1.KillRequest.write:type_name -> hoist.v1.WriteOptions
+	43, // 43: hoist.v1.UnkillRequest.write:type_name -> hoist.v1.WriteOptions
+	43, // 44: hoist.v1.DeleteFlagRequest.write:type_name -> hoist.v1.WriteOptions
+	9,  // 45: hoist.v1.FlagReceipt.state:type_name -> hoist.v1.FlagState
+	44, // 46: hoist.v1.FlagReceipt.receipt:type_name -> hoist.v1.Receipt
+	41, // 47: hoist.v1.StaleRequest.read:type_name -> hoist.v1.ReadOptions
+	28, // 48: hoist.v1.StaleResponse.flags:type_name -> hoist.v1.StaleFlag
+	42, // 49: hoist.v1.StaleResponse.position:type_name -> hoist.v1.Position
+	36, // 50: hoist.v1.StaleFlag.since:type_name -> google.protobuf.Timestamp
+	29, // 51: hoist.v1.StaleFlag.constant:type_name -> hoist.v1.ConstantResult
+	35, // 52: hoist.v1.ConstantResult.value:type_name -> google.protobuf.Value
+	41, // 53: hoist.v1.HistoryRequest.read:type_name -> hoist.v1.ReadOptions
+	13, // 54: hoist.v1.HistoryResponse.versions:type_name -> hoist.v1.Version
+	42, // 55: hoist.v1.HistoryResponse.position:type_name -> hoist.v1.Position
+	43, // 56: hoist.v1.RestoreRequest.write:type_name -> hoist.v1.WriteOptions
+	35, // 57: hoist.v1.Flag.MetadataEntry.value:type_name -> google.protobuf.Value
+	26, // 58: hoist.v1.FlagService.Stale:input_type -> hoist.v1.StaleRequest
+	14, // 59: hoist.v1.FlagService.List:input_type -> hoist.v1.ListFlagsRequest
+	16, // 60: hoist.v1.FlagService.Get:input_type -> hoist.v1.GetFlagRequest
+	18, // 61: hoist.v1.FlagService.Put:input_type -> hoist.v1.PutFlagRequest
+	19, // 62: hoist.v1.FlagService.SetEnabled:input_type -> hoist.v1.SetEnabledRequest
+	20, // 63: hoist.v1.FlagService.SetArchived:input_type -> hoist.v1.SetArchivedRequest
+	21, // 64: hoist.v1.FlagService.EditTags:input_type -> hoist.v1.EditTagsRequest
+	22, // 65: hoist.v1.FlagService.Kill:input_type -> hoist.v1.KillRequest
+	23, // 66: hoist.v1.FlagService.Unkill:input_type -> hoist.v1.UnkillRequest
+	24, // 67: hoist.v1.FlagService.Delete:input_type -> hoist.v1.DeleteFlagRequest
+	30, // 68: hoist.v1.FlagService.History:input_type -> hoist.v1.HistoryRequest
+	32, // 69: hoist.v1.FlagService.Restore:input_type -> hoist.v1.RestoreRequest
+	27, // 70: hoist.v1.FlagService.Stale:output_type -> hoist.v1.StaleResponse
+	15, // 71: hoist.v1.FlagService.List:output_type -> hoist.v1.ListFlagsResponse
+	17, // 72: hoist.v1.FlagService.Get:output_type -> hoist.v1.GetFlagResponse
+	25, // 73: hoist.v1.FlagService.Put:output_type -> hoist.v1.FlagReceipt
+	25, // 74: hoist.v1.FlagService.SetEnabled:output_type -> hoist.v1.FlagReceipt
+	25, // 75: hoist.v1.FlagService.SetArchived:output_type -> hoist.v1.FlagReceipt
+	25, // 76: hoist.v1.FlagService.EditTags:output_type -> hoist.v1.FlagReceipt
+	25, // 77: hoist.v1.FlagService.Kill:output_type -> hoist.v1.FlagReceipt
+	25, // 78: hoist.v1.FlagService.Unkill:output_type -> hoist.v1.FlagReceipt
+	25, // 79: hoist.v1.FlagService.Delete:output_type -> hoist.v1.FlagReceipt
+	31, // 80: hoist.v1.FlagService.History:output_type -> hoist.v1.HistoryResponse
+	25, // 81: hoist.v1.FlagService.Restore:output_type -> hoist.v1.FlagReceipt
+	70, // [70:82] is the sub-list for method output_type
+	58, // [58:70] is the sub-list for method input_type
+	58, // [58:58] is the sub-list for extension type_name
+	58, // [58:58] is the sub-list for extension extendee
+	0,  // [0:58] is the sub-list for field type_name
 }
 
 func init() { file_hoist_v1_flag_proto_init() }
@@ -2959,15 +3183,15 @@ func file_hoist_v1_flag_proto_init() {
 		return
 	}
 	file_hoist_v1_common_proto_init()
-	file_hoist_v1_flag_proto_msgTypes[10].OneofWrappers = []any{}
 	file_hoist_v1_flag_proto_msgTypes[12].OneofWrappers = []any{}
+	file_hoist_v1_flag_proto_msgTypes[14].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hoist_v1_flag_proto_rawDesc), len(file_hoist_v1_flag_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   33,
+			NumMessages:   35,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

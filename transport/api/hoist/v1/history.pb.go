@@ -162,11 +162,13 @@ type EvaluateAtResponse struct {
 	// The steps of the evaluation, if the request has a key.
 	Steps   []*ExplainStep `protobuf:"bytes,2,rep,name=steps,proto3" json:"steps,omitempty"`
 	Unknown []*UnknownFlag `protobuf:"bytes,3,rep,name=unknown,proto3" json:"unknown,omitempty"`
-	// The revision that `at` selected.
-	SelectedRevision uint64    `protobuf:"varint,4,opt,name=selected_revision,json=selectedRevision,proto3" json:"selected_revision,omitempty"`
-	Position         *Position `protobuf:"bytes,15,opt,name=position,proto3" json:"position,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	// The revision that `at` selected. For a future time, it is the current revision.
+	SelectedRevision uint64 `protobuf:"varint,4,opt,name=selected_revision,json=selectedRevision,proto3" json:"selected_revision,omitempty"`
+	// Set for a future time.
+	Forecast      *Forecast `protobuf:"bytes,5,opt,name=forecast,proto3" json:"forecast,omitempty"`
+	Position      *Position `protobuf:"bytes,15,opt,name=position,proto3" json:"position,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *EvaluateAtResponse) Reset() {
@@ -225,6 +227,13 @@ func (x *EvaluateAtResponse) GetSelectedRevision() uint64 {
 		return x.SelectedRevision
 	}
 	return 0
+}
+
+func (x *EvaluateAtResponse) GetForecast() *Forecast {
+	if x != nil {
+		return x.Forecast
+	}
+	return nil
 }
 
 func (x *EvaluateAtResponse) GetPosition() *Position {
@@ -915,12 +924,13 @@ const file_hoist_v1_history_proto_rawDesc = "" +
 	"\x02at\x18\x02 \x01(\tR\x02at\x121\n" +
 	"\acontext\x18\x03 \x01(\v2\x17.google.protobuf.StructR\acontext\x12\x10\n" +
 	"\x03key\x18\x04 \x01(\tR\x03key\x12)\n" +
-	"\x04read\x18\x0f \x01(\v2\x15.hoist.v1.ReadOptionsR\x04read\"\x87\x02\n" +
+	"\x04read\x18\x0f \x01(\v2\x15.hoist.v1.ReadOptionsR\x04read\"\xb7\x02\n" +
 	"\x12EvaluateAtResponse\x126\n" +
 	"\vevaluations\x18\x01 \x03(\v2\x14.hoist.v1.EvaluationR\vevaluations\x12+\n" +
 	"\x05steps\x18\x02 \x03(\v2\x15.hoist.v1.ExplainStepR\x05steps\x12/\n" +
 	"\aunknown\x18\x03 \x03(\v2\x15.hoist.v1.UnknownFlagR\aunknown\x12+\n" +
 	"\x11selected_revision\x18\x04 \x01(\x04R\x10selectedRevision\x12.\n" +
+	"\bforecast\x18\x05 \x01(\v2\x12.hoist.v1.ForecastR\bforecast\x12.\n" +
 	"\bposition\x18\x0f \x01(\v2\x12.hoist.v1.PositionR\bposition\"\xd4\x01\n" +
 	"\x14ResultChangesRequest\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12\x14\n" +
@@ -1010,13 +1020,14 @@ var file_hoist_v1_history_proto_goTypes = []any{
 	(*ReadOptions)(nil),           // 13: hoist.v1.ReadOptions
 	(*Evaluation)(nil),            // 14: hoist.v1.Evaluation
 	(*ExplainStep)(nil),           // 15: hoist.v1.ExplainStep
-	(*Position)(nil),              // 16: hoist.v1.Position
-	(*timestamppb.Timestamp)(nil), // 17: google.protobuf.Timestamp
-	(*AuditRow)(nil),              // 18: hoist.v1.AuditRow
-	(*ManifestChange)(nil),        // 19: hoist.v1.ManifestChange
-	(*Effect)(nil),                // 20: hoist.v1.Effect
-	(*WriteOptions)(nil),          // 21: hoist.v1.WriteOptions
-	(*Receipt)(nil),               // 22: hoist.v1.Receipt
+	(*Forecast)(nil),              // 16: hoist.v1.Forecast
+	(*Position)(nil),              // 17: hoist.v1.Position
+	(*timestamppb.Timestamp)(nil), // 18: google.protobuf.Timestamp
+	(*AuditRow)(nil),              // 19: hoist.v1.AuditRow
+	(*ManifestChange)(nil),        // 20: hoist.v1.ManifestChange
+	(*Effect)(nil),                // 21: hoist.v1.Effect
+	(*WriteOptions)(nil),          // 22: hoist.v1.WriteOptions
+	(*Receipt)(nil),               // 23: hoist.v1.Receipt
 }
 var file_hoist_v1_history_proto_depIdxs = []int32{
 	12, // 0: hoist.v1.EvaluateAtRequest.context:type_name -> google.protobuf.Struct
@@ -1024,39 +1035,40 @@ var file_hoist_v1_history_proto_depIdxs = []int32{
 	14, // 2: hoist.v1.EvaluateAtResponse.evaluations:type_name -> hoist.v1.Evaluation
 	15, // 3: hoist.v1.EvaluateAtResponse.steps:type_name -> hoist.v1.ExplainStep
 	0,  // 4: hoist.v1.EvaluateAtResponse.unknown:type_name -> hoist.v1.UnknownFlag
-	16, // 5: hoist.v1.EvaluateAtResponse.position:type_name -> hoist.v1.Position
-	12, // 6: hoist.v1.ResultChangesRequest.context:type_name -> google.protobuf.Struct
-	13, // 7: hoist.v1.ResultChangesRequest.read:type_name -> hoist.v1.ReadOptions
-	5,  // 8: hoist.v1.ResultChangesResponse.flags:type_name -> hoist.v1.ChangedFlag
-	0,  // 9: hoist.v1.ResultChangesResponse.unknown:type_name -> hoist.v1.UnknownFlag
-	16, // 10: hoist.v1.ResultChangesResponse.position:type_name -> hoist.v1.Position
-	6,  // 11: hoist.v1.ChangedFlag.changes:type_name -> hoist.v1.ResultChange
-	17, // 12: hoist.v1.ResultChange.at:type_name -> google.protobuf.Timestamp
-	14, // 13: hoist.v1.ResultChange.before:type_name -> hoist.v1.Evaluation
-	14, // 14: hoist.v1.ResultChange.after:type_name -> hoist.v1.Evaluation
-	18, // 15: hoist.v1.ResultChange.causes:type_name -> hoist.v1.AuditRow
-	13, // 16: hoist.v1.DiffRevertRequest.read:type_name -> hoist.v1.ReadOptions
-	19, // 17: hoist.v1.DiffRevertResponse.changes:type_name -> hoist.v1.ManifestChange
-	9,  // 18: hoist.v1.DiffRevertResponse.notes:type_name -> hoist.v1.RevertNote
-	16, // 19: hoist.v1.DiffRevertResponse.position:type_name -> hoist.v1.Position
-	20, // 20: hoist.v1.DiffRevertResponse.effect:type_name -> hoist.v1.Effect
-	21, // 21: hoist.v1.RevertRequest.write:type_name -> hoist.v1.WriteOptions
-	19, // 22: hoist.v1.RevertResponse.changes:type_name -> hoist.v1.ManifestChange
-	9,  // 23: hoist.v1.RevertResponse.notes:type_name -> hoist.v1.RevertNote
-	22, // 24: hoist.v1.RevertResponse.receipt:type_name -> hoist.v1.Receipt
-	1,  // 25: hoist.v1.HistoryService.EvaluateAt:input_type -> hoist.v1.EvaluateAtRequest
-	3,  // 26: hoist.v1.HistoryService.Changes:input_type -> hoist.v1.ResultChangesRequest
-	7,  // 27: hoist.v1.HistoryService.DiffRevert:input_type -> hoist.v1.DiffRevertRequest
-	10, // 28: hoist.v1.HistoryService.Revert:input_type -> hoist.v1.RevertRequest
-	2,  // 29: hoist.v1.HistoryService.EvaluateAt:output_type -> hoist.v1.EvaluateAtResponse
-	4,  // 30: hoist.v1.HistoryService.Changes:output_type -> hoist.v1.ResultChangesResponse
-	8,  // 31: hoist.v1.HistoryService.DiffRevert:output_type -> hoist.v1.DiffRevertResponse
-	11, // 32: hoist.v1.HistoryService.Revert:output_type -> hoist.v1.RevertResponse
-	29, // [29:33] is the sub-list for method output_type
-	25, // [25:29] is the sub-list for method input_type
-	25, // [25:25] is the sub-list for extension type_name
-	25, // [25:25] is the sub-list for extension extendee
-	0,  // [0:25] is the sub-list for field type_name
+	16, // 5: hoist.v1.EvaluateAtResponse.forecast:type_name -> hoist.v1.Forecast
+	17, // 6: hoist.v1.EvaluateAtResponse.position:type_name -> hoist.v1.Position
+	12, // 7: hoist.v1.ResultChangesRequest.context:type_name -> google.protobuf.Struct
+	13, // 8: hoist.v1.ResultChangesRequest.read:type_name -> hoist.v1.ReadOptions
+	5,  // 9: hoist.v1.ResultChangesResponse.flags:type_name -> hoist.v1.ChangedFlag
+	0,  // 10: hoist.v1.ResultChangesResponse.unknown:type_name -> hoist.v1.UnknownFlag
+	17, // 11: hoist.v1.ResultChangesResponse.position:type_name -> hoist.v1.Position
+	6,  // 12: hoist.v1.ChangedFlag.changes:type_name -> hoist.v1.ResultChange
+	18, // 13: hoist.v1.ResultChange.at:type_name -> google.protobuf.Timestamp
+	14, // 14: hoist.v1.ResultChange.before:type_name -> hoist.v1.Evaluation
+	14, // 15: hoist.v1.ResultChange.after:type_name -> hoist.v1.Evaluation
+	19, // 16: hoist.v1.ResultChange.causes:type_name -> hoist.v1.AuditRow
+	13, // 17: hoist.v1.DiffRevertRequest.read:type_name -> hoist.v1.ReadOptions
+	20, // 18: hoist.v1.DiffRevertResponse.changes:type_name -> hoist.v1.ManifestChange
+	9,  // 19: hoist.v1.DiffRevertResponse.notes:type_name -> hoist.v1.RevertNote
+	17, // 20: hoist.v1.DiffRevertResponse.position:type_name -> hoist.v1.Position
+	21, // 21: hoist.v1.DiffRevertResponse.effect:type_name -> hoist.v1.Effect
+	22, // 22: hoist.v1.RevertRequest.write:type_name -> hoist.v1.WriteOptions
+	20, // 23: hoist.v1.RevertResponse.changes:type_name -> hoist.v1.ManifestChange
+	9,  // 24: hoist.v1.RevertResponse.notes:type_name -> hoist.v1.RevertNote
+	23, // 25: hoist.v1.RevertResponse.receipt:type_name -> hoist.v1.Receipt
+	1,  // 26: hoist.v1.HistoryService.EvaluateAt:input_type -> hoist.v1.EvaluateAtRequest
+	3,  // 27: hoist.v1.HistoryService.Changes:input_type -> hoist.v1.ResultChangesRequest
+	7,  // 28: hoist.v1.HistoryService.DiffRevert:input_type -> hoist.v1.DiffRevertRequest
+	10, // 29: hoist.v1.HistoryService.Revert:input_type -> hoist.v1.RevertRequest
+	2,  // 30: hoist.v1.HistoryService.EvaluateAt:output_type -> hoist.v1.EvaluateAtResponse
+	4,  // 31: hoist.v1.HistoryService.Changes:output_type -> hoist.v1.ResultChangesResponse
+	8,  // 32: hoist.v1.HistoryService.DiffRevert:output_type -> hoist.v1.DiffRevertResponse
+	11, // 33: hoist.v1.HistoryService.Revert:output_type -> hoist.v1.RevertResponse
+	30, // [30:34] is the sub-list for method output_type
+	26, // [26:30] is the sub-list for method input_type
+	26, // [26:26] is the sub-list for extension type_name
+	26, // [26:26] is the sub-list for extension extendee
+	0,  // [0:26] is the sub-list for field type_name
 }
 
 func init() { file_hoist_v1_history_proto_init() }

@@ -1,14 +1,16 @@
 // The switch that turns targeting on and off, and its confirmation.
-import { ApiError } from "../api";
-import type { FlagJson } from "../api/hoist/v1/flag_pb";
+import { api, ApiError } from "../api";
+import type { FlagJson, FlagStateJson, UpcomingChangeJson } from "../api/hoist/v1/flag_pb";
 import { draftOf, keepDraft } from "../draft";
 import type { FlagEditor } from "../flag-editor";
 import { dependentsOf } from "../flag-edits";
-import { Icon, Variant } from "../parts/basics";
+import { useLoaded } from "../loaded";
+import { formatInstant } from "../local-time";
+import { CodeText, Icon, Variant } from "../parts/basics";
 import { openDialog, toast } from "../parts/dialog";
 import { whyNotAllowed } from "../permissions";
 import { applyOverrides } from "../served";
-import { activeSchedulesOf, cacheFlag, flags, refresh } from "../store";
+import { activeSchedulesOf, cacheFlag, environment, flags, refresh } from "../store";
 import { isProtected, reportWrite, write } from "../write";
 import { Impact, useImpact } from "./impact";
 import { describeServe } from "./rules";
@@ -93,28 +95,44 @@ function confirmToggle({ env, state: opened }: FlagEditor): void {
   });
 }
 
+/** The number of upcoming changes in the status. */
+const maxUpcoming = 3;
+
+function describeUpcoming({ at, zone, cause = "", causeFlag, cron, condition, serves }: UpcomingChangeJson): string {
+  const when = at ? `From ${cause.startsWith("rollout/") ? "about " : ""}${formatInstant(at, zone)}` : `Later, ${condition}`;
+  const source = cause.replace("change/", "change request/").replace("/", " ") + (causeFlag ? ` of ${causeFlag}` : "");
+  return `${when}${cause === "kill" ? "" : ` (${cron ? "recurring " : ""}${source})`}: ${serves}`;
+}
+
+/** Status shows what the flag serves now and later, from the server's timeline. */
+function Status({ env, state }: { env: string; state: FlagStateJson }) {
+  const key = state.flag?.key ?? "";
+  const { data, error } = useLoaded(
+    () => api.read("FlagService/Get", { environment: env, key }),
+    `${env} ${key}`,
+    `${environment.value?.revision} ${state.revision} ${state.status}`,
+  );
+  const { serves = "\u00a0", upcoming = [], partial } = data?.timeline ?? {};
+  const prefix = { killed: "The flag is killed. ", archived: "The flag is archived. " }[state.status ?? ""] ?? "";
+  return (
+    <>
+      <p>
+        <CodeText text={error ? `The status could not be loaded: ${error}` : prefix + serves} />
+      </p>
+      {upcoming.slice(0, maxUpcoming).map((u, i) => (
+        <p key={i} class="small muted">
+          <CodeText text={describeUpcoming(u)} />
+        </p>
+      ))}
+      {(upcoming.length > maxUpcoming || partial) && <p class="small muted">Further changes may follow.</p>}
+    </>
+  );
+}
+
 export function TargetingToggle({ editor }: { editor: FlagEditor }) {
   const { env, state, flag, readOnly, change } = editor;
-  const { off, archived } = state.flag ?? {};
   const enabled = isSwitchedOn(env, state.flag);
   const denied = whyNotAllowed(enabled ? "flag.disable" : "flag.enable", env, state.flag);
-  const describeStatus = () => {
-    if (archived) {
-      return "Nothing is served while the flag is archived.";
-    }
-    if (state.killed) {
-      return "The kill overrides this switch until the flag is unkilled.";
-    }
-    if (enabled) {
-      return "The targets and rules below apply.";
-    }
-    return (
-      <>
-        Serves <Variant name={off} /> to everyone.
-      </>
-    );
-  };
-  const status = describeStatus();
   return (
     <section class="toggle" aria-labelledby="targeting">
       <button
@@ -129,7 +147,7 @@ export function TargetingToggle({ editor }: { editor: FlagEditor }) {
       />
       <div>
         <h2 id="targeting">Targeting is {enabled ? "on" : "off"}</h2>
-        <p>{status}</p>
+        <Status env={env} state={state} />
       </div>
       <label class="inline small muted">
         Off variant

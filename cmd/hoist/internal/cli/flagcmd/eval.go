@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 	"google.golang.org/protobuf/encoding/protojson"
@@ -28,7 +29,7 @@ type evalOptions struct {
 	file           string
 	explain, watch bool
 	at, since      string
-	historical     bool // --at selects an earlier point
+	historical     bool // --at selects an earlier point or a future time
 	limit          int32
 }
 
@@ -46,12 +47,16 @@ An attribute is name=value. A value that is valid JSON (true, 5, null, ["a"], {"
 name:string=5 forces a string; number, boolean and json can be forced the same way.
 
 --at evaluates as of an earlier time or revision. --since lists each change of the context's results, with the audit event that caused it. Both
-cover the retained audit log, and exit with code 1 if a flag's history cannot be reconstructed.`,
+cover the retained audit log, and exit with code 1 if a flag's history cannot be reconstructed.
+
+--at also takes a future time, or a duration from now such as +3d. It then runs the schedules, scheduled requests and rollouts that are due
+by then, and reports which pending change decides and what it assumed.`,
 		Example: `  hoist eval new-checkout -c targetingKey=user-1
   hoist eval new-checkout -c targetingKey=user-1 -c country=DE -c build:string=42 --explain
   hoist eval --context-file context.json -o json
   hoist eval new-checkout -c targetingKey=user-1 --at 4711
   hoist eval -c targetingKey=user-1 --at 14:00
+  hoist eval new-checkout -c targetingKey=user-1 --at "2030-11-29 09:00"
   hoist eval -c targetingKey=user-1 --since 2h
   hoist eval new-checkout -c targetingKey=user-1 --watch`,
 		Args: command.Between(0, "KEY"),
@@ -89,9 +94,12 @@ cover the retained audit log, and exit with code 1 if a flag's history cannot be
 				}
 				return listResultChanges(ctx, a, n, evalContext, key, since, e.limit)
 			case e.historical:
-				at, err := command.ParseHistoryPoint(cmd, "at", e.at)
+				at, err := parseEvaluationPoint(cmd, e.at)
 				if err != nil {
 					return err
+				}
+				if at.Time.After(time.Now()) {
+					return evaluateFuture(ctx, a, n, evalContext, key, at, e.explain)
 				}
 				return evaluateAt(ctx, a, n, evalContext, key, at, e.explain)
 			case len(args) == 0:
@@ -106,7 +114,7 @@ cover the retained audit log, and exit with code 1 if a flag's history cannot be
 	f.StringArrayVarP(&e.pairs, "attribute", "c", nil, "attribute of the context, name=value; repeat for more")
 	f.StringVar(&e.file, "context-file", "", "context as a JSON or YAML object; - reads standard input")
 	f.BoolVar(&e.explain, "explain", false, "show every step of the evaluation")
-	f.StringVar(&e.at, "at", "", "evaluate as of "+command.HistoryPointHelp)
+	f.StringVar(&e.at, "at", "", "evaluate as of "+command.HistoryPointHelp+"; also a future time, or +3d")
 	f.StringVar(&e.since, "since", "", "list the changes of the results since this point, in the formats of --at")
 	f.Int32Var(&e.limit, "limit", 100, "with --since: the number of changes to show per flag, at most 1000")
 	f.BoolVarP(&e.watch, "watch", "w", false, "keep running, and print every change of the results for this context")

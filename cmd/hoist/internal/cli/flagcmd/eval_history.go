@@ -50,13 +50,16 @@ func evaluateAt(
 	default:
 		return command.HistoryError(err, at)
 	}
-	if at.Revision == 0 && a.Output == "table" {
+	if response.GetForecast() != nil {
+		showForecast(a, response.GetForecast(), at)
+	} else if at.Revision == 0 && a.Output == "table" {
 		a.Notef("as of %s", at.Describe(response.GetSelectedRevision()))
 	}
 	if key != "" {
 		return showExplanation(a, &hoistv1.ExplainResponse{
 			Evaluation: response.GetEvaluations()[0],
 			Steps:      response.GetSteps(),
+			Forecast:   response.GetForecast(),
 			Position:   response.GetPosition(),
 		}, explain)
 	}
@@ -65,7 +68,15 @@ func evaluateAt(
 	if err := a.Show(v); err != nil {
 		return err
 	}
-	return reportUnknown(a, response.GetUnknown())
+	err = reportUnknown(a, response.GetUnknown())
+	if err != nil && response.GetForecast() != nil {
+		return failure.New(
+			"an earlier time, or one KEY",
+			"the output is incomplete: %d flag(s) have no forecast",
+			len(response.GetUnknown()),
+		)
+	}
+	return err
 }
 
 // reportUnknown lists the flags that are missing from the output, and fails if there are any.
@@ -113,7 +124,7 @@ func listResultChanges(
 	for _, r := range rows {
 		v.Rows = append(v.Rows, r.cells)
 	}
-	table := a.Output == "table" || a.Output == "wide"
+	table := isTable(a)
 	if len(rows) > 0 || !table {
 		if err := a.Show(v); err != nil {
 			return err

@@ -140,19 +140,19 @@ func typeText(f *hoistv1.Flag) string {
 	return f.GetType()
 }
 
-// stateText returns a flag's state as one word. The order of the cases matters, because an archived or killed flag may also be enabled.
+// stateText returns a flag's state as one word. A server of an earlier release sends no status, so its definition stands in.
 func stateText(s *hoistv1.FlagState) string {
-	switch {
-	case s.GetFlag().GetArchived() && !defersEdit(s):
-		return "archived"
+	switch f := s.GetFlag(); {
+	case s.GetStatus() != "":
+		return s.GetStatus()
+	case f.GetArchived():
+		return statusArchived
 	case s.GetKilled():
-		return "killed"
-	case s.GetFlag().GetKind() == "config":
-		return "on"
-	case s.GetFlag().GetEnabled():
-		return "on"
+		return statusKilled
+	case f.GetEnabled() || f.GetKind() == "config":
+		return statusOn
 	}
-	return "off"
+	return statusOff
 }
 
 // servingSummary summarizes what a flag serves and which overrides apply, such as "off + rollout/checkout-42".
@@ -175,7 +175,7 @@ func definitionSummary(s *hoistv1.FlagState) string {
 	if defersEdit(s) {
 		return "off variant before the edit: " + variantOrDefault(killOf(s).GetServedVariant())
 	}
-	if s.GetKilled() || !f.GetEnabled() {
+	if state := stateText(s); s.GetKilled() || state == statusOff || state == statusArchived && !f.GetEnabled() {
 		return "off variant: " + variantOrDefault(f.GetOff())
 	}
 	text := ""
@@ -214,7 +214,11 @@ func flagGetCommand(a *command.App) *cobra.Command {
 			v := flagsView(&hoistv1.ListFlagsResponse{Flags: []*hoistv1.FlagState{response.GetState()}})
 			v.Message = response
 			v.Wide-- // show the owner, which is the first wide column
-			return a.Show(v)
+			if err := a.Show(v); err != nil {
+				return err
+			}
+			showUpcoming(a, response.GetTimeline())
+			return nil
 		}),
 	}
 	return a.Printing(a.Scoped(c), output.ListFormats...)

@@ -1,62 +1,70 @@
-// This file detects writes without a visible effect, such as a rule on a disabled flag, and suggests the command that would make them
-// visible.
+// This file explains writes without a visible effect, such as a rule on a disabled flag, and suggests the command that would make them
+// visible. The server decides what is served: the hints read the write's effect, the flag's status and its timeline.
 
 package flagcmd
 
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 
-	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
+// readFlag returns nil if the flag cannot be read. The write has succeeded, and a hint is optional.
+func readFlag(ctx context.Context, n *remote.Node, key string) *hoistv1.GetFlagResponse {
+	response, err := n.Flags.Get(ctx, &hoistv1.GetFlagRequest{Environment: n.Environment, Key: key})
+	if err != nil {
+		return nil
+	}
+	return response
+}
+
+// writeHint is noEffectHint for the response to a write.
+func writeHint(ctx context.Context, n *remote.Node, response *hoistv1.FlagReceipt) string {
+	s := response.GetState()
+	if status := s.GetStatus(); status != statusOn && status != statusOff {
+		return noEffectHint(s, nil)
+	}
+	timeline := readFlag(ctx, n, s.GetFlag().GetKey()).GetTimeline()
+	if response.GetReceipt().GetDryRun() { // the timeline lacks the write
+		timeline = &hoistv1.FlagTimeline{Upcoming: timeline.GetUpcoming()}
+		if len(s.GetExposures()) > 0 {
+			return ""
+		}
+	}
+	return noEffectHint(s, timeline)
+}
+
 // noEffectHint explains why no user sees a write to a flag, and gives the command that fixes it. It returns "" if some user may see the
-// write.
-func noEffectHint(s *hoistv1.FlagState) string {
+// write, now or after a pending change.
+func noEffectHint(s *hoistv1.FlagState, timeline *hoistv1.FlagTimeline) string {
 	f := s.GetFlag()
 	key := f.GetKey()
-	switch onlyVariant, ok := onlyServedVariant(f); {
-	case f == nil || f.GetKind() == "config" && !f.GetArchived():
-		return ""
-	case f.GetArchived():
-		return fmt.Sprintf("no effect while the flag is archived: hoist flag archive %s --undo", key)
-	case s.GetKilled():
+	switch {
+	case s.GetStatus() == statusKilled:
 		return fmt.Sprintf("no effect while the flag is killed: hoist flag unkill %s", key)
-	case !f.GetEnabled():
+	case s.GetStatus() == statusArchived:
+		return fmt.Sprintf("no effect while the flag is archived: hoist flag archive %s --undo", key)
+	case len(timeline.GetUpcoming()) > 0 || timeline.GetPartial():
+	case s.GetStatus() == statusOff:
 		return fmt.Sprintf("no effect until the flag is enabled: hoist flag enable %s", key)
-	case ok && onlyVariant == f.GetOff() && len(s.GetExposures()) == 0 && firstOnVariant(f) != "":
-		return fmt.Sprintf("all users get %s, as if the flag were disabled: hoist flag set %s --default %s",
-			onlyVariant, key, firstOnVariant(f))
+	case servesOnlyOff(f, timeline) && len(s.GetExposures()) == 0 && f.GetDefault().GetVariant() == f.GetOff():
+		return fmt.Sprintf(
+			"all users get %s, as if the flag were disabled: hoist flag set %s --default %s",
+			f.GetOff(),
+			key,
+			firstOnVariant(f),
+		)
 	}
 	return ""
 }
 
-// onlyServedVariant reports whether a flag can serve only one variant while it is enabled, and returns that variant.
-func onlyServedVariant(f *hoistv1.Flag) (variant string, ok bool) {
-	var served []string
-	serves := []*hoistv1.Serve{f.GetDefault()}
-	for _, r := range f.GetRules() {
-		serves = append(serves, r.GetThen())
-	}
-	for _, s := range serves {
-		if s.GetSplit() == nil {
-			served = append(served, s.GetVariant())
-			continue
-		}
-		for _, w := range s.GetSplit().GetWeights() {
-			if w.GetWeight() > 0 && w.GetVariant() != "" {
-				served = append(served, w.GetVariant())
-			}
-		}
-	}
-	slices.Sort(served)
-	served = slices.Compact(served)
-	return served[0], len(served) == 1
+// servesOnlyOff reports whether all users get the off variant, although the flag has another.
+func servesOnlyOff(f *hoistv1.Flag, timeline *hoistv1.FlagTimeline) bool {
+	return f.GetOff() != "" && timeline.GetOnlyVariant() == f.GetOff() && firstOnVariant(f) != ""
 }
 
 // firstOnVariant returns the first variant other than the off variant, or "".
@@ -69,32 +77,36 @@ func firstOnVariant(f *hoistv1.Flag) string {
 	return ""
 }
 
-// scheduleNoEffectHint is noEffectHint for a schedule, based on the flag's current state.
-func scheduleNoEffectHint(ctx context.Context, a *command.App, n *remote.Node, schedule *hoistv1.Schedule) string {
-	response, err := n.Flags.Get(ctx, &hoistv1.GetFlagRequest{Environment: n.Environment, Key: schedule.GetFlag()})
-	if err != nil {
-		return "" // the schedule was created; the hint is optional
-	}
-	f := response.GetState().GetFlag()
-	onlyVariant, ok := onlyServedVariant(f)
-	splitOwner := ""
-	for _, override := range response.GetState().GetExposures() {
-		if owner := override.GetOwner(); strings.HasPrefix(owner, model.OwnerExperiment) || strings.HasPrefix(owner, model.OwnerRollout) {
-			splitOwner = owner
+// scheduleHint explains why a new schedule affects no user, or warns that it starves a rollout or an experiment.
+func scheduleHint(ctx context.Context, n *remote.Node, schedule *hoistv1.Schedule, effect *hoistv1.Effect) string {
+	response := readFlag(ctx, n, schedule.GetFlag())
+	s, timeline := response.GetState(), response.GetTimeline()
+	enables, disables := schedule.GetAction() == string(model.ActionEnable), schedule.GetAction() == string(model.ActionDisable)
+	for _, override := range s.GetExposures() {
+		owner := override.GetOwner()
+		if disables && s.GetStatus() == statusOn &&
+			(strings.HasPrefix(owner, model.OwnerExperiment) || strings.HasPrefix(owner, model.OwnerRollout)) {
+			return fmt.Sprintf("%s gets no users while the flag is disabled", owner)
 		}
 	}
-	switch on := firstOnVariant(f); {
-	case f.GetKind() == "config", f.GetArchived(), response.GetState().GetKilled(),
-		schedule.GetAction() != "ENABLE" && schedule.GetAction() != "DISABLE":
-		return noEffectHint(response.GetState())
-	case splitOwner != "" && f.GetEnabled() && schedule.GetAction() == "DISABLE":
-		return fmt.Sprintf("%s gets no users while the flag is disabled", splitOwner)
-	case splitOwner == "" && ok && onlyVariant == f.GetOff() && on != "":
+	switch f := s.GetFlag(); {
+	case s.GetStatus() != statusOn && s.GetStatus() != statusOff:
+		return noEffectHint(s, nil)
+	case effect == nil || effect.GetFlagCount() > 0 || effect.GetPartial():
+		return ""
+	case !enables && !disables:
+		return noEffectHint(s, timeline)
+	case disables && s.GetStatus() == statusOff:
+		return "no effect: the flag is already disabled"
+	case servesOnlyOff(f, timeline) && len(timeline.GetUpcoming()) == 0 && f.GetDefault().GetVariant() == f.GetOff():
 		return fmt.Sprintf(
-			"no effect: the flag serves %s to all users, enabled or not. To serve %s at that time: --value %s instead of --%s",
-			onlyVariant, on, on, map[string]string{"ENABLE": "enable", "DISABLE": "disable"}[schedule.GetAction()])
-	case f.GetEnabled() == (schedule.GetAction() == "ENABLE"):
-		return fmt.Sprintf("no effect: the flag is already %s", map[bool]string{true: "enabled", false: "disabled"}[f.GetEnabled()])
+			"no effect: the flag serves %s to all users, enabled or not. To serve %s at that time: --value %[2]s instead of --%[3]s",
+			f.GetOff(),
+			firstOnVariant(f),
+			strings.ToLower(schedule.GetAction()),
+		)
+	case enables && s.GetStatus() == statusOn:
+		return "no effect: the flag is already enabled"
 	}
-	return ""
+	return fmt.Sprintf("no effect on what the flag will serve: hoist flag get %s", schedule.GetFlag())
 }

@@ -47,10 +47,9 @@ func writeFlag(ctx context.Context, a *command.App, n *remote.Node, w *command.W
 	if err != nil {
 		return err
 	}
-	hint := noEffectHint(response.GetState())
-	active := response.GetState().GetFlag().GetEnabled() && !response.GetState().GetKilled() && !response.GetState().GetFlag().GetArchived()
-	if write.hidesFlag || write.singleVariant && active || response.GetReceipt().GetChangeId() != "" {
-		hint = ""
+	hint, isIntended := "", write.hidesFlag || write.singleVariant && response.GetState().GetStatus() == statusOn
+	if !isIntended && response.GetReceipt().GetChangeId() == "" {
+		hint = writeHint(ctx, n, response)
 	}
 	findings := response.GetState().GetFindings()
 	// Lint findings would distract during a kill. The state after opening a change request is that of the unchanged flag.

@@ -94,7 +94,7 @@ twice means the first occurrence.`,
 		if err := a.Report(cmd.Context(), n, w, response, description+" created"); err != nil {
 			return err
 		}
-		if hint := scheduleNoEffectHint(cmd.Context(), a, n, schedule); hint != "" {
+		if hint := scheduleHint(cmd.Context(), n, schedule, response.GetReceipt().GetEffect()); hint != "" {
 			a.Notef("%s", hint)
 		}
 		return nil

@@ -47,7 +47,8 @@ const (
 
 // HistoryServiceClient is a client for the hoist.v1.HistoryService service.
 type HistoryServiceClient interface {
-	// EvaluateAt evaluates flags as they were served at an earlier point.
+	// EvaluateAt evaluates flags as they were served at an earlier point, or as they will be served at
+	// a future time.
 	EvaluateAt(context.Context, *v1.EvaluateAtRequest) (*v1.EvaluateAtResponse, error)
 	// Changes lists the flags whose result for a context has changed since an earlier point.
 	Changes(context.Context, *v1.ResultChangesRequest) (*v1.ResultChangesResponse, error)
@@ -142,7 +143,8 @@ func (c *historyServiceClient) Revert(ctx context.Context, req *v1.RevertRequest
 
 // HistoryServiceHandler is an implementation of the hoist.v1.HistoryService service.
 type HistoryServiceHandler interface {
-	// EvaluateAt evaluates flags as they were served at an earlier point.
+	// EvaluateAt evaluates flags as they were served at an earlier point, or as they will be served at
+	// a future time.
 	EvaluateAt(context.Context, *v1.EvaluateAtRequest) (*v1.EvaluateAtResponse, error)
 	// Changes lists the flags whose result for a context has changed since an earlier point.
 	Changes(context.Context, *v1.ResultChangesRequest) (*v1.ResultChangesResponse, error)

@@ -1,0 +1,50 @@
+package flagcmd
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"google.golang.org/protobuf/types/known/structpb"
+	"google.golang.org/protobuf/types/known/timestamppb"
+
+	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
+	"github.com/hoistflags/hoist/internal/duration"
+	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+)
+
+// parseEvaluationPoint parses --at, which also takes a duration from now.
+func parseEvaluationPoint(cmd *cobra.Command, text string) (command.HistoryPoint, error) {
+	ahead, isRelative := strings.CutPrefix(text, "+")
+	if !isRelative {
+		return command.ParseHistoryPoint(cmd, "at", text)
+	}
+	d, err := duration.Parse(ahead)
+	if err != nil {
+		return command.HistoryPoint{}, failure.Usage(cmd, "invalid --at %q: expected a duration from now, such as +90m or +3d", text)
+	}
+	return command.HistoryPoint{Time: time.Now().Add(d)}, nil
+}
+
+// evaluateFuture implements "hoist eval --at" for a future time. key is empty for all flags.
+func evaluateFuture(
+	ctx context.Context, a *command.App, n *remote.Node, evalContext *structpb.Struct, key string, at command.HistoryPoint, explain bool,
+) error {
+	if key == "" {
+		return evaluateAt(ctx, a, n, evalContext, key, at, explain)
+	}
+	response, err := n.Eval.Explain(ctx,
+		&hoistv1.ExplainRequest{Environment: n.Environment, Key: key, Context: evalContext, FutureTime: timestamppb.New(at.Time)})
+	if err != nil {
+		return err
+	}
+	if response.GetForecast() == nil {
+		return failure.New("the address of a server of this release, with --addr",
+			"this address cannot evaluate a future time, because it runs an earlier release")
+	}
+	showForecast(a, response.GetForecast(), at)
+	return showExplanation(a, response, explain)
+}

@@ -1,0 +1,276 @@
+package fsm
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/hoistflags/hoist/fsm/model"
+)
+
+// Fork is a private copy of an environment in which time can pass. It runs the state machine's own transitions, and nothing that it does
+// reaches the log. It is not safe for concurrent use.
+type Fork struct {
+	state   State
+	scope   model.Scope
+	present *EnvironmentView
+	nodes   map[string]bool
+
+	startedAt int64
+}
+
+// firstForkIndex is far beyond any real log index. The IDs that a fork derives from it sort after existing ones, in the order of creation.
+const firstForkIndex = 9_900_000_000_000_000
+
+// Fork copies the environment of a view, and sets the copy's clock to now, in unix ms. The nodes, such as "flag/checkout", and the change
+// requests are as the view has them, even if they were written since. ok is false if the history no longer has one of the nodes.
+func (s *State) Fork(v *EnvironmentView, now int64, nodes []string, changes []*Change) (f *Fork, ok bool) {
+	f = &Fork{state: *s, scope: v.Scope(), present: v, nodes: map[string]bool{}}
+	if _, exists := s.Environment(f.scope.Tenant, f.scope.Environment); !exists {
+		return nil, false
+	}
+	f.state.index, f.state.now, f.state.indexOwner = firstForkIndex, now, nil
+	f.startedAt = now
+	f.state.replaceEnvironment(v.env)
+	f.state.clipSharedSlices(f.scope.Target(model.ObjectEnvironment, f.scope.Environment))
+	env := f.Environment()
+	d := &draft{state: &f.state, proposal: &Proposal{}, before: env, env: env.clone(), editsByNode: map[string]*itemEdit{}}
+	for _, node := range nodes {
+		if f.nodes[node] = true; v.revision < env.revision && !d.rewindItem(v, node) {
+			return nil, false
+		}
+		if key, isFlag := flagKey(node); isFlag {
+			d.rewindRollouts(v, key)
+		}
+	}
+	for _, c := range changes {
+		if current, _ := env.Change(c.ID); current != c {
+			d.env.changes.put(c.ID, c, true, f.state.index)
+		}
+	}
+	d.recorder().flush()
+	d.recorder().storeDeferred()
+	compiled, err := d.compile()
+	if err != nil {
+		return nil, false
+	}
+	d.env.snapshot = env.snapshot.With(compiled)
+	f.state.replaceEnvironment(d.env)
+	return f, true
+}
+
+// rewindItem gives an item the definition, the history and the overrides that it has in a view. It reports whether those are known.
+func (d *draft) rewindItem(v *EnvironmentView, node string) bool {
+	kind, key := splitNode(node)
+	version, known := v.version(kind, key)
+	t := d.editOf(kind, key)
+	if version == nil {
+		t.after, t.overrides = nil, nil
+		return known
+	}
+	if kind == model.ObjectFlag {
+		t.overrides, known = v.overrides(key)
+	}
+	if t.before != nil && t.before.newestVersion() == version {
+		return known
+	}
+	history := v.env.versions(kind, key)
+	history = slices.Clip(history[:slices.Index(history, version)+1])
+	t.after, t.flag, t.precomputed.delta = &item{FlagRecord: FlagRecord{Key: key, Record: version.Record}}, nil, version.delta
+	if kind == model.ObjectFlag {
+		t.after = newItem(key, version.Record, t.flagDefinition().References())
+	} else {
+		t.after = newItem(key, version.Record, t.segmentDefinition().References())
+	}
+	t.after.Revision, t.after.Created, t.after.UpdatedAt = version.Revision, history[0].Revision, version.At
+	t.after.setVersions(history)
+	return known
+}
+
+// rewindRollouts puts the rollouts of a flag at the step that they had in a view.
+func (d *draft) rewindRollouts(v *EnvironmentView, flag string) {
+	overrides, _ := v.overrides(flag)
+	for _, x := range overrides {
+		current, live := v.Rollout(x)
+		if !live {
+			continue
+		}
+		at := slices.IndexFunc(current.History(), func(e model.Event) bool { return e.Revision > v.revision && e.Was != nil })
+		if at < 0 {
+			continue
+		}
+		r, next := *current, current.History()[at]
+		was := next.Was
+		r.Step, r.Phase, r.Reason, r.Weight, r.Rings, r.Previewed = next.From, was.Phase, was.Reason, was.Weight, was.Rings, false
+		r.Since, r.HoldEnd, r.RaisedAt, r.ClockFrom, r.Waits, r.Gates = was.Since, was.HoldEnd, was.RaisedAt, was.ClockFrom, was.Waits, was.Gates
+		switch r.PausedAt = 0; {
+		case len(r.Waits) > 0:
+			r.PausedAt = r.Waits[0].Since
+		case r.Phase == model.PhasePaused:
+			r.PausedAt = r.Since
+		}
+		d.env.rollouts.put(r.ID, &r, true, d.state.index)
+	}
+}
+
+// Environment returns the copy as it is now. The result does not change afterwards.
+func (f *Fork) Environment() *Environment {
+	env, _ := f.state.Environment(f.scope.Tenant, f.scope.Environment)
+	return env
+}
+
+// View returns the view from which the fork was made, with the fork's nodes as they are now.
+func (f *Fork) View() *EnvironmentView {
+	return &EnvironmentView{env: f.present.env, revision: f.present.revision,
+		forked: f.nodes, fork: &EnvironmentView{env: f.Environment(), revision: latestRevision}}
+}
+
+// Wait advances the clock to a time in unix ms, which ends the freezes that expire until then.
+//
+// The log index follows the clock. Two forks of one state therefore give the same ID to a rollout that both start, and the same salt.
+func (f *Fork) Wait(until int64) {
+	f.state.now = max(f.state.now, until)
+	f.state.index = max(f.state.index, firstForkIndex+uint64(f.state.now-f.startedAt))
+	f.state.freezeTable().endExpired()
+}
+
+// Run applies a command as the cluster, without the checks of permissions and protection. The action "apply" of a change request also
+// skips its approvals and conflicts.
+func (f *Fork) Run(c Command) error {
+	return f.write(func(d *draft) error {
+		move := changeActionOf(c)
+		if move == ChangeActionDue {
+			return d.run(c)
+		}
+		if err := d.openEnvironment(c); err != nil {
+			return err
+		}
+		apply := c.apply
+		if change, ok := d.env.Change(c.target().Key); ok && move == ChangeActionApply {
+			apply = func(d *draft) error { return d.applyUnchecked(change) }
+		}
+		if err := apply(d); err != nil {
+			return err
+		}
+		return d.finish(c)
+	})
+}
+
+// Remove ends the override of a flag with the given owner, if there is one.
+func (f *Fork) Remove(flag, owner string) error {
+	c := Unkill{Scope: f.scope, Key: flag}
+	return f.write(func(d *draft) error {
+		if err := d.openEnvironment(c); err != nil {
+			return err
+		}
+		t := d.editOf(model.ObjectFlag, flag)
+		t.overrides = slices.DeleteFunc(slices.Clone(t.overrides), ownedBy(owner))
+		return d.finish(c)
+	})
+}
+
+// Unfreeze ends the freezes that do not expire.
+func (f *Fork) Unfreeze() {
+	env := f.Environment().clone()
+	env.freezes = slices.DeleteFunc(slices.Clone(env.freezes), func(frozen *model.Frozen) bool { return frozen.Until == 0 })
+	f.state.replaceEnvironment(env)
+}
+
+// write runs apply as one entry. It assumes that values match their schemas, which was checked when they were scheduled.
+func (f *Fork) write(apply func(*draft) error) error {
+	f.state.index++
+	p := &Proposal{Actor: model.Actor{Kind: model.ActorSystem}}
+	for {
+		work := f.state
+		err := apply(&draft{state: &work, proposal: p})
+		if values, repeat := unvalidatedValues(err); repeat && p.valueVerdict == nil {
+			p.valueVerdict = &valueVerdict{digest: digestOfValues(values)}
+			continue
+		}
+		if err == nil {
+			f.state = work
+		}
+		return err
+	}
+}
+
+// ScheduledChange is a change request or promotion that is scheduled before or after a write.
+type ScheduledChange struct {
+	Before, After *Change  // nil on a side where it is not scheduled
+	Writes        []string // the nodes whose definitions or overrides it changes
+	Uses          []string // the nodes that its new definitions and rollouts refer to
+}
+
+// ScheduledChanges returns the requests that are scheduled on either side of a write, sorted by ID. It omits a request that the write
+// applies. If proposed is not nil, it is included as if the write scheduled it.
+func (s *State) ScheduledChanges(w *WriteEffect, proposed *Change) (list []ScheduledChange) {
+	ids := slices.Concat(w.Before.env.changes.openIDs, w.After.env.changes.openIDs)
+	if w.Before.revision != latestRevision {
+		w.Before.env.changes.byID.Since(w.Before.revision, func(id string, _ *Change, _ uint64) bool {
+			ids = append(ids, id)
+			return true
+		})
+	}
+	slices.Sort(ids)
+	for _, id := range slices.Compact(ids) {
+		x := ScheduledChange{Before: w.Before.scheduledChange(id), After: w.After.scheduledChange(id)}
+		if proposed != nil && proposed.ID == id {
+			x = ScheduledChange{After: proposed}
+		} else if c, ok := w.After.env.Change(id); x.Before == nil && x.After == nil || ok && c.Executed > 0 && c.Executed <= w.After.revision {
+			continue
+		}
+		x.Writes, x.Uses = s.nodesOfChange(w.After.env, cmp.Or(x.After, x.Before))
+		list = append(list, x)
+	}
+	return list
+}
+
+// scheduledChange returns a change request as the view has it, or nil unless it is scheduled.
+func (v *EnvironmentView) scheduledChange(id string) *Change {
+	c, ok := v.env.Change(id)
+	if ok {
+		c, ok = c.AsOf(v.revision)
+	}
+	if !ok || c.Status != ChangeScheduled {
+		return nil
+	}
+	return c
+}
+
+// nodesOfChange returns the nodes that a change request writes, and those that it makes them refer to.
+func (s *State) nodesOfChange(e *Environment, c *Change) (writes, uses []string) {
+	if c.Kind == ChangePromotion {
+		if plan, ok := planPromotion(s, e, c); ok {
+			for _, step := range plan.steps {
+				writes, uses = append(writes, nodeName(step.kind, step.key)), append(uses, step.source.referencedNodes()...)
+			}
+		}
+		return writes, uses
+	}
+	for _, command := range c.Commands() {
+		switch command := command.(type) {
+		case PutFlag:
+			uses = append(uses, newItem("", nil, command.Flag.References()).referencedNodes()...)
+		case PutSegment:
+			uses = append(uses, newItem("", nil, command.Segment.References()).referencedNodes()...)
+		case preparedPut:
+			uses = append(uses, command.prepared.item.referencedNodes()...)
+		case Restore:
+			if v, t := command.keptVersion(e), command.target(); v != nil && v.Record != nil {
+				for node := range referenceUses(t.Object, withBase([]*itemVersion{v})[0].Record) {
+					uses = append(uses, node)
+				}
+			}
+		case StartRollout:
+			for _, ring := range command.Plan.Rings {
+				for _, key := range ring.Segments {
+					uses = append(uses, nodeName(model.ObjectSegment, key))
+				}
+			}
+		}
+	}
+	writes = slices.DeleteFunc(e.writtenNodes(c.Commands()), func(node string) bool {
+		kind, _ := splitNode(node)
+		return kind != model.ObjectFlag && kind != model.ObjectSegment
+	})
+	return slices.Compact(slices.Sorted(slices.Values(writes))), uses
+}

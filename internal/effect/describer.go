@@ -1,0 +1,131 @@
+package effect
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
+)
+
+// describer compares the two sides of a write at one moment: the present, or a moment of a timeline.
+type describer struct {
+	write    *fsm.WriteEffect
+	compared *comparison
+	segments map[string]*segmentPair
+}
+
+// effective returns what a flag serves on the side, or nil if it does not exist.
+func (s *side) effective(key string) *evaluator.Flag {
+	if f := effectiveFlag(s.view, key); f != nil {
+		return f.WithRanges(nil)
+	}
+	return nil
+}
+
+// effectiveFlag returns a flag with its overrides, or nil if it does not exist.
+func effectiveFlag(view *fsm.EnvironmentView, key string) *evaluator.Flag {
+	state := view.Flag(key)
+	if state.Definition == nil {
+		return nil
+	}
+	return model.Effective(state.Definition, state.Overrides)
+}
+
+// describeUnknown describes a flag whose earlier state the history has lost, as it does for the overrides of a deleted flag.
+func (d *describer) describeUnknown(key string) string {
+	if after := d.write.After.Flag(key); after.Definition == nil && !after.Unknown {
+		return "After: " + result{}.text(false) + " for everyone."
+	}
+	return choose(d.write.Creates(model.ObjectFlag, key), UnknownCreation, Unknown)
+}
+
+// dependencies returns a flag and the flags that it depends on, before or after the write. known is false if the history lacks a part.
+func (d *describer) dependencies(key string) (flags []string, known bool) {
+	flags, known = []string{key}, true
+	addSegment := func(key string) {
+		reach := d.segmentReach(key)
+		known = known && reach.known
+		for _, flag := range reach.flags {
+			flags = appendOnce(flags, flag)
+		}
+	}
+	for next := 0; next < len(flags); next++ {
+		for _, view := range []*fsm.EnvironmentView{d.write.Before, d.write.After} {
+			state := view.Flag(flags[next])
+			if known = known && !state.Unknown; state.Definition != nil {
+				refs := state.Definition.References()
+				for _, r := range refs.Flags {
+					flags = appendOnce(flags, r.Flag)
+				}
+				for _, r := range refs.Segments {
+					addSegment(r.Segment)
+				}
+			}
+			for _, x := range state.Overrides {
+				for _, ring := range allRings(view, x) {
+					for _, segment := range ring.Segments {
+						addSegment(segment)
+					}
+				}
+			}
+		}
+	}
+	return flags, known
+}
+
+func appendOnce(list []string, item string) []string {
+	if slices.Contains(list, item) {
+		return list
+	}
+	return append(list, item)
+}
+
+// allRings returns the rings of an override, including those that later steps of its rollout add.
+func allRings(view *fsm.EnvironmentView, x model.Override) []model.Ring {
+	if x.Effect == nil {
+		return nil
+	}
+	live, ok := view.Rollout(x)
+	if !ok {
+		return x.Effect.Rings
+	}
+	r := *live
+	r.Rings = nil
+	for _, step := range r.Steps() {
+		if step.SetRing != "" {
+			r.Rings = appendOnce(r.Rings, step.SetRing)
+		}
+	}
+	return r.Effect(x.Effect).Rings
+}
+
+func flagNode(key string) string { return string(model.ObjectFlag) + "/" + key }
+
+// splitNode returns the key of a node such as "flag/checkout" or "segment/beta".
+func splitNode(node string) (key string, isFlag bool) {
+	kind, key, _ := strings.Cut(node, "/")
+	return key, kind == string(model.ObjectFlag)
+}
+
+func appendNodes(nodes []string, refs evaluator.References) []string {
+	for _, r := range refs.Flags {
+		nodes = append(nodes, flagNode(r.Flag))
+	}
+	for _, r := range refs.Segments {
+		nodes = append(nodes, string(model.ObjectSegment)+"/"+r.Segment)
+	}
+	return nodes
+}
+
+// reachable returns the start nodes and all that next leads to.
+func reachable(start []string, next func(node string) []string) map[string]bool {
+	seen := map[string]bool{}
+	for queue := slices.Clone(start); len(queue) > 0; queue = queue[1:] {
+		if !seen[queue[0]] {
+			seen[queue[0]], queue = true, append(queue, next(queue[0])...)
+		}
+	}
+	return seen
+}

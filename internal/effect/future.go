@@ -1,0 +1,265 @@
+package effect
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/calendar"
+)
+
+// The work on timelines is counted in comparisons of one flag at one moment. The reference states the limits.
+const (
+	stepCost  = 5 // of one transition of the state machine
+	maxWork   = 20_000
+	quickWork = 2_000 // for an effect that examines no more than maxListed flags
+)
+
+// future finds the pending changes that matter to a flag, and shares their timelines between the flags of one write.
+type future struct {
+	state      *fsm.State
+	present    *describer
+	isOneSided bool // there is no write, so only the side after it is played
+	isPast     bool
+	start      int64     // the time of the write, in unix ms
+	now        time.Time // decides whether a date needs its year
+	workLeft   int
+	deadline   time.Time // zero for none
+
+	requests []fsm.ScheduledChange
+	writers  map[string][]int // indexes of the requests that write a node
+	proposed *fsm.Change      // the request whose own effect is described, if that begins later
+
+	pending   map[string]*pending // by the flags and requests
+	calendars map[*model.Schedule]*calendar.Calendar
+	delivery  delivery
+}
+
+// pending is everything that is going to change what a flag serves. Flags with the same pending changes share one value.
+type pending struct {
+	flags    []string // the flags that have overrides, or that a request writes
+	requests []fsm.ScheduledChange
+	nodes    []string // those flags, and the items that they and the requests depend on
+
+	contingencies []contingency
+	timelines     map[string]*timeline // by scenario
+}
+
+func newFuture(state *fsm.State, write *fsm.WriteEffect, options Options) *future {
+	f := &future{state: state, present: &describer{write: write}, now: options.Now, workLeft: maxWork, deadline: options.Deadline}
+	f.isPast = options.WrittenAt > 0
+	if f.now.IsZero() {
+		f.now = time.UnixMilli(max(time.Now().UnixMilli(), state.Now()))
+	}
+	if f.start = cmp.Or(options.WrittenAt, f.now.UnixMilli()); options.Limit > 0 && options.Limit <= maxListed {
+		f.workLeft = quickWork
+	}
+	if c := options.Request; c != nil && c.Open() && c.NotBefore > f.start {
+		f.proposed, f.present.write = c, &fsm.WriteEffect{Before: write.Before, After: write.Before}
+	}
+	if f.requests = state.ScheduledChanges(f.present.write, f.proposed); len(f.requests) > 0 {
+		f.writers = map[string][]int{}
+	}
+	for i, r := range f.requests {
+		for _, node := range r.Writes {
+			f.writers[node] = append(f.writers[node], i)
+		}
+	}
+	return f
+}
+
+func (f *future) scope() model.Scope { return f.present.write.After.Scope() }
+
+// spend counts work, and reports whether it is within the limit.
+func (f *future) spend(work int) bool {
+	f.workLeft -= work
+	return f.workLeft >= 0 && (f.deadline.IsZero() || time.Now().Before(f.deadline))
+}
+
+// pendingOf returns the pending changes of a flag, or nil if there are none. flags is the flag with those that it depends on now.
+func (f *future) pendingOf(flags []string) *pending {
+	var requests []int
+	if len(f.requests) > 0 {
+		flags, requests = f.addRequests(flags[0])
+	}
+	var changing, roots []string
+	for _, key := range flags {
+		if len(
+			f.writers[flagNode(key)],
+		)+len(
+			f.present.write.Before.Flag(key).Overrides,
+		)+len(
+			f.present.write.After.Flag(key).Overrides,
+		) > 0 {
+			changing, roots = append(changing, key), append(roots, flagNode(key))
+		}
+	}
+	if len(changing)+len(requests) == 0 {
+		return nil
+	}
+	slices.Sort(changing)
+	p, names := &pending{flags: changing, timelines: map[string]*timeline{}}, slices.Clone(changing)
+	for _, i := range requests {
+		r := f.requests[i]
+		p.requests, names = append(p.requests, r), append(names, requestOwner(cmp.Or(r.After, r.Before)))
+		roots = slices.Concat(roots, r.Writes, r.Uses)
+	}
+	name := strings.Join(names, " ")
+	if known, ok := f.pending[name]; ok {
+		return known
+	}
+	if f.pending == nil {
+		f.pending, f.calendars = map[string]*pending{}, map[*model.Schedule]*calendar.Calendar{}
+	}
+	for _, node := range slices.Sorted(maps.Keys(reachable(roots, f.referencesOf))) {
+		if _, isFlag := splitNode(node); isFlag || len(requests) > 0 { // only a request reads a segment, which can be large
+			p.nodes = append(p.nodes, node)
+		}
+	}
+	p.contingencies, f.pending[name] = f.contingenciesOf(p), p
+	return p
+}
+
+// addRequests returns the flags and the indexes of the requests that can matter to a flag. A request applies as a whole, so everything
+// that it writes or uses matters.
+func (f *future) addRequests(key string) (flags []string, requests []int) {
+	nodes := reachable([]string{flagNode(key)}, func(node string) []string {
+		next := f.referencesOf(node)
+		for _, i := range f.writers[node] {
+			if !slices.Contains(requests, i) {
+				requests, next = append(requests, i), slices.Concat(next, f.requests[i].Writes, f.requests[i].Uses)
+			}
+		}
+		return next
+	})
+	f.spend(len(nodes) / 10)
+	for node := range nodes {
+		if flag, isFlag := splitNode(node); isFlag {
+			flags = append(flags, flag)
+		}
+	}
+	slices.Sort(requests)
+	return flags, requests
+}
+
+// referencesOf returns the nodes that a node refers to before or after the write, including the rings of its rollouts.
+func (f *future) referencesOf(node string) (nodes []string) {
+	key, isFlag := splitNode(node)
+	if !isFlag {
+		pair := f.present.segment(key)
+		return appendNodes(appendNodes(nil, pair.before.references()), pair.after.references())
+	}
+	for _, view := range []*fsm.EnvironmentView{f.present.write.Before, f.present.write.After} {
+		state := view.Flag(key)
+		if state.Definition != nil {
+			nodes = appendNodes(nodes, state.Definition.References())
+		}
+		for _, x := range state.Overrides {
+			for _, ring := range allRings(view, x) {
+				for _, segment := range ring.Segments {
+					nodes = append(nodes, string(model.ObjectSegment)+"/"+segment)
+				}
+			}
+		}
+	}
+	return nodes
+}
+
+// timelineOf returns the whole timeline of a scenario.
+func (f *future) timelineOf(p *pending, scenario []contingency) *timeline {
+	name := ""
+	for _, c := range scenario {
+		name += c.flag + " " + c.owner + " "
+	}
+	if p.timelines[name] == nil {
+		p.timelines[name] = f.play(p, scenario, forever)
+	}
+	return p.timelines[name]
+}
+
+// addDeferred adds the flags that a write affects although it changes nothing that they evaluate now: those that tokens gain or lose, and
+// those of the scheduled requests whose outcome it can change. complete is false if there are more than limit.
+func (f *future) addDeferred(write *fsm.WriteEffect, affected []fsm.AffectedFlag, limit int) (_ []fsm.AffectedFlag, complete bool) {
+	written := write.WrittenNodes()
+	if len(f.requests) == 0 && len(written) == 1 && len(affected) == 1 && affected[0].Written {
+		return affected, true
+	}
+	listed, added := make(map[string]bool, len(affected)), 0
+	for _, a := range affected {
+		listed[a.Key] = true
+	}
+	add := func(key string, isWritten bool) {
+		if added++; added <= limit {
+			affected = append(affected, fsm.AffectedFlag{Key: key, Owners: ownersOf(write, key), Written: isWritten})
+		}
+		listed[key] = true
+	}
+	for _, node := range written {
+		if key, isFlag := splitNode(node); isFlag && !listed[key] && added <= limit && f.mayChangeDelivery(write, key) {
+			add(key, true)
+		}
+	}
+	disturbed := f.disturbedNodes(written)
+	keys := slices.Collect(write.Dependents(disturbed...))
+	for _, node := range disturbed {
+		if key, isFlag := splitNode(node); isFlag {
+			keys = append(keys, key)
+		}
+	}
+	for _, key := range keys {
+		if _, isWritten := slices.BinarySearch(written, flagNode(key)); !listed[key] {
+			add(key, isWritten)
+		}
+	}
+	if added > 0 {
+		slices.SortFunc(affected, func(a, b fsm.AffectedFlag) int { return strings.Compare(a.Key, b.Key) })
+	}
+	return affected, added <= limit
+}
+
+// disturbedNodes returns the nodes that are written by the requests whose outcome can depend on the written nodes.
+func (f *future) disturbedNodes(written []string) (nodes []string) {
+	if len(f.requests) == 0 {
+		return nil
+	}
+	// A promotion goes stale if the flags that depend on its items change, so it also matters what the written nodes depend on.
+	touched, used, isDisturbed := map[string]bool{}, reachable(written, f.referencesOf), make([]bool, len(f.requests))
+	for _, node := range written {
+		touched[node] = true
+	}
+	for found := true; found; {
+		found = false
+		for i, r := range f.requests {
+			if isDisturbed[i] {
+				continue
+			}
+			isDisturbed[i] = r.Before == nil || r.After == nil ||
+				r.After.Dependencies != nil && slices.ContainsFunc(r.Writes, func(node string) bool { return used[node] })
+			for node := range reachable(slices.Concat(r.Writes, r.Uses), f.referencesOf) {
+				isDisturbed[i] = isDisturbed[i] || touched[node]
+			}
+			if isDisturbed[i] {
+				found, nodes = true, append(nodes, r.Writes...)
+				for _, node := range r.Writes {
+					touched[node] = true
+				}
+			}
+		}
+	}
+	return nodes
+}
+
+// ownersOf returns the owners of a flag before and after a write, sorted.
+func ownersOf(write *fsm.WriteEffect, key string) (owners []string) {
+	for _, view := range []*fsm.EnvironmentView{write.Before, write.After} {
+		if f := view.Flag(key).Definition; f != nil && f.Owner != "" {
+			owners = appendOnce(owners, f.Owner)
+		}
+	}
+	slices.Sort(owners)
+	return owners
+}

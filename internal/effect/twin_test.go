@@ -1,0 +1,247 @@
+package effect
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/proptest"
+)
+
+// twinHours is how long the twins run. It covers all generated times, and a weekly run after the last of them.
+const twinHours = (scheduleDays + 8) * 24
+
+// TestTimeline_MatchesTwin forks the state before a random write, and lets time run in both copies. What they really serve must agree with
+// the effect of the write and with the forecast. The twins are driven by the clock alone, and share no code with the timeline.
+func TestTimeline_MatchesTwin(t *testing.T) {
+	contexts, deferred := sampleContexts(), 0
+	for _, seed := range proptest.Seeds(t, *seeds/3) {
+		n, g := newNode(t), generator{rand.New(rand.NewPCG(seed, 1))}
+		for i := range flagCount {
+			n.mustApply(fsm.PutSegment{Scope: dev, Segment: g.segment(i)}, fsm.PutFlag{Scope: dev, Flag: g.twinFlag(i)})
+		}
+		for round := range 10 {
+			if g.oneIn(3) {
+				g.scheduleRequest(n)
+			}
+			without := n.clone()
+			if n.apply(g.twinWrite(n.devEnv())) != nil {
+				continue
+			}
+			e := n.describeLastWrite()
+			tw := twins{t, fmt.Sprintf("seed %d, round %d: %s", seed, round, e.Summary), e, contexts}
+			tw.run(without.clone(), n.clone(), true)
+			if with := n.clone(); g.interrupt(without, with) {
+				tw.run(without, with, false)
+			}
+			deferred += strings.Count(e.Summary, "Nothing changes now.")
+		}
+	}
+	if proptest.UsesDefaultSeed() {
+		require.Greater(t, deferred, *seeds/3)
+	}
+}
+
+// twins checks the effect of one write.
+type twins struct {
+	t        *testing.T
+	name     string
+	effect   *Effect
+	contexts []*evaluator.Context
+}
+
+// run lets time pass in both nodes. asPlanned is false if an operator has intervened, so that only the list of affected flags must hold.
+func (tw twins) run(without, with *node, asPlanned bool) {
+	start := with.store.State()
+	for hour := range twinHours {
+		at := today.Add(time.Duration(hour) * time.Hour)
+		changedWithout, changedWith := without.runUntil(at), with.runUntil(at)
+		if hour > 0 && !changedWithout && !changedWith {
+			continue
+		}
+		for i := range flagCount {
+			tw.checkEffect(flagKey(i), at, without.devEnv().Snapshot(), with.devEnv().Snapshot(), asPlanned)
+		}
+		if asPlanned && changedWith && (hour < 24 || hour%7 < 2) {
+			tw.checkForecast(start, at, with.devEnv().Snapshot())
+		}
+	}
+}
+
+// timedClaim matches a statement about all users from a time on, without a condition.
+var timedClaim = regexp.MustCompile("From (\\d+ \\w+, \\d\\d:\\d\\d) UTC(?:, (?:with|after) [^:,]*)?: `(\\w)` for everyone")
+
+func (tw twins) checkEffect(key string, at time.Time, without, with *evaluator.Snapshot, asPlanned bool) {
+	listed := slices.IndexFunc(tw.effect.Flags, func(f Flag) bool { return f.Key == key })
+	if listed < 0 {
+		for _, user := range tw.contexts {
+			if was, is := evaluate(without, key, user), evaluate(with, key, user); was != is {
+				tw.t.Fatalf("%s\nat %s, flag %s serves %v instead of %v to %v", tw.name, at, key, is, was, user)
+			}
+		}
+		return
+	}
+	for _, claim := range timedClaim.FindAllStringSubmatch(tw.effect.Flags[listed].Sentence, -1) {
+		if asPlanned && claim[1] == at.Format("2 January, 15:04") {
+			for _, user := range tw.contexts {
+				require.Equal(tw.t, claim[2], evaluate(with, key, user).variant, "%s\nflag %s at %s", tw.name, key, at)
+			}
+		}
+	}
+}
+
+func (tw twins) checkForecast(start *fsm.State, at time.Time, served *evaluator.Snapshot) {
+	env, _ := start.Environment(dev.Tenant, dev.Environment)
+	forecast := ForecastAt(start, env, "", tw.contexts[0], today, at)
+	require.Len(tw.t, forecast.Flags, flagCount, tw.name)
+	if strings.Contains(strings.Join(forecast.Assumptions, " "), unknownBuckets) {
+		return
+	}
+	for _, f := range forecast.Flags {
+		require.NotNil(tw.t, f.Snapshot, tw.name)
+		for _, user := range tw.contexts {
+			if want, got := evaluate(served, f.Key, user), evaluate(f.Snapshot, f.Key, user); want != got {
+				tw.t.Fatalf("%s\nat %s, flag %s serves %v to %v, but the forecast is %v", tw.name, at, f.Key, want, user, got)
+			}
+		}
+		if evaluate(env.Snapshot(), f.Key, tw.contexts[0]) != evaluate(served, f.Key, tw.contexts[0]) {
+			require.NotNil(tw.t, f.DecidedBy, "%s\nflag %s at %s", tw.name, f.Key, at)
+		}
+	}
+}
+
+// runUntil does what the controller does at a full hour, and reports whether the state has changed.
+func (n *node) runUntil(at time.Time) bool {
+	// The ID of a rollout, which is its salt, contains the log index. Skipping entries keeps that the same in both twins.
+	n.now = at
+	index := 99_000_000 + uint64(at.Sub(today).Hours())*1000
+	n.store.Apply([]fsm.Entry{{Index: index, Term: 1}})
+	system := model.Actor{Kind: model.ActorSystem}
+	for due, ok := n.devEnv().NextSchedule(); ok && !due.At.After(at); due, ok = n.devEnv().NextSchedule() {
+		c := due.Command(dev)
+		if cron := due.Schedule.Cron; cron != "" {
+			c.At, c.Next = c.Due, model.Instant(nextTestRun(cron, at).UnixMilli())
+		}
+		require.NoError(n.t, n.applyAs(system, c))
+	}
+	for due, ok := n.devEnv().NextChange(); ok && !due.At.After(at); due, ok = n.devEnv().NextChange() {
+		require.NoError(n.t, n.applyAs(system, fsm.TransitionChange{Scope: dev, ID: due.ID, Move: fsm.ChangeActionDue}))
+	}
+	for n.advanceRollout() {
+	}
+	return n.store.State().Index() > index
+}
+
+// advanceRollout ends one step that is done, and reports whether there was one.
+func (n *node) advanceRollout() bool {
+	for _, r := range n.devEnv().LiveRollouts() {
+		if r.Phase == model.PhasePaused || !r.StepDone(n.now.UnixMilli()) {
+			continue
+		}
+		c := fsm.TransitionRollout{Scope: dev, ID: r.ID, Move: model.RolloutActionAdvance, Seq: r.Seq + 1}
+		if r.Step == len(r.Steps())-1 {
+			c.Move = model.RolloutActionComplete
+		}
+		command, err := fsm.EncodeCommand(c)
+		require.NoError(n.t, err)
+		p := &fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem}, Command: command, At: n.now.UnixMilli(), ControllerTerm: 1,
+			ExpectedRevision: &r.Revision}
+		require.NoError(n.t, n.store.Apply([]fsm.Entry{{Index: n.store.State().Index() + 1, Term: 1, Data: p.Encode()}})[0].Err)
+		return true
+	}
+	return false
+}
+
+// nextTestRun supports the generator's cron lines: a full hour, on every day or on one day of the week.
+func nextTestRun(cron string, after time.Time) time.Time {
+	fields := strings.Fields(cron)
+	for at := after.Add(time.Hour); ; at = at.Add(time.Hour) {
+		if fields[1] == fmt.Sprint(at.Hour()) && (fields[4] == "*" || fields[4] == fmt.Sprint(int(at.Weekday()))) {
+			return at
+		}
+	}
+}
+
+// twinFlag is often disabled or simple, so that one pending change hides or reveals another.
+func (g generator) twinFlag(i int) *evaluator.Flag {
+	f := g.flag(i)
+	if f.Enabled = g.oneIn(2); !g.oneIn(3) {
+		f.Rules, f.Default = nil, &evaluator.Serve{Variant: g.pick(variants...)}
+	}
+	return f
+}
+
+func (g generator) twinWrite(env *fsm.Environment) fsm.Command {
+	i := g.IntN(flagCount)
+	switch schedules := env.Scheduled(); g.IntN(10) {
+	case 0, 1, 2:
+		s := g.schedule(i).(fsm.PutSchedule)
+		s.Schedule.Start, s.Schedule.End, s.Schedule.Land = "", "", false
+		s.Schedule.Cron = "0 " + g.pick("9", "12", "17") + " * * " + g.pick("*", "*", "1", "5")
+		return s
+	case 3:
+		return g.schedule(i)
+	case 4:
+		if len(schedules) > 0 {
+			s := schedules[g.IntN(len(schedules))].Schedule
+			if g.oneIn(2) {
+				return fsm.SwitchSchedule{Scope: dev, Flag: s.Flag, ID: s.ID}
+			}
+			return fsm.DropSchedule{Scope: dev, Flag: s.Flag, ID: s.ID}
+		}
+	case 5:
+		if live := env.LiveRollouts(); len(live) > 0 && g.oneIn(2) {
+			return fsm.TransitionRollout{Scope: dev, ID: live[0].ID, Move: model.RolloutActionAbort}
+		}
+		start := startRolloutOfFCommand(`"steps":[{"setWeight":25},{"hold":"5h"},{"setWeight":50},{"hold":"30h"}]`).(fsm.StartRollout)
+		start.Plan.Flag, start.Plan.Target.Variant = flagKey(i), g.pick(variants...)
+		return start
+	}
+	return g.randomWrite(env)
+}
+
+// scheduleRequest schedules a request with a random write, unless the state machine rejects it.
+func (g generator) scheduleRequest(n *node) {
+	_, _ = n.scheduleRequest(today.Add(time.Duration(6*(1+g.IntN(4*scheduleDays-1)))*time.Hour), g.twinWrite(n.devEnv()))
+}
+
+// scheduleRequest opens a change request and schedules it.
+func (n *node) scheduleRequest(at time.Time, commands ...fsm.Command) (id string, err error) {
+	if err := n.apply(fsm.OpenChange{Scope: dev, Title: "later", Commands: commands}); err != nil {
+		return "", err
+	}
+	id = n.devEnv().Changes()[0].ID
+	return id, n.apply(fsm.TransitionChange{Scope: dev, ID: id, Move: fsm.ChangeActionSchedule, At: at.UnixMilli()})
+}
+
+// interrupt ends some kills, rollouts and scheduled requests in both nodes, and reports whether it ended any.
+func (g generator) interrupt(without, with *node) (ended bool) {
+	end := func(inBoth bool, c fsm.Command) {
+		if inBoth && !g.oneIn(3) {
+			without.mustApply(c)
+			with.mustApply(c)
+			ended = true
+		}
+	}
+	for i := range flagCount {
+		key := flagKey(i)
+		end(model.Killed(without.devEnv().Overrides(key)) && model.Killed(with.devEnv().Overrides(key)), fsm.Unkill{Scope: dev, Key: key})
+	}
+	for _, r := range with.devEnv().LiveRollouts() {
+		other, ok := without.devEnv().Rollout(r.ID)
+		end(ok && other.Phase.Live(), fsm.TransitionRollout{Scope: dev, ID: r.ID, Move: model.RolloutActionAbort})
+	}
+	for _, c := range with.devEnv().ScheduledChanges() {
+		end(true, fsm.TransitionChange{Scope: dev, ID: c.ID, Move: fsm.ChangeActionCancel})
+	}
+	return ended
+}

@@ -257,10 +257,10 @@ func shareSize(c evaluator.Clause) uint64 {
 }
 
 // locatedIn returns the cohort with the place of its share, unless it has one.
-func (x cohort) locatedIn(place string) cohort {
-	if x.buckets != nil && x.buckets.subject == "" {
-		b := *x.buckets
-		b.subject, x.buckets = shareSubject(place), &b
+func (c cohort) locatedIn(place string) cohort {
+	if c.buckets != nil && c.buckets.subject == "" {
+		b := *c.buckets
+		b.subject, c.buckets = shareSubject(place), &b
 	}
-	return x
+	return c
 }

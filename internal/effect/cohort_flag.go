@@ -77,7 +77,8 @@ func (c *comparison) cohortOf(s statement, before, after evaluator.Clause, d dir
 		return cohort{}, false
 	}
 	a := s.audience
-	if s.from != nil && len(s.to) == 1 && a.relation == matches && a.isUnnamed() && !(s.from.isConstant() && s.to[0].isConstant()) {
+	isSplit := s.from != nil && len(s.to) == 1 && (!s.to[0].isConstant() || !s.from.isConstant() && !a.coversRule())
+	if isSplit && a.relation == matches && a.isUnnamed() {
 		b := &bucketChange{before: before, after: after, isAdded: d == toAfter, subject: variantSubject(after, a)}
 		return bucketCohort(b, *s.from, s.to[0], start, end)
 	}

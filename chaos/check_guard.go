@@ -93,11 +93,11 @@ func (c *guardCheck) recordWrite(e Entry, p *fsm.Proposal, old, env *fsm.Environ
 		}
 	}
 	id := model.GuardID(e.Index)
-	_, started := env.Guard(id)
+	g, started := env.Guard(id)
 	if expected := p.Guard != nil && len(w.before)+len(w.killed) > 0; started != expected {
 		bad(OneRevert, "the write needs a guard: %t, but has one: %t", expected, started)
 	}
-	if started {
+	if started && g.Status == model.GuardRunning { // the guard of an edit of a killed flag ends at once
 		c.watched[id] = w
 	}
 }

@@ -25,6 +25,16 @@ func closedLoopDefects() []defect {
 			test:       "TestClosedLoop_CompletesRepairedRetry",
 		},
 		{
+			name:    "loop-repeated-start-conflicts",
+			symptom: "a repeated job does not attach to its running rollout",
+			folder:  "fsm",
+			edits: []sourceEdit{
+				{"!c.Supersede && d.env.runsPlan(c.Plan) {", "!c.Supersede && !PLANTED && d.env.runsPlan(c.Plan) {"},
+			},
+			testFolder: folder,
+			test:       test,
+		},
+		{
 			name:    "loop-cut-off-edge-confirms",
 			symptom: "a guard passes a write that a cut-off edge did not get",
 			folder:  "transport/internal/clients",

@@ -124,6 +124,7 @@ func commandDescriptors() []*commandDescriptor {
 		&deleteTemplateDescriptor,
 		&revertDescriptor,
 		&endGuardDescriptor,
+		&resolveGuardDescriptor,
 		&offboardMemberDescriptor,
 		&putNotificationTargetDescriptor,
 		&deleteNotificationTargetDescriptor,

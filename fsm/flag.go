@@ -259,6 +259,7 @@ func (kill Kill) apply(d *draft) error {
 			t.setKillResult(model.KillResultOf(t.flagDefinition()))
 			t.setOverrides(kill, kill.Reason, t.overrides)
 		}
+		d.renewKill(t, kill)
 		return nil
 	case t.flagDefinition().Kind == evaluator.KindConfig:
 		if d.rollouts().killConfig(kill) {

@@ -11,6 +11,7 @@ import (
 )
 
 // This file stores guards and their measurements. guard_start.go starts them, guard_end.go ends them, and guard_revert.go undoes a write.
+// guard_resolve.go measures an unverified write again, or accepts it.
 
 // maxEndedGuards is the number of ended guards that an environment retains.
 const maxEndedGuards = 1000
@@ -24,7 +25,7 @@ type guardList struct {
 // storedGuard is a guard with the data for its revert. It is immutable once stored.
 type storedGuard struct {
 	*model.Guard
-	undo *guardUndo // nil after the guard has ended
+	undo *guardUndo // nil after the guard has ended, unless it is Retained
 	leaf hashSum
 }
 
@@ -152,7 +153,7 @@ func (d guardDraft) storeMeasurements(c Measured) {
 	}
 }
 
-// saveGuards writes the guards in start order. A running guard is followed by its undo data.
+// saveGuards writes the guards in start order. A running or retained guard is followed by its undo data.
 func (e *Environment) saveGuards(w *snapshotWriter) {
 	for _, g := range e.guards.getAll(e.guards.allIDs) {
 		if w.writeBytes(mustEncode(g.Guard)); g.undo != nil {
@@ -167,7 +168,7 @@ func (l *snapshotLoader) loadGuard(r *recordReader) error {
 	if err := json.Unmarshal(r.Bytes(), g.Guard, json.RejectUnknownMembers(true)); err != nil {
 		return fmt.Errorf("invalid guard record: %w", err)
 	}
-	if g.Status == model.GuardRunning {
+	if g.Status == model.GuardRunning || g.Retained {
 		overrides := map[string]overrideUndo{}
 		invalid := json.Unmarshal(r.Bytes(), &overrides, json.RejectUnknownMembers(true))
 		images, err := l.readImages(r)

@@ -76,12 +76,26 @@ func (d guardDraft) end(c EndGuard) error {
 			d.markPromotionRolledBack(c, g)
 		}
 	}
+	d.storeEnded(old, g, old.undo)
+	return nil
+}
+
+// storeEnded stores and announces the result of a guard. An unverified write keeps what it needs to be measured again.
+func (d guardDraft) storeEnded(old *storedGuard, g *model.Guard, undo *guardUndo) {
 	g.Ended, g.EndRevision = d.state.now, d.state.index
+	if !g.Settled() && d.state.version >= stateversion.UnverifiedWrites {
+		g.Written, g.Retained = g.Definitions, g.Unverified() && g.StartVersion >= stateversion.Undo
+	}
 	d.settleMarks(g)
-	putGuard(d.state, d.env, old, &storedGuard{Guard: g})
+	if !g.Retained {
+		undo, g.Unmeasured = nil, nil
+	}
+	putGuard(d.state, d.env, old, &storedGuard{Guard: g, undo: undo})
 	d.otherDataChanged = true
 	d.auditAndNotify(d.env, g, guardEvents[g.Status].verb, g.Reason)
-	return nil
+	if g.Retained {
+		d.limitRetainedUndo()
+	}
 }
 
 // concludeGuard returns the result of a decided guard. Healthy metrics under a kill that is still in effect are no evidence, and neither
@@ -94,6 +108,9 @@ func (e *Environment) concludeGuard(running *storedGuard) *model.Guard {
 	hadFailures := slices.ContainsFunc(g.Metrics, func(m model.GuardMetric) bool { return !m.State.DryRun && m.State.Failed > 0 })
 	if mask := e.maskOf(running, !hadFailures); mask != "" {
 		g.Status, g.Reason = model.GuardInconclusive, recordf("users did not get the write at the end of the guard: %s", mask)
+	} else if len(g.Unmeasured) > 0 {
+		g.Status = model.GuardNotMeasured
+		g.Reason = recordf("no metric failed, but users could not get all of the write: %s", unmeasuredReason(g))
 	}
 	return g
 }
@@ -177,11 +194,14 @@ var guardEvents = map[model.GuardStatus]struct{ verb, notice string }{
 	model.GuardNoData:       {"guard.no-data", "guard.no-data"},
 	model.GuardInconclusive: {"guard.inconclusive", "guard.inconclusive"},
 	model.GuardCancelled:    {verbCancelGuard, "guard.cancelled"},
+	model.GuardNotMeasured:  {"guard.not-measured", "guard.not-measured"},
+	model.GuardAccepted:     {verbAcceptGuard, "guard.accepted"},
 }
 
 // runningGuardEvents has the notification types of the audit verbs that leave a guard running.
 var runningGuardEvents = map[string]string{
 	eventGuardFail: "guard.failed", eventGuardExcuse: eventGuardExcuse, eventGuardWorsen: eventGuardWorsen,
+	verbMeasureGuard: "guard.restarted",
 }
 
 // GuardNotificationKinds returns the types of the notifications about guards.
@@ -213,9 +233,11 @@ func (d guardDraft) auditAndNotify(e *Environment, g *model.Guard, verb, reason 
 
 // GuardNotification returns the notification for one of a guard's audit events.
 func GuardNotification(g *model.Guard, row *model.Audit) Notification {
-	status := g.Status
-	if row.Index == g.Revision || runningGuardEvents[row.Verb] != "" {
-		status = model.GuardRunning
+	status := model.GuardRunning // as of the event; the guard may have changed since
+	for _, reached := range model.GuardStatuses() {
+		if guardEvents[reached].verb == row.Verb {
+			status = reached
+		}
 	}
 	kind := cmp.Or(runningGuardEvents[row.Verb], guardEvents[status].notice)
 	needsHuman := status == model.GuardConflict || status == model.GuardNoData || status == model.GuardInconclusive ||

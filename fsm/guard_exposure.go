@@ -18,13 +18,13 @@ import (
 // GuardMask returns why no user gets a part of a running guard's write, or "". The controller compares it with the stored reason.
 func (e *Environment) GuardMask(id string) string {
 	g, ok := e.guards.get(id)
-	if !ok || g.undo == nil {
+	if !ok || g.Status != model.GuardRunning {
 		return ""
 	}
 	return e.maskOf(g, false)
 }
 
-// maskOf implements GuardMask. With onlyKills, it ignores all other causes.
+// maskOf implements GuardMask. It ignores the masks that the guard had from its start, and with onlyKills all causes but kills.
 func (e *Environment) maskOf(g *storedGuard, onlyKills bool) string {
 	if !onlyKills && g.StartVersion >= stateversion.GuardMarks && e.revision != g.Revision {
 		for i := range g.undo.images {
@@ -39,17 +39,19 @@ func (e *Environment) maskOf(g *storedGuard, onlyKills bool) string {
 	graph := e.killGraph(nil)
 	for i := range g.undo.images {
 		m := &g.undo.images[i]
-		var mask string
-		if m.kind == model.ObjectSegment {
-			mask = cmp.Or(graph.segmentMask(m.key), graph.segmentRuleMask(m))
-		} else {
-			mask = graph.flagMask(m, g, onlyKills)
-		}
-		if mask != "" {
+		if mask := graph.objectMask(m, g, onlyKills); mask != "" && mask != g.Unmeasured[nodeName(m.kind, m.key)] {
 			return mask
 		}
 	}
 	return ""
+}
+
+// objectMask returns why kills or overrides keep users from getting the write to one object, or "".
+func (g *killGraph) objectMask(m *undoImage, guard *storedGuard, onlyKills bool) string {
+	if m.kind == model.ObjectSegment {
+		return cmp.Or(g.segmentMask(m.key), g.segmentRuleMask(m))
+	}
+	return g.flagMask(m, guard, onlyKills)
 }
 
 // segmentMask returns a reason if kills have turned off all flags that use a segment.
@@ -91,6 +93,9 @@ func (g *killGraph) flagMask(m *undoImage, guard *storedGuard, onlyKills bool) s
 	switch killed := g.turnedOffBy(m.key); {
 	case killed == "":
 	case previous != nil && !sameOffVariant(previous, now) && (killed != m.key || guard.StartVersion < stateversion.GuardMarks):
+	case killed == m.key && guard.StartVersion >= stateversion.UnverifiedWrites && !changesOverrides &&
+		g.env.servesOnlyKillResult(now, guard.Revision):
+		return ""
 	case killed == m.key:
 		return recordf("flag %s was killed", m.key)
 	case previous == nil || g.killedPrerequisite(previous) != "": // otherwise the write added the prerequisite, and is in effect
@@ -100,7 +105,10 @@ func (g *killGraph) flagMask(m *undoImage, guard *storedGuard, onlyKills bool) s
 		return g.ruleMask(previous, now)
 	}
 	if changesOverrides {
-		return waitingSchedule(overrides, undo)
+		if len(waitingSchedules(overrides, undo)) == 0 {
+			return ""
+		}
+		return recordf("the schedule of flag %s had not begun", m.key)
 	}
 	return cmp.Or(maskingOverride(previous, now, overrides), g.ruleMask(previous, now))
 }
@@ -114,16 +122,16 @@ func (g *killGraph) reachesKill(it *item, m *undoImage) bool {
 	return slices.ContainsFunc(targets, func(node string) bool { return len(g.killedDependencies(node)) > 0 })
 }
 
-// waitingSchedule returns a reason if a schedule that the write added or changed has not begun.
-func waitingSchedule(overrides []model.Override, undo overrideUndo) string {
+// waitingSchedules returns the schedules that the write added or changed, and that have not begun.
+func waitingSchedules(overrides []model.Override, undo overrideUndo) (waiting []model.Override) {
 	for _, x := range scheduleOverrides(overrides) {
 		same := func(y model.Override) bool { return y.Owner == x.Owner && y.Schedule.Equal(x.Schedule) }
 		begun := x.Effect != nil && (!x.Schedule.Declared() || x.Progress.Reached > 0) || x.Progress.Over || x.Done()
 		if !begun && slices.ContainsFunc(undo.After, same) && !slices.ContainsFunc(undo.Before, same) {
-			return recordf("the schedule of flag %s had not begun", x.Flag)
+			waiting = append(waiting, x)
 		}
 	}
-	return ""
+	return waiting
 }
 
 // maskingOverride returns a reason if an override replaces a part of a flag that the write has changed, or leaves the write or its
@@ -148,26 +156,28 @@ func maskingOverride(previous, now *evaluator.Flag, overrides []model.Override) 
 
 // changesResults reports whether the recorded write changed what any evaluation returns.
 func (d guardDraft) changesResults() bool {
-	return slices.ContainsFunc(d.changedEdits, func(t *itemEdit) bool {
-		if t.kind == model.ObjectSegment {
-			_, used := d.env.referrers.Get(t.node)
-			_, revision, _ := d.env.snapshot.Segment(t.key)
-			return used && revision == d.state.index
-		}
-		if t.before == nil || t.after == nil {
-			return true
-		}
-		_, revision, _ := d.env.snapshot.Flag(t.key)
-		return revision == d.state.index &&
-			!sameResults(model.Effective(t.before.Flag(), t.oldOverrides), model.Effective(t.flagDefinition(), t.overrides))
-	})
+	return slices.ContainsFunc(d.changedEdits, d.editChangesResults)
+}
+
+func (d guardDraft) editChangesResults(t *itemEdit) bool {
+	if t.kind == model.ObjectSegment {
+		_, used := d.env.referrers.Get(t.node)
+		_, revision, _ := d.env.snapshot.Segment(t.key)
+		return used && revision == d.state.index
+	}
+	if t.before == nil || t.after == nil {
+		return true
+	}
+	_, revision, _ := d.env.snapshot.Flag(t.key)
+	return revision == d.state.index &&
+		!sameResults(model.Effective(t.before.Flag(), t.oldOverrides), model.Effective(t.flagDefinition(), t.overrides))
 }
 
 // replacesUnpassedGuard reports whether the previous guard of an object has not passed. The result of g replaces it, so users must get the
 // object even if the write of g changes no result.
 func (e *Environment) replacesUnpassedGuard(g *storedGuard, m *undoImage) bool {
 	previous := e.lastGuardBefore(m.kind, m.key, g.Revision)
-	return previous != nil && previous.Status != model.GuardPassed
+	return previous != nil && !previous.Settled()
 }
 
 // LastGuard returns the guard of the newest guarded write of a flag or segment that was not undone, or nil if none is retained.

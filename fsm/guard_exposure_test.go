@@ -19,6 +19,9 @@ func (n *node) observeGuard(x fsm.GuardObservation) {
 // passGuard measures a guard of one minute as healthy until its end, and ends it.
 func (n *node) passGuard(id string) *model.Guard {
 	_, g := n.guard(id)
+	if g.Status == model.GuardNotMeasured {
+		return g
+	}
 	for _, after := range []int64{0, 30_000, 60_000} {
 		n.now = max(n.now, g.Started+after)
 		n.measureGuard(id, model.VerdictSuccessful)
@@ -40,9 +43,10 @@ func TestGuard_PassesOnlyIfWriteWasServed(t *testing.T) {
 		overridden    bool
 		masked        string
 	}{
-		"served":            {write: change},
-		"killed afterwards": {write: change, after: []fsm.Command{kill}, masked: "flag a was killed"},
-		"killed before":     {before: []fsm.Command{kill}, write: change, masked: "flag a was killed"},
+		"served":                      {write: change},
+		"killed afterwards":           {write: change, after: []fsm.Command{kill}, masked: "flag a was killed"},
+		"killed before":               {before: []fsm.Command{kill}, write: splitFlagCommand(t, "r", "on", 50), masked: "flag a was killed"},
+		"serves what the kill serves": {before: []fsm.Command{kill}, write: change},
 		"one of two killed": {
 			write: devBatch(change, servesOff(flagServingOn("b", ""))), after: []fsm.Command{kill}, masked: "flag a was killed",
 		},
@@ -102,7 +106,11 @@ func TestGuard_PassesOnlyIfWriteWasServed(t *testing.T) {
 				assert.Equal(t, model.GuardPassed, g.Status, g.Reason)
 				return
 			}
-			assert.Equal(t, model.GuardInconclusive, g.Status)
+			if len(c.after) == 0 { // the write was masked from its start
+				assert.Equal(t, model.GuardNotMeasured, g.Status)
+			} else {
+				assert.Equal(t, model.GuardInconclusive, g.Status)
+			}
 			assert.Contains(t, g.Reason, c.masked)
 			assert.Same(
 				t,
@@ -149,14 +157,13 @@ func TestGuard_FailureIsAnnouncedAndWaitIsBounded(t *testing.T) {
 
 func TestGuard_DescriptionDoesNotVerifyUnservedWrite(t *testing.T) {
 	n := nodeWithGuardTemplateAndFlagsAB(t)
-	servesOff := strings.Replace(flagServingOn("a", ""), `"default":{"variant":"on"}`, `"default":{"variant":"off"}`, 1)
 	described := func(text string) string {
-		f := decodeFlag(t, servesOff)
+		f := decodeFlag(t, flagWithPrerequisites("a", "b"))
 		f.Description = text
 		return n.applyWithOneMinuteGuard(fsm.PutFlag{Scope: dev, Flag: f})
 	}
 	n.mustApply(fsm.Kill{Scope: dev, Key: "a"})
-	require.Equal(t, model.GuardInconclusive, n.passGuard(described("")).Status)
+	require.Equal(t, model.GuardNotMeasured, n.passGuard(described("")).Status)
 	assert.Contains(t, n.passGuard(described("killed")).Reason, "flag a was killed")
 
 	n.mustApply(fsm.Unkill{Scope: dev, Key: "a"})

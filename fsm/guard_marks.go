@@ -163,7 +163,7 @@ func (d guardDraft) recordDefinitions(g *model.Guard) {
 		results := itemResults(t.kind, it)
 		changed := results != itemResults(t.kind, t.before) && !t.onlyReducesExposure()
 		marking := d.before.markedBy(t.node, results, d.state.now)
-		if marking != nil && changed && g.Suspect == "" {
+		if marking != nil && changed && g.Suspect == "" && !d.isHeldByKill(g, t.node) {
 			g.Suspect = recordf("this definition of %s %s has failed guard %s", t.kind, t.key, marking.ID)
 		}
 		if hasRoom && (changed || marking != nil) {
@@ -191,10 +191,22 @@ func (d guardDraft) settleMarks(g *model.Guard) {
 	}) {
 		return
 	}
-	g.Definitions = make(map[string]model.GuardDefinition, len(written))
+	marks := make(map[string]model.GuardDefinition, len(written))
 	for node, mark := range written {
-		g.Definitions[node] = d.withServedSince(node, mark)
+		if !d.isHeldByKill(g, node) {
+			marks[node] = d.withServedSince(node, mark)
+		}
 	}
+	if len(marks) > 0 {
+		g.Definitions = marks
+	}
+}
+
+// isHeldByKill reports whether a flag was killed before a guard's write and still is, so that its definition cannot be at fault.
+func (d guardDraft) isHeldByKill(g *model.Guard, node string) bool {
+	key, isFlag := flagKey(node)
+	kill := findKill(d.env.Overrides(key))
+	return isFlag && kill != nil && kill.Revision < g.Revision
 }
 
 // wasHealthyBefore reports whether a metric had a healthy baseline. Without a baseline, a healthy measurement of the guard counts as one,
@@ -251,7 +263,7 @@ func (d guardDraft) updateMarks(update func(node string, mark model.GuardDefinit
 			if next.Definitions = nil; len(marks) > 0 {
 				next.Definitions = marks
 			}
-			putGuard(d.state, d.env, old, &storedGuard{Guard: &next})
+			putGuard(d.state, d.env, old, &storedGuard{Guard: &next, undo: old.undo})
 		}
 	}
 }

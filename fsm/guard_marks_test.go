@@ -67,6 +67,7 @@ func TestGuardMarks_EndAfterServedHour(t *testing.T) {
 			}
 			n.now += c.minutes * 60_000
 			n.mustApply(splitFlagCommand(t, "r", "on", 40))
+			n.mustApply(fsm.Unkill{Scope: dev, Key: "a"})
 			assert.Equal(t, c.marked, n.isSuspect(bad))
 		})
 	}

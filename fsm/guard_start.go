@@ -234,7 +234,14 @@ func (d guardDraft) start(g *storedGuard) {
 	if g == nil {
 		return
 	}
+	g.Unmeasured = d.env.unmeasuredParts(g)
 	d.recordDefinitions(g.Guard)
+	if d.hasNothingToMeasure(g) {
+		ended := g.Cancelled(recordf("users cannot get the write yet: %s", unmeasuredReason(g.Guard)))
+		ended.Status = model.GuardNotMeasured
+		d.storeEnded(nil, ended, g.undo)
+		return
+	}
 	putGuard(d.state, d.env, nil, g)
 	var delivery model.GuardDelivery
 	if g.StartVersion >= stateversion.GuardExposure && !d.changesResults() &&

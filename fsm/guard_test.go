@@ -108,6 +108,13 @@ func addSampleGuards(n *node) {
 	require.NoError(n.t, n.applyAsController(fsm.EndGuard{Scope: dev, ID: reverted}))
 	n.mustApply(fsm.Restore{Scope: dev, Object: model.ObjectFlag, Key: "guarded", Revision: 1, Record: flagServingOn("guarded", "")})
 	n.mustApply(fsm.Kill{Scope: dev, Key: "guarded"})
+	n.mustApply(putFlagCommand(n.t, flagServingOn("unmeasured", "")))
+	n.mustApply(fsm.Kill{Scope: dev, Key: "unmeasured"})
+	unmeasured := write(putFlagCommand(n.t, flagServingOn("unmeasured", `,"rules":[{"id":"r","then":{"variant":"off"}}]`)))
+	n.mustApply(fsm.Unkill{Scope: dev, Key: "unmeasured"})
+	n.mustApply(fsm.ResolveGuard{Scope: dev, ID: unmeasured})
+	n.mustApply(fsm.EndGuard{Scope: dev, ID: unmeasured, Cancel: true})
+	n.mustApply(fsm.ResolveGuard{Scope: dev, ID: reverted, Accept: true})
 	n.observeGuard(fsm.GuardObservation{ID: write(fsm.DeleteFlag{Scope: dev, Key: "guarded"}), Delivery: model.GuardLagging})
 }
 
@@ -128,7 +135,7 @@ func TestGuard_RevertRestoresEveryKindOfWrite(t *testing.T) {
 		"delete":                  {write: fsm.DeleteFlag{Scope: dev, Key: "a"}},
 		"delete a killed flag":    {[]fsm.Command{kill}, fsm.DeleteFlag{Scope: dev, Key: "a"}},
 		"delete a scheduled flag": {[]fsm.Command{scheduled, schedule}, fsm.DeleteFlag{Scope: dev, Key: "s"}},
-		"add a schedule":          {[]fsm.Command{scheduled}, devBatch(schedule)},
+		"add a schedule":          {[]fsm.Command{scheduled}, devBatch(schedule, fsm.SetEnabled{Scope: dev, Key: "a"})},
 		"disable":                 {write: fsm.SetEnabled{Scope: dev, Key: "a"}},
 		"archive":                 {write: fsm.SetArchived{Scope: dev, Key: "a", Archived: true}},
 		"unkill":                  {[]fsm.Command{kill}, fsm.Unkill{Scope: dev, Key: "a"}},

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/hoistflags/hoist/evaluator"
@@ -127,4 +128,24 @@ func (d *draft) deletionLiftsKill(del DeleteFlag) bool {
 	return !slices.ContainsFunc(authors, func(a model.Actor) bool {
 		return Can(d.state, a, verbUnkill, unkill.target()) != nil || d.state.CheckScope(d.before, a, unkill) != nil
 	})
+}
+
+// renewKill makes a repeated kill the flag's kill if an open change request would end the earlier one. The request then conflicts with it,
+// because its approvers did not know the new reason. What the kill serves stays the same.
+func (d *draft) renewKill(t *itemEdit, c Kill) {
+	if d.state.version < stateversion.ProtectedKills {
+		return
+	}
+	since := findKill(t.overrides).Revision
+	if !slices.ContainsFunc(d.env.changes.getAll(d.env.changes.openIDs), func(open *Change) bool {
+		return open.Base >= since && slices.ContainsFunc(open.Commands(), func(inner Command) bool {
+			return (inner.Verb() == verbUnkill || inner.Verb() == verbDeleteFlag) && inner.target().Key == t.key
+		})
+	}) {
+		return
+	}
+	overrides := slices.Clone(t.overrides)
+	kill := findKill(overrides)
+	kill.Revision, kill.At, kill.By, kill.Reason = d.state.index, d.state.now, d.proposal.Actor, cmp.Or(c.Reason, kill.Reason)
+	t.setOverrides(c, c.Reason, overrides)
 }

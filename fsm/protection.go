@@ -97,8 +97,8 @@ func (d policyDraft) checkEmergency(c Command) error {
 	for _, t := range d.edits {
 		declared, overridden := t.before != t.after && !t.definitionUnchanged(), t.overridesChanged()
 		switches := d.schedules().hasOpposingOccurrence(t)
-		if d.reduceOnly && (declared && !t.onlyReducesExposure() || overridden && !model.Killed(t.overrides) ||
-			switches && t.flagDefinition().Enabled) {
+		if d.reduceOnly && (declared && !t.onlyReducesExposure() && !d.undoesConfigValue(t) ||
+			overridden && !model.Killed(t.overrides) || switches && t.flagDefinition().Enabled) {
 			return d.reduceOnlyError(c)
 		}
 		if declared || overridden || switches {
@@ -118,8 +118,28 @@ func (d policyDraft) checkEmergency(c Command) error {
 	return nil
 }
 
+// undoesConfigValue reports whether an undo gives a config the value of its previous version. A config cannot be killed, so this is its
+// emergency remedy. The undo of an undo does not count, because it would bring back the bad value.
+func (d policyDraft) undoesConfigValue(t *itemEdit) bool {
+	if d.state.version < stateversion.EmergencyUndo || t.kind != model.ObjectFlag || !t.isRestored() || t.before == nil || t.after == nil {
+		return false
+	}
+	history, current, restored := t.before.versions, *t.before.Flag(), t.flagDefinition()
+	n := len(history)
+	if current.Kind != evaluator.KindConfig || n < 2 || !slices.Equal(history[n-2].Record, t.after.Record) ||
+		history[n-1].Verb == verbRestoreFlag || history[n-1].firstRevision() != history[n-1].Revision {
+		return false
+	}
+	changesValue := !sameResults(&current, restored)
+	current.Value = restored.Value
+	return changesValue && sameResults(&current, restored)
+}
+
 func (d policyDraft) reduceOnlyError(c Command) error {
 	only := textf("an emergency write can only reduce exposure: disable a flag, or set the weight of a variant to 0")
+	if d.state.version >= stateversion.EmergencyUndo {
+		only = textf("%s; an operator can also undo the last change of a config's value, with hoist flag undo KEY --comment REASON", only)
+	}
 	if d.proposal.Actor.Kind == model.ActorBreakGlass {
 		return deniedError(c.Verb(), c.target(), textf("%s; anything else needs a change request", only))
 	}

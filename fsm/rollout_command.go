@@ -23,8 +23,8 @@ const (
 	verbUnfreezeCluster = "cluster.unfreeze"
 )
 
-// StartRollout starts a rollout and executes its first step. If the controlled default or rule already serves the target variant, it is a
-// no-op.
+// StartRollout starts a rollout and executes its first step. If the controlled default or rule already serves the target variant, or a
+// live rollout has the same plan, it is a no-op.
 type StartRollout struct {
 	model.Scope
 	Plan      *model.Plan `json:"plan"`
@@ -221,7 +221,7 @@ func (measured Measured) apply(d *draft) error  { return d.rollouts().storeMeasu
 
 func (measured Measured) minStateVersion() int {
 	for _, x := range measured.Observations {
-		if len(x.Baselines)+len(x.Worsened) > 0 {
+		if len(x.Baselines)+len(x.Worsened) > 0 || x.Delivery == model.GuardUnchecked {
 			return stateversion.GuardMarks
 		}
 	}

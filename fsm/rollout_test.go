@@ -222,7 +222,9 @@ func TestRollout_ControlsItsRuleExclusively(t *testing.T) {
 	n.putFlags(flagServingOff("f"))
 	p := planForFlagF(t, `[{"setWeight":50},{"hold":{}}]`)
 	id := n.startRollout(p)
-	require.Contains(t, n.requireRejected(model.KindConflict, fsm.StartRollout{Scope: dev, Plan: p}).Detail, "rollout/"+id)
+	require.False(t, n.mustApply(fsm.StartRollout{Scope: dev, Plan: p}).Changed, "the same plan is already running")
+	other := planForFlagF(t, `[{"setWeight":40},{"hold":{}}]`)
+	require.Contains(t, n.requireRejected(model.KindConflict, fsm.StartRollout{Scope: dev, Plan: other}).Detail, "rollout/"+id)
 	n.requireRejected(model.KindConflict, fsm.DeleteFlag{Scope: dev, Key: "f"})
 	n.requireRejected(model.KindConflict, putFlagCommand(t, flagServingOn("f", "")))
 	n.mustApply(putFlagCommand(t, flagServingOff("f")[:len(flagServingOff("f"))-1]+`,"description":"everything else may change"}`))
@@ -269,7 +271,7 @@ func TestFreeze_BlocksIncreasesAndExtendsHolds(t *testing.T) {
 	require.Contains(t, n.requireProposalRejected(model.KindFrozen, n.controllerProposal(id, model.RolloutActionAdvance, "")).Detail,
 		"incident 7")
 	n.requireRejected(model.KindFrozen, fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionPromote})
-	n.requireRejected(model.KindFrozen, fsm.StartRollout{Scope: dev, Plan: planForFlagF(t, `[{"setWeight":10},{"hold":"60s"}]`)})
+	n.requireRejected(model.KindFrozen, fsm.StartRollout{Scope: dev, Plan: planForFlagF(t, `[{"setWeight":20},{"hold":"60s"}]`)})
 	n.now = frozenAt + 8*60*secondMillis
 	n.putFlags(flagServingOff("other")) // any entry advances the time
 	require.Nil(t, n.devEnv().Frozen(), "it ends by itself")

@@ -16,8 +16,11 @@ type rolloutDraft struct{ *draft }
 func (d *draft) rollouts() rolloutDraft { return rolloutDraft{d} }
 
 // start starts a rollout if the flag is not frozen, the plan is valid for the flag and the policy, and nothing else controls its default or
-// rule. If the flag already serves the target variant, start is a no-op.
+// rule. If the flag already serves the target variant, or the plan is already running, start is a no-op.
 func (d rolloutDraft) start(c StartRollout) error {
+	if d.state.version >= stateversion.RepeatedStarts && !c.Supersede && d.env.runsPlan(c.Plan) {
+		return nil
+	}
 	if f := d.env.FrozenFor(c.Plan.Flag); f != nil {
 		return frozenError(c, f)
 	}
@@ -67,6 +70,13 @@ func (d rolloutDraft) start(c StartRollout) error {
 	d.commit(m)
 	d.objectRevision = r.Revision
 	return nil
+}
+
+// runsPlan reports whether a live rollout has exactly this plan.
+func (l *rolloutList) runsPlan(p *model.Plan) bool {
+	return slices.ContainsFunc(l.LiveRollouts(), func(r *model.Rollout) bool {
+		return r.Flag == p.Flag && r.Phase.Live() && sameEncoding(r.Plan(), p)
+	})
 }
 
 // performAction performs an action of an operator or the controller.

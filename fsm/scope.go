@@ -3,6 +3,7 @@ package fsm
 import (
 	"bytes"
 	"slices"
+	"strings"
 
 	"github.com/go-json-experiment/json/jsontext"
 
@@ -166,10 +167,20 @@ func (l *scopeSubjectList) addFlag(key string) {
 	l.list = append(l.list, scopeSubject{kind: model.ObjectFlag, key: key, owner: owner})
 }
 
-// appendGuardSubjects appends the items that a running guard would revert.
+// appendGuardSubjects appends the items of a guard's write. If they are no longer all known, the subject is the environment.
 func appendGuardSubjects(list []scopeSubject, e *Environment, c Command) []scopeSubject {
 	g, ok := e.guards.get(c.target().Key)
-	if !ok || g.undo == nil {
+	if _, resolves := c.(ResolveGuard); !ok || g.Status != model.GuardRunning && !resolves {
+		return list
+	}
+	if g.undo == nil {
+		for _, node := range g.Objects {
+			kind, key, _ := strings.Cut(node, "/")
+			list = append(list, scopeSubject{kind: model.ObjectKind(kind), key: key, owner: e.lastOwner(model.ObjectKind(kind), key)})
+		}
+		if g.Count > len(g.Objects) {
+			list = append(list, scopeSubject{kind: model.ObjectEnvironment, key: e.key})
+		}
 		return list
 	}
 	for _, m := range g.undo.images {

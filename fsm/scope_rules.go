@@ -36,7 +36,8 @@ var scopeRules = map[string]scopeRule{
 	verbPutSchedule: scopeItems, verbDropSchedule: scopeItems, verbPauseSchedule: scopeItems, verbResumeSchedule: scopeItems,
 	verbPutRoute: scopeItems, verbDeleteRoute: scopeItems, verbPutTemplate: scopeItems, verbDeleteTemplate: scopeItems,
 	verbPutMetric: scopeItems, verbDeleteMetric: scopeItems, verbPutExperiment: scopeItems, verbDeleteExperiment: scopeItems,
-	verbCancelGuard: scopeItems, verbOpenPromotion: scopeItems, verbEditChange: scopeItems,
+	verbCancelGuard: scopeItems, verbMeasureGuard: scopeItems, verbAcceptGuard: scopeItems,
+	verbOpenPromotion: scopeItems, verbEditChange: scopeItems,
 	verbOverride: scopeItems, verbBreakGlass: scopeItems,
 
 	// The API checks the verbs for the environment before it knows what is frozen. The environment itself is never in scope.

@@ -108,9 +108,17 @@ func TestScope_LimitsEveryWrite(t *testing.T) {
 			n.mustApply(guardTemplateCommand(dev, "standard", globalMetric("errors")))
 			return fsm.EndGuard{Scope: dev, ID: n.applyWithOneMinuteGuard(fsm.DeleteFlag{Scope: dev, Key: "f"}), Cancel: true}
 		},
-		"cancel guard of a schedule": func(n *node) fsm.Command {
+		"accept guard": func(n *node) fsm.Command {
 			n.mustApply(guardTemplateCommand(dev, "standard", globalMetric("errors")))
-			return fsm.EndGuard{Scope: dev, ID: n.applyWithOneMinuteGuard(devBatch(schedule)), Cancel: true}
+			return fsm.ResolveGuard{Scope: dev, ID: n.failGuard(n.applyWithOneMinuteGuard(disable)).ID, Accept: true}
+		},
+		"measure guard": func(n *node) fsm.Command {
+			n.mustApply(guardTemplateCommand(dev, "standard", globalMetric("errors")))
+			return fsm.ResolveGuard{Scope: dev, ID: n.endGuardWithoutData(n.applyWithOneMinuteGuard(disable))}
+		},
+		"accept guard of a schedule": func(n *node) fsm.Command {
+			n.mustApply(guardTemplateCommand(dev, "standard", globalMetric("errors")))
+			return fsm.ResolveGuard{Scope: dev, ID: n.applyWithOneMinuteGuard(devBatch(schedule)), Accept: true}
 		},
 		"apply request": func(n *node) fsm.Command {
 			return changeTransition(dev, n.openChangeAsUser("ann", dev, changeRequestCommand(disable)), fsm.ChangeActionApply)

@@ -198,7 +198,8 @@ func checkFailureIsAnnounced(g guardedWrite) error {
 	if waited := g.end.at.Sub(failed); waited > longestWait {
 		return fmt.Errorf("only %s after its metric had failed", waited.Round(time.Second))
 	}
-	if g.Status == model.GuardCancelled && g.end.at.Before(failed) || slices.ContainsFunc(g.lifetime(), g.isUndone) {
+	endedEarly := g.Status == model.GuardCancelled && g.end.at.Before(failed) || g.EndRevision == g.Revision // it had nothing to measure
+	if endedEarly || slices.ContainsFunc(g.lifetime(), g.isUndone) {
 		return nil
 	}
 	if at, ok := g.firstAlarmTime(); !ok || at.After(failed.Add(reactionTime)) {

@@ -134,7 +134,7 @@ func (f *matrixFixture) send(c fsm.Command, comment string) model.Kind {
 				c = action
 			}
 		}
-	} else if permission.Role == model.RoleApprover {
+	} else if permission.Role == model.RoleApprover || c.Verb() == "guard.accept" {
 		p.Actor.ID = "bob"
 	} else if strings.HasPrefix(c.Verb(), "session.") || c.Verb() == "trigger.fire" {
 		p.Actor = f.holder

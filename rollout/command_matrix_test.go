@@ -181,6 +181,14 @@ func commandMatrix() map[string]commandRow {
 			return fsm.EndGuard{Scope: env, ID: id, Cancel: cancel}
 		}
 	}
+	// resolve cancels such a guard, and returns the command that measures it again or accepts it.
+	resolve := func(accept bool) func(*matrixFixture) fsm.Command {
+		return func(f *matrixFixture) fsm.Command {
+			cancel := guard(true)(f).(fsm.EndGuard)
+			f.mustApply(cancel)
+			return fsm.ResolveGuard{Scope: env, ID: cancel.ID, Accept: accept}
+		}
+	}
 	const approve, apply, validate = fsm.ChangeActionApprove, fsm.ChangeActionApply, fsm.ChangeActionValidate
 
 	return map[string]commandRow{
@@ -337,6 +345,10 @@ func commandMatrix() map[string]commandRow {
 			webhook: "guard.reverted flag.changed",
 		},
 		"guard.cancel": {prepare: guard(true), apply: applyReverts, audit: "guard.cancel", webhook: "guard.cancelled"},
+		"guard.measure": {
+			prepare: resolve(false), killed: model.KindState, apply: applyReverts, audit: "guard.measure", webhook: "guard.restarted",
+		},
+		"guard.accept": {prepare: resolve(true), apply: applyReverts, audit: "guard.accept", webhook: "guard.accepted"},
 
 		"metric.put": {prepare: after(matrixMetric("other")), audit: "metric.put", webhook: "metric.created"},
 		"metric.delete": {

@@ -33,7 +33,7 @@ func (s *session) reconcileGuards(now time.Time, env *fsm.Environment) time.Time
 		}
 		at := objectKey{env.Tenant(), env.Key(), g.ID}
 		switch canEnd := env.GuardCanEnd(g.ID, now.UnixMilli()); {
-		case canEnd && !s.awaitsDelivery(now, g):
+		case canEnd && !s.awaitsDelivery(g):
 			next = earliest(next, s.endGuard(now, at))
 			continue
 		case canEnd || g.Failed > 0: // the wait for clients or for later guards is limited

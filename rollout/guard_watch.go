@@ -24,7 +24,7 @@ type revisionWaiter interface {
 const (
 	// maxBaselineInterval limits the time between two samples of a default guard's metric.
 	maxBaselineInterval = time.Minute
-	// deliveryGrace is how long after its end a guard waits for the first check of the clients.
+	// deliveryGrace is how long after its end a guard waits for a check of the clients to succeed.
 	deliveryGrace = 10 * time.Second
 )
 
@@ -215,10 +215,24 @@ func (s *session) storeObservations(now time.Time, env *fsm.Environment, guards 
 }
 
 // awaitsDelivery reports whether a guard that has not failed must wait for the first check of the clients before it ends.
-func (s *session) awaitsDelivery(now time.Time, g *model.Guard) bool {
+func (s *session) awaitsDelivery(g *model.Guard) bool {
 	_, checked := s.controller.Clients.(revisionWaiter)
-	return checked && g.StartVersion > 0 && g.Failed == 0 && g.Exposure.Delivery == "" &&
-		now.Before(time.UnixMilli(g.Until).Add(deliveryGrace))
+	return checked && g.StartVersion > 0 && g.Failed == 0 && g.Exposure.Delivery == ""
+}
+
+// uncheckedDeliveries is the result of a failed check of the clients. Guards that cannot wait any longer count their write as undelivered.
+func uncheckedDeliveries(now time.Time, guards []*model.Guard) map[string]model.GuardDelivery {
+	found := map[string]model.GuardDelivery{}
+	for _, g := range guards {
+		switch {
+		case g.Exposure.Delivery != "" || now.Before(time.UnixMilli(g.Until).Add(deliveryGrace)):
+		case g.StartVersion < model.VersionGuardMarks:
+			found[g.ID] = model.GuardLagging
+		default:
+			found[g.ID] = model.GuardUnchecked
+		}
+	}
+	return found
 }
 
 // checkGuardDelivery starts a check of the clients for the guards whose write is not known to be delivered, and returns when the next
@@ -245,6 +259,7 @@ func (s *session) checkGuardDelivery(now time.Time, env *fsm.Environment, guards
 				g.Revision, now.Sub(time.UnixMilli(g.Started)))
 		})
 		if err != nil && s.ctx.Err() == nil {
+			found = uncheckedDeliveries(now, guards)
 			s.controller.Logger.Warn("cannot check whether clients have a guarded write; trying again",
 				"environment", env.Key(), "error", err)
 		}

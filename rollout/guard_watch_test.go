@@ -2,6 +2,7 @@ package rollout_test
 
 import (
 	"context"
+	"errors"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -104,4 +105,30 @@ func TestGuard_CountsTimeWithLaggingClients(t *testing.T) {
 			[]model.GuardStatus{guards[2].Status, guards[1].Status, guards[0].Status})
 		assert.Contains(t, guards[0].Reason, "most clients")
 	})
+}
+
+// uncheckableClients fail every check until a time.
+type uncheckableClients struct {
+	*world
+	until time.Time
+}
+
+func (c *uncheckableClients) AwaitRevision(context.Context, model.Scope, uint64, time.Duration) (bool, error) {
+	if time.Now().Before(c.until) {
+		return false, errors.New("the clients are unknown")
+	}
+	return false, nil
+}
+
+func TestGuard_DoesNotPassWithoutCheckOfClients(t *testing.T) {
+	for outage, want := range map[time.Duration]model.GuardStatus{time.Minute: model.GuardPassed, time.Hour: model.GuardInconclusive} {
+		withController(t, func(w *world) {
+			w.advanceTime(time.Second) // the controller is idle
+			w.controller.Clients = &uncheckableClients{world: w, until: time.Now().Add(outage)}
+			w.guardAllWritesForOneMinute()
+			w.createFlagServingOff("f")
+			w.advanceTime(80 * time.Second)
+			assert.Equal(t, want, w.guards()[0].Status, w.guards()[0].Reason)
+		})
+	}
 }

@@ -46,14 +46,18 @@ func summaryOf(state *fsm.State, n *fsm.Notification) string {
 	}
 	if g, ok := env.Guard(id); ok && kind == string(model.ObjectGuard) {
 		switch {
-		case n.Revision == g.Revision:
+		case n.Kind == "guard.started" || n.Kind == "guard.restarted":
 			return sentence.GuardStarted(g)
 		case n.Kind == "guard.already-failing" || n.Kind == "guard.worsened":
 			return sentence.GuardExcused(g)
 		case data.Status == model.GuardRunning:
 			return sentence.GuardFailed(g)
+		case data.Status == model.GuardAccepted:
+			return sentence.GuardAccepted(g)
+		case data.Status != g.Status: // it was measured again or accepted since; the field why still has the reason
+			return ""
 		}
-		return sentence.Guard(g)
+		return strings.TrimSpace(sentence.Guard(g) + " " + sentence.GuardNextStep(g))
 	}
 	if r, ok := env.Rollout(id); ok && kind == string(model.ObjectRollout) {
 		if at := slices.IndexFunc(r.History(), func(e model.Event) bool { return e.Seq == data.Event }); at >= 0 {

@@ -120,6 +120,8 @@ func paritySetupSteps() []setupStep {
 	addAs("reviewer", "POST /config/approvals/$approvedChange/approve")
 	add("", `PUT /config/environments/dev/policy {"guard":"1h"}`)
 	add("guard", "POST "+configsPath+" "+configJSON("guarded", "one"))
+	add("cancelled", "POST "+configsPath+" "+configJSON("unverified", "one"))
+	add("", "POST /guards/$cancelled/cancel")
 	add("", `PUT /config/environments/dev/policy {"guard":"0s"}`)
 	add("last", "POST "+segmentsPath+" "+segmentJSON("crew", "u1"))
 	add("", "PUT "+segmentsPath+"/crew "+segmentJSON("crew", "u2"))
@@ -253,6 +255,11 @@ func flagParityCases() []parityCase {
 		rejectedCase("history revert without point", errInvalid, `HistoryService/Revert {}`, `POST /config/history/revert {}`),
 		typicalCase("guard cancel", `GuardService/Cancel {"id":"$guard",`+textAsComment+`}`, "POST /guards/$guard/cancel "+textAsReason),
 		rejectedCase("guard cancel missing", errNotFound, `GuardService/Cancel {"id":"1"}`, "POST /guards/1/cancel"),
+		typicalCase("guard accept", `GuardService/Accept {"id":"$guard",`+textAsComment+`}`, "POST /guards/$guard/accept "+textAsReason),
+		rejectedCase("guard accept missing", errNotFound, `GuardService/Accept {"id":"1"}`, "POST /guards/1/accept"),
+		typicalCase("guard measure", `GuardService/Measure {"id":"$cancelled",`+textAsComment+`}`,
+			"POST /guards/$cancelled/measure "+textAsReason),
+		rejectedCase("guard measure missing", errNotFound, `GuardService/Measure {"id":"1"}`, "POST /guards/1/measure"),
 	}
 }
 

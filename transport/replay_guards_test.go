@@ -9,7 +9,22 @@ func guardReplayCases() []replayCase {
 		w.mustSend(restCall("PUT", "/config/environments/dev/policy", `{"guard":"1h"}`))
 		return w.mustSend(restCall("POST", configsPath, configJSON("c2", "one"))).Header.Get("Hoist-Guard-Id")
 	}
+	cancelled := func(w *nodePair) string {
+		id := running(w)
+		w.mustSend(restCall("POST", "/guards/"+id+"/cancel", `{}`))
+		return id
+	}
 	return []replayCase{
+		{pattern: "POST /api/v1/guards/{id}/measure", otherBody: `{"reason":"other"}`,
+			write: func(w *nodePair) writeRequest { return restCall("POST", "/guards/"+cancelled(w)+"/measure", `{}`) }},
+		{pattern: "/hoist.v1.GuardService/Measure", otherBody: `{"id":"1"}`,
+			write: func(w *nodePair) writeRequest {
+				return connectCall("GuardService/Measure", `{"id":"`+cancelled(w)+`"}`)
+			}},
+		{pattern: "POST /api/v1/guards/{id}/accept", otherBody: `{"reason":"other"}`,
+			write: func(w *nodePair) writeRequest { return restCall("POST", "/guards/"+cancelled(w)+"/accept", `{}`) }},
+		{pattern: "/hoist.v1.GuardService/Accept", otherBody: `{"id":"1"}`,
+			write: func(w *nodePair) writeRequest { return connectCall("GuardService/Accept", `{"id":"`+cancelled(w)+`"}`) }},
 		{pattern: "POST /api/v1/guards/{id}/cancel", otherBody: `{"reason":"other"}`,
 			write: func(w *nodePair) writeRequest { return restCall("POST", "/guards/"+running(w)+"/cancel", `{}`) }},
 		{pattern: "/hoist.v1.GuardService/Cancel", otherBody: `{"id":"1"}`,

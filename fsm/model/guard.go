@@ -42,7 +42,7 @@ func (o GuardOptions) Check(at string) (problems evaluator.Problems) {
 	return problems
 }
 
-// GuardStatus is the status of a guard. Every status but GuardRunning is final.
+// GuardStatus is the status of a guard. An operator can measure an unverified write again, and accept any that is still in effect.
 type GuardStatus string
 
 // The statuses of a guard. Only GuardReverted undoes the write.
@@ -54,11 +54,16 @@ const (
 	GuardNoData       GuardStatus = "NO_DATA"      // the metrics had too little data for a result
 	GuardInconclusive GuardStatus = "INCONCLUSIVE" // the metrics neither failed nor were healthy
 	GuardCancelled    GuardStatus = "CANCELLED"
+	GuardNotMeasured  GuardStatus = "NOT_MEASURED" // no metric failed, but users could not get the write or a part of it yet
+	GuardAccepted     GuardStatus = "ACCEPTED"     // an operator has kept the write without a pass
 )
 
 // GuardStatuses returns all statuses.
 func GuardStatuses() []GuardStatus {
-	return []GuardStatus{GuardRunning, GuardPassed, GuardReverted, GuardConflict, GuardNoData, GuardInconclusive, GuardCancelled}
+	return []GuardStatus{
+		GuardRunning, GuardPassed, GuardReverted, GuardConflict, GuardNoData, GuardInconclusive, GuardCancelled, GuardNotMeasured,
+		GuardAccepted,
+	}
 }
 
 // Guard is the analysis of one write. It has a copy of its template's metrics, so later edits of the template do not affect it. A stored
@@ -95,6 +100,22 @@ type Guard struct {
 	Suspect string `json:"suspect,omitempty"`
 	// Definitions identifies what the write stored, by object. An ended guard keeps only those that it has marked. Since state version 6.
 	Definitions map[string]GuardDefinition `json:"definitions,omitempty"`
+	// Written holds the Definitions of a guard that has ended without verifying them. Since state version 6.
+	Written map[string]GuardDefinition `json:"written,omitempty"`
+	// Unmeasured holds why users could not get an object when the guard started, by object. Since state version 6.
+	Unmeasured map[string]string `json:"unmeasured,omitempty"`
+	// Retained is set while an ended guard keeps the earlier definitions, and so can run again. Since state version 6.
+	Retained bool `json:"retained,omitzero"`
+}
+
+// Settled reports whether the write needs no further decision: it has passed, was accepted, or is no longer in effect.
+func (g *Guard) Settled() bool {
+	return g.Status == GuardPassed || g.Status == GuardAccepted || g.Status == GuardReverted || g.Undone
+}
+
+// Unverified reports whether the guard has ended, and its write is in effect without having passed or failed.
+func (g *Guard) Unverified() bool {
+	return !g.Settled() && g.Status != GuardRunning && g.Status != GuardConflict
 }
 
 // GuardDefinition identifies a definition of a flag or segment by its results.

@@ -10,10 +10,11 @@ import (
 // GuardDelivery is whether the clients of an environment have a guarded write. It is empty until the controller has checked.
 type GuardDelivery string
 
-// The results of checking the clients. Only GuardLagging can change.
+// The results of checking the clients. GuardDelivered is final.
 const (
 	GuardLagging   GuardDelivery = "lagging"   // most clients that report their revision lack the write
 	GuardDelivered GuardDelivery = "delivered" // they have it, none can confirm it, or it changes no result
+	GuardUnchecked GuardDelivery = "unchecked" // every check has failed; since state version 6
 )
 
 // GuardExposure tracks for how long users did not get a guarded write.
@@ -39,7 +40,7 @@ func (g *Guard) Observed(mask string, delivery GuardDelivery, failingBefore []in
 		}
 	}
 	x, now := &next.Exposure, min(now, g.Until)
-	if x.Delivery == "" && delivery == GuardLagging { // the clients have lacked the write from the start
+	if x.Delivery == "" && delivery != "" && delivery != GuardDelivered { // nothing shows that the clients ever had the write
 		x.Since, x.Missed = g.Started, 0
 	}
 	if x.Mask = mask; x.Delivery != GuardDelivered {
@@ -50,6 +51,8 @@ func (g *Guard) Observed(mask string, delivery GuardDelivery, failingBefore []in
 		x.Since, x.Reason = cmp.Or(x.Since, now), mask
 	case x.Delivery == GuardLagging:
 		x.Reason = recordf("most clients that report their revision lacked it")
+	case x.Delivery == GuardUnchecked:
+		x.Reason = recordf("its delivery to the clients could not be checked")
 	case x.Since > 0:
 		x.Since, x.Missed = 0, x.Missed+Duration(now-x.Since)
 	}

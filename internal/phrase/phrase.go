@@ -11,6 +11,8 @@ const (
 	PossiblyInUse = "possibly in use: "
 	// PartialData starts a warning that a check lacked some of its data.
 	PartialData = "partial data: "
+	// NotMeasured starts the warning that a guard has ended at once, because users cannot get its write yet.
+	NotMeasured = "not measured: "
 	// UsageUnknown starts the warning that a removed flag may be in use despite its counts.
 	UsageUnknown = PartialData + "usage is unknown"
 )

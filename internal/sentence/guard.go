@@ -6,15 +6,15 @@ import (
 	"time"
 
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/message"
 )
 
 var guardResults = map[model.GuardStatus]string{
-	model.GuardPassed:       "All metrics stayed healthy, so the change stays.",
-	model.GuardReverted:     "A metric failed, so the change was reverted.",
-	model.GuardConflict:     "A metric failed, but a revert would have conflicted with a later change. The change is still in effect.",
-	model.GuardNoData:       "A metric had too little data, so the change stays unverified.",
-	model.GuardInconclusive: "The metrics neither passed nor failed, so the change stays unverified.",
-	model.GuardCancelled:    "The guard was cancelled, so the change stays unverified.",
+	model.GuardPassed:    "All metrics stayed healthy, so the change stays.",
+	model.GuardReverted:  "A metric failed, so the change was reverted.",
+	model.GuardConflict:  "A metric failed, but a revert would have conflicted with a later change. The change is still in effect.",
+	model.GuardNoData:    "A metric had too little data, so the change stays unverified.",
+	model.GuardCancelled: "The guard was cancelled, so the change stays unverified.",
 }
 
 // Guard describes the result of a guard, or what it is watching for.
@@ -33,10 +33,38 @@ func Guard(g *model.Guard) string {
 		return join("The metrics were healthy at the end, so the change stays.", GuardExcused(g))
 	case g.Status == model.GuardCancelled || g.Status == model.GuardPassed:
 		return guardResults[g.Status]
-	case g.Status == model.GuardInconclusive && hasFailedMeasurements(g):
+	case g.Status == model.GuardAccepted:
+		return GuardAccepted(g)
+	case g.Status == model.GuardNotMeasured:
+		return "The change was not measured: " + message.Reword(g.Reason) + "."
+	case g.Status == model.GuardInconclusive && GuardExcused(g) != "" && !guardMetrics(g).allPassed():
 		return join("The change stays unverified.", GuardExcused(g), guardMetrics(g).describe())
+	case g.Status == model.GuardInconclusive:
+		return "The change stays unverified: " + message.Reword(g.Reason) + "."
 	}
 	return join(guardResults[g.Status], guardMetrics(g).describe())
+}
+
+// GuardAccepted describes the acceptance of a guard's write.
+func GuardAccepted(g *model.Guard) string {
+	if g.Status != model.GuardAccepted {
+		return "An operator accepted the definitions of the change, so they are no longer marked as bad."
+	}
+	return "An operator accepted the change, so it stays without having passed."
+}
+
+// GuardNextStep names the commands that resolve an ended guard. It returns "" if none is needed.
+func GuardNextStep(g *model.Guard) string {
+	accept := "`hoist guard accept " + g.ID + "`"
+	switch {
+	case g.Status == model.GuardConflict:
+		return "Restore an earlier version, or keep the change with " + accept + "."
+	case g.Status == model.GuardNotMeasured:
+		return "When users get it, `hoist guard measure " + g.ID + "` measures it."
+	case g.Retained:
+		return "Measure it again with `hoist guard measure " + g.ID + "`, or keep it with " + accept + "."
+	}
+	return ""
 }
 
 func hasFailedMeasurements(g *model.Guard) bool {

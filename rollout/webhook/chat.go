@@ -125,8 +125,8 @@ func authorLine(n *fsm.Notification, data *chatData) string {
 	if n.Actor.Kind != model.ActorSystem && n.Actor.ID != "" {
 		by = n.Actor.ID
 	}
-	cancelled := n.Kind == "guard.cancelled" && by != "hoist" // its summary lacks the operator's reason
-	if data.Summary != "" && !cancelled {
+	byOperator := (n.Kind == "guard.cancelled" || n.Kind == "guard.accepted") && by != "hoist" // its summary lacks the operator's reason
+	if data.Summary != "" && !byOperator {
 		reason = ""
 	}
 	for _, c := range data.Changes {

@@ -148,9 +148,11 @@ var Procedures = map[string]Permission{
 	hoistv1connect.UsageServiceGetProcedure:  {Verb: fsm.VerbReadConfig},
 	hoistv1connect.UsageServiceListProcedure: {Verb: fsm.VerbReadConfig},
 
-	hoistv1connect.GuardServiceGetProcedure:    {Verb: fsm.VerbReadConfig, ByApply: true},
-	hoistv1connect.GuardServiceListProcedure:   {Verb: fsm.VerbReadConfig},
-	hoistv1connect.GuardServiceCancelProcedure: {Verb: fsm.EndGuard{Cancel: true}.Verb(), ByApply: true},
+	hoistv1connect.GuardServiceGetProcedure:     {Verb: fsm.VerbReadConfig, ByApply: true},
+	hoistv1connect.GuardServiceListProcedure:    {Verb: fsm.VerbReadConfig},
+	hoistv1connect.GuardServiceCancelProcedure:  {Verb: fsm.EndGuard{Cancel: true}.Verb(), ByApply: true},
+	hoistv1connect.GuardServiceMeasureProcedure: {Verb: fsm.ResolveGuard{}.Verb(), ByApply: true},
+	hoistv1connect.GuardServiceAcceptProcedure:  {Verb: fsm.ResolveGuard{Accept: true}.Verb(), ByApply: true},
 
 	hoistv1connect.RouteServicePutProcedure:    {Verb: fsm.PutRoute{}.Verb()},
 	hoistv1connect.RouteServiceGetProcedure:    {Verb: fsm.VerbReadConfig},

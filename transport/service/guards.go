@@ -41,3 +41,21 @@ func (s guardService) Cancel(ctx context.Context, r *hoistv1.CancelGuardRequest)
 	}
 	return s.ops.Cancel(ctx, req, r.GetId())
 }
+
+// Measure implements hoistv1connect.GuardServiceHandler.
+func (s guardService) Measure(ctx context.Context, r *hoistv1.MeasureGuardRequest) (*hoistv1.MeasureGuardResponse, error) {
+	req, err := s.request(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	return s.ops.Measure(ctx, req, r.GetId())
+}
+
+// Accept implements hoistv1connect.GuardServiceHandler.
+func (s guardService) Accept(ctx context.Context, r *hoistv1.AcceptGuardRequest) (*hoistv1.AcceptGuardResponse, error) {
+	req, err := s.request(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	return s.ops.Accept(ctx, req, r.GetId())
+}

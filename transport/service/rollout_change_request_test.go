@@ -37,11 +37,11 @@ func TestREST_RolloutThroughAChangeRequest(t *testing.T) {
 		apitest.JSONField(t, call(http.StatusOK, "PUT", policy, devPolicy, `{"rollouts":"approval"}`).Body, "policy", "rollouts"))
 	require.Contains(t, call(http.StatusConflict, "POST", "/rollouts", "/rollouts", plan).Body, "ENV_PROTECTED")
 
-	open := func() string {
+	open := func(title string) string {
 		return approvals + "/" + apitest.JSONField(t,
-			call(http.StatusAccepted, "POST", "/rollouts", "/rollouts", plan, "Hoist-Change", "launch").Body, "changeId").(string)
+			call(http.StatusAccepted, "POST", "/rollouts", "/rollouts", plan, "Hoist-Change", title).Body, "changeId").(string)
 	}
-	first, second := open(), open()
+	first, second := open("launch"), open("launch later")
 	shown := call(http.StatusOK, "GET", approvals+"/{id}", first, "")
 	require.Equal(t, "blue", apitest.JSONField(t, shown.Body, "proposedValue", "target", "variant"))
 	require.NotContains(t, shown.Body, "blockers")

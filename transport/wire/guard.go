@@ -12,7 +12,7 @@ func EncodeGuard(env *fsm.Environment, g *model.Guard, detail bool) *hoistv1.Gua
 	m := &hoistv1.Guard{Id: g.ID, Status: string(g.Status), Environment: env.Key(), WriteRevision: g.Revision, Author: EncodeActor(g.Actor),
 		Comment: g.Comment, ChangeId: g.Change, Objects: g.Objects, ObjectCount: int32(g.Count), Template: g.Template, ByPolicy: g.ByPolicy,
 		StartedAt: millis(g.Started), Until: millis(g.Until), EndedAt: optionalMillis(g.Ended), EndRevision: g.EndRevision,
-		Reason: fsm.Reword(g.Reason), Conflict: g.Conflict, Summary: sentence.Guard(g)}
+		Reason: fsm.Reword(g.Reason), Conflict: g.Conflict, Summary: sentence.Guard(g), Unverified: g.Unverified()}
 	if g.Status == model.GuardRunning {
 		m.Reason = runningGuardReason(env, g)
 	}

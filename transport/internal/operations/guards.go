@@ -56,16 +56,44 @@ func (guards Guards) List(state *fsm.State, scope model.Scope, status string) (*
 
 // Cancel ends a running guard and keeps its write.
 func (guards Guards) Cancel(ctx context.Context, req Request, id string) (*hoistv1.CancelGuardResponse, error) {
-	receipt, err := guards.write(ctx, req, computedCommand(func(state *fsm.State) (fsm.Command, error) {
-		g, err := FindGuard(state, req.Caller, id)
-		return fsm.EndGuard{Scope: req.Caller.Scope(g.GetEnvironment()), ID: id, Cancel: true}, err
-	}))
+	g, receipt, err := guards.act(ctx, req, id, func(s model.Scope) fsm.Command { return fsm.EndGuard{Scope: s, ID: id, Cancel: true} })
 	if err != nil {
 		return nil, err
 	}
-	out := &hoistv1.CancelGuardResponse{Receipt: receipt}
-	if env, g, ok := guards.store.State().Guard(req.Caller.Tenant, id); ok { // a replayed request can outlive the guard
-		out.Guard = wire.EncodeGuard(env, g, true)
+	return &hoistv1.CancelGuardResponse{Guard: g, Receipt: receipt}, nil
+}
+
+// Measure runs the guard of an unverified write again. The receipt has the guard's ID, like that of the write.
+func (guards Guards) Measure(ctx context.Context, req Request, id string) (*hoistv1.MeasureGuardResponse, error) {
+	g, receipt, err := guards.act(ctx, req, id, func(s model.Scope) fsm.Command { return fsm.ResolveGuard{Scope: s, ID: id} })
+	if err != nil {
+		return nil, err
 	}
-	return out, nil
+	if !receipt.GetDryRun() {
+		receipt.GuardId = id
+	}
+	return &hoistv1.MeasureGuardResponse{Guard: g, Receipt: receipt}, nil
+}
+
+// Accept keeps a write that has not passed, and ends the marks of its definitions.
+func (guards Guards) Accept(ctx context.Context, req Request, id string) (*hoistv1.AcceptGuardResponse, error) {
+	g, receipt, err := guards.act(ctx, req, id, func(s model.Scope) fsm.Command { return fsm.ResolveGuard{Scope: s, ID: id, Accept: true} })
+	if err != nil {
+		return nil, err
+	}
+	return &hoistv1.AcceptGuardResponse{Guard: g, Receipt: receipt}, nil
+}
+
+// act writes a command in the environment of a guard, and returns the guard afterwards. It is nil if a replayed request has outlived it.
+func (guards Guards) act(
+	ctx context.Context, req Request, id string, command func(model.Scope) fsm.Command,
+) (*hoistv1.Guard, *hoistv1.Receipt, error) {
+	receipt, err := guards.write(ctx, req, computedCommand(func(state *fsm.State) (fsm.Command, error) {
+		g, err := FindGuard(state, req.Caller, id)
+		return command(req.Caller.Scope(g.GetEnvironment())), err
+	}))
+	if env, g, ok := guards.store.State().Guard(req.Caller.Tenant, id); ok && err == nil {
+		return wire.EncodeGuard(env, g, true), receipt, nil
+	}
+	return nil, receipt, err
 }

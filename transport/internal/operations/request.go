@@ -27,8 +27,9 @@ type Request struct {
 
 	objects namedObjects // what the write asks for, if its command omits the objects that need no change
 
-	checked *checkedWrite // set by writer.write
-	guard   *guardNotes   // likewise
+	checked        *checkedWrite // set by writer.write
+	guard          *guardNotes   // likewise
+	repeatedChange *string       // likewise; receives the ID of the open change request that already holds the write
 }
 
 // NewRequest returns a request that is identified by the given strings, of which there must be at least one.

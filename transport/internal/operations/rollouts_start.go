@@ -1,6 +1,7 @@
 package operations
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -19,7 +20,8 @@ import (
 
 var errNoPlans = &model.Error{Kind: apierror.KindUnimplemented, Op: "rollout.start", Detail: "this server cannot start rollouts"}
 
-// Start starts a rollout from a plan. If the flag already serves the candidate, nothing starts and the receipt reports no change.
+// Start starts a rollout from a plan. If the flag already serves the candidate, nothing starts and the receipt reports no change. The
+// same holds if the plan is already running, and the response then has that rollout.
 func (rollouts Rollouts) Start(ctx context.Context, req Request, r *hoistv1.StartRolloutRequest) (*hoistv1.StartRolloutResponse, error) {
 	if rollouts.plans == nil {
 		return nil, errNoPlans
@@ -154,12 +156,29 @@ func (rollouts Rollouts) startResponse(
 	var err error
 	switch {
 	case !receipt.GetChanged():
+		if env, ok := rollouts.store.State().Environment(c.Tenant, c.Environment); ok {
+			if r := runningRollout(env, c.Plan, name, receipt.GetRevision()); r != nil {
+				out.Rollout, err = rollouts.Get(c.Scope, r.ID)
+			}
+		}
 	case receipt.GetDryRun():
 		rollouts.addProbes(ctx, req, c, out)
 	case receipt.GetChangeId() == "":
 		out.Rollout, err = rollouts.rolloutAfter(c.Scope, model.RolloutID(name, receipt.GetRevision()), receipt)
 	}
 	return out, err
+}
+
+// runningRollout returns the rollout that made a start at a revision a no-op, or nil. It may have ended since. plan is nil for the replay
+// of a start from a template.
+func runningRollout(env *fsm.Environment, plan *model.Plan, name string, revision uint64) *model.Rollout {
+	for _, r := range env.Rollouts() {
+		samePlan := r.Plan().Name == name && (plan == nil || bytes.Equal(planJSON(r.Plan()), planJSON(plan)))
+		if samePlan && r.Created <= revision && (r.Phase.Live() || r.Revision > revision) {
+			return r
+		}
+	}
+	return nil
 }
 
 // plan returns the template's plan with the request's changes.

@@ -63,7 +63,7 @@ func (wr *writer) write(ctx context.Context, req Request, builder commandBuilder
 	var launch fsm.Command
 	var unprotected, scheduledFlags []string
 	req.checked = &checkedWrite{actor: req.Caller.Actor, editedChange: req.Options.GetChangeId()}
-	req.guard = &guardNotes{objects: req.objects}
+	req.guard, req.repeatedChange = &guardNotes{objects: req.objects}, new(string)
 	var undoRisks []fsm.UndoRisk
 	build := builder.build
 	builder.build = func(state *fsm.State) (fsm.Command, error) {
@@ -88,7 +88,9 @@ func (wr *writer) write(ctx context.Context, req Request, builder commandBuilder
 	}
 	m := receiptMessage(receipt, id)
 	if m.DryRun = req.Options.GetDryRun(); !m.GetDryRun() {
-		m.ChangeId = wr.changeRequestID(req, receipt.Revision)
+		if m.ChangeId = wr.changeRequestID(req, receipt.Revision); m.GetChangeId() == "" && !receipt.Changed {
+			m.ChangeId = wr.repeatedChangeID(req, build, receipt.Replayed)
+		}
 		if before != nil && receipt.Changed && !receipt.Replayed {
 			m.Warnings = newlyBlocked(before, wr.store.State(), req.Caller, launch)
 		}

@@ -3,6 +3,7 @@ package operations
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"strconv"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/duration"
+	"github.com/hoistflags/hoist/internal/phrase"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/apierror"
 )
@@ -131,11 +133,16 @@ func ParseGuardDuration(field, text string) (model.Duration, error) {
 func (wr *writer) reportGuard(ctx context.Context, req Request, builder commandBuilder, m *hoistv1.Receipt) {
 	m.Warnings = append(m.Warnings, req.guard.warnings...)
 	if m.GetDryRun() {
+		m.Warnings = append(m.Warnings, simulatedGuardWarnings(req)...)
 		return
 	}
 	if env, g, ok := wr.store.State().Guard(req.Caller.Tenant, model.GuardID(m.GetRevision())); ok {
-		m.GuardId = g.ID
-		if g.Suspect != "" && !req.guard.expected && !m.GetReplayed() { // a requested guard was tested before the write
+		if g.EndRevision == g.Revision { // the tested metrics cannot revert the write
+			m.Warnings = m.Warnings[:len(m.Warnings)-len(req.guard.warnings)]
+		}
+		m.GuardId, m.Warnings = g.ID, append(m.Warnings, unmeasuredWarnings(g)...)
+		if g.Suspect != "" && g.EndRevision != g.Revision && !req.guard.expected &&
+			!m.GetReplayed() { // a requested guard was tested before the write
 			m.Warnings = append(m.Warnings, wr.suspectWarnings(ctx, env.Key(), g)...)
 		}
 		return
@@ -146,6 +153,36 @@ func (wr *writer) reportGuard(ctx context.Context, req Request, builder commandB
 	if req.guard.expected && m.GetChanged() && len(m.GetEarlierGuardIds()) == 0 {
 		m.Warnings = append(m.Warnings, "no guard was started: the write changed no flag, config or segment")
 	}
+}
+
+// unmeasuredWarnings reports the parts of a write that its guard cannot measure.
+func unmeasuredWarnings(g *model.Guard) []string {
+	switch {
+	case len(g.Unmeasured) == 0:
+		return nil
+	case g.EndRevision == g.Revision:
+		return []string{phrase.NotMeasured + fsm.Reword(g.Reason)}
+	}
+	first := slices.Min(slices.Collect(maps.Keys(g.Unmeasured)))
+	return []string{"a part of the write is not measured, because users cannot get it yet: " + fsm.Reword(g.Unmeasured[first])}
+}
+
+// simulatedGuardWarnings returns the warnings about the guard that a dry run has started.
+func simulatedGuardWarnings(req Request) []string {
+	state := req.checked.simulated
+	if state == nil {
+		return nil
+	}
+	_, g, ok := state.Guard(req.Caller.Tenant, model.GuardID(state.Index()))
+	if !ok {
+		return nil
+	}
+	warnings := unmeasuredWarnings(g)
+	if g.Suspect != "" && g.Status == model.GuardRunning {
+		warnings = append(warnings, fsm.Reword(g.Suspect)+
+			", so its guard would revert it even for a metric that is already failing; to keep it, write with --guard off")
+	}
+	return warnings
 }
 
 // suspectProbeTimeout limits how long suspectWarnings delays the response to a write that is already applied.

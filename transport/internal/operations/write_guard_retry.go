@@ -9,6 +9,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/sentence"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -124,9 +125,7 @@ func (n *guardNotes) noteObjects(cmd fsm.Command) {
 	}
 }
 
-func isUnsettled(g *model.Guard) bool {
-	return g.Status != model.GuardPassed && g.Status != model.GuardReverted && !g.Undone
-}
+func isUnsettled(g *model.Guard) bool { return !g.Settled() }
 
 // reportEarlierGuards adds the guards that have not passed to the receipt of a write that changed nothing. Guards that have ended matter
 // only if the write would have been guarded.
@@ -165,9 +164,9 @@ func (wr *writer) reportEarlierGuards(req Request, builder commandBuilder, m *ho
 			warnings = append(warnings,
 				fmt.Sprintf("guard %s of an earlier write is still running, and can revert %s; hoist guard cancel %[1]s keeps that write",
 					g.ID, objects[g]))
-		} else if guarded {
-			warnings = append(warnings, fmt.Sprintf(
-				"the last guard of %s, %s, ended as %s; the next guarded change of it is measured again", objects[g], g.ID, g.Status))
+		} else if guarded && g.Status != model.GuardNotMeasured {
+			warnings = append(warnings, fmt.Sprintf("the last guard of %s, %s, ended as %s. %s", objects[g], g.ID, g.Status,
+				cmp.Or(sentence.GuardNextStep(g), "The next guarded change of it is measured again.")))
 		}
 	}
 	if more := len(warnings) - maxGuardWarnings; more > 0 {

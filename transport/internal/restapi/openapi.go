@@ -131,6 +131,8 @@ func addMessages(d *schema.Definitions) {
 	d.AddMessage(&hoistv1.TestNotificationTargetResponse{})
 	d.AddMessage(&hoistv1.ListGuardsResponse{})
 	d.AddMessage(&hoistv1.CancelGuardResponse{})
+	d.AddMessage(&hoistv1.MeasureGuardResponse{})
+	d.AddMessage(&hoistv1.AcceptGuardResponse{})
 	d.Set("EventResults", d.AddMessage(&hoistv1.RecordEventsResponse{}))
 
 	results := d.AddMessage(&hoistv1.ExperimentResults{})

@@ -33,7 +33,7 @@ func (a rolloutAPI) routes() []rest.Route {
 	}
 }
 
-// create returns 201 with the rollout, or 200 without one if the candidate is already served.
+// create returns 201 with the rollout, 200 with it if the plan is already running, or 200 without one if the candidate is served.
 func (a rolloutAPI) create(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
 	opts, err := startOptions(r)
 	if err != nil {

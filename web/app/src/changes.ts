@@ -122,6 +122,9 @@ const verbs: Record<string, string> = {
   "guard.no-data": "Guard ended without data",
   "guard.inconclusive": "Guard inconclusive",
   "guard.cancel": "Guard cancelled",
+  "guard.not-measured": "Guard ended, change not measured",
+  "guard.measure": "Guard restarted",
+  "guard.accept": "Guarded change accepted",
 };
 
 /** describeVerb returns the label of an audit verb. */

@@ -47,6 +47,8 @@ export const roles = {
   "template.put": "editor",
   "template.delete": "editor",
   "guard.cancel": "editor",
+  "guard.measure": "editor",
+  "guard.accept": "editor",
   "experiment.put": "editor",
   "experiment.delete": "editor",
   "experiment.start": "editor",

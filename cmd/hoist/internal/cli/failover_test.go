@@ -198,10 +198,18 @@ func TestAddressList_WritesOnce(t *testing.T) {
 func TestAddressList_RejectedBySingleServerCommandsOrWithEmptyEntry(t *testing.T) {
 	isolateConfig(t)
 	one, two := closedPortURL(t), closedPortURL(t)
-	for _, line := range []string{"health", "cluster snapshot", "cluster join 127.0.0.1:1", "cluster debug out.tar.gz", "audit verify"} {
+	for _, line := range []string{"cluster snapshot", "cluster join 127.0.0.1:1", "cluster debug out.tar.gz", "audit verify"} {
 		mustFail(t, failure.ExitUsage, "addresses one server", append(strings.Fields(line), "--addr", one+","+two)...)
 	}
 	mustFail(t, failure.ExitFailed, "an entry is empty", "flag", "list", "--addr", one+",,"+two)
+}
+
+func TestHealth_ChecksEachAddressOfAList(t *testing.T) {
+	startDevServer(t)
+	up, down := hoisttest.Getenv(t, "HOIST_ADDR"), closedPortURL(t)
+	require.Equal(t, 2, strings.Count(mustRun(t, "health", "--addr", up+","+strings.Replace(up, "127.0.0.1", "localhost", 1)), "\n"))
+	got := mustFail(t, failure.ExitUnavailable, "hoist dev", "health", "--addr", up+","+down)
+	require.Regexp(t, `^`+up+`  .*"ready":true.*\n`+down+`  .+\n$`, got.Stdout)
 }
 
 func TestSavedToken_NeedsEveryAddressOfAList(t *testing.T) {

@@ -104,7 +104,7 @@ func TestEnvBudget_FreezesWhenExhausted(t *testing.T) {
 	mustRun(t, "env", "unfreeze", "--flag", "beta")
 	require.Contains(t, mustRun(t, "env", "freeze", "--whole", "tenant", "--window", "--reason", "release day"), "the whole tenant frozen")
 	mustFail(t, failure.ExitConflict, "release day", "rollout", "promote", strings.Fields(mustRun(t, "rollout", "list", "-o", "name"))[0])
-	mustFail(t, failure.ExitConflict, "hoist env unfreeze --whole tenant", "rollout", "start", "-f", plan)
+	mustFail(t, failure.ExitConflict, "hoist env unfreeze --whole tenant", "rollout", "start", "-f", plan, "--supersede")
 	require.Contains(t, mustRun(t, "env", "list"), "tenant by ")
 	require.Contains(t, mustRun(t, "env", "list"), "until it is unfrozen: release day")
 	require.Contains(t, mustRun(t, "env", "unfreeze"), "has no freeze of its own", "its tenant is frozen still")

@@ -72,7 +72,7 @@ func TestChange_InProtectedEnvironment(t *testing.T) {
 	mustRun(t, "change", "approve", id, "--token", bob)
 	require.Contains(t, mustRun(t, "change", "apply", id), "APPLIED")
 	require.Contains(t, mustRun(t, "flag", "get", "checkout", "-e", "production", "-o", "json"), "payments")
-	mustFail(t, failure.ExitConflict, "APPLIED", "change", "apply", id)
+	require.Contains(t, mustRun(t, "change", "apply", id), "was already applied")
 
 	require.Contains(t, mustRun(t, "flag", "kill", "checkout", "-e", "production", "--reason", "errors"), "killed")
 	require.Contains(t, mustRun(t, "env", "policy", "-e", "production"), "protected                      yes")

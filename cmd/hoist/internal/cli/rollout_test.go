@@ -226,6 +226,8 @@ func TestRollout_OverREST(t *testing.T) {
 	require.Equal(t, http.StatusOK, status)
 	require.InDelta(t, 10, out["weight"], 0)
 	status, out, _ = call("POST", "/api/v1/rollouts", plan)
+	require.Equal(t, http.StatusOK, status, "the same plan is already running: %v", out)
+	status, out, _ = call("POST", "/api/v1/rollouts", strings.Replace(plan, `"setWeight":10`, `"setWeight":20`, 1))
 	require.Equal(t, http.StatusConflict, status, out)
 	status, out, _ = call("POST", "/api/v1/rollouts", strings.Replace(plan, `"analysis":"none"`, `"onFailure":"x"`, 1))
 	require.Equal(t, http.StatusUnprocessableEntity, status)

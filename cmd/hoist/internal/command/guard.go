@@ -7,6 +7,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"connectrpc.com/connect"
@@ -18,6 +20,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/timing"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/phrase"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/client"
 )
@@ -25,7 +28,6 @@ import (
 // guardOptions holds the guard options of a write. The server validates them.
 type guardOptions struct {
 	duration, template string
-	timeout            time.Duration // limits --wait; 0: no limit
 }
 
 // addGuardOptions adds --guard and --guard-template if the command sends can be guarded. A kill accepts them without showing them, so that
@@ -47,7 +49,7 @@ func (a *App) addGuardOptions(c *cobra.Command, w *Writing, sends fsm.Command) {
 	f.Lookup("wait").Usage = "wait for the result of the write's guard; without a guard, " + f.Lookup("wait").Usage
 	inner := c.RunE
 	c.RunE = func(cmd *cobra.Command, args []string) error {
-		w.guard.timeout = a.WaitLimit(cmd)
+		w.GuardTimeout = a.WaitLimit(cmd)
 		if w.guard.duration == "" && (f.Changed("guard") || f.Changed("guard-template")) {
 			return failure.Usage(cmd, "--guard needs a duration, such as 15m, or off")
 		}
@@ -87,11 +89,18 @@ func (a *App) ReportGuard(ctx context.Context, n *remote.Node, w *Writing, recei
 	if id == "" {
 		return a.awaitEarlierGuards(ctx, n, w, receipt)
 	}
+	if slices.ContainsFunc(receipt.GetWarnings(), func(text string) bool { return strings.HasPrefix(text, phrase.NotMeasured) }) {
+		a.Notef("to measure it when users get it: hoist guard measure %s --wait%s", id, a.Target.Options)
+		return nil
+	}
+	if !w.Wait && !receipt.GetChanged() {
+		return nil
+	}
 	if !w.Wait {
 		a.Notef("guard %s reverts this write if a metric fails; to follow it: hoist guard get %[1]s --wait%s", id, a.Target.Options)
 		return nil
 	}
-	g, err := a.AwaitGuard(ctx, n, id, receipt.GetRevision(), w.guard.timeout)
+	g, err := a.AwaitGuard(ctx, n, id, receipt.GetRevision(), w.GuardTimeout)
 	if err != nil {
 		return err
 	}
@@ -105,7 +114,7 @@ func (a *App) awaitEarlierGuards(ctx context.Context, n *remote.Node, w *Writing
 	}
 	began := time.Now()
 	for _, id := range receipt.GetEarlierGuardIds() {
-		left := w.guard.timeout
+		left := w.GuardTimeout
 		if left > 0 {
 			left = max(left-time.Since(began), guardPollInterval)
 		}
@@ -167,7 +176,7 @@ func (a *App) AwaitGuard(ctx context.Context, n *remote.Node, id string, revisio
 	}
 }
 
-// GuardResult maps the status of a guard after a wait to an exit code. Only a pass is a success.
+// GuardResult maps the status of a guard after a wait to an exit code. A write that users cannot get yet is no failure.
 func (a *App) GuardResult(g *hoistv1.Guard) error {
 	name, show := "guard "+g.GetId(), "hoist guard get "+g.GetId()+a.Target.Options
 	fail := func(code int, try, format string, args ...any) error {
@@ -177,15 +186,46 @@ func (a *App) GuardResult(g *hoistv1.Guard) error {
 	case model.GuardPassed:
 		a.Notef("%s passed: %s", name, g.GetReason())
 		return nil
+	case model.GuardAccepted:
+		a.Notef("%s was %s", name, g.GetReason())
+		return nil
+	case model.GuardNotMeasured:
+		a.Notef("%s: not measured: %s\nnext: %s", name, g.GetReason(), a.GuardNextStep(g))
+		return nil
 	case model.GuardRunning:
 		return fail(failure.ExitTimeout, show+" --wait", " is still running after the timeout")
 	case model.GuardReverted:
 		return fail(failure.ExitRolledBack, show, " reverted the write at revision %d: %s", g.GetEndRevision(), g.GetReason())
 	case model.GuardConflict:
-		return fail(failure.ExitConflict, show+", then undo the write with hoist flag restore or hoist segment restore",
+		return fail(failure.ExitConflict, a.GuardNextStep(g),
 			" could not revert the write, which is still in effect: %s; %s", g.GetReason(), g.GetConflict())
 	case model.GuardCancelled:
-		return fail(failure.ExitPaused, show, " was cancelled and reverted nothing: %s", cmp.Or(g.GetReason(), "no reason given"))
+		return fail(
+			failure.ExitPaused,
+			cmp.Or(a.GuardNextStep(g), show),
+			" was cancelled and reverted nothing: %s",
+			cmp.Or(g.GetReason(), "no reason given"),
+		)
 	}
-	return fail(failure.ExitPaused, show, " ended as %s; the write is still in effect, but unverified: %s", g.GetStatus(), g.GetReason())
+	return fail(
+		failure.ExitPaused,
+		cmp.Or(a.GuardNextStep(g), show),
+		" ended as %s; the write is still in effect, but unverified: %s",
+		g.GetStatus(),
+		g.GetReason(),
+	)
+}
+
+// GuardNextStep returns the commands that resolve an ended guard, or "" if none is needed.
+func (a *App) GuardNextStep(g *hoistv1.Guard) string {
+	measure, accept := "hoist guard measure "+g.GetId()+" --wait"+a.Target.Options, "hoist guard accept "+g.GetId()+a.Target.Options
+	switch status := model.GuardStatus(g.GetStatus()); {
+	case status == model.GuardConflict:
+		return "hoist flag restore or hoist segment restore, to undo the write; or " + accept + ", to keep it"
+	case status == model.GuardNotMeasured:
+		return measure + ", when users get the write"
+	case g.GetUnverified():
+		return measure + ", to measure the write again; or " + accept + ", to keep it"
+	}
+	return ""
 }

@@ -53,7 +53,7 @@ func (w *Writing) checkWaitFor() error {
 // reachesClients reports whether a command belongs to an environment whose clients could confirm it.
 func reachesClients(sends fsm.Command) bool {
 	switch sends.(type) {
-	case fsm.EndGuard, fsm.CreateTenant, fsm.DeleteTenant, fsm.CreateEnvironment, fsm.DeleteEnvironment,
+	case fsm.EndGuard, fsm.ResolveGuard, fsm.CreateTenant, fsm.DeleteTenant, fsm.CreateEnvironment, fsm.DeleteEnvironment,
 		fsm.OrderEnvironments, fsm.CreateToken, fsm.RevokeToken,
 		fsm.OffboardMember, fsm.OpenChange:
 		return false

@@ -21,6 +21,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/timing"
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/client"
 )
@@ -36,8 +37,9 @@ type Writing struct {
 
 	WaitForClients bool // --wait-for clients
 	guard          guardOptions
-	EffectShown    bool // the command has already printed the effect
-	PrintsRecord   bool // the command prints JSON even in table output, so the result of --wait-for goes to standard error
+	GuardTimeout   time.Duration // limits the wait for a guard; 0: no limit
+	EffectShown    bool          // the command has already printed the effect
+	PrintsRecord   bool          // the command prints JSON even in table output, so the result of --wait-for goes to standard error
 
 	Conditional bool // --if-revision was given, or the command guards its write with the revision that it read
 
@@ -216,7 +218,11 @@ func (a *App) printResult(ctx context.Context, n *remote.Node, w *Writing, done 
 		if w.EditChange != "" {
 			done = "changed"
 		}
-		a.Print("change request %s %s at revision %d\n", id, done, receipt.GetRevision())
+		if w.EditChange == "" && !receipt.GetChanged() {
+			a.Print("change request %s is already open with this content\n", id)
+		} else {
+			a.Print("change request %s %s at revision %d\n", id, done, receipt.GetRevision())
+		}
 		id += a.Target.Options
 		a.Notef("review it: hoist change get %s\nan approver runs: hoist change approve %s\nthen: hoist change apply %s", id, id, id)
 		return nil
@@ -293,7 +299,9 @@ func (a *App) awaitMember(ctx context.Context, n *remote.Node, m *hoistv1.Member
 
 // Await implements --wait. Report calls it.
 func (a *App) Await(ctx context.Context, n *remote.Node, w *Writing, receipt *hoistv1.Receipt) error {
-	if !w.Wait || receipt.GetDryRun() || receipt.GetGuardId() != "" { // ReportGuard waits for a guard instead
+	repeatsGuarded := len(receipt.GetEarlierGuardIds()) > 0 ||
+		!receipt.GetChanged() && w.guard.duration != "" && w.guard.duration != model.GuardOff
+	if !w.Wait || receipt.GetDryRun() || receipt.GetGuardId() != "" || repeatsGuarded { // ReportGuard waits for guards instead
 		return nil
 	}
 	return a.awaitAllMembers(ctx, n, receipt)

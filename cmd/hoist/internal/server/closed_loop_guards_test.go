@@ -294,7 +294,7 @@ func (g *guardedRelease) applyFiles(options ...string) (hoisttest.Result, *model
 }
 
 // namedGuardCommand matches the commands that an error suggests for a guard.
-var namedGuardCommand = regexp.MustCompile(`hoist (guard [a-z]+ \d+)`)
+var namedGuardCommand = regexp.MustCompile(`hoist (guard [a-z]+ \d+( --wait)?)`)
 
 // runJob applies the files. A job that waits for its result must succeed in time, unless there is an incident.
 func (g *guardedRelease) runJob() {
@@ -314,12 +314,32 @@ func (g *guardedRelease) runJob() {
 	case guard != nil:
 		g.reportViolation(healthyWriteFails, "exit code %d after %s", result.Code, time.Since(began))
 	default:
-		for _, match := range namedGuardCommand.FindAllStringSubmatch(result.Stderr, -1) {
-			g.runCommand(g.operator, strings.Fields(match[1])...)
+		for range loopFlags { // each flag can have a guard of its own
+			if result.Code != 0 {
+				g.followAdvice(result.Stderr)
+				result, _ = g.applyFiles("--wait")
+			}
 		}
-		if result, _ = g.applyFiles("--wait"); result.Code != 0 && !g.hasIncidentSince(began) {
+		if result.Code != 0 && !g.hasIncidentSince(began) {
 			g.reportViolation(repeatedJobFails, "exit code %d", result.Code)
 		}
+	}
+}
+
+// followAdvice runs the guard commands that a job's error suggests, until one succeeds.
+func (g *guardedRelease) followAdvice(stderr string) {
+	_, advice, _ := strings.Cut(stderr, "try: ")
+	for _, match := range namedGuardCommand.FindAllStringSubmatch(advice, -1) {
+		args := strings.Fields(match[1])
+		if g.runCommand(g.operator, args...).Code != 0 {
+			continue
+		}
+		for _, w := range g.writes {
+			if args[1] == "accept" && w.guard == args[2] {
+				g.acceptedAt[w.variant] = time.Now()
+			}
+		}
+		return
 	}
 }
 
@@ -380,6 +400,9 @@ func (g *guardedRelease) checkGuardResults() {
 	for _, w := range g.writes {
 		guard, _ := g.environment().Guard(w.guard)
 		end := time.UnixMilli(guard.Ended)
+		if started := time.UnixMilli(guard.Started); started.After(w.at) { // it was measured again
+			w.at = started
+		}
 		samples := g.app.samplesBetween(w.at, end)
 		served, cutOff := 0, false
 		for _, s := range samples {

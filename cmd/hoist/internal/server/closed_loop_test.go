@@ -56,14 +56,6 @@ const (
 	repairedOutcomesFail symptom = "progress: the retry of a rollout with repaired outcomes does not complete in time"
 )
 
-// knownFaults lists the symptoms that the current state version still has, each with a seed that shows it. They are tolerated for every
-// seed. A fix must delete its row. If the fix is gated, the symptom belongs in faultsOfVersion5.
-var knownFaults = map[symptom]uint64{
-	futureScheduleFails: 26,
-	repeatedJobFails:    26,
-	repeatedStartFails:  4,
-}
-
 // faultsOfVersion5 lists the symptoms whose fixes need a later state version. They are the planted defects of this test: if a change to the
 // actors or to a check hides one of them, the test has become weaker.
 var faultsOfVersion5 = map[symptom]uint64{
@@ -71,6 +63,8 @@ var faultsOfVersion5 = map[symptom]uint64{
 	unkillServesBad:       37,
 	replacedWritePasses:   6,
 	futureScheduleFails:   26,
+	repeatedJobFails:      26,
+	repeatedStartFails:    4,
 	repairedOutcomesFail:  40,
 	badOutcomesStay:       40,
 	healthyOutcomesFail:   24,
@@ -108,7 +102,7 @@ func TestClosedLoop_KeepsSafetyAndProgress(t *testing.T) {
 	for ; seed-first < count || time.Since(began) < duration; seed++ {
 		l := runLoop(t, cli, seed, version)
 		for s := range l.violations {
-			tolerated := knownFaults[s] > 0 || version <= 5 && faultsOfVersion5[s] > 0
+			tolerated := version <= 5 && faultsOfVersion5[s] > 0
 			if found[s] = append(found[s], seed); len(found[s]) == 1 && !tolerated {
 				t.Errorf("seed %d at state version %d violates %q:\n%s", seed, version, s, l.transcript.String())
 			}
@@ -130,10 +124,6 @@ func TestClosedLoop_CompletesRepairedRetry(t *testing.T) {
 		l := runLoop(t, cli, seed, fsm.StateVersion)
 		require.False(t, l.violations[s], l.transcript.String())
 	}
-}
-
-func TestClosedLoop_FindsKnownFaults(t *testing.T) {
-	requireFaults(t, knownFaults, fsm.StateVersion)
 }
 
 func TestClosedLoop_FindsFaultsOfVersion5(t *testing.T) {

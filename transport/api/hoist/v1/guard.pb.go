@@ -26,7 +26,8 @@ const (
 type Guard struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Id    string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	// RUNNING, PASSED, REVERTED, CONFLICT (a metric failed, but the write was not reverted), NO_DATA, INCONCLUSIVE or CANCELLED.
+	// RUNNING, PASSED, REVERTED, CONFLICT (a metric failed, but the write was not reverted), NO_DATA, INCONCLUSIVE, CANCELLED,
+	// NOT_MEASURED (no metric failed, but users could not get the write or a part of it yet) or ACCEPTED.
 	Status      string `protobuf:"bytes,2,opt,name=status,proto3" json:"status,omitempty"`
 	Environment string `protobuf:"bytes,3,opt,name=environment,proto3" json:"environment,omitempty"`
 	// The revision of the guarded write.
@@ -41,8 +42,9 @@ type Guard struct {
 	ObjectCount int32    `protobuf:"varint,9,opt,name=object_count,json=objectCount,proto3" json:"object_count,omitempty"`
 	Template    string   `protobuf:"bytes,10,opt,name=template,proto3" json:"template,omitempty"`
 	// True if the guard is the default of the policy.
-	ByPolicy  bool                   `protobuf:"varint,11,opt,name=by_policy,json=byPolicy,proto3" json:"by_policy,omitempty"`
-	Metrics   []*RolloutMetric       `protobuf:"bytes,12,rep,name=metrics,proto3" json:"metrics,omitempty"`
+	ByPolicy bool             `protobuf:"varint,11,opt,name=by_policy,json=byPolicy,proto3" json:"by_policy,omitempty"`
+	Metrics  []*RolloutMetric `protobuf:"bytes,12,rep,name=metrics,proto3" json:"metrics,omitempty"`
+	// The time of the write, or of the last call of Measure.
 	StartedAt *timestamppb.Timestamp `protobuf:"bytes,13,opt,name=started_at,json=startedAt,proto3" json:"started_at,omitempty"`
 	// When the final measurements are due.
 	Until   *timestamppb.Timestamp `protobuf:"bytes,14,opt,name=until,proto3" json:"until,omitempty"`
@@ -54,7 +56,9 @@ type Guard struct {
 	// With CONFLICT: what prevented the revert.
 	Conflict string `protobuf:"bytes,18,opt,name=conflict,proto3" json:"conflict,omitempty"`
 	// Plain sentences about the result, or about what the guard is watching for. The wording may change.
-	Summary       string `protobuf:"bytes,19,opt,name=summary,proto3" json:"summary,omitempty"`
+	Summary string `protobuf:"bytes,19,opt,name=summary,proto3" json:"summary,omitempty"`
+	// True if the guard has ended, and the write is in effect without having passed or failed. Measure and Accept resolve that.
+	Unverified    bool `protobuf:"varint,20,opt,name=unverified,proto3" json:"unverified,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -220,6 +224,13 @@ func (x *Guard) GetSummary() string {
 		return x.Summary
 	}
 	return ""
+}
+
+func (x *Guard) GetUnverified() bool {
+	if x != nil {
+		return x.Unverified
+	}
+	return false
 }
 
 type GetGuardRequest struct {
@@ -544,11 +555,219 @@ func (x *CancelGuardResponse) GetReceipt() *Receipt {
 	return nil
 }
 
+type MeasureGuardRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	Write         *WriteOptions          `protobuf:"bytes,15,opt,name=write,proto3" json:"write,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MeasureGuardRequest) Reset() {
+	*x = MeasureGuardRequest{}
+	mi := &file_hoist_v1_guard_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MeasureGuardRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MeasureGuardRequest) ProtoMessage() {}
+
+func (x *MeasureGuardRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_hoist_v1_guard_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MeasureGuardRequest.ProtoReflect.Descriptor instead.
+func (*MeasureGuardRequest) Descriptor() ([]byte, []int) {
+	return file_hoist_v1_guard_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *MeasureGuardRequest) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *MeasureGuardRequest) GetWrite() *WriteOptions {
+	if x != nil {
+		return x.Write
+	}
+	return nil
+}
+
+type MeasureGuardResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Guard         *Guard                 `protobuf:"bytes,1,opt,name=guard,proto3" json:"guard,omitempty"`
+	Receipt       *Receipt               `protobuf:"bytes,15,opt,name=receipt,proto3" json:"receipt,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MeasureGuardResponse) Reset() {
+	*x = MeasureGuardResponse{}
+	mi := &file_hoist_v1_guard_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MeasureGuardResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MeasureGuardResponse) ProtoMessage() {}
+
+func (x *MeasureGuardResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_hoist_v1_guard_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MeasureGuardResponse.ProtoReflect.Descriptor instead.
+func (*MeasureGuardResponse) Descriptor() ([]byte, []int) {
+	return file_hoist_v1_guard_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *MeasureGuardResponse) GetGuard() *Guard {
+	if x != nil {
+		return x.Guard
+	}
+	return nil
+}
+
+func (x *MeasureGuardResponse) GetReceipt() *Receipt {
+	if x != nil {
+		return x.Receipt
+	}
+	return nil
+}
+
+type AcceptGuardRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	Write         *WriteOptions          `protobuf:"bytes,15,opt,name=write,proto3" json:"write,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AcceptGuardRequest) Reset() {
+	*x = AcceptGuardRequest{}
+	mi := &file_hoist_v1_guard_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AcceptGuardRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AcceptGuardRequest) ProtoMessage() {}
+
+func (x *AcceptGuardRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_hoist_v1_guard_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AcceptGuardRequest.ProtoReflect.Descriptor instead.
+func (*AcceptGuardRequest) Descriptor() ([]byte, []int) {
+	return file_hoist_v1_guard_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *AcceptGuardRequest) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *AcceptGuardRequest) GetWrite() *WriteOptions {
+	if x != nil {
+		return x.Write
+	}
+	return nil
+}
+
+type AcceptGuardResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Guard         *Guard                 `protobuf:"bytes,1,opt,name=guard,proto3" json:"guard,omitempty"`
+	Receipt       *Receipt               `protobuf:"bytes,15,opt,name=receipt,proto3" json:"receipt,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AcceptGuardResponse) Reset() {
+	*x = AcceptGuardResponse{}
+	mi := &file_hoist_v1_guard_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AcceptGuardResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AcceptGuardResponse) ProtoMessage() {}
+
+func (x *AcceptGuardResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_hoist_v1_guard_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AcceptGuardResponse.ProtoReflect.Descriptor instead.
+func (*AcceptGuardResponse) Descriptor() ([]byte, []int) {
+	return file_hoist_v1_guard_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *AcceptGuardResponse) GetGuard() *Guard {
+	if x != nil {
+		return x.Guard
+	}
+	return nil
+}
+
+func (x *AcceptGuardResponse) GetReceipt() *Receipt {
+	if x != nil {
+		return x.Receipt
+	}
+	return nil
+}
+
 var File_hoist_v1_guard_proto protoreflect.FileDescriptor
 
 const file_hoist_v1_guard_proto_rawDesc = "" +
 	"\n" +
-	"\x14hoist/v1/guard.proto\x12\bhoist.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/common.proto\x1a\x16hoist/v1/rollout.proto\"\x96\x05\n" +
+	"\x14hoist/v1/guard.proto\x12\bhoist.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/common.proto\x1a\x16hoist/v1/rollout.proto\"\xb6\x05\n" +
 	"\x05Guard\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
 	"\x06status\x18\x02 \x01(\tR\x06status\x12 \n" +
@@ -570,7 +789,10 @@ const file_hoist_v1_guard_proto_rawDesc = "" +
 	"\fend_revision\x18\x10 \x01(\x04R\vendRevision\x12\x16\n" +
 	"\x06reason\x18\x11 \x01(\tR\x06reason\x12\x1a\n" +
 	"\bconflict\x18\x12 \x01(\tR\bconflict\x12\x18\n" +
-	"\asummary\x18\x13 \x01(\tR\asummary\"L\n" +
+	"\asummary\x18\x13 \x01(\tR\asummary\x12\x1e\n" +
+	"\n" +
+	"unverified\x18\x14 \x01(\bR\n" +
+	"unverified\"L\n" +
 	"\x0fGetGuardRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12)\n" +
 	"\x04read\x18\x0f \x01(\v2\x15.hoist.v1.ReadOptionsR\x04read\"i\n" +
@@ -589,11 +811,25 @@ const file_hoist_v1_guard_proto_rawDesc = "" +
 	"\x05write\x18\x0f \x01(\v2\x16.hoist.v1.WriteOptionsR\x05write\"i\n" +
 	"\x13CancelGuardResponse\x12%\n" +
 	"\x05guard\x18\x01 \x01(\v2\x0f.hoist.v1.GuardR\x05guard\x12+\n" +
-	"\areceipt\x18\x0f \x01(\v2\x11.hoist.v1.ReceiptR\areceipt2\xd6\x01\n" +
+	"\areceipt\x18\x0f \x01(\v2\x11.hoist.v1.ReceiptR\areceipt\"S\n" +
+	"\x13MeasureGuardRequest\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12,\n" +
+	"\x05write\x18\x0f \x01(\v2\x16.hoist.v1.WriteOptionsR\x05write\"j\n" +
+	"\x14MeasureGuardResponse\x12%\n" +
+	"\x05guard\x18\x01 \x01(\v2\x0f.hoist.v1.GuardR\x05guard\x12+\n" +
+	"\areceipt\x18\x0f \x01(\v2\x11.hoist.v1.ReceiptR\areceipt\"R\n" +
+	"\x12AcceptGuardRequest\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12,\n" +
+	"\x05write\x18\x0f \x01(\v2\x16.hoist.v1.WriteOptionsR\x05write\"i\n" +
+	"\x13AcceptGuardResponse\x12%\n" +
+	"\x05guard\x18\x01 \x01(\v2\x0f.hoist.v1.GuardR\x05guard\x12+\n" +
+	"\areceipt\x18\x0f \x01(\v2\x11.hoist.v1.ReceiptR\areceipt2\xe7\x02\n" +
 	"\fGuardService\x12<\n" +
 	"\x03Get\x12\x19.hoist.v1.GetGuardRequest\x1a\x1a.hoist.v1.GetGuardResponse\x12A\n" +
 	"\x04List\x12\x1b.hoist.v1.ListGuardsRequest\x1a\x1c.hoist.v1.ListGuardsResponse\x12E\n" +
-	"\x06Cancel\x12\x1c.hoist.v1.CancelGuardRequest\x1a\x1d.hoist.v1.CancelGuardResponseB<Z:github.com/hoistflags/hoist/transport/api/hoist/v1;hoistv1b\x06proto3"
+	"\x06Cancel\x12\x1c.hoist.v1.CancelGuardRequest\x1a\x1d.hoist.v1.CancelGuardResponse\x12H\n" +
+	"\aMeasure\x12\x1d.hoist.v1.MeasureGuardRequest\x1a\x1e.hoist.v1.MeasureGuardResponse\x12E\n" +
+	"\x06Accept\x12\x1c.hoist.v1.AcceptGuardRequest\x1a\x1d.hoist.v1.AcceptGuardResponseB<Z:github.com/hoistflags/hoist/transport/api/hoist/v1;hoistv1b\x06proto3"
 
 var (
 	file_hoist_v1_guard_proto_rawDescOnce sync.Once
@@ -607,7 +843,7 @@ func file_hoist_v1_guard_proto_rawDescGZIP() []byte {
 	return file_hoist_v1_guard_proto_rawDescData
 }
 
-var file_hoist_v1_guard_proto_msgTypes = make([]protoimpl.MessageInfo, 7)
+var file_hoist_v1_guard_proto_msgTypes = make([]protoimpl.MessageInfo, 11)
 var file_hoist_v1_guard_proto_goTypes = []any{
 	(*Guard)(nil),                 // 0: hoist.v1.Guard
 	(*GetGuardRequest)(nil),       // 1: hoist.v1.GetGuardRequest
@@ -616,40 +852,54 @@ var file_hoist_v1_guard_proto_goTypes = []any{
 	(*ListGuardsResponse)(nil),    // 4: hoist.v1.ListGuardsResponse
 	(*CancelGuardRequest)(nil),    // 5: hoist.v1.CancelGuardRequest
 	(*CancelGuardResponse)(nil),   // 6: hoist.v1.CancelGuardResponse
-	(*Actor)(nil),                 // 7: hoist.v1.Actor
-	(*RolloutMetric)(nil),         // 8: hoist.v1.RolloutMetric
-	(*timestamppb.Timestamp)(nil), // 9: google.protobuf.Timestamp
-	(*ReadOptions)(nil),           // 10: hoist.v1.ReadOptions
-	(*Position)(nil),              // 11: hoist.v1.Position
-	(*WriteOptions)(nil),          // 12: hoist.v1.WriteOptions
-	(*Receipt)(nil),               // 13: hoist.v1.Receipt
+	(*MeasureGuardRequest)(nil),   // 7: hoist.v1.MeasureGuardRequest
+	(*MeasureGuardResponse)(nil),  // 8: hoist.v1.MeasureGuardResponse
+	(*AcceptGuardRequest)(nil),    // 9: hoist.v1.AcceptGuardRequest
+	(*AcceptGuardResponse)(nil),   // 10: hoist.v1.AcceptGuardResponse
+	(*Actor)(nil),                 // 11: hoist.v1.Actor
+	(*RolloutMetric)(nil),         // 12: hoist.v1.RolloutMetric
+	(*timestamppb.Timestamp)(nil), // 13: google.protobuf.Timestamp
+	(*ReadOptions)(nil),           // 14: hoist.v1.ReadOptions
+	(*Position)(nil),              // 15: hoist.v1.Position
+	(*WriteOptions)(nil),          // 16: hoist.v1.WriteOptions
+	(*Receipt)(nil),               // 17: hoist.v1.Receipt
 }
 var file_hoist_v1_guard_proto_depIdxs = []int32{
-	7,  // 0: hoist.v1.Guard.author:type_name -> hoist.v1.Actor
-	8,  // 1: hoist.v1.Guard.metrics:type_name -> hoist.v1.RolloutMetric
-	9,  // 2: hoist.v1.Guard.started_at:type_name -> google.protobuf.Timestamp
-	9,  // 3: hoist.v1.Guard.until:type_name -> google.protobuf.Timestamp
-	9,  // 4: hoist.v1.Guard.ended_at:type_name -> google.protobuf.Timestamp
-	10, // 5: hoist.v1.GetGuardRequest.read:type_name -> hoist.v1.ReadOptions
+	11, // 0: hoist.v1.Guard.author:type_name -> hoist.v1.Actor
+	12, // 1: hoist.v1.Guard.metrics:type_name -> hoist.v1.RolloutMetric
+	13, // 2: hoist.v1.Guard.started_at:type_name -> google.protobuf.Timestamp
+	13, // 3: hoist.v1.Guard.until:type_name -> google.protobuf.Timestamp
+	13, // 4: hoist.v1.Guard.ended_at:type_name -> google.protobuf.Timestamp
+	14, // 5: hoist.v1.GetGuardRequest.read:type_name -> hoist.v1.ReadOptions
 	0,  // 6: hoist.v1.GetGuardResponse.guard:type_name -> hoist.v1.Guard
-	11, // 7: hoist.v1.GetGuardResponse.position:type_name -> hoist.v1.Position
-	10, // 8: hoist.v1.ListGuardsRequest.read:type_name -> hoist.v1.ReadOptions
+	15, // 7: hoist.v1.GetGuardResponse.position:type_name -> hoist.v1.Position
+	14, // 8: hoist.v1.ListGuardsRequest.read:type_name -> hoist.v1.ReadOptions
 	0,  // 9: hoist.v1.ListGuardsResponse.guards:type_name -> hoist.v1.Guard
-	11, // 10: hoist.v1.ListGuardsResponse.position:type_name -> hoist.v1.Position
-	12, // 11: hoist.v1.CancelGuardRequest.write:type_name -> hoist.v1.WriteOptions
+	15, // 10: hoist.v1.ListGuardsResponse.position:type_name -> hoist.v1.Position
+	16, // 11: hoist.v1.CancelGuardRequest.write:type_name -> hoist.v1.WriteOptions
 	0,  // 12: hoist.v1.CancelGuardResponse.guard:type_name -> hoist.v1.Guard
-	13, // 13: hoist.v1.CancelGuardResponse.receipt:type_name -> hoist.v1.Receipt
-	1,  // 14: hoist.v1.GuardService.Get:input_type -> hoist.v1.GetGuardRequest
-	3,  // 15: hoist.v1.GuardService.List:input_type -> hoist.v1.ListGuardsRequest
-	5,  // 16: hoist.v1.GuardService.Cancel:input_type -> hoist.v1.CancelGuardRequest
-	2,  // 17: hoist.v1.GuardService.Get:output_type -> hoist.v1.GetGuardResponse
-	4,  // 18: hoist.v1.GuardService.List:output_type -> hoist.v1.ListGuardsResponse
-	6,  // 19: hoist.v1.GuardService.Cancel:output_type -> hoist.v1.CancelGuardResponse
-	17, // [17:20] is the sub-list for method output_type
-	14, // [14:17] is the sub-list for method input_type
-	14, // [14:14] is the sub-list for extension type_name
-	14, // [14:14] is the sub-list for extension extendee
-	0,  // [0:14] is the sub-list for field type_name
+	17, // 13: hoist.v1.CancelGuardResponse.receipt:type_name -> hoist.v1.Receipt
+	16, // 14: hoist.v1.MeasureGuardRequest.write:type_name -> hoist.v1.WriteOptions
+	0,  // 15: hoist.v1.MeasureGuardResponse.guard:type_name -> hoist.v1.Guard
+	17, // 16: hoist.v1.MeasureGuardResponse.receipt:type_name -> hoist.v1.Receipt
+	16, // 17: hoist.v1.AcceptGuardRequest.write:type_name -> hoist.v1.WriteOptions
+	0,  // 18: hoist.v1.AcceptGuardResponse.guard:type_name -> hoist.v1.Guard
+	17, // 19: hoist.v1.AcceptGuardResponse.receipt:type_name -> hoist.v1.Receipt
+	1,  // 20: hoist.v1.GuardService.Get:input_type -> hoist.v1.GetGuardRequest
+	3,  // 21: hoist.v1.GuardService.List:input_type -> hoist.v1.ListGuardsRequest
+	5,  // 22: hoist.v1.GuardService.Cancel:input_type -> hoist.v1.CancelGuardRequest
+	7,  // 23: hoist.v1.GuardService.Measure:input_type -> hoist.v1.MeasureGuardRequest
+	9,  // 24: hoist.v1.GuardService.Accept:input_type -> hoist.v1.AcceptGuardRequest
+	2,  // 25: hoist.v1.GuardService.Get:output_type -> hoist.v1.GetGuardResponse
+	4,  // 26: hoist.v1.GuardService.List:output_type -> hoist.v1.ListGuardsResponse
+	6,  // 27: hoist.v1.GuardService.Cancel:output_type -> hoist.v1.CancelGuardResponse
+	8,  // 28: hoist.v1.GuardService.Measure:output_type -> hoist.v1.MeasureGuardResponse
+	10, // 29: hoist.v1.GuardService.Accept:output_type -> hoist.v1.AcceptGuardResponse
+	25, // [25:30] is the sub-list for method output_type
+	20, // [20:25] is the sub-list for method input_type
+	20, // [20:20] is the sub-list for extension type_name
+	20, // [20:20] is the sub-list for extension extendee
+	0,  // [0:20] is the sub-list for field type_name
 }
 
 func init() { file_hoist_v1_guard_proto_init() }
@@ -665,7 +915,7 @@ func file_hoist_v1_guard_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hoist_v1_guard_proto_rawDesc), len(file_hoist_v1_guard_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   7,
+			NumMessages:   11,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -4,7 +4,7 @@ import { query, screen } from "../address";
 import { actorName, When } from "../parts/basics";
 import { ErrorMessage } from "../parts/fields";
 import { usePolled } from "../polled";
-import { CancelGuard, guardStatus, guardSubject } from "./guards";
+import { CancelGuard, guardStatus, guardSubject, ResolveGuard } from "./guards";
 import { Metric } from "./metric";
 
 function ChangedObject({ env, name }: { env: string; name: string }) {
@@ -40,7 +40,7 @@ export function Guard() {
         <div>
           <h1>Guarded change of {guardSubject(g)}</h1>
           <p>
-            Made by {actorName(g.author)} in {env} at <When at={g.startedAt} />
+            Made by {actorName(g.author)} in {env} and guarded from <When at={g.startedAt} />
             {g.comment ? `: “${g.comment}”.` : "."} The metrics come from the template{" "}
             <a href={screen({ env, template: g.template })}>{g.template}</a>
             {g.byPolicy ? ", because the environment guards all changes" : ""}.{" "}
@@ -48,6 +48,7 @@ export function Guard() {
           </p>
         </div>
         <CancelGuard guard={g} />
+        <ResolveGuard guard={g} />
       </div>
       <ErrorMessage text={error && `This guard could not be refreshed, so it may be out of date. ${error}`} />
       <div class="stack wide">

@@ -20,6 +20,8 @@ const labels: Record<string, string> = {
   NO_DATA: "No data",
   INCONCLUSIVE: "Inconclusive",
   CANCELLED: "Cancelled",
+  NOT_MEASURED: "Not measured",
+  ACCEPTED: "Accepted",
 };
 
 const isRunning = (g: GuardJson) => g.status === "RUNNING";
@@ -56,6 +58,44 @@ export function CancelGuard({ guard: g, quiet }: { guard: GuardJson; quiet?: boo
     >
       Cancel guard
     </ActionButton>
+  ) : null;
+}
+
+/** ResolveGuard offers to measure an unverified change again, or to accept it. */
+export function ResolveGuard({ guard: g }: { guard: GuardJson }) {
+  const measure = () =>
+    openDialog({
+      title: `Measure the change of ${guardSubject(g)} again?`,
+      text: "The guard runs again for the same duration. If a metric fails, the change is reverted.",
+      field: { label: "Reason" },
+      action: "Start measuring",
+      act: async (comment) => {
+        await write("GuardService/Measure", { id: g.id, write: { comment } });
+        toast.value = { text: "The guard is running again." };
+      },
+    });
+  const accept = () =>
+    openDialog({
+      title: `Accept the change of ${guardSubject(g)}?`,
+      text: "The change stays in effect without having passed its guard.",
+      field: { label: "Reason" },
+      action: "Accept change",
+      act: async (comment) => {
+        await write("GuardService/Accept", { id: g.id, write: { comment } });
+        toast.value = { text: "The change is accepted." };
+      },
+    });
+  return g.unverified || g.status === "CONFLICT" ? (
+    <div class="btns">
+      {g.unverified && (
+        <ActionButton verb="guard.measure" env={g.environment} class="btn" onClick={measure}>
+          Measure again
+        </ActionButton>
+      )}
+      <ActionButton verb="guard.accept" env={g.environment} class="btn" onClick={accept}>
+        Accept
+      </ActionButton>
+    </div>
   ) : null;
 }
 
@@ -129,7 +169,7 @@ export function FlagGuards({ env, state }: { env: string; state: FlagStateJson }
   const shown = own.filter(
     (g, i) =>
       isRunning(g) ||
-      (i === 0 && g.status !== "PASSED" && g.status !== "CANCELLED" && Date.now() - Date.parse(g.endedAt ?? "") < 86_400_000),
+      (i === 0 && !["PASSED", "CANCELLED", "ACCEPTED"].includes(g.status ?? "") && Date.now() - Date.parse(g.endedAt ?? "") < 86_400_000),
   );
   return (
     <>

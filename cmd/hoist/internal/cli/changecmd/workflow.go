@@ -1,10 +1,12 @@
 package changecmd
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
 	"github.com/spf13/cobra"
+	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
@@ -14,6 +16,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/transport/client"
 )
 
 // workflow adapts change requests and promotions to the commands that they share, such as approve, reject and schedule.
@@ -60,7 +63,11 @@ func transitionCommand(a *command.App, kind workflow, action, short, pastTense s
 			}
 			diff.showImpactInTable(ctx, a, n) // the approval returns the warnings
 		}
-		return kind.execute(ctx, a, n, w, m)
+		err := kind.execute(ctx, a, n, w, m)
+		if (action == "apply" || action == "execute") && client.Info(err).GetCode() == string(model.KindState) {
+			return reportEarlierApply(ctx, a, n, w, kind, m.id, err)
+		}
+		return err
 	})
 	stateCommand := fsm.TransitionChange{Move: fsm.ChangeAction(action)}
 	if action == "execute" {
@@ -68,6 +75,51 @@ func transitionCommand(a *command.App, kind workflow, action, short, pastTense s
 	}
 	c, w = a.ChangingAnywhere(c, stateCommand)
 	return c
+}
+
+// appliedRequest is a change request or a promotion.
+type appliedRequest interface {
+	proto.Message
+	GetStatus() string
+	GetExecutedRevision() uint64
+	GetGuard() *hoistv1.ChangeGuard
+}
+
+// reportEarlierApply returns the result of the first apply of a request, so that a job can be repeated. It returns rejection if the request
+// was not applied, or if an operator has rolled it back.
+func reportEarlierApply(
+	ctx context.Context, a *command.App, n *remote.Node, w *command.Writing, kind workflow, id string, rejection error,
+) error {
+	_, subject, err := kind.fetchDiff(ctx, a, n, id)
+	request, ok := subject.message.(appliedRequest)
+	if err != nil || !ok {
+		return rejection
+	}
+	status := fsm.ChangeStatus(request.GetStatus())
+	reverted := request.GetGuard().GetStatus() == string(model.GuardReverted)
+	if status != fsm.ChangeApplied && status != fsm.ChangeCompleted && !reverted {
+		return rejection
+	}
+	receipt := &hoistv1.Receipt{Revision: request.GetExecutedRevision(), GuardId: request.GetGuard().GetId()}
+	if a.Output == "table" {
+		a.Print("%s %s was already applied at revision %d: %s\n", kind.noun, id, receipt.GetRevision(), status)
+	} else if err := a.ShowMessage(kind.response(request, receipt)); err != nil {
+		return err
+	}
+	w.Wait = w.Wait || reverted // a write that is no longer in effect is never a success
+	return cmp.Or(a.AwaitClients(ctx, n, w, kind.response(request, receipt)), a.ReportGuard(ctx, n, w, receipt))
+}
+
+// response returns the response that the API gives to a transition.
+func (workflow) response(request appliedRequest, receipt *hoistv1.Receipt) interface {
+	proto.Message
+	GetReceipt() *hoistv1.Receipt
+} {
+	if p, ok := request.(*hoistv1.Promotion); ok {
+		return &hoistv1.MovePromotionResponse{Promotion: p, Receipt: receipt}
+	}
+	c, _ := request.(*hoistv1.Change)
+	return &hoistv1.MoveChangeResponse{Change: c, Receipt: receipt}
 }
 
 // scheduleTransitionCommand returns the "schedule" subcommand of a workflow.

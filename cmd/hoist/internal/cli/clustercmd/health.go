@@ -1,12 +1,14 @@
 package clustercmd
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -25,27 +27,22 @@ func Health(a *command.App) *cobra.Command {
 		Annotations: command.Subject("SERVER", "addr"),
 		Short:       "Check whether a server is ready",
 		Long: `Check whether a server is ready to evaluate flags. The exit code is 0 if it is ready, 1 if it is not, and 9 if it is unreachable. A server
-without a leader is ready, and evaluates from its local data. --current also requires the server to be up to date, which needs a leader.`,
+without a leader is ready, and evaluates from its local data. --current also requires the server to be up to date, which needs a leader.
+
+With a list of addresses, it prints one line for each, and succeeds only if all are ready.`,
 		Example: "  hoist health\n  hoist health --current --wait --timeout 30s\n  hoist health --addr 10.0.0.2:7700",
 		Args:    command.Takes(),
-		RunE: a.ConnectedToOne(func(ctx context.Context, n *remote.Node, _ []string) error {
+		RunE: a.Connected(func(ctx context.Context, n *remote.Node, _ []string) error {
 			ctx, cancel := context.WithTimeout(ctx, a.Timeout) // covers all attempts
 			defer cancel()
 			path := "/readyz?verbose"
 			if current {
 				path += "&current"
 			}
-			report, err := checkReady(ctx, n, path)
-			for wait && err != nil {
-				if !timing.SleepUntil(ctx, time.Now().Add(100*time.Millisecond)) {
-					return &failure.Error{
-						Code:    failure.ExitTimeout,
-						Message: "timed out: " + err.Error(),
-						Try:     "a longer --timeout, or hoist cluster status",
-					}
-				}
-				report, err = checkReady(ctx, n, path)
+			if n.Servers() > 1 {
+				return checkEachServer(ctx, a, n, path, wait)
 			}
+			report, err := awaitReady(ctx, n, path, wait)
 			if report != "" {
 				fmt.Fprintln(a.Stdout, report)
 			}
@@ -55,6 +52,47 @@ without a leader is ready, and evaluates from its local data. --current also req
 	c.Flags().BoolVar(&current, "current", false, "also require the server to be up to date with the leader")
 	c.Flags().BoolVar(&wait, "wait", false, "poll until the server is ready or --timeout expires")
 	return a.Remote(c)
+}
+
+// checkEachServer checks all servers of an address list at once, and returns the error of the first that is not ready.
+func checkEachServer(ctx context.Context, a *command.App, n *remote.Node, path string, wait bool) error {
+	addresses := remote.Addresses(n.Addr)
+	reports, errs := make([]string, len(addresses)), make([]error, len(addresses))
+	var checks sync.WaitGroup
+	for i, addr := range addresses {
+		checks.Go(func() {
+			target := n.Target
+			target.Addr = addr
+			var one *remote.Node
+			if one, errs[i] = remote.Dial(target); errs[i] == nil {
+				reports[i], errs[i] = awaitReady(ctx, one, path, wait)
+			}
+		})
+	}
+	checks.Wait()
+	for i, addr := range addresses {
+		if reports[i] == "" && errs[i] != nil {
+			reports[i] = failure.From(errs[i]).Message
+		}
+		a.Print("%s  %s\n", addr, reports[i])
+	}
+	return cmp.Or(errs...)
+}
+
+// awaitReady is checkReady, which with wait it repeats until the server is ready or ctx ends.
+func awaitReady(ctx context.Context, n *remote.Node, path string, wait bool) (string, error) {
+	report, err := checkReady(ctx, n, path)
+	for wait && err != nil {
+		if !timing.SleepUntil(ctx, time.Now().Add(100*time.Millisecond)) {
+			return "", &failure.Error{
+				Code:    failure.ExitTimeout,
+				Message: "timed out: " + err.Error(),
+				Try:     "a longer --timeout, or hoist cluster status",
+			}
+		}
+		report, err = checkReady(ctx, n, path)
+	}
+	return report, err
 }
 
 // checkReady returns the server's readiness report, and an error if the server is not ready.

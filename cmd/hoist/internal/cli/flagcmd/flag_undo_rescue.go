@@ -14,8 +14,8 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
-// checkUndoIsIntended keeps an undo from reverting a rescue that came just before it. It rejects the undo of an automatic rescue, and asks
-// at the terminal, which may be nil, before it ends another operator's kill.
+// checkUndoIsIntended keeps an undo from reverting a rescue that came just before it. It rejects the undo of an automatic rescue. It
+// warns before it ends another operator's kill, and asks at the terminal, which may be nil.
 func checkUndoIsIntended(
 	ctx context.Context, a *command.App, n *remote.Node, w *command.Writing, terminal io.Reader, key string, last *hoistv1.AuditRow,
 ) error {
@@ -36,7 +36,7 @@ func checkUndoIsIntended(
 			fmt.Sprintf("hoist flag history %s and hoist flag restore, to revert an edit; or %s, to end the kill", key, anyway),
 			"flag %s was killed automatically by %s at %s (revision %d), and an undo would end that kill; nothing was written",
 			key, by, at, last.GetRevision())
-	case terminal == nil || w.DryRun || w.Change != "" || w.EditChange != "" || actor.GetKind() == model.ActorAnonymous:
+	case actor.GetKind() == model.ActorAnonymous:
 		return nil
 	}
 	self, err := n.Tokens.Self(ctx, &hoistv1.SelfRequest{})
@@ -47,6 +47,9 @@ func checkUndoIsIntended(
 		return nil
 	}
 	a.Notef("warning: this ends the kill of flag %s by %s at %s", key, output.Attribution(last), at)
+	if terminal == nil || w.DryRun || w.Change != "" || w.EditChange != "" {
+		return nil
+	}
 	return a.AskToContinue(ctx, terminal, anyway)
 }
 

@@ -17,9 +17,9 @@ import (
 
 // Guard returns the "hoist guard" command.
 func Guard(a *command.App) *cobra.Command {
-	c := command.Noun("guard", "List, follow and cancel the guards that revert bad writes",
+	c := command.Noun("guard", "List, follow and resolve the guards that revert bad writes",
 		"  hoist apply -f flags --guard 15m\n  hoist guard list\n  hoist guard get 42 --wait", []string{"guards"},
-		guardListCommand(a), guardGetCommand(a), guardCancelCommand(a))
+		guardListCommand(a), guardGetCommand(a), guardCancelCommand(a), guardMeasureCommand(a), guardAcceptCommand(a))
 	c.Long = `A guard measures the global metrics of a plan template after a write, and reverts the write if one fails. Start one with --guard on a write
 of flags, configs or segments, on apply, or on a change request or promotion. "hoist env policy --guard" makes it the default.`
 	return c
@@ -63,8 +63,8 @@ func guardGetCommand(a *command.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "get ID",
 		Short: "Show a guard with its measurements, or wait for its result",
-		Long: `Show a guard with its measurements. With --wait, the exit code is its result: 0 passed, 6 reverted, 5 failed but not reverted, 10 no data,
-inconclusive or cancelled, and 7 still running after an explicit --timeout.`,
+		Long: `Show a guard with its measurements. With --wait, the exit code is its result: 0 passed, accepted or not measured, 6 reverted, 5 failed but
+not reverted, 10 no data, inconclusive or cancelled, and 7 still running after an explicit --timeout.`,
 		Example: "  hoist guard get 42\n  hoist guard get 42 --wait --timeout 20m",
 		Args:    command.Takes("ID"),
 	}
@@ -80,7 +80,13 @@ inconclusive or cancelled, and 7 still running after an explicit --timeout.`,
 		if err != nil {
 			return err
 		}
-		return showGuard(a, response.GetGuard())
+		if err := showGuard(a, response.GetGuard()); err != nil {
+			return err
+		}
+		if next := a.GuardNextStep(response.GetGuard()); next != "" && a.Output == "table" {
+			a.Notef("next: %s", next)
+		}
+		return nil
 	})
 	c.Flags().BoolVar(&wait, "wait", false, "wait until the guard ends, and return its result as the exit code")
 	return a.Printing(a.Remote(c), "table", "json", "yaml")
@@ -91,12 +97,12 @@ func showGuard(a *command.App, g *hoistv1.Guard) error {
 		return a.ShowMessage(g)
 	}
 	a.Print("%s  %s  %s\n", g.GetStatus(), g.GetEnvironment(), guardedObjects(g, len(g.GetObjects())))
-	a.Print("written %s at %s, revision %d\n", output.ByActor(g.GetAuthor()), output.Time(g.GetStartedAt()), g.GetWriteRevision())
+	a.Print("written %s at revision %d\n", output.ByActor(g.GetAuthor()), g.GetWriteRevision())
 	template := g.GetTemplate()
 	if g.GetByPolicy() {
 		template += ", by policy"
 	}
-	a.Print("guarded until %s with template %s\n", output.Time(g.GetUntil()), template)
+	a.Print("guarded from %s until %s with template %s\n", output.Time(g.GetStartedAt()), output.Time(g.GetUntil()), template)
 	if g.GetEndedAt() != nil {
 		a.Print("ended at %s, revision %d\n", output.Time(g.GetEndedAt()), g.GetEndRevision())
 	}
@@ -108,12 +114,12 @@ func showGuard(a *command.App, g *hoistv1.Guard) error {
 		{"not reverted", g.GetConflict()},
 	}
 	for _, row := range details {
-		if row[1] != "" {
+		if row[1] != "" && (row[0] != "reason" || !strings.Contains(g.GetSummary(), row[1])) {
 			a.Print("%s: %s\n", row[0], row[1])
 		}
 	}
 	for _, m := range g.GetMetrics() {
-		a.Print("%s\n", strings.Join(metricLines("  ", m), "\n"))
+		printMetric(a, "  ", m)
 	}
 	return nil
 }
@@ -129,5 +135,49 @@ func guardCancelCommand(a *command.App) *cobra.Command {
 			})
 	})
 	c, w = a.ChangingAnywhere(c, fsm.EndGuard{Cancel: true})
+	return c
+}
+
+func guardMeasureCommand(a *command.App) *cobra.Command {
+	var w *command.Writing
+	c := &cobra.Command{
+		Use:   "measure ID",
+		Short: "Measure an unverified write again",
+		Args:  command.Takes("ID"),
+		Long: `Run the guard of an unverified write again, for the same duration and with the current metrics of its template. If a metric fails, the
+write is reverted. With --wait, the exit code is the result, as for "hoist guard get".`,
+		Example: "  hoist guard measure 42 --wait",
+	}
+	c.RunE = a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {
+		w.GuardTimeout = a.WaitLimit(c)
+		return command.Write(ctx, a, n, w, "guard "+args[0]+" restarted",
+			func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.MeasureGuardResponse, error) {
+				return n.Guards.Measure(ctx, &hoistv1.MeasureGuardRequest{Id: args[0], Write: o})
+			})
+	})
+	c, w = a.ChangingAnywhere(c, fsm.ResolveGuard{})
+	c.Flags().Lookup("wait").Usage = "wait until the guard ends, and return its result as the exit code"
+	return c
+}
+
+func guardAcceptCommand(a *command.App) *cobra.Command {
+	var w *command.Writing
+	c := &cobra.Command{
+		Use:   "accept ID",
+		Short: "Keep a write that has not passed its guard",
+		Args:  command.Takes("ID"),
+		Long: `Keep a write that has not passed its guard, so that repeating the write succeeds. This also ends the marks of its definitions. For a
+reverted write it only ends the marks, and does not restore the write.
+
+Where writes need approval, only an approver other than the author of the write may accept it.`,
+		Example: "  hoist guard accept 42 --comment \"the dashboards are healthy\"",
+	}
+	c.RunE = a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {
+		return command.Write(ctx, a, n, w, "guard "+args[0]+" accepted",
+			func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.AcceptGuardResponse, error) {
+				return n.Guards.Accept(ctx, &hoistv1.AcceptGuardRequest{Id: args[0], Write: o})
+			})
+	})
+	c, w = a.ChangingAnywhere(c, fsm.ResolveGuard{Accept: true})
 	return c
 }

@@ -1,8 +1,6 @@
 package rolloutcmd
 
 import (
-	"strings"
-
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
@@ -15,7 +13,7 @@ func explainMetricEvidence(a *command.App, plan *model.Plan, e *hoistv1.RolloutE
 	if m.GetCount()+m.GetErrors()+m.GetNoData() == 0 {
 		return 0
 	}
-	a.Print("%s\n", strings.Join(metricLines("    ", m), "\n"))
+	printMetric(a, "    ", m)
 	if m.GetQuery() != "" {
 		a.Print("      query: %s\n", m.GetQuery())
 	}

@@ -77,6 +77,26 @@ func rolloutStatusLines(r *hoistv1.Rollout, now time.Time) []string {
 			lines = append(lines, metricLines("    ", m)...)
 		}
 	}
+	return withoutRepeatedDetails(r, lines)
+}
+
+// withoutRepeatedDetails removes the explanation of a metric without data from the summary and the waits, because the metric shows it.
+func withoutRepeatedDetails(r *hoistv1.Rollout, lines []string) []string {
+	for _, run := range r.GetRuns() {
+		for _, m := range run.GetMetrics() {
+			list := m.GetMeasurements()
+			if len(list) == 0 || list[len(list)-1].GetVerdict() != string(model.VerdictNoData) || list[len(list)-1].GetDetail() == "" {
+				continue
+			}
+			detail := list[len(list)-1].GetDetail()
+			quotes := strings.NewReplacer(" “"+detail+"”", "", "; "+detail, "")
+			for i, line := range lines {
+				if !strings.HasPrefix(line, "    ") { // the lines of metrics are indented further
+					lines[i] = quotes.Replace(line)
+				}
+			}
+		}
+	}
 	return lines
 }
 
@@ -145,6 +165,13 @@ func metricLines(indent string, m *hoistv1.RolloutMetric) []string {
 		}
 	}
 	return lines
+}
+
+// printMetric prints each line on its own, because Print escapes the line breaks in its arguments.
+func printMetric(a *command.App, indent string, m *hoistv1.RolloutMetric) {
+	for _, line := range metricLines(indent, m) {
+		a.Print("%s\n", line)
+	}
 }
 
 // wrapAtSemicolons breaks text into indented lines at its semicolons, so that lines stay short where possible.

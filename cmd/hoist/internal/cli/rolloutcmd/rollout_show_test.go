@@ -3,6 +3,7 @@ package rolloutcmd
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -19,4 +20,18 @@ func TestMetricLines_ShowsOnlyTheNewestDetail(t *testing.T) {
 		"  " + reason + ";",
 		"  " + remedy + "; end",
 	}, metricLines("", m))
+}
+
+func TestRolloutStatusLines_ExplainMissingDataOnce(t *testing.T) {
+	const detail = "no user was exposed yet; check that the application sends events"
+	r := &hoistv1.Rollout{
+		Summary: "There is no data for errors. The rollout continues when data arrives. “" + detail + "”",
+		Waits:   []*hoistv1.RolloutWait{{Reason: "no-data", Why: "no data for errors; " + detail}},
+		Runs: []*hoistv1.RolloutRun{{Metrics: []*hoistv1.RolloutMetric{
+			{Name: "errors", Measurements: []*hoistv1.RolloutMeasurement{{Verdict: "NoData", Detail: detail}}},
+		}}},
+	}
+	status := strings.Join(rolloutStatusLines(r, time.Time{}), "\n")
+	require.Equal(t, 1, strings.Count(status, detail), status)
+	require.Contains(t, status, ": no data for errors\n")
 }

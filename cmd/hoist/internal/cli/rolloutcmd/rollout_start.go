@@ -54,7 +54,8 @@ once on the server, and shows its value or warns.
 
 With --wait the command returns when the rollout ends, when it needs an operator, or when --timeout expires, and prints one JSON record of the
 outcome. Exit codes: 0 completed, 6 aborted or rolled back, 7 timed out while the rollout continues, 10 paused and waiting for an operator,
-5 another rollout controls the same rule or default, or the environment is frozen.
+5 another rollout controls the same rule or default, or the environment is frozen. If the same plan is already running, the
+command follows that rollout.
 
 A small plan. The flag must be enabled and serve a single variant by default, which becomes the stable variant:
 
@@ -137,6 +138,10 @@ func reportStart(
 	}
 	r := started.GetRollout()
 	write.PrintsRecord = w.wait
+	result := fmt.Sprintf("started at revision %d", started.GetReceipt().GetRevision())
+	if !started.GetReceipt().GetChanged() {
+		result = "is already running with this plan"
+	}
 	switch {
 	case started.GetReceipt().GetChangeId() != "":
 		return a.Report(ctx, n, write, started, "")
@@ -144,7 +149,7 @@ func reportStart(
 		fmt.Fprintln(a.Stdout, "the flag already serves the target: nothing to roll out")
 		return a.AwaitClients(ctx, n, write, started)
 	case w.wait:
-		a.Notef("rollout %s started at revision %d", r.GetId(), started.GetReceipt().GetRevision())
+		a.Notef("rollout %s %s", r.GetId(), result)
 		if err := a.AwaitClients(ctx, n, write, started); err != nil {
 			return err
 		}
@@ -152,7 +157,7 @@ func reportStart(
 	case a.Output != "table":
 		return cmp.Or(a.ShowMessage(started), a.AwaitClients(ctx, n, write, started))
 	}
-	a.Print("rollout %s started at revision %d\n", r.GetId(), started.GetReceipt().GetRevision())
+	a.Print("rollout %s %s\n", r.GetId(), result)
 	a.Notef("to watch it: hoist rollout watch %s -e %s%s", r.GetId(), n.Environment, a.Target.Options)
 	return a.AwaitClients(ctx, n, write, started)
 }
@@ -177,7 +182,9 @@ func reportDryRun(a *command.App, started *hoistv1.StartRolloutResponse) error {
 	if a.Output != "table" {
 		return a.ShowMessage(started)
 	}
-	if !started.GetReceipt().GetChanged() {
+	if r := started.GetRollout(); r != nil {
+		a.Notef("note: rollout %s is already running with this plan, so no rollout would start and no query was run", r.GetId())
+	} else if !started.GetReceipt().GetChanged() {
 		a.Notef("note: the flag already serves the target, so no rollout would start and no query was run")
 	}
 	fmt.Fprintln(a.Stdout, "the plan is valid for the flag (dry run, nothing started)")

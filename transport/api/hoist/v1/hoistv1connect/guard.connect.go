@@ -39,6 +39,10 @@ const (
 	GuardServiceListProcedure = "/hoist.v1.GuardService/List"
 	// GuardServiceCancelProcedure is the fully-qualified name of the GuardService's Cancel RPC.
 	GuardServiceCancelProcedure = "/hoist.v1.GuardService/Cancel"
+	// GuardServiceMeasureProcedure is the fully-qualified name of the GuardService's Measure RPC.
+	GuardServiceMeasureProcedure = "/hoist.v1.GuardService/Measure"
+	// GuardServiceAcceptProcedure is the fully-qualified name of the GuardService's Accept RPC.
+	GuardServiceAcceptProcedure = "/hoist.v1.GuardService/Accept"
 )
 
 // GuardServiceClient is a client for the hoist.v1.GuardService service.
@@ -50,6 +54,13 @@ type GuardServiceClient interface {
 	// Ends a running guard and keeps its write. For a guard that has ended otherwise, it returns failed_precondition with the code
 	// RES_STATE.
 	Cancel(context.Context, *v1.CancelGuardRequest) (*v1.CancelGuardResponse, error)
+	// Runs the guard of an unverified write again, with the same ID. If a metric fails, the write is reverted. A guard that is running or
+	// has passed stays as it is. It returns failed_precondition with the code RES_STATE if the write was changed since, or if users do not
+	// get it.
+	Measure(context.Context, *v1.MeasureGuardRequest) (*v1.MeasureGuardResponse, error)
+	// Keeps a write that has not passed, and ends the marks of its definitions. For a reverted write it only ends the marks. Where writes
+	// need approval, the caller must be an approver other than the author of the write.
+	Accept(context.Context, *v1.AcceptGuardRequest) (*v1.AcceptGuardResponse, error)
 }
 
 // NewGuardServiceClient constructs a client for the hoist.v1.GuardService service. By default, it
@@ -81,14 +92,28 @@ func NewGuardServiceClient(httpClient connect.HTTPClient, baseURL string, opts .
 			connect.WithSchema(guardServiceMethods.ByName("Cancel")),
 			connect.WithClientOptions(opts...),
 		),
+		measure: connect.NewClient[v1.MeasureGuardRequest, v1.MeasureGuardResponse](
+			httpClient,
+			baseURL+GuardServiceMeasureProcedure,
+			connect.WithSchema(guardServiceMethods.ByName("Measure")),
+			connect.WithClientOptions(opts...),
+		),
+		accept: connect.NewClient[v1.AcceptGuardRequest, v1.AcceptGuardResponse](
+			httpClient,
+			baseURL+GuardServiceAcceptProcedure,
+			connect.WithSchema(guardServiceMethods.ByName("Accept")),
+			connect.WithClientOptions(opts...),
+		),
 	}
 }
 
 // guardServiceClient implements GuardServiceClient.
 type guardServiceClient struct {
-	get    *connect.Client[v1.GetGuardRequest, v1.GetGuardResponse]
-	list   *connect.Client[v1.ListGuardsRequest, v1.ListGuardsResponse]
-	cancel *connect.Client[v1.CancelGuardRequest, v1.CancelGuardResponse]
+	get     *connect.Client[v1.GetGuardRequest, v1.GetGuardResponse]
+	list    *connect.Client[v1.ListGuardsRequest, v1.ListGuardsResponse]
+	cancel  *connect.Client[v1.CancelGuardRequest, v1.CancelGuardResponse]
+	measure *connect.Client[v1.MeasureGuardRequest, v1.MeasureGuardResponse]
+	accept  *connect.Client[v1.AcceptGuardRequest, v1.AcceptGuardResponse]
 }
 
 // Get calls hoist.v1.GuardService.Get.
@@ -118,6 +143,24 @@ func (c *guardServiceClient) Cancel(ctx context.Context, req *v1.CancelGuardRequ
 	return nil, err
 }
 
+// Measure calls hoist.v1.GuardService.Measure.
+func (c *guardServiceClient) Measure(ctx context.Context, req *v1.MeasureGuardRequest) (*v1.MeasureGuardResponse, error) {
+	response, err := c.measure.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
+// Accept calls hoist.v1.GuardService.Accept.
+func (c *guardServiceClient) Accept(ctx context.Context, req *v1.AcceptGuardRequest) (*v1.AcceptGuardResponse, error) {
+	response, err := c.accept.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
 // GuardServiceHandler is an implementation of the hoist.v1.GuardService service.
 type GuardServiceHandler interface {
 	// Finds a guard in any of the tenant's environments.
@@ -127,6 +170,13 @@ type GuardServiceHandler interface {
 	// Ends a running guard and keeps its write. For a guard that has ended otherwise, it returns failed_precondition with the code
 	// RES_STATE.
 	Cancel(context.Context, *v1.CancelGuardRequest) (*v1.CancelGuardResponse, error)
+	// Runs the guard of an unverified write again, with the same ID. If a metric fails, the write is reverted. A guard that is running or
+	// has passed stays as it is. It returns failed_precondition with the code RES_STATE if the write was changed since, or if users do not
+	// get it.
+	Measure(context.Context, *v1.MeasureGuardRequest) (*v1.MeasureGuardResponse, error)
+	// Keeps a write that has not passed, and ends the marks of its definitions. For a reverted write it only ends the marks. Where writes
+	// need approval, the caller must be an approver other than the author of the write.
+	Accept(context.Context, *v1.AcceptGuardRequest) (*v1.AcceptGuardResponse, error)
 }
 
 // NewGuardServiceHandler builds an HTTP handler from the service implementation. It returns the
@@ -154,6 +204,18 @@ func NewGuardServiceHandler(svc GuardServiceHandler, opts ...connect.HandlerOpti
 		connect.WithSchema(guardServiceMethods.ByName("Cancel")),
 		connect.WithHandlerOptions(opts...),
 	)
+	guardServiceMeasureHandler := connect.NewUnaryHandlerSimple(
+		GuardServiceMeasureProcedure,
+		svc.Measure,
+		connect.WithSchema(guardServiceMethods.ByName("Measure")),
+		connect.WithHandlerOptions(opts...),
+	)
+	guardServiceAcceptHandler := connect.NewUnaryHandlerSimple(
+		GuardServiceAcceptProcedure,
+		svc.Accept,
+		connect.WithSchema(guardServiceMethods.ByName("Accept")),
+		connect.WithHandlerOptions(opts...),
+	)
 	return "/hoist.v1.GuardService/", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {
 		case GuardServiceGetProcedure:
@@ -162,6 +224,10 @@ func NewGuardServiceHandler(svc GuardServiceHandler, opts ...connect.HandlerOpti
 			guardServiceListHandler.ServeHTTP(w, r)
 		case GuardServiceCancelProcedure:
 			guardServiceCancelHandler.ServeHTTP(w, r)
+		case GuardServiceMeasureProcedure:
+			guardServiceMeasureHandler.ServeHTTP(w, r)
+		case GuardServiceAcceptProcedure:
+			guardServiceAcceptHandler.ServeHTTP(w, r)
 		default:
 			http.NotFound(w, r)
 		}
@@ -181,4 +247,12 @@ func (UnimplementedGuardServiceHandler) List(context.Context, *v1.ListGuardsRequ
 
 func (UnimplementedGuardServiceHandler) Cancel(context.Context, *v1.CancelGuardRequest) (*v1.CancelGuardResponse, error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("hoist.v1.GuardService.Cancel is not implemented"))
+}
+
+func (UnimplementedGuardServiceHandler) Measure(context.Context, *v1.MeasureGuardRequest) (*v1.MeasureGuardResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("hoist.v1.GuardService.Measure is not implemented"))
+}
+
+func (UnimplementedGuardServiceHandler) Accept(context.Context, *v1.AcceptGuardRequest) (*v1.AcceptGuardResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("hoist.v1.GuardService.Accept is not implemented"))
 }

@@ -1,0 +1,135 @@
+package fsm_test
+
+import (
+	"bytes"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
+)
+
+// endGuardWithoutData ends a guard of one minute as NO_DATA.
+func (n *node) endGuardWithoutData(id string) string {
+	n.now += 60_000
+	n.measureGuard(id, model.VerdictNoData)
+	require.Equal(n.t, model.GuardNoData, n.reloadAndEndGuard(id).Status)
+	require.NoError(n.t, n.store.Load(bytes.NewReader(n.saveSnapshot())))
+	return id
+}
+
+func (n *node) guardStatus(id string) model.GuardStatus {
+	_, g := n.guard(id)
+	return g.Status
+}
+
+func TestGuard_DoesNotMeasureWhatUsersCannotGetYet(t *testing.T) {
+	kill, edit := fsm.Kill{Scope: dev, Key: "a"}, splitFlagCommand(t, "r", "on", 50)
+	schedule := func(after int64) func(*node) fsm.Command {
+		return func(n *node) fsm.Command {
+			return devBatch(fsm.PutSchedule{Scope: dev, Schedule: &model.Schedule{
+				Flag: "b", Variant: "off", Base: "on", Levels: []model.Level{{At: model.Instant(n.now + after), Weight: 100_000}},
+			}})
+		}
+	}
+	fixed := func(c fsm.Command) func(*node) fsm.Command { return func(*node) fsm.Command { return c } }
+	for name, c := range map[string]struct {
+		write       func(*node) fsm.Command
+		first, last model.GuardStatus
+	}{
+		"edit of a killed flag":     {fixed(edit), model.GuardNotMeasured, model.GuardNotMeasured},
+		"with a served change":      {fixed(devBatch(edit, fsm.SetEnabled{Scope: dev, Key: "b"})), model.GuardRunning, model.GuardNotMeasured},
+		"schedule after the guard":  {schedule(70_000), model.GuardNotMeasured, model.GuardNotMeasured},
+		"schedule in the last half": {schedule(50_000), model.GuardRunning, model.GuardNotMeasured},
+		"schedule that is overdue":  {schedule(10_000), model.GuardRunning, model.GuardInconclusive},
+	} {
+		t.Run(name, func(t *testing.T) {
+			n := nodeWithGuardTemplateAndFlagsAB(t)
+			n.mustApply(kill)
+			id := n.applyWithOneMinuteGuard(c.write(n))
+			assert.Equal(t, c.first, n.guardStatus(id))
+			assert.Equal(t, c.last, n.passGuard(id).Status)
+		})
+	}
+}
+
+func TestGuard_UnmeasuredPartDoesNotExcuseTheRest(t *testing.T) {
+	edit := splitFlagCommand(t, "r", "on", 50)
+	start := func() (*node, string) {
+		n := nodeWithGuardTemplateAndFlagsAB(t)
+		n.mustApply(fsm.Kill{Scope: dev, Key: "a"})
+		return n, n.applyWithOneMinuteGuard(devBatch(edit, putFlagCommand(t, flagServingOn("c", ""))))
+	}
+	n, id := start()
+	n.mustApply(fsm.Kill{Scope: dev, Key: "c"})
+	assert.Equal(t, model.GuardInconclusive, n.passGuard(id).Status)
+
+	n, id = start()
+	g := n.failGuard(id)
+	assert.Equal(t, model.GuardReverted, g.Status)
+	assert.Contains(t, g.Definitions, "flag/c")
+	assert.NotContains(t, g.Definitions, "flag/a", "no user got it")
+}
+
+func TestGuard_NotMeasuredEndsNoMark(t *testing.T) {
+	n, bad := nodeWithGuardTemplateAndFlagsAB(t), splitFlagCommand(t, "r", "on", 50)
+	failed := n.failGuard(n.applyWithOneMinuteGuard(bad))
+	n.mustApply(fsm.Kill{Scope: dev, Key: "b"})
+	id := n.applyWithOneMinuteGuard(devBatch(bad, putFlagCommand(t, flagServingOn("b", `,"rules":[{"id":"r","then":{"variant":"off"}}]`))))
+	require.Equal(t, model.GuardNotMeasured, n.passGuard(id).Status)
+	_, failed = n.guard(failed.ID)
+	assert.NotEmpty(t, failed.Definitions)
+}
+
+func TestResolveGuard_MeasuresAgain(t *testing.T) {
+	edit := splitFlagCommand(t, "r", "on", 50)
+	n := nodeWithGuardTemplateAndFlagsAB(t)
+	before := n.store.State().DomainHash()
+	id := n.endGuardWithoutData(n.applyWithOneMinuteGuard(edit))
+	n.mustApply(fsm.ResolveGuard{Scope: dev, ID: id})
+	assert.False(t, n.mustApply(fsm.ResolveGuard{Scope: dev, ID: id}).Changed, "it is running")
+	assert.Equal(t, model.GuardReverted, n.failGuard(id).Status)
+	assert.Equal(t, before, n.store.State().DomainHash())
+	assert.ErrorContains(t, n.apply(n.proposalFromAnn(fsm.ResolveGuard{Scope: dev, ID: id})).Err, "has ended as REVERTED")
+
+	n.mustApply(fsm.Kill{Scope: dev, Key: "a"})
+	id = n.applyWithOneMinuteGuard(edit)
+	assert.ErrorContains(t, n.apply(n.proposalFromAnn(fsm.ResolveGuard{Scope: dev, ID: id})).Err, "flag a was killed")
+	n.mustApply(fsm.Unkill{Scope: dev, Key: "a"})
+	n.mustApply(fsm.ResolveGuard{Scope: dev, ID: id})
+	assert.Equal(t, model.GuardPassed, n.passGuard(id).Status)
+	n.mustApply(splitFlagCommand(t, "r", "on", 40))
+	assert.False(t, n.isSuspect(edit), "the pass has ended the mark")
+
+	id = n.endGuardWithoutData(n.applyWithOneMinuteGuard(putSegmentCommand(t, `{"key":"s"}`)))
+	n.mustApply(putSegmentCommand(t, `{"key":"s","include":["u"]}`))
+	assert.ErrorContains(t, n.apply(n.proposalFromAnn(fsm.ResolveGuard{Scope: dev, ID: id})).Err,
+		"segment s was changed again; to keep it unverified, run hoist guard accept "+id)
+}
+
+func TestResolveGuard_AcceptEndsMarks(t *testing.T) {
+	bad := splitFlagCommand(t, "r", "on", 50)
+	for name, c := range map[string]struct {
+		guard func(n *node) string
+		want  model.GuardStatus
+	}{
+		"reverted":   {func(n *node) string { return n.failGuard(n.applyWithOneMinuteGuard(bad)).ID }, model.GuardReverted},
+		"running":    {func(n *node) string { return n.applyWithOneMinuteGuard(bad) }, model.GuardAccepted},
+		"unverified": {func(n *node) string { return n.endGuardWithoutData(n.applyWithOneMinuteGuard(bad)) }, model.GuardAccepted},
+	} {
+		t.Run(name, func(t *testing.T) {
+			n, other := nodeWithGuardTemplateAndFlagsAB(t), splitFlagCommand(t, "r", "on", 90)
+			n.failGuard(n.applyWithOneMinuteGuard(bad))
+			n.failGuard(n.applyWithOneMinuteGuard(other))
+			accept := fsm.ResolveGuard{Scope: dev, ID: c.guard(n), Accept: true}
+			require.True(t, n.mustApply(accept).Changed)
+			require.NoError(t, n.store.Load(bytes.NewReader(n.saveSnapshot())))
+			assert.Equal(t, c.want, n.guardStatus(accept.ID))
+			assert.False(t, n.mustApply(accept).Changed)
+			assert.True(t, n.isSuspect(other))
+			assert.False(t, n.isSuspect(bad))
+		})
+	}
+}

@@ -1,1 +1,0 @@
-import{a,b}from"./chunk-HLNPVXD7.js";import"./chunk-KBQTZTMO.js";import"./chunk-7QUMBMA3.js";import"./chunk-DO3KQKLS.js";import"./chunk-4J5WI7FT.js";import"./chunk-7KWBLFEZ.js";import"./chunk-NTD2M2N3.js";export{b as Checklist,a as NewFlagButton};

@@ -1,1 +1,0 @@
-import{a,b,c}from"./chunk-6GDS6XQP.js";import"./chunk-7QUMBMA3.js";import"./chunk-KL4FANAS.js";import"./chunk-HCAQ3FV5.js";import"./chunk-DO3KQKLS.js";import"./chunk-4J5WI7FT.js";import"./chunk-7KWBLFEZ.js";import"./chunk-NTD2M2N3.js";export{c as Templates,b as guardsAllChanges,a as useTemplates};

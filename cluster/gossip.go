@@ -220,18 +220,31 @@ func (g *gossip) recordMember(node *memberlist.Node, alive bool) {
 	}
 }
 
-// NotifyMerge implements memberlist.MergeDelegate: clusters never merge.
+// NotifyMerge implements memberlist.MergeDelegate: clusters never merge. peers is the whole member list of the other side, which is not
+// identified. A server without a cluster also lists servers of other clusters, such as the members from before a recovery. The exchange is
+// therefore rejected only if no live server in it is acceptable. NotifyAlive then checks each server.
 func (g *gossip) NotifyMerge(peers []*memberlist.Node) error {
-	for _, p := range peers {
-		if err := g.checkSameCluster(p); err != nil {
-			return err
-		}
+	others := slices.DeleteFunc(slices.Clone(peers), func(p *memberlist.Node) bool {
+		return p.Name == g.node.id() || p.State != memberlist.StateAlive
+	})
+	if len(others) == 0 || slices.ContainsFunc(others, func(p *memberlist.Node) bool { return g.checkSameCluster(p) == nil }) {
+		return nil
 	}
-	return nil
+	return g.NotifyAlive(others[0])
 }
 
-// NotifyAlive implements memberlist.AliveDelegate.
-func (g *gossip) NotifyAlive(peer *memberlist.Node) error { return g.checkSameCluster(peer) }
+// NotifyAlive implements memberlist.AliveDelegate. An entry of this server itself is accepted even if it has the cluster ID from before a
+// recovery, so that memberlist refutes it with the current metadata.
+func (g *gossip) NotifyAlive(peer *memberlist.Node) error {
+	if peer.Name == g.node.id() {
+		return nil
+	}
+	err := g.checkSameCluster(peer)
+	if err != nil {
+		g.node.network.LogRejection(peer.Name, err.Error())
+	}
+	return err
+}
 
 // checkSameCluster returns an error for a server of another cluster. A server without a cluster is always accepted.
 func (g *gossip) checkSameCluster(peer *memberlist.Node) error {
@@ -243,10 +256,8 @@ func (g *gossip) checkSameCluster(peer *memberlist.Node) error {
 	if own == "" || m.ClusterID == "" || own == m.ClusterID {
 		return nil
 	}
-	why := fmt.Sprintf("%s (%s) belongs to cluster %s, this server to cluster %s: clusters cannot be merged; check --join",
-		m.Name, peer.Address(), m.ClusterID, own)
-	g.node.network.LogRejection(peer.Name, why)
-	return errors.New(why)
+	return fmt.Errorf("%s (%s) belongs to cluster %s, this server to cluster %s: clusters cannot be merged; check --join, "+
+		"or after a recovery empty the data directories of the servers that were not recovered", m.Name, peer.Address(), m.ClusterID, own)
 }
 
 // NotifyConflict implements memberlist.ConflictDelegate.

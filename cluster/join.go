@@ -81,8 +81,7 @@ func (j *joiner) maintainGossip() {
 		j.node.log.Warn("the saved addresses of the other servers cannot be read; --join still works", "error", err)
 	}
 	pause, next := minContactBackoff, time.Now() // current backoff, and when the next attempt is due
-	var logged string
-	var when time.Time
+	var waiting repeatedMessage
 	for {
 		alive, lost := j.node.gossip.otherAddresses()
 		if len(alive) > 0 && j.node.cfg.Store.State().Epoch() == "" {
@@ -103,7 +102,7 @@ func (j *joiner) maintainGossip() {
 			next = time.Now().Add(jittered(pause))
 		}
 		j.contactOnce.Do(func() { close(j.contacted) })
-		logged, when = j.logWaiting(logged, when)
+		j.logWaiting(&waiting)
 		remembered = j.updateSeeds(remembered)
 		select {
 		case <-time.After(jittered(minContactBackoff)):
@@ -207,9 +206,10 @@ func (n *Node) Join(ctx context.Context, addrs []string) error {
 func (j *joiner) joinCluster() {
 	tick := time.NewTicker(joinEvery)
 	defer tick.Stop()
+	var failure repeatedMessage
 	for !j.member.Load() && j.node.leadership.Load() == nil {
 		if j.notMember.Swap(false) || !j.inConfiguration() {
-			if err := j.tryJoin(); err != nil {
+			if err := j.tryJoin(); err != nil && failure.due(err.Error(), time.Now()) {
 				j.node.log.Info("this server has not joined a cluster yet; retrying", "because", err)
 			}
 		}

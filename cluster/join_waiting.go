@@ -96,15 +96,27 @@ func (j *joiner) unreachedSeeds() (addresses []string) {
 
 const logWaitingEvery = 10 * time.Second // repeat interval for an unchanged message
 
-// logWaiting logs what a server without a cluster is waiting for, whenever that changes and otherwise every ten seconds.
-func (j *joiner) logWaiting(before string, at time.Time) (logged string, when time.Time) {
+// repeatedMessage limits how often a retry loop logs the same message.
+type repeatedMessage struct {
+	text     string
+	loggedAt time.Time
+}
+
+// due reports whether a message should be logged now: it has changed, or was last logged logWaitingEvery ago.
+func (m *repeatedMessage) due(text string, now time.Time) bool {
+	if text == m.text && now.Sub(m.loggedAt) < logWaitingEvery {
+		return false
+	}
+	m.text, m.loggedAt = text, now
+	return true
+}
+
+// logWaiting logs what a server without a cluster is waiting for.
+func (j *joiner) logWaiting(last *repeatedMessage) {
 	if j.node.cfg.Store.State().Epoch() != "" {
-		return "", at
+		return
 	}
-	text := j.node.Waiting()
-	if text == "" || text == before && time.Since(at) < logWaitingEvery {
-		return before, at
+	if text := j.node.Waiting(); text != "" && last.due(text, time.Now()) {
+		j.node.log.Info(text)
 	}
-	j.node.log.Info(text)
-	return text, time.Now()
 }

@@ -60,6 +60,36 @@ func TestHistory_ClusterIsRestoredFromBackup(t *testing.T) {
 	})
 }
 
+func TestHistory_DroppedKillsAreNamed(t *testing.T) {
+	forEachInProcessSDKOnOwnServer(t, func(s *scenario) {
+		s.runCLI("flag create paused --enabled")
+		s.runCLI("flag create released --enabled")
+		s.killFlag("search")
+		backup := filepath.Join(s.TempDir(), "backup")
+		s.server.runCLI(s.T, "cluster", "backup", backup)
+		s.runCLI("flag create draft") // disabled, and not in the backup
+		s.runCLI("flag create newer --enabled")
+		s.runCLI("flag disable paused")
+		for _, key := range []string{"newer", "payments", "released"} {
+			s.killFlag(key)
+		}
+		c := s.startReadyClient(nil)
+		s.runCLI("flag unkill released") // within one history
+		c.waitForCurrent()
+		file := s.cacheFileFromEarlierClient()
+
+		s.server.runCLI(s.T, "cluster", "restore", backup, "--yes")
+		c.waitForVariant("payments", "on")
+		late := s.startReadyClient(object{"cacheFile": file, "cacheWaitMs": waitTimeout.Milliseconds()})
+		for _, warnings := range [][]string{c.exitAndGrepLog("no longer killed"), late.exitAndGrepLog("no longer killed")} {
+			require.Len(s, warnings, 3)
+			for i, key := range []string{"newer", "paused", "payments"} {
+				require.Contains(s, warnings[i], key)
+			}
+		}
+	})
+}
+
 // After a rollback of its disk, a cluster uses the client's epoch and revision again for other changes.
 func TestHistory_DiskIsRolledBack(t *testing.T) {
 	forEachInProcessSDKOnOwnServer(t, func(s *scenario) {

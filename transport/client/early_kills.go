@@ -115,12 +115,8 @@ func switchedOff(r *hoistv1.Record) *evaluator.Compiled {
 		return nil
 	}
 	d, err := decodeRecords([]*hoistv1.Record{r})
-	if err != nil || len(d.flags) == 0 {
+	if err != nil || len(d.flags) == 0 || !isSwitchedOff(d.flags[0].item) {
 		return nil
 	}
-	f := d.flags[0].item
-	if result := f.Constant(); result == nil || result.Label != evaluator.LabelKill && result.Reason != evaluator.ReasonDisabled {
-		return nil
-	}
-	return f
+	return d.flags[0].item
 }

@@ -83,6 +83,9 @@ func (r *Replica) resume() (*hoistv1.FollowRequest, *assembly) {
 // publish serves a snapshot that includes all changes up to revision. Evaluations get it first, so that the change is served
 // before Live wakes its waiters.
 func (r *Replica) publish(s *evaluator.Snapshot, revision uint64, otherHistory bool) {
+	if otherHistory {
+		warnOfDroppedKills(r.logger, r.kills.live.Snapshot(), s)
+	}
 	r.kills.advance(s, revision, otherHistory)
 	if s != r.live.Snapshot() {
 		r.live.Publish(s)

@@ -6,6 +6,7 @@ import { messageOf } from "./evaluator/result.js";
 import type { Segment } from "./evaluator/segment.js";
 import type { Splitter } from "./evaluator/split.js";
 import type { Steps } from "./evaluator/steps.js";
+import { isSwitchedOff, mayBeSwitchedOff } from "./kills.js";
 
 /** The label prefix of results that an experiment decided. */
 export const EXPERIMENT = "experiment/";
@@ -185,6 +186,24 @@ export class Copy extends Environment {
       }
     }
     return changed;
+  }
+
+  /**
+   * Returns the sorted keys of the flags among `changed` whose kills end if this copy replaces `before`. A kill of a flag without an off
+   * variant arrives as a disable, so disables count too, unless the flag is gone.
+   */
+  *droppedKills(before: Copy, changed: string[]): Steps<string[]> {
+    const dropped = new Set<string>();
+    let count = 0;
+    for (const key of changed) {
+      const record = before.#newestRecord(key);
+      if (record !== undefined && record !== this.#newestRecord(key) && mayBeSwitchedOff(record)) {
+        const [old, now] = [before.flag(key), this.flag(key)];
+        if (now ? isSwitchedOff(old) && !isSwitchedOff(now) : old?.constant?.label === "kill") dropped.add(key);
+        yield;
+      } else if (++count % 1000 === 0) yield;
+    }
+    return [...dropped].sort();
   }
 
   /** Returns the JSON that is served for a flag if it turns out to be readable. */

@@ -44,14 +44,24 @@ export class KillFinder {
   }
 }
 
+/** Whether a flag is killed or disabled. */
+export function isSwitchedOff(flag: Flag | undefined): boolean {
+  return flag?.constant?.label === "kill" || flag?.constant?.reason === "DISABLED";
+}
+
+/** Rules out most flags that are neither killed nor disabled, without compiling their JSON. */
+export function mayBeSwitchedOff(record: string): boolean {
+  return !record.includes('"enabled":true') || record.includes('"label":"kill"') || record.includes('"enabled":false');
+}
+
 /** Returns the flag of a record if it is killed or disabled. */
 function switchedOff({ kind, key, body, form }: Record): Flag | undefined {
   if (kind !== RecordKind.FLAG || form !== 0) return undefined;
   const record = Buffer.from(body.buffer, body.byteOffset, body.length).toString();
-  if (record.includes('"enabled":true') && !record.includes('"label":"kill"')) return undefined;
+  if (!mayBeSwitchedOff(record)) return undefined;
   try {
     const flag = compile(key, record) as Flag;
-    return flag.constant?.label === "kill" || flag.constant?.reason === "DISABLED" ? flag : undefined;
+    return isSwitchedOff(flag) ? flag : undefined;
   } catch {
     return undefined; // reported when the diff is applied
   }

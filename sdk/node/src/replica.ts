@@ -7,6 +7,9 @@ import type { Events } from "./events.js";
 import { KillFinder } from "./kills.js";
 import { runInSlices } from "./slices.js";
 
+/** Limits the warnings about the kills that one change of history drops. */
+const MAX_NAMED_KILLS = 1000;
+
 /** The part of a replica that the cache file stores. */
 export interface Kept {
   copy: Copy;
@@ -175,8 +178,10 @@ export class Replica implements Kept {
     }
     if (next !== before) {
       changed = before.epoch === "" ? [] : yield* next.changedSince(before);
-      if (!sameHistory) this.position = NO_POSITION;
-      else if (next.revision < before.newestRevision) return false; // it would undo a kill, which may have overtaken the steps above
+      if (!sameHistory) {
+        this.#warnOfDroppedKills(yield* next.droppedKills(before, changed));
+        this.position = NO_POSITION;
+      } else if (next.revision < before.newestRevision) return false; // it would undo a kill, which may have overtaken the steps above
     }
     if (this.#assembly.reset) {
       this.events.log(`the server could not verify that revision ${before.revision} is from its history; it was replaced by a snapshot`);
@@ -195,6 +200,15 @@ export class Replica implements Kept {
     this.#check();
     this.#announceAge();
     return true;
+  }
+
+  /** This client may hold the only record of these kills. */
+  #warnOfDroppedKills(keys: string[]): void {
+    const remark = "no longer killed or disabled after a restore or recovery of the cluster";
+    for (const key of keys.slice(0, MAX_NAMED_KILLS)) {
+      this.events.log(`flag ${JSON.stringify(key)} is ${remark}; kill it again if necessary`);
+    }
+    if (keys.length > MAX_NAMED_KILLS) this.events.log(`${keys.length - MAX_NAMED_KILLS} more flags are ${remark}`);
   }
 
   /** `references` may be the copy before the change, because only the references of the unchanged definitions matter. */

@@ -11,6 +11,7 @@ from dataclasses import replace
 from ._assembly import Assembly
 from ._background import Stop, chance
 from ._connect import Server, ServerError, Stream, describe
+from ._dropped_kills import warn_of_dropped_kills
 from ._evaluator import SCHEMA_VERSION
 from ._json import Fields, get, whole
 from ._live import Live, State, log
@@ -187,6 +188,8 @@ class Follower:
             return False
         if not same_history and known_at < served.known_at:
             raise ValueError(f"it serves a history of epoch {assembly.epoch}, which is older than epoch {served.snapshot.epoch}")
+        if not same_history:
+            warn_of_dropped_kills(served.snapshot, assembly.snapshot)
         if assembly.reset:
             log.warning("the server could not verify that revision %d is from its history; it was replaced by a snapshot", served.revision)
             served, assembly.reset = replace(served, reset_at=time.monotonic()), False

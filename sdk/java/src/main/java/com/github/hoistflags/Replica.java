@@ -17,6 +17,9 @@ import java.util.stream.Stream;
  * its volatile fields without the lock.
  */
 final class Replica {
+  /** Limits the warnings about the kills that one change of history drops. */
+  private static final int MAX_NAMED_KILLS = 1000;
+
   volatile Copy copy = Copy.NONE;
 
   /** What evaluations and the cache file read: the copy, and the early kills. */
@@ -181,12 +184,46 @@ final class Replica {
       assembly.reset = false;
       resetAt = Clock.now();
     }
+    if (!sameHistory) {
+      warnOfDroppedKills(next);
+    }
     earlyKills.values().removeIf(kill -> !sameHistory || kill.revision <= next.revision());
     synced |= confirmedAt != Clock.NEVER;
     resumable = true;
     events.connected();
     serve(next, Math.max(knownAt, confirmedAt), null);
     return true;
+  }
+
+  /**
+   * Names the flags whose kills end with a copy of another history. This client may hold the only
+   * record of them.
+   */
+  private void warnOfDroppedKills(Copy next) {
+    String remark = "no longer killed or disabled after a restore or recovery of the cluster";
+    List<String> keys =
+        evaluated.environment().flags().stream()
+            .filter(flag -> dropsKill(flag, next.flag(flag.key)))
+            .map(flag -> flag.key)
+            .sorted()
+            .toList();
+    for (String key : keys.subList(0, Math.min(keys.size(), MAX_NAMED_KILLS))) {
+      events.log("flag \"" + key + "\" is " + remark + "; kill it again if necessary");
+    }
+    if (keys.size() > MAX_NAMED_KILLS) {
+      events.log((keys.size() - MAX_NAMED_KILLS) + " more flags are " + remark);
+    }
+  }
+
+  /**
+   * A kill of a flag without an off variant arrives as a disable, so disables count too, unless the
+   * flag is gone.
+   */
+  private static boolean dropsKill(Flag before, Flag after) {
+    if (after == null) {
+      return before.isKilled();
+    }
+    return (before.isKilled() || before.isDisabled()) && !after.isKilled() && !after.isDisabled();
   }
 
   private void serve(Copy next, double confirmedAt, Throwable disconnection) {

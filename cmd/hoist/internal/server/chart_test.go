@@ -1,7 +1,14 @@
 package server
 
 import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"net/http"
+	"net/http/httptest"
+	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"testing"
 
@@ -140,6 +147,10 @@ func TestChart_RejectsUnusableValues(t *testing.T) {
 		"settings: {tls_client_ca_file: /ca}":   "requires tls.clientSecret",
 		"caBundle: {secret: a, configMap: b}":   "mutually exclusive",
 		"serviceAccount: {annotations: {a: b}}": "requires serviceAccount.create",
+		"replica: 5":                            "replica",
+		"replicas: many":                        "replicas",
+		"settings: {bakup_dir: /backups}":       "bakup_dir",
+		"tls: {enable: false}":                  "enable",
 		"extraEnv: {A: b}":                      "invalid extraEnv",
 		"image: {digest: 4f1c}":                 `invalid image.digest "4f1c"`,
 		"image: {tag: v1@a, digest: b}":         "different digests",
@@ -147,5 +158,62 @@ func TestChart_RejectsUnusableValues(t *testing.T) {
 		out, err := runHelmTemplate(t, "flags", values)
 		require.Error(t, err, values)
 		require.Contains(t, out, message)
+	}
+}
+
+func TestChart_SchemaListsAllSettings(t *testing.T) {
+	data, err := os.ReadFile("../../../../deploy/helm/hoist/values.schema.json")
+	require.NoError(t, err)
+	var schema struct {
+		Properties map[string]struct{ Properties map[string]any }
+	}
+	require.NoError(t, json.Unmarshal(data, &schema))
+	var settings []string
+	for _, o := range serverOptions() {
+		settings = append(settings, o.key)
+	}
+	require.ElementsMatch(t, settings, slices.Collect(maps.Keys(schema.Properties["settings"].Properties)),
+		"add each setting to values.schema.json")
+}
+
+func TestChart_ShrinksByOneReplicaAtATime(t *testing.T) {
+	resources := func(version string, kinds ...string) string {
+		for i, kind := range kinds {
+			kinds[i] = fmt.Sprintf(`{"name": "%ss", "kind": %q, "namespaced": true}`, strings.ToLower(kind), kind)
+		}
+		return fmt.Sprintf(`{"kind": "APIResourceList", "groupVersion": %q, "resources": [%s]}`, version, strings.Join(kinds, ","))
+	}
+	responses := map[string]string{
+		"/version": `{"major": "1", "minor": "31", "gitVersion": "v1.31.0"}`,
+		"/api":     `{"kind": "APIVersions", "versions": ["v1"]}`,
+		"/apis": `{"kind": "APIGroupList", "groups": [{"name": "apps", "versions": [{"groupVersion": "apps/v1", "version": "v1"}]},
+			{"name": "policy", "versions": [{"groupVersion": "policy/v1", "version": "v1"}]}]}`,
+		"/api/v1":         resources("v1", "ConfigMap", "Secret", "Service"),
+		"/apis/apps/v1":   resources("apps/v1", "StatefulSet"),
+		"/apis/policy/v1": resources("policy/v1", "PodDisruptionBudget"),
+		"/apis/apps/v1/namespaces/default/statefulsets/flags-hoist": `{"apiVersion": "apps/v1", "kind": "StatefulSet",
+			"metadata": {"name": "flags-hoist"}, "spec": {"replicas": 5}}`,
+	}
+	api := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if response, ok := responses[r.URL.Path]; ok {
+			w.Header().Set("Content-Type", "application/json")
+			fmt.Fprint(w, response)
+		} else {
+			http.NotFound(w, r)
+		}
+	}))
+	t.Cleanup(api.Close)
+	config := writeTempFile(t, "kubeconfig", `{current-context: c, contexts: [{name: c, context: {cluster: c, namespace: default}}],
+clusters: [{name: c, cluster: {server: "`+api.URL+`"}}]}`)
+	t.Setenv("KUBECACHEDIR", t.TempDir())
+	for replicas, rejected := range map[int]bool{0: false, 3: true, 4: false, 7: false} {
+		out, err := runHelmTemplate(t, "flags", fmt.Sprintf("{replicas: %d, gossip: {existingSecret: key}}", replicas),
+			"--dry-run=server", "--kubeconfig", config, "--disable-openapi-validation", "--take-ownership")
+		if rejected {
+			require.Error(t, err)
+			require.Contains(t, out, "run hoist cluster remove flags-hoist-4, set replicas=4")
+		} else {
+			require.NoError(t, err, out)
+		}
 	}
 }

@@ -19,6 +19,12 @@
 {{- if and (.Values.serviceAccount).annotations (not .Values.serviceAccount.create) }}
 {{- fail "serviceAccount.annotations requires serviceAccount.create=true; annotate an existing service account with kubectl" }}
 {{- end }}
+{{- /* lookup finds nothing if the chart is only rendered. Stopping all servers is allowed, because they remain members. */}}
+{{- $running := dig "spec" "replicas" 0 (lookup "apps/v1" "StatefulSet" .Release.Namespace (include "hoist.name" .) | default dict) | int }}
+{{- $replicas := int .Values.replicas }}
+{{- if and (gt $replicas 0) (lt $replicas (sub $running 1)) }}
+{{- fail (printf "replicas cannot go from %d to %d in one step, because the cluster could lose its quorum: run hoist cluster remove %s-%d, set replicas=%d, and repeat that for each server" $running $replicas (include "hoist.name" .) (sub $running 1) (sub $running 1)) }}
+{{- end }}
 {{- if and .Values.extraEnv (not (kindIs "slice" .Values.extraEnv)) }}
 {{- fail "invalid extraEnv: expected a list, such as [{name: AWS_REGION, value: eu-west-1}]" }}
 {{- end }}

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/binary"
+	"errors"
 	"io"
 	"net/http"
 
@@ -74,15 +75,30 @@ type claimingBody struct {
 }
 
 func (b *claimingBody) Read(to []byte) (n int, _ error) {
-	const (
-		copies       = 4   // a buffer of up to twice the size, its predecessor, and the message
-		perWireValue = 128 // bytes per decoded clause value
-	)
 	if b.err != nil {
 		return 0, b.err
 	}
 	n, b.err = b.from.Read(to)
 	b.read += int64(n)
+	if err := b.claim.Need(b.needs()); err != nil {
+		b.claim.Release()
+		// Drain the body. A client that is still sending would otherwise see a connection reset instead of the error.
+		drained, _ := io.CopyN(io.Discard, b.from, maxManifestBody)
+		if short, ok := errors.AsType[*limit.MemoryError](err); ok { // report the whole body, not the part that reached the limit
+			b.read += drained
+			short.Needs = b.needs()
+		}
+		n, b.err = 0, b.wrapError(err)
+	}
+	return n, b.err
+}
+
+// needs returns the memory for the bytes that were read.
+func (b *claimingBody) needs() int64 {
+	const (
+		copies       = 4   // a buffer of up to twice the size, its predecessor, and the message
+		perWireValue = 128 // bytes per decoded clause value
+	)
 	size := b.read
 	if b.compressed {
 		size *= limit.MaxRatio
@@ -91,13 +107,7 @@ func (b *claimingBody) Read(to []byte) (n int, _ error) {
 	if b.values { // the shortest value has two bytes
 		needs = max(needs, perWireValue*min(size/2, limit.MaxValues))
 	}
-	if err := b.claim.Need(needs); err != nil {
-		b.claim.Release()
-		// Drain the body. A client that is still sending would otherwise see a connection reset instead of the error.
-		_, _ = io.CopyN(io.Discard, b.from, maxManifestBody)
-		n, b.err = 0, b.wrapError(err)
-	}
-	return n, b.err
+	return needs
 }
 
 // Protobuf field numbers on the path to the flags, which are the same in ApplyRequest and DiffRequest.

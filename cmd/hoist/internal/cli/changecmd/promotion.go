@@ -271,7 +271,7 @@ func getPromotion(ctx context.Context, a *command.App, n *remote.Node, id string
 func showPromotion(a *command.App, p *hoistv1.Promotion) {
 	stale := ""
 	if p.GetStale() {
-		stale = "  (stale: its diff, a dependency or the affected flags changed; validate again)"
+		stale = "  (stale: its source or target has changed since the validation; validate again)"
 	}
 	a.Print("%s  %s -> %s  %s%s\n", p.GetStatus(), p.GetSourceEnvironment(), p.GetTargetEnvironment(), p.GetPromotionType(), stale)
 	showNotes(a, p.GetNotes())

@@ -63,13 +63,17 @@ func verifyAndReadArchive(t *testing.T, a *archive.Archive) (model.AuditReport, 
 	return report, rows
 }
 
-func requireSameArchive(t *testing.T, want, got *archive.Archive) {
+// requireRestoredArchive requires that got has the events of want, and then only those of the restore. It returns the head of got.
+func requireRestoredArchive(t *testing.T, want, got *archive.Archive) uint64 {
 	t.Helper()
 	wantReport, wantRows := verifyAndReadArchive(t, want)
 	gotReport, gotRows := verifyAndReadArchive(t, got)
-	require.Equal(t, wantReport, gotReport)
-	require.True(t, slices.EqualFunc(wantRows, gotRows, func(a, b model.Written) bool { return bytes.Equal(a.Record, b.Record) }),
-		"records differ")
+	require.Equal(t, wantReport.Expired, gotReport.Expired)
+	gotRows = slices.DeleteFunc(gotRows, func(e model.Written) bool { return e.Verb == "cluster.restore" })
+	require.True(t, slices.EqualFunc(wantRows, gotRows, func(a, b model.Written) bool {
+		return a.Hash == b.Hash && bytes.Equal(a.Record, b.Record)
+	}), "events differ")
+	return gotReport.Last
 }
 
 func TestRestore_BringsArchivesToEveryServer_Long(t *testing.T) {
@@ -92,12 +96,12 @@ func TestRestore_BringsArchivesToEveryServer_Long(t *testing.T) {
 	})
 	for _, scenario := range []string{"a new cluster", "the same cluster after more writes"} {
 		restoreThroughLeader(t, file, nodes...)
+		var head uint64
 		for _, n := range nodes {
-			requireSameArchive(t, source.AuditArchive(), n.AuditArchive())
-			requireSameArchive(t, source.Rollouts(), n.Rollouts())
+			head = requireRestoredArchive(t, source.AuditArchive(), n.AuditArchive())
+			requireRestoredArchive(t, source.Rollouts(), n.Rollouts())
 		}
 		proposeWithRetry(t, nodes[0], putFlagProposal(t, "later"))
-		head, _ := source.AuditArchive().Head()
 		require.Eventually(t, func() bool {
 			return !slices.ContainsFunc(nodes, func(n *cluster.Node) bool { seq, _ := n.AuditArchive().Head(); return seq != head+1 })
 		}, time.Minute, 20*time.Millisecond, "archiving continues in %s", scenario)
@@ -157,7 +161,7 @@ func TestRetention_ReachesNewServersAndBackups_Long(t *testing.T) {
 	restored, _ := openNode(t, cluster.Config{})
 	writeAuditEvents(t, restored, 3)
 	restoreThroughLeader(t, file, restored)
-	requireSameArchive(t, first.AuditArchive(), restored.AuditArchive())
+	requireRestoredArchive(t, first.AuditArchive(), restored.AuditArchive())
 
 	joined, _ := openNode(t, cluster.Config{
 		NodeName: "second", PeerAddr: "127.0.0.1:0", GossipAddr: "127.0.0.1:0", Join: []string{first.Status().GossipAddr},

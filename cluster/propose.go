@@ -13,6 +13,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/format/valueschema"
+	"github.com/hoistflags/hoist/internal/phrase"
 )
 
 const (
@@ -186,7 +187,7 @@ func (pr *proposer) giveUp(last attempt, maybe bool) error {
 	case maybe:
 		pr.node.metrics.unknown.Inc()
 		e.Kind, e.Detail = model.KindUnknownOutcome,
-			"the write was sent, but no response arrived: it may or may not take effect; repeat it with the same request id to find out"
+			"the write was sent, but no response arrived: it may or may not take effect"+phrase.RepeatWithRequestID
 	case errors.Is(last.err, peer.ErrClosing):
 		e.Kind, e.Detail = model.KindNotLeader, "this server is stopping: repeat the write on another server"
 	case last.status == catchingUp:

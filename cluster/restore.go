@@ -47,6 +47,9 @@ func (n *Node) Restore(ctx context.Context, file []byte) (Restored, error) {
 type RestoreOptions struct {
 	KeepKills bool // flags that are killed stay killed, and rollouts that were aborted or rolled back since the backup are aborted
 	Freeze    bool // the cluster is frozen until an operator unfreezes it
+	// KeepMitigations includes KeepKills. It also keeps disables, reverts by guards, pauses, cancellations of scheduled change requests,
+	// freezes and token revocations.
+	KeepMitigations bool
 }
 
 // RestoreWith is Restore with options.
@@ -79,7 +82,7 @@ func (n *Node) RestoreWith(ctx context.Context, file []byte, options RestoreOpti
 			Detail: fmt.Sprintf("nothing was restored, because the archives of the backup cannot be unpacked on %s: %v",
 				n.cfg.NodeName, err)}
 	}
-	if state, err = n.restores.amend(ctx, state.WithNewEpoch(r.Epoch, n.clusterID()), options); err != nil {
+	if state, err = n.restores.amend(ctx, m, state.WithNewEpoch(r.Epoch, n.clusterID()), options); err != nil {
 		return Restored{}, &model.Error{Kind: model.KindIllegal, Op: "restore", Err: err,
 			Detail: fmt.Sprintf("nothing was restored, because the kills or the freeze cannot be added to the backup: %v", err)}
 	}
@@ -100,20 +103,19 @@ func (n *Node) RestoreWith(ctx context.Context, file []byte, options RestoreOpti
 	return r, err
 }
 
-// amend applies the options to the state of a backup, and adds the resulting events to its staged archives. New writes must already be
-// rejected.
-func (rs *restorer) amend(ctx context.Context, backup *fsm.State, options RestoreOptions) (*fsm.State, error) {
-	if options == (RestoreOptions{}) {
-		return backup, nil
-	}
-	for rs.writing.Load() > 0 || !rs.node.proposer.appends.idle() { // a kill in flight may still be acknowledged
+// amend records the restore in the state of a backup, applies the options, and adds the resulting events to its staged archives. New writes
+// must already be rejected.
+func (rs *restorer) amend(ctx context.Context, m Manifest, backup *fsm.State, options RestoreOptions) (*fsm.State, error) {
+	// A kill in flight may still be acknowledged.
+	for options != (RestoreOptions{}) && (rs.writing.Load() > 0 || !rs.node.proposer.appends.idle()) {
 		select {
 		case <-time.After(retryPause):
 		case <-ctx.Done():
 			return nil, ctx.Err()
 		}
 	}
-	state, err := restore.Amend(backup, rs.node.cfg.Store.State(), restore.Options(options), rs.node.cfg.Hooks.Wall().UnixMilli())
+	state, err := restore.Amend(backup, rs.node.cfg.Store.State(), restore.FromBackup(m.At, m.AgeMS), restore.Options(options),
+		rs.node.cfg.Hooks.Wall().UnixMilli())
 	if err != nil {
 		return nil, err
 	}

@@ -1,7 +1,9 @@
 package cluster_test
 
 import (
+	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -185,4 +187,43 @@ func TestRecover_SurvivorFormsNewCluster(t *testing.T) {
 	}, 2*time.Second, 50*time.Millisecond)
 	require.Equal(t, r.Epoch, survivor.config.Store.State().Epoch())
 	require.NotEqual(t, r.Epoch, members[0].config.Store.State().Epoch())
+}
+
+// A supervisor restarts the servers that lost their disks, so they have seen the survivor in its former cluster.
+func TestRecover_EmptyServersJoinInAnyOrder(t *testing.T) {
+	t.Parallel()
+	members := startThreeRestartableNodes(t)
+	survivor, early, late := members[1], members[0], members[2]
+	require.Eventually(t, func() bool { return hasFlag(survivor.config.Store.State(), "first") }, time.Minute, 10*time.Millisecond)
+	for _, m := range []*restartableNode{early, late} {
+		require.NoError(t, m.node.Close())
+		require.NoError(t, os.RemoveAll(m.config.DataDir))
+	}
+	early.open(t)
+	require.Eventually(t, func() bool { return early.node.Waiting() == "waiting to join a cluster" }, time.Minute, 10*time.Millisecond)
+	require.NoError(t, survivor.node.Close())
+
+	before, err := cluster.Inspect(survivor.config.DataDir)
+	require.NoError(t, err)
+	preview, err := cluster.RecoverWith(survivor.config.DataDir, cluster.RecoverOptions{DryRun: true})
+	require.NoError(t, err)
+	require.True(t, hasFlag(preview.State, "first"))
+	after, err := cluster.Inspect(survivor.config.DataDir)
+	require.NoError(t, err)
+	require.Equal(t, []any{before.ClusterID, before.Snapshot, before.Last}, []any{after.ClusterID, after.Snapshot, after.Last})
+
+	r, err := cluster.RecoverWith(survivor.config.DataDir, cluster.RecoverOptions{Freeze: true})
+	require.NoError(t, err)
+	survivor.open(t)
+	late.open(t)
+	for _, m := range members {
+		require.Eventually(t, func() bool { return m.config.Store.State().Epoch() == r.Epoch }, time.Minute, 10*time.Millisecond)
+		env, _ := m.config.Store.State().Environment(dev.Tenant, dev.Environment)
+		require.NotNil(t, env.Frozen())
+	}
+	proposeWithRetry(t, survivor.node, putFlagProposal(t, "after"))
+	require.True(t, hasFlag(survivor.config.Store.State(), "after"), "the log continues after the revisions of the recovery")
+	events := survivor.config.Store.State().Audit(0, 100)
+	at := slices.IndexFunc(events, func(e model.Audit) bool { return e.Verb == "cluster.recover" })
+	require.Contains(t, events[at].Reason, "writes after "+before.Current.UTC().Format(time.RFC3339))
 }

@@ -51,7 +51,7 @@ func (m *peerMonitor) upgradeStatus() Upgrade {
 			continue
 		}
 		r := m.reports.get(id)
-		if r.state.NewestVersion < fsm.StateVersion { // 0 until the server responds
+		if u.Version < fsm.StateVersion && r.state.NewestVersion < fsm.StateVersion { // 0 until the server responds
 			u.Lacking = append(u.Lacking, cmp.Or(m.node.membership.nameOf(id), id))
 		}
 		silent = silent || r.at.IsZero()

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"bytes"
+	"slices"
 	"unicode/utf8"
 
 	"github.com/hoistflags/hoist/evaluator"
@@ -39,7 +40,14 @@ func (s *State) Admit(p *Proposal) error {
 		stage.checked = true
 		s.recentFlags.admitted.Store(&admittedStage{bytes.Clone(p.Command), stage})
 	}
-	return authorizeAll(s, p.Actor, c)
+	err = authorizeAll(s, p.Actor, c)
+	if batch, ok := c.(Batch); ok && err != nil && s.version < stateversion.BatchOfKills && allKillFlags(batch.Commands) &&
+		!slices.ContainsFunc(batch.Commands, func(kill Command) bool { return authorizeAll(s, p.Actor, kill) != nil }) {
+		return deniedError(c.Verb(), c.target(), textf(
+			"this token can kill several flags at once from cluster version %d, and version %d is active; kill one flag at a time",
+			stateversion.BatchOfKills, s.version))
+	}
+	return err
 }
 
 // Fits returns an error if the encoded size of the proposal, in bytes, exceeds MaxEntry.

@@ -66,6 +66,11 @@ func (d guardDraft) end(c EndGuard) error {
 	default:
 		g = d.env.concludeGuard(old)
 	}
+	return d.storeResult(c, old, g)
+}
+
+// storeResult replaces a running guard with its result g, and reverts its write if g has that status.
+func (d guardDraft) storeResult(c EndGuard, old *storedGuard, g *model.Guard) error {
 	if g.Status == model.GuardReverted {
 		// The dry run includes the validation of references and overrides, so the guard ends even if the revert is impossible.
 		if _, err := d.dryRun(func(t *draft) error { return t.guards().revert(c, old) }); err != nil {

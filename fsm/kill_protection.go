@@ -84,6 +84,25 @@ func (ie *itemEdit) setKillResult(result *model.KillResult) {
 	}
 }
 
+// KillOf returns the kill of a flag and what it serves, or nils. For a deleted flag, it returns the kill that a re-creation would restore.
+func (e *Environment) KillOf(key string) (*model.Override, *model.KillResult) {
+	flag, exists := e.Flag(key)
+	if !exists {
+		if o := killedDeletion(e.versions(model.ObjectFlag, key)); o != nil && !o.killLifted && o.kill != nil {
+			return o.kill, o.kill.Result
+		}
+		return nil, nil
+	}
+	switch kill := findKill(e.Overrides(key)); {
+	case kill == nil:
+		return nil, nil
+	case kill.Result == nil: // the kill is from an earlier state version
+		return kill, model.KillResultOf(flag.Flag())
+	default:
+		return kill, kill.Result
+	}
+}
+
 // lastKill returns the newest kill in a flag's override history, or nil.
 func (l *overrideList) lastKill(flag string) *model.Override {
 	past, _ := l.overrideHistory.Get(flag)

@@ -10,8 +10,8 @@ import (
 // maxRestores is the number of restores that the state remembers separately. Beyond it, the two oldest are merged.
 const maxRestores = 64
 
-// restoreList holds the periods whose writes a restore or a recovery discarded, oldest first. The audit log has no trace of them, because
-// it is restored too.
+// restoreList holds the periods whose writes a restore or a recovery discarded, oldest first. The audit log has no events of those
+// writes, because it is restored too.
 type restoreList struct{ restores []model.Discarded }
 
 // Discarded returns the periods whose writes were discarded by a restore or a recovery since state version 4, oldest first. The slice is

@@ -52,6 +52,7 @@ var severities = map[string]Severity{
 	"rollout.stalled": Warning, "rollout.frozen": Warning,
 	"rollout.overridden": Warning, "environment.reverted": Warning, "change.failed": Warning, "promotion.failed": Warning,
 	"environment.frozen": Warning, "flag.frozen": Warning, "tenant.frozen": Warning, "cluster.frozen": Warning,
+	"cluster.restored": Warning, "cluster.recovered": Warning,
 }
 
 // SeverityOf returns the severity of an event type.
@@ -72,6 +73,7 @@ var eventActions = map[string]string{
 	"ship": "shipped", "keep": "kept", "drop": "dropped",
 	"move": "moved", "revoke": "revoked", "bootstrap": "created", "members": "changed", "guardrail-failed": "guardrail_failed",
 	"revert": "reverted", "offboard": "offboarded", "update": "changed", "request-review": "review_requested",
+	"recover": "recovered",
 }
 
 // silentVerbs are audit verbs that cause no notification: sign-ins, periodic measurements, the firing of a trigger, whose effects
@@ -95,7 +97,7 @@ var rolloutEventTypes = []string{
 
 // eventTypes returns all event types. Most are derived from audit verbs.
 func eventTypes() []string {
-	types := slices.Concat(rolloutEventTypes, fsm.GuardNotificationKinds())
+	types := slices.Concat(rolloutEventTypes, fsm.GuardNotificationKinds(), []string{"cluster.restored", "cluster.recovered"})
 	for _, verb := range append(fsm.Verbs(), "change.fail", "change.execute", "change.rollback-requested", "experiment.guardrail-failed") {
 		noun, does, _ := strings.Cut(verb, ".")
 		what, ok := eventActions[does]

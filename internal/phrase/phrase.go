@@ -23,6 +23,10 @@ const (
 	UnknownEnvironment = "no such environment"
 	// MemoryNeeded follows the size in the error for a request that exceeds the memory budget. Other limits use the same error codes.
 	MemoryNeeded = "MiB of memory"
+	// UnknownClients precedes a server's name in the placeholder for the clients that only this server knew.
+	UnknownClients = "unknown clients of server "
+	// RepeatWithRequestID ends the error for a write whose outcome is unknown. The CLI omits it, because it has already done so.
+	RepeatWithRequestID = "; repeat it with the same request id to find out"
 	// SourceError precedes the error that a metric provider returned with a successful status, in the detail of a measurement.
 	SourceError = "the source reports an error"
 	// WaitingUntil starts the detail of a measurement that is undecided because of a wait that hoist imposes. A semicolon ends that part.

@@ -41,8 +41,9 @@ type OptionRestorer interface {
 
 // RestoreOptions are the options of RestoreBackupRequest.
 type RestoreOptions struct {
-	KeepKills bool
-	Freeze    bool
+	KeepKills       bool
+	Freeze          bool
+	KeepMitigations bool
 }
 
 // Backup streams a backup in chunks. The whole file is built first, so it is a consistent snapshot.
@@ -72,6 +73,7 @@ func (s backupService) Restore(
 	var options RestoreOptions
 	for stream.Receive() {
 		options.KeepKills, options.Freeze = options.KeepKills || stream.Msg().GetKeepKills(), options.Freeze || stream.Msg().GetFreeze()
+		options.KeepMitigations = options.KeepMitigations || stream.Msg().GetKeepMitigations()
 		if file = append(file, stream.Msg().GetPart()...); len(file) > admin.MaxBackup() {
 			return nil, &model.Error{
 				Kind:   model.KindMalformed,

@@ -74,6 +74,8 @@ type ClusterStatus struct {
 
 	ExportProblem string // failing uploads and recent drops of the event export
 
+	Setup *hoistv1.ServerSetup // nil if it is unknown
+
 	NextVersion   int       // the newest state version that all servers support
 	NextVersionAt time.Time // when NextVersion activates automatically; zero if it is active or the time is unknown
 	Upgrade       string    // readable description of whether a downgrade is still possible
@@ -128,12 +130,21 @@ func (s clusterService) Status(_ context.Context, _ *hoistv1.ClusterStatusReques
 		NextVersionAtMs: unixMilli(status.NextVersionAt), Upgrade: status.Upgrade,
 		CertificateExpiresMs: unixMilli(status.CertificateExpires), CertificateDue: status.CertificateDue,
 		ExportProblem: status.ExportProblem, RecentElections: uint32(status.RecentElections),
+		Setup: status.Setup, RestoredAtMs: lastRestore(state),
 		ClusterId: status.ClusterID, ClusterName: status.ClusterName, NodeId: status.NodeID, NodeName: status.NodeName,
 		Role: status.Role, Leader: status.Leader, Term: status.Term, Commit: status.Commit, Applied: state.Index(),
 		Quorum: int32(status.Quorum), CanLose: int32(status.CanLose), Insecure: status.Insecure, InClear: status.InClear,
 		Members: memberMessages(status.Members), DomainHash: state.DomainHash(), Version: s.version,
 		Margin: status.Margin, Waiting: status.Waiting, Position: s.position(state), SampledExperiments: countSampled(state),
 	}, nil
+}
+
+// lastRestore returns the time of the last restore or recovery in Unix milliseconds, or 0.
+func lastRestore(state *fsm.State) int64 {
+	if periods := state.Discarded(); len(periods) > 0 {
+		return periods[len(periods)-1].Until
+	}
+	return 0
 }
 
 // countSampled returns how many live experiments and rollouts count only a sample of their users.

@@ -1,12 +1,13 @@
-// Package restore compares a backup with the state that it replaces, and carries safety actions over to it. The leader and the preview of
-// "hoist cluster restore" use the same functions, so the preview describes the state that is installed.
+// Package restore holds the safeguards of returning to an earlier state, which a restore and a recovery share. It compares that state with
+// the one that it replaces, and carries mitigations over to it. Previews use the same functions, so they describe the state that is
+// installed.
 package restore
 
 import (
-	"bytes"
 	"cmp"
 	"fmt"
 	"iter"
+	"slices"
 	"strings"
 	"time"
 
@@ -15,63 +16,73 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-// Options select what is added to a backup before it is installed.
+// Options select what is added to an earlier state before it is installed.
 type Options struct {
-	KeepKills bool // keep the flags that are killed now killed, and abort the rollouts that were aborted or rolled back since the backup
-	Freeze    bool // freeze the cluster until an operator unfreezes it
+	KeepKills       bool // keep the current kills, and abort the rollouts that were aborted or rolled back since
+	Freeze          bool // freeze the cluster until an operator unfreezes it
+	KeepMitigations bool // KeepKills, and repeat the disables, guard reverts, pauses, cancellations, freezes and token revocations
+}
+
+// Cause is the reason why a cluster returns to an earlier state.
+type Cause struct {
+	actor, verb, description string
+	lostAfter                time.Time
+}
+
+// FromBackup is the restore of a backup that was created at a time, from a state of the given age.
+func FromBackup(created time.Time, ageMS int64) Cause {
+	current := created.Add(-time.Duration(ageMS) * time.Millisecond)
+	return Cause{"restore", "cluster.restore", "the cluster was restored from a backup", current}
+}
+
+// FromSurvivor is a recovery from a server whose state was current at a time.
+func FromSurvivor(current time.Time) Cause {
+	return Cause{"recovery", "cluster.recover", "the cluster was recovered from one server", current}
 }
 
 // maxReason is the length in bytes to which a carried reason is shortened. It is below the limit of every command.
 const maxReason = 500
 
-// Amend returns the backup with the options applied as ordinary commands, which therefore have audit events and notifications. The
-// result's NewEvents holds those events. It returns backup itself if there is nothing to add. now is in unix ms.
-func Amend(backup, current *fsm.State, o Options, now int64) (*fsm.State, error) {
-	commands := amendments(backup, current, o)
-	if len(commands) == 0 {
-		return backup, nil
+// Amend returns the earlier state with an audit event of the cause, and with the options applied as commands, which therefore have audit
+// events and notifications too. The result's NewEvents holds those events. now is in unix ms.
+//
+// A kill, an abort or the freeze of the cluster that cannot be applied is an error. Any other mitigation is then left out, and Compare
+// lists it as lost.
+func Amend(earlier, current *fsm.State, cause Cause, o Options, now int64) (*fsm.State, error) {
+	var optional, required []fsm.Command
+	if o.KeepMitigations {
+		optional = keptMitigations(earlier, current, now)
 	}
-	if version := current.ClusterVersion(); version > backup.ClusterVersion() { // a freeze holds less under older rules
-		commands = append([]fsm.Command{fsm.RaiseVersion{Version: version}}, commands...)
+	if o.KeepKills || o.KeepMitigations {
+		required = keptKills(earlier, current)
 	}
-	var saved bytes.Buffer
-	if err := backup.Save(&saved); err != nil {
+	if o.Freeze {
+		required = append(required, fsm.Freeze{Of: model.OfCluster, Reason: cause.description})
+	}
+	commands := slices.Concat(optional, required) // a kill would prevent the revert of a guard
+	// Under older rules, a freeze holds less and a kill does not store its result.
+	if version := current.ClusterVersion(); len(commands) > 0 && version > earlier.ClusterVersion() {
+		commands = slices.Insert(commands, 0, fsm.Command(fsm.RaiseVersion{Version: version}))
+	}
+	amended, outcomes, err := earlier.Amend(fsm.Amendment{
+		Actor: model.Actor{Kind: model.ActorSystem, ID: cause.actor}, At: now, Verb: cause.verb, Replaced: current, Commands: commands,
+		Reason: fmt.Sprintf("%s; writes after %s may be lost, including kills and token revocations",
+			cause.description, timeText(cause.lostAfter.UnixMilli())),
+	})
+	if err != nil {
 		return nil, err
 	}
-	store := fsm.NewStore()
-	if err := store.Load(&saved); err != nil {
-		return nil, err
-	}
-	entries := make([]fsm.Entry, len(commands))
-	for i, c := range commands {
-		encoded, err := fsm.EncodeCommand(c)
-		if err != nil {
-			return nil, err
-		}
-		index := max(backup.Index(), current.Index()) + uint64(i) + 1 // revisions of the replaced history are not reused
-		p := fsm.Proposal{
-			RequestID: fmt.Sprintf("restore/%d/%d", now, index),
-			Actor:     model.Actor{Kind: model.ActorSystem, ID: "restore"},
-			At:        now,
-			Command:   encoded,
-		}
-		entries[i] = fsm.Entry{Index: index, Data: p.Encode()}
-	}
-	for _, outcome := range store.Apply(entries) {
+	for _, outcome := range outcomes[len(outcomes)-len(required):] {
 		if outcome.Err != nil {
 			return nil, outcome.Err
 		}
 	}
-	return store.State(), nil
+	return amended, nil
 }
 
-// amendments returns the commands that the options add to a backup.
-func amendments(backup, current *fsm.State, o Options) (commands []fsm.Command) {
-	for env := range environments(current) {
-		restored, ok := backup.Environment(env.Tenant(), env.Key())
-		if !ok || !o.KeepKills {
-			continue
-		}
+// keptKills returns the commands of Options.KeepKills.
+func keptKills(backup, current *fsm.State) (commands []fsm.Command) {
+	for env, restored := range commonEnvironments(backup, current) {
 		scope := model.Scope{Tenant: env.Tenant(), Environment: env.Key()}
 		// Aborts come first, because a kill ends the rollouts of its flag. The kill of a config leaves nothing but an aborted rollout.
 		for _, r := range restored.LiveRollouts() {
@@ -92,17 +103,28 @@ func amendments(backup, current *fsm.State, o Options) (commands []fsm.Command) 
 				})
 			}
 		}
-		for kill := range kills(env) {
-			if flag, ok := restored.Flag(kill.Flag); ok && flag.Flag().Kind != evaluator.KindConfig &&
-				!model.Killed(restored.Overrides(kill.Flag)) {
-				commands = append(commands, fsm.Kill{Scope: scope, Key: kill.Flag, Reason: keptReason(killText(kill), kill.Reason)})
+		for _, flag := range restored.Flags() {
+			kill, result := env.KillOf(flag.Key)
+			if kill == nil || flag.Flag().Kind == evaluator.KindConfig {
+				continue
+			}
+			if _, has := restored.KillOf(flag.Key); has == nil || !has.Equal(result) {
+				commands = append(commands, fsm.Kill{Scope: scope, Key: flag.Key, Reason: keptReason(killText(*kill), kill.Reason)})
 			}
 		}
 	}
-	if o.Freeze {
-		commands = append(commands, fsm.Freeze{Of: model.OfCluster, Reason: "the cluster was restored from a backup"})
-	}
 	return commands
+}
+
+// commonEnvironments iterates over the current environments that the backup has too, each with its version in the backup.
+func commonEnvironments(backup, current *fsm.State) iter.Seq2[*fsm.Environment, *fsm.Environment] {
+	return func(yield func(env, restored *fsm.Environment) bool) {
+		for env := range environments(current) {
+			if restored, ok := backup.Environment(env.Tenant(), env.Key()); ok && !yield(env, restored) {
+				return
+			}
+		}
+	}
 }
 
 // keptReason returns the reason of an action that is carried over.

@@ -1,7 +1,6 @@
 package restore
 
 import (
-	"bytes"
 	"fmt"
 	"slices"
 	"strings"
@@ -14,6 +13,7 @@ import (
 // Preview lists the safety actions that a restore undoes and the work that it starts, with one line of text for each object.
 type Preview struct {
 	KillsEnding    []string
+	KillsChanging  []string // killed in both states, with different results
 	KillsReturning []string // killed in the backup, and unkilled since
 	FlagsEnabled   []string // disabled since the backup
 	WritesReverted []string // guarded writes that the backup has, and that were reverted since
@@ -21,11 +21,17 @@ type Preview struct {
 	Resuming       []string // rollouts, experiments, schedules, change requests and guards
 	Overdue        []string // work that runs at once
 	Held           []string // overdue work that waits for the end of a freeze
+
+	currentLost bool
 }
 
-// Compare returns the effects of replacing current with restored at the time now, in unix ms.
+// Compare returns the effects of replacing current with restored at the time now, in unix ms. current is nil if it is lost. All unfinished
+// work is then listed, because any of it may have been stopped.
 func Compare(restored, current *fsm.State, now int64) *Preview {
-	p := &Preview{}
+	p := &Preview{currentLost: current == nil}
+	if p.currentLost {
+		current = fsm.NewStore().State()
+	}
 	for env := range environments(current) {
 		c := newComparison(p, env, restored, current, now)
 		c.compareFlags()
@@ -70,14 +76,12 @@ func (c comparison) add(list *[]string, object, format string, args ...any) {
 func (c comparison) addOverdue(flags []string, object string, due int64, status string) {
 	list := &c.Overdue
 	for _, f := range c.restored.Freezes() {
-		if c.active(f) && (f.Covers("") || slices.ContainsFunc(flags, f.Covers)) {
+		if freezeActive(f, c.now) && (f.Covers("") || slices.ContainsFunc(flags, f.Covers)) {
 			list = &c.Held
 		}
 	}
 	c.add(list, object, "due since %s%s", timeText(due), status)
 }
-
-func (c comparison) active(f *model.Frozen) bool { return f.Until == 0 || c.now < f.Until }
 
 func (c comparison) compareFlags() {
 	for kill := range kills(c.current) {
@@ -89,28 +93,42 @@ func (c comparison) compareFlags() {
 			c.add(&c.KillsEnding, object, "%s", withReason(killText(kill), kill.Reason))
 		}
 	}
-	for kill := range kills(c.restored) {
-		if _, ok := c.current.Flag(kill.Flag); ok && !model.Killed(c.current.Overrides(kill.Flag)) {
-			c.add(&c.KillsReturning, "flag "+kill.Flag, "%s", withReason(killText(kill), kill.Reason))
+	for _, flag := range c.restored.Flags() {
+		old, oldResult := c.restored.KillOf(flag.Key)
+		kill, result := c.current.KillOf(flag.Key)
+		switch _, exists := c.current.Flag(flag.Key); {
+		case old == nil && kill != nil && !exists:
+			c.add(&c.KillsEnding, "flag "+flag.Key+" (now deleted)", "%s", withReason(killText(*kill), kill.Reason))
+		case old != nil && kill == nil && exists:
+			c.add(&c.KillsReturning, "flag "+flag.Key, "%s", withReason(killText(*old), old.Reason))
+		case old != nil && result != nil && !oldResult.Equal(result):
+			c.add(&c.KillsChanging, "flag "+flag.Key, "serves %s (now %s)", resultText(oldResult), resultText(result))
 		}
 	}
 	for _, flag := range c.current.Flags() {
-		old, ok := c.restored.Flag(flag.Key)
-		if ok && !bytes.Equal(old.Record, flag.Record) && !model.Killed(c.restored.Overrides(flag.Key)) &&
-			old.Flag().Enabled && !flag.Flag().Enabled {
+		if disabledSince(c.restored, flag) && !model.Killed(c.restored.Overrides(flag.Key)) {
 			c.add(&c.FlagsEnabled, "flag "+flag.Key, "last changed at %s", timeText(flag.UpdatedAt))
 		}
 	}
 }
 
+// resultText describes what a kill serves.
+func resultText(r *model.KillResult) string {
+	text := "the caller's default"
+	if r.Archived {
+		return text + ", because it is archived"
+	}
+	if r.Value != nil {
+		text = fmt.Sprintf("%q = %.60s", r.Variant, r.Value.AppendJSON(nil))
+	}
+	if r.ClientVisible {
+		text += ", also to browsers"
+	}
+	return text
+}
+
 func (c comparison) compareFreezes() {
-	for _, f := range c.current.Freezes() {
-		outlasts := func(kept *model.Frozen) bool {
-			return kept.Same(f) && (kept.Until == 0 || f.Until != 0 && kept.Until >= f.Until)
-		}
-		if !c.active(f) || slices.ContainsFunc(c.restored.Freezes(), outlasts) {
-			continue
-		}
+	for _, f := range endingFreezes(c.restored, c.current, c.now) {
 		object := "environment " + c.name
 		switch f.Of {
 		case model.OfFlag:
@@ -125,20 +143,25 @@ func (c comparison) compareFreezes() {
 	}
 }
 
-// presently returns the remark on an object's status in the current state.
-func presently(status string) string { return " (now " + strings.ToLower(status) + ")" }
+// statusRemark returns the remark on an object's status in the current state.
+func (c comparison) statusRemark(status string) string {
+	if c.currentLost {
+		return " (may have been stopped since)"
+	}
+	return " (now " + strings.ToLower(status) + ")"
+}
 
 const absent = "absent"
 
 func (c comparison) compareRollouts() {
 	for _, r := range c.restored.LiveRollouts() {
-		status := presently(absent)
+		status := c.statusRemark(absent)
 		if is, ok := c.current.Rollout(r.ID); ok && is.Phase == r.Phase && is.Weight == r.Weight && is.Step == r.Step {
 			status = ""
 		} else if ok && is.Phase.Live() {
-			status = presently(fmt.Sprintf("%s at %s", is.Phase, is.Weight))
+			status = c.statusRemark(fmt.Sprintf("%s at %s", is.Phase, is.Weight))
 		} else if ok {
-			status = presently(phaseText(is.Phase))
+			status = c.statusRemark(phaseText(is.Phase))
 		}
 		switch object := fmt.Sprintf("rollout %s of flag %s at %s", r.ID, r.Flag, r.Weight); {
 		case r.Phase == model.PhaseHolding && r.HoldEnd <= c.now:
@@ -156,7 +179,7 @@ func (c comparison) compareExperiments() {
 			status = string(is.State)
 		}
 		if x.State == model.ExperimentRunning && status != string(x.State) {
-			c.add(&c.Resuming, "experiment "+x.Key+" of flag "+x.Flag, "running%s", presently(status))
+			c.add(&c.Resuming, "experiment "+x.Key+" of flag "+x.Flag, "running%s", c.statusRemark(status))
 		}
 	}
 }
@@ -172,12 +195,12 @@ func (c comparison) compareSchedules() {
 }
 
 func (c comparison) compareSchedule(x model.Override) {
-	status := presently(absent)
+	status := c.statusRemark(absent)
 	for _, is := range c.current.Overrides(x.Flag) {
 		if is.Owner != x.Owner {
 			continue
 		}
-		if status = presently(is.ScheduleStatus()); is.ScheduleStatus() == x.ScheduleStatus() {
+		if status = c.statusRemark(is.ScheduleStatus()); is.ScheduleStatus() == x.ScheduleStatus() {
 			status = ""
 		}
 	}
@@ -191,9 +214,9 @@ func (c comparison) compareSchedule(x model.Override) {
 
 func (c comparison) compareChanges() {
 	for _, change := range c.restored.ScheduledChanges() {
-		status := presently(absent)
+		status := c.statusRemark(absent)
 		if is, ok := c.current.Change(change.ID); ok && is.Status != change.Status {
-			status = presently(strings.ReplaceAll(string(is.Status), "_", " "))
+			status = c.statusRemark(strings.ReplaceAll(string(is.Status), "_", " "))
 		} else if ok && is.NotBefore != change.NotBefore {
 			status = " (now scheduled for " + timeText(is.NotBefore) + ")"
 		} else if ok {
@@ -220,16 +243,23 @@ func (c comparison) compareChanges() {
 }
 
 func (c comparison) compareGuards() {
-	for _, g := range c.restored.RunningGuards() {
-		status := absent
-		if is, ok := c.current.Guard(g.ID); ok && is.Started == g.Started { // IDs are revisions, which another history also has
-			status = string(is.Status)
-		}
-		switch object := "guard " + g.ID + " of " + strings.Join(g.Objects, ", "); {
-		case status == string(model.GuardReverted):
-			c.add(&c.WritesReverted, object, "written by %s at %s", actorText(g.Actor), timeText(g.Started))
-		case status != string(g.Status):
-			c.add(&c.Resuming, object, "running until %s%s", timeText(g.Until), presently(strings.ReplaceAll(status, "_", " ")))
+	for _, is := range c.current.Guards() {
+		// The restored guard is still running, or has ended in a conflict when Amend repeated the revert.
+		if g, ok := sameGuard(c.restored, is); ok && is.Status == model.GuardReverted && g.Status != is.Status {
+			c.add(&c.WritesReverted, guardText(g), "written by %s at %s", actorText(g.Actor), timeText(g.Started))
 		}
 	}
+	for _, g := range c.restored.RunningGuards() {
+		status := absent
+		if is, ok := sameGuard(c.current, g); ok {
+			status = string(is.Status)
+		}
+		if status != string(model.GuardReverted) && status != string(g.Status) {
+			c.add(&c.Resuming, guardText(g), "running until %s%s", timeText(g.Until), c.statusRemark(strings.ReplaceAll(status, "_", " ")))
+		}
+	}
+}
+
+func guardText(g *model.Guard) string {
+	return "guard " + g.ID + " of " + strings.Join(g.Objects, ", ")
 }

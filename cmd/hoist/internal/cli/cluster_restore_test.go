@@ -17,6 +17,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/hoisttest"
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/admission/restore"
 )
 
@@ -69,7 +70,7 @@ func TestClusterRestore_NamesAndKeepsSafetyActions(t *testing.T) {
 		`count twice in:\n  experiment trial in default/dev\n`,
 		`kills end.*\n  flag killed in default/dev, killed by .*: corrupts carts\n  flag newer \(not in the backup\)`,
 		`killed again:\n  flag unkilled `,
-		`become enabled:\n  flag disabled `,
+		`become enabled.*\n  flag disabled `,
 		`freezes end.*\n  tenant default, frozen by .*: incident\nthis work resumes:\n`,
 		`  rollout ` + rollout + ` of flag rolling at 100% in default/dev, holding \(now aborted\)`,
 		`  experiment trial of flag tested in default/dev, running \(now paused\)`,
@@ -79,13 +80,15 @@ func TestClusterRestore_NamesAndKeepsSafetyActions(t *testing.T) {
 		require.Regexp(t, want, preview)
 	}
 	require.NotContains(t, preview, "overdue")
+	lost := strings.Join(restore.Compare(backup, nil, time.Now().UnixMilli()).Resuming, "\n")
+	require.Equal(t, 4, strings.Count(lost, "(may have been stopped since)"), "a recovery lists all work: %s", lost)
 
 	_, present := takeBackup(t)
 	later := time.Now().Add(2 * time.Hour).UnixMilli()
 	overdue := restore.Compare(backup, present, later).Overdue
 	require.Regexp(t, "^rollout "+rollout+".*\nschedule "+schedule+".*\nchange request "+request+".*now cancelled.$",
 		strings.Join(overdue, "\n"))
-	frozen, err := restore.Amend(backup, present, restore.Options{Freeze: true}, later)
+	frozen, err := restore.Amend(backup, present, restore.FromBackup(time.Now(), 0), restore.Options{Freeze: true}, later)
 	require.NoError(t, err)
 	require.Empty(t, restore.Compare(frozen, present, later).Overdue)
 	require.Equal(t, overdue, restore.Compare(frozen, present, later).Held)
@@ -105,6 +108,103 @@ func TestClusterRestore_NamesAndKeepsSafetyActions(t *testing.T) {
 	mustRun(t, "cluster", "restore", path, "--yes")
 	require.Contains(t, served("killed"), "true")
 	require.Contains(t, served("rolling"), "true")
+}
+
+func TestClusterRestore_KeepsEveryMitigation(t *testing.T) {
+	startDevServer(t)
+	require.NotRegexp(
+		t,
+		"--join|backup|memory|drain|retention|notification",
+		mustRun(t, "doctor"),
+		"the production checklist does not apply",
+	)
+	for _, key := range []string{"killed", "disabled", "rolling", "tested", "requested"} {
+		mustRun(t, "flag", "create", key, "--default", "off", "--enabled")
+	}
+	mustRun(t, "rollout", "start", "-f", writeTempFile(t, "plan.yaml",
+		"{name: p, flag: rolling, target: {variant: 'on'}, steps: [{setWeight: 50}, {hold: 1h}], analysis: none}"))
+	rollout := strings.TrimSpace(mustRun(t, "rollout", "list", "-o", "name"))
+	mustRun(t, "metric", "put", "sales", "--event", "purchase")
+	mustRun(t, "experiment", "create", "trial", "--flag", "tested", "--split", "off=50%,on=50%", "--metric", "sales")
+	mustRun(t, "experiment", "start", "trial")
+	mustRun(t, "flag", "set", "requested", "--default", "on", "--change", "new prices")
+	request := strings.TrimSpace(mustRun(t, "change", "list", "-o", "name"))
+	mustRun(t, "change", "schedule", request, "--at", "2099-01-01T00:00:00Z")
+	leaked := strings.TrimSpace(mustRun(t, "token", "create", "--kind", "admin", "--role", "viewer", "--owner", "ann"))
+	mustRun(t, "env", "policy", "--protected")
+	path, backup := takeBackup(t)
+
+	mustRun(t, "flag", "kill", "killed")
+	mustRun(t, "flag", "disable", "disabled", "--comment", "corrupts carts")
+	mustRun(t, "rollout", "pause", rollout)
+	mustRun(t, "experiment", "pause", "trial")
+	mustRun(t, "change", "cancel", request)
+	backup.EachToken(func(token *fsm.Token) {
+		if token.Owner == "ann" {
+			mustRun(t, "token", "revoke", token.ID)
+		}
+	})
+	mustRun(t, "env", "freeze", "--whole", "tenant", "--reason", "incident", "--for", "1h")
+
+	_, before := takeBackup(t)
+	got := runHoist(t, "cluster", "restore", path, "--dry-run", "--yes")
+	require.Zero(t, got.Code, got.Stderr)
+	require.Contains(t, got.Stderr, "become enabled; --keep-mitigations prevents that:\n  flag disabled ")
+	_, after := takeBackup(t)
+	require.Equal(t, before.Epoch(), after.Epoch())
+
+	got = runHoist(t, "cluster", "restore", path, "--yes", "--keep-mitigations")
+	require.Zero(t, got.Code, got.Stderr)
+	require.NotRegexp(t, "kills end|become enabled|freezes end|valid again|trial of|change request", got.Stderr)
+	require.Contains(t, mustRun(t, "eval", "disabled", "-c", "targetingKey=u"), "DISABLED")
+	require.Contains(t, mustRun(t, "eval", "killed", "-c", "targetingKey=u"), "kill")
+	require.Contains(t, mustRun(t, "change", "get", request), "CANCELLED")
+	require.Contains(t, runHoist(t, "flag", "list", "--token", leaked).Stderr, "revoked")
+	_, after = takeBackup(t)
+	env, _ := after.Environment("default", "dev")
+	require.NotZero(t, env.Frozen().Until)
+	require.True(t, env.LiveRollouts()[0].WaitsFor(model.ReasonManual))
+	require.Equal(t, model.ExperimentPaused, env.Experiments()[0].State)
+	require.Regexp(t, `cluster.restore .*restored from a backup; writes after 20`, mustRun(t, "audit", "list", "-e", "dev"))
+	require.Contains(t, mustRun(t, "audit", "verify"), "complete and unaltered")
+	require.Contains(t, mustRun(t, "doctor"), "the cluster was restored or recovered at")
+}
+
+func TestClusterRestore_KeepsWhatKillsServe(t *testing.T) {
+	startDevServer(t)
+	apply := func(off string) {
+		flags := "flags:\n"
+		for _, key := range []string{"later", "updated"} {
+			flags += "- {key: " + key + ", type: string, enabled: true, variants: {a: new, b: " + off + "}, 'off': b, default: a}\n"
+		}
+		mustRun(t, "apply", "-f", writeTempFile(t, "flags.yaml", flags))
+	}
+	apply("broken")
+	mustRun(t, "flag", "kill", "updated")
+	path, _ := takeBackup(t)
+	apply("safe")
+	mustRun(t, "flag", "kill", "later")
+	mustRun(t, "flag", "kill", "updated", "--update")
+
+	require.Regexp(t, `serve another result.*\n  flag updated in default/dev, serves "b" = "broken" \(now "b" = "safe"\)`,
+		runHoist(t, "cluster", "restore", path, "--dry-run").Stderr)
+	got := runHoist(t, "cluster", "restore", path, "--yes", "--keep-kills")
+	require.Zero(t, got.Code, got.Stderr)
+	require.NotContains(t, got.Stderr, "another result")
+	for _, key := range []string{"later", "updated"} {
+		require.Contains(t, mustRun(t, "eval", key, "-c", "targetingKey=u"), "safe")
+	}
+}
+
+func TestClusterRestore_KeepsLastManagingToken(t *testing.T) {
+	startDevServer(t)
+	path, backup := takeBackup(t)
+	old := hoisttest.Getenv(t, "HOIST_TOKEN")
+	successor := mustRun(t, "token", "create", "--kind", "admin", "--role", "admin", "--everywhere", "--owner", "ann")
+	hoisttest.Setenv(t, "HOIST_TOKEN", strings.TrimSpace(successor))
+	backup.EachToken(func(token *fsm.Token) { mustRun(t, "token", "revoke", token.ID) })
+	require.Contains(t, runHoist(t, "cluster", "restore", path, "--yes", "--keep-mitigations").Stderr, "become valid again")
+	mustRun(t, "cluster", "status", "--token", old)
 }
 
 func TestClusterRestore_CancelsUnkillOfKeptKill(t *testing.T) {
@@ -139,6 +239,12 @@ func TestClusterRestore_NamesRevertedWrite(t *testing.T) {
 	errors.Store(1)
 	runHoist(t, "guard", "get", guard, "--wait")
 	require.Regexp(t, "reverted by their guards.*\n  guard "+guard+" of flag/beta", runHoist(t, "cluster", "restore", path).Stderr)
+
+	got := runHoist(t, "cluster", "restore", path, "--yes", "--keep-mitigations")
+	require.Zero(t, got.Code, got.Stderr)
+	require.Contains(t, got.Stderr, "these writes stay reverted:\n  guard "+guard)
+	require.Contains(t, mustRun(t, "eval", "beta", "-c", "targetingKey=u"), "false")
+	require.Contains(t, runHoist(t, "guard", "get", guard).Stdout, "REVERTED")
 }
 
 func TestClusterRestore_NewClusterLacksSourcesAndClients(t *testing.T) {

@@ -34,7 +34,7 @@ func TestClusterRestore_FollowerBackupThroughAnyServer_Long(t *testing.T) {
 	asked := mustFail(t, failure.ExitFailed, "nothing was changed", "cluster", "restore", path)
 	require.Regexp(
 		t,
-		"(?s)valid again after the restore.*server token \"leaver\" of .*not in the backup, and stop working.*server token \"newcomer\" of ",
+		"(?s)valid again.*server token \"leaver\" of .*earlier state, and stop working.*server token \"newcomer\" of ",
 		asked.Stderr,
 	)
 	mustRun(t, "flag", "get", "lost")
@@ -44,7 +44,7 @@ func TestClusterRestore_FollowerBackupThroughAnyServer_Long(t *testing.T) {
 		mustFail(t, failure.ExitNotFound, "lost", "flag", "get", "lost", "--addr", c.HTTP)
 	}
 	asked = mustFail(t, failure.ExitFailed, "nothing was changed", "cluster", "restore", later)
-	require.Regexp(t, "(?s)valid again after the restore.*server token \"newcomer\" of ", asked.Stderr, "it is unknown now")
+	require.Regexp(t, "(?s)valid again.*server token \"newcomer\" of ", asked.Stderr, "it is unknown now")
 	mustRun(t, "flag", "create", "after", "--wait")
 	require.Contains(t, mustRun(t, "doctor"), "3 servers: can lose 1 more server")
 
@@ -84,7 +84,7 @@ func TestClusterRecover_FromOneOfThreeServers_Long(t *testing.T) {
 	require.Contains(t, mustRun(t, "doctor", "--data-dir", data), "every entry can be read")
 	require.Contains(t, mustRun(t, "cluster", "recover", "--data-dir", data), "LAST TERM")
 	mustFail(t, failure.ExitFailed, "nothing was changed", "cluster", "recover", "--data-dir", data, "--force-new-cluster")
-	require.Contains(t, mustRun(t, "cluster", "recover", "--data-dir", data, "--force-new-cluster", "--yes"),
+	require.Contains(t, mustRun(t, "cluster", "recover", "--data-dir", data, "--force-new-cluster", "--freeze", "--yes"),
 		"is the only member of cluster")
 	survivor.Join = nil
 	require.NoError(t, survivor.Start())
@@ -92,6 +92,8 @@ func TestClusterRecover_FromOneOfThreeServers_Long(t *testing.T) {
 	mustRun(t, "flag", "get", "kept", "--addr", survivor.HTTP)
 	mustRun(t, "flag", "create", "after", "--addr", survivor.HTTP)
 	require.Contains(t, mustRun(t, "cluster", "status", "--addr", survivor.HTTP), "only one server")
+	require.Regexp(t, `(?s)cluster.freeze.*cluster.recover .*writes after 20`, mustRun(t, "audit", "list", "--addr", survivor.HTTP))
+	require.Regexp(t, `(?s)no scheduled backups.*restored or recovered at`, mustRun(t, "doctor", "--addr", survivor.HTTP))
 }
 
 func TestDoctor_SuggestsFixes_Long(t *testing.T) {

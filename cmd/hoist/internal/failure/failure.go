@@ -19,6 +19,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/hoistflags/hoist/cluster/storage"
+	"github.com/hoistflags/hoist/internal/phrase"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/client"
 )
@@ -88,7 +89,7 @@ func From(err error) *Error {
 // fromServer maps the server's error code if it is known, and the Connect code otherwise.
 func fromServer(err *connect.Error) *Error {
 	info := client.Info(err)
-	f := &Error{Code: ExitFailed, Message: err.Message()}
+	f := &Error{Code: ExitFailed, Message: strings.Replace(err.Message(), phrase.RepeatWithRequestID, "", 1)}
 	for _, p := range info.GetProblems() {
 		if line := p.GetField() + ": " + p.GetMessage(); f.Message != line { // do not repeat the message
 			f.Message += fmt.Sprintf("\n  %s (%s)", line, p.GetCode())
@@ -117,7 +118,7 @@ var advice = map[string]struct {
 	"NOT_READY":      {ExitUnavailable, ""},
 	"UNKNOWN_OUTCOME": {
 		ExitFailed,
-		"hoist flag history or hoist segment history shows whether the write was applied; with --if-revision, repeating it is safe",
+		"hoist flag history or hoist segment history shows whether the write was applied; repeating it is safe for a kill, or with --if-revision",
 	},
 	"BEHIND":   {ExitTimeout, "the same command again in a moment, or another server with --addr"},
 	"CONFLICT": {ExitConflict, ""},

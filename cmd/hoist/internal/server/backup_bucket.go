@@ -26,14 +26,15 @@ import (
 type bucket struct {
 	address string
 	client  *minio.Client
+	chain   *awsChain
 	name    string
 	folder  string // key prefix with a trailing slash, or empty
 }
 
 const removeTimeout = 10 * time.Second // for deleting a failed backup
 
-// openBucket parses the value of a setting, such as https://s3.eu-central-1.amazonaws.com/BUCKET/FOLDER. It sends no request, so
-// credentials that come from the network are only checked at the first use. Every use needs a context with a deadline.
+// openBucket parses the value of a setting, such as https://s3.eu-central-1.amazonaws.com/BUCKET/FOLDER. It sends no request, and needs no
+// credentials yet. Every use needs a context with a deadline.
 func openBucket(setting, address string) (*bucket, error) {
 	option := "--" + strings.ReplaceAll(setting, "_", "-")
 	at, err := url.Parse(address)
@@ -51,9 +52,7 @@ func openBucket(setting, address string) (*bucket, error) {
 		return nil, failure.New(option+" https://"+at.Host+"/BUCKET/FOLDER", "%s: invalid bucket name %q: %v", setting, name, err)
 	}
 	chain := &awsChain{region: s3utils.GetRegionFromURL(*at)}
-	if err := chain.config().Check(context.Background()); err != nil {
-		return nil, failure.New(awsauth.Hint, "%s: no AWS credentials for %s: %v", setting, at.Host, err)
-	}
+	b.chain = chain
 	region := cmp.Or(chain.region, os.Getenv("AWS_REGION")) // backups and exports may be in different regions
 	b.client, err = minio.New(at.Host, &minio.Options{Creds: credentials.New(chain), Secure: at.Scheme == "https", Region: region,
 		Transport: outbound.NewTransport(&http.Transport{DisableCompression: true})}) // objects are read back byte for byte
@@ -63,12 +62,32 @@ func openBucket(setting, address string) (*bucket, error) {
 	return b, nil
 }
 
+// checkS3Credentials returns an error if a setting names a bucket, and the environment has no source of credentials. It sends no request,
+// so credentials that come from the network are only checked at the first use.
+func (s *settings) checkS3Credentials(ctx context.Context) error {
+	for _, o := range []struct{ setting, address string }{{"backup_s3", s.BackupS3}, {"export_s3", s.ExportS3}} {
+		if o.address == "" {
+			continue
+		}
+		b, err := openBucket(o.setting, o.address)
+		if err != nil {
+			return err
+		}
+		if err := b.chain.config().Check(ctx); err != nil {
+			return failure.New(awsauth.Hint, "%s: no AWS credentials for %s: %v", o.setting, b.client.EndpointURL().Host, err)
+		}
+	}
+	return nil
+}
+
 // putOptions returns the options for every upload. In a bucket with Object Lock, Amazon S3 rejects objects and parts without a checksum.
 func (*bucket) putOptions() minio.PutObjectOptions {
 	return minio.PutObjectOptions{ContentType: "application/octet-stream", SendContentMd5: true}
 }
 
 func (b *bucket) String() string { return b.address }
+
+func (*bucket) setting() string { return "backup_s3" }
 
 func (b *bucket) names(ctx context.Context) (names []string, err error) {
 	for o := range b.client.ListObjects(ctx, b.name, minio.ListObjectsOptions{Prefix: b.folder}) {

@@ -130,6 +130,8 @@ func TestBucket_CredentialChain(t *testing.T) {
 				t.Setenv(name, value)
 			}
 			b, err := openBucket("backup_s3", s.url+"/bucket")
+			require.NoError(t, err)
+			err = (&settings{BackupS3: s.url + "/bucket"}).checkS3Credentials(t.Context())
 			require.Empty(t, s.paths.String(), "config check sends no request")
 			if err == nil {
 				_, err = b.names(t.Context())
@@ -142,6 +144,16 @@ func TestBucket_CredentialChain(t *testing.T) {
 			require.Equal(t, c.want, strings.TrimSpace(signatures.String()))
 		})
 	}
+}
+
+func TestConfigCheck_WarnsOfMissingS3Credentials(t *testing.T) {
+	mock := httptest.NewServer(mockAWS(io.Discard))
+	defer mock.Close()
+	isolateConfig(t)
+	isolateAWS(t, mock.URL)
+	got := runHoist(t, "config", "check", "--backup-s3", mock.URL+"/bucket")
+	require.Zero(t, got.Code, got.Stderr)
+	require.Contains(t, got.Stderr, "warning: backup_s3: no AWS credentials")
 }
 
 func TestAWSChain_RereadsRotatedToken(t *testing.T) {

@@ -19,6 +19,8 @@ type folder struct {
 
 func (f folder) String() string { return f.dir }
 
+func (folder) setting() string { return "backup_dir" }
+
 func (f folder) names(context.Context) (names []string, err error) {
 	entries, err := os.ReadDir(f.dir)
 	if errors.Is(err, os.ErrNotExist) {

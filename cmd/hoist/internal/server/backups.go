@@ -17,6 +17,7 @@ import (
 
 	"github.com/hoistflags/hoist/cluster"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
+	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/limit"
 )
 
@@ -38,12 +39,14 @@ type backupScheduler struct {
 	written  atomic.Int64 // Unix time of the last successful backup
 	failures prometheus.Counter
 
-	incomplete atomic.Bool // the newest backup lacks archived events
+	incomplete atomic.Bool            // the newest backup lacks archived events
+	lastError  atomic.Pointer[string] // why the last backup or the first listing has failed; nil after a success
 }
 
 // backupStore is a destination for backups.
 type backupStore interface {
 	String() string
+	setting() string // the name of the setting that configures it
 	names(ctx context.Context) ([]string, error)
 	// put stores a file and reads it back. If verify rejects the content, no file with that name remains.
 	put(ctx context.Context, name string, file []byte, verify func(back []byte) error) error
@@ -134,6 +137,7 @@ func (b *backupScheduler) run(ctx context.Context) {
 	files, err := b.list(listing)
 	cancel()
 	if err != nil {
+		b.lastError.Store(new("cannot list the backups: " + err.Error()))
 		b.logger.Warn("cannot list the backup directory or bucket", "place", b.to.String(), "error", err)
 	}
 	if len(files) > 0 {
@@ -154,10 +158,12 @@ func (b *backupScheduler) run(ctx context.Context) {
 		wait := b.every
 		if name, m, err := b.write(ctx, time.Now()); err != nil {
 			b.failures.Inc()
+			b.lastError.Store(new(err.Error()))
 			wait = min(b.every, backupRetry)
 			b.logger.Error("backup failed; retrying later", "place", b.to.String(), "error", err, "again_in", wait)
 		} else {
 			b.written.Store(time.Now().Unix())
+			b.lastError.Store(nil)
 			b.logger.Info("backup written and verified", "place", b.to.String(), "file", name, "revision", m.Revision, "bytes", m.Size)
 			if m.ArchiveError != "" {
 				b.logger.Error("the backup contains the complete state, but not all audit events and rollout history",
@@ -167,6 +173,18 @@ func (b *backupScheduler) run(ctx context.Context) {
 		}
 		next.Reset(wait)
 	}
+}
+
+// status describes the backups to this destination. It may be called while run is running.
+func (b *backupScheduler) status(now time.Time) *hoistv1.ScheduledBackups {
+	s := &hoistv1.ScheduledBackups{Setting: b.to.setting(), IntervalMs: b.every.Milliseconds(), Incomplete: b.incomplete.Load()}
+	if written := b.written.Load(); written > 0 {
+		s.NewestAgeMs = new(max(now.Sub(time.Unix(written, 0)), 0).Milliseconds())
+	}
+	if text := b.lastError.Load(); text != nil {
+		s.Error = strings.ToValidUTF8(strings.Join(strings.Fields(*text), " "), "")
+	}
+	return s
 }
 
 // write creates a backup, verifies it as a restore would, and only then removes the oldest backups. A retry reuses the failed backup's

@@ -21,6 +21,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/export"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/transport"
+	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/certificate"
 	"github.com/hoistflags/hoist/transport/limit"
 	"github.com/hoistflags/hoist/transport/service"
@@ -52,6 +53,8 @@ type Config struct {
 	Loaded       *atomic.Bool          // if not nil, the server is not ready until this is true
 
 	beforeServing func(context.Context, *cluster.Node, *Config) // called once the node is open; may be nil
+
+	setup func() *hoistv1.ServerSetup // reports the settings that "hoist doctor" checks; may be nil
 
 	now func() time.Time // the collector's clock, for tests that cannot wait for metric windows; nil uses real time
 }
@@ -130,7 +133,7 @@ func startComponents(ctx context.Context, early *transport.Listener, c Config) (
 	api, err := transport.NewCore(transport.Config{
 		Store: cfg.Store, Node: node, Ledger: auditArchiveOf(node.AuditArchive()),
 		Rollouts: auditArchiveOf(node.Rollouts()), Calendars: calendars{},
-		Admin: membership{node, c.Plaintext, c.Certificate, events.exporter}, Plans: plans{c.Integrations},
+		Admin: membership{node, c.Plaintext, c.Certificate, events.exporter, c.setup}, Plans: plans{c.Integrations},
 		Judge: experimentAnalyzer{c.Integrations}, Events: events, Logger: cfg.Logger, Registry: c.Registry, Version: build.Version,
 		PublicPrefix: c.PublicPrefix, SignOn: c.SignOn, NoAuth: c.NoAuth, NoFastPath: c.NoFastPath,
 		NoPreview: c.NoPreview, Loaded: c.Loaded, Debug: c.Debug,

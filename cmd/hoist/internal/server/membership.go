@@ -6,6 +6,7 @@ import (
 
 	"github.com/hoistflags/hoist/cluster"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/export"
+	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/certificate"
 	"github.com/hoistflags/hoist/transport/service"
 )
@@ -17,6 +18,8 @@ type membership struct {
 
 	certReloader *certificate.Reloader // nil without TLS
 	exporter     *export.Exporter      // nil if export is off
+
+	setup func() *hoistv1.ServerSetup // may be nil
 }
 
 func (m membership) Status() service.ClusterStatus {
@@ -30,6 +33,9 @@ func (m membership) Status() service.ClusterStatus {
 	}
 	if m.certReloader != nil {
 		status.CertificateExpires, status.CertificateDue = m.certReloader.Expiry(time.Now())
+	}
+	if m.setup != nil {
+		status.Setup = m.setup()
 	}
 	if m.exporter != nil {
 		status.ExportProblem = m.exporter.Problem()

@@ -119,6 +119,9 @@ func serve(ctx context.Context, a *command.App, s settings, reloadSettings func(
 	if err := monitorTLS(ctx, certReloader, registry, logger); err != nil {
 		return err
 	}
+	if err := s.checkS3Credentials(ctx); err != nil {
+		return err
+	}
 	scheduled, err := newBackups(&s, registry, logger)
 	if err != nil {
 		return err
@@ -133,6 +136,7 @@ func serve(ctx context.Context, a *command.App, s settings, reloadSettings func(
 		SignOn: issuer, NoAuth: s.InsecureNoAuth, NoFastPath: s.NoFastPath, NoPreview: s.NoPreview,
 		NoFlagd: s.NoFlagd, NoUnleash: s.NoUnleash, Memory: memory, Export: exportConfig,
 		TraceEvery: s.TraceEvery, beforeServing: s.createSecretsKey,
+		setup:       productionSetup{scheduled, hooks, drainTime, retention}.report,
 		Debug:       (&debugInfo{s, recent}).handler(),
 		Certificate: certReloader, Plaintext: warnIfPlaintext(s.HTTP, certReloader, s.BehindProxy, logger),
 		Cluster: cluster.Config{

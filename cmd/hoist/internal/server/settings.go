@@ -501,6 +501,9 @@ func Settings(a *command.App) *cobra.Command {
 			if _, err := s.signOn(); err != nil {
 				return err
 			}
+			if err := s.checkS3Credentials(cmd.Context()); err != nil { // the service has another environment than this shell
+				a.Notef("warning: %s; the server does not start unless its own environment has them", failure.From(err).Message)
+			}
 			return showSettings(a, s, origin)
 		},
 	}

@@ -111,9 +111,13 @@ type RestoreBackupRequest struct {
 	// do not support cluster version 5 ignore both.
 	KeepKills bool `protobuf:"varint,2,opt,name=keep_kills,json=keepKills,proto3" json:"keep_kills,omitempty"`
 	// The restored cluster is frozen until an operator unfreezes it, so overdue work waits.
-	Freeze        bool `protobuf:"varint,3,opt,name=freeze,proto3" json:"freeze,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Freeze bool `protobuf:"varint,3,opt,name=freeze,proto3" json:"freeze,omitempty"`
+	// Includes keep_kills. Disables, reverts by guards, pauses, cancellations of scheduled change
+	// requests, freezes and token revocations are kept too. Servers that do not support cluster
+	// version 6 ignore it.
+	KeepMitigations bool `protobuf:"varint,4,opt,name=keep_mitigations,json=keepMitigations,proto3" json:"keep_mitigations,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *RestoreBackupRequest) Reset() {
@@ -163,6 +167,13 @@ func (x *RestoreBackupRequest) GetKeepKills() bool {
 func (x *RestoreBackupRequest) GetFreeze() bool {
 	if x != nil {
 		return x.Freeze
+	}
+	return false
+}
+
+func (x *RestoreBackupRequest) GetKeepMitigations() bool {
+	if x != nil {
+		return x.KeepMitigations
 	}
 	return false
 }
@@ -263,12 +274,13 @@ const file_hoist_v1_backup_proto_rawDesc = "" +
 	"\x15hoist/v1/backup.proto\x12\bhoist.v1\x1a\x15hoist/v1/common.proto\"\x0f\n" +
 	"\rBackupRequest\"$\n" +
 	"\x0eBackupResponse\x12\x12\n" +
-	"\x04part\x18\x01 \x01(\fR\x04part\"a\n" +
+	"\x04part\x18\x01 \x01(\fR\x04part\"\x8c\x01\n" +
 	"\x14RestoreBackupRequest\x12\x12\n" +
 	"\x04part\x18\x01 \x01(\fR\x04part\x12\x1d\n" +
 	"\n" +
 	"keep_kills\x18\x02 \x01(\bR\tkeepKills\x12\x16\n" +
-	"\x06freeze\x18\x03 \x01(\bR\x06freeze\"\xea\x01\n" +
+	"\x06freeze\x18\x03 \x01(\bR\x06freeze\x12)\n" +
+	"\x10keep_mitigations\x18\x04 \x01(\bR\x0fkeepMitigations\"\xea\x01\n" +
 	"\x15RestoreBackupResponse\x12'\n" +
 	"\x0fbackup_revision\x18\x01 \x01(\x04R\x0ebackupRevision\x12!\n" +
 	"\fbackup_epoch\x18\x02 \x01(\tR\vbackupEpoch\x12\x1f\n" +

@@ -108,8 +108,12 @@ type ClusterStatusResponse struct {
 	ExportProblem string `protobuf:"bytes,40,opt,name=export_problem,json=exportProblem,proto3" json:"export_problem,omitempty"`
 	// How many live experiments and guarded rollouts, of all tenants, count only a sample of their users.
 	SampledExperiments uint32 `protobuf:"varint,41,opt,name=sampled_experiments,json=sampledExperiments,proto3" json:"sampled_experiments,omitempty"`
-	unknownFields      protoimpl.UnknownFields
-	sizeCache          protoimpl.SizeCache
+	// When the cluster was last restored or recovered, in Unix milliseconds; 0 if it never was.
+	RestoredAtMs int64 `protobuf:"varint,50,opt,name=restored_at_ms,json=restoredAtMs,proto3" json:"restored_at_ms,omitempty"`
+	// This server's part of the production checklist. Earlier releases do not report it.
+	Setup         *ServerSetup `protobuf:"bytes,51,opt,name=setup,proto3" json:"setup,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ClusterStatusResponse) Reset() {
@@ -338,6 +342,192 @@ func (x *ClusterStatusResponse) GetSampledExperiments() uint32 {
 	return 0
 }
 
+func (x *ClusterStatusResponse) GetRestoredAtMs() int64 {
+	if x != nil {
+		return x.RestoredAtMs
+	}
+	return 0
+}
+
+func (x *ClusterStatusResponse) GetSetup() *ServerSetup {
+	if x != nil {
+		return x.Setup
+	}
+	return nil
+}
+
+// ServerSetup holds the settings of one server that "hoist doctor" checks.
+type ServerSetup struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The server is "hoist dev", to which the checklist does not apply. No other field is set.
+	Development bool `protobuf:"varint,1,opt,name=development,proto3" json:"development,omitempty"`
+	// One entry for each destination of scheduled backups.
+	Backups []*ScheduledBackups `protobuf:"bytes,2,rep,name=backups,proto3" json:"backups,omitempty"`
+	// The memory limit in bytes; 0 if there is none.
+	MemoryLimit int64 `protobuf:"varint,3,opt,name=memory_limit,json=memoryLimit,proto3" json:"memory_limit,omitempty"`
+	DrainTimeMs int64 `protobuf:"varint,4,opt,name=drain_time_ms,json=drainTimeMs,proto3" json:"drain_time_ms,omitempty"`
+	// 0 if archived events are kept forever.
+	ArchiveRetentionMs int64 `protobuf:"varint,5,opt,name=archive_retention_ms,json=archiveRetentionMs,proto3" json:"archive_retention_ms,omitempty"`
+	// The sorted names of the receivers in webhooks_file.
+	Webhooks      []string `protobuf:"bytes,6,rep,name=webhooks,proto3" json:"webhooks,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ServerSetup) Reset() {
+	*x = ServerSetup{}
+	mi := &file_hoist_v1_cluster_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ServerSetup) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ServerSetup) ProtoMessage() {}
+
+func (x *ServerSetup) ProtoReflect() protoreflect.Message {
+	mi := &file_hoist_v1_cluster_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ServerSetup.ProtoReflect.Descriptor instead.
+func (*ServerSetup) Descriptor() ([]byte, []int) {
+	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *ServerSetup) GetDevelopment() bool {
+	if x != nil {
+		return x.Development
+	}
+	return false
+}
+
+func (x *ServerSetup) GetBackups() []*ScheduledBackups {
+	if x != nil {
+		return x.Backups
+	}
+	return nil
+}
+
+func (x *ServerSetup) GetMemoryLimit() int64 {
+	if x != nil {
+		return x.MemoryLimit
+	}
+	return 0
+}
+
+func (x *ServerSetup) GetDrainTimeMs() int64 {
+	if x != nil {
+		return x.DrainTimeMs
+	}
+	return 0
+}
+
+func (x *ServerSetup) GetArchiveRetentionMs() int64 {
+	if x != nil {
+		return x.ArchiveRetentionMs
+	}
+	return 0
+}
+
+func (x *ServerSetup) GetWebhooks() []string {
+	if x != nil {
+		return x.Webhooks
+	}
+	return nil
+}
+
+// ScheduledBackups is the status of a server's backups to one destination.
+type ScheduledBackups struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The setting that names the destination: backup_dir or backup_s3.
+	Setting    string `protobuf:"bytes,1,opt,name=setting,proto3" json:"setting,omitempty"`
+	IntervalMs int64  `protobuf:"varint,2,opt,name=interval_ms,json=intervalMs,proto3" json:"interval_ms,omitempty"`
+	// The age of the newest backup; absent if there is none.
+	NewestAgeMs *int64 `protobuf:"varint,3,opt,name=newest_age_ms,json=newestAgeMs,proto3,oneof" json:"newest_age_ms,omitempty"`
+	// Why the last attempt to write a backup, or to list the destination, has failed; empty if it
+	// has not.
+	Error string `protobuf:"bytes,4,opt,name=error,proto3" json:"error,omitempty"`
+	// The newest backup lacks audit events or rollout history.
+	Incomplete    bool `protobuf:"varint,5,opt,name=incomplete,proto3" json:"incomplete,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ScheduledBackups) Reset() {
+	*x = ScheduledBackups{}
+	mi := &file_hoist_v1_cluster_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ScheduledBackups) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ScheduledBackups) ProtoMessage() {}
+
+func (x *ScheduledBackups) ProtoReflect() protoreflect.Message {
+	mi := &file_hoist_v1_cluster_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ScheduledBackups.ProtoReflect.Descriptor instead.
+func (*ScheduledBackups) Descriptor() ([]byte, []int) {
+	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *ScheduledBackups) GetSetting() string {
+	if x != nil {
+		return x.Setting
+	}
+	return ""
+}
+
+func (x *ScheduledBackups) GetIntervalMs() int64 {
+	if x != nil {
+		return x.IntervalMs
+	}
+	return 0
+}
+
+func (x *ScheduledBackups) GetNewestAgeMs() int64 {
+	if x != nil && x.NewestAgeMs != nil {
+		return *x.NewestAgeMs
+	}
+	return 0
+}
+
+func (x *ScheduledBackups) GetError() string {
+	if x != nil {
+		return x.Error
+	}
+	return ""
+}
+
+func (x *ScheduledBackups) GetIncomplete() bool {
+	if x != nil {
+		return x.Incomplete
+	}
+	return false
+}
+
 // Member is one server of the cluster, or one seen in gossip only.
 type Member struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -374,7 +564,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_hoist_v1_cluster_proto_msgTypes[2]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -386,7 +576,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_cluster_proto_msgTypes[2]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -399,7 +589,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{2}
+	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *Member) GetId() string {
@@ -529,7 +719,7 @@ type MembersRequest struct {
 
 func (x *MembersRequest) Reset() {
 	*x = MembersRequest{}
-	mi := &file_hoist_v1_cluster_proto_msgTypes[3]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -541,7 +731,7 @@ func (x *MembersRequest) String() string {
 func (*MembersRequest) ProtoMessage() {}
 
 func (x *MembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_cluster_proto_msgTypes[3]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -554,7 +744,7 @@ func (x *MembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembersRequest.ProtoReflect.Descriptor instead.
 func (*MembersRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{3}
+	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{5}
 }
 
 type MembersResponse struct {
@@ -567,7 +757,7 @@ type MembersResponse struct {
 
 func (x *MembersResponse) Reset() {
 	*x = MembersResponse{}
-	mi := &file_hoist_v1_cluster_proto_msgTypes[4]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -579,7 +769,7 @@ func (x *MembersResponse) String() string {
 func (*MembersResponse) ProtoMessage() {}
 
 func (x *MembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_cluster_proto_msgTypes[4]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -592,7 +782,7 @@ func (x *MembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembersResponse.ProtoReflect.Descriptor instead.
 func (*MembersResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{4}
+	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *MembersResponse) GetMembers() []*Member {
@@ -618,7 +808,7 @@ type JoinRequest struct {
 
 func (x *JoinRequest) Reset() {
 	*x = JoinRequest{}
-	mi := &file_hoist_v1_cluster_proto_msgTypes[5]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -630,7 +820,7 @@ func (x *JoinRequest) String() string {
 func (*JoinRequest) ProtoMessage() {}
 
 func (x *JoinRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_cluster_proto_msgTypes[5]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -643,7 +833,7 @@ func (x *JoinRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinRequest.ProtoReflect.Descriptor instead.
 func (*JoinRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{5}
+	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *JoinRequest) GetAddresses() []string {
@@ -662,7 +852,7 @@ type JoinResponse struct {
 
 func (x *JoinResponse) Reset() {
 	*x = JoinResponse{}
-	mi := &file_hoist_v1_cluster_proto_msgTypes[6]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -674,7 +864,7 @@ func (x *JoinResponse) String() string {
 func (*JoinResponse) ProtoMessage() {}
 
 func (x *JoinResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_cluster_proto_msgTypes[6]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -687,7 +877,7 @@ func (x *JoinResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinResponse.ProtoReflect.Descriptor instead.
 func (*JoinResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{6}
+	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *JoinResponse) GetPosition() *Position {
@@ -709,7 +899,7 @@ type RemoveRequest struct {
 
 func (x *RemoveRequest) Reset() {
 	*x = RemoveRequest{}
-	mi := &file_hoist_v1_cluster_proto_msgTypes[7]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -721,7 +911,7 @@ func (x *RemoveRequest) String() string {
 func (*RemoveRequest) ProtoMessage() {}
 
 func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_cluster_proto_msgTypes[7]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -734,7 +924,7 @@ func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveRequest.ProtoReflect.Descriptor instead.
 func (*RemoveRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{7}
+	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *RemoveRequest) GetId() string {
@@ -760,7 +950,7 @@ type RemoveResponse struct {
 
 func (x *RemoveResponse) Reset() {
 	*x = RemoveResponse{}
-	mi := &file_hoist_v1_cluster_proto_msgTypes[8]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -772,7 +962,7 @@ func (x *RemoveResponse) String() string {
 func (*RemoveResponse) ProtoMessage() {}
 
 func (x *RemoveResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_cluster_proto_msgTypes[8]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -785,7 +975,7 @@ func (x *RemoveResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveResponse.ProtoReflect.Descriptor instead.
 func (*RemoveResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{8}
+	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *RemoveResponse) GetPosition() *Position {
@@ -805,7 +995,7 @@ type TransferRequest struct {
 
 func (x *TransferRequest) Reset() {
 	*x = TransferRequest{}
-	mi := &file_hoist_v1_cluster_proto_msgTypes[9]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -817,7 +1007,7 @@ func (x *TransferRequest) String() string {
 func (*TransferRequest) ProtoMessage() {}
 
 func (x *TransferRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_cluster_proto_msgTypes[9]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -830,7 +1020,7 @@ func (x *TransferRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferRequest.ProtoReflect.Descriptor instead.
 func (*TransferRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{9}
+	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *TransferRequest) GetTo() string {
@@ -849,7 +1039,7 @@ type TransferResponse struct {
 
 func (x *TransferResponse) Reset() {
 	*x = TransferResponse{}
-	mi := &file_hoist_v1_cluster_proto_msgTypes[10]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -861,7 +1051,7 @@ func (x *TransferResponse) String() string {
 func (*TransferResponse) ProtoMessage() {}
 
 func (x *TransferResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_cluster_proto_msgTypes[10]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -874,7 +1064,7 @@ func (x *TransferResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferResponse.ProtoReflect.Descriptor instead.
 func (*TransferResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{10}
+	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *TransferResponse) GetPosition() *Position {
@@ -896,7 +1086,7 @@ type KeyringRequest struct {
 
 func (x *KeyringRequest) Reset() {
 	*x = KeyringRequest{}
-	mi := &file_hoist_v1_cluster_proto_msgTypes[11]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -908,7 +1098,7 @@ func (x *KeyringRequest) String() string {
 func (*KeyringRequest) ProtoMessage() {}
 
 func (x *KeyringRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_cluster_proto_msgTypes[11]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -921,7 +1111,7 @@ func (x *KeyringRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyringRequest.ProtoReflect.Descriptor instead.
 func (*KeyringRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{11}
+	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *KeyringRequest) GetAction() string {
@@ -948,7 +1138,7 @@ type KeyringResponse struct {
 
 func (x *KeyringResponse) Reset() {
 	*x = KeyringResponse{}
-	mi := &file_hoist_v1_cluster_proto_msgTypes[12]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -960,7 +1150,7 @@ func (x *KeyringResponse) String() string {
 func (*KeyringResponse) ProtoMessage() {}
 
 func (x *KeyringResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_cluster_proto_msgTypes[12]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -973,7 +1163,7 @@ func (x *KeyringResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyringResponse.ProtoReflect.Descriptor instead.
 func (*KeyringResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{12}
+	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *KeyringResponse) GetServers() []*ServerKeys {
@@ -1004,7 +1194,7 @@ type ServerKeys struct {
 
 func (x *ServerKeys) Reset() {
 	*x = ServerKeys{}
-	mi := &file_hoist_v1_cluster_proto_msgTypes[13]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1016,7 +1206,7 @@ func (x *ServerKeys) String() string {
 func (*ServerKeys) ProtoMessage() {}
 
 func (x *ServerKeys) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_cluster_proto_msgTypes[13]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1029,7 +1219,7 @@ func (x *ServerKeys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerKeys.ProtoReflect.Descriptor instead.
 func (*ServerKeys) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{13}
+	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ServerKeys) GetServer() string {
@@ -1061,7 +1251,7 @@ type FinalizeRequest struct {
 
 func (x *FinalizeRequest) Reset() {
 	*x = FinalizeRequest{}
-	mi := &file_hoist_v1_cluster_proto_msgTypes[14]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1073,7 +1263,7 @@ func (x *FinalizeRequest) String() string {
 func (*FinalizeRequest) ProtoMessage() {}
 
 func (x *FinalizeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_cluster_proto_msgTypes[14]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1086,7 +1276,7 @@ func (x *FinalizeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinalizeRequest.ProtoReflect.Descriptor instead.
 func (*FinalizeRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{14}
+	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{16}
 }
 
 type FinalizeResponse struct {
@@ -1100,7 +1290,7 @@ type FinalizeResponse struct {
 
 func (x *FinalizeResponse) Reset() {
 	*x = FinalizeResponse{}
-	mi := &file_hoist_v1_cluster_proto_msgTypes[15]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1112,7 +1302,7 @@ func (x *FinalizeResponse) String() string {
 func (*FinalizeResponse) ProtoMessage() {}
 
 func (x *FinalizeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_cluster_proto_msgTypes[15]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1125,7 +1315,7 @@ func (x *FinalizeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinalizeResponse.ProtoReflect.Descriptor instead.
 func (*FinalizeResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{15}
+	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *FinalizeResponse) GetClusterVersion() int32 {
@@ -1150,7 +1340,7 @@ type SnapshotRequest struct {
 
 func (x *SnapshotRequest) Reset() {
 	*x = SnapshotRequest{}
-	mi := &file_hoist_v1_cluster_proto_msgTypes[16]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1162,7 +1352,7 @@ func (x *SnapshotRequest) String() string {
 func (*SnapshotRequest) ProtoMessage() {}
 
 func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_cluster_proto_msgTypes[16]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1175,7 +1365,7 @@ func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotRequest.ProtoReflect.Descriptor instead.
 func (*SnapshotRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{16}
+	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{18}
 }
 
 type SnapshotResponse struct {
@@ -1189,7 +1379,7 @@ type SnapshotResponse struct {
 
 func (x *SnapshotResponse) Reset() {
 	*x = SnapshotResponse{}
-	mi := &file_hoist_v1_cluster_proto_msgTypes[17]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1201,7 +1391,7 @@ func (x *SnapshotResponse) String() string {
 func (*SnapshotResponse) ProtoMessage() {}
 
 func (x *SnapshotResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_cluster_proto_msgTypes[17]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1214,7 +1404,7 @@ func (x *SnapshotResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotResponse.ProtoReflect.Descriptor instead.
 func (*SnapshotResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{17}
+	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *SnapshotResponse) GetIndex() uint64 {
@@ -1236,7 +1426,7 @@ var File_hoist_v1_cluster_proto protoreflect.FileDescriptor
 const file_hoist_v1_cluster_proto_rawDesc = "" +
 	"\n" +
 	"\x16hoist/v1/cluster.proto\x12\bhoist.v1\x1a\x15hoist/v1/common.proto\"\x16\n" +
-	"\x14ClusterStatusRequest\"\xa9\a\n" +
+	"\x14ClusterStatusRequest\"\xfc\a\n" +
 	"\x15ClusterStatusResponse\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12!\n" +
@@ -1268,7 +1458,26 @@ const file_hoist_v1_cluster_proto_rawDesc = "" +
 	"\x0fcertificate_due\x18\x19 \x01(\bR\x0ecertificateDue\x12)\n" +
 	"\x10recent_elections\x18\x1e \x01(\rR\x0frecentElections\x12%\n" +
 	"\x0eexport_problem\x18( \x01(\tR\rexportProblem\x12/\n" +
-	"\x13sampled_experiments\x18) \x01(\rR\x12sampledExperiments\"\xc4\x03\n" +
+	"\x13sampled_experiments\x18) \x01(\rR\x12sampledExperiments\x12$\n" +
+	"\x0erestored_at_ms\x182 \x01(\x03R\frestoredAtMs\x12+\n" +
+	"\x05setup\x183 \x01(\v2\x15.hoist.v1.ServerSetupR\x05setup\"\xfa\x01\n" +
+	"\vServerSetup\x12 \n" +
+	"\vdevelopment\x18\x01 \x01(\bR\vdevelopment\x124\n" +
+	"\abackups\x18\x02 \x03(\v2\x1a.hoist.v1.ScheduledBackupsR\abackups\x12!\n" +
+	"\fmemory_limit\x18\x03 \x01(\x03R\vmemoryLimit\x12\"\n" +
+	"\rdrain_time_ms\x18\x04 \x01(\x03R\vdrainTimeMs\x120\n" +
+	"\x14archive_retention_ms\x18\x05 \x01(\x03R\x12archiveRetentionMs\x12\x1a\n" +
+	"\bwebhooks\x18\x06 \x03(\tR\bwebhooks\"\xbe\x01\n" +
+	"\x10ScheduledBackups\x12\x18\n" +
+	"\asetting\x18\x01 \x01(\tR\asetting\x12\x1f\n" +
+	"\vinterval_ms\x18\x02 \x01(\x03R\n" +
+	"intervalMs\x12'\n" +
+	"\rnewest_age_ms\x18\x03 \x01(\x03H\x00R\vnewestAgeMs\x88\x01\x01\x12\x14\n" +
+	"\x05error\x18\x04 \x01(\tR\x05error\x12\x1e\n" +
+	"\n" +
+	"incomplete\x18\x05 \x01(\bR\n" +
+	"incompleteB\x10\n" +
+	"\x0e_newest_age_ms\"\xc4\x03\n" +
 	"\x06Member\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x12\n" +
@@ -1348,61 +1557,65 @@ func file_hoist_v1_cluster_proto_rawDescGZIP() []byte {
 	return file_hoist_v1_cluster_proto_rawDescData
 }
 
-var file_hoist_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 18)
+var file_hoist_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 20)
 var file_hoist_v1_cluster_proto_goTypes = []any{
 	(*ClusterStatusRequest)(nil),  // 0: hoist.v1.ClusterStatusRequest
 	(*ClusterStatusResponse)(nil), // 1: hoist.v1.ClusterStatusResponse
-	(*Member)(nil),                // 2: hoist.v1.Member
-	(*MembersRequest)(nil),        // 3: hoist.v1.MembersRequest
-	(*MembersResponse)(nil),       // 4: hoist.v1.MembersResponse
-	(*JoinRequest)(nil),           // 5: hoist.v1.JoinRequest
-	(*JoinResponse)(nil),          // 6: hoist.v1.JoinResponse
-	(*RemoveRequest)(nil),         // 7: hoist.v1.RemoveRequest
-	(*RemoveResponse)(nil),        // 8: hoist.v1.RemoveResponse
-	(*TransferRequest)(nil),       // 9: hoist.v1.TransferRequest
-	(*TransferResponse)(nil),      // 10: hoist.v1.TransferResponse
-	(*KeyringRequest)(nil),        // 11: hoist.v1.KeyringRequest
-	(*KeyringResponse)(nil),       // 12: hoist.v1.KeyringResponse
-	(*ServerKeys)(nil),            // 13: hoist.v1.ServerKeys
-	(*FinalizeRequest)(nil),       // 14: hoist.v1.FinalizeRequest
-	(*FinalizeResponse)(nil),      // 15: hoist.v1.FinalizeResponse
-	(*SnapshotRequest)(nil),       // 16: hoist.v1.SnapshotRequest
-	(*SnapshotResponse)(nil),      // 17: hoist.v1.SnapshotResponse
-	(*Position)(nil),              // 18: hoist.v1.Position
+	(*ServerSetup)(nil),           // 2: hoist.v1.ServerSetup
+	(*ScheduledBackups)(nil),      // 3: hoist.v1.ScheduledBackups
+	(*Member)(nil),                // 4: hoist.v1.Member
+	(*MembersRequest)(nil),        // 5: hoist.v1.MembersRequest
+	(*MembersResponse)(nil),       // 6: hoist.v1.MembersResponse
+	(*JoinRequest)(nil),           // 7: hoist.v1.JoinRequest
+	(*JoinResponse)(nil),          // 8: hoist.v1.JoinResponse
+	(*RemoveRequest)(nil),         // 9: hoist.v1.RemoveRequest
+	(*RemoveResponse)(nil),        // 10: hoist.v1.RemoveResponse
+	(*TransferRequest)(nil),       // 11: hoist.v1.TransferRequest
+	(*TransferResponse)(nil),      // 12: hoist.v1.TransferResponse
+	(*KeyringRequest)(nil),        // 13: hoist.v1.KeyringRequest
+	(*KeyringResponse)(nil),       // 14: hoist.v1.KeyringResponse
+	(*ServerKeys)(nil),            // 15: hoist.v1.ServerKeys
+	(*FinalizeRequest)(nil),       // 16: hoist.v1.FinalizeRequest
+	(*FinalizeResponse)(nil),      // 17: hoist.v1.FinalizeResponse
+	(*SnapshotRequest)(nil),       // 18: hoist.v1.SnapshotRequest
+	(*SnapshotResponse)(nil),      // 19: hoist.v1.SnapshotResponse
+	(*Position)(nil),              // 20: hoist.v1.Position
 }
 var file_hoist_v1_cluster_proto_depIdxs = []int32{
-	2,  // 0: hoist.v1.ClusterStatusResponse.members:type_name -> hoist.v1.Member
-	18, // 1: hoist.v1.ClusterStatusResponse.position:type_name -> hoist.v1.Position
-	2,  // 2: hoist.v1.MembersResponse.members:type_name -> hoist.v1.Member
-	18, // 3: hoist.v1.MembersResponse.position:type_name -> hoist.v1.Position
-	18, // 4: hoist.v1.JoinResponse.position:type_name -> hoist.v1.Position
-	18, // 5: hoist.v1.RemoveResponse.position:type_name -> hoist.v1.Position
-	18, // 6: hoist.v1.TransferResponse.position:type_name -> hoist.v1.Position
-	13, // 7: hoist.v1.KeyringResponse.servers:type_name -> hoist.v1.ServerKeys
-	18, // 8: hoist.v1.KeyringResponse.position:type_name -> hoist.v1.Position
-	18, // 9: hoist.v1.FinalizeResponse.position:type_name -> hoist.v1.Position
-	18, // 10: hoist.v1.SnapshotResponse.position:type_name -> hoist.v1.Position
-	0,  // 11: hoist.v1.ClusterService.Status:input_type -> hoist.v1.ClusterStatusRequest
-	3,  // 12: hoist.v1.ClusterService.Members:input_type -> hoist.v1.MembersRequest
-	5,  // 13: hoist.v1.ClusterService.Join:input_type -> hoist.v1.JoinRequest
-	7,  // 14: hoist.v1.ClusterService.Remove:input_type -> hoist.v1.RemoveRequest
-	9,  // 15: hoist.v1.ClusterService.Transfer:input_type -> hoist.v1.TransferRequest
-	16, // 16: hoist.v1.ClusterService.Snapshot:input_type -> hoist.v1.SnapshotRequest
-	14, // 17: hoist.v1.ClusterService.Finalize:input_type -> hoist.v1.FinalizeRequest
-	11, // 18: hoist.v1.ClusterService.Keyring:input_type -> hoist.v1.KeyringRequest
-	1,  // 19: hoist.v1.ClusterService.Status:output_type -> hoist.v1.ClusterStatusResponse
-	4,  // 20: hoist.v1.ClusterService.Members:output_type -> hoist.v1.MembersResponse
-	6,  // 21: hoist.v1.ClusterService.Join:output_type -> hoist.v1.JoinResponse
-	8,  // 22: hoist.v1.ClusterService.Remove:output_type -> hoist.v1.RemoveResponse
-	10, // 23: hoist.v1.ClusterService.Transfer:output_type -> hoist.v1.TransferResponse
-	17, // 24: hoist.v1.ClusterService.Snapshot:output_type -> hoist.v1.SnapshotResponse
-	15, // 25: hoist.v1.ClusterService.Finalize:output_type -> hoist.v1.FinalizeResponse
-	12, // 26: hoist.v1.ClusterService.Keyring:output_type -> hoist.v1.KeyringResponse
-	19, // [19:27] is the sub-list for method output_type
-	11, // [11:19] is the sub-list for method input_type
-	11, // [11:11] is the sub-list for extension type_name
-	11, // [11:11] is the sub-list for extension extendee
-	0,  // [0:11] is the sub-list for field type_name
+	4,  // 0: hoist.v1.ClusterStatusResponse.members:type_name -> hoist.v1.Member
+	20, // 1: hoist.v1.ClusterStatusResponse.position:type_name -> hoist.v1.Position
+	2,  // 2: hoist.v1.ClusterStatusResponse.setup:type_name -> hoist.v1.ServerSetup
+	3,  // 3: hoist.v1.ServerSetup.backups:type_name -> hoist.v1.ScheduledBackups
+	4,  // 4: hoist.v1.MembersResponse.members:type_name -> hoist.v1.Member
+	20, // 5: hoist.v1.MembersResponse.position:type_name -> hoist.v1.Position
+	20, // 6: hoist.v1.JoinResponse.position:type_name -> hoist.v1.Position
+	20, // 7: hoist.v1.RemoveResponse.position:type_name -> hoist.v1.Position
+	20, // 8: hoist.v1.TransferResponse.position:type_name -> hoist.v1.Position
+	15, // 9: hoist.v1.KeyringResponse.servers:type_name -> hoist.v1.ServerKeys
+	20, // 10: hoist.v1.KeyringResponse.position:type_name -> hoist.v1.Position
+	20, // 11: hoist.v1.FinalizeResponse.position:type_name -> hoist.v1.Position
+	20, // 12: hoist.v1.SnapshotResponse.position:type_name -> hoist.v1.Position
+	0,  // 13: hoist.v1.ClusterService.Status:input_type -> hoist.v1.ClusterStatusRequest
+	5,  // 14: hoist.v1.ClusterService.Members:input_type -> hoist.v1.MembersRequest
+	7,  // 15: hoist.v1.ClusterService.Join:input_type -> hoist.v1.JoinRequest
+	9,  // 16: hoist.v1.ClusterService.Remove:input_type -> hoist.v1.RemoveRequest
+	11, // 17: hoist.v1.ClusterService.Transfer:input_type -> hoist.v1.TransferRequest
+	18, // 18: hoist.v1.ClusterService.Snapshot:input_type -> hoist.v1.SnapshotRequest
+	16, // 19: hoist.v1.ClusterService.Finalize:input_type -> hoist.v1.FinalizeRequest
+	13, // 20: hoist.v1.ClusterService.Keyring:input_type -> hoist.v1.KeyringRequest
+	1,  // 21: hoist.v1.ClusterService.Status:output_type -> hoist.v1.ClusterStatusResponse
+	6,  // 22: hoist.v1.ClusterService.Members:output_type -> hoist.v1.MembersResponse
+	8,  // 23: hoist.v1.ClusterService.Join:output_type -> hoist.v1.JoinResponse
+	10, // 24: hoist.v1.ClusterService.Remove:output_type -> hoist.v1.RemoveResponse
+	12, // 25: hoist.v1.ClusterService.Transfer:output_type -> hoist.v1.TransferResponse
+	19, // 26: hoist.v1.ClusterService.Snapshot:output_type -> hoist.v1.SnapshotResponse
+	17, // 27: hoist.v1.ClusterService.Finalize:output_type -> hoist.v1.FinalizeResponse
+	14, // 28: hoist.v1.ClusterService.Keyring:output_type -> hoist.v1.KeyringResponse
+	21, // [21:29] is the sub-list for method output_type
+	13, // [13:21] is the sub-list for method input_type
+	13, // [13:13] is the sub-list for extension type_name
+	13, // [13:13] is the sub-list for extension extendee
+	0,  // [0:13] is the sub-list for field type_name
 }
 
 func init() { file_hoist_v1_cluster_proto_init() }
@@ -1411,13 +1624,14 @@ func file_hoist_v1_cluster_proto_init() {
 		return
 	}
 	file_hoist_v1_common_proto_init()
+	file_hoist_v1_cluster_proto_msgTypes[3].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hoist_v1_cluster_proto_rawDesc), len(file_hoist_v1_cluster_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   18,
+			NumMessages:   20,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

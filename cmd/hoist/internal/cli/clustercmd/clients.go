@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -17,6 +18,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
+	"github.com/hoistflags/hoist/internal/phrase"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -118,35 +120,59 @@ func roundedMillis(ms int64) string {
 // maxDoctorClients is how many clients of an environment the doctor names.
 const maxDoctorClients = 5
 
-// checkClients reports the clients of an environment that lag or are silent.
-func (d *diagnosis) checkClients(ctx context.Context, n *remote.Node, environment string) {
-	fix := "hoist clients -e " + environment
+// checkClients reports the clients of an environment that lag or are silent. It returns the reasons why clients may be missing from the
+// list, which usually apply to all environments.
+func (d *diagnosis) checkClients(ctx context.Context, n *remote.Node, environment string) (gaps []string) {
 	response, err := n.Delivery.ListClients(ctx, &hoistv1.ListClientsRequest{Environment: environment, Limit: maxDoctorClients})
 	if connect.CodeOf(err) == connect.CodeUnimplemented {
-		return // an earlier release, to which no client reports
+		return nil // an earlier release, to which no client reports
 	}
 	if err != nil {
-		d.add(cluster.SeverityWarning, fix, "the clients of %s were not checked: %s", environment, failure.From(err).Message)
-		return
+		d.add(cluster.SeverityWarning, "hoist clients -e "+environment,
+			"the clients of %s were not checked: %s", environment, failure.From(err).Message)
+		return nil
 	}
-	counts := response.GetCounts()
-	if outdated := counts.GetLagging() + counts.GetSilent(); outdated > 0 {
-		severity, names := cluster.SeverityWarning, []string{}
-		for _, c := range response.GetClients()[:min(int(outdated), len(response.GetClients()))] {
-			names = append(names, command.DescribeClient(c))
-			// A silent client without a stream has most likely crashed, and serves nothing.
-			if c.GetLagMs() > time.Minute.Milliseconds() && (c.GetState() == "lagging" || c.GetConnections() > 0) {
-				severity = cluster.SeverityProblem
-			}
+	return d.assessClients(environment, response)
+}
+
+// assessClients is checkClients for a list whose outdated clients come first.
+func (d *diagnosis) assessClients(environment string, list *hoistv1.ListClientsResponse) (gaps []string) {
+	counts := list.GetCounts()
+	severity, names, silent := cluster.SeverityWarning, []string{}, counts.GetSilent()
+	for _, c := range list.GetClients()[:min(int(counts.GetLagging()+silent), len(list.GetClients()))] {
+		if strings.HasPrefix(c.GetName(), phrase.UnknownClients) && c.GetProtocol() == "" {
+			gaps, silent = append(gaps, c.GetName()+": "+c.GetReason()), silent-1
+			continue
 		}
-		d.add(severity, "check their processes and their network; "+fix+" lists all",
+		names = append(names, command.DescribeClient(c))
+		// A silent client without a stream has most likely crashed, and serves nothing.
+		if c.GetLagMs() > time.Minute.Milliseconds() && (c.GetState() == "lagging" || c.GetConnections() > 0) {
+			severity = cluster.SeverityProblem
+		}
+	}
+	if len(list.GetClients()) > 0 {
+		gaps = append(gaps, list.GetPartial()...)
+	}
+	switch {
+	case counts.GetLagging()+silent > 0:
+		d.add(severity, "check their processes and their network; hoist clients -e "+environment+" lists all",
 			"clients of %s: %d lagging and %d silent, so a kill may not reach them: %s",
-			environment, counts.GetLagging(), counts.GetSilent(), strings.Join(names, "; "))
-	} else if len(response.GetClients()) > 0 && len(response.GetPartial()) > 0 {
-		d.add(cluster.SeverityWarning, fix, "the list of the clients of %s is partial: %s",
-			environment, strings.Join(response.GetPartial(), "; "))
-	} else if counts.GetCurrent() > 0 {
+			environment, counts.GetLagging(), silent, strings.Join(names, "; "))
+	case counts.GetCurrent() > 0 && len(gaps) == 0:
 		d.add(cluster.SeverityOK, "", "clients of %s: %d current, and %d that cannot confirm a revision",
 			environment, counts.GetCurrent(), counts.GetUnconfirmed())
+	}
+	return gaps
+}
+
+// reportClientGaps reports in one finding why the lists of clients are partial.
+func (d *diagnosis) reportClientGaps(gaps []string) {
+	slices.Sort(gaps)
+	gaps = slices.CompactFunc(gaps, func(a, b string) bool { // a reason may end in a countdown, which differs between environments
+		return strings.TrimRight(a, "0123456789s") == strings.TrimRight(b, "0123456789s")
+	})
+	if len(gaps) > 0 {
+		d.add(cluster.SeverityWarning, "hoist clients -e ENV; check that it lists the applications that you expect",
+			"the lists of clients are partial: %s", strings.Join(gaps, "; "))
 	}
 }

@@ -1,6 +1,7 @@
 package clustercmd
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -103,12 +104,13 @@ func membersView(members []*hoistv1.Member) output.View {
 		Wide:   3,
 	}
 	for _, m := range members {
-		v.Names = append(v.Names, m.GetName())
+		name := cmp.Or(m.GetName(), m.GetId()) // the name comes from gossip
+		v.Names = append(v.Names, name)
 		contact := "-" // the responding server itself, or no contact yet
 		if m.GetLastContactMs() > 0 {
 			contact = ageText(m.GetLastContactMs())
 		}
-		v.Rows = append(v.Rows, []string{m.GetName(), m.GetRole(), m.GetHealth(), m.GetApiAddr(),
+		v.Rows = append(v.Rows, []string{name, m.GetRole(), m.GetHealth(), m.GetApiAddr(),
 			fmt.Sprint(m.GetLag()), contact,
 			m.GetVersion(), diskText(m), m.GetPeerAddr(), m.GetGossipAddr(), m.GetId()})
 	}
@@ -206,16 +208,42 @@ func clusterTransferCommand(a *command.App) *cobra.Command {
 
 // clusterFinalizeCommand is irreversible: releases that do not support the new cluster version no longer start on the data.
 func clusterFinalizeCommand(a *command.App) *cobra.Command {
+	var yes, dryRun bool
 	c := &cobra.Command{
 		Use:   "finalize",
 		Short: "Finalize an upgrade; servers can no longer be downgraded",
 		Long: `Finalize an upgrade now. After the last server is upgraded, the cluster stays at the previous cluster version for the servers'
 downgrade_window, so that they can be downgraded. Features that need the new version are rejected until then. The command fails while any
-server runs a release that does not support the new cluster version.`,
-		Example: "  hoist cluster finalize",
+server runs a release that does not support the new cluster version.
+
+Finalizing cannot be undone, so the command asks for confirmation at a terminal.`,
+		Example: "  hoist cluster finalize --dry-run\n  hoist cluster finalize",
 		Args:    command.Takes(),
 	}
+	c.Flags().BoolVar(&yes, "yes", false, "skip the confirmation prompt")
+	c.Flags().BoolVar(&dryRun, "dry-run", false, "show which cluster version would be activated, and change nothing")
 	return clusterCommand(a, c, func(ctx context.Context, n *remote.Node, _ []string) error {
+		s, err := n.Cluster.Status(ctx, &hoistv1.ClusterStatusRequest{})
+		if err != nil {
+			return err
+		}
+		if s.GetNextVersion() > s.GetClusterVersion() {
+			a.Notef("cluster version %d replaces version %d permanently: releases that do not support it can no longer start on this data",
+				s.GetNextVersion(), s.GetClusterVersion())
+		} else if dryRun {
+			a.Notef("there is no cluster version to activate; upgrade: %s", s.GetUpgrade())
+		}
+		if dryRun {
+			a.Notef("dry run: nothing was changed")
+			return nil
+		}
+		// This server may not know yet that the leader can activate a version, so the question does not depend on its status.
+		if terminal := a.Terminal(c); terminal != nil && !yes {
+			a.Notef("finalizing cannot be undone")
+			if err := a.AskToContinue(ctx, terminal, "hoist cluster finalize --yes"); err != nil {
+				return err
+			}
+		}
 		response, err := n.Cluster.Finalize(ctx, &hoistv1.FinalizeRequest{})
 		if err != nil {
 			return err

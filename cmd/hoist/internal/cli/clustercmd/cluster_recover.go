@@ -10,6 +10,8 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/internal/admission/restore"
 )
 
 // recoverOptions holds the options of "hoist cluster recover".
@@ -17,6 +19,7 @@ type recoverOptions struct {
 	dataDir string
 	compare []string
 	force   bool
+	freeze  bool
 	yes     bool
 }
 
@@ -28,11 +31,14 @@ func clusterRecoverCommand(a *command.App) *cobra.Command {
 		Short:       "Recover from permanent quorum loss by starting a new cluster from one server",
 		Long: `Turn a surviving server into a new cluster after a majority of the servers is permanently lost. The command works on the data directory of a
 stopped server. Without --force-new-cluster it changes nothing: it shows each survivor's log and the possible data loss, and recommends one.
+It also lists the work that would resume or is overdue.
+
+Kills and token revocations that the survivor has missed are lost, so repeat them afterwards. The audit log records the recovery.
 
 The survivor becomes the only server of a cluster with a new ID. Old servers that return are rejected. Empty their data directories and start
-them with --join.`,
+them with --join, before or after the recovery.`,
 		Example: `  hoist cluster recover --data-dir /var/lib/hoist --compare /mnt/node-2/hoist
-  hoist cluster recover --data-dir /var/lib/hoist --force-new-cluster`,
+  hoist cluster recover --data-dir /var/lib/hoist --force-new-cluster --freeze`,
 		Args: command.Takes(),
 		RunE: func(cmd *cobra.Command, _ []string) error { return recoverCluster(a, cmd, r) },
 	}
@@ -40,6 +46,7 @@ them with --join.`,
 	f.StringVar(&r.dataDir, "data-dir", "./hoist-data", "data directory of the survivor")
 	f.StringSliceVar(&r.compare, "compare", nil, "data directories of other survivors, or copies of them")
 	f.BoolVar(&r.force, "force-new-cluster", false, "perform the recovery; without this option the command only reports")
+	f.BoolVar(&r.freeze, "freeze", false, freezeHelp)
 	f.BoolVar(&r.yes, "yes", false, "skip the confirmation prompt")
 	return c
 }
@@ -63,9 +70,14 @@ func recoverCluster(a *command.App, cmd *cobra.Command, r recoverOptions) error 
 	// The recommendation is only advice: --force-new-cluster recovers the given directory even if another has a newer log.
 	best := showRecoveryCandidates(a, inspections)
 	showUncertainEntries(a, inspections[0])
+	if err := showRecoveryPreview(a, r, inspections[0], best); err != nil {
+		return err
+	}
 	switch {
 	case best != inspections[0]:
 		a.Notef("\n%s has a newer log, with every committed write that survived. Recover that directory instead.", best.Dir)
+	case !r.force && r.freeze:
+		a.Notef("\nNothing was changed. To continue: hoist cluster recover --data-dir %s --force-new-cluster --freeze", r.dataDir)
 	case !r.force:
 		a.Notef("\nNothing was changed. To continue: hoist cluster recover --data-dir %s --force-new-cluster", r.dataDir)
 	}
@@ -76,13 +88,35 @@ func recoverCluster(a *command.App, cmd *cobra.Command, r recoverOptions) error 
 	if err := requireConfirmation(a, cmd, r.yes, question); err != nil {
 		return err
 	}
-	result, err := cluster.Recover(r.dataDir)
+	result, err := cluster.RecoverWith(r.dataDir, cluster.RecoverOptions{Freeze: r.freeze})
 	if err != nil {
 		return err
 	}
 	a.Print("server %s is the only member of cluster %s, at revision %d of epoch %s\n",
 		result.ServerID, result.ClusterID, result.Revision, result.Epoch)
-	a.Notef("start it as before; then start the others with empty data directories and --join")
+	a.Notef("start it as before, and the others with empty data directories and --join")
+	a.Notef("then repeat the kills and token revocations since %s; edges and SDKs log each kill that they drop",
+		inspections[0].Current.UTC().Format(time.RFC3339))
+	if r.freeze {
+		showUnfreeze(a, "")
+	}
+	return nil
+}
+
+// showRecoveryPreview lists the effects of recovering a survivor. Lost mitigations are known only if the best survivor is another one.
+func showRecoveryPreview(a *command.App, r recoverOptions, survivor, best *cluster.Inspection) error {
+	if survivor.State.Epoch() == "" {
+		return nil // the recovery itself reports a directory without data
+	}
+	result, err := cluster.RecoverWith(r.dataDir, cluster.RecoverOptions{Freeze: r.freeze, DryRun: true})
+	if err != nil {
+		return err
+	}
+	var current *fsm.State
+	if best.Applied > survivor.Newest() {
+		current = best.State
+	}
+	showPreview(a, result.State, current, restore.Options{Freeze: r.freeze}, false)
 	return nil
 }
 
@@ -120,4 +154,5 @@ func showUncertainEntries(a *command.App, i *cluster.Inspection) {
 		}
 	}
 	a.Print("Writes that the other servers acknowledged after %s without this server are lost.\n", i.Current.UTC().Format(time.RFC3339))
+	a.Print("That includes kills, disables and token revocations, which you must repeat after the recovery.\n")
 }

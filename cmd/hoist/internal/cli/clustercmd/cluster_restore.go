@@ -2,7 +2,6 @@ package clustercmd
 
 import (
 	"bufio"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,9 +24,14 @@ import (
 	"github.com/hoistflags/hoist/transport/client"
 )
 
+// restoreOptions holds the options of "hoist cluster restore".
+type restoreOptions struct {
+	restore.Options
+	yes, dryRun bool
+}
+
 func clusterRestoreCommand(a *command.App) *cobra.Command {
-	var yes bool
-	var options restore.Options
+	var o restoreOptions
 	c := &cobra.Command{
 		Use:   "restore FILE",
 		Short: "Replace the state of the cluster with a backup",
@@ -35,28 +39,46 @@ func clusterRestoreCommand(a *command.App) *cobra.Command {
 Clients and edges reload all data. The command returns when every reachable server has the backup.
 
 Before it asks, the command lists the kills, freezes and tokens that would end, and the work that would resume or is overdue.
---keep-kills and --freeze change the backup before any server uses it.`,
-		Example: "  hoist cluster restore hoist-backup.bin --keep-kills --freeze\n  hoist cluster restore hoist-backup.bin --yes --timeout 2m",
-		Args:    command.Takes("FILE"),
+--keep-kills, --keep-mitigations and --freeze change the backup before any server uses it. The audit log records the restore.`,
+		Example: `  hoist cluster restore hoist-backup.bin --dry-run
+  hoist cluster restore hoist-backup.bin --keep-mitigations --freeze
+  hoist cluster restore hoist-backup.bin --yes --timeout 2m`,
+		Args: command.Takes("FILE"),
 	}
-	c.Flags().BoolVar(&yes, "yes", false, "skip the confirmation prompt")
-	c.Flags().BoolVar(&options.KeepKills, "keep-kills", false,
+	c.Flags().BoolVar(&o.yes, "yes", false, "skip the confirmation prompt")
+	c.Flags().BoolVar(&o.dryRun, "dry-run", false, "list the effects of the restore, and change nothing")
+	c.Flags().BoolVar(&o.KeepKills, "keep-kills", false,
 		"keep the current kills, and do not resume rollouts that were aborted or rolled back since the backup")
-	c.Flags().BoolVar(&options.Freeze, "freeze", false,
-		"start with the cluster frozen, so that rollouts, schedules and scheduled change requests wait")
+	c.Flags().BoolVar(&o.KeepMitigations, "keep-mitigations", false,
+		"like --keep-kills, and also keep disables, reverts by guards, pauses, cancellations, freezes and token revocations")
+	c.Flags().BoolVar(&o.Freeze, "freeze", false, freezeHelp)
 	return backupTransferCommand(a, c, func(ctx context.Context, n *remote.Node, args []string) error {
-		return restoreCluster(ctx, a, c, n, args[0], options, yes)
+		return restoreCluster(ctx, a, c, n, args[0], o)
 	})
 }
 
-// restoreOptionsVersion is the state version of the first release whose servers know the options of a restore. Older ones ignore them.
-const restoreOptionsVersion = 5
+// The state versions of the first releases whose servers know the options of a restore. Older ones ignore them.
+const (
+	restoreOptionsVersion  = 5
+	keepMitigationsVersion = 6
+)
+
+// checkSupported rejects options that a server would ignore.
+func (o restoreOptions) checkSupported(status *hoistv1.ClusterStatusResponse) error {
+	switch version := max(status.GetClusterVersion(), status.GetNextVersion()); {
+	case o.Options != (restore.Options{}) && version < restoreOptionsVersion:
+		return failure.New("finish the upgrade, or restore without these options",
+			"--keep-kills, --keep-mitigations and --freeze need this release on all servers; nothing was changed")
+	case o.KeepMitigations && version < keepMitigationsVersion:
+		return failure.New("finish the upgrade, or use --keep-kills",
+			"--keep-mitigations needs this release on all servers; nothing was changed")
+	}
+	return nil
+}
 
 // restoreCluster shows what would be lost, asks for confirmation, and sends the backup to the leader. It validates the file first, so a
 // damaged backup is never sent.
-func restoreCluster(
-	ctx context.Context, a *command.App, c *cobra.Command, n *remote.Node, path string, options restore.Options, yes bool,
-) error {
+func restoreCluster(ctx context.Context, a *command.App, c *cobra.Command, n *remote.Node, path string, o restoreOptions) error {
 	file, err := os.ReadFile(path)
 	if err != nil {
 		return failure.New("another FILE", "%v", err)
@@ -69,9 +91,8 @@ func restoreCluster(
 	if err != nil {
 		return err
 	}
-	if options != (restore.Options{}) && max(status.GetClusterVersion(), status.GetNextVersion()) < restoreOptionsVersion {
-		return failure.New("finish the upgrade, or restore without these options",
-			"--keep-kills and --freeze need this release on all servers; nothing was changed")
+	if err := o.checkSupported(status); err != nil {
+		return err
 	}
 	if n, err = n.Pinned(); err != nil { // status describes this server
 		return err
@@ -86,11 +107,17 @@ func restoreCluster(
 	if err != nil {
 		return err
 	}
-	showTokenChanges(a, state, current)
-	if err := showRestoreEffects(a, state, current, options); err != nil {
-		return err
+	amended, err := restore.Amend(state, current, restore.FromBackup(m.At, m.AgeMS), o.Options, time.Now().UnixMilli())
+	if err != nil {
+		return fmt.Errorf("cannot add the kills or the freeze to the backup: %w", err)
 	}
-	if err := requireConfirmation(a, c, yes, "Replace the state of the cluster?"); err != nil {
+	showKept(a, state, amended, current)
+	showPreview(a, amended, current, o.Options, true)
+	if o.dryRun {
+		a.Notef("dry run: nothing was changed")
+		return nil
+	}
+	if err := requireConfirmation(a, c, o.yes, "Replace the state of the cluster?"); err != nil {
 		return err
 	}
 	leader, err := dialLeader(ctx, a, n, status)
@@ -106,9 +133,10 @@ func restoreCluster(
 	const part = 512 << 10
 	for rest := file; len(rest) > 0; rest = rest[min(part, len(rest)):] {
 		request := &hoistv1.RestoreBackupRequest{
-			Part:      rest[:min(part, len(rest))],
-			KeepKills: options.KeepKills,
-			Freeze:    options.Freeze,
+			Part:            rest[:min(part, len(rest))],
+			KeepKills:       o.KeepKills,
+			Freeze:          o.Freeze,
+			KeepMitigations: o.KeepMitigations,
 		}
 		if err := stream.Send(request); err != nil {
 			break // CloseAndReceive returns the cause
@@ -127,9 +155,8 @@ func restoreCluster(
 	a.Print("restored: epoch %s begins at revision %d\nverified on %s\n", response.GetPosition().GetEpoch(),
 		response.GetPosition().GetRevision(), strings.Join(response.GetVerified(), ", "))
 	a.Notef("only the tokens in the backup are valid now")
-	if options.Freeze {
-		a.Notef("the cluster is frozen; cancel or pause the work that must not run, then: hoist env unfreeze --whole cluster%s",
-			a.Target.Options)
+	if o.Freeze {
+		showUnfreeze(a, a.Target.Options)
 	}
 	if missing := response.GetMissing(); len(missing) > 0 {
 		return failure.New("hoist doctor in a moment; these servers receive the backup when they return",
@@ -151,85 +178,6 @@ func downloadState(ctx context.Context, a *command.App, n *remote.Node) (*fsm.St
 		return nil, fmt.Errorf("cannot read the current state: %w", err)
 	}
 	return current, nil
-}
-
-// showList prints a heading and its lines, unless there are none.
-func showList(a *command.App, heading string, lines []string) {
-	if len(lines) > 0 {
-		a.Notef("%s:", heading)
-	}
-	for _, line := range lines {
-		a.Notef("  %s", line)
-	}
-}
-
-// showRestoreEffects lists the safety actions that a restore with the given options undoes, and the work that it starts.
-func showRestoreEffects(a *command.App, backup, current *fsm.State, options restore.Options) error {
-	now := time.Now().UnixMilli()
-	restored, err := restore.Amend(backup, current, options, now)
-	if err != nil {
-		return fmt.Errorf("cannot add the kills or the freeze to the backup: %w", err)
-	}
-	p := restore.Compare(restored, current, now)
-	if options.KeepKills {
-		showList(a, "these kills are kept", slices.DeleteFunc(restore.Compare(backup, current, now).KillsEnding, func(line string) bool {
-			return slices.Contains(p.KillsEnding, line)
-		}))
-		showList(a, "these kills end, because the backup has no such flag to kill", p.KillsEnding)
-	} else {
-		showList(a, "these kills end; --keep-kills keeps them", p.KillsEnding)
-	}
-	showList(a, "these flags are killed again", p.KillsReturning)
-	showList(a, "these flags are disabled now and become enabled", p.FlagsEnabled)
-	showList(a, "these writes were reverted by their guards, and are in effect again", p.WritesReverted)
-	if options.Freeze {
-		showList(a, "these freezes are replaced by the freeze of the cluster", p.FreezesEnding)
-	} else {
-		showList(a, "these freezes end; --freeze starts with the whole cluster frozen", p.FreezesEnding)
-	}
-	showList(a, "this work resumes", p.Resuming)
-	showList(a, "this work is overdue and runs at once; --freeze holds it", p.Overdue)
-	showList(a, "this work is overdue and runs when its freeze ends", p.Held)
-	return nil
-}
-
-// showTokenChanges lists the tokens that a restore affects. Tokens revoked since the backup become valid again, and newer tokens stop
-// working.
-func showTokenChanges(a *command.App, backup, current *fsm.State) {
-	describe := func(tokens []*fsm.Token) (lines []string) {
-		for _, x := range tokens {
-			name := ""
-			if x.Name != "" {
-				name = fmt.Sprintf(" %q", x.Name)
-			}
-			lines = append(lines,
-				fmt.Sprintf("%s  %s token%s of %s in tenant %s", x.ID, x.Kind.DisplayName(), name, cmp.Or(x.Owner, "nobody"), x.Tenant))
-		}
-		return lines
-	}
-	reactivated, invalidated := changedTokens(backup, current, time.Now().UnixMilli())
-	showList(a, "these tokens are invalid now and become valid again after the restore; revoke them again if necessary",
-		describe(reactivated))
-	showList(a, "these tokens are not in the backup, and stop working", describe(invalidated))
-}
-
-// changedTokens returns the tokens that become valid and those that become invalid when the state before replaces the present one.
-func changedTokens(before, current *fsm.State, now int64) (reactivated, invalidated []*fsm.Token) {
-	before.EachToken(func(t *fsm.Token) {
-		// the oldest revoked tokens are pruned
-		if is, known := current.Token(t.ID); !t.RevokedOrExpired(now) && (!known || is.RevokedOrExpired(now)) {
-			reactivated = append(reactivated, t)
-		}
-	})
-	current.EachToken(func(t *fsm.Token) {
-		if _, known := before.Token(t.ID); !t.RevokedOrExpired(now) && !known {
-			invalidated = append(invalidated, t)
-		}
-	})
-	byID := func(a, b *fsm.Token) int { return strings.Compare(a.ID, b.ID) }
-	slices.SortFunc(reactivated, byID)
-	slices.SortFunc(invalidated, byID)
-	return reactivated, invalidated
 }
 
 // withoutErrorCode reduces an model.Error to its message.

@@ -26,7 +26,10 @@ func Doctor(a *command.App) *cobra.Command {
 		Annotations: command.Subject("DIR", "data-dir"),
 		Short:       "Diagnose a running cluster or a stopped server's data directory, and suggest fixes",
 		Long: `Diagnose a running cluster, or with --data-dir the data directory of a stopped server, and suggest a fix for each finding. The exit code is 1
-if any finding is a problem, and 0 if there are only warnings.`,
+if any finding is a problem, and 0 if there are only warnings.
+
+Warnings cover the production checklist: scheduled backups and their age, memory limits, drain_time, archive_retention and notifications.
+The checklist does not apply to hoist dev.`,
 		Example: "  hoist doctor\n  hoist doctor --addr 10.0.0.2:7700 -o json\n  hoist doctor --data-dir /var/lib/hoist",
 		Args:    command.Takes(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -106,9 +109,11 @@ func diagnose(ctx context.Context, a *command.App, n *remote.Node) ([]cluster.Fi
 	e.checkQuorum(s)
 	e.checkElections(s)
 	for _, m := range s.GetMembers() {
-		e.checkMember(m)
+		e.checkMember(m, s.GetLeader() != "")
 	}
-	e.compareServers(ctx, n, s)
+	production := e.compareServers(ctx, n, s).inProduction()
+	e.checkSetup(production)
+	e.checkRecentRestore(s, time.Now())
 	if s.GetInsecure() {
 		e.add(cluster.SeverityWarning, "give every server the same --gossip-key-file",
 			"traffic between servers is not encrypted, and any host that reaches their ports can join")
@@ -118,7 +123,7 @@ func diagnose(ctx context.Context, a *command.App, n *remote.Node) ([]cluster.Fi
 			"their results stay valid and state the sample rate; before starting more, end some or give the servers more memory",
 			"experiments and guarded rollouts that count only a sample of their users, because of a memory limit: %d", sampled)
 	}
-	e.checkNotifications(ctx, n)
+	e.checkNotifications(ctx, n, production)
 	e.checkEnvironments(ctx, n, e.listSources(ctx, n, s))
 	return e.findings, nil
 }
@@ -132,6 +137,7 @@ func (d *diagnosis) checkEnvironments(ctx context.Context, n *remote.Node, sourc
 		return
 	}
 	perEnvironment := make([]diagnosis, len(all.GetEnvironments()))
+	gaps := make([][]string, len(perEnvironment))
 	var checks sync.WaitGroup
 	semaphore := make(chan struct{}, 32) // an environment with a lagging client takes a second
 	for i, env := range all.GetEnvironments() {
@@ -142,13 +148,14 @@ func (d *diagnosis) checkEnvironments(ctx context.Context, n *remote.Node, sourc
 				perEnvironment[i].add(cluster.SeverityWarning, gap.Fix, "%s", gap.Problem)
 			}
 			perEnvironment[i].checkSources(ctx, n, env, sources)
-			perEnvironment[i].checkClients(ctx, n, env.GetKey())
+			gaps[i] = perEnvironment[i].checkClients(ctx, n, env.GetKey())
 		})
 	}
 	checks.Wait()
 	for _, result := range perEnvironment {
 		d.findings = append(d.findings, result.findings...)
 	}
+	d.reportClientGaps(slices.Concat(gaps...))
 }
 
 // checkQuorum checks how many servers may fail. It warns about an even number of voters, because the last one adds no failure tolerance.
@@ -164,6 +171,8 @@ func (d *diagnosis) checkQuorum(s *hoistv1.ClusterStatusResponse) {
 		)
 	case total > 1 && s.GetCanLose() == 0:
 		d.add(cluster.SeverityWarning, "start or replace the server that is missing", "%s", s.GetMargin())
+	case s.GetSetup().GetDevelopment():
+		d.add(cluster.SeverityOK, "", "a development server: the checks of a production setup are skipped")
 	case total == 1:
 		d.add(cluster.SeverityWarning, "add two servers with --join", "%s", s.GetMargin())
 	default:
@@ -178,18 +187,20 @@ func (d *diagnosis) checkQuorum(s *hoistv1.ClusterStatusResponse) {
 const maxDoctorLag = 1000
 
 // checkMember checks a server's health, lag and disk space, as reported by the addressed server.
-func (d *diagnosis) checkMember(m *hoistv1.Member) {
+func (d *diagnosis) checkMember(m *hoistv1.Member, hasLeader bool) {
 	name := cmp.Or(m.GetName(), m.GetId())
+	startOrRemove := "start it; if it never returns: hoist cluster remove " + m.GetId()
+	if !hasLeader { // a removal needs a quorum
+		startOrRemove = "start it; if a majority never returns: hoist cluster recover --help"
+	}
 	switch {
 	case m.GetRole() == "gossip-only":
 		d.add(cluster.SeverityWarning, "wait until it is admitted, or stop it",
 			"%s is in the gossip pool but is not a member of the cluster", name)
 	case m.GetHealth() == "dead":
-		d.add(cluster.SeverityProblem, "start it; if it never returns: hoist cluster remove "+m.GetId(),
-			"%s (%s) is dead", name, m.GetRole())
+		d.add(cluster.SeverityProblem, startOrRemove, "%s (%s) is dead", name, m.GetRole())
 	case m.GetHealth() == "unknown":
-		d.add(cluster.SeverityProblem, "start it; if it never returns: hoist cluster remove "+m.GetId(),
-			"%s (%s) was not seen since this server started", name, m.GetRole())
+		d.add(cluster.SeverityProblem, startOrRemove, "%s (%s) was not seen since this server started", name, m.GetRole())
 	case m.GetHealth() == "suspect":
 		d.add(cluster.SeverityProblem, "start it if it is down; otherwise check its log and network",
 			"%s does not respond to the other servers at %s", name, m.GetPeerAddr())
@@ -213,7 +224,9 @@ func (d *diagnosis) checkMember(m *hoistv1.Member) {
 
 // compareServers reports stale servers, and servers whose state hashes differ at the same revision. It queries each server directly if it
 // can. For one that is unreachable from here, such as an API on loopback, it uses the status last reported to the addressed server.
-func (d *diagnosis) compareServers(ctx context.Context, n *remote.Node, s *hoistv1.ClusterStatusResponse) {
+// It returns the statuses that it has received, including s.
+func (d *diagnosis) compareServers(ctx context.Context, n *remote.Node, s *hoistv1.ClusterStatusResponse) serverStatuses {
+	responded := serverStatuses{s}
 	hashes := map[uint64]map[string]string{} // revision → hash → server name
 	versions := map[string]string{}
 	compared := 0
@@ -232,6 +245,7 @@ func (d *diagnosis) compareServers(ctx context.Context, n *remote.Node, s *hoist
 			if status.GetNodeId() != s.GetNodeId() {
 				d.checkTLS(status)
 				d.checkEventExport(status)
+				responded = append(responded, status)
 			}
 			m = &hoistv1.Member{
 				Name:       m.GetName(),
@@ -272,6 +286,7 @@ func (d *diagnosis) compareServers(ctx context.Context, n *remote.Node, s *hoist
 	if consistent {
 		d.add(cluster.SeverityOK, "", "%d servers responded and show no difference at equal revisions", compared)
 	}
+	return responded
 }
 
 // checkTLS reports an API without TLS, and a certificate that has expired or expires soon.

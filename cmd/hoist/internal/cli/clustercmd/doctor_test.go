@@ -2,6 +2,7 @@ package clustercmd
 
 import (
 	"context"
+	"fmt"
 	"net/http/httptest"
 	"testing"
 	"time"
@@ -12,15 +13,34 @@ import (
 	"github.com/hoistflags/hoist/cluster"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
+	"github.com/hoistflags/hoist/internal/phrase"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/api/hoist/v1/hoistv1connect"
 )
 
 func TestDoctor_ReportsServerThatWasNeverSeen(t *testing.T) {
 	e := &diagnosis{}
-	e.checkMember(&hoistv1.Member{Id: "5e1f", Role: "voter", Health: "unknown"})
+	e.checkMember(&hoistv1.Member{Id: "5e1f", Role: "voter", Health: "unknown"}, true)
 	require.Equal(t, []cluster.Finding{{Severity: cluster.SeverityProblem, What: "5e1f (voter) was not seen since this server started",
 		Fix: "start it; if it never returns: hoist cluster remove 5e1f"}}, e.findings)
+	e.checkMember(&hoistv1.Member{Id: "5e1f", Role: "voter", Health: "unknown"}, false)
+	require.Contains(t, e.findings[1].Fix, "hoist cluster recover", "a removal needs a quorum")
+	require.Equal(t, "5e1f", membersView([]*hoistv1.Member{{Id: "5e1f"}}).Rows[0][0])
+}
+
+func TestDoctor_ReportsUnknownClientsOnce(t *testing.T) {
+	e := &diagnosis{}
+	var gaps []string
+	for i, environment := range []string{"dev", "staging", "production"} {
+		gaps = append(gaps, e.assessClients(environment, &hoistv1.ListClientsResponse{
+			Counts:  &hoistv1.ClientCounts{Silent: 1},
+			Clients: []*hoistv1.Client{{Name: phrase.UnknownClients + "node-1", State: "silent", Reason: "the server restarted"}},
+			Partial: []string{fmt.Sprintf("server node-2 restarted, and is complete again in %ds", 9+i)},
+		})...)
+	}
+	e.reportClientGaps(gaps)
+	require.Equal(t, "the lists of clients are partial: server node-2 restarted, and is complete again in 10s; "+
+		"unknown clients of server node-1: the server restarted\n", findingsText(e.findings))
 }
 
 // Three servers advertise the same loopback address, which reaches only one of them from here.

@@ -65,7 +65,7 @@ func reportReencryption(a *command.App, response *hoistv1.ReencryptNotificationT
 }
 
 // checkNotifications reports failing notification targets, and servers that lack a key or disagree about it.
-func (d *diagnosis) checkNotifications(ctx context.Context, n *remote.Node) {
+func (d *diagnosis) checkNotifications(ctx context.Context, n *remote.Node, production serverStatuses) {
 	health, err := n.Notifications.Health(ctx, &hoistv1.NotificationHealthRequest{})
 	if err != nil {
 		if connect.CodeOf(err) != connect.CodeUnimplemented { // earlier releases have no targets
@@ -74,6 +74,7 @@ func (d *diagnosis) checkNotifications(ctx context.Context, n *remote.Node) {
 		}
 		return
 	}
+	d.checkReceivers(production, health)
 	d.checkSecretsKeys(health)
 	if failing := health.GetFailing(); len(failing) > 0 {
 		tenant, key, _ := strings.Cut(failing[0], "/")

@@ -1,0 +1,66 @@
+package clustercmd
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/cluster"
+	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+)
+
+func TestDoctor_ChecksProductionChecklist(t *testing.T) {
+	type setup = hoistv1.ServerSetup
+	hour := time.Hour.Milliseconds()
+	complete := func() *setup {
+		return &setup{MemoryLimit: 1 << 30, DrainTimeMs: 1, ArchiveRetentionMs: 1, Webhooks: []string{"pager"},
+			Backups: []*hoistv1.ScheduledBackups{{Setting: "backup_s3", IntervalMs: 24 * hour, NewestAgeMs: &hour}}}
+	}
+	for name, c := range map[string]struct {
+		edit    func(a, b *setup)
+		warning string
+	}{
+		"complete":               {func(_, _ *setup) {}, ""},
+		"development":            {func(a, b *setup) { a.Reset(); b.Reset(); a.Development, b.Development = true, true }, ""},
+		"backups on one server":  {func(a, _ *setup) { a.Backups = nil }, ""},
+		"no backups":             {func(a, b *setup) { a.Backups, b.Backups = nil, nil }, "no scheduled backups on a, b"},
+		"no backup yet":          {func(a, _ *setup) { a.Backups[0].NewestAgeMs = nil }, "a to backup_s3: there is none yet"},
+		"failing backups":        {func(a, _ *setup) { a.Backups[0].Error = "denied" }, "fail, and the newest is 1h0m0s old: denied"},
+		"old backup":             {func(a, _ *setup) { a.Backups[0].NewestAgeMs = new(48 * hour) }, "overdue: the newest is 48h0m0s old"},
+		"incomplete backup":      {func(a, _ *setup) { a.Backups[0].Incomplete = true }, "lacks audit events"},
+		"no memory limit":        {func(a, _ *setup) { a.MemoryLimit = 0 }, "no memory limit on a:"},
+		"unequal memory":         {func(_, b *setup) { b.MemoryLimit /= 2 }, "a lower memory limit on b "},
+		"no drain time":          {func(a, b *setup) { a.DrainTimeMs, b.DrainTimeMs = 0, 0 }, "drain_time is 0 on a, b"},
+		"no retention":           {func(a, _ *setup) { a.ArchiveRetentionMs = 0 }, "no archive_retention on a:"},
+		"unequal webhooks_files": {func(_, b *setup) { b.Webhooks = nil }, "the webhooks_file of b lacks"},
+		"no receiver":            {func(a, b *setup) { a.Webhooks, b.Webhooks = nil, nil }, "no notification target"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			a, b := complete(), complete()
+			c.edit(a, b)
+			servers := serverStatuses{{NodeName: "a", Setup: a}, {NodeName: "b", Setup: b}, {NodeName: "earlier release"}}.inProduction()
+			d := &diagnosis{}
+			d.checkSetup(servers)
+			d.checkReceivers(servers, &hoistv1.NotificationHealthResponse{})
+			found := slices.DeleteFunc(d.findings, func(f cluster.Finding) bool { return f.Severity == cluster.SeverityOK })
+			if c.warning == "" {
+				require.Empty(t, found)
+				return
+			}
+			require.Len(t, found, 1)
+			require.Equal(t, cluster.SeverityWarning, found[0].Severity, "the exit code stays 0")
+			require.Contains(t, found[0].What, c.warning)
+		})
+	}
+}
+
+func TestDoctor_ReportsRestoreForOneDay(t *testing.T) {
+	now := time.Now()
+	for at, findings := range map[int64]int{0: 0, now.Add(-time.Hour).UnixMilli(): 1, now.Add(-25 * time.Hour).UnixMilli(): 0} {
+		d := &diagnosis{}
+		d.checkRecentRestore(&hoistv1.ClusterStatusResponse{RestoredAtMs: at}, now)
+		require.Len(t, d.findings, findings)
+	}
+}

@@ -1,0 +1,34 @@
+package server
+
+import (
+	"math"
+	"runtime/debug"
+	"time"
+
+	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+)
+
+// productionSetup holds the parts of a server's configuration that the production checklist covers.
+type productionSetup struct {
+	backups              []*backupScheduler
+	integrations         *integrations
+	drainTime, retention time.Duration
+}
+
+// report returns the setup for "hoist doctor".
+func (s productionSetup) report() *hoistv1.ServerSetup {
+	setup := &hoistv1.ServerSetup{
+		DrainTimeMs: s.drainTime.Milliseconds(), ArchiveRetentionMs: s.retention.Milliseconds(),
+		Webhooks: s.integrations.current.Load().receivers.Names(),
+	}
+	if limit := debug.SetMemoryLimit(-1); limit != math.MaxInt64 {
+		setup.MemoryLimit = limit
+	}
+	for _, b := range s.backups {
+		setup.Backups = append(setup.Backups, b.status(time.Now()))
+	}
+	return setup
+}
+
+// developmentSetup is the report of "hoist dev".
+func developmentSetup() *hoistv1.ServerSetup { return &hoistv1.ServerSetup{Development: true} }

@@ -1,0 +1,140 @@
+package fsm
+
+import (
+	"bytes"
+	"fmt"
+
+	"github.com/hoistflags/hoist/fsm/internal/stateversion"
+	"github.com/hoistflags/hoist/fsm/model"
+)
+
+// This file adds to the state with which a restore or a recovery begins. None of it passes through the log: all servers load the result as
+// a snapshot, which is valid under the state version that it has.
+
+// Amendment describes what State.Amend adds.
+type Amendment struct {
+	Actor        model.Actor
+	At           int64  // unix ms
+	Verb, Reason string // of an audit event in every environment
+
+	// Replaced is the state that is given up. Its revisions are not reused.
+	Replaced *State
+	// Commands run after the audit events. Three of them repeat what happened in Replaced: a Kill serves what the flag's kill serves there,
+	// an EndGuard reverts the guarded write, and a disable needs no approval.
+	Commands []Command
+}
+
+// Amend returns a copy of the state with an amendment, and the outcome of each command. The copy's NewEvents holds all added events. It is
+// for the result of WithNewEpoch, before any server uses it.
+func (s *State) Amend(a Amendment) (*State, []Outcome, error) {
+	if len(a.Commands) > 0 { // commands append to slices that states share
+		var saved bytes.Buffer
+		store := NewStore()
+		if err := s.Save(&saved); err != nil {
+			return nil, nil, err
+		}
+		if err := store.Load(&saved); err != nil {
+			return nil, nil, err
+		}
+		s = store.State()
+	}
+	next := s.withAmendmentEvents(a)
+	outcomes := make([]Outcome, len(a.Commands))
+	for i, c := range a.Commands {
+		encoded, err := EncodeCommand(c)
+		if err != nil {
+			return nil, nil, err
+		}
+		p := a.proposal(next.index + 1)
+		p.Command = encoded
+		decoded := &decodedEntry{proposal: p, command: repeatedFrom(a.Replaced, c)}
+		next, outcomes[i] = apply(next, Entry{Index: next.index + 1, Data: p.Encode(), decoded: decoded})
+	}
+	if len(a.Commands) > 0 {
+		next.requests.endBatch()
+	}
+	return next, outcomes, nil
+}
+
+func (a Amendment) proposal(index uint64) *Proposal {
+	return &Proposal{RequestID: fmt.Sprintf("%s/%d/%d", a.Actor.ID, a.At, index), Actor: a.Actor, At: a.At}
+}
+
+// withAmendmentEvents returns the state at a new revision that has only the audit events of an amendment.
+func (s *State) withAmendmentEvents(a Amendment) *State {
+	next := *s
+	next.clipSharedSlices(model.Target{})
+	next.index, next.now = max(s.index, a.Replaced.index)+1, max(s.now, a.At)
+	next.endDiscarded()
+	for _, t := range next.tenantList {
+		for _, e := range t.environments {
+			next.auditEnvironment(e, a.proposal(next.index), a.Verb, a.Reason)
+		}
+	}
+	return &next
+}
+
+// repeatedFrom returns the command that Amend runs for c.
+func repeatedFrom(replaced *State, c Command) Command {
+	env, ok := replaced.Environment(c.target().Tenant, c.target().Environment)
+	if !ok {
+		return c
+	}
+	switch c := c.(type) {
+	case Kill:
+		return repeatedCommand{c, func(d *draft) error { return d.repeatKill(c, env) }}
+	case SetEnabled:
+		if !c.Enabled {
+			return repeatedCommand{c, c.apply}
+		}
+	case EndGuard:
+		return repeatedCommand{c, func(d *draft) error { return d.guards().repeatRevert(c, env) }}
+	}
+	return c
+}
+
+// repeatedCommand makes a change that the policy of its environment has already allowed once. It opens the environment itself, to skip
+// the checks of protection and team approval.
+type repeatedCommand struct {
+	Command
+	change func(*draft) error
+}
+
+func (repeatedCommand) spansEnvironments() bool { return true }
+
+func (r repeatedCommand) apply(d *draft) error {
+	if err := d.openEnvironment(r.Command); err != nil {
+		return err
+	}
+	if err := r.change(d); err != nil {
+		return err
+	}
+	return d.finish(r.Command)
+}
+
+// repeatKill kills a flag with the result that its kill has in a replaced environment, if the flag's type and the state version allow it.
+func (d *draft) repeatKill(c Kill, replaced *Environment) error {
+	if err := c.apply(d); err != nil {
+		return err
+	}
+	t := d.editOf(model.ObjectFlag, c.Key)
+	_, result := replaced.KillOf(c.Key)
+	if d.state.version >= stateversion.ProtectedKills && model.Killed(t.overrides) && result != nil &&
+		result.Type == t.flagDefinition().Type {
+		t.setKillResult(result)
+		t.setOverrides(c, c.Reason, t.overrides)
+	}
+	return nil
+}
+
+// repeatRevert ends a running guard as it has ended in a replaced environment, where it reverted its write.
+func (d guardDraft) repeatRevert(c EndGuard, replaced *Environment) error {
+	running, ok := d.env.guards.get(c.ID)
+	ended, known := replaced.Guard(c.ID)
+	if !ok || !known || running.Status != model.GuardRunning || ended.Status != model.GuardReverted {
+		return notFoundError(c, "guard not found; hoist guard list shows the IDs")
+	}
+	g := *running.Guard
+	g.Status, g.Reason, g.Metrics, g.Failed = ended.Status, ended.Reason, ended.Metrics, ended.Failed
+	return d.storeResult(c, running, &g)
+}

@@ -1,0 +1,133 @@
+package restore
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
+)
+
+// keptMitigations returns the commands that Options.KeepMitigations adds to those of KeepKills.
+func keptMitigations(backup, current *fsm.State, now int64) (commands []fsm.Command) {
+	var freezes []fsm.Command
+	for env, restored := range commonEnvironments(backup, current) {
+		scope := model.Scope{Tenant: env.Tenant(), Environment: env.Key()}
+		for _, g := range revertedGuards(restored, env) {
+			commands = append(commands, fsm.EndGuard{Scope: scope, ID: g.ID})
+		}
+		for _, flag := range env.Flags() {
+			if disabledSince(restored, flag) {
+				commands = append(commands, fsm.SetEnabled{Scope: scope, Key: flag.Key})
+			}
+		}
+		commands = append(commands, keptStops(scope, restored, env)...)
+		for _, f := range slices.Backward(endingFreezes(restored, env, now)) { // the longest is last, and replaces the others of its scope
+			if c := keptFreeze(scope, f, now); f.Kind != model.FreezeBudget && !slices.Contains(freezes, c) {
+				freezes = append(freezes, c)
+			}
+		}
+	}
+	return slices.Concat(commands, freezes, keptRevocations(backup, current, now))
+}
+
+// revertedGuards returns the current versions of the restored guards that have reverted their writes since, in the order of the reverts.
+func revertedGuards(restored, current *fsm.Environment) (reverted []*model.Guard) {
+	for _, g := range restored.RunningGuards() {
+		if is, ok := sameGuard(current, g); ok && is.Status == model.GuardReverted {
+			reverted = append(reverted, is)
+		}
+	}
+	slices.SortFunc(reverted, func(a, b *model.Guard) int { return cmp.Compare(a.EndRevision, b.EndRevision) })
+	return reverted
+}
+
+// sameGuard returns the version of a guard in another environment. IDs are revisions, which another history also has.
+func sameGuard(env *fsm.Environment, g *model.Guard) (*model.Guard, bool) {
+	is, ok := env.Guard(g.ID)
+	return is, ok && is.Started == g.Started
+}
+
+// disabledSince reports whether a current flag is disabled, and enabled in the restored environment.
+func disabledSince(restored *fsm.Environment, flag *fsm.FlagRecord) bool {
+	old, ok := restored.Flag(flag.Key)
+	return ok && !bytes.Equal(old.Record, flag.Record) && old.Flag().Enabled && !flag.Flag().Enabled
+}
+
+// keptStops returns the commands that repeat the pauses of rollouts and experiments, and the cancellations of scheduled change requests.
+func keptStops(scope model.Scope, restored, current *fsm.Environment) (commands []fsm.Command) {
+	for _, r := range restored.LiveRollouts() {
+		if is, ok := current.Rollout(r.ID); ok && is.WaitsFor(model.ReasonManual) && !r.WaitsFor(model.ReasonManual) {
+			commands = append(commands,
+				fsm.TransitionRollout{Scope: scope, ID: r.ID, Move: model.RolloutActionPause, Reason: keptReason("paused", "")})
+		}
+	}
+	for _, x := range restored.Experiments() {
+		if is, ok := current.Experiment(x.Key); ok && x.State == model.ExperimentRunning && is.State != x.State {
+			commands = append(commands,
+				fsm.TransitionExperiment{Scope: scope, Key: x.Key, Move: model.ExperimentPause, Reason: keptReason("stopped", "")})
+		}
+	}
+	for _, change := range restored.ScheduledChanges() {
+		// keptKills cancels the requests that end a kill.
+		if is, ok := current.Change(change.ID); ok && is.Status == fsm.ChangeCancelled && len(killsEndedBy(change, current)) == 0 {
+			commands = append(commands,
+				fsm.TransitionChange{Scope: scope, ID: change.ID, Move: fsm.ChangeActionCancel, Comment: keptReason("cancelled", "")})
+		}
+	}
+	return commands
+}
+
+// endingFreezes returns the active freezes of the current environment that no restored freeze outlasts, the longest first.
+func endingFreezes(restored, current *fsm.Environment, now int64) []*model.Frozen {
+	return slices.DeleteFunc(slices.Clone(current.Freezes()), func(f *model.Frozen) bool {
+		return !freezeActive(f, now) || slices.ContainsFunc(restored.Freezes(), func(kept *model.Frozen) bool {
+			return kept.Same(f) && (kept.Until == 0 || f.Until != 0 && kept.Until >= f.Until)
+		})
+	})
+}
+
+func freezeActive(f *model.Frozen, now int64) bool { return f.Until == 0 || now < f.Until }
+
+// keptFreeze returns the command that repeats an active freeze until its end.
+func keptFreeze(scope model.Scope, f *model.Frozen, now int64) fsm.Command {
+	c := fsm.Freeze{Of: f.Of, Flag: f.Flag, Kind: f.Kind, Reason: keptReason("frozen by "+actorText(f.By), f.Reason)}
+	if f.Of == model.OfTenant {
+		c.Tenant = scope.Tenant
+	} else if f.Of != model.OfCluster {
+		c.Scope = scope
+	}
+	if f.Until > 0 {
+		c.For = model.Duration(f.Until - now)
+	}
+	return c
+}
+
+// keptRevocations returns the commands that revoke tokens again. If that would leave no token that can manage the cluster, such tokens
+// stay valid.
+func keptRevocations(backup, current *fsm.State, now int64) (commands []fsm.Command) {
+	var ofManagers []fsm.Command
+	managerRemains := false
+	backup.EachToken(func(t *fsm.Token) {
+		if t.RevokedOrExpired(now) {
+			return
+		}
+		manages := t.Everywhere && t.Role.Includes(model.RoleAdmin)
+		is, known := current.Token(t.ID)
+		if !known || is.RevokedAt == 0 {
+			managerRemains = managerRemains || manages
+			return
+		}
+		c := fsm.RevokeToken{Tenant: t.Tenant, ID: t.ID, Reason: keptReason("revoked by "+actorText(is.RevokedBy), is.Reason)}
+		if manages {
+			ofManagers = append(ofManagers, c)
+		} else {
+			commands = append(commands, c)
+		}
+	})
+	if managerRemains {
+		return append(commands, ofManagers...)
+	}
+	return commands
+}

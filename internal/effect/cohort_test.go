@@ -11,6 +11,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/proptest"
 )
 
@@ -157,4 +158,12 @@ func TestDescribe_IsNeverFalseForRenames(t *testing.T) {
 		c := claimChecker{t, fmt.Sprintf("seed %d: %s", seed, e.Summary), contexts, before.Snapshot(), n.devEnv().Snapshot()}
 		c.checkSentence(e, f.Key)
 	}
+}
+
+func TestDescribe_DoesNotRepeatConstantAfterWindow(t *testing.T) {
+	n := newNode(t)
+	n.mustApply(putBooleanCommand("f", enabledServingOff), putScheduleOfFCommand(
+		model.Schedule{Action: model.ActionValue, Variant: "on", Start: marchInstant, End: "2030-03-05T05:00:00.000Z"}))
+	require.Equal(t, "Before: `off` for everyone. After: `on` for everyone.",
+		n.applyAndDescribe(putBooleanCommand("f", enabledServingOn)).Summary)
 }

@@ -129,7 +129,11 @@ func (n *narrative) addPlanned(t *timeline) {
 				add(label, text)
 			}
 		case text != n.previous:
-			add(label, text)
+			// A window that serves the new constant anyway ends the difference for a while, but changes nothing for users.
+			isRepeated := held[0] == "" && strings.HasSuffix(text, " for everyone.") && text == n.stated[len(n.stated)-1]
+			if !isRepeated || !c.ran[beforeSide] || !c.ran[afterSide] {
+				add(label, text)
+			}
 		}
 		if c.recurs() && n.previous != "" && !diff.differs() {
 			mentioned[c.id()] = true

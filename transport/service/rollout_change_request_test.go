@@ -2,6 +2,7 @@ package service_test
 
 import (
 	"net/http"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -37,11 +38,11 @@ func TestREST_RolloutThroughAChangeRequest(t *testing.T) {
 		apitest.JSONField(t, call(http.StatusOK, "PUT", policy, devPolicy, `{"rollouts":"approval"}`).Body, "policy", "rollouts"))
 	require.Contains(t, call(http.StatusConflict, "POST", "/rollouts", "/rollouts", plan).Body, "ENV_PROTECTED")
 
-	open := func(title string) string {
+	open := func(plan string) string {
 		return approvals + "/" + apitest.JSONField(t,
-			call(http.StatusAccepted, "POST", "/rollouts", "/rollouts", plan, "Hoist-Change", title).Body, "changeId").(string)
+			call(http.StatusAccepted, "POST", "/rollouts", "/rollouts", plan, "Hoist-Change", "launch").Body, "changeId").(string)
 	}
-	first, second := open("launch"), open("launch later")
+	first, second := open(plan), open(strings.Replace(plan, "1h", "2h", 1))
 	shown := call(http.StatusOK, "GET", approvals+"/{id}", first, "")
 	require.Equal(t, "blue", apitest.JSONField(t, shown.Body, "proposedValue", "target", "variant"))
 	require.NotContains(t, shown.Body, "blockers")

@@ -33,7 +33,7 @@ const (
 // EvaluateAt evaluates one flag or all flags as of an earlier point or a future time. It counts neither as usage nor as an exposure.
 func (h History) EvaluateAt(ctx context.Context, scope model.Scope, r *hoistv1.EvaluateAtRequest) (*hoistv1.EvaluateAtResponse, error) {
 	if at, err := history.ParsePoint("at", r.GetAt()); err == nil && at.Time.After(currentTime(h.store.State())) {
-		return h.evaluateFuture(scope, r, at.Time)
+		return h.evaluateFuture(ctx, scope, r, at)
 	}
 	at, subject, err := h.parseQuery("at", r.GetAt(), r.GetContext())
 	if err != nil {
@@ -71,12 +71,18 @@ func (h History) EvaluateAt(ctx context.Context, scope model.Scope, r *hoistv1.E
 	})
 }
 
-func (h History) evaluateFuture(scope model.Scope, r *hoistv1.EvaluateAtRequest, at time.Time) (*hoistv1.EvaluateAtResponse, error) {
-	state, subject := h.store.State(), &evaluator.Context{}
+func (h History) evaluateFuture(
+	ctx context.Context, scope model.Scope, r *hoistv1.EvaluateAtRequest, at history.Point,
+) (*hoistv1.EvaluateAtResponse, error) {
+	subject := &evaluator.Context{}
 	if err := wire.DecodeContext(r.GetContext(), subject); err != nil {
 		return nil, err
 	}
-	out, err := EvaluateFuture(state, scope, r.GetKey(), subject, "at", at)
+	state, err := h.stateAt(ctx, at)
+	if err != nil {
+		return nil, err
+	}
+	out, err := EvaluateFuture(state, scope, r.GetKey(), subject, "at", at.Time)
 	if err == nil {
 		out.Position = h.Position(state)
 	}

@@ -36,7 +36,39 @@ func (ct *changeTransition) countValidApprovals() int {
 // ApprovalLapsed reports whether an approval of an open request no longer counts, because the approver's token was revoked or has expired,
 // or the policy no longer accepts the approver. For a scheduled request, it checks the scheduled time.
 func (s *State) ApprovalLapsed(e *Environment, c *Change, a ChangeApproval) bool {
-	return c.Open() && !s.trialTransition(e, c, model.Actor{Kind: model.ActorSystem}, c.NotBefore).approvalValid(a)
+	return c.Open() && !s.trialTransition(e, c, model.Actor{Kind: model.ActorSystem}, c.StartTime()).approvalValid(a)
+}
+
+// MissingTeams returns the sorted owners of the flags whose teams must still approve a request under team approval.
+func (s *State) MissingTeams(e *Environment, c *Change) []string {
+	if !c.Open() || c.Kind == ChangeReview || !e.needsTeamApproval() {
+		return nil
+	}
+	return s.trialTransition(e, c, model.Actor{Kind: model.ActorSystem}, c.StartTime()).missingTeams()
+}
+
+func (ct *changeTransition) missingTeams() (owners []string) {
+	var approvers []approverCoverage
+	for _, by := range ct.permittedApprovers() {
+		approvers = append(approvers, ct.approverOf(by))
+	}
+	for _, u := range ct.otherTeams(ct.scopeSubjects()) {
+		if u.flag.owner != "" &&
+			!slices.ContainsFunc(approvers, func(a approverCoverage) bool { return a.represents(ct.draft.before, u.flag) }) {
+			owners = append(owners, u.flag.owner)
+		}
+	}
+	return sortedSet(owners)
+}
+
+// permittedApprovers returns the actors who approved the current diff and may still approve.
+func (ct *changeTransition) permittedApprovers() (actors []model.Actor) {
+	for _, a := range ct.change.Approvals {
+		if a.Hash == ct.change.Hash && Can(ct.draft.state, a.By, changeVerb(ChangeActionApprove), ct.command.target()) == nil {
+			actors = append(actors, a.By)
+		}
+	}
+	return actors
 }
 
 // nameLapsedApprovals adds the approvers whose approvals no longer count to a blocker about missing approvals.
@@ -69,6 +101,9 @@ func (ct *changeTransition) checkApprovalCount() error {
 
 // authorizeContent checks that an actor may open the change request and run each of its commands.
 func (ct *changeTransition) authorizeContent(actor model.Actor) error {
+	if rollback := changeVerb(ChangeActionRollback); ct.change.Reverts != "" {
+		return cmp.Or(Can(ct.draft.state, actor, rollback, ct.command.target()), ct.checkScope(actor, rollback))
+	}
 	verb := verbOpenPromotion
 	if ct.change.Kind != ChangePromotion {
 		verb = verbOpenChange

@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"slices"
 
+	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
@@ -31,6 +32,12 @@ type Change struct {
 	Editors   []model.Actor `json:"editors,omitempty"`   // other actors than Author who changed the content; since state version 5
 
 	Dependencies *changeDependencies `json:"dependencies,omitzero"` // of a validated promotion or a revert; since state version 5
+
+	Footprint *changeFootprint `json:"footprint,omitzero"` // of an open edit or a scheduled promotion; since state version 6
+
+	StartAt    int64  `json:"startAt,omitzero"`     // the start time that approvers review, in unix ms; since state version 6
+	Reverts    string `json:"reverts,omitempty"`    // ID of the promotion that an edit rolls back; since state version 6
+	RevertedBy string `json:"revertedBy,omitempty"` // ID of the open request that rolls back a promotion; since state version 6
 
 	Guard *model.GuardOptions `json:"guard,omitzero"` // for the entry that applies the request; nil selects the policy's default
 
@@ -128,6 +135,7 @@ type ChangePrevious struct {
 	Validation *Validation      `json:"validation,omitzero"` // with only its first findings
 	NotBefore  int64            `json:"notBefore,omitzero"`
 	Zone       string           `json:"zone,omitempty"`
+	StartAt    *int64           `json:"startAt,omitzero"`
 	Required   *int             `json:"required,omitzero"`
 	Reviewers  []string         `json:"reviewers,omitempty"`
 }
@@ -195,7 +203,7 @@ type ChangeItem struct {
 type changeDetail struct {
 	commands []Command   // commands of an edit, scoped to its environment
 	encoded  []byte      // the commands, encoded as a Batch
-	images   []undoImage // the items that a promotion overwrote
+	images   []undoImage // the items that a promotion overwrote; its revert request shares them
 	bytes    int         // approximate memory use
 	digest   digest
 }
@@ -258,7 +266,14 @@ func (c *Change) countValidApprovals(same func(a, b model.Actor) bool) int {
 }
 
 // changeList holds the open and ended change requests of an environment.
-type changeList struct{ changes lifecycleRegistry[*Change] }
+type changeList struct {
+	changes       lifecycleRegistry[*Change]
+	changesByNode *evaluator.Index[[]string] // IDs of the open requests, by the nodes of their footprints; not stored
+}
+
+func newChangeList() changeList {
+	return changeList{changes: newLifecycleRegistry[*Change](), changesByNode: &evaluator.Index[[]string]{}}
+}
 
 // Change returns the change request with the given ID.
 func (l *changeList) Change(id string) (*Change, bool) { return l.changes.get(id) }
@@ -316,6 +331,9 @@ func (c *Change) AsOf(revision uint64) (then *Change, whole bool) {
 // revertEvent removes what an event added and restores what it replaced. c must be a private copy.
 func (c *Change) revertEvent(e ChangeEvent) {
 	c.Approvals, c.Undo = withoutApprovalOf(c.Approvals, e), withoutApprovalOf(c.Undo, e)
+	if e.To == ChangeScheduled && e.From != ChangeScheduled {
+		c.NotBefore = 0
+	}
 	switch e.Move {
 	case ChangeActionSchedule:
 		c.NotBefore, c.Zone = 0, ""
@@ -331,6 +349,9 @@ func (c *Change) revertEvent(e ChangeEvent) {
 	c.Approvals = append(slices.Clone(previous.Approvals), c.Approvals...)
 	if previous.NotBefore != 0 {
 		c.NotBefore, c.Zone = previous.NotBefore, previous.Zone
+	}
+	if previous.StartAt != nil {
+		c.StartAt = *previous.StartAt
 	}
 	if previous.Validation != nil {
 		c.setValidation(previous.Validation)
@@ -372,6 +393,9 @@ func replacedValues(old, c *Change) *ChangePrevious {
 	if old.NotBefore != 0 && (old.NotBefore != c.NotBefore || old.Zone != c.Zone) {
 		previous.NotBefore, previous.Zone = old.NotBefore, old.Zone
 	}
+	if old.StartAt != c.StartAt {
+		previous.StartAt = new(old.StartAt)
+	}
 	if old.Required != c.Required {
 		previous.Required = &old.Required
 	}
@@ -384,7 +408,7 @@ func replacedValues(old, c *Change) *ChangePrevious {
 		previous.Reviewers = old.Reviewers
 	}
 	if len(previous.Approvals) == 0 && previous.NotBefore == 0 && previous.Validation == nil &&
-		previous.Required == nil && len(previous.Reviewers) == 0 {
+		previous.StartAt == nil && previous.Required == nil && len(previous.Reviewers) == 0 {
 		return nil
 	}
 	return &previous

@@ -18,8 +18,9 @@ type OpenChange struct {
 	model.Scope
 	Title    string    `json:"title"`
 	Notes    string    `json:"notes,omitempty"`
-	Since    uint64    `json:"since,omitzero"` // revision on which the commands are based; 0 means the current one
-	Files    bool      `json:"files,omitzero"` // the commands come from flag files; see flag_files.go
+	Since    uint64    `json:"since,omitzero"`   // revision on which the commands are based; 0 means the current one
+	Files    bool      `json:"files,omitzero"`   // the commands come from flag files; see flag_files.go
+	StartAt  int64     `json:"startAt,omitzero"` // unix ms; the last approval schedules the request for this time
 	Commands []Command `json:"-"`
 }
 
@@ -36,7 +37,7 @@ func (OpenChange) descriptor() *commandDescriptor    { return &openChangeDescrip
 func (c OpenChange) target() model.Target            { return c.Target(model.ObjectEnvironment, c.Environment) }
 func (c OpenChange) nestedCommands(*State) []Command { return c.Commands }
 func (c OpenChange) minStateVersion() int {
-	return max(minVersionForFilesInChange(c.Files), minVersionForNested(c.Commands))
+	return max(minVersionForFilesInChange(c.Files), minVersionForNested(c.Commands), minVersionForStartTime(c.StartAt != 0))
 }
 
 func (c OpenChange) apply(d *draft) error {
@@ -45,7 +46,10 @@ func (c OpenChange) apply(d *draft) error {
 	if err != nil {
 		return err
 	}
-	if err := m.setCommands(c.Commands, c.Since); err != nil {
+	if err := m.setStartTime(c.StartAt); err != nil {
+		return err
+	}
+	if err := m.setCommands(c.Commands, nil, c.Since); err != nil {
 		return err
 	}
 	m.commit()
@@ -61,7 +65,7 @@ func (c OpenChange) check() evaluator.Problems {
 	if c.Title == "" {
 		problems = append(problems, problem("/title", "command.required", "a title is required: describe the change in a few words")...)
 	}
-	return append(problems, checkChangeCommands(c.Scope, c.Commands)...)
+	return slices.Concat(problems, checkStartTime(c.StartAt), checkChangeCommands(c.Scope, c.Commands))
 }
 
 // EditChange replaces the commands of a change request. It discards the approvals, which were given for a different diff.
@@ -72,6 +76,7 @@ type EditChange struct {
 	Notes    string    `json:"notes,omitempty"`
 	Since    uint64    `json:"since,omitzero"`
 	Files    bool      `json:"files,omitzero"`
+	StartAt  *int64    `json:"startAt,omitzero"` // unix ms; nil keeps the start time, and 0 removes it
 	Commands []Command `json:"-"`
 }
 
@@ -88,7 +93,7 @@ func (EditChange) descriptor() *commandDescriptor    { return &editChangeDescrip
 func (c EditChange) target() model.Target            { return c.Target(model.ObjectChange, c.ID) }
 func (c EditChange) nestedCommands(*State) []Command { return c.Commands }
 func (c EditChange) minStateVersion() int {
-	return max(minVersionForFilesInChange(c.Files), minVersionForNested(c.Commands))
+	return max(minVersionForFilesInChange(c.Files), minVersionForNested(c.Commands), minVersionForStartTime(c.StartAt != nil))
 }
 
 func (c EditChange) apply(d *draft) error {
@@ -101,7 +106,12 @@ func (c EditChange) apply(d *draft) error {
 	}
 	m.change.Title, m.change.Notes = cmp.Or(c.Title, m.previous.Title), cmp.Or(c.Notes, d.notesWithComment(m.previous.Notes))
 	m.change.Files = c.Files
-	if err := m.setCommands(c.Commands, c.Since); err != nil {
+	if m.change.StartAt, m.change.NotBefore = m.change.StartTime(), 0; c.StartAt != nil {
+		if err := m.setStartTime(*c.StartAt); err != nil {
+			return err
+		}
+	}
+	if err := m.setCommands(c.Commands, nil, c.Since); err != nil {
 		return err
 	}
 	m.commit()
@@ -114,6 +124,9 @@ var decodeEditChange = decodeHolder(func(c EditChange, inside []Command) Command
 
 func (c EditChange) check() evaluator.Problems {
 	problems := append(checkText("/title", c.Title, maxName), checkText("/notes", c.Notes, maxNotes)...)
+	if c.StartAt != nil {
+		problems = append(problems, checkStartTime(*c.StartAt)...)
+	}
 	return append(append(problems, checkKey("/id", c.ID)...), checkChangeCommands(c.Scope, c.Commands)...)
 }
 
@@ -162,6 +175,15 @@ func (c TransitionChange) apply(d *draft) error {
 		return err
 	}
 	if c.Hash != "" && c.Hash != m.previous.Hash {
+		if f := m.previous.Footprint; f != nil && f.OutdatedAt != 0 {
+			return m.newError(
+				model.KindConflict,
+				"its diff or its effect has changed since you reviewed it, last through %s at revision %d; "+
+					"review it again, then retry",
+				f.OutdatedBy,
+				f.OutdatedAt,
+			)
+		}
 		return withDetail(&model.Error{Kind: model.KindConflict, Op: c.Verb(), Target: c.target().String(), Revision: m.previous.Revision},
 			textf("it was edited or revalidated at revision %d, so the diff differs from the one you reviewed; review it again, then retry",
 				m.previous.Revision))
@@ -170,6 +192,7 @@ func (c TransitionChange) apply(d *draft) error {
 		return err
 	}
 	m.commit()
+	m.updateRevertedPromotion()
 	return nil
 }
 

@@ -28,8 +28,21 @@ func killReason(reason string) messageText {
 }
 
 // conflicts lists the conflicts of a change request. An unkill conflicts if the flag was killed again, because that kill has a reason of
-// its own. So does the deletion of a flag that was killed since.
-func (e *Environment) conflicts(stateVersion int, change *Change) (found []conflict) {
+// its own. So does the deletion of a flag that was killed since. A request with a time that only reduces exposure has no conflicts.
+func (e *Environment) conflicts(stateVersion int, change *Change) []conflict {
+	found := e.laterWrites(stateVersion, change)
+	if f := change.Footprint; f != nil && f.FailedBefore != "" {
+		found = append(found, conflict{summary: textf("the earlier request %s for the same flag failed", f.FailedBefore)})
+	}
+	if len(found) > 0 && change.Footprint != nil && change.StartTime() != 0 && change.Reverts == "" &&
+		e.onlyReducesExposure(change.Commands()) {
+		return nil
+	}
+	return found
+}
+
+// laterWrites returns a conflict for each write to an object of the request that the request has not accepted.
+func (e *Environment) laterWrites(stateVersion int, change *Change) (found []conflict) {
 	for i, inner := range change.Commands() {
 		t := inner.target()
 		if k := e.killedAfter(t.Key, change.Base); k != nil && inner.Verb() == verbUnkill {
@@ -54,7 +67,7 @@ func (e *Environment) conflicts(stateVersion int, change *Change) (found []confl
 			continue
 		}
 		versions := e.versions(t.Object, t.Key)
-		if len(versions) == 0 || versions[len(versions)-1].Revision <= change.Base {
+		if len(versions) == 0 || versions[len(versions)-1].Revision <= change.baseOf(nodeName(t.Object, t.Key)) {
 			continue
 		}
 		last := versions[len(versions)-1]
@@ -85,6 +98,9 @@ func (e *Environment) checkConflicts(stateVersion int, c Command, change *Change
 		out.Revision = max(out.Revision, x.revision)
 		out.Problems = append(out.Problems, problem(fmt.Sprintf("/commands/%d", x.command), "change.moved", message)...)
 	}
+	if out.Revision == 0 {
+		return withDetail(out, textf("%s; cancel this request and open a new one", found[0].summary))
+	}
 	out = withDetail(out,
 		textf(
 			"conflict with a later write: the request is based on revision %d, and revision %d changed the same object; compare both values and edit the request, which resets its approvals",
@@ -109,7 +125,7 @@ func (s *State) Blockers(e *Environment, c *Change, caller model.Actor) (blocker
 	if c.Status == ChangeScheduled {
 		caller = model.Actor{Kind: model.ActorSystem}
 	}
-	m := next.trialTransition(e, s.WithRequiredApprovals(e, c), caller, c.NotBefore)
+	m := next.trialTransition(e, s.WithRequiredApprovals(e, c), caller, c.StartTime())
 	add := func(err error) {
 		if known, ok := errors.AsType[*model.Error](err); ok {
 			blockers = append(blockers, known)
@@ -135,7 +151,10 @@ func (s *State) Blockers(e *Environment, c *Change, caller model.Actor) (blocker
 	if f := m.draft.before.HoldingFreeze(c); f != nil {
 		add(m.frozenError(f))
 	} else if len(found) == 0 && !c.Oversized() {
-		add(m.tryContent())
+		if err = m.tryContent(); err == nil && c.StartTime() > s.now {
+			err = m.checkEarlierChanges(c.StartTime())
+		}
+		add(err)
 	}
 	return blockers
 }
@@ -180,7 +199,7 @@ func (ct *changeTransition) tryContent() error {
 			}).executePromotion()
 		}
 		t.appliedChange = ct.change
-		return t.applyBatch(ct.change.Commands())
+		return t.runContent(ct.change)
 	})
 	return err
 }

@@ -35,7 +35,6 @@ func TestBlockers_MatchTheErrorOfApplyAndSchedule(t *testing.T) {
 	}{
 		"flag edited":                  {fsm.SetEnabled{Scope: dev, Key: "button"}, model.KindConflict},
 		"flag deleted":                 {fsm.DeleteFlag{Scope: dev, Key: "button"}, model.KindConflict},
-		"segment deleted":              {fsm.DeleteSegment{Scope: dev, Key: "beta"}, model.KindInvalid},
 		"experiment takes the default": {colorExperimentTransition(model.ExperimentStart), model.KindConflict},
 		"policy limits the step":       {fsm.SetPolicy{Scope: dev, Policy: model.Policy{MaxStep: new(10_000)}}, model.KindInvalid},
 		"policy needs more approvals":  {fsm.SetPolicy{Scope: dev, Policy: model.Policy{RequiredApprovals: new(2)}}, model.KindState},

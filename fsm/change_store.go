@@ -44,7 +44,8 @@ func newChange(d *draft, c Command, change *Change) (*changeTransition, error) {
 }
 
 // setCommands sets the content of a change request. It dry-runs the commands, so that approvers never see a request that cannot be applied.
-func (ct *changeTransition) setCommands(commands []Command, baseRevision uint64) error {
+// images are those of the promotion that the request rolls back, if any.
+func (ct *changeTransition) setCommands(commands []Command, images []undoImage, baseRevision uint64) error {
 	scope := model.Scope{Tenant: ct.draft.env.tenant, Environment: ct.draft.env.key}
 	type encodingKey struct{ commands sliceID[Command] } // a cache belongs to one command, and so to one scope
 	encoded, err := memoizedOrError(ct.draft.state.precomputeCache, encodingKey{idOf(commands)}, func() ([]byte, error) {
@@ -67,7 +68,7 @@ func (ct *changeTransition) setCommands(commands []Command, baseRevision uint64)
 		if err != nil {
 			return nil, err
 		}
-		return newDetail(batch.(Batch).Commands, encoded, nil), nil // encodeAsBatch encoded a Batch
+		return newDetail(batch.(Batch).Commands, encoded, images), nil // encodeAsBatch encoded a Batch
 	})
 	if err != nil {
 		return err
@@ -83,14 +84,22 @@ func (ct *changeTransition) setCommands(commands []Command, baseRevision uint64)
 	if err := ct.draft.policies().checkLaunchOrder(ct.change.detail.commands); err != nil {
 		return err
 	}
+	var trial *draft
 	_, err = ct.draft.dryRun(func(t *draft) error {
 		t.baseRevision, t.proposedChange = baseRevision, ct.change
-		return t.applyBatch(ct.change.detail.commands)
+		trial = t
+		return t.runContent(ct.change)
 	})
-	if err == nil && ct.change.Required == 0 && ct.checkScopedApprovals() == nil {
-		ct.change.Status = ChangeApproved
+	if err != nil {
+		return err
 	}
-	return err
+	if ct.change.Footprint = nil; ct.draft.state.version >= stateversion.OrderedChanges && !allKillFlags(commands) {
+		ct.change.Footprint = trial.footprint()
+	}
+	if ct.hasEnoughApprovals() {
+		ct.markApproved()
+	}
+	return nil
 }
 
 // onlySegmentWrites reports whether every command replaces a segment or edits its members.
@@ -183,20 +192,31 @@ func (c *Change) verbOf(move ChangeAction) string {
 // putChange stores a change request in an unpublished environment, and evicts old requests beyond the limits.
 func putChange(s *State, e *Environment, old, c *Change) {
 	c.Revision, c.UpdatedAt = s.index, s.now
+	storeChange(s, e, old, c)
+	dropOldDetails(s, e)
+	for _, ended := range e.changes.evictEnded(maxEndedChanges) {
+		s.restSum.remove(changeLeaf(e, ended))
+	}
+}
+
+// storeChange is putChange without a new revision of the request and without eviction.
+func storeChange(s *State, e *Environment, old, c *Change) {
+	var indexed *changeFootprint
 	if old != nil {
 		s.restSum.remove(changeLeaf(e, old))
+		indexed = old.Footprint
 	}
+	if !c.Open() {
+		c.Footprint = nil
+	}
+	e.reindex(c.ID, indexed, c.Footprint)
 	if c.errorTextUnhashed = s.version >= stateversion.UnhashedErrors; c.errorTextUnhashed {
 		c.digest = digestOf(mustEncode(c.withoutErrorText()))
 	} else {
 		c.digest = digestOf(mustEncode(c))
 	}
 	s.restSum.add(changeLeaf(e, c))
-	e.changes.put(c.ID, c, c.Open(), s.index)
-	dropOldDetails(s, e)
-	for _, ended := range e.changes.evictEnded(maxEndedChanges) {
-		s.restSum.remove(changeLeaf(e, ended))
-	}
+	e.changes.put(c.ID, c, c.Open(), c.Revision)
 }
 
 // withoutErrorText returns a copy of the change without the text that depends on the release: the cause of a failure and the messages of
@@ -310,6 +330,7 @@ func (l *snapshotLoader) loadChange(r *recordReader) error {
 		return nil // the caller reports the truncated record
 	}
 	l.env.changes.put(c.ID, c, c.Open(), c.Revision)
+	l.env.reindex(c.ID, nil, c.Footprint)
 	l.state.restSum.add(changeLeaf(l.env, c))
 	return nil
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/hoistflags/hoist/fsm/internal/stateversion"
 	"github.com/hoistflags/hoist/fsm/model"
@@ -26,15 +25,31 @@ func (c *Change) Allowed() []ChangeAction {
 		}
 		return nil
 	}
+	if c.Reverts != "" {
+		return withoutEditActions(c.allowedEdit())
+	}
+	return c.allowedEdit()
+}
+
+// allowedEdit is Allowed for a list of commands. A start time can be moved and edited until the request is applied.
+func (c *Change) allowedEdit() []ChangeAction {
 	switch c.Status {
 	case ChangePending:
-		return c.withApplyIfApproved(ChangeActionEdit, ChangeActionApprove, ChangeActionReturn, ChangeActionReject, ChangeActionCancel)
+		actions := []ChangeAction{ChangeActionEdit, ChangeActionApprove, ChangeActionReturn, ChangeActionReject, ChangeActionCancel}
+		if c.StartAt != 0 && c.ValidApprovals() < c.Required {
+			return append(actions, ChangeActionSchedule)
+		}
+		return c.withApplyIfApproved(actions...)
 	case ChangeRequested:
 		return []ChangeAction{ChangeActionEdit, ChangeActionCancel}
 	case ChangeApproved:
 		return []ChangeAction{ChangeActionEdit, ChangeActionApprove, ChangeActionApply, ChangeActionSchedule, ChangeActionCancel}
 	case ChangeScheduled:
-		return []ChangeAction{ChangeActionApprove, ChangeActionSchedule, ChangeActionCancel, ChangeActionDue}
+		actions := []ChangeAction{ChangeActionApprove, ChangeActionSchedule, ChangeActionCancel, ChangeActionDue}
+		if c.StartAt != 0 {
+			return slices.Insert(actions, 0, ChangeActionEdit)
+		}
+		return actions
 	case ChangeCancelled:
 		return []ChangeAction{ChangeActionCancel}
 	}
@@ -241,9 +256,8 @@ func (ct *changeTransition) approve(c TransitionChange) error {
 		Comment: c.Comment,
 		Hash:    ct.change.Hash,
 	})
-	if (ct.change.Status == ChangeValidated || ct.change.Status == ChangePending) &&
-		ct.change.countValidApprovals(ct.draft.state.sameApprover) >= ct.change.Required && ct.checkScopedApprovals() == nil {
-		ct.change.Status = ChangeApproved
+	if (ct.change.Status == ChangeValidated || ct.change.Status == ChangePending) && ct.hasEnoughApprovals() {
+		ct.markApproved()
 	}
 	return nil
 }
@@ -278,14 +292,19 @@ func (ct *changeTransition) checkApprover() error {
 		ct.draft.env.key, strings.Join(ct.draft.policies().governance().Approvers, ", "))
 }
 
-// schedule runs the checks of apply immediately, so that the caller learns of problems now and not at the scheduled time.
+// schedule sets the time at which the request is applied.
 func (ct *changeTransition) schedule(c TransitionChange) error {
-	if c.At <= ct.draft.state.now {
-		e := ct.newError(model.KindInvalid, "the time has passed; choose a time in the future")
-		e.Problems = problem("/scheduledAt", "change.past",
-			textf("is not after %s", time.UnixMilli(ct.draft.state.now).UTC().Format(time.RFC3339)))
-		return e
+	if err := ct.checkFuture("/scheduledAt", c.At); err != nil {
+		return err
 	}
+	if c.At < ct.change.StartAt || ct.change.StartAt != 0 && ct.change.Status == ChangePending {
+		return ct.moveStartTime(c)
+	}
+	return ct.scheduleApproved(c)
+}
+
+// scheduleApproved runs the checks of apply immediately, so that the caller learns of problems now and not at the scheduled time.
+func (ct *changeTransition) scheduleApproved(c TransitionChange) error {
 	if err := ct.checkReady(); err != nil {
 		return err
 	}
@@ -299,9 +318,10 @@ func (ct *changeTransition) schedule(c TransitionChange) error {
 		}
 		ct.draft.newValues = trial.draft.newValues
 	}
-	ct.noop = ct.change.Status == ChangeScheduled && ct.change.NotBefore == c.At && ct.change.Zone == c.Zone
-	ct.change.Status, ct.change.NotBefore, ct.change.Zone = ChangeScheduled, c.At, c.Zone
-	return nil
+	ct.noop = ct.previous.Status == ChangeScheduled && ct.previous.NotBefore == c.At && ct.previous.Zone == c.Zone
+	ct.change.Zone = c.Zone
+	ct.setScheduled(c.At)
+	return ct.checkEarlierChanges(c.At)
 }
 
 // checkReady repeats the checks before a request is applied: the author and the approvers still have their permissions and, for a
@@ -367,8 +387,11 @@ func (c *Change) revalidatedBy() (by model.Actor, ok bool) {
 
 // apply applies the commands or executes the promotion, in the current entry.
 func (ct *changeTransition) apply() error {
-	if err := ct.checkReady(); err != nil {
+	if err := cmp.Or(ct.checkReady(), ct.checkStartReached()); err != nil {
 		return err
+	}
+	if ct.action == ChangeActionDue {
+		ct.draft.dueChange = ct.previous
 	}
 	ct.tagAuditEvents()
 	ct.recordOrigin()
@@ -383,7 +406,7 @@ func (ct *changeTransition) apply() error {
 			if ct.draft.state.version >= stateversion.LaunchApproval {
 				ct.draft.appliedChange = ct.change
 			}
-			err = ct.draft.applyBatch(ct.change.Commands())
+			err = ct.draft.runContent(ct.change)
 		}
 	}
 	ct.change.Executed, ct.change.ExecutedAt = ct.draft.state.index, ct.draft.state.now
@@ -435,6 +458,8 @@ func applyDue(d *draft, c TransitionChange) error {
 		m.auditCode = errorCodes(err)
 	}
 	m.commit()
+	m.updateRevertedPromotion()
+	d.blockLaterChanges(m.previous)
 	return d.finish(c)
 }
 

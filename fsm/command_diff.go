@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 	"strings"
@@ -60,7 +61,10 @@ func (d *CommandDiff) setSwitch(name string, on bool, set func(*evaluator.Flag))
 	d.Switch, d.On, d.Lines = name, on, []string{fmt.Sprintf("%s %t → %t", name, !on, on)}
 	if d.Before != nil {
 		f := (&FlagRecord{Record: d.Before}).Flag()
-		set(f)
+		previous := f.Canonical()
+		if set(f); bytes.Equal(previous, f.Canonical()) {
+			d.Lines = []string{fmt.Sprintf("%s set to %t, as it was when the request was made", name, on)}
+		}
 		d.After.Flags = []*evaluator.Flag{f}
 	}
 }

@@ -44,6 +44,7 @@ type draft struct {
 	changeOrigin  *ChangeOrigin // for the new versions; nil for a direct write, and before state version 5
 	// in the dry run that opens or edits a request, its private copy; Revert stores the dependencies there
 	proposedChange *Change
+	dueChange      *Change      // the scheduled request or promotion that is applied at its time; nil for any other write
 	newValues      []flagValues // values that need a verdict, including those of successful dry runs; see value_schema.go
 }
 
@@ -177,6 +178,7 @@ func (d *draft) finish(c Command) error {
 		d.experiments().recordAudienceEdits()
 		d.guards().trackMarks()
 		d.guards().start(guard)
+		d.updateOpenChanges()
 		d.state.replaceEnvironment(d.env)
 	} else if d.otherDataChanged {
 		d.changed = true

@@ -43,7 +43,7 @@ func newEnvironment(tenant, key, name, epoch string, created uint64) *Environmen
 		definitions:    newDefinitions(created),
 		overrideList:   overrideList{overrides: &evaluator.Index[[]model.Override]{}, overrideHistory: &evaluator.Index[[]*overrideSet]{}},
 		rolloutList:    rolloutList{newLifecycleRegistry[*model.Rollout]()},
-		changeList:     changeList{newLifecycleRegistry[*Change]()},
+		changeList:     newChangeList(),
 		guardList:      guardList{guards: newLifecycleRegistry[*storedGuard]()},
 		flagUsageList:  flagUsageList{&evaluator.Index[int64]{}},
 		experimentList: experimentList{experiments: newLifecycleRegistry[*model.Experiment]()},

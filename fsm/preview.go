@@ -37,12 +37,19 @@ func PreviewChange(s *State, e *Environment, id string) (*evaluator.Snapshot, er
 	return after.snapshot, nil
 }
 
-// AfterChange is PreviewChange for the whole environment. Only the result's snapshot, definitions, overrides and rollouts are meaningful.
+// AfterChange is PreviewChange for the whole environment. Only the result's snapshot, definitions, overrides and rollouts are meaningful,
+// and its OutdatedChanges. For a promotion that awaits its rollback, AfterChange previews the rollback.
 func (s *State) AfterChange(e *Environment, id string) (*Environment, error) {
 	c, ok := e.Change(id)
 	if !ok {
 		return nil, withDetail(&model.Error{Kind: model.KindNotFound, Op: "preview", Target: id},
 			textf("%s has no such change request; name its environment", e.key))
+	}
+	if c.AwaitsRollback() {
+		return s.previewEnvironment(e, c.Author, func(t *draft) error {
+			t.appliedChange, _ = e.Change(c.RevertedBy)
+			return t.restorePromotedItems(c)
+		})
 	}
 	if !c.Open() || c.Kind == ChangeReview {
 		return nil, withDetail(&model.Error{Kind: model.KindState, Op: "preview", Target: id}, "it has nothing left to apply")
@@ -66,7 +73,7 @@ func (d *draft) applyUnchecked(c *Change) error {
 		return ct.executePromotion()
 	}
 	d.appliedChange = c
-	return d.applyBatch(c.Commands())
+	return d.runContent(c)
 }
 
 // AfterCommands is like AfterChange for the commands of a batch, which must have passed Check. It ignores permissions and protection.
@@ -99,6 +106,7 @@ func (s *State) previewEnvironment(e *Environment, by model.Actor, write func(*d
 	}
 	t.recorder().storeDeferred() // the draft has no owner, so this copies the index page
 	t.env.snapshot = e.snapshot.With(changes)
+	t.updateOpenChanges()
 	return t.env, nil
 }
 

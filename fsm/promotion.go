@@ -23,6 +23,7 @@ type OpenPromotion struct {
 	FlagIDs     []string      `json:"flagIds,omitempty"`
 	KeyPatterns []string      `json:"keyPatterns,omitempty"`
 	Notes       string        `json:"notes,omitempty"`
+	StartAt     int64         `json:"startAt,omitzero"` // see OpenChange.StartAt
 }
 
 var openPromotionDescriptor = commandDescriptor{
@@ -35,6 +36,7 @@ var openPromotionDescriptor = commandDescriptor{
 func (OpenPromotion) Verb() string { return verbOpenPromotion }
 
 func (OpenPromotion) descriptor() *commandDescriptor { return &openPromotionDescriptor }
+func (open OpenPromotion) minStateVersion() int      { return minVersionForStartTime(open.StartAt != 0) }
 func (open OpenPromotion) target() model.Target {
 	return open.Target(model.ObjectEnvironment, open.Environment)
 }
@@ -57,7 +59,7 @@ func (open OpenPromotion) check() evaluator.Problems {
 	if len(open.ConfigIDs)+len(open.FlagIDs) > maxIDs || len(open.KeyPatterns) > maxPatterns {
 		return append(problems, problem("", "promotion.size", textf("at most %d ids and %d patterns; use FULL", maxIDs, maxPatterns))...)
 	}
-	return append(problems, checkLists(open)...)
+	return slices.Concat(problems, checkLists(open), checkStartTime(open.StartAt))
 }
 
 // apply only opens the promotion. The validate action compares the environments, and can be repeated.
@@ -91,6 +93,9 @@ func (open OpenPromotion) apply(d *draft) error {
 		},
 	})
 	if err != nil {
+		return err
+	}
+	if err := m.setStartTime(open.StartAt); err != nil {
 		return err
 	}
 	m.change.Base = d.state.index

@@ -65,6 +65,9 @@ func (ct *changeTransition) validatePromotion() error {
 	if v.Valid {
 		ct.change.Status = ChangeValidated
 	}
+	if v.Valid && ct.change.StartAt > s.now && ct.hasEnoughApprovals() {
+		ct.markApproved()
+	}
 	return nil
 }
 
@@ -307,14 +310,11 @@ func (ct *changeTransition) rollBackPromotion(c TransitionChange) error {
 		}
 		return e
 	}
-	// More approvals are needed, so only this request is recorded.
-	if !ct.collectRollbackApproval(c) {
-		return nil
+	if permitted, err := ct.reviewRollback(c, ct.collectRollbackApproval(c)); !permitted {
+		return err // nil if more approvals are needed, and only this request is recorded
 	}
-	for i := range ct.change.detail.images {
-		if err := ct.restoreImage(&ct.change.detail.images[i]); err != nil {
-			return err
-		}
+	if err := d.restorePromotedItems(ct.change); err != nil {
+		return err
 	}
 	ct.tagAuditEvents()
 	ct.change.Status, ct.change.Undone = ChangeRolledBack, d.state.index

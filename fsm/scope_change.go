@@ -161,12 +161,7 @@ func (ct *changeTransition) checkApproverScope() error {
 // checkScopedApprovals returns an error unless each item has the required approvals from approvers who cover it, and, if the policy
 // requires that, each other team that uses an item has approved.
 func (ct *changeTransition) checkScopedApprovals() error {
-	var actors []model.Actor
-	for _, a := range ct.change.Approvals {
-		if a.Hash == ct.change.Hash && Can(ct.draft.state, a.By, changeVerb(ChangeActionApprove), ct.command.target()) == nil {
-			actors = append(actors, a.By)
-		}
-	}
+	actors := ct.permittedApprovers()
 	if ct.change.Kind == ChangeReview || !ct.limitsApprovals(actors...) {
 		return nil
 	}

@@ -145,8 +145,11 @@ func (d *draft) teamFinder(authors []model.Actor, effect func() *WriteEffect) fu
 	}
 }
 
-// otherTeams returns the flags of other teams that the request affects.
+// otherTeams returns the flags of other teams that the request affects. The rollback of a promotion needs no team approval.
 func (ct *changeTransition) otherTeams(subjects []scopeSubject) (found []teamDependency) {
+	if ct.change.Reverts != "" {
+		return nil
+	}
 	find := ct.draft.teamFinder(ct.change.Authors(), ct.effect)
 	for _, x := range subjects {
 		if x.affectsDependents && !x.isNewOwner {

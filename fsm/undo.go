@@ -151,6 +151,9 @@ func (s *State) UndoRisksOf(c Command) []UndoRisk {
 		}
 		if commands = nil; change.Open() &&
 			slices.Contains([]ChangeAction{ChangeActionApprove, ChangeActionApply, ChangeActionSchedule}, c.Move) {
+			if promotion, ok := e.Change(change.Reverts); ok {
+				return e.undoRisks(change.detail.images, promotion.Executed)
+			}
 			commands = change.Commands()
 		}
 	}

@@ -43,6 +43,7 @@ var actions = []struct {
 	{(*operator).rollBackPromotion, 1, false},
 	{(*operator).suspendClients, 1, false},
 	{(*operator).restart, 1, false},
+	{(*operator).overlapRequests, 2, false},
 }
 
 func (o *operator) waitAWhile() {
@@ -360,6 +361,34 @@ func (o *operator) requestChange() {
 		o.submitChangeRequest(fsm.Unkill{Scope: dev, Key: key}, "flag unkill "+key)
 	default:
 		o.submitChangeRequest(o.flagEditCommand(dev))
+	}
+}
+
+// overlapRequests lets the teams approve two requests before either is applied. Some have a start time.
+func (o *operator) overlapRequests() {
+	var ids []string
+	for range 2 {
+		c, text := pick(o.random, o.flagEditCommand, o.segmentEditCommand)(dev)
+		open := fsm.OpenChange{Scope: dev, Title: "title", Commands: []fsm.Command{c}}
+		if delay := pick(
+			o.random,
+			0,
+			0,
+			10*time.Second,
+			30*time.Second,
+		); delay > 0 &&
+			o.store.State().ClusterVersion() == fsm.StateVersion {
+			open.StartAt, text = time.Now().Add(delay).UnixMilli(), fmt.Sprintf("%s --start-in %s", text, delay)
+		}
+		f := o.send(open, nil, "%s --change title", text)
+		if change, ok := f.env.Opened(f.revision); ok {
+			o.approveAsTeams(change)
+			ids = append(ids, change.ID)
+		}
+	}
+	for _, id := range ids {
+		c, _ := o.lastFrame().env.Change(id)
+		o.send(fsm.TransitionChange{Scope: dev, ID: id, Move: fsm.ChangeActionApply}, nil, "change apply %s", changeName(c))
 	}
 }
 

@@ -29,6 +29,7 @@ var invariants = []struct {
 	{"apply keeps automatic results", checkApplyKeepsResults, false},
 	{"an undo restores what apply keeps", checkUndoProvenance, true},
 	{"under team approval no edit changes another team's results without that team", checkTeamApproval, true},
+	{"no user is served a result that an approved effect did not cover", checkApprovalsCoverResults, true},
 	{"a revert needs a failure and overwrites no write", eachGuard(checkRevertIsJustified), false},
 	{"a revert turns on nothing that a kill turned off", eachGuard(checkRevertKeepsKills), true},
 	{"the default guard reverts no undo", eachGuard(checkUndoStays), true},

@@ -51,12 +51,16 @@ var severities = map[string]Severity{
 	"rollout.paused": Warning, "rollout.inconclusive": Warning, "rollout.no-data": Warning,
 	"rollout.stalled": Warning, "rollout.frozen": Warning,
 	"rollout.overridden": Warning, "environment.reverted": Warning, "change.failed": Warning, "promotion.failed": Warning,
+	"change.approvals_reset": Warning, "change.blocked": Warning, "promotion.blocked": Warning,
 	"environment.frozen": Warning, "flag.frozen": Warning, "tenant.frozen": Warning, "cluster.frozen": Warning,
 	"cluster.restored": Warning, "cluster.recovered": Warning,
 }
 
 // SeverityOf returns the severity of an event type.
 func SeverityOf(eventType string) Severity { return severities[eventType] }
+
+// partialApproval takes the place of the action "approve" if the request needs further approvals.
+const partialApproval = "approve-partially"
 
 // eventActions maps the action of an audit verb to the action of its event type. An unlisted action is used unchanged.
 var eventActions = map[string]string{
@@ -73,7 +77,8 @@ var eventActions = map[string]string{
 	"ship": "shipped", "keep": "kept", "drop": "dropped",
 	"move": "moved", "revoke": "revoked", "bootstrap": "created", "members": "changed", "guardrail-failed": "guardrail_failed",
 	"revert": "reverted", "offboard": "offboarded", "update": "changed", "request-review": "review_requested",
-	"recover": "recovered",
+	"recover":         "recovered",
+	"reset-approvals": "approvals_reset", "block": "blocked", partialApproval: "approval_added",
 }
 
 // silentVerbs are audit verbs that cause no notification: sign-ins, periodic measurements, the firing of a trigger, whose effects
@@ -98,7 +103,8 @@ var rolloutEventTypes = []string{
 // eventTypes returns all event types. Most are derived from audit verbs.
 func eventTypes() []string {
 	types := slices.Concat(rolloutEventTypes, fsm.GuardNotificationKinds(), []string{"cluster.restored", "cluster.recovered"})
-	for _, verb := range append(fsm.Verbs(), "change.fail", "change.execute", "change.rollback-requested", "experiment.guardrail-failed") {
+	for _, verb := range append(fsm.Verbs(), "change.fail", "change.execute", "change.rollback-requested", "experiment.guardrail-failed",
+		"change.reset-approvals", "change.block", "change."+partialApproval) {
 		noun, does, _ := strings.Cut(verb, ".")
 		what, ok := eventActions[does]
 		if !ok || noun == "rollout" || noun == "batch" || slices.Contains(silentVerbs, verb) {
@@ -176,6 +182,9 @@ func eventsOfWrite(state *fsm.State, rows []model.Audit) [][]*Event {
 // change of its flag for receivers that subscribe to flags only.
 func eventsOfVerb(state *fsm.State, row *model.Audit) []*Event {
 	e := eventOf(state, row)
+	if noun, ok := strings.CutSuffix(row.Verb, ".approve"); ok && leftPending(state, row) {
+		e.Type = noun + "." + eventActions[partialApproval]
+	}
 	action, ofSchedule := strings.CutPrefix(row.Verb, "schedule.")
 	if !ofSchedule || row.Before != row.After { // a permanent schedule's write changes the flag's definition
 		return []*Event{e}
@@ -183,6 +192,25 @@ func eventsOfVerb(state *fsm.State, row *model.Audit) []*Event {
 	own := *e
 	own.Type = "schedule." + eventActions[action]
 	return []*Event{&own, e}
+}
+
+// changeOf returns the change request or promotion that is the target of an audit event, if it is still stored.
+func changeOf(state *fsm.State, row *model.Audit) (*fsm.Environment, *fsm.Change, bool) {
+	env, exists := state.Environment(row.Tenant, row.Environment)
+	id, isChange := strings.CutPrefix(row.Target, string(model.ObjectChange)+"/")
+	if !exists || !isChange {
+		return nil, nil, false
+	}
+	c, ok := env.Change(id)
+	return env, c, ok
+}
+
+// leftPending reports whether the request of an audit event still lacked approvals after it.
+func leftPending(state *fsm.State, row *model.Audit) bool {
+	_, c, ok := changeOf(state, row)
+	return ok && slices.ContainsFunc(c.Events, func(e fsm.ChangeEvent) bool {
+		return e.Revision == row.Index && (e.To == fsm.ChangePending || e.To == fsm.ChangeValidated)
+	})
 }
 
 // eventOf converts an audit event that is not about a rollout.

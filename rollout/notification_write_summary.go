@@ -140,9 +140,11 @@ func (s summarizer) effectOf(env *fsm.Environment, changeID string) (write *fsm.
 		return nil, effect.Unknown
 	case c.Kind == fsm.ChangeReview:
 		return env.EffectAt(c.Base), ""
-	case c.Executed > 0:
+	case c.Undone > 0 && s.row.Index > c.Executed: // the rollback was requested, and has happened since
+		return env.EffectAt(c.Undone), ""
+	case c.Executed >= s.row.Index:
 		return env.EffectAt(c.Executed), ""
-	case !c.Open():
+	case !c.Open() && !c.AwaitsRollback():
 		return nil, "Nothing was applied."
 	case c.Oversized():
 		return nil, effect.Unexamined().Summary

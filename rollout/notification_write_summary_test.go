@@ -11,6 +11,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/rollout"
 )
 
@@ -68,6 +69,69 @@ func TestNotifier_StatesEffectOfWritesAndRequests(t *testing.T) {
 		require.Len(t, many.Diff, 20)
 		require.Equal(t, "flag z: enabled false → true", many.Diff[0], "new flags do not displace an existing one")
 		require.True(t, many.MoreDiff)
+	})
+}
+
+func TestNotifier_ReportsWhatARequestStillNeeds(t *testing.T) {
+	withSubscriber(t, func(w *world, c *subscriber) {
+		w.mustApply(putBooleanCommand(t, "base", ""))
+		w.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{RequiredApprovals: new(2)}})
+		w.mustApply(fsm.OpenChange{Scope: dev, Title: "Pilot", Commands: []fsm.Command{
+			putBooleanCommand(t, "f", `,"enabled":true,"prerequisites":[{"flag":"base","variants":["on"]}]`),
+		}})
+		env, _ := w.store.State().Environment(dev.Tenant, dev.Environment)
+		id := env.Changes()[0].ID
+		approveAs := func(name string) {
+			_, err := w.tryApplyAs(
+				model.Actor{Kind: "user", ID: name},
+				fsm.TransitionChange{Scope: dev, ID: id, Move: fsm.ChangeActionApprove},
+				nil,
+			)
+			require.NoError(t, err)
+			w.advanceTime(2 * time.Second)
+		}
+		approveAs("bob")
+		require.Equal(
+			t,
+			"It needs 1 more approval. To approve it: hoist change approve "+id,
+			c.newestNotification(t, "change.approval_added").Next,
+		)
+		approveAs("cy")
+		require.Empty(t, c.newestNotification(t, "change.approved").Next)
+
+		w.mustApply(fsm.SetEnabled{Scope: dev, Key: "base", Enabled: true})
+		w.advanceTime(2 * time.Second)
+		require.Equal(t, 1, c.newestNotification(t, "flag.enabled").Count, "the edit keeps its own notification")
+		reset := c.newestNotification(t, "change.approvals_reset")
+		require.Contains(t, reset.Changes[0].Reason, "flag/base was changed")
+		require.Contains(t, reset.Summary, "`on`")
+		require.Contains(t, reset.Next, "2 more approvals")
+	})
+}
+
+func TestNotifier_StatesEffectOfRequestedRollback(t *testing.T) {
+	withSubscriber(t, func(w *world, c *subscriber) {
+		source := putBooleanCommand(t, "f", `,"enabled":true`)
+		source.Scope = promotionSource
+		w.mustApply(source)
+		w.mustApply(putBooleanCommand(t, "f", ""))
+		w.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{AllowFrom: &[]string{promotionSource.Environment}}})
+		w.mustApply(fsm.OpenPromotion{Scope: dev, Source: promotionSource.Environment, Type: fsm.PromotionFull})
+		env, _ := w.store.State().Environment(dev.Tenant, dev.Environment)
+		id := env.Changes()[0].ID
+		w.mustApply(fsm.TransitionChange{Scope: dev, ID: id, Move: fsm.ChangeActionValidate})
+		w.mustApply(fsm.TransitionChange{Scope: dev, ID: id, Move: fsm.ChangeActionApply})
+		w.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{RequiredApprovals: new(1)}})
+		const tokenID = "000000000001"
+		w.mustApply(fsm.CreateToken{ID: tokenID, Digest: model.RecordHash([]byte("ed")),
+			Grant: model.Grant{Tenant: dev.Tenant, Kind: model.TokenAdmin, Owner: "ed", Role: model.RoleEditor}})
+		token, _ := w.store.State().Token(tokenID)
+		_, err := w.tryApplyAs(token.Actor("", ""), fsm.TransitionChange{Scope: dev, ID: id, Move: fsm.ChangeActionRollback}, nil)
+		require.NoError(t, err)
+		w.advanceTime(2 * time.Second)
+		requested := c.newestNotification(t, "promotion.rollback_requested")
+		require.Contains(t, requested.Summary, "After: `off` for everyone.")
+		require.Contains(t, requested.Next, "hoist change approve")
 	})
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/message"
 )
 
 // Audience selects the receivers that subscribe to events, independently of rollout plans.
@@ -36,6 +37,7 @@ type ChangeNotification struct {
 	MoreDiff bool             `json:"moreDiff,omitempty"` // the diff has further lines
 	Severity string           `json:"severity"`
 	Title    string           `json:"title,omitempty"` // of the change request that the notification is about
+	Next     string           `json:"next,omitempty"`  // the approvals that this request still needs
 	Count    int              `json:"count"`
 	More     bool             `json:"more,omitempty"` // there were more changes than Count
 	Changes  []NotifiedChange `json:"changes"`        // the first 20
@@ -137,8 +139,8 @@ func (n *changeNotifier) buildBatch(state *fsm.State) (next uint64, notification
 	return next, notifications, false
 }
 
-// sameWriteCount returns the number of leading audit events that belong to one write in one environment. The event of a rollout or a
-// guard is always a group of its own.
+// sameWriteCount returns the number of leading audit events that belong to one write in one environment. The event of a rollout, of a
+// guard or of another open request is always a group of its own.
 func sameWriteCount(rows []model.Audit) int {
 	first := &rows[0]
 	for i := range rows {
@@ -150,7 +152,14 @@ func sameWriteCount(rows []model.Audit) int {
 	return len(rows)
 }
 
-func hasOwnNotification(r *model.Audit) bool { return isRolloutEvent(r) || isGuardEvent(r) }
+func hasOwnNotification(r *model.Audit) bool {
+	return isRolloutEvent(r) || isGuardEvent(r) || isSideEffect(r)
+}
+
+// isSideEffect reports whether an audit event records what a write did to another open request.
+func isSideEffect(r *model.Audit) bool {
+	return r.Verb == "change.reset-approvals" || r.Verb == "change.block" || r.Verb == "promotion.block"
+}
 
 func isRolloutEvent(r *model.Audit) bool {
 	return strings.HasPrefix(r.Target, string(model.ObjectRollout)+"/")
@@ -220,6 +229,9 @@ func newChangeNotification(state *fsm.State, row *model.Audit, events []*Event, 
 	if at := slices.IndexFunc(events, isCause); at >= 0 || len(events) == 1 {
 		lead = events[max(at, 0)]
 	}
+	if at := slices.IndexFunc(events, func(e *Event) bool { return strings.HasPrefix(e.Type, "promotion.") }); at >= 0 {
+		lead = events[at] // and not the change request of its rollback
+	}
 	severity := Info
 	for _, e := range events {
 		severity = max(severity, SeverityOf(e.Type))
@@ -233,7 +245,7 @@ func newChangeNotification(state *fsm.State, row *model.Audit, events []*Event, 
 	}
 	data.Severity, data.Count = severity.String(), len(events)
 	if id, ok := strings.CutPrefix(lead.Subject, string(model.ObjectChange)+"/"); ok {
-		data.Title = changeTitle(state, row, id)
+		data.Title, data.Next = changeTitle(state, row, id), neededApprovals(state, row, id)
 	}
 	encoded, err := json.Marshal(data)
 	if err != nil {
@@ -277,6 +289,35 @@ func (n *changeNotifier) notificationsForRollout(state *fsm.State, row *model.Au
 		}
 	}
 	return out
+}
+
+// neededApprovals returns a sentence about the approvals that a request lacks, or "" if it has them or has changed since the audit event.
+func neededApprovals(state *fsm.State, row *model.Audit, id string) string {
+	env, c, ok := state.Change(row.Tenant, id)
+	if ok && c.RevertedBy != "" {
+		c, ok = env.Change(c.RevertedBy)
+	}
+	if !ok || c.Revision != row.Index || c.Status != fsm.ChangePending && c.Status != fsm.ChangeValidated {
+		return ""
+	}
+	var needs []string
+	if missing := state.WithRequiredApprovals(env, c).Required - c.ValidApprovals(); missing > 0 {
+		needs = append(needs, message.Counted(missing, "more approval"))
+	}
+	if teams := state.MissingTeams(env, c); len(teams) > 0 {
+		needs = append(needs, "the approval of each of these teams: "+clip(strings.Join(teams, ", ")))
+	}
+	if len(needs) == 0 && c.Status == fsm.ChangePending && len(c.Approvals) > 0 {
+		needs = append(needs, "the approval of another approver group")
+	}
+	if len(needs) == 0 {
+		return ""
+	}
+	noun := "change"
+	if c.Kind == fsm.ChangePromotion {
+		noun = "promotion"
+	}
+	return "It needs " + strings.Join(needs, ", and ") + ". To approve it: hoist " + noun + " approve " + c.ID
 }
 
 // changeTitle returns the title of a change request in the environment of an audit event, or "" if it is no longer stored.

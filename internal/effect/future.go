@@ -58,7 +58,11 @@ func newFuture(state *fsm.State, write *fsm.WriteEffect, options Options) *futur
 	if f.start = cmp.Or(options.WrittenAt, f.now.UnixMilli()); options.Limit > 0 && options.Limit <= maxListed {
 		f.workLeft = quickWork
 	}
-	if c := options.Request; c != nil && c.Open() && c.NotBefore > f.start {
+	if c := options.Request; c != nil && c.Open() && c.StartTime() > f.start {
+		if c.NotBefore == 0 { // the last approval will schedule it
+			scheduled := *c
+			scheduled.Status, scheduled.NotBefore, c = fsm.ChangeScheduled, c.StartAt, &scheduled
+		}
 		f.proposed, f.present.write = c, &fsm.WriteEffect{Before: write.Before, After: write.Before}
 	}
 	if f.requests = state.ScheduledChanges(f.present.write, f.proposed); len(f.requests) > 0 {

@@ -103,6 +103,7 @@ func (data *chatData) lines() []string {
 		}
 		lines = append(lines, fmt.Sprintf("Write by %s: %s", data.Author, objects))
 	}
+	lines = append(lines, data.Next)
 	if data.NeedsHuman {
 		lines = append(lines, "An operator needs to act.")
 	}

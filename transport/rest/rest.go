@@ -194,9 +194,17 @@ func parseWriteOptions(w http.ResponseWriter, r *http.Request) (*hoistv1.WriteOp
 	if err != nil {
 		return nil, err
 	}
-	opts := &hoistv1.WriteOptions{Comment: r.Header.Get("Hoist-Comment"), DryRun: dryRun,
-		ChangeTitle: r.Header.Get(auth.HeaderChange), ChangeId: r.Header.Get(auth.HeaderChangeID),
-		Guard: r.Header.Get(auth.HeaderGuard), GuardTemplate: r.Header.Get(auth.HeaderGuardTemplate)}
+	opts := &hoistv1.WriteOptions{
+		Comment: r.Header.Get("Hoist-Comment"),
+		DryRun:  dryRun,
+		ChangeTitle: r.Header.Get(
+			auth.HeaderChange,
+		),
+		ChangeId:      r.Header.Get(auth.HeaderChangeID),
+		StartAt:       r.Header.Get(auth.HeaderStartAt),
+		Guard:         r.Header.Get(auth.HeaderGuard),
+		GuardTemplate: r.Header.Get(auth.HeaderGuardTemplate),
+	}
 	key := r.Header.Get(apierror.HeaderIdempotency)
 	if key == "" {
 		key = fsm.NewRequestID(time.Now().UnixMilli(), uuid.New())

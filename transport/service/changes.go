@@ -119,6 +119,7 @@ func encodeChange(v *operations.ChangeView, detail bool) *hoistv1.Change {
 	}
 	if detail {
 		m.Items = operations.ChangedItems(v.State, v.Environment, v.Change)
+		m.MissingTeams = v.MissingTeams()
 	}
 	return m
 }

@@ -15,6 +15,7 @@ func EncodeChange(env *fsm.Environment, c *fsm.Change, detail bool) *hoistv1.Cha
 		BaseRevision: c.Base, DiffHash: c.Hash, CreatedAt: millis(c.CreatedAt), ScheduledAt: optionalMillis(c.NotBefore), Timezone: c.Zone,
 		ExecutedAt: optionalMillis(c.ExecutedAt), ExecutedRevision: c.Executed, Cause: fsm.Reword(c.Cause), CorrelationId: c.Correlation,
 		Revision: c.Revision, Allowed: c.ActionNames(), Guard: EncodeChangeGuard(env, c), Reviewers: c.Reviewers,
+		StartAt: optionalMillis(c.StartAt), RevertedPromotionId: c.Reverts,
 	}
 	for _, editor := range c.Editors {
 		m.Editors = append(m.Editors, EncodeActor(editor))
@@ -36,7 +37,7 @@ func EncodePromotion(state *fsm.State, env *fsm.Environment, c *fsm.Change, deta
 		ExecutedRevision: c.Executed, CorrelationId: c.Correlation,
 		Revision: c.Revision, Stale: state.Stale(env, c), Cause: fsm.Reword(c.Cause),
 		Allowed: c.ActionNames(), RollbackRequests: encodeApprovals(c.Undo),
-		Guard: EncodeChangeGuard(env, c), Reviewers: c.Reviewers,
+		Guard: EncodeChangeGuard(env, c), Reviewers: c.Reviewers, StartAt: optionalMillis(c.StartAt), RollbackChangeId: c.RevertedBy,
 	}
 	if v := p.Validation; v != nil {
 		m.Validation = &hoistv1.PromotionValidation{Valid: v.Valid, At: millis(v.At), SourceRevision: v.SourceRevision,

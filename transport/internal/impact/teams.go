@@ -19,7 +19,13 @@ func teamWarnings(state *fsm.State, w Write) []string {
 	teams := state.AffectedTeams(w.effect(), w.Authors...)
 	for _, item := range slices.Sorted(maps.Keys(teams)) {
 		kind, key, _ := strings.Cut(item, "/")
-		out.warnings = append(out.warnings, describeTeams(w.Before, model.ObjectKind(kind), key, teams[item])...)
+		for _, text := range describeTeams(model.ObjectKind(kind), key, teams[item]) {
+			// A write that was accepted has their approval, or is exempt.
+			if p := w.Before.Policy(); p.TeamApproval != nil && *p.TeamApproval && w.After.Revision() < w.Revision {
+				text += "; edits of it need their approval"
+			}
+			out.warnings = append(out.warnings, text)
+		}
 	}
 	return mergeFindings([]findings{out})
 }
@@ -27,11 +33,11 @@ func teamWarnings(state *fsm.State, w Write) []string {
 // TeamWarning returns one warning if flags of other teams use the item, and otherwise none. It is for urgent writes, whose effect is not
 // computed.
 func TeamWarning(state *fsm.State, env *fsm.Environment, by model.Actor, kind model.ObjectKind, key string) []string {
-	return describeTeams(env, kind, key, state.OtherTeams(env, by, kind, key))
+	return describeTeams(kind, key, state.OtherTeams(env, by, kind, key))
 }
 
 // describeTeams returns the warning for the flags that use an item, which are grouped by owner.
-func describeTeams(env *fsm.Environment, kind model.ObjectKind, key string, flags map[string][]string) []string {
+func describeTeams(kind model.ObjectKind, key string, flags map[string][]string) []string {
 	if len(flags) == 0 {
 		return nil
 	}
@@ -46,9 +52,6 @@ func describeTeams(env *fsm.Environment, kind model.ObjectKind, key string, flag
 			text += ","
 		}
 		text += fmt.Sprintf(" %s (%s)", cmp.Or(owner, "flags without an owner"), summarize(flags[owner], ", "))
-	}
-	if p := env.Policy(); p.TeamApproval != nil && *p.TeamApproval {
-		text += "; edits of it need their approval"
 	}
 	return []string{text}
 }

@@ -1,6 +1,7 @@
 package operations
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -36,6 +37,14 @@ func (v *ChangeView) LapsedApprovals() (indexes []int) {
 		}
 	}
 	return indexes
+}
+
+// MissingTeams returns the owners whose teams must still approve. A replayed write has none; see Blockers.
+func (v *ChangeView) MissingTeams() []string {
+	if v.receipt.GetReplayed() {
+		return nil
+	}
+	return v.State.MissingTeams(v.Environment, v.Change)
 }
 
 // allBlockers is State.Blockers, including the schemas of values. The request's own values were validated when it was written, so only
@@ -86,7 +95,7 @@ func newlyBlocked(before, after *fsm.State, caller auth.Caller, launch fsm.Comma
 			if len(now) == 0 {
 				continue
 			}
-			if was, ok := old.Change(c.ID); ok && len(allBlockers(before, old, was, caller)) == 0 {
+			if was, ok := old.Change(c.ID); !ok || was.Status != fsm.ChangeScheduled || len(allBlockers(before, old, was, caller)) == 0 {
 				noun := "change request"
 				if c.Kind == fsm.ChangePromotion {
 					noun = "promotion"
@@ -104,6 +113,17 @@ func newlyBlocked(before, after *fsm.State, caller auth.Caller, launch fsm.Comma
 		}
 	}
 	return warnings
+}
+
+// outdatedWarnings names the open change requests whose effect a write or a dry run has changed.
+func (wr *writer) outdatedWarnings(req Request, receipt *hoistv1.Receipt) []string {
+	w := req.checked
+	env, ok := cmp.Or(w.simulated, wr.store.State()).Environment(w.target.Tenant, w.target.Environment)
+	if !ok || receipt.GetReplayed() || receipt.GetItems() == 0 ||
+		req.Caller.May(auth.Permission{Verb: fsm.VerbReadConfig}, env.Key()) != nil {
+		return nil
+	}
+	return env.OutdatedChanges(receipt.GetRevision())
 }
 
 // releasedChanges describes the overdue change requests that a freeze held before a write, and that are applied now.

@@ -177,10 +177,10 @@ func (p *changePreview) warnings(ctx context.Context, check writeCheck, state *f
 	if p.after == nil {
 		return nil
 	}
-	return impact.WithoutFindings(check(ctx, state, impact.Write{
+	return append(p.after.OutdatedChanges(state.Index()+1), impact.WithoutFindings(check(ctx, state, impact.Write{
 		Before:   p.before,
 		After:    p.after,
 		Revision: state.Index() + 1,
 		Authors:  p.change.Authors(),
-	}), p.change)
+	}), p.change)...)
 }

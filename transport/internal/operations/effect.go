@@ -64,7 +64,7 @@ func (wr *writer) receiptEffect(caller auth.Caller, w *checkedWrite, receipt *ho
 	}
 	options := receiptOptions(w, receipt)
 	if receipt.GetItems() == 0 {
-		if c, ok := w.changeRequest(env, receipt); ok && isPending(c) && (w.before != nil || c.Kind == fsm.ChangeEdit) {
+		if c, ok := w.changeRequest(env, receipt); ok && hasPreview(c) && (w.before != nil || c.Kind == fsm.ChangeEdit) {
 			return w.preview.of(state, env, c).effect(options)
 		}
 		if t.Object != model.ObjectRoute {
@@ -100,13 +100,16 @@ type changePreview struct {
 	before, after *fsm.Environment // after is nil unless the request is pending and can be applied
 }
 
+// hasPreview reports whether the effect of a request lies ahead: it is pending, or is a promotion that awaits its rollback.
+func hasPreview(c *fsm.Change) bool { return isPending(c) || c.AwaitsRollback() }
+
 // of returns the preview of c, and computes it unless p is already that preview.
 func (p *changePreview) of(state *fsm.State, env *fsm.Environment, c *fsm.Change) *changePreview {
 	if p.change == c && p.before == env {
 		return p
 	}
 	*p = changePreview{state: state, change: c, before: env}
-	if isPending(c) && !c.Oversized() {
+	if hasPreview(c) && !c.Oversized() {
 		p.after, _ = state.AfterChange(env, c.ID) // its blockers or findings report why it cannot be applied
 	}
 	return p
@@ -122,6 +125,8 @@ func (p *changePreview) effect(options effect.Options) *hoistv1.Effect {
 		return encodeEffect(effect.Describe(p.state, fsm.EffectBetween(p.before, p.after), options))
 	case isPending(c) && c.Oversized():
 		return encodeEffect(effect.Unexamined())
+	case c.AwaitsRollback():
+		return nil // the effect of the promotion would be the opposite
 	case c.Kind == fsm.ChangeReview:
 		revision = c.Base
 	}

@@ -102,6 +102,7 @@ func (wr *writer) write(ctx context.Context, req Request, builder commandBuilder
 	addEffectWarnings(m, unprotected)
 	m.Warnings = append(m.Warnings, undoWarnings(undoRisks)...)
 	m.Warnings = append(m.Warnings, wr.scheduleWarnings(before, scheduledFlags, req.checked, m)...)
+	m.Warnings = append(m.Warnings, wr.outdatedWarnings(req, m)...)
 	m.Warnings = append(m.Warnings, wr.clientWarnings(ctx, req.checked, m)...)
 	m.Warnings = append(m.Warnings, wr.approverWarnings(req, m)...)
 	wr.reportGuard(ctx, req, builder, m)
@@ -137,6 +138,9 @@ func (wr *writer) executeOnce(ctx context.Context, req Request, p fsm.Proposal, 
 	}
 	if err == nil {
 		cmd, err = asChange(state, cmd, req)
+	}
+	if err == nil {
+		cmd, err = withStartTime(cmd, req.Options.GetStartAt())
 	}
 	if err != nil && !dryRun {
 		return wr.recordRejection(ctx, req, p, err)

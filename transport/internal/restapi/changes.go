@@ -58,6 +58,7 @@ type changeBody struct {
 	BaseRevision      uint64           `json:"baseRevision"` // Revision that the change request is based on.
 	DiffHash          string           `json:"diffHash"`     // Identifies the diff that approvals apply to.
 	ScheduledAt       *string          `json:"scheduledAt" jsonschema:"format=date-time"`
+	StartAt           string           `json:"startAt,omitempty" jsonschema:"format=date-time"` // The start time that is reviewed with it.
 	CreatedAt         string           `json:"createdAt" jsonschema:"format=date-time"`
 	AppliedAt         *string          `json:"appliedAt" jsonschema:"format=date-time"`
 	Reason            string           `json:"reason,omitempty"` // Why it failed or was rejected.
@@ -80,6 +81,9 @@ func changeBodyOf(v *operations.ChangeView) changeBody {
 		AppliedAt: formatTimeOrNull(c.ExecutedAt), Reason: fsm.Reword(c.Cause), CorrelationID: c.Correlation, ObjectRevision: c.Revision,
 		CurrentValue: jsontext.Value("null"), ProposedValue: jsontext.Value("null"), ChangeType: strings.ToUpper(string(c.Kind))}
 	b.Guard, b.Blockers = changeGuardBodyOf(env, c), blockerBodies(v.Blockers())
+	if c.StartAt != 0 {
+		b.StartAt = formatTime(c.StartAt)
+	}
 	commands := c.Commands()
 	for _, command := range commands {
 		p := operations.DescribeProposal(env, c, command)

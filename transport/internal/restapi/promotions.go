@@ -85,6 +85,7 @@ type (
 		Approvals         []approvalBody    `json:"approvals"`
 		RequiredApprovals int               `json:"requiredApprovals"`
 		ScheduledAt       *string           `json:"scheduledAt" jsonschema:"format=date-time"`
+		StartAt           string            `json:"startAt,omitempty" jsonschema:"format=date-time"` // The start time that is reviewed with it.
 		Timezone          string            `json:"timezone,omitempty"`
 		CreatedBy         operatorBody      `json:"createdBy"`
 		CreatedAt         string            `json:"createdAt" jsonschema:"format=date-time"`
@@ -137,6 +138,9 @@ func promotionBodyOf(v *operations.ChangeView) promotionBody {
 		Revision: c.Revision,
 	}
 	b.Blockers = blockerBodies(v.Blockers())
+	if c.StartAt != 0 {
+		b.StartAt = formatTime(c.StartAt)
+	}
 	if len(c.Undo) > 0 {
 		b.RollbackRequests = approvalBodies(c.Undo)
 	}

@@ -26,6 +26,9 @@ func newRequest(c *rest.Call) operations.Request {
 	if o := c.Options; o.GetGuard()+o.GetGuardTemplate() != "" { // other requests keep their stored fingerprints
 		texts = append(texts, o.GetGuard(), o.GetGuardTemplate())
 	}
+	if at := c.Options.GetStartAt(); at != "" {
+		texts = append(texts, auth.HeaderStartAt, at)
+	}
 	query := r.URL.Query()
 	// environment is in the scope; the others do not identify the write
 	for _, name := range []string{"environment", "minRevision", "dryRun"} {

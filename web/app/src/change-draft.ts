@@ -18,8 +18,8 @@ export const isEditable = (change: ChangeJson): boolean =>
 
 /** requestOf returns the request that an edit updates, or undefined if the edit is a new proposal. */
 export function requestOf(change: ChangeJson, whole: boolean): EditedRequest | undefined {
-  const { id = "", title = "", diffHash } = change;
-  return allows(change, "edit") ? { id, title, diffHash, whole } : undefined;
+  const { id = "", title = "", diffHash, startAt } = change;
+  return allows(change, "edit") ? { id, title, diffHash, startAt, whole } : undefined;
 }
 
 /** editableItems returns the items that can be opened as a draft. */

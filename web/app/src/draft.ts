@@ -13,6 +13,7 @@ export interface EditedRequest {
   id: string;
   title: string;
   diffHash?: string;
+  startAt?: string;
   /** The draft is the request's only item. */
   whole: boolean;
 }

@@ -34,6 +34,7 @@ type Writing struct {
 	Wait       bool   // return when every server has applied the write
 	Change     string // title of the change request to open instead of writing
 	EditChange string // ID of the open change request to add the write to
+	startAt    startTime
 
 	WaitForClients bool // --wait-for clients
 	guard          guardOptions
@@ -68,6 +69,14 @@ func WriteFlags(c *cobra.Command, sends fsm.Command) *Writing {
 		f.StringVar(&w.Change, "change", "", "instead of writing, open a change request with this title")
 		f.StringVar(&w.EditChange, "edit-change", "", "instead of writing, add the write to the open change request with this ID")
 	}
+	switch sends.(type) {
+	case fsm.OpenChange, fsm.OpenPromotion:
+		w.startAt.addFlag(c)
+	default:
+		if f.Lookup("change") != nil {
+			w.startAt.addFlag(c)
+		}
+	}
 	return w
 }
 
@@ -94,7 +103,7 @@ func (a *App) addWriteOptions(c *cobra.Command, sends fsm.Command) (*cobra.Comma
 // writes by request ID.
 func (w *Writing) options() *hoistv1.WriteOptions {
 	o := &hoistv1.WriteOptions{RequestId: fsm.NewRequestID(time.Now().UnixMilli(), uuid.New()), Comment: w.Comment, DryRun: w.DryRun,
-		ChangeTitle: w.Change, ChangeId: w.EditChange, Guard: w.guard.duration, GuardTemplate: w.guard.template}
+		ChangeTitle: w.Change, ChangeId: w.EditChange, StartAt: string(w.startAt), Guard: w.guard.duration, GuardTemplate: w.guard.template}
 	if w.Conditional {
 		o.ExpectedRevision = &w.IfRevision
 	}
@@ -224,7 +233,11 @@ func (a *App) printResult(ctx context.Context, n *remote.Node, w *Writing, done 
 			a.Print("change request %s %s at revision %d\n", id, done, receipt.GetRevision())
 		}
 		id += a.Target.Options
-		a.Notef("review it: hoist change get %s\nan approver runs: hoist change approve %s\nthen: hoist change apply %s", id, id, id)
+		then := "then: hoist change apply " + id
+		if w.startAt.isSet() {
+			then = "once it has its approvals, it is scheduled for " + string(w.startAt)
+		}
+		a.Notef("review it: hoist change get %s\nan approver runs: hoist change approve %s\n%s", id, id, then)
 		return nil
 	}
 	switch {

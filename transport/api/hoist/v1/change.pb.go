@@ -62,6 +62,12 @@ type Change struct {
 	Reviewers []string `protobuf:"bytes,25,rep,name=reviewers,proto3" json:"reviewers,omitempty"`
 	// The actors other than the author who edited its content. They cannot approve it.
 	Editors []*Actor `protobuf:"bytes,26,rep,name=editors,proto3" json:"editors,omitempty"`
+	// The start time that is reviewed with its content. The last approval sets scheduled_at to it, unless it has passed.
+	StartAt *timestamppb.Timestamp `protobuf:"bytes,27,opt,name=start_at,json=startAt,proto3" json:"start_at,omitempty"`
+	// Under team approval, the owners whose teams must still approve. List does not set it.
+	MissingTeams []string `protobuf:"bytes,28,rep,name=missing_teams,json=missingTeams,proto3" json:"missing_teams,omitempty"`
+	// ID of the promotion that it rolls back, if any.
+	RevertedPromotionId string `protobuf:"bytes,29,opt,name=reverted_promotion_id,json=revertedPromotionId,proto3" json:"reverted_promotion_id,omitempty"`
 	// The guard that was requested for it, or that it started. Absent if there is neither.
 	Guard *ChangeGuard `protobuf:"bytes,30,opt,name=guard,proto3" json:"guard,omitempty"`
 	// What applying it now would do to users, or what it did. Only Get sets it.
@@ -280,6 +286,27 @@ func (x *Change) GetEditors() []*Actor {
 		return x.Editors
 	}
 	return nil
+}
+
+func (x *Change) GetStartAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.StartAt
+	}
+	return nil
+}
+
+func (x *Change) GetMissingTeams() []string {
+	if x != nil {
+		return x.MissingTeams
+	}
+	return nil
+}
+
+func (x *Change) GetRevertedPromotionId() string {
+	if x != nil {
+		return x.RevertedPromotionId
+	}
+	return ""
 }
 
 func (x *Change) GetGuard() *ChangeGuard {
@@ -599,6 +626,7 @@ type ChangeEvent struct {
 	At       *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=at,proto3" json:"at,omitempty"`
 	Actor    *Actor                 `protobuf:"bytes,3,opt,name=actor,proto3" json:"actor,omitempty"`
 	// open, edit, validate, request-review, approve, request-changes, reject, apply, schedule, cancel, rollback, due.
+	// A write to another object adds reset-approvals or block.
 	Move          string `protobuf:"bytes,4,opt,name=move,proto3" json:"move,omitempty"`
 	From          string `protobuf:"bytes,5,opt,name=from,proto3" json:"from,omitempty"`
 	To            string `protobuf:"bytes,6,opt,name=to,proto3" json:"to,omitempty"`
@@ -1075,7 +1103,7 @@ var File_hoist_v1_change_proto protoreflect.FileDescriptor
 
 const file_hoist_v1_change_proto_rawDesc = "" +
 	"\n" +
-	"\x15hoist/v1/change.proto\x12\bhoist.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/common.proto\x1a\x16hoist/v1/rollout.proto\"\xa4\b\n" +
+	"\x15hoist/v1/change.proto\x12\bhoist.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/common.proto\x1a\x16hoist/v1/rollout.proto\"\xb4\t\n" +
 	"\x06Change\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x16\n" +
@@ -1105,7 +1133,10 @@ const file_hoist_v1_change_proto_rawDesc = "" +
 	"\bblockers\x18\x17 \x03(\v2\x17.hoist.v1.ChangeBlockerR\bblockers\x12\x1a\n" +
 	"\bwarnings\x18\x18 \x03(\tR\bwarnings\x12\x1c\n" +
 	"\treviewers\x18\x19 \x03(\tR\treviewers\x12)\n" +
-	"\aeditors\x18\x1a \x03(\v2\x0f.hoist.v1.ActorR\aeditors\x12+\n" +
+	"\aeditors\x18\x1a \x03(\v2\x0f.hoist.v1.ActorR\aeditors\x125\n" +
+	"\bstart_at\x18\x1b \x01(\v2\x1a.google.protobuf.TimestampR\astartAt\x12#\n" +
+	"\rmissing_teams\x18\x1c \x03(\tR\fmissingTeams\x122\n" +
+	"\x15reverted_promotion_id\x18\x1d \x01(\tR\x13revertedPromotionId\x12+\n" +
 	"\x05guard\x18\x1e \x01(\v2\x15.hoist.v1.ChangeGuardR\x05guard\x12(\n" +
 	"\x06effect\x18( \x01(\v2\x10.hoist.v1.EffectR\x06effect\"m\n" +
 	"\vChangeGuard\x12\x1a\n" +
@@ -1213,34 +1244,35 @@ var file_hoist_v1_change_proto_depIdxs = []int32{
 	5,  // 6: hoist.v1.Change.events:type_name -> hoist.v1.ChangeEvent
 	2,  // 7: hoist.v1.Change.blockers:type_name -> hoist.v1.ChangeBlocker
 	12, // 8: hoist.v1.Change.editors:type_name -> hoist.v1.Actor
-	1,  // 9: hoist.v1.Change.guard:type_name -> hoist.v1.ChangeGuard
-	14, // 10: hoist.v1.Change.effect:type_name -> hoist.v1.Effect
-	15, // 11: hoist.v1.ChangedItem.steps:type_name -> hoist.v1.RolloutStep
-	12, // 12: hoist.v1.ChangeApproval.by:type_name -> hoist.v1.Actor
-	13, // 13: hoist.v1.ChangeApproval.at:type_name -> google.protobuf.Timestamp
-	13, // 14: hoist.v1.ChangeEvent.at:type_name -> google.protobuf.Timestamp
-	12, // 15: hoist.v1.ChangeEvent.actor:type_name -> hoist.v1.Actor
-	16, // 16: hoist.v1.GetChangeRequest.read:type_name -> hoist.v1.ReadOptions
-	0,  // 17: hoist.v1.GetChangeResponse.change:type_name -> hoist.v1.Change
-	17, // 18: hoist.v1.GetChangeResponse.position:type_name -> hoist.v1.Position
-	16, // 19: hoist.v1.ListChangesRequest.read:type_name -> hoist.v1.ReadOptions
-	0,  // 20: hoist.v1.ListChangesResponse.changes:type_name -> hoist.v1.Change
-	17, // 21: hoist.v1.ListChangesResponse.position:type_name -> hoist.v1.Position
-	13, // 22: hoist.v1.MoveChangeRequest.scheduled_at:type_name -> google.protobuf.Timestamp
-	18, // 23: hoist.v1.MoveChangeRequest.write:type_name -> hoist.v1.WriteOptions
-	0,  // 24: hoist.v1.MoveChangeResponse.change:type_name -> hoist.v1.Change
-	19, // 25: hoist.v1.MoveChangeResponse.receipt:type_name -> hoist.v1.Receipt
-	6,  // 26: hoist.v1.ChangeService.Get:input_type -> hoist.v1.GetChangeRequest
-	8,  // 27: hoist.v1.ChangeService.List:input_type -> hoist.v1.ListChangesRequest
-	10, // 28: hoist.v1.ChangeService.Move:input_type -> hoist.v1.MoveChangeRequest
-	7,  // 29: hoist.v1.ChangeService.Get:output_type -> hoist.v1.GetChangeResponse
-	9,  // 30: hoist.v1.ChangeService.List:output_type -> hoist.v1.ListChangesResponse
-	11, // 31: hoist.v1.ChangeService.Move:output_type -> hoist.v1.MoveChangeResponse
-	29, // [29:32] is the sub-list for method output_type
-	26, // [26:29] is the sub-list for method input_type
-	26, // [26:26] is the sub-list for extension type_name
-	26, // [26:26] is the sub-list for extension extendee
-	0,  // [0:26] is the sub-list for field type_name
+	13, // 9: hoist.v1.Change.start_at:type_name -> google.protobuf.Timestamp
+	1,  // 10: hoist.v1.Change.guard:type_name -> hoist.v1.ChangeGuard
+	14, // 11: hoist.v1.Change.effect:type_name -> hoist.v1.Effect
+	15, // 12: hoist.v1.ChangedItem.steps:type_name -> hoist.v1.RolloutStep
+	12, // 13: hoist.v1.ChangeApproval.by:type_name -> hoist.v1.Actor
+	13, // 14: hoist.v1.ChangeApproval.at:type_name -> google.protobuf.Timestamp
+	13, // 15: hoist.v1.ChangeEvent.at:type_name -> google.protobuf.Timestamp
+	12, // 16: hoist.v1.ChangeEvent.actor:type_name -> hoist.v1.Actor
+	16, // 17: hoist.v1.GetChangeRequest.read:type_name -> hoist.v1.ReadOptions
+	0,  // 18: hoist.v1.GetChangeResponse.change:type_name -> hoist.v1.Change
+	17, // 19: hoist.v1.GetChangeResponse.position:type_name -> hoist.v1.Position
+	16, // 20: hoist.v1.ListChangesRequest.read:type_name -> hoist.v1.ReadOptions
+	0,  // 21: hoist.v1.ListChangesResponse.changes:type_name -> hoist.v1.Change
+	17, // 22: hoist.v1.ListChangesResponse.position:type_name -> hoist.v1.Position
+	13, // 23: hoist.v1.MoveChangeRequest.scheduled_at:type_name -> google.protobuf.Timestamp
+	18, // 24: hoist.v1.MoveChangeRequest.write:type_name -> hoist.v1.WriteOptions
+	0,  // 25: hoist.v1.MoveChangeResponse.change:type_name -> hoist.v1.Change
+	19, // 26: hoist.v1.MoveChangeResponse.receipt:type_name -> hoist.v1.Receipt
+	6,  // 27: hoist.v1.ChangeService.Get:input_type -> hoist.v1.GetChangeRequest
+	8,  // 28: hoist.v1.ChangeService.List:input_type -> hoist.v1.ListChangesRequest
+	10, // 29: hoist.v1.ChangeService.Move:input_type -> hoist.v1.MoveChangeRequest
+	7,  // 30: hoist.v1.ChangeService.Get:output_type -> hoist.v1.GetChangeResponse
+	9,  // 31: hoist.v1.ChangeService.List:output_type -> hoist.v1.ListChangesResponse
+	11, // 32: hoist.v1.ChangeService.Move:output_type -> hoist.v1.MoveChangeResponse
+	30, // [30:33] is the sub-list for method output_type
+	27, // [27:30] is the sub-list for method input_type
+	27, // [27:27] is the sub-list for extension type_name
+	27, // [27:27] is the sub-list for extension extendee
+	0,  // [0:27] is the sub-list for field type_name
 }
 
 func init() { file_hoist_v1_change_proto_init() }

@@ -67,7 +67,13 @@ type Promotion struct {
 	Reviewers []string `protobuf:"bytes,29,rep,name=reviewers,proto3" json:"reviewers,omitempty"`
 	// The guard that was requested for it, or that it started. Absent if there is neither.
 	Guard *ChangeGuard `protobuf:"bytes,30,opt,name=guard,proto3" json:"guard,omitempty"`
-	// What executing it now would do to users, or what it did. Only Get sets it.
+	// As in Change.start_at.
+	StartAt *timestamppb.Timestamp `protobuf:"bytes,31,opt,name=start_at,json=startAt,proto3" json:"start_at,omitempty"`
+	// As in Change.missing_teams.
+	MissingTeams []string `protobuf:"bytes,32,rep,name=missing_teams,json=missingTeams,proto3" json:"missing_teams,omitempty"`
+	// ID of the open change request that rolls it back, if any.
+	RollbackChangeId string `protobuf:"bytes,33,opt,name=rollback_change_id,json=rollbackChangeId,proto3" json:"rollback_change_id,omitempty"`
+	// What executing it now would do to users, what it did, or what its requested rollback would do. Only Get sets it.
 	Effect        *Effect `protobuf:"bytes,40,opt,name=effect,proto3" json:"effect,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -311,6 +317,27 @@ func (x *Promotion) GetGuard() *ChangeGuard {
 		return x.Guard
 	}
 	return nil
+}
+
+func (x *Promotion) GetStartAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.StartAt
+	}
+	return nil
+}
+
+func (x *Promotion) GetMissingTeams() []string {
+	if x != nil {
+		return x.MissingTeams
+	}
+	return nil
+}
+
+func (x *Promotion) GetRollbackChangeId() string {
+	if x != nil {
+		return x.RollbackChangeId
+	}
+	return ""
 }
 
 func (x *Promotion) GetEffect() *Effect {
@@ -1358,7 +1385,8 @@ var File_hoist_v1_promotion_proto protoreflect.FileDescriptor
 
 const file_hoist_v1_promotion_proto_rawDesc = "" +
 	"\n" +
-	"\x18hoist/v1/promotion.proto\x12\bhoist.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/change.proto\x1a\x15hoist/v1/common.proto\"\xf3\t\n" +
+	"\x18hoist/v1/promotion.proto\x12\bhoist.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/change.proto\x1a\x15hoist/v1/common.proto\"\xfd\n" +
+	"\n" +
 	"\tPromotion\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
 	"\x06status\x18\x02 \x01(\tR\x06status\x12-\n" +
@@ -1396,7 +1424,10 @@ const file_hoist_v1_promotion_proto_rawDesc = "" +
 	"\bblockers\x18\x1b \x03(\v2\x17.hoist.v1.ChangeBlockerR\bblockers\x12\x1a\n" +
 	"\bwarnings\x18\x1c \x03(\tR\bwarnings\x12\x1c\n" +
 	"\treviewers\x18\x1d \x03(\tR\treviewers\x12+\n" +
-	"\x05guard\x18\x1e \x01(\v2\x15.hoist.v1.ChangeGuardR\x05guard\x12(\n" +
+	"\x05guard\x18\x1e \x01(\v2\x15.hoist.v1.ChangeGuardR\x05guard\x125\n" +
+	"\bstart_at\x18\x1f \x01(\v2\x1a.google.protobuf.TimestampR\astartAt\x12#\n" +
+	"\rmissing_teams\x18  \x03(\tR\fmissingTeams\x12,\n" +
+	"\x12rollback_change_id\x18! \x01(\tR\x10rollbackChangeId\x12(\n" +
 	"\x06effect\x18( \x01(\v2\x10.hoist.v1.EffectR\x06effect\"\xfe\x01\n" +
 	"\x13PromotionValidation\x12\x14\n" +
 	"\x05valid\x18\x01 \x01(\bR\x05valid\x12*\n" +
@@ -1544,45 +1575,46 @@ var file_hoist_v1_promotion_proto_depIdxs = []int32{
 	16, // 8: hoist.v1.Promotion.rollback_requests:type_name -> hoist.v1.ChangeApproval
 	20, // 9: hoist.v1.Promotion.blockers:type_name -> hoist.v1.ChangeBlocker
 	21, // 10: hoist.v1.Promotion.guard:type_name -> hoist.v1.ChangeGuard
-	22, // 11: hoist.v1.Promotion.effect:type_name -> hoist.v1.Effect
-	17, // 12: hoist.v1.PromotionValidation.at:type_name -> google.protobuf.Timestamp
-	2,  // 13: hoist.v1.PromotionValidation.findings:type_name -> hoist.v1.PromotionFinding
-	23, // 14: hoist.v1.CreatePromotionRequest.write:type_name -> hoist.v1.WriteOptions
-	0,  // 15: hoist.v1.CreatePromotionResponse.promotion:type_name -> hoist.v1.Promotion
-	24, // 16: hoist.v1.CreatePromotionResponse.receipt:type_name -> hoist.v1.Receipt
-	25, // 17: hoist.v1.GetPromotionRequest.read:type_name -> hoist.v1.ReadOptions
-	0,  // 18: hoist.v1.GetPromotionResponse.promotion:type_name -> hoist.v1.Promotion
-	26, // 19: hoist.v1.GetPromotionResponse.position:type_name -> hoist.v1.Position
-	25, // 20: hoist.v1.ListPromotionsRequest.read:type_name -> hoist.v1.ReadOptions
-	0,  // 21: hoist.v1.ListPromotionsResponse.promotions:type_name -> hoist.v1.Promotion
-	26, // 22: hoist.v1.ListPromotionsResponse.position:type_name -> hoist.v1.Position
-	17, // 23: hoist.v1.MovePromotionRequest.scheduled_at:type_name -> google.protobuf.Timestamp
-	23, // 24: hoist.v1.MovePromotionRequest.write:type_name -> hoist.v1.WriteOptions
-	0,  // 25: hoist.v1.MovePromotionResponse.promotion:type_name -> hoist.v1.Promotion
-	24, // 26: hoist.v1.MovePromotionResponse.receipt:type_name -> hoist.v1.Receipt
-	25, // 27: hoist.v1.ComparePromotionRequest.read:type_name -> hoist.v1.ReadOptions
-	15, // 28: hoist.v1.ComparePromotionResponse.items:type_name -> hoist.v1.ChangedItem
-	26, // 29: hoist.v1.ComparePromotionResponse.position:type_name -> hoist.v1.Position
-	25, // 30: hoist.v1.DriftPromotionRequest.read:type_name -> hoist.v1.ReadOptions
-	15, // 31: hoist.v1.DriftPromotionResponse.items:type_name -> hoist.v1.ChangedItem
-	26, // 32: hoist.v1.DriftPromotionResponse.position:type_name -> hoist.v1.Position
-	3,  // 33: hoist.v1.PromotionService.Create:input_type -> hoist.v1.CreatePromotionRequest
-	5,  // 34: hoist.v1.PromotionService.Get:input_type -> hoist.v1.GetPromotionRequest
-	7,  // 35: hoist.v1.PromotionService.List:input_type -> hoist.v1.ListPromotionsRequest
-	9,  // 36: hoist.v1.PromotionService.Move:input_type -> hoist.v1.MovePromotionRequest
-	11, // 37: hoist.v1.PromotionService.Compare:input_type -> hoist.v1.ComparePromotionRequest
-	13, // 38: hoist.v1.PromotionService.Drift:input_type -> hoist.v1.DriftPromotionRequest
-	4,  // 39: hoist.v1.PromotionService.Create:output_type -> hoist.v1.CreatePromotionResponse
-	6,  // 40: hoist.v1.PromotionService.Get:output_type -> hoist.v1.GetPromotionResponse
-	8,  // 41: hoist.v1.PromotionService.List:output_type -> hoist.v1.ListPromotionsResponse
-	10, // 42: hoist.v1.PromotionService.Move:output_type -> hoist.v1.MovePromotionResponse
-	12, // 43: hoist.v1.PromotionService.Compare:output_type -> hoist.v1.ComparePromotionResponse
-	14, // 44: hoist.v1.PromotionService.Drift:output_type -> hoist.v1.DriftPromotionResponse
-	39, // [39:45] is the sub-list for method output_type
-	33, // [33:39] is the sub-list for method input_type
-	33, // [33:33] is the sub-list for extension type_name
-	33, // [33:33] is the sub-list for extension extendee
-	0,  // [0:33] is the sub-list for field type_name
+	17, // 11: hoist.v1.Promotion.start_at:type_name -> google.protobuf.Timestamp
+	22, // 12: hoist.v1.Promotion.effect:type_name -> hoist.v1.Effect
+	17, // 13: hoist.v1.PromotionValidation.at:type_name -> google.protobuf.Timestamp
+	2,  // 14: hoist.v1.PromotionValidation.findings:type_name -> hoist.v1.PromotionFinding
+	23, // 15: hoist.v1.CreatePromotionRequest.write:type_name -> hoist.v1.WriteOptions
+	0,  // 16: hoist.v1.CreatePromotionResponse.promotion:type_name -> hoist.v1.Promotion
+	24, // 17: hoist.v1.CreatePromotionResponse.receipt:type_name -> hoist.v1.Receipt
+	25, // 18: hoist.v1.GetPromotionRequest.read:type_name -> hoist.v1.ReadOptions
+	0,  // 19: hoist.v1.GetPromotionResponse.promotion:type_name -> hoist.v1.Promotion
+	26, // 20: hoist.v1.GetPromotionResponse.position:type_name -> hoist.v1.Position
+	25, // 21: hoist.v1.ListPromotionsRequest.read:type_name -> hoist.v1.ReadOptions
+	0,  // 22: hoist.v1.ListPromotionsResponse.promotions:type_name -> hoist.v1.Promotion
+	26, // 23: hoist.v1.ListPromotionsResponse.position:type_name -> hoist.v1.Position
+	17, // 24: hoist.v1.MovePromotionRequest.scheduled_at:type_name -> google.protobuf.Timestamp
+	23, // 25: hoist.v1.MovePromotionRequest.write:type_name -> hoist.v1.WriteOptions
+	0,  // 26: hoist.v1.MovePromotionResponse.promotion:type_name -> hoist.v1.Promotion
+	24, // 27: hoist.v1.MovePromotionResponse.receipt:type_name -> hoist.v1.Receipt
+	25, // 28: hoist.v1.ComparePromotionRequest.read:type_name -> hoist.v1.ReadOptions
+	15, // 29: hoist.v1.ComparePromotionResponse.items:type_name -> hoist.v1.ChangedItem
+	26, // 30: hoist.v1.ComparePromotionResponse.position:type_name -> hoist.v1.Position
+	25, // 31: hoist.v1.DriftPromotionRequest.read:type_name -> hoist.v1.ReadOptions
+	15, // 32: hoist.v1.DriftPromotionResponse.items:type_name -> hoist.v1.ChangedItem
+	26, // 33: hoist.v1.DriftPromotionResponse.position:type_name -> hoist.v1.Position
+	3,  // 34: hoist.v1.PromotionService.Create:input_type -> hoist.v1.CreatePromotionRequest
+	5,  // 35: hoist.v1.PromotionService.Get:input_type -> hoist.v1.GetPromotionRequest
+	7,  // 36: hoist.v1.PromotionService.List:input_type -> hoist.v1.ListPromotionsRequest
+	9,  // 37: hoist.v1.PromotionService.Move:input_type -> hoist.v1.MovePromotionRequest
+	11, // 38: hoist.v1.PromotionService.Compare:input_type -> hoist.v1.ComparePromotionRequest
+	13, // 39: hoist.v1.PromotionService.Drift:input_type -> hoist.v1.DriftPromotionRequest
+	4,  // 40: hoist.v1.PromotionService.Create:output_type -> hoist.v1.CreatePromotionResponse
+	6,  // 41: hoist.v1.PromotionService.Get:output_type -> hoist.v1.GetPromotionResponse
+	8,  // 42: hoist.v1.PromotionService.List:output_type -> hoist.v1.ListPromotionsResponse
+	10, // 43: hoist.v1.PromotionService.Move:output_type -> hoist.v1.MovePromotionResponse
+	12, // 44: hoist.v1.PromotionService.Compare:output_type -> hoist.v1.ComparePromotionResponse
+	14, // 45: hoist.v1.PromotionService.Drift:output_type -> hoist.v1.DriftPromotionResponse
+	40, // [40:46] is the sub-list for method output_type
+	34, // [34:40] is the sub-list for method input_type
+	34, // [34:34] is the sub-list for extension type_name
+	34, // [34:34] is the sub-list for extension extendee
+	0,  // [0:34] is the sub-list for field type_name
 }
 
 func init() { file_hoist_v1_promotion_proto_init() }

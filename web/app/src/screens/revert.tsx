@@ -123,6 +123,9 @@ export async function confirmPromotionRevert(id: string, done: () => void): Prom
         throw new Error(`Nothing was reverted: ${env} has changed since this diff was made. Cancel, and open the revert again.`);
       }
       const response = await write("PromotionService/Move", { id, move: "rollback", comment, force: edited.length > 0 });
+      if (showProposal({ changeId: response.promotion?.rollbackChangeId })) {
+        return;
+      }
       toast.value = {
         text:
           response.promotion?.status === "ROLLED_BACK"

@@ -7,7 +7,7 @@ import type { ChangeJson } from "../api/hoist/v1/change_pb";
 import type { PromotionJson } from "../api/hoist/v1/promotion_pb";
 import { counted } from "../format";
 import { policyOf } from "../inbox";
-import { formatInstant, fromLocalInput, localZone } from "../local-time";
+import { formatInstant, fromLocalInput, localZone, toLocalInput } from "../local-time";
 import { ActionButton } from "../parts/act";
 import { actorName, Fact, When } from "../parts/basics";
 import { errorText, onDemand, openDialog, toast } from "../parts/dialog";
@@ -64,10 +64,13 @@ async function approveAndApply(change: ChangeJson, comment: string): Promise<str
 }
 
 function confirmSchedule(change: ChangeJson, done: () => void): void {
-  const time = signal("");
+  const planned = change.scheduledAt ?? change.startAt;
+  const time = signal(planned ? toLocalInput(planned) : "");
   openDialog({
     title: "Schedule this change",
-    text: `It is applied to ${change.environment} automatically, unless something blocks it by then.`,
+    text:
+      `It is applied to ${change.environment} automatically, unless something blocks it by then.` +
+      (change.startAt && change.requiredApprovals ? ` A time before ${formatInstant(change.startAt)} needs new approvals.` : ""),
     more: () => (
       <div class="field">
         <label for="apply-at">Apply at ({localZone()})</label>
@@ -90,8 +93,11 @@ function confirmSchedule(change: ChangeJson, done: () => void): void {
       if (Date.parse(scheduledAt) <= Date.now()) {
         throw new Error("Enter a time in the future.");
       }
-      await write("ChangeService/Move", { id: change.id, move: "schedule", scheduledAt, timezone: localZone(), diffHash: change.diffHash });
-      toast.value = { text: `Scheduled for ${formatInstant(scheduledAt)}: ${change.title}` };
+      const move = { id: change.id, move: "schedule", scheduledAt, timezone: localZone(), diffHash: change.diffHash };
+      const { change: moved } = await write("ChangeService/Move", move);
+      toast.value = {
+        text: `${moved?.status === "PENDING" ? "Proposed" : "Scheduled"} for ${formatInstant(scheduledAt)}: ${change.title}`,
+      };
       done();
     },
   });
@@ -127,6 +133,8 @@ function confirmReviewers(change: ChangeJson, done: () => void): void {
   });
 }
 
+const startsLater = (change: ChangeJson): boolean => Date.parse(change.startAt ?? "") > Date.now();
+
 function Approvals({ change, promotion, obstacle }: { change: ChangeJson; promotion?: PromotionJson; obstacle: string }) {
   const missing = missingApprovals(change);
   const groups = policyOf(change.environment)?.approvers ?? [];
@@ -145,13 +153,21 @@ function Approvals({ change, promotion, obstacle }: { change: ChangeJson; promot
         <Fact icon="clock">
           {missing > 0
             ? `Needs ${counted(missing, validApprovals(change).length > 0 ? "more approval" : "approval")} from ${approvers}.`
-            : "Needs the approval of another team or approver group."}{" "}
+            : !change.missingTeams && "Needs the approval of another team or approver group."}{" "}
+          {change.missingTeams && `Teams that must still approve: ${change.missingTeams.join(", ")}. `}
           {obstacle}
         </Fact>
       )}
       {needsApproval(change) && change.reviewers && <Fact icon="person">Requested reviewers: {change.reviewers.join("; ")}</Fact>}
       {change.status === "SCHEDULED" && change.scheduledAt && (
         <Fact icon="clock">Scheduled for {formatInstant(change.scheduledAt, change.timezone)}.</Fact>
+      )}
+      {change.startAt && change.status !== "SCHEDULED" && allows(change, "cancel") && (
+        <Fact icon="clock">
+          {startsLater(change)
+            ? `Starts on ${formatInstant(change.startAt, change.timezone)}, once it is approved.`
+            : `Its start time, ${formatInstant(change.startAt, change.timezone)}, has passed. It does not start by itself.`}
+        </Fact>
       )}
       {change.executedAt && <Fact icon="check">Applied on {formatInstant(change.executedAt)}.</Fact>}
       {guard?.duration && !guard.id && (
@@ -172,7 +188,13 @@ function Approvals({ change, promotion, obstacle }: { change: ChangeJson; promot
           Guard: {guardStatus(guard)}. <a href={screen({ guard: guard.id })}>View its metrics</a>
         </Fact>
       )}
-      {change.status === "COMPLETED" && Boolean(promotion?.rollbackRequests?.length) && (
+      {promotion?.rollbackChangeId && (
+        <Fact icon="back">
+          A revert is requested, and the effect shown is that of the revert.{" "}
+          <a href={screen({ review: promotion.rollbackChangeId })}>Review the revert</a>
+        </Fact>
+      )}
+      {change.status === "COMPLETED" && !promotion?.rollbackChangeId && Boolean(promotion?.rollbackRequests?.length) && (
         <Fact icon="back">
           Revert requested by {promotion?.rollbackRequests?.map((r) => actorName(r.by)).join(", ")}. It runs when enough approvers have
           requested it too.
@@ -243,8 +265,9 @@ export function ReviewActions({ change, promotion, acknowledge, done }: Props) {
       act: () => run("Cancel request", "cancel", () => send(change, "cancel", comment).then(() => `${results.cancel}: ${change.title}`)),
     });
   const canApprove = allows(change, "approve") && !obstacle && !hasApproved(change, self.value) && !isBlocked(change) && !acknowledge;
-  const canApply = allows(change, "apply") && !acknowledge;
+  const canApply = allows(change, "apply") && !startsLater(change) && !acknowledge;
   const isLastApproval = canApprove && missingApprovals(change) === 1 && change.kind !== "review" && change.status !== "SCHEDULED";
+  const appliesAtOnce = isLastApproval && !change.startAt;
   const mustValidate = allows(change, "validate") && (promotion?.stale || !promotion?.validation?.valid);
   return (
     <form class="panel stack" aria-labelledby="decide" onSubmit={(e) => e.preventDefault()}>
@@ -275,8 +298,9 @@ export function ReviewActions({ change, promotion, acknowledge, done }: Props) {
             </button>
           )}
           {mustValidate && button("validate", "Revalidate", true)}
-          {canApprove && button("approve", "Approve", !isLastApproval && !canApply)}
-          {isLastApproval && button("approve", "Approve and apply", true, () => approveAndApply(change, comment))}
+          {canApprove &&
+            button("approve", isLastApproval && startsLater(change) ? "Approve and schedule" : "Approve", !appliesAtOnce && !canApply)}
+          {appliesAtOnce && button("approve", "Approve and apply", true, () => approveAndApply(change, comment))}
           {canApply && button("apply", "Apply", true)}
         </div>
       )}
@@ -289,7 +313,7 @@ export function ReviewActions({ change, promotion, acknowledge, done }: Props) {
         )}
         {allows(change, "schedule") && !acknowledge && (
           <ActionButton verb="change.schedule" env={env} onClick={() => confirmSchedule(change, done)}>
-            {change.status === "SCHEDULED" ? "Reschedule" : "Schedule"}
+            {change.status === "SCHEDULED" || change.startAt ? "Reschedule" : "Schedule"}
           </ActionButton>
         )}
         {allows(change, "request-changes") && !obstacle && button("request-changes", "Request changes")}

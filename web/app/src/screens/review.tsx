@@ -40,6 +40,8 @@ const activities: Record<string, string> = {
   schedule: "scheduled it",
   cancel: "cancelled it",
   rollback: "requested a revert",
+  "reset-approvals": "made an edit that reset its approvals",
+  block: "blocked it",
 };
 
 function Activity({ change }: { change: ChangeJson }) {

@@ -1,7 +1,6 @@
 // The panel that starts a rollout: now, at a later time, or through a change request.
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
-import { api } from "../api";
 import type { StartRolloutRequestJson } from "../api/hoist/v1/rollout_pb";
 import { navigate, screen } from "../address";
 import { proposalFor } from "../change-draft";
@@ -30,33 +29,28 @@ async function startNow(request: StartRolloutRequestJson, title: string, edited?
   }
 }
 
-/**
- * startLater opens a change request and schedules it. One that needs approval can only be scheduled afterwards, so its title has the time.
- */
-async function startLater(request: StartRolloutRequestJson, title: string, at: string, edited?: EditedRequest): Promise<void> {
-  const when = formatInstant(at);
-  const timed = `${[...title].slice(0, 80).join("")} on ${when}`;
+/** proposeStart opens or edits a change request with a start time, for which its last approval schedules it. */
+async function proposeStart(request: StartRolloutRequestJson, title: string, startAt: string, edited?: EditedRequest): Promise<void> {
   const { receipt } = await write(
     "RolloutService/Start",
-    request,
-    edited ? await proposalFor(edited, timed, true) : { title: timed, always: true },
+    { ...request, write: { ...request.write, startAt } },
+    edited ? await proposalFor(edited, title, true) : { title, always: true },
   );
+  toast.value = {
+    text: `Change request ${edited ? "updated" : "opened"}. With its approvals, the rollout starts on ${formatInstant(startAt)}.`,
+  };
+  navigate(screen({ review: receipt?.changeId }));
+}
+
+/** scheduleStart opens a change request that needs no approval, and schedules it. Unlike a start time, that works in every cluster. */
+async function scheduleStart(request: StartRolloutRequestJson, title: string, at: string): Promise<void> {
+  const { receipt } = await write("RolloutService/Start", request, { title, always: true });
   const id = receipt?.changeId;
   try {
-    const { change } = await api.read("ChangeService/Get", { id, read: { minRevision: receipt?.revision } });
-    if (change?.allowed?.includes("schedule")) {
-      await write("ChangeService/Move", { id, move: "schedule", scheduledAt: at, timezone: localZone() });
-      toast.value = { text: `The rollout is scheduled for ${when}.` };
-    } else {
-      toast.value = {
-        text:
-          `Change request ${edited ? "updated" : "opened"}. ` +
-          `The rollout is not scheduled yet: schedule the request for ${when} once it is approved.`,
-        harm: true,
-      };
-    }
+    await write("ChangeService/Move", { id, move: "schedule", scheduledAt: at, timezone: localZone() });
+    toast.value = { text: `The rollout is scheduled for ${formatInstant(at)}.` };
   } catch (e) {
-    toast.value = { text: `The change request was ${edited ? "updated" : "opened"}, but it is not scheduled. ${errorText(e)}`, harm: true };
+    toast.value = { text: `The change request was opened, but it is not scheduled. ${errorText(e)}`, harm: true };
   }
   navigate(screen({ review: id }));
 }
@@ -106,7 +100,8 @@ export function StartPanel({
   const [busy, setBusy] = useState(false);
   const at = fromLocalInput(later ?? "") ?? "";
   const blocker = given || (later === undefined || Date.parse(at) > Date.now() ? "" : "Enter a start time in the future.");
-  const reviewed = later !== undefined && Boolean(environment.value?.policy?.requiredApprovals);
+  const policy = environment.value?.policy;
+  const reviewed = later !== undefined && Boolean(policy?.requiredApprovals);
   const submit = async (e: Event) => {
     e.preventDefault();
     attempt?.();
@@ -117,7 +112,11 @@ export function StartPanel({
     setError("");
     try {
       const start = { ...(await request()), environment: env, write: { comment: comment.trim() } };
-      await (later === undefined ? startNow(start, title, edited) : startLater(start, title, at, edited));
+      if (later === undefined) {
+        await startNow(edited?.startAt ? { ...start, write: { ...start.write, startAt: "none" } } : start, title, edited);
+      } else {
+        await (reviewed || edited || policy?.teamApproval ? proposeStart(start, title, at, edited) : scheduleStart(start, title, at));
+      }
       submitted();
     } catch (err) {
       setError(errorText(err));
@@ -132,7 +131,7 @@ export function StartPanel({
         <ul class="facts">
           <Fact icon="lock">
             {reviewed
-              ? `A later start is a change request, which needs approval in ${env}. Schedule it once it is approved.`
+              ? `A later start is a change request, which needs approval in ${env}. The last approval schedules it.`
               : `This rollout needs approval in ${env}. It starts when the change request is applied, so all times shift.`}
           </Fact>
         </ul>

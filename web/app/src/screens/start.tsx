@@ -146,7 +146,9 @@ function inputOf(change: ChangeJson): Input {
   const { seat, ...plan } = decodeRecord<{ seat?: string; target?: { variant?: string; value?: unknown } }>(after) ?? {};
   const { variant, value } = plan.target ?? {};
   const to = value === undefined ? variant : typeof value === "string" ? value : JSON.stringify(value);
-  return { controls: seat || "default", to, custom: planFormOf({ plan: plan as TemplateJson["plan"], expandedSteps: steps }), comment: "" };
+  const custom = planFormOf({ plan: plan as TemplateJson["plan"], expandedSteps: steps });
+  const time = change.scheduledAt ?? change.startAt;
+  return { controls: seat || "default", to, custom, later: time && toLocalInput(time), comment: "" };
 }
 
 /** loadRequest returns the change request whose rollout of a flag the form edits. */

@@ -34,6 +34,8 @@ approvals, and is then applied atomically. Every command that a policy can rejec
   hoist change approve ID        run by an approver
   hoist change apply ID
 
+With --start-at TIME, the approvers review the time too, and the last approval schedules the request.
+
 Concurrent edits are never overwritten: apply fails and shows both values, and the change request must be edited.`
 	return c
 }
@@ -197,8 +199,11 @@ func showChangeRequest(a *command.App, c *hoistv1.Change) {
 	showNotes(a, c.GetNotes())
 	showReviewers(a, c.GetReviewers())
 	showApprovals(a, c.GetApprovals(), c.GetRequiredApprovals())
-	if c.GetScheduledAt() != nil {
-		a.Print("scheduled for %s\n", output.TimeIn(c.GetScheduledAt(), c.GetTimezone()))
+	showMissingTeams(a, c.GetMissingTeams())
+	showResetCause(a, c.GetEvents())
+	showStartTime(a, c)
+	if id := c.GetRevertedPromotionId(); id != "" {
+		a.Print("rolls back promotion %s\n", id)
 	}
 	showChangeGuard(a, c.GetGuard())
 	showBlockers(a, c.GetBlockers())
@@ -231,6 +236,25 @@ func showApprovals(a *command.App, list []*hoistv1.ChangeApproval, required int3
 		a.Print(": %s", strings.Join(names, "; "))
 	}
 	fmt.Fprintln(a.Stdout)
+}
+
+// showMissingTeams prints the teams whose approval a change request or promotion needs besides the required number.
+func showMissingTeams(a *command.App, teams []string) {
+	if len(teams) > 0 {
+		a.Print("teams that must still approve: %s\n", strings.Join(teams, ", "))
+	}
+}
+
+// showResetCause prints why a change request has lost its approvals, until it is approved or edited again.
+func showResetCause(a *command.App, events []*hoistv1.ChangeEvent) {
+	if n := len(events) - 1; n >= 0 && events[n].GetMove() == "reset-approvals" {
+		a.Print(
+			"approvals reset at %s %s: %s\n",
+			output.Time(events[n].GetAt()),
+			output.ByActor(events[n].GetActor()),
+			events[n].GetComment(),
+		)
+	}
 }
 
 // countApprovals returns the number of approvals that still count.
@@ -318,6 +342,10 @@ func transitionChange(
 		return nil
 	}
 	c := response.GetChange()
+	showMissingTeams(a, c.GetMissingTeams())
+	if c.GetStartAt() != nil {
+		showStartTime(a, c)
+	}
 	showBlockers(a, c.GetBlockers())
 	for _, item := range c.GetItems() {
 		if item.GetKind() == string(model.ObjectRollout) && c.GetStatus() == string(fsm.ChangeApplied) {

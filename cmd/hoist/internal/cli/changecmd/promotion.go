@@ -107,6 +107,7 @@ the target requires no approval, and warns about edits in the target that it ove
 	f.BoolVar(&r.Validate, "validate", false, "also validate the promotion and show the diff")
 	f.BoolVar(&execute, "execute", false, "also validate and execute the promotion, if it requires no approval")
 	c, w = a.ChangingAnywhere(c, fsm.OpenPromotion{})
+	c.MarkFlagsMutuallyExclusive("execute", "start-at")
 	return command.Required(command.Required(c, "from"), "to")
 }
 
@@ -117,6 +118,9 @@ func reportPendingApproval(a *command.App, p *hoistv1.Promotion, execute bool) e
 		return nil
 	}
 	next := fmt.Sprintf("an approver runs: hoist promotion approve %s; then: hoist promotion execute %[1]s", p.GetId()+a.Target.Options)
+	if p.GetStartAt() != nil {
+		next = fmt.Sprintf("an approver runs: hoist promotion approve %s; the last approval schedules it", p.GetId()+a.Target.Options)
+	}
 	if execute {
 		return &failure.Error{
 			Code: failure.ExitPaused,
@@ -277,8 +281,13 @@ func showPromotion(a *command.App, p *hoistv1.Promotion) {
 	showNotes(a, p.GetNotes())
 	showReviewers(a, p.GetReviewers())
 	showApprovals(a, p.GetApprovals(), p.GetRequiredApprovals())
-	if p.GetScheduledAt() != nil {
-		a.Print("scheduled for %s\n", output.TimeIn(p.GetScheduledAt(), p.GetTimezone()))
+	showMissingTeams(a, p.GetMissingTeams())
+	showStartTime(a, p)
+	if p.GetStatus() == "COMPLETED" && (len(p.GetRollbackRequests()) > 0 || p.GetRollbackChangeId() != "") {
+		a.Print("its rollback awaits approval: the effect above is that of the rollback, and the diff below that of the promotion\n")
+	}
+	if id := p.GetRollbackChangeId(); id != "" {
+		a.Print("the rollback is change request %s\n", id)
 	}
 	showChangeGuard(a, p.GetGuard())
 	showBlockers(a, p.GetBlockers())
@@ -337,6 +346,19 @@ func transitionPromotion(
 		return showValidation(ctx, a, n, p)
 	}
 	if a.Output == "table" {
+		showMissingTeams(a, p.GetMissingTeams())
+		if p.GetStartAt() != nil {
+			showStartTime(a, p)
+		}
+	}
+	if id := p.GetRollbackChangeId() + a.Target.Options; pending && p.GetRollbackChangeId() != "" {
+		return &failure.Error{
+			Code:    failure.ExitPaused,
+			Message: "the rollback was requested, and needs approval; nothing was rolled back yet",
+			Try:     fmt.Sprintf("an approver runs: hoist change approve %s; then: hoist change apply %[1]s", id),
+		}
+	}
+	if a.Output == "table" {
 		showAllowedActions(a, "promotion", r.GetId(), p.GetAllowed())
 	}
 	if pending {
@@ -357,8 +379,9 @@ func promotionRollbackCommand(a *command.App) *cobra.Command {
 		Short: "Restore the definitions from before a promotion",
 		Args:  command.Takes("ID"),
 		Long: `Atomically restore the definitions from before a promotion, including splits, so that users get their earlier variants again. An operator can
-roll back alone. Otherwise, as many other approvers as the target requires for a promotion must run the same command. If an item was edited
-after the promotion, the command lists it and changes nothing, unless --force is set.`,
+roll back alone. Otherwise the command opens a change request, which needs as many approvals as a promotion. Approvers review it with
+"hoist change", or run the same command. If an item was edited after the promotion, the command lists it and changes nothing, unless --force
+is set.`,
 		Example: "  hoist promotion rollback 0192f000-0000-7000-8000-000000000001 --comment \"errors since 14:02\"",
 	}
 	c.RunE = a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/spf13/cobra"
 	"google.golang.org/protobuf/proto"
@@ -154,6 +155,27 @@ func scheduleTransitionCommand(a *command.App, kind workflow, short string) *cob
 func addTimeFlags(c *cobra.Command, at, zone *string) {
 	c.Flags().StringVar(at, "at", "", "time, such as 2030-12-01T06:00:00Z, or a local time with --timezone")
 	c.Flags().StringVar(zone, "timezone", "", "time zone of the local times, for example Europe/Berlin")
+}
+
+// timedRequest is a change request or a promotion.
+type timedRequest interface {
+	GetStatus() string
+	GetStartAt() *timestamppb.Timestamp
+	GetScheduledAt() *timestamppb.Timestamp
+	GetTimezone() string
+}
+
+// showStartTime prints the scheduled time of a request, or else its proposed start time, if it can still be applied.
+func showStartTime(a *command.App, r timedRequest) {
+	switch start := r.GetStartAt(); {
+	case r.GetScheduledAt() != nil:
+		a.Print("scheduled for %s\n", output.TimeIn(r.GetScheduledAt(), r.GetTimezone()))
+	case start == nil || !fsm.ChangeStatus(r.GetStatus()).Open():
+	case start.AsTime().Before(time.Now()):
+		a.Print("its start time %s has passed, so it does not start by itself\n", output.TimeIn(start, r.GetTimezone()))
+	default:
+		a.Print("starts at %s, once it has its approvals\n", output.TimeIn(start, r.GetTimezone()))
+	}
 }
 
 // showNotes prints the reason that the authors of a change request or promotion gave, if any.

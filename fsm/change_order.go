@@ -1,0 +1,207 @@
+package fsm
+
+import (
+	"cmp"
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
+
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm/internal/stateversion"
+	"github.com/hoistflags/hoist/fsm/model"
+)
+
+// This file lets the scheduled requests for one flag apply in order, and finds the conflicts that are certain before their time.
+
+// precedes reports whether a request can still be applied after a flag edit, because the draft applies an earlier scheduled request.
+func (d *draft) precedes(c *Change, t *itemEdit) bool {
+	if d.dueChange == nil || c.Kind != ChangeEdit || c.StartTime() < d.dueChange.NotBefore || t.kind != model.ObjectFlag || t.after == nil {
+		return false
+	}
+	return !slices.ContainsFunc(c.Commands(), func(inner Command) bool {
+		if inner.target().Object != model.ObjectFlag || inner.target().Key != t.key {
+			return false
+		}
+		switch inner := inner.(type) {
+		case PutFlag:
+			return overlooksEdit(inner.Flag.WithRanges(t.before.Flag()), t.before.Flag(), t.flagDefinition())
+		case Restore, Revert:
+			return true
+		}
+		return false
+	})
+}
+
+// overlooksEdit reports whether storing a whole flag would undo a part of the edit from before to after as a side effect. A flag that
+// equals before undoes the edit on purpose.
+func overlooksEdit(flag, before, after *evaluator.Flag) bool {
+	own, previous, now := flagFields(flag), flagFields(before), flagFields(after)
+	if maps.Equal(own, previous) {
+		return false
+	}
+	return slices.ContainsFunc(slices.Concat(slices.Collect(maps.Keys(previous)), slices.Collect(maps.Keys(now))), func(name string) bool {
+		return previous[name] != now[name] && own[name] == previous[name]
+	})
+}
+
+// flagFields returns the JSON of each field and of each rule of a flag, without bucket ranges.
+func flagFields(f *evaluator.Flag) map[string]string {
+	rest, fields := *withoutRanges(f), map[string]string{}
+	for _, rule := range rest.Rules {
+		fields[model.TargetRule+rule.ID] = string((&evaluator.Flag{Rules: []evaluator.Rule{rule}}).Canonical())
+	}
+	rest.Rules = nil
+	object := &map[string]jsontext.Value{}
+	for name, value := range *mustDecode(object, json.Unmarshal(rest.Canonical(), object)) {
+		fields[name] = string(value)
+	}
+	return fields
+}
+
+// onlyReducesExposure reports whether each command kills or disables a flag, or lowers its weights and keeps everything else as it is now.
+func (e *Environment) onlyReducesExposure(commands []Command) bool {
+	return !slices.ContainsFunc(commands, func(c Command) bool {
+		it, exists := e.item(model.ObjectFlag, c.target().Key)
+		switch c := c.(type) {
+		case Kill:
+			return !exists
+		case SetEnabled:
+			return !exists || c.Enabled
+		case PutFlag:
+			return !exists ||
+				!(&itemEdit{kind: model.ObjectFlag, before: it, after: it, flag: c.Flag.WithRanges(it.Flag())}).onlyReducesExposure()
+		}
+		return true
+	})
+}
+
+// blockLaterChanges blocks the requests that were to follow a failed request on one of its flags.
+func (d *draft) blockLaterChanges(failed *Change) {
+	if failed.Footprint == nil {
+		return
+	}
+	for _, old := range d.env.changesConcerning(failed.Footprint.Writes...) {
+		isCommonFlag := func(node string) bool {
+			_, isFlag := flagKey(node)
+			return isFlag && hasNode(failed.Footprint.Writes, node)
+		}
+		if old.Kind != ChangeEdit || old.StartTime() < failed.NotBefore || old.Footprint.FailedBefore != "" ||
+			!slices.ContainsFunc(old.Footprint.Writes, isCommonFlag) {
+			continue
+		}
+		c, footprint := *old, *old.Footprint
+		c.Footprint, footprint.FailedBefore = &footprint, failed.ID
+		ct := d.sideTransition(old, &c)
+		if !footprint.Blocked && len(d.env.conflicts(d.state.version, &c)) > 0 {
+			ct.announceBlock(recordf("it cannot be applied at its scheduled time, because the earlier request %s failed", failed.ID))
+		}
+		ct.commitSideEffect()
+	}
+}
+
+// maxEarlierChanges limits the requests that checkEarlierChanges tries.
+const maxEarlierChanges = 50
+
+// earlierChanges returns the scheduled requests and promotions that run before c if c runs at a time, and that write what c writes or
+// uses, or use what c writes. They are in the order in which they run.
+func (l *changeList) earlierChanges(c *Change, at int64) []*Change {
+	earlier := slices.DeleteFunc(l.changesConcerning(c.Footprint.nodes()...), func(other *Change) bool {
+		isOwnNode := func(node string) bool { return hasNode(c.Footprint.Writes, node) || hasNode(c.Footprint.Uses, node) }
+		isOwnWrite := func(node string) bool { return hasNode(c.Footprint.Writes, node) }
+		return other.ID == c.ID || other.Status != ChangeScheduled || other.Oversized() ||
+			cmp.Or(cmp.Compare(other.NotBefore, at), cmp.Compare(other.Created, c.Created)) > 0 ||
+			!slices.ContainsFunc(other.Footprint.Writes, isOwnNode) && !slices.ContainsFunc(other.Footprint.Uses, isOwnWrite)
+	})
+	slices.SortFunc(earlier, func(a, b *Change) int {
+		return cmp.Or(cmp.Compare(a.NotBefore, b.NotBefore), cmp.Compare(a.Created, b.Created))
+	})
+	return earlier
+}
+
+// checkEarlierChanges returns an error if the request is certain to fail at a time, because of what is scheduled before it. It applies the
+// earlier requests to a copy of the state. The request must have no conflict yet.
+func (ct *changeTransition) checkEarlierChanges(at int64) error {
+	s, e, c := ct.draft.state, ct.draft.before, *ct.change
+	if s.version < stateversion.OrderedChanges || c.Footprint == nil || c.Oversized() {
+		return nil
+	}
+	if err := ct.checkPermanentSchedules(at); err != nil {
+		return err
+	}
+	earlier := e.earlierChanges(&c, at)
+	if len(earlier) == 0 || len(earlier) > maxEarlierChanges {
+		return nil
+	}
+	work := *s
+	work.indexOwner = nil
+	work.clipSharedSlices(ct.command.target())
+	e, _ = work.Environment(e.tenant, e.key) // a private copy
+	stored, _ := e.Change(c.ID)
+	c.Status, c.NotBefore = ChangeScheduled, at
+	storeChange(&work, e, stored, &c)
+	for i, other := range earlier {
+		work.runDueChange(e, other)
+		e, _ = work.Environment(e.tenant, e.key)
+		own, _ := e.Change(c.ID)
+		var reason messageText
+		switch found := e.conflicts(work.version, own); {
+		case own.Status != ChangeScheduled || work.Stale(e, own):
+			reason = textf("changes its effect, so its approvals would be lost; put both writes into one request")
+		case own.Footprint.FailedBefore != "" && len(found) > 0:
+			reason = textf("will fail; cancel or repair that request first")
+		case len(found) > 0:
+			reason = textf(
+				"writes %s %q too, and this request would overwrite that; include that write in this request, or cancel one of them",
+				own.Commands()[found[0].command].target().Object,
+				own.Commands()[found[0].command].target().Key,
+			)
+		case i == len(earlier)-1:
+			if rejection, ok := errors.AsType[*model.Error](work.trialTransition(e, own, ct.actor(), at).tryContent()); ok {
+				reason = textf("leaves it invalid: %s", causeText(rejection))
+			}
+		}
+		if reason != (messageText{}) {
+			return ct.newError(model.KindConflict, "%s %s (%q) runs first, at %s, and %s", other.displayName(), other.ID, other.Title,
+				timeText(other.NotBefore), reason)
+		}
+	}
+	return nil
+}
+
+// checkPermanentSchedules returns an error if a permanent schedule writes a flag of the request before a time.
+func (ct *changeTransition) checkPermanentSchedules(at int64) error {
+	e, c := ct.draft.before, ct.change
+	for _, node := range c.Footprint.Writes {
+		key, isFlag := flagKey(node)
+		for _, x := range e.Overrides(key) {
+			if !isFlag || x.Schedule == nil || !x.Schedule.Land || x.Progress.State != "" || x.Progress.Over || x.Done() ||
+				x.Schedule.Start > model.Instant(at) {
+				continue
+			}
+			if c.Kind == ChangePromotion || !e.onlyReducesExposure(c.Commands()) {
+				return ct.newError(model.KindConflict, "the permanent schedule %s writes flag %q first, at %s; delete that schedule, "+
+					"or make this request after it has run", x.Schedule.ID, key, x.Schedule.Start)
+			}
+		}
+	}
+	return nil
+}
+
+// runDueChange applies a scheduled request to a private state, at its time, as the controller would. Its values count as valid, as they
+// were when it was written.
+func (s *State) runDueChange(e *Environment, c *Change) {
+	s.index, s.now = s.index+1, max(s.now, c.NotBefore)
+	s.freezeTable().endExpired()
+	due := TransitionChange{Scope: model.Scope{Tenant: e.tenant, Environment: e.key}, ID: c.ID, Move: ChangeActionDue}
+	p := &Proposal{Actor: model.Actor{Kind: model.ActorSystem}, At: s.now}
+	if values, repeat := unvalidatedValues(s.executeCommand(p, due).Err); repeat {
+		p.valueVerdict = &valueVerdict{digest: digestOfValues(values)}
+		s.executeCommand(p, due)
+	}
+}
+
+func timeText(ms int64) string { return time.UnixMilli(ms).UTC().Format(time.RFC3339) }

@@ -1,0 +1,98 @@
+package fsm_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
+)
+
+// nodeWithLaunchProposedForMonday returns a node, and the ID of ann's pending request that enables the flag sale.
+func nodeWithLaunchProposedForMonday(t *testing.T) (*node, string) {
+	n := nodeRequiringOneApproval(t)
+	n.mustApply(putPercentageCommand(t, false, 100))
+	return n, n.openChangeAsUser("ann", dev,
+		fsm.OpenChange{Scope: dev, Title: "t", StartAt: monday, Commands: []fsm.Command{fsm.SetEnabled{Key: "sale", Enabled: true}}})
+}
+
+func TestStartTime_LastApprovalSchedules(t *testing.T) {
+	n, id := nodeWithLaunchProposedForMonday(t)
+	n.mustApplyAsUser("bob", changeTransition(dev, id, fsm.ChangeActionApprove))
+	n.requireRejected(model.KindState, changeTransition(dev, id, fsm.ChangeActionApply))
+	require.Error(t, n.runDueChange(dev, id).Err)
+	require.Equal(t, "off", n.evaluateForUser1("sale").Variant)
+	opened, _ := n.changeRequest(dev, id).AsOf(n.changeRequest(dev, id).Created)
+	require.Zero(t, opened.NotBefore)
+	n.runDueChangeAt(monday, id, fsm.ChangeApplied)
+	require.Equal(t, "on", n.evaluateForUser1("sale").Variant)
+}
+
+func TestStartTime_PassedTimeDoesNotStart(t *testing.T) {
+	n, id := nodeWithLaunchProposedForMonday(t)
+	n.now = monday
+	n.mustApplyAsUser("bob", changeTransition(dev, id, fsm.ChangeActionApprove))
+	require.Equal(t, fsm.ChangeApproved, n.changeRequest(dev, id).Status)
+	require.Empty(t, n.devEnv().ScheduledChanges())
+	n.requireRejected(
+		model.KindInvalid,
+		fsm.OpenChange{Scope: dev, Title: "t", StartAt: monday, Commands: n.changeRequest(dev, id).Commands()},
+	)
+	n.mustApply(changeTransition(dev, id, fsm.ChangeActionApply))
+}
+
+func TestStartTime_OnlyAnEarlierTimeNeedsApproval(t *testing.T) {
+	n, id := nodeWithLaunchProposedForMonday(t)
+	approval := changeTransition(dev, id, fsm.ChangeActionApprove)
+	approval.Hash = n.changeRequest(dev, id).Hash
+	n.mustApplyAsUser("bob", approval)
+	for _, at := range []int64{monday + 1000, monday} {
+		n.mustApply(scheduleChangeInMillisCommand(n, dev, id, at-n.now))
+		require.Equal(t, at, n.changeRequest(dev, id).NotBefore)
+	}
+	n.mustApplyAsUser("bob", scheduleChangeInMillisCommand(n, dev, id, friday-n.now))
+	require.Equal(t, fsm.ChangePending, n.changeRequest(dev, id).Status)
+	require.Empty(t, n.devEnv().ScheduledChanges())
+	n.requireProposalRejected(model.KindConflict, n.proposalFrom(userActor("cy"), approval))
+	n.requireProposalRejected(model.KindSelfApproval, n.proposalFrom(userActor("bob"), changeTransition(dev, id, fsm.ChangeActionApprove)))
+	n.mustApplyAsUser("cy", changeTransition(dev, id, fsm.ChangeActionApprove))
+	n.runDueChangeAt(friday, id, fsm.ChangeApplied)
+}
+
+func TestStartTime_EditKeepsOrRemovesIt(t *testing.T) {
+	n, id := nodeWithLaunchProposedForMonday(t)
+	edit := fsm.EditChange{Scope: dev, ID: id, Commands: []fsm.Command{putPercentageCommand(t, true, 50)}}
+	for _, want := range []fsm.ChangeStatus{fsm.ChangeScheduled, fsm.ChangeScheduled, fsm.ChangeApproved} {
+		if want == fsm.ChangeApproved {
+			edit.StartAt = new(int64(0))
+		}
+		n.mustApply(edit)
+		require.Empty(t, n.devEnv().ScheduledChanges())
+		n.mustApplyAsUser("bob", changeTransition(dev, id, fsm.ChangeActionApprove))
+		require.Equal(t, want, n.changeRequest(dev, id).Status)
+	}
+}
+
+func TestStartTime_OfPromotion(t *testing.T) {
+	n := newNode(t)
+	n.putFlags(flagServingOn("a", ""))
+	open := promotionCommand(dev, staging, fsm.PromotionFull)
+	open.StartAt = monday
+	id := n.openChangeAsUser("ann", staging, open)
+	n.mustApply(changeTransition(staging, id, fsm.ChangeActionValidate))
+	n.mustApplyAsUser("bob", changeTransition(staging, id, fsm.ChangeActionApprove))
+	require.Equal(t, monday, n.changeRequest(staging, id).NotBefore)
+	n.requireRejected(model.KindState, scheduleChangeInMillisCommand(n, staging, id, 1000))
+	n.putFlagsIn(staging, flagServingOff("a"))
+	events := n.changeRequest(staging, id).Events
+	require.EqualValues(t, "block", events[len(events)-1].Move)
+}
+
+func TestStartTime_NeedsStateVersion6(t *testing.T) {
+	n := nodeAtOldestVersion(t)
+	n.raiseStateVersion(5)
+	for _, c := range []fsm.Command{fsm.OpenChange{StartAt: monday}, fsm.EditChange{StartAt: new(monday)}, fsm.OpenPromotion{StartAt: monday}} {
+		require.Error(t, n.store.State().CheckSupported(c))
+	}
+}

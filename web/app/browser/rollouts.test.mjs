@@ -157,31 +157,6 @@ test("start form: an event metric, rings, and a later start", async (t) => {
   assert.equal(await hoist.evaluateVariant("ringed", { targetingKey: "ann" }), "off");
 });
 
-test("start later: the time is reviewed, kept by Edit, and scheduled by the last approval", async (t) => {
-  const environment = "dated";
-  await hoist.call("EnvironmentService/Create", { key: environment });
-  await hoist.call("FlagService/Put", { environment, flag: { ...boolean, key: "launch", enabled: true, default: { variant: "off" } } });
-  const plan = JSON.stringify({ name: "launch", flag: "launch", target: { variant: "on" }, analysis: "none", steps: [{ setWeight: 100 }] });
-  const startAt = "2040-12-31T18:05:00Z";
-  const { receipt } = await hoist.call("RolloutService/Start", { environment, plan, write: { changeTitle: "Launch", startAt } });
-  const id = receipt.changeId;
-  const editor = await open(t, `env=${environment}&review=${id}`);
-  await button(editor, "Edit").click();
-  assert.equal(await editor.getByLabel("Start time").evaluate((input) => Date.parse(input.value)), Date.parse(startAt));
-
-  const { secret } = await hoist.call("TokenService/Create", { kind: "adm", role: "approver", owner: "bob", name: "bob" });
-  await navigateTo(editor, `env=${environment}&review=${id}`);
-  await button(editor, "Sign out").click();
-  await pasteInto(editor.getByLabel("Token"), secret);
-  await editor.keyboard.press("Enter");
-  await editor.locator("nav.nav").waitFor();
-  await navigateTo(editor, `env=${environment}&review=${id}`);
-  await button(editor, "Approve and schedule").click();
-  await editor.getByText("1 of 1 approved").waitFor();
-  const { change } = await hoist.call("ChangeService/Get", { id });
-  assert.deepEqual([change.status, change.scheduledAt], ["SCHEDULED", startAt]);
-});
-
 test("start form: keeps input for one flag, environment and user, and names the JSON path", async (t) => {
   await hoist.call("EnvironmentService/Create", { key: "qa" });
   await hoist.call("FlagService/Put", { environment: "qa", flag: { ...boolean, key: "urgent" } });

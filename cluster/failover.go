@@ -158,10 +158,8 @@ func (m *failoverMonitor) surveyVoters(contact time.Time) voterSurvey {
 	var responses []peerState
 	servers := m.node.servers()
 	for _, s := range servers {
-		if report := m.node.peers.reports.get(
-			string(s.ID),
-		); report.requestedAt.After(contact) &&
-			time.Since(report.at) < leaderContactTimeout {
+		report := m.node.peers.reports.get(string(s.ID))
+		if report.requestedAt.After(contact) && time.Since(report.at) < leaderContactTimeout {
 			responses = append(responses, report.state)
 		}
 	}

@@ -7,8 +7,7 @@ import (
 )
 
 // leaderContactTimeout is how long a server with ProfileAuto reports a leader without contact. Raft keeps the leader for longer, so that a
-// stall
-// causes no election. It exceeds the longest interval between heartbeats, which is a fifth of the heartbeat timeout.
+// stall causes no election. It exceeds the longest interval between heartbeats, which is a fifth of the heartbeat timeout.
 const leaderContactTimeout = 400 * time.Millisecond
 
 // lastContact returns when this server last heard from a leader, or as the leader from a quorum. It is zero if that never happened.

@@ -30,7 +30,7 @@ var operatorVerbs = map[string]struct{ plain, opposite string }{
 	evaluator.OpSemverGTE:    {"is at least version", "is older than version"},
 	evaluator.OpSegment:      {"are in segment", "are not in segment"},
 	evaluator.OpPrerequisite: {"get", "do not get"},
-	evaluator.OpShare:        {"are in a `share` of", "are outside a `share` of"},
+	evaluator.OpShare:        {"are in a sample of", "are outside a sample of"},
 }
 
 // clausesText returns a condition as it follows "Users", such as "whose `age` is at least `18`". It returns "" if it has no short wording.

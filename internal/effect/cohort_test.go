@@ -49,32 +49,32 @@ func TestDescribe_GivesDirectionAndSize(t *testing.T) {
 	}
 	// The last command of each case is the write. The key is the sentence of flag g.
 	for want, commands := range map[string][]fsm.Command{
-		"The `share` of rule `r` grows from 10 % to 95 %. The added users" + gain: {
+		"The percentage in rule `r` grows from 10 % to 95 %. The added users" + gain: {
 			putWithRule("g", shareJSON("10")), putWithRule("g", shareJSON("95"))},
-		"The `share` of rule `r` shrinks from 10 % to 1 %. The removed users whose `plan` is `pro`" + loss: {
+		"The percentage in rule `r` shrinks from 10 % to 1 %. The removed users whose `plan` is `pro`" + loss: {
 			putWithRule("g", pro, shareJSON("10")), putWithRule("g", pro, shareJSON("1"))},
-		"The `share` of rule `r` adds 20 % of users and removes 5 %. The added users" + gain + " The removed users" + loss: {
+		"The percentage in rule `r` adds 20 % of users and removes 5 %. The added users" + gain + " The removed users" + loss: {
 			putWithRule("g", shareJSON("10")), putWithRule("g", shareJSON("5-30"))},
-		"The `share` of segment `inner` grows from 10 % to 95 %. The added users" + gain: {
+		"The percentage in segment `inner` grows from 10 % to 95 %. The added users" + gain: {
 			putSegmentWithRule("inner", shareJSON("10")), putSegmentWithRule("qa", segmentsJSON(`"inner"`)), usesQA,
 			putSegmentWithRule("inner", shareJSON("95"))},
 		"The percentage of `on` in flag `f` grows from 10 % to 95 %. The added users" + gain:    {split(10), dependent, split(95)},
 		"The percentage of `on` in flag `f` shrinks from 10 % to 1 %. The removed users" + loss: {split(10), dependent, split(1)},
 		"The percentage of `on` in flag `f` grows from 0 % to 5 %. The added users" + gain: {
 			putBooleanCommand("f", disabledServingOn), dependent, split(5)},
-		"The `share` of rule `r` of flag `f` grows from 10 % to 95 %. The added users" + gain: {
+		"The percentage in rule `r` of flag `f` grows from 10 % to 95 %. The added users" + gain: {
 			putWithRule("f", shareJSON("10")), dependent, putWithRule("f", shareJSON("95"))},
 		"Users whose `company` is `initech` get `on`.": {
 			putSegmentWithRule("qa", companies(`"acme"`)), usesQA, putSegmentWithRule("qa", companies(`"acme","initech"`))},
-		"Users whose `company` is `globex` get `off` instead of `on`, unless they still match rule `r`.": {
+		"Users whose `company` is `globex` get `off` instead of `on`, unless they match rule `r` in another way.": {
 			putSegmentWithRule("qa", companies(`"acme","globex"`)), usesQA, putSegmentWithRule("qa", companies(`"acme"`))},
-		"`u2` gets `on`.": {
+		"`u2` gets `on` instead of `off`.": {
 			putSegmentCommand(`{"key":"qa","include":["u1"]}`), putWithRule("f", segmentsJSON(`"qa"`)), dependent,
 			fsm.EditMembers{Scope: dev, Key: "qa", Add: []string{"u2"}}},
 		"`u3` gets `off`.": {
 			putSegmentWithRule("qa", pro), usesQA, putSegmentCommand(`{"key":"qa","exclude":["u3"],"rules":[{"if":[` + pro + `]}]}`)},
-		"Users whose `plan` is `pro` but whose `country` is not `de`" + loss: {putWithRule("g", pro), putWithRule("g", pro, german)},
-		"Users whose `plan` is `pro` but whose `country` is not `de`" + gain: {putWithRule("g", pro, german), putWithRule("g", pro)},
+		"Users whose `plan` is `pro` and whose `country` is not `de`" + loss: {putWithRule("g", pro), putWithRule("g", pro, german)},
+		"Users whose `plan` is `pro` and whose `country` is not `de`" + gain: {putWithRule("g", pro, german), putWithRule("g", pro)},
 		"Users whose `app` is at least version `2.0.0` but older than version `2.10.0`" + gain: {
 			putWithRule("g", version("2.10.0")), putWithRule("g", version("2.0.0"))},
 		"Users who are in segment `staff` get `on`.": {
@@ -107,9 +107,9 @@ func TestDescribe_BeginsWithLargestChange(t *testing.T) {
 	write := fsm.Batch{Scope: dev, Commands: []fsm.Command{
 		putWithRule("a", clauseJSON("targetingKey", "in", `"u1"`)), putWithRule("b", shareJSON("5")), putWithRule("c", shareJSON("60")),
 	}}
-	require.Equal(t, "Flag `c`: Users who are in a `share` of 60 % get `on` instead of `off`.\n"+
-		"Flag `b`: Users who are in a `share` of 5 % get `on` instead of `off`.\n"+
-		"Flag `a`: `u1` gets `on`.\nNo other user is affected.", n.applyAndDescribe(write).Summary)
+	require.Equal(t, "Flag `c`: 60 % of users get `on` instead of `off`.\n"+
+		"Flag `b`: 5 % of users get `on` instead of `off`.\n"+
+		"Flag `a`: `u1` gets `on` instead of `off`.\nNo other user is affected.", n.applyAndDescribe(write).Summary)
 
 	e := n.applyAndDescribe(putBooleanFlagsBatch("k l", disabledServingOn, putBooleanCommand("z", enabledServingOn)))
 	require.True(t, strings.HasPrefix(e.Summary, "Flag `z`: New flag: everyone gets `on`.\n"), e.Summary)
@@ -125,10 +125,10 @@ func TestDescribe_RenamedVariants(t *testing.T) {
 	}
 	const renamed = "Variant `control` is renamed to `old` and `test` to `new`. "
 	for want, write := range map[string]fsm.Command{
-		renamed + "No user gets another value.":         layout("old", "new", weights("new", 50, "old")),
-		renamed + "All users: `new` from 50 % to 60 %.": layout("old", "new", weights("new", 60, "old")),
-		"All users: `control` (`\"classic\"`) from 50 % to 0 %, `test` from 50 % to 0 %, `control` (`\"compact\"`) from 0 % to 50 % " +
-			"and `old` from 0 % to 50 %; 100 % get another value.": layout("old", "control", weights("old", 50, "control")),
+		renamed + "No user gets another value.":                 layout("old", "new", weights("new", 50, "old")),
+		renamed + "60 % of all users get `new` (before: 50 %).": layout("old", "new", weights("new", 60, "old")),
+		"0 % of all users get `control` (`\"classic\"`) (before: 50 %), 0 % get `test` (before: 50 %), 50 % get `control` (`\"compact\"`) " +
+			"(before: 0 %) and 50 % get `old` (before: 0 %). In total, 100 % get another value.": layout("old", "control", weights("old", 50, "control")),
 	} {
 		n := newNode(t)
 		n.mustApply(layout("control", "test", weights("control", 50, "test")))

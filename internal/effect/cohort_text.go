@@ -2,6 +2,7 @@ package effect
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
 	"github.com/hoistflags/hoist/evaluator"
@@ -23,10 +24,10 @@ func (f filter) text() string {
 	case len(f.clauses) > 0 && bounds[f.except.Operator] != "" && areComparable(*f.except, f.clauses[len(f.clauses)-1]):
 		return text + " but " + strings.TrimPrefix(operatorVerbs[f.except.Operator].opposite, "is ") + " " + valuesText(*f.except)
 	}
-	return text + ifTrue(text != "", " but ") + clauseText(*f.except, true)
+	return text + ifTrue(text != "", " and ") + clauseText(*f.except, true)
 }
 
-func shareSubject(place string) string { return "The `share` of " + place }
+func shareSubject(place string) string { return "The percentage in " + place }
 
 // variantSubject names the variants that a prerequisite requires, and the decision that serves them unless it is the flag's only one.
 func variantSubject(required evaluator.Clause, a audience) string {
@@ -69,13 +70,42 @@ func (a *audience) cohortText() string {
 	return strings.TrimSpace(users + " " + a.filter.text())
 }
 
+// percentageText returns a subject such as "25 % of users whose `age` is at least `16`", or "" unless one share clause limits the audience.
+func (a *audience) percentageText() string {
+	f := a.filter
+	if a.isUnnamed() && a.coversRule() && clausesText(a.decision.clauses) != "" {
+		f.clauses = a.decision.clauses
+	}
+	isShare := func(c evaluator.Clause) bool { return c.Operator == evaluator.OpShare }
+	at, excludesShare := slices.IndexFunc(f.clauses, isShare), f.except != nil && isShare(*f.except)
+	others := slices.DeleteFunc(slices.Clone(f.clauses), isShare)
+	var clause evaluator.Clause
+	switch {
+	case excludesShare && at < 0:
+		clause, f.except = *f.except, nil
+	case !excludesShare && len(others) == len(f.clauses)-1:
+		clause, f.clauses = f.clauses[at], others
+	default:
+		return ""
+	}
+	if clause.Negate || clause.Attribute != targetingKey || f.buckets != nil || f.attribute == targetingKey ||
+		slices.ContainsFunc(others, func(c evaluator.Clause) bool { return c.Attribute == targetingKey }) {
+		return ""
+	}
+	users := strings.TrimSpace(" of users " + f.text())
+	if excludesShare {
+		return percentText(hashSpace-shareSize(clause)) + " " + users + " (and those with no " + quote(targetingKey) + ")"
+	}
+	return percentText(shareSize(clause)) + " " + users
+}
+
 // provisoText limits an audience that is not exact to the users for whom its decision changes.
 func (a *audience) provisoText() string {
 	if a.exact || a.isUnnamed() {
 		return ""
 	}
 	if a.allMatched && a.decision.kind == ruleDecision {
-		return ", unless they still match rule " + quote(a.decision.id)
+		return ", unless they match rule " + quote(a.decision.id) + " in another way"
 	}
 	return ", if they " + a.relationText()
 }

@@ -44,8 +44,12 @@ type audience struct {
 	exact      bool
 	allMatched bool // the decision applied to all users of the filter before the write
 
-	earlier []*decision // the earlier decisions that can apply to such users
+	earlier        []*decision // the earlier decisions that can apply to such users
+	earlierDiffers bool        // some of them apply to other users on the other side
 }
+
+// isPast reports whether the decision of the audience is one before the write.
+func (a *audience) isPast() bool { return a.relation == matched || a.relation == noLongerMatches }
 
 // relation is how the users of an audience relate to its decision.
 type relation uint8
@@ -115,6 +119,9 @@ func (c *comparison) addStatements(d *difference) {
 	}
 	for i := range before {
 		d.addLoss(before, after, i)
+	}
+	if !d.created {
+		c.resolveListedUsers(d)
 	}
 	// The audience of the default is described as the rest, so it comes last.
 	slices.SortStableFunc(d.statements, func(a, b statement) int {
@@ -215,6 +222,9 @@ func (d *difference) addGainOf(a audience, isNew bool, before, after []pairing, 
 	}
 	if !isNew {
 		s.from = nil
+	}
+	if s.from == nil && !d.created && own.kind == ruleDecision && own.serve.isConstant() { // a rule with the same result is no exception
+		s.audience.earlier = slices.DeleteFunc(s.audience.earlier, func(e *decision) bool { return e.serve.equal(own.serve) })
 	}
 	d.add(s)
 }
@@ -332,7 +342,7 @@ func (a *audience) locate(earlier []pairing) {
 	}
 	for _, p := range earlier {
 		if a.canMatch(p.decision) {
-			a.earlier = append(a.earlier, p.decision)
+			a.earlier, a.earlierDiffers = append(a.earlier, p.decision), a.earlierDiffers || !p.stable
 		}
 	}
 }

@@ -47,8 +47,9 @@ type Flag struct {
 	Sentence string
 	Later    []Stage // the later stages at which its results differ
 
-	rank int
-	size float64
+	rank         int
+	size         float64
+	followerLine string // replaces Line in the summary; see comparison.followerLine
 }
 
 // Options select the part of an effect that is described. The zero value describes all of it.
@@ -112,6 +113,9 @@ func Describe(state *fsm.State, write *fsm.WriteEffect, options Options) *Effect
 	}
 	slices.SortStableFunc(e.Flags, compareFlags)
 	e.Count, e.Flags = len(e.Flags), e.Flags[:min(len(e.Flags), maxListed)]
+	for i := 1; i < min(len(e.Flags), maxSummarized); i++ {
+		e.Flags[i].followerLine = future.present.comparison().followerLine(&e.Flags[i], e.Flags[:i])
+	}
 	e.Summary = e.summarize(b.text(), stated, complete, write.Routes())
 	return e
 }
@@ -147,11 +151,11 @@ func (e *Effect) summarize(bulk bulkText, stated int, complete bool, routes []st
 	var parts []string
 	size, coversAll := len(bulk.first)+len(bulk.last), complete && bulk == bulkText{} && len(routes) == 0
 	for _, f := range e.Flags[:min(stated, maxSummarized)] {
-		if size += len(f.Line()) + 1; size > maxSummaryBytes {
+		line, leavesOthers := strings.CutSuffix(f.Line(), " "+noOthers)
+		if size += max(len(f.Line()), len(f.followerLine)) + 1; size > maxSummaryBytes {
 			break
 		}
-		line, leavesOthers := strings.CutSuffix(f.Line(), " "+noOthers)
-		parts, coversAll = append(parts, line), coversAll && leavesOthers
+		parts, coversAll = append(parts, cmp.Or(f.followerLine, line)), coversAll && leavesOthers
 	}
 	rest := stated - len(parts)
 	if coversAll && rest == 0 && len(parts) > 0 {

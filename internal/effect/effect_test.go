@@ -75,28 +75,28 @@ func TestDescribe_Sentences(t *testing.T) {
 		"Before: `off` for everyone. After: `on` for everyone.": {
 			putBooleanCommand("f", disabledServingOn),
 			putBooleanCommand("f", rulesField(targetingKeyRule(`"acme-corp"`))+enabledServingOn)},
-		"`acme-corp` gets `on`. No other user is affected.": {
+		"`acme-corp` gets `on` instead of `off`. No other user is affected.": {
 			putBooleanCommand("f", rulesField(targetingKeyRule(`"a"`))+enabledServingOff),
 			putBooleanCommand("f", rulesField(targetingKeyRule(`"a","acme-corp"`))+enabledServingOff)},
-		"`a` and `b` get `on`. No other user is affected.": {
+		"`a` and `b` get `on` instead of `off`. No other user is affected.": {
 			putBooleanCommand("f", enabledServingOff), putBooleanCommand("f", rulesField(targetingKeyRule(`"a","b"`))+enabledServingOff)},
-		"`b` gets `off`. No other user is affected.": {
+		"`b` gets `off` instead of `on`. No other user is affected.": {
 			putBooleanCommand("f", rulesField(targetingKeyRule(`"a","b"`))+enabledServingOff),
 			putBooleanCommand("f", rulesField(targetingKeyRule(`"a"`))+enabledServingOff)},
-		"`b` gets `on`, unless an earlier rule applies. No other user is affected.": {
+		"`b` gets `on` instead of `off`, unless an earlier rule applies. No other user is affected.": {
 			putBooleanCommand("f", rulesField(adultsRule, targetingKeyRule(`"a"`))+enabledServingOff),
 			putBooleanCommand("f", rulesField(adultsRule, targetingKeyRule(`"a","b"`))+enabledServingOff)},
-		"Users who match no rule: `on` from 10 % to 95 %.": {
+		"95 % of users who match no rule get `on` (before: 10 %).": {
 			putBooleanCommand("f", rulesField(proPlanRule)+enabledWithSplit(10)),
 			putBooleanCommand("f", rulesField(proPlanRule)+enabledWithSplit(95))},
 		"Users who match no rule get `off` (before, only 95 % of them did).": {
 			putBooleanCommand("f", rulesField(proPlanRule)+enabledWithSplit(5)),
 			putBooleanCommand("f", rulesField(proPlanRule)+enabledServingOff)},
-		"All users: `on` from 95 % to 10 %.": {
+		"10 % of all users get `on` (before: 95 %).": {
 			putBooleanCommand("f", enabledWithSplit(95)), putBooleanCommand("f", enabledWithSplit(10))},
-		"All users: `on` from 100 % to 90 %; those without `account` get the caller's default.": {
+		"90 % of all users get `on` (before: 100 %). Those with no `account` get the default in the caller's code.": {
 			putBooleanCommand("f", enabledServingOn), putBooleanCommand("f", `"enabled":true,"default":`+splitJSON(90, `"by":"account",`))},
-		"All users: users are assigned anew; those without `account` get the caller's default.": {
+		"All users are assigned anew. Those with no `account` get the default in the caller's code.": {
 			putBooleanCommand("f", enabledWithSplit(90)),
 			putBooleanCommand("f", `"enabled":true,"default":`+splitJSON(90, `"by":"account",`))},
 		"Before: `on` for 100 % of the users with `targetingKey`. After: `on` for everyone.": {
@@ -106,11 +106,11 @@ func TestDescribe_Sentences(t *testing.T) {
 			putBooleanCommand("f", enabledServingOn),
 			putScheduleOfFCommand(model.Schedule{Action: model.ActionValue, Variant: "on", Start: "2030-02-01T00:00:00.000Z"}),
 			putScheduleOfFCommand(model.Schedule{Action: model.ActionValue, Variant: "off", Start: marchInstant, Land: true})},
-		"Users whose `plan` is `pro`: `on` from 100 % to 90 %; those without `org` get `off`. No other user is affected.": {
+		"90 % of users whose `plan` is `pro` get `on` (before: 100 %). Those with no `org` get `off`. No other user is affected.": {
 			putBooleanCommand("f", rulesField(proPlanRule)+enabledServingOff),
 			putBooleanCommand("f",
 				rulesField(strings.Replace(proPlanRule, `{"variant":"on"}`, splitJSON(90, `"by":"org",`), 1))+enabledServingOff)},
-		"All users: users are assigned anew.": {
+		"All users are assigned anew.": {
 			putBooleanCommand("f", enabledWithSplit(50)),
 			putBooleanCommand("f", `"enabled":true,"default":`+splitJSON(50, `"salt":"other",`))},
 		"Users whose `plan` is `pro` get `on` instead of `off`. No other user is affected.": {
@@ -132,7 +132,7 @@ func TestDescribe_Sentences(t *testing.T) {
 		"Users who match rule `adults` get `off` instead of `on`. No other user is affected.": {
 			putBooleanCommand("f", enabledServingOn),
 			putBooleanCommand("f", rulesField(strings.Replace(adultsRule, `[18]`, `[18],"ifMissing":true`, 1))+enabledServingOn)},
-		"Users whose `age` is at least `18` get `on` or `off` instead of always `off`. No other user is affected.": {
+		"Users whose `age` is at least `18` can get `on` instead of `off`, depending on the rest of the targeting. No other user is affected.": {
 			putBooleanCommand("f", rulesField(adultsRule, proPlanRule)+enabledWithSplit(10)),
 			putBooleanCommand("f", rulesField(proPlanRule)+enabledWithSplit(10))},
 		"Users whose `age` is at least `18` but less than `21` get `on` instead of `off`. No other user is affected.": {
@@ -156,7 +156,7 @@ func TestDescribe_Sentences(t *testing.T) {
 		"New flag. Users whose `plan` is `pro` get `on`. Users who match no rule get `off`.": {
 			putBooleanCommand("f", rulesField(proPlanRule)+enabledServingOff),
 		},
-		"New flag. All users: `on` for 10 % and `off` for 90 %; those without `targetingKey` get the caller's default.": {
+		"New flag. 10 % of all users get `on` and 90 % get `off`. Those with no `targetingKey` get the default in the caller's code.": {
 			putBooleanCommand("f", enabledWithSplit(10))},
 		"After: the caller's default for everyone.": {putBooleanCommand("f", enabledServingOn), fsm.DeleteFlag{Scope: dev, Key: "f"}},
 		"Client tokens now get the flag.": {putBooleanCommand("f", enabledServingOn),
@@ -165,15 +165,15 @@ func TestDescribe_Sentences(t *testing.T) {
 			putBooleanCommand("f", enabledServingOn), putBooleanCommand("g", prerequisiteOnF+enabledServingOn),
 			putBooleanCommand("f", `"description":"text",`+enabledServingOn),
 		},
-		"`a\\u0060\\u000a<b>` gets `on`. No other user is affected.": {putBooleanCommand("f", enabledServingOff),
+		"`a\\u0060\\u000a<b>` gets `on` instead of `off`. No other user is affected.": {putBooleanCommand("f", enabledServingOff),
 			putBooleanCommand("f", rulesField(targetingKeyRule("\"a`\\n<b>\""))+enabledServingOff)},
 
-		"Flag `f`, through segment `beta`: `acme-corp` gets `on`. No other user is affected.": {
+		"Flag `f`, through segment `beta`: `acme-corp` gets `on` instead of `off`. No other user is affected.": {
 			putSegmentCommand(`{"key":"beta"}`), putBooleanCommand("f", rulesField(betaSegmentRule)+enabledServingOff), add("acme-corp")},
-		"Flag `f`, through segment `beta`: `last` gets `on`. No other user is affected.": {
+		"Flag `f`, through segment `beta`: `last` gets `on` instead of `off`. No other user is affected.": {
 			putSegmentCommand(`{"key":"beta"}`), add(many...), putBooleanCommand("f", rulesField(betaSegmentRule)+enabledServingOff),
 			add("first"), add("last")},
-		"Flag `f`, through segment `beta`: Users whose `account` is `7` get `on`. No other user is affected.": {
+		"Flag `f`, through segment `beta`: Users whose `account` is `7` get `on` instead of `off`. No other user is affected.": {
 			putSegmentCommand(`{"key":"beta","by":"account","include":["1"]}`),
 			putBooleanCommand("f", rulesField(betaSegmentRule)+enabledServingOff), add("7")},
 		"Flag `f`: Before: `off` for everyone. After: `on` for everyone.\nFlag `g`, through flag `f`: Before: `off` for everyone. After: `on` for everyone.": {
@@ -196,9 +196,9 @@ func TestDescribe_Sentences(t *testing.T) {
 		"Nothing changes now. When the kill of `f` ends: `on` for everyone.": {
 			putBooleanCommand("f", enabledServingOn), putBooleanCommand("g", prerequisiteOnF+enabledServingOff),
 			kill, putBooleanCommand("g", prerequisiteOnF+enabledServingOn)},
-		"All users: `on` from 0 % to 1 %. When the rollout completes: `on` for everyone.": {
+		"1 % of all users get `on` (before: 0 %). When the rollout completes: `on` for everyone.": {
 			putBooleanCommand("f", enabledServingOff), startRolloutOfFCommand(`"steps":[{"setWeight":1},{"hold":"1h"}]`)},
-		"Flag `f`, through segment `beta`: Nothing changes now. Once the rollout has added ring `staff`: `b` gets `on`.": {
+		"Flag `f`, through segment `beta`: Nothing changes now. Once the rollout has added ring `staff`: `b` gets `on` instead of `off`.": {
 			putSegmentCommand(`{"key":"beta","include":["a"]}`), putBooleanCommand("f", enabledServingOff), rings, add("b")},
 	} {
 		n := newNode(t)

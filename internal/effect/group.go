@@ -13,12 +13,12 @@ type group []statement
 func (d *difference) groups() (groups []group) {
 	type groupKey struct {
 		relation relation
-		outcome  string
+		outcome  outcome
 	}
 	positions := map[groupKey]int{}
 	for _, s := range d.statements {
 		if a := s.audience; a.coversRule() && !a.namesUsers() && a.decision.serve.servesAll() {
-			key := groupKey{a.relation, d.outcomeText(s)}
+			key := groupKey{a.relation, d.outcomeOf(s)}
 			if at, ok := positions[key]; ok && sameOutcome(groups[at][0], s) {
 				groups[at] = append(groups[at], s)
 				continue
@@ -74,7 +74,7 @@ func (g group) subjectText() string {
 // conditionText names the decisions that can take users out of the group.
 func (d *difference) conditionText(g group) string {
 	a := g[0].audience
-	a.earlier = g.earlier()
+	a.earlier, a.earlierDiffers = g.earlier(), slices.ContainsFunc(g, func(s statement) bool { return s.audience.earlierDiffers })
 	proviso, condition := a.provisoText(), a.conditionText()
 	if g[0].others != nil {
 		condition = ", unless another rule gives them " + d.exceptionsText(g[0])

@@ -6,6 +6,7 @@ import (
 	flagpackage "flag"
 	"fmt"
 	"math/rand/v2"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -51,6 +52,7 @@ func TestDescribe_IsNeverFalse(t *testing.T) {
 				d := (&describer{write: write}).comparison().compareFlag(flagKey(i), false)
 				c.checkStatements(flagKey(i), d)
 				c.checkSentence(e, flagKey(i))
+				c.checkFollower(e, flagKey(i))
 				statements += len(d.statements)
 			}
 		}
@@ -125,6 +127,25 @@ func (c claimChecker) checkSentence(e *Effect, key string) {
 				require.Contains(c.t, []string{was.text(false), was.text(true)},
 					before[len("Before: "):len(before)-len(" for everyone")], c.name)
 			}
+		}
+	}
+}
+
+// followerClaim matches the line of a flag that depends only on one prerequisite.
+var followerClaim = regexp.MustCompile(
+	"(?m)^Flag `(\\w+)` requires `(\\w+)`, so it changes too: it is (.+) for users who get (.+) from `\\w+`, and (.+) for the rest[.]$")
+
+func (c claimChecker) checkFollower(e *Effect, key string) {
+	for _, claim := range followerClaim.FindAllStringSubmatch(e.Summary, -1) {
+		if claim[1] != key {
+			continue
+		}
+		for _, user := range c.contexts {
+			required, is := evaluate(c.after, claim[2], user), evaluate(c.after, key, user)
+			c.requireHolds(is.text(false) == choose(strings.Contains(claim[4], quote(required.variant)), claim[3], claim[5]),
+				key, user, "the flag does not follow")
+			c.requireHolds(is == evaluate(c.before, key, user) || required != evaluate(c.before, claim[2], user),
+				key, user, "the required flag does not change")
 		}
 	}
 }

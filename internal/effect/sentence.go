@@ -77,7 +77,7 @@ func (d *difference) statementsText() string {
 		if cause := g[0].audience.causeText(); cause != "" && cause != lastCause {
 			parts, lastCause = append(parts, cause), cause
 		}
-		parts = append(parts, g.subjectText()+d.outcomeText(g[0])+d.conditionText(g)+".")
+		parts = append(parts, d.groupText(g))
 	}
 	if len(groups) > maxGroups {
 		parts = append(parts, "Other users may be affected too.")
@@ -170,53 +170,118 @@ func (a *audience) conditionText() string {
 		return slices.ContainsFunc(a.earlier, func(d *decision) bool { return d.kind == kind })
 	}
 	rules, prerequisites := has(ruleDecision) && a.decision.kind != defaultDecision, has(prerequisiteDecision)
-	past := a.relation == matched || a.relation == noLongerMatches
+	past := a.isPast() && a.earlierDiffers
 	switch {
 	case rules:
 		return ", unless " + ifTrue(prerequisites, "a prerequisite or ") + "an earlier rule " + choose(past, "applied", "applies")
 	case prerequisites && a.decision.kind != prerequisiteDecision:
 		return ", if the prerequisites " + choose(past, "were", "are") + " met"
-	case prerequisites && past:
+	case prerequisites && a.isPast():
 		return ", if the earlier ones were met"
 	}
 	return ""
 }
 
-// outcomeText returns the rest of a sentence after its subject.
-func (d *difference) outcomeText(s statement) string {
-	get := " get "
-	if s.audience.namesUsers() && len(s.audience.values) == 1 {
-		get = " gets "
-	}
-	to, named := s.to[0], s.audience.attribute == targetingKey
-	switch {
-	case len(s.to) > 1 || named && !to.isConstant():
-		return choose(len(s.to) == 1 && to.skipsBuckets(), " may get ", get) + d.alternativesText(s.to) + d.alwaysText(s)
-	case to.isConstant() && (s.from == nil || named || s.audience.relation == nowMatches && s.audience.values != nil):
-		return get + d.resultText(to.keyless)
-	case to.isConstant() && s.from.isConstant():
-		return get + d.resultText(to.keyless) + " instead of " + d.resultText(s.from.keyless)
-	case to.isConstant() && s.from.servesAll() && s.from.sizeOf(to.keyless)%hashSpace > 0:
-		return get + d.resultText(to.keyless) + " (before, only " + percentText(s.from.sizeOf(to.keyless)) + " of them did)"
-	case s.from == nil:
-		unserved := to.keyless == result{} || to.keyless.next && !to.skipsBuckets()
-		return ": " + d.percentagesText(to) + ifTrue(unserved, "; "+d.keylessText(to, to.bucketing.by)) +
-			ifTrue(to.skipsBuckets(), "; the others continue with the next rule")
-	}
-	return ": " + d.splitChangeText(*s.from, to)
+// outcome is the wording of what an audience gets.
+type outcome struct {
+	percentage string // the part of the audience that the predicate is about; empty for all of it
+	predicate  string
+	notes      string // further sentences, each after a space
 }
 
-// alwaysText returns the former result of an audience whose new results vary, or "".
-func (d *difference) alwaysText(s statement) string {
-	if s.from == nil || !s.from.isConstant() || s.audience.attribute == targetingKey {
-		return ""
+// groupText returns the sentences about one group.
+func (d *difference) groupText(g group) string {
+	s, subject := g[0], g.subjectText()
+	o := d.outcomeOf(s)
+	switch sample := ifTrue(len(g) == 1, s.audience.percentageText()); {
+	case o.percentage == "":
+		subject = cmp.Or(sample, subject)
+	case sample != "":
+		subject = sample + " fall under a split in which " + o.percentage
+	default:
+		subject = o.percentage + " of " + strings.ToLower(subject[:1]) + subject[1:]
 	}
-	return " instead of " + ifTrue(
-		slices.Contains(d.resultTexts(s.to), d.resultText(s.from.keyless)),
-		"always ",
-	) + d.resultText(
-		s.from.keyless,
-	)
+	return subject + o.predicate + d.conditionText(g) + "." + o.notes
+}
+
+func (d *difference) outcomeOf(s statement) outcome {
+	get := choose(s.audience.namesUsers() && len(s.audience.values) == 1, " gets ", " get ")
+	to := s.to[0]
+	switch {
+	case len(s.to) > 1 || s.audience.attribute == targetingKey && !to.isConstant():
+		return outcome{predicate: d.varyingText(s, get)}
+	case to.isConstant():
+		if before, ok := d.formerText(s); ok {
+			return outcome{predicate: get + d.resultText(to.keyless) + before}
+		}
+	case s.from == nil:
+		return d.splitOutcome(to)
+	}
+	return d.splitChangeOutcome(*s.from, to)
+}
+
+// formerText returns what an audience got before it got one result. ok is false if only a comparison of percentages can state that.
+func (d *difference) formerText(s statement) (text string, ok bool) {
+	from, is := s.from, s.to[0].keyless
+	switch {
+	case from == nil || s.audience.attribute == targetingKey && !from.isConstant():
+		return "", true
+	case from.isConstant():
+		return choose(from.keyless == is, ", as before", " instead of "+d.resultText(from.keyless)), true
+	case !from.servesAll() || from.sizeOf(is)%hashSpace == 0:
+		return "", false
+	case s.audience.percentageText() != "": // a second percentage would read as the former size of the audience
+		return " instead of being split between " + joinFirst(d.resultTexts([]serve{*from}), "and"), true
+	}
+	return " (before, only " + percentText(from.sizeOf(is)) + " of them did)", true
+}
+
+// portion is a percentage of an audience, with its predicate.
+type portion struct {
+	size      uint64
+	predicate string
+}
+
+// outcomeOfPortions returns words such as "10 % of ... get `a` and 90 % get `b`". The list must not be empty.
+func outcomeOfPortions(portions []portion) outcome {
+	parts := []string{portions[0].predicate}
+	for _, p := range portions[1:] {
+		parts = append(parts, percentText(p.size)+p.predicate)
+	}
+	return outcome{percentage: percentText(portions[0].size), predicate: joinFirst(parts, "and")}
+}
+
+const othersContinue = " The others continue with the next rule."
+
+// splitOutcome words a split whose audience had no common result before.
+func (d *difference) splitOutcome(to serve) outcome {
+	var portions []portion
+	for _, x := range shares(to) {
+		portions = append(portions, portion{x.size, " get " + d.resultText(x.result)})
+	}
+	o := outcome{predicate: " get " + d.resultText(to.keyless) + " if they have no " + quote(to.bucketing.by)}
+	if len(portions) > 0 {
+		o = outcomeOfPortions(portions)
+	}
+	unserved := to.keyless == result{} || to.keyless.next && !to.skipsBuckets()
+	o.notes = ifTrue(unserved, d.keylessText(to, to.bucketing.by)) + ifTrue(to.skipsBuckets(), othersContinue)
+	return o
+}
+
+// varyingText returns the predicate for an audience whose new results vary. get is the verb.
+func (d *difference) varyingText(s statement, get string) string {
+	results := d.resultTexts(s.to)
+	if len(s.to) == 1 && s.to[0].skipsBuckets() {
+		return " may get " + joinFirst(results, "or")
+	}
+	if s.from == nil || !s.from.isConstant() {
+		return get + joinFirst(results, "or")
+	}
+	was := d.resultText(s.from.keyless)
+	if others := without(results, []string{was}); len(others) > 0 && len(others) < len(results) {
+		return " can get " + joinFirst(others, "or") + " instead of " + was + ", depending on the rest of the targeting"
+	}
+	return get + joinFirst(results, "or") + ifTrue(!slices.Contains(results, was), " instead of "+was)
 }
 
 // share is the part of the hash space that gets a result.
@@ -270,8 +335,8 @@ func (d *difference) resultTexts(serves []serve) (parts []string) {
 	return parts
 }
 
-// splitChangeText compares two serves of which at least one is a split.
-func (d *difference) splitChangeText(from, to serve) string {
+// splitChangeOutcome compares two serves of which at least one is a split.
+func (d *difference) splitChangeOutcome(from, to serve) outcome {
 	was, is := shares(from, to, from), shares(from, to) // in the same order
 	var changed []int
 	var grown, shrunk uint64
@@ -287,37 +352,53 @@ func (d *difference) splitChangeText(from, to serve) string {
 			changed = []int{b}
 		}
 	}
-	var parts []string
+	var portions []portion
 	for _, i := range changed {
-		parts = append(parts, d.resultText(is[i].result)+" from "+percentText(was[i].size)+" to "+percentText(is[i].size))
-	}
-	if len(parts) > 0 {
-		parts = []string{joinFirst(parts, "and")}
-	}
-	bothSplit := !from.isConstant() && !to.isConstant()
-	if bothSplit && from.bucketing != to.bucketing && (from.bucketing.by != to.bucketing.by || min(len(from.ranges), len(to.ranges)) > 1) {
-		parts = append(parts, "users are assigned anew")
-	} else if moved := movedSize(from, to); moved > 0 && (len(parts) == 0 || moved > max(grown, shrunk)+hashSpace/10_000 || repeatsValue(is)) {
-		revalued := overlap(from, to, func(x, y result) bool { return x.value != y.value || x.next != y.next })
-		parts = append(
-			parts,
-			percentText(revalued)+choose(from.skipsBuckets() || to.skipsBuckets(), " change their result", " get another value"),
+		portions = append(
+			portions,
+			portion{is[i].size, " get " + d.resultText(is[i].result) + " (before: " + percentText(was[i].size) + ")"},
 		)
 	}
-	if from.keyless != to.keyless || bothSplit && from.bucketing.by != to.bucketing.by {
-		parts = append(parts, d.keylessText(to, cmp.Or(to.bucketing.by, from.bucketing.by)))
+	bothSplit := !from.isConstant() && !to.isConstant()
+	isAnew := bothSplit && from.bucketing != to.bucketing &&
+		(from.bucketing.by != to.bucketing.by || min(len(from.ranges), len(to.ranges)) > 1)
+	moved := movedSize(from, to)
+	revalued := portion{
+		overlap(from, to, func(x, y result) bool { return x.value != y.value || x.next != y.next }),
+		choose(from.skipsBuckets() || to.skipsBuckets(), " change their result", " get another value"),
 	}
-	if len(parts) == 0 {
-		parts = []string{"users may be assigned anew"}
+	keylessDiffers := from.keyless != to.keyless || bothSplit && from.bucketing.by != to.bucketing.by
+	var o outcome
+	switch {
+	case len(portions) > 0:
+		if o = outcomeOfPortions(portions); isAnew {
+			o.notes = " Users are assigned anew."
+		} else if moved > 0 && (moved > max(grown, shrunk)+hashSpace/10_000 || repeatsValue(is)) {
+			o.notes = " In total, " + percentText(revalued.size) + revalued.predicate + "."
+		}
+	case isAnew:
+		o.predicate = " are assigned anew"
+	case moved > 0:
+		o = outcomeOfPortions([]portion{revalued})
+	case keylessDiffers:
+		o.predicate = " keep their result if they have " + quote(cmp.Or(to.bucketing.by, from.bucketing.by))
+	default:
+		o.predicate = " may be assigned anew"
 	}
-	if to.skipsBuckets() {
-		parts = append(parts, "the others continue with the next rule")
-	}
-	return strings.Join(parts, "; ")
+	o.notes += ifTrue(
+		keylessDiffers,
+		d.keylessText(to, cmp.Or(to.bucketing.by, from.bucketing.by)),
+	) + ifTrue(
+		to.skipsBuckets(),
+		othersContinue,
+	)
+	return o
 }
 
+// keylessText returns the sentence about the users who lack the attribute of a split, after a space.
 func (d *difference) keylessText(s serve, attribute string) string {
-	return "those without " + quote(attribute) + choose(s.keyless.next, " continue with the next rule", " get "+d.resultText(s.keyless))
+	gets := "get " + choose(s.keyless == result{}, "the default in the caller's code", d.resultText(s.keyless))
+	return " Those with no " + quote(attribute) + " " + choose(s.keyless.next, "continue with the next rule", gets) + "."
 }
 
 // movedSize returns how much of the hash space has different results in two serves.

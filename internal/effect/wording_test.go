@@ -1,0 +1,63 @@
+package effect
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/fsm"
+)
+
+func requireSummaries(t *testing.T, cases map[string][]fsm.Command) {
+	t.Helper()
+	for want, commands := range cases { // the last command is the write
+		n := newNode(t)
+		n.mustApply(commands[:len(commands)-1]...)
+		require.Equal(t, want, n.applyAndDescribe(commands[len(commands)-1]).Summary)
+	}
+}
+
+func TestDescribe_ResolvesListedUsers(t *testing.T) {
+	beta := putSegmentCommand(`{"key":"beta","include":["a"]}`)
+	put := func(rules ...string) fsm.Command {
+		return putBooleanCommand("f", rulesField(rules...)+enabledServingOff)
+	}
+	listed := clauseJSON(targetingKey, "in", `"a","b"`)
+	requireSummaries(t, map[string][]fsm.Command{
+		None: {
+			beta,
+			put(betaSegmentRule),
+			putBooleanCommand("g", prerequisiteOnF+enabledServingOn),
+			put(betaSegmentRule, targetingKeyRule(`"a"`)),
+		},
+		"`b` gets `on` instead of `off`. " + noOthers: {beta, put(betaSegmentRule), put(betaSegmentRule, targetingKeyRule(`"a","b"`))},
+		"`b` gets `off` instead of `on`. " + noOthers: {beta, put(targetingKeyRule(`"a","b"`), betaSegmentRule), put(betaSegmentRule)},
+		"`b` gets `on`. " + noOthers:                  {put(proPlanRule), put(proPlanRule, targetingKeyRule(`"b"`))},
+		"`a` and `b` get `on` instead of `off`. " + noOthers: {
+			putWithRule("f", listed, shareJSON("0.001")), putWithRule("f", listed)},
+	})
+}
+
+func TestDescribe_BeginsWithPercentage(t *testing.T) {
+	pro := clauseJSON("plan", "in", `"pro"`)
+	sampled := strings.Replace(proPlanRule, pro, pro+","+shareJSON("25"), 1)
+	requireSummaries(t, map[string][]fsm.Command{
+		"75 % of users whose `plan` is `pro` (and those with no `targetingKey`) get `off` instead of `on`. " + noOthers: {
+			putWithRule("f", pro), putWithRule("f", pro, shareJSON("25"))},
+		"25 % of users whose `plan` is `pro` get `on` instead of being split between `on` and `off`. " + noOthers: {
+			putBooleanCommand("f", enabledWithSplit(10)), putBooleanCommand("f", rulesField(sampled)+enabledWithSplit(10))},
+		"25 % of users whose `plan` is `pro` fall under a split in which 10 % get `on` (before: 100 %). " +
+			"Those with no `targetingKey` get the default in the caller's code. " + noOthers: {
+			putBooleanCommand("f", rulesField(sampled)+enabledWithSplit(10)), putBooleanCommand("f", enabledWithSplit(10))},
+	})
+}
+
+func TestDescribe_FlagThatFollowsItsPrerequisite(t *testing.T) {
+	requireSummaries(t, map[string][]fsm.Command{
+		"Flag `f`: Users whose `plan` is `pro` get `on` instead of `off`.\n" +
+			"Flag `g` requires `f`, so it changes too: it is `on` for users who get `on` from `f`, and `off` for the rest.\n" + noOthers: {
+			putBooleanCommand("f", enabledServingOff), putBooleanCommand("g", prerequisiteOnF+enabledServingOn),
+			putBooleanCommand("f", rulesField(proPlanRule)+enabledServingOff)},
+	})
+}

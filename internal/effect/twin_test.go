@@ -24,7 +24,8 @@ const twinHours = (scheduleDays + 8) * 24
 // the effect of the write and with the forecast. The twins are driven by the clock alone, and share no code with the timeline.
 func TestTimeline_MatchesTwin(t *testing.T) {
 	contexts, deferred := sampleContexts(), 0
-	for _, seed := range proptest.Seeds(t, *seeds/3) {
+	regressions := []uint64{900089} // a request starts a rollout right after a schedule has run in one twin
+	for _, seed := range append(regressions, proptest.Seeds(t, *seeds/3)...) {
 		n, g := newNode(t), generator{rand.New(rand.NewPCG(seed, 1))}
 		for i := range flagCount {
 			n.mustApply(fsm.PutSegment{Scope: dev, Segment: g.segment(i)}, fsm.PutFlag{Scope: dev, Flag: g.twinFlag(i)})
@@ -133,7 +134,10 @@ func (n *node) runUntil(at time.Time) bool {
 		}
 		require.NoError(n.t, n.applyAs(system, c))
 	}
+	requestIndex := index // entries are skipped again, because a schedule may have run in only one twin
 	for due, ok := n.devEnv().NextChange(); ok && !due.At.After(at); due, ok = n.devEnv().NextChange() {
+		requestIndex += 50
+		n.store.Apply([]fsm.Entry{{Index: requestIndex, Term: 1}})
 		require.NoError(n.t, n.applyAs(system, fsm.TransitionChange{Scope: dev, ID: due.ID, Move: fsm.ChangeActionDue}))
 	}
 	for n.advanceRollout() {

@@ -33,7 +33,7 @@ func TestFlagWrite_PrintsHintIfWriteHasNoEffect(t *testing.T) {
 		got := runHoist(t, strings.Fields(c.command)...)
 		require.Zero(t, got.Code, "%s: %s", c.command, got.Stderr)
 		if c.hint == "" {
-			require.NotRegexp(t, "no effect|all users get", got.Stderr, c.command)
+			require.NotRegexp(t, "no effect|as if the flag were disabled", got.Stderr, c.command)
 		} else {
 			require.Contains(t, got.Stderr, c.hint, c.command)
 		}

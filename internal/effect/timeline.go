@@ -167,11 +167,14 @@ func (t *timeline) runDueSteps() (causes []cause, err error) {
 
 // settle notes which recurring schedules can lead to nothing new.
 func (t *timeline) settle(causes []cause, rolloutsChanged bool) {
-	if rolloutsChanged || slices.ContainsFunc(causes, func(c cause) bool { return !c.recurs() }) {
+	hasNewEvent := slices.ContainsFunc(causes, func(c cause) bool { return !c.recurs() })
+	if hasNewEvent || rolloutsChanged {
 		clear(t.recurring)
 		clear(t.settled)
 	}
-	causes = slices.DeleteFunc(slices.Clone(causes), func(c cause) bool { return !c.recurs() })
+	if hasNewEvent { // it may have replaced a run of the same instant, so the next run can be new
+		return
+	}
 	for i, c := range causes {
 		if _, hasRun := t.recurring[c.id()]; !hasRun {
 			t.recurring[c.id()] = c

@@ -24,7 +24,10 @@ const twinHours = (scheduleDays + 8) * 24
 // the effect of the write and with the forecast. The twins are driven by the clock alone, and share no code with the timeline.
 func TestTimeline_MatchesTwin(t *testing.T) {
 	contexts, deferred := sampleContexts(), 0
-	regressions := []uint64{900089} // a request starts a rollout right after a schedule has run in one twin
+	regressions := []uint64{
+		900089, // a request starts a rollout right after a schedule has run in one twin
+		900129, // a one-time schedule replaces the run of a recurring one at the same instant
+	}
 	for _, seed := range append(regressions, proptest.Seeds(t, *seeds/3)...) {
 		n, g := newNode(t), generator{rand.New(rand.NewPCG(seed, 1))}
 		for i := range flagCount {

@@ -127,8 +127,8 @@ func TestDescribe_RenamedVariants(t *testing.T) {
 	for want, write := range map[string]fsm.Command{
 		renamed + "No user gets another value.":                 layout("old", "new", weights("new", 50, "old")),
 		renamed + "60 % of all users get `new` (before: 50 %).": layout("old", "new", weights("new", 60, "old")),
-		"0 % of all users get `control` (`\"classic\"`) (before: 50 %), 0 % get `test` (before: 50 %), 50 % get `control` (`\"compact\"`) " +
-			"(before: 0 %) and 50 % get `old` (before: 0 %). In total, 100 % get another value.": layout("old", "control", weights("old", 50, "control")),
+		"50 % of all users get `control` (`\"compact\"`) (before: 0 %), 50 % get `old` (before: 0 %), 0 % get `control` (`\"classic\"`) " +
+			"(before: 50 %) and 0 % get `test` (before: 50 %). In total, 100 % get another value.": layout("old", "control", weights("old", 50, "control")),
 	} {
 		n := newNode(t)
 		n.mustApply(layout("control", "test", weights("control", 50, "test")))

@@ -244,6 +244,7 @@ type portion struct {
 
 // outcomeOfPortions returns words such as "10 % of ... get `a` and 90 % get `b`". The list must not be empty.
 func outcomeOfPortions(portions []portion) outcome {
+	slices.SortStableFunc(portions, func(a, b portion) int { return cmp.Compare(min(b.size, 1), min(a.size, 1)) }) // 0 % comes last
 	parts := []string{portions[0].predicate}
 	for _, p := range portions[1:] {
 		parts = append(parts, percentText(p.size)+p.predicate)

@@ -85,10 +85,10 @@ func writeDefects() []defect {
 			name:    "rollback-in-part",
 			symptom: "the rollback of a promotion reverts only one item",
 			folder:  "fsm",
-			edits: []sourceEdit{{`if err := ct.restoreImage(&ct.change.detail.images[i]); err != nil {`, `if PLANTED && i > 0 {
+			edits: []sourceEdit{{`if err := ct.restoreImage(&c.detail.images[i]); err != nil {`, `if PLANTED && i > 0 {
 					break
 				}
-				if err := ct.restoreImage(&ct.change.detail.images[i]); err != nil {`}},
+				if err := ct.restoreImage(&c.detail.images[i]); err != nil {`}},
 			scenario:   "a promotion and its rollback",
 			invariants: []int{chaos.AtomicPromotions},
 		},

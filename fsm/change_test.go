@@ -109,6 +109,11 @@ func TestTransitionChange_TransitionMatrix(t *testing.T) {
 				t.Run(fmt.Sprintf("%s %s in %s", kind, move, status), func(t *testing.T) {
 					n.t = t
 					id := n.createChangeInStatus(kind, status)
+					defer func() { // a request that stays scheduled would conflict with those of the later cases
+						if n.changeRequest(staging, id).Status == fsm.ChangeScheduled {
+							n.mustApplyAsUser("ann", changeTransition(staging, id, fsm.ChangeActionCancel))
+						}
+					}()
 					c := changeTransition(staging, id, move)
 					c.At = n.now + 7_200_000
 					var command fsm.Command = c

@@ -22,9 +22,8 @@ func TestReadPlan_SendsDurationsInGoSyntax(t *testing.T) {
 
 func TestReadPlan_FromStandardInput(t *testing.T) {
 	cmd := &cobra.Command{}
-	cmd.SetIn(
-		strings.NewReader("{kind: RolloutPlan, name: piped, flag: f, target: {variant: a}, steps: [{setWeight: 10}], analysis: none}"),
-	)
+	plan := "{kind: RolloutPlan, name: piped, flag: f, target: {variant: a}, steps: [{setWeight: 10}, {hold: 1m}], analysis: none}"
+	cmd.SetIn(strings.NewReader(plan))
 	document, _, err := readPlan(cmd, "-")
 	require.NoError(t, err)
 	require.Contains(t, document, `"name":"piped"`)

@@ -267,6 +267,35 @@ func TestEdge_LaggingUpstreamDoesNotRestoreRevokedToken(t *testing.T) {
 	})
 }
 
+// A server that missed a restore or a recovery still has the tokens of the previous epoch.
+func TestEdge_TakesTokensOfAnotherEpochOnlyFromCurrentUpstream(t *testing.T) {
+	dir := t.TempDir()
+	synctest.Test(t, func(t *testing.T) {
+		grant := model.Grant{Kind: model.TokenEdge, Environments: []string{"dev"}}
+		restored, missed := apitest.NewNodeWithEpoch(t, "restored"), apitest.NewNode(t)
+		missed.NoLeader, missed.DataAge = true, time.Hour
+		s := newMemoryNetwork()
+		open := s.serverStarter(t, false)
+		epochAfterFollowing := func(name string, n *apitest.Node, token string) string {
+			defer s.httpClient.CloseIdleConnections()
+			defer open(name, n)()
+			k, err := auth.OpenKeyring(auth.KeyringConfig{
+				Addresses: []string{"http://" + name}, HTTPClient: s.httpClient, Token: token, Environments: []string{"dev"},
+				CacheFile: filepath.Join(dir, "edge.tokens"),
+			})
+			require.NoError(t, err)
+			time.Sleep(time.Minute)
+			require.NoError(t, k.Close())
+			epoch, _ := k.Position(auth.New(k, nil, false, nil).Current())
+			return epoch
+		}
+		missedToken := missed.CreateToken(t, "edge", grant)
+		require.Equal(t, apitest.Epoch, epochAfterFollowing("first", missed, missedToken), "stale tokens are better than none")
+		require.Equal(t, "restored", epochAfterFollowing("restored", restored, restored.CreateToken(t, "edge", grant)))
+		require.Equal(t, "restored", epochAfterFollowing("missed", missed, missedToken))
+	})
+}
+
 // Revocations do not reach a partitioned server, so its edges must switch to another server.
 func TestEdge_LeavesPartitionedUpstreamToLearnRevocation(t *testing.T) {
 	dir := t.TempDir()

@@ -58,13 +58,14 @@ type Keyring struct {
 	firstUpdate chan struct{}                   // see FirstUpdate
 }
 
-// keyringState is one version of the token set. epoch and revision are the cluster's position, and are unset if the tokens come from the
-// cache file or the upstream does not send a position.
+// keyringState is one version of the token set. epoch and revision are the cluster's position, and are unset if the upstream, or the
+// release that wrote the cache file, does not provide a position.
 type keyringState struct {
 	version  uint64 // incremented by every complete message and by loading the cache file; 0: no tokens yet
 	epoch    string
 	revision uint64 // revision of the last token change
 	tokens   []*fsm.Token
+	cached   bool          // loaded from the cache file, which may have been written for other environments
 	replaced chan struct{} // closed when this version is replaced
 }
 
@@ -201,6 +202,10 @@ func (k *Keyring) follow(ctx context.Context, node *client.Services) (heard bool
 	defer stream.Close() //nolint:errcheck // the stream is over, why is returned
 	for stream.Receive() {
 		alarm.Reset(keyringIdleTimeout)
+		stale := stream.ResponseHeader().Get("Hoist-Age-Ms") != ""
+		if held := k.state.Load().epoch; !heard && stale && held != "" && held != stream.Msg().GetEpoch() {
+			return false, errStaleEpoch
+		}
 		if err := k.applyMessage(stream.Msg(), !heard); err != nil {
 			return heard, err
 		}
@@ -216,6 +221,7 @@ func (k *Keyring) follow(ctx context.Context, node *client.Services) (heard bool
 var (
 	errEnded      = errors.New("the stream ended")
 	errIdle       = fmt.Errorf("no data received for %s", keyringIdleTimeout)
+	errStaleEpoch = errors.New("the upstream is stale and has the tokens of another epoch, which may be older than this edge's")
 	errNoUpstream = errors.New("no upstream has responded yet")
 )
 
@@ -252,7 +258,7 @@ func (k *Keyring) applyMessage(m *hoistv1.FollowTokensResponse, first bool) erro
 	}
 	tokens = append(tokens, k.state.Load().revokedTokens(m, tokens, first)...)
 	k.replace(keyringState{epoch: m.GetEpoch(), revision: m.GetRevision(), tokens: tokens})
-	k.save(tokens)
+	k.save(tokens, cachedPosition{Epoch: m.GetEpoch(), Revision: m.GetRevision()})
 	return nil
 }
 
@@ -279,11 +285,21 @@ func (k *Keyring) replace(next keyringState) {
 type cachedToken struct {
 	fsm.Token
 	ScopedDigest string `json:"scopedDigest,omitempty"`
+	// Position is set in one additional entry, which is not a token. The file remains a list, so that an earlier release can read it. That
+	// release finds no digest in the entry, and accepts no token for it.
+	Position *cachedPosition `json:"position,omitempty"`
+}
+
+// cachedPosition is the cluster position of the tokens in the cache file. A restarted edge needs it to reject the older tokens of a lagging
+// upstream.
+type cachedPosition struct {
+	Epoch    string `json:"epoch"`
+	Revision uint64 `json:"revision"`
 }
 
 // save writes the token hashes to the cache file. A failure is only logged: the edge keeps serving, but could not authenticate clients
 // after a restart without its upstream.
-func (k *Keyring) save(tokens []*fsm.Token) {
+func (k *Keyring) save(tokens []*fsm.Token, position cachedPosition) {
 	if k.cfg.CacheFile == "" {
 		return
 	}
@@ -294,6 +310,7 @@ func (k *Keyring) save(tokens []*fsm.Token) {
 		}
 	}
 	slices.SortFunc(sorted, func(a, b cachedToken) int { return cmp.Compare(a.ID, b.ID) })
+	sorted = append(sorted, cachedToken{Position: &position})
 	data, err := json.Marshal(sorted, json.Deterministic(true), jsontext.Multiline(true))
 	if err == nil {
 		err = sealed.Write(k.cfg.CacheFile, func(w io.Writer) error { _, err := w.Write(data); return err })
@@ -321,12 +338,16 @@ func (k *Keyring) restore() {
 		k.cfg.Logger.Error("cannot read the token cache; fetching the tokens from the upstream", slog.Any("error", err))
 		return
 	}
-	tokens := make([]*fsm.Token, len(cached))
-	for i, t := range cached {
+	state := keyringState{cached: true}
+	for _, t := range cached {
+		if t.Position != nil {
+			state.epoch, state.revision = t.Position.Epoch, t.Position.Revision
+			continue
+		}
 		t.Digest = cmp.Or(t.ScopedDigest, t.Digest)
-		tokens[i] = &t.Token
+		state.tokens = append(state.tokens, &t.Token)
 	}
-	k.replace(keyringState{tokens: tokens})
+	k.replace(state)
 }
 
 // EmptyKeyring returns a keyring without tokens or an upstream, for an edge with authentication disabled.

@@ -23,7 +23,7 @@ func (s *keyringState) revokedTokens(m *hoistv1.FollowTokensResponse, listed []*
 		present[t.ID] = true
 	}
 	// A token also disappears if a restore starts a new epoch, or if this release cannot decode it.
-	certain := s.epoch != "" && s.epoch == m.GetEpoch() && len(listed) == len(m.GetTokens())+len(m.GetScopedTokens())
+	certain := !s.cached && s.epoch != "" && s.epoch == m.GetEpoch() && len(listed) == len(m.GetTokens())+len(m.GetScopedTokens())
 	sendsScoped := !first || len(m.GetScopedTokens()) > 0 // a new upstream may run an earlier release, which omits scoped keys
 	now := time.Now().UnixMilli()
 	for _, t := range s.tokens {

@@ -130,3 +130,20 @@ func TestKeyring_RejectsTokensOfLaggingUpstream(t *testing.T) {
 	require.ErrorContains(t, apply("a", 6), "are older than this edge's")
 	require.NoError(t, apply("b", 6), "a restore starts another epoch")
 }
+
+func TestKeyring_RejectsTokensOfLaggingUpstreamAfterRestart(t *testing.T) {
+	cfg := KeyringConfig{CacheFile: filepath.Join(t.TempDir(), "tokens"), Logger: slog.New(slog.DiscardHandler)}
+	restartAndApply := func(revision uint64) error {
+		k := EmptyKeyring()
+		k.cfg = cfg
+		k.restore()
+		_, _, tokens := k.Tokens()
+		require.Empty(t, tokens, "the position is not a token")
+		return k.applyMessage(&hoistv1.FollowTokensResponse{Complete: true, Epoch: "a", Revision: revision}, true)
+	}
+	require.NoError(t, restartAndApply(7))
+	require.ErrorContains(t, restartAndApply(6), "are older than this edge's")
+	require.NoError(t, restartAndApply(7))
+	require.NoError(t, restartAndApply(0), "the leader has confirmed these tokens")
+	require.NoError(t, restartAndApply(6))
+}

@@ -2,6 +2,7 @@ package service
 
 import (
 	"context"
+	"strconv"
 	"time"
 
 	"connectrpc.com/connect"
@@ -61,6 +62,10 @@ func (f TokenFeed) follow(
 	bounded, stop := context.WithTimeout(ctx, tokensConfirm)
 	confirmed := confirm(bounded) == nil // without a leader the tokens are still sent, and subscribers compare revisions
 	stop()
+	if age := f.Source.Age(caller.Scope(r.GetEnvironments()[0])); !confirmed && age > tokensHeartbeat {
+		// Epochs are unordered, so a subscriber needs the age to recognize a source that has missed a restore.
+		out.ResponseHeader().Set("Hoist-Age-Ms", strconv.FormatInt(age.Milliseconds(), 10))
+	}
 	beat := time.NewTicker(tokensHeartbeat)
 	defer beat.Stop()
 	for last, alive := (*auth.TokenSet)(nil), false; ; { // alive: the next message is a heartbeat

@@ -153,7 +153,7 @@ func (i *Inspection) read(stores *storage.Stores) error {
 	if err != nil {
 		return err
 	}
-	i.Applied, i.Current = max(p.Index, stores.Marked), time.UnixMilli(p.Current)
+	i.Applied = max(p.Index, stores.Marked)
 	// A server that never took part in an election has no term. Raft's stores report a missing key only by this text.
 	if i.VoteTerm, err = stores.Stable.GetUint64([]byte("CurrentTerm")); err != nil && err.Error() != "not found" {
 		return storage.Corrupted("the term", err)
@@ -166,7 +166,17 @@ func (i *Inspection) read(stores *storage.Stores) error {
 		return err
 	}
 	i.State = m.store.State()
+	i.Current = lastCurrent(p, i.State)
 	return i.readLog(stores.Log)
+}
+
+// lastCurrent returns when a stopped server last knew that its data was current. If its progress file is missing or corrupt, as after a
+// crash in its first second, that is the time of the last write in its state.
+func lastCurrent(p storage.Progress, state *fsm.State) time.Time {
+	if p.Current <= 1 { // see storage.LoadProgress
+		return time.UnixMilli(state.Now())
+	}
+	return time.UnixMilli(p.Current)
 }
 
 // readSnapshots reads each snapshot to the end, which verifies its checksum. A corrupt snapshot is only a warning: replay determines

@@ -72,7 +72,7 @@ func RecoverWith(dir string, options RecoverOptions) (r Recovery, err error) {
 	r.State, err = restore.Amend(
 		survived.WithNewEpoch(r.Epoch, r.ClusterID),
 		survived,
-		restore.FromSurvivor(time.UnixMilli(before.Current)),
+		restore.FromSurvivor(lastCurrent(before, survived)),
 		restore.Options{Freeze: options.Freeze},
 		time.Now().UnixMilli(),
 	)

@@ -90,6 +90,16 @@ func endingFreezes(restored, current *fsm.Environment, now int64) []*model.Froze
 
 func freezeActive(f *model.Frozen, now int64) bool { return f.Until == 0 || now < f.Until }
 
+// ClusterFrozen reports whether a state has a freeze of the whole cluster at the time now, in unix ms.
+func ClusterFrozen(s *fsm.State, now int64) bool {
+	for env := range environments(s) {
+		if slices.ContainsFunc(env.Freezes(), func(f *model.Frozen) bool { return f.Of == model.OfCluster && freezeActive(f, now) }) {
+			return true
+		}
+	}
+	return false
+}
+
 // keptFreeze returns the command that repeats an active freeze until its end.
 func keptFreeze(scope model.Scope, f *model.Frozen, now int64) fsm.Command {
 	c := fsm.Freeze{Of: f.Of, Flag: f.Flag, Kind: f.Kind, Reason: keptReason("frozen by "+actorText(f.By), f.Reason)}

@@ -87,7 +87,7 @@ func (c comparison) compareFlags() {
 	for kill := range kills(c.current) {
 		object := "flag " + kill.Flag
 		if _, ok := c.restored.Flag(kill.Flag); !ok {
-			object += " (not in the backup)"
+			object += " (not in the earlier state)"
 		}
 		if !model.Killed(c.restored.Overrides(kill.Flag)) {
 			c.add(&c.KillsEnding, object, "%s", withReason(killText(kill), kill.Reason))

@@ -68,7 +68,7 @@ func TestClusterRestore_NamesAndKeepsSafetyActions(t *testing.T) {
 	preview := mustFail(t, failure.ExitFailed, "nothing was changed", "cluster", "restore", path).Stderr
 	for _, want := range []string{
 		`count twice in:\n  experiment trial in default/dev\n`,
-		`kills end.*\n  flag killed in default/dev, killed by .*: corrupts carts\n  flag newer \(not in the backup\)`,
+		`kills end.*\n  flag killed in default/dev, killed by .*: corrupts carts\n  flag newer \(not in the earlier state\)`,
 		`killed again:\n  flag unkilled `,
 		`become enabled.*\n  flag disabled `,
 		`freezes end.*\n  tenant default, frozen by .*: incident\nthis work resumes:\n`,
@@ -96,8 +96,9 @@ func TestClusterRestore_NamesAndKeepsSafetyActions(t *testing.T) {
 	served := func(key string) string { return mustRun(t, "eval", key, "-c", "targetingKey=u") }
 	got := runHoist(t, "cluster", "restore", path, "--yes", "--keep-kills", "--freeze")
 	require.Zero(t, got.Code, got.Stderr)
-	require.Regexp(t, `kills are kept:\n  flag killed .*\nthese kills end, because .*\n  flag newer `, got.Stderr)
-	require.NotContains(t, got.Stderr, "rollout "+rollout)
+	require.Regexp(t, `kills are kept:\n  flag killed .*\nthis work stays .*\n  rollout `+rollout+
+		`.*\nthese kills end, because .*\n  flag newer `, got.Stderr)
+	require.Equal(t, 1, strings.Count(got.Stderr, "rollout "+rollout))
 	require.Contains(t, served("killed"), "false")
 	require.Contains(t, served("rolling"), "false")
 	require.Contains(t, runHoist(t, "rollout", "retry", rollout).Stderr, "the cluster is frozen by restore")
@@ -155,7 +156,10 @@ func TestClusterRestore_KeepsEveryMitigation(t *testing.T) {
 
 	got = runHoist(t, "cluster", "restore", path, "--yes", "--keep-mitigations")
 	require.Zero(t, got.Code, got.Stderr)
-	require.NotRegexp(t, "kills end|become enabled|freezes end|valid again|trial of|change request", got.Stderr)
+	require.NotRegexp(t, "kills end|become enabled|freezes end|valid again|work resumes|overdue|cluster is frozen", got.Stderr)
+	require.Regexp(t, `freezes are kept:\n  tenant default.*\n`+
+		`this work stays paused, aborted or cancelled:\n  rollout .*\n  experiment trial .*\n  change request .*\n`+
+		`these tokens stay revoked:\n  .* of ann `, got.Stderr)
 	require.Contains(t, mustRun(t, "eval", "disabled", "-c", "targetingKey=u"), "DISABLED")
 	require.Contains(t, mustRun(t, "eval", "killed", "-c", "targetingKey=u"), "kill")
 	require.Contains(t, mustRun(t, "change", "get", request), "CANCELLED")
@@ -168,6 +172,15 @@ func TestClusterRestore_KeepsEveryMitigation(t *testing.T) {
 	require.Regexp(t, `cluster.restore .*restored from a backup; writes after 20`, mustRun(t, "audit", "list", "-e", "dev"))
 	require.Contains(t, mustRun(t, "audit", "verify"), "complete and unaltered")
 	require.Contains(t, mustRun(t, "doctor"), "the cluster was restored or recovered at")
+}
+
+func TestClusterRestore_NamesFreezeOfBackup(t *testing.T) {
+	startDevServer(t)
+	mustRun(t, "env", "freeze", "--whole", "cluster", "--reason", "incident")
+	path, _ := takeBackup(t)
+	mustRun(t, "env", "unfreeze", "--whole", "cluster")
+	require.Regexp(t, `(?s)apply again:\n  the cluster, frozen by .*: incident.*hoist env unfreeze --whole cluster`,
+		runHoist(t, "cluster", "restore", path, "--yes").Stderr)
 }
 
 func TestClusterRestore_KeepsWhatKillsServe(t *testing.T) {

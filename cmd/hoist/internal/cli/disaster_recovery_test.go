@@ -82,7 +82,8 @@ func TestClusterRecover_FromOneOfThreeServers_Long(t *testing.T) {
 	survivor := children[1]
 	data := filepath.Join(survivor.Dir, "data")
 	require.Contains(t, mustRun(t, "doctor", "--data-dir", data), "every entry can be read")
-	require.Contains(t, mustRun(t, "cluster", "recover", "--data-dir", data), "LAST TERM")
+	require.NoError(t, os.RemoveAll(filepath.Join(data, "applied.json"))) // as after a crash in the server's first second
+	require.Regexp(t, "(?s)LAST TERM.*Wipe or fence the other servers", mustRun(t, "cluster", "recover", "--data-dir", data))
 	mustFail(t, failure.ExitFailed, "nothing was changed", "cluster", "recover", "--data-dir", data, "--force-new-cluster")
 	require.Contains(t, mustRun(t, "cluster", "recover", "--data-dir", data, "--force-new-cluster", "--freeze", "--yes"),
 		"is the only member of cluster")

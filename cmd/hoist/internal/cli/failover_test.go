@@ -195,6 +195,26 @@ func TestAddressList_WritesOnce(t *testing.T) {
 	})
 }
 
+func TestWrite_ReportsUnknownOutcome(t *testing.T) {
+	node := startDevServer(t)
+	const unknown = "the write may or may not take effect"
+	kill := func(code int, message, addr string) string {
+		return mustFail(t, code, message, "flag", "kill", "a", "--timeout", "300ms", "--addr", addr).Stderr
+	}
+	require.Contains(t, kill(failure.ExitTimeout, unknown, startHangingServer(t)), "try: hoist audit list shows")
+	require.Contains(t, kill(failure.ExitFailed, "", startRejectingServer(t, "UNKNOWN_OUTCOME")), "try: hoist audit list shows")
+	kill(failure.ExitUnavailable, unknown,
+		startMockServer(t, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusBadGateway) }))
+
+	require.NotContains(t, kill(failure.ExitUnavailable, "cannot reach", closedPortURL(t)), unknown)
+	read := mustFail(t, failure.ExitTimeout, "--timeout", "flag", "list", "--timeout", "100ms", "--addr", startHangingServer(t))
+	require.NotContains(t, read.Stderr, unknown)
+
+	mustRun(t, "flag", "create", "a", "--addr", node)
+	mustRun(t, "flag", "kill", "a")
+	require.Contains(t, mustRun(t, "audit", "list"), "flag.kill", "the suggested command shows a kill")
+}
+
 func TestAddressList_RejectedBySingleServerCommandsOrWithEmptyEntry(t *testing.T) {
 	isolateConfig(t)
 	one, two := closedPortURL(t), closedPortURL(t)
@@ -210,6 +230,17 @@ func TestHealth_ChecksEachAddressOfAList(t *testing.T) {
 	require.Equal(t, 2, strings.Count(mustRun(t, "health", "--addr", up+","+strings.Replace(up, "127.0.0.1", "localhost", 1)), "\n"))
 	got := mustFail(t, failure.ExitUnavailable, "hoist dev", "health", "--addr", up+","+down)
 	require.Regexp(t, `^`+up+`  .*"ready":true.*\n`+down+`  .+\n$`, got.Stdout)
+}
+
+func TestHealthAndDoctor_FailForAddressesOfDifferentClusters(t *testing.T) {
+	other := startDevServer(t)
+	node := startDevServer(t)
+	const problem = "the addresses serve different clusters or epochs"
+	got := mustFail(t, failure.ExitFailed, problem, "health", "--addr", node+","+other)
+	require.Regexp(t, node+` \(epoch \S+\); `+other+` \(epoch `, got.Stderr)
+	mustFail(t, failure.ExitTimeout, problem, "health", "--wait", "--timeout", "2s", "--addr", node+","+other)
+	require.Contains(t, mustFail(t, failure.ExitFailed, "problems", "doctor", "--addr", node+","+other).Stdout, problem)
+	mustRun(t, "doctor", "--addr", node+","+strings.Replace(node, "127.0.0.1", "localhost", 1))
 }
 
 func TestSavedToken_NeedsEveryAddressOfAList(t *testing.T) {

@@ -29,7 +29,7 @@ func TestFlagKill_SeveralFlagsAtomically(t *testing.T) {
 	require.Empty(t, killed(), "all or none")
 	mustRun(t, "flag", "kill", "--all")
 	require.Equal(t, "a b c", killed())
-	require.Contains(t, mustRun(t, "flag", "kill", "--all"), "0 flag(s)")
+	require.Contains(t, mustRun(t, "flag", "kill", "--all"), "no selected flag in dev needs to be killed: no change")
 	mustRun(t, "flag", "unkill", "--all")
 	require.Empty(t, killed())
 

@@ -107,24 +107,39 @@ func fromServer(err *connect.Error) *Error {
 	return f
 }
 
+// checkOutcome is the next step after a write whose outcome is unknown. The audit log lists every kind of write, including kills.
+const checkOutcome = "hoist audit list shows whether the write was applied, once the cluster has a leader; " +
+	"repeating it is safe for a kill, or with --if-revision"
+
+// UnknownOutcome adds to the error of a write that the write may take effect nevertheless. It keeps the exit code. audited reports whether
+// the audit log records the write.
+func UnknownOutcome(err error, audited bool) error {
+	f := *From(err)
+	if f.Code == ExitTimeout {
+		f.Message, f.Try = "timed out without a response", "hoist health, and check the current state before repeating the command"
+	}
+	if audited && f.Code != ExitUnavailable { // the hint of a connection error also covers a wrong address
+		f.Try = checkOutcome
+	}
+	f.Message, f.Cause = f.Message+": the write may or may not take effect", err
+	return &f
+}
+
 // advice maps each server error code to an exit code and a next step. try is empty if the server's message or hint covers it.
 var advice = map[string]struct {
 	code int
 	try  string
 }{
-	"NO_QUORUM":      {ExitUnavailable, "hoist cluster status; evaluations keep working meanwhile"},
-	"NOT_LEADER":     {ExitUnavailable, "hoist cluster status; evaluations keep working meanwhile"},
-	"READ_ONLY_DISK": {ExitUnavailable, "free space on the leader's disk (hoist cluster status shows all disks); no restart is needed"},
-	"NOT_READY":      {ExitUnavailable, ""},
-	"UNKNOWN_OUTCOME": {
-		ExitFailed,
-		"hoist flag history or hoist segment history shows whether the write was applied; repeating it is safe for a kill, or with --if-revision",
-	},
-	"BEHIND":   {ExitTimeout, "the same command again in a moment, or another server with --addr"},
-	"CONFLICT": {ExitConflict, ""},
-	"ILLEGAL":  {ExitConflict, ""},
-	"FROZEN":   {ExitConflict, "hoist env budget shows who froze it and until when; aborts and kills still work"},
-	"EXISTS":   {ExitConflict, "set instead of create, or another key"},
+	"NO_QUORUM":       {ExitUnavailable, "hoist cluster status; evaluations keep working meanwhile"},
+	"NOT_LEADER":      {ExitUnavailable, "hoist cluster status; evaluations keep working meanwhile"},
+	"READ_ONLY_DISK":  {ExitUnavailable, "free space on the leader's disk (hoist cluster status shows all disks); no restart is needed"},
+	"NOT_READY":       {ExitUnavailable, ""},
+	"UNKNOWN_OUTCOME": {ExitFailed, checkOutcome},
+	"BEHIND":          {ExitTimeout, "the same command again in a moment, or another server with --addr"},
+	"CONFLICT":        {ExitConflict, ""},
+	"ILLEGAL":         {ExitConflict, ""},
+	"FROZEN":          {ExitConflict, "hoist env budget shows who froze it and until when; aborts and kills still work"},
+	"EXISTS":          {ExitConflict, "set instead of create, or another key"},
 	"ENV_PROTECTED": {
 		ExitConflict,
 		"the same command with --change TITLE, or hoist promotion create; in an emergency, an operator can disable a flag with --comment REASON; see hoist env policy",

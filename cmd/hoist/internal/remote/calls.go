@@ -14,9 +14,11 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
+	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/fsm"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/auth"
+	"github.com/hoistflags/hoist/transport/client"
 )
 
 // StaleAfter is the age above which a server's data is stale. /readyz?current uses the same limit.
@@ -66,12 +68,24 @@ func (c *calls) WrapUnary(next connect.UnaryFunc) connect.UnaryFunc {
 			response, err = next(ctx, request)
 			return err
 		})
+		if err != nil && outcomeUnreported(err) {
+			return nil, failure.UnknownOutcome(err, kind == idempotentWrite)
+		}
 		if err != nil {
 			return nil, err
 		}
 		c.linearizable.Store(false) // the write is done: losing the quorum now must not make the command fail
 		return response, nil
 	}
+}
+
+// outcomeUnreported reports whether a write may have reached a server, and ended before any server reported its outcome.
+func outcomeUnreported(err error) bool {
+	if client.Info(err) != nil || failure.HasNetworkOp(err, "dial") {
+		return false
+	}
+	code := connect.CodeOf(err)
+	return code == connect.CodeDeadlineExceeded || code == connect.CodeCanceled || mayHaveCommitted(err)
 }
 
 // readResult is one server's result for a read.

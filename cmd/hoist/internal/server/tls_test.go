@@ -38,7 +38,7 @@ func TestTLS_SupportsEveryClient(t *testing.T) {
 	hoisttest.Setenv(t, "HOIST_TOKEN", token)
 	mustRun(t, "flag", "create", "checkout", "--enabled", "--wait")
 	require.Contains(t, mustRun(t, "cluster", "status"), "("+server+")", "members are told of with the address that leads there")
-	require.Contains(t, mustRun(t, "doctor"), "1 servers responded")
+	require.Contains(t, mustRun(t, "doctor"), "1 server responded")
 
 	backend := strings.TrimSpace(mustRun(t, "token", "create", "--kind", "srv", "-e", "dev", "--name", "backend"))
 	trust := client.TLSFiles{CA: in("ca.pem")}

@@ -35,8 +35,9 @@ It also lists the work that would resume or is overdue.
 
 Kills and token revocations that the survivor has missed are lost, so repeat them afterwards. The audit log records the recovery.
 
-The survivor becomes the only server of a cluster with a new ID. Old servers that return are rejected. Empty their data directories and start
-them with --join, before or after the recovery.`,
+The survivor becomes the only server of a cluster with a new ID. Empty the data directories of all other servers, or keep those servers from
+starting: a majority that returns with its data forms a second cluster, which accepts writes. Empty servers join with --join, before or
+after the recovery.`,
 		Example: `  hoist cluster recover --data-dir /var/lib/hoist --compare /mnt/node-2/hoist
   hoist cluster recover --data-dir /var/lib/hoist --force-new-cluster --freeze`,
 		Args: command.Takes(),
@@ -74,6 +75,8 @@ func recoverCluster(a *command.App, cmd *cobra.Command, r recoverOptions) error 
 		return err
 	}
 	switch {
+	case best != inspections[0] && r.force:
+		a.Notef("\nwarning: %s has a newer log. Recovering %s loses the writes that only the newer log has.", best.Dir, r.dataDir)
 	case best != inspections[0]:
 		a.Notef("\n%s has a newer log, with every committed write that survived. Recover that directory instead.", best.Dir)
 	case !r.force && r.freeze:
@@ -95,6 +98,7 @@ func recoverCluster(a *command.App, cmd *cobra.Command, r recoverOptions) error 
 	a.Print("server %s is the only member of cluster %s, at revision %d of epoch %s\n",
 		result.ServerID, result.ClusterID, result.Revision, result.Epoch)
 	a.Notef("start it as before, and the others with empty data directories and --join")
+	a.Notef("never let an old server start with its data: wipe its directory, or fence it off from servers, edges and applications")
 	a.Notef("then repeat the kills and token revocations since %s; edges and SDKs log each kill that they drop",
 		inspections[0].Current.UTC().Format(time.RFC3339))
 	if r.freeze {
@@ -155,4 +159,5 @@ func showUncertainEntries(a *command.App, i *cluster.Inspection) {
 	}
 	a.Print("Writes that the other servers acknowledged after %s without this server are lost.\n", i.Current.UTC().Format(time.RFC3339))
 	a.Print("That includes kills, disables and token revocations, which you must repeat after the recovery.\n")
+	a.Print("Wipe or fence the other servers first: a majority that returns with its data forms a second cluster, which accepts writes.\n")
 }

@@ -112,6 +112,7 @@ func restoreCluster(ctx context.Context, a *command.App, c *cobra.Command, n *re
 		return fmt.Errorf("cannot add the kills or the freeze to the backup: %w", err)
 	}
 	showKept(a, state, amended, current)
+	showReturningFreezes(a, state, current)
 	showPreview(a, amended, current, o.Options, true)
 	if o.dryRun {
 		a.Notef("dry run: nothing was changed")
@@ -154,8 +155,12 @@ func restoreCluster(ctx context.Context, a *command.App, c *cobra.Command, n *re
 	}
 	a.Print("restored: epoch %s begins at revision %d\nverified on %s\n", response.GetPosition().GetEpoch(),
 		response.GetPosition().GetRevision(), strings.Join(response.GetVerified(), ", "))
-	a.Notef("only the tokens in the backup are valid now")
-	if o.Freeze {
+	if o.KeepMitigations {
+		a.Notef("only the tokens in the backup are valid now, except those that stay revoked")
+	} else {
+		a.Notef("only the tokens in the backup are valid now")
+	}
+	if restore.ClusterFrozen(amended, time.Now().UnixMilli()) {
 		showUnfreeze(a, a.Target.Options)
 	}
 	if missing := response.GetMissing(); len(missing) > 0 {

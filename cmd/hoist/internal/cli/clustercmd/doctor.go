@@ -15,6 +15,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
+	"github.com/hoistflags/hoist/internal/message"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -106,6 +107,7 @@ func diagnose(ctx context.Context, a *command.App, n *remote.Node) ([]cluster.Fi
 		return nil, err
 	}
 	e := &diagnosis{}
+	e.checkAddresses(ctx, n)
 	e.checkQuorum(s)
 	e.checkElections(s)
 	for _, m := range s.GetMembers() {
@@ -260,7 +262,10 @@ func (d *diagnosis) compareServers(ctx context.Context, n *remote.Node, s *hoist
 		}
 		compared++
 		versions[m.GetVersion()] = m.GetName()
-		if age := time.Duration(m.GetAgeMs()) * time.Millisecond; age > remote.StaleAfter {
+		if age := time.Duration(m.GetAgeMs()) * time.Millisecond; age > remote.StaleAfter && m.GetApplied() == 0 {
+			d.add(cluster.SeverityProblem, "check its log and --join; it receives the data once the cluster has a leader",
+				"%s has no data yet, and serves no evaluations", m.GetName())
+		} else if age > remote.StaleAfter {
 			d.add(cluster.SeverityProblem, "check its log and its connection to the leader; meanwhile it serves its current data",
 				"%s is stale: it last heard from the leader %s ago", m.GetName(), age.Round(time.Second))
 		}
@@ -284,7 +289,7 @@ func (d *diagnosis) compareServers(ctx context.Context, n *remote.Node, s *hoist
 			"%d releases are running: %v", len(versions), slices.Sorted(maps.Keys(versions)))
 	}
 	if consistent {
-		d.add(cluster.SeverityOK, "", "%d servers responded and show no difference at equal revisions", compared)
+		d.add(cluster.SeverityOK, "", "%s responded, with no difference at equal revisions", message.Counted(compared, "server"))
 	}
 	return responded
 }

@@ -66,6 +66,9 @@ func TestDoctor_DistinguishesServersWithSameLoopbackAddress(t *testing.T) {
 			&hoistv1.Member{Applied: 1, DomainHash: "old", AgeMs: time.Minute.Milliseconds(), Version: here.GetVersion()},
 			"node-2 is stale: it last heard from the leader 1m0s ago",
 		},
+		"no data": {
+			&hoistv1.Member{DomainHash: "empty", AgeMs: time.Minute.Milliseconds(), Version: here.GetVersion()}, "node-2 has no data yet",
+		},
 		"another release": {&hoistv1.Member{Applied: 1, DomainHash: "old", Version: "v0.1.0"}, "2 releases are running"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -29,7 +29,7 @@ func Health(a *command.App) *cobra.Command {
 		Long: `Check whether a server is ready to evaluate flags. The exit code is 0 if it is ready, 1 if it is not, and 9 if it is unreachable. A server
 without a leader is ready, and evaluates from its local data. --current also requires the server to be up to date, which needs a leader.
 
-With a list of addresses, it prints one line for each, and succeeds only if all are ready.`,
+With a list of addresses, it prints one line for each, and succeeds only if all are ready and serve the same epoch of one cluster.`,
 		Example: "  hoist health\n  hoist health --current --wait --timeout 30s\n  hoist health --addr 10.0.0.2:7700",
 		Args:    command.Takes(),
 		RunE: a.Connected(func(ctx context.Context, n *remote.Node, _ []string) error {
@@ -54,10 +54,37 @@ With a list of addresses, it prints one line for each, and succeeds only if all 
 	return a.Remote(c)
 }
 
-// checkEachServer checks all servers of an address list at once, and returns the error of the first that is not ready.
+// checkEachServer checks all servers of an address list. It fails if their epochs differ, and otherwise returns the error of the first that
+// is not ready.
 func checkEachServer(ctx context.Context, a *command.App, n *remote.Node, path string, wait bool) error {
 	addresses := remote.Addresses(n.Addr)
-	reports, errs := make([]string, len(addresses)), make([]error, len(addresses))
+	reports, errs := fetchReadiness(ctx, n, path, wait)
+	mismatch := checkSameEpoch(addresses, reports)
+	for wait && mismatch != nil { // the servers do not install a backup at the same moment
+		if !timing.SleepUntil(ctx, time.Now().Add(100*time.Millisecond)) {
+			mismatch.Code = failure.ExitTimeout
+			break
+		}
+		if again, againErrs := fetchReadiness(ctx, n, path, wait); cmp.Or(againErrs...) == nil {
+			reports, errs, mismatch = again, againErrs, checkSameEpoch(addresses, again)
+		}
+	}
+	for i, addr := range addresses {
+		if reports[i] == "" && errs[i] != nil {
+			reports[i] = failure.From(errs[i]).Message
+		}
+		a.Print("%s  %s\n", addr, reports[i])
+	}
+	if mismatch != nil {
+		return mismatch
+	}
+	return cmp.Or(errs...)
+}
+
+// fetchReadiness calls awaitReady for all servers of an address list at once, and returns the results in the order of the list.
+func fetchReadiness(ctx context.Context, n *remote.Node, path string, wait bool) (reports []string, errs []error) {
+	addresses := remote.Addresses(n.Addr)
+	reports, errs = make([]string, len(addresses)), make([]error, len(addresses))
 	var checks sync.WaitGroup
 	for i, addr := range addresses {
 		checks.Go(func() {
@@ -70,13 +97,7 @@ func checkEachServer(ctx context.Context, a *command.App, n *remote.Node, path s
 		})
 	}
 	checks.Wait()
-	for i, addr := range addresses {
-		if reports[i] == "" && errs[i] != nil {
-			reports[i] = failure.From(errs[i]).Message
-		}
-		a.Print("%s  %s\n", addr, reports[i])
-	}
-	return cmp.Or(errs...)
+	return reports, errs
 }
 
 // awaitReady is checkReady, which with wait it repeats until the server is ready or ctx ends.

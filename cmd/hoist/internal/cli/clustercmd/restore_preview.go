@@ -70,9 +70,20 @@ func showKept(a *command.App, backup, amended, current *fsm.State) {
 	showKeptOf("these kills are kept", plain.KillsEnding, p.KillsEnding)
 	showKeptOf("these flags stay disabled or killed", plain.FlagsEnabled, p.FlagsEnabled)
 	showKeptOf("these writes stay reverted", plain.WritesReverted, p.WritesReverted)
+	showKeptOf("these freezes are kept", plain.FreezesEnding, p.FreezesEnding)
+	showKeptOf("this work stays paused, aborted or cancelled",
+		slices.Concat(plain.Resuming, plain.Overdue, plain.Held), slices.Concat(p.Resuming, p.Overdue, p.Held))
+	revoked, _ := changedTokens(backup, current, now)
+	reactivated, _ := changedTokens(amended, current, now)
+	showKeptOf("these tokens stay revoked", describeTokens(revoked), describeTokens(reactivated))
 }
 
-// showUnfreeze explains how to end the freeze of --freeze. targetOptions select the cluster.
+// showReturningFreezes lists the freezes of a backup that have ended since. They are those that the opposite replacement would end.
+func showReturningFreezes(a *command.App, backup, current *fsm.State) {
+	showList(a, "these freezes are in the backup, and apply again", restore.Compare(current, backup, time.Now().UnixMilli()).FreezesEnding)
+}
+
+// showUnfreeze explains how to end a freeze of the cluster. targetOptions select the cluster.
 func showUnfreeze(a *command.App, targetOptions string) {
 	a.Notef("the cluster is frozen; cancel or pause the work that must not run, then: hoist env unfreeze --whole cluster%s", targetOptions)
 }
@@ -80,21 +91,21 @@ func showUnfreeze(a *command.App, targetOptions string) {
 // showTokenChanges lists the tokens that a restore affects. Tokens revoked since the backup become valid again, and newer tokens stop
 // working.
 func showTokenChanges(a *command.App, backup, current *fsm.State) {
-	describe := func(tokens []*fsm.Token) (lines []string) {
-		for _, x := range tokens {
-			name := ""
-			if x.Name != "" {
-				name = fmt.Sprintf(" %q", x.Name)
-			}
-			lines = append(lines,
-				fmt.Sprintf("%s  %s token%s of %s in tenant %s", x.ID, x.Kind.DisplayName(), name, cmp.Or(x.Owner, "nobody"), x.Tenant))
-		}
-		return lines
-	}
 	reactivated, invalidated := changedTokens(backup, current, time.Now().UnixMilli())
-	showList(a, "these tokens are invalid now and become valid again; revoke them again if necessary",
-		describe(reactivated))
-	showList(a, "these tokens do not exist in the earlier state, and stop working", describe(invalidated))
+	showList(a, "these tokens are invalid now and become valid again; revoke them again if necessary", describeTokens(reactivated))
+	showList(a, "these tokens do not exist in the earlier state, and stop working", describeTokens(invalidated))
+}
+
+func describeTokens(tokens []*fsm.Token) (lines []string) {
+	for _, x := range tokens {
+		name := ""
+		if x.Name != "" {
+			name = fmt.Sprintf(" %q", x.Name)
+		}
+		lines = append(lines,
+			fmt.Sprintf("%s  %s token%s of %s in tenant %s", x.ID, x.Kind.DisplayName(), name, cmp.Or(x.Owner, "nobody"), x.Tenant))
+	}
+	return lines
 }
 
 // changedTokens returns the tokens that become valid and those that become invalid when the state before replaces the present one.

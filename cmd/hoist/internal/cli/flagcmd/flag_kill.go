@@ -131,6 +131,8 @@ func killSwitchCommand(a *command.App, c *cobra.Command, stateCommand fsm.Comman
 		description := fmt.Sprintf("%d flag(s) in %s %s", len(response.GetKeys()), n.Environment, pastTense)
 		if keys := response.GetKeys(); len(keys) > 0 && len(keys) <= output.MaxItems {
 			description += ": " + strings.Join(keys, ", ")
+		} else if len(keys) == 0 {
+			description = fmt.Sprintf("no selected flag in %s needs to be %s", n.Environment, pastTense)
 		}
 		return a.Report(ctx, n, w, response, description)
 	})

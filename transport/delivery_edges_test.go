@@ -151,10 +151,18 @@ func TestDelivery_RevokedTokenDismissesEdge(t *testing.T) {
 				{Client: &hoistv1.ClientInfo{Session: "shop"}, Via: "berlin"},
 			}})
 		require.NoError(t, err)
-		require.Len(t, f.requireDelivery("a", false).GetClients(), 2)
+		before := f.requireDelivery("a", false).GetClients()
+		require.Len(t, before, 2)
+		require.Contains(t, before[0].GetReason()+before[1].GetReason(), "its token berlin is revoked")
 		f.node.CreateToken(t, "successor", grant)
 		f.node.Write(t, fsm.RevokeToken{Tenant: "default", ID: apitest.TokenID("berlin")})
-		require.Empty(t, f.requireDelivery("a", true).GetClients())
+		behind := f.requireDelivery("a", false).GetClients()
+		require.Len(t, behind, 1, "the client behind the edge still serves its flags")
+		require.Equal(t, []string{"lagging", "berlin"}, []string{behind[0].GetState(), behind[0].GetVia()})
+		time.Sleep(time.Minute)
+		require.EqualValues(t, 1, f.requireDelivery("a", false).GetCounts().GetSilent())
+		f.startSDK("redeployed", "http://a", f.newLink())
+		f.requireDelivery("a", true)
 	})
 }
 

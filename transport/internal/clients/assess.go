@@ -64,7 +64,7 @@ func (a *assessor) assess(s *hoistv1.ClientStatus) Client {
 	// An edge that lacks the target never becomes silent, because it may be serving old flags to all clients behind it.
 	awaited := c.State == Lagging && (isReportingEdge(s) || c.Connections > 0 && (a.target.AwaitConnected || c.isEdge()))
 	if awaited && c.Connections == 0 {
-		c.Reason += presumedServing
+		c.Reason += presumedServing(s)
 	}
 	if c.Heard > silentAfter+a.target.Waited && !awaited {
 		c.State, c.Reason = Silent, cmp.Or(c.Reason, "was current when it last reported")

@@ -1,8 +1,8 @@
 package clients
 
 import (
-	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/hoistflags/hoist/fsm"
@@ -13,9 +13,12 @@ import (
 // An edge keeps serving without its upstream. One that disappears without a closing report is therefore presumed to be serving, until it
 // is replaced or dismissed, or edgeRetention has passed.
 
-// presumedServing ends the reason of a lagging edge that has no stream.
-const presumedServing = "; it is disconnected and presumed to be serving until it reconnects or restarts, its token is revoked, " +
-	"or it has not reported for 30m"
+// presumedServing returns the end of the reason of a lagging edge that has no stream.
+func presumedServing(s *hoistv1.ClientStatus) string {
+	token := strings.TrimSpace("its token " + s.GetTokenName())
+	return "; it is disconnected and presumed to be serving until it reconnects or restarts, " + token +
+		" is revoked, or it has not reported for 30m"
+}
 
 // isReportingEdge reports whether a status is that of an edge that reports its revision and its clients.
 func isReportingEdge(s *hoistv1.ClientStatus) bool {
@@ -47,8 +50,8 @@ func (e *Environment) lifetimeOf(s *hoistv1.ClientStatus) (lifetime, bool) {
 	return lifetime{}, false
 }
 
-// withoutDeparted removes the clients that have exited, the edges that were replaced or dismissed, and the clients that were last known
-// behind a dismissed edge.
+// withoutDeparted removes the clients that have exited, and the edges that were replaced or dismissed. The clients behind such an edge
+// stay, because they keep serving their flags without it.
 func (d *Directory) withoutDeparted(scope model.Scope, all []*hoistv1.ClientStatus) []*hoistv1.ClientStatus {
 	var edges []*hoistv1.ClientStatus
 	for _, s := range all {
@@ -57,27 +60,17 @@ func (d *Directory) withoutDeparted(scope model.Scope, all []*hoistv1.ClientStat
 		}
 	}
 	departed := map[*hoistv1.ClientStatus]bool{}
-	dismissed, remaining := map[string]bool{}, map[string]bool{} // by ClientStatus.Via
 	var tokens []*fsm.Token
 	for _, s := range edges {
-		name := cmp.Or(s.GetClient().GetInstance(), edgeSDK)
-		disconnected := s.GetConnections() == 0
-		if disconnected && tokens == nil {
+		if s.GetConnections() > 0 || s.GetClosing() {
+			continue
+		}
+		if tokens == nil {
 			tokens = d.tokens(scope.Tenant)
 		}
-		switch {
-		case s.GetClosing():
-		case disconnected && isDismissed(s, scope, tokens):
-			departed[s], dismissed[name] = true, true
-		case disconnected && d.registry.Environment(scope).isReplaced(s, edges):
-			departed[s] = true
-		default:
-			remaining[name] = true
-		}
+		departed[s] = isDismissed(s, scope, tokens) || d.registry.Environment(scope).isReplaced(s, edges)
 	}
-	return slices.DeleteFunc(all, func(s *hoistv1.ClientStatus) bool {
-		return s.GetClosing() || departed[s] || dismissed[s.GetVia()] && !remaining[s.GetVia()] && !isReportingEdge(s)
-	})
+	return slices.DeleteFunc(all, func(s *hoistv1.ClientStatus) bool { return s.GetClosing() || departed[s] })
 }
 
 // isDismissed reports whether the token of an edge is revoked. A status has only the token's name, so every token that it can refer to must

@@ -119,8 +119,8 @@ func (wr *writer) executeOnce(ctx context.Context, req Request, p fsm.Proposal, 
 	if out, known := state.StoredOutcome(&p); known && !dryRun {
 		return out.Receipt, out.Err
 	}
-	// A dry run is evaluated locally, and an edit of a change request is merged with its stored content.
-	if builder.readsState || dryRun || req.Options.GetChangeId() != "" {
+	// A dry run is evaluated locally, and a change request is compared or merged with the stored ones.
+	if builder.readsState || dryRun || req.Options.GetChangeId() != "" || req.Options.GetChangeTitle() != "" {
 		if err := wr.awaitAcknowledged(ctx); err != nil {
 			return fsm.Receipt{}, err
 		}
@@ -148,6 +148,7 @@ func (wr *writer) executeOnce(ctx context.Context, req Request, p fsm.Proposal, 
 	if err != nil {
 		return fsm.Receipt{}, err
 	}
+	cmd = wr.withoutRepeatedChange(ctx, state, req, &p, cmd)
 	if err := wr.prepareGuard(ctx, req, &p, cmd); err != nil {
 		return fsm.Receipt{}, err
 	}

@@ -1,18 +1,15 @@
 package operations
 
 import (
-	"bytes"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/hoistflags/hoist/fsm"
-	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/transport/auth"
 )
 
 // asChange wraps cmd in a new or an existing change request if the caller asked for one. A write is normally merged with the request's
-// existing content, but the option replace_change replaces it. A repeated pipeline write opens no second request.
+// existing content, but the option replace_change replaces it.
 func asChange(state *fsm.State, cmd fsm.Command, req Request) (fsm.Command, error) {
 	title, id := req.Options.GetChangeTitle(), req.Options.GetChangeId()
 	if req.Options.GetReplaceChange() && id == "" {
@@ -37,11 +34,6 @@ func asChange(state *fsm.State, cmd fsm.Command, req Request) (fsm.Command, erro
 		cmd = merged
 	}
 	cmd, err := fsm.AsChangeRequest(cmd, title, id)
-	if open, ok := cmd.(fsm.OpenChange); ok && !req.Options.GetDryRun() && isPipelineWrite(open) {
-		if *req.repeatedChange = findEqualChange(state, open, req); *req.repeatedChange != "" {
-			return fsm.Batch{Scope: open.Scope}, nil
-		}
-	}
 	if req.changeNotes != nil {
 		switch c := cmd.(type) {
 		case fsm.OpenChange:
@@ -105,59 +97,4 @@ func (wr *writer) changeRequestID(req Request, revision uint64) string {
 		}
 	}
 	return ""
-}
-
-// isPipelineWrite reports whether a request holds what CI jobs send, and so repeat: flag files or the start of a rollout.
-func isPipelineWrite(open fsm.OpenChange) bool {
-	return open.Files || slices.ContainsFunc(open.Commands, func(c fsm.Command) bool { return c.Verb() == fsm.StartRollout{}.Verb() })
-}
-
-// findEqualChange returns the ID of the caller's open change request that has the same title, content, start time and guard, and can
-// still be applied. It returns "" if there is none.
-func findEqualChange(state *fsm.State, open fsm.OpenChange, req Request) string {
-	env, ok := state.Environment(open.Tenant, open.Environment)
-	guard, err := parseGuardOptions(req.Options.GetGuard(), req.Options.GetGuardTemplate())
-	if !ok || err != nil || req.Caller.May(auth.Permission{Verb: open.Verb()}, env.Key()) != nil {
-		return "" // the write reports the error
-	}
-	timed, err := withStartTime(open, req.Options.GetStartAt())
-	if err != nil {
-		return "" // the write reports the error
-	}
-	for _, c := range env.Changes() {
-		if c.StartAt != timed.(fsm.OpenChange).StartAt { // withStartTime keeps the type
-			continue
-		}
-		if c.Kind != fsm.ChangeEdit || !c.Open() || c.Status == fsm.ChangeRequested || c.Title != open.Title || c.Files != open.Files ||
-			!model.SameApprover(c.Author, req.Caller.Actor) || guard != c.Guard && (guard == nil || c.Guard == nil || *guard != *c.Guard) {
-			continue
-		}
-		held, heldErr := fsm.EncodeCommand(fsm.Batch{Scope: open.Scope, Commands: c.Commands()})
-		sent, sentErr := fsm.EncodeCommand(fsm.Batch{Scope: open.Scope, Commands: open.Commands})
-		if heldErr == nil && sentErr == nil && bytes.Equal(held, sent) &&
-			!slices.ContainsFunc(
-				state.Blockers(env, c, req.Caller.Actor),
-				func(e *model.Error) bool { return e.Kind != model.KindFrozen },
-			) {
-			return c.ID
-		}
-	}
-	return ""
-}
-
-// repeatedChangeID returns the ID of the open change request that a write has repeated, or "". A replay has built no command, so the
-// request is looked up again.
-func (wr *writer) repeatedChangeID(req Request, build func(*fsm.State) (fsm.Command, error), replayed bool) string {
-	if !replayed || req.Options.GetChangeTitle() == "" {
-		return *req.repeatedChange
-	}
-	state := wr.store.State()
-	cmd, err := build(state)
-	if err == nil {
-		_, err = asChange(state, cmd, req)
-	}
-	if err != nil {
-		return "" // the write no longer applies, so no open request holds it
-	}
-	return *req.repeatedChange
 }

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"regexp"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -140,4 +141,82 @@ func TestUndo_RestoresConfigValueInEmergency(t *testing.T) {
 	assert.Contains(t, mustRun(t, "eval", "timeout"), "30s")
 	assert.Contains(t, mustRun(t, "change", "list"), "emergency: flag.restore timeout")
 	assert.Contains(t, runHoist(t, undo...).Stderr, "can only reduce exposure", "the bad value needs approval")
+}
+
+func TestChange_EveryRepeatedWriteAttaches(t *testing.T) {
+	startDevWithBetaAndGuardTemplates(t)
+	mustRun(t, "flag", "create", "killed")
+	mustRun(t, "flag", "kill", "killed")
+	mustRun(t, "env", "policy", "--protected", "--approvals", "1")
+	editor := createToken(t, "olga", "operator")
+	for _, write := range [][]string{
+		{"flag", "create", "gamma"},
+		{"flag", "enable", "beta"},
+		{"flag", "set", "beta", "--description", "one"},
+		{"flag", "unkill", "killed"},
+		{"flag", "delete", "beta"},
+		{"flag", "schedule", "create", "beta", "--enable", "--at", "2099-12-01T06:00:00Z"},
+	} {
+		write = append(write, "--token", editor, "--wait")
+		assert.Equal(t, requestChange(t, write...), requestChange(t, write...), write)
+	}
+	first := requestChange(t, "flag", "set", "beta", "--description", "one")
+	assert.NotEqual(t, first, requestChange(t, "flag", "set", "beta", "--description", "two"))
+	mustRun(t, "change", "cancel", first)
+	assert.NotEqual(t, first, requestChange(t, "flag", "set", "beta", "--description", "one"))
+	requestChange(t, "flag", "enable", "beta")
+	mustFail(t, failure.ExitConflict, "revision", "flag", "enable", "beta", "--change", "requested", "--if-revision", "1")
+}
+
+func TestWait_RepeatUnderDefaultGuardNeedsNoClusterToken(t *testing.T) {
+	startDevWithBetaAndGuardTemplates(t)
+	job := []string{"flag", "enable", "beta", "--wait", "--token", createToken(t, "ci", "editor")}
+	for range 2 {
+		mustFail(t, failure.ExitTimeout, "cannot confirm that all servers", job...)
+	}
+	mustRun(t, "flag", "disable", "beta")
+	mustRun(t, "env", "policy", "--guard", "1s")
+	mustRunWithStderr(t, "passed", job...)
+	assert.Contains(t, mustRun(t, job...), "no change")
+}
+
+func TestChangeApply_RepeatWaitsForClients(t *testing.T) {
+	startDevWithBetaAndGuardTemplates(t)
+	id := requestChange(t, "flag", "enable", "beta")
+	for range 2 {
+		assert.Contains(t, mustRun(t, "change", "apply", id, "--wait-for", "clients"), "no client of dev is known")
+	}
+}
+
+func TestChangeApply_ReturnsResultOfRollout(t *testing.T) {
+	startDevWithBetaAndGuardTemplates(t)
+	mustRun(t, "flag", "enable", "beta")
+	ci := createToken(t, "ci", "editor")
+	startWithHold := func(hold string) []string {
+		return []string{"rollout", "start", "--token", ci, "-f", hoisttest.WriteTempFile(t, "plan.yaml",
+			"name: beta\nflag: beta\ntarget: {variant: \"off\"}\nanalysis: none\nsteps: [{setWeight: 10}, {hold: "+hold+"}]")}
+	}
+	start := startWithHold("1h")
+	apply := []string{"change", "apply", requestChange(t, start...), "--token", ci}
+	mustRun(t, apply...)
+	hoisttest.MustTimeOut(t, []string{"the rollout continues"}, append(apply, "--wait")...)
+	assert.Contains(t, mustRun(t, append(start, "--change", "requested")...), "is already running with this plan")
+	mustRun(t, apply...)
+	mustRun(t, "rollout", "abort", strings.TrimSpace(mustRun(t, "rollout", "list", "-o", "name")), "--reason", "errors")
+	mustFail(t, failure.ExitRolledBack, "aborted", apply...)
+	mustFail(t, failure.ExitRolledBack, "aborted", append(apply, "--wait")...)
+
+	start = startWithHold("1s")
+	id := requestChange(t, start...)
+	for range 2 {
+		mustRunWithStderr(t, "completed", "change", "apply", id, "--wait", "--token", ci)
+	}
+	assert.Contains(t, mustRun(t, append(start, "--change", "requested")...), "nothing to roll out")
+	assert.Empty(t, mustRun(t, "change", "list", "--open", "-o", "name"))
+}
+
+func TestGuardAccept_ExplainsWriteThatIsNotInEffect(t *testing.T) {
+	startDevWithBetaAndGuardTemplates(t)
+	id := parseGuardID(t, runHoist(t, "flag", "enable", "beta", "--guard", "1m", "--guard-template", "failing", "--wait").Stderr)
+	mustRunWithStderr(t, "stays REVERTED, because its write is no longer in effect", "guard", "accept", id)
 }

@@ -22,7 +22,16 @@ func TestFlagDisable_EndsScheduledLaunch(t *testing.T) {
 	mustRun(t, "flag", "create", "launch", "--default", "on")
 	mustRun(t, "flag", "schedule", "create", "launch", "--enable", "--at", "2099-01-01T00:00:00Z")
 	for soon := time.Second; ; soon *= 2 { // a slow machine may miss the time
-		if runHoist(t, "flag", "schedule", "create", "launch", "--enable", "--at", time.Now().Add(soon).Format(time.RFC3339Nano)).Code == 0 {
+		if runHoist(
+			t,
+			"flag",
+			"schedule",
+			"create",
+			"launch",
+			"--enable",
+			"--at",
+			time.Now().Add(soon).Format(time.RFC3339Nano),
+		).Code == 0 {
 			break
 		}
 		require.Less(t, soon, time.Minute)
@@ -42,5 +51,6 @@ func TestFlagDisable_EndsScheduledLaunch(t *testing.T) {
 	require.True(t, isOn())
 	require.Regexp(t, ends, stderrOf("flag", "disable", "launch"))
 	require.False(t, isOn())
+	require.Contains(t, runHoist(t, "flag", "undo", "launch").Stderr, "hoist flag schedule --help")
 	require.NotContains(t, stderrOf("flag", "disable", "launch"), "schedule")
 }

@@ -28,6 +28,7 @@ import (
 // guardOptions holds the guard options of a write. The server validates them.
 type guardOptions struct {
 	duration, template string
+	supported          bool // the command can be guarded
 }
 
 // addGuardOptions adds --guard and --guard-template if the command sends can be guarded. A kill accepts them without showing them, so that
@@ -46,6 +47,7 @@ func (a *App) addGuardOptions(c *cobra.Command, w *Writing, sends fsm.Command) {
 		f.Lookup("guard").Hidden, f.Lookup("guard-template").Hidden = true, true
 		return
 	}
+	w.guard.supported = true
 	f.Lookup("wait").Usage = "wait for the result of the write's guard; without a guard, " + f.Lookup("wait").Usage
 	inner := c.RunE
 	c.RunE = func(cmd *cobra.Command, args []string) error {
@@ -60,6 +62,17 @@ func (a *App) addGuardOptions(c *cobra.Command, w *Writing, sends fsm.Command) {
 		}
 		return inner(cmd, args)
 	}
+}
+
+// usesDefaultGuard reports whether the environment's policy guards the write. It returns false if the policy cannot be read.
+func (w *Writing) usesDefaultGuard(ctx context.Context, n *remote.Node) bool {
+	if !w.guard.supported || w.guard.duration != "" {
+		return false
+	}
+	all, err := n.Envs.List(ctx, &hoistv1.ListEnvironmentsRequest{})
+	return err == nil && slices.ContainsFunc(all.GetEnvironments(), func(e *hoistv1.Environment) bool {
+		return e.GetKey() == n.Environment && cmp.Or(e.GetPolicy().GetGuard(), model.GuardOff) != model.GuardOff
+	})
 }
 
 // WaitLimit returns the limit of a wait for a guard: an explicit --timeout, or else 0 for none.
@@ -198,7 +211,7 @@ func (a *App) GuardResult(g *hoistv1.Guard) error {
 		return fail(failure.ExitRolledBack, show, " reverted the write at revision %d: %s", g.GetEndRevision(), g.GetReason())
 	case model.GuardConflict:
 		return fail(failure.ExitConflict, a.GuardNextStep(g),
-			" could not revert the write, which is still in effect: %s; %s", g.GetReason(), g.GetConflict())
+			" could not revert the write, which may still be in effect: %s; %s", g.GetReason(), g.GetConflict())
 	case model.GuardCancelled:
 		return fail(
 			failure.ExitPaused,

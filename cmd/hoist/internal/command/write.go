@@ -210,14 +210,24 @@ func (a *App) Report(ctx context.Context, n *remote.Node, w *Writing, done write
 	if err := a.printResult(ctx, n, w, done, what); err != nil {
 		return err
 	}
+	return a.AwaitResults(ctx, n, w, done)
+}
+
+// AwaitResults waits for a write's clients, guard and rollouts, as far as its options request that. Report calls it.
+func (a *App) AwaitResults(ctx context.Context, n *remote.Node, w *Writing, done writeResponse) error {
 	undelivered := a.AwaitClients(ctx, n, w, done)
-	return cmp.Or(a.ReportGuard(ctx, n, w, done.GetReceipt()), undelivered)
+	if err := a.ReportGuard(ctx, n, w, done.GetReceipt()); err != nil {
+		return err
+	}
+	return cmp.Or(a.reportRollouts(ctx, n, w, done), undelivered)
 }
 
 func (a *App) printResult(ctx context.Context, n *remote.Node, w *Writing, done writeResponse, what string) error {
 	receipt := done.GetReceipt()
-	if err := a.Await(ctx, n, w, receipt); err != nil {
-		return err
+	if _, keys := rolloutStarts(done); len(keys) == 0 { // reportRollouts waits for rollouts instead
+		if err := a.Await(ctx, n, w, receipt); err != nil {
+			return err
+		}
 	}
 	if a.Output != "table" {
 		return a.ShowMessage(done)
@@ -254,13 +264,17 @@ func (a *App) printResult(ctx context.Context, n *remote.Node, w *Writing, done 
 }
 
 // awaitAllMembers waits until every member that serves an API has applied the receipt's revision.
-func (a *App) awaitAllMembers(ctx context.Context, n *remote.Node, receipt *hoistv1.Receipt) error {
+func (a *App) awaitAllMembers(ctx context.Context, n *remote.Node, w *Writing, receipt *hoistv1.Receipt) error {
 	ctx, cancel := context.WithTimeout(ctx, a.Timeout)
 	defer cancel()
 	members, err := n.Cluster.Members(ctx, &hoistv1.MembersRequest{})
 	if err != nil { // the write succeeded; only the confirmation is missing
 		try := "hoist cluster status"
 		if connect.CodeOf(err) == connect.CodePermissionDenied {
+			// A tenant's token can wait only for guards. A change request has none yet, and ReportGuard handles earlier ones.
+			if receipt.GetChangeId() != "" || !receipt.GetChanged() && w.usesDefaultGuard(ctx, n) {
+				return nil
+			}
 			try = "nothing: the other servers usually apply it within milliseconds; --wait requires a token created with --everywhere"
 		}
 		return &failure.Error{
@@ -317,7 +331,7 @@ func (a *App) Await(ctx context.Context, n *remote.Node, w *Writing, receipt *ho
 	if !w.Wait || receipt.GetDryRun() || receipt.GetGuardId() != "" || repeatsGuarded { // ReportGuard waits for guards instead
 		return nil
 	}
-	return a.awaitAllMembers(ctx, n, receipt)
+	return a.awaitAllMembers(ctx, n, w, receipt)
 }
 
 // AwaitRevision polls one server until it has applied the receipt's revision. The server blocks each request for up to two seconds.

@@ -312,6 +312,10 @@ var changeWorkflow = workflow{
 		c, err := getChange(ctx, a, n, id)
 		return c.GetDiffHash(), changeSubject(c), err
 	},
+	fetchRequest: func(ctx context.Context, n *remote.Node, id string) (appliedRequest, *hoistv1.Position, error) {
+		response, err := n.Changes.Get(ctx, &hoistv1.GetChangeRequest{Id: id})
+		return response.GetChange(), response.GetPosition(), err
+	},
 	execute: func(ctx context.Context, a *command.App, n *remote.Node, w *command.Writing, m transitionRequest) error {
 		return transitionChange(ctx, a, n, w, &hoistv1.MoveChangeRequest{
 			Id:          m.id,
@@ -348,7 +352,7 @@ func transitionChange(
 	}
 	showBlockers(a, c.GetBlockers())
 	for _, item := range c.GetItems() {
-		if item.GetKind() == string(model.ObjectRollout) && c.GetStatus() == string(fsm.ChangeApplied) {
+		if item.GetKind() == string(model.ObjectRollout) && c.GetStatus() == string(fsm.ChangeApplied) && !w.Wait {
 			a.Notef("to watch it: hoist rollout watch %s -e %s%s", item.GetKey(), c.GetEnvironment(), a.Target.Options)
 		}
 	}

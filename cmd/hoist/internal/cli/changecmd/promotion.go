@@ -309,6 +309,10 @@ var promotionWorkflow = workflow{
 		p, err := getPromotion(ctx, a, n, id)
 		return p.GetValidation().GetDiffHash(), promotionSubject(p), err
 	},
+	fetchRequest: func(ctx context.Context, n *remote.Node, id string) (appliedRequest, *hoistv1.Position, error) {
+		response, err := n.Promotes.Get(ctx, &hoistv1.GetPromotionRequest{Id: id})
+		return response.GetPromotion(), response.GetPosition(), err
+	},
 	execute: func(ctx context.Context, a *command.App, n *remote.Node, w *command.Writing, m transitionRequest) error {
 		return transitionPromotion(ctx, a, n, w, &hoistv1.MovePromotionRequest{
 			Id:          m.id,

@@ -1,7 +1,6 @@
 package changecmd
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -25,6 +24,8 @@ type workflow struct {
 	noun string // name of the parent command
 	// fetchDiff returns the current diff and its hash.
 	fetchDiff func(ctx context.Context, a *command.App, n *remote.Node, id string) (hash string, diff reviewSubject, err error)
+	// fetchRequest returns the request, and the position at which it was read.
+	fetchRequest func(ctx context.Context, n *remote.Node, id string) (appliedRequest, *hoistv1.Position, error)
 	// execute performs one transition and reports it.
 	execute func(ctx context.Context, a *command.App, n *remote.Node, w *command.Writing, m transitionRequest) error
 }
@@ -75,6 +76,9 @@ func transitionCommand(a *command.App, kind workflow, action, short, pastTense s
 		stateCommand.Move = fsm.ChangeActionApply
 	}
 	c, w = a.ChangingAnywhere(c, stateCommand)
+	if wait := c.Flags().Lookup("wait"); action == "apply" {
+		wait.Usage += "; if the request starts a rollout, wait for its result instead of the servers"
+	}
 	return c
 }
 
@@ -91,9 +95,8 @@ type appliedRequest interface {
 func reportEarlierApply(
 	ctx context.Context, a *command.App, n *remote.Node, w *command.Writing, kind workflow, id string, rejection error,
 ) error {
-	_, subject, err := kind.fetchDiff(ctx, a, n, id)
-	request, ok := subject.message.(appliedRequest)
-	if err != nil || !ok {
+	request, position, err := kind.fetchRequest(ctx, n, id)
+	if err != nil {
 		return rejection
 	}
 	status := fsm.ChangeStatus(request.GetStatus())
@@ -101,14 +104,15 @@ func reportEarlierApply(
 	if status != fsm.ChangeApplied && status != fsm.ChangeCompleted && !reverted {
 		return rejection
 	}
-	receipt := &hoistv1.Receipt{Revision: request.GetExecutedRevision(), GuardId: request.GetGuard().GetId()}
+	receipt := &hoistv1.Receipt{Epoch: position.GetEpoch(), Revision: request.GetExecutedRevision(), GuardId: request.GetGuard().GetId()}
+	response := kind.response(request, receipt)
 	if a.Output == "table" {
 		a.Print("%s %s was already applied at revision %d: %s\n", kind.noun, id, receipt.GetRevision(), status)
-	} else if err := a.ShowMessage(kind.response(request, receipt)); err != nil {
+	} else if err := a.ShowMessage(response); err != nil {
 		return err
 	}
 	w.Wait = w.Wait || reverted // a write that is no longer in effect is never a success
-	return cmp.Or(a.AwaitClients(ctx, n, w, kind.response(request, receipt)), a.ReportGuard(ctx, n, w, receipt))
+	return a.AwaitResults(ctx, n, w, response)
 }
 
 // response returns the response that the API gives to a transition.

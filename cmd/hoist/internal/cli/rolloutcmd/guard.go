@@ -12,6 +12,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -173,10 +174,17 @@ Where writes need approval, only an approver other than the author of the write 
 		Example: "  hoist guard accept 42 --comment \"the dashboards are healthy\"",
 	}
 	c.RunE = a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {
-		return command.Write(ctx, a, n, w, "guard "+args[0]+" accepted",
-			func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.AcceptGuardResponse, error) {
-				return n.Guards.Accept(ctx, &hoistv1.AcceptGuardRequest{Id: args[0], Write: o})
-			})
+		done, err := command.Send(ctx, a, w, func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.AcceptGuardResponse, error) {
+			return n.Guards.Accept(ctx, &hoistv1.AcceptGuardRequest{Id: args[0], Write: o})
+		})
+		if err != nil {
+			return err
+		}
+		if status := model.GuardStatus(done.GetGuard().GetStatus()); !w.DryRun &&
+			(status == model.GuardCancelled || status == model.GuardReverted) {
+			a.Notef("note: guard %s stays %s, because its write is no longer in effect; repeat the write to restore it", args[0], status)
+		}
+		return a.Report(ctx, n, w, done, "guard "+args[0]+" accepted")
 	})
 	c, w = a.ChangingAnywhere(c, fsm.ResolveGuard{Accept: true})
 	return c

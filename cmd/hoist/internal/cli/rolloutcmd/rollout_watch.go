@@ -6,13 +6,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
-	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
@@ -169,43 +167,13 @@ func summarizeRollout(r *hoistv1.Rollout) rolloutSummary {
 	return out
 }
 
-// rolloutExitError maps a rollout's phase to an exit code. It is called after the wait, so a rollout that is still running means a timeout.
+// rolloutExitError returns the result of a wait for a rollout.
 func rolloutExitError(r *hoistv1.Rollout, throughPause bool) error {
-	id := r.GetId()
-	switch {
-	case r.GetPhase() == "completed":
-		return nil
-	case r.GetPhase() == "superseded":
-		return &failure.Error{Code: failure.ExitConflict, Message: "the rollout was superseded: " + r.GetCause(), Try: "hoist rollout list"}
-	case r.GetEndedAt() != nil:
-		return &failure.Error{
-			Code:    failure.ExitRolledBack,
-			Message: fmt.Sprintf("the rollout was %s: %s", strings.ReplaceAll(r.GetPhase(), "_", " "), r.GetCause()),
-			Try:     "hoist rollout explain " + id,
-		}
-	case r.GetNeedsHuman() && !throughPause:
-		next := "hoist rollout resume " + id
-		if r.GetReason() == "hold" || r.GetReason() == "approval" {
-			next = "hoist rollout promote " + id
-		}
-		if r.GetReason() == "approval" && len(r.GetGates()) > 0 { // promote would override the other gates too
-			next = "hoist rollout approve " + id
-		}
-		return &failure.Error{
-			Code:    failure.ExitPaused,
-			Message: "the rollout is paused and needs an operator: " + r.GetReason(),
-			Try:     next + ", or hoist rollout abort " + id,
-		}
-	}
 	status := phaseText(r)
 	if r.GetProxies() != "" {
 		status += "; it waits for proxies: " + r.GetProxies()
 	}
-	return &failure.Error{
-		Code:    failure.ExitTimeout,
-		Message: "timed out; the rollout continues: " + status,
-		Try:     "hoist rollout status " + id + " --wait",
-	}
+	return command.RolloutResult(r, status, throughPause)
 }
 
 func rolloutWatchCommand(a *command.App) *cobra.Command {

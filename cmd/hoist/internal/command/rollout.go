@@ -1,0 +1,137 @@
+// This file maps the results of rollouts to exit codes, and waits for the rollouts that a change request has started.
+
+package command
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
+	"github.com/hoistflags/hoist/fsm/model"
+	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+)
+
+// rolloutStarts returns the change request that a write has applied, and the keys of its rollout starts. A key is the ID of the rollout,
+// or the name of the plan if that start was a no-op.
+func rolloutStarts(done writeResponse) (c *hoistv1.Change, keys []string) {
+	response, ok := done.(*hoistv1.MoveChangeResponse)
+	if c = response.GetChange(); !ok || done.GetReceipt().GetDryRun() || c.GetExecutedRevision() != done.GetReceipt().GetRevision() {
+		return nil, nil
+	}
+	for _, item := range c.GetItems() {
+		if item.GetKind() == string(model.ObjectRollout) && item.GetChange() == "added" {
+			keys = append(keys, item.GetKey())
+		}
+	}
+	return c, keys
+}
+
+// reportRollouts returns the result of the rollouts that an applied change request has started. With --wait it follows them. Without it,
+// only a repeated apply fails, if a rollout was rolled back or aborted.
+func (a *App) reportRollouts(ctx context.Context, n *remote.Node, w *Writing, done writeResponse) error {
+	c, keys := rolloutStarts(done)
+	if len(keys) == 0 || !w.Wait && done.GetReceipt().GetChanged() {
+		return nil
+	}
+	target := *n
+	target.Environment = c.GetEnvironment()
+	all, err := n.Rollouts.List(ctx, &hoistv1.ListRolloutsRequest{Environment: target.Environment,
+		Read: &hoistv1.ReadOptions{Epoch: done.GetReceipt().GetEpoch(), MinRevision: c.GetExecutedRevision()}})
+	if err != nil {
+		return err
+	}
+	if w.GuardTimeout > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, w.GuardTimeout)
+		defer cancel()
+	}
+	for _, key := range keys {
+		r := findRolloutOfChange(all.GetRollouts(), c, key)
+		switch {
+		case r == nil:
+			a.Notef("note: the request started no rollout of plan %s, or that rollout is no longer kept", key)
+		case w.Wait:
+			err = a.awaitRolloutResult(ctx, &target, r)
+		case r.GetPhase() == "rolled_back" || r.GetPhase() == "aborted":
+			err = RolloutResult(r, r.GetPhase(), false)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// findRolloutOfChange returns the rollout that a change request started, or else the rollout of the plan that was already running. It
+// returns nil if there is neither.
+func findRolloutOfChange(all []*hoistv1.Rollout, c *hoistv1.Change, key string) (running *hoistv1.Rollout) {
+	applied := c.GetExecutedAt().AsTime()
+	for _, r := range all {
+		if r.GetId() == key {
+			return r
+		}
+		if r.GetName() == key && !r.GetCreatedAt().AsTime().After(applied) &&
+			(r.GetEndedAt() == nil || r.GetEndedAt().AsTime().After(applied)) {
+			running = r
+		}
+	}
+	return running
+}
+
+// awaitRolloutResult follows a rollout until it ends, needs an operator, or ctx expires.
+func (a *App) awaitRolloutResult(ctx context.Context, n *remote.Node, last *hoistv1.Rollout) error {
+	if last.GetEndedAt() == nil {
+		a.Notef("waiting for rollout %s …", last.GetId())
+		err := a.FollowRollout(ctx, n, last.GetId(), true, func(r *hoistv1.Rollout) bool {
+			last = r
+			return !r.GetNeedsHuman()
+		})
+		if err != nil && !errors.Is(err, context.DeadlineExceeded) {
+			return err
+		}
+	}
+	err := RolloutResult(last, last.GetPhase(), false)
+	if err == nil {
+		a.Notef("rollout %s completed", last.GetId())
+	}
+	return err
+}
+
+// RolloutResult maps the phase of a rollout after a wait to an exit code. A rollout that is still running means a timeout, whose message
+// ends with status.
+func RolloutResult(r *hoistv1.Rollout, status string, throughPause bool) error {
+	id := r.GetId()
+	switch {
+	case r.GetPhase() == "completed":
+		return nil
+	case r.GetPhase() == "superseded":
+		return &failure.Error{Code: failure.ExitConflict, Message: "the rollout was superseded: " + r.GetCause(), Try: "hoist rollout list"}
+	case r.GetEndedAt() != nil:
+		return &failure.Error{
+			Code:    failure.ExitRolledBack,
+			Message: fmt.Sprintf("the rollout was %s: %s", strings.ReplaceAll(r.GetPhase(), "_", " "), r.GetCause()),
+			Try:     "hoist rollout explain " + id,
+		}
+	case r.GetNeedsHuman() && !throughPause:
+		next := "hoist rollout resume " + id
+		if r.GetReason() == "hold" || r.GetReason() == "approval" {
+			next = "hoist rollout promote " + id
+		}
+		if r.GetReason() == "approval" && len(r.GetGates()) > 0 { // promote would override the other gates too
+			next = "hoist rollout approve " + id
+		}
+		return &failure.Error{
+			Code:    failure.ExitPaused,
+			Message: "the rollout is paused and needs an operator: " + r.GetReason(),
+			Try:     next + ", or hoist rollout abort " + id,
+		}
+	}
+	return &failure.Error{
+		Code:    failure.ExitTimeout,
+		Message: "timed out; the rollout continues: " + status,
+		Try:     "hoist rollout status " + id + " --wait",
+	}
+}

@@ -66,8 +66,16 @@ func (e *Environment) laterWrites(stateVersion int, change *Change) (found []con
 		if kind.conflicts != conflictByHistory {
 			continue
 		}
-		versions := e.versions(t.Object, t.Key)
-		if len(versions) == 0 || versions[len(versions)-1].Revision <= change.baseOf(nodeName(t.Object, t.Key)) {
+		if x := e.ResumedSchedule(inner); x != nil && x.Revision > change.Base && stateVersion >= stateversion.HaltedSchedules {
+			found = append(found, conflict{command: i, revision: x.Revision,
+				summary: textf("the request would resume a schedule of flag %q that was suspended at revision %d", t.Key, x.Revision)})
+		}
+		versions, base := e.versions(t.Object, t.Key), change.baseOf(nodeName(t.Object, t.Key))
+		if len(versions) == 0 || versions[len(versions)-1].Revision <= base {
+			if revision := e.switchedAfter(t.Key, base); revision > 0 && t.Object == model.ObjectFlag {
+				found = append(found, conflict{command: i, revision: revision,
+					summary: textf("flag %q was switched against its schedule at revision %d", t.Key, revision)})
+			}
 			continue
 		}
 		last := versions[len(versions)-1]

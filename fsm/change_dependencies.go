@@ -20,6 +20,9 @@ type changeDependencies struct {
 	// ThroughRings lists the further flags that are affected only while a rollout runs, each with its owner, sorted. It is not a hash,
 	// because it may shrink: the completion of a rollout and a kill are not edits.
 	ThroughRings []string `json:"throughRings,omitempty"`
+
+	// Switched is the revision of the last enable or disable that ended an occurrence of one of its flags. Since state version 6.
+	Switched uint64 `json:"switched,omitzero"`
 }
 
 // effectOfEdits returns the effect that writing the definitions of the edits would have. It does not validate them, and keeps the
@@ -49,7 +52,11 @@ func (e *Environment) dependenciesOf(edits []*itemEdit) *changeDependencies {
 	w, withRings := declared.effectOfEdits(edits), e.effectOfEdits(edits)
 	affected, throughRings := map[string]bool{}, map[string]bool{}
 	var changed []string
+	var switched uint64
 	for _, t := range edits {
+		if t.kind == model.ObjectFlag {
+			switched = max(switched, e.switchedAfter(t.key, 0))
+		}
 		if len(withRings.referrers(t.node)) > 0 && w.Changes(t.kind, t.key) {
 			changed = append(changed, t.node)
 		}
@@ -68,6 +75,7 @@ func (e *Environment) dependenciesOf(edits []*itemEdit) *changeDependencies {
 		Definitions:  hashSet(e.usedDefinitions(edits)),
 		Affected:     hashSet(affected),
 		ThroughRings: slices.Sorted(maps.Keys(throughRings)),
+		Switched:     switched,
 	}
 }
 
@@ -104,6 +112,8 @@ func (d *changeDependencies) changedSince(earlier *changeDependencies) messageTe
 	switch {
 	case d.Definitions != earlier.Definitions:
 		return textf("a segment or prerequisite that it depends on was edited")
+	case d.Switched > earlier.Switched:
+		return textf("one of its flags was switched against its schedule")
 	case d.Affected != earlier.Affected || slices.ContainsFunc(d.ThroughRings, isNew):
 		return textf("the flags that it affects, or their owners, have changed")
 	}
@@ -140,7 +150,7 @@ func (s *State) staleReason(e *Environment, c *Change) messageText {
 	}
 	unedited := exists && sourceRevision == v.SourceRevision && e.declaredAt == v.TargetRevision
 	switch {
-	case unedited && (c.Dependencies == nil || len(e.rollouts.openIDs) == 0):
+	case unedited && (c.Dependencies == nil || len(e.rollouts.openIDs) == 0 && !e.anySwitchedAfter(v.TargetRevision)):
 		return messageText{}
 	case c.Dependencies == nil || !exists: // for a validation from before state version 5, any edit counts
 		return textf("%s is at revision %d, validated at %d; %s is at revision %d, validated at %d; validate again",

@@ -39,7 +39,7 @@ func (d *draft) updateOpenChanges() {
 	related, seen, w := map[string][]relatedEdit{}, map[string]bool{}, d.effect()
 	for _, t := range d.changedEdits {
 		edit := relatedEdit{t, sync.OnceValues(t.includeDifference)}
-		if t.before != t.after {
+		if t.isWritten() {
 			for _, c := range d.env.changesConcerning(t.node) {
 				related[c.ID] = append(related[c.ID], edit)
 			}
@@ -124,10 +124,11 @@ func (d *draft) updateOpenChange(old *Change, edits []relatedEdit) {
 	c.Footprint = &footprint
 	outdatedBy := ""
 	for _, t := range edits {
-		switch written := t.before != t.after && hasNode(footprint.Writes, t.node); {
-		case t.before == t.after || !written && d.isEdit(t.itemEdit) && !t.commutesWith(old): // the first is the start of a rollout
+		switch written := t.isWritten() && hasNode(footprint.Writes, t.node); {
+		case !t.isWritten() || !written && d.isEdit(t.itemEdit) && !t.commutesWith(old): // the first is the start of a rollout
 			outdatedBy = cmp.Or(outdatedBy, t.node)
-		case written && t.before != nil && t.before.Revision <= c.baseOf(t.node) && (t.commutesWith(old) || d.precedes(old, t.itemEdit)):
+		case written && t.before != nil && t.before.Revision <= c.baseOf(t.node) && (t.commutesWith(old) ||
+			d.precedes(old, t.itemEdit) && d.before.switchedAfter(t.key, c.baseOf(t.node)) == 0):
 			c.Footprint = c.Footprint.accepting(t.node, d.state.index)
 			c.Footprint.Changes = slices.Concat(c.Footprint.Changes, []string{t.node})
 			c.Footprint.References = slices.Concat(c.Footprint.References, t.after.referencedNodes())

@@ -185,7 +185,8 @@ func (set SetEnabled) apply(d *draft) error {
 	return d.updateFlag(set, set.Key, func(f *evaluator.Flag) error {
 		if f.Kind == evaluator.KindConfig {
 			return withDetail(&model.Error{Kind: model.KindInvalid, Op: set.Verb(), Target: set.target().String()},
-				"a config always serves its value and cannot be switched; change the value or archive it")
+				d.withConfigRemedy(d.editOf(model.ObjectFlag, set.Key),
+					textf("a config always serves its value and cannot be switched; change the value or archive it")))
 		}
 		f.Enabled, d.editOf(model.ObjectFlag, set.Key).switched = set.Enabled, true
 		return nil
@@ -219,7 +220,8 @@ func (set SetArchived) apply(d *draft) error {
 	})
 }
 
-// Kill makes a flag serve its off variant regardless of its definition, until Unkill. On a config it only aborts the rollout.
+// Kill makes a flag serve its off variant regardless of its definition, until Unkill. On a config it only aborts the rollout, or
+// suspends the schedules if one of them serves the value.
 type Kill struct {
 	model.Scope
 	Key    string `json:"key"`
@@ -262,11 +264,11 @@ func (kill Kill) apply(d *draft) error {
 		d.renewKill(t, kill)
 		return nil
 	case t.flagDefinition().Kind == evaluator.KindConfig:
-		if d.rollouts().killConfig(kill) {
+		if d.rollouts().killConfig(kill) || d.schedules().killConfig(t, kill) {
 			return nil
 		}
 		return withDetail(&model.Error{Kind: model.KindInvalid, Op: kill.Verb(), Target: kill.target().String()},
-			"a config has no off variant and cannot be killed; change its value instead")
+			d.withConfigRemedy(t, textf("a config has no off variant and cannot be killed; change its value instead")))
 	}
 	d.killFlag(t, kill)
 	return nil

@@ -20,7 +20,7 @@ func (d guardDraft) storeBaselines(e *Environment, old *storedGuard, x GuardObse
 	g.Metrics = slices.Clone(g.Metrics)
 	for i := range g.Metrics {
 		m := &g.Metrics[i]
-		if before, ok := x.Baselines[m.Spec.Name]; ok && m.Before == nil && m.State.Newest() == nil {
+		if before, ok := x.Baselines[m.Spec.Name]; ok && !g.Restarted && m.Before == nil && m.State.Newest() == nil {
 			m.Before, changed = &before, true
 		}
 		if slices.Contains(x.Worsened, i) && !m.Worsened && m.Before != nil && m.State.Newest() != nil {
@@ -34,6 +34,17 @@ func (d guardDraft) storeBaselines(e *Environment, old *storedGuard, x GuardObse
 		putGuard(d.state, e, old, &storedGuard{Guard: &g, undo: old.undo})
 	}
 	return changed
+}
+
+// keepBaselines gives a restarted guard the baselines of its earlier run. A metric stays excused only if it has not recovered since.
+func keepBaselines(g, earlier *model.Guard) {
+	g.Restarted = true
+	for i := range g.Metrics {
+		m := &g.Metrics[i]
+		if at := slices.IndexFunc(earlier.Metrics, func(old model.GuardMetric) bool { return old.Spec.Name == m.Spec.Name }); at >= 0 {
+			m.Before, m.FailingBefore = earlier.Metrics[at].Before, earlier.Metrics[at].FailingBefore && g.Suspect == ""
+		}
+	}
 }
 
 // announceExcuses reports each metric whose first failure a baseline has excused between two states of a guard.

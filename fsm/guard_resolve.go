@@ -57,8 +57,8 @@ func (resolve ResolveGuard) apply(d *draft) error {
 	return d.guards().measureAgain(resolve, old)
 }
 
-// measureAgain starts an ended guard again, with its ID and duration. It uses the current metrics of the template, which may have been
-// repaired. A guard that is running or has passed stays as it is.
+// measureAgain starts an ended guard again, with its ID, duration and baselines. It uses the current metrics of the template, which may
+// have been repaired. A guard that is running or has passed stays as it is.
 func (d guardDraft) measureAgain(c ResolveGuard, old *storedGuard) error {
 	reject := func(cause messageText) error {
 		return withDetail(&model.Error{Kind: model.KindState, Op: c.Verb(), Target: c.target().String(), State: string(old.Status)},
@@ -93,6 +93,7 @@ func (d guardDraft) measureAgain(c ResolveGuard, old *storedGuard) error {
 			}
 		}
 	}
+	keepBaselines(g, old.Guard)
 	next := &storedGuard{Guard: g, undo: old.undo}
 	g.Unmeasured = d.env.unmeasuredParts(next)
 	maps.DeleteFunc(g.Unmeasured, func(node, mask string) bool { return old.Unmeasured[node] != mask })

@@ -21,6 +21,7 @@ type overrideUndo struct {
 	Before []model.Override `json:"before,omitempty"` // the schedules before the write
 	After  []model.Override `json:"after,omitempty"`  // the schedules after the write
 	Ended  []string         `json:"ended,omitempty"`  // owners of the schedules whose occurrences the write ended
+	Halted bool             `json:"halted,omitzero"`  // all schedules of the environment were stopped after the write; since state version 6
 }
 
 // newUndo returns the undo data of the write, or nil if it changed nothing that a guard reverts. Kills are never included.
@@ -200,8 +201,9 @@ func (d guardDraft) revertObject(c Command, g *storedGuard, m *undoImage) error 
 		}
 	}
 	d.restoreImage(t, m, auditGuardRevert)
+	undo.Halted = undo.Halted || d.before.killedSince(m.key, g.Revision)
 	if reschedules && t.after != nil {
-		d.restoreSchedules(t, undo.Before)
+		d.restoreSchedules(t, undo)
 	}
 	d.schedules().restoreOccurrence(t, undo)
 	if undo.Kill != nil {
@@ -244,13 +246,13 @@ func (l *rolloutList) hasLiveRollout(flag string) bool {
 
 // restoreSchedules replaces a flag's schedules. Those that the write left unchanged keep their progress. As after any kill, the schedules
 // of a killed flag are suspended.
-func (d guardDraft) restoreSchedules(t *itemEdit, schedules []model.Override) {
+func (d guardDraft) restoreSchedules(t *itemEdit, undo overrideUndo) {
 	list := slices.DeleteFunc(slices.Clone(t.overrides), func(x model.Override) bool { return x.Schedule != nil })
-	for _, x := range schedules {
+	for _, x := range undo.Before {
 		if at := slices.IndexFunc(t.overrides, ownedBy(x.Owner)); at >= 0 && sameSchedules(t.overrides[at:at+1], []model.Override{x}) {
 			list = append(list, t.overrides[at])
 		} else {
-			list = append(list, d.schedules().override(x.Schedule, *x.Progress, x.By))
+			list = append(list, d.schedules().keepHalted(t, d.schedules().override(x.Schedule, *x.Progress, x.By), undo.Halted))
 		}
 	}
 	t.overrides, t.overrideVerb = list, auditGuardRevert

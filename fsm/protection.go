@@ -118,27 +118,60 @@ func (d policyDraft) checkEmergency(c Command) error {
 	return nil
 }
 
-// undoesConfigValue reports whether an undo gives a config the value of its previous version. A config cannot be killed, so this is its
-// emergency remedy. The undo of an undo does not count, because it would bring back the bad value.
+// undoesConfigValue reports whether an undo gives a config its previous value. A config cannot be killed, so this is its emergency remedy.
 func (d policyDraft) undoesConfigValue(t *itemEdit) bool {
-	if d.state.version < stateversion.EmergencyUndo || t.kind != model.ObjectFlag || !t.isRestored() || t.before == nil || t.after == nil {
+	if d.state.version < stateversion.EmergencyUndo || !t.isRestored() || t.after == nil {
 		return false
 	}
-	history, current, restored := t.before.versions, *t.before.Flag(), t.flagDefinition()
-	n := len(history)
-	if current.Kind != evaluator.KindConfig || n < 2 || !slices.Equal(history[n-2].Record, t.after.Record) ||
-		history[n-1].Verb == verbRestoreFlag || history[n-1].firstRevision() != history[n-1].Revision {
-		return false
+	v := t.previousConfigValue()
+	return v != nil && slices.Equal(v.Record, t.after.Record)
+}
+
+// previousConfigValue returns the version of a config from before the last change of its value, or nil. Later versions must not change
+// results, as an edit of the description does not. A change that was itself an undo does not count, because its undo would bring back the
+// bad value.
+func (ie *itemEdit) previousConfigValue() *itemVersion {
+	if ie.kind != model.ObjectFlag || ie.before == nil || ie.before.Flag().Kind != evaluator.KindConfig {
+		return nil
 	}
-	changesValue := !sameResults(&current, restored)
-	current.Value = restored.Value
-	return changesValue && sameResults(&current, restored)
+	history, current := ie.before.versions, *ie.before.Flag()
+	for n := len(history) - 1; n > 0 && history[n-1].Record != nil; n-- {
+		earlier := mustDecode(evaluator.FlagOf(history[n-1].Record))
+		if sameResults(&current, earlier) {
+			continue
+		}
+		current.Value = earlier.Value
+		if history[n].Verb == verbRestoreFlag || history[n].firstRevision() != history[n].Revision || !sameResults(&current, earlier) {
+			return nil
+		}
+		return history[n-1]
+	}
+	return nil
+}
+
+// withConfigRemedy adds to an error the command that takes a config back to its previous value without approval, if there is one.
+func (d *draft) withConfigRemedy(t *itemEdit, detail messageText) messageText {
+	if d.state.version < stateversion.EmergencyUndo {
+		return detail
+	}
+	switch v := t.previousConfigValue(); {
+	case t.before != nil && t.before.Flag().Kind == evaluator.KindConfig &&
+		slices.ContainsFunc(t.oldOverrides, func(x model.Override) bool { return x.Effect != nil }):
+		return textf("%s; to stop the rollout or schedule that serves its value, run hoist flag kill %s", detail, t.key)
+	case v == nil:
+		return detail
+	case v == t.before.versions[len(t.before.versions)-2]:
+		return textf("%s; an operator can restore the previous value at once, with hoist flag undo %s --comment REASON", detail, t.key)
+	default:
+		return textf("%s; an operator can restore the previous value at once, with hoist flag restore %s --revision %d --comment REASON",
+			detail, t.key, v.Revision)
+	}
 }
 
 func (d policyDraft) reduceOnlyError(c Command) error {
 	only := textf("an emergency write can only reduce exposure: disable a flag, or set the weight of a variant to 0")
-	if d.state.version >= stateversion.EmergencyUndo {
-		only = textf("%s; an operator can also undo the last change of a config's value, with hoist flag undo KEY --comment REASON", only)
+	if len(d.edits) == 1 && d.edits[0].kind == model.ObjectFlag {
+		only = d.withConfigRemedy(d.edits[0], only)
 	}
 	if d.proposal.Actor.Kind == model.ActorBreakGlass {
 		return deniedError(c.Verb(), c.target(), textf("%s; anything else needs a change request", only))

@@ -350,7 +350,8 @@ func (d rolloutDraft) end(c model.ActionRequest, r *model.Rollout, kind string) 
 	d.commit(m)
 }
 
-// killAll removes the effects of all overrides except kills. Schedules are suspended and experiments paused until they are resumed.
+// killAll removes the effects of all overrides, except kills and schedules that keep a flag off. Schedules and experiments stop until they
+// are resumed.
 func (d rolloutDraft) killAll(c KillRollouts) error {
 	reason := cmp.Or(c.Reason, recordf("all rollouts of the environment were taken away"))
 	for _, id := range slices.Clone(d.env.rollouts.openIDs) {
@@ -373,11 +374,12 @@ func (d rolloutDraft) killAll(c KillRollouts) error {
 			// a paused experiment serves the flag's definition
 			return x.Owner != model.OwnerKill && x.Schedule == nil && !strings.HasPrefix(x.Owner, model.OwnerExperiment)
 		})
-		d.schedules().suspend(t)
+		d.schedules().haltAll(t)
 		if !slices.Equal(before, t.overrides) {
 			t.setOverrides(c, reason, t.overrides)
 		}
 	}
+	d.guards().recordHalt()
 	return nil
 }
 

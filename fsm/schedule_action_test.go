@@ -208,19 +208,19 @@ func TestKill_SuspendsSchedulesUntilResumed(t *testing.T) {
 	for name, kill := range killCommands {
 		t.Run(name, func(t *testing.T) {
 			n := newNode(t)
-			n.putFlags(flagServingOn("a", ""))
-			active := n.createSchedule(model.Schedule{Flag: "a", Action: model.ActionValue, Variant: "off", Start: instantAfterMinutes(1)})
+			n.putFlags(flagServingOff("a"))
+			active := n.createSchedule(model.Schedule{Flag: "a", Action: model.ActionValue, Variant: "on", Start: instantAfterMinutes(1)})
 			waiting := n.createSchedule(model.Schedule{Flag: "a", Action: model.ActionDisable, Start: instantAfterMinutes(10)})
 			n.advanceScheduleAtMinute(1, "a", active)
 			n.mustApply(kill)
 			n.mustApply(fsm.Unkill{Scope: dev, Key: "a"})
 			n.advanceScheduleAtMinute(20, "a", waiting)
-			require.Empty(t, n.usersServedOffOf1000("a"), "the declaration")
+			require.Len(t, n.usersServedOffOf1000("a"), 1000, "the declaration")
 			for _, id := range []string{active, waiting} {
 				require.Equal(t, "suspended", new(n.scheduleOverride(id)).ScheduleStatus())
 			}
 			n.mustApply(fsm.SwitchSchedule{Scope: dev, Flag: "a", ID: active, Running: true})
-			require.Len(t, n.usersServedOffOf1000("a"), 1000)
+			require.Empty(t, n.usersServedOffOf1000("a"))
 		})
 	}
 }

@@ -53,13 +53,50 @@ func (d scheduleDraft) endOpposingOccurrences() {
 			continue
 		}
 		enabled := t.flagDefinition().Enabled
-		reason := ifElse(enabled, recordf("ended, because the flag was enabled"), recordf("ended, because the flag was disabled"))
-		t.endedOccurrences = d.endOccurrences(t, reason, func(x model.Override) bool { return d.opposesSwitch(t, x) })
+		t.endedOccurrences = d.endOccurrences(t, switchReason(enabled), func(x model.Override) bool { return d.opposesSwitch(t, x) })
 		if t.definitionUnchanged() && t.overrideVerb == "" { // otherwise the write has an audit event already
 			t.overrideVerb, t.reason = SetEnabled{Enabled: enabled}.Verb(), d.proposal.Comment
 		}
 	}
 }
+
+// switchReason returns the text with which a schedule's history records that an enable or a disable ended its occurrence.
+func switchReason(enabled bool) string {
+	return ifElse(enabled, recordf("ended, because the flag was enabled"), recordf("ended, because the flag was disabled"))
+}
+
+// switchedAfter returns the revision of the last enable or disable that ended an occurrence of the flag after a revision, or 0. Such a
+// write may leave the definition as it is, but conflicts with earlier requests like any edit.
+func (l *overrideList) switchedAfter(flag string, revision uint64) uint64 {
+	past, _ := l.overrideHistory.Get(flag)
+	for _, s := range slices.Backward(past) {
+		if s.from <= revision {
+			break
+		}
+		for _, x := range s.overrides {
+			if x.Seat != model.TargetEnabled || len(x.Progress.Runs) == 0 {
+				continue
+			}
+			last := x.Progress.Runs[len(x.Progress.Runs)-1]
+			if last.Revision == s.from && last.Why == switchReason(x.Schedule.Action == model.ActionDisable) {
+				return s.from
+			}
+		}
+	}
+	return 0
+}
+
+// anySwitchedAfter reports whether switchedAfter finds a write for any flag.
+func (l *overrideList) anySwitchedAfter(revision uint64) (found bool) {
+	l.overrideHistory.All(func(flag string, _ []*overrideSet, _ uint64) bool {
+		found = found || l.switchedAfter(flag, revision) > 0
+		return !found
+	})
+	return found
+}
+
+// isWritten reports whether the command changed the definition, or ended an occurrence by enabling or disabling the flag.
+func (ie *itemEdit) isWritten() bool { return ie.before != ie.after || len(ie.endedOccurrences) > 0 }
 
 // enablesByEndingOccurrence reports whether the command ended an occurrence that kept the flag disabled.
 func (ie *itemEdit) enablesByEndingOccurrence() bool {
@@ -93,6 +130,9 @@ func (d scheduleDraft) restoreOccurrence(t *itemEdit, undo overrideUndo) {
 	p.On = true
 	t.overrides = slices.Clone(t.overrides)
 	t.overrides[at] = d.override(x.Schedule, p, x.By)
+	if undo.Halted {
+		t.overrides[at] = d.halt(t, d.withState(t.overrides[at], ""))
+	}
 	if t.definitionUnchanged() {
 		t.overrideVerb = auditGuardRevert
 	}

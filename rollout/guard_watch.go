@@ -160,7 +160,7 @@ func (w *guardWatch) compareBaselines(g *model.Guard, x *fsm.GuardObservation) {
 		at := slices.IndexFunc(w.baselines, func(b *baseline) bool {
 			return b.guard.Template == g.Template && b.guard.Metrics[b.index].Spec.Name == m.Spec.Name
 		})
-		if at < 0 || m.Before != nil {
+		if at < 0 || m.Before != nil || g.Restarted {
 			continue
 		}
 		sample, ok := w.baselines[at].before(g.Started)

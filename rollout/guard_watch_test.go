@@ -132,3 +132,38 @@ func TestGuard_DoesNotPassWithoutCheckOfClients(t *testing.T) {
 		})
 	}
 }
+
+func TestGuard_MeasuringAgainTakesNoNewBaseline(t *testing.T) {
+	const ok, bad = 0, 0.5
+	for name, c := range map[string]struct {
+		wait          time.Duration // before the write
+		before, again float64
+		want          model.GuardStatus
+	}{
+		"healthy before": {time.Minute, ok, bad, model.GuardReverted},
+		"no baseline":    {0, bad, bad, model.GuardReverted},
+		"failing before": {time.Minute, bad, bad, model.GuardInconclusive},
+		"recovered":      {time.Minute, bad, ok, model.GuardPassed},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withController(t, func(w *world) {
+				w.guardAllWritesForOneMinute()
+				if c.wait > 0 {
+					w.setMetricProvider(constantProvider(c.before))
+					w.advanceTime(c.wait + time.Second)
+				}
+				w.setMetricProvider(constantProvider(ok))
+				w.createFlagServingOff("f")
+				w.advanceTime(time.Second)
+				id := w.guards()[0].ID
+				w.mustApply(fsm.EndGuard{Scope: dev, ID: id, Cancel: true})
+				w.setMetricProvider(constantProvider(c.again))
+				w.advanceTime(time.Minute)
+				w.mustApply(fsm.ResolveGuard{Scope: dev, ID: id})
+				w.advanceTime(2 * time.Minute)
+				assert.Equal(t, c.want, w.guards()[0].Status, w.guards()[0].Reason)
+				assert.Equal(t, c.want != model.GuardReverted, w.servesFlag("f"))
+			})
+		})
+	}
+}

@@ -106,6 +106,8 @@ type Guard struct {
 	Unmeasured map[string]string `json:"unmeasured,omitempty"`
 	// Retained is set while an ended guard keeps the earlier definitions, and so can run again. Since state version 6.
 	Retained bool `json:"retained,omitzero"`
+	// Restarted is set if the guard runs again. It takes no new baselines, because they would include the write. Since state version 6.
+	Restarted bool `json:"restarted,omitzero"`
 }
 
 // Settled reports whether the write needs no further decision: it has passed, was accepted, or is no longer in effect.

@@ -34,7 +34,7 @@ func (g *Guard) Observed(mask string, delivery GuardDelivery, failingBefore []in
 	}
 	next, changed := *g, false
 	next.Metrics = slices.Clone(g.Metrics)
-	for i := 0; g.ByPolicy && g.Suspect == "" && i < len(next.Metrics); i++ {
+	for i := 0; g.ByPolicy && g.Suspect == "" && !g.Restarted && i < len(next.Metrics); i++ {
 		if m := &next.Metrics[i]; !m.FailingBefore && m.State.Newest() == nil && slices.Contains(failingBefore, i) {
 			m.FailingBefore, changed = true, true
 		}

@@ -15,7 +15,7 @@ import (
 func EncodeSchedule(environment string, x model.Override) *hoistv1.Schedule {
 	s := x.Schedule
 	m := &hoistv1.Schedule{
-		Id: s.ID, Name: s.Name, Environment: environment, Flag: s.Flag, Rule: s.Rule,
+		Id: ScheduleID(s), Name: s.Name, Environment: environment, Flag: s.Flag, Rule: s.Rule,
 		Action: string(s.Action), Start: parseInstant(s.Start),
 		End: parseInstant(s.End), Cron: s.Cron, Timezone: s.Zone, Land: s.Land, Metadata: s.Metadata,
 		Status: x.ScheduleStatus(), Next: parseInstant(x.Next()),
@@ -27,6 +27,10 @@ func EncodeSchedule(environment string, x model.Override) *hoistv1.Schedule {
 	case s.Variant != "":
 		m.TargetValue = structpb.NewStringValue(s.Variant)
 	}
+	if s.Declared() { // shown as its current level
+		m.Action, m.Start = string(model.ActionPercentage), parseInstant(s.Levels[max(x.Progress.Reached-1, 0)].At)
+		m.TargetPercentage = float64(s.Levels[max(x.Progress.Reached-1, 0)].Weight) / 1000
+	}
 	for _, run := range x.Progress.Runs {
 		m.Runs = append(m.Runs, &hoistv1.ScheduleRun{
 			Due:      parseInstant(run.At),
@@ -37,6 +41,15 @@ func EncodeSchedule(environment string, x model.Override) *hoistv1.Schedule {
 		})
 	}
 	return m
+}
+
+// ScheduleID returns the ID of a schedule in the API. That of a file-defined schedule is its flag and the part that it controls, such as
+// checkout:default or checkout:rule:beta.
+func ScheduleID(s *model.Schedule) string {
+	if s.Declared() {
+		return s.Flag + ":" + s.RolloutTarget()
+	}
+	return s.ID
 }
 
 // parseInstant parses a schedule time, and returns nil if it is empty or invalid.

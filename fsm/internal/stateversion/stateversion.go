@@ -83,6 +83,7 @@ const (
 	UnverifiedWrites = 6 // a guard ends as NOT_MEASURED if users cannot get its write yet; ResolveGuard
 	RepeatedStarts   = 6 // starting the plan of a live rollout again is a no-op
 	EmergencyUndo    = 6 // an emergency write may restore the previous value of a config
+	HaltedSchedules  = 6 // stopping schedules enables no flag, and outlasts reverts and earlier requests; a kill stops those of a config
 
 	OrderedChanges = 6 // a request has a footprint: edits of its dependencies reset its approvals, and scheduled requests apply in order
 	StartTimes     = 6 // a start time is proposed and reviewed with a request

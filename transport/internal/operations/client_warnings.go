@@ -163,7 +163,7 @@ func (changes Changes) Review(ctx context.Context, v *ChangeView) (_ *hoistv1.Ef
 			ID:    c.ID,
 			Move:  fsm.ChangeActionApply,
 		}
-		warnings = undoWarnings(state.UndoRisksOf(apply))
+		warnings = append(undoWarnings(state.UndoRisksOf(apply)), scheduleNotesOf(state, apply).resumed...)
 	}
 	return preview.effect(effect.Options{}), slices.Concat(warnings, changes.shipWarnings(state, env, c),
 		preview.warnings(ctx, withKillWarnings(changes.checker.Review), state))

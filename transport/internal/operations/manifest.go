@@ -3,6 +3,7 @@ package operations
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
@@ -91,7 +92,7 @@ func (m Manifests) Diff(ctx context.Context, state *fsm.State, caller auth.Calle
 		Changes: describeCommands(env, commands), Warnings: append(manifestWarnings(env, overtaken), unpruned...),
 		EnvironmentRevision: env.Revision(), Position: m.Position(state),
 	}
-	out.Warnings = append(out.Warnings, manifestScheduleWarnings(env, merged)...)
+	out.Warnings = slices.Concat(out.Warnings, manifestScheduleWarnings(env, merged), diffResumeWarnings(env, commands))
 	return out, m.reviewDiff(ctx, caller, state, env, fsm.Batch{Scope: scope, Commands: commands}, r.GetImpact(), out)
 }
 

@@ -9,48 +9,86 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/transport/wire"
 )
 
 // maxScheduleWarnings limits the warnings about schedules, because REST returns each in a header.
 const maxScheduleWarnings = 10
 
-// scheduledFlagsOf returns the flags with overrides that a command writes or proposes to write, whether or not that changes them. It omits
-// flag files, whose response has warnings of its own.
-func scheduledFlagsOf(state *fsm.State, cmd fsm.Command) (keys []string) {
+// scheduleNotes is what scheduleWarnings needs to know about a command. It does not keep the command, which may be large.
+type scheduleNotes struct {
+	keys     []string                // the flags with overrides that it writes or proposes to write, whether or not that changes them
+	opposite map[string]model.Action // for each of them that it enables or disables, the action that would switch the flag back
+	resumed  []string                // warnings about the suspended schedules that it resumes
+}
+
+// scheduleNotesOf returns the notes of a command. Their keys omit flag files, whose response has warnings of its own.
+func scheduleNotesOf(state *fsm.State, cmd fsm.Command) (notes scheduleNotes) {
 	t := fsm.TargetOf(cmd)
 	env, ok := state.Environment(t.Tenant, t.Environment)
 	if !ok {
-		return nil
+		return notes
 	}
 	commands := []fsm.Command{cmd}
 	switch c := cmd.(type) {
 	case fsm.Batch:
 		if commands = c.Commands; c.Files {
-			return nil
+			return scheduleNotes{resumed: resumeWarnings(env, commands)}
 		}
 	case fsm.OpenChange:
 		commands = c.Commands
 	case fsm.TransitionChange:
-		if change, found := env.Change(c.ID); found && c.Move == fsm.ChangeActionApply && change.Kind == fsm.ChangeEdit {
-			commands = change.Commands()
+		if change, found := env.Change(c.ID); found && change.Kind == fsm.ChangeEdit {
+			switch c.Move {
+			case fsm.ChangeActionApply:
+				commands = change.Commands()
+			case fsm.ChangeActionApprove:
+				return scheduleNotes{resumed: resumeWarnings(env, change.Commands())}
+			}
 		}
 	}
+	notes = scheduleNotes{opposite: map[string]model.Action{}, resumed: resumeWarnings(env, commands)}
 	for _, c := range commands {
 		switch c.(type) {
 		case fsm.PutFlag, fsm.SetEnabled, fsm.Restore:
 			if t := fsm.TargetOf(c); t.Object == model.ObjectFlag && len(env.Overrides(t.Key)) > 0 {
-				keys = append(keys, t.Key)
+				notes.keys = append(notes.keys, t.Key)
+			}
+		}
+		if set, ok := c.(fsm.SetEnabled); ok {
+			if notes.opposite[set.Key] = model.ActionEnable; set.Enabled {
+				notes.opposite[set.Key] = model.ActionDisable
 			}
 		}
 	}
-	return slices.Compact(slices.Sorted(slices.Values(keys)))
+	notes.keys = slices.Compact(slices.Sorted(slices.Values(notes.keys)))
+	return notes
 }
 
-// scheduleWarnings reports the occurrences that a write ends, and the schedules that hide it. before is the state that the write was built
-// from, and keys is the result of scheduledFlagsOf.
-func (wr *writer) scheduleWarnings(before *fsm.State, keys []string, w *checkedWrite, receipt *hoistv1.Receipt) (warnings []string) {
-	if len(keys) == 0 || receipt.GetReplayed() {
+// resumeWarnings names the suspended schedules that commands resume by replacing them.
+func resumeWarnings(env *fsm.Environment, commands []fsm.Command) (warnings []string) {
+	for _, c := range commands {
+		if _, isEdit := c.(fsm.PutSchedule); isEdit && len(warnings) < maxScheduleWarnings {
+			if x := env.ResumedSchedule(c); x != nil {
+				warnings = append(warnings, "scheduled: "+describeResume(x))
+			}
+		}
+	}
+	return warnings
+}
+
+func describeResume(x *model.Override) string {
+	return fmt.Sprintf("this edit resumes schedule %s, which a kill suspended at revision %d", wire.ScheduleID(x.Schedule), x.Revision)
+}
+
+// scheduleWarnings reports the occurrences that a write ends, and the schedules that hide it, undo it later, or are resumed by it. before
+// is the state that the write was built from.
+func (wr *writer) scheduleWarnings(before *fsm.State, notes scheduleNotes, w *checkedWrite, receipt *hoistv1.Receipt) (warnings []string) {
+	if receipt.GetReplayed() {
 		return nil
+	}
+	if warnings = notes.resumed; len(notes.keys) == 0 {
+		return warnings
 	}
 	state := w.simulated
 	if state == nil {
@@ -66,8 +104,18 @@ func (wr *writer) scheduleWarnings(before *fsm.State, keys []string, w *checkedW
 			return nil
 		}
 	}
-	for _, key := range keys {
-		warnings = append(warnings, endedOccurrenceWarnings(old.Overrides(key), env.Overrides(key))...)
+	for _, key := range notes.keys {
+		ended := endedOccurrenceWarnings(old.Overrides(key), env.Overrides(key))
+		warnings = append(warnings, ended...)
+		if action, ok := notes.opposite[key]; ok && len(ended) == 0 {
+			if next := nextSwitch(env.Overrides(key), action); next != nil {
+				warnings = append(warnings, fmt.Sprintf("scheduled: schedule %[1]s %[2]ss flag %[3]s at %[4]s; to prevent that: "+
+					"hoist flag schedule pause %[1]s", next.Schedule.ID, switchVerb(next.Schedule), key, trimMilliseconds(next.Next())))
+				if action == model.ActionEnable { // a kill needs no approval
+					warnings[len(warnings)-1] += ", or hoist flag kill " + key
+				}
+			}
+		}
 		if record, ok := env.Flag(key); ok {
 			for _, text := range describeHidingSchedules(record.Flag(), env.Overrides(key), true) {
 				warnings = append(warnings, "scheduled: "+text)
@@ -80,11 +128,31 @@ func (wr *writer) scheduleWarnings(before *fsm.State, keys []string, w *checkedW
 	return warnings
 }
 
-// manifestScheduleWarnings reports the schedules outside the files that hide what the files declare.
+// manifestScheduleWarnings reports the schedules outside the files that hide what the files declare, and the schedules in
+// the files that stay paused or suspended.
 func manifestScheduleWarnings(env *fsm.Environment, files fsm.Content) (warnings []*hoistv1.ManifestWarning) {
 	for _, f := range files.Flags {
 		for _, text := range describeHidingSchedules(f, env.Overrides(f.Key), false) {
 			warnings = append(warnings, &hoistv1.ManifestWarning{Flag: f.Key, Kind: "scheduled", Message: text})
+		}
+	}
+	for _, s := range files.Schedules {
+		for _, x := range env.Overrides(s.Flag) {
+			if x.Owner == s.Owner() && x.Progress.State != "" && x.Schedule.Equal(s) {
+				warnings = append(warnings, &hoistv1.ManifestWarning{Flag: s.Flag, Kind: "scheduled", Message: fmt.Sprintf(
+					"schedule %[1]s is %[2]s since revision %[3]d; to resume it: hoist flag schedule resume %[1]s",
+					wire.ScheduleID(s), x.Progress.State, x.Revision)})
+			}
+		}
+	}
+	return warnings
+}
+
+// diffResumeWarnings is resumeWarnings for a diff, which has no receipt.
+func diffResumeWarnings(env *fsm.Environment, commands []fsm.Command) (warnings []*hoistv1.ManifestWarning) {
+	for _, c := range commands {
+		if x := env.ResumedSchedule(c); x != nil {
+			warnings = append(warnings, &hoistv1.ManifestWarning{Flag: x.Flag, Kind: "scheduled", Message: describeResume(x)})
 		}
 	}
 	return warnings
@@ -104,9 +172,8 @@ func endedOccurrenceWarnings(before, after []model.Override) (warnings []string)
 	return warnings
 }
 
-// describeNextSwitch describes the next run with an action among a flag's schedules.
-func describeNextSwitch(overrides []model.Override, action model.Action) string {
-	var next *model.Override
+// nextSwitch returns the schedule with the next run of an action among a flag's overrides, or nil.
+func nextSwitch(overrides []model.Override, action model.Action) (next *model.Override) {
 	for i, x := range overrides {
 		// After its start, the next time of a window is its end.
 		if x.Schedule != nil && x.Schedule.Action == action && x.Next() != "" && (x.Schedule.Cron != "" || x.Progress.Reached == 0) &&
@@ -114,6 +181,12 @@ func describeNextSwitch(overrides []model.Override, action model.Action) string 
 			next = &overrides[i]
 		}
 	}
+	return next
+}
+
+// describeNextSwitch describes the next run with an action among a flag's schedules.
+func describeNextSwitch(overrides []model.Override, action model.Action) string {
+	next := nextSwitch(overrides, action)
 	if next == nil {
 		return fmt.Sprintf("no running schedule will %s it again", strings.ToLower(string(action)))
 	}

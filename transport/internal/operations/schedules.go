@@ -2,6 +2,7 @@ package operations
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	"github.com/hoistflags/hoist/fsm"
@@ -40,21 +41,31 @@ func (s Schedules) Create(ctx context.Context, req Request, scope model.Scope, i
 
 // Pause pauses a schedule. The flag keeps serving its current value.
 func (s Schedules) Pause(ctx context.Context, req Request, scope model.Scope, id string) (*hoistv1.ScheduleReceipt, error) {
-	return s.moveSchedule(ctx, req, scope, id, func(flag string) fsm.Command {
-		return fsm.SwitchSchedule{Scope: scope, Flag: flag, ID: id}
+	return s.moveSchedule(ctx, req, scope, id, func(x *model.Schedule) fsm.Command {
+		return fsm.SwitchSchedule{Scope: scope, Flag: x.Flag, Rule: fileRule(x), ID: x.ID}
 	})
 }
 
 // Resume resumes a schedule. Only the most recent missed run is applied.
 func (s Schedules) Resume(ctx context.Context, req Request, scope model.Scope, id string) (*hoistv1.ScheduleReceipt, error) {
-	return s.moveSchedule(ctx, req, scope, id, func(flag string) fsm.Command {
-		return fsm.SwitchSchedule{Scope: scope, Flag: flag, ID: id, Running: true}
+	return s.moveSchedule(ctx, req, scope, id, func(x *model.Schedule) fsm.Command {
+		return fsm.SwitchSchedule{Scope: scope, Flag: x.Flag, Rule: fileRule(x), ID: x.ID, Running: true}
 	})
 }
 
 // Delete deletes a schedule, so that the flag serves its definition again.
 func (s Schedules) Delete(ctx context.Context, req Request, scope model.Scope, id string) (*hoistv1.ScheduleReceipt, error) {
-	return s.moveSchedule(ctx, req, scope, id, func(flag string) fsm.Command { return fsm.DropSchedule{Scope: scope, Flag: flag, ID: id} })
+	return s.moveSchedule(ctx, req, scope, id, func(x *model.Schedule) fsm.Command {
+		return fsm.DropSchedule{Scope: scope, Flag: x.Flag, Rule: fileRule(x), ID: x.ID}
+	})
+}
+
+// fileRule returns the rule by which commands identify a file-defined schedule, and "" for any other.
+func fileRule(s *model.Schedule) string {
+	if s.Declared() {
+		return s.Rule
+	}
+	return ""
 }
 
 // ScheduleAction is the type of Pause, Resume and Delete.
@@ -69,9 +80,9 @@ func GetSchedule(env *fsm.Environment, id string) (*hoistv1.Schedule, error) {
 	return currentSchedule(env, x), nil
 }
 
-// moveSchedule proposes the command of an action, which needs the key of the schedule's flag.
+// moveSchedule proposes the command of an action, which needs the stored schedule.
 func (s Schedules) moveSchedule(
-	ctx context.Context, req Request, scope model.Scope, id string, command func(flag string) fsm.Command,
+	ctx context.Context, req Request, scope model.Scope, id string, command func(*model.Schedule) fsm.Command,
 ) (*hoistv1.ScheduleReceipt, error) {
 	receipt, err := s.write(ctx, req, computedCommand(func(state *fsm.State) (fsm.Command, error) {
 		env, err := source.FindEnvironment(state, scope)
@@ -82,7 +93,7 @@ func (s Schedules) moveSchedule(
 		if err != nil {
 			return nil, err
 		}
-		return command(x.Schedule.Flag), nil
+		return command(x.Schedule), nil
 	}))
 	if err != nil {
 		return nil, err
@@ -104,7 +115,7 @@ func (s Schedules) scheduleAfter(scope model.Scope, id string, receipt *hoistv1.
 	}
 	_, then, _ := env.At(model.ObjectFlag, now.Flag, receipt.GetRevision())
 	for _, x := range then {
-		if x.Schedule != nil && x.Schedule.ID == id {
+		if x.Owner == now.Owner {
 			out.Schedule = wire.EncodeSchedule(env.Key(), x)
 		}
 	}
@@ -118,9 +129,18 @@ func currentSchedule(env *fsm.Environment, x model.Override) *hoistv1.Schedule {
 	return m
 }
 
+// fileSchedules returns the overrides of the file-defined schedules.
+func fileSchedules(env *fsm.Environment) (found []model.Override) {
+	for _, s := range env.Schedules() {
+		overrides := env.Overrides(s.Flag)
+		found = append(found, overrides[slices.IndexFunc(overrides, func(x model.Override) bool { return x.Schedule == s })])
+	}
+	return found
+}
+
 func findSchedule(env *fsm.Environment, id string) (model.Override, error) {
-	for _, x := range env.Scheduled() {
-		if x.Schedule.ID == id {
+	for _, x := range append(env.Scheduled(), fileSchedules(env)...) {
+		if wire.ScheduleID(x.Schedule) == id {
 			return x, nil
 		}
 	}
@@ -128,10 +148,12 @@ func findSchedule(env *fsm.Environment, id string) (model.Override, error) {
 		Detail: env.Key() + " has no such schedule; `hoist flag schedule list` lists them"}
 }
 
-// ListSchedules returns the schedules of an environment that have a flag and a status. An empty filter matches all.
+// ListSchedules returns the schedules of an environment that have a flag and a status. An empty filter matches all. A file-defined
+// schedule is listed only while it is paused or suspended, because its file does not show that.
 func ListSchedules(env *fsm.Environment, flag, status string) ([]*hoistv1.Schedule, error) {
 	var out []*hoistv1.Schedule
-	for _, x := range env.Scheduled() {
+	stopped := slices.DeleteFunc(fileSchedules(env), func(x model.Override) bool { return x.Progress.State == "" })
+	for _, x := range append(env.Scheduled(), stopped...) {
 		if (flag == "" || x.Flag == flag) && (status == "" || strings.EqualFold(x.ScheduleStatus(), status)) {
 			out = append(out, currentSchedule(env, x))
 		}

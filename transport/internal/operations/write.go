@@ -61,7 +61,8 @@ func (wr *writer) write(ctx context.Context, req Request, builder commandBuilder
 		Comment: req.Options.GetComment(), Correlation: req.Caller.Correlation}
 	var before *fsm.State
 	var launch fsm.Command
-	var unprotected, scheduledFlags []string
+	var unprotected []string
+	var schedules scheduleNotes
 	req.checked = &checkedWrite{actor: req.Caller.Actor, editedChange: req.Options.GetChangeId()}
 	req.guard, req.repeatedChange = &guardNotes{objects: req.objects}, new(string)
 	var undoRisks []fsm.UndoRisk
@@ -76,7 +77,7 @@ func (wr *writer) write(ctx context.Context, req Request, builder commandBuilder
 			req.checked.begin(state, made, req.Options.GetDryRun())
 			req.guard.noteObjects(made)
 			if req.changeNotes == nil { // a revert has the risks in its notes
-				undoRisks, scheduledFlags = state.UndoRisksOf(made), scheduledFlagsOf(state, made)
+				undoRisks, schedules = state.UndoRisksOf(made), scheduleNotesOf(state, made)
 			}
 			unprotected = revisionWarnings(made, p.ExpectedRevision)
 		}
@@ -101,7 +102,7 @@ func (wr *writer) write(ctx context.Context, req Request, builder commandBuilder
 	m.Effect = wr.receiptEffect(req.Caller, req.checked, m)
 	addEffectWarnings(m, unprotected)
 	m.Warnings = append(m.Warnings, undoWarnings(undoRisks)...)
-	m.Warnings = append(m.Warnings, wr.scheduleWarnings(before, scheduledFlags, req.checked, m)...)
+	m.Warnings = append(m.Warnings, wr.scheduleWarnings(before, schedules, req.checked, m)...)
 	m.Warnings = append(m.Warnings, wr.outdatedWarnings(req, m)...)
 	m.Warnings = append(m.Warnings, wr.clientWarnings(ctx, req.checked, m)...)
 	m.Warnings = append(m.Warnings, wr.approverWarnings(req, m)...)

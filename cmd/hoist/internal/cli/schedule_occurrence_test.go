@@ -52,5 +52,47 @@ func TestFlagDisable_EndsScheduledLaunch(t *testing.T) {
 	require.Regexp(t, ends, stderrOf("flag", "disable", "launch"))
 	require.False(t, isOn())
 	require.Contains(t, runHoist(t, "flag", "undo", "launch").Stderr, "hoist flag schedule --help")
-	require.NotContains(t, stderrOf("flag", "disable", "launch"), "schedule")
+	require.Regexp(t, `schedule s\d+ enables flag launch at 2099-01-01T00:00:00Z`, stderrOf("flag", "disable", "launch"))
+	require.NotContains(t, stderrOf("flag", "enable", "launch"), "scheduled:")
+}
+
+func TestFileSchedule_ShowsAndEndsSuspension(t *testing.T) {
+	t.Parallel()
+	startDevServer(t)
+	outputOf := func(args ...string) string {
+		got := runHoist(t, args...)
+		require.Zero(t, got.Code, got.Stderr)
+		return got.Stdout + got.Stderr
+	}
+	fileWithYear := func(year string) string {
+		file := filepath.Join(t.TempDir(), "flags.yaml")
+		require.NoError(t, os.WriteFile(file, []byte(`
+flags: [{key: a, type: boolean, enabled: true, default: "off"}]
+schedules:
+  - flag: a
+    variant: "on"
+    base: "off"
+    levels: [{at: "2020-01-01T00:00:00.000Z", weight: 100000}, {at: "`+year+`-01-01T00:00:00.000Z", weight: 0}]
+`), 0o600))
+		return file
+	}
+	file, edited := fileWithYear("2098"), fileWithYear("2099")
+	require.NotContains(t, outputOf("apply", file)+outputOf("diff", file), "suspended")
+	mustRun(t, "flag", "kill", "--all-rollouts")
+	require.Contains(t, outputOf("flag", "get", "a"), "schedule/default (suspended)")
+	require.Regexp(t, `a:default .* suspended`, outputOf("flag", "schedule", "list"))
+	require.NotContains(t, outputOf("export"), "omits")
+	for _, verb := range []string{"diff", "apply"} {
+		require.Contains(t, outputOf(verb, file), "to resume it: hoist flag schedule resume a:default")
+	}
+
+	const resumes = "this edit resumes schedule a:default"
+	require.Contains(t, runHoist(t, "diff", edited).Stderr, resumes)
+	require.Contains(t, outputOf("apply", edited, "--change", "postpone"), resumes)
+	require.Contains(t, outputOf("change", "get", strings.TrimSpace(runHoist(t, "change", "list", "-o", "name").Stdout)), resumes)
+
+	mustRun(t, "flag", "schedule", "resume", "a:default")
+	require.Contains(t, outputOf("eval", "a", "-o", "json"), `"on"`)
+	mustRun(t, "flag", "kill", "--all-rollouts")
+	require.Contains(t, outputOf("apply", edited), resumes)
 }

@@ -89,7 +89,7 @@ func noteOmittedSchedules(ctx context.Context, a *command.App, n *remote.Node) {
 		return
 	}
 	for _, s := range response.GetSchedules() {
-		if s.GetStatus() != "ended" {
+		if fromFiles := strings.Contains(s.GetId(), ":"); s.GetStatus() != "ended" && !fromFiles {
 			a.Notef("warning: the export omits the %s schedule %s (%s) of flag %s, so a copy can serve something else",
 				s.GetStatus(), s.GetId(), s.GetAction(), s.GetFlag())
 		}

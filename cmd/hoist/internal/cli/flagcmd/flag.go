@@ -161,6 +161,9 @@ func servingSummary(s *hoistv1.FlagState) string {
 	for _, x := range s.GetExposures() {
 		if !s.GetKilled() {
 			text += " + " + x.GetOwner()
+			if strings.HasPrefix(x.GetOwner(), "schedule/") && x.GetReason() != "" {
+				text += " (" + x.GetReason() + ")"
+			}
 		}
 	}
 	return text

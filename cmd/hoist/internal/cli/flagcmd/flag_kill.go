@@ -34,13 +34,14 @@ func flagKillCommand(a *command.App) *cobra.Command {
 		Short: "Kill a flag: immediately serve its off variant to all users",
 		Long: `Serve the off variant to all users, regardless of the flag's rules, rollouts and schedules. A rollout on the flag is aborted, and its schedules
 are suspended until they are resumed. The definition is not edited, so after "hoist flag unkill" the flag serves as before. A freeze does not
-block a kill. Several keys, --tag and --all are killed atomically. On a config, a kill aborts the rollout of its new value.
+block a kill. Several keys, --tag and --all are killed atomically. On a config, a kill aborts the rollout of its new value, or
+suspends its schedules if one of them serves the value.
 
 Edits of a killed flag are stored, but do not change what it serves, and neither does a repeated kill. --update makes the kill serve the off
 variant of the current definition, and shows both values; preview it with --dry-run.
 
 --all-rollouts takes no KEY and kills no flag. It atomically aborts every rollout and suspends every schedule of the environment, so that each
-flag serves what its definition specifies.`,
+flag serves what its definition specifies. A schedule that keeps a flag off is paused instead, so the flag stays off.`,
 		Example: "  hoist flag kill new-checkout --reason \"payment errors since 14:02\" --wait\n  hoist flag kill --tag checkout\n  hoist flag kill --all-rollouts -e production --reason \"incident 7\"",
 	}
 	c.Flags().StringVar(&reason, "reason", "", "reason, shown with the flag while it is killed")

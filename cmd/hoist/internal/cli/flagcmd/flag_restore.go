@@ -90,7 +90,9 @@ func undoChange(ctx context.Context, a *command.App, n *remote.Node, w *command.
 			}})
 	case last.GetBefore() == last.GetAfter(): // an override: restoring a version would revert an unrelated change
 		help := "hoist rollout --help"
-		if strings.HasPrefix(verb, "schedule.") || verb == "flag.disable" { // the disable only ended an occurrence
+		if strings.HasPrefix(verb, "schedule.") {
+			help = "hoist flag schedule list " + key + "; or hoist flag kill " + key + ", which suspends its schedules at once"
+		} else if verb == "flag.disable" { // the disable only ended an occurrence
 			help = "hoist flag schedule --help"
 		}
 		return failure.New(help, "the last change of flag %s was %s, which did not edit the flag", key, by)

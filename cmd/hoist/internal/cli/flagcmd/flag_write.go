@@ -64,6 +64,12 @@ func writeFlag(ctx context.Context, a *command.App, n *remote.Node, w *command.W
 	result := fmt.Sprintf("flag %s in %s %s", key, n.Environment, write.pastTense)
 	if f := response.GetState().GetFlag(); write.pastTense == "killed" && f.GetKind() == "config" {
 		result = fmt.Sprintf("rollout of config %s in %s aborted; all users get %s", key, n.Environment, output.Value(f.GetValue()))
+		for _, x := range response.GetState().GetExposures() { // only a schedule's override outlasts the kill
+			if x.GetRevision() == response.GetReceipt().GetRevision() {
+				result = fmt.Sprintf("schedules of config %s in %s suspended; all users get %s",
+					key, n.Environment, output.Value(f.GetValue()))
+			}
+		}
 	}
 	if kill := killOf(response.GetState()); kill != nil && write.pastTense == "killed" && !response.GetReceipt().GetChanged() {
 		if a.Output == "table" { // in JSON it remains the revision of the definition, for --if-revision

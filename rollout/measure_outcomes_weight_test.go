@@ -81,6 +81,42 @@ func TestGuardedRollout_DecidesWithOnlyReturningUsers(t *testing.T) {
 	}
 }
 
+// The same 300 users return every 3 s, and none has an error within the first window.
+func TestGuardedRollout_OnlyOutcomesAfterTheWindow(t *testing.T) {
+	for name, c := range map[string]struct {
+		stable, candidate float64
+		want              model.Phase
+	}{
+		"rare errors in both variants":  {0.003, 0.003, model.PhaseCompleted},
+		"more errors of the candidate":  {0.001, 0.02, model.PhasePaused},
+		"too many to miss every window": {0.1, 0.1, model.PhasePaused},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withCheckoutShopAndErrorMargin(t, 0, func(s *simulatedShop) {
+				s.mustApply(fsm.PutMetric{Scope: dev, Metric: &model.OutcomeMetric{
+					Key: "errors", Kind: model.OutcomeRate, Event: "error", Good: model.GoodDown, Window: 10_000, Margin: 15_000,
+				}})
+				_, err := s.collector.Ingest(dev, collector.Events{
+					Outcomes: []collector.Outcome{{Event: "error", Units: map[string]string{"targetingKey": "earlier"}}},
+				})
+				require.NoError(t, err)
+				s.advanceTime(time.Minute)
+				s.returningUsers = 300
+				id := s.startRollout(strings.NewReplacer("10m", "3m", "setWeight: 10}", "setWeight: 20}").
+					Replace(fmt.Sprintf(outcomePlanFormat, ", noDataTimeout: 5m", "")))
+				s.sendUsersPerSecondWithErrorRates(id, 100, nil, 30*time.Second)
+				r := s.sendUsersPerSecondWithErrorRates(id, 100, map[string]float64{"off": c.stable, "on": c.candidate}, 15*time.Minute)
+				status := sentence.Rollout(r, sentence.Hindrances{})
+				require.Equal(t, c.want, r.Phase, status)
+				if c.want == model.PhasePaused {
+					require.Equal(t, model.Percent(20_000), r.Weight)
+					require.Contains(t, status, "abort and retry")
+				}
+			})
+		})
+	}
+}
+
 func TestGuardedRollout_OutcomesMoveToAnotherIDAtALaterWeight(t *testing.T) {
 	for _, weight := range []model.Percent{50_000, model.All} {
 		withCheckoutShopAndErrorMargin(t, 5000, func(s *simulatedShop) {

@@ -38,6 +38,8 @@ type metricEvidence struct {
 
 	weight *model.WeightOutcomes // of a rollout that tests each weight alone; otherwise nil
 
+	runningFor model.Duration // how long a rollout's attempt has collected outcomes; 0 for an experiment
+
 	labelsWeights bool // SDKs report all users again at each weight; see model.Rollout.Label
 }
 

@@ -88,6 +88,9 @@ func rolloutEvidence(r *model.Rollout, metric int) metricEvidence {
 
 		labelsWeights: r.StartVersion >= model.VersionExposureLabels,
 	}
+	if len(r.Rounds) > 0 {
+		e.runningFor = model.Duration(r.UpdatedAt - r.Rounds[0].At)
+	}
 	if plan := r.Plan(); plan != nil {
 		e.by = plan.Target.By
 	}
@@ -158,7 +161,8 @@ func (rr *RolloutResult) applyGaps(r *model.Rollout, gaps []evidenceGap) {
 		rr.ExposureMismatch, rr.Verdict, rr.Words = true, Undecided, joinGaps(gaps)
 	default:
 		rr.measuredVerdict, rr.measuredSummary = rr.Verdict, rr.Words
-		rr.NoData, rr.Verdict, rr.Words = true, Undecided, "no data: "+joinGaps(gaps)+"; if that is expected, set noData: pass"
+		rr.NoData, rr.Verdict, rr.Words = true, Undecided, "no data: "+joinGaps(gaps)+
+			"; if that is expected, set noData: pass; if no new users arrive, abort and retry the rollout to count its users again"
 	}
 }
 
@@ -185,7 +189,7 @@ func ratioText(ratio sequential.Interval, confidence float64) string {
 		d := Difference{Estimate: ratio.Estimate - 1, Low: ratio.Low - 1, High: ratio.High - 1, Relative: true}
 		return d.phrase(model.OutcomeRate) + " " + confidenceText(confidence)
 	case ratio.Low > 1:
-		return fmt.Sprintf("at least %s more %s", percent(ratio.Low-1), confidenceText(confidence))
+		return fmt.Sprintf("at least %.2f times the stable rate %s", math.Floor(100*ratio.Low)/100, confidenceText(confidence))
 	}
 	return tooFewEvents
 }

@@ -52,7 +52,7 @@ func TestRolloutResultOf_VerdictsAndSummaries(t *testing.T) {
 		"harm": {rolloutWithOutcomes(50, 0, [2]int64{100, 100}, [2]int64{5, 15}, 20), experiment.Worse,
 			true, "checkout errors: 200.0 % more, 1.4 to 1072.1 at 98 % confidence"},
 		"harm without stable events": {rolloutWithOutcomes(50, 0, [2]int64{100, 100}, [2]int64{0, 30}, 1),
-			experiment.Worse, true, "checkout errors: at least 386.4 % more at 98 % confidence"},
+			experiment.Worse, true, "checkout errors: at least 4.86 times the stable rate at 98 % confidence"},
 		"one event": {rolloutWithOutcomes(50, 0, [2]int64{100, 100}, [2]int64{0, 1}, 1),
 			experiment.Harmless, true, "checkout errors: too few events"},
 		"no harm, and no margin": {rolloutWithOutcomes(50, 0, [2]int64{100, 100}, [2]int64{5, 5}, 20), experiment.Harmless,

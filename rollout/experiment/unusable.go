@@ -57,17 +57,25 @@ func (e metricEvidence) mostlyUnusable() bool {
 }
 
 // suspectLateOutcomes returns how many of the outcomes after their user's window are unusable. Active users of every variant keep sending
-// such outcomes. So unless nothing matched or expected events are absent, only those count that the control's do not explain.
+// such outcomes. So unless expected events are absent, only those count that the control's do not explain.
 func (e metricEvidence) suspectLateOutcomes() int64 {
 	t, o := e.allWeights(), outcomesOf(e.intake, e.metric)
 	switch {
-	case o.Matched == 0 && withoutEvents(e.totals):
+	case o.Matched == 0 && withoutEvents(e.totals) && !e.lateOutcomesAreRare():
 		return o.LateTreatment + o.LateControl
 	case t.farBelowExpected():
 		return o.LateTreatment
 	}
 	explained := lateAllowance * o.LateControl * t.users / max(t.baselineUsers, 1)
 	return max(o.LateTreatment-explained, 0)
+}
+
+// lateOutcomesAreRare reports whether a rollout's outcomes after the window arrive so seldom that every window can be empty by chance. They
+// then show that reporting works. A fixed set of users gets no further window at its weight, so waiting would not add evidence.
+func (e metricEvidence) lateOutcomesAreRare() bool {
+	o, window := outcomesOf(e.intake, e.metric), e.totals.Metric.Window
+	afterWindow := e.runningFor - window
+	return afterWindow > 0 && float64(o.LateTreatment+o.LateControl)*float64(window)/float64(afterWindow) < minBaselineEvents
 }
 
 // mostlyUnusableAtWeight is like mostlyUnusable for a rollout's current weight alone. It ignores outcomes after the window, which returning

@@ -1,11 +1,14 @@
 package rolloutcmd
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 
 	"github.com/spf13/cobra"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
@@ -50,6 +53,14 @@ func withRolloutAction(a *command.App, c *cobra.Command, action func() string, r
 	var w *command.Writing
 	c.Args = command.Takes("ID")
 	c.RunE = a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {
+		var before *hoistv1.Rollout
+		if action() == "resume" || action() == "retry" {
+			// The rollout only explains the result. If it cannot be read, the write reports why.
+			if got, err := n.Rollouts.Get(ctx, &hoistv1.GetRolloutRequest{Environment: n.Environment, Id: args[0]}); err == nil {
+				before = got.GetRollout()
+			}
+		}
+		restart := fmt.Sprintf("hoist rollout abort %s -e %s%s, then retry, to start again", args[0], n.Environment, a.Target.Options)
 		response, err := command.Send(ctx, a, w, func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.MoveRolloutResponse, error) {
 			return n.Rollouts.Move(ctx, &hoistv1.MoveRolloutRequest{
 				Environment: n.Environment,
@@ -60,7 +71,18 @@ func withRolloutAction(a *command.App, c *cobra.Command, action func() string, r
 			})
 		})
 		if err != nil {
+			if f := failure.From(err); action() == "retry" && f.Code == failure.ExitConflict && model.Phase(before.GetPhase()).Live() {
+				f.Try = restart
+				return f
+			}
 			return err
+		}
+		if noData := string(model.ReasonNoData); before.GetReason() == noData && response.GetRollout().GetReason() == noData {
+			return cmp.Or[error](a.Report(ctx, n, w, response, "rollout "+args[0]+" is still paused"), &failure.Error{
+				Code:    failure.ExitPaused,
+				Message: "resume does not end a wait for data. " + response.GetRollout().GetSummary(),
+				Try:     restart + "; or hoist rollout promote, to advance without data",
+			})
 		}
 		if err := a.Report(ctx, n, w, response, "rollout "+args[0]+" "+pastTense); err != nil {
 			return err

@@ -38,6 +38,7 @@ type burnQuerier struct {
 	sources   Sources
 	args      *strings.Replacer
 	gate      model.BurnRate
+	maxWindow time.Duration // longer windows are shortened to it; 0: no limit
 	cache     map[string]float64
 	query     string // the first query that was sent
 	raw       []byte // all responses, one per line
@@ -48,6 +49,9 @@ type burnQuerier struct {
 
 // rateOver returns the burn rate over a window. It queries each window once, because tiers and the whole period may share one.
 func (q *burnQuerier) rateOver(ctx context.Context, window string) (float64, error) {
+	if length, err := parsePromQLDuration(window); err == nil && q.maxWindow > 0 && length > q.maxWindow {
+		window = formatSeconds(q.maxWindow)
+	}
 	if rate, known := q.cache[window]; known {
 		return rate, nil
 	}
@@ -99,8 +103,10 @@ func (q *burnQuerier) firstBurningTier(ctx context.Context, tiers []burnTier) (f
 }
 
 // measureBurnRate measures a burnRate metric. A page tier fails the metric, and a ticket tier is inconclusive.
-func (s Sources) measureBurnRate(ctx context.Context, args *strings.Replacer, m *model.Metric, measured *model.MetricMeasured) {
-	r := &burnQuerier{sources: s, args: args, gate: *m.BurnRate, cache: map[string]float64{}}
+func (s Sources) measureBurnRate(
+	ctx context.Context, args *strings.Replacer, m *model.Metric, maxWindow time.Duration, measured *model.MetricMeasured,
+) {
+	r := &burnQuerier{sources: s, args: args, gate: *m.BurnRate, maxWindow: maxWindow, cache: map[string]float64{}}
 	tier, summary, err := r.firstBurningTier(ctx, burnTiers(month))
 	measured.Query, measured.Raw = r.query, model.NewRawResponse(r.raw)
 	out := &measured.Measurement

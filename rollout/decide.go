@@ -62,7 +62,7 @@ const (
 //	D10  the last step is done: complete
 //	D11  another step remains: advance
 func Decide(now time.Time, r *model.Rollout, g Gates) Decision {
-	return decideAfterWait(now, r, g, imposedWaitsEnd(r))
+	return decideAfterWait(now, r, g, imposedWaitsEnd(r, nil))
 }
 
 // decideAfterWait is Decide with the end of the imposed waits, in Unix milliseconds.

@@ -106,7 +106,7 @@ func (s *session) measureGuardIfDue(now time.Time, q metricKey, g *model.Guard) 
 func (s Sources) measureGuard(ctx context.Context, environment string, g *model.Guard, index int) model.MetricMeasured {
 	args := newArgumentReplacer(map[string]string{"environment": environment}, g.Args)
 	out := model.MetricMeasured{Run: guardRun, Index: index}
-	s.queryMetric(ctx, &g.Metrics[index].Spec, args, args, &out)
+	s.queryMetric(ctx, &g.Metrics[index].Spec, args, args, 0, &out)
 	countThrottlingOnce(&g.Metrics[index].State, &out.Measurement)
 	out.Raw = nil
 	return out

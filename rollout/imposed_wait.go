@@ -16,20 +16,21 @@ type imposedWait struct {
 	subject string    // what the metric waits for
 }
 
-// imposedWaitOf returns the latest wait of a metric in the rollout's current attempt.
-func imposedWaitOf(r *model.Rollout, spec *model.Metric) imposedWait {
+// imposedWaitOf returns the latest wait of a metric in the rollout's current attempt. predecessor may be nil.
+func imposedWaitOf(r, predecessor *model.Rollout, spec *model.Metric) imposedWait {
 	if spec.Outcomes != nil {
 		return outcomesWait(r, spec)
 	}
-	ended, retried := previousAttemptEnd(r)
-	if !retried || spec.BurnRate != nil || separatesAttempts(spec) {
+	previous, ok := previousAttemptOf(r, predecessor, spec)
+	if !ok || !awaitsWindow(r, spec) {
 		return imposedWait{}
 	}
-	window := queryWindowOf(r, spec)
-	if window.length == 0 {
-		return imposedWait{}
-	}
-	return imposedWait{ended.Add(window.length), fmt.Sprintf("attempt %d to leave the query window of %s", r.Attempt-1, spec.Name)}
+	return imposedWait{previous.end.Add(queryWindowOf(r, spec).length), previous.name + " to leave the query window of " + spec.Name}
+}
+
+// awaitsWindow reports whether a metric withholds its verdict while its window includes a previous attempt.
+func awaitsWindow(r *model.Rollout, spec *model.Metric) bool {
+	return spec.BurnRate == nil && queryWindowOf(r, spec).length > 0
 }
 
 // outcomesWait returns the wait for the users of the current weight to be counted.
@@ -48,22 +49,22 @@ func outcomesWait(r *model.Rollout, spec *model.Metric) imposedWait {
 
 // announceWait prefixes the detail of an undecided measurement with its wait, if that outlasts the hold. The status of the rollout starts
 // with that part.
-func announceWait(r *model.Rollout, spec *model.Metric, now time.Time, m *model.Measurement) {
+func announceWait(r, predecessor *model.Rollout, spec *model.Metric, now time.Time, m *model.Measurement) {
 	if m.Verdict != model.VerdictUndecided {
 		return
 	}
-	if w := imposedWaitOf(r, spec); now.Before(w.until) && (spec.Outcomes == nil || w.until.UnixMilli() > r.HoldEnd) {
+	if w := imposedWaitOf(r, predecessor, spec); now.Before(w.until) && (spec.Outcomes == nil || w.until.UnixMilli() > r.HoldEnd) {
 		text := fmt.Sprintf("%s%s at the latest for %s; %s", phrase.WaitingUntil, w.until.UTC().Format(time.RFC3339), w.subject, m.Detail)
 		m.Detail = sanitize(strings.TrimSuffix(text, "; "), maxOutcomesDetail)
 	}
 }
 
 // imposedWaitsEnd returns when the last wait of the deciding metrics ends, in Unix milliseconds, or 0 if there is none.
-func imposedWaitsEnd(r *model.Rollout) (end int64) {
+func imposedWaitsEnd(r, predecessor *model.Rollout) (end int64) {
 	for _, run := range r.OpenRuns() {
 		for i := range run.Metrics {
 			if m := &run.Metrics[i]; !m.DryRun {
-				end = max(end, imposedWaitOf(r, r.Metric(run, m)).until.UnixMilli())
+				end = max(end, imposedWaitOf(r, predecessor, r.Metric(run, m)).until.UnixMilli())
 			}
 		}
 	}
@@ -73,9 +74,9 @@ func imposedWaitsEnd(r *model.Rollout) (end int64) {
 // mayImposeWait reports whether a rollout can have a wait. The record of an event does not hold its end.
 func mayImposeWait(r *model.Rollout) bool {
 	for _, m := range r.Plan().MetricsAt() {
-		if m.Outcomes != nil {
+		if m.Outcomes != nil || awaitsWindow(r, m) {
 			return true
 		}
 	}
-	return r.Attempt > 1
+	return false
 }

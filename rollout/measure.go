@@ -68,35 +68,53 @@ func (s Sources) source(provider string) Source {
 	return s.Default
 }
 
-// Measure takes one measurement of a metric.
+// Measure takes one measurement of a metric. It knows the earlier attempts of r, but no other rollout.
 func (s Sources) Measure(
 	ctx context.Context, environment string, r *model.Rollout, run *model.Run, m *model.MetricState,
 ) model.MetricMeasured {
+	return s.measureAfter(ctx, environment, r, nil, run, m)
+}
+
+// measureAfter is like Measure, and also excludes the errors of r's predecessor, which may be nil.
+func (s Sources) measureAfter(
+	ctx context.Context, environment string, r, predecessor *model.Rollout, run *model.Run, m *model.MetricState,
+) model.MetricMeasured {
 	out := model.MetricMeasured{Run: run.ID, Index: m.Index}
-	s.measureMetric(ctx, environment, r, r.Metric(run, m), &out)
+	s.measureMetric(ctx, environment, r, predecessor, r.Metric(run, m), &out)
 	countThrottlingOnce(m, &out.Measurement)
 	return out
 }
 
 // measureMetric stores one measurement of spec in out.
-func (s Sources) measureMetric(ctx context.Context, environment string, r *model.Rollout, spec *model.Metric, out *model.MetricMeasured) {
+func (s Sources) measureMetric(
+	ctx context.Context, environment string, r, predecessor *model.Rollout, spec *model.Metric, out *model.MetricMeasured,
+) {
 	now := time.Now()
-	query := func(m *model.Metric, into *model.MetricMeasured) {
-		s.queryMetric(ctx, m, argumentReplacer(environment, r, r.Candidate), argumentReplacer(environment, r, r.Stable), into)
+	query := func(m *model.Metric, maxBurnWindow time.Duration, into *model.MetricMeasured) {
+		s.queryMetric(
+			ctx,
+			m,
+			argumentReplacer(environment, r, r.Candidate),
+			argumentReplacer(environment, r, r.Stable),
+			maxBurnWindow,
+			into,
+		)
 	}
 	if spec.Outcomes != nil {
 		out.Measurement = measureOutcomes(r, spec, now)
 	} else {
-		query(spec, out)
-		excludePreviousAttempt(r, spec, now, query, out)
+		query(spec, 0, out)
+		excludePreviousAttempt(r, predecessor, spec, now, query, out)
 	}
-	announceWait(r, spec, now, &out.Measurement)
+	announceWait(r, predecessor, spec, now, &out.Measurement)
 }
 
 // queryMetric measures a metric at its provider, with the arguments of the candidate cohort and, if needed, those of the stable cohort.
-func (s Sources) queryMetric(ctx context.Context, spec *model.Metric, args, stableArgs *strings.Replacer, out *model.MetricMeasured) {
+func (s Sources) queryMetric(
+	ctx context.Context, spec *model.Metric, args, stableArgs *strings.Replacer, maxBurnWindow time.Duration, out *model.MetricMeasured,
+) {
 	if spec.BurnRate != nil {
-		s.measureBurnRate(ctx, args, spec, out)
+		s.measureBurnRate(ctx, args, spec, maxBurnWindow, out)
 		return
 	}
 	candidate := s.query(ctx, args, spec)

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"regexp"
-	"slices"
 	"strings"
 	"time"
 
@@ -14,7 +13,8 @@ import (
 	"github.com/hoistflags/hoist/internal/duration"
 )
 
-// After a retry, a query still sees the errors of the previous attempt for as long as its window reaches back to them.
+// A query still sees the errors of the previous attempt for as long as its window reaches back to them. That attempt belongs to the same
+// rollout after a retry, and to an earlier rollout of the flag after a new start.
 
 const (
 	rollbackDelay     = 10 * time.Second // for the end of an attempt to reach all clients
@@ -22,37 +22,75 @@ const (
 	presumedWindow    = 5 * time.Minute  // of a query that states none; used only for a warning
 )
 
-// previousAttemptEnd returns when the previous attempt's candidate was last served. ok is false in the first attempt.
-func previousAttemptEnd(r *model.Rollout) (end time.Time, ok bool) {
-	for _, e := range slices.Backward(r.History()) {
-		if e.Attempt < r.Attempt && (e.Kind == model.EventAborted || e.Kind == model.EventRolledBack) {
-			return time.UnixMilli(e.At).Add(rollbackDelay), true
-		}
-	}
-	return time.Time{}, false
+// previousAttempt is an attempt that was stopped before the current one began.
+type previousAttempt struct {
+	name string    // such as "attempt 1" or "rollout checkout-42"
+	end  time.Time // when its candidate was last served
 }
 
-// separatesAttempts reports whether a metric selects its data by the argument attempt.
-func separatesAttempts(spec *model.Metric) bool {
-	p := spec.Provider()
-	return strings.Contains(p.Address+p.Query+p.Body+strings.Join(p.Templates, " "), "args.attempt")
+// predecessorOf returns the other rollout of r's flag that was stopped last before r's current attempt began, or nil.
+func predecessorOf(r *model.Rollout, all []*model.Rollout) (latest *model.Rollout) {
+	began := r.CreatedAt
+	for _, e := range r.History() {
+		if e.Move == model.RolloutActionRetry {
+			began = e.At
+		}
+	}
+	for _, other := range all {
+		if other.Flag == r.Flag && !other.Phase.Live() && other.Phase != model.PhaseCompleted && other.EndedAt <= began &&
+			(latest == nil || other.EndedAt > latest.EndedAt) {
+			latest = other
+		}
+	}
+	return latest
 }
+
+// previousAttemptOf returns the latest attempt whose errors a metric can include. predecessor may be nil. ok is false if there is none.
+func previousAttemptOf(r, predecessor *model.Rollout, spec *model.Metric) (previous previousAttempt, ok bool) {
+	consider := func(name string, stoppedAt int64) {
+		if end := time.UnixMilli(stoppedAt).Add(rollbackDelay); end.After(previous.end) {
+			previous, ok = previousAttempt{name, end}, true
+		}
+	}
+	if predecessor != nil && !usesArgument(spec, "rollout") {
+		consider("rollout "+predecessor.ID, predecessor.EndedAt)
+	}
+	for _, e := range r.History() {
+		if e.Attempt < r.Attempt && (e.Kind == model.EventAborted || e.Kind == model.EventRolledBack) && !usesArgument(spec, "attempt") {
+			consider(fmt.Sprint("attempt ", e.Attempt), e.At)
+		}
+	}
+	return previous, ok
+}
+
+// usesArgument reports whether a metric selects its data by a built-in argument.
+func usesArgument(spec *model.Metric, name string) bool {
+	p := spec.Provider()
+	return strings.Contains(p.Address+p.Query+p.Body+strings.Join(p.Templates, " "), "args."+name)
+}
+
+// metricQuery measures a metric. maxBurnWindow limits the windows of a burn rate, unless it is 0.
+type metricQuery func(m *model.Metric, maxBurnWindow time.Duration, into *model.MetricMeasured)
 
 // excludePreviousAttempt corrects a bad measurement whose window reaches into the previous attempt. It repeats the query with a window
 // that covers only this attempt, so that a candidate that is still bad fails without a wait. A success there is no evidence, because a
 // limit may be meant for the whole window; a burn rate is a ratio, and is exempt from that.
 func excludePreviousAttempt(
-	r *model.Rollout, spec *model.Metric, now time.Time, query func(*model.Metric, *model.MetricMeasured), out *model.MetricMeasured,
+	r, predecessor *model.Rollout,
+	spec *model.Metric,
+	now time.Time,
+	query metricQuery,
+	out *model.MetricMeasured,
 ) {
 	m := &out.Measurement
-	ended, retried := previousAttemptEnd(r)
-	if !retried || m.Verdict != model.VerdictFailed && m.Verdict != model.VerdictInconclusive || separatesAttempts(spec) {
+	previous, ok := previousAttemptOf(r, predecessor, spec)
+	if !ok || m.Verdict != model.VerdictFailed && m.Verdict != model.VerdictInconclusive {
 		return
 	}
-	window, age := queryWindowOf(r, spec), now.Sub(ended)
+	window, age := queryWindowOf(r, spec), now.Sub(previous.end)
 	if window.length == 0 && age < presumedWindow {
-		m.Detail = clip(strings.TrimPrefix(fmt.Sprintf("%s; this may include errors of attempt %d, because the query states no window; "+
-			"if the source aggregates over time, retry later or set initialDelay", m.Detail, r.Attempt-1), "; "))
+		m.Detail = clip(strings.TrimPrefix(fmt.Sprintf("%s; this may include errors of %s, because the query states no window; "+
+			"if the source aggregates over time, retry later or set initialDelay", m.Detail, previous.name), "; "))
 	}
 	if window.length == 0 || age >= window.length {
 		return
@@ -60,7 +98,7 @@ func excludePreviousAttempt(
 	if age >= time.Second && window.shorten != nil {
 		shortened, own := window.shorten(age.Truncate(time.Second)), model.MetricMeasured{Run: out.Run, Index: out.Index}
 		shortened.NoData = "" // a short window may lack samples, which shows nothing
-		query(&shortened, &own)
+		query(&shortened, age, &own)
 		switch v := own.Measurement.Verdict; {
 		case v == m.Verdict, v == model.VerdictInconclusive, v == model.VerdictSuccessful && spec.BurnRate != nil:
 			*out = own
@@ -69,7 +107,7 @@ func excludePreviousAttempt(
 			return
 		}
 	}
-	m.Verdict, m.StableUnhealthy, m.Detail = model.VerdictUndecided, false, fmt.Sprintf("the result includes attempt %d", r.Attempt-1)
+	m.Verdict, m.StableUnhealthy, m.Detail = model.VerdictUndecided, false, "the result includes "+previous.name
 }
 
 // queryWindow is how far back a metric looks.
@@ -89,12 +127,7 @@ func queryWindowOf(r *model.Rollout, spec *model.Metric) queryWindow {
 	args := newArgumentReplacer(map[string]string{}, r.Plan().Analysis.Args)
 	switch {
 	case spec.BurnRate != nil:
-		return queryWindow{longestBurnWindow, func(to time.Duration) model.Metric {
-			m, burn := *spec, *spec.BurnRate
-			window := strings.NewReplacer("{{window}}", formatSeconds(to))
-			burn.Bad, burn.Total, m.BurnRate = window.Replace(args.Replace(burn.Bad)), window.Replace(args.Replace(burn.Total)), &burn
-			return m
-		}}
+		return queryWindow{longestBurnWindow, func(time.Duration) model.Metric { return *spec }} // measureBurnRate limits each window
 	case spec.Prometheus != nil:
 		query := args.Replace(spec.Prometheus.Query)
 		ranges := durationPattern{promQLRange, parsePromQLDuration}

@@ -3,6 +3,7 @@ package rollout_test
 import (
 	"regexp"
 	"strconv"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -89,4 +90,75 @@ func TestRetry_IgnoresErrorsOfPreviousAttempt(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestRolloutStart_IgnoresErrorsOfPreviousRollout(t *testing.T) {
+	const repaired, stillBad = false, true
+	for name, c := range map[string]struct {
+		query, flag string
+		stillBad    bool
+		want        model.Phase
+		within      time.Duration
+	}{
+		"repaired":            {"rate(e[5m])", "f", repaired, model.PhaseCompleted, 6 * time.Minute},
+		"still bad":           {"rate(e[5m])", "f", stillBad, model.PhaseRolledBack, 25 * time.Second},
+		"selects the attempt": {"rate(e{a='{{args.attempt}}'}[5m])", "f", repaired, model.PhaseCompleted, 6 * time.Minute},
+		"selects the rollout": {"rate(e{r='{{args.rollout}}'}[5m])", "f", repaired, model.PhaseRolledBack, 5 * time.Second},
+		"another flag":        {"rate(e[5m])", "g", repaired, model.PhaseRolledBack, 5 * time.Second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				w := newWorld(t, nil)
+				defer w.close()
+				w.createFlagServingOff("f")
+				w.createFlagServingOff("g")
+				w.setMetricProvider(constantProvider(0.3))
+				plan := planForFWithStepsAndMetric("{setWeight: 10}, {hold: 1m}", "interval: 10s, scope: global, "+
+					`failureCondition: 'result[0] > 0.05', prometheus: {address: "http://p", query: "`+c.query+`"}`) +
+					"onDeadline: rollback\nprogressDeadline: 1m\n"
+				first := w.startRollout(plan)
+				w.advanceTime(5 * time.Second)
+				require.Equal(t, model.PhaseRolledBack, w.rollout(first).Phase)
+				if !c.stillBad {
+					w.setMetricProvider(windowedProvider(time.Now()))
+				}
+				id := w.startRollout(strings.Replace(plan, "flag: f", "flag: "+c.flag, 1))
+				w.advanceTime(min(c.within, 3*time.Minute))
+				if c.want == model.PhaseCompleted {
+					require.Contains(t, sentence.Rollout(w.rollout(id), sentence.Hindrances{}),
+						"at the latest for rollout "+first+" to leave the query window of m.")
+					w.advanceTime(c.within - 3*time.Minute)
+				}
+				r := w.rollout(id)
+				require.Equal(t, c.want, r.Phase, r.Cause)
+				require.NotContains(t, r.Cause, "no progress")
+				requireReplays(t, r)
+			})
+		})
+	}
+}
+
+// The healthy hours since an earlier rollout must not dilute the short windows of a burn rate.
+func TestRolloutStart_KeepsBurnWindowsThatExcludePreviousRollout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, nil)
+		defer w.close()
+		w.createFlagServingOff("f")
+		w.setMetricProvider(func(q rollout.Query) (rollout.Response, error) {
+			if strings.Contains(q.Text, "[5m]") || strings.Contains(q.Text, "[1h]") {
+				return rollout.Response{Value: []float64{0.3}}, nil
+			}
+			return rollout.Response{Value: []float64{0}}, nil
+		})
+		for range 2 {
+			id := w.startRollout(planForFWithStepsAndMetric(
+				"{setWeight: 10}, {hold: 1m}",
+				`interval: 10s, scope: global, `+
+					`burnRate: {address: "http://p", objective: 0.99, bad: "e[{{window}}]", total: "r[{{window}}]"}`,
+			))
+			w.advanceTime(5 * time.Second)
+			require.Equal(t, model.PhaseRolledBack, w.rollout(id).Phase)
+			w.advanceTime(5 * time.Hour)
+		}
+	})
 }

@@ -22,7 +22,7 @@ func (s Sources) Probe(ctx context.Context, environment string, r *model.Rollout
 			if spec.NoData != model.NoDataEvaluate {
 				spec.NoData = ""
 			}
-			s.measureMetric(ctx, environment, r, &spec, out)
+			s.measureMetric(ctx, environment, r, nil, &spec, out)
 			out.Index, out.Raw, out.StableRaw = i, nil, nil
 			// A gate without a condition only needs a response.
 			if spec.BurnRate == nil && spec.SuccessCondition+spec.FailureCondition == "" && out.Measurement.Verdict == model.VerdictNoData {

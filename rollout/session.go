@@ -164,6 +164,7 @@ func (s *session) expireFreezes(now time.Time, env *fsm.Environment) time.Time {
 func (s *session) reconcileRollouts(now time.Time, env *fsm.Environment) time.Time {
 	next := now.Add(idle)
 	_, burn, _ := env.Budget()
+	rollouts := sync.OnceValue(env.Rollouts)
 	for _, r := range env.LiveRollouts() {
 		if s.ctx.Err() != nil {
 			return next
@@ -177,7 +178,7 @@ func (s *session) reconcileRollouts(now time.Time, env *fsm.Environment) time.Ti
 			next = earliest(next, was.wakeAt)
 			continue
 		}
-		wake := s.reconcileRollout(now, at, r, g)
+		wake := s.reconcileRollout(now, at, r, predecessorOf(r, rollouts()), g)
 		s.decided[at] = cachedDecision{revision: r.Revision, gates: g, wakeAt: wake}
 		next = earliest(next, wake)
 	}
@@ -186,8 +187,8 @@ func (s *session) reconcileRollouts(now time.Time, env *fsm.Environment) time.Ti
 
 // reconcileRollout proposes at most one transition for a rollout, or else starts the measurements that are due. It returns when to decide
 // again.
-func (s *session) reconcileRollout(now time.Time, at objectKey, r *model.Rollout, g Gates) time.Time {
-	d := Decide(now, r, g)
+func (s *session) reconcileRollout(now time.Time, at objectKey, r, predecessor *model.Rollout, g Gates) time.Time {
+	d := decideAfterWait(now, r, g, imposedWaitsEnd(r, predecessor))
 	if d.Move != "" {
 		return s.proposeTransition(now, at, r, d)
 	}
@@ -208,7 +209,7 @@ func (s *session) reconcileRollout(now time.Time, at objectKey, r *model.Rollout
 				wake = earliest(wake, due)
 			default:
 				s.startQuery(q, r.Metric(run, &run.Metrics[i]).Provider().Name, r.RaisedAt, func() model.MetricMeasured {
-					return s.measure(q, r, run, &run.Metrics[i])
+					return s.measure(q, r, predecessor, run, &run.Metrics[i])
 				})
 			}
 		}

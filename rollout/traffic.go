@@ -20,10 +20,10 @@ const minRequests = 20
 const edgeSubscriptionDelay = 3 * time.Second
 
 // measure takes one measurement. Traffic metrics are read from the proxy reports in the state, and all others come from Sources.
-func (s *session) measure(q metricKey, r *model.Rollout, run *model.Run, m *model.MetricState) model.MetricMeasured {
+func (s *session) measure(q metricKey, r, predecessor *model.Rollout, run *model.Run, m *model.MetricState) model.MetricMeasured {
 	spec := r.Metric(run, m)
 	if spec.Traffic == nil {
-		return s.controller.Sources.Measure(s.ctx, q.environment, r, run, m)
+		return s.controller.Sources.measureAfter(s.ctx, q.environment, r, predecessor, run, m)
 	}
 	out := model.MetricMeasured{Run: run.ID, Index: m.Index,
 		Query: fmt.Sprintf("error rate of variant %s at the proxies of route %s", r.Candidate, spec.Traffic.Route)}

@@ -147,6 +147,9 @@ func (wr *writer) reportGuard(ctx context.Context, req Request, builder commandB
 		}
 		return
 	}
+	if !m.GetChanged() && m.GetChangeId() == "" { // no guard starts, so the tested metrics revert nothing
+		m.Warnings = m.Warnings[:len(m.Warnings)-len(req.guard.warnings)]
+	}
 	if m.GetItems() == 0 && m.GetChangeId() == "" {
 		wr.reportEarlierGuards(req, builder, m)
 	}

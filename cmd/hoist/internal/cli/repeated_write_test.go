@@ -40,6 +40,14 @@ func TestGuard_UnverifiedWriteCanBeMeasuredOrAccepted(t *testing.T) {
 	assert.Regexp(t, `guard\.accept.*checked the dashboards(?s:.*)guard\.measure`, mustRun(t, "audit", "list", "-o", "wide"))
 }
 
+func TestGuard_UnchangedWriteDoesNotWarnOfRevert(t *testing.T) {
+	startDevWithBetaAndGuardTemplates(t)
+	mustRun(t, "flag", "enable", "beta")
+	got := runHoist(t, "flag", "enable", "beta", "--guard", "1m", "--guard-template", "failing")
+	assert.Contains(t, got.Stdout, "no change")
+	assert.NotContains(t, got.Stderr, "reverts the write")
+}
+
 func TestGuard_AcceptNeedsAnotherApproverIfProtected(t *testing.T) {
 	startDevWithBetaAndGuardTemplates(t)
 	author, editor, approver := createToken(t, "ann", "admin"), createToken(t, "ed", "editor"), createToken(t, "pat", "approver")

@@ -237,8 +237,24 @@ func (a *App) GuardNextStep(g *hoistv1.Guard) string {
 		return "hoist flag restore or hoist segment restore, to undo the write; or " + accept + ", to keep it"
 	case status == model.GuardNotMeasured:
 		return measure + ", when users get the write"
+	case status == model.GuardInconclusive && g.GetUnverified():
+		return a.undoCommand(g) + ", to undo the write; " + measure + ", to measure it again; or " + accept + ", to keep it"
 	case g.GetUnverified():
 		return measure + ", to measure the write again; or " + accept + ", to keep it"
 	}
 	return ""
+}
+
+// undoCommand returns the command that undoes the write of a guard.
+func (a *App) undoCommand(g *hoistv1.Guard) string {
+	if objects := g.GetObjects(); len(objects) == 1 {
+		options := " -e " + g.GetEnvironment() + a.Target.Options
+		switch kind, key, _ := strings.Cut(objects[0], "/"); kind {
+		case "flag":
+			return "hoist flag undo " + key + options
+		case "segment":
+			return "hoist segment restore " + key + " --revision REVISION" + options
+		}
+	}
+	return "hoist flag undo or hoist segment restore for each object"
 }

@@ -347,6 +347,9 @@ func (c *Change) revertEvent(e ChangeEvent) {
 		return
 	}
 	c.Approvals = append(slices.Clone(previous.Approvals), c.Approvals...)
+	if c.Kind == ChangeEdit && len(previous.Approvals) > 0 {
+		c.Hash = previous.Approvals[0].Hash // a reset renews the hash, and the restored approvals are bound to the earlier one
+	}
 	if previous.NotBefore != 0 {
 		c.NotBefore, c.Zone = previous.NotBefore, previous.Zone
 	}

@@ -152,6 +152,10 @@ func (s *State) Blockers(e *Environment, c *Change, caller model.Actor) (blocker
 	add(err)
 	found := e.conflicts(s.version, c)
 	for _, x := range found[:min(len(found), maxConflictBlockers)] {
+		if c.Reverts != "" { // it cannot be edited
+			add(m.newError(model.KindConflict, "%s, after the request was made; cancel the request and roll back again", x.summary))
+			continue
+		}
 		add(m.newError(model.KindConflict,
 			"%s, after the request was made; cancel the request and open a new one, or replace its content", x.summary))
 	}
@@ -165,6 +169,20 @@ func (s *State) Blockers(e *Environment, c *Change, caller model.Actor) (blocker
 		add(err)
 	}
 	return blockers
+}
+
+// CertainConflict returns the conflict with which a request will fail at its start time unless something else is written. It returns nil
+// if there is none, or if the request has no start time in the future.
+func (s *State) CertainConflict(e *Environment, c *Change) *model.Error {
+	if c.StartTime() <= s.now {
+		return nil
+	}
+	for _, blocker := range s.Blockers(e, c, c.Author) {
+		if blocker.Kind == model.KindConflict {
+			return blocker
+		}
+	}
+	return nil
 }
 
 // trialTransition returns the move that applies c on a private copy of the state, at the time at (unix ms) if that is in the future.

@@ -3,7 +3,6 @@ package fsm
 import (
 	"cmp"
 	"errors"
-	"maps"
 	"slices"
 	"time"
 
@@ -15,37 +14,43 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-// This file lets the scheduled requests for one flag apply in order, and finds the conflicts that are certain before their time.
+// This file lets the scheduled requests for one flag or segment apply in order, and finds the conflicts that are certain before their time.
 
-// precedes reports whether a request can still be applied after a flag edit, because the draft applies an earlier scheduled request.
-func (d *draft) precedes(c *Change, t *itemEdit) bool {
-	if d.dueChange == nil || c.Kind != ChangeEdit || c.StartTime() < d.dueChange.NotBefore || t.kind != model.ObjectFlag || t.after == nil {
+// precedes reports whether a request can still be applied after an item edit, because the draft applies an earlier scheduled request.
+// For a segment, both must only add or remove keys.
+func (d *draft) precedes(c *Change, t relatedEdit) bool {
+	if d.dueChange == nil || c.Kind != ChangeEdit || c.StartTime() < d.dueChange.NotBefore || t.after == nil {
 		return false
 	}
 	return !slices.ContainsFunc(c.Commands(), func(inner Command) bool {
-		if inner.target().Object != model.ObjectFlag || inner.target().Key != t.key {
+		if inner.target().Object != t.kind || inner.target().Key != t.key {
 			return false
 		}
 		switch inner := inner.(type) {
+		case EditMembers:
+			_, onlyKeys := t.changedKeys()
+			return !onlyKeys
 		case PutFlag:
 			return overlooksEdit(inner.Flag.WithRanges(t.before.Flag()), t.before.Flag(), t.flagDefinition())
 		case Restore, Revert:
 			return true
 		}
-		return false
+		return t.kind != model.ObjectFlag
 	})
 }
 
 // overlooksEdit reports whether storing a whole flag would undo a part of the edit from before to after as a side effect. A flag that
-// equals before undoes the edit on purpose.
+// has no change of its own, because each field is as in before or in after, undoes that part on purpose.
 func overlooksEdit(flag, before, after *evaluator.Flag) bool {
 	own, previous, now := flagFields(flag), flagFields(before), flagFields(after)
-	if maps.Equal(own, previous) {
-		return false
+	var hasOwnChange, undoes bool
+	for _, fields := range []map[string]string{own, previous, now} {
+		for name := range fields {
+			hasOwnChange = hasOwnChange || own[name] != previous[name] && own[name] != now[name]
+			undoes = undoes || own[name] == previous[name] && own[name] != now[name]
+		}
 	}
-	return slices.ContainsFunc(slices.Concat(slices.Collect(maps.Keys(previous)), slices.Collect(maps.Keys(now))), func(name string) bool {
-		return previous[name] != now[name] && own[name] == previous[name]
-	})
+	return hasOwnChange && undoes
 }
 
 // flagFields returns the JSON of each field and of each rule of a flag, without bucket ranges.

@@ -31,7 +31,10 @@ func TestScheduledChanges_ApplyInOrder(t *testing.T) {
 		"pause": {
 			putPercentageCommand(t, true, 100), fsm.SetEnabled{Key: "sale"}, fsm.SetEnabled{Key: "sale", Enabled: true}, "on",
 		},
-		"ramp":     {putPercentageCommand(t, true, 0), putPercentageCommand(t, true, 25), putPercentageCommand(t, true, 100), "on"},
+		"ramp": {putPercentageCommand(t, true, 0), putPercentageCommand(t, true, 25), putPercentageCommand(t, true, 100), "on"},
+		"launch and ramp": {
+			putPercentageCommand(t, false, 100), putPercentageCommand(t, true, 0), putPercentageCommand(t, true, 100), "on",
+		},
 		"and back": {putPercentageCommand(t, true, 100), putPercentageCommand(t, true, 0), putPercentageCommand(t, true, 100), "on"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -46,6 +49,22 @@ func TestScheduledChanges_ApplyInOrder(t *testing.T) {
 			require.Equal(t, c.want, n.evaluateForUser1("sale").Variant)
 		})
 	}
+}
+
+func TestScheduledChanges_KeyEditsApplyInOrder(t *testing.T) {
+	n := nodeRequiringOneApproval(t)
+	n.mustApply(putSegmentCommand(t, segmentJSON("beta")))
+	n.putFlags(flagServingOffToSegments("f", "beta"))
+	add := n.openAndApprove(friday, fsm.EditMembers{Key: "beta", Add: []string{"user-1"}})
+	remove := n.openAndApprove(monday, fsm.EditMembers{Key: "beta", Remove: []string{"user-1"}})
+	whole := n.openAndApprove(monday+1000, putSegmentCommand(t, `{"key":"beta","include":["other"]}`))
+	require.Nil(t, n.store.State().CertainConflict(n.devEnv(), n.changeRequest(dev, remove)))
+	require.NotNil(t, n.store.State().CertainConflict(n.devEnv(), n.changeRequest(dev, whole)))
+	n.runDueChangeAt(friday, add, fsm.ChangeApplied)
+	require.Equal(t, "off", n.evaluateForUser1("f").Variant)
+	n.runDueChangeAt(monday, remove, fsm.ChangeApplied)
+	require.Equal(t, "on", n.evaluateForUser1("f").Variant)
+	n.runDueChangeAt(monday+1000, whole, fsm.ChangeFailed)
 }
 
 func TestScheduledChanges_InterruptionBlocksAllButReductions(t *testing.T) {

@@ -128,7 +128,7 @@ func (d *draft) updateOpenChange(old *Change, edits []relatedEdit) {
 		case !t.isWritten() || !written && d.isEdit(t.itemEdit) && !t.commutesWith(old): // the first is the start of a rollout
 			outdatedBy = cmp.Or(outdatedBy, t.node)
 		case written && t.before != nil && t.before.Revision <= c.baseOf(t.node) && (t.commutesWith(old) ||
-			d.precedes(old, t.itemEdit) && d.before.switchedAfter(t.key, c.baseOf(t.node)) == 0):
+			d.precedes(old, t) && (t.kind != model.ObjectFlag || d.before.switchedAfter(t.key, c.baseOf(t.node)) == 0)):
 			c.Footprint = c.Footprint.accepting(t.node, d.state.index)
 			c.Footprint.Changes = slices.Concat(c.Footprint.Changes, []string{t.node})
 			c.Footprint.References = slices.Concat(c.Footprint.References, t.after.referencedNodes())

@@ -61,6 +61,7 @@ type Options struct {
 
 	WrittenAt int64       // the time of a past write in unix ms, at which its timeline begins; 0 for Now
 	Request   *fsm.Change // the request that the write previews; if it is open and has a start time, it is applied then
+	Cancelled string      // the ID of a scheduled request that no longer runs after the write
 }
 
 // Describe returns the effect of a write. state provides the tokens and policies, and is not changed.

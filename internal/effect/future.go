@@ -33,6 +33,7 @@ type future struct {
 	requests []fsm.ScheduledChange
 	writers  map[string][]int // indexes of the requests that write a node
 	proposed *fsm.Change      // the request whose own effect is described, if that begins later
+	willFail bool             // the proposed request has a conflict at its start time; the timelines apply it nevertheless
 
 	pending   map[string]*pending // by the flags and requests
 	calendars map[*model.Schedule]*calendar.Calendar
@@ -59,6 +60,8 @@ func newFuture(state *fsm.State, write *fsm.WriteEffect, options Options) *futur
 		f.workLeft = quickWork
 	}
 	if c := options.Request; c != nil && c.Open() && c.StartTime() > f.start {
+		env, _ := state.Environment(f.scope().Tenant, f.scope().Environment)
+		f.willFail = state.CertainConflict(env, c) != nil
 		if c.NotBefore == 0 { // the last approval will schedule it
 			scheduled := *c
 			scheduled.Status, scheduled.NotBefore, c = fsm.ChangeScheduled, c.StartAt, &scheduled
@@ -69,6 +72,9 @@ func newFuture(state *fsm.State, write *fsm.WriteEffect, options Options) *futur
 		f.writers = map[string][]int{}
 	}
 	for i, r := range f.requests {
+		if r.Before != nil && r.Before.ID == options.Cancelled {
+			f.requests[i].After = nil
+		}
 		for _, node := range r.Writes {
 			f.writers[node] = append(f.writers[node], i)
 		}

@@ -14,6 +14,9 @@ const maxLaterSentences = 4
 // mayChangeLater ends the sentence of a flag whose timelines were not compared completely.
 const mayChangeLater = "Later results may change; not all pending changes were examined."
 
+// failsUnlessResolved precedes the sentences of a request that is certain to fail at its start time.
+const failsUnlessResolved = "The request will fail because of a conflict. If the conflict is resolved,"
+
 // narrative collects the sentences about the moments at which a flag differs.
 type narrative struct {
 	future  *future
@@ -51,6 +54,9 @@ func (f *future) describeFlag(key string) (sentence string, later []Stage) {
 	}
 	if n.isCut || n.isSampled && first == "" && len(n.parts) == 0 {
 		n.parts = append(n.parts, mayChangeLater)
+	}
+	if f.willFail && len(n.parts) > 0 {
+		first, n.parts[0] = failsUnlessResolved, strings.ToLower(n.parts[0][:1])+n.parts[0][1:]
 	}
 	if first == "" && len(n.parts) > 0 {
 		first = "Nothing changes now."

@@ -163,6 +163,7 @@ func (b *branch) run(s step, now int64) (ran bool, err error) {
 		before := b.Environment()
 		err := b.Run(c)
 		b.recordOrigins(before, s.owner)
+		b.dropUnscheduled()
 		after, ok := b.Environment().Change(c.ID)
 		return ok && after.Executed > 0, err
 	case rolloutStep:
@@ -173,6 +174,14 @@ func (b *branch) run(s step, now int64) (ran bool, err error) {
 		return true, b.Run(c)
 	}
 	return false, nil
+}
+
+// dropUnscheduled removes the requests that have lost their approvals through another request, and therefore do not run.
+func (b *branch) dropUnscheduled() {
+	b.requests = slices.DeleteFunc(b.requests, func(c *fsm.Change) bool {
+		current, ok := b.Environment().Change(c.ID)
+		return c != b.future.proposed && (!ok || current.Status != fsm.ChangeScheduled)
+	})
 }
 
 // recordOrigins attributes the overrides that were added since an earlier state to a request.

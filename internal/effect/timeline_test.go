@@ -118,6 +118,53 @@ func TestDescribe_ScheduledRequests(t *testing.T) {
 	})
 }
 
+func TestDescribe_RequestsThatInterfere(t *testing.T) {
+	enableF, enableG := fsm.SetEnabled{Scope: dev, Key: "f", Enabled: true}, fsm.SetEnabled{Scope: dev, Key: "g", Enabled: true}
+	editF := putBooleanCommand("f", `"description":"text",`+enabledServingOn)
+	const stopped = "Nothing changes now. The change request `%s` is no longer applied on 1 March, 05:00 UTC: `off` for everyone."
+	setUp := func(t *testing.T) (n *node, launch string) {
+		n = newNode(t)
+		n.requireOneApproval()
+		n.mustApply(putBooleanCommand("f", enabledServingOn), putBooleanCommand("g", prerequisiteOnF+disabledServingOn))
+		launch, err := n.scheduleRequest(march, enableG)
+		require.NoError(t, err)
+		return n, launch
+	}
+	ownEffect := func(n *node, at time.Time, command fsm.Command) string {
+		id, err := n.scheduleRequest(at, command)
+		require.NoError(n.t, err)
+		state, env := n.store.State(), n.devEnv()
+		after, err := state.AfterChange(env, id)
+		require.NoError(n.t, err)
+		request, _ := env.Change(id)
+		return Describe(state, fsm.EffectBetween(env, after), Options{Now: today, Request: request}).Summary
+	}
+	t.Run("a committed edit resets a request", func(t *testing.T) {
+		n, launch := setUp(t)
+		require.Contains(t, n.applyAndDescribe(editF).Summary, fmt.Sprintf(stopped, launch))
+	})
+	t.Run("a request resets a later one", func(t *testing.T) {
+		n, launch := setUp(t)
+		require.Contains(t, ownEffect(n, march.Add(-time.Hour), editF), fmt.Sprintf(stopped, launch))
+		user := &evaluator.Context{}
+		forecast := ForecastAt(n.store.State(), n.devEnv(), "g", user, today, march.Add(time.Hour))
+		require.NotNil(t, forecast.Flags[0].Snapshot)
+		require.Equal(t, "off", forecast.Flags[0].Snapshot.Evaluate("g", user).Variant)
+		require.Contains(t, forecast.Assumptions, "Change request `"+launch+"` is not applied, because it is blocked.")
+	})
+	t.Run("a request will fail", func(t *testing.T) {
+		n, _ := setUp(t)
+		require.Equal(t, failsUnlessResolved+" from 1 March, 06:00 UTC: `off` for everyone.",
+			ownEffect(n, march.Add(time.Hour), putBooleanCommand("g", `"description":"text",`+prerequisiteOnF+disabledServingOn)))
+		require.NotContains(t, ownEffect(n, march.Add(2*time.Hour), enableF), failsUnlessResolved)
+	})
+	t.Run("a request is cancelled", func(t *testing.T) {
+		n, launch := setUp(t)
+		e := Describe(n.store.State(), fsm.EffectBetween(n.devEnv(), n.devEnv()), Options{Now: today, Cancelled: launch})
+		require.Contains(t, e.Summary, fmt.Sprintf(stopped, launch))
+	})
+}
+
 func TestDescribe_SaysMayBeyondTheLimit(t *testing.T) {
 	n, levels := newNode(t), []model.Level{}
 	for i := range 100 {

@@ -33,8 +33,11 @@ func TestTimeline_MatchesTwin(t *testing.T) {
 		for i := range flagCount {
 			n.mustApply(fsm.PutSegment{Scope: dev, Segment: g.segment(i)}, fsm.PutFlag{Scope: dev, Flag: g.twinFlag(i)})
 		}
+		if g.oneIn(2) {
+			n.requireOneApproval()
+		}
 		for round := range 10 {
-			if g.oneIn(3) {
+			for range []int{0, 0, 0, 1, 2}[g.IntN(5)] {
 				g.scheduleRequest(n)
 			}
 			without := n.clone()
@@ -221,13 +224,17 @@ func (g generator) scheduleRequest(n *node) {
 	_, _ = n.scheduleRequest(today.Add(time.Duration(6*(1+g.IntN(4*scheduleDays-1)))*time.Hour), g.twinWrite(n.devEnv()))
 }
 
-// scheduleRequest opens a change request and schedules it.
+func (n *node) requireOneApproval() {
+	n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{RequiredApprovals: new(1)}})
+}
+
+// scheduleRequest opens a change request with a start time and approves it, which schedules it even if it conflicts with another.
 func (n *node) scheduleRequest(at time.Time, commands ...fsm.Command) (id string, err error) {
-	if err := n.apply(fsm.OpenChange{Scope: dev, Title: "later", Commands: commands}); err != nil {
+	if err := n.apply(fsm.OpenChange{Scope: dev, Title: "later", StartAt: at.UnixMilli(), Commands: commands}); err != nil {
 		return "", err
 	}
 	id = n.devEnv().Changes()[0].ID
-	return id, n.apply(fsm.TransitionChange{Scope: dev, ID: id, Move: fsm.ChangeActionSchedule, At: at.UnixMilli()})
+	return id, n.applyAs(model.Actor{Kind: "user", ID: "approver"}, fsm.TransitionChange{Scope: dev, ID: id, Move: fsm.ChangeActionApprove})
 }
 
 // interrupt ends some kills, rollouts and scheduled requests in both nodes, and reports whether it ended any.

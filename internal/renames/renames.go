@@ -8,16 +8,16 @@ import (
 )
 
 // Variants returns the new key of each renamed variant, by its old key. A variant is renamed if its key is removed and a new key has the
-// same value. Variants with equal values are paired in their order. Either flag may be nil.
+// same value. Variants with equal values are paired in their order, those in splits first. Either flag may be nil.
 func Variants(old, edited *evaluator.Flag) (newKeys map[string]string) {
 	if old == nil || edited == nil {
 		return nil
 	}
-	added := missingFrom(old.Variants, edited.Variants)
+	added := missingFrom(old.Variants, edited)
 	if len(added) == 0 {
 		return nil
 	}
-	for _, removed := range missingFrom(edited.Variants, old.Variants) {
+	for _, removed := range missingFrom(edited.Variants, old) {
 		at := slices.IndexFunc(added, func(v evaluator.Variant) bool {
 			return v.Value == removed.Value || v.Value != nil && removed.Value != nil && v.Value.Equal(*removed.Value)
 		})
@@ -33,14 +33,28 @@ func Variants(old, edited *evaluator.Flag) (newKeys map[string]string) {
 	return newKeys
 }
 
-// missingFrom returns the variants whose keys list lacks.
-func missingFrom(list, variants []evaluator.Variant) (missing []evaluator.Variant) {
-	for _, v := range variants {
-		if !slices.ContainsFunc(list, func(other evaluator.Variant) bool { return other.Key == v.Key }) {
-			missing = append(missing, v)
+// missingFrom returns the variants of a flag whose keys list lacks. Those that a split serves come first.
+func missingFrom(list []evaluator.Variant, f *evaluator.Flag) []evaluator.Variant {
+	var inSplits, others []evaluator.Variant
+	for _, v := range f.Variants {
+		switch {
+		case slices.ContainsFunc(list, func(other evaluator.Variant) bool { return other.Key == v.Key }):
+		case isInSplit(f, v.Key):
+			inSplits = append(inSplits, v)
+		default:
+			others = append(others, v)
 		}
 	}
-	return missing
+	return append(inSplits, others...)
+}
+
+// isInSplit reports whether a split of the flag has a positive weight for a variant.
+func isInSplit(f *evaluator.Flag, variant string) bool {
+	has := func(s evaluator.Serve) bool {
+		return s.Split != nil &&
+			slices.ContainsFunc(s.Split.Weights, func(w evaluator.Weight) bool { return w.Variant == variant && w.Weight > 0 })
+	}
+	return f.Default != nil && has(*f.Default) || slices.ContainsFunc(f.Rules, func(r evaluator.Rule) bool { return has(r.Then) })
 }
 
 // InRanges returns old with the new keys of renamed variants in its bucket ranges, as the argument for edited.WithRanges. It returns old

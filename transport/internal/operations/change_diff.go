@@ -28,9 +28,38 @@ func ChangedItems(state *fsm.State, env *fsm.Environment, c *fsm.Change) []*hois
 		if slices.Contains(skipped, i) {
 			item.Lines, item.Steps = []string{"no rollout starts, because the flag already serves its target"}, nil
 		}
+		item.Lines = append(item.Lines, linesAfterEarlierChange(env, c, command)...)
 		out = append(out, item)
 	}
 	return out
+}
+
+// linesAfterEarlierChange compares the flag that an open request stores with that of the last request that is scheduled to store it
+// earlier. The comparison with the base revision lacks the fields that return to their present values.
+func linesAfterEarlierChange(env *fsm.Environment, c *fsm.Change, command fsm.Command) (lines []string) {
+	own, ok := command.(fsm.PutFlag)
+	if !ok || !c.Open() || c.StartTime() == 0 {
+		return nil
+	}
+	var last *fsm.Change
+	var earlier *evaluator.Flag
+	for _, other := range env.ScheduledChanges() {
+		if !runsBefore(other, c) || last != nil && runsBefore(other, last) {
+			continue
+		}
+		for _, inner := range other.Commands() {
+			if put, ok := inner.(fsm.PutFlag); ok && put.Flag.Key == own.Flag.Key {
+				last, earlier = other, put.Flag
+			}
+		}
+	}
+	if last == nil {
+		return nil
+	}
+	for _, line := range describeRecordDiff(model.ObjectFlag, own.Flag.Key, earlier.Canonical(), own.Flag.Canonical()) {
+		lines = append(lines, "after change request "+last.ID+": "+line)
+	}
+	return lines
 }
 
 func ChangedItem(item fsm.ChangeItem) *hoistv1.ChangedItem {

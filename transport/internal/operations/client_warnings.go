@@ -135,12 +135,14 @@ func (wr *writer) clientWarnings(ctx context.Context, w *checkedWrite, receipt *
 }
 
 // duplicateWarnings names an open change request with the same diff as the one that the write opened, as a repeated job leaves it.
+// Requests for different times are no duplicates.
 func duplicateWarnings(env *fsm.Environment, opened *fsm.Change, receipt *hoistv1.Receipt) []string {
 	if opened.Created != receipt.GetRevision() || opened.Kind != fsm.ChangeEdit || opened.Oversized() {
 		return nil
 	}
 	for _, c := range env.Changes() {
-		if c.ID != opened.ID && isPending(c) && !c.Oversized() && reflect.DeepEqual(c.Commands(), opened.Commands()) {
+		if c.ID != opened.ID && isPending(c) && !c.Oversized() && reflect.DeepEqual(c.Commands(), opened.Commands()) &&
+			(c.StartTime() == opened.StartTime() || c.StartTime() == 0 || opened.StartTime() == 0) {
 			return []string{"duplicate: the open change request " + c.ID + " has the same diff; cancel one of them"}
 		}
 	}

@@ -67,6 +67,10 @@ func (wr *writer) receiptEffect(caller auth.Caller, w *checkedWrite, receipt *ho
 		if c, ok := w.changeRequest(env, receipt); ok && hasPreview(c) && (w.before != nil || c.Kind == fsm.ChangeEdit) {
 			return w.preview.of(state, env, c).effect(options)
 		}
+		if before, ok := w.environmentBefore(); ok && t.Object == model.ObjectChange && isCancelledWhileScheduled(before, env, t.Key) {
+			options.Cancelled = t.Key
+			return encodeEffect(effect.Describe(w.before, fsm.EffectBetween(before, before), options))
+		}
 		if t.Object != model.ObjectRoute {
 			return nil
 		}
@@ -78,6 +82,13 @@ func (wr *writer) receiptEffect(caller auth.Caller, w *checkedWrite, receipt *ho
 		write = write.Of(t.Object, t.Key)
 	}
 	return encodeEffect(effect.Describe(state, write, options))
+}
+
+// isCancelledWhileScheduled reports whether a change request or promotion is scheduled before a write, and cancelled after it.
+func isCancelledWhileScheduled(before, after *fsm.Environment, id string) bool {
+	was, existed := before.Change(id)
+	is, exists := after.Change(id)
+	return existed && exists && was.Status == fsm.ChangeScheduled && is.Status == fsm.ChangeCancelled
 }
 
 // deletedEnvironmentEffect returns the effect of a write that deleted its environment, or nil for any other write.

@@ -103,6 +103,7 @@ func (wr *writer) write(ctx context.Context, req Request, builder commandBuilder
 	addEffectWarnings(m, unprotected)
 	m.Warnings = append(m.Warnings, undoWarnings(undoRisks)...)
 	m.Warnings = append(m.Warnings, wr.scheduleWarnings(before, schedules, req.checked, m)...)
+	m.Warnings = append(m.Warnings, wr.changeWarnings(before, req, m)...)
 	m.Warnings = append(m.Warnings, wr.outdatedWarnings(req, m)...)
 	m.Warnings = append(m.Warnings, wr.clientWarnings(ctx, req.checked, m)...)
 	m.Warnings = append(m.Warnings, wr.approverWarnings(req, m)...)

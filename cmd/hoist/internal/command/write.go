@@ -246,6 +246,8 @@ func (a *App) printResult(ctx context.Context, n *remote.Node, w *Writing, done 
 		then := "then: hoist change apply " + id
 		if w.startAt.isSet() {
 			then = "once it has its approvals, it is scheduled for " + string(w.startAt)
+		} else if w.EditChange != "" {
+			then += " (unless it has a start time)"
 		}
 		a.Notef("review it: hoist change get %s\nan approver runs: hoist change approve %s\n%s", id, id, then)
 		return nil

@@ -284,7 +284,7 @@ func showPromotion(a *command.App, p *hoistv1.Promotion) {
 	showMissingTeams(a, p.GetMissingTeams())
 	showStartTime(a, p)
 	if p.GetStatus() == "COMPLETED" && (len(p.GetRollbackRequests()) > 0 || p.GetRollbackChangeId() != "") {
-		a.Print("its rollback awaits approval: the effect above is that of the rollback, and the diff below that of the promotion\n")
+		a.Print("its rollback is not applied yet: the effect above is that of the rollback, and the diff below that of the promotion\n")
 	}
 	if id := p.GetRollbackChangeId(); id != "" {
 		a.Print("the rollback is change request %s\n", id)

@@ -153,7 +153,8 @@ func (d guardDraft) checkAcceptor(c ResolveGuard, g *model.Guard) error {
 		return deniedError(c.Verb(), c.target(),
 			textf("%s is protected, so only its approvers may accept a write; ask one, or run hoist guard measure %s", d.env.key, g.ID))
 	}
-	if d.state.sameApprover(actor, g.Actor) {
+	request, isRequested := d.env.Change(g.Change)
+	if d.state.sameApprover(actor, g.Actor) || isRequested && request.isAuthor(actor, d.state.sameApprover) {
 		return withDetail(&model.Error{Kind: model.KindSelfApproval, Op: c.Verb(), Target: c.target().String()},
 			textf("%s is protected, so you cannot accept your own write; ask another approver, or run hoist guard measure %s",
 				d.env.key, g.ID))

@@ -65,7 +65,9 @@ func (ct *changeTransition) reviewRollback(c TransitionChange, permitted bool) (
 		if request.noop = request.action == ""; !own.Open() {
 			own.NotBefore, ct.change.RevertedBy, ct.noop = 0, "", false
 		}
-		if request.commit(); isApproved {
+		request.commit()
+		ct.previous, _ = d.env.Change(ct.change.ID) // ending the request may have evicted the details of the stored promotion
+		if isApproved {
 			permitted, ct.verb = true, ""
 		}
 	}

@@ -49,6 +49,20 @@ func TestRevertRequest_EndsWithTheRollback(t *testing.T) {
 	}
 }
 
+// Ending the revert request can evict the details of the promotion that is being rolled back.
+func TestRevertRequest_KeepsHashWhenDetailsAreEvicted(t *testing.T) {
+	p, ed := newCompletedPromotion(t)
+	require.False(t, p.requestRollback(ed, false))
+	for range 31 {
+		id := p.openChangeAsUser("ann", staging, fsm.OpenChange{
+			Scope: staging, Title: "t", Commands: []fsm.Command{fsm.PutFlag{Scope: staging, Flag: decodeFlag(t, flagServingOn("b", ""))}},
+		})
+		p.mustApplyAsUser("ann", changeTransition(staging, id, fsm.ChangeActionCancel))
+	}
+	require.True(t, p.requestRollback(p.bob, false))
+	requireSameStateAfterReload(t, p.node)
+}
+
 func TestRevertRequest_RejectionDiscardsTheRollbackRequests(t *testing.T) {
 	p, ed := newCompletedPromotion(t)
 	require.False(t, p.requestRollback(ed, false))

@@ -129,7 +129,7 @@ func (d policyDraft) undoesConfigValue(t *itemEdit) bool {
 
 // previousConfigValue returns the version of a config from before the last change of its value, or nil. Later versions must not change
 // results, as an edit of the description does not. A change that was itself an undo does not count, because its undo would bring back the
-// bad value.
+// bad value. Neither does a version with another owner, because an emergency write skips the approval of teams.
 func (ie *itemEdit) previousConfigValue() *itemVersion {
 	if ie.kind != model.ObjectFlag || ie.before == nil || ie.before.Flag().Kind != evaluator.KindConfig {
 		return nil
@@ -141,7 +141,8 @@ func (ie *itemEdit) previousConfigValue() *itemVersion {
 			continue
 		}
 		current.Value = earlier.Value
-		if history[n].Verb == verbRestoreFlag || history[n].firstRevision() != history[n].Revision || !sameResults(&current, earlier) {
+		if history[n].Verb == verbRestoreFlag || history[n].firstRevision() != history[n].Revision || !sameResults(&current, earlier) ||
+			current.Owner != earlier.Owner {
 			return nil
 		}
 		return history[n-1]

@@ -58,6 +58,28 @@ func TestGuard_AcceptNeedsAnotherApproverIfProtected(t *testing.T) {
 	mustRun(t, "guard", "accept", id, "--token", approver)
 }
 
+func TestGuard_EditorOfRequestCannotAccept(t *testing.T) {
+	startDevWithBetaAndGuardTemplates(t)
+	editor, approver := createToken(t, "eve", "admin"), createToken(t, "pat", "approver")
+	mustRun(t, "env", "policy", "--protected", "--approvals", "1")
+	request := requestChange(t, "flag", "set", "beta", "--description", "draft")
+	mustRun(t, "flag", "enable", "beta", "--guard", "1d", "--edit-change", request, "--token", editor)
+	mustRun(t, "change", "approve", request, "--token", approver)
+	id := parseGuardID(t, runHoist(t, "change", "apply", request).Stderr)
+	mustFail(t, failure.ExitDenied, "your own write", "guard", "accept", id, "--token", editor)
+	mustRun(t, "guard", "accept", id, "--token", approver)
+}
+
+func TestUndo_EmergencyKeepsOwnerOfConfig(t *testing.T) {
+	startDevServer(t)
+	for _, fields := range []string{"value: 30s, owner: search", "value: 1ms, owner: payments"} {
+		mustRun(t, "apply", hoisttest.WriteTempFile(t, "flags.yaml", "flags: [{key: timeout, kind: config, type: string, "+fields+"}]"))
+	}
+	mustRun(t, "env", "policy", "--protected", "--approvals", "1")
+	assert.Contains(t, runHoist(t, "flag", "undo", "timeout", "--comment", "incident").Stderr, "can only reduce exposure")
+	assert.Contains(t, mustRun(t, "eval", "timeout"), "1ms")
+}
+
 func TestGuard_FutureScheduleIsNotMeasured(t *testing.T) {
 	startDevWithBetaAndGuardTemplates(t)
 	const flags = "flags: [{key: sale, type: boolean, enabled: true, default: \"off\"}]\n"

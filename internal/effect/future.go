@@ -32,6 +32,7 @@ type future struct {
 
 	requests []fsm.ScheduledChange
 	writers  map[string][]int // indexes of the requests that write a node
+	users    map[string][]int // indexes of the requests that depend on a node; nil until dependentWrites needs them
 	proposed *fsm.Change      // the request whose own effect is described, if that begins later
 	willFail bool             // the proposed request has a conflict at its start time; the timelines apply it nevertheless
 
@@ -142,6 +143,7 @@ func (f *future) addRequests(key string) (flags []string, requests []int) {
 		for _, i := range f.writers[node] {
 			if !slices.Contains(requests, i) {
 				requests, next = append(requests, i), slices.Concat(next, f.requests[i].Writes, f.requests[i].Uses)
+				next = append(next, f.dependentWrites(i)...)
 			}
 		}
 		return next
@@ -154,6 +156,28 @@ func (f *future) addRequests(key string) (flags []string, requests []int) {
 	}
 	slices.Sort(requests)
 	return flags, requests
+}
+
+// dependentWrites returns the nodes that are written by the requests that depend on what a request writes. If such a request runs first,
+// it changes the audience of that request, which then loses its approvals.
+func (f *future) dependentWrites(request int) (nodes []string) {
+	if f.users == nil {
+		f.users = map[string][]int{}
+		for i, r := range f.requests {
+			for node := range reachable(slices.Concat(r.Writes, r.Uses), f.referencesOf) {
+				f.users[node] = append(f.users[node], i)
+			}
+		}
+	}
+	seen := map[int]bool{request: true}
+	for _, node := range f.requests[request].Writes {
+		for _, i := range f.users[node] {
+			if !seen[i] {
+				seen[i], nodes = true, append(nodes, f.requests[i].Writes...)
+			}
+		}
+	}
+	return nodes
 }
 
 // referencesOf returns the nodes that a node refers to before or after the write, including the rings of its rollouts.

@@ -40,6 +40,9 @@ func TestTimeline_MatchesTwin(t *testing.T) {
 			for range []int{0, 0, 0, 1, 2}[g.IntN(5)] {
 				g.scheduleRequest(n)
 			}
+			if g.oneIn(10) {
+				g.scheduleDependentRequests(n)
+			}
 			without := n.clone()
 			if n.apply(g.twinWrite(n.devEnv())) != nil {
 				continue
@@ -222,6 +225,15 @@ func (g generator) twinWrite(env *fsm.Environment) fsm.Command {
 // scheduleRequest schedules a request with a random write, unless the state machine rejects it.
 func (g generator) scheduleRequest(n *node) {
 	_, _ = n.scheduleRequest(today.Add(time.Duration(6*(1+g.IntN(4*scheduleDays-1)))*time.Hour), g.twinWrite(n.devEnv()))
+}
+
+// scheduleDependentRequests schedules the launch of a flag with a prerequisite, and an edit of that prerequisite before or after it.
+func (g generator) scheduleDependentRequests(n *node) {
+	f := g.twinFlag(1)
+	f.Enabled, f.Prerequisites = true, []evaluator.Prerequisite{{Flag: flagKey(0), Variants: []string{g.pick(variants...)}}}
+	for _, flag := range []*evaluator.Flag{f, g.twinFlag(0)} {
+		_, _ = n.scheduleRequest(today.Add(time.Duration(6*(1+g.IntN(3)))*time.Hour), fsm.PutFlag{Scope: dev, Flag: flag})
+	}
 }
 
 func (n *node) requireOneApproval() {

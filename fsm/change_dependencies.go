@@ -57,7 +57,7 @@ func (e *Environment) dependenciesOf(edits []*itemEdit) *changeDependencies {
 		if t.kind == model.ObjectFlag {
 			switched = max(switched, e.switchedAfter(t.key, 0))
 		}
-		if len(withRings.referrers(t.node)) > 0 && w.Changes(t.kind, t.key) {
+		if len(withRings.referrers(t.node)) > 0 && w.changesAssignedResults(t.kind, t.key) {
 			changed = append(changed, t.node)
 		}
 	}

@@ -36,7 +36,7 @@ func affectsDependents(c Command) bool {
 // counts as affecting them, because it decides whose approval later edits need.
 func (w *WriteEffect) affectsTeams(kind model.ObjectKind, key string) bool {
 	return len(w.referrers(nodeName(kind, key))) > 0 && // this is cheaper than Changes, and most items have no dependents
-		(w.Before.owner(kind, key) != w.After.owner(kind, key) || w.Changes(kind, key))
+		(w.Before.owner(kind, key) != w.After.owner(kind, key) || w.changesAssignedResults(kind, key))
 }
 
 // dependentTeams returns the flags of other teams that depend on an item, whether or not the write changes it, in a deterministic order. It

@@ -66,8 +66,10 @@ func clauseText(c evaluator.Clause, failing bool) string {
 	case evaluator.OpShare:
 		return "who " + verb + " " + percentText(shareSize(c)) + ifTrue(c.Attribute != targetingKey, " by "+quote(c.Attribute))
 	}
-	return "whose " + quote(c.Attribute) + " " + verb + " " + valuesText(c) + ifTrue(c.IgnoreCase, " (ignoring case)") +
-		ifTrue(failing && (c.Negate || isBound), " (or missing)")
+	if failing && (c.Negate || isBound) {
+		verb = "is missing or " + choose(isBound, strings.TrimPrefix(verb, "is "), verb)
+	}
+	return "whose " + quote(c.Attribute) + " " + verb + " " + valuesText(c) + ifTrue(c.IgnoreCase, " (ignoring case)")
 }
 
 func valuesText(c evaluator.Clause) string {

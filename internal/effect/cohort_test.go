@@ -49,35 +49,35 @@ func TestDescribe_GivesDirectionAndSize(t *testing.T) {
 	}
 	// The last command of each case is the write. The key is the sentence of flag g.
 	for want, commands := range map[string][]fsm.Command{
-		"The percentage in rule `r` grows from 10 % to 95 %. The added users" + gain: {
+		"The percentage in rule `r` grows from 10 % to 95 %. The newly included users" + gain: {
 			putWithRule("g", shareJSON("10")), putWithRule("g", shareJSON("95"))},
 		"The percentage in rule `r` shrinks from 10 % to 1 %. The removed users whose `plan` is `pro`" + loss: {
 			putWithRule("g", pro, shareJSON("10")), putWithRule("g", pro, shareJSON("1"))},
-		"The percentage in rule `r` adds 20 % of users and removes 5 %. The added users" + gain + " The removed users" + loss: {
+		"The percentage in rule `r` adds 20 % of users and removes 5 %. The newly included users" + gain + " The removed users" + loss: {
 			putWithRule("g", shareJSON("10")), putWithRule("g", shareJSON("5-30"))},
-		"The percentage in segment `inner` grows from 10 % to 95 %. The added users" + gain: {
+		"The percentage in segment `inner` grows from 10 % to 95 %. The newly included users" + gain: {
 			putSegmentWithRule("inner", shareJSON("10")), putSegmentWithRule("qa", segmentsJSON(`"inner"`)), usesQA,
 			putSegmentWithRule("inner", shareJSON("95"))},
-		"The percentage of `on` in flag `f` grows from 10 % to 95 %. The added users" + gain:    {split(10), dependent, split(95)},
-		"The percentage of `on` in flag `f` shrinks from 10 % to 1 %. The removed users" + loss: {split(10), dependent, split(1)},
-		"The percentage of `on` in flag `f` grows from 0 % to 5 %. The added users" + gain: {
+		"The percentage of `on` in flag `f` grows from 10 % to 95 %. The newly included users" + gain: {split(10), dependent, split(95)},
+		"The percentage of `on` in flag `f` shrinks from 10 % to 1 %. The removed users" + loss:       {split(10), dependent, split(1)},
+		"The percentage of `on` in flag `f` grows from 0 % to 5 %. The newly included users" + gain: {
 			putBooleanCommand("f", disabledServingOn), dependent, split(5)},
-		"The percentage in rule `r` of flag `f` grows from 10 % to 95 %. The added users" + gain: {
+		"The percentage in rule `r` of flag `f` grows from 10 % to 95 %. The newly included users" + gain: {
 			putWithRule("f", shareJSON("10")), dependent, putWithRule("f", shareJSON("95"))},
-		"Users whose `company` is `initech` get `on`.": {
+		"Users whose `company` is `initech` get `on`. Some of them may have had `on` already; the others had `off`.": {
 			putSegmentWithRule("qa", companies(`"acme"`)), usesQA, putSegmentWithRule("qa", companies(`"acme","initech"`))},
 		"Users whose `company` is `globex` get `off` instead of `on`, unless they match rule `r` in another way.": {
 			putSegmentWithRule("qa", companies(`"acme","globex"`)), usesQA, putSegmentWithRule("qa", companies(`"acme"`))},
 		"`u2` gets `on` instead of `off`.": {
 			putSegmentCommand(`{"key":"qa","include":["u1"]}`), putWithRule("f", segmentsJSON(`"qa"`)), dependent,
 			fsm.EditMembers{Scope: dev, Key: "qa", Add: []string{"u2"}}},
-		"`u3` gets `off`.": {
+		"`u3` gets `off`. This user may have had `off` already, and otherwise had `on`.": {
 			putSegmentWithRule("qa", pro), usesQA, putSegmentCommand(`{"key":"qa","exclude":["u3"],"rules":[{"if":[` + pro + `]}]}`)},
 		"Users whose `plan` is `pro` and whose `country` is not `de`" + loss: {putWithRule("g", pro), putWithRule("g", pro, german)},
 		"Users whose `plan` is `pro` and whose `country` is not `de`" + gain: {putWithRule("g", pro, german), putWithRule("g", pro)},
 		"Users whose `app` is at least version `2.0.0` but older than version `2.10.0`" + gain: {
 			putWithRule("g", version("2.10.0")), putWithRule("g", version("2.0.0"))},
-		"Users who are in segment `staff` get `on`.": {
+		"Users who are in segment `staff` get `on`. Some of them may have had `on` already; the others had `off`.": {
 			putSegmentWithRule("qa", pro), putSegmentWithRule("staff", german), usesQA, putWithRule("g", segmentsJSON(`"qa","staff"`))},
 		"Users whose `plan` is `pro` get `off` instead of `on`, unless another rule gives them `blue`.": {
 			withBlueRule(proPlanRule + ","), withBlueRule("")},

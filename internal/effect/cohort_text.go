@@ -9,23 +9,63 @@ import (
 )
 
 // text returns the filter as it follows "Users", such as "whose `age` is at least `18` but less than `21`". It omits the buckets.
-func (f filter) text() string {
-	var parts []string
+func (f filter) text() string { return strings.Join(f.conditions(), " and ") }
+
+// conditions returns the parts of the filter's text. Each begins with "who" or "whose".
+func (f filter) conditions() (parts []string) {
 	if f.values != nil {
 		parts = append(parts, "whose "+quote(f.attribute)+" is "+quoteList(f.values, "or"))
 	}
 	for _, c := range f.clauses {
 		parts = append(parts, clauseText(c, false))
 	}
-	text := strings.Join(parts, " and ")
 	switch {
 	case f.except == nil:
-		return text
 	case len(f.clauses) > 0 && bounds[f.except.Operator] != "" && areComparable(*f.except, f.clauses[len(f.clauses)-1]):
-		return text + " but " + strings.TrimPrefix(operatorVerbs[f.except.Operator].opposite, "is ") + " " + valuesText(*f.except)
+		parts[len(parts)-1] += " but " + strings.TrimPrefix(operatorVerbs[f.except.Operator].opposite, "is ") + " " + valuesText(*f.except)
+	default:
+		parts = append(parts, clauseText(*f.except, true))
 	}
-	return text + ifTrue(text != "", " and ") + clauseText(*f.except, true)
+	return parts
 }
+
+// statedFilter returns the filter of the audience, or else the condition of its rule if that has a short wording.
+func (a *audience) statedFilter() filter {
+	f := a.filter
+	if a.isUnnamed() && a.coversRule() && clausesText(a.decision.clauses) != "" {
+		f.clauses = a.decision.clauses
+	}
+	return f
+}
+
+// singleUser returns the only targeting key of the audience, and its other conditions, such as "their `plan` is `pro`".
+func (a *audience) singleUser() (key, condition string, ok bool) {
+	f := a.statedFilter()
+	var keys []string
+	if f.attribute == targetingKey {
+		keys, f.values = f.values, nil
+	} else if at := slices.IndexFunc(f.clauses, func(c evaluator.Clause) bool { return c.Attribute == targetingKey }); at >= 0 {
+		keys, _ = listedValues(f.clauses[at])
+		f.clauses = slices.Delete(slices.Clone(f.clauses), at, at+1)
+	}
+	if len(keys) != 1 || f.buckets != nil || a.decision.kind == defaultDecision {
+		return "", "", false
+	}
+	parts := f.conditions()
+	for i, part := range parts {
+		pronoun, rest, _ := strings.Cut(part, " ")
+		parts[i] = choose(pronoun == "whose", "their ", "they ") + rest
+	}
+	return keys[0], strings.Join(parts, " and "), true
+}
+
+func (a *audience) isSingleUser() bool {
+	_, _, ok := a.singleUser()
+	return ok
+}
+
+// listsKeys reports whether the audience is limited to listed users, of whom a percentage would be meaningless.
+func (a *audience) listsKeys() bool { return a.attribute == targetingKey || a.isSingleUser() }
 
 func shareSubject(place string) string { return "The percentage in " + place }
 
@@ -65,17 +105,14 @@ func (a *audience) causeText() string {
 func (a *audience) cohortText() string {
 	users := "Users"
 	if a.buckets != nil {
-		users = choose(a.buckets.isAdded, "The added users", "The removed users")
+		users = choose(a.buckets.isAdded, "The newly included users", "The removed users")
 	}
 	return strings.TrimSpace(users + " " + a.filter.text())
 }
 
 // percentageText returns a subject such as "25 % of users whose `age` is at least `16`", or "" unless one share clause limits the audience.
 func (a *audience) percentageText() string {
-	f := a.filter
-	if a.isUnnamed() && a.coversRule() && clausesText(a.decision.clauses) != "" {
-		f.clauses = a.decision.clauses
-	}
+	f := a.statedFilter()
 	isShare := func(c evaluator.Clause) bool { return c.Operator == evaluator.OpShare }
 	at, excludesShare := slices.IndexFunc(f.clauses, isShare), f.except != nil && isShare(*f.except)
 	others := slices.DeleteFunc(slices.Clone(f.clauses), isShare)

@@ -89,12 +89,12 @@ func TestDescribe_Sentences(t *testing.T) {
 		"95 % of users who match no rule get `on` (before: 10 %).": {
 			putBooleanCommand("f", rulesField(proPlanRule)+enabledWithSplit(10)),
 			putBooleanCommand("f", rulesField(proPlanRule)+enabledWithSplit(95))},
-		"Users who match no rule get `off` (before, only 95 % of them did).": {
+		"Users who match no rule get `off`. Before, 5 % of them got `on`.": {
 			putBooleanCommand("f", rulesField(proPlanRule)+enabledWithSplit(5)),
 			putBooleanCommand("f", rulesField(proPlanRule)+enabledServingOff)},
 		"10 % of all users get `on` (before: 95 %).": {
 			putBooleanCommand("f", enabledWithSplit(95)), putBooleanCommand("f", enabledWithSplit(10))},
-		"90 % of all users get `on` (before: 100 %). Those with no `account` get the default in the caller's code.": {
+		"10 % of all users get `off` instead of `on`. Those with no `account` get the default in the caller's code.": {
 			putBooleanCommand("f", enabledServingOn), putBooleanCommand("f", `"enabled":true,"default":`+splitJSON(90, `"by":"account",`))},
 		"All users are assigned anew. Those with no `account` get the default in the caller's code.": {
 			putBooleanCommand("f", enabledWithSplit(90)),
@@ -106,7 +106,7 @@ func TestDescribe_Sentences(t *testing.T) {
 			putBooleanCommand("f", enabledServingOn),
 			putScheduleOfFCommand(model.Schedule{Action: model.ActionValue, Variant: "on", Start: "2030-02-01T00:00:00.000Z"}),
 			putScheduleOfFCommand(model.Schedule{Action: model.ActionValue, Variant: "off", Start: marchInstant, Land: true})},
-		"90 % of users whose `plan` is `pro` get `on` (before: 100 %). Those with no `org` get `off`. No other user is affected.": {
+		"10 % of users whose `plan` is `pro` get `off` instead of `on`. Those with no `org` get `off`. No other user is affected.": {
 			putBooleanCommand("f", rulesField(proPlanRule)+enabledServingOff),
 			putBooleanCommand("f",
 				rulesField(strings.Replace(proPlanRule, `{"variant":"on"}`, splitJSON(90, `"by":"org",`), 1))+enabledServingOff)},
@@ -138,7 +138,7 @@ func TestDescribe_Sentences(t *testing.T) {
 		"Users whose `age` is at least `18` but less than `21` get `on` instead of `off`. No other user is affected.": {
 			putBooleanCommand("f", rulesField(adultsRule)+enabledServingOn),
 			putBooleanCommand("f", rulesField(strings.Replace(adultsRule, "18", "21", 1))+enabledServingOn)},
-		"Users whose `plan` is `pro` get `on`. No other user is affected.": {
+		"Users whose `plan` is `pro` get `on`. Some of them may have had `on` already; the others had `off`. " + noOthers: {
 			putBooleanCommand("f", rulesField(adultsRule, proPlanRule)+enabledServingOff),
 			putBooleanCommand("f", rulesField(proPlanRule, adultsRule)+enabledServingOff)},
 		"Before: `on` or `off`, depending on the user. After: `off` for everyone.": {

@@ -17,7 +17,7 @@ func (d *difference) groups() (groups []group) {
 	}
 	positions := map[groupKey]int{}
 	for _, s := range d.statements {
-		if a := s.audience; a.coversRule() && !a.namesUsers() && a.decision.serve.servesAll() {
+		if a := s.audience; a.coversRule() && !a.namesUsers() && !a.isSingleUser() && a.decision.serve.servesAll() {
 			key := groupKey{a.relation, d.outcomeOf(s)}
 			if at, ok := positions[key]; ok && sameOutcome(groups[at][0], s) {
 				groups[at] = append(groups[at], s)

@@ -28,6 +28,7 @@ func TestDescribe_IsNeverFalse(t *testing.T) {
 	regressions := []uint64{
 		366,              // a required flag has a split, and a prerequisite of its own
 		302,              // edits a rule's condition, and makes its split pass all users on
+		820278,           // changes the value of a variant that only users without a targeting key get
 		4935610566272503, // schedules s9 and s19 are due at the same instant, and s19 runs first
 	}
 	for _, seed := range append(regressions, proptest.Seeds(t, *seeds)...) {
@@ -197,6 +198,12 @@ func (c claimChecker) checkStatements(key string, d *difference) {
 		was, is := evaluate(c.before, key, user), evaluate(c.after, key, user)
 		was.variant = cmp.Or(d.renamed[was.variant], was.variant)
 		covered := was == is
+		c.requireHolds(
+			len(d.statements) == 0 || slices.Contains(servedResults(d.before), was),
+			key,
+			user,
+			"the former result is not listed",
+		)
 		for _, s := range foldedStatements(d) {
 			a := s.audience
 			after := a.relation == matches || a.relation == nowMatches

@@ -193,6 +193,9 @@ type outcome struct {
 func (d *difference) groupText(g group) string {
 	s, subject := g[0], g.subjectText()
 	o := d.outcomeOf(s)
+	if key, condition, ok := s.audience.singleUser(); ok {
+		return quote(key) + o.predicate + ifTrue(condition != "", " if "+condition) + d.conditionText(g) + "." + o.notes
+	}
 	switch sample := ifTrue(len(g) == 1, s.audience.percentageText()); {
 	case o.percentage == "":
 		subject = cmp.Or(sample, subject)
@@ -205,35 +208,20 @@ func (d *difference) groupText(g group) string {
 }
 
 func (d *difference) outcomeOf(s statement) outcome {
-	get := choose(s.audience.namesUsers() && len(s.audience.values) == 1, " gets ", " get ")
+	get := choose(s.audience.isSingleUser(), " gets ", " get ")
 	to := s.to[0]
 	switch {
-	case len(s.to) > 1 || s.audience.attribute == targetingKey && !to.isConstant():
+	case len(s.to) > 1 || s.audience.listsKeys() && !to.isConstant():
 		return outcome{predicate: d.varyingText(s, get)}
 	case to.isConstant():
-		if before, ok := d.formerText(s); ok {
-			return outcome{predicate: get + d.resultText(to.keyless) + before}
+		if o, ok := d.formerOutcome(s); ok {
+			o.predicate = get + d.resultText(to.keyless) + o.predicate
+			return o
 		}
 	case s.from == nil:
 		return d.splitOutcome(to)
 	}
 	return d.splitChangeOutcome(*s.from, to)
-}
-
-// formerText returns what an audience got before it got one result. ok is false if only a comparison of percentages can state that.
-func (d *difference) formerText(s statement) (text string, ok bool) {
-	from, is := s.from, s.to[0].keyless
-	switch {
-	case from == nil || s.audience.attribute == targetingKey && !from.isConstant():
-		return "", true
-	case from.isConstant():
-		return choose(from.keyless == is, ", as before", " instead of "+d.resultText(from.keyless)), true
-	case !from.servesAll() || from.sizeOf(is)%hashSpace == 0:
-		return "", false
-	case s.audience.percentageText() != "": // a second percentage would read as the former size of the audience
-		return " instead of being split between " + joinFirst(d.resultTexts([]serve{*from}), "and"), true
-	}
-	return " (before, only " + percentText(from.sizeOf(is)) + " of them did)", true
 }
 
 // portion is a percentage of an audience, with its predicate.
@@ -360,6 +348,10 @@ func (d *difference) splitChangeOutcome(from, to serve) outcome {
 			portion{is[i].size, " get " + d.resultText(is[i].result) + " (before: " + percentText(was[i].size) + ")"},
 		)
 	}
+	isFormerConstant := func(i int) bool { return from.isConstant() && is[i].result == from.keyless }
+	if slices.ContainsFunc(changed, isFormerConstant) && !to.skipsBuckets() {
+		portions = d.replacementPortions(from.keyless, to)
+	}
 	bothSplit := !from.isConstant() && !to.isConstant()
 	isAnew := bothSplit && from.bucketing != to.bucketing &&
 		(from.bucketing.by != to.bucketing.by || min(len(from.ranges), len(to.ranges)) > 1)
@@ -394,6 +386,16 @@ func (d *difference) splitChangeOutcome(from, to serve) outcome {
 		othersContinue,
 	)
 	return o
+}
+
+// replacementPortions returns the portions of a split that get another result than was, which all its users got before.
+func (d *difference) replacementPortions(was result, to serve) (portions []portion) {
+	for _, x := range shares(to) {
+		if x.result != was {
+			portions = append(portions, portion{x.size, " get " + d.resultText(x.result) + " instead of " + d.resultText(was)})
+		}
+	}
+	return portions
 }
 
 // keylessText returns the sentence about the users who lack the attribute of a split, after a space.

@@ -31,9 +31,20 @@ func TestDescribe_ResolvesListedUsers(t *testing.T) {
 			putBooleanCommand("g", prerequisiteOnF+enabledServingOn),
 			put(betaSegmentRule, targetingKeyRule(`"a"`)),
 		},
-		"`b` gets `on` instead of `off`. " + noOthers: {beta, put(betaSegmentRule), put(betaSegmentRule, targetingKeyRule(`"a","b"`))},
-		"`b` gets `off` instead of `on`. " + noOthers: {beta, put(targetingKeyRule(`"a","b"`), betaSegmentRule), put(betaSegmentRule)},
-		"`b` gets `on`. " + noOthers:                  {put(proPlanRule), put(proPlanRule, targetingKeyRule(`"b"`))},
+		"`b` gets `on` instead of `off`. " + noOthers: {
+			beta,
+			put(betaSegmentRule),
+			put(betaSegmentRule, targetingKeyRule(`"a","b"`)),
+		},
+		"`b` gets `off` instead of `on`. " + noOthers: {
+			beta,
+			put(targetingKeyRule(`"a","b"`), betaSegmentRule),
+			put(betaSegmentRule),
+		},
+		"`b` gets `on`. This user may have had `on` already, and otherwise had `off`. " + noOthers: {
+			put(proPlanRule),
+			put(proPlanRule, targetingKeyRule(`"b"`)),
+		},
 		"`a` and `b` get `on` instead of `off`. " + noOthers: {
 			putWithRule("f", listed, shareJSON("0.001")), putWithRule("f", listed)},
 	})
@@ -47,9 +58,32 @@ func TestDescribe_BeginsWithPercentage(t *testing.T) {
 			putWithRule("f", pro), putWithRule("f", pro, shareJSON("25"))},
 		"25 % of users whose `plan` is `pro` get `on` instead of being split between `on` and `off`. " + noOthers: {
 			putBooleanCommand("f", enabledWithSplit(10)), putBooleanCommand("f", rulesField(sampled)+enabledWithSplit(10))},
-		"25 % of users whose `plan` is `pro` fall under a split in which 10 % get `on` (before: 100 %). " +
+		"25 % of users whose `plan` is `pro` fall under a split in which 90 % get `off` instead of `on`. " +
 			"Those with no `targetingKey` get the default in the caller's code. " + noOthers: {
 			putBooleanCommand("f", rulesField(sampled)+enabledWithSplit(10)), putBooleanCommand("f", enabledWithSplit(10))},
+	})
+}
+
+func TestDescribe_StatesFormerResult(t *testing.T) {
+	pro, adult := clauseJSON("plan", "in", `"pro"`), clauseJSON("age", "gte", "18")
+	rule := func(clauses ...string) string {
+		return `{"id":"first","if":[` + strings.Join(clauses, ",") + `],"then":{"variant":"on"}}`
+	}
+	put := func(rest string, rules ...string) fsm.Command {
+		return putBooleanCommand("f", rulesField(rules...)+rest)
+	}
+	split, off := enabledWithSplit(25), enabledServingOff
+	requireSummaries(t, map[string][]fsm.Command{
+		"Users whose `plan` is `pro` get `on`. Before, 75 % of them got `off`. " + noOthers: {put(split), put(split, rule(pro))},
+		"The percentage in rule `first` grows from 1 % to 25 %. The newly included users get `on`. " +
+			"Before, they got the default split (25 % `on`, 75 % `off`). " + noOthers: {
+			put(split, rule(shareJSON("1"))), put(split, rule(shareJSON("25")))},
+		"Users whose `age` is at least `18` get `on`. Some of them may have had `on` already; the others had `off`. " + noOthers: {
+			put(off, proPlanRule), put(off, rule(adult), proPlanRule)},
+		"`a` gets `on` instead of `off` if their `plan` is `pro`. " + noOthers: {
+			put(off), put(off, rule(pro, clauseJSON(targetingKey, "in", `"a"`)))},
+		"Users whose `plan` is `pro` and whose `age` is missing or less than `18` get `off` instead of `on`. " + noOthers: {
+			put(off, rule(pro)), put(off, rule(pro, adult))},
 	})
 }
 

@@ -3,6 +3,7 @@
 package planfile
 
 import (
+	"cmp"
 	stdjson "encoding/json"
 	"errors"
 	"fmt"
@@ -13,9 +14,11 @@ import (
 	"strings"
 
 	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/duration"
 )
 
 // DecodePlan decodes a plan from a parsed YAML or JSON document, which it may modify.
@@ -100,7 +103,7 @@ func Decode(document, into any) evaluator.Problems {
 		return evaluator.Problems{{Field: "/", Code: "decode.yaml", Message: err.Error()}}
 	}
 	if err := json.Unmarshal(data, into, json.RejectUnknownMembers(true)); err != nil {
-		return decodeProblem(err)
+		return decodeProblem(err, document)
 	}
 	return nil
 }
@@ -134,7 +137,7 @@ func firstNullItem(value any, exempt []string) string {
 }
 
 // decodeProblem converts a JSON decoding error to a problem with the path of the field and a message for the plan's author.
-func decodeProblem(err error) evaluator.Problems {
+func decodeProblem(err error, document any) evaluator.Problems {
 	p := evaluator.Problem{Field: "/", Code: "decode.plan", Message: err.Error()}
 	var semantic *json.SemanticError
 	if errors.As(err, &semantic) {
@@ -156,7 +159,49 @@ func decodeProblem(err error) evaluator.Problems {
 			p.Message = inner.Err.Error()
 		}
 	}
+	if failed := cmp.Or(inner, semantic); failed != nil && !errors.Is(err, json.ErrUnknownName) {
+		p.Message = cmp.Or(invalidValueText(failed.GoType, valueAt(document, jsontext.Pointer(p.Field))), p.Message)
+	}
 	return evaluator.Problems{p}
+}
+
+// invalidValueText words the rejection of a value by a type of package model, whose own messages are hashed and so cannot change. It
+// returns "" if the decoder's message is adequate.
+func invalidValueText(t reflect.Type, value any) string {
+	quoted, err := stdjson.Marshal(value)
+	if t == nil || value == nil || err != nil {
+		return ""
+	}
+	if t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
+	text, isString := value.(string)
+	_, syntaxErr := duration.Parse(text)
+	switch {
+	case t == reflect.TypeFor[model.Percent]():
+		return fmt.Sprintf("invalid weight %s: expected a percentage from 0 to 100, with at most three decimals", quoted)
+	case t == reflect.TypeFor[model.Analysis]() && isString:
+		return fmt.Sprintf("invalid analysis %s: expected none, or a mapping such as {background: {metrics: [...]}}", quoted)
+	case t == reflect.TypeFor[model.Hold]() && (!isString || syntaxErr == nil):
+		return fmt.Sprintf("invalid hold %s: expected a positive duration such as 10m, or {} to wait for an operator", quoted)
+	case t == reflect.TypeFor[model.Duration]() && syntaxErr == nil:
+		return fmt.Sprintf("invalid duration %s: expected whole milliseconds and no minus sign, such as 30s, 10m or 1h30m", quoted)
+	}
+	return ""
+}
+
+// valueAt returns the part of a parsed document that a pointer names, or nil.
+func valueAt(value any, pointer jsontext.Pointer) any {
+	for token := range pointer.Tokens() {
+		fields, _ := value.(map[string]any)
+		items, _ := value.([]any)
+		if i, err := strconv.Atoi(token); err == nil && i >= 0 && i < len(items) {
+			value = items[i]
+		} else {
+			value = fields[token]
+		}
+	}
+	return value
 }
 
 // isNonStringDuration reports whether a duration field was given a value that is not a string.

@@ -41,8 +41,8 @@ func actorName(a model.Actor) string {
 
 func formatPercent(p model.Percent) string { return strings.TrimSuffix(p.String(), "%") + " %" }
 
-// formatDuration formats a duration in its two largest units, such as "2 h 30 min".
-func formatDuration(d time.Duration) string {
+// FormatDuration formats a duration in its two largest units, such as "2 h 30 min".
+func FormatDuration(d time.Duration) string {
 	var parts []string
 	for _, unit := range []struct {
 		size time.Duration

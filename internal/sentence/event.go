@@ -19,6 +19,9 @@ func Event(r *model.Rollout, e *model.Event) string {
 	}
 	from, _ := stageAt(r, e.From)
 	to, _ := stageAt(r, e.Step)
+	if e.Kind == model.EventStep && e.Weight == model.All && to.weight != model.All { // the increase that precedes the completion
+		to, _ = stageAt(r, len(r.Steps()))
+	}
 	increase := func(prefix string) string {
 		if from.first == to.first {
 			return ""
@@ -35,6 +38,10 @@ func Event(r *model.Rollout, e *model.Event) string {
 		return withReason(who+" restarted the rollout at "+to.audience(), why)
 	case model.RolloutActionAdvance:
 		return describeAdvance(e, increase("Advanced "), list)
+	case model.RolloutActionComplete: // the event before the completion
+		return cmp.Or(describeAdvance(e, increase("Advanced "), list), "The last step is done.")
+	case model.RolloutActionPromoteFull: // likewise
+		return who + " skipped the remaining steps" + increase(", which moved the rollout ") + "."
 	case model.RolloutActionPromote:
 		return withReason(who+" ended the step"+increase(", which moved the rollout "), why)
 	case model.RolloutActionSkip:
@@ -68,7 +75,6 @@ func Event(r *model.Rollout, e *model.Event) string {
 }
 
 var automaticEvents = map[model.RolloutAction]string{
-	model.RolloutActionComplete: "The last step is done.", // the event before the completion
 	model.RolloutActionContinue: "The metrics have data again.",
 	model.RolloutActionSeen:     "Users can get the new variant again.",
 	model.RolloutActionStall:    "The progress deadline passed.",

@@ -81,14 +81,14 @@ func GuardExcused(g *model.Guard) (text string) {
 		if m.State.DryRun || !m.FailingBefore && m.Excused == 0 {
 			continue
 		}
-		show := func(x *model.Measurement) string { return cmp.Or(formatResult(x.Value, &m.Spec), "no data") }
+		show := func(x *model.Measurement) string { return cmp.Or(FormatResult(x.Value, &m.Spec), "no data") }
 		line := m.Spec.Name + " was already failing before the change"
 		if m.Before != nil {
 			line += " (" + show(m.Before) + ")"
 		}
 		switch last := m.State.Newest(); {
 		case m.Recovered > 0:
-			line += ", and recovered after " + formatDuration(time.Duration(m.Recovered-g.Started)*time.Millisecond) + "."
+			line += ", and recovered after " + FormatDuration(time.Duration(m.Recovered-g.Started)*time.Millisecond) + "."
 		case !m.FailingBefore:
 			line += ", and has recovered."
 		case last != nil:
@@ -105,7 +105,7 @@ func GuardExcused(g *model.Guard) (text string) {
 // ratio, twice as many failures count too. It is false if the metric's condition has no plain limit.
 func ClearlyWorse(m *model.Metric, before, after *model.Measurement) bool {
 	l, limited := limitOf(m)
-	was, is := parseResult(before.Value, m), parseResult(after.Value, m)
+	was, is := ParseResult(before.Value, m), ParseResult(after.Value, m)
 	switch {
 	case !limited || after.Verdict != model.VerdictFailed:
 		return false
@@ -118,7 +118,7 @@ func ClearlyWorse(m *model.Metric, before, after *model.Measurement) bool {
 // GuardStarted describes the start of a guard.
 func GuardStarted(g *model.Guard) string {
 	return "The change is reverted if a metric fails within " +
-		formatDuration(time.Duration(g.Until-g.Started)*time.Millisecond) + " of the write."
+		FormatDuration(time.Duration(g.Until-g.Started)*time.Millisecond) + " of the write."
 }
 
 // GuardFailed describes a guard whose metric has failed, and whose revert has to wait.

@@ -34,8 +34,8 @@ func limitOf(m *model.Metric) (limit, bool) {
 	return limit{at: at, failsAbove: (match[1] == ">") == (m.FailureCondition != "")}, err == nil
 }
 
-// parseResult returns the number in a result that the metric's condition reads, or NaN if there is no single such number.
-func parseResult(text string, m *model.Metric) float64 {
+// ParseResult returns the number in a result that the metric's condition reads, or NaN if there is no single such number.
+func ParseResult(text string, m *model.Metric) float64 {
 	var value any
 	if json.Unmarshal([]byte(text), &value) != nil { // several Prometheus series are separated by spaces
 		var series []any
@@ -103,9 +103,9 @@ func formatNumber(value float64, m *model.Metric, digits int) string {
 
 const limitDigits = 12
 
-// formatResult formats the result of a query. It returns "" for an empty result, and any other that is not a number unchanged.
-func formatResult(text string, m *model.Metric) string {
-	value := parseResult(text, m)
+// FormatResult formats the result of a query. It returns "" for an empty result, and any other that is not a number unchanged.
+func FormatResult(text string, m *model.Metric) string {
+	value := ParseResult(text, m)
 	if math.IsNaN(value) || math.IsInf(value, 0) {
 		return emptyResult.ReplaceAllString(text, "")
 	}
@@ -116,14 +116,30 @@ func formatResult(text string, m *model.Metric) string {
 	return rounded
 }
 
+// Limit returns the limit of a metric in words, such as "limit 300 ms" or "minimum 99 %", and as a number. Without a single limit, it
+// returns the condition and 0.
+func Limit(m *model.Metric) (text string, at float64) {
+	switch l, limited := limitOf(m); {
+	case limited && l.failsAbove:
+		return "limit " + formatNumber(l.at, m, limitDigits), l.at
+	case limited:
+		return "minimum " + formatNumber(l.at, m, limitDigits), l.at
+	case m.FailureCondition != "":
+		return "fails if " + m.FailureCondition, 0
+	case m.SuccessCondition != "":
+		return "passes if " + m.SuccessCondition, 0
+	}
+	return "", 0
+}
+
 // Failure describes a failed measurement. It returns "" for any other verdict.
 func Failure(m *model.Metric, x *model.Measurement) string {
 	if x.Verdict != model.VerdictFailed {
 		return ""
 	}
-	shown, value := formatResult(x.Value, m), parseResult(x.Value, m)
+	shown, value := FormatResult(x.Value, m), ParseResult(x.Value, m)
 	compared := shown
-	if stable := formatResult(x.Stable, m); stable != "" {
+	if stable := FormatResult(x.Stable, m); stable != "" {
 		compared += ", against " + stable + " for the stable variant"
 	}
 	switch l, limited := limitOf(m); {

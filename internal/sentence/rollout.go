@@ -192,7 +192,7 @@ func describeProgress(r *model.Rollout, h Hindrances, list metrics) string {
 		}
 	}
 	if step.Hold != nil && !step.Hold.Forever() {
-		text += " after a hold of " + formatDuration(step.Hold.For.Of())
+		text += " after a hold of " + FormatDuration(step.Hold.For.Of())
 		if r.Step+1 < end {
 			text += " and " + message.Counted(end-r.Step-1, "further step")
 		}

@@ -32,6 +32,6 @@ func TestRollout_WaitsAtGates(t *testing.T) {
 	require.Regexp(t, `closed +payments .* 503 Service Unavailable: no JSON\n +open +rules`, mustRun(t, "rollout", "status", id))
 	healthy.Store(true)
 	require.Contains(t, mustRun(t, "rollout", "status", id, "--wait"), `"completed"`)
-	require.Regexp(t, `gate open +payments`, mustRun(t, "rollout", "explain", id))
+	require.Regexp(t, `Gate payments was open`, mustRun(t, "rollout", "explain", id))
 	mustRun(t, "rollout", "replay", id)
 }

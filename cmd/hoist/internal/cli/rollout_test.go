@@ -67,6 +67,7 @@ func TestRolloutStart_ExitCodes(t *testing.T) {
 	require.Contains(t, mustRun(t, "flag", "list"), "off + rollout/"+id, "the flag is not off for all users")
 	mustRun(t, "rollout", "promote", id, "--full", "--reason", "verified by hand")
 	require.Contains(t, mustRun(t, "rollout", "explain", id), "a manual override")
+	require.Contains(t, mustRun(t, "rollout", "explain", id), "skipped the remaining steps, which moved the rollout from 10 % to 100 %.")
 	require.Contains(t, mustRun(t, "eval", "beta", "-c", "targetingKey=u"), "true   on")
 	require.Contains(t, mustRun(t, "rollout", "start", "-f", quick), "nothing to roll out")
 	require.Contains(t, mustRun(t, "rollout", "watch", id, "-o", "json"), `"kind":"completed"`)
@@ -120,7 +121,10 @@ analysis:
 	require.Equal(t, "rolled_back", r.Verdict)
 	require.Equal(t, "error-rate", r.Metrics[0].Name)
 	require.EqualValues(t, 2, r.Metrics[0].Failed)
-	told := mustRun(t, "rollout", "explain", r.Rollout)
+	sentences := mustRun(t, "rollout", "explain", r.Rollout)
+	require.Contains(t, sentences, "✗ error-rate: 0.31, limit 0.05")
+	require.NotContains(t, sentences, "D2")
+	told := mustRun(t, "rollout", "explain", r.Rollout, "-o", "wide")
 	fragments := []string{
 		"rule D2", "0.31 Failed", "fails if: result > 0.05", provider.URL + "/on",
 		"recomputed: Failed, because more failures than failureLimit",

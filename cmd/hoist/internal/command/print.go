@@ -25,7 +25,7 @@ func (a *App) Show(v output.View) error {
 	if a.Output != "wide" {
 		columns -= v.Wide
 	}
-	output.Table(a.Stdout, v.Header[:columns], v.Rows)
+	a.ShowPage(func(p *output.Page) { p.Table(v.Header[:columns], v.Rows) })
 	return nil
 }
 

@@ -116,17 +116,10 @@ func RolloutResult(r *hoistv1.Rollout, status string, throughPause bool) error {
 			Try:     "hoist rollout explain " + id,
 		}
 	case r.GetNeedsHuman() && !throughPause:
-		next := "hoist rollout resume " + id
-		if r.GetReason() == "hold" || r.GetReason() == "approval" {
-			next = "hoist rollout promote " + id
-		}
-		if r.GetReason() == "approval" && len(r.GetGates()) > 0 { // promote would override the other gates too
-			next = "hoist rollout approve " + id
-		}
 		return &failure.Error{
 			Code:    failure.ExitPaused,
 			Message: "the rollout is paused and needs an operator: " + r.GetReason(),
-			Try:     next + ", or hoist rollout abort " + id,
+			Try:     ContinueCommand(r) + ", or hoist rollout abort " + id,
 		}
 	}
 	return &failure.Error{
@@ -134,4 +127,15 @@ func RolloutResult(r *hoistv1.Rollout, status string, throughPause bool) error {
 		Message: "timed out; the rollout continues: " + status,
 		Try:     "hoist rollout status " + id + " --wait",
 	}
+}
+
+// ContinueCommand returns the command that continues a rollout that needs an operator.
+func ContinueCommand(r *hoistv1.Rollout) string {
+	switch {
+	case r.GetReason() == "approval" && len(r.GetGates()) > 0: // promote would override the other gates too
+		return "hoist rollout approve " + r.GetId()
+	case r.GetReason() == "hold" || r.GetReason() == "approval":
+		return "hoist rollout promote " + r.GetId()
+	}
+	return "hoist rollout resume " + r.GetId()
 }

@@ -1,4 +1,4 @@
-// Package output prints results as tables, JSON and YAML, and escapes untrusted text for terminals.
+// Package output prints results as pages, tables, JSON and YAML, and escapes untrusted text for terminals.
 package output
 
 import (
@@ -9,8 +9,6 @@ import (
 	"os"
 	"regexp"
 	"slices"
-	"strings"
-	"text/tabwriter"
 
 	"go.yaml.in/yaml/v4"
 	"golang.org/x/term"
@@ -37,25 +35,11 @@ type View struct {
 	Rows    [][]string // cells
 }
 
-// Table writes rows below their header, in columns.
+// Table writes rows below their header, in columns and without colour. See Page.Table.
 func Table(w io.Writer, header []string, rows [][]string) {
-	var text bytes.Buffer
-	table := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
-	line := func(cells []string) {
-		shown := make([]string, len(header))
-		for i, cell := range cells[:min(len(cells), len(header))] {
-			shown[i] = oneLine(cell)
-		}
-		fmt.Fprintln(table, strings.Join(shown, "\t"))
-	}
-	line(header)
-	for _, row := range rows {
-		line(row)
-	}
-	table.Flush()
-	for line := range strings.Lines(text.String()) {
-		fmt.Fprintln(w, strings.TrimRight(line, " \n"))
-	}
+	p := NewPage(w, false)
+	p.Table(header, rows)
+	fmt.Fprint(w, p)
 }
 
 // MessageJSON encodes m as compact JSON with stable bytes. protojson itself varies its whitespace on purpose.

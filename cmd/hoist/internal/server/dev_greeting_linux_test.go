@@ -2,7 +2,6 @@ package server
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"os"
 	"os/exec"
@@ -12,7 +11,6 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-	"golang.org/x/sys/unix"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/hoisttest"
 )
@@ -20,19 +18,9 @@ import (
 // openTerminal returns a pseudo-terminal, and a buffer that receives what is written to it.
 func openTerminal(t *testing.T) (terminal *os.File, screen *syncBuffer) {
 	t.Helper()
-	master, err := os.OpenFile("/dev/ptmx", os.O_RDWR|unix.O_NOCTTY, 0)
-	require.NoError(t, err)
-	require.NoError(t, unix.IoctlSetPointerInt(int(master.Fd()), unix.TIOCSPTLCK, 0))
-	number, err := unix.IoctlGetUint32(int(master.Fd()), unix.TIOCGPTN)
-	require.NoError(t, err)
-	terminal, err = os.OpenFile(fmt.Sprint("/dev/pts/", number), os.O_RDWR|unix.O_NOCTTY, 0)
-	require.NoError(t, err)
+	terminal, master := hoisttest.OpenTerminal(t)
 	screen = &syncBuffer{}
 	go func() { _, _ = io.Copy(screen, master) }() // ends with an error when the terminal is closed
-	t.Cleanup(func() {
-		require.NoError(t, terminal.Close())
-		require.NoError(t, master.Close())
-	})
 	return terminal, screen
 }
 

@@ -200,7 +200,9 @@ func showChangeRequest(a *command.App, c *hoistv1.Change) {
 	showReviewers(a, c.GetReviewers())
 	showApprovals(a, c.GetApprovals(), c.GetRequiredApprovals())
 	showMissingTeams(a, c.GetMissingTeams())
-	showResetCause(a, c.GetEvents())
+	if cause := resetCauseText(c.GetEvents()); cause != "" {
+		a.Print("approvals %s\n", cause)
+	}
 	showStartTime(a, c)
 	if id := c.GetRevertedPromotionId(); id != "" {
 		a.Print("rolls back promotion %s\n", id)
@@ -245,16 +247,13 @@ func showMissingTeams(a *command.App, teams []string) {
 	}
 }
 
-// showResetCause prints why a change request has lost its approvals, until it is approved or edited again.
-func showResetCause(a *command.App, events []*hoistv1.ChangeEvent) {
-	if n := len(events) - 1; n >= 0 && events[n].GetMove() == "reset-approvals" {
-		a.Print(
-			"approvals reset at %s %s: %s\n",
-			output.Time(events[n].GetAt()),
-			output.ByActor(events[n].GetActor()),
-			events[n].GetComment(),
-		)
+// resetCauseText words why a change request has lost its approvals, until it is approved or edited again.
+func resetCauseText(events []*hoistv1.ChangeEvent) string {
+	if len(events) == 0 || events[len(events)-1].GetMove() != "reset-approvals" {
+		return ""
 	}
+	e := events[len(events)-1]
+	return fmt.Sprintf("reset at %s %s: %s", output.Time(e.GetAt()), output.ByActor(e.GetActor()), e.GetComment())
 }
 
 // countApprovals returns the number of approvals that still count.
@@ -269,31 +268,36 @@ func countApprovals(list []*hoistv1.ChangeApproval) (n int) {
 
 var itemSigns = map[string]string{"added": "+", "modified": "~", "removed": "-"}
 
+var itemStyles = map[string]output.Style{"added": output.Good, "modified": output.Warning, "removed": output.Bad}
+
 // showItems prints a human-readable diff: one line per item, followed by its changes if there are several.
 //
 //	~ flag checkout: enabled false → true
 //	- flag old-banner
 func showItems(a *command.App, items []*hoistv1.ChangedItem) {
+	a.ShowPage(func(p *output.Page) { addItems(p, items) })
+}
+
+func addItems(p *output.Page, items []*hoistv1.ChangedItem) {
 	if len(items) > output.MaxItems {
 		items = sortItems(items)
 	}
 	for i, item := range items {
 		if i == output.MaxItems {
-			a.Print("  … and %d more; -o json shows all\n", len(items)-output.MaxItems)
+			p.Item(output.Plain.Of("  … "), output.Plain.Of(fmt.Sprintf("and %d more; -o json shows all", len(items)-output.MaxItems)))
 			return
 		}
-		sign := itemSigns[item.GetChange()]
-		lines := item.GetLines()
+		sign := itemStyles[item.GetChange()].Of("  " + itemSigns[item.GetChange()] + " ")
+		name, lines := item.GetKind()+" "+item.GetKey(), item.GetLines()
 		switch {
 		case item.GetChange() == "removed":
-			a.Print("  %s %s %s\n", sign, item.GetKind(), item.GetKey())
+			lines = nil
 		case len(lines) == 1:
-			a.Print("  %s %s %s: %s\n", sign, item.GetKind(), item.GetKey(), lines[0])
-		default:
-			a.Print("  %s %s %s\n", sign, item.GetKind(), item.GetKey())
-			for _, line := range lines {
-				a.Print("      %s\n", line)
-			}
+			name, lines = name+": "+lines[0], nil
+		}
+		p.Item(sign, output.Plain.Of(name))
+		for _, line := range lines {
+			p.Item(output.Plain.Of("      "), output.Plain.Of(line))
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"connectrpc.com/connect"
 	"github.com/spf13/cobra"
@@ -272,6 +273,11 @@ func reviewCommand(
 		switch {
 		case a.Output == "markdown":
 			fmt.Fprint(a.Stdout, r.markdown(impact).String())
+		case a.ShowsPages():
+			a.ShowPage(func(p *output.Page) {
+				r.addReview(p, a.Target.Options, time.Now())
+				addImpact(p, impact)
+			})
 		case a.Output == "table":
 			showEffect(a, r.effect)
 			showDetails()

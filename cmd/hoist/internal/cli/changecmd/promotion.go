@@ -272,6 +272,11 @@ func getPromotion(ctx context.Context, a *command.App, n *remote.Node, id string
 	return response.GetPromotion(), err
 }
 
+// awaitsRollback reports whether the rollback of a promotion was requested and needs approval.
+func awaitsRollback(p *hoistv1.Promotion) bool {
+	return p.GetStatus() == "COMPLETED" && (len(p.GetRollbackRequests()) > 0 || p.GetRollbackChangeId() != "")
+}
+
 func showPromotion(a *command.App, p *hoistv1.Promotion) {
 	stale := ""
 	if p.GetStale() {
@@ -283,7 +288,7 @@ func showPromotion(a *command.App, p *hoistv1.Promotion) {
 	showApprovals(a, p.GetApprovals(), p.GetRequiredApprovals())
 	showMissingTeams(a, p.GetMissingTeams())
 	showStartTime(a, p)
-	if p.GetStatus() == "COMPLETED" && (len(p.GetRollbackRequests()) > 0 || p.GetRollbackChangeId() != "") {
+	if awaitsRollback(p) {
 		a.Print("its rollback is not applied yet: the effect above is that of the rollback, and the diff below that of the promotion\n")
 	}
 	if id := p.GetRollbackChangeId(); id != "" {

@@ -169,17 +169,24 @@ type timedRequest interface {
 	GetTimezone() string
 }
 
-// showStartTime prints the scheduled time of a request, or else its proposed start time, if it can still be applied.
 func showStartTime(a *command.App, r timedRequest) {
+	if text := startTimeText(r); text != "" {
+		a.Print("%s\n", text)
+	}
+}
+
+// startTimeText words the scheduled time of a request, or else its proposed start time, if it can still be applied.
+func startTimeText(r timedRequest) string {
 	switch start := r.GetStartAt(); {
 	case r.GetScheduledAt() != nil:
-		a.Print("scheduled for %s\n", output.TimeIn(r.GetScheduledAt(), r.GetTimezone()))
+		return "scheduled for " + output.TimeIn(r.GetScheduledAt(), r.GetTimezone())
 	case start == nil || !fsm.ChangeStatus(r.GetStatus()).Open():
 	case start.AsTime().Before(time.Now()):
-		a.Print("its start time %s has passed, so it does not start by itself\n", output.TimeIn(start, r.GetTimezone()))
+		return "its start time " + output.TimeIn(start, r.GetTimezone()) + " has passed, so it does not start by itself"
 	default:
-		a.Print("starts at %s, once it has its approvals\n", output.TimeIn(start, r.GetTimezone()))
+		return "starts at " + output.TimeIn(start, r.GetTimezone()) + ", once it has its approvals"
 	}
+	return ""
 }
 
 // showNotes prints the reason that the authors of a change request or promotion gave, if any.

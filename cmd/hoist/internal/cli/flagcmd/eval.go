@@ -113,7 +113,7 @@ by then, and reports which pending change decides and what it assumed.`,
 	f := c.Flags()
 	f.StringArrayVarP(&e.pairs, "attribute", "c", nil, "attribute of the context, name=value; repeat for more")
 	f.StringVar(&e.file, "context-file", "", "context as a JSON or YAML object; - reads standard input")
-	f.BoolVar(&e.explain, "explain", false, "show every step of the evaluation")
+	f.BoolVar(&e.explain, "explain", false, "show why the context gets its result; -o wide adds rule IDs, operators and salts")
 	f.StringVar(&e.at, "at", "", "evaluate as of "+command.HistoryPointHelp+"; also a future time, or +3d")
 	f.StringVar(&e.since, "since", "", "list the changes of the results since this point, in the formats of --at")
 	f.Int32Var(&e.limit, "limit", 100, "with --since: the number of changes to show per flag, at most 1000")
@@ -245,11 +245,15 @@ func explainEvaluation(
 	if err != nil {
 		return err
 	}
-	return showExplanation(a, response, explain)
+	return showExplanation(a, response, evalContext, explain)
 }
 
 // showExplanation prints the result, and if explain is set the steps that led to it.
-func showExplanation(a *command.App, response *hoistv1.ExplainResponse, explain bool) error {
+func showExplanation(a *command.App, response *hoistv1.ExplainResponse, evalContext *structpb.Struct, explain bool) error {
+	if explain && a.ShowsPages() {
+		a.ShowPage(func(p *output.Page) { addExplanation(p, response, evalContext) })
+		return nil
+	}
 	v := evaluationsView([]*hoistv1.Evaluation{response.GetEvaluation()})
 	v.Message = response
 	if err := a.Show(v); err != nil || !explain || a.Output == "json" || a.Output == "yaml" || a.Output == "name" {

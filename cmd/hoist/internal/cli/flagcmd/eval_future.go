@@ -46,5 +46,5 @@ func evaluateFuture(
 			"this address cannot evaluate a future time, because it runs an earlier release")
 	}
 	showForecast(a, response.GetForecast(), at)
-	return showExplanation(a, response, explain)
+	return showExplanation(a, response, evalContext, explain)
 }

@@ -61,7 +61,7 @@ func evaluateAt(
 			Steps:      response.GetSteps(),
 			Forecast:   response.GetForecast(),
 			Position:   response.GetPosition(),
-		}, explain)
+		}, evalContext, explain)
 	}
 	v := evaluationsView(response.GetEvaluations())
 	v.Message = response

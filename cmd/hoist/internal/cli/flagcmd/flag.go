@@ -208,11 +208,15 @@ func serveText(s *hoistv1.Serve) string {
 
 func flagGetCommand(a *command.App) *cobra.Command {
 	c := &cobra.Command{
-		Use: "get KEY", Short: "Show one flag", Example: "  hoist flag get new-checkout -o yaml", Args: command.Takes("KEY"),
+		Use: "get KEY", Short: "Show a flag: its rules, upcoming changes, usage and last change",
+		Example: "  hoist flag get new-checkout\n  hoist flag get new-checkout -o yaml", Args: command.Takes("KEY"),
 		RunE: a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {
 			response, err := n.Flags.Get(ctx, &hoistv1.GetFlagRequest{Environment: n.Environment, Key: args[0]})
 			if err != nil {
 				return err
+			}
+			if a.ShowsPages() {
+				return showFlagPage(ctx, a, n, response)
 			}
 			v := flagsView(&hoistv1.ListFlagsResponse{Flags: []*hoistv1.FlagState{response.GetState()}})
 			v.Message = response

@@ -29,12 +29,19 @@ func showUpcoming(a *command.App, timeline *hoistv1.FlagTimeline) {
 	}
 	a.Print("\nNow: %s\n", timeline.GetServes())
 	for _, u := range timeline.GetUpcoming() {
-		when := whenText(u)
-		a.Print("%s (%s): %s\n", strings.ToUpper(when[:1])+when[1:], causeText(u), u.GetServes())
+		a.Print("%s: %s\n", upcomingHeading(u), u.GetServes())
 	}
 	if timeline.GetPartial() {
-		a.Print("Further changes may follow.\n")
+		a.Print("%s\n", furtherChanges)
 	}
+}
+
+const furtherChanges = "Further changes may follow."
+
+// upcomingHeading words the time and the cause of a pending change.
+func upcomingHeading(u *hoistv1.UpcomingChange) string {
+	when := whenText(u)
+	return strings.ToUpper(when[:1]) + when[1:] + " (" + causeText(u) + ")"
 }
 
 // whenText returns the time of a pending change in its own time zone, or else its condition.

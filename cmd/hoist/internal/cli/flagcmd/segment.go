@@ -87,8 +87,8 @@ func listSegments(
 func segmentGetCommand(a *command.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "get KEY",
-		Short:   "Show one segment with its members",
-		Example: "  hoist segment get beta-users -o yaml",
+		Short:   "Show a segment: its rules, its members and the flags that use it",
+		Example: "  hoist segment get beta-users\n  hoist segment get beta-users -o yaml",
 		Args:    command.Takes("KEY"),
 		RunE: a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {
 			response, err := getSegment(ctx, a, n, args[0])
@@ -102,6 +102,10 @@ func segmentGetCommand(a *command.App) *cobra.Command {
 			}
 			for _, finding := range definition.Lint() {
 				a.Notef("warning: %s: %s", finding.Field, finding.Message)
+			}
+			if a.ShowsPages() {
+				a.ShowPage(func(p *output.Page) { addSegment(p, n.Environment, state, definition) })
+				return nil
 			}
 			return a.Show(output.View{Message: response, Names: []string{segment.GetKey()},
 				Header: []string{"KEY", "INCLUDED", "EXCLUDED", "RULES", "REVISION", "OWNER", "USED BY", "UPDATED"}, Wide: 2,

@@ -30,7 +30,8 @@ func experimentGetCommand(a *command.App) *cobra.Command {
 		Args:    command.Takes("KEY"),
 		Long: `Show the results of an experiment: a summary, then each metric and variant. The test is sequential, so the results stay valid however often
 you check and whenever you stop. An interval contains the true difference at every check, at the stated confidence level. A verdict latches
-with its interval and p-value; LATEST shows the current interval. -o csv prints a line for each metric and variant.
+with its interval and p-value; "latest" is the current interval. -o wide adds the test statistics, and -o csv prints a line for each metric
+and variant.
 
 --history plots the difference and its interval over time, for every metric. With -o csv it prints the lines for each point in time.
 --breakdown shows the exploratory breakdown of every metric instead of the first only. With -o csv it prints a line for each group and variant.`,
@@ -47,12 +48,16 @@ with its interval and p-value; LATEST shows the current interval. -o csv prints 
 					return writeBreakdown(a.Stdout, x)
 				case a.Output == "csv":
 					return writeResults(a.Stdout, x, history)
-				case a.Output != "table":
+				case a.Output != "table" && a.Output != "wide":
 					return a.ShowMessage(x)
 				case watch && a.RedrawsInPlace():
 					fmt.Fprint(a.Stdout, output.ClearScreen)
 				}
-				showExperiment(a, x)
+				if a.ShowsPages() {
+					a.ShowPage(func(p *output.Page) { addExperiment(p, x, time.Now()) })
+				} else {
+					showExperiment(a, x)
+				}
 				showBreakdown(a, x, breakdown)
 				for _, m := range x.GetResults().GetMetrics() {
 					if history || watch && !m.GetGuardrail() {
@@ -87,7 +92,7 @@ with its interval and p-value; LATEST shows the current interval. -o csv prints 
 	c.Flags().BoolVar(&history, "history", false, "include the results over time: plots, or their data with -o csv")
 	c.Flags().BoolVar(&breakdown, "breakdown", false, "include the breakdown of every metric, or its data with -o csv")
 	c.MarkFlagsMutuallyExclusive("history", "breakdown")
-	return a.Printing(a.Scoped(c), "table", "json", "yaml", "csv")
+	return a.Printing(a.Scoped(c), "table", "wide", "json", "yaml", "csv")
 }
 
 // userCountsText returns the user counts of all metrics, for change detection. A user and their outcomes are counted together, once the
@@ -104,34 +109,8 @@ func userCountsText(x *hoistv1.Experiment) (text string) {
 func showExperiment(a *command.App, x *hoistv1.Experiment) {
 	a.Print("%s\n\n%s  %s since %s  flag %s: %s\n", x.GetResults().GetWords(), x.GetKey(),
 		x.GetState(), output.Time(x.GetSince()), x.GetFlag(), armsText(x))
-	if x.GetGroup() != "" {
-		a.Print("group %s: includes %s of the group's users\n", x.GetGroup(), output.Percent(x.GetGroupShare()))
-	}
-	switch end := x.GetResults().GetPlannedEndAt(); {
-	case end != nil:
-		a.Print("planned end at %d users: reached %s\n", x.GetPlannedUsers(), output.Time(end))
-	case x.GetPlannedEnd():
-		a.Print("planned end at %d users\n", x.GetPlannedUsers())
-	case x.GetPlannedUsers() > 0:
-		a.Print("planned for %d users\n", x.GetPlannedUsers())
-	}
-	if x.GetMinDuration() != "" {
-		a.Print("minimum duration: %s\n", x.GetMinDuration())
-	}
-	if x.GetCovariate() != "" {
-		a.Print("covariate: %s\n", x.GetCovariate())
-	}
-	if len(x.GetBreakdown()) > 0 {
-		a.Print("breakdown by: %s\n", strings.Join(x.GetBreakdown(), ", "))
-	}
-	if x.GetPauseOnGuardrail() {
-		a.Print("pauses when a guardrail is proven worse\n")
-	}
-	if x.GetWinner() != "" {
-		a.Print("all users get %s\n", x.GetWinner())
-	}
-	if x.GetHypothesis() != "" {
-		a.Print("hypothesis: %s\n", x.GetHypothesis())
+	for _, line := range experimentSettings(x) {
+		a.Print("%s\n", line)
 	}
 	if len(x.GetResults().GetMetrics()) == 0 {
 		return
@@ -160,7 +139,55 @@ func showExperiment(a *command.App, x *hoistv1.Experiment) {
 		"METRIC", "VARIANT", "USERS", "VALUE", "DIFFERENCE", "CONFIDENCE", "E-VALUE", "P-VALUE", "VERDICT", "LATEST",
 	}, rows)
 	a.Print("\n")
-	showShipReadiness(a, x)
+	for _, line := range shipReadinessLines(x) {
+		a.Print("%s\n", line)
+	}
+	a.Print("split: %s\n", splitCheckText(x))
+	for line := range strings.Lines(receivedEventsText(x)) {
+		a.Print("%s\n", strings.TrimSuffix(line, "\n"))
+	}
+	for _, note := range x.GetResults().GetNotes() {
+		a.Print("note: %s\n", note)
+	}
+}
+
+// experimentSettings words the settings that differ from the defaults.
+func experimentSettings(x *hoistv1.Experiment) (lines []string) {
+	add := func(format string, args ...any) { lines = append(lines, fmt.Sprintf(format, args...)) }
+	if x.GetGroup() != "" {
+		add("group %s: includes %s of the group's users", x.GetGroup(), output.Percent(x.GetGroupShare()))
+	}
+	switch end := x.GetResults().GetPlannedEndAt(); {
+	case end != nil:
+		add("planned end at %d users: reached %s", x.GetPlannedUsers(), output.Time(end))
+	case x.GetPlannedEnd():
+		add("planned end at %d users", x.GetPlannedUsers())
+	case x.GetPlannedUsers() > 0:
+		add("planned for %d users", x.GetPlannedUsers())
+	}
+	if x.GetMinDuration() != "" {
+		add("minimum duration: %s", x.GetMinDuration())
+	}
+	if x.GetCovariate() != "" {
+		add("covariate: %s", x.GetCovariate())
+	}
+	if len(x.GetBreakdown()) > 0 {
+		add("breakdown by: %s", strings.Join(x.GetBreakdown(), ", "))
+	}
+	if x.GetPauseOnGuardrail() {
+		add("pauses when a guardrail is proven worse")
+	}
+	if x.GetWinner() != "" {
+		add("all users get %s", x.GetWinner())
+	}
+	if x.GetHypothesis() != "" {
+		add("hypothesis: %s", x.GetHypothesis())
+	}
+	return lines
+}
+
+// splitCheckText words the result of the sample ratio check.
+func splitCheckText(x *hoistv1.Experiment) string {
 	split := x.GetResults().GetSplit()
 	if exposed := x.GetResults().GetExposedSplit(); exposed != nil && !split.GetWrong() {
 		split = exposed
@@ -173,27 +200,22 @@ func showExperiment(a *command.App, x *hoistv1.Experiment) {
 	if !slices.ContainsFunc(split.GetPeople(), func(n uint32) bool { return n > 0 }) {
 		summary = "not checked, because no users were counted"
 	}
-	a.Print("split: %s\n", summary)
-	for line := range strings.Lines(receivedEventsText(x)) {
-		a.Print("%s\n", strings.TrimSuffix(line, "\n"))
-	}
-	for _, note := range x.GetResults().GetNotes() {
-		a.Print("note: %s\n", note)
-	}
+	return summary
 }
 
-// showShipReadiness prints for each treatment whether it is safe to ship, and the reasons if it is not.
-func showShipReadiness(a *command.App, x *hoistv1.Experiment) {
+// shipReadinessLines reports for each treatment whether it is safe to ship, and the reasons if it is not.
+func shipReadinessLines(x *hoistv1.Experiment) (lines []string) {
 	if x.GetResults().SafeToShip == nil { // older servers do not report it
-		return
+		return nil
 	}
 	for _, arm := range x.GetArms()[1:] {
 		if reasons := blockerTexts(x, arm.GetVariant()); len(reasons) > 0 {
-			a.Print("%s is not safe to ship: %s\n", arm.GetVariant(), strings.Join(reasons, "; "))
+			lines = append(lines, arm.GetVariant()+" is not safe to ship: "+strings.Join(reasons, "; "))
 		} else {
-			a.Print("%s is safe to ship\n", arm.GetVariant())
+			lines = append(lines, arm.GetVariant()+" is safe to ship")
 		}
 	}
+	return lines
 }
 
 // blockerTexts returns the reasons against shipping a variant.
@@ -242,13 +264,26 @@ func differenceCells(m *hoistv1.Metric, d *hoistv1.ExperimentDifference) []strin
 	if d == nil {
 		return make([]string, 6)
 	}
-	confidence, verdict := "", d.GetVerdict()
+	confidence := ""
 	if d.GetConfidence() > 0 { // older servers do not report it
 		confidence = formatNumber(100*d.GetConfidence(), 4) + " %"
 	}
 	eValue := formatNumber(d.GetEValue(), 3)
 	if d.GetFinal() {
-		eValue, verdict = "", verdict+" (final test)"
+		eValue = ""
+	}
+	latest := d.GetLatest().GetText()
+	if d.GetLatest().GetFinal() {
+		latest += " (final test)"
+	}
+	return []string{d.GetText(), confidence, eValue, formatNumber(d.GetPValue(), 2), verdictText(m, d), latest}
+}
+
+// verdictText returns the verdict of a difference with its qualifications.
+func verdictText(m *hoistv1.Metric, d *hoistv1.ExperimentDifference) string {
+	verdict := d.GetVerdict()
+	if d.GetFinal() {
+		verdict += " (final test)"
 	}
 	if d.GetFaded() {
 		verdict += " (faded)"
@@ -256,11 +291,7 @@ func differenceCells(m *hoistv1.Metric, d *hoistv1.ExperimentDifference) []strin
 	if d.GetSafe() {
 		verdict += ", not worse by " + output.Percent(m.GetMargin())
 	}
-	latest := d.GetLatest().GetText()
-	if d.GetLatest().GetFinal() {
-		latest += " (final test)"
-	}
-	return []string{d.GetText(), confidence, eValue, formatNumber(d.GetPValue(), 2), verdict, latest}
+	return verdict
 }
 
 // plotMetric plots each treatment's difference from the control over time. The control is the first arm; it has no difference, and so no

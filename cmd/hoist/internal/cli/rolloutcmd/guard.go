@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -84,26 +85,26 @@ not reverted, 10 no data, inconclusive or cancelled, and 7 still running after a
 		if err := showGuard(a, response.GetGuard()); err != nil {
 			return err
 		}
-		if next := a.GuardNextStep(response.GetGuard()); next != "" && a.Output == "table" {
+		if next := a.GuardNextStep(response.GetGuard()); next != "" && !a.ShowsPages() && a.Output != "json" && a.Output != "yaml" {
 			a.Notef("next: %s", next)
 		}
 		return nil
 	})
 	c.Flags().BoolVar(&wait, "wait", false, "wait until the guard ends, and return its result as the exit code")
-	return a.Printing(a.Remote(c), "table", "json", "yaml")
+	return a.Printing(a.Remote(c), "table", "wide", "json", "yaml")
 }
 
 func showGuard(a *command.App, g *hoistv1.Guard) error {
-	if a.Output != "table" {
+	if a.Output != "table" && a.Output != "wide" {
 		return a.ShowMessage(g)
+	}
+	if a.ShowsPages() {
+		a.ShowPage(func(p *output.Page) { addGuard(p, g, a.GuardNextStep(g), time.Now()) })
+		return nil
 	}
 	a.Print("%s  %s  %s\n", g.GetStatus(), g.GetEnvironment(), guardedObjects(g, len(g.GetObjects())))
 	a.Print("written %s at revision %d\n", output.ByActor(g.GetAuthor()), g.GetWriteRevision())
-	template := g.GetTemplate()
-	if g.GetByPolicy() {
-		template += ", by policy"
-	}
-	a.Print("guarded from %s until %s with template %s\n", output.Time(g.GetStartedAt()), output.Time(g.GetUntil()), template)
+	a.Print("guarded from %s until %s with template %s\n", output.Time(g.GetStartedAt()), output.Time(g.GetUntil()), guardTemplateText(g))
 	if g.GetEndedAt() != nil {
 		a.Print("ended at %s, revision %d\n", output.Time(g.GetEndedAt()), g.GetEndRevision())
 	}

@@ -51,8 +51,12 @@ func rolloutStatusCommand(a *command.App) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if a.Output != "table" {
+			if a.Output != "table" && a.Output != "wide" {
 				return a.ShowMessage(r)
+			}
+			if a.ShowsPages() {
+				a.ShowPage(func(p *output.Page) { addRollout(p, r, a.Target.Options, time.Now()) })
+				return nil
 			}
 			for _, line := range rolloutStatusLines(r, time.Now()) {
 				a.Print("%s\n", line)
@@ -61,7 +65,7 @@ func rolloutStatusCommand(a *command.App) *cobra.Command {
 		},
 	}
 	w.addFlags(c)
-	return a.Printing(a.Scoped(c), "table", "json", "yaml")
+	return a.Printing(a.Scoped(c), "table", "wide", "json", "yaml")
 }
 
 func getRollout(ctx context.Context, a *command.App, n *remote.Node, id string) (*hoistv1.Rollout, error) {

@@ -1,6 +1,8 @@
 package rolloutcmd
 
 import (
+	"fmt"
+
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
@@ -10,7 +12,7 @@ import (
 // recorded one, and 0 otherwise.
 func explainMetricEvidence(a *command.App, plan *model.Plan, e *hoistv1.RolloutEvent, x *hoistv1.RolloutEvidence) int {
 	m := x.GetMetric()
-	if m.GetCount()+m.GetErrors()+m.GetNoData() == 0 {
+	if !wasMeasured(m) {
 		return 0
 	}
 	printMetric(a, "    ", m)
@@ -23,10 +25,24 @@ func explainMetricEvidence(a *command.App, plan *model.Plan, e *hoistv1.RolloutE
 	if m.GetSuccessCondition() != "" {
 		a.Print("      succeeds if: %s\n", m.GetSuccessCondition())
 	}
-	by := findPlanMetric(plan, x)
-	if by == nil {
-		a.Print("      the plan has no such metric\n")
+	result, matches := recomputeVerdict(plan, e, x)
+	if result != "" {
+		a.Print("      %s\n", result)
+	}
+	if !matches {
 		return 1
+	}
+	return 0
+}
+
+func wasMeasured(m *hoistv1.RolloutMetric) bool { return m.GetCount()+m.GetErrors()+m.GetNoData() > 0 }
+
+// recomputeVerdict words the verdict that the plan gives for the evidence, and reports whether it matches the recorded one. The result is
+// empty for a verdict that measurements did not decide.
+func recomputeVerdict(plan *model.Plan, e *hoistv1.RolloutEvent, x *hoistv1.RolloutEvidence) (result string, matches bool) {
+	m, by := x.GetMetric(), findPlanMetric(plan, x)
+	if by == nil {
+		return "the plan has no such metric", false
 	}
 	state := model.MetricState{Count: int(m.GetCount()), Successful: int(m.GetSuccessful()), Failed: int(m.GetFailed()),
 		Inconclusive: int(m.GetInconclusive()), Errors: int(m.GetErrors()), NoData: int(m.GetNoData()),
@@ -35,15 +51,13 @@ func explainMetricEvidence(a *command.App, plan *model.Plan, e *hoistv1.RolloutE
 	switch recorded {
 	case model.RunCancelled, model.RunOverridden, model.RunNoData:
 		// set by the end of the run, an operator or a deadline, not by measurements
-		return 0
+		return "", true
 	}
 	phase, reason := state.Evaluate(by, e.GetAt().AsTime().UnixMilli())
 	if phase != recorded {
-		a.Print("      recomputed: %s (%s), but %s was recorded\n", phase, reason, recorded)
-		return 1
+		return fmt.Sprintf("recomputed: %s (%s), but %s was recorded", phase, reason, recorded), false
 	}
-	a.Print("      recomputed: %s, because %s\n", phase, reason)
-	return 0
+	return fmt.Sprintf("recomputed: %s, because %s", phase, reason), true
 }
 
 // findPlanMetric returns the plan's metric that the evidence refers to, or nil.

@@ -1,6 +1,7 @@
 package rolloutcmd
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -217,6 +218,9 @@ includes its record and the provider's response, in base64.`,
 			if err != nil {
 				return err
 			}
+			if a.ShowsPages() {
+				return a.Show(eventSentencesView(r))
+			}
 			v := output.View{Message: r, Header: []string{"SEQ", "AT", "EVENT", "STEP", "WEIGHT", "BY", "RULE", "WHY"}}
 			for _, e := range r.GetEvents() {
 				v.Names = append(v.Names, fmt.Sprint(e.GetSeq()))
@@ -230,13 +234,24 @@ includes its record and the provider's response, in base64.`,
 	return a.Printing(a.Scoped(c), output.ListFormats...)
 }
 
+// eventSentencesView lists the events of a rollout without their internal details.
+func eventSentencesView(r *hoistv1.Rollout) output.View {
+	v := output.View{Header: []string{"AT", "WEIGHT", "EVENT"}}
+	for _, e := range r.GetEvents() {
+		v.Rows = append(v.Rows, []string{
+			output.Time(e.GetAt()), output.Percentage(e.GetWeight()), cmp.Or(e.GetSummary(), output.StatusWords(e.GetKind())),
+		})
+	}
+	return v
+}
+
 func rolloutExplainCommand(a *command.App) *cobra.Command {
 	var all bool
 	c := &cobra.Command{
 		Use:   "explain ID",
 		Short: "Explain every decision of a rollout, and check it against the records",
-		Long: `Show each transition of a rollout with its rule and the data behind it: queries, values and counters. Each verdict is recomputed from the
-recorded data and the plan, and the command fails if it differs from the recorded verdict.
+		Long: `Show each decision of a rollout with the measurements behind it. -o wide adds queries, counters and the IDs of the decision rules. Each
+verdict is recomputed from the recorded data and the plan, and the command fails if it differs from the recorded verdict.
 
 A rollout keeps its last 200 transitions, each with three measurements per metric. --all shows every measurement and its provider's response
 from the server's archive, and also works for old rollouts.`,
@@ -254,7 +269,7 @@ from the server's archive, and also works for old rollouts.`,
 		}),
 	}
 	c.Flags().BoolVar(&all, "all", false, "include every measurement and its response, from the server's archive")
-	return a.Printing(a.Scoped(c), "table")
+	return a.Printing(a.Scoped(c), "table", "wide")
 }
 
 // explainRollout prints every transition that the state retains, with its evidence, and recomputes each verdict.
@@ -263,9 +278,23 @@ func explainRollout(a *command.App, r *hoistv1.Rollout) error {
 	if err != nil {
 		return err
 	}
+	mismatches := 0
+	if a.Output == "wide" {
+		mismatches = printTransitions(a, r, plan)
+	} else {
+		a.ShowPage(func(p *output.Page) { mismatches = addDecisions(p, r, plan) })
+	}
+	if mismatches > 0 {
+		return failure.New("hoist rollout get "+r.GetId(), "the recomputation differs for %s", output.Count(mismatches, "recorded verdict"))
+	}
+	return nil
+}
+
+// printTransitions prints the rule, queries and counters of each transition. It returns the number of verdicts that differ from their
+// recomputation.
+func printTransitions(a *command.App, r *hoistv1.Rollout, plan *model.Plan) (mismatches int) {
 	a.Print("rollout %s of flag %s, which controls %s: %s → %s, %s\n", r.GetId(), r.GetFlag(),
 		r.GetSeat(), r.GetStable(), candidateText(r), phaseText(r))
-	mismatches := 0
 	for _, e := range r.GetEvents() {
 		a.Print("\n%s  %s", eventLine(e), output.ByActor(e.GetActor()))
 		if e.GetRule() != "" {
@@ -282,8 +311,5 @@ func explainRollout(a *command.App, r *hoistv1.Rollout) error {
 			mismatches += explainMetricEvidence(a, plan, e, x)
 		}
 	}
-	if mismatches > 0 {
-		return failure.New("hoist rollout get "+r.GetId(), "%d record(s) do not match the recorded verdict", mismatches)
-	}
-	return nil
+	return mismatches
 }

@@ -65,9 +65,16 @@ func awaitRollout(ctx context.Context, a *command.App, n *remote.Node, id string
 // printNewEvents prints the events after seq to standard error and returns the last sequence number.
 func printNewEvents(a *command.App, r *hoistv1.Rollout, seq uint64) uint64 {
 	for _, e := range r.GetEvents() {
-		if e.GetSeq() > seq {
+		if e.GetSeq() <= seq {
+			continue
+		}
+		seq = e.GetSeq()
+		if output.IsTerminal(a.Stderr) && r.GetSummary() != "" { // an older server sends no sentences
+			p := a.NewPageFor(a.Stderr)
+			p.Item(output.Faint.Of(output.TimeOfDay(e.GetAt().AsTime())+"  "), output.Plain.Of(e.GetSummary()))
+			fmt.Fprint(a.Stderr, p)
+		} else {
 			a.Notef("%s", eventLine(e))
-			seq = e.GetSeq()
 		}
 	}
 	return seq
@@ -187,12 +194,15 @@ func rolloutWatchCommand(a *command.App) *cobra.Command {
 			return watchRollout(ctx, a, n, args[0])
 		}),
 	}
-	return a.Printing(a.Scoped(c), "table", "json")
+	return a.Printing(a.Scoped(c), "table", "wide", "json")
 }
 
 // watchRollout redraws the steps in a terminal. Otherwise it prints each event once, although every message of the stream repeats all
 // events.
 func watchRollout(ctx context.Context, a *command.App, n *remote.Node, id string) error {
+	if a.ShowsPages() {
+		return watchRolloutPage(ctx, a, n, id)
+	}
 	live, printed := a.RedrawsInPlace(), uint64(0)
 	return a.FollowRollout(ctx, n, id, false, func(r *hoistv1.Rollout) bool {
 		if live {

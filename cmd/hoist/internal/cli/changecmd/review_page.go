@@ -1,0 +1,161 @@
+package changecmd
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
+	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+)
+
+// reviewMessage is a change request or a promotion.
+type reviewMessage interface {
+	timedRequest
+	GetNotes() string
+	GetCause() string
+	GetAllowed() []string
+	GetReviewers() []string
+	GetApprovals() []*hoistv1.ChangeApproval
+	GetRequiredApprovals() int32
+	GetMissingTeams() []string
+	GetEvents() []*hoistv1.ChangeEvent
+	GetGuard() *hoistv1.ChangeGuard
+}
+
+// addReview adds the status and the next step of a change request or promotion, then its effect, its diff and its review. options selects
+// the server in commands.
+func (r reviewSubject) addReview(p *output.Page, options string, now time.Time) {
+	status := output.StatusStyle(r.status).Of(output.StatusWords(r.status))
+	var m reviewMessage
+	var opened string
+	var findings, events []string
+	switch subject := r.message.(type) {
+	case *hoistv1.Change:
+		m, opened = subject, output.Ago(subject.GetCreatedAt(), now)+" "+output.ByActor(subject.GetAuthor())
+		p.Title(subject.GetTitle(), status, output.Plain.Of("change request in "+r.environment))
+		r.addNextStep(p, m, "change", options)
+		if id := subject.GetRevertedPromotionId(); id != "" {
+			p.Field("Rolls back", "promotion "+id)
+		}
+	case *hoistv1.Promotion:
+		m, opened = subject, output.Ago(subject.GetCreatedAt(), now)+" "+output.ByActor(subject.GetCreatedBy())
+		p.Title("Promotion from "+subject.GetSourceEnvironment()+" to "+r.environment,
+			status, output.Plain.Of(output.StatusWords(subject.GetPromotionType())))
+		if subject.GetStale() {
+			p.Marked(output.Attention, "Its source or target has changed since the validation. Validate it again.")
+		}
+		r.addNextStep(p, m, "promotion", options)
+		if awaitsRollback(subject) {
+			p.Marked(
+				output.Attention,
+				"Its rollback is not applied yet. The effect below is that of the rollback, and the diff that of the promotion.",
+			)
+		}
+		if id := subject.GetRollbackChangeId(); id != "" {
+			p.Commands("Rollback", "hoist change get "+id+options)
+		}
+		for _, f := range subject.GetValidation().GetFindings() {
+			findings = append(findings, strings.ToLower(f.GetSeverity())+": "+f.GetMessage())
+		}
+		for _, e := range subject.GetEvents() {
+			events = append(events, output.Time(e.GetAt())+"  "+e.GetMove()+" "+output.ByActor(e.GetActor()))
+		}
+	default:
+		return
+	}
+	p.Gap()
+	for line := range strings.SplitSeq(r.effect.GetSummary(), "\n") {
+		p.Text(output.Plain.Of(line))
+	}
+	for _, line := range omittedEffects(r.effect) {
+		p.Item(output.Plain.Of("  "), output.Plain.Of(line))
+	}
+	p.Gap()
+	addItems(p, r.items)
+	p.Gap()
+	p.Field("Warnings", r.warnings...)
+	p.Field("Findings", findings...)
+	p.Field("Notes", strings.Split(m.GetNotes(), "\n")...)
+	p.Field("Approvals", approvalLines(m)...)
+	p.Field("Reviewers", strings.Join(m.GetReviewers(), ", "))
+	p.Field("Start", startTimeText(m))
+	if g := m.GetGuard(); g.GetId() != "" {
+		p.Field("Guard", g.GetId()+", "+output.StatusWords(g.GetStatus()))
+	} else if g.GetTemplate() != "" {
+		p.Field("Guard", g.GetDuration()+" with template "+g.GetTemplate())
+	} else {
+		p.Field("Guard", g.GetDuration())
+	}
+	p.Field("Opened", opened)
+	p.Field("History", events...)
+}
+
+// addNextStep adds what blocks the subject, or else the command that advances it. noun is the command's group.
+func (r reviewSubject) addNextStep(p *output.Page, m reviewMessage, noun, options string) {
+	for _, b := range r.blockers {
+		p.Marked(output.Failed, "It cannot be applied: "+b.GetMessage())
+	}
+	p.Field("Cause", m.GetCause())
+	var advancing []string
+	switch missing := int(m.GetRequiredApprovals()) - countApprovals(m.GetApprovals()); {
+	case len(r.blockers) > 0 || r.status == "SCHEDULED":
+	case r.status == "CHANGES_REQUESTED":
+		p.Text(output.Plain.Of("It waits for its author to edit it."))
+	case r.status == "DRAFT" || r.status == "INVALID" || isStale(m):
+		advancing = []string{"validate"}
+	case missing > 0 && slices.Contains(m.GetAllowed(), "approve"):
+		p.Text(output.Plain.Of("It waits for " + output.Count(missing, "approval") + ". Its author cannot approve it."))
+		advancing = []string{"approve"}
+	case len(m.GetMissingTeams()) > 0 && slices.Contains(m.GetAllowed(), "approve"):
+		advancing = []string{"approve"}
+	default:
+		advancing = []string{"apply", "execute"}
+	}
+	others := slices.Clone(m.GetAllowed())
+	for _, action := range advancing {
+		if at := slices.Index(others, action); at >= 0 {
+			p.Commands("Next", "hoist "+noun+" "+action+" "+r.id+options)
+			others = slices.Delete(others, at, at+1)
+		}
+	}
+	p.Field("Actions", strings.Join(others, ", "))
+}
+
+func isStale(m reviewMessage) bool {
+	promotion, ok := m.(*hoistv1.Promotion)
+	return ok && promotion.GetStale()
+}
+
+func approvalLines(m reviewMessage) []string {
+	lines := []string{fmt.Sprintf("%d of %d", countApprovals(m.GetApprovals()), m.GetRequiredApprovals())}
+	if m.GetRequiredApprovals() == 0 {
+		lines[0] = "None required"
+	}
+	for _, approval := range m.GetApprovals() {
+		name := output.ActorName(approval.GetBy())
+		if approval.GetLapsed() {
+			name += " (no longer valid)"
+		}
+		lines = append(lines, name+": "+cmp.Or(approval.GetComment(), "approved"))
+	}
+	if teams := m.GetMissingTeams(); len(teams) > 0 {
+		lines = append(lines, "Teams that must still approve: "+strings.Join(teams, ", "))
+	}
+	return append(lines, resetCauseText(m.GetEvents()))
+}
+
+// addImpact adds a preview, which may be nil.
+func addImpact(p *output.Page, preview *hoistv1.PreviewResponse) {
+	if preview == nil {
+		return
+	}
+	r := describeImpact(preview, func(text string) string { return text }) // the page escapes
+	p.Field("Impact", append([]string{r.summary}, r.notes...)...)
+	if len(r.rows) > 0 {
+		p.Gap()
+		p.Table(strings.Fields(strings.ToUpper(strings.Join(impactHeader, " "))), r.rows)
+	}
+}

@@ -1,0 +1,84 @@
+package rolloutcmd
+
+import (
+	"cmp"
+	"math"
+	"strings"
+
+	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
+	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/sentence"
+	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+)
+
+// metricReading is the state of a metric of a rollout or guard in words.
+type metricReading struct {
+	symbol                    output.Cell
+	name, value, limit, trend string
+	detail                    string // of the newest measurement, unless that passed
+}
+
+func readMetric(m *hoistv1.RolloutMetric) metricReading {
+	spec := &model.Metric{SuccessCondition: m.GetSuccessCondition(), FailureCondition: m.GetFailureCondition(), Unit: m.GetUnit()}
+	limitText, limit := sentence.Limit(spec)
+	r := metricReading{symbol: output.Pending, name: m.GetName(), value: "not measured yet", limit: limitText}
+	if m.GetDryRun() {
+		r.name += " (dry run)"
+	}
+	var numbers []float64
+	hasNumber := false
+	for _, x := range m.GetMeasurements() {
+		number := sentence.ParseResult(x.GetValue(), spec)
+		numbers, hasNumber = append(numbers, number), hasNumber || !math.IsNaN(number)
+	}
+	if hasNumber && len(numbers) > 1 {
+		r.trend = output.Sparkline(numbers, limit) // so that noise far below the limit looks flat
+	}
+	if len(numbers) > 0 {
+		newest := m.GetMeasurements()[len(numbers)-1]
+		r.value, r.detail = sentence.FormatResult(newest.GetValue(), spec), newest.GetDetail()
+		if stable := sentence.FormatResult(newest.GetStable(), spec); stable != "" && r.value != "" {
+			r.value += " (stable " + stable + ")"
+		}
+		switch model.Verdict(newest.GetVerdict()) {
+		case model.VerdictSuccessful:
+			r.symbol, r.detail = output.Passed, ""
+		case model.VerdictFailed:
+			r.symbol = output.Failed
+		case model.VerdictError:
+			r.symbol, r.value = output.Attention, "query failed"
+		case model.VerdictNoData:
+			r.symbol, r.value = output.Attention, "no data"
+		case model.VerdictInconclusive:
+			r.symbol, r.value = output.Attention, strings.TrimSpace(r.value+" inconclusive")
+		}
+		r.value = cmp.Or(r.value, "no value")
+	}
+	if phase := model.RunPhase(m.GetPhase()); phase == model.RunFailed || phase == model.RunError {
+		r.symbol = output.Failed
+	} else if m.GetFailed() > 0 {
+		r.trend = strings.TrimSpace(r.trend + " " + output.Count(int(m.GetFailed()), "failure"))
+	}
+	return r
+}
+
+// addMetrics adds a row for each metric with its value, limit and trend, and then the details of those that did not pass.
+func addMetrics(p *output.Page, metrics []*hoistv1.RolloutMetric) {
+	var rows [][]output.Cell
+	var details []string
+	for _, m := range metrics {
+		r := readMetric(m)
+		rows = append(rows, []output.Cell{
+			r.symbol, output.Plain.Of(r.name), output.Bold.Of(r.value), output.Faint.Of(r.limit), output.Plain.Of(r.trend),
+		})
+		if r.detail != "" {
+			details = append(details, r.name+": "+r.detail)
+		}
+	}
+	p.Gap()
+	p.Rows(rows)
+	for _, detail := range details {
+		p.Item(output.Plain.Of("     "), output.Faint.Of(detail))
+	}
+	p.Gap()
+}

@@ -1,0 +1,26 @@
+package command
+
+import (
+	"fmt"
+	"io"
+
+	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
+)
+
+// ShowsPages reports whether a command should print a page for a reader, instead of the rows that pipes and -o wide get.
+func (a *App) ShowsPages() bool { return a.Output == "table" && output.IsTerminal(a.Stdout) }
+
+// NewPage returns an empty page for standard output.
+func (a *App) NewPage() *output.Page { return a.NewPageFor(a.Stdout) }
+
+// NewPageFor returns an empty page for w. NO_COLOR and TERM=dumb turn its colour off.
+func (a *App) NewPageFor(w io.Writer) *output.Page {
+	return output.NewPage(w, a.Variables.Raw("NO_COLOR") == "" && a.Variables.Raw("TERM") != "dumb")
+}
+
+// ShowPage prints the page that fill writes to standard output.
+func (a *App) ShowPage(fill func(p *output.Page)) {
+	p := a.NewPage()
+	fill(p)
+	fmt.Fprint(a.Stdout, p)
+}

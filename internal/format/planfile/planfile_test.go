@@ -9,20 +9,20 @@ import (
 )
 
 func TestDecodePlan_NamesInvalidValues(t *testing.T) {
-	for plan, want := range map[string]string{
-		`{"steps":[{"setWeight":"lots"}]}`:                             `invalid weight "lots": expected a percentage from 0 to 100, with at most three decimals`,
-		`{"generate":{"list":[10,200]}}`:                               `invalid weight 200: expected`,
-		`{"analysis":"nope"}`:                                          `invalid analysis "nope": expected none, or`,
-		`{"steps":[{"hold":5}]}`:                                       `invalid hold 5: expected`,
-		`{"steps":[{"hold":"0s"}]}`:                                    `invalid hold "0s": expected`,
-		`{"steps":[{"hold":"soon"}]}`:                                  `invalid duration "soon": use a number and a unit`,
-		`{"analysis":{"background":{"metrics":[{"interval":"-1s"}]}}}`: `invalid duration "-1s": expected`,
-		`{"analysis":{"nope":"x"}}`:                                    `no such field`,
+	for _, c := range []struct{ plan, want string }{
+		{`{"steps":[{"setWeight":"lots"}]}`, `invalid weight "lots": expected a percentage from 0 to 100, with at most three decimals`},
+		{`{"generate":{"list":[10,200]}}`, `invalid weight 200: expected`},
+		{`{"analysis":"nope"}`, `invalid analysis "nope": expected none, or`},
+		{`{"steps":[{"hold":5}]}`, `invalid hold 5: expected`},
+		{`{"steps":[{"hold":"0s"}]}`, `invalid hold "0s": expected`},
+		{`{"steps":[{"hold":"soon"}]}`, `invalid duration "soon": use a number and a unit`},
+		{`{"analysis":{"background":{"metrics":[{"interval":"-1s"}]}}}`, `invalid duration "-1s": expected`},
+		{`{"analysis":{"nope":"x"}}`, `no such field`},
 	} {
 		var document any
-		require.NoError(t, json.Unmarshal([]byte(plan), &document))
+		require.NoError(t, json.Unmarshal([]byte(c.plan), &document))
 		_, problems := DecodePlan(document)
-		require.Len(t, problems, 1, plan)
-		assert.Contains(t, problems[0].Message, want)
+		require.Len(t, problems, 1, c.plan)
+		assert.Contains(t, problems[0].Message, c.want)
 	}
 }

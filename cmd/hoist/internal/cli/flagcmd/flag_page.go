@@ -229,7 +229,7 @@ func fetchUsageSummary(ctx context.Context, n *remote.Node, key string, now time
 // lastChange adapts the last change of a flag to output.Write.
 type lastChange struct{ *hoistv1.FlagState }
 
-func (w lastChange) GetActor() *hoistv1.Actor { return w.GetUpdatedBy() }
+func (c lastChange) GetActor() *hoistv1.Actor { return c.GetUpdatedBy() }
 
 func lastChangeText(s *hoistv1.FlagState, now time.Time) string {
 	text := fmt.Sprintf("%s at revision %d", output.Ago(s.GetUpdatedAt(), now), s.GetRevision())

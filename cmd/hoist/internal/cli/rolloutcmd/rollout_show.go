@@ -250,8 +250,8 @@ func rolloutExplainCommand(a *command.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "explain ID",
 		Short: "Explain every decision of a rollout, and check it against the records",
-		Long: `Show each decision of a rollout with the measurements behind it. -o wide adds queries, counters and the IDs of the decision rules. Each
-verdict is recomputed from the recorded data and the plan, and the command fails if it differs from the recorded verdict.
+		Long: `Show each decision of a rollout with the measurements behind it. -o wide adds queries, counters and the IDs of the decision rules.
+Each verdict is recomputed from the recorded data and the plan, and the command fails if it differs from the recorded verdict.
 
 A rollout keeps its last 200 transitions, each with three measurements per metric. --all shows every measurement and its provider's response
 from the server's archive, and also works for old rollouts.`,

@@ -77,7 +77,8 @@ func literalList(c evaluator.Clause, maxValues int) string {
 		switch {
 		case v.Kind() != evaluator.KindString:
 			items = append(items, string(v.AppendJSON(nil)))
-		case v.AsString() == "" || json.Valid([]byte(v.AsString())) && c.Operator == evaluator.OpIn || strings.ContainsFunc(v.AsString(), isSeparator):
+		case v.AsString() == "" || json.Valid([]byte(v.AsString())) && c.Operator == evaluator.OpIn ||
+			strings.ContainsFunc(v.AsString(), isSeparator):
 			items = append(items, strconv.Quote(v.AsString()))
 		default:
 			items = append(items, v.AsString())

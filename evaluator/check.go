@@ -330,15 +330,28 @@ func (c *checker) checkRules(root *fieldPath, f *Flag) {
 	}
 	for i := range f.Rules[:min(len(f.Rules), MaxRules)] {
 		r, one := &f.Rules[i], at.nth(i)
-		c.checkKey(one.at("id"), r.ID)
-		if slices.ContainsFunc(f.Rules[:i], func(other Rule) bool { return other.ID == r.ID }) {
-			c.add(one.at("id"), "rules.duplicate", "rule id %q is used twice", r.ID)
-		}
+		c.checkRuleID(one.at("id"), r, f.Rules[:i])
 		c.checkText(one.at("description"), r.Description, "\n\r\t")
 		c.checkClauses(one.at("if"), r.If)
 		c.inRule = true
 		c.checkServe(one.at("then"), &r.Then)
 		c.inRule = false
+	}
+}
+
+// checkRuleID validates the ID of a rule. A missing ID has the same codes as an invalid one, because problem codes are hashed.
+func (c *checker) checkRuleID(at fieldPath, r *Rule, earlier []Rule) {
+	if r.ID == "" {
+		c.add(at, "key", "the rule needs an id, such as beta-users%.0s", r.ID) // the hashed wording quotes the ID
+	} else {
+		c.checkKey(at, r.ID)
+	}
+	switch other := slices.IndexFunc(earlier, func(other Rule) bool { return other.ID == r.ID }); {
+	case other < 0:
+	case r.ID == "":
+		c.add(at, "rules.duplicate", "rule %[2]d has no id either; each rule needs its own", r.ID, other+1)
+	default:
+		c.add(at, "rules.duplicate", "rule id %q is used twice", r.ID)
 	}
 }
 

@@ -302,6 +302,22 @@ func TestLint_ReportsWarnings(t *testing.T) {
 	require.Equal(t, []string{"unused"}, evaluator.UnusedSegments([]*evaluator.Flag{user}, segments))
 }
 
+func TestLint_WarnsAboutSpacesInAttribute(t *testing.T) {
+	const clause = `{"attribute":" since ","operator":"exists"}`
+	f := decodeFlag(t, flagFServingOnIf(clause+`,{"operator":"any","clauses":[`+clause+`]},{"attribute":"first name","operator":"exists"}`))
+	require.Equal(t, []string{"/rules/0/if/0/attribute lint.attribute", "/rules/0/if/1/clauses/0/attribute lint.attribute"},
+		fieldsAndCodes(f.Lint()))
+}
+
+func TestCheck_ReportsMissingRuleID(t *testing.T) {
+	f := decodeFlag(
+		t,
+		`{"key":"f",`+onOffFields+`,"rules":[{"then":{"variant":"on"}},{"then":{"variant":"on"}}],"default":{"variant":"off"}}`,
+	)
+	require.ErrorContains(t, f.Check(), "/rules/0/id: the rule needs an id")
+	require.NotContains(t, f.Check().Error(), `""`)
+}
+
 // Lint warns about clauses that never or rarely match.
 func TestLint_WarnsAboutUnlikelyClauses(t *testing.T) {
 	for clauses, want := range map[string]string{

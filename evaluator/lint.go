@@ -38,7 +38,7 @@ func (f *Flag) Lint() Problems {
 		}
 		found.lintClauses(at.at("if"), r.If)
 		then := at.at("then")
-		r.Then.lintSalt(&found, then, f.Key, r.ID)
+		r.Then.lintSplit(&found, then, f.Key, r.ID)
 		r.Then.collectVariants(served)
 		if f.Off != "" && r.Then.Variant == f.Off {
 			found.add(
@@ -50,7 +50,7 @@ func (f *Flag) Lint() Problems {
 		}
 	}
 	if f.Default != nil {
-		f.Default.lintSalt(&found, root.at("default"), f.Key, "")
+		f.Default.lintSplit(&found, root.at("default"), f.Key, "")
 		f.Default.collectVariants(served)
 	}
 	variants := root.at("variants")
@@ -67,14 +67,15 @@ func (f *Flag) Lint() Problems {
 	return found
 }
 
-// lintSalt warns if a split has the default salt of another flag, which happens when a flag is copied.
-func (s *Serve) lintSalt(found *Problems, at fieldPath, key, rule string) {
+// lintSplit warns about the bucketing attribute of a split, and about the default salt of another flag, which a copied flag has.
+func (s *Serve) lintSplit(found *Problems, at fieldPath, key, rule string) {
 	if s.Split == nil {
 		return
 	}
+	split := at.at("split")
+	found.lintAttribute(split.at("by"), s.Split.By)
 	other, ok := strings.CutSuffix(s.Split.Salt, DefaultSalt("", rule))
 	if ok && other != key && ValidKey(other) {
-		split := at.at("split")
 		found.add(split.at("salt"), "lint.salt",
 			"this is the salt of flag %s, so both flags select the same users; remove salt and ranges to select users independently", other)
 	}
@@ -121,6 +122,7 @@ func UnusedSegments(flags []*Flag, segments []*Segment) []string {
 func (s *Segment) Lint() Problems {
 	var found Problems
 	root := fieldPath{}
+	found.lintAttribute(root.at("by"), s.By)
 	for _, list := range []struct {
 		name    string
 		members []string
@@ -151,6 +153,7 @@ func (p *Problems) lintClauses(at fieldPath, clauses []Clause) {
 		if findOperator(c.Operator).values != noValues && len(c.Values) == 0 && !c.Negate && !c.IfMissing {
 			p.add(one, "lint.never", "the clause has no values, so it never matches")
 		}
+		p.lintClauseAttributes(one, c)
 		values := one.at("values")
 		for j, v := range c.Values {
 			if why := c.lintValue(v); why != "" {
@@ -170,6 +173,22 @@ func (p *Problems) lintClauses(at fieldPath, clauses []Clause) {
 				break
 			}
 		}
+	}
+}
+
+// lintClauseAttributes applies lintAttribute to a clause and its nested clauses.
+func (p *Problems) lintClauseAttributes(at fieldPath, c *Clause) {
+	p.lintAttribute(at.at("attribute"), c.Attribute)
+	nested := at.at("clauses")
+	for i := range c.Clauses {
+		p.lintClauseAttributes(nested.nth(i), &c.Clauses[i])
+	}
+}
+
+// lintAttribute warns about an attribute name with surrounding spaces or invisible characters.
+func (p *Problems) lintAttribute(at fieldPath, name string) {
+	if why := describeInvisible(name, true, true); why != "" {
+		p.add(at, "lint.attribute", "the attribute %.80q %s, so contexts are unlikely to have it", name, why)
 	}
 }
 

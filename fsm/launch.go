@@ -71,9 +71,11 @@ func (d policyDraft) checkLaunches(c Command, nested []Command) error {
 	if g.Rollouts == model.RolloutsTemplates && (editsTemplate(c) || slices.ContainsFunc(nested, editsTemplate)) {
 		return withDetail(&model.Error{Kind: model.KindProtected, Op: c.Verb(), Target: c.target().String(), Revision: d.before.revision},
 			textf(
-				"rollouts in %s start from templates without approval, so templates change through a change request with %d approval(s): "+
+				"rollouts in %s start from templates without approval, so templates change through a change request (required approvals: %d): "+
 					"send the same write with a title (`--change TITLE` on the command line, the header Hoist-Change over REST)",
-				d.env.key, g.RequiredApprovals))
+				d.env.key,
+				g.RequiredApprovals,
+			))
 	}
 	// An earlier command of a batch can change the rollout's step, so no nested launch counts as following the plan.
 	if at := slices.IndexFunc(nested, isLaunch); at >= 0 {
@@ -84,11 +86,11 @@ func (d policyDraft) checkLaunches(c Command, nested []Command) error {
 	if _, starts := c.(StartRollout); starts && g.Rollouts == model.RolloutsTemplates {
 		return withDetail(&model.Error{Kind: model.KindProtected, Op: c.Verb(), Target: c.target().String(), Revision: d.before.revision},
 			textf("the policy of %s lets a rollout start directly only from a template, with its own arguments and bucketing attribute; "+
-				"use a template of `hoist template list`, or open a change request with %d approval(s) "+
-				"(`--change TITLE` on the command line, the header Hoist-Change over REST)", d.env.key, g.RequiredApprovals))
+				"use a template of `hoist template list`, or open a change request (required approvals: %d; "+
+				"`--change TITLE` on the command line, the header Hoist-Change over REST)", d.env.key, g.RequiredApprovals))
 	}
 	return withDetail(&model.Error{Kind: model.KindProtected, Op: c.Verb(), Target: c.target().String(), Revision: d.before.revision},
-		textf("the policy of %s requires a change request with %d approval(s) for %s: send the same write with a title "+
+		textf("the policy of %s requires a change request (required approvals: %d) for %s: send the same write with a title "+
 			"(`--change TITLE` on the command line, the header Hoist-Change over REST); pause, abort and kill always work directly",
 			d.env.key, g.RequiredApprovals, c.Verb()))
 }

@@ -235,7 +235,7 @@ func (p *promotionPlan) narrowToScope() {
 	})
 	if len(left) > 0 {
 		p.addFinding(SeverityWarning, "out-of-scope", "", "",
-			"%d item(s) differ but are not promoted, because they are outside the author's scope (%s): %s",
+			"the promotion omits %d of the items that differ, because the author's scope is %s: %s",
 			len(left), scope.String(), strings.Join(left[:min(10, len(left))], ", "))
 	}
 }

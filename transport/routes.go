@@ -5,6 +5,7 @@ import (
 	"context"
 	"io"
 	"net/http"
+	"net/url"
 	"strings"
 
 	"connectrpc.com/connect"
@@ -56,6 +57,7 @@ func (s *Server) mountServerRoutes(d *routeTable, all *service.Services) {
 		d.mountAuthorized("GET /debug/", auth.Permission{Verb: fsm.VerbManageCluster}, streamHandler(s.cfg.Debug))
 	}
 	d.mountPublic("GET /ui/", web.Handler())
+	d.mountPublic("GET /ui", http.HandlerFunc(addUISlash))
 	sessions := s.sessions(all)
 	s.mountSignOn(d, all, sessions)
 	d.mountPublic("POST /ui/session", http.HandlerFunc(sessions.SignIn))
@@ -82,6 +84,12 @@ func (s *Server) redirectToUI(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	w.Header().Set("Location", "ui/") // relative, because a proxy may add a path prefix
+	w.WriteHeader(http.StatusFound)
+}
+
+// addUISlash redirects /ui to /ui/. The mux would do so with an absolute path, which loses the path prefix of a proxy.
+func addUISlash(w http.ResponseWriter, r *http.Request) {
+	w.Header().Set("Location", (&url.URL{Path: "ui/", RawQuery: r.URL.RawQuery}).String())
 	w.WriteHeader(http.StatusFound)
 }
 

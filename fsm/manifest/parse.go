@@ -7,6 +7,7 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"time"
 	"unicode/utf8"
 
 	"go.yaml.in/yaml/v4"
@@ -281,6 +282,11 @@ func (p *parser) parseSchedule(o parsedObject, record []byte) {
 	if err != nil {
 		p.addError(o.position, o.name(), "", "decode", "%v", err)
 		return
+	}
+	for i, level := range s.Levels {
+		if at, err := time.Parse(time.RFC3339, level.At); err == nil { // Check reports any other text
+			s.Levels[i].At = model.Instant(at.UnixMilli())
+		}
 	}
 	if problems := s.Check(); len(problems) > 0 {
 		p.addProblems(o, SeverityError, problems)

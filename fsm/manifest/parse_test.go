@@ -200,3 +200,12 @@ func FuzzParse(f *testing.F) {
 		require.Equal(t, string(first), string(second))
 	})
 }
+
+func TestParse_ReadsAnyRFC3339TimeOfSchedule(t *testing.T) {
+	for _, at := range []string{"2030-12-01T06:00:00Z", `"2030-12-01T07:00:00+01:00"`, `"2030-12-01T06:00:00.000Z"`} {
+		text := `schedules: [{flag: f, variant: "on", base: "off", salt: s, levels: [{at: ` + at + `, weight: 10000}]}]`
+		content, findings := manifest.Parse(manifest.Source{Name: "a.yaml", Data: []byte(text)})
+		require.Empty(t, findings)
+		require.Equal(t, "2030-12-01T06:00:00.000Z", content.Schedules[0].Levels[0].At)
+	}
+}

@@ -62,7 +62,7 @@ type Schedule struct {
 
 // Level serves the schedule's variant to Weight thousandths of a percent of users, starting at At.
 type Level struct {
-	At     string `json:"at"`     // In UTC with milliseconds, such as 2030-12-01T06:00:00.000Z.
+	At     string `json:"at"`     // In UTC with milliseconds, such as 2030-12-01T06:00:00.000Z. Files accept any RFC 3339 time.
 	Weight int    `json:"weight"` // Thousandths of a percent: 50000 is 50%.
 }
 

@@ -46,3 +46,15 @@ func Parse(text string) (time.Duration, error) {
 	}
 	return total, nil
 }
+
+// Format is time.Duration.String without trailing zero units: "10m" instead of "10m0s". Parse and time.ParseDuration accept the result.
+func Format(d time.Duration) string {
+	text := d.String()
+	if strings.HasSuffix(text, "m0s") {
+		text = strings.TrimSuffix(text, "0s")
+	}
+	if strings.HasSuffix(text, "h0m") {
+		text = strings.TrimSuffix(text, "0m")
+	}
+	return text
+}

@@ -56,3 +56,11 @@ func TestParse_IsTheOnlyDurationParser(t *testing.T) {
 		}))
 	}
 }
+
+func TestFormat_OmitsTrailingZeroUnits(t *testing.T) {
+	for _, text := range []string{"0s", "10s", "10m", "1m30s", "1h", "1h10m", "1h0m10s", "500ms"} {
+		d, err := duration.Parse(text)
+		require.NoError(t, err)
+		require.Equal(t, text, duration.Format(d))
+	}
+}

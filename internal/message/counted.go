@@ -1,11 +1,25 @@
 package message
 
-import "strconv"
+import (
+	"strconv"
+	"strings"
+)
 
 // Counted returns a number with its noun, in the plural unless the number is 1.
-func Counted(n int, noun string) string {
-	if n == 1 {
+func Counted[N int | int32 | int64 | uint32 | uint64](n N, noun string) string {
+	switch {
+	case n == 1:
 		return "1 " + noun
+	case strings.HasSuffix(noun, "ch"):
+		return strconv.FormatInt(int64(n), 10) + " " + noun + "es"
 	}
-	return strconv.Itoa(n) + " " + noun + "s"
+	return strconv.FormatInt(int64(n), 10) + " " + noun + "s"
+}
+
+// Agreeing returns the words that agree with a count, such as "is" for 1 and "are" otherwise.
+func Agreeing[N int | int32 | int64 | uint32 | uint64](n N, singular, plural string) string {
+	if n == 1 {
+		return singular
+	}
+	return plural
 }

@@ -48,6 +48,10 @@ func TestImport_ReadsEveryFileFormat(t *testing.T) {
 			"goff", `{apiVersion: v1, kind: ConfigMap, data: {flags.yaml: "f: {variations: {a: 2}, defaultRule: {variation: a}}"}}`,
 		},
 		"flags called like a resource": {"goff", `{kind: &f {variations: {a: 2}, defaultRule: {variation: a}}, apiVersion: *f, f: *f}`},
+		"response of the relay proxy": {
+			"goff", `{flags: {f: {variations: {a: 2}, defaultRule: {variation: a}}}, evaluationContextEnrichment: {env: live}}`,
+		},
+		"a flag called flags":          {"goff", `{flags: &f {variations: {a: 2}, defaultRule: {variation: a}}, f: *f}`},
 		"values of a file data source": {"launchdarkly", `flagValues: {f: 2}`},
 		"one flag of the flag API": {
 			"launchdarkly",
@@ -116,6 +120,13 @@ func TestImport_InvalidMetadataDoesNotExcludeFlag(t *testing.T) {
 	)
 	require.Len(t, importedItem(t, result, "f").Notes, 2)
 	require.Equal(t, []string{"team"}, importer.Sorted(result.Content.Flags[0].Metadata))
+}
+
+func TestImport_KeepsUnleashTags(t *testing.T) {
+	result, _ := mustImport(t, systems["unleash"], []byte(`{features: [{name: f}],
+ featureEnvironments: [{featureName: f, environment: live, enabled: true}],
+ featureTags: [{featureName: f, tagType: simple, tagValue: cart}, {featureName: f, tagType: team, tagValue: web}]}`), importer.Options{})
+	require.Equal(t, []string{"cart", "team:web"}, result.Content.Flags[0].Tags)
 }
 
 func TestImport_ReportsWhatServerWouldReject(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/message"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -39,8 +40,9 @@ func limitPruning(
 		names += fmt.Sprintf(" and %d more", more)
 	}
 	return commands, append(warnings, &hoistv1.ManifestWarning{Kind: "scope",
-		Message: fmt.Sprintf("%d item(s) are not in the files but are not pruned, because they are outside your scope: %s",
-			len(left), names)})
+		Message: fmt.Sprintf("%s not in the files but not pruned, because %s outside your scope: %s",
+			message.Counted(len(left), "item")+message.Agreeing(len(left), " is", " are"), message.Agreeing(len(left), "it is", "they are"),
+			names)})
 }
 
 // adoptInScope is Environment.Adopt without the flags that the actor may not write. Files may hold unchanged flags of other teams.

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"net"
+	"net/http"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -22,4 +23,13 @@ func TestUI_TimesOutOnUnresponsiveServer(t *testing.T) {
 	require.NoError(t, err)
 	defer func() { require.NoError(t, silent.Close()) }()
 	mustFail(t, failure.ExitUnavailable, silent.Addr().String(), "ui", "--print", "--addr", silent.Addr().String(), "--timeout", "50ms")
+}
+
+// A proxy removes its path prefix, so only a relative redirect stays below it.
+func TestUI_RedirectKeepsPathPrefix(t *testing.T) {
+	client := &http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+	response, err := client.Get(startDevServer(t) + "/ui?env=dev")
+	require.NoError(t, err)
+	defer response.Body.Close()
+	require.Equal(t, "ui/?env=dev", response.Header.Get("Location"))
 }

@@ -77,13 +77,37 @@ func translate(b *importer.Builder, data []byte) error {
 	if err := importer.Decode(data, &flags); err != nil {
 		return err
 	}
-	for name, raw := range flags {
+	for name, raw := range unwrapRelayResponse(flags) {
 		t := translator{Flag: b.Flag(name), builder: b}
 		if t.Decode(raw, &t.source) {
 			t.translateFlag(name)
 		}
 	}
 	return nil
+}
+
+// unwrapRelayResponse returns the flags in a response of the relay proxy, which has them in the field "flags". It returns a flag file
+// unchanged, even if a flag has that name.
+func unwrapRelayResponse(document map[string]importer.Raw) map[string]importer.Raw {
+	var inner map[string]importer.Raw
+	if document["flags"] == nil || containsFlag(document) || importer.Decode(document["flags"], &inner) != nil {
+		return document
+	}
+	if len(inner) > 0 && !containsFlag(inner) {
+		return document
+	}
+	return inner
+}
+
+// containsFlag reports whether any value is a flag definition.
+func containsFlag(values map[string]importer.Raw) bool {
+	for _, raw := range values {
+		var f struct{ Variations, DefaultRule importer.Raw }
+		if importer.Decode(raw, &f) == nil && f.Variations != nil && f.DefaultRule != nil {
+			return true
+		}
+	}
+	return false
 }
 
 // translateFlag emits the rules in order of precedence: a missing key, the window of the experiment, then targeting.

@@ -23,6 +23,7 @@ type document struct {
 		SegmentID         int
 		FeatureStrategyID string
 	} `json:"featureStrategySegments"`
+	FeatureTags  []struct{ FeatureName, TagType, TagValue string }
 	Dependencies []struct {
 		Feature      string
 		Dependencies []dependency
@@ -36,6 +37,8 @@ type feature struct {
 	Variants                   []variant
 	Dependencies               []dependency
 	Environments               []importer.Raw // only in the admin API
+
+	tags []string // only in exports
 }
 
 type strategy struct {
@@ -132,10 +135,23 @@ func (d *document) mergeExport(b *importer.Builder, features map[string]*feature
 			f.Strategies = append(f.Strategies, s)
 		}
 	}
+	for _, tag := range d.FeatureTags {
+		if f := features[tag.FeatureName]; f != nil {
+			f.tags = append(f.tags, tagName(tag.TagType, tag.TagValue))
+		}
+	}
 	for _, child := range d.Dependencies {
 		if f := features[child.Feature]; f != nil {
 			f.Dependencies = child.Dependencies
 		}
 	}
 	return nil
+}
+
+// tagName returns a tag as TYPE:VALUE, or its value alone if it has Unleash's default type.
+func tagName(tagType, value string) string {
+	if tagType == "simple" || tagType == "" {
+		return value
+	}
+	return tagType + ":" + value
 }

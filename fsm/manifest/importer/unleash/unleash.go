@@ -82,7 +82,7 @@ func (t *translator) translateFeature(f *feature) {
 		storeOriginal(out, "name", f.Name)
 	}
 	on, off := out.Serve(evaluator.Bool(true)), out.Serve(evaluator.Bool(false))
-	out.Def.Enabled, out.Def.Off, out.Def.Description = f.Enabled, off.Variant, f.Description
+	out.Def.Enabled, out.Def.Off, out.Def.Description, out.Def.Tags = f.Enabled, off.Variant, f.Description, f.tags
 	for _, d := range f.Dependencies {
 		out.Rule("needs-"+d.Feature, importer.Not(t.translateDependency(out, d)), off)
 	}
@@ -143,6 +143,7 @@ func (t *translator) translateDependency(child *importer.Flag, d dependency) imp
 func (t *translator) variantFlag(f *feature) {
 	out := t.Companion(f.Name)
 	t.variants[f.Name] = out
+	out.Def.Tags = slices.Clone(f.tags)
 	out.Def.Off = variant{Name: disabledVariant}.key(out)
 	out.Def.Prerequisites = []evaluator.Prerequisite{{Flag: importer.Key(f.Name), Variants: []string{"on"}}}
 	// Declare every variant here, so that its key does not depend on which child refers to it first.

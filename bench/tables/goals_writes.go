@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+
+	"github.com/hoistflags/hoist/internal/message"
 )
 
 // writeThroughputGoals returns the group that compares writes with bare Raft.
@@ -24,9 +26,12 @@ func writeRows(out throughputOutput) ([]goalRow, error) {
 	var rows []goalRow
 	for _, r := range out.Results {
 		if _, store, ok := strings.Cut(r.Name, "log in "); ok && baselines[r.Clients] > 0 && goals[r.Clients] > 0 {
-			rows = append(rows, goalRow{fmt.Sprintf("writes of %d client(s) with the log store `%s`, over bare Raft", r.Clients, store),
-				fmt.Sprintf("%.0f per s", r.PerSecond), fmt.Sprintf("%.0f per s", baselines[r.Clients]),
-				r.RatioToBaseline, atLeast(goals[r.Clients], "%.2f ×")})
+			rows = append(
+				rows,
+				goalRow{fmt.Sprintf("writes of %s with the log store `%s`, over bare Raft", message.Counted(r.Clients, "client"), store),
+					fmt.Sprintf("%.0f per s", r.PerSecond), fmt.Sprintf("%.0f per s", baselines[r.Clients]),
+					r.RatioToBaseline, atLeast(goals[r.Clients], "%.2f ×")},
+			)
 		}
 	}
 	if len(rows) != 4 {

@@ -110,10 +110,16 @@ var (
 
 // collectCommands collects the commands, options and variables that the help lists.
 func collectCommands(t *testing.T, offer func(string, ...any)) {
+	var connectionOptions string // the top-level help lists them for all commands that refer to it
 	var visit func(path ...string)
 	visit = func(path ...string) {
 		help, code := runCLI(t, append(path, "--help")...)
 		require.Zero(t, code, help)
+		if len(path) == 0 {
+			help, connectionOptions, _ = strings.Cut(help, "\nConnection options")
+		} else if strings.Contains(help, "\nConnection options: ") {
+			help += connectionOptions
+		}
 		name := strings.Join(append([]string{"hoist"}, path...), " ")
 		offer("command %s", name)
 		for _, o := range optionPattern.FindAllStringSubmatch(help, -1) {
@@ -131,7 +137,7 @@ func collectCommands(t *testing.T, offer func(string, ...any)) {
 			}
 		}
 		_, list, _ := strings.Cut(help, "\n  "+name+" [command]\n") // present only if the command has subcommands
-		list, _, _ = strings.Cut(list, "\nFlags:\n")
+		list, _, _ = strings.Cut(list, "\nOptions:\n")
 		for _, c := range subcommandPattern.FindAllStringSubmatch(list, -1) {
 			if c[1] != "help" {
 				visit(append(slices.Clone(path), c[1])...)

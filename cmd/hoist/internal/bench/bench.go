@@ -15,6 +15,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/input"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/timing"
+	"github.com/hoistflags/hoist/internal/message"
 )
 
 // benchmark holds the options that the bench commands share.
@@ -85,7 +86,7 @@ func showMeasurements(a *command.App, all []measurement) error {
 func (b *benchmark) measureTargets(ctx context.Context, logf func(string, ...any), clients int, targets []target) ([]measurement, error) {
 	rounds := make([][]roundResult, len(targets))
 	for round := range b.rounds {
-		logf("%d client(s), round %d of %d …", clients, round+1, b.rounds)
+		logf("%s, round %d of %d …", message.Counted(clients, "client"), round+1, b.rounds)
 		for i := range targets {
 			// Rotate the starting target, so that the order does not favor any target.
 			at := (i + round) % len(targets)

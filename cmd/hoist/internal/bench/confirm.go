@@ -14,6 +14,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/processes"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/timing"
+	"github.com/hoistflags/hoist/internal/message"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -40,7 +41,7 @@ func benchConfirm(ctx context.Context, a *command.App, sizes []int, o confirmOpt
 	var all []confirmResult
 	v := output.View{Header: []string{"SUBSCRIBERS", "EDGES", "CONFIRM P50 MS", "CONFIRM P99 MS", "REPORTS % OF A CORE", "REPORTS KB EACH"}}
 	for _, size := range sizes {
-		a.Notef("%d subscriber(s) …", size)
+		a.Notef("%s …", message.Counted(size, "subscriber"))
 		m, err := measureConfirm(ctx, a, size, o)
 		if err != nil {
 			return err

@@ -17,6 +17,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/processes"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/timing"
+	"github.com/hoistflags/hoist/internal/message"
 )
 
 func benchFanoutCommand(a *command.App) *cobra.Command {
@@ -132,7 +133,7 @@ func benchFanout(ctx context.Context, a *command.App, sizes []int, flags, rounds
 	defer pool.closeAll()
 	var all []fanoutResult
 	for _, size := range sizes {
-		a.Notef("%d subscriber(s) …", size)
+		a.Notef("%s …", message.Counted(size, "subscriber"))
 		if err := pool.grow(ctx, size); err != nil {
 			return err
 		}

@@ -19,6 +19,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/processes"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/internal/launcher"
+	"github.com/hoistflags/hoist/internal/message"
 )
 
 // fanoutComparison holds the options of the comparison.
@@ -77,7 +78,7 @@ func (c fanoutComparison) run(ctx context.Context, a *command.App, sizes []int, 
 	defer bare.subscribers.stop()
 	var all []comparisonResult
 	for _, size := range sizes {
-		a.Notef("%d subscriber(s) on each side …", size)
+		a.Notef("%s on each side …", message.Counted(size, "subscriber"))
 		result, err := c.measure(ctx, [2]*fanoutSide{hoist, bare}, size)
 		if err != nil {
 			return err

@@ -15,6 +15,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/timing"
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/internal/message"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -58,7 +59,7 @@ func benchScopes(ctx context.Context, a *command.App, sizes []int, flags, scopes
 	}
 	var all []scopesResult
 	for _, size := range sizes {
-		a.Notef("%d subscriber(s) …", size)
+		a.Notef("%s …", message.Counted(size, "subscriber"))
 		if err := errors.Join(sides[0].pool.grow(ctx, size), sides[1].pool.grow(ctx, size)); err != nil {
 			return err
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/processes"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/timing"
+	"github.com/hoistflags/hoist/internal/message"
 )
 
 // propagationOptions holds the options of `bench propagation`.
@@ -94,7 +95,7 @@ func measurePropagation(ctx context.Context, a *command.App, p *propagationOptio
 		return propagationResult{}, err
 	}
 	defer func() { err = errors.Join(err, stop()) }()
-	a.Notef("%d flag(s) …", flags)
+	a.Notef("%s …", message.Counted(flags, "flag"))
 	first, last := children[0], children[len(children)-1]
 	key, err := loadGeneratedFlags(ctx, a, first.Node, flags)
 	if err != nil {

@@ -18,6 +18,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/processes"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/timing"
+	"github.com/hoistflags/hoist/internal/message"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -95,7 +96,7 @@ func benchReconnect(ctx context.Context, a *command.App, r *reconnectOptions) (e
 	ctx, cancelAll := context.WithCancelCause(ctx)
 	defer func() { cancelAll(nil); h.closeAll() }()
 	h.fail = cancelAll
-	a.Notef("%d subscriber(s) …", r.subscribers)
+	a.Notef("%s …", message.Counted(r.subscribers, "subscriber"))
 	if err := h.startSubscribers(ctx, r); err != nil {
 		return err
 	}

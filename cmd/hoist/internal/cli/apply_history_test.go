@@ -39,7 +39,7 @@ func TestApplyHistory_RecordsCommitsInAuditLog(t *testing.T) {
 	git("init")
 	commit("101", "begin\x1b small\n\n"+strings.Repeat("ü", 600))
 	commit("large", "a mistake")
-	mustFail(t, failure.ExitFailed, "1 error(s) in commit", apply...)
+	mustFail(t, failure.ExitFailed, "1 error in commit", apply...)
 	require.NotContains(t, mustRun(t, "export"), "size", "nothing is applied while the newest has errors")
 	require.NoError(t, os.Remove(filepath.Join(folder, "flags", "old.yaml")))
 	commit("102", "grow")

@@ -17,7 +17,7 @@ import (
 func TestApply_AgreesWithDiffAndExport(t *testing.T) {
 	t.Parallel()
 	startDevServer(t)
-	got := mustFail(t, failure.ExitDifferent, "10 difference(s)", "diff", "-f", shopExampleDir)
+	got := mustFail(t, failure.ExitDifferent, "10 differences", "diff", "-f", shopExampleDir)
 	require.Contains(t, got.Stdout, "+ flag new-checkout")
 	require.Contains(t, mustRun(t, "apply", "-f", shopExampleDir, "--dry-run"), "nothing changed")
 	require.Empty(t, mustRun(t, "flag", "list", "-o", "name"))
@@ -41,7 +41,7 @@ func TestApply_AgreesWithDiffAndExport(t *testing.T) {
 
 	mustRun(t, "flag", "create", "extra")
 	require.Empty(t, mustRun(t, "diff", "-f", shopExampleDir), "what the files do not name stays")
-	got = mustFail(t, failure.ExitDifferent, "1 difference(s)", "diff", "-f", shopExampleDir, "--prune")
+	got = mustFail(t, failure.ExitDifferent, "1 difference", "diff", "-f", shopExampleDir, "--prune")
 	require.Contains(t, got.Stdout, "- flag extra")
 	mustRun(t, "apply", "-f", shopExampleDir, "--prune")
 	mustFail(t, failure.ExitNotFound, "extra", "flag", "get", "extra")
@@ -84,7 +84,7 @@ func TestApply_WarnsAboutNewerChanges(t *testing.T) {
 	require.Contains(t, waits.Stderr, "warning: flag checkout serves on since rollout checkout-")
 	require.NotContains(t, waits.Stdout, "checkout")
 	require.Contains(t, mustRun(t, "change", "open", "-f", files, "--title", "as the files say", "--force"), "~ flag checkout")
-	require.Contains(t, mustRun(t, "apply", files), "1 change(s)")
+	require.Contains(t, mustRun(t, "apply", files), "1 change")
 	require.Contains(t, mustRun(t, "eval", "checkout", "-c", "targetingKey=u"), "true")
 	require.Contains(t, runHoist(t, "diff", files).Stderr, "there is nothing to apply")
 	mustRun(t, "apply", files, "--force")
@@ -94,7 +94,7 @@ func TestApply_WarnsAboutNewerChanges(t *testing.T) {
 
 func TestValidate_ReportsFieldWithoutServer(t *testing.T) {
 	isolateConfig(t)
-	require.Contains(t, mustRun(t, "validate", "-f", shopExampleDir), "9 flag(s) and 1 segment(s), all valid")
+	require.Contains(t, mustRun(t, "validate", "-f", shopExampleDir), "9 flags and 1 segment, all valid")
 	for name, c := range map[string]struct{ manifest, words string }{
 		"unknown member": {"flags: [{key: a, type: boolean, colour: red}]", "colour"},
 		"weights that do not sum": {
@@ -114,7 +114,7 @@ func TestValidate_ReportsFieldWithoutServer(t *testing.T) {
 			require.Contains(t, got.Stdout+got.Stderr, c.words)
 		})
 	}
-	mustFail(t, failure.ExitFailed, "1 error(s)", "validate", "-f", t.TempDir())
+	mustFail(t, failure.ExitFailed, "1 error", "validate", "-f", t.TempDir())
 	mustFail(t, failure.ExitUsage, "--file is missing", "validate")
 }
 
@@ -213,6 +213,6 @@ func TestApply_LimitsPrintedErrors(t *testing.T) {
 	path := writeTempFile(t, "many.yaml", "flags:\n"+strings.Repeat("  - {key: a, type: 5}\n", 150))
 	got := mustFail(t, failure.ExitFailed, "nothing was applied", "apply", "-f", path)
 	require.Equal(t, 100, strings.Count(got.Stderr, "decode.type"))
-	require.Contains(t, got.Stderr, "50 more error(s); hoist validate shows all")
+	require.Contains(t, got.Stderr, "50 more errors; hoist validate shows all")
 	require.Equal(t, 150, strings.Count(runHoist(t, "validate", "-f", path).Stdout, "decode.type"))
 }

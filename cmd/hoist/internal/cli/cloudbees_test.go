@@ -50,7 +50,7 @@ func TestExport_ReusesExistingFiles(t *testing.T) {
 	mustRun(t, "flag", "disable", "new-checkout")
 	mustRun(t, "flag", "archive", "old-search", "--undo")
 	mustRun(t, "flag", "delete", "summer")
-	require.Contains(t, mustRun(t, "export", "-f", dir, "--format", "cloudbees", "--prune"), "4 file(s) written, 2 deleted")
+	require.Contains(t, mustRun(t, "export", "-f", dir, "--format", "cloudbees", "--prune"), "4 files written, 2 deleted")
 	text, err := os.ReadFile(filepath.Join(dir, "experiments", "new-checkout.yml"))
 	require.NoError(t, err)
 	require.Contains(t, string(text), "enabled: false")
@@ -166,9 +166,9 @@ func TestDiff_JSONContainsFullDefinitions(t *testing.T) {
 	startDevServer(t)
 	mustRun(t, "apply", "-f", cloudBeesExampleDir, "--format", "cloudbees")
 	mustRun(t, "flag", "disable", "new-checkout")
-	got := mustFail(t, failure.ExitDifferent, "1 difference(s)", "diff", "-f", cloudBeesExampleDir, "--format", "cloudbees")
+	got := mustFail(t, failure.ExitDifferent, "1 difference", "diff", "-f", cloudBeesExampleDir, "--format", "cloudbees")
 	require.Regexp(t, "^Flag `new-checkout`: .*\nFlag `buy-button`.*\n~ flag new-checkout: enabled false → true\n$", got.Stdout)
-	got = mustFail(t, failure.ExitDifferent, "1 difference(s)", "diff", "-f", cloudBeesExampleDir, "--format", "cloudbees", "-o", "json")
+	got = mustFail(t, failure.ExitDifferent, "1 difference", "diff", "-f", cloudBeesExampleDir, "--format", "cloudbees", "-o", "json")
 	var report struct {
 		Changes []struct {
 			Key           string

@@ -14,14 +14,14 @@ import (
 func TestDurations_DaysAndWeeksInOptionsFilesAndRequests(t *testing.T) {
 	url := startDevServer(t)
 	mustRun(t, "metric", "put", "orders", "--event", "purchase", "--window", "1w")
-	require.Contains(t, mustRun(t, "metric", "list"), "168h0m0s")
+	require.Contains(t, mustRun(t, "metric", "list"), " 168h ")
 	require.Contains(t, mustRun(t, "audit", "list", "--since", "1d"), "orders")
 	require.NotContains(t, mustRun(t, "audit", "list", "--until", "1d"), "orders")
 	mustFail(t, failure.ExitUsage, `invalid duration "1y"`, "metric", "put", "orders", "--event", "purchase", "--window", "1y")
 
 	budget := writeTempFile(t, "budget.yaml",
 		"{objective: 0.999, period: 4w, address: '"+url+"', bad: 'b[{{window}}]', total: 't[{{window}}]'}")
-	require.Contains(t, mustRun(t, "env", "budget", "-f", budget), "over 672h0m0s")
+	require.Contains(t, mustRun(t, "env", "budget", "-f", budget), "over 672h,")
 
 	request, err := http.NewRequest(http.MethodPost, url+"/hoist.v1.ExperimentService/PutMetric",
 		strings.NewReader(`{"environment":"dev","metric":{"key":"visits","kind":"rate","event":"visit","good":"up","window":"2d"}}`))
@@ -32,7 +32,7 @@ func TestDurations_DaysAndWeeksInOptionsFilesAndRequests(t *testing.T) {
 	require.NoError(t, err)
 	defer response.Body.Close()
 	require.Equal(t, http.StatusOK, response.StatusCode)
-	require.Contains(t, mustRun(t, "metric", "list"), " 48h0m0s")
+	require.Contains(t, mustRun(t, "metric", "list"), " 48h ")
 }
 
 func TestDurations_DaysAndWeeksInSettings(t *testing.T) {

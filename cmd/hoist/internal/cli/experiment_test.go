@@ -62,7 +62,7 @@ func TestExperiment_Lifecycle(t *testing.T) {
 }
 
 func TestExperimentPlan_ComputesSampleSize_Long(t *testing.T) {
-	require.Contains(t, mustRun(t, "experiment", "plan", "--rate", "20", "--change", "50", "--people-per-day", "1000"),
+	require.Contains(t, mustRun(t, "experiment", "plan", "--rate", "20", "--change", "50", "--users-per-day", "1000"),
 		"\nif created with --planned-users ")
 	require.Contains(t, mustRun(t, "experiment", "plan", "--rate", "20", "--days", "2", "--people-per-day", "1000"),
 		"2000 in total: enough to detect an increase of")
@@ -73,7 +73,7 @@ func TestExperimentPlan_ComputesSampleSize_Long(t *testing.T) {
 	require.InEpsilon(t, 1.21*0.64*13_877, plan.PlannedEndUsers, 0.04, "a fixed-horizon test needs 13,877 users")
 	require.Greater(t, plan.PlannedUsers, 1.5*plan.PlannedEndUsers)
 	mustFail(t, failure.ExitUsage, "--rate is missing", "experiment", "plan", "--change", "10")
-	mustFail(t, failure.ExitUsage, "--days with --people-per-day", "experiment", "plan", "--rate", "20", "--days", "2")
+	mustFail(t, failure.ExitUsage, "--days with --users-per-day", "experiment", "plan", "--rate", "20", "--days", "2")
 	mustFail(t, failure.ExitUsage, "--treatments must be 1 to 9", "experiment", "plan", "--rate", "20",
 		"--change", "50", "--treatments", "-1")
 	mustFail(t, failure.ExitUsage, "must be between 0 % and 100 %", "experiment", "plan", "--rate", "60", "--change", "100")

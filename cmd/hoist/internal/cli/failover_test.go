@@ -120,7 +120,7 @@ func TestStaleServer_ReadsWarnAndWritesFail(t *testing.T) {
 			require.NotContains(t, quiet, "is stale", line)
 			code, stderr := run(line, stale)
 			require.Equal(t, want, code, "%s: %s", line, stderr)
-			require.Equal(t, 1, strings.Count(stderr, "warning: "+stale+" is stale: it was last confirmed as current 1m0s ago"),
+			require.Equal(t, 1, strings.Count(stderr, "warning: "+stale+" is stale: it was last confirmed as current 1m ago"),
 				"%s: %s", line, stderr)
 		}
 	})

@@ -38,7 +38,7 @@ func TestFlagRefs_JoinsReferencesWithUsage(t *testing.T) {
 	require.Equal(t, "lanched\n", mustRun(t, "flag", "refs", ".", "-o", "name"), "all flags were changed recently")
 	require.Regexp(t, `^launched: remove from the code, and keep true \(variant on\)
   serves on to all users, unchanged since \S+
-  1 evaluation\(s\) in the last 1 day\(s\)
+  1 evaluation in the last 1 day
     a.go:2
 forgotten: delete the flag
 (  .*\n)+lanched: unknown key

@@ -206,7 +206,7 @@ func TestGuard_StartsWithChangeRequestsAndPromotions(t *testing.T) {
 	failing := []string{"--guard", "1m", "--guard-template", "failing"}
 	mustRun(t, "env", "policy", "--protected", "--approvals", "1")
 	id := requireRejectedThenOpenChange(t, append([]string{"flag", "enable", "beta"}, failing...)...)
-	assert.Contains(t, mustRun(t, "change", "get", id), "guard: 1m0s with template failing")
+	assert.Contains(t, mustRun(t, "change", "get", id), "guard: 1m with template failing")
 	mustRun(t, "change", "approve", id, "--token", createToken(t, "bob", "approver"))
 	guard := parseGuardID(t, mustFail(t, failure.ExitRolledBack, "reverted the write", "change", "apply", id, "--wait").Stderr)
 	assert.Contains(t, mustRun(t, "change", "get", id), "guard "+guard+": REVERTED")

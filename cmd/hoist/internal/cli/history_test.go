@@ -70,7 +70,7 @@ func TestEnvRevert_ConfirmsAndCanBeUndone(t *testing.T) {
 
 	typeOnStdin(t, "dev\n")
 	got = runHoist(t, revert...)
-	require.Contains(t, got.Stdout, "with 1 change(s), 1 skipped")
+	require.Contains(t, got.Stdout, "with 1 change, 1 skipped")
 	require.NotContains(t, mustRun(t, "flag", "list"), "added")
 	require.Contains(t, mustRun(t, "audit", "list"), "reverted to revision "+good)
 	mustRun(t, "env", "revert", "dev", "--yes",

@@ -56,7 +56,7 @@ func TestRolloutStart_ExitCodes(t *testing.T) {
 
 	mustRun(t, "env", "freeze", "--reason", "incident 7", "--for", "2h")
 	mustFail(t, failure.ExitConflict, "incident 7", "rollout", "promote", r.Rollout)
-	require.Contains(t, mustRun(t, "flag", "kill", "--all-rollouts", "--reason", "incident 7"), "1 rollout(s) of dev ended")
+	require.Contains(t, mustRun(t, "flag", "kill", "--all-rollouts", "--reason", "incident 7"), "1 rollout of dev ended")
 	mustRun(t, "env", "unfreeze")
 	mustFail(t, failure.ExitUsage, "/steps/0/setWeight", "rollout", "start", "-f", writeBetaPlanFile(t, "steps: [{setWeight: 200}]\n"))
 
@@ -179,7 +179,7 @@ analysis: {background: {metrics: [{name: error-rate, interval: 1s, failureLimit:
 	told := mustRun(t, "rollout", "explain", r.Rollout, "--all")
 	responseFragments := []string{
 		`response: {"errors": 0.01, "answer": 1}`, `response: {"errors": 0.31, "answer": 4}`, "error-rate query: " + provider.URL + "/on",
-		"rolled_back", "recomputed: rollback by rule D2", "4 verdict(s) recomputed, 4 of them from raw provider responses",
+		"rolled_back", "recomputed: rollback by rule D2", "4 verdicts recomputed, 4 of them from raw provider responses",
 	}
 	for _, words := range responseFragments {
 		require.Contains(t, told, words)

@@ -18,5 +18,5 @@ func TestSegmentGet_WarnsOfRuleThatMatchesAllUsers(t *testing.T) {
 	mustRun(t, "segment", "set", "beta", "-f", hoisttest.WriteTempFile(t, "empty.yaml", "rules: [{}]"))
 	got := runHoist(t, "segment", "get", "beta")
 	require.Zero(t, got.Code)
-	require.Contains(t, got.Stderr, "warning: /rules/0: the rule has no clauses")
+	require.Contains(t, got.Stderr, "warning: rule 1: the rule has no clauses")
 }

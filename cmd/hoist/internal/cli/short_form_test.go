@@ -93,7 +93,7 @@ func TestInit_WritesAFolderThatWorks(t *testing.T) {
 	t.Chdir(t.TempDir())
 	hoisttest.IsolateConfig(t)
 	mustRun(t, "init")
-	require.Equal(t, "flags: 3 flag(s) and 1 segment(s), all valid\n", mustRun(t, "validate", "flags"))
+	require.Equal(t, "flags: 3 flags and 1 segment, all valid\n", mustRun(t, "validate", "flags"))
 	for _, name := range []string{"flags.yaml", "segments.yaml"} {
 		data, err := os.ReadFile(filepath.Join("flags", name))
 		require.NoError(t, err)

@@ -79,7 +79,7 @@ func TestValidate_AllowsExternalReferences(t *testing.T) {
 	t.Parallel()
 	path := writeTempFile(t, "search.yaml", dependentFlag)
 	mustFail(t, failure.ExitFailed, "--allow-external", "validate", path)
-	require.Regexp(t, `(?s):2:5: warning reference.external: flag rank: flag fee .*segment vip .*1 flag\(s\) and 0 segment`,
+	require.Regexp(t, `(?s):2:5: warning reference.external: flag rank: flag fee .*segment vip .*1 flag and 0 segment`,
 		mustRun(t, "validate", path, "--allow-external"))
 
 	for _, own := range []string{"segments: [{key: VIP}]", "  - {key: fee, type: string, variants: {low: a}, default: low}"} {

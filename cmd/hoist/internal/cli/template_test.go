@@ -130,7 +130,7 @@ func TestApply_Templates(t *testing.T) {
 
 	standard := "templates:\n" + template("standard", "    default: true\n")
 	require.Contains(t, runHoist(t, "apply", file(standard), "--prune").Stderr, "would delete every flag")
-	diff := mustFail(t, failure.ExitDifferent, "2 difference(s)", "diff", file(flags+standard), "--prune")
+	diff := mustFail(t, failure.ExitDifferent, "2 differences", "diff", file(flags+standard), "--prune")
 	require.Equal(t, "No user is affected.\n- template manual\n+ template standard: replaces manual as the default\n", diff.Stdout)
 	mustRun(t, "apply", file(flags+standard), "--prune")
 	for _, format := range []string{"yaml", "json"} {

@@ -21,9 +21,9 @@ func TestFlagKill_SeveralFlagsAtomically(t *testing.T) {
 		return strings.Join(strings.Fields(mustRun(t, "flag", "list", "--killed", "-o", "name")), " ")
 	}
 
-	require.Contains(t, mustRun(t, "flag", "kill", "--tag", "cart", "--reason", "errors"), "2 flag(s) in dev killed: a, b")
+	require.Contains(t, mustRun(t, "flag", "kill", "--tag", "cart", "--reason", "errors"), "2 flags in dev killed: a, b")
 	require.Equal(t, "a b", killed())
-	require.Contains(t, mustRun(t, "flag", "unkill", "a", "b"), "2 flag(s) in dev unkilled: a, b")
+	require.Contains(t, mustRun(t, "flag", "unkill", "a", "b"), "2 flags in dev unkilled: a, b")
 	require.Empty(t, killed())
 	mustFail(t, failure.ExitNotFound, "does not exist", "flag", "kill", "a", "nothing")
 	require.Empty(t, killed(), "all or none")

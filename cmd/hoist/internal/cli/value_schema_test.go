@@ -37,7 +37,7 @@ func TestValueSchema_FromFilesToManifest(t *testing.T) {
 	startDevServer(t)
 	valid := hoisttest.WriteTempFile(t, "flags.yaml", flagsWithSchemaYAML)
 	tight := hoisttest.WriteTempFile(t, "tight.yaml", strings.ReplaceAll(flagsWithSchemaYAML, "maximum: 5", "maximum: 4"))
-	offline := mustFail(t, failure.ExitFailed, "2 error(s)", "validate", "-f", tight).Stdout
+	offline := mustFail(t, failure.ExitFailed, "2 errors", "validate", "-f", tight).Stdout
 	require.Regexp(t, `tight.yaml:9:\d\d: .*variant "patient" at /retries: must be at most 4, got 5\n.*tight.yaml:17:`, offline)
 
 	mustRun(t, "apply", "-f", valid)

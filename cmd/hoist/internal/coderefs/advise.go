@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/hoistflags/hoist/internal/cleanup"
+	"github.com/hoistflags/hoist/internal/message"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -100,9 +101,9 @@ func adviseUnreferenced(v *hoistv1.StaleFlag, unsearched int, countedDays int32)
 	case status == cleanup.Permanent:
 		return Keep, ""
 	case status == cleanup.Unused && unsearched > 0:
-		return Review, fmt.Sprintf("%s, but %d path(s) were not searched", notFound, unsearched)
+		return Review, fmt.Sprintf("%s, but the search skipped %s", notFound, message.Counted(unsearched, "path"))
 	case status == cleanup.Unused:
-		return Delete, fmt.Sprintf("%s, and not evaluated in the last %d day(s)", notFound, countedDays)
+		return Delete, fmt.Sprintf("%s, and not evaluated in the last %s", notFound, message.Counted(countedDays, "day"))
 	case use == cleanup.Used:
 		return action, notFound + ", but in use: other code, a flag or a route evaluates it, or its key is computed"
 	case use == cleanup.TooNew:

@@ -39,6 +39,8 @@ type App struct {
 	Output         string        // -o: one of the formats that the command passed to Printing
 	Timeout        time.Duration // --timeout: limits one call, or a write with all its retries
 	Level          slog.LevelVar // log level of a server
+
+	progress progressLine
 }
 
 // Group is the RunE of a command that has only subcommands. It prints the help if there are no arguments, and otherwise reports an unknown
@@ -181,7 +183,9 @@ func (a *App) Connect() (*remote.Node, error) {
 		return nil, err
 	}
 	a.Target.Timeout, a.Target.OnStale = a.Timeout, a.warnStale
-	return remote.Dial(a.Target)
+	target := a.Target
+	target.OnCall = func() func() { return a.Progress("waiting for the server") }
+	return remote.Dial(target)
 }
 
 // warnStale prints the warning for a read from a stale server. The exit code does not change.

@@ -50,10 +50,17 @@ func (a *App) Terminal(cmd *cobra.Command) io.Reader {
 // AskToContinue returns an error with the remedy try unless the operator at the terminal agrees.
 func (a *App) AskToContinue(ctx context.Context, terminal io.Reader, try string) error {
 	fmt.Fprint(a.Stderr, "Continue? [y/N] ")
-	if reply := readLine(ctx, terminal); !strings.EqualFold(reply, "y") && !strings.EqualFold(reply, "yes") {
+	if reply, _ := readReply(ctx, terminal); !strings.EqualFold(reply, "y") && !strings.EqualFold(reply, "yes") {
 		return failure.New(try, "not confirmed; nothing was written")
 	}
 	return nil
+}
+
+// Ask asks a question whose default reply is yes. The end of the input and Ctrl-C mean no.
+func (a *App) Ask(ctx context.Context, terminal io.Reader, question string) bool {
+	fmt.Fprint(a.Stderr, question+" [Y/n] ")
+	reply, complete := readReply(ctx, terminal)
+	return complete && (reply == "" || strings.EqualFold(reply, "y") || strings.EqualFold(reply, "yes"))
 }
 
 // confirmRemoval makes a dry run, and asks the operator if it warns that a flag may be in use. It reports whether it printed those
@@ -88,17 +95,17 @@ func confirmRemoval[T writeResponse](
 	return true, a.AskToContinue(ctx, w.terminal, "the same command with --yes")
 }
 
-// readLine returns "" if ctx ends first, as it does after Ctrl-C.
-func readLine(ctx context.Context, r io.Reader) string {
+// readReply returns a trimmed line. complete is false if the input ends first, or ctx does, as after Ctrl-C.
+func readReply(ctx context.Context, r io.Reader) (reply string, complete bool) {
 	lines := make(chan string, 1)
 	go func() {
 		line, _ := bufio.NewReader(r).ReadString('\n') // an error ends the line
-		lines <- strings.TrimSpace(line)
+		lines <- line
 	}()
 	select {
 	case line := <-lines:
-		return line
+		return strings.TrimSpace(line), strings.HasSuffix(line, "\n")
 	case <-ctx.Done():
-		return ""
+		return "", false
 	}
 }

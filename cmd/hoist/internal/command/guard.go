@@ -153,6 +153,7 @@ func (a *App) AwaitGuard(ctx context.Context, n *remote.Node, id string, revisio
 		limited, cancel = context.WithTimeout(ctx, timeout)
 		defer cancel()
 	}
+	defer a.Progress("waiting for guard " + id)()
 	var last *hoistv1.Guard
 	outage := Outage{App: a, Node: n, Responded: revision > 0}
 	for {

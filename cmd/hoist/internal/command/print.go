@@ -64,10 +64,14 @@ func (a *App) ShowJSON(value any) error {
 }
 
 // Print writes human-readable data to standard output. It escapes control characters in args.
-func (a *App) Print(format string, args ...any) { output.Printf(a.Stdout, format, args...) }
+func (a *App) Print(format string, args ...any) {
+	a.progress.eraseAnd(func() { output.Printf(a.Stdout, format, args...) })
+}
 
 // Notef writes a status line to standard error, so that it never mixes with data. It escapes control characters in args.
-func (a *App) Notef(format string, args ...any) { output.Printf(a.Stderr, format+"\n", args...) }
+func (a *App) Notef(format string, args ...any) {
+	a.progress.eraseAnd(func() { output.Printf(a.Stderr, format+"\n", args...) })
+}
 
 // RedrawsInPlace reports whether a command that watches should redraw its table instead of appending lines.
 func (a *App) RedrawsInPlace() bool {

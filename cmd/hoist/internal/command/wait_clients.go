@@ -18,6 +18,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/timing"
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/internal/duration"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -117,7 +118,9 @@ func (a *App) AwaitClients(ctx context.Context, n *remote.Node, w *Writing, done
 // ConfirmDelivery waits up to --timeout for the clients to serve a revision, and returns the lines of the result. The message of an error
 // starts with prefix.
 func (a *App) ConfirmDelivery(ctx context.Context, n *remote.Node, r *hoistv1.WaitForDeliveryRequest, prefix string) ([]string, error) {
+	stop := a.Progress("waiting for the clients")
 	got, err := a.pollDelivery(ctx, n, r)
+	stop()
 	list := "hoist clients -e " + r.Environment
 	try := fmt.Sprintf("%s --wait-for-revision %d%s", list, r.Revision, a.Target.Options)
 	if err != nil {
@@ -133,8 +136,11 @@ func (a *App) ConfirmDelivery(ctx context.Context, n *remote.Node, r *hoistv1.Wa
 	}
 	lines := describeDelivery(got, r.Environment)
 	if !got.GetConfirmed() {
+		for i, line := range lines {
+			lines[i] = output.Escaped(line, "") // clients choose their names
+		}
 		return nil, &failure.Error{Code: failure.ExitTimeout, Try: try,
-			Message: fmt.Sprintf("%s not confirmed within %s: %s", prefix, a.Timeout, strings.Join(lines, "\n  "))}
+			Message: fmt.Sprintf("%s not confirmed within %s: %s", prefix, duration.Format(a.Timeout), strings.Join(lines, "\n  "))}
 	}
 	return lines, nil
 }
@@ -172,7 +178,7 @@ func describeDelivery(got *hoistv1.WaitForDeliveryResponse, environment string) 
 	if total == 0 {
 		lines[0] = "no client of " + environment + " is known"
 	} else if total == counts.GetUnconfirmed() {
-		lines[0] = fmt.Sprintf("none of the %d known client(s) of %s can confirm a change", total, environment)
+		lines[0] = fmt.Sprintf("no client of %s can confirm a change (%d known)", environment, total)
 	} else if got.GetConfirmed() && counts.GetCurrent() == 0 { // the list has a placeholder for the clients of a lost server
 		lines[0] = "no known client of " + environment + " can confirm a change"
 	}
@@ -204,7 +210,7 @@ func describeDelivery(got *hoistv1.WaitForDeliveryResponse, environment string) 
 func DescribeClient(c *hoistv1.Client) string {
 	reason := c.GetReason()
 	if c.GetState() != "unconfirmed" {
-		reason += fmt.Sprintf(", last heard %s ago", (time.Duration(c.GetHeardMs()) * time.Millisecond).Round(time.Second))
+		reason += fmt.Sprintf(", last heard %s ago", duration.Format((time.Duration(c.GetHeardMs()) * time.Millisecond).Round(time.Second)))
 	}
 	return c.GetName() + " (" + reason + ")"
 }

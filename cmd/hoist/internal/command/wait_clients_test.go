@@ -10,9 +10,9 @@ import (
 
 func TestDescribeDelivery_Summary(t *testing.T) {
 	for want, counts := range map[string]*hoistv1.ClientCounts{
-		"no client of dev is known":                                 {},
-		"none of the 2 known client(s) of dev can confirm a change": {Unconfirmed: 2},
-		"served by 0 of 3 clients of dev":                           {Lagging: 1, Unconfirmed: 2},
+		"no client of dev is known":                       {},
+		"no client of dev can confirm a change (2 known)": {Unconfirmed: 2},
+		"served by 0 of 3 clients of dev":                 {Lagging: 1, Unconfirmed: 2},
 	} {
 		require.Equal(t, want, describeDelivery(&hoistv1.WaitForDeliveryResponse{Counts: counts}, "dev")[0])
 	}

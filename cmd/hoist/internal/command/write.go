@@ -40,6 +40,9 @@ type Writing struct {
 	guard          guardOptions
 	GuardTimeout   time.Duration // limits the wait for a guard; 0: no limit
 	EffectShown    bool          // the command has already printed the effect
+	ShownWarnings  []string      // warnings that the command has already printed
+	Quiet          bool          // the command prints the effect and the warnings itself
+	Written        bool          // set by Send when the server has accepted a write that is not a dry run
 	PrintsRecord   bool          // the command prints JSON even in table output, so the result of --wait-for goes to standard error
 
 	Conditional bool // --if-revision was given, or the command guards its write with the revision that it read
@@ -99,6 +102,13 @@ func (a *App) addWriteOptions(c *cobra.Command, sends fsm.Command) (*cobra.Comma
 	return a.Printing(c, "table", "json", "yaml"), w
 }
 
+// RequireRevision makes the write conditional on the revision that the command has read, unless --if-revision was given.
+func (w *Writing) RequireRevision(revision uint64) {
+	if !w.Conditional {
+		w.Conditional, w.IfRevision = true, revision
+	}
+}
+
 // options returns the options of one write, with a new request ID. Retries must reuse the result, because the state machine deduplicates
 // writes by request ID.
 func (w *Writing) options() *hoistv1.WriteOptions {
@@ -148,13 +158,14 @@ func Send[T writeResponse](
 		if unknown != nil && err != nil && (notWritten(err) || ctx.Err() != nil) {
 			err = unknown // this attempt was not written, but the earlier one may have been
 		}
-		if err == nil {
+		w.Written = w.Written || err == nil && !w.DryRun
+		if err == nil && !w.Quiet {
 			if summary := done.GetReceipt().GetEffect().GetSummary(); summary != "" &&
 				!w.EffectShown && a.Output != "json" && a.Output != "yaml" {
 				output.PrintEffect(a.Stderr, summary) // standard output stays as scripts parse it
 			}
 			for _, warning := range done.GetReceipt().GetWarnings() {
-				if !confirmed || !needsConfirmation(warning) {
+				if (!confirmed || !needsConfirmation(warning)) && !slices.Contains(w.ShownWarnings, warning) {
 					a.Notef("warning: %s", warning)
 				}
 			}
@@ -269,6 +280,7 @@ func (a *App) printResult(ctx context.Context, n *remote.Node, w *Writing, done 
 func (a *App) awaitAllMembers(ctx context.Context, n *remote.Node, w *Writing, receipt *hoistv1.Receipt) error {
 	ctx, cancel := context.WithTimeout(ctx, a.Timeout)
 	defer cancel()
+	defer a.Progress("waiting for all servers")()
 	members, err := n.Cluster.Members(ctx, &hoistv1.MembersRequest{})
 	if err != nil { // the write succeeded; only the confirmation is missing
 		try := "hoist cluster status"

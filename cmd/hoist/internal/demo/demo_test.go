@@ -49,11 +49,11 @@ func TestResult_ReportsEveryViolation(t *testing.T) {
 	good := result{Evaluations: 1, StateHashesEqual: true}
 	require.Empty(t, good.violations())
 	for words, bad := range map[string]result{
-		"nothing was evaluated": {StateHashesEqual: true},
-		"evaluation(s) failed":  {Evaluations: 1, StateHashesEqual: true, FailedEvaluations: 1},
-		"were lost":             {Evaluations: 1, StateHashesEqual: true, LostWrites: 1},
-		"went backward":         {Evaluations: 1, StateHashesEqual: true, BackwardReads: 1},
-		"different states":      {Evaluations: 1},
+		"nothing was evaluated":     {StateHashesEqual: true},
+		"1 evaluation failed":       {Evaluations: 1, StateHashesEqual: true, FailedEvaluations: 1},
+		"lost 1 acknowledged write": {Evaluations: 1, StateHashesEqual: true, LostWrites: 1},
+		"went backward":             {Evaluations: 1, StateHashesEqual: true, BackwardReads: 1},
+		"different states":          {Evaluations: 1},
 	} {
 		require.Contains(t, bad.violations(), words)
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/timing"
 	"github.com/hoistflags/hoist/examples"
+	"github.com/hoistflags/hoist/internal/message"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -161,7 +162,7 @@ func (r proxiedResult) violations() string {
 			fmt.Sprintf("%.1f %% of requests reached the broken version, whose weight was %g %%", r.Broken.sharePct(), r.Broken.StepPct))
 	}
 	if lost := r.Broken.Lost + r.Repaired.Lost; lost > 0 {
-		problems = append(problems, fmt.Sprintf("%d request(s) reached no version", lost))
+		problems = append(problems, fmt.Sprintf("%s reached no version", message.Counted(lost, "request")))
 	}
 	return strings.Join(problems, "; ")
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/processes"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/timing"
+	"github.com/hoistflags/hoist/internal/message"
 )
 
 // result is the outcome of a demo, and the output of -o json.
@@ -107,13 +108,16 @@ func (r *result) violations() string {
 		problems = append(problems, "nothing was evaluated")
 	}
 	if r.FailedEvaluations > 0 {
-		problems = append(problems, fmt.Sprintf("%d evaluation(s) failed; first error: %s", r.FailedEvaluations, r.firstError))
+		problems = append(
+			problems,
+			fmt.Sprintf("%s failed; first error: %s", message.Counted(r.FailedEvaluations, "evaluation"), r.firstError),
+		)
 	}
 	if r.LostWrites > 0 {
-		problems = append(problems, fmt.Sprintf("%d acknowledged write(s) were lost", r.LostWrites))
+		problems = append(problems, fmt.Sprintf("lost %s", message.Counted(r.LostWrites, "acknowledged write")))
 	}
 	if r.BackwardReads > 0 {
-		problems = append(problems, fmt.Sprintf("%d read(s) went backward", r.BackwardReads))
+		problems = append(problems, fmt.Sprintf("%s went backward", message.Counted(r.BackwardReads, "read")))
 	}
 	if breach := r.canaryViolations(); r.canariesFinished && breach != "" {
 		problems = append(problems, breach)

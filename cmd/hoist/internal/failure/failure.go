@@ -19,6 +19,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/hoistflags/hoist/cluster/storage"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/internal/phrase"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/client"
@@ -40,7 +41,7 @@ const (
 )
 
 // Error is the error of a command: an exit code, a message, and a suggested next step. An empty Message prints nothing, as when diff has
-// already shown its differences.
+// already shown its differences. Line breaks in Message are printed, so user text in it must be escaped, as New and Usage do.
 type Error struct {
 	Code    int
 	Message string
@@ -50,16 +51,27 @@ type Error struct {
 
 func (e *Error) Error() string { return e.Message }
 
+// Lines returns the message for printing with its line breaks.
+func (e *Error) Lines() output.Lines { return output.Lines(e.Message) }
+
 func (e *Error) Unwrap() error { return e.Cause }
 
 // Usage returns a usage error that points to the command's help.
 func Usage(cmd *cobra.Command, format string, args ...any) error {
-	return &Error{Code: ExitUsage, Message: fmt.Sprintf(format, args...), Try: cmd.CommandPath() + " --help"}
+	return &Error{Code: ExitUsage, Message: output.Sprintf(format, args...), Try: cmd.CommandPath() + " --help"}
 }
 
 // New returns an error with exit code 1. try is the suggested remedy: a command, an option, or a short phrase.
 func New(try, format string, args ...any) error {
-	return &Error{Code: ExitFailed, Message: fmt.Sprintf(format, args...), Try: try}
+	return &Error{Code: ExitFailed, Message: output.Sprintf(format, args...), Try: try}
+}
+
+// DidYouMean returns the end of a message that suggests a name, or "" if the name is empty.
+func DidYouMean(name string) string {
+	if name == "" {
+		return ""
+	}
+	return fmt.Sprintf("; did you mean %q?", name)
 }
 
 // From converts any error to the message and exit code of the process. A wrapped Error takes precedence at any depth, because it already
@@ -83,16 +95,18 @@ func From(err error) *Error {
 	if errors.Is(err, context.Canceled) {
 		return &Error{Code: ExitFailed, Message: "interrupted"}
 	}
-	return &Error{Code: ExitFailed, Message: err.Error()}
+	return &Error{Code: ExitFailed, Message: output.Sprintf("%s", err)}
 }
 
 // fromServer maps the server's error code if it is known, and the Connect code otherwise.
 func fromServer(err *connect.Error) *Error {
 	info := client.Info(err)
-	f := &Error{Code: ExitFailed, Message: strings.Replace(err.Message(), phrase.RepeatWithRequestID, "", 1)}
+	f := &Error{Code: ExitFailed, Message: output.Escaped(strings.Replace(err.Message(), phrase.RepeatWithRequestID, "", 1), "")}
 	for _, p := range info.GetProblems() {
-		if line := p.GetField() + ": " + p.GetMessage(); f.Message != line { // do not repeat the message
-			f.Message += fmt.Sprintf("\n  %s (%s)", line, p.GetCode())
+		if line := output.Problem(p.GetField(), p.GetMessage()); err.Message() == p.GetField()+": "+p.GetMessage() {
+			f.Message = line // do not repeat the message
+		} else {
+			f.Message += "\n  " + line
 		}
 	}
 	if known, ok := advice[info.GetCode()]; ok {
@@ -103,7 +117,7 @@ func fromServer(err *connect.Error) *Error {
 	if slices.ContainsFunc(info.GetProblems(), func(p *hoistv1.Problem) bool { return p.GetCode() == "break-glass.reason" }) {
 		f.Try = "the same command with --comment REASON"
 	}
-	f.Try = cmp.Or(info.GetHint(), f.Try) // the server's hint is more specific
+	f.Try = cmp.Or(output.Escaped(info.GetHint(), ""), f.Try) // the server's hint is more specific
 	return f
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 )
 
 // Commit is one commit of a git repository. Author is the name and email address, and Date is in RFC 3339 format.
@@ -69,7 +70,11 @@ func (h *History) Read(ctx context.Context, a *command.App, c Commit) (*Loaded, 
 	}
 	l, err := Read(a, &snapshot)
 	if err != nil {
-		return nil, failure.New(failure.From(err).Try, "%s", strings.ReplaceAll(failure.From(err).Message, snapshot.Path, h.source.Path))
+		return nil, failure.New(
+			failure.From(err).Try,
+			"%s",
+			output.Lines(strings.ReplaceAll(failure.From(err).Message, snapshot.Path, h.source.Path)),
+		)
 	}
 	for i, f := range l.Findings {
 		l.Findings[i].File = filepath.Join(h.source.Path, strings.TrimPrefix(f.File, snapshot.Path))

@@ -12,6 +12,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/format/planfile"
+	"github.com/hoistflags/hoist/internal/message"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -108,7 +109,7 @@ func Definitions(content fsm.Content) map[string]any {
 // Applied summarizes how much an apply changed. The response to a replayed request has only the number of items, not the list of changes.
 func Applied(done *hoistv1.ApplyResponse) string {
 	if r := done.GetReceipt(); r.GetReplayed() {
-		return fmt.Sprintf("%d item(s) changed (`hoist audit list` shows them)", r.GetItems())
+		return fmt.Sprintf("%s changed (`hoist audit list` shows them)", message.Counted(r.GetItems(), "item"))
 	}
-	return fmt.Sprintf("%d change(s)", len(done.GetChanges()))
+	return fmt.Sprintf("%s", message.Counted(len(done.GetChanges()), "change"))
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/hoistflags/hoist/fsm/manifest"
 	"github.com/hoistflags/hoist/fsm/manifest/cloudbees"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/message"
 )
 
 // Source specifies where the files are and how to read them. AddFlags fills it from options.
@@ -115,7 +116,7 @@ func Load(a *command.App, s *Source) (*Loaded, error) {
 	PrintFindings(a, l.Findings)
 	if n := l.Findings.Errors(); n > 0 && !s.SkipInvalid {
 		return nil, failure.New("correct the lines named above, or skip them with --skip-invalid",
-			"%d error(s) in %s; nothing was applied", n, s.Path)
+			"%s in %s; nothing was applied", message.Counted(n, "error"), s.Path)
 	}
 	if len(l.skipped) > 0 {
 		a.Notef("skipped %d: %s", len(l.skipped), strings.Join(l.skipped, ", "))
@@ -141,6 +142,7 @@ func Read(a *command.App, s *Source) (*Loaded, error) {
 	}
 	switch {
 	case s.Format == FormatHoist:
+		defer a.Progress("reading the files")()
 		return readNative(s.Path, info.IsDir())
 	case s.Format != FormatCloudBees:
 		return nil, &failure.Error{
@@ -235,9 +237,14 @@ func parseSources(sources ...manifest.Source) *Loaded {
 	}
 	slices.Sort(l.skipped)
 	l.skipped = slices.Compact(l.skipped)
-	l.Summary = fmt.Sprintf("%d flag(s) and %d segment(s)", len(l.Content.Flags), len(l.Content.Segments))
+	l.Summary = fmt.Sprintf("%s and %s", message.Counted(len(l.Content.Flags), "flag"), message.Counted(len(l.Content.Segments), "segment"))
 	if n := len(l.Content.Templates); n > 0 {
-		l.Summary = fmt.Sprintf("%d flag(s), %d segment(s) and %d template(s)", len(l.Content.Flags), len(l.Content.Segments), n)
+		l.Summary = fmt.Sprintf(
+			"%s, %s and %s",
+			message.Counted(len(l.Content.Flags), "flag"),
+			message.Counted(len(l.Content.Segments), "segment"),
+			message.Counted(n, "template"),
+		)
 	}
 	return l
 }
@@ -300,8 +307,18 @@ func fromCloudBees(got *cloudbees.Imported, folder string) *Loaded {
 		l.skipped[i] = filepath.Join(folder, l.skipped[i])
 	}
 	sum := got.Summary
-	l.Summary = fmt.Sprintf("%d flag(s), %d of them disabled, %d archived, %d target group(s), %d split(s), %d schedule(s)",
-		sum.Flags, sum.Disabled, sum.Archived, sum.Groups, sum.Splits, sum.Schedules)
+	l.Summary = fmt.Sprintf(
+		"%s, %d of them disabled, %d archived, %s, %s, %s",
+		message.Counted(
+			sum.Flags,
+			"flag",
+		),
+		sum.Disabled,
+		sum.Archived,
+		message.Counted(sum.Groups, "target group"),
+		message.Counted(sum.Splits, "split"),
+		message.Counted(sum.Schedules, "schedule"),
+	)
 	return l
 }
 
@@ -338,7 +355,7 @@ func PrintFindings(a *command.App, list manifest.Findings) {
 	}
 	for _, s := range []manifest.Severity{manifest.SeverityError, manifest.SeverityWarning} {
 		if more := count[s] - maxShownFindings[s]; more > 0 {
-			a.Notef("… and %d more %s(s); hoist validate shows all", more, s)
+			a.Notef("… and %s; hoist validate shows all", message.Counted(more, "more "+string(s)))
 		}
 	}
 }

@@ -48,7 +48,7 @@ func TestImport_FullMigration(t *testing.T) {
 	StartDevServer(t)
 	require.Contains(t, MustRun(t, flagdImportArgs(flagdExampleFile, "--dry-run")...), "2 exact, 0 different, 0 left out")
 	require.Contains(t, MustRun(t, flagdImportArgs(flagdExampleFile, "--compare", recordedResultsFile)...),
-		"8 result(s) compared, 0 disagree")
+		"8 results compared, 0 disagree")
 	require.Contains(t, Run(t, flagdImportArgs("--compare", recordedResultsFile)...).Stdout, "FLAG_NOT_FOUND", "nothing is written yet")
 
 	MustRun(t, flagdImportArgs(flagdExampleFile)...)
@@ -139,7 +139,7 @@ func TestImport_QueriesSourceSystemOverHTTP(t *testing.T) {
 	Setenv(t, "HOIST_IMPORT_TOKEN", "Bearer "+strings.TrimSpace(MustRun(t, "token", "create", "--kind", "server")))
 	contexts := WriteTempFile(t, "contexts", `{"targetingKey": "k", "version": "2.0.0"}`)
 	got := Run(t, flagdImportArgs(writeEditedExample(t, "2.1.0", "1.0.0"), "--compare", contexts, "--ofrep", address)...)
-	require.Contains(t, got.Stdout, "2 result(s) compared, 1 disagree", got.Stderr)
+	require.Contains(t, got.Stdout, "2 results compared, 1 disagree", got.Stderr)
 }
 
 func TestImport_ReportsSyntaxErrorsInTheFilesFormat(t *testing.T) {
@@ -225,7 +225,7 @@ func TestCompare_AcceptsResultsAsServicesLogThem(t *testing.T) {
 	require.Contains(t,
 		MustRun(t, "import", "--from", "unleash", document, "--compare", WriteTempFile(t, "lines", `{"flag": "new cart", "value": true}
 		{"flag": "new cart", "context": null, "value": true}
-		{"flag": "new cart.variant", "context": {}, "value": "blue"}`)), "3 result(s) compared, 0 disagree")
+		{"flag": "new cart.variant", "context": {}, "value": "blue"}`)), "3 results compared, 0 disagree")
 }
 
 func TestCompare_AcceptsArraysAndIndentedJSON(t *testing.T) {
@@ -235,7 +235,7 @@ func TestCompare_AcceptsArraysAndIndentedJSON(t *testing.T) {
 	for _, text := range []string{"[\n" + right + ",\n" + wrong + ",\n" + right + "\n]\n", "\n" + right + "\n" + wrong + right} {
 		got := Run(t, flagdImportArgs(flagdExampleFile, "--compare", WriteTempFile(t, "answers", text))...)
 		require.Contains(t, got.Stdout, "line 3: express-shipping was true", got.Stderr)
-		require.Contains(t, got.Stdout, "3 result(s) compared, 1 disagree")
+		require.Contains(t, got.Stdout, "3 results compared, 1 disagree")
 	}
 	MustFail(t, failure.ExitFailed, "c:2: expected a JSON object",
 		flagdImportArgs(flagdExampleFile, "--compare", WriteTempFile(t, "c", right+"\n{\"flag\": \n"+right+"\n"+right))...)
@@ -272,7 +272,7 @@ func TestCompare_TypeMismatchIsNoDisagreement(t *testing.T) {
 		{"flag": "express-shipping", "value": false, "default": "none"}
 		{"flag": "express-shipping", "value": "some", "default": "none"}
 		{"flag": "express-shipping", "value": true, "default": true}`))...)
-	require.Regexp(t, `^line 3: .*\nline 4: .*\n4 result\(s\) compared, 2 disagree`, got.Stdout)
+	require.Regexp(t, `^line 3: .*\nline 4: .*\n4 results compared, 2 disagree`, got.Stdout)
 }
 
 func TestImport_KeepsSchema(t *testing.T) {
@@ -282,7 +282,7 @@ func TestImport_KeepsSchema(t *testing.T) {
 	}
 	MustRun(t, flagdImportArgs(source("5"))...)
 	MustRun(t, "flag", "set", "pool", "--schema", `{"maximum":10}`)
-	require.Contains(t, MustRun(t, flagdImportArgs(source("5"))...), "0 change(s)")
+	require.Contains(t, MustRun(t, flagdImportArgs(source("5"))...), "0 changes")
 	MustRun(t, flagdImportArgs(source("6"))...)
 	MustFail(t, failure.ExitFailed, "must be at most 10, got 11", flagdImportArgs(source("11"))...)
 }

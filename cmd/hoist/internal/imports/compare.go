@@ -15,6 +15,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/manifest"
 	"github.com/hoistflags/hoist/fsm/manifest/importer"
+	"github.com/hoistflags/hoist/internal/message"
 )
 
 // maxLine is the maximum length of a line in bytes. It exceeds the largest context that a server accepts.
@@ -256,9 +257,9 @@ func (c *comparison) printSummary() (err error) {
 	}
 	incomplete := c.incomplete.Load()
 	if c.Output == "table" {
-		c.Print("%d result(s) compared, %d disagree\n", c.compared, c.disagreed)
+		c.Print("%s compared, %d disagree\n", message.Counted(c.compared, "result"), c.disagreed)
 		if incomplete > 0 {
-			c.Print("%d batch(es) only partly compared\n", incomplete)
+			c.Print("%s only partly compared\n", message.Counted(incomplete, "batch"))
 		}
 	} else {
 		err = c.ShowJSON(map[string]any{

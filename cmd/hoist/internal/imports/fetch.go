@@ -16,6 +16,7 @@ import (
 
 // download fetches the source URL. It follows pagination links and merges the pages into one document.
 func (j *job) download(ctx context.Context) ([]byte, error) {
+	defer j.Progress("downloading from " + j.system.Name)()
 	var pages [][]byte
 	size, seen := 0, map[string]bool{}
 	for address := j.source; ; {

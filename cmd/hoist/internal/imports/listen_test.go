@@ -68,7 +68,7 @@ func TestListen_ComparesWithCurrentState(t *testing.T) {
 	require.Equal(t, "204 No Content: ", postBatch(t, url, matchingResultLine, nil))
 	code, out := interrupt()
 	require.Equal(t, failure.ExitDifferent, code)
-	require.Regexp(t, `^express-shipping was true and is .*DISABLED, for \{.*"version":"3.0.0".*\n17 result\(s\) compared, 1 disagree\n$`,
+	require.Regexp(t, `^express-shipping was true and is .*DISABLED, for \{.*"version":"3.0.0".*\n17 results compared, 1 disagree\n$`,
 		out)
 }
 
@@ -96,7 +96,7 @@ func TestListen_ContinuesAfterBadBatchAndFails(t *testing.T) {
 	require.Regexp(t, "^401", postBatch(t, url, matchingResultLine, http.Header{"Origin": {"https://shop.example"}}))
 	code, out := interrupt()
 	require.Equal(t, failure.ExitFailed, code)
-	require.Equal(t, "2 result(s) compared, 0 disagree\n2 batch(es) only partly compared\n", out)
+	require.Equal(t, "2 results compared, 0 disagree\n2 batches only partly compared\n", out)
 }
 
 func TestListen_RequiresToken(t *testing.T) {
@@ -113,7 +113,7 @@ func TestListen_RequiresToken(t *testing.T) {
 	require.Regexp(t, "^204", postBatch(t, url, matchingResultLine, http.Header{"Authorization": {"Bearer secret"}}))
 	code, out := interrupt()
 	require.Zero(t, code)
-	require.Equal(t, "1 result(s) compared, 0 disagree\n", out)
+	require.Equal(t, "1 result compared, 0 disagree\n", out)
 }
 
 func TestListen_KeepsFirstDisagreementsAndCountsAll(t *testing.T) {

@@ -14,6 +14,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/manifest/importer"
+	"github.com/hoistflags/hoist/internal/message"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -30,7 +31,7 @@ func (j *job) write(ctx context.Context, result *importer.Result) error {
 	r := report{Items: result.Items, Limits: result.Limits}
 	if leftOut := j.printReport(r); leftOut > 0 && (!j.skipInvalid || j.prune) {
 		rejection := failure.New("--skip-invalid imports the rest, but cannot be combined with --prune",
-			"%d item(s) cannot be imported; nothing was written", leftOut)
+			"%s cannot be imported; nothing was written", message.Counted(leftOut, "item"))
 		if j.Output != "table" {
 			return cmp.Or(j.ShowJSON(r), rejection)
 		}
@@ -127,7 +128,7 @@ func (j *job) reconcile(present fsm.Content, result *importer.Result) error {
 				j.system.Name, strings.Join(taken, ", "))}
 	}
 	if _, moves := importer.Rehash(result.Content, rehashed); len(moves) > 0 {
-		j.Notef("note: %d percentage(s) were rehashed earlier and stay on hoist's own hash", len(moves))
+		j.Notef("note: keeping hoist's own hash for %s", message.Counted(len(moves), "previously rehashed percentage"))
 	}
 	return nil
 }

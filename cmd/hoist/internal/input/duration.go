@@ -29,7 +29,7 @@ func (v *durationValue) String() string {
 	if v.to == nil {
 		return ""
 	}
-	return v.to.String()
+	return duration.Format(*v.to)
 }
 
 func (v *durationValue) Type() string { return "duration" }
@@ -40,7 +40,7 @@ func (v *durationValue) Set(text string) error {
 	case err != nil:
 		return err
 	case d < v.least:
-		return fmt.Errorf("the minimum is %s", v.least)
+		return fmt.Errorf("the minimum is %s", duration.Format(v.least))
 	}
 	*v.to = d
 	return nil

@@ -13,6 +13,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/internal/message"
 )
 
 // Options correspond to the command-line options that error messages name. The zero value detects everything.
@@ -62,7 +63,7 @@ func (t *tally) add(line int) {
 func (t *table) collect(literal bool) (*Result, error) {
 	result := &Result{Keys: make([]string, 0, len(t.rows))}
 	if t.titles > 0 {
-		result.Notes = append(result.Notes, fmt.Sprintf("skipped %d row(s) above the header", t.titles))
+		result.Notes = append(result.Notes, "skipped "+message.Counted(t.titles, "row")+" above the header")
 	}
 	if t.header != nil {
 		result.Notes = append(result.Notes, fmt.Sprintf("skipped the header %.80q in line %d", t.header.cell(t.column), t.header.line))
@@ -98,15 +99,22 @@ func (t *table) collect(literal bool) (*Result, error) {
 	if len(result.Keys) == 0 {
 		return nil, fmt.Errorf("no keys found below the header %.80q; if that is a key, pass --no-header", t.header.cell(t.column))
 	}
-	note := func(rows tally, format string) {
+	note := func(rows tally, noun, format string) {
 		if rows.count > 0 {
-			result.Notes = append(result.Notes, fmt.Sprintf(format+", the first in line %d", rows.count, rows.firstLine))
+			result.Notes = append(
+				result.Notes,
+				fmt.Sprintf(format+", the first in line %d", message.Counted(rows.count, noun), rows.firstLine),
+			)
 		}
 	}
-	note(headers, "skipped %d repeated header(s)")
-	note(duplicates, "skipped %d duplicate key(s)")
-	note(empty, "warning: skipped %d row(s) without a key")
-	note(converted, "warning: %d key(s) look like formatted numbers or missing values (42.0, 1,042, '042, NULL) and are kept as written")
+	note(headers, "repeated header", "skipped %s")
+	note(duplicates, "duplicate key", "skipped %s")
+	note(empty, "row", "warning: skipped %s without a key")
+	note(
+		converted,
+		"key",
+		"warning: %s kept as written, despite looking like formatted numbers or missing values (42.0, 1,042, '042, NULL)",
+	)
 	return result, nil
 }
 

@@ -49,14 +49,14 @@ func TestParse_ReadsTheSameKeysFromEveryFormat(t *testing.T) {
 		"explicit delimiter":     {text: "a|007\nb|zoë-8\n", options: keyfile.Options{Column: "2", Delimiter: "|"}},
 		"text formulas":          {text: "n,id\na,=\"007\"\nb,\"=\"\"zoë-8\"\"\"\n", options: columnOptions("id")},
 		"titles": {
-			text: "Export, May\n\nname;id\na;007\nb;zoë-8\n", options: columnOptions("id"), note: "1 row(s) above the header",
+			text: "Export, May\n\nname;id\na;007\nb;zoë-8\n", options: columnOptions("id"), note: "1 row above the header",
 		},
 		"trailing delimiters":  {text: "id,name\n007,a,\nzoë-8,b,\n", options: columnOptions("id")},
-		"concatenated exports": {text: "\ufeffid\n007\n\ufeffid\nzoë-8\n", note: "1 repeated header(s), the first in line 3"},
-		"duplicates":           {text: "007\nzoë-8\n007\n", note: "1 duplicate key(s), the first in line 3"},
+		"concatenated exports": {text: "\ufeffid\n007\n\ufeffid\nzoë-8\n", note: "1 repeated header, the first in line 3"},
+		"duplicates":           {text: "007\nzoë-8\n007\n", note: "1 duplicate key, the first in line 3"},
 		"rows without a key": {
 			text: "name,id\na,007\nb,\nc,zoë-8\n", options: columnOptions("id"),
-			note: "warning: skipped 1 row(s) without a key, the first in line 3",
+			note: "warning: skipped 1 row without a key, the first in line 3",
 		},
 		"Latin-1 in other column": {text: "name,id\nJos\xe9,007\nb,zoë-8\n", options: columnOptions("id")},
 	} {
@@ -115,9 +115,9 @@ func TestParse_NamesTheCauseOfAmbiguity(t *testing.T) {
 			text: "Export 2030\n\nid\n1\n", want: `"id" in line 3 looks like a header, but is not in the first row; pass --column "id"`,
 		},
 		"shifted cells": {
-			text: "name,id\na,1\nBond, J,7\n", options: columnOptions("id"), want: "line 3 has 3 column(s), but line 1 has 2",
+			text: "name,id\na,1\nBond, J,7\n", options: columnOptions("id"), want: "line 3 has 3 columns, but line 1 has 2",
 		},
-		"caption": {text: "id,name\n1,a\nexported today\n", options: columnOptions("id"), want: "line 3 has 1 column(s)"},
+		"caption": {text: "id,name\n1,a\nexported today\n", options: columnOptions("id"), want: "line 3 has 1 column"},
 		"footer": {
 			text: "id,sum\n1,5\nTotal,5\n", options: columnOptions("id"), want: "line 3: invalid key \"Total\": it looks like a footer",
 		},

@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"unicode"
+
+	"github.com/hoistflags/hoist/internal/message"
 )
 
 // headerRows is how many rows are searched for a header below titles, and how many are compared with a suspected header.
@@ -195,7 +197,7 @@ func (t *table) checkWidths() error {
 			if t.header == nil {
 				remedy += ", or pass --column NAME to skip titles above the header"
 			}
-			return fmt.Errorf("line %d has %d column(s), but line %d has %d; %s", r.line, n, reference.line, width, remedy)
+			return fmt.Errorf("line %d has %s, but line %d has %d; %s", r.line, message.Counted(n, "column"), reference.line, width, remedy)
 		}
 	}
 	return nil

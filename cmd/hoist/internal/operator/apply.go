@@ -12,6 +12,7 @@ import (
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/flagfiles"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/message"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -43,10 +44,15 @@ func (o *operator) apply(ctx context.Context, set *flagSet, all []*flagSet) (str
 		return "", err
 	}
 	env, manifest := set.Spec.Environment, flagfiles.Manifest(content)
-	message := fmt.Sprintf("%d flag(s) and %d segment(s) applied to %s", len(content.Flags), len(content.Segments), env)
+	status := fmt.Sprintf(
+		"%s and %s applied to %s",
+		message.Counted(len(content.Flags), "flag"),
+		message.Counted(len(content.Segments), "segment"),
+		env,
+	)
 	if !set.deleted() {
 		if warning := set.Spec.booleanWarning(); warning != "" {
-			message += "; " + warning
+			status += "; " + warning
 		}
 		diff, err := o.hoist.Manifest.Diff(ctx, &hoistv1.DiffRequest{Environment: env, Manifest: manifest, Read: linearizable})
 		if err != nil {
@@ -62,7 +68,7 @@ func (o *operator) apply(ctx context.Context, set *flagSet, all []*flagSet) (str
 		}
 		for _, warning := range diff.GetWarnings() {
 			if warning.GetKind() == "kept" {
-				message += "; " + warning.GetMessage()
+				status += "; " + warning.GetMessage()
 			} else {
 				o.log.Warn(set.String(), "message", warning.GetMessage())
 			}
@@ -74,11 +80,11 @@ func (o *operator) apply(ctx context.Context, set *flagSet, all []*flagSet) (str
 	}
 	if len(killed) > 0 {
 		warning := "killed flags and their dependencies are not pruned: " + strings.Join(killed, ", ")
-		if message += "; " + warning; set.deleted() { // a deleted FlagSet has no status
+		if status += "; " + warning; set.deleted() { // a deleted FlagSet has no status
 			o.log.Warn(set.String(), "message", warning)
 		}
 	}
-	return message, pendingApproval(set)
+	return status, pendingApproval(set)
 }
 
 // checkNotReverted returns an error if a guard has reverted this generation of the FlagSet. Applying it again would repeat the outage at

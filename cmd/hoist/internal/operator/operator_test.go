@@ -90,7 +90,7 @@ func TestOperator_WithRealAPIServer_Long(t *testing.T) {
 		page, err := os.ReadFile(repositoryRoot + "docs/operations/kubernetes.md")
 		require.NoError(t, err)
 		k.Kubectl(t, strings.TrimPrefix(strings.Split(string(page), "```")[1], "yaml"), "apply", "-f", "-")
-		require.Equal(t, "1 flag(s) and 1 segment(s) applied to dev", k.waitForReason(t, "checkout", "Applied"))
+		require.Equal(t, "1 flag and 1 segment applied to dev", k.waitForReason(t, "checkout", "Applied"))
 		k.Kubectl(t, "", "wait", "flagset/checkout", "--for=condition=Ready")
 		require.Contains(t, hoisttest.MustRun(t, "eval", "new-checkout", "-c", "targetingKey=user-7"), "true")
 

@@ -1,10 +1,17 @@
 package output
 
 import (
+	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
+	"time"
 	"unicode"
+
+	"go.yaml.in/yaml/v4"
+
+	"github.com/hoistflags/hoist/internal/duration"
 )
 
 // oneLine escapes untrusted text for one line of a terminal. Otherwise the author of a title or value could forge table rows, clear the
@@ -44,15 +51,45 @@ func Escaped(text, allowed string) string {
 	return out.String()
 }
 
-// Printf is fmt.Fprintf for untrusted text: strings and errors among args are escaped to one line. Line breaks belong in format.
-func Printf(w io.Writer, format string, args ...any) {
+// Lines is text whose line breaks are hoist's own, because the user text in it is already escaped. Printf keeps them.
+type Lines string
+
+// Printf is fmt.Fprintf with the arguments of Sprintf.
+func Printf(w io.Writer, format string, args ...any) { fmt.Fprint(w, Sprintf(format, args...)) }
+
+// Sprintf is fmt.Sprintf for untrusted text: strings and errors among args are escaped to one line. Line breaks belong in format, or in an
+// argument of type Lines. A duration has no trailing zero units.
+func Sprintf(format string, args ...any) string {
+	shown := slices.Clone(args)
 	for i, arg := range args {
 		switch arg := arg.(type) {
 		case string:
-			args[i] = oneLine(arg)
+			shown[i] = escapedText{arg, ""}
+		case Lines:
+			shown[i] = escapedText{string(arg), "\n"}
+		case interface{ Lines() Lines }:
+			shown[i] = escapedText{string(arg.Lines()), "\n"}
 		case error:
-			args[i] = oneLine(arg.Error())
+			shown[i] = escapedError(arg)
+		case time.Duration:
+			shown[i] = duration.Format(arg)
 		}
 	}
-	fmt.Fprintf(w, format, args...)
+	return fmt.Sprintf(format, shown...)
+}
+
+// escapedError keeps the line breaks of an error that joins several errors, one per line.
+func escapedError(err error) escapedText {
+	var joined interface{ Unwrap() []error }
+	if errors.As(err, &joined) || errors.As(err, new(*yaml.LoadErrors)) {
+		return escapedText{err.Error(), "\n"}
+	}
+	return escapedText{err.Error(), ""}
+}
+
+// escapedText escapes after formatting, so that %q does not escape twice.
+type escapedText struct{ text, allowed string }
+
+func (t escapedText) Format(state fmt.State, verb rune) {
+	fmt.Fprint(state, Escaped(fmt.Sprintf(fmt.FormatString(state, verb), t.text), t.allowed))
 }

@@ -6,6 +6,7 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/hoistflags/hoist/fsm/zone"
+	"github.com/hoistflags/hoist/internal/duration"
 )
 
 // timeLayout has no space before the UTC offset, so scripts that split a table at spaces see two fields. Options accept this format.
@@ -32,4 +33,12 @@ func TimeIn(t *timestamppb.Timestamp, name string) string {
 		return Time(t)
 	}
 	return t.AsTime().In(location).Format(timeLayout) + " " + name
+}
+
+// DurationText shortens a duration of the API, such as "15m0s", to "15m". It returns other text, such as "off", unchanged.
+func DurationText(text string) string {
+	if d, err := duration.Parse(text); err == nil && d.String() == text {
+		return duration.Format(d)
+	}
+	return text
 }

@@ -4,6 +4,7 @@ package program
 
 import (
 	"bytes"
+	"context"
 	"io"
 	"maps"
 	"os"
@@ -56,7 +57,7 @@ func addCompletion(a *command.App, c *cobra.Command) {
 	}
 	if list := listCommandFor(c); list != nil {
 		c.ValidArgsFunction = func(_ *cobra.Command, args []string, prefix string) ([]string, cobra.ShellCompDirective) {
-			if len(args) > 0 && !strings.Contains(c.Use, "...") {
+			if len(args) > 0 && (!strings.Contains(c.Use, "...") || strings.Contains(c.Use, " VARIANT ")) {
 				return nil, cobra.ShellCompDirectiveNoFileComp
 			}
 			return completeFromList(a, prefix, args, list)
@@ -108,15 +109,25 @@ func listCommandFor(c *cobra.Command) []string {
 	return nil
 }
 
-// completeFromList runs a list command and returns the names that begin with prefix. It builds a second command tree with its own App,
-// because the first tree is still parsing a command line. The connection options are passed on.
+// completeFromList returns the names of a list command that begin with prefix and are not given yet.
 func completeFromList(a *command.App, prefix string, given, list []string) ([]string, cobra.ShellCompDirective) {
+	names, err := listNames(context.Background(), a, list)
+	if err != nil {
+		return nil, cobra.ShellCompDirectiveError
+	}
+	names = slices.DeleteFunc(names, func(name string) bool { return !strings.HasPrefix(name, prefix) || slices.Contains(given, name) })
+	return names, cobra.ShellCompDirectiveNoFileComp
+}
+
+// listNames runs a list command with -o name. It builds a second command tree with its own App, because the first tree holds another
+// command line. The connection options are passed on.
+func listNames(ctx context.Context, a *command.App, list []string) ([]string, error) {
 	var out bytes.Buffer
 	inner := &command.App{Stdout: &out, Stderr: io.Discard, Variables: a.Variables}
 	root := newRootCommand(inner)
 	command, _, err := root.Find(list)
 	if err != nil {
-		return nil, cobra.ShellCompDirectiveError
+		return nil, err
 	}
 	args := append(slices.Clone(list), "-o", "name", "--timeout", "2s")
 	for _, o := range []struct{ option, text string }{{"addr", a.Target.Addr}, {"tenant", a.Target.Tenant}, {"token", a.Target.Token},
@@ -127,13 +138,8 @@ func completeFromList(a *command.App, prefix string, given, list []string) ([]st
 		}
 	}
 	root.SetArgs(args)
-	if root.Execute() != nil {
-		return nil, cobra.ShellCompDirectiveError
-	}
-	names := slices.DeleteFunc(strings.Fields(out.String()), func(name string) bool {
-		return !strings.HasPrefix(name, prefix) || slices.Contains(given, name)
-	})
-	return names, cobra.ShellCompDirectiveNoFileComp
+	err = root.ExecuteContext(ctx)
+	return strings.Fields(out.String()), err
 }
 
 // contextNames lists the contexts of the configuration file.

@@ -19,7 +19,7 @@ func TestOptions_DurationsAcceptDaysAndWeeks(t *testing.T) {
 			if f.Value.Type() == "duration" {
 				checked++
 				assert.NoError(t, f.Value.Set("1w2d"), name)
-				assert.Equal(t, "216h0m0s", f.Value.String(), name)
+				assert.Equal(t, "216h", f.Value.String(), name)
 				return
 			}
 			// A string option would reach an older server as typed. Server settings are strings, but are parsed locally.

@@ -140,3 +140,18 @@ func TestUsageErrors_SuggestNextStep(t *testing.T) {
 	require.Contains(t, mustRun(t, "version"), "hoist "+build.Version)
 	require.Contains(t, mustRun(t, "completion", "bash"), "__start_hoist")
 }
+
+func TestHelp_ListsOwnOptionsFirst(t *testing.T) {
+	help := mustRun(t, "flag", "set", "--help")
+	require.Regexp(
+		t,
+		`(?s)\nOptions:\n.*--split .*\nWrite options:\n +--dry-run .*--wait-for [^\n]*\n\nConnection options: [^\n]*\n$`,
+		help,
+	)
+	require.NotContains(t, help, "--ca-file")
+	require.Contains(t, mustRun(t, "--help"), "--ca-file")
+}
+
+func TestReflow_WrapsOnlyProse(t *testing.T) {
+	require.Equal(t, "one two\nthree four\n\n  an indented line", reflow("one two three\nfour\n\n  an indented line", 10))
+}

@@ -2,7 +2,9 @@
 package program
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -44,8 +46,11 @@ func Run(ctx context.Context, args []string, vars input.Variables, stdout, stder
 		return failure.ExitDone
 	}
 	f := failure.From(err)
-	if f.Code == failure.ExitNotFound && f.Try == "" {
-		f.Try = notFoundHint(command, f.Message)
+	if f.Code == failure.ExitNotFound {
+		f.Try = cmp.Or(f.Try, notFoundHint(command, f.Message))
+		if _, local := errors.AsType[*failure.Error](err); !local {
+			f.Message += failure.DidYouMean(nearestKey(ctx, a, command, f.Message))
+		}
 	}
 	if f.Message != "" {
 		fmt.Fprintf(stderr, "hoist: %s\n", output.Escaped(f.Message, "\n\t"))
@@ -132,6 +137,8 @@ Three features have no top-level command:
 	group("other", "Other commands:", versionCommand(a))
 	root.SetHelpCommandGroupID("other")
 	root.SetCompletionCommandGroupID("other")
+	root.SetHelpFunc(printHelp)
+	addShortNames(a, root)
 	addOptionChecks(root)
 	addSubjectArguments(root) // wraps addOptionChecks, so that options set from arguments are checked too
 	root.InitDefaultCompletionCmd()

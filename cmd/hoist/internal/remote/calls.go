@@ -48,6 +48,7 @@ func kindOf(request connect.AnyRequest) callKind {
 type calls struct {
 	pool         *pool
 	onStale      func(addr string, age time.Duration)
+	onCall       func() (done func())
 	linearizable atomic.Bool // see Target.Linearizable
 	warned       atomic.Bool // onStale was called, and no current response has arrived since
 }
@@ -58,6 +59,9 @@ func (c *calls) WrapUnary(next connect.UnaryFunc) connect.UnaryFunc {
 			var cancel context.CancelFunc
 			ctx, cancel = context.WithTimeout(ctx, c.pool.timeout)
 			defer cancel()
+		}
+		if c.onCall != nil {
+			defer c.onCall()()
 		}
 		kind := kindOf(request)
 		if kind == readCall {

@@ -48,6 +48,8 @@ type Target struct {
 	Linearizable bool
 	// OnStale is called when a read is served from data older than StaleAfter; nil: the caller checks the age itself.
 	OnStale func(addr string, age time.Duration)
+	// OnCall is called when a unary call starts, and its result when the call ends. It may be nil.
+	OnCall func() (done func())
 }
 
 // ContextsFile is the content of ~/.config/hoist/config.yaml: named connection settings.
@@ -200,7 +202,7 @@ func Dial(w Target) (*Node, error) {
 		IdleConnTimeout:     time.Minute,
 	}}
 	client, base := &http.Client{Transport: &headerTransport{target: w, next: pool}}, servers[0].base
-	calls := &calls{pool: pool, onStale: w.OnStale}
+	calls := &calls{pool: pool, onStale: w.OnStale, onCall: w.OnCall}
 	calls.linearizable.Store(w.Linearizable)
 	interceptors := connect.WithInterceptors(calls)
 	return &Node{

@@ -73,7 +73,7 @@ func (d *devFiles) load(ctx context.Context, a *command.App, n *remote.Node, sta
 	isMissingReference := func(p *hoistv1.Problem) bool { return flagfiles.IsMissingReference(p.GetCode()) }
 	if !d.allowExternal && slices.ContainsFunc(client.Info(err).GetProblems(), isMissingReference) {
 		return nil, failure.New("correct the keys; if they are defined elsewhere, run hoist dev with --allow-external",
-			"%s", failure.From(err).Message)
+			"%s", failure.From(err).Lines())
 	}
 	if err == nil {
 		d.wrote = d.found
@@ -161,7 +161,7 @@ func (d *devFiles) watch(ctx context.Context, a *command.App, n *remote.Node) {
 			continue
 		}
 		if err := d.reload(ctx, a, n); err != nil && ctx.Err() == nil {
-			a.Notef("%s: reload failed, flags are unchanged: %s", d.path, failure.From(err).Message)
+			a.Notef("%s: reload failed, flags are unchanged: %s", d.path, failure.From(err).Lines())
 		}
 	}
 }

@@ -502,7 +502,7 @@ func Settings(a *command.App) *cobra.Command {
 				return err
 			}
 			if err := s.checkS3Credentials(cmd.Context()); err != nil { // the service has another environment than this shell
-				a.Notef("warning: %s; the server does not start unless its own environment has them", failure.From(err).Message)
+				a.Notef("warning: %s; the server does not start unless its own environment has them", failure.From(err).Lines())
 			}
 			return showSettings(a, s, origin)
 		},

@@ -111,7 +111,7 @@ func auditListCommand(a *command.App) *cobra.Command {
 			if len(response.GetRows()) > 0 && a.Output == "table" && len(response.GetRows()) == int(limit) {
 				defer a.Notef("for older events: --before %d", response.GetRows()[len(response.GetRows())-1].GetSeq())
 			}
-			return a.Show(v)
+			return a.ShowList(v, "No audit events found.")
 		},
 	}
 	o.addFlags(c)
@@ -247,6 +247,9 @@ export them with --tenant '*' and a token created with --everywhere.`,
 			n, err := a.Connect()
 			if err != nil {
 				return err
+			}
+			if !output.IsTerminal(a.Stdout) { // there the events themselves show progress
+				defer a.Progress("exporting the audit log")()
 			}
 			out := bufio.NewWriter(a.Stdout)
 			_, err = forEachAuditEvent(cmd.Context(), a, n, filter, after, func(r *hoistv1.AuditRow) error {

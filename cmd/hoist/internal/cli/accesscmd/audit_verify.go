@@ -17,6 +17,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/message"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -57,11 +58,11 @@ of an earlier export. The rollout log has its own hash chain and is checked too.
 					hint = "export the events of every tenant: hoist audit export --tenant '*' > " + file +
 						"; if events have expired, pass the last expired one to --after"
 				}
-				return failure.New(hint, "the audit log is damaged or incomplete: %d finding(s), the first at event %d",
-					n, report.Findings[0].Seq)
+				return failure.New(hint, "the audit log is damaged or incomplete: %s, the first at event %d",
+					message.Counted(n, "finding"), report.Findings[0].Seq)
 			}
-			a.Print("%d event(s), %d to %d, complete and unaltered; the last has hash %s\n",
-				report.Rows, report.First, report.Last, report.Hash)
+			a.Print("%s, %d to %d, complete and unaltered; the last has hash %s\n",
+				message.Counted(report.Rows, "event"), report.First, report.Last, report.Hash)
 			if report.Expired > 0 {
 				a.Print("events 1 to %d have expired (archive_retention); the last of them was written at %s\n", report.Expired,
 					time.UnixMilli(report.ExpiredAt).UTC().Format(time.RFC3339))
@@ -78,6 +79,7 @@ of an earlier export. The rollout log has its own hash chain and is checked too.
 
 // verifyAuditLog checks a data directory, an export, or, if neither is given, the log of a running server.
 func verifyAuditLog(cmd *cobra.Command, a *command.App, dir, file string, after uint64) (auditVerification, error) {
+	defer a.Progress("verifying the audit log")()
 	switch {
 	case dir != "" && file != "":
 		return auditVerification{}, failure.New("only one of them", "--dir and --file are mutually exclusive")
@@ -132,7 +134,7 @@ func verifyFiles(dir string) (auditVerification, error) {
 			return auditVerification{}, err
 		}
 	}
-	scope := fmt.Sprintf("the files in %s, and the rollout log with %d record(s)", audit, records.Rows)
+	scope := fmt.Sprintf("the files in %s, and the rollout log with %s", audit, message.Counted(records.Rows, "record"))
 	switch inspection, err := cluster.Inspect(dir); {
 	case err != nil:
 		scope += fmt.Sprintf("; missing events at the end cannot be detected, because the state cannot be read (%v)", err)

@@ -15,6 +15,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/message"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -59,7 +60,7 @@ evaluations do not count.`,
 					strconv.Itoa(len(m.GetSessions())), activity, strings.Join(m.GetEmails(), ","), m.GetIssuer(), strings.Join(ids, ","),
 				})
 			}
-			return a.Show(v)
+			return a.ShowList(v, "No members found.")
 		}),
 	}
 	c.Flags().BoolVar(&request.All, "all", false, "include users whose tokens are all revoked or expired")
@@ -169,7 +170,7 @@ func printOffboardReport(a *command.App, r *hoistv1.OffboardReport, dryRun bool)
 	if dryRun {
 		revoked = "Would be revoked"
 	}
-	tokens(fmt.Sprintf("%s, with %d session(s):", revoked, len(r.GetEndedSessions())), r.GetRevokedTokens())
+	tokens(fmt.Sprintf("%s, with %s:", revoked, message.Counted(len(r.GetEndedSessions()), "session")), r.GetRevokedTokens())
 	items("Approvals that stop counting; another approver must give them:", r.GetVoidApprovals())
 	tokens(
 		"Service tokens that stay valid. For each, run hoist token create with another --owner, deploy the new token, then run hoist token revoke ID:",

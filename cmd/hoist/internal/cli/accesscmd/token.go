@@ -229,7 +229,7 @@ func tokenListCommand(a *command.App) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return a.Show(tokenView(all, all.GetTokens()))
+			return a.ShowList(tokenView(all, all.GetTokens()), "No tokens found.")
 		}),
 	}
 	c.Flags().BoolVar(&includeInactive, "all", false, "include revoked and expired tokens")

@@ -13,6 +13,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/internal/message"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"google.golang.org/protobuf/proto"
 )
@@ -176,7 +177,7 @@ func showDiff(ctx context.Context, a *command.App, n *remote.Node, response *hoi
 		a.Notef("%s matches the %s in %s", n.Environment, l.Summary, path)
 		return nil
 	}
-	a.Notef("%d difference(s); run hoist apply to write them", len(response.GetChanges()))
+	a.Notef("%s; run hoist apply to write them", message.Counted(len(response.GetChanges()), "difference"))
 	return &failure.Error{Code: failure.ExitDifferent}
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/flagfiles"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/internal/admission/freetext"
+	"github.com/hoistflags/hoist/internal/message"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/client"
 )
@@ -81,7 +82,7 @@ func (h *historyApply) applyAll(ctx context.Context, commits []flagfiles.Commit)
 		switch {
 		case err == nil:
 		case invalid && i < len(commits)-1 && ctx.Err() == nil:
-			h.app.Notef("skipped commit %.12s: %s", c.ID, failure.From(err).Message)
+			h.app.Notef("skipped commit %.12s: %s", c.ID, failure.From(err).Lines())
 		default:
 			h.app.Notef("stopped at commit %.12s with %d remaining; the next run resumes there", c.ID, len(commits)-i)
 			return err
@@ -128,7 +129,7 @@ func (h *historyApply) read(ctx context.Context, c flagfiles.Commit) (*flagfiles
 		return l, nil
 	}
 	return nil, failure.New("commit a correction, or skip the errors with --skip-invalid",
-		"%d error(s) in commit %.12s", l.Findings.Errors(), c.ID)
+		"%s in commit %.12s", message.Counted(l.Findings.Errors(), "error"), c.ID)
 }
 
 func (h *historyApply) apply(ctx context.Context, c flagfiles.Commit, l *flagfiles.Loaded) error {

@@ -142,7 +142,7 @@ func changeListCommand(a *command.App) *cobra.Command {
 					c.GetEnvironment(), output.ActorName(c.GetAuthor()), c.GetTitle(), c.GetKind(), output.Time(c.GetCreatedAt()),
 				})
 			}
-			return a.Show(v)
+			return a.ShowList(v, "No change requests found.")
 		},
 	}
 	c.Flags().BoolVar(&open, "open", false, "only requests that can still be applied")

@@ -239,7 +239,7 @@ func (r reviewSubject) fetchImpact(ctx context.Context, a *command.App, n *remot
 	case connect.CodeOf(err) == connect.CodePermissionDenied:
 		a.Notef("note: the impact is not shown, because that needs the role editor")
 	default:
-		a.Notef("note: the impact is not shown: %s", failure.From(err).Message)
+		a.Notef("note: the impact is not shown: %s", failure.From(err).Lines())
 	}
 	return nil, nil
 }

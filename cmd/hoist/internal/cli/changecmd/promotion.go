@@ -204,7 +204,7 @@ func promotionDiffCommand(a *command.App) *cobra.Command {
 				a.Notef("nothing was compared: no object in %s matches the kind and pattern", r.SourceEnvironment)
 				return nil
 			}
-			a.Notef("%d difference(s), %d unchanged", len(response.GetItems()), response.GetUnchanged())
+			a.Notef("%s, %d unchanged", message.Counted(len(response.GetItems()), "difference"), response.GetUnchanged())
 			if len(response.GetItems()) > 0 {
 				return &failure.Error{Code: failure.ExitDifferent}
 			}
@@ -245,7 +245,7 @@ func promotionListCommand(a *command.App) *cobra.Command {
 					p.GetNotes(), output.Time(p.GetCreatedAt()),
 				})
 			}
-			return a.Show(v)
+			return a.ShowList(v, "No promotions found.")
 		}),
 	}
 	f := c.Flags()
@@ -419,7 +419,7 @@ func promotionDriftCommand(a *command.App) *cobra.Command {
 				return a.ShowMessage(response)
 			}
 			showItems(a, response.GetItems())
-			a.Notef("%d item(s) of promotion %s were edited since", len(response.GetItems()), response.GetId())
+			a.Notef("%s of promotion %s changed since", message.Counted(len(response.GetItems()), "item"), response.GetId())
 			return nil
 		}),
 	}

@@ -205,8 +205,8 @@ func showChangeGuard(a *command.App, g *hoistv1.ChangeGuard) {
 	case g.GetDuration() == model.GuardOff:
 		a.Print("guard: off, regardless of the policy\n")
 	case g.GetTemplate() != "":
-		a.Print("guard: %s with template %s\n", g.GetDuration(), g.GetTemplate())
+		a.Print("guard: %s with template %s\n", output.DurationText(g.GetDuration()), g.GetTemplate())
 	default:
-		a.Print("guard: %s\n", g.GetDuration())
+		a.Print("guard: %s\n", output.DurationText(g.GetDuration()))
 	}
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
+	"github.com/hoistflags/hoist/internal/duration"
 	"github.com/hoistflags/hoist/internal/phrase"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
@@ -54,7 +55,7 @@ An edge that disappears without exiting cleanly is presumed to be serving. It la
 			for _, c := range response.GetClients() {
 				v.Names, v.Rows = append(v.Names, c.GetName()), append(v.Rows, clientRow(c))
 			}
-			if err := a.Show(v); err != nil {
+			if err := a.ShowList(v, "No clients found in %s.", n.Environment); err != nil {
 				return err
 			}
 			counts := response.GetCounts()
@@ -114,7 +115,7 @@ func clientRow(c *hoistv1.Client) []string {
 }
 
 func roundedMillis(ms int64) string {
-	return (time.Duration(ms) * time.Millisecond).Round(time.Second).String()
+	return duration.Format((time.Duration(ms) * time.Millisecond).Round(time.Second))
 }
 
 // maxDoctorClients is how many clients of an environment the doctor names.

@@ -17,6 +17,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/internal/atomicfile"
+	"github.com/hoistflags/hoist/internal/duration"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -38,6 +39,7 @@ A backup contains all data, including token hashes, so protect it like a passwor
 				return err
 			}
 		}
+		defer a.Progress("downloading the backup")()
 		file, err := downloadBackup(ctx, n)
 		if err != nil {
 			return err
@@ -72,7 +74,7 @@ func backupTransferCommand(
 	a *command.App, c *cobra.Command, call func(ctx context.Context, n *remote.Node, args []string) error,
 ) *cobra.Command {
 	c = clusterCommand(a, c, call)
-	c.Flags().Lookup("timeout").DefValue = transferTimeout.String()
+	c.Flags().Lookup("timeout").DefValue = duration.Format(transferTimeout)
 	inner := c.RunE
 	c.RunE = func(cmd *cobra.Command, args []string) error {
 		if !cmd.Flags().Changed("timeout") {

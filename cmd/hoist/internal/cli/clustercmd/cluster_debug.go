@@ -58,6 +58,7 @@ servers, environments and users.`,
 		}
 		ctx, cancel := context.WithTimeout(ctx, a.Timeout+time.Duration(seconds)*time.Second)
 		defer cancel()
+		defer a.Progress("collecting diagnostics")()
 		found := make([]*debugBundle, len(members))
 		var collectors sync.WaitGroup
 		for i, m := range members {

@@ -127,6 +127,7 @@ func restoreCluster(ctx context.Context, a *command.App, c *cobra.Command, n *re
 	}
 	ctx, cancel := context.WithTimeout(ctx, a.Timeout) // streams have no default timeout
 	defer cancel()
+	defer a.Progress("restoring the backup")()
 	stream, err := leader.Backups.Restore(ctx)
 	if err != nil {
 		return failure.Unreachable(leader.Addr, err)
@@ -172,6 +173,7 @@ func restoreCluster(ctx context.Context, a *command.App, c *cobra.Command, n *re
 
 // downloadState returns the state that a restore would replace.
 func downloadState(ctx context.Context, a *command.App, n *remote.Node) (*fsm.State, error) {
+	defer a.Progress("reading the current state")()
 	ctx, cancel := context.WithTimeout(ctx, a.Timeout) // streams have no default timeout
 	defer cancel()
 	file, err := downloadBackup(ctx, n)

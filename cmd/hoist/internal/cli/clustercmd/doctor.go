@@ -15,6 +15,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
+	"github.com/hoistflags/hoist/internal/duration"
 	"github.com/hoistflags/hoist/internal/message"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
@@ -267,7 +268,7 @@ func (d *diagnosis) compareServers(ctx context.Context, n *remote.Node, s *hoist
 				"%s has no data yet, and serves no evaluations", m.GetName())
 		} else if age > remote.StaleAfter {
 			d.add(cluster.SeverityProblem, "check its log and its connection to the leader; meanwhile it serves its current data",
-				"%s is stale: it last heard from the leader %s ago", m.GetName(), age.Round(time.Second))
+				"%s is stale: it last heard from the leader %s ago", m.GetName(), duration.Format(age.Round(time.Second)))
 		}
 		at := m.GetApplied()
 		if hashes[at] == nil {

@@ -64,7 +64,7 @@ func TestDoctor_DistinguishesServersWithSameLoopbackAddress(t *testing.T) {
 		},
 		"a state that is old": {
 			&hoistv1.Member{Applied: 1, DomainHash: "old", AgeMs: time.Minute.Milliseconds(), Version: here.GetVersion()},
-			"node-2 is stale: it last heard from the leader 1m0s ago",
+			"node-2 is stale: it last heard from the leader 1m ago",
 		},
 		"no data": {
 			&hoistv1.Member{DomainHash: "empty", AgeMs: time.Minute.Milliseconds(), Version: here.GetVersion()}, "node-2 has no data yet",

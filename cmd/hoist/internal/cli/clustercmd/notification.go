@@ -240,7 +240,7 @@ func notificationListCommand(a *command.App) *cobra.Command {
 					fmt.Sprint(s.GetDropped()), describeFilters(t.GetSettings()),
 				})
 			}
-			return a.Show(v)
+			return a.ShowList(v, "No notification targets found.")
 		}),
 	}
 	return a.Printing(a.Remote(c), output.ListFormats...)
@@ -310,7 +310,7 @@ func printNotificationTarget(a *command.App, response *hoistv1.GetNotificationTa
 			fmt.Sprint(d.GetAttempts()), d.GetError(),
 		})
 	}
-	return a.Show(v)
+	return a.ShowList(v, "No deliveries yet.")
 }
 
 // testTimeout is the default timeout of a test. It exceeds the time for which the server waits for the result.

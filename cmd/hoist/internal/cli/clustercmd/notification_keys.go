@@ -14,6 +14,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/internal/message"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -52,8 +53,8 @@ func reportReencryption(a *command.App, response *hoistv1.ReencryptNotificationT
 			return err
 		}
 	case response.GetReceipt().GetDryRun():
-		a.Print("%d notification target(s) would be encrypted with key %s (dry run, nothing changed)\n",
-			response.GetRemaining(), response.GetKeyId())
+		a.Print("%s would be encrypted with key %s (dry run, nothing changed)\n",
+			message.Counted(response.GetRemaining(), "notification target"), response.GetKeyId())
 	case len(undecryptable) == 0:
 		a.Print("all notification targets are encrypted with key %s\n", response.GetKeyId())
 	}
@@ -79,8 +80,8 @@ func (d *diagnosis) checkNotifications(ctx context.Context, n *remote.Node, prod
 	if failing := health.GetFailing(); len(failing) > 0 {
 		tenant, key, _ := strings.Cut(failing[0], "/")
 		d.add(cluster.SeverityWarning, "hoist notification get "+key+" --tenant "+tenant,
-			"deliveries to %d notification target(s) fail, including %s",
-			len(failing), strings.Join(failing[:min(len(failing), 5)], ", "))
+			"deliveries to %s fail, including %s",
+			message.Counted(len(failing), "notification target"), strings.Join(failing[:min(len(failing), 5)], ", "))
 	}
 }
 
@@ -107,8 +108,8 @@ func (d *diagnosis) checkSecretsKeys(health *hoistv1.NotificationHealthResponse)
 			if !slices.Contains(server.GetKeyIds(), id) {
 				d.add(cluster.SeverityProblem,
 					"add the key and send SIGHUP; if it is lost, set the URLs and secrets again with hoist notification update",
-					"key %s is not in the secrets_key_file of %s: while it leads, %d notification target(s) receive nothing",
-					id, server.GetName(), health.GetTargetsByKey()[id])
+					"key %s is not in the secrets_key_file of %s: while it leads, nothing is delivered to %s",
+					id, server.GetName(), message.Counted(health.GetTargetsByKey()[id], "notification target"))
 			}
 		}
 	}

@@ -46,7 +46,7 @@ func envListCommand(a *command.App) *cobra.Command {
 				v.Rows = append(v.Rows, []string{e.GetKey(), fmt.Sprint(e.GetFlags()), fmt.Sprint(e.GetSegments()),
 					output.Revision(e.GetRevision()), frozen, e.GetName(), e.GetDeclaredHash()})
 			}
-			return a.Show(v)
+			return a.ShowList(v, "No environments found. Create one with: hoist env create KEY")
 		}),
 	}
 	return a.Printing(a.Remote(c), output.ListFormats...)

@@ -99,8 +99,8 @@ func showBudget(ctx context.Context, a *command.App, n *remote.Node) error {
 	if b == nil {
 		a.Print("environment %s has no error budget\n", n.Environment)
 	} else {
-		a.Print("objective  %g%% over %s, measured every %s at %s\n", b.GetObjective()*100, b.GetPeriod(),
-			b.GetInterval(), cmp.Or(b.GetAddress(), "source "+b.GetSource()))
+		a.Print("objective  %g%% over %s, measured every %s at %s\n", b.GetObjective()*100, output.DurationText(b.GetPeriod()),
+			output.DurationText(b.GetInterval()), cmp.Or(b.GetAddress(), "source "+b.GetSource()))
 		a.Print("burning    %s\n", budgetText(b))
 		if b.GetFailing() != "" {
 			a.Print("failing    cannot measure the budget: %s\n", b.GetFailing())

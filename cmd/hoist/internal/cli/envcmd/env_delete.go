@@ -14,6 +14,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/internal/message"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -67,7 +68,12 @@ func confirmEnvDeletion(
 	if e.GetFlags()+e.GetSegments() == 0 {
 		return nil
 	}
-	a.Notef("%s holds %d flag(s) and %d segment(s). Type its name to delete them all:", key, e.GetFlags(), e.GetSegments())
+	a.Notef(
+		"%s holds %s and %s. Type its name to delete them all:",
+		key,
+		message.Counted(e.GetFlags(), "flag"),
+		message.Counted(e.GetSegments(), "segment"),
+	)
 	return confirmName(c, "environment", key)
 }
 

@@ -208,7 +208,7 @@ func showPolicy(ctx context.Context, a *command.App, n *remote.Node) error {
 		{"approvers", approversText(p)}, {"team approval", output.YesNo(p.GetTeamApproval())},
 		{"allow from", cmp.Or(strings.Join(p.GetAllowFrom(), ", "), "nowhere")}, {"max step", output.Percent(p.GetMaxStep())},
 		{"temporary flags need an owner", output.YesNo(p.GetTemporaryOwner())},
-		{"guard", cmp.Or(p.GetGuard(), model.GuardOff)}, {"guard template", cmp.Or(p.GetGuardTemplate(), "the default template")},
+		{"guard", cmp.Or(output.DurationText(p.GetGuard()), model.GuardOff)}, {"guard template", cmp.Or(p.GetGuardTemplate(), "the default template")},
 	} {
 		a.Print("%-30s %s\n", row[0], row[1])
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/internal/message"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/client"
 )
@@ -69,7 +70,7 @@ func (r *envRevert) run(cmd *cobra.Command) error {
 		output.PrintEffect(a.Stdout, diff.GetEffect().GetSummary())
 	}
 	flagfiles.ShowChanges(a, diff.GetChanges())
-	summary := fmt.Sprintf("%d change(s)", len(diff.GetChanges()))
+	summary := fmt.Sprintf("%s", message.Counted(len(diff.GetChanges()), "change"))
 	if skipped := showRevertNotes(a, diff.GetNotes()); skipped > 0 {
 		summary += fmt.Sprintf(", %d skipped", skipped)
 	}

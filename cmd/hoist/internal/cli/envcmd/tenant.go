@@ -10,6 +10,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/internal/message"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -116,7 +117,7 @@ func confirmTenantDeletion(ctx context.Context, a *command.App, c *cobra.Command
 	if !w.Conditional {
 		w.Conditional, w.IfRevision = true, revision
 	}
-	a.Notef("%s holds %d flag(s) in %d environment(s). Its tokens stop working, and its key cannot be used again. Type %[1]s to delete it:",
-		key, flags, len(all.GetEnvironments()))
+	a.Notef("%s holds %s in %s. Its tokens stop working, and its key cannot be used again. Type %[1]s to delete it:",
+		key, message.Counted(flags, "flag"), message.Counted(len(all.GetEnvironments()), "environment"))
 	return confirmName(c, "tenant", key)
 }

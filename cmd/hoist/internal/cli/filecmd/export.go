@@ -21,6 +21,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/manifest"
 	"github.com/hoistflags/hoist/fsm/manifest/cloudbees"
+	"github.com/hoistflags/hoist/internal/message"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -160,12 +161,16 @@ func exportTree(a *command.App, src *flagfiles.Source, content fsm.Content, prun
 			"%s has the newer CloudBees format, which hoist reads but does not write", src.Path)
 	}
 	if n := len(content.Templates); n > 0 {
-		a.Notef("note: %d template(s) are not exported, because a CloudBees tree cannot hold them", n)
+		a.Notef("note: the export omits %s, because a CloudBees tree cannot hold templates", message.Counted(n, "template"))
 	}
 	out := cloudbees.Export(content, options)
 	flagfiles.PrintFindings(a, out.Findings)
 	if n := out.Findings.Errors(); n > 0 && !src.SkipInvalid {
-		return failure.New("correct the flags named above, or skip them with --skip-invalid", "%d error(s); nothing was written", n)
+		return failure.New(
+			"correct the flags named above, or skip them with --skip-invalid",
+			"%s; nothing was written",
+			message.Counted(n, "error"),
+		)
 	}
 	prune = flagfiles.ShouldPrune(a, prune, out.Findings)
 	if err := os.MkdirAll(src.Path, 0o755); err != nil {
@@ -194,7 +199,7 @@ func exportTree(a *command.App, src *flagfiles.Source, content fsm.Content, prun
 			return failure.New("another folder", "%v", err)
 		}
 	}
-	a.Print("%s: %d file(s) written, %d deleted\n", src.Path, len(files), len(obsolete))
+	a.Print("%s: %s written, %d deleted\n", src.Path, message.Counted(len(files), "file"), len(obsolete))
 	return nil
 }
 

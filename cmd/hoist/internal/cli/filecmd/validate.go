@@ -11,12 +11,14 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/flagfiles"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/manifest"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/admission/patternlimit"
 	"github.com/hoistflags/hoist/internal/format/valueschema"
+	"github.com/hoistflags/hoist/internal/message"
 )
 
 // validateFiles applies the files to an empty in-memory state, so that they pass the same checks as on a server. A single file of a
@@ -34,7 +36,9 @@ func validateFiles(ctx context.Context, a *command.App, src *flagfiles.Source, a
 			l.Findings = append(l.Findings, warnings...)
 			l.Findings.Sort()
 		}
-		if err := dryRunContent(ctx, content); err != nil {
+		stop := a.Progress("validating")
+		err := dryRunContent(ctx, content)
+		if stop(); err != nil {
 			found := l.FindingsOf(err)
 			if len(found) == 0 {
 				return explainRejection(err)
@@ -52,7 +56,7 @@ func validateFiles(ctx context.Context, a *command.App, src *flagfiles.Source, a
 	}
 	for _, f := range l.Findings {
 		if a.Output == "table" {
-			fmt.Fprintln(a.Stdout, f)
+			a.Print("%s\n", f.String())
 		}
 	}
 	if n := l.Findings.Errors(); n > 0 {
@@ -61,7 +65,7 @@ func validateFiles(ctx context.Context, a *command.App, src *flagfiles.Source, a
 		if !allowExternal && slices.ContainsFunc(l.Findings, isMissingReference) {
 			try = "correct the keys; if they are defined elsewhere, run hoist validate with --allow-external"
 		}
-		return failure.New(try, "%d error(s) in %s", n, src.Path)
+		return failure.New(try, "%s in %s", message.Counted(n, "error"), src.Path)
 	}
 	if a.Output == "table" {
 		a.Print("%s: %s, all valid\n", src.Path, l.Summary)
@@ -124,14 +128,15 @@ func explainRejection(err error) error {
 	if !errors.As(err, &e) {
 		return err
 	}
-	message := e.Detail
+	text := e.Detail
 	if e.Target != "" {
-		message = e.Target + ": " + message
+		text = e.Target + ": " + text
 	}
+	text = output.Escaped(text, "")
 	for _, p := range e.Problems {
-		message += fmt.Sprintf("\n  %s: %s (%s)", p.Field, p.Message, p.Code)
+		text += "\n  " + output.Problem(p.Field, p.Message)
 	}
-	return failure.New("correct the fields named above", "%s", message)
+	return failure.New("correct the fields named above", "%s", output.Lines(text))
 }
 
 // Validate returns the "hoist validate" command, which needs no server.

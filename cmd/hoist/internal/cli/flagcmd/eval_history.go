@@ -14,6 +14,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
+	"github.com/hoistflags/hoist/internal/message"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/client"
 )
@@ -72,8 +73,8 @@ func evaluateAt(
 	if err != nil && response.GetForecast() != nil {
 		return failure.New(
 			"an earlier time, or one KEY",
-			"the output is incomplete: %d flag(s) have no forecast",
-			len(response.GetUnknown()),
+			"the output is incomplete: there is no forecast for %s",
+			message.Counted(len(response.GetUnknown()), "flag"),
 		)
 	}
 	return err
@@ -87,7 +88,11 @@ func reportUnknown(a *command.App, unknown []*hoistv1.UnknownFlag) error {
 	if len(unknown) == 0 {
 		return nil
 	}
-	return failure.New("a later time", "the output is incomplete: the history of %d flag(s) cannot be reconstructed", len(unknown))
+	return failure.New(
+		"a later time",
+		"the output is incomplete: the history of %s cannot be reconstructed",
+		message.Counted(len(unknown), "flag"),
+	)
 }
 
 // listResultChanges implements "hoist eval --since". It prints one row per change, oldest first.
@@ -176,7 +181,7 @@ func summarizeResultChanges(a *command.App, response *hoistv1.ResultChangesRespo
 			a.Notef("%s changed %d times; only the newest %d are shown (--limit)", f.GetKey(), f.GetTotal(), shown)
 		}
 	}
-	summary := fmt.Sprintf("%d flag(s) changed for this context since %s", len(response.GetFlags()),
+	summary := fmt.Sprintf("%s changed for this context since %s", message.Counted(len(response.GetFlags()), "flag"),
 		since.Describe(response.GetSelectedRevision()))
 	if len(reverted) > 0 {
 		summary += "; changed back: " + strings.Join(reverted, ", ")

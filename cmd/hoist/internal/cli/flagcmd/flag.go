@@ -15,6 +15,8 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/internal/message"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -22,6 +24,7 @@ import (
 func Flag(a *command.App) *cobra.Command {
 	return command.Noun("flag", "Create, edit, kill and inspect flags", "  hoist flag list", []string{"flags"},
 		flagListCommand(a), flagGetCommand(a), flagCreateCommand(a), flagSetCommand(a),
+		flagTargetCommand(a), ruleCommand(a), editCommand(a, "flag", "new-checkout", fsm.PutFlag{}),
 		flagSwitchCommand(a, "enable", "Enable a flag: evaluate its rules", true),
 		flagSwitchCommand(a, "disable", "Disable a flag: serve its off variant to all users", false),
 		flagKillCommand(a), flagUnkillCommand(a), flagArchiveCommand(a), flagDeleteCommand(a),
@@ -70,7 +73,10 @@ kind:flag or kind:config. A word without a colon is searched for in the key, nam
 			if err != nil {
 				return err
 			}
-			return a.Show(flagsView(list))
+			if len(args) > 0 || request.GetQuery()+request.GetOwner()+request.GetKind() != "" || len(request.GetTags()) > 0 || killed {
+				return a.ShowList(flagsView(list), "No flags in %s match the filters.", n.Environment)
+			}
+			return a.ShowList(flagsView(list), "No flags in %s. Create one with: hoist flag create KEY", n.Environment)
 		},
 	}
 	f := c.Flags()
@@ -96,6 +102,8 @@ func addFilter(cmd *cobra.Command, request *hoistv1.ListFlagsRequest, filter str
 		request.Tags = append(request.Tags, text)
 	case to == nil:
 		return failure.Usage(cmd, "invalid filter %q: expected key:, tag:, owner: or kind:", filter)
+	case *to != "" && name == "query":
+		return failure.Usage(cmd, "only one text can be searched for; to search for a phrase, put it in quotes: %q", *to+" "+text)
 	case *to != "":
 		return failure.Usage(cmd, "duplicate filter for %s", name)
 	default:
@@ -108,6 +116,7 @@ func addFilter(cmd *cobra.Command, request *hoistv1.ListFlagsRequest, filter str
 func listFlags(ctx context.Context, a *command.App, n *remote.Node, request *hoistv1.ListFlagsRequest) (*hoistv1.ListFlagsResponse, error) {
 	list := &hoistv1.ListFlagsResponse{}
 	request.PageSize = 1000
+	defer a.Progress("listing flags")()
 	for {
 		page, err := n.Flags.List(ctx, request)
 		if err != nil {
@@ -169,7 +178,7 @@ func servingSummary(s *hoistv1.FlagState) string {
 	return text
 }
 
-// definitionSummary summarizes a flag's own definition, such as "2 rule(s), else on 10%, off 90%".
+// definitionSummary summarizes a flag's own definition, such as "2 rules, else on 10%, off 90%".
 func definitionSummary(s *hoistv1.FlagState) string {
 	f := s.GetFlag()
 	if f.GetKind() == "config" {
@@ -183,7 +192,7 @@ func definitionSummary(s *hoistv1.FlagState) string {
 	}
 	text := ""
 	if count := len(f.GetRules()); count > 0 {
-		text = fmt.Sprintf("%d rule(s), else ", count)
+		text = fmt.Sprintf("%s, else ", message.Counted(count, "rule"))
 	}
 	return text + serveText(f.GetDefault())
 }
@@ -298,7 +307,7 @@ func showHistory(ctx context.Context, a *command.App, history historyCall, reque
 			output.Attribution(version), version.GetVerb(),
 			strings.TrimSpace(strings.ReplaceAll(version.GetEffect().GetSummary(), "\n", " ") + " " + strings.Join(lines, "; "))})
 	}
-	return a.Show(v)
+	return a.ShowList(v, "No versions found.")
 }
 
 // showHistoryRecords prints versions with their records as embedded JSON. protojson would print the records in base64.

@@ -14,6 +14,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/message"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -129,7 +130,7 @@ func killSwitchCommand(a *command.App, c *cobra.Command, stateCommand fsm.Comman
 		if err != nil {
 			return err
 		}
-		description := fmt.Sprintf("%d flag(s) in %s %s", len(response.GetKeys()), n.Environment, pastTense)
+		description := fmt.Sprintf("%s in %s %s", message.Counted(len(response.GetKeys()), "flag"), n.Environment, pastTense)
 		if keys := response.GetKeys(); len(keys) > 0 && len(keys) <= output.MaxItems {
 			description += ": " + strings.Join(keys, ", ")
 		} else if len(keys) == 0 {
@@ -199,7 +200,13 @@ func withAllRollouts(a *command.App, c *cobra.Command, w *command.Writing, all *
 		if err != nil {
 			return err
 		}
-		return a.Report(cmd.Context(), n, w, response, fmt.Sprintf("%d rollout(s) of %s ended", len(response.GetEnded()), n.Environment))
+		return a.Report(
+			cmd.Context(),
+			n,
+			w,
+			response,
+			fmt.Sprintf("%s of %s ended", message.Counted(len(response.GetEnded()), "rollout"), n.Environment),
+		)
 	}
 	return c
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/format/flagmanifest"
+	"github.com/hoistflags/hoist/internal/message"
 )
 
 func flagManifestCommand(a *command.App) *cobra.Command {
@@ -66,7 +67,7 @@ func manifestFlags(cmd *cobra.Command, a *command.App, src *flagfiles.Source) ([
 		}
 		flagfiles.PrintFindings(a, l.Findings)
 		if n := l.Findings.Errors(); n > 0 {
-			return nil, failure.New("correct the lines named above", "%d error(s) in %s", n, src.Path)
+			return nil, failure.New("correct the lines named above", "%s in %s", message.Counted(n, "error"), src.Path)
 		}
 		return l.Content.Flags, nil
 	}

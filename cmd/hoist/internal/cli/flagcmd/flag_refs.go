@@ -13,6 +13,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/internal/cleanup"
+	"github.com/hoistflags/hoist/internal/message"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -115,7 +116,9 @@ func buildRefsReport(
 	for _, unknown := range usage.GetUnknownKeys() {
 		o.UnknownKeys = append(o.UnknownKeys, unknown.GetKey())
 	}
+	stop := a.Progress("searching the code")
 	found, err := coderefs.Scan(ctx, dirs, o)
+	stop()
 	if err != nil {
 		return refsReport{}, err
 	}
@@ -145,7 +148,7 @@ func describeUnsearched(paths []coderefs.Unsearched) (warnings []string) {
 		}
 	}
 	if more := len(paths) - len(warnings); more > 0 {
-		warnings = append(warnings, fmt.Sprintf("%d more path(s) were not searched for the same reasons", more))
+		warnings = append(warnings, fmt.Sprintf("the search skipped %s for the same reasons", message.Counted(more, "more path")))
 	}
 	return warnings
 }
@@ -172,7 +175,7 @@ func showRefsReport(a *command.App, report refsReport, all bool) error {
 			return err
 		}
 	}
-	summary := fmt.Sprintf("searched %d file(s) for the flags of %s", report.Files, report.Environment)
+	summary := fmt.Sprintf("searched %s for the flags of %s", message.Counted(report.Files, "file"), report.Environment)
 	if hidden := total - len(report.Flags); hidden > 0 {
 		summary += fmt.Sprintf("; %d to keep, which --all lists", hidden)
 	}
@@ -195,7 +198,7 @@ func printAdvice(a *command.App, f coderefs.Advice, usageDays int32) error {
 		a.Print("  %s\n", reason)
 	}
 	if f.Evaluations > 0 {
-		a.Print("  %d evaluation(s) in the last %d day(s)\n", f.Evaluations, usageDays)
+		a.Print("  %s in the last %s\n", message.Counted(f.Evaluations, "evaluation"), message.Counted(usageDays, "day"))
 	}
 	possible := 0
 	for _, at := range f.References {
@@ -211,7 +214,7 @@ func printAdvice(a *command.App, f coderefs.Advice, usageDays int32) error {
 		}
 	}
 	if possible > maxPossibleUses {
-		a.Print("    %d more possible use(s), which -o json lists\n", possible-maxPossibleUses)
+		a.Print("    %s, which -o json lists\n", message.Counted(possible-maxPossibleUses, "more possible use"))
 	}
 	return nil
 }

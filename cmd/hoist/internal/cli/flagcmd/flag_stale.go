@@ -53,7 +53,7 @@ Flags with the tag "permanent" are never listed.`,
 					f.GetKey(), f.GetOwner(), output.Time(f.GetSince()), f.GetVerdict(), strings.Join(f.GetReasons(), "; "),
 				})
 			}
-			return a.Show(v)
+			return a.ShowList(v, "No stale flags found in %s.", n.Environment)
 		}),
 	}
 	c.Flags().Int32Var(&request.Days, "days", 30, "days without a change or an evaluation after which a flag is stale")

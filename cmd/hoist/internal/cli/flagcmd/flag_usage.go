@@ -73,11 +73,12 @@ says when it is partial.`,
 			return err
 		}
 		v := view(response)
-		if len(v.Rows) == 0 {
-			a.Notef("no %s in %s since %s", strings.ReplaceAll(part, "-", " "), n.Environment,
-				output.Time(response.GetCoverage().GetSince()))
+		none := fmt.Sprintf("%s in %s since %s", strings.ReplaceAll(part, "-", " "), n.Environment,
+			output.Time(response.GetCoverage().GetSince()))
+		if len(v.Rows) == 0 && !output.IsTerminal(a.Stdout) {
+			a.Notef("no %s", none)
 		}
-		err = a.Show(v)
+		err = a.ShowList(v, "No %s.", none)
 		printUsageCaveats(a, response.GetCoverage(), response.GetBulkReaders())
 		return err
 	})
@@ -202,8 +203,8 @@ func attributesView(response *hoistv1.ListUsageResponse) output.View {
 func printUsageCaveats(a *command.App, coverage *hoistv1.UsageCoverage, readers []*hoistv1.BulkReader) {
 	for _, r := range readers {
 		if r.GetRequests() > 0 {
-			a.Notef("%s made %d bulk request(s), last at %s; they are not counted by flag",
-				applicationName(r), r.GetRequests(), output.Time(r.GetLastUsed()))
+			a.Notef("%s made %s, last at %s; they are not counted by flag",
+				applicationName(r), message.Counted(r.GetRequests(), "bulk request"), output.Time(r.GetLastUsed()))
 		}
 		if r.GetSubscribed() {
 			a.Notef("%s received flags, last at %s, and may use them without reporting it",

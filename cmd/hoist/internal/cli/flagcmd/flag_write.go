@@ -3,6 +3,7 @@ package flagcmd
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -23,6 +24,7 @@ type flagWrite struct {
 	hidesFlag     bool   // the write is meant to hide the flag, so the no-effect hint is suppressed
 	removesFlag   bool   // clients lose the flag, so an operator at a terminal confirms it if the flag is in use
 	singleVariant bool   // one variant for all users is intended, so no hint suggests another
+	enableHint    string // replaces the hint for a disabled flag, if set
 	call          func(ctx context.Context, n *remote.Node, key string, o *hoistv1.WriteOptions) (*hoistv1.FlagReceipt, error)
 }
 
@@ -51,6 +53,9 @@ func writeFlag(ctx context.Context, a *command.App, n *remote.Node, w *command.W
 	if !isIntended && response.GetReceipt().GetChangeId() == "" {
 		hint = writeHint(ctx, n, response)
 	}
+	if hint != "" && write.enableHint != "" && response.GetState().GetStatus() == statusOff {
+		hint = write.enableHint
+	}
 	findings := response.GetState().GetFindings()
 	// Lint findings would distract during a kill. The state after opening a change request is that of the unchanged flag.
 	if write.hidesFlag || response.GetReceipt().GetChangeId() != "" {
@@ -58,7 +63,7 @@ func writeFlag(ctx context.Context, a *command.App, n *remote.Node, w *command.W
 	}
 	for _, finding := range findings {
 		if hint == "" && !write.singleVariant || finding.GetCode() != "lint.unserved" { // the hint below covers lint.unserved
-			a.Notef("note: %s: %s", finding.GetField(), finding.GetMessage())
+			a.Notef("note: %s", output.Problem(finding.GetField(), finding.GetMessage()))
 		}
 	}
 	result := fmt.Sprintf("flag %s in %s %s", key, n.Environment, write.pastTense)
@@ -114,9 +119,7 @@ A remote config is a flag with one value: --kind config --type string --value 18
 		if err != nil {
 			return err
 		}
-		if !w.Conditional {
-			w.Conditional, w.IfRevision = true, 0 // create must not replace an existing flag
-		}
+		w.RequireRevision(0) // create must not replace an existing flag
 		return writeFlag(cmd.Context(), a, n, w, flag.GetKey(), putFlag(flag, "created"))
 	}
 	c, w = a.Changing(c, fsm.PutFlag{})
@@ -184,7 +187,7 @@ definition, and only --if-revision guards against concurrent edits.`,
 		if err != nil {
 			return err
 		}
-		flag, err := loadFlagForEdit(a, cmd, n, d, w, args[0])
+		flag, err := loadFlagForEdit(cmd, n, d, w, args[0])
 		if err != nil {
 			return err
 		}
@@ -197,11 +200,8 @@ definition, and only --if-revision guards against concurrent edits.`,
 	return c
 }
 
-// loadFlagForEdit returns the definition to edit: the file, or the stored flag. For a stored flag it makes the write conditional on its
-// revision, so that a concurrent edit is not lost.
-func loadFlagForEdit(
-	a *command.App, cmd *cobra.Command, n *remote.Node, d *definitionOptions, w *command.Writing, key string,
-) (*hoistv1.Flag, error) {
+// loadFlagForEdit returns the definition to edit: the file, or the result of readFlagForEdit.
+func loadFlagForEdit(cmd *cobra.Command, n *remote.Node, d *definitionOptions, w *command.Writing, key string) (*hoistv1.Flag, error) {
 	if d.file != "" {
 		flag := &hoistv1.Flag{}
 		if err := input.ReadDefinition(cmd, d.file, flag); err != nil {
@@ -215,18 +215,19 @@ func loadFlagForEdit(
 		}
 		return flag, nil
 	}
-	ctx, cancel := context.WithTimeout(cmd.Context(), a.Timeout)
-	defer cancel()
+	return readFlagForEdit(cmd.Context(), n, w, key)
+}
+
+// readFlagForEdit returns the stored flag, and makes the write conditional on its revision, so that a concurrent edit is not lost.
+func readFlagForEdit(ctx context.Context, n *remote.Node, w *command.Writing, key string) (*hoistv1.Flag, error) {
 	response, err := n.Flags.Get(ctx, &hoistv1.GetFlagRequest{Environment: n.Environment, Key: key})
 	if err != nil {
 		return nil, err
 	}
 	if w.EditChange != "" { // start from the request's version; its base revision already guards the write
-		return flagInChangeRequest(ctx, a, n, w.EditChange, response.GetState().GetFlag())
+		return flagInChangeRequest(ctx, n, w.EditChange, response.GetState().GetFlag())
 	}
-	if !w.Conditional {
-		w.Conditional, w.IfRevision = true, response.GetState().GetRevision()
-	}
+	w.RequireRevision(response.GetState().GetRevision())
 	return response.GetState().GetFlag(), nil
 }
 
@@ -275,21 +276,25 @@ func flagDeleteCommand(a *command.App) *cobra.Command {
 }
 
 // flagInChangeRequest returns the flag's definition in an open change request, or stored if the request does not contain the flag.
-func flagInChangeRequest(ctx context.Context, a *command.App, n *remote.Node, id string, stored *hoistv1.Flag) (*hoistv1.Flag, error) {
-	response, err := n.Changes.Get(ctx, &hoistv1.GetChangeRequest{Id: id})
+func flagInChangeRequest(ctx context.Context, n *remote.Node, id string, stored *hoistv1.Flag) (*hoistv1.Flag, error) {
+	record, err := recordInChangeRequest(ctx, n, id, stored.GetKey(), fsm.ItemFlag, fsm.ItemConfig)
+	if record == nil {
+		return stored, err
+	}
+	flag, err := evaluator.DecodeFlag(record)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("the change request contains a flag that this release cannot read: %w", err)
 	}
+	return wire.EncodeFlag(flag), nil
+}
+
+// recordInChangeRequest returns the definition that a change request would write for a key, or nil.
+func recordInChangeRequest(ctx context.Context, n *remote.Node, id, key string, kinds ...fsm.ItemKind) ([]byte, error) {
+	response, err := n.Changes.Get(ctx, &hoistv1.GetChangeRequest{Id: id})
 	for _, item := range response.GetChange().GetItems() {
-		if item.GetKey() != stored.GetKey() || item.GetKind() != string(fsm.ItemFlag) && item.GetKind() != string(fsm.ItemConfig) ||
-			len(item.GetAfter()) == 0 {
-			continue
+		if item.GetKey() == key && slices.Contains(kinds, fsm.ItemKind(item.GetKind())) && len(item.GetAfter()) > 0 {
+			return item.GetAfter(), nil
 		}
-		flag, err := evaluator.DecodeFlag(item.GetAfter())
-		if err != nil {
-			return nil, fmt.Errorf("the change request contains a flag that this release cannot read: %w", err)
-		}
-		return wire.EncodeFlag(flag), nil
 	}
-	return stored, nil
+	return nil, err
 }

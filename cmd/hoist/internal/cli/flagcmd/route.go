@@ -103,7 +103,7 @@ As few users as possible are reassigned.`,
 		if err != nil {
 			return err
 		}
-		flag, err := loadFlagForEdit(a, c, n, &definitionOptions{}, w, response.GetRoute().GetFlag())
+		flag, err := readFlagForEdit(ctx, n, w, response.GetRoute().GetFlag())
 		if err != nil {
 			return err
 		}
@@ -171,7 +171,7 @@ func routeListCommand(a *command.App) *cobra.Command {
 					r.GetKey(), r.GetFlag(), routeWeightsText(r.GetWanted()), appliedProxiesText(r), r.GetUser(),
 				})
 			}
-			return a.Show(v)
+			return a.ShowList(v, "No routes found in %s.", n.Environment)
 		}),
 	}
 	return a.Printing(a.Scoped(c), output.ListFormats...)
@@ -273,7 +273,7 @@ func routeStatusCommand(a *command.App) *cobra.Command {
 					return nil
 				}
 			}
-			return a.Show(v)
+			return a.ShowList(v, "No proxy has reported this route.")
 		}),
 	}
 	return a.Printing(a.Scoped(c), "table", "json", "yaml")

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"math"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -62,7 +64,7 @@ twice means the first occurrence.`,
 	f.StringVar(&o.percent, "percentage", "", "serve the on variant, or the variant of --value, to this percentage of users")
 	f.StringVar(&o.at, "at", "", "start time")
 	f.StringVar(&o.until, "until", "", "end time")
-	f.StringVar(&o.cron, "cron", "", "cron expression: minute, hour, day of month, month, day of week")
+	f.StringVar(&o.cron, "cron", "", "cron expression: minute, hour, day of month, month, day of week; in UTC without --timezone")
 	f.StringVar(&o.zone, "timezone", "", "time zone of the local times, for example Europe/Berlin")
 	f.StringVar(&o.name, "name", "", "display name")
 	f.StringVar(&o.rule, "rule", "", "ID of the rule to override, instead of the default")
@@ -90,6 +92,9 @@ twice means the first occurrence.`,
 		description := strings.Join(strings.Fields("schedule "+response.GetSchedule().GetId()+" of flag "+args[0]), " ")
 		if next := response.GetSchedule().GetNext(); next != nil {
 			description += ", due " + next.AsTime().Format(time.RFC3339) + ","
+		}
+		if o.cron != "" {
+			description = strings.TrimSuffix(description, ",") + ", repeating at " + scheduleTimeText(schedule) + ","
 		}
 		if err := a.Report(cmd.Context(), n, w, response, description+" created"); err != nil {
 			return err
@@ -171,7 +176,10 @@ func parseUntypedValue(text string) *structpb.Value {
 func scheduleListCommand(a *command.App) *cobra.Command {
 	request := &hoistv1.ListSchedulesRequest{}
 	c := &cobra.Command{
-		Use: "list [FLAG]", Aliases: []string{"ls"}, Short: "List the schedules of an environment", Args: command.Between(0, "FLAG"),
+		Use:     "list [FLAG]",
+		Aliases: []string{"ls"},
+		Short:   "List the schedules of an environment, the next run first",
+		Args:    command.Between(0, "FLAG"),
 		Example: "  hoist flag schedule list\n  hoist flag schedule list new-checkout --status waiting",
 		RunE: a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {
 			if request.Environment = n.Environment; len(args) == 1 {
@@ -182,7 +190,11 @@ func scheduleListCommand(a *command.App) *cobra.Command {
 				return err
 			}
 			v := output.View{Message: response, Header: []string{"ID", "FLAG", "ACTION", "WHEN", "STATUS", "NEXT", "NAME", "BY"}, Wide: 2}
-			for _, s := range response.GetSchedules() {
+			schedules := response.GetSchedules()
+			if a.Output == "table" || a.Output == "wide" {
+				schedules = slices.SortedStableFunc(slices.Values(schedules), compareNextRun)
+			}
+			for _, s := range schedules {
 				if s.GetBlocker() != "" {
 					a.Notef("warning: schedule %s: %s", s.GetId(), s.GetBlocker())
 				}
@@ -192,11 +204,22 @@ func scheduleListCommand(a *command.App) *cobra.Command {
 					s.GetName(), output.ActorDescription(s.GetCreatedBy()),
 				})
 			}
-			return a.Show(v)
+			return a.ShowList(v, "No schedules found in %s.", n.Environment)
 		}),
 	}
 	c.Flags().StringVar(&request.Status, "status", "", "only schedules with this status: waiting, active, paused, suspended or ended")
 	return a.Printing(a.Scoped(c), output.ListFormats...)
+}
+
+// compareNextRun orders schedules by their next run. Those without one come last.
+func compareNextRun(a, b *hoistv1.Schedule) int {
+	next := func(s *hoistv1.Schedule) int64 {
+		if s.GetNext() == nil {
+			return math.MaxInt64
+		}
+		return s.GetNext().AsTime().UnixMilli()
+	}
+	return cmp.Compare(next(a), next(b))
 }
 
 func scheduleActionText(s *hoistv1.Schedule) string {

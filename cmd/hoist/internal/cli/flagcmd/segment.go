@@ -21,7 +21,7 @@ import (
 // Segment returns the "hoist segment" command.
 func Segment(a *command.App) *cobra.Command {
 	return command.Noun("segment", "Manage segments: reusable sets of users for flag rules", "  hoist segment list", []string{"segments"},
-		segmentListCommand(a), segmentGetCommand(a), segmentSetCommand(a),
+		segmentListCommand(a), segmentGetCommand(a), segmentSetCommand(a), editCommand(a, "segment", "beta-users", fsm.PutSegment{}),
 		segmentMembersCommand(a, "add", "Add users to a segment",
 			func(r *hoistv1.EditMembersRequest, members []string) { r.Add = members }),
 		segmentMembersCommand(a, "remove", "Remove users from a segment",
@@ -58,7 +58,7 @@ func segmentListCommand(a *command.App) *cobra.Command {
 					output.Time(s.GetState().GetUpdatedAt()),
 					segment.GetOwner()})
 			}
-			return a.Show(v)
+			return a.ShowList(v, "No segments found in %s.", n.Environment)
 		}),
 	}
 	c.Flags().StringVar(&request.Query, "query", "", "only segments with this text in key, name or description")
@@ -101,7 +101,7 @@ func segmentGetCommand(a *command.App) *cobra.Command {
 				return err
 			}
 			for _, finding := range definition.Lint() {
-				a.Notef("warning: %s: %s", finding.Field, finding.Message)
+				a.Notef("warning: %s", output.Problem(finding.Field, finding.Message))
 			}
 			if a.ShowsPages() {
 				a.ShowPage(func(p *output.Page) { addSegment(p, n.Environment, state, definition) })

@@ -17,6 +17,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/input"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/keyfile"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
+	"github.com/hoistflags/hoist/internal/message"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -115,7 +116,13 @@ func (k *keyFileOptions) read(cmd *cobra.Command, a *command.App, literal []stri
 	for _, note := range result.Notes {
 		a.Notef("%s: %s", name, note)
 	}
-	a.Notef("%s: read %d key(s), from %.80q to %.80q", name, len(result.Keys), result.Keys[0], result.Keys[len(result.Keys)-1])
+	a.Notef(
+		"%s: read %s, from %.80q to %.80q",
+		name,
+		message.Counted(len(result.Keys), "key"),
+		result.Keys[0],
+		result.Keys[len(result.Keys)-1],
+	)
 	return append(literal, result.Keys...), nil
 }
 

@@ -214,7 +214,7 @@ func experimentListCommand(a *command.App) *cobra.Command {
 					output.ActorDescription(x.GetCreatedBy()),
 				})
 			}
-			return a.Show(v)
+			return a.ShowList(v, "No experiments found in %s.", n.Environment)
 		}),
 	}
 	c.Flags().StringVar(&request.State, "state", "", "only experiments in this state: draft, running, paused, completed or archived")

@@ -46,9 +46,9 @@ func (s *experimentSize) solve() error {
 	case q.Rate == 0 && q.Mean == 0:
 		return errors.New("--rate is missing; for a mean or a count, give --mean and --stddev")
 	case q.Treatments < 1 || q.Treatments > 9 || !(q.UsersPerDay >= 0):
-		return errors.New("--treatments must be 1 to 9, and --people-per-day must not be negative")
+		return errors.New("--treatments must be 1 to 9, and --users-per-day must not be negative")
 	case (s.Change == 0) == (s.Days == 0) || s.Days != 0 && q.UsersPerDay == 0:
-		return errors.New("specify either --change, or --days with --people-per-day")
+		return errors.New("specify either --change, or --days with --users-per-day")
 	}
 	users, change, err := s.simulate(false, false)
 	if err == nil {
@@ -114,10 +114,10 @@ func experimentPlanCommand(a *command.App) *cobra.Command {
 simulates the server's test and needs no server.
 
 The first line applies to an experiment without options. --planned-users tunes the test for one sample size, and --planned-end adds a
-final test at that size, which needs the fewest users. Without --people-per-day the plan assumes that all users arrive in one burst.`,
-		Example: `  hoist experiment plan --rate 4 --change 10 --people-per-day 5000     # 4 % buy; is it 4.4 % with the other variant?
-  hoist experiment plan --rate 4 --days 14 --people-per-day 5000       # what can two weeks show?
-  hoist experiment plan --mean 2.5 --stddev 18 --change 5 --correlation 0.6 --people-per-day 5000`,
+final test at that size, which needs the fewest users. Without --users-per-day the plan assumes that all users arrive in one burst.`,
+		Example: `  hoist experiment plan --rate 4 --change 10 --users-per-day 5000     # 4 % buy; is it 4.4 % with the other variant?
+  hoist experiment plan --rate 4 --days 14 --users-per-day 5000       # what can two weeks show?
+  hoist experiment plan --mean 2.5 --stddev 18 --change 5 --correlation 0.6 --users-per-day 5000`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := s.solve(); err != nil {
 				return failure.Usage(cmd, "%v", err)
@@ -154,7 +154,8 @@ final test at that size, which needs the fewest users. Without --people-per-day 
 	f.Float64Var(&s.Change, "change", 0, "the smallest change worth detecting, in percent of the rate or mean")
 	f.Float64Var(&s.Days, "days", 0, "the duration, instead of --change: computes the smallest detectable increase")
 	f.IntVar(&q.Treatments, "treatments", 1, "number of variants in addition to the control")
-	f.Float64Var(&q.UsersPerDay, "people-per-day", 0, "users who see the flag for the first time each day")
+	f.Float64Var(&q.UsersPerDay, "users-per-day", 0, "users who see the flag for the first time each day")
+	command.OldName(f, "users-per-day", "people-per-day")
 	f.Float64SliceVar(&s.weights, "weights", nil, "percentages of all variants, control first, instead of --treatments: 80,20")
 	c.MarkFlagsMutuallyExclusive("weights", "treatments")
 	return a.Printing(c, "table", "json", "yaml")

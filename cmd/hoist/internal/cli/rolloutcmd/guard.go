@@ -44,7 +44,7 @@ func guardListCommand(a *command.App) *cobra.Command {
 				v.Rows = append(v.Rows, []string{g.GetId(), g.GetStatus(), guardedObjects(g, 2), output.ActorName(g.GetAuthor()),
 					output.Time(cmp.Or(g.GetEndedAt(), g.GetUntil())), g.GetTemplate(), g.GetReason()})
 			}
-			return a.Show(v)
+			return a.ShowList(v, "No guards found in %s.", n.Environment)
 		}),
 	}
 	c.Flags().StringVar(&r.Status, "status", "", "only guards with this status, such as RUNNING or REVERTED")

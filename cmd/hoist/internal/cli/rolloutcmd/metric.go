@@ -124,11 +124,11 @@ func metricListCommand(a *command.App) *cobra.Command {
 					limit = strconv.FormatFloat(m.GetCap(), 'f', -1, 64)
 				}
 				v.Rows = append(v.Rows, []string{
-					m.GetKey(), m.GetKind(), event, m.GetGood(), m.GetWindow(), output.Percent(m.GetMargin()),
+					m.GetKey(), m.GetKind(), event, m.GetGood(), output.DurationText(m.GetWindow()), output.Percent(m.GetMargin()),
 					m.GetName(), m.GetGrace(), limit,
 				})
 			}
-			return a.Show(v)
+			return a.ShowList(v, "No metrics found in %s.", n.Environment)
 		}),
 	}
 	return a.Printing(a.Scoped(c), output.ListFormats...)
@@ -147,7 +147,7 @@ func metricSourcesCommand(a *command.App) *cobra.Command {
 			for _, name := range response.GetNames() {
 				v.Rows = append(v.Rows, []string{name})
 			}
-			return a.Show(v)
+			return a.ShowList(v, "No metric sources are configured.")
 		}),
 	}
 	return a.Printing(a.Remote(c), output.ListFormats...)

@@ -92,7 +92,7 @@ func rolloutListCommand(a *command.App) *cobra.Command {
 				v.Rows = append(v.Rows, []string{r.GetId(), r.GetFlag(), phaseText(r), fmt.Sprintf("%d/%d", r.GetStep(), len(r.GetSteps())),
 					output.Percent(r.GetWeight()), candidateText(r), r.GetCause()})
 			}
-			return a.Show(v)
+			return a.ShowList(v, "No rollouts found in %s.", n.Environment)
 		}),
 	}
 	c.Flags().StringVar(&flag, "flag", "", "only rollouts of this flag")

@@ -18,6 +18,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/message"
 	"github.com/hoistflags/hoist/rollout"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
@@ -214,17 +215,17 @@ func rawResponseText(raw *model.RawResponse) string {
 
 // finish prints the totals. It returns an error if there were mismatches, or if the log lacks the start record with the plan.
 func (v *logVerifier) finish(id string) error {
-	fmt.Fprintf(v.out, "\n%d verdict(s) recomputed, %d of them from raw provider responses; %d automatic transition(s) recomputed\n",
-		v.verdicts, v.raw, v.transitions)
+	fmt.Fprintf(v.out, "\n%s recomputed, %d of them from raw provider responses; %s recomputed\n",
+		message.Counted(v.verdicts, "verdict"), v.raw, message.Counted(v.transitions, "automatic transition"))
 	if v.missing > 0 {
-		fmt.Fprintf(v.out, "%d record(s) are not retained on this server; another server may have them (--addr)\n", v.missing)
+		fmt.Fprintf(v.out, "this server does not retain %s; try another server with --addr\n", message.Counted(v.missing, "record"))
 	}
 	if v.verifier == nil {
 		return failure.New("another server with --addr",
 			"the log of this server does not reach back to the start of %s, so its plan is unavailable", id)
 	}
 	if v.mismatches > 0 {
-		return failure.New("hoist audit verify", "%d record(s) do not match the decisions that were made", v.mismatches)
+		return failure.New("hoist audit verify", "the decisions that were made do not match %s", message.Counted(v.mismatches, "record"))
 	}
 	return nil
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/message"
 	"github.com/hoistflags/hoist/rollout"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
@@ -92,9 +93,18 @@ func replayRollout(ctx context.Context, a *command.App, n *remote.Node, id strin
 		mismatches++
 		chain = "the hash chain is broken: a record was altered"
 	}
-	a.Print("\n%d verdict(s) and %d automatic transition(s) recomputed; %s\n", verdicts, transitions, chain)
+	a.Print(
+		"\n%s and %s recomputed; %s\n",
+		message.Counted(verdicts, "verdict"),
+		message.Counted(transitions, "automatic transition"),
+		chain,
+	)
 	if mismatches > 0 {
-		return failure.New("hoist rollout explain "+id, "%d record(s) do not match the decisions that were made", mismatches)
+		return failure.New(
+			"hoist rollout explain "+id,
+			"the decisions that were made do not match %s",
+			message.Counted(mismatches, "record"),
+		)
 	}
 	return nil
 }

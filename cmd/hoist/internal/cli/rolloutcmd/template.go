@@ -117,7 +117,7 @@ func templateListCommand(a *command.App) *cobra.Command {
 					t.GetDescription(), strings.Join(t.GetSteps(), ", "),
 				})
 			}
-			return a.Show(v)
+			return a.ShowList(v, "No templates found in %s.", n.Environment)
 		}),
 	}
 	return a.Printing(a.Scoped(c), output.ListFormats...)

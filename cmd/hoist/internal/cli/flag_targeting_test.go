@@ -1,0 +1,86 @@
+package cli
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
+)
+
+// betaVariant returns the variant of the flag beta for a context of NAME=VALUE pairs.
+func betaVariant(t *testing.T, attributes ...string) string {
+	t.Helper()
+	args := []string{"eval", "beta"}
+	for _, attribute := range attributes {
+		args = append(args, "-c", attribute)
+	}
+	return strings.Fields(strings.Split(mustRun(t, args...), "\n")[1])[2]
+}
+
+func TestFlagTarget_PrecedesRulesAndMovesUsers(t *testing.T) {
+	startDevServer(t)
+	mustRun(t, "flag", "create", "beta", "--default", "off", "--enabled")
+	mustRun(t, "flag", "rule", "add", "beta", "--if", "plan in pro", "--then", "on")
+	mustRun(t, "flag", "target", "beta", "off", "acme", "42")
+	require.Equal(t, "off", betaVariant(t, "targetingKey=acme", "plan=pro"))
+	require.Equal(t, "on", betaVariant(t, "targetingKey=other", "plan=pro"))
+	require.Contains(t, strings.Join(strings.Fields(mustRun(t, "flag", "get", "beta", "-o", "json")), ""), `"rules":[{"id":"targets-off",`+
+		`"if":[{"attribute":"targetingKey","operator":"in","values":["acme","42"],"coerce":true}],"then":{"variant":"off"}},{"id":"plan-pro"`)
+
+	mustRun(t, "flag", "target", "beta", "on", "acme")
+	require.Equal(t, "on", betaVariant(t, "targetingKey=acme"))
+	require.Contains(t, mustRun(t, "flag", "target", "beta", "on", "acme"), "no change")
+	mustRunWithStderr(t, `"other" is not an individual target`, "flag", "target", "beta", "on", "acme", "other", "--remove")
+	require.Equal(t, "off", betaVariant(t, "targetingKey=acme"))
+	require.NotContains(t, mustRun(t, "export"), "targets-on")
+
+	mustFail(t, failure.ExitFailed, `no variant "onn"; did you mean "on"?`, "flag", "target", "beta", "onn", "acme")
+	mustFail(t, failure.ExitUsage, "USER is missing", "flag", "target", "beta", "on")
+	mustFail(t, failure.ExitUsage, "USER is empty", "flag", "target", "beta", "on", "")
+	mustFail(t, failure.ExitConflict, "revision", "flag", "target", "beta", "on", "acme", "--if-revision", "1")
+
+	mustRun(t, "flag", "create", "disabled")
+	mustRunWithStderr(t, "--enabled --default off", "flag", "target", "disabled", "on", "acme")
+}
+
+func TestFlagRule_AddsAndRemoves(t *testing.T) {
+	startDevServer(t)
+	mustRun(t, "flag", "create", "beta", "--default", "off", "--enabled")
+	add := []string{"flag", "rule", "add", "beta", "--if", "seats in 5,10", "--if", "app semver-gte 3.2.0", "--then", "on"}
+	mustRun(t, append(add, "--dry-run")...)
+	require.Equal(t, "off", betaVariant(t, "seats=5", "app=3.2.0"))
+	require.Contains(t, mustRun(t, add...), "rule 1 (seats-5) added")
+	require.Contains(t, mustRun(t, add...), "no change")
+	require.Equal(t, "on", betaVariant(t, "seats=5", "app=3.2.0"))
+	require.Equal(t, "off", betaVariant(t, "seats=5", "app=3.1.0"))
+
+	mustRun(t, "flag", "rule", "add", "beta", "--if", "seats lt 6", "--then", "off=100%,on=0%", "--position", "1", "--id", "2")
+	require.Equal(t, "off", betaVariant(t, "targetingKey=u", "seats=5", "app=3.2.0"))
+	mustFail(t, failure.ExitUsage, "both the position", "flag", "rule", "remove", "beta", "2")
+	mustFail(t, failure.ExitNotFound, `did you mean "seats-5"?`, "flag", "rule", "remove", "beta", "seat-5")
+	require.Contains(t, mustRun(t, "flag", "rule", "remove", "beta", "1"), "rule 1 (2) removed")
+	mustRun(t, "flag", "rule", "remove", "beta", "seats-5")
+	require.Equal(t, "off", betaVariant(t, "seats=5", "app=3.2.0"))
+
+	mustFail(t, failure.ExitUsage, "try: --if 'plan in pro,team'", "flag", "rule", "add", "beta", "--if", "plan=pro", "--then", "on")
+	mustRun(t, "segment", "set", "staff", "--include", "ann")
+	mustFail(t, failure.ExitFailed, `did you mean "staff"?`, "flag", "rule", "add", "beta", "--if", "segment staf", "--then", "on")
+	mustFail(t, failure.ExitUsage, "expected 1 to 1", append(add, "--position", "3")...)
+}
+
+func TestFlagTarget_WorksInProtectedEnvironment(t *testing.T) {
+	approver := startProtectedDevWithBetaAndSales(t)
+	id := requireRejectedThenOpenChange(t, "flag", "target", "beta", "on", "acme")
+	part := id[len(id)-8:]
+	mustRun(t, "flag", "rule", "add", "beta", "--if", "plan in pro", "--then", "on", "--edit-change", part)
+	require.Equal(t, "off", betaVariant(t, "targetingKey=acme"))
+
+	mustRun(t, "flag", "target", "beta", "on", "other", "--change", "another request")
+	mustFail(t, failure.ExitUsage, "ambiguous", "change", "approve", id[:4], "--token", approver)
+	mustRun(t, "change", "approve", part, "--token", approver)
+	mustRun(t, "change", "apply", part)
+	require.Equal(t, "on", betaVariant(t, "targetingKey=acme"))
+	require.Equal(t, "on", betaVariant(t, "plan=pro"))
+}

@@ -1,0 +1,300 @@
+package flagcmd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"reflect"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/flagfiles"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/input"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/internal/message"
+	"github.com/hoistflags/hoist/internal/spelling"
+	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/transport/client"
+	"github.com/hoistflags/hoist/transport/wire"
+)
+
+func ruleCommand(a *command.App) *cobra.Command {
+	return command.Noun("rule", "Add and remove the targeting rules of a flag",
+		"  hoist flag rule add new-checkout --if 'plan in pro,team' --then on\n  hoist flag rule remove new-checkout 2", []string{"rules"},
+		ruleAddCommand(a), ruleRemoveCommand(a))
+}
+
+// editTargeting reads a flag, lets edit change it, and writes it unless it was edited concurrently. edit returns the result for the
+// confirmation, such as "changed: rule beta added".
+func editTargeting(
+	a *command.App, cmd *cobra.Command, w *command.Writing, key string, edit func(*evaluator.Flag) (result string, err error),
+) error {
+	n, err := a.Connect()
+	if err != nil {
+		return err
+	}
+	flag, err := loadFlag(cmd.Context(), n, w, key)
+	if err != nil {
+		return err
+	}
+	if flag.Kind == evaluator.KindConfig {
+		return failure.New("hoist flag set "+key+" --value VALUE", "%s is a config, which has one value for all users and no rules", key)
+	}
+	result, err := edit(flag)
+	if err != nil {
+		return err
+	}
+	write := putFlag(wire.EncodeFlag(flag), result)
+	if fallback := flag.Default; !flag.Enabled && len(flag.Rules) > 0 && flag.Off != "" && fallback != nil && fallback.Variant != flag.Off {
+		write.enableHint = fmt.Sprintf("no effect until the flag is enabled, which also serves its default to all other users. "+
+			"To keep them at %s: hoist flag set %s -e %s --enabled --default %[1]s", flag.Off, key, n.Environment)
+	}
+	return writeFlag(cmd.Context(), a, n, w, key, write)
+}
+
+// loadFlag is readFlagForEdit for commands that work on the evaluator's types.
+func loadFlag(ctx context.Context, n *remote.Node, w *command.Writing, key string) (*evaluator.Flag, error) {
+	flag, err := readFlagForEdit(ctx, n, w, key)
+	if err != nil {
+		return nil, err
+	}
+	return wire.DecodeFlag(flag)
+}
+
+// requireVariant returns an error with the flag's variants unless key is one of them.
+func requireVariant(flag *evaluator.Flag, key string) error {
+	var keys []string
+	for _, variant := range flag.Variants {
+		keys = append(keys, variant.Key)
+	}
+	if slices.Contains(keys, key) {
+		return nil
+	}
+	return failure.New("one of its variants: "+strings.Join(keys, ", "), "flag %s has no variant %q%s", flag.Key, key,
+		failure.DidYouMean(spelling.Nearest(key, keys)))
+}
+
+func ruleAddCommand(a *command.App) *cobra.Command {
+	var conditions []string
+	var then string
+	var position int
+	var rule evaluator.Rule
+	var w *command.Writing
+	operators := slices.DeleteFunc(evaluator.Operators(), func(name string) bool { return slices.Contains(fileOnlyOperators, name) })
+	c := &cobra.Command{
+		Use:   "add FLAG --if CONDITION --then VARIANT",
+		Short: "Add a targeting rule to a flag",
+		Long: `Add a rule that serves a variant or a split to the users who meet all of its conditions. The first rule that matches decides, and the
+new rule comes last unless you specify --position. The write fails if the flag was edited concurrently.
+
+A condition is ATTRIBUTE [not] OPERATOR VALUE,... or [not] segment KEY,... It is met if any of its values matches. Put a value that
+contains a comma in double quotes.
+
+Operators: ` + strings.Join(
+			operators[:len(operators)/2],
+			", ",
+		) + ",\n" + strings.Join(
+			operators[len(operators)/2:],
+			", ",
+		) + ".",
+		Example: `  hoist flag rule add new-checkout --if 'plan in pro,team' --then on
+  hoist flag rule add new-checkout --if 'segment staff' --then on --position 1
+  hoist flag rule add search-v2 --if 'country not in DE,AT' --then on=10%,off=90%`,
+		Args: command.Takes("FLAG"),
+	}
+	f := c.Flags()
+	f.StringArrayVar(&conditions, "if", nil, "condition, such as 'app_version semver-gte 3.2.0'; repeat for more, which must all be met")
+	f.StringVar(&then, "then", "", "variant to serve, or a split such as on=10%,off=90%")
+	f.StringVar(&rule.ID, "id", "", "ID of the rule (default: derived from the first condition)")
+	f.StringVar(&rule.Description, "description", "", "what the rule is for")
+	f.IntVar(&position, "position", 0, "position among the rules, from 1 (default: last)")
+	c.RunE = func(cmd *cobra.Command, args []string) (err error) {
+		for _, text := range conditions {
+			clause, err := parseCondition(text)
+			if err != nil {
+				return &failure.Error{Code: failure.ExitUsage, Message: fmt.Sprintf("invalid condition %q: %v", text, err),
+					Try: conditionExample}
+			}
+			if clause.Attribute == evaluator.OpSegment {
+				a.Notef("note: %q compares an attribute named segment; for the members of a segment, write 'segment KEY'", text)
+			}
+			rule.If = append(rule.If, clause)
+		}
+		if rule.Then, err = parseServe(then); err != nil {
+			return failure.Usage(cmd, "--then: %v", err)
+		}
+		err = editTargeting(a, cmd, w, args[0], func(flag *evaluator.Flag) (string, error) {
+			if f.Changed("position") && (position < 1 || position > len(flag.Rules)+1) {
+				return "", failure.Usage(cmd, "invalid --position %d: expected 1 to %d", position, len(flag.Rules)+1)
+			}
+			return addRule(flag, rule, position)
+		})
+		return suggestSegment(cmd.Context(), a, rule, err)
+	}
+	c, w = a.Changing(c, fsm.PutFlag{})
+	return command.Required(command.Required(c, "then"), "if")
+}
+
+// suggestSegment adds the nearest existing key to the error of a rule that names an unknown segment. It returns other errors unchanged.
+func suggestSegment(ctx context.Context, a *command.App, rule evaluator.Rule, rejection error) error {
+	isMissing := func(p *hoistv1.Problem) bool { return flagfiles.IsMissingReference(p.GetCode()) }
+	if !slices.ContainsFunc(client.Info(rejection).GetProblems(), isMissing) {
+		return rejection
+	}
+	n, err := a.Connect()
+	if err != nil {
+		return rejection
+	}
+	all, _ := listSegments(ctx, a, n, &hoistv1.ListSegmentsRequest{Environment: n.Environment}) // the suggestion is optional
+	var keys []string
+	for _, segment := range all.GetSegments() {
+		keys = append(keys, segment.GetState().GetSegment().GetKey())
+	}
+	for _, reference := range (&evaluator.Flag{Rules: []evaluator.Rule{rule}}).References().Segments {
+		if !slices.Contains(keys, reference.Segment) {
+			explained := failure.From(rejection)
+			explained.Message += failure.DidYouMean(spelling.Nearest(reference.Segment, keys))
+			explained.Try = "hoist segment list"
+			return explained
+		}
+	}
+	return rejection
+}
+
+// parseServe parses a variant's key, or the weights of a split.
+func parseServe(text string) (evaluator.Serve, error) {
+	if !strings.Contains(text, "=") {
+		return evaluator.Serve{Variant: text}, nil
+	}
+	weights, err := input.ParseWeights(text)
+	split := &evaluator.Split{}
+	for _, w := range weights {
+		split.Weights = append(split.Weights, evaluator.Weight{Variant: w.GetVariant(), Weight: int(w.GetWeight())})
+	}
+	return evaluator.Serve{Split: split}, err
+}
+
+// addRule inserts a rule at a position from 1, or last for 0. It does not add a rule that the flag already has, so a script can be
+// repeated.
+func addRule(flag *evaluator.Flag, rule evaluator.Rule, position int) (result string, err error) {
+	if rule.Then.Split == nil {
+		if err := requireVariant(flag, rule.Then.Variant); err != nil {
+			return "", err
+		}
+	}
+	for i, old := range flag.Rules {
+		if sameTargeting(old, rule) && cmp.Or(rule.ID, old.ID) == old.ID && cmp.Or(position, i+1) == i+1 &&
+			cmp.Or(rule.Description, old.Description) == old.Description {
+			return fmt.Sprintf("already has this rule (%s)", old.ID), nil
+		}
+	}
+	if ruleIndex(flag, rule.ID) >= 0 {
+		return "", &failure.Error{Code: failure.ExitConflict, Try: "another --id, or hoist flag edit " + flag.Key,
+			Message: fmt.Sprintf("flag %s already has a different rule with the ID %s", flag.Key, rule.ID)}
+	}
+	if rule.ID == "" {
+		rule.ID = unusedRuleID(flag, deriveRuleID(rule.If[0]))
+	}
+	position = cmp.Or(position, len(flag.Rules)+1)
+	flag.Rules = slices.Insert(flag.Rules, position-1, rule)
+	return fmt.Sprintf("changed: rule %d (%s) added", position, rule.ID), nil
+}
+
+// sameTargeting reports whether two rules have the same clauses and serve the same variant or weights.
+func sameTargeting(a, b evaluator.Rule) bool {
+	if (a.Then.Split == nil) != (b.Then.Split == nil) {
+		return false
+	}
+	if a.Then.Split != nil && (a.Then.Split.By != b.Then.Split.By || !slices.Equal(a.Then.Split.Weights, b.Then.Split.Weights)) {
+		return false
+	}
+	return a.Then.Variant == b.Then.Variant && reflect.DeepEqual(a.If, b.If)
+}
+
+func ruleIndex(flag *evaluator.Flag, id string) int {
+	return slices.IndexFunc(flag.Rules, func(r evaluator.Rule) bool { return r.ID == id })
+}
+
+var nonIDPattern = regexp.MustCompile(`[^A-Za-z0-9._]+`)
+
+// deriveRuleID names a rule after its first clause, such as plan-pro.
+func deriveRuleID(clause evaluator.Clause) string {
+	words := []string{clause.Attribute}
+	if clause.Negate {
+		words = append(words, "not")
+	}
+	if clause.Operator != evaluator.OpIn {
+		words = append(words, clause.Operator)
+	}
+	if len(clause.Values) > 0 {
+		words = append(words, string(clause.Values[0].AppendJSON(nil)))
+	}
+	id := strings.TrimLeft(nonIDPattern.ReplaceAllString(strings.Join(words, "-"), "-"), "-._")
+	return cmp.Or(strings.TrimRight(id[:min(len(id), 60)], "-"), "rule")
+}
+
+// unusedRuleID appends a number to stem if the flag has a rule with that ID.
+func unusedRuleID(flag *evaluator.Flag, stem string) string {
+	id := stem
+	for n := 2; ruleIndex(flag, id) >= 0; n++ {
+		id = fmt.Sprintf("%s-%d", stem, n)
+	}
+	return id
+}
+
+func ruleRemoveCommand(a *command.App) *cobra.Command {
+	var w *command.Writing
+	c := &cobra.Command{
+		Use:     "remove FLAG POSITION|ID",
+		Aliases: []string{"rm", "delete"},
+		Short:   "Remove a targeting rule from a flag",
+		Long: `Remove the rule with this ID, or at this position as "hoist flag get" shows it. Scripts should use the ID, because positions change. The
+write fails if the flag was edited concurrently.`,
+		Example: "  hoist flag rule remove new-checkout 2\n  hoist flag rule remove new-checkout plan-pro --dry-run",
+		Args:    command.Takes("FLAG", "POSITION|ID"),
+	}
+	c.RunE = func(cmd *cobra.Command, args []string) error {
+		return editTargeting(a, cmd, w, args[0], func(flag *evaluator.Flag) (string, error) {
+			i, err := findRule(flag, args[1])
+			if err != nil {
+				return "", err
+			}
+			result := fmt.Sprintf("changed: rule %d (%s) removed", i+1, flag.Rules[i].ID)
+			flag.Rules = slices.Delete(flag.Rules, i, i+1)
+			return result, nil
+		})
+	}
+	c, w = a.Changing(c, fsm.PutFlag{})
+	return c
+}
+
+// findRule returns the index of the rule with this ID, or at this position from 1.
+func findRule(flag *evaluator.Flag, name string) (int, error) {
+	byID := ruleIndex(flag, name)
+	position, err := strconv.Atoi(name)
+	isPosition := err == nil && position >= 1 && position <= len(flag.Rules)
+	switch {
+	case byID >= 0 && isPosition && byID != position-1:
+		return 0, &failure.Error{Code: failure.ExitUsage, Try: "hoist flag edit " + flag.Key,
+			Message: fmt.Sprintf("%s is both the position of rule %s and the ID of rule %d", name, flag.Rules[position-1].ID, byID+1)}
+	case byID >= 0:
+		return byID, nil
+	case isPosition:
+		return position - 1, nil
+	}
+	var ids []string
+	for _, rule := range flag.Rules {
+		ids = append(ids, rule.ID)
+	}
+	return 0, &failure.Error{Code: failure.ExitNotFound, Try: "hoist flag get " + flag.Key,
+		Message: fmt.Sprintf("rule %q not found: flag %s has %s%s", name, flag.Key, message.Counted(len(ids), "rule"),
+			failure.DidYouMean(spelling.Nearest(name, ids)))}
+}

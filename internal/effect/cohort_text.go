@@ -103,6 +103,9 @@ func (a *audience) causeText() string {
 
 // cohortText returns the subject for an audience with a filter.
 func (a *audience) cohortText() string {
+	if a.hasSoleReason() {
+		return a.soleReasonText("rule " + quote(a.decision.id))
+	}
 	users := "Users"
 	if a.buckets != nil {
 		users = choose(a.buckets.isAdded, "The newly included users", "The removed users")
@@ -138,7 +141,7 @@ func (a *audience) percentageText() string {
 
 // provisoText limits an audience that is not exact to the users for whom its decision changes.
 func (a *audience) provisoText() string {
-	if a.exact || a.isUnnamed() {
+	if a.exact || a.isUnnamed() || a.hasSoleReason() {
 		return ""
 	}
 	if a.allMatched && a.decision.kind == ruleDecision {

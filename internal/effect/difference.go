@@ -32,6 +32,8 @@ type statement struct {
 	// are no others, they get what they got before.
 	byDefault bool
 	others    []serve
+
+	remaining []*decision // for users who leave a rule: the decisions that can apply to them now; see remainingDecisions
 }
 
 // audience is a set of users who reach one decision: no earlier decision of its side applies to them.
@@ -43,6 +45,8 @@ type audience struct {
 	filter
 	exact      bool
 	allMatched bool // the decision applied to all users of the filter before the write
+
+	lostValuesOnly bool // the write only removes values from one list of the rule
 
 	earlier        []*decision // the earlier decisions that can apply to such users
 	earlierDiffers bool        // some of them apply to other users on the other side
@@ -242,6 +246,7 @@ func (d *difference) addLoss(before, after []pairing, i int) {
 	}
 	for _, x := range own.cohorts {
 		a := audience{relation: noLongerMatches, decision: own.decision, filter: x.filter, exact: x.outside, allMatched: x.inside}
+		a.lostValuesOnly = onlyRemovesValues(own.decision, after[own.partner].decision)
 		d.addLossOf(a, !a.exact || x.inside, before, after, i)
 	}
 }
@@ -249,7 +254,7 @@ func (d *difference) addLoss(before, after []pairing, i int) {
 // addLossOf is addLoss for one audience. wasServed is false if the decision may not have applied to some of its users.
 func (d *difference) addLossOf(a audience, wasServed bool, before, after []pairing, i int) {
 	a.locate(before[:i])
-	s := statement{audience: a, to: a.possibleServes(after, before, i)}
+	s := statement{audience: a, to: a.possibleServes(after, before, i), remaining: a.remainingDecisions(before[i], after)}
 	if allServe(s.to, before[i].serve) {
 		return
 	}

@@ -94,9 +94,9 @@ func TestDescribe_Sentences(t *testing.T) {
 			putBooleanCommand("f", rulesField(proPlanRule)+enabledServingOff)},
 		"10 % of all users get `on` (before: 95 %).": {
 			putBooleanCommand("f", enabledWithSplit(95)), putBooleanCommand("f", enabledWithSplit(10))},
-		"10 % of all users get `off` instead of `on`. Those with no `account` get the default in the caller's code.": {
+		"10 % of all users get `off` instead of `on`. Users without `account` get the default in the caller's code.": {
 			putBooleanCommand("f", enabledServingOn), putBooleanCommand("f", `"enabled":true,"default":`+splitJSON(90, `"by":"account",`))},
-		"All users are assigned anew. Those with no `account` get the default in the caller's code.": {
+		"All users are assigned anew. Users without `account` get the default in the caller's code.": {
 			putBooleanCommand("f", enabledWithSplit(90)),
 			putBooleanCommand("f", `"enabled":true,"default":`+splitJSON(90, `"by":"account",`))},
 		"Before: `on` for 100 % of the users with `targetingKey`. After: `on` for everyone.": {
@@ -106,7 +106,8 @@ func TestDescribe_Sentences(t *testing.T) {
 			putBooleanCommand("f", enabledServingOn),
 			putScheduleOfFCommand(model.Schedule{Action: model.ActionValue, Variant: "on", Start: "2030-02-01T00:00:00.000Z"}),
 			putScheduleOfFCommand(model.Schedule{Action: model.ActionValue, Variant: "off", Start: marchInstant, Land: true})},
-		"10 % of users whose `plan` is `pro` get `off` instead of `on`. Those with no `org` get `off`. No other user is affected.": {
+		"10 % of users whose `plan` is `pro` get `off` instead of `on`. " +
+			"Users who reach this split without `org` get `off`. No other user is affected.": {
 			putBooleanCommand("f", rulesField(proPlanRule)+enabledServingOff),
 			putBooleanCommand("f",
 				rulesField(strings.Replace(proPlanRule, `{"variant":"on"}`, splitJSON(90, `"by":"org",`), 1))+enabledServingOff)},
@@ -132,7 +133,8 @@ func TestDescribe_Sentences(t *testing.T) {
 		"Users who match rule `adults` get `off` instead of `on`. No other user is affected.": {
 			putBooleanCommand("f", enabledServingOn),
 			putBooleanCommand("f", rulesField(strings.Replace(adultsRule, `[18]`, `[18],"ifMissing":true`, 1))+enabledServingOn)},
-		"Users whose `age` is at least `18` can get `on` instead of `off`, depending on the rest of the targeting. No other user is affected.": {
+		"Rule `adults` (`off`) no longer applies to users whose `age` is at least `18`. They get `on` if they match rule `pro`, " +
+			"and otherwise the default split (10 % `on`, 90 % `off`). No other user is affected.": {
 			putBooleanCommand("f", rulesField(adultsRule, proPlanRule)+enabledWithSplit(10)),
 			putBooleanCommand("f", rulesField(proPlanRule)+enabledWithSplit(10))},
 		"Users whose `age` is at least `18` but less than `21` get `on` instead of `off`. No other user is affected.": {
@@ -156,7 +158,7 @@ func TestDescribe_Sentences(t *testing.T) {
 		"New flag. Users whose `plan` is `pro` get `on`. Users who match no rule get `off`.": {
 			putBooleanCommand("f", rulesField(proPlanRule)+enabledServingOff),
 		},
-		"New flag. 10 % of all users get `on` and 90 % get `off`. Those with no `targetingKey` get the default in the caller's code.": {
+		"New flag. 10 % of all users get `on` and 90 % get `off`. Users without a `targetingKey` get the default in the caller's code.": {
 			putBooleanCommand("f", enabledWithSplit(10))},
 		"After: the caller's default for everyone.": {putBooleanCommand("f", enabledServingOn), fsm.DeleteFlag{Scope: dev, Key: "f"}},
 		"Client tokens now get the flag.": {putBooleanCommand("f", enabledServingOn),

@@ -31,13 +31,17 @@ func (d *difference) formerOutcome(s statement) (o outcome, ok bool) {
 
 // formerSplitText returns words such as "the default split (25 % `on`, 75 % `off`)".
 func (d *difference) formerSplitText(split serve) string {
+	last := d.before[len(d.before)-1]
+	return choose(last.id == "" && last.serve.equal(split), "the default split", "a split") + " (" + d.weightsText(split) + ")"
+}
+
+// weightsText returns words such as "25 % `on`, 75 % `off`".
+func (d *difference) weightsText(split serve) string {
 	var parts []string
 	for _, x := range shares(split) {
 		parts = append(parts, percentText(x.size)+" "+d.resultText(x.result))
 	}
-	weights := choose(len(parts) > maxNamed, joinFirst(parts, "and"), strings.Join(parts, ", "))
-	last := d.before[len(d.before)-1]
-	return choose(last.id == "" && last.serve.equal(split), "the default split", "a split") + " (" + weights + ")"
+	return choose(len(parts) > maxNamed, joinFirst(parts, "and"), strings.Join(parts, ", "))
 }
 
 // varyingFormerText returns the sentence about an audience without one known former result, after a space. It relies only on the results

@@ -225,6 +225,10 @@ func (c claimChecker) checkStatements(key string, d *difference) {
 				related = selects(a.filter, user) && (a.exact || related)
 			}
 			decidesUser := func(e *decision) bool { return applies(after, e, user) && !assignedResult(e.serve, user).next }
+			if related && s.remaining != nil {
+				at := slices.IndexFunc(s.remaining, func(e *decision) bool { return e.kind == defaultDecision || applies(true, e, user) })
+				c.requireHolds(assignedResult(s.remaining[at].serve, user) == is, key, user, "the remaining decisions give another result")
+			}
 			if related && s.others != nil { // the sentence has no other exception
 				c.requireHolds(is == s.to[0].keyless || matchesRule(user) &&
 					slices.ContainsFunc(s.others, func(other serve) bool { return assignedResult(other, user) == is }),

@@ -67,7 +67,7 @@ func (d *difference) laterText() string {
 		return "the same as without this change."
 	}
 	text := cmp.Or(d.statementsText(), d.renamesText())
-	return strings.ToLower(text[:1]) + text[1:]
+	return lowerFirst(text)
 }
 
 func (d *difference) statementsText() string {
@@ -191,6 +191,9 @@ type outcome struct {
 
 // groupText returns the sentences about one group.
 func (d *difference) groupText(g group) string {
+	if text := d.leavingText(g); text != "" {
+		return text
+	}
 	s, subject := g[0], g.subjectText()
 	o := d.outcomeOf(s)
 	if key, condition, ok := s.audience.singleUser(); ok {
@@ -202,7 +205,7 @@ func (d *difference) groupText(g group) string {
 	case sample != "":
 		subject = sample + " fall under a split in which " + o.percentage
 	default:
-		subject = o.percentage + " of " + strings.ToLower(subject[:1]) + subject[1:]
+		subject = o.percentage + " of " + lowerFirst(subject)
 	}
 	return subject + o.predicate + d.conditionText(g) + "." + o.notes
 }
@@ -219,9 +222,9 @@ func (d *difference) outcomeOf(s statement) outcome {
 			return o
 		}
 	case s.from == nil:
-		return d.splitOutcome(to)
+		return d.splitOutcome(&s.audience, to)
 	}
-	return d.splitChangeOutcome(*s.from, to)
+	return d.splitChangeOutcome(&s.audience, *s.from, to)
 }
 
 // portion is a percentage of an audience, with its predicate.
@@ -243,7 +246,7 @@ func outcomeOfPortions(portions []portion) outcome {
 const othersContinue = " The others continue with the next rule."
 
 // splitOutcome words a split whose audience had no common result before.
-func (d *difference) splitOutcome(to serve) outcome {
+func (d *difference) splitOutcome(a *audience, to serve) outcome {
 	var portions []portion
 	for _, x := range shares(to) {
 		portions = append(portions, portion{x.size, " get " + d.resultText(x.result)})
@@ -253,7 +256,7 @@ func (d *difference) splitOutcome(to serve) outcome {
 		o = outcomeOfPortions(portions)
 	}
 	unserved := to.keyless == result{} || to.keyless.next && !to.skipsBuckets()
-	o.notes = ifTrue(unserved, d.keylessText(to, to.bucketing.by)) + ifTrue(to.skipsBuckets(), othersContinue)
+	o.notes = ifTrue(unserved, d.keylessText(a, to, to.bucketing.by)) + ifTrue(to.skipsBuckets(), othersContinue)
 	return o
 }
 
@@ -325,7 +328,7 @@ func (d *difference) resultTexts(serves []serve) (parts []string) {
 }
 
 // splitChangeOutcome compares two serves of which at least one is a split.
-func (d *difference) splitChangeOutcome(from, to serve) outcome {
+func (d *difference) splitChangeOutcome(users *audience, from, to serve) outcome {
 	was, is := shares(from, to, from), shares(from, to) // in the same order
 	var changed []int
 	var grown, shrunk uint64
@@ -380,7 +383,7 @@ func (d *difference) splitChangeOutcome(from, to serve) outcome {
 	}
 	o.notes += ifTrue(
 		keylessDiffers,
-		d.keylessText(to, cmp.Or(to.bucketing.by, from.bucketing.by)),
+		d.keylessText(users, to, cmp.Or(to.bucketing.by, from.bucketing.by)),
 	) + ifTrue(
 		to.skipsBuckets(),
 		othersContinue,
@@ -399,9 +402,18 @@ func (d *difference) replacementPortions(was result, to serve) (portions []porti
 }
 
 // keylessText returns the sentence about the users who lack the attribute of a split, after a space.
-func (d *difference) keylessText(s serve, attribute string) string {
+func (d *difference) keylessText(a *audience, s serve, attribute string) string {
 	gets := "get " + choose(s.keyless == result{}, "the default in the caller's code", d.resultText(s.keyless))
-	return " Those with no " + quote(attribute) + " " + choose(s.keyless.next, "continue with the next rule", gets) + "."
+	subject := choose(s.isConstant(), "Of the same users, those", "Users who reach this split")
+	if a.decision.kind == defaultDecision {
+		if len(a.earlier) == 0 {
+			subject = "Users"
+		} else if !slices.ContainsFunc(a.earlier, func(e *decision) bool { return e.kind == prerequisiteDecision }) {
+			subject = "Of the " + lowerFirst(a.restText()) + ", those"
+		}
+	}
+	return " " + subject + " without " + ifTrue(attribute == targetingKey, "a ") + quote(attribute) + " " +
+		choose(s.keyless.next, "continue with the next rule", gets) + "."
 }
 
 // movedSize returns how much of the hash space has different results in two serves.

@@ -59,7 +59,7 @@ func TestDescribe_BeginsWithPercentage(t *testing.T) {
 		"25 % of users whose `plan` is `pro` get `on` instead of being split between `on` and `off`. " + noOthers: {
 			putBooleanCommand("f", enabledWithSplit(10)), putBooleanCommand("f", rulesField(sampled)+enabledWithSplit(10))},
 		"25 % of users whose `plan` is `pro` fall under a split in which 90 % get `off` instead of `on`. " +
-			"Those with no `targetingKey` get the default in the caller's code. " + noOthers: {
+			"Users who reach this split without a `targetingKey` get the default in the caller's code. " + noOthers: {
 			putBooleanCommand("f", rulesField(sampled)+enabledWithSplit(10)), putBooleanCommand("f", enabledWithSplit(10))},
 	})
 }
@@ -84,6 +84,27 @@ func TestDescribe_StatesFormerResult(t *testing.T) {
 			put(off), put(off, rule(pro, clauseJSON(targetingKey, "in", `"a"`)))},
 		"Users whose `plan` is `pro` and whose `age` is missing or less than `18` get `off` instead of `on`. " + noOthers: {
 			put(off, rule(pro)), put(off, rule(pro, adult))},
+	})
+}
+
+func TestDescribe_NamesRuleThatUsersLeave(t *testing.T) {
+	pro, proOrTeam, adult := clauseJSON("plan", "in", `"pro"`), clauseJSON("plan", "in", `"pro","team"`), clauseJSON("age", "gte", "18")
+	pilot := `{"id":"pilot","if":[` + clauseJSON("country", "in", `"de"`) + `],"then":{"variant":"on"}}`
+	put := func(rest string, clauses ...string) fsm.Command {
+		return putBooleanCommand("f", rulesField(`{"id":"r","if":[`+strings.Join(clauses, ",")+`],"then":{"variant":"off"}}`, pilot)+rest)
+	}
+	const next = "They get `on` if they match rule `pilot`, and otherwise "
+	requireSummaries(t, map[string][]fsm.Command{
+		"Users who matched rule `r` (`off`) only because their `plan` is `team` no longer match it. " + next + "`off`. " + noOthers: {
+			put(enabledServingOff, proOrTeam), put(enabledServingOff, pro)},
+		"Users whose `plan` is `pro` and whose `age` is missing or less than `18` no longer match rule `r` (`off`). " + next +
+			"the default split (25 % `on`, 75 % `off`). " + noOthers: {
+			put(enabledWithSplit(25), pro), put(enabledWithSplit(25), pro, adult)},
+		"Users who matched rule `r` only because their `plan` is `team` get `off` instead of `on`. " + noOthers: {
+			putWithRule("f", proOrTeam), putWithRule("f", pro)},
+		"5 % of users who match no rule get `on` (before: 0 %). " +
+			"Of the users who match no rule, those without a `targetingKey` get the default in the caller's code.": {
+			put(enabledServingOff, pro), put(enabledWithSplit(5), pro)},
 	})
 }
 

@@ -65,6 +65,7 @@ func TestFlagEdit_NeverOverwritesConcurrentEdit(t *testing.T) {
 
 	got := <-result
 	require.Equal(t, failure.ExitConflict, got.Code, got.Stderr)
+	require.Contains(t, got.Stderr, "copy the other edit into your text, or it is overwritten")
 	_, text := resumeArguments(t, got.Stderr)
 	require.Contains(t, text, "owner: ann")
 	require.Equal(t, "on", betaVariant(t, "targetingKey=acme"))

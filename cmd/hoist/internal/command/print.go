@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"strings"
 
 	"google.golang.org/protobuf/proto"
 
@@ -68,9 +69,14 @@ func (a *App) Print(format string, args ...any) {
 	a.progress.eraseAnd(func() { output.Printf(a.Stdout, format, args...) })
 }
 
-// Notef writes a status line to standard error, so that it never mixes with data. It escapes control characters in args.
+// Notef writes a status line to standard error, so that it never mixes with data. It escapes control characters in args. On a terminal,
+// it wraps warnings and notes.
 func (a *App) Notef(format string, args ...any) {
-	a.progress.eraseAnd(func() { output.Printf(a.Stderr, format+"\n", args...) })
+	text := output.Sprintf(format, args...)
+	if strings.HasPrefix(text, "warning: ") || strings.HasPrefix(text, "note: ") {
+		text = output.WrapMessage(a.Stderr, text)
+	}
+	a.progress.eraseAnd(func() { fmt.Fprintln(a.Stderr, text) })
 }
 
 // RedrawsInPlace reports whether a command that watches should redraw its table instead of appending lines.

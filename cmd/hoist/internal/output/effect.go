@@ -8,6 +8,6 @@ import (
 // PrintEffect writes the summary of an effect. Its line breaks separate flags: the server escapes those in keys and values.
 func PrintEffect(w io.Writer, summary string) {
 	for line := range strings.SplitSeq(summary, "\n") {
-		Printf(w, "%s\n", line)
+		Printf(w, "%s\n", Lines(WrapMessage(w, oneLine(line))))
 	}
 }

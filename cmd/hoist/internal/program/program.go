@@ -53,10 +53,10 @@ func Run(ctx context.Context, args []string, vars input.Variables, stdout, stder
 		}
 	}
 	if f.Message != "" {
-		fmt.Fprintf(stderr, "hoist: %s\n", output.Escaped(f.Message, "\n\t"))
+		fmt.Fprintln(stderr, output.WrapMessage(stderr, "hoist: "+output.Escaped(f.Message, "\n\t")))
 	}
 	if f.Try != "" {
-		fmt.Fprintf(stderr, "  try: %s\n", output.Escaped(f.Try, "\n\t"))
+		fmt.Fprintln(stderr, output.WrapMessage(stderr, "  try: "+output.Escaped(f.Try, "\n\t")))
 	}
 	return f.Code
 }

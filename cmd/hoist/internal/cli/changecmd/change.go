@@ -342,7 +342,10 @@ func transitionChange(
 	if err != nil {
 		return err
 	}
-	summary := fmt.Sprintf("change request %s %s: %s", r.GetId(), pastTense, response.GetChange().GetStatus())
+	summary := fmt.Sprintf("change request %s %s", r.GetId(), pastTense)
+	if status := response.GetChange().GetStatus(); !strings.EqualFold(status, pastTense) {
+		summary += ": " + status
+	}
 	if err := a.Report(ctx, n, w, response, summary); err != nil {
 		return err
 	}

@@ -276,7 +276,8 @@ func (s *editSession) keepText(ctx context.Context, err error) error {
 		if _, err := s.load(ctx); err != nil { // it takes the new revision
 			return &kept
 		}
-		kept.Try = fmt.Sprintf("hoist %s history %s -e %s shows the other edit; to add it to your text: %s",
+		kept.Message += "\n  --resume does not merge: copy the other edit into your text, or it is overwritten"
+		kept.Try = fmt.Sprintf("to see the other edit: hoist %s history %s -e %s; to continue: %s",
 			s.noun, s.key, s.node.Environment, s.resumeCommand())
 	case code == model.KindProtected && s.write.Change == "":
 		kept.Try = s.resumeCommand() + " --change TITLE"

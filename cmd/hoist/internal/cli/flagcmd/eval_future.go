@@ -20,7 +20,12 @@ import (
 func parseEvaluationPoint(cmd *cobra.Command, text string) (command.HistoryPoint, error) {
 	ahead, isRelative := strings.CutPrefix(text, "+")
 	if !isRelative {
-		return command.ParseHistoryPoint(cmd, "at", text)
+		point, err := command.ParseHistoryPoint(cmd, "at", text)
+		if err != nil {
+			return point, failure.Usage(cmd, "invalid --at %q: expected %s; or a duration from now, such as +3d",
+				text, command.HistoryPointHelp)
+		}
+		return point, nil
 	}
 	d, err := duration.Parse(ahead)
 	if err != nil {

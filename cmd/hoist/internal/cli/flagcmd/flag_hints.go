@@ -6,8 +6,11 @@ package flagcmd
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
+	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
@@ -109,4 +112,34 @@ func scheduleHint(ctx context.Context, n *remote.Node, schedule *hoistv1.Schedul
 		return "no effect: the flag is already enabled"
 	}
 	return fmt.Sprintf("no effect on what the flag will serve: hoist flag get %s", schedule.GetFlag())
+}
+
+// suspendedSchedules returns the suspended schedules of flags, or nil if they cannot be read, because a hint is optional.
+func suspendedSchedules(ctx context.Context, n *remote.Node, keys ...string) []*hoistv1.Schedule {
+	request := &hoistv1.ListSchedulesRequest{Environment: n.Environment, Status: string(model.ScheduleSuspended)}
+	if len(keys) == 1 {
+		request.Flag = keys[0]
+	}
+	response, err := n.Schedules.List(ctx, request)
+	if err != nil {
+		return nil
+	}
+	return slices.DeleteFunc(response.GetSchedules(), func(s *hoistv1.Schedule) bool { return !slices.Contains(keys, s.GetFlag()) })
+}
+
+// noteSuspendedSchedules reports the schedules that are suspended after a kill or an unkill, and how to resume them.
+func noteSuspendedSchedules(ctx context.Context, a *command.App, n *remote.Node, receipt *hoistv1.Receipt, keys ...string) {
+	if receipt.GetDryRun() || receipt.GetChangeId() != "" || a.Output != "table" {
+		return
+	}
+	schedules := suspendedSchedules(ctx, n, keys...)
+	if len(schedules) > output.MaxItems {
+		a.Notef("note: %d schedules are suspended, and an unkill does not resume them: hoist flag schedule list --status suspended%s",
+			len(schedules), a.Target.Options)
+		return
+	}
+	for _, s := range schedules {
+		a.Notef("note: schedule %s of flag %s is suspended, and an unkill does not resume it. To resume it: hoist flag schedule resume %s%s",
+			s.GetId(), s.GetFlag(), s.GetId(), a.Target.Options)
+	}
 }

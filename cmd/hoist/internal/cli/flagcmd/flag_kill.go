@@ -34,9 +34,9 @@ func flagKillCommand(a *command.App) *cobra.Command {
 		Use:   "kill KEY...",
 		Short: "Kill a flag: immediately serve its off variant to all users",
 		Long: `Serve the off variant to all users, regardless of the flag's rules, rollouts and schedules. A rollout on the flag is aborted, and its schedules
-are suspended until they are resumed. The definition is not edited, so after "hoist flag unkill" the flag serves as before. A freeze does not
-block a kill. Several keys, --tag and --all are killed atomically. On a config, a kill aborts the rollout of its new value, or
-suspends its schedules if one of them serves the value.
+are suspended. After "hoist flag unkill" the flag serves what its definition specifies: the rollout stays aborted, and each schedule stays
+suspended until "hoist flag schedule resume". A freeze does not block a kill. Several keys, --tag and --all are killed atomically. On a
+config, a kill aborts the rollout of its new value, or suspends its schedules if one of them serves the value.
 
 Edits of a killed flag are stored, but do not change what it serves, and neither does a repeated kill. --update makes the kill serve the off
 variant of the current definition, and shows both values; preview it with --dry-run.
@@ -116,8 +116,9 @@ func killSwitchCommand(a *command.App, c *cobra.Command, stateCommand fsm.Comman
 	c.RunE = a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {
 		if len(args) == 1 {
 			return writeFlag(ctx, a, n, w, args[0], flagWrite{
-				pastTense: pastTense,
-				hidesFlag: pastTense == "killed",
+				pastTense:   pastTense,
+				hidesFlag:   pastTense == "killed",
+				togglesKill: true,
 				call: func(ctx context.Context, n *remote.Node, key string, o *hoistv1.WriteOptions) (*hoistv1.FlagReceipt, error) {
 					return call(ctx, n, flagSelection{key: key}, o)
 				},
@@ -136,7 +137,11 @@ func killSwitchCommand(a *command.App, c *cobra.Command, stateCommand fsm.Comman
 		} else if len(keys) == 0 {
 			description = fmt.Sprintf("no selected flag in %s needs to be %s", n.Environment, pastTense)
 		}
-		return a.Report(ctx, n, w, response, description)
+		if err := a.Report(ctx, n, w, response, description); err != nil {
+			return err
+		}
+		noteSuspendedSchedules(ctx, a, n, response.GetReceipt(), response.GetKeys()...)
+		return nil
 	})
 	c, w = a.Changing(c, stateCommand)
 	return c, w

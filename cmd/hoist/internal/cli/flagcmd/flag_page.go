@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -30,6 +31,7 @@ func showFlagPage(ctx context.Context, a *command.App, n *remote.Node, response 
 		return err
 	}
 	usage := fetchUsageSummary(ctx, n, f.GetKey(), now)
+	suspended := suspendedSchedules(ctx, n, f.GetKey())
 	a.ShowPage(func(p *output.Page) {
 		status := stateText(s)
 		p.Title(
@@ -50,7 +52,14 @@ func showFlagPage(ctx context.Context, a *command.App, n *remote.Node, response 
 		p.Rows(definitionRows(f, definition))
 		p.Gap()
 		addUpcoming(p, timeline)
+		var resumeCommands []string
+		for _, schedule := range suspended {
+			schedules = slices.DeleteFunc(schedules, func(id string) bool { return id == schedule.GetId() })
+			schedules = append(schedules, schedule.GetId()+" (suspended)")
+			resumeCommands = append(resumeCommands, "hoist flag schedule resume "+schedule.GetId()+a.Target.Options)
+		}
 		p.Field("Schedules", strings.Join(schedules, ", "))
+		p.Commands("Resume", resumeCommands...)
 		p.Field("Usage", usage...)
 		p.Field("Tags", strings.Join(f.GetTags(), ", "))
 		p.Field("Expires", f.GetExpires())

@@ -79,12 +79,12 @@ func undoChange(ctx context.Context, a *command.App, n *remote.Node, w *command.
 		if err := checkKillBeganAt(ctx, n, key, last.GetRevision()); err != nil {
 			return err
 		}
-		return writeFlag(ctx, a, n, w, key, flagWrite{pastTense: "unkilled: reverted " + by,
+		return writeFlag(ctx, a, n, w, key, flagWrite{pastTense: "unkilled: reverted " + by, togglesKill: true,
 			call: func(ctx context.Context, n *remote.Node, key string, o *hoistv1.WriteOptions) (*hoistv1.FlagReceipt, error) {
 				return n.Flags.Unkill(ctx, &hoistv1.UnkillRequest{Environment: n.Environment, Key: key, Write: o})
 			}})
 	case verb == (fsm.Unkill{}).Verb():
-		return writeFlag(ctx, a, n, w, key, flagWrite{pastTense: "killed again: reverted " + by, hidesFlag: true,
+		return writeFlag(ctx, a, n, w, key, flagWrite{pastTense: "killed again: reverted " + by, togglesKill: true, hidesFlag: true,
 			call: func(ctx context.Context, n *remote.Node, key string, o *hoistv1.WriteOptions) (*hoistv1.FlagReceipt, error) {
 				return n.Flags.Kill(ctx, &hoistv1.KillRequest{Environment: n.Environment, Key: key, Reason: "unkill reverted", Write: o})
 			}})

@@ -53,6 +53,7 @@ func editTargeting(
 		return err
 	}
 	write := putFlag(wire.EncodeFlag(flag), result)
+	write.needsEnabling = !flag.Enabled
 	if fallback := flag.Default; !flag.Enabled && len(flag.Rules) > 0 && flag.Off != "" && fallback != nil && fallback.Variant != flag.Off {
 		write.enableHint = fmt.Sprintf("no effect until the flag is enabled, which also serves its default to all other users. "+
 			"To keep them at %s: hoist flag set %s -e %s --enabled --default %[1]s", flag.Off, key, n.Environment)

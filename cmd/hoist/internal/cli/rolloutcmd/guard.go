@@ -147,7 +147,8 @@ func guardMeasureCommand(a *command.App) *cobra.Command {
 		Short: "Measure an unverified write again",
 		Args:  command.Takes("ID"),
 		Long: `Run the guard of an unverified write again, for the same duration and with the current metrics of its template. If a metric fails, the
-write is reverted. With --wait, the exit code is the result, as for "hoist guard get".`,
+write is reverted, unless that metric was already failing before the write. With --wait, the exit code is the result, as for
+"hoist guard get".`,
 		Example: "  hoist guard measure 42 --wait",
 	}
 	c.RunE = a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {

@@ -48,7 +48,7 @@ func TestOpenShop_CreatesTeamInstallation(t *testing.T) {
 	open := strings.Fields(mustRun(t, "change", "list", "--open", "-e", production, "-o", "name"))
 	require.Len(t, open, 1)
 	mustRun(t, "change", "approve", open[0])
-	require.Contains(t, mustRun(t, "change", "apply", open[0]), "applied at revision")
+	require.Contains(t, mustRun(t, "change", "apply", open[0]), "APPLIED")
 }
 
 func TestPrepareChecks_SurvivesRevokedVisitorToken(t *testing.T) {

@@ -342,10 +342,7 @@ func transitionChange(
 	if err != nil {
 		return err
 	}
-	summary := fmt.Sprintf("change request %s %s", r.GetId(), pastTense)
-	if status := response.GetChange().GetStatus(); !strings.EqualFold(status, pastTense) {
-		summary += ": " + status
-	}
+	summary := fmt.Sprintf("change request %s %s: %s", r.GetId(), pastTense, response.GetChange().GetStatus())
 	if err := a.Report(ctx, n, w, response, summary); err != nil {
 		return err
 	}

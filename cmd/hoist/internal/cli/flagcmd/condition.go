@@ -102,7 +102,7 @@ func splitValues(list string) (values []string, err error) {
 	}
 }
 
-// setClauseValues converts texts to the type that the operator compares. For "in" they stay strings, and coerce lets "5" match 5 too.
+// setClauseValues converts strings to the type that the operator compares. For "in" they stay strings, and coerce lets "5" match 5 too.
 // The web UI does the same while it knows no types.
 func setClauseValues(clause *evaluator.Clause, texts []string) {
 	clause.Values = nil

@@ -139,7 +139,12 @@ func noteSuspendedSchedules(ctx context.Context, a *command.App, n *remote.Node,
 		return
 	}
 	for _, s := range schedules {
-		a.Notef("note: schedule %s of flag %s is suspended, and an unkill does not resume it. To resume it: hoist flag schedule resume %s%s",
-			s.GetId(), s.GetFlag(), s.GetId(), a.Target.Options)
+		a.Notef(
+			"note: schedule %s of flag %s is suspended, and an unkill does not resume it. To resume it: hoist flag schedule resume %s%s",
+			s.GetId(),
+			s.GetFlag(),
+			s.GetId(),
+			a.Target.Options,
+		)
 	}
 }

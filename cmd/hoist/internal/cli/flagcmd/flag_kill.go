@@ -42,7 +42,7 @@ Edits of a killed flag are stored, but do not change what it serves, and neither
 variant of the current definition, and shows both values; preview it with --dry-run.
 
 --all-rollouts takes no KEY and kills no flag. It atomically aborts every rollout and suspends every schedule of the environment, so that each
-flag serves what its definition specifies. A schedule that keeps a flag off is paused instead, so the flag stays off.`,
+flag serves what its definition specifies. A schedule that keeps a flag off is paused instead, unless it comes from a flag file.`,
 		Example: "  hoist flag kill new-checkout --reason \"payment errors since 14:02\" --wait\n  hoist flag kill --tag checkout\n  hoist flag kill --all-rollouts -e production --reason \"incident 7\"",
 	}
 	c.Flags().StringVar(&reason, "reason", "", "reason, shown with the flag while it is killed")

@@ -136,7 +136,7 @@ test("screenshot: flag editor", async (t) => {
     await page.getByRole("button", { name: "Edit the percentages" }).click();
     await typeInto(page.getByLabel("Percentage of on"), "20");
     await page
-      .getByText(/from 0\s%\sto 20\s%/)
+      .getByText(/20\s%\sof .*\(before: 0\s%\)/)
       .first()
       .waitFor();
     await page.getByText("users get a different result").waitFor();

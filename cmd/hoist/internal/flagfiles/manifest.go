@@ -111,5 +111,5 @@ func Applied(done *hoistv1.ApplyResponse) string {
 	if r := done.GetReceipt(); r.GetReplayed() {
 		return fmt.Sprintf("%s changed (`hoist audit list` shows them)", message.Counted(r.GetItems(), "item"))
 	}
-	return fmt.Sprintf("%s", message.Counted(len(done.GetChanges()), "change"))
+	return message.Counted(len(done.GetChanges()), "change")
 }

@@ -70,7 +70,7 @@ func (r *envRevert) run(cmd *cobra.Command) error {
 		output.PrintEffect(a.Stdout, diff.GetEffect().GetSummary())
 	}
 	flagfiles.ShowChanges(a, diff.GetChanges())
-	summary := fmt.Sprintf("%s", message.Counted(len(diff.GetChanges()), "change"))
+	summary := message.Counted(len(diff.GetChanges()), "change")
 	if skipped := showRevertNotes(a, diff.GetNotes()); skipped > 0 {
 		summary += fmt.Sprintf(", %d skipped", skipped)
 	}

@@ -56,7 +56,7 @@ func TestNotification_KeysInACluster_Long(t *testing.T) {
 	// One server with another key is visible from every server.
 	setKeys(newKey, servers[1])
 	waitForOutput(t, `status +undecryptable: key \w+ is not in the secrets_key_file of node-2`, "notification", "get", "chat")
-	waitForOutput(t, `problem +key \w+ is not in the secrets_key_file of node-2: while it leads, 22 `, "doctor")
+	waitForOutput(t, `problem +key \w+ is not in the secrets_key_file of node-2: while it leads, nothing is delivered to 22 `, "doctor")
 	waitForOutput(t, `secrets_key_file of node-2; an operator must give every server the same file`, create("more", "--dry-run")...)
 
 	// A leader without the key delays notifications, and loses none.

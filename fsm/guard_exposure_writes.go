@@ -33,6 +33,9 @@ func (e *Environment) laterWriteMask(m *undoImage, g *storedGuard) string {
 	if written.Enabled && !now.Enabled || !written.Archived && now.Archived {
 		return recordf("revision %d turned off flag %s", newest.Revision, m.key)
 	}
+	if previous == nil && written.Enabled {
+		previous = &evaluator.Flag{} // the write that creates a flag changes all its parts
+	}
 	if previous != nil && replacesChanges(previous, written, now) {
 		return recordf("revision %d replaced the change of flag %s", newest.Revision, m.key)
 	}

@@ -116,7 +116,21 @@ func (g *Guard) Concluded() *Guard {
 	if next.Status == GuardPassed && g.mostlyUnserved() {
 		next.Status, next.Reason = GuardInconclusive, recordf("users did not get the write for most of the guard: %s", g.Exposure.Reason)
 	}
+	if next.Status == GuardPassed && g.recoveredWithInterruption() {
+		next.Status, next.Reason = GuardInconclusive, recordf(
+			"a failing metric may have recovered only because users did not get the write: %s",
+			g.Exposure.Reason,
+		)
+	}
 	return &next
+}
+
+// recoveredWithInterruption reports whether a metric that was failing before the write has recovered, and users did not get the write
+// throughout. The recovery is then no evidence for the write, because a kill has the same result.
+func (g *Guard) recoveredWithInterruption() bool {
+	interrupted := g.Exposure.Missed > 0 || g.Exposure.Since > 0
+	return g.StartVersion >= stateversion.GuardMarks && interrupted &&
+		slices.ContainsFunc(g.Metrics, func(m GuardMetric) bool { return !m.State.DryRun && m.Recovered > 0 && m.Excused > 0 })
 }
 
 // toleratedFailures describes the failed measurements of a guard that passes, or returns "" if there were none.

@@ -117,6 +117,15 @@ func TestClosedLoop_KeepsSafetyAndProgress(t *testing.T) {
 	}
 }
 
+// These seeds replace the default of a new flag during its guard, and kill a bad write whose metric was already failing.
+func TestClosedLoop_PassesNoInterruptedWrite(t *testing.T) {
+	cli := startCLIBridge(t)
+	for _, seed := range []uint64{606, 4989} {
+		l := runLoop(t, cli, seed, fsm.StateVersion)
+		require.Empty(t, l.violations, l.transcript.String())
+	}
+}
+
 // These seeds retry a repaired candidate within the window of its query, and while the SDK remembers its users.
 func TestClosedLoop_CompletesRepairedRetry(t *testing.T) {
 	cli := startCLIBridge(t)

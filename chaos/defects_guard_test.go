@@ -18,8 +18,8 @@ func guardedWriteDefects() []defect {
 		{name: "revert-repeated", symptom: "a guard keeps running after its revert, and reverts again", folder: "fsm",
 			edits: []sourceEdit{
 				{
-					"putGuard(d.state, d.env, old, &storedGuard{Guard: g})",
-					"if !PLANTED || g.Status != model.GuardReverted {\nputGuard(d.state, d.env, old, &storedGuard{Guard: g})\n}",
+					"putGuard(d.state, d.env, old, &storedGuard{Guard: g, undo: undo})",
+					"if !PLANTED || g.Status != model.GuardReverted {\nputGuard(d.state, d.env, old, &storedGuard{Guard: g, undo: undo})\n}",
 				},
 			},
 			scenario: failing, invariants: []int{chaos.OneRevert}},

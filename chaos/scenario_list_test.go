@@ -281,7 +281,7 @@ func rolloutScenarios() []scenario {
 		}},
 		{name: "two rollouts", play: func(s *scenarioEnv) {
 			s.createFlagAndStartRollout("20s")
-			s.startRollout("20s")
+			s.startRollout("30s") // the same plan would attach to the first rollout
 			time.Sleep(2 * time.Second)
 		}},
 	}

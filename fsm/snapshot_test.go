@@ -233,7 +233,7 @@ func TestSamples_ReplayEveryStateVersion(t *testing.T) {
 }
 
 // newestReleasedStateVersion is the newest state version whose samples are final.
-const newestReleasedStateVersion = 5
+const newestReleasedStateVersion = 6
 
 func writeSample(t *testing.T, dir string) {
 	require.Greater(t, fsm.StateVersion, newestReleasedStateVersion,

@@ -11,11 +11,12 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/admission/priority"
 )
 
 const (
 	lowDiskPercent       = 10  // free percentage below which a warning is logged
-	fullDiskPercent      = 5   // free percentage below which writes are rejected, as they are below the reserve
+	fullDiskPercent      = 5   // free percentage below which ordinary writes are rejected, as they are below the reserve
 	reserveDivisor       = 4   // the reserve is at most 1/4 of the disk, so that small disks stay usable
 	ballastDivisor       = 16  // the ballast file is at most 1/16 of the disk
 	fullDiskTrailingLogs = 256 // log entries kept when the log is compacted because the disk is full
@@ -25,13 +26,14 @@ const (
 	diskCheckInterval = time.Second // interval between checks of the data directory
 )
 
-// diskMonitor watches the free space of the data directory. A full disk is not fatal: the node rejects writes, transfers leadership, and
-// resumes when space is available.
+// diskMonitor watches the free space of the data directory. A full disk is not fatal: the node rejects writes by their priority,
+// transfers leadership, and resumes when space is available.
 type diskMonitor struct {
 	node        *Node
 	handingOver sync.Mutex // held during a leadership transfer to a server with free space
 	free, size  atomic.Uint64
-	full        atomic.Bool   // writes are rejected and another server should lead
+	full        atomic.Bool   // ordinary writes are rejected and another server should lead
+	exhausted   atomic.Bool   // half of the reserve is used too, so only emergency writes are accepted
 	low         bool          // owned by watch
 	compacted   bool          // the log has been compacted since the disk became full; owned by watch
 	writeFailed chan struct{} // capacity 1; signaled when a write fails with ENOSPC
@@ -79,7 +81,7 @@ func (m *diskMonitor) check() error {
 	usable := free - min(free, missing)
 	switch was := m.full.Load(); {
 	case !was && usable < full:
-		m.node.log.Error("the disk is almost full: this server rejects writes and transfers leadership until space is free again",
+		m.node.log.Error("the disk is almost full: this server rejects ordinary writes and transfers leadership until space is free again",
 			"free_bytes", free, "needed_bytes", full,
 			"fix", "free space on the disk of the data directory, or make it larger; no restart is needed")
 		m.full.Store(true)
@@ -89,6 +91,7 @@ func (m *diskMonitor) check() error {
 		m.full.Store(false)
 		m.node.changed.raise()
 	}
+	m.checkReserve(usable, full/2)
 	if isLow := usable < low; isLow != m.low {
 		m.low = isLow
 		if isLow {
@@ -109,6 +112,18 @@ func (m *diskMonitor) check() error {
 	return nil
 }
 
+// checkReserve tracks whether the free space is below the part of the reserve that is kept for emergency writes.
+func (m *diskMonitor) checkReserve(usable, kept uint64) {
+	switch was := m.exhausted.Load(); {
+	case !was && usable < kept:
+		m.node.log.Error("half of the disk reserve is used: as the leader, this server accepts only emergency writes, such as kills",
+			"free_bytes", usable, "needed_bytes", kept, "fix", "free space on the disk of the data directory, or make it larger")
+		m.exhausted.Store(true)
+	case was && usable >= kept+kept/10:
+		m.exhausted.Store(false)
+	}
+}
+
 // outOfSpace is called when a write fails because the disk is full. It reports whether it freed space by deleting the ballast file.
 func (m *diskMonitor) outOfSpace() bool {
 	select {
@@ -119,7 +134,7 @@ func (m *diskMonitor) outOfSpace() bool {
 		return false
 	}
 	if !m.full.Swap(true) {
-		m.node.log.Error("the disk is full: this server rejects writes and transfers leadership until space is free again",
+		m.node.log.Error("the disk is full: this server rejects ordinary writes and transfers leadership until space is free again",
 			"fix", "free space on the disk of the data directory, or make it larger; no restart is needed")
 	}
 	if m.node.stores.Room.Ballast() == 0 {
@@ -150,22 +165,27 @@ func (m *diskMonitor) compactLog(rest uint64) {
 	}
 }
 
-// pickSuccessor returns the healthy voter with the longest log whose disk is not full.
+// pickSuccessor returns the healthy voter with the longest log whose disk is not full. If this disk is full too, a voter with more than
+// twice its free space will do, so that the leader is not the first server that cannot append.
 func (m *diskMonitor) pickSuccessor() (best raft.Server, ok bool) {
 	if m.node.network == nil {
 		return best, false
 	}
-	var last uint64
+	var chosen peerState
 	for _, s := range m.node.servers() {
 		r := m.node.peers.reports.get(string(s.ID))
-		if s.Suffrage != raft.Voter || string(s.ID) == m.node.id() || !r.healthy(time.Now()) || r.state.DiskFull {
+		if s.Suffrage != raft.Voter || string(s.ID) == m.node.id() || !r.healthy(time.Now()) || !m.hasMoreSpace(r.state) {
 			continue
 		}
-		if !ok || r.state.Last > last {
-			best, last, ok = s, r.state.Last, true
+		if !ok || chosen.DiskFull && !r.state.DiskFull || chosen.DiskFull == r.state.DiskFull && r.state.Last > chosen.Last {
+			best, chosen, ok = s, r.state, true
 		}
 	}
 	return best, ok
+}
+
+func (m *diskMonitor) hasMoreSpace(other peerState) bool {
+	return !other.DiskFull || m.full.Load() && other.DiskFree > 2*m.free.Load()
 }
 
 // yieldLeadership transfers leadership to a server with free space, if this node leads and such a server exists.
@@ -183,17 +203,21 @@ func (m *diskMonitor) yieldLeadership() {
 	}
 }
 
-// writable reports whether this leader's disk can take a write. If not, the returned attempt is retryable while another voter could take
-// over, and a final error otherwise.
-func (m *diskMonitor) writable() (a attempt, ok bool) {
+// writable reports whether this leader's disk can take a write of the given priority. If not, the returned attempt is retryable while
+// another voter could take over, and a final error otherwise.
+func (m *diskMonitor) writable(level func() priority.Level) (a attempt, ok bool) {
 	if !m.full.Load() {
+		return attempt{}, true
+	}
+	if level() == priority.Emergency || level() == priority.Supporting && !m.exhausted.Load() {
 		return attempt{}, true
 	}
 	if _, ok := m.pickSuccessor(); ok {
 		return attempt{status: notLogged, err: errDiskFull}, false
 	}
 	return attempt{err: &model.Error{Kind: model.KindReadOnlyDisk, Op: "propose", Detail: fmt.Sprintf(
-		"the disk of the leader (%s) is almost full and no other voter has space, so writes are rejected; evaluations keep working: free disk space on %[1]s, no restart is needed",
+		"the disk of the leader (%s) is almost full and no other voter has space, so this write is rejected; "+
+			"kills, disables, aborts and evaluations keep working: free disk space on %[1]s, no restart is needed",
 		m.node.cfg.NodeName,
 	)}}, false
 }

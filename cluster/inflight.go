@@ -2,9 +2,11 @@ package cluster
 
 import (
 	"fmt"
+	"math"
 	"sync"
 
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/admission/priority"
 )
 
 const (
@@ -21,11 +23,21 @@ type inflightLimiter struct {
 	bytes   int
 }
 
-// acquire admits one proposal of the given size, or rejects it with OVERLOADED.
-func (l *inflightLimiter) acquire(size int) error {
+// acquire admits one proposal of the given size, or rejects it with OVERLOADED. Supporting writes have twice the limits, and emergency
+// writes have none. It calls level only beyond the ordinary limits, because that decodes the command.
+func (l *inflightLimiter) acquire(size int, level func() priority.Level) error {
+	if l.acquireWithin(size, 1) == nil {
+		return nil
+	}
+	return l.acquireWithin(size, limitFactors[level()])
+}
+
+var limitFactors = [...]float64{priority.Ordinary: 1, priority.Supporting: 2, priority.Emergency: math.Inf(1)}
+
+func (l *inflightLimiter) acquireWithin(size int, factor float64) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.entries >= maxInflightWrites || l.bytes+size > maxInflightBytes {
+	if float64(l.entries) >= factor*maxInflightWrites || float64(l.bytes+size) > factor*maxInflightBytes {
 		return &model.Error{Kind: model.KindOverloaded, Op: "propose",
 			Detail: fmt.Sprintf("%d writes (%d bytes) are in flight already: try again in a moment", l.entries, l.bytes)}
 	}

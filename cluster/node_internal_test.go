@@ -13,6 +13,7 @@ import (
 	"github.com/hoistflags/hoist/cluster/peer"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/admission/priority"
 )
 
 func TestClassifyRaftError(t *testing.T) {
@@ -60,17 +61,30 @@ func TestCatchUpTarget_TrustsOnlyLeader(t *testing.T) {
 	require.EqualValues(t, 100, a.until.Load(), "what comes later was not missed")
 }
 
+func withPriority(level priority.Level) func() priority.Level {
+	return func() priority.Level { return level }
+}
+
+func TestInflightLimiter_AdmitsByPriority(t *testing.T) {
+	var w inflightLimiter
+	require.NoError(t, w.acquire(maxInflightBytes, nil), "the priority is not needed within the limits")
+	require.Error(t, w.acquire(1, withPriority(priority.Ordinary)))
+	require.NoError(t, w.acquire(maxInflightBytes, withPriority(priority.Supporting)))
+	require.Error(t, w.acquire(1, withPriority(priority.Supporting)))
+	require.NoError(t, w.acquire(maxInflightBytes, withPriority(priority.Emergency)))
+}
+
 func TestInflightLimiter_RejectsExcessWrites(t *testing.T) {
 	var w inflightLimiter
 	for range maxInflightWrites {
-		require.NoError(t, w.acquire(10))
+		require.NoError(t, w.acquire(10, withPriority(priority.Ordinary)))
 	}
 	var e *model.Error
-	require.ErrorAs(t, w.acquire(10), &e)
+	require.ErrorAs(t, w.acquire(10, withPriority(priority.Ordinary)), &e)
 	require.Equal(t, model.KindOverloaded, e.Kind)
 	w.release(10)
-	require.ErrorAs(t, w.acquire(maxInflightBytes), &e)
-	require.NoError(t, w.acquire(10))
+	require.ErrorAs(t, w.acquire(maxInflightBytes, withPriority(priority.Ordinary)), &e)
+	require.NoError(t, w.acquire(10, withPriority(priority.Ordinary)))
 	for range maxInflightWrites {
 		w.release(10)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/google/uuid"
@@ -12,6 +13,7 @@ import (
 	"github.com/hoistflags/hoist/cluster/peer"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/admission/priority"
 	"github.com/hoistflags/hoist/internal/format/valueschema"
 	"github.com/hoistflags/hoist/internal/phrase"
 )
@@ -85,7 +87,7 @@ func (n *Node) Propose(ctx context.Context, p *fsm.Proposal) (fsm.Receipt, error
 		proposal.RequestID = fsm.NewRequestID(time.Now().UnixMilli(), uuid.New())
 	}
 	size := len(proposal.Command)
-	if err := n.proposer.callers.acquire(size); err != nil {
+	if err := n.proposer.callers.acquire(size, n.proposer.priorityOf(&proposal)); err != nil {
 		return fsm.Receipt{}, err
 	}
 	defer n.proposer.callers.release(size)
@@ -93,6 +95,11 @@ func (n *Node) Propose(ctx context.Context, p *fsm.Proposal) (fsm.Receipt, error
 		return fsm.Receipt{}, n.proposer.giveUp(attempt{status: notLogged, err: peer.ErrClosing}, false)
 	}
 	return n.proposer.proposeWithRetry(ctx, &proposal)
+}
+
+// priorityOf returns a function that determines the priority of a proposal once, when a shortage makes it matter.
+func (pr *proposer) priorityOf(p *fsm.Proposal) func() priority.Level {
+	return sync.OnceValue(func() priority.Level { return priority.OfProposal(pr.node.cfg.Store.State(), p) })
 }
 
 // proposeWithRetry retries until an attempt is final, the deadline expires, or there has been no leader for too long.
@@ -225,12 +232,13 @@ func (pr *proposer) applyLocally(ctx context.Context, l *leadership, p *fsm.Prop
 	if err := pr.node.restores.checkNotRestoring(); err != nil {
 		return attempt{err: err}
 	}
-	if a, ok := pr.node.diskMonitor.writable(); !ok {
+	level := pr.priorityOf(p)
+	if a, ok := pr.node.diskMonitor.writable(level); !ok {
 		return a
 	}
 	var last attempt
 	err := pr.node.cfg.Store.State().SubmitValidated(&stamped, valueschema.Compiler(ctx), func(validated *fsm.Proposal) error {
-		last = pr.appendAndWait(ctx, validated.Encode())
+		last = pr.appendAndWait(ctx, validated.Encode(), level)
 		return last.err
 	})
 	if !errors.Is(last.err, err) { // a value is invalid
@@ -240,8 +248,8 @@ func (pr *proposer) applyLocally(ctx context.Context, l *leadership, p *fsm.Prop
 }
 
 // appendAndWait appends an entry to this leader's log and waits for its outcome.
-func (pr *proposer) appendAndWait(ctx context.Context, data []byte) attempt {
-	if err := pr.appends.acquire(len(data)); err != nil {
+func (pr *proposer) appendAndWait(ctx context.Context, data []byte, level func() priority.Level) attempt {
+	if err := pr.appends.acquire(len(data), level); err != nil {
 		return attempt{err: err}
 	}
 	timeout := enqueueTimeout

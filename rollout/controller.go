@@ -125,15 +125,15 @@ func (ctl *Controller) propose(ctx context.Context, term uint64, revision *uint6
 	return err
 }
 
-// isExpectedRejection reports whether an error results from a concurrent change or a shutdown. Such errors are not logged, because the next
-// pass decides again on the new state.
+// isExpectedRejection reports whether an error results from a concurrent change, a shutdown or a full disk. Such errors are not logged,
+// because the next pass decides again on the new state, and the cluster has already logged the full disk.
 func isExpectedRejection(err error) bool {
 	var e *model.Error
 	if !errors.As(err, &e) {
 		return errors.Is(err, context.Canceled)
 	}
 	switch e.Kind {
-	case model.KindConflict, model.KindFenced, model.KindIllegal, model.KindState, model.KindFrozen:
+	case model.KindConflict, model.KindFenced, model.KindIllegal, model.KindState, model.KindFrozen, model.KindReadOnlyDisk:
 		return true
 	}
 	return false

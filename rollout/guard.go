@@ -96,7 +96,7 @@ func (s *session) measureGuardIfDue(now time.Time, q metricKey, g *model.Guard) 
 		return due
 	}
 	s.guardQueries[q] = now
-	s.startQuery(q, m.Spec.Provider().Name, 0, func() model.MetricMeasured {
+	s.startQuery(q, &m.Spec, 0, func() model.MetricMeasured {
 		return s.controller.Sources.measureGuard(s.ctx, q.environment, g, q.index)
 	})
 	return time.Time{}
@@ -114,7 +114,7 @@ func (s Sources) measureGuard(ctx context.Context, environment string, g *model.
 
 // failsGuard reports whether the measurement may revert a write. It is committed without waiting for others.
 func (p pendingMeasurement) failsGuard() bool {
-	return p.run == guardRun && p.measured.Measurement.Verdict == model.VerdictFailed
+	return p.run == guardRun && p.failed()
 }
 
 // guardProbeTimeout limits how long ProbeGuard delays a write.

@@ -1,6 +1,7 @@
 package rollout
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -69,7 +70,12 @@ type metricKey struct {
 type pendingMeasurement struct {
 	metricKey
 	measured model.MetricMeasured
-	raisedAt int64 // the rollout's RaisedAt when the query began
+	raisedAt int64     // the rollout's RaisedAt when the query began
+	expires  time.Time // when the next measurement of the metric would be due
+}
+
+func (p pendingMeasurement) failed() bool {
+	return p.measured.Measurement.Verdict == model.VerdictFailed
 }
 
 func newSession(ctx context.Context, p *Controller, term uint64) *session {
@@ -112,6 +118,7 @@ func (s *session) runPass() time.Duration {
 			!slices.ContainsFunc(s.pending, pendingMeasurement.failsGuard) {
 			next = earliest(next, now.Add(wait))
 		} else if !s.commit(now) {
+			s.keepFailures(now)
 			next = earliest(next, now.Add(retryAfter))
 		}
 	}
@@ -185,18 +192,24 @@ func (s *session) reconcileRollouts(now time.Time, env *fsm.Environment) time.Ti
 	return next
 }
 
-// reconcileRollout proposes at most one transition for a rollout, or else starts the measurements that are due. It returns when to decide
+// reconcileRollout applies at most one transition of a rollout, or else starts the measurements that are due. It returns when to decide
 // again.
 func (s *session) reconcileRollout(now time.Time, at objectKey, r, predecessor *model.Rollout, g Gates) time.Time {
 	d := decideAfterWait(now, r, g, imposedWaitsEnd(r, predecessor))
-	if d.Move != "" {
-		return s.proposeTransition(now, at, r, d)
-	}
 	wake := d.Wake
+	if d.Move != "" {
+		if s.proposeTransition(at, r, d) {
+			return now // the next step may be due already
+		}
+		wake = now.Add(retryAfter) // measuring continues meanwhile, because a rollback is accepted even if this transition is not
+	}
 	if wake.IsZero() {
 		wake = now.Add(idle)
 	}
 	if r.WaitsFor(model.ReasonUnseen) { // no user gets the candidate, so a measurement would be meaningless
+		if d.Move != "" {
+			return wake
+		}
 		return now.Add(idle)
 	}
 	for _, run := range r.OpenRuns() {
@@ -208,7 +221,7 @@ func (s *session) reconcileRollout(now time.Time, at objectKey, r, predecessor *
 			case now.Before(due):
 				wake = earliest(wake, due)
 			default:
-				s.startQuery(q, r.Metric(run, &run.Metrics[i]).Provider().Name, r.RaisedAt, func() model.MetricMeasured {
+				s.startQuery(q, r.Metric(run, &run.Metrics[i]), r.RaisedAt, func() model.MetricMeasured {
 					return s.measure(q, r, predecessor, run, &run.Metrics[i])
 				})
 			}
@@ -230,9 +243,9 @@ func (s *session) reconcileRollout(now time.Time, at objectKey, r, predecessor *
 	return wake
 }
 
-// proposeTransition proposes a decision. The revision and the sequence number let the state machine reject it if the rollout has changed
-// since the decision.
-func (s *session) proposeTransition(now time.Time, at objectKey, r *model.Rollout, d Decision) time.Time {
+// proposeTransition proposes a decision, and reports whether it was applied. The revision and the sequence number let the state machine
+// reject it if the rollout has changed since the decision.
+func (s *session) proposeTransition(at objectKey, r *model.Rollout, d Decision) bool {
 	revision := r.Revision
 	ctx, span := otel.Tracer("github.com/hoistflags/hoist").Start(s.ctx, "rollout."+string(d.Move),
 		trace.WithAttributes(attribute.String("feature_flag.key", r.Flag),
@@ -255,18 +268,18 @@ func (s *session) proposeTransition(now time.Time, at objectKey, r *model.Rollou
 		}
 		s.controller.Logger.Info("rollout transition applied", "rollout", r.ID, "flag", r.Flag,
 			"move", d.Move.Text(), "rule", d.Rule, "why", d.Why)
-		return now // the next step may be due already
+		return true
 	}
 	span.SetStatus(codes.Error, err.Error())
 	if !isExpectedRejection(err) {
 		s.controller.Logger.Warn("cannot propose a rollout transition; it will be decided again",
 			"rollout", r.ID, "move", d.Move.Text(), "error", err)
 	}
-	return now.Add(retryAfter)
+	return false
 }
 
 // startQuery runs one measurement in a goroutine. The result is sent to the results channel, or dropped if the term has ended.
-func (s *session) startQuery(q metricKey, provider string, raisedAt int64, measure func() model.MetricMeasured) {
+func (s *session) startQuery(q metricKey, metric *model.Metric, raisedAt int64, measure func() model.MetricMeasured) {
 	s.inFlight[q] = true
 	s.working.Add(1)
 	go func() {
@@ -276,10 +289,11 @@ func (s *session) startQuery(q metricKey, provider string, raisedAt int64, measu
 			return
 		}
 		if s.controller.Meters != nil {
-			s.controller.Meters.Queried(provider, measured.Measurement.Verdict == model.VerdictError)
+			s.controller.Meters.Queried(metric.Provider().Name, measured.Measurement.Verdict == model.VerdictError)
 		}
+		expires := s.controller.Cluster.Now().Add(cmp.Or(metric.Interval.Of(), errorRetry))
 		select {
-		case s.results <- pendingMeasurement{q, measured, raisedAt}:
+		case s.results <- pendingMeasurement{q, measured, raisedAt, expires}:
 		case <-s.ctx.Done():
 			return
 		}
@@ -319,10 +333,32 @@ func (s *session) dropOutdated() {
 		if r, ok := env.Rollout(a.id); !ok || r.RaisedAt == a.raisedAt {
 			return false
 		}
-		delete(s.inFlight, a.metricKey)
-		delete(s.decided, a.objectKey)
+		s.release(a)
 		return true
 	})
+}
+
+// keepFailures handles the measurements that could not be committed. A full disk still accepts failures, so they move to the front. Any
+// other result is discarded when it expires, so that its metric is queried again, and an old success is not recorded as a new one.
+func (s *session) keepFailures(now time.Time) {
+	var failures, others []pendingMeasurement
+	for _, a := range s.pending {
+		switch {
+		case a.failed():
+			failures = append(failures, a)
+		case now.Before(a.expires):
+			others = append(others, a)
+		default:
+			s.release(a)
+		}
+	}
+	s.pending = append(failures, others...)
+}
+
+// release lets the metric of a measurement be queried again.
+func (s *session) release(a pendingMeasurement) {
+	delete(s.inFlight, a.metricKey)
+	delete(s.decided, a.objectKey)
 }
 
 // commit proposes the pending measurements in as few log entries as possible, and reports whether all were committed. After a crash before
@@ -388,8 +424,7 @@ func (s *session) commitEntry(batch []pendingMeasurement) bool {
 	}
 	for _, a := range batch {
 		// The metric may be queried again only now, because its due time is derived from the committed measurement.
-		delete(s.inFlight, a.metricKey)
-		delete(s.decided, a.objectKey)
+		s.release(a)
 	}
 	s.pending = append([]pendingMeasurement(nil), s.pending[len(batch):]...)
 	return true

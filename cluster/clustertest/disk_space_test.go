@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/hoistflags/hoist/cluster/clustertest"
+	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
@@ -94,6 +95,72 @@ func TestDiskFull_RejectsWritesWhenAllVotersAreFull(t *testing.T) {
 		time.Sleep(3 * time.Second)
 		_, err := c.Member(0).Node().Propose(contextWithTimeout(t, 10*time.Second), putFlagProposal(t, "a"))
 		require.NoError(t, err, "no restart is needed")
+	})
+}
+
+func TestDiskFull_AdmitsWritesByPriority(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.Start(t, clustertest.Options{Logger: testLogger()})
+		c.WaitLeader()
+		c.WaitQuiet()
+		propose := func(m *clustertest.Member, p *fsm.Proposal) error {
+			_, err := m.Node().Propose(contextWithTimeout(t, 10*time.Second), p)
+			return err
+		}
+		setFree := func(free uint64) {
+			for _, m := range c.Members() {
+				m.Disk.SetFree(free)
+			}
+			time.Sleep(5 * time.Second)
+		}
+		for i := range c.Members() {
+			require.NoError(t, propose(c.Member(0), putFlagProposal(t, fmt.Sprint("f", i))))
+		}
+		supporting := func() *fsm.Proposal {
+			p := newProposal(t, fsm.Measured{})
+			p.Actor = model.Actor{Kind: model.ActorSystem, ID: "test"}
+			return p
+		}
+
+		setFree(almostFullFreeBytes)
+		require.NotEqual(t, model.KindReadOnlyDisk, errorKind(propose(c.Member(0), supporting())), "more than half of the reserve is left")
+
+		setFree(clustertest.DiskSize / 1000)
+		for i, m := range c.Members() {
+			key := fmt.Sprint("f", i)
+			require.Equal(t, model.KindReadOnlyDisk, errorKind(propose(m, supporting())))
+			require.NoError(t, propose(m, newProposal(t, fsm.Kill{Scope: dev, Key: key})))
+			env, _ := m.State().Environment(dev.Tenant, dev.Environment)
+			require.True(t, model.Killed(env.Overrides(key)))
+			err := propose(m, newProposal(t, fsm.Unkill{Scope: dev, Key: key}))
+			require.Equal(t, model.KindReadOnlyDisk, errorKind(err))
+			require.ErrorContains(t, err, "kills, disables, aborts and evaluations keep working")
+		}
+
+		setFree(almostFullFreeBytes)
+		require.NotEqual(t, model.KindReadOnlyDisk, errorKind(propose(c.Member(0), supporting())))
+	})
+}
+
+func TestDiskFull_FullestVoterStopsLeading(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.Start(t, clustertest.Options{Logger: testLogger()})
+		c.WaitLeader()
+		c.WaitQuiet()
+		for _, m := range c.Members() {
+			m.Disk.SetFree(almostFullFreeBytes)
+		}
+		time.Sleep(5 * time.Second)
+		leader := c.WaitLeader()
+		leader.Disk.SetFree(almostFullFreeBytes / 3 * 2)
+		time.Sleep(10 * time.Second)
+		require.Equal(t, leader, c.Leader(), "a small difference is no reason")
+
+		leader.Disk.SetFree(clustertest.DiskSize / 1000)
+		c.Wait("another leader", 3*time.Second, func() bool { l := c.Leader(); return l != nil && l != leader })
+		successor := c.Leader()
+		time.Sleep(20 * time.Second)
+		require.Equal(t, successor, c.Leader())
 	})
 }
 

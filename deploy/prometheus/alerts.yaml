@@ -56,14 +56,14 @@ groups:
         expr: hoist_disk_full == 1
         labels: {severity: critical}
         annotations:
-          summary: "the disk of {{ $labels.instance }} is full: the server rejects writes"
+          summary: "the disk of {{ $labels.instance }} is full: the server rejects ordinary writes"
           runbook_url: https://github.com/hoistflags/hoist/blob/main/docs/alerts.md#hoistdiskfull
       - alert: HoistDiskFillsUp
         expr: hoist_disk_free_bytes / (hoist_disk_size_bytes > 0) < 0.15
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "the disk of {{ $labels.instance }} has {{ $value | humanizePercentage }} free; the server rejects writes below 5 %"
+          summary: "the disk of {{ $labels.instance }} has {{ $value | humanizePercentage }} free; the server rejects ordinary writes below 5 %"
           runbook_url: https://github.com/hoistflags/hoist/blob/main/docs/alerts.md#hoistdiskfillsup
       - alert: HoistDiskSlow
         expr: histogram_quantile(0.99, sum by (namespace, job, instance, le) (rate(hoist_fsync_duration_seconds_bucket[5m]))) > 0.25

@@ -139,7 +139,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, instance: "a:7700", job: hoist}
             exp_annotations:
-              summary: "the disk of a:7700 is full: the server rejects writes"
+              summary: "the disk of a:7700 is full: the server rejects ordinary writes"
               runbook_url: https://github.com/hoistflags/hoist/blob/main/docs/alerts.md#hoistdiskfull
   - interval: 1m
     input_series:
@@ -157,7 +157,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, instance: "a:7700", job: hoist}
             exp_annotations:
-              summary: "the disk of a:7700 has 10% free; the server rejects writes below 5 %"
+              summary: "the disk of a:7700 has 10% free; the server rejects ordinary writes below 5 %"
               runbook_url: https://github.com/hoistflags/hoist/blob/main/docs/alerts.md#hoistdiskfillsup
   - interval: 1m
     input_series:

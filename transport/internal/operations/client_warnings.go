@@ -8,6 +8,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/admission/priority"
 	"github.com/hoistflags/hoist/internal/effect"
 	"github.com/hoistflags/hoist/internal/phrase"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
@@ -25,7 +26,8 @@ type checkedWrite struct {
 	simulated    *fsm.State // the result of a dry run
 	preview      changePreview
 
-	setsPolicy, isUrgent bool
+	setsPolicy bool
+	isUrgent   bool // an emergency write, whose caller must not wait for any check
 }
 
 // environmentBefore returns the environment of a checked write as it was when the command was built.
@@ -52,7 +54,7 @@ func (w *checkedWrite) begin(state *fsm.State, cmd fsm.Command, dryRun bool) {
 	w.target = fsm.TargetOf(cmd)
 	_, w.setsPolicy = cmd.(fsm.SetPolicy)
 	_, draft := cmd.(fsm.OpenPromotion) // a promotion is checked when it is validated
-	if w.isUrgent = isUrgent(cmd); !w.isUrgent && (dryRun || !draft) {
+	if w.isUrgent = priority.Of(state, cmd) == priority.Emergency; !w.isUrgent && (dryRun || !draft) {
 		w.before = state
 	} else if t := w.target; t.Object == model.ObjectFlag {
 		if env, ok := state.Environment(t.Tenant, t.Environment); ok {
@@ -63,25 +65,6 @@ func (w *checkedWrite) begin(state *fsm.State, cmd fsm.Command, dryRun bool) {
 
 // writeCheck is the method Review or Written of an impact.Checker.
 type writeCheck func(context.Context, *fsm.State, impact.Write) []string
-
-// isUrgent reports whether a command is a response to an incident, whose caller must not wait for any check.
-func isUrgent(cmd fsm.Command) bool {
-	switch c := cmd.(type) {
-	case fsm.Kill:
-		return !c.Update
-	case fsm.KillRollouts, fsm.FireTrigger:
-		return true
-	case fsm.TransitionRollout:
-		return c.Move == model.RolloutActionPause || c.Move == model.RolloutActionAbort
-	case fsm.TransitionExperiment:
-		return c.Move == model.ExperimentPause
-	case fsm.SetEnabled:
-		return !c.Enabled
-	case fsm.Batch:
-		return !slices.ContainsFunc(c.Commands, func(inner fsm.Command) bool { return !isUrgent(inner) })
-	}
-	return false
-}
 
 // yieldToDelivery delays the checks and the response of a very large write, for at most a twentieth of the caller's remaining time. They
 // would compete for the CPU with the delivery of the write to subscribers, behind which any kill waits.

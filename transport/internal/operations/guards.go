@@ -9,7 +9,6 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/auth"
 	"github.com/hoistflags/hoist/transport/source"
-	"github.com/hoistflags/hoist/transport/wire"
 )
 
 // Guards holds the operations on the guards of writes. write_guard.go handles the guard options of a write.
@@ -29,7 +28,7 @@ func FindGuard(state *fsm.State, caller auth.Caller, id string) (*hoistv1.Guard,
 	if err := caller.May(auth.Permission{Verb: fsm.VerbReadConfig}, env.Key()); err != nil {
 		return nil, err
 	}
-	return wire.EncodeGuard(env, g, true), nil
+	return encodeGuard(env, g, true), nil
 }
 
 // List returns the guards of an environment that have a status, or all if it is empty.
@@ -48,7 +47,7 @@ func (guards Guards) List(state *fsm.State, scope model.Scope, status string) (*
 	out := &hoistv1.ListGuardsResponse{Position: guards.Position(state)}
 	for _, g := range env.Guards() {
 		if status == "" || strings.EqualFold(status, string(g.Status)) {
-			out.Guards = append(out.Guards, wire.EncodeGuard(env, g, false))
+			out.Guards = append(out.Guards, encodeGuard(env, g, false))
 		}
 	}
 	return out, nil
@@ -93,7 +92,7 @@ func (guards Guards) act(
 		return command(req.Caller.Scope(g.GetEnvironment())), err
 	}))
 	if env, g, ok := guards.store.State().Guard(req.Caller.Tenant, id); ok && err == nil {
-		return wire.EncodeGuard(env, g, true), receipt, nil
+		return encodeGuard(env, g, true), receipt, nil
 	}
 	return nil, receipt, err
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/admission/priority"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/apierror"
 	"github.com/hoistflags/hoist/transport/limit"
@@ -59,7 +60,7 @@ func writtenSize(record []byte) int {
 		bytesPerPattern*bytes.Count(record, []byte(`"operator":"matches"`))
 }
 
-// addCommands adds the memory for applying the commands. Kills count as zero, so they are never rejected.
+// addCommands adds the memory for applying the commands.
 func (e *memoryEstimate) addCommands(state *fsm.State, list ...fsm.Command) {
 	for _, command := range list {
 		switch c := command.(type) {
@@ -79,7 +80,6 @@ func (e *memoryEstimate) addCommands(state *fsm.State, list ...fsm.Command) {
 			e.add(bytesPerMember*includedCount(state, c) + 2*bytesPerValue*(len(c.Add)+len(c.Remove)))
 		case fsm.Restore:
 			e.add(max(writtenSize(StoredRecord(state, c.Scope, c.Object, c.Key)), writtenSize([]byte(c.Record))))
-		case fsm.Kill:
 		default:
 			e.add(bytesPerObject)
 		}
@@ -111,12 +111,13 @@ func promotedSize(state *fsm.State, command fsm.Command) (bytes int64) {
 	return bytes
 }
 
-// reserve reserves the memory for a write: in claim for a promotion, and otherwise in the request's upload.
+// reserve reserves the memory for a write: in claim for a promotion, and otherwise in the request's upload. An emergency
+// write needs no reservation.
 func (wr *writer) reserve(ctx context.Context, claim *limit.Claim, command fsm.Command) error {
-	if !wr.memory.Limited() {
+	state := wr.store.State()
+	if !wr.memory.Limited() || priority.Of(state, command) == priority.Emergency {
 		return nil
 	}
-	state := wr.store.State()
 	if err := claim.Need(promotedSize(state, command)); err != nil {
 		return MemoryError(err)
 	}

@@ -54,6 +54,10 @@ func TestMemory_FullServerRejectsLargeRequestsOnly(t *testing.T) {
 	require.NoError(t, err, "a request without an upload claim")
 	_, err = f.Items.Kill(upload, f.request(f.admin), dev, operations.Selection{Keys: []string{"checkout"}}, "incident")
 	require.NoError(t, err)
+	disabled := flagWithLargeEstimate(t)
+	disabled.Enabled = false
+	_, err = f.Items.PutFlag(upload, f.request(f.admin), dev, disabled)
+	require.NoError(t, err, "a disable is an emergency write, however large its flag")
 	putCheckoutVersions(f, 21)
 	requireTooLarge(f.History.DiffRevert(upload, f.admin.Actor, dev, fmt.Sprint(large.GetRevision())))
 
@@ -125,7 +129,7 @@ func TestMemoryEstimate_GrowsWithWhatCommandWrites(t *testing.T) {
 	f.apply(fsm.PutSegment{Scope: dev, Segment: segment})
 	estimate := func(c fsm.Command) int64 { return operations.EstimateCommand(f.state(), c) }
 	for _, c := range []fsm.Command{
-		fsm.Batch{Commands: []fsm.Command{put, fsm.Kill{Scope: dev, Key: "checkout"}}},
+		fsm.Batch{Commands: []fsm.Command{put}},
 		fsm.OpenChange{Commands: []fsm.Command{put}},
 		fsm.EditChange{Commands: []fsm.Command{put}},
 		fsm.SetEnabled{Scope: dev, Key: "checkout"},
@@ -141,7 +145,6 @@ func TestMemoryEstimate_GrowsWithWhatCommandWrites(t *testing.T) {
 	)
 	require.Greater(t, estimate(fsm.EditMembers{Scope: dev, Key: "beta"}), estimate(fsm.EditMembers{Scope: dev, Key: "missing"}))
 	require.Positive(t, estimate(fsm.DeleteFlag{Scope: dev, Key: "checkout"}))
-	require.Zero(t, estimate(fsm.Kill{Scope: dev, Key: "checkout"}))
 }
 
 // openPromotionToStaging opens a promotion, by default from dev, and returns its ID.

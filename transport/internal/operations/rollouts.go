@@ -30,7 +30,7 @@ func (rollouts Rollouts) Get(scope model.Scope, id string) (*hoistv1.Rollout, er
 	if !ok {
 		return nil, rolloutNotFound(env, id)
 	}
-	m, err := wire.EncodeRollout(env, r, true)
+	m, err := encodeRollout(env, r, true)
 	if err != nil {
 		return nil, err
 	}
@@ -65,7 +65,7 @@ func (rollouts Rollouts) List(caller auth.Caller, r *hoistv1.ListRolloutsRequest
 		if r.GetFlag() != "" && one.Flag != r.GetFlag() || r.GetLive() && !one.Phase.Live() {
 			continue
 		}
-		m, err := wire.EncodeRollout(env, one, false)
+		m, err := encodeRollout(env, one, false)
 		if err != nil {
 			return nil, err
 		}

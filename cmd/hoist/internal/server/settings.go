@@ -177,7 +177,7 @@ func serverOptions() []option {
 			"archive_retention", "",
 			"how long archived audit events and rollout history are kept at least, such as 400d (default: unlimited)",
 		},
-		{"disk_reserve", "256MiB", "reject writes when free disk space is below this size or below 5 %; capped at a quarter of the disk"},
+		{"disk_reserve", "256MiB", "reject ordinary writes below this free disk space or below 5 %; capped at a quarter of the disk"},
 		{
 			"disk_ballast", "64MiB",
 			"size of a ballast file that is deleted when the disk is full, or 0 for none; capped at 1/16 of the disk",

@@ -58,9 +58,11 @@ type Guard struct {
 	// Plain sentences about the result, or about what the guard is watching for. The wording may change.
 	Summary string `protobuf:"bytes,19,opt,name=summary,proto3" json:"summary,omitempty"`
 	// True if the guard has ended, and the write is in effect without having passed or failed. Measure and Accept resolve that.
-	Unverified    bool `protobuf:"varint,20,opt,name=unverified,proto3" json:"unverified,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Unverified bool `protobuf:"varint,20,opt,name=unverified,proto3" json:"unverified,omitempty"`
+	// Set while a metric's measurements are overdue, such as on a full disk: the time of its last recorded measurement.
+	UnrecordedSince *timestamppb.Timestamp `protobuf:"bytes,21,opt,name=unrecorded_since,json=unrecordedSince,proto3" json:"unrecorded_since,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Guard) Reset() {
@@ -231,6 +233,13 @@ func (x *Guard) GetUnverified() bool {
 		return x.Unverified
 	}
 	return false
+}
+
+func (x *Guard) GetUnrecordedSince() *timestamppb.Timestamp {
+	if x != nil {
+		return x.UnrecordedSince
+	}
+	return nil
 }
 
 type GetGuardRequest struct {
@@ -767,7 +776,7 @@ var File_hoist_v1_guard_proto protoreflect.FileDescriptor
 
 const file_hoist_v1_guard_proto_rawDesc = "" +
 	"\n" +
-	"\x14hoist/v1/guard.proto\x12\bhoist.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/common.proto\x1a\x16hoist/v1/rollout.proto\"\xb6\x05\n" +
+	"\x14hoist/v1/guard.proto\x12\bhoist.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/common.proto\x1a\x16hoist/v1/rollout.proto\"\xfd\x05\n" +
 	"\x05Guard\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
 	"\x06status\x18\x02 \x01(\tR\x06status\x12 \n" +
@@ -792,7 +801,8 @@ const file_hoist_v1_guard_proto_rawDesc = "" +
 	"\asummary\x18\x13 \x01(\tR\asummary\x12\x1e\n" +
 	"\n" +
 	"unverified\x18\x14 \x01(\bR\n" +
-	"unverified\"L\n" +
+	"unverified\x12E\n" +
+	"\x10unrecorded_since\x18\x15 \x01(\v2\x1a.google.protobuf.TimestampR\x0funrecordedSince\"L\n" +
 	"\x0fGetGuardRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12)\n" +
 	"\x04read\x18\x0f \x01(\v2\x15.hoist.v1.ReadOptionsR\x04read\"i\n" +
@@ -870,36 +880,37 @@ var file_hoist_v1_guard_proto_depIdxs = []int32{
 	13, // 2: hoist.v1.Guard.started_at:type_name -> google.protobuf.Timestamp
 	13, // 3: hoist.v1.Guard.until:type_name -> google.protobuf.Timestamp
 	13, // 4: hoist.v1.Guard.ended_at:type_name -> google.protobuf.Timestamp
-	14, // 5: hoist.v1.GetGuardRequest.read:type_name -> hoist.v1.ReadOptions
-	0,  // 6: hoist.v1.GetGuardResponse.guard:type_name -> hoist.v1.Guard
-	15, // 7: hoist.v1.GetGuardResponse.position:type_name -> hoist.v1.Position
-	14, // 8: hoist.v1.ListGuardsRequest.read:type_name -> hoist.v1.ReadOptions
-	0,  // 9: hoist.v1.ListGuardsResponse.guards:type_name -> hoist.v1.Guard
-	15, // 10: hoist.v1.ListGuardsResponse.position:type_name -> hoist.v1.Position
-	16, // 11: hoist.v1.CancelGuardRequest.write:type_name -> hoist.v1.WriteOptions
-	0,  // 12: hoist.v1.CancelGuardResponse.guard:type_name -> hoist.v1.Guard
-	17, // 13: hoist.v1.CancelGuardResponse.receipt:type_name -> hoist.v1.Receipt
-	16, // 14: hoist.v1.MeasureGuardRequest.write:type_name -> hoist.v1.WriteOptions
-	0,  // 15: hoist.v1.MeasureGuardResponse.guard:type_name -> hoist.v1.Guard
-	17, // 16: hoist.v1.MeasureGuardResponse.receipt:type_name -> hoist.v1.Receipt
-	16, // 17: hoist.v1.AcceptGuardRequest.write:type_name -> hoist.v1.WriteOptions
-	0,  // 18: hoist.v1.AcceptGuardResponse.guard:type_name -> hoist.v1.Guard
-	17, // 19: hoist.v1.AcceptGuardResponse.receipt:type_name -> hoist.v1.Receipt
-	1,  // 20: hoist.v1.GuardService.Get:input_type -> hoist.v1.GetGuardRequest
-	3,  // 21: hoist.v1.GuardService.List:input_type -> hoist.v1.ListGuardsRequest
-	5,  // 22: hoist.v1.GuardService.Cancel:input_type -> hoist.v1.CancelGuardRequest
-	7,  // 23: hoist.v1.GuardService.Measure:input_type -> hoist.v1.MeasureGuardRequest
-	9,  // 24: hoist.v1.GuardService.Accept:input_type -> hoist.v1.AcceptGuardRequest
-	2,  // 25: hoist.v1.GuardService.Get:output_type -> hoist.v1.GetGuardResponse
-	4,  // 26: hoist.v1.GuardService.List:output_type -> hoist.v1.ListGuardsResponse
-	6,  // 27: hoist.v1.GuardService.Cancel:output_type -> hoist.v1.CancelGuardResponse
-	8,  // 28: hoist.v1.GuardService.Measure:output_type -> hoist.v1.MeasureGuardResponse
-	10, // 29: hoist.v1.GuardService.Accept:output_type -> hoist.v1.AcceptGuardResponse
-	25, // [25:30] is the sub-list for method output_type
-	20, // [20:25] is the sub-list for method input_type
-	20, // [20:20] is the sub-list for extension type_name
-	20, // [20:20] is the sub-list for extension extendee
-	0,  // [0:20] is the sub-list for field type_name
+	13, // 5: hoist.v1.Guard.unrecorded_since:type_name -> google.protobuf.Timestamp
+	14, // 6: hoist.v1.GetGuardRequest.read:type_name -> hoist.v1.ReadOptions
+	0,  // 7: hoist.v1.GetGuardResponse.guard:type_name -> hoist.v1.Guard
+	15, // 8: hoist.v1.GetGuardResponse.position:type_name -> hoist.v1.Position
+	14, // 9: hoist.v1.ListGuardsRequest.read:type_name -> hoist.v1.ReadOptions
+	0,  // 10: hoist.v1.ListGuardsResponse.guards:type_name -> hoist.v1.Guard
+	15, // 11: hoist.v1.ListGuardsResponse.position:type_name -> hoist.v1.Position
+	16, // 12: hoist.v1.CancelGuardRequest.write:type_name -> hoist.v1.WriteOptions
+	0,  // 13: hoist.v1.CancelGuardResponse.guard:type_name -> hoist.v1.Guard
+	17, // 14: hoist.v1.CancelGuardResponse.receipt:type_name -> hoist.v1.Receipt
+	16, // 15: hoist.v1.MeasureGuardRequest.write:type_name -> hoist.v1.WriteOptions
+	0,  // 16: hoist.v1.MeasureGuardResponse.guard:type_name -> hoist.v1.Guard
+	17, // 17: hoist.v1.MeasureGuardResponse.receipt:type_name -> hoist.v1.Receipt
+	16, // 18: hoist.v1.AcceptGuardRequest.write:type_name -> hoist.v1.WriteOptions
+	0,  // 19: hoist.v1.AcceptGuardResponse.guard:type_name -> hoist.v1.Guard
+	17, // 20: hoist.v1.AcceptGuardResponse.receipt:type_name -> hoist.v1.Receipt
+	1,  // 21: hoist.v1.GuardService.Get:input_type -> hoist.v1.GetGuardRequest
+	3,  // 22: hoist.v1.GuardService.List:input_type -> hoist.v1.ListGuardsRequest
+	5,  // 23: hoist.v1.GuardService.Cancel:input_type -> hoist.v1.CancelGuardRequest
+	7,  // 24: hoist.v1.GuardService.Measure:input_type -> hoist.v1.MeasureGuardRequest
+	9,  // 25: hoist.v1.GuardService.Accept:input_type -> hoist.v1.AcceptGuardRequest
+	2,  // 26: hoist.v1.GuardService.Get:output_type -> hoist.v1.GetGuardResponse
+	4,  // 27: hoist.v1.GuardService.List:output_type -> hoist.v1.ListGuardsResponse
+	6,  // 28: hoist.v1.GuardService.Cancel:output_type -> hoist.v1.CancelGuardResponse
+	8,  // 29: hoist.v1.GuardService.Measure:output_type -> hoist.v1.MeasureGuardResponse
+	10, // 30: hoist.v1.GuardService.Accept:output_type -> hoist.v1.AcceptGuardResponse
+	26, // [26:31] is the sub-list for method output_type
+	21, // [21:26] is the sub-list for method input_type
+	21, // [21:21] is the sub-list for extension type_name
+	21, // [21:21] is the sub-list for extension extendee
+	0,  // [0:21] is the sub-list for field type_name
 }
 
 func init() { file_hoist_v1_guard_proto_init() }

@@ -97,9 +97,11 @@ type Rollout struct {
 	// Plain sentences about why the rollout has ended or waits, or else what happens next. The wording may change.
 	Summary string `protobuf:"bytes,42,opt,name=summary,proto3" json:"summary,omitempty"`
 	// Plain sentences about what users get after the rollout was stopped. Empty while it is live and after its completion.
-	Outcome       string `protobuf:"bytes,43,opt,name=outcome,proto3" json:"outcome,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Outcome string `protobuf:"bytes,43,opt,name=outcome,proto3" json:"outcome,omitempty"`
+	// Set while a metric's measurements are overdue, such as on a full disk: the time of its last recorded measurement.
+	UnrecordedSince *timestamppb.Timestamp `protobuf:"bytes,44,opt,name=unrecorded_since,json=unrecordedSince,proto3" json:"unrecorded_since,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Rollout) Reset() {
@@ -431,6 +433,13 @@ func (x *Rollout) GetOutcome() string {
 		return x.Outcome
 	}
 	return ""
+}
+
+func (x *Rollout) GetUnrecordedSince() *timestamppb.Timestamp {
+	if x != nil {
+		return x.UnrecordedSince
+	}
+	return nil
 }
 
 // RolloutGate is the status of one gate.
@@ -3327,7 +3336,7 @@ var File_hoist_v1_rollout_proto protoreflect.FileDescriptor
 
 const file_hoist_v1_rollout_proto_rawDesc = "" +
 	"\n" +
-	"\x16hoist/v1/rollout.proto\x12\bhoist.v1\x1a\x1cgoogle/protobuf/struct.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x14hoist/v1/audit.proto\x1a\x15hoist/v1/common.proto\"\xd4\v\n" +
+	"\x16hoist/v1/rollout.proto\x12\bhoist.v1\x1a\x1cgoogle/protobuf/struct.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x14hoist/v1/audit.proto\x1a\x15hoist/v1/common.proto\"\x9b\f\n" +
 	"\aRollout\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12 \n" +
@@ -3375,7 +3384,8 @@ const file_hoist_v1_rollout_proto_rawDesc = "" +
 	"\ametrics\x18( \x03(\v2\x17.hoist.v1.RolloutMetricR\ametrics\x123\n" +
 	"\tend_event\x18) \x01(\v2\x16.hoist.v1.RolloutEventR\bendEvent\x12\x18\n" +
 	"\asummary\x18* \x01(\tR\asummary\x12\x18\n" +
-	"\aoutcome\x18+ \x01(\tR\aoutcome\"\x84\x01\n" +
+	"\aoutcome\x18+ \x01(\tR\aoutcome\x12E\n" +
+	"\x10unrecorded_since\x18, \x01(\v2\x1a.google.protobuf.TimestampR\x0funrecordedSince\"\x84\x01\n" +
 	"\vRolloutGate\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x14\n" +
@@ -3702,90 +3712,91 @@ var file_hoist_v1_rollout_proto_depIdxs = []int32{
 	42, // 14: hoist.v1.Rollout.value:type_name -> google.protobuf.Value
 	6,  // 15: hoist.v1.Rollout.metrics:type_name -> hoist.v1.RolloutMetric
 	8,  // 16: hoist.v1.Rollout.end_event:type_name -> hoist.v1.RolloutEvent
-	40, // 17: hoist.v1.RolloutWait.by:type_name -> hoist.v1.Actor
-	39, // 18: hoist.v1.RolloutWait.since:type_name -> google.protobuf.Timestamp
-	39, // 19: hoist.v1.NoticeReceiver.dropped_at:type_name -> google.protobuf.Timestamp
-	39, // 20: hoist.v1.NoticeReceiver.failing_since:type_name -> google.protobuf.Timestamp
-	39, // 21: hoist.v1.RolloutRun.started:type_name -> google.protobuf.Timestamp
-	39, // 22: hoist.v1.RolloutRun.ended:type_name -> google.protobuf.Timestamp
-	40, // 23: hoist.v1.RolloutRun.overridden_by:type_name -> hoist.v1.Actor
-	6,  // 24: hoist.v1.RolloutRun.metrics:type_name -> hoist.v1.RolloutMetric
-	7,  // 25: hoist.v1.RolloutMetric.measurements:type_name -> hoist.v1.RolloutMeasurement
-	39, // 26: hoist.v1.RolloutMeasurement.at:type_name -> google.protobuf.Timestamp
-	39, // 27: hoist.v1.RolloutEvent.at:type_name -> google.protobuf.Timestamp
-	40, // 28: hoist.v1.RolloutEvent.actor:type_name -> hoist.v1.Actor
-	9,  // 29: hoist.v1.RolloutEvent.evidence:type_name -> hoist.v1.RolloutEvidence
-	1,  // 30: hoist.v1.RolloutEvent.gates:type_name -> hoist.v1.RolloutGate
-	6,  // 31: hoist.v1.RolloutEvidence.metric:type_name -> hoist.v1.RolloutMetric
-	40, // 32: hoist.v1.Freeze.by:type_name -> hoist.v1.Actor
-	39, // 33: hoist.v1.Freeze.since:type_name -> google.protobuf.Timestamp
-	39, // 34: hoist.v1.Freeze.until:type_name -> google.protobuf.Timestamp
-	39, // 35: hoist.v1.Budget.at:type_name -> google.protobuf.Timestamp
-	11, // 36: hoist.v1.SetBudgetRequest.expected:type_name -> hoist.v1.Budget
-	43, // 37: hoist.v1.SetBudgetRequest.write:type_name -> hoist.v1.WriteOptions
-	11, // 38: hoist.v1.SetBudgetResponse.budget:type_name -> hoist.v1.Budget
-	44, // 39: hoist.v1.SetBudgetResponse.receipt:type_name -> hoist.v1.Receipt
-	45, // 40: hoist.v1.GetBudgetRequest.read:type_name -> hoist.v1.ReadOptions
-	11, // 41: hoist.v1.GetBudgetResponse.budget:type_name -> hoist.v1.Budget
-	10, // 42: hoist.v1.GetBudgetResponse.freezes:type_name -> hoist.v1.Freeze
-	46, // 43: hoist.v1.GetBudgetResponse.position:type_name -> hoist.v1.Position
-	19, // 44: hoist.v1.StartRolloutRequest.from_template:type_name -> hoist.v1.TemplateStart
-	43, // 45: hoist.v1.StartRolloutRequest.write:type_name -> hoist.v1.WriteOptions
-	42, // 46: hoist.v1.TemplateStart.value:type_name -> google.protobuf.Value
-	38, // 47: hoist.v1.TemplateStart.args:type_name -> hoist.v1.TemplateStart.ArgsEntry
-	0,  // 48: hoist.v1.StartRolloutResponse.rollout:type_name -> hoist.v1.Rollout
-	20, // 49: hoist.v1.StartRolloutResponse.probes:type_name -> hoist.v1.RolloutProbe
-	44, // 50: hoist.v1.StartRolloutResponse.receipt:type_name -> hoist.v1.Receipt
-	45, // 51: hoist.v1.GetRolloutRequest.read:type_name -> hoist.v1.ReadOptions
-	0,  // 52: hoist.v1.GetRolloutResponse.rollout:type_name -> hoist.v1.Rollout
-	46, // 53: hoist.v1.GetRolloutResponse.position:type_name -> hoist.v1.Position
-	45, // 54: hoist.v1.RolloutHistoryRequest.read:type_name -> hoist.v1.ReadOptions
-	26, // 55: hoist.v1.RolloutHistoryResponse.rows:type_name -> hoist.v1.RolloutHistoryRow
-	46, // 56: hoist.v1.RolloutHistoryResponse.position:type_name -> hoist.v1.Position
-	47, // 57: hoist.v1.RolloutHistoryRow.row:type_name -> hoist.v1.AuditRow
-	45, // 58: hoist.v1.ListRolloutsRequest.read:type_name -> hoist.v1.ReadOptions
-	0,  // 59: hoist.v1.ListRolloutsResponse.rollouts:type_name -> hoist.v1.Rollout
-	46, // 60: hoist.v1.ListRolloutsResponse.position:type_name -> hoist.v1.Position
-	43, // 61: hoist.v1.MoveRolloutRequest.write:type_name -> hoist.v1.WriteOptions
-	0,  // 62: hoist.v1.MoveRolloutResponse.rollout:type_name -> hoist.v1.Rollout
-	44, // 63: hoist.v1.MoveRolloutResponse.receipt:type_name -> hoist.v1.Receipt
-	0,  // 64: hoist.v1.WatchRolloutResponse.rollout:type_name -> hoist.v1.Rollout
-	46, // 65: hoist.v1.WatchRolloutResponse.position:type_name -> hoist.v1.Position
-	43, // 66: hoist.v1.KillRolloutsRequest.write:type_name -> hoist.v1.WriteOptions
-	44, // 67: hoist.v1.KillRolloutsResponse.receipt:type_name -> hoist.v1.Receipt
-	43, // 68: hoist.v1.FreezeRequest.write:type_name -> hoist.v1.WriteOptions
-	43, // 69: hoist.v1.UnfreezeRequest.write:type_name -> hoist.v1.WriteOptions
-	10, // 70: hoist.v1.FreezeResponse.freeze:type_name -> hoist.v1.Freeze
-	44, // 71: hoist.v1.FreezeResponse.receipt:type_name -> hoist.v1.Receipt
-	18, // 72: hoist.v1.RolloutService.Start:input_type -> hoist.v1.StartRolloutRequest
-	22, // 73: hoist.v1.RolloutService.Get:input_type -> hoist.v1.GetRolloutRequest
-	27, // 74: hoist.v1.RolloutService.List:input_type -> hoist.v1.ListRolloutsRequest
-	29, // 75: hoist.v1.RolloutService.Move:input_type -> hoist.v1.MoveRolloutRequest
-	31, // 76: hoist.v1.RolloutService.Watch:input_type -> hoist.v1.WatchRolloutRequest
-	24, // 77: hoist.v1.RolloutService.History:input_type -> hoist.v1.RolloutHistoryRequest
-	33, // 78: hoist.v1.RolloutService.KillAll:input_type -> hoist.v1.KillRolloutsRequest
-	35, // 79: hoist.v1.RolloutService.Freeze:input_type -> hoist.v1.FreezeRequest
-	36, // 80: hoist.v1.RolloutService.Unfreeze:input_type -> hoist.v1.UnfreezeRequest
-	14, // 81: hoist.v1.RolloutService.SetBudget:input_type -> hoist.v1.SetBudgetRequest
-	16, // 82: hoist.v1.RolloutService.GetBudget:input_type -> hoist.v1.GetBudgetRequest
-	12, // 83: hoist.v1.RolloutService.ListMetricSources:input_type -> hoist.v1.ListMetricSourcesRequest
-	21, // 84: hoist.v1.RolloutService.Start:output_type -> hoist.v1.StartRolloutResponse
-	23, // 85: hoist.v1.RolloutService.Get:output_type -> hoist.v1.GetRolloutResponse
-	28, // 86: hoist.v1.RolloutService.List:output_type -> hoist.v1.ListRolloutsResponse
-	30, // 87: hoist.v1.RolloutService.Move:output_type -> hoist.v1.MoveRolloutResponse
-	32, // 88: hoist.v1.RolloutService.Watch:output_type -> hoist.v1.WatchRolloutResponse
-	25, // 89: hoist.v1.RolloutService.History:output_type -> hoist.v1.RolloutHistoryResponse
-	34, // 90: hoist.v1.RolloutService.KillAll:output_type -> hoist.v1.KillRolloutsResponse
-	37, // 91: hoist.v1.RolloutService.Freeze:output_type -> hoist.v1.FreezeResponse
-	37, // 92: hoist.v1.RolloutService.Unfreeze:output_type -> hoist.v1.FreezeResponse
-	15, // 93: hoist.v1.RolloutService.SetBudget:output_type -> hoist.v1.SetBudgetResponse
-	17, // 94: hoist.v1.RolloutService.GetBudget:output_type -> hoist.v1.GetBudgetResponse
-	13, // 95: hoist.v1.RolloutService.ListMetricSources:output_type -> hoist.v1.ListMetricSourcesResponse
-	84, // [84:96] is the sub-list for method output_type
-	72, // [72:84] is the sub-list for method input_type
-	72, // [72:72] is the sub-list for extension type_name
-	72, // [72:72] is the sub-list for extension extendee
-	0,  // [0:72] is the sub-list for field type_name
+	39, // 17: hoist.v1.Rollout.unrecorded_since:type_name -> google.protobuf.Timestamp
+	40, // 18: hoist.v1.RolloutWait.by:type_name -> hoist.v1.Actor
+	39, // 19: hoist.v1.RolloutWait.since:type_name -> google.protobuf.Timestamp
+	39, // 20: hoist.v1.NoticeReceiver.dropped_at:type_name -> google.protobuf.Timestamp
+	39, // 21: hoist.v1.NoticeReceiver.failing_since:type_name -> google.protobuf.Timestamp
+	39, // 22: hoist.v1.RolloutRun.started:type_name -> google.protobuf.Timestamp
+	39, // 23: hoist.v1.RolloutRun.ended:type_name -> google.protobuf.Timestamp
+	40, // 24: hoist.v1.RolloutRun.overridden_by:type_name -> hoist.v1.Actor
+	6,  // 25: hoist.v1.RolloutRun.metrics:type_name -> hoist.v1.RolloutMetric
+	7,  // 26: hoist.v1.RolloutMetric.measurements:type_name -> hoist.v1.RolloutMeasurement
+	39, // 27: hoist.v1.RolloutMeasurement.at:type_name -> google.protobuf.Timestamp
+	39, // 28: hoist.v1.RolloutEvent.at:type_name -> google.protobuf.Timestamp
+	40, // 29: hoist.v1.RolloutEvent.actor:type_name -> hoist.v1.Actor
+	9,  // 30: hoist.v1.RolloutEvent.evidence:type_name -> hoist.v1.RolloutEvidence
+	1,  // 31: hoist.v1.RolloutEvent.gates:type_name -> hoist.v1.RolloutGate
+	6,  // 32: hoist.v1.RolloutEvidence.metric:type_name -> hoist.v1.RolloutMetric
+	40, // 33: hoist.v1.Freeze.by:type_name -> hoist.v1.Actor
+	39, // 34: hoist.v1.Freeze.since:type_name -> google.protobuf.Timestamp
+	39, // 35: hoist.v1.Freeze.until:type_name -> google.protobuf.Timestamp
+	39, // 36: hoist.v1.Budget.at:type_name -> google.protobuf.Timestamp
+	11, // 37: hoist.v1.SetBudgetRequest.expected:type_name -> hoist.v1.Budget
+	43, // 38: hoist.v1.SetBudgetRequest.write:type_name -> hoist.v1.WriteOptions
+	11, // 39: hoist.v1.SetBudgetResponse.budget:type_name -> hoist.v1.Budget
+	44, // 40: hoist.v1.SetBudgetResponse.receipt:type_name -> hoist.v1.Receipt
+	45, // 41: hoist.v1.GetBudgetRequest.read:type_name -> hoist.v1.ReadOptions
+	11, // 42: hoist.v1.GetBudgetResponse.budget:type_name -> hoist.v1.Budget
+	10, // 43: hoist.v1.GetBudgetResponse.freezes:type_name -> hoist.v1.Freeze
+	46, // 44: hoist.v1.GetBudgetResponse.position:type_name -> hoist.v1.Position
+	19, // 45: hoist.v1.StartRolloutRequest.from_template:type_name -> hoist.v1.TemplateStart
+	43, // 46: hoist.v1.StartRolloutRequest.write:type_name -> hoist.v1.WriteOptions
+	42, // 47: hoist.v1.TemplateStart.value:type_name -> google.protobuf.Value
+	38, // 48: hoist.v1.TemplateStart.args:type_name -> hoist.v1.TemplateStart.ArgsEntry
+	0,  // 49: hoist.v1.StartRolloutResponse.rollout:type_name -> hoist.v1.Rollout
+	20, // 50: hoist.v1.StartRolloutResponse.probes:type_name -> hoist.v1.RolloutProbe
+	44, // 51: hoist.v1.StartRolloutResponse.receipt:type_name -> hoist.v1.Receipt
+	45, // 52: hoist.v1.GetRolloutRequest.read:type_name -> hoist.v1.ReadOptions
+	0,  // 53: hoist.v1.GetRolloutResponse.rollout:type_name -> hoist.v1.Rollout
+	46, // 54: hoist.v1.GetRolloutResponse.position:type_name -> hoist.v1.Position
+	45, // 55: hoist.v1.RolloutHistoryRequest.read:type_name -> hoist.v1.ReadOptions
+	26, // 56: hoist.v1.RolloutHistoryResponse.rows:type_name -> hoist.v1.RolloutHistoryRow
+	46, // 57: hoist.v1.RolloutHistoryResponse.position:type_name -> hoist.v1.Position
+	47, // 58: hoist.v1.RolloutHistoryRow.row:type_name -> hoist.v1.AuditRow
+	45, // 59: hoist.v1.ListRolloutsRequest.read:type_name -> hoist.v1.ReadOptions
+	0,  // 60: hoist.v1.ListRolloutsResponse.rollouts:type_name -> hoist.v1.Rollout
+	46, // 61: hoist.v1.ListRolloutsResponse.position:type_name -> hoist.v1.Position
+	43, // 62: hoist.v1.MoveRolloutRequest.write:type_name -> hoist.v1.WriteOptions
+	0,  // 63: hoist.v1.MoveRolloutResponse.rollout:type_name -> hoist.v1.Rollout
+	44, // 64: hoist.v1.MoveRolloutResponse.receipt:type_name -> hoist.v1.Receipt
+	0,  // 65: hoist.v1.WatchRolloutResponse.rollout:type_name -> hoist.v1.Rollout
+	46, // 66: hoist.v1.WatchRolloutResponse.position:type_name -> hoist.v1.Position
+	43, // 67: hoist.v1.KillRolloutsRequest.write:type_name -> hoist.v1.WriteOptions
+	44, // 68: hoist.v1.KillRolloutsResponse.receipt:type_name -> hoist.v1.Receipt
+	43, // 69: hoist.v1.FreezeRequest.write:type_name -> hoist.v1.WriteOptions
+	43, // 70: hoist.v1.UnfreezeRequest.write:type_name -> hoist.v1.WriteOptions
+	10, // 71: hoist.v1.FreezeResponse.freeze:type_name -> hoist.v1.Freeze
+	44, // 72: hoist.v1.FreezeResponse.receipt:type_name -> hoist.v1.Receipt
+	18, // 73: hoist.v1.RolloutService.Start:input_type -> hoist.v1.StartRolloutRequest
+	22, // 74: hoist.v1.RolloutService.Get:input_type -> hoist.v1.GetRolloutRequest
+	27, // 75: hoist.v1.RolloutService.List:input_type -> hoist.v1.ListRolloutsRequest
+	29, // 76: hoist.v1.RolloutService.Move:input_type -> hoist.v1.MoveRolloutRequest
+	31, // 77: hoist.v1.RolloutService.Watch:input_type -> hoist.v1.WatchRolloutRequest
+	24, // 78: hoist.v1.RolloutService.History:input_type -> hoist.v1.RolloutHistoryRequest
+	33, // 79: hoist.v1.RolloutService.KillAll:input_type -> hoist.v1.KillRolloutsRequest
+	35, // 80: hoist.v1.RolloutService.Freeze:input_type -> hoist.v1.FreezeRequest
+	36, // 81: hoist.v1.RolloutService.Unfreeze:input_type -> hoist.v1.UnfreezeRequest
+	14, // 82: hoist.v1.RolloutService.SetBudget:input_type -> hoist.v1.SetBudgetRequest
+	16, // 83: hoist.v1.RolloutService.GetBudget:input_type -> hoist.v1.GetBudgetRequest
+	12, // 84: hoist.v1.RolloutService.ListMetricSources:input_type -> hoist.v1.ListMetricSourcesRequest
+	21, // 85: hoist.v1.RolloutService.Start:output_type -> hoist.v1.StartRolloutResponse
+	23, // 86: hoist.v1.RolloutService.Get:output_type -> hoist.v1.GetRolloutResponse
+	28, // 87: hoist.v1.RolloutService.List:output_type -> hoist.v1.ListRolloutsResponse
+	30, // 88: hoist.v1.RolloutService.Move:output_type -> hoist.v1.MoveRolloutResponse
+	32, // 89: hoist.v1.RolloutService.Watch:output_type -> hoist.v1.WatchRolloutResponse
+	25, // 90: hoist.v1.RolloutService.History:output_type -> hoist.v1.RolloutHistoryResponse
+	34, // 91: hoist.v1.RolloutService.KillAll:output_type -> hoist.v1.KillRolloutsResponse
+	37, // 92: hoist.v1.RolloutService.Freeze:output_type -> hoist.v1.FreezeResponse
+	37, // 93: hoist.v1.RolloutService.Unfreeze:output_type -> hoist.v1.FreezeResponse
+	15, // 94: hoist.v1.RolloutService.SetBudget:output_type -> hoist.v1.SetBudgetResponse
+	17, // 95: hoist.v1.RolloutService.GetBudget:output_type -> hoist.v1.GetBudgetResponse
+	13, // 96: hoist.v1.RolloutService.ListMetricSources:output_type -> hoist.v1.ListMetricSourcesResponse
+	85, // [85:97] is the sub-list for method output_type
+	73, // [73:85] is the sub-list for method input_type
+	73, // [73:73] is the sub-list for extension type_name
+	73, // [73:73] is the sub-list for extension extendee
+	0,  // [0:73] is the sub-list for field type_name
 }
 
 func init() { file_hoist_v1_rollout_proto_init() }

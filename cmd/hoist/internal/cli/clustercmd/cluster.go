@@ -86,10 +86,12 @@ func clusterStatusCommand(a *command.App) *cobra.Command {
 }
 
 // countVoters counts the servers that take part in the quorum. A new server joins as a non-voter.
+func isVoter(m *hoistv1.Member) bool { return m.GetRole() == "leader" || m.GetRole() == "voter" }
+
 func countVoters(members []*hoistv1.Member) int {
 	count := 0
 	for _, m := range members {
-		if m.GetRole() == "leader" || m.GetRole() == "voter" {
+		if isVoter(m) {
 			count++
 		}
 	}

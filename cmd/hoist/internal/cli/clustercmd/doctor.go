@@ -164,6 +164,8 @@ func (d *diagnosis) checkEnvironments(ctx context.Context, n *remote.Node, sourc
 // checkQuorum checks how many servers may fail. It warns about an even number of voters, because the last one adds no failure tolerance.
 func (d *diagnosis) checkQuorum(s *hoistv1.ClusterStatusResponse) {
 	total := countVoters(s.GetMembers())
+	hasSpace := func(m *hoistv1.Member) bool { return isVoter(m) && m.GetHealth() == "alive" && !m.GetDiskFull() }
+	isFull := func(m *hoistv1.Member) bool { return m.GetRole() == "leader" && m.GetDiskFull() }
 	switch {
 	case s.GetLeader() == "":
 		d.add(
@@ -172,6 +174,9 @@ func (d *diagnosis) checkQuorum(s *hoistv1.ClusterStatusResponse) {
 			"there is no leader: writes fail, evaluations keep working (%s)",
 			s.GetMargin(),
 		)
+	case slices.ContainsFunc(s.GetMembers(), isFull) && !slices.ContainsFunc(s.GetMembers(), hasSpace):
+		d.add(cluster.SeverityProblem, "free up space or enlarge the disks; no restart is needed",
+			"no voter has free disk space: ordinary writes fail, kills and rollbacks work until the reserve is used up")
 	case total > 1 && s.GetCanLose() == 0:
 		d.add(cluster.SeverityWarning, "start or replace the server that is missing", "%s", s.GetMargin())
 	case s.GetSetup().GetDevelopment():
@@ -218,7 +223,7 @@ func (d *diagnosis) checkMember(m *hoistv1.Member, hasLeader bool) {
 	switch {
 	case m.GetDiskFull():
 		d.add(cluster.SeverityProblem, "free up space or enlarge the disk; no restart is needed",
-			"the disk of %s is full (%d MiB free): it accepts no writes", name, free>>20)
+			"the disk of %s is full (%d MiB free): it rejects ordinary writes", name, free>>20)
 	case size > 0 && free < size/10:
 		d.add(cluster.SeverityWarning, "free up space or enlarge the disk",
 			"the disk of %s has %d MiB free of %d MiB", name, free>>20, size>>20)

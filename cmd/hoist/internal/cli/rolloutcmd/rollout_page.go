@@ -21,13 +21,19 @@ import (
 // addRollout adds the progress of a rollout: its steps, its metrics, and what happens next. options selects the server in commands.
 func addRollout(p *output.Page, r *hoistv1.Rollout, options string, now time.Time) {
 	addRolloutTitle(p, r)
-	p.Rows(stepRows(r, now))
-	addMetrics(p, currentMetrics(r))
 	summary := cmp.Or(r.GetSummary(), r.GetCause()) // an older server sends no summary
 	for _, m := range currentMetrics(r) {
 		summary = strings.Replace(summary, " “"+readMetric(m).detail+"”", "", 1) // the metric shows it
 	}
-	p.Text(output.Plain.Of(strings.TrimSpace(summary + " " + r.GetOutcome())))
+	if r.GetUnrecordedSince() != nil { // the steps and metrics below are out of date
+		p.Text(output.Bold.Of(summary))
+		p.Gap()
+	}
+	p.Rows(stepRows(r, now))
+	addMetrics(p, currentMetrics(r))
+	if r.GetUnrecordedSince() == nil {
+		p.Text(output.Plain.Of(strings.TrimSpace(summary + " " + r.GetOutcome())))
+	}
 	p.Gap()
 	if f := r.GetFreeze(); f != nil {
 		p.Field("Frozen", output.ByActor(f.GetBy())+": "+f.GetReason())

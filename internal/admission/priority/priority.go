@@ -1,0 +1,145 @@
+// Package priority decides which writes a server still accepts when it is short of disk space, memory or capacity. It runs before a write
+// is proposed, so a correction needs no state version.
+package priority
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
+)
+
+// Level is the priority of a write. A shortage rejects the lowest level first.
+type Level int
+
+const (
+	// Ordinary writes can wait until the shortage has ended.
+	Ordinary Level = iota
+	// Supporting writes let operators sign in, and keep rollouts, guards, schedules and notifications running. They may use a part of
+	// each reserve.
+	Supporting
+	// Emergency writes stop a release or end an access. They are accepted for as long as the log can be appended to.
+	Emergency
+)
+
+// Of returns the priority of a command in a state. A command that contains others has the lowest priority among them.
+func Of(state *fsm.State, command fsm.Command) Level {
+	switch c := command.(type) {
+	case fsm.KillRollouts, fsm.FireTrigger, fsm.Freeze, fsm.RevokeToken, fsm.OffboardMember, fsm.CloseSession,
+		fsm.SetWorkloads, // it is the only way to remove a binding
+		fsm.Commit:       // its parts have been admitted with their own priority
+		return Emergency
+	case fsm.Kill:
+		return emergencyIf(!c.Update || !isKilled(state, c), Ordinary)
+	case fsm.SetEnabled:
+		return emergencyIf(!c.Enabled, Ordinary)
+	case fsm.PutFlag:
+		return emergencyIf(onlyDisables(state, c), Ordinary)
+	case fsm.SwitchSchedule:
+		return emergencyIf(!c.Running, Ordinary)
+	case fsm.TransitionExperiment:
+		return emergencyIf(c.Move == model.ExperimentPause, Ordinary)
+	case fsm.TransitionRollout:
+		return ofRolloutAction(c)
+	case fsm.EndGuard:
+		return emergencyIf(!c.Cancel, Ordinary)
+	case fsm.Measured:
+		return emergencyIf(precedesRollback(c), Supporting)
+
+	case fsm.SignIn, fsm.SignInWorkload, fsm.OpenSession, fsm.RecordOutcomes, fsm.EvaluateGates, fsm.BudgetMeasured, fsm.ReportRoutes,
+		fsm.AdvanceSchedule, fsm.EnqueueNotifications, fsm.RecordDeliveries:
+		return Supporting
+
+	case fsm.Batch:
+		return lowest(state, c.Commands)
+	case fsm.Stage:
+		return emergencyIf(len(c.Fragment) == 0 && lowest(state, c.Commands) == Emergency, Ordinary)
+	case fsm.OpenChange:
+		return lowest(state, c.Commands)
+	case fsm.TransitionChange:
+		return ofChangeAction(state, c)
+	}
+	return Ordinary
+}
+
+// OfProposal is Of for an encoded command. One that cannot be decoded is ordinary; admission rejects it anyway.
+func OfProposal(state *fsm.State, p *fsm.Proposal) Level {
+	command, err := fsm.DecodeCommand(p.Command)
+	if err != nil {
+		return Ordinary
+	}
+	return Of(state, command)
+}
+
+func emergencyIf(condition bool, otherwise Level) Level {
+	if condition {
+		return Emergency
+	}
+	return otherwise
+}
+
+func lowest(state *fsm.State, commands []fsm.Command) Level {
+	level := Emergency
+	for _, c := range commands {
+		if level = min(level, Of(state, c)); level == Ordinary {
+			break
+		}
+	}
+	return level
+}
+
+func isKilled(state *fsm.State, c fsm.Kill) bool {
+	env, ok := state.Environment(c.Tenant, c.Environment)
+	return ok && model.Killed(env.Overrides(c.Key))
+}
+
+// onlyDisables reports whether a whole definition, as flag files and Terraform send it, disables a flag and changes nothing else.
+func onlyDisables(state *fsm.State, c fsm.PutFlag) bool {
+	env, ok := state.Environment(c.Tenant, c.Environment)
+	if !ok || c.Flag == nil || c.Flag.Enabled {
+		return false
+	}
+	stored, ok := env.Flag(c.Flag.Key)
+	if !ok || !stored.Flag().Enabled {
+		return false
+	}
+	enabled := *c.Flag.WithRanges(stored.Flag())
+	enabled.Enabled = true
+	return bytes.Equal(enabled.Canonical(), stored.Record)
+}
+
+// ofRolloutAction lets a rollout advance by itself for exactly as long as its measurements are recorded.
+func ofRolloutAction(c fsm.TransitionRollout) Level {
+	switch c.Move {
+	case model.RolloutActionPause, model.RolloutActionAbort, model.RolloutActionDismiss, model.RolloutActionRollback:
+		return Emergency
+	}
+	if c.Rule != "" { // the controller has decided it
+		return Supporting
+	}
+	return Ordinary
+}
+
+// precedesRollback reports whether the entry has something that a rollback or a revert waits for: a failure, or what a guard has observed
+// about its write.
+func precedesRollback(c fsm.Measured) bool {
+	failed := func(m model.MetricMeasured) bool { return m.Measurement.Verdict == model.VerdictFailed }
+	hasFailure := func(r fsm.RolloutMeasured) bool { return slices.ContainsFunc(r.Metrics, failed) }
+	return len(c.Observations) > 0 || slices.ContainsFunc(c.Rollouts, hasFailure) || slices.ContainsFunc(c.Guards, hasFailure)
+}
+
+// ofChangeAction gives the actions that lead to a change request's application the priority of its content.
+func ofChangeAction(state *fsm.State, c fsm.TransitionChange) Level {
+	content := Ordinary
+	if _, change, ok := state.Change(c.Tenant, c.ID); ok && change.Kind == fsm.ChangeEdit && len(change.Commands()) > 0 {
+		content = lowest(state, change.Commands())
+	}
+	switch c.Move {
+	case fsm.ChangeActionApprove, fsm.ChangeActionApply:
+		return content
+	case fsm.ChangeActionDue:
+		return max(content, Supporting)
+	}
+	return Ordinary
+}

@@ -1,0 +1,74 @@
+package operations_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/admission/priority"
+)
+
+func TestPriority_OfCommands(t *testing.T) {
+	f := newFixture(t)
+	f.putFlags(dev, checkoutFlagWith(t, checkoutServingOff))
+	kill, disable := fsm.Kill{Scope: dev, Key: "checkout"}, fsm.SetEnabled{Scope: dev, Key: "checkout"}
+	edit := fsm.PutFlag{Scope: dev, Flag: checkoutFlagWith(t, checkoutDisabled)} // it also changes the default
+	disableInFile := fsm.PutFlag{Scope: dev, Flag: checkoutFlagWith(t, `"enabled":false,"off":"off","default":{"variant":"off"}`)}
+	disabling, editing := f.openChangeOf(dev, disable), f.openChangeOf(dev, edit)
+	change := func(id string, action fsm.ChangeAction) fsm.Command {
+		return fsm.TransitionChange{Scope: dev, ID: id, Move: action}
+	}
+	measured := func(verdict model.Verdict) fsm.Command {
+		metrics := []model.MetricMeasured{{Measurement: model.Measurement{Verdict: verdict}}}
+		return fsm.Measured{Rollouts: []fsm.RolloutMeasured{{Metrics: metrics}}}
+	}
+	for level, commands := range map[priority.Level]map[string]fsm.Command{
+		priority.Emergency: {
+			"kill":                     kill,
+			"first kill with update":   fsm.Kill{Scope: dev, Key: "checkout", Update: true},
+			"disable":                  disable,
+			"disable in a file":        fsm.Batch{Scope: dev, Files: true, Commands: []fsm.Command{disableInFile}},
+			"part of a large kill":     fsm.Stage{Scope: dev, Change: "c", Commands: []fsm.Command{kill}},
+			"request to disable":       fsm.OpenChange{Scope: dev, Commands: []fsm.Command{disable}},
+			"approval of that request": change(disabling, fsm.ChangeActionApprove),
+			"scheduled disable":        change(disabling, fsm.ChangeActionDue),
+			"abort":                    fsm.TransitionRollout{Scope: dev, Move: model.RolloutActionAbort},
+			"automatic rollback":       fsm.TransitionRollout{Scope: dev, Move: model.RolloutActionRollback, Rule: "D2"},
+			"automatic revert":         fsm.EndGuard{Scope: dev},
+			"failed measurement":       measured(model.VerdictFailed),
+			"trigger":                  fsm.FireTrigger{Scope: dev},
+			"revocation":               fsm.RevokeToken{},
+		},
+		priority.Supporting: {
+			"sign-in":           fsm.SignIn{},
+			"measurement":       measured(model.VerdictSuccessful),
+			"automatic advance": fsm.TransitionRollout{Scope: dev, Move: model.RolloutActionAdvance, Rule: "D11"},
+			"schedule":          fsm.AdvanceSchedule{Scope: dev},
+			"scheduled edit":    change(editing, fsm.ChangeActionDue),
+		},
+		priority.Ordinary: {
+			"enable":                   fsm.SetEnabled{Scope: dev, Key: "checkout", Enabled: true},
+			"unkill":                   fsm.Unkill{Scope: dev, Key: "checkout"},
+			"disable with an edit":     edit,
+			"kill with an edit":        fsm.Batch{Scope: dev, Commands: []fsm.Command{kill, edit}},
+			"approval of an edit":      change(editing, fsm.ChangeActionApprove),
+			"cancellation of disable":  change(disabling, fsm.ChangeActionCancel),
+			"promotion of a rollout":   fsm.TransitionRollout{Scope: dev, Move: model.RolloutActionPromote},
+			"revert that a user wants": fsm.Restore{Scope: dev, Object: model.ObjectFlag, Key: "checkout"},
+			"cancellation of a guard":  fsm.EndGuard{Scope: dev, Cancel: true},
+		},
+	} {
+		for name, command := range commands {
+			t.Run(name, func(t *testing.T) {
+				encoded, err := fsm.EncodeCommand(command)
+				require.NoError(t, err)
+				require.Equal(t, level, priority.OfProposal(f.state(), &fsm.Proposal{Command: encoded}))
+			})
+		}
+	}
+	f.apply(kill)
+	require.Equal(t, priority.Ordinary, priority.Of(f.state(), fsm.Kill{Scope: dev, Key: "checkout", Update: true}),
+		"an update changes what a killed flag serves")
+}

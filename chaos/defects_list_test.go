@@ -365,8 +365,8 @@ func recoveryDefects() []defect {
 		{name: "parted-log-seen-late", symptom: "such a follower is not looked for when it took a snapshot", folder: "cluster",
 			edits: []sourceEdit{
 				{
-					"rr.node.transport.Installed = rr.restartIfAhead",
-					"rr.node.transport.Installed = rr.restartIfAhead\nif PLANTED {\nrr.node.transport.Installed = func() {}\n}",
+					"rr.node.transport.Installed = func() {",
+					"rr.node.transport.Installed = func() {\nif PLANTED {\nreturn\n}",
 				},
 			}, test: parted},
 		{

@@ -34,6 +34,9 @@ func networkNemeses() []Nemesis {
 			a, b := leaderOrRandom(w, rng), randomFollower(w, rng)
 			return errors.Join(w.Line(a, b, Line{Refuse: true}), w.Line(b, a, Line{Refuse: true}))
 		})},
+		// Heartbeats arrive, but no follower can forward a write.
+		{Name: "undialable-leader", Run: blockDialsToLeader(Line{Refuse: true})},
+		{Name: "undialable-leader-dropped", Run: blockDialsToLeader(cut)},
 		{Name: "flapping", Run: flapping},
 		{Name: "slow-link", Run: injectOnce(func(w World, rng *rand.Rand) error {
 			a, b := leaderOrRandom(w, rng), randomFollower(w, rng)
@@ -137,6 +140,21 @@ func oneWay(w World, node string, mute bool) error {
 		}
 	}
 	return errors.Join(errs...)
+}
+
+// blockDialsToLeader applies a fault to the connections that the other nodes open to the leader's peer port.
+func blockDialsToLeader(l Line) func(context.Context, World, *rand.Rand) error {
+	l.DialOnly, l.Only = true, clustertest.Raft
+	return injectOnce(func(w World, rng *rand.Rand) error {
+		leader := leaderOrRandom(w, rng)
+		var errs []error
+		for _, other := range w.Nodes() {
+			if other != leader {
+				errs = append(errs, w.Line(other, leader, l))
+			}
+		}
+		return errors.Join(errs...)
+	})
 }
 
 // bridge connects the leader to only one peer, while the others remain fully connected.

@@ -40,7 +40,7 @@ const callTimeout = 3 * time.Second
 // Start starts the workload. The returned function stops it and waits for all operations in flight.
 //
 // Client numbers in the history start at 1 for flag operations and at 101 for subscribers. Rollouts use 50 to 53, promotions 60 and 61,
-// guarded writes 70, and Settle 99.
+// guarded writes 70, checkKills 98, and Settle 99.
 func (l Load) Start(ctx context.Context) (stop func()) {
 	if l.Clients == 0 {
 		l.Clients = 3

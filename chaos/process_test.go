@@ -86,7 +86,7 @@ func startProcessCluster(t *testing.T, h *chaos.History, c chaos.ProcessConfig) 
 // ciFaultNames lists the faults that CI injects, in order.
 func ciFaultNames() []string {
 	return []string{
-		"kill-leader", "pause-leader", "stalls", "kill-leader-one-witness", "firewall-follower",
+		"kill-leader", "pause-leader", "stalls", "kill-leader-one-witness", "firewall-follower", "undialable-leader",
 		"halves", "one-way-out", "one-way-in", "bridge", "flapping", "slow-link",
 		"isolate-leader", "kill-majority", "restart-storm", "power-failure", "rolling-restart",
 	}

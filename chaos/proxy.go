@@ -90,12 +90,21 @@ func openProxy(l *linkTable, from, to string, protocol clustertest.Protocol, tar
 	return p, nil
 }
 
+// line returns the fault of one direction of this proxy's connections, and a channel that is closed when it may have changed.
+func (p *proxy) line(sender, receiver string) (Line, <-chan struct{}) {
+	line, changed := p.lines.of(sender, receiver, p.protocol)
+	if line.DialOnly && sender != p.from {
+		line = Line{}
+	}
+	return line, changed
+}
+
 // mirrorTarget opens or closes the listener, so that the proxy refuses connections whenever the target would.
 func (p *proxy) mirrorTarget() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	out, _ := p.lines.of(p.from, p.to, p.protocol)
-	back, _ := p.lines.of(p.to, p.from, p.protocol)
+	back, _ := p.line(p.to, p.from)
 	refuse := out.Refuse || p.targetDown.Load() && !out.Cut && !back.Cut && !out.HideCrash
 	select {
 	case <-p.done:
@@ -181,7 +190,7 @@ func (p *proxy) forward(near net.Conn) {
 // waitUntilConnected blocks while the link is cut. It returns false if the proxy is closed first.
 func (p *proxy) waitUntilConnected(from, to string) bool {
 	for {
-		line, changed := p.lines.of(from, to, p.protocol)
+		line, changed := p.line(from, to)
 		if !line.Cut {
 			return true
 		}
@@ -210,7 +219,7 @@ func (p *proxy) pump(to io.Writer, from io.Reader, sender, receiver string) {
 		for {
 			n, err := from.Read(buffer)
 			if n > 0 {
-				line, _ := p.lines.of(sender, receiver, p.protocol)
+				line, _ := p.line(sender, receiver)
 				if carried += int64(n); line.CutAfter > 0 && carried > line.CutAfter {
 					return
 				}

@@ -56,7 +56,8 @@ func (t Trial) settings(rng *rand.Rand) (clustertest.Options, string, int) {
 		o.Nodes, readers, o.Profile, o.SnapshotThreshold, o.TrailingLogs, o.CommitTimeout), readers
 }
 
-// Run runs the trial. Under constant load, each round injects faults and then heals them. At the end every node must work again.
+// Run runs the trial. Under constant load, each round injects faults and then heals them. At the end every node must work again. A
+// trial with random nemeses then checks that kills get through one of killFaults.
 //
 // Call Run inside a synctest bubble and Check outside it, because the linearizability search is bounded by real time.
 func (t Trial) Run(tb testing.TB) *Report {
@@ -81,7 +82,13 @@ func (t Trial) Run(tb testing.TB) *Report {
 	}
 	report.Virtual = time.Since(began)
 	stop()
-	report.Violations = append(Settle(w, h), w.ExitViolations()...)
+	report.Violations = Settle(w, h)
+	if len(t.Nemesis) == 0 && len(report.Violations) == 0 {
+		faults := killFaults()
+		nemeses := Trial{Nemesis: faults[rng.IntN(len(faults))]}.pickNemeses(rng)
+		report.Violations = append(checkKills(w, h, rng, nemeses...), Settle(w, h)...)
+	}
+	report.Violations = append(report.Violations, w.ExitViolations()...)
 	report.Violations = append(report.Violations, w.tooManyInstalls()...)
 	report.Evidence = Evidence{History: h, Dump: w.Dump()}
 	return report
@@ -149,6 +156,7 @@ const settleTime = 10 * time.Second
 func Settle(w World, h *History) (out []Violation) {
 	end := time.Now().Add(settleTime)
 	c := (Load{World: w, History: h, Seed: 1}).caller(99)
+	c.sequence = len(h.Ops()) // keeps the operation and request IDs of several calls apart
 	for _, node := range w.Nodes() {
 		in := Input{Kind: Put, Environment: Registers, Key: "alive", Value: "alive-" + node}
 		op := c.call(context.Background(), in, c.newRequestID(), node)

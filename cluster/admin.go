@@ -57,6 +57,9 @@ func (ms *membership) sendToLeader(ctx context.Context, o adminRequest) error {
 			Detail: "there is no leader, so the members cannot be changed: try again when a majority of the voters is running",
 		}
 	}
+	if err := ms.node.ForwardError(); err != nil {
+		return err
+	}
 	deadline, _ := ctx.Deadline()
 	o.Time = time.Until(deadline)
 	body, err := json.Marshal(o)

@@ -167,21 +167,8 @@ func (m *diskMonitor) compactLog(rest uint64) {
 
 // pickSuccessor returns the healthy voter with the longest log whose disk is not full. If this disk is full too, a voter with more than
 // twice its free space will do, so that the leader is not the first server that cannot append.
-func (m *diskMonitor) pickSuccessor() (best raft.Server, ok bool) {
-	if m.node.network == nil {
-		return best, false
-	}
-	var chosen peerState
-	for _, s := range m.node.servers() {
-		r := m.node.peers.reports.get(string(s.ID))
-		if s.Suffrage != raft.Voter || string(s.ID) == m.node.id() || !r.healthy(time.Now()) || !m.hasMoreSpace(r.state) {
-			continue
-		}
-		if !ok || chosen.DiskFull && !r.state.DiskFull || chosen.DiskFull == r.state.DiskFull && r.state.Last > chosen.Last {
-			best, chosen, ok = s, r.state, true
-		}
-	}
-	return best, ok
+func (m *diskMonitor) pickSuccessor() (raft.Server, bool) {
+	return m.node.terms.pickSuccessor(func(r peerReport) bool { return m.hasMoreSpace(r.state) })
 }
 
 func (m *diskMonitor) hasMoreSpace(other peerState) bool {

@@ -119,6 +119,24 @@ func (t *termRunner) transferLeadership() raft.Future {
 	return t.node.raft().LeadershipTransfer()
 }
 
+// pickSuccessor returns the best of the eligible voters that are healthy, can append and can be dialed. It prefers a voter whose disk is
+// not full, and then the longest log.
+func (t *termRunner) pickSuccessor(eligible func(peerReport) bool) (best raft.Server, ok bool) {
+	var chosen peerState
+	for _, s := range t.node.servers() {
+		id := string(s.ID)
+		r := t.node.peers.reports.get(id)
+		if s.Suffrage != raft.Voter || id == t.node.id() || !r.healthy(time.Now()) || r.state.AppendsFail || !eligible(r) ||
+			t.node.links.majorityCannotDial(id) {
+			continue
+		}
+		if !ok || chosen.DiskFull && !r.state.DiskFull || chosen.DiskFull == r.state.DiskFull && r.state.Last > chosen.Last {
+			best, chosen, ok = s, r.state, true
+		}
+	}
+	return best, ok
+}
+
 // establish commits the term's first entry and waits until it is applied locally. Raft's Barrier is not usable here: barrier entries never
 // reach the state machine, so a reader waiting for that index would block forever.
 func (t *termRunner) establish(ctx context.Context) (*leadership, error) {

@@ -73,7 +73,7 @@ func (a attempt) encode() []byte {
 
 // decodeAttempt is the reverse of encode.
 func decodeAttempt(b []byte) (attempt, error) {
-	// The status catchingUp is never sent, because a leader is never behind.
+	// The later statuses describe a follower, so a leader never sends them.
 	if len(b) < 2 || b[0] > byte(maybeLogged) {
 		return attempt{}, peer.ErrMalformed
 	}

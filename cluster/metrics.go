@@ -89,6 +89,9 @@ func (s startup) registerMetrics(r prometheus.Registerer) error {
 		gauge("hoist_raft_has_leader",
 			"1 while this server knows a leader. If it is 0 on every server, writes fail: start the missing servers.",
 			func() float64 { return truth(s.reachableLeader() != "") }),
+		gauge("hoist_raft_cannot_forward",
+			"1 while this follower hears the leader but cannot connect to it, and so rejects writes. Check the leader's peer port.",
+			func() float64 { return truth(s.ForwardError() != nil) }),
 		gauge(
 			"hoist_disk_free_bytes",
 			"Free space on the disk of the data directory. Free more before it falls below disk_reserve or 5 %, where the server rejects writes.",

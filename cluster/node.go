@@ -53,6 +53,8 @@ type Node struct {
 	joining     joiner          // bootstrapping and joining
 	membership  membership      // Remove, Transfer, and admission of new members
 	peers       peerMonitor     // polls peers and handles their requests
+	links       linkMonitor     // handles servers that cannot be dialed
+	appends     appendHealth    // AppendError
 	restores    restorer        // Restore
 	diskMonitor diskMonitor     // handles a full disk
 	progress    progressTracker // persists the applied index and triggers snapshots
@@ -88,6 +90,7 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 	n.joining, n.membership, n.peers = joiner{node: n, contacted: make(chan struct{})}, membership{node: n}, peerMonitor{node: n}
 	n.restores, n.diskMonitor = restorer{node: n}, diskMonitor{node: n, writeFailed: make(chan struct{}, 1)}
 	n.archives, n.keyring, n.failover = archiveSet{node: n}, keyring{node: n}, failoverMonitor{node: n}
+	n.links, n.appends = linkMonitor{node: n}, appendHealth{node: n}
 	n.progress = progressTracker{node: n, identityLock: make(chan struct{}, 1)}
 	n.precompute = precomputer{node: n, slots: semaphore.NewWeighted(fsm.MaxLightSegmentWrites)}
 	n.timings, _ = cfg.Profile.timings() // validated by applyDefaults

@@ -64,6 +64,9 @@ type peerState struct {
 	Precomputes bool `json:"precomputes,omitempty"` // it supports kindPrecompute
 
 	Election *electionState `json:"election,omitempty"` // nil unless it runs a failoverMonitor
+	Links    *linkState     `json:"links,omitempty"`    // nil unless it supports reverse connections
+
+	AppendsFail bool `json:"appends_fail,omitempty"` // see Node.AppendError
 }
 
 // localState returns this server's response to a status poll.
@@ -87,6 +90,7 @@ func (m *peerMonitor) localState() peerState {
 		Upgraded: m.node.progress.sinceUpgrade().Milliseconds(), RaisesIn: raisesIn.Milliseconds(),
 		Archiving: m.node.archives.catchingUp(state.Epoch()),
 		Queries:   true, Precomputes: true, Election: m.node.failover.localState(),
+		Links: m.node.links.localState(), AppendsFail: m.node.AppendError() != nil,
 	}
 }
 
@@ -105,6 +109,9 @@ type peerReport struct {
 func (r peerReport) healthy(now time.Time) bool {
 	return !r.at.IsZero() && now.Sub(r.at) < healthyFor
 }
+
+// current reports whether the server responded to the last poll, and recently.
+func (r peerReport) current() bool { return !r.lastPollFailed && r.healthy(time.Now()) }
 
 // peerReports holds the latest report for each server.
 type peerReports struct {
@@ -171,6 +178,7 @@ func (m *peerMonitor) watch() {
 			round.Go(func() { m.poll(id) })
 		}
 		round.Wait()
+		m.node.links.check()
 		m.node.metrics.offset.Set(m.clockCorrection().Seconds())
 		m.node.gossip.publishMeta()
 		m.node.keyring.reconnectAfterRemoval()
@@ -227,6 +235,7 @@ func (m *peerMonitor) poll(id string) (s peerState, ok bool) {
 	m.reports.recordResponse(id, s, time.UnixMicro(s.Wall).Add(trip/2), commit, start, time.Now())
 	m.checkMembership(s)
 	m.node.ready.onLeaderSeen(s)
+	m.node.links.offerConnections(id)
 	return s, true
 }
 

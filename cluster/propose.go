@@ -28,11 +28,12 @@ const (
 type attemptStatus byte
 
 const (
-	finalOutcome attemptStatus = iota // a receipt or a rejection; the zero value, so attempt{err: e} is final
-	notLogged                         // definitely not in the log, so it is safe to retry
-	noLeader                          // notLogged, because there is no leader
-	maybeLogged                       // may be in the log, so a retry must use the same request ID
-	catchingUp                        // notLogged, because this node is catching up after a restart; never sent to peers
+	finalOutcome  attemptStatus = iota // a receipt or a rejection; the zero value, so attempt{err: e} is final
+	notLogged                          // definitely not in the log, so it is safe to retry
+	noLeader                           // notLogged, because there is no leader
+	maybeLogged                        // may be in the log, so a retry must use the same request ID
+	catchingUp                         // notLogged, because this node is catching up after a restart; never sent to peers
+	cannotForward                      // notLogged, because this node cannot dial a leader that is running; never sent to peers
 )
 
 // proposer commits proposals through the current leader.
@@ -125,9 +126,9 @@ func (pr *proposer) proposeWithRetry(ctx context.Context, p *fsm.Proposal) (fsm.
 		} else if leaderless.IsZero() {
 			leaderless = time.Now()
 		}
-		// A server that is catching up fails immediately, so that the caller tries another. Without a leader, wait long enough for an
-		// election.
-		if a.status == catchingUp || ctx.Err() != nil || pr.node.ctx.Err() != nil ||
+		// A server that is catching up or cannot forward fails immediately, so that the caller tries another. Without a leader, wait long
+		// enough for an election.
+		if a.status == catchingUp || a.status == cannotForward || ctx.Err() != nil || pr.node.ctx.Err() != nil ||
 			!leaderless.IsZero() && pr.node.leaderWaitOver(start, leaderless) {
 			return fsm.Receipt{}, pr.giveUp(a, maybe)
 		}
@@ -156,6 +157,9 @@ func (pr *proposer) tryOnce(ctx context.Context, p *fsm.Proposal) attempt {
 	case pr.node.id():
 		return attempt{status: notLogged} // elected, but the term is not established yet
 	default:
+		if err := pr.node.ForwardError(); err != nil {
+			return attempt{status: cannotForward, err: err}
+		}
 		// After a restart, the write would block until this server has caught up; see maxRestartLag.
 		if pr.node.hadState {
 			switch missed, known := pr.node.peers.missedEntries(ctx, id); {
@@ -195,6 +199,8 @@ func (pr *proposer) giveUp(last attempt, maybe bool) error {
 		pr.node.metrics.unknown.Inc()
 		e.Kind, e.Detail = model.KindUnknownOutcome,
 			"the write was sent, but no response arrived: it may or may not take effect"+phrase.RepeatWithRequestID
+	case last.status == cannotForward:
+		return last.err
 	case errors.Is(last.err, peer.ErrClosing):
 		e.Kind, e.Detail = model.KindNotLeader, "this server is stopping: repeat the write on another server"
 	case last.status == catchingUp:

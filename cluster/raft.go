@@ -74,7 +74,10 @@ func (rr *raftRunner) startRaft() error {
 	case !rr.node.hadState:
 		c.HeartbeatTimeout, c.ElectionTimeout = 3*c.HeartbeatTimeout, 3*c.ElectionTimeout
 	}
-	rr.node.transport.Installed = rr.restartIfAhead
+	rr.node.transport.Installed = func() {
+		rr.restartIfAhead()
+		rr.node.appends.observeInstall()
+	}
 	if err := rr.newRaft(c); err != nil {
 		return err
 	}

@@ -55,7 +55,7 @@ const readRoundTimeout = 2 * time.Second
 
 // ReadIndex blocks until the local state includes everything that was committed before the call, which makes a subsequent read of the Store
 // linearizable. It returns the index that it waited for. It fails with NO_QUORUM if no leader confirms an index, with NOT_LEADER if ctx
-// ends during a slow election, and with BEHIND if the index is not applied before ctx ends.
+// ends during a slow election or the leader cannot be dialed, and with BEHIND if the index is not applied before ctx ends.
 func (n *Node) ReadIndex(ctx context.Context) (uint64, error) {
 	if _, ok := ctx.Deadline(); !ok {
 		var cancel context.CancelFunc
@@ -91,6 +91,9 @@ func (b *readBatch) readIndexWithRetry(ctx context.Context) (uint64, error) {
 	start := time.Now()
 	for {
 		changed := b.node.changed.wait()
+		if err := b.node.ForwardError(); err != nil {
+			return 0, err
+		}
 		round, err := b.joinRound(ctx)
 		if err == nil {
 			return round.index, nil

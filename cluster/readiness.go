@@ -25,6 +25,7 @@ type readiness struct {
 	lastContact   time.Time // last contact with a leader
 	lastContactAt time.Time // when an established leader first reported its commit index, or zero
 	lastMessage   time.Time // last message from a leader, including heartbeats; see withSuspensions
+	lastArrival   time.Time // the same, without the shift
 	gaveUp        bool      // the last attempt to catch up hit catchUpLimit, and the data has not been current since
 	ended         signal    // raised when the node is no longer behind
 }
@@ -145,6 +146,7 @@ func (r *readiness) onLeaderMessage(a *raft.AppendEntriesRequest) {
 	if a.LeaderCommitIndex == 0 { // a heartbeat
 		r.node.freshness.observeApplied(r.node.cfg.Store.State().Index()) // adds a suspension of the machine to the age
 	} else {
+		r.node.appends.observeCommit(a.LeaderCommitIndex)
 		r.node.freshness.observeCommit(a.Term, a.LeaderCommitIndex, r.node.cfg.Store.State().Index(), now)
 	}
 	if r.outOfContact(now) {
@@ -152,7 +154,21 @@ func (r *readiness) onLeaderMessage(a *raft.AppendEntriesRequest) {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.lastMessage, r.lastContact = withSuspensions(now), now
+	r.lastMessage, r.lastArrival, r.lastContact = withSuspensions(now), now, now
+}
+
+// lastMessageAt returns when the last message from a leader arrived.
+func (r *readiness) lastMessageAt() time.Time {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.lastArrival
+}
+
+// inContactWithLeader reports whether another server has recently acted as the leader, in a message or in response to a poll.
+func (r *readiness) inContactWithLeader() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return time.Since(r.lastContact) < r.leaderLossTimeout()
 }
 
 // onLeaderSeen is called with each poll response and acts on those from a leader. The leader's messages may not be arriving here, because
@@ -166,6 +182,7 @@ func (r *readiness) onLeaderSeen(s peerState) {
 		r.markBehind(now)
 	}
 	r.observeLeader(now, false)
+	r.node.appends.observeCommit(s.Applied)
 }
 
 // runCatchUpLoop requests a read index whenever the leader's messages do not prove freshness, and detects when the node has caught up.

@@ -127,14 +127,16 @@ func (s startup) openStores() (err error) {
 		Isolate:  s.isolate,
 		MakeRoom: s.diskMonitor.outOfSpace,
 		Absent: func() {
+			s.appends.recordBlocked()
 			s.terms.endTerm()
 			s.changed.raise()
 		},
 		End:     runtime.Goexit,
 		Covered: s.stores.Covered,
 	}
+	observed := observedLog{s.disk, &s.appends}
 	// Followers that keep up get their entries from this cache, not from the disk.
-	s.logs, err = raft.NewLogCache(128, s.disk) // two AppendEntries batches; after a large write, each entry holds 64 KiB
+	s.logs, err = raft.NewLogCache(128, observed) // two AppendEntries batches; after a large write, each entry holds 64 KiB
 	return err
 }
 
@@ -198,6 +200,7 @@ func (s startup) openNetwork() error {
 		ServerID:  s.id(),
 		Advertise: s.cfg.PeerAdvertise,
 		Address:   s.peers.addressOf,
+		Name:      s.membership.nameOf,
 		Heard:     func(id string) { s.transport.RecordContact(id) },
 		Answer:    s.peers.handleRequest,
 		Log:       s.log,

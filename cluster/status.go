@@ -51,6 +51,9 @@ type Member struct {
 	DiskSize    uint64        // bytes; 0 if unknown
 	DiskFull    bool          // it rejects writes
 
+	AppendsFail   bool // it misses committed entries because it cannot store them
+	CannotForward bool // it receives the leader's heartbeats, but cannot connect to the leader
+
 	// The member's state as of its last response.
 	Epoch   string
 	Applied uint64
@@ -106,14 +109,14 @@ func (n *Node) Status() Status {
 	return s
 }
 
-// countVoters returns the number of voters and how many of them are alive.
+// countVoters returns the number of voters and how many of them are alive and store writes.
 func (s *Status) countVoters() (all, healthy int) {
 	for _, m := range s.Members {
 		if m.Role != roleLeader && m.Role != roleVoter {
 			continue
 		}
 		all++
-		if m.Health == healthAlive {
+		if m.Health == healthAlive && !m.AppendsFail {
 			healthy++
 		}
 	}
@@ -216,12 +219,18 @@ func (ms *membership) fillMember(m Member, now time.Time) Member {
 		}
 	}
 	if m.ID == ms.node.id() {
-		m.Health = healthAlive
+		m.Health, m.AppendsFail, m.CannotForward = healthAlive, ms.node.AppendError() != nil, ms.node.ForwardError() != nil
+		if ms.node.links.majorityCannotDial(m.ID) {
+			m.Health = healthSuspect
+		}
 		return m
 	}
 	r := ms.node.peers.reports.get(m.ID)
-	if m.Health == healthAlive && !r.at.IsZero() && (r.lastPollFailed || !r.healthy(now)) {
+	if m.Health == healthAlive && !r.current() && (!r.at.IsZero() || ms.node.links.dialError(m.ID) != nil) {
 		m.Health = healthSuspect // gossip reaches it, but its peer port does not respond
+	}
+	if r.current() {
+		m.AppendsFail, m.CannotForward = r.state.AppendsFail, r.state.Links != nil && r.state.Links.CannotForward
 	}
 	m.DiskFree, m.DiskSize, m.DiskFull = r.state.DiskFree, r.state.DiskSize, r.state.DiskFull
 	m.Epoch, m.Applied, m.Hash, m.Age = r.state.Epoch, r.state.Applied, r.state.Domain, time.Duration(r.state.Age)*time.Millisecond

@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/hoistflags/hoist/cluster/storage"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/phrase"
 )
 
 // Upgrade describes the progress of a rolling upgrade. A release cannot start if it does not support the active state version, so servers
@@ -18,7 +20,9 @@ type Upgrade struct {
 	Version int       // the active state version
 	Next    int       // the newest version that all servers support; equals Version if there is none newer
 	At      time.Time // when Next is activated automatically; zero if none is pending or the leader has not reported it
-	Lacking []string  // names of the servers that do not support this build's newest version, or have not responded yet
+	Lacking []string  // names of the servers that do not support the newest version of any server, or have not responded yet
+
+	newest int // the newest version that any server supports
 }
 
 // Description returns a description of the upgrade status for an operator.
@@ -37,27 +41,35 @@ func (u Upgrade) Description() string {
 		return fmt.Sprintf("you can downgrade to a release of cluster version %d; a newer version waits for %s",
 			u.Version, strings.Join(u.Lacking, ", "))
 	}
-	return fmt.Sprintf("complete: servers need a release that supports cluster version %d", u.Version)
+	return fmt.Sprintf("%s servers need a release that supports cluster version %d", phrase.UpgradeComplete, u.Version)
 }
 
 // upgradeStatus compares the state versions that the servers support. It does not set At.
 func (m *peerMonitor) upgradeStatus() Upgrade {
-	u := Upgrade{Version: m.node.cfg.Store.State().ClusterVersion()}
-	u.Next = u.Version
-	known, silent := []versionRange{{fsm.OldestStateVersion, fsm.StateVersion}}, false
+	names := []string{cmp.Or(m.node.cfg.NodeName, m.node.id())}
+	supported := []versionRange{{fsm.OldestStateVersion, fsm.StateVersion}}
 	for _, s := range m.node.servers() {
-		id := string(s.ID)
-		if id == m.node.id() {
-			continue
+		if id := string(s.ID); id != m.node.id() {
+			state := m.reports.get(id).state
+			names = append(names, cmp.Or(m.node.membership.nameOf(id), id))
+			supported = append(supported, versionRange{state.OldestVersion, state.NewestVersion})
 		}
-		r := m.reports.get(id)
-		if u.Version < fsm.StateVersion && r.state.NewestVersion < fsm.StateVersion { // 0 until the server responds
-			u.Lacking = append(u.Lacking, cmp.Or(m.node.membership.nameOf(id), id))
-		}
-		silent = silent || r.at.IsZero()
-		known = append(known, versionRange{r.state.OldestVersion, r.state.NewestVersion})
 	}
-	if version, newer := commonVersion(u.Version, known); newer && !silent {
+	return compareReleases(m.node.cfg.Store.State().ClusterVersion(), names, supported)
+}
+
+// compareReleases implements upgradeStatus. supported has one range for each name, which is zero if that server has not responded yet.
+func compareReleases(active int, names []string, supported []versionRange) Upgrade {
+	u := Upgrade{Version: active, Next: active}
+	for _, r := range supported {
+		u.newest = max(u.newest, r.high)
+	}
+	for i, r := range supported {
+		if active < u.newest && r.high < u.newest {
+			u.Lacking = append(u.Lacking, names[i])
+		}
+	}
+	if version, newer := commonVersion(active, supported); newer && !slices.Contains(supported, versionRange{}) {
 		u.Next = version
 	}
 	return u
@@ -131,7 +143,7 @@ func (t *termRunner) finalize(ctx context.Context, l *leadership) error {
 	case len(u.Lacking) > 0:
 		return &model.Error{Kind: model.KindIllegal, Op: verbFinalize, Detail: fmt.Sprintf(
 			"%s does not run a release that supports cluster version %d: upgrade it first, or remove it if it never returns",
-			strings.Join(u.Lacking, ", "), fsm.StateVersion)}
+			strings.Join(u.Lacking, ", "), u.newest)}
 	}
 	return nil
 }

@@ -24,9 +24,24 @@ type check struct {
 	detail string
 }
 
+// replicatedNode is implemented by a node whose part in the write path can fail while the rest of its cluster works.
+type replicatedNode interface {
+	// AppendError returns an error while the node misses committed writes because it cannot store them.
+	AppendError() error
+	// ForwardError returns an error while the node cannot connect to a leader that is running.
+	ForwardError() error
+}
+
 // checks runs the readiness checks. By default only data is required, because a server that has data can serve it without a leader.
 func (s *Server) checks() (data, current check) {
 	ok, detail, age := s.source.Health()
+	var appendErr, forwardErr error
+	if node, replicated := s.cfg.Node.(replicatedNode); replicated {
+		appendErr, forwardErr = node.AppendError(), node.ForwardError()
+	}
+	if appendErr != nil {
+		ok, detail = false, appendErr.Error()
+	}
 	if s.cfg.Loaded != nil && !s.cfg.Loaded.Load() {
 		ok, detail = false, "the flags are being loaded"
 	}
@@ -37,14 +52,17 @@ func (s *Server) checks() (data, current check) {
 	current = check{
 		"current", data.ok && age <= currentWithin, "last confirmed as current " + strconv.FormatInt(age.Milliseconds(), 10) + " ms ago",
 	}
+	if forwardErr != nil {
+		current.ok, current.detail = false, "this server cannot connect to the leader, so writes through it fail"
+	}
 	return data, current
 }
 
 // healthz is the liveness probe. It always succeeds, because a server must not be restarted for lacking a leader.
 func (s *Server) healthz(w http.ResponseWriter, _ *http.Request) { writeText(w, http.StatusOK, "ok\n") }
 
-// readyz is the readiness probe. It succeeds if the server has data and is not draining. With ?current the data must also be current, and
-// ?verbose returns the individual checks as JSON.
+// readyz is the readiness probe. It succeeds if the server has data, stores committed writes, and is not draining. With ?current the data
+// must also be current, and writes must reach the leader. ?verbose returns the individual checks as JSON.
 func (s *Server) readyz(w http.ResponseWriter, r *http.Request) {
 	data, current := s.checks()
 	query := r.URL.Query()

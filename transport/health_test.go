@@ -1,6 +1,7 @@
 package transport_test
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"testing"
@@ -10,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/transport"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/internal/apitest"
 )
@@ -57,4 +59,36 @@ func TestHealth_ServerWithoutStateIsLiveButNotReady(t *testing.T) {
 	c := apitest.NewConnectClient(t, web.URL)
 	_, err := c.Evaluation.Evaluate(t.Context(), &hoistv1.EvaluateRequest{Key: "x"})
 	require.Equal(t, connect.CodeUnavailable, connect.CodeOf(err))
+}
+
+// failingNode is a node whose part in the write path fails.
+type failingNode struct {
+	*apitest.Node
+	appendErr, forwardErr error
+}
+
+func (n failingNode) AppendError() error  { return n.appendErr }
+func (n failingNode) ForwardError() error { return n.forwardErr }
+
+func TestHealth_ReportsFailingWritePath(t *testing.T) {
+	for name, c := range map[string]struct {
+		node           failingNode
+		ready, current int
+		detail         string
+	}{
+		"healthy":        {failingNode{}, 200, 200, "last confirmed as current"},
+		"appends fail":   {failingNode{appendErr: errors.New("cannot append")}, 503, 503, "cannot append"},
+		"cannot forward": {failingNode{forwardErr: errors.New("dial 10.0.0.1")}, 200, 503, "cannot connect to the leader"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c.node.Node = apitest.NewGoldenNode(t)
+			web, _ := apitest.StartServer(t, c.node.Node, func(cfg *transport.Config) { cfg.Node = c.node })
+			require.Equal(t, c.ready, apitest.Do(t, "GET", web.URL+"/readyz", "").Status)
+			current := apitest.Do(t, "GET", web.URL+"/readyz?current&verbose", "")
+			require.Equal(t, c.current, current.Status)
+			require.Contains(t, current.Body, c.detail)
+			require.NotContains(t, current.Body, "10.0.0.1", "the probe needs no token")
+			require.Equal(t, 200, apitest.Post(t, web.URL+"/ofrep/v1/evaluate/flags/banner", `{}`).Status)
+		})
+	}
 }

@@ -22,6 +22,7 @@ type Fault struct {
 	CutAfter  int64         // snapshots are truncated after this many bytes
 	Refuse    bool          // the link refuses connections and resets open ones, like a firewall that rejects packets
 	HideCrash bool          // a connection to a node that is down times out; otherwise its port refuses the connection
+	DialOnly  bool          // affects only the connections that the sender opens, like a stateful firewall or a proxy
 	Only      Protocol      // restricts the fault to one protocol; empty affects all
 }
 
@@ -138,6 +139,15 @@ func (n *Network) fault(from, to string, p Protocol) (Fault, <-chan struct{}) {
 	return n.faults[edge{from, to}].forProtocol(p), n.changed
 }
 
+// replyFault is fault for data on a connection that the receiver has opened.
+func (n *Network) replyFault(from, to string, p Protocol) (Fault, <-chan struct{}) {
+	f, changed := n.fault(from, to, p)
+	if f.DialOnly {
+		return Fault{}, changed
+	}
+	return f, changed
+}
+
 // chance returns true with the given probability.
 func (n *Network) chance(share float64) bool {
 	if share <= 0 {
@@ -162,15 +172,22 @@ func (n *Network) delay(f Fault) {
 }
 
 // transmit simulates the transit of one message and reports whether it arrives.
-func (n *Network) transmit(from, to string, p Protocol) bool {
+func (n *Network) transmit(from, to string, p Protocol) bool { return n.carry(from, to, p, n.fault) }
+
+// transmitReply is transmit for a response.
+func (n *Network) transmitReply(from, to string, p Protocol) bool {
+	return n.carry(from, to, p, n.replyFault)
+}
+
+func (n *Network) carry(from, to string, p Protocol, fault func(from, to string, p Protocol) (Fault, <-chan struct{})) bool {
 	n.waitUnpaused(from, to)
-	f, _ := n.fault(from, to, p)
+	f, _ := fault(from, to, p)
 	if f.Cut || f.Refuse || n.chance(f.Drop) {
 		return false
 	}
 	n.delay(f)
 	n.waitUnpaused(from, to)
-	f, _ = n.fault(from, to, p) // the link may have been cut in transit
+	f, _ = fault(from, to, p) // the link may have been cut in transit
 	return !f.Cut
 }
 
@@ -295,7 +312,7 @@ func (p *port) dial(to string, timeout time.Duration) (net.Conn, error) {
 	owner := p.network.owners[to]
 	p.network.mu.Unlock()
 	out, _ := p.network.fault(p.name, owner, Raft)
-	back, _ := p.network.fault(owner, p.name, Raft)
+	back, _ := p.network.replyFault(owner, p.name, Raft)
 	switch {
 	case out.Refuse, target == nil && !out.Cut && !back.Cut && !out.HideCrash:
 		return nil, fmt.Errorf("dial %s: %w", to, syscall.ECONNREFUSED)
@@ -312,7 +329,7 @@ func (p *port) dial(to string, timeout time.Duration) (net.Conn, error) {
 // connect creates a stream to target and sends its far end on accept.
 func (p *port) connect(target *port, accept chan<- net.Conn, protocol Protocol, timeout time.Duration) (net.Conn, error) {
 	fail := fmt.Errorf("dial %s: %w", target.address, errUnreachable)
-	if !p.network.transmit(p.name, target.name, protocol) || !p.network.transmit(target.name, p.name, protocol) {
+	if !p.network.transmit(p.name, target.name, protocol) || !p.network.transmitReply(target.name, p.name, protocol) {
 		select {
 		case <-time.After(timeout):
 		case <-p.closed:
@@ -324,6 +341,7 @@ func (p *port) connect(target *port, accept chan<- net.Conn, protocol Protocol, 
 	if ours == nil || theirs == nil {
 		return nil, errors.Join(fail, near.Close(), far.Close())
 	}
+	theirs.accepted = true
 	select {
 	case accept <- theirs:
 		return ours, nil
@@ -354,6 +372,7 @@ type stream struct {
 	port     *port
 	peer     string
 	protocol Protocol
+	accepted bool // the peer opened the connection
 
 	stranded atomic.Bool // what is written is lost, see Strand
 	closed   chan struct{}
@@ -369,8 +388,12 @@ func (s *stream) Write(b []byte) (int, error) {
 	if s.stranded.Load() { // the kernel buffers the bytes but never delivers them
 		return len(b), nil
 	}
+	fault := s.port.network.fault
+	if s.accepted {
+		fault = s.port.network.replyFault
+	}
 	for {
-		f, changed := s.port.network.fault(s.port.name, s.peer, s.protocol)
+		f, changed := fault(s.port.name, s.peer, s.protocol)
 		if f.Refuse {
 			return 0, errors.Join(syscall.ECONNRESET, s.Close())
 		}

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
 	"github.com/hoistflags/hoist/cluster/peer"
@@ -21,6 +22,7 @@ type FaultTransport struct {
 	addresses raft.ServerAddressProvider
 	consumer  chan raft.RPC
 	heartbeat atomic.Pointer[func(raft.RPC)]
+	streams   peer.RaftTransport // the production transport; carries the RPCs of links with a DialOnly fault, which need reverse connections
 }
 
 var _ peer.RaftTransport = (*FaultTransport)(nil)
@@ -28,10 +30,46 @@ var _ peer.RaftTransport = (*FaultTransport)(nil)
 // transport creates the port's Raft transport. addresses resolves each server's current address.
 func (p *port) transport(addresses raft.ServerAddressProvider) peer.RaftTransport {
 	t := &FaultTransport{port: p, addresses: addresses, consumer: make(chan raft.RPC)}
+	t.streams = addresses.(*peer.Port).RaftTransport(hclog.NewNullLogger())
+	go t.relayStreams()
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.raft = t
 	return t
+}
+
+// relayStreams passes on the RPCs that arrive over streams, until the process ends.
+func (t *FaultTransport) relayStreams() {
+	for {
+		select {
+		case rpc := <-t.streams.Consumer():
+			select {
+			case t.consumer <- rpc:
+			case <-t.port.closed:
+				return
+			}
+		case <-t.port.closed:
+			return
+		}
+	}
+}
+
+// usesStreams reports whether the RPCs to a server take the production transport.
+func (t *FaultTransport) usesStreams(id raft.ServerID, target raft.ServerAddress) bool {
+	p := t.port.network.find(t.resolve(id, target))
+	if p == nil {
+		return false
+	}
+	f, _ := t.port.network.fault(t.port.name, p.name, Raft)
+	return f.DialOnly && t.port.network.find(t.port.address) == t.port // a crashed process sends nothing
+}
+
+// resolve returns a server's current address.
+func (t *FaultTransport) resolve(id raft.ServerID, target raft.ServerAddress) string {
+	if a, err := t.addresses.ServerAddr(id); err == nil {
+		return stripServerID(string(a))
+	}
+	return string(target)
 }
 
 func (p *port) raftTransport() *FaultTransport {
@@ -53,7 +91,10 @@ func (t *FaultTransport) EncodePeer(_ raft.ServerID, a raft.ServerAddress) []byt
 func (t *FaultTransport) DecodePeer(b []byte) raft.ServerAddress { return raft.ServerAddress(b) }
 
 // SetHeartbeatHandler sets the heartbeat fast path, which runs concurrently with Raft's main loop as in production.
-func (t *FaultTransport) SetHeartbeatHandler(f func(raft.RPC)) { t.heartbeat.Store(&f) }
+func (t *FaultTransport) SetHeartbeatHandler(f func(raft.RPC)) {
+	t.heartbeat.Store(&f)
+	t.streams.SetHeartbeatHandler(f)
+}
 
 // AppendEntriesPipeline is unsupported, so that faults apply to each AppendEntries individually.
 func (t *FaultTransport) AppendEntriesPipeline(raft.ServerID, raft.ServerAddress) (raft.AppendPipeline, error) {
@@ -64,6 +105,9 @@ func (t *FaultTransport) AppendEntriesPipeline(raft.ServerID, raft.ServerAddress
 func (t *FaultTransport) AppendEntries(
 	id raft.ServerID, target raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
 ) error {
+	if t.usesStreams(id, target) {
+		return t.streams.AppendEntries(id, target, req, resp)
+	}
 	return call(t, id, target, req, nil, resp)
 }
 
@@ -71,6 +115,9 @@ func (t *FaultTransport) AppendEntries(
 func (t *FaultTransport) RequestVote(
 	id raft.ServerID, target raft.ServerAddress, req *raft.RequestVoteRequest, resp *raft.RequestVoteResponse,
 ) error {
+	if t.usesStreams(id, target) {
+		return t.streams.RequestVote(id, target, req, resp)
+	}
 	return call(t, id, target, req, nil, resp)
 }
 
@@ -78,6 +125,9 @@ func (t *FaultTransport) RequestVote(
 func (t *FaultTransport) RequestPreVote(
 	id raft.ServerID, target raft.ServerAddress, req *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse,
 ) error {
+	if t.usesStreams(id, target) {
+		return t.streams.RequestPreVote(id, target, req, resp)
+	}
 	return call(t, id, target, req, nil, resp)
 }
 
@@ -85,6 +135,9 @@ func (t *FaultTransport) RequestPreVote(
 func (t *FaultTransport) TimeoutNow(
 	id raft.ServerID, target raft.ServerAddress, req *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse,
 ) error {
+	if t.usesStreams(id, target) {
+		return t.streams.TimeoutNow(id, target, req, resp)
+	}
 	return call(t, id, target, req, nil, resp)
 }
 
@@ -96,6 +149,10 @@ const installTime = 20 * time.Millisecond
 func (t *FaultTransport) InstallSnapshot(
 	id raft.ServerID, target raft.ServerAddress, req *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader,
 ) error {
+	if t.usesStreams(id, target) {
+		time.Sleep(installTime)
+		return t.streams.InstallSnapshot(id, target, req, resp, data)
+	}
 	content, err := io.ReadAll(data)
 	if err != nil {
 		return err
@@ -104,8 +161,8 @@ func (t *FaultTransport) InstallSnapshot(
 	return call(t, id, target, req, content, resp)
 }
 
-// Close does nothing, because the transport does not own the port.
-func (t *FaultTransport) Close() error { return nil }
+// Close closes the streams. The transport does not own the port.
+func (t *FaultTransport) Close() error { return t.streams.Close() }
 
 // errLost is returned for an RPC whose request or response was lost.
 var errLost = errors.New("clustertest: the call timed out")
@@ -119,10 +176,7 @@ func call[Q, A any](t *FaultTransport, id raft.ServerID, target raft.ServerAddre
 		return errUnreachable
 	default:
 	}
-	at := string(target)
-	if a, err := t.addresses.ServerAddr(id); err == nil {
-		at = stripServerID(string(a))
-	}
+	at := t.resolve(id, target)
 	p := n.find(at)
 	if p == nil || p.raftTransport() == nil {
 		return fmt.Errorf("%s: %w", at, errUnreachable)
@@ -152,7 +206,7 @@ func call[Q, A any](t *FaultTransport, id raft.ServerID, target raft.ServerAddre
 	if err != nil {
 		return err
 	}
-	if !n.transmit(p.name, t.port.name, Raft) {
+	if !n.transmitReply(p.name, t.port.name, Raft) {
 		return lost()
 	}
 	if response.Error != nil {

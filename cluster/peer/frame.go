@@ -12,8 +12,9 @@ import (
 
 // The first byte of a connection to the peer port selects the protocol.
 const (
-	protocolRaft byte = 'r'
-	protocolPeer byte = 'p'
+	protocolRaft    byte = 'r'
+	protocolPeer    byte = 'p'
+	protocolReverse byte = 'o' // see OfferConnection
 )
 
 const (

@@ -29,6 +29,7 @@ type Config struct {
 	Dial     func(address string, timeout time.Duration) (net.Conn, error)
 
 	Address func(serverID string) string                                 // returns a server's peer address, or "" if it is unknown
+	Name    func(serverID string) string                                 // returns a server's name, or ""; may be nil
 	Heard   func(serverID string)                                        // called when a server has connected
 	Answer  func(ctx context.Context, kind byte, question []byte) []byte // handles a request; returns nil if it is malformed or unknown
 	Log     *slog.Logger
@@ -40,13 +41,15 @@ type Port struct {
 	ctx       context.Context // passed to request handlers
 	address   string          // address that others connect to
 	raftConns chan net.Conn   // accepted connections for raft, see raftStream.Accept
+	links     linkTable
 
 	mu            sync.Mutex
-	sessions      map[string]*dialAttempt // by server id and address
-	open          map[net.Conn]struct{}   // accepted connections and those dialed by Raft, while in use
-	disconnected  bool                    // set by HangUp; new connections are closed immediately
-	rejectedAt    map[string]time.Time    // when a rejection was last logged, by peer
-	done          chan struct{}           // closed by Close
+	sessions      map[string]*dialAttempt  // by server id and address
+	open          map[net.Conn]string      // connections in use, except dialed sessions; the value is the server's ID if Raft dialed it
+	offers        map[string]chan net.Conn // reverse connections, by server ID
+	disconnected  bool                     // set by HangUp; new connections are closed immediately
+	rejectedAt    map[string]time.Time     // when a rejection was last logged, by peer
+	done          chan struct{}            // closed by Close
 	once          sync.Once
 	stopListening func() error // closes the listener once
 	wg            sync.WaitGroup
@@ -58,7 +61,8 @@ const maxHandshakes = 256
 // NewPort creates a port, which accepts connections once Serve is called. Canceling ctx cancels its request handlers.
 func NewPort(ctx context.Context, cfg Config) *Port {
 	p := &Port{cfg: cfg, ctx: ctx, address: cfg.Advertise, raftConns: make(chan net.Conn), sessions: map[string]*dialAttempt{},
-		open: map[net.Conn]struct{}{}, rejectedAt: map[string]time.Time{}, done: make(chan struct{})}
+		open: map[net.Conn]string{}, offers: map[string]chan net.Conn{}, links: linkTable{byID: map[string]link{}},
+		rejectedAt: map[string]time.Time{}, done: make(chan struct{})}
 	p.stopListening = sync.OnceValue(cfg.Listener.Close)
 	if p.address == "" {
 		p.address = cfg.Listener.Addr().String()
@@ -120,32 +124,33 @@ func (p *Port) accept() {
 			_ = conn.Close() // too many concurrent handshakes; a real peer retries
 			continue
 		}
-		if !p.track(conn) {
+		if !p.track(conn, "") {
 			return
 		}
 		p.wg.Add(1)
 		go func() {
 			defer p.wg.Done()
-			protocol, err := p.acceptHandshake(conn)
+			protocol, from, err := p.acceptHandshake(conn)
 			<-waiting
 			if err != nil {
 				p.drop(conn)
 				return
 			}
-			p.dispatch(conn, protocol)
+			p.dispatch(conn, protocol, from)
 		}()
 	}
 }
 
-// track registers a connection so that HangUp can close it. After HangUp it closes the connection and returns false.
-func (p *Port) track(conn net.Conn) bool {
+// track registers a connection so that HangUp can close it. After HangUp it closes the connection and returns false. dialed is the ID of
+// the server if Raft has dialed it.
+func (p *Port) track(conn net.Conn, dialed string) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.disconnected {
 		_ = conn.Close()
 		return false
 	}
-	p.open[conn] = struct{}{}
+	p.open[conn] = dialed
 	return true
 }
 
@@ -188,81 +193,32 @@ func (p *Port) drop(conn net.Conn) {
 	_ = conn.Close() // closing twice is harmless
 }
 
-// acceptHandshake runs the server side of the handshake and returns the selected protocol.
-func (p *Port) acceptHandshake(conn net.Conn) (byte, error) {
-	if err := conn.SetDeadline(time.Now().Add(handshakeTimeout)); err != nil {
-		return 0, err
-	}
-	var protocol [1]byte
-	if _, err := conn.Read(protocol[:]); err != nil {
-		return 0, err
-	}
-	if protocol[0] != protocolRaft && protocol[0] != protocolPeer {
-		return 0, fmt.Errorf("unknown protocol %q", protocol[0])
-	}
-	theirs, err := readHello(conn)
-	if err != nil {
-		return 0, err
-	}
-	// A rejected server also gets a response, so that it can log the reason.
-	reason := p.checkHello(theirs)
-	reply := hello{Cluster: p.cfg.Cluster, ClusterID: p.cfg.ClusterID(), From: p.cfg.ServerID, Rejection: reason}
-	if err := writeHello(conn, nil, reply); err != nil {
-		return 0, err
-	}
-	if reason != "" {
-		p.LogRejection(theirs.From, reason)
-		return 0, errors.New(reason)
-	}
-	p.cfg.Heard(theirs.From)
-	return protocol[0], conn.SetDeadline(time.Time{})
-}
-
-// checkHello returns the reason to reject a peer, or "" to accept it.
-func (p *Port) checkHello(peer hello) string {
-	own := p.cfg.ClusterID()
-	switch {
-	case peer.Cluster != p.cfg.Cluster:
-		return fmt.Sprintf("server %s is in a cluster named %q, this one is in %q; check --join and the cluster names",
-			peer.From, peer.Cluster, p.cfg.Cluster)
-	case own != "" && peer.ClusterID != "" && peer.ClusterID != own:
-		return fmt.Sprintf(
-			"server %s belongs to cluster %s, this server to cluster %s: clusters cannot be merged; check --join and the addresses",
-			peer.From, peer.ClusterID, own)
-	case peer.To != "" && peer.To != p.cfg.ServerID:
-		return fmt.Sprintf("server %s tried to reach server %s, but this address belongs to server %s now",
-			peer.From, peer.To, p.cfg.ServerID)
-	}
-	return ""
-}
-
-// LogRejection logs why a server was rejected, at most once a minute per peer.
-func (p *Port) LogRejection(peer, why string) {
-	p.mu.Lock()
-	again := time.Since(p.rejectedAt[peer]) < time.Minute
-	if !again {
-		p.rejectedAt[peer] = time.Now()
-	}
-	p.mu.Unlock()
-	if !again {
-		p.cfg.Log.Error("the connection to another server was rejected", "peer", peer, "reason", why)
+// dispatch hands a connection from a server to its protocol's handler.
+func (p *Port) dispatch(conn net.Conn, protocol byte, from string) {
+	switch protocol {
+	case protocolRaft:
+		p.passToRaft(conn)
+	case protocolReverse:
+		p.holdOffer(conn, from)
+	default:
+		defer p.drop(conn)
+		s := newSession(conn)
+		defer s.Close()
+		p.links.recordRequest(from, true)
+		s.serve(p.ctx, func(ctx context.Context, kind byte, body []byte) []byte {
+			p.links.recordRequest(from, false)
+			return p.cfg.Answer(ctx, kind, body)
+		})
 	}
 }
 
-// dispatch hands a connection to its protocol's handler.
-func (p *Port) dispatch(conn net.Conn, protocol byte) {
-	if protocol == protocolRaft {
-		select {
-		case p.raftConns <- &trackedConn{Conn: conn, drop: p.drop}:
-		case <-p.done:
-			p.drop(conn)
-		}
-		return
+// passToRaft makes Raft serve the RPCs that arrive on a tracked connection.
+func (p *Port) passToRaft(conn net.Conn) {
+	select {
+	case p.raftConns <- &trackedConn{Conn: conn, drop: p.drop}:
+	case <-p.done:
+		p.drop(conn)
 	}
-	defer p.drop(conn)
-	s := newSession(conn)
-	defer s.Close()
-	s.serve(p.ctx, p.cfg.Answer)
 }
 
 // trackedConn is a Raft connection that unregisters itself from the port when it is closed.
@@ -272,38 +228,6 @@ type trackedConn struct {
 }
 
 func (c *trackedConn) Close() error { c.drop(c.Conn); return nil }
-
-// connect connects to another server and does the handshake.
-func (p *Port) connect(protocol byte, id, address string, timeout time.Duration) (net.Conn, error) {
-	conn, err := p.cfg.Dial(address, timeout)
-	if err != nil {
-		return nil, err
-	}
-	fail := func(err error) (net.Conn, error) {
-		_ = conn.Close() // the handshake error is the one to report
-		return nil, err
-	}
-	if err := conn.SetDeadline(time.Now().Add(min(timeout, handshakeTimeout))); err != nil {
-		return fail(err)
-	}
-	own := hello{Cluster: p.cfg.Cluster, ClusterID: p.cfg.ClusterID(), From: p.cfg.ServerID, To: id}
-	if err := writeHello(conn, []byte{protocol}, own); err != nil {
-		return fail(err)
-	}
-	theirs, err := readHello(conn)
-	if err != nil {
-		return fail(err)
-	}
-	if theirs.Rejection != "" {
-		p.LogRejection(address, theirs.Rejection)
-		return fail(fmt.Errorf("%s rejected the connection: %s", address, theirs.Rejection))
-	}
-	if reason := p.checkHello(hello{Cluster: theirs.Cluster, ClusterID: theirs.ClusterID, From: theirs.From}); reason != "" {
-		p.LogRejection(theirs.From, reason)
-		return fail(errors.New(reason))
-	}
-	return conn, conn.SetDeadline(time.Time{})
-}
 
 // Close closes the listener and all connections. Raft and its transport must already be closed.
 func (p *Port) Close() error {

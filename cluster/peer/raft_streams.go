@@ -51,12 +51,9 @@ func (s raftStream) Dial(address raft.ServerAddress, timeout time.Duration) (net
 	if !ok {
 		id, at = "", string(address)
 	}
-	conn, err := s.port.connect(protocolRaft, id, at, min(timeout, dialTimeout))
+	conn, err := s.port.dialRaft(id, at, min(timeout, dialTimeout))
 	if err != nil {
 		return nil, err
-	}
-	if !s.port.track(conn) {
-		return nil, ErrClosing
 	}
 	return &trackedConn{Conn: conn, drop: s.port.drop}, nil
 }

@@ -97,7 +97,9 @@ func (p *Port) session(ctx context.Context, gone <-chan struct{}, id, address st
 func (p *Port) dialSession(d *dialAttempt, id, address string) {
 	defer p.wg.Done()
 	defer close(d.ready)
+	began := time.Now()
 	conn, err := p.connect(protocolPeer, id, address, dialTimeout)
+	p.links.recordDial(id, began, err)
 	if err != nil {
 		d.err = err
 		return

@@ -16,6 +16,13 @@ groups:
         annotations:
           summary: "{{ $labels.job }} has no leader: all writes fail"
           runbook_url: https://github.com/hoistflags/hoist/blob/main/docs/alerts.md#hoistnoleader
+      - alert: HoistCannotForwardWrites
+        expr: hoist_raft_cannot_forward == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot connect to the leader: writes through it fail"
+          runbook_url: https://github.com/hoistflags/hoist/blob/main/docs/alerts.md#hoistcannotforwardwrites
       - alert: HoistFrequentElections
         expr: max by (namespace, job) (hoist_raft_term) - max by (namespace, job) (hoist_raft_term offset 10m) > 5
         labels: {severity: warning}

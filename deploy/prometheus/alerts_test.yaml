@@ -22,6 +22,23 @@ tests:
         alertname: HoistDown
   - interval: 1m
     input_series:
+      - {series: 'hoist_raft_cannot_forward{instance="a:7700",job="hoist"}', values: '1x10'}
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: HoistCannotForwardWrites
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: "a:7700", job: hoist}
+            exp_annotations:
+              summary: "a:7700 cannot connect to the leader: writes through it fail"
+              runbook_url: https://github.com/hoistflags/hoist/blob/main/docs/alerts.md#hoistcannotforwardwrites
+  - interval: 1m
+    input_series:
+      - {series: 'hoist_raft_cannot_forward{instance="a:7700",job="hoist"}', values: '0x4 1 0x5'}
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: HoistCannotForwardWrites
+  - interval: 1m
+    input_series:
       - {series: 'hoist_raft_has_leader{instance="a:7700",job="hoist"}', values: '0x10'}
       - {series: 'hoist_raft_has_leader{instance="b:7700",job="hoist"}', values: '0x10'}
     alert_rule_test:

@@ -23,6 +23,8 @@ const (
 	UnknownEnvironment = "no such environment"
 	// MemoryNeeded follows the size in the error for a request that exceeds the memory budget. Other limits use the same error codes.
 	MemoryNeeded = "MiB of memory"
+	// UpgradeComplete starts a server's upgrade status if it knows of no newer cluster version.
+	UpgradeComplete = "complete:"
 	// UnknownClients precedes a server's name in the placeholder for the clients that only this server knew.
 	UnknownClients = "unknown clients of server "
 	// RepeatWithRequestID ends the error for a write whose outcome is unknown. The CLI omits it, because it has already done so.

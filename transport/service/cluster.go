@@ -97,6 +97,9 @@ type ClusterMember struct {
 	DiskSize    uint64        // bytes; 0 if unknown
 	DiskFull    bool          // the member rejects writes
 
+	AppendsFail   bool // it misses committed entries because it cannot store them
+	CannotForward bool // it receives the leader's heartbeats, but cannot connect to the leader
+
 	// The member's applied position and the age of its data, as last reported to this server.
 	Epoch   string
 	Applied uint64
@@ -188,7 +191,7 @@ func memberMessages(list []ClusterMember) []*hoistv1.Member {
 		out = append(out, &hoistv1.Member{
 			Id: m.ID, Name: m.Name, Role: m.Role, Health: m.Health, PeerAddr: m.PeerAddr, GossipAddr: m.GossipAddr,
 			ApiAddr: m.APIAddr, Version: m.Version, Lag: m.Lag, LastContactMs: m.LastContact.Milliseconds(),
-			DiskFree: m.DiskFree, DiskSize: m.DiskSize, DiskFull: m.DiskFull,
+			DiskFree: m.DiskFree, DiskSize: m.DiskSize, DiskFull: m.DiskFull, AppendsFail: m.AppendsFail, CannotForward: m.CannotForward,
 			Epoch: m.Epoch, Applied: m.Applied, DomainHash: m.Hash, AgeMs: m.Age.Milliseconds(),
 		})
 	}

@@ -563,10 +563,15 @@ type Member struct {
 	DiskFull bool `protobuf:"varint,13,opt,name=disk_full,json=diskFull,proto3" json:"disk_full,omitempty"`
 	// The member's applied position, state hash and data age, as last reported to the responding
 	// server. An empty hash means unknown.
-	Epoch         string `protobuf:"bytes,14,opt,name=epoch,proto3" json:"epoch,omitempty"`
-	Applied       uint64 `protobuf:"varint,15,opt,name=applied,proto3" json:"applied,omitempty"`
-	DomainHash    string `protobuf:"bytes,16,opt,name=domain_hash,json=domainHash,proto3" json:"domain_hash,omitempty"`
-	AgeMs         int64  `protobuf:"varint,17,opt,name=age_ms,json=ageMs,proto3" json:"age_ms,omitempty"`
+	Epoch      string `protobuf:"bytes,14,opt,name=epoch,proto3" json:"epoch,omitempty"`
+	Applied    uint64 `protobuf:"varint,15,opt,name=applied,proto3" json:"applied,omitempty"`
+	DomainHash string `protobuf:"bytes,16,opt,name=domain_hash,json=domainHash,proto3" json:"domain_hash,omitempty"`
+	AgeMs      int64  `protobuf:"varint,17,opt,name=age_ms,json=ageMs,proto3" json:"age_ms,omitempty"`
+	// The member misses writes that the other servers commit, because it cannot append to its log.
+	AppendsFail bool `protobuf:"varint,30,opt,name=appends_fail,json=appendsFail,proto3" json:"appends_fail,omitempty"`
+	// The member receives the leader's heartbeats but cannot connect to the leader, so it rejects
+	// writes and linearizable reads.
+	CannotForward bool `protobuf:"varint,31,opt,name=cannot_forward,json=cannotForward,proto3" json:"cannot_forward,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -718,6 +723,20 @@ func (x *Member) GetAgeMs() int64 {
 		return x.AgeMs
 	}
 	return 0
+}
+
+func (x *Member) GetAppendsFail() bool {
+	if x != nil {
+		return x.AppendsFail
+	}
+	return false
+}
+
+func (x *Member) GetCannotForward() bool {
+	if x != nil {
+		return x.CannotForward
+	}
+	return false
 }
 
 type MembersRequest struct {
@@ -1487,7 +1506,7 @@ const file_hoist_v1_cluster_proto_rawDesc = "" +
 	"\n" +
 	"incomplete\x18\x05 \x01(\bR\n" +
 	"incompleteB\x10\n" +
-	"\x0e_newest_age_ms\"\xc4\x03\n" +
+	"\x0e_newest_age_ms\"\x8e\x04\n" +
 	"\x06Member\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x12\n" +
@@ -1508,7 +1527,9 @@ const file_hoist_v1_cluster_proto_rawDesc = "" +
 	"\aapplied\x18\x0f \x01(\x04R\aapplied\x12\x1f\n" +
 	"\vdomain_hash\x18\x10 \x01(\tR\n" +
 	"domainHash\x12\x15\n" +
-	"\x06age_ms\x18\x11 \x01(\x03R\x05ageMs\"\x10\n" +
+	"\x06age_ms\x18\x11 \x01(\x03R\x05ageMs\x12!\n" +
+	"\fappends_fail\x18\x1e \x01(\bR\vappendsFail\x12%\n" +
+	"\x0ecannot_forward\x18\x1f \x01(\bR\rcannotForward\"\x10\n" +
 	"\x0eMembersRequest\"m\n" +
 	"\x0fMembersResponse\x12*\n" +
 	"\amembers\x18\x01 \x03(\v2\x10.hoist.v1.MemberR\amembers\x12.\n" +

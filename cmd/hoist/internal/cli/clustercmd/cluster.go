@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
+	"github.com/hoistflags/hoist/internal/phrase"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -67,10 +69,18 @@ func clusterStatusCommand(a *command.App) *cobra.Command {
 		a.Print("quorum     %d of %d voters; %s\nhash       %s\n",
 			s.GetQuorum(), countVoters(s.GetMembers()), s.GetMargin(), s.GetDomainHash())
 		if s.GetUpgrade() != "" { // older servers do not report it
-			a.Print("upgrade    %s\n", s.GetUpgrade())
+			a.Print("upgrade    %s\n", describeUpgrade(s))
 		}
 		if s.GetWaiting() != "" {
 			a.Print("not ready  %s\n", s.GetWaiting())
+		}
+		for _, m := range s.GetMembers() {
+			if m.GetCannotForward() {
+				a.Print("problem    %s cannot connect to the leader (hoist doctor shows the fix)\n", m.GetName())
+			}
+			if m.GetAppendsFail() {
+				a.Print("problem    %s cannot append to its log (hoist doctor shows the fix)\n", m.GetName())
+			}
 		}
 		if s.GetInsecure() {
 			fmt.Fprintln(a.Stdout, "security   traffic between servers is not encrypted")
@@ -83,6 +93,26 @@ func clusterStatusCommand(a *command.App) *cobra.Command {
 		output.Table(a.Stdout, v.Header[:len(v.Header)-v.Wide], v.Rows)
 		return nil
 	}), "table", "json", "yaml")
+}
+
+// describeUpgrade returns the upgrade status. A server reports "complete" if it knows of no newer cluster version, which an older release
+// never does, so the members' releases decide.
+func describeUpgrade(s *hoistv1.ClusterStatusResponse) string {
+	var releases []string
+	for _, m := range s.GetMembers() {
+		if m.GetVersion() != "" && m.GetRole() != "gossip-only" {
+			releases = append(releases, m.GetVersion())
+		}
+	}
+	slices.Sort(releases)
+	if releases = slices.Compact(releases); len(releases) < 2 || !strings.HasPrefix(s.GetUpgrade(), phrase.UpgradeComplete) {
+		return s.GetUpgrade()
+	}
+	return fmt.Sprintf(
+		"in progress: the servers run %s; cluster version %d is active",
+		strings.Join(releases, " and "),
+		s.GetClusterVersion(),
+	)
 }
 
 // countVoters counts the servers that take part in the quorum. A new server joins as a non-voter.
@@ -233,7 +263,7 @@ Finalizing cannot be undone, so the command asks for confirmation at a terminal.
 			a.Notef("cluster version %d replaces version %d permanently: releases that do not support it can no longer start on this data",
 				s.GetNextVersion(), s.GetClusterVersion())
 		} else if dryRun {
-			a.Notef("there is no cluster version to activate; upgrade: %s", s.GetUpgrade())
+			a.Notef("there is no cluster version to activate; upgrade: %s", describeUpgrade(s))
 		}
 		if dryRun {
 			a.Notef("dry run: nothing was changed")

@@ -210,10 +210,20 @@ func (d *diagnosis) checkMember(m *hoistv1.Member, hasLeader bool) {
 	case m.GetHealth() == "unknown":
 		d.add(cluster.SeverityProblem, startOrRemove, "%s (%s) was not seen since this server started", name, m.GetRole())
 	case m.GetHealth() == "suspect":
-		d.add(cluster.SeverityProblem, "start it if it is down; otherwise check its log and network",
+		d.add(cluster.SeverityProblem,
+			"start it if it is down; otherwise check its log, its peer_advertise, and any firewall or proxy in front of that port",
 			"%s does not respond to the other servers at %s", name, m.GetPeerAddr())
 	case m.GetRole() == "non-voter":
 		d.add(cluster.SeverityWarning, "wait until it has caught up", "%s does not count towards the quorum yet", name)
+	}
+	if m.GetCannotForward() {
+		d.add(cluster.SeverityProblem,
+			"check the firewall or proxy in front of the leader's peer port, the leader's peer_advertise, and the dial_via of "+name,
+			"%s cannot connect to the leader: writes through it fail, including kills", name)
+	}
+	if m.GetAppendsFail() {
+		d.add(cluster.SeverityProblem, "free up space on its disk, or check its log for disk errors; no restart is needed",
+			"%s cannot append to its log: it misses writes, including kills, and is not ready", name)
 	}
 	if m.GetLag() > maxDoctorLag {
 		d.add(cluster.SeverityWarning, "check its disk and network; it catches up automatically",

@@ -27,7 +27,8 @@ func Health(a *command.App) *cobra.Command {
 		Annotations: command.Subject("SERVER", "addr"),
 		Short:       "Check whether a server is ready",
 		Long: `Check whether a server is ready to evaluate flags. The exit code is 0 if it is ready, 1 if it is not, and 9 if it is unreachable. A server
-without a leader is ready, and evaluates from its local data. --current also requires the server to be up to date, which needs a leader.
+without a leader is ready, and evaluates from its local data. A server that cannot store the writes that the others commit is not ready.
+--current also requires the server to be up to date and able to forward writes, which needs a leader.
 
 With a list of addresses, it prints one line for each, and succeeds only if all are ready and serve the same epoch of one cluster.`,
 		Example: "  hoist health\n  hoist health --current --wait --timeout 30s\n  hoist health --addr 10.0.0.2:7700",

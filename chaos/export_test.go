@@ -1,0 +1,7 @@
+package chaos
+
+// Test-only access to the check of kills.
+var (
+	CheckKills = checkKills
+	KillFaults = killFaults
+)

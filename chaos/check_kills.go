@@ -18,6 +18,8 @@ func killFaults() [][]string {
 	return [][]string{
 		{"undialable-leader"},
 		{"undialable-leader-dropped"},
+		{"disk-low"},
+		{"disk-low", "undialable-leader"},
 	}
 }
 

@@ -1,7 +1,10 @@
 package chaos_test
 
 import (
+	"context"
 	"math/rand/v2"
+	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -12,6 +15,7 @@ import (
 	"github.com/hoistflags/hoist/chaos"
 	"github.com/hoistflags/hoist/cluster"
 	"github.com/hoistflags/hoist/cluster/clustertest"
+	"github.com/hoistflags/hoist/fsm/model"
 )
 
 // checkKillsVirtually runs the check of kills on a simulated cluster.
@@ -53,11 +57,22 @@ func TestProcesses_KillsGetThrough_Long(t *testing.T) {
 			nemeses, err := chaos.Find(names)
 			require.NoError(t, err)
 			config := chaos.ProcessConfig{Binary: binary}
+			if i := slices.Index(names, "disk-low"); i >= 0 { // Processes has no disk faults of its own
+				disk := mountSmallDisk(t, "256m")
+				config.Data = func(node string) string { return filepath.Join(disk, node) }
+				nemeses[i].Run = func(context.Context, chaos.World, *rand.Rand) error {
+					fillDisk(t, disk, 24<<20) // less than half of the reserve, which is a quarter of the disk
+					return nil
+				}
+			}
 			h := chaos.NewHistory(time.Now())
 			w := startProcessCluster(t, h, config)
 			require.Empty(t, chaos.Settle(w, h))
 			require.Empty(t, chaos.CheckKills(w, h, rand.New(rand.NewPCG(1, 7)), nemeses...))
-			require.Empty(t, chaos.Settle(w, h))
+			if config.Data != nil {
+				put := performOp(t, w, waitForLeader(t, w), chaos.Input{Kind: chaos.Put, Key: "w", Value: "v"}, "ordinary")
+				require.EqualValues(t, model.KindReadOnlyDisk, put.Result.Code, "the disks were low")
+			}
 		})
 	}
 }

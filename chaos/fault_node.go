@@ -143,6 +143,14 @@ func diskNemeses() []Nemesis {
 		{Name: "disk-error-follower", Run: on(Disk{Err: syscall.EIO}, randomFollower)},
 		{Name: "disk-torn", Run: on(Disk{Err: syscall.EIO, Torn: true}, leaderOrRandom)},
 		{Name: "disk-slow", Run: on(Disk{Sync: 500 * time.Millisecond}, leaderOrRandom)},
+		{Name: "disk-low-leader", Run: on(Disk{Low: true}, leaderOrRandom)},
+		{Name: "disk-low", Run: injectOnce(func(w World, _ *rand.Rand) error {
+			var errs []error
+			for _, n := range w.Nodes() {
+				errs = append(errs, w.Disk(n, Disk{Low: true}))
+			}
+			return errors.Join(errs...)
+		})},
 		{Name: "lost-tail", Run: func(ctx context.Context, w World, rng *rand.Rand) error {
 			// Slow syncs leave many writes in flight when the power fails.
 			for _, n := range runningNodes(w) {

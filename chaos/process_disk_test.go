@@ -3,6 +3,7 @@ package chaos_test
 import (
 	"context"
 	"fmt"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -142,13 +143,40 @@ func TestDiskFailure_ReplacesLeaderWithinThreeSeconds_Long(t *testing.T) {
 	}
 }
 
-func TestFullDisk_LeaderStepsDownAndRecovers_Long(t *testing.T) {
-	path := hoistBinary(t)
+func readyzStatus(t *testing.T, w *chaos.Processes, node string) int {
+	request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, w.Address(node)+"/readyz", nil)
+	require.NoError(t, err)
+	response, err := w.HTTP(0).Do(request)
+	require.NoError(t, err)
+	require.NoError(t, response.Body.Close())
+	return response.StatusCode
+}
+
+// mountSmallDisk mounts a tmpfs until the test ends, or skips the test.
+func mountSmallDisk(t *testing.T, size string) string {
 	disk := t.TempDir()
-	if err := syscall.Mount("tmpfs", disk, "tmpfs", 0, "size=96m"); err != nil {
+	if err := syscall.Mount("tmpfs", disk, "tmpfs", 0, "size="+size); err != nil {
 		t.Skipf("a small file system cannot be mounted here: %v", err)
 	}
 	t.Cleanup(func() { require.NoError(t, syscall.Unmount(disk, syscall.MNT_DETACH)) })
+	return disk
+}
+
+// fillDisk extends the file "filler" until only the given number of bytes is free.
+func fillDisk(t *testing.T, disk string, leave uint64) {
+	var s syscall.Statfs_t
+	require.NoError(t, syscall.Statfs(disk, &s))
+	free := s.Bavail * uint64(s.Bsize)
+	require.GreaterOrEqual(t, free, leave)
+	f, err := os.OpenFile(filepath.Join(disk, "filler"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
+	require.NoError(t, err)
+	_, _ = f.Write(make([]byte, free-leave)) // a partial write is fine
+	require.NoError(t, f.Close())
+}
+
+func TestFullDisk_LeaderStepsDownAndRecovers_Long(t *testing.T) {
+	path := hoistBinary(t)
+	disk := mountSmallDisk(t, "96m")
 	h := chaos.NewHistory(time.Now())
 	w := startProcessCluster(t, h, chaos.ProcessConfig{Binary: path, Data: func(node string) string {
 		if node == "n1" {
@@ -157,17 +185,7 @@ func TestFullDisk_LeaderStepsDownAndRecovers_Long(t *testing.T) {
 		return ""
 	}})
 	transferLeadershipTo(t, w, "n1")
-	fill := func(leave uint64) {
-		var s syscall.Statfs_t
-		require.NoError(t, syscall.Statfs(disk, &s))
-		free := s.Bavail * uint64(s.Bsize)
-		require.Greater(t, free, leave)
-		f, err := os.OpenFile(filepath.Join(disk, "filler"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
-		require.NoError(t, err)
-		_, _ = f.Write(make([]byte, free-leave)) // a partial write is fine
-		require.NoError(t, f.Close())
-	}
-	fill(4 << 20)
+	fillDisk(t, disk, 4<<20)
 	for began := time.Now(); w.Leader() == "n1" || w.Leader() == ""; time.Sleep(50 * time.Millisecond) {
 		require.Less(t, time.Since(began), 10*time.Second, "a node with a full disk must hand leadership on")
 	}
@@ -179,14 +197,23 @@ func TestFullDisk_LeaderStepsDownAndRecovers_Long(t *testing.T) {
 		full[m.GetName()] = m.GetDiskFull()
 	}
 	require.True(t, full["n1"], "and say so")
-	fill(0)
+	fillDisk(t, disk, 0)
 	for i := range 20 {
 		writeUntilSuccess(t, w, "n2", fmt.Sprint("while-n1-is-full-", i), 10*time.Second)
 	}
 	require.Equal(t, chaos.OK, performOp(t, w, "n1", chaos.Input{Kind: chaos.Stale, Key: "w"}, "").Outcome, "evaluations continue")
+	// Entries fit into the pages that the log has allocated, so it takes more writes until an append fails.
+	large := strings.Repeat("x", 32<<10)
+	for i := 0; readyzStatus(t, w, "n1") == http.StatusOK; i++ {
+		require.Less(t, i, 2000, "a server that misses writes must not be ready")
+		performOp(t, w, "n2", chaos.Input{Kind: chaos.Put, Key: "w", Value: fmt.Sprint(i, large)}, fmt.Sprint("large-", i))
+		fillDisk(t, disk, 0) // takes the space of the ballast
+	}
+	require.Equal(t, http.StatusOK, readyzStatus(t, w, "n2"))
 	require.NoError(t, os.Remove(filepath.Join(disk, "filler")))
 	transferLeadershipTo(t, w, "n1")
 	writeUntilSuccess(t, w, "n1", "after", 20*time.Second)
+	require.Equal(t, http.StatusOK, readyzStatus(t, w, "n1"))
 	for _, m := range h.Marks() {
 		require.NotEqual(t, chaos.MarkExit, m.What, "no process may end for want of space: %s", m.Text)
 	}

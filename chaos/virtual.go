@@ -227,6 +227,11 @@ func (v *Virtual) Disk(node string, d Disk) error {
 	default:
 		m.Disk.Fail(d.Err)
 	}
+	free := uint64(clustertest.DiskSize)
+	if d.Low {
+		free /= 100
+	}
+	m.Disk.SetFree(free)
 	m.Disk.Slow(max(d.Sync, healthySync))
 	if d.Hang {
 		m.Disk.Hang()

@@ -48,12 +48,22 @@ func (s *State) Amend(a Amendment) (*State, []Outcome, error) {
 		p := a.proposal(next.index + 1)
 		p.Command = encoded
 		decoded := &decodedEntry{proposal: p, command: repeatedFrom(a.Replaced, c)}
-		next, outcomes[i] = apply(next, Entry{Index: next.index + 1, Data: p.Encode(), decoded: decoded})
+		next, outcomes[i] = applyAmendment(next, Entry{Index: next.index + 1, Data: p.Encode(), decoded: decoded})
 	}
 	if len(a.Commands) > 0 {
 		next.requests.endBatch()
 	}
 	return next, outcomes, nil
+}
+
+// applyAmendment is apply, but a panic only fails the command. A recovery may repeat the command that triggered a defect.
+func applyAmendment(old *State, e Entry) (next *State, outcome Outcome) {
+	defer func() {
+		if value := recover(); value != nil {
+			next, outcome = old, Outcome{Err: fmt.Errorf("panic: %v", value)}
+		}
+	}()
+	return apply(old, e)
 }
 
 func (a Amendment) proposal(index uint64) *Proposal {

@@ -191,7 +191,7 @@ func TestOutbox_IsBoundedAndCountsDrops(t *testing.T) {
 	require.Contains(t, r.DroppedWhy, "1000")
 	require.Equal(t, "rollout.resumed", r.Waiting()[999].Kind)
 	loaded := fsm.NewStore()
-	require.NoError(t, loaded.Load(bytes.NewReader(n.saveSnapshot())))
+	require.NoError(t, loadAndVerify(loaded, n.saveSnapshot()))
 	requireSameState(t, n.store.State(), loaded.State())
 }
 

@@ -23,7 +23,8 @@ type snapshotLoader struct {
 	crc            hash.Hash32
 	sharedBuffer   []byte // buffer that is reused for records of which no bytes are retained
 	state          *State
-	fullHash       string // fullHash hash from the header
+	fullHash       string // the full hash from the header
+	ignoreHash     bool   // accept records that do not hash to fullHash
 	env            *Environment
 	itemSource     *Environment  // supplies the flags and segments, of which only keys are read; nil when loading a snapshot
 	indexes        itemIndexes   // indexes of env, until closeEnvironment
@@ -48,9 +49,10 @@ func newSnapshotLoader(r io.Reader) *snapshotLoader {
 		}, requests: new(evaluator.Index[*requestRow]).Edit()}
 }
 
-// loadSnapshot reads a snapshot and verifies its checksum, every definition and the full hash.
-func loadSnapshot(r io.Reader) (*State, error) {
+// loadSnapshot reads a snapshot and verifies its checksum, every definition and, unless ignoreHash is set, the full hash.
+func loadSnapshot(r io.Reader, ignoreHash bool) (*State, error) {
 	l := newSnapshotLoader(r)
+	l.ignoreHash = ignoreHash
 	if err := l.readPreamble(); err != nil {
 		return nil, fmt.Errorf("fsm: load: %w", err)
 	}
@@ -77,10 +79,18 @@ func (l *snapshotLoader) readRecords() error {
 		if err := l.addRecord(kind, fields); err != nil {
 			return err
 		}
-		if fields.Failed || len(fields.Rest) > 0 {
-			return fmt.Errorf("invalid record of type %d: unexpected fields", kind)
+		if err := checkConsumed(kind, fields); err != nil {
+			return err
 		}
 	}
+}
+
+// checkConsumed returns an error unless exactly the fields of a record were read.
+func checkConsumed(kind byte, fields *recordReader) error {
+	if fields.Failed || len(fields.Rest) > 0 {
+		return fmt.Errorf("invalid record of type %d: unexpected fields", kind)
+	}
+	return nil
 }
 
 // readPreamble reads the magic string and the format number. An unknown format means that a newer release wrote the snapshot.
@@ -296,6 +306,16 @@ func (l *snapshotLoader) closeEnvironment() {
 
 // loadRequest reads a row of the request table. Rows are saved oldest first, which is also the eviction order.
 func (l *snapshotLoader) loadRequest(r *recordReader) {
+	key, row := l.readRequest(r)
+	l.requests.Put(key, row, row.revision)
+	l.state.requests.order = append(l.state.requests.order, key)
+	if row.errorText != nil {
+		l.state.requests.withErrorText = append(l.state.requests.withErrorText, key)
+	}
+	l.state.restSum.add(requestLeaf(key, row))
+}
+
+func (l *snapshotLoader) readRequest(r *recordReader) (string, *requestRow) {
 	key := r.Text()
 	row := new(requestRow)
 	copy(row.bodyHash[:], r.Bytes())
@@ -305,12 +325,7 @@ func (l *snapshotLoader) loadRequest(r *recordReader) {
 		row.errorText = &words
 	}
 	row.errorTextUnhashed = l.readUnhashed(r)
-	l.requests.Put(key, row, row.revision)
-	l.state.requests.order = append(l.state.requests.order, key)
-	if row.errorText != nil {
-		l.state.requests.withErrorText = append(l.state.requests.withErrorText, key)
-	}
-	l.state.restSum.add(requestLeaf(key, row))
+	return key, row
 }
 
 // readUnhashed reads what writer.writeUnhashed wrote.
@@ -363,10 +378,10 @@ func (l *snapshotLoader) finish() (*State, error) {
 		return nil, fmt.Errorf("fsm: load: %w", truncatedError(err))
 	}
 	if binary.LittleEndian.Uint32(tail[:]) != want {
-		return nil, errors.New("fsm: load: the checksum differs: the saved state is damaged; use another snapshot")
+		return nil, errors.New("fsm: load: the checksum differs: the saved state is damaged")
 	}
-	if l.state.fullSum().hex() != l.fullHash {
-		return nil, fmt.Errorf("fsm: load: the records hash to %s, the header says %s; use another snapshot",
+	if l.state.fullSum().hex() != l.fullHash && !l.ignoreHash {
+		return nil, fmt.Errorf("fsm: load: the records hash to %s, the header says %s",
 			l.state.fullSum().hex(), l.fullHash)
 	}
 	return l.state, nil

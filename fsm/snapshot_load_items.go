@@ -109,15 +109,21 @@ func (l *snapshotLoader) drainItems() error {
 // finish links, compiles and hashes the item. It runs concurrently, and reads only immutable fields of e. The definition is decoded once,
 // for both its references and its compiled form.
 func (i *pendingItem) finish(e *Environment) {
-	it := i.item
-	history, err := linkVersions(it.versions)
-	if i.err = err; err != nil {
+	if i.err = i.link(); i.err != nil {
 		return
 	}
-	it.setVersions(history)
 	if i.err = i.compile(); i.err == nil {
 		i.computeSums(e)
 	}
+}
+
+// link completes the item's history.
+func (i *pendingItem) link() error {
+	history, err := linkVersions(i.item.versions)
+	if err == nil {
+		i.item.setVersions(history)
+	}
+	return err
 }
 
 func (i *pendingItem) computeSums(e *Environment) {

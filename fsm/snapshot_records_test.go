@@ -2,6 +2,7 @@ package fsm_test
 
 import (
 	"encoding/binary"
+	"errors"
 	"io"
 	"slices"
 	"strings"
@@ -46,7 +47,8 @@ func loadRecords(records ...savedRecord) error {
 	for _, r := range records {
 		saved = append(binary.AppendUvarint(append(saved, r.kind), uint64(len(r.body))), r.body...)
 	}
-	return fsm.NewStore().Load(withChecksum(append(saved, 0, 0, 0, 0, 0, 0))) // the end record and space for the checksum
+	saved, err := io.ReadAll(withChecksum(append(saved, 0, 0, 0, 0, 0, 0))) // the end record and space for the checksum
+	return errors.Join(err, loadAndVerify(fsm.NewStore(), saved))
 }
 
 func TestLoad_RejectsMalformedRecords(t *testing.T) {

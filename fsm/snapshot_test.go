@@ -218,7 +218,7 @@ func TestSamples_ReplayEveryStateVersion(t *testing.T) {
 
 		replayed, loaded := fsm.NewStore(), fsm.NewStore()
 		replayed.Apply(log)
-		require.NoError(t, loaded.Load(bytes.NewReader(snapshot)))
+		require.NoError(t, loadAndVerify(loaded, snapshot))
 		require.Equal(t, string(hash), replayed.State().FullHash())
 		if version < 4 {
 			requireSameState(t, replayed.State(), loaded.State())

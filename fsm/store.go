@@ -122,8 +122,14 @@ func (s *Store) Apply(entries []Entry) []Outcome {
 const largeWriteEvents = 256
 
 // Load atomically replaces the state with a snapshot and wakes all waiters. On error the old state remains.
-func (s *Store) Load(r io.Reader) error {
-	state, err := loadSnapshot(r)
+func (s *Store) Load(r io.Reader) error { return s.load(r, false) }
+
+// LoadIgnoringHash is Load for a snapshot whose records do not match the hash in its header, because a defect missed an update of that
+// hash. The loaded state has the hash of the records. It is only for a recovery: other servers would have another hash.
+func (s *Store) LoadIgnoringHash(r io.Reader) error { return s.load(r, true) }
+
+func (s *Store) load(r io.Reader, ignoreHash bool) error {
+	state, err := loadSnapshot(r, ignoreHash)
 	if err != nil {
 		return err
 	}

@@ -67,6 +67,10 @@ type Config struct {
 
 	ArchiveRetention time.Duration // minimum age of archived audit events and rollout history before they are deleted; default 0: never
 
+	// ClaimMemory begins a reservation of memory for the verification of a snapshot. need raises it to a size, or returns an error if that
+	// much is not free, and release ends it. If ClaimMemory is nil, memory is not limited.
+	ClaimMemory func() (need func(bytes int64) error, release func())
+
 	Hooks Hooks
 }
 

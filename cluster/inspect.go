@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -28,7 +29,7 @@ type Inspection struct {
 	Applied     uint64        // entries up to this index were applied, so they are committed
 	Current     time.Time     // when the server last knew that its data was current
 	Servers     []raft.Server // the newest configuration in the log
-	State       *fsm.State    // the data at Applied
+	State       *fsm.State    // the data at Applied, or as far as it could be replayed
 	Tail        []TailEntry   // the log after Applied, which may or may not have been committed
 	Findings    []Finding
 }
@@ -98,6 +99,10 @@ func (i *Inspection) reportError(err error) error {
 		i.addFinding(SeverityProblem, "to join again, start with an empty data directory", "%v", err)
 	case errors.As(err, &exit) && exit.Code == storage.ExitUnknownVersion:
 		i.addFinding(SeverityProblem, "start the release that wrote it, or a newer one", "%v", err)
+	case errors.As(err, &exit) && exit.Code == storage.ExitDefect:
+		i.addFinding(SeverityProblem, "follow "+defectRunbook, "%v", err)
+	case errors.As(err, &exit) && exit.Code == storage.ExitDivergence:
+		i.addFinding(SeverityProblem, "move the data directory away, and start the server with --join", "%v", err)
 	default:
 		return err
 	}
@@ -162,12 +167,19 @@ func (i *Inspection) read(stores *storage.Stores) error {
 		return err
 	}
 	m := offlineMachine()
-	if _, err := replay(stores, m, i.Applied); err != nil {
-		return err
-	}
+	skipped, err := replay(stores, m, i.Applied)
 	i.State = m.store.State()
 	i.Current = lastCurrent(p, i.State)
-	return i.readLog(stores.Log)
+	logErr := i.readLog(stores.Log) // also after a failed replay, because a recovery compares the logs
+	if err := cmp.Or(err, logErr); err != nil {
+		return err
+	}
+	for _, s := range skipped.unloadable {
+		i.Snapshot = m.replayedFrom
+		i.addFinding(SeverityWarning, "start the server: it sets the snapshot aside, and uses older data and the log, so nothing is lost",
+			"snapshot %s does not load: %v", s.meta.ID, s.err)
+	}
+	return offlineReplay{stores: stores}.checkSnapshotLoads(m)
 }
 
 // lastCurrent returns when a stopped server last knew that its data was current. If its progress file is missing or corrupt, as after a
@@ -254,9 +266,13 @@ func tailEntry(entry *raft.Log) TailEntry {
 		}
 		t.Actor, t.At = p.Actor.ID, time.UnixMilli(p.At)
 		t.Verb = "unknown"
-		if c, err := fsm.DecodeCommand(p.Command); err == nil {
-			t.Verb = c.Verb()
-		}
+		_ = catchPanic(func() error { // the replay reports an entry that cannot be decoded
+			c, err := fsm.DecodeCommand(p.Command)
+			if err == nil {
+				t.Verb = c.Verb()
+			}
+			return err
+		})
 	}
 	return t
 }

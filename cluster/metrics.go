@@ -119,6 +119,11 @@ func (s startup) registerMetrics(r prometheus.Registerer) error {
 		gauge("hoist_snapshot_age_seconds",
 			"Time since the newest snapshot. A high value is normal with few writes; with many writes it means a slow restart.",
 			func() float64 { return s.machine.snapshotAge().Seconds() }),
+		gauge("hoist_snapshot_problem",
+			"1 while new snapshots fail their verification, or a snapshot that did not load is set aside. Run hoist doctor for the cause.",
+			func() float64 {
+				return truth(s.machine.verifier.lastFailure() != "" || s.stores.UnloadableSnapshot() != "")
+			}),
 	}
 	for _, c := range s.collectors {
 		if err := r.Register(c); err != nil {

@@ -215,8 +215,10 @@ func (n *Node) close() error {
 		errs = append(errs, n.gossip.Close(), n.network.Close())
 	}
 	errs = append(errs, n.archives.close())
-	if n.disk != nil && n.machine != nil {
+	if n.raft() != nil { // a failed replay must not lower the saved index
 		errs = append(errs, n.progress.saveProgress())
+	}
+	if n.disk != nil {
 		n.disk.Close()
 	}
 	if n.stores != nil && n.stores.Close != nil {

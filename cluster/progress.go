@@ -119,7 +119,7 @@ func (pr *progressTracker) runSnapshotLoop() {
 		before, heavy = tail, pr.node.machine.heavyBatch
 		tail -= int64(fsm.StagedBytes(pr.node.cfg.Store.State())) // staged parts load no faster from a snapshot
 		if err := pr.snapshotIfLong(tail, limit); err != nil && pr.node.ctx.Err() == nil {
-			pr.node.log.Warn("cannot write a snapshot; the next start will take longer", "error", err)
+			pr.node.log.Warn("cannot write a snapshot; the log grows, and the next start will take longer", "error", err)
 			next, heavy = time.Minute, nil
 		}
 		pause.Reset(next)

@@ -23,16 +23,25 @@ type Recovery struct {
 	Revision  uint64     // revision of the recovered state
 	Committed int        // number of trailing log entries that were not known to be committed and were kept
 	State     *fsm.State // the state with which the new cluster starts
+
+	Rewind *restore.Rewind // what RecoverOptions.StopBefore discards and keeps; nil without that option
 }
 
 // RecoverOptions modify a recovery.
 type RecoverOptions struct {
 	Freeze bool // the cluster is frozen until an operator unfreezes it
 	DryRun bool // compute the result without changing the data directory
+
+	// StopBefore discards the log from this revision on, and implies Freeze. The mitigations among the discarded writes, such as kills,
+	// are kept where possible. 0 keeps the whole log.
+	StopBefore uint64
+	// RecomputeHash accepts snapshots and a state whose hash does not match their content, and gives the new cluster the hash of that
+	// content.
+	RecomputeHash bool
 }
 
-// Recover makes the server of a data directory the only voter of a new cluster. It is the last resort after a permanent loss of quorum. The
-// server must be stopped.
+// Recover makes the server of a data directory the only voter of a new cluster. It is the last resort after a permanent loss of quorum, or
+// after a defect of the state machine. The server must be stopped.
 //
 // Every entry in the local log is treated as committed, and entries that only the lost servers had are lost. The cluster gets a new ID, so
 // that returning servers cannot outvote it, and a new epoch, so that clients reload their data. An audit event records the recovery.
@@ -65,19 +74,8 @@ func RecoverWith(dir string, options RecoverOptions) (r Recovery, err error) {
 	if applied := max(before.Index, stores.Marked); last > applied {
 		r.Committed = int(last - applied)
 	}
-	survived, err := replayAll(stores, last)
-	if err != nil {
+	if err := r.buildState(offlineReplay{stores, options.RecomputeHash}, last, before, options); err != nil {
 		return r, err
-	}
-	r.State, err = restore.Amend(
-		survived.WithNewEpoch(r.Epoch, r.ClusterID),
-		survived,
-		restore.FromSurvivor(lastCurrent(before, survived)),
-		restore.Options{Freeze: options.Freeze},
-		time.Now().UnixMilli(),
-	)
-	if err != nil {
-		return r, fmt.Errorf("recover: %w", err)
 	}
 	if r.Revision = r.State.Index(); options.DryRun {
 		return r, nil
@@ -89,23 +87,35 @@ func RecoverWith(dir string, options RecoverOptions) (r Recovery, err error) {
 	return r, id.Save(stores.Files)
 }
 
-// replayAll returns the state after the whole log.
-func replayAll(stores *storage.Stores, last uint64) (*fsm.State, error) {
-	m := offlineMachine()
-	if _, err := replay(stores, m, last); err != nil {
-		return nil, fmt.Errorf("the log of this data directory cannot be replayed: %w", err)
+// buildState sets State, and Rewind if the options discard a part of the log, which ends at last.
+func (r *Recovery) buildState(log offlineReplay, last uint64, progress storage.Progress, options RecoverOptions) (err error) {
+	var m *stateMachine
+	if options.StopBefore == 0 {
+		m, err = log.replayAll(last)
+	} else {
+		m, err = log.replayBefore(options.StopBefore, last)
 	}
-	if m.store.State().Epoch() == "" {
-		return nil, errors.New("the data directory holds no cluster data: choose another surviving server, or restore a backup")
+	if err != nil {
+		return err
 	}
-	return m.store.State(), nil
-}
-
-// offlineMachine returns a state machine that replays a log without a node.
-func offlineMachine() *stateMachine {
-	return &stateMachine{store: fsm.NewStore(), heavyBatch: make(chan struct{}, 1),
-		applied: func(uint64, uint64) {}, configuration: func(uint64, raft.Configuration) {},
-		fail: func(error) {}, duration: newMetrics().apply}
+	survived, now := m.store.State(), time.Now().UnixMilli()
+	if survived.Epoch() == "" && options.StopBefore > 0 {
+		return fmt.Errorf("the cluster had no data before revision %d: choose a later revision", options.StopBefore)
+	}
+	if survived.Epoch() == "" {
+		return errors.New("the data directory holds no cluster data: choose another surviving server, or restore a backup")
+	}
+	base := survived.WithNewEpoch(r.Epoch, r.ClusterID)
+	if options.StopBefore == 0 {
+		cause := restore.FromSurvivor(lastCurrent(progress, survived))
+		r.State, err = restore.Amend(base, survived, cause, restore.Options{Freeze: options.Freeze}, now)
+	} else if r.Rewind, err = log.discardRest(m, options.StopBefore, last); err == nil {
+		r.State, err = r.Rewind.Amend(base, options.StopBefore, now)
+	}
+	if err != nil {
+		return fmt.Errorf("recover: %w", err)
+	}
+	return nil
 }
 
 // rewriteAsSingleVoter replaces the log with a snapshot of state, for a new cluster whose only member is this server.
@@ -139,7 +149,7 @@ type recoveredMachine struct{ state *fsm.State }
 func (recoveredMachine) Apply(*raft.Log) any         { return nil }
 func (recoveredMachine) Restore(io.ReadCloser) error { return nil }
 func (m recoveredMachine) Snapshot() (raft.FSMSnapshot, error) {
-	return &snapshot{state: m.state, done: func() {}}, nil
+	return &snapshot{state: m.state, verifier: new(snapshotVerifier), done: func() {}}, nil
 }
 
 // recoveredSnapshots makes the new log begin after the revisions that the recovery has added to the state.

@@ -21,34 +21,50 @@ const (
 	replayBytes = 8 << 10 // byte limit of a replayed chunk, which can still hold thousands of compressed flags
 )
 
-// replay restores the state that this node served before it stopped: the newest intact snapshot, then the log up to the previously applied
-// index. Raft would apply those entries only after hearing from a leader, which may never happen.
+// replay restores the state that this node served before it stopped: the newest snapshot that loads, then the log up to the previously
+// applied index. Raft would apply those entries only after hearing from a leader, which may never happen.
 //
-// The rest of the log is read too, because Raft panics on an unreadable entry. broken lists newer snapshots that are corrupt.
+// The rest of the log is read too, because Raft panics on an unreadable entry.
 //
 // With a snapshot at 100, a log from 61 to 150, and an applied index of 140:
 //
 //	the snapshot is loaded
 //	entries 101 to 140 are applied and served
 //	entries 141 to 150 are only read; Raft applies them once it knows that they are committed
-func replay(stores *storage.Stores, m *stateMachine, upTo uint64) (broken []string, err error) {
-	from, broken, err := restoreNewest(stores.Snapshots, m)
+func replay(stores *storage.Stores, m *stateMachine, upTo uint64) (skipped skippedSnapshots, err error) {
+	from, skipped, err := restoreNewest(stores.Snapshots, m)
 	if err != nil {
-		return broken, err
+		return skipped, err
 	}
 	last, err := checkGap(stores.Log, from, upTo)
+	// A log that ends before the skipped snapshot lacks entries that this server has acknowledged.
+	if len(skipped.unloadable) > 0 && (isCorruption(err) || err == nil && last < skipped.unloadable[0].meta.Index) {
+		return skipped, noFallbackError(skipped.unloadable)
+	}
 	if err != nil {
-		return broken, errors.Join(append([]error{err}, snapshotErrors(broken)...)...)
+		return skipped, errors.Join(append([]error{err}, snapshotErrors(skipped.corrupt)...)...)
 	}
 	if err := replayLog(stores.Log, m, from, upTo); err != nil {
-		return broken, err
+		return skipped, err
 	}
 	for i := max(from, upTo+1); i <= last; i++ {
 		if err := stores.Log.GetLog(i, new(raft.Log)); err != nil {
-			return broken, storage.Corrupted("the log", fmt.Errorf("entry %d of those up to %d: %w", i, last, err))
+			return skipped, storage.Corrupted("the log", fmt.Errorf("entry %d of those up to %d: %w", i, last, err))
 		}
 	}
-	return broken, nil
+	return skipped, nil
+}
+
+// skippedSnapshots are the snapshots that are newer than the one that a replay has loaded, newest first.
+type skippedSnapshots struct {
+	corrupt    []string // IDs
+	unloadable []unloadableSnapshot
+}
+
+// isCorruption reports whether an error is about the content of the data directory, and not about a failed system call.
+func isCorruption(err error) bool {
+	_, corrupt := errors.AsType[*storage.CorruptError](storage.Corrupted("the data", err))
+	return corrupt
 }
 
 func snapshotErrors(broken []string) (errs []error) {
@@ -58,30 +74,35 @@ func snapshotErrors(broken []string) (errs []error) {
 	return errs
 }
 
-// restoreNewest loads the newest undamaged snapshot and returns the index at which the log continues.
-func restoreNewest(snapshots raft.SnapshotStore, m *stateMachine) (from uint64, broken []string, err error) {
+// restoreNewest loads the newest snapshot that is undamaged and loads, and returns the index at which the log continues.
+func restoreNewest(snapshots raft.SnapshotStore, m *stateMachine) (from uint64, skipped skippedSnapshots, err error) {
 	list, err := snapshots.List()
 	if err != nil {
-		return 0, nil, fmt.Errorf("list snapshots: %w", err)
+		return 0, skipped, fmt.Errorf("list snapshots: %w", err)
 	}
 	for _, listed := range list {
 		meta, content, err := snapshots.Open(listed.ID)
-		var corrupt *storage.CorruptError
-		if errors.As(storage.Corrupted("snapshot "+listed.ID, err), &corrupt) {
-			broken = append(broken, listed.ID)
+		if isCorruption(err) {
+			skipped.corrupt = append(skipped.corrupt, listed.ID)
 			continue
 		}
 		if err != nil {
-			return 0, broken, err
+			return 0, skipped, err
 		}
-		if err := errors.Join(m.Restore(content), content.Close()); err != nil {
-			return 0, broken, fmt.Errorf("load snapshot %s: %w", meta.ID, err) // not corruption: the checksum is valid
+		err = errors.Join(m.load(content), content.Close())
+		if isCorruption(err) && !m.halted.Load() { // the checksum is valid, so the disk is not at fault
+			skipped.unloadable = append(skipped.unloadable, unloadableSnapshot{meta, err})
+			continue
+		}
+		if err != nil {
+			return 0, skipped, fmt.Errorf("load snapshot %s: %w", meta.ID, err)
 		}
 		m.configuration(meta.ConfigurationIndex, meta.Configuration)
 		m.snapshotAt.Store(snapshotTime(meta.ID))
-		return meta.Index + 1, broken, nil
+		m.replayedFrom = meta.Index
+		return meta.Index + 1, skipped, nil
 	}
-	return 1, broken, nil
+	return 1, skipped, nil
 }
 
 // checkGap verifies that the log continues where the snapshot ends and reaches the applied index. Both were synced before anything was
@@ -158,9 +179,13 @@ func readAhead(log raft.LogStore, from, to uint64, parts chan<- *replayChunk, le
 		entries := entriesOf(part.logs)
 		part.entries = entries
 		part.preparing.Go(func() {
-			for i := range entries {
-				entries[i].Prepare()
-			}
+			// Apply repeats the work for entries that are not prepared, and reports the panic with its revision.
+			_ = catchPanic(func() error {
+				for i := range entries {
+					entries[i].Prepare()
+				}
+				return nil
+			})
 		})
 		select {
 		case parts <- part:

@@ -125,6 +125,9 @@ func (rs *restorer) amend(ctx context.Context, m Manifest, backup *fsm.State, op
 // replaceState installs state as a Raft snapshot and begins the epoch with a LeaderEstablished entry.
 func (rs *restorer) replaceState(ctx context.Context, state *fsm.State) error {
 	content, err := compressState(state)
+	if err == nil { // the definitions were compiled when the backup was read
+		err = verifyCompressed(bytes.NewReader(content), state.Index(), reserveWithoutLimit)
+	}
 	if err != nil {
 		return fmt.Errorf("restore: %w", err)
 	}

@@ -147,6 +147,7 @@ func (s startup) openStores() (err error) {
 func (s startup) loadState() error {
 	s.machine = offlineMachine()
 	s.machine.store, s.machine.fail, s.machine.duration = s.cfg.Store, s.fail, s.metrics.apply
+	s.machine.log, s.machine.restoreFailed, s.machine.verifier.claimMemory = s.log, s.setAsideReceivedSnapshot, s.cfg.ClaimMemory
 	p, err := storage.LoadProgress(s.stores.Files)
 	if err != nil {
 		return err
@@ -159,17 +160,20 @@ func (s startup) loadState() error {
 	s.progress.savedAge = p.Current
 	s.machine.configuration, s.machine.flushArchives = s.onConfiguration, s.archives.flush
 	start := time.Now()
-	broken, err := replay(s.stores, s.machine, max(p.Index, s.stores.Marked))
+	skipped, err := replay(s.stores, s.machine, max(p.Index, s.stores.Marked))
 	if err != nil {
 		return err
 	}
-	aside, err := s.stores.SetSnapshotsAside(s.cfg.DataDir, broken)
+	if err := s.setAsideUnloadable(skipped.unloadable); err != nil {
+		return err
+	}
+	aside, err := s.stores.SetSnapshotsAside(s.cfg.DataDir, skipped.corrupt)
 	if err != nil {
 		return err
 	}
 	if aside != "" {
 		s.log.Error("corrupt snapshots were quarantined; nothing is lost, because an older snapshot and the log hold the same data",
-			"snapshots", broken, "directory", aside)
+			"snapshots", skipped.corrupt, "directory", aside)
 	}
 	if i := s.cfg.Store.State().Index(); i > 0 {
 		s.log.Info("serving the data of the last run", "revision", i, "took", time.Since(start))

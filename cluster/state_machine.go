@@ -3,11 +3,11 @@ package cluster
 import (
 	"errors"
 	"io"
+	"log/slog"
 	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
-	"github.com/klauspost/compress/zstd"
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/hoistflags/hoist/cluster/storage"
@@ -23,8 +23,13 @@ type stateMachine struct {
 	applied       func(index, term uint64)                       // called after each batch
 	configuration func(index uint64, servers raft.Configuration) // called when a membership change is committed
 	flushArchives func(*fsm.State) error                         // called before a snapshot is written; nil without archives
+	restoreFailed func(error)                                    // called when a snapshot from the leader does not load
 	fail          func(error)
+	log           *slog.Logger
 	duration      prometheus.Observer
+	verifier      snapshotVerifier
+	replayedFrom  uint64 // index of the snapshot that replay has loaded; 0 if there was none
+	ignoreHash    bool   // see RecoverOptions.RecomputeHash
 
 	halted     atomic.Bool   // set after an entry that this release cannot apply; no later entry is applied
 	snapshotAt atomic.Int64  // time of the newest snapshot in Unix nanoseconds
@@ -63,7 +68,7 @@ func (m *stateMachine) apply(logs []*raft.Log, entries []fsm.Entry) []any {
 	start := time.Now()
 	var fatal *model.UnsupportedEntryError
 	var weight int64
-	for i, o := range m.store.Apply(entries) {
+	for i, o := range m.applyOrFindDefect(entries) {
 		responses[i] = o
 		weight += replayCost(entries[i], o)
 		if fatal == nil && errors.As(o.Err, &fatal) {
@@ -131,21 +136,31 @@ func (m *stateMachine) Snapshot() (raft.FSMSnapshot, error) {
 	}
 	// Entries applied while the snapshot is written are not in it, and stay counted.
 	holds := m.tailCost.Load()
-	return &snapshot{state: m.store.State(), flushArchives: m.flushArchives, done: func() {
+	return &snapshot{state: m.store.State(), verifier: &m.verifier, flushArchives: m.flushArchives, done: func() {
 		m.snapshotAt.Store(time.Now().UnixNano())
 		m.tailCost.Add(-holds)
 	}}, nil
 }
 
-// Restore replaces the state with a snapshot. On error the old state is kept.
+// Restore replaces the state with a snapshot that Raft has just stored. On error the old state is kept.
 func (m *stateMachine) Restore(r io.ReadCloser) error {
-	plain, err := zstd.NewReader(r, zstd.WithDecoderConcurrency(1))
-	if err != nil {
-		return err
+	err := m.load(r)
+	if err != nil && !m.halted.Load() {
+		m.restoreFailed(err)
 	}
-	defer plain.Close()
-	if err = m.store.Load(plain); err == nil {
+	return err
+}
+
+// load replaces the state with a compressed snapshot. On error the old state is kept.
+func (m *stateMachine) load(r io.Reader) error {
+	load := m.store.Load
+	if m.ignoreHash {
+		load = m.store.LoadIgnoringHash
+	}
+	err := readCompressed(r, load)
+	if err == nil {
 		m.tailCost.Store(0)
+		m.verifier.recordLoaded(m.store.State())
 	}
 	var fatal *model.UnsupportedEntryError
 	if errors.As(err, &fatal) {
@@ -163,40 +178,3 @@ func (m *stateMachine) snapshotAge() time.Duration {
 	}
 	return time.Since(time.Unix(0, at))
 }
-
-// snapshotWindow is the zstd window size, which determines the memory needed to write or read a snapshot. A 4 MiB window did not make a
-// snapshot of 10,000 flags any smaller.
-const snapshotWindow = 512 << 10
-
-// snapshot is a captured state. It is compressed here, so that both the file and the copy for a follower are small.
-type snapshot struct {
-	state         *fsm.State
-	flushArchives func(*fsm.State) error // see stateMachine.flushArchives
-	done          func()
-}
-
-// Persist writes the snapshot. It closes the sink itself, because only then is the snapshot durable and the log safe to truncate. Raft
-// closes the sink again, or cancels it after an error.
-func (s *snapshot) Persist(sink raft.SnapshotSink) error {
-	if s.flushArchives != nil {
-		if err := s.flushArchives(s.state); err != nil {
-			return err
-		}
-	}
-	w, err := zstd.NewWriter(sink, zstd.WithEncoderConcurrency(1), zstd.WithEncoderLevel(zstd.SpeedFastest),
-		zstd.WithWindowSize(snapshotWindow))
-	if err != nil {
-		return err
-	}
-	if err := errors.Join(s.state.Save(w), w.Close()); err != nil {
-		return err
-	}
-	if err := sink.Close(); err != nil {
-		return err
-	}
-	s.done()
-	return nil
-}
-
-// Release does nothing: an immutable state holds no resources.
-func (s *snapshot) Release() {}

@@ -33,6 +33,9 @@ type Status struct {
 	Members     []Member
 
 	RecentElections int // new leaders, including transfers, that this server has seen in the last ten minutes
+
+	SnapshotError      string // why this server's last snapshot was rejected; empty if it was not
+	UnloadableSnapshot string // directory of a snapshot that did not load and was set aside; empty if there is none
 }
 
 // Member is a server in the Raft configuration, or one that is known only to gossip.
@@ -70,6 +73,7 @@ func (n *Node) Status() Status {
 		ClusterID: n.clusterID(), ClusterName: n.cfg.ClusterName, NodeID: n.id(), NodeName: n.cfg.NodeName,
 		Leader: leader, Term: n.raft().CurrentTerm(), Commit: n.raft().CommitIndex(), Applied: state.Index(),
 		Epoch: state.Epoch(), Age: n.Age(), Insecure: n.cfg.insecure(), RecentElections: n.runner.elections.count(time.Now()),
+		SnapshotError: n.machine.verifier.lastFailure(), UnloadableSnapshot: n.stores.UnloadableSnapshot(),
 	}
 	if n.network != nil {
 		s.PeerAddr = n.network.Address()

@@ -291,7 +291,7 @@ func checkBolt(path string) error {
 // boltError explains why a bbolt file could not be opened.
 func boltError(dir, name string, err error) error {
 	if errors.Is(err, bbolterrors.ErrTimeout) {
-		return fmt.Errorf("data directory %s is in use by another hoist process: stop that one or choose another directory", dir)
+		return fmt.Errorf("data directory %s is %w: stop that one or choose another directory", dir, ErrInUse)
 	}
 	if err != nil {
 		return Corrupted(name, fmt.Errorf("open the log in %s: %w", dir, err))

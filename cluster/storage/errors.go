@@ -14,7 +14,11 @@ const (
 	ExitDivergence     = 71 // the data of this server differs from the cluster's
 	ExitRemoved        = 72 // this server was removed from the cluster
 	ExitUnknownVersion = 73 // the log or the data directory needs a newer release
+	ExitDefect         = 74 // a defect of the state machine: an entry causes a panic, or the snapshots do not load
 )
+
+// ErrInUse means that another process has locked the data directory.
+var ErrInUse = errors.New("in use by another hoist process")
 
 // ExitError is a reason to end the process, with its exit code.
 type ExitError struct {

@@ -16,6 +16,7 @@ const (
 	snapshotMeta  = "meta.json"
 	snapshotSum   = "meta.sum" // checksum of snapshotMeta
 	keptSnapshots = 3
+	unloadableDir = "quarantine-unloadable"
 )
 
 // snapshotStore extends Raft's file store with a checksum for each snapshot's metadata, which holds the configuration and the log index. A
@@ -120,6 +121,34 @@ func (s *Stores) SetSnapshotsAside(dir string, damaged []string) (to string, err
 		}
 	}
 	return to, nil
+}
+
+// SetUnloadableAside moves a snapshot that does not load to a directory, which it returns. The snapshot replaces the one that is there,
+// because a leader may send the same snapshot many times.
+func (s *Stores) SetUnloadableAside(id string) (directory string, err error) {
+	store, onDisk := s.Snapshots.(*snapshotStore)
+	if !onDisk {
+		return "", nil
+	}
+	directory = filepath.Join(string(store.dir), unloadableDir)
+	if err = os.RemoveAll(directory); err == nil {
+		err = os.Rename(string(store.folder(id)), directory)
+	}
+	if err != nil {
+		return "", fmt.Errorf("set aside a snapshot that does not load: %w", err)
+	}
+	return directory, nil
+}
+
+// UnloadableSnapshot returns the directory of SetUnloadableAside if it exists, and "" otherwise.
+func (s *Stores) UnloadableSnapshot() string {
+	if store, onDisk := s.Snapshots.(*snapshotStore); onDisk {
+		directory := filepath.Join(string(store.dir), unloadableDir)
+		if _, err := os.Stat(directory); err == nil {
+			return directory
+		}
+	}
+	return ""
 }
 
 // RemoveUnfinishedSnapshots deletes the snapshots that a crash interrupted, which Raft neither reads nor removes. Raft must not be running.

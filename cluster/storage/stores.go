@@ -11,7 +11,7 @@
 //	members.json   gossip addresses of the other servers
 //	removed.json   exists if the server was removed from its cluster
 //	rejoin.json    exists from a quarantine until the server has rejoined
-//	quarantine-*   quarantined corrupt data
+//	quarantine-*   quarantined corrupt data, and the last snapshot that did not load
 //	ballast        reserves space, and is deleted when the disk is full
 //
 // The directories audit and rollouts belong to package archive.

@@ -93,6 +93,13 @@ groups:
         annotations:
           summary: "the TLS certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
           runbook_url: https://github.com/hoistflags/hoist/blob/main/docs/alerts.md#hoistcertificateexpires
+      - alert: HoistSnapshotProblem
+        expr: hoist_snapshot_problem == 1
+        for: 5m # a snapshot that lacked memory is retried every minute
+        labels: {severity: warning}
+        annotations:
+          summary: "a snapshot of {{ $labels.instance }} does not load, or cannot be verified"
+          runbook_url: https://github.com/hoistflags/hoist/blob/main/docs/alerts.md#hoistsnapshotproblem
       - alert: HoistBackupFails
         expr: increase(hoist_backup_failures_total[25m]) > 0 # a failed backup is retried every 10 minutes
         for: 30m

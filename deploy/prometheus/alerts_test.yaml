@@ -254,6 +254,23 @@ tests:
     alert_rule_test:
       - eval_time: 45m
         alertname: HoistBackupFails
+  - interval: 1m
+    input_series:
+      - {series: 'hoist_snapshot_problem{instance="a:7700",job="hoist"}', values: '1x10'}
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: HoistSnapshotProblem
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: "a:7700", job: hoist}
+            exp_annotations:
+              summary: "a snapshot of a:7700 does not load, or cannot be verified"
+              runbook_url: https://github.com/hoistflags/hoist/blob/main/docs/alerts.md#hoistsnapshotproblem
+  - interval: 1m
+    input_series:
+      - {series: 'hoist_snapshot_problem{instance="a:7700",job="hoist"}', values: '1 1 0x10'}
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: HoistSnapshotProblem
   # One server with recent backups is enough. A cluster without scheduled backups has none.
   - interval: 1m
     input_series:

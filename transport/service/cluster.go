@@ -74,6 +74,9 @@ type ClusterStatus struct {
 
 	ExportProblem string // failing uploads and recent drops of the event export
 
+	SnapshotError      string // why the last snapshot was rejected; empty if it was not
+	UnloadableSnapshot string // directory of a snapshot that did not load and was set aside
+
 	Setup *hoistv1.ServerSetup // nil if it is unknown
 
 	NextVersion   int       // the newest state version that all servers support
@@ -133,6 +136,7 @@ func (s clusterService) Status(_ context.Context, _ *hoistv1.ClusterStatusReques
 		NextVersionAtMs: unixMilli(status.NextVersionAt), Upgrade: status.Upgrade,
 		CertificateExpiresMs: unixMilli(status.CertificateExpires), CertificateDue: status.CertificateDue,
 		ExportProblem: status.ExportProblem, RecentElections: uint32(status.RecentElections),
+		SnapshotError: status.SnapshotError, UnloadableSnapshot: status.UnloadableSnapshot,
 		Setup: status.Setup, RestoredAtMs: lastRestore(state),
 		ClusterId: status.ClusterID, ClusterName: status.ClusterName, NodeId: status.NodeID, NodeName: status.NodeName,
 		Role: status.Role, Leader: status.Leader, Term: status.Term, Commit: status.Commit, Applied: state.Index(),

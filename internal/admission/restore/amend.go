@@ -35,9 +35,11 @@ func FromBackup(created time.Time, ageMS int64) Cause {
 	return Cause{"restore", "cluster.restore", "the cluster was restored from a backup", current}
 }
 
+const recoveryActor = "recovery"
+
 // FromSurvivor is a recovery from a server whose state was current at a time.
 func FromSurvivor(current time.Time) Cause {
-	return Cause{"recovery", "cluster.recover", "the cluster was recovered from one server", current}
+	return Cause{recoveryActor, "cluster.recover", "the cluster was recovered from one server", current}
 }
 
 // maxReason is the length in bytes to which a carried reason is shortened. It is below the limit of every command.
@@ -57,8 +59,17 @@ func Amend(earlier, current *fsm.State, cause Cause, o Options, now int64) (*fsm
 		required = keptKills(earlier, current)
 	}
 	if o.Freeze {
-		required = append(required, fsm.Freeze{Of: model.OfCluster, Reason: cause.description})
+		required = append(required, cause.freeze())
 	}
+	amended, _, err := amend(earlier, current, cause, optional, required, now)
+	return amended, err
+}
+
+// freeze returns the command that freezes the cluster for the cause.
+func (c Cause) freeze() fsm.Command { return fsm.Freeze{Of: model.OfCluster, Reason: c.description} }
+
+// amend applies the optional commands and then the required ones, and returns the outcomes of the optional commands.
+func amend(earlier, current *fsm.State, cause Cause, optional, required []fsm.Command, now int64) (*fsm.State, []fsm.Outcome, error) {
 	commands := slices.Concat(optional, required) // a kill would prevent the revert of a guard
 	// Under older rules, a freeze holds less and a kill does not store its result.
 	if version := current.ClusterVersion(); len(commands) > 0 && version > earlier.ClusterVersion() {
@@ -70,14 +81,15 @@ func Amend(earlier, current *fsm.State, cause Cause, o Options, now int64) (*fsm
 			cause.description, timeText(cause.lostAfter.UnixMilli())),
 	})
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	for _, outcome := range outcomes[len(outcomes)-len(required):] {
+	outcomes = outcomes[len(outcomes)-len(optional)-len(required):]
+	for _, outcome := range outcomes[len(optional):] {
 		if outcome.Err != nil {
-			return nil, outcome.Err
+			return nil, nil, outcome.Err
 		}
 	}
-	return amended, nil
+	return amended, outcomes[:len(optional)], nil
 }
 
 // keptKills returns the commands of Options.KeepKills.

@@ -56,6 +56,7 @@ type comparison struct {
 	name              string
 	restored, current *fsm.Environment // empty if the state lacks the environment
 	now               int64
+	currentAt         int64 // time of the last entry in the current state
 }
 
 func newComparison(p *Preview, env *fsm.Environment, restored, current *fsm.State, now int64) comparison {
@@ -65,7 +66,7 @@ func newComparison(p *Preview, env *fsm.Environment, restored, current *fsm.Stat
 		}
 		return fsm.NewStore().State().Environments(fsm.DefaultTenant)[0]
 	}
-	return comparison{p, env.Tenant() + "/" + env.Key(), find(restored), find(current), now}
+	return comparison{p, env.Tenant() + "/" + env.Key(), find(restored), find(current), now, current.Now()}
 }
 
 func (c comparison) add(list *[]string, object, format string, args ...any) {
@@ -99,6 +100,7 @@ func (c comparison) compareFlags() {
 		switch _, exists := c.current.Flag(flag.Key); {
 		case old == nil && kill != nil && !exists:
 			c.add(&c.KillsEnding, "flag "+flag.Key+" (now deleted)", "%s", withReason(killText(*kill), kill.Reason))
+		case old != nil && kill == nil && old.By.ID == recoveryActor && old.At > c.currentAt: // listed in Rewind.Repeated
 		case old != nil && kill == nil && exists:
 			c.add(&c.KillsReturning, "flag "+flag.Key, "%s", withReason(killText(*old), old.Reason))
 		case old != nil && result != nil && !oldResult.Equal(result):

@@ -120,5 +120,13 @@ func TestDoctor_SuggestsFixes_Long(t *testing.T) {
 	got := mustFail(t, failure.ExitFailed, "problems", "doctor", "--data-dir", data)
 	require.Contains(t, got.Stdout, "raft.db is corrupt")
 	require.Contains(t, got.Stdout, "fix: start the server")
-	mustFail(t, failure.ExitFailed, "not a data directory", "doctor", "--data-dir", t.TempDir())
+	require.NotContains(t, mustFail(t, failure.ExitFailed, "not a data directory", "doctor", "--data-dir", t.TempDir()).Stderr, "stop")
+	mustFail(t, failure.ExitFailed, "stop the server first", "doctor", "--data-dir", filepath.Join(children[0].Dir, "data"))
+}
+
+func TestDoctor_ExplainsServerWithoutData(t *testing.T) {
+	isolateConfig(t)
+	hoisttest.StartServer(t, "--bootstrap-expect", "3")
+	got := mustFail(t, failure.ExitFailed, "problems", "doctor")
+	require.Regexp(t, `problem +the server is not ready.*waiting for servers: found 1 of 3.*\n +fix: check its log and --join`, got.Stdout)
 }

@@ -113,6 +113,12 @@ func startComponents(ctx context.Context, early *transport.Listener, c Config) (
 	if c.Registry != nil {
 		cfg.Registerer = c.Registry
 	}
+	if c.Memory != nil {
+		cfg.ClaimMemory = func() (func(int64) error, func()) {
+			claim := c.Memory.Claim()
+			return claim.Need, claim.Release
+		}
+	}
 	ballast := make([]byte, loadingBallast) // kept alive until the data is loaded; see loadingBallast
 	node, err := cluster.Open(ctx, cfg)
 	runtime.KeepAlive(ballast)

@@ -29,6 +29,7 @@ func (m membership) Status() service.ClusterStatus {
 		ClusterID: s.ClusterID, ClusterName: s.ClusterName, NodeID: s.NodeID, NodeName: s.NodeName, Role: s.Role,
 		Leader: s.Leader, Term: s.Term, Commit: s.Commit, Quorum: s.Quorum, CanLose: s.CanLose, Insecure: s.Insecure, InClear: m.plaintext,
 		Margin: s.Margin, Waiting: s.Waiting, NextVersion: s.Upgrade.Next, NextVersionAt: s.Upgrade.At, Upgrade: s.Upgrade.Description(),
+		SnapshotError: s.SnapshotError, UnloadableSnapshot: s.UnloadableSnapshot,
 		RecentElections: s.RecentElections,
 	}
 	if m.certReloader != nil {

@@ -111,9 +111,14 @@ type ClusterStatusResponse struct {
 	// When the cluster was last restored or recovered, in Unix milliseconds; 0 if it never was.
 	RestoredAtMs int64 `protobuf:"varint,50,opt,name=restored_at_ms,json=restoredAtMs,proto3" json:"restored_at_ms,omitempty"`
 	// This server's part of the production checklist. Earlier releases do not report it.
-	Setup         *ServerSetup `protobuf:"bytes,51,opt,name=setup,proto3" json:"setup,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Setup *ServerSetup `protobuf:"bytes,51,opt,name=setup,proto3" json:"setup,omitempty"`
+	// Why this server's last snapshot was rejected: it does not load, or there is too little memory to
+	// verify it. Empty if it was not rejected.
+	SnapshotError string `protobuf:"bytes,70,opt,name=snapshot_error,json=snapshotError,proto3" json:"snapshot_error,omitempty"`
+	// The directory of a snapshot that did not load and was set aside. Empty if there is none.
+	UnloadableSnapshot string `protobuf:"bytes,71,opt,name=unloadable_snapshot,json=unloadableSnapshot,proto3" json:"unloadable_snapshot,omitempty"`
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
 }
 
 func (x *ClusterStatusResponse) Reset() {
@@ -354,6 +359,20 @@ func (x *ClusterStatusResponse) GetSetup() *ServerSetup {
 		return x.Setup
 	}
 	return nil
+}
+
+func (x *ClusterStatusResponse) GetSnapshotError() string {
+	if x != nil {
+		return x.SnapshotError
+	}
+	return ""
+}
+
+func (x *ClusterStatusResponse) GetUnloadableSnapshot() string {
+	if x != nil {
+		return x.UnloadableSnapshot
+	}
+	return ""
 }
 
 // ServerSetup holds the settings of one server that "hoist doctor" checks.
@@ -1454,7 +1473,7 @@ var File_hoist_v1_cluster_proto protoreflect.FileDescriptor
 const file_hoist_v1_cluster_proto_rawDesc = "" +
 	"\n" +
 	"\x16hoist/v1/cluster.proto\x12\bhoist.v1\x1a\x15hoist/v1/common.proto\"\x16\n" +
-	"\x14ClusterStatusRequest\"\xfc\a\n" +
+	"\x14ClusterStatusRequest\"\xd4\b\n" +
 	"\x15ClusterStatusResponse\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12!\n" +
@@ -1488,7 +1507,9 @@ const file_hoist_v1_cluster_proto_rawDesc = "" +
 	"\x0eexport_problem\x18( \x01(\tR\rexportProblem\x12/\n" +
 	"\x13sampled_experiments\x18) \x01(\rR\x12sampledExperiments\x12$\n" +
 	"\x0erestored_at_ms\x182 \x01(\x03R\frestoredAtMs\x12+\n" +
-	"\x05setup\x183 \x01(\v2\x15.hoist.v1.ServerSetupR\x05setup\"\xa2\x02\n" +
+	"\x05setup\x183 \x01(\v2\x15.hoist.v1.ServerSetupR\x05setup\x12%\n" +
+	"\x0esnapshot_error\x18F \x01(\tR\rsnapshotError\x12/\n" +
+	"\x13unloadable_snapshot\x18G \x01(\tR\x12unloadableSnapshot\"\xa2\x02\n" +
 	"\vServerSetup\x12 \n" +
 	"\vdevelopment\x18\x01 \x01(\bR\vdevelopment\x124\n" +
 	"\abackups\x18\x02 \x03(\v2\x1a.hoist.v1.ScheduledBackupsR\abackups\x12!\n" +

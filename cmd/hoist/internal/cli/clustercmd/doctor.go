@@ -18,6 +18,8 @@ import (
 	"github.com/hoistflags/hoist/internal/duration"
 	"github.com/hoistflags/hoist/internal/message"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/transport/apierror"
+	"github.com/hoistflags/hoist/transport/client"
 )
 
 // Doctor returns the "hoist doctor" command. It is read-only, so it is safe to run during an outage.
@@ -38,7 +40,7 @@ The checklist does not apply to hoist dev.`,
 			if dataDir != "" {
 				inspection, err := cluster.Inspect(dataDir)
 				if err != nil {
-					return failure.New("stop the server first, or check it while it runs: hoist doctor", "%v", err)
+					return dataDirFailure(err)
 				}
 				return showFindings(a, inspection.Findings)
 			}
@@ -104,6 +106,9 @@ func (d *diagnosis) add(severity, fix, format string, args ...any) {
 // diagnose checks the cluster as seen by the addressed server and by each member.
 func diagnose(ctx context.Context, a *command.App, n *remote.Node) ([]cluster.Finding, error) {
 	s, err := n.Cluster.Status(ctx, &hoistv1.ClusterStatusRequest{})
+	if client.Info(err).GetCode() == string(apierror.KindNotReady) {
+		return []cluster.Finding{notReadyFinding(err)}, nil
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -114,7 +119,9 @@ func diagnose(ctx context.Context, a *command.App, n *remote.Node) ([]cluster.Fi
 	for _, m := range s.GetMembers() {
 		e.checkMember(m, s.GetLeader() != "")
 	}
-	production := e.compareServers(ctx, n, s).inProduction()
+	responded := e.compareServers(ctx, n, s)
+	e.checkSnapshots(responded)
+	production := responded.inProduction()
 	e.checkSetup(production)
 	e.checkRecentRestore(s, time.Now())
 	if s.GetInsecure() {

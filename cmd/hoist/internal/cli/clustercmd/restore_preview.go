@@ -39,7 +39,7 @@ func showPreview(a *command.App, next, current *fsm.State, options restore.Optio
 	}
 	keepKills, keepAll := remedy(options.KeepKills, "--keep-kills"), remedy(false, "--keep-mitigations")
 	if options.KeepKills || options.KeepMitigations {
-		showList(a, "these kills end, because the backup has no such flag to kill", p.KillsEnding)
+		showList(a, "these kills end, because the earlier state has no such flag, or the kill cannot be repeated", p.KillsEnding)
 	} else {
 		showList(a, "these kills end"+keepKills, p.KillsEnding)
 	}

@@ -17,12 +17,12 @@ import (
 
 func TestOpen_RejectsDataOfNewerRelease(t *testing.T) {
 	dir := t.TempDir()
-	require.NoError(t, os.WriteFile(filepath.Join(dir, "node.json"), []byte(`{"server_id":"x","law":7}`), 0o600))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "node.json"), []byte(`{"server_id":"x","law":99}`), 0o600))
 	_, err := cluster.Open(t.Context(), cluster.Config{Store: fsm.NewStore(), DataDir: dir})
 	var exit *storage.ExitError
 	require.ErrorAs(t, err, &exit)
 	require.Equal(t, storage.ExitUnknownVersion, exit.Code)
-	require.ErrorContains(t, err, "start a release that supports cluster version 7")
+	require.ErrorContains(t, err, "start a release that supports cluster version 99")
 }
 
 func TestConfig_RequiresKeyForNonLoopbackAddress(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/canonical"
 )
 
 // WriteEffect answers what a write changes, and for which flags. It compares the environment before and after the write, so it does not
@@ -226,26 +227,7 @@ func servesAlike(a, b model.Override) bool {
 
 // segmentMembership returns the end of a segment's record, which decides who is a member. The descriptive fields precede it.
 func segmentMembership(record []byte) []byte {
-	for at, depth, quoted := 0, 0, false; at < len(record); at++ {
-		switch c := record[at]; {
-		case quoted && c == '\\':
-			at++
-		case c == '"':
-			quoted = !quoted
-		case quoted:
-		case c == '{':
-			depth++
-		case c == '}':
-			depth--
-		case c == ',' && depth == 1:
-			for _, field := range []string{`,"by":`, `,"include":`, `,"exclude":`, `,"rules":`} {
-				if bytes.HasPrefix(record[at:], []byte(field)) {
-					return record[at:]
-				}
-			}
-		}
-	}
-	return nil
+	return canonical.From(record, "by", "include", "exclude", "rules")
 }
 
 // MemberEdit returns the keys that the write added to and removed from a long include list, if it changed nothing else in the segment.

@@ -9,6 +9,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/internal/stateversion"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/canonical"
 	"github.com/hoistflags/hoist/internal/message"
 )
 
@@ -71,7 +72,7 @@ func removalText(kind model.ObjectKind, key string, old, now *itemVersion) strin
 	}
 	if kind == model.ObjectSegment {
 		parts = append(parts, removedSegmentParts(old.segmentWithoutMembers(), now.segmentWithoutMembers())...)
-	} else if mayHaveSchema(old.Record) || bytes.Contains(old.Record, []byte(`"rules":[`)) {
+	} else if mayHaveSchema(old.Record) || !canonical.SameField(old.Record, now.Record, "rules") {
 		parts = append(parts, removedFlagParts((&FlagRecord{Record: old.Record}).Flag(), (&FlagRecord{Record: now.Record}).Flag())...)
 	}
 	if len(parts) == 0 {

@@ -65,6 +65,7 @@ var (
 var restrictions = []restriction{
 	// Evaluation, the state machine and the statistics give the same result on every server.
 	{folder: "internal/duration", imports: noImports, modules: noImports, pure: true},
+	{folder: "internal/canonical", imports: noImports, modules: noImports, pure: true},
 	{folder: "internal/unicode15", imports: noImports, modules: noImports, pure: true},
 	{folder: "internal/message", imports: []string{"internal/unicode15"}, pure: true},
 	{folder: "internal/pattern", imports: []string{"internal/unicode15"}, modules: noImports, pure: true},
@@ -76,6 +77,7 @@ var restrictions = []restriction{
 		"evaluator",
 		"fsm/model",
 		"fsm/internal",
+		"internal/canonical",
 		"internal/cleanup",
 		"internal/duration",
 		"internal/message",

@@ -59,10 +59,12 @@ func (f *future) scopedTokens() []tokenGroup {
 
 // mayChangeDelivery reports whether a write changed the owner or the references of a flag, and a scope can depend on that.
 func (f *future) mayChangeDelivery(write *fsm.WriteEffect, key string) bool {
+	if len(f.scopedTokens()) == 0 { // a large write then need not be decoded
+		return false
+	}
 	was, is := write.Before.Flag(key).Definition, write.After.Flag(key).Definition
 	return was != nil && is != nil &&
-		(was.Owner != is.Owner || !slices.Equal(appendNodes(nil, was.References()), appendNodes(nil, is.References()))) &&
-		len(f.scopedTokens()) > 0
+		(was.Owner != is.Owner || !slices.Equal(appendNodes(nil, was.References()), appendNodes(nil, is.References())))
 }
 
 // deliveryText states which tokens gain or lose a flag, or the flags that it depends on. p may be nil.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/internal/canonical"
 	"github.com/hoistflags/hoist/internal/spelling"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
@@ -36,6 +37,9 @@ func newAttributeUses(w Write, written []*fsm.FlagRecord, c *changes) (added []a
 	}
 	// Definitions are compared as declared, because a kill hides their rules and an unkill does not touch them.
 	for _, record := range written {
+		if old, ok := w.Before.Flag(record.Key); ok && !mayAddUses(old.Record, record.Record) {
+			continue
+		}
 		if uses := flagUses(record.Record); len(uses) > 0 {
 			add(declared(record.Key), uses)
 		}
@@ -57,6 +61,12 @@ func newAttributeUses(w Write, written []*fsm.FlagRecord, c *changes) (added []a
 	}
 	slices.SortStableFunc(added, func(a, b attributeUse) int { return cmp.Compare(a.object, b.object) })
 	return added
+}
+
+// mayAddUses reports whether a flag's new record may read attributes in a way that its old record did not. It decodes neither.
+func mayAddUses(old, now []byte) bool {
+	return !canonical.SameField(old, now, "rules") || bytes.Contains(old, []byte(`"archived":true`)) ||
+		bytes.Contains(now, []byte(`"split"`)) && !canonical.SameField(old, now, "default")
 }
 
 func flagUses(record []byte) (uses []attributeUse) {

@@ -140,6 +140,17 @@ func (s *State) simulate(p *Proposal, c Command) (*State, Receipt, error) {
 	return &work, out.Receipt, out.Err
 }
 
+// detachForTrial is clipSharedSlices for a copy whose logs are never read. It drops their events, which the first append would copy.
+func (s *State) detachForTrial(t model.Target) {
+	s.clipSharedSlices(t)
+	s.dropLogEvents()
+}
+
+func (s *State) dropLogEvents() {
+	s.audit.events, s.audit.newEvents, s.audit.attachments = nil, nil, nil
+	s.rolloutLog.events, s.rolloutLog.newEvents = nil, nil
+}
+
 // clipSharedSlices clips the slices that states share, so that a dry run appends to private copies. Only the writer may append to the
 // shared arrays: a concurrent dry run would overwrite its elements.
 func (s *State) clipSharedSlices(t model.Target) {

@@ -72,7 +72,7 @@ func (a *auditTail) attachedTo(seq uint64) auditAttachment {
 // attachOverrideChanges attaches each change of a flag's overrides to the audit event that caused it: that of the flag, or else that of the
 // rollout or experiment. If the entry has no such event, it writes one.
 func (r editRecorder) attachOverrideChanges(c Command) {
-	if r.state.version < stateversion.History {
+	if r.state.version < stateversion.History || r.inFork {
 		return
 	}
 	var byTarget map[string]int // index in entryEvents of the last event of each target

@@ -51,10 +51,11 @@ func (e *Environment) HoldingFreeze(c *Change) *model.Frozen {
 
 // writtenNodes returns the node names of the flags and segments whose definitions or overrides the commands change.
 func (e *Environment) writtenNodes(commands []Command) (nodes []string) {
-	l := scopeSubjectList{env: e}
+	l := scopeSubjectList{env: e, list: make([]scopeSubject, 0, 2*len(commands))}
 	for _, c := range commands {
 		l.addCommand(c)
 	}
+	nodes = slices.Grow(nodes, len(l.list))
 	for _, x := range l.list {
 		nodes = append(nodes, nodeName(x.kind, x.key))
 	}

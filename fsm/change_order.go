@@ -143,7 +143,7 @@ func (ct *changeTransition) checkEarlierChanges(at int64) error {
 	}
 	work := *s
 	work.indexOwner = nil
-	work.clipSharedSlices(ct.command.target())
+	work.detachForTrial(ct.command.target())
 	e, _ = work.Environment(e.tenant, e.key) // a private copy
 	stored, _ := e.Change(c.ID)
 	c.Status, c.NotBefore = ChangeScheduled, at

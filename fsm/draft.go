@@ -31,6 +31,7 @@ type draft struct {
 	fromFiles           bool                   // the commands come from flag files; see flag_files.go
 	fileFlags           []*itemEdit            // the flags that those files contain
 	changed             bool
+	inFork              bool // changes of overrides are neither hashed nor attached to audit events, which no Fork reads
 	// other data of the environment changed, such as a rollout or the policy; it is stored without a new environment revision
 	otherDataChanged  bool
 	emergency         bool   // the write uses a break-glass token or permission

@@ -318,13 +318,8 @@ func (f *tableFlusher) flushOverrides() {
 
 // recordOverrides updates the hashes and the history of a flag's overrides, and writes an audit event.
 func (r editRecorder) recordOverrides(t *itemEdit) {
-	for _, x := range t.oldOverrides {
-		r.state.domainSum.remove(overrideLeaf(r.env, x))
-		r.state.restSum.remove(overrideRevisionLeaf(r.env, x))
-	}
-	for _, x := range t.overrides {
-		r.state.domainSum.add(overrideLeaf(r.env, x))
-		r.state.restSum.add(overrideRevisionLeaf(r.env, x))
+	if !r.inFork {
+		r.rehashOverrides(t)
 	}
 	if t.after == nil {
 		return
@@ -332,6 +327,17 @@ func (r editRecorder) recordOverrides(t *itemEdit) {
 	r.appendOverrideHistory(t)
 	if t.overrideVerb != "" { // rollouts and experiments write their own audit events
 		r.audit(t, t.overrideVerb, t.after, t.after, t.reason)
+	}
+}
+
+func (r editRecorder) rehashOverrides(t *itemEdit) {
+	for _, x := range t.oldOverrides {
+		r.state.domainSum.remove(overrideLeaf(r.env, x))
+		r.state.restSum.remove(overrideRevisionLeaf(r.env, x))
+	}
+	for _, x := range t.overrides {
+		r.state.domainSum.add(overrideLeaf(r.env, x))
+		r.state.restSum.add(overrideRevisionLeaf(r.env, x))
 	}
 }
 

@@ -202,9 +202,20 @@ func differingNodes(before, after *Environment) (nodes []string) {
 			return true
 		})
 	}
-	for _, env := range []*Environment{before, after} {
-		env.overrides.All(func(flag string, _ []model.Override, _ uint64) bool {
-			if !slices.Equal(before.Overrides(flag), after.Overrides(flag)) {
+	added := 0
+	after.overrides.Since(before.revision, func(flag string, overrides []model.Override, _ uint64) bool {
+		earlier, existed := before.overrides.Get(flag)
+		if !existed {
+			added++
+		}
+		if !slices.Equal(earlier, overrides) {
+			nodes = append(nodes, nodeName(model.ObjectFlag, flag))
+		}
+		return true
+	})
+	if before.overrides.Len()+added != after.overrides.Len() {
+		before.overrides.All(func(flag string, _ []model.Override, _ uint64) bool {
+			if len(after.Overrides(flag)) == 0 {
 				nodes = append(nodes, nodeName(model.ObjectFlag, flag))
 			}
 			return true

@@ -47,15 +47,32 @@ func (v *EnvironmentView) Flag(key string) FlagState {
 	f := v.decoded[key]
 	if f == nil {
 		f = mustDecode(evaluator.FlagOf(version.Record))
-		if v.decoded == nil {
+		if v.decoded == nil || len(v.decoded) == maxDecodedFlags {
 			v.decoded = map[string]*evaluator.Flag{}
 		}
-		if len(v.decoded) < maxDecodedFlags {
-			v.decoded[key] = f
-		}
+		v.decoded[key] = f
 	}
 	overrides, known := v.overrides(key)
 	return FlagState{Definition: f, Overrides: overrides, Unknown: !known}
+}
+
+// References returns the nodes that a flag refers to, such as "segment/beta", including the rings of its rollouts. It decodes the
+// definition only if that is not the current one.
+func (v *EnvironmentView) References(flag string) (nodes []string) {
+	version, _ := v.version(model.ObjectFlag, flag)
+	if version == nil {
+		return nil
+	}
+	it, exists := v.env.item(model.ObjectFlag, flag)
+	if !exists || it.newestVersion() != version {
+		it = newItem(flag, nil, v.Flag(flag).Definition.References())
+	}
+	overrides, _ := v.overrides(flag)
+	nodes = it.referencedNodes()
+	for _, key := range v.ringSegments(overrides) {
+		nodes = append(nodes, nodeName(model.ObjectSegment, key))
+	}
+	return nodes
 }
 
 // Segment returns the record of a segment, or nil if it does not exist. A long include list lacks the edits of single keys since it was

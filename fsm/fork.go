@@ -31,7 +31,7 @@ func (s *State) Fork(v *EnvironmentView, now int64, nodes []string, changes []*C
 	f.state.index, f.state.now, f.state.indexOwner = firstForkIndex, now, nil
 	f.startedAt = now
 	f.state.replaceEnvironment(v.env)
-	f.state.clipSharedSlices(f.scope.Target(model.ObjectEnvironment, f.scope.Environment))
+	f.state.detachForTrial(f.scope.Target(model.ObjectEnvironment, f.scope.Environment))
 	env := f.Environment()
 	d := &draft{state: &f.state, proposal: &Proposal{}, before: env, env: env.clone(), editsByNode: map[string]*itemEdit{}}
 	for _, node := range nodes {
@@ -192,13 +192,14 @@ func (f *Fork) write(apply func(*draft) error) error {
 	p := &Proposal{Actor: model.Actor{Kind: model.ActorSystem}}
 	for {
 		work := f.state
-		err := apply(&draft{state: &work, proposal: p})
+		err := apply(&draft{state: &work, proposal: p, inFork: true})
 		if values, repeat := unvalidatedValues(err); repeat && p.valueVerdict == nil {
 			p.valueVerdict = &valueVerdict{digest: digestOfValues(values)}
 			continue
 		}
 		if err == nil {
 			f.state = work
+			f.state.dropLogEvents()
 		}
 		return err
 	}
@@ -214,7 +215,10 @@ type ScheduledChange struct {
 // ScheduledChanges returns the requests that are scheduled on either side of a write, sorted by ID. It omits a request that the write
 // applies. If proposed is not nil, it is included as if the write scheduled it.
 func (s *State) ScheduledChanges(w *WriteEffect, proposed *Change) (list []ScheduledChange) {
-	ids := slices.Concat(w.Before.env.changes.openIDs, w.After.env.changes.openIDs)
+	ids := slices.Clone(w.After.env.changes.openIDs)
+	if w.Before.env != w.After.env {
+		ids = append(ids, w.Before.env.changes.openIDs...)
+	}
 	if w.Before.revision != latestRevision {
 		w.Before.env.changes.byID.Since(w.Before.revision, func(id string, _ *Change, _ uint64) bool {
 			ids = append(ids, id)
@@ -283,5 +287,6 @@ func (s *State) nodesOfChange(e *Environment, c *Change) (writes, uses []string)
 		kind, _ := splitNode(node)
 		return kind != model.ObjectFlag && kind != model.ObjectSegment
 	})
-	return slices.Compact(slices.Sorted(slices.Values(writes))), uses
+	slices.Sort(writes)
+	return slices.Compact(writes), uses
 }

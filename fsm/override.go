@@ -114,7 +114,11 @@ func (r editRecorder) appendOverrideHistory(t *itemEdit) {
 	if len(past) == 0 && t.after.Created < r.state.index {
 		added = append(added, newOverrideSet(t.after.Created, nil)) // there were no overrides until now
 	}
-	added = append(added, newOverrideSet(r.state.index, t.overrides))
+	if r.inFork {
+		added = append(added, &overrideSet{from: r.state.index, overrides: t.overrides})
+	} else {
+		added = append(added, newOverrideSet(r.state.index, t.overrides))
+	}
 	for _, s := range added {
 		r.state.restSum.add(overrideSetLeaf(r.env, t.key, s))
 	}

@@ -29,6 +29,7 @@ func (due DueSchedule) Command(scope model.Scope) AdvanceSchedule {
 // NextSchedule returns the environment's schedule that is due first; ok is false if there is none. Schedules of frozen flags are skipped.
 // The caller compares At with the leader's time and proposes AdvanceSchedule.
 func (e *Environment) NextSchedule() (next DueSchedule, ok bool) {
+	earliest := "" // instants sort as strings, and an unknown time comes first
 	e.overrides.All(func(_ string, list []model.Override, _ uint64) bool {
 		for _, x := range list {
 			if x.Schedule == nil {
@@ -38,22 +39,20 @@ func (e *Environment) NextSchedule() (next DueSchedule, ok bool) {
 			if text == "" && !unknown || text != "" && e.FrozenFor(x.Flag) != nil { // an unfreeze changes the state, which wakes the caller
 				continue
 			}
-			found := DueSchedule{Flag: x.Flag, Schedule: x.Schedule, Progress: x.Progress}
-			if text != "" {
-				at, err := time.Parse(model.InstantLayout, text)
-				if err != nil {
-					panic("fsm: invalid time in a stored schedule: " + err.Error()) // model.CheckSchedule has validated it
-				}
-				found.At = at
-			}
 			// Index order varies, so break ties by name to keep the result deterministic.
-			if !ok || cmp.Or(found.At.Compare(next.At), cmp.Compare(found.Flag, next.Flag),
-				cmp.Compare(found.Schedule.Owner(), next.Schedule.Owner())) < 0 {
-				next, ok = found, true
+			order := cmp.Or(cmp.Compare(text, earliest), cmp.Compare(x.Flag, next.Flag))
+			if !ok || order < 0 || order == 0 && x.Schedule.Owner() < next.Schedule.Owner() {
+				next, earliest, ok = DueSchedule{Flag: x.Flag, Schedule: x.Schedule, Progress: x.Progress}, text, true
 			}
 		}
 		return true
 	})
+	if earliest != "" {
+		var err error
+		if next.At, err = time.Parse(model.InstantLayout, earliest); err != nil {
+			panic("fsm: invalid time in a stored schedule: " + err.Error()) // model.CheckSchedule has validated it
+		}
+	}
 	return next, ok
 }
 

@@ -125,6 +125,7 @@ func (s *Server) mountSharedRoutes(d *routeTable, names []string) {
 		Streams:  s.streams,
 		Previews: s.previews,
 		Peers:    s.peers,
+		Memory:   s.cfg.Memory,
 	}, withBodyLimit(common, ofrep.MaxBulkBody)...)
 	d.mountService(path, evaluation)
 	d.mountProcedure(hoistv1connect.EvaluationServiceWatchProcedure, streamHandler(evaluation))

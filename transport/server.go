@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -147,6 +148,7 @@ func NewCore(cfg Config) (*Server, error) {
 		return nil, err
 	}
 	s.openUsage()
+	s.cfg.Memory = cmp.Or(cfg.Memory, limit.NewMemory())
 	all := service.New(service.Config{
 		Previews:      s.previews,
 		Usage:         s.usage.counts,
@@ -161,7 +163,7 @@ func NewCore(cfg Config) (*Server, error) {
 		Places:        s.environments,
 
 		Streams:   s.streams,
-		Memory:    cfg.Memory,
+		Memory:    s.cfg.Memory,
 		Logger:    cfg.Logger,
 		Admin:     cfg.Admin,
 		Rollouts:  cfg.Rollouts,

@@ -1,6 +1,8 @@
 package effect
 
 import (
+	"cmp"
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -14,16 +16,28 @@ import (
 // maxForecastWork is maxWork for a forecast, which can cover all flags of an environment.
 const maxForecastWork = 200_000
 
+// Estimated bytes of memory that a forecast holds.
+const (
+	bytesPerFlag  = 256      // until its timeline is played
+	bytesPerGroup = 768      // of flags that share a timeline, with its assumptions
+	bytesPerNode  = 128      // that the pending changes of a group concern
+	bytesPerStep  = 32 << 10 // of the timeline that is being played: the index pages that the step copies
+	recordCopies  = 8        // of a definition that is decoded and compiled
+	decodedFlags  = 1024     // that an fsm.EnvironmentView keeps
+)
+
 // Parts of the assumptions about a rollout.
 const (
 	passesChecks   = "%s passes its checks, and its steps take their planned time."
 	unknownBuckets = "assigns users only when it starts, so this user's result at a partial weight can differ."
 )
 
-// Forecast is what a context will get at a future time.
-type Forecast struct {
-	Flags       []FlagForecast // sorted by key
-	Assumptions []string       // one sentence each
+// ForecastQuery selects a forecast.
+type ForecastQuery struct {
+	Key     string // empty for all flags, also those that a request will create
+	User    *evaluator.Context
+	Now, At time.Time
+	Reserve func(bytes int) error // is called with the further memory that the forecast needs; an error ends the forecast
 }
 
 // FlagForecast is the forecast for one flag.
@@ -33,29 +47,97 @@ type FlagForecast struct {
 	DecidedBy *Upcoming           // the last pending change that changes the context's result; nil if there is none
 }
 
-// ForecastAt plays the timeline of a flag from now until a time. An empty key selects all flags, also those that a request will create.
-func ForecastAt(state *fsm.State, env *fsm.Environment, key string, user *evaluator.Context, now, at time.Time) Forecast {
-	f := newOutlookFuture(state, env, now)
-	f.workLeft = maxForecastWork
-	keys := []string{key}
-	if key == "" {
-		keys = f.allFlags(env)
+// ForecastAt plays the timelines of flags until a time, and returns its assumptions, one sentence each. It passes each flag to visit, in
+// no particular order, and holds one timeline at a time unless visit keeps the snapshots. It stops at the first error of ctx, Reserve or
+// visit.
+func ForecastAt(
+	ctx context.Context, state *fsm.State, env *fsm.Environment, q ForecastQuery, visit func(FlagForecast) error,
+) (assumptions []string, err error) {
+	f := &forecaster{future: newOutlookFuture(state, env, q.Now), ctx: ctx, env: env, query: q}
+	groups, err := f.groupFlags()
+	if err != nil {
+		return nil, err
 	}
-	out, timelines := Forecast{Assumptions: []string{"Nothing else is written."}}, map[*pending]*timeline{}
-	for _, key := range keys {
+	f.workLeft, assumptions = maxForecastWork, []string{"Nothing else is written."}
+	for _, g := range groups {
+		var t *timeline
+		if g.pending != nil {
+			if t, err = f.playAdmitted(g.pending); err != nil {
+				return nil, err
+			}
+			assumptions = append(assumptions, t.assumptions(g.pending, q.At.UnixMilli())...)
+		}
+		for _, key := range g.keys {
+			one := FlagForecast{Key: key, Snapshot: env.Snapshot()}
+			if t != nil {
+				one.Snapshot, one.DecidedBy = t.forecast(key, q.User)
+			}
+			if err := cmp.Or(ctx.Err(), visit(one)); err != nil {
+				return nil, err
+			}
+		}
+	}
+	return without(assumptions, nil), nil
+}
+
+// forecaster holds the state of one call of ForecastAt.
+type forecaster struct {
+	*future
+	ctx             context.Context
+	env             *fsm.Environment
+	query           ForecastQuery
+	largestTimeline int // estimated bytes, which are reserved
+}
+
+// flagGroup lists the flags that share a timeline.
+type flagGroup struct {
+	pending *pending // nil for the flags without pending changes
+	keys    []string
+}
+
+// groupFlags returns the selected flags by their pending changes, in the order of each group's first key.
+func (f *forecaster) groupFlags() (groups []flagGroup, err error) {
+	keys := []string{f.query.Key}
+	if f.query.Key == "" {
+		keys = f.allFlags(f.env)
+	}
+	positions := map[*pending]int{}
+	for i, key := range keys {
 		flags, _ := f.present.dependencies(key)
-		p, one := f.pendingOf(flags), FlagForecast{Key: key, Snapshot: env.Snapshot()}
-		if p != nil && timelines[p] == nil {
-			timelines[p] = f.play(p, nil, at.UnixMilli())
-			out.Assumptions = append(out.Assumptions, timelines[p].assumptions(p, at.UnixMilli())...)
+		p, bytes := f.pendingOf(flags), bytesPerFlag
+		if flag, ok := f.env.Flag(key); ok && i < decodedFlags {
+			bytes += recordCopies * len(flag.Record)
 		}
-		if p != nil {
-			one.Snapshot, one.DecidedBy = timelines[p].forecast(key, user)
+		if _, ok := positions[p]; !ok {
+			if positions[p], groups = len(groups), append(groups, flagGroup{pending: p}); p != nil {
+				bytes += bytesPerGroup + bytesPerNode*(len(p.nodes)+len(p.requests))
+			}
 		}
-		out.Flags = append(out.Flags, one)
+		groups[positions[p]].keys = append(groups[positions[p]].keys, key)
+		if err := cmp.Or(f.ctx.Err(), f.query.Reserve(bytes)); err != nil {
+			return nil, err
+		}
 	}
-	out.Assumptions = without(out.Assumptions, nil)
-	return out
+	return groups, nil
+}
+
+// playAdmitted plays a timeline, and reserves memory before each step that makes it the largest so far.
+func (f *forecaster) playAdmitted(p *pending) (t *timeline, err error) {
+	stepBytes, workBefore := bytesPerStep, f.workLeft
+	for _, key := range p.flags {
+		if flag, ok := f.env.Flag(key); ok {
+			stepBytes = max(stepBytes, bytesPerStep+recordCopies*len(flag.Record))
+		}
+	}
+	f.admit = func() bool {
+		bytes := (workBefore - f.workLeft) * stepBytes / stepCost
+		if err = cmp.Or(err, f.ctx.Err()); err == nil && bytes > f.largestTimeline {
+			err, f.largestTimeline = f.query.Reserve(bytes-f.largestTimeline), bytes
+		}
+		return err == nil
+	}
+	t = f.play(p, nil, f.query.At.UnixMilli())
+	return t, err
 }
 
 func (f *future) allFlags(env *fsm.Environment) (keys []string) {

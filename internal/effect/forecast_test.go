@@ -2,6 +2,7 @@ package effect
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -16,8 +17,28 @@ import (
 
 var endlessFreeze = fsm.Freeze{Scope: dev, Kind: model.FreezeWindow, Reason: "sale"}
 
-func (n *node) forecast(key string, at time.Time) Forecast {
-	return ForecastAt(n.store.State(), n.devEnv(), key, parseUser("{}"), today, at)
+// collectedForecast holds the results of ForecastAt.
+type collectedForecast struct {
+	Flags       []FlagForecast // sorted by key
+	Assumptions []string
+}
+
+func collectForecast(
+	t testing.TB, state *fsm.State, env *fsm.Environment, key string, user *evaluator.Context, now, at time.Time,
+) (out collectedForecast) {
+	q := ForecastQuery{Key: key, User: user, Now: now, At: at, Reserve: func(int) error { return nil }}
+	assumptions, err := ForecastAt(t.Context(), state, env, q, func(f FlagForecast) error {
+		out.Flags = append(out.Flags, f)
+		return nil
+	})
+	require.NoError(t, err)
+	slices.SortFunc(out.Flags, func(a, b FlagForecast) int { return strings.Compare(a.Key, b.Key) })
+	out.Assumptions = assumptions
+	return out
+}
+
+func (n *node) forecast(key string, at time.Time) collectedForecast {
+	return collectForecast(n.t, n.store.State(), n.devEnv(), key, parseUser("{}"), today, at)
 }
 
 func TestForecastAt_ListsAssumptions(t *testing.T) {
@@ -154,7 +175,7 @@ func TestForecastAt_RecurringSchedulesHideRollout(t *testing.T) {
 		if n.runUntil(at); at.Hour() == 16 {
 			user := parseUser("{}")
 			served = append(served, n.devEnv().Snapshot().Evaluate("f", user).Variant)
-			forecast := ForecastAt(start, env, "f", user, today, at).Flags[0]
+			forecast := collectForecast(t, start, env, "f", user, today, at).Flags[0]
 			assert.Equal(t, served[len(served)-1], forecast.Snapshot.Evaluate("f", user).Variant, at)
 		}
 	}
@@ -167,8 +188,8 @@ func TestTimeline_IsIncompleteInDeletedEnvironment(t *testing.T) {
 	env := n.devEnv()
 	n.mustApply(fsm.DeleteEnvironment{Tenant: dev.Tenant, Environment: dev.Environment})
 	state := n.store.State()
-	assert.Equal(t, Forecast{Flags: []FlagForecast{{Key: "f"}}, Assumptions: []string{"Nothing else is written."}},
-		ForecastAt(state, env, "f", parseUser("{}"), today, march))
+	assert.Equal(t, collectedForecast{Flags: []FlagForecast{{Key: "f"}}, Assumptions: []string{"Nothing else is written."}},
+		collectForecast(t, state, env, "f", parseUser("{}"), today, march))
 	assert.False(t, OutlookOf(state, env, "f", today).Complete)
 	assert.Equal(t, nothingNow+mayChangeLater, Describe(state, write.WriteEffect, Options{Now: today}).Summary)
 }

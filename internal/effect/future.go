@@ -28,15 +28,17 @@ type future struct {
 	start      int64     // the time of the write, in unix ms
 	now        time.Time // decides whether a date needs its year
 	workLeft   int
-	deadline   time.Time // zero for none
+	deadline   time.Time   // zero for none
+	admit      func() bool // if not nil, it is called for all work, and ends the timeline by returning false
 
 	requests []fsm.ScheduledChange
 	writers  map[string][]int // indexes of the requests that write a node
-	users    map[string][]int // indexes of the requests that depend on a node; nil until dependentWrites needs them
+	users    map[string][]int // indexes of the requests that depend on a node; nil until usersOf needs them
 	proposed *fsm.Change      // the request whose own effect is described, if that begins later
 	willFail bool             // the proposed request has a conflict at its start time; the timelines apply it nevertheless
 
 	pending   map[string]*pending // by the flags and requests
+	ofRequest map[int]*pending    // of the flags that a request writes, by its index
 	calendars map[*model.Schedule]*calendar.Calendar
 	delivery  delivery
 }
@@ -70,7 +72,7 @@ func newFuture(state *fsm.State, write *fsm.WriteEffect, options Options) *futur
 		f.proposed, f.present.write = c, &fsm.WriteEffect{Before: write.Before, After: write.Before}
 	}
 	if f.requests = state.ScheduledChanges(f.present.write, f.proposed); len(f.requests) > 0 {
-		f.writers = map[string][]int{}
+		f.writers, f.ofRequest = make(map[string][]int, len(f.requests)), map[int]*pending{}
 	}
 	for i, r := range f.requests {
 		if r.Before != nil && r.Before.ID == options.Cancelled {
@@ -88,24 +90,30 @@ func (f *future) scope() model.Scope { return f.present.write.After.Scope() }
 // spend counts work, and reports whether it is within the limit.
 func (f *future) spend(work int) bool {
 	f.workLeft -= work
-	return f.workLeft >= 0 && (f.deadline.IsZero() || time.Now().Before(f.deadline))
+	return f.workLeft >= 0 && (f.deadline.IsZero() || time.Now().Before(f.deadline)) && (f.admit == nil || f.admit())
 }
 
 // pendingOf returns the pending changes of a flag, or nil if there are none. flags is the flag with those that it depends on now.
 func (f *future) pendingOf(flags []string) *pending {
+	writers := f.writers[flagNode(flags[0])]
+	if len(writers) == 0 {
+		return f.findPending(flags)
+	}
+	if f.ofRequest[writers[0]] == nil { // a request applies as a whole, so all its flags have the same pending changes
+		f.ofRequest[writers[0]] = f.findPending(flags)
+	}
+	return f.ofRequest[writers[0]]
+}
+
+func (f *future) findPending(flags []string) *pending {
 	var requests []int
 	if len(f.requests) > 0 {
 		flags, requests = f.addRequests(flags[0])
 	}
 	var changing, roots []string
 	for _, key := range flags {
-		if len(
-			f.writers[flagNode(key)],
-		)+len(
-			f.present.write.Before.Flag(key).Overrides,
-		)+len(
-			f.present.write.After.Flag(key).Overrides,
-		) > 0 {
+		was, is := f.present.write.Before.Flag(key), f.present.write.After.Flag(key)
+		if len(f.writers[flagNode(key)])+len(was.Overrides)+len(is.Overrides) > 0 {
 			changing, roots = append(changing, key), append(roots, flagNode(key))
 		}
 	}
@@ -161,17 +169,9 @@ func (f *future) addRequests(key string) (flags []string, requests []int) {
 // dependentWrites returns the nodes that are written by the requests that depend on what a request writes. If such a request runs first,
 // it changes the audience of that request, which then loses its approvals.
 func (f *future) dependentWrites(request int) (nodes []string) {
-	if f.users == nil {
-		f.users = map[string][]int{}
-		for i, r := range f.requests {
-			for node := range reachable(slices.Concat(r.Writes, r.Uses), f.referencesOf) {
-				f.users[node] = append(f.users[node], i)
-			}
-		}
-	}
 	seen := map[int]bool{request: true}
 	for _, node := range f.requests[request].Writes {
-		for _, i := range f.users[node] {
+		for _, i := range f.usersOf(node) {
 			if !seen[i] {
 				seen[i], nodes = true, append(nodes, f.requests[i].Writes...)
 			}
@@ -180,27 +180,31 @@ func (f *future) dependentWrites(request int) (nodes []string) {
 	return nodes
 }
 
+// usersOf returns the indexes of the requests that write a node, or depend on it.
+func (f *future) usersOf(node string) []int {
+	if f.users == nil {
+		f.users = make(map[string][]int, len(f.requests))
+		var queue []string
+		for i, r := range f.requests { // every write does this, so it shares one queue and needs no set of visited nodes
+			queue = append(append(queue[:0], r.Writes...), r.Uses...)
+			for next := 0; next < len(queue); next++ {
+				if users := f.users[queue[next]]; len(users) == 0 || users[len(users)-1] != i {
+					f.users[queue[next]], queue = append(users, i), append(queue, f.referencesOf(queue[next])...)
+				}
+			}
+		}
+	}
+	return f.users[node]
+}
+
 // referencesOf returns the nodes that a node refers to before or after the write, including the rings of its rollouts.
-func (f *future) referencesOf(node string) (nodes []string) {
+func (f *future) referencesOf(node string) []string {
 	key, isFlag := splitNode(node)
 	if !isFlag {
 		pair := f.present.segment(key)
 		return appendNodes(appendNodes(nil, pair.before.references()), pair.after.references())
 	}
-	for _, view := range []*fsm.EnvironmentView{f.present.write.Before, f.present.write.After} {
-		state := view.Flag(key)
-		if state.Definition != nil {
-			nodes = appendNodes(nodes, state.Definition.References())
-		}
-		for _, x := range state.Overrides {
-			for _, ring := range allRings(view, x) {
-				for _, segment := range ring.Segments {
-					nodes = append(nodes, string(model.ObjectSegment)+"/"+segment)
-				}
-			}
-		}
-	}
-	return nodes
+	return append(f.present.write.Before.References(key), f.present.write.After.References(key)...)
 }
 
 // timelineOf returns the whole timeline of a scenario.
@@ -257,32 +261,9 @@ func (f *future) addDeferred(write *fsm.WriteEffect, affected []fsm.AffectedFlag
 
 // disturbedNodes returns the nodes that are written by the requests whose outcome can depend on the written nodes.
 func (f *future) disturbedNodes(written []string) (nodes []string) {
-	if len(f.requests) == 0 {
-		return nil
-	}
 	// A promotion goes stale if the flags that depend on its items change, so it also matters what the written nodes depend on.
-	touched, used, isDisturbed := map[string]bool{}, reachable(written, f.referencesOf), make([]bool, len(f.requests))
-	for _, node := range written {
-		touched[node] = true
-	}
-	for found := true; found; {
-		found = false
-		for i, r := range f.requests {
-			if isDisturbed[i] {
-				continue
-			}
-			isDisturbed[i] = r.Before == nil || r.After == nil ||
-				r.After.Dependencies != nil && slices.ContainsFunc(r.Writes, func(node string) bool { return used[node] })
-			for node := range reachable(slices.Concat(r.Writes, r.Uses), f.referencesOf) {
-				isDisturbed[i] = isDisturbed[i] || touched[node]
-			}
-			if isDisturbed[i] {
-				found, nodes = true, append(nodes, r.Writes...)
-				for _, node := range r.Writes {
-					touched[node] = true
-				}
-			}
-		}
+	for _, r := range f.reachedRequests(written, func(c *fsm.Change) bool { return c.Dependencies != nil }) {
+		nodes = append(nodes, r.Writes...)
 	}
 	return nodes
 }

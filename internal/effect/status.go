@@ -48,7 +48,9 @@ func Status(definition *evaluator.Flag, overrides []model.Override) string {
 
 // newOutlookFuture returns the future of an environment without a write.
 func newOutlookFuture(state *fsm.State, env *fsm.Environment, now time.Time) *future {
-	f := newFuture(state, fsm.EffectBetween(env, env), Options{Now: now})
+	write := fsm.EffectBetween(env, env)
+	write.Before = write.After // one view decodes each flag once
+	f := newFuture(state, write, Options{Now: now})
 	f.isOneSided = true
 	return f
 }

@@ -147,7 +147,7 @@ func TestDescribe_RequestsThatInterfere(t *testing.T) {
 		n, launch := setUp(t)
 		require.Contains(t, ownEffect(n, march.Add(-time.Hour), editF), fmt.Sprintf(stopped, launch))
 		user := &evaluator.Context{}
-		forecast := ForecastAt(n.store.State(), n.devEnv(), "g", user, today, march.Add(time.Hour))
+		forecast := collectForecast(t, n.store.State(), n.devEnv(), "g", user, today, march.Add(time.Hour))
 		require.NotNil(t, forecast.Flags[0].Snapshot)
 		require.Equal(t, "off", forecast.Flags[0].Snapshot.Evaluate("g", user).Variant)
 		require.Contains(t, forecast.Assumptions, "Change request `"+launch+"` is not applied, because it is blocked.")
@@ -252,11 +252,11 @@ func TestForecastAt_NamesTheDecidingChange(t *testing.T) {
 	friday := time.Date(2040, time.March, 2, 0, 0, 0, 0, time.UTC)
 	for hours, want := range map[int]string{9: "on schedule/s4 Fri 09:00", 16: "on schedule/s4 Fri 09:00", 18: "off schedule/s5 Fri 17:00"} {
 		user := &evaluator.Context{}
-		f := ForecastAt(n.store.State(), n.devEnv(), "f", user, today, friday.Add(time.Duration(hours)*time.Hour)).Flags[0]
+		f := collectForecast(t, n.store.State(), n.devEnv(), "f", user, today, friday.Add(time.Duration(hours)*time.Hour)).Flags[0]
 		require.Equal(t, want, f.Snapshot.Evaluate("f", user).Variant+" "+f.DecidedBy.Cause+" "+f.DecidedBy.At.UTC().Format("Mon 15:04"))
 	}
 	n.mustApply(fsm.Kill{Scope: dev, Key: "f"})
-	forecast := ForecastAt(n.store.State(), n.devEnv(), "f", &evaluator.Context{}, today, friday)
+	forecast := collectForecast(t, n.store.State(), n.devEnv(), "f", &evaluator.Context{}, today, friday)
 	require.Nil(t, forecast.Flags[0].DecidedBy)
 	require.ElementsMatch(t, []string{"Nothing else is written.", "Flag `f` stays killed.", "Schedule `s4` stays suspended.",
 		"Schedule `s5` stays suspended."}, forecast.Assumptions)

@@ -111,7 +111,7 @@ func (tw twins) checkEffect(key string, at time.Time, without, with *evaluator.S
 
 func (tw twins) checkForecast(start *fsm.State, at time.Time, served *evaluator.Snapshot) {
 	env, _ := start.Environment(dev.Tenant, dev.Environment)
-	forecast := ForecastAt(start, env, "", tw.contexts[0], today, at)
+	forecast := collectForecast(tw.t, start, env, "", tw.contexts[0], today, at)
 	require.Len(tw.t, forecast.Flags, flagCount, tw.name)
 	if strings.Contains(strings.Join(forecast.Assumptions, " "), unknownBuckets) {
 		return

@@ -30,6 +30,7 @@ type EvaluationService struct {
 	Streams  *limit.Streams
 	Previews Semaphore     // limits concurrent previews, which are expensive
 	Peers    peers.Cluster // provides the recent contexts of all servers
+	Memory   *limit.Memory // admits forecasts; nil: no limit
 }
 
 // evaluationInput holds the caller's view, the environment and the context of an evaluation.
@@ -213,7 +214,8 @@ func (s EvaluationService) explainFuture(
 	if r.GetKey() == "" {
 		return nil, source.EvaluationError("", evaluator.Result{ErrorCode: evaluator.ErrorFlagNotFound})
 	}
-	out, err := operations.EvaluateFuture(local.Store.State(), scope, r.GetKey(), &input.context, "futureTime", r.GetFutureTime().AsTime())
+	out, err := operations.EvaluateFuture(ctx, s.Memory, local.Store.State(), scope, r.GetKey(), &input.context,
+		"futureTime", r.GetFutureTime().AsTime())
 	if err != nil {
 		return nil, err
 	}

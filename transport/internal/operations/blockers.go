@@ -10,6 +10,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/effect"
 	"github.com/hoistflags/hoist/internal/phrase"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/auth"
@@ -56,9 +57,7 @@ func allBlockers(state *fsm.State, env *fsm.Environment, c *fsm.Change, caller a
 	for _, e := range blockers {
 		e.Detail = explainInvalidAuthorToken(state, c, e.Detail)
 	}
-	overridesValue := slices.ContainsFunc(env.Scheduled(), func(x model.Override) bool { return x.Schedule.Value != nil }) ||
-		slices.ContainsFunc(env.LiveRollouts(), func(r *model.Rollout) bool { return r.Plan().Target.Value != nil })
-	if len(blockers) > 0 || !overridesValue || c.Oversized() || c.Status == fsm.ChangeDraft || c.Status == fsm.ChangeInvalid {
+	if len(blockers) > 0 || c.Oversized() || c.Status == fsm.ChangeDraft || c.Status == fsm.ChangeInvalid || !overridesValue(env, c) {
 		return blockers
 	}
 	after, err := state.AfterChange(env, c.ID)
@@ -69,6 +68,21 @@ func allBlockers(state *fsm.State, env *fsm.Environment, c *fsm.Change, caller a
 		return []*model.Error{invalid}
 	}
 	return nil
+}
+
+// overridesValue reports whether a schedule or a rollout can set the value of a flag that a request writes.
+func overridesValue(env *fsm.Environment, c *fsm.Change) bool {
+	setsValue := func(x model.Override) bool { return x.Schedule != nil && x.Schedule.Value != nil }
+	if slices.ContainsFunc(env.LiveRollouts(), func(r *model.Rollout) bool { return r.Plan().Target.Value != nil }) {
+		return true
+	}
+	if c.Footprint == nil { // its flags are not recorded
+		return slices.ContainsFunc(env.Scheduled(), setsValue)
+	}
+	return slices.ContainsFunc(c.Footprint.Writes, func(node string) bool {
+		key, isFlag := strings.CutPrefix(node, string(model.ObjectFlag)+"/")
+		return isFlag && slices.ContainsFunc(env.Overrides(key), setsValue)
+	})
 }
 
 // explainInvalidAuthorToken rewords the detail of a blocker that quotes the error for the author's invalid token: it drops the verb and
@@ -107,7 +121,8 @@ func blockerText(e *model.Error) string {
 // newlyBlocked describes the scheduled change requests, promotions and flag schedules that could run in the state before a write
 // and cannot in the state after it. It covers all environments that the caller may read, because a write in one environment makes a
 // promotion into another stale. launch is the command if mayLaunch reports true for it, and otherwise nil.
-func newlyBlocked(before, after *fsm.State, caller auth.Caller, launch fsm.Command) (warnings []string) {
+func newlyBlocked(before, after *fsm.State, req Request, revision uint64, launch fsm.Command) (warnings []string) {
+	caller := req.Caller
 	for _, env := range after.Environments(caller.Tenant) {
 		scheduled, launched := env.ScheduledChanges(), launch != nil && fsm.TargetOf(launch).Environment == env.Key()
 		old, existed := before.Environment(caller.Tenant, env.Key())
@@ -116,7 +131,7 @@ func newlyBlocked(before, after *fsm.State, caller auth.Caller, launch fsm.Comma
 			continue
 		}
 		warnings = append(warnings, releasedChanges(old, env, after.Now())...)
-		for _, c := range scheduled {
+		for _, c := range req.checked.reachedChanges(after, env, revision, scheduled) {
 			now := allBlockers(after, env, c, caller)
 			if len(now) == 0 {
 				continue
@@ -139,6 +154,33 @@ func newlyBlocked(before, after *fsm.State, caller auth.Caller, launch fsm.Comma
 		}
 	}
 	return warnings
+}
+
+// reachedChanges returns those of an environment's scheduled requests that the write at a revision may have blocked, and reuses the slice.
+// Checking a request costs a dry run, so a write of flags and segments leaves out the requests that no reference connects with it.
+func (w *checkedWrite) reachedChanges(state *fsm.State, env *fsm.Environment, revision uint64, scheduled []*fsm.Change) []*fsm.Change {
+	if !w.changesOnlyItems || w.editedChange != "" || len(scheduled) == 0 {
+		return scheduled
+	}
+	var reached map[string]bool
+	if env.Key() == w.target.Environment {
+		reached = effect.ReachedRequests(state, env.EffectAt(revision))
+	}
+	return slices.DeleteFunc(scheduled, func(c *fsm.Change) bool { return !reached[c.ID] && !state.Stale(env, c) })
+}
+
+// changesOnlyItems reports whether a command changes nothing but flags and segments, with their schedules and rollouts.
+func changesOnlyItems(cmd fsm.Command) bool {
+	switch c := cmd.(type) {
+	case fsm.Batch:
+		return !slices.ContainsFunc(c.Commands, func(inner fsm.Command) bool { return !changesOnlyItems(inner) })
+	case fsm.KillRollouts, fsm.FireTrigger:
+		return true
+	case fsm.Freeze, fsm.Unfreeze:
+		return false
+	}
+	object := fsm.TargetOf(cmd).Object
+	return object == model.ObjectFlag || object == model.ObjectSegment
 }
 
 // outdatedWarnings names the open change requests whose effect a write or a dry run has changed.

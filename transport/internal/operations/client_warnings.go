@@ -26,8 +26,9 @@ type checkedWrite struct {
 	simulated    *fsm.State // the result of a dry run
 	preview      changePreview
 
-	setsPolicy bool
-	isUrgent   bool // an emergency write, whose caller must not wait for any check
+	setsPolicy       bool
+	isUrgent         bool // an emergency write, whose caller must not wait for any check
+	changesOnlyItems bool // see the function of that name
 }
 
 // environmentBefore returns the environment of a checked write as it was when the command was built.
@@ -51,7 +52,7 @@ func (w *checkedWrite) changeRequest(after *fsm.Environment, receipt *hoistv1.Re
 
 // begin is called with the command of a write and the state that it was built from.
 func (w *checkedWrite) begin(state *fsm.State, cmd fsm.Command, dryRun bool) {
-	w.target = fsm.TargetOf(cmd)
+	w.target, w.changesOnlyItems = fsm.TargetOf(cmd), changesOnlyItems(cmd)
 	_, w.setsPolicy = cmd.(fsm.SetPolicy)
 	_, draft := cmd.(fsm.OpenPromotion) // a promotion is checked when it is validated
 	if w.isUrgent = priority.Of(state, cmd) == priority.Emergency; !w.isUrgent && (dryRun || !draft) {

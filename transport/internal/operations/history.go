@@ -82,7 +82,7 @@ func (h History) evaluateFuture(
 	if err != nil {
 		return nil, err
 	}
-	out, err := EvaluateFuture(state, scope, r.GetKey(), subject, "at", at.Time)
+	out, err := EvaluateFuture(ctx, h.memory, state, scope, r.GetKey(), subject, "at", at.Time)
 	if err == nil {
 		out.Position = h.Position(state)
 	}

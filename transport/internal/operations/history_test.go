@@ -86,7 +86,8 @@ func TestEvaluateAt_PastAndFuture(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, out.GetForecast().GetDecidingChanges(), 1)
 	require.NotNil(t, out.GetForecast().GetDecidingChanges()[0].GetAt())
-	_, err = operations.EvaluateFuture(f.state(), dev, "checkout", &evaluator.Context{}, "futureTime", time.Now().Add(-2*time.Minute))
+	_, err = operations.EvaluateFuture(t.Context(), nil, f.state(), dev, "checkout", &evaluator.Context{}, "futureTime",
+		time.Now().Add(-2*time.Minute))
 	requireRejected(t, err, model.KindMalformed, "has passed")
 
 	invalid := &structpb.Struct{Fields: map[string]*structpb.Value{"targetingKey": structpb.NewBoolValue(true)}}

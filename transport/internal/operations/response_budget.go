@@ -17,9 +17,14 @@ type responseBudget struct {
 
 // NewResponseBudget returns a budget whose memory is released when ctx ends.
 func (r *Reader) NewResponseBudget(ctx context.Context) *responseBudget {
+	return newResponseBudget(ctx, r.memory)
+}
+
+// newResponseBudget returns an unlimited budget if memory is nil.
+func newResponseBudget(ctx context.Context, memory *limit.Memory) *responseBudget {
 	a := &responseBudget{}
-	if r.memory.Limited() {
-		a.claim = r.memory.Claim()
+	if memory != nil && memory.Limited() {
+		a.claim = memory.Claim()
 		context.AfterFunc(ctx, func() {
 			a.mu.Lock()
 			defer a.mu.Unlock()
@@ -32,16 +37,26 @@ func (r *Reader) NewResponseBudget(ctx context.Context) *responseBudget {
 
 // Reserve reserves memory for records. size is the estimate to use: decodedSize, SentSize or ShownSize.
 func (b *responseBudget) Reserve(size func(record []byte) int, records ...[]byte) error {
+	if b.claim == nil {
+		return nil
+	}
+	bytes := 0
+	for _, record := range records {
+		if record != nil {
+			bytes += size(record)
+		}
+	}
+	return b.reserveBytes(bytes)
+}
+
+// reserveBytes adds to the reservation.
+func (b *responseBudget) reserveBytes(bytes int) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.claim == nil || b.ended != nil {
 		return b.ended
 	}
-	for _, record := range records {
-		if record != nil {
-			b.bytes += int64(size(record))
-		}
-	}
+	b.bytes += int64(bytes)
 	return MemoryError(b.claim.Need(b.bytes))
 }
 

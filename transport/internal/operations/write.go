@@ -93,7 +93,7 @@ func (wr *writer) write(ctx context.Context, req Request, builder commandBuilder
 			m.ChangeId = wr.repeatedChangeID(req, build, receipt.Replayed)
 		}
 		if before != nil && receipt.Changed && !receipt.Replayed {
-			m.Warnings = newlyBlocked(before, wr.store.State(), req.Caller, launch)
+			m.Warnings = newlyBlocked(before, wr.store.State(), req, receipt.Revision, launch)
 		}
 	}
 	if !m.GetDryRun() && !receipt.Replayed {

@@ -1,0 +1,76 @@
+package effect
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
+)
+
+// This file finds the scheduled requests whose outcome a write can change, without running any of them.
+
+// ReachedRequests returns the IDs of the scheduled requests that can succeed or fail because of the flags and segments that a write has
+// changed. It does not cover other changes of the write, such as those of a policy, or the source environment of a promotion.
+func ReachedRequests(state *fsm.State, write *fsm.WriteEffect) map[string]bool {
+	f, written, ids := newFuture(state, write, Options{}), write.WrittenNodes(), map[string]bool{}
+	created := map[string]bool{} // a request cannot create a key that differs from one of these only in case
+	for _, node := range written {
+		if kind, key, _ := strings.Cut(node, "/"); write.Creates(model.ObjectKind(kind), key) {
+			created[strings.ToLower(node)] = true
+		}
+	}
+	for node := range f.writers {
+		if len(created) > 0 && created[strings.ToLower(node)] {
+			written = append(written, node)
+		}
+	}
+	for _, r := range f.reachedRequests(written, func(*fsm.Change) bool { return true }) {
+		if r.After != nil {
+			ids[r.After.ID] = true
+		}
+	}
+	return ids
+}
+
+// reachedRequests returns the requests that the write schedules or unschedules, those that write or depend on a written node, and in turn
+// those that such a request reaches. A request for which dependentsMatter reports true is also reached if a written node depends on it.
+func (f *future) reachedRequests(written []string, dependentsMatter func(*fsm.Change) bool) (reached []fsm.ScheduledChange) {
+	if len(f.requests) == 0 {
+		return nil
+	}
+	isReached, isWritten, isUsed := make([]bool, len(f.requests)), map[string]bool{}, map[string]bool{}
+	written, used := slices.Clone(written), slices.Clone(written)
+	add := func(i int) {
+		if r := f.requests[i]; !isReached[i] {
+			isReached[i], reached = true, append(reached, r)
+			written, used = append(written, r.Writes...), append(append(used, r.Writes...), r.Uses...)
+		}
+	}
+	for i, r := range f.requests {
+		if r.Before == nil || r.After == nil {
+			add(i)
+		}
+	}
+	for len(written)+len(used) > 0 {
+		for ; len(written) > 0; written = written[1:] {
+			if node := written[0]; !isWritten[node] {
+				isWritten[node] = true
+				for _, i := range f.usersOf(node) {
+					add(i)
+				}
+			}
+		}
+		for ; len(used) > 0; used = used[1:] {
+			if node := used[0]; !isUsed[node] {
+				isUsed[node], used = true, append(used, f.referencesOf(node)...)
+				for _, i := range f.writers[node] {
+					if !isReached[i] && dependentsMatter(f.requests[i].After) {
+						add(i)
+					}
+				}
+			}
+		}
+	}
+	return reached
+}

@@ -10,21 +10,22 @@ import (
 )
 
 func (b *benchmark) measureKilledLeader() ([]row, error) {
-	return b.measureFailover("leader process is killed", 0.6, syscall.SIGKILL, func(c *cluster, s *server) error {
+	return b.measureFailover("leader process is killed", syscall.SIGKILL, func(c *cluster, s *server) error {
 		return errors.Join(s.process.Kill(), c.start(s))
 	})
 }
 
 func (b *benchmark) measureSilentLeader() ([]row, error) {
-	return b.measureFailover("leader goes silent", 6, syscall.SIGSTOP, func(_ *cluster, s *server) error {
+	return b.measureFailover("leader goes silent", syscall.SIGSTOP, func(_ *cluster, s *server) error {
 		return s.process.Signal(syscall.SIGCONT)
 	})
 }
 
 // measureFailover sends a signal to the leader and times the next write through a follower. revive brings the former leader back.
 func (b *benchmark) measureFailover(
-	what string, maxRatio float64, signal syscall.Signal, revive func(*cluster, *server) error,
+	what string, signal syscall.Signal, revive func(*cluster, *server) error,
 ) (rows []row, err error) {
+	const maxRatio = 1.05
 	err = b.withClusters(func(clusters [2]*cluster) error {
 		samples, err := interleave(2*b.rounds+1, func(binary int) (float64, error) {
 			c := clusters[binary]

@@ -42,6 +42,8 @@ var measurements = []measurement{
 	{"killed", (*benchmark).measureKilledLeader},
 	{"silent", (*benchmark).measureSilentLeader},
 	{"segments", (*benchmark).measureSegments},
+	{"pending", (*benchmark).measurePending},
+	{"forecast", (*benchmark).measureForecast},
 	{"ofrep", (*benchmark).measureOFREP},
 	{"fanout", (*benchmark).measureFanout},
 	{"writes", (*benchmark).measureWrites},
@@ -55,7 +57,7 @@ func main() {
 	}
 	b := &benchmark{}
 	flag.StringVar(&b.binaries[0], "hoist", "../bin/hoist", "the checkout's binary")
-	baseline := flag.String("baseline", "6074fd07", "the release to compare with")
+	baseline := flag.String("baseline", "1abe8869", "the release to compare with")
 	rows := flag.String("rows", "", "some of "+strings.Join(names, ",")+" (default: all)")
 	flag.IntVar(&b.rounds, "rounds", 5, "rounds of each throughput row; a failover row has twice as many, plus one")
 	flag.IntVar(&b.loops, "loops", 32, "busy loops of the row busy")

@@ -228,10 +228,15 @@ func newFlags(count int, clause object) (flags []object) {
 
 // writeManifest writes a flag file with flags or segments, and returns its path.
 func (c *cluster) writeManifest(kind string, items []object) (string, error) {
-	data, err := json.Marshal(object{kind: items})
+	return c.writeFile(kind, object{kind: items})
+}
+
+// writeFile writes a flag file, and returns its path.
+func (c *cluster) writeFile(name string, content object) (string, error) {
+	data, err := json.Marshal(content)
 	if err != nil {
 		return "", err
 	}
-	path := filepath.Join(c.dir, kind+".json")
+	path := filepath.Join(c.dir, name+".json")
 	return path, os.WriteFile(path, data, 0o600)
 }

@@ -68,7 +68,8 @@ func (e *Environment) laterWrites(stateVersion int, change *Change) (found []con
 		}
 		if x := e.ResumedSchedule(inner); x != nil && x.Revision > change.Base && stateVersion >= stateversion.HaltedSchedules {
 			found = append(found, conflict{command: i, revision: x.Revision,
-				summary: textf("the request would resume a schedule of flag %q that was suspended at revision %d", t.Key, x.Revision)})
+				summary: textf("the request would resume a schedule of flag %q that was %s at revision %d",
+					t.Key, string(x.Progress.State), x.Revision)})
 		}
 		versions, base := e.versions(t.Object, t.Key), change.baseOf(nodeName(t.Object, t.Key))
 		if len(versions) == 0 || versions[len(versions)-1].Revision <= base {

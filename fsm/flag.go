@@ -249,7 +249,7 @@ func (kill Kill) minStateVersion() int {
 	return OldestStateVersion
 }
 
-// apply adds the kill override. It also aborts the flag's rollouts, suspends its schedules and pauses its experiments, so that no variant
+// apply adds the kill override. It also aborts the flag's rollouts, stops its schedules and pauses its experiments, so that no variant
 // returns automatically after the unkill.
 func (kill Kill) apply(d *draft) error {
 	t := d.editOf(model.ObjectFlag, kill.Key)
@@ -278,7 +278,7 @@ func (kill Kill) apply(d *draft) error {
 func (d *draft) killFlag(t *itemEdit, c Kill) {
 	d.rollouts().endAllOf(c.Key, recordf("the flag was killed"))
 	d.experiments().pauseAllOf(c.Key, recordf("the flag was killed"))
-	d.schedules().suspend(t)
+	d.schedules().haltForKill(t)
 	kill := model.Override{
 		Flag: c.Key, Owner: model.OwnerKill, Revision: d.state.index, At: d.state.now, By: d.proposal.Actor, Reason: c.Reason,
 	}
@@ -292,7 +292,7 @@ func (kill Kill) check() evaluator.Problems {
 	return append(checkKey("/key", kill.Key), checkText("/reason", kill.Reason, maxReason)...)
 }
 
-// Unkill removes the kill override, so that the flag serves its definition again.
+// Unkill removes the kill override, so that the flag serves its definition again, or a schedule that kept users off.
 type Unkill struct {
 	model.Scope
 	Key string `json:"key"`

@@ -255,7 +255,7 @@ func (l *rolloutList) hasLiveRollout(flag string) bool {
 }
 
 // restoreSchedules replaces a flag's schedules. Those that the write left unchanged keep their progress. As after any kill, the schedules
-// of a killed flag are suspended.
+// of a killed flag are stopped.
 func (d guardDraft) restoreSchedules(t *itemEdit, undo overrideUndo) {
 	list := slices.DeleteFunc(slices.Clone(t.overrides), func(x model.Override) bool { return x.Schedule != nil })
 	for _, x := range undo.Before {
@@ -267,7 +267,7 @@ func (d guardDraft) restoreSchedules(t *itemEdit, undo overrideUndo) {
 	}
 	t.overrides, t.overrideVerb = list, auditGuardRevert
 	if model.Killed(list) {
-		d.schedules().suspend(t)
+		d.schedules().haltForKill(t)
 	}
 }
 

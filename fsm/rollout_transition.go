@@ -375,7 +375,7 @@ func (d rolloutDraft) end(c model.ActionRequest, r *model.Rollout, kind string) 
 	d.commit(m)
 }
 
-// killAll removes the effects of all overrides, except kills and schedules that keep a flag off. Schedules and experiments stop until they
+// killAll removes the effects of all overrides, except kills and schedules that keep users off. Schedules and experiments stop until they
 // are resumed.
 func (d rolloutDraft) killAll(c KillRollouts) error {
 	reason := cmp.Or(c.Reason, recordf("all rollouts of the environment were taken away"))
@@ -399,7 +399,7 @@ func (d rolloutDraft) killAll(c KillRollouts) error {
 			// a paused experiment serves the flag's definition
 			return x.Owner != model.OwnerKill && x.Schedule == nil && !strings.HasPrefix(x.Owner, model.OwnerExperiment)
 		})
-		d.schedules().haltAll(t)
+		d.schedules().haltAll(t, stateversion.HaltedSchedules)
 		if !slices.Equal(before, t.overrides) {
 			t.setOverrides(c, reason, t.overrides)
 		}

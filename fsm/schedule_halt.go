@@ -9,11 +9,11 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-// This file stops the schedules of flags that are not killed, and keeps guards and earlier change requests from resuming them.
+// This file stops schedules for kills and KillRollouts, and keeps guards and earlier change requests from resuming them.
 
-// haltAll stops a flag's schedules for KillRollouts.
-func (d scheduleDraft) haltAll(t *itemEdit) {
-	if d.state.version < stateversion.HaltedSchedules {
+// haltAll stops a flag's schedules with halt. State versions before since suspend all of them instead.
+func (d scheduleDraft) haltAll(t *itemEdit, since int) {
+	if d.state.version < since {
 		d.suspend(t)
 		return
 	}
@@ -23,19 +23,39 @@ func (d scheduleDraft) haltAll(t *itemEdit) {
 	}
 }
 
-// halt stops a schedule until it is resumed. A schedule that keeps the flag off is paused, and so keeps its effect. Any other is suspended.
+// haltForKill stops the schedules of a flag that is killed.
+func (d scheduleDraft) haltForKill(t *itemEdit) { d.haltAll(t, stateversion.UniformHalts) }
+
+// halt stops a schedule until it is resumed. A schedule that keeps users off is paused, and so keeps its effect. Any other is suspended.
+// A schedule without further runs needs no pause.
 func (d scheduleDraft) halt(t *itemEdit, x model.Override) model.Override {
 	switch {
 	case x.Schedule == nil || x.Progress.State == model.ScheduleSuspended:
 		return x
-	case x.Progress.On && !keepsOff(t.flagDefinition(), x):
+	case x.Progress.On && !d.keepsOff(t.flagDefinition(), x):
 		return d.withState(x, model.ScheduleSuspended)
 	case x.Done():
 		return x
-	case x.Progress.On:
-		return d.withState(x, model.SchedulePaused)
+	case !x.Progress.On:
+		return d.withState(x, model.ScheduleSuspended)
 	}
-	return d.withState(x, model.ScheduleSuspended)
+	if d.state.version >= stateversion.UniformHalts {
+		x.Progress = new(x.Progress.Note(d.newOccurrence(model.Instant(d.state.now), 0, haltReason())))
+	}
+	return d.withState(x, model.SchedulePaused)
+}
+
+// haltReason returns the text with which a schedule's history records that halt paused it.
+func haltReason() string { return recordf("paused by a kill, because it keeps users off") }
+
+// isHalted reports whether x is a schedule that halt has stopped, as opposed to one that runs or that an operator has paused.
+func isHalted(x model.Override) bool {
+	if x.Schedule == nil {
+		return false
+	}
+	runs := x.Progress.Runs
+	return x.Progress.State == model.ScheduleSuspended || x.Progress.State == model.SchedulePaused && len(runs) > 0 &&
+		runs[len(runs)-1].Revision == x.Revision && runs[len(runs)-1].Why == haltReason()
 }
 
 func (d scheduleDraft) withState(x model.Override, state model.ScheduleState) model.Override {
@@ -44,23 +64,45 @@ func (d scheduleDraft) withState(x model.Override, state model.ScheduleState) mo
 	return d.override(x.Schedule, p, x.By)
 }
 
-// keepsOff reports whether a schedule in effect disables the flag, or only moves users to its off variant. A file-defined schedule does
-// not count: like a rollout, it is a gradual release of its variant, whichever that is.
-func keepsOff(f *evaluator.Flag, x model.Override) bool {
-	if x.Seat == model.TargetEnabled || x.Schedule.Declared() || f.Kind == evaluator.KindConfig {
+// keepsOff reports whether a schedule in effect disables the flag, or serves off to more users than the definition does. The users whom
+// a rule of the definition passes on to the next rule count as not off, which errs towards keeping the schedule's effect.
+func (d scheduleDraft) keepsOff(f *evaluator.Flag, x model.Override) bool {
+	if x.Seat == model.TargetEnabled || f.Kind == evaluator.KindConfig {
 		return x.Schedule.Action == model.ActionDisable
 	}
 	own := model.ServeAt(f, x.Seat)
-	if own == nil {
+	switch {
+	case own == nil:
 		return false
+	case d.state.version < stateversion.UniformHalts:
+		return !x.Schedule.Declared() && onlyMovesTo(f.Off, weightsOf(*own), weightsOf(x.Effect.Serve))
 	}
-	before, after := weightsOf(*own), weightsOf(x.Effect.Serve)
+	return offWeight(f, x.Effect.Serve) > offWeight(f, *own)
+}
+
+// offWeight returns the weight of the users to whom a serve gives the value of the off variant, under whichever key. If a kill would serve
+// the caller's default, that and false count as off.
+func offWeight(f *evaluator.Flag, serve evaluator.Serve) (sum int) {
+	off, weights := model.KillResultOf(f).Value, weightsOf(serve)
+	for _, v := range f.Variants {
+		switch {
+		case v.Value == nil && off == nil,
+			v.Value != nil && off != nil && v.Value.Equal(*off),
+			v.Value != nil && off == nil && v.Value.Equal(evaluator.Bool(false)):
+			sum += weights[v.Key]
+		}
+	}
+	return sum
+}
+
+// onlyMovesTo reports whether variant, and no other, has a higher weight in after than in before.
+func onlyMovesTo(variant string, before, after map[string]int) bool {
 	for key, weight := range after {
-		if key != f.Off && weight > before[key] {
+		if key != variant && weight > before[key] {
 			return false
 		}
 	}
-	return after[f.Off] > before[f.Off]
+	return after[variant] > before[variant]
 }
 
 // killConfig suspends the schedules of a config if one of them serves its value, and reports whether it did.
@@ -103,6 +145,8 @@ func (d scheduleDraft) keepHalted(t *itemEdit, x model.Override, halted bool) mo
 	at := slices.IndexFunc(t.overrides, ownedBy(x.Owner))
 	switch {
 	case d.state.version < stateversion.HaltedSchedules || x.Progress.State == model.ScheduleSuspended:
+	case at >= 0 && d.state.version >= stateversion.UniformHalts && d.showsHalt(t, t.overrides[at], halted):
+		return d.halt(t, x)
 	case at >= 0 && t.overrides[at].Progress.State != "":
 		return d.withState(x, t.overrides[at].Progress.State)
 	case at < 0 && halted:
@@ -111,7 +155,13 @@ func (d scheduleDraft) keepHalted(t *itemEdit, x model.Override, halted bool) mo
 	return x
 }
 
-// ResumedSchedule returns the suspended schedule that a command would resume, by name or by replacing it, or nil.
+// showsHalt reports whether a replacement is still stopped. If the flag's schedules were halted, that includes a replacement which halt
+// left unchanged because it had no further runs.
+func (d scheduleDraft) showsHalt(t *itemEdit, replacement model.Override, halted bool) bool {
+	return isHalted(replacement) || halted && replacement.Done() && replacement.Effect != nil && d.keepsOff(t.flagDefinition(), replacement)
+}
+
+// ResumedSchedule returns the schedule that a kill has stopped and that a command would resume, by name or by replacing it, or nil.
 func (e *Environment) ResumedSchedule(c Command) *model.Override {
 	var resumes func(model.Override) bool
 	switch c := c.(type) {
@@ -125,7 +175,7 @@ func (e *Environment) ResumedSchedule(c Command) *model.Override {
 		return nil
 	}
 	for _, x := range e.Overrides(c.target().Key) {
-		if x.Schedule != nil && x.Progress.State == model.ScheduleSuspended && resumes(x) {
+		if isHalted(x) && resumes(x) {
 			return &x
 		}
 	}

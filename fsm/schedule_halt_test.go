@@ -210,10 +210,11 @@ func TestKillRollouts_PausesOnlySchedulesThatKeepFlagOff(t *testing.T) {
 		want     string
 	}{
 		"half of the users are off":      {half("red"), "paused"},
-		"the others get another variant": {half("blue"), "suspended"},
+		"the others get another variant": {half("blue"), "paused"},
 		"from a file": {model.Schedule{Variant: "green", Base: "red", Levels: []model.Level{
 			{At: instantAfterMinutes(10), Weight: 100_000}, {At: instantAfterMinutes(60)},
-		}}, "suspended"},
+		}}, "paused"},
+		"no users are off": {model.Schedule{Action: model.ActionValue, Variant: "blue", Start: instantAfterMinutes(10)}, "suspended"},
 	} {
 		n := newNode(t)
 		n.putFlags(strings.Replace(flagServingRed("a"), `"default"`, `"off":"green","default"`, 1))

@@ -119,7 +119,7 @@ func (u overrideUndo) restorableOccurrence(overrides []model.Override) int {
 	return slices.IndexFunc(overrides, func(x model.Override) bool { return slices.Contains(u.Ended, x.Owner) })
 }
 
-// restoreOccurrence puts the occurrence that a guarded write ended back into effect. That of a killed flag is suspended.
+// restoreOccurrence puts the occurrence that a guarded write ended back into effect. That of a killed flag is stopped.
 func (d scheduleDraft) restoreOccurrence(t *itemEdit, undo overrideUndo) {
 	at := undo.restorableOccurrence(t.overrides)
 	if at < 0 {
@@ -137,6 +137,6 @@ func (d scheduleDraft) restoreOccurrence(t *itemEdit, undo overrideUndo) {
 		t.overrideVerb = auditGuardRevert
 	}
 	if model.Killed(t.overrides) {
-		d.suspend(t)
+		d.haltForKill(t)
 	}
 }

@@ -145,7 +145,7 @@ func TestGuard_RevertRestoresOccurrenceBesideOtherOverrides(t *testing.T) {
 	n.failGuard(guard)
 	x := n.scheduleOverride(schedule)
 	require.True(t, x.Progress.On)
-	require.Equal(t, "suspended", x.ScheduleStatus(), "the flag is killed")
+	require.Equal(t, "paused", x.ScheduleStatus(), "the flag is killed")
 
 	n, schedule, guard = start()
 	other := n.createSchedule(model.Schedule{Flag: "a", Action: model.ActionValue, Variant: "on", Start: instantAfterMinutes(11)})

@@ -95,3 +95,8 @@ const (
 
 	Workloads = 6 // workload bindings, and the sign-in of pipelines and pods
 )
+
+// State version 7.
+const (
+	UniformHalts = 7 // kills and KillRollouts pause every schedule that keeps users off, wherever it was defined
+)

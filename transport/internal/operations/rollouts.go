@@ -100,23 +100,44 @@ func (rollouts Rollouts) MetricSources() *hoistv1.ListMetricSourcesResponse {
 	return out
 }
 
-// KillAll ends all live rollouts of an environment in one log entry. The affected rollouts are read from their history afterwards, because
-// one may have started or ended while the write was in flight.
+// KillAll ends all live rollouts of an environment and stops its schedules, in one log entry. The affected ones are read from the state
+// afterwards, because one may have started or ended while the write was in flight.
 func (rollouts Rollouts) KillAll(ctx context.Context, req Request, r *hoistv1.KillRolloutsRequest) (*hoistv1.KillRolloutsResponse, error) {
-	scope, out := req.Caller.Scope(r.GetEnvironment()), &hoistv1.KillRolloutsResponse{}
-	var err error
-	if out.Receipt, err = rollouts.write(ctx, req, fixedCommand(fsm.KillRollouts{Scope: scope, Reason: r.GetReason()})); err != nil {
+	kill := fsm.KillRollouts{Scope: req.Caller.Scope(r.GetEnvironment()), Reason: r.GetReason()}
+	receipt, err := rollouts.write(ctx, req, fixedCommand(kill))
+	if err != nil {
 		return nil, err
 	}
-	switch env, ok := rollouts.store.State().Environment(scope.Tenant, scope.Environment); {
-	case ok && out.GetReceipt().GetDryRun():
-		for _, one := range env.LiveRollouts() {
-			out.Ended = append(out.Ended, one.ID)
+	state, revision := rollouts.store.State(), receipt.GetRevision()
+	if receipt.GetDryRun() {
+		encoded, err := fsm.EncodeCommand(fsm.KillRollouts{Scope: kill.Scope})
+		if err != nil {
+			return nil, err
 		}
-	case ok:
-		out.Ended = rolloutsEndedAt(env, out.GetReceipt().GetRevision())
+		proposal := &fsm.Proposal{RequestID: receipt.GetRequestId(), Actor: req.Caller.Actor, Command: encoded}
+		if state, _, err = state.Simulate(proposal); err != nil {
+			return nil, err
+		}
+		revision = state.Index()
+	}
+	out := &hoistv1.KillRolloutsResponse{Receipt: receipt}
+	if env, ok := state.Environment(kill.Tenant, kill.Environment); ok {
+		out.Ended = rolloutsEndedAt(env, revision)
+		out.SuspendedSchedules = schedulesStoppedAt(env, revision, model.ScheduleSuspended)
+		out.PausedSchedules = schedulesStoppedAt(env, revision, model.SchedulePaused)
 	}
 	return out, nil
+}
+
+// schedulesStoppedAt returns the sorted IDs of the schedules that the entry at revision put into a state.
+func schedulesStoppedAt(env *fsm.Environment, revision uint64, state model.ScheduleState) (ids []string) {
+	for _, x := range append(env.Scheduled(), fileSchedules(env)...) {
+		if x.Revision == revision && x.Progress.State == state {
+			ids = append(ids, wire.ScheduleID(x.Schedule))
+		}
+	}
+	slices.Sort(ids)
+	return ids
 }
 
 // rolloutsEndedAt returns the sorted IDs of the rollouts that the entry at revision ended.

@@ -65,7 +65,7 @@ func scheduleNotesOf(state *fsm.State, cmd fsm.Command) (notes scheduleNotes) {
 	return notes
 }
 
-// resumeWarnings names the suspended schedules that commands resume by replacing them.
+// resumeWarnings names the stopped schedules that commands resume by replacing them.
 func resumeWarnings(env *fsm.Environment, commands []fsm.Command) (warnings []string) {
 	for _, c := range commands {
 		if _, isEdit := c.(fsm.PutSchedule); isEdit && len(warnings) < maxScheduleWarnings {
@@ -78,7 +78,8 @@ func resumeWarnings(env *fsm.Environment, commands []fsm.Command) (warnings []st
 }
 
 func describeResume(x *model.Override) string {
-	return fmt.Sprintf("this edit resumes schedule %s, which a kill suspended at revision %d", wire.ScheduleID(x.Schedule), x.Revision)
+	return fmt.Sprintf("this edit resumes schedule %s, which a kill %s at revision %d",
+		wire.ScheduleID(x.Schedule), x.Progress.State, x.Revision)
 }
 
 // scheduleWarnings reports the occurrences that a write ends, and the schedules that hide it, undo it later, or are resumed by it. before

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 )
 
 func TestFlagDisable_EndsScheduledLaunch(t *testing.T) {
@@ -95,4 +97,30 @@ schedules:
 	require.Contains(t, outputOf("eval", "a", "-o", "json"), `"on"`)
 	mustRun(t, "flag", "kill", "--all-rollouts")
 	require.Contains(t, outputOf("apply", edited), resumes)
+}
+
+func TestKillAllRollouts_KeepsRetiredFeaturesOffAndCountsSchedules(t *testing.T) {
+	t.Parallel()
+	startDevServer(t)
+	mustRun(t, "apply", writeTempFile(t, "flags.yaml", `
+flags:
+  - {key: retired, type: boolean, enabled: true, default: "on"}
+  - {key: retiring, type: boolean, enabled: true, default: "on"}
+  - {key: released, type: boolean, enabled: true, default: "off"}
+schedules:
+  - {flag: retired, variant: "off", base: "on", levels: [&past {at: "2020-01-01T00:00:00Z", weight: 100000}]}
+  - {flag: retiring, variant: "off", base: "on", levels: [*past, {at: "2099-01-01T00:00:00Z", weight: 0}]}
+  - {flag: released, variant: "on", base: "off", levels: [*past]}
+`))
+	const counts = "0 rollouts of dev ended, 1 schedule suspended, 1 schedule paused to keep users off"
+	require.Contains(t, mustRun(t, "flag", "kill", "--all-rollouts", "--dry-run"), counts)
+	require.Contains(t, mustRun(t, "flag", "kill", "--all-rollouts"), counts)
+	mustFail(t, failure.ExitFailed, "hoist flag schedule resume", "flag", "undo", "released")
+	for _, key := range []string{"retired", "retiring", "released"} {
+		require.Contains(t, mustRun(t, "eval", key), "false", key)
+		mustRun(t, "flag", "kill", key)
+		notes := runHoist(t, "flag", "unkill", key).Stderr
+		require.Equal(t, key != "retired", strings.Contains(notes, "hoist flag schedule resume "+key+":default"), notes)
+		require.Contains(t, mustRun(t, "eval", key), "false", key)
+	}
 }

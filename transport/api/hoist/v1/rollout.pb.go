@@ -3066,10 +3066,14 @@ func (x *KillRolloutsRequest) GetWrite() *WriteOptions {
 type KillRolloutsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// IDs of the rollouts that were aborted.
-	Ended         []string `protobuf:"bytes,1,rep,name=ended,proto3" json:"ended,omitempty"`
-	Receipt       *Receipt `protobuf:"bytes,15,opt,name=receipt,proto3" json:"receipt,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Ended []string `protobuf:"bytes,1,rep,name=ended,proto3" json:"ended,omitempty"`
+	// IDs of the schedules that were suspended, and so no longer override their flags.
+	SuspendedSchedules []string `protobuf:"bytes,2,rep,name=suspended_schedules,json=suspendedSchedules,proto3" json:"suspended_schedules,omitempty"`
+	// IDs of the schedules that were paused, and keep their effect, because they keep users off.
+	PausedSchedules []string `protobuf:"bytes,3,rep,name=paused_schedules,json=pausedSchedules,proto3" json:"paused_schedules,omitempty"`
+	Receipt         *Receipt `protobuf:"bytes,15,opt,name=receipt,proto3" json:"receipt,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *KillRolloutsResponse) Reset() {
@@ -3105,6 +3109,20 @@ func (*KillRolloutsResponse) Descriptor() ([]byte, []int) {
 func (x *KillRolloutsResponse) GetEnded() []string {
 	if x != nil {
 		return x.Ended
+	}
+	return nil
+}
+
+func (x *KillRolloutsResponse) GetSuspendedSchedules() []string {
+	if x != nil {
+		return x.SuspendedSchedules
+	}
+	return nil
+}
+
+func (x *KillRolloutsResponse) GetPausedSchedules() []string {
+	if x != nil {
+		return x.PausedSchedules
 	}
 	return nil
 }
@@ -3597,9 +3615,11 @@ const file_hoist_v1_rollout_proto_rawDesc = "" +
 	"\x13KillRolloutsRequest\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12,\n" +
-	"\x05write\x18\x0f \x01(\v2\x16.hoist.v1.WriteOptionsR\x05write\"Y\n" +
+	"\x05write\x18\x0f \x01(\v2\x16.hoist.v1.WriteOptionsR\x05write\"\xb5\x01\n" +
 	"\x14KillRolloutsResponse\x12\x14\n" +
-	"\x05ended\x18\x01 \x03(\tR\x05ended\x12+\n" +
+	"\x05ended\x18\x01 \x03(\tR\x05ended\x12/\n" +
+	"\x13suspended_schedules\x18\x02 \x03(\tR\x12suspendedSchedules\x12)\n" +
+	"\x10paused_schedules\x18\x03 \x03(\tR\x0fpausedSchedules\x12+\n" +
 	"\areceipt\x18\x0f \x01(\v2\x11.hoist.v1.ReceiptR\areceipt\"\xc1\x01\n" +
 	"\rFreezeRequest\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12\x16\n" +

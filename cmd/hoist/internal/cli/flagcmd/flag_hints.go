@@ -114,9 +114,9 @@ func scheduleHint(ctx context.Context, n *remote.Node, schedule *hoistv1.Schedul
 	return fmt.Sprintf("no effect on what the flag will serve: hoist flag get %s", schedule.GetFlag())
 }
 
-// suspendedSchedules returns the suspended schedules of flags, or nil if they cannot be read, because a hint is optional.
-func suspendedSchedules(ctx context.Context, n *remote.Node, keys ...string) []*hoistv1.Schedule {
-	request := &hoistv1.ListSchedulesRequest{Environment: n.Environment, Status: string(model.ScheduleSuspended)}
+// schedulesInState returns the paused or suspended schedules of flags, or nil if they cannot be read, because a hint is optional.
+func schedulesInState(ctx context.Context, n *remote.Node, state model.ScheduleState, keys ...string) []*hoistv1.Schedule {
+	request := &hoistv1.ListSchedulesRequest{Environment: n.Environment, Status: string(state)}
 	if len(keys) == 1 {
 		request.Flag = keys[0]
 	}
@@ -127,24 +127,21 @@ func suspendedSchedules(ctx context.Context, n *remote.Node, keys ...string) []*
 	return slices.DeleteFunc(response.GetSchedules(), func(s *hoistv1.Schedule) bool { return !slices.Contains(keys, s.GetFlag()) })
 }
 
-// noteSuspendedSchedules reports the schedules that are suspended after a kill or an unkill, and how to resume them.
-func noteSuspendedSchedules(ctx context.Context, a *command.App, n *remote.Node, receipt *hoistv1.Receipt, keys ...string) {
+// noteStoppedSchedules reports the schedules that are stopped after a kill or an unkill, and how to resume them.
+func noteStoppedSchedules(ctx context.Context, a *command.App, n *remote.Node, receipt *hoistv1.Receipt, keys ...string) {
 	if receipt.GetDryRun() || receipt.GetChangeId() != "" || a.Output != "table" {
 		return
 	}
-	schedules := suspendedSchedules(ctx, n, keys...)
-	if len(schedules) > output.MaxItems {
-		a.Notef("note: %d schedules are suspended, and an unkill does not resume them: hoist flag schedule list --status suspended%s",
-			len(schedules), a.Target.Options)
-		return
-	}
-	for _, s := range schedules {
-		a.Notef(
-			"note: schedule %s of flag %s is suspended, and an unkill does not resume it. To resume it: hoist flag schedule resume %s%s",
-			s.GetId(),
-			s.GetFlag(),
-			s.GetId(),
-			a.Target.Options,
-		)
+	for _, state := range []model.ScheduleState{model.ScheduleSuspended, model.SchedulePaused} {
+		schedules := schedulesInState(ctx, n, state, keys...)
+		if len(schedules) > output.MaxItems {
+			a.Notef("note: %d schedules are %s, and an unkill does not resume them: hoist flag schedule list --status %[2]s%s",
+				len(schedules), state, a.Target.Options)
+			continue
+		}
+		for _, s := range schedules {
+			a.Notef("note: schedule %s of flag %s is %s, and an unkill does not resume it. "+
+				"To resume it: hoist flag schedule resume %[1]s%[4]s", s.GetId(), s.GetFlag(), state, a.Target.Options)
+		}
 	}
 }

@@ -34,21 +34,23 @@ func flagKillCommand(a *command.App) *cobra.Command {
 		Use:   "kill KEY...",
 		Short: "Kill a flag: immediately serve its off variant to all users",
 		Long: `Serve the off variant to all users, regardless of the flag's rules, rollouts and schedules. A rollout on the flag is aborted, and its schedules
-are suspended. After "hoist flag unkill" the flag serves what its definition specifies: the rollout stays aborted, and each schedule stays
-suspended until "hoist flag schedule resume". A freeze does not block a kill. Several keys, --tag and --all are killed atomically. On a
-config, a kill aborts the rollout of its new value, or suspends its schedules if one of them serves the value.
+are stopped. After "hoist flag unkill" the rollout stays aborted, and each schedule stays stopped until "hoist flag schedule resume". A
+stopped schedule is suspended, and loses its effect. If it keeps users off, it is paused instead, and keeps its effect.
+
+A freeze does not block a kill. Several keys, --tag and --all are killed atomically. On a config, a kill aborts the rollout of its new
+value, or suspends its schedules if one of them serves the value.
 
 Edits of a killed flag are stored, but do not change what it serves, and neither does a repeated kill. --update makes the kill serve the off
 variant of the current definition, and shows both values; preview it with --dry-run.
 
---all-rollouts takes no KEY and kills no flag. It atomically aborts every rollout and suspends every schedule of the environment, so that each
-flag serves what its definition specifies. A schedule that keeps a flag off is paused instead, unless it comes from a flag file.`,
+--all-rollouts takes no KEY and kills no flag. It atomically aborts every rollout, pauses every experiment and stops every schedule of the
+environment.`,
 		Example: "  hoist flag kill new-checkout --reason \"payment errors since 14:02\" --wait\n  hoist flag kill --tag checkout\n  hoist flag kill --all-rollouts -e production --reason \"incident 7\"",
 	}
 	c.Flags().StringVar(&reason, "reason", "", "reason, shown with the flag while it is killed")
 	c.Flags().BoolVar(&update, "update", false, "if the flag is already killed, serve the off variant of its current definition")
 	c.Flags().BoolVar(&rollouts, "all-rollouts", false,
-		"kill no flag, but abort every rollout of the environment and suspend every schedule")
+		"kill no flag, but abort every rollout of the environment and stop every schedule")
 	c, w := killSwitchCommand(a, c, fsm.Kill{},
 		"killed", func(ctx context.Context, n *remote.Node, s flagSelection, o *hoistv1.WriteOptions) (*hoistv1.FlagReceipt, error) {
 			return n.Flags.Kill(ctx, &hoistv1.KillRequest{
@@ -140,7 +142,7 @@ func killSwitchCommand(a *command.App, c *cobra.Command, stateCommand fsm.Comman
 		if err := a.Report(ctx, n, w, response, description); err != nil {
 			return err
 		}
-		noteSuspendedSchedules(ctx, a, n, response.GetReceipt(), response.GetKeys()...)
+		noteStoppedSchedules(ctx, a, n, response.GetReceipt(), response.GetKeys()...)
 		return nil
 	})
 	c, w = a.Changing(c, stateCommand)
@@ -205,13 +207,26 @@ func withAllRollouts(a *command.App, c *cobra.Command, w *command.Writing, all *
 		if err != nil {
 			return err
 		}
-		return a.Report(
-			cmd.Context(),
-			n,
-			w,
-			response,
-			fmt.Sprintf("%s of %s ended", message.Counted(len(response.GetEnded()), "rollout"), n.Environment),
-		)
+		if err := a.Report(cmd.Context(), n, w, response, describeKillAll(response, n.Environment)); err != nil {
+			return err
+		}
+		if len(response.GetSuspendedSchedules())+len(response.GetPausedSchedules()) > 0 && !w.DryRun && a.Output == "table" {
+			a.Notef("note: each schedule stays stopped until you resume it; to list them: hoist flag schedule list -e %s%s",
+				n.Environment, a.Target.Options)
+		}
+		return nil
 	}
 	return c
+}
+
+// describeKillAll returns the result of --all-rollouts, such as "1 rollout of dev ended, 2 schedules suspended".
+func describeKillAll(response *hoistv1.KillRolloutsResponse, environment string) string {
+	text := fmt.Sprintf("%s of %s ended", message.Counted(len(response.GetEnded()), "rollout"), environment)
+	if count := len(response.GetSuspendedSchedules()); count > 0 {
+		text += ", " + message.Counted(count, "schedule") + " suspended"
+	}
+	if count := len(response.GetPausedSchedules()); count > 0 {
+		text += ", " + message.Counted(count, "schedule") + " paused to keep users off"
+	}
+	return text
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/internal/effect"
+	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/wire"
 )
@@ -31,7 +32,7 @@ func showFlagPage(ctx context.Context, a *command.App, n *remote.Node, response 
 		return err
 	}
 	usage := fetchUsageSummary(ctx, n, f.GetKey(), now)
-	suspended := suspendedSchedules(ctx, n, f.GetKey())
+	suspended := schedulesInState(ctx, n, model.ScheduleSuspended, f.GetKey())
 	a.ShowPage(func(p *output.Page) {
 		status := stateText(s)
 		p.Title(

@@ -91,7 +91,9 @@ func undoChange(ctx context.Context, a *command.App, n *remote.Node, w *command.
 	case last.GetBefore() == last.GetAfter(): // an override: restoring a version would revert an unrelated change
 		help := "hoist rollout --help"
 		if strings.HasPrefix(verb, "schedule.") {
-			help = "hoist flag schedule list " + key + "; or hoist flag kill " + key + ", which suspends its schedules at once"
+			help = "hoist flag schedule list " + key + "; or hoist flag kill " + key + ", which stops its schedules at once"
+		} else if verb == (fsm.KillRollouts{}).Verb() {
+			help = "hoist flag schedule list " + key + " and hoist flag schedule resume ID, to resume a schedule; or " + help
 		} else if verb == "flag.disable" { // the disable only ended an occurrence
 			help = "hoist flag schedule --help"
 		}

@@ -24,7 +24,7 @@ type flagWrite struct {
 	hidesFlag     bool   // the write is meant to hide the flag, so the no-effect hint is suppressed
 	removesFlag   bool   // clients lose the flag, so an operator at a terminal confirms it if the flag is in use
 	singleVariant bool   // one variant for all users is intended, so no hint suggests another
-	togglesKill   bool   // the write kills or unkills the flag, so its suspended schedules are listed
+	togglesKill   bool   // the write kills or unkills the flag, so its stopped schedules are listed
 	needsEnabling bool   // the write edits the rules of a definition that is disabled
 	enableHint    string // replaces the hint for a disabled flag, if set
 	call          func(ctx context.Context, n *remote.Node, key string, o *hoistv1.WriteOptions) (*hoistv1.FlagReceipt, error)
@@ -95,7 +95,7 @@ func writeFlag(ctx context.Context, a *command.App, n *remote.Node, w *command.W
 		a.Notef("note: flag %s is disabled in %s, so its rules and targets have no effect until it is enabled", key, n.Environment)
 	}
 	if write.togglesKill {
-		noteSuspendedSchedules(ctx, a, n, response.GetReceipt(), key)
+		noteStoppedSchedules(ctx, a, n, response.GetReceipt(), key)
 	}
 	return nil
 }

@@ -78,7 +78,7 @@ type RolloutServiceClient interface {
 	// longer in the replicated state. It has every event with its evidence, and every measurement
 	// with the provider's response. A server without a data directory stores no history.
 	History(context.Context, *v1.RolloutHistoryRequest) (*v1.RolloutHistoryResponse, error)
-	// Aborts every rollout of the environment, pauses its experiments and suspends its schedules.
+	// Aborts every rollout of the environment, pauses its experiments and stops its schedules.
 	// Existing kills remain.
 	KillAll(context.Context, *v1.KillRolloutsRequest) (*v1.KillRolloutsResponse, error)
 	// Stops every start, step and completion of rollouts in the environment; aborts and kills still work.
@@ -316,7 +316,7 @@ type RolloutServiceHandler interface {
 	// longer in the replicated state. It has every event with its evidence, and every measurement
 	// with the provider's response. A server without a data directory stores no history.
 	History(context.Context, *v1.RolloutHistoryRequest) (*v1.RolloutHistoryResponse, error)
-	// Aborts every rollout of the environment, pauses its experiments and suspends its schedules.
+	// Aborts every rollout of the environment, pauses its experiments and stops its schedules.
 	// Existing kills remain.
 	KillAll(context.Context, *v1.KillRolloutsRequest) (*v1.KillRolloutsResponse, error)
 	// Stops every start, step and completion of rollouts in the environment; aborts and kills still work.

@@ -12,6 +12,10 @@ replicas: 3
 # to deregister a pod. The termination grace period is 60 seconds longer. Set 0 for an image that has no drain_time setting.
 drainSeconds: 15
 
+# "helm upgrade" does not restart the servers or the edges while one of them is not ready. To repair them with such an upgrade, set the
+# number of the new revision, which the error states. A number applies once, even with --reuse-values; true disables the check.
+forceRestart: false
+
 # The configuration file of "hoist server", for example log_level: debug.
 settings: {}
 
@@ -99,7 +103,7 @@ recovery:
   # suspended CronJobs, which run only when you start one. Follow docs/operations/runbooks.md.
   enabled: false
 
-# Read-only relays: docs/operations/edge.md. Of the values above, only image, drainSeconds and serviceMonitor apply to them.
+# Read-only relays: docs/operations/edge.md. Of the values above, only image, drainSeconds, forceRestart and serviceMonitor apply to them.
 edge:
   enabled: false
   # Installs no servers, for edges in another Kubernetes cluster. Requires upstream.urls.
@@ -107,7 +111,8 @@ edge:
   replicas: 2
   # Required. The first is the default for requests that specify none.
   environments: []
-  # Required: a Secret with an edge token in "token". Restart the edges after you change the token.
+  # Required: a Secret with an edge token in "token". After you change the token, restart the edges with an upgrade that changes
+  # edge.podAnnotations. "kubectl rollout restart" would stop the last edge even if the others are not ready.
   tokenSecret: ""
   upstream:
     # Servers or other edges. Default: the Service of this release, with its CA and tls.clientSecret.

@@ -6,110 +6,22 @@
 {{- $labels := printf "%s\n%s" $selector (include "hoist.versionLabels" .) }}
 {{- $tlsSecret := include "hoist.edgeTLSSecret" . }}
 {{- $scheme := ternary "http" "https" (empty $tlsSecret) }}
-{{- $urls := ($edge.upstream).urls }}
-{{- $caSecret := ($edge.upstream).caSecret }}
-{{- $clientSecret := ($edge.upstream).clientSecret }}
-{{- $plaintext := and (not $urls) (not .Values.tls.enabled) }}
-{{- if not $urls }}
-{{- $urls = list (printf "%s://%s.%s.svc:7700" (ternary "http" "https" $plaintext) (include "hoist.name" .) .Release.Namespace) }}
-{{- $caSecret = $caSecret | default (ternary "" (include "hoist.tlsSecret" .) $plaintext) }}
-{{- $clientSecret = $clientSecret | default .Values.tls.clientSecret }}
-{{- end }}
-{{- $token := dict "name" "HOIST_TOKEN" "valueFrom" (dict "secretKeyRef" (dict "name" $edge.tokenSecret "key" "token")) }}
+{{- $pod := include "hoist.edgePod" . }}
+{{- $replicas := dig "replicas" 2 $edge }}
 # A StatefulSet, because the servers recognize the replacement of a crashed edge by its host name, and the cache must outlive the pod.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: {{ $name }}
   labels: {{- $labels | nindent 4 }}
+  annotations: {{- include "hoist.checkRestart" (dict "root" . "name" $name "pod" $pod "replicas" $replicas) | nindent 4 }}
 spec:
   serviceName: {{ $name }}
-  replicas: {{ dig "replicas" 2 $edge }}
+  replicas: {{ $replicas }}
   podManagementPolicy: Parallel
   selector:
     matchLabels: {{- $selector | nindent 6 }}
-  template:
-    metadata:
-      labels: {{- $labels | nindent 8 }}
-      {{- with $edge.podAnnotations }}
-      annotations: {{- include "hoist.stringMap" . | nindent 8 }}
-      {{- end }}
-    spec:
-      {{- include "hoist.podSpec" (dict "root" . "placement" $edge "selector" $selector) | nindent 6 }}
-      containers:
-        - name: hoist
-          {{- include "hoist.container" . | nindent 10 }}
-          args:
-            - edge
-            - --http=0.0.0.0:7710
-            - --data-dir=/var/lib/hoist
-            - {{ printf "--upstream=%s" (join "," $urls) | quote }}
-            - {{ printf "--env=%s" (join "," $edge.environments) | quote }}
-            {{- with int .Values.drainSeconds }}
-            - --drain-time={{ . }}s
-            {{- end }}
-            {{- if $plaintext }}
-            - --insecure-token
-            {{- end }}
-            {{- if $caSecret }}
-            - --ca-file=/etc/hoist/upstream/ca.crt
-            {{- end }}
-            {{- if $clientSecret }}
-            - --cert-file=/etc/hoist/client/tls.crt
-            - --key-file=/etc/hoist/client/tls.key
-            {{- end }}
-            {{- if $tlsSecret }}
-            - --tls-cert-file=/etc/hoist/tls/tls.crt
-            - --tls-key-file=/etc/hoist/tls/tls.key
-            {{- end }}
-            {{- range $edge.extraArgs }}
-            - {{ quote . }}
-            {{- end }}
-          env: {{- include "hoist.mergeEnv" (prepend ($edge.extraEnv | default list) $token) | trim | nindent 12 }}
-          ports:
-            - {name: api, containerPort: 7710}
-          # No probe depends on the upstream, because an edge serves its cache without it.
-          startupProbe:
-            httpGet: {path: /healthz, port: api, scheme: {{ upper $scheme }}}
-            periodSeconds: 2
-            failureThreshold: 150
-          livenessProbe:
-            httpGet: {path: /healthz, port: api, scheme: {{ upper $scheme }}}
-            periodSeconds: 10
-            timeoutSeconds: 5
-            failureThreshold: 6
-          readinessProbe:
-            httpGet: {path: /readyz, port: api, scheme: {{ upper $scheme }}}
-            periodSeconds: 5
-            timeoutSeconds: 3
-          {{- $resources := dict "requests" (dict "cpu" "100m" "memory" "128Mi") "limits" (dict "memory" "512Mi") }}
-          resources: {{- toYaml (dig "resources" $resources $edge) | nindent 12 }}
-          volumeMounts:
-            - {name: data, mountPath: /var/lib/hoist}
-            {{- if $caSecret }}
-            - {name: upstream-ca, mountPath: /etc/hoist/upstream, readOnly: true}
-            {{- end }}
-            {{- if $clientSecret }}
-            - {name: client-tls, mountPath: /etc/hoist/client, readOnly: true}
-            {{- end }}
-            {{- if $tlsSecret }}
-            - {name: tls, mountPath: /etc/hoist/tls, readOnly: true}
-            {{- end }}
-            {{- with $edge.extraVolumeMounts }}{{ toYaml . | nindent 12 }}{{ end }}
-      {{- if or $caSecret $clientSecret $tlsSecret $edge.extraVolumes }}
-      volumes:
-        {{- with $caSecret }}
-        # Only the CA: this Secret may also hold the servers' private key.
-        - {name: upstream-ca, secret: {secretName: {{ quote . }}, items: [{key: ca.crt, path: ca.crt}]}}
-        {{- end }}
-        {{- with $clientSecret }}
-        - {name: client-tls, secret: {secretName: {{ quote . }}, defaultMode: 0440}}
-        {{- end }}
-        {{- with $tlsSecret }}
-        - {name: tls, secret: {secretName: {{ quote . }}, defaultMode: 0440}}
-        {{- end }}
-        {{- with $edge.extraVolumes }}{{ toYaml . | nindent 8 }}{{ end }}
-      {{- end }}
+  template: {{- $pod | nindent 4 }}
   volumeClaimTemplates:
     - metadata: {name: data}
       spec:
@@ -150,4 +62,103 @@ spec:
 ---
 {{ include "hoist.serviceMonitor" (dict "root" . "service" $name "labels" $labels "selector" $selector "tlsSecret" $tlsSecret) }}
 {{- end }}
+{{- end }}
+
+{{- define "hoist.edgePod" -}}
+{{- $edge := .Values.edge }}
+{{- $selector := include "hoist.edgeSelector" . }}
+{{- $labels := printf "%s\n%s" $selector (include "hoist.versionLabels" .) }}
+{{- $tlsSecret := include "hoist.edgeTLSSecret" . }}
+{{- $scheme := ternary "http" "https" (empty $tlsSecret) }}
+{{- $urls := ($edge.upstream).urls }}
+{{- $caSecret := ($edge.upstream).caSecret }}
+{{- $clientSecret := ($edge.upstream).clientSecret }}
+{{- $plaintext := and (not $urls) (not .Values.tls.enabled) }}
+{{- if not $urls }}
+{{- $urls = list (printf "%s://%s.%s.svc:7700" (ternary "http" "https" $plaintext) (include "hoist.name" .) .Release.Namespace) }}
+{{- $caSecret = $caSecret | default (ternary "" (include "hoist.tlsSecret" .) $plaintext) }}
+{{- $clientSecret = $clientSecret | default .Values.tls.clientSecret }}
+{{- end }}
+{{- $token := dict "name" "HOIST_TOKEN" "valueFrom" (dict "secretKeyRef" (dict "name" $edge.tokenSecret "key" "token")) -}}
+metadata:
+  labels: {{- $labels | nindent 4 }}
+  {{- with $edge.podAnnotations }}
+  annotations: {{- include "hoist.stringMap" . | nindent 4 }}
+  {{- end }}
+spec:
+  {{- include "hoist.podSpec" (dict "root" . "placement" $edge "selector" $selector) | nindent 2 }}
+  containers:
+    - name: hoist
+      {{- include "hoist.container" . | nindent 6 }}
+      args:
+        - edge
+        - --http=0.0.0.0:7710
+        - --data-dir=/var/lib/hoist
+        - {{ printf "--upstream=%s" (join "," $urls) | quote }}
+        - {{ printf "--env=%s" (join "," $edge.environments) | quote }}
+        {{- with int .Values.drainSeconds }}
+        - --drain-time={{ . }}s
+        {{- end }}
+        {{- if $plaintext }}
+        - --insecure-token
+        {{- end }}
+        {{- if $caSecret }}
+        - --ca-file=/etc/hoist/upstream/ca.crt
+        {{- end }}
+        {{- if $clientSecret }}
+        - --cert-file=/etc/hoist/client/tls.crt
+        - --key-file=/etc/hoist/client/tls.key
+        {{- end }}
+        {{- if $tlsSecret }}
+        - --tls-cert-file=/etc/hoist/tls/tls.crt
+        - --tls-key-file=/etc/hoist/tls/tls.key
+        {{- end }}
+        {{- range $edge.extraArgs }}
+        - {{ quote . }}
+        {{- end }}
+      env: {{- include "hoist.mergeEnv" (prepend ($edge.extraEnv | default list) $token) | trim | nindent 8 }}
+      ports:
+        - {name: api, containerPort: 7710}
+      # No probe depends on the upstream, because an edge serves its cache without it.
+      startupProbe:
+        httpGet: {path: /healthz, port: api, scheme: {{ upper $scheme }}}
+        periodSeconds: 2
+        failureThreshold: 150
+      livenessProbe:
+        httpGet: {path: /healthz, port: api, scheme: {{ upper $scheme }}}
+        periodSeconds: 10
+        timeoutSeconds: 5
+        failureThreshold: 6
+      readinessProbe:
+        httpGet: {path: /readyz, port: api, scheme: {{ upper $scheme }}}
+        periodSeconds: 5
+        timeoutSeconds: 3
+      {{- $resources := dict "requests" (dict "cpu" "100m" "memory" "128Mi") "limits" (dict "memory" "512Mi") }}
+      resources: {{- toYaml (dig "resources" $resources $edge) | nindent 8 }}
+      volumeMounts:
+        - {name: data, mountPath: /var/lib/hoist}
+        {{- if $caSecret }}
+        - {name: upstream-ca, mountPath: /etc/hoist/upstream, readOnly: true}
+        {{- end }}
+        {{- if $clientSecret }}
+        - {name: client-tls, mountPath: /etc/hoist/client, readOnly: true}
+        {{- end }}
+        {{- if $tlsSecret }}
+        - {name: tls, mountPath: /etc/hoist/tls, readOnly: true}
+        {{- end }}
+        {{- with $edge.extraVolumeMounts }}{{ toYaml . | nindent 8 }}{{ end }}
+  {{- if or $caSecret $clientSecret $tlsSecret $edge.extraVolumes }}
+  volumes:
+    {{- with $caSecret }}
+    # Only the CA: this Secret may also hold the servers' private key.
+    - {name: upstream-ca, secret: {secretName: {{ quote . }}, items: [{key: ca.crt, path: ca.crt}]}}
+    {{- end }}
+    {{- with $clientSecret }}
+    - {name: client-tls, secret: {secretName: {{ quote . }}, defaultMode: 0440}}
+    {{- end }}
+    {{- with $tlsSecret }}
+    - {name: tls, secret: {secretName: {{ quote . }}, defaultMode: 0440}}
+    {{- end }}
+    {{- with $edge.extraVolumes }}{{ toYaml . | nindent 4 }}{{ end }}
+  {{- end }}
 {{- end }}

@@ -1,6 +1,7 @@
 package flagcmd
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"io"
@@ -14,43 +15,83 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
-// checkUndoIsIntended keeps an undo from reverting a rescue that came just before it. It rejects the undo of an automatic rescue. It
-// warns before it ends another operator's kill, and asks at the terminal, which may be nil.
+const (
+	verbGuardRevert = "guard.revert"
+	endsKillWarning = "warning: this ends the kill of flag %s by %s at %s"
+)
+
+// checkUndoIsIntended keeps an undo from reverting a rescue that came just before it. It rejects the undo of an automatic rescue. At the
+// terminal, which may be nil, it asks before it ends a kill or reverts a restore.
 func checkUndoIsIntended(
 	ctx context.Context, a *command.App, n *remote.Node, w *command.Writing, terminal io.Reader, key string, last *hoistv1.AuditRow,
 ) error {
-	actor, at := last.GetActor(), output.Time(last.GetAt())
+	actor, by, at := last.GetActor(), output.Attribution(last), output.Time(last.GetAt())
+	options := " -e " + n.Environment + a.Target.Options
 	anyway := fmt.Sprintf("hoist flag undo %s --if-revision %d%s", key, last.GetRevision(), a.Target.Options)
+	isKill := last.GetVerb() == (fsm.Kill{}).Verb()
 	switch {
-	case last.GetVerb() == "guard.revert":
+	case last.GetVerb() == verbGuardRevert:
 		return failure.New(anyway+", to restore the change that failed",
 			"a guard already reverted the last change of flag %s at %s (revision %d); nothing to undo", key, at, last.GetRevision())
-	case last.GetVerb() != (fsm.Kill{}).Verb():
-		return nil
-	case actor.GetKind() == model.ActorTrigger || actor.GetKind() == model.ActorSystem && last.GetOrigin() == nil:
-		by := output.Attribution(last)
+	case isKill && (actor.GetKind() == model.ActorTrigger || actor.GetKind() == model.ActorSystem && last.GetOrigin() == nil):
 		if actor.GetKind() == model.ActorSystem {
 			by = "hoist"
 		}
-		return failure.New(
-			fmt.Sprintf("hoist flag history %s and hoist flag restore, to revert an edit; or %s, to end the kill", key, anyway),
+		return failure.New(fmt.Sprintf("%s, to revert an edit; or %s, to end the kill", revertEditCommand(ctx, n, key, options), anyway),
 			"flag %s was killed automatically by %s at %s (revision %d), and an undo would end that kill; nothing was written",
 			key, by, at, last.GetRevision())
-	case actor.GetKind() == model.ActorAnonymous:
+	case isKill && terminal == nil:
+		return warnOfOtherOperatorsKill(ctx, a, n, key, last)
+	case isKill:
+		if err := checkKillBeganAt(ctx, n, key, last.GetRevision()); err != nil {
+			return err
+		}
+		a.Notef(endsKillWarning, key, by, at)
+		a.Notef("to revert the last edit instead, and keep the kill: %s", revertEditCommand(ctx, n, key, options))
+	case terminal != nil && last.GetVerb() == (fsm.Restore{}).Verb():
+		a.Notef("warning: this brings back the definition of flag %s that %s reverted at %s", key, by, at)
+		a.Notef("to go further back instead: %s", revertEditCommand(ctx, n, key, options))
+	default:
+		return nil
+	}
+	if w.DryRun || w.Change != "" || w.EditChange != "" {
+		return nil
+	}
+	return a.AskToContinue(ctx, terminal, anyway+", to skip the question")
+}
+
+// warnOfOtherOperatorsKill warns a script that its undo ends a kill that the caller did not make.
+func warnOfOtherOperatorsKill(ctx context.Context, a *command.App, n *remote.Node, key string, kill *hoistv1.AuditRow) error {
+	if kill.GetActor().GetKind() == model.ActorAnonymous {
 		return nil
 	}
 	self, err := n.Tokens.Self(ctx, &hoistv1.SelfRequest{})
-	if err != nil {
-		return err
+	if err == nil && self.GetActor().GetId() != kill.GetActor().GetId() {
+		a.Notef(endsKillWarning, key, output.Attribution(kill), output.Time(kill.GetAt()))
 	}
-	if self.GetActor().GetId() == actor.GetId() {
-		return nil
+	return err
+}
+
+// revertEditCommand returns the command that reverts the last edit of a flag that is still in effect. If the history does not show that
+// edit, the result names the commands that find it.
+func revertEditCommand(ctx context.Context, n *remote.Node, key, options string) string {
+	history, _ := n.Flags.History(ctx, &hoistv1.HistoryRequest{Environment: n.Environment, Key: key, Limit: 20}) // advice is optional
+	if earlier := versionBeforeLastEdit(history.GetVersions()); len(earlier.GetRecord()) > 0 {
+		return fmt.Sprintf("hoist flag restore %s --revision %d%s", key, earlier.GetRevision(), options)
 	}
-	a.Notef("warning: this ends the kill of flag %s by %s at %s", key, output.Attribution(last), at)
-	if terminal == nil || w.DryRun || w.Change != "" || w.EditChange != "" {
-		return nil
+	return fmt.Sprintf("hoist flag history %s%s and hoist flag restore", key, options)
+}
+
+// versionBeforeLastEdit returns the version that preceded the current definition when an edit first wrote it, or nil. A restore or a
+// guard's revert is no edit, and the version before it is the one that was wrong. versions are newest first.
+func versionBeforeLastEdit(versions []*hoistv1.Version) *hoistv1.Version {
+	for i := 0; i+1 < len(versions); i++ {
+		v := versions[i]
+		if v.GetVerb() != (fsm.Restore{}).Verb() && v.GetVerb() != verbGuardRevert && bytes.Equal(v.GetRecord(), versions[0].GetRecord()) {
+			return versions[i+1]
+		}
 	}
-	return a.AskToContinue(ctx, terminal, anyway)
+	return nil
 }
 
 // checkKillBeganAt rejects the undo of "flag kill --update". Its audit event has the verb of a kill, but the kill itself is older.

@@ -1,0 +1,60 @@
+package cli
+
+import (
+	"io"
+	"os"
+	"os/exec"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/cmd/hoist/internal/hoisttest"
+)
+
+// undoOnTerminal runs "flag undo checkout" on a pseudo-terminal with a typed reply, and returns the screen.
+func undoOnTerminal(t *testing.T, reply string) string {
+	t.Helper()
+	terminal, master := hoisttest.OpenTerminal(t)
+	process := exec.CommandContext(t.Context(), os.Args[0], "flag", "undo", "checkout")
+	process.Env = append(hoisttest.Variables(t).Environ(), "CI=", "NO_COLOR=1")
+	process.Stdin, process.Stdout, process.Stderr = terminal, terminal, terminal
+	require.NoError(t, process.Start())
+	require.NoError(t, terminal.Close())
+	_, err := master.WriteString(reply + "\n")
+	require.NoError(t, err)
+	screen, _ := io.ReadAll(master) // ends with an error when the process exits
+	require.Equal(t, reply == "y", process.Wait() == nil, "%s", screen)
+	return string(screen)
+}
+
+func TestFlagUndo_AsksAtTerminalAndNamesTheRestore(t *testing.T) {
+	t.Parallel()
+	startDevServer(t)
+	served := func() string { return mustRun(t, "eval", "checkout", "-o", "json") }
+	followAdvice := func(screen string) {
+		require.Contains(t, screen, "Continue? [y/N]")
+		advice := regexp.MustCompile(`flag restore checkout --revision \d+ -e dev`).FindString(screen)
+		require.NotEmpty(t, advice, screen)
+		mustRun(t, strings.Fields(advice)...)
+	}
+	mustRun(t, "flag", "create", "checkout", "--default", "off", "--enabled", "--owner", "first")
+	mustRun(t, "flag", "set", "checkout", "--owner", "second")
+	mustRun(t, "flag", "set", "checkout", "--default", "on")
+	mustRun(t, "flag", "kill", "checkout")
+
+	followAdvice(undoOnTerminal(t, ""))
+	require.Contains(t, mustRun(t, "flag", "get", "checkout"), "killed")
+	followAdvice(undoOnTerminal(t, "")) // it would bring back the bad edit
+	require.Contains(t, mustRun(t, "flag", "get", "checkout"), "first")
+	mustRun(t, "flag", "unkill", "checkout")
+	require.Contains(t, served(), `"off"`)
+
+	mustRun(t, "flag", "set", "checkout", "--default", "on")
+	for _, undo := range []func(){func() { undoOnTerminal(t, "y") }, func() { mustRun(t, "flag", "undo", "checkout") }} {
+		mustRun(t, "flag", "kill", "checkout")
+		undo()
+		require.Contains(t, served(), `"on"`)
+	}
+}

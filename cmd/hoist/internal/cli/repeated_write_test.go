@@ -202,12 +202,29 @@ func TestWait_RepeatUnderDefaultGuardNeedsNoClusterToken(t *testing.T) {
 	startDevWithBetaAndGuardTemplates(t)
 	job := []string{"flag", "enable", "beta", "--wait", "--token", createToken(t, "ci", "editor")}
 	for range 2 {
-		mustFail(t, failure.ExitTimeout, "cannot confirm that all servers", job...)
+		mustRunWithStderr(t, "--wait did not wait for the other servers", job...)
 	}
 	mustRun(t, "flag", "disable", "beta")
 	mustRun(t, "env", "policy", "--guard", "1s")
 	mustRunWithStderr(t, "passed", job...)
 	assert.Contains(t, mustRun(t, job...), "no change")
+}
+
+func TestWait_UnguardedWriteSucceedsWithoutClusterToken(t *testing.T) {
+	startDevWithBetaAndGuardTemplates(t)
+	mustRun(t, "flag", "enable", "beta")
+	mustRun(t, "env", "policy", "--guard", "1h")
+	request := requestChange(t, "flag", "disable", "beta")
+	operator := createToken(t, "olga", "operator")
+	for _, write := range [][]string{
+		{"change", "apply", request}, {"flag", "kill", "beta"}, {"flag", "kill", "--all-rollouts"}, {"token", "revoke", operator},
+	} {
+		got := runHoist(t, append(write, "--wait", "--token", operator)...)
+		assert.Zero(t, got.Code, got.Stderr)
+		assert.Contains(t, got.Stderr, "--wait did not wait for the other servers", write)
+		assert.NotEmpty(t, got.Stdout, write)
+	}
+	assert.NotContains(t, runHoist(t, "flag", "kill", "beta", "--wait").Stderr, "did not wait")
 }
 
 func TestChangeApply_RepeatWaitsForClients(t *testing.T) {

@@ -28,7 +28,6 @@ import (
 // guardOptions holds the guard options of a write. The server validates them.
 type guardOptions struct {
 	duration, template string
-	supported          bool // the command can be guarded
 }
 
 // addGuardOptions adds --guard and --guard-template if the command sends can be guarded. A kill accepts them without showing them, so that
@@ -47,7 +46,6 @@ func (a *App) addGuardOptions(c *cobra.Command, w *Writing, sends fsm.Command) {
 		f.Lookup("guard").Hidden, f.Lookup("guard-template").Hidden = true, true
 		return
 	}
-	w.guard.supported = true
 	f.Lookup("wait").Usage = "wait for the result of the write's guard; without a guard, " + f.Lookup("wait").Usage
 	inner := c.RunE
 	c.RunE = func(cmd *cobra.Command, args []string) error {
@@ -62,17 +60,6 @@ func (a *App) addGuardOptions(c *cobra.Command, w *Writing, sends fsm.Command) {
 		}
 		return inner(cmd, args)
 	}
-}
-
-// usesDefaultGuard reports whether the environment's policy guards the write. It returns false if the policy cannot be read.
-func (w *Writing) usesDefaultGuard(ctx context.Context, n *remote.Node) bool {
-	if !w.guard.supported || w.guard.duration != "" {
-		return false
-	}
-	all, err := n.Envs.List(ctx, &hoistv1.ListEnvironmentsRequest{})
-	return err == nil && slices.ContainsFunc(all.GetEnvironments(), func(e *hoistv1.Environment) bool {
-		return e.GetKey() == n.Environment && cmp.Or(e.GetPolicy().GetGuard(), model.GuardOff) != model.GuardOff
-	})
 }
 
 // WaitLimit returns the limit of a wait for a guard: an explicit --timeout, or else 0 for none.

@@ -92,7 +92,7 @@ func (a *App) addWriteOptions(c *cobra.Command, sends fsm.Command) (*cobra.Comma
 	w := WriteFlags(c, sends)
 	f := c.Flags()
 	f.Uint64Var(&w.IfRevision, "if-revision", 0, "write only if the object still has this revision; 0: only if it does not exist")
-	f.BoolVar(&w.Wait, "wait", false, "wait until every server has applied the write; requires a token created with --everywhere")
+	f.BoolVar(&w.Wait, "wait", false, "wait until every server has applied the write, if the token was created with --everywhere")
 	if reachesClients(sends) {
 		AddWaitFor(c, w)
 	}
@@ -280,26 +280,31 @@ func (a *App) printResult(ctx context.Context, n *remote.Node, w *Writing, done 
 	return nil
 }
 
-// awaitAllMembers waits until every member that serves an API has applied the receipt's revision.
+// NoteWaitSkipped reports that --wait has nothing to wait for, because the token may not list the servers.
+func (a *App) NoteWaitSkipped() {
+	a.Notef("note: a majority has stored the write; --wait did not wait for the other servers, " +
+		"which needs a token created with --everywhere")
+}
+
+// awaitAllMembers waits until every member that serves an API has applied the receipt's revision. If the token may not list the members,
+// the successful write is the result.
 func (a *App) awaitAllMembers(ctx context.Context, n *remote.Node, w *Writing, receipt *hoistv1.Receipt) error {
 	ctx, cancel := context.WithTimeout(ctx, a.Timeout)
 	defer cancel()
 	defer a.Progress("waiting for all servers")()
 	members, err := n.Cluster.Members(ctx, &hoistv1.MembersRequest{})
-	if err != nil { // the write succeeded; only the confirmation is missing
-		try := "hoist cluster status"
-		if connect.CodeOf(err) == connect.CodePermissionDenied {
-			// A tenant's token can wait only for guards. A change request has none yet, and ReportGuard handles earlier ones.
-			if receipt.GetChangeId() != "" || !receipt.GetChanged() && w.usesDefaultGuard(ctx, n) {
-				return nil
-			}
-			try = "nothing: the other servers usually apply it within milliseconds; --wait requires a token created with --everywhere"
+	if connect.CodeOf(err) == connect.CodePermissionDenied {
+		if receipt.GetChangeId() == "" { // a change request has no effect that needs to arrive
+			a.NoteWaitSkipped()
 		}
+		return nil
+	}
+	if err != nil { // the write succeeded; only the confirmation is missing
 		return &failure.Error{
 			Code: failure.ExitTimeout,
 			Message: fmt.Sprintf("written at revision %d, but cannot confirm that all servers have applied it: %s",
 				receipt.GetRevision(), failure.From(err).Message),
-			Try: try,
+			Try: "hoist cluster status",
 		}
 	}
 	for _, m := range members.GetMembers() {

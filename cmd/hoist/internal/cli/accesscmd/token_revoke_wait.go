@@ -26,8 +26,15 @@ func awaitOwnRevocation(ctx context.Context, a *command.App, n *remote.Node, w *
 		return revoke() // it reports an invalid token or an unreachable server itself
 	}
 	members, err := n.Cluster.Members(ctx, &hoistv1.MembersRequest{})
+	if connect.CodeOf(err) == connect.CodePermissionDenied {
+		w.Wait = false
+		if err = revoke(); err == nil {
+			a.NoteWaitSkipped()
+		}
+		return err
+	}
 	if err != nil {
-		return revoke() // it reports that --wait is not permitted
+		return revoke() // it reports that the servers cannot be listed
 	}
 	// A loopback address may reach a different server, whose rejection would prove nothing.
 	unreachable := map[string]error{}

@@ -12,6 +12,7 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/internal/clients"
+	"github.com/hoistflags/hoist/transport/internal/tokenexpiry"
 	"github.com/hoistflags/hoist/transport/metrics"
 )
 
@@ -31,7 +32,8 @@ func (s *Server) openClients() error {
 		func(scope model.Scope, revision uint64) {
 			s.hub.RequestConfirmation(scope.Tenant, scope.Environment, revision)
 		})
-	return errors.Join(s.cfg.Registry.Register(s.clients.Collector()), s.cfg.Registry.Register(metrics.FlagChanges(s.cfg.Store)))
+	return errors.Join(s.cfg.Registry.Register(s.clients.Collector()), s.cfg.Registry.Register(metrics.FlagChanges(s.cfg.Store)),
+		s.cfg.Registry.Register(tokenexpiry.Collector(s.cfg.Store)))
 }
 
 // replicateClients keeps the edges known beyond a crash or the removal of this server, until ctx ends.

@@ -198,3 +198,31 @@ func TestDelivery_PartialViewBlocksGuardOnlyWithReportingClients(t *testing.T) {
 		f.requireDelivery("a", true)
 	})
 }
+
+func TestDelivery_EdgeAloneConfirmsOnlyWithoutApplications(t *testing.T) {
+	withFleetServingCheckout(t, func(t *testing.T, f *fleet) {
+		f.startServerOnNode("a", f.node, "")
+		f.startEdge("berlin", "a", f.newLink())
+		f.requireDelivery("a", true)
+		f.reportClientStatus("a", &hoistv1.ClientStatus{Client: &hoistv1.ClientInfo{Session: "suspended"}, Sequence: 1})
+		time.Sleep(80 * time.Second)
+		counts := f.requireDelivery("a", false).GetCounts()
+		require.Equal(t, []uint32{1, 0, 1}, []uint32{counts.GetCurrent(), counts.GetLagging(), counts.GetSilent()})
+		f.startSDK("redeployed", "http://berlin", f.newLink())
+		f.requireDelivery("a", true)
+	})
+}
+
+func TestDelivery_EdgesDoNotOutvoteLaggingApplications(t *testing.T) {
+	withFleetServingCheckout(t, func(t *testing.T, f *fleet) {
+		f.startServerOnNode("a", f.node, "")
+		f.startEdge("berlin", "a", f.newLink())
+		f.startSDK("current", "http://a", f.newLink())
+		for i, session := range []string{"one", "two"} {
+			f.reportClientStatus("a", &hoistv1.ClientStatus{Client: &hoistv1.ClientInfo{Session: session}, Sequence: 1})
+			lagging, err := f.servers["a"].AwaitRevision(t.Context(), apitest.DevScope, f.killCheckoutFlag().Revision, 0)
+			require.NoError(t, err)
+			require.Equal(t, i == 1, lagging, session)
+		}
+	})
+}

@@ -341,6 +341,7 @@ func TestDelivery_WaitsForSuspendedEdge(t *testing.T) {
 		got = f.waitForDelivery("a", kill, time.Second)
 		require.False(t, got.GetConfirmed(), "the end of a stream is not an exit")
 		time.Sleep(10 * time.Minute)
+		f.startSDK("healthy", "http://outer", f.newLink())
 		got = f.waitForDelivery("a", kill, time.Second)
 		require.True(t, got.GetConfirmed(), "the edges have not reported for 30 minutes: %v", got)
 	})

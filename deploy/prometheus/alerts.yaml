@@ -100,6 +100,20 @@ groups:
         annotations:
           summary: "a snapshot of {{ $labels.instance }} does not load, or cannot be verified"
           runbook_url: https://github.com/hoistflags/hoist/blob/main/docs/alerts.md#hoistsnapshotproblem
+      - alert: HoistTokenExpires
+        expr: |-
+          max by (namespace, job, tenant, kind, id, name) (hoist_token_expiry_timestamp_seconds) - time() > 0
+          and max by (namespace, job, tenant, kind, id, name) (hoist_token_renewal_timestamp_seconds) <= time()
+        labels: {severity: warning}
+        annotations:
+          summary: "the {{ $labels.kind }} token {{ or $labels.name $labels.id }} expires in {{ $value | humanizeDuration }}"
+          runbook_url: https://github.com/hoistflags/hoist/blob/main/docs/alerts.md#hoisttokenexpires
+      - alert: HoistTokenExpired
+        expr: max by (namespace, job, tenant, kind, id, name) (hoist_token_expiry_timestamp_seconds) <= time()
+        labels: {severity: warning}
+        annotations:
+          summary: "the {{ $labels.kind }} token {{ or $labels.name $labels.id }} has expired without a successor"
+          runbook_url: https://github.com/hoistflags/hoist/blob/main/docs/alerts.md#hoisttokenexpired
       - alert: HoistBackupFails
         expr: increase(hoist_backup_failures_total[25m]) > 0 # a failed backup is retried every 10 minutes
         for: 30m

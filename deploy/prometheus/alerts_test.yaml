@@ -239,6 +239,31 @@ tests:
         alertname: HoistCertificateExpires
   - interval: 1m
     input_series:
+      - {series: 'hoist_token_expiry_timestamp_seconds{instance="a:7700",job="hoist",kind="trigger",id="x",name="pay"}', values: '3600x70'}
+      - {series: 'hoist_token_renewal_timestamp_seconds{instance="a:7700",job="hoist",kind="trigger",id="x",name="pay"}', values: '900x70'}
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: HoistTokenExpires
+      - eval_time: 30m
+        alertname: HoistTokenExpired
+      - eval_time: 30m
+        alertname: HoistTokenExpires
+        exp_alerts:
+          - exp_labels: {severity: warning, job: hoist, kind: trigger, id: x, name: pay}
+            exp_annotations:
+              summary: "the trigger token pay expires in 30m 0s"
+              runbook_url: https://github.com/hoistflags/hoist/blob/main/docs/alerts.md#hoisttokenexpires
+      - eval_time: 65m
+        alertname: HoistTokenExpires
+      - eval_time: 65m
+        alertname: HoistTokenExpired
+        exp_alerts:
+          - exp_labels: {severity: warning, job: hoist, kind: trigger, id: x, name: pay}
+            exp_annotations:
+              summary: "the trigger token pay has expired without a successor"
+              runbook_url: https://github.com/hoistflags/hoist/blob/main/docs/alerts.md#hoisttokenexpired
+  - interval: 1m
+    input_series:
       - {series: 'hoist_backup_failures_total{instance="a:7700",job="hoist"}', values: '0x9 1x9 2x9 3x9 4x9'}
     alert_rule_test:
       - eval_time: 45m

@@ -9,6 +9,7 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/apierror"
+	"github.com/hoistflags/hoist/transport/internal/tokenexpiry"
 )
 
 // ClusterAdmin provides the membership and maintenance operations behind ClusterService. Its errors are *model.Error.
@@ -137,13 +138,26 @@ func (s clusterService) Status(_ context.Context, _ *hoistv1.ClusterStatusReques
 		CertificateExpiresMs: unixMilli(status.CertificateExpires), CertificateDue: status.CertificateDue,
 		ExportProblem: status.ExportProblem, RecentElections: uint32(status.RecentElections),
 		SnapshotError: status.SnapshotError, UnloadableSnapshot: status.UnloadableSnapshot,
-		Setup: status.Setup, RestoredAtMs: lastRestore(state),
+		Setup: status.Setup, RestoredAtMs: lastRestore(state), ExpiringTokens: expiringTokens(state, time.Now()),
 		ClusterId: status.ClusterID, ClusterName: status.ClusterName, NodeId: status.NodeID, NodeName: status.NodeName,
 		Role: status.Role, Leader: status.Leader, Term: status.Term, Commit: status.Commit, Applied: state.Index(),
 		Quorum: int32(status.Quorum), CanLose: int32(status.CanLose), Insecure: status.Insecure, InClear: status.InClear,
 		Members: memberMessages(status.Members), DomainHash: state.DomainHash(), Version: s.version,
 		Margin: status.Margin, Waiting: status.Waiting, Position: s.position(state), SampledExperiments: countSampled(state),
 	}, nil
+}
+
+// expiringTokens returns the tokens that are due for renewal.
+func expiringTokens(state *fsm.State, now time.Time) (list []*hoistv1.ExpiringToken) {
+	for _, t := range tokenexpiry.Watched(state, now) {
+		if tokenexpiry.RenewalTime(t) <= now.UnixMilli() {
+			list = append(
+				list,
+				&hoistv1.ExpiringToken{Id: t.ID, Tenant: t.Tenant, Kind: string(t.Kind), Name: t.Name, ExpiresMs: t.Expires},
+			)
+		}
+	}
+	return list
 }
 
 // lastRestore returns the time of the last restore or recovery in Unix milliseconds, or 0.

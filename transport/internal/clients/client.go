@@ -100,6 +100,9 @@ func (c Client) Name() string {
 
 func (c Client) isEdge() bool { return c.SDK == edgeSDK || c.edgeToken }
 
+// reportsRevisions reports whether the client could confirm a write. A placeholder for lost clients cannot.
+func (c Client) reportsRevisions() bool { return c.State != Unconfirmed && c.lostBy == "" }
+
 // remote reports whether a server or edge evaluates flags for the client.
 func (c Client) remote() bool {
 	return c.Protocol == OFREP || c.Protocol == Connect || c.Protocol == FlagdRPC

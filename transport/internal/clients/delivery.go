@@ -44,14 +44,33 @@ type Delivery struct {
 	Counts map[string]int // by state
 }
 
-// Confirmed reports whether the view is complete, no client is lagging, and a client has confirmed the target if any could.
+// Confirmed reports whether the view is complete, no client is lagging, and a witness has confirmed the target if any could.
 func (d Delivery) Confirmed() bool {
-	return len(d.Partial) == 0 && d.Counts[Lagging] == 0 && (d.Counts[Current] > 0 || !d.hasReportingClients())
+	return len(d.Partial) == 0 && d.Counts[Lagging] == 0 && (d.countWitnesses()[Current] > 0 || !d.hasReportingClients())
 }
 
-// hasReportingClients reports whether any known client reports revisions. A placeholder for lost clients does not count.
+// countWitnesses counts, by state, the clients whose confirmation shows that users get a write. Those are the applications that report
+// revisions. An edge only relays flags to them, so edges count only if no such application is known.
+func (d Delivery) countWitnesses() map[string]int {
+	applications, edges := map[string]int{}, map[string]int{}
+	for _, c := range d.Clients {
+		switch {
+		case !c.reportsRevisions():
+		case c.SDK == edgeSDK:
+			edges[c.State]++
+		default:
+			applications[c.State]++
+		}
+	}
+	if len(applications) > 0 {
+		return applications
+	}
+	return edges
+}
+
+// hasReportingClients reports whether any known client reports revisions.
 func (d Delivery) hasReportingClients() bool {
-	return slices.ContainsFunc(d.Clients, func(c Client) bool { return c.State != Unconfirmed && c.lostBy == "" })
+	return slices.ContainsFunc(d.Clients, Client.reportsRevisions)
 }
 
 // Wait asks the clients to confirm a revision, and returns when the delivery is confirmed or after timeout. It fails if ctx ends, or if the
@@ -146,6 +165,7 @@ func (d *Directory) check(ctx context.Context, t Target, request bool) (Delivery
 		out.Clients = append(out.Clients, a.assess(s))
 	}
 	keepLaggingBehindEdges(out.Clients)
+	d.explainExpiredTokens(t.Scope, out.Clients)
 	out.Clients = append(out.Clients, v.lost...)
 	for _, c := range out.Clients {
 		out.Counts[c.State]++

@@ -29,7 +29,7 @@ func (d *Directory) AwaitFlag(ctx context.Context, scope model.Scope, flag strin
 	case got.Confirmed():
 		return true, fmt.Sprintf("served by %d of %d clients", got.Counts[Current], len(got.Clients))
 	case got.Counts[Lagging] == 0:
-		return false, "no client has confirmed the change, because all are silent"
+		return false, "no application has confirmed the change, because all are silent"
 	}
 	var names []string
 	for _, c := range got.Clients[:got.Counts[Lagging]] {
@@ -50,8 +50,8 @@ func (d *Directory) AwaitFlag(ctx context.Context, scope model.Scope, flag strin
 const guardWait = 2 * time.Second
 
 // AwaitRevision reports whether evidence is missing that users get a write. The evidence is a complete view in which every edge, and at
-// least half of the clients that are not silent, have the write. An environment without reporting clients needs none. age is the time since
-// the write: a client that was present then counts however long it has been silent.
+// least half of the witnesses that are not silent, have the write. An environment without reporting clients needs none. age is the time
+// since the write: a client that was present then counts however long it has been silent.
 func (d *Directory) AwaitRevision(ctx context.Context, scope model.Scope, revision uint64, age time.Duration) (lagging bool, err error) {
 	got, err := d.Wait(ctx, Target{
 		Scope:          scope,
@@ -61,6 +61,7 @@ func (d *Directory) AwaitRevision(ctx context.Context, scope model.Scope, revisi
 		AwaitConnected: true,
 	}, guardWait)
 	edgeLags := slices.ContainsFunc(got.Clients, func(c Client) bool { return c.State == Lagging && c.SDK == edgeSDK && !c.unreadable })
-	served := len(got.Partial) == 0 && !edgeLags && got.Counts[Current] >= max(got.Counts[Lagging], 1)
+	witnesses := got.countWitnesses()
+	served := len(got.Partial) == 0 && !edgeLags && witnesses[Current] >= max(witnesses[Lagging], 1)
 	return !served && got.hasReportingClients(), err
 }

@@ -200,8 +200,8 @@ func describeDelivery(got *hoistv1.WaitForDeliveryResponse, environment string) 
 			lines = append(lines, fmt.Sprintf("%s: %d more", group.state, group.count-named))
 		}
 	}
-	if !got.GetConfirmed() && counts.GetSilent() > 0 && counts.GetCurrent()+counts.GetLagging() == 0 && len(got.GetPartial()) == 0 {
-		lines = append(lines, "at least one client must confirm; a silent client is forgotten 10m after its last report")
+	if !got.GetConfirmed() && counts.GetSilent() > 0 && counts.GetLagging() == 0 && len(got.GetPartial()) == 0 {
+		lines = append(lines, "at least one client must confirm, not only edges; a silent client is forgotten 10m after its last report")
 	}
 	return append(lines, "unknown: browsers, and clients that never connected")
 }

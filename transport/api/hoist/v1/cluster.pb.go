@@ -117,8 +117,11 @@ type ClusterStatusResponse struct {
 	SnapshotError string `protobuf:"bytes,70,opt,name=snapshot_error,json=snapshotError,proto3" json:"snapshot_error,omitempty"`
 	// The directory of a snapshot that did not load and was set aside. Empty if there is none.
 	UnloadableSnapshot string `protobuf:"bytes,71,opt,name=unloadable_snapshot,json=unloadableSnapshot,proto3" json:"unloadable_snapshot,omitempty"`
-	unknownFields      protoimpl.UnknownFields
-	sizeCache          protoimpl.SizeCache
+	// The trigger, edge, server and break-glass tokens of all tenants that expire soon or have expired in the last 30 days, and are
+	// neither revoked nor replaced. At most 200.
+	ExpiringTokens []*ExpiringToken `protobuf:"bytes,80,rep,name=expiring_tokens,json=expiringTokens,proto3" json:"expiring_tokens,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *ClusterStatusResponse) Reset() {
@@ -375,6 +378,92 @@ func (x *ClusterStatusResponse) GetUnloadableSnapshot() string {
 	return ""
 }
 
+func (x *ClusterStatusResponse) GetExpiringTokens() []*ExpiringToken {
+	if x != nil {
+		return x.ExpiringTokens
+	}
+	return nil
+}
+
+// ExpiringToken is a token that is due for renewal.
+type ExpiringToken struct {
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Id     string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	Tenant string                 `protobuf:"bytes,2,opt,name=tenant,proto3" json:"tenant,omitempty"`
+	// As in Token.
+	Kind string `protobuf:"bytes,3,opt,name=kind,proto3" json:"kind,omitempty"`
+	Name string `protobuf:"bytes,4,opt,name=name,proto3" json:"name,omitempty"`
+	// In Unix milliseconds.
+	ExpiresMs     int64 `protobuf:"varint,5,opt,name=expires_ms,json=expiresMs,proto3" json:"expires_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ExpiringToken) Reset() {
+	*x = ExpiringToken{}
+	mi := &file_hoist_v1_cluster_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ExpiringToken) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ExpiringToken) ProtoMessage() {}
+
+func (x *ExpiringToken) ProtoReflect() protoreflect.Message {
+	mi := &file_hoist_v1_cluster_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ExpiringToken.ProtoReflect.Descriptor instead.
+func (*ExpiringToken) Descriptor() ([]byte, []int) {
+	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *ExpiringToken) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *ExpiringToken) GetTenant() string {
+	if x != nil {
+		return x.Tenant
+	}
+	return ""
+}
+
+func (x *ExpiringToken) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
+}
+
+func (x *ExpiringToken) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *ExpiringToken) GetExpiresMs() int64 {
+	if x != nil {
+		return x.ExpiresMs
+	}
+	return 0
+}
+
 // ServerSetup holds the settings of one server that "hoist doctor" checks.
 type ServerSetup struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -397,7 +486,7 @@ type ServerSetup struct {
 
 func (x *ServerSetup) Reset() {
 	*x = ServerSetup{}
-	mi := &file_hoist_v1_cluster_proto_msgTypes[2]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -409,7 +498,7 @@ func (x *ServerSetup) String() string {
 func (*ServerSetup) ProtoMessage() {}
 
 func (x *ServerSetup) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_cluster_proto_msgTypes[2]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -422,7 +511,7 @@ func (x *ServerSetup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerSetup.ProtoReflect.Descriptor instead.
 func (*ServerSetup) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{2}
+	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *ServerSetup) GetDevelopment() bool {
@@ -493,7 +582,7 @@ type ScheduledBackups struct {
 
 func (x *ScheduledBackups) Reset() {
 	*x = ScheduledBackups{}
-	mi := &file_hoist_v1_cluster_proto_msgTypes[3]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -505,7 +594,7 @@ func (x *ScheduledBackups) String() string {
 func (*ScheduledBackups) ProtoMessage() {}
 
 func (x *ScheduledBackups) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_cluster_proto_msgTypes[3]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -518,7 +607,7 @@ func (x *ScheduledBackups) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScheduledBackups.ProtoReflect.Descriptor instead.
 func (*ScheduledBackups) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{3}
+	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *ScheduledBackups) GetSetting() string {
@@ -597,7 +686,7 @@ type Member struct {
 
 func (x *Member) Reset() {
 	*x = Member{}
-	mi := &file_hoist_v1_cluster_proto_msgTypes[4]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -609,7 +698,7 @@ func (x *Member) String() string {
 func (*Member) ProtoMessage() {}
 
 func (x *Member) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_cluster_proto_msgTypes[4]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -622,7 +711,7 @@ func (x *Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Member.ProtoReflect.Descriptor instead.
 func (*Member) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{4}
+	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *Member) GetId() string {
@@ -766,7 +855,7 @@ type MembersRequest struct {
 
 func (x *MembersRequest) Reset() {
 	*x = MembersRequest{}
-	mi := &file_hoist_v1_cluster_proto_msgTypes[5]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -778,7 +867,7 @@ func (x *MembersRequest) String() string {
 func (*MembersRequest) ProtoMessage() {}
 
 func (x *MembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_cluster_proto_msgTypes[5]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -791,7 +880,7 @@ func (x *MembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembersRequest.ProtoReflect.Descriptor instead.
 func (*MembersRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{5}
+	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{6}
 }
 
 type MembersResponse struct {
@@ -804,7 +893,7 @@ type MembersResponse struct {
 
 func (x *MembersResponse) Reset() {
 	*x = MembersResponse{}
-	mi := &file_hoist_v1_cluster_proto_msgTypes[6]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -816,7 +905,7 @@ func (x *MembersResponse) String() string {
 func (*MembersResponse) ProtoMessage() {}
 
 func (x *MembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_cluster_proto_msgTypes[6]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -829,7 +918,7 @@ func (x *MembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembersResponse.ProtoReflect.Descriptor instead.
 func (*MembersResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{6}
+	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *MembersResponse) GetMembers() []*Member {
@@ -855,7 +944,7 @@ type JoinRequest struct {
 
 func (x *JoinRequest) Reset() {
 	*x = JoinRequest{}
-	mi := &file_hoist_v1_cluster_proto_msgTypes[7]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -867,7 +956,7 @@ func (x *JoinRequest) String() string {
 func (*JoinRequest) ProtoMessage() {}
 
 func (x *JoinRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_cluster_proto_msgTypes[7]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -880,7 +969,7 @@ func (x *JoinRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinRequest.ProtoReflect.Descriptor instead.
 func (*JoinRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{7}
+	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *JoinRequest) GetAddresses() []string {
@@ -899,7 +988,7 @@ type JoinResponse struct {
 
 func (x *JoinResponse) Reset() {
 	*x = JoinResponse{}
-	mi := &file_hoist_v1_cluster_proto_msgTypes[8]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -911,7 +1000,7 @@ func (x *JoinResponse) String() string {
 func (*JoinResponse) ProtoMessage() {}
 
 func (x *JoinResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_cluster_proto_msgTypes[8]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -924,7 +1013,7 @@ func (x *JoinResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinResponse.ProtoReflect.Descriptor instead.
 func (*JoinResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{8}
+	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *JoinResponse) GetPosition() *Position {
@@ -946,7 +1035,7 @@ type RemoveRequest struct {
 
 func (x *RemoveRequest) Reset() {
 	*x = RemoveRequest{}
-	mi := &file_hoist_v1_cluster_proto_msgTypes[9]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -958,7 +1047,7 @@ func (x *RemoveRequest) String() string {
 func (*RemoveRequest) ProtoMessage() {}
 
 func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_cluster_proto_msgTypes[9]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -971,7 +1060,7 @@ func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveRequest.ProtoReflect.Descriptor instead.
 func (*RemoveRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{9}
+	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *RemoveRequest) GetId() string {
@@ -997,7 +1086,7 @@ type RemoveResponse struct {
 
 func (x *RemoveResponse) Reset() {
 	*x = RemoveResponse{}
-	mi := &file_hoist_v1_cluster_proto_msgTypes[10]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1009,7 +1098,7 @@ func (x *RemoveResponse) String() string {
 func (*RemoveResponse) ProtoMessage() {}
 
 func (x *RemoveResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_cluster_proto_msgTypes[10]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1022,7 +1111,7 @@ func (x *RemoveResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveResponse.ProtoReflect.Descriptor instead.
 func (*RemoveResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{10}
+	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *RemoveResponse) GetPosition() *Position {
@@ -1042,7 +1131,7 @@ type TransferRequest struct {
 
 func (x *TransferRequest) Reset() {
 	*x = TransferRequest{}
-	mi := &file_hoist_v1_cluster_proto_msgTypes[11]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1054,7 +1143,7 @@ func (x *TransferRequest) String() string {
 func (*TransferRequest) ProtoMessage() {}
 
 func (x *TransferRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_cluster_proto_msgTypes[11]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1067,7 +1156,7 @@ func (x *TransferRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferRequest.ProtoReflect.Descriptor instead.
 func (*TransferRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{11}
+	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *TransferRequest) GetTo() string {
@@ -1086,7 +1175,7 @@ type TransferResponse struct {
 
 func (x *TransferResponse) Reset() {
 	*x = TransferResponse{}
-	mi := &file_hoist_v1_cluster_proto_msgTypes[12]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1098,7 +1187,7 @@ func (x *TransferResponse) String() string {
 func (*TransferResponse) ProtoMessage() {}
 
 func (x *TransferResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_cluster_proto_msgTypes[12]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1111,7 +1200,7 @@ func (x *TransferResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferResponse.ProtoReflect.Descriptor instead.
 func (*TransferResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{12}
+	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *TransferResponse) GetPosition() *Position {
@@ -1133,7 +1222,7 @@ type KeyringRequest struct {
 
 func (x *KeyringRequest) Reset() {
 	*x = KeyringRequest{}
-	mi := &file_hoist_v1_cluster_proto_msgTypes[13]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1145,7 +1234,7 @@ func (x *KeyringRequest) String() string {
 func (*KeyringRequest) ProtoMessage() {}
 
 func (x *KeyringRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_cluster_proto_msgTypes[13]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1158,7 +1247,7 @@ func (x *KeyringRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyringRequest.ProtoReflect.Descriptor instead.
 func (*KeyringRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{13}
+	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *KeyringRequest) GetAction() string {
@@ -1185,7 +1274,7 @@ type KeyringResponse struct {
 
 func (x *KeyringResponse) Reset() {
 	*x = KeyringResponse{}
-	mi := &file_hoist_v1_cluster_proto_msgTypes[14]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1197,7 +1286,7 @@ func (x *KeyringResponse) String() string {
 func (*KeyringResponse) ProtoMessage() {}
 
 func (x *KeyringResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_cluster_proto_msgTypes[14]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1210,7 +1299,7 @@ func (x *KeyringResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyringResponse.ProtoReflect.Descriptor instead.
 func (*KeyringResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{14}
+	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *KeyringResponse) GetServers() []*ServerKeys {
@@ -1241,7 +1330,7 @@ type ServerKeys struct {
 
 func (x *ServerKeys) Reset() {
 	*x = ServerKeys{}
-	mi := &file_hoist_v1_cluster_proto_msgTypes[15]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1253,7 +1342,7 @@ func (x *ServerKeys) String() string {
 func (*ServerKeys) ProtoMessage() {}
 
 func (x *ServerKeys) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_cluster_proto_msgTypes[15]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1266,7 +1355,7 @@ func (x *ServerKeys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerKeys.ProtoReflect.Descriptor instead.
 func (*ServerKeys) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{15}
+	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ServerKeys) GetServer() string {
@@ -1298,7 +1387,7 @@ type FinalizeRequest struct {
 
 func (x *FinalizeRequest) Reset() {
 	*x = FinalizeRequest{}
-	mi := &file_hoist_v1_cluster_proto_msgTypes[16]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1310,7 +1399,7 @@ func (x *FinalizeRequest) String() string {
 func (*FinalizeRequest) ProtoMessage() {}
 
 func (x *FinalizeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_cluster_proto_msgTypes[16]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1323,7 +1412,7 @@ func (x *FinalizeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinalizeRequest.ProtoReflect.Descriptor instead.
 func (*FinalizeRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{16}
+	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{17}
 }
 
 type FinalizeResponse struct {
@@ -1337,7 +1426,7 @@ type FinalizeResponse struct {
 
 func (x *FinalizeResponse) Reset() {
 	*x = FinalizeResponse{}
-	mi := &file_hoist_v1_cluster_proto_msgTypes[17]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1349,7 +1438,7 @@ func (x *FinalizeResponse) String() string {
 func (*FinalizeResponse) ProtoMessage() {}
 
 func (x *FinalizeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_cluster_proto_msgTypes[17]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1362,7 +1451,7 @@ func (x *FinalizeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FinalizeResponse.ProtoReflect.Descriptor instead.
 func (*FinalizeResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{17}
+	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *FinalizeResponse) GetClusterVersion() int32 {
@@ -1387,7 +1476,7 @@ type SnapshotRequest struct {
 
 func (x *SnapshotRequest) Reset() {
 	*x = SnapshotRequest{}
-	mi := &file_hoist_v1_cluster_proto_msgTypes[18]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1399,7 +1488,7 @@ func (x *SnapshotRequest) String() string {
 func (*SnapshotRequest) ProtoMessage() {}
 
 func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_cluster_proto_msgTypes[18]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1412,7 +1501,7 @@ func (x *SnapshotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotRequest.ProtoReflect.Descriptor instead.
 func (*SnapshotRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{18}
+	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{19}
 }
 
 type SnapshotResponse struct {
@@ -1426,7 +1515,7 @@ type SnapshotResponse struct {
 
 func (x *SnapshotResponse) Reset() {
 	*x = SnapshotResponse{}
-	mi := &file_hoist_v1_cluster_proto_msgTypes[19]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1438,7 +1527,7 @@ func (x *SnapshotResponse) String() string {
 func (*SnapshotResponse) ProtoMessage() {}
 
 func (x *SnapshotResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_cluster_proto_msgTypes[19]
+	mi := &file_hoist_v1_cluster_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1451,7 +1540,7 @@ func (x *SnapshotResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SnapshotResponse.ProtoReflect.Descriptor instead.
 func (*SnapshotResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{19}
+	return file_hoist_v1_cluster_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *SnapshotResponse) GetIndex() uint64 {
@@ -1473,7 +1562,7 @@ var File_hoist_v1_cluster_proto protoreflect.FileDescriptor
 const file_hoist_v1_cluster_proto_rawDesc = "" +
 	"\n" +
 	"\x16hoist/v1/cluster.proto\x12\bhoist.v1\x1a\x15hoist/v1/common.proto\"\x16\n" +
-	"\x14ClusterStatusRequest\"\xd4\b\n" +
+	"\x14ClusterStatusRequest\"\x96\t\n" +
 	"\x15ClusterStatusResponse\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12!\n" +
@@ -1509,7 +1598,15 @@ const file_hoist_v1_cluster_proto_rawDesc = "" +
 	"\x0erestored_at_ms\x182 \x01(\x03R\frestoredAtMs\x12+\n" +
 	"\x05setup\x183 \x01(\v2\x15.hoist.v1.ServerSetupR\x05setup\x12%\n" +
 	"\x0esnapshot_error\x18F \x01(\tR\rsnapshotError\x12/\n" +
-	"\x13unloadable_snapshot\x18G \x01(\tR\x12unloadableSnapshot\"\xa2\x02\n" +
+	"\x13unloadable_snapshot\x18G \x01(\tR\x12unloadableSnapshot\x12@\n" +
+	"\x0fexpiring_tokens\x18P \x03(\v2\x17.hoist.v1.ExpiringTokenR\x0eexpiringTokens\"~\n" +
+	"\rExpiringToken\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
+	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12\x12\n" +
+	"\x04kind\x18\x03 \x01(\tR\x04kind\x12\x12\n" +
+	"\x04name\x18\x04 \x01(\tR\x04name\x12\x1d\n" +
+	"\n" +
+	"expires_ms\x18\x05 \x01(\x03R\texpiresMs\"\xa2\x02\n" +
 	"\vServerSetup\x12 \n" +
 	"\vdevelopment\x18\x01 \x01(\bR\vdevelopment\x124\n" +
 	"\abackups\x18\x02 \x03(\v2\x1a.hoist.v1.ScheduledBackupsR\abackups\x12!\n" +
@@ -1609,65 +1706,67 @@ func file_hoist_v1_cluster_proto_rawDescGZIP() []byte {
 	return file_hoist_v1_cluster_proto_rawDescData
 }
 
-var file_hoist_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 20)
+var file_hoist_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 21)
 var file_hoist_v1_cluster_proto_goTypes = []any{
 	(*ClusterStatusRequest)(nil),  // 0: hoist.v1.ClusterStatusRequest
 	(*ClusterStatusResponse)(nil), // 1: hoist.v1.ClusterStatusResponse
-	(*ServerSetup)(nil),           // 2: hoist.v1.ServerSetup
-	(*ScheduledBackups)(nil),      // 3: hoist.v1.ScheduledBackups
-	(*Member)(nil),                // 4: hoist.v1.Member
-	(*MembersRequest)(nil),        // 5: hoist.v1.MembersRequest
-	(*MembersResponse)(nil),       // 6: hoist.v1.MembersResponse
-	(*JoinRequest)(nil),           // 7: hoist.v1.JoinRequest
-	(*JoinResponse)(nil),          // 8: hoist.v1.JoinResponse
-	(*RemoveRequest)(nil),         // 9: hoist.v1.RemoveRequest
-	(*RemoveResponse)(nil),        // 10: hoist.v1.RemoveResponse
-	(*TransferRequest)(nil),       // 11: hoist.v1.TransferRequest
-	(*TransferResponse)(nil),      // 12: hoist.v1.TransferResponse
-	(*KeyringRequest)(nil),        // 13: hoist.v1.KeyringRequest
-	(*KeyringResponse)(nil),       // 14: hoist.v1.KeyringResponse
-	(*ServerKeys)(nil),            // 15: hoist.v1.ServerKeys
-	(*FinalizeRequest)(nil),       // 16: hoist.v1.FinalizeRequest
-	(*FinalizeResponse)(nil),      // 17: hoist.v1.FinalizeResponse
-	(*SnapshotRequest)(nil),       // 18: hoist.v1.SnapshotRequest
-	(*SnapshotResponse)(nil),      // 19: hoist.v1.SnapshotResponse
-	(*Position)(nil),              // 20: hoist.v1.Position
+	(*ExpiringToken)(nil),         // 2: hoist.v1.ExpiringToken
+	(*ServerSetup)(nil),           // 3: hoist.v1.ServerSetup
+	(*ScheduledBackups)(nil),      // 4: hoist.v1.ScheduledBackups
+	(*Member)(nil),                // 5: hoist.v1.Member
+	(*MembersRequest)(nil),        // 6: hoist.v1.MembersRequest
+	(*MembersResponse)(nil),       // 7: hoist.v1.MembersResponse
+	(*JoinRequest)(nil),           // 8: hoist.v1.JoinRequest
+	(*JoinResponse)(nil),          // 9: hoist.v1.JoinResponse
+	(*RemoveRequest)(nil),         // 10: hoist.v1.RemoveRequest
+	(*RemoveResponse)(nil),        // 11: hoist.v1.RemoveResponse
+	(*TransferRequest)(nil),       // 12: hoist.v1.TransferRequest
+	(*TransferResponse)(nil),      // 13: hoist.v1.TransferResponse
+	(*KeyringRequest)(nil),        // 14: hoist.v1.KeyringRequest
+	(*KeyringResponse)(nil),       // 15: hoist.v1.KeyringResponse
+	(*ServerKeys)(nil),            // 16: hoist.v1.ServerKeys
+	(*FinalizeRequest)(nil),       // 17: hoist.v1.FinalizeRequest
+	(*FinalizeResponse)(nil),      // 18: hoist.v1.FinalizeResponse
+	(*SnapshotRequest)(nil),       // 19: hoist.v1.SnapshotRequest
+	(*SnapshotResponse)(nil),      // 20: hoist.v1.SnapshotResponse
+	(*Position)(nil),              // 21: hoist.v1.Position
 }
 var file_hoist_v1_cluster_proto_depIdxs = []int32{
-	4,  // 0: hoist.v1.ClusterStatusResponse.members:type_name -> hoist.v1.Member
-	20, // 1: hoist.v1.ClusterStatusResponse.position:type_name -> hoist.v1.Position
-	2,  // 2: hoist.v1.ClusterStatusResponse.setup:type_name -> hoist.v1.ServerSetup
-	3,  // 3: hoist.v1.ServerSetup.backups:type_name -> hoist.v1.ScheduledBackups
-	4,  // 4: hoist.v1.MembersResponse.members:type_name -> hoist.v1.Member
-	20, // 5: hoist.v1.MembersResponse.position:type_name -> hoist.v1.Position
-	20, // 6: hoist.v1.JoinResponse.position:type_name -> hoist.v1.Position
-	20, // 7: hoist.v1.RemoveResponse.position:type_name -> hoist.v1.Position
-	20, // 8: hoist.v1.TransferResponse.position:type_name -> hoist.v1.Position
-	15, // 9: hoist.v1.KeyringResponse.servers:type_name -> hoist.v1.ServerKeys
-	20, // 10: hoist.v1.KeyringResponse.position:type_name -> hoist.v1.Position
-	20, // 11: hoist.v1.FinalizeResponse.position:type_name -> hoist.v1.Position
-	20, // 12: hoist.v1.SnapshotResponse.position:type_name -> hoist.v1.Position
-	0,  // 13: hoist.v1.ClusterService.Status:input_type -> hoist.v1.ClusterStatusRequest
-	5,  // 14: hoist.v1.ClusterService.Members:input_type -> hoist.v1.MembersRequest
-	7,  // 15: hoist.v1.ClusterService.Join:input_type -> hoist.v1.JoinRequest
-	9,  // 16: hoist.v1.ClusterService.Remove:input_type -> hoist.v1.RemoveRequest
-	11, // 17: hoist.v1.ClusterService.Transfer:input_type -> hoist.v1.TransferRequest
-	18, // 18: hoist.v1.ClusterService.Snapshot:input_type -> hoist.v1.SnapshotRequest
-	16, // 19: hoist.v1.ClusterService.Finalize:input_type -> hoist.v1.FinalizeRequest
-	13, // 20: hoist.v1.ClusterService.Keyring:input_type -> hoist.v1.KeyringRequest
-	1,  // 21: hoist.v1.ClusterService.Status:output_type -> hoist.v1.ClusterStatusResponse
-	6,  // 22: hoist.v1.ClusterService.Members:output_type -> hoist.v1.MembersResponse
-	8,  // 23: hoist.v1.ClusterService.Join:output_type -> hoist.v1.JoinResponse
-	10, // 24: hoist.v1.ClusterService.Remove:output_type -> hoist.v1.RemoveResponse
-	12, // 25: hoist.v1.ClusterService.Transfer:output_type -> hoist.v1.TransferResponse
-	19, // 26: hoist.v1.ClusterService.Snapshot:output_type -> hoist.v1.SnapshotResponse
-	17, // 27: hoist.v1.ClusterService.Finalize:output_type -> hoist.v1.FinalizeResponse
-	14, // 28: hoist.v1.ClusterService.Keyring:output_type -> hoist.v1.KeyringResponse
-	21, // [21:29] is the sub-list for method output_type
-	13, // [13:21] is the sub-list for method input_type
-	13, // [13:13] is the sub-list for extension type_name
-	13, // [13:13] is the sub-list for extension extendee
-	0,  // [0:13] is the sub-list for field type_name
+	5,  // 0: hoist.v1.ClusterStatusResponse.members:type_name -> hoist.v1.Member
+	21, // 1: hoist.v1.ClusterStatusResponse.position:type_name -> hoist.v1.Position
+	3,  // 2: hoist.v1.ClusterStatusResponse.setup:type_name -> hoist.v1.ServerSetup
+	2,  // 3: hoist.v1.ClusterStatusResponse.expiring_tokens:type_name -> hoist.v1.ExpiringToken
+	4,  // 4: hoist.v1.ServerSetup.backups:type_name -> hoist.v1.ScheduledBackups
+	5,  // 5: hoist.v1.MembersResponse.members:type_name -> hoist.v1.Member
+	21, // 6: hoist.v1.MembersResponse.position:type_name -> hoist.v1.Position
+	21, // 7: hoist.v1.JoinResponse.position:type_name -> hoist.v1.Position
+	21, // 8: hoist.v1.RemoveResponse.position:type_name -> hoist.v1.Position
+	21, // 9: hoist.v1.TransferResponse.position:type_name -> hoist.v1.Position
+	16, // 10: hoist.v1.KeyringResponse.servers:type_name -> hoist.v1.ServerKeys
+	21, // 11: hoist.v1.KeyringResponse.position:type_name -> hoist.v1.Position
+	21, // 12: hoist.v1.FinalizeResponse.position:type_name -> hoist.v1.Position
+	21, // 13: hoist.v1.SnapshotResponse.position:type_name -> hoist.v1.Position
+	0,  // 14: hoist.v1.ClusterService.Status:input_type -> hoist.v1.ClusterStatusRequest
+	6,  // 15: hoist.v1.ClusterService.Members:input_type -> hoist.v1.MembersRequest
+	8,  // 16: hoist.v1.ClusterService.Join:input_type -> hoist.v1.JoinRequest
+	10, // 17: hoist.v1.ClusterService.Remove:input_type -> hoist.v1.RemoveRequest
+	12, // 18: hoist.v1.ClusterService.Transfer:input_type -> hoist.v1.TransferRequest
+	19, // 19: hoist.v1.ClusterService.Snapshot:input_type -> hoist.v1.SnapshotRequest
+	17, // 20: hoist.v1.ClusterService.Finalize:input_type -> hoist.v1.FinalizeRequest
+	14, // 21: hoist.v1.ClusterService.Keyring:input_type -> hoist.v1.KeyringRequest
+	1,  // 22: hoist.v1.ClusterService.Status:output_type -> hoist.v1.ClusterStatusResponse
+	7,  // 23: hoist.v1.ClusterService.Members:output_type -> hoist.v1.MembersResponse
+	9,  // 24: hoist.v1.ClusterService.Join:output_type -> hoist.v1.JoinResponse
+	11, // 25: hoist.v1.ClusterService.Remove:output_type -> hoist.v1.RemoveResponse
+	13, // 26: hoist.v1.ClusterService.Transfer:output_type -> hoist.v1.TransferResponse
+	20, // 27: hoist.v1.ClusterService.Snapshot:output_type -> hoist.v1.SnapshotResponse
+	18, // 28: hoist.v1.ClusterService.Finalize:output_type -> hoist.v1.FinalizeResponse
+	15, // 29: hoist.v1.ClusterService.Keyring:output_type -> hoist.v1.KeyringResponse
+	22, // [22:30] is the sub-list for method output_type
+	14, // [14:22] is the sub-list for method input_type
+	14, // [14:14] is the sub-list for extension type_name
+	14, // [14:14] is the sub-list for extension extendee
+	0,  // [0:14] is the sub-list for field type_name
 }
 
 func init() { file_hoist_v1_cluster_proto_init() }
@@ -1676,14 +1775,14 @@ func file_hoist_v1_cluster_proto_init() {
 		return
 	}
 	file_hoist_v1_common_proto_init()
-	file_hoist_v1_cluster_proto_msgTypes[3].OneofWrappers = []any{}
+	file_hoist_v1_cluster_proto_msgTypes[4].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hoist_v1_cluster_proto_rawDesc), len(file_hoist_v1_cluster_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   20,
+			NumMessages:   21,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -497,9 +497,9 @@ func (x *WaitForDeliveryRequest) GetWaitedMs() uint32 {
 
 type WaitForDeliveryResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The view is complete, no client is lagging, and at least one client has confirmed the revision if any reports revisions. An edge that
-	// disconnected without closing counts as lagging. This says nothing about other silent clients, unconfirmed clients, browsers, or
-	// clients that never connected.
+	// The view is complete, no client is lagging, and at least one client has confirmed the revision if any reports revisions. If an
+	// application reports revisions, that client must be an application and not an edge. An edge that disconnected without closing counts
+	// as lagging. This says nothing about other silent clients, unconfirmed clients, browsers, or clients that never connected.
 	Confirmed bool `protobuf:"varint,1,opt,name=confirmed,proto3" json:"confirmed,omitempty"`
 	// `current` counts the clients that have applied the revision.
 	Counts *ClientCounts `protobuf:"bytes,2,opt,name=counts,proto3" json:"counts,omitempty"`

@@ -124,6 +124,7 @@ func diagnose(ctx context.Context, a *command.App, n *remote.Node) ([]cluster.Fi
 	production := responded.inProduction()
 	e.checkSetup(production)
 	e.checkRecentRestore(s, time.Now())
+	e.checkTokenExpiry(s, time.Now())
 	if s.GetInsecure() {
 		e.add(cluster.SeverityWarning, "give every server the same --gossip-key-file",
 			"traffic between servers is not encrypted, and any host that reaches their ports can join")

@@ -14,8 +14,8 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/internal/effect"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/effect"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/wire"
 )

@@ -1,7 +1,6 @@
 package rollout
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
@@ -9,7 +8,6 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/manifest"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/phrase"
 )
 
 // diffOf returns the first lines of the diff of the items that a receiver sees, as "hoist apply" prints them, and whether there may be
@@ -74,11 +72,12 @@ func segmentDiff(write *fsm.WriteEffect, key string) (lines, owners []string) {
 		}
 	}
 	if edit, ok := write.MemberEdit(key); ok {
-		return []string{fmt.Sprintf("segment %s: %s +%d −%d", key, phrase.IncludedMembers, len(edit.Append), len(edit.Remove))}, owners
+		listing := func(keys []string) fsm.Content { return fsm.Content{Segments: []*evaluator.Segment{{Key: key, Include: keys}}} }
+		return manifest.Describe(listing(edit.Remove), listing(edit.Append), false), owners
 	}
-	lines = manifest.Describe(sides[0], sides[1], true)
-	if counts := "segment " + key + ": " + phrase.IncludedMembers + " "; !exact { // the counts would refer to an older list
-		lines = slices.DeleteFunc(lines, func(line string) bool { return strings.HasPrefix(line, counts) })
+	if !exact && len(sides[0].Segments) > 0 && len(sides[1].Segments) > 0 { // the keys would be compared with an older list
+		old := *sides[0].Segments[0]
+		old.Include, sides[0].Segments[0] = sides[1].Segments[0].Include, &old
 	}
-	return lines, owners
+	return manifest.Describe(sides[0], sides[1], true), owners
 }

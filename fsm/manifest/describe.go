@@ -1,7 +1,6 @@
 package manifest
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -11,12 +10,11 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/internal/message"
-	"github.com/hoistflags/hoist/internal/phrase"
 )
 
 // Describe returns a readable diff between two contents, one change per line, flags first and sorted by key. Examples are "flag checkout:
 // enabled false → true" and "flag checkout: rule beta: weight new 25% → 50%". Salts and ranges that to omits are not changes. With prune,
-// objects missing from to are reported as deleted.
+// objects missing from to are reported as deleted. Long lists of values and keys are shortened.
 func Describe(from, to fsm.Content, prune bool) []string {
 	var d diffDescriber
 	was, is := byKey(from.Flags, flagKey), byKey(to.Flags, flagKey)
@@ -25,6 +23,7 @@ func Describe(from, to fsm.Content, prune bool) []string {
 		switch old, now := was[key], is[key]; {
 		case old == nil:
 			d.addLine("new, %s", flagSummary(now))
+			d.describeNewTargeting(now)
 		case now != nil:
 			old = old.WithRanges(nil) // fills in only the defaults of a first commit
 			d.describeFlag(old, now.WithRanges(old))
@@ -38,6 +37,7 @@ func Describe(from, to fsm.Content, prune bool) []string {
 		switch old, now := before[key], after[key]; {
 		case old == nil:
 			d.addLine("new, %d included, %d excluded, %s", len(now.Include), len(now.Exclude), message.Counted(len(now.Rules), "rule"))
+			d.describeSegmentContent(&evaluator.Segment{}, now)
 		case now != nil:
 			d.describeSegment(old, now)
 		case prune:
@@ -233,112 +233,13 @@ func (d *diffDescriber) describePrerequisites(old, now []evaluator.Prerequisite)
 	d.addChange("prerequisites", words(old), words(now))
 }
 
-// describeRules compares rules by ID. It compares the order only of rules that both flags have, so that an added rule is not also a
-// reordering.
-//
-//	rule beta added: on
-//	rule pro: weight on 25% → 50%
-//	order of rules beta,pro → pro,beta
-func (d *diffDescriber) describeRules(old, now []evaluator.Rule) {
-	at := map[string]*evaluator.Rule{}
-	var was, is []string
-	for i := range old {
-		at[old[i].ID] = &old[i]
-		was = append(was, old[i].ID)
-	}
-	kept := map[string]bool{}
-	for i := range now {
-		r := &now[i]
-		is = append(is, r.ID)
-		before, ok := at[r.ID]
-		if !ok {
-			d.addLine("rule %s added: %s", r.ID, formatServe(&r.Then))
-			continue
-		}
-		kept[r.ID] = true
-		if !sameClauses(before.If, r.If) {
-			d.addLine("rule %s: conditions changed", r.ID)
-		}
-		d.describeServe("rule "+r.ID, &before.Then, &r.Then)
-	}
-	for _, r := range old {
-		if !kept[r.ID] {
-			d.addLine("rule %s removed", r.ID)
-		}
-	}
-	gone := func(id string) bool { return !kept[id] }
-	was, is = slices.DeleteFunc(was, gone), slices.DeleteFunc(is, gone)
-	d.addChange("order of rules", strings.Join(was, ","), strings.Join(is, ","))
-}
-
-func sameClauses(a, b []evaluator.Clause) bool {
-	return slices.EqualFunc(a, b, evaluator.Clause.Equal)
-}
-
-// formatServe returns text such as "on", or "on 25%, off 75%" for a split.
-func formatServe(s *evaluator.Serve) string {
-	switch {
-	case s == nil:
-		return ""
-	case s.Split == nil:
-		return s.Variant
-	}
-	var out []string
-	for _, w := range s.Split.Weights {
-		out = append(out, weightTarget(w)+" "+formatPercent(w.Weight))
-	}
-	return strings.Join(out, ", ")
-}
-
-// weightTarget names what the users in a weight are served.
-func weightTarget(w evaluator.Weight) string { return cmp.Or(w.Variant, "next rule") }
-
-// formatPercent formats thousandths of a percent.
-func formatPercent(weight int) string {
-	return strconv.FormatFloat(float64(weight)/1000, 'f', -1, 64) + "%"
-}
-
-// describeServe compares two splits weight by weight, and anything else as a whole.
-func (d *diffDescriber) describeServe(target string, old, now *evaluator.Serve) {
-	if old == nil || now == nil || old.Split == nil || now.Split == nil {
-		d.addChange(target+": serves", formatServe(old), formatServe(now))
-		return
-	}
-	was := map[string]int{}
-	for _, w := range old.Split.Weights {
-		was[w.Variant] = w.Weight
-	}
-	for _, w := range now.Split.Weights {
-		d.addChange(target+": weight "+weightTarget(w), formatPercent(was[w.Variant]), formatPercent(w.Weight))
-		delete(was, w.Variant)
-	}
-	for _, w := range old.Split.Weights {
-		if weight, gone := was[w.Variant]; gone && weight > 0 {
-			d.addChange(target+": weight "+weightTarget(w), formatPercent(weight), "")
-		}
-	}
-	d.addChange(target+": split by", old.Split.By, now.Split.By)
-	d.addChange(target+": salt", old.Split.Salt, now.Split.Salt)
-	d.addChange(target+": hash", old.Split.Hash, now.Split.Hash)
-	d.addChange(target+": without key", old.Split.Missing, now.Split.Missing)
-	if !slices.Equal(old.Split.Ranges, now.Split.Ranges) && slices.Equal(old.Split.Weights, now.Split.Weights) {
-		d.addLine("%s: ranges changed, so users change variant", target)
-	}
-}
-
 func (d *diffDescriber) describeSegment(old, now *evaluator.Segment) {
 	if slices.Equal(old.Canonical(), now.Canonical()) {
 		return
 	}
 	before := len(d.lines)
 	d.addChange("by", old.By, now.By)
-	d.describeMembers(phrase.IncludedMembers, old.Include, now.Include)
-	d.describeMembers("excluded", old.Exclude, now.Exclude)
-	if len(now.Rules) == 0 && len(old.Rules) > 0 {
-		d.addLine("all rules deleted")
-	} else if !slices.EqualFunc(old.Rules, now.Rules, func(a, b evaluator.SegmentRule) bool { return sameClauses(a.If, b.If) }) {
-		d.addLine("rules changed")
-	}
+	d.describeSegmentContent(old, now)
 	d.addChange("name", old.Name, now.Name)
 	d.addChange("owner", old.Owner, now.Owner)
 	if old.Description != now.Description {
@@ -349,22 +250,5 @@ func (d *diffDescriber) describeSegment(old, now *evaluator.Segment) {
 	}
 	if len(d.lines) == before {
 		d.addLine("changed")
-	}
-}
-
-// describeMembers reports only counts, because a segment may list a million keys.
-func (d *diffDescriber) describeMembers(list string, old, now []string) {
-	was, added := make(map[string]bool, len(old)), 0
-	for _, m := range old {
-		was[m] = true
-	}
-	for _, m := range now {
-		if !was[m] {
-			added++
-		}
-		delete(was, m)
-	}
-	if added > 0 || len(was) > 0 {
-		d.addLine("%s +%d −%d", list, added, len(was))
 	}
 }

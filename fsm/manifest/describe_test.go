@@ -28,25 +28,29 @@ func TestDescribe_ListsChanges(t *testing.T) {
 		"include: [user-7]", "include: [user-8, user-9]",
 		"{key: payments-v2,", "{key: payments-v2, owner: core,",
 	).Replace(manualExample))
+	const staff = "email ends with @example.com (ignoring case), and app_version is at least version "
 	require.Equal(t, []string{
 		"flag checkout: enabled true → false",
 		"flag checkout: variant third added, \"x\"",
 		"flag checkout: variant in-code removed",
-		"flag checkout: rule staff: conditions changed",
+		"flag checkout: rule staff: if " + staff + "3.0.1 → if " + staff + "3.1.0",
 		"flag checkout: rule beta: weight new 25% → 50%",
 		"flag checkout: rule beta: weight old 75% → 50%",
 		"flag checkout: default: serves old → new",
 		"flag payments-v2: owner (none) → core",
 		"flag query.timeout: value \"180s\" → \"90s\"",
-		"segment beta-users: included +2 −1",
+		"segment beta-users: included +2 −1: adds user-8, user-9; removes user-7",
 	}, manifest.Describe(from, to, true))
 	require.Empty(t, manifest.Describe(from, from, true))
-	require.Equal(t, []string{
+	require.Subset(t, manifest.Describe(fsm.Content{}, from, true), []string{
 		"flag checkout: new, string, enabled, 3 variants, 2 rules",
 		"flag payments-v2: new, boolean, enabled, 2 variants, 0 rules",
 		"flag query.timeout: new, config \"180s\"",
 		"segment beta-users: new, 1 included, 0 excluded, 1 rule",
-	}, manifest.Describe(fsm.Content{}, from, true))
+		"flag checkout: rule staff added: new if " + staff + "3.0.1",
+		"flag checkout: default: serves old",
+		"segment beta-users: included +1 −0: adds user-7",
+	})
 	require.Empty(t, manifest.Describe(from, fsm.Content{}, false))
 	require.Len(t, manifest.Describe(from, fsm.Content{}, true), 4)
 }

@@ -37,8 +37,6 @@ const (
 	FlagSubject = "Flag "
 	// BulkCreation begins the line of a summary that counts the created flags instead of quoting their sentences.
 	BulkCreation = "Creates "
-	// IncludedMembers labels the line of a diff that counts the changes to the included members of a segment.
-	IncludedMembers = "included"
 )
 
 // Phrases of the state machine's errors. Package fsm must spell its messages as literals (see "Message text" in fsm/DESIGN.md), so tests

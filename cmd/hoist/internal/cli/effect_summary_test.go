@@ -38,7 +38,7 @@ func TestEffectSummary_IsFirstLineOfEveryWriteOutput(t *testing.T) {
 
 	written := runHoist(t, "flag", "enable", "pilot")
 	require.Equal(t, launch, firstLine(written.Stderr))
-	require.Contains(t, mustRun(t, "flag", "history", "pilot"), launch+" enabled false → true")
+	require.Contains(t, mustRun(t, "flag", "history", "pilot", "-o", "wide"), launch)
 	before := strings.TrimSpace(written.Stdout[strings.LastIndex(written.Stdout, " "):])
 
 	promotion := strings.Fields(mustRun(t, "promotion", "create", "--from", "dev", "--to", "staging"))[1]

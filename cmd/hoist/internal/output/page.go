@@ -130,20 +130,7 @@ func (p *Page) Rows(rows [][]Cell) {
 
 // Table adds rows below their header. If wrapping is not enough to fit the width, the last columns become labelled lines below each row.
 func (p *Page) Table(header []string, rows [][]string) {
-	cells := make([][]Cell, 0, len(rows)+1)
-	for i, row := range slices.Concat([][]string{header}, rows) {
-		line := make([]Cell, len(header))
-		for column, text := range row[:min(len(row), len(header))] {
-			line[column].Text = text
-			if i == 0 {
-				line[column].Style = Faint
-			} else if name := header[column]; name == "STATE" || name == "STATUS" || name == "PHASE" {
-				line[column].Style = StatusStyle(text)
-			}
-		}
-		cells = append(cells, line)
-	}
-	cells = escapedRows(cells)
+	cells := tableCells(header, rows)
 	kept := slices.Clone(cells)
 	widths, fits := fitColumns(kept, p.width, true)
 	for !fits && len(widths) > 1 {
@@ -158,6 +145,47 @@ func (p *Page) Table(header []string, rows [][]string) {
 			p.Item(Faint.Of("  "+strings.ToLower(header[column])+": "), row[column])
 		}
 	}
+}
+
+// OneLineTable is Table with one line for each row. The last column gets the width that the others leave, which are at most a quarter of
+// the page each. It reports whether it had to cut a cell.
+func (p *Page) OneLineTable(header []string, rows [][]string) (isCut bool) {
+	cells := tableCells(header, rows)
+	widths, _ := fitColumns(cells, 0, true)
+	if last, used := len(widths)-1, 0; p.width > 0 {
+		for column := range last {
+			widths[column] = min(widths[column], max(p.width/4, len(timeLayout)))
+			used += widths[column] + columnGap
+		}
+		widths[last] = p.widthAfter(used)
+	}
+	for _, row := range cells {
+		for column := range row {
+			if text := &row[column].Text; textWidth(*text) > widths[column] {
+				*text, isCut = displaywidth.TruncateString(*text, widths[column], "…"), true
+			}
+		}
+		p.addRow("", row, widths)
+	}
+	return isCut
+}
+
+// tableCells returns the escaped and styled cells of a header and its rows.
+func tableCells(header []string, rows [][]string) [][]Cell {
+	cells := make([][]Cell, 0, len(rows)+1)
+	for i, row := range slices.Concat([][]string{header}, rows) {
+		line := make([]Cell, len(header))
+		for column, text := range row[:min(len(row), len(header))] {
+			line[column].Text = text
+			if i == 0 {
+				line[column].Style = Faint
+			} else if name := header[column]; name == "STATE" || name == "STATUS" || name == "PHASE" {
+				line[column].Style = StatusStyle(text)
+			}
+		}
+		cells = append(cells, line)
+	}
+	return escapedRows(cells)
 }
 
 func (p *Page) addRow(indent string, row []Cell, widths []int) {

@@ -3,12 +3,10 @@ package flagcmd
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"strings"
 
 	"github.com/spf13/cobra"
-	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
@@ -240,98 +238,3 @@ func flagGetCommand(a *command.App) *cobra.Command {
 	return a.Printing(a.Scoped(c), output.ListFormats...)
 }
 
-// flagHistoryCommand lists the versions of a definition. Kills and other overrides create no version; "hoist audit list --flag KEY" shows
-// them.
-func flagHistoryCommand(a *command.App) *cobra.Command {
-	var diff bool
-	request := &hoistv1.HistoryRequest{}
-	c := &cobra.Command{
-		Use:   "history KEY [FROM TO]",
-		Short: "List the versions of a flag, or compare two of them",
-		Long: `List the versions of a flag or config, newest first. This also works for a deleted flag. --diff compares the versions at the revisions FROM and
-TO, or the last two.`,
-		Example: "  hoist flag history new-checkout\n  hoist flag history new-checkout -o json --limit 100\n  hoist flag history new-checkout --diff 12 15",
-		Args:    command.Between(1, "KEY", "FROM", "TO"),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if !diff && len(args) > 1 || len(args) == 2 {
-				return failure.Usage(cmd, "specify both FROM and TO, together with --diff")
-			}
-			n, err := a.Connect()
-			if err != nil {
-				return err
-			}
-			ctx, cancel := context.WithTimeout(cmd.Context(), a.Timeout)
-			defer cancel()
-			request.Environment, request.Key = n.Environment, args[0]
-			if diff {
-				return showVersionDiff(ctx, a, cmd, n, request, args[1:])
-			}
-			return showHistory(ctx, a, n.Flags.History, request, "flag")
-		},
-	}
-	c.Flags().BoolVar(&diff, "diff", false, "compare two versions")
-	addHistoryFlags(c, request)
-	return a.Printing(a.Scoped(c), "table", "json", "yaml")
-}
-
-func addHistoryFlags(c *cobra.Command, request *hoistv1.HistoryRequest) {
-	c.Flags().Int32Var(&request.Limit, "limit", 20, "maximum number of versions, 1 to 1000")
-	c.Flags().Uint64Var(&request.Before, "before", 0, "only versions before this revision")
-}
-
-// showHistory prints what each version changed, newest first. JSON and YAML output contain the full definitions.
-func showHistory(ctx context.Context, a *command.App, history historyCall, request *hoistv1.HistoryRequest, object string) error {
-	limit := int(request.GetLimit())
-	if a.Output == "table" && limit >= 0 && limit < 1000 {
-		request.Limit++ // the oldest version shown is compared with the one before it
-	}
-	response, err := history(ctx, request)
-	if err != nil {
-		return err
-	}
-	if a.Output != "table" {
-		return showHistoryRecords(a, response)
-	}
-	// Each version is compared with the next one in the list, and the first version of the object with an empty one.
-	versions := append(response.GetVersions(), &hoistv1.Version{})
-	v := output.View{Header: []string{"REVISION", "AT", "ACTOR", "VERB", "CHANGES"}}
-	for i, version := range versions[:min(limit, len(versions)-1)] {
-		lines, err := diffVersions(object, versions[i+1], version)
-		if err != nil {
-			return err
-		}
-		for i, line := range lines {
-			_, lines[i], _ = strings.Cut(line, ": ")
-		}
-		v.Rows = append(v.Rows, []string{output.Revision(version.GetRevision()), output.Time(version.GetAt()),
-			output.Attribution(version), version.GetVerb(),
-			strings.TrimSpace(strings.ReplaceAll(version.GetEffect().GetSummary(), "\n", " ") + " " + strings.Join(lines, "; "))})
-	}
-	return a.ShowList(v, "No versions found.")
-}
-
-// showHistoryRecords prints versions with their records as embedded JSON. protojson would print the records in base64.
-func showHistoryRecords(a *command.App, h *hoistv1.HistoryResponse) error {
-	type row struct {
-		Revision uint64          `json:"revision"`
-		At       string          `json:"at"`
-		Actor    string          `json:"actor"`
-		Verb     string          `json:"verb"`
-		Effect   string          `json:"effect,omitempty"`
-		Record   json.RawMessage `json:"record,omitempty"`
-		Origin   json.RawMessage `json:"origin,omitempty"`
-	}
-	rows := []row{}
-	for _, v := range h.GetVersions() {
-		var origin []byte
-		if v.GetOrigin() != nil {
-			var err error
-			if origin, err = protojson.Marshal(v.GetOrigin()); err != nil {
-				return err
-			}
-		}
-		rows = append(rows, row{v.GetRevision(), v.GetAt().AsTime().Format("2006-01-02T15:04:05.000Z07:00"),
-			output.ActorDescription(v.GetActor()), v.GetVerb(), v.GetEffect().GetSummary(), v.GetRecord(), origin})
-	}
-	return a.ShowJSON(map[string]any{"versions": rows})
-}

@@ -56,7 +56,7 @@ func showVersionDiff(
 			}
 		}
 	}
-	if a.Output != "table" {
+	if a.Output != "table" && a.Output != "wide" {
 		return showHistoryRecords(a, &hoistv1.HistoryResponse{Versions: pair[:]})
 	}
 	lines, err := diffVersions("flag", pair[0], pair[1])

@@ -323,11 +323,11 @@ func segmentHistoryCommand(a *command.App) *cobra.Command {
 		Args:    command.Takes("KEY"),
 		RunE: a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {
 			request.Environment, request.Key = n.Environment, args[0]
-			return showHistory(ctx, a, n.Segments.History, request, "segment")
+			return showHistory(ctx, a, n, n.Segments.History, request, "segment")
 		}),
 	}
 	addHistoryFlags(c, request)
-	return a.Printing(a.Scoped(c), "table", "json", "yaml")
+	return a.Printing(a.Scoped(c), historyFormats...)
 }
 
 func segmentRestoreCommand(a *command.App) *cobra.Command {

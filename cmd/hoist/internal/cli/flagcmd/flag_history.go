@@ -1,0 +1,193 @@
+package flagcmd
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"google.golang.org/protobuf/encoding/protojson"
+	"google.golang.org/protobuf/types/known/timestamppb"
+
+	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
+	"github.com/hoistflags/hoist/fsm"
+	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+)
+
+// historyFormats are the output formats of the history of a flag or segment.
+var historyFormats = []string{"table", "wide", "json", "yaml"}
+
+func flagHistoryCommand(a *command.App) *cobra.Command {
+	var diff bool
+	request := &hoistv1.HistoryRequest{}
+	c := &cobra.Command{
+		Use:   "history KEY [FROM TO]",
+		Short: "List the versions of a flag, or compare two of them",
+		Long: `List the versions of a flag or config, newest first, with its kills and unkills between them. This also works for a deleted flag. A
+terminal shows one line for each; -o wide shows all changes and their effect. JSON and YAML list only the versions.
+
+--diff compares the versions at the revisions FROM and TO, or the last two.`,
+		Example: "  hoist flag history new-checkout\n  hoist flag history new-checkout -o json --limit 100\n  hoist flag history new-checkout --diff 12 15",
+		Args:    command.Between(1, "KEY", "FROM", "TO"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if !diff && len(args) > 1 || len(args) == 2 {
+				return failure.Usage(cmd, "specify both FROM and TO, together with --diff")
+			}
+			n, err := a.Connect()
+			if err != nil {
+				return err
+			}
+			ctx, cancel := context.WithTimeout(cmd.Context(), a.Timeout)
+			defer cancel()
+			request.Environment, request.Key = n.Environment, args[0]
+			if diff {
+				return showVersionDiff(ctx, a, cmd, n, request, args[1:])
+			}
+			return showHistory(ctx, a, n, n.Flags.History, request, "flag")
+		},
+	}
+	c.Flags().BoolVar(&diff, "diff", false, "compare two versions")
+	addHistoryFlags(c, request)
+	return a.Printing(a.Scoped(c), historyFormats...)
+}
+
+func addHistoryFlags(c *cobra.Command, request *hoistv1.HistoryRequest) {
+	c.Flags().Int32Var(&request.Limit, "limit", 20, "maximum number of versions, 1 to 1000")
+	c.Flags().Uint64Var(&request.Before, "before", 0, "only versions before this revision")
+}
+
+// historyLine is a version, a kill or an unkill.
+type historyLine struct {
+	revision             uint64
+	at                   *timestamppb.Timestamp
+	actor, verb, changes string
+	effect               string
+}
+
+// showHistory prints what each version changed, newest first. JSON and YAML output contain the full definitions.
+func showHistory(
+	ctx context.Context, a *command.App, n *remote.Node, history historyCall, request *hoistv1.HistoryRequest, object string,
+) error {
+	limit, isTable := int(request.GetLimit()), a.Output == "table" || a.Output == "wide"
+	if isTable && limit >= 0 && limit < 1000 {
+		request.Limit++ // the oldest version shown is compared with the one before it
+	}
+	response, err := history(ctx, request)
+	if err != nil {
+		return err
+	}
+	if !isTable {
+		return showHistoryRecords(a, response)
+	}
+	lines, err := versionLines(object, response.GetVersions(), limit)
+	if err != nil {
+		return err
+	}
+	if object == "flag" && len(lines) > 0 {
+		lines = append(lines, fetchKillLines(ctx, a, n, request, lines[len(lines)-1])...)
+		slices.SortStableFunc(lines, func(a, b historyLine) int { return cmp.Compare(b.revision, a.revision) })
+	}
+	v := output.View{Header: []string{"REVISION", "AT", "ACTOR", "VERB", "CHANGES", "EFFECT"}, Wide: 1}
+	for _, l := range lines {
+		v.Rows = append(v.Rows, []string{output.Revision(l.revision), output.Time(l.at), l.actor, l.verb, l.changes, l.effect})
+	}
+	if !a.ShowsPages() || len(lines) == 0 {
+		return a.ShowList(v, "No versions found.")
+	}
+	showHistoryPage(a, lines, "hoist "+object+" history "+request.GetKey()+" -o wide")
+	return nil
+}
+
+// showHistoryPage fits each line into the terminal, and names the command that shows what it had to cut.
+func showHistoryPage(a *command.App, lines []historyLine, wideCommand string) {
+	rows := [][]string{{"REVISION", "AT", "ACTOR", "CHANGES"}}
+	for _, l := range lines {
+		rows = append(rows, []string{output.Revision(l.revision), output.Time(l.at), l.actor, cmp.Or(l.changes, l.verb)})
+	}
+	a.ShowPage(func(p *output.Page) {
+		if isCut := p.OneLineTable(rows[0], rows[1:]); isCut {
+			p.Gap()
+			p.Commands("In full", wideCommand+a.Target.Options)
+		}
+	})
+}
+
+// versionLines compares each of the first versions with the next one in the list, and the first version of the object with an empty one.
+func versionLines(object string, versions []*hoistv1.Version, limit int) (lines []historyLine, err error) {
+	versions = append(versions, &hoistv1.Version{})
+	for i, v := range versions[:min(limit, len(versions)-1)] {
+		changes, err := diffVersions(object, versions[i+1], v)
+		if err != nil {
+			return nil, err
+		}
+		for i, change := range changes {
+			_, changes[i], _ = strings.Cut(change, ": ")
+		}
+		lines = append(lines, historyLine{v.GetRevision(), v.GetAt(), output.Attribution(v), v.GetVerb(), strings.Join(changes, "; "),
+			strings.ReplaceAll(v.GetEffect().GetSummary(), "\n", " ")})
+	}
+	return lines, nil
+}
+
+// fetchKillLines returns the kills and unkills since the oldest version that is shown. They create no version, so they come from the audit
+// log. It prints a note if some may be missing.
+func fetchKillLines(
+	ctx context.Context, a *command.App, n *remote.Node, request *hoistv1.HistoryRequest, oldest historyLine,
+) (lines []historyLine) {
+	const maxEvents = 1000
+	response, err := n.Audit.List(ctx, &hoistv1.ListAuditRequest{Newest: true, Limit: maxEvents,
+		Filter: &hoistv1.AuditFilter{Environment: n.Environment, Target: "flag/" + request.GetKey(), Since: oldest.at}})
+	if err != nil {
+		a.Notef("note: kills are not listed, because the audit log cannot be read: %s", failure.From(err).Message)
+		return nil
+	}
+	events := response.GetRows()
+	if len(events) == maxEvents {
+		a.Notef("note: kills before revision %d are not listed; hoist audit list --flag %s shows them", events[0].GetRevision(),
+			request.GetKey())
+	}
+	actions := map[string]string{fsm.Kill{}.Verb(): "killed", fsm.Unkill{}.Verb(): "no longer killed"}
+	for _, e := range events {
+		text := actions[e.GetVerb()]
+		if text == "" || e.GetRevision() < oldest.revision || request.GetBefore() > 0 && e.GetRevision() >= request.GetBefore() {
+			continue
+		}
+		if e.GetReason() != "" {
+			text += ": " + e.GetReason()
+		}
+		lines = append(lines, historyLine{revision: e.GetRevision(), at: e.GetAt(), actor: output.Attribution(e), verb: e.GetVerb(),
+			changes: text})
+	}
+	return lines
+}
+
+// showHistoryRecords prints versions with their records as embedded JSON. protojson would print the records in base64.
+func showHistoryRecords(a *command.App, h *hoistv1.HistoryResponse) error {
+	type row struct {
+		Revision uint64          `json:"revision"`
+		At       string          `json:"at"`
+		Actor    string          `json:"actor"`
+		Verb     string          `json:"verb"`
+		Effect   string          `json:"effect,omitempty"`
+		Record   json.RawMessage `json:"record,omitempty"`
+		Origin   json.RawMessage `json:"origin,omitempty"`
+	}
+	rows := []row{}
+	for _, v := range h.GetVersions() {
+		var origin []byte
+		if v.GetOrigin() != nil {
+			var err error
+			if origin, err = protojson.Marshal(v.GetOrigin()); err != nil {
+				return err
+			}
+		}
+		rows = append(rows, row{v.GetRevision(), v.GetAt().AsTime().Format("2006-01-02T15:04:05.000Z07:00"),
+			output.ActorDescription(v.GetActor()), v.GetVerb(), v.GetEffect().GetSummary(), v.GetRecord(), origin})
+	}
+	return a.ShowJSON(map[string]any{"versions": rows})
+}

@@ -153,12 +153,15 @@ func (s *State) Blockers(e *Environment, c *Change, caller model.Actor) (blocker
 	add(err)
 	found := e.conflicts(s.version, c)
 	for _, x := range found[:min(len(found), maxConflictBlockers)] {
+		remedy := "cancel the request and open a new one, or replace its content"
 		if c.Reverts != "" { // it cannot be edited
-			add(m.newError(model.KindConflict, "%s, after the request was made; cancel the request and roll back again", x.summary))
-			continue
+			remedy = "cancel the request and roll back again"
 		}
-		add(m.newError(model.KindConflict,
-			"%s, after the request was made; cancel the request and open a new one, or replace its content", x.summary))
+		blocker := m.newError(model.KindConflict, "%s, after the request was made; %s", x.summary, remedy)
+		if blocker.Hint = remedy; x.revision > 0 { // otherwise no write to an object has caused it
+			blocker.Target = c.Commands()[x.command].target().String()
+		}
+		add(blocker)
 	}
 	// Trying a million segment keys takes seconds, too long for every read. They were tried when the request was opened.
 	if f := m.draft.before.HoldingFreeze(c); f != nil {

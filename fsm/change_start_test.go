@@ -30,6 +30,31 @@ func TestStartTime_LastApprovalSchedules(t *testing.T) {
 	require.Equal(t, "on", n.evaluateForUser1("sale").Variant)
 }
 
+func TestScheduledChange_ApproverCanStopIt(t *testing.T) {
+	for action, status := range map[fsm.ChangeAction]fsm.ChangeStatus{
+		fsm.ChangeActionReject: fsm.ChangeRejected, fsm.ChangeActionReturn: fsm.ChangeRequested,
+	} {
+		n, id := nodeWithLaunchProposedForMonday(t)
+		n.mustApplyAsUser("bob", changeTransition(dev, id, fsm.ChangeActionApprove))
+		stop := changeTransition(dev, id, action)
+		stop.Comment = "not ready"
+		n.mustApplyAsUser("cy", stop)
+		require.Equal(t, status, n.changeRequest(dev, id).Status)
+		_, isDue := n.devEnv().NextChange()
+		require.False(t, isDue)
+		n.now = monday
+		require.Error(t, n.runDueChange(dev, id).Err)
+		require.Equal(t, "off", n.evaluateForUser1("sale").Variant)
+
+		n = nodeOfVersion(t, 6)
+		n.mustApply(putPercentageCommand(t, false, 100))
+		stop.ID = n.openChangeAsUser("ann", dev,
+			fsm.OpenChange{Scope: dev, Title: "t", Commands: []fsm.Command{fsm.SetEnabled{Key: "sale", Enabled: true}}})
+		n.mustApply(scheduleChangeInMillisCommand(n, dev, stop.ID, monday-n.now))
+		n.requireProposalRejected(model.KindState, n.proposalFrom(userActor("cy"), stop))
+	}
+}
+
 func TestStartTime_PassedTimeDoesNotStart(t *testing.T) {
 	n, id := nodeWithLaunchProposedForMonday(t)
 	n.now = monday

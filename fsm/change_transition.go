@@ -45,7 +45,8 @@ func (c *Change) allowedEdit() []ChangeAction {
 	case ChangeApproved:
 		return []ChangeAction{ChangeActionEdit, ChangeActionApprove, ChangeActionApply, ChangeActionSchedule, ChangeActionCancel}
 	case ChangeScheduled:
-		actions := []ChangeAction{ChangeActionApprove, ChangeActionSchedule, ChangeActionCancel, ChangeActionDue}
+		actions := []ChangeAction{ChangeActionApprove, ChangeActionReturn, ChangeActionReject, ChangeActionSchedule, ChangeActionCancel,
+			ChangeActionDue}
 		if c.StartAt != 0 || c.Footprint != nil { // requests from before state version 6 have neither
 			return slices.Insert(actions, 0, ChangeActionEdit)
 		}
@@ -58,12 +59,22 @@ func (c *Change) allowedEdit() []ChangeAction {
 
 // ActionNames returns the user-facing names of the available actions. It omits the cluster's own action "due", and returns nil for a
 // cancelled or rolled-back request, whose only action is a no-op.
-func (c *Change) ActionNames() []string {
+func (c *Change) ActionNames() []string { return c.actionNames(StateVersion) }
+
+// allowedUnder is Allowed for a state version.
+func (c *Change) allowedUnder(stateVersion int) []ChangeAction {
+	if stateVersion >= stateversion.ScheduledReviews || c.Status != ChangeScheduled {
+		return c.Allowed()
+	}
+	return slices.DeleteFunc(c.Allowed(), func(a ChangeAction) bool { return a == ChangeActionReturn || a == ChangeActionReject })
+}
+
+func (c *Change) actionNames(stateVersion int) []string {
 	if c.Status == ChangeCancelled || c.Status == ChangeRolledBack {
 		return nil
 	}
 	var names []string
-	for _, move := range c.Allowed() {
+	for _, move := range c.allowedUnder(stateVersion) {
 		if move != ChangeActionDue {
 			names = append(names, c.actionName(move))
 		}
@@ -131,7 +142,7 @@ func beginChange(d *draft, cmd Command, id string, move ChangeAction, reason str
 	if move == ChangeActionRequestReview {
 		move = ChangeActionApprove // a review can be requested whenever it can be given
 	}
-	if !slices.Contains(c.Allowed(), move) {
+	if !slices.Contains(c.allowedUnder(d.state.version), move) {
 		return nil, m.illegalActionError()
 	}
 	if err := m.checkActorScope(); err != nil {
@@ -178,7 +189,7 @@ func (ct *changeTransition) newError(kind model.Kind, format string, args ...any
 
 // illegalActionError lists the available actions and, for a premature apply, the number of approvals.
 func (ct *changeTransition) illegalActionError() error {
-	names := ct.change.ActionNames()
+	names := ct.change.actionNames(ct.draft.state.version)
 	detail := textf("it has ended")
 	if len(names) > 0 {
 		detail = textf("possible now: %s", strings.Join(names, ", "))
@@ -210,6 +221,9 @@ func (ct *changeTransition) perform(c TransitionChange) error {
 	case ChangeActionReturn, ChangeActionReject:
 		if err := ct.checkApprover(); err != nil {
 			return err
+		}
+		if ct.change.Status == ChangeScheduled {
+			ct.change.NotBefore = 0
 		}
 		ct.change.Status, ct.change.Cause = ChangeRejected, c.Comment
 		if c.Move == ChangeActionReturn {

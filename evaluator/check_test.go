@@ -293,7 +293,7 @@ func TestLint_ReportsWarnings(t *testing.T) {
 		`{"key":"f","type":"string","enabled":true,"temporary":true,"expires":"2026-05-01","off":"a","variants":[{"key":"a"},{"key":"b"},{"key":"c"}],
 		"rules":[{"id":"one","then":{"variant":"a"}},{"id":"two","then":{"variant":"b"}}],"default":{"variant":"a"}}`,
 	)
-	require.Equal(t, []string{"/rules/0/then lint.off-served", "/rules/1 lint.unreachable", "/variants/2 lint.unserved"},
+	require.Equal(t, []string{"/rules/1 lint.unreachable", "/variants/2 lint.unserved"},
 		fieldsAndCodes(f.Lint()))
 	require.Empty(t, f.LintExpiry(time.Date(2026, 5, 1, 23, 0, 0, 0, time.UTC)))
 	require.Equal(t, []string{"/expires lint.expired"}, fieldsAndCodes(f.LintExpiry(time.Date(2026, 5, 2, 0, 0, 0, 0, time.UTC))))
@@ -367,6 +367,9 @@ func TestLint_WarnsAboutUnlikelyClauses(t *testing.T) {
 	}
 	s := &evaluator.Segment{Key: "s", Include: []string{"user-1", "user-2 ", "user-3 "}}
 	require.Equal(t, []string{"/include/1 lint.text"}, fieldsAndCodes(s.Lint()))
+	require.Contains(t, s.Lint()[0].Message, `; also check "user-3 "`)
+	f := decodeFlag(t, flagFServingOnIf(`{"attribute":"a","operator":"in","values":["a ","b","c\r","d ","e ","f ","g ","h "]}`))
+	require.Contains(t, f.Lint()[0].Message, `; also check "c\r", "d ", "e ", "f ", "g " and 1 more`)
 }
 
 // A copied flag selects the same users as the original unless its salts are removed.

@@ -1,6 +1,7 @@
 package evaluator
 
 import (
+	"fmt"
 	"math"
 	"regexp"
 	"slices"
@@ -27,27 +28,13 @@ func (f *Flag) Lint() Problems {
 	root := fieldPath{}
 	served := map[string]bool{f.Off: true}
 	rules := root.at("rules")
-	always := ""
 	for i := range f.Rules {
 		r, at := &f.Rules[i], rules.nth(i)
-		if always != "" {
-			found.add(at, "lint.unreachable", "never reached: rule %q before it always matches", always)
-		}
-		if len(r.If) == 0 && r.Then.Split == nil && always == "" {
-			always = r.ID
-		}
+		found.lintReachability(at, r, f.Rules[:i])
 		found.lintClauses(at.at("if"), r.If)
 		then := at.at("then")
 		r.Then.lintSplit(&found, then, f.Key, r.ID)
 		r.Then.collectVariants(served)
-		if f.Off != "" && r.Then.Variant == f.Off {
-			found.add(
-				at.at("then"),
-				"lint.off-served",
-				"serves %q, which is also what the flag serves when it is off; clients that use their own default for a disabled flag see a difference",
-				f.Off,
-			)
-		}
 	}
 	if f.Default != nil {
 		f.Default.lintSplit(&found, root.at("default"), f.Key, "")
@@ -130,7 +117,10 @@ func (s *Segment) Lint() Problems {
 		at := root.at(list.name)
 		for i, member := range list.members {
 			if why := describeInvisible(member, true, true); why != "" {
-				found.add(at.nth(i), "lint.text", "%.40q %s, so it is unlikely to match any user's key", member, why)
+				found.add(at.nth(i), "lint.text", "%.40q %s, so it is unlikely to match any user's key%s", member, why,
+					listOtherSuspects(list.members[i+1:], func(key string) (string, bool) {
+						return key, describeInvisible(key, true, true) != ""
+					}))
 				break // one warning per list: a spreadsheet export can have thousands
 			}
 		}
@@ -157,7 +147,12 @@ func (p *Problems) lintClauses(at fieldPath, clauses []Clause) {
 		values := one.at("values")
 		for j, v := range c.Values {
 			if why := c.lintValue(v); why != "" {
-				p.add(values.nth(j), "lint.value", "%s", why)
+				p.add(values.nth(j), "lint.value", "%s%s", why, listOtherSuspects(c.Values[j+1:], func(v Value) (string, bool) {
+					if v.kind == KindNumber {
+						return string(v.AppendJSON(nil)), c.lintValue(v) != ""
+					}
+					return v.text, c.lintValue(v) != ""
+				}))
 				break
 			}
 		}
@@ -174,6 +169,27 @@ func (p *Problems) lintClauses(at fieldPath, clauses []Clause) {
 			}
 		}
 	}
+}
+
+// listOtherSuspects returns the end of a warning about a list: the first further items that are suspect too, and the number of the rest.
+func listOtherSuspects[T any](items []T, check func(T) (text string, isSuspect bool)) string {
+	const maxNamed = 5
+	var named []string
+	count := 0
+	for _, item := range items {
+		if text, isSuspect := check(item); isSuspect {
+			if count++; count <= maxNamed {
+				named = append(named, fmt.Sprintf("%.40q", text))
+			}
+		}
+	}
+	switch {
+	case count == 0:
+		return ""
+	case count > maxNamed:
+		return fmt.Sprintf("; also check %s and %d more", strings.Join(named, ", "), count-maxNamed)
+	}
+	return "; also check " + strings.Join(named, ", ")
 }
 
 // lintClauseAttributes applies lintAttribute to a clause and its nested clauses.

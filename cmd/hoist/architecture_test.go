@@ -29,7 +29,7 @@ var layers = [][]string{
 	{"internal/cleanup", "internal/renames"}, // the rules that fsm shares with higher layers
 	{"fsm"},
 	{"internal/format", "internal/effect", "internal/sentence"}, // file formats and their schemas; sentences about writes and rollouts
-	{"fsm/manifest", "internal/admission"},                      // what builds or prepares a write before it is proposed
+	{"fsm/manifest", "internal/admission", "internal/serving"},  // what builds or prepares a write; the phrases of flag lists
 	{"cluster", "rollout", "transport"},
 	{"internal/workload"}, // the sign-in that the CLI and the Terraform provider share
 	{"cmd/hoist/internal", "chaos", "sdk", "transport/kube/kubetest"},

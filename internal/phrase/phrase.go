@@ -5,7 +5,7 @@
 // wordings.
 package phrase
 
-// The prefixes of the warnings about a write. They are part of the API.
+// The prefixes of the warnings about a write. They are part of the API, and the CLI reads them because released servers send no codes.
 const (
 	InUse         = "in use: "
 	PossiblyInUse = "possibly in use: "
@@ -52,6 +52,10 @@ const (
 	TemplateLookup = "template.get"
 	// ChangeRequestAdvice follows a colon or a semicolon, and starts the advice on opening a change request with the CLI or REST.
 	ChangeRequestAdvice = "send the same write"
+	// OpenRequest starts the warning that an edit changes the effect of an open change request.
+	OpenRequest = "open request: "
+	// ValidateAgain follows a semicolon, and ends the error for a stale promotion.
+	ValidateAgain = "validate again"
 	// OwnerFirst follows the action that removes an override, as in "abort that first".
 	OwnerFirst = " that first"
 )

@@ -17,6 +17,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/transport/internal/problem"
 	"github.com/hoistflags/hoist/transport/wire"
 )
 
@@ -190,7 +191,7 @@ func Connect(err error, epoch string, revision uint64) *connect.Error {
 	info := &hoistv1.ErrorInfo{
 		Code: string(known.Kind), Epoch: epoch, Revision: known.Revision,
 		Problems: wire.EncodeProblems(known.Problems), RetryAfterMs: f.retry.Milliseconds(), RequestId: written.RequestID,
-		Replayed: known.Replayed, Hint: known.Hint,
+		Replayed: known.Replayed, Hint: known.Hint, Detail: problem.FromError(known).Encode(),
 	}
 	if info.Revision == 0 {
 		info.Revision = revision

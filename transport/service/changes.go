@@ -32,7 +32,8 @@ func (s changeService) Get(ctx context.Context, r *hoistv1.GetChangeRequest) (*h
 		return nil, err
 	}
 	m := encodeChange(v, true)
-	m.Effect, m.Warnings = s.ops.Review(ctx, v)
+	effect, warnings := s.ops.Review(ctx, v)
+	m.Effect, m.Warnings, m.WarningDetails = effect, warnings.Strings(), warnings.Encode()
 	return &hoistv1.GetChangeResponse{Change: m, Position: s.position(v.State)}, nil
 }
 
@@ -106,7 +107,7 @@ func encodeChange(v *operations.ChangeView, detail bool) *hoistv1.Change {
 		return nil
 	}
 	m := wire.EncodeChange(v.Environment, v.Change, detail)
-	m.Blockers = v.Blockers()
+	m.Blockers, m.CauseDetail = v.Blockers(), v.CauseDetail()
 	for _, i := range v.LapsedApprovals() {
 		m.Approvals[i].Lapsed = true
 	}

@@ -28,7 +28,7 @@ func (s FlagService) List(ctx context.Context, r *hoistv1.ListFlagsRequest) (*ho
 		return nil, err
 	}
 	records, budget := env.Flags(), s.ops.NewResponseBudget(ctx)
-	out, now := &hoistv1.ListFlagsResponse{Position: s.position(state)}, operations.LeaderTime(state)
+	out, encoder := &hoistv1.ListFlagsResponse{Position: s.position(state)}, operations.NewFlagEncoder(state, env)
 	for _, record := range records[operations.PageStart(len(records), r.GetPageToken(), func(i int) string { return records[i].Key }):] {
 		if len(out.Flags) == size {
 			out.NextPageToken = operations.PageToken(out.Flags[size-1].GetFlag().GetKey())
@@ -38,7 +38,7 @@ func (s FlagService) List(ctx context.Context, r *hoistv1.ListFlagsRequest) (*ho
 			if err := budget.Reserve(operations.ShownSize, record.Record); err != nil {
 				return nil, err
 			}
-			out.Flags = append(out.Flags, operations.EncodeFlagState(env, record, flag, overrides, now))
+			out.Flags = append(out.Flags, encoder.Encode(record, flag, overrides))
 		}
 	}
 	return out, nil
@@ -55,7 +55,7 @@ func (s FlagService) Get(ctx context.Context, r *hoistv1.GetFlagRequest) (*hoist
 		return nil, operations.KeyNotFound("get flag", r.GetKey(), env)
 	}
 	return &hoistv1.GetFlagResponse{
-		State:    operations.EncodeFlagState(env, record, record.Flag(), env.Overrides(record.Key), operations.LeaderTime(state)),
+		State:    operations.NewFlagEncoder(state, env).Encode(record, record.Flag(), env.Overrides(record.Key)),
 		Timeline: operations.FlagTimeline(state, env, record.Key),
 		Position: s.position(state),
 	}, nil

@@ -45,7 +45,8 @@ func (s promotionService) Get(ctx context.Context, r *hoistv1.GetPromotionReques
 	}
 	m := encodePromotion(v, true)
 	m.Items = operations.ChangedItems(v.State, v.Environment, v.Change)
-	m.Effect, m.Warnings = s.ops.Review(ctx, v)
+	effect, warnings := s.ops.Review(ctx, v)
+	m.Effect, m.Warnings, m.WarningDetails = effect, warnings.Strings(), warnings.Encode()
 	return &hoistv1.GetPromotionResponse{Promotion: m, Position: s.position(v.State)}, nil
 }
 

@@ -16,6 +16,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 
 // Archive is the on-disk audit log; see service.Ledger.
@@ -65,6 +66,12 @@ func formatTime(ms int64) string { return time.UnixMilli(ms).UTC().Format(time.R
 // unavailable returns the error for a point that cannot be reconstructed.
 func unavailable(p Point, format string, args ...any) error {
 	return &model.Error{Kind: model.KindNotFound, Op: "read history at", Target: p.String(), Detail: fmt.Sprintf(format, args...)}
+}
+
+// tooEarly is unavailable for a point before the start of the history. cause has that start.
+func tooEarly(p Point, cause problem.Problem) error {
+	return &model.Error{Kind: model.KindNotFound, Op: "read history at", Target: p.String(), Err: cause,
+		Detail: cause.Message + "; choose a later point"}
 }
 
 // CheckNotDiscarded rejects a point in a period whose writes a restore discarded.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 
 // node identifies a flag or a segment.
@@ -119,7 +120,7 @@ func (p *Past) locate(allowEarlier bool) error {
 	if p.env.Created() > 0 && creation.Index == p.env.Created() {
 		begins := fmt.Sprintf("environment %s was created at %s (revision %d)", p.env.Key(), formatTime(creation.At), creation.Index)
 		if !allowEarlier {
-			return unavailable(p.point, "%s; choose a later point", begins)
+			return tooEarly(p.point, problem.New(problem.BeforeCreation, "%s", begins).WithTime(creation.At))
 		}
 		p.Revision, p.seq, p.Notes = creation.Index, creation.Seq, []string{begins}
 		return nil
@@ -135,7 +136,7 @@ func (p *Past) locate(allowEarlier bool) error {
 	}
 	begins := fmt.Sprintf("the retained history begins at %s (revision %d)", formatTime(oldest[0].At), oldest[0].Index)
 	if !allowEarlier || oldest[0].Seq > 1 {
-		return unavailable(p.point, "%s; choose a later point", begins)
+		return tooEarly(p.point, problem.New(problem.BeforeHistory, "%s", begins).WithTime(oldest[0].At))
 	}
 	p.Notes = []string{begins}
 	return nil

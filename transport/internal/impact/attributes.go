@@ -12,6 +12,7 @@ import (
 	"github.com/hoistflags/hoist/internal/canonical"
 	"github.com/hoistflags/hoist/internal/spelling"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 
 // attributeUse is a place in a definition that reads a context attribute.
@@ -175,11 +176,13 @@ func checkAttributes(uses func() []attributeUse, response *hoistv1.ListUsageResp
 	}
 	for _, u := range uses() {
 		var warning string
+		code := problem.AttributeType
 		name, _ := topLevel(u.clause.Attribute)
 		if sent[name] != nil {
 			warning = u.describeMismatch(sent[name])
 		} else {
-			warning = fmt.Sprintf(unknownAttribute+"%s of %s reads %q, which no application reported in 24h%s", u.part, u.object, name,
+			code = problem.UnknownAttribute
+			warning = fmt.Sprintf("%s of %s reads %q, which no application reported in 24h%s", u.part, u.object, name,
 				connected().describeUnreporting())
 		}
 		if warning == "" || seen[warning] {
@@ -188,7 +191,7 @@ func checkAttributes(uses func() []attributeUse, response *hoistv1.ListUsageResp
 		if seen[warning] = true; sent[name] == nil && len(out.warnings) < maxPerCheck { // later warnings are only counted
 			warning += suggestAttribute(name, response.GetAttributes())
 		}
-		out.warnings = append(out.warnings, warning)
+		out.warnings = append(out.warnings, problem.Problem{Code: code, Object: strings.Replace(u.object, " ", "/", 1), Message: warning})
 	}
 	if len(out.warnings) > 0 {
 		out.gaps = gapsOf(response)
@@ -212,7 +215,7 @@ func (u *attributeUse) describeMismatch(a *hoistv1.AttributeUsage) string {
 	if len(senders) == 0 {
 		return ""
 	}
-	return fmt.Sprintf(attributeType+"%s of %s reads %q as %s, but %s", u.part, u.object, a.GetName(),
+	return fmt.Sprintf("%s of %s reads %q as %s, but %s", u.part, u.object, a.GetName(),
 		strings.Join(expected, " or "), summarize(senders, ", "))
 }
 

@@ -2,29 +2,27 @@ package impact
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 
-const removedPrefix = "removed: "
-
 // omissionWarnings names the parts of definitions that the write removed by omitting them.
-func omissionWarnings(w Write) []string {
-	texts := fsm.Removals(w.Before, w.After, w.Revision)
-	for i := range texts {
-		texts[i] = removedPrefix + texts[i]
+func omissionWarnings(w Write) problem.List {
+	var out findings
+	for _, text := range fsm.Removals(w.Before, w.After, w.Revision) {
+		out.warnings = append(out.warnings, problem.New(problem.Removed, "%s", text))
 	}
-	return mergeFindings([]findings{{warnings: texts}})
+	return mergeFindings([]findings{out})
 }
 
 // WithoutFindings deletes the warnings that repeat a finding of a promotion's validation.
-func WithoutFindings(warnings []string, c *fsm.Change) []string {
+func WithoutFindings(warnings problem.List, c *fsm.Change) problem.List {
 	if c.Promotion == nil || c.Promotion.Validation == nil {
 		return warnings
 	}
-	return slices.DeleteFunc(warnings, func(warning string) bool {
-		text, ok := strings.CutPrefix(warning, removedPrefix)
-		return ok && slices.ContainsFunc(c.Promotion.Validation.Findings, func(f fsm.Finding) bool { return f.Message == text })
+	return slices.DeleteFunc(warnings, func(p problem.Problem) bool {
+		return p.Code == problem.Removed &&
+			slices.ContainsFunc(c.Promotion.Validation.Findings, func(f fsm.Finding) bool { return f.Message == p.Message })
 	})
 }

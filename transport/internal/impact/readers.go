@@ -6,11 +6,13 @@ import (
 	"strconv"
 
 	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/message"
 	"github.com/hoistflags/hoist/transport/bridge"
 	"github.com/hoistflags/hoist/transport/bridge/flagd"
 	"github.com/hoistflags/hoist/transport/bridge/unleash"
 	"github.com/hoistflags/hoist/transport/internal/clients"
+	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 
 // reader is a kind of client that cannot read every definition.
@@ -123,8 +125,8 @@ func (c *changes) checkReaders(a audience) findings {
 		before, after := r.obstacles(c.before), r.obstacles(c.after)
 		for _, key := range affected {
 			if why := after(key); why != "" && (written[key] || before(key) == "") {
-				out.warnings = append(out.warnings, fmt.Sprintf(unreadable+"%s cannot read flag %s (%s): %s",
-					message.Counted(len(names), "connected client"), key, summarize(names, ", "), why))
+				out.warnings = append(out.warnings, problem.New(problem.Unreadable, "%s cannot read flag %s (%s): %s",
+					message.Counted(len(names), "connected client"), key, summarize(names, ", "), why).About(model.ObjectFlag, key))
 			}
 		}
 	}

@@ -6,10 +6,11 @@ import (
 	"time"
 
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/cleanup"
 	"github.com/hoistflags/hoist/internal/message"
-	"github.com/hoistflags/hoist/internal/phrase"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/transport/internal/problem"
 	"github.com/hoistflags/hoist/transport/internal/usage"
 )
 
@@ -59,11 +60,11 @@ func checkRemovals(env *fsm.Environment, removals []removal, counts *hoistv1.Lis
 		use := advisor.Use(r.key)
 		warning := r.describeUse(counted[r.key])
 		if warning == "" && use.Last > advisor.Since && !r.clientsOnly { // only the log has the evaluation
-			warning = fmt.Sprintf(phrase.InUse+"flag %s was evaluated today; %s makes callers use the default in their code",
+			warning = fmt.Sprintf("flag %s was evaluated today; %s makes callers use the default in their code",
 				r.key, r.action)
 		}
 		if warning != "" {
-			out.warnings = append(out.warnings, warning)
+			out.warnings = append(out.warnings, problem.New(problem.InUse, "%s", warning).About(model.ObjectFlag, r.key))
 			continue
 		}
 		if len(use.Gaps) > 0 {
@@ -77,13 +78,15 @@ func checkRemovals(env *fsm.Environment, removals []removal, counts *hoistv1.Lis
 	}
 	distinct := func(items []string) []string { return slices.Compact(slices.Sorted(slices.Values(items))) }
 	if len(unknown) > 0 {
-		out.caveat = phrase.UsageUnknown + " for " + summarize(unknown, ", ") + ": " + summarize(distinct(gaps), "; ")
+		out.caveats = problem.List{
+			problem.New(problem.UsageUnknown, "usage is unknown for %s: %s", summarize(unknown, ", "), summarize(distinct(gaps), "; ")),
+		}
 	} else if len(out.warnings) > 0 {
 		out.gaps = gapsOf(counts, "started") // a shorter history cannot change the verdict
 	}
 	if len(possible) > 0 {
-		out.warnings = append(out.warnings, fmt.Sprintf(
-			phrase.PossiblyInUse+"no evaluation of %s was reported in 24h, but %s read all flags at once and may not report which they use",
+		out.warnings = append(out.warnings, problem.New(problem.PossiblyInUse,
+			"no evaluation of %s was reported in 24h, but %s read all flags at once and may not report which they use",
 			summarize(slices.Compact(possible), ", "), summarize(distinct(readers), ", ")))
 	}
 	return out
@@ -114,6 +117,6 @@ func (r removal) describeUse(u *hoistv1.FlagUsage) string {
 	if len(u.GetThrough()) > 0 && !r.clientsOnly {
 		details += ", as a prerequisite of " + summarize(u.GetThrough(), ", ")
 	}
-	return fmt.Sprintf(phrase.InUse+"flag %s is evaluated by %s (%s); %s makes them use the default in their code",
+	return fmt.Sprintf("flag %s is evaluated by %s (%s); %s makes them use the default in their code",
 		r.key, summarize(slices.Compact(names), ", "), details, r.action)
 }

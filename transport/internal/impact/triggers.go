@@ -1,20 +1,18 @@
 package impact
 
 import (
-	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/message"
+	"github.com/hoistflags/hoist/transport/internal/problem"
 )
-
-// triggerPrefix starts the warning that a write removes a flag of a trigger. It is part of the API.
-const triggerPrefix = "trigger: "
 
 // triggerWarnings warns about each flag that a write deletes or archives while a valid trigger token names it. The warnings do not identify
 // the tokens, because only admins may list them.
-func triggerWarnings(state *fsm.State, w Write, c *changes) []string {
+func triggerWarnings(state *fsm.State, w Write, c *changes) problem.List {
 	effects := map[string]string{}
 	for _, key := range c.deleted {
 		effects[key] = "deleting it makes them skip it, and return 404 if they have no other flag"
@@ -32,13 +30,12 @@ func triggerWarnings(state *fsm.State, w Write, c *changes) []string {
 	}
 	triggers := CountTriggers(state, w.Before)
 	var out findings
-	for key, effect := range effects {
+	for _, key := range slices.Sorted(maps.Keys(effects)) {
 		if n := triggers[key]; n > 0 {
-			out.warnings = append(out.warnings, fmt.Sprintf(triggerPrefix+"flag %s is named by %s; %s (see hoist token list)",
-				key, message.Counted(n, "trigger token"), effect))
+			warning := problem.New(problem.Trigger, "flag %s is named by %s; %s", key, message.Counted(n, "trigger token"), effects[key])
+			out.warnings = append(out.warnings, warning.About(model.ObjectFlag, key).WithCommand("to find them", "hoist token list"))
 		}
 	}
-	slices.Sort(out.warnings)
 	return mergeFindings([]findings{out})
 }
 

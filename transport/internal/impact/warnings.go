@@ -12,17 +12,10 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/message"
-	"github.com/hoistflags/hoist/internal/phrase"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/internal/clients"
+	"github.com/hoistflags/hoist/transport/internal/problem"
 	"github.com/hoistflags/hoist/transport/internal/usage"
-)
-
-// The prefixes of warnings. They are part of the API. Package phrase has the prefixes that other packages use too.
-const (
-	unknownAttribute = "unknown attribute: "
-	attributeType    = "attribute type: "
-	unreadable       = "unreadable: "
 )
 
 const (
@@ -47,17 +40,17 @@ type Checker struct {
 }
 
 // Review returns the warnings for a write that has not happened, from fresh data.
-func (checker *Checker) Review(ctx context.Context, state *fsm.State, w Write) []string {
+func (checker *Checker) Review(ctx context.Context, state *fsm.State, w Write) problem.List {
 	return checker.check(ctx, state, w, false)
 }
 
 // Written returns the warnings for a committed write. It waits only briefly, and may reuse the data of a recent write.
-func (checker *Checker) Written(ctx context.Context, state *fsm.State, w Write) []string {
+func (checker *Checker) Written(ctx context.Context, state *fsm.State, w Write) problem.List {
 	return checker.check(ctx, state, w, true)
 }
 
 // check checks a write against the clients, the trigger tokens and the flags of other teams.
-func (checker *Checker) check(ctx context.Context, state *fsm.State, w Write, committed bool) []string {
+func (checker *Checker) check(ctx context.Context, state *fsm.State, w Write, committed bool) problem.List {
 	c := w.changes()
 	return slices.Concat(omissionWarnings(w), checker.checkClients(ctx, w, &c, committed),
 		triggerWarnings(state, w, &c), templateWarnings(w), teamWarnings(state, w))
@@ -65,12 +58,12 @@ func (checker *Checker) check(ctx context.Context, state *fsm.State, w Write, co
 
 // findings is the result of one check.
 type findings struct {
-	warnings []string
-	gaps     []string // why warnings may be missing or wrong
-	caveat   string   // a warning that is exempt from maxPerCheck
+	warnings problem.List
+	gaps     []string     // why warnings may be missing or wrong
+	caveats  problem.List // warnings that are exempt from maxPerCheck
 }
 
-func (checker *Checker) checkClients(ctx context.Context, w Write, c *changes, committed bool) []string {
+func (checker *Checker) checkClients(ctx context.Context, w Write, c *changes, committed bool) problem.List {
 	scope := model.Scope{Tenant: w.Before.Tenant(), Environment: w.Before.Key()}
 	var checks []func(context.Context) findings
 	if removals := c.removals(); len(removals) > 0 {
@@ -113,21 +106,18 @@ func (checker *Checker) checkClients(ctx context.Context, w Write, c *changes, c
 	return mergeFindings(results)
 }
 
-func mergeFindings(results []findings) (warnings []string) {
+func mergeFindings(results []findings) (warnings problem.List) {
 	var gaps []string
 	for _, r := range results {
 		warnings, gaps = append(warnings, r.warnings[:min(len(r.warnings), maxPerCheck)]...), append(gaps, r.gaps...)
 		if more := len(r.warnings) - maxPerCheck; more > 0 {
-			prefix, _, _ := strings.Cut(r.warnings[maxPerCheck], ": ")
-			warnings = append(warnings, fmt.Sprintf("%s: %s not shown", prefix, message.Counted(more, "more warning")))
+			warnings = append(warnings, problem.New(r.warnings[maxPerCheck].Code, "%s not shown", message.Counted(more, "more warning")))
 		}
-		if r.caveat != "" {
-			warnings = append(warnings, r.caveat)
-		}
+		warnings = append(warnings, r.caveats...)
 	}
 	if slices.Sort(gaps); len(gaps) > 0 {
 		warnings = append(warnings,
-			phrase.PartialData+"the checks against clients may be incomplete: "+summarize(slices.Compact(gaps), "; "))
+			problem.New(problem.PartialData, "the checks against clients may be incomplete: %s", summarize(slices.Compact(gaps), "; ")))
 	}
 	return warnings
 }

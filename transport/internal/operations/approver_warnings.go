@@ -1,37 +1,32 @@
 package operations
 
 import (
-	"cmp"
-	"fmt"
+	"context"
 	"time"
 
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/message"
-	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 
 // approverWarnings returns a warning if a write saved a policy, or opened or edited a change request or promotion, whose approvals the
 // known users cannot give. Without authentication any caller can approve, so there is none.
-func (wr *writer) approverWarnings(req Request, receipt *hoistv1.Receipt) []string {
-	if wr.auth.NoAuth || receipt.GetReplayed() {
-		return nil
-	}
-	w := req.checked
-	state := cmp.Or(w.simulated, wr.store.State())
-	env, ok := state.Environment(w.target.Tenant, w.target.Environment)
-	if !ok {
+func (wr *writer) approverWarnings(_ context.Context, w *checkedWrite) problem.List {
+	env, ok := w.environmentIn(w.after)
+	if wr.auth.NoAuth || !ok {
 		return nil
 	}
 	var c *fsm.Change
 	if !w.setsPolicy {
-		if c, ok = env.Change(req.Options.GetChangeId()); !ok {
-			c, ok = env.Opened(receipt.GetRevision())
+		if c, ok = env.Change(w.request.Options.GetChangeId()); !ok {
+			c, ok = env.Opened(w.receipt.GetRevision())
 		}
-		if !ok || !receipt.GetChanged() || !isPending(c) {
+		if !ok || !w.receipt.GetChanged() || !isPending(c) {
 			return nil
 		}
 	}
-	required, missing, item := state.ApproverShortage(env, c, time.Now().UnixMilli())
+	required, missing, item := w.after.ApproverShortage(env, c, time.Now().UnixMilli())
 	if missing == 0 {
 		return nil
 	}
@@ -42,6 +37,8 @@ func (wr *writer) approverWarnings(req Request, receipt *hoistv1.Receipt) []stri
 	if item != "" {
 		item = " for " + item
 	}
-	return []string{fmt.Sprintf("too few approvers: %s requires %s%s, and %s may approve; add approvers or change the policy "+
-		"(SSO users are known only after their first sign-in)", env.Key(), message.Counted(required, "approval"), item, users)}
+	warning := problem.New(problem.TooFewApprovers, "%s requires %s%s, and %s may approve",
+		env.Key(), message.Counted(required, "approval"), item, users)
+	return problem.List{warning.About(model.ObjectEnvironment, env.Key()).
+		WithRemedy("add approvers or change the policy (SSO users are known only after their first sign-in)")}
 }

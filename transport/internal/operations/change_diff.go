@@ -26,7 +26,8 @@ func ChangedItems(state *fsm.State, env *fsm.Environment, c *fsm.Change) []*hois
 	for i, command := range commands {
 		item := DescribeProposal(env, c, command)
 		if slices.Contains(skipped, i) {
-			item.Lines, item.Steps = []string{"no rollout starts, because the flag already serves its target"}, nil
+			item.Lines, item.Details, item.Steps = nil, nil, nil
+			addDetails(item, detail(detailStatus, "no rollout starts, because the flag already serves its target"))
 		}
 		item.Lines = append(item.Lines, linesAfterEarlierChange(env, c, command)...)
 		out = append(out, item)
@@ -111,6 +112,7 @@ func DescribeProposal(env *fsm.Environment, c *fsm.Change, command fsm.Command) 
 		Change: string(fsm.ChangeModified),
 		Before: d.Before,
 		Lines:  diffLines(&d),
+		Verb:   command.Verb(),
 	}
 	for _, f := range d.After.Flags {
 		m.After = f.Canonical()

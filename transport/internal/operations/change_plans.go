@@ -15,29 +15,75 @@ import (
 	"github.com/hoistflags/hoist/transport/wire"
 )
 
-// addPlan adds to the description of a rollout, template or experiment command the plan that its approvers agree to.
+// The codes of a ChangedDetail.
+const (
+	detailAction       = "action"
+	detailStatus       = "status"
+	detailTarget       = "target"
+	detailSteps        = "steps"
+	detailSetting      = "setting"
+	detailMetric       = "metric"
+	detailDryRunMetric = "dry-run-metric"
+)
+
+func detail(code, format string, args ...any) *hoistv1.ChangedDetail {
+	return &hoistv1.ChangedDetail{Code: code, Message: fmt.Sprintf(format, args...)}
+}
+
+// addDetails adds facts to an item, as lines and as data.
+func addDetails(m *hoistv1.ChangedItem, details ...*hoistv1.ChangedDetail) {
+	for _, d := range details {
+		m.Lines, m.Details = append(m.Lines, d.GetMessage()), append(m.Details, d)
+	}
+}
+
+// actionRecord is the record of an action. Its fields are those of the request that performs the action.
+type actionRecord struct {
+	Move      string `json:"move,omitempty"`
+	Variant   string `json:"variant,omitempty"`
+	Reason    string `json:"reason,omitempty"`
+	Supersede bool   `json:"supersede,omitzero"`
+}
+
+// markAction repeats the lines that the command itself has given an item as its first details.
+func markAction(m *hoistv1.ChangedItem, action actionRecord) {
+	for _, line := range m.GetLines() {
+		m.Details = append(m.Details, &hoistv1.ChangedDetail{Code: detailAction, Message: line, Record: planJSON(action)})
+	}
+}
+
+// addPlan adds to the description of a route, rollout, template or experiment command the plan that its approvers agree to.
 func addPlan(m *hoistv1.ChangedItem, env *fsm.Environment, c *fsm.Change, command fsm.Command) {
 	switch command := command.(type) {
+	case fsm.PutRoute:
+		m.After = planJSON(command.Plan)
 	case fsm.StartRollout:
 		if r, ok := env.Rollout(model.RolloutID(command.Plan.Name, c.Executed)); ok {
 			m.Key = r.ID
 		}
-		m.After, m.Lines = planJSON(command.Plan), append(m.Lines, rolloutPlanLines(command.Plan)...)
-		m.Steps = wire.EncodeSteps(command.Plan.ExpandedSteps())
+		markAction(m, actionRecord{Move: "start", Supersede: command.Supersede})
+		addDetails(m, rolloutPlanDetails(command.Plan)...)
+		m.After, m.Steps = planJSON(command.Plan), wire.EncodeSteps(command.Plan.ExpandedSteps())
 	case fsm.PutTemplate:
-		m.After, m.Lines = command.Template.Record(), append(m.Lines, planSettingLines(command.Template.Plan)...)
-		m.Steps = wire.EncodeSteps(command.Template.Plan.ExpandedSteps())
+		markAction(m, actionRecord{})
+		addDetails(m, planSettingDetails(command.Template.Plan)...)
+		m.After, m.Steps = command.Template.Record(), wire.EncodeSteps(command.Template.Plan.ExpandedSteps())
 	case fsm.TransitionRollout:
+		markAction(m, actionRecord{Move: string(command.Move), Reason: command.Reason})
 		if r, ok := env.Rollout(command.ID); ok {
 			if c.Open() {
-				m.Lines = append(m.Lines, "currently: "+sentence.Rollout(r, sentence.Hindrances{}))
+				addDetails(m, detail(detailStatus, "last status of the rollout: %s", sentence.Rollout(r, sentence.Hindrances{})))
 			}
-			m.After, m.Lines = planJSON(r.Plan()), append(m.Lines, rolloutPlanLines(r.Plan())...)
-			m.Steps = wire.EncodeSteps(r.Steps())
+			addDetails(m, rolloutPlanDetails(r.Plan())...)
+			m.After, m.Steps = planJSON(r.Plan()), wire.EncodeSteps(r.Steps())
 		}
 	case fsm.TransitionExperiment:
+		markAction(m, actionRecord{Move: string(command.Move), Variant: command.Variant, Reason: command.Reason})
 		if x, ok := env.Experiment(command.Key); ok && (command.Move == model.ExperimentStart || command.Move == model.ExperimentResume) {
-			m.After, m.Lines = planJSON(&x.ExperimentPlan), append(m.Lines, experimentPlanLines(&x.ExperimentPlan)...)
+			m.After = planJSON(&x.ExperimentPlan)
+			for _, line := range experimentPlanLines(&x.ExperimentPlan) {
+				addDetails(m, detail(detailSetting, "%s", line))
+			}
 		}
 	}
 }
@@ -51,51 +97,53 @@ func planJSON(plan any) []byte {
 	return data
 }
 
-// rolloutPlanLines summarizes what a plan rolls out, and how.
-func rolloutPlanLines(p *model.Plan) []string {
-	target := fmt.Sprintf("flag %s (%s) to variant %s", p.Flag, cmp.Or(p.Seat, model.TargetDefault), p.Target.Variant)
+// rolloutPlanDetails summarizes what a plan rolls out, and how.
+func rolloutPlanDetails(p *model.Plan) []*hoistv1.ChangedDetail {
+	target := detail(detailTarget, "flag %s (%s) to variant %s", p.Flag, cmp.Or(p.Seat, model.TargetDefault), p.Target.Variant)
 	if p.Target.Value != nil {
-		target = fmt.Sprintf("config %s to value %s", p.Flag, p.Target.Value.AppendJSON(nil))
+		target = detail(detailTarget, "config %s to value %s", p.Flag, p.Target.Value.AppendJSON(nil))
 	}
-	return append([]string{target}, planSettingLines(p)...)
+	return append([]*hoistv1.ChangedDetail{target}, planSettingDetails(p)...)
 }
 
-// planSettingLines summarizes the steps and metrics of a plan, including every setting that weakens its guards.
-func planSettingLines(p *model.Plan) []string {
-	lines := []string{"steps: " + strings.Join(append(wire.StepTexts(p), "complete"), ", ")}
+// planSettingDetails summarizes the steps and metrics of a plan, including every setting that weakens its guards.
+func planSettingDetails(p *model.Plan) []*hoistv1.ChangedDetail {
+	details := []*hoistv1.ChangedDetail{detail(detailSteps, "steps: %s", strings.Join(append(wire.StepTexts(p), "complete"), ", "))}
+	addSetting := func(format string, args ...any) { details = append(details, detail(detailSetting, format, args...)) }
 	if p.Target.By != "" {
-		lines = append(lines, "buckets by "+p.Target.By)
+		addSetting("buckets by %s", p.Target.By)
 	}
 	if len(p.Analysis.Args) > 0 {
-		lines = append(lines, "arguments "+string(planJSON(p.Analysis.Args)))
+		addSetting("arguments %s", planJSON(p.Analysis.Args))
 	}
 	for _, ring := range p.Rings {
-		lines = append(lines, fmt.Sprintf("ring %s: segments %s", ring.Name, strings.Join(ring.Segments, ", ")))
+		addSetting("ring %s: segments %s", ring.Name, strings.Join(ring.Segments, ", "))
 	}
 	if p.BlueGreen != nil && len(p.BlueGreen.Preview.Segments) > 0 {
-		lines = append(lines, "preview: segments "+strings.Join(p.BlueGreen.Preview.Segments, ", "))
+		addSetting("preview: segments %s", strings.Join(p.BlueGreen.Preview.Segments, ", "))
 	}
 	metrics := p.Metrics()
 	if len(metrics) == 0 {
-		lines = append(lines, "no metrics guard it")
+		addSetting("no metrics guard it")
 	}
 	for _, m := range metrics {
-		line := "metric " + string(planJSON(m))
+		record := planJSON(m)
+		d := &hoistv1.ChangedDetail{Code: detailMetric, Message: "metric " + string(record), Record: record}
 		if p.DryRun(m.Name) {
-			line += " (dry run: its result is ignored)"
+			d.Code, d.Message = detailDryRunMetric, d.GetMessage()+" (dry run: its result is ignored)"
 		}
-		lines = append(lines, line)
+		details = append(details, d)
 	}
 	if p.OnFailure == model.OnPause {
-		lines = append(lines, "onFailure: a failed metric pauses it and does not roll it back")
+		addSetting("a failed metric pauses it and does not roll it back (onFailure)")
 	}
 	if p.EarlyPromote {
-		lines = append(lines, "earlyPromote: holds can end early")
+		addSetting("holds can end early (earlyPromote)")
 	}
 	if p.RollbackWindow != nil {
-		lines = append(lines, "rollbackWindow: it completes at once if the variant completed here recently")
+		addSetting("it completes at once if the variant completed here recently (rollbackWindow)")
 	}
-	return lines
+	return details
 }
 
 func experimentPlanLines(p *model.ExperimentPlan) []string {

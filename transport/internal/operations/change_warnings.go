@@ -2,55 +2,52 @@ package operations
 
 import (
 	"cmp"
-	"fmt"
+	"context"
 	"reflect"
 	"slices"
 	"strings"
 
 	"github.com/hoistflags/hoist/fsm"
-	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
-	"github.com/hoistflags/hoist/transport/auth"
+	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 
 // changeWarnings reports what a write or a dry run has done to the change request that it opened, edited or moved to another time.
-func (wr *writer) changeWarnings(before *fsm.State, req Request, receipt *hoistv1.Receipt) (warnings []string) {
-	w := req.checked
-	state := cmp.Or(w.simulated, wr.store.State())
-	env, ok := state.Environment(w.target.Tenant, w.target.Environment)
-	if !ok || before == nil || receipt.GetReplayed() || !receipt.GetChanged() ||
-		req.Caller.May(auth.Permission{Verb: fsm.VerbReadConfig}, env.Key()) != nil {
+func (*writer) changeWarnings(_ context.Context, w *checkedWrite) (warnings problem.List) {
+	env, ok := w.readableEnvironment()
+	if !ok || w.builtFrom == nil || !w.receipt.GetChanged() {
 		return nil
 	}
-	c, ok := w.changeRequest(env, receipt)
+	c, ok := w.changeRequest(env, w.receipt)
 	if !ok || !isPending(c) {
 		return nil
 	}
-	if _, old, existed := before.Change(w.target.Tenant, c.ID); existed {
-		if w.editedChange != "" && !req.Options.GetReplaceChange() {
+	if _, old, existed := w.builtFrom.Change(w.target.Tenant, c.ID); existed {
+		if options := w.request.Options; options.GetChangeId() != "" && !options.GetReplaceChange() {
 			warnings = replacedWriteWarnings(env, old, c)
 		}
 		if len(old.Approvals) > 0 && len(c.Approvals) == 0 && c.Status == fsm.ChangePending {
-			text := "approvals cleared: the request must be approved again"
+			text := "the request must be approved again"
 			if old.Status == fsm.ChangeScheduled {
 				text += ", and is not scheduled until then"
 			}
-			warnings = append(warnings, text)
+			warnings = append(warnings, problem.New(problem.ApprovalsCleared, "%s", text).About(model.ObjectChange, c.ID))
 		}
 		warnings = append(warnings, reorderWarnings(env, old, c)...)
 	}
-	if c.Status == fsm.ChangeScheduled && !receipt.GetDryRun() {
-		return warnings // newlyBlocked reports its conflict
+	if c.Status == fsm.ChangeScheduled && !w.receipt.GetDryRun() {
+		return warnings // blockedWarnings reports its conflict
 	}
-	if conflict := state.CertainConflict(env, c); conflict != nil {
-		warnings = append(warnings,
-			fmt.Sprintf("the request will fail at its start time, %s: %s", TimeText(c.StartTime()), blockerText(conflict)))
+	if conflict := w.after.CertainConflict(env, c); conflict != nil {
+		warning := problem.New(problem.Blocked, "the request will fail at its start time, %s: ", problem.TimeText(c.StartTime()))
+		warnings = append(warnings, withBlocker(warning, conflict).About(model.ObjectChange, c.ID).WithTime(c.StartTime()))
 	}
 	return warnings
 }
 
 // replacedWriteWarnings names the writes that an edit has removed from a request. It omits whole flag definitions, because clients build
 // the new definition from the request's version.
-func replacedWriteWarnings(env *fsm.Environment, old, edited *fsm.Change) (warnings []string) {
+func replacedWriteWarnings(env *fsm.Environment, old, edited *fsm.Change) (warnings problem.List) {
 	if old.Oversized() || edited.Oversized() {
 		return nil
 	}
@@ -60,17 +57,17 @@ func replacedWriteWarnings(env *fsm.Environment, old, edited *fsm.Change) (warni
 			continue
 		}
 		item := DescribeProposal(env, old, command)
-		text := fmt.Sprintf("replaced: this write replaces the request's earlier write to %s %s", item.GetKind(), item.GetKey())
+		warning := problem.New(problem.Replaced, "this write replaces the request's earlier write to %s %s", item.GetKind(), item.GetKey())
 		if lines := item.GetLines(); len(lines) > 0 {
-			text += " (" + lines[0] + strings.Repeat(", …", min(len(lines)-1, 1)) + ")"
+			warning.Message += " (" + lines[0] + strings.Repeat(", …", min(len(lines)-1, 1)) + ")"
 		}
-		warnings = append(warnings, text+"; to keep both, use two requests")
+		warnings = append(warnings, warning.About(model.ObjectChange, edited.ID).WithRemedy("to keep both, use two requests"))
 	}
 	return warnings
 }
 
 // reorderWarnings names the scheduled requests for the same items that a request has passed by moving to another time.
-func reorderWarnings(env *fsm.Environment, old, moved *fsm.Change) (warnings []string) {
+func reorderWarnings(env *fsm.Environment, old, moved *fsm.Change) (warnings problem.List) {
 	if old.StartTime() == 0 || moved.StartTime() == 0 || old.StartTime() == moved.StartTime() || moved.Footprint == nil {
 		return nil
 	}
@@ -83,8 +80,9 @@ func reorderWarnings(env *fsm.Environment, old, moved *fsm.Change) (warnings []s
 		if runsBefore(other, moved) {
 			order = "before"
 		}
-		warnings = append(warnings, fmt.Sprintf("order changed: request %s (%q) writes the same flag or segment at %s, which is now %s "+
-			"this request", other.ID, other.Title, TimeText(other.NotBefore), order))
+		warning := problem.New(problem.OrderChanged, "request %s (%q) writes the same flag or segment at %s, which is now %s this request",
+			other.ID, other.Title, problem.TimeText(other.NotBefore), order)
+		warnings = append(warnings, warning.About(model.ObjectChange, other.ID).WithTime(other.NotBefore))
 	}
 	return warnings
 }

@@ -227,7 +227,7 @@ func TestShipWarning_AppearsUntilRequestIsApplied(t *testing.T) {
 		f.putButtonExperiment(dev)
 		review := func(id string) []string {
 			_, warnings := f.Changes.Review(t.Context(), f.viewChange(id, nil))
-			return warnings
+			return warnings.Strings()
 		}
 		start := f.openChangeOf(dev, fsm.TransitionExperiment{Scope: dev, Key: "button", Move: model.ExperimentStart})
 		requireLines(t, 0, review(start), "not safe to ship")

@@ -15,6 +15,7 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/apierror"
 	"github.com/hoistflags/hoist/transport/auth"
+	"github.com/hoistflags/hoist/transport/internal/problem"
 	"github.com/hoistflags/hoist/transport/source"
 )
 
@@ -44,7 +45,10 @@ func (changes Changes) Move(ctx context.Context, req Request, find ChangeFinder,
 		return nil, err
 	}
 	if _, unknown := zone.Load(move.Zone); unknown != nil && move.Move == fsm.ChangeActionSchedule {
-		addEffectWarnings(receipt, []string{"the scheduled time is absolute and does not depend on the time zone: " + unknown.Error()})
+		addWarnings(
+			receipt,
+			problem.New(problem.Ignored, "the scheduled time is absolute and does not depend on the time zone: %v", unknown),
+		)
 	}
 	return receipt, nil
 }

@@ -211,9 +211,9 @@ func TestChangedItems_DescribeEachCommand(t *testing.T) {
 	require.Equal(t, model.RolloutID("pay", f.moveChange(f.admin, start, fsm.ChangeActionApply).GetRevision()), items(start)[0].GetKey())
 
 	promote := f.openChangeOf(dev, fsm.TransitionRollout{Scope: dev, ID: running, Move: model.RolloutActionPromoteFull, Reason: "urgent"})
-	requireLines(t, 1, items(promote)[0].GetLines(), "currently: ")
+	requireLines(t, 1, items(promote)[0].GetLines(), "last status of the rollout: ")
 	f.moveChange(f.admin, promote, fsm.ChangeActionCancel)
-	requireLines(t, 0, items(promote)[0].GetLines(), "currently: ")
+	requireLines(t, 0, items(promote)[0].GetLines(), "last status of the rollout: ")
 	requireLines(t, 1, items(promote)[0].GetLines(), "flag cart (default) to variant on")
 }
 
@@ -261,7 +261,7 @@ func TestChangesReview_StatesEffectBeforeAndAfterApplying(t *testing.T) {
 	id := f.openChangeOf(dev, fsm.DeleteFlag{Scope: dev, Key: "pay"})
 	effect, warnings := f.Changes.Review(t.Context(), f.viewChange(id, nil))
 	require.EqualValues(t, 1, effect.GetFlagCount())
-	requireLines(t, 1, warnings, "killed: flag pay is killed")
+	requireLines(t, 1, warnings.Strings(), "killed: flag pay is killed")
 
 	f.moveChange(f.admin, id, fsm.ChangeActionApply)
 	effect, warnings = f.Changes.Review(t.Context(), f.viewChange(id, nil))
@@ -292,7 +292,7 @@ func TestChangesReview_DoesNotExamineOversizedRequest(t *testing.T) {
 	id := f.openChangeOf(dev, fsm.PutSegment{Scope: dev, Segment: segmentOfKeys("large", keys...)})
 	effect, warnings := f.Changes.Review(t.Context(), f.viewChange(id, nil))
 	require.True(t, effect.GetPartial())
-	requireLines(t, 1, warnings, "partial data: the change request is too large")
+	requireLines(t, 1, warnings.Strings(), "partial data: the change request is too large")
 	small := f.accepted(f.Items.PutSegment(t.Context(), f.request(f.admin, &writeOptions{ChangeId: id}), dev, segmentOfKeys("large", "a")))
 	requireLines(t, 0, small.GetWarnings(), "replaced:")
 }

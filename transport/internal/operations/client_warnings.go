@@ -8,64 +8,14 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/admission/priority"
 	"github.com/hoistflags/hoist/internal/effect"
-	"github.com/hoistflags/hoist/internal/phrase"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/internal/impact"
+	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 
-// checkedWrite collects what the checks against clients need, while a write passes through its stages. It does not keep the command, which
-// may be large.
-type checkedWrite struct {
-	actor        model.Actor
-	urgent       []string // the warnings of an urgent write, which is not checked against clients
-	target       model.Target
-	editedChange string     // ID of the change request that the write is added to
-	before       *fsm.State // nil if the write is not checked
-	simulated    *fsm.State // the result of a dry run
-	preview      changePreview
-
-	setsPolicy       bool
-	isUrgent         bool // an emergency write, whose caller must not wait for any check
-	changesOnlyItems bool // see the function of that name
-}
-
-// environmentBefore returns the environment of a checked write as it was when the command was built.
-func (w *checkedWrite) environmentBefore() (*fsm.Environment, bool) {
-	if w.before == nil {
-		return nil, false
-	}
-	return w.before.Environment(w.target.Tenant, w.target.Environment)
-}
-
-// changeRequest returns the change request or promotion that the write opened or acted on.
-func (w *checkedWrite) changeRequest(after *fsm.Environment, receipt *hoistv1.Receipt) (*fsm.Change, bool) {
-	if w.editedChange != "" {
-		return after.Change(w.editedChange)
-	}
-	if c, ok := after.Change(w.target.Key); ok && w.target.Object == model.ObjectChange {
-		return c, true
-	}
-	return after.Opened(receipt.GetRevision())
-}
-
-// begin is called with the command of a write and the state that it was built from.
-func (w *checkedWrite) begin(state *fsm.State, cmd fsm.Command, dryRun bool) {
-	w.target, w.changesOnlyItems = fsm.TargetOf(cmd), changesOnlyItems(cmd)
-	_, w.setsPolicy = cmd.(fsm.SetPolicy)
-	_, draft := cmd.(fsm.OpenPromotion) // a promotion is checked when it is validated
-	if w.isUrgent = priority.Of(state, cmd) == priority.Emergency; !w.isUrgent && (dryRun || !draft) {
-		w.before = state
-	} else if t := w.target; t.Object == model.ObjectFlag {
-		if env, ok := state.Environment(t.Tenant, t.Environment); ok {
-			w.urgent = impact.TeamWarning(state, env, w.actor, t.Object, t.Key)
-		}
-	}
-}
-
 // writeCheck is the method Review or Written of an impact.Checker.
-type writeCheck func(context.Context, *fsm.State, impact.Write) []string
+type writeCheck func(context.Context, *fsm.State, impact.Write) problem.List
 
 // yieldToDelivery delays the checks and the response of a very large write, for at most a twentieth of the caller's remaining time. They
 // would compete for the CPU with the delivery of the write to subscribers, behind which any kill waits.
@@ -86,48 +36,49 @@ func yieldToDelivery(ctx context.Context, items int) {
 
 // clientWarnings checks a successful write or dry run against what clients report. If the write leaves a change request or promotion open,
 // the content of that is checked instead.
-func (wr *writer) clientWarnings(ctx context.Context, w *checkedWrite, receipt *hoistv1.Receipt) []string {
-	if receipt.GetReplayed() || !receipt.GetChanged() {
+func (wr *writer) clientWarnings(ctx context.Context, w *checkedWrite) problem.List {
+	if !w.receipt.GetChanged() {
 		return nil
 	}
 	if w.before == nil {
-		return w.urgent
+		return w.urgentWarnings
 	}
-	state, check := w.simulated, withKillWarnings(wr.checker.Review)
-	if state == nil {
-		state, check = wr.store.State(), withKillWarnings(wr.checker.Written)
+	check := withKillWarnings(wr.checker.Written)
+	if w.simulated != nil {
+		check = withKillWarnings(wr.checker.Review)
 	}
 	before, existed := w.environmentBefore()
-	after, exists := state.Environment(w.target.Tenant, w.target.Environment)
+	after, exists := w.environmentIn(w.after)
 	if !existed || !exists {
 		return nil
 	}
-	c, ok := w.changeRequest(after, receipt)
+	c, ok := w.changeRequest(after, w.receipt)
 	if ok && isPending(c) {
-		return slices.Concat(duplicateWarnings(after, c, receipt), wr.shipWarnings(state, after, c),
-			w.preview.of(state, after, c).warnings(ctx, check, state))
+		return slices.Concat(duplicateWarnings(after, c, w.receipt), wr.shipWarnings(w.after, after, c),
+			w.preview.of(w.after, after, c).warnings(ctx, check, w.after))
 	}
-	authors := []model.Actor{w.actor}
-	var shipped []string
+	authors := []model.Actor{w.request.Caller.Actor}
+	var shipped problem.List
 	if ok {
 		if authors = c.Authors(); c.Executed > 0 && c.Executed == c.Revision { // this write applied it
-			shipped = wr.shipWarnings(state, after, c)
+			shipped = wr.shipWarnings(w.after, after, c)
 		}
 	}
 	return append(shipped,
-		check(ctx, state, impact.Write{Before: before, After: after, Revision: receipt.GetRevision(), Authors: authors})...)
+		check(ctx, w.after, impact.Write{Before: before, After: after, Revision: w.receipt.GetRevision(), Authors: authors})...)
 }
 
 // duplicateWarnings names an open change request with the same diff as the one that the write opened, as a repeated job leaves it.
 // Requests for different times are no duplicates.
-func duplicateWarnings(env *fsm.Environment, opened *fsm.Change, receipt *hoistv1.Receipt) []string {
+func duplicateWarnings(env *fsm.Environment, opened *fsm.Change, receipt *hoistv1.Receipt) problem.List {
 	if opened.Created != receipt.GetRevision() || opened.Kind != fsm.ChangeEdit || opened.Oversized() {
 		return nil
 	}
 	for _, c := range env.Changes() {
 		if c.ID != opened.ID && isPending(c) && !c.Oversized() && reflect.DeepEqual(c.Commands(), opened.Commands()) &&
 			(c.StartTime() == opened.StartTime() || c.StartTime() == 0 || opened.StartTime() == 0) {
-			return []string{"duplicate: the open change request " + c.ID + " has the same diff; cancel one of them"}
+			warning := problem.New(problem.Duplicate, "the open change request %s has the same diff", c.ID)
+			return problem.List{warning.About(model.ObjectChange, c.ID).WithRemedy("cancel one of them")}
 		}
 	}
 	return nil
@@ -137,7 +88,7 @@ func duplicateWarnings(env *fsm.Environment, opened *fsm.Change, receipt *hoistv
 func isPending(c *fsm.Change) bool { return c.Open() && c.Kind != fsm.ChangeReview }
 
 // Review returns the effect of a change request or promotion, and the warnings that applying it would cause now.
-func (changes Changes) Review(ctx context.Context, v *ChangeView) (_ *hoistv1.Effect, warnings []string) {
+func (changes Changes) Review(ctx context.Context, v *ChangeView) (_ *hoistv1.Effect, warnings problem.List) {
 	state, env, c := v.State, v.Environment, v.Change
 	preview := new(changePreview).of(state, env, c)
 	if !isPending(c) {
@@ -156,14 +107,16 @@ func (changes Changes) Review(ctx context.Context, v *ChangeView) (_ *hoistv1.Ef
 }
 
 // warnings checks a pending request against clients.
-func (p *changePreview) warnings(ctx context.Context, check writeCheck, state *fsm.State) []string {
+func (p *changePreview) warnings(ctx context.Context, check writeCheck, state *fsm.State) problem.List {
 	if p.change.Oversized() {
-		return []string{phrase.PartialData + "the change request is too large to check against clients before it is applied"}
+		return problem.List{
+			problem.New(problem.PartialData, "the change request is too large to check against clients before it is applied"),
+		}
 	}
 	if p.after == nil {
 		return nil
 	}
-	return append(p.after.OutdatedChanges(state.Index()+1), impact.WithoutFindings(check(ctx, state, impact.Write{
+	return append(outdatedChanges(p.after, state.Index()+1), impact.WithoutFindings(check(ctx, state, impact.Write{
 		Before:   p.before,
 		After:    p.after,
 		Revision: state.Index() + 1,

@@ -47,14 +47,11 @@ func receiptOptions(w *checkedWrite, receipt *hoistv1.Receipt) effect.Options {
 }
 
 // receiptEffect returns the effect of a write that changed flags, segments or routes, or of the change request that it leaves pending.
-func (wr *writer) receiptEffect(caller auth.Caller, w *checkedWrite, receipt *hoistv1.Receipt) *hoistv1.Effect {
+func receiptEffect(caller auth.Caller, w *checkedWrite, receipt *hoistv1.Receipt) *hoistv1.Effect {
 	if receipt.GetReplayed() {
 		return nil // it is not stored, and the histories may have moved on
 	}
-	t, state := w.target, w.simulated
-	if state == nil {
-		state = wr.store.State()
-	}
+	t, state := w.target, w.after
 	env, ok := state.Environment(t.Tenant, t.Environment)
 	if !receipt.GetChanged() || caller.May(auth.Permission{Verb: fsm.VerbReadConfig}, t.Environment) != nil {
 		return nil
@@ -86,11 +83,11 @@ func (wr *writer) receiptEffect(caller auth.Caller, w *checkedWrite, receipt *ho
 	return encodeEffect(effect.Describe(state, write, options))
 }
 
-// isCancelledWhileScheduled reports whether a change request or promotion is scheduled before a write, and cancelled after it.
+// isCancelledWhileScheduled reports whether a change request or promotion is scheduled before a write, and cancelled or rejected after it.
 func isCancelledWhileScheduled(before, after *fsm.Environment, id string) bool {
 	was, existed := before.Change(id)
 	is, exists := after.Change(id)
-	return existed && exists && was.Status == fsm.ChangeScheduled && is.Status == fsm.ChangeCancelled
+	return existed && exists && was.Status == fsm.ChangeScheduled && (is.Status == fsm.ChangeCancelled || is.Status == fsm.ChangeRejected)
 }
 
 // deletedEnvironmentEffect returns the effect of a write that deleted its environment, or nil for any other write.

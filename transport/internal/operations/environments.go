@@ -36,7 +36,7 @@ func (e Environments) SetPolicy(ctx context.Context, req Request, scope model.Sc
 	receipt, err := e.write(ctx, req, ifPolicy(fsm.SetPolicy{Scope: scope, Policy: policy, Reset: reset}, expected))
 	if err == nil && policy.ApproverScopes != nil {
 		terms := slices.Concat(slices.Collect(maps.Values(*policy.ApproverScopes))...)
-		addEffectWarnings(receipt, scopeWarnings(e.store.State(), scope.Tenant, []string{scope.Environment}, terms))
+		addWarnings(receipt, scopeWarnings(e.store.State(), scope.Tenant, []string{scope.Environment}, terms)...)
 	}
 	return receipt, err
 }

@@ -6,10 +6,13 @@ import (
 	"strings"
 	"time"
 
+	"google.golang.org/protobuf/types/known/timestamppb"
+
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/effect"
+	"github.com/hoistflags/hoist/internal/serving"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/source"
 	"github.com/hoistflags/hoist/transport/wire"
@@ -94,7 +97,7 @@ func (items Items) writeDefinition(
 	if err != nil {
 		return nil, err
 	}
-	addEffectWarnings(receipt, warnings)
+	addWarnings(receipt, warnings...)
 	addLintWarnings(receipt, c)
 	return receipt, nil
 }
@@ -211,18 +214,32 @@ func (w WrittenItem) FlagState() *hoistv1.FlagState {
 	if w.Record == nil {
 		return nil
 	}
-	return EncodeFlagState(w.Environment, w.Record, w.State.Decode(w.Record), w.Overrides, LeaderTime(w.State))
+	return NewFlagEncoder(w.State, w.Environment).Encode(w.Record, w.State.Decode(w.Record), w.Overrides)
 }
 
-// EncodeFlagState encodes a flag together with the author of its definition.
-func EncodeFlagState(
-	env *fsm.Environment, record *fsm.FlagRecord, flag *evaluator.Flag, overrides []model.Override, now time.Time,
-) *hoistv1.FlagState {
-	state := wire.EncodeFlagState(record, flag, overrides, now)
-	state.Status = effect.Status(flag, overrides)
-	if author, ok := env.AuthorAt(model.ObjectFlag, record.Key, record.Revision); ok {
+// FlagEncoder encodes the flags of one environment. It is not safe for concurrent use.
+type FlagEncoder struct {
+	env        *fsm.Environment
+	now        time.Time
+	summarizer *serving.Summarizer
+}
+
+// NewFlagEncoder returns the encoder of an environment of state.
+func NewFlagEncoder(state *fsm.State, env *fsm.Environment) FlagEncoder {
+	now := LeaderTime(state)
+	return FlagEncoder{env: env, now: now, summarizer: serving.NewSummarizer(env, now)}
+}
+
+// Encode encodes a flag together with what it serves and the author of its definition.
+func (e FlagEncoder) Encode(record *fsm.FlagRecord, flag *evaluator.Flag, overrides []model.Override) *hoistv1.FlagState {
+	state, summary := wire.EncodeFlagState(record, flag, overrides, e.now), e.summarizer.Summarize(flag, record.Revision, overrides)
+	state.Status, state.Serves = effect.Status(flag, overrides), summary.Phrase
+	if !summary.From.IsZero() {
+		state.ServesFrom = timestamppb.New(summary.From)
+	}
+	if author, ok := e.env.AuthorAt(model.ObjectFlag, record.Key, record.Revision); ok {
 		state.UpdatedBy = wire.EncodeActor(author)
-		state.Origin = wire.EncodeOrigin(env.OriginAt(model.ObjectFlag, record.Key, record.Revision))
+		state.Origin = wire.EncodeOrigin(e.env.OriginAt(model.ObjectFlag, record.Key, record.Revision))
 	}
 	return state
 }

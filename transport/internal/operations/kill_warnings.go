@@ -8,6 +8,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/transport/internal/impact"
+	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 
 // maxKillWarnings limits the warnings about killed flags, because REST returns each in a header.
@@ -15,25 +16,25 @@ const maxKillWarnings = 10
 
 // withKillWarnings returns a check that first reports how the write interacts with kills.
 func withKillWarnings(check writeCheck) writeCheck {
-	return func(ctx context.Context, state *fsm.State, w impact.Write) []string {
-		var warnings []string
+	return func(ctx context.Context, state *fsm.State, w impact.Write) problem.List {
+		var warnings problem.List
 		for _, node := range fsm.EffectBetween(w.Before, w.After).WrittenNodes() {
 			if key, isFlag := strings.CutPrefix(node, string(model.ObjectFlag)+"/"); isFlag {
 				warnings = append(warnings, killWarnings(w.Before, w.After, key)...)
 			}
 		}
-		if more := len(warnings) - maxKillWarnings; more > 0 {
-			warnings = append(warnings[:maxKillWarnings], fmt.Sprintf("killed: %d more warnings about killed flags", more))
-		}
-		return append(warnings, check(ctx, state, w)...)
+		return append(warnings.Limit(maxKillWarnings, "%d more warnings about killed flags"), check(ctx, state, w)...)
 	}
 }
 
 // killWarnings reports that a killed flag was deleted or re-created, that its kill defers an edit, or that its kill was updated.
-func killWarnings(before, after *fsm.Environment, key string) (warnings []string) {
+func killWarnings(before, after *fsm.Environment, key string) (warnings problem.List) {
+	killed := func(format string, args ...any) problem.Problem {
+		return problem.New(problem.Killed, format, args...).About(model.ObjectFlag, key)
+	}
 	record, exists := after.Flag(key)
 	if !exists && model.Killed(before.Overrides(key)) {
-		return []string{fmt.Sprintf("killed: flag %s is killed; deleting it by name ends the kill if the author may unkill, "+
+		return problem.List{killed("flag %s is killed; deleting it by name ends the kill if the author may unkill, "+
 			"and a new flag with this key is then served", key)}
 	}
 	overrides := after.Overrides(key)
@@ -43,18 +44,18 @@ func killWarnings(before, after *fsm.Environment, key string) (warnings []string
 	flag := record.Flag()
 	served, declared := model.KillResultOf(model.Effective(flag, overrides)), model.KillResultOf(flag)
 	if old, existed := before.Flag(key); !existed {
-		warnings = append(warnings, fmt.Sprintf(
-			"killed: flag %s was killed when it was deleted, so it is re-created killed; to end the kill: hoist flag unkill %[1]s", key))
+		warnings = append(warnings, killed("flag %s was killed when it was deleted, so it is re-created killed", key).
+			WithCommand("to end the kill", "hoist flag unkill "+key))
 	} else if earlier := before.Overrides(key); model.Killed(earlier) {
 		if was := model.KillResultOf(model.Effective(old.Flag(), earlier)); !was.Equal(served) {
-			return []string{fmt.Sprintf("killed: the kill of flag %s changes from %s to %s",
+			return problem.List{killed("the kill of flag %s changes from %s to %s",
 				key, describeKillResult(was, served), describeKillResult(served, was))}
 		}
 	}
 	if !served.Equal(declared) {
-		warnings = append(warnings, fmt.Sprintf(
-			"killed: flag %s still serves %s. The edit to %s takes effect when the kill ends, or now with: hoist flag kill %[1]s --update",
-			key, describeKillResult(served, declared), describeKillResult(declared, served)))
+		warnings = append(warnings, killed("flag %s still serves %s. The edit to %s takes effect when the kill ends",
+			key, describeKillResult(served, declared), describeKillResult(declared, served),
+		).WithCommand("to serve it now", "hoist flag kill "+key+" --update"))
 	}
 	return warnings
 }

@@ -1,12 +1,12 @@
 package operations
 
 import (
-	"fmt"
 	"strings"
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/transport/internal/problem"
 	"github.com/hoistflags/hoist/transport/wire"
 )
 
@@ -36,9 +36,14 @@ func addLintWarnings(receipt *hoistv1.Receipt, command fsm.Command) {
 // AddFindings adds the first lint findings to the warnings of a receipt.
 func AddFindings(receipt *hoistv1.Receipt, findings []*hoistv1.Problem) {
 	for _, f := range findings[:min(len(findings), maxLintWarnings)] {
-		receipt.Warnings = append(receipt.Warnings, fmt.Sprintf("%s: %.300s", f.GetField(), f.GetMessage()))
+		warning := problem.New(problem.Code(f.GetCode()), "%.300s", f.GetMessage())
+		warning.Field = f.GetField()
+		problem.AddWarnings(receipt, warning)
 	}
 	if more := len(findings) - maxLintWarnings; more > 0 {
-		receipt.Warnings = append(receipt.Warnings, fmt.Sprintf("%d more findings; hoist validate lists all", more))
+		problem.AddWarnings(
+			receipt,
+			problem.New(problem.MoreFindings, "%d more findings", more).WithCommand("to list all", "hoist validate"),
+		)
 	}
 }

@@ -9,10 +9,10 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/admission/patternlimit"
-	"github.com/hoistflags/hoist/internal/phrase"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/auth"
 	"github.com/hoistflags/hoist/transport/internal/impact"
+	"github.com/hoistflags/hoist/transport/internal/problem"
 	"github.com/hoistflags/hoist/transport/source"
 )
 
@@ -105,7 +105,7 @@ func (m Manifests) reviewDiff(
 	claim := m.memory.Claim()
 	defer claim.Release()
 	after := env
-	var warnings []string
+	var warnings problem.List
 	if len(batch.Commands) > 0 {
 		if err = fsm.Check(batch); err == nil {
 			if denied := state.CheckScope(env, caller.Actor, batch); denied != nil {
@@ -133,12 +133,11 @@ func (m Manifests) reviewDiff(
 				Authors:  []model.Actor{caller.Actor},
 			})
 		} else {
-			warnings = []string{
-				phrase.PartialData + "the changes were not checked against clients, because applying them would fail: " + errorText(err),
-			}
+			warnings = problem.List{problem.New(problem.PartialData,
+				"the changes were not checked against clients, because applying them would fail: %s", errorText(err))}
 		}
 	}
-	for _, message := range warnings {
+	for _, message := range warnings.Strings() {
 		out.Warnings = append(out.Warnings, &hoistv1.ManifestWarning{Kind: "clients", Message: message})
 	}
 	switch {

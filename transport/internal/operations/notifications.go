@@ -2,7 +2,6 @@ package operations
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"google.golang.org/protobuf/types/known/timestamppb"
@@ -12,6 +11,7 @@ import (
 	"github.com/hoistflags/hoist/internal/secrets"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/internal/peers"
+	"github.com/hoistflags/hoist/transport/internal/problem"
 	"github.com/hoistflags/hoist/transport/wire"
 )
 
@@ -56,8 +56,8 @@ func (n NotificationTargets) Put(ctx context.Context, req Request, edit TargetEd
 	state := n.store.State()
 	if c.Settings != nil {
 		for _, owner := range state.UnknownOwners(c.Tenant, c.Settings.Owners) {
-			receipt.Warnings = append(receipt.Warnings,
-				fmt.Sprintf("no flag or segment has the owner %q yet; owners are case-sensitive", owner))
+			problem.AddWarnings(receipt,
+				problem.New(problem.NoMatch, "no flag or segment has the owner %q yet; owners are case-sensitive", owner))
 		}
 	}
 	if t, ok := state.NotificationTarget(c.Tenant, c.Key); ok && !receipt.GetDryRun() && t.Revision == receipt.GetObjectRevision() {

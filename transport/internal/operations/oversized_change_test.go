@@ -35,7 +35,7 @@ func TestOversizedChange_IsNotExamined_Long(t *testing.T) {
 	effect, warnings := f.Changes.Review(t.Context(), f.viewChange(id, nil))
 	require.Equal(t, "Flags may be affected; not all were examined.", effect.GetSummary())
 	require.Len(t, warnings, 1)
-	require.Contains(t, warnings[0], "the change request is too large to check against clients before it is applied")
+	require.Contains(t, warnings[0].Message, "the change request is too large to check against clients before it is applied")
 
 	variants, err := evaluatedVariantsAt(f, "pay", timeFromNow(time.Hour))
 	require.NoError(t, err)
@@ -53,5 +53,5 @@ func TestOversizedChange_IsNotExamined_Long(t *testing.T) {
 	requireLines(t, 0, edited.GetWarnings(), "replaced:")
 	effect, warnings = f.Changes.Review(t.Context(), f.viewChange(id, nil))
 	require.Contains(t, effect.GetSummary(), "`user-2`", "the request is small again")
-	requireLines(t, 0, warnings, "too large")
+	requireLines(t, 0, warnings.Strings(), "too large")
 }

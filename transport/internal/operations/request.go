@@ -26,10 +26,6 @@ type Request struct {
 	changeNotes *string // notes for the approvers if the write becomes a change request; set by the command builder, and may be nil
 
 	objects namedObjects // what the write asks for, if its command omits the objects that need no change
-
-	checked        *checkedWrite // set by writer.write
-	guard          *guardNotes   // likewise
-	repeatedChange *string       // likewise; receives the ID of the open change request that already holds the write
 }
 
 // NewRequest returns a request that is identified by the given strings, of which there must be at least one.

@@ -1,25 +1,31 @@
 package operations
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/transport/internal/problem"
 	"github.com/hoistflags/hoist/transport/wire"
 )
 
 // maxScheduleWarnings limits the warnings about schedules, because REST returns each in a header.
 const maxScheduleWarnings = 10
 
+// objectSchedule is the kind of a schedule in the API. The state machine stores schedules as overrides of their flags.
+const objectSchedule model.ObjectKind = "schedule"
+
 // scheduleNotes is what scheduleWarnings needs to know about a command. It does not keep the command, which may be large.
 type scheduleNotes struct {
 	keys     []string                // the flags with overrides that it writes or proposes to write, whether or not that changes them
 	opposite map[string]model.Action // for each of them that it enables or disables, the action that would switch the flag back
-	resumed  []string                // warnings about the suspended schedules that it resumes
+	resumed  problem.List            // warnings about the suspended schedules that it resumes
 }
 
 // scheduleNotesOf returns the notes of a command. Their keys omit flag files, whose response has warnings of its own.
@@ -66,15 +72,19 @@ func scheduleNotesOf(state *fsm.State, cmd fsm.Command) (notes scheduleNotes) {
 }
 
 // resumeWarnings names the stopped schedules that commands resume by replacing them.
-func resumeWarnings(env *fsm.Environment, commands []fsm.Command) (warnings []string) {
+func resumeWarnings(env *fsm.Environment, commands []fsm.Command) (warnings problem.List) {
 	for _, c := range commands {
 		if _, isEdit := c.(fsm.PutSchedule); isEdit && len(warnings) < maxScheduleWarnings {
 			if x := env.ResumedSchedule(c); x != nil {
-				warnings = append(warnings, "scheduled: "+describeResume(x))
+				warnings = append(warnings, scheduleWarning(x.Schedule, "%s", describeResume(x)))
 			}
 		}
 	}
 	return warnings
+}
+
+func scheduleWarning(s *model.Schedule, format string, args ...any) problem.Problem {
+	return problem.New(problem.Scheduled, format, args...).About(objectSchedule, wire.ScheduleID(s))
 }
 
 func describeResume(x *model.Override) string {
@@ -82,21 +92,14 @@ func describeResume(x *model.Override) string {
 		wire.ScheduleID(x.Schedule), x.Progress.State, x.Revision)
 }
 
-// scheduleWarnings reports the occurrences that a write ends, and the schedules that hide it, undo it later, or are resumed by it. before
-// is the state that the write was built from.
-func (wr *writer) scheduleWarnings(before *fsm.State, notes scheduleNotes, w *checkedWrite, receipt *hoistv1.Receipt) (warnings []string) {
-	if receipt.GetReplayed() {
-		return nil
-	}
+// scheduleWarnings reports the occurrences that a write ends, and the schedules that hide it, undo it later, or are resumed by it.
+func (*writer) scheduleWarnings(_ context.Context, w *checkedWrite) (warnings problem.List) {
+	notes, state, receipt := w.schedules, w.after, w.receipt
 	if warnings = notes.resumed; len(notes.keys) == 0 {
 		return warnings
 	}
-	state := w.simulated
-	if state == nil {
-		state = wr.store.State()
-	}
-	old, existed := before.Environment(w.target.Tenant, w.target.Environment)
-	env, exists := state.Environment(w.target.Tenant, w.target.Environment)
+	old, existed := w.environmentIn(w.builtFrom)
+	env, exists := w.environmentIn(state)
 	if !existed || !exists {
 		return nil
 	}
@@ -110,31 +113,34 @@ func (wr *writer) scheduleWarnings(before *fsm.State, notes scheduleNotes, w *ch
 		warnings = append(warnings, ended...)
 		if action, ok := notes.opposite[key]; ok && len(ended) == 0 {
 			if next := nextSwitch(env.Overrides(key), action); next != nil {
-				warnings = append(warnings, fmt.Sprintf("scheduled: schedule %[1]s %[2]ss flag %[3]s at %[4]s; to prevent that: "+
-					"hoist flag schedule pause %[1]s", next.Schedule.ID, switchVerb(next.Schedule), key, trimMilliseconds(next.Next())))
-				if action == model.ActionEnable { // a kill needs no approval
-					warnings[len(warnings)-1] += ", or hoist flag kill " + key
-				}
+				warnings = append(warnings, nextSwitchWarning(next))
 			}
 		}
 		if record, ok := env.Flag(key); ok {
-			for _, text := range describeHidingSchedules(record.Flag(), env.Overrides(key), true) {
-				warnings = append(warnings, "scheduled: "+text)
-			}
+			warnings = append(warnings, hidingScheduleWarnings(record.Flag(), env.Overrides(key), true)...)
 		}
 	}
-	if more := len(warnings) - maxScheduleWarnings; more > 0 {
-		return append(warnings[:maxScheduleWarnings], fmt.Sprintf("scheduled: %d more warnings about schedules", more))
+	return warnings.Limit(maxScheduleWarnings, "%d more warnings about schedules")
+}
+
+// nextSwitchWarning names the next run of a schedule that switches a flag back.
+func nextSwitchWarning(x *model.Override) problem.Problem {
+	id, at := x.Schedule.ID, instantMillis(x.Next())
+	warning := scheduleWarning(x.Schedule, "schedule %s %ss flag %s at %s", id, switchVerb(x.Schedule), x.Flag, problem.TimeText(at))
+	purpose := "to prevent that"
+	if x.Schedule.Action == model.ActionEnable { // a kill needs no approval
+		purpose += ", kill the flag or pause the schedule"
 	}
-	return warnings
+	return warning.WithTime(at).WithCommand(purpose, "hoist flag schedule pause "+id)
 }
 
 // manifestScheduleWarnings reports the schedules outside the files that hide what the files declare, and the schedules in
 // the files that stay paused or suspended.
 func manifestScheduleWarnings(env *fsm.Environment, files fsm.Content) (warnings []*hoistv1.ManifestWarning) {
 	for _, f := range files.Flags {
-		for _, text := range describeHidingSchedules(f, env.Overrides(f.Key), false) {
-			warnings = append(warnings, &hoistv1.ManifestWarning{Flag: f.Key, Kind: "scheduled", Message: text})
+		for _, warning := range hidingScheduleWarnings(f, env.Overrides(f.Key), false) {
+			warning.Code = "" // the kind takes the place of the label
+			warnings = append(warnings, &hoistv1.ManifestWarning{Flag: f.Key, Kind: "scheduled", Message: warning.Error()})
 		}
 	}
 	for _, s := range files.Schedules {
@@ -160,14 +166,18 @@ func diffResumeWarnings(env *fsm.Environment, commands []fsm.Command) (warnings 
 }
 
 // endedOccurrenceWarnings names the schedules that no longer hold a flag's switch, and the next run that sets it.
-func endedOccurrenceWarnings(before, after []model.Override) (warnings []string) {
+func endedOccurrenceWarnings(before, after []model.Override) (warnings problem.List) {
 	for _, x := range after {
 		wasOn := func(old model.Override) bool {
 			return old.Owner == x.Owner && old.Progress.On && old.Progress.Reached == x.Progress.Reached
 		}
 		if x.Seat == model.TargetEnabled && !x.Progress.On && slices.ContainsFunc(before, wasOn) {
-			warnings = append(warnings, fmt.Sprintf("scheduled: this write ends the occurrence of schedule %s that kept flag %s %sd; %s",
-				x.Schedule.ID, x.Flag, switchVerb(x.Schedule), describeNextSwitch(after, x.Schedule.Action)))
+			next, at := describeNextSwitch(after, x.Schedule.Action)
+			warnings = append(
+				warnings,
+				scheduleWarning(x.Schedule, "this write ends the occurrence of schedule %s that kept flag %s %sd; %s",
+					x.Schedule.ID, x.Flag, switchVerb(x.Schedule), next).WithTime(at),
+			)
 		}
 	}
 	return warnings
@@ -185,21 +195,26 @@ func nextSwitch(overrides []model.Override, action model.Action) (next *model.Ov
 	return next
 }
 
-// describeNextSwitch describes the next run with an action among a flag's schedules.
-func describeNextSwitch(overrides []model.Override, action model.Action) string {
+// describeNextSwitch describes the next run with an action among a flag's schedules, and returns its time in unix ms, or 0.
+func describeNextSwitch(overrides []model.Override, action model.Action) (text string, at int64) {
 	next := nextSwitch(overrides, action)
 	if next == nil {
-		return fmt.Sprintf("no running schedule will %s it again", strings.ToLower(string(action)))
+		return fmt.Sprintf("no running schedule will %s it again", strings.ToLower(string(action))), 0
 	}
-	return fmt.Sprintf("schedule %s %ss it again at %s", next.Schedule.ID, switchVerb(next.Schedule), trimMilliseconds(next.Next()))
+	at = instantMillis(next.Next())
+	return fmt.Sprintf("schedule %s %ss it again at %s", next.Schedule.ID, switchVerb(next.Schedule), problem.TimeText(at)), at
 }
 
 func switchVerb(s *model.Schedule) string { return strings.ToLower(string(s.Action)) }
 
-func trimMilliseconds(instant string) string { return strings.Replace(instant, ".000Z", "Z", 1) }
+// instantMillis converts a stored time of a schedule to unix ms.
+func instantMillis(instant string) int64 {
+	at, _ := time.Parse(model.InstantLayout, instant) // the state machine has validated it
+	return at.UnixMilli()
+}
 
-// describeHidingSchedules describes each schedule because of which users do not get a part of a definition, with a remedy.
-func describeHidingSchedules(declared *evaluator.Flag, overrides []model.Override, withFileSchedules bool) (texts []string) {
+// hidingScheduleWarnings describes each schedule because of which users do not get a part of a definition, with a remedy.
+func hidingScheduleWarnings(declared *evaluator.Flag, overrides []model.Override, withFileSchedules bool) (warnings problem.List) {
 	if declared.Archived || model.Killed(overrides) {
 		return nil
 	}
@@ -211,16 +226,18 @@ func describeHidingSchedules(declared *evaluator.Flag, overrides []model.Overrid
 		if text == "" {
 			continue
 		}
+		warning := scheduleWarning(x.Schedule, "%s", text)
 		if x.Schedule.End != "" && x.Schedule.Cron == "" {
-			text += ", until " + trimMilliseconds(x.Schedule.End)
+			warning.At = instantMillis(x.Schedule.End)
+			warning.Message += ", until " + problem.TimeText(warning.At)
 		}
 		if x.Schedule.Declared() {
-			texts = append(texts, text+"; to end that, remove the schedule from the flag files")
+			warnings = append(warnings, warning.WithRemedy("to end that, remove the schedule from the flag files"))
 		} else {
-			texts = append(texts, text+"; to end that: hoist flag schedule delete "+x.Schedule.ID)
+			warnings = append(warnings, warning.WithCommand("to end that", "hoist flag schedule delete "+x.Schedule.ID))
 		}
 	}
-	return texts
+	return warnings
 }
 
 // describeHiddenPart describes how the part that a schedule controls differs between a definition and the served flag, or returns "".

@@ -124,8 +124,8 @@ func TestScheduleWarnings_NameNextRunThatUndoesSwitch(t *testing.T) {
 	require.Equal(t, want, scheduledWarnings(f)(f.Changes.Move(t.Context(), f.request(f.admin), operations.FindChange,
 		fsm.TransitionChange{ID: proposed.GetChangeId(), Move: fsm.ChangeActionApply})))
 
-	require.Equal(t, []string{"schedule " + enable + " enables flag checkout at 2101-01-01T00:00:00Z; to prevent that: " +
-		"hoist flag schedule pause " + enable + ", or hoist flag kill checkout"}, setEnabled(false))
+	require.Equal(t, []string{"schedule " + enable + " enables flag checkout at 2101-01-01T00:00:00Z; " +
+		"to prevent that, kill the flag or pause the schedule: hoist flag schedule pause " + enable}, setEnabled(false))
 	require.Equal(t, []string{"schedule " + disable + " disables flag checkout at 2102-01-01T00:00:00Z; to prevent that: " +
 		"hoist flag schedule pause " + disable}, setEnabled(true))
 	applyFirstAttemptConcurrently(f)

@@ -9,11 +9,12 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/spelling"
+	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 
 // scopeWarnings returns a warning for each term that matches no flag or segment in the environments, or in the whole tenant if none are
 // listed. Such a term is valid, because a team may get its token before its first flag.
-func scopeWarnings(state *fsm.State, tenant string, environments []string, scope model.Selector) (warnings []string) {
+func scopeWarnings(state *fsm.State, tenant string, environments []string, scope model.Selector) (warnings problem.List) {
 	unmatched := slices.Compact(slices.Sorted(slices.Values(scope)))
 	owners := map[string]string{} // by lower-case name, so that a difference in case does not count as distance
 	for _, env := range state.Environments(tenant) {
@@ -40,7 +41,8 @@ func scopeWarnings(state *fsm.State, tenant string, environments []string, scope
 				advice = fmt.Sprintf("did you mean %q?", "owner:"+owners[nearest])
 			}
 		}
-		warnings = append(warnings, fmt.Sprintf("scope term %q matches no flag or segment in %s; %s", term, where, advice))
+		warnings = append(warnings,
+			problem.New(problem.NoMatch, "scope term %q matches no flag or segment in %s", term, where).WithRemedy(advice))
 	}
 	return warnings
 }

@@ -103,7 +103,7 @@ func (s Sessions) SignIn(ctx context.Context, c fsm.SignIn) (*hoistv1.OpenSessio
 	if _, _, c.Digest, err = newSecret(model.TokenAdmin, nil); err != nil { // the token's own secret is discarded
 		return nil, err
 	}
-	receipt, err := s.submit(ctx, Request{}, fsm.Proposal{Actor: signInActor}, c)
+	receipt, err := s.submit(ctx, &checkedWrite{}, fsm.Proposal{Actor: signInActor}, c)
 	if err != nil {
 		return nil, err
 	}
@@ -118,7 +118,7 @@ func (s Sessions) SignInWorkload(ctx context.Context, c fsm.SignInWorkload) (sec
 	if secret, err = generateSessionSecret(c.ID, &c.Session); err != nil {
 		return "", 0, err
 	}
-	receipt, err := s.submit(ctx, Request{}, fsm.Proposal{Actor: signInActor}, c)
+	receipt, err := s.submit(ctx, &checkedWrite{}, fsm.Proposal{Actor: signInActor}, c)
 	if err != nil {
 		return "", 0, err
 	}

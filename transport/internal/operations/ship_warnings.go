@@ -1,15 +1,15 @@
 package operations
 
 import (
-	"fmt"
 	"strings"
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 
 // shipWarnings returns why the variants that a change request ships are not safe to ship. They do not prevent applying it.
-func (wr *writer) shipWarnings(state *fsm.State, env *fsm.Environment, c *fsm.Change) (warnings []string) {
+func (wr *writer) shipWarnings(state *fsm.State, env *fsm.Environment, c *fsm.Change) (warnings problem.List) {
 	for _, command := range c.Commands() {
 		ship, ok := command.(fsm.TransitionExperiment)
 		if !ok || ship.Move != model.ExperimentShip || wr.analyzer == nil {
@@ -26,8 +26,8 @@ func (wr *writer) shipWarnings(state *fsm.State, env *fsm.Environment, c *fsm.Ch
 			}
 		}
 		if len(reasons) > 0 {
-			warnings = append(warnings,
-				fmt.Sprintf("experiment %s: %s is not safe to ship: %s", x.Key, ship.Variant, strings.Join(reasons, "; ")))
+			warnings = append(warnings, problem.New(problem.UnsafeToShip, "experiment %s: %s is not safe to ship: %s",
+				x.Key, ship.Variant, strings.Join(reasons, "; ")).About(model.ObjectExperiment, x.Key))
 		}
 	}
 	return warnings

@@ -4,6 +4,8 @@ import (
 	"time"
 
 	"google.golang.org/protobuf/types/known/timestamppb"
+
+	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 
 // TimeText formats Unix milliseconds as RFC 3339 in whole seconds. It returns "" for 0.
@@ -11,7 +13,7 @@ func TimeText(ms int64) string {
 	if ms == 0 {
 		return ""
 	}
-	return time.UnixMilli(ms).UTC().Format(time.RFC3339)
+	return problem.TimeText(ms)
 }
 
 // TimestampText formats a timestamp as RFC 3339. It returns "" for nil.

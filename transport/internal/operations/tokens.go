@@ -57,7 +57,7 @@ func (tokens Tokens) Create(ctx context.Context, req Request, r *hoistv1.CreateT
 	if err != nil {
 		return nil, err
 	}
-	addEffectWarnings(out.GetReceipt(), scopeWarnings(tokens.store.State(), req.Caller.Tenant, r.GetEnvironments(), r.GetScope()))
+	addWarnings(out.GetReceipt(), scopeWarnings(tokens.store.State(), req.Caller.Tenant, r.GetEnvironments(), r.GetScope())...)
 	return out, nil
 }
 

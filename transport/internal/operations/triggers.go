@@ -6,16 +6,15 @@ import (
 	"io"
 	"net/http"
 	"slices"
-	"strconv"
 
 	"google.golang.org/protobuf/proto"
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/phrase"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/apierror"
 	"github.com/hoistflags/hoist/transport/internal/alerts"
+	"github.com/hoistflags/hoist/transport/internal/problem"
 	"github.com/hoistflags/hoist/transport/rest"
 )
 
@@ -63,8 +62,8 @@ func (t Triggers) Fire(ctx context.Context, req Request, token *fsm.Token, n ale
 		out.Result = triggerIgnored
 	}
 	if out.GetResult() == triggerFired && n.NameChanged {
-		out.Receipt.Warnings = append(out.Receipt.Warnings,
-			"text changed: the name of an alert was shortened, or characters in it were replaced")
+		problem.AddWarnings(out.GetReceipt(),
+			problem.New(problem.TextChanged, "the name of an alert was shortened, or characters in it were replaced"))
 	}
 	incomplete := incompleteError(n)
 	if incomplete == nil {
@@ -79,7 +78,7 @@ func (t Triggers) Fire(ctx context.Context, req Request, token *fsm.Token, n ale
 		incomplete.Detail = "the trigger did not fire, but may have missed a firing alert: " + incomplete.Detail
 		return nil, incomplete
 	}
-	out.Receipt.Warnings = append(out.Receipt.Warnings, phrase.PartialData+incomplete.Detail)
+	problem.AddWarnings(out.GetReceipt(), problem.New(problem.PartialData, "%s", incomplete.Detail))
 	return out, nil
 }
 
@@ -131,7 +130,8 @@ func (t Triggers) fireAlerts(
 			if f, exists := env.Flag(key); exists && !token.Scope.Matches(key, f.Flag().Owner) {
 				cause = " has left the trigger's scope"
 			}
-			out.Receipt.Warnings = append(out.Receipt.Warnings, "flag "+strconv.Quote(key)+cause+" and was skipped; create another trigger")
+			warning := problem.New(problem.NoMatch, "flag %q%s and was skipped", key, cause)
+			problem.AddWarnings(out.GetReceipt(), warning.About(model.ObjectFlag, key).WithRemedy("create another trigger"))
 		}
 	}
 	return out, nil

@@ -4,12 +4,12 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strconv"
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/transport/internal/problem"
 	"github.com/hoistflags/hoist/transport/source"
 )
 
@@ -106,12 +106,9 @@ func (items Items) VersionPage(ctx context.Context, env *fsm.Environment, object
 // maxUndoWarnings limits the warnings about weakened kills for one write.
 const maxUndoWarnings = 20
 
-func undoWarnings(risks []fsm.UndoRisk) (warnings []string) {
-	for _, risk := range risks[:min(len(risks), maxUndoWarnings)] {
-		warnings = append(warnings, risk.String())
+func undoWarnings(risks []fsm.UndoRisk) (warnings problem.List) {
+	for _, risk := range risks {
+		warnings = append(warnings, problem.New(problem.WeakenedKill, "%s", risk).About(risk.Object, risk.Key))
 	}
-	if more := len(risks) - maxUndoWarnings; more > 0 {
-		warnings = append(warnings, strconv.Itoa(more)+" more flags and segments may serve what a kill has turned off")
-	}
-	return warnings
+	return warnings.Limit(maxUndoWarnings, "%d more flags and segments may serve what a kill has turned off")
 }

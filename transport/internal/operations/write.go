@@ -1,6 +1,7 @@
 package operations
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -19,6 +20,7 @@ import (
 	"github.com/hoistflags/hoist/transport/apierror"
 	"github.com/hoistflags/hoist/transport/auth"
 	"github.com/hoistflags/hoist/transport/internal/impact"
+	"github.com/hoistflags/hoist/transport/internal/problem"
 	"github.com/hoistflags/hoist/transport/rest"
 	"github.com/hoistflags/hoist/transport/source"
 	"github.com/hoistflags/hoist/transport/trace"
@@ -36,17 +38,28 @@ type writer struct {
 	previews Previewer
 }
 
-// write is the only path from an API request to the log. Its stages are:
-//
-//	textNormalizer   normalizes the reason, comment and title, so that they cannot fail the write
-//	executeOnce      returns the stored result of a retry, or else builds the command
-//	recordRejection  stores a build error under the request ID, so that a retry gets the same error
-//	prepareGuard     tests the metrics of a requested guard
-//	submit           validates the command and reserves memory; a dry run ends here
-//	proposeParts     proposes the command, in several entries if it is too large for one
-//	receiptEffect    states what the write does to users
-//	clientWarnings   checks the result against what clients report
+// write is the only path from an API request to the log.
 func (wr *writer) write(ctx context.Context, req Request, builder commandBuilder) (*hoistv1.Receipt, error) {
+	w, err := wr.beginWrite(req, builder)
+	if err != nil {
+		return nil, err
+	}
+	result, err := wr.executeOnce(ctx, w)
+	if err != nil {
+		return nil, &apierror.WriteError{RequestID: w.proposal.RequestID, Err: err}
+	}
+	wr.recordResult(w, result)
+	if w.isFirstCommit() {
+		yieldToDelivery(ctx, result.Items)
+	}
+	w.receipt.Effect = receiptEffect(req.Caller, w, w.receipt)
+	wr.reportGuard(ctx, w)
+	problem.AddWarnings(w.receipt, wr.warningsOf(ctx, w)...)
+	return w.receipt, nil
+}
+
+// beginWrite checks the request ID and the caller, and normalizes the comment and the title, so that they cannot fail the write.
+func (wr *writer) beginWrite(req Request, builder commandBuilder) (*checkedWrite, error) {
 	id, err := requestID(req.Options)
 	if err != nil {
 		return nil, err
@@ -55,74 +68,23 @@ func (wr *writer) write(ctx context.Context, req Request, builder commandBuilder
 		// a safeguard in case a handler omits authentication
 		return nil, &model.Error{Kind: apierror.KindNoToken, Op: "write", Detail: "a write requires a token"}
 	}
-	var text textNormalizer
-	text.normalizeOptions(req.Options)
-	p := fsm.Proposal{RequestID: id, Actor: req.Caller.Actor, Fingerprint: req.fingerprint, ExpectedRevision: expectedRevision(req.Options),
-		Comment: req.Options.GetComment(), Correlation: req.Caller.Correlation}
-	var before *fsm.State
-	var launch fsm.Command
-	var unprotected []string
-	var schedules scheduleNotes
-	req.checked = &checkedWrite{actor: req.Caller.Actor, editedChange: req.Options.GetChangeId()}
-	req.guard, req.repeatedChange = &guardNotes{objects: req.objects}, new(string)
-	var undoRisks []fsm.UndoRisk
-	build := builder.build
-	builder.build = func(state *fsm.State) (fsm.Command, error) {
-		made, err := build(state)
-		made = text.normalizeCommand(made)
-		if before = state; mayLaunch(made) { // any other command may be large, and must not stay in memory
-			launch = made
-		}
-		if err == nil {
-			req.checked.begin(state, made, req.Options.GetDryRun())
-			req.guard.noteObjects(made)
-			if req.changeNotes == nil { // a revert has the risks in its notes
-				undoRisks, schedules = state.UndoRisksOf(made), scheduleNotesOf(state, made)
-			}
-			unprotected = revisionWarnings(made, p.ExpectedRevision)
-		}
-		return made, err
-	}
-	receipt, err := wr.executeOnce(ctx, req, p, builder)
-	if err != nil {
-		return nil, &apierror.WriteError{RequestID: id, Err: err}
-	}
-	m := receiptMessage(receipt, id)
-	if m.DryRun = req.Options.GetDryRun(); !m.GetDryRun() {
-		if m.ChangeId = wr.changeRequestID(req, receipt.Revision); m.GetChangeId() == "" && !receipt.Changed {
-			m.ChangeId = wr.repeatedChangeID(req, build, receipt.Replayed)
-		}
-		if before != nil && receipt.Changed && !receipt.Replayed {
-			m.Warnings = newlyBlocked(before, wr.store.State(), req, receipt.Revision, launch)
-		}
-	}
-	if !m.GetDryRun() && !receipt.Replayed {
-		yieldToDelivery(ctx, receipt.Items)
-	}
-	m.Effect = wr.receiptEffect(req.Caller, req.checked, m)
-	addEffectWarnings(m, unprotected)
-	m.Warnings = append(m.Warnings, undoWarnings(undoRisks)...)
-	m.Warnings = append(m.Warnings, wr.scheduleWarnings(before, schedules, req.checked, m)...)
-	m.Warnings = append(m.Warnings, wr.changeWarnings(before, req, m)...)
-	m.Warnings = append(m.Warnings, wr.outdatedWarnings(req, m)...)
-	m.Warnings = append(m.Warnings, wr.clientWarnings(ctx, req.checked, m)...)
-	m.Warnings = append(m.Warnings, wr.approverWarnings(req, m)...)
-	wr.reportGuard(ctx, req, builder, m)
-	if !receipt.Replayed {
-		m.Warnings = append(m.Warnings, text.warnings...)
-	}
-	return m, nil
+	w := &checkedWrite{request: req, builder: builder, guard: guardNotes{objects: req.objects}}
+	w.text.normalizeOptions(req.Options)
+	w.proposal = fsm.Proposal{RequestID: id, Actor: req.Caller.Actor, Fingerprint: req.fingerprint,
+		ExpectedRevision: expectedRevision(req.Options), Comment: req.Options.GetComment(), Correlation: req.Caller.Correlation}
+	return w, nil
 }
 
 // executeOnce returns the stored result if the request ID was already applied, and otherwise executes the request. If this server has not
 // applied the first attempt yet, fsm.Apply detects the duplicate, because the proposal carries the request ID and fingerprint.
-func (wr *writer) executeOnce(ctx context.Context, req Request, p fsm.Proposal, builder commandBuilder) (fsm.Receipt, error) {
+func (wr *writer) executeOnce(ctx context.Context, w *checkedWrite) (fsm.Receipt, error) {
+	req, p := w.request, w.proposal
 	state, dryRun := wr.store.State(), req.Options.GetDryRun()
 	if out, known := state.StoredOutcome(&p); known && !dryRun {
 		return out.Receipt, out.Err
 	}
 	// A dry run is evaluated locally, and a change request is compared or merged with the stored ones.
-	if builder.readsState || dryRun || req.Options.GetChangeId() != "" || req.Options.GetChangeTitle() != "" {
+	if w.builder.readsState || dryRun || req.Options.GetChangeId() != "" || req.Options.GetChangeTitle() != "" {
 		if err := wr.awaitAcknowledged(ctx); err != nil {
 			return fsm.Receipt{}, err
 		}
@@ -131,7 +93,7 @@ func (wr *writer) executeOnce(ctx context.Context, req Request, p fsm.Proposal, 
 			return out.Receipt, out.Err
 		}
 	}
-	cmd, err := builder.build(state)
+	cmd, err := w.buildCommand(state)
 	// The caller's expected environment revision holds if the batch was built from that revision, and Since protects the objects that it
 	// changes. For a batch of one command, fsm would compare the expectation with the object's revision instead.
 	if batch, ok := cmd.(fsm.Batch); ok && len(batch.Commands) == 1 && batch.Since > 0 &&
@@ -151,13 +113,24 @@ func (wr *writer) executeOnce(ctx context.Context, req Request, p fsm.Proposal, 
 		return fsm.Receipt{}, err
 	}
 	if _, direct := cmd.(fsm.PutFlag); direct && p.ExpectedRevision == nil {
-		p.ExpectedRevision = builder.flagRevision
+		p.ExpectedRevision = w.builder.flagRevision
 	}
-	cmd = wr.withoutRepeatedChange(ctx, state, req, &p, cmd)
-	if err := wr.prepareGuard(ctx, req, &p, cmd); err != nil {
+	cmd = wr.withoutRepeatedChange(ctx, state, w, &p, cmd)
+	if err := wr.prepareGuard(ctx, w, &p, cmd); err != nil {
 		return fsm.Receipt{}, err
 	}
-	return wr.submit(ctx, req, p, cmd)
+	return wr.submit(ctx, w, p, cmd)
+}
+
+// recordResult notes the state after a write, and starts its receipt.
+func (wr *writer) recordResult(w *checkedWrite, result fsm.Receipt) {
+	w.after, w.receipt = cmp.Or(w.simulated, wr.store.State()), receiptMessage(result, w.proposal.RequestID)
+	if w.receipt.DryRun = w.request.Options.GetDryRun(); w.receipt.GetDryRun() {
+		return
+	}
+	if w.receipt.ChangeId = wr.changeRequestID(w.request, result.Revision); w.receipt.GetChangeId() == "" && !result.Changed {
+		w.receipt.ChangeId = wr.repeatedChangeID(w)
+	}
 }
 
 // catchUpTimeout limits how long a write waits for this server to apply earlier writes. It leaves the client time to try another server.
@@ -221,7 +194,7 @@ func receiptMessage(r fsm.Receipt, id string) *hoistv1.Receipt {
 
 // submit validates the command, checks that the cluster's state version supports it and reserves memory. It then proposes the command, or
 // simulates it for a dry run.
-func (wr *writer) submit(ctx context.Context, req Request, p fsm.Proposal, cmd fsm.Command) (fsm.Receipt, error) {
+func (wr *writer) submit(ctx context.Context, w *checkedWrite, p fsm.Proposal, cmd fsm.Command) (fsm.Receipt, error) {
 	if err := fsm.Check(cmd); err != nil {
 		return fsm.Receipt{}, err
 	}
@@ -236,8 +209,8 @@ func (wr *writer) submit(ctx context.Context, req Request, p fsm.Proposal, cmd f
 	if err := wr.reserve(ctx, claim, cmd); err != nil {
 		return fsm.Receipt{}, err
 	}
-	if req.Options.GetDryRun() {
-		return wr.simulate(ctx, p, cmd, req.checked)
+	if w.request.Options.GetDryRun() {
+		return wr.simulate(ctx, p, cmd, w)
 	}
 	ctx, end := trace.Write(ctx, cmd, &p)
 	receipt, err := wr.proposeParts(ctx, p, cmd)

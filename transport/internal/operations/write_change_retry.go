@@ -15,7 +15,10 @@ import (
 
 // withoutRepeatedChange returns an empty write instead of a change request that repeats an open one, or whose rollout would not start.
 // It then removes the proposal's precondition, which it has checked. It returns any other command unchanged.
-func (wr *writer) withoutRepeatedChange(ctx context.Context, state *fsm.State, req Request, p *fsm.Proposal, cmd fsm.Command) fsm.Command {
+func (wr *writer) withoutRepeatedChange(
+	ctx context.Context, state *fsm.State, w *checkedWrite, p *fsm.Proposal, cmd fsm.Command,
+) fsm.Command {
+	req := w.request
 	open, ok := cmd.(fsm.OpenChange)
 	if !ok || req.Options.GetDryRun() || req.Options.GetChangeTitle() == "" {
 		return cmd
@@ -29,7 +32,7 @@ func (wr *writer) withoutRepeatedChange(ctx context.Context, state *fsm.State, r
 			return cmd // the write reports the error
 		}
 	}
-	*req.repeatedChange, p.ExpectedRevision = id, nil
+	w.repeatedChange, p.ExpectedRevision = id, nil
 	return fsm.Batch{Scope: open.Scope}
 }
 
@@ -86,12 +89,13 @@ func findEqualChange(state *fsm.State, open fsm.OpenChange, req Request) string 
 
 // repeatedChangeID returns the ID of the open change request that a write has repeated, or "". A replay has built no command, so the
 // request is looked up again.
-func (wr *writer) repeatedChangeID(req Request, build func(*fsm.State) (fsm.Command, error), replayed bool) string {
-	if !replayed || req.Options.GetChangeTitle() == "" {
-		return *req.repeatedChange
+func (wr *writer) repeatedChangeID(w *checkedWrite) string {
+	req := w.request
+	if !w.receipt.GetReplayed() || req.Options.GetChangeTitle() == "" {
+		return w.repeatedChange
 	}
 	state := wr.store.State()
-	cmd, err := build(state)
+	cmd, err := w.builder.build(state)
 	if err == nil {
 		cmd, err = asChange(state, cmd, req)
 	}

@@ -11,15 +11,14 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/duration"
-	"github.com/hoistflags/hoist/internal/phrase"
-	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/apierror"
+	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 
 // guardNotes is what prepareGuard passes on to the receipt.
 type guardNotes struct {
 	expected bool // a guard was requested for this entry, and not for the later one that applies a change request
-	warnings []string
+	warnings problem.List
 
 	environment string       // of a write that accepts a guard, or ""
 	objects     namedObjects // what that write asks for
@@ -27,14 +26,14 @@ type guardNotes struct {
 
 // prepareGuard sets the guard options of a proposal, and tests the metrics of a requested guard. The policy's default is not tested, so a
 // provider outage does not block writes. Errors are not stored under the request ID, because a retry may succeed.
-func (wr *writer) prepareGuard(ctx context.Context, req Request, p *fsm.Proposal, cmd fsm.Command) error {
-	text, template := req.Options.GetGuard(), req.Options.GetGuardTemplate()
+func (wr *writer) prepareGuard(ctx context.Context, w *checkedWrite, p *fsm.Proposal, cmd fsm.Command) error {
+	text, template := w.request.Options.GetGuard(), w.request.Options.GetGuardTemplate()
 	if _, mayStoreGuard := cmd.(fsm.TransitionChange); text == "" && template == "" && !mayStoreGuard {
 		return nil
 	}
 	if onlyKillsFlagsOrRollouts(cmd) {
 		if text != model.GuardOff {
-			req.guard.warnings = []string{"the guard is ignored: a kill is never reverted automatically"}
+			w.guard.warnings = guardWarnings("", "the guard is ignored: a kill is never reverted automatically")
 		}
 		return nil
 	}
@@ -70,8 +69,8 @@ func (wr *writer) prepareGuard(ctx context.Context, req Request, p *fsm.Proposal
 	if !ok {
 		return &model.Error{Kind: apierror.KindUnimplemented, Op: cmd.Verb(), Detail: "this server cannot guard writes"}
 	}
-	req.guard.expected = fsm.StartsGuard(cmd)
-	req.guard.warnings, err = prober.ProbeGuard(ctx, target.Environment, g)
+	probed, err := prober.ProbeGuard(ctx, target.Environment, g)
+	w.guard.expected, w.guard.warnings = fsm.StartsGuard(cmd), guardWarnings("", probed...)
 	if problems, ok := errors.AsType[model.Problems](err); ok {
 		return &model.Error{
 			Kind:     model.KindInvalid,
@@ -129,61 +128,76 @@ func ParseGuardDuration(field, text string) (model.Duration, error) {
 	return model.Duration(d.Milliseconds()), nil
 }
 
-// reportGuard adds the guard that a write started to its receipt, or else what became of the requested guard.
-func (wr *writer) reportGuard(ctx context.Context, req Request, builder commandBuilder, m *hoistv1.Receipt) {
-	m.Warnings = append(m.Warnings, req.guard.warnings...)
+// reportGuard adds the guard that a write started to its receipt, and completes the warnings about guards. So far those hold the results
+// of testing the metrics, which matter only if a guard can revert the write.
+func (wr *writer) reportGuard(ctx context.Context, w *checkedWrite) {
+	m, notes := w.receipt, &w.guard
 	if m.GetDryRun() {
-		m.Warnings = append(m.Warnings, simulatedGuardWarnings(req)...)
+		notes.warnings = append(notes.warnings, simulatedGuardWarnings(w)...)
 		return
 	}
-	if env, g, ok := wr.store.State().Guard(req.Caller.Tenant, model.GuardID(m.GetRevision())); ok {
-		if g.EndRevision == g.Revision { // the tested metrics cannot revert the write
-			m.Warnings = m.Warnings[:len(m.Warnings)-len(req.guard.warnings)]
+	if env, g, ok := w.after.Guard(w.request.Caller.Tenant, model.GuardID(m.GetRevision())); ok {
+		if g.EndRevision == g.Revision {
+			notes.warnings = nil
 		}
-		m.GuardId, m.Warnings = g.ID, append(m.Warnings, unmeasuredWarnings(g)...)
-		if g.Suspect != "" && g.EndRevision != g.Revision && !req.guard.expected &&
-			!m.GetReplayed() { // a requested guard was tested before the write
-			m.Warnings = append(m.Warnings, wr.suspectWarnings(ctx, env.Key(), g)...)
+		m.GuardId, notes.warnings = g.ID, append(notes.warnings, unmeasuredWarnings(g)...)
+		if g.Suspect != "" && g.EndRevision != g.Revision && !notes.expected && !m.GetReplayed() { // a requested guard was tested already
+			notes.warnings = append(notes.warnings, wr.suspectWarnings(ctx, env.Key(), g)...)
 		}
 		return
 	}
-	if !m.GetChanged() && m.GetChangeId() == "" { // no guard starts, so the tested metrics revert nothing
-		m.Warnings = m.Warnings[:len(m.Warnings)-len(req.guard.warnings)]
+	if !m.GetChanged() && m.GetChangeId() == "" {
+		notes.warnings = nil
 	}
 	if m.GetItems() == 0 && m.GetChangeId() == "" {
-		wr.reportEarlierGuards(req, builder, m)
+		reportEarlierGuards(w)
 	}
-	if req.guard.expected && m.GetChanged() && len(m.GetEarlierGuardIds()) == 0 {
-		m.Warnings = append(m.Warnings, "no guard was started: the write changed no flag, config or segment")
+	if notes.expected && m.GetChanged() && len(m.GetEarlierGuardIds()) == 0 {
+		notes.warnings = append(notes.warnings, guardWarnings("", "no guard was started: the write changed no flag, config or segment")...)
 	}
 }
 
+// guardWarnings returns one warning for each message. id is empty if the guard does not exist yet.
+func guardWarnings(id string, messages ...string) (warnings problem.List) {
+	for _, text := range messages {
+		warning := problem.New(problem.Guard, "%s", text)
+		if id != "" {
+			warning = warning.About(model.ObjectGuard, id)
+		}
+		warnings = append(warnings, warning)
+	}
+	return warnings
+}
+
 // unmeasuredWarnings reports the parts of a write that its guard cannot measure.
-func unmeasuredWarnings(g *model.Guard) []string {
+func unmeasuredWarnings(g *model.Guard) problem.List {
 	switch {
 	case len(g.Unmeasured) == 0:
 		return nil
 	case g.EndRevision == g.Revision:
-		return []string{phrase.NotMeasured + fsm.Reword(g.Reason)}
+		return problem.List{problem.New(problem.NotMeasured, "%s", fsm.Reword(g.Reason)).About(model.ObjectGuard, g.ID)}
 	}
 	first := slices.Min(slices.Collect(maps.Keys(g.Unmeasured)))
-	return []string{"a part of the write is not measured, because users cannot get it yet: " + fsm.Reword(g.Unmeasured[first])}
+	return guardWarnings(g.ID, "a part of the write is not measured, because users cannot get it yet: "+fsm.Reword(g.Unmeasured[first]))
 }
 
 // simulatedGuardWarnings returns the warnings about the guard that a dry run has started.
-func simulatedGuardWarnings(req Request) []string {
-	state := req.checked.simulated
-	if state == nil {
+func simulatedGuardWarnings(w *checkedWrite) problem.List {
+	if w.simulated == nil {
 		return nil
 	}
-	_, g, ok := state.Guard(req.Caller.Tenant, model.GuardID(state.Index()))
+	_, g, ok := w.simulated.Guard(w.request.Caller.Tenant, model.GuardID(w.simulated.Index()))
 	if !ok {
 		return nil
 	}
 	warnings := unmeasuredWarnings(g)
 	if g.Suspect != "" && g.Status == model.GuardRunning {
-		warnings = append(warnings, fsm.Reword(g.Suspect)+
-			", so its guard would revert it even for a metric that is already failing; to keep it, write with --guard off")
+		warning := problem.New(
+			problem.Guard,
+			"%s, so its guard would revert it even for a metric that is already failing",
+			fsm.Reword(g.Suspect),
+		)
+		warnings = append(warnings, warning.WithRemedy("to keep it, write with --guard off"))
 	}
 	return warnings
 }
@@ -192,7 +206,7 @@ func simulatedGuardWarnings(req Request) []string {
 const suspectProbeTimeout = 2 * time.Second
 
 // suspectWarnings warns of the metrics that are about to revert a write which no baseline excuses.
-func (wr *writer) suspectWarnings(ctx context.Context, environment string, g *model.Guard) []string {
+func (wr *writer) suspectWarnings(ctx context.Context, environment string, g *model.Guard) problem.List {
 	prober, ok := wr.plans.(guardProber)
 	if !ok {
 		return nil
@@ -201,7 +215,7 @@ func (wr *writer) suspectWarnings(ctx context.Context, environment string, g *mo
 	defer cancel()
 	warnings, err := prober.ProbeGuard(ctx, environment, g)
 	if err != nil {
-		return []string{"the metrics of guard " + g.ID + " could not be tested: " + err.Error()}
+		return guardWarnings(g.ID, "the metrics of guard "+g.ID+" could not be tested: "+err.Error())
 	}
-	return warnings
+	return guardWarnings(g.ID, warnings...)
 }

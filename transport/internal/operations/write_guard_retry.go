@@ -2,7 +2,6 @@ package operations
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -10,7 +9,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/sentence"
-	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 
 // A write that changes nothing starts no guard, but what it asks for may be the result of an earlier write whose guard has not passed. This
@@ -129,23 +128,23 @@ func isUnsettled(g *model.Guard) bool { return !g.Settled() }
 
 // reportEarlierGuards adds the guards that have not passed to the receipt of a write that changed nothing. Guards that have ended matter
 // only if the write would have been guarded.
-func (wr *writer) reportEarlierGuards(req Request, builder commandBuilder, m *hoistv1.Receipt) {
-	state := wr.store.State()
-	if m.GetReplayed() && req.guard.environment == "" {
+func reportEarlierGuards(w *checkedWrite) {
+	state, req, m := w.after, w.request, w.receipt
+	if m.GetReplayed() && w.guard.environment == "" {
 		hasUnsettledGuard := func(e *fsm.Environment) bool { return slices.ContainsFunc(e.Guards(), isUnsettled) }
 		if !slices.ContainsFunc(state.Environments(req.Caller.Tenant), hasUnsettledGuard) {
 			return
 		}
-		if _, err := builder.build(state); err != nil { // it notes the objects
+		if _, err := w.buildCommand(state); err != nil { // it notes the objects
 			return // the request no longer applies, so no guard concerns it
 		}
 	}
-	env, ok := state.Environment(req.Caller.Tenant, req.guard.environment)
+	env, ok := state.Environment(req.Caller.Tenant, w.guard.environment)
 	if !ok || !slices.ContainsFunc(env.Guards(), isUnsettled) {
 		return
 	}
 	objects := map[*model.Guard]string{}
-	req.guard.objects(env, func(kind model.ObjectKind, key string) {
+	w.guard.objects(env, func(kind model.ObjectKind, key string) {
 		if kind != model.ObjectFlag && kind != model.ObjectSegment {
 			return
 		}
@@ -154,24 +153,26 @@ func (wr *writer) reportEarlierGuards(req Request, builder commandBuilder, m *ho
 		}
 	})
 	option := req.Options.GetGuard()
-	guarded := req.guard.expected || option != model.GuardOff && (option != "" || env.Policy().DefaultGuard().For > 0)
-	var warnings []string
+	guarded := w.guard.expected || option != model.GuardOff && (option != "" || env.Policy().DefaultGuard().For > 0)
+	var warnings problem.List
 	for _, g := range slices.SortedFunc(maps.Keys(objects), func(a, b *model.Guard) int { return cmp.Compare(a.Revision, b.Revision) }) {
 		if guarded {
 			m.EarlierGuardIds = append(m.EarlierGuardIds, g.ID)
 		}
 		if g.Status == model.GuardRunning {
-			warnings = append(warnings,
-				fmt.Sprintf("guard %s of an earlier write is still running, and can revert %s; hoist guard cancel %[1]s keeps that write",
-					g.ID, objects[g]))
+			warning := problem.New(problem.Guard, "guard %s of an earlier write is still running, and can revert %s", g.ID, objects[g])
+			warnings = append(
+				warnings,
+				warning.About(model.ObjectGuard, g.ID).WithCommand("to keep that write", "hoist guard cancel "+g.ID),
+			)
 		} else if guarded && g.Status != model.GuardNotMeasured {
-			warnings = append(warnings, fmt.Sprintf("the last guard of %s, %s, ended as %s. %s", objects[g], g.ID, g.Status,
-				cmp.Or(sentence.GuardNextStep(g), "The next guarded change of it is measured again.")))
+			warnings = append(warnings, problem.New(problem.Guard, "the last guard of %s, %s, ended as %s. %s", objects[g], g.ID, g.Status,
+				cmp.Or(sentence.GuardNextStep(g), "The next guarded change of it is measured again.")).About(model.ObjectGuard, g.ID))
 		}
 	}
-	if more := len(warnings) - maxGuardWarnings; more > 0 {
-		warnings = append(warnings[:maxGuardWarnings],
-			fmt.Sprintf("%d more guards of earlier writes have not passed; hoist guard list shows them", more))
+	warnings = warnings.Limit(maxGuardWarnings, "%d more guards of earlier writes have not passed")
+	if len(warnings) > maxGuardWarnings {
+		warnings[maxGuardWarnings] = warnings[maxGuardWarnings].WithCommand("to list them", "hoist guard list")
 	}
-	m.Warnings = append(m.Warnings, warnings...)
+	w.guard.warnings = append(w.guard.warnings, warnings...)
 }

@@ -49,7 +49,7 @@ func TestRevisionWarnings_NameObjectsWithoutRevision(t *testing.T) {
 		"the error budget": fsm.PutBudget{}, "the order of environments": fsm.OrderEnvironments{}, "a freeze": fsm.Unfreeze{},
 		"a metric": fsm.PutMetric{},
 	} {
-		require.Contains(t, revisionWarnings(command, new(uint64(7)))[0], "concurrent change of "+object)
+		require.Contains(t, revisionWarnings(command, new(uint64(7)))[0].Message, "concurrent change of "+object)
 	}
 	require.Empty(t, revisionWarnings(fsm.PutMetric{}, new(uint64(0))))
 	require.Empty(t, revisionWarnings(fsm.PutFlag{}, new(uint64(7))))
@@ -97,12 +97,17 @@ func TestManifestWarnings_NameWriteAndWriter(t *testing.T) {
 	}
 }
 
-func TestRolloutPlanLines_ShowSettingsThatWeakenGuards(t *testing.T) {
+func TestRolloutPlanDetails_ShowSettingsThatWeakenGuards(t *testing.T) {
 	t.Parallel()
+	text := func(details []*hoistv1.ChangedDetail) string {
+		var item hoistv1.ChangedItem
+		addDetails(&item, details...)
+		return strings.Join(item.GetLines(), "\n")
+	}
 	lines := func(settings string) string {
 		plan, err := rollout.ParsePlan([]byte("kind: RolloutPlan\nname: pay\nflag: pay\n" + settings))
 		require.NoError(t, err)
-		return strings.Join(rolloutPlanLines(plan), "\n")
+		return text(rolloutPlanDetails(plan))
 	}
 	const steps = "steps: [{setWeight: 10}, {hold: 10m}]\n"
 	const metric = `{name: errors, interval: 30s, failureCondition: result > 0.05,
@@ -121,7 +126,7 @@ func TestRolloutPlanLines_ShowSettingsThatWeakenGuards(t *testing.T) {
 		require.Contains(t, lines(settings), phrase)
 		require.NotContains(t, plain, phrase)
 	}
-	shortened := strings.Join(planSettingLines(&model.Plan{EarlyPromote: true, RollbackWindow: &model.RollbackWindow{}}), "\n")
+	shortened := text(planSettingDetails(&model.Plan{EarlyPromote: true, RollbackWindow: &model.RollbackWindow{}}))
 	for _, phrase := range []string{"holds can end early", "it completes at once"} {
 		require.Contains(t, shortened, phrase)
 		require.NotContains(t, plain, phrase)

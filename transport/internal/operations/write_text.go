@@ -1,12 +1,12 @@
 package operations
 
 import (
-	"fmt"
 	"slices"
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/internal/admission/freetext"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/transport/internal/problem"
 )
 
 // A bulk kill stores its reason once per flag. The reason is shortened so that all copies fit in maxBulkReasons bytes, and cannot make the
@@ -17,7 +17,7 @@ const (
 )
 
 // textNormalizer normalizes the free text of one write, and collects a warning for each field that it changes.
-type textNormalizer struct{ warnings []string }
+type textNormalizer struct{ warnings problem.List }
 
 func (n *textNormalizer) normalize(field string, text *string, format freetext.Format) {
 	normalized, truncated := freetext.Normalize(*text, format)
@@ -25,9 +25,9 @@ func (n *textNormalizer) normalize(field string, text *string, format freetext.F
 		return
 	}
 	*text = normalized
-	warning := "text changed: line breaks or unprintable characters in the " + field + " were replaced"
+	warning := problem.New(problem.TextChanged, "line breaks or unprintable characters in the %s were replaced", field)
 	if truncated {
-		warning = fmt.Sprintf("text changed: the %s was truncated to %d bytes", field, format.MaxBytes)
+		warning = problem.New(problem.TextChanged, "the %s was truncated to %d bytes", field, format.MaxBytes)
 	}
 	if !slices.Contains(n.warnings, warning) {
 		n.warnings = append(n.warnings, warning)

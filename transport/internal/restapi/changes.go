@@ -181,7 +181,7 @@ func (a changeAPI) changeReply(r *rest.Call, id string, receipt *hoistv1.Receipt
 	b.Epoch, b.Revision = v.State.Epoch(), cmp.Or(receipt.GetRevision(), v.State.Index())
 	if receipt == nil {
 		effect, warnings := a.ops.Review(r.HTTP.Context(), v)
-		b.Effect, b.Warnings = effect.GetSummary(), warnings
+		b.Effect, b.Warnings = effect.GetSummary(), warnings.Strings()
 	}
 	return &rest.Reply{Value: b, Revision: v.Change.Revision, Volatile: receipt == nil, Receipt: receipt}, nil
 }

@@ -176,7 +176,7 @@ func (p promotionAPI) promotionReply(r *rest.Call, id string, receipt *hoistv1.R
 	b.Epoch, b.Revision = v.State.Epoch(), cmp.Or(receipt.GetRevision(), b.Revision)
 	if receipt == nil {
 		effect, warnings := p.ops.Review(r.HTTP.Context(), v)
-		b.Effect, b.Warnings = effect.GetSummary(), append(b.Warnings, warnings...)
+		b.Effect, b.Warnings = effect.GetSummary(), append(b.Warnings, warnings.Strings()...)
 	}
 	return &rest.Reply{Value: b, Revision: v.Change.Revision, Volatile: receipt == nil, Receipt: receipt}, nil
 }

@@ -71,7 +71,11 @@ type Change struct {
 	// The guard that was requested for it, or that it started. Absent if there is neither.
 	Guard *ChangeGuard `protobuf:"bytes,30,opt,name=guard,proto3" json:"guard,omitempty"`
 	// What applying it now would do to users, or what it did. Only Get sets it.
-	Effect        *Effect `protobuf:"bytes,40,opt,name=effect,proto3" json:"effect,omitempty"`
+	Effect *Effect `protobuf:"bytes,40,opt,name=effect,proto3" json:"effect,omitempty"`
+	// The warnings as data, in the same order.
+	WarningDetails []*Problem `protobuf:"bytes,41,rep,name=warning_details,json=warningDetails,proto3" json:"warning_details,omitempty"`
+	// The cause of a failed request as data.
+	CauseDetail   *Problem `protobuf:"bytes,42,opt,name=cause_detail,json=causeDetail,proto3" json:"cause_detail,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -323,6 +327,20 @@ func (x *Change) GetEffect() *Effect {
 	return nil
 }
 
+func (x *Change) GetWarningDetails() []*Problem {
+	if x != nil {
+		return x.WarningDetails
+	}
+	return nil
+}
+
+func (x *Change) GetCauseDetail() *Problem {
+	if x != nil {
+		return x.CauseDetail
+	}
+	return nil
+}
+
 // ChangeGuard is the guard of a change request or a promotion.
 type ChangeGuard struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -399,8 +417,10 @@ func (x *ChangeGuard) GetStatus() string {
 type ChangeBlocker struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The error code that applying it would return, such as CONFLICT or FROZEN.
-	Code          string `protobuf:"bytes,1,opt,name=code,proto3" json:"code,omitempty"`
-	Message       string `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
+	Code    string `protobuf:"bytes,1,opt,name=code,proto3" json:"code,omitempty"`
+	Message string `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
+	// The blocker as data.
+	Detail        *Problem `protobuf:"bytes,3,opt,name=detail,proto3" json:"detail,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -449,6 +469,13 @@ func (x *ChangeBlocker) GetMessage() string {
 	return ""
 }
 
+func (x *ChangeBlocker) GetDetail() *Problem {
+	if x != nil {
+		return x.Detail
+	}
+	return nil
+}
+
 // ChangedItem is one object that a change request or promotion modifies.
 type ChangedItem struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -464,7 +491,11 @@ type ChangedItem struct {
 	// JSON of the declaration after; empty: absent.
 	After []byte `protobuf:"bytes,6,opt,name=after,proto3" json:"after,omitempty"`
 	// For a rollout or a template: the expanded steps of its plan.
-	Steps         []*RolloutStep `protobuf:"bytes,7,rep,name=steps,proto3" json:"steps,omitempty"`
+	Steps []*RolloutStep `protobuf:"bytes,7,rep,name=steps,proto3" json:"steps,omitempty"`
+	// The audit verb of a change request's write, such as flag.put or flag.unkill. Empty in a promotion.
+	Verb string `protobuf:"bytes,8,opt,name=verb,proto3" json:"verb,omitempty"`
+	// For a rollout, a template or an experiment: the lines as data.
+	Details       []*ChangedDetail `protobuf:"bytes,9,rep,name=details,proto3" json:"details,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -548,6 +579,83 @@ func (x *ChangedItem) GetSteps() []*RolloutStep {
 	return nil
 }
 
+func (x *ChangedItem) GetVerb() string {
+	if x != nil {
+		return x.Verb
+	}
+	return ""
+}
+
+func (x *ChangedItem) GetDetails() []*ChangedDetail {
+	if x != nil {
+		return x.Details
+	}
+	return nil
+}
+
+// ChangedDetail is one fact about the plan or the action of a changed item.
+type ChangedDetail struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// action, status, target, steps, setting, metric or dry-run-metric. Later releases may add codes.
+	Code    string `protobuf:"bytes,1,opt,name=code,proto3" json:"code,omitempty"`
+	Message string `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
+	// JSON of a metric, or of the fields move, variant, reason and supersede of an action; otherwise empty.
+	Record        []byte `protobuf:"bytes,3,opt,name=record,proto3" json:"record,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ChangedDetail) Reset() {
+	*x = ChangedDetail{}
+	mi := &file_hoist_v1_change_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ChangedDetail) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ChangedDetail) ProtoMessage() {}
+
+func (x *ChangedDetail) ProtoReflect() protoreflect.Message {
+	mi := &file_hoist_v1_change_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ChangedDetail.ProtoReflect.Descriptor instead.
+func (*ChangedDetail) Descriptor() ([]byte, []int) {
+	return file_hoist_v1_change_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *ChangedDetail) GetCode() string {
+	if x != nil {
+		return x.Code
+	}
+	return ""
+}
+
+func (x *ChangedDetail) GetMessage() string {
+	if x != nil {
+		return x.Message
+	}
+	return ""
+}
+
+func (x *ChangedDetail) GetRecord() []byte {
+	if x != nil {
+		return x.Record
+	}
+	return nil
+}
+
 // ChangeApproval is the approval of one approver.
 type ChangeApproval struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
@@ -563,7 +671,7 @@ type ChangeApproval struct {
 
 func (x *ChangeApproval) Reset() {
 	*x = ChangeApproval{}
-	mi := &file_hoist_v1_change_proto_msgTypes[4]
+	mi := &file_hoist_v1_change_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -575,7 +683,7 @@ func (x *ChangeApproval) String() string {
 func (*ChangeApproval) ProtoMessage() {}
 
 func (x *ChangeApproval) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_change_proto_msgTypes[4]
+	mi := &file_hoist_v1_change_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -588,7 +696,7 @@ func (x *ChangeApproval) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeApproval.ProtoReflect.Descriptor instead.
 func (*ChangeApproval) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_change_proto_rawDescGZIP(), []int{4}
+	return file_hoist_v1_change_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *ChangeApproval) GetBy() *Actor {
@@ -637,7 +745,7 @@ type ChangeEvent struct {
 
 func (x *ChangeEvent) Reset() {
 	*x = ChangeEvent{}
-	mi := &file_hoist_v1_change_proto_msgTypes[5]
+	mi := &file_hoist_v1_change_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -649,7 +757,7 @@ func (x *ChangeEvent) String() string {
 func (*ChangeEvent) ProtoMessage() {}
 
 func (x *ChangeEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_change_proto_msgTypes[5]
+	mi := &file_hoist_v1_change_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -662,7 +770,7 @@ func (x *ChangeEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeEvent.ProtoReflect.Descriptor instead.
 func (*ChangeEvent) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_change_proto_rawDescGZIP(), []int{5}
+	return file_hoist_v1_change_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *ChangeEvent) GetRevision() uint64 {
@@ -724,7 +832,7 @@ type GetChangeRequest struct {
 
 func (x *GetChangeRequest) Reset() {
 	*x = GetChangeRequest{}
-	mi := &file_hoist_v1_change_proto_msgTypes[6]
+	mi := &file_hoist_v1_change_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -736,7 +844,7 @@ func (x *GetChangeRequest) String() string {
 func (*GetChangeRequest) ProtoMessage() {}
 
 func (x *GetChangeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_change_proto_msgTypes[6]
+	mi := &file_hoist_v1_change_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -749,7 +857,7 @@ func (x *GetChangeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetChangeRequest.ProtoReflect.Descriptor instead.
 func (*GetChangeRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_change_proto_rawDescGZIP(), []int{6}
+	return file_hoist_v1_change_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *GetChangeRequest) GetId() string {
@@ -776,7 +884,7 @@ type GetChangeResponse struct {
 
 func (x *GetChangeResponse) Reset() {
 	*x = GetChangeResponse{}
-	mi := &file_hoist_v1_change_proto_msgTypes[7]
+	mi := &file_hoist_v1_change_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -788,7 +896,7 @@ func (x *GetChangeResponse) String() string {
 func (*GetChangeResponse) ProtoMessage() {}
 
 func (x *GetChangeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_change_proto_msgTypes[7]
+	mi := &file_hoist_v1_change_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -801,7 +909,7 @@ func (x *GetChangeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetChangeResponse.ProtoReflect.Descriptor instead.
 func (*GetChangeResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_change_proto_rawDescGZIP(), []int{7}
+	return file_hoist_v1_change_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *GetChangeResponse) GetChange() *Change {
@@ -832,7 +940,7 @@ type ListChangesRequest struct {
 
 func (x *ListChangesRequest) Reset() {
 	*x = ListChangesRequest{}
-	mi := &file_hoist_v1_change_proto_msgTypes[8]
+	mi := &file_hoist_v1_change_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -844,7 +952,7 @@ func (x *ListChangesRequest) String() string {
 func (*ListChangesRequest) ProtoMessage() {}
 
 func (x *ListChangesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_change_proto_msgTypes[8]
+	mi := &file_hoist_v1_change_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -857,7 +965,7 @@ func (x *ListChangesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListChangesRequest.ProtoReflect.Descriptor instead.
 func (*ListChangesRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_change_proto_rawDescGZIP(), []int{8}
+	return file_hoist_v1_change_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ListChangesRequest) GetEnvironment() string {
@@ -899,7 +1007,7 @@ type ListChangesResponse struct {
 
 func (x *ListChangesResponse) Reset() {
 	*x = ListChangesResponse{}
-	mi := &file_hoist_v1_change_proto_msgTypes[9]
+	mi := &file_hoist_v1_change_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -911,7 +1019,7 @@ func (x *ListChangesResponse) String() string {
 func (*ListChangesResponse) ProtoMessage() {}
 
 func (x *ListChangesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_change_proto_msgTypes[9]
+	mi := &file_hoist_v1_change_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -924,7 +1032,7 @@ func (x *ListChangesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListChangesResponse.ProtoReflect.Descriptor instead.
 func (*ListChangesResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_change_proto_rawDescGZIP(), []int{9}
+	return file_hoist_v1_change_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *ListChangesResponse) GetChanges() []*Change {
@@ -963,7 +1071,7 @@ type MoveChangeRequest struct {
 
 func (x *MoveChangeRequest) Reset() {
 	*x = MoveChangeRequest{}
-	mi := &file_hoist_v1_change_proto_msgTypes[10]
+	mi := &file_hoist_v1_change_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -975,7 +1083,7 @@ func (x *MoveChangeRequest) String() string {
 func (*MoveChangeRequest) ProtoMessage() {}
 
 func (x *MoveChangeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_change_proto_msgTypes[10]
+	mi := &file_hoist_v1_change_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -988,7 +1096,7 @@ func (x *MoveChangeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveChangeRequest.ProtoReflect.Descriptor instead.
 func (*MoveChangeRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_change_proto_rawDescGZIP(), []int{10}
+	return file_hoist_v1_change_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *MoveChangeRequest) GetId() string {
@@ -1057,7 +1165,7 @@ type MoveChangeResponse struct {
 
 func (x *MoveChangeResponse) Reset() {
 	*x = MoveChangeResponse{}
-	mi := &file_hoist_v1_change_proto_msgTypes[11]
+	mi := &file_hoist_v1_change_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1069,7 +1177,7 @@ func (x *MoveChangeResponse) String() string {
 func (*MoveChangeResponse) ProtoMessage() {}
 
 func (x *MoveChangeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_change_proto_msgTypes[11]
+	mi := &file_hoist_v1_change_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1082,7 +1190,7 @@ func (x *MoveChangeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveChangeResponse.ProtoReflect.Descriptor instead.
 func (*MoveChangeResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_change_proto_rawDescGZIP(), []int{11}
+	return file_hoist_v1_change_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *MoveChangeResponse) GetChange() *Change {
@@ -1103,7 +1211,8 @@ var File_hoist_v1_change_proto protoreflect.FileDescriptor
 
 const file_hoist_v1_change_proto_rawDesc = "" +
 	"\n" +
-	"\x15hoist/v1/change.proto\x12\bhoist.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/common.proto\x1a\x16hoist/v1/rollout.proto\"\xb4\t\n" +
+	"\x15hoist/v1/change.proto\x12\bhoist.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/common.proto\x1a\x16hoist/v1/rollout.proto\"\xa6\n" +
+	"\n" +
 	"\x06Change\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x16\n" +
@@ -1138,15 +1247,18 @@ const file_hoist_v1_change_proto_rawDesc = "" +
 	"\rmissing_teams\x18\x1c \x03(\tR\fmissingTeams\x122\n" +
 	"\x15reverted_promotion_id\x18\x1d \x01(\tR\x13revertedPromotionId\x12+\n" +
 	"\x05guard\x18\x1e \x01(\v2\x15.hoist.v1.ChangeGuardR\x05guard\x12(\n" +
-	"\x06effect\x18( \x01(\v2\x10.hoist.v1.EffectR\x06effect\"m\n" +
+	"\x06effect\x18( \x01(\v2\x10.hoist.v1.EffectR\x06effect\x12:\n" +
+	"\x0fwarning_details\x18) \x03(\v2\x11.hoist.v1.ProblemR\x0ewarningDetails\x124\n" +
+	"\fcause_detail\x18* \x01(\v2\x11.hoist.v1.ProblemR\vcauseDetail\"m\n" +
 	"\vChangeGuard\x12\x1a\n" +
 	"\bduration\x18\x01 \x01(\tR\bduration\x12\x1a\n" +
 	"\btemplate\x18\x02 \x01(\tR\btemplate\x12\x0e\n" +
 	"\x02id\x18\x03 \x01(\tR\x02id\x12\x16\n" +
-	"\x06status\x18\x04 \x01(\tR\x06status\"=\n" +
+	"\x06status\x18\x04 \x01(\tR\x06status\"h\n" +
 	"\rChangeBlocker\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x18\n" +
-	"\amessage\x18\x02 \x01(\tR\amessage\"\xbc\x01\n" +
+	"\amessage\x18\x02 \x01(\tR\amessage\x12)\n" +
+	"\x06detail\x18\x03 \x01(\v2\x11.hoist.v1.ProblemR\x06detail\"\x83\x02\n" +
 	"\vChangedItem\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x16\n" +
@@ -1154,7 +1266,13 @@ const file_hoist_v1_change_proto_rawDesc = "" +
 	"\x05lines\x18\x04 \x03(\tR\x05lines\x12\x16\n" +
 	"\x06before\x18\x05 \x01(\fR\x06before\x12\x14\n" +
 	"\x05after\x18\x06 \x01(\fR\x05after\x12+\n" +
-	"\x05steps\x18\a \x03(\v2\x15.hoist.v1.RolloutStepR\x05steps\"\x8f\x01\n" +
+	"\x05steps\x18\a \x03(\v2\x15.hoist.v1.RolloutStepR\x05steps\x12\x12\n" +
+	"\x04verb\x18\b \x01(\tR\x04verb\x121\n" +
+	"\adetails\x18\t \x03(\v2\x17.hoist.v1.ChangedDetailR\adetails\"U\n" +
+	"\rChangedDetail\x12\x12\n" +
+	"\x04code\x18\x01 \x01(\tR\x04code\x12\x18\n" +
+	"\amessage\x18\x02 \x01(\tR\amessage\x12\x16\n" +
+	"\x06record\x18\x03 \x01(\fR\x06record\"\x8f\x01\n" +
 	"\x0eChangeApproval\x12\x1f\n" +
 	"\x02by\x18\x01 \x01(\v2\x0f.hoist.v1.ActorR\x02by\x12*\n" +
 	"\x02at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\x12\x18\n" +
@@ -1211,68 +1329,74 @@ func file_hoist_v1_change_proto_rawDescGZIP() []byte {
 	return file_hoist_v1_change_proto_rawDescData
 }
 
-var file_hoist_v1_change_proto_msgTypes = make([]protoimpl.MessageInfo, 12)
+var file_hoist_v1_change_proto_msgTypes = make([]protoimpl.MessageInfo, 13)
 var file_hoist_v1_change_proto_goTypes = []any{
 	(*Change)(nil),                // 0: hoist.v1.Change
 	(*ChangeGuard)(nil),           // 1: hoist.v1.ChangeGuard
 	(*ChangeBlocker)(nil),         // 2: hoist.v1.ChangeBlocker
 	(*ChangedItem)(nil),           // 3: hoist.v1.ChangedItem
-	(*ChangeApproval)(nil),        // 4: hoist.v1.ChangeApproval
-	(*ChangeEvent)(nil),           // 5: hoist.v1.ChangeEvent
-	(*GetChangeRequest)(nil),      // 6: hoist.v1.GetChangeRequest
-	(*GetChangeResponse)(nil),     // 7: hoist.v1.GetChangeResponse
-	(*ListChangesRequest)(nil),    // 8: hoist.v1.ListChangesRequest
-	(*ListChangesResponse)(nil),   // 9: hoist.v1.ListChangesResponse
-	(*MoveChangeRequest)(nil),     // 10: hoist.v1.MoveChangeRequest
-	(*MoveChangeResponse)(nil),    // 11: hoist.v1.MoveChangeResponse
-	(*Actor)(nil),                 // 12: hoist.v1.Actor
-	(*timestamppb.Timestamp)(nil), // 13: google.protobuf.Timestamp
-	(*Effect)(nil),                // 14: hoist.v1.Effect
-	(*RolloutStep)(nil),           // 15: hoist.v1.RolloutStep
-	(*ReadOptions)(nil),           // 16: hoist.v1.ReadOptions
-	(*Position)(nil),              // 17: hoist.v1.Position
-	(*WriteOptions)(nil),          // 18: hoist.v1.WriteOptions
-	(*Receipt)(nil),               // 19: hoist.v1.Receipt
+	(*ChangedDetail)(nil),         // 4: hoist.v1.ChangedDetail
+	(*ChangeApproval)(nil),        // 5: hoist.v1.ChangeApproval
+	(*ChangeEvent)(nil),           // 6: hoist.v1.ChangeEvent
+	(*GetChangeRequest)(nil),      // 7: hoist.v1.GetChangeRequest
+	(*GetChangeResponse)(nil),     // 8: hoist.v1.GetChangeResponse
+	(*ListChangesRequest)(nil),    // 9: hoist.v1.ListChangesRequest
+	(*ListChangesResponse)(nil),   // 10: hoist.v1.ListChangesResponse
+	(*MoveChangeRequest)(nil),     // 11: hoist.v1.MoveChangeRequest
+	(*MoveChangeResponse)(nil),    // 12: hoist.v1.MoveChangeResponse
+	(*Actor)(nil),                 // 13: hoist.v1.Actor
+	(*timestamppb.Timestamp)(nil), // 14: google.protobuf.Timestamp
+	(*Effect)(nil),                // 15: hoist.v1.Effect
+	(*Problem)(nil),               // 16: hoist.v1.Problem
+	(*RolloutStep)(nil),           // 17: hoist.v1.RolloutStep
+	(*ReadOptions)(nil),           // 18: hoist.v1.ReadOptions
+	(*Position)(nil),              // 19: hoist.v1.Position
+	(*WriteOptions)(nil),          // 20: hoist.v1.WriteOptions
+	(*Receipt)(nil),               // 21: hoist.v1.Receipt
 }
 var file_hoist_v1_change_proto_depIdxs = []int32{
-	12, // 0: hoist.v1.Change.author:type_name -> hoist.v1.Actor
-	4,  // 1: hoist.v1.Change.approvals:type_name -> hoist.v1.ChangeApproval
+	13, // 0: hoist.v1.Change.author:type_name -> hoist.v1.Actor
+	5,  // 1: hoist.v1.Change.approvals:type_name -> hoist.v1.ChangeApproval
 	3,  // 2: hoist.v1.Change.items:type_name -> hoist.v1.ChangedItem
-	13, // 3: hoist.v1.Change.created_at:type_name -> google.protobuf.Timestamp
-	13, // 4: hoist.v1.Change.scheduled_at:type_name -> google.protobuf.Timestamp
-	13, // 5: hoist.v1.Change.executed_at:type_name -> google.protobuf.Timestamp
-	5,  // 6: hoist.v1.Change.events:type_name -> hoist.v1.ChangeEvent
+	14, // 3: hoist.v1.Change.created_at:type_name -> google.protobuf.Timestamp
+	14, // 4: hoist.v1.Change.scheduled_at:type_name -> google.protobuf.Timestamp
+	14, // 5: hoist.v1.Change.executed_at:type_name -> google.protobuf.Timestamp
+	6,  // 6: hoist.v1.Change.events:type_name -> hoist.v1.ChangeEvent
 	2,  // 7: hoist.v1.Change.blockers:type_name -> hoist.v1.ChangeBlocker
-	12, // 8: hoist.v1.Change.editors:type_name -> hoist.v1.Actor
-	13, // 9: hoist.v1.Change.start_at:type_name -> google.protobuf.Timestamp
+	13, // 8: hoist.v1.Change.editors:type_name -> hoist.v1.Actor
+	14, // 9: hoist.v1.Change.start_at:type_name -> google.protobuf.Timestamp
 	1,  // 10: hoist.v1.Change.guard:type_name -> hoist.v1.ChangeGuard
-	14, // 11: hoist.v1.Change.effect:type_name -> hoist.v1.Effect
-	15, // 12: hoist.v1.ChangedItem.steps:type_name -> hoist.v1.RolloutStep
-	12, // 13: hoist.v1.ChangeApproval.by:type_name -> hoist.v1.Actor
-	13, // 14: hoist.v1.ChangeApproval.at:type_name -> google.protobuf.Timestamp
-	13, // 15: hoist.v1.ChangeEvent.at:type_name -> google.protobuf.Timestamp
-	12, // 16: hoist.v1.ChangeEvent.actor:type_name -> hoist.v1.Actor
-	16, // 17: hoist.v1.GetChangeRequest.read:type_name -> hoist.v1.ReadOptions
-	0,  // 18: hoist.v1.GetChangeResponse.change:type_name -> hoist.v1.Change
-	17, // 19: hoist.v1.GetChangeResponse.position:type_name -> hoist.v1.Position
-	16, // 20: hoist.v1.ListChangesRequest.read:type_name -> hoist.v1.ReadOptions
-	0,  // 21: hoist.v1.ListChangesResponse.changes:type_name -> hoist.v1.Change
-	17, // 22: hoist.v1.ListChangesResponse.position:type_name -> hoist.v1.Position
-	13, // 23: hoist.v1.MoveChangeRequest.scheduled_at:type_name -> google.protobuf.Timestamp
-	18, // 24: hoist.v1.MoveChangeRequest.write:type_name -> hoist.v1.WriteOptions
-	0,  // 25: hoist.v1.MoveChangeResponse.change:type_name -> hoist.v1.Change
-	19, // 26: hoist.v1.MoveChangeResponse.receipt:type_name -> hoist.v1.Receipt
-	6,  // 27: hoist.v1.ChangeService.Get:input_type -> hoist.v1.GetChangeRequest
-	8,  // 28: hoist.v1.ChangeService.List:input_type -> hoist.v1.ListChangesRequest
-	10, // 29: hoist.v1.ChangeService.Move:input_type -> hoist.v1.MoveChangeRequest
-	7,  // 30: hoist.v1.ChangeService.Get:output_type -> hoist.v1.GetChangeResponse
-	9,  // 31: hoist.v1.ChangeService.List:output_type -> hoist.v1.ListChangesResponse
-	11, // 32: hoist.v1.ChangeService.Move:output_type -> hoist.v1.MoveChangeResponse
-	30, // [30:33] is the sub-list for method output_type
-	27, // [27:30] is the sub-list for method input_type
-	27, // [27:27] is the sub-list for extension type_name
-	27, // [27:27] is the sub-list for extension extendee
-	0,  // [0:27] is the sub-list for field type_name
+	15, // 11: hoist.v1.Change.effect:type_name -> hoist.v1.Effect
+	16, // 12: hoist.v1.Change.warning_details:type_name -> hoist.v1.Problem
+	16, // 13: hoist.v1.Change.cause_detail:type_name -> hoist.v1.Problem
+	16, // 14: hoist.v1.ChangeBlocker.detail:type_name -> hoist.v1.Problem
+	17, // 15: hoist.v1.ChangedItem.steps:type_name -> hoist.v1.RolloutStep
+	4,  // 16: hoist.v1.ChangedItem.details:type_name -> hoist.v1.ChangedDetail
+	13, // 17: hoist.v1.ChangeApproval.by:type_name -> hoist.v1.Actor
+	14, // 18: hoist.v1.ChangeApproval.at:type_name -> google.protobuf.Timestamp
+	14, // 19: hoist.v1.ChangeEvent.at:type_name -> google.protobuf.Timestamp
+	13, // 20: hoist.v1.ChangeEvent.actor:type_name -> hoist.v1.Actor
+	18, // 21: hoist.v1.GetChangeRequest.read:type_name -> hoist.v1.ReadOptions
+	0,  // 22: hoist.v1.GetChangeResponse.change:type_name -> hoist.v1.Change
+	19, // 23: hoist.v1.GetChangeResponse.position:type_name -> hoist.v1.Position
+	18, // 24: hoist.v1.ListChangesRequest.read:type_name -> hoist.v1.ReadOptions
+	0,  // 25: hoist.v1.ListChangesResponse.changes:type_name -> hoist.v1.Change
+	19, // 26: hoist.v1.ListChangesResponse.position:type_name -> hoist.v1.Position
+	14, // 27: hoist.v1.MoveChangeRequest.scheduled_at:type_name -> google.protobuf.Timestamp
+	20, // 28: hoist.v1.MoveChangeRequest.write:type_name -> hoist.v1.WriteOptions
+	0,  // 29: hoist.v1.MoveChangeResponse.change:type_name -> hoist.v1.Change
+	21, // 30: hoist.v1.MoveChangeResponse.receipt:type_name -> hoist.v1.Receipt
+	7,  // 31: hoist.v1.ChangeService.Get:input_type -> hoist.v1.GetChangeRequest
+	9,  // 32: hoist.v1.ChangeService.List:input_type -> hoist.v1.ListChangesRequest
+	11, // 33: hoist.v1.ChangeService.Move:input_type -> hoist.v1.MoveChangeRequest
+	8,  // 34: hoist.v1.ChangeService.Get:output_type -> hoist.v1.GetChangeResponse
+	10, // 35: hoist.v1.ChangeService.List:output_type -> hoist.v1.ListChangesResponse
+	12, // 36: hoist.v1.ChangeService.Move:output_type -> hoist.v1.MoveChangeResponse
+	34, // [34:37] is the sub-list for method output_type
+	31, // [31:34] is the sub-list for method input_type
+	31, // [31:31] is the sub-list for extension type_name
+	31, // [31:31] is the sub-list for extension extendee
+	0,  // [0:31] is the sub-list for field type_name
 }
 
 func init() { file_hoist_v1_change_proto_init() }
@@ -1288,7 +1412,7 @@ func file_hoist_v1_change_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hoist_v1_change_proto_rawDesc), len(file_hoist_v1_change_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   12,
+			NumMessages:   13,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

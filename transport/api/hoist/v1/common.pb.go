@@ -15,6 +15,7 @@ package hoistv1
 import (
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
+	timestamppb "google.golang.org/protobuf/types/known/timestamppb"
 	reflect "reflect"
 	sync "sync"
 	unsafe "unsafe"
@@ -379,6 +380,8 @@ type Receipt struct {
 	// scheduled change requests, promotions and flag schedules that the write blocks. Only lint findings are set for a replay.
 	// "text changed:" reports that a reason, comment or title was normalized.
 	Warnings []string `protobuf:"bytes,14,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	// The warnings as data, in the same order.
+	WarningDetails []*Problem `protobuf:"bytes,41,rep,name=warning_details,json=warningDetails,proto3" json:"warning_details,omitempty"`
 	// What the write does to users, or what the open change request that it concerns will do. Absent for a replay, if the write changed
 	// no flag, segment or route, or if the caller may not read the environment.
 	Effect        *Effect `protobuf:"bytes,40,opt,name=effect,proto3" json:"effect,omitempty"`
@@ -496,6 +499,13 @@ func (x *Receipt) GetItems() uint32 {
 func (x *Receipt) GetWarnings() []string {
 	if x != nil {
 		return x.Warnings
+	}
+	return nil
+}
+
+func (x *Receipt) GetWarningDetails() []*Problem {
+	if x != nil {
+		return x.WarningDetails
 	}
 	return nil
 }
@@ -668,14 +678,22 @@ func (x *ChangeOrigin) GetReason() string {
 	return ""
 }
 
-// Problem is a validation error in one field of a definition.
+// Problem is an error, a warning or a blocker as data. Decide on its fields, and only display its message.
 type Problem struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// JSON pointer into the definition, for example /rules/0/if/1/values/0.
 	Field string `protobuf:"bytes,1,opt,name=field,proto3" json:"field,omitempty"`
-	// For example flag.weights.sum.
-	Code          string `protobuf:"bytes,2,opt,name=code,proto3" json:"code,omitempty"`
-	Message       string `protobuf:"bytes,3,opt,name=message,proto3" json:"message,omitempty"`
+	// For example flag.weights.sum, in-use or CONFLICT. Later releases may add codes.
+	Code    string `protobuf:"bytes,2,opt,name=code,proto3" json:"code,omitempty"`
+	Message string `protobuf:"bytes,3,opt,name=message,proto3" json:"message,omitempty"`
+	// The object that it concerns, such as flag/checkout or change/ID; empty if there is no single one.
+	Object string `protobuf:"bytes,4,opt,name=object,proto3" json:"object,omitempty"`
+	// What the caller can do, if the message does not say it. If there is a command, this is its purpose, such as "to end the kill".
+	Remedy string `protobuf:"bytes,5,opt,name=remedy,proto3" json:"remedy,omitempty"`
+	// A hoist command that carries out the remedy, without the options that select the server and the environment.
+	Command string `protobuf:"bytes,6,opt,name=command,proto3" json:"command,omitempty"`
+	// The time that the message names, which it spells in RFC 3339 and UTC.
+	At            *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=at,proto3" json:"at,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -731,6 +749,34 @@ func (x *Problem) GetMessage() string {
 	return ""
 }
 
+func (x *Problem) GetObject() string {
+	if x != nil {
+		return x.Object
+	}
+	return ""
+}
+
+func (x *Problem) GetRemedy() string {
+	if x != nil {
+		return x.Remedy
+	}
+	return ""
+}
+
+func (x *Problem) GetCommand() string {
+	if x != nil {
+		return x.Command
+	}
+	return ""
+}
+
+func (x *Problem) GetAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.At
+	}
+	return nil
+}
+
 // ErrorInfo is the machine-readable detail attached to every error.
 type ErrorInfo struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -749,7 +795,9 @@ type ErrorInfo struct {
 	Replayed bool `protobuf:"varint,7,opt,name=replayed,proto3" json:"replayed,omitempty"`
 	// The suggested remedy, usually a hoist command. Empty if the message contains it, and in a
 	// replayed response.
-	Hint          string `protobuf:"bytes,8,opt,name=hint,proto3" json:"hint,omitempty"`
+	Hint string `protobuf:"bytes,8,opt,name=hint,proto3" json:"hint,omitempty"`
+	// The error as data. Its message omits the operation, the object and any remedy for the CLI.
+	Detail        *Problem `protobuf:"bytes,9,opt,name=detail,proto3" json:"detail,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -838,6 +886,13 @@ func (x *ErrorInfo) GetHint() string {
 		return x.Hint
 	}
 	return ""
+}
+
+func (x *ErrorInfo) GetDetail() *Problem {
+	if x != nil {
+		return x.Detail
+	}
+	return nil
 }
 
 // Effect is what a write does to users. In its sentences, every key and value stands between backticks, and contains no backtick or control
@@ -1007,7 +1062,7 @@ var File_hoist_v1_common_proto protoreflect.FileDescriptor
 
 const file_hoist_v1_common_proto_rawDesc = "" +
 	"\n" +
-	"\x15hoist/v1/common.proto\x12\bhoist.v1\"\x7f\n" +
+	"\x15hoist/v1/common.proto\x12\bhoist.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\x7f\n" +
 	"\vReadOptions\x12!\n" +
 	"\fmin_revision\x18\x01 \x01(\x04R\vminRevision\x12\x14\n" +
 	"\x05epoch\x18\x02 \x01(\tR\x05epoch\x127\n" +
@@ -1028,7 +1083,7 @@ const file_hoist_v1_common_proto_rawDesc = "" +
 	"\bPosition\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\tR\x05epoch\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x12\x15\n" +
-	"\x06age_ms\x18\x03 \x01(\x03R\x05ageMs\"\x92\x03\n" +
+	"\x06age_ms\x18\x03 \x01(\x03R\x05ageMs\"\xce\x03\n" +
 	"\aReceipt\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\tR\x05epoch\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x12'\n" +
@@ -1042,7 +1097,8 @@ const file_hoist_v1_common_proto_rawDesc = "" +
 	"\x11earlier_guard_ids\x18\x1f \x03(\tR\x0fearlierGuardIds\x12\x1b\n" +
 	"\tchange_id\x18\f \x01(\tR\bchangeId\x12\x14\n" +
 	"\x05items\x18\r \x01(\rR\x05items\x12\x1a\n" +
-	"\bwarnings\x18\x0e \x03(\tR\bwarnings\x12(\n" +
+	"\bwarnings\x18\x0e \x03(\tR\bwarnings\x12:\n" +
+	"\x0fwarning_details\x18) \x03(\v2\x11.hoist.v1.ProblemR\x0ewarningDetails\x12(\n" +
 	"\x06effect\x18( \x01(\v2\x10.hoist.v1.EffectR\x06effect\"r\n" +
 	"\x05Actor\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x0e\n" +
@@ -1055,11 +1111,15 @@ const file_hoist_v1_common_proto_rawDesc = "" +
 	"\aauthors\x18\x02 \x03(\v2\x0f.hoist.v1.ActorR\aauthors\x12-\n" +
 	"\tapprovers\x18\x03 \x03(\v2\x0f.hoist.v1.ActorR\tapprovers\x12\x14\n" +
 	"\x05title\x18\x04 \x01(\tR\x05title\x12\x16\n" +
-	"\x06reason\x18\x05 \x01(\tR\x06reason\"M\n" +
+	"\x06reason\x18\x05 \x01(\tR\x06reason\"\xc3\x01\n" +
 	"\aProblem\x12\x14\n" +
 	"\x05field\x18\x01 \x01(\tR\x05field\x12\x12\n" +
 	"\x04code\x18\x02 \x01(\tR\x04code\x12\x18\n" +
-	"\amessage\x18\x03 \x01(\tR\amessage\"\xf5\x01\n" +
+	"\amessage\x18\x03 \x01(\tR\amessage\x12\x16\n" +
+	"\x06object\x18\x04 \x01(\tR\x06object\x12\x16\n" +
+	"\x06remedy\x18\x05 \x01(\tR\x06remedy\x12\x18\n" +
+	"\acommand\x18\x06 \x01(\tR\acommand\x12*\n" +
+	"\x02at\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\x02at\"\xa0\x02\n" +
 	"\tErrorInfo\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x14\n" +
 	"\x05epoch\x18\x02 \x01(\tR\x05epoch\x12\x1a\n" +
@@ -1069,7 +1129,8 @@ const file_hoist_v1_common_proto_rawDesc = "" +
 	"\n" +
 	"request_id\x18\x06 \x01(\tR\trequestId\x12\x1a\n" +
 	"\breplayed\x18\a \x01(\bR\breplayed\x12\x12\n" +
-	"\x04hint\x18\b \x01(\tR\x04hint\"\x87\x01\n" +
+	"\x04hint\x18\b \x01(\tR\x04hint\x12)\n" +
+	"\x06detail\x18\t \x01(\v2\x11.hoist.v1.ProblemR\x06detail\"\x87\x01\n" +
 	"\x06Effect\x12\x18\n" +
 	"\asummary\x18\x01 \x01(\tR\asummary\x12*\n" +
 	"\x05flags\x18\x02 \x03(\v2\x14.hoist.v1.FlagEffectR\x05flags\x12\x1d\n" +
@@ -1104,30 +1165,34 @@ func file_hoist_v1_common_proto_rawDescGZIP() []byte {
 var file_hoist_v1_common_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
 var file_hoist_v1_common_proto_msgTypes = make([]protoimpl.MessageInfo, 10)
 var file_hoist_v1_common_proto_goTypes = []any{
-	(Consistency)(0),     // 0: hoist.v1.Consistency
-	(*ReadOptions)(nil),  // 1: hoist.v1.ReadOptions
-	(*WriteOptions)(nil), // 2: hoist.v1.WriteOptions
-	(*Position)(nil),     // 3: hoist.v1.Position
-	(*Receipt)(nil),      // 4: hoist.v1.Receipt
-	(*Actor)(nil),        // 5: hoist.v1.Actor
-	(*ChangeOrigin)(nil), // 6: hoist.v1.ChangeOrigin
-	(*Problem)(nil),      // 7: hoist.v1.Problem
-	(*ErrorInfo)(nil),    // 8: hoist.v1.ErrorInfo
-	(*Effect)(nil),       // 9: hoist.v1.Effect
-	(*FlagEffect)(nil),   // 10: hoist.v1.FlagEffect
+	(Consistency)(0),              // 0: hoist.v1.Consistency
+	(*ReadOptions)(nil),           // 1: hoist.v1.ReadOptions
+	(*WriteOptions)(nil),          // 2: hoist.v1.WriteOptions
+	(*Position)(nil),              // 3: hoist.v1.Position
+	(*Receipt)(nil),               // 4: hoist.v1.Receipt
+	(*Actor)(nil),                 // 5: hoist.v1.Actor
+	(*ChangeOrigin)(nil),          // 6: hoist.v1.ChangeOrigin
+	(*Problem)(nil),               // 7: hoist.v1.Problem
+	(*ErrorInfo)(nil),             // 8: hoist.v1.ErrorInfo
+	(*Effect)(nil),                // 9: hoist.v1.Effect
+	(*FlagEffect)(nil),            // 10: hoist.v1.FlagEffect
+	(*timestamppb.Timestamp)(nil), // 11: google.protobuf.Timestamp
 }
 var file_hoist_v1_common_proto_depIdxs = []int32{
 	0,  // 0: hoist.v1.ReadOptions.consistency:type_name -> hoist.v1.Consistency
-	9,  // 1: hoist.v1.Receipt.effect:type_name -> hoist.v1.Effect
-	5,  // 2: hoist.v1.ChangeOrigin.authors:type_name -> hoist.v1.Actor
-	5,  // 3: hoist.v1.ChangeOrigin.approvers:type_name -> hoist.v1.Actor
-	7,  // 4: hoist.v1.ErrorInfo.problems:type_name -> hoist.v1.Problem
-	10, // 5: hoist.v1.Effect.flags:type_name -> hoist.v1.FlagEffect
-	6,  // [6:6] is the sub-list for method output_type
-	6,  // [6:6] is the sub-list for method input_type
-	6,  // [6:6] is the sub-list for extension type_name
-	6,  // [6:6] is the sub-list for extension extendee
-	0,  // [0:6] is the sub-list for field type_name
+	7,  // 1: hoist.v1.Receipt.warning_details:type_name -> hoist.v1.Problem
+	9,  // 2: hoist.v1.Receipt.effect:type_name -> hoist.v1.Effect
+	5,  // 3: hoist.v1.ChangeOrigin.authors:type_name -> hoist.v1.Actor
+	5,  // 4: hoist.v1.ChangeOrigin.approvers:type_name -> hoist.v1.Actor
+	11, // 5: hoist.v1.Problem.at:type_name -> google.protobuf.Timestamp
+	7,  // 6: hoist.v1.ErrorInfo.problems:type_name -> hoist.v1.Problem
+	7,  // 7: hoist.v1.ErrorInfo.detail:type_name -> hoist.v1.Problem
+	10, // 8: hoist.v1.Effect.flags:type_name -> hoist.v1.FlagEffect
+	9,  // [9:9] is the sub-list for method output_type
+	9,  // [9:9] is the sub-list for method input_type
+	9,  // [9:9] is the sub-list for extension type_name
+	9,  // [9:9] is the sub-list for extension extendee
+	0,  // [0:9] is the sub-list for field type_name
 }
 
 func init() { file_hoist_v1_common_proto_init() }

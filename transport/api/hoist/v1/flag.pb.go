@@ -849,7 +849,11 @@ type FlagState struct {
 	// The request that made the last change to the definition; absent for a direct write.
 	Origin *ChangeOrigin `protobuf:"bytes,9,opt,name=origin,proto3" json:"origin,omitempty"`
 	// on, off, killed or archived, with the overrides applied: a schedule can turn a disabled flag on.
-	Status        string `protobuf:"bytes,10,opt,name=status,proto3" json:"status,omitempty"`
+	Status string `protobuf:"bytes,10,opt,name=status,proto3" json:"status,omitempty"`
+	// Who gets the flag now, as a short phrase for lists, such as "Everyone", "Staff and 10 %" or "Killed".
+	Serves string `protobuf:"bytes,11,opt,name=serves,proto3" json:"serves,omitempty"`
+	// Set if no user gets the flag now and a launch is scheduled. The phrase is then "From" and this day, in the launch's time zone.
+	ServesFrom    *timestamppb.Timestamp `protobuf:"bytes,12,opt,name=serves_from,json=servesFrom,proto3" json:"serves_from,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -952,6 +956,20 @@ func (x *FlagState) GetStatus() string {
 		return x.Status
 	}
 	return ""
+}
+
+func (x *FlagState) GetServes() string {
+	if x != nil {
+		return x.Serves
+	}
+	return ""
+}
+
+func (x *FlagState) GetServesFrom() *timestamppb.Timestamp {
+	if x != nil {
+		return x.ServesFrom
+	}
+	return nil
 }
 
 // FlagTimeline is what a flag serves now and later. Its sentences are for display, and their
@@ -2849,7 +2867,7 @@ const file_hoist_v1_flag_proto_rawDesc = "" +
 	"\x02as\x18\n" +
 	" \x01(\tR\x02as\x12\x16\n" +
 	"\x06scalar\x18\v \x01(\bR\x06scalar\x12*\n" +
-	"\aclauses\x18\f \x03(\v2\x10.hoist.v1.ClauseR\aclauses\"\xa2\x03\n" +
+	"\aclauses\x18\f \x03(\v2\x10.hoist.v1.ClauseR\aclauses\"\xf7\x03\n" +
 	"\tFlagState\x12\"\n" +
 	"\x04flag\x18\x01 \x01(\v2\x0e.hoist.v1.FlagR\x04flag\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x12)\n" +
@@ -2863,7 +2881,10 @@ const file_hoist_v1_flag_proto_rawDesc = "" +
 	"updated_by\x18\b \x01(\v2\x0f.hoist.v1.ActorR\tupdatedBy\x12.\n" +
 	"\x06origin\x18\t \x01(\v2\x16.hoist.v1.ChangeOriginR\x06origin\x12\x16\n" +
 	"\x06status\x18\n" +
-	" \x01(\tR\x06status\"\x99\x01\n" +
+	" \x01(\tR\x06status\x12\x16\n" +
+	"\x06serves\x18\v \x01(\tR\x06serves\x12;\n" +
+	"\vserves_from\x18\f \x01(\v2\x1a.google.protobuf.TimestampR\n" +
+	"servesFrom\"\x99\x01\n" +
 	"\fFlagTimeline\x12\x16\n" +
 	"\x06serves\x18\x01 \x01(\tR\x06serves\x12!\n" +
 	"\fonly_variant\x18\x02 \x01(\tR\vonlyVariant\x124\n" +
@@ -3110,71 +3131,72 @@ var file_hoist_v1_flag_proto_depIdxs = []int32{
 	37, // 19: hoist.v1.FlagState.findings:type_name -> hoist.v1.Problem
 	38, // 20: hoist.v1.FlagState.updated_by:type_name -> hoist.v1.Actor
 	39, // 21: hoist.v1.FlagState.origin:type_name -> hoist.v1.ChangeOrigin
-	11, // 22: hoist.v1.FlagTimeline.upcoming:type_name -> hoist.v1.UpcomingChange
-	36, // 23: hoist.v1.UpcomingChange.at:type_name -> google.protobuf.Timestamp
-	36, // 24: hoist.v1.Exposure.at:type_name -> google.protobuf.Timestamp
-	38, // 25: hoist.v1.Exposure.by:type_name -> hoist.v1.Actor
-	36, // 26: hoist.v1.Version.at:type_name -> google.protobuf.Timestamp
-	38, // 27: hoist.v1.Version.actor:type_name -> hoist.v1.Actor
-	39, // 28: hoist.v1.Version.origin:type_name -> hoist.v1.ChangeOrigin
-	40, // 29: hoist.v1.Version.effect:type_name -> hoist.v1.Effect
-	41, // 30: hoist.v1.ListFlagsRequest.read:type_name -> hoist.v1.ReadOptions
-	9,  // 31: hoist.v1.ListFlagsResponse.flags:type_name -> hoist.v1.FlagState
-	42, // 32: hoist.v1.ListFlagsResponse.position:type_name -> hoist.v1.Position
-	41, // 33: hoist.v1.GetFlagRequest.read:type_name -> hoist.v1.ReadOptions
-	9,  // 34: hoist.v1.GetFlagResponse.state:type_name -> hoist.v1.FlagState
-	10, // 35: hoist.v1.GetFlagResponse.timeline:type_name -> hoist.v1.FlagTimeline
-	42, // 36: hoist.v1.GetFlagResponse.position:type_name -> hoist.v1.Position
-	0,  // 37: hoist.v1.PutFlagRequest.flag:type_name -> hoist.v1.Flag
-	43, // 38: hoist.v1.PutFlagRequest.write:type_name -> hoist.v1.WriteOptions
-	43, // 39: hoist.v1.SetEnabledRequest.write:type_name -> hoist.v1.WriteOptions
-	43, // 40: hoist.v1.SetArchivedRequest.write:type_name -> hoist.v1.WriteOptions
-	43, // 41: hoist.v1.EditTagsRequest.write:type_name -> hoist.v1.WriteOptions
-	43, // 42: hoist.v1.KillRequest.write:type_name -> hoist.v1.WriteOptions
-	43, // 43: hoist.v1.UnkillRequest.write:type_name -> hoist.v1.WriteOptions
-	43, // 44: hoist.v1.DeleteFlagRequest.write:type_name -> hoist.v1.WriteOptions
-	9,  // 45: hoist.v1.FlagReceipt.state:type_name -> hoist.v1.FlagState
-	44, // 46: hoist.v1.FlagReceipt.receipt:type_name -> hoist.v1.Receipt
-	41, // 47: hoist.v1.StaleRequest.read:type_name -> hoist.v1.ReadOptions
-	28, // 48: hoist.v1.StaleResponse.flags:type_name -> hoist.v1.StaleFlag
-	42, // 49: hoist.v1.StaleResponse.position:type_name -> hoist.v1.Position
-	36, // 50: hoist.v1.StaleFlag.since:type_name -> google.protobuf.Timestamp
-	29, // 51: hoist.v1.StaleFlag.constant:type_name -> hoist.v1.ConstantResult
-	35, // 52: hoist.v1.ConstantResult.value:type_name -> google.protobuf.Value
-	41, // 53: hoist.v1.HistoryRequest.read:type_name -> hoist.v1.ReadOptions
-	13, // 54: hoist.v1.HistoryResponse.versions:type_name -> hoist.v1.Version
-	42, // 55: hoist.v1.HistoryResponse.position:type_name -> hoist.v1.Position
-	43, // 56: hoist.v1.RestoreRequest.write:type_name -> hoist.v1.WriteOptions
-	35, // 57: hoist.v1.Flag.MetadataEntry.value:type_name -> google.protobuf.Value
-	26, // 58: hoist.v1.FlagService.Stale:input_type -> hoist.v1.StaleRequest
-	14, // 59: hoist.v1.FlagService.List:input_type -> hoist.v1.ListFlagsRequest
-	16, // 60: hoist.v1.FlagService.Get:input_type -> hoist.v1.GetFlagRequest
-	18, // 61: hoist.v1.FlagService.Put:input_type -> hoist.v1.PutFlagRequest
-	19, // 62: hoist.v1.FlagService.SetEnabled:input_type -> hoist.v1.SetEnabledRequest
-	20, // 63: hoist.v1.FlagService.SetArchived:input_type -> hoist.v1.SetArchivedRequest
-	21, // 64: hoist.v1.FlagService.EditTags:input_type -> hoist.v1.EditTagsRequest
-	22, // 65: hoist.v1.FlagService.Kill:input_type -> hoist.v1.KillRequest
-	23, // 66: hoist.v1.FlagService.Unkill:input_type -> hoist.v1.UnkillRequest
-	24, // 67: hoist.v1.FlagService.Delete:input_type -> hoist.v1.DeleteFlagRequest
-	30, // 68: hoist.v1.FlagService.History:input_type -> hoist.v1.HistoryRequest
-	32, // 69: hoist.v1.FlagService.Restore:input_type -> hoist.v1.RestoreRequest
-	27, // 70: hoist.v1.FlagService.Stale:output_type -> hoist.v1.StaleResponse
-	15, // 71: hoist.v1.FlagService.List:output_type -> hoist.v1.ListFlagsResponse
-	17, // 72: hoist.v1.FlagService.Get:output_type -> hoist.v1.GetFlagResponse
-	25, // 73: hoist.v1.FlagService.Put:output_type -> hoist.v1.FlagReceipt
-	25, // 74: hoist.v1.FlagService.SetEnabled:output_type -> hoist.v1.FlagReceipt
-	25, // 75: hoist.v1.FlagService.SetArchived:output_type -> hoist.v1.FlagReceipt
-	25, // 76: hoist.v1.FlagService.EditTags:output_type -> hoist.v1.FlagReceipt
-	25, // 77: hoist.v1.FlagService.Kill:output_type -> hoist.v1.FlagReceipt
-	25, // 78: hoist.v1.FlagService.Unkill:output_type -> hoist.v1.FlagReceipt
-	25, // 79: hoist.v1.FlagService.Delete:output_type -> hoist.v1.FlagReceipt
-	31, // 80: hoist.v1.FlagService.History:output_type -> hoist.v1.HistoryResponse
-	25, // 81: hoist.v1.FlagService.Restore:output_type -> hoist.v1.FlagReceipt
-	70, // [70:82] is the sub-list for method output_type
-	58, // [58:70] is the sub-list for method input_type
-	58, // [58:58] is the sub-list for extension type_name
-	58, // [58:58] is the sub-list for extension extendee
-	0,  // [0:58] is the sub-list for field type_name
+	36, // 22: hoist.v1.FlagState.serves_from:type_name -> google.protobuf.Timestamp
+	11, // 23: hoist.v1.FlagTimeline.upcoming:type_name -> hoist.v1.UpcomingChange
+	36, // 24: hoist.v1.UpcomingChange.at:type_name -> google.protobuf.Timestamp
+	36, // 25: hoist.v1.Exposure.at:type_name -> google.protobuf.Timestamp
+	38, // 26: hoist.v1.Exposure.by:type_name -> hoist.v1.Actor
+	36, // 27: hoist.v1.Version.at:type_name -> google.protobuf.Timestamp
+	38, // 28: hoist.v1.Version.actor:type_name -> hoist.v1.Actor
+	39, // 29: hoist.v1.Version.origin:type_name -> hoist.v1.ChangeOrigin
+	40, // 30: hoist.v1.Version.effect:type_name -> hoist.v1.Effect
+	41, // 31: hoist.v1.ListFlagsRequest.read:type_name -> hoist.v1.ReadOptions
+	9,  // 32: hoist.v1.ListFlagsResponse.flags:type_name -> hoist.v1.FlagState
+	42, // 33: hoist.v1.ListFlagsResponse.position:type_name -> hoist.v1.Position
+	41, // 34: hoist.v1.GetFlagRequest.read:type_name -> hoist.v1.ReadOptions
+	9,  // 35: hoist.v1.GetFlagResponse.state:type_name -> hoist.v1.FlagState
+	10, // 36: hoist.v1.GetFlagResponse.timeline:type_name -> hoist.v1.FlagTimeline
+	42, // 37: hoist.v1.GetFlagResponse.position:type_name -> hoist.v1.Position
+	0,  // 38: hoist.v1.PutFlagRequest.flag:type_name -> hoist.v1.Flag
+	43, // 39: hoist.v1.PutFlagRequest.write:type_name -> hoist.v1.WriteOptions
+	43, // 40: hoist.v1.SetEnabledRequest.write:type_name -> hoist.v1.WriteOptions
+	43, // 41: hoist.v1.SetArchivedRequest.write:type_name -> hoist.v1.WriteOptions
+	43, // 42: hoist.v1.EditTagsRequest.write:type_name -> hoist.v1.WriteOptions
+	43, // 43: hoist.v1.KillRequest.write:type_name -> hoist.v1.WriteOptions
+	43, // 44: hoist.v1.UnkillRequest.write:type_name -> hoist.v1.WriteOptions
+	43, // 45: hoist.v1.DeleteFlagRequest.write:type_name -> hoist.v1.WriteOptions
+	9,  // 46: hoist.v1.FlagReceipt.state:type_name -> hoist.v1.FlagState
+	44, // 47: hoist.v1.FlagReceipt.receipt:type_name -> hoist.v1.Receipt
+	41, // 48: hoist.v1.StaleRequest.read:type_name -> hoist.v1.ReadOptions
+	28, // 49: hoist.v1.StaleResponse.flags:type_name -> hoist.v1.StaleFlag
+	42, // 50: hoist.v1.StaleResponse.position:type_name -> hoist.v1.Position
+	36, // 51: hoist.v1.StaleFlag.since:type_name -> google.protobuf.Timestamp
+	29, // 52: hoist.v1.StaleFlag.constant:type_name -> hoist.v1.ConstantResult
+	35, // 53: hoist.v1.ConstantResult.value:type_name -> google.protobuf.Value
+	41, // 54: hoist.v1.HistoryRequest.read:type_name -> hoist.v1.ReadOptions
+	13, // 55: hoist.v1.HistoryResponse.versions:type_name -> hoist.v1.Version
+	42, // 56: hoist.v1.HistoryResponse.position:type_name -> hoist.v1.Position
+	43, // 57: hoist.v1.RestoreRequest.write:type_name -> hoist.v1.WriteOptions
+	35, // 58: hoist.v1.Flag.MetadataEntry.value:type_name -> google.protobuf.Value
+	26, // 59: hoist.v1.FlagService.Stale:input_type -> hoist.v1.StaleRequest
+	14, // 60: hoist.v1.FlagService.List:input_type -> hoist.v1.ListFlagsRequest
+	16, // 61: hoist.v1.FlagService.Get:input_type -> hoist.v1.GetFlagRequest
+	18, // 62: hoist.v1.FlagService.Put:input_type -> hoist.v1.PutFlagRequest
+	19, // 63: hoist.v1.FlagService.SetEnabled:input_type -> hoist.v1.SetEnabledRequest
+	20, // 64: hoist.v1.FlagService.SetArchived:input_type -> hoist.v1.SetArchivedRequest
+	21, // 65: hoist.v1.FlagService.EditTags:input_type -> hoist.v1.EditTagsRequest
+	22, // 66: hoist.v1.FlagService.Kill:input_type -> hoist.v1.KillRequest
+	23, // 67: hoist.v1.FlagService.Unkill:input_type -> hoist.v1.UnkillRequest
+	24, // 68: hoist.v1.FlagService.Delete:input_type -> hoist.v1.DeleteFlagRequest
+	30, // 69: hoist.v1.FlagService.History:input_type -> hoist.v1.HistoryRequest
+	32, // 70: hoist.v1.FlagService.Restore:input_type -> hoist.v1.RestoreRequest
+	27, // 71: hoist.v1.FlagService.Stale:output_type -> hoist.v1.StaleResponse
+	15, // 72: hoist.v1.FlagService.List:output_type -> hoist.v1.ListFlagsResponse
+	17, // 73: hoist.v1.FlagService.Get:output_type -> hoist.v1.GetFlagResponse
+	25, // 74: hoist.v1.FlagService.Put:output_type -> hoist.v1.FlagReceipt
+	25, // 75: hoist.v1.FlagService.SetEnabled:output_type -> hoist.v1.FlagReceipt
+	25, // 76: hoist.v1.FlagService.SetArchived:output_type -> hoist.v1.FlagReceipt
+	25, // 77: hoist.v1.FlagService.EditTags:output_type -> hoist.v1.FlagReceipt
+	25, // 78: hoist.v1.FlagService.Kill:output_type -> hoist.v1.FlagReceipt
+	25, // 79: hoist.v1.FlagService.Unkill:output_type -> hoist.v1.FlagReceipt
+	25, // 80: hoist.v1.FlagService.Delete:output_type -> hoist.v1.FlagReceipt
+	31, // 81: hoist.v1.FlagService.History:output_type -> hoist.v1.HistoryResponse
+	25, // 82: hoist.v1.FlagService.Restore:output_type -> hoist.v1.FlagReceipt
+	71, // [71:83] is the sub-list for method output_type
+	59, // [59:71] is the sub-list for method input_type
+	59, // [59:59] is the sub-list for extension type_name
+	59, // [59:59] is the sub-list for extension extendee
+	0,  // [0:59] is the sub-list for field type_name
 }
 
 func init() { file_hoist_v1_flag_proto_init() }

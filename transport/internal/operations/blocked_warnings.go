@@ -1,0 +1,153 @@
+package operations
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/effect"
+	"github.com/hoistflags/hoist/internal/phrase"
+	"github.com/hoistflags/hoist/transport/auth"
+	"github.com/hoistflags/hoist/transport/internal/problem"
+)
+
+// blockedWarnings describes the scheduled change requests, promotions and flag schedules that could run before a committed write and cannot
+// after it. It covers all environments that the caller may read, because a write in one environment makes a promotion into another stale.
+func (*writer) blockedWarnings(_ context.Context, w *checkedWrite) (warnings problem.List) {
+	before, after, caller, launch := w.builtFrom, w.after, w.request.Caller, w.launch
+	if before == nil || !w.isFirstCommit() || !w.receipt.GetChanged() {
+		return nil
+	}
+	for _, env := range after.Environments(caller.Tenant) {
+		scheduled, launched := env.ScheduledChanges(), launch != nil && fsm.TargetOf(launch).Environment == env.Key()
+		old, existed := before.Environment(caller.Tenant, env.Key())
+		if !existed || len(scheduled)+len(old.Freezes()) == 0 && !launched ||
+			caller.May(auth.Permission{Verb: fsm.VerbReadConfig}, env.Key()) != nil {
+			continue
+		}
+		warnings = append(warnings, releasedChanges(old, env, after.Now())...)
+		for _, c := range w.reachedChanges(env, scheduled) {
+			now := allBlockers(after, env, c, caller)
+			if len(now) == 0 {
+				continue
+			}
+			if was, ok := old.Change(c.ID); !ok || was.Status != fsm.ChangeScheduled || len(allBlockers(before, old, was, caller)) == 0 {
+				noun := "change request"
+				if c.Kind == fsm.ChangePromotion {
+					noun = "promotion"
+				}
+				outcome := "will fail at its scheduled time"
+				if now[0].Kind == model.KindFrozen && env.HoldingFreeze(c) != nil {
+					outcome = "will wait for the end of the freeze at its scheduled time"
+				}
+				warning := problem.New(problem.Blocked, "%s %s (%q) in %s %s, %s: ", noun, c.ID, c.Title, env.Key(), outcome,
+					problem.TimeText(c.NotBefore))
+				warnings = append(warnings, withBlocker(warning, now[0]).About(model.ObjectChange, c.ID).WithTime(c.NotBefore))
+			}
+		}
+		if launched {
+			warnings = append(warnings, newlyBlockedSchedules(old, env)...)
+		}
+	}
+	return warnings
+}
+
+// reachedChanges returns those of an environment's scheduled requests that the write may have blocked, and reuses the slice.
+// Checking a request costs a dry run, so a write of flags and segments leaves out the requests that no reference connects with it.
+func (w *checkedWrite) reachedChanges(env *fsm.Environment, scheduled []*fsm.Change) []*fsm.Change {
+	if !w.changesOnlyItems || w.request.Options.GetChangeId() != "" || len(scheduled) == 0 {
+		return scheduled
+	}
+	var reached map[string]bool
+	if env.Key() == w.target.Environment {
+		reached = effect.ReachedRequests(w.after, env.EffectAt(w.receipt.GetRevision()))
+	}
+	return slices.DeleteFunc(scheduled, func(c *fsm.Change) bool { return !reached[c.ID] && !w.after.Stale(env, c) })
+}
+
+// changesOnlyItems reports whether a command changes nothing but flags and segments, with their schedules and rollouts.
+func changesOnlyItems(cmd fsm.Command) bool {
+	switch c := cmd.(type) {
+	case fsm.Batch:
+		return !slices.ContainsFunc(c.Commands, func(inner fsm.Command) bool { return !changesOnlyItems(inner) })
+	case fsm.KillRollouts, fsm.FireTrigger:
+		return true
+	case fsm.Freeze, fsm.Unfreeze:
+		return false
+	}
+	object := fsm.TargetOf(cmd).Object
+	return object == model.ObjectFlag || object == model.ObjectSegment
+}
+
+// withBlocker ends the message of a warning with a blocker, and takes the blocker's remedy.
+func withBlocker(warning problem.Problem, blocker *model.Error) problem.Problem {
+	cause := blockerProblem(blocker)
+	warning.Message += cause.Message
+	return warning.WithRemedy(cause.Remedy)
+}
+
+// outdatedWarnings names the open change requests whose effect a write or a dry run has changed.
+func (*writer) outdatedWarnings(_ context.Context, w *checkedWrite) problem.List {
+	env, ok := w.readableEnvironment()
+	if !ok || w.receipt.GetItems() == 0 {
+		return nil
+	}
+	return outdatedChanges(env, w.receipt.GetRevision())
+}
+
+// outdatedChanges is fsm.Environment.OutdatedChanges as data.
+func outdatedChanges(env *fsm.Environment, revision uint64) (warnings problem.List) {
+	texts := env.OutdatedChanges(revision) // oldest request first
+	if len(texts) == 0 {
+		return nil
+	}
+	outdated := slices.DeleteFunc(env.Changes(), func(c *fsm.Change) bool {
+		return !c.Open() || c.Footprint == nil || c.Footprint.OutdatedAt != revision
+	})
+	slices.SortFunc(outdated, func(a, b *fsm.Change) int { return cmp.Compare(a.Created, b.Created) })
+	for i, text := range texts {
+		warning := problem.New(problem.OpenRequest, "%s", strings.TrimPrefix(text, phrase.OpenRequest))
+		if len(outdated) == len(texts) {
+			warning = warning.About(model.ObjectChange, outdated[i].ID)
+		}
+		warnings = append(warnings, warning)
+	}
+	return warnings
+}
+
+// releasedChanges describes the overdue change requests that a freeze held before a write, and that are applied now.
+func releasedChanges(before, after *fsm.Environment, now int64) (warnings problem.List) {
+	for _, c := range before.ScheduledChanges() {
+		if c.NotBefore <= now && before.HoldingFreeze(c) != nil && after.HoldingFreeze(c) == nil {
+			warnings = append(warnings, problem.New(problem.Released, "change request %s (%q) in %s was due at %s, and is applied now",
+				c.ID, c.Title, after.Key(), problem.TimeText(c.NotBefore)).About(model.ObjectChange, c.ID).WithTime(c.NotBefore))
+		}
+	}
+	return warnings
+}
+
+// mayLaunch reports whether the command can give a rollout or an experiment control of a flag.
+func mayLaunch(cmd fsm.Command) bool {
+	switch c := cmd.(type) {
+	case fsm.StartRollout, fsm.TransitionRollout, fsm.TransitionExperiment, fsm.TransitionChange:
+		return true
+	case fsm.Batch: // launches come last
+		return len(c.Commands) > 0 && mayLaunch(c.Commands[len(c.Commands)-1])
+	}
+	return false
+}
+
+func newlyBlockedSchedules(before, after *fsm.Environment) (warnings problem.List) {
+	for _, x := range after.Scheduled() {
+		if why := after.ScheduleBlocker(x); why != "" && before.ScheduleBlocker(x) == "" {
+			warnings = append(
+				warnings,
+				problem.New(problem.Blocked, "schedule %s: %s", x.Schedule.ID, why).About(objectSchedule, x.Schedule.ID),
+			)
+		}
+	}
+	return warnings
+}

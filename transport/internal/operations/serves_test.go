@@ -1,0 +1,125 @@
+package operations_test
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
+	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/transport/internal/operations"
+)
+
+// listedFlag returns a flag of dev as a list has it.
+func (f *fixture) listedFlag(key string) *hoistv1.FlagState {
+	f.t.Helper()
+	env := f.env(dev)
+	record, ok := env.Flag(key)
+	require.True(f.t, ok)
+	return operations.NewFlagEncoder(f.state(), env).Encode(record, record.Flag(), env.Overrides(key))
+}
+
+func TestFlagEncoder_SumsUpDefinition(t *testing.T) {
+	t.Parallel()
+	const (
+		boolean = `"type":"boolean","off":"off","variants":[{"key":"on","value":true},{"key":"off","value":false}],`
+		colours = `"type":"string","off":"grey","variants":[{"key":"grey"},{"key":"blue"},{"key":"red"}],`
+		enabled = `"enabled":true,`
+		on, off = `{"variant":"on"}`, `{"variant":"off"}`
+		tenth   = `{"split":{"weights":[{"variant":"on","weight":10000},{"variant":"off","weight":90000}]}}`
+		staff   = `{"operator":"segment","values":["staff"]}`
+		pro     = `{"attribute":"plan","operator":"in","values":["pro"]}`
+		email   = `{"attribute":"email","operator":"ends-with","values":["@a.io"]}`
+		acme    = `{"attribute":"targetingKey","operator":"in","values":["acme"]}`
+	)
+	rule := func(id, clauses, then string) string {
+		return `{"id":"` + id + `","if":[` + clauses + `],"then":` + then + `},`
+	}
+	serving := func(rules, fallback string) string {
+		return `"rules":[` + rules[:max(0, len(rules)-1)] + `],"default":` + fallback
+	}
+	requiring := func(key string) string { return `"prerequisites":[{"flag":"` + key + `","variants":["on"]}],` }
+	f := newFixture(t)
+	f.apply(fsm.PutSegment{Scope: dev, Segment: segmentOfKeys("staff", "ann")})
+	f.putFlags(
+		dev,
+		flagServing(t, "all", "on"),
+		flagServing(t, "none", "off"),
+		flagServing(t, "dead", "on"),
+		flagForSegment(t, "some", "staff"),
+	)
+	f.apply(fsm.Kill{Scope: dev, Key: "dead", Reason: "test"})
+	require.Equal(t, "Killed", f.listedFlag("dead").GetServes())
+	for i, c := range []struct{ fields, want string }{
+		{boolean + enabled + serving("", on), "Everyone"},
+		{boolean + enabled + serving("", off), "Nobody"},
+		{boolean + serving("", on), "Nobody"},
+		{boolean + `"archived":true,` + serving("", on), "Archived"},
+		{boolean + enabled + serving(rule("r", staff, on), tenth), "Staff and 10 %"},
+		{boolean + enabled + serving(rule("r", staff, on), on), "Everyone"},
+		{boolean + enabled + serving(rule("r", staff, off), off), "Nobody"},
+		{boolean + enabled + serving(rule("r", staff, off), on), "Everyone except staff"},
+		{boolean + enabled + serving(rule("r", staff, tenth), on), "Everyone except some of staff"},
+		{boolean + enabled + serving(rule("plan-pro", pro, tenth), off), "10 % of plan pro"},
+		{boolean + enabled + serving(rule("employees", email, on), off), "Employees"},
+		{boolean + enabled + serving(rule("rule-1", email, on), off), "Users whose email ends with @a.io"},
+		{boolean + enabled + serving(rule("targets-on", acme, on), off), "User acme"},
+		{boolean + enabled + serving(rule("1", pro, off)+rule("2", pro, on), off), "Nobody"},
+		{boolean + enabled + serving(rule("1", "", off), on), "Nobody"},
+		{boolean + enabled + serving(rule("1", staff, on)+rule("2", pro, on)+rule("3", acme, on)+rule("4", email, on), off),
+			"Staff, plan pro and 2 more"},
+		{boolean + enabled + requiring("all") + serving("", on), "Everyone"},
+		{boolean + enabled + requiring("some") + serving("", on), "Everyone with some"},
+		{boolean + enabled + requiring("none") + serving("", on), "Nobody (needs none)"},
+		{boolean + enabled + requiring("dead") + serving("", on), "Nobody (needs dead)"},
+		{colours + serving("", `{"variant":"red"}`), "grey for everyone"},
+		{colours + enabled + serving(rule("r", staff, `{"variant":"red"}`), `{"variant":"grey"}`), "red for staff"},
+		{colours + enabled + serving(rule("r", staff, `{"variant":"red"}`), `{"variant":"blue"}`), "red or blue for everyone"},
+		{colours + enabled + serving("", `{"split":{"weights":[{"variant":"red","weight":25000},{"variant":"blue","weight":75000}]}}`),
+			"25 % red and 75 % blue"},
+		{`"kind":"config","type":"string","value":"15s"`, "15s"},
+	} {
+		key := fmt.Sprint("f", i)
+		f.putFlags(dev, decodeFlag(t, `{"key":"`+key+`",`+c.fields+`}`))
+		require.Equal(t, c.want, f.listedFlag(key).GetServes(), c.fields)
+	}
+}
+
+func TestFlagEncoder_NamesLaunch(t *testing.T) {
+	t.Parallel()
+	launch := time.Date(2099, time.January, 4, 23, 0, 0, 0, time.UTC)
+	f := newFixture(t)
+	f.putFlags(dev, flagServing(t, "scheduled", "off"), flagServing(t, "requested", "off"), flagServing(t, "in-vain", "off"))
+	start := model.Instant(launch.UnixMilli())
+	f.apply(fsm.PutSchedule{Scope: dev,
+		Schedule: &model.Schedule{Flag: "scheduled", Action: model.ActionValue, Variant: "on", Start: start, Zone: "Asia/Tokyo"}})
+	f.apply(fsm.PutSchedule{Scope: dev, Schedule: &model.Schedule{Flag: "in-vain", Action: model.ActionEnable, Start: start}})
+	id := f.openChangeOf(dev, fsm.PutFlag{Scope: dev, Flag: flagServing(t, "requested", "on")})
+	require.Equal(t, "Nobody", f.listedFlag("requested").GetServes())
+	f.scheduleChangeAt(id, launch)
+
+	require.Equal(t, "From 5 January 2099", f.listedFlag("scheduled").GetServes())
+	require.Equal(t, launch, f.listedFlag("scheduled").GetServesFrom().AsTime())
+	require.Equal(t, "From 4 January 2099", f.listedFlag("requested").GetServes())
+	require.Equal(t, "Nobody", f.listedFlag("in-vain").GetServes(), "enabling it serves off")
+}
+
+func TestFlagEncoder_FollowsRollout(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	f.putFlags(dev, flagServing(t, "shop", "off"))
+	f.apply(canaryStart(t, dev, "shop"))
+	r := f.env(dev).LiveRollouts()[0]
+	require.NotEqual(t, "Rolled back", f.listedFlag("shop").GetServes())
+	rollback, err := fsm.EncodeCommand(fsm.TransitionRollout{Scope: dev, ID: r.ID, Move: model.RolloutActionRollback, Seq: r.Seq + 1})
+	require.NoError(t, err)
+	_, err = f.node.Propose(t.Context(), &fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem}, Command: rollback,
+		ControllerTerm: 1, ExpectedRevision: &r.Revision})
+	require.NoError(t, err)
+	require.Equal(t, "Rolled back", f.listedFlag("shop").GetServes())
+	f.putFlags(dev, flagServing(t, "shop", "on"))
+	require.Equal(t, "Everyone", f.listedFlag("shop").GetServes())
+}

@@ -1,0 +1,100 @@
+package operations
+
+import (
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/admission/priority"
+	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/transport/auth"
+	"github.com/hoistflags/hoist/transport/internal/impact"
+	"github.com/hoistflags/hoist/transport/internal/problem"
+)
+
+// checkedWrite is one write on its way through the steps of writer.write. It does not keep the built command, which may be large.
+type checkedWrite struct {
+	request  Request
+	builder  commandBuilder
+	proposal fsm.Proposal // without its command
+	text     textNormalizer
+
+	// Set by buildCommand, which a replay usually skips.
+	builtFrom        *fsm.State
+	before           *fsm.State // builtFrom, or nil if the write is not checked against clients
+	target           model.Target
+	launch           fsm.Command // the command, if mayLaunch reports true for it
+	setsPolicy       bool
+	isUrgent         bool         // an emergency write, whose caller must not wait for any check
+	changesOnlyItems bool         // see the function of that name
+	commandWarnings  problem.List // follow from the command alone
+	urgentWarnings   problem.List // replace the checks against clients
+	schedules        scheduleNotes
+
+	// Set while the command is submitted.
+	guard          guardNotes
+	repeatedChange string     // ID of the open change request that already holds the write
+	simulated      *fsm.State // the result of a dry run
+
+	// Set once the write has succeeded.
+	after   *fsm.State // simulated, or a state that contains the write
+	receipt *hoistv1.Receipt
+	preview changePreview
+}
+
+// buildCommand builds the command from a state, normalizes its text, and notes what the later steps need to know about it.
+func (w *checkedWrite) buildCommand(state *fsm.State) (fsm.Command, error) {
+	cmd, err := w.builder.build(state)
+	if err != nil {
+		return nil, err
+	}
+	cmd = w.text.normalizeCommand(cmd)
+	w.builtFrom, w.target, w.isUrgent = state, fsm.TargetOf(cmd), priority.Of(state, cmd) == priority.Emergency
+	_, w.setsPolicy = cmd.(fsm.SetPolicy)
+	w.changesOnlyItems = changesOnlyItems(cmd)
+	if mayLaunch(cmd) {
+		w.launch = cmd
+	}
+	_, isDraft := cmd.(fsm.OpenPromotion) // a promotion is checked when it is validated
+	if !w.isUrgent && (w.request.Options.GetDryRun() || !isDraft) {
+		w.before = state
+	} else if env, ok := w.environmentIn(state); ok && w.target.Object == model.ObjectFlag {
+		w.urgentWarnings = impact.TeamWarning(state, env, w.request.Caller.Actor, w.target.Object, w.target.Key)
+	}
+	w.guard.noteObjects(cmd)
+	w.commandWarnings = revisionWarnings(cmd, w.proposal.ExpectedRevision)
+	if w.request.changeNotes == nil { // a revert has the risks in its notes
+		w.commandWarnings, w.schedules = append(w.commandWarnings, undoWarnings(state.UndoRisksOf(cmd))...), scheduleNotesOf(state, cmd)
+	}
+	return cmd, nil
+}
+
+// isFirstCommit reports whether this request added the write to the log, which neither a dry run nor a retry does.
+func (w *checkedWrite) isFirstCommit() bool {
+	return !w.receipt.GetDryRun() && !w.receipt.GetReplayed()
+}
+
+func (w *checkedWrite) environmentIn(state *fsm.State) (*fsm.Environment, bool) {
+	if state == nil {
+		return nil, false
+	}
+	return state.Environment(w.target.Tenant, w.target.Environment)
+}
+
+// environmentBefore returns the environment of a checked write as it was when the command was built.
+func (w *checkedWrite) environmentBefore() (*fsm.Environment, bool) { return w.environmentIn(w.before) }
+
+// readableEnvironment returns the environment after the write, if the caller may read it.
+func (w *checkedWrite) readableEnvironment() (*fsm.Environment, bool) {
+	env, ok := w.environmentIn(w.after)
+	return env, ok && w.request.Caller.May(auth.Permission{Verb: fsm.VerbReadConfig}, env.Key()) == nil
+}
+
+// changeRequest returns the change request or promotion that the write opened or acted on.
+func (w *checkedWrite) changeRequest(after *fsm.Environment, receipt *hoistv1.Receipt) (*fsm.Change, bool) {
+	if id := w.request.Options.GetChangeId(); id != "" {
+		return after.Change(id)
+	}
+	if c, ok := after.Change(w.target.Key); ok && w.target.Object == model.ObjectChange {
+		return c, true
+	}
+	return after.Opened(receipt.GetRevision())
+}

@@ -1,0 +1,31 @@
+package operations_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/fsm"
+)
+
+func TestWarnings_CarryObjectAndRemedy(t *testing.T) {
+	t.Parallel()
+	launch := time.Date(2099, time.January, 5, 9, 0, 0, 0, time.UTC)
+	f := newFixture(t)
+	f.putFlags(dev, flagServing(t, "shop", "off"))
+	id := f.openChangeOf(dev, fsm.PutFlag{Scope: dev, Flag: flagServing(t, "shop", "on")})
+	f.scheduleChangeAt(id, launch)
+	f.apply(fsm.PutSegment{Scope: dev, Segment: segmentOfKeys("staff", "ann")})
+	receipt := f.mustPut(dev, flagForSegment(t, "shop", "staff"))
+	require.Len(t, receipt.GetWarningDetails(), len(receipt.GetWarnings()))
+	warning := receipt.GetWarningDetails()[0]
+	require.Equal(t, []string{"blocked", "change/" + id}, []string{warning.GetCode(), warning.GetObject()})
+	require.Equal(t, launch, warning.GetAt().AsTime())
+	require.Equal(t, warning.GetMessage()+"; "+warning.GetRemedy(), receipt.GetWarnings()[0])
+
+	blocker := f.viewChange(id, nil).Blockers()[0].GetDetail()
+	require.Equal(t, []string{"CONFLICT", "flag/shop"}, []string{blocker.GetCode(), blocker.GetObject()})
+	require.Contains(t, blocker.GetRemedy(), "cancel the request")
+	require.NotContains(t, blocker.GetMessage(), "cancel the request")
+}

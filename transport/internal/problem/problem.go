@@ -1,0 +1,173 @@
+// Package problem holds warnings, blockers and errors as data, so that no client has to take a sentence apart. The strings of the API are
+// rendered from that data.
+package problem
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"google.golang.org/protobuf/types/known/timestamppb"
+
+	"github.com/hoistflags/hoist/fsm/model"
+	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+)
+
+// Code identifies a kind of problem. The codes are part of the API, and docs/reference/warnings.md lists them. Errors and blockers have the
+// codes of model.Kind, and lint findings those of package evaluator.
+type Code string
+
+// The codes of warnings whose string starts with a label.
+const (
+	InUse            Code = "in-use"
+	PossiblyInUse    Code = "possibly-in-use"
+	PartialData      Code = "partial-data"
+	UsageUnknown     Code = "usage-unknown"
+	UnknownAttribute Code = "unknown-attribute"
+	AttributeType    Code = "attribute-type"
+	Unreadable       Code = "unreadable"
+	Trigger          Code = "trigger"
+	Removed          Code = "removed"
+	OtherTeams       Code = "other-teams"
+	Killed           Code = "killed"
+	Scheduled        Code = "scheduled"
+	Replaced         Code = "replaced"
+	OrderChanged     Code = "order-changed"
+	ApprovalsCleared Code = "approvals-cleared"
+	Duplicate        Code = "duplicate"
+	OpenRequest      Code = "open-request"
+	TooFewApprovers  Code = "too-few-approvers"
+	TextChanged      Code = "text-changed"
+	NotMeasured      Code = "not-measured"
+)
+
+// The codes of warnings without a label.
+const (
+	Blocked      Code = "blocked"       // a scheduled change cannot run
+	Released     Code = "released"      // a change that a freeze held is applied
+	Guard        Code = "guard"         // a guard is ignored, doubtful or still running
+	WeakenedKill Code = "weakened-kill" // an object may serve what a kill has turned off
+	UnsafeToShip Code = "unsafe-to-ship"
+	NoMatch      Code = "no-match" // a name in the write refers to nothing
+	Ignored      Code = "ignored"  // an option of the write has no effect
+	MoreFindings Code = "more-findings"
+)
+
+// The codes of errors that are more specific than their model.Kind.
+const (
+	BeforeCreation Code = "before-creation" // the time of a read precedes the creation of its environment
+	BeforeHistory  Code = "before-history"  // the time of a read precedes the retained history
+)
+
+// label returns the prefix of a warning's string. Released clients match these prefixes.
+func (c Code) label() string {
+	switch c {
+	case UsageUnknown:
+		return PartialData.label()
+	case InUse, PossiblyInUse, PartialData, UnknownAttribute, AttributeType, Unreadable, Trigger, Removed, OtherTeams, Killed, Scheduled,
+		Replaced, OrderChanged, ApprovalsCleared, Duplicate, OpenRequest, TooFewApprovers, TextChanged, NotMeasured:
+		return strings.ReplaceAll(string(c), "-", " ") + ": "
+	}
+	return ""
+}
+
+// Problem is a warning, a blocker or an error. See hoistv1.Problem for its fields.
+type Problem struct {
+	Code    Code
+	Object  string
+	Field   string
+	Message string
+	Remedy  string
+	Command string
+	At      int64 // unix ms
+}
+
+// New returns a problem with a formatted message.
+func New(code Code, format string, args ...any) Problem {
+	return Problem{Code: code, Message: fmt.Sprintf(format, args...)}
+}
+
+// About returns p with its object.
+func (p Problem) About(kind model.ObjectKind, key string) Problem {
+	p.Object = string(kind) + "/" + key
+	return p
+}
+
+// WithRemedy returns p with advice that applies to every client.
+func (p Problem) WithRemedy(remedy string) Problem {
+	p.Remedy = remedy
+	return p
+}
+
+// WithCommand returns p with a command and its purpose, such as "to end the kill".
+func (p Problem) WithCommand(purpose, command string) Problem {
+	p.Remedy, p.Command = purpose, command
+	return p
+}
+
+// WithTime returns p with the time, in unix ms, that its message names as TimeText does.
+func (p Problem) WithTime(at int64) Problem {
+	p.At = at
+	return p
+}
+
+// TimeText spells a time in unix ms for a message.
+func TimeText(at int64) string { return time.UnixMilli(at).UTC().Format(time.RFC3339) }
+
+// Error returns the problem as one string: its label or field, its message and its remedy.
+func (p Problem) Error() string {
+	text := p.Code.label() + p.Message
+	if p.Field != "" {
+		text = p.Field + ": " + text
+	}
+	if p.Remedy != "" {
+		text += "; " + p.Remedy
+	}
+	if p.Command != "" {
+		text += ": " + p.Command
+	}
+	return text
+}
+
+// Encode returns the message of the API.
+func (p Problem) Encode() *hoistv1.Problem {
+	m := &hoistv1.Problem{Code: string(p.Code), Object: p.Object, Field: p.Field, Message: p.Message, Remedy: p.Remedy, Command: p.Command}
+	if p.At != 0 {
+		m.At = timestamppb.New(time.UnixMilli(p.At))
+	}
+	return m
+}
+
+// List is the warnings of one write or review.
+type List []Problem
+
+// Limit returns the first warnings, and one that counts the others, because REST returns each warning in a header. format has a verb for
+// that count.
+func (l List) Limit(limit int, format string) List {
+	if len(l) <= limit {
+		return l
+	}
+	return append(l[:limit:limit], New(l[limit].Code, format, len(l)-limit))
+}
+
+// Strings returns the warnings as the API's strings.
+func (l List) Strings() (texts []string) {
+	for _, p := range l {
+		texts = append(texts, p.Error())
+	}
+	return texts
+}
+
+// Encode returns the warnings as the API's messages.
+func (l List) Encode() (details []*hoistv1.Problem) {
+	for _, p := range l {
+		details = append(details, p.Encode())
+	}
+	return details
+}
+
+// AddWarnings appends warnings to a receipt, as strings and as data.
+func AddWarnings(receipt *hoistv1.Receipt, warnings ...Problem) {
+	receipt.Warnings = append(receipt.Warnings, List(warnings).Strings()...)
+	receipt.WarningDetails = append(receipt.WarningDetails, List(warnings).Encode()...)
+}

@@ -37,6 +37,9 @@ func TestFlagEdit_KeepsTextAfterError(t *testing.T) {
 	mustFail(t, failure.ExitUsage, "add --yes", "flag", "edit", "beta")
 	mustRunWithStderr(t, "unchanged", "flag", "edit", "beta", "--yes")
 
+	useSedAsEditor(t, "/^[^#]/d")
+	mustRunWithStderr(t, "the edit is cancelled", "flag", "edit", "beta", "--yes")
+
 	useSedAsEditor(t, "s/key: beta/key: other/")
 	resumeArguments(t, mustFail(t, failure.ExitFailed, "a key cannot be changed", "flag", "edit", "beta", "--yes").Stderr)
 

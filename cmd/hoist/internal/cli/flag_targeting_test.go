@@ -64,10 +64,45 @@ func TestFlagRule_AddsAndRemoves(t *testing.T) {
 	mustRun(t, "flag", "rule", "remove", "beta", "seats-5")
 	require.Equal(t, "off", betaVariant(t, "seats=5", "app=3.2.0"))
 
-	mustFail(t, failure.ExitUsage, "try: --if 'plan in pro,team'", "flag", "rule", "add", "beta", "--if", "plan=pro", "--then", "on")
+	mustFail(t, failure.ExitUsage, "try: --if 'plan in pro,team'", "flag", "rule", "add", "beta", "--if", "plan pro", "--then", "on")
 	mustRun(t, "segment", "set", "staff", "--include", "ann")
 	mustFail(t, failure.ExitFailed, `did you mean "staff"?`, "flag", "rule", "add", "beta", "--if", "segment staf", "--then", "on")
 	mustFail(t, failure.ExitUsage, "expected 1 to 1", append(add, "--position", "3")...)
+}
+
+func TestFlagRule_NamesRuleThatComesFirst(t *testing.T) {
+	startDevServer(t)
+	mustRun(t, "flag", "create", "beta", "--default", "off", "--enabled")
+	add := func(then string, more ...string) []string {
+		return append([]string{"flag", "rule", "add", "beta", "--if", "plan = pro", "--then", then}, more...)
+	}
+	mustRun(t, add("on=0%,off=100%")...)
+	mustFail(t, failure.ExitConflict, "rule 1 (plan-pro) has the same conditions", add("on=5%,off=95%")...)
+	mustFail(t, failure.ExitConflict, "--position 1", add("on")...)
+	const finding = `rule 2: never reached: rule "plan-pro" before it`
+	mustRunWithStderr(t, "warning: "+finding, add("on=5%,off=95%", "--if", "country = DE", "--dry-run")...)
+	mustRunWithStderr(t, finding, add("on", "--position", "1")...)
+	require.Equal(t, "on", betaVariant(t, "targetingKey=u", "plan=pro"))
+}
+
+func TestFlagRule_MatchesValuesAsTyped(t *testing.T) {
+	startDevServer(t)
+	mustRun(t, "flag", "create", "beta", "--default", "off", "--enabled")
+	mustRun(t, "flag", "rule", "add", "beta", "--if", "since after 2026-01-01", "--if", "app semver-gte v3.2.0", "--then", "on")
+	require.Equal(t, "on", betaVariant(t, "since=2026-01-02", "app=v3.10.0"))
+	require.Equal(t, "on", betaVariant(t, "since=2026-01-02T08:00:00Z", "app=3.2.0"))
+	require.Equal(t, "off", betaVariant(t, "since=2025-12-31", "app=v3.10.0"))
+}
+
+func TestFlagTarget_ReadsKeysAsMeant(t *testing.T) {
+	startDevServer(t)
+	mustRun(t, "flag", "create", "beta", "--default", "off", "--enabled")
+	mustFail(t, failure.ExitUsage, "without commas", "flag", "target", "beta", "on", "ann@x.com,", "bob@x.com")
+	setStdin(t, "ann\r\nbob\r\n")
+	mustRun(t, "flag", "target", "beta", "on", "-")
+	require.Equal(t, "on", betaVariant(t, "targetingKey=bob"))
+	require.Equal(t, "off", betaVariant(t, "targetingKey=-"))
+	require.NotContains(t, runForOutput(t, "flag", "target", "beta", "off", "cy"), "note:")
 }
 
 func TestFlagTarget_WorksInProtectedEnvironment(t *testing.T) {

@@ -91,10 +91,10 @@ func TestFlagSet_ChangesOnlyGivenFields(t *testing.T) {
 	require.Contains(t, got, "owner: web")
 	require.Contains(t, got, "description: Colours")
 	require.Contains(t, got, "salt: theme/default")
-	require.Contains(t, mustRun(t, "flag", "get", "theme"), "light 25%, dark 75%")
+	require.Contains(t, mustRun(t, "flag", "get", "theme"), "25 % light and 75 % dark")
 	require.Contains(t, mustRun(t, "eval", "theme", "-c", "targetingKey=user-1"), "SPLIT")
 	mustRun(t, "flag", "set", "theme", "--split", "light=30%,dark=70%")
-	require.Contains(t, mustRun(t, "flag", "get", "theme"), "light 30%, dark 70%")
+	require.Contains(t, mustRun(t, "flag", "get", "theme"), "30 % light and 70 % dark")
 }
 
 func TestFlagWrite_ChecksRevision(t *testing.T) {
@@ -106,7 +106,7 @@ func TestFlagWrite_ChecksRevision(t *testing.T) {
 	mustFail(t, failure.ExitConflict, "read it again", "flag", "enable", "guarded", "--if-revision", "1")
 	mustFail(t, failure.ExitNotFound, "try:", "flag", "enable", "nobody")
 	require.Contains(t, mustRun(t, "flag", "enable", "guarded", "--dry-run"), "nothing changed")
-	require.Contains(t, mustRun(t, "flag", "list"), "off variant: off", "a dry run changes nothing")
+	require.Contains(t, mustRun(t, "flag", "list"), "Nobody", "a dry run changes nothing")
 	mustFail(t, failure.ExitFailed, "/default/variant",
 		"flag", "create", "bad", "--type", "string", "--variant", "a=b", "--default", "nope")
 }

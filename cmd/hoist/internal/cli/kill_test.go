@@ -84,12 +84,15 @@ func TestFlagKill_DefersEditUntilUpdate(t *testing.T) {
 	startDevServer(t)
 	mustRun(t, "flag", "create", "a", "--enabled")
 	revision := regexp.MustCompile(`revision \d+`).FindString(mustRun(t, "flag", "kill", "a"))
-	require.Contains(t, runForOutput(t, "flag", "set", "a", "--off", "on"),
-		"flag a still serves off (false). The edit to on (true) takes effect when the kill ends, or now with: hoist flag kill a --update")
+	require.Contains(
+		t,
+		runForOutput(t, "flag", "set", "a", "--off", "on"),
+		"flag a still serves off (false). The edit to on (true) takes effect when the kill ends; to serve it now: hoist flag kill a --update",
+	)
 	repeated := runForOutput(t, "flag", "kill", "a")
 	require.Contains(t, repeated, "no change, "+revision+"\n")
 	require.Contains(t, repeated, "the kill defers an edit")
-	require.Contains(t, mustRun(t, "flag", "list"), "off variant before the edit: off")
+	require.Contains(t, mustRun(t, "flag", "list", "-o", "wide"), "kill (defers an edit)")
 
 	const bothValues = "changes from off (false) to on (true)"
 	require.Contains(t, runForOutput(t, "flag", "kill", "a", "--update", "--dry-run"), bothValues)

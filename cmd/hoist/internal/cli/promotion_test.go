@@ -57,7 +57,7 @@ func TestChange_InProtectedEnvironment(t *testing.T) {
 	t.Parallel()
 	startDevServer(t)
 	got := mustFail(t, failure.ExitConflict, "production is protected", "flag", "create", "checkout", "-e", "production")
-	require.Contains(t, got.Stderr, "--change TITLE")
+	require.Contains(t, got.Stderr, "try: hoist flag create checkout -e production --change TITLE\n")
 	bob := createToken(t, "bob", "approver")
 	opened := mustRun(t, "flag", "create", "checkout", "-e", "production", "--change", "a new checkout", "-o", "json")
 	id := jsonField(t, opened, "receipt", "changeId")

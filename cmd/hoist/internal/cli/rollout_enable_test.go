@@ -90,7 +90,7 @@ func TestRolloutStart_EnableWithOneApproval(t *testing.T) {
 			require.Zero(t, countOf40UsersServedBetaOn(t))
 
 			mustRun(t, "change", "apply", id)
-			require.Contains(t, mustRun(t, "flag", "list"), "off + rollout/")
+			require.Contains(t, mustRun(t, "flag", "list", "-o", "wide"), "rollout/")
 			require.Less(t, countOf40UsersServedBetaOn(t), 20)
 		})
 	}

@@ -18,7 +18,7 @@ func TestWrite_ErrorNamesTheObject(t *testing.T) {
 	empty := writeTempFile(t, "none.yaml", "flags: []\n")
 	mustFail(t, failure.ExitConflict, `flag "beta" in default/dev: rollout/`, "apply", "-f", empty, "--prune")
 
-	mustFail(t, failure.ExitNotFound, "try: hoist flag list", "rollout", "start", "-f", plan, "-e", "staging")
+	mustFail(t, failure.ExitNotFound, "try: hoist flag list -e staging", "rollout", "start", "-f", plan, "-e", "staging")
 	got := mustFail(t, failure.ExitNotFound, "try: hoist change list", "change", "get", "0192f000-0000-7000-8000-000000000001")
 	require.NotContains(t, got.Stderr, "-e", "it was looked for everywhere")
 }

@@ -10,6 +10,15 @@ import (
 // ShowsPages reports whether a command should print a page for a reader, instead of the rows that pipes and -o wide get.
 func (a *App) ShowsPages() bool { return a.Output == "table" && output.IsTerminal(a.Stdout) }
 
+// ScopedOptions returns the options with which another command reaches the server and the environment of this one. It is empty, or starts
+// with a space.
+func (a *App) ScopedOptions() string {
+	if a.Target.Environment == "" {
+		return a.Target.Options
+	}
+	return " -e " + output.ShellWord(a.Target.Environment) + a.Target.Options
+}
+
 // NewPage returns an empty page for standard output.
 func (a *App) NewPage() *output.Page { return a.NewPageFor(a.Stdout) }
 

@@ -168,7 +168,7 @@ func Send[T writeResponse](
 				!w.EffectShown && a.Output != "json" && a.Output != "yaml" {
 				output.PrintEffect(a.Stderr, summary) // standard output stays as scripts parse it
 			}
-			for _, warning := range done.GetReceipt().GetWarnings() {
+			for _, warning := range output.Warnings(done.GetReceipt(), a.ScopedOptions()) {
 				if (!confirmed || !needsConfirmation(warning)) && !slices.Contains(w.ShownWarnings, warning) {
 					a.Notef("warning: %s", warning)
 				}

@@ -1,14 +1,18 @@
 package output
 
 import (
+	"slices"
 	"strconv"
 	"strings"
+	"time"
+
+	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
 // itemNames holds the name of one item of each list in a flag or a segment.
 var itemNames = map[string]string{
 	"rules": "rule", "if": "clause", "clauses": "nested clause", "values": "value", "variants": "variant", "weights": "weight",
-	"prerequisites": "prerequisite", "include": "included key", "exclude": "excluded key", "tags": "tag",
+	"prerequisites": "prerequisite", "include": "included key", "exclude": "excluded key", "tags": "tag", "add": "added key",
 }
 
 // Problem returns one escaped line for an error or a warning about a field. A JSON pointer into the lists of a flag or a segment is put
@@ -31,3 +35,30 @@ func Problem(pointer, message string) string {
 	}
 	return oneLine(pointer + ": " + message)
 }
+
+// warned is a message of the API with warnings.
+type warned interface {
+	GetWarnings() []string
+	GetWarningDetails() []*hoistv1.Problem
+}
+
+// Warnings returns the warnings of a message, with fields as in Problem and times in the local time zone. targetOptions, which select the
+// server and the environment, end each command.
+func Warnings(m warned, targetOptions string) []string {
+	texts, details := slices.Clone(m.GetWarnings()), m.GetWarningDetails()
+	for i, p := range details[:min(len(details), len(texts))] { // a server of an earlier release sends no details
+		if p.GetField() != "" {
+			texts[i] = Problem(p.GetField(), p.GetMessage())
+		}
+		if at := p.GetAt(); at != nil {
+			texts[i] = strings.Replace(texts[i], at.AsTime().Format(time.RFC3339), Time(at), 1)
+		}
+		if p.GetCommand() != "" && !slices.Contains(commandsWithoutTarget, p.GetCommand()) {
+			texts[i] += targetOptions
+		}
+	}
+	return texts
+}
+
+// commandsWithoutTarget are the commands in warnings that accept no environment.
+var commandsWithoutTarget = []string{"hoist validate", "hoist token list"}

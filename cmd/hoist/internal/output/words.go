@@ -2,6 +2,7 @@ package output
 
 import (
 	"fmt"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -57,6 +58,16 @@ func Literal(v *structpb.Value) string {
 		return "the caller's default"
 	}
 	return Value(v)
+}
+
+var plainShellWord = regexp.MustCompile(`^[\w./:@%+,-]+$`)
+
+// ShellWord returns word in a form that a POSIX shell reads as one word.
+func ShellWord(word string) string {
+	if plainShellWord.MatchString(word) {
+		return word
+	}
+	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
 }
 
 // Percentage formats a percentage for a sentence, as effects do.

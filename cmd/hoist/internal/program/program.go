@@ -28,7 +28,9 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/operator"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/server"
+	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/phrase"
+	"github.com/hoistflags/hoist/transport/client"
 )
 
 // Run executes one command line and returns the exit code of the process. Tests run the whole program with it.
@@ -47,10 +49,13 @@ func Run(ctx context.Context, args []string, vars input.Variables, stdout, stder
 	}
 	f := failure.From(err)
 	if f.Code == failure.ExitNotFound {
-		f.Try = cmp.Or(f.Try, notFoundHint(command, f.Message))
+		f.Try = cmp.Or(f.Try, notFoundHint(a, command, f.Message))
 		if _, local := errors.AsType[*failure.Error](err); !local {
 			f.Message += failure.DidYouMean(nearestKey(ctx, a, command, f.Message))
 		}
+	}
+	if _, local := errors.AsType[*failure.Error](err); !local && client.Info(err).GetHint() == "" {
+		f.Try = cmp.Or(nextCommand(a, command, args, model.Kind(client.Info(err).GetCode())), f.Try)
 	}
 	if f.Try == failure.PermissionHint {
 		f.Try = permissionHint(command, f.Message, a.Target.UsesWorkload())
@@ -84,7 +89,7 @@ func permissionHint(command *cobra.Command, message string, usesWorkload bool) s
 
 // notFoundHint returns the command that lists objects of the kind that was not found. The error code is the same for every kind, so only
 // the message identifies the kind.
-func notFoundHint(command *cobra.Command, message string) string {
+func notFoundHint(a *command.App, command *cobra.Command, message string) string {
 	if strings.Contains(message, phrase.UnknownEnvironment) {
 		return "hoist env list"
 	}
@@ -100,9 +105,9 @@ func notFoundHint(command *cobra.Command, message string) string {
 		}
 	}
 	if command.Flags().Lookup("env") == nil { // the command is not limited to one environment
-		return list
+		return list + a.Target.Options
 	}
-	return list + ", or another environment with -e"
+	return list + a.ScopedOptions()
 }
 
 // Commands returns the command tree for generating documentation. Use Run to execute a command.

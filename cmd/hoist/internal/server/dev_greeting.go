@@ -7,7 +7,6 @@ import (
 	"io"
 	"net"
 	"os"
-	"regexp"
 	"strings"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
@@ -85,7 +84,7 @@ func findCLIOptions(vars input.Variables, server remote.Target) (o cliOptions) {
 	// Another terminal may lack the variables of this one, so only the default address can go without --addr.
 	var implicit remote.Target
 	if err := implicit.Resolve(vars); err != nil || implicit.Addr != server.Addr || server.Addr != remote.DefaultAddr {
-		o.server = " --addr " + quoteShellWord(server.Addr)
+		o.server = " --addr " + output.ShellWord(server.Addr)
 	}
 	explicit := remote.Target{Addr: server.Addr}
 	err := explicit.Resolve(vars)
@@ -160,7 +159,7 @@ func (g *greeting) suggestCommands(showsTokens bool) (commands []string) {
 	} else if g.options.needsToken {
 		commands = append(commands, "# first set HOIST_TOKEN to the admin token")
 	}
-	program, options := quoteShellWord(g.program), g.options.server+g.options.environment
+	program, options := output.ShellWord(g.program), g.options.server+g.options.environment
 	suggest := func(arguments string) { commands = append(commands, program+" "+arguments+options) }
 	const explain = " -c targetingKey=user-7 --explain"
 	switch {
@@ -174,16 +173,6 @@ func (g *greeting) suggestCommands(showsTokens bool) (commands []string) {
 		suggest("flag list --archived")
 	}
 	return append(commands, program+" ui"+g.options.server)
-}
-
-var plainShellWord = regexp.MustCompile(`^[\w./:@%+,-]+$`)
-
-// quoteShellWord returns word in a form that a POSIX shell reads as one word.
-func quoteShellWord(word string) string {
-	if plainShellWord.MatchString(word) {
-		return word
-	}
-	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
 }
 
 // dialAddress returns the address at which this machine reaches a listener: the loopback address if it listens on all interfaces.

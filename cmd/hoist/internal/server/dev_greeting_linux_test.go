@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/hoisttest"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 )
 
 // openTerminal returns a pseudo-terminal, and a buffer that receives what is written to it.
@@ -71,7 +72,7 @@ func runSuggestions(t *testing.T, printed string) string {
 func TestDev_GreetsOnTerminal(t *testing.T) {
 	isolateConfig(t)
 	printed, _ := startDevOnTerminal(t, hoisttest.ShopExampleDir)
-	masked := strings.ReplaceAll(printed, quoteShellWord(os.Args[0]), "hoist")
+	masked := strings.ReplaceAll(printed, output.ShellWord(os.Args[0]), "hoist")
 	masked = regexp.MustCompile(`(127.0.0.1:|#code=|hst_[a-z]{3}_)\S*\w`).ReplaceAllString(masked, "$1…")
 	require.Equal(t, `hoist is ready at http://127.0.0.1:…, with 9 flags from ../../../../examples/shop.
 

@@ -15,6 +15,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/hoisttest"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/api/hoist/v1/hoistv1connect"
@@ -147,6 +148,6 @@ func TestFindCLIOptions_OmitsOnlyTheDefaultAddress(t *testing.T) {
 }
 
 func TestQuoteShellWord(t *testing.T) {
-	require.Equal(t, "bin/hoist", quoteShellWord("bin/hoist"))
-	require.Equal(t, `'/my tools/it'\''s $HOME/hoist'`, quoteShellWord("/my tools/it's $HOME/hoist"))
+	require.Equal(t, "bin/hoist", output.ShellWord("bin/hoist"))
+	require.Equal(t, `'/my tools/it'\''s $HOME/hoist'`, output.ShellWord("/my tools/it's $HOME/hoist"))
 }

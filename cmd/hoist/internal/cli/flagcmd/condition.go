@@ -24,6 +24,27 @@ var (
 	// ambiguousPattern matches values that applications may send either as a string, or as a number or a boolean.
 	ambiguousPattern = regexp.MustCompile(`^(-?\d+(\.\d+)?|true|false)$`)
 
+	// symbolPattern matches a comparison with a symbol, which needs no spaces.
+	symbolPattern = regexp.MustCompile(`^\s*((?i:not\s+)?[^\s=!<>~]+)\s*([=!<>~]+)(.*)$`)
+	datePattern   = regexp.MustCompile(`^\d{4}-\d\d-\d\d$`)
+	// versionPattern matches versions that are not also numbers.
+	versionPattern = regexp.MustCompile(`^([vV]\d+(\.\d+)*|\d+(\.\d+){2})([-+]\S+)?$`)
+	// roundedPattern matches versions that a number would turn into another version, as 3.10 into 3.1.
+	roundedPattern = regexp.MustCompile(`^\d+\.\d+0$`)
+	// thousandsPattern matches a number with thousands separators, which would be read as a list.
+	thousandsPattern = regexp.MustCompile(`^-?\d{1,3}(,\d{3})+(\.\d+)?$`)
+
+	// operatorSpellings has the other spellings of operators that can be read in only one way.
+	operatorSpellings = map[string]struct {
+		operator string
+		negate   bool
+	}{
+		"=": {evaluator.OpIn, false}, "==": {evaluator.OpIn, false}, "!=": {evaluator.OpIn, true}, "<>": {evaluator.OpIn, true},
+		"<": {evaluator.OpLess, false}, "<=": {evaluator.OpLessEqual, false},
+		">": {evaluator.OpGreater, false}, ">=": {evaluator.OpGreaterEqual, false},
+	}
+	thresholdOperators = []string{evaluator.OpLess, evaluator.OpLessEqual, evaluator.OpGreater, evaluator.OpGreaterEqual}
+
 	numberOperators = []string{
 		evaluator.OpLess, evaluator.OpLessEqual, evaluator.OpGreater, evaluator.OpGreaterEqual, evaluator.OpModulo,
 		evaluator.OpBefore, evaluator.OpAfter,
@@ -32,33 +53,29 @@ var (
 	fileOnlyOperators = []string{evaluator.OpShare, evaluator.OpAny, evaluator.OpAll, evaluator.OpSome}
 )
 
+// conditionOperators returns the operators that a condition can have.
+func conditionOperators() []string {
+	return slices.DeleteFunc(evaluator.Operators(), func(name string) bool { return slices.Contains(fileOnlyOperators, name) })
+}
+
 // parseCondition parses "ATTRIBUTE [not] OPERATOR [VALUE,...]" or "[not] segment KEY,..." into a valid clause.
 func parseCondition(text string) (evaluator.Clause, error) {
-	var clause evaluator.Clause
-	word, rest := cutWord(text)
-	if clause.Negate = word == "not"; clause.Negate {
-		word, rest = cutWord(rest)
-	}
-	if next, _ := cutWord(rest); word != evaluator.OpSegment || next == "not" || slices.Contains(evaluator.Operators(), next) {
-		clause.Attribute = word
-		if word, rest = cutWord(rest); word == "not" && !clause.Negate {
-			clause.Negate = true
-			word, rest = cutWord(rest)
-		}
-	}
-	clause.Operator = word
-	switch {
-	case word == "":
+	clause, rest := cutOperator(text)
+	switch operator := clause.Operator; {
+	case operator == "":
 		return clause, errors.New("expected an attribute, an operator and values, separated by spaces")
-	case slices.Contains(fileOnlyOperators, word):
-		return clause, fmt.Errorf("operator %s needs further fields; use hoist flag edit", word)
-	case !slices.Contains(evaluator.Operators(), word):
+	case slices.Contains(fileOnlyOperators, operator):
+		return clause, fmt.Errorf("operator %s needs further fields; use hoist flag edit", operator)
+	case !slices.Contains(evaluator.Operators(), operator):
 		return clause, checkClause(clause)
-	case rest == "" && word != evaluator.OpExists:
-		return clause, fmt.Errorf("expected a value after %s", word)
-	case word == evaluator.OpMatches: // a pattern can contain commas and quotes
+	case rest == "" && operator != evaluator.OpExists:
+		return clause, fmt.Errorf("expected a value after %s", operator)
+	case operator == evaluator.OpMatches: // a pattern can contain commas and quotes
 		clause.Values = []evaluator.Value{evaluator.String(rest)}
 	case rest != "":
+		if err := checkThreshold(clause, rest); err != nil {
+			return clause, err
+		}
 		values, err := splitValues(rest)
 		if err != nil {
 			return clause, err
@@ -66,6 +83,52 @@ func parseCondition(text string) (evaluator.Clause, error) {
 		setClauseValues(&clause, values)
 	}
 	return clause, checkClause(clause)
+}
+
+// cutOperator returns a clause without values, and the text after its operator.
+func cutOperator(text string) (clause evaluator.Clause, rest string) {
+	if m := symbolPattern.FindStringSubmatch(text); m != nil {
+		text = m[1] + " " + m[2] + " " + m[3]
+	}
+	isNot := func(word string) bool { return strings.EqualFold(word, "not") }
+	isOperator := func(word string) bool {
+		return slices.Contains(evaluator.Operators(), word) || operatorSpellings[word].operator != ""
+	}
+	word, rest := cutWord(text)
+	if clause.Negate = isNot(word); clause.Negate {
+		word, rest = cutWord(rest)
+	}
+	if next, _ := cutWord(rest); word != evaluator.OpSegment || next == "not" || isOperator(next) {
+		clause.Attribute = word
+		if word, rest = cutWord(rest); isNot(word) && !clause.Negate {
+			clause.Negate = true
+			word, rest = cutWord(rest)
+		}
+	}
+	if clause.Operator = word; isOperator(strings.ToLower(word)) {
+		clause.Operator = strings.ToLower(word)
+	}
+	if spelling, ok := operatorSpellings[word]; ok {
+		clause.Operator, clause.Negate = spelling.operator, clause.Negate != spelling.negate
+	}
+	return clause, rest
+}
+
+// checkThreshold rejects a comparison of numbers whose value was meant as something else.
+func checkThreshold(clause evaluator.Clause, value string) error {
+	if !slices.Contains(thresholdOperators, clause.Operator) {
+		return nil
+	}
+	isVersionAttribute := strings.Contains(strings.ToLower(clause.Attribute), "version")
+	switch {
+	case versionPattern.MatchString(value), isVersionAttribute && roundedPattern.MatchString(value):
+		return fmt.Errorf("%s compares numbers; for the version %s, use semver-%[1]s", clause.Operator, value)
+	case datePattern.MatchString(value):
+		return fmt.Errorf("%s compares numbers; for the date %s, use before or after", clause.Operator, value)
+	case thousandsPattern.MatchString(value):
+		return fmt.Errorf("a comma separates values; write %s", strings.ReplaceAll(value, ",", ""))
+	}
+	return nil
 }
 
 // cutWord returns the first word of text and the trimmed remainder.
@@ -103,10 +166,18 @@ func splitValues(list string) (values []string, err error) {
 }
 
 // setClauseValues converts strings to the type that the operator compares. For "in" they stay strings, and coerce lets "5" match 5 too.
-// The web UI does the same while it knows no types.
+// The web UI does the same while it knows no types. A clause with a plain date or a version such as v3.2.0 also accepts attributes in that
+// format.
 func setClauseValues(clause *evaluator.Clause, texts []string) {
 	clause.Values = nil
+	clause.Coerce = clause.Operator == evaluator.OpIn && slices.ContainsFunc(texts, ambiguousPattern.MatchString)
 	for _, text := range texts {
+		switch {
+		case (clause.Operator == evaluator.OpBefore || clause.Operator == evaluator.OpAfter) && datePattern.MatchString(text):
+			text, clause.Coerce = text+"T00:00:00Z", true
+		case strings.HasPrefix(clause.Operator, "semver-") && versionPattern.MatchString(text) && strings.ContainsAny(text[:1], "vV"):
+			text, clause.As = text[1:], evaluator.AsTaggedVersion
+		}
 		value := evaluator.String(text)
 		number, err := strconv.ParseFloat(text, 64)
 		if err == nil && math.Abs(number) < 1<<53 && slices.Contains(numberOperators, clause.Operator) {
@@ -114,7 +185,6 @@ func setClauseValues(clause *evaluator.Clause, texts []string) {
 		}
 		clause.Values = append(clause.Values, value)
 	}
-	clause.Coerce = clause.Operator == evaluator.OpIn && slices.ContainsFunc(texts, ambiguousPattern.MatchString)
 }
 
 // checkClause returns the first error that the server would report for the clause.
@@ -122,7 +192,8 @@ func checkClause(clause evaluator.Clause) error {
 	flag := evaluator.Flag{Rules: []evaluator.Rule{{If: []evaluator.Clause{clause}}}}
 	for _, problem := range flag.Check() {
 		if strings.HasPrefix(problem.Field, "/rules/0/if/") {
-			return errors.New(strings.Replace(problem.Message, " with negate: true", ` with "not" before it`, 1))
+			return errors.New(strings.NewReplacer(" with negate: true", ` with "not" before it`,
+				strings.Join(evaluator.Operators(), ", "), strings.Join(conditionOperators(), ", ")).Replace(problem.Message))
 		}
 	}
 	return nil

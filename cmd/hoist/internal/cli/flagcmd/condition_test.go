@@ -20,6 +20,14 @@ func TestParseCondition_BuildsClause(t *testing.T) {
 		`email not exists`:             `{"attribute":"email","operator":"exists","negate":true}`,
 		`not segment staff,beta`:       `{"operator":"segment","values":["staff","beta"],"negate":true}`,
 		`segment in retail`:            `{"attribute":"segment","operator":"in","values":["retail"]}`,
+		`plan=pro`:                     `{"attribute":"plan","operator":"in","values":["pro"]}`,
+		`plan != pro`:                  `{"attribute":"plan","operator":"in","values":["pro"],"negate":true}`,
+		`plan NOT IN pro`:              `{"attribute":"plan","operator":"in","values":["pro"],"negate":true}`,
+		`segment == retail`:            `{"attribute":"segment","operator":"in","values":["retail"]}`,
+		`url contains a=b`:             `{"attribute":"url","operator":"contains","values":["a=b"]}`,
+		`price >= 3.10`:                `{"attribute":"price","operator":"gte","values":[3.1]}`,
+		`t after 2030-01-01`:           `{"attribute":"t","operator":"after","values":["2030-01-01T00:00:00Z"],"coerce":true}`,
+		`app semver-gte v3.2.0`:        `{"attribute":"app","operator":"semver-gte","values":["3.2.0"],"as":"tagged-version"}`,
 		`payments prerequisite on`:     `{"attribute":"payments","operator":"prerequisite","values":["on"]}`,
 	} {
 		clause, err := parseCondition(text)
@@ -33,9 +41,14 @@ func TestParseCondition_BuildsClause(t *testing.T) {
 func TestParseCondition_RejectsMalformedText(t *testing.T) {
 	for text, want := range map[string]string{
 		``:                              "expected an attribute, an operator and values",
-		`plan=pro`:                      "expected an attribute, an operator and values",
-		`plan == pro`:                   "use in;",
-		`plan != pro`:                   `use in with "not" before it`,
+		`plan`:                          "expected an attribute, an operator and values",
+		`plan =~ pro`:                   "cidr, exists",
+		`plan equals pro`:               "use in;",
+		`plan neq pro`:                  `use in with "not" before it`,
+		`app_version gte 3.2.0`:         "use semver-gte",
+		`app_version >= 3.10`:           "use semver-gte",
+		`created > 2030-01-01`:          "use before or after",
+		`total > 1,000`:                 "write 1000",
 		`plan in`:                       "expected a value after in",
 		`segment`:                       "expected a value after segment",
 		`plan in pro,`:                  "a value is empty",

@@ -51,7 +51,7 @@ func editCommand(a *command.App, noun, exampleKey string, sends fsm.Command) *co
 		Use:   "edit KEY",
 		Short: "Edit a " + noun + " as YAML in your editor",
 		Long: "Open a " + noun + ` in $VISUAL or $EDITOR, in the format of flag files. When you close the editor, hoist shows the effect and asks
-before it writes. The write fails if the ` + noun + ` was edited concurrently.
+before it writes. An empty text cancels the edit. The write fails if the ` + noun + ` was edited concurrently.
 
 After an error or a conflict your text is kept in a file, and --resume continues with it.`,
 		Example: fmt.Sprintf("  hoist %[1]s edit %[2]s\n  hoist %[1]s edit %[2]s -e production --change \"Add Austria\"", noun, exampleKey),
@@ -161,6 +161,10 @@ func (s *editSession) editUntilValid(ctx context.Context) (*fsm.Content, error) 
 		if err := s.app.RunEditor(s.path); err != nil {
 			return nil, err
 		}
+		if s.isEmptied() {
+			s.app.Notef("the text is empty, so the edit is cancelled; nothing was written")
+			return nil, nil
+		}
 		edited, err := s.parse()
 		if err == nil && sameContent(edited, s.stored) {
 			s.app.Notef("%s %s is unchanged; nothing was written", s.noun, s.key)
@@ -182,6 +186,17 @@ func (s *editSession) editUntilValid(ctx context.Context) (*fsm.Content, error) 
 			return nil, failure.New("", "nothing was written")
 		}
 	}
+}
+
+// isEmptied reports whether the edited file has only comments and blank lines.
+func (s *editSession) isEmptied() bool {
+	text, err := os.ReadFile(s.path) // parse reports the error
+	for line := range bytes.Lines(text) {
+		if line = bytes.TrimSpace(line); len(line) > 0 && line[0] != '#' {
+			return false
+		}
+	}
+	return err == nil
 }
 
 func sameContent(a, b fsm.Content) bool {
@@ -235,10 +250,10 @@ func (s *editSession) preview(ctx context.Context, edited fsm.Content) error {
 	if summary := receipt.GetEffect().GetSummary(); summary != "" {
 		output.PrintEffect(s.app.Stderr, summary)
 	}
-	for _, warning := range receipt.GetWarnings() {
+	s.write.EffectShown, s.write.ShownWarnings = true, output.Warnings(receipt, s.app.ScopedOptions())
+	for _, warning := range s.write.ShownWarnings {
 		s.app.Notef("warning: %s", warning)
 	}
-	s.write.EffectShown, s.write.ShownWarnings = true, receipt.GetWarnings()
 	return nil
 }
 

@@ -3,8 +3,8 @@ package flagcmd
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 	"google.golang.org/protobuf/proto"
@@ -14,7 +14,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/fsm"
-	"github.com/hoistflags/hoist/internal/message"
+	"github.com/hoistflags/hoist/internal/serving"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -40,7 +40,9 @@ func flagListCommand(a *command.App) *cobra.Command {
 		Aliases: []string{"ls"},
 		Short:   "List the flags of an environment",
 		Long: `List the flags of an environment, sorted by key. A filter is key:PATTERN (* matches any characters, ? matches one), tag:TAG, owner:OWNER,
-kind:flag or kind:config. A word without a colon is searched for in the key, name and description. A flag must match all filters.`,
+kind:flag or kind:config. A word without a colon is searched for in the key, name and description. A flag must match all filters.
+
+SERVES sums up who gets each flag now. "hoist flag get" shows the exact rules.`,
 		Example: "  hoist flag list\n  hoist flag list key:checkout.* tag:beta owner:payments\n  hoist flag list --tag checkout -o wide\n" +
 			"  hoist flag list --watch -o json",
 		Args: cobra.ArbitraryArgs,
@@ -130,12 +132,13 @@ func listFlags(ctx context.Context, a *command.App, n *remote.Node, request *hoi
 }
 
 func flagsView(list *hoistv1.ListFlagsResponse) output.View {
-	v := output.View{Message: list, Header: []string{"KEY", "TYPE", "STATE", "SERVES", "REVISION", "OWNER", "TAGS", "UPDATED"}, Wide: 3}
+	v := output.View{Message: list,
+		Header: []string{"KEY", "TYPE", "STATE", "SERVES", "REVISION", "OWNER", "TAGS", "UPDATED", "OVERRIDES"}, Wide: 4}
 	for _, s := range list.GetFlags() {
 		f := s.GetFlag()
 		v.Names = append(v.Names, f.GetKey())
-		v.Rows = append(v.Rows, []string{f.GetKey(), typeText(f), stateText(s), servingSummary(s), output.Revision(s.GetRevision()),
-			f.GetOwner(), strings.Join(f.GetTags(), ","), output.Time(s.GetUpdatedAt())})
+		v.Rows = append(v.Rows, []string{f.GetKey(), typeText(f), stateText(s), servesText(s), output.Revision(s.GetRevision()),
+			f.GetOwner(), strings.Join(f.GetTags(), ","), output.Time(s.GetUpdatedAt()), overridesText(s)})
 	}
 	return v
 }
@@ -162,55 +165,27 @@ func stateText(s *hoistv1.FlagState) string {
 	return statusOff
 }
 
-// servingSummary summarizes what a flag serves and which overrides apply, such as "off + rollout/checkout-42".
-func servingSummary(s *hoistv1.FlagState) string {
-	text := definitionSummary(s)
+// servesText returns the server's phrase for what a flag serves, with the day of a launch in the local time zone.
+func servesText(s *hoistv1.FlagState) string {
+	if s.GetServesFrom() != nil {
+		return serving.LaunchPhrase(s.GetServesFrom().AsTime().Local(), time.Now())
+	}
+	return cmp.Or(s.GetServes(), "-") // a server of an earlier release sends none
+}
+
+// overridesText lists the overrides of a flag, such as "kill, schedule/s4 (suspended)".
+func overridesText(s *hoistv1.FlagState) string {
+	var owners []string
 	for _, x := range s.GetExposures() {
-		if !s.GetKilled() {
-			text += " + " + x.GetOwner()
-			if strings.HasPrefix(x.GetOwner(), "schedule/") && x.GetReason() != "" {
-				text += " (" + x.GetReason() + ")"
-			}
+		text := x.GetOwner()
+		if strings.HasPrefix(text, "schedule/") && x.GetReason() != "" {
+			text += " (" + x.GetReason() + ")"
+		} else if x.ServedVariant != nil {
+			text += " (defers an edit)"
 		}
+		owners = append(owners, text)
 	}
-	return text
-}
-
-// definitionSummary summarizes a flag's own definition, such as "2 rules, else on 10%, off 90%".
-func definitionSummary(s *hoistv1.FlagState) string {
-	f := s.GetFlag()
-	if f.GetKind() == "config" {
-		return output.Value(f.GetValue())
-	}
-	if defersEdit(s) {
-		return "off variant before the edit: " + variantOrDefault(killOf(s).GetServedVariant())
-	}
-	if state := stateText(s); s.GetKilled() || state == statusOff || state == statusArchived && !f.GetEnabled() {
-		return "off variant: " + variantOrDefault(f.GetOff())
-	}
-	text := ""
-	if count := len(f.GetRules()); count > 0 {
-		text = fmt.Sprintf("%s, else ", message.Counted(count, "rule"))
-	}
-	return text + serveText(f.GetDefault())
-}
-
-func variantOrDefault(variant string) string {
-	if variant == "" {
-		return "(caller's default)"
-	}
-	return variant
-}
-
-func serveText(s *hoistv1.Serve) string {
-	if s.GetSplit() == nil {
-		return s.GetVariant()
-	}
-	var parts []string
-	for _, w := range s.GetSplit().GetWeights() {
-		parts = append(parts, fmt.Sprintf("%s %g%%", cmp.Or(w.GetVariant(), "next rule"), float64(w.GetWeight())/1000))
-	}
-	return strings.Join(parts, ", ")
+	return strings.Join(owners, ", ")
 }
 
 func flagGetCommand(a *command.App) *cobra.Command {
@@ -231,10 +206,12 @@ func flagGetCommand(a *command.App) *cobra.Command {
 			if err := a.Show(v); err != nil {
 				return err
 			}
+			if overrides := overridesText(response.GetState()); overrides != "" && a.Output == "table" {
+				a.Notef("overrides: %s", overrides)
+			}
 			showUpcoming(a, response.GetTimeline())
 			return nil
 		}),
 	}
 	return a.Printing(a.Scoped(c), output.ListFormats...)
 }
-

@@ -112,7 +112,7 @@ func showHistoryPage(a *command.App, lines []historyLine, wideCommand string) {
 	a.ShowPage(func(p *output.Page) {
 		if isCut := p.OneLineTable(rows[0], rows[1:]); isCut {
 			p.Gap()
-			p.Commands("In full", wideCommand+a.Target.Options)
+			p.Commands("In full", wideCommand+a.ScopedOptions())
 		}
 	})
 }

@@ -89,7 +89,7 @@ func ruleAddCommand(a *command.App) *cobra.Command {
 	var position int
 	var rule evaluator.Rule
 	var w *command.Writing
-	operators := slices.DeleteFunc(evaluator.Operators(), func(name string) bool { return slices.Contains(fileOnlyOperators, name) })
+	operators := conditionOperators()
 	c := &cobra.Command{
 		Use:   "add FLAG --if CONDITION --then VARIANT",
 		Short: "Add a targeting rule to a flag",
@@ -97,7 +97,7 @@ func ruleAddCommand(a *command.App) *cobra.Command {
 new rule comes last unless you specify --position. The write fails if the flag was edited concurrently.
 
 A condition is ATTRIBUTE [not] OPERATOR VALUE,... or [not] segment KEY,... It is met if any of its values matches. Put a value that
-contains a comma in double quotes.
+contains a comma in double quotes. The symbols =, !=, <, <=, > and >= are operators too. A date such as 2030-01-01 means midnight in UTC.
 
 Operators: ` + strings.Join(
 			operators[:len(operators)/2],
@@ -136,7 +136,7 @@ Operators: ` + strings.Join(
 			if f.Changed("position") && (position < 1 || position > len(flag.Rules)+1) {
 				return "", failure.Usage(cmd, "invalid --position %d: expected 1 to %d", position, len(flag.Rules)+1)
 			}
-			return addRule(flag, rule, position)
+			return addRule(flag, rule, position, a.ScopedOptions())
 		})
 		return suggestSegment(cmd.Context(), a, rule, err)
 	}
@@ -184,8 +184,8 @@ func parseServe(text string) (evaluator.Serve, error) {
 }
 
 // addRule inserts a rule at a position from 1, or last for 0. It does not add a rule that the flag already has, so a script can be
-// repeated.
-func addRule(flag *evaluator.Flag, rule evaluator.Rule, position int) (result string, err error) {
+// repeated. targetOptions ends the commands that an error suggests.
+func addRule(flag *evaluator.Flag, rule evaluator.Rule, position int, targetOptions string) (result string, err error) {
 	if rule.Then.Split == nil {
 		if err := requireVariant(flag, rule.Then.Variant); err != nil {
 			return "", err
@@ -205,8 +205,24 @@ func addRule(flag *evaluator.Flag, rule evaluator.Rule, position int) (result st
 		rule.ID = unusedRuleID(flag, deriveRuleID(rule.If[0]))
 	}
 	position = cmp.Or(position, len(flag.Rules)+1)
+	if i := slices.IndexFunc(flag.Rules[:position-1], func(earlier evaluator.Rule) bool { return hidesRule(earlier, rule) }); i >= 0 {
+		return "", &failure.Error{Code: failure.ExitConflict, Try: "hoist flag edit " + flag.Key + targetOptions,
+			Message: fmt.Sprintf("rule %d (%s) has the same conditions and comes first, so it would decide instead of the new rule; "+
+				"edit that rule, or add this one before it with --position %[1]d", i+1, flag.Rules[i].ID)}
+	}
 	flag.Rules = slices.Insert(flag.Rules, position-1, rule)
 	return fmt.Sprintf("changed: rule %d (%s) added", position, rule.ID), nil
+}
+
+// hidesRule reports whether an earlier rule has the conditions of a rule, in any order, and leaves it no users. The server warns of a rule
+// that wider conditions hide.
+func hidesRule(earlier, rule evaluator.Rule) bool {
+	isUnreachable := func(first, second evaluator.Rule) bool {
+		return slices.ContainsFunc((&evaluator.Flag{Rules: []evaluator.Rule{first, second}}).Lint(), func(p evaluator.Problem) bool {
+			return p.Code == "lint.unreachable"
+		})
+	}
+	return isUnreachable(earlier, rule) && isUnreachable(evaluator.Rule{If: rule.If}, earlier)
 }
 
 // sameTargeting reports whether two rules have the same clauses and serve the same variant or weights.

@@ -28,7 +28,7 @@ func flagTargetCommand(a *command.App) *cobra.Command {
 		Use:   "target FLAG VARIANT USER...",
 		Short: "Serve a variant to individual users, such as one customer",
 		Long: `Serve a variant to the users with these targeting keys. Individual targets take precedence over all rules, and a user who is a target of
-another variant is moved. The write fails if the flag was edited concurrently.
+another variant is moved. The write fails if the flag was edited concurrently. The USER - reads one key per line from standard input.
 
 To select users by another attribute, use "hoist flag rule add". For long lists, use a segment.`,
 		Example: `  hoist flag target new-checkout on acme-corp
@@ -40,12 +40,10 @@ To select users by another attribute, use "hoist flag rule add". For long lists,
 	}
 	c.Flags().BoolVar(&remove, "remove", false, "remove the users from the targets of the variant, so that the rules apply to them")
 	c.RunE = func(cmd *cobra.Command, args []string) error {
-		variant, users := args[1], args[2:]
-		if slices.ContainsFunc(users, func(user string) bool { return strings.TrimSpace(user) == "" }) {
-			return failure.Usage(cmd, "a USER is empty; specify a targeting key")
-		}
-		if i := slices.IndexFunc(users, func(user string) bool { return strings.Contains(user, ",") }); i >= 0 {
-			a.Notef("warning: %.80q is one user, not a list; separate users with spaces", users[i])
+		variant := args[1]
+		users, err := readTargets(cmd, a, args[2:], remove)
+		if err != nil {
+			return err
 		}
 		return editTargeting(a, cmd, w, args[0], func(flag *evaluator.Flag) (string, error) {
 			if err := requireVariant(flag, variant); err != nil {
@@ -67,6 +65,26 @@ To select users by another attribute, use "hoist flag rule add". For long lists,
 	}
 	c, w = a.Changing(c, fsm.PutFlag{})
 	return c
+}
+
+// readTargets returns the targeting keys that the arguments name. A key that looks mistyped can only be removed.
+func readTargets(cmd *cobra.Command, a *command.App, args []string, remove bool) ([]string, error) {
+	var file keyFileOptions
+	users, err := file.keyArguments(cmd, args)
+	if err != nil {
+		return nil, err
+	}
+	for _, user := range users {
+		switch {
+		case strings.TrimSpace(user) == "":
+			return nil, failure.Usage(cmd, "a USER is empty; specify a targeting key")
+		case !remove && strings.Trim(user, ",") != user:
+			return nil, failure.Usage(cmd, "invalid USER %.80q: separate users with spaces, without commas", user)
+		case strings.Contains(user, ","):
+			a.Notef("warning: %.80q is one user, not a list; separate users with spaces", user)
+		}
+	}
+	return file.read(cmd, a, users, file.path)
 }
 
 // isTargetRule reports whether a rule only lists the targeting keys of one variant.

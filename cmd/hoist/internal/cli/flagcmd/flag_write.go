@@ -64,8 +64,10 @@ func writeFlag(ctx context.Context, a *command.App, n *remote.Node, w *command.W
 		findings = nil
 	}
 	for _, finding := range findings {
-		if hint == "" && !write.singleVariant || finding.GetCode() != "lint.unserved" { // the hint below covers lint.unserved
-			a.Notef("note: %s", output.Problem(finding.GetField(), finding.GetMessage()))
+		text := output.Problem(finding.GetField(), finding.GetMessage())
+		isCoveredByHint := finding.GetCode() == "lint.unserved" && (hint != "" || write.singleVariant)
+		if !isCoveredByHint && !slices.Contains(w.ShownWarnings, text) {
+			a.Notef("note: %s", text)
 		}
 	}
 	result := fmt.Sprintf("flag %s in %s %s", key, n.Environment, write.pastTense)

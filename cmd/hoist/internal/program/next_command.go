@@ -1,0 +1,41 @@
+package program
+
+import (
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
+	"github.com/hoistflags/hoist/fsm/model"
+)
+
+// nextCommand returns the command line that continues after the server has rejected c, or "" if the rejection has no single one.
+func nextCommand(a *command.App, c *cobra.Command, args []string, kind model.Kind) string {
+	change := c.Flags().Lookup("change")
+	isAboutPromotion := c.HasParent() && c.Parent().Name() == "promotion" && c.Flags().NArg() == 1
+	switch {
+	case kind == model.KindProtected && change != nil && !change.Changed && c.Flags().ArgsLenAtDash() < 0:
+		return commandLine(args) + " --change TITLE"
+	case kind == model.KindStale && isAboutPromotion:
+		return "hoist promotion validate " + output.ShellWord(c.Flags().Arg(0)) + a.Target.Options
+	case kind == model.KindDrift && isAboutPromotion:
+		return "hoist promotion drift " + output.ShellWord(c.Flags().Arg(0)) + a.Target.Options
+	}
+	return ""
+}
+
+// commandLine returns the arguments as a shell command, with a placeholder for a token.
+func commandLine(args []string) string {
+	words := []string{"hoist"}
+	for i, arg := range args {
+		switch {
+		case strings.HasPrefix(arg, "--token="):
+			arg = "--token=TOKEN"
+		case i > 0 && args[i-1] == "--token":
+			arg = "TOKEN"
+		}
+		words = append(words, output.ShellWord(arg))
+	}
+	return strings.Join(words, " ")
+}

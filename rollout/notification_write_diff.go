@@ -72,7 +72,9 @@ func segmentDiff(write *fsm.WriteEffect, key string) (lines, owners []string) {
 		}
 	}
 	if edit, ok := write.MemberEdit(key); ok {
-		listing := func(keys []string) fsm.Content { return fsm.Content{Segments: []*evaluator.Segment{{Key: key, Include: keys}}} }
+		listing := func(keys []string) fsm.Content {
+			return fsm.Content{Segments: []*evaluator.Segment{{Key: key, Include: keys}}}
+		}
 		return manifest.Describe(listing(edit.Remove), listing(edit.Append), false), owners
 	}
 	if !exact && len(sides[0].Segments) > 0 && len(sides[1].Segments) > 0 { // the keys would be compared with an older list

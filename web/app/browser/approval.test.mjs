@@ -158,7 +158,10 @@ test("review: a scheduled change request shows why it can no longer be applied",
   await waitForPolls(page);
   await page.getByRole("row", { name: "Launch" }).getByText("Cannot be applied").waitFor();
   await page.getByRole("link", { name: "Launch" }).click();
-  await page.getByRole("alert").getByText("The flag blocked was changed after this request was made.").waitFor();
+  await page
+    .getByRole("alert")
+    .getByText(/^Flag "blocked" was changed .*after the request was made\.$/)
+    .waitFor();
   assert.equal(await button(page, "Apply").count(), 0);
 });
 

@@ -72,7 +72,7 @@ test("edit: merges a returned request with a later write, and keeps the discussi
   await hoist.call("ChangeService/Move", { id, move: "request-changes", comment: "Add team" }, bob);
   await approveAndApply(await propose("FlagService/Put", { flag: flag("returned", { description: "Later" }) }));
   const page = await openReview(t, id);
-  await page.getByText("The flag returned was changed after this request was made.").waitFor();
+  await page.getByText(/^Flag "returned" was changed .*after the request was made\.$/).waitFor();
   await assertAccessible(page);
   await button(page, "Edit").click();
   await button(page, "Edit rule 1").click();
@@ -298,7 +298,7 @@ test("propose again: keeps the rollout of a conflicting or cancelled request", a
     await page.goto(`${hoist.url}/ui/?env=dev&review=${id}`);
     await button(page, "Propose again").waitFor();
     assert.equal(await page.getByRole("button", { name: /^Edit/ }).count(), 0);
-    assert.ok((await page.getByText("was changed after this request was made.").count()) <= 1, "a blocker is shown once");
+    assert.ok((await page.getByText("after the request was made.").count()) <= 1, "a blocker is shown once");
     await button(page, "Propose again").click();
     await button(page, "Propose").click();
     await page.getByText(/^Change request (updated|opened)/).waitFor();

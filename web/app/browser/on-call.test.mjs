@@ -146,7 +146,7 @@ test("polling: shows a change after its first fetch failed", async (t) => {
 test("killed flag: shows the reason, and is marked on dependent flags", async (t) => {
   await hoist.call("FlagService/Kill", { environment: "dev", key: "payments", reason: "cards fail" });
   const { page } = await open(t, "?env=dev");
-  await row(page, "checkout").getByText("On but payments is killed").waitFor();
+  await row(page, "checkout").getByText("Nobody (needs payments)").waitFor();
   await page.getByRole("link", { name: "payments" }).last().click();
   await page.locator(".note", { hasText: /Everyone gets off.*cards fail/ }).waitFor();
   await typeInto(page.getByLabel("Targeting key"), "user-1");
@@ -171,7 +171,7 @@ test("flag screen: shows what an active schedule serves", async (t) => {
       .catch((e) => (lead < 30_000 ? createSchedule(2 * lead) : Promise.reject(e)));
   await createSchedule(250);
   const { page } = await open(t, "?env=dev&flag=night-sale");
-  await page.locator(".envs .here").getByText("On", { exact: true }).waitFor();
+  await page.locator(".envs .here").getByText("Everyone", { exact: true }).waitFor();
   await page.getByRole("region", { name: "Timeline" }).getByRole("listitem").first().getByText("Everyone gets on.").waitFor();
   await page.getByText("A schedule overrides the definition of this flag until").waitFor();
   assert.equal(await hoist.evaluateVariant("night-sale"), "on");

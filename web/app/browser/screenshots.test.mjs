@@ -122,7 +122,7 @@ test("screenshot: flag list", (t) =>
     "?env=production",
     async (page) => {
       await page.getByText("killed by admin").first().waitFor();
-      await page.getByRole("row", { name: "size-advice" }).getByText("On", { exact: true }).first().waitFor();
+      await page.getByRole("row", { name: "size-advice" }).locator(".status-label.is-on").first().waitFor();
       await page.getByText("The server is healthy").first().waitFor();
     },
     { viewport: { width: 1280, height: 620 } },

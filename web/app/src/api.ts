@@ -1,7 +1,7 @@
 // Client for the public API. It calls the same Connect procedures as the CLI, with JSON encoding.
 import { signal } from "@preact/signals";
 import type { ErrorInfoJson, ProblemJson, ReceiptJson, WriteOptionsJson } from "./api/hoist/v1/common_pb";
-import { parseWarning } from "./problems";
+import { warningsOf } from "./problems";
 import type { Procedures, ReadProcedure, WriteProcedure } from "./procedures";
 
 /**
@@ -11,7 +11,7 @@ import type { Procedures, ReadProcedure, WriteProcedure } from "./procedures";
 export const token = signal("");
 
 /** The warnings of the user's latest writes, such as a scheduled change that they block. They are shown apart from any toast. */
-export const writeWarnings = signal<string[]>([]);
+export const writeWarnings = signal<ProblemJson[]>([]);
 
 /** ApiError is an error response of the API, or a request that got no response. */
 export class ApiError extends Error {
@@ -20,6 +20,8 @@ export class ApiError extends Error {
     /** The error code, such as CONFLICT or NO_QUORUM. Empty if there was no response. */
     readonly code = "",
     readonly problems: ProblemJson[] = [],
+    /** The error as data, if the server sent it. */
+    readonly detail?: ProblemJson,
   ) {
     super(message);
   }
@@ -62,6 +64,7 @@ async function send<Response>(procedure: string, request: object, signal?: Abort
     error.message ?? `The server responded with status ${answer.status}.`,
     info?.code ?? error.code ?? String(answer.status),
     info?.problems,
+    info?.detail,
   );
 }
 
@@ -100,8 +103,8 @@ export async function sendWrite<P extends WriteProcedure>(
       const response = await send<Procedures[P]["response"] & { receipt?: ReceiptJson }>(procedure, once);
       if (!request.write?.dryRun) {
         // The flag screen shows lint findings beside their fields.
-        const warnings = (response.receipt?.warnings ?? []).filter((w) => !(procedure.startsWith("FlagService/") && parseWarning(w).field));
-        writeWarnings.value = [...new Set([...writeWarnings.value, ...warnings])];
+        const warnings = warningsOf(response.receipt).filter((w) => !(procedure.startsWith("FlagService/") && w.field));
+        writeWarnings.value = [...new Map([...writeWarnings.value, ...warnings].map((w) => [`${w.field} ${w.message}`, w])).values()];
       }
       return response;
     } catch (e) {

@@ -54,14 +54,9 @@ export function scheduleOf(item: ChangedItemJson): ScheduleJson | undefined {
   return { name, flag, rule, action, ...target, cron, timezone: zone, start, end, land, metadata };
 }
 
-/** routeOf returns the route that an item saves. Such an item has no record, so the values come from its lines, which list every field. */
-export function routeOf({ kind, key, lines: [heading = "", ...lines] = [] }: ChangedItemJson): RouteJson | undefined {
-  const [, flag, user] = /^by flag (\S+), users by (\S+)$/.exec(heading) ?? [];
-  const fields = (pattern: RegExp) => lines.map((line) => pattern.exec(line)?.groups).filter((groups) => groups !== undefined);
-  const targets = fields(/^(?<variant>[^\s=]+) to (?<target>.+)$/);
-  const matches = fields(/^(?<on>[^\s=]+)=(?<value>.*) gets (?<variant>\S+)$/s);
-  return kind === "route" && flag && targets.length + matches.length === lines.length ? { key, flag, user, targets, matches } : undefined;
-}
+/** routeOf returns the route that an item saves. */
+export const routeOf = (item: ChangedItemJson): RouteJson | undefined =>
+  item.kind === "route" ? decodeRecord<RouteJson>(item.after) : undefined;
 
 /** proposedFlag returns the flag or config that a request creates, if the New flag dialog shows everything that it serves. */
 export function proposedFlag(change: ChangeJson): FlagJson | undefined {

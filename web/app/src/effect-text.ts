@@ -1,8 +1,6 @@
 // Lays out the server's text about the effect of a write.
 import type { EffectJson } from "./api/hoist/v1/common_pb";
-import type { RevertNoteJson } from "./api/hoist/v1/history_pb";
 import { counted } from "./format";
-import { withoutCommands } from "./problems";
 
 /** omittedFlags returns the flags that the summary only counts. */
 export function omittedFlags({ summary = "", flags = [] }: EffectJson) {
@@ -23,21 +21,4 @@ export function combineEffects(effects: EffectJson[], unexamined: number): Effec
   const summary = flags.length > 0 ? lines : [...new Set(effects.map((e) => e.summary))];
   const rest = unexamined > 0 ? [`Not examined: ${counted(unexamined, "more flag")}.`] : [];
   return { summary: [...summary, ...rest].join("\n"), flags, flagCount: flags.length };
-}
-
-/** revertNotes returns the notes of a revert as sentences. A rollout that keeps a flag from being reverted is named once. */
-export function revertNotes(notes: RevertNoteJson[] = []): string[] {
-  const isRepeated = ({ key, message = "" }: RevertNoteJson) => {
-    const rollout = /: (rollout \S+ )is not stopped/.exec(message)?.[1];
-    return rollout && notes.some((n) => n.kind === "skipped" && n.key === key && n.message?.includes(rollout));
-  };
-  return [
-    ...new Set(
-      notes
-        .filter((n) => !isRepeated(n))
-        .map(
-          (n) => `${withoutCommands(n.message ?? "").replace(/^(flag|segment) /, (kind) => kind.charAt(0).toUpperCase() + kind.slice(1))}.`,
-        ),
-    ),
-  ];
 }

@@ -4,7 +4,6 @@ import type { ProblemJson } from "./api/hoist/v1/common_pb";
 import type { FlagJson, FlagStateJson } from "./api/hoist/v1/flag_pb";
 import { draftOf, keepDraft } from "./draft";
 import { whyNotAllowed } from "./permissions";
-import { parseWarning } from "./problems";
 import { dryRun } from "./write";
 
 export interface FlagEditor {
@@ -26,7 +25,7 @@ export interface FlagEditor {
 }
 
 /** editorOf returns the editor of a flag. draftWarnings are the warnings of the draft's dry run. */
-export function editorOf(env: string, state: FlagStateJson, draftWarnings: string[] = []): FlagEditor {
+export function editorOf(env: string, state: FlagStateJson, draftWarnings: ProblemJson[] = []): FlagEditor {
   const key = state.flag?.key ?? "";
   const draft = draftOf(env, key);
   const base = draft?.base ?? state;
@@ -38,7 +37,7 @@ export function editorOf(env: string, state: FlagStateJson, draftWarnings: strin
     before: base.flag ?? {},
     edited: Boolean(draft),
     problems: draft?.problems ?? [],
-    warnings: draft ? draftWarnings.map(parseWarning) : (state.findings ?? []),
+    warnings: draft ? draftWarnings : (state.findings ?? []),
     readOnly: whyNotAllowed("flag.put", env, state.flag),
     change: (fields) => keepDraft(env, key, { flag: { ...flag, ...fields }, base, problems: [] }),
   };

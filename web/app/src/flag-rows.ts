@@ -1,6 +1,6 @@
 // The rows of the flag list, and how they are searched, sorted and compared between environments.
 import type { FlagJson, FlagStateJson } from "./api/hoist/v1/flag_pb";
-import { counted, valueText } from "./format";
+import { formatLocalDay } from "./local-time";
 
 export type FlagsByEnvironment = ReadonlyMap<string, ReadonlyMap<string, FlagStateJson>>;
 
@@ -73,36 +73,19 @@ export function countValues(rows: Row[], valuesOf: (flag: FlagJson) => string[])
 export interface Status {
   kind: "on" | "off" | "killed" | "archived" | "config";
   text: string;
-  /** What the definition has, or what overrides it. It is not a claim about who gets what. */
+  /** Who killed the flag, or that it is off. */
   detail?: string;
 }
 
-function describeDefinition({ rules = [], prerequisites = [], default: serve }: FlagJson): string {
-  return [
-    prerequisites.length > 0 && counted(prerequisites.length, "prerequisite"),
-    rules.length > 0 && counted(rules.length, "rule"),
-    serve?.split ? "default split" : serve?.variant && `default ${serve.variant}`,
-  ]
-    .filter(Boolean)
-    .join(", ");
+/** servesOf returns the server's phrase for what a flag serves, with the day of a launch in the browser's time zone. */
+function servesOf({ serves, servesFrom }: FlagStateJson): string | undefined {
+  return servesFrom ? `From ${formatLocalDay(servesFrom)}` : serves;
 }
 
-/** stoppedPrerequisite names the first prerequisite that is killed, off or archived. */
-export function stoppedPrerequisite(
-  flag: FlagJson | undefined,
-  states: ReadonlyMap<string, FlagStateJson> | undefined,
-): string | undefined {
-  return flag?.prerequisites?.flatMap(({ flag: key = "" }) => {
-    const state = states?.get(key);
-    const kind = state && statusOf(state).kind;
-    return kind && kind !== "on" && kind !== "config" ? [`${key} is ${kind}`] : [];
-  })[0];
-}
-
-/** statusOf labels the status that the server reports. A server of an earlier release reports none, and gets that of the definition. */
-export function statusOf({ status, killed, flag = {}, exposures = [] }: FlagStateJson): Status {
-  const owners = [...new Set(exposures.map(({ owner = "" }) => owner.split("/")[0]))].join(", ");
-  const overrides = owners && `(${owners})`;
+/** statusOf labels what the server reports. A server of an earlier release sends no phrase, so its status stands in. */
+export function statusOf(state: FlagStateJson): Status {
+  const { status, killed, flag = {}, exposures = [] } = state;
+  const text = servesOf(state);
   switch (status || (flag.archived ? "archived" : killed ? "killed" : flag.enabled || flag.kind === "config" ? "on" : "off")) {
     case "archived":
       return { kind: "archived", text: "Archived" };
@@ -111,12 +94,24 @@ export function statusOf({ status, killed, flag = {}, exposures = [] }: FlagStat
       return { kind: "killed", text: "Killed", detail: by?.kind === "system" ? "automatically" : by?.id && `by ${by.id}` };
     }
     case "off":
-      return { kind: "off", text: "Off", detail: overrides };
+      return { kind: "off", text: text ?? "Off", detail: text && "(off)" };
     default:
-      return flag.kind === "config"
-        ? { kind: "config", text: overrides ? "Config" : valueText(flag.value), detail: overrides }
-        : { kind: "on", text: "On", detail: overrides || describeDefinition(flag) };
+      return flag.kind === "config" ? { kind: "config", text: text ?? "Config" } : { kind: "on", text: text ?? "On" };
   }
+}
+
+/** withDependents adds to keys the flags that have one of them as a direct or indirect prerequisite, because their phrases depend on it. */
+export function withDependents(keys: Iterable<string>, states: ReadonlyMap<string, FlagStateJson> = new Map()): Set<string> {
+  const all = new Set(keys);
+  for (let size = 0; size < all.size;) {
+    size = all.size;
+    for (const [key, { flag }] of states) {
+      if (flag?.prerequisites?.some((p) => all.has(p.flag ?? ""))) {
+        all.add(key);
+      }
+    }
+  }
+  return all;
 }
 
 const targetings = new WeakMap<FlagJson, string>();

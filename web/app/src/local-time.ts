@@ -17,24 +17,33 @@ function formatParts(time: Date, timeZone: string | undefined): Record<string, s
   return Object.fromEntries(format.formatToParts(time).map((part) => [part.type, part.value]));
 }
 
+/** dateText has the year unless the time lies in the next eleven months. */
+function dateText(time: Date, { day, month, year }: Record<string, string | undefined>): string {
+  const [now, horizon] = [new Date(), new Date()];
+  horizon.setMonth(now.getMonth() + 11);
+  return `${day} ${month}${time < now || time > horizon ? ` ${year}` : ""}`;
+}
+
+/** formatLocalDay returns the day of an instant in the browser's time zone, such as "1 March". */
+export const formatLocalDay = (at: string): string => dateText(new Date(at), formatParts(new Date(at), undefined));
+
 /**
  * formatInstant formats a time as the server's effects do, such as "1 March 2099, 06:00 +01:00". It has the year unless it lies in the next
  * eleven months. The time zone defaults to the browser's.
  */
 export function formatInstant(at: string, timeZone?: string): string {
-  const [time, now, horizon] = [new Date(at), new Date(), new Date()];
+  const time = new Date(at);
   if (Number.isNaN(time.getTime())) {
     return at;
   }
-  horizon.setMonth(now.getMonth() + 11);
   let parts;
   try {
     parts = formatParts(time, timeZone || undefined);
   } catch {
     parts = formatParts(time, undefined); // the browser does not know the zone; the result has the offset that it uses
   }
-  const { day, month, year, hour, minute, second, timeZoneName = "" } = parts;
-  const date = `${day} ${month}${time < now || time > horizon ? ` ${year}` : ""}`;
+  const { hour, minute, second, timeZoneName = "" } = parts;
+  const date = dateText(time, parts);
   return `${date}, ${hour}:${minute}${second === "00" ? "" : `:${second}`} ${timeZoneName.replace(/^GMT(\+00:00)?/, "") || "UTC"}`;
 }
 

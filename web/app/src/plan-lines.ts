@@ -1,4 +1,6 @@
-// Rewrites the server's summary of a rollout plan for reviewers. A line or step in an unknown format is kept unchanged.
+// Describes the plan of a rollout for reviewers. A detail with an unknown code keeps the message of the server.
+import type { ChangedDetailJson, ChangedItemJson } from "./api/hoist/v1/change_pb";
+import { decodeRecord } from "./diff";
 import { counted } from "./format";
 import { formatLimit, metricLimit } from "./measurements";
 import type { PlanMetric } from "./plan-metric";
@@ -61,21 +63,37 @@ function describeMetric(m: PlanMetric): string {
   return [...lines, origin && `Source: ${origin}`, query && `Query: ${query}`].filter(Boolean).join("\n");
 }
 
-const actions: Record<string, string> = { start: "Starts a rollout.", retry: "Retries the rollout." };
-
-/** describePlanLine returns the readable form of one line of a rollout or template in a change request. Details follow a line break. */
-export function describePlanLine(line: string): string {
-  const [, metric, dryRun] = /^metric (\{.*\})( \(dry run: .*\))?$/.exec(line) ?? [];
-  if (metric) {
-    return `${dryRun ? "Report only, the result is ignored: " : ""}${describeMetric(JSON.parse(metric) as PlanMetric)}`;
-  }
-  return (
-    actions[line] ?? line.replace(/^currently: /, "Last status of the rollout: ").replace(/^(onFailure|earlyPromote|rollbackWindow): /, "")
-  );
+/** The record of the action of a rollout or an experiment. */
+interface Action {
+  move?: string;
+  variant?: string;
+  reason?: string;
+  supersede?: boolean;
 }
 
-/** describePlanTarget rewrites the line that names a flag's new variant, with keys between backticks. It returns "" for other lines. */
-export function describePlanTarget(line: string): string {
-  const [, flag, rule, variant] = /^flag (\S+) \((?:default|rule:(\S+))\) to variant (\S+)$/.exec(line) ?? [];
-  return flag ? `Moves ${rule ? `rule \`${rule}\`` : "the default"} of \`${flag}\` to \`${variant}\`.` : "";
+/** actionOf returns the action that an item performs on a rollout or an experiment. */
+export const actionOf = ({ details = [] }: ChangedItemJson): Action =>
+  decodeRecord<Action>(details.find((d) => d.code === "action")?.record) ?? {};
+
+const actions: Record<string, string | undefined> = { start: "Starts a rollout.", retry: "Retries the rollout." };
+
+/** describeDetail returns the readable form of one fact about a rollout or template. Further facts follow a line break. */
+export function describeDetail(item: ChangedItemJson, { code, message = "", record }: ChangedDetailJson): string {
+  const metric = code === "metric" || code === "dry-run-metric" ? decodeRecord<PlanMetric>(record) : undefined;
+  if (metric) {
+    return `${code === "metric" ? "" : "Report only, the result is ignored: "}${describeMetric(metric)}`;
+  }
+  const { move = "", reason, supersede } = actionOf(item);
+  return (code === "action" && item.kind === "rollout" && !reason && !supersede && actions[move]) || message;
+}
+
+/** describePlanTarget names the new variant of a rollout's flag, with keys between backticks. It returns "" for a config. */
+export function describePlanTarget(item: ChangedItemJson): string {
+  const {
+    flag,
+    seat = "",
+    target,
+  } = decodeRecord<{ flag?: string; seat?: string; target?: { variant?: string; value?: unknown } }>(item.after) ?? {};
+  const part = seat.startsWith("rule:") ? `rule \`${seat.slice("rule:".length)}\`` : "the default";
+  return target?.variant && target.value === undefined ? `Moves ${part} of \`${flag}\` to \`${target.variant}\`.` : "";
 }

@@ -1,5 +1,6 @@
-// Validation problems that the API returns.
+// The errors, warnings and blockers that the API returns.
 import type { ProblemJson } from "./api/hoist/v1/common_pb";
+import type { RevertNoteJson } from "./api/hoist/v1/history_pb";
 import { withLocalTimes } from "./local-time";
 
 /** The name of one item, by the list that holds it. */
@@ -51,36 +52,6 @@ export function describeProblem(p: ProblemJson): string {
   return location ? `${location.charAt(0).toUpperCase()}${location.slice(1)}: ${p.message}` : (p.message ?? "");
 }
 
-/**
- * Matches the commands that have an equivalent in the web UI. Cluster operations have none, and the environment dialogs reword "env
- * policy".
- */
-const cliCommand =
-  /\bhoist (change|env (?!policy)\w+|experiment|flag|guard|member|metric|notification|promotion|rollout|route|template|token list|validate)\b|--change TITLE/;
-
-/**
- * withoutCommands removes the remedies that name a CLI command from a message: "not found; `hoist route list` shows them" becomes "not
- * found".
- */
-export function withoutCommands(message: string): string {
-  const clauses = message.replace(/ \([^()]*\)/g, (aside) => (cliCommand.test(aside) ? "" : aside)).split("; ");
-  return clauses.filter((clause, i) => i === 0 || !cliCommand.test(clause)).join("; ");
-}
-
-/**
- * withoutOperation removes the API's verb and tenant from an error message: `flag.put flag "a" in default/dev: …` becomes `Flag "a": …`.
- */
-export function withoutOperation(message: string): string {
-  const [prefix, kind = "", quoted, last] = /^[a-z-]+\.[a-z-]+ ([a-z]+) (?:("[^"]*") in \S+|[^\s/]+\/(\S+)): /.exec(message) ?? [];
-  return prefix ? `${kind.charAt(0).toUpperCase()}${kind.slice(1)} ${quoted ?? last}: ${message.slice(prefix.length)}` : message;
-}
-
-/** parseWarning splits a warning of a receipt into its message and, for a lint finding, the JSON pointer that the API puts before it. */
-export function parseWarning(warning: string): ProblemJson {
-  const [, field, message] = /^(\/\S*): (.*)$/s.exec(warning) ?? [];
-  return field ? { field, message } : { message: warning };
-}
-
 /** asSentence capitalizes a message and ends it with a full stop. It keeps a leading key such as "new-checkout". */
 export const asSentence = (message: string): string =>
   message.replace(/^[a-z](?=[a-z]*[ :,])/, (first) => first.toUpperCase()).replace(/[^.!?]$/, "$&.");
@@ -88,10 +59,34 @@ export const asSentence = (message: string): string =>
 /** splitAtVariants splits a message at the variants that it quotes, which get the odd indexes. Other quoted text stays as it is. */
 export const splitAtVariants = (message: string): string[] => message.split(/(?<=\b(?:[Vv]ariant|[Ss]erves|keeps) )["“]([\w.-]+)["”]/);
 
-/** describeWarning returns a warning as a sentence, without a JSON pointer, a hint for the CLI, or the prefix by which programs match it. */
-export function describeWarning(warning: string): string {
-  const message = describeProblem(parseWarning(warning))
-    .replace(/ \(see hoist [a-z ]+\)$/, "")
-    .replace(/^(in use|possibly in use|trigger|partial data|text changed): /, "");
-  return asSentence(withLocalTimes(withoutCommands(message)));
+/** The headings of the warnings whose message does not stand alone, by code. */
+const headings: Record<string, string | undefined> = {
+  "approvals-cleared": "Approvals cleared",
+  "not-measured": "Not measured",
+  "too-few-approvers": "Too few approvers",
+};
+
+/** warningsOf returns the warnings of a receipt or a request as data. A server of an earlier release sends only their strings. */
+export const warningsOf = (of: { warnings?: string[]; warningDetails?: ProblemJson[] } | undefined): ProblemJson[] =>
+  of?.warningDetails ?? of?.warnings?.map((message) => ({ message })) ?? [];
+
+/** describeWarning returns a warning as a sentence. It omits a remedy that is a command. */
+export function describeWarning(p: ProblemJson): string {
+  const text = [headings[p.code ?? ""], describeProblem(p)].filter(Boolean).join(": ");
+  return asSentence(withLocalTimes(p.remedy && !p.command ? `${text}; ${p.remedy}` : text));
+}
+
+/** describeFailure returns a blocker, or the cause of a failure, as a sentence. It omits the remedy, which the screen offers as a button. */
+export const describeFailure = (p: ProblemJson): string => describeWarning({ message: p.message });
+
+/** objectOf returns the kind and the key of the object of a problem. Both are empty if it has none. */
+export function objectOf({ object = "" }: ProblemJson = {}): { kind: string; key: string } {
+  const [kind = "", ...key] = object.split("/");
+  return { kind, key: key.join("/") };
+}
+
+/** revertNotes returns the notes of a revert as sentences. It omits the overrides of a flag that is not reverted. */
+export function revertNotes(notes: RevertNoteJson[] = []): string[] {
+  const isSkipped = ({ object, key }: RevertNoteJson) => notes.some((n) => n.kind === "skipped" && n.object === object && n.key === key);
+  return [...new Set(notes.filter((n) => n.kind !== "override" || !isSkipped(n)).map((n) => asSentence(n.message ?? "")))];
 }

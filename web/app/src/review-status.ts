@@ -4,7 +4,6 @@ import type { ActorJson } from "./api/hoist/v1/common_pb";
 import type { EnvironmentPolicyJson } from "./api/hoist/v1/environment_pb";
 import type { PromotionJson } from "./api/hoist/v1/promotion_pb";
 import type { SelfResponseJson } from "./api/hoist/v1/token_pb";
-import { describeWarning } from "./problems";
 
 const statusLabels: Record<string, string> = {
   PENDING: "Awaiting approval",
@@ -135,24 +134,3 @@ export function promotionAsChange(p: PromotionJson): ChangeJson {
     author: p.createdBy,
   };
 }
-
-/**
- * describeBlocker replaces the revision numbers of a conflict or a stale promotion with a sentence, and omits remedies that are buttons.
- */
-export function describeBlocker(message = ""): string {
-  const [conflict, kind = "", key, event] =
-    /^(\w+) "([^"]+)" was (changed|deleted)\b.* at revision \d+, after the request was made;/.exec(message) ?? [];
-  if (conflict) {
-    return `The ${kind} ${key} was ${event} after this request was made.`;
-  }
-  const [stale, source, sourceNow, sourceThen, target, targetNow, targetThen] =
-    /(\S+) is at revision (\d+), validated at (\d+); (\S+) is at revision (\d+), validated at (\d+); validate again/.exec(message) ?? [];
-  const changed =
-    [sourceNow !== sourceThen && source, targetNow !== targetThen && target].filter(Boolean).join(" and ") || "an environment";
-  return stale
-    ? `This promotion is out of date because ${changed} changed after it was validated.`
-    : describeCause(message.replace(/; validate again$/, ""));
-}
-
-/** describeCause lays out a blocker, a cause or a warning of the server, without its error code or the label "removed". */
-export const describeCause = (message: string): string => describeWarning(message.replace(/^([A-Z_]+|removed): /, ""));

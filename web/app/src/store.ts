@@ -10,6 +10,7 @@ import type { RolloutJson } from "./api/hoist/v1/rollout_pb";
 import type { ScheduleJson } from "./api/hoist/v1/schedule_pb";
 import type { SelfResponseJson } from "./api/hoist/v1/token_pb";
 import { query } from "./address";
+import { withDependents } from "./flag-rows";
 import { promotionAsChange, withTitle } from "./review-status";
 import { takeSignOnError, signInByLink } from "./session";
 
@@ -125,6 +126,24 @@ export async function loadReviews(): Promise<void> {
   reviews.value = [...(changes ?? []).map(withTitle), ...promotions].sort(
     (a, b) => Date.parse(b.createdAt ?? "") - Date.parse(a.createdAt ?? ""),
   );
+  await loadLaunches();
+}
+
+/** The scheduled change requests for which the flags were last loaded, by environment. */
+const knownLaunches = new Map<string, string>();
+
+/** loadLaunches reloads the flags of each environment whose scheduled requests have changed, because a phrase names a flag's launch. */
+async function loadLaunches(): Promise<void> {
+  await Promise.all(
+    environments.value.map(async ({ key: env = "" }) => {
+      const scheduled = reviews.value.filter((c) => c.environment === env && c.status === "SCHEDULED");
+      const [known, launches] = [knownLaunches.get(env), scheduled.map((c) => `${c.id} ${c.revision}`).join()];
+      knownLaunches.set(env, launches);
+      if (known !== undefined && known !== launches) {
+        await loadFlags(env);
+      }
+    }),
+  );
 }
 
 async function fetchAuditEvents(): Promise<AuditRowJson[]> {
@@ -164,7 +183,8 @@ async function loadChanges(before: EnvironmentJson[], now: EnvironmentJson[]): P
   await Promise.all(
     touched.map(async (env) => {
       const about = rows.filter((r) => r.environment === env);
-      const keys = new Set(about.map((r) => /^flag\/(.*)$/.exec(r.target ?? "")?.[1] ?? ""));
+      const written = about.map((r) => /^flag\/(.*)$/.exec(r.target ?? "")?.[1] ?? "");
+      const keys = withDependents(written, flags.value.get(env));
       const named = followsAudit && about.length > 0 && !keys.has("") && keys.size <= maxSingleFetches;
       await Promise.all([loadOverrides(env), ...(named ? [...keys].map((key) => refresh(env, key)) : [loadFlags(env)])]);
     }),

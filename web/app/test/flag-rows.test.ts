@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { FlagJson } from "../src/api/hoist/v1/flag_pb";
-import { columnsOf, rowsOf, sortRows, statusOf, targetingOf } from "../src/flag-rows";
+import { columnsOf, rowsOf, sortRows, statusOf, targetingOf, withDependents } from "../src/flag-rows";
 
 const statesByKey = (...all: FlagJson[]) => new Map(all.map((flag) => [flag.key ?? "", { flag }]));
 
@@ -17,13 +17,17 @@ const flag = (more: FlagJson): FlagJson => ({
   ...more,
 });
 
-test("statusOf: follows the server's status, not the definition", () => {
-  const exposures = [{ owner: "schedule/launch" }];
-  assert.deepEqual(statusOf({ flag: flag({ enabled: false }), status: "on", exposures }), { kind: "on", text: "On", detail: "(schedule)" });
-  assert.equal(statusOf({ flag: flag({}), status: "off", exposures }).text, "Off");
-  assert.equal(statusOf({ flag: flag({ rules: [{ id: "staff" }] }), status: "on" }).detail, "1 rule, default off");
-  assert.equal(statusOf({ flag: { kind: "config", value: 5 }, status: "on" }).text, "5");
-  assert.equal(statusOf({ flag: { kind: "config", value: 5 }, status: "on", exposures }).text, "Config");
+test("statusOf: shows the server's phrase, and the day of a launch in the browser's time zone", () => {
+  assert.deepEqual(statusOf({ flag: flag({ enabled: false }), status: "on", serves: "Staff" }), { kind: "on", text: "Staff" });
+  const servesFrom = new Date(2099, 0, 5, 0, 30).toISOString();
+  assert.equal(statusOf({ flag: flag({}), status: "off", serves: "From 4 January 2099", servesFrom }).text, "From 5 January 2099");
+  assert.equal(statusOf({ flag: flag({}), status: "off" }).text, "Off");
+});
+
+test("withDependents: follows prerequisites", () => {
+  const needing = (key: string) => ({ flag: flag({ prerequisites: [{ flag: key }] }) });
+  const states = new Map(Object.entries({ c: needing("b"), b: needing("a"), d: needing("x") }));
+  assert.deepEqual([...withDependents(["a"], states)], ["a", "b", "c"]);
 });
 
 test("sortRows: puts rows without a value last in both directions", () => {

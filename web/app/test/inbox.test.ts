@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { rejectedPromotions } from "../src/rejected-promotions";
-import { awaitsAuthor, describeCause } from "../src/review-status";
+import { awaitsAuthor } from "../src/review-status";
 import { unresolvedGuards } from "../src/unresolved-guards";
 
 test("awaitsAuthor: covers returned, blocked and approved requests", () => {
@@ -59,11 +59,4 @@ test("rejectedPromotions: omits promotions that are old or were proposed again",
     rejectedPromotions(own, Date.parse("2040-01-21T00:00:00Z")).map((p) => p.id),
     ["waiting"],
   );
-});
-
-test("describeCause: omits labels and error codes", () => {
-  assert.deepEqual(["removed: segment big loses 2 of its 2 included keys", "CONFLICT: the flag was changed"].map(describeCause), [
-    "Segment big loses 2 of its 2 included keys.",
-    "The flag was changed.",
-  ]);
 });

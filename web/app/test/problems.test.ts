@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { formatInstant, withLocalTimes } from "../src/local-time";
-import { describeProblem, describeWarning, splitAtVariants, withoutCommands, withoutOperation } from "../src/problems";
+import { describeProblem, describeWarning, revertNotes, splitAtVariants, warningsOf } from "../src/problems";
 
 test("splitAtVariants: finds quoted variants, and leaves quoted values", () => {
   assert.deepEqual(splitAtVariants('Variant "blue" is never served.'), ["Variant ", "blue", " is never served."]);
@@ -10,31 +10,35 @@ test("splitAtVariants: finds quoted variants, and leaves quoted values", () => {
   assert.deepEqual(splitAtVariants('The string "true" is not a boolean.'), ['The string "true" is not a boolean.']);
 });
 
-test("withoutCommands: removes only the remedies that the web UI offers too", () => {
-  assert.equal(withoutCommands("route not found; `hoist route list` shows them"), "route not found");
-  assert.equal(
-    withoutCommands("flag a is named by 1 token(s); it fails (see hoist token list)"),
-    "flag a is named by 1 token(s); it fails",
-  );
-  assert.equal(withoutCommands("it needs version 5; run hoist cluster finalize"), "it needs version 5; run hoist cluster finalize");
-});
-
-test("withoutOperation: keeps the object and the reason", () => {
-  assert.equal(withoutOperation('flag.put flag "a.b" in default/dev: it is locked: ask ann'), 'Flag "a.b": it is locked: ask ann');
-  assert.equal(withoutOperation("environment.delete environment default/staging: it is protected"), "Environment staging: it is protected");
-  assert.equal(withoutOperation("example.com is unreachable: try again"), "example.com is unreachable: try again");
-});
-
 test("describeProblem: has the same location in a change request as in a direct write", () => {
   for (const prefix of ["", "/segment", "/commands/0", "/commands/0/segment"]) {
     assert.equal(describeProblem({ field: `${prefix}/rules/0/if/1`, message: "is empty" }), "Rule 1, clause 2: is empty");
   }
 });
 
-test("describeWarning: has no JSON pointer and no prefix for programs", () => {
-  assert.equal(describeWarning('/rules/0/then: serves "off"'), 'Rule 1: serves "off".');
-  assert.equal(describeWarning("in use: flag a was evaluated (see hoist flag usage)"), "Flag a was evaluated.");
-  assert.equal(describeWarning("new-checkout has a schedule"), "new-checkout has a schedule.");
+test("describeWarning: has no JSON pointer and no command", () => {
+  assert.equal(describeWarning({ field: "/rules/0/then", message: 'serves "off"' }), 'Rule 1: serves "off".');
+  assert.equal(
+    describeWarning({ message: "flag a is killed", remedy: "to end that", command: "hoist flag unkill a" }),
+    "Flag a is killed.",
+  );
+  assert.equal(describeWarning({ message: "new-checkout has a twin", remedy: "cancel one" }), "new-checkout has a twin; cancel one.");
+});
+
+test("warningsOf: shows the strings of a server that sends no details", () => {
+  assert.deepEqual(warningsOf({ warnings: ["in use: a"] }), [{ message: "in use: a" }]);
+});
+
+test("revertNotes: omits the overrides of a flag that is not reverted", () => {
+  const notes = [
+    { kind: "skipped", key: "a", message: "flag a is not reverted: rollout a-2 needs it; abort the rollout first" },
+    { kind: "override", key: "a", message: "flag a: rollout a-2 is not stopped and still controls its default" },
+    { kind: "override", key: "b", message: "flag b: it stays killed" },
+  ];
+  assert.deepEqual(revertNotes(notes), [
+    "Flag a is not reverted: rollout a-2 needs it; abort the rollout first.",
+    "Flag b: it stays killed.",
+  ]);
 });
 
 test("withLocalTimes: formats the server's times, and keeps quoted input", () => {

@@ -4,9 +4,9 @@ import type { ChangeJson } from "../src/api/hoist/v1/change_pb";
 import { auditCsv } from "../src/audit-export";
 import { describeEvent } from "../src/changes";
 import { fromLocalInput, parseInstant, toLocalInput } from "../src/local-time";
-import { describePlanLine } from "../src/plan-lines";
+import { describeDetail } from "../src/plan-lines";
 import { describeMembers, choosePair, groupItems, targetsOf } from "../src/promotion-plan";
-import { awaitsApprovalBy, describeBlocker, missingApprovals, reviewStatus } from "../src/review-status";
+import { awaitsApprovalBy, missingApprovals, reviewStatus } from "../src/review-status";
 import { describeStepEvent } from "../src/rollout-audit";
 import { describeStoredSchedule } from "../src/schedule-text";
 
@@ -112,24 +112,16 @@ test("groupItems: offers an unchanged flag whose nested segment differs", () => 
   assert.deepEqual([candidates, rest], [[{ key: "f", kind: "flag", items: [items[0]] }], items.slice(1)]);
 });
 
-test("describePlanLine: describes metrics, and keeps compound conditions", () => {
-  const describeLine = (line: string) => describePlanLine(line).replaceAll("\u00a0", " ");
+test("describeDetail: describes metrics, and keeps compound conditions", () => {
+  const describeLine = (code: string, metric: string) => describeDetail({}, { code, record: btoa(metric) }).replaceAll("\u00a0", " ");
   assert.equal(
-    describeLine('metric {"name":"errors","failureCondition":"result > 2","failureLimit":1,"guardStable":true}'),
+    describeLine("metric", '{"name":"errors","failureCondition":"result > 2","failureLimit":1,"guardStable":true}'),
     "Metric errors must stay below 2.\n1 failure is tolerated. The stable variant is measured too.",
   );
   assert.match(
-    describeLine('metric {"name":"e","failureCondition":"result > 2 && false"} (dry run: its result is ignored)'),
+    describeLine("dry-run-metric", '{"name":"e","failureCondition":"result > 2 && false"}'),
     /^Report only.*fails if result > 2 && false/,
   );
-});
-
-test("describeBlocker: names the environment that changed", () => {
-  assert.match(
-    describeBlocker("staging is at revision 38, validated at 38; production is at revision 164, validated at 35; validate again"),
-    /^This promotion is out of date because production changed after/,
-  );
-  assert.equal(describeBlocker("it is frozen"), "It is frozen.");
 });
 
 test("describeStepEvent: reports an advance only if the audience grew", () => {

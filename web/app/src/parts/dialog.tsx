@@ -3,9 +3,10 @@ import { signal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { ApiError, writeWarnings } from "../api";
+import type { ProblemJson } from "../api/hoist/v1/common_pb";
 import { counted } from "../format";
 import { withLocalTimes } from "../local-time";
-import { describeProblem, describeWarning, withoutCommands, withoutOperation } from "../problems";
+import { describeProblem, describeWarning, objectOf } from "../problems";
 import { Icon, type IconName } from "./basics";
 import { ErrorMessage } from "./fields";
 
@@ -90,7 +91,11 @@ export function errorText(e: unknown): string {
     return e instanceof Error ? e.message : String(e);
   }
   const problems = e.problems.map(describeProblem).join("; "); // more specific than the message
-  return withLocalTimes(withoutCommands(problems || withoutOperation(e.message)));
+  const { kind, key } = objectOf(e.detail);
+  const cause = key && e.detail?.message && `${kind.charAt(0).toUpperCase()}${kind.slice(1)} "${key}": ${e.detail.message}`;
+  // The whole message is kept where possible, because it may name a target that is not an object, such as a field.
+  const message = e.detail?.remedy && e.detail.message ? e.detail.message : e.message;
+  return withLocalTimes(problems || cause || message);
 }
 
 function Dialog({ question }: { question: DialogOptions }) {
@@ -210,7 +215,7 @@ const HideButton = () => (
 );
 
 /** WriteWarnings takes one line until it is expanded. It is not part of the toast, which may be about something else. */
-function WriteWarnings({ warnings, alone }: { warnings: string[]; alone: boolean }) {
+function WriteWarnings({ warnings, alone }: { warnings: ProblemJson[]; alone: boolean }) {
   return (
     <div class="write-warnings">
       <Icon name="warn" />
@@ -218,7 +223,7 @@ function WriteWarnings({ warnings, alone }: { warnings: string[]; alone: boolean
         <summary>Your change has {counted(warnings.length, "warning")}</summary>
         <ul>
           {warnings.map((warning) => (
-            <li key={warning}>{describeWarning(warning)}</li>
+            <li key={warning.message}>{describeWarning(warning)}</li>
           ))}
         </ul>
       </details>

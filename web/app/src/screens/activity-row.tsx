@@ -106,7 +106,7 @@ export function ChangedObject({ object, at, change, details, count = 0, reversal
           <h3>
             <a href={screen({ [kind]: key })}>{key}</a>
           </h3>
-          {state ? <StatusLabel env={env} state={state} /> : <span class="tag">{kind}</span>}
+          {state ? <StatusLabel state={state} /> : <span class="tag">{kind}</span>}
         </header>
         <div class="what">
           {children}

@@ -40,9 +40,8 @@ async function loadBaseline(env: string, since: string): Promise<Baseline> {
     if (!isNotFound(e)) {
       throw e;
     }
-    const [, event, at] = /(was created|history begins) at (\S+) \(revision/.exec(e.message) ?? [];
-    const start = parseInstant(at ?? null);
-    if (start && event === "was created") {
+    const start = e.detail?.at;
+    if (start && e.detail.code === "before-creation") {
       return { gap: `${env} was created on ${formatInstant(start)}.`, created: true };
     }
     // The default environments have no creation event. Nothing is missing if the audit log still has its first event.

@@ -8,7 +8,7 @@ import { withLocalTimes } from "../local-time";
 import { CodeText } from "../parts/basics";
 import { Diff } from "../parts/diff";
 import { Ladder } from "../parts/ladder";
-import { describePlanLine, describePlanTarget } from "../plan-lines";
+import { describeDetail, describePlanTarget } from "../plan-lines";
 import { describeStoredSchedule } from "../schedule-text";
 import { flags } from "../store";
 import { KilledBy } from "../switch";
@@ -23,30 +23,29 @@ const capitalize = (text: string) => text.charAt(0).toUpperCase() + text.slice(1
 /** Description shows an item that has no two versions to compare, such as a kill, a schedule or the plan of a rollout. */
 function Description({ item }: { item: ChangedItemJson }) {
   const record = definitionKind(item.kind) ? undefined : decodeRecord<unknown>(item.after);
-  const lines =
+  const details =
     item.kind === "schedule" && record
-      ? describeStoredSchedule(record)
-      : (item.lines ?? [])
-          .filter((line) => !(item.steps && line.startsWith("steps: ")))
-          .map((line) => (item.kind === "rollout" || item.kind === "template" ? describePlanLine(line) : withLocalTimes(line)));
+      ? describeStoredSchedule(record).map((message) => ({ code: "", message }))
+      : (item.details ?? item.lines?.map((line) => ({ code: "", message: withLocalTimes(line) })) ?? []).filter((d) => d.code !== "steps");
   return (
     <>
       {item.steps && <Ladder steps={item.steps} low />}
       <ul>
         {item.change === "removed" && <li>Deleted</li>}
-        {lines.map((line, i) => {
-          const [text = "", ...details] = line.split("\n");
+        {details.map((detail, i) => {
+          const [text = "", ...more] = describeDetail(item, detail).split("\n");
+          const target = detail.code === "target" && describePlanTarget(item);
           return (
             <li key={i}>
-              {item.kind === "rollout" && describePlanTarget(text) ? <CodeText text={describePlanTarget(text)} /> : capitalize(text)}
-              {details.length > 0 && <p class="small muted">{details.join("\n")}</p>}
+              {target ? <CodeText text={target} /> : capitalize(text)}
+              {more.length > 0 && <p class="small muted">{more.join("\n")}</p>}
             </li>
           );
         })}
       </ul>
       {record !== undefined && (
         <details>
-          <summary>Complete {item.kind === "schedule" ? "schedule" : "plan"}</summary>
+          <summary>Complete {item.kind === "schedule" || item.kind === "route" ? item.kind : "plan"}</summary>
           <pre tabIndex={0} role="region" aria-label={`Plan of ${item.key}`}>
             {JSON.stringify(record, null, 2)}
           </pre>
@@ -74,7 +73,7 @@ function Differences({ item, env, linked = true, compared }: Options & { item: C
     return { before, after, summary: kind ? summarizeDiff(kind, before, after) : [] };
   }, [kind, item.before, item.after]);
   const kill =
-    item.lines?.includes("no longer killed") &&
+    item.verb === "flag.unkill" &&
     flags.value
       .get(env ?? "")
       ?.get(item.key ?? "")

@@ -4,7 +4,8 @@ import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { counted } from "../format";
 import { Fact } from "../parts/basics";
 import { ErrorMessage } from "../parts/fields";
-import { describeWarning, parseWarning } from "../problems";
+import type { ProblemJson } from "../api/hoist/v1/common_pb";
+import { describeWarning } from "../problems";
 
 /** usePublishedHeight sets a CSS variable to the element's height, so that the page and the toasts can keep clear of it. */
 function usePublishedHeight(variable: string) {
@@ -31,7 +32,7 @@ interface Props {
   /** How many users of the sample are affected, if that is known. */
   affected?: string;
   /** The warnings of a dry run. Those of a field are shown beside that field instead. */
-  warnings?: string[];
+  warnings?: ProblemJson[];
   /** Renders the diff, while it is open. */
   details: () => ComponentChildren;
   /** What the user must see before saving, such as a concurrent edit. */
@@ -47,7 +48,7 @@ interface Props {
 export function DraftBar({ effect, affected, warnings = [], details, notices, reason, setReason, error, discard, children }: Props) {
   const [open, setOpen] = useState(false);
   const summary = usePublishedHeight("--draft-bar-height");
-  const general = warnings.filter((w) => !parseWarning(w).field);
+  const general = warnings.filter((w) => !w.field);
   return (
     <section class={open ? "draft-bar open" : "draft-bar"} aria-labelledby="unsaved">
       {open && (
@@ -55,7 +56,7 @@ export function DraftBar({ effect, affected, warnings = [], details, notices, re
           {general.length > 0 && (
             <ul class="facts" aria-label="Warnings">
               {general.map((warning) => (
-                <Fact key={warning} icon="warn">
+                <Fact key={warning.message} icon="warn">
                   {describeWarning(warning)}
                 </Fact>
               ))}

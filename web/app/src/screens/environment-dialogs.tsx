@@ -8,7 +8,7 @@ import { CheckField, formState } from "../parts/choices";
 import { errorText, openDialog, toast } from "../parts/dialog";
 import { TextField } from "../parts/fields";
 import { policyLabels, policyValue } from "../policy";
-import { poll } from "../store";
+import { environments, poll } from "../store";
 import { write } from "../write";
 import { readEnvironment, readEnvironments } from "./policy-form";
 import { environmentKeys, settingsChanged } from "./settings-section";
@@ -192,18 +192,22 @@ export function orderEnvironments(): void {
   });
 }
 
-/** blockerText replaces the CLI commands in the server's reasons with the corresponding settings. */
-const blockerText = (e: unknown): string =>
-  errorText(e)
-    .replace(/run hoist env policy \S+ --protected=false first/, "turn off Protected in its policy first")
-    .replace("name another source with hoist env policy --allow-from", "choose other promotion sources in their policies");
+/** blockerText adds the settings that keep an environment from being deleted to the server's reasons. */
+function blockerText(e: unknown, key: string): string {
+  const all = environments.value;
+  const remedies = [
+    all.some((env) => env.key === key && env.policy?.protected) && "turn off Protected in its policy first",
+    all.some((env) => env.key !== key && env.policy?.allowFrom?.includes(key)) && "choose other promotion sources in their policies",
+  ];
+  return [errorText(e), ...remedies].filter(Boolean).join("; ");
+}
 
 /** deleteEnvironment first makes a dry run, so that the user need not confirm a deletion that the server would reject. */
 export async function deleteEnvironment({ key = "", flags = 0, segments = 0 }: EnvironmentJson): Promise<void> {
   try {
     await write("EnvironmentService/Delete", { key, write: { dryRun: true } });
   } catch (e) {
-    toast.value = { text: blockerText(e), harm: true };
+    toast.value = { text: blockerText(e, key), harm: true };
     return;
   }
   openDialog({

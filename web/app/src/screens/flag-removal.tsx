@@ -9,7 +9,7 @@ import { errorText, openDialog, toast } from "../parts/dialog";
 import { TextField } from "../parts/fields";
 import { EnvironmentChoice, type Outcomes, succeeded, summarizeOutcomes, writeInEach } from "../parts/outcomes";
 import { whyNotAllowed } from "../permissions";
-import { describeWarning } from "../problems";
+import { describeWarning, warningsOf } from "../problems";
 import { cacheFlag, environments, flags, refresh } from "../store";
 import { type Proposal, write, type Written } from "../write";
 import { effectOf, EnvironmentEffects, usePreview } from "./effect";
@@ -73,7 +73,7 @@ async function checkRemoval(removal: Removal, env: string, keys: string[]): Prom
       return { warnings: [`${key} was not checked for use, because selected flags depend on it.`] }; // its dry run would fail
     }
     return send(removal, env, key, { dryRun: true }, "Validation").then(
-      (result) => ({ result, warnings: (result.receipt?.warnings ?? []).map(describeWarning) }),
+      (result) => ({ result, warnings: warningsOf(result.receipt).map(describeWarning) }),
       (e: unknown) => ({ warnings: [errorText(e)] }),
     );
   };

@@ -34,13 +34,7 @@ export function EnvironmentSummaries({ env, flag, drafting }: { env: string; fla
             <div key={key} class={key === env ? "here" : undefined}>
               <dt>{key === env ? key : <a href={href({ env: key })}>{key}</a>}</dt>
               <dd>
-                {key === env && drafting ? (
-                  <span class="badge live">Draft</span>
-                ) : there ? (
-                  <StatusLabel env={key} state={there} />
-                ) : (
-                  "loading…"
-                )}
+                {key === env && drafting ? <span class="badge live">Draft</span> : there ? <StatusLabel state={there} /> : "loading…"}
               </dd>
             </div>
           );

@@ -13,8 +13,8 @@ import { currentEnv, flags, rollouts } from "../store";
 import { kill, unkill } from "../switch";
 
 function statusText(state: FlagStateJson): string {
-  const { kind, text, detail } = statusOf(state);
-  return kind === "killed" ? text : `${text} ${detail}`;
+  const { kind, text } = statusOf(state);
+  return `${kind} ${text}`;
 }
 
 /** differsBetween reports whether two environments both have a flag, with different targeting, status or overrides. */
@@ -75,7 +75,7 @@ function Progress({ flag }: { flag: string }) {
   return r ? (
     <a class={r.needsHuman ? "badge wait" : "badge live"} href={screen({ rollout: r.id })} title={r.summary}>
       <Icon name={r.phase === "paused" ? "pause" : "rollout"} />
-      {r.phase === "paused" ? "paused" : Number(r.weight) > 0 ? `${r.weight}\u00a0%` : "started"}
+      {r.phase === "paused" ? "paused" : "rollout"}
     </a>
   ) : null;
 }
@@ -112,7 +112,7 @@ function StatusCell({ flag, env, previous }: { flag: string; env: string; previo
           )}
         </span>
         {state ? (
-          <StatusLabel env={env} state={state} />
+          <StatusLabel state={state} />
         ) : (
           <span class="muted" title={flags.value.has(env) ? `Not defined in ${env}` : undefined}>
             <span aria-hidden="true">{flags.value.has(env) ? "–" : "…"}</span>

@@ -69,7 +69,7 @@ function sortBy(rows: Row[], sort: string): Row[] {
   const env = column.replace(/^env:/, "");
   const served = (row: Row) => {
     const state = flags.value.get(env)?.get(row.key);
-    return state && `${statusOf(state).text} ${statusOf(state).detail}`;
+    return state && statusOf(state).text;
   };
   if (column === "key") {
     return sort === column ? rows : [...rows].reverse();

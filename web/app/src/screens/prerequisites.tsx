@@ -13,7 +13,6 @@ import { messageAt } from "../problems";
 import { flags } from "../store";
 import { Suggestions } from "./clause-editor";
 import { ServedNow, useTimeline } from "./timeline";
-import { unmetReason } from "./try";
 
 const flagsIn = (env: string) => [...(flags.value.get(env)?.values() ?? [])].flatMap((f) => f.flag ?? []);
 
@@ -104,7 +103,7 @@ export function Prerequisites({ editor, steps }: { editor: FlagEditor; steps: Ex
             ))}
           </fieldset>
           {required && <RequiredFlagStatus env={env} state={required} />}
-          {step?.outcome === "no-match" && <p class="verdict">Not met: {unmetReason(step)}</p>}
+          {step?.outcome === "no-match" && <p class="verdict">Not met: {step.why}</p>}
           <ErrorMessage text={messageAt(problems, `/prerequisites/${i}`)} />
         </div>
         <div class="btns">

@@ -9,6 +9,7 @@ import { type MergeResult, mergeFlag, mergeSegment, type Side } from "../merge";
 import { errorText, openDialog } from "../parts/dialog";
 import { definitionKind } from "./differences";
 import { proposalFor, requestOf } from "../change-draft";
+import { actionOf } from "../plan-lines";
 import { type Proposal, showProposal, write, type Written } from "../write";
 
 interface RebuiltWrite {
@@ -66,8 +67,8 @@ function rebuilder(
   item: ChangedItemJson,
   items: ChangedItemJson[],
 ): (() => RebuiltWrite | Promise<RebuiltWrite>) | undefined {
-  const [kind, target, line] = [definitionKind(item.kind), { environment, key: item.key }, item.lines?.[0] ?? ""];
-  const [, move, variant, reason] = /^([\w-]+)(?: ([^\s:]+))?(?:: (.*))?$/s.exec(line) ?? [];
+  const [kind, target] = [definitionKind(item.kind), { environment, key: item.key }];
+  const { move, variant, reason, supersede } = actionOf(item);
   if (kind && item.change === "removed") {
     return () => ({ send: (p) => write(kind === "flag" ? "FlagService/Delete" : "SegmentService/Delete", target, p) });
   }
@@ -91,7 +92,7 @@ function rebuilder(
       return { overwrites, send: (p) => write("SegmentService/Put", { environment, segment }, p) };
     };
   }
-  if (kind === "flag" && line === "no longer killed") {
+  if (item.verb === "flag.unkill") {
     return () => ({ send: (p) => write("FlagService/Unkill", target, p) });
   }
   if (item.kind === "experiment" && move) {
@@ -101,12 +102,7 @@ function rebuilder(
   if (rollout) {
     const enable = startsFirst(item, items) && rollout.controlsDefault && Boolean(rollout.after?.enabled) && !rollout.before?.enabled;
     return () => ({
-      send: (p) =>
-        write(
-          "RolloutService/Start",
-          { environment, plan: JSON.stringify(rollout.plan), enable, supersede: line === "start, and replace a live rollout" },
-          p,
-        ),
+      send: (p) => write("RolloutService/Start", { environment, plan: JSON.stringify(rollout.plan), enable, supersede }, p),
     });
   }
   if (item.kind === "rollout" && item.change !== "added" && move) {

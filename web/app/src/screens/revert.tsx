@@ -5,7 +5,7 @@ import type { DiffRevertResponseJson } from "../api/hoist/v1/history_pb";
 import type { ManifestChangeJson } from "../api/hoist/v1/manifest_pb";
 import { navigate, screen } from "../address";
 import { same } from "../draft";
-import { revertNotes } from "../effect-text";
+import { revertNotes } from "../problems";
 import { counted } from "../format";
 import { formatInstant } from "../local-time";
 import { Icon } from "../parts/basics";

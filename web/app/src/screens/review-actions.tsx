@@ -14,11 +14,10 @@ import { errorText, onDemand, openDialog, toast } from "../parts/dialog";
 import { ErrorMessage, TextField } from "../parts/fields";
 import { missingRole, roles } from "../permissions";
 import { policyValue } from "../policy";
+import { describeFailure } from "../problems";
 import {
   allows,
   approvalObstacle,
-  describeBlocker,
-  describeCause,
   hasApproved,
   isBlocked,
   missingApprovals,
@@ -225,7 +224,9 @@ function Approvals({ change, promotion, obstacle }: { change: ChangeJson; promot
           requested it too.
         </Fact>
       )}
-      {change.status === "FAILED" && change.cause && <Fact icon="warn">{describeCause(change.cause)}</Fact>}
+      {change.status === "FAILED" && change.cause && (
+        <Fact icon="warn">{describeFailure(change.causeDetail ?? { message: change.cause })}</Fact>
+      )}
       {(change.status === "CHANGES_REQUESTED" || change.status === "REJECTED") && change.cause && (
         <Fact icon="review">
           {change.status === "REJECTED" ? "Rejected" : `Returned to ${isMine(change) ? "you" : actorName(change.author)}`}: “{change.cause}”
@@ -328,7 +329,7 @@ export function ReviewActions({ change, promotion, acknowledge, done }: Props) {
       </div>
       <Approvals change={change} promotion={promotion} obstacle={obstacle} />
       {isBlocked(change) &&
-        [...new Set(change.blockers?.map((b) => describeBlocker(b.message)))].map((text) => <ErrorMessage key={text} text={text} />)}
+        [...new Set(change.blockers?.map((b) => describeFailure(b.detail ?? b)))].map((text) => <ErrorMessage key={text} text={text} />)}
       {forOthers && (
         <p class="small muted">
           An {roles[forOthers]} of {env} can take the next step.

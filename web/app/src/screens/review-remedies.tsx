@@ -1,5 +1,6 @@
 // The actions that lead out of a request's status or blockers.
 import { navigate, screen } from "../address";
+import { objectOf } from "../problems";
 import { api } from "../api";
 import type { ChangeJson } from "../api/hoist/v1/change_pb";
 import type { PromotionJson } from "../api/hoist/v1/promotion_pb";
@@ -106,7 +107,7 @@ export function unblockActions(change: ChangeJson, edits: RequestAction[]): Requ
   const isSolvedByEdit = edits.length === 1 && edits[0]?.isNextStep && change.items?.length === 1;
   const flags =
     isBlocked(change) && !isSolvedByEdit
-      ? blockers.flatMap((b) => (b.code !== "FROZEN" && /\bflag "([^"]+)"/.exec(b.message ?? "")?.[1]) || [])
+      ? blockers.map((b) => objectOf(b.code === "FROZEN" ? {} : b.detail)).flatMap(({ kind, key }) => (kind === "flag" ? key : []))
       : [];
   return [
     ...[...new Set(flags)].map((flag) => ({ label: `Open ${flag}`, href: screen({ env, flag }) })),

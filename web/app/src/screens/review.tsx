@@ -12,7 +12,8 @@ import { useLoaded } from "../loaded";
 import { formatInstant } from "../local-time";
 import { actorName, Icon, When } from "../parts/basics";
 import { LoadState } from "../parts/load-state";
-import { allows, describeCause, promotionAsChange, samePerson, startsLater, withTitle } from "../review-status";
+import { describeWarning, warningsOf } from "../problems";
+import { allows, promotionAsChange, samePerson, startsLater, withTitle } from "../review-status";
 import { currentEnv, latestRevision, loadReviews, self } from "../store";
 import { ItemList } from "./differences";
 import { Effect } from "./effect";
@@ -136,7 +137,10 @@ function ReviewDetails({ change, promotion, reload }: { change: ChangeJson; prom
       ? "used emergency access to change"
       : `${open ? "proposes" : "proposed"} to ${promotion ? "promote" : "change"}`;
   const warnings = open
-    ? [...(promotion?.validation?.findings ?? []), ...(change.warnings ?? []).map((message) => ({ message, severity: "warning" }))]
+    ? [
+        ...(promotion?.validation?.findings ?? []).map(({ message, severity }) => ({ text: describeWarning({ message }), severity })),
+        ...warningsOf(change).map((w) => ({ text: describeWarning(w), severity: "warning" })),
+      ]
     : [];
   const direction = promotion ? `from ${promotion.sourceEnvironment} to` : "in";
   return (
@@ -158,9 +162,9 @@ function ReviewDetails({ change, promotion, reload }: { change: ChangeJson; prom
           {open && <StartTime change={change} />}
           <h2 id="what">Changes</h2>
           {warnings.map((w) => (
-            <p key={w.message} class={w.severity === "error" ? "note harm" : "note"}>
+            <p key={w.text} class={w.severity === "error" ? "note harm" : "note"}>
               <Icon name="warn" />
-              <span>{describeCause(w.message ?? "")}</span>
+              <span>{w.text}</span>
             </p>
           ))}
           {items.length === 0 && (

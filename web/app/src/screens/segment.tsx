@@ -16,7 +16,7 @@ import { errorText, onDemand, toast } from "../parts/dialog";
 import { Diff } from "../parts/diff";
 import { FieldWarnings, ListField } from "../parts/fields";
 import { LoadState } from "../parts/load-state";
-import { parseWarning, problemsAt } from "../problems";
+import { problemsAt, warningsOf } from "../problems";
 import { environment, currentEnv } from "../store";
 import { dryRun, isProtected, reportWrite, showProposal, write } from "../write";
 import { DraftBar } from "./draft-bar";
@@ -79,7 +79,7 @@ function useDraftEffect(env: string, segment: SegmentJson | undefined) {
   const waits = requested !== segment && (segment?.include?.length ?? 0) + (segment?.exclude?.length ?? 0) > maxPreviewedKeys;
   const preview = usePreview(async () => {
     const written = segment && !waits ? await dryRun("SegmentService/Put", { environment: env, segment }) : undefined;
-    return written && { ...effectOf(written), warnings: written.receipt?.warnings };
+    return written && { ...effectOf(written), warnings: warningsOf(written.receipt) };
   }, [segment, waits]);
   return { preview, request: waits ? () => setRequested(segment) : undefined };
 }
@@ -123,7 +123,7 @@ function SegmentEditor({ env, segmentKey: key }: { env: string; segmentKey: stri
   const saved = base.segment ?? {};
   const draft = stored?.segment ?? saved;
   const problems = failure?.problems ?? [];
-  const warnings = (stored && preview.data?.warnings?.map(parseWarning)) ?? [];
+  const warnings = (stored && preview.data?.warnings) ?? [];
   const setDraft = (segment: SegmentJson | undefined, from = base) => {
     keepSegment(env, key, segment && { segment, base: from });
     setFailure(undefined);

@@ -1,4 +1,5 @@
 // The Servers section of Settings: the cluster's fault tolerance and the health of each server.
+import type { ClusterStatusResponseJson } from "../api/hoist/v1/cluster_pb";
 import { counted } from "../format";
 import { Icon, formatSpan } from "../parts/basics";
 import { cluster, staleSeconds, pollError } from "../store";
@@ -48,7 +49,7 @@ export function Servers() {
   }
   return (
     <Section title="Servers" about={tolerance(status)}>
-      {status.upgrade && !status.upgrade.startsWith("complete") && <p>An upgrade is in progress: {status.upgrade}</p>}
+      {isUpgrading(status) && <p>An upgrade is in progress: {status.upgrade}</p>}
       <div class="scroll" role="region" tabIndex={0} aria-label="List of servers">
         <table class="table server-table">
           <thead>
@@ -96,4 +97,9 @@ export function Servers() {
       </div>
     </Section>
   );
+}
+
+/** isUpgrading reports whether the servers run different releases, or support a state version that is not active yet. */
+function isUpgrading({ clusterVersion = 0, nextVersion = 0, members = [] }: ClusterStatusResponseJson): boolean {
+  return nextVersion > clusterVersion || new Set(members.map((m) => m.version).filter(Boolean)).size > 1;
 }

@@ -65,7 +65,7 @@ export function ChooseFlag({ env }: { env: string }) {
           {found.slice(0, maxListed).map((state) => (
             <li key={state.flag?.key}>
               <a href={screen({ start: state.flag?.key })}>{state.flag?.key}</a>
-              {flagBlocker(state) ? <span class="muted small">{flagBlocker(state)}</span> : <StatusLabel env={env} state={state} />}
+              {flagBlocker(state) ? <span class="muted small">{flagBlocker(state)}</span> : <StatusLabel state={state} />}
             </li>
           ))}
         </ul>

@@ -13,7 +13,7 @@ import { reportWrite, templatesNeedApproval, write } from "../write";
 /** reportTemplate reports a write and the warnings about its plan. It returns the ID of the change request, if one was opened. */
 function reportTemplate({ receipt, warnings = [] }: { receipt?: ReceiptJson; warnings?: string[] }, done: string): string | undefined {
   reportWrite(receipt, done);
-  writeWarnings.value = [...writeWarnings.value, ...warnings];
+  writeWarnings.value = [...writeWarnings.value, ...warnings.map((message) => ({ message }))];
   return receipt?.changeId;
 }
 

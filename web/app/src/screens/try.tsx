@@ -95,9 +95,6 @@ function withPrerequisites(flag: FlagJson): FlagJson[] {
   return [...found];
 }
 
-/** unmetReason returns why a prerequisite is not met, without the consequence that the server appends. */
-export const unmetReason = (step: ExplainStepJson): string => step.why?.split("; so ")[0] ?? "";
-
 /** useExplanation explains the evaluation of one flag for the typed context, now or at a future time. */
 export function useExplanation(key: string, state: FlagStateJson | undefined) {
   const [futureTime, setFutureTime] = useState<string>();
@@ -244,7 +241,7 @@ export function TryPanel({
             <output>{result.variant || "the default in your code"}</output>
             {unmet ? (
               <span class="small">
-                because the prerequisite <a href={screen({ flag: unmet.id })}>{unmet.id}</a> is not met: {unmetReason(unmet)}
+                because the prerequisite <a href={screen({ flag: unmet.id })}>{unmet.id}</a> is not met: {unmet.why}
               </span>
             ) : (
               <span class="small">{describeReason(result, flag)}</span>

@@ -1,6 +1,8 @@
 // The bar that shows and saves the draft of a flag.
 import { useEffect, useState } from "preact/hooks";
 import { api, ApiError } from "../api";
+import type { ProblemJson } from "../api/hoist/v1/common_pb";
+import { warningsOf } from "../problems";
 import type { FlagStateJson } from "../api/hoist/v1/flag_pb";
 import { proposalFor } from "../change-draft";
 import { summarizeDiff } from "../diff";
@@ -92,17 +94,17 @@ function ConcurrentEdit({ env, draft, state }: { env: string; draft: Draft; stat
 }
 
 /** useDraftWarnings returns the warnings of a dry run of the draft. A failure has none; the preview and the save report it. */
-export function useDraftWarnings(env: string, draft: Draft | undefined): string[] {
+export function useDraftWarnings(env: string, draft: Draft | undefined): ProblemJson[] {
   const flag = draft && draftProblems(draft.flag, draft.base.flag).length === 0 ? finalizeDraft(draft) : undefined;
   const { data } = usePreview(async () => flag && dryRun("FlagService/Put", { environment: env, flag }), [JSON.stringify(flag)]);
-  return (flag && data?.receipt?.warnings) ?? [];
+  return flag ? warningsOf(data?.receipt) : [];
 }
 
 interface UnsavedProps {
   env: string;
   state: FlagStateJson;
   draft: Draft;
-  warnings: string[];
+  warnings: ProblemJson[];
   busy: boolean;
   save: () => void;
 }

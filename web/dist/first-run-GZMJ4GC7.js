@@ -1,1 +1,0 @@
-import{a,b}from"./chunk-U3U3WIBL.js";import"./chunk-4QNA363B.js";import"./chunk-RWF5O3Q6.js";import"./chunk-UVYZHRAU.js";import"./chunk-OF3OY7TJ.js";import"./chunk-EVA64N7T.js";import"./chunk-4VRMG3VY.js";import"./chunk-DUMYMHAX.js";export{b as Checklist,a as NewFlagButton};

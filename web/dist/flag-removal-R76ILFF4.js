@@ -1,1 +1,0 @@
-import{a}from"./chunk-U4RPJFY6.js";import"./chunk-ZLFCIB5Z.js";import"./chunk-GFEPNCC2.js";import"./chunk-HOYTCWY2.js";import"./chunk-2DW52S4A.js";import"./chunk-W7NFXJ2C.js";import"./chunk-4RHGNMK4.js";import"./chunk-EVA64N7T.js";import"./chunk-4VRMG3VY.js";import"./chunk-DUMYMHAX.js";export{a as removeFlags};

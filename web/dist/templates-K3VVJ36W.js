@@ -1,1 +1,0 @@
-import{a,b,c}from"./chunk-SCKHLIXV.js";import"./chunk-RWF5O3Q6.js";import"./chunk-WFKT43AB.js";import"./chunk-ONL2N7E6.js";import"./chunk-OF3OY7TJ.js";import"./chunk-EVA64N7T.js";import"./chunk-4VRMG3VY.js";import"./chunk-DUMYMHAX.js";export{c as Templates,b as guardsAllChanges,a as useTemplates};

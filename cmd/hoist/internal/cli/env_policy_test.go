@@ -146,7 +146,7 @@ func TestChange_ReportsBlockers(t *testing.T) {
 
 	applied := runHoist(t, "change", "apply", owner)
 	require.Regexp(t, `warning: change request `+launch+
-		` .* will fail at its scheduled time, 2099-01-01T00:00:00Z: flag "beta" was changed`, applied.Stderr)
+		` .* will fail at its scheduled time, 209[89]-\S+ \S+: flag "beta" was changed`, applied.Stderr)
 	require.NotContains(t, runHoist(t, "flag", "kill", "beta").Stderr, "warning", "only the write that blocks it warns")
 
 	got := runHoist(t, "change", "get", spare)

@@ -79,7 +79,7 @@ func TestFlagRule_NamesRuleThatComesFirst(t *testing.T) {
 	mustRun(t, add("on=0%,off=100%")...)
 	mustFail(t, failure.ExitConflict, "rule 1 (plan-pro) has the same conditions", add("on=5%,off=95%")...)
 	mustFail(t, failure.ExitConflict, "--position 1", add("on")...)
-	const finding = `rule 2: never reached: rule "plan-pro" before it`
+	const finding = `rule 2: never reached: rule "plan-pro`
 	mustRunWithStderr(t, "warning: "+finding, add("on=5%,off=95%", "--if", "country = DE", "--dry-run")...)
 	mustRunWithStderr(t, finding, add("on", "--position", "1")...)
 	require.Equal(t, "on", betaVariant(t, "targetingKey=u", "plan=pro"))

@@ -91,10 +91,10 @@ func TestFlagSet_ChangesOnlyGivenFields(t *testing.T) {
 	require.Contains(t, got, "owner: web")
 	require.Contains(t, got, "description: Colours")
 	require.Contains(t, got, "salt: theme/default")
-	require.Contains(t, mustRun(t, "flag", "get", "theme"), "25 % light and 75 % dark")
+	require.Contains(t, mustRun(t, "flag", "get", "theme"), "dark for 75 %")
 	require.Contains(t, mustRun(t, "eval", "theme", "-c", "targetingKey=user-1"), "SPLIT")
 	mustRun(t, "flag", "set", "theme", "--split", "light=30%,dark=70%")
-	require.Contains(t, mustRun(t, "flag", "get", "theme"), "30 % light and 70 % dark")
+	require.Contains(t, mustRun(t, "flag", "get", "theme"), "dark for 70 %")
 }
 
 func TestFlagWrite_ChecksRevision(t *testing.T) {

@@ -91,8 +91,8 @@ func TestWrites_WarnOfKeysThatCannotMatch(t *testing.T) {
 	}
 	warns("the segment will be empty", "set", "beta")
 	warns(`warning: "a,b" is one key`, "set", "beta", "--include", "a,b")
-	warns(`warning: /exclude/0: "user-7\r"`, "set", "beta", "--exclude", "user-7\r")
-	warns(`warning: /add/1: "\ufeffuser-8"`, "add", "beta", "user-1", "\ufeffuser-8")
+	warns(`warning: excluded key 1: "user-7\r"`, "set", "beta", "--exclude", "user-7\r")
+	warns(`warning: added key 2: "\ufeffuser-8"`, "add", "beta", "user-1", "\ufeffuser-8")
 	require.Equal(t, "No user is affected.\n", runHoist(t, "segment", "remove", "beta", "\ufeffuser-8").Stderr)
 
 	for _, c := range []struct{ method, path, body, field string }{

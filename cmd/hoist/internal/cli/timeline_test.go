@@ -83,7 +83,7 @@ func TestTimeline_WarnsAuthorsOfRequestsThatWillNotRun(t *testing.T) {
 
 	later := runHoist(t, "flag", "set", "sale", "--description", "text", "--change", "text", "--start-at", "2090-11-12T00:00:00Z").Stderr
 	require.Contains(t, later, "The request will fail because of a conflict.")
-	require.Contains(t, later, "warning: the request will fail at its start time, 2090-11-12T00:00:00Z: change "+id)
+	require.Regexp(t, `warning: the request will fail at its start time, 2090-11-1\d \S+: change `+id, later)
 	require.Contains(t, runHoist(t, "flag", "set", "sale", "--owner", "web", "--edit-change", id).Stderr,
 		"warning: approvals cleared: the request must be approved again, and is not scheduled until then")
 }

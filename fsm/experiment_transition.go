@@ -344,12 +344,12 @@ func (d experimentDraft) checkStartable(c Command, x *model.Experiment) error {
 	return withDetail(&model.Error{Kind: model.KindConflict, Op: c.Verb(), Target: c.target().String(), Revision: t.after.Revision}, reason)
 }
 
-// pauseAllOf pauses the running experiments of a flag, so that no treatment resumes automatically.
-func (d experimentDraft) pauseAllOf(flag, reason string) {
+// pauseAllOf pauses the running experiments of a flag, so that no treatment resumes automatically. except may be nil.
+func (d experimentDraft) pauseAllOf(flag, reason string, except func(model.Override) bool) {
 	for _, x := range slices.Clone(d.editOf(model.ObjectFlag, flag).overrides) {
 		key, ok := strings.CutPrefix(x.Owner, model.OwnerExperiment)
 		old, found := d.env.Experiment(key)
-		if !ok || !found || old.State != model.ExperimentRunning {
+		if !ok || !found || old.State != model.ExperimentRunning || except != nil && except(x) {
 			continue
 		}
 		c := TransitionExperiment{

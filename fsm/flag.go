@@ -277,7 +277,7 @@ func (kill Kill) apply(d *draft) error {
 // killFlag kills an existing flag that is neither killed nor a config.
 func (d *draft) killFlag(t *itemEdit, c Kill) {
 	d.rollouts().endAllOf(c.Key, recordf("the flag was killed"))
-	d.experiments().pauseAllOf(c.Key, recordf("the flag was killed"))
+	d.experiments().pauseAllOf(c.Key, recordf("the flag was killed"), nil)
 	d.schedules().haltForKill(t)
 	kill := model.Override{
 		Flag: c.Key, Owner: model.OwnerKill, Revision: d.state.index, At: d.state.now, By: d.proposal.Actor, Reason: c.Reason,

@@ -352,7 +352,7 @@ func (unfreeze Unfreeze) apply(d *draft) error {
 }
 
 // KillRollouts aborts all rollouts of an environment, pauses its experiments and suspends its schedules, so that each flag serves its
-// definition. Kills remain, and a schedule that keeps users off is only paused.
+// definition. Kills remain, and so does the effect of whatever keeps users off.
 type KillRollouts struct {
 	model.Scope
 	Reason string `json:"reason,omitempty"`

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"slices"
-	"strings"
 
 	"github.com/hoistflags/hoist/fsm/internal/stateversion"
 	"github.com/hoistflags/hoist/fsm/model"
@@ -373,39 +372,6 @@ func (d rolloutDraft) end(c model.ActionRequest, r *model.Rollout, kind string) 
 	m.DropPreview()
 	m.Event.Kind = kind
 	d.commit(m)
-}
-
-// killAll removes the effects of all overrides, except kills and schedules that keep users off. Schedules and experiments stop until they
-// are resumed.
-func (d rolloutDraft) killAll(c KillRollouts) error {
-	reason := cmp.Or(c.Reason, recordf("all rollouts of the environment were taken away"))
-	for _, id := range slices.Clone(d.env.rollouts.openIDs) {
-		if r, ok := d.env.Rollout(id); ok {
-			d.abort(r, reason)
-		}
-	}
-	var flags []string
-	d.before.overrides.All(func(flag string, _ []model.Override, _ uint64) bool {
-		flags = append(flags, flag)
-		return true
-	})
-	// Sort, so that every server writes the audit events in the same order.
-	slices.Sort(flags)
-	for _, flag := range flags {
-		t := d.editOf(model.ObjectFlag, flag)
-		d.experiments().pauseAllOf(flag, reason)
-		before := t.overrides
-		t.overrides = slices.DeleteFunc(slices.Clone(t.overrides), func(x model.Override) bool {
-			// a paused experiment serves the flag's definition
-			return x.Owner != model.OwnerKill && x.Schedule == nil && !strings.HasPrefix(x.Owner, model.OwnerExperiment)
-		})
-		d.schedules().haltAll(t, stateversion.HaltedSchedules)
-		if !slices.Equal(before, t.overrides) {
-			t.setOverrides(c, reason, t.overrides)
-		}
-	}
-	d.guards().recordHalt()
-	return nil
 }
 
 // storeMeasurements stores measurements for rollouts of any environment. It drops those that were in flight when their analysis run ended.

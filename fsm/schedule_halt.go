@@ -77,7 +77,7 @@ func (d scheduleDraft) keepsOff(f *evaluator.Flag, x model.Override) bool {
 	case d.state.version < stateversion.UniformHalts:
 		return !x.Schedule.Declared() && onlyMovesTo(f.Off, weightsOf(*own), weightsOf(x.Effect.Serve))
 	}
-	return offWeight(f, x.Effect.Serve) > offWeight(f, *own)
+	return isMoreOff(f, x.Effect.Serve, *own)
 }
 
 // offWeight returns the weight of the users to whom a serve gives the value of the off variant, under whichever key. If a kill would serve

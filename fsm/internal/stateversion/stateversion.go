@@ -98,6 +98,6 @@ const (
 
 // State version 7.
 const (
-	UniformHalts     = 7 // kills and KillRollouts pause every schedule that keeps users off, wherever it was defined
+	UniformHalts     = 7 // kills pause every schedule that keeps users off, and KillRollouts also keeps such rollouts and experiments
 	ScheduledReviews = 7 // an approver can reject or return a scheduled change request
 )

@@ -9,6 +9,7 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/apierror"
 	"github.com/hoistflags/hoist/transport/auth"
+	"github.com/hoistflags/hoist/transport/internal/problem"
 	"github.com/hoistflags/hoist/transport/source"
 	"github.com/hoistflags/hoist/transport/wire"
 )
@@ -125,8 +126,36 @@ func (rollouts Rollouts) KillAll(ctx context.Context, req Request, r *hoistv1.Ki
 		out.Ended = rolloutsEndedAt(env, revision)
 		out.SuspendedSchedules = schedulesStoppedAt(env, revision, model.ScheduleSuspended)
 		out.PausedSchedules = schedulesStoppedAt(env, revision, model.SchedulePaused)
+		if !receipt.GetReplayed() {
+			problem.AddWarnings(receipt, keptOffWarnings(env, revision)...)
+		}
 	}
 	return out, nil
+}
+
+// keptOffWarnings names the rollouts and experiments that the KillRollouts at revision has left in effect, because they keep users off.
+func keptOffWarnings(env *fsm.Environment, revision uint64) (warnings problem.List) {
+	for _, r := range env.LiveRollouts() {
+		if r.Phase.Live() && r.Created < revision && r.WaitsFor(model.ReasonManual) {
+			warning := problem.New(problem.KeptOff, "rollout %s is paused instead of aborted, because it turns %s off", r.ID, r.Flag)
+			warnings = append(warnings, warning.About(model.ObjectRollout, r.ID).WithCommand("to abort it", "hoist rollout abort "+r.ID))
+		}
+	}
+	for _, x := range env.Experiments() {
+		if x.State == model.ExperimentRunning {
+			warning := problem.New(
+				problem.KeptOff,
+				"experiment %s keeps running, because a pause would serve %s to more users",
+				x.Key,
+				x.Flag,
+			)
+			warnings = append(
+				warnings,
+				warning.About(model.ObjectExperiment, x.Key).WithCommand("to pause it", "hoist experiment pause "+x.Key),
+			)
+		}
+	}
+	return warnings
 }
 
 // schedulesStoppedAt returns the sorted IDs of the schedules that the entry at revision put into a state.
@@ -143,7 +172,7 @@ func schedulesStoppedAt(env *fsm.Environment, revision uint64, state model.Sched
 // rolloutsEndedAt returns the sorted IDs of the rollouts that the entry at revision ended.
 func rolloutsEndedAt(env *fsm.Environment, revision uint64) (ids []string) {
 	for _, one := range env.Rollouts() {
-		if slices.ContainsFunc(one.History(), func(e model.Event) bool { return e.Revision == revision }) {
+		if !one.Phase.Live() && slices.ContainsFunc(one.History(), func(e model.Event) bool { return e.Revision == revision }) {
 			ids = append(ids, one.ID)
 		}
 	}

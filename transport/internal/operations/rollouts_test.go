@@ -74,7 +74,8 @@ func TestRollouts_ListAndKillAll(t *testing.T) {
 	aborted := startCheckoutRollout(f)
 	f.apply(fsm.TransitionRollout{Scope: dev, ID: aborted, Move: model.RolloutActionAbort, Reason: "errors"})
 	f.putFlags(dev, booleanFlag(t, "search"))
-	live := startRolloutFromPlan(f, f.admin, editedCheckoutPlan("launch", "retire", "checkout", "search", `"on"`, `"off"`))
+	retiring := startRolloutFromPlan(f, f.admin, editedCheckoutPlan("launch", "retire", "checkout", "search", `"on"`, `"off"`))
+	live := startRolloutFromPlan(f, f.admin, checkoutPlan)
 	list := func(flag string, onlyLive bool) (ids []string) {
 		out, err := f.Rollouts.List(f.admin, &hoistv1.ListRolloutsRequest{Environment: "dev", Flag: flag, Live: onlyLive})
 		require.NoError(t, err)
@@ -83,17 +84,19 @@ func TestRollouts_ListAndKillAll(t *testing.T) {
 		}
 		return ids
 	}
-	require.ElementsMatch(t, []string{aborted, live}, list("", false))
-	require.Equal(t, []string{aborted}, list("checkout", false))
+	require.ElementsMatch(t, []string{aborted, retiring, live}, list("", false))
+	require.Equal(t, []string{retiring}, list("search", false))
 
 	for _, dryRun := range []bool{true, false} {
-		require.Equal(t, []string{live}, list("", true))
+		require.ElementsMatch(t, []string{retiring, live}, list("", true))
 		out, err := f.Rollouts.KillAll(t.Context(), f.request(f.admin, &hoistv1.WriteOptions{DryRun: dryRun}),
 			&hoistv1.KillRolloutsRequest{Environment: "dev", Reason: "incident"})
 		require.NoError(t, err)
 		require.Equal(t, []string{live}, out.GetEnded(), "dry run: %t", dryRun)
+		require.Contains(t, out.GetReceipt().GetWarnings(), "rollout "+retiring+
+			" is paused instead of aborted, because it turns search off; to abort it: hoist rollout abort "+retiring)
 	}
-	require.Empty(t, list("", true))
+	require.Equal(t, []string{retiring}, list("", true))
 
 	_, err := f.Rollouts.Get(dev, "launch-1")
 	requireRejected(t, err, model.KindNotFound, "has no such rollout")

@@ -47,6 +47,7 @@ const (
 	Released     Code = "released"      // a change that a freeze held is applied
 	Guard        Code = "guard"         // a guard is ignored, doubtful or still running
 	WeakenedKill Code = "weakened-kill" // an object may serve what a kill has turned off
+	KeptOff      Code = "kept-off"      // an emergency stop left a rollout or an experiment in effect
 	UnsafeToShip Code = "unsafe-to-ship"
 	NoMatch      Code = "no-match" // a name in the write refers to nothing
 	Ignored      Code = "ignored"  // an option of the write has no effect

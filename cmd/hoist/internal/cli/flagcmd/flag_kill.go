@@ -43,8 +43,8 @@ value, or suspends its schedules if one of them serves the value.
 Edits of a killed flag are stored, but do not change what it serves, and neither does a repeated kill. --update makes the kill serve the off
 variant of the current definition, and shows both values; preview it with --dry-run.
 
---all-rollouts takes no KEY and kills no flag. It atomically aborts every rollout, pauses every experiment and stops every schedule of the
-environment.`,
+--all-rollouts takes no KEY and kills no flag. It atomically aborts the rollouts, pauses the experiments and stops the schedules of the
+environment. It never serves a feature to more users: a rollout, experiment or schedule that keeps users off keeps its effect.`,
 		Example: "  hoist flag kill new-checkout --reason \"payment errors since 14:02\" --wait\n  hoist flag kill --tag checkout\n  hoist flag kill --all-rollouts -e production --reason \"incident 7\"",
 	}
 	c.Flags().StringVar(&reason, "reason", "", "reason, shown with the flag while it is killed")

@@ -1,0 +1,93 @@
+package fsm
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm/internal/stateversion"
+	"github.com/hoistflags/hoist/fsm/model"
+)
+
+// killAll removes the effects of all rollouts, experiments and schedules, except those that keep users off. Such a rollout or schedule is
+// paused. Such an experiment continues, because a paused experiment serves the flag's definition.
+func (d rolloutDraft) killAll(c KillRollouts) error {
+	reason := cmp.Or(c.Reason, recordf("all rollouts of the environment were taken away"))
+	for _, id := range slices.Clone(d.env.rollouts.openIDs) {
+		if r, ok := d.env.Rollout(id); ok {
+			if err := d.halt(r, reason); err != nil {
+				return err
+			}
+		}
+	}
+	var flags []string
+	d.before.overrides.All(func(flag string, _ []model.Override, _ uint64) bool {
+		flags = append(flags, flag)
+		return true
+	})
+	// Sort, so that every server writes the audit events in the same order.
+	slices.Sort(flags)
+	for _, flag := range flags {
+		t := d.editOf(model.ObjectFlag, flag)
+		d.experiments().pauseAllOf(flag, reason, func(x model.Override) bool { return d.servesMoreOff(t, x) })
+		before := t.overrides
+		t.overrides = slices.DeleteFunc(slices.Clone(t.overrides), func(x model.Override) bool {
+			return x.Owner != model.OwnerKill && x.Schedule == nil && !strings.HasPrefix(x.Owner, model.OwnerExperiment) &&
+				!d.isRetirement(x)
+		})
+		d.schedules().haltAll(t, stateversion.HaltedSchedules)
+		if !slices.Equal(before, t.overrides) {
+			t.setOverrides(c, reason, t.overrides)
+		}
+	}
+	d.guards().recordHalt()
+	return nil
+}
+
+// halt aborts a rollout, or pauses it if it takes a feature away.
+func (d rolloutDraft) halt(r *model.Rollout, reason string) error {
+	if !d.retiresFeature(r) {
+		d.abort(r, reason)
+		return nil
+	}
+	if !r.Phase.Live() || r.WaitsFor(model.ReasonManual) {
+		return nil
+	}
+	pause := model.ActionRequest{Move: model.RolloutActionPause, Reason: reason}
+	m, err := d.transition(TransitionRollout{ID: r.ID, Move: pause.Move}, pause, r)
+	if err == nil {
+		d.commit(m)
+	}
+	return err
+}
+
+// retiresFeature reports whether a rollout moves users from a feature to off.
+func (d rolloutDraft) retiresFeature(r *model.Rollout) bool {
+	if d.state.version < stateversion.UniformHalts {
+		return false
+	}
+	t := d.editOf(model.ObjectFlag, r.Flag)
+	return t.after != nil && isMoreOff(t.flagDefinition(), evaluator.Serve{Variant: r.Candidate}, evaluator.Serve{Variant: r.Stable})
+}
+
+// isRetirement reports whether an override belongs to a rollout that retires a feature.
+func (d rolloutDraft) isRetirement(x model.Override) bool {
+	id, ok := rolloutOf(x)
+	r, found := d.env.Rollout(id)
+	return ok && found && d.retiresFeature(r)
+}
+
+// servesMoreOff reports whether an override serves off to more users than the flag's definition does.
+func (d rolloutDraft) servesMoreOff(t *itemEdit, x model.Override) bool {
+	if d.state.version < stateversion.UniformHalts {
+		return false
+	}
+	own := model.ServeAt(t.flagDefinition(), x.Seat)
+	return own != nil && x.Effect != nil && isMoreOff(t.flagDefinition(), x.Effect.Serve, *own)
+}
+
+// isMoreOff reports whether a serves off to more users than b. A config has no off value.
+func isMoreOff(f *evaluator.Flag, a, b evaluator.Serve) bool {
+	return f.Kind != evaluator.KindConfig && offWeight(f, a) > offWeight(f, b)
+}

@@ -377,6 +377,7 @@ func TestLint_WarnsAboutCopiedSalt(t *testing.T) {
 	split := func(salt string) string { return `{"split":{"salt":"` + salt + `",` + evenWeights + `}}` }
 	f := decodeFlag(t, `{"key":"copy",`+onOffFields+`,"rules":[{"id":"beta","then":`+split("origin/beta")+
 		`},{"id":"own","then":`+split("copy/own")+`}],"default":`+split("origin/default")+`}`)
-	require.Equal(t, []string{"/rules/0/then/split/salt lint.salt", "/default/split/salt lint.salt"}, fieldsAndCodes(f.Lint()))
+	require.Equal(t, []string{"/rules/0/then/split/salt lint.salt", "/rules/1 lint.unreachable", "/default/split/salt lint.salt"},
+		fieldsAndCodes(f.Lint()))
 	require.Empty(t, decodeFlag(t, `{"key":"copy",`+onOffFields+`,"default":`+split("shared by two on purpose")+`}`).Lint())
 }

@@ -23,7 +23,8 @@ func (p *Problems) lintReachability(at fieldPath, r *Rule, earlier []Rule) {
 			p.add(at, "lint.unreachable", "never reached: rule %q before it always matches", first.ID)
 		case split != nil && slices.ContainsFunc(split.Weights, func(w Weight) bool { return w.Variant == "" && w.Weight > 0 }):
 			continue // the split passes some users on
-		case split == nil || split.Missing != "" || r.Then.Split != nil && r.Then.Split.Missing == "" && splitKey(r.Then.Split) == splitKey(split):
+		case split == nil || split.Missing != "" ||
+			r.Then.Split != nil && r.Then.Split.Missing == "" && splitKey(r.Then.Split) == splitKey(split):
 			p.add(at, "lint.unreachable", "never reached: rule %q before it decides for all of its users", first.ID)
 		case splitKey(split) == targetingKey:
 			p.add(at, "lint.unreachable", "reached only without a targetingKey: rule %q before it decides for its other users", first.ID)

@@ -96,8 +96,9 @@ func TestTransitionChange_TransitionMatrix(t *testing.T) {
 		},
 		fsm.ChangeEdit: {
 			fsm.ChangePending: "edit approve request-changes reject cancel", fsm.ChangeRequested: "edit cancel",
-			fsm.ChangeApproved: "edit approve apply schedule cancel", fsm.ChangeScheduled: "edit approve schedule cancel",
-			fsm.ChangeApplied: "", fsm.ChangeRejected: "", fsm.ChangeCancelled: "cancel",
+			fsm.ChangeApproved:  "edit approve apply schedule cancel",
+			fsm.ChangeScheduled: "edit approve request-changes reject schedule cancel",
+			fsm.ChangeApplied:   "", fsm.ChangeRejected: "", fsm.ChangeCancelled: "cancel",
 		},
 	}
 	for kind, states := range listed {

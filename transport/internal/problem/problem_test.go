@@ -36,7 +36,10 @@ func TestFromError_SeparatesObjectAndAdvice(t *testing.T) {
 			problem.Problem{Object: "environment/dev", Message: "it is busy; wait", Remedy: "see hoist rollout list"},
 		},
 		{model.Error{Detail: "it changed; start over", Hint: "start over"}, problem.Problem{Message: "it changed", Remedy: "start over"}},
-		{model.Error{Target: "body", Detail: "too old; run hoist cluster finalize"}, problem.Problem{Message: "too old; run hoist cluster finalize"}},
+		{
+			model.Error{Target: "body", Detail: "too old; run hoist cluster finalize"},
+			problem.Problem{Message: "too old; run hoist cluster finalize"},
+		},
 	} {
 		require.Equal(t, c.want, problem.FromError(&c.err))
 	}

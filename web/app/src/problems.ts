@@ -76,7 +76,7 @@ export function describeWarning(p: ProblemJson): string {
   return asSentence(withLocalTimes(p.remedy && !p.command ? `${text}; ${p.remedy}` : text));
 }
 
-/** describeFailure returns a blocker, or the cause of a failure, as a sentence. It omits the remedy, which the screen offers as a button. */
+/** describeFailure returns a blocker, or the cause of a failure, as a sentence. It omits the remedy, which is a button. */
 export const describeFailure = (p: ProblemJson): string => describeWarning({ message: p.message });
 
 /** objectOf returns the kind and the key of the object of a problem. Both are empty if it has none. */

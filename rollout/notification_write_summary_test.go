@@ -300,7 +300,7 @@ func TestNotifier_DiffOfSegmentMembers(t *testing.T) {
 		w.mustApply(fsm.PutSegment{Scope: dev, Segment: &evaluator.Segment{Key: "s", Include: members}})
 		assert.Regexp(
 			t,
-			`^segment s: \D+ \+2 −1$`,
+			`^segment s: \D+ \+2 −1: adds a, b; removes user-0$`,
 			diff(fsm.EditMembers{Scope: dev, Key: "s", Add: []string{"a", "b"}, Remove: members[:1]}),
 		)
 		assert.Equal(t, "segment s: owner (none) → sales", diff(fsm.PutSegment{

@@ -20,7 +20,7 @@ func checkEffectCoversChanges(tr *trace) error {
 				continue
 			}
 			at := slices.IndexFunc(e.Flags, func(flag effect.Flag) bool { return flag.Key == key })
-			if at < 0 || !sentenceHolds(e.Flags[at].Sentence, f.served[i][:]) {
+			if at < 0 || !rowsHold(e.Flags[at].Rows, f.served[i][:]) {
 				return fmt.Errorf("%s at revision %d changed %s, but its effect is: %s", f.command.Verb(),
 					f.revision, before.served.changesTo(f.served), e.Summary)
 			}
@@ -29,11 +29,17 @@ func checkEffectCoversChanges(tr *trace) error {
 	return nil
 }
 
-// sentenceHolds reports whether a sentence fits a flag whose results have changed to the given variants.
-func sentenceHolds(sentence string, variants []string) bool {
-	_, after, forEveryone := strings.Cut(sentence, "After: ")
-	return !strings.HasPrefix(sentence, "Nothing changes now.") &&
-		(!forEveryone || !slices.ContainsFunc(variants, func(variant string) bool {
-			return variant != variants[0] || variant != "" && !strings.HasPrefix(after, "`"+variant+"`")
-		}))
+// rowsHold reports whether the rows fit a flag whose results have changed to the given variants.
+func rowsHold(rows []effect.Row, variants []string) bool {
+	if len(rows) == 0 { // the history lacks the details
+		return true
+	}
+	first := rows[0]
+	if !first.Start.IsZero() || first.Event != "" && !strings.HasPrefix(first.Event, "until ") {
+		return false
+	}
+	isOneVariant := first.Who == "everyone" && len(first.Details) == 0
+	return !isOneVariant || !slices.ContainsFunc(variants, func(variant string) bool {
+		return variant != variants[0] || variant != "" && !strings.HasPrefix(first.After, "`"+variant+"`")
+	})
 }

@@ -10,13 +10,15 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/effect"
 	"github.com/hoistflags/hoist/internal/sentence"
 	"github.com/hoistflags/hoist/rollout"
 )
 
 type notificationData struct {
 	rollout.ChangeNotification
-	URL string
+	URL  string
+	Rows []effect.Row
 }
 
 // newestNotification returns the data of the last notification of a kind.

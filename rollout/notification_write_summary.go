@@ -20,6 +20,7 @@ const (
 	maxDiffLineBytes = 200
 	maxSummaryBytes  = 3000
 	maxExaminedFlags = 200
+	maxEffectRows    = 12
 
 	// The time for the effects of all writes of a log entry, and that time while the notification of a kill is waiting.
 	effectBudget       = 500 * time.Millisecond
@@ -32,8 +33,17 @@ const killSummary = "A killed flag serves its off variant to everyone, and so do
 // writeSummary is what a notification reports about the effect of a write or a change request.
 type writeSummary struct {
 	text     string
+	rows     []effect.Row
+	notes    []string
 	diff     []string
 	moreDiff bool
+}
+
+// changeData is a ChangeNotification with the first rows of its effect, and the sentences that follow them.
+type changeData struct {
+	ChangeNotification
+	Rows  []effect.Row `json:"rows,omitempty"`
+	Notes []string     `json:"notes,omitempty"`
 }
 
 // summarizer describes one write for its receivers.
@@ -125,6 +135,15 @@ func (s summarizer) describe(view *receiverView) (out writeSummary) {
 		lines[i] = sanitize(line, maxSummaryBytes)
 	}
 	out.text = strings.Join(lines, "\n")
+	if rows, notes := (effect.Format{MaxRows: maxEffectRows}).Select(e.Rows(), e.Notes); len(rows) > 0 {
+		for i := range rows {
+			rows[i].Details = nil // they can be many times as long as the row
+		}
+		out.rows, out.notes = rows, notes
+		if text := s.experimentSummary(view); text != "" {
+			out.notes = append(slices.Clip(notes), sanitize(strings.TrimSpace(text), maxSummaryBytes))
+		}
+	}
 	out.diff, out.moreDiff = diffOf(write, view)
 	return out
 }

@@ -49,10 +49,11 @@ func TestNotifier_StatesEffectOfWritesAndRequests(t *testing.T) {
 		w.mustApply(putBooleanCommand(t, "f", ""))
 		w.mustApply(fsm.OpenChange{Scope: dev, Title: "Pilot", Commands: []fsm.Command{putBooleanCommand(t, "f", `,"enabled":true`)}})
 		w.advanceTime(2 * time.Second)
-		const launch = "Before: `off` for everyone. After: `on` for everyone."
+		const launch = "Everyone gets `on` instead of `off`."
 		opened := c.newestNotification(t, "change.opened")
 		require.Equal(t, "Flag `f`: "+launch, opened.Summary)
 		require.Equal(t, []string{"flag f: enabled false → true"}, opened.Diff)
+		require.Equal(t, []effect.Row{{Flag: "f", Who: "everyone", Before: "`off`", After: "`on`", Sentence: launch}}, opened.Rows)
 
 		w.mustApply(putBooleanCommand(t, "f", `,"enabled":true`))
 		w.mustApply(fsm.Kill{Scope: dev, Key: "f", Reason: "errors"}) // before the notifier has read the launch
@@ -134,7 +135,7 @@ func TestNotifier_StatesEffectOfRequestedRollback(t *testing.T) {
 		require.NoError(t, err)
 		w.advanceTime(2 * time.Second)
 		requested := c.newestNotification(t, "promotion.rollback_requested")
-		require.Contains(t, requested.Summary, "After: `off` for everyone.")
+		require.Contains(t, requested.Summary, "Everyone gets `off`")
 		require.Contains(t, requested.Next, "hoist change approve")
 	})
 }
@@ -224,7 +225,7 @@ func TestNotifier_SendsNotificationWithoutEffectThatFailsOrTakesTooLong(t *testi
 }
 
 func TestNotifier_StatesEffectOfRequestThatHasChangedSince(t *testing.T) {
-	const launch, withdrawal = "After: `on` for everyone.", "After: `off` for everyone."
+	const launch, withdrawal = "Everyone gets `on`", "Everyone gets `off`"
 	for name, c := range map[string]struct {
 		writes func(w *world, promotion string)
 		want   map[string]string // a part of the summary, by event type
@@ -362,7 +363,7 @@ func TestNotifier_ReviewStatesEffectOfEmergencyWrite(t *testing.T) {
 		})
 		w.mustApply(fsm.TransitionChange{Scope: dev, ID: w.devEnvironment().Changes()[0].ID, Move: fsm.ChangeActionApprove})
 		w.advanceTime(2 * time.Second)
-		assert.Contains(t, c.newestNotification(t, "review.approved").Summary, "After: `off` for everyone.")
+		assert.Contains(t, c.newestNotification(t, "review.approved").Summary, "Everyone gets `off`")
 	})
 }
 
@@ -385,7 +386,7 @@ func TestNotifier_DoesNotExamineOversizedRequest_Long(t *testing.T) {
 		}
 		w.advanceTime(2 * time.Second)
 		opened := c.newestNotification(t, "change.opened")
-		require.Equal(t, []string{"Import", "Flags may be affected; not all were examined."}, []string{opened.Title, opened.Summary})
+		require.Equal(t, []string{"Import", "The effect is partial: the flags were not examined."}, []string{opened.Title, opened.Summary})
 		require.Empty(t, opened.Diff)
 	})
 }

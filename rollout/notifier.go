@@ -205,10 +205,11 @@ func (n *changeNotifier) notificationsForWrite(state *fsm.State, rows []model.Au
 	var out []fsm.AddressedNotification
 	summaries := summarizer{changeNotifier: n, state: state, row: &rows[0], known: map[string]writeSummary{}}
 	for _, to := range slices.Sorted(maps.Keys(byReceiver)) {
-		data := ChangeNotification{More: lost}
+		data := changeData{ChangeNotification: ChangeNotification{More: lost}}
 		if most == maxListedChanges { // otherwise the log entry has no capacity for it
 			summary := summaries.summaryFor(to, byReceiver[to])
 			data.Summary, data.Diff, data.MoreDiff = summary.text, summary.diff, summary.moreDiff
+			data.Rows, data.Notes = summary.rows, summary.notes
 		}
 		notification := newChangeNotification(state, &rows[0], byReceiver[to], most, data)
 		// Receivers with identical notifications share one copy.
@@ -225,7 +226,7 @@ func (n *changeNotifier) notificationsForWrite(state *fsm.State, rows []model.Au
 
 // newChangeNotification completes data for the events of a write. If the events include a change request, a promotion or a failed
 // guardrail, the notification takes its type and subject from that event.
-func newChangeNotification(state *fsm.State, row *model.Audit, events []*Event, most int, data ChangeNotification) fsm.Notification {
+func newChangeNotification(state *fsm.State, row *model.Audit, events []*Event, most int, data changeData) fsm.Notification {
 	lead := &Event{Type: "changes", Subject: string(model.ObjectEnvironment) + "/" + row.Environment}
 	isCause := func(e *Event) bool {
 		return strings.HasPrefix(e.Subject, string(model.ObjectChange)+"/") || e.Type == eventGuardrailFailed

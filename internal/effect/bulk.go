@@ -3,7 +3,6 @@ package effect
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
@@ -29,11 +28,12 @@ func findBulk(write *fsm.WriteEffect, affected []fsm.AffectedFlag) bulk {
 	return b
 }
 
-// The ranks order Effect.Flags. The flags that the summary can quote come first, and a new flag never displaces an existing one there.
+// The ranks order Effect.Flags. The flags whose rows are folded come last, and a new flag never displaces an existing one in the summary.
 const (
 	rankWritten = iota
 	rankDependent
 	rankCreated
+	rankFollower
 	rankSummarizedDeletion
 	rankSummarizedCreation
 )
@@ -54,29 +54,21 @@ func (b bulk) rank(a fsm.AffectedFlag) int {
 	return rankDependent
 }
 
-// bulkText is the lines about all deleted and all created flags. Deletions that change results come first in a summary, and the rest last.
-type bulkText struct{ first, last string }
-
-// text omits the created or the deleted flags if they are few enough for a sentence each.
-func (b bulk) text() (t bulkText) {
+// notes returns a sentence about all deleted flags, and one about all created flags, if they are too many for a sentence each.
+func (b bulk) notes() (notes []string) {
 	if max(len(b.created), len(b.deleted)) <= maxSummarized {
-		return t
+		return nil
 	}
-	var last []string
 	atLeast := ifTrue(!b.write.HasCompleteHistory(), "at least ")
+	if len(b.deleted) > maxSummarized {
+		isServed := func(key string) bool { return !b.write.Before.Flag(key).Definition.Archived }
+		notes = append(notes, deletionText(b.deleted, atLeast, !slices.ContainsFunc(b.deleted, isServed)))
+	}
 	if len(b.created) > maxSummarized {
-		last = append(last, phrase.BulkCreation+
+		notes = append(notes, phrase.BulkCreation+
 			fmt.Sprintf("%s%d flags: %s%s.", atLeast, len(b.created), quoteList(b.created, "and"), b.enabledText()))
 	}
-	if len(b.deleted) > maxSummarized {
-		if slices.ContainsFunc(b.deleted, func(key string) bool { return !b.write.Before.Flag(key).Definition.Archived }) {
-			t.first = deletionText(b.deleted, atLeast, false)
-		} else {
-			last = append(last, deletionText(b.deleted, atLeast, true))
-		}
-	}
-	t.last = strings.Join(last, "\n")
-	return t
+	return notes
 }
 
 func deletionText(keys []string, atLeast string, allArchived bool) string {
@@ -116,12 +108,4 @@ func (b bulk) enabledText() string {
 func (s *side) isDisabled(key string) bool {
 	f := s.view.Flag(key).Definition
 	return f != nil && f.Kind != evaluator.KindConfig && !f.Enabled && !s.effective(key).Enabled
-}
-
-// creationText returns the sentence for the present of a flag that did not exist before the write.
-func (d *difference) creationText() string {
-	if is, uniform := uniformResult(d.after); uniform {
-		return "New flag" + ifTrue(d.disabled, ", disabled") + ": everyone gets " + d.resultText(is) + "."
-	}
-	return "New flag. " + d.statementsText() + d.restText()
 }

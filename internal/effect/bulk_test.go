@@ -32,7 +32,6 @@ func numberKeys(count int) string {
 }
 
 func TestDescribe_SummarizesCreations(t *testing.T) {
-	const launch = "Before: `off` for everyone. After: `on` for everyone."
 	config := putFlagCommand(`{"key":"a","kind":"config","type":"number","value":30}`)
 	withoutOff := func(key string) fsm.Command {
 		return putFlagCommand(`{"key":"` + key + `","type":"number","variants":[{"key":"a","value":1}],"default":{"variant":"a"}}`)
@@ -53,15 +52,20 @@ func TestDescribe_SummarizesCreations(t *testing.T) {
 		"a schedule": {scheduled,
 			"Creates 4 flags: `a`, `b`, `c` and `f`; none of the 4 is enabled, and 1 has a schedule."},
 		"an existing flag after more creations than are listed": {putBooleanFlagsBatch(numberKeys(maxListed+1)+"z", enabledServingOn),
-			"Flag `z`: " + launch + "\nCreates 101 flags: `a0000`, `a0001`, `a0002`, `a0003` and 97 more; all 101 are enabled."},
+			"Flag `z`: Everyone gets `on` instead of `off`.\n" +
+				"Creates 101 flags: `a0000`, `a0001`, `a0002`, `a0003` and 97 more; all 101 are enabled.\n" +
+				"The effect is partial: only 100 flags have rows."},
 		"existing flags are counted apart": {putBooleanFlagsBatch("a b c d w x y z", enabledServingOn),
-			"Flag `w`: " + launch + "\nFlag `x`: " + launch + "\nFlag `y`: " + launch + "\nResults change for 1 more flag.\n" +
+			"Flag `w`: Everyone gets `on` instead of `off`.\nFlag `x`: Everyone gets `on` instead of `off`.\n" +
+				"Flag `y`: Everyone gets `on` instead of `off`.\nResults change for 1 more flag.\n" +
 				"Creates 4 flags: `a`, `b`, `c` and `d`; all 4 are enabled."},
 		"an existing flag after three creations": {putBooleanFlagsBatch("a b c z", enabledServingOn),
-			"Flag `z`: " + launch + "\nFlag `a`: New flag: everyone gets `on`.\nFlag `b`: New flag: everyone gets `on`.\n" +
-				"Results change for 1 more flag."},
+			"Flag `z`: Everyone gets `on` instead of `off`.\nFlag `a`: New flag: everyone gets `on`.\n" +
+				"Flag `b`: New flag: everyone gets `on`.\nResults change for 1 more flag."},
 		"an existing flag after more creations than are examined": {putBooleanFlagsBatch(numberKeys(maxExamined+1)+"z", enabledServingOn),
-			"Flag `z`: " + launch + "\nCreates 1001 flags: `a0000`, `a0001`, `a0002`, `a0003` and 997 more; all 1001 are enabled."},
+			"Flag `z`: Everyone gets `on` instead of `off`.\n" +
+				"Creates 1001 flags: `a0000`, `a0001`, `a0002`, `a0003` and 997 more; all 1001 are enabled.\n" +
+				"The effect is partial: further flags may be affected."},
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := newNode(t)
@@ -94,22 +98,21 @@ func deleteFlags(keys string, others ...fsm.Command) fsm.Batch {
 }
 
 func TestDescribe_LimitIgnoresCreationsAndDeletions(t *testing.T) {
-	const launch = "Before: `off` for everyone. After: `on` for everyone."
 	n := newNode(t)
 	n.mustApply(putBooleanFlagsBatch("f k l m n", enabledServingOff), putBooleanCommand("g", prerequisiteOnF+enabledServingOn))
 	before := n.devEnv()
 	// The created flags depend on f, like g, and precede g.
 	n.mustApply(putBooleanFlagsBatch("a b c d", prerequisiteOnF+enabledServingOn,
 		deleteFlags("k l m n", putBooleanCommand("f", enabledServingOn)).Commands...))
-	const (
-		first = "Deletes 4 flags: `k`, `l`, `m` and `n`; their users get the caller's default.\nFlag `f`: " + launch
-		last  = "\nCreates 4 flags: `a`, `b`, `c` and `d`; all 4 are enabled."
-	)
 	for _, write := range []*fsm.WriteEffect{fsm.EffectBetween(before, n.devEnv()), n.devEnv().EffectAt(n.store.State().Index())} {
 		e := Describe(n.store.State(), write, Options{Limit: 2})
-		require.Equal(t, first+"\nFlag `g`, through flag `f`: "+launch+last, e.Summary)
+		require.Equal(t, "Flag `f`: Everyone gets `on` instead of `off`.\nAlso affects `g`, which requires `f`.\n"+
+			"Deletes 4 flags: `k`, `l`, `m` and `n`; their users get the caller's default.\n"+
+			"Creates 4 flags: `a`, `b`, `c` and `d`; all 4 are enabled.\nThe effect is partial: further flags may be affected.", e.Summary)
 		require.False(t, e.Complete, "Count lacks the summarized flags")
-		require.Equal(t, first+last+"\nFurther flags may be affected; not all were examined.",
+		require.Equal(t, "Flag `f`: Everyone gets `on` instead of `off`.\n"+
+			"Deletes 4 flags: `k`, `l`, `m` and `n`; their users get the caller's default.\n"+
+			"Creates 4 flags: `a`, `b`, `c` and `d`; all 4 are enabled.\nThe effect is partial: further flags may be affected.",
 			Describe(n.store.State(), write, Options{Limit: 1}).Summary)
 	}
 }
@@ -119,12 +122,12 @@ func TestDescribe_SummarizesDeletions(t *testing.T) {
 	n.mustApply(putBooleanFlagsBatch("a b c d", enabledServingOn), putBooleanFlagsBatch("k l m n", `"archived":true,`+enabledServingOn),
 		putBooleanCommand("z", enabledServingOff))
 	before := n.devEnv()
-	const want = "Deletes 4 flags: `a`, `b`, `c` and `d`; their users get the caller's default.\n" +
-		"Flag `z`: Before: `off` for everyone. After: `on` for everyone."
-	require.Equal(t, want, n.applyAndDescribe(deleteFlags("a b c d", putBooleanCommand("z", enabledServingOn))).Summary)
+	require.Equal(t, "Flag `z`: Everyone gets `on` instead of `off`.\n"+
+		"Deletes 4 flags: `a`, `b`, `c` and `d`; their users get the caller's default.", n.applyAndDescribe(deleteFlags("a b c d", putBooleanCommand("z", enabledServingOn))).Summary)
 	preview := Describe(n.store.State(), fsm.EffectBetween(before, n.devEnv()), Options{})
-	require.Equal(t, want, preview.Summary)
-	require.Equal(t, "Flag `a`: Before: `on` for everyone. After: the caller's default for everyone.", preview.Flags[1].Line())
+	require.Equal(t, "Flag `z`: Everyone gets `on` instead of `off`.\n"+
+		"Deletes 4 flags: `a`, `b`, `c` and `d`; their users get the caller's default.", preview.Summary)
+	require.Equal(t, "Flag `a`: Everyone gets the caller's default instead of `on`.", preview.Flags[1].Line())
 	require.Equal(t, 5, preview.Count)
 
 	require.Equal(t, "Deletes 4 archived flags: `k`, `l`, `m` and `n`; their users already get the caller's default.",
@@ -174,15 +177,14 @@ func TestDescribe_IsNeverFalseForCreations(t *testing.T) {
 		c := claimChecker{t, fmt.Sprintf("seed %d: %s", seed, e.Summary), contexts, before.Snapshot(), n.devEnv().Snapshot()}
 		enabled := 0
 		for i := range existing + created {
-			c.checkStatements(flagKey(i), (&describer{write: write}).comparison().compareFlag(flagKey(i), false))
-			c.checkSentence(e, flagKey(i))
+			c.checkPresent(e, write, flagKey(i))
 			if i >= existing && c.after.Evaluate(flagKey(i), contexts[0]).Reason != evaluator.ReasonDisabled {
 				enabled++
 			}
 		}
 		for _, f := range e.Flags {
-			if f.Key < flagKey(existing) && e.Summary != f.Sentence {
-				require.Contains(t, e.Summary, strings.TrimSuffix(f.Line(), " "+noOthers), c.name)
+			if f.Key < flagKey(existing) && e.Summary != f.Sentence && !f.Rows[0].Folded {
+				require.Contains(t, e.Summary, f.Line(), c.name)
 			}
 		}
 		if created <= 3 {

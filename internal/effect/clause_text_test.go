@@ -25,86 +25,164 @@ func TestDescribe_WordsOperators(t *testing.T) {
 	} {
 		clause, value := clauseJSON("x", c.operator, c.value), " `"+strings.Trim(c.value, `"`)+"`"
 		checkSentences(t,
-			newCase(c.operator+" in a new rule", "Users whose `x` "+c.matching+value+getOn+onlyThese, putF("off"), putFMatching(clause)),
-			newCase(c.operator+" added to a rule", proUsers+" and whose `x` "+c.failing+value+getOff+onlyThese,
+			newCase(c.operator+" in a new rule", "Users whose `x` "+c.matching+value+getOn, putF("off"), putFMatching(clause)),
+			newCase(c.operator+" added to a rule", proUsers+" and `x` "+c.failing+value+getOff,
 				putFMatching(isPro), putFMatching(isPro, clause)))
 	}
 }
 
 func TestDescribe_WordsConditionOfNewRule(t *testing.T) {
-	const byID = "Users who match rule `r`"
-	added := func(name, subject string, clauses ...string) effectCase {
-		return newCase(name, subject+getOn+onlyThese,
+	added := func(name, want string, clauses ...string) effectCase {
+		return newCase(name, want,
 			putBeta(includeField("u0")), putAPI("off", ruleJSON("r", "on", isPro)), putF("off"), putFMatching(clauses...))
 	}
 	long := strings.Repeat("a", 50)
 	checkSentences(
 		t,
-		added("five values", "Users whose `age` is `1`, `2`, `3`, `4` or `20`", clauseJSON("age", "in", "1,2,3,4,20")),
-		added("six values", byID, clauseJSON("age", "in", "1,2,3,4,5,20")),
+		added(
+			"five values",
+			"Users whose `age` is `1`, `2`, `3`, `4` or `20` get `on` instead of `off`.",
+			clauseJSON("age", "in", "1,2,3,4,20"),
+		),
+		added(
+			"six values",
+			"Users whose `age` is `1`, `2`, `3`, `4` or 2 more get `on` instead of `off`.",
+			clauseJSON("age", "in", "1,2,3,4,5,20"),
+		),
 		added(
 			"six strings",
-			"Users whose `plan` is `pro`, `b`, `c`, `d` or 2 more",
+			"Users whose `plan` is `pro`, `b`, `c`, `d` or 2 more get `on` instead of `off`.",
 			clauseJSON("plan", "in", stringsJSON("pro b c d e f")),
 		),
-		added("a long condition", byID, clauseJSON("x", "contains", stringsJSON(long+" b"+long)), isPro),
-		added("ignoring case", proUsers+" (ignoring case)", withField(isPro, `"ignoreCase":true`)),
-		added("users without the attribute match", byID, withField(isPro, `"ifMissing":true`)),
-		added("lists do not match", byID, withField(isAdult, `"scalar":true`)),
-		added("another reading of the attribute", byID, withField(clauseJSON("plan", "gte", "2"), `"as":"size"`)),
-		added("two thresholds", byID, clauseJSON("age", "gte", "18,21")),
-		added("a negated threshold", byID, negatedJSON(isAdult)),
-		added("a negated empty list", byID, negatedJSON(clauseJSON("plan", "in", ""))),
-		added("an empty list that users without the attribute match", byID, withField(clauseJSON("plan", "in", ""), `"ifMissing":true`)),
-		added("an operator without wording", byID, hasPlan),
-		added("a segment", "Members of segment `beta`", inBeta),
-		added("a segment and an attribute", proUsers+" and who are in segment `beta`", isPro, inBeta),
-		added("a negated segment", "Users who are not in segment `beta`", negatedJSON(inBeta)),
-		added("another flag", "Users who get `on` from flag `api`", servesJSON("api", "on")),
-		added("another flag, negated", byID, negatedJSON(servesJSON("api", "on"))),
-		added("a sample by another attribute", "Users who are in a sample of 25 % by `org`", shareByOrgJSON("25")),
-		added("a negated sample", "Users who are outside a sample of 25 %", negatedJSON(shareJSON("25"))),
-		added("two samples", "Users who are in a sample of 25 % and who are in a sample of 50 % by `org`",
+		added("a long condition", "Users whose `x` contains `aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa` or "+
+			"`baaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa` and `plan` is `pro` get `on` instead of `off`.", clauseJSON("x", "contains", stringsJSON(long+" b"+long)), isPro),
+		added(
+			"ignoring case",
+			"Users whose `plan` is `pro` (ignoring case) get `on` instead of `off`.",
+			withField(isPro, `"ignoreCase":true`),
+		),
+		added(
+			"users without the attribute match",
+			"Users whose `plan is pro (or missing)` get `on` instead of `off`.",
+			withField(isPro, `"ifMissing":true`),
+		),
+		added(
+			"lists do not match",
+			"Users whose `age is at least 18 (not in a list)` get `on` instead of `off`.",
+			withField(isAdult, `"scalar":true`),
+		),
+		added(
+			"another reading of the attribute",
+			"Users who match the condition `the size of plan is at least 2` get `on` instead of `off`.",
+			withField(clauseJSON("plan", "gte", "2"), `"as":"size"`),
+		),
+		added("two thresholds", "Users whose `age is at least 18 or 21` get `on` instead of `off`.", clauseJSON("age", "gte", "18,21")),
+		added(
+			"a negated threshold",
+			"Users who match the condition `not (age is at least 18)` get `on` instead of `off`.",
+			negatedJSON(isAdult),
+		),
+		added("a negated empty list", "Users whose `plan is not ` get `on` instead of `off`.", negatedJSON(clauseJSON("plan", "in", ""))),
+		added(
+			"an empty list that users without the attribute match",
+			"Users whose `plan is  (or missing)` get `on` instead of `off`.",
+			withField(clauseJSON("plan", "in", ""), `"ifMissing":true`),
+		),
+		added("an operator without wording", "Users whose `plan is set` get `on` instead of `off`.", hasPlan),
+		added("a segment", "Users in segment `beta` get `on` instead of `off`.", inBeta),
+		added(
+			"a segment and an attribute",
+			"Users whose `plan` is `pro` and who are in segment `beta` get `on` instead of `off`.",
+			isPro,
+			inBeta,
+		),
+		added("a negated segment", "Users who are not in segment `beta` get `on` instead of `off`.", negatedJSON(inBeta)),
+		added("another flag", "Users who get `on` from flag `api` get `on` instead of `off`.", servesJSON("api", "on")),
+		added(
+			"another flag, negated",
+			"Users who match the condition `flag api does not serve on` get `on` instead of `off`.",
+			negatedJSON(servesJSON("api", "on")),
+		),
+		added("a sample by another attribute", "Users in a sample of 25 % by `org` get `on` instead of `off`.", shareByOrgJSON("25")),
+		added("a negated sample", "Users who are outside a sample of 25 % get `on` instead of `off`.", negatedJSON(shareJSON("25"))),
+		added("two samples", "25 % of users in a sample of 50 % by `org` get `on` instead of `off`.",
 			shareJSON("25"), shareByOrgJSON("50")),
 		added(
 			"a sample of listed users",
-			"Users whose `targetingKey` is `u0` or `u1` and who are in a sample of 99.999 % and whose `plan` is `pro`",
+			"`u0` and `u1` get `on` instead of `off` if in a sample of 99.999 % and `plan` is `pro`.",
 			keysJSON("u0 u1"),
 			shareJSON("99.999"),
 			isPro,
 		),
-		added("a number is not a targeting key", "Users whose `targetingKey` is `5`", clauseJSON(targetingKey, "in", "5")),
+		added(
+			"a number is not a targeting key",
+			"Users whose `targetingKey` is `5` get `on` instead of `off`.",
+			clauseJSON(targetingKey, "in", "5"),
+		),
 		added(
 			"an empty string is not a targeting key",
-			"Users whose `targetingKey` is `\"\"` or `u0`",
+			"Users whose `targetingKey` is `\"\"` or `u0` get `on` instead of `off`.",
 			clauseJSON(targetingKey, "in", `"","u0"`),
 		),
-		added("a long value is cut", "Users whose `plan` is `"+strings.Repeat("é", 60)+"…`",
+		added("a long value is cut", "Users whose `plan` is "+
+			"`ééééééééééééééééééééééééééééééééééééééééééééééééééééééé\xc3"+
+			"\xa9éééé…` get `on` instead of `off`.",
 			clauseJSON("plan", "in", stringsJSON(strings.Repeat("é", 61)))),
-		added("one of two clauses has no wording", byID, hasPlan, isAdult),
-		added("a remainder", byID, clauseJSON("age", "modulo", "10,0")),
-		added("a coerced key is not looked up", "Users whose `targetingKey` is `u0`", withField(keysJSON("u0"), `"coerce":true`)),
+		added(
+			"one of two clauses has no wording",
+			"Users whose `plan is set` and `age` is at least `18` get `on` instead of `off`.",
+			hasPlan,
+			isAdult,
+		),
+		added("a remainder", "Users whose `age modulo 10 is 0` get `on` instead of `off`.", clauseJSON("age", "modulo", "10,0")),
+		added(
+			"a coerced key is not looked up",
+			"Users whose `targetingKey` is `u0` get `on` instead of `off`.",
+			withField(keysJSON("u0"), `"coerce":true`),
+		),
 	)
 }
 
 func TestDescribe_WordsUsersWhoFailAddedClause(t *testing.T) {
-	added := func(name, condition, clause string) effectCase {
-		return newCase(name, proUsers+" and "+condition+getOff+onlyThese,
+	added := func(name, want, clause string) effectCase {
+		return newCase(name, want,
 			putBeta(includeField("u0")), putAPI("off", ruleJSON("r", "on", isAdult)), putFMatching(isPro), putFMatching(isPro, clause))
 	}
 	checkSentences(
 		t,
-		added("a negated list", "whose `country` is missing or is `de`", negatedJSON(isGerman)),
-		added("a negated sample", "who are in a sample of 25 % (or have no `targetingKey`)", negatedJSON(shareJSON("25"))),
+		added(
+			"a negated list",
+			"Users whose `plan` is `pro` and `country` is missing or is `de` get `off` instead of `on`.",
+			negatedJSON(isGerman),
+		),
+		added(
+			"a negated sample",
+			"Users whose `plan` is `pro` and who are in a sample of 25 % (or have no `targetingKey`) get `off` instead of "+
+				"`on`.",
+			negatedJSON(shareJSON("25")),
+		),
 		added(
 			"a negated sample by another attribute",
-			"who are in a sample of 25 % by `org` (or have no `org`)",
+			"Users whose `plan` is `pro` and who are in a sample of 25 % by `org` (or have no `org`) get `off` instead of "+
+				"`on`.",
 			negatedJSON(shareByOrgJSON("25")),
 		),
-		added("a segment", "who are not in segment `beta`", inBeta),
-		added("a negated segment", "who are in segment `beta`", negatedJSON(inBeta)),
-		added("another flag", "who do not get `on` from flag `api`", servesJSON("api", "on")),
-		added("a sample by another attribute", "who are outside a sample of 25 % by `org`", shareByOrgJSON("25")),
+		added("a segment", "Users whose `plan` is `pro` and who are not in segment `beta` get `off` instead of `on`.", inBeta),
+		added(
+			"a negated segment",
+			"Users whose `plan` is `pro` and who are in segment `beta` get `off` instead of `on`.",
+			negatedJSON(inBeta),
+		),
+		added(
+			"another flag",
+			"Users whose `plan` is `pro` and who do not get `on` from flag `api` get `off` instead of `on`.",
+			servesJSON("api", "on"),
+		),
+		added(
+			"a sample by another attribute",
+			"Users whose `plan` is `pro` and who are outside a sample of 25 % by `org` get `off` instead of `on`.",
+			shareByOrgJSON("25"),
+		),
 	)
 }
 
@@ -117,18 +195,28 @@ func TestDescribe_OmitsRuleThatCannotMatch(t *testing.T) {
 	nested := func(operator string, clauses ...string) string {
 		return `{"operator":"` + operator + `","clauses":[` + strings.Join(clauses, ",") + `]}`
 	}
-	const matchers = "Users who match rule `r`" + getOn + onlyThese
 	outer, inOuter := putSegmentWithRule("outer", inBeta), segmentsJSON(`"outer"`)
-	checkSentences(t,
+	checkSentences(
+		t,
 		newCase("any of empty lists", "", putF("off"), putFMatching(nested("any", empty, empty))),
-		newCase("any with one list of values", matchers, putF("off"), putFMatching(nested("any", empty, isPro))),
+		newCase(
+			"any with one list of values",
+			"Users who match the condition `(plan is  or plan is pro)` get `on` instead of `off`.",
+			putF("off"),
+			putFMatching(nested("any", empty, isPro)),
+		),
 		newCase("all with one empty list", "", putF("off"), putFMatching(nested("all", empty, isPro))),
-		newCase("all without an empty list", matchers, putF("off"), putFMatching(nested("all", isAdult, isPro))),
+		newCase(
+			"all without an empty list",
+			"Users who match the condition `(age is at least 18 and plan is pro)` get `on` instead of `off`.",
+			putF("off"),
+			putFMatching(nested("all", isAdult, isPro)),
+		),
 		newCase("an empty segment", "", putBeta(""), putF("off"), putFMatching(inBeta)),
 		newCase("a segment whose rule has an empty list", "", putBeta("", empty), putF("off"), putFMatching(inBeta)),
 		newCase("a segment that only excludes", "", putBeta(excludeField("u0")), putF("off"), putFMatching(inBeta)),
 		newCase("a nested empty segment", "", putBeta(""), outer, putF("off"), putFMatching(inOuter)),
-		newCase("a nested segment with a member", "Members of segment `outer`"+getOn+onlyThese,
+		newCase("a nested segment with a member", "Users in segment `outer` get `on` instead of `off`.",
 			putBeta(includeField("u0")), outer, putF("off"), putFMatching(inOuter)),
 		newCase("a nested segment with all users", turnsOn,
 			putBeta(""), putSegmentWithRule("outer", negatedJSON(inBeta)), putF("off"), putFMatching(inOuter)),

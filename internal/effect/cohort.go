@@ -1,6 +1,7 @@
 package effect
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/hoistflags/hoist/evaluator"
@@ -27,6 +28,8 @@ type filter struct {
 	clauses   []evaluator.Clause // they match all of these
 	except    *evaluator.Clause  // they do not match this
 	buckets   *bucketChange
+
+	scalarAttribute string // if set, what is known about the users holds only if this attribute is not a list
 }
 
 func (f filter) isUnnamed() bool { return f.values == nil && f.onlyListsValues() }
@@ -40,7 +43,7 @@ type bucketChange struct {
 	before, after evaluator.Clause // the added users match only the second, and the removed users only the first
 	isAdded       bool
 
-	subject        string // what has the percentage; empty for a share in the flag's own rule
+	place          string // the segment or flag that has the share; empty for the flag's own rule
 	from, to       uint64 // the percentages, as parts of the hash space
 	added, removed uint64 // both are 0 if all users are assigned anew
 }
@@ -113,6 +116,7 @@ func merged(cohorts []cohort) (list []cohort) {
 		if at >= 0 {
 			y := &list[at]
 			y.values, y.inside, y.outside = append(y.values, x.values...), y.inside && x.inside, y.outside && x.outside
+			y.scalarAttribute = cmp.Or(y.scalarAttribute, x.scalarAttribute)
 			continue
 		}
 		x.values = slices.Clip(x.values)
@@ -207,10 +211,10 @@ func (c *comparison) enteringValues(from, to evaluator.Clause) []cohort {
 		return nil
 	}
 	if values, ok := listedValues(to); ok {
-		// Any other attribute can be a list, of which another element matches.
-		_, isExact := listedValues(from)
-		outside := isExact && (to.Attribute == targetingKey || to.Scalar)
-		return []cohort{{filter{attribute: to.Attribute, values: without(values, nil)}, true, outside}}
+		_, outside := listedValues(from)
+		mayBeList := outside && to.Attribute != targetingKey && !to.Scalar // then another element may match on the other side
+		f := filter{attribute: to.Attribute, values: without(values, nil), scalarAttribute: ifTrue(mayBeList, to.Attribute)}
+		return []cohort{{f, true, outside}}
 	}
 	isVariant := to.Operator == evaluator.OpPrerequisite
 	if isVariant && c.after.lacksValue(to) {
@@ -258,9 +262,9 @@ func shareSize(c evaluator.Clause) uint64 {
 
 // locatedIn returns the cohort with the place of its share, unless it has one.
 func (c cohort) locatedIn(place string) cohort {
-	if c.buckets != nil && c.buckets.subject == "" {
+	if c.buckets != nil && c.buckets.place == "" {
 		b := *c.buckets
-		b.subject, c.buckets = shareSubject(place), &b
+		b.place, c.buckets = place, &b
 	}
 	return c
 }

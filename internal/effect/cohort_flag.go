@@ -73,13 +73,13 @@ func (c *comparison) cohortOf(s statement, before, after evaluator.Clause, d dir
 	canGet := func(r result) func(serve) bool {
 		return func(s serve) bool { return s.keyless == r || s.sizeOf(r) > 0 || !s.servesAll() }
 	}
-	if !s.byDefault && !slices.ContainsFunc(s.to, canGet(end)) || s.from != nil && !canGet(start)(*s.from) {
+	if !slices.ContainsFunc(s.to, canGet(end)) || s.from != nil && !canGet(start)(*s.from) {
 		return cohort{}, false
 	}
 	a := s.audience
 	isSplit := s.from != nil && len(s.to) == 1 && (!s.to[0].isConstant() || !s.from.isConstant() && !a.coversRule())
 	if isSplit && a.relation == matches && a.isUnnamed() {
-		b := &bucketChange{before: before, after: after, isAdded: d == toAfter, subject: variantSubject(after, a)}
+		b := &bucketChange{before: before, after: after, isAdded: d == toAfter}
 		return bucketCohort(b, *s.from, s.to[0], start, end)
 	}
 	isExact := a.exact
@@ -89,10 +89,10 @@ func (c *comparison) cohortOf(s statement, before, after evaluator.Clause, d dir
 		}
 		x.clauses = a.decision.clauses
 	}
-	if isExact && len(a.earlier) == 0 && !s.byDefault {
+	if isExact && len(a.earlier) == 0 {
 		x.outside, x.inside = ordered(d, s.from != nil && s.from.equal(constant(start)), allServe(s.to, constant(end)))
 	}
-	return x.locatedIn("rule " + quote(a.decision.id) + " of flag " + quote(after.Attribute)), true
+	return x.locatedIn("flag " + quote(after.Attribute)), true
 }
 
 // bucketCohort is cohortOf for a changed split. It completes b.

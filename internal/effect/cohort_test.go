@@ -49,37 +49,36 @@ func TestDescribe_GivesDirectionAndSize(t *testing.T) {
 	}
 	// The last command of each case is the write. The key is the sentence of flag g.
 	for want, commands := range map[string][]fsm.Command{
-		"The percentage in rule `r` grows from 10 % to 95 %. The newly included users" + gain: {
+		"Users who join the sample as it grows from 10 % to 95 % get `on` instead of `off`.": {
 			putWithRule("g", shareJSON("10")), putWithRule("g", shareJSON("95"))},
-		"The percentage in rule `r` shrinks from 10 % to 1 %. The removed users whose `plan` is `pro`" + loss: {
+		"Users whose `plan` is `pro` and who leave the sample as it shrinks from 10 % to 1 % get `off` instead of `on`.": {
 			putWithRule("g", pro, shareJSON("10")), putWithRule("g", pro, shareJSON("1"))},
-		"The percentage in rule `r` adds 20 % of users and removes 5 %. The newly included users" + gain + " The removed users" + loss: {
+		"Users who join the sample as it is reassigned from 10 % to 25 % get `on` instead of `off`. " +
+			"Users who leave the sample as it is reassigned from 10 % to 25 % get `off` instead of `on`.": {
 			putWithRule("g", shareJSON("10")), putWithRule("g", shareJSON("5-30"))},
-		"The percentage in segment `inner` grows from 10 % to 95 %. The newly included users" + gain: {
+		"Users who join the sample of segment `inner` as it grows from 10 % to 95 % get `on` instead of `off`.": {
 			putSegmentWithRule("inner", shareJSON("10")), putSegmentWithRule("qa", segmentsJSON(`"inner"`)), usesQA,
 			putSegmentWithRule("inner", shareJSON("95"))},
-		"The percentage of `on` in flag `f` grows from 10 % to 95 %. The newly included users" + gain: {split(10), dependent, split(95)},
-		"The percentage of `on` in flag `f` shrinks from 10 % to 1 %. The removed users" + loss:       {split(10), dependent, split(1)},
-		"The percentage of `on` in flag `f` grows from 0 % to 5 %. The newly included users" + gain: {
-			putBooleanCommand("f", disabledServingOn), dependent, split(5)},
-		"The percentage in rule `r` of flag `f` grows from 10 % to 95 %. The newly included users" + gain: {
+		"Users who now get `on` from flag `f` get `on` instead of `off`.":       {split(10), dependent, split(95)},
+		"Users who no longer get `on` from flag `f` get `off` instead of `on`.": {split(10), dependent, split(1)},
+		"Users who join the sample of flag `f` as it grows from 10 % to 95 % get `on` instead of `off`.": {
 			putWithRule("f", shareJSON("10")), dependent, putWithRule("f", shareJSON("95"))},
-		"Users whose `company` is `initech` get `on`. Some of them may have had `on` already; the others had `off`.": {
+		"Users whose `company` is `initech` get `on` instead of `off`.": {
 			putSegmentWithRule("qa", companies(`"acme"`)), usesQA, putSegmentWithRule("qa", companies(`"acme","initech"`))},
-		"Users whose `company` is `globex` get `off` instead of `on`, unless they match rule `r` in another way.": {
+		"Users whose `company` is `globex` get `off` instead of `on`.": {
 			putSegmentWithRule("qa", companies(`"acme","globex"`)), usesQA, putSegmentWithRule("qa", companies(`"acme"`))},
 		"`u2` gets `on` instead of `off`.": {
 			putSegmentCommand(`{"key":"qa","include":["u1"]}`), putWithRule("f", segmentsJSON(`"qa"`)), dependent,
 			fsm.EditMembers{Scope: dev, Key: "qa", Add: []string{"u2"}}},
-		"`u3` gets `off`. This user may have had `off` already, and otherwise had `on`.": {
+		"`u3` gets `off`.": {
 			putSegmentWithRule("qa", pro), usesQA, putSegmentCommand(`{"key":"qa","exclude":["u3"],"rules":[{"if":[` + pro + `]}]}`)},
-		"Users whose `plan` is `pro` and whose `country` is not `de`" + loss: {putWithRule("g", pro), putWithRule("g", pro, german)},
-		"Users whose `plan` is `pro` and whose `country` is not `de`" + gain: {putWithRule("g", pro, german), putWithRule("g", pro)},
+		"Users whose `plan` is `pro` and `country` is not `de` get `off` instead of `on`.": {putWithRule("g", pro), putWithRule("g", pro, german)},
+		"Users whose `plan` is `pro` and `country` is not `de` get `on` instead of `off`.": {putWithRule("g", pro, german), putWithRule("g", pro)},
 		"Users whose `app` is at least version `2.0.0` but older than version `2.10.0`" + gain: {
 			putWithRule("g", version("2.10.0")), putWithRule("g", version("2.0.0"))},
-		"Users who are in segment `staff` get `on`. Some of them may have had `on` already; the others had `off`.": {
+		"Users in segment `staff` get `on`.": {
 			putSegmentWithRule("qa", pro), putSegmentWithRule("staff", german), usesQA, putWithRule("g", segmentsJSON(`"qa","staff"`))},
-		"Users whose `plan` is `pro` get `off` instead of `on`, unless another rule gives them `blue`.": {
+		"Users whose `plan` is `pro` get `off` instead of `on`, unless `country` is `de`.": {
 			withBlueRule(proPlanRule + ","), withBlueRule("")},
 	} {
 		n := newNode(t)
@@ -88,7 +87,7 @@ func TestDescribe_GivesDirectionAndSize(t *testing.T) {
 		for _, f := range n.applyAndDescribe(commands[len(commands)-1]).Flags {
 			got += ifTrue(f.Key == "g", f.Sentence)
 		}
-		if want += " " + noOthers; got != want {
+		if got != want {
 			t.Errorf("got  %s\nwant %s", got, want)
 		}
 	}
@@ -107,9 +106,8 @@ func TestDescribe_BeginsWithLargestChange(t *testing.T) {
 	write := fsm.Batch{Scope: dev, Commands: []fsm.Command{
 		putWithRule("a", clauseJSON("targetingKey", "in", `"u1"`)), putWithRule("b", shareJSON("5")), putWithRule("c", shareJSON("60")),
 	}}
-	require.Equal(t, "Flag `c`: 60 % of users get `on` instead of `off`.\n"+
-		"Flag `b`: 5 % of users get `on` instead of `off`.\n"+
-		"Flag `a`: `u1` gets `on` instead of `off`.\nNo other user is affected.", n.applyAndDescribe(write).Summary)
+	require.Equal(t, "Flag `c`: 60 % of users get `on` instead of `off`.\nFlag `b`: 5 % of users get `on` instead of `off`.\n"+
+		"Flag `a`: `u1` gets `on` instead of `off`.", n.applyAndDescribe(write).Summary)
 
 	e := n.applyAndDescribe(putBooleanFlagsBatch("k l", disabledServingOn, putBooleanCommand("z", enabledServingOn)))
 	require.True(t, strings.HasPrefix(e.Summary, "Flag `z`: New flag: everyone gets `on`.\n"), e.Summary)
@@ -125,10 +123,11 @@ func TestDescribe_RenamedVariants(t *testing.T) {
 	}
 	const renamed = "Variant `control` is renamed to `old` and `test` to `new`. "
 	for want, write := range map[string]fsm.Command{
-		renamed + "No user gets another value.":                 layout("old", "new", weights("new", 50, "old")),
-		renamed + "60 % of all users get `new` (before: 50 %).": layout("old", "new", weights("new", 60, "old")),
-		"50 % of all users get `control` (`\"compact\"`) (before: 0 %), 50 % get `old` (before: 0 %), 0 % get `control` (`\"classic\"`) " +
-			"(before: 50 %) and 0 % get `test` (before: 50 %). In total, 100 % get another value.": layout("old", "control", weights("old", 50, "control")),
+		"Variant `control` is renamed to `old` and `test` to `new`; the values stay.": layout("old", "new", weights("new", 50, "old")),
+		"Variant `control` is renamed to `old` and `test` to `new`; the values stay. " +
+			"Everyone gets the split 40 % `old`, 60 % `new` (before: 50 % `old`, 50 % `new`).": layout("old", "new", weights("new", 60, "old")),
+		"Everyone gets the split 50 % `control` (`\"compact\"`), 50 % `old` (before: 50 % `control` (`\"classic\"`), 50 % " +
+			"`test`).": layout("old", "control", weights("old", 50, "control")),
 	} {
 		n := newNode(t)
 		n.mustApply(layout("control", "test", weights("control", 50, "test")))
@@ -154,9 +153,9 @@ func TestDescribe_IsNeverFalseForRenames(t *testing.T) {
 			}
 		}
 		e := n.applyAndDescribe(fsm.PutFlag{Scope: dev, Flag: renamed})
-		require.Regexp(t, `^(Variant .* No user gets another value|No user is affected)[.]$`, e.Summary, "seed %d", seed)
+		require.Regexp(t, `^(Variant .*; the values? stays?|No user is affected)[.]$`, e.Summary, "seed %d", seed)
 		c := claimChecker{t, fmt.Sprintf("seed %d: %s", seed, e.Summary), contexts, before.Snapshot(), n.devEnv().Snapshot()}
-		c.checkSentence(e, f.Key)
+		c.checkPresent(e, fsm.EffectBetween(before, n.devEnv()), f.Key)
 	}
 }
 
@@ -164,6 +163,6 @@ func TestDescribe_DoesNotRepeatConstantAfterWindow(t *testing.T) {
 	n := newNode(t)
 	n.mustApply(putBooleanCommand("f", enabledServingOff), putScheduleOfFCommand(
 		model.Schedule{Action: model.ActionValue, Variant: "on", Start: marchInstant, End: "2030-03-05T05:00:00.000Z"}))
-	require.Equal(t, "Before: `off` for everyone. After: `on` for everyone.",
+	require.Equal(t, turnsOn,
 		n.applyAndDescribe(putBooleanCommand("f", enabledServingOn)).Summary)
 }

@@ -59,6 +59,15 @@ func (s serve) skipsBuckets() bool {
 // servesAll reports whether no user continues with the next rule.
 func (s serve) servesAll() bool { return !s.keyless.next && !s.skipsBuckets() }
 
+// passesSameUsers reports whether two serves let the same users continue with the next rule, and none of those has a bucketing key.
+func (s serve) passesSameUsers(other serve) bool {
+	return !s.skipsBuckets() && !other.skipsBuckets() && s.keyless.next == other.keyless.next &&
+		(!s.keyless.next || s.bucketing.by == other.bucketing.by)
+}
+
+// movedSize returns how much of the hash space has different results in two serves.
+func movedSize(a, b serve) uint64 { return overlap(a, b, func(x, y result) bool { return x != y }) }
+
 // sizeOf returns the part of the hash space that gets a result.
 func (s serve) sizeOf(r result) uint64 {
 	return overlap(s, s, func(x, _ result) bool { return x == r })
@@ -121,21 +130,6 @@ func (s serve) resultOf(key string) result {
 	return s.ranges[slices.IndexFunc(s.ranges, func(r bucketRange) bool { return position < r.end })].result
 }
 
-// forKeys returns a constant if the serve gives the same result to all the targeting keys.
-func (s serve) forKeys(keys []string) serve {
-	if s.bucketing.by != targetingKey || len(keys) > maxNamed {
-		return s
-	}
-	var results []result
-	for _, key := range keys {
-		results = append(results, s.resultOf(key))
-	}
-	if len(slices.Compact(results)) > 1 || results[0].next {
-		return s
-	}
-	return constant(results[0])
-}
-
 // decision is one step of an evaluation: a prerequisite, which decides for the users who do not meet it, a rule, or the default.
 type decision struct {
 	kind    decisionKind
@@ -143,6 +137,16 @@ type decision struct {
 	clauses []evaluator.Clause // of a prerequisite: the clause that users match if they meet it
 	serve   serve
 	never   bool // it decides for no user
+
+	isOverride bool // a rollout, an experiment or a schedule serves it
+}
+
+// shadows reports whether a rule leaves no user for a later rule to serve: its clauses are among those of the later rule, and it passes
+// on only users whom that rule passes on too.
+func (d *decision) shadows(later *decision) bool {
+	return d.kind == ruleDecision && (d.serve.servesAll() || !d.serve.skipsBuckets() && later.serve.keyless.next &&
+		later.serve.bucketing.by == d.serve.bucketing.by) &&
+		!slices.ContainsFunc(d.clauses, func(c evaluator.Clause) bool { return !slices.ContainsFunc(later.clauses, c.Equal) })
 }
 
 // mapResults replaces the results of the decisions, except for users who continue with the next rule. It modifies the list.
@@ -183,8 +187,8 @@ type side struct {
 }
 
 // decisions returns the decisions of a flag in the order of evaluation. withoutValues treats all values of a variant as equal. The list
-// ends
-// at a prerequisite that no user meets, unless open has that prerequisite: the other side's decisions then have counterparts.
+// omits shadowed rules. It ends at a prerequisite that no user meets, unless open has that prerequisite: the other side's decisions then
+// have counterparts.
 func (s *side) decisions(key string, withoutValues bool, open []decision) (list []decision, off result) {
 	f := s.effective(key)
 	if f == nil || f.Archived {
@@ -208,14 +212,17 @@ func (s *side) decisions(key string, withoutValues bool, open []decision) (list 
 		list = append(list, d)
 	}
 	for _, r := range f.Rules {
-		d := decision{kind: ruleDecision, id: r.ID, clauses: r.If, serve: b.serve(r.Then, true)}
+		d := decision{kind: ruleDecision, id: r.ID, clauses: r.If, serve: b.serve(r.Then, true), isOverride: r.Then.Label != ""}
+		if slices.ContainsFunc(list, func(earlier decision) bool { return earlier.shadows(&d) }) {
+			continue
+		}
 		some, all := s.coverage(d.clauses)
 		if d.never = !some || d.serve.isConstant() && d.serve.keyless.next; all && d.serve.servesAll() {
-			return append(list, decision{kind: defaultDecision, id: d.id, serve: d.serve}), off
+			return append(list, decision{kind: defaultDecision, id: d.id, serve: d.serve, isOverride: d.isOverride}), off
 		}
 		list = append(list, d)
 	}
-	return append(list, decision{kind: defaultDecision, serve: b.serve(*f.Default, false)}), off
+	return append(list, decision{kind: defaultDecision, serve: b.serve(*f.Default, false), isOverride: f.Default.Label != ""}), off
 }
 
 // coverage reports whether some users may match the clauses, and whether all do.

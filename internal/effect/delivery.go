@@ -67,17 +67,16 @@ func (f *future) mayChangeDelivery(write *fsm.WriteEffect, key string) bool {
 		(was.Owner != is.Owner || !slices.Equal(appendNodes(nil, was.References()), appendNodes(nil, is.References())))
 }
 
-// deliveryText states which tokens gain or lose a flag, or the flags that it depends on. p may be nil.
-func (f *future) deliveryText(d *describer, p *pending, key string, hasDependencies bool) string {
+// deliveryRows states which tokens gain or lose a flag, or the flags that it depends on. p may be nil.
+func (f *future) deliveryRows(d *describer, p *pending, key string, hasDependencies bool) (rows []Row, complete bool) {
 	was, is := effectiveFlag(d.write.Before, key), effectiveFlag(d.write.After, key)
-	var parts []string
 	isServed := was != nil && is != nil && !was.Archived && !is.Archived
 	if isServed && was.ClientVisible != is.ClientVisible {
-		parts = append(parts, "Client tokens "+choose(is.ClientVisible, "now", "no longer")+" get the flag.")
+		rows = append(rows, deliveryRow("client tokens", choose(is.ClientVisible, "now", "no longer")+" get the flag"))
 	}
 	isMoved := isServed && was.Owner != is.Owner
 	if !isMoved && !hasDependencies || len(f.scopedTokens()) == 0 {
-		return strings.Join(parts, " ")
+		return rows, true
 	}
 	c := d.comparison()
 	usedBefore, usedAfter := c.before.servedWith(key), c.after.servedWith(key)
@@ -90,14 +89,15 @@ func (f *future) deliveryText(d *describer, p *pending, key string, hasDependenc
 	}
 	slices.Sort(candidates)
 	changes, complete := f.scopeChanges(c, p, key, candidates)
-	if !complete || len(changes) > maxGroups {
-		changes = append(changes[:min(len(changes), maxGroups)], "Scoped tokens may gain or lose further flags.")
-	}
-	return strings.Join(append(parts, changes...), " ")
+	return append(rows, changes...), complete
 }
 
-// scopeChanges returns a sentence for each group of tokens that gains or loses some of the candidates through the flag key.
-func (f *future) scopeChanges(c *comparison, p *pending, key string, candidates []string) (sentences []string, complete bool) {
+func deliveryRow(tokens, predicate string) Row {
+	return Row{Who: tokens, After: predicate, Sentence: upperFirst(tokens) + " " + predicate + "."}
+}
+
+// scopeChanges returns a row for each group of tokens that gains or loses some of the candidates through the flag key.
+func (f *future) scopeChanges(c *comparison, p *pending, key string, candidates []string) (rows []Row, complete bool) {
 	if len(candidates) == 0 {
 		return nil, true
 	}
@@ -118,7 +118,7 @@ func (f *future) scopeChanges(c *comparison, p *pending, key string, candidates 
 			was, is := effectiveFlag(c.before.view, flag), effectiveFlag(c.after.view, flag)
 			if was == nil || is == nil || was.Archived || is.Archived ||
 				g.kind == model.TokenClient && !(was.ClientVisible && is.ClientVisible) {
-				continue // the sentence of that flag covers these tokens
+				continue // the rows of that flag cover these tokens
 			}
 			had, has := g.selects(holders[flag][beforeSide]), g.selects(holders[flag][afterSide])
 			if g.kind == model.TokenTrigger {
@@ -132,13 +132,13 @@ func (f *future) scopeChanges(c *comparison, p *pending, key string, candidates 
 			}
 		}
 		if len(lost) > 0 {
-			sentences = append(sentences, g.changeText("no longer", key, lost))
+			rows = append(rows, g.changeRow("no longer", key, lost))
 		}
 		if len(gained) > 0 {
-			sentences = append(sentences, g.changeText("now", key, gained))
+			rows = append(rows, g.changeRow("now", key, gained))
 		}
 	}
-	return sentences, true
+	return rows, true
 }
 
 // possibleHolders returns the flags that may be or depend on a flag, on either side.
@@ -197,8 +197,8 @@ func (g tokenGroup) selects(holders []holder) bool {
 	return slices.ContainsFunc(holders, func(h holder) bool { return g.scope.Matches(h.key, h.owner) })
 }
 
-// changeText returns a sentence such as "Token `shop` (scope `owner:payments`) no longer gets the flag."
-func (g tokenGroup) changeText(adverb, key string, flags []string) string {
+// changeRow returns a row such as "Token `shop` (scope `owner:payments`) no longer gets the flag."
+func (g tokenGroup) changeRow(adverb, key string, flags []string) Row {
 	var objects []string
 	if slices.Contains(flags, key) {
 		objects = []string{"the flag"}
@@ -206,10 +206,10 @@ func (g tokenGroup) changeText(adverb, key string, flags []string) string {
 	if others := without(flags, []string{key}); len(others) > 0 {
 		objects = append(objects, plural(len(others), "flag ", "flags ")+quoteList(others, "and"))
 	}
-	subject, verb := plural(len(g.names), "Token", "Tokens"), plural(len(g.names), "gets", "get")
+	subject, verb := plural(len(g.names), "token", "tokens"), plural(len(g.names), "gets", "get")
 	if g.kind == model.TokenTrigger {
-		subject, verb = plural(len(g.names), "Trigger", "Triggers"), plural(len(g.names), "acts on", "act on")
+		subject, verb = plural(len(g.names), "trigger", "triggers"), plural(len(g.names), "acts on", "act on")
 	}
-	return fmt.Sprintf("%s %s (scope %s) %s %s %s.", subject, quoteList(g.names, "and"), quoteList(g.scope, "or"), adverb, verb,
-		strings.Join(objects, " and "))
+	return deliveryRow(fmt.Sprintf("%s %s (scope %s)", subject, quoteList(g.names, "and"), quoteList(g.scope, "or")),
+		adverb+" "+verb+" "+strings.Join(objects, " and "))
 }

@@ -56,8 +56,7 @@ func TestDescribe_NamesTokensThatLoseFlag(t *testing.T) {
 			paymentsToken("shop", func(c *fsm.CreateToken) { c.Name = "" })),
 		moved("the same scope", "Tokens `cart` and `shop` (scope `owner:payments`) no longer get the flag.",
 			paymentsToken("shop", nil), paymentsToken("cart", nil)),
-		moved("four scopes", strings.Join(sentences[:4], " "), groups[:4]...),
-		moved("five scopes", strings.Join(sentences[:4], " ")+" Scoped tokens may gain or lose further flags.", groups...),
+		moved("five scopes", strings.Join(sentences, " "), groups...),
 	)
 }
 
@@ -84,7 +83,8 @@ func TestDescribe_NamesDependenciesThatTokensGainOrLose(t *testing.T) {
 			batchOf(putF("on"), putEnabled("g", ownedByPayments+requiresField("api", "on"), "on"))),
 		newCase(
 			"the flag is archived",
-			"Before: `on` for everyone. After: the caller's default for everyone. "+shopToken+"no longer gets flag `api`.",
+			"Everyone gets the caller's default instead of `on`. "+
+				"Token `shop` (scope `owner:payments`) no longer gets flag `api`.",
 			shop,
 			api,
 			dependent,
@@ -122,7 +122,7 @@ func TestDescribe_NamesTokensThatWereValidAtTheWrite(t *testing.T) {
 	expiry := today.Add(time.Hour)
 	assert.Equal(t, shopLosesFlag, summary(Options{Now: expiry.Add(-time.Millisecond)}))
 	assert.Equal(t, None, summary(Options{Now: expiry}))
-	assert.Equal(t, "Scoped tokens may gain or lose further flags.", summary(Options{Now: today, Deadline: time.Unix(1, 0)}))
+	assert.Equal(t, partialRows, summary(Options{Now: today, Deadline: time.Unix(1, 0)}))
 
 	n.now = today.Add(time.Minute)
 	n.mustApply(fsm.RevokeToken{Tenant: dev.Tenant, ID: "shop00000000"}, paymentsToken("later", nil))

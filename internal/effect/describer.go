@@ -34,11 +34,14 @@ func effectiveFlag(view *fsm.EnvironmentView, key string) *evaluator.Flag {
 }
 
 // describeUnknown describes a flag whose earlier state the history has lost, as it does for the overrides of a deleted flag.
-func (d *describer) describeUnknown(key string) string {
+func (d *describer) describeUnknown(key string) flagEffect {
 	if after := d.write.After.Flag(key); after.Definition == nil && !after.Unknown {
-		return "After: " + result{}.text(false) + " for everyone."
+		gone := &difference{after: []decision{{kind: defaultDecision, serve: constant(result{})}}}
+		row := gone.rowOf(&claim{users: audience{decision: &gone.after[0]}, after: gone.after[0].serve})
+		row.Flag = key
+		return flagEffect{rows: []Row{row}}
 	}
-	return choose(d.write.Creates(model.ObjectFlag, key), UnknownCreation, Unknown)
+	return flagEffect{unknown: choose(d.write.Creates(model.ObjectFlag, key), UnknownCreation, Unknown)}
 }
 
 // dependencies returns a flag and the flags that it depends on, before or after the write. known is false if the history lacks a part.

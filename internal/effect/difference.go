@@ -9,8 +9,10 @@ import (
 
 // difference is how the results of one flag differ at one moment. Every user whose result differs is in the audience of a statement.
 type difference struct {
+	comparison    *comparison
 	before, after []decision
-	off           result // the off variant, whose percentage a sentence leaves out
+	pairs         [2][]pairing // the same decisions with their counterparts, by side
+	off           result       // the off variant, whose percentage a row leaves out
 	statements    []statement
 
 	// renamed has the new keys of the renamed variants that were served, by their old keys. The decisions have only the new keys.
@@ -28,29 +30,30 @@ type statement struct {
 	from     *serve  // what all of them got; nil if that varies or is not stated
 	to       []serve // each of them gets one of these
 
-	// If byDefault is set, to is the default. The users to whom another rule applies get that, or one of others. If there
-	// are no others, they get what they got before.
-	byDefault bool
-	others    []serve
-
-	remaining []*decision // for users who leave a rule: the decisions that can apply to them now; see remainingDecisions
+	isResolved bool // the audience is listed users, whose results are exactly from and to
 }
 
 // audience is a set of users who reach one decision: no earlier decision of its side applies to them.
 type audience struct {
 	relation relation
 	decision *decision
+	partner  *decision // its counterpart on the other side, or nil
 
-	// The audience has only users whom the filter selects, and has all of them if exact is set.
+	// The audience has only users whom the filter selects. If exact is set, the relation describes all of them after the write. If
+	// exactBefore is set too, it also does before the write.
 	filter
-	exact      bool
-	allMatched bool // the decision applied to all users of the filter before the write
+	exact, exactBefore bool
 
-	lostValuesOnly bool // the write only removes values from one list of the rule
-
-	earlier        []*decision // the earlier decisions that can apply to such users
-	earlierDiffers bool        // some of them apply to other users on the other side
+	earlier []*decision // the earlier decisions that can apply to such users
 }
+
+// coversRule reports whether the audience is all users who reach and match a rule.
+func (a *audience) coversRule() bool {
+	return a.decision.kind == ruleDecision && (a.relation == matches || a.relation == matched)
+}
+
+// relationHolds reports whether all users that a row names have the relation. A row names the relation unless the filter is exact.
+func (a *audience) relationHolds() bool { return !a.exact || a.exactBefore }
 
 // isPast reports whether the decision of the audience is one before the write.
 func (a *audience) isPast() bool { return a.relation == matched || a.relation == noLongerMatches }
@@ -76,7 +79,7 @@ type pairing struct {
 
 // compareFlag compares the decisions of a flag. withoutValues compares only the variants, which is all that dependent flags see.
 func (c *comparison) compareFlag(key string, withoutValues bool) *difference {
-	d := &difference{created: c.before.view.Flag(key).Definition == nil}
+	d := &difference{comparison: c, created: c.before.view.Flag(key).Definition == nil}
 	d.disabled = d.created && c.after.isDisabled(key)
 	d.after, d.off = c.after.decisions(key, withoutValues, nil)
 	is, isUniform := uniformResult(d.after)
@@ -90,6 +93,7 @@ func (c *comparison) compareFlag(key string, withoutValues bool) *difference {
 	if was, wasUniform := uniformResult(d.before); !isUniform {
 		c.addStatements(d)
 	} else if !wasUniform || was != is {
+		d.pairs = [2][]pairing{unpaired(d.before), unpaired(d.after)}
 		d.statements = []statement{{audience: audience{decision: &decision{kind: defaultDecision}}, to: []serve{constant(is)}}}
 	}
 	if !withoutValues {
@@ -118,6 +122,7 @@ func (d *difference) applyRenames(newKeys map[string]string) {
 // addStatements compares the decisions of d.
 func (c *comparison) addStatements(d *difference) {
 	before, after := c.pair(d.before, d.after)
+	d.pairs = [2][]pairing{before, after}
 	for j := range after {
 		d.addGain(before, after, j)
 	}
@@ -167,7 +172,7 @@ func (c *comparison) pair(was, is []decision) (before, after []pairing) {
 				gained, lost = unnamedCohort, unnamedCohort
 			}
 			same := len(gained)+len(lost) == 0
-			stable := same && (a.serve.equal(b.serve) || a.serve.servesAll() && b.serve.servesAll())
+			stable := same && (a.serve.equal(b.serve) || a.serve.passesSameUsers(b.serve))
 			before[i], after[j] = pairing{a, j, same, lost, stable}, pairing{b, i, same, gained, stable}
 			i, j = i+1, j+1
 		case longest[i][j] == longest[i][j+1]:
@@ -195,19 +200,19 @@ func (d *difference) addGain(before, after []pairing, j int) {
 		return
 	}
 	if !sameServe {
-		d.addGainOf(audience{relation: matches, decision: own.decision}, true, before, after, j)
+		d.addGainOf(audience{relation: matches, decision: own.decision}, before, after, j)
 		return
 	}
 	for _, x := range own.cohorts {
-		a := audience{relation: nowMatches, decision: own.decision, filter: x.filter, exact: x.inside}
-		d.addGainOf(a, !a.exact || x.outside, before, after, j)
+		a := audience{relation: nowMatches, decision: own.decision, filter: x.filter, exact: x.inside, exactBefore: x.outside}
+		d.addGainOf(a, before, after, j)
 	}
 }
 
-// addGainOf is addGain for one audience. isNew is false if the decision may have applied to some of its users before.
-func (d *difference) addGainOf(a audience, isNew bool, before, after []pairing, j int) {
+// addGainOf is addGain for one audience.
+func (d *difference) addGainOf(a audience, before, after []pairing, j int) {
 	own := after[j]
-	a.locate(after[:j])
+	a.locate(after, before, j)
 	from := a.possibleServes(before, after, j)
 	if allServe(from, own.serve) {
 		return
@@ -224,13 +229,10 @@ func (d *difference) addGainOf(a audience, isNew bool, before, after []pairing, 
 	if s.from != nil && s.from.equal(s.to[0]) {
 		return
 	}
-	if !isNew {
+	if a.relation == nowMatches && !a.relationHolds() {
 		s.from = nil
 	}
-	if s.from == nil && !d.created && own.kind == ruleDecision && own.serve.isConstant() { // a rule with the same result is no exception
-		s.audience.earlier = slices.DeleteFunc(s.audience.earlier, func(e *decision) bool { return e.serve.equal(own.serve) })
-	}
-	d.add(s)
+	d.statements = append(d.statements, s)
 }
 
 // addLoss adds a statement for the users to whom a decision applied only before the write, unless they all get the same afterwards.
@@ -241,70 +243,24 @@ func (d *difference) addLoss(before, after []pairing, i int) {
 	}
 	// A rule that now passes all its users on is as good as removed, although they still match it.
 	if own.partner < 0 || after[own.partner].never && after[own.partner].serve.skipsBuckets() {
-		d.addLossOf(audience{relation: matched, decision: own.decision}, true, before, after, i)
+		d.addLossOf(audience{relation: matched, decision: own.decision}, before, after, i)
 		return
 	}
 	for _, x := range own.cohorts {
-		a := audience{relation: noLongerMatches, decision: own.decision, filter: x.filter, exact: x.outside, allMatched: x.inside}
-		a.lostValuesOnly = onlyRemovesValues(own.decision, after[own.partner].decision)
-		d.addLossOf(a, !a.exact || x.inside, before, after, i)
+		a := audience{relation: noLongerMatches, decision: own.decision, filter: x.filter, exact: x.outside, exactBefore: x.inside}
+		d.addLossOf(a, before, after, i)
 	}
 }
 
-// addLossOf is addLoss for one audience. wasServed is false if the decision may not have applied to some of its users.
-func (d *difference) addLossOf(a audience, wasServed bool, before, after []pairing, i int) {
-	a.locate(before[:i])
-	s := statement{audience: a, to: a.possibleServes(after, before, i), remaining: a.remainingDecisions(before[i], after)}
+// addLossOf is addLoss for one audience.
+func (d *difference) addLossOf(a audience, before, after []pairing, i int) {
+	a.locate(before, after, i)
+	s := statement{audience: a, to: a.possibleServes(after, before, i)}
 	if allServe(s.to, before[i].serve) {
 		return
 	}
-	if from := withFallback(before, i); wasServed && !from.skipsBuckets() {
+	if from := withFallback(before, i); (a.relation == matched || a.relationHolds()) && !from.skipsBuckets() {
 		s.from = &from
-	}
-	if wasServed && fallsToDefault(s, before, after) {
-		s.preferDefault(before, after, i)
-	}
-	d.add(s)
-}
-
-// fallsToDefault reports whether the users of a lost rule get another constant from the default, unless another rule applies to them.
-func fallsToDefault(s statement, before, after []pairing) bool {
-	own, fallback := s.audience.decision, after[len(after)-1].serve
-	if len(s.to) < 2 || !own.serve.isConstant() || !fallback.isConstant() || fallback.equal(own.serve) ||
-		!slices.ContainsFunc(s.to, fallback.equal) {
-		return false
-	}
-	isPrerequisite := func(p pairing) bool { return p.kind == prerequisiteDecision }
-	isMoved := func(p pairing) bool {
-		return s.audience.relation == matched && (p.id == own.id || slices.EqualFunc(p.clauses, own.clauses, evaluator.Clause.Equal))
-	}
-	return after[len(after)-1].id == "" && !slices.ContainsFunc(before, isPrerequisite) && !slices.ContainsFunc(after, isPrerequisite) &&
-		!slices.ContainsFunc(after, isMoved)
-}
-
-// preferDefault states the default as the outcome of the loss of before[i], and the other rules as exceptions.
-func (s *statement) preferDefault(before, after []pairing, i int) {
-	own, fallback := before[i], after[len(after)-1].serve
-	if len(s.to) > 2 || !slices.ContainsFunc(s.to, own.serve.equal) {
-		if slices.ContainsFunc(before[:i], func(p pairing) bool { return !p.stable && !p.serve.equal(own.serve) }) {
-			return // some users may have had a third result
-		}
-		for j, p := range after {
-			if j != own.partner && s.audience.canMatch(p.decision) && !p.serve.equal(fallback) {
-				s.others = append(s.others, p.serve.followedBy(fallback.keyless))
-			}
-		}
-	}
-	s.to, s.byDefault = []serve{fallback}, true
-}
-
-// add resolves the splits of a statement about a few targeting keys.
-func (d *difference) add(s statement) {
-	if s.audience.attribute == targetingKey {
-		for i := range s.to {
-			s.to[i] = s.to[i].forKeys(s.audience.values)
-		}
-		s.to = slices.CompactFunc(s.to, serve.equal)
 	}
 	d.statements = append(d.statements, s)
 }
@@ -338,16 +294,19 @@ func withFallback(decisions []pairing, at int) serve {
 	return s
 }
 
-// locate completes an audience with the values that its decision lists, and with the earlier decisions that can apply to it.
-func (a *audience) locate(earlier []pairing) {
+// locate completes the audience of own[at] with its partner, the values that it lists, and the earlier decisions that can apply to it.
+func (a *audience) locate(own, other []pairing, at int) {
+	if own[at].partner >= 0 {
+		a.partner = other[own[at].partner].decision
+	}
 	if clauses := a.decision.clauses; len(clauses) == 1 && (a.relation == matches || a.relation == matched) {
 		if values, ok := listedValues(clauses[0]); ok {
 			a.attribute, a.values, a.exact = clauses[0].Attribute, values, true
 		}
 	}
-	for _, p := range earlier {
+	for _, p := range own[:at] {
 		if a.canMatch(p.decision) {
-			a.earlier, a.earlierDiffers = append(a.earlier, p.decision), a.earlierDiffers || !p.stable
+			a.earlier = append(a.earlier, p.decision)
 		}
 	}
 }

@@ -1,8 +1,8 @@
-// Package effect states what a write does to users, as a sentence. fsm.WriteEffect finds the flags whose results can change. This package
-// compares what each of them serves before and after the write, now and at each later stage. See DESIGN.md.
+// Package effect states what a write does to users, as rows: when, flag, who, before and after. fsm.WriteEffect finds the flags whose
+// results can change. This package compares what each serves before and after the write, now and at each later stage. See DESIGN.md.
 //
-// A sentence is plain text. Every key and value in it stands between backticks, and contains no backtick or control character. A summary
-// has a line for each flag, so each of its line breaks is hoist's own.
+// The wording is plain text. Each key and value stands between backticks, and contains no backtick or control character. A summary has
+// a line for each flag and note, so each of its line breaks is hoist's own.
 package effect
 
 import (
@@ -23,6 +23,13 @@ const (
 	UnknownCreation = "New flag; the history no longer has the details."
 )
 
+// The notes of an effect whose rows may not cover every changed result.
+const (
+	partialFlags    = "The effect is partial: further flags may be affected."
+	partialRows     = "The effect is partial: further users may be affected."
+	partialTimeline = "The effect is partial: not all pending changes were examined."
+)
+
 // The limits of an effect. The reference states them.
 const (
 	maxExamined     = 1000 // flags that are compared
@@ -33,10 +40,13 @@ const (
 
 // Effect is what one write does to users.
 type Effect struct {
-	Summary  string
-	Flags    []Flag // the flags whose results can change: sorted by rank, then by the size of the change, largest first
-	Count    int    // of such flags, including those that Flags omits
-	Complete bool   // false if flags that were not examined may be affected as well
+	Flags    []Flag   // the flags whose results can change: sorted by rank, then by the size of the change, largest first
+	Count    int      // of such flags, including those that Flags omits
+	Notes    []string // the sentences that follow the rows
+	Complete bool     // the rows cover every changed result; otherwise a note states that the effect is partial
+	Summary  string   // the rows of the first flags and the notes, as sentences
+
+	IsDeferred bool // the write is a request with a later start time, so nothing changes at once
 }
 
 // Flag is the effect on one flag.
@@ -44,12 +54,21 @@ type Flag struct {
 	fsm.AffectedFlag
 	Events   []string // see fsm.WriteEffect.Events; empty unless the flag was written
 	Routes   []string // the routes that follow the flag
-	Sentence string
+	Rows     []Row
+	Sentence string  // the rows and the notes about the flag
 	Later    []Stage // the later stages at which its results differ
 
-	rank         int
-	size         float64
-	followerLine string // replaces Line in the summary; see comparison.followerLine
+	notes []string
+	rank  int
+	size  float64
+}
+
+// Rows returns the rows of all listed flags.
+func (e *Effect) Rows() (rows []Row) {
+	for _, f := range e.Flags {
+		rows = append(rows, f.Rows...)
+	}
+	return rows
 }
 
 // Options select the part of an effect that is described. The zero value describes all of it.
@@ -77,27 +96,27 @@ func Describe(state *fsm.State, write *fsm.WriteEffect, options Options) *Effect
 		affected = slices.Clone(affected)
 		affected = slices.DeleteFunc(affected, func(a fsm.AffectedFlag) bool { return !options.Visible(a) })
 	}
-	e := &Effect{Complete: complete}
+	e, format := &Effect{IsDeferred: future.proposed != nil}, Format{Now: future.now}
 	b := findBulk(write, affected)
 	slices.SortStableFunc(affected, func(x, y fsm.AffectedFlag) int { return b.rank(x) - b.rank(y) })
 	sizes := map[string]float64{} // of the written flags, by node
-	stated := 0                   // the first flags, which are not summarized as created or deleted
+	var shared, gaps []string     // as in flagEffect
+	hasUnknown := false
 	for i, a := range affected {
-		isSummarized := b.rank(a) >= rankSummarizedDeletion
 		isLate := i >= maxListed && !options.Deadline.IsZero() && time.Now().After(options.Deadline)
-		if isLate || isSummarized && i >= options.Limit {
-			e.Complete, complete = false, complete && isSummarized // the summary covers the remaining flags, but Count does not
+		if isLate || b.rank(a) >= rankSummarizedDeletion && i >= options.Limit {
+			complete = false
 			break
 		}
-		sentence, later := future.describeFlag(a.Key)
-		if sentence == "" {
+		found := future.describeFlag(a.Key)
+		if len(found.rows)+len(found.gaps)+len(found.unknown) == 0 {
 			continue
 		}
-		if !isSummarized {
-			stated++
+		f := Flag{AffectedFlag: a, Routes: write.RoutesOf(a.Key), Rows: found.rows, Later: found.stages, rank: b.rank(a)}
+		if found.unknown != "" {
+			f.notes, hasUnknown = []string{found.unknown}, true
 		}
-		f := Flag{AffectedFlag: a, Routes: write.RoutesOf(a.Key), Sentence: sentence, Later: later, rank: b.rank(a)}
-		if f.size = future.present.comparison().sizes[a.Key]; len(later) > 0 {
+		if f.size = future.present.comparison().sizes[a.Key]; len(f.Later) > 0 {
 			f.size = max(f.size, assumedLater)
 		}
 		if cause, ok := sizes[strings.Join(a.Through, " ")]; ok && !a.Written { // it affects no more users than its only cause
@@ -108,22 +127,33 @@ func Describe(state *fsm.State, write *fsm.WriteEffect, options Options) *Effect
 			f.Events = write.Events(a.Key)
 		}
 		if len(f.Routes) > 0 {
-			f.Sentence += fmt.Sprintf(" This also applies to the traffic of %s %s.",
-				plural(len(f.Routes), "route", "routes"), quoteList(f.Routes, "and"))
+			f.notes = append(f.notes, fmt.Sprintf("This also applies to the traffic of %s %s.",
+				plural(len(f.Routes), "route", "routes"), quoteList(f.Routes, "and")))
 		}
-		e.Flags = append(e.Flags, f)
+		f.Sentence = joinSentences(slices.Concat([]string{format.sentences(f.Rows)}, f.notes, found.notes, found.gaps))
+		e.Flags, shared, gaps = append(e.Flags, f), append(shared, found.notes...), append(gaps, found.gaps...)
 	}
+	followers := future.foldFollowers(e.Flags)
 	slices.SortStableFunc(e.Flags, compareFlags)
-	e.Count, e.Flags = len(e.Flags), e.Flags[:min(len(e.Flags), maxListed)]
-	for i := 1; i < min(len(e.Flags), maxSummarized); i++ {
-		e.Flags[i].followerLine = future.present.comparison().followerLine(&e.Flags[i], e.Flags[:i])
+	if e.Count = len(e.Flags); !complete || e.Count > maxListed {
+		gaps = append(gaps, choose(complete, fmt.Sprintf("The effect is partial: only %d flags have rows.", maxListed), partialFlags))
 	}
-	lines := b.text()
+	notes := slices.Concat(followers, b.notes(), routeNotes(write))
 	if options.Promoted || options.Request != nil && options.Request.Kind == fsm.ChangePromotion {
-		lines.first = strings.TrimSpace(replacedMembersText(write) + "\n" + lines.first)
+		notes = without(append(notes, replacedMembersText(write)), []string{""})
 	}
-	e.Summary = e.summarize(lines, stated, complete, write.Routes())
+	e.Complete = len(gaps) == 0 && !hasUnknown
+	e.summarize(format, slices.Concat(notes, without(slices.Concat(shared, gaps), nil)), complete && len(notes) == 0)
 	return e
+}
+
+func routeNotes(write *fsm.WriteEffect) []string {
+	routes := write.Routes()
+	if len(routes) == 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf("Requests may reach another target through %s %s.",
+		plural(len(routes), "route", "routes"), quoteList(routes, "and"))}
 }
 
 // compareFlags puts the largest change first. A dependent flag follows a written one only if their changes have the same size.
@@ -136,66 +166,60 @@ func OfDeletedEnvironment(flags []string) *Effect {
 	if len(flags) == 0 {
 		return &Effect{Summary: None, Complete: true}
 	}
-	return &Effect{Summary: deletionText(flags, "", false), Count: len(flags), Complete: true}
+	note := deletionText(flags, "", false)
+	return &Effect{Summary: note, Notes: []string{note}, Count: len(flags), Complete: true}
 }
 
 // Unexamined returns the effect of a write that is not examined at all.
 func Unexamined() *Effect {
-	e := &Effect{}
-	e.Summary = e.summarize(bulkText{}, 0, false, nil)
-	return e
+	const note = "The effect is partial: the flags were not examined."
+	return &Effect{Summary: note, Notes: []string{note}}
 }
 
-// summarize returns a line for each of the first flags, between the lines about the deleted and the created flags. stated is the number of
-// flags that bulk does not cover, and complete reports whether there are no others. summarize omits the key only if the write affects
-// nothing but the flag that it changed.
-func (e *Effect) summarize(bulk bulkText, stated int, complete bool, routes []string) string {
-	isAlone := e.Count == 1 && complete && bulk == bulkText{} && len(routes) == 0
-	if isAlone && e.Flags[0].Written && len(e.Flags[0].Sentence) <= maxSummaryBytes {
-		return e.Flags[0].Sentence
-	}
-	var parts []string
-	size, coversAll := len(bulk.first)+len(bulk.last), complete && bulk == bulkText{} && len(routes) == 0
-	for _, f := range e.Flags[:min(stated, maxSummarized)] {
-		line, leavesOthers := strings.CutSuffix(f.Line(), " "+noOthers)
-		if size += max(len(f.Line()), len(f.followerLine)) + 1; size > maxSummaryBytes {
-			break
+// summarize sets Notes and Summary, and shortens Flags. The summary has a line for each of the first flags, and one for each note. It omits
+// the key only if the write affects nothing but the flag that it changed, and mayOmitKey is set.
+func (e *Effect) summarize(format Format, notes []string, mayOmitKey bool) {
+	isAlone := mayOmitKey && e.Count == 1 && e.Flags[0].Written
+	var lines []string
+	size, omitted := 0, 0
+	for i, f := range e.Flags {
+		subject := ifTrue(!isAlone, flagSubject(f.Key))
+		if f.rank >= rankSummarizedDeletion {
+			f.fold()
+			continue
 		}
-		parts, coversAll = append(parts, cmp.Or(f.followerLine, line)), coversAll && leavesOthers
+		for _, note := range f.notes {
+			if i < maxListed {
+				e.Notes = append(e.Notes, subject+note)
+			}
+		}
+		if f.rank == rankFollower || len(f.Rows) == 0 {
+			continue
+		}
+		line := subject + format.sentences(f.Rows)
+		if size += len(line) + 1; size > maxSummaryBytes || len(lines) == maxSummarized {
+			omitted++
+		} else {
+			lines = append(lines, line)
+		}
 	}
-	rest := stated - len(parts)
-	if coversAll && rest == 0 && len(parts) > 0 {
-		return strings.Join(parts, "\n") + choose(len(parts) == 1, " ", "\n") + noOthers
+	if omitted > 0 {
+		lines = append(lines,
+			fmt.Sprintf("Results change for %d%s %s.", omitted, ifTrue(len(lines) > 0, " more"), plural(omitted, "flag", "flags")))
 	}
-	if bulk.first != "" {
-		parts = slices.Insert(parts, 0, bulk.first)
-	}
-	if rest > 0 {
-		parts = append(parts,
-			fmt.Sprintf("Results change for %d%s %s.", rest, ifTrue(len(parts) > 0, " more"), plural(rest, "flag", "flags")))
-	}
-	if bulk.last != "" {
-		parts = append(parts, bulk.last)
-	}
-	if !complete {
-		parts = append(parts, choose(len(parts) > 0, "Further flags may be affected; not all were examined.",
-			"Flags may be affected; not all were examined."))
-	}
-	if len(routes) > 0 {
-		parts = append(parts, fmt.Sprintf("Requests may reach another target through %s %s.",
-			plural(len(routes), "route", "routes"), quoteList(routes, "and")))
-	}
-	if len(parts) == 0 {
-		return None
-	}
-	return strings.Join(parts, "\n")
+	lines = slices.Concat(lines, e.Notes[:min(len(e.Notes), maxNamed)], notes)
+	e.Flags, e.Notes = e.Flags[:min(e.Count, maxListed)], slices.Concat(e.Notes, notes)
+	e.Summary = cmp.Or(strings.Join(lines, choose(isAlone, " ", "\n")), None)
 }
 
-// Line returns the flag's sentence after its key and the first changed item that it depends on.
-func (f *Flag) Line() string {
-	if f.Written || len(f.Through) == 0 {
-		return phrase.FlagSubject + quote(f.Key) + ": " + f.Sentence
+// fold marks the rows about results as summarized by a note.
+func (f *Flag) fold() {
+	for i := range f.Rows {
+		f.Rows[i].Folded = f.Rows[i].claim != nil
 	}
-	kind, key, _ := strings.Cut(f.Through[0], "/")
-	return phrase.FlagSubject + fmt.Sprintf("%s, through %s %s: %s", quote(f.Key), kind, quote(key), f.Sentence)
 }
+
+// Line returns the flag's sentence after its key.
+func (f *Flag) Line() string { return flagSubject(f.Key) + f.Sentence }
+
+func flagSubject(key string) string { return phrase.FlagSubject + quote(key) + ": " }

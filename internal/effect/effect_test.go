@@ -72,135 +72,139 @@ func TestDescribe_Sentences(t *testing.T) {
 	}
 	// The last command of each case is the write.
 	for want, commands := range map[string][]fsm.Command{
-		"Before: `off` for everyone. After: `on` for everyone.": {
+		turnsOn: {
 			putBooleanCommand("f", disabledServingOn),
 			putBooleanCommand("f", rulesField(targetingKeyRule(`"acme-corp"`))+enabledServingOn)},
-		"`acme-corp` gets `on` instead of `off`. No other user is affected.": {
+		"`acme-corp` gets `on` instead of `off`.": {
 			putBooleanCommand("f", rulesField(targetingKeyRule(`"a"`))+enabledServingOff),
 			putBooleanCommand("f", rulesField(targetingKeyRule(`"a","acme-corp"`))+enabledServingOff)},
-		"`a` and `b` get `on` instead of `off`. No other user is affected.": {
+		"`a` and `b` get `on` instead of `off`.": {
 			putBooleanCommand("f", enabledServingOff), putBooleanCommand("f", rulesField(targetingKeyRule(`"a","b"`))+enabledServingOff)},
-		"`b` gets `off` instead of `on`. No other user is affected.": {
+		"`b` gets `off` instead of `on`.": {
 			putBooleanCommand("f", rulesField(targetingKeyRule(`"a","b"`))+enabledServingOff),
 			putBooleanCommand("f", rulesField(targetingKeyRule(`"a"`))+enabledServingOff)},
-		"`b` gets `on` instead of `off`, unless an earlier rule applies. No other user is affected.": {
+		"`b` gets `on` instead of `off`, unless `age` is at least `18`.": {
 			putBooleanCommand("f", rulesField(adultsRule, targetingKeyRule(`"a"`))+enabledServingOff),
 			putBooleanCommand("f", rulesField(adultsRule, targetingKeyRule(`"a","b"`))+enabledServingOff)},
 		"95 % of users who match no rule get `on` (before: 10 %).": {
 			putBooleanCommand("f", rulesField(proPlanRule)+enabledWithSplit(10)),
 			putBooleanCommand("f", rulesField(proPlanRule)+enabledWithSplit(95))},
-		"Users who match no rule get `off`. Before, 5 % of them got `on`.": {
+		"Users who match no rule get `off` (before: 5 % `on`).": {
 			putBooleanCommand("f", rulesField(proPlanRule)+enabledWithSplit(5)),
 			putBooleanCommand("f", rulesField(proPlanRule)+enabledServingOff)},
 		"10 % of all users get `on` (before: 95 %).": {
 			putBooleanCommand("f", enabledWithSplit(95)), putBooleanCommand("f", enabledWithSplit(10))},
-		"10 % of all users get `off` instead of `on`. Users without `account` get the default in the caller's code.": {
+		"90 % of all users get `on` by `account` (before: 100 %).": {
 			putBooleanCommand("f", enabledServingOn), putBooleanCommand("f", `"enabled":true,"default":`+splitJSON(90, `"by":"account",`))},
-		"All users are assigned anew. Users without `account` get the default in the caller's code.": {
+		"90 % of all users get `on` by `account` (before: 90 %); users are assigned anew.": {
 			putBooleanCommand("f", enabledWithSplit(90)),
 			putBooleanCommand("f", `"enabled":true,"default":`+splitJSON(90, `"by":"account",`))},
-		"Before: `on` for 100 % of the users with `targetingKey`. After: `on` for everyone.": {
+		"Users who have no `targetingKey` get `on` instead of the caller's default.": {
 			putBooleanCommand("f", enabledWithSplit(100)), putBooleanCommand("f", enabledServingOn),
 		},
-		"Nothing changes now. From 1 March, 05:00 UTC: `off` for everyone.": {
+		"From 1 March, 05:00 UTC: everyone gets `off` instead of `on`.": {
 			putBooleanCommand("f", enabledServingOn),
 			putScheduleOfFCommand(model.Schedule{Action: model.ActionValue, Variant: "on", Start: "2030-02-01T00:00:00.000Z"}),
 			putScheduleOfFCommand(model.Schedule{Action: model.ActionValue, Variant: "off", Start: marchInstant, Land: true})},
-		"10 % of users whose `plan` is `pro` get `off` instead of `on`. " +
-			"Users who reach this split without `org` get `off`. No other user is affected.": {
+		"90 % of users whose `plan` is `pro` get `on` by `org` (before: 100 %).": {
 			putBooleanCommand("f", rulesField(proPlanRule)+enabledServingOff),
 			putBooleanCommand("f",
 				rulesField(strings.Replace(proPlanRule, `{"variant":"on"}`, splitJSON(90, `"by":"org",`), 1))+enabledServingOff)},
-		"All users are assigned anew.": {
+		"50 % of all users get `on` (before: 50 %); users are assigned anew.": {
 			putBooleanCommand("f", enabledWithSplit(50)),
 			putBooleanCommand("f", `"enabled":true,"default":`+splitJSON(50, `"salt":"other",`))},
-		"Users whose `plan` is `pro` get `on` instead of `off`. No other user is affected.": {
+		"Users whose `plan` is `pro` get `on` instead of `off`.": {
 			putBooleanCommand("f", rulesField(proPlanRule)+`"default":{"variant":"off"}`),
 			fsm.SetEnabled{Scope: dev, Key: "f", Enabled: true}},
-		"Users whose `a` is `1`, or whose `b` is `1` get `on` instead of `off`. No other user is affected.": {
+		"Users whose `a` is `1` get `on` instead of `off`. Users whose `b` is `1` get `on` instead of `off`.": {
 			putBooleanCommand("f", enabledServingOff), putBooleanCommand("f", rulesField(six[:2]...)+enabledServingOff)},
-		"Users whose `a` is `1`, or whose `b` is `1` get `on` instead of `off`, unless an earlier rule applies. No other user is affected.": {
+		"Users whose `a` is `1` get `on` instead of `off`. " +
+			"Users whose `b` is `1` get `on` instead of `off`, unless `age` is at least `18`.": {
 			putBooleanCommand("f", rulesField(adultsRule)+enabledServingOff),
 			putBooleanCommand("f", rulesField(six[0], adultsRule, six[1])+enabledServingOff)},
-		"Users whose `a` is `1`, or whose `b` is `1`, or whose `c` is `1`, or whose `d` is `1`, or who matched one of 2 more rules get `off` instead of `on`, unless another rule applies. No other user is affected.": {
+		"Users whose `a` is `1` get `off` instead of `on`, unless `plan` is `pro`. " +
+			"Users whose `b` is `1` get `off` instead of `on`, unless `plan` is `pro`. " +
+			"Users whose `c` is `1` get `off` instead of `on`, unless `plan` is `pro`. " +
+			"Users whose `d` is `1` get `off` instead of `on`, unless `plan` is `pro`. " +
+			"Users whose `e` is `1` get `off` instead of `on`, unless `plan` is `pro`. " +
+			"Users whose `f` is `1` get `off` instead of `on`, unless `plan` is `pro`.": {
 			putBooleanCommand("f", rulesField(strings.Join(six, ","), proPlanRule)+enabledServingOff),
 			putBooleanCommand("f", rulesField(proPlanRule)+enabledServingOff)},
-		"Users whose `mail` ends with `@a` or `@b` (ignoring case) and whose `plan` is not `free` get `on` instead of `off`. No other user is affected.": {
+		"Users whose `mail` ends with `@a` or `@b` (ignoring case) and `plan` is not `free` get `on` instead of `off`.": {
 			putBooleanCommand("f", enabledServingOff),
 			putBooleanCommand("f",
 				rulesField(`{"id":"r","if":[{"attribute":"mail","operator":"ends-with","values":["@a","@b"],"ignoreCase":true},
 				{"attribute":"plan","operator":"in","values":["free"],"negate":true}],"then":{"variant":"on"}}`)+enabledServingOff)},
-		"Users who match rule `adults` get `off` instead of `on`. No other user is affected.": {
+		"Users whose `age is at least 18 (or missing)` get `off` instead of `on`.": {
 			putBooleanCommand("f", enabledServingOn),
 			putBooleanCommand("f", rulesField(strings.Replace(adultsRule, `[18]`, `[18],"ifMissing":true`, 1))+enabledServingOn)},
-		"Rule `adults` (`off`) no longer applies to users whose `age` is at least `18`. They get `on` if they match rule `pro`, " +
-			"and otherwise the default split (10 % `on`, 90 % `off`). No other user is affected.": {
+		"10 % of users whose `age` is at least `18` get `on` (before: 0 %), unless `plan` is `pro`.": {
 			putBooleanCommand("f", rulesField(adultsRule, proPlanRule)+enabledWithSplit(10)),
 			putBooleanCommand("f", rulesField(proPlanRule)+enabledWithSplit(10))},
-		"Users whose `age` is at least `18` but less than `21` get `on` instead of `off`. No other user is affected.": {
+		"Users whose `age` is at least `18` but less than `21` get `on` instead of `off`.": {
 			putBooleanCommand("f", rulesField(adultsRule)+enabledServingOn),
 			putBooleanCommand("f", rulesField(strings.Replace(adultsRule, "18", "21", 1))+enabledServingOn)},
-		"Users whose `plan` is `pro` get `on`. Some of them may have had `on` already; the others had `off`. " + noOthers: {
+		"Users whose `plan` is `pro` get `on`.": {
 			putBooleanCommand("f", rulesField(adultsRule, proPlanRule)+enabledServingOff),
 			putBooleanCommand("f", rulesField(proPlanRule, adultsRule)+enabledServingOff)},
-		"Before: `on` or `off`, depending on the user. After: `off` for everyone.": {
+		"Everyone gets `off`.": {
 			putBooleanCommand("f", rulesField(proPlanRule)+enabledServingOff), kill},
-		"Before: `30` for everyone. After: `60` for everyone.": {
+		"Everyone gets `60` instead of `30`.": {
 			putFlagCommand(`{"key":"f","kind":"config","type":"number","value":30}`),
 			putFlagCommand(`{"key":"f","kind":"config","type":"number","value":60}`)},
-		"Before: `a` (`1`) for everyone. After: `a` (`2`) for everyone.": {
+		"Everyone gets `a` (`2`) instead of `a` (`1`).": {
 			putFlagCommand(`{"key":"f","type":"number","variants":[{"key":"a","value":1}],"enabled":true,"default":{"variant":"a"}}`),
 			putFlagCommand(`{"key":"f","type":"number","variants":[{"key":"a","value":2}],"enabled":true,"default":{"variant":"a"}}`)},
 		"New flag, disabled: everyone gets `off`.": {putBooleanCommand("f", disabledServingOn)},
 		"New flag: everyone gets `off`.":           {putBooleanCommand("f", enabledServingOff)},
 		"New flag: everyone gets `30`.": {
 			putFlagCommand(`{"key":"f","kind":"config","type":"number","value":30}`)},
-		"New flag. Users whose `plan` is `pro` get `on`. Users who match no rule get `off`.": {
+		"New flag: users whose `plan` is `pro` get `on`. Users who match no rule get `off`.": {
 			putBooleanCommand("f", rulesField(proPlanRule)+enabledServingOff),
 		},
-		"New flag. 10 % of all users get `on` and 90 % get `off`. Users without a `targetingKey` get the default in the caller's code.": {
+		"New flag: 10 % of all users get `on`.": {
 			putBooleanCommand("f", enabledWithSplit(10))},
-		"After: the caller's default for everyone.": {putBooleanCommand("f", enabledServingOn), fsm.DeleteFlag{Scope: dev, Key: "f"}},
+		"Everyone gets the caller's default.": {putBooleanCommand("f", enabledServingOn), fsm.DeleteFlag{Scope: dev, Key: "f"}},
 		"Client tokens now get the flag.": {putBooleanCommand("f", enabledServingOn),
 			putBooleanCommand("f", `"clientVisible":true,`+enabledServingOn)},
 		None: {
 			putBooleanCommand("f", enabledServingOn), putBooleanCommand("g", prerequisiteOnF+enabledServingOn),
 			putBooleanCommand("f", `"description":"text",`+enabledServingOn),
 		},
-		"`a\\u0060\\u000a<b>` gets `on` instead of `off`. No other user is affected.": {putBooleanCommand("f", enabledServingOff),
+		"`a\\u0060\\u000a<b>` gets `on` instead of `off`.": {putBooleanCommand("f", enabledServingOff),
 			putBooleanCommand("f", rulesField(targetingKeyRule("\"a`\\n<b>\""))+enabledServingOff)},
 
-		"Flag `f`, through segment `beta`: `acme-corp` gets `on` instead of `off`. No other user is affected.": {
+		"Flag `f`: `acme-corp` gets `on` instead of `off`.": {
 			putSegmentCommand(`{"key":"beta"}`), putBooleanCommand("f", rulesField(betaSegmentRule)+enabledServingOff), add("acme-corp")},
-		"Flag `f`, through segment `beta`: `last` gets `on` instead of `off`. No other user is affected.": {
+		"Flag `f`: `last` gets `on` instead of `off`.": {
 			putSegmentCommand(`{"key":"beta"}`), add(many...), putBooleanCommand("f", rulesField(betaSegmentRule)+enabledServingOff),
 			add("first"), add("last")},
-		"Flag `f`, through segment `beta`: Users whose `account` is `7` get `on` instead of `off`. No other user is affected.": {
+		"Flag `f`: Users whose `account` is `7` get `on` instead of `off`.": {
 			putSegmentCommand(`{"key":"beta","by":"account","include":["1"]}`),
 			putBooleanCommand("f", rulesField(betaSegmentRule)+enabledServingOff), add("7")},
-		"Flag `f`: Before: `off` for everyone. After: `on` for everyone.\nFlag `g`, through flag `f`: Before: `off` for everyone. After: `on` for everyone.": {
+		"Flag `f`: Everyone gets `on` instead of `off`.\nAlso affects `g`, which requires `f`.": {
 			putBooleanCommand("f", enabledServingOff), putBooleanCommand("g", prerequisiteOnF+enabledServingOn),
 			putBooleanCommand("f", enabledServingOn)},
 
-		"Nothing changes now. From 1 March, 06:00 +01:00: `on` for everyone.": {
+		"From 1 March, 06:00 +01:00: everyone gets `on` instead of `off`.": {
 			putBooleanCommand("f", disabledServingOn),
 			putScheduleOfFCommand(model.Schedule{Action: model.ActionEnable, Start: marchInstant, Zone: "Europe/Berlin"})},
-		"Nothing changes now. From 1 March, 05:00 UTC: `off` for everyone. From 2 March 2031, 05:00 UTC: `on` for everyone.": {
+		"From 1 March, 05:00 UTC until 2 March 2031, 05:00 UTC: everyone gets `off` instead of `on`.": {
 			putBooleanCommand("f", enabledServingOn),
 			putScheduleOfFCommand(model.Schedule{Action: model.ActionDisable, Start: marchInstant, End: "2031-03-02T05:00:00.000Z"})},
-		"Nothing changes now. After each run at `0 6 * * *`: `off` for everyone.": {
+		"After each run at `0 6 * * *`: everyone gets `off` instead of `on`.": {
 			putBooleanCommand("f", enabledServingOn), putScheduleOfFCommand(model.Schedule{Action: model.ActionDisable, Cron: "0 6 * * *"})},
-		"Nothing changes now. The schedule does not act on 1 March, 05:00 UTC: `off` for everyone.": {
-			putBooleanCommand("f", disabledServingOn), putScheduleOfFCommand(model.Schedule{Action: model.ActionEnable, Start: marchInstant}),
+		"From 2 March, 05:00 UTC: everyone gets `off` instead of `on`.": {
+			putBooleanCommand("f", disabledServingOn), putScheduleOfFCommand(model.Schedule{Action: model.ActionEnable, Start: marchDay(2)}),
 			fsm.DropSchedule{Scope: dev, Flag: "f", ID: "s4"}},
-		"Nothing changes now. When the kill ends: `on` for everyone.": {putBooleanCommand("f", enabledServingOff),
+		"When the kill ends: everyone gets `on` instead of `off`.": {putBooleanCommand("f", enabledServingOff),
 			kill, putBooleanCommand("f", enabledServingOn)},
-		"Nothing changes now. When the kill of `f` ends: `on` for everyone.": {
+		"When the kill of `f` ends: everyone gets `on` instead of `off`.": {
 			putBooleanCommand("f", enabledServingOn), putBooleanCommand("g", prerequisiteOnF+enabledServingOff),
 			kill, putBooleanCommand("g", prerequisiteOnF+enabledServingOn)},
-		"1 % of all users get `on` (before: 0 %). When the rollout completes: `on` for everyone.": {
+		"1 % of all users get `on` (before: 0 %). When the rollout completes: everyone gets `on` instead of `off`.": {
 			putBooleanCommand("f", enabledServingOff), startRolloutOfFCommand(`"steps":[{"setWeight":1},{"hold":"1h"}]`)},
-		"Flag `f`, through segment `beta`: Nothing changes now. Once the rollout has added ring `staff`: `b` gets `on` instead of `off`.": {
+		"Flag `f`: Once the rollout has added ring `staff`: `b` gets `on` instead of `off`.": {
 			putSegmentCommand(`{"key":"beta","include":["a"]}`), putBooleanCommand("f", enabledServingOff), rings, add("b")},
 	} {
 		n := newNode(t)
@@ -224,7 +228,8 @@ func TestDescribe_LargeWriteIsSummarized(t *testing.T) {
 	e := n.applyAndDescribe(batch(200, enabledServingOn))
 	require.Len(t, e.Flags, maxListed)
 	require.True(t, strings.HasSuffix(e.Summary,
-		"Flag `flag-0002`: Before: `off` for everyone. After: `on` for everyone.\nResults change for 197 more flags."), e.Summary)
+		"Flag `flag-0002`: Everyone gets `on` instead of `off`.\nResults change for 197 more flags.\n"+
+			"The effect is partial: only 100 flags have rows."), e.Summary)
 
 	n.mustApply(batch(maxExamined+1, `"description":"text",`+disabledServingOn))
 	e = Describe(
@@ -233,7 +238,7 @@ func TestDescribe_LargeWriteIsSummarized(t *testing.T) {
 		Options{Limit: 2 * maxExamined},
 	) // the highest limit applies
 	require.False(t, e.Complete)
-	require.Contains(t, e.Summary, "Further flags may be affected")
+	require.Contains(t, e.Summary, partialFlags)
 }
 
 func TestDescribe_HidesFlagsFromTheReader(t *testing.T) {
@@ -243,7 +248,7 @@ func TestDescribe_HidesFlagsFromTheReader(t *testing.T) {
 	e := Describe(n.store.State(), n.devEnv().EffectAt(n.store.State().Index()), Options{
 		Visible: func(f fsm.AffectedFlag) bool { return f.Owners[0] == "search" },
 	})
-	require.Equal(t, "Before: `off` for everyone. After: `on` for everyone.", e.Summary)
+	require.Equal(t, turnsOn, e.Summary)
 	require.Equal(t, []string{"changed"}, e.Flags[0].Events)
 }
 
@@ -255,7 +260,7 @@ func TestDescribe_RingThatDependsOnItsOwnFlag(t *testing.T) {
 	e := n.applyAndDescribe(startRolloutOfFCommand(
 		`"strategy":"rings","rings":[{"name":"staff","segments":["beta"]}],"steps":[{"setRing":"staff"},{"hold":"1h"}]`))
 	require.Equal(t, 1, e.Count, e.Summary)
-	require.Contains(t, e.Summary, "When the rollout completes: `on` for everyone.")
+	require.Contains(t, e.Summary, "When the rollout completes: everyone gets `on` instead of `off`.")
 }
 
 func TestDescribe_StopsAtTheDeadline(t *testing.T) {
@@ -264,7 +269,7 @@ func TestDescribe_StopsAtTheDeadline(t *testing.T) {
 	write := n.devEnv().EffectAt(n.store.State().Index())
 	late := Describe(n.store.State(), write, Options{Deadline: time.Unix(1, 0)})
 	require.Equal(t, maxListed, late.Count)
-	require.Contains(t, late.Summary, "Further flags may be affected")
+	require.Contains(t, late.Summary, partialFlags)
 	require.Len(t, late.Flags[0].Through, 20)
-	require.True(t, Describe(n.store.State(), write, Options{Deadline: time.Now().Add(time.Hour)}).Complete)
+	require.Equal(t, maxListed+1, Describe(n.store.State(), write, Options{Deadline: time.Now().Add(time.Hour)}).Count)
 }

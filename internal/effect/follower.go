@@ -3,41 +3,53 @@ package effect
 import (
 	"fmt"
 	"slices"
-
-	"github.com/hoistflags/hoist/internal/phrase"
 )
 
-// followerLine returns the summary's line for a flag whose result depends only on one prerequisite, or "". That prerequisite must be one of
-// the flags on the lines above, which name the affected users.
-func (c *comparison) followerLine(f *Flag, above []Flag) string {
-	if f.Written || len(f.Later) > 0 {
-		return ""
+// foldFollowers folds the rows of the flags that change only because a flag that they require does, and returns the note that names them.
+// The rows of the required flag name the affected users.
+func (f *future) foldFollowers(flags []Flag) (notes []string) {
+	listed := map[string]bool{}
+	for _, flag := range flags {
+		listed[flag.Key] = true
 	}
-	d := c.compareFlag(f.Key, false)
-	if len(d.after) != 2 || d.after[0].kind != prerequisiteDecision || d.text() != f.Sentence {
-		return ""
-	}
-	required, rest := d.after[0], d.after[1]
-	if _, uniform := uniformResult(
-		d.after,
-	); uniform || rest.id != "" || !rest.serve.isConstant() ||
-		c.after.lacksValue(required.clauses[0]) ||
-		!slices.ContainsFunc(above, func(other Flag) bool { return other.Key == required.id }) {
-		return ""
-	}
-	variants := clauseKeys(required.clauses[0])
-	for _, s := range []*side{&c.before, &c.after} { // a disabled flag meets no prerequisite, even if it serves a required variant
-		if own, _ := s.decisions(required.id, true, nil); !s.meetsPrerequisites(required.id) &&
-			slices.Contains(variants, own[0].serve.keyless.variant) {
-			return ""
+	var followers, required []string
+	for i := range flags {
+		flag := &flags[i]
+		if flag.Written || len(flag.Rows) == 0 || slices.ContainsFunc(flag.Rows, func(r Row) bool { return r.claim == nil }) {
+			continue
+		}
+		if keys := f.followedFlags(flag.Key, listed); len(keys) > 0 {
+			followers, required, flag.rank = append(followers, flag.Key), append(required, keys...), rankFollower
+			flag.fold()
 		}
 	}
-	return phrase.FlagSubject + fmt.Sprintf(
-		"%s requires %s, so it changes too: it is %s for users who get %s from %[2]s, and %[5]s for the rest.",
-		quote(f.Key),
-		quote(required.id),
-		d.resultText(rest.serve.keyless),
-		quoteList(variants, "or"),
-		d.resultText(required.serve.keyless),
-	)
+	if len(followers) == 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf("Also affects %s, which %s %s.", quoteList(followers, "and"),
+		plural(len(followers), "requires", "require"), quoteList(without(required, nil), "or"))}
+}
+
+// followedFlags returns the listed prerequisites of a flag. It returns nil if the flag can also change for a reason of its own, or requires
+// an off variant and so changes in the opposite direction.
+func (f *future) followedFlags(key string, listed map[string]bool) (keys []string) {
+	c := f.present.comparison()
+	state := c.after.view.Flag(key)
+	if state.Definition == nil || len(state.Overrides)+len(f.writers[flagNode(key)]) > 0 {
+		return nil
+	}
+	for _, rule := range state.Definition.Rules {
+		if refs := clauseReferences(rule.If); len(refs.Flags) > 0 || c.referencesChanged(refs) {
+			return nil
+		}
+	}
+	for _, p := range state.Definition.Prerequisites {
+		if required := c.after.view.Flag(p.Flag).Definition; required == nil || slices.Contains(p.Variants, required.Off) {
+			return nil
+		}
+		if listed[p.Flag] {
+			keys = append(keys, p.Flag)
+		}
+	}
+	return keys
 }

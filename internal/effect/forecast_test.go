@@ -191,7 +191,7 @@ func TestTimeline_IsIncompleteInDeletedEnvironment(t *testing.T) {
 	assert.Equal(t, collectedForecast{Flags: []FlagForecast{{Key: "f"}}, Assumptions: []string{"Nothing else is written."}},
 		collectForecast(t, state, env, "f", parseUser("{}"), today, march))
 	assert.False(t, OutlookOf(state, env, "f", today).Complete)
-	assert.Equal(t, nothingNow+mayChangeLater, Describe(state, write.WriteEffect, Options{Now: today}).Summary)
+	assert.Equal(t, partialTimeline, Describe(state, write.WriteEffect, Options{Now: today}).Summary)
 }
 
 func TestStatus_ReflectsOverrides(t *testing.T) {

@@ -42,7 +42,6 @@ func (c *comparison) resolveListedUsers(d *difference) {
 			statements = append(statements, s)
 			continue
 		}
-		var known []statement
 		var open []string
 		for _, key := range keys {
 			was, is := c.before.resultsForKey(d.before, key), c.after.resultsForKey(d.after, key)
@@ -50,14 +49,12 @@ func (c *comparison) resolveListedUsers(d *difference) {
 				open = append(open, key)
 				continue
 			}
-			// An equal result from a split is stated, because the salt of a rollout that has not started is not known.
-			isUnchanged := slices.Equal(was.results, is.results) && !was.usesSplit && !is.usesSplit
+			isUnchanged := slices.Equal(was.results, is.results) && !was.isUncertain && !is.isUncertain
 			if !resolved[key] && !isUnchanged {
-				known = addKnownUser(known, s.audience, key, was.results, is.results[0])
+				statements = append(statements, resolvedStatement(s.audience, key, was.results, is.results[0]))
 			}
 			resolved[key] = true
 		}
-		statements = append(statements, known...)
 		if s = c.limitedToKeys(s, open); len(s.audience.values) > 0 {
 			statements = append(statements, s)
 		}
@@ -111,29 +108,22 @@ func (c *comparison) sideOf(a audience) *side {
 	return &c.after
 }
 
-// addKnownUser adds a key to the statement with the same results, or else to a new one.
-func addKnownUser(known []statement, origin audience, key string, was []result, is result) []statement {
-	s := statement{audience: audience{relation: origin.relation, decision: origin.decision, exact: true}, to: []serve{constant(is)}}
+// resolvedStatement returns the statement about a listed user with one possible result.
+func resolvedStatement(origin audience, key string, was []result, is result) statement {
+	a := audience{relation: origin.relation, decision: origin.decision, exact: true}
+	a.attribute, a.values = targetingKey, []string{key}
+	s := statement{audience: a, to: []serve{constant(is)}, isResolved: true}
 	if len(was) == 1 {
 		s.from = new(constant(was[0]))
 	}
-	at := slices.IndexFunc(known, func(other statement) bool { return sameOutcome(s, other) })
-	if at < 0 {
-		at, known = len(known), append(known, s)
-	}
-	a := &known[at].audience
-	a.attribute, a.values = targetingKey, append(a.values, key)
-	return known
+	return s
 }
 
-// limitedToKeys returns the statement for those of the keys that can reach its decision, with only the exceptions that can apply to them.
+// limitedToKeys returns the statement for those of the keys that can reach its decision.
 func (c *comparison) limitedToKeys(s statement, keys []string) statement {
 	a, own := &s.audience, c.sideOf(s.audience)
 	keys = slices.DeleteFunc(keys, func(key string) bool {
 		return slices.ContainsFunc(a.earlier, func(e *decision) bool { return e.serve.servesAll() && own.applies(e, key) == alwaysMatches })
-	})
-	a.earlier = slices.DeleteFunc(slices.Clone(a.earlier), func(e *decision) bool {
-		return !slices.ContainsFunc(keys, func(key string) bool { return own.applies(e, key) != neverMatches })
 	})
 	a.exact, a.filter = a.exact || a.isUnnamed(), filter{attribute: targetingKey, values: keys}
 	return s
@@ -141,8 +131,9 @@ func (c *comparison) limitedToKeys(s statement, keys []string) statement {
 
 // keyResults is the results that the user with a targeting key can get. It has at least one.
 type keyResults struct {
-	results   []result
-	usesSplit bool
+	results []result
+
+	isUncertain bool // an override's split assigns the key; the salt of a rollout that has not started is not known
 }
 
 func (s *side) resultsForKey(decisions []decision, key string) (k keyResults) {
@@ -154,7 +145,7 @@ func (s *side) resultsForKey(decisions []decision, key string) (k keyResults) {
 		}
 		own := []result{d.serve.keyless}
 		if d.serve.bucketing.by == targetingKey {
-			own, k.usesSplit = []result{d.serve.resultOf(key)}, true
+			own, k.isUncertain = []result{d.serve.resultOf(key)}, k.isUncertain || d.isOverride
 		} else {
 			for _, r := range d.serve.ranges {
 				own = append(own, r.result)
@@ -260,7 +251,7 @@ func (s *side) matchPrerequisite(required evaluator.Clause, key string) match {
 			return mayMatch
 		}
 		k := s.resultsForKey(s.reducedDecisions(required, nil), key)
-		if len(k.results) > 1 || k.usesSplit {
+		if len(k.results) > 1 || k.isUncertain {
 			return mayMatch
 		}
 		return matchOf(k.results[0] == met)

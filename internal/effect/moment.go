@@ -57,14 +57,12 @@ func (f *future) compareAt(m *moment) *describer {
 	return m.describer
 }
 
-// formatTime returns a time such as "1 March, 06:00 +01:00". It has the year unless it lies in the eleven months after now.
-func formatTime(ms int64, zoneName string, now time.Time) string {
-	at, offset := time.UnixMilli(ms).UTC(), " UTC"
+// timeIn returns a time in the named zone, or else in UTC.
+func timeIn(ms int64, zoneName string) time.Time {
 	if location, err := zone.Load(zoneName); zoneName != "" && err == nil {
-		at, offset = at.In(location), " -07:00"
+		return time.UnixMilli(ms).In(location)
 	}
-	year := ifTrue(ms < now.UnixMilli() || at.After(now.AddDate(0, 11, 0)), " 2006")
-	return at.Format("2 January" + year + ", 15:04" + ifTrue(at.Second() != 0, ":05") + offset)
+	return time.UnixMilli(ms).UTC()
 }
 
 // parseInstant returns a stored time, or the zero time for an empty string.

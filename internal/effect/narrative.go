@@ -1,160 +1,181 @@
 package effect
 
 import (
+	"cmp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-// maxLaterSentences limits the later stages in the sentence of one flag.
-const maxLaterSentences = 4
+// failsUnlessResolved is the note of a request that is certain to fail at its start time.
+const failsUnlessResolved = "The request will fail unless its conflict is resolved."
 
-// mayChangeLater ends the sentence of a flag whose timelines were not compared completely.
-const mayChangeLater = "Later results may change; not all pending changes were examined."
+// flagEffect is what a write does to one flag. It is empty if no result changes, now or later.
+type flagEffect struct {
+	rows    []Row
+	notes   []string // about requests; other flags can have the same notes
+	gaps    []string // the notes about what the rows lack
+	stages  []Stage
+	unknown string // the note if the history lacks the flag's earlier state
+}
 
-// failsUnlessResolved precedes the sentences of a request that is certain to fail at its start time.
-const failsUnlessResolved = "The request will fail because of a conflict. If the conflict is resolved,"
-
-// narrative collects the sentences about the moments at which a flag differs.
+// narrative collects the rows of the moments at which a flag differs.
 type narrative struct {
+	flagEffect
 	future  *future
 	pending *pending
 	key     string
 
-	parts    []string
-	stages   []Stage
-	stated   []string // what the sentences have stated, without their labels
-	previous string   // how the flag differs at the last moment of the planned timeline, or ""
-
-	isCut, isSampled bool // as in timeline
+	open             []int // the indexes of the rows that have not ended in the planned timeline
+	isCut, isSampled bool  // as in timeline
 }
 
-// describeFlag returns "" if no result of the flag changes, now or later.
-func (f *future) describeFlag(key string) (sentence string, later []Stage) {
+func (f *future) describeFlag(key string) flagEffect {
 	flags, known := f.present.dependencies(key)
 	if !known {
-		return f.present.describeUnknown(key), nil
+		return f.present.describeUnknown(key)
 	}
 	n := narrative{future: f, pending: f.pendingOf(flags), key: key}
-	now, delivered := f.present.comparison().compareFlag(key, false), f.deliveryText(f.present, n.pending, key, len(flags) > 1)
-	first := strings.TrimSpace(now.text() + " " + delivered)
-	if n.pending == nil {
-		return first, nil
+	rows, now := n.rowsAt(f.present, len(flags) > 1)
+	if n.begin(rows, period{}); now.created && len(rows) > 0 {
+		n.rows[0].Sentence = "New flag" + ifTrue(now.disabled, ", disabled") + ": " + lowerFirst(n.rows[0].Sentence)
 	}
-	if n.stated = []string{delivered}; now.differs() {
-		n.previous = now.laterText()
-		n.stated = append(n.stated, n.previous)
+	if n.pending != nil {
+		n.addPlanned(f.timelineOf(n.pending, nil))
+		n.addContingencies()
 	}
-	n.addPlanned(f.timelineOf(n.pending, nil))
-	n.addContingencies(first != "")
-	if len(n.parts) > maxLaterSentences {
-		n.parts = slices.Concat(n.parts[:maxLaterSentences-2], []string{"Further steps follow."}, n.parts[len(n.parts)-1:])
+	if len(n.rows) > maxRows {
+		n.rows, n.gaps = append(n.rows[:maxRows-1], n.rows[len(n.rows)-1]), appendOnce(n.gaps, partialRows)
 	}
-	if n.isCut || n.isSampled && first == "" && len(n.parts) == 0 {
-		n.parts = append(n.parts, mayChangeLater)
+	if n.isCut || n.isSampled && len(n.rows) == 0 {
+		n.gaps = append(n.gaps, partialTimeline)
 	}
-	if f.willFail && len(n.parts) > 0 {
-		first, n.parts[0] = failsUnlessResolved, strings.ToLower(n.parts[0][:1])+n.parts[0][1:]
+	if f.willFail && len(n.rows) > 0 {
+		n.notes = append(n.notes, failsUnlessResolved)
 	}
-	if first == "" && len(n.parts) > 0 {
-		first = "Nothing changes now."
-	}
-	return strings.Join(append([]string{first}, n.parts...), " "), n.stages
+	return n.flagEffect
 }
 
-// eachMoment yields the moments of a timeline from an index on, with the flag's difference at each.
-func (n *narrative) eachMoment(t *timeline, from int) func(yield func(*moment, *difference) bool) {
-	return func(yield func(*moment, *difference) bool) {
+// rowsAt returns the rows of one moment, without their time.
+func (n *narrative) rowsAt(d *describer, hasDependencies bool) ([]Row, *difference) {
+	diff := d.comparison().compareFlag(n.key, false)
+	delivered, complete := n.future.deliveryRows(d, n.pending, n.key, hasDependencies)
+	rows := append(diff.rows(), delivered...)
+	if !complete || len(rows) > maxRows {
+		n.gaps = appendOnce(n.gaps, partialRows)
+	}
+	for i := range rows {
+		rows[i].Flag = n.key
+	}
+	return rows, diff
+}
+
+// eachMoment yields the moments of a timeline from an index on, with the flag's rows at each.
+func (n *narrative) eachMoment(t *timeline, from int) func(yield func(*moment, []Row) bool) {
+	return func(yield func(*moment, []Row) bool) {
 		n.isCut, n.isSampled = n.isCut || t.isCut, n.isSampled || t.isSampled
 		for _, m := range t.moments[min(from, len(t.moments)):] {
 			if !n.future.spend(1) {
 				n.isCut = true
 				return
 			}
-			diff := n.future.compareAt(m).comparison().compareFlag(n.key, false)
-			if !yield(m, diff) {
+			if rows, _ := n.rowsAt(n.future.compareAt(m), true); !yield(m, rows) {
 				return
 			}
 		}
 	}
 }
 
-func (n *narrative) addStage(m *moment) {
-	n.stages = append(n.stages, Stage{m.sides[beforeSide].env.Snapshot(), m.sides[afterSide].env.Snapshot()})
-}
-
-func (n *narrative) add(label, text string) {
-	n.parts, n.stated = append(n.parts, label+": "+text), append(n.stated, text)
-}
-
-// addDelivery states which tokens gain or lose a flag at a moment, unless that has been stated.
-func (n *narrative) addDelivery(m *moment, label string) {
-	if text := n.future.deliveryText(n.future.compareAt(m), n.pending, n.key, true); text != "" && !slices.Contains(n.stated, text) {
-		n.parts, n.stated = append(n.parts, label+": "+strings.ToLower(text[:1])+text[1:]), append(n.stated, text)
+// addStage records a moment at which results differ.
+func (n *narrative) addStage(m *moment, rows []Row) {
+	if slices.ContainsFunc(rows, func(r Row) bool { return r.claim != nil }) {
+		n.stages = append(n.stages, Stage{m.sides[beforeSide].env.Snapshot(), m.sides[afterSide].env.Snapshot()})
 	}
 }
 
-// addPlanned describes the timeline in which nothing unplanned happens. A sentence begins and ends each difference.
+// period is when a row begins.
+type period struct {
+	start time.Time
+	event string
+}
+
+// begin adds the rows that do not continue an open row.
+func (n *narrative) begin(rows []Row, p period) {
+	earlier := n.open
+	for _, r := range rows {
+		if !slices.ContainsFunc(earlier, func(i int) bool { return n.rows[i].sameOutcome(r) }) {
+			r.Start, r.Event = p.start, cmp.Or(r.Event, p.event)
+			n.rows, n.open = append(n.rows, r), append(n.open, len(n.rows))
+		}
+	}
+}
+
+// end closes the open rows that the rows of a moment do not continue. A row gets no end if the next row for its users replaces it. It stays
+// open if its users keep their result, which they would now have without the write too.
+func (n *narrative) end(m *moment, c cause, rows []Row, at time.Time) {
+	var step *difference // what the moment changes on the side after the write
+	n.open = slices.DeleteFunc(n.open, func(i int) bool {
+		r := &n.rows[i]
+		if slices.ContainsFunc(rows, r.sameOutcome) || c.recurs() && r.Event != "" {
+			return false
+		}
+		if slices.ContainsFunc(rows, func(next Row) bool { return next.Who == r.Who }) {
+			return true
+		}
+		if step == nil {
+			step = (&describer{write: &fsm.WriteEffect{Before: m.prior.view, After: m.sides[afterSide].view}}).comparison().
+				compareFlag(n.key, false)
+		}
+		ends := r.claim == nil || slices.ContainsFunc(step.statements, func(s statement) bool {
+			return slices.ContainsFunc(s.to, func(to serve) bool { return !to.equal(r.claim.after) })
+		})
+		if ends && c.recurs() {
+			r.Event = "until the next run at " + cronText(c.schedule)
+		} else if ends {
+			r.End = at
+		}
+		return ends
+	})
+}
+
+// addPlanned adds the rows of the timeline in which nothing unplanned happens. The steps of a rollout add rows only for further users.
 func (n *narrative) addPlanned(t *timeline) {
-	var held [2]string // the label and text of a step of a rollout, which its completion makes unnecessary
-	add := func(label, text string) {
-		if held[0] != "" {
-			n.add(held[0], held[1])
-		}
-		held = [2]string{}
-		n.add(label, text)
-	}
-	mentioned := map[string]bool{} // the recurring schedules
-	for m, diff := range n.eachMoment(t, 1) {
-		c, text := n.mainCause(m), diff.laterText()
-		label, isNew := n.label(t, m, c), !slices.Contains(n.stated, text)
-		if diff.differs() {
-			n.addStage(m)
-		}
-		switch {
-		case c.kind == rolloutStep && !n.isCompletion(c):
-			if diff.differs() && isNew && n.previous == "" && held[0] == "" {
-				held = [2]string{label, text}
+	var steps []Row // the rows of such steps, which the completion of the rollout can make unnecessary
+	for m, rows := range n.eachMoment(t, 1) {
+		c := n.mainCause(m)
+		p := n.periodOf(t, m, c)
+		n.addStage(m, rows)
+		if c.kind == rolloutStep && !n.isCompletion(c) {
+			for _, r := range rows {
+				covers := func(other Row) bool { return other.covers(r) }
+				if !slices.ContainsFunc(steps, covers) && !slices.ContainsFunc(n.open, func(i int) bool { return covers(n.rows[i]) }) {
+					r.Event = p.event
+					steps = append(steps, r)
+				}
 			}
-			n.addDelivery(m, label)
 			continue
-		case c.kind == rolloutStep:
-			if diff.differs() && isNew {
-				held = [2]string{}
-				add(label, text)
-			}
-		case !diff.differs():
-			if n.previous != "" && n.previous != text && c.ran[afterSide] && (!c.recurs() || len(mentioned) == 0) {
-				add(label, text)
-			}
-		case c.recurs():
-			if isNew || !mentioned[c.id()] && text != n.previous && n.previous != "" {
-				mentioned[c.id()] = true
-				add(label, text)
-			}
-		case text != n.previous:
-			// A window that serves the new constant anyway ends the difference for a while, but changes nothing for users.
-			isRepeated := held[0] == "" && strings.HasSuffix(text, " for everyone.") && text == n.stated[len(n.stated)-1]
-			if !isRepeated || !c.ran[beforeSide] || !c.ran[afterSide] {
-				add(label, text)
+		}
+		n.begin(slices.DeleteFunc(steps, func(step Row) bool {
+			return c.kind == rolloutStep && slices.ContainsFunc(rows, func(r Row) bool { return r.covers(step) })
+		}), period{})
+		steps = nil
+		n.end(m, c, rows, p.start)
+		n.begin(rows, p)
+		for _, lost := range m.causes {
+			if lost.kind == requestRun && !lost.ran[afterSide] && len(rows) > 0 {
+				n.notes = appendOnce(n.notes, upperFirst(requestText(lost.request))+" is no longer applied.")
 			}
 		}
-		if c.recurs() && n.previous != "" && !diff.differs() {
-			mentioned[c.id()] = true
-		}
-		n.previous = ifTrue(diff.differs(), text)
-		n.addDelivery(m, label)
 	}
-	if held[0] != "" {
-		n.add(held[0], held[1])
-	}
+	n.begin(steps, period{})
 }
 
-// addContingencies describes the differences that only a contingency reveals. It combines contingencies only to prove that there is none.
-func (n *narrative) addContingencies(differsNow bool) {
-	isSilent := func() bool { return !differsNow && len(n.parts) == 0 }
+// addContingencies adds the rows that only a contingency reveals. It combines contingencies only to prove that there is none.
+func (n *narrative) addContingencies() {
+	isSilent := func() bool { return len(n.rows) == 0 }
 	list := n.pending.contingencies
 	for _, c := range list {
 		if !c.isFallback {
@@ -182,41 +203,61 @@ func (n *narrative) addScenario(scenario []contingency) {
 	t := n.future.timelineOf(n.pending, scenario)
 	// Deleting a schedule is a write of its own. It is examined only for the edits that the schedule hides.
 	onlyEdits := slices.ContainsFunc(scenario, func(c contingency) bool { return c.kind() == model.OwnerSchedule })
-	var held [2]string // as in addPlanned
-	for m, diff := range n.eachMoment(t, 0) {
-		label, conditions := "", scenario
+	var steps []Row // of the first step of a rollout that shows a difference
+	for m, rows := range n.eachMoment(t, 0) {
+		var p period
 		var c cause
+		conditions := scenario
 		if len(m.causes) == 0 {
 			at := slices.IndexFunc(scenario, func(c contingency) bool { return c.flag != "" })
 			if at < 0 {
 				continue
 			}
-			label, conditions = scenario[at].startText(n.key), slices.Delete(slices.Clone(scenario), at, at+1)
+			p.event, conditions = lowerFirst(scenario[at].startText(n.key)), slices.Delete(slices.Clone(scenario), at, at+1)
 		} else if c = n.mainCause(m); onlyEdits && !slices.ContainsFunc(m.causes, cause.editsDefinition) {
 			continue
 		} else {
-			label = n.label(t, m, c)
+			p = n.periodOf(t, m, c)
 		}
 		for _, condition := range conditions {
 			if condition.owner != ownerOperator || c.kind != rolloutStep {
-				label += ", " + condition.conditionText(n.key)
+				p.event += ifTrue(p.event != "", ", ") + n.conditionText(condition)
 			}
 		}
-		if diff.differs() {
-			n.addStage(m)
-			switch text := diff.laterText(); {
-			case slices.Contains(n.stated, text):
-			case c.kind != rolloutStep || n.isCompletion(c):
-				n.add(label, text)
-			case held[0] == "":
-				held = [2]string{label, text}
-			}
+		n.addStage(m, rows)
+		rows = slices.DeleteFunc(rows, func(r Row) bool { return slices.ContainsFunc(n.rows, r.sameOutcome) })
+		for i := range rows {
+			rows[i].Start, rows[i].Event = p.start, p.event
 		}
-		n.addDelivery(m, label)
+		if c.kind != rolloutStep || n.isCompletion(c) {
+			n.rows = append(n.rows, rows...)
+		} else if len(steps) == 0 {
+			steps = rows
+		}
 	}
-	if held[0] != "" && len(n.parts) == 0 && !slices.ContainsFunc(n.stated, func(text string) bool { return text != "" }) {
-		n.add(held[0], held[1])
+	for _, step := range steps {
+		if !slices.ContainsFunc(n.rows, func(r Row) bool { return r.covers(step) }) {
+			n.rows = append(n.rows, step)
+		}
 	}
+}
+
+// conditionText names a contingency without the ID of its schedule or request.
+func (n *narrative) conditionText(c contingency) string {
+	for _, r := range n.pending.requests {
+		if r.After != nil && requestOwner(r.After) == c.owner {
+			return "if " + requestText(r.After) + " does not run"
+		}
+	}
+	if c.kind() == model.OwnerSchedule {
+		return lowerFirst(c.startText(n.key))
+	}
+	return c.conditionText(n.key)
+}
+
+// requestText names a change request or a promotion by its title, or else by its ID.
+func requestText(c *fsm.Change) string {
+	return choose(c.Kind == fsm.ChangePromotion, "promotion ", "change request ") + quote(cmp.Or(c.Title, c.ID))
 }
 
 // mainCause returns the cause that names a moment. It prefers one that has a time, then one that runs after the write.
@@ -248,31 +289,29 @@ func (n *narrative) isCompletion(c cause) bool {
 	return c.completes && !isMoved
 }
 
-// label returns the words before the colon of a sentence about a moment.
-func (n *narrative) label(t *timeline, m *moment, c cause) string {
-	of, when, isCancelled := ofFlag(c.flag, n.key), formatTime(m.at, c.zone, n.future.now), !c.ran[afterSide]
+// periodOf returns when the rows of a moment begin. The steps of a rollout have no time, because theirs is only an estimate.
+func (n *narrative) periodOf(t *timeline, m *moment, c cause) period {
+	of, start, isCancelled := ofFlag(c.flag, n.key), timeIn(m.at, c.zone), !c.ran[afterSide]
 	switch {
 	case c.kind == rolloutStep && n.isCompletion(c):
-		return choose(isCancelled, "The rollout"+of+" does not complete", "When the rollout"+of+" completes")
+		return period{event: "when the rollout" + of + choose(isCancelled, " would have completed", " completes")}
 	case c.kind == rolloutStep && !c.completes && c.rollout.Steps()[c.rollout.Step+1].SetRing != "":
-		return "Once the rollout" + of + " has added ring " + quote(c.rollout.Steps()[c.rollout.Step+1].SetRing)
+		return period{event: "once the rollout" + of + " has added ring " + quote(c.rollout.Steps()[c.rollout.Step+1].SetRing)}
 	case c.kind == rolloutStep:
-		return "During the rollout" + of
-	case c.kind == requestRun && isCancelled:
-		return "The " + ownerText(c.owner) + " is no longer applied on " + when
-	case c.kind == requestRun:
-		return "From " + when + ifTrue(c.request != n.future.proposed, ", with "+ownerText(c.owner))
+		return period{event: "during the rollout" + of}
 	case !c.recurs():
-		return choose(isCancelled, "The schedule"+of+" does not act on "+when, "From "+when)
+		return period{start: start}
 	}
-	cron := quote(strings.TrimSpace(c.schedule.Cron + " " + c.schedule.Zone))
+	cron := cronText(c.schedule)
 	if isCancelled {
-		return "The schedule" + of + " no longer runs at " + cron
+		return period{event: "when the schedule" + of + " would have run at " + cron}
 	}
 	for _, other := range t.moments {
 		if slices.ContainsFunc(other.causes, func(x cause) bool { return !x.recurs() || x.target() != c.target() }) {
-			return "From " + when + ", after a run at " + cron // other runs can have other results
+			return period{start, "after a run at " + cron} // other runs can have other results
 		}
 	}
-	return "After each run at " + cron
+	return period{event: "after each run at " + cron}
 }
+
+func cronText(s *model.Schedule) string { return quote(strings.TrimSpace(s.Cron + " " + s.Zone)) }

@@ -73,63 +73,82 @@ func TestDescribe_LaterStagesOfSchedules(t *testing.T) {
 	}
 	checkSentences(
 		t,
-		newCase("four stages", nothingNow+level(1)+" "+level(2)+" "+level(3)+" "+level(4), off, levels(4)),
-		newCase("five stages", nothingNow+level(1)+" "+level(2)+" Further steps follow. "+level(5), off, levels(5)),
-		newCase("a time with seconds", nothingNow+"From 1 March, 05:00:30 UTC: `on` for everyone.",
+		newCase("two stages", level(1)+" "+level(2), off, levels(2)),
+		newCase("a time with seconds", "From 1 March, 05:00:30 UTC: everyone gets `on` instead of `off`.",
 			off, valueOfFCommand("on", "2030-03-01T05:00:30.000Z", "")),
-		newCase("a window on a flag with rules", nothingNow+fromMarch+": users who match no rule"+getOn+
-			" From 5 March, 05:00 UTC: the same as without this change.", putF("off", pro), window),
+		newCase(
+			"a window on a flag with rules",
+			"From 1 March, 05:00 UTC until 5 March, 05:00 UTC: users who match no rule get `on` instead of `off`.",
+			putF("off", pro),
+			window,
+		),
 		newCase(
 			"a schedule ends the difference",
-			turnsOn+" "+fromMarch+": `blue` for everyone.",
+			"Until 1 March, 05:00 UTC: everyone gets `on` instead of `off`.",
 			off,
 			valueOfFCommand("blue", marchInstant, ""),
 			putF("on"),
 		),
 		newCase(
 			"a window interrupts the difference",
-			turnsOn+" "+fromMarch+": `blue` for everyone. From 5 March, 05:00 UTC: `on` for everyone.",
+			"Until 1 March, 05:00 UTC: everyone gets `on` instead of `off`. "+
+				"From 5 March, 05:00 UTC: everyone gets `on` instead of `off`.",
 			off,
 			valueOfFCommand("blue", marchInstant, marchDay(5)),
 			putF("on"),
 		),
-		newCase("a schedule leaves the difference as it is", proUsers+" get `blue` instead of `off`."+onlyThese,
+		newCase("a schedule leaves the difference as it is", "Users whose `plan` is `pro` get `blue` instead of `off`.",
 			off, valueOfFCommand("off", marchInstant, ""), putF("off", pro)),
-		newCase("a deleted window no longer ends", turnsOn+" The schedule does not act on 5 March, 05:00 UTC: `on` for everyone.",
+		newCase("a deleted window no longer ends", turnsOn,
 			off, window, batchOf(drop, putF("on"))),
-		newCase("a new schedule acts as a deleted window would have ended", turnsOn+" From 5 March, 05:00 UTC: `on` for everyone.",
+		newCase("a new schedule acts as a deleted window would have ended", turnsOn,
 			off, window, batchOf(drop, putF("on"), valueOfFCommand("on", marchDay(5), ""))),
-		newCase("a recurring schedule ends the difference", turnsOn+" After each run at `0 9 * * *`: `blue` for everyone.",
+		newCase("a recurring schedule ends the difference", "Until the next run at `0 9 * * *`: everyone gets `on` instead of `off`.",
 			off, daily("blue", "9"), putF("on")),
-		newCase("two recurring schedules end the difference once", turnsOn+" After each run at `0 17 * * *`: `red` for everyone.",
-			off, daily("blue", "9"), daily("red", "17"), putF("on")),
-		newCase("a recurring schedule in a time zone", nothingNow+"After each run at `0 9 * * * Europe/Berlin`: `on` for everyone.",
+		newCase(
+			"two recurring schedules end the difference once",
+			"Until the next run at `0 17 * * *`: everyone gets `on` instead of `off`.",
+			off,
+			daily("blue", "9"),
+			daily("red", "17"),
+			putF("on"),
+		),
+		newCase("a recurring schedule in a time zone", "After each run at `0 9 * * * Europe/Berlin`: everyone gets `on` instead of `off`.",
 			off, putScheduleOfFCommand(model.Schedule{Action: model.ActionValue, Variant: "on", Cron: "0 9 * * *", Zone: "Europe/Berlin"})),
-		newCase("recurring schedules on two parts", nothingNow+"From 16 January, 09:00 UTC, after a run at `0 9 * * *`: `on` for everyone.",
-			off, cronOfFCommand(model.ActionEnable, "", "0 17 * * *"), daily("on", "9")),
+		newCase(
+			"recurring schedules on two parts",
+			"From 16 January, 09:00 UTC, after a run at `0 9 * * *`: everyone gets `on` instead of `off`.",
+			off,
+			cronOfFCommand(model.ActionEnable, "", "0 17 * * *"),
+			daily("on", "9"),
+		),
 		newCase(
 			"a schedule of a prerequisite is deleted",
-			nothingNow+"The schedule of `api` does not act on 1 March, 05:00 UTC: `off` for everyone.",
+			"From 1 March, 05:00 UTC: everyone gets `off` instead of `on`.",
 			putAPI("off"),
 			scheduleOfAPICommand(model.Schedule{Action: model.ActionValue, Variant: "on", Start: marchInstant}),
 			follower,
 			fsm.DropSchedule{Scope: dev, Flag: "api", ID: "s4"},
 		),
-		newCase("business hours interrupt the difference", turnsOn+" After each run at `0 17 * * *`: `off` for everyone.",
+		newCase("business hours interrupt the difference", "Until the next run at `0 17 * * *`: everyone gets `on` instead of `off`. "+
+			"After each run at `0 9 * * *`: everyone gets `on` instead of `off`.",
 			off, cronOfFCommand(model.ActionEnable, "", "0 9 * * *"), cronOfFCommand(model.ActionDisable, "", "0 17 * * *"), putF("on")),
-		newCase("only the first of two interruptions is named", turnsOn+" After each run at `0 17 * * *`: `off` for everyone.",
+		newCase("only the first of two interruptions is named", "Until the next run at `0 17 * * *`: everyone gets `on` instead of `off`. "+
+			"After each run at `0 18 * * *`: everyone gets `on` instead of `off`.",
 			off, cronOfFCommand(model.ActionDisable, "", "0 17 * * *"), cronOfFCommand(model.ActionEnable, "", "0 18 * * *"),
 			cronOfFCommand(model.ActionDisable, "", "0 19 * * *"), putF("on")),
-		newCase("recurring schedules alternate between two differences", proUsers+" get `blue` instead of `off`."+onlyThese+
-			" After each run at `0 17 * * *`: users whose `plan` is `pro` get `blue` instead of `on`."+
-			" After each run at `0 9 * * *`: users whose `plan` is `pro` get `blue` instead of `off`.",
+		newCase("recurring schedules alternate between two differences", "Users whose `plan` is `pro` get `blue` instead of `off`.",
 			off, daily("off", "9"), daily("on", "17"), putF("off", pro)),
-		newCase("a recurring schedule replaces a one-time schedule", nothingNow+fromMarch+": `blue` for everyone. "+
-			"From 1 March, 09:00 UTC, after a run at `0 9 * * *`: `on` for everyone.", off, daily("on", "9"),
-			valueOfFCommand("blue", marchInstant, "")),
+		newCase(
+			"a recurring schedule replaces a one-time schedule",
+			"From 1 March, 05:00 UTC, until the next run at `0 9 * * *`: everyone gets `blue` instead of `on`.",
+			off,
+			daily("on", "9"),
+			valueOfFCommand("blue", marchInstant, ""),
+		),
 		newCase(
 			"recurring schedules take turns on two parts",
-			nothingNow+mayChangeLater,
+			partialTimeline,
 			putF("off", pro),
 			daily("off", "9"),
 			daily("on", "17"),
@@ -137,7 +156,7 @@ func TestDescribe_LaterStagesOfSchedules(t *testing.T) {
 			cronOfFCommand(model.ActionDisable, "", "0 20 * * 5"),
 			putF("off", ruleJSON("renamed", "blue", isPro)),
 		),
-		newCase("a segment begins to refer to a flag with a schedule", nothingNow+fromMarch+": `on` for everyone.",
+		newCase("a segment begins to refer to a flag with a schedule", "From 1 March, 05:00 UTC: everyone gets `on` instead of `off`.",
 			putAPI("off"), scheduleOfAPICommand(model.Schedule{Action: model.ActionValue, Variant: "on", Start: marchInstant}),
 			putBeta(""), putFMatching(inBeta), putBeta("", servesJSON("api", "on"))),
 	)
@@ -145,28 +164,41 @@ func TestDescribe_LaterStagesOfSchedules(t *testing.T) {
 
 func TestDescribe_LaterStagesOfRollouts(t *testing.T) {
 	off, beta, addMember := putF("off"), putBeta(includeField("u0")), fsm.EditMembers{Scope: dev, Key: "beta", Add: []string{"u1"}}
-	const ringAdded = nothingNow + "Once the rollout has added ring `staff`: `u1`" + getsOn
+	const ringAdded = "Once the rollout has added ring `staff`: `u1` gets `on` instead of `off`."
 	follower := func(fallback string) fsm.Command { return putEnabled("f", requiresField("api", "on"), fallback) }
 	checkSentences(
 		t,
 		newCase(
 			"a ring after a wait for an operator",
-			ringAdded,
+			"Once the rollout has added ring `staff`: `u1` gets `on` instead of `off`.",
 			beta,
 			off,
 			ringRolloutOfFCommand(`{"hold":{}},{"setRing":"staff"},{"hold":"1h"}`),
 			addMember,
 		),
-		newCase("a window during the rollout", ringAdded+" From 5 March, 05:00 UTC: `u1`"+getsOn, beta, off,
+		newCase(
+			"a window during the rollout",
+			"Until 1 March, 05:00 UTC, once the rollout has added ring `staff`: `u1` gets `on` instead of `off`. "+
+				"From 5 March, 05:00 UTC: `u1` gets `on` instead of `off`.",
+			beta,
+			off,
 			putScheduleOfFCommand(model.Schedule{Action: model.ActionDisable, Start: marchInstant, End: marchDay(5)}),
-			ringRolloutOfFCommand(`{"hold":"1h"},{"setRing":"staff"},{"hold":"2000h"}`), addMember),
-		newCase("a rollout that begins with a hold", nothingNow+"When the rollout completes: `on` for everyone.",
+			ringRolloutOfFCommand(`{"hold":"1h"},{"setRing":"staff"},{"hold":"2000h"}`),
+			addMember,
+		),
+		newCase("a rollout that begins with a hold", "When the rollout completes: everyone gets `on` instead of `off`.",
 			off, startRolloutOfFCommand(`"steps":[{"hold":"1h"},{"setWeight":10},{"hold":"1h"}]`)),
-		newCase("a rollout of a prerequisite reveals the edit", nothingNow+"When the rollout of `api` completes: `blue` for everyone.",
-			putAPI("off"), follower("on"), rolloutOfAPICommand(`"steps":[{"hold":"1h"},{"setWeight":10},{"hold":"1h"}]`), follower("blue")),
+		newCase(
+			"a rollout of a prerequisite reveals the edit",
+			"When the rollout of `api` completes: everyone gets `blue` instead of `on`.",
+			putAPI("off"),
+			follower("on"),
+			rolloutOfAPICommand(`"steps":[{"hold":"1h"},{"setWeight":10},{"hold":"1h"}]`),
+			follower("blue"),
+		),
 		newCase(
 			"a waiting rollout of a prerequisite reveals the edit",
-			nothingNow+"When the rollout of `api` completes: `blue` for everyone.",
+			"When the rollout of `api` completes: everyone gets `blue` instead of `on`.",
 			putAPI("off"),
 			follower("on"),
 			rolloutOfAPICommand(`"steps":[{"hold":{}},{"setWeight":10},{"hold":"1h"}]`),
@@ -174,7 +206,8 @@ func TestDescribe_LaterStagesOfRollouts(t *testing.T) {
 		),
 		newCase(
 			"a rollout of a prerequisite hides the edit from users with a key",
-			"Users get `blue` instead of `on`, if the prerequisites are met. Without the rollout of `api`: `blue` for everyone.",
+			"Everyone gets `blue` instead of `on`, unless prerequisite `api` fails. "+
+				"Without the rollout of `api`: everyone gets `blue` instead of `on`.",
 			putAPI(
 				"off",
 			),
@@ -184,7 +217,7 @@ func TestDescribe_LaterStagesOfRollouts(t *testing.T) {
 		),
 		newCase(
 			"a ring after a change for tokens",
-			"Client tokens now get the flag. "+strings.TrimPrefix(ringAdded, nothingNow),
+			"Client tokens now get the flag. "+ringAdded,
 			beta,
 			off,
 			ringRolloutOfFCommand(
@@ -192,13 +225,18 @@ func TestDescribe_LaterStagesOfRollouts(t *testing.T) {
 			),
 			batchOf(addMember, putEnabled("f", `"clientVisible":true,`, "off")),
 		),
-		newCase("a rollout reveals the edit, and then waits", nothingNow+
-			"During the rollout of `api`: users get `blue` instead of `on`, if the prerequisites are met. "+
-			"When the rollout of `api` completes: `blue` for everyone.",
-			putAPI("off"), follower("on"), rolloutOfAPICommand(`"steps":[{"hold":"1h"},{"setWeight":10},{"hold":{}}]`), follower("blue")),
+		newCase(
+			"a rollout reveals the edit, and then waits",
+			"During the rollout of `api`: everyone gets `blue` instead of `on`, unless prerequisite `api` fails. "+
+				"When the rollout of `api` completes: everyone gets `blue` instead of `on`.",
+			putAPI("off"),
+			follower("on"),
+			rolloutOfAPICommand(`"steps":[{"hold":"1h"},{"setWeight":10},{"hold":{}}]`),
+			follower("blue"),
+		),
 		newCase(
 			"a frozen rollout reveals the edit",
-			nothingNow+"When the rollout of `api` completes, if the freeze has ended: `blue` for everyone.",
+			"When the rollout of `api` completes, if the freeze has ended: everyone gets `blue` instead of `on`.",
 			putAPI(
 				"off",
 			),
@@ -217,12 +255,12 @@ func TestDescribe_TransitionsOfRollout(t *testing.T) {
 		action model.RolloutAction
 		want   string
 	}{
-		"an abort":         {timedSteps, model.RolloutActionAbort, tenPercent + "After: `off` for everyone."},
-		"a full promotion": {timedSteps, model.RolloutActionPromoteFull, tenPercent + "After: `on` for everyone."},
+		"an abort":         {timedSteps, model.RolloutActionAbort, "Everyone gets `off` (before: 10 % `on`)."},
+		"a full promotion": {timedSteps, model.RolloutActionPromoteFull, "Everyone gets `on` (before: 10 % `on`)."},
 		"a promotion": {timedSteps, model.RolloutActionPromote,
-			"50 % of all users get `on` (before: 10 %). When the rollout completes: `on` for everyone."},
+			"50 % of all users get `on` (before: 10 %). When the rollout completes: everyone gets `on` (before: 50 % `on`)."},
 		"an abort before any user gets the variant": {`"steps":[{"hold":"1h"},{"setWeight":10},{"hold":"1h"}]`, model.RolloutActionAbort,
-			nothingNow + "The rollout does not complete: `off` for everyone."},
+			"When the rollout would have completed: everyone gets `off` instead of `on`."},
 	} {
 		n := newNode(t)
 		n.mustApply(putF("off"), startRolloutOfFCommand(c.steps))
@@ -255,38 +293,51 @@ func TestDescribe_EventsThatRevealWrite(t *testing.T) {
 		write := n.applyAll(putF("on"))
 		assert.Equal(
 			t,
-			nothingNow+"Without the schedule: `on` for everyone.",
+			"Without the schedule: everyone gets `on` instead of `off`.",
 			Describe(n.store.State(), write.WriteEffect, Options{Now: march}).Summary,
 		)
 	})
 	t.Run("a request does not run", func(t *testing.T) {
 		n := newNode(t)
 		n.mustApply(putAPI("on"), follower("off"))
-		id, err := n.scheduleRequest(march.Add(-time.Hour), putAPI("off"))
+		_, err := n.scheduleRequest(march.Add(-time.Hour), putAPI("off"))
 		require.NoError(t, err)
-		assert.Equal(t, nothingNow+fromMarch+", if change request `"+id+"` does not run: `on` for everyone.",
+		assert.Equal(t, fromMarch+", if change request `later` does not run: everyone gets `on` instead of `off`.",
 			n.applyAndDescribe(valueOfFCommand("on", marchInstant, "")).Summary)
 	})
 	t.Run("a paused rollout continues", func(t *testing.T) {
 		n := newNode(t)
 		n.mustApply(putAPI("off"), follower("off"), rolloutOfAPICommand(`"steps":[{"hold":"2000h"},{"setWeight":10},{"hold":"1h"}]`))
 		n.mustApply(fsm.TransitionRollout{Scope: dev, ID: n.devEnv().LiveRollouts()[0].ID, Move: model.RolloutActionPause})
-		assert.Equal(t, nothingNow+fromMarch+", if the rollout is promoted: `on` for everyone.",
+		assert.Equal(t, "From 1 March, 05:00 UTC, if the rollout is promoted: everyone gets `on` instead of `off`.",
 			n.applyAndDescribe(valueOfFCommand("on", marchInstant, "")).Summary)
 	})
 	killF := fsm.Kill{Scope: dev, Key: "f"}
 	disableAPI := scheduleOfAPICommand(model.Schedule{Action: model.ActionDisable, Start: "2030-02-01T00:00:00.000Z"})
 	landing := putScheduleOfFCommand(model.Schedule{Action: model.ActionValue, Variant: "on", Start: marchInstant, Land: true})
-	checkSentences(t,
-		newCase("a schedule that has not begun is deleted", nothingNow+fromMarch+", without schedule `s5` of `api`: `on` for everyone.",
-			putAPI("on"), follower("off"), disableAPI, landing),
+	checkSentences(
+		t,
+		newCase(
+			"a schedule that has not begun is deleted",
+			"From 1 March, 05:00 UTC, without the schedule of `api`: everyone gets `on` instead of `off`.",
+			putAPI("on"),
+			follower("off"),
+			disableAPI,
+			landing,
+		),
 		newCase("deleting a schedule does not reveal another schedule", "",
 			putAPI("on"), follower("off"), disableAPI, valueOfFCommand("on", marchInstant, "")),
-		newCase("a kill ends before a schedule", nothingNow+fromMarch+", if the kill of `api` has ended: `on` for everyone.",
-			putAPI("on"), follower("off"), fsm.Kill{Scope: dev, Key: "api"}, valueOfFCommand("on", marchInstant, "")),
+		newCase(
+			"a kill ends before a schedule",
+			"From 1 March, 05:00 UTC, if the kill of `api` has ended: everyone gets `on` instead of `off`.",
+			putAPI("on"),
+			follower("off"),
+			fsm.Kill{Scope: dev, Key: "api"},
+			valueOfFCommand("on", marchInstant, ""),
+		),
 		newCase(
 			"a rollout is aborted before a schedule",
-			nothingNow+fromMarch+", if the rollout of `api` is aborted: `on` for everyone.",
+			"From 1 March, 05:00 UTC, if the rollout of `api` is aborted: everyone gets `on` instead of `off`.",
 			putAPI(
 				"off",
 			),
@@ -294,9 +345,14 @@ func TestDescribe_EventsThatRevealWrite(t *testing.T) {
 			rolloutOfAPICommand(`"steps":[{"setWeight":100},{"hold":"1h"}]`),
 			valueOfFCommand("on", marchInstant, ""),
 		),
-		newCase("a rollout is promoted before a schedule", nothingNow+fromMarch+", if the rollout is promoted: `on` for everyone.",
-			putAPI("off"), follower("off"), rolloutOfAPICommand(`"steps":[{"hold":{}},{"setWeight":10},{"hold":"1h"}]`),
-			valueOfFCommand("on", marchInstant, "")),
+		newCase(
+			"a rollout is promoted before a schedule",
+			"From 1 March, 05:00 UTC, if the rollout is promoted: everyone gets `on` instead of `off`.",
+			putAPI("off"),
+			follower("off"),
+			rolloutOfAPICommand(`"steps":[{"hold":{}},{"setWeight":10},{"hold":"1h"}]`),
+			valueOfFCommand("on", marchInstant, ""),
+		),
 		newCase("the write's own kill hides nothing", turnsOff, putF("on"), killF),
 		newCase("a description under a kill", "", putF("on"), killF, putEnabled("f", `"description":"text",`, "on")),
 		newCase("deleting a schedule does not reveal another schedule that follows an edit", "", putAPI("on"), follower("off"), disableAPI,
@@ -306,7 +362,7 @@ func TestDescribe_EventsThatRevealWrite(t *testing.T) {
 }
 
 func TestDescribe_CombinesUpToFiveEvents(t *testing.T) {
-	for count, want := range map[int]string{5: None, 6: nothingNow + mayChangeLater} {
+	for count, want := range map[int]string{5: None, 6: partialTimeline} {
 		n := newNode(t)
 		var required []string
 		for i := range count {
@@ -326,20 +382,22 @@ func TestDescribe_AdmitsThatWorkRanOut(t *testing.T) {
 	_, err := n.scheduleRequest(march, putAPI("on"))
 	require.NoError(t, err)
 	write := n.applyAll(putEnabled("f", requiresField("api", "on"), "blue")).WriteEffect
-	describe := func(work int) (sentence string, spent int) {
+	describe := func(work int) (found flagEffect, spent int) {
 		f := newFuture(n.store.State(), write, Options{Now: today})
 		f.workLeft = work
-		sentence, _ = f.describeFlag("f")
-		return sentence, work - f.workLeft
+		found = f.describeFlag("f")
+		return found, work - f.workLeft
 	}
 	whole, needed := describe(maxWork)
-	require.Contains(t, whole, "`blue` for everyone.")
+	require.Len(t, whole.rows, 1)
+	require.Empty(t, whole.gaps)
 	for work := range needed {
-		sentence, _ := describe(work)
-		require.True(t, strings.HasSuffix(sentence, mayChangeLater), "with %d of %d: %s", work, needed, sentence)
+		found, _ := describe(work)
+		require.Equal(t, []string{partialTimeline}, found.gaps, "with %d of %d", work, needed)
 	}
-	sentence, _ := describe(needed)
-	require.Equal(t, whole, sentence)
+	found, _ := describe(needed)
+	require.Len(t, found.rows, 1)
+	require.Empty(t, found.gaps)
 }
 
 func TestTimeline_RunsNoStepBeyondTheLimit(t *testing.T) {
@@ -390,7 +448,7 @@ func TestDescribe_RequestThatAwaitsApprovalBeginsAtItsStartTime(t *testing.T) {
 	request := env.Changes()[0]
 	after, err := state.AfterChange(env, request.ID)
 	require.NoError(t, err)
-	assert.Equal(t, nothingNow+fromMarch+": `on` for everyone.",
+	assert.Equal(t, "From 1 March, 05:00 UTC: everyone gets `on` instead of `off`.",
 		Describe(state, fsm.EffectBetween(env, after), Options{Now: today, Request: request}).Summary)
 }
 
@@ -409,5 +467,5 @@ func TestDescribe_QuickEffectRunsAbout400Steps(t *testing.T) {
 		return Describe(n.store.State(), applied, Options{Now: today, Limit: 20}).Summary
 	}
 	assert.Equal(t, None, summary(disabled("api", edit)), "a flag and its dependent share one timeline")
-	assert.Contains(t, summary(batchOf(disabled("api", ""), disabled("f", edit))), mayChangeLater)
+	assert.Contains(t, summary(batchOf(disabled("api", ""), disabled("f", edit))), partialTimeline)
 }

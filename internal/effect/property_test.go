@@ -2,11 +2,9 @@ package effect
 
 import (
 	"bytes"
-	"cmp"
 	flagpackage "flag"
 	"fmt"
 	"math/rand/v2"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -24,7 +22,7 @@ var seeds = flagpackage.Int("seeds", 25, "number of random environments in the p
 
 // TestDescribe_IsNeverFalse checks the effects of random writes against the evaluator.
 func TestDescribe_IsNeverFalse(t *testing.T) {
-	contexts, statements := sampleContexts(), 0
+	contexts, rowCount := sampleContexts(), 0
 	regressions := []uint64{
 		366,              // a required flag has a split, and a prerequisite of its own
 		302,              // edits a rule's condition, and makes its split pass all users on
@@ -50,11 +48,7 @@ func TestDescribe_IsNeverFalse(t *testing.T) {
 				t, fmt.Sprintf("seed %d, revision %d: %s", seed, revision, e.Summary), contexts, before.Snapshot(), n.devEnv().Snapshot(),
 			}
 			for i := range flagCount {
-				d := (&describer{write: write}).comparison().compareFlag(flagKey(i), false)
-				c.checkStatements(flagKey(i), d)
-				c.checkSentence(e, flagKey(i))
-				c.checkFollower(e, flagKey(i))
-				statements += len(d.statements)
+				rowCount += c.checkPresent(e, write, flagKey(i))
 			}
 		}
 		for revision, want := range summaries { // later writes do not change the effect of an earlier one
@@ -63,7 +57,7 @@ func TestDescribe_IsNeverFalse(t *testing.T) {
 		}
 	}
 	if proptest.UsesDefaultSeed() {
-		require.Greater(t, statements, 3**seeds)
+		require.Greater(t, rowCount, 3**seeds)
 	}
 }
 
@@ -73,249 +67,6 @@ func (n *node) clone() *node {
 	copied := &node{t: n.t, store: fsm.NewStore(), now: n.now}
 	require.NoError(n.t, copied.store.Load(&saved))
 	return copied
-}
-
-// claimChecker compares the claims about one write with what the evaluator returns.
-type claimChecker struct {
-	t             *testing.T
-	name          string
-	contexts      []*evaluator.Context
-	before, after *evaluator.Snapshot
-}
-
-func (c claimChecker) requireHolds(holds bool, key string, user *evaluator.Context, otherwise string) {
-	if !holds {
-		c.t.Fatalf("%s\n%s: flag %s goes from %v to %v for %v", c.name, otherwise, key,
-			evaluate(c.before, key, user), evaluate(c.after, key, user), user)
-	}
-}
-
-func evaluate(s *evaluator.Snapshot, key string, c *evaluator.Context) result {
-	r := s.Evaluate(key, c)
-	if !r.HasValue {
-		return result{variant: r.Variant}
-	}
-	return result{variant: r.Variant, value: string(r.Value.AppendJSON(nil))}
-}
-
-func (c claimChecker) checkSentence(e *Effect, key string) {
-	at := slices.IndexFunc(e.Flags, func(f Flag) bool { return f.Key == key })
-	for _, user := range c.contexts {
-		was, is := evaluate(c.before, key, user), evaluate(c.after, key, user)
-		if at < 0 || strings.HasPrefix(e.Flags[at].Sentence, "Nothing changes now.") {
-			c.requireHolds(was == is, key, user, "the result changes")
-			continue
-		}
-		if strings.Contains(e.Flags[at].Sentence, "No user gets another value.") {
-			c.requireHolds(was.value == is.value, key, user, "the value changes")
-		}
-		if strings.HasPrefix(e.Flags[at].Sentence, "Variant ") {
-			continue // checkStatements follows the renames
-		}
-		if _, after, ok := strings.Cut(e.Flags[at].Sentence, ": everyone gets "); ok {
-			require.True(c.t, strings.HasPrefix(after, is.text(false)+"."), c.name)
-		}
-		if strings.HasPrefix(e.Flags[at].Sentence, "New flag") {
-			c.requireHolds(c.before.Evaluate(key, user).ErrorCode == evaluator.ErrorFlagNotFound, key, user, "the flag existed")
-		}
-		if strings.HasPrefix(e.Flags[at].Sentence, "New flag, disabled") {
-			c.requireHolds(c.after.Evaluate(key, user).Reason == evaluator.ReasonDisabled, key, user, "the flag is enabled")
-		}
-		if before, after, ok := strings.Cut(e.Flags[at].Sentence, ". After: "); ok {
-			require.True(c.t, strings.HasPrefix(after, is.text(false)+" for everyone.") ||
-				strings.HasPrefix(after, is.text(true)+" for everyone."), c.name)
-			if strings.HasSuffix(before, " for everyone") {
-				require.Contains(c.t, []string{was.text(false), was.text(true)},
-					before[len("Before: "):len(before)-len(" for everyone")], c.name)
-			}
-		}
-	}
-}
-
-// followerClaim matches the line of a flag that depends only on one prerequisite.
-var followerClaim = regexp.MustCompile(
-	"(?m)^Flag `(\\w+)` requires `(\\w+)`, so it changes too: it is (.+) for users who get (.+) from `\\w+`, and (.+) for the rest[.]$")
-
-func (c claimChecker) checkFollower(e *Effect, key string) {
-	for _, claim := range followerClaim.FindAllStringSubmatch(e.Summary, -1) {
-		if claim[1] != key {
-			continue
-		}
-		for _, user := range c.contexts {
-			required, is := evaluate(c.after, claim[2], user), evaluate(c.after, key, user)
-			c.requireHolds(is.text(false) == choose(strings.Contains(claim[4], quote(required.variant)), claim[3], claim[5]),
-				key, user, "the flag does not follow")
-			c.requireHolds(is == evaluate(c.before, key, user) || required != evaluate(c.before, claim[2], user),
-				key, user, "the required flag does not change")
-		}
-	}
-}
-
-// checkStatements requires that each statement holds for its whole audience, and that the audiences cover every changed result.
-func (c claimChecker) checkStatements(key string, d *difference) {
-	probes, probeRules := map[*decision][2]*evaluator.Snapshot{}, map[*evaluator.Clause]*decision{}
-	applies := func(after bool, one *decision, user *evaluator.Context) bool {
-		if _, ok := probes[one]; !ok {
-			probes[one] = [2]*evaluator.Snapshot{withProbe(c.t, c.before, one), withProbe(c.t, c.after, one)}
-		}
-		s := probes[one][0]
-		if after {
-			s = probes[one][1]
-		}
-		return s.Evaluate("probe", user).Variant == "applies"
-	}
-	holds := func(after bool, clauses []evaluator.Clause, user *evaluator.Context) bool {
-		if probeRules[&clauses[0]] == nil {
-			probeRules[&clauses[0]] = &decision{kind: ruleDecision, clauses: clauses}
-		}
-		return applies(after, probeRules[&clauses[0]], user)
-	}
-	singles := map[*evaluator.Clause][]evaluator.Clause{}
-	holdsOne := func(after bool, clause *evaluator.Clause, user *evaluator.Context) bool {
-		if singles[clause] == nil {
-			singles[clause] = []evaluator.Clause{*clause}
-		}
-		return holds(after, singles[clause], user)
-	}
-	selects := func(f filter, user *evaluator.Context) bool {
-		b := f.buckets
-		return (f.values == nil || hasValue(user, f.attribute, f.values)) && (f.clauses == nil || holds(true, f.clauses, user)) &&
-			(f.except == nil || !holdsOne(true, f.except, user)) &&
-			(b == nil || holdsOne(true, &b.after, user) == b.isAdded && holdsOne(false, &b.before, user) != b.isAdded)
-	}
-	for _, s := range d.statements {
-		c.checkPercentages(s.audience)
-	}
-	matchesRule := func(user *evaluator.Context) bool {
-		for i := range d.after {
-			if d.after[i].kind == ruleDecision && applies(true, &d.after[i], user) {
-				return true
-			}
-		}
-		return false
-	}
-	for _, user := range c.contexts {
-		was, is := evaluate(c.before, key, user), evaluate(c.after, key, user)
-		was.variant = cmp.Or(d.renamed[was.variant], was.variant)
-		covered := was == is
-		c.requireHolds(
-			len(d.statements) == 0 || slices.Contains(servedResults(d.before), was),
-			key,
-			user,
-			"the former result is not listed",
-		)
-		for _, s := range foldedStatements(d) {
-			a := s.audience
-			after := a.relation == matches || a.relation == nowMatches
-			related := applies(after, a.decision, user)
-			if a.relation == nowMatches || a.relation == noLongerMatches {
-				partners := map[bool][]decision{true: d.before, false: d.after}[after]
-				at := slices.IndexFunc(partners, func(p decision) bool { return p.kind == a.decision.kind && p.id == a.decision.id })
-				if at < 0 {
-					at = slices.IndexFunc(partners, func(p decision) bool {
-						return slices.EqualFunc(p.clauses, a.decision.clauses, evaluator.Clause.Equal)
-					})
-				}
-				related = related && !applies(!after, &partners[at], user)
-			}
-			if !a.isUnnamed() {
-				if a.allMatched && selects(a.filter, user) {
-					c.requireHolds(applies(false, a.decision, user), key, user, "the decision did not apply")
-				}
-				related = selects(a.filter, user) && (a.exact || related)
-			}
-			decidesUser := func(e *decision) bool { return applies(after, e, user) && !assignedResult(e.serve, user).next }
-			if related && s.remaining != nil {
-				at := slices.IndexFunc(s.remaining, func(e *decision) bool { return e.kind == defaultDecision || applies(true, e, user) })
-				c.requireHolds(assignedResult(s.remaining[at].serve, user) == is, key, user, "the remaining decisions give another result")
-			}
-			if related && s.others != nil { // the sentence has no other exception
-				c.requireHolds(is == s.to[0].keyless || matchesRule(user) &&
-					slices.ContainsFunc(s.others, func(other serve) bool { return assignedResult(other, user) == is }),
-					key, user, "no rule gives that result")
-			}
-			if !related || slices.ContainsFunc(a.earlier, decidesUser) {
-				continue
-			}
-			covered = true
-			gets := func(s serve, r result) bool { return assignedResult(s, user) == r || assignedResult(s, user).next }
-			keptByRule := s.byDefault && (was == is || s.others != nil) && matchesRule(user)
-			c.requireHolds(keptByRule || slices.ContainsFunc(s.to, func(to serve) bool { return gets(to, is) }),
-				key, user, "another result follows")
-			if s.from != nil {
-				c.requireHolds(gets(*s.from, was), key, user, "another result preceded")
-			}
-		}
-		c.requireHolds(covered, key, user, "no statement covers the change")
-	}
-}
-
-// checkPercentages compares the percentages in the cause of an audience with a sample. It skips those that concern only a part of a flag.
-func (c claimChecker) checkPercentages(a audience) {
-	b := a.buckets
-	if b == nil || b.after.Operator != evaluator.OpShare && !strings.Contains(b.subject, "` in flag ") {
-		return
-	}
-	const sample = 400
-	for size, s := range map[*uint64]*evaluator.Snapshot{
-		&b.from: withProbe(c.t, c.before, &decision{kind: ruleDecision, clauses: []evaluator.Clause{b.before}}),
-		&b.to:   withProbe(c.t, c.after, &decision{kind: ruleDecision, clauses: []evaluator.Clause{b.after}}),
-	} {
-		count := 0
-		for i := range sample {
-			user := &evaluator.Context{}
-			require.NoError(c.t, evaluator.ParseContext(fmt.Appendf(nil, `{"targetingKey":"k%d","plan":"p%[1]d"}`, i), user))
-			if s.Evaluate("probe", user).Variant == "applies" {
-				count++
-			}
-		}
-		require.InDelta(c.t, float64(*size)/hashSpace, float64(count)/sample, 0.12, "%s\n%s", c.name, a.causeText())
-	}
-}
-
-// foldedStatements returns what the sentences claim: each audience has the outcome of its group, and no rule of the group is an exception.
-func foldedStatements(d *difference) (statements []statement) {
-	for _, g := range d.groups() {
-		for _, s := range g {
-			folded := g[0]
-			folded.audience = s.audience
-			folded.audience.earlier = slices.DeleteFunc(slices.Clone(s.audience.earlier), func(e *decision) bool {
-				return !slices.Contains(g.earlier(), e)
-			})
-			statements = append(statements, folded)
-		}
-	}
-	return statements
-}
-
-// withProbe adds a flag that serves the variant "applies" to the users who match a rule, or who fail a prerequisite.
-func withProbe(t *testing.T, s *evaluator.Snapshot, d *decision) *evaluator.Snapshot {
-	yes := evaluator.Number(1)
-	f := &evaluator.Flag{Key: "probe", Type: evaluator.TypeNumber, Enabled: true, Off: "applies", Default: &evaluator.Serve{Variant: "no"},
-		Variants: []evaluator.Variant{{Key: "applies", Value: &yes}, {Key: "no", Value: &yes}}}
-	if d.kind == prerequisiteDecision {
-		f.Prerequisites = []evaluator.Prerequisite{{Flag: d.id, Variants: clauseReferences(d.clauses).Flags[0].Variants}}
-	} else {
-		f.Rules = []evaluator.Rule{{ID: "rule", If: d.clauses, Then: evaluator.Serve{Variant: "applies"}}}
-	}
-	compiled, err := evaluator.Compile(f)
-	require.NoError(t, err)
-	return s.With(evaluator.Changes{Revision: s.Revision() + 1, Flags: []*evaluator.Compiled{compiled}})
-}
-
-// assignedResult returns what the bucket ranges of a serve give to a user.
-func assignedResult(s serve, user *evaluator.Context) result {
-	key, ok := user.Key(s.bucketing.by)
-	if !ok || s.isConstant() {
-		return s.keyless
-	}
-	return s.resultOf(key)
-}
-
-func hasValue(user *evaluator.Context, attribute string, values []string) bool {
-	key, ok := user.Key(attribute)
-	isList := attribute == "plan" && !ok && len(user.Attributes) > 1 // the only list of plans in the sample is free and pro
-	return ok && slices.Contains(values, key) || isList && (slices.Contains(values, "free") || slices.Contains(values, "pro"))
 }
 
 const flagCount, scheduleDays = 3, 4

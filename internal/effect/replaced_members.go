@@ -10,7 +10,7 @@ import (
 )
 
 // replacedMembersText returns the sentence about the existing segments whose members a promotion replaces, or "" if there are none. The
-// sentence of a flag names only the segment, which would suggest that its members stay the same.
+// row of a flag names only the segment, which would suggest that its members stay the same.
 func replacedMembersText(write *fsm.WriteEffect) string {
 	d := &describer{write: write}
 	var keys []string

@@ -133,5 +133,5 @@ func (d *difference) servedText() string {
 	if is, uniform := uniformResult(d.after); uniform {
 		return "Everyone gets " + d.resultText(is) + "."
 	}
-	return d.statementsText()
+	return Format{}.sentences(d.rows())
 }

@@ -19,16 +19,23 @@ func putRouteCommand(key, flag string) fsm.Command {
 
 func TestDescribe_NamesRoutes(t *testing.T) {
 	const rerouted = "Requests may reach another target through route `shop`."
-	checkSummaries(t,
+	checkSummaries(
+		t,
 		newCase("a route is added", rerouted, putF("off"), putRouteCommand("shop", "f")),
-		newCase("a route follows the flag", turnsOn+" This also applies to the traffic of route `shop`.",
+		newCase("a route follows the flag", "Everyone gets `on` instead of `off`. This also applies to the traffic of route `shop`.",
 			putF("off"), putRouteCommand("shop", "f"), putF("on")),
-		newCase("two routes follow the flag", turnsOn+" This also applies to the traffic of routes `cart` and `shop`.",
-			putF("off"), putRouteCommand("shop", "f"), putRouteCommand("cart", "f"), putF("on")),
+		newCase(
+			"two routes follow the flag",
+			"Everyone gets `on` instead of `off`. This also applies to the traffic of routes `cart` and `shop`.",
+			putF("off"),
+			putRouteCommand("shop", "f"),
+			putRouteCommand("cart", "f"),
+			putF("on"),
+		),
 	)
 }
 
-func TestDescribe_ShortensOnlyFlagsThatFollowPrerequisite(t *testing.T) {
+func TestDescribe_FoldsOnlyFlagsThatFollowPrerequisite(t *testing.T) {
 	onForPro := ruleJSON("pro", "on", isPro)
 	before, after := putAPI("off"), putAPI("off", onForPro)
 	follower := func(variants, fallback string, rules ...string) fsm.Command {
@@ -38,46 +45,37 @@ func TestDescribe_ShortensOnlyFlagsThatFollowPrerequisite(t *testing.T) {
 	disabled.Flag = new(*disabled.Flag)
 	disabled.Flag.Enabled = false
 	for name, c := range map[string]struct {
-		commands    []fsm.Command
-		isShortened bool
+		commands []fsm.Command
+		isFolded bool
 	}{
-		"only the prerequisite decides":        {[]fsm.Command{before, follower("on", "on"), after}, true},
-		"the prerequisite is enabled":          {[]fsm.Command{disabled, follower("on", "on"), after}, true},
-		"it served the variant while disabled": {[]fsm.Command{disabled, follower("off", "on"), after}, false},
-		"the flag is written too": {[]fsm.Command{before, follower("on", "blue"), batchOf(after, follower("on", "on"))},
-			false},
-		"a rule without effect is removed too": {[]fsm.Command{before, follower("on", "on", ruleJSON("r", "blue", keysJSON(""))),
-			batchOf(after, follower("on", "on"))}, false},
-		"a rule has the key of the other flag": {[]fsm.Command{before, putF("off", ruleJSON("api", "on", servesJSON("api", "on"))),
-			after}, false},
-		"the difference lasts through a schedule": {[]fsm.Command{before, follower("on", "on"), valueOfFCommand("on", marchInstant, ""),
-			after}, false},
-		"the flag has a rule": {[]fsm.Command{before, follower("on", "on", ruleJSON("r", "blue", isAdult)), after},
-			false},
-		"the flag has a rule without clauses": {[]fsm.Command{before, follower("on", "off", ruleJSON("r", "on")), after}, false},
-		"the flag has a split":                {[]fsm.Command{before, follower("on", "on=50 off=50"), after}, false},
-		"a required variant has no value":     {[]fsm.Command{before, follower("on bare", "on"), after}, false},
-		"a route follows the flag": {[]fsm.Command{before, follower("on", "on"), putRouteCommand("shop", "f"), after},
-			false},
-		"all users meet the prerequisite": {[]fsm.Command{before, follower("on", "on"), putAPI("on")}, false},
+		"only the prerequisite decides":   {[]fsm.Command{before, follower("on", "on"), after}, true},
+		"the prerequisite is enabled":     {[]fsm.Command{disabled, follower("on", "on"), after}, true},
+		"the flag has a rule":             {[]fsm.Command{before, follower("on", "on", ruleJSON("r", "blue", isAdult)), after}, true},
+		"the flag has a split":            {[]fsm.Command{before, follower("on", "on=50 off=50"), after}, true},
+		"it requires the off variant":     {[]fsm.Command{before, follower("off", "on"), after}, false},
+		"the flag is written too":         {[]fsm.Command{before, follower("on", "blue"), batchOf(after, follower("on", "on"))}, false},
 		"a rule refers to the other flag": {[]fsm.Command{before, putFMatching(servesJSON("api", "on")), after}, false},
-		"the flag changes again at a later time": {[]fsm.Command{before, follower("on", "on"), valueOfFCommand("blue", marchInstant, ""),
-			after}, false},
+		"the flag has a schedule":         {[]fsm.Command{before, follower("on", "on"), valueOfFCommand("blue", marchInstant, ""), after}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := newNode(t)
 			write := n.applyAll(c.commands...)
 			e := Describe(n.store.State(), write.WriteEffect, Options{Now: today})
 			require.Equal(t, 2, e.Count, e.Summary)
-			assert.Equal(t, c.isShortened, strings.Contains(e.Summary, "Flag `f` requires `api`, so it changes too"), e.Summary)
-			assert.Equal(t, !c.isShortened, strings.Contains(e.Summary, strings.TrimSuffix(e.Flags[1].Line(), onlyThese)), e.Summary)
+			assert.Equal(t, c.isFolded, rowsOf(e, "f")[0].Folded)
+			assert.Equal(t, c.isFolded, strings.HasSuffix(e.Summary, "\nAlso affects `f`, which requires `api`."), e.Summary)
+			assert.Equal(t, !c.isFolded, strings.Contains(e.Summary, "Flag `f`: "+sentenceOf(e, "f")), e.Summary)
 		})
 	}
 	t.Run("the reader cannot see the prerequisite", func(t *testing.T) {
 		n := newNode(t)
 		write := n.applyAll(before, follower("on", "on"), putEnabled("g", "", "off"), batchOf(after, putEnabled("g", "", "on")))
 		e := Describe(n.store.State(), write.WriteEffect, Options{Visible: func(f fsm.AffectedFlag) bool { return f.Key != "api" }})
-		assert.Equal(t, "Flag `g`: "+turnsOn+"\nFlag `f`, through flag `api`: "+proUsers+getOn, e.Summary)
+		assert.Equal(
+			t,
+			"Flag `g`: Everyone gets `on` instead of `off`.\nFlag `f`: Users whose `plan` is `pro` get `on` instead of `off`.",
+			e.Summary,
+		)
 	})
 }
 
@@ -176,7 +174,7 @@ func TestDescribe_LimitsSummaryTo2000Bytes(t *testing.T) {
 	n.mustApply(putF("off"), putEnabled("g", "", "off"))
 	rules := longRules("on blue red", "a")
 	e := n.applyAndDescribe(batchOf(putF("off", rules...), putEnabled("g", "", "off", rules...)))
-	assert.Equal(t, strings.TrimSuffix(e.Flags[0].Line(), onlyThese)+"\nResults change for 1 more flag.", e.Summary)
+	assert.Equal(t, e.Flags[0].Line()+"\nResults change for 1 more flag.", e.Summary)
 
 	n.mustApply(putF("off"))
 	e = n.applyAndDescribe(putF("off", longRules("on blue red", "語")...))
@@ -197,7 +195,7 @@ func TestDescribe_NamesSegmentsThatPromotionReplaces(t *testing.T) {
 		"two segments":        {batchOf(qa("u1"), putBeta("")), "Replaces the members of segments `beta` and `qa`."},
 		"a new segment":       {putSegmentWithRule("new", isPro), None},
 		"only a description":  {putBeta(`"description":"text",` + includeField("u0 u1 u2")), None},
-		"a flag changes also": {batchOf(putBeta(includeField("u0 u1 u2 u3")), putF("on")), replaces + ".\nFlag `f`: " + turnsOn},
+		"a flag changes also": {batchOf(putBeta(includeField("u0 u1 u2 u3")), putF("on")), "Flag `f`: Everyone gets `on` instead of `off`.\nReplaces the members of segment `beta`."},
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := newNode(t)
@@ -210,13 +208,14 @@ func TestDescribe_NamesSegmentsThatPromotionReplaces(t *testing.T) {
 }
 
 func TestOfDeletedEnvironment_CountsFlags(t *testing.T) {
+	const note = "Deletes 1 flag: `a`; its users get the caller's default."
 	assert.Equal(t, &Effect{Summary: None, Complete: true}, OfDeletedEnvironment(nil))
-	assert.Equal(t, &Effect{Summary: "Deletes 1 flag: `a`; its users get the caller's default.", Count: 1, Complete: true},
-		OfDeletedEnvironment([]string{"a"}))
+	assert.Equal(t, &Effect{Summary: note, Notes: []string{note}, Count: 1, Complete: true}, OfDeletedEnvironment([]string{"a"}))
 }
 
 func TestUnexamined_IsIncomplete(t *testing.T) {
-	assert.Equal(t, &Effect{Summary: "Flags may be affected; not all were examined."}, Unexamined())
+	assert.False(t, Unexamined().Complete)
+	assert.Equal(t, []string{"The effect is partial: the flags were not examined."}, Unexamined().Notes)
 }
 
 func TestDescribe_WriteThatHistoryHasLost(t *testing.T) {
@@ -236,11 +235,4 @@ func TestDescribe_WriteThatHistoryHasLost(t *testing.T) {
 			assert.Equal(t, Unknown, sentenceOf(Describe(n.store.State(), n.devEnv().EffectAt(revision), Options{}), "f"))
 		})
 	}
-}
-
-func TestFlagLine_NamesCauseUnlessFlagIsWritten(t *testing.T) {
-	f := Flag{AffectedFlag: fsm.AffectedFlag{Key: "f", Through: []string{"segment/beta"}}, Sentence: turnsOn}
-	assert.Equal(t, "Flag `f`, through segment `beta`: "+turnsOn, f.Line())
-	f.Written = true
-	assert.Equal(t, "Flag `f`: "+turnsOn, f.Line())
 }

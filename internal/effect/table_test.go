@@ -14,18 +14,10 @@ import (
 
 // Frequent parts of sentences.
 const (
-	getOn, getOff   = " get `on` instead of `off`.", " get `off` instead of `on`."
-	getsOn, getsOff = " gets `on` instead of `off`.", " gets `off` instead of `on`."
-	mayHaveHadOn    = " get `on`. Some of them may have had `on` already; the others had `off`."
-	mayHaveHadOff   = " get `off`. Some of them may have had `off` already; the others had `on`."
-	onlyThese       = " " + noOthers
-	proUsers        = "Users whose `plan` is `pro`"
-	adultUsers      = "Users whose `age` is at least `18`"
-	newMatchers     = "Users who now match rule `r`"
-	formerMatchers  = "Users who no longer match rule `r`"
-	nothingNow      = "Nothing changes now. "
-	turnsOn         = "Before: `off` for everyone. After: `on` for everyone."
-	turnsOff        = "Before: `on` for everyone. After: `off` for everyone."
+	getOn, getOff = " get `on` instead of `off`.", " get `off` instead of `on`."
+	proUsers      = "Users whose `plan` is `pro`"
+	turnsOn       = "Everyone gets `on` instead of `off`."
+	turnsOff      = "Everyone gets `off` instead of `on`."
 )
 
 // Frequent clauses.
@@ -59,18 +51,18 @@ func checkSummaries(t *testing.T, cases ...effectCase) {
 	checkEffects(t, func(e *Effect) string { return e.Summary }, cases)
 }
 
-// checkEffects compares a text of each effect. The evaluator must also confirm the statements about what flag f serves at present.
+// checkEffects compares a text of each effect. The evaluator must also confirm the rows about what flag f serves at present.
 func checkEffects(t *testing.T, textOf func(*Effect) string, cases []effectCase) {
 	t.Helper()
 	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
 			n := newNode(t)
 			write := n.applyAll(c.commands...)
-			if got := textOf(Describe(n.store.State(), write.WriteEffect, Options{Now: today})); got != c.want {
+			e := Describe(n.store.State(), write.WriteEffect, Options{Now: today})
+			if got := textOf(e); got != c.want {
 				t.Errorf("\ngot  %s\nwant %s", got, c.want)
 			}
-			checker := claimChecker{t, c.want, tableContexts(), write.before.Snapshot(), n.devEnv().Snapshot()}
-			checker.checkStatements("f", (&describer{write: write.WriteEffect}).comparison().compareFlag("f", false))
+			claimChecker{t, c.want, tableContexts(), write.before.Snapshot(), n.devEnv().Snapshot()}.checkPresent(e, write.WriteEffect, "f")
 		})
 	}
 }

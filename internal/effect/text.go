@@ -51,6 +51,10 @@ func joinFirst(items []string, conjunction string) string {
 	return strings.Join(first, ", ") + " " + conjunction + " " + last
 }
 
+func upperFirst(text string) string { return strings.ToUpper(text[:1]) + text[1:] }
+
+func lowerFirst(text string) string { return strings.ToLower(text[:1]) + text[1:] }
+
 func plural(count int, one, several string) string { return choose(count == 1, one, several) }
 
 func ifTrue(condition bool, text string) string { return choose(condition, text, "") }

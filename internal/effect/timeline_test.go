@@ -39,37 +39,38 @@ func TestDescribe_CombinesPendingChanges(t *testing.T) {
 		want     string
 	}{
 		"business hours": {[]fsm.Command{disabled, open, shut},
-			"Nothing changes now. After each run at `0 17 * * *`: `off` for everyone."},
+			"After each run at `0 17 * * *`: everyone gets `off` instead of `on`."},
 		"deleting the opening": {[]fsm.Command{putBooleanCommand("f", enabledServingOn), open, shut, fsm.DropSchedule{Scope: dev, Flag: "f", ID: "s4"}},
-			"Nothing changes now. The schedule no longer runs at `0 9 * * *`: `off` for everyone."},
+			"When the schedule would have run at `0 9 * * *`: everyone gets `off` instead of `on`."},
 		"a weekly value and a later enable": {[]fsm.Command{putBooleanCommand("f", `"default":{"variant":"off"}`), enableFInMarchCommand(),
 			cronOfFCommand(model.ActionValue, "on", "0 9 * * 5")},
-			"Nothing changes now. From 1 March, 05:00 UTC: `on` for everyone."},
+			"From 1 March, 05:00 UTC: everyone gets `on` instead of `off`."},
 		"a rollout behind a scheduled prerequisite": {[]fsm.Command{disabled, enableFInMarchCommand(),
 			putBooleanCommand("g", prerequisiteOnF+enabledServingOff), rolloutOfG},
-			"Nothing changes now. From 1 March, 05:00 UTC: 10 % of all users get `on` (before: 0 %). When the rollout completes: `on` for everyone."},
+			"From 1 March, 05:00 UTC: 10 % of all users get `on` (before: 0 %). " +
+				"When the rollout completes: everyone gets `on` instead of `off`."},
 		"a rollout that waits for an operator": {[]fsm.Command{putBooleanCommand("f", enabledServingOff),
 			startRolloutOfFCommand(`"steps":[{"setWeight":10},{"hold":{}}]`)},
-			"10 % of all users get `on` (before: 0 %). When the rollout completes: `on` for everyone."},
+			"10 % of all users get `on` (before: 0 %). When the rollout completes: everyone gets `on` instead of `off`."},
 		"a redundant schedule": {[]fsm.Command{disabled, shut}, None},
 		"calendars that combine in many ways": {[]fsm.Command{disabled, open, shut, cronOfFCommand(model.ActionDisable, "", "0 18 13 * *")},
-			"Nothing changes now. " + mayChangeLater},
+			partialTimeline},
 		"a freeze that expires": {[]fsm.Command{putBooleanCommand("f", `"default":{"variant":"off"}`), enableFInMarchCommand(),
 			fsm.Freeze{Scope: dev, Kind: model.FreezeWindow, Reason: "sale", For: model.Duration(march.Add(time.Hour).Sub(today).Milliseconds())},
-			disabled}, "Nothing changes now. From 1 March, 06:00 UTC: `on` for everyone."},
+			disabled}, "From 1 March, 06:00 UTC: everyone gets `on` instead of `off`."},
 		"a freeze without an end": {[]fsm.Command{putBooleanCommand("f", `"default":{"variant":"off"}`), enableFInMarchCommand(),
 			fsm.Freeze{Scope: dev, Kind: model.FreezeWindow, Reason: "sale"}, disabled},
-			"Nothing changes now. From 1 March, 05:00 UTC, if the freeze has ended: `on` for everyone."},
+			"From 1 March, 05:00 UTC, if the freeze has ended: everyone gets `on` instead of `off`."},
 		"a killed flag is enabled": {[]fsm.Command{disabled, kill, fsm.SetEnabled{Scope: dev, Key: "f", Enabled: true}},
-			"Nothing changes now. When the kill ends: `on` for everyone."},
+			"When the kill ends: everyone gets `on` instead of `off`."},
 		"a killed flag becomes client-visible": {[]fsm.Command{disabled, kill, putBooleanCommand("f", `"clientVisible":true,`+disabledServingOn)},
-			"Nothing changes now. When the kill ends: client tokens now get the flag."},
+			"When the kill ends: client tokens now get the flag."},
 		"a kill with an edit": {[]fsm.Command{putBooleanCommand("f", enabledServingOff),
 			fsm.Batch{Scope: dev, Commands: []fsm.Command{kill, putBooleanCommand("f", enabledServingOn)}}},
-			"Nothing changes now. When the kill ends: `on` for everyone."},
+			"When the kill ends: everyone gets `on` instead of `off`."},
 		"two kills": {[]fsm.Command{putBooleanCommand("f", enabledServingOn), putBooleanCommand("g", prerequisiteOnF+enabledServingOff),
 			kill, fsm.Kill{Scope: dev, Key: "g"}, putBooleanCommand("g", prerequisiteOnF+enabledServingOn)},
-			"Nothing changes now. When the kill of `f` ends, if the kill has ended: `on` for everyone."},
+			"When the kill of `f` ends, if the kill has ended: everyone gets `on` instead of `off`."},
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := newNode(t)
@@ -89,13 +90,13 @@ func TestDescribe_ScheduledRequests(t *testing.T) {
 		return n, id
 	}
 	t.Run("a request reveals an edit", func(t *testing.T) {
-		n, id := setUp(t)
-		require.Equal(t, "Nothing changes now. From 1 March, 05:00 UTC, with change request `"+id+"`: `on` for everyone.",
+		n, _ := setUp(t)
+		require.Equal(t, "From 1 March, 05:00 UTC: everyone gets `on` instead of `off`.",
 			n.applyAndDescribe(putBooleanCommand("g", prerequisiteOnF+enabledServingOn)).Summary)
 	})
 	t.Run("an edit blocks a request", func(t *testing.T) {
-		n, id := setUp(t)
-		want := "Nothing changes now. The change request `" + id + "` is no longer applied on 1 March, 05:00 UTC: `off` for everyone."
+		n, _ := setUp(t)
+		want := "From 1 March, 05:00 UTC: everyone gets `off` instead of `on`. Change request `later` is no longer applied."
 		edit, before := putBooleanCommand("f", `"description":"text",`+disabledServingOn), n.devEnv()
 		after, err := n.store.State().AfterCommands(before, model.Actor{Kind: "user", ID: "editor"}, []fsm.Command{edit})
 		require.NoError(t, err)
@@ -112,7 +113,7 @@ func TestDescribe_ScheduledRequests(t *testing.T) {
 		after, err := state.AfterChange(env, id)
 		require.NoError(t, err)
 		request, _ := env.Change(id)
-		require.Equal(t, "Nothing changes now. From 1 March, 05:00 UTC: `on` for everyone.",
+		require.Equal(t, "From 1 March, 05:00 UTC: everyone gets `on` instead of `off`.",
 			Describe(state, fsm.EffectBetween(env, after), Options{Now: today, Request: request}).Summary)
 		require.Equal(t, state.FullHash(), n.clone().store.State().FullHash(), "the fork leaves the state alone")
 	})
@@ -121,7 +122,7 @@ func TestDescribe_ScheduledRequests(t *testing.T) {
 func TestDescribe_RequestsThatInterfere(t *testing.T) {
 	enableF, enableG := fsm.SetEnabled{Scope: dev, Key: "f", Enabled: true}, fsm.SetEnabled{Scope: dev, Key: "g", Enabled: true}
 	editF := putBooleanCommand("f", `"description":"text",`+enabledServingOn)
-	const stopped = "Nothing changes now. The change request `%s` is no longer applied on 1 March, 05:00 UTC: `off` for everyone."
+	const stopped = "Flag `g`: From 1 March, 05:00 UTC: everyone gets `off` instead of `on`.\nChange request `later` is no longer applied."
 	setUp := func(t *testing.T) (n *node, launch string) {
 		n = newNode(t)
 		n.requireOneApproval()
@@ -140,12 +141,12 @@ func TestDescribe_RequestsThatInterfere(t *testing.T) {
 		return Describe(state, fsm.EffectBetween(env, after), Options{Now: today, Request: request}).Summary
 	}
 	t.Run("a committed edit resets a request", func(t *testing.T) {
-		n, launch := setUp(t)
-		require.Contains(t, n.applyAndDescribe(editF).Summary, fmt.Sprintf(stopped, launch))
+		n, _ := setUp(t)
+		require.Contains(t, n.applyAndDescribe(editF).Summary, stopped)
 	})
 	t.Run("a request resets a later one", func(t *testing.T) {
 		n, launch := setUp(t)
-		require.Contains(t, ownEffect(n, march.Add(-time.Hour), editF), fmt.Sprintf(stopped, launch))
+		require.Contains(t, ownEffect(n, march.Add(-time.Hour), editF), stopped)
 		user := &evaluator.Context{}
 		forecast := collectForecast(t, n.store.State(), n.devEnv(), "g", user, today, march.Add(time.Hour))
 		require.NotNil(t, forecast.Flags[0].Snapshot)
@@ -154,14 +155,14 @@ func TestDescribe_RequestsThatInterfere(t *testing.T) {
 	})
 	t.Run("a request will fail", func(t *testing.T) {
 		n, _ := setUp(t)
-		require.Equal(t, failsUnlessResolved+" from 1 March, 06:00 UTC: `off` for everyone.",
+		require.Equal(t, "From 1 March, 06:00 UTC: everyone gets `off` instead of `on`. "+failsUnlessResolved,
 			ownEffect(n, march.Add(time.Hour), putBooleanCommand("g", `"description":"text",`+prerequisiteOnF+disabledServingOn)))
 		require.NotContains(t, ownEffect(n, march.Add(2*time.Hour), enableF), failsUnlessResolved)
 	})
 	t.Run("a request is cancelled", func(t *testing.T) {
 		n, launch := setUp(t)
 		e := Describe(n.store.State(), fsm.EffectBetween(n.devEnv(), n.devEnv()), Options{Now: today, Cancelled: launch})
-		require.Contains(t, e.Summary, fmt.Sprintf(stopped, launch))
+		require.Contains(t, e.Summary, stopped)
 	})
 }
 
@@ -177,7 +178,7 @@ func TestDescribe_SaysMayBeyondTheLimit(t *testing.T) {
 	)
 	require.Equal(t, None, n.describeLastWrite().Summary)
 	write := n.devEnv().EffectAt(n.store.State().Index())
-	require.Equal(t, "Nothing changes now. "+mayChangeLater,
+	require.Equal(t, partialTimeline,
 		Describe(n.store.State(), write, Options{Now: today, Deadline: time.Unix(1, 0)}).Summary)
 }
 
@@ -203,10 +204,10 @@ func TestDescribe_ScopedTokens(t *testing.T) {
 		"the prerequisite of a disabled flag": {[]fsm.Command{base, putBooleanCommand("g", payments+disabledServingOn),
 			putBooleanCommand("g", payments+prerequisiteOnF+disabledServingOn)}, "Token `shop` (scope `owner:payments`) now gets flag `f`."},
 		"a kill": {[]fsm.Command{base, dependent, fsm.Kill{Scope: dev, Key: "g"}},
-			"Before: `on` for everyone. After: `off` for everyone. Token `shop` (scope `owner:payments`) no longer gets flag `f`."},
+			"Everyone gets `off` instead of `on`. Token `shop` (scope `owner:payments`) no longer gets flag `f`."},
 		"the prerequisite of a killed flag": {[]fsm.Command{base, dependent, fsm.Kill{Scope: dev, Key: "g"},
 			putBooleanCommand("g", payments+enabledServingOn)},
-			"Nothing changes now. When the kill ends: token `shop` (scope `owner:payments`) no longer gets flag `f`."},
+			"When the kill ends: token `shop` (scope `owner:payments`) no longer gets flag `f`."},
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := newNode(t)

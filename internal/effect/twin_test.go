@@ -3,7 +3,6 @@ package effect
 import (
 	"fmt"
 	"math/rand/v2"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -53,7 +52,7 @@ func TestTimeline_MatchesTwin(t *testing.T) {
 			if with := n.clone(); g.interrupt(without, with) {
 				tw.run(without, with, false)
 			}
-			deferred += strings.Count(e.Summary, "Nothing changes now.")
+			deferred += strings.Count(e.Summary, "From ")
 		}
 	}
 	if proptest.UsesDefaultSeed() {
@@ -87,25 +86,24 @@ func (tw twins) run(without, with *node, asPlanned bool) {
 	}
 }
 
-// timedClaim matches a statement about all users from a time on, without a condition.
-var timedClaim = regexp.MustCompile("From (\\d+ \\w+, \\d\\d:\\d\\d) UTC(?:, (?:with|after) [^:,]*)?: `(\\w)` for everyone")
-
+// checkEffect requires that a flag without rows serves the same in both twins. As planned, the rows that begin at this time must hold, and
+// the rows that have begun and not ended must include each user whose result differs.
 func (tw twins) checkEffect(key string, at time.Time, without, with *evaluator.Snapshot, asPlanned bool) {
-	listed := slices.IndexFunc(tw.effect.Flags, func(f Flag) bool { return f.Key == key })
-	if listed < 0 {
-		for _, user := range tw.contexts {
-			if was, is := evaluate(without, key, user), evaluate(with, key, user); was != is {
-				tw.t.Fatalf("%s\nat %s, flag %s serves %v instead of %v to %v", tw.name, at, key, is, was, user)
-			}
-		}
+	rows, c := rowsOf(tw.effect, key), claimChecker{tw.t, fmt.Sprintf("%s\nat %s", tw.name, at), tw.contexts, without, with}
+	if !slices.ContainsFunc(tw.effect.Flags, func(f Flag) bool { return f.Key == key }) {
+		c.checkCoverage(key, nil, nil)
 		return
 	}
-	for _, claim := range timedClaim.FindAllStringSubmatch(tw.effect.Flags[listed].Sentence, -1) {
-		if asPlanned && claim[1] == at.Format("2 January, 15:04") {
-			for _, user := range tw.contexts {
-				require.Equal(tw.t, claim[2], evaluate(with, key, user).variant, "%s\nflag %s at %s", tw.name, key, at)
-			}
-		}
+	if !asPlanned {
+		return
+	}
+	c.checkRows(key, slices.DeleteFunc(slices.Clone(rows), func(r Row) bool { return !r.Start.Equal(at) || r.Event != "" }), nil)
+	if tw.effect.Complete {
+		c.checkCoverage(
+			key,
+			slices.DeleteFunc(rows, func(r Row) bool { return r.Start.After(at) || !r.End.IsZero() && !r.End.After(at) }),
+			nil,
+		)
 	}
 }
 

@@ -4,8 +4,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/stretchr/testify/require"
-
 	"github.com/hoistflags/hoist/fsm"
 )
 
@@ -14,7 +12,9 @@ func requireSummaries(t *testing.T, cases map[string][]fsm.Command) {
 	for want, commands := range cases { // the last command is the write
 		n := newNode(t)
 		n.mustApply(commands[:len(commands)-1]...)
-		require.Equal(t, want, n.applyAndDescribe(commands[len(commands)-1]).Summary)
+		if got := n.applyAndDescribe(commands[len(commands)-1]).Summary; got != want {
+			t.Errorf("got  %s\nwant %s", got, want)
+		}
 	}
 }
 
@@ -31,21 +31,21 @@ func TestDescribe_ResolvesListedUsers(t *testing.T) {
 			putBooleanCommand("g", prerequisiteOnF+enabledServingOn),
 			put(betaSegmentRule, targetingKeyRule(`"a"`)),
 		},
-		"`b` gets `on` instead of `off`. " + noOthers: {
+		"`b` gets `on` instead of `off`.": {
 			beta,
 			put(betaSegmentRule),
 			put(betaSegmentRule, targetingKeyRule(`"a","b"`)),
 		},
-		"`b` gets `off` instead of `on`. " + noOthers: {
+		"`b` gets `off` instead of `on`.": {
 			beta,
 			put(targetingKeyRule(`"a","b"`), betaSegmentRule),
 			put(betaSegmentRule),
 		},
-		"`b` gets `on`. This user may have had `on` already, and otherwise had `off`. " + noOthers: {
+		"`b` gets `on`.": {
 			put(proPlanRule),
 			put(proPlanRule, targetingKeyRule(`"b"`)),
 		},
-		"`a` and `b` get `on` instead of `off`. " + noOthers: {
+		"`a` and `b` get `on` instead of `off`.": {
 			putWithRule("f", listed, shareJSON("0.001")), putWithRule("f", listed)},
 	})
 }
@@ -54,12 +54,11 @@ func TestDescribe_BeginsWithPercentage(t *testing.T) {
 	pro := clauseJSON("plan", "in", `"pro"`)
 	sampled := strings.Replace(proPlanRule, pro, pro+","+shareJSON("25"), 1)
 	requireSummaries(t, map[string][]fsm.Command{
-		"75 % of users whose `plan` is `pro` (and those with no `targetingKey`) get `off` instead of `on`. " + noOthers: {
+		"Users whose `plan` is `pro` and who are outside a sample of 25 % get `off` instead of `on`.": {
 			putWithRule("f", pro), putWithRule("f", pro, shareJSON("25"))},
-		"25 % of users whose `plan` is `pro` get `on` instead of being split between `on` and `off`. " + noOthers: {
+		"Users whose `plan` is `pro` and who are in a sample of 25 % get `on` (before: 10 % `on`).": {
 			putBooleanCommand("f", enabledWithSplit(10)), putBooleanCommand("f", rulesField(sampled)+enabledWithSplit(10))},
-		"25 % of users whose `plan` is `pro` fall under a split in which 90 % get `off` instead of `on`. " +
-			"Users who reach this split without a `targetingKey` get the default in the caller's code. " + noOthers: {
+		"10 % of users whose `plan` is `pro` and who are in a sample of 25 % get `on` (before: 100 %).": {
 			putBooleanCommand("f", rulesField(sampled)+enabledWithSplit(10)), putBooleanCommand("f", enabledWithSplit(10))},
 	})
 }
@@ -74,15 +73,14 @@ func TestDescribe_StatesFormerResult(t *testing.T) {
 	}
 	split, off := enabledWithSplit(25), enabledServingOff
 	requireSummaries(t, map[string][]fsm.Command{
-		"Users whose `plan` is `pro` get `on`. Before, 75 % of them got `off`. " + noOthers: {put(split), put(split, rule(pro))},
-		"The percentage in rule `first` grows from 1 % to 25 %. The newly included users get `on`. " +
-			"Before, they got the default split (25 % `on`, 75 % `off`). " + noOthers: {
+		"Users whose `plan` is `pro` get `on` (before: 25 % `on`).": {put(split), put(split, rule(pro))},
+		"Users who join the sample as it grows from 1 % to 25 % get `on` (before: 25 % `on`).": {
 			put(split, rule(shareJSON("1"))), put(split, rule(shareJSON("25")))},
-		"Users whose `age` is at least `18` get `on`. Some of them may have had `on` already; the others had `off`. " + noOthers: {
+		"Users whose `age` is at least `18` get `on`.": {
 			put(off, proPlanRule), put(off, rule(adult), proPlanRule)},
-		"`a` gets `on` instead of `off` if their `plan` is `pro`. " + noOthers: {
+		"`a` gets `on` instead of `off` if `plan` is `pro`.": {
 			put(off), put(off, rule(pro, clauseJSON(targetingKey, "in", `"a"`)))},
-		"Users whose `plan` is `pro` and whose `age` is missing or less than `18` get `off` instead of `on`. " + noOthers: {
+		"Users whose `plan` is `pro` and `age` is missing or less than `18` get `off` instead of `on`.": {
 			put(off, rule(pro)), put(off, rule(pro, adult))},
 	})
 }
@@ -95,23 +93,21 @@ func TestDescribe_NamesRuleThatUsersLeave(t *testing.T) {
 	}
 	const next = "They get `on` if they match rule `pilot`, and otherwise "
 	requireSummaries(t, map[string][]fsm.Command{
-		"Users who matched rule `r` (`off`) only because their `plan` is `team` no longer match it. " + next + "`off`. " + noOthers: {
+		"Users whose `plan` is `team` and `country` is `de` get `on` instead of `off`.": {
 			put(enabledServingOff, proOrTeam), put(enabledServingOff, pro)},
-		"Users whose `plan` is `pro` and whose `age` is missing or less than `18` no longer match rule `r` (`off`). " + next +
-			"the default split (25 % `on`, 75 % `off`). " + noOthers: {
+		"25 % of users whose `plan` is `pro` and `age` is missing or less than `18` get `on` (before: 0 %), unless " +
+			"`country` is `de`.": {
 			put(enabledWithSplit(25), pro), put(enabledWithSplit(25), pro, adult)},
-		"Users who matched rule `r` only because their `plan` is `team` get `off` instead of `on`. " + noOthers: {
+		"Users whose `plan` is `team` get `off` instead of `on`.": {
 			putWithRule("f", proOrTeam), putWithRule("f", pro)},
-		"5 % of users who match no rule get `on` (before: 0 %). " +
-			"Of the users who match no rule, those without a `targetingKey` get the default in the caller's code.": {
+		"5 % of users who match no rule get `on` (before: 0 %).": {
 			put(enabledServingOff, pro), put(enabledWithSplit(5), pro)},
 	})
 }
 
 func TestDescribe_FlagThatFollowsItsPrerequisite(t *testing.T) {
 	requireSummaries(t, map[string][]fsm.Command{
-		"Flag `f`: Users whose `plan` is `pro` get `on` instead of `off`.\n" +
-			"Flag `g` requires `f`, so it changes too: it is `on` for users who get `on` from `f`, and `off` for the rest.\n" + noOthers: {
+		"Flag `f`: Users whose `plan` is `pro` get `on` instead of `off`.\nAlso affects `g`, which requires `f`.": {
 			putBooleanCommand("f", enabledServingOff), putBooleanCommand("g", prerequisiteOnF+enabledServingOn),
 			putBooleanCommand("f", rulesField(proPlanRule)+enabledServingOff)},
 	})

@@ -33,7 +33,7 @@ const (
 	SourceError = "the source reports an error"
 	// WaitingUntil starts the detail of a measurement that is undecided because of a wait that hoist imposes. A semicolon ends that part.
 	WaitingUntil = "waiting until "
-	// FlagSubject precedes the quoted key at the start of a flag's sentence, in the summary of an effect.
+	// FlagSubject precedes the quoted key at the start of a flag's sentence, in the summary of an effect. Released CLIs read it.
 	FlagSubject = "Flag "
 	// BulkCreation begins the line of a summary that counts the created flags instead of quoting their sentences.
 	BulkCreation = "Creates "

@@ -4,11 +4,15 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
+	"text/tabwriter"
+	"time"
 	"unicode"
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/effect"
 	"github.com/hoistflags/hoist/rollout"
 )
 
@@ -25,6 +29,7 @@ var formats = map[string]func(*fsm.Notification) ([]byte, error){formatJSON: Bod
 type chatMessage struct {
 	severity rollout.Severity
 	title    string
+	table    []string // the lines of the effect's table, which need a monospaced font
 	lines    []string
 	link     string // to the web UI; built by the server, and empty without public_url
 }
@@ -32,6 +37,8 @@ type chatMessage struct {
 // chatData holds the fields of a notification's Data that chat messages show.
 type chatData struct {
 	rollout.ChangeNotification
+	Rows              []effect.Row
+	Notes             []string
 	URL               string
 	Flag, Reason, Why string
 	Weight            json.Number
@@ -53,7 +60,14 @@ func newChatMessage(n *fsm.Notification) (chatMessage, error) {
 	for _, c := range data.Changes {
 		t.severity = max(t.severity, rollout.SeverityOf(c.Type))
 	}
-	for _, line := range append(data.lines(), authorLine(n, &data)) {
+	lines := []string{data.Summary}
+	if len(data.Rows) > 1 {
+		layout := effect.Format{NamesFlag: true, Now: time.UnixMilli(n.At)}.Arrange(data.Rows, data.Notes)
+		t.table, lines = alignColumns(layout.Plain().Table), layout.Lines
+	} else if len(data.Changes) > 0 { // the effect of a write has a line for each flag and note
+		lines = strings.Split(data.Summary, "\n")
+	}
+	for _, line := range slices.Concat(lines, data.lines(), []string{authorLine(n, &data)}) {
 		if line != "" {
 			t.lines = append(t.lines, singleLine(line))
 		}
@@ -83,13 +97,23 @@ func headline(n *fsm.Notification, data *chatData) string {
 	return title
 }
 
-// lines returns the summary, the diff and the details. Some may be empty.
-func (data *chatData) lines() []string {
-	lines := []string{data.Summary}
-	if len(data.Changes) > 0 { // the effect of a write has a line for each flag
-		lines = strings.Split(data.Summary, "\n")
+// alignColumns returns the rows of a table as lines.
+func alignColumns(table [][]string) []string {
+	var out strings.Builder
+	w := tabwriter.NewWriter(&out, 0, 0, 2, ' ', 0)
+	for _, row := range table {
+		for i, cell := range row {
+			row[i] = singleLine(cell)
+		}
+		fmt.Fprintln(w, strings.Join(row, "\t"))
 	}
-	lines = append(lines, data.Diff...)
+	_ = w.Flush() // a strings.Builder does not fail
+	return strings.Split(strings.TrimSuffix(out.String(), "\n"), "\n")
+}
+
+// lines returns the diff and the details. Some may be empty.
+func (data *chatData) lines() []string {
+	lines := slices.Clone(data.Diff)
 	if data.MoreDiff {
 		lines = append(lines, "The diff has more lines.")
 	}
@@ -184,8 +208,17 @@ func encodeSlack(n *fsm.Notification) ([]byte, error) {
 	}
 	title := severityIcons[t.severity] + t.title
 	elements := []object{{"type": "text", "text": title, "style": object{"bold": true}}}
+	var sections []object
+	if t.table != nil {
+		table := []object{{"type": "text", "text": strings.Join(t.table, "\n")}}
+		sections = []object{{"type": "rich_text_section", "elements": elements}, {"type": "rich_text_preformatted", "elements": table}}
+		elements = nil
+	}
 	for _, line := range t.lines {
-		elements = append(elements, object{"type": "text", "text": "\n" + line})
+		if len(elements) > 0 {
+			line = "\n" + line
+		}
+		elements = append(elements, object{"type": "text", "text": line})
 	}
 	if t.link != "" {
 		elements = append(elements, object{"type": "text", "text": "\n"}, object{"type": "link", "url": t.link, "text": linkLabel})
@@ -193,7 +226,7 @@ func encodeSlack(n *fsm.Notification) ([]byte, error) {
 	return json.Marshal(object{
 		"text":   strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;").Replace(title),
 		"mrkdwn": false,
-		"blocks": []object{{"type": "rich_text", "elements": []object{{"type": "rich_text_section", "elements": elements}}}},
+		"blocks": []object{{"type": "rich_text", "elements": append(sections, object{"type": "rich_text_section", "elements": elements})}},
 	})
 }
 
@@ -206,6 +239,11 @@ func encodeTeams(n *fsm.Notification) ([]byte, error) {
 	}
 	run := func(run object) object { return object{"type": "RichTextBlock", "inlines": []object{run}} }
 	body := []object{run(object{"type": "TextRun", "text": severityIcons[t.severity] + t.title, "weight": "Bolder"})}
+	for _, line := range t.table { // Teams collapses ordinary spaces
+		block := run(object{"type": "TextRun", "text": strings.ReplaceAll(line, " ", "\u00a0"), "fontType": "Monospace"})
+		block["spacing"] = "None"
+		body = append(body, block)
+	}
 	for _, line := range t.lines {
 		block := run(object{"type": "TextRun", "text": line})
 		block["spacing"] = "Small"

@@ -72,7 +72,8 @@ func (c Comparison) Run(ctx context.Context, sample Sample) (*hoistv1.PreviewRes
 	out := &hoistv1.PreviewResponse{Gaps: sample.Gaps}
 	groups, flags, origins := map[group]uint32{}, map[string]uint32{}, map[source.Origin]uint32{}
 	laterFlags := map[string]uint32{}
-	if len(c.later) > 0 {
+	isDeferred := c.Effect != nil && c.Effect.IsDeferred
+	if len(c.later) > 0 || isDeferred {
 		out.ChangedLater = new(uint32)
 	}
 	if e := c.Effect; e != nil && (!e.Complete || e.Count > len(e.Flags)) {
@@ -108,8 +109,10 @@ func (c Comparison) Run(ctx context.Context, sample Sample) (*hoistv1.PreviewRes
 			if counted {
 				continue
 			}
-			counted = true
-			if out.Changed++; c.Examples && len(out.GetExamples()) < maxListed {
+			if counted = true; !isDeferred {
+				out.Changed++
+			}
+			if c.Examples && len(out.GetExamples()) < maxListed {
 				out.Examples = append(out.Examples, &hoistv1.PreviewedPerson{Key: user.TargetingKey,
 					Before: wire.EncodeResult(key, nil, was), After: wire.EncodeResult(key, nil, is)})
 			}

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"google.golang.org/protobuf/types/known/timestamppb"
+
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/effect"
@@ -23,12 +25,23 @@ const (
 )
 
 func encodeEffect(e *effect.Effect) *hoistv1.Effect {
-	m := &hoistv1.Effect{Summary: e.Summary, FlagCount: uint32(e.Count), Partial: !e.Complete}
+	m := &hoistv1.Effect{Summary: e.Summary, FlagCount: uint32(e.Count), Partial: !e.Complete, Notes: e.Notes}
+	for _, r := range e.Rows() {
+		m.Rows = append(m.Rows, &hoistv1.EffectRow{Flag: r.Flag, Start: optionalTimestamp(r.Start), End: optionalTimestamp(r.End),
+			Event: r.Event, Who: r.Who, Before: r.Before, After: r.After, Sentence: r.Sentence, Details: r.Details, Folded: r.Folded})
+	}
 	for _, f := range e.Flags {
 		m.Flags = append(m.Flags, &hoistv1.FlagEffect{Key: f.Key, Sentence: f.Sentence, Owners: f.Owners, Events: f.Events,
 			Through: f.Through, Routes: f.Routes})
 	}
 	return m
+}
+
+func optionalTimestamp(t time.Time) *timestamppb.Timestamp {
+	if t.IsZero() {
+		return nil
+	}
+	return timestamppb.New(t)
 }
 
 func describeEffect(state *fsm.State, write *fsm.WriteEffect) *hoistv1.Effect {

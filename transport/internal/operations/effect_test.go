@@ -44,7 +44,7 @@ func TestPreviewDraft_StatesEffectOfValidDraft(t *testing.T) {
 	out, err := f.cfg.Previews.RunDraft(t.Context(), f.admin, dev, source.Draft{Flag: flagServing(t, "pay", "off")})
 	require.NoError(t, err)
 	require.EqualValues(t, 1, out.GetChanged())
-	require.Contains(t, out.GetEffect().GetSummary(), "After: `off`")
+	require.Contains(t, out.GetEffect().GetSummary(), "Everyone gets `off`")
 	require.Equal(t, f.state().Index(), out.GetPosition().GetRevision())
 
 	_, err = f.cfg.Previews.RunDraft(t.Context(), f.admin, dev, source.Draft{Change: "unknown"})

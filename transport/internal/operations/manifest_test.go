@@ -242,7 +242,7 @@ func TestManifestDiff_ReviewsChangesWithoutWriting(t *testing.T) {
 	changed := diff(f.admin, true, flagServing(t, "pay", "off"))
 	require.Len(t, changed.GetChanges(), 1)
 	requireLines(t, 1, changed.GetChanges()[0].GetLines(), "default")
-	require.Contains(t, changed.GetEffect().GetSummary(), "After: `off`")
+	require.Contains(t, changed.GetEffect().GetSummary(), "Everyone gets `off`")
 	require.NotNil(t, changed.GetImpact().GetPosition())
 	require.Empty(t, changed.GetWarnings())
 

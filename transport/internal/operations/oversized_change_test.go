@@ -33,7 +33,7 @@ func TestOversizedChange_IsNotExamined_Long(t *testing.T) {
 	require.Equal(t, fsm.ChangeScheduled, f.storedChange(id).Status)
 
 	effect, warnings := f.Changes.Review(t.Context(), f.viewChange(id, nil))
-	require.Equal(t, "Flags may be affected; not all were examined.", effect.GetSummary())
+	require.Equal(t, "The effect is partial: the flags were not examined.", effect.GetSummary())
 	require.Len(t, warnings, 1)
 	require.Contains(t, warnings[0].Message, "the change request is too large to check against clients before it is applied")
 

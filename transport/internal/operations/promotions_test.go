@@ -94,7 +94,7 @@ func TestPromotion_ReportsDriftAndEffectOfRollback(t *testing.T) {
 
 	f.moveChange(f.caller("editor", model.RoleEditor), id, fsm.ChangeActionRollback)
 	effect, _ := f.Changes.Review(t.Context(), f.viewChange(id, nil))
-	require.Contains(t, effect.GetSummary(), "After: the caller's default for everyone")
+	require.Contains(t, effect.GetSummary(), "Everyone gets the caller's default")
 	f.putFlags(staging, flagWithPrerequisite(t, "upsell", "pay"))
 	effect, _ = f.Changes.Review(t.Context(), f.viewChange(id, nil))
 	require.Nil(t, effect, "the rollback cannot delete a prerequisite")

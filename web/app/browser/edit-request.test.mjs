@@ -282,7 +282,7 @@ test("edit: cannot make a request skip its rollout", async (t) => {
   const { page } = await visit(t, browser, hoist.url, ann, `?env=dev&review=${id}`, { viewport: { width: 375, height: 750 } });
   await button(page, "Edit guarded").click();
   await button(page, "Serve on by default").click();
-  await page.locator(".draft-bar .effect", { hasText: "After: on for everyone." }).waitFor();
+  await page.locator(".draft-bar .effect", { hasText: "Everyone gets on" }).waitFor();
   await button(page, "Propose").click();
   await page.getByRole("alert").getByText("skip the steps").waitFor();
   await hoist.call("ChangeService/Move", { id, move: "approve" }, bob);

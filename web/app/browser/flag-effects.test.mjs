@@ -83,11 +83,11 @@ test("kill and unkill: begin with the effect, which changes nothing", async (t) 
   const page = await open(t, "?env=dev&flag=killed");
   const effect = page.getByRole("dialog").locator("h3 + .previewed .effect");
   await button(page, "Kill").click();
-  assert.equal(await effect.innerText(), "Before: on for everyone. After: off for everyone.");
+  assert.equal(await effect.innerText(), "Everyone gets off instead of on.");
   assert.equal(await hoist.evaluateVariant("killed"), "on");
   await button(page, "Kill now").click();
   await button(page, "Unkill").click();
-  assert.equal(await effect.innerText(), "Before: off for everyone. After: on for everyone.");
+  assert.equal(await effect.innerText(), "Everyone gets on instead of off.");
   assert.equal(await hoist.evaluateVariant("killed"), "off");
 });
 

@@ -127,7 +127,7 @@ for (const mode of modes) {
     await t.test("a kill needs no approval, and an unkill does", async () => {
       await show("flag=search");
       await button(page, "Kill").click();
-      await dialog.getByText("Before: on for everyone. After: off for everyone.").waitFor();
+      await dialog.getByText("Everyone gets off instead of on.").waitFor();
       await typeInto(dialog.getByLabel("Reason"), "timeouts");
       await assertAccessible(page);
       await button(dialog, "Kill now").click();
@@ -144,7 +144,7 @@ for (const mode of modes) {
           .getByRole("article")
           .getByText(/^Killed by ann at .*“timeouts”/)
           .waitFor();
-        await page.getByText("Before: off for everyone. After: on for everyone.").waitFor();
+        await page.getByText("Everyone gets on instead of off.").waitFor();
         await assertAccessible(page);
       }
       await mode.applyIfProposed(hoist);

@@ -136,7 +136,7 @@ test("new flag: is created in all environments, retries a failure, and is archiv
     .getByText(/^dev: Flag cafe-menu is evaluated by .*code\.$/)
     .waitFor();
   await field(page, "All environments").check();
-  await page.getByRole("dialog").locator(".effect", { hasText: "After: the caller's default for everyone." }).nth(2).waitFor();
+  await page.getByRole("dialog").locator(".effect", { hasText: "Everyone gets the caller's default" }).nth(2).waitFor();
   await confirmDialog(page, "Archive");
   await page.getByText("Archived cafe-menu in dev, staging. Change request opened in production.").waitFor();
   assert.deepEqual(
@@ -169,7 +169,7 @@ testInEachMode(
     const page = await open("flag=payments");
     await page.getByRole("switch", { name: "Targeting", checked: true }).press("Space");
     const dialog = page.getByRole("dialog");
-    await dialog.locator(".effect", { hasText: /^Flag payments: .*Flag wallet/s }).waitFor();
+    await dialog.locator(".effect", { hasText: /^Everyone gets off.*Also affects wallet, which requires payments/s }).waitFor();
     await dialog.getByRole("cell", { name: "on → off" }).waitFor();
     await assertAccessible(page);
     await typeInto(field(page, "Reason"), "outage");

@@ -117,14 +117,14 @@ for (const mode of modes) {
 
     await page.getByRole("link", { name: "History" }).click();
     await button(page, "Restore").click();
-    await submit(dialog, "Restore", /acme.* off instead of on|After: off for everyone/);
+    await submit(dialog, "Restore", /acme.* off instead of on|Everyone gets off/);
     assert.equal(await own.evaluateVariant("pilot", { targetingKey: "acme" }), "off");
 
     await page.getByRole("link", { name: "Targeting" }).click();
     await page.getByRole("switch", { name: "Targeting", checked: false }).waitFor();
     await button(page, "Schedule a change").click();
     await typeInto(dialog.getByLabel("From"), "2099-03-01T06:00");
-    await submit(dialog, "Create schedule", "Nothing changes now. From 1 March 2099, 06:00 +09:00: on for everyone.");
+    await submit(dialog, "Create schedule", "From 1 March 2099, 06:00 +09:00: everyone gets on instead of off.");
     await button(page, "Remove").click();
     await submit(dialog, "Remove", "2099");
     await page.getByText("This flag has no schedules").waitFor();
@@ -206,8 +206,8 @@ test("review: a scheduled launch shows its effect, and counts the users who are 
   const schedule = { environment: "dev", flag: "pilot", action: "ENABLE", start: "2099-03-01T06:00:00Z" };
   const { changeId } = (await own.call("ScheduleService/Create", { schedule, write: { changeTitle: "Launch" } })).receipt;
   const { page } = await visit(t, browser, own.url, own.admin, `?env=dev&review=${changeId}`);
-  assert.equal(await page.locator("p.effect").innerText(), "Nothing changes now. From 1 March 2099, 06:00 UTC: on for everyone.");
-  assert.deepEqual(await page.locator("p.effect code").allInnerTexts(), ["on"]);
+  assert.equal(await page.locator("p.effect").innerText(), "From 1 March 2099, 06:00 UTC: everyone gets on instead of off.");
+  assert.deepEqual(await page.locator("p.effect code").allInnerTexts(), ["on", "off"]);
   await page.getByText("of 1 recent user gets a different result later, and 0 at once").waitFor();
   assert.equal(await page.locator("output").innerText(), "1");
 });

@@ -193,7 +193,7 @@ test("Activity: a bulk write is one row, and a single write shows its effect", a
   await button(page, "Approve and apply").click();
   await page.locator(".badge", { hasText: /^Applied$/ }).waitFor();
   await page.getByRole("link", { name: "Activity" }).click();
-  await page.getByRole("article", { name: "flag launch" }).getByText("Before: off for everyone. After: on for everyone.").waitFor();
+  await page.getByRole("article", { name: "flag launch" }).getByText("Everyone gets on instead of off.").waitFor();
   const bulk = button(page, "3 flags and 2 segments changed in one write");
   await bulk.waitFor();
   assert.equal(await page.getByRole("article").count(), 1);

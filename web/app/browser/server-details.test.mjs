@@ -89,7 +89,7 @@ test("Activity: reports the creation of an environment within the range", async 
   await page.getByText(/^recent was created on .* To revert it, choose a later time/).waitFor();
 });
 
-test("revert: names a blocking rollout once, and puts each flag of the effect on a line", async (t) => {
+test("revert: names a blocking rollout once, and gives each flag of the effect a row", async (t) => {
   const environment = "reverted";
   const keys = Array.from({ length: 12 }, (_, i) => `flag-${i}`);
   await hoist.call("EnvironmentService/Create", { key: environment });
@@ -110,10 +110,9 @@ test("revert: names a blocking rollout once, and puts each flag of the effect on
   const page = await open(t, `env=${environment}&at=activity&since=${since}`);
   await button(page, "Revert environment").click();
   const dialog = page.getByRole("dialog");
-  const lines = (await dialog.locator(".effect").textContent()).split("\n");
-  assert.match(lines.pop(), /^Results change for \d+ more flags/);
-  assert.ok(lines.length > 1 && lines.every((line) => line.startsWith("Flag flag-")), lines.join("\n"));
-  await dialog.getByText(`Show ${keys.length - lines.length} more flags`).waitFor();
+  await dialog.locator(".effect").waitFor();
+  assert.deepEqual(await dialog.locator(".effect th").allTextContents(), ["Flag", "Who", "Before", "After"]);
+  assert.deepEqual(await dialog.locator(".effect td:first-child").allInnerTexts(), keys.toSorted());
   const notes = await dialog.locator(".note", { hasText: "rolling" }).allInnerTexts();
   assert.equal(notes.length, 1, notes.join("\n"));
   assert.match(notes[0], /^Flag rolling is not reverted/);

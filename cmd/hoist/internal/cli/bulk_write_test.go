@@ -30,7 +30,7 @@ func TestBulkWrite_ReviewListsExistingFlagsFirst(t *testing.T) {
 	_, opened, _ := strings.Cut(mustRun(t, "apply", file, "--change", "Bulk"), "change request ")
 	id := strings.Fields(opened)[0]
 	review := mustRun(t, "change", "get", id)
-	require.Regexp(t, "^Flag `payments`: .*\nCreates 110 flags: .*\n[A-Z_]+ +dev +Bulk\n", review)
+	require.Regexp(t, "^Flag payments: .*\nCreates 110 flags: .*\nThe effect is partial: .*\n[A-Z_]+ +dev +Bulk\n", review)
 	require.Regexp(t, `approvals\n  ~ flag payments`, review)
 	require.Contains(t, review, "… and 61 more")
 	require.Contains(t, mustRun(t, "change", "get", id, "-o", "markdown"), "```diff\n~ flag payments\n")

@@ -167,7 +167,7 @@ func TestDiff_JSONContainsFullDefinitions(t *testing.T) {
 	mustRun(t, "apply", "-f", cloudBeesExampleDir, "--format", "cloudbees")
 	mustRun(t, "flag", "disable", "new-checkout")
 	got := mustFail(t, failure.ExitDifferent, "1 difference", "diff", "-f", cloudBeesExampleDir, "--format", "cloudbees")
-	require.Regexp(t, "^Flag `new-checkout`: .*\nFlag `buy-button`.*\n~ flag new-checkout: enabled false → true\n$", got.Stdout)
+	require.Regexp(t, "(?s)^(FLAG|Flag).*new-checkout.*buy-button.*\n~ flag new-checkout: enabled false → true\n$", got.Stdout)
 	got = mustFail(t, failure.ExitDifferent, "1 difference", "diff", "-f", cloudBeesExampleDir, "--format", "cloudbees", "-o", "json")
 	var report struct {
 		Changes []struct {

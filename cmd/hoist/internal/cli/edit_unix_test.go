@@ -47,7 +47,7 @@ func TestFlagEdit_KeepsTextAfterError(t *testing.T) {
 	resume, text := resumeArguments(t, mustFail(t, failure.ExitFailed, `"typo"`, "flag", "edit", "beta", "--yes").Stderr)
 	require.Contains(t, text, "default: typo")
 	useSedAsEditor(t, `s/typo/"on"/`)
-	mustRunWithStderr(t, "After: `on` for everyone", append(resume, "--dry-run")...)
+	mustRunWithStderr(t, "Everyone gets on", append(resume, "--dry-run")...)
 	require.Equal(t, "off", betaVariant(t))
 	mustRun(t, resume...)
 	require.Equal(t, "on", betaVariant(t))

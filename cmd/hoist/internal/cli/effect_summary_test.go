@@ -13,7 +13,8 @@ import (
 
 func TestEffectSummary_IsFirstLineOfEveryWriteOutput(t *testing.T) {
 	startDevServer(t)
-	const launch = "Before: `off` for everyone. After: `on` for everyone."
+	const launch = "Everyone gets on instead of off."
+	const reviewed, quoted = "Flag pilot: " + launch, "Everyone gets `on` instead of `off`."
 	firstLine := func(text string) string {
 		line, _, _ := strings.Cut(text, "\n")
 		return line
@@ -22,14 +23,14 @@ func TestEffectSummary_IsFirstLineOfEveryWriteOutput(t *testing.T) {
 	mustRun(t, "flag", "create", "pilot")
 
 	require.Equal(t, launch, firstLine(runHoist(t, "flag", "enable", "pilot", "--dry-run").Stderr))
-	require.Equal(t, launch, firstLine(runHoist(t, "diff", files).Stdout))
-	require.Contains(t, runHoist(t, "diff", files, "-o", "markdown").Stdout, "\n\n"+launch+"\n\n```diff")
-	require.Contains(t, runHoist(t, "diff", files, "-o", "json").Stdout, launch)
+	require.Equal(t, reviewed, firstLine(runHoist(t, "diff", files).Stdout))
+	require.Contains(t, runHoist(t, "diff", files, "-o", "markdown").Stdout, "\n\nFlag `pilot`: "+quoted+"\n\n```diff")
+	require.Contains(t, runHoist(t, "diff", files, "-o", "json").Stdout, quoted)
 
 	opened := runHoist(t, "flag", "enable", "pilot", "--change", "Pilot for Acme only")
 	require.Equal(t, launch, firstLine(opened.Stderr))
 	id := strings.Fields(opened.Stdout)[2]
-	require.Equal(t, launch, firstLine(mustRun(t, "change", "get", id)))
+	require.Equal(t, reviewed, firstLine(mustRun(t, "change", "get", id)))
 	require.Contains(t, runHoist(t, "flag", "enable", "pilot", "--change", "Again", "--dry-run").Stderr,
 		"duplicate: the open change request "+id)
 	require.Equal(t, launch, firstLine(runHoist(t, "flag", "set", "pilot", "--description", "text", "--edit-change", id).Stderr))
@@ -42,12 +43,12 @@ func TestEffectSummary_IsFirstLineOfEveryWriteOutput(t *testing.T) {
 	before := strings.TrimSpace(written.Stdout[strings.LastIndex(written.Stdout, " "):])
 
 	promotion := strings.Fields(mustRun(t, "promotion", "create", "--from", "dev", "--to", "staging"))[1]
-	require.Equal(t, "New flag: everyone gets `on`.", firstLine(mustRun(t, "promotion", "get", promotion)))
+	require.Equal(t, "Flag pilot: New flag: everyone gets on.", firstLine(mustRun(t, "promotion", "get", promotion)))
 
-	require.Equal(t, "Before: `on` for everyone. After: `off` for everyone.", firstLine(runHoist(t, "flag", "kill", "pilot").Stderr))
+	require.Equal(t, "Everyone gets off instead of on.", firstLine(runHoist(t, "flag", "kill", "pilot").Stderr))
 	mustRun(t, "flag", "unkill", "pilot")
 	mustRun(t, "flag", "disable", "pilot")
-	require.Equal(t, launch, firstLine(mustRun(t, "env", "revert", "dev", "--at", before, "--dry-run")))
+	require.Equal(t, reviewed, firstLine(mustRun(t, "env", "revert", "dev", "--at", before, "--dry-run")))
 }
 
 func TestEffect_ImpactCountsLaterResults(t *testing.T) {
@@ -67,9 +68,12 @@ func TestEffect_ImpactCountsLaterResults(t *testing.T) {
 	id := strings.Fields(mustRun(t, "flag", "schedule", "create", "pilot", "--enable", "--at", "2099-03-01T06:00:00",
 		"--timezone", "Europe/Berlin", "--change", "Launch"))[2]
 	review := mustRun(t, "change", "get", id)
-	require.True(t, strings.HasPrefix(review, "Nothing changes now. From 1 March 2099, 06:00 +01:00: `on` for everyone.\n"), review)
+	require.Regexp(t, `^Flag pilot: From \d+ \w+ 2099, \d\d:\d\d \S+: everyone gets on instead of off\.\n`, review)
 	require.Contains(t, review, "Impact: 100% of recent contexts (1 of 1) would get another result later, and 0 at once")
 	require.Regexp(t, `pilot +\(later\) +- +1 +100%`, review)
+
+	id = strings.Fields(mustRun(t, "flag", "enable", "pilot", "--change", "Later", "--start-at", "2098-03-01T06:00:00Z"))[2]
+	require.Contains(t, mustRun(t, "change", "get", id), "(1 of 1) would get another result later, and 0 at once")
 }
 
 func TestEffectSummary_OfLargeKill(t *testing.T) {
@@ -80,20 +84,36 @@ func TestEffectSummary_OfLargeKill(t *testing.T) {
 	}
 	mustRun(t, "apply", hoisttest.WriteTempFile(t, "flags.yaml", files))
 	summary := runHoist(t, "flag", "kill", "--all", "--reason", "incident").Stderr
-	require.Contains(t, summary, "Flag `f00`: Before: `on` for everyone. After: `off` for everyone.")
-	require.Contains(t, summary, "Results change for 22 more flags.\n")
+	require.Regexp(t, `^FLAG +WHO +BEFORE +AFTER\nf00 +everyone +on +off\n`, summary)
+	require.Contains(t, summary, "The effect has 13 more rows.\n")
+	require.Contains(t, runHoist(t, "flag", "unkill", "f24", "--dry-run").Stderr, "Everyone gets on instead of off.")
 }
 
-func TestEffectSummary_HasLinePerFlag(t *testing.T) {
+func TestEffect_SeveralRowsAreTable(t *testing.T) {
 	startDevServer(t)
 	mustRun(t, "env", "create", "branch")
 	files := hoisttest.WriteTempFile(t, "flags.yaml", `flags:
 - {key: a, type: string, variants: {x: "1\n2"}, default: x}
 - {key: b, kind: config, type: string, value: "1\n2"}
 - {key: c, type: boolean, enabled: true, default: "on"}`)
-	const want = "Flag `b`: New flag: everyone gets `\"1\\n2\"`.\nFlag `c`: New flag: everyone gets `on`.\n"
-	require.Contains(t, runHoist(t, "diff", files, "-e", "branch").Stdout, want)
-	require.Contains(t, runHoist(t, "apply", files, "-e", "branch").Stderr, want)
+	const want = `FLAG +WHO +BEFORE +AFTER\nb +everyone +no flag +"1\\n2"\nc +everyone +no flag +on\n`
+	require.Regexp(t, want, runHoist(t, "diff", files, "-e", "branch").Stdout)
+	require.Contains(t, runHoist(t, "diff", files, "-e", "branch", "-o", "markdown").Stdout,
+		"\n| Flag | Who | Before | After |\n|---|---|---|---|\n| `b` | everyone | no flag | `\"1\\n2\"` |\n")
+	require.Regexp(t, want, runHoist(t, "apply", files, "-e", "branch").Stderr)
 	require.Contains(t, runHoist(t, "env", "delete", "branch", "--dry-run").Stderr,
-		"Deletes 3 flags: `a`, `b` and `c`; their users get the caller's default.\n")
+		"Deletes 3 flags: a, b and c; their users get the caller's default.\n")
+}
+
+func TestEffect_WideOutputHasDetails(t *testing.T) {
+	startDevServer(t)
+	mustRun(t, "flag", "create", "pilot")
+	mustRun(t, "flag", "enable", "pilot")
+	split := []string{"flag", "set", "pilot", "--split", "on=10%,off=90%", "--dry-run"}
+	const sentence, detail = "10 % of all users get on (before: 100 %).\n", "Users without targetingKey get "
+	require.Equal(t, sentence, runHoist(t, split...).Stderr)
+	wide := runHoist(t, append(split, "-o", "wide")...)
+	require.Contains(t, wide.Stderr, sentence+detail)
+	require.Contains(t, wide.Stdout, "dry run")
+	require.Contains(t, runHoist(t, append(split, "-o", "json")...).Stdout, "10 % `on`")
 }

@@ -87,6 +87,6 @@ func TestFlagKill_PrintsOnlyTheResult(t *testing.T) {
 	startDevServer(t)
 	args := []string{"button", "--type", "string", "--variant", "red=red", "--variant", "blue=blue", "--default", "red", "--enabled"}
 	require.Contains(t, runHoist(t, append([]string{"flag", "create"}, args...)...).Stderr, `"blue" is never served`)
-	require.Equal(t, "Before: `red` for everyone. After: the caller's default for everyone.\n",
+	require.Equal(t, "Everyone gets the caller's default instead of red.\n",
 		runHoist(t, "flag", "kill", "button").Stderr)
 }

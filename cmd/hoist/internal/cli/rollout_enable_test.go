@@ -43,7 +43,7 @@ func TestRolloutStart_Enable(t *testing.T) {
 
 	got := runHoist(t, start...)
 	require.Zero(t, got.Code, got.Stderr)
-	require.Contains(t, got.Stderr, "10 % of all users get `on` (before: 0 %)")
+	require.Regexp(t, `now +everyone +off +10 % on\n`, got.Stderr)
 	require.Less(t, countOf40UsersServedBetaOn(t), 20)
 	mustRun(t, "rollout", "abort", strings.Fields(got.Stdout)[1])
 	require.Zero(t, countOf40UsersServedBetaOn(t))
@@ -78,7 +78,7 @@ func TestRolloutStart_EnableWithOneApproval(t *testing.T) {
 			require.Equal(t, policy == "direct", requests.Load() == 1, "a named source is queried unless the plan needs approval")
 
 			id := requireRejectedThenOpenChange(t, start...)
-			require.Contains(t, mustRun(t, "change", "get", id), "10 % of all users get `on` (before: 0 %)")
+			require.Regexp(t, `everyone +off +10 % on\n`, mustRun(t, "change", "get", id))
 			mustRun(t, "change", "approve", id, "--token", createToken(t, "bob", "approver"))
 			require.Zero(t, countOf40UsersServedBetaOn(t))
 

@@ -19,7 +19,7 @@ func TestTimeline_DrivesHintsStatusAndEval(t *testing.T) {
 	run("flag", "schedule", "create", "sale", "--enable", "--at", "2090-11-27T00:00", "--timezone", "Europe/Berlin")
 	require.NotContains(t, run("flag", "schedule", "create", "sale", "--disable", "--at", "2090-11-30T00:00:00Z"), "no effect")
 	require.NotContains(t, run("flag", "set", "sale", "--description", "winter"), "no effect")
-	require.Regexp(t, "Now: Everyone gets `off`.\nFrom Mon 27 Nov 2090 00:00 \\+01:00 \\(schedule s\\d+\\): Everyone gets `on`.\n",
+	require.Regexp(t, "Now: Everyone gets off.\nFrom Mon 27 Nov 2090 00:00 \\+01:00 \\(schedule s\\d+\\): Everyone gets on.\n",
 		run("flag", "get", "sale"))
 
 	for _, key := range [][]string{{"sale"}, {"sale", "--explain"}, nil} {
@@ -55,7 +55,7 @@ func TestTimeline_ReportsConsequencesForScheduledRequests(t *testing.T) {
 	require.Contains(
 		t,
 		run("change", "cancel", disable, "--dry-run"),
-		"is no longer applied on 12 November 2090, 00:00 UTC: `on` for everyone.",
+		"everyone gets on instead of off.\nChange request later is no longer applied.",
 	)
 	require.Contains(t, run("change", "schedule", enable, "--at", "2090-11-13T00:00:00Z"), "order changed: request "+disable)
 
@@ -82,7 +82,7 @@ func TestTimeline_WarnsAuthorsOfRequestsThatWillNotRun(t *testing.T) {
 	mustRun(t, "change", "approve", id, "--token", bob)
 
 	later := runHoist(t, "flag", "set", "sale", "--description", "text", "--change", "text", "--start-at", "2090-11-12T00:00:00Z").Stderr
-	require.Contains(t, later, "The request will fail because of a conflict.")
+	require.Contains(t, later, "The request will fail unless its conflict is resolved.")
 	require.Regexp(t, `warning: the request will fail at its start time, 2090-11-1\d \S+: change `+id, later)
 	require.Contains(t, runHoist(t, "flag", "set", "sale", "--owner", "web", "--edit-change", id).Stderr,
 		"warning: approvals cleared: the request must be approved again, and is not scheduled until then")

@@ -40,7 +40,8 @@ type App struct {
 	Timeout        time.Duration // --timeout: limits one call, or a write with all its retries
 	Level          slog.LevelVar // log level of a server
 
-	progress progressLine
+	progress   progressLine
+	wideEffect bool // see PrintingEffect
 }
 
 // Group is the RunE of a command that has only subcommands. It prints the help if there are no arguments, and otherwise reports an unknown

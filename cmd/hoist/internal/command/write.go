@@ -103,7 +103,7 @@ func (a *App) addWriteOptions(c *cobra.Command, sends fsm.Command) (*cobra.Comma
 		a.Target.Linearizable = true // the write may be computed from what the command reads first
 		return inner(cmd, args)
 	}
-	return a.Printing(c, "table", "json", "yaml"), w
+	return a.PrintingEffect(c, "table", "json", "yaml"), w
 }
 
 // RequireRevision makes the write conditional on the revision that the command has read, unless --if-revision was given.
@@ -164,9 +164,8 @@ func Send[T writeResponse](
 		}
 		w.Written = w.Written || err == nil && !w.DryRun
 		if err == nil && !w.Quiet {
-			if summary := done.GetReceipt().GetEffect().GetSummary(); summary != "" &&
-				!w.EffectShown && a.Output != "json" && a.Output != "yaml" {
-				output.PrintEffect(a.Stderr, summary) // standard output stays as scripts parse it
+			if !w.EffectShown && a.Output != "json" && a.Output != "yaml" {
+				a.NoteEffect(done.GetReceipt())
 			}
 			for _, warning := range output.Warnings(done.GetReceipt(), a.ScopedOptions()) {
 				if (!confirmed || !needsConfirmation(warning)) && !slices.Contains(w.ShownWarnings, warning) {

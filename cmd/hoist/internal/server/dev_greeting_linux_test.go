@@ -143,7 +143,7 @@ func TestDev_GreetsAfterRestart(t *testing.T) {
 		{"first start", "^hoist is ready .* with no flags in ", nil}, // its suggestions create new-checkout
 		{"without files", "^hoist is ready .* with 1 flag in ", nil},
 		{"with files", "with 2 flags, 1 of them from ", []string{writeSize("1")}},
-		{"with edited files", "^Before: `1` for everyone. After: `2` for everyone.\nhoist is ready", []string{writeSize("2")}},
+		{"with edited files", "^Everyone gets 2 instead of 1.\nhoist is ready", []string{writeSize("2")}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			isolateConfig(t)
@@ -164,12 +164,12 @@ func TestDev_StatesEffectOfSaves(t *testing.T) {
 		require.NoError(t, os.Rename(writeTempFile(t, "flags.yaml", text), filepath.Join(dir, "flags.yaml")))
 	}
 	save("flags: [{key: size, kind: config, type: number, value: 1}]")
-	waitForText(t, screen, "New flag: everyone gets `1`.\r\n")
+	waitForText(t, screen, "New flag: everyone gets 1.\r\n")
 	waitForText(t, screen, `a\u001b[2J: reloaded, 1 change`)
 	save(`flags: [{key: "size\e[2J", kind: config, type: number, value: 1}]`)
 	waitForText(t, screen, "reload failed, flags are unchanged: 1 error in")
 	save("flags: [{key: size, kind: config, type: number, value: 2}]")
-	waitForText(t, screen, "Before: `1` for everyone. After: `2` for everyone.")
+	waitForText(t, screen, "Everyone gets 2 instead of 1.")
 	require.NoError(t, os.Remove(filepath.Join(dir, "flags.yaml")))
 	require.NotContains(t, waitForText(t, screen, "no *.yaml"), "\x1b")
 }

@@ -895,18 +895,22 @@ func (x *ErrorInfo) GetDetail() *Problem {
 	return nil
 }
 
-// Effect is what a write does to users. In its sentences, every key and value stands between backticks, and contains no backtick or control
+// Effect is what a write does to users. In its strings, each key and value stands between backticks, and contains no backtick or control
 // character.
 type Effect struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// For example "Before: `off` for everyone. After: `on` for everyone." It covers the first flags, and counts the others.
+	// The rows of the first flags and the notes as sentences, such as "Everyone gets `on` instead of `off`."
 	Summary string `protobuf:"bytes,1,opt,name=summary,proto3" json:"summary,omitempty"`
 	// The first 100 flags whose results can change, now or later: those that were written, and then their dependents.
 	Flags []*FlagEffect `protobuf:"bytes,2,rep,name=flags,proto3" json:"flags,omitempty"`
 	// The number of such flags.
 	FlagCount uint32 `protobuf:"varint,3,opt,name=flag_count,json=flagCount,proto3" json:"flag_count,omitempty"`
-	// Not all flags were examined, so further ones may be affected.
-	Partial       bool `protobuf:"varint,4,opt,name=partial,proto3" json:"partial,omitempty"`
+	// The rows may not cover every user whose result changes. One of the notes states why.
+	Partial bool `protobuf:"varint,4,opt,name=partial,proto3" json:"partial,omitempty"`
+	// The rows of the listed flags, with the largest change first.
+	Rows []*EffectRow `protobuf:"bytes,5,rep,name=rows,proto3" json:"rows,omitempty"`
+	// The sentences to show after the rows, such as "Also affects `one-click`, which requires `checkout`."
+	Notes         []string `protobuf:"bytes,6,rep,name=notes,proto3" json:"notes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -969,6 +973,146 @@ func (x *Effect) GetPartial() bool {
 	return false
 }
 
+func (x *Effect) GetRows() []*EffectRow {
+	if x != nil {
+		return x.Rows
+	}
+	return nil
+}
+
+func (x *Effect) GetNotes() []string {
+	if x != nil {
+		return x.Notes
+	}
+	return nil
+}
+
+// EffectRow is what one group of users gets from one flag. Its strings are for display, and their wording can change.
+type EffectRow struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Flag  string                 `protobuf:"bytes,1,opt,name=flag,proto3" json:"flag,omitempty"`
+	// When the row begins. Unset if it begins at once, or at its event.
+	Start *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=start,proto3" json:"start,omitempty"`
+	// When the row ends. Unset if it has no planned end, or if the next row for the same users replaces it.
+	End *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=end,proto3" json:"end,omitempty"`
+	// What the row depends on apart from its times, such as "when the kill ends".
+	Event string `protobuf:"bytes,4,opt,name=event,proto3" json:"event,omitempty"`
+	// For example "everyone" or "`plan` is `pro`".
+	Who string `protobuf:"bytes,5,opt,name=who,proto3" json:"who,omitempty"`
+	// What these users get without the write when the row begins. Empty if that differs between them.
+	Before string `protobuf:"bytes,6,opt,name=before,proto3" json:"before,omitempty"`
+	// For example "10 % `on`" or "`off`, unless in segment `staff`".
+	After string `protobuf:"bytes,7,opt,name=after,proto3" json:"after,omitempty"`
+	// who, before and after as a sentence, for an effect with one row.
+	Sentence string `protobuf:"bytes,8,opt,name=sentence,proto3" json:"sentence,omitempty"`
+	// Sentences about the exceptions, and about users whose attribute is missing or is a list.
+	Details []string `protobuf:"bytes,9,rep,name=details,proto3" json:"details,omitempty"`
+	// A note summarizes the row, so show it only with the details.
+	Folded        bool `protobuf:"varint,10,opt,name=folded,proto3" json:"folded,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *EffectRow) Reset() {
+	*x = EffectRow{}
+	mi := &file_hoist_v1_common_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *EffectRow) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*EffectRow) ProtoMessage() {}
+
+func (x *EffectRow) ProtoReflect() protoreflect.Message {
+	mi := &file_hoist_v1_common_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use EffectRow.ProtoReflect.Descriptor instead.
+func (*EffectRow) Descriptor() ([]byte, []int) {
+	return file_hoist_v1_common_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *EffectRow) GetFlag() string {
+	if x != nil {
+		return x.Flag
+	}
+	return ""
+}
+
+func (x *EffectRow) GetStart() *timestamppb.Timestamp {
+	if x != nil {
+		return x.Start
+	}
+	return nil
+}
+
+func (x *EffectRow) GetEnd() *timestamppb.Timestamp {
+	if x != nil {
+		return x.End
+	}
+	return nil
+}
+
+func (x *EffectRow) GetEvent() string {
+	if x != nil {
+		return x.Event
+	}
+	return ""
+}
+
+func (x *EffectRow) GetWho() string {
+	if x != nil {
+		return x.Who
+	}
+	return ""
+}
+
+func (x *EffectRow) GetBefore() string {
+	if x != nil {
+		return x.Before
+	}
+	return ""
+}
+
+func (x *EffectRow) GetAfter() string {
+	if x != nil {
+		return x.After
+	}
+	return ""
+}
+
+func (x *EffectRow) GetSentence() string {
+	if x != nil {
+		return x.Sentence
+	}
+	return ""
+}
+
+func (x *EffectRow) GetDetails() []string {
+	if x != nil {
+		return x.Details
+	}
+	return nil
+}
+
+func (x *EffectRow) GetFolded() bool {
+	if x != nil {
+		return x.Folded
+	}
+	return false
+}
+
 // FlagEffect is what a write does to the users of one flag.
 type FlagEffect struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
@@ -988,7 +1132,7 @@ type FlagEffect struct {
 
 func (x *FlagEffect) Reset() {
 	*x = FlagEffect{}
-	mi := &file_hoist_v1_common_proto_msgTypes[9]
+	mi := &file_hoist_v1_common_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1000,7 +1144,7 @@ func (x *FlagEffect) String() string {
 func (*FlagEffect) ProtoMessage() {}
 
 func (x *FlagEffect) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_common_proto_msgTypes[9]
+	mi := &file_hoist_v1_common_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1013,7 +1157,7 @@ func (x *FlagEffect) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FlagEffect.ProtoReflect.Descriptor instead.
 func (*FlagEffect) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_common_proto_rawDescGZIP(), []int{9}
+	return file_hoist_v1_common_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *FlagEffect) GetKey() string {
@@ -1130,13 +1274,27 @@ const file_hoist_v1_common_proto_rawDesc = "" +
 	"request_id\x18\x06 \x01(\tR\trequestId\x12\x1a\n" +
 	"\breplayed\x18\a \x01(\bR\breplayed\x12\x12\n" +
 	"\x04hint\x18\b \x01(\tR\x04hint\x12)\n" +
-	"\x06detail\x18\t \x01(\v2\x11.hoist.v1.ProblemR\x06detail\"\x87\x01\n" +
+	"\x06detail\x18\t \x01(\v2\x11.hoist.v1.ProblemR\x06detail\"\xc6\x01\n" +
 	"\x06Effect\x12\x18\n" +
 	"\asummary\x18\x01 \x01(\tR\asummary\x12*\n" +
 	"\x05flags\x18\x02 \x03(\v2\x14.hoist.v1.FlagEffectR\x05flags\x12\x1d\n" +
 	"\n" +
 	"flag_count\x18\x03 \x01(\rR\tflagCount\x12\x18\n" +
-	"\apartial\x18\x04 \x01(\bR\apartial\"\x9c\x01\n" +
+	"\apartial\x18\x04 \x01(\bR\apartial\x12'\n" +
+	"\x04rows\x18\x05 \x03(\v2\x13.hoist.v1.EffectRowR\x04rows\x12\x14\n" +
+	"\x05notes\x18\x06 \x03(\tR\x05notes\"\xa3\x02\n" +
+	"\tEffectRow\x12\x12\n" +
+	"\x04flag\x18\x01 \x01(\tR\x04flag\x120\n" +
+	"\x05start\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x05start\x12,\n" +
+	"\x03end\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\x03end\x12\x14\n" +
+	"\x05event\x18\x04 \x01(\tR\x05event\x12\x10\n" +
+	"\x03who\x18\x05 \x01(\tR\x03who\x12\x16\n" +
+	"\x06before\x18\x06 \x01(\tR\x06before\x12\x14\n" +
+	"\x05after\x18\a \x01(\tR\x05after\x12\x1a\n" +
+	"\bsentence\x18\b \x01(\tR\bsentence\x12\x18\n" +
+	"\adetails\x18\t \x03(\tR\adetails\x12\x16\n" +
+	"\x06folded\x18\n" +
+	" \x01(\bR\x06folded\"\x9c\x01\n" +
 	"\n" +
 	"FlagEffect\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1a\n" +
@@ -1163,7 +1321,7 @@ func file_hoist_v1_common_proto_rawDescGZIP() []byte {
 }
 
 var file_hoist_v1_common_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_hoist_v1_common_proto_msgTypes = make([]protoimpl.MessageInfo, 10)
+var file_hoist_v1_common_proto_msgTypes = make([]protoimpl.MessageInfo, 11)
 var file_hoist_v1_common_proto_goTypes = []any{
 	(Consistency)(0),              // 0: hoist.v1.Consistency
 	(*ReadOptions)(nil),           // 1: hoist.v1.ReadOptions
@@ -1175,8 +1333,9 @@ var file_hoist_v1_common_proto_goTypes = []any{
 	(*Problem)(nil),               // 7: hoist.v1.Problem
 	(*ErrorInfo)(nil),             // 8: hoist.v1.ErrorInfo
 	(*Effect)(nil),                // 9: hoist.v1.Effect
-	(*FlagEffect)(nil),            // 10: hoist.v1.FlagEffect
-	(*timestamppb.Timestamp)(nil), // 11: google.protobuf.Timestamp
+	(*EffectRow)(nil),             // 10: hoist.v1.EffectRow
+	(*FlagEffect)(nil),            // 11: hoist.v1.FlagEffect
+	(*timestamppb.Timestamp)(nil), // 12: google.protobuf.Timestamp
 }
 var file_hoist_v1_common_proto_depIdxs = []int32{
 	0,  // 0: hoist.v1.ReadOptions.consistency:type_name -> hoist.v1.Consistency
@@ -1184,15 +1343,18 @@ var file_hoist_v1_common_proto_depIdxs = []int32{
 	9,  // 2: hoist.v1.Receipt.effect:type_name -> hoist.v1.Effect
 	5,  // 3: hoist.v1.ChangeOrigin.authors:type_name -> hoist.v1.Actor
 	5,  // 4: hoist.v1.ChangeOrigin.approvers:type_name -> hoist.v1.Actor
-	11, // 5: hoist.v1.Problem.at:type_name -> google.protobuf.Timestamp
+	12, // 5: hoist.v1.Problem.at:type_name -> google.protobuf.Timestamp
 	7,  // 6: hoist.v1.ErrorInfo.problems:type_name -> hoist.v1.Problem
 	7,  // 7: hoist.v1.ErrorInfo.detail:type_name -> hoist.v1.Problem
-	10, // 8: hoist.v1.Effect.flags:type_name -> hoist.v1.FlagEffect
-	9,  // [9:9] is the sub-list for method output_type
-	9,  // [9:9] is the sub-list for method input_type
-	9,  // [9:9] is the sub-list for extension type_name
-	9,  // [9:9] is the sub-list for extension extendee
-	0,  // [0:9] is the sub-list for field type_name
+	11, // 8: hoist.v1.Effect.flags:type_name -> hoist.v1.FlagEffect
+	10, // 9: hoist.v1.Effect.rows:type_name -> hoist.v1.EffectRow
+	12, // 10: hoist.v1.EffectRow.start:type_name -> google.protobuf.Timestamp
+	12, // 11: hoist.v1.EffectRow.end:type_name -> google.protobuf.Timestamp
+	12, // [12:12] is the sub-list for method output_type
+	12, // [12:12] is the sub-list for method input_type
+	12, // [12:12] is the sub-list for extension type_name
+	12, // [12:12] is the sub-list for extension extendee
+	0,  // [0:12] is the sub-list for field type_name
 }
 
 func init() { file_hoist_v1_common_proto_init() }
@@ -1207,7 +1369,7 @@ func file_hoist_v1_common_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hoist_v1_common_proto_rawDesc), len(file_hoist_v1_common_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   10,
+			NumMessages:   11,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

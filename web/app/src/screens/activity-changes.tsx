@@ -5,6 +5,7 @@ import { query } from "../address";
 import { api } from "../api";
 import type { AuditRowJson } from "../api/hoist/v1/audit_pb";
 import type { DiffRevertResponseJson } from "../api/hoist/v1/history_pb";
+import { effectLine } from "../effect-text";
 import { counted } from "../format";
 import { useLoaded } from "../loaded";
 import { actorName, CodeText, Icon, VariantText, When } from "../parts/basics";
@@ -72,7 +73,7 @@ function summaryOf({ rollouts, guards }: Range, events: AuditRowJson[]): string 
 /** VersionEffect shows what a write did to users. Without the effect, the row still has its label and its diff. */
 function VersionEffect({ object, revision }: { object: ObjectRef; revision: string }) {
   const version = useLoaded(async () => (await loadVersions(object, 1, revision))[0], JSON.stringify([object, revision])).data;
-  return version?.revision === revision && version.effect?.summary ? <CodeText text={version.effect.summary} /> : null;
+  return version?.revision === revision && version.effect ? <CodeText text={effectLine(version.effect)} /> : null;
 }
 
 interface RowProps {

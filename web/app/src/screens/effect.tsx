@@ -1,8 +1,7 @@
-// The server's sentence about what a write does to users. Every draft, review and confirmation begins with it.
+// The server's rows about what a write does to users. Every draft, review and confirmation begins with it.
 import { useEffect, useState } from "preact/hooks";
 import type { EffectJson } from "../api/hoist/v1/common_pb";
-import { omittedFlags } from "../effect-text";
-import { counted } from "../format";
+import { arrangeEffect, type EffectLayout } from "../effect-text";
 import { CodeText } from "../parts/basics";
 import { errorText } from "../parts/dialog";
 import type { Written } from "../write";
@@ -40,23 +39,51 @@ export function usePreview<T>(load: (signal: AbortSignal) => Promise<T>, inputs:
   return { data: result?.data, error: result?.error, pending: !result?.inputs.every((input, i) => input === inputs[i]) };
 }
 
-/** Effect shows the summary, with a line for each flag in it. The flags that the summary only counts are in a disclosure. */
+function Layout({ of: { table, lines }, className }: { of: EffectLayout; className: string }) {
+  const text = lines.length > 0 && <CodeText text={lines.join("\n")} />;
+  if (!table) {
+    return <p class={className}>{text}</p>;
+  }
+  const [header = [], ...rows] = table;
+  return (
+    <div class={className}>
+      <table class="table wraps effect-rows">
+        <thead>
+          <tr>
+            {header.map((name) => (
+              <th key={name} scope="col">
+                {name}
+              </th>
+            ))}
+          </tr>
+        </thead>
+        <tbody>
+          {rows.map((row, i) => (
+            <tr key={i}>
+              {row.map((cell, column) => (
+                <td key={column} data-label={header[column]}>
+                  <CodeText text={cell} />
+                </td>
+              ))}
+            </tr>
+          ))}
+        </tbody>
+      </table>
+      {text && <p>{text}</p>}
+    </div>
+  );
+}
+
+/** Effect shows one row as a sentence, and several as a table. Exceptions and the rows that a note summarizes are in a disclosure. */
 export function Effect({ effect }: { effect: EffectJson }) {
-  const omitted = omittedFlags(effect);
-  const isCut = (effect.flagCount ?? 0) > (effect.flags?.length ?? 0);
+  const { brief, details } = arrangeEffect(effect);
   return (
     <>
-      <p class="effect">
-        <CodeText text={effect.summary ?? ""} />
-      </p>
-      {omitted.length > 0 && (
+      <Layout of={brief} className="effect" />
+      {details && (
         <details class="small">
-          <summary>Show {isCut ? `${omitted.length} of them` : counted(omitted.length, "more flag")}</summary>
-          {omitted.map((f) => (
-            <p key={f.key}>
-              <CodeText text={`Flag \`${f.key}\`: ${f.sentence}`} />
-            </p>
-          ))}
+          <summary>Details of the effect</summary>
+          <Layout of={details} className="effect-details" />
         </details>
       )}
     </>

@@ -151,14 +151,14 @@ The comparison includes every acknowledged write; without a quorum it fails with
 	addPruneFlag(c, &prune)
 	addForceFlag(c, &force)
 	c.Flags().BoolVar(&impact, "impact", false, "report which recent contexts would get another result; requires the role editor")
-	return command.Required(a.Printing(a.Scoped(c), "table", "json", "yaml", "markdown"), "file")
+	return command.Required(a.PrintingEffect(a.Scoped(c), "table", "json", "yaml", "markdown"), "file")
 }
 
 // showDiff prints what apply would change. It returns ExitDifferent if there are changes, so that a pipeline need not parse the output.
 func showDiff(ctx context.Context, a *command.App, n *remote.Node, response *hoistv1.DiffResponse, l *flagfiles.Loaded, path string) error {
 	switch a.Output {
 	case "table":
-		showEffect(a, response.GetEffect())
+		a.ShowEffect(response.GetEffect())
 		flagfiles.ShowChanges(a, response.GetChanges())
 		showImpact(a, response.GetImpact())
 	case "markdown":

@@ -17,7 +17,6 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
-	"github.com/hoistflags/hoist/internal/phrase"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -157,33 +156,6 @@ func formatPercentage(part, total uint32) string {
 	return strings.TrimSuffix(fmt.Sprintf("%.1f", percent), ".0") + "%"
 }
 
-// showEffect prints the summary of an effect in table output, with a line for each flag if the summary only counts some. e may be nil.
-func showEffect(a *command.App, e *hoistv1.Effect) {
-	if e == nil {
-		return
-	}
-	output.PrintEffect(a.Stdout, e.GetSummary())
-	for _, line := range omittedEffects(e) {
-		a.Print("  %s\n", line)
-	}
-}
-
-// omittedEffects returns the sentences of the listed flags that the summary lacks. It skips the flags that the summary counts as created,
-// because the diff follows with their definitions.
-func omittedEffects(e *hoistv1.Effect) (lines []string) {
-	countsCreations := strings.Contains("\n"+e.GetSummary(), "\n"+phrase.BulkCreation)
-	for _, f := range e.GetFlags() {
-		if countsCreations && slices.Contains(f.GetEvents(), "created") {
-			continue
-		}
-		subject := phrase.FlagSubject + "`" + f.GetKey() + "`"
-		if e.GetSummary() != f.GetSentence() && !strings.Contains(e.GetSummary(), subject) {
-			lines = append(lines, subject+": "+f.GetSentence())
-		}
-	}
-	return lines
-}
-
 // showImpact prints a preview in table output. p may be nil.
 func showImpact(a *command.App, p *hoistv1.PreviewResponse) {
 	if p == nil {
@@ -275,11 +247,11 @@ func reviewCommand(
 			fmt.Fprint(a.Stdout, r.markdown(impact).String())
 		case a.ShowsPages():
 			a.ShowPage(func(p *output.Page) {
-				r.addReview(p, a.Target.Options, time.Now())
+				r.addReview(p, a, time.Now())
 				addImpact(p, impact)
 			})
 		case a.Output == "table":
-			showEffect(a, r.effect)
+			a.ShowEffect(r.effect)
 			showDetails()
 			for _, warning := range r.warnings {
 				a.Print("warning: %s\n", warning)
@@ -292,7 +264,7 @@ func reviewCommand(
 		}
 		return nil
 	})
-	return a.Printing(a.Remote(c), "table", "json", "yaml", "markdown")
+	return a.PrintingEffect(a.Remote(c), "table", "json", "yaml", "markdown")
 }
 
 func showMessageWithImpact(a *command.App, m proto.Message, impact *hoistv1.PreviewResponse) error {

@@ -88,12 +88,7 @@ func flattenChanges(changes []markdownChange) (lines []string) {
 func (c markdownComment) String() string {
 	var out strings.Builder
 	fmt.Fprintf(&out, "### %s\n\n", c.heading)
-	if c.effect != nil { // its user text is already in code spans
-		fmt.Fprintf(&out, "%s\n\n", strings.ReplaceAll(c.effect.GetSummary(), "\n", "\n\n"))
-	}
-	if lines := omittedEffects(c.effect); len(lines) > 0 {
-		out.WriteString(output.MarkdownBlock("text", truncateBlock(lines)) + "\n")
-	}
+	out.WriteString(output.MarkdownEffect(c.effect))
 	if len(c.changes) == 0 {
 		out.WriteString("No changes.\n")
 	} else {

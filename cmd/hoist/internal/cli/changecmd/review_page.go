@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
@@ -25,9 +26,9 @@ type reviewMessage interface {
 	GetGuard() *hoistv1.ChangeGuard
 }
 
-// addReview adds the status and the next step of a change request or promotion, then its effect, its diff and its review. options selects
-// the server in commands.
-func (r reviewSubject) addReview(p *output.Page, options string, now time.Time) {
+// addReview adds the status and the next step of a change request or promotion, then its effect, its diff and its review.
+func (r reviewSubject) addReview(p *output.Page, a *command.App, now time.Time) {
+	options := a.Target.Options
 	status := output.StatusStyle(r.status).Of(output.StatusWords(r.status))
 	var m reviewMessage
 	var opened string
@@ -67,12 +68,7 @@ func (r reviewSubject) addReview(p *output.Page, options string, now time.Time) 
 		return
 	}
 	p.Gap()
-	for line := range strings.SplitSeq(r.effect.GetSummary(), "\n") {
-		p.Text(output.Plain.Of(line))
-	}
-	for _, line := range omittedEffects(r.effect) {
-		p.Item(output.Plain.Of("  "), output.Plain.Of(line))
-	}
+	p.Effect(r.effect, a.ReviewFormat())
 	p.Gap()
 	addItems(p, r.items)
 	p.Gap()

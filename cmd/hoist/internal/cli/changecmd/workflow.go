@@ -54,7 +54,7 @@ func transitionCommand(a *command.App, kind workflow, action, short, pastTense s
 			}
 			m.hash = hash
 			if w.EffectShown = a.Output == "table"; w.EffectShown {
-				showEffect(a, diff.effect)
+				a.ShowEffect(diff.effect)
 			}
 			if noted, ok := diff.message.(interface{ GetNotes() string }); ok && a.Output == "table" {
 				showNotes(a, noted.GetNotes())

@@ -10,7 +10,6 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/flagfiles"
-	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/internal/message"
@@ -67,7 +66,7 @@ func (r *envRevert) run(cmd *cobra.Command) error {
 		return command.HistoryError(err, at)
 	}
 	if w.EffectShown = diff.GetEffect() != nil && a.Output == "table"; w.EffectShown {
-		output.PrintEffect(a.Stdout, diff.GetEffect().GetSummary())
+		a.ShowEffect(diff.GetEffect())
 	}
 	flagfiles.ShowChanges(a, diff.GetChanges())
 	summary := message.Counted(len(diff.GetChanges()), "change")

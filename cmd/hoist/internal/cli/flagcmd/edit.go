@@ -247,9 +247,7 @@ func (s *editSession) preview(ctx context.Context, edited fsm.Content) error {
 	for _, line := range manifest.Describe(s.stored, edited, false) {
 		s.app.Notef("~ %s", line)
 	}
-	if summary := receipt.GetEffect().GetSummary(); summary != "" {
-		output.PrintEffect(s.app.Stderr, summary)
-	}
+	s.app.NoteEffect(receipt)
 	s.write.EffectShown, s.write.ShownWarnings = true, output.Warnings(receipt, s.app.ScopedOptions())
 	for _, warning := range s.write.ShownWarnings {
 		s.app.Notef("warning: %s", warning)

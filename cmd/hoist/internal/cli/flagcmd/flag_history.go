@@ -129,7 +129,7 @@ func versionLines(object string, versions []*hoistv1.Version, limit int) (lines 
 			_, changes[i], _ = strings.Cut(change, ": ")
 		}
 		lines = append(lines, historyLine{v.GetRevision(), v.GetAt(), output.Attribution(v), v.GetVerb(), strings.Join(changes, "; "),
-			strings.ReplaceAll(v.GetEffect().GetSummary(), "\n", " ")})
+			output.EffectLine(v.GetEffect())})
 	}
 	return lines, nil
 }

@@ -193,9 +193,10 @@ func withAllRollouts(a *command.App, c *cobra.Command, w *command.Writing, all *
 		switch {
 		case !cmd.Flags().Changed("output"):
 			a.Output = "table"
-		case !slices.Contains([]string{"table", "json", "yaml"}, a.Output):
-			return failure.Usage(cmd, "invalid -o %q: expected one of table, json, yaml", a.Output)
+		case !slices.Contains([]string{"table", "wide", "json", "yaml"}, a.Output):
+			return failure.Usage(cmd, "invalid -o %q: expected one of table, wide, json, yaml", a.Output)
 		}
+		a.WidenEffect()
 		n, err := a.Connect()
 		if err != nil {
 			return err

@@ -46,7 +46,7 @@ func showFlagPage(ctx context.Context, a *command.App, n *remote.Node, response 
 		p.Text(output.Faint.Of(f.GetDescription()))
 		p.Gap()
 		if len(s.GetExposures()) > 0 || status != statusOn {
-			p.Field("Now", timeline.GetServes())
+			p.Field("Now", effect.Plain(timeline.GetServes()))
 			p.Gap()
 			p.Text(output.Faint.Of(definitionHeading(s)))
 		}
@@ -107,7 +107,7 @@ func addUpcoming(p *output.Page, timeline *hoistv1.FlagTimeline) {
 	label := "Upcoming"
 	for _, u := range timeline.GetUpcoming() {
 		p.Field(label, upcomingHeading(u))
-		p.Detail(u.GetServes())
+		p.Detail(effect.Plain(u.GetServes()))
 		label = ""
 	}
 	if timeline.GetPartial() {

@@ -8,6 +8,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/fsm/zone"
+	"github.com/hoistflags/hoist/internal/effect"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -27,9 +28,9 @@ func showUpcoming(a *command.App, timeline *hoistv1.FlagTimeline) {
 	if !isTable(a) || len(timeline.GetUpcoming()) == 0 && !timeline.GetPartial() {
 		return
 	}
-	a.Print("\nNow: %s\n", timeline.GetServes())
+	a.Print("\nNow: %s\n", effect.Plain(timeline.GetServes()))
 	for _, u := range timeline.GetUpcoming() {
-		a.Print("%s: %s\n", upcomingHeading(u), u.GetServes())
+		a.Print("%s: %s\n", upcomingHeading(u), effect.Plain(u.GetServes()))
 	}
 	if timeline.GetPartial() {
 		a.Print("%s\n", furtherChanges)

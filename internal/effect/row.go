@@ -1,0 +1,110 @@
+package effect
+
+import (
+	"maps"
+	"slices"
+	"time"
+)
+
+// maxRows limits the rows of one flag.
+const maxRows = 40
+
+// Row states what one group of users gets from one flag. The API's message EffectRow documents the fields.
+type Row struct {
+	Flag     string    `json:"flag"`
+	Start    time.Time `json:"start,omitzero"` // in the time zone of its schedule or change request
+	End      time.Time `json:"end,omitzero"`
+	Event    string    `json:"event,omitempty"`
+	Who      string    `json:"who"`
+	Before   string    `json:"before,omitempty"`
+	After    string    `json:"after"`
+	Sentence string    `json:"sentence"`
+	Details  []string  `json:"details,omitempty"`
+	Folded   bool      `json:"folded,omitempty"`
+
+	claim *claim // what the strings are rendered from; nil for a row about tokens or renamed variants
+}
+
+// sameOutcome reports whether two rows give the same result to the same users.
+func (r Row) sameOutcome(other Row) bool { return r.Who == other.Who && r.After == other.After }
+
+// covers reports whether the row is about all users of another row.
+func (r Row) covers(other Row) bool {
+	return r.Who == other.Who || r.Who == everyone && r.claim != nil && other.claim != nil
+}
+
+// rows returns the rows of a difference, without their flag and time. It stops after more than maxRows.
+func (d *difference) rows() (rows []Row) {
+	if len(d.renamed) > 0 {
+		rows = append(rows, d.renamesRow())
+	}
+	for _, c := range d.claims() {
+		rows = append(rows, d.rowOf(c))
+	}
+	return rows
+}
+
+func (d *difference) renamesRow() Row {
+	oldKeys := slices.Sorted(maps.Keys(d.renamed))
+	var newKeys, parts []string
+	for _, old := range oldKeys {
+		newKeys = append(newKeys, d.renamed[old])
+		parts = append(parts, quote(old)+ifTrue(len(parts) == 0, " is renamed")+" to "+quote(d.renamed[old]))
+	}
+	return Row{
+		Who: "users who get " + quoteList(oldKeys, "or"), After: "renamed to " + quoteList(newKeys, "and"),
+		Sentence: "Variant " + joinFirst(parts, "and") + "; the " + plural(len(parts), "value stays.", "values stay."),
+	}
+}
+
+func (d *difference) rowOf(c *claim) Row {
+	users := d.usersOf(c)
+	r := Row{claim: c, Who: users.cell(), After: d.serveText(c.after), Details: d.details(c)}
+	isReassigned := c.before != nil && reassigns(*c.before, c.after)
+	if c.before != nil {
+		r.Before = d.serveText(*c.before)
+	}
+	if r.Before == r.After && c.after.isConstant() { // long values are cut
+		r.After = "another value"
+	}
+	unless := exceptionsText(c.unless)
+	r.Sentence = upperFirst(d.predicateText(c, users, r)) + users.proviso + unless + ifTrue(isReassigned, "; users are assigned anew") + "."
+	r.After += ifTrue(isReassigned, ", assigned anew") + unless
+	if d.created {
+		r.Before = "no flag"
+	}
+	return r
+}
+
+// predicateText returns a row as a sentence without its exceptions. A percentage comes first.
+func (d *difference) predicateText(c *claim, users userGroup, r Row) string {
+	before := ifTrue(r.Before != "", " (before: "+r.Before+")")
+	list, isSplit := d.namedShares(c.after), len(c.after.ranges) > 1
+	switch {
+	case !isSplit && c.before != nil && len(c.before.ranges) == 1:
+		before = " instead of " + r.Before
+	case !isSplit || len(list) != 1 || users.keys != nil:
+	default:
+		if c.before != nil && c.before.sizeOf(list[0].result)+c.before.sizeOf(d.off) == hashSpace {
+			before = " (before: " + percentText(c.before.sizeOf(list[0].result)) + ")"
+		}
+		return percentText(list[0].size) + " of " + choose(r.Who == everyone, "all users", users.subject()) + " get " +
+			d.resultText(list[0].result) + bucketingText(c.after) + before
+	}
+	return users.subject() + choose(r.Who == everyone || len(users.keys) == 1, " gets ", " get ") +
+		ifTrue(isSplit, "the split ") + r.After + before
+}
+
+// details returns the sentences that only the wide layout shows.
+func (d *difference) details(c *claim) (details []string) {
+	for _, e := range c.unless[:min(len(c.unless), maxNamed)] {
+		details = append(details, "If "+exceptionText(e)+": "+d.serveText(e.serve)+".")
+	}
+	if by := c.after.bucketing.by; by != "" && (by != targetingKey || c.users.attribute != targetingKey) {
+		details = append(details, "Users without "+quote(by)+" get "+d.resultText(c.after.keyless)+".")
+	}
+	if c.scalarAttribute != "" {
+		details = append(details, "Users whose "+quote(c.scalarAttribute)+" is a list can also match through its other elements.")
+	}
+	return details
+}

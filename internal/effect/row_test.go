@@ -1,0 +1,568 @@
+package effect
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/hoistflags/hoist/fsm"
+)
+
+func TestDescribe_EditedDefaultSplit(t *testing.T) {
+	edit := func(name, want, before, after string) effectCase {
+		return newCase(name, want, putF(before), putF(after))
+	}
+	const keyless = " Users without a `targetingKey` get "
+	pro := ruleJSON("pro", "blue", isPro)
+	checkSentences(
+		t,
+		edit(
+			"the off variant is left out, wherever it is listed",
+			"20 % of all users get `on` (before: 10 %).",
+			"off=90 on=10",
+			"off=80 on=20",
+		),
+		edit(
+			"without the off variant, the variant that grows",
+			"Everyone gets the split 40 % `blue`, 60 % `red` (before: 50 % `blue`, 50 % `red`).",
+			"blue=50 red=50",
+			"blue=40 red=60",
+		),
+		edit(
+			"the first variant grows",
+			"Everyone gets the split 60 % `blue`, 40 % `red` (before: 50 % `blue`, 50 % `red`).",
+			"blue=50 red=50",
+			"blue=60 red=40",
+		),
+		edit(
+			"three weights",
+			"Everyone gets the split 20 % `on`, 20 % `blue` (before: 10 % `on`, 10 % `blue`).",
+			"on=10 blue=10 off=80",
+			"on=20 blue=20 off=60",
+		),
+		edit(
+			"a weight and the salt",
+			"20 % of all users get `on` (before: 10 %); users are assigned anew.",
+			"on=10 off=90",
+			"on=20 off=80 salt=x",
+		),
+		edit("variants with the same value", "Everyone gets the split 60 % `blue`, 40 % `navy` (before: 50 % `blue`, 50 % `navy`).",
+			"blue=50 navy=50", "blue=60 navy=40"),
+		edit("only the variant for users without a key", "Users who have no `targetingKey` get `on` instead of the caller's default.",
+			"on=10 off=90", "on=10 off=90 missing=on"),
+		edit("a constant becomes a split with one variant",
+			"Users who have no `targetingKey` get the caller's default instead of `on`.", "on", "on=100 off=0"),
+		edit("a split with one variant for all users is a constant", "", "on", "on=100 off=0 missing=on"),
+		edit("the salt of a split with one variant", "", "on=100 off=0", "on=100 off=0 salt=x"),
+		edit("a constant becomes a split of three", "Everyone gets the split 70 % `on`, 10 % `blue`, 20 % `red` (before: `on`).",
+			"on", "on=70 blue=10 red=20 missing=on"),
+		edit("a split becomes a constant", "Everyone gets `blue` (before: 10 % `on`).", "on=10 off=90", "blue"),
+		newCase(
+			"a split becomes one of its three variants",
+			"Users who match no rule get `on` (before: 10 % `on`, 20 % `red`).",
+			putF("on=10 red=20 off=70", pro),
+			putF("on", pro),
+		),
+		newCase(
+			"a split becomes another variant",
+			"Users who match no rule get `red` (before: 10 % `on`).",
+			putF("on=10 off=90", pro),
+			putF("red", pro),
+		),
+		newCase("the same weights on other buckets", "50 % of all users get `on` (before: 50 %); users are assigned anew.",
+			putWithRanges("on", "off"), putWithRanges("off", "on")),
+		edit("the off variant is left out although it grows", "10 % of all users get `on` (before: 20 %).", "off=80 on=20", "off=90 on=10"),
+		newCase(
+			"a variant that only users without a key got",
+			"Everyone gets `red`.",
+			putF("on=10 off=90 missing=bare", pro),
+			putF("red"),
+		),
+	)
+}
+
+// putWithRanges puts flag f with a default split that gives the lower half of the buckets to one variant, and the upper half to the other.
+func putWithRanges(lower, upper string) fsm.Command {
+	return putBooleanCommand("f", `"enabled":true,"default":`+splitJSON(50, `"salt":"s","ranges":[{"variant":"`+lower+
+		`","from":0,"to":2147483648},{"variant":"`+upper+`","from":2147483648,"to":4294967296}],`))
+}
+
+func TestDescribe_SplitInRule(t *testing.T) {
+	pro := func(serve string) string { return ruleJSON("pro", serve, isPro) }
+	adults := ruleJSON("adults", "blue", isAdult)
+	const (
+		ofPro      = " of users whose `plan` is `pro` get "
+		keylessRun = " Users who reach this split without a `targetingKey` continue with the next rule."
+	)
+	checkSentences(
+		t,
+		newCase("a new split before another rule", "Users whose `plan` is `pro` get the split 10 % `on`, 90 % `red`.",
+			putF("off", adults), putF("off", pro("on=10 red=90"), adults)),
+		newCase("a new split with a variant for users without a key", "Users whose `plan` is `pro` get the split 10 % `on`, 90 % `red`.",
+			putF("off", adults), putF("off", pro("on=10 red=90 missing=on"), adults)),
+		newCase(
+			"a new partial split before another rule",
+			"10 % of users whose `plan` is `pro` get `on` (before: 0 %), unless `age` is at least `18`.",
+			putF("off", adults),
+			putF("off", pro("on=10 =90"), adults),
+		),
+		newCase(
+			"a new partial split before the default",
+			"10 % of users whose `plan` is `pro` get `on` (before: 0 %).",
+			putF("off"),
+			putF("off", pro("on=10 =90")),
+		),
+		newCase("a new partial split before a rule that cannot match", "10 % of users whose `plan` is `pro` get `on` (before: 0 %).",
+			putF("off"), putF("off", pro("on=10 =90"), ruleJSON("empty", "blue", keysJSON("")))),
+		newCase("a partial split grows", "20 % of users whose `plan` is `pro` get `on` (before: 10 %), unless `age` is at least `18`.",
+			putF("off", pro("on=10 =90"), adults), putF("off", pro("on=20 =80"), adults)),
+		newCase("a partial split grows before the default", "20 % of users whose `plan` is `pro` get `on` (before: 10 %).",
+			putF("off", pro("on=10 =90")), putF("off", pro("on=20 =80"))),
+		newCase("a partial split becomes a constant", "Users whose `plan` is `pro` get `on`.", putF("off", pro("on=10 =90"), adults),
+			putF("off", pro("on"), adults)),
+		newCase(
+			"a split that serves only users without a key",
+			"Users whose `plan` is `pro` and `age` is at least `18` and who have no `targetingKey` get `on` instead of "+
+				"`blue`. Users whose `plan` is `pro` and who have no `targetingKey` get `on` instead of `off`, unless `age` is "+
+				"at least `18`.",
+			putF("off", adults),
+			putF("off", pro("on=0 =100 missing=on"), adults),
+		),
+		newCase("the default after a partial split", "Users who reach the default get `red` instead of `off`.",
+			putF("off", pro("on=10 =90")), putF("red", pro("on=10 =90"))),
+		newCase("a rule without clauses", "Users who reach the rule for all remaining users get `red` instead of `on`.",
+			putF("off", adults, ruleJSON("all", "on")), putF("off", adults, ruleJSON("all", "red"))),
+		newCase(
+			"six listed users",
+			"`u0`, `u1`, `u2`, `u3` and 2 more get the split 99.999 % `on` (before: `off`).",
+			putF("off"),
+			putF("off", ruleJSON("r", "on=99.999 off=0.001", keysJSON("u0 u1 u2 u3 v0 v1"))),
+		),
+		newCase(
+			"a listed user whom the split can pass on",
+			"`u0` gets the split 50 % `on` by `plan` (before: `off`), unless `age` is at least `18`.",
+			putF("off", adults),
+			putF("off", ruleJSON("r", "on=50 =50 by=plan", keysJSON("u0")), adults),
+		),
+		newCase(
+			"a listed user whose variant depends on another attribute",
+			"`u0` gets the split 50 % `on`, 50 % `red` by `plan` (before: `off`).",
+			putF("off"),
+			putF("off", ruleJSON("r", "on=50 red=50 by=plan missing=on", keysJSON("u0"))),
+		),
+		newCase(
+			"a rule begins to pass all users on",
+			"Users whose `plan` is `pro` get `off` instead of `on`, unless `age` is at least `18`.",
+			putF("off", adults, pro("on")),
+			putF("off", adults, pro("on=0 =100")),
+		),
+		newCase("a partial split that serves the default", "", putF("off", adults), putF("off", adults, pro("off=50 =50"))),
+		newCase(
+			"a partial split grows as a rule is added after it",
+			"20 % of users whose `plan` is `pro` get `on` (before: 10 %), unless `age` is at least `18`. "+
+				"Users whose `age` is at least `18` get `blue`, unless `plan` is `pro`.",
+			putF("off", pro("on=10 =90")),
+			putF("off", pro("on=20 =80"), adults),
+		),
+		newCase(
+			"a new flag whose split gives listed users one variant",
+			"New flag: `u0` and `u1` get `on`. Users who match no rule get `off`.",
+			putF("off", ruleJSON("r", "on=99.999 red=0.001", keysJSON("u0 u1"))),
+		),
+		newCase("a new flag whose split gives listed users different variants",
+			"New flag: `u0`, `u2` and `v0` get `on`. `u1` and `u3` get `red`. Users who match no rule get `off`.",
+			putF("off", ruleJSON("r", "on=50 red=50 missing=on", keysJSON("u0 u1 u2 u3 v0")))),
+		newCase("a new flag whose split passes a listed user on", "New flag: `u0` gets `off`, unless `age` is at least `18`. "+
+			"Users whose `age` is at least `18` get `blue`, unless `targetingKey` is `u0`. "+
+			"Users who reach the default get `off`.",
+			putF("off", ruleJSON("r", "on=0.001 =99.999", keysJSON("u0")), adults)),
+	)
+}
+
+func TestDescribe_NamesEarlierDecisions(t *testing.T) {
+	api, other := putAPI("off", ruleJSON("r", "on", isAdult)), putEnabled("other", "", "off", ruleJSON("r", "on", isGerman))
+	dependent := func(fallback string, rules ...string) fsm.Command {
+		return putEnabled("f", requiresField("api", "on"), fallback, rules...)
+	}
+	german, pro := ruleJSON("german", "blue", isGerman), ruleJSON("pro", "on", isPro)
+	both := `"prerequisites":[{"flag":"api","variants":["on"]},{"flag":"other","variants":["on"]}],`
+	const gain = proUsers + " get `on` instead of `off`"
+	checkSentences(
+		t,
+		newCase(
+			"a prerequisite",
+			"Users whose `plan` is `pro` get `on` instead of `off`, unless prerequisite `api` fails.",
+			api,
+			dependent("off"),
+			dependent("off", pro),
+		),
+		newCase(
+			"a prerequisite and a rule",
+			"Users whose `plan` is `pro` get `on` instead of `off`, unless prerequisite `api` fails or `country` is `de`.",
+			api,
+			dependent("off", german),
+			dependent("off", german, pro),
+		),
+		newCase(
+			"the default after a prerequisite and a rule",
+			"Users who match no rule get `on` instead of `red`, unless prerequisite `api` fails.",
+			api,
+			dependent("red", german),
+			dependent("on", german),
+		),
+		newCase(
+			"a split after a prerequisite",
+			"Everyone gets the split 90 % `on`, 10 % `red` (before: `on`), unless prerequisite `api` fails.",
+			api,
+			dependent("on"),
+			dependent("on=90 red=10"),
+		),
+		newCase("the second prerequisite is removed",
+			"Users who failed prerequisite `other` get `on` instead of `off`, unless prerequisite `api` fails.",
+			api, other, putEnabled("f", both, "on"), dependent("on")),
+		newCase(
+			"an earlier rule is removed too",
+			"Users whose `country` is `de` get `off` instead of `blue`, unless `age` is at least `18`. "+
+				"Users whose `plan` is `pro` get `off`, unless `age` is at least `18`.",
+			putF("off", ruleJSON("adults", "red", isAdult), german, pro),
+			putF("off", ruleJSON("adults", "red", isAdult)),
+		),
+		newCase(
+			"two exceptions",
+			"Users whose `plan` is `pro` and who are no longer in segment `beta` get `off` instead of `on`, unless `country` "+
+				"is `de`.",
+			putBeta("", isAdult, isPro),
+			putF("off", german, ruleJSON("r", "on", inBeta)),
+			putBeta("", isAdult),
+		),
+		newCase("an earlier rule with the same result", "Users whose `plan` is `pro` get `on`.",
+			putF("off", ruleJSON("adults", "on", isAdult), german), putF("off", ruleJSON("adults", "on", isAdult), pro, german)),
+		newCase("a result that no user had", "Users whose `plan` is `pro` get `on`.",
+			putF("off", german, ruleJSON("empty", "on", keysJSON(""))), putF("off", pro, german)),
+		newCase("a new flag without an off variant", "New flag: everyone gets `on`, unless prerequisite `api` fails.", api, putFlagCommand(
+			`{"key":"f","type":"number","variants":[{"key":"on","value":1}],`+requiresField("api", "on")+enabledServingOn+`}`)),
+	)
+}
+
+func TestDescribe_GroupsRules(t *testing.T) {
+	rules := func(variants string) (list []string) {
+		for i, variant := range strings.Fields(variants) {
+			attribute := string(rune('a' + i))
+			list = append(list, ruleJSON(attribute, variant, clauseJSON(attribute, "in", "1")))
+		}
+		return list
+	}
+	const (
+		unless = ", unless an earlier rule applies."
+		four   = "Users whose `a` is `1` get `on` instead of `off`. Users whose `b` is `1` get `blue` instead of `off`" + unless +
+			" Users whose `c` is `1` get `red` instead of `off`" + unless + " Users whose `d` is `1` get `navy` instead of `off`" + unless
+		whose = "Users whose `a` is `1`, or whose `b` is `1`, or whose `c` is `1`, or whose `d` is `1`, or "
+	)
+	config := func(last string) fsm.Command {
+		return putFlagCommand(`{"key":"f","kind":"config","type":"string","value":"` + strings.Repeat("a", 60) + last + `"}`)
+	}
+	checkSentences(
+		t,
+		newCase("four outcomes", "Users whose `a` is `1` get `on` instead of `off`. "+
+			"Users whose `b` is `1` get `blue` instead of `off`, unless `a` is `1`. "+
+			"Users whose `c` is `1` get `red` instead of `off`, unless `a` is `1` or `b` is `1`. "+
+			"Users whose `d` is `1` get `navy` instead of `off`, unless one of 3 other rules applies.", putF("off"), putF("off", rules("on blue red navy")...)),
+		newCase("five outcomes", "Users whose `a` is `1` get `on` instead of `off`. "+
+			"Users whose `b` is `1` get `blue` instead of `off`, unless `a` is `1`. "+
+			"Users whose `c` is `1` get `red` instead of `off`, unless `a` is `1` or `b` is `1`. "+
+			"Users whose `d` is `1` get `navy` instead of `off`, unless one of 3 other rules applies. "+
+			"Users whose `e` is `1` get `bare` instead of `off`, unless one of 4 other rules applies.", putF("off"), putF("off", rules("on blue red navy bare")...)),
+		newCase("five rules", "Users whose `a` is `1` get `on` instead of `off`. Users whose `b` is `1` get `on` instead of `off`. "+
+			"Users whose `c` is `1` get `on` instead of `off`. Users whose `d` is `1` get `on` instead of `off`. "+
+			"Users whose `e` is `1` get `on` instead of `off`.", putF("off"), putF("off", rules("on on on on on")...)),
+		newCase(
+			"six rules",
+			"Users whose `a` is `1` get `on` instead of `off`. Users whose `b` is `1` get `on` instead of `off`. "+
+				"Users whose `c` is `1` get `on` instead of `off`. Users whose `d` is `1` get `on` instead of `off`. "+
+				"Users whose `e` is `1` get `on` instead of `off`. Users whose `f` is `1` get `on` instead of `off`.",
+			putF("off"),
+			putF("off", rules("on on on on on on")...),
+		),
+		newCase("another rule ID", "", putFMatching(isPro), putF("off", ruleJSON("renamed", "on", isPro))),
+		newCase(
+			"values that differ after the cut",
+			"Everyone gets another value instead of `\"aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa…`.",
+			config("1"),
+			config("2"),
+		),
+	)
+}
+
+func TestDescribe_UsersWhoLeaveRule(t *testing.T) {
+	const split = "on=25 off=75"
+
+	german := ruleJSON("german", "blue", isGerman)
+	removed := func(name, want string, rules ...string) effectCase {
+		return newCase(name, want, putF(split, append(rules, german)...), putF(split, german))
+	}
+	edited := func(name, want string, before, after []string) effectCase {
+		return newCase(
+			name,
+			want,
+			putF(split, ruleJSON("r", "red", before...), german),
+			putF(split, ruleJSON("r", "red", after...), german),
+		)
+	}
+	remaining := func(name, want, fallback, variants string) effectCase {
+		var rules []string
+		for i, variant := range strings.Fields(variants) {
+			id := string(rune('a' + i))
+			rules = append(rules, ruleJSON(id, strings.ReplaceAll(variant, ",", " "), clauseJSON("age", "in", string(rune('1'+i))+"0")))
+		}
+		return newCase(name, want, putF(fallback, append([]string{ruleJSON("r", "red", isPro)}, rules...)...), putF(fallback, rules...))
+	}
+	const gone = "Rule `r` (`red`) no longer applies to users whose `plan` is `pro`. They get "
+	api := putAPI("off", ruleJSON("r", "on", isAdult))
+	checkSentences(
+		t,
+		removed(
+			"a rule without wording",
+			"25 % of users whose `plan is set` get `on` (before: `red`), unless `country` is `de`.",
+			ruleJSON("r", "red", hasPlan),
+		),
+		removed(
+			"two rules",
+			"25 % of users whose `plan` is `pro` get `on` (before: `red`), unless `country` is `de`. "+
+				"25 % of users whose `age` is at least `18` get `on` (before: `red`), unless `country` is `de`.",
+			ruleJSON("r", "red", isPro),
+			ruleJSON("s", "red", isAdult),
+		),
+		removed("a rule for one user", "`u0` gets `off` instead of `red` if `plan` is `pro`, unless `country` is `de`.",
+			ruleJSON("r", "red", keysJSON("u0"), isPro)),
+		removed(
+			"a rule with a split",
+			"25 % of users whose `plan` is `pro` get `on` (before: 50 % `red`, 50 % `navy`), unless `country` is `de`; users "+
+				"are assigned anew.",
+			ruleJSON("r", "red=50 navy=50", isPro),
+		),
+		edited(
+			"an edit without wording",
+			"25 % of users who no longer match the rule (`plan is set and age is at least 18 (not in a list)`) get `on` "+
+				"(before: `red`), unless `country` is `de`.",
+			[]string{hasPlan},
+			[]string{hasPlan, withField(isAdult, `"scalar":true`)},
+		),
+		edited(
+			"a listed user",
+			"`u1` gets `on` instead of `red`, unless `country` is `de`.",
+			[]string{keysJSON("u0 u1")},
+			[]string{keysJSON("u0")},
+		),
+		edited("a prefix", "25 % of users whose `plan` starts with `t` and who no longer match the rule (`plan starts with p`) get `on` "+
+			"(before: `red`), unless `country` is `de`.",
+			[]string{clauseJSON("plan", "starts-with", `"p","t"`)}, []string{clauseJSON("plan", "starts-with", `"p"`)}),
+		remaining(
+			"four remaining rules",
+			"25 % of users whose `plan` is `pro` get `on` (before: `red`), unless one of 4 other rules applies.",
+			split,
+			"blue blue navy on",
+		),
+		remaining(
+			"five remaining rules",
+			"25 % of users whose `plan` is `pro` get `on` (before: `red`), unless one of 5 other rules applies.",
+			split,
+			"blue blue navy on blue",
+		),
+		remaining(
+			"a constant default",
+			"Users whose `plan` is `pro` get `off` instead of `red`, unless `age` is `10`.",
+			"off",
+			"blue off",
+		),
+		remaining(
+			"a remaining rule with the same result",
+			"Users whose `plan` is `pro` get `off` instead of `red`, unless `age` is `10`.",
+			"off",
+			"red",
+		),
+		remaining("remaining rules with the same and another result",
+			"Users whose `plan` is `pro` get `off` instead of `red`, unless `age` is `10` or `age` is `20`.", "off", "red blue"),
+		remaining(
+			"a default with the same result",
+			"Users whose `plan` is `pro` and `age` is `10` get `blue` instead of `red`.",
+			"red",
+			"blue red",
+		),
+		newCase(
+			"a remaining rule that passes users on",
+			"25 % of users whose `plan` is `pro` get `on` (before: `red`), unless `age` is at least `18`.",
+			putF(
+				split,
+				ruleJSON("r", "red", isPro),
+				ruleJSON("s", "blue=50 =50", isAdult),
+			),
+			putF(split, ruleJSON("s", "blue=50 =50", isAdult)),
+		),
+		newCase("a remaining rule without clauses", "Users whose `plan` is `pro` get `on` instead of `red`, unless `country` is `de`.",
+			putF("off", ruleJSON("r", "red", isPro), german, ruleJSON("all", "on")), putF("off", german, ruleJSON("all", "on"))),
+		newCase(
+			"a prerequisite",
+			"Users whose `plan` is `pro` get `on` instead of `red`, unless prerequisite `api` fails or `country` is `de`.",
+			api,
+			putEnabled("f", requiresField("api", "on"), "on", ruleJSON("r", "red", isPro), german),
+			putEnabled("f", requiresField("api", "on"), "on", german),
+		),
+		newCase(
+			"a rule that passes all users on is as good as removed",
+			"Users whose `plan` is `pro` get `off` instead of `on`, unless `country` is `de`.",
+			putF(
+				"off",
+				german,
+				ruleJSON("r", "on", isPro),
+			),
+			putF("off", german, ruleJSON("r", "on=0 =100", clauseJSON("plan", "in", `"pro","team"`))),
+		),
+		newCase("a rule that served the default", "", putF("off", german, ruleJSON("r", "off", isPro)), putF("off", german)),
+		newCase(
+			"a rule with a split before a constant default",
+			"Users whose `plan` is `pro` get `off` (before: 50 % `red`, 50 % `navy`), unless `country` is `de`.",
+			putF("off", ruleJSON("r", "red=50 navy=50", isPro), german),
+			putF("off", german),
+		),
+		remaining(
+			"a remaining split that includes the default",
+			"Users whose `plan` is `pro` get `off` instead of `red`, unless `age` is `10`.",
+			"off",
+			"blue=50,off=50",
+		),
+		newCase(
+			"a remaining rule that cannot match",
+			"25 % of users whose `plan` is `pro` get `on` (before: `red`), unless `country` is `de`.",
+			putF(split, ruleJSON("r", "red", isPro), ruleJSON("empty", "navy", keysJSON("")), german),
+			putF(split, ruleJSON("empty", "navy", keysJSON("")), german),
+		),
+		edited("users who may not have matched", "25 % of users whose `plan` is `team` get `on` (before: `red`), unless `country` is `de`.",
+			[]string{negatedJSON(isPro)}, []string{negatedJSON(clauseJSON("plan", "in", `"pro","team"`))}),
+		newCase(
+			"an earlier rule with another result is removed too",
+			"Users whose `age` is at least `18` get `off` instead of `on`, unless `country` is `de`. "+
+				"Users whose `plan` is `pro` get `off`, unless `country` is `de`.",
+			putF("off", ruleJSON("adults", "on", isAdult), ruleJSON("r", "red", isPro), german),
+			putF("off", german),
+		),
+		newCase(
+			"a rule moves behind two others",
+			"Users whose `plan` is `pro` and `country` is `de` get `blue` instead of `red`. "+
+				"Users whose `plan` is `pro` and `age` is at least `18` get `on` instead of `red`, unless `country` is `de`.",
+			putF("off", ruleJSON("r", "red", isPro), german, ruleJSON("adults", "on", isAdult)),
+			putF("off", german, ruleJSON("adults", "on", isAdult), ruleJSON("r", "red", isPro)),
+		),
+	)
+}
+
+func TestDescribe_ListedUsers(t *testing.T) {
+	listed := func(keys string) string { return ruleJSON("r", "on", keysJSON(keys)) }
+	// afterRule adds u0 to a flag whose rule about the segment beta serves on already.
+	afterRule := func(name, want string, segment fsm.Command, clause string) effectCase {
+		earlier := ruleJSON("earlier", "on", clause)
+		return newCase(name, want, segment, putF("off", earlier), putF("off", earlier, listed("u0")))
+	}
+	behind := func(name, want, variants string, api fsm.Command) effectCase {
+		required := requiresField("api", variants)
+		return newCase(name, want, api, putEnabled("f", required, "off"), putEnabled("f", required, "off", listed("u0")))
+	}
+	few, most, pair := shareJSON("0.001"), shareJSON("99.999"), keysJSON("u0 u1")
+	blueFor := func(clause string) string { return ruleJSON("blue", "blue", clause) }
+	checkSentences(
+		t,
+		afterRule("another member", "`u0` gets `on` instead of `off`.", putBeta(includeField("u1")), inBeta),
+		afterRule("an excluded user", "`u0` gets `on` instead of `off`.", putBeta(excludeField("u0"), isPro), inBeta),
+		afterRule("a member by key in a rule", "", putBeta("", keysJSON("u0")), inBeta),
+		afterRule("a member by another attribute", "`u0` gets `on`.", putBeta("", isPro), inBeta),
+		afterRule("a list of another attribute", "`u0` gets `on`.", putBeta(`"by":"org",`+includeField("u0")), inBeta),
+		afterRule("a member of a negated segment", "`u0` gets `on` instead of `off`.", putBeta(includeField("u0")), negatedJSON(inBeta)),
+		afterRule("outside a negated segment", "", putBeta(includeField("u1")), negatedJSON(inBeta)),
+		afterRule("a segment below 64 KiB", "", putBeta(includeField(paddingKeys(60<<10)+"u0")), inBeta),
+		afterRule("a segment above 64 KiB", "`u0` gets `on`.", putBeta(includeField(paddingKeys(64<<10)+"u0")), inBeta),
+		afterRule("inside a sample", "", putBeta(""), most),
+		afterRule("outside a sample", "`u0` gets `on` instead of `off`.", putBeta(""), few),
+		afterRule("a sample by another attribute", "`u0` gets `on`.", putBeta(""), shareByOrgJSON("99.999")),
+		afterRule("a rule that cannot match", "`u0` gets `on` instead of `off`.", putBeta(""), clauseJSON("plan", "in", "")),
+		behind("a prerequisite that is met", "`u0` gets `on` instead of `off`.", "on", putAPI("off", listed("u0"))),
+		behind("a prerequisite that is not met", "", "on", putAPI("off", listed("u1"))),
+		behind(
+			"a prerequisite that depends on an attribute",
+			"`u0` gets `on` instead of `off`, unless prerequisite `api` fails.",
+			"on",
+			putAPI("off", ruleJSON("r", "on", isPro)),
+		),
+		behind("a prerequisite with a split", "`u0` gets `on` instead of `off`.", "on", putAPI("on=99.999 off=0.001")),
+		behind(
+			"a required variant without a value",
+			"`u0` gets `on` instead of `off`, unless prerequisite `api` fails.",
+			"on bare",
+			putAPI("off", listed("u0")),
+		),
+		newCase(
+			"a sample grows to include them",
+			"`u0` and `u1` get `on` instead of `off`.",
+			putFMatching(pair, few),
+			putFMatching(pair, most),
+		),
+		newCase(
+			"a sample shrinks to exclude them",
+			"`u0` and `u1` get `off` instead of `on`.",
+			putFMatching(pair, most),
+			putFMatching(pair, few),
+		),
+		newCase("a sample grows without them", "", putFMatching(pair, few), putFMatching(pair, shareJSON("0.002"))),
+		newCase("a sample that includes them is added", "", putFMatching(pair), putFMatching(pair, most)),
+		newCase(
+			"the same result from a split",
+			"",
+			putF("on=99.999 off=0.001"),
+			putF("on=99.999 off=0.001", listed("u0")),
+		),
+		newCase("different former results", "`u0` gets `on` instead of `off`. `u1` gets `on` instead of `blue`.",
+			putF("off", blueFor(keysJSON("u1"))), putF("off", listed("u0 u1"), blueFor(keysJSON("u1")))),
+		newCase("an earlier rule takes one of them", "`u0` gets `on` instead of `off`.",
+			putF("off", blueFor(keysJSON("u1"))), putF("off", blueFor(keysJSON("u1")), listed("u0 u1"))),
+		newCase(
+			"six users are not resolved",
+			"`u0`, `u1`, `u2`, `u3` and 2 more get `on`.",
+			putF(
+				"off",
+				ruleJSON("first", "on", keysJSON("u1")),
+			),
+			putF("off", ruleJSON("first", "on", keysJSON("u1")), listed("u0 u1 u2 u3 v0 v1")),
+		),
+		newCase("a list of other users is no exception", "`u0`, `u1`, `u2`, `u3` and 2 more get `on` instead of `off`.",
+			putF("off", blueFor(keysJSON("v4"))), putF("off", blueFor(keysJSON("v4")), listed("u0 u1 u2 u3 v0 v1"))),
+		newCase(
+			"a value of another attribute is not a key",
+			"`u0` and `u1` get `on` instead of `off` if `plan` is `team`.",
+			putFMatching(pair, isPro),
+			putFMatching(pair, clauseJSON("plan", "in", `"pro","team"`)),
+		),
+		newCase(
+			"a rule that cannot match is no exception",
+			"`u0`, `u1`, `u2`, `u3` and 2 more get `on` instead of `off`.",
+			putF(
+				"off",
+				blueFor(clauseJSON("plan", "in", "")),
+			),
+			putF("off", blueFor(clauseJSON("plan", "in", "")), listed("u0 u1 u2 u3 v0 v1")),
+		),
+		newCase("six users who were in a split", "`u0`, `u1`, `u2`, `u3` and 2 more get `on` (before: 10 % `on`).",
+			putF("on=10 off=90 missing=off"), putF("on=10 off=90 missing=off", listed("u0 u1 u2 u3 v0 v1"))),
+		newCase(
+			"a new rule with a sample that includes them",
+			"`u0` and `u1` get `on` instead of `off`.",
+			putF("off"),
+			putFMatching(pair, most),
+		),
+		newCase("a removed rule has the former members of its segment", "`u0` gets `off` instead of `on`.",
+			putBeta(includeField("u0")), putF("off", ruleJSON("r", "on", pair, inBeta), blueFor(keysJSON("u3"))),
+			batchOf(putBeta(includeField("u2")), putF("off", blueFor(keysJSON("u3"))))),
+		newCase(
+			"an earlier split passes the user on",
+			"`u0` gets `on` instead of `off`.",
+			putF("off", ruleJSON("few", "blue=0.001 =99.999")),
+			putF("off", ruleJSON("few", "blue=0.001 =99.999"), listed("u0")),
+		),
+	)
+}

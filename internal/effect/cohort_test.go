@@ -121,7 +121,6 @@ func TestDescribe_RenamedVariants(t *testing.T) {
 	weights := func(first string, percent int, second string) string {
 		return fmt.Sprintf(`{"variant":%q,"weight":%d},{"variant":%q,"weight":%d}`, first, percent*1000, second, (100-percent)*1000)
 	}
-	const renamed = "Variant `control` is renamed to `old` and `test` to `new`. "
 	for want, write := range map[string]fsm.Command{
 		"Variant `control` is renamed to `old` and `test` to `new`; the values stay.": layout("old", "new", weights("new", 50, "old")),
 		"Variant `control` is renamed to `old` and `test` to `new`; the values stay. " +

@@ -249,7 +249,6 @@ func TestDescribe_LaterStagesOfRollouts(t *testing.T) {
 }
 
 func TestDescribe_TransitionsOfRollout(t *testing.T) {
-	const tenPercent = "Before: `on` for 10 % and `off` for 90 %. "
 	for name, c := range map[string]struct {
 		steps  string
 		action model.RolloutAction

@@ -11,7 +11,6 @@ func TestDescribe_EditedDefaultSplit(t *testing.T) {
 	edit := func(name, want, before, after string) effectCase {
 		return newCase(name, want, putF(before), putF(after))
 	}
-	const keyless = " Users without a `targetingKey` get "
 	pro := ruleJSON("pro", "blue", isPro)
 	checkSentences(
 		t,
@@ -89,10 +88,6 @@ func putWithRanges(lower, upper string) fsm.Command {
 func TestDescribe_SplitInRule(t *testing.T) {
 	pro := func(serve string) string { return ruleJSON("pro", serve, isPro) }
 	adults := ruleJSON("adults", "blue", isAdult)
-	const (
-		ofPro      = " of users whose `plan` is `pro` get "
-		keylessRun = " Users who reach this split without a `targetingKey` continue with the next rule."
-	)
 	checkSentences(
 		t,
 		newCase("a new split before another rule", "Users whose `plan` is `pro` get the split 10 % `on`, 90 % `red`.",
@@ -185,7 +180,6 @@ func TestDescribe_NamesEarlierDecisions(t *testing.T) {
 	}
 	german, pro := ruleJSON("german", "blue", isGerman), ruleJSON("pro", "on", isPro)
 	both := `"prerequisites":[{"flag":"api","variants":["on"]},{"flag":"other","variants":["on"]}],`
-	const gain = proUsers + " get `on` instead of `off`"
 	checkSentences(
 		t,
 		newCase(
@@ -251,12 +245,6 @@ func TestDescribe_GroupsRules(t *testing.T) {
 		}
 		return list
 	}
-	const (
-		unless = ", unless an earlier rule applies."
-		four   = "Users whose `a` is `1` get `on` instead of `off`. Users whose `b` is `1` get `blue` instead of `off`" + unless +
-			" Users whose `c` is `1` get `red` instead of `off`" + unless + " Users whose `d` is `1` get `navy` instead of `off`" + unless
-		whose = "Users whose `a` is `1`, or whose `b` is `1`, or whose `c` is `1`, or whose `d` is `1`, or "
-	)
 	config := func(last string) fsm.Command {
 		return putFlagCommand(`{"key":"f","kind":"config","type":"string","value":"` + strings.Repeat("a", 60) + last + `"}`)
 	}
@@ -315,7 +303,6 @@ func TestDescribe_UsersWhoLeaveRule(t *testing.T) {
 		}
 		return newCase(name, want, putF(fallback, append([]string{ruleJSON("r", "red", isPro)}, rules...)...), putF(fallback, rules...))
 	}
-	const gone = "Rule `r` (`red`) no longer applies to users whose `plan` is `pro`. They get "
 	api := putAPI("off", ruleJSON("r", "on", isAdult))
 	checkSentences(
 		t,

@@ -97,7 +97,11 @@ func (tw twins) checkEffect(key string, at time.Time, without, with *evaluator.S
 	if !asPlanned {
 		return
 	}
-	c.checkRows(key, slices.DeleteFunc(slices.Clone(rows), func(r Row) bool { return !r.Start.Equal(at) || r.Event != "" }), nil)
+	c.checkRows(
+		key,
+		slices.DeleteFunc(slices.Clone(rows), func(r Row) bool { return !r.Start.Equal(at) || r.Event != "" || usesRolloutSalt(r) }),
+		nil,
+	)
 	if tw.effect.Complete {
 		c.checkCoverage(
 			key,
@@ -105,6 +109,12 @@ func (tw twins) checkEffect(key string, at time.Time, without, with *evaluator.S
 			nil,
 		)
 	}
+}
+
+// usesRolloutSalt reports whether a row has the split of a rollout of plan p. Its salt is an ID that a timeline cannot predict.
+func usesRolloutSalt(r Row) bool {
+	isOfRollout := func(s *serve) bool { return s != nil && strings.HasPrefix(s.bucketing.salt, "p-") }
+	return r.claim != nil && (isOfRollout(r.claim.before) || isOfRollout(&r.claim.after))
 }
 
 func (tw twins) checkForecast(start *fsm.State, at time.Time, served *evaluator.Snapshot) {

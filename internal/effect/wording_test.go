@@ -91,7 +91,6 @@ func TestDescribe_NamesRuleThatUsersLeave(t *testing.T) {
 	put := func(rest string, clauses ...string) fsm.Command {
 		return putBooleanCommand("f", rulesField(`{"id":"r","if":[`+strings.Join(clauses, ",")+`],"then":{"variant":"off"}}`, pilot)+rest)
 	}
-	const next = "They get `on` if they match rule `pilot`, and otherwise "
 	requireSummaries(t, map[string][]fsm.Command{
 		"Users whose `plan` is `team` and `country` is `de` get `on` instead of `off`.": {
 			put(enabledServingOff, proOrTeam), put(enabledServingOff, pro)},

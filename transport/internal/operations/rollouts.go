@@ -2,14 +2,12 @@ package operations
 
 import (
 	"context"
-	"slices"
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/apierror"
 	"github.com/hoistflags/hoist/transport/auth"
-	"github.com/hoistflags/hoist/transport/internal/problem"
 	"github.com/hoistflags/hoist/transport/source"
 	"github.com/hoistflags/hoist/transport/wire"
 )
@@ -99,83 +97,4 @@ func (rollouts Rollouts) MetricSources() *hoistv1.ListMetricSourcesResponse {
 		out.Names = p.MetricSources()
 	}
 	return out
-}
-
-// KillAll ends all live rollouts of an environment and stops its schedules, in one log entry. The affected ones are read from the state
-// afterwards, because one may have started or ended while the write was in flight.
-func (rollouts Rollouts) KillAll(ctx context.Context, req Request, r *hoistv1.KillRolloutsRequest) (*hoistv1.KillRolloutsResponse, error) {
-	kill := fsm.KillRollouts{Scope: req.Caller.Scope(r.GetEnvironment()), Reason: r.GetReason()}
-	receipt, err := rollouts.write(ctx, req, fixedCommand(kill))
-	if err != nil {
-		return nil, err
-	}
-	state, revision := rollouts.store.State(), receipt.GetRevision()
-	if receipt.GetDryRun() {
-		encoded, err := fsm.EncodeCommand(fsm.KillRollouts{Scope: kill.Scope})
-		if err != nil {
-			return nil, err
-		}
-		proposal := &fsm.Proposal{RequestID: receipt.GetRequestId(), Actor: req.Caller.Actor, Command: encoded}
-		if state, _, err = state.Simulate(proposal); err != nil {
-			return nil, err
-		}
-		revision = state.Index()
-	}
-	out := &hoistv1.KillRolloutsResponse{Receipt: receipt}
-	if env, ok := state.Environment(kill.Tenant, kill.Environment); ok {
-		out.Ended = rolloutsEndedAt(env, revision)
-		out.SuspendedSchedules = schedulesStoppedAt(env, revision, model.ScheduleSuspended)
-		out.PausedSchedules = schedulesStoppedAt(env, revision, model.SchedulePaused)
-		if !receipt.GetReplayed() {
-			problem.AddWarnings(receipt, keptOffWarnings(env, revision)...)
-		}
-	}
-	return out, nil
-}
-
-// keptOffWarnings names the rollouts and experiments that the KillRollouts at revision has left in effect, because they keep users off.
-func keptOffWarnings(env *fsm.Environment, revision uint64) (warnings problem.List) {
-	for _, r := range env.LiveRollouts() {
-		if r.Phase.Live() && r.Created < revision && r.WaitsFor(model.ReasonManual) {
-			warning := problem.New(problem.KeptOff, "rollout %s is paused instead of aborted, because it turns %s off", r.ID, r.Flag)
-			warnings = append(warnings, warning.About(model.ObjectRollout, r.ID).WithCommand("to abort it", "hoist rollout abort "+r.ID))
-		}
-	}
-	for _, x := range env.Experiments() {
-		if x.State == model.ExperimentRunning {
-			warning := problem.New(
-				problem.KeptOff,
-				"experiment %s keeps running, because a pause would serve %s to more users",
-				x.Key,
-				x.Flag,
-			)
-			warnings = append(
-				warnings,
-				warning.About(model.ObjectExperiment, x.Key).WithCommand("to pause it", "hoist experiment pause "+x.Key),
-			)
-		}
-	}
-	return warnings
-}
-
-// schedulesStoppedAt returns the sorted IDs of the schedules that the entry at revision put into a state.
-func schedulesStoppedAt(env *fsm.Environment, revision uint64, state model.ScheduleState) (ids []string) {
-	for _, x := range append(env.Scheduled(), fileSchedules(env)...) {
-		if x.Revision == revision && x.Progress.State == state {
-			ids = append(ids, wire.ScheduleID(x.Schedule))
-		}
-	}
-	slices.Sort(ids)
-	return ids
-}
-
-// rolloutsEndedAt returns the sorted IDs of the rollouts that the entry at revision ended.
-func rolloutsEndedAt(env *fsm.Environment, revision uint64) (ids []string) {
-	for _, one := range env.Rollouts() {
-		if !one.Phase.Live() && slices.ContainsFunc(one.History(), func(e model.Event) bool { return e.Revision == revision }) {
-			ids = append(ids, one.ID)
-		}
-	}
-	slices.Sort(ids)
-	return ids
 }

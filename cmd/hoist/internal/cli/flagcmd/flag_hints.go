@@ -136,12 +136,12 @@ func noteStoppedSchedules(ctx context.Context, a *command.App, n *remote.Node, r
 		schedules := schedulesInState(ctx, n, state, keys...)
 		if len(schedules) > output.MaxItems {
 			a.Notef("note: %d schedules are %s, and an unkill does not resume them: hoist flag schedule list --status %[2]s%s",
-				len(schedules), state, a.Target.Options)
+				len(schedules), state, a.ScopedOptions())
 			continue
 		}
 		for _, s := range schedules {
 			a.Notef("note: schedule %s of flag %s is %s, and an unkill does not resume it. "+
-				"To resume it: hoist flag schedule resume %[1]s%[4]s", s.GetId(), s.GetFlag(), state, a.Target.Options)
+				"To resume it: hoist flag schedule resume %[1]s%[4]s", s.GetId(), s.GetFlag(), state, a.ScopedOptions())
 		}
 	}
 }

@@ -57,7 +57,7 @@ func showFlagPage(ctx context.Context, a *command.App, n *remote.Node, response 
 		for _, schedule := range suspended {
 			schedules = slices.DeleteFunc(schedules, func(id string) bool { return id == schedule.GetId() })
 			schedules = append(schedules, schedule.GetId()+" (suspended)")
-			resumeCommands = append(resumeCommands, "hoist flag schedule resume "+schedule.GetId()+a.Target.Options)
+			resumeCommands = append(resumeCommands, "hoist flag schedule resume "+schedule.GetId()+a.ScopedOptions())
 		}
 		p.Field("Schedules", strings.Join(schedules, ", "))
 		p.Commands("Resume", resumeCommands...)

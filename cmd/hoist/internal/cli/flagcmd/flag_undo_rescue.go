@@ -27,7 +27,7 @@ func checkUndoIsIntended(
 ) error {
 	actor, by, at := last.GetActor(), output.Attribution(last), output.Time(last.GetAt())
 	options := " -e " + n.Environment + a.Target.Options
-	anyway := fmt.Sprintf("hoist flag undo %s --if-revision %d%s", key, last.GetRevision(), a.Target.Options)
+	anyway := fmt.Sprintf("hoist flag undo %s --if-revision %d%s", key, last.GetRevision(), options)
 	isKill := last.GetVerb() == (fsm.Kill{}).Verb()
 	switch {
 	case last.GetVerb() == verbGuardRevert:

@@ -90,7 +90,7 @@ control, which users get today. Nothing changes for users until the experiment i
 		if err := command.Write(cmd.Context(), a, n, w, "experiment "+x.GetKey()+" saved", save); err != nil {
 			return err
 		}
-		a.Notef("to start it: hoist experiment start %s%s", x.GetKey(), a.Target.Options)
+		a.Notef("to start it: hoist experiment start %s%s", x.GetKey(), a.ScopedOptions())
 		return nil
 	}
 	c, w = a.Changing(command.Required(command.Required(command.Required(c, "split"), "metric"), "flag"), fsm.PutExperiment{})
